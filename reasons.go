@@ -4,6 +4,10 @@ package hcp
 // actor lives elsewhere now. No client sees it while time is left.
 const ReasonMoved = "moved"
 
+// ReasonNotGoverned marks a call that reached a cluster's owner while that node had no
+// active provider actor for the cluster. The call is repeated until its deadline.
+const ReasonNotGoverned = "not_governed"
+
 // ReasonFenced marks a provider call that was not sent: the store says that its
 // intent, its VM or its cluster has passed to another activation.
 const ReasonFenced = "fenced"

@@ -81,6 +81,15 @@ func (r *Router) Do(ctx context.Context, c hcp.Command) (hcp.Answer, error) {
 		if err == nil && c.DryRun && !answer.DryRun {
 			return otherRelease(), nil
 		}
+		if err == nil && answer.Fault != nil && answer.Fault.Reason == hcp.ReasonNotGoverned {
+			// The owner is between two activations. Older releases also answer this during a
+			// hand-over. The caller sees the refusal only if it lasts until the deadline.
+			if !r.rest(ctx, r.deps.Jitter(pause), changed) || r.budget.Wait(ctx) != nil {
+				return answer, nil
+			}
+			pause = min(2*pause, longestPause)
+			continue
+		}
 		if err == nil {
 			return answer, nil
 		}

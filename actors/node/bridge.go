@@ -18,7 +18,7 @@ import (
 // Submit brings work of a VM to its cluster's workers.
 func (n *Node) Submit(id hcp.ClusterID, w provider.Work) {
 	if err := n.clusters.Tell(string(id), w); err != nil {
-		go w.Refused(hcp.Errorf(hcp.CodeProviderUnavailable, "not_governed", "the cluster is not governed here just now").WithCause(err))
+		go w.Refused(hcp.Errorf(hcp.CodeProviderUnavailable, hcp.ReasonNotGoverned, "the cluster is not governed here just now").WithCause(err))
 	}
 }
 

@@ -49,7 +49,9 @@ func (n *Node) use(ctx context.Context, id hcp.ClusterID, with func(provider.Ses
 			result <- refused
 			return
 		}
-		result <- with(s)
+		if ctx.Err() == nil { // the caller may have given up during a hand-over
+			result <- with(s)
+		}
 	}})
 	if err != nil {
 		return refusedBy(err)

@@ -109,7 +109,10 @@ type Actor struct {
 
 	isLoaded, isLoading bool
 	isClosed            bool
-	early               []any // messages that came before the record was read
+	isClaiming          bool  // the claim is being committed
+	early               []any // messages that wait for the record to be read, or for the claim
+	// pending are the commands that wait for a result from another goroutine.
+	pending map[*pendingAsk]struct{}
 
 	cluster     hcp.Cluster
 	epoch, seq  int64
@@ -176,7 +179,7 @@ func New(deps *Deps, self *actors.Self) *Actor {
 	self.SetBusy(true) // a provider actor is never passivated for idleness
 	return &Actor{deps: deps, self: self, id: hcp.ClusterID(self.ID()), log: deps.Log.With("cluster", self.ID()),
 		breaker: newBreaker(), pace: newPace(deps.Clock), atWork: map[hcp.JobKind]int{}, seats: map[hcp.VMID]seat{}, mutating: map[hcp.VMID]int{}, mutated: map[hcp.VMID]mutation{},
-		stored: map[hcp.VMID]hcp.Observed{}, fresh: map[hcp.VMID]hcp.Observed{}}
+		stored: map[hcp.VMID]hcp.Observed{}, fresh: map[hcp.VMID]hcp.Observed{}, pending: map[*pendingAsk]struct{}{}}
 }
 
 // Receive handles one message.
@@ -202,6 +205,10 @@ func (a *Actor) Receive(msg any) {
 	if !a.isLoaded {
 		a.early = append(a.early, msg)
 		a.load()
+		return
+	}
+	if a.isClaiming && needsDriver(msg) {
+		a.early = append(a.early, msg)
 		return
 	}
 	switch m := msg.(type) {
@@ -267,6 +274,7 @@ func (a *Actor) Crashed(msg any, _ error) {
 	}
 	a.commits = nil
 	a.giveUpProbe()
+	a.refusePending()
 }
 
 // turnAway answers what comes to an activation that has ended, so that nobody
@@ -274,26 +282,22 @@ func (a *Actor) Crashed(msg any, _ error) {
 func (a *Actor) turnAway(msg any) {
 	switch m := msg.(type) {
 	case emptied:
-		m.ask.Reply(refuse(gone()))
+		m.refuse(a.refusal())
 	case tried:
-		a.turnAway(m.ask)
+		m.refuse(a.refusal())
 	case Work:
 		go m.Refused(gone())
 	case Ask:
-		if a.isMoving {
-			m.Reply(refusedBy(movedOn(), nil))
-			return
-		}
-		m.Reply(refuse(gone()))
+		m.Reply(refuse(a.refusal()))
 	case Use:
-		go m.Do(Session{}, gone())
+		go m.Do(Session{}, a.refusal())
 	case Inquire:
 		m.Reply(Outlook{})
 	}
 }
 
 func gone() *hcp.Error {
-	return hcp.Errorf(hcp.CodeProviderUnavailable, "not_governed", "the cluster is not governed here just now")
+	return hcp.Errorf(hcp.CodeProviderUnavailable, hcp.ReasonNotGoverned, "the cluster is not governed here just now")
 }
 
 func refuse(err error) hcp.Answer { return hcp.Answer{Fault: hcp.AsError(err).Wire()} }

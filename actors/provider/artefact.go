@@ -26,7 +26,7 @@ func (a *Actor) judgeArtefact(m Ask) {
 	if !m.Command.Deadline.IsZero() {
 		timeout = min(timeout, max(m.Command.Deadline.Sub(a.deps.Clock.Now())-answerMargin, time.Second))
 	}
-	go func() {
+	a.tenure.loans.Go(func() {
 		ctx, cancel := context.WithTimeout(context.Background(), timeout)
 		defer cancel()
 		if err := judge.CheckArtefact(ctx, m.Command.Ref); err != nil {
@@ -34,5 +34,5 @@ func (a *Actor) judgeArtefact(m Ask) {
 			return
 		}
 		m.Reply(good)
-	}()
+	})
 }

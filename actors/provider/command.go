@@ -36,7 +36,7 @@ func (a *Actor) onAsk(m Ask) {
 		a.nextProbe = a.deps.Clock.Now()
 		a.probe(&waiter{
 			then: func() { a.change(m, http.StatusOK, persistence.Commit{}, func(*hcp.Cluster) {}, nil) },
-			lost: func() { m.Reply(refuse(gone())) },
+			lost: func() { m.Reply(refuse(a.refusal())) },
 		})
 	case hcp.VerbClusterCredentials:
 		a.tryOut(m, a.cluster, cmd.Put.Credentials, func() {
@@ -134,6 +134,7 @@ func (a *Actor) remove(m Ask) {
 }
 
 func (a *Actor) lookFor(m Ask, isShut bool) {
+	pending := a.track(m)
 	go func() {
 		ctx, cancel := context.WithTimeout(context.Background(), 10*time.Second)
 		defer cancel()
@@ -143,19 +144,20 @@ func (a *Actor) lookFor(m Ask, isShut bool) {
 			volumes, verr := a.deps.Store.ListVolumes(ctx, persistence.VolumeFilter{Cluster: a.id, Page: persistence.Page{Limit: 1}})
 			isEmpty, err = len(volumes) == 0, verr
 		}
-		a.self.Tell(emptied{m, isShut, isEmpty, err})
+		a.self.Tell(emptied{pending, isShut, isEmpty, err})
 	}()
 }
 
 // emptied says whether the cluster may go.
 type emptied struct {
-	ask     Ask
+	*pendingAsk
 	isShut  bool // no VM could be placed here when it was looked
 	isEmpty bool
 	err     error
 }
 
 func (a *Actor) onEmptied(m emptied) {
+	delete(a.pending, m.pendingAsk)
 	switch {
 	case m.err != nil || !m.isEmpty:
 		if m.isShut {

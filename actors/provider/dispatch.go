@@ -138,11 +138,16 @@ func (a *Actor) onWorked(m worked) {
 }
 
 func (a *Actor) onUse(m Use) {
+	if a.isMoving || a.isDraining {
+		go m.Do(Session{}, moved()) // an upload or a console would outlast this owner
+		return
+	}
 	if a.driver == nil {
 		go m.Do(Session{}, a.notOpen())
 		return
 	}
-	go m.Do(a.session(), nil)
+	s := a.session()
+	a.tenure.loans.Go(func() { m.Do(s, nil) })
 }
 
 // openDriver makes the driver from the record and its sealed credentials.

@@ -57,13 +57,15 @@ func (a *Actor) onLoaded(m loaded) {
 		}
 		if !a.cluster.Deleted {
 			// The claim fences every older activation before the first provider call.
-			a.commit(persistence.Commit{}, nil, func(err error) {
-				if err == nil {
-					a.govern()
-				}
-			})
+			a.isClaiming = true
+			a.commit(persistence.Commit{}, nil, a.onClaimed)
 		}
 	}
+	a.receiveEarly()
+}
+
+// receiveEarly handles the messages that were held back, in their order of arrival.
+func (a *Actor) receiveEarly() {
 	early := a.early
 	a.early = nil
 	for _, msg := range early {

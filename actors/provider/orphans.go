@@ -21,7 +21,7 @@ func (a *Actor) orphans(m Ask) {
 	d, id, store := a.driver, a.id, a.deps.Store
 	timeout := a.deps.Policy.CallTimeout
 	now := a.deps.Clock.Now()
-	go func() {
+	a.tenure.loans.Go(func() {
 		ctx, cancel := context.WithTimeout(context.Background(), timeout)
 		defer cancel()
 		list, err := orphansOf(ctx, d, id, store, now)
@@ -30,7 +30,7 @@ func (a *Actor) orphans(m Ask) {
 			return
 		}
 		answerWith(m, list)
-	}()
+	})
 }
 
 // survey answers with what a probe finds now; the next regular one keeps it.
@@ -40,7 +40,7 @@ func (a *Actor) survey(m Ask) {
 		return
 	}
 	d, timeout := a.driver, a.deps.Policy.CallTimeout
-	go func() {
+	a.tenure.loans.Go(func() {
 		ctx, cancel := context.WithTimeout(context.Background(), timeout)
 		defer cancel()
 		info, err := d.Probe(ctx)
@@ -49,7 +49,7 @@ func (a *Actor) survey(m Ask) {
 			return
 		}
 		answerWith(m, info)
-	}()
+	})
 }
 
 func answerWith(m Ask, v any) {
@@ -129,7 +129,7 @@ func (a *Actor) inspect(m Ask) {
 		return
 	}
 	timeout, now := a.deps.Policy.CallTimeout, a.deps.Clock.Now()
-	go func() {
+	a.tenure.loans.Go(func() {
 		ctx, cancel := context.WithTimeout(context.Background(), timeout)
 		defer cancel()
 		d, err := adopter.Describe(ctx, hcp.ProviderRef{ID: m.Command.Ref})
@@ -151,5 +151,5 @@ func (a *Actor) inspect(m Ask) {
 			machine.Disks = []hcp.MachineDisk{}
 		}
 		answerWith(m, machine)
-	}()
+	})
 }

@@ -2,6 +2,7 @@ package provider
 
 import (
 	"slices"
+	"sync"
 
 	"github.com/lotuscloud/hcp/drivers"
 )
@@ -14,6 +15,15 @@ type tenure struct {
 	works  int  // pieces of work that use it
 	isOver bool // another one has taken over
 	isAged bool // no look at the provider can be under way with it any more
+	// loans are the calls outside of jobs that are using the driver.
+	loans sync.WaitGroup
+}
+
+// close closes the driver once the calls outside of jobs have returned, so that a
+// hand-over does not fail a query or an upload that has already started.
+func (t *tenure) close() {
+	t.loans.Wait()
+	_ = t.driver.Close()
 }
 
 // aged says that the reads of a former driver are over.
@@ -55,10 +65,10 @@ func (a *Actor) closeFormer(t *tenure) {
 	}
 	a.former = slices.Delete(a.former, i, i+1)
 	a.log.Info("the former settings of the cluster are given up")
-	go func() { _ = t.driver.Close() }()
+	go t.close()
 }
 
-// closeDriver ends all sessions at once: the cluster is another node's, or nobody's.
+// closeDriver ends all sessions without waiting for jobs: the cluster is another node's, or nobody's.
 func (a *Actor) closeDriver() {
 	all := a.former
 	a.former = nil
@@ -66,6 +76,6 @@ func (a *Actor) closeDriver() {
 		all = append(all, t)
 	}
 	for _, t := range all {
-		go func() { _ = t.driver.Close() }()
+		go t.close()
 	}
 }

@@ -12,7 +12,7 @@ import (
 
 // tried says how a trial of new settings went.
 type tried struct {
-	ask  Ask
+	*pendingAsk
 	info hcp.ClusterInfo
 	err  error
 	save func()
@@ -42,12 +42,13 @@ func (a *Actor) tryOut(m Ask, record hcp.Cluster, sealed hcp.Sealed, save func()
 	if !m.Command.Deadline.IsZero() {
 		timeout = min(timeout, max(m.Command.Deadline.Sub(a.deps.Clock.Now())-answerMargin, time.Second))
 	}
+	pending := a.track(m)
 	go func() {
 		ctx, cancel := context.WithTimeout(context.Background(), timeout)
 		defer cancel()
 		info, err := trial(ctx, d)
 		_ = d.Close()
-		a.self.Tell(tried{ask: m, info: info, err: err, save: save})
+		a.self.Tell(tried{pendingAsk: pending, info: info, err: err, save: save})
 	}()
 }
 
@@ -63,6 +64,7 @@ func trial(ctx context.Context, d drivers.Driver) (hcp.ClusterInfo, error) {
 }
 
 func (a *Actor) onTried(m tried) {
+	delete(a.pending, m.pendingAsk)
 	if m.err == nil {
 		if !a.isAsked() && !m.ask.Command.DryRun {
 			now := a.deps.Clock.Now()

@@ -141,6 +141,7 @@ func (a *Actor) leave(why error) {
 	if a.isClosed {
 		return
 	}
+	a.isMoving = a.isMoving || isFenced(why)
 	a.isReachOut = false
 	a.storeReach() // nobody else would before the next activation's first change
 	a.isClosed = true
@@ -152,6 +153,7 @@ func (a *Actor) leave(why error) {
 	}
 	a.commits = nil
 	a.giveUpProbe()
+	a.refusePending()
 	a.closeDriver()
 	for _, done := range a.drained {
 		go done()

@@ -33,6 +33,10 @@ func (a *Actor) explain(m Ask, now time.Time) {
 	s.InFlight, s.Last = a.calls.Snapshot()
 	id := a.state.VM.ID
 	a.deps.Workers.Inquire(a.state.VM.Cluster, provider.Inquire{VM: id, Reply: func(o provider.Outlook) {
+		if !o.IsGoverned && !a.deps.Owns(m.Command.Cluster) {
+			m.Reply(moved()) // the new owner has the current state
+			return
+		}
 		s.Outlook = o
 		go func() {
 			body, err := json.Marshal(Explain(s))

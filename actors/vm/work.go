@@ -52,6 +52,11 @@ func (a *Actor) submit(run Run) {
 			return nil
 		},
 		Refused: func(err *hcp.Error) {
+			if err.Reason == hcp.ReasonNotGoverned && !a.deps.Owns(vm.Cluster) {
+				// A hand-over is not a failed attempt: the new owner resumes the job.
+				a.self.Tell(Moved{Now: true, Cluster: vm.Cluster})
+				return
+			}
 			now := a.deps.Clock.Now()
 			r := saga.StepResult{Index: run.Step, StartedAt: now, EndedAt: now, Result: saga.Fail(err)}
 			a.self.Tell(ran{run: run, id: id, results: []saga.StepResult{r}})

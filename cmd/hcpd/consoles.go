@@ -36,10 +36,15 @@ type consoles struct{ *plane }
 // OpenConsole is as in api.Consoles.
 func (c consoles) OpenConsole(ctx context.Context, at hcp.ClusterID, vm hcp.VMID, ref hcp.ProviderRef, typ hcp.ConsoleType) (io.ReadWriteCloser, error) {
 	v := viewing{at, vm, ref, typ}
-	if c.peers == nil || cluster.IsMine(c.members, at) {
+	return followOwner(ctx, c.members, isOwnerChange, func() (io.ReadWriteCloser, error) { return c.openAtOwner(ctx, v) })
+}
+
+// openAtOwner makes one attempt to open the console at the cluster's current owner.
+func (c consoles) openAtOwner(ctx context.Context, v viewing) (io.ReadWriteCloser, error) {
+	if c.peers == nil || cluster.IsMine(c.members, v.Cluster) {
 		return c.here(ctx, v)
 	}
-	owner := cluster.OwnerOf(c.members, at)
+	owner := cluster.OwnerOf(c.members, v.Cluster)
 	images := c.images()
 	addr, err := images.address(ctx, owner)
 	if err != nil {

@@ -58,10 +58,15 @@ func (p *plane) images() images {
 
 // ImportImage reads content to its end, or says why not.
 func (i images) ImportImage(ctx context.Context, id hcp.ClusterID, name, sha256 string, size int64, content io.Reader) (string, error) {
-	if i.dial == nil || cluster.IsMine(i.members, id) {
-		return i.here(ctx, importing{id, name, sha256, size}, content)
-	}
-	return i.there(ctx, cluster.OwnerOf(i.members, id), importing{id, name, sha256, size}, content)
+	in, body := importing{id, name, sha256, size}, &watchedReader{Reader: content}
+	// The content can be read only once, so an import that has started is never repeated.
+	mayRetry := func(err error) bool { return !body.wasRead.Load() && isOwnerChange(err) }
+	return followOwner(ctx, i.members, mayRetry, func() (string, error) {
+		if i.dial == nil || cluster.IsMine(i.members, id) {
+			return i.here(ctx, in, body)
+		}
+		return i.there(ctx, cluster.OwnerOf(i.members, id), in, body)
+	})
 }
 
 func (i images) here(ctx context.Context, in importing, content io.Reader) (artefact string, err error) {
@@ -73,7 +78,11 @@ func (i images) here(ctx context.Context, in importing, content io.Reader) (arte
 }
 
 func (i images) there(ctx context.Context, owner string, in importing, content io.Reader) (string, error) {
-	return i.exchange(ctx, owner, kindImport, in, content)
+	artefact, err := i.exchange(ctx, owner, kindConfirmedImport, in, content)
+	if err != nil && hcp.AsError(err).Reason == "unknown_stream" { // the owner runs an older release
+		return i.exchange(ctx, owner, kindImport, in, content)
+	}
+	return artefact, err
 }
 
 // exchange sends content to another node and reads what became of it there.
@@ -89,6 +98,11 @@ func (i images) exchange(ctx context.Context, node, kind string, header any, con
 	defer s.Close()
 	stop := context.AfterFunc(ctx, func() { _ = s.Close() })
 	defer stop()
+	if kind == kindConfirmedImport {
+		if err := awaitConfirmation(s); err != nil {
+			return "", err
+		}
+	}
 	sent := make(chan error, 1)
 	go func() {
 		_, err := io.Copy(s, content)
@@ -120,18 +134,23 @@ func (i images) address(ctx context.Context, owner string) (string, error) {
 	if err != nil {
 		return "", err
 	}
+	cause := errOwnerLeft
 	for _, m := range rows {
-		if m.Node == owner && !m.Gone && m.PeerAddr != "" {
-			return m.PeerAddr, nil
+		if m.Node == owner && !m.Gone {
+			if m.PeerAddr != "" {
+				return m.PeerAddr, nil
+			}
+			cause = nil
 		}
 	}
 	return "", hcp.Errorf(hcp.CodeUnavailable, "no_peer_address", "node %s takes no transfers from other nodes, or is away", owner).
-		WithHint("set peer.listen on every node, or upload at that node: hcpctl system nodes shows where it is")
+		WithHint("set peer.listen on every node, or upload at that node: hcpctl system nodes shows where it is").WithCause(cause)
 }
 
 // peerHandlers are what this node does with the streams of others.
 func (p *plane) peerHandlers() map[string]peer.Handler {
-	return map[string]peer.Handler{kindImport: p.images().take, kindFile: p.images().takeFile, kindConsole: consoles{p}.take}
+	return map[string]peer.Handler{kindImport: p.images().take, kindConfirmedImport: p.images().takeConfirmed,
+		kindFile: p.images().takeFile, kindConsole: consoles{p}.take}
 }
 
 // take is the owner's end. It imports or refuses; it never passes the file on.
