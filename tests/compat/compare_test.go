@@ -1,0 +1,89 @@
+package compat
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"regexp"
+	"slices"
+	"testing"
+)
+
+// growingList matches the lists that may gain items, either when hcpd starts or in a later release.
+var growingList = regexp.MustCompile(`(/(audit|history|roles|role-bindings)(\?.*)?\.items|(/roles|/whoami).*\.actions|\.lines)$`)
+
+// ignoredFields returns the fields of a recorded object that are not compared, because they are
+// prose or because opening the store changes them.
+func ignoredFields(object map[string]any) []string {
+	ignored := []string{"text", "hint", "observed_at", "last_seen"}
+	switch {
+	case object["driver"] != nil: // The check connects the cluster to a new hypervisor process.
+		return append(ignored, "endpoint", "info", "reachability", "updated_at")
+	case object["name"] == "unfinished": // hcpd takes up the job of this VM when it starts.
+		return append(ignored, "updated_at")
+	case object["name"] == "start" && object["finished_at"] == nil:
+		return append(ignored, "attempts")
+	case field(object, "target.name") == "unfinished":
+		return append(ignored, "trail")
+	}
+	return ignored
+}
+
+// differences lists where got departs from the recorded value want. Objects may gain fields.
+func differences(path string, want, got any) (found []string) {
+	switch want := want.(type) {
+	case map[string]any:
+		if got, ok := got.(map[string]any); ok {
+			for _, key := range slices.Sorted(maps.Keys(want)) {
+				if !slices.Contains(ignoredFields(want), key) {
+					found = append(found, differences(path+"."+key, want[key], got[key])...)
+				}
+			}
+			return found
+		}
+	case []any:
+		list, ok := got.([]any)
+		if growingList.MatchString(path) {
+			list = slices.DeleteFunc(slices.Clone(list), func(item any) bool {
+				return !slices.ContainsFunc(want, func(old any) bool { return identity(old) == identity(item) })
+			})
+		}
+		if ok && len(list) != len(want) {
+			return []string{fmt.Sprintf("%s: recorded %d items, got %d", path, len(want), len(list))}
+		}
+		if ok {
+			for i := range want {
+				found = append(found, differences(fmt.Sprintf("%s.%d", path, i), want[i], list[i])...)
+			}
+			return found
+		}
+	default:
+		if want == got {
+			return nil
+		}
+	}
+	return []string{fmt.Sprintf("%s: recorded %v, got %v", path, want, got)}
+}
+
+func identity(item any) string {
+	return fmt.Sprint(cmp.Or(field(item, "id"), field(item, "name"), field(item, "resource"), item))
+}
+
+func TestDifferences(t *testing.T) {
+	for _, c := range []struct {
+		want, got string
+		count     int
+	}{
+		{`{"a": 1, "hint": "x"}`, `{"a": 1, "hint": "y", "b": 2}`, 0},
+		{`{"a": 1, "b": {"c": true}}`, `{"b": {"c": false}}`, 2},
+		{`{"a": [], "b": {}, "c": "x"}`, `{"a": null, "b": [], "c": {}}`, 3},
+		{`{"vms": [1]}`, `{"vms": [1, 1]}`, 1},
+		{`{"lines": [{"id": "a"}]}`, `{"lines": [{"id": "b"}, {"id": "a"}]}`, 0},
+		{`{"lines": [{"id": "a"}]}`, `{"lines": [{"id": "b"}]}`, 1},
+		{`{"lines": [{"id": "a", "used": 1}]}`, `{"lines": [{"id": "a", "used": 2}]}`, 1},
+	} {
+		if found := differences("", decode(t, []byte(c.want)), decode(t, []byte(c.got))); len(found) != c.count {
+			t.Errorf("%s against %s: got %q, want %d differences", c.got, c.want, found, c.count)
+		}
+	}
+}

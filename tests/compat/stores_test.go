@@ -1,0 +1,119 @@
+package compat
+
+import (
+	"fmt"
+	"maps"
+	"net/http"
+	"net/url"
+	"os"
+	"slices"
+	"strings"
+	"testing"
+)
+
+func TestStores(t *testing.T) {
+	t.Parallel()
+	forEachBaseline(t, func(t *testing.T, dir string) {
+		recordStore(t, "sqlite", dir)
+		recordStore(t, "postgres", dir)
+	}, func(t *testing.T, baseline string) {
+		for _, c := range []struct {
+			name, from, to string
+			backup         bool
+		}{
+			{"SQLite store", "sqlite", "sqlite", false},
+			{"PostgreSQL store", "postgres", "postgres", false},
+			{"SQLite backup", "sqlite", "sqlite", true},
+			{"PostgreSQL backup", "postgres", "postgres", true},
+			{"SQLite backup into PostgreSQL", "sqlite", "postgres", true},
+		} {
+			t.Run(c.name, func(t *testing.T) {
+				t.Parallel()
+				dir, r := extractStore(t, baseline, c.from)
+				s := newSite(t, dir, c.to, recordedAt.Add(checkDelay))
+				if c.backup {
+					s.restoreBackup()
+				} else if c.to == "postgres" {
+					s.loadDump()
+				}
+				s.open(r)
+				s.checkResponses(r)
+				s.checkAccess(r)
+				s.checkWrites(r)
+				s.checkAuditChain()
+			})
+		}
+	})
+}
+
+func (s *site) restoreBackup() {
+	must(s.t, os.RemoveAll(s.path("data/hcp.db")))
+	output(s.t, s.hcpd("backup", "verify", s.path("store.backup")))
+	output(s.t, s.hcpd("backup", "restore", s.path("store.backup")))
+}
+
+func (s *site) loadDump() {
+	database, err := url.Parse(s.store)
+	must(s.t, err)
+	must(s.t, postgres.Server(s.t).Do(s.t.Context(), database.Path[1:], readFile(s.t, s.path("dump.sql"))))
+}
+
+// open starts hcpd and connects it to the hypervisor, which needs the sealed credentials. All
+// requests use the tokens that the recorded release issued.
+func (s *site) open(r recording) {
+	s.startSim()
+	s.startServer()
+	s.opsToken, s.tenantToken = r.OpsToken, r.TenantToken
+	s.call("POST /v1/ops/system/resume", `{"reason": "the store is a copy"}`)
+	s.call("PATCH "+cluster, fmt.Sprintf(`{"endpoint": %q}`, s.simURL))
+	s.await(cluster, "reachability.reachable", "true")
+}
+
+func (s *site) checkResponses(r recording) {
+	if len(r.Responses) == 0 {
+		s.t.Fatal("the baseline has no responses")
+	}
+	for _, path := range slices.Sorted(maps.Keys(r.Responses)) {
+		for _, difference := range differences(path, r.Responses[path], s.call("GET "+path, "")) {
+			s.t.Error(difference)
+		}
+	}
+}
+
+func (s *site) checkAccess(r recording) {
+	if status, _ := s.send("GET /v1/whoami", "", "Authorization: Bearer "+r.RevokedToken); status != http.StatusUnauthorized {
+		s.t.Errorf("a revoked token got status %d, want 401", status)
+	}
+	s.signIn(r.AccessKey)
+}
+
+func (s *site) checkWrites(r recording) {
+	const vms = project + "/vms"
+	for _, difference := range differences("idempotent replay", r.Replay, s.call("POST "+vms, createWeb, createWebKey)) {
+		s.t.Error(difference)
+	}
+
+	s.call("DELETE /v1/ops/freezes/"+r.Freeze, "")
+	s.await(r.UnfinishedJob, "state", "succeeded")
+	s.await(vms+"/unfinished", "state", "running")
+
+	if _, body := s.send("POST "+vms, newVM("test")); !strings.Contains(string(body), "POLICY_DENIED") {
+		s.t.Errorf("the stored policy was not enforced: %s", body)
+	}
+	s.runJob("POST "+vms, newVM("new"))
+	s.runJob("POST "+vms+"/stopped/volumes/spare/attach", "")
+	s.runJob("POST "+vms+"/stopped/start", "")
+	s.runJob("POST "+vms+"/web/snapshots/before-upgrade/revert", "")
+	s.runJob("DELETE "+vms+"/paused?now=true", "")
+	if drift := s.call("GET "+project+"/quota/verify", ""); text(drift, "drift") != "0" {
+		s.t.Errorf("quota counters do not match the VMs: %v", drift)
+	}
+}
+
+// checkAuditChain verifies the recorded seals together with those that the writes added.
+func (s *site) checkAuditChain() {
+	s.await("/v1/ops/audit/chain", "unsealed", "<nil>")
+	verify := command(s.t, "hcpctl", "audit", "verify", "--server", s.url, "--heads", s.path("data/audit-heads.jsonl"))
+	verify.Env = append(verify.Env, "HCP_TOKEN="+s.opsToken, "XDG_CONFIG_HOME="+s.t.TempDir())
+	output(s.t, verify)
+}
