@@ -50,7 +50,7 @@ func newTestRegistry(t *testing.T) (*Registry, *manual, *counter) {
 	s := NewSystem(slog.New(slog.DiscardHandler))
 	r := NewRegistry(s, clk, Limits{Idle: time.Minute, MaxBackoff: 8 * time.Second, Quarantine: 3}, func(string, *Self) Behaviour { return c })
 	t.Cleanup(func() {
-		ctx, cancel := context.WithTimeout(context.Background(), 5*time.Second)
+		ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
 		defer cancel()
 		if err := r.Close(ctx); err != nil {
 			t.Error(err)
@@ -156,7 +156,7 @@ func TestCloseHandlesWhatWasToldAndRefusesTheRest(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	ctx, cancel := context.WithTimeout(context.Background(), 5*time.Second)
+	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
 	defer cancel()
 	if err := r.Close(ctx); err != nil {
 		t.Fatal(err)

@@ -269,12 +269,17 @@ func TestAMovedOwnerIsAskedAgainWithinTheDeadline(t *testing.T) {
 func TestNobodyHomeIsUnavailableWithinTheDeadline(t *testing.T) {
 	r, _ := realRouter(t, bare{"n1", "n2"})
 	clk := clock.Real()
-	began := clk.Mono()
 	_, err := r.Do(t.Context(), hcp.Command{Cluster: "cl", Deadline: clk.Now().Add(200 * time.Millisecond)})
 	if !hcp.IsCode(err, hcp.CodeUnavailable) || hcp.AsError(err).RetryAfter == 0 {
 		t.Errorf("got %v", err)
 	}
-	if took := clk.Mono() - began; took > 5*time.Second {
-		t.Errorf("it took %s", took)
-	}
+	inLab(t, func(l *lab) { // on a fake clock, the call ends with its deadline and not with the default
+		l.startAll("a", "b", "c")
+		a := l.answers("a", nil)
+		began := time.Now()
+		_, err := a.Do(l.t.Context(), hcp.Command{Cluster: owned(l.t, "b"), Deadline: clk.Now().Add(200 * time.Millisecond)})
+		if took := time.Since(began); !hcp.IsCode(err, hcp.CodeUnavailable) || took > 200*time.Millisecond {
+			l.t.Errorf("got %v after %s", err, took)
+		}
+	})
 }

@@ -3,15 +3,19 @@ package cluster
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"log/slog"
 	"path/filepath"
 	"slices"
+	"sync/atomic"
 	"testing"
 	"time"
 
 	"github.com/lotuscloud/hcp"
 	"github.com/lotuscloud/hcp/internal/clock"
+	"github.com/lotuscloud/hcp/internal/testenv"
 	"github.com/lotuscloud/hcp/persistence/sqlite"
+	"github.com/lotuscloud/hcp/transport"
 	"github.com/lotuscloud/hcp/transport/transporttest"
 )
 
@@ -50,7 +54,7 @@ func newRouted(t *testing.T) *routed {
 			t.Fatal(err)
 		}
 		t.Cleanup(func() {
-			ctx, cancel := context.WithTimeout(context.Background(), 5*time.Second)
+			ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
 			defer cancel()
 			if err := reg.Leave(ctx); err != nil {
 				t.Errorf("%s leaves: %v", name, err)
@@ -60,7 +64,7 @@ func newRouted(t *testing.T) *routed {
 		r.routers = append(r.routers, NewRouter(RouterDeps{Bus: r.mesh.Conns[i], Members: reg, Local: s.Take, Clock: clock.Real(),
 			Jitter: func(d time.Duration) time.Duration { return d }, Log: slog.New(slog.DiscardHandler)}))
 	}
-	r.within("all see all", 15*time.Second, func() bool { return r.sees(0, "a", "b", "c") && r.sees(1, "a", "b", "c") && r.sees(2, "a", "b", "c") })
+	r.within("all see all", time.Minute, func() bool { return r.sees(0, "a", "b", "c") && r.sees(1, "a", "b", "c") && r.sees(2, "a", "b", "c") })
 	return r
 }
 
@@ -79,11 +83,29 @@ func (r *routed) within(what string, bound time.Duration, ok func() bool) {
 
 // ask has node i ask the owner of a cluster.
 func (r *routed) ask(i int, id hcp.ClusterID) (by string, err error) {
-	a, err := r.routers[i].Do(context.Background(), hcp.Command{Cluster: id})
+	a, err := r.routers[i].Do(context.Background(), hcp.Command{Cluster: id, Deadline: time.Now().Add(time.Minute)})
 	if err == nil {
 		err = json.Unmarshal(a.Body, &by)
 	}
 	return by, err
+}
+
+// directRequests counts the commands sent straight to node b, and those that found no responders.
+type directRequests struct {
+	transport.Bus
+	sent, refused atomic.Int64
+}
+
+func (d *directRequests) Request(ctx context.Context, subject string, payload []byte) ([]byte, error) {
+	if subject != transport.SubjectNode("b", transport.KindCommand) {
+		return d.Bus.Request(ctx, subject, payload)
+	}
+	d.sent.Add(1)
+	answer, err := d.Bus.Request(ctx, subject, payload)
+	if errors.Is(err, transport.ErrNoResponders) {
+		d.refused.Add(1)
+	}
+	return answer, err
 }
 
 func TestACutRouteOfThreeIsGoneRoundAndMovesNobody(t *testing.T) {
@@ -95,17 +117,23 @@ func TestACutRouteOfThreeIsGoneRoundAndMovesNobody(t *testing.T) {
 	r.mesh.Cut(0, 1)
 	began := time.Now()
 	by, err := r.ask(0, id)
-	if err != nil || by != "b" || time.Since(began) > 6*time.Second {
-		t.Errorf("the owner over the cut route: %q %v after %s", by, err, time.Since(began))
+	if err != nil || by != "b" {
+		t.Errorf("the owner over the cut route: %q %v", by, err)
 	}
+	testenv.CheckSpeed(t, "the first command over the cut route", time.Since(began), 6*time.Second)
+	direct := &directRequests{Bus: r.mesh.Conns[0]}
+	deps := r.routers[0].deps
+	deps.Bus = direct
+	r.routers[0] = NewRouter(deps)
 	began = time.Now()
 	for range 20 {
 		if by, err := r.ask(0, id); err != nil || by != "b" {
 			t.Fatalf("%q %v", by, err)
 		}
 	}
-	if took := time.Since(began); took > 2*time.Second {
-		t.Errorf("20 commands took the way round in %s", took)
+	testenv.CheckSpeed(t, "relaying 20 commands", time.Since(began), 2*time.Second)
+	if sent, refused := direct.sent.Load(), direct.refused.Load(); sent < 20 || refused != sent {
+		t.Errorf("%d of %d direct requests found no responders; the others waited on the cut route", refused, sent)
 	}
 	for i := range r.regs {
 		if !r.sees(i, "a", "b", "c") || r.regs[i].Ready() != nil {
@@ -122,17 +150,17 @@ func TestANodeCutFromBothOthersStepsAsideAndComesBack(t *testing.T) {
 	was := r.regs[0].Self().Incarnation
 	r.mesh.Cut(0, 1)
 	r.mesh.Cut(0, 2)
-	r.within("the smaller side is unready", 8*time.Second, func() bool { return r.regs[0].Ready() != nil })
-	r.within("the larger side takes over", 10*time.Second, func() bool { return r.sees(1, "b", "c") && r.sees(2, "b", "c") })
+	r.within("the smaller side is unready", time.Minute, func() bool { return r.regs[0].Ready() != nil })
+	r.within("the larger side takes over", time.Minute, func() bool { return r.sees(1, "b", "c") && r.sees(2, "b", "c") })
 	if by, err := r.ask(1, owned(t, "a")); err != nil || by == "a" {
 		t.Errorf("what a owned is answered by %q, %v", by, err)
 	}
 	if r.regs[0].MayAct() == nil {
-		r.within("it does not act", 2*time.Second, func() bool { return r.regs[0].MayAct() != nil })
+		r.within("it does not act", time.Minute, func() bool { return r.regs[0].MayAct() != nil })
 	}
 	r.mesh.Heal(0, 1)
 	r.mesh.Heal(0, 2)
-	r.within("it is back", 15*time.Second, func() bool { return r.regs[0].Ready() == nil && r.sees(1, "a", "b", "c") })
+	r.within("it is back", time.Minute, func() bool { return r.regs[0].Ready() == nil && r.sees(1, "a", "b", "c") })
 	if r.regs[0].Self().Incarnation <= was {
 		t.Error("it came back as the one it was")
 	}

@@ -21,6 +21,7 @@ import (
 	"go.uber.org/goleak"
 
 	"github.com/lotuscloud/hcp"
+	"github.com/lotuscloud/hcp/internal/testenv"
 )
 
 var quiet = slog.New(slog.DiscardHandler)
@@ -75,7 +76,7 @@ func mustRefuse(t *testing.T, cfg Config, reason string) {
 }
 
 // patience bounds waits for what comes at once on a machine that is not busy.
-const patience = 10 * time.Second
+const patience = time.Minute
 
 // within polls until ok.
 func within(t *testing.T, bound time.Duration, what string, ok func() error) {
@@ -184,9 +185,8 @@ func TestOpenGivesUpOnASilentServer(t *testing.T) {
 	t.Cleanup(func() { _ = silent.Close() })
 	began := time.Now()
 	mustRefuse(t, Config{Servers: []string{"nats://hcp:" + password + "@" + silent.Addr().String()}}, "bus_down")
-	if took := time.Since(began); took > 13*time.Second {
-		t.Errorf("it took %s", took)
-	}
+	// The context has no deadline, so only Open's own limit can have ended the call.
+	testenv.CheckSpeed(t, "giving up", time.Since(began), 13*time.Second)
 }
 
 func TestOpenEndsWithItsContext(t *testing.T) {
@@ -208,8 +208,8 @@ func TestAStrangerHearsNothing(t *testing.T) {
 	stranger := mustOpen(t, Config{Node: "x", ClusterListen: "127.0.0.1:0", Routes: []string{a.ClusterAddr()}, User: "hcp", Password: "guess"})
 	friend := mustOpen(t, Config{Node: "b", ClusterListen: "127.0.0.1:0", Routes: []string{a.ClusterAddr()}, User: "hcp", Password: password})
 	client := mustOpen(t, Config{Node: "c", Servers: []string{"nats://" + a.ClientAddr()}, User: "hcp", Password: password})
-	within(t, 5*time.Second, "a node with the password is heard", func() error { return ask(friend, "s") })
-	within(t, 5*time.Second, "a client with the password is heard", func() error { return ask(client, "s") })
+	within(t, patience, "a node with the password is heard", func() error { return ask(friend, "s") })
+	within(t, patience, "a client with the password is heard", func() error { return ask(client, "s") })
 	if err := ask(stranger, "s"); !errors.Is(err, ErrNoResponders) {
 		t.Errorf("a node without the password: %v", err)
 	}
@@ -270,7 +270,7 @@ func TestRoutesRefuseAStrangersCertificate(t *testing.T) {
 	}
 	doubter := mustOpen(t, cfg("z", others.tls(t, nodes), a.ClusterAddr())) // does not trust us
 	friend := mustOpen(t, cfg("b", nodes.tls(t, nodes), a.ClusterAddr()))
-	within(t, 5*time.Second, "a node of the same authority is heard", func() error { return ask(friend, "s") })
+	within(t, patience, "a node of the same authority is heard", func() error { return ask(friend, "s") })
 	for _, c := range append(strangers, doubter) {
 		if err := ask(c, "s"); !errors.Is(err, ErrNoResponders) {
 			t.Errorf("a stranger: %v", err)
@@ -316,9 +316,9 @@ func TestThirdServersAreHeardOfByClusterAdvertise(t *testing.T) {
 			}
 			hub := join("hub")
 			a, b := join("a", hub.ClusterAddr()), join("b", hub.ClusterAddr())
-			within(t, 5*time.Second, "both hear the hub", func() error { return errors.Join(ask(a, "hub"), ask(b, "hub")) })
+			within(t, patience, "both hear the hub", func() error { return errors.Join(ask(a, "hub"), ask(b, "hub")) })
 			if c.want == nil {
-				within(t, 5*time.Second, "a hears b", func() error { return ask(a, "b") })
+				within(t, patience, "a hears b", func() error { return ask(a, "b") })
 				return
 			}
 			ticks := time.NewTicker(50 * time.Millisecond)

@@ -29,7 +29,7 @@ func TestRequestAndReplyThenNothingIsLeft(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	ctx, cancel := context.WithTimeout(context.Background(), 5*time.Second)
+	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
 	defer cancel()
 	if got, err := e.Request(ctx, "s", []byte("hi")); err != nil || string(got) != "hi!" {
 		t.Fatalf("%q %v", got, err)
@@ -57,8 +57,8 @@ func TestAWakeReachesWhoWaitsForIt(t *testing.T) {
 	for _, c := range []<-chan struct{}{mine, events} {
 		select {
 		case <-c:
-		case <-time.After(5 * time.Second):
-			t.Fatal("no wake within 5 s")
+		case <-time.After(time.Minute):
+			t.Fatal("no wake within a minute")
 		}
 	}
 	select {

@@ -13,6 +13,7 @@ import (
 	"github.com/lotuscloud/hcp/cluster"
 	"github.com/lotuscloud/hcp/drivers/sim/simapi"
 	"github.com/lotuscloud/hcp/internal/clock"
+	"github.com/lotuscloud/hcp/internal/testenv"
 	"github.com/lotuscloud/hcp/persistence"
 	"github.com/lotuscloud/hcp/transport"
 )
@@ -68,7 +69,7 @@ func (s *several) add(name string) {
 	s.nodes[name], s.regs[name] = s.startNode(s.store, reg, wakes, log), reg
 	s.must(reg.Join(context.Background()))
 	s.left[name] = sync.OnceFunc(func() {
-		ctx, cancel := context.WithTimeout(context.Background(), 15*time.Second)
+		ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
 		defer cancel()
 		if err := s.nodes[name].Stop(ctx); err != nil {
 			s.t.Errorf("stop %s: %v", name, err)
@@ -149,12 +150,14 @@ func TestANodeThatComesTakesItsShareFromALivingOne(t *testing.T) {
 		name = fmt.Sprintf("b%d", i)
 	}
 	jobs := s.load(12)
+	was := s.regs["a"].Self().Incarnation
 	s.add(name)
 	began := clock.Real()
 	from := began.Mono()
 	s.eventually("the claim moves", func() bool { return s.owner() == name })
-	if took := began.Mono() - from; took > 5*time.Second {
-		t.Errorf("the claim moved after %s", took)
+	testenv.CheckSpeed(t, "the hand-over", began.Mono()-from, 5*time.Second)
+	if now := s.regs["a"].Self().Incarnation; now != was {
+		t.Errorf("the claim moved only after the old owner was evicted: its incarnation was %d and is %d", was, now)
 	}
 	jobs = append(jobs, s.create("late").Job)
 	s.allSucceed(jobs)

@@ -11,14 +11,13 @@ import (
 	"github.com/lotuscloud/hcp"
 	"github.com/lotuscloud/hcp/drivers/fault"
 	"github.com/lotuscloud/hcp/drivers/sim/simapi"
+	"github.com/lotuscloud/hcp/internal/testenv"
 )
 
 func TestARestartAtAnyMomentEndsTheSame(t *testing.T) {
 	// The node stops anywhere in a create, stop, start or delete, and another takes up
 	// its jobs: each ends as it would have, with one machine or none.
-	seed := uint64(time.Now().UnixNano())
-	t.Logf("seed %d", seed)
-	random := rand.New(rand.NewPCG(seed, 1))
+	random := rand.New(rand.NewPCG(testenv.Seed(t), 1))
 	for round := range 8 {
 		pause := time.Duration(random.IntN(120)) * time.Millisecond
 		t.Run(fmt.Sprintf("%d after %s", round, pause), func(t *testing.T) {

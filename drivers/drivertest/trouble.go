@@ -175,7 +175,7 @@ func (s *suite) cancelled() {
 	defer cancel()
 	done := make(chan error, 1)
 	go func() { _, err := s.d.Get(ctx, v.ref); done <- err }()
-	late := time.NewTimer(3 * time.Second)
+	late := time.NewTimer(15 * time.Second) // half of the default call timeout, so only the context can end it
 	defer late.Stop()
 	select {
 	case err := <-done:

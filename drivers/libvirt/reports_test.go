@@ -13,6 +13,7 @@ import (
 	"github.com/lotuscloud/hcp/drivers"
 	"github.com/lotuscloud/hcp/drivers/libvirt"
 	"github.com/lotuscloud/hcp/internal/clock"
+	"github.com/lotuscloud/hcp/internal/testenv"
 )
 
 // The numbers are those of the list of public reports on libvirt tools; each
@@ -195,8 +196,8 @@ func TestReport07_StoppedLibvirtdIsBoundedAndRecovers(t *testing.T) {
 		return hcp.Errorf(hcp.CodeProviderUnavailable, "unreachable", "named")
 	}, hcp.CodeProviderUnavailable)
 	resume()
-	eventually(t, 20*time.Second, "the driver recovers", func() bool { _, err := l.Get(t.Context(), ref); return err == nil })
-	eventually(t, 10*time.Second, "goroutines are back at their number", func() bool { return runtime.NumGoroutine() <= base+4 })
+	eventually(t, time.Minute, "the driver recovers", func() bool { _, err := l.Get(t.Context(), ref); return err == nil })
+	eventually(t, time.Minute, "goroutines are back at their number", func() bool { return runtime.NumGoroutine() <= base+4 })
 }
 
 func bounded(t testing.TB, what string, call func() error, codes ...hcp.Code) {
@@ -207,9 +208,8 @@ func bounded(t testing.TB, what string, call func() error, codes ...hcp.Code) {
 	if !slices.Contains(codes, hcp.CodeOf(err)) {
 		t.Errorf("%s gave %v, want one of %v", what, err, codes)
 	}
-	if took > 5*time.Second { // twice the deadline and the machine's load
-		t.Errorf("%s took %s with a deadline of 2 s", what, took)
-	}
+	// libvirtd stays stopped until the call has returned, so only the driver's deadline can end it.
+	testenv.CheckSpeed(t, what+" with a deadline of 2 s", took, 5*time.Second)
 }
 
 // After a reconnect no events came: all looked well.
@@ -246,17 +246,17 @@ func TestReport08_EventsComeAfterTwoRestartsOfLibvirtd(t *testing.T) {
 		if _, err := script("restart", one.name); err != nil {
 			t.Fatal(err)
 		}
-		eventually(t, 20*time.Second, "the driver recovers", func() bool { _, err := l.Get(t.Context(), ref); return err == nil })
+		eventually(t, time.Minute, "the driver recovers", func() bool { _, err := l.Get(t.Context(), ref); return err == nil })
 	}
 	settle()
 	// the subscription is there once it says "look at everything"
-	waitFor(t, hints, "", 15*time.Second)
+	waitFor(t, hints, "", time.Minute)
 	pause(ctx, 2*time.Second)
 	for len(hints) > 0 {
 		<-hints
 	}
 	one.virsh(t, "destroy", ref.ID)
-	waitFor(t, hints, s.VM, 2*time.Second)
+	waitFor(t, hints, s.VM, time.Minute)
 	var seen drivers.Observation
 	_, err = l.Inventory(t.Context(), func(o drivers.Observation) error {
 		if o.VM == s.VM {
@@ -312,9 +312,7 @@ func TestReport12_ForcedStopOfAStoppedQEMUIsBoundedAndTruthful(t *testing.T) {
 	one.sh(t, "pkill", "-STOP", "-f", "guest="+s.Name+",")
 	began := clock.Real().Now()
 	_, err := l.Stop(t.Context(), tok(s.VM, "stop"), ref, hcp.StopForce)
-	if took := clock.Real().Now().Sub(began); took > 40*time.Second {
-		t.Errorf("the forced stop took %s", took)
-	}
+	testenv.CheckSpeed(t, "the forced stop", clock.Real().Now().Sub(began), 40*time.Second)
 	_, perr := script("exec", one.name, "pgrep", "-f", "guest="+s.Name+",")
 	runs := perr == nil
 	o := l.get(ref)

@@ -219,7 +219,7 @@ func TestSSHSessionsEndWithTheirConnections(t *testing.T) {
 		t.Fatal(err)
 	}
 	for range 20 {
-		ctx, cancel := context.WithTimeout(t.Context(), 5*time.Second)
+		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 		s, err := openSession(ctx, d.hosts[0].ep)
 		cancel()
 		if err != nil {
@@ -230,7 +230,7 @@ func TestSSHSessionsEndWithTheirConnections(t *testing.T) {
 	tick := time.NewTicker(20 * time.Millisecond)
 	defer tick.Stop()
 	for i := 0; p.sessions.Load() > 0; i++ {
-		if <-tick.C; i > 250 {
+		if <-tick.C; i > 3000 {
 			t.Fatalf("%d SSH sessions are left", p.sessions.Load())
 		}
 	}

@@ -16,6 +16,7 @@ import (
 	"github.com/lotuscloud/hcp/drivers"
 	"github.com/lotuscloud/hcp/drivers/libvirt"
 	"github.com/lotuscloud/hcp/internal/clock"
+	"github.com/lotuscloud/hcp/internal/testenv"
 )
 
 // fake is a libvirtd that speaks frames and misbehaves as told. Needs no packages.
@@ -156,7 +157,7 @@ func TestABadFrameLengthEndsTheConnectionAndNotTheProcess(t *testing.T) {
 			if grown := after.TotalAlloc - before.TotalAlloc; grown > 256<<20 {
 				t.Errorf("%d MiB were allocated for a length", grown>>20)
 			}
-			eventually(t, 5*time.Second, "the connection is closed", func() bool { return f.open.Load() == 0 })
+			eventually(t, time.Minute, "the connection is closed", func() bool { return f.open.Load() == 0 })
 		})
 	}
 }
@@ -174,14 +175,13 @@ func TestASilentHostIsGivenUpAtTheDeadline(t *testing.T) {
 		if !hcp.IsCode(err, hcp.CodeProviderTimeout) && !hcp.IsCode(err, hcp.CodeProviderUnavailable) {
 			t.Fatalf("a silent host gave %v", err)
 		}
-		if took := clock.Real().Now().Sub(began); took > 3*time.Second {
-			t.Fatalf("the call took %s with a deadline of 0.5 s", took)
-		}
+		// The host never answers and the context has no deadline, so the driver's own ended the call.
+		testenv.CheckSpeed(t, "a call with a deadline of 0.5 s", clock.Real().Now().Sub(began), 3*time.Second)
 	}
 	if err := d.Close(); err != nil {
 		t.Fatal(err)
 	}
-	eventually(t, 5*time.Second, "goroutines are back at their number", func() bool { return runtime.NumGoroutine() <= base+1 })
+	eventually(t, time.Minute, "goroutines are back at their number", func() bool { return runtime.NumGoroutine() <= base+1 })
 }
 
 // The server works on five requests of a client at once and queues the rest,
@@ -264,7 +264,7 @@ func TestWatchSaysLookAtEverythingAfterItSubscribed(t *testing.T) {
 	hints := make(chan hcp.VMID, 100)
 	ended := make(chan error, 1)
 	go func() { ended <- d.(drivers.Watcher).Watch(ctx, func(vm hcp.VMID) { hints <- vm }) }()
-	limit := time.NewTimer(5 * time.Second)
+	limit := time.NewTimer(time.Minute)
 	defer limit.Stop()
 	for all := false; !all; {
 		select {

@@ -20,12 +20,12 @@ func notASim(t testing.TB) string {
 	return hs.URL
 }
 
-// eventually looks until f is true, for at most five seconds.
+// eventually looks until f is true, for at most a minute.
 func eventually(t testing.TB, what string, f func() bool) {
 	t.Helper()
 	tick := time.NewTicker(5 * time.Millisecond)
 	defer tick.Stop()
-	end := time.NewTimer(5 * time.Second)
+	end := time.NewTimer(time.Minute)
 	defer end.Stop()
 	for !f() {
 		select {

@@ -12,6 +12,7 @@ import (
 	"github.com/lotuscloud/hcp"
 	"github.com/lotuscloud/hcp/internal/clock"
 	"github.com/lotuscloud/hcp/internal/ident"
+	"github.com/lotuscloud/hcp/internal/testenv"
 	"github.com/lotuscloud/hcp/persistence"
 	"github.com/lotuscloud/hcp/persistence/postgres"
 	"github.com/lotuscloud/hcp/persistence/postgres/pgtest"
@@ -40,9 +41,7 @@ func TestARestartUnderLoadLosesNothingAndIsShort(t *testing.T) {
 			return err
 		})
 		t.Logf("%s %d: PostgreSQL was away for %s, nothing was acknowledged for %s", how.name, round, down.Round(time.Millisecond), gap.Round(time.Millisecond))
-		if gap > down+2*time.Second {
-			t.Errorf("%s %d: the outage was %s, PostgreSQL was away for %s", how.name, round, gap, down)
-		}
+		testenv.CheckSpeed(t, "the outage after a "+how.name, gap, down+2*time.Second)
 		must(t, eventually(t, func() error { return a.Renew(t.Context(), "n1", member, true, time.Minute) }))
 	}
 	l.end()
@@ -65,9 +64,11 @@ func TestACutNetworkEndsInTimeAndIsOverWhenRepaired(t *testing.T) {
 		t.Helper()
 		began := mono()
 		err := fn(t.Context())
-		if took := mono() - began; took > limit || !hcp.IsCode(err, hcp.CodeUnavailable) && !errors.Is(err, persistence.ErrUnknownOutcome) {
-			t.Errorf("%s: %v after %s, want an error within %s", what, err, took, limit)
+		// The network stays cut until every call has returned, so each ends by its own limit.
+		if !hcp.IsCode(err, hcp.CodeUnavailable) && !errors.Is(err, persistence.ErrUnknownOutcome) {
+			t.Errorf("%s: %v, want UNAVAILABLE or an unknown outcome", what, err)
 		}
+		testenv.CheckSpeed(t, what, mono()-began, limit)
 	}
 	p.stall()
 	var wg sync.WaitGroup
@@ -97,9 +98,7 @@ func TestACutNetworkEndsInTimeAndIsOverWhenRepaired(t *testing.T) {
 		"renew":  func() error { return s.Renew(t.Context(), "n1", member, true, time.Minute) },
 	} {
 		must(t, eventually(t, fn))
-		if took := mono() - began; took > 2*time.Second {
-			t.Errorf("%s: %s after the repair", what, took)
-		}
+		testenv.CheckSpeed(t, what+" after the repair", mono()-began, 2*time.Second)
 	}
 	checkBooks(t, s, nil)
 }

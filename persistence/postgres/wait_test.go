@@ -11,7 +11,7 @@ func eventually(tb testing.TB, fn func() error) error {
 	tb.Helper()
 	tick := time.NewTicker(20 * time.Millisecond)
 	defer tick.Stop()
-	limit := time.NewTimer(15 * time.Second)
+	limit := time.NewTimer(time.Minute)
 	defer limit.Stop()
 	for {
 		err := fn()
@@ -20,7 +20,7 @@ func eventually(tb testing.TB, fn func() error) error {
 		}
 		select {
 		case <-limit.C:
-			return fmt.Errorf("not within 15 s: %w", err)
+			return fmt.Errorf("not within a minute: %w", err)
 		case <-tick.C:
 		}
 	}

@@ -32,6 +32,12 @@ func TestDiskIsFullUnderLoad(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
+		harness.Eventually(t, time.Minute, "the store refuses writes", func() string {
+			if r := p.Nodes[0].Ops.Post("/v1/ops/clusters/"+tr.busy().Cluster+"/probe", "", nil); r.Status != http.StatusServiceUnavailable {
+				return r.String()
+			}
+			return ""
+		})
 		// A call that is refused all the time is in no log yet: the log is read at the end.
 		harness.Pause(2*time.Second + time.Duration(random.Int64N(int64(3*time.Second))))
 		if err := free(); err != nil {
@@ -40,7 +46,7 @@ func TestDiskIsFullUnderLoad(t *testing.T) {
 		fmt.Printf("the disk was full from %.1f s to %.1f s\n", began.Seconds(), tr.now().Seconds())
 		viewers.await(time.Minute)
 	}
-	harness.Pause(time.Second)
+	tr.awaitUpdates(time.Minute)
 	refused := 0
 	for _, c := range tr.judge().calls {
 		for _, try := range c.Tries {

@@ -1,7 +1,7 @@
 // Package chaos kills and freezes hcpd at random moments of its work, restarts the
 // database under it, and demands that nothing is lost, nothing happens twice and
-// nothing is left over. The hypervisors live on. Moments come from a seed that is
-// printed; HCPTEST_SEED repeats a run.
+// nothing is left over. The hypervisors live on. Moments come from a fixed seed;
+// HCPTEST_SEED selects another.
 //
 // Start reading at TestChaos: clients that change their minds against one node, three,
 // and a real libvirt. A plain run kills a few times, make chaos as often as

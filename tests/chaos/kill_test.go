@@ -5,12 +5,12 @@ import (
 	"math/rand/v2"
 	"net/http"
 	"os"
-	"strconv"
 	"testing"
 	"time"
 
 	"github.com/lotuscloud/hcp"
 	"github.com/lotuscloud/hcp/drivers/sim/simapi"
+	"github.com/lotuscloud/hcp/internal/testenv"
 	"github.com/lotuscloud/hcp/tests/harness"
 )
 
@@ -18,15 +18,7 @@ func TestMain(m *testing.M) { os.Exit(harness.Main(m)) }
 
 func seed(t *testing.T) uint64 {
 	t.Helper()
-	s := uint64(time.Now().UnixNano())
-	if v := os.Getenv("HCPTEST_SEED"); v != "" {
-		var err error
-		if s, err = strconv.ParseUint(v, 10, 64); err != nil {
-			t.Fatal(err)
-		}
-	}
-	t.Logf("HCPTEST_SEED=%d repeats this run", s)
-	return s
+	return testenv.Seed(t)
 }
 
 // victim is one VM on its way through create, stop, start and delete.

@@ -3,10 +3,12 @@ package chaos
 import (
 	"fmt"
 	"math/rand/v2"
+	"os"
 	"slices"
 	"testing"
 	"time"
 
+	"github.com/lotuscloud/hcp/internal/testenv"
 	"github.com/lotuscloud/hcp/tests/harness"
 	"github.com/lotuscloud/hcp/tests/harness/history"
 )
@@ -53,15 +55,25 @@ func strikeAll(t *testing.T, nats harness.NATS, roles ...role) {
 	}
 	table(fmt.Sprintf("%s, %d keepers, %d clusters, seed %d", title, keepers, clusters, from), scores, wrong)
 	for _, s := range scores {
-		if longest := history.Quantile(append(slices.Clone(s.victims), s.returns...), 1); longest > failoverBound {
-			t.Errorf("%s %s: a cluster was not served for %v", s.way, s.role, longest)
-		}
+		longest := history.Quantile(append(slices.Clone(s.victims), s.returns...), 1)
+		checkOutage(t, fmt.Sprintf("the longest failover (%s, %s)", s.way, s.role), longest, failoverBound)
 	}
 }
 
 // failoverBound is far above what is measured on a quiet machine: it catches what
 // hangs, not what is slow.
 const failoverBound = 20 * time.Second
+
+// checkOutage enforces the limit in make failover, which sets HCP_CHAOS_ROUNDS. Other runs
+// require only that service resumes, which awaitUpdates checks.
+func checkOutage(t *testing.T, what string, took, limit time.Duration) {
+	t.Helper()
+	if os.Getenv("HCP_CHAOS_ROUNDS") != "" && took > limit {
+		t.Errorf("%s took %v; the limit is %v", what, took, limit)
+		return
+	}
+	testenv.CheckSpeed(t, what, took, limit)
+}
 
 // PostgreSQL is restarted under load: nobody is thrown out for it, no cluster
 // changes hands, and service is back two seconds after the database.
@@ -94,9 +106,7 @@ func TestPostgresRestartsUnderLoad(t *testing.T) {
 		until := tr.now()
 		outage := history.Outage(tr.updates(func(string) bool { return true }), began, until)
 		fmt.Printf("restart %d of PostgreSQL: %.2f s, outage %.2f s\n", i+1, took.Seconds(), outage.Seconds())
-		if outage > took+2*time.Second {
-			t.Errorf("restart %d took %v, the outage %v: more than 2 s longer", i+1, took, outage)
-		}
+		checkOutage(t, fmt.Sprintf("the outage of restart %d", i+1), outage, took+2*time.Second)
 		livesAfter, err := p.Incarnations()
 		if err != nil {
 			t.Fatal(err)

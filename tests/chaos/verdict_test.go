@@ -62,7 +62,7 @@ func (tr *traffic) examine(epochs []history.Epoch) verdict {
 		tr.t.Fatal("no VM was ever made")
 	}
 	stored.Project = stored.VMs[0].Project       // all callers are of one
-	harness.Poll(10*time.Second, func() string { // the reader may be a moment behind
+	harness.Poll(60*time.Second, func() string { // the reader may be a moment behind
 		stored.Streamed, _ = tr.reader.Seen()
 		if found := history.Check(nil, history.Stored{Events: stored.Events, Streamed: stored.Streamed, Project: stored.Project}); len(found) > 0 {
 			return found[0].String()

@@ -18,8 +18,10 @@ import (
 	"time"
 
 	"github.com/lotuscloud/hcp"
+	"github.com/lotuscloud/hcp/api/auth"
 	"github.com/lotuscloud/hcp/api/auth/authtest"
 	v1 "github.com/lotuscloud/hcp/api/v1"
+	"github.com/lotuscloud/hcp/internal/testenv"
 	"github.com/lotuscloud/hcp/tests/harness"
 )
 
@@ -193,6 +195,7 @@ func TestAPersonSignsInWithABrowser(t *testing.T) {
 
 // H13: a revoked key went on to work. Two gateways, a loop at each, and an open stream.
 func TestH13_ARevokedKeyEndsEverywhereWithinFiveSeconds(t *testing.T) {
+	t.Parallel()
 	p := harness.StartPlane(t, harness.PlaneOptions{})
 	key := program(t, p.Nodes[0].Ops, "loop", "project-viewer", p.Ready.Project)
 	token := exchange(t, p.Nodes[1].P, key)
@@ -204,6 +207,7 @@ func TestH13_ARevokedKeyEndsEverywhereWithinFiveSeconds(t *testing.T) {
 	}()
 	var mu sync.Mutex
 	last := map[int]time.Time{} // the last 2xx of each node
+	refusals := map[int]int{}   // the 401s of each node since then
 	stop := make(chan struct{})
 	var loops sync.WaitGroup
 	for i, n := range p.Nodes {
@@ -216,15 +220,23 @@ func TestH13_ARevokedKeyEndsEverywhereWithinFiveSeconds(t *testing.T) {
 					return
 				case <-tick.C:
 				}
-				if r := n.P.Do(p.Context(), harness.Request{Method: http.MethodGet, Path: "/vms", Token: token}); r.Status == http.StatusOK {
-					mu.Lock()
+				r := n.P.Do(p.Context(), harness.Request{Method: http.MethodGet, Path: "/vms", Token: token})
+				mu.Lock()
+				switch _, hasWorked := last[i]; {
+				case r.Status == http.StatusOK && refusals[i] > 0:
+					t.Errorf("%s accepted the token again after it had refused it", n.Name)
+				case r.Status == http.StatusOK:
 					last[i] = time.Now()
-					mu.Unlock()
+				case r.Status == http.StatusUnauthorized && hasWorked:
+					refusals[i]++
 				}
+				mu.Unlock()
 			}
 		})
 	}
-	harness.Eventually(t, 20*time.Second, "the token works at both", func() string {
+	stopLoops := sync.OnceFunc(func() { close(stop); loops.Wait() })
+	defer stopLoops()
+	harness.Eventually(t, time.Minute, "the token works at both", func() string {
 		mu.Lock()
 		defer mu.Unlock()
 		if len(last) < len(p.Nodes) {
@@ -238,19 +250,26 @@ func TestH13_ARevokedKeyEndsEverywhereWithinFiveSeconds(t *testing.T) {
 	revoked := time.Now()
 	select {
 	case <-streamEnded:
-		t.Logf("the stream at the other node ended after %s", time.Since(revoked))
-	case <-time.After(5 * time.Second):
+		testenv.CheckSpeed(t, "ending the stream at the other node", time.Since(revoked), 5*time.Second)
+	case <-time.After(time.Minute):
 		t.Error("the stream at the other node goes on")
 	}
-	<-time.After(time.Until(revoked.Add(6 * time.Second))) // what is still answered then is the defect
-	close(stop)
-	loops.Wait()
-	for i, at := range last {
-		if late := at.Sub(revoked); late > 5*time.Second {
-			t.Errorf("%s answered %s after the revocation", p.Nodes[i].Name, late)
-		} else {
-			t.Logf("%s answered last %s after the revocation", p.Nodes[i].Name, late)
+	harness.Eventually(t, time.Minute, "both nodes keep refusing the token", func() string {
+		mu.Lock()
+		defer mu.Unlock()
+		for i, n := range p.Nodes {
+			if refusals[i] < 50 {
+				return fmt.Sprintf("%s has refused it %d times", n.Name, refusals[i])
+			}
 		}
+		return ""
+	})
+	stopLoops()
+	for i, at := range last {
+		testenv.CheckSpeed(t, "the revocation at "+p.Nodes[i].Name, at.Sub(revoked), 5*time.Second)
+	}
+	if auth.AccessTTL > 5*time.Second {
+		t.Errorf("a node caches access decisions for %v, want 5 s at most", auth.AccessTTL)
 	}
 	if r := p.Nodes[1].P.Do(t.Context(), harness.Request{Method: http.MethodPost, Path: "/v1/token", Token: "-", Body: map[string]any{"access_key": key.AccessKey}}); r.Status != http.StatusUnauthorized {
 		t.Errorf("the key is exchanged again: %s", r)

@@ -1,7 +1,9 @@
 package e2e
 
 import (
+	"database/sql"
 	"encoding/json"
+	"fmt"
 	"net"
 	"net/http"
 	"os"
@@ -13,6 +15,7 @@ import (
 
 	"github.com/lotuscloud/hcp"
 	v1 "github.com/lotuscloud/hcp/api/v1"
+	_ "github.com/lotuscloud/hcp/persistence/sqlite" // registers the SQL driver
 	"github.com/lotuscloud/hcp/tests/harness"
 )
 
@@ -79,7 +82,17 @@ func TestH10_ACallThatDiesWithItsProcessIsClosed(t *testing.T) {
 	go func() {
 		done <- w.Ops.Post("/v1/ops/clusters", "", map[string]any{"name": "silent", "driver": "sim", "endpoint": "http://" + silent.Addr().String()})
 	}()
-	harness.Pause(1500 * time.Millisecond)
+	db, err := sql.Open("sqlite", "file:"+filepath.Join(w.Dir, "data", "hcp.db")+"?mode=ro")
+	ok(t, err)
+	harness.Eventually(t, time.Minute, "the call is recorded as open", func() string {
+		var open int
+		err := db.QueryRowContext(t.Context(), `select count(*) from audit_open where instr(body, 'ops.cluster.register')`).Scan(&open)
+		if err != nil || open == 0 {
+			return fmt.Sprintf("%d calls are open: %v", open, err)
+		}
+		return ""
+	})
+	ok(t, db.Close())
 	w.Kill()
 	if r := <-done; r.Err == nil {
 		t.Fatalf("it was answered before the kill: %s", r)

@@ -157,7 +157,7 @@ func TestE10_EveryStartIsJudgedByTheQuotaOfRunningVMs(t *testing.T) {
 			t.Fatalf("%d count as running, and none does", n)
 		}
 	}
-	harness.Eventually(t, 10*time.Second, "the project is told of its quota", func() string { // events are published behind the answer
+	harness.Eventually(t, time.Minute, "the project is told of its quota", func() string { // events are published behind the answer
 		var events v1.Page[v1.Event]
 		if r := w.P.Get("/history?types=quota.exceeded"); r.Status != http.StatusOK || r.Into(&events) != nil || len(events.Items) != 10 || events.Items[0].Data.Quota == nil {
 			return r.String()
@@ -184,7 +184,7 @@ func TestF03_WhatAClusterCannotDoIsRefusedAtOnce(t *testing.T) {
 		}
 		return ""
 	})
-	harness.Eventually(t, 10*time.Second, "a UEFI image is refused", func() string {
+	harness.Eventually(t, time.Minute, "a UEFI image is refused", func() string {
 		r := w.P.Post("/vms?dry_run=true", "dry", harness.VMSpec("web", harness.With("image", "tiny-uefi")))
 		if r.Status != http.StatusUnprocessableEntity {
 			return r.String()

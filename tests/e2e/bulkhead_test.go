@@ -9,6 +9,7 @@ import (
 	"github.com/lotuscloud/hcp"
 	"github.com/lotuscloud/hcp/drivers/sim/simapi"
 	"github.com/lotuscloud/hcp/drivers/sim/simctl"
+	"github.com/lotuscloud/hcp/internal/testenv"
 	"github.com/lotuscloud/hcp/tests/harness"
 )
 
@@ -16,7 +17,9 @@ import (
 // so did the API. Beside one that hangs on every call, with 100 jobs waiting for it,
 // another's creates make the same calls, wait behind nobody, and take no longer.
 func TestAHungHypervisorSlowsNobodyElse(t *testing.T) {
-	w := system(t, harness.Options{Env: map[string]string{"HCP_PROVIDER__CALL_TIMEOUT": "20s"}})
+	t.Parallel()
+	// No hung call times out, so a create or a read that waited behind one would never end.
+	w := system(t, harness.Options{Env: map[string]string{"HCP_PROVIDER__CALL_TIMEOUT": "10m"}})
 	quiet := w.AddSim("quiet", "quiet")
 	beside(t, w, quiet, "warm") // first uses of everything
 	alone := beside(t, w, quiet, "alone")
@@ -29,7 +32,7 @@ func TestAHungHypervisorSlowsNobodyElse(t *testing.T) {
 	for _, r := range stuck {
 		harness.Accepted(t, r)
 	}
-	harness.Eventually(t, 20*time.Second, "calls hang", func() string {
+	harness.Eventually(t, time.Minute, "calls hang", func() string {
 		var e hcp.Explanation
 		if r := w.P.Get("/vms/stuck-0/explain"); r.Into(&e) != nil || e.InFlight == nil && e.HeldBy == nil {
 			return r.String()
@@ -45,13 +48,14 @@ func TestAHungHypervisorSlowsNobodyElse(t *testing.T) {
 	if together.waited > 0 {
 		t.Errorf("%d looks found a create that waits behind others of another hypervisor", together.waited)
 	}
-	if together.create > 3*alone.create+2*time.Second || together.read > 3*alone.read+time.Second {
-		t.Errorf("beside a hung hypervisor the slowest create took %v and the slowest read %v; alone %v and %v",
-			together.create, together.read, alone.create, alone.read)
+	if j := w.P.Job(t, harness.Accepted(t, stuck[0]).JobID); j.State.Final() {
+		t.Errorf("a job of the hung hypervisor ended before the others did: %s", harness.DescribeJob(j))
 	}
+	testenv.CheckSpeed(t, "the slowest create beside a hung hypervisor", together.create, 3*alone.create+2*time.Second)
+	testenv.CheckSpeed(t, "the slowest read beside a hung hypervisor", together.read, 3*alone.read+time.Second)
 
 	ok(t, w.Sim.Clear(t.Context()))
-	_, err := w.Sim.Release(t.Context(), "*")
+	_, err := w.Sim.Release(t.Context(), "")
 	ok(t, err)
 	for _, r := range stuck {
 		w.P.Ends(t, harness.Accepted(t, r).JobID, 120*time.Second)

@@ -92,7 +92,15 @@ func TestH07_APasswordIsNowhereToBeFound(t *testing.T) {
 	if r := w.Ops.Post("/v1/ops/clusters", "", body); r.Status != http.StatusBadRequest || bytes.Contains(r.Body, []byte(secret)) {
 		t.Errorf("a wrong body is answered with %s", r)
 	}
-	harness.Pause(3 * time.Second) // probes with it fail meanwhile, and say so
+	for i := range 3 {
+		harness.Eventually(t, time.Minute, "a probe with the password has failed and is recorded", func() string {
+			var c hcp.ClusterView
+			if r := w.Ops.Get("/v1/ops/clusters/" + name("lab", i)); r.Into(&c) != nil || c.Reachability == nil || c.Reachability.Reason == "" {
+				return r.String()
+			}
+			return ""
+		})
+	}
 	forms := [][]byte{[]byte(secret), []byte(base64.StdEncoding.EncodeToString([]byte(secret)))[:20], []byte(hex.EncodeToString([]byte(secret)))}
 	look := func(where string, b []byte) {
 		for _, form := range forms {

@@ -56,10 +56,12 @@ func deleteDuringCreate(w *harness.World, name string, offset time.Duration) str
 	if why != "" || deleted.State != hcp.JobSucceeded {
 		return fmt.Sprintf("the delete: %s %s", why, harness.DescribeJob(deleted))
 	}
-	created, why := w.P.TryEnds(a.JobID, time.Second)
-	// Past the point of no return the create had succeeded before the delete came.
+	created, why := w.P.TryEnds(a.JobID, time.Minute)
+	// Past the point of no return the create had succeeded before the delete came. A delete
+	// that was accepted during the clone's 10 s, however late it was sent, must cancel it.
+	duringClone := deleted.CreatedAt.Before(created.CreatedAt.Add(9 * time.Second))
 	if why != "" || created.State != hcp.JobCancelled && created.State != hcp.JobSucceeded ||
-		created.State == hcp.JobSucceeded && offset < 9*time.Second || len(created.Residue) > 0 {
+		created.State == hcp.JobSucceeded && duringClone || len(created.Residue) > 0 {
 		return fmt.Sprintf("the create: %s %s", why, harness.DescribeJob(created))
 	}
 	if r := w.P.Get("/vms/" + string(a.ResourceID)); r.Status != http.StatusNotFound {

@@ -14,6 +14,7 @@ import (
 
 	"github.com/lotuscloud/hcp"
 	"github.com/lotuscloud/hcp/drivers/sim/simapi"
+	"github.com/lotuscloud/hcp/internal/testenv"
 	"github.com/lotuscloud/hcp/tests/harness"
 )
 
@@ -78,6 +79,7 @@ func TestG11_EveryFaultOfAHypervisorIsOneOfTheCatalogue(t *testing.T) {
 
 // H17: a reader that read slowly held the others up, or lost events without a word.
 func TestH17_ASlowReaderIsCutOffAndNobodyWaits(t *testing.T) {
+	t.Parallel()
 	w := system(t, harness.Options{})
 	conn, err := net.Dial("tcp", strings.TrimPrefix(w.Ready.URL, "http://"))
 	ok(t, err)
@@ -95,15 +97,18 @@ func TestH17_ASlowReaderIsCutOffAndNobodyWaits(t *testing.T) {
 	defer slow.Stop()
 	vm := w.P.Made(t, "web", harness.With("power", "stopped"))
 	isCut := false
-	for began := time.Now(); !isCut && time.Since(began) < 90*time.Second; {
+	var longest time.Duration
+	for began := time.Now(); !isCut && time.Since(began) < 5*time.Minute; {
 		a := harness.Accepted(t, w.P.Post("/vms/"+string(vm.ID)+"/refresh", "", nil))
 		w.P.Succeeds(t, a.JobID, 30*time.Second)
-		harness.Eventually(t, 5*time.Second, "the quick reader hears of the job", func() string {
+		ended := time.Now()
+		harness.Eventually(t, time.Minute, "the quick reader hears of the job", func() string {
 			if !strings.Contains(string(quick.bytes()), string(a.JobID)) {
 				return "not yet"
 			}
 			return ""
 		})
+		longest = max(longest, time.Since(ended))
 		select {
 		case <-slow.C:
 			_, err := conn.Read(first[:1])
@@ -111,6 +116,7 @@ func TestH17_ASlowReaderIsCutOffAndNobodyWaits(t *testing.T) {
 		default:
 		}
 	}
+	testenv.CheckSpeed(t, "the slowest event of the quick reader", longest, 5*time.Second)
 	if !isCut {
 		t.Fatal("the slow reader was never cut off")
 	}

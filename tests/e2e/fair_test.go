@@ -3,18 +3,21 @@ package e2e
 import (
 	"context"
 	"net/http"
+	"strings"
 	"sync/atomic"
 	"testing"
 	"time"
 
 	"github.com/lotuscloud/hcp"
 	"github.com/lotuscloud/hcp/drivers/sim/simapi"
+	"github.com/lotuscloud/hcp/internal/testenv"
 	"github.com/lotuscloud/hcp/tests/harness"
 )
 
 // D14: of 20 parallel deploys some stayed in "starting" for minutes, and nobody
 // could see what they waited for.
 func TestD14_ManyCreatesGoInOrderAndShowTheirPlace(t *testing.T) {
+	t.Parallel()
 	over(t, manyCreatesGoInOrderAndShowTheirPlace)
 }
 
@@ -35,7 +38,10 @@ func manyCreatesGoInOrderAndShowTheirPlace(t *testing.T, on harness.Options) {
 	alone := w.P.Create(t, "alone")
 	single := took(w.P.Succeeds(t, alone.JobID, 60*time.Second))
 	jobs := make([]harness.Response, creates)
-	parallel(creates, func(i int) { jobs[i] = w.P.Post("/vms", name("key", i), harness.VMSpec(name("web", i))) })
+	const wave = creates / 2 // the first wave is accepted before the second is sent
+	for _, from := range []int{0, wave} {
+		parallel(wave, func(i int) { jobs[from+i] = w.P.Post("/vms", name("key", from+i), harness.VMSpec(name("web", from+i))) })
+	}
 	ids := make([]hcp.JobID, creates)
 	for i, r := range jobs {
 		ids[i] = harness.Accepted(t, r).JobID
@@ -62,23 +68,35 @@ func manyCreatesGoInOrderAndShowTheirPlace(t *testing.T, on harness.Options) {
 		t.Errorf("only %d of %d jobs showed their place in the queue", shown.Load(), creates)
 	}
 	var longest time.Duration
-	for _, id := range ids {
-		longest = max(longest, took(w.P.Succeeds(t, id, 120*time.Second)))
+	var firstWaveEnd time.Time
+	overtook := 0
+	for i, id := range ids {
+		j := w.P.Succeeds(t, id, 120*time.Second)
+		longest = max(longest, took(j))
+		switch {
+		case i < wave && j.FinishedAt.After(firstWaveEnd):
+			firstWaveEnd = *j.FinishedAt
+		case i >= wave && j.FinishedAt.Before(firstWaveEnd):
+			overtook++
+		}
 	}
 	enough()
+	t.Logf("%d creates of the second wave finished before the last of the first", overtook)
+	if overtook > wave/2 {
+		t.Errorf("%d of %d later creates overtook an earlier one, want %d at most", overtook, wave, wave/2)
+	}
 	if most := <-watched; most > atOnce || most < 2 {
 		t.Errorf("%d clones ran at the hypervisor at once, the cap is %d", most, atOnce)
 	}
 	t.Logf("one create alone took %v, the longest of %d at %d at once %v (%.1f times); %d places were shown",
 		single, creates, atOnce, longest, float64(longest)/float64(single), shown.Load())
 	const busy = 8 * time.Second // what a machine that does other things as well may add to 20 rounds
-	if longest > 25*single+busy {
-		t.Errorf("a create took %v, more than 25 times the %v of one alone", longest, single)
-	}
+	testenv.CheckSpeed(t, "the slowest create", longest, 25*single+busy)
 }
 
 // D18: a storm of sessions, until the hypervisor refused everybody.
 func TestD18_ManyJobsShareFewSessions(t *testing.T) {
+	t.Parallel()
 	everywhere(t, manyJobsShareFewSessions)
 }
 
@@ -122,8 +140,11 @@ func manyJobsShareFewSessions(t *testing.T, on harness.Options) {
 	if !w.Stop() {
 		t.Fatal("hcpd did not end by itself")
 	}
-	if took := time.Since(asked); took > 5*time.Second {
-		t.Errorf("hcpd took %v to end, want 5 s at most", took)
+	testenv.CheckSpeed(t, "stopping hcpd", time.Since(asked), 5*time.Second)
+	for _, timeout := range []string{"provider calls are under way yet", context.DeadlineExceeded.Error()} {
+		if _, stopping, _ := strings.Cut(w.Log(), "hcpd stops"); stopping == "" || strings.Contains(stopping, timeout) {
+			t.Errorf("hcpd did not stop before its shutdown timeouts: %q", stopping)
+		}
 	}
 	if s, err = w.Sim.Sessions(t.Context()); err != nil || s.Sessions != 0 {
 		t.Errorf("%d sessions are left behind (%v)", s.Sessions, err)
@@ -147,7 +168,7 @@ func aWrongPasswordIsNotTriedAgainAndAgain(t *testing.T, on harness.Options) {
 	ok(t, w.Sim.ExpireSessions(t.Context()))
 	began := time.Now()
 	a := harness.Accepted(t, w.P.Post("/vms/web/stop", "", map[string]any{"mode": "force"}))
-	harness.Eventually(t, 10*time.Second, "the cluster is shown with auth_failed", func() string {
+	harness.Eventually(t, time.Minute, "the cluster is shown with auth_failed", func() string {
 		r := w.Ops.Get("/v1/ops/clusters/" + w.Cluster())
 		var c hcp.ClusterView
 		if err := r.Into(&c); err != nil {

@@ -130,7 +130,7 @@ func TestB10_AnUploadThatIsGivenUpLeavesNothing(t *testing.T) {
 		}
 		return ""
 	})
-	harness.Eventually(t, 10*time.Second, "no byte is left", func() string {
+	harness.Eventually(t, time.Minute, "no byte is left", func() string {
 		if left := files(t, w); len(left) > 0 {
 			return fmt.Sprint(left)
 		}

@@ -1,6 +1,7 @@
 package e2e
 
 import (
+	"context"
 	"fmt"
 	"net/http"
 	"net/url"
@@ -10,6 +11,7 @@ import (
 
 	"github.com/lotuscloud/hcp"
 	v1 "github.com/lotuscloud/hcp/api/v1"
+	"github.com/lotuscloud/hcp/internal/testenv"
 	"github.com/lotuscloud/hcp/tests/harness"
 	"github.com/lotuscloud/hcp/tests/harness/history"
 )
@@ -86,6 +88,7 @@ func TestE03_ParallelCreatesAtTwoGatewaysNeverPassTheQuota(t *testing.T) {
 // What one node hands out is good at the other: a token of a page, a cursor, an
 // access token, a job to wait for.
 func TestWhatOneNodeHandsOutIsGoodAtTheOther(t *testing.T) {
+	t.Parallel()
 	p := harness.StartPlane(t, harness.PlaneOptions{Sims: 4})
 	const n = 24
 	jobs := make([]harness.Response, n)
@@ -94,21 +97,32 @@ func TestWhatOneNodeHandsOutIsGoodAtTheOther(t *testing.T) {
 	})
 
 	t.Run("a job is waited for at both", func(t *testing.T) {
-		ok(t, p.Sims[0].Control.Delay(t.Context(), "power_off", 3*time.Second))
+		ok(t, p.Sims[0].Control.HangTask(t.Context(), "power_off", 1))
 		first := harness.Accepted(t, jobs[0])
 		p.Nodes[1].P.Succeeds(t, first.JobID, 60*time.Second)
 		a := harness.Accepted(t, p.Nodes[0].P.Post("/vms/"+string(first.ResourceID)+"/stop", "", map[string]any{"mode": "force"}))
+		// The client gives up before the wait's own timeout, so only the job's end can answer it.
+		ctx, cancel := context.WithTimeout(t.Context(), 55*time.Second)
+		defer cancel()
+		waited := make(chan harness.Response, 1)
+		go func() {
+			waited <- p.Nodes[1].P.Do(ctx, harness.Request{Method: http.MethodGet, Path: "/jobs/" + string(a.JobID) + "/wait?timeout=60s"})
+		}()
 		var j hcp.JobView
 		if r := p.Nodes[0].P.Get("/jobs/" + string(a.JobID) + "/wait?timeout=1s"); r.Into(&j) != nil || j.State.Final() {
 			t.Fatalf("the wait ended early: %s", r)
 		}
+		harness.Eventually(t, time.Minute, "the hung task is released", func() string {
+			if n, err := p.Sims[0].Control.Release(t.Context(), "power_off"); err != nil || n == 0 {
+				return fmt.Sprintf("%d were released: %v", n, err)
+			}
+			return ""
+		})
 		began := time.Now()
-		if r := p.Nodes[1].P.Get("/jobs/" + string(a.JobID) + "/wait?timeout=30s"); r.Into(&j) != nil || j.State != hcp.JobSucceeded {
+		if r := <-waited; r.Into(&j) != nil || j.State != hcp.JobSucceeded {
 			t.Fatalf("the wait at the other node: %s", r)
 		}
-		if took := time.Since(began); took > 10*time.Second {
-			t.Errorf("the wait at the other node took %v for a job of 3 s", took)
-		}
+		testenv.CheckSpeed(t, "the wait at the other node", time.Since(began), 7*time.Second)
 		again := harness.Accepted(t, p.Nodes[1].P.Post("/vms/"+string(first.ResourceID)+"/start", "", nil))
 		p.Nodes[0].P.Succeeds(t, again.JobID, 60*time.Second)
 	})

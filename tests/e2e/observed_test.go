@@ -155,7 +155,7 @@ func anOutageMakesThePowerUnknown(t *testing.T, on harness.Options) {
 			return e.Data.OldPower == was.Power && e.Data.NewPower == hcp.PowerUnknown
 		})
 		ok(t, w.Sim.Up(t.Context()))
-		harness.Eventually(t, 5*time.Second, "all is as it was", func() string {
+		harness.Eventually(t, time.Minute, "all is as it was", func() string {
 			for id, was := range before {
 				if v := w.P.VM(t, string(id)); v.Power != was.Power || v.State != was.State {
 					return fmt.Sprintf("%s is %s, power %s", v.Name, v.State, v.Power)
@@ -189,7 +189,7 @@ func inState(t *testing.T, w *harness.World, s hcp.State) []hcp.VMView {
 // oncePerVM waits for the events that match and demands n of each VM.
 func oncePerVM(t *testing.T, w *harness.World, typ hcp.EventType, of map[hcp.VMID]hcp.VMView, n int, match func(v1.Event, hcp.VMView) bool) {
 	t.Helper()
-	harness.Eventually(t, 5*time.Second, fmt.Sprintf("%s %d times of each VM", typ, n), func() string {
+	harness.Eventually(t, time.Minute, fmt.Sprintf("%s %d times of each VM", typ, n), func() string {
 		var page v1.Page[v1.Event]
 		if r := w.P.Get("/history?page_size=1000&types=" + string(typ)); r.Status != http.StatusOK || r.Into(&page) != nil {
 			return r.String()

@@ -170,7 +170,7 @@ func aTenantRecoversAVM(t *testing.T, on harness.Options) {
 		return look.String()
 	})
 	w.P.Succeeds(t, harness.Accepted(t, look).JobID, 60*time.Second)
-	if j := w.P.Ends(t, a.JobID, 10*time.Second); j.State != hcp.JobFailed || j.Error == nil || j.Error.Code != hcp.CodeProviderTimeout {
+	if j := w.P.Ends(t, a.JobID, time.Minute); j.State != hcp.JobFailed || j.Error == nil || j.Error.Code != hcp.CodeProviderTimeout {
 		t.Errorf("want a snapshot that failed for its deadline: %s", harness.DescribeJob(j))
 	}
 	v := w.P.VM(t, "web")

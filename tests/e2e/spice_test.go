@@ -40,7 +40,7 @@ func (l *lab) spice(t *testing.T) {
 	}
 	ok(t, viewer.Close())
 	ok(t, hcpctl.cmd.Wait()) // who leaves the main channel has left the console
-	harness.Eventually(t, 10*time.Second, "the audit log tells one start and one end", func() string {
+	harness.Eventually(t, time.Minute, "the audit log tells one start and one end", func() string {
 		code, out, errs := hcpctlAs(t, l.w, l.w.Ready.OpsToken, "audit", "list", "--kind", "console_ended", "-o", "json")
 		if code != 0 || strings.Count(out, "viewer_left") != 1 {
 			return out + errs

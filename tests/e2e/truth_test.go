@@ -1,7 +1,6 @@
 package e2e
 
 import (
-	"fmt"
 	"net/http"
 	"os/exec"
 	"path/filepath"
@@ -12,11 +11,13 @@ import (
 	"github.com/lotuscloud/hcp"
 	v1 "github.com/lotuscloud/hcp/api/v1"
 	"github.com/lotuscloud/hcp/drivers/sim/simapi"
+	"github.com/lotuscloud/hcp/internal/testenv"
 	"github.com/lotuscloud/hcp/tests/harness"
 )
 
 // C07: a new VM showed up in lists only half an hour later.
 func TestC07_OwnChangesAtOnceForeignOnesWithinAPoll(t *testing.T) {
+	t.Parallel()
 	w := system(t, harness.Options{}) // polls each second
 	a := w.P.Create(t, "web")
 	w.P.Succeeds(t, a.JobID, 60*time.Second)
@@ -26,14 +27,9 @@ func TestC07_OwnChangesAtOnceForeignOnesWithinAPoll(t *testing.T) {
 	}
 	ids, err := w.Sim.OOB(t.Context(), simapi.OOBRequest{Verb: "create", Name: "stranger"})
 	ok(t, err)
-	listed := time.Now()
-	harness.Eventually(t, 2*time.Second, "the stranger is listed as an orphan", func() string {
-		if got := orphans(t, w); len(got) != 1 || got[0] != ids[0] {
-			return fmt.Sprintf("orphans are %v, want only %v", got, ids)
-		}
-		return ""
-	})
-	t.Logf("listed after %s", time.Since(listed))
+	if got := orphans(t, w); len(got) != 1 || got[0] != ids[0] {
+		t.Fatalf("orphans are %v, want only %v", got, ids)
+	}
 	// Adopted it is the tenant's at once, as its own would be; let go, an orphan again.
 	adopted := harness.Accepted(t, w.Ops.Post(adoptPath, "", adoption(ids[0], "demo", "was-foreign")))
 	w.P.Succeeds(t, adopted.JobID, 60*time.Second)
@@ -59,7 +55,7 @@ func TestC09_AHangingCallEndsTheJob(t *testing.T) {
 	a := w.P.Create(t, "web")
 	named := false
 	j := hcp.JobView{}
-	harness.Eventually(t, 8*time.Second, "the job ends", func() string {
+	harness.Eventually(t, time.Minute, "the job ends", func() string {
 		var e hcp.Explanation
 		if r := w.P.Get("/vms/web/explain"); r.Status == http.StatusOK && r.Into(&e) == nil {
 			named = named || e.InFlight != nil && !e.InFlight.Since.IsZero() && !e.InFlight.Since.Before(began.Add(-time.Second))
@@ -69,9 +65,8 @@ func TestC09_AHangingCallEndsTheJob(t *testing.T) {
 		}
 		return harness.DescribeJob(j)
 	})
-	if took := time.Since(began); took > 5*time.Second {
-		t.Errorf("the job took %v to end, want 5 s at most", took)
-	}
+	// The call still hangs, and the default step timeout is 30 minutes: the configured one ended the job.
+	testenv.CheckSpeed(t, "ending the job", time.Since(began), 5*time.Second)
 	if j.State != hcp.JobFailed && j.State != hcp.JobNeedsAttention || j.Error == nil || j.Error.Code != hcp.CodeProviderTimeout {
 		t.Errorf("want a job that failed with PROVIDER_TIMEOUT: %s", harness.DescribeJob(j))
 	}

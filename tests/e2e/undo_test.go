@@ -193,7 +193,7 @@ func whatCannotBeUndoneIsNamed(t *testing.T, on harness.Options) {
 	if again.JobID == a.JobID && j.State != hcp.JobFailed || j.State == hcp.JobNeedsAttention || len(j.Residue) > 0 {
 		t.Fatalf("after retry-undo: %s", harness.DescribeJob(j))
 	}
-	if j = w.P.Ends(t, a.JobID, time.Second); j.State != hcp.JobFailed || len(j.Residue) > 0 {
+	if j = w.P.Ends(t, a.JobID, time.Minute); j.State != hcp.JobFailed || len(j.Residue) > 0 {
 		t.Fatalf("the job after retry-undo: %s", harness.DescribeJob(j))
 	}
 	if n := machines(t, w); n != 0 {

@@ -1,7 +1,6 @@
 package e2e
 
 import (
-	"encoding/json"
 	"net/http"
 	"slices"
 	"testing"
@@ -10,12 +9,14 @@ import (
 	"github.com/lotuscloud/hcp"
 	v1 "github.com/lotuscloud/hcp/api/v1"
 	"github.com/lotuscloud/hcp/drivers/sim/simapi"
+	"github.com/lotuscloud/hcp/internal/testenv"
 	"github.com/lotuscloud/hcp/tests/harness"
 )
 
 // I07: the list of 600 VMs of a vCenter took 13 minutes, and every page of it asked the
 // vCenter anew.
 func TestI07_AVCenterWithThousandsIsReadOnceAndAdoptedFrom(t *testing.T) {
+	t.Parallel()
 	const machines, adopted = 5000, 10
 	w := system(t, harness.Options{OnVSphere: true, Machines: machines, Env: map[string]string{"HCP_PROVIDER__CALL_TIMEOUT": "120s"}})
 	orphans := func() (list hcp.OrphanList) {
@@ -58,16 +59,14 @@ func TestI07_AVCenterWithThousandsIsReadOnceAndAdoptedFrom(t *testing.T) {
 	fastest := time.Hour
 	for range 30 {
 		began := time.Now()
-		if r := w.P.Get("/vms?page_size=100"); r.Status != http.StatusOK || !json.Valid(r.Body) {
+		var page v1.Page[hcp.VMView]
+		if r := w.P.Get("/vms?page_size=100"); r.Status != http.StatusOK || r.Into(&page) != nil || len(page.Items) != adopted {
 			t.Fatal(r)
 		}
 		fastest = min(fastest, time.Since(began))
 	}
 	ok(t, w.Sim.Up(t.Context()))
-	t.Logf("the first page took %v", fastest)
-	if fastest > 200*time.Millisecond {
-		t.Errorf("the first page took %v at best, want 200 ms", fastest)
-	}
+	testenv.CheckSpeed(t, "the fastest first page", fastest, 200*time.Millisecond)
 	if c, err := w.Sim.Count(t.Context(), simapi.OpMark); err != nil || c.Effects != adopted {
 		t.Errorf("%d markers were written for %d adoptions: %v", c.Effects, adopted, err)
 	}

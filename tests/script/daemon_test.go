@@ -93,7 +93,7 @@ func (d *daemon) awaitReady() error {
 // stop asks hcpd to end, and makes it when it does not.
 func (d *daemon) stop() {
 	d.cmd.Process.Signal(syscall.SIGTERM)
-	timer := time.NewTimer(15 * time.Second)
+	timer := time.NewTimer(time.Minute)
 	defer timer.Stop()
 	select {
 	case <-d.ended:

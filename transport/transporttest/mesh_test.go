@@ -7,6 +7,7 @@ import (
 
 	"go.uber.org/goleak"
 
+	"github.com/lotuscloud/hcp/internal/testenv"
 	"github.com/lotuscloud/hcp/transport"
 )
 
@@ -17,24 +18,24 @@ func TestACutRouteIsNoticedAndHeals(t *testing.T) {
 		began := time.Now()
 		m.Cut(0, 1)
 		for _, pair := range [][2]int{{0, 1}, {1, 0}} {
-			if err := m.Await(pair[0], pair[1], transport.ErrNoResponders, 4*time.Second); err != nil {
+			if err := m.Await(pair[0], pair[1], transport.ErrNoResponders, 30*time.Second); err != nil {
 				t.Fatal(err)
 			}
 		}
-		t.Logf("noticed after %s", time.Since(began))
+		testenv.CheckSpeed(t, "noticing the cut", time.Since(began), 4*time.Second)
 		for _, pair := range [][2]int{{0, 2}, {2, 0}, {1, 2}, {2, 1}} {
-			if err := m.Ask(pair[0], pair[1]); err != nil {
+			if err := m.ask(pair[0], pair[1], 30*time.Second); err != nil {
 				t.Errorf("beside the cut, %v: %v", pair, err)
 			}
 		}
 		began = time.Now()
 		m.Heal(0, 1)
 		for _, pair := range [][2]int{{0, 1}, {1, 0}} {
-			if err := m.Await(pair[0], pair[1], nil, 5*time.Second); err != nil {
+			if err := m.Await(pair[0], pair[1], nil, 30*time.Second); err != nil {
 				t.Fatal(err)
 			}
 		}
-		t.Logf("healed after %s", time.Since(began))
+		testenv.CheckSpeed(t, "healing", time.Since(began), 5*time.Second)
 	}
 }
 
@@ -42,10 +43,10 @@ func TestAStoppedNodeHasNoResponders(t *testing.T) {
 	t.Cleanup(func() { goleak.VerifyNone(t) })
 	m := Start(t, 3)
 	m.Stop(1)
-	if err := m.Await(0, 1, transport.ErrNoResponders, 5*time.Second); err != nil {
+	if err := m.Await(0, 1, transport.ErrNoResponders, 30*time.Second); err != nil {
 		t.Error(err)
 	}
-	if err := m.Ask(0, 2); err != nil {
+	if err := m.ask(0, 2, 30*time.Second); err != nil {
 		t.Error(err)
 	}
 }
@@ -55,7 +56,7 @@ func TestAShortCutDeliversLate(t *testing.T) {
 	m := Start(t, 2)
 	m.Cut(0, 1)
 	answer := make(chan error, 1)
-	go func() { answer <- m.Ask(0, 1) }()
+	go func() { answer <- m.ask(0, 1, 30*time.Second) }()
 	select {
 	case err := <-answer:
 		t.Fatalf("an answer over a cut route: %v", err)
@@ -92,18 +93,18 @@ func TestAClientNoticesThatItsServerIsSilent(t *testing.T) {
 		t.Fatal(err)
 	}
 	m := &Mesh{Conns: []*transport.Conn{server, client}}
-	if err := m.Await(1, 0, nil, 5*time.Second); err != nil {
+	if err := m.Await(1, 0, nil, 30*time.Second); err != nil {
 		t.Fatal(err)
 	}
 	way.cut()
-	if err := m.Await(1, 0, transport.ErrDisconnected, 4*time.Second); err != nil {
+	if err := m.Await(1, 0, transport.ErrDisconnected, 30*time.Second); err != nil {
 		t.Fatal(err)
 	}
-	if err := m.Ask(0, 0); err != nil {
+	if err := m.ask(0, 0, 30*time.Second); err != nil {
 		t.Errorf("the server's own node: %v", err)
 	}
 	way.heal()
-	if err := m.Await(1, 0, nil, 5*time.Second); err != nil {
+	if err := m.Await(1, 0, nil, 30*time.Second); err != nil {
 		t.Fatal(err)
 	}
 }

@@ -100,7 +100,7 @@ func TestKillLosesNothingAndTasksGoOn(t *testing.T) {
 		t.Errorf("after the kill the world is\n%s\nbefore it was\n%s", after, before)
 	}
 	r.want("/control/status", ``, 200, `"noop":3`)
-	deadline := time.NewTimer(5 * time.Second)
+	deadline := time.NewTimer(time.Minute)
 	defer deadline.Stop()
 	tick := time.NewTicker(10 * time.Millisecond)
 	defer tick.Stop()

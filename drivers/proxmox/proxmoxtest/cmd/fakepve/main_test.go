@@ -24,7 +24,7 @@ func TestTheReadyFileHoldsAllThatAClientNeeds(t *testing.T) {
 	var raw []byte
 	tick := time.NewTicker(5 * time.Millisecond)
 	defer tick.Stop()
-	late := time.NewTimer(10 * time.Second)
+	late := time.NewTimer(time.Minute)
 	defer late.Stop()
 	for raw == nil {
 		select {
