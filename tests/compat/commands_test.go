@@ -16,6 +16,7 @@ func TestHcpctlCommands(t *testing.T) {
 	}, func(t *testing.T, dir string) {
 		// Each recorded spelling is looked up, so a renamed command passes if its old name is an alias.
 		baseline, current := parseNames(t, readFile(t, dir, "hcpctl.txt")), names{}
+		output(t, command(t, "hcpctl", "help")) // A program that cannot run is one failure, not one per command.
 		for name := range baseline {
 			args := append([]string{"help"}, strings.Fields(name)[1:]...)
 			if help, err := command(t, "hcpctl", args...).Output(); err == nil {

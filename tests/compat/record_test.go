@@ -24,8 +24,8 @@ type recording struct {
 
 // recordStore populates a store and writes it to ENGINE.zip with its backup, its key, the state of
 // the simulated hypervisor and the recording.
-func recordStore(t *testing.T, engine, target string) {
-	s := newSite(t, t.TempDir(), engine, recordedAt)
+func recordStore(t *testing.T, program, engine, target string) {
+	s := newSite(t, program, t.TempDir(), engine, recordedAt)
 	stopSim := s.startSim()
 
 	// Leaving observe mode once is the only way to store the record of that decision.

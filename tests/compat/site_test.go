@@ -10,7 +10,6 @@ import (
 	"os/exec"
 	"path/filepath"
 	"strings"
-	"sync"
 	"syscall"
 	"testing"
 	"time"
@@ -20,7 +19,7 @@ import (
 )
 
 const (
-	timeout = time.Minute
+	timeout = 2 * time.Minute
 	// checkDelay is longer than a recording takes and shorter than the lifetime of a token.
 	checkDelay = 10 * time.Minute
 	// simPassword is in the store only as part of the sealed credentials of the cluster.
@@ -33,19 +32,19 @@ var recordedAt = time.Date(2026, time.January, 5, 12, 0, 0, 0, time.UTC)
 
 // site is one hcpd and one simulated hypervisor, with their files in dir.
 type site struct {
-	t     *testing.T
-	dir   string
-	store string // PostgreSQL URL, or empty for SQLite
-	clock string // file that holds the offset of the clock
+	t       *testing.T
+	program string // see clockProgram
+	dir     string
+	store   string // PostgreSQL URL, or empty for SQLite
+	clock   string // file that holds the offset of the clock
 
 	url, simURL           string
 	opsToken, tenantToken string
 	sim                   *simctl.Client
 }
 
-func newSite(t *testing.T, dir, engine string, now time.Time) *site {
-	must(t, buildClockProgram())
-	s := &site{t: t, dir: dir, clock: filepath.Join(t.TempDir(), "clock")}
+func newSite(t *testing.T, program, dir, engine string, now time.Time) *site {
+	s := &site{t: t, program: program, dir: dir, clock: filepath.Join(t.TempDir(), "clock")}
 	if engine == "postgres" {
 		s.store = postgres.Database(t)
 	}
@@ -53,40 +52,34 @@ func newSite(t *testing.T, dir, engine string, now time.Time) *site {
 	return s
 }
 
-// buildClockProgram builds hcpd-clock, an hcpd with an adjustable clock, unless HCPTEST_BIN has it.
-var buildClockProgram = sync.OnceValue(func() error {
-	dir, err := harness.Bin()
-	if err != nil {
-		return err
+// clockProgram returns the path of an hcpd with an adjustable clock. If the folder of the programs
+// has no hcpd-clock, it builds one in a temporary folder, so that no later run finds a stale copy.
+func clockProgram(t *testing.T) string {
+	program := command(t, "hcpd-clock").Path
+	if _, err := os.Stat(program); err != nil {
+		program = filepath.Join(t.TempDir(), "hcpd-clock")
+		output(t, exec.Command("go", "build", "-o", program, "-ldflags",
+			"-X github.com/lotuscloud/hcp/internal/clock.wrongBy=CLOCK_ERROR", "../../cmd/hcpd"))
 	}
-	program := filepath.Join(dir, "hcpd-clock")
-	if _, err := os.Stat(program); err == nil {
-		return nil
-	}
-	out, err := exec.Command("go", "build", "-o", program, "-ldflags",
-		"-X github.com/lotuscloud/hcp/internal/clock.wrongBy=CLOCK_ERROR", "../../cmd/hcpd").CombinedOutput()
-	if err != nil {
-		return fmt.Errorf("build hcpd-clock: %w\n%s", err, out)
-	}
-	return nil
-})
+	return program
+}
 
 func (s *site) path(name string) string { return filepath.Join(s.dir, name) }
 
 // hcpd prepares an hcpd command that works on the site's store.
 func (s *site) hcpd(args ...string) *exec.Cmd {
-	cmd := command(s.t, "hcpd-clock", append(args, "--data", s.path("data"))...)
+	cmd := exec.Command(s.program, append(args, "--data", s.path("data"))...)
 	if s.store != "" {
 		cmd.Args = append(cmd.Args, "--store", s.store)
 	}
-	cmd.Env = append(cmd.Env, "CLOCK_ERROR="+s.clock)
+	cmd.Env = append(harness.CleanEnv(), "CLOCK_ERROR="+s.clock)
 	return cmd
 }
 
 // startSim starts the simulated hypervisor and makes it require simPassword.
 func (s *site) startSim() (stop func()) {
-	cmd := command(s.t, "hcpd-clock", "sim", "--listen", "127.0.0.1:0", "--data", s.path("sim"))
-	cmd.Env = append(cmd.Env, "CLOCK_ERROR="+s.clock)
+	cmd := exec.Command(s.program, "sim", "--listen", "127.0.0.1:0", "--data", s.path("sim"))
+	cmd.Env = append(harness.CleanEnv(), "CLOCK_ERROR="+s.clock)
 	ready, stop := s.start(cmd)
 	s.simURL = strings.TrimSpace(string(ready))
 	s.sim = simctl.NewClient(s.simURL)

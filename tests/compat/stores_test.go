@@ -13,9 +13,10 @@ import (
 
 func TestStores(t *testing.T) {
 	t.Parallel()
+	program := clockProgram(t)
 	forEachBaseline(t, func(t *testing.T, dir string) {
-		recordStore(t, "sqlite", dir)
-		recordStore(t, "postgres", dir)
+		recordStore(t, program, "sqlite", dir)
+		recordStore(t, program, "postgres", dir)
 	}, func(t *testing.T, baseline string) {
 		for _, c := range []struct {
 			name, from, to string
@@ -30,7 +31,7 @@ func TestStores(t *testing.T) {
 			t.Run(c.name, func(t *testing.T) {
 				t.Parallel()
 				dir, r := extractStore(t, baseline, c.from)
-				s := newSite(t, dir, c.to, recordedAt.Add(checkDelay))
+				s := newSite(t, program, dir, c.to, recordedAt.Add(checkDelay))
 				if c.backup {
 					s.restoreBackup()
 				} else if c.to == "postgres" {
