@@ -232,8 +232,9 @@ type QuotaDrift struct {
 type QuotaReader interface {
 	Quota(ctx context.Context, subjects []hcp.QuotaSubject) ([]QuotaUse, error)
 	// VerifyQuota re-derives the counters from VM rows and open holds: a VM that is
-	// neither deleted nor in error without residue must hold its sizes; nothing else
-	// may. An empty project verifies everything. It returns differences only.
+	// neither deleted nor in error without residue must hold its sizes, and a
+	// reservation what its record has left; nothing else may.
+	// An empty project verifies everything. It returns differences only.
 	VerifyQuota(ctx context.Context, project hcp.ProjectID) ([]QuotaDrift, error)
 	// VerifyCapacity does the same for cluster claims; Subject.ID is the cluster.
 	VerifyCapacity(ctx context.Context) ([]QuotaDrift, error)

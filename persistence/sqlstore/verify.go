@@ -20,7 +20,7 @@ func (s sums) add(subject hcp.QuotaSubject, resource hcp.Resource, n int64) {
 }
 
 // VerifyQuota compares three things that must say the same: the counters, the
-// holds, and the VMs that must hold.
+// holds, and the VMs and reservations that must hold.
 func (r Reads) VerifyQuota(ctx context.Context, project hcp.ProjectID) ([]persistence.QuotaDrift, error) {
 	var counters, holds, vms sums
 	err := r.DB.Snapshot(ctx, func(q Querier) (err error) {
@@ -92,12 +92,9 @@ func sumCounters(ctx context.Context, q Querier) (sums, error) {
 	return out, err
 }
 
-func sumHolds(ctx context.Context, q Querier, project hcp.ProjectID, only ...string) (sums, error) {
+func sumHolds(ctx context.Context, q Querier, project hcp.ProjectID) (sums, error) {
 	out := sums{}
 	var w where
-	for _, condition := range only {
-		w.and(condition)
-	}
 	w.equal("project", string(project))
 	rows, err := q.Query(ctx, `select org, project, holder, resource, cast(sum(amount) as bigint) from quota_holds`+w.String()+
 		` group by org, project, holder, resource`, w.args...)
@@ -114,8 +111,22 @@ func sumHolds(ctx context.Context, q Querier, project hcp.ProjectID, only ...str
 	return out, err
 }
 
-// ofReservations are the rows of quota_holds and capacity_claims that no VM has.
-const ofReservations = `vm like '` + string(hcp.KindReservation) + `_%'`
+// readReservations reads the reservation records of a project, or of all if it is empty. They
+// say what must be held and claimed; the holds and claims are what is being checked.
+func readReservations(ctx context.Context, q Querier, project hcp.ProjectID) ([]hcp.Reservation, error) {
+	var w where
+	w.equal("kind", string(persistence.RecordReservation))
+	w.equal("parent", string(project))
+	rows, err := q.Query(ctx, `select body from records`+w.String(), w.args...)
+	return collect(rows, err, func(rows Rows) (r hcp.Reservation, err error) {
+		var body []byte
+		if err := rows.Scan(&body); err != nil {
+			return r, err
+		}
+		err = parse(body, &r)
+		return r, err
+	})
+}
 
 // sumVMs adds up the sizes of the VMs that must hold, and of all data volumes, and what
 // reservations hold.
@@ -145,9 +156,13 @@ func sumVMs(ctx context.Context, q Querier, project hcp.ProjectID) (sums, error)
 	if err != nil {
 		return nil, err
 	}
-	reserved, err := sumHolds(ctx, q, project, ofReservations)
-	for k, n := range reserved {
-		out[k] += n
+	reservations, err := readReservations(ctx, q, project)
+	for _, r := range reservations {
+		for resource, n := range r.Holds() {
+			for _, s := range r.Subjects() {
+				out.add(s, resource, n)
+			}
+		}
 	}
 	return out, err
 }
@@ -171,8 +186,16 @@ func (r Reads) VerifyCapacity(ctx context.Context) ([]persistence.QuotaDrift, er
 			from capacity_claims group by cluster`)); err != nil {
 			return err
 		}
-		if err := vms.scanSizes(q.Query(ctx, `select cluster, vcpus, memory_mib, disk_gib from capacity_claims where `+ofReservations)); err != nil {
+		reservations, err := readReservations(ctx, q, "")
+		if err != nil {
 			return err
+		}
+		for _, reservation := range reservations {
+			one := reservation.Flavor.Sizes()
+			for cluster, left := range reservation.Left {
+				n := int64(left)
+				vms.addSizes(cluster, hcp.Sizes{VCPUs: n * one.VCPUs, MemoryMiB: n * one.MemoryMiB, DiskGiB: n * one.DiskGiB})
+			}
 		}
 		return vms.scanSizes(q.Query(ctx, `select v.cluster, coalesce(c.vcpus, v.quota_class * v.vcpus), coalesce(c.memory_mib, v.quota_class * v.memory_mib),
 				coalesce(c.disk_gib, v.quota_class * v.disk_gib + v.volume_gib)
