@@ -1,0 +1,13 @@
+package api
+
+import (
+	"testing"
+
+	"github.com/lotuscloud/hcp/internal/wiretest"
+)
+
+// Console records were missing from the compatibility check, although a node of one release
+// opens the consoles that a node of another release created.
+func TestI10_ConsoleRecordsOfThePreviousReleaseAreUnderstood(t *testing.T) {
+	wiretest.Check(t, map[string]any{"console": consoleRecord{}})
+}
