@@ -138,8 +138,7 @@ func (c costs) report(b *bench) {
 }
 
 // A create once took a commit more than it needs, and nobody saw it in a rate. Commits are
-// counted exactly. Memory has room for half as much again: what else the node does in that
-// time falls into it.
+// counted exactly, and allocations may exceed the saved figures by allocationTolerance.
 func TestACallCostsNoMoreThanWasSaved(t *testing.T) {
 	if testing.Short() {
 		t.Skip("it builds and starts hcpd")
@@ -147,15 +146,15 @@ func TestACallCostsNoMoreThanWasSaved(t *testing.T) {
 	w := start(t, "--provider.inventory-interval", "1h", "--provider.probe-interval", "1h")
 	saved := savedCosts(t).saved
 	lives(t, w, 1, 20, nil, func(string, figures) {}) // what happens only once is over
-	lives(t, w, 1, 40, nil, func(verb string, f figures) {
+	for verb, f := range leastCosts(t, w) {
 		was := saved[verb]
-		t.Logf("%-7s %s", verb, f.cost)
-		if f.Commits > was.Commits+.1 || f.Objects > 1.5*was.Objects || f.KiB > 1.5*was.KiB {
+		t.Logf("%-7s %s", verb, f)
+		if f.Commits > was.Commits+.1 || f.Objects > allocationTolerance*was.Objects || f.KiB > allocationTolerance*was.KiB {
 			t.Errorf("%s costs %.2f commits, %.0f objects and %.0f KiB; saved are %.2f, %.0f and %.0f. If it must be so: make bench SECTION=calls SAVE=1",
 				verb, f.Commits, f.Objects, f.KiB, was.Commits, was.Objects, was.KiB)
 		}
 		if f.Commits < 1 || f.Objects < 100 {
 			t.Errorf("%s costs %.2f commits and %.0f objects: nothing was counted", verb, f.Commits, f.Objects)
 		}
-	})
+	}
 }

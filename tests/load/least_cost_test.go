@@ -1,0 +1,46 @@
+package load
+
+import "testing"
+
+const (
+	// allocationTolerance is the factor by which a call may exceed its saved allocations.
+	allocationTolerance = 1.08
+
+	costBatches = 5
+	costCalls   = 30 // of each verb in a batch
+)
+
+// leastCosts measures each verb in several batches. Timers and garbage collection only add
+// allocations, and add more on a busy machine, so the cheapest batch is closest to the cost
+// of the call itself. Commits do not depend on timing, so the highest count is kept.
+func leastCosts(t *testing.T, w *world) map[string]cost {
+	t.Helper()
+	scrape := scrapeCost(t, w)
+	least := map[string]cost{}
+	for range costBatches {
+		lives(t, w, 1, costCalls, nil, func(verb string, f figures) {
+			c := f.cost
+			c.Objects, c.KiB = c.Objects-scrape.Objects, c.KiB-scrape.KiB
+			if before, ok := least[verb]; ok {
+				c.Objects, c.KiB, c.Commits = min(c.Objects, before.Objects), min(c.KiB, before.KiB), max(c.Commits, before.Commits)
+			}
+			least[verb] = c
+		})
+	}
+	return least
+}
+
+// scrapeCost is what reading the metrics once adds to each call of a batch.
+func scrapeCost(t *testing.T, w *world) (least cost) {
+	t.Helper()
+	before := w.usage(t)
+	for i := range costBatches {
+		after := w.usage(t)
+		c := after.since(before, costCalls)
+		if i > 0 {
+			c.Objects, c.KiB = min(c.Objects, least.Objects), min(c.KiB, least.KiB)
+		}
+		least, before = c, after
+	}
+	return least
+}
