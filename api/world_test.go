@@ -20,6 +20,7 @@ import (
 	v1 "github.com/lotuscloud/hcp/api/v1"
 	"github.com/lotuscloud/hcp/internal/clock"
 	"github.com/lotuscloud/hcp/internal/ident"
+	"github.com/lotuscloud/hcp/internal/sqlitetest"
 	"github.com/lotuscloud/hcp/persistence"
 	"github.com/lotuscloud/hcp/persistence/sqlite"
 )
@@ -62,7 +63,7 @@ func newWorld(t testing.TB, opts ...option) *world {
 	t.Helper()
 	ctx := context.Background()
 	w := &world{t: t, clock: &shifted{Clock: clock.Real()}, ids: ident.Random(), logs: &syncBuffer{}, dir: t.TempDir()}
-	store, err := sqlite.Open(ctx, sqlite.Config{Path: filepath.Join(w.dir, "hcp.db"), NoSync: true})
+	store, err := sqlite.Open(ctx, sqlite.Config{Path: sqlitetest.Seed(t, filepath.Join(w.dir, "hcp.db")), NoSync: true})
 	must(t, err)
 	w.store = store
 	t.Cleanup(func() { must(t, store.Close()) })

@@ -19,6 +19,7 @@ import (
 	"github.com/lotuscloud/hcp/audit"
 	"github.com/lotuscloud/hcp/internal/clock"
 	"github.com/lotuscloud/hcp/internal/ident"
+	"github.com/lotuscloud/hcp/internal/sqlitetest"
 	"github.com/lotuscloud/hcp/persistence"
 	"github.com/lotuscloud/hcp/persistence/fault"
 	"github.com/lotuscloud/hcp/persistence/sqlite"
@@ -50,7 +51,7 @@ type world struct {
 func newWorld(t *testing.T) (*world, *audit.Keeper) {
 	t.Helper()
 	dir := t.TempDir()
-	store, err := sqlite.Open(t.Context(), sqlite.Config{Path: filepath.Join(dir, "hcp.db"), NoSync: true})
+	store, err := sqlite.Open(t.Context(), sqlite.Config{Path: sqlitetest.Seed(t, filepath.Join(dir, "hcp.db")), NoSync: true})
 	must(t, err)
 	t.Cleanup(func() { must(t, store.Close()) })
 	must(t, store.SignNotes(t.Context(), []byte("a key that is not in the database")))

@@ -27,6 +27,7 @@ import (
 	"github.com/lotuscloud/hcp/images"
 	"github.com/lotuscloud/hcp/internal/clock"
 	"github.com/lotuscloud/hcp/internal/ident"
+	"github.com/lotuscloud/hcp/internal/sqlitetest"
 	"github.com/lotuscloud/hcp/persistence"
 	"github.com/lotuscloud/hcp/persistence/fault"
 	"github.com/lotuscloud/hcp/persistence/sqlite"
@@ -51,7 +52,7 @@ func newBench(t *testing.T, takes []hcp.ImageFormat, networks ...string) *bench 
 	t.Helper()
 	b := &bench{t: t, dir: t.TempDir(), cluster: hcp.ClusterID(ident.Random().New(hcp.KindCluster))}
 	var err error
-	if b.store, err = sqlite.Open(t.Context(), sqlite.Config{Path: filepath.Join(b.dir, "hcp.db"), NoSync: true}); err != nil {
+	if b.store, err = sqlite.Open(t.Context(), sqlite.Config{Path: sqlitetest.Seed(t, filepath.Join(b.dir, "hcp.db")), NoSync: true}); err != nil {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { _ = b.store.Close() })

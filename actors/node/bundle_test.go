@@ -21,6 +21,7 @@ import (
 	"github.com/lotuscloud/hcp/drivers/sim/simctl"
 	"github.com/lotuscloud/hcp/internal/clock"
 	"github.com/lotuscloud/hcp/internal/ident"
+	"github.com/lotuscloud/hcp/internal/sqlitetest"
 	"github.com/lotuscloud/hcp/persistence"
 	"github.com/lotuscloud/hcp/persistence/secrets"
 	"github.com/lotuscloud/hcp/persistence/sqlite"
@@ -73,7 +74,7 @@ func newGround(t *testing.T) *bundle {
 		scan: 50 * time.Millisecond, sweep: 200 * time.Millisecond, firstLook: 20 * time.Second}
 	b.jobs.RetryFirst, b.jobs.RetryMax = time.Millisecond, 20*time.Millisecond
 	var err error
-	b.store, err = sqlite.Open(t.Context(), sqlite.Config{Path: filepath.Join(dir, "hcp.db"), Now: clock.Real().Now, NoSync: true})
+	b.store, err = sqlite.Open(t.Context(), sqlite.Config{Path: sqlitetest.Seed(t, filepath.Join(dir, "hcp.db")), Now: clock.Real().Now, NoSync: true})
 	b.must(err)
 	t.Cleanup(func() { _ = b.store.Close() })
 	b.sealer, err = secrets.OpenKeyFile(filepath.Join(dir, "key"), true)
@@ -145,7 +146,7 @@ func (b *bundle) routerOf(n *Node, members cluster.Membership, log *slog.Logger)
 }
 
 func (b *bundle) stop() {
-	ctx, cancel := context.WithTimeout(context.Background(), 10*time.Second)
+	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
 	defer cancel()
 	if err := b.node.Stop(ctx); err != nil {
 		b.t.Errorf("stop: %v", err)

@@ -21,6 +21,7 @@ import (
 	files "github.com/lotuscloud/hcp/images"
 	"github.com/lotuscloud/hcp/internal/clock"
 	"github.com/lotuscloud/hcp/internal/ident"
+	"github.com/lotuscloud/hcp/internal/sqlitetest"
 	"github.com/lotuscloud/hcp/persistence"
 	"github.com/lotuscloud/hcp/persistence/secrets"
 	"github.com/lotuscloud/hcp/persistence/sqlite"
@@ -70,7 +71,7 @@ func twoEnds(t *testing.T, owner taker) (images, *peer.Server) {
 func threeParts(t *testing.T, owner taker) (images, *peer.Server, persistence.Store) {
 	t.Helper()
 	dir := t.TempDir()
-	store, err := sqlite.Open(t.Context(), sqlite.Config{Path: filepath.Join(dir, "hcp.db"), NoSync: true})
+	store, err := sqlite.Open(t.Context(), sqlite.Config{Path: sqlitetest.Seed(t, filepath.Join(dir, "hcp.db")), NoSync: true})
 	if err != nil {
 		t.Fatal(err)
 	}

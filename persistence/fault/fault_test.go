@@ -3,11 +3,11 @@ package fault_test
 import (
 	"context"
 	"errors"
-	"path/filepath"
 	"reflect"
 	"testing"
 
 	"github.com/lotuscloud/hcp"
+	"github.com/lotuscloud/hcp/internal/sqlitetest"
 	"github.com/lotuscloud/hcp/persistence"
 	"github.com/lotuscloud/hcp/persistence/fault"
 	"github.com/lotuscloud/hcp/persistence/sqlite"
@@ -20,7 +20,7 @@ func TestWithoutRulesTheDecoratorIsTransparent(t *testing.T) {
 
 func open(t *testing.T) persistence.Store {
 	t.Helper()
-	s, err := sqlite.Open(t.Context(), sqlite.Config{Path: filepath.Join(t.TempDir(), "hcp.db"), NoSync: true})
+	s, err := sqlite.Open(t.Context(), sqlite.Config{Path: sqlitetest.Path(t), NoSync: true})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -16,6 +16,7 @@ import (
 	"testing"
 
 	"github.com/lotuscloud/hcp"
+	"github.com/lotuscloud/hcp/internal/sqlitetest"
 	"github.com/lotuscloud/hcp/persistence/fault"
 	"github.com/lotuscloud/hcp/persistence/secrets"
 	"github.com/lotuscloud/hcp/persistence/sqlite"
@@ -23,7 +24,7 @@ import (
 
 func ring(t *testing.T) *fault.Store {
 	t.Helper()
-	store, err := sqlite.Open(t.Context(), sqlite.Config{Path: filepath.Join(t.TempDir(), "hcp.db"), NoSync: true})
+	store, err := sqlite.Open(t.Context(), sqlite.Config{Path: sqlitetest.Path(t), NoSync: true})
 	must(t, err)
 	t.Cleanup(func() { must(t, store.Close()) })
 	return fault.Wrap(store)

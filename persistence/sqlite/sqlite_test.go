@@ -1,16 +1,16 @@
 package sqlite_test
 
 import (
-	"path/filepath"
 	"testing"
 
+	"github.com/lotuscloud/hcp/internal/sqlitetest"
 	"github.com/lotuscloud/hcp/persistence"
 	"github.com/lotuscloud/hcp/persistence/sqlite"
 	"github.com/lotuscloud/hcp/persistence/storetest"
 )
 
 func TestContract(t *testing.T) {
-	storetest.Run(t, func(t *testing.T) persistence.Store { return open(t, filepath.Join(t.TempDir(), "hcp.db"), true) })
+	storetest.Run(t, func(t *testing.T) persistence.Store { return open(t, sqlitetest.Path(t), true) })
 }
 
 func open(t testing.TB, path string, noSync bool) *sqlite.Store {

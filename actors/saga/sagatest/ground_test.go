@@ -3,7 +3,6 @@ package sagatest_test
 import (
 	"context"
 	"net/http/httptest"
-	"path/filepath"
 	"strings"
 	"testing"
 	"time"
@@ -13,6 +12,7 @@ import (
 	"github.com/lotuscloud/hcp/drivers"
 	"github.com/lotuscloud/hcp/drivers/sim"
 	"github.com/lotuscloud/hcp/drivers/sim/simapi"
+	"github.com/lotuscloud/hcp/internal/sqlitetest"
 	"github.com/lotuscloud/hcp/persistence/sqlite"
 )
 
@@ -21,7 +21,7 @@ import (
 func ground(t *testing.T) *sagatest.Ground {
 	t.Helper()
 	clk := sagatest.NewClock()
-	store, err := sqlite.Open(t.Context(), sqlite.Config{Path: filepath.Join(t.TempDir(), "hcp.db"), NoSync: true})
+	store, err := sqlite.Open(t.Context(), sqlite.Config{Path: sqlitetest.Path(t), NoSync: true})
 	must(t, err)
 	t.Cleanup(func() { _ = store.Close() })
 	server, err := sim.NewServer(sim.ServerConfig{Clock: clk.Steady()})
