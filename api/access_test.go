@@ -45,6 +45,7 @@ func (w *world) exchange(key string) (reply, string) {
 }
 
 func TestAnAccessKeyIsShownOnceAndKeptNowhere(t *testing.T) {
+	t.Parallel()
 	w := newWorld(t)
 	_, key := w.account("deployer", hcp.ScopeTenant)
 	again := w.do("POST", "/v1/ops/service-accounts/deployer/keys", w.ops, nil, "Idempotency-Key", "key-of-deployer")
@@ -70,6 +71,7 @@ func TestAnAccessKeyIsShownOnceAndKeptNowhere(t *testing.T) {
 }
 
 func TestARevokedKeyEndsItsTokensAndNoOther(t *testing.T) {
+	t.Parallel()
 	w := newWorld(t)
 	_, first := w.account("deployer", hcp.ScopeTenant)
 	var second v1.AccessKey
@@ -98,6 +100,7 @@ func TestARevokedKeyEndsItsTokensAndNoOther(t *testing.T) {
 
 // A service account of the same name as one that was deleted must not inherit.
 func TestADeletedServiceAccountLeavesNothingToInherit(t *testing.T) {
+	t.Parallel()
 	w := newWorld(t)
 	_, key := w.account("deployer", hcp.ScopeTenant)
 	w.bind("sa:deployer", auth.ProjectOwner, "", w.project.ID)
@@ -125,6 +128,7 @@ func TestADeletedServiceAccountLeavesNothingToInherit(t *testing.T) {
 // Each way round a role that the caller does not have: a group it is bound to, a
 // service account that has it, a role of one's own, the role of emergencies.
 func TestNobodyClimbsByADetour(t *testing.T) {
+	t.Parallel()
 	w := newWorld(t)
 	w.account("root", hcp.ScopeOps)
 	w.bind("sa:root", auth.InfraAdmin, "", "")
@@ -161,6 +165,7 @@ func TestNobodyClimbsByADetour(t *testing.T) {
 }
 
 func TestAnEmergencyHasAReasonAnEndAndAnEvent(t *testing.T) {
+	t.Parallel()
 	w := newWorld(t)
 	w.bind("rita", auth.BreakGlass, "", "")
 	rita := w.issue("rita", hcp.ScopeOps)
@@ -195,6 +200,7 @@ func TestAnEmergencyHasAReasonAnEndAndAnEvent(t *testing.T) {
 }
 
 func TestASignedOutTokenEndsAndAnotherDoesNot(t *testing.T) {
+	t.Parallel()
 	w := newWorld(t)
 	w.clock.move(time.Second)
 	other := w.issue("alice", hcp.ScopeTenant)
@@ -229,6 +235,7 @@ func TestASignedOutTokenEndsAndAnotherDoesNot(t *testing.T) {
 // The same key with another token was answered from the first one's record, and the
 // second token went on to count.
 func TestASignOutIsOfItsTokenWhateverTheKey(t *testing.T) {
+	t.Parallel()
 	w := newWorld(t)
 	w.clock.move(time.Second)
 	second := w.issue("alice", hcp.ScopeTenant)
@@ -243,6 +250,7 @@ func TestASignOutIsOfItsTokenWhateverTheKey(t *testing.T) {
 }
 
 func TestABindingThatIsOverCanBeMadeAgain(t *testing.T) {
+	t.Parallel()
 	w := newWorld(t)
 	body := map[string]any{"subject": "temp", "role": auth.ProjectViewer, "project": "demo", "hours": 1}
 	bind := func() int { return w.do("POST", "/v1/ops/role-bindings", w.ops, body).status }
@@ -258,6 +266,7 @@ func TestABindingThatIsOverCanBeMadeAgain(t *testing.T) {
 
 // Of two Authorization headers the first one counted, and a gateway may look at the last.
 func TestTwoTokensAreNone(t *testing.T) {
+	t.Parallel()
 	w := newWorld(t)
 	req, err := http.NewRequest("GET", w.url+"/v1/whoami", nil)
 	must(t, err)
@@ -271,6 +280,7 @@ func TestTwoTokensAreNone(t *testing.T) {
 }
 
 func TestOnlyATrustedProxySaysWhereTheClientIs(t *testing.T) {
+	t.Parallel()
 	for name, c := range map[string]struct{ proxies, header, sent, want string }{
 		"nobody is trusted":         {"", "", "203.0.113.9", "127.0.0.1"},
 		"a gateway":                 {"127.0.0.0/8", "", "203.0.113.9", "203.0.113.9"},
@@ -302,6 +312,7 @@ func TestOnlyATrustedProxySaysWhereTheClientIs(t *testing.T) {
 }
 
 func TestOtherOriginsAreShutOutUnlessNamed(t *testing.T) {
+	t.Parallel()
 	ask := func(w *world, method, origin string) reply {
 		return w.do(method, "/v1/version", "", nil, "Origin", origin, "Access-Control-Request-Method", "GET")
 	}
@@ -326,6 +337,7 @@ func TestOtherOriginsAreShutOutUnlessNamed(t *testing.T) {
 }
 
 func TestAProjectHasARateThatStrangersDoNotSpend(t *testing.T) {
+	t.Parallel()
 	w := newWorld(t, func(d *api.Deps) { d.Limits.ProjectRate, d.Limits.ProjectBurst = 1, 3 })
 	for range 10 {
 		if r := w.do("GET", "/v1/projects/demo/vms", w.other, nil); r.status != 404 {
@@ -344,6 +356,7 @@ func TestAProjectHasARateThatStrangersDoNotSpend(t *testing.T) {
 }
 
 func TestGuessingHasARate(t *testing.T) {
+	t.Parallel()
 	w := newWorld(t, func(d *api.Deps) { d.Limits.StrangerRate, d.Limits.StrangerBurst = 1, 3 })
 	var last reply
 	for range 4 {

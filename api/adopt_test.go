@@ -28,6 +28,7 @@ func (w *world) shows(m hcp.Machine) {
 const wholeAdopt = `{"provider_ref":"7","project":"demo","name":"stray","zone":"local","consent":true}`
 
 func TestAnAdoptedRecordIsWhatTheMachineIs(t *testing.T) {
+	t.Parallel()
 	w := newWorld(t)
 	w.shows(stray())
 	r := w.adopt("", wholeAdopt)
@@ -50,6 +51,7 @@ func TestAnAdoptedRecordIsWhatTheMachineIs(t *testing.T) {
 }
 
 func TestAnAdoptionIsRefusedBeforeThereIsAJob(t *testing.T) {
+	t.Parallel()
 	w := newWorld(t)
 	ours := w.created("ours")
 	gone := hcp.VMID(w.ids.New(hcp.KindVM))
@@ -85,6 +87,7 @@ func TestAnAdoptionIsRefusedBeforeThereIsAJob(t *testing.T) {
 }
 
 func TestACopyOfALivingVMIsAdoptable(t *testing.T) {
+	t.Parallel()
 	// A clone carries the marker of the VM that it was made of. It was refused as already
 	// managed, though no VM had it.
 	w := newWorld(t)
@@ -105,6 +108,7 @@ func TestACopyOfALivingVMIsAdoptable(t *testing.T) {
 }
 
 func TestADryRunOfAnAdoptionTellsAndDoesNothing(t *testing.T) {
+	t.Parallel()
 	w := newWorld(t)
 	w.shows(stray())
 	r := w.adopt("?dry_run=true", `{"provider_ref":"7","project":"demo","name":"stray","zone":"local"}`)
@@ -123,6 +127,7 @@ func TestADryRunOfAnAdoptionTellsAndDoesNothing(t *testing.T) {
 }
 
 func TestAReleaseNamesItsReason(t *testing.T) {
+	t.Parallel()
 	w := newWorld(t)
 	a := w.created("web")
 	path := "/v1/ops/vms/" + string(a.ResourceID) + "/unmanage"

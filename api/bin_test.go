@@ -10,6 +10,7 @@ import (
 )
 
 func TestARefusalByTheQuotaTellsOfTheRecycleBin(t *testing.T) {
+	t.Parallel()
 	// A project was full although its list was empty: all of it lay in the recycle bin, and
 	// the refusal did not say so.
 	w := newWorld(t)

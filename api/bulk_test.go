@@ -12,6 +12,7 @@ import (
 
 // A call about many VMs that was cut behind its items must not make them twice when it is repeated.
 func TestABulkThatWasCutGoesOnWithTheSameItems(t *testing.T) {
+	t.Parallel()
 	faults := &fault.Store{}
 	w := newWorld(t, func(d *api.Deps) {
 		faults = fault.Wrap(d.Store)

@@ -27,6 +27,7 @@ func (w *world) client(token string, opts ...client.Option) *client.Client {
 }
 
 func TestClientWalksATenantsDay(t *testing.T) {
+	t.Parallel()
 	w := newWorld(t)
 	ctx := context.Background()
 	p := w.client(w.token).Project("demo")
@@ -80,6 +81,7 @@ func TestClientWalksATenantsDay(t *testing.T) {
 }
 
 func TestClientWalksAnOperatorsDay(t *testing.T) {
+	t.Parallel()
 	w := newWorld(t)
 	ctx := context.Background()
 	o := w.client(w.ops).Ops()
@@ -133,6 +135,7 @@ func TestClientWalksAnOperatorsDay(t *testing.T) {
 }
 
 func TestClientRepeatsWhatIsSafeWithOneKey(t *testing.T) {
+	t.Parallel()
 	w := newWorld(t)
 	var keys []string
 	var calls atomic.Int32
@@ -164,6 +167,7 @@ func TestClientRepeatsWhatIsSafeWithOneKey(t *testing.T) {
 }
 
 func TestClientKnowsAWrongServer(t *testing.T) {
+	t.Parallel()
 	for _, server := range []string{"", "127.0.0.1:8080", "ftp://x", "http://", "http://a b", "http://u:p@x", "http://x?y=z", "http://[::1"} {
 		if _, err := client.New(server, ""); !hcp.IsCode(err, hcp.CodeInvalidRequest) || hcp.AsError(err).Reason != "bad_server" {
 			t.Errorf("%q: %v", server, err)
@@ -193,6 +197,7 @@ func TestClientKnowsAWrongServer(t *testing.T) {
 }
 
 func TestClientWaitsForAJob(t *testing.T) {
+	t.Parallel()
 	w := newWorld(t)
 	a := w.created("web")
 	p := w.client(w.token).Project("demo")
@@ -216,6 +221,7 @@ func TestClientWaitsForAJob(t *testing.T) {
 
 // A stream that breaks is taken up again: no event is lost, none comes twice.
 func TestClientStreamSurvivesABrokenConnection(t *testing.T) {
+	t.Parallel()
 	w := newWorld(t)
 	var cut atomic.Bool
 	front := httptest.NewServer(http.HandlerFunc(func(rw http.ResponseWriter, r *http.Request) {

@@ -46,6 +46,7 @@ func (w *world) channel(screen *client.Channels, typ byte) net.Conn {
 // SPICE viewers open several connections. One token lets all of them in, nobody else in,
 // and they end together.
 func TestH01_ASPICEConsoleIsOneSessionOfSeveralConnections(t *testing.T) {
+	t.Parallel()
 	w := newWorld(t, quick)
 	con, screen := w.spiceOf("web")
 	if con.URL != "" {
@@ -75,6 +76,7 @@ func TestH01_ASPICEConsoleIsOneSessionOfSeveralConnections(t *testing.T) {
 
 // The main channel is the session: when the hypervisor closes it, nothing is left to see.
 func TestASPICEConsoleEndsWithItsMainChannel(t *testing.T) {
+	t.Parallel()
 	w := newWorld(t, quick)
 	_, screen := w.spiceOf("web")
 	w.channel(screen, spicetest.Main)
@@ -86,6 +88,7 @@ func TestASPICEConsoleEndsWithItsMainChannel(t *testing.T) {
 
 // Each connection is one at the hypervisor, and nobody may take all that it has.
 func TestASPICEConsoleHasSoManyConnections(t *testing.T) {
+	t.Parallel()
 	w := newWorld(t, quick)
 	_, screen := w.spiceOf("web")
 	const most = 16

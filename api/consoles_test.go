@@ -137,6 +137,7 @@ func quick(d *api.Deps) { d.Limits.Reread = 20 * time.Millisecond }
 
 // A console's URL worked again, later and for other machines.
 func TestH01_AConsoleTokenIsGoodOnceForOneVMWithinAMinute(t *testing.T) {
+	t.Parallel()
 	w := newWorld(t, quick)
 	one, two := w.running("one"), w.running("two")
 	con := w.console(one, w.token)
@@ -175,6 +176,7 @@ func TestH01_AConsoleTokenIsGoodOnceForOneVMWithinAMinute(t *testing.T) {
 
 // What takes the right to look away ends the look.
 func TestAConsoleEndsWithWhatAllowsIt(t *testing.T) {
+	t.Parallel()
 	for name, c := range map[string]struct {
 		do   func(w *world, vm hcp.VMID, con v1.Console, binding hcp.RoleBinding)
 		want hcp.ConsoleEnd
@@ -251,6 +253,7 @@ func (w *world) dial(con v1.Console, next string, origin string) (*websocket.Con
 // A viewer whose connection breaks comes back with the token that it made itself, and
 // once only.
 func TestAConsoleGoesOnAfterACut(t *testing.T) {
+	t.Parallel()
 	w := newWorld(t, quick)
 	con := w.console(w.running("web"), w.token)
 	sum := sha256.Sum256([]byte("mine"))
@@ -266,6 +269,7 @@ func TestAConsoleGoesOnAfterACut(t *testing.T) {
 
 // A viewer that was frozen, or whose network is gone, says nothing and closes nothing.
 func TestAConsoleEndsWhenItsViewerIsSilent(t *testing.T) {
+	t.Parallel()
 	w := newWorld(t, func(d *api.Deps) { d.Limits.Heartbeat = 200 * time.Millisecond })
 	ws, _ := w.dial(w.console(w.running("web"), w.token), "", "")
 	must(t, rfb.Enter(websocket.NetConn(t.Context(), ws, websocket.MessageBinary), "")) // nobody reads from here on
@@ -276,6 +280,7 @@ func TestAConsoleEndsWhenItsViewerIsSilent(t *testing.T) {
 // A console that is opened again, as after a reload, ends where it was, and the audit log
 // has one row for each.
 func TestAConsoleIsTakenOverByItsViewer(t *testing.T) {
+	t.Parallel()
 	w := newWorld(t, quick)
 	con := w.console(w.running("web"), w.token)
 	sum := sha256.Sum256([]byte("mine"))
@@ -296,6 +301,7 @@ func TestAConsoleIsTakenOverByItsViewer(t *testing.T) {
 }
 
 func TestAForeignPageOpensNoConsole(t *testing.T) {
+	t.Parallel()
 	w := newWorld(t)
 	con := w.console(w.running("web"), w.token)
 	if _, status := w.dial(con, "", "https://evil.example"); status != http.StatusForbidden {
@@ -309,6 +315,7 @@ func TestAForeignPageOpensNoConsole(t *testing.T) {
 // Anybody could say where the API is, by a header that only a gateway may send: the address
 // that was shown then, with the token in it, led elsewhere.
 func TestOnlyAGatewaySaysWhereTheAPIIs(t *testing.T) {
+	t.Parallel()
 	for _, isGateway := range []bool{false, true} {
 		w := newWorld(t, func(d *api.Deps) {
 			if isGateway {
@@ -325,6 +332,7 @@ func TestOnlyAGatewaySaysWhereTheAPIIs(t *testing.T) {
 }
 
 func TestAConsoleNeedsARunningVMAndACluster(t *testing.T) {
+	t.Parallel()
 	w := newWorld(t)
 	vm := w.running("web")
 	path := "/v1/projects/demo/vms/web/console"

@@ -7,6 +7,7 @@ import (
 )
 
 func TestCreateGoesToTheOwnerOfTheChosenCluster(t *testing.T) {
+	t.Parallel()
 	w := newWorld(t)
 	r := w.create("web-1")
 	if r.status != 202 {

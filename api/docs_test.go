@@ -11,6 +11,7 @@ import (
 // The reference is for whoever has no token yet, and its one style is the one that the
 // policy lets in.
 func TestTheReferenceNeedsNoToken(t *testing.T) {
+	t.Parallel()
 	w := newWorld(t)
 	r := w.do("GET", "/docs", "", nil)
 	_, rest, _ := strings.Cut(string(r.body), "<style>")

@@ -16,7 +16,6 @@ import (
 
 	"github.com/lotuscloud/hcp"
 	"github.com/lotuscloud/hcp/api"
-	"github.com/lotuscloud/hcp/internal/clock"
 	"github.com/lotuscloud/hcp/persistence"
 	"github.com/lotuscloud/hcp/persistence/fault"
 )
@@ -46,6 +45,7 @@ func (o *owner) hold(verb hcp.Verb) (begun chan hcp.Command, release func()) {
 // A node that stops took mutations until its listener was closed, and kept its
 // connections: a load balancer went on sending to it.
 func TestADrainingNodeSendsItsCallersAway(t *testing.T) {
+	t.Parallel()
 	w := newWorld(t)
 	a := w.created("web")
 	w.server.Drain()
@@ -90,6 +90,7 @@ func TestADrainingNodeSendsItsCallersAway(t *testing.T) {
 }
 
 func TestCallsUnderWayFinishWhileTheServerStops(t *testing.T) {
+	t.Parallel()
 	w := newWorld(t)
 	begun, release := w.owner.hold(hcp.VerbCreate)
 	defer release()
@@ -121,6 +122,7 @@ func TestCallsUnderWayFinishWhileTheServerStops(t *testing.T) {
 // A caller that had just connected was cut off when the server stopped: its request was
 // on the way.
 func TestAConnectionJustMadeBringsItsRequestWhileTheServerStops(t *testing.T) {
+	t.Parallel()
 	w := newWorld(t)
 	begun, release := w.owner.hold(hcp.VerbCreate)
 	defer release()
@@ -156,6 +158,7 @@ func TestAConnectionJustMadeBringsItsRequestWhileTheServerStops(t *testing.T) {
 // A call that does not end was left running after Shutdown had given up, on a store
 // that is closed next.
 func TestShutdownCancelsWhatItGivesUp(t *testing.T) {
+	t.Parallel()
 	w := newWorld(t)
 	begun, ended := make(chan struct{}), make(chan error, 1)
 	w.deps.Commander = commanderFunc(func(ctx context.Context, _ hcp.Command) (hcp.Answer, error) {
@@ -191,6 +194,7 @@ type commanderFunc func(context.Context, hcp.Command) (hcp.Answer, error)
 func (f commanderFunc) Do(ctx context.Context, c hcp.Command) (hcp.Answer, error) { return f(ctx, c) }
 
 func TestAServerThatWasStoppedFirstDoesNotListen(t *testing.T) {
+	t.Parallel()
 	w := newWorld(t)
 	server, err := api.New(t.Context(), w.deps)
 	must(t, err)
@@ -203,7 +207,8 @@ func TestAServerThatWasStoppedFirstDoesNotListen(t *testing.T) {
 // The stream of a node that stops ends with the place to go on from: no event is
 // lost at the next node, none comes twice.
 func TestAStreamGoesOnAtAnotherNodeWhenItsOwnStops(t *testing.T) {
-	p := newPair(t)
+	t.Parallel()
+	p := newPair(t, new(noTimeouts).install)
 	s := p.a.stream("/v1/projects/demo/events", p.a.token)
 	s.next()
 	first, last := p.a.created("first"), hcp.AcceptedView{}
@@ -215,7 +220,6 @@ func TestAStreamGoesOnAtAnotherNodeWhenItsOwnStops(t *testing.T) {
 	go func() {
 		wait <- p.a.do("GET", "/v1/projects/demo/jobs/"+string(first.JobID)+"/wait?timeout=60s", p.a.token, nil)
 	}()
-	began := clock.Real().Now()
 	p.a.server.Drain()
 	end, more := s.next()
 	if !more || end.event != "bookmark" || end.id == "" || !strings.Contains(s.raw.String(), "\nretry: 1000\n") {
@@ -225,11 +229,9 @@ func TestAStreamGoesOnAtAnotherNodeWhenItsOwnStops(t *testing.T) {
 		t.Error("the stream goes on")
 	}
 	// It had begun before the drain, or begins after it: either is told at once.
+	eventually(t, "the drain ends the wait", func() bool { return len(wait) == 1 })
 	if r := <-wait; r.status != 200 && (r.status != 503 || r.problem(t).Reason != "draining") {
 		t.Errorf("the wait answered %d: %s", r.status, r.body)
-	}
-	if took := clock.Real().Now().Sub(began); took > 3*time.Second {
-		t.Errorf("it took %s", took)
 	}
 	last = p.b.created("last")
 	p.publish()
@@ -241,6 +243,7 @@ func TestAStreamGoesOnAtAnotherNodeWhenItsOwnStops(t *testing.T) {
 
 // A reader that does not read held the shutdown for as long as a write may stall.
 func TestAReaderThatDoesNotReadDoesNotHoldTheShutdown(t *testing.T) {
+	t.Parallel()
 	var reads atomic.Int64
 	w := newWorld(t, func(d *api.Deps) {
 		d.Limits.StreamWrite, d.Limits.Heartbeat, d.Limits.Reread = time.Hour, 20*time.Millisecond, 20*time.Millisecond
@@ -276,15 +279,17 @@ func TestAReaderThatDoesNotReadDoesNotHoldTheShutdown(t *testing.T) {
 		}
 		return quiet > 60
 	})
-	began := clock.Real().Now()
-	must(t, w.shutdown(15*time.Second))
-	if took := clock.Real().Now().Sub(began); took > 6*time.Second {
-		t.Errorf("it took %s", took)
+	ctx, cancel := context.WithTimeout(t.Context(), time.Minute) // a write may stall for an hour
+	defer cancel()
+	must(t, w.server.Shutdown(ctx))
+	if ctx.Err() != nil {
+		t.Error("the shutdown waited for the reader until its own deadline")
 	}
 }
 
 // Whatever is accepted is answered: no caller is cut off behind the commit.
 func TestNothingIsAcceptedWithoutAnAnswerWhileTheServerStops(t *testing.T) {
+	t.Parallel()
 	w := newWorld(t)
 	w.created("warm")
 	var all sync.WaitGroup

@@ -77,6 +77,7 @@ var afterRefusal = []string{"audit", "audit_unsealed"}
 // Every call that changes something can be tried: then it is answered as it would be, and
 // no table of the store has changed. Or it says why it cannot.
 func TestEveryRouteCanBeTriedOrSaysWhyNot(t *testing.T) {
+	t.Parallel()
 	w := unchanging(t)
 	for _, r := range api.Routes() {
 		if !r.Mutates() {
@@ -137,6 +138,7 @@ func (w *world) callQuery(r api.Route, query, vm, job, token string) reply {
 
 // What the real call is refused for, its dry run is refused for, with the same words.
 func TestADryRunIsRefusedAsTheCallWouldBe(t *testing.T) {
+	t.Parallel()
 	w := unchanging(t)
 	w.created("web")
 	vms, one := "/v1/projects/demo/vms", "/v1/projects/demo/vms/web"
@@ -200,6 +202,7 @@ func TestADryRunIsRefusedAsTheCallWouldBe(t *testing.T) {
 
 // A dry run said of each of many VMs that it fits, though all together did not.
 func TestADryRunOfManyJudgesThemBehindEachOther(t *testing.T) {
+	t.Parallel()
 	w := unchanging(t)
 	many := func() (b v1.Bulk) {
 		w.do("POST", "/v1/projects/demo/bulk/create?dry_run=true", w.token, `{"count":4,"vm":{"name":"many","image":"debian","flavor":"small"}}`,

@@ -101,6 +101,7 @@ func (w *world) publish() {
 }
 
 func TestEventsStreamAndResume(t *testing.T) {
+	t.Parallel()
 	w := newWorld(t)
 	s := w.stream("/v1/projects/demo/events", w.token)
 	mark, _ := s.next()
@@ -138,6 +139,7 @@ func TestEventsStreamAndResume(t *testing.T) {
 }
 
 func TestH04_AStreamShowsItsProjectOnly(t *testing.T) {
+	t.Parallel()
 	w := newWorld(t, func(d *api.Deps) { d.Limits.Heartbeat = 20 * time.Millisecond })
 	s := w.stream("/v1/projects/other/events", w.other)
 	for i := range 20 {
@@ -166,6 +168,7 @@ func TestH04_AStreamShowsItsProjectOnly(t *testing.T) {
 }
 
 func TestEventCursorsThatAreNone(t *testing.T) {
+	t.Parallel()
 	w := newWorld(t)
 	s := w.stream("/v1/projects/demo/events", w.token)
 	mark, _ := s.next()
@@ -194,6 +197,7 @@ func TestEventCursorsThatAreNone(t *testing.T) {
 }
 
 func TestAStreamEndsWithTheTokenAndWithTheRole(t *testing.T) {
+	t.Parallel()
 	w := newWorld(t, func(d *api.Deps) { d.Limits.Heartbeat = 20 * time.Millisecond })
 	short, err := w.issuer.Issue("alice", hcp.ScopeTenant, time.Second)
 	must(t, err)
@@ -212,6 +216,7 @@ func TestAStreamEndsWithTheTokenAndWithTheRole(t *testing.T) {
 
 // H17: a reader that does not read is cut off, and nobody else waits for it.
 func TestH17_ASlowReaderIsCutOff(t *testing.T) {
+	t.Parallel()
 	w := newWorld(t, func(d *api.Deps) {
 		d.Limits.StreamWrite, d.Limits.Heartbeat, d.Limits.Streams = 300*time.Millisecond, 20*time.Millisecond, 2
 	})

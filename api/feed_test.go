@@ -14,6 +14,7 @@ import (
 // Each stream read the store and wrote every event out for itself: with 900 readers one
 // stop of a VM took most of a second.
 func TestManyStreamsReadAnEventOnce(t *testing.T) {
+	t.Parallel()
 	var store *fault.Store
 	w := newWorld(t, func(d *api.Deps) {
 		store = fault.Wrap(d.Store)
@@ -40,6 +41,7 @@ func TestManyStreamsReadAnEventOnce(t *testing.T) {
 }
 
 func TestAStreamFarBehindMissesNothing(t *testing.T) {
+	t.Parallel()
 	w := newWorld(t)
 	ahead := w.stream("/v1/projects/other/events", w.other)
 	mark, _ := ahead.next()
@@ -71,6 +73,7 @@ func TestAStreamFarBehindMissesNothing(t *testing.T) {
 // One row that a newer release had written, and this one could not read, cut off the streams
 // of all projects.
 func TestARowThatCannotBeReadCutsNobodyOff(t *testing.T) {
+	t.Parallel()
 	w := newWorld(t, func(d *api.Deps) {
 		d.Store = fault.Wrap(d.Store, fault.Rule{Method: "EventsAfter", Nth: 1, Err: hcp.Errorf(hcp.CodeInternal, "damaged_row", "planted")})
 	})

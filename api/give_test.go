@@ -11,6 +11,7 @@ import (
 
 // An emergency of ten minutes gave roles that never ended, and so did a binding for hours.
 func TestNothingOutlastsWhoGaveIt(t *testing.T) {
+	t.Parallel()
 	w := newWorld(t)
 	w.account("root", hcp.ScopeOps)
 	w.bind("sa:root", auth.InfraAdmin, "", "")
@@ -54,6 +55,7 @@ func TestNothingOutlastsWhoGaveIt(t *testing.T) {
 // One narrow right of an operator was full access to every tenant: by a key of an
 // owner's account, by a group that owns a project, by more actions in a bound role.
 func TestATenantsRoleIsGivenOnlyByWhoMayBindRoles(t *testing.T) {
+	t.Parallel()
 	w := newWorld(t)
 	w.account("deployer", hcp.ScopeTenant)
 	w.bind("sa:deployer", auth.ProjectOwner, "", w.project.ID)

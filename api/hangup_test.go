@@ -13,6 +13,7 @@ import (
 // Anybody without a token filled the log with errors: a connection that stayed silent,
 // or sent half a request, was answered 500.
 func TestAConnectionWithoutARequestIsNoError(t *testing.T) {
+	t.Parallel()
 	w := newWorld(t, func(d *api.Deps) { d.Limits.Read = 50 * time.Millisecond })
 	for _, sent := range []string{"", "GET /v1/ver", "POST /v1/token HTTP/1.1\r\nHost: x\r\n"} {
 		conn, err := net.Dial("tcp", strings.TrimPrefix(w.url, "http://"))
@@ -32,6 +33,7 @@ func TestAConnectionWithoutARequestIsNoError(t *testing.T) {
 
 // A method that HTTP does not have was answered in plain text.
 func TestAnUnknownMethodIsAProblemToo(t *testing.T) {
+	t.Parallel()
 	w := newWorld(t)
 	r := w.do("FOO", "/v1/version", "", nil)
 	if r.status != 405 || r.header.Get("Content-Type") != "application/problem+json" || r.problem(t).Reason != "method_not_allowed" {

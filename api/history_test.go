@@ -62,6 +62,7 @@ func (w *world) history(path, token string, size, most int) (vms []hcp.VMID, pag
 }
 
 func TestTheHistoryOfAProjectIsNewestFirstAndItsOwn(t *testing.T) {
+	t.Parallel()
 	w := newWorld(t)
 	const path = "/v1/projects/demo/history?"
 	if vms, _ := w.history(path, w.token, 10, 1); len(vms) != 0 {

@@ -13,6 +13,7 @@ import (
 )
 
 func TestA02_SameKeyIsTheSameAnswer(t *testing.T) {
+	t.Parallel()
 	w := newWorld(t)
 	const n = 51
 	replies := make([]reply, n)
@@ -50,6 +51,7 @@ func TestA02_SameKeyIsTheSameAnswer(t *testing.T) {
 }
 
 func TestA03_KeyWithAnotherBodyIsRefused(t *testing.T) {
+	t.Parallel()
 	w := newWorld(t)
 	first := w.create("web", "Idempotency-Key", "k")
 	second := w.create("web-2", "Idempotency-Key", "k")
@@ -68,6 +70,7 @@ func TestA03_KeyWithAnotherBodyIsRefused(t *testing.T) {
 // A delete by name that is sent again found a new VM of the same name and
 // deleted that: the key's record must be found by the name that was sent.
 func TestARepeatedDeleteByNameDoesNotTouchTheNextVMOfThatName(t *testing.T) {
+	t.Parallel()
 	w := newWorld(t)
 	old := w.created("web")
 	first := w.do("DELETE", "/v1/projects/demo/vms/web", w.token, nil, "Idempotency-Key", "del")
@@ -88,6 +91,7 @@ func TestARepeatedDeleteByNameDoesNotTouchTheNextVMOfThatName(t *testing.T) {
 }
 
 func TestCatalogueMutationsReplay(t *testing.T) {
+	t.Parallel()
 	w := newWorld(t)
 	const body = `{"name":"huge","vcpus":64,"memory_mib":1024,"disk_gib":10}`
 	var all sync.WaitGroup
@@ -122,6 +126,7 @@ func TestCatalogueMutationsReplay(t *testing.T) {
 }
 
 func TestKeysThatAreNone(t *testing.T) {
+	t.Parallel()
 	w := newWorld(t)
 	for _, key := range []string{`"`, `""`, `"a`, "a b", `"a"b"`, `"a\x"`, strings.Repeat("k", 256), "käy"} {
 		r := w.create("web", "Idempotency-Key", key)
@@ -137,6 +142,7 @@ func TestKeysThatAreNone(t *testing.T) {
 // Values of the framework alias a buffer that the next request overwrites: what
 // a command, a record or a row keeps must still say what it said.
 func TestWhatIsKeptOfARequestStaysAsItWas(t *testing.T) {
+	t.Parallel()
 	w := newWorld(t)
 	for i := range 200 {
 		name := fmt.Sprintf("vm-%03d", i)
@@ -154,6 +160,7 @@ func TestWhatIsKeptOfARequestStaysAsItWas(t *testing.T) {
 }
 
 func TestA04_TwoGatewaysOneKeyOneVM(t *testing.T) {
+	t.Parallel()
 	w := newWorld(t)
 	second := w.secondGateway()
 	for round := range 100 {

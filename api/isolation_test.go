@@ -108,6 +108,7 @@ func (w *world) knock(r api.Route, project, token string) string {
 // The report is asked of a running server, route by route and role by role, and is
 // compared with what the tables say. A new route without a row fails.
 func TestIsolationReportIsTheGoldenFile(t *testing.T) {
+	t.Parallel()
 	w := newWorld(t)
 	callers := w.callers()
 	var b strings.Builder
@@ -173,6 +174,7 @@ func reads(s *fault.Store) map[string]int {
 // A foreign project was found in memory and an unknown one was looked for in the
 // store: who measured the time could tell which of them exist.
 func TestWhatIsForeignCostsTheSameAsWhatIsNot(t *testing.T) {
+	t.Parallel()
 	var store *fault.Store
 	w := newWorld(t, func(d *api.Deps) {
 		store = fault.Wrap(d.Store)
@@ -252,6 +254,7 @@ func (s *standing) AfterFunc(d time.Duration, f func()) func() bool {
 // To find a foreign project's row took the store some microseconds longer than to find
 // none: who measured often enough could tell which of them exist.
 func TestWhatIsForeignTakesAsLongAsWhatIsNot(t *testing.T) {
+	t.Parallel()
 	var clk *standing
 	var store *fault.Store
 	w := newWorld(t, func(d *api.Deps) {
@@ -277,6 +280,7 @@ func TestWhatIsForeignTakesAsLongAsWhatIsNot(t *testing.T) {
 // Every action of the table of roles is one that a route asks for, and the other way
 // round: a permission that nothing checks protects nothing.
 func TestEveryActionIsOfARoute(t *testing.T) {
+	t.Parallel()
 	var asked []auth.Action
 	for _, r := range api.Routes() {
 		if r.Action.IsBound() {

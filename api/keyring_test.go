@@ -25,6 +25,7 @@ func (k watchedKeyring) Rotate(ctx context.Context) (id string, err error) {
 // A process that died between the change of the key and the commit of its row left a
 // key that was changed and nothing in the log.
 func TestTheKeyChangesOnlyWhenTheLogKnowsOfTheCall(t *testing.T) {
+	t.Parallel()
 	var found []hcp.OpenCall
 	w := newWorld(t, func(d *api.Deps) {
 		d.Keyring = watchedKeyring{store: d.Store, found: &found}

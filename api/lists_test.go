@@ -46,6 +46,7 @@ func (w *world) names(path, token, query string) (names []string) {
 }
 
 func TestListsAreSearchedAndSorted(t *testing.T) {
+	t.Parallel()
 	w := newWorld(t)
 	for i := range 8 {
 		w.living(fmt.Sprintf("vm-%d", (i+3)%8), func(v *hcp.VM) {
@@ -99,6 +100,7 @@ func TestListsAreSearchedAndSorted(t *testing.T) {
 
 // G04: automation that changes nothing fetched every list anew.
 func TestG04_AnUnchangedListIsNotSentAgain(t *testing.T) {
+	t.Parallel()
 	w := newWorld(t)
 	a := w.created("web")
 	for path, token := range map[string]string{"/v1/projects/demo/vms": w.token, "/v1/projects/demo/jobs": w.token, "/v1/ops/vms": w.ops, "/v1/ops/jobs": w.ops} {
@@ -120,6 +122,7 @@ func TestG04_AnUnchangedListIsNotSentAgain(t *testing.T) {
 
 // D15: tasks were missing from the list, or only their starter saw them.
 func TestD15_AllUsersOfAProjectSeeItsJobs(t *testing.T) {
+	t.Parallel()
 	w := newWorld(t)
 	w.bind("bob", "project-owner", "", w.project.ID)
 	w.bind("vera", "project-viewer", "", w.project.ID)
@@ -156,6 +159,7 @@ func TestD15_AllUsersOfAProjectSeeItsJobs(t *testing.T) {
 
 // The page for users names every field that can be searched by, and no other.
 func TestThePageOfListsNamesEveryField(t *testing.T) {
+	t.Parallel()
 	page, err := os.ReadFile("../docs/users/lists.md")
 	must(t, err)
 	vms, jobs, _ := strings.Cut(string(page), "| Jobs |")

@@ -12,6 +12,7 @@ import (
 // Whoever had ops.user.write alone could disable and sign out every stronger operator,
 // until nobody was left who could undo it.
 func TestNobodyShutsOutTheStronger(t *testing.T) {
+	t.Parallel()
 	w := newWorld(t)
 	w.do("PUT", "/v1/ops/roles/desk", w.ops, `{"scope":"ops","actions":["ops.user.read","ops.user.write"]}`)
 	w.do("PUT", "/v1/ops/groups/admins", w.ops, `{"members":["gina"]}`)
@@ -39,6 +40,7 @@ func TestNobodyShutsOutTheStronger(t *testing.T) {
 // A token that was made right after a sign-out was dead for the leeway of 30 seconds,
 // though HCP's own clock had dated it.
 func TestWhoeverWasSignedOutSignsInAtOnce(t *testing.T) {
+	t.Parallel()
 	w := newWorld(t)
 	before := w.issue("alice", hcp.ScopeTenant)
 	if r := w.do("POST", "/v1/ops/users", w.ops, `{"subject":"alice","sign_out":true,"reason":"lost her laptop"}`); r.status != 200 {
@@ -57,6 +59,7 @@ func TestWhoeverWasSignedOutSignsInAtOnce(t *testing.T) {
 // ops.service_account.write a stronger account and its keys; a group was deleted with
 // bindings that its deleter could not have given. Every route of those actions is asked.
 func TestNobodyTakesFromTheStronger(t *testing.T) {
+	t.Parallel()
 	w := newWorld(t)
 	writes := []auth.Action{auth.BindingWrite, auth.UserWrite, auth.GroupWrite, auth.RoleWrite, auth.AccountWrite}
 	w.do("PUT", "/v1/ops/roles/desk", w.ops, map[string]any{"scope": "ops", "actions": writes})

@@ -12,6 +12,7 @@ import (
 const frontID = "net_0193a5b2c4d87e0f9a1b2c3d4e5f6071"
 
 func TestAWireIsNotPublishedTwiceWithOneRange(t *testing.T) {
+	t.Parallel()
 	// Two networks were one bridge with one range, and two VMs had one address.
 	w := newWorld(t)
 	for body, want := range map[string]int{
@@ -25,6 +26,7 @@ func TestAWireIsNotPublishedTwiceWithOneRange(t *testing.T) {
 }
 
 func TestAWireThatTheClusterLacksIsNotPublished(t *testing.T) {
+	t.Parallel()
 	// A bridge with a slip of the pen was published, and each VM on it failed at its create.
 	w := newWorld(t)
 	body := `{"name":"slip","zone":"local","clusters":{"` + string(w.cluster.ID) + `":"secret-brigde"}}`
@@ -40,6 +42,7 @@ func TestAWireThatTheClusterLacksIsNotPublished(t *testing.T) {
 }
 
 func TestADryRunRefusesAnAddressThatIsTaken(t *testing.T) {
+	t.Parallel()
 	// The dry run accepted the address of another VM, and the create refused it.
 	w := newWorld(t)
 	w.commit(persistence.Commit{Addresses: []persistence.AddressChange{{Network: frontID, IP: "10.0.0.5", VM: "vm_gone"}}})

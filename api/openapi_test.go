@@ -25,6 +25,7 @@ var update = flag.Bool("update", false, "write the golden files")
 const golden = "v1/openapi.json"
 
 func TestOpenAPIDocumentIsTheGoldenFile(t *testing.T) {
+	t.Parallel()
 	doc, err := api.OpenAPI()
 	must(t, err)
 	again, err := api.OpenAPI()
@@ -43,6 +44,7 @@ func TestOpenAPIDocumentIsTheGoldenFile(t *testing.T) {
 }
 
 func TestOpenAPIDocumentIsValid(t *testing.T) {
+	t.Parallel()
 	doc, err := api.OpenAPI()
 	must(t, err)
 	d, err := libopenapi.NewDocument(doc)
@@ -60,6 +62,7 @@ func TestOpenAPIDocumentIsValid(t *testing.T) {
 
 // A generated client must not forget what is answered with 428 or 400 without.
 func TestOpenAPIRequiresTheHeadersThatAreNeeded(t *testing.T) {
+	t.Parallel()
 	doc, err := api.OpenAPI()
 	must(t, err)
 	var tree struct {
@@ -91,6 +94,7 @@ func TestOpenAPIRequiresTheHeadersThatAreNeeded(t *testing.T) {
 }
 
 func TestOpenAPIHasEveryRoute(t *testing.T) {
+	t.Parallel()
 	doc, err := api.OpenAPI()
 	must(t, err)
 	var tree struct {

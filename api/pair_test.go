@@ -12,7 +12,6 @@ import (
 	"github.com/lotuscloud/hcp/api"
 	"github.com/lotuscloud/hcp/api/auth"
 	v1 "github.com/lotuscloud/hcp/api/v1"
-	"github.com/lotuscloud/hcp/internal/clock"
 	"github.com/lotuscloud/hcp/transport"
 )
 
@@ -82,6 +81,7 @@ func (p *pair) publish() {
 }
 
 func TestAPageTokenOfOneNodeContinuesAtTheOther(t *testing.T) {
+	t.Parallel()
 	p := newPair(t)
 	for _, name := range []string{"a", "b", "c", "d", "e", "f", "g"} {
 		p.a.created(name)
@@ -125,6 +125,7 @@ func TestAPageTokenOfOneNodeContinuesAtTheOther(t *testing.T) {
 }
 
 func TestAnEventCursorOfOneNodeContinuesAtTheOther(t *testing.T) {
+	t.Parallel()
 	p := newPair(t, func(d *api.Deps) { d.Limits.Reread = time.Hour })
 	nodes := []*world{p.a, p.b}
 	s := p.a.stream("/v1/projects/demo/events", p.a.token)
@@ -153,6 +154,7 @@ func TestAnEventCursorOfOneNodeContinuesAtTheOther(t *testing.T) {
 }
 
 func TestAWaitAtOneNodeIsWokenByTheOther(t *testing.T) {
+	t.Parallel()
 	p := newPair(t, func(d *api.Deps) { d.Limits.Reread = time.Hour })
 	a := p.a.created("web")
 	done := make(chan reply, 1)
@@ -176,30 +178,26 @@ func isSucceeded(t *testing.T, r reply) bool {
 }
 
 func TestAWaitEndsWithinTwoSecondsWithoutTheBus(t *testing.T) {
-	p := newPair(t) // the re-read of the product
+	t.Parallel()
+	var clk noTimeouts
+	p := newPair(t, clk.install) // the re-read of the product
 	p.line.cut()
 	a := p.a.created("web")
-	type ended struct {
-		reply
-		at time.Time
-	}
-	done := make(chan ended, 1)
-	now := clock.Real().Now
-	began := now()
+	done := make(chan reply, 1)
 	go func() {
-		r := p.b.do("GET", "/v1/projects/demo/jobs/"+string(a.JobID)+"/wait?timeout=60s", p.b.token, nil)
-		done <- ended{r, now()}
+		done <- p.b.do("GET", "/v1/projects/demo/jobs/"+string(a.JobID)+"/wait?timeout=60s", p.b.token, nil)
 	}()
-	eventually(t, "the wait has looked once", func() bool { return now().Sub(began) > 100*time.Millisecond })
+	eventually(t, "the wait re-reads every two seconds", func() bool { return clk.hasTicker(2 * time.Second) })
 	p.a.finish(a)
 	p.wakesA.Send(transport.Wake{Jobs: []hcp.JobID{a.JobID}})
-	finished := now()
-	if e := <-done; e.status != 200 || !isSucceeded(t, e.reply) || e.at.Sub(finished) > 2500*time.Millisecond {
-		t.Errorf("after %s: %d %s", e.at.Sub(finished), e.status, e.body)
+	eventually(t, "a re-read ends the wait", func() bool { return len(done) == 1 })
+	if r := <-done; r.status != 200 || !isSucceeded(t, r) {
+		t.Errorf("the wait answered %d: %s", r.status, r.body)
 	}
 }
 
 func TestATokenIssuedAtOneNodeIsAcceptedAtTheOther(t *testing.T) {
+	t.Parallel()
 	p := newPair(t)
 	for _, pair := range [][2]*world{{p.a, p.b}, {p.b, p.a}} {
 		token := pair[0].issue("alice", hcp.ScopeTenant)
@@ -214,6 +212,7 @@ func TestATokenIssuedAtOneNodeIsAcceptedAtTheOther(t *testing.T) {
 }
 
 func TestWhatIsTakenAwayAtOneNodeEndsAtTheOtherWithinTwoSeconds(t *testing.T) {
+	t.Parallel()
 	p := newPair(t)
 	binding := p.a.bind("eve", auth.ProjectOwner, "", p.a.project.ID)
 	eve := p.a.issue("eve", hcp.ScopeTenant)
@@ -234,6 +233,7 @@ func TestWhatIsTakenAwayAtOneNodeEndsAtTheOtherWithinTwoSeconds(t *testing.T) {
 }
 
 func TestTheCatalogueOfOneNodeIsTheOthers(t *testing.T) {
+	t.Parallel()
 	p := newPair(t)
 	if r := p.b.create("first"); r.status != 202 { // B has read its tables
 		t.Fatalf("answered %d: %s", r.status, r.body)
@@ -264,6 +264,7 @@ func TestTheCatalogueOfOneNodeIsTheOthers(t *testing.T) {
 }
 
 func TestTheStatusSaysWhichNodeAnswers(t *testing.T) {
+	t.Parallel()
 	p := newPair(t)
 	if a, b := p.a.status(), p.b.status(); a.Node != "a" || b.Node != "b" || a.Clusters[0].Owner != "a" || b.Clusters[0].Owner != "a" {
 		t.Errorf("%+v\n%+v", a, b)

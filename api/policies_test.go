@@ -30,6 +30,7 @@ func (w *world) hits(name string) []v1.PolicyHits {
 }
 
 func TestAPolicyForbidsAndIsNamed(t *testing.T) {
+	t.Parallel()
 	w := newWorld(t)
 	w.policy(`{"name":"who-pays","deny":"!('cost-center' in vm.labels)","message":"label it with cost-center","actions":["vm.create","vm.update"]}`)
 	r := w.create("web")
@@ -60,6 +61,7 @@ func TestAPolicyForbidsAndIsNamed(t *testing.T) {
 }
 
 func TestAPolicyInDryRunOnlyCounts(t *testing.T) {
+	t.Parallel()
 	w := newWorld(t)
 	w.policy(`{"name":"try","deny":"vm.vcpus >= 1","mode":"dry_run"}`)
 	for _, name := range []string{"a", "b", "c"} {
@@ -79,6 +81,7 @@ func TestAPolicyInDryRunOnlyCounts(t *testing.T) {
 }
 
 func TestAPolicyHoldsWhereItShouldAndBrokenOnesForbid(t *testing.T) {
+	t.Parallel()
 	w := newWorld(t)
 	w.policy(`{"name":"elsewhere","deny":"true","project":"other"}`)
 	w.policy(`{"name":"elsewhere-too","deny":"true","org":"rival"}`)
@@ -103,6 +106,7 @@ func TestAPolicyHoldsWhereItShouldAndBrokenOnesForbid(t *testing.T) {
 
 // A VM that names no zone is placed where a policy allows it, not refused.
 func TestAForbiddenZoneIsGoneRound(t *testing.T) {
+	t.Parallel()
 	w := newWorld(t)
 	if r := w.do("POST", "/v1/ops/zones", w.ops, map[string]any{"name": "another", "region": "here", "members": []any{map[string]any{"cluster": string(w.cluster.ID)}}}); r.status != 201 {
 		t.Fatal(string(r.body))
@@ -126,8 +130,9 @@ func TestAForbiddenZoneIsGoneRound(t *testing.T) {
 
 // Anybody could fill the audit log with refusals that cost him nothing.
 func TestAFloodOfRefusedCallsIsOneRow(t *testing.T) {
-	w := newWorld(t, func(d *api.Deps) { d.Limits.Refusals = 5 })
-	began := w.clock.Now()
+	t.Parallel()
+	var clk manualClock
+	w := newWorld(t, clk.install, func(d *api.Deps) { d.Limits.Refusals = 5 })
 	for range 40 {
 		if r := w.do("GET", "/v1/projects/demo/vms", "", nil); r.status != 401 {
 			t.Fatal(r.status)
@@ -146,17 +151,18 @@ func TestAFloodOfRefusedCallsIsOneRow(t *testing.T) {
 		}
 		return single, folded
 	}
+	clk.advance(time.Minute - time.Second)
 	if single, folded := rows(); single != 5 || folded != 0 {
-		t.Errorf("%d rows and %d folded at once, want 5 and none", single, folded)
+		t.Errorf("%d rows and %d folded before the minute is over, want 5 and none", single, folded)
 	}
-	w.clock.move(time.Minute)
-	eventually(t, "the rest is one row", func() bool { single, folded := rows(); return single == 5 && folded == 35 })
-	if w.clock.Now().Sub(began) < time.Minute {
-		t.Error("the window did not pass")
+	clk.advance(time.Second)
+	if single, folded := rows(); single != 5 || folded != 35 {
+		t.Errorf("%d rows and %d folded after the minute, want 5 and 35", single, folded)
 	}
 }
 
 func TestAUsedUpQuotaIsToldToTheProject(t *testing.T) {
+	t.Parallel()
 	w := newWorld(t)
 	w.do("PUT", "/v1/ops/quotas/project/demo", w.ops, `{"limits":{"storage_gib":3}}`)
 	if r := w.create("web"); r.status != 429 || r.problem(t).Details["resource"] != "storage_gib" {
@@ -175,6 +181,7 @@ func TestAUsedUpQuotaIsToldToTheProject(t *testing.T) {
 
 // A VM that was made stopped and then started passed the policy that no VM may run.
 func TestAPolicyOnPowerJudgesWhatIsAskedFor(t *testing.T) {
+	t.Parallel()
 	w := newWorld(t)
 	body := w.vmBody("web")
 	body["power"] = "stopped"

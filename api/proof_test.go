@@ -10,6 +10,7 @@ import (
 
 // Whoever guessed keys from an address shut out all who had a good one behind it.
 func TestAGoodKeyIsHeardBehindAFloodOfGuesses(t *testing.T) {
+	t.Parallel()
 	w := newWorld(t, func(d *api.Deps) { d.Limits.StrangerRate, d.Limits.StrangerBurst = 0.001, 3 })
 	for range 5 {
 		w.exchange("hcpkey.x")
@@ -30,6 +31,7 @@ func TestAGoodKeyIsHeardBehindAFloodOfGuesses(t *testing.T) {
 // The log said "token" of everybody: of people, programs, the admin of the machine and
 // of who had broken the glass.
 func TestTheLogSaysHowTheCallerProvedIt(t *testing.T) {
+	t.Parallel()
 	w := newWorld(t)
 	r, token := w.exchange(w.accessKey)
 	proof := func(r reply) string {

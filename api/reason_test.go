@@ -8,6 +8,7 @@ import (
 
 // An operator was made to say why, and the words stood nowhere; blanks were taken, too.
 func TestTheReasonStandsInTheAuditLog(t *testing.T) {
+	t.Parallel()
 	w := newWorld(t)
 	a := w.created("web")
 	for path, body := range map[string]map[string]any{

@@ -94,6 +94,7 @@ func (w *world) acceptedOnce(r api.Route, got reply) {
 // was two commands where the caller sent no key; with one, the answer claimed to be
 // a replay and the call left two audit rows.
 func TestACommandDeliveredTwiceHasOneEffect(t *testing.T) {
+	t.Parallel()
 	w, repeated := twice(t, false)
 	for _, r := range commanded() {
 		for _, key := range []string{"", w.ids.New(hcp.KindCommand)} {
@@ -116,6 +117,7 @@ func TestACommandDeliveredTwiceHasOneEffect(t *testing.T) {
 // A command that was accepted and whose answer never came left two rows for one
 // request: the actor's and that of the refusal.
 func TestALostAnswerLeavesOneAuditRow(t *testing.T) {
+	t.Parallel()
 	w, repeated := twice(t, true)
 	for _, r := range commanded() {
 		got, commits := w.repeat(r, repeated, "Idempotency-Key", w.ids.New(hcp.KindCommand))
@@ -127,6 +129,7 @@ func TestALostAnswerLeavesOneAuditRow(t *testing.T) {
 }
 
 func TestAKeyOfOurOwnIsNoneThatACallerCanSend(t *testing.T) {
+	t.Parallel()
 	w := newWorld(t)
 	w.created("web")
 	r := w.do("POST", "/v1/projects/demo/vms/web/start", w.token, nil)
@@ -156,6 +159,7 @@ func TestAKeyOfOurOwnIsNoneThatACallerCanSend(t *testing.T) {
 // The store can lose the answer to a commit (the connection breaks at COMMIT). A
 // change of the catalogue then answered 503 although it was made.
 func TestACommitOfUnknownOutcomeIsRepeatedAndAppliedOnce(t *testing.T) {
+	t.Parallel()
 	for _, when := range []fault.When{fault.Before, fault.After} {
 		for _, headers := range [][]string{nil, {"Idempotency-Key", "k"}} {
 			faults := &fault.Store{}

@@ -11,6 +11,7 @@ import (
 
 // What a cluster cannot do made a job that failed a minute later.
 func TestWhatTheClusterCannotDoMakesNoJob(t *testing.T) {
+	t.Parallel()
 	w := newWorld(t)
 	w.cluster.Info.Capabilities = hcp.Capabilities{hcp.CapSnapshot: {Reason: "the account lacks VM.Snapshot on /pool/secret"}}
 	w.restore(api.Route{ID: "ops.clusters.update"})
@@ -33,6 +34,7 @@ func TestWhatTheClusterCannotDoMakesNoJob(t *testing.T) {
 
 // A tenant saw that a zone cannot do something and not why, and of an image nothing at all.
 func TestCapabilitiesHaveReasonsPerZoneAndImage(t *testing.T) {
+	t.Parallel()
 	w := newWorld(t)
 	w.image.Name, w.image.ID, w.image.Firmware = "modern", hcp.ImageID(w.ids.New(hcp.KindImage)), hcp.FirmwareUEFI
 	w.commit(persistence.Commit{Records: []persistence.RecordChange{w.record(persistence.RecordImage, string(w.image.ID), "modern", "", w.image)}})

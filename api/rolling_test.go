@@ -60,6 +60,7 @@ func (b *balancer) carry(in net.Conn) {
 // an error, no wait ends early, and a reader of events misses none and gets none
 // twice.
 func TestANodeIsStoppedUnderLoadAndNobodyNotices(t *testing.T) {
+	t.Parallel()
 	p := newPair(t)
 	lb := newBalancer(t, p.a.url)
 	project := p.a.at("http://" + lb.ln.Addr().String()).client(p.a.token).Project("demo")

@@ -122,6 +122,7 @@ func (w *world) oneCallRow(r reply, id, actor, result string) {
 }
 
 func TestEveryRouteRefusesACallWithoutAToken(t *testing.T) {
+	t.Parallel()
 	w := newWorld(t)
 	for _, r := range api.Routes() {
 		if !r.Action.NeedsToken() {
@@ -137,6 +138,7 @@ func TestEveryRouteRefusesACallWithoutAToken(t *testing.T) {
 
 // The same body for a project of somebody else and for one that does not exist.
 func TestEveryTenantRouteAnswers404ForAForeignProject(t *testing.T) {
+	t.Parallel()
 	w := newWorld(t)
 	unvary := regexp.MustCompile(`"(trace_id|request_id|instance)":"[^"]*"`)
 	for _, r := range api.Routes() {
@@ -158,6 +160,7 @@ func TestEveryTenantRouteAnswers404ForAForeignProject(t *testing.T) {
 }
 
 func TestEveryRouteAnswers403ForARoleWithoutTheAction(t *testing.T) {
+	t.Parallel()
 	w := newWorld(t)
 	w.bind("vera", auth.ProjectViewer, "", w.project.ID)
 	w.bind("sam", auth.SecurityAuditor, "", "")
@@ -196,6 +199,7 @@ func (w *world) refused(r reply, id, actor, reason string) {
 
 // Every route works for who may call it, and leaves the row its entry names.
 func TestEveryRouteWorksAndLeavesItsAuditRow(t *testing.T) {
+	t.Parallel()
 	w := newWorld(t)
 	binding := w.bind("temp", auth.ProjectViewer, "", w.project.ID)
 	for _, r := range api.Routes() {
@@ -311,6 +315,7 @@ func (w *world) restore(r api.Route) {
 }
 
 func TestRouteTableIsSound(t *testing.T) {
+	t.Parallel()
 	ids, paths := map[string]bool{}, map[string]bool{}
 	for _, r := range api.Routes() {
 		if ids[r.ID] || paths[r.Method+" "+r.Path] {
@@ -342,6 +347,7 @@ func TestRouteTableIsSound(t *testing.T) {
 
 // The routes with action and command, for people and diffs.
 func TestRouteListIsTheGoldenFile(t *testing.T) {
+	t.Parallel()
 	var b strings.Builder
 	for _, r := range api.Routes() {
 		fmt.Fprintf(&b, "%-28s %-6s %-55s %-26s %s\n", r.ID, r.Method, r.Path, r.Action, r.CLI)
@@ -359,6 +365,7 @@ func TestRouteListIsTheGoldenFile(t *testing.T) {
 }
 
 func TestKeyIsRequiredOnlyForCreate(t *testing.T) {
+	t.Parallel()
 	w := newWorld(t)
 	r := w.do("POST", "/v1/projects/demo/vms", w.token, w.vmBody("web"))
 	if p := r.problem(t); r.status != 400 || p.Reason != "missing_idempotency_key" {

@@ -13,6 +13,7 @@ import (
 
 // A page token that was not made for this very list opens nothing, and breaks nothing.
 func TestAPageTokenOpensItsListAlone(t *testing.T) {
+	t.Parallel()
 	w := newWorld(t)
 	w.created("a")
 	w.created("b")
@@ -34,6 +35,7 @@ func TestAPageTokenOpensItsListAlone(t *testing.T) {
 
 // No body of any route makes an error of ours out of an error of the caller's.
 func TestRubbishInTheBodyOfEveryRoute(t *testing.T) {
+	t.Parallel()
 	w := newWorld(t)
 	for _, r := range api.Routes() {
 		if r.Body == nil || r.Upload {

@@ -20,6 +20,7 @@ import (
 // Rubbish in any parameter of any route is refused, and never breaks the server
 // or reaches an owner.
 func TestRubbishInEveryPathParameter(t *testing.T) {
+	t.Parallel()
 	w := newWorld(t)
 	params := regexp.MustCompile(`\{[^}]+\}`)
 	for _, r := range api.Routes() {
@@ -61,6 +62,7 @@ func TestRubbishInEveryPathParameter(t *testing.T) {
 
 // An upload that asks first, as curl does.
 func TestAnUploadMayAskFirst(t *testing.T) {
+	t.Parallel()
 	w := newWorld(t)
 	content := bytes.Repeat([]byte("x"), 3<<20)
 	sum := sha256.Sum256(content)
@@ -77,6 +79,7 @@ func TestAnUploadMayAskFirst(t *testing.T) {
 // Requests that come together on one connection are answered one by one, also
 // behind one whose body nobody read.
 func TestPipelinedRequestsStayApart(t *testing.T) {
+	t.Parallel()
 	w := newWorld(t)
 	conn, err := net.Dial("tcp", strings.TrimPrefix(w.url, "http://"))
 	must(t, err)

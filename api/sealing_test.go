@@ -13,6 +13,7 @@ import (
 // Nothing sealed the audit log any more, and the status was "ok", the log "as it was
 // written".
 func TestALogThatIsNotSealedIsSaid(t *testing.T) {
+	t.Parallel()
 	w := newWorld(t) // where nobody seals
 	chain := func() (page v1.AuditChain) {
 		r := w.do("GET", "/v1/ops/audit/chain", w.ops, nil)
@@ -38,6 +39,7 @@ func TestALogThatIsNotSealedIsSaid(t *testing.T) {
 // The clock stepped, or the machine had been suspended, and the first look after it took
 // a log that is sealed each second for one that nobody seals: a false "critical".
 func TestAStepOfTheClockIsNoSealerThatIsIdle(t *testing.T) {
+	t.Parallel()
 	var store *fault.Store
 	w := newWorld(t, func(d *api.Deps) { store = fault.Wrap(d.Store); d.Store = store })
 	w.created("web")

@@ -14,6 +14,7 @@ import (
 )
 
 func TestH09_EveryRefusedTokenLeavesARow(t *testing.T) {
+	t.Parallel()
 	w := newWorld(t)
 	parts := strings.Split(w.token, ".")
 	none := base64.RawURLEncoding.EncodeToString([]byte(`{"alg":"none"}`))
@@ -41,6 +42,7 @@ func TestH09_EveryRefusedTokenLeavesARow(t *testing.T) {
 }
 
 func TestH13_ARemovedRoleEndsAtOnceHere(t *testing.T) {
+	t.Parallel()
 	w := newWorld(t)
 	b := w.bind("eve", auth.ProjectViewer, w.org.ID, "")
 	token := w.issue("eve", hcp.ScopeTenant)
@@ -59,6 +61,7 @@ func TestH13_ARemovedRoleEndsAtOnceHere(t *testing.T) {
 }
 
 func TestH06_NobodyWithoutABindingReachesAnything(t *testing.T) {
+	t.Parallel()
 	w := newWorld(t)
 	tenant, ops := w.issue("newcomer", hcp.ScopeTenant), w.issue("newcomer", hcp.ScopeOps)
 	for _, r := range api.Routes() {
@@ -84,6 +87,7 @@ func TestH06_NobodyWithoutABindingReachesAnything(t *testing.T) {
 
 // A cloud operator who may bind roles must not become infra-admin by it.
 func TestNobodyGivesMoreThanTheyHave(t *testing.T) {
+	t.Parallel()
 	w := newWorld(t)
 	w.bind("carl", auth.CloudOperator, "", "")
 	carl := w.issue("carl", hcp.ScopeOps)
@@ -99,6 +103,7 @@ func TestNobodyGivesMoreThanTheyHave(t *testing.T) {
 }
 
 func TestCallersHaveARate(t *testing.T) {
+	t.Parallel()
 	w := newWorld(t, func(d *api.Deps) { d.Limits.Rate, d.Limits.Burst = 1, 3 })
 	var last reply
 	for range 4 {
@@ -118,6 +123,7 @@ func TestCallersHaveARate(t *testing.T) {
 }
 
 func TestCredentialsAreSealedAndNeverShown(t *testing.T) {
+	t.Parallel()
 	w := newWorld(t)
 	const secret = "S3CR3T-7f"
 	r := w.do("POST", "/v1/ops/clusters", w.ops, map[string]any{"name": "new", "driver": "sim", "endpoint": "http://x", "credentials": map[string]any{"password": secret}}, "Idempotency-Key", "k")
@@ -146,6 +152,7 @@ func TestCredentialsAreSealedAndNeverShown(t *testing.T) {
 }
 
 func TestMissingDepsAreNamed(t *testing.T) {
+	t.Parallel()
 	_, err := api.New(context.Background(), api.Deps{})
 	for _, field := range []string{"Store", "Commander", "Wakes", "Images", "Issuer", "Sealer", "Clock", "IDs", "Log", "Metrics", "Version"} {
 		if err == nil || !strings.Contains(err.Error(), "Deps."+field+" ") {

@@ -57,6 +57,7 @@ func reasonsOf(s v1.SystemStatus) (out []string) {
 }
 
 func TestAHealthyPlaneHasNothingToSay(t *testing.T) {
+	t.Parallel()
 	w := newWorld(t, func(d *api.Deps) { d.Nodes = fixedNodes{"n1", "n1"} })
 	_, err := w.store.Join(t.Context(), persistence.Joining{Node: "n1", Version: "test"})
 	must(t, err)
@@ -80,6 +81,7 @@ func TestAHealthyPlaneHasNothingToSay(t *testing.T) {
 }
 
 func TestNodesAreJudgedByTheDatabasesDurations(t *testing.T) {
+	t.Parallel()
 	w := newWorld(t, func(d *api.Deps) {
 		d.Nodes, d.Engine = fixedNodes{"a", "b"}, "postgresql"
 		d.Store = register{d.Store, []persistence.Member{
@@ -133,6 +135,7 @@ func TestNodesAreJudgedByTheDatabasesDurations(t *testing.T) {
 }
 
 func TestTheStatusNamesWhatIsWrong(t *testing.T) {
+	t.Parallel()
 	w := newWorld(t, func(d *api.Deps) { d.Nodes = fixedNodes{"n1", "n1"} })
 	ctx := t.Context()
 	reach := func(r hcp.Reachability) {
@@ -211,6 +214,7 @@ func TestTheStatusNamesWhatIsWrong(t *testing.T) {
 }
 
 func TestAClusterThatNoNodeOwnsIsCritical(t *testing.T) {
+	t.Parallel()
 	w := newWorld(t, func(d *api.Deps) { d.Nodes = fixedNodes{"n1", ""} })
 	if s := w.status(); s.Health != v1.HealthCritical || s.Attention[0].Reason != "cluster_unowned" {
 		t.Errorf("%+v", s.Attention)

@@ -4,13 +4,13 @@ import (
 	"context"
 	"reflect"
 	"slices"
+	"sync/atomic"
 	"testing"
 	"time"
 
 	"github.com/lotuscloud/hcp"
 	"github.com/lotuscloud/hcp/api"
 	"github.com/lotuscloud/hcp/api/auth"
-	"github.com/lotuscloud/hcp/internal/clock"
 	"github.com/lotuscloud/hcp/persistence"
 	"github.com/lotuscloud/hcp/persistence/fault"
 )
@@ -26,6 +26,7 @@ func (w *world) tokenFor(r api.Route) string {
 // Without the bus a command that must travel is refused with a time to come back;
 // what only reads goes on.
 func TestWithoutTheBusReadsGoOnAndCommandsSayWhenToComeBack(t *testing.T) {
+	t.Parallel()
 	w := newWorld(t)
 	a := w.created("web")
 	w.gives(api.Route{Path: "{snapshot}{volume}"}, "web")
@@ -55,6 +56,7 @@ func TestWithoutTheBusReadsGoOnAndCommandsSayWhenToComeBack(t *testing.T) {
 
 // Without the store nothing is accepted and nobody waits long for hearing so.
 func TestWithoutTheStoreNothingIsAccepted(t *testing.T) {
+	t.Parallel()
 	for name, trouble := range map[string]struct {
 		err  error
 		hook func(context.Context)
@@ -107,6 +109,7 @@ func TestWithoutTheStoreNothingIsAccepted(t *testing.T) {
 // A database that hangs instead of refusing made the caller wait for the row of the
 // refusal as long again as for the refusal.
 func TestAHangingStoreDoesNotHoldTheRefusal(t *testing.T) {
+	t.Parallel()
 	var store *fault.Store
 	w := newWorld(t, func(d *api.Deps) {
 		store = fault.Wrap(d.Store)
@@ -116,17 +119,21 @@ func TestAHangingStoreDoesNotHoldTheRefusal(t *testing.T) {
 	w.owner.refuse = func(hcp.Command) (hcp.Answer, error, bool) {
 		return hcp.Answer{Fault: hcp.Errorf(hcp.CodeUnavailable, "store_gate", "this node does not reach the store just now").WithRetryAfter(time.Second).Wire()}, nil, true
 	}
+	var commits atomic.Int64
 	hang := make(chan struct{})
 	defer close(hang)
 	store.Add(fault.Rule{Method: "Commit", Err: persistence.ErrUnknownOutcome, Hook: func(ctx context.Context) {
+		commits.Add(1)
+		if deadline, ok := ctx.Deadline(); !ok || time.Until(deadline) > 2*time.Second {
+			t.Errorf("the refusal may wait for its audit row until %v, want two seconds at most", deadline)
+			return
+		}
 		select {
 		case <-ctx.Done():
 		case <-hang:
 		}
 	}})
-	began := clock.Real().Now()
-	got := w.create("second")
-	if took := clock.Real().Now().Sub(began); got.status != 503 || got.problem(t).Reason != "store_gate" || took > 4*time.Second {
-		t.Errorf("answered %d after %s: %s", got.status, took, got.body)
+	if got := w.create("second"); got.status != 503 || got.problem(t).Reason != "store_gate" || commits.Load() == 0 {
+		t.Errorf("answered %d after %d commits: %s", got.status, commits.Load(), got.body)
 	}
 }

@@ -14,6 +14,7 @@ import (
 )
 
 func TestAnImageIsStreamedAndChecked(t *testing.T) {
+	t.Parallel()
 	w := newWorld(t)
 	content := make([]byte, 12<<20)
 	for i := range content {
@@ -64,6 +65,7 @@ func TestAnImageIsStreamedAndChecked(t *testing.T) {
 
 // A body without a length is bounded as well.
 func TestAChunkedBodyIsBounded(t *testing.T) {
+	t.Parallel()
 	w := newWorld(t)
 	req, err := http.NewRequest("POST", w.url+"/v1/projects/demo/vms", struct{ *strings.Reader }{strings.NewReader(`{"name":"` + strings.Repeat("x", 3<<20) + `"}`)})
 	must(t, err)
@@ -92,6 +94,7 @@ func TestAChunkedBodyIsBounded(t *testing.T) {
 
 // A reference that the cluster does not have was saved, and only the creates failed.
 func TestAnArtefactThatTheClusterLacksIsNotSaved(t *testing.T) {
+	t.Parallel()
 	w := newWorld(t)
 	path := "/v1/ops/images/debian/artefacts/" + string(w.cluster.ID)
 	if p := w.do("PUT", path, w.ops, `{"artefact":"nothing"}`).problem(t); p.Code != hcp.CodeInvalidRequest || p.Reason != "invalid_artefact" {

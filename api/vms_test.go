@@ -16,6 +16,7 @@ import (
 )
 
 func TestG09_IfMatchIsEnforced(t *testing.T) {
+	t.Parallel()
 	w := newWorld(t)
 	a := w.created("web")
 	path := "/v1/projects/demo/vms/" + string(a.ResourceID)
@@ -44,6 +45,7 @@ func TestG09_IfMatchIsEnforced(t *testing.T) {
 // A 304 must not hide what the hypervisor shows: power and reachability change
 // without a generation.
 func TestG04_NotModifiedOnlyWhenNothingChanged(t *testing.T) {
+	t.Parallel()
 	w := newWorld(t)
 	ctx := context.Background()
 	a := w.created("web")
@@ -72,6 +74,7 @@ func TestG04_NotModifiedOnlyWhenNothingChanged(t *testing.T) {
 }
 
 func TestG01_PagesHaveEveryVMOnce(t *testing.T) {
+	t.Parallel()
 	w := newWorld(t)
 	at := w.clock.Now()
 	for i := range 100 {
@@ -120,6 +123,7 @@ func TestG01_PagesHaveEveryVMOnce(t *testing.T) {
 }
 
 func TestReferencesTakeIDNameAndLRN(t *testing.T) {
+	t.Parallel()
 	w := newWorld(t)
 	a := w.created("web")
 	for _, project := range []string{"demo", string(w.project.ID), hcp.LRNOf("project", string(w.project.ID))} {
@@ -141,6 +145,7 @@ func TestReferencesTakeIDNameAndLRN(t *testing.T) {
 }
 
 func TestAForeignVMReadsLikeNone(t *testing.T) {
+	t.Parallel()
 	w := newWorld(t)
 	a := w.created("web")
 	base := "/v1/projects/other/"
@@ -167,6 +172,7 @@ func TestAForeignVMReadsLikeNone(t *testing.T) {
 }
 
 func TestNoProviderDataReachesATenant(t *testing.T) {
+	t.Parallel()
 	w := newWorld(t)
 	a := w.created("web")
 	ctx := context.Background()
@@ -194,6 +200,7 @@ func TestNoProviderDataReachesATenant(t *testing.T) {
 }
 
 func TestDryRunWritesNothing(t *testing.T) {
+	t.Parallel()
 	w := newWorld(t)
 	before := w.store.Stats()
 	r := w.do("POST", "/v1/projects/demo/vms?dry_run=true", w.token, map[string]any{"name": "web_1.prod", "image": "debian", "flavor": "small"}, "Idempotency-Key", "k")
@@ -224,6 +231,7 @@ func TestDryRunWritesNothing(t *testing.T) {
 }
 
 func TestPlacementRefusals(t *testing.T) {
+	t.Parallel()
 	w := newWorld(t)
 	ops := func(method, path, body string) {
 		t.Helper()
@@ -259,6 +267,7 @@ func TestPlacementRefusals(t *testing.T) {
 // The claim is refused by the owner when the picture was old: another cluster
 // gets the VM, and only then.
 func TestAFullClusterIsPassedOver(t *testing.T) {
+	t.Parallel()
 	w := newWorld(t)
 	second := w.cluster
 	second.ID, second.Name = hcp.ClusterID(w.ids.New(hcp.KindCluster)), "second"
@@ -301,6 +310,7 @@ func TestAFullClusterIsPassedOver(t *testing.T) {
 }
 
 func TestUserDataIsSealedAndNeverShown(t *testing.T) {
+	t.Parallel()
 	w := newWorld(t)
 	raw := string([]byte{0, 0xff, 0xfe, 'S', '3', 'C'})
 	for name, body := range map[string]map[string]any{
@@ -332,6 +342,7 @@ func TestUserDataIsSealedAndNeverShown(t *testing.T) {
 }
 
 func TestCommanderErrorsBecomeProblems(t *testing.T) {
+	t.Parallel()
 	w := newWorld(t)
 	w.created("web")
 	for _, row := range []struct {
@@ -363,6 +374,7 @@ func TestCommanderErrorsBecomeProblems(t *testing.T) {
 }
 
 func TestTraceParentIsTakenAndRequestIDIsNot(t *testing.T) {
+	t.Parallel()
 	w := newWorld(t)
 	const trace = "4bf92f3577b34da6a3ce929d0e0e4736"
 	r := w.do("GET", "/v1/projects/demo/vms", w.token, nil, "Traceparent", "00-"+trace+"-00f067aa0ba902b7-01", "Request-Id", "mine")

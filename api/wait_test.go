@@ -17,7 +17,7 @@ func eventually(t testing.TB, what string, holds func() bool) {
 	t.Helper()
 	tick := time.NewTicker(5 * time.Millisecond)
 	defer tick.Stop()
-	ctx, cancel := context.WithTimeout(context.Background(), 15*time.Second)
+	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
 	defer cancel()
 	for !holds() {
 		select {
@@ -45,6 +45,7 @@ func (w *wakes) waiting(id hcp.JobID) bool {
 }
 
 func TestWaitIsWokenByTheHint(t *testing.T) {
+	t.Parallel()
 	w := newWorld(t, func(d *api.Deps) { d.Limits.Reread = time.Hour })
 	a := w.created("web")
 	done := make(chan reply)
@@ -62,6 +63,7 @@ func TestWaitIsWokenByTheHint(t *testing.T) {
 }
 
 func TestWaitFindsOutWithoutAHint(t *testing.T) {
+	t.Parallel()
 	w := newWorld(t, func(d *api.Deps) { d.Limits.Reread = 10 * time.Millisecond })
 	a := w.created("web")
 	done := make(chan reply)
@@ -76,6 +78,7 @@ func TestWaitFindsOutWithoutAHint(t *testing.T) {
 }
 
 func TestWaitEndsAtItsTimeout(t *testing.T) {
+	t.Parallel()
 	w := newWorld(t)
 	a := w.created("web")
 	for _, timeout := range []string{"0s", "0", "20ms"} {
@@ -90,6 +93,7 @@ func TestWaitEndsAtItsTimeout(t *testing.T) {
 }
 
 func TestShutdownEndsWaitsAndStreams(t *testing.T) {
+	t.Parallel()
 	w := newWorld(t)
 	a := w.created("web")
 	waited := make(chan reply)

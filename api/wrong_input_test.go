@@ -9,6 +9,7 @@ import (
 )
 
 func TestWrongInputIsAnsweredWell(t *testing.T) {
+	t.Parallel()
 	w := newWorld(t)
 	w.created("web")
 	vms := "/v1/projects/demo/vms"
@@ -136,6 +137,7 @@ func TestWrongInputIsAnsweredWell(t *testing.T) {
 }
 
 func TestWrongOperatorInput(t *testing.T) {
+	t.Parallel()
 	w := newWorld(t)
 	flavor := func(v string) string { return `{"name":"f",` + v + `}` }
 	for _, r := range []struct{ name, method, path, body, reason, field string }{
@@ -173,6 +175,7 @@ func TestWrongOperatorInput(t *testing.T) {
 }
 
 func TestUnicodeNamesAreOneNameInEveryForm(t *testing.T) {
+	t.Parallel()
 	w := newWorld(t)
 	decomposed, composed := "cafe\u0301", "caf\u00e9"
 	w.created(decomposed)
