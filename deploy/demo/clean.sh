@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # make demo-clean: deletes the demo's VMs through HCP, ends hcpd and the private
 # libvirt host, removes .cache/demo, and then looks whether anything is left. The
-# built guest image stays in .cache/guest, the packages stay installed.
+# built guest image stays in ~/.cache/hcp, the packages stay installed.
 . "$(dirname "$0")/lib.sh"
 [ -d "$D" ] || { say "there is no demo"; exit 0; }
 need_root "make demo-clean"

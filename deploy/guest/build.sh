@@ -3,7 +3,7 @@
 # UEFI, and behaves like a cloud image: NoCloud seed, DHCP, ACPI power button,
 # the genuine QEMU guest agent, a serial console.
 #
-#   deploy/guest/build.sh [DIR]     DIR: work folder, default .cache/guest (or $HCP_GUEST_DIR)
+#   deploy/guest/build.sh [DIR]     DIR: work folder, default $HCP_GUEST_DIR, else below ~/.cache/hcp
 #
 # Prints the image's path on stdout, all else on stderr. A second run is instant:
 # the image is built again only when a file of this folder changes. Made from
@@ -15,10 +15,10 @@ export LC_ALL=C.UTF-8
 say() { printf '\033[1m==>\033[0m %s\n' "$*" >&2; }
 die() { printf 'error: %s\n' "$1" >&2; [ $# -lt 2 ] || printf 'remedy: %s\n' "$2" >&2; exit 1; }
 
-W=${1:-${HCP_GUEST_DIR:-$here/../../.cache/guest}}
+stamp=$(cat "$here"/{build.sh,init,udhcpc.script} | sha256sum | cut -c1-16)
+W=${1:-${HCP_GUEST_DIR:-${XDG_CACHE_HOME:-$HOME/.cache}/hcp/guest-$stamp}}
 mkdir -p "$W" && W=$(cd "$W" && pwd)
 image=$W/hcp-guest.qcow2
-stamp=$(cat "$here"/{build.sh,init,udhcpc.script} | sha256sum | cut -c1-16)
 fresh() { [ -s "$image" ] && [ "$(cat "$W/stamp" 2>/dev/null)" = "$stamp" ]; }
 fresh && { echo "$image"; exit 0; }
 
