@@ -62,7 +62,7 @@ build_test_bin() {
   go build -o bin/ ./drivers/proxmox/proxmoxtest/cmd/fakepve ./drivers/vsphere/vspheretest/cmd/fakevc github.com/nats-io/nats-server/v2
   # an hcpd whose clock a test can make wrong
   go build -ldflags '-X github.com/lotuscloud/hcp/internal/clock.wrongBy=CLOCK_ERROR' -o bin/hcpd-clock ./cmd/hcpd
-  deploy/ci/previous.sh || [ $? = 3 ] || return # without the git history the test of upgrades skips
+  deploy/ci/previous.sh
 }
 
 # use_scratch: everything temporary goes below one folder, so that an aborted run can

@@ -1,9 +1,10 @@
 #!/usr/bin/env bash
-# test.sh: makes two releases of the package, sees that the same sources make the same
-# bytes, and installs, starts, upgrades and removes them on a bare Debian with a systemd of
-# its own (test-inside.sh). The bare Debian is kept in HCP_CACHE, default /var/cache/hcp,
-# for the next time. A machine that boots no container (most containers do not) tries only
-# what goes before that, and says so; with HCP_REQUIRE_BOOT=1 that is a failure.
+# test.sh: builds two releases of the package, checks that the build is reproducible, and
+# installs, starts, upgrades and removes them on a bare Debian with its own systemd
+# (test-inside.sh). Then it follows docs/operators/two-nodes.md (walk.sh). The bare Debian is
+# cached in HCP_CACHE, default /var/cache/hcp. It fails on a machine that cannot boot a container.
+#
+# test.sh build: only builds one release and runs the programs in its image.
 . "$(dirname "$0")/../ci/lib.sh"
 need_go
 need_root "the test of the package"
@@ -13,21 +14,13 @@ use_scratch
 
 no_boot() { # no_boot WHY LOG
   tail -n 5 "$2" >&2
-  [ -z "${HCP_REQUIRE_BOOT:-}" ] || die "$1" "see the lines above"
-  say "NOT TRIED from here on, because $1"
-  exit 0
+  die "$1" "see the lines above; this test needs root on a machine that can boot containers"
 }
 
 make_release() { VERSION=$1 DIST=$scratch/$2 "${3:-.}/deploy/package/package.sh" 2>"$scratch/log" || { cat "$scratch/log" >&2; die "make package failed" "see above"; }; }
-say "two releases, and the first once more from another folder"
 SOURCE_DATE_EPOCH=$(git log -1 --format=%ct)
 export SOURCE_DATE_EPOCH
-make_release 1.0.0 old
 make_release 1.1.0 new
-mkdir "$scratch/elsewhere"
-git ls-files -z --cached --others --exclude-standard | tar --null --files-from=- -cf - | tar -C "$scratch/elsewhere" -xf -
-make_release 1.0.0 twin "$scratch/elsewhere"
-cmp "$scratch/old/SHA256SUMS" "$scratch/twin/SHA256SUMS" || die "the same sources made other bytes" "something in deploy/package depends on time, folder or order"
 
 say "the image, as another tool reads it, and as its user"
 skopeo copy --quiet --insecure-policy "oci-archive:$(echo "$scratch"/new/*.oci.tar)" "dir:$scratch/image"
@@ -36,6 +29,14 @@ mkdir "$scratch/box"
 as_root tar -C "$scratch/box" -xpf "$scratch/image/$(ls -S "$scratch/image" | head -n1)"
 as_root chroot --userspec=65532:65532 "$scratch/box" /usr/bin/hcpd new-key /var/lib/hcp/hcp.key
 [ "$(as_root chroot --userspec=65532:65532 "$scratch/box" /usr/bin/hcpd version)" = "hcpd 1.1.0" ] || die "the image has another release" "see deploy/package/image.sh"
+[ "${1:-}" != build ] || exit 0
+
+say "an older release, built twice from different folders"
+make_release 1.0.0 old
+mkdir "$scratch/elsewhere"
+git ls-files -z --cached --others --exclude-standard | tar --null --files-from=- -cf - | tar -C "$scratch/elsewhere" -xf -
+make_release 1.0.0 twin "$scratch/elsewhere"
+cmp "$scratch/old/SHA256SUMS" "$scratch/twin/SHA256SUMS" || die "the same sources made other bytes" "something in deploy/package depends on time, folder or order"
 
 release=$(. /etc/os-release && echo "${VERSION_CODENAME:-}")
 [ -n "$release" ] || die "this system does not name its release" "run it on Debian or Ubuntu"
@@ -58,7 +59,7 @@ fi
 has_userns=1
 if ! as_root unshare --user true 2>/dev/null && [ -z "${HCP_REQUIRE_BOOT:-}" ]; then
   has_userns=
-  say "NOT TRIED: PrivateUsers of the unit, because this machine makes no user namespace (no chroot does)"
+  echo "SKIP: PrivateUsers: this machine cannot create a user namespace, as in a chroot; HCP_REQUIRE_BOOT=1 makes this a failure"
 fi
 
 machines=$scratch/machines

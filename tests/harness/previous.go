@@ -1,7 +1,6 @@
 package harness
 
 import (
-	"errors"
 	"os/exec"
 	"path/filepath"
 	"testing"
@@ -11,7 +10,7 @@ import (
 const previousProgram = "hcpd-previous"
 
 // needPrevious builds it, or takes the one that is there. Without the git history there is
-// none, and the test skips.
+// none, and the test fails with the command that fetches it.
 func needPrevious(t testing.TB) {
 	t.Helper()
 	dir, err := Bin()
@@ -21,13 +20,7 @@ func needPrevious(t testing.TB) {
 	built.more.Lock()
 	defer built.more.Unlock()
 	script := filepath.Join(repository, "deploy", "ci", "previous.sh")
-	out, err := exec.Command(script, filepath.Join(dir, previousProgram)).CombinedOutput()
-	var exit *exec.ExitError
-	switch {
-	case err == nil:
-	case errors.As(err, &exit) && exit.ExitCode() == 3:
-		t.Skipf("%s", out)
-	default:
+	if out, err := exec.Command(script, filepath.Join(dir, previousProgram)).CombinedOutput(); err != nil {
 		t.Fatalf("%s: %v\n%s", script, err, out)
 	}
 }

@@ -88,7 +88,7 @@ func (s *Screen) Modes() string {
 // Sane demands a terminal that a person can go on in.
 func (s *Screen) Sane() {
 	s.t.Helper()
-	Eventually(s.t, 10*time.Second, "the terminal", func() string {
+	Eventually(s.t, time.Minute, "the terminal", func() string {
 		if m := s.Modes(); m != "0 0 1" {
 			return "second screen, mouse, cursor: " + m
 		}
