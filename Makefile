@@ -2,7 +2,7 @@
 .DEFAULT_GOAL := help
 SHELL := /usr/bin/env bash
 
-.PHONY: help demo demo-clean build package test check bench chaos failover cluster-test model gen isolation-report fuzz clean
+.PHONY: help demo demo-clean build package test test-long lint check bench chaos failover cluster-test model gen isolation-report fuzz clean
 
 help: ## list the targets
 	@awk -F':.*## ' '/^[a-z-]+:.*## /{printf "  make %-12s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
@@ -19,8 +19,14 @@ build: ## build bin/hcpd and bin/hcpctl
 package: ## a Debian package, a container image and static binaries in dist/ (VERSION=1.2.3)
 	@deploy/package/package.sh
 
-test: ## install what the tests need and run all of them
+test: ## install what the tests need, lint, and run the tests that every change must pass
 	@deploy/ci/test.sh
+
+test-long: ## run the slow suites (PART=chaos, cluster, libvirt, scale, fuzz or package runs one)
+	@deploy/ci/test-long.sh
+
+lint: ## run golangci-lint and shellcheck on the files added after 99396fb
+	@deploy/ci/lint.sh
 
 check: ## format, vet, staticcheck, house rules, short tests; installs nothing
 	@deploy/ci/check.sh

@@ -1,69 +1,51 @@
 #!/usr/bin/env bash
-# make test: installs what the tests need (apt), builds, runs every test of the
-# repository, and leaves nothing running, whatever happens.
-#
-# The packages in race run under the race detector. The packages in rooted talk
-# to a real libvirt in namespaces of its own and run as root.
-. "$(dirname "$0")/lib.sh"
-need_go
-need_root "make test"
+# make test: installs what the tests need, lints, and runs every test that is not left to
+# make test-long. It leaves nothing running. docs/testing.md describes the stages.
+# shellcheck source=deploy/ci/runner.sh
+. "$(dirname "$0")/runner.sh"
+prepare "make test"
 
-race='^github.com/lotuscloud/hcp/(actors|cluster|persistence|transport|api|drivers/sim)(/|$)'
-# Nothing to race, and minutes of it: one goroutine at a time on a clock of its own, and
-# hundreds of new SQLite files, which the detector makes ten times as slow.
-alone='^github.com/lotuscloud/hcp/(actors/saga/sagatest|persistence/(fault|backup))$'
-rooted='^github.com/lotuscloud/hcp/(drivers/libvirt|tests/e2e|tests/chaos|tests/harness)(/|$)'
+# Every package belongs to the first of these groups that matches it, or else to plain.
+# The crash proof runs one goroutine at a time, so the race detector would find nothing.
+proof='actors/saga/sagatest'
+system='drivers/libvirt|tests/(e2e|chaos|harness)' # run by name below
+race='(actors|cluster|transport|api|drivers/sim|persistence/(postgres|secrets|sqlite|sqlstore))(/.*)?'
+mapfile -t all < <(go list -f '{{if or .TestGoFiles .XTestGoFiles}}{{.ImportPath}}{{end}}' ./... | sed "s|^$(go list -m)|.|")
+mapfile -t race_packages < <(printf '%s\n' "${all[@]}" | grep -xE "./($race)" | grep -vxE "./$proof")
+mapfile -t plain_packages < <(printf '%s\n' "${all[@]}" | grep -vxE "./($proof|$system|$race)")
+# Most tests wait more than they compute, so more of them run at once than there are cores.
+parallel=$((2 * $(nproc)))
 
-mapfile -t wanted < <(packages deploy/*/packages.txt)
-had_prometheus=$(command -v prometheus || true)
-apt_install "${wanted[@]}"
-# Only its promtool is wanted; the server that comes with it would listen to everybody.
-[ -n "$had_prometheus" ] || [ ! -d /run/systemd/system ] || as_root systemctl disable --quiet --now prometheus
+# SQLite is translated C whose memory the race detector cannot see: instrumenting it finds
+# nothing and makes each statement ten times slower. Its Go driver is instrumented.
+uninstrumented=(-gcflags=modernc.org/{sqlite/lib,libc/...,memory}'=-race=false -d=checkptr=0')
 
-use_scratch
-
-say "building"
-build_test_bin
-export HCPTEST_BIN="$PWD/bin"
-say "the guest image"
-deploy/guest/build.sh >/dev/null
-
-mapfile -t all < <(go list ./...)
-select_pkgs() { printf '%s\n' "${all[@]}" | grep "$@" || true; }
-mapfile -t race_pkgs < <(select_pkgs -E "$race" | grep -vE "$alone")
-mapfile -t rooted_pkgs < <(select_pkgs -E "$rooted")
-mapfile -t plain_pkgs < <(printf '%s\n' "${all[@]}" | { grep -vE "$race" || true; } | grep -vE "$rooted"; select_pkgs -E "$alone")
-
-export HCP_REQUIRE_POSTGRES=1 HCP_REQUIRE_QEMU_IMG=1 HCP_REQUIRE_PROMTOOL=1 HCP_REQUIRE_TMUX=1 # installed above: a test that skips for want of them has a defect
-failed=0
-lane() { # lane TITLE PACKAGES... -- FLAGS...
-  local title=$1 pkgs=() start=$SECONDS; shift
-  while [ $# -gt 0 ] && [ "$1" != -- ]; do pkgs+=("$1"); shift; done
-  shift
-  [ ${#pkgs[@]} -gt 0 ] || return 0
-  say "$title: ${#pkgs[@]} packages"
-  "${run[@]}" go test -count 1 "$@" "${pkgs[@]}" || failed=1
-  say "$title: $((SECONDS - start)) s"
+unit_tests() {
+  go_test plain -p 3 -parallel "$parallel" "${plain_packages[@]}"
+  CGO_ENABLED=1 go_test race -race "${uninstrumented[@]}" -p 3 -parallel "$parallel" "${race_packages[@]}"
 }
 
-run=(env)
-root_exec=()
-[ "$(id -u)" = 0 ] || root_exec=(-exec 'sudo -E')
-lane 'plain tests' "${plain_pkgs[@]}" -- -p 2 -timeout 20m
-# SQLite is translated C whose memory the detector does not see: to watch it finds nothing, and
-# makes each statement ten times as slow. Its driver is watched.
-unwatched=(-gcflags=modernc.org/{sqlite/lib,libc/...,memory}'=-race=false -d=checkptr=0')
-run=(env CGO_ENABLED=1)
-lane 'race detector' "${race_pkgs[@]}" -- -race "${unwatched[@]}" -p 2 -timeout 20m
-say 'random input: tokens, names, references, pages, policies, bodies'
-# A count: at the end of a time go test now and then fails for nothing ("context deadline exceeded").
-FUZZTIME=40000x deploy/ci/fuzz.sh || failed=1
-run=(env HCP_REQUIRE_LIBVIRT=1 HCP_REQUIRE_BROWSER=1)
-lane 'whole system and real libvirt' "${rooted_pkgs[@]}" -- -p 1 -parallel 4 -timeout 40m "${root_exec[@]}"
+system_tests() {
+  local package
+  for package in "$@"; do
+    system_test "${package##*/}" -parallel "$parallel" -skip "$(long_tests "$package")" "./$package"
+  done
+}
 
-say 'the chart, the compose file, and the package on a bare Debian'
-(cd deploy/deploytest && go test ./...) || failed=1
-deploy/package/test.sh || failed=1
+e2e_tests() { system_tests tests/e2e tests/harness; }
+hypervisor_tests() { system_tests drivers/libvirt tests/chaos; }
+all_system_tests() { together e2e_tests hypervisor_tests; }
 
-[ "$failed" = 0 ] || die "some tests failed" "see the FAIL lines above; one package again: go test ./path/to/package"
-say "all tests passed in $((SECONDS / 60)) min $((SECONDS % 60)) s"
+# These only compute, so they take the CPU time that the system tests leave unused.
+background_tests() {
+  renice -n 10 -p "$BASHPID" >/dev/null
+  go_test proof "./$proof"
+  go_test compat-api -C tests/compat/api .
+  go_test deploy -C deploy/deploytest ./...
+  script_test package deploy/package/test.sh build
+}
+
+script_test lint deploy/ci/lint.sh
+unit_tests
+together all_system_tests background_tests
+report

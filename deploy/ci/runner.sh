@@ -1,0 +1,89 @@
+# Sourced by test.sh and test-long.sh: prepares the machine, runs Go tests and scripts, and
+# prints one report of all of them.
+# shellcheck shell=bash
+# shellcheck source=deploy/ci/lib.sh
+. "$(dirname "${BASH_SOURCE[0]}")/lib.sh"
+
+# prepare WHAT: installs the test dependencies and builds the programs under test.
+prepare() {
+  local wanted had_prometheus
+  need_go
+  need_root "$1"
+  mapfile -t wanted < <(packages deploy/*/packages.txt)
+  had_prometheus=$(command -v prometheus || true)
+  apt_install "${wanted[@]}"
+  # Only promtool is needed; the server that comes with it would listen on all addresses.
+  [ -n "$had_prometheus" ] || [ ! -d /run/systemd/system ] || as_root systemctl disable --quiet --now prometheus
+  use_scratch
+  results=$scratch/results
+  mkdir "$results"
+
+  say "building the programs and the guest image"
+  build_test_bin
+  deploy/guest/build.sh >/dev/null
+  gotestsum=$(go tool -n gotestsum)
+  export HCPTEST_BIN=$PWD/bin
+  # These tools were installed above, so a test that cannot find one fails instead of skipping.
+  export HCP_REQUIRE_POSTGRES=1 HCP_REQUIRE_QEMU_IMG=1 HCP_REQUIRE_PROMTOOL=1 HCP_REQUIRE_TMUX=1 HCP_REQUIRE_LIBVIRT=1 HCP_REQUIRE_BROWSER=1
+  # Property tests try the same inputs in every run, and save no failure for the next run to replay.
+  export RAPID_SEED=${HCPTEST_SEED:-1} RAPID_NOFAILFILE=true
+}
+
+# go_test NAME ARGUMENT...: runs go test and prints one line per package. Failures are kept
+# for the report.
+go_test() {
+  local start=$SECONDS
+  "$gotestsum" --format standard-quiet --hide-summary all --jsonfile "$results/$1.json" --raw-command -- \
+    go test "${@:2}" -json -count 1 -timeout 30m 2>"$results/$1.log" |
+    { grep --line-buffered -P '^(ok  |FAIL)\t' || true; } || touch "$results/$1.failed"
+  say "$1: $((SECONDS - start)) s"
+}
+
+# system_test NAME ARGUMENT...: go_test as root, for tests that create namespaces.
+system_test() {
+  local sudo=()
+  [ "$(id -u)" = 0 ] || sudo=(-exec 'sudo -E')
+  go_test "$1" "${sudo[@]}" "${@:2}"
+}
+
+# script_test NAME COMMAND...: runs a command and records it as a test. Each line
+# "SKIP: what: reason" in its output becomes a skipped test.
+script_test() {
+  local start=$SECONDS result=PASS out=$results/$1.out
+  "${@:2}" >"$out" 2>&1 </dev/null || { result=FAIL; touch "$results/$1.failed"; }
+  {
+    echo "=== RUN   $1"
+    sed 's/^/    /' "$out"
+    printf '\n--- %s: %s (%d.00s)\n' "$result" "$1" $((SECONDS - start))
+    sed -nE 's/^SKIP: ([^:]+): (.*)/=== RUN   \1\n    \2\n--- SKIP: \1 (0.00s)/p' "$out"
+    echo "$result"
+  } | go tool test2json -t -p "$1" >"$results/$1.json"
+  say "$1: $result, $((SECONDS - start)) s"
+}
+
+# together FIRST SECOND: runs two functions at the same time. A pipeline keeps both in the
+# foreground; background jobs would ignore Ctrl-C.
+together() { { "$1" >&3 | "$2"; } 3>&1; }
+
+# long_tests PACKAGE [PART]: a pattern for -run or -skip that matches the tests which
+# long-tests.txt lists for a package, in one part or in all.
+long_tests() {
+  awk -v package="$1" -v part="${2:-}" '!/^#/ && $2 == package && (part == "" || $1 == part) {
+    gsub("/", "$/^", $3); printf "%s^%s$", separator, $3; separator = "|"
+  }' deploy/ci/long-tests.txt
+}
+
+# report: prints the slowest tests, the skips and the failures, in this order, and exits.
+report() {
+  local events=bin/test-events.json failed name
+  cat "$results"/*.json >"$events"
+  printf '\n=== Slowest\n'
+  "$gotestsum" tool slowest --num 10 --jsonfile "$events" | sed 's|^github.com/lotuscloud/hcp/||'
+  "$gotestsum" --format none --raw-command -- cat "$events"
+  failed=$(find "$results" -name '*.failed' -printf '%f\n' | sed 's/\.failed$//' | sort | xargs)
+  if [ -n "$failed" ]; then
+    for name in $failed; do [ ! -e "$results/$name.log" ] || cat "$results/$name.log" >&2; done # errors of go test itself
+    die "tests failed in: $failed" "run one again with: go test -run NAME ./path/to/package; $events has the full output"
+  fi
+  say "all tests passed in $((SECONDS / 60)) min $((SECONDS % 60)) s"
+}
