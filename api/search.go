@@ -13,7 +13,7 @@ import (
 
 // searchParams are the parameters of a list that can be searched and sorted.
 func searchParams(orders ...persistence.Order) []Param {
-	return []Param{{Name: "filter", Type: "string", Doc: `Such as state = "running" AND (labels.tier = web OR created_at > 2026-12-01); fields are compared with = != < <= > >=, and : for a part`},
+	return []Param{{Name: "filter", Type: "string", Doc: `Such as state = "running" AND (labels.tier = web OR created_at > 2026-12-01); fields are compared with = != < <= > >=, and : for a part. Values may be in single or double quotes`},
 		{Name: "order_by", Type: "string", Enum: words(orders), Doc: string(persistence.NewestFirst) + " when absent"}}
 }
 
@@ -35,6 +35,12 @@ func (c *call) parseFilter(text string, fields []filter.Field, pointer string) (
 			return nil, badQuery(pointer[1:], "malformed", wrong.Error())
 		}
 		return nil, badField(pointer, "malformed", wrong.Error())
+	}
+	for _, t := range filter.ExcludesBlank(e) {
+		if t.Field != "activity" || t.Text != "" { // An idle VM has an empty activity.
+			return nil, badField(pointer, "malformed", "excluding an empty value of "+t.Field+
+				" would select almost everything; give a value (is a shell variable unset?), or use labels:KEY to test for a label")
+		}
 	}
 	return filter.Rewrite(e, func(t filter.Test) (filter.Test, error) {
 		var err error

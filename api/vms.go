@@ -11,6 +11,7 @@ import (
 
 	"github.com/lotuscloud/hcp"
 	v1 "github.com/lotuscloud/hcp/api/v1"
+	syntax "github.com/lotuscloud/hcp/internal/filter"
 	"github.com/lotuscloud/hcp/persistence"
 )
 
@@ -142,6 +143,9 @@ func (s *Server) vmFilter(c *call) (persistence.VMFilter, string, error) {
 		k, v, found := strings.Cut(l, "=")
 		if !found || k == "" {
 			return f, "", badQuery("label", "malformed", "a label filter is key=value")
+		}
+		if why := syntax.CheckSelector(k, v); why != "" {
+			return f, "", badQuery("label", "malformed", why)
 		}
 		if f.Labels == nil {
 			f.Labels = map[string]string{}

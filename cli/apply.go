@@ -61,7 +61,7 @@ func (a *app) applyCommand() *cobra.Command {
 		if err := w.check(); err != nil {
 			return err
 		}
-		labels, err := parseLabels("selector", *selector)
+		labels, err := parseSelector("selector", *selector)
 		if err != nil {
 			return err
 		}

@@ -30,6 +30,9 @@ func (a *app) addPickFlags(cmd *cobra.Command) *pickFlags {
 	cmd.Flags().IntVar(&f.max, "max", 0, "if more VMs are meant, do nothing (1 to 200)")
 	byName := cmd.Args
 	cmd.Args = func(cmd *cobra.Command, args []string) error {
+		if err := refuseBlankFlags(cmd, "filter", "retry-failed"); err != nil {
+			return err
+		}
 		switch {
 		case cmd.Flags().Changed("max") && (f.max < 1 || f.max > mostInBulk):
 			return usage("invalid_flag", "--max is 1 to %d", mostInBulk)
@@ -46,7 +49,7 @@ func (a *app) addPickFlags(cmd *cobra.Command) *pickFlags {
 func (f *pickFlags) isGiven() bool { return len(f.labels) > 0 || f.filter != "" || f.failedOf != "" }
 
 func (f *pickFlags) pick() (v1.PickVMs, error) {
-	labels, err := parseLabels("label", f.labels)
+	labels, err := parseSelector("label", f.labels)
 	return v1.PickVMs{Labels: labels, Filter: f.filter, FailedOf: f.failedOf, Max: f.max}, err
 }
 

@@ -92,7 +92,7 @@ type listVMFlags struct {
 }
 
 func (f *listVMFlags) selection(a *app) (client.ListVMs, error) {
-	labels, err := parseLabels("label", f.labels)
+	labels, err := parseSelector("label", f.labels)
 	if err != nil {
 		return client.ListVMs{}, err
 	}

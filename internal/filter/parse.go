@@ -38,6 +38,8 @@ type parser struct {
 	fields []Field
 	depth  int
 	tests  int
+	// isNegated is true inside an odd number of NOTs.
+	isNegated bool
 }
 
 func (p *parser) rest() string { return p.text[p.at:] }
@@ -115,7 +117,9 @@ func (p *parser) term() (Expr, error) {
 	}
 	defer func() { p.depth-- }()
 	if sign == "NOT" {
+		p.isNegated = !p.isNegated
 		e, err := p.term()
+		p.isNegated = !p.isNegated
 		return Not{e}, err
 	}
 	e, err := p.expression()
@@ -134,14 +138,21 @@ func (p *parser) test() (Expr, error) {
 		word = word[:end]
 	}
 	name, key, hasKey := strings.Cut(word, ".")
+	if strings.ContainsFunc(name, isQuote) || strings.HasPrefix(p.rest(), `"`) {
+		return nil, p.wrong("a field name cannot be quoted; put quotes around values only, not around the whole filter")
+	}
 	i := slices.IndexFunc(p.fields, func(f Field) bool { return f.Name == name })
 	if i < 0 {
 		return nil, p.unknown(name)
 	}
 	f := p.fields[i]
+	if f.Kind == Map && hasKey && strings.HasPrefix(p.rest()[len(word):], `"`) {
+		return nil, p.wrong(checkKey(`"`, false))
+	}
 	if hasKey && (f.Kind != Map || key == "") {
 		return nil, p.wrong("nothing of that name is in " + name)
 	}
+	start := p.at
 	p.at += len(word)
 	p.space()
 	at, operators := p.at, f.operators(hasKey)
@@ -154,12 +165,19 @@ func (p *parser) test() (Expr, error) {
 		return nil, p.wrongAt(at, name+" is compared with "+strings.Join(operators, " "))
 	}
 	at = p.at
-	value, err := p.value()
+	isNegated := p.isNegated != (op == "!=")
+	if why := checkKey(key, isNegated); why != "" {
+		return nil, p.wrongAt(start, why)
+	}
+	value, err := p.value(isNegated)
 	if err != nil {
 		return nil, err
 	}
 	t := Test{Field: name, Kind: f.Kind, Key: key, Op: Op(op)}
 	if why := t.set(f, value); why != "" {
+		return nil, p.wrongAt(at, why)
+	}
+	if why := checkKey(t.Key, isNegated); why != "" {
 		return nil, p.wrongAt(at, why)
 	}
 	if op == "!=" {
@@ -183,19 +201,22 @@ func (p *parser) unknown(name string) error {
 	return p.wrong("there is no such field; there are " + strings.Join(names, ", "))
 }
 
-// value is a text in quotes, or all up to the next space or parenthesis.
-func (p *parser) value() (string, error) {
+// value is a text in single or double quotes, or all up to the next space or parenthesis.
+func (p *parser) value(isNegated bool) (string, error) {
 	start, rest := p.at, p.rest()
-	if rest == "" || rest[0] != '"' {
+	if rest == "" || rest[0] != '"' && rest[0] != '\'' {
 		end := strings.IndexFunc(rest, func(r rune) bool { return unicode.IsSpace(r) || r == '(' || r == ')' })
 		if end < 0 {
 			end = len(rest)
 		}
+		if strings.HasPrefix(rest, "(") {
+			return "", p.wrong("a value is missing; " + listsUnsupported)
+		}
 		if end == 0 || slices.Contains([]string{"AND", "OR", "NOT"}, rest[:end]) {
 			return "", p.wrong("a value is missing")
 		}
-		if strings.Contains(rest[:end], `"`) {
-			return "", p.wrong("a value with a quote in it stands in quotes")
+		if why := checkUnquoted(rest[:end], isNegated); why != "" {
+			return "", p.wrong(why)
 		}
 		p.at += end
 		p.space()
@@ -208,10 +229,13 @@ func (p *parser) value() (string, error) {
 		case !escaped && r == '\\':
 			escaped = true
 			continue
-		case !escaped && r == '"':
+		case !escaped && r == rune(rest[0]):
 			p.at += i + 2
+			if strings.HasPrefix(strings.TrimSpace(p.rest()), ",") {
+				return "", p.wrong(listsUnsupported)
+			}
 			if !endsWord(p.rest()) {
-				return "", p.wrong("a space is missing behind the quote")
+				return "", p.wrong(`a space is missing behind the quote; write \" or \' for a quote inside a value`)
 			}
 			p.space()
 			return b.String(), nil
@@ -219,7 +243,7 @@ func (p *parser) value() (string, error) {
 		escaped = false
 		b.WriteRune(r)
 	}
-	return "", p.wrongAt(start, "the quote does not end")
+	return "", p.wrongAt(start, "the quote does not end; add a closing "+rest[:1])
 }
 
 func (f Field) operators(hasKey bool) []string {

@@ -22,7 +22,7 @@ const (
 )
 
 // operators tell an expression from words.
-var operators = []string{" = ", " != ", " < ", " > ", " <= ", " >= ", " AND ", " OR ", "NOT ", "labels.", ":"}
+var operators = []string{" = ", "!=", " < ", " > ", " <= ", " >= ", " AND ", " OR ", "NOT ", "labels.", ":"}
 
 // ParseQuery reads what was typed behind "/": words such as state=running, -l tier=web,
 // !stopped, web. A word that is one of the view's states is taken as state=. What the
@@ -37,17 +37,20 @@ func (v View) ParseQuery(typed string) (q Query, wrong string) {
 		key, value, isPair := strings.Cut(word, "=")
 		switch {
 		case !isPair && slices.Contains(v.States, word):
-			q["state"] = word
+			wrong = q.set("state", word)
 		case !isPair:
-			rest = append(rest, word)
+			wrong, rest = checkWord(word), append(rest, word)
 		case slices.Contains(v.Filters, key):
-			q[key] = value
+			wrong = q.set(key, value)
 		case slices.Contains(v.Filters, "label"):
-			q["label"] = word
+			wrong = q.set("label", word)
 		case len(v.Filters) == 0:
 			return nil, v.Name + " can only be searched for text"
 		default:
 			return nil, v.Name + " cannot be filtered by " + key + ": there are " + strings.Join(v.Filters, ", ")
+		}
+		if wrong != "" {
+			return nil, wrong
 		}
 	}
 	if len(rest) > 0 {
