@@ -280,6 +280,10 @@ type Abandonment struct {
 	At     time.Time `json:"at"`
 }
 
+// ResidueDisk is the kind of residue for a disk that a delete kept, because HCP does not own
+// it or cannot tell. Name is the VM's name, and Ref is the provider's name for the disk.
+const ResidueDisk = "disk"
+
 // Residue is something the job could not undo, or had to leave.
 type Residue struct {
 	Kind string `json:"kind"` // "vm", "volume", "marker", "unmarked": a machine without our marker that may be the VM's

@@ -2,6 +2,7 @@ package cli
 
 import (
 	"context"
+	"slices"
 	"time"
 
 	"github.com/google/uuid"
@@ -97,6 +98,9 @@ func (a *app) mutateOne(ctx context.Context, noun, verb string, w *waitFlags, sh
 	}
 	if f := a.jobFailure(m.Job); f != nil && !wasCancelledOnRequest(m.Job, verb) {
 		return mutation{}, f
+	}
+	if slices.ContainsFunc(m.Job.Residue, func(r hcp.ResidueView) bool { return r.Kind == hcp.ResidueDisk }) {
+		a.warn("disks of " + name + " that are not recorded as HCP's own were kept on the hypervisor; an operator can list them with: hcpctl job explain " + string(m.JobID))
 	}
 	m.Resource = a.afterwards(ctx, p, m)
 	return m, nil

@@ -47,6 +47,9 @@ type Driver interface {
 	// verifies that they are gone. The machine must be off (CONFLICT "not_stopped"). An
 	// absent machine is success with Task.Note NoteAlreadyAbsent, only after a positive
 	// "not found" of a healthy provider.
+	//
+	// A disk is ours if it was recorded, by identity, when the machine was created or
+	// adopted. Any other disk is kept and passed to ReportKeptDisks.
 	Delete(ctx context.Context, tok Token, ref hcp.ProviderRef) (Task, error)
 
 	// Poll asks after a Task; it works after a restart of HCP. A task that the provider
@@ -91,6 +94,10 @@ type Spec struct {
 	NICs      []hcp.NIC // more of the cards on Networks, by position: fixed addresses. May be empty
 	SSHKeys   []string
 	UserData  []byte // byte for byte
+
+	// RestoresMarker tells Mark that it puts back a marker that was removed. The machine
+	// may have gained disks since it became ours, so Mark must not record them as its own.
+	RestoresMarker bool
 }
 
 // NoteAlreadyAbsent and its siblings are step notes for things that were done already.

@@ -212,6 +212,7 @@ func markAgain(ctx context.Context, in saga.Input) saga.Result {
 	if err != nil {
 		return saga.Fail(err)
 	}
+	spec.RestoresMarker = true
 	if _, err := a.Mark(ctx, in.Token, *in.VM.Ref, spec, ""); err != nil {
 		return saga.Fail(err)
 	}

@@ -12,7 +12,7 @@ func Definitions() map[hcp.JobKind]saga.Definition {
 	all := []saga.Definition{
 		{Kind: hcp.JobCreate, Steps: []saga.Step{
 			{Name: "prepare", Do: prepare, Reads: true, Cancellable: true},
-			{Name: "create", Do: create, Undo: remove, Makes: true, Cancellable: true},
+			{Name: "create", Do: create, Undo: recordingKeptDisks(remove), Makes: true, Cancellable: true},
 			{Name: "configure", Do: configure, Follows: true, Cancellable: true},
 			{Name: "start", Do: startIfAsked, Undo: forceOff, Cancellable: true},
 			{Name: "verify", Do: verifyMade, Reads: true, Cancellable: true},
@@ -31,7 +31,7 @@ func Definitions() map[hcp.JobKind]saga.Definition {
 		}},
 		{Kind: hcp.JobDelete, Steps: []saga.Step{
 			{Name: "stop", Do: forceOff},
-			{Name: "delete", Do: deleteMachine, Follows: true},
+			{Name: "delete", Do: recordingKeptDisks(deleteMachine), Follows: true},
 			{Name: "verify", Do: verifyGone, Reads: true},
 			{Name: "volumes", Do: leaveVolumes, Follows: true},
 		}},
@@ -42,7 +42,7 @@ func Definitions() map[hcp.JobKind]saga.Definition {
 			{Name: "read", Do: read, Reads: true, Cancellable: true},
 		}},
 		{Kind: hcp.JobCleanup, Steps: []saga.Step{
-			{Name: "remove", Do: remove},
+			{Name: "remove", Do: recordingKeptDisks(remove)},
 		}},
 		{Kind: hcp.JobAdopt, Steps: []saga.Step{
 			{Name: "inspect", Do: inspect, Reads: true, Cancellable: true},

@@ -29,6 +29,7 @@ func (c *Core) Advance(st State, run Run, results []saga.StepResult, now time.Ti
 			t.enterJoined(job, r)
 		}
 		r.Change.Apply(&t.st.VM)
+		job.Residue = append(job.Residue, r.Change.Residue...)
 		step := job.Current()
 		switch r.Outcome {
 		case saga.Done:
@@ -36,7 +37,6 @@ func (c *Core) Advance(st State, run Run, results []saga.StepResult, now time.Ti
 			step.State, step.FinishedAt, step.Note = hcp.StepSucceeded, r.EndedAt, r.Note
 			step.Error, step.Unknown = nil, false
 			step.TaskOver(hcp.TaskDone, r.EndedAt, "")
-			job.Residue = append(job.Residue, r.Change.Residue...)
 		case saga.Journal:
 			step.Journal(r.Task, now)
 			t.repeat(job, Run{Job: job.ID, Step: job.Step, After: 20 * time.Millisecond, Mode: job.Params.StopMode}, true)

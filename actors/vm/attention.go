@@ -18,7 +18,7 @@ func (t *turn) resolve(by *hcp.Job) {
 	}
 	for _, j := range t.st.Attention {
 		old := j.Clone()
-		old.State, old.Residue = hcp.JobFailed, nil
+		old.State, old.Residue = hcp.JobFailed, keptDisks(&old)
 		if old.Cancel != nil {
 			old.State = hcp.JobCancelled
 		}

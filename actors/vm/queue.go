@@ -174,7 +174,7 @@ func (t *turn) ended(job hcp.Job) {
 // capacity, conditions.
 func (t *turn) settleVM(job *hcp.Job) {
 	vm := &t.st.VM
-	t.isLeft = (job.Abandoned != nil || job.State == hcp.JobSucceeded) && (job.Kind == hcp.JobUnmanage || len(job.Residue) > 0)
+	t.isLeft = (job.Abandoned != nil || job.State == hcp.JobSucceeded) && (job.Kind == hcp.JobUnmanage || leftMoreThanDisks(job))
 	if job.Abandoned != nil && job.Kind != hcp.JobCreate {
 		t.letGo(job)
 		return

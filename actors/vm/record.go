@@ -43,7 +43,7 @@ func (t *turn) stateEvents() {
 		t.event(hcp.EventResourceCreated, nil, change)
 		return
 	case vm.Lifecycle == hcp.LifecycleDeleted && t.old.Lifecycle != hcp.LifecycleDeleted:
-		if last := t.st.Last; last != nil && last.State == hcp.JobSucceeded && len(last.Residue) > 0 {
+		if last := t.st.Last; last != nil && last.State == hcp.JobSucceeded && leftMoreThanDisks(last) {
 			change.Reason = "machine_left"
 		}
 		t.event(hcp.EventResourceDeleted, nil, change)

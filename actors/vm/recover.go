@@ -27,7 +27,7 @@ func (t *turn) acceptRecover(cmd hcp.Command) (Decision, error) {
 		job.Error = hcp.Errorf(hcp.CodeProviderTimeout, "step_deadline", "the step %s did not end before its deadline", step.Name).Fault()
 	}
 	step.State, step.FinishedAt = hcp.StepUndoFailed, t.now
-	job.Residue = t.residue()
+	job.Residue = append(t.residue(), keptDisks(job)...)
 	t.trail(job, "ended at %s, for %s recovers the VM", step.Name, t.call.Actor)
 	t.finish(t.endOf(job))
 	return t.accepted(cmd, t.enqueue(hcp.JobRefresh, hcp.JobParams{}))

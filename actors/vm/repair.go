@@ -129,7 +129,7 @@ func (t *turn) acceptRetryUndo(cmd hcp.Command) (Decision, error) {
 // undoAgain gives the VM's last job the turn once more, to undo the step it is at.
 func (t *turn) undoAgain(why string) {
 	job := t.st.Last.Clone()
-	job.FinishedAt, job.Residue = zeroTime, nil
+	job.FinishedAt, job.Residue = zeroTime, keptDisks(&job)
 	job.UndoDeadline = t.now.Add(t.Policy.UndoTimeout)
 	job.Requests = append(job.Requests, t.request())
 	step := job.Current()
@@ -160,7 +160,7 @@ func (t *turn) acceptAbandon(cmd hcp.Command) (Decision, error) {
 		job := t.head()
 		job.Abandoned = word
 		if t.mayHaveLeft(job) {
-			job.Residue = t.residue()
+			job.Residue = append(t.residue(), keptDisks(job)...)
 		}
 		if t.isMaking(job) {
 			t.st.VM.LateUntil = t.now.Add(hcp.LateWindow)

@@ -95,7 +95,7 @@ func (t *turn) endOf(job *hcp.Job) hcp.JobState {
 		return hcp.JobCancelled
 	case job.Kind == hcp.JobDelete || job.Kind == hcp.JobCleanup:
 		// What should be gone may be there: a person must know.
-		job.Residue = t.residue()
+		job.Residue = append(t.residue(), keptDisks(job)...)
 		return hcp.JobNeedsAttention
 	}
 	return hcp.JobFailed
@@ -151,6 +151,7 @@ func (t *turn) tryUndo(job *hcp.Job) {
 
 func (t *turn) advanceUndo(job *hcp.Job, run Run, r saga.StepResult) Decision {
 	r.Change.Apply(&t.st.VM)
+	job.Residue = append(job.Residue, r.Change.Residue...)
 	step := job.Current()
 	switch r.Outcome {
 	case saga.Again, saga.Journal:
@@ -212,7 +213,7 @@ func (t *turn) undoFailed(job *hcp.Job, e *hcp.Error, isOver bool) {
 	if job.Error == nil {
 		job.Error = e.Fault()
 	}
-	job.Residue = t.residue()
+	job.Residue = append(t.residue(), keptDisks(job)...)
 	if leavesAVM(job.Kind) {
 		t.trail(job, "undo of %s failed %d times; the VM is its tenant's again", step.Name, step.UndoTries)
 		t.finish(t.endOf(job))

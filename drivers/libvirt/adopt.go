@@ -162,8 +162,16 @@ func (d *Driver) Mark(ctx context.Context, tok drivers.Token, ref hcp.ProviderRe
 	case !lasting:
 		return drivers.Task{}, hcp.Errorf(hcp.CodeConflict, "not_adoptable", "a machine of this sort cannot be adopted").WithHint(transientText)
 	}
+	record := ""
+	if !spec.RestoresMarker {
+		f, err := d.factsOf(ctx, p.host, p.dom, fresh)
+		if err != nil {
+			return drivers.Task{}, surelyNot(fail(err, opRead))
+		}
+		record = f.diskRecordXML()
+	}
 	d.traces.saw(formatUUID(p.dom.UUID), tok.VM, p.host.name, d.now())
-	return drivers.Finished(""), d.writeMarker(ctx, p, golibvirt.OptString{adoptedXML(spec)})
+	return drivers.Finished(""), d.writeMarker(ctx, p, golibvirt.OptString{adoptedXML(spec, record)})
 }
 
 // Unmark takes the marker off, and leaves all else, running or not.

@@ -2,22 +2,21 @@ package libvirt
 
 import (
 	"context"
-	"path"
 	"slices"
-	"strings"
 
 	golibvirt "github.com/digitalocean/go-libvirt"
 
 	"github.com/lotuscloud/hcp"
+	"github.com/lotuscloud/hcp/drivers"
 )
 
 const fileVolume = 0 // VIR_STORAGE_VOL_FILE
 
-// deleteAdopted removes the disks of an adopted machine, which only its definition
-// names; so they go before it does, and a cut call goes on. What others may use
-// is kept: a disk that is shared or read-only, or no file of a pool, or named or
-// built upon by another machine.
-func (d *Driver) deleteAdopted(ctx context.Context, p *place, vm hcp.VMID) (kept bool, err error) {
+// deleteAttached reports the disks that HCP does not own, and removes the recorded disks
+// of an adopted machine. Only the definition names them, so they go before it does and an
+// interrupted call can continue. A recorded disk is also kept if others may use it: it is
+// shared or read-only, is no file of a pool, or is named or built upon by another machine.
+func (d *Driver) deleteAttached(ctx context.Context, p *place, vm hcp.VMID) (kept bool, err error) {
 	state, reason, err := domainState(ctx, p)
 	if err != nil {
 		return false, surelyNot(fail(err, opRead))
@@ -27,31 +26,34 @@ func (d *Driver) deleteAdopted(ctx context.Context, p *place, vm hcp.VMID) (kept
 	}
 	f, err := d.factsOf(ctx, p.host, p.dom, fresh)
 	if err != nil {
-		return false, fail(err, opRead)
+		return false, surelyNot(fail(err, opRead))
 	}
-	files := make([]string, 0, len(f.blocks)+1)
-	for _, b := range f.blocks {
-		of, _ := ourVolume(b.file)
-		if b.file == "" || b.shared || of != "" { // a data volume outlives every machine
-			kept = kept || of != vm
-			continue
-		}
-		files = append(files, b.file)
+	left := f.foreignDisks()
+	if err := drivers.ReportKeptDisks(ctx, left); err != nil || f.mark.Adopted == "" {
+		return false, err
 	}
-	for _, file := range f.paths { // the seed of a VM that HCP made once
-		if id, is := strings.CutSuffix(path.Base(file), "-seed.iso"); is && hcp.IsID(hcp.KindVM, id) {
-			files = append(files, file)
+	files := f.seeds()
+	for _, b := range f.systemDisks() {
+		if b.file != "" && !b.shared {
+			files = append(files, b.file)
+		} else if f.owns(b.name) {
+			left = append(left, b.name)
 		}
 	}
 	slices.Sort(files)
 	for _, file := range slices.Compact(files) {
-		left, err := d.deleteFile(ctx, p, file, vm)
-		if err != nil {
-			return kept, fail(err, opDelete)
+		if !f.owns(file) {
+			continue
 		}
-		kept = kept || left
+		stays, err := d.deleteFile(ctx, p, file, vm)
+		if err != nil {
+			return false, fail(err, opDelete)
+		}
+		if stays {
+			left = append(left, file)
+		}
 	}
-	return kept, nil
+	return len(left) > 0, drivers.ReportKeptDisks(ctx, left)
 }
 
 // deleteFile removes the volume at a path; kept says that the file stays.

@@ -3,7 +3,6 @@ package libvirt
 import (
 	"context"
 	"slices"
-	"strings"
 
 	golibvirt "github.com/digitalocean/go-libvirt"
 
@@ -36,16 +35,14 @@ func (d *Driver) Delete(ctx context.Context, tok drivers.Token, ref hcp.Provider
 		if err != nil {
 			return drivers.Task{}, surelyNot(fail(err, opRead))
 		}
-		if mark.Adopted != "" {
-			if keptOwn, err = d.deleteAdopted(ctx, p, tok.VM); err != nil {
-				return drivers.Task{}, err
-			}
+		if keptOwn, err = d.deleteAttached(ctx, p, tok.VM); err != nil {
+			return drivers.Task{}, err
 		}
 		if err := d.undefine(ctx, p, tok.VM, mark.Adopted != ""); err != nil {
 			return drivers.Task{}, err
 		}
 	}
-	kept := make([]bool, len(d.hosts))
+	kept := make([][]string, len(d.hosts))
 	errs := each(d.hosts, func(i int, h *host) (err error) {
 		kept[i], err = d.deleteVolumes(ctx, h, tok.VM)
 		return err
@@ -56,7 +53,11 @@ func (d *Driver) Delete(ctx context.Context, tok drivers.Token, ref hcp.Provider
 			return drivers.Task{}, fail(errs[i], opDelete)
 		}
 	}
-	if keptOwn || slices.Contains(kept, true) {
+	inUse := slices.Concat(kept...)
+	if err := drivers.ReportKeptDisks(ctx, inUse); err != nil {
+		return drivers.Task{}, err
+	}
+	if keptOwn || len(inUse) > 0 {
 		note = NoteDiskKept
 	}
 	if err := d.verifyGone(ctx, ref, p); err != nil {
@@ -123,10 +124,10 @@ func (d *Driver) verifyGone(ctx context.Context, ref hcp.ProviderRef, p *place) 
 
 // deleteVolumes removes the VM's disk and seed from a host, but for a volume that
 // a machine of somebody else names, or that is below somebody else's disk.
-func (d *Driver) deleteVolumes(ctx context.Context, h *host, vm hcp.VMID) (kept bool, err error) {
+func (d *Driver) deleteVolumes(ctx context.Context, h *host, vm hcp.VMID) (kept []string, err error) {
 	pools, err := d.poolsToSearch(ctx, h)
 	if err != nil {
-		return false, err
+		return nil, err
 	}
 	for _, pool := range pools {
 		for _, name := range []string{diskName(vm), seedName(vm)} {
@@ -149,7 +150,7 @@ func (d *Driver) deleteVolumes(ctx context.Context, h *host, vm hcp.VMID) (kept 
 				return kept, err
 			}
 			if used {
-				kept = true
+				kept = append(kept, path)
 				continue
 			}
 			if err := deleteVolume(ctx, h, pool.Name, vol); err != nil {
@@ -196,7 +197,7 @@ func (d *Driver) usedByOthers(ctx context.Context, h *host, pool golibvirt.Stora
 		return false, err
 	}
 	for _, vol := range vols {
-		if strings.HasPrefix(vol.Name, string(vm)) {
+		if of, _ := ourVolume(vol.Name); of == vm || vol.Name == diskName(vm) || vol.Name == seedName(vm) {
 			continue
 		}
 		below, err := h.facts.backingOf(ctx, h, vol)

@@ -20,9 +20,12 @@ func (f facts) isBoot(b block) bool {
 	return has && boot.target == b.target
 }
 
-// bootDisk is the one that HCP made, else the first in the boot order, else the first
+// bootDisk is the one that HCP made or recorded, else the first in the boot order, else the first
 // that is no data volume.
 func (f facts) bootDisk() (boot block, has bool) {
+	if b, isAttached := f.recordedBootDisk(); isAttached {
+		return b, true
+	}
 	for _, b := range f.blocks {
 		if _, name := ourVolume(b.file); name != "" {
 			continue

@@ -112,7 +112,7 @@ func devices(b blueprint, uefi bool) *libvirtxml.DomainDeviceList {
 			Driver: &libvirtxml.DomainDiskDriver{Name: "qemu", Type: "qcow2", Discard: "unmap"},
 			Source: fileSource(b.disk),
 			Target: &libvirtxml.DomainDiskTarget{Dev: "vda", Bus: "virtio"},
-			Serial: "root-" + b.spec.VM.Short(),
+			Serial: rootSerial(b.spec.VM),
 		})
 	}
 	if b.seed != "" {

@@ -242,8 +242,8 @@ func (f *facts) readMetadata(inner string) {
 		}
 		switch start.Name {
 		case xml.Name{Space: markerNS, Local: "vm"}:
-			if id := attr("id"); hcp.IsID(hcp.KindVM, id) {
-				f.mark = marker{ID: hcp.VMID(id), Project: hcp.ProjectID(attr("project")), Adopted: attr("adopted")}
+			if m := (marker{}); dec.DecodeElement(&m, &start) == nil && hcp.IsID(hcp.KindVM, string(m.ID)) {
+				f.mark = m
 			}
 		case xml.Name{Space: bootNS, Local: "boot"}:
 			f.leaseUntil, _ = strconv.ParseInt(attr("lease-until"), 10, 64) // rubbish reads as 0

@@ -30,6 +30,8 @@ type marker struct {
 	Project hcp.ProjectID `xml:"project,attr"`
 	// Adopted is "yes" on a machine that HCP did not make: its disks have names of their own.
 	Adopted string `xml:"adopted,attr"`
+	// Record is nil if HCP created the machine, or if an earlier release adopted it.
+	Record *diskRecord `xml:"disks"`
 }
 
 // markerXML is the element as it stands in a define.
@@ -40,9 +42,9 @@ func markerXML(spec drivers.Spec) string {
 
 // adoptedXML is the element on a machine that was there before; libvirt puts it
 // into our namespace itself, and refuses one that is in it already.
-func adoptedXML(spec drivers.Spec) string {
-	return fmt.Sprintf(`<vm id="%s" project="%s" name="%s" adopted="yes"/>`,
-		escape(string(spec.VM)), escape(string(spec.Project)), escape(spec.Name))
+func adoptedXML(spec drivers.Spec, record string) string {
+	return fmt.Sprintf(`<vm id="%s" project="%s" name="%s" adopted="yes">%s</vm>`,
+		escape(string(spec.VM)), escape(string(spec.Project)), escape(spec.Name), record)
 }
 
 func escape(s string) string {

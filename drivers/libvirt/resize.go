@@ -92,6 +92,9 @@ func (d *Driver) GrowDisk(ctx context.Context, tok drivers.Token, ref hcp.Provid
 	if !has {
 		return drivers.Task{}, noDisk
 	}
+	if m.isBootDiskReplaced() {
+		return drivers.Task{}, errBootDiskReplaced
+	}
 	return d.grow(ctx, m, boot, gib)
 }
 

@@ -63,6 +63,9 @@ func (d *Driver) Mark(ctx context.Context, tok drivers.Token, ref hcp.ProviderRe
 		}
 		note = ""
 		description, tags := withMarker(c, spec)
+		if c.marker() != tok.VM && !spec.RestoresMarker {
+			description = c.withDiskRecord(description, tok.VM)
+		}
 		return url.Values{"description": {description}, "tags": {tags}}, nil
 	})
 	return drivers.Finished(note), err
@@ -89,7 +92,7 @@ func (d *Driver) Unmark(ctx context.Context, tok drivers.Token, ref hcp.Provider
 		}
 		note = ""
 		description, tags := withMarker(c, drivers.Spec{})
-		return url.Values{"description": {description}, "tags": {tags}}, nil
+		return url.Values{"description": {withoutDiskRecord(description)}, "tags": {tags}}, nil
 	})
 	return drivers.Finished(note), err
 }

@@ -52,7 +52,7 @@ func (d *Driver) Configure(ctx context.Context, tok drivers.Token, ref hcp.Provi
 	if err != nil {
 		return none, false, err
 	}
-	boot, err := m.conf.bootDisk()
+	boot, err := m.conf.diskToGrow()
 	if spec.DiskGiB == 0 || err != nil || boot.bytes >= int64(spec.DiskGiB)<<30 {
 		return drivers.Finished(""), false, nil
 	}
@@ -70,6 +70,10 @@ func wanted(c config, spec drivers.Spec, seed seed, bridge string) url.Values {
 		description, tags := withMarker(c, spec)
 		params.Set("description", description)
 		params.Set("tags", strings.Join(slices.DeleteFunc(splitTags(tags), isImageTag), ";")) // the template's, not the copy's
+	}
+	if c.needsDiskRecord() {
+		description, _ := withMarker(c, spec)
+		params.Set("description", c.withDiskRecord(description, spec.VM))
 	}
 	maps.Copy(params, withSizes(c, spec.VCPUs, spec.MemoryMiB))
 	if keys := params.Get("delete"); keys != "" {

@@ -93,7 +93,7 @@ func (d *Driver) pool(spec drivers.Spec) string {
 // clone copies a template. A linked copy shares the template's blocks and takes a
 // second; where the storage cannot do that, the whole disk is copied.
 func (d *Driver) clone(ctx context.Context, t *template, list []resource, ref hcp.ProviderRef, spec drivers.Spec) (drivers.Task, error) {
-	params := url.Values{"newid": {ref.ID}, "name": {spec.Name}, "description": {markerLines(spec)}}
+	params := url.Values{"newid": {ref.ID}, "name": {spec.Name}, "description": {withDiskCount(markerLines(spec), spec.VM, len(t.conf.disks()))}}
 	if p := d.pool(spec); p != "" {
 		params.Set("pool", p)
 	}
@@ -149,6 +149,7 @@ func (d *Driver) build(ctx context.Context, src source, list []resource, ref hcp
 	}
 	if params.Has("scsi0") {
 		params.Set("boot", "order=scsi0")
+		params.Set("description", withDiskCount(markerLines(spec), spec.VM, 1))
 	}
 	if spec.Firmware == hcp.FirmwareUEFI {
 		params.Set("bios", "ovmf")

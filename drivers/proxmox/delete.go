@@ -12,7 +12,7 @@ import (
 	"github.com/lotuscloud/hcp/drivers"
 )
 
-// Delete takes the seed's disc away and then destroys the machine with its disks.
+// Delete takes the seed's disc away and then destroys the machine with its own disks.
 // In this order a cut call leaves a machine, which is found and deleted again, and
 // never only a disc that nobody remembers.
 func (d *Driver) Delete(ctx context.Context, tok drivers.Token, ref hcp.ProviderRef) (drivers.Task, error) {
@@ -46,6 +46,9 @@ func (d *Driver) Delete(ctx context.Context, tok drivers.Token, ref hcp.Provider
 	}
 	if m.conf["protection"].isSet() {
 		return drivers.Task{}, meaning("protection mode enabled")
+	}
+	if err := d.keepForeignDisks(ctx, m, tok.VM); err != nil {
+		return drivers.Task{}, err
 	}
 	if err := d.dropSeeds(ctx, m, tok.VM); err != nil {
 		return drivers.Task{}, err

@@ -126,7 +126,7 @@ func (d *Driver) GrowDisk(ctx context.Context, tok drivers.Token, ref hcp.Provid
 		return drivers.Task{}, err
 	}
 	defer end()
-	boot, err := m.conf.bootDisk()
+	boot, err := m.conf.diskToGrow()
 	if err != nil {
 		return drivers.Task{}, noDisk(err)
 	}

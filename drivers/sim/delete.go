@@ -2,21 +2,29 @@ package sim
 
 import (
 	"context"
+	"strings"
 
 	"github.com/lotuscloud/hcp"
 	"github.com/lotuscloud/hcp/drivers"
 	"github.com/lotuscloud/hcp/drivers/sim/simapi"
 )
 
-// Delete removes the machine with its disks, and looks that it is gone.
+// Delete removes the machine with its own disks, and looks that it is gone.
 func (d *Driver) Delete(ctx context.Context, tok drivers.Token, ref hcp.ProviderRef) (drivers.Task, error) {
 	var a simapi.TaskAnswer
-	err := d.api.call(ctx, simapi.OpDelete, ours(tok, ref), &a)
+	err := d.api.call(ctx, simapi.OpDelete, simapi.DeleteRequest{Target: ours(tok, ref), KeepForeignDisks: true}, &a)
+	if said(err, simapi.CodeBadRequest) && strings.Contains(err.Error(), "keep_foreign_disks") {
+		// A simulator of an earlier release refuses the field.
+		err = d.api.call(ctx, simapi.OpDelete, ours(tok, ref), &a)
+	}
 	if said(err, simapi.CodeNotFound) {
 		return drivers.Finished(drivers.NoteAlreadyAbsent), nil
 	}
 	if err != nil {
 		return drivers.Task{}, classify(simapi.OpDelete, err)
+	}
+	if a.Task.KeptDisks != "" {
+		_ = drivers.ReportKeptDisks(ctx, strings.Split(a.Task.KeptDisks, ",")) // The delete has already begun.
 	}
 	task, err := taskOf(a.Task)
 	if err != nil || !task.Done {

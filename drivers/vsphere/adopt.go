@@ -77,7 +77,10 @@ func (d *Driver) Mark(ctx context.Context, tok drivers.Token, ref hcp.ProviderRe
 	case have != was || tok.VM == "":
 		return drivers.Task{}, foreign()
 	}
-	keys := markerKeys(tok.VM, spec.Project, len(disksOf(m.Config.Hardware.Device)))
+	keys := markerKeys(tok.VM, spec.Project, 1) // Without a record, only a sole disk counts as the VM's own.
+	if !spec.RestoresMarker {
+		keys = append(markerKeys(tok.VM, spec.Project, len(disksOf(m.Config.Hardware.Device))), recordOption(tok.VM, m.systemDisks()))
+	}
 	return d.edit(ctx, m, types.VirtualMachineConfigSpec{ExtraConfig: keys}, opTaskOther)
 }
 
@@ -96,5 +99,6 @@ func (d *Driver) Unmark(ctx context.Context, tok drivers.Token, ref hcp.Provider
 	case m.marker() != tok.VM:
 		return drivers.Task{}, foreign()
 	}
-	return d.edit(ctx, m, types.VirtualMachineConfigSpec{ExtraConfig: markerKeys("", "", 0)}, opTaskOther)
+	keys := append(markerKeys("", "", 0), &types.OptionValue{Key: ownedDisksKey, Value: ""})
+	return d.edit(ctx, m, types.VirtualMachineConfigSpec{ExtraConfig: keys}, opTaskOther)
 }

@@ -62,6 +62,7 @@ func (d *Driver) wanted(ctx context.Context, m *machine, spec drivers.Spec) (c t
 	if m.key(markerKey) == "" { // the copy came without its keys
 		c.ExtraConfig = append(c.ExtraConfig, markerKeys(spec.VM, spec.Project, len(disksOf(m.Config.Hardware.Device)))...)
 	}
+	c.ExtraConfig = append(c.ExtraConfig, m.recordClone(spec.VM)...)
 	if grown := grow(m.bootDisk(), spec.DiskGiB); grown != nil {
 		c.DeviceChange = append(c.DeviceChange, grown)
 	}
@@ -81,10 +82,8 @@ func (m *machine) bootDisk() *types.VirtualDisk {
 	if m.Config == nil {
 		return nil
 	}
-	if disks := disksOf(m.Config.Hardware.Device); len(disks) > 0 {
-		return disks[0]
-	}
-	return nil
+	boot, _ := m.findBootDisk()
+	return boot
 }
 
 // grow makes a disk larger; nil when it is large enough.

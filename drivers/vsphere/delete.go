@@ -3,7 +3,6 @@ package vsphere
 import (
 	"context"
 	"slices"
-	"strconv"
 
 	"github.com/vmware/govmomi/vim25/methods"
 	"github.com/vmware/govmomi/vim25/types"
@@ -11,10 +10,6 @@ import (
 	"github.com/lotuscloud/hcp"
 	"github.com/lotuscloud/hcp/drivers"
 )
-
-// disksKey says how many disks a machine had when it became ours, the first in the order
-// of their places. Whatever came later is somebody's.
-const disksKey = "hcp.disks"
 
 // Delete destroys the machine with the disks that it was made with. The vCenter would
 // destroy every disk that is attached, or that a snapshot needs: data volumes and
@@ -51,26 +46,16 @@ func (d *Driver) Delete(ctx context.Context, tok drivers.Token, ref hcp.Provider
 	return promised(res.Returnval, nil, opTaskDelete)
 }
 
-// ownDisks are those that go with the machine.
-func (m *machine) ownDisks() []*types.VirtualDisk {
-	disks := disksOf(m.Config.Hardware.Device)
-	n, err := strconv.Atoi(m.key(disksKey))
-	if err != nil || n < 1 {
-		n = 1
-	}
-	disks = disks[:min(n, len(disks))]
-	return slices.DeleteFunc(disks, func(d *types.VirtualDisk) bool { _, is := volumeIn(fileOf(d)); return is })
-}
-
 // spare takes off what must outlive the machine, and first the snapshots that need it.
 func (d *Driver) spare(ctx context.Context, m *machine) (*machine, error) {
-	own := m.ownDisks()
-	isKept := func(disk *types.VirtualDisk) bool {
-		return !slices.ContainsFunc(own, func(o *types.VirtualDisk) bool { return o.Key == disk.Key })
-	}
+	owned := m.ownedDisks()
+	isKept := func(disk *types.VirtualDisk) bool { return !slices.Contains(owned, identify(disk)) }
 	shots, err := d.shots(ctx, m)
 	if err != nil {
 		return nil, surelyNot(err)
+	}
+	if err := drivers.ReportKeptDisks(ctx, m.keptFiles(shots, isKept)); err != nil {
+		return nil, err
 	}
 	for _, s := range shots {
 		if !slices.ContainsFunc(disksOf(s.config.Hardware.Device), isKept) {
@@ -91,6 +76,10 @@ func (d *Driver) spare(ctx context.Context, m *machine) (*machine, error) {
 	}
 	if m, err = d.locate(ctx, hcp.ProviderRef{ID: m.Config.InstanceUuid}); err != nil || m == nil {
 		return nil, busy.WithCause(err)
+	}
+	// Removing the snapshots can change which files the disks use.
+	if err := drivers.ReportKeptDisks(ctx, m.keptFiles(nil, isKept)); err != nil {
+		return nil, err
 	}
 	return m, d.detach(ctx, m, isKept)
 }

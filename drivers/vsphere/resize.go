@@ -42,7 +42,11 @@ func (d *Driver) GrowDisk(ctx context.Context, tok drivers.Token, ref hcp.Provid
 		return drivers.Task{}, err
 	}
 	defer end()
-	return d.growDisk(ctx, m, m.bootDisk(), gib)
+	boot, isReplaced := m.findBootDisk()
+	if isReplaced {
+		return drivers.Task{}, errBootDiskReplaced
+	}
+	return d.growDisk(ctx, m, boot, gib)
 }
 
 func (d *Driver) growDisk(ctx context.Context, m *machine, disk *types.VirtualDisk, gib int) (drivers.Task, error) {

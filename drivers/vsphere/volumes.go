@@ -139,7 +139,7 @@ func (d *Driver) searched(ctx context.Context, ds mo.Datastore, vm hcp.VMID) (li
 	return list, nil
 }
 
-// Volumes lists the VM's own, and the other disks of the machine but the first.
+// Volumes lists the VM's own, and the other disks of the machine but the boot disk.
 func (d *Driver) Volumes(ctx context.Context, vm hcp.VMID, ref hcp.ProviderRef) (out []drivers.Volume, err error) {
 	ctx, cancel := d.bounded(ctx)
 	defer cancel()
@@ -160,8 +160,9 @@ func (d *Driver) Volumes(ctx context.Context, vm hcp.VMID, ref hcp.ProviderRef) 
 	if m == nil || m.Config == nil {
 		return out, nil
 	}
-	for i, disk := range disksOf(m.Config.Hardware.Device) {
-		if v, ok := volumeIn(fileOf(disk)); i > 0 && (!ok || v.vm != vm) {
+	boot := m.bootDisk()
+	for _, disk := range disksOf(m.Config.Hardware.Device) {
+		if v, ok := volumeIn(fileOf(disk)); disk != boot && (!ok || v.vm != vm) {
 			out = append(out, drivers.Volume{Name: fileOf(disk), SizeGiB: gibOf(bytesOf(disk)), IsAttached: true})
 		}
 	}

@@ -226,6 +226,12 @@ func (c *call) put(m *machine, key, value string) error {
 		value = strings.TrimRight(value, "\n")
 	case strings.HasPrefix(key, "net") && key != "net":
 		value = c.withMAC(m, key, value)
+	case strings.HasPrefix(key, "unused"):
+		// As in update_vm_api of qemu-server, the value is stored without a check that the
+		// volume exists, and the volume of the previous value is not freed.
+		if store, _, _ := strings.Cut(value, ":"); c.storages[store] == nil {
+			return died("storage '%s' does not exist", store)
+		}
 	case diskKey.MatchString(key):
 		plugged, err := c.plug(m, key, value)
 		if err != nil {

@@ -8,6 +8,13 @@ type Target struct {
 	ExpectMarker string `json:"expect_marker,omitempty"`
 }
 
+// DeleteRequest destroys a machine with its disks, except the data volumes of HCP.
+type DeleteRequest struct {
+	Target
+	// KeepForeignDisks also spares the disks that were added after the machine got its marker.
+	KeepForeignDisks bool `json:"keep_foreign_disks,omitempty"`
+}
+
 // CloneRequest makes a machine. It is not idempotent: a second clone with the same
 // name is a second machine. Marker and machine come into being together.
 type CloneRequest struct {

@@ -60,7 +60,7 @@ type Volume struct {
 	GiB     int    `json:"gib"`
 	Machine string `json:"machine,omitempty"` // where it is attached
 	// Owner is the VM id of HCP for which it was made. Such a volume outlives its
-	// machine; one without goes with it.
+	// machine; one without goes with it, but see DeleteRequest.
 	Owner  string `json:"owner,omitempty"`
 	Serial string `json:"serial,omitempty"` // as the guest sees it
 }
@@ -103,6 +103,9 @@ type Task struct {
 	Machine string `json:"machine,omitempty"`
 	State   string `json:"state"`
 	Error   *Error `json:"error,omitempty"` // when failed
+
+	// KeptDisks lists the IDs of the disks that a delete leaves behind, separated by commas.
+	KeptDisks string `json:"kept_disks,omitempty"`
 }
 
 // Codes of Error.

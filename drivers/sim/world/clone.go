@@ -103,7 +103,7 @@ func (w *World) freeID() string {
 }
 
 // remove is delete: the machine and its disks are gone after it, but for volumes that HCP made.
-type remove struct{ simapi.Target }
+type remove struct{ simapi.DeleteRequest }
 
 func (r *remove) target() simapi.Target { return r.Target }
 func (r *remove) adopt(string)          {}
@@ -120,6 +120,9 @@ func (r *remove) begin(w *World) *simapi.Error {
 func (r *remove) effect(w *World) *simapi.Error {
 	if err := r.begin(w); err != nil {
 		return err
+	}
+	if r.KeepForeignDisks {
+		w.detachForeignDisks(w.machines[r.ID])
 	}
 	w.erase(w.machines[r.ID])
 	return nil

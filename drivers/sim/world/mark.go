@@ -28,6 +28,7 @@ func (r *mark) effect(w *World) *simapi.Error {
 	if err := r.begin(w); err != nil {
 		return err
 	}
+	w.recordDisks(w.machines[r.ID], r.Marker)
 	w.remark(w.machines[r.ID], r.Marker)
 	return nil
 }
@@ -61,7 +62,7 @@ func (r *unmark) effect(w *World) *simapi.Error {
 
 func (w *World) remark(m *machine, marker string) {
 	w.unmark(m)
-	m.Marker = marker
+	m.LastMarker, m.Marker = m.Marker, marker
 	if marker != "" {
 		w.markers[marker] = append(w.markers[marker], m.ID)
 	}

@@ -58,7 +58,7 @@ func (w *World) oob(r simapi.OOBRequest, m *machine) *simapi.Error {
 		w.account(m, 1)
 	case "unmark":
 		w.unmark(m)
-		m.Marker = ""
+		m.LastMarker, m.Marker = m.Marker, ""
 	case "recycle":
 		w.erase(m)
 		w.put(&machine{Machine: simapi.Machine{ID: m.ID, Name: "stranger-" + m.ID, Host: m.Host, Power: simapi.Stopped,

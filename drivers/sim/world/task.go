@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"strconv"
+	"strings"
 	"time"
 
 	"github.com/lotuscloud/hcp/drivers/sim/simapi"
@@ -58,6 +59,9 @@ func (w *World) begin(t *task) *simapi.Error {
 		return err
 	}
 	t.Machine = t.act.target().ID
+	if r, isDelete := t.act.(*remove); isDelete && r.KeepForeignDisks {
+		t.KeptDisks = strings.Join(w.foreignDisks(w.machines[t.Machine]), ",")
+	}
 	return nil
 }
 
