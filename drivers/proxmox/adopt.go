@@ -64,7 +64,7 @@ func (d *Driver) Mark(ctx context.Context, tok drivers.Token, ref hcp.ProviderRe
 		note = ""
 		description, tags := withMarker(c, spec)
 		if c.marker() != tok.VM && !spec.RestoresMarker {
-			description = c.withDiskRecord(description, tok.VM)
+			description = withDiskRecord(description, tok.VM, identifyByVolume(c.systemDisks()))
 		}
 		return url.Values{"description": {description}, "tags": {tags}}, nil
 	})

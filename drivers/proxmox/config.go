@@ -63,6 +63,7 @@ func (c config) firmware() hcp.Firmware {
 type disk struct {
 	key    string // scsi0
 	volume string // local-lvm:vm-100-disk-0
+	serial string // the drive option, if it is set
 	bytes  int64  // 0 when Proxmox does not say
 }
 
@@ -89,7 +90,7 @@ func (c config) disks() (list []disk) {
 		if volume == "none" || p.get("media") == "cdrom" || strings.Contains(volume, "cloudinit") {
 			continue
 		}
-		list = append(list, disk{key: key, volume: volume, bytes: sizeOf(p.get("size"))})
+		list = append(list, disk{key: key, volume: volume, serial: p.get("serial"), bytes: sizeOf(p.get("size"))})
 	}
 	return list
 }

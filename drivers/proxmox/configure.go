@@ -73,7 +73,9 @@ func wanted(c config, spec drivers.Spec, seed seed, bridge string) url.Values {
 	}
 	if c.needsDiskRecord() {
 		description, _ := withMarker(c, spec)
-		params.Set("description", c.withDiskRecord(description, spec.VM))
+		ids, drives := c.assignSerials(spec.VM)
+		maps.Copy(params, drives)
+		params.Set("description", withDiskRecord(description, spec.VM, ids))
 	}
 	maps.Copy(params, withSizes(c, spec.VCPUs, spec.MemoryMiB))
 	if keys := params.Get("delete"); keys != "" {

@@ -71,11 +71,10 @@ func (d *Driver) dropReferences(ctx context.Context, m *machine, vm hcp.VMID, se
 		if len(keys) == 0 {
 			return nil, nil
 		}
-		params := url.Values{"delete": {strings.Join(keys, ",")}}
-		if _, isRecorded := c.recordedVolumes(); !isRecorded && len(c.ownedVolumes()) == 0 {
-			// After a partial detach, a retry must not take the last disk for the VM's own.
-			params.Set("description", config{}.withDiskRecord(string(c["description"]), vm))
-		}
+		// The record fixes the present decision. After a partial detach, a retry could
+		// otherwise take the last of several ambiguous disks for the VM's own.
+		description := withDiskRecord(string(c["description"]), vm, c.ownedDisks())
+		params := url.Values{"delete": {strings.Join(keys, ",")}, "description": {description}}
 		return params, m.mustBe(vm)
 	}
 	overwrite := func(c config) (url.Values, error) {

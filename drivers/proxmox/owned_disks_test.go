@@ -104,8 +104,9 @@ func TestDeleteDestroysOnlyRecordedDisks(t *testing.T) {
 			a.deleteKeeps(added)
 		},
 		"another disk in the slot of the boot disk": func(a *adminVM) {
+			original := a.volumes()[0] // It becomes an unused disk, which has only a volume ID.
 			a.set("scsi0", a.peer.Storage+":3")
-			a.deleteKeeps(a.volumes()...)
+			a.deleteKeeps(append(a.volumes(), original)...)
 		},
 		"a disk added after the adoption": func(a *adminVM) {
 			a.addDisk()

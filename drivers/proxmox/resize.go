@@ -128,7 +128,7 @@ func (d *Driver) GrowDisk(ctx context.Context, tok drivers.Token, ref hcp.Provid
 	defer end()
 	boot, err := m.conf.diskToGrow()
 	if err != nil {
-		return drivers.Task{}, noDisk(err)
+		return drivers.Task{}, err
 	}
 	return d.grow(ctx, m, boot, gib)
 }

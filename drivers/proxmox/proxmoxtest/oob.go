@@ -124,14 +124,30 @@ func (m *machine) unmark() {
 	maps.DeleteFunc(m.config, func(k, v string) bool { return v == "" && (k == "tags" || k == "description") })
 }
 
-// move takes a machine, with its local disks, to another node.
+// move takes a machine, with its local disks, to another node. As in qemu-server's
+// vm_migrate_alloc_nbd_disks, a live migration allocates the attached disks again in the
+// order of their keys, each under the lowest free name, and keeps their drive options.
 func (s *Server) move(m *machine, to string) {
-	for _, v := range s.disks(m) {
-		if v.node != "" {
-			s.dropVolume(v)
-			v.node = to
-			s.keep(v)
+	disks := s.disks(m)
+	var mirrored []string
+	for key, v := range disks {
+		if v.node == "" {
+			continue
 		}
+		s.dropVolume(v)
+		if m.isRunning && len(m.snapshots) == 0 && strings.Contains(v.name, "-disk-") &&
+			!strings.HasPrefix(key, "unused") && !strings.HasPrefix(key, "tpmstate") {
+			mirrored = append(mirrored, key)
+			continue
+		}
+		v.node = to
+		s.keep(v)
+	}
+	slices.Sort(mirrored)
+	for _, key := range mirrored {
+		d := parseDrive(m.config[key])
+		d.volid = s.addVolume(disks[key].storage, to, m.id, "disk", disks[key].bytes).id()
+		m.config[key] = d.String()
 	}
 	m.node = to
 }
