@@ -79,6 +79,12 @@ func storageOf(volume string) string {
 
 var diskKey = regexp.MustCompile(`^(ide|sata|scsi|virtio)\d+$`)
 
+var cloudInitVolume = regexp.MustCompile(`[:/](vm-\d+-)?cloudinit(\.(raw|qcow2?|qed|vmdk|cloop))?$`)
+
+// isCloudInitDrive reports whether Proxmox generates the volume's content. Only the volume's
+// own name counts, not that of its storage.
+func isCloudInitDrive(volume string) bool { return cloudInitVolume.MatchString(volume) }
+
 // disks are what holds the machine's data, in a steady order: no discs, no firmware state.
 func (c config) disks() (list []disk) {
 	for _, key := range slices.Sorted(maps.Keys(c)) {
@@ -87,7 +93,7 @@ func (c config) disks() (list []disk) {
 		}
 		p := parseProperties(string(c[key]))
 		volume := volumeOf(p)
-		if volume == "none" || p.get("media") == "cdrom" || strings.Contains(volume, "cloudinit") {
+		if volume == "none" || p.get("media") == "cdrom" || isCloudInitDrive(volume) {
 			continue
 		}
 		list = append(list, disk{key: key, volume: volume, serial: p.get("serial"), bytes: sizeOf(p.get("size"))})

@@ -32,6 +32,9 @@ type seed struct {
 // seedForm: the disc's name says whose it is, and what is on it.
 var seedForm = regexp.MustCompile(`^[A-Za-z0-9._-]+:iso/hcp-seed-([0-9a-f]{32})-[0-9a-f]{16}\.iso$`)
 
+// customSeedForm matches an ISO image whose file name suggests that it is a template's own seed.
+var customSeedForm = regexp.MustCompile(`:iso/.*cloudinit`)
+
 // seedOwner is the VM whose seed a volume is, "" when it is none.
 func seedOwner(volume string) hcp.VMID {
 	if m := seedForm.FindStringSubmatch(volume); m != nil {
@@ -77,10 +80,10 @@ func (s seed) drive(c config) (key string, isIn bool) {
 			continue
 		}
 		volume := volumeOf(parseProperties(string(c[key])))
-		if volume == s.volume && s.volume != "" || s.volume == "" && strings.Contains(volume, "cloudinit") {
+		if volume == s.volume && s.volume != "" || s.volume == "" && isCloudInitDrive(volume) {
 			return key, true
 		}
-		if seedForm.MatchString(volume) || strings.Contains(volume, "cloudinit") {
+		if seedForm.MatchString(volume) || isCloudInitDrive(volume) || customSeedForm.MatchString(volume) {
 			return key, false
 		}
 	}

@@ -127,9 +127,9 @@ func (d *Driver) template(ctx context.Context, id string, list []resource, spec 
 func (c config) isReachedFrom(node string, list []resource) bool {
 	for key, value := range c {
 		p := parseProperties(string(value))
-		storage, volume, isVolume := strings.Cut(volumeOf(p), ":")
+		storage, _, isVolume := strings.Cut(volumeOf(p), ":")
 		isDrive := diskKey.MatchString(key) || key == "efidisk0" || key == "tpmstate0"
-		if !isDrive || !isVolume || p.get("media") == "cdrom" && !strings.Contains(volume, "cloudinit") {
+		if !isDrive || !isVolume || p.get("media") == "cdrom" && !isCloudInitDrive(volumeOf(p)) {
 			continue
 		}
 		if !slices.ContainsFunc(list, func(r resource) bool {
