@@ -29,6 +29,14 @@ func (d *Driver) deleteAttached(ctx context.Context, p *place, vm hcp.VMID) (kep
 		return false, surelyNot(fail(err, opRead))
 	}
 	left := f.foreignDisks()
+	for _, source := range f.detachedSources() {
+		_, err := call(ctx, p.host, func(lv *golibvirt.Libvirt) (golibvirt.StorageVol, error) { return lv.StorageVolLookupByPath(source) })
+		if err == nil {
+			left = append(left, source)
+		} else if !isCode(err, codeNoVolume) {
+			return false, surelyNot(fail(err, opRead))
+		}
+	}
 	if err := drivers.ReportKeptDisks(ctx, left); err != nil || f.mark.Adopted == "" {
 		return false, err
 	}

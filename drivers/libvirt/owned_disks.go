@@ -85,6 +85,22 @@ func (f facts) foreignDisks() (sources []string) {
 	return slices.DeleteFunc(append(sources, f.seeds()...), f.owns)
 }
 
+// detachedSources returns the recorded paths that the domain no longer names, such as the
+// base of an external snapshot. The VM's own volume names are left out, because Delete
+// removes those whether or not they are attached.
+func (f facts) detachedSources() (sources []string) {
+	if f.mark.Record == nil {
+		return nil
+	}
+	for _, d := range f.mark.Record.Disks {
+		isAttached := slices.Contains(f.paths, d.Source) || slices.ContainsFunc(f.blocks, func(b block) bool { return b.name == d.Source })
+		if name := path.Base(d.Source); !isAttached && path.IsAbs(d.Source) && name != diskName(f.mark.ID) && name != seedName(f.mark.ID) {
+			sources = append(sources, d.Source)
+		}
+	}
+	return sources
+}
+
 // recordedBootDisk returns the boot disk that HCP created or adopted, if it is attached. The
 // serial number identifies a created disk after a block copy or an external snapshot.
 func (f facts) recordedBootDisk() (block, bool) {

@@ -95,6 +95,14 @@ func TestDeleteDestroysOnlyRecordedDisks(t *testing.T) {
 			a.deleteKeeps(boot)
 			a.host.virsh(a, "vol-delete", "--pool", "hcp", overlay)
 		},
+		"an external snapshot after the adoption": func(a *adminVM) {
+			base, overlay := string(a.spec.VM)+".qcow2", "overlay-"+a.ref.ID+".qcow2"
+			a.adopt(false)
+			dir := path.Dir(a.host.virsh(a, "vol-path", "--pool", "hcp", base))
+			a.host.virsh(a, "snapshot-create-as", a.ref.ID, "--disk-only", "--no-metadata", "--diskspec", "vda,file="+path.Join(dir, overlay))
+			a.host.virsh(a, "pool-refresh", "hcp")
+			a.deleteKeeps(base, overlay)
+		},
 		"an old marker and one disk": func(a *adminVM) {
 			a.adopt(true)
 			a.deleteKeeps()
