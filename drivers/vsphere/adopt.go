@@ -58,7 +58,7 @@ func markerKeys(vm hcp.VMID, project hcp.ProjectID, disks int) []types.BaseOptio
 		&types.OptionValue{Key: disksKey, Value: n}}
 }
 
-// Mark writes the marker. All disks that the machine has become its own.
+// Mark writes the marker. The attached disks become the VM's own, except the external ones.
 func (d *Driver) Mark(ctx context.Context, tok drivers.Token, ref hcp.ProviderRef, spec drivers.Spec, was hcp.VMID) (drivers.Task, error) {
 	m, ctx, end, err := d.begin(ctx, ref)
 	if err != nil {
@@ -79,7 +79,7 @@ func (d *Driver) Mark(ctx context.Context, tok drivers.Token, ref hcp.ProviderRe
 	}
 	keys := markerKeys(tok.VM, spec.Project, 1) // Without a record, only a sole disk counts as the VM's own.
 	if !spec.RestoresMarker {
-		keys = append(markerKeys(tok.VM, spec.Project, len(disksOf(m.Config.Hardware.Device))), recordOption(tok.VM, m.systemDisks()))
+		keys = append(markerKeys(tok.VM, spec.Project, len(disksOf(m.Config.Hardware.Device))), m.recordAttached(tok.VM))
 	}
 	return d.edit(ctx, m, types.VirtualMachineConfigSpec{ExtraConfig: keys}, opTaskOther)
 }

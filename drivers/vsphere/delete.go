@@ -48,8 +48,7 @@ func (d *Driver) Delete(ctx context.Context, tok drivers.Token, ref hcp.Provider
 
 // spare takes off what must outlive the machine, and first the snapshots that need it.
 func (d *Driver) spare(ctx context.Context, m *machine) (*machine, error) {
-	owned := m.ownedDisks()
-	isKept := func(disk *types.VirtualDisk) bool { return !slices.Contains(owned, identify(disk)) }
+	isKept := m.keptFilter()
 	shots, err := d.shots(ctx, m)
 	if err != nil {
 		return nil, surelyNot(err)
@@ -57,6 +56,7 @@ func (d *Driver) spare(ctx context.Context, m *machine) (*machine, error) {
 	if err := drivers.ReportKeptDisks(ctx, m.keptFiles(shots, isKept)); err != nil {
 		return nil, err
 	}
+	isConsolidated := false
 	for _, s := range shots {
 		if !slices.ContainsFunc(disksOf(s.config.Hardware.Device), isKept) {
 			continue
@@ -69,15 +69,19 @@ func (d *Driver) spare(ctx context.Context, m *machine) (*machine, error) {
 		if err := d.settled(ctx, res.Returnval); err != nil {
 			return nil, err
 		}
+		isConsolidated = true
 		break
 	}
-	if !slices.ContainsFunc(disksOf(m.Config.Hardware.Device), isKept) {
+	if !isConsolidated && !slices.ContainsFunc(disksOf(m.Config.Hardware.Device), isKept) {
 		return m, nil
 	}
 	if m, err = d.locate(ctx, hcp.ProviderRef{ID: m.Config.InstanceUuid}); err != nil || m == nil {
 		return nil, busy.WithCause(err)
 	}
 	// Removing the snapshots can change which files the disks use.
+	if !slices.ContainsFunc(disksOf(m.Config.Hardware.Device), isKept) {
+		return m, nil
+	}
 	if err := drivers.ReportKeptDisks(ctx, m.keptFiles(nil, isKept)); err != nil {
 		return nil, err
 	}

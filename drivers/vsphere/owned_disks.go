@@ -30,6 +30,8 @@ var errBootDiskReplaced = hcp.Errorf(hcp.CodeConflict, "disk_not_owned", "the bo
 type diskRecord struct {
 	VM    hcp.VMID `json:"vm"`
 	Disks []diskID `json:"disks"`
+	// Boot is set if the boot disk is external and therefore not in Disks.
+	Boot *diskID `json:"boot,omitempty"`
 }
 
 // diskID identifies a disk. Neither field is enough alone: clones of a template can share
@@ -39,21 +41,41 @@ type diskID struct {
 	File string `json:"file"`
 }
 
-// identify returns an identity that snapshots do not change. It follows the chain of delta
-// files to the oldest one in the same directory. A parent in another directory is the base
-// of a linked clone, which other machines share.
-func identify(disk *types.VirtualDisk) diskID {
+// chainOf returns the links of a disk's backing chain, the newest delta file first.
+func chainOf(disk *types.VirtualDisk) []diskID {
 	id, parent := describeBacking(disk.Backing)
-	id.File = cmp.Or(id.File, fmt.Sprintf("device %d", disk.Key))
+	chain := []diskID{{UUID: strings.ToLower(id.UUID), File: cmp.Or(id.File, fmt.Sprintf("device %d", disk.Key))}}
 	for parent != nil {
-		var below diskID
-		if below, parent = describeBacking(parent); directoryOf(below.File) != directoryOf(id.File) {
-			break
-		}
-		id = diskID{UUID: cmp.Or(below.UUID, id.UUID), File: below.File}
+		id, parent = describeBacking(parent)
+		chain = append(chain, diskID{UUID: cmp.Or(strings.ToLower(id.UUID), chain[len(chain)-1].UUID), File: id.File})
 	}
-	id.UUID = strings.ToLower(id.UUID)
-	return id
+	return chain
+}
+
+// identify returns the oldest link in the directory of the newest one. A parent in another
+// directory can be the base of a linked clone, which other machines share.
+func identify(disk *types.VirtualDisk) diskID { return oldestInDirectory(chainOf(disk)) }
+
+func oldestInDirectory(chain []diskID) diskID {
+	for len(chain) > 1 && directoryOf(chain[1].File) == directoryOf(chain[0].File) {
+		chain = chain[1:]
+	}
+	return chain[0]
+}
+
+// isExternal reports whether a disk has a life outside the VM: it is a first-class disk, such
+// as a Kubernetes CSI volume, a multi-writer disk or a raw device mapping. HCP never owns one.
+func isExternal(disk *types.VirtualDisk) bool {
+	if disk.VDiskId != nil && disk.VDiskId.Id != "" {
+		return true
+	}
+	switch b := disk.Backing.(type) {
+	case *types.VirtualDiskFlatVer2BackingInfo:
+		return b.Sharing == string(types.VirtualDiskSharingSharingMultiWriter)
+	case *types.VirtualDiskRawDiskMappingVer1BackingInfo, types.BaseVirtualDiskRawDiskVer2BackingInfo:
+		return true
+	}
+	return false
 }
 
 func describeBacking(backing types.BaseVirtualDeviceBackingInfo) (id diskID, parent types.BaseVirtualDeviceBackingInfo) {
@@ -90,7 +112,7 @@ func directoryOf(file string) string { return file[:strings.LastIndexAny(file, "
 // systemDisks returns the attached disks that are not HCP data volumes, in slot order.
 func (m *machine) systemDisks() (ids []diskID) {
 	for _, disk := range disksOf(m.Config.Hardware.Device) {
-		id := identify(disk)
+		id := m.baseOf(disk)
 		if _, isVolume := volumeIn(id.File); !isVolume {
 			ids = append(ids, id)
 		}
@@ -98,51 +120,107 @@ func (m *machine) systemDisks() (ids []diskID) {
 	return ids
 }
 
-// recordOption returns the configuration key that records the disks as the VM's own.
-func recordOption(vm hcp.VMID, disks []diskID) types.BaseOptionValue {
-	value, _ := json.Marshal(diskRecord{VM: vm, Disks: disks}) // Strings always marshal.
-	return &types.OptionValue{Key: ownedDisksKey, Value: string(value)}
+// baseOf is identify for a disk whose delta files may be in the working directory. It looks
+// below them only for a base in the machine's directory, since any other may be a template's.
+func (m *machine) baseOf(disk *types.VirtualDisk) diskID {
+	chain := chainOf(disk)
+	if i := slices.IndexFunc(chain, func(id diskID) bool { return !m.isInWorkingDirectory(id) }); i > 0 && m.isInHomeDirectory(chain[i]) {
+		chain = chain[i:]
+	}
+	return oldestInDirectory(chain)
 }
 
-// recordedDisks reads the record; ok is false if it is missing, malformed or another VM's.
-func (m *machine) recordedDisks() (disks []diskID, ok bool) {
-	var r diskRecord
-	if json.Unmarshal([]byte(m.key(ownedDisksKey)), &r) != nil || r.VM != m.marker() {
-		return nil, false
-	}
-	return r.Disks, true
+// disksWith returns the attached disks that are, or are snapshots of, the disk with this identity.
+func (m *machine) disksWith(id diskID) []*types.VirtualDisk {
+	return slices.DeleteFunc(disksOf(m.Config.Hardware.Device), func(disk *types.VirtualDisk) bool { return !m.isBackedBy(disk, id) })
 }
 
-// findRecorded returns the present identity of a recorded disk, if it is attached. A disk
-// counts as migrated if it alone has the UUID and has moved into the machine's directory.
-func (m *machine) findRecorded(recorded diskID) (diskID, bool) {
-	attached := m.systemDisks()
-	if slices.Contains(attached, recorded) {
-		return recorded, true
-	}
-	same := slices.DeleteFunc(attached, func(id diskID) bool { return id.UUID == "" || id.UUID != recorded.UUID })
-	if len(same) == 1 && m.isInHomeDirectory(same[0]) && directoryOf(same[0].File) != directoryOf(recorded.File) {
-		return same[0], true
-	}
-	return diskID{}, false
+// isBackedBy reports whether any link of the disk's chain has this identity. The delta files
+// above that link may be in the machine's working directory. A delta file in an unrelated
+// directory belongs to a linked clone of the disk.
+func (m *machine) isBackedBy(disk *types.VirtualDisk, id diskID) bool {
+	chain := chainOf(disk)
+	i := slices.Index(chain, id)
+	return i >= 0 && !slices.ContainsFunc(chain[:i], func(delta diskID) bool {
+		return directoryOf(delta.File) != directoryOf(id.File) && !m.isInHomeDirectory(delta) && !m.isInWorkingDirectory(delta)
+	})
 }
 
 func (m *machine) isInHomeDirectory(id diskID) bool {
 	return directoryOf(id.File) == directoryOf(m.Config.Files.VmPathName)
 }
 
+func (m *machine) isInWorkingDirectory(id diskID) bool {
+	return strings.TrimRight(directoryOf(id.File), "/ ") == strings.TrimRight(m.Config.Files.SnapshotDirectory, "/ ")
+}
+
+func (m *machine) hasExternal(id diskID) bool {
+	return slices.ContainsFunc(m.disksWith(id), isExternal)
+}
+
+// recordOption returns the configuration key that records the disks as the VM's own.
+func recordOption(vm hcp.VMID, disks []diskID) types.BaseOptionValue {
+	return diskRecord{VM: vm, Disks: disks}.option()
+}
+
+func (r diskRecord) option() types.BaseOptionValue {
+	value, _ := json.Marshal(r) // Strings always marshal.
+	return &types.OptionValue{Key: ownedDisksKey, Value: string(value)}
+}
+
+// recordAttached returns the key that records the system disks, except the external ones.
+func (m *machine) recordAttached(vm hcp.VMID) types.BaseOptionValue {
+	disks := m.systemDisks()
+	own := slices.DeleteFunc(slices.Clone(disks), m.hasExternal)
+	if len(disks) > 0 && m.hasExternal(disks[0]) {
+		return diskRecord{VM: vm, Disks: own, Boot: &disks[0]}.option()
+	}
+	return recordOption(vm, own)
+}
+
+// record reads the record; ok is false if it is missing, malformed or another VM's.
+func (m *machine) record() (r diskRecord, ok bool) {
+	if json.Unmarshal([]byte(m.key(ownedDisksKey)), &r) != nil || r.VM != m.marker() {
+		return diskRecord{}, false
+	}
+	return r, true
+}
+
+// findRecorded returns the present identity of a recorded disk, if exactly one attached disk
+// has it. A disk counts as migrated if it alone has the UUID and has moved into the machine's
+// directory.
+func (m *machine) findRecorded(recorded diskID) (diskID, bool) {
+	if n := len(m.disksWith(recorded)); n > 0 {
+		return recorded, n == 1
+	}
+	same := slices.DeleteFunc(m.systemDisks(), func(id diskID) bool { return id.UUID == "" || id.UUID != recorded.UUID })
+	if len(same) == 1 && m.isInHomeDirectory(same[0]) && !m.isInHomeDirectory(recorded) {
+		return same[0], len(m.disksWith(same[0])) == 1
+	}
+	return diskID{}, false
+}
+
 // ownedDisks returns the attached disks that are deleted with the machine.
 func (m *machine) ownedDisks() (owned []diskID) {
-	recorded, ok := m.recordedDisks()
+	record, ok := m.record()
 	if !ok {
-		return m.unrecordedDisks()
+		owned = m.unrecordedDisks()
 	}
-	for _, r := range recorded {
+	for _, r := range record.Disks {
 		if id, isAttached := m.findRecorded(r); isAttached {
 			owned = append(owned, id)
 		}
 	}
-	return owned
+	return slices.DeleteFunc(owned, m.hasExternal)
+}
+
+// keptFilter returns a function that reports whether a disk of the machine, or of one of its
+// snapshots, must outlive it.
+func (m *machine) keptFilter() func(*types.VirtualDisk) bool {
+	owned := m.ownedDisks()
+	return func(disk *types.VirtualDisk) bool {
+		return !slices.ContainsFunc(owned, func(id diskID) bool { return m.isBackedBy(disk, id) })
+	}
 }
 
 // unrecordedDisks decides ownership for a machine without a record: one that an earlier
@@ -187,28 +265,30 @@ func (m *machine) clonedDisks() (disks []diskID, ok bool) {
 // recordClone returns the key that records the disks of a new clone. It returns nothing if
 // they are recorded already, or if somebody has changed them since the clone.
 func (m *machine) recordClone(vm hcp.VMID) []types.BaseOptionValue {
-	if _, isRecorded := m.recordedDisks(); isRecorded {
+	if _, isRecorded := m.record(); isRecorded {
 		return nil
 	}
-	disks, ok := m.clonedDisks()
-	if !ok {
+	if _, ok := m.clonedDisks(); !ok {
 		return nil
 	}
-	return []types.BaseOptionValue{recordOption(vm, disks)}
+	return []types.BaseOptionValue{m.recordAttached(vm)}
 }
 
 // findBootDisk returns the recorded boot disk, or else the first system disk. isReplaced is
 // true if a boot disk is recorded but not attached.
 func (m *machine) findBootDisk() (boot *types.VirtualDisk, isReplaced bool) {
-	candidates := m.systemDisks()
-	if recorded, _ := m.recordedDisks(); len(recorded) > 0 {
-		id, isAttached := m.findRecorded(recorded[0])
-		if isReplaced = !isAttached; isAttached {
-			candidates = []diskID{id}
+	record, _ := m.record()
+	if record.Boot == nil && len(record.Disks) > 0 {
+		record.Boot = &record.Disks[0]
+	}
+	if record.Boot != nil {
+		if id, isAttached := m.findRecorded(*record.Boot); isAttached {
+			return m.disksWith(id)[0], false
 		}
+		isReplaced = true
 	}
 	for _, disk := range disksOf(m.Config.Hardware.Device) {
-		if slices.Contains(candidates, identify(disk)) {
+		if _, isVolume := volumeIn(identify(disk).File); !isVolume {
 			return disk, isReplaced
 		}
 	}
@@ -223,7 +303,7 @@ func (m *machine) keptFiles(shots []shot, isKept func(*types.VirtualDisk) bool) 
 		disks = append(disks, disksOf(s.config.Hardware.Device)...)
 	}
 	for _, disk := range disks {
-		file := identify(disk).File
+		file := m.baseOf(disk).File
 		if v, isVolume := volumeIn(file); isKept(disk) && (!isVolume || v.vm != m.marker()) {
 			files = append(files, file)
 		}
