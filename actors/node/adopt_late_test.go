@@ -3,7 +3,6 @@ package node
 import (
 	"context"
 	"testing"
-	"time"
 
 	"github.com/lotuscloud/hcp"
 	"github.com/lotuscloud/hcp/drivers/sim/simapi"
@@ -12,13 +11,9 @@ import (
 func TestAMarkerThatComesLateIsTakenOffAndTheMachineStays(t *testing.T) {
 	// The hypervisor hangs on the mark until HCP gives up, and then does it all the same.
 	t.Parallel()
-	b := newGround(t)
-	b.jobs.StepTimeout = 300 * time.Millisecond
-	b.start()
-	t.Cleanup(b.stop)
-	b.register()
+	b := newBundle(t)
 	m := b.stranger("")
-	b.must(b.sim.Hang(context.Background(), simapi.OpMark, 0))
+	b.hangPastDeadline(simapi.OpMark, 0)
 	a := b.adopt("web", m)
 	if job := b.final(a.Job); job.State != hcp.JobFailed || job.Error.Code != hcp.CodeProviderTimeout || len(job.Residue) > 0 {
 		t.Fatalf("%s; error %+v, residue %v", stepsOf(job), job.Error, job.Residue)
@@ -51,15 +46,11 @@ func TestAMarkerThatGoesLateIsWrittenAgain(t *testing.T) {
 	b.register()
 	a := b.create("web")
 	b.final(a.Job)
-	patient := b.jobs.StepTimeout
-	b.jobs.StepTimeout = 300 * time.Millisecond
-	b.restart()
-	b.must(b.sim.Hang(context.Background(), simapi.OpUnmark, 0))
+	b.hangPastDeadline(simapi.OpUnmark, 0)
 	u := b.unmanage(a.VM)
 	if job := b.final(u.Job); job.State != hcp.JobFailed || b.vm(a.VM).Lifecycle != hcp.LifecycleActive {
 		t.Fatalf("%s; error %+v, the VM is %s", stepsOf(job), job.Error, b.vm(a.VM).Lifecycle)
 	}
-	b.jobs.StepTimeout = patient
 	b.restart()
 	if n, err := b.sim.Release(context.Background(), simapi.OpUnmark); err != nil || n == 0 {
 		t.Fatalf("%d calls were released: %v", n, err)

@@ -46,6 +46,9 @@ type bundle struct {
 	log       *slog.Logger      // nil: nobody reads it
 	wrap      persistence.Store // stands before store from the next start on; nil: nothing does
 
+	clock       *skipping
+	callTimeout time.Duration // of provider calls, from the next start on; 0: the default
+
 	bus    transport.Bus
 	node   *Node
 	router *cluster.Router
@@ -70,7 +73,7 @@ func newBundle(t *testing.T) *bundle {
 func newGround(t *testing.T) *bundle {
 	t.Helper()
 	dir := t.TempDir()
-	b := &bundle{t: t, faults: fault.New(), ids: ident.Random(), jobs: vm.DefaultPolicy(),
+	b := &bundle{t: t, clock: &skipping{Clock: clock.Real()}, faults: fault.New(), ids: ident.Random(), jobs: vm.DefaultPolicy(),
 		scan: 50 * time.Millisecond, sweep: 200 * time.Millisecond, firstLook: 20 * time.Second}
 	b.jobs.RetryFirst, b.jobs.RetryMax = time.Millisecond, 20*time.Millisecond
 	var err error
@@ -81,7 +84,7 @@ func newGround(t *testing.T) *bundle {
 	b.must(err)
 	server, err := sim.NewServer(sim.ServerConfig{})
 	b.must(err)
-	web := httptest.NewServer(server)
+	web := httptest.NewServer(b.clock.watch(server))
 	t.Cleanup(func() { _ = server.Close(); web.Close() })
 	b.simURL, b.sim = web.URL, simctl.NewClient(web.URL)
 	t.Cleanup(b.sim.Close)
@@ -123,9 +126,9 @@ func (b *bundle) startNode(store persistence.Store, members cluster.Membership, 
 	b.t.Helper()
 	clusters := provider.DefaultPolicy()
 	clusters.ProbeInterval, clusters.InventoryInterval = 200*time.Millisecond, b.sweep
-	clusters.FirstLook = b.firstLook
+	clusters.FirstLook, clusters.CallTimeout = b.firstLook, cmp.Or(b.callTimeout, clusters.CallTimeout)
 	n, err := Start(Deps{
-		Store: store, Sealer: b.sealer, Bus: b.bus, Wakes: wakes, Members: members, Clock: clock.Real(), IDs: b.ids,
+		Store: store, Sealer: b.sealer, Bus: b.bus, Wakes: wakes, Members: members, Clock: b.clock, IDs: b.ids,
 		Openers: drivers.Openers{"sim": func(ctx context.Context, c drivers.Config) (drivers.Driver, error) {
 			d, err := sim.Open(ctx, c)
 			if err != nil {
@@ -141,7 +144,7 @@ func (b *bundle) startNode(store persistence.Store, members cluster.Membership, 
 }
 
 func (b *bundle) routerOf(n *Node, members cluster.Membership, log *slog.Logger) *cluster.Router {
-	return cluster.NewRouter(cluster.RouterDeps{Bus: b.bus, Members: members, Local: n.Take, Clock: clock.Real(),
+	return cluster.NewRouter(cluster.RouterDeps{Bus: b.bus, Members: members, Local: n.Take, Clock: b.clock,
 		Jitter: func(d time.Duration) time.Duration { return d }, Log: log})
 }
 
@@ -272,13 +275,13 @@ func (b *bundle) eventually(what string, is func() bool) {
 	b.t.Helper()
 	ticks := time.NewTicker(5 * time.Millisecond)
 	defer ticks.Stop()
-	for range 4000 {
+	for range 12000 {
 		if is() {
 			return
 		}
 		<-ticks.C
 	}
-	b.t.Fatalf("not within 20 s: %s", what)
+	b.t.Fatalf("not within a minute: %s", what)
 }
 
 // stepsOf renders a job's steps for messages.

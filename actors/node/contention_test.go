@@ -5,7 +5,6 @@ import (
 	"net/http"
 	"sync"
 	"testing"
-	"time"
 
 	"github.com/lotuscloud/hcp"
 	"github.com/lotuscloud/hcp/drivers/fault"
@@ -83,10 +82,13 @@ func TestADeleteKeepsAnUnclearCreateInMind(t *testing.T) {
 	// Deleting a VM whose create nobody knows the outcome of closed the create's intent: a
 	// machine that came late was listed as a stranger's and never removed.
 	b := newBundle(t)
-	b.jobs.StepTimeout = 300 * time.Millisecond
-	b.restart()
 	b.faults.Set(fault.Rule{Op: "Create", When: fault.Before, Err: nobodyKnows})
 	a := b.create("web")
+	b.eventually("the create's outcome is unknown", func() bool {
+		job, err := b.store.GetJob(t.Context(), "", a.Job)
+		return err == nil && job.Current().Unknown
+	})
+	b.clock.skip(b.jobs.StepTimeout)
 	b.final(a.Job)
 	if v := b.vm(a.VM); v.Lifecycle != hcp.LifecycleError || !v.CreateIntent {
 		t.Fatalf("the VM is %s, with an open intent: %t", v.Lifecycle, v.CreateIntent)

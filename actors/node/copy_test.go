@@ -4,7 +4,6 @@ import (
 	"context"
 	"slices"
 	"testing"
-	"time"
 
 	"github.com/lotuscloud/hcp"
 	"github.com/lotuscloud/hcp/drivers/fault"
@@ -91,18 +90,14 @@ func TestNoStepTouchesACopy(t *testing.T) {
 func TestACopyOfAMachineWhoseAdoptionFailedKeepsItsMarker(t *testing.T) {
 	// The cleanup of a marker that came late took it off every machine that had it.
 	t.Parallel()
-	b := newGround(t)
-	b.jobs.StepTimeout = 300 * time.Millisecond
-	b.start()
-	t.Cleanup(b.stop)
-	b.register()
+	b := newBundle(t)
 	m := b.stranger("")
-	b.must(b.sim.Hang(context.Background(), simapi.OpMark, 0))
+	b.hangPastDeadline(simapi.OpMark, 0)
 	a := b.adopt("web", m)
 	b.final(a.Job)
 	kept := b.copied(a.VM, "", simapi.Running)
-	if _, err := b.sim.Release(context.Background(), simapi.OpMark); err != nil {
-		t.Fatal(err)
+	if n, err := b.sim.Release(context.Background(), simapi.OpMark); err != nil || n == 0 {
+		t.Fatalf("%d calls were released: %v", n, err)
 	}
 	b.eventually("the late marker is taken off", func() bool {
 		v := b.vm(a.VM)

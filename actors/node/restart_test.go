@@ -90,16 +90,12 @@ func TestALateMachineIsResidueAndGoes(t *testing.T) {
 	// it by our marker on a failed VM and removes it.
 	t.Parallel()
 	b := newBundle(t)
-	patient := b.jobs.StepTimeout
-	b.jobs.StepTimeout = 300 * time.Millisecond
-	b.restart()
-	b.must(b.sim.Hang(context.Background(), "clone", 1))
+	b.hangPastDeadline(simapi.OpClone, 1)
 	a := b.create("web")
 	job := b.final(a.Job)
 	if job.State != hcp.JobFailed || job.Error.Code != hcp.CodeProviderTimeout || job.Error.Details["call_started_at"] == nil {
 		t.Fatalf("%s; error %+v", stepsOf(job), job.Error)
 	}
-	b.jobs.StepTimeout = patient // a busy machine's cleanup takes its time, and it is not tried again at once
 	b.restart()
 	if _, err := b.sim.Release(context.Background(), "clone"); err != nil {
 		t.Fatal(err)

@@ -82,7 +82,7 @@ func TestAListThatHangsAtTheStartHoldsJobsForAWhileOnly(t *testing.T) {
 	// The first look comes before the first step, and a list can hang on a hypervisor that
 	// does all else: its VMs must not be stuck for that, nor without a word.
 	b := newBundle(t)
-	b.firstLook = 500 * time.Millisecond
+	b.firstLook = 10 * time.Minute
 	a := openStop(b)
 	b.must(b.sim.Hang(context.Background(), simapi.OpList, 0))
 	t.Cleanup(func() { _, _ = b.sim.Release(context.Background(), "") })
@@ -94,6 +94,10 @@ func TestAListThatHangsAtTheStartHoldsJobsForAWhileOnly(t *testing.T) {
 	if n := b.count(simapi.OpPowerOff); n != 0 {
 		t.Errorf("%d calls were made before the first look", n)
 	}
+	// The wait starts again when the first probe has succeeded, which is before the second is sent.
+	probes := b.count(simapi.OpCluster)
+	b.eventually("two more probes are sent", func() bool { return b.count(simapi.OpCluster) >= probes+2 })
+	b.clock.skip(b.firstLook)
 	if job := b.final(a.Job); job.State != hcp.JobSucceeded {
 		t.Errorf("%s; error %+v", stepsOf(job), job.Error)
 	}
