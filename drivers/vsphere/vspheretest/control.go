@@ -74,7 +74,10 @@ func controls() map[string]control {
 		"console_thumbprint": plain(func(s *Server, r thumbprintRequest) { s.otherThumbprint = r.Thumbprint }),
 		"panic":              plain(func(s *Server, _ simapi.OK) { s.falls = true }),
 		"lack":               plain(func(s *Server, r lackRequest) { s.lacks[r.Privilege] = !r.Given }),
-		"list":               on(func(s *Server, _ simapi.OK) (simapi.ListAnswer, *simapi.Error) { return s.truth(), nil }),
+		"list": on(func(s *Server, _ simapi.OK) (a simapi.ListAnswer, _ *simapi.Error) {
+			s.betweenChanges(func() { a = s.truth() })
+			return a, nil
+		}),
 		"count": on(func(s *Server, r simapi.OpRequest) (simapi.CountAnswer, *simapi.Error) {
 			s.mu.Lock()
 			defer s.mu.Unlock()
@@ -187,6 +190,8 @@ func (s *Server) setHost(r simapi.HostRequest) (simapi.OK, *simapi.Error) {
 	if *r.Down {
 		host, vms = types.HostSystemConnectionStateNotResponding, types.VirtualMachineConnectionStateDisconnected
 	}
+	s.inventory.Lock()
+	defer s.inventory.Unlock()
 	h := s.model.Map().Get(s.place.hosts[at]).(*simulator.HostSystem)
 	ctx := s.fresh()
 	ctx.WithLock(h, func() {

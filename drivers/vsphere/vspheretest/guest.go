@@ -23,12 +23,14 @@ func (s *Server) boots(ref types.ManagedObjectReference) {
 		if m.Config == nil || !s.rest(wait) {
 			return
 		}
-		s.mu.Lock()
-		isDeaf := s.deaf[m.Config.InstanceUuid]
-		s.mu.Unlock()
-		if m = s.machine(ref); !isDeaf && m.Runtime.PowerState == types.VirtualMachinePowerStatePoweredOn {
-			s.tools(ref, cardsOf(m.Config, number(ref.Value)))
-		}
+		s.atomically(func() {
+			s.mu.Lock()
+			isDeaf := s.deaf[m.Config.InstanceUuid]
+			s.mu.Unlock()
+			if m = s.machine(ref); !isDeaf && m.Runtime.PowerState == types.VirtualMachinePowerStatePoweredOn {
+				s.tools(ref, cardsOf(m.Config, number(ref.Value)))
+			}
+		})
 	})
 }
 

@@ -135,7 +135,7 @@ func (s *Server) pass(w http.ResponseWriter, r *http.Request, q *request, body [
 	}()
 	inner := r.Clone(r.Context())
 	inner.RemoteAddr, inner.Body = number+":0", io.NopCloser(bytes.NewReader(body))
-	s.model.Service.ServeSDK(w, inner)
+	s.serveSDK(w, inner, q.method.Name)
 }
 
 // await is a call that waits for news. It ends when its session does, which the

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"reflect"
+	"sync"
 
 	"github.com/vmware/govmomi/simulator"
 	"github.com/vmware/govmomi/vim25/mo"
@@ -81,15 +82,16 @@ func (l *launcher) launch(ctx *simulator.Context, name string, isAlone bool, wor
 	}
 	s.serial++
 	own := types.ManagedObjectReference{Type: l.target.Type, Value: fmt.Sprintf("work-%d", s.serial)}
-	run := func(*simulator.Task) (types.AnyType, types.BaseMethodFault) {
-		defer func() {
+	run := func(*simulator.Task) (result types.AnyType, f types.BaseMethodFault) {
+		end := sync.OnceFunc(func() {
 			s.mu.Lock()
 			delete(s.cloning, own)
 			if isAlone {
 				delete(s.busy, l.target)
 			}
 			s.mu.Unlock()
-		}()
+		})
+		defer end()
 		if !s.rest(max(s.opts.Task, k.delay)) {
 			return nil, &types.RequestCanceled{}
 		}
@@ -106,10 +108,12 @@ func (l *launcher) launch(ctx *simulator.Context, name string, isAlone bool, wor
 		case k.isNoop || k.lose == "before":
 			return nil, nil
 		}
-		result, f := work()
-		if f == nil && op.Mutating() {
-			s.effect(op)
-		}
+		s.atomically(func() {
+			if result, f = work(); f == nil && op.Mutating() {
+				s.effect(op)
+			}
+			end()
+		})
 		return result, f
 	}
 	task := simulator.CreateTask(own, name, run)

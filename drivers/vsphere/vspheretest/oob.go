@@ -106,7 +106,8 @@ func (s *Server) oob(r simapi.OOBRequest) (simapi.OOBAnswer, *simapi.Error) {
 	if !ok {
 		return simapi.OOBAnswer{}, noMachine(r.VM)
 	}
-	if err := verb(s, r, m); err != nil {
+	var err error
+	if s.atomically(func() { err = verb(s, r, m) }); err != nil {
 		return simapi.OOBAnswer{}, simapi.Errorf(simapi.CodeInternal, "%s: %v", r.Verb, err)
 	}
 	return simapi.OOBAnswer{IDs: []string{m.Config.InstanceUuid}}, nil
@@ -241,15 +242,15 @@ func (s *Server) oobCreate(r simapi.OOBRequest) (simapi.OOBAnswer, *simapi.Error
 			n.name = fmt.Sprintf("stranger-%d", s.serial)
 		}
 		s.mu.Unlock()
-		ref, err := s.stranger(background(), n)
+		var ref types.ManagedObjectReference
+		var err error
+		s.atomically(func() {
+			if ref, err = s.stranger(background(), n); err == nil && r.Power == simapi.Running {
+				err = oobVerbs()["start"](s, r, s.machine(ref))
+			}
+		})
 		if err != nil {
 			return a, simapi.Errorf(simapi.CodeInternal, "%v", err)
-		}
-		if r.Power == simapi.Running {
-			m := s.machine(ref)
-			if err := oobVerbs()["start"](s, r, m); err != nil {
-				return a, simapi.Errorf(simapi.CodeInternal, "%v", err)
-			}
 		}
 		a.IDs = append(a.IDs, s.machine(ref).Config.InstanceUuid)
 	}

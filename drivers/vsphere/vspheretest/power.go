@@ -61,9 +61,14 @@ func (l *launcher) ShutdownGuest(ctx *simulator.Context, r *types.ShutdownGuest)
 	s.mu.Unlock()
 	if !never && !l.q.strike.isNoop {
 		s.work.Go(func() {
-			if s.rest(s.opts.Shutdown+l.q.strike.delay) && s.halt(l.target) == nil {
-				s.effect(simapi.OpShutdown)
+			if !s.rest(s.opts.Shutdown + l.q.strike.delay) {
+				return
 			}
+			s.atomically(func() {
+				if s.halt(l.target) == nil {
+					s.effect(simapi.OpShutdown)
+				}
+			})
 		})
 	}
 	return reply(body, l.Self, nil)

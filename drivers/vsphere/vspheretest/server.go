@@ -66,6 +66,8 @@ type Server struct {
 	// Panicked hears of a panic inside the simulator, which is of no use from then on.
 	Panicked func(any, []byte)
 
+	inventory sync.RWMutex // see atomically
+
 	mu       sync.Mutex // guards all below
 	requests map[string]*request
 	serial   int
