@@ -75,6 +75,11 @@ func (g *guest) listen() {
 	}
 }
 
+// shellProbe makes a shell print AWAKE, which the echo of the typed line does not contain. A
+// booting guest resets its serial port and drops any part of a line, so the probe has no
+// quotes: half a pair would swallow every later line.
+const shellProbe = "echo A\\WA\\KE\n"
+
 // awaken asks until a shell answers: what is typed before there is one is lost.
 func (g *guest) awaken() {
 	g.t.Helper()
@@ -86,7 +91,7 @@ func (g *guest) awaken() {
 		}
 		if time.Since(asked) > time.Second {
 			asked = time.Now()
-			_, _ = g.line.Write([]byte("echo AWA''KE\n"))
+			_, _ = g.line.Write([]byte(shellProbe))
 		}
 		return fmt.Sprintf("the guest said last %q", heard[max(0, len(heard)-300):])
 	})
