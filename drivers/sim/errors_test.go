@@ -48,6 +48,7 @@ func TestClassify(t *testing.T) {
 		ctl *sim.Client
 		d   drivers.Driver
 		m   machine // exists, off
+		url string
 	}
 	createNew := func(w world) error {
 		m := prepare(t, w.d)
@@ -56,6 +57,18 @@ func TestClassify(t *testing.T) {
 	}
 	start := func(w world) error { _, err := w.d.Start(ctx, w.m.tok, w.m.ref); return err }
 	get := func(w world) error { _, err := w.d.Get(ctx, w.m.ref); return err }
+	hungStart := func(w world) error {
+		return expireWhenHung(t, w.ctl, func(ctx context.Context) error {
+			_, err := w.d.Start(ctx, w.m.tok, w.m.ref)
+			return err
+		})
+	}
+	// A read fails in the same way wherever its deadline strikes, so it can use a real one.
+	hungGet := func(w world) error {
+		w.d = open(t, w.url, func(c *drivers.Config) { c.CallTimeout = 300 * time.Millisecond })
+		defer w.d.Close()
+		return get(w)
+	}
 	fail := func(op simapi.Op, code string) func(world) {
 		return func(w world) { ok(t, w.ctl.Fail(ctx, op, code, simapi.Forever)) }
 	}
@@ -108,8 +121,8 @@ func TestClassify(t *testing.T) {
 		{"cluster down", func(w world) { ok(t, w.ctl.Down(ctx, "refuse")) }, start, hcp.CodeProviderUnavailable, "unreachable"},
 		{"cluster cuts writes", func(w world) { ok(t, w.ctl.Down(ctx, "cut")) }, start, hcp.CodeOutcomeUnknown, "no_answer"},
 		{"cluster cuts reads", func(w world) { ok(t, w.ctl.Down(ctx, "cut")) }, get, hcp.CodeProviderUnavailable, "unreachable"},
-		{"write hangs", func(w world) { ok(t, w.ctl.Hang(ctx, "power_on", 1)) }, start, hcp.CodeOutcomeUnknown, "no_answer"},
-		{"read hangs", func(w world) { ok(t, w.ctl.Hang(ctx, "get", 1)) }, get, hcp.CodeProviderTimeout, "timeout"},
+		{"write hangs", func(w world) { ok(t, w.ctl.Hang(ctx, "power_on", 1)) }, hungStart, hcp.CodeOutcomeUnknown, "no_answer"},
+		{"read hangs", func(w world) { ok(t, w.ctl.Hang(ctx, "get", 1)) }, hungGet, hcp.CodeProviderTimeout, "timeout"},
 		{"login refused", func(w world) {
 			ok(t, w.ctl.Password(ctx, "secret"))
 			ok(t, w.ctl.ExpireSessions(ctx))
@@ -121,13 +134,13 @@ func TestClassify(t *testing.T) {
 		{"login hangs before a write", func(w world) {
 			ok(t, w.ctl.ExpireSessions(ctx))
 			ok(t, w.ctl.Hang(ctx, "login", 1))
-		}, start, hcp.CodeProviderUnavailable, "unreachable"},
+		}, hungStart, hcp.CodeProviderUnavailable, "unreachable"},
 	} {
 		t.Run(row.name, func(t *testing.T) {
 			url, ctl := peer(t, sim.ServerConfig{})
-			d := open(t, url, func(c *drivers.Config) { c.CallTimeout = 300 * time.Millisecond })
+			d := open(t, url, nil)
 			t.Cleanup(func() { ok(t, d.Close()) })
-			w := world{ctl, d, create(t, d)}
+			w := world{ctl, d, create(t, d), url}
 			row.break_(w)
 			wantError(t, row.call(w), row.code, row.reason)
 		})

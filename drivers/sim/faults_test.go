@@ -38,9 +38,26 @@ func eventually(t testing.TB, what string, f func() bool) {
 
 func one(t testing.TB, cfg sim.ServerConfig) (*sim.Client, drivers.Driver) {
 	url, ctl := peer(t, cfg)
-	d := open(t, url, func(c *drivers.Config) { c.CallTimeout = 200 * time.Millisecond })
+	d := open(t, url, nil)
 	t.Cleanup(func() { ok(t, d.Close()) })
 	return ctl, d
+}
+
+// expireWhenHung runs call and ends its context with a deadline error once the simulator
+// holds the request. A real deadline could pass before the request is sent.
+func expireWhenHung(t testing.TB, ctl *sim.Client, call func(context.Context) error) error {
+	t.Helper()
+	ctx, expire := context.WithCancelCause(t.Context())
+	defer expire(nil)
+	result := make(chan error, 1)
+	go func() { result <- call(ctx) }()
+	eventually(t, "a call hangs", func() bool {
+		s, err := ctl.Status(t.Context())
+		ok(t, err)
+		return len(s.Running) > 0
+	})
+	expire(context.DeadlineExceeded)
+	return <-result
 }
 
 func effects(t testing.TB, ctl *sim.Client, op simapi.Op) int64 {
@@ -55,7 +72,10 @@ func TestHungCreateCompletesLateAfterRelease(t *testing.T) {
 	ctl, d := one(t, sim.ServerConfig{})
 	ok(t, ctl.Hang(ctx, simapi.OpClone, 0))
 	m := prepare(t, d)
-	_, err := d.Create(ctx, m.tok, m.ref, m.spec)
+	err := expireWhenHung(t, ctl, func(ctx context.Context) error {
+		_, err := d.Create(ctx, m.tok, m.ref, m.spec)
+		return err
+	})
 	wantError(t, err, hcp.CodeOutcomeUnknown, "no_answer")
 	if _, err := d.Get(ctx, m.ref); !hcp.IsCode(err, hcp.CodeNotFound) {
 		t.Fatalf("a hung create shows already: %v", err)
