@@ -131,8 +131,11 @@ func TestKillUnderLoad(t *testing.T) {
 	asked, answered := 0, 0
 	for range 3 {
 		r, kill := process(t, data)
-		stop := time.AfterFunc(150*time.Millisecond, kill)
-		for {
+		stop := time.AfterFunc(time.Minute, kill)
+		for n := 0; ; n++ {
+			if n == 4 { // count down only now, so that a slow machine also gets enough answers
+				stop.Reset(150 * time.Millisecond)
+			}
 			asked++
 			body := fmt.Sprintf(`{"id":"%d","name":"n","marker":"vm_%d","image":"debian-12","vcpus":1,"memory_mib":1,"disk_gib":1}`, asked, asked)
 			status, _, err := r.try("/api/clone", body)
