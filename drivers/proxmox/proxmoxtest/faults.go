@@ -195,6 +195,7 @@ func (c *call) run() (any, error) {
 		}
 	}
 	a, err := c.handle()
+	c.awaitWorker()
 	if k.isCutEnd {
 		return nil, errCut
 	}

@@ -32,6 +32,8 @@ type call struct {
 	who    *principal
 	strike strike
 
+	workerStarted chan struct{} // see awaitWorker
+
 	entries, seesPool map[string]bool // see sees
 
 	file *uploaded // of a multipart request

@@ -44,14 +44,28 @@ func (c *call) fork(kind, id string, vmid int, work func(*task) error) (any, err
 		c.end(t, errors.New("unexpected status"))
 		return t.upid, nil
 	}
+	started := make(chan struct{})
 	if !c.goes(func() {
 		c.mu.Lock()
 		defer c.mu.Unlock()
+		close(started)
 		c.end(t, c.runTask(t, work))
 	}) {
 		return nil, errCut
 	}
+	c.workerStarted = started
 	return t.upid, nil
+}
+
+// awaitWorker returns once the call's worker, if it has one, has run up to its first wait.
+// Without it, the client's next request could overtake the task. s.mu is released meanwhile.
+func (c *call) awaitWorker() {
+	if c.workerStarted == nil {
+		return
+	}
+	c.mu.Unlock()
+	defer c.mu.Lock()
+	<-c.workerStarted
 }
 
 // begin files a task.
