@@ -50,6 +50,14 @@ func TestEachFaultStrikes(t *testing.T) {
 	b, ctl := controlled(t, Options{})
 	ctx := t.Context()
 	status := func(id string) int { return b.do("GET", "/nodes/pve1/qemu/"+id+"/config").status }
+	// settled is 0 while a clone is locked: its config appears before its effect is counted.
+	settled := func(id string) int {
+		r := b.do("GET", "/nodes/pve1/qemu/"+id+"/config")
+		if strings.Contains(r.body, `"lock"`) {
+			return 0
+		}
+		return r.status
+	}
 
 	ok(t, ctl.Fail(ctx, simapi.OpClone, "500", 1))
 	wants(t, "fail", b.clone("200").status, 500)
@@ -68,7 +76,7 @@ func TestEachFaultStrikes(t *testing.T) {
 	if _, err := b.try("POST", "/nodes/pve1/qemu/9000/clone", "newid=202"); err == nil {
 		t.Error("a call cut after its effect was answered")
 	}
-	b.eventually("the cut clone is there", func() bool { return status("202") == 200 })
+	b.eventually("the cut clone is there", func() bool { return settled("202") == 200 })
 
 	ok(t, ctl.CommitNoop(ctx, simapi.OpClone, 1))
 	wants(t, "noop", b.exit(b.clone("203")), "OK")
@@ -80,7 +88,7 @@ func TestEachFaultStrikes(t *testing.T) {
 		upid := b.clone(id).text()
 		r := b.do("GET", "/nodes/pve1/tasks/"+upid+"/status")
 		wants(t, "a lost task", r.Errors["upid"], "no such task")
-		b.eventually("a clone lost "+when+" is as it should", func() bool { return status(id) == want })
+		b.eventually("a clone lost "+when+" is as it should", func() bool { return settled(id) == want })
 	}
 
 	ok(t, ctl.HangTask(ctx, simapi.OpClone, 1))
