@@ -38,7 +38,7 @@ func Measured() Timings {
 // short are timings for tests.
 func short() Timings {
 	return Timings{Task: 2 * time.Millisecond, Lock: 500 * time.Millisecond, Auth: 5 * time.Millisecond, Proxy: 5 * time.Millisecond,
-		Status: 50 * time.Millisecond, Boot: 20 * time.Millisecond, Console: time.Second, Shutdown: 10 * time.Millisecond, Powerdown: 500 * time.Millisecond}
+		Status: 50 * time.Millisecond, Boot: 20 * time.Millisecond, Console: 10 * time.Second, Shutdown: 10 * time.Millisecond, Powerdown: 500 * time.Millisecond}
 }
 
 // Over takes from base what t leaves open.
