@@ -2,6 +2,7 @@ package proxmox_test
 
 import (
 	"bytes"
+	"context"
 	"log/slog"
 	"strconv"
 	"strings"
@@ -37,9 +38,9 @@ func TestReportB1_WarningsAreNoFailure(t *testing.T) {
 // B3: several copies at once ended in lock timeouts.
 // B4: so did four copies of one template; too many ran.
 func TestReportB4_CopiesWaitForEachOther(t *testing.T) {
-	timings := proxmoxtest.Timings{Storage: 50 * time.Millisecond, Lock: 260 * time.Millisecond}
 	const n = 10
-	run := func(l *lab) (failed int) {
+	// run creates n machines at once and calls meanwhile while they are being made.
+	run := func(ctx context.Context, l *lab, meanwhile func()) (failed int) {
 		errs := make([]error, n)
 		specs := make([]drivers.Spec, n)
 		refs := make([]hcp.ProviderRef, n)
@@ -50,10 +51,11 @@ func TestReportB4_CopiesWaitForEachOther(t *testing.T) {
 		var wg sync.WaitGroup
 		for i := range n {
 			wg.Go(func() {
-				task, err := l.Create(t.Context(), tok(specs[i].VM), refs[i], specs[i])
+				task, err := l.Create(ctx, tok(specs[i].VM), refs[i], specs[i])
 				errs[i] = l.over(l, task, err)
 			})
 		}
+		meanwhile()
 		wg.Wait()
 		for i, err := range errs {
 			if err == nil {
@@ -68,11 +70,29 @@ func TestReportB4_CopiesWaitForEachOther(t *testing.T) {
 		}
 		return failed
 	}
-	if failed := run(newLab(t, proxmoxtest.Options{Timings: timings}, nil)); failed > 0 {
+	// With the cap, at most one other copy runs when a request is sent, so none waits long.
+	capped := newLab(t, proxmoxtest.Options{Timings: proxmoxtest.Timings{Storage: 50 * time.Millisecond, Lock: time.Minute}}, nil)
+	checked := drivers.WithPermit(t.Context(), func() error {
+		if s, err := capped.ctl.Status(t.Context()); err != nil || len(s.Running) > 1 {
+			t.Errorf("a copy begins while %d others run (%v)", len(s.Running), err)
+		}
+		return nil
+	})
+	if failed := run(checked, capped, func() {}); failed > 0 {
 		t.Errorf("%d of %d copies met a lock although few run at once", failed, n)
 	}
 	many := func(c *drivers.Config) { c.Options["clones_per_image"], c.Options["clones_per_storage"] = "50", "50" }
-	if failed := run(newLab(t, proxmoxtest.Options{Timings: timings}, many)); failed == 0 {
+	uncapped := newLab(t, proxmoxtest.Options{Timings: proxmoxtest.Timings{Storage: 50 * time.Millisecond, Lock: 260 * time.Millisecond}}, many)
+	ok(t, uncapped.ctl.HangTask(t.Context(), simapi.OpClone, n))
+	releaseTogether := func() {
+		uncapped.until(func() bool {
+			c, err := uncapped.ctl.Count(t.Context(), simapi.OpClone)
+			return err == nil && c.Calls == n
+		})
+		_, err := uncapped.ctl.Release(t.Context(), simapi.OpClone)
+		ok(t, err)
+	}
+	if failed := run(t.Context(), uncapped, releaseTogether); failed == 0 {
 		t.Error("without the cap all went well: the test shows nothing")
 	}
 }
