@@ -258,7 +258,10 @@ func TestAClusterWithMachinesGoesOnWithAWarning(t *testing.T) {
 
 // B16: operations waited for an agent that was not there.
 func TestReportB16_ASilentAgentIsLeftAlone(t *testing.T) {
-	l := newLab(t, proxmoxtest.Options{Timings: proxmoxtest.Timings{Boot: time.Hour}}, nil)
+	now := time.Now() // frozen, so that the agent's backoff cannot end between the two reads
+	l := newLab(t, proxmoxtest.Options{Timings: proxmoxtest.Timings{Boot: time.Hour}}, func(c *drivers.Config) {
+		c.Now = func() time.Time { return now }
+	})
 	spec, ref := l.made()
 	task, err := l.Start(t.Context(), tok(spec.VM), ref)
 	ok(t, l.over(l, task, err))
