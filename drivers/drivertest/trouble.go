@@ -268,7 +268,8 @@ func (s *suite) closeTwice() {
 	if s.Hooks.Sessions == nil {
 		return
 	}
-	if !s.eventually(s.Wait, func() bool { return s.Hooks.Sessions(s.T) == before }) {
+	// before can include a session of the previous rule whose end the provider had not seen yet.
+	if !s.eventually(s.Wait, func() bool { return s.Hooks.Sessions(s.T) <= before }) {
 		s.Errorf("%d sessions are open after close, %d were before open", s.Hooks.Sessions(s.T), before)
 	}
 }
