@@ -251,6 +251,8 @@ func TestReport08_EventsComeAfterTwoRestartsOfLibvirtd(t *testing.T) {
 	settle()
 	// the subscription is there once it says "look at everything"
 	waitFor(t, hints, "", time.Minute)
+	// That hint can be from before the restarts, and the watch reconnects with a backoff of its own.
+	eventually(t, time.Minute, "the watch is subscribed again", func() bool { return libvirt.IsSubscribed(l.Driver) })
 	pause(ctx, 2*time.Second)
 	for len(hints) > 0 {
 		<-hints
