@@ -72,7 +72,7 @@ func TestDriverKeepsTheContract(t *testing.T) {
 		Image:   func(hcp.Firmware) string { return artefact },
 		Sizes:   hcp.Sizes{VCPUs: 1, MemoryMiB: 256, DiskGiB: 1},
 		Wait:    30 * time.Second,
-		Boot:    2 * time.Minute,
+		Boot:    bootWithin,
 		Poll:    200 * time.Millisecond,
 		Creates: 4,
 		Require: []string{drivertest.All},

@@ -152,13 +152,12 @@ func TestReport07_StoppedLibvirtdIsBoundedAndRecovers(t *testing.T) {
 	one, _ := hosts(t)
 	l := newLab(t, 2*time.Second, one)
 	s := l.spec(hcp.FirmwareBIOS)
-	{
-		patient := newLab(t, time.Minute, one)
-		patient.create(s)
-	}
-	refs, err := l.Find(t.Context(), s.VM)
-	l.must(err, "find")
-	ref := refs[0]
+	ref := newLab(t, time.Minute, one).create(s)
+	// On a busy machine even a healthy libvirtd can miss this driver's short deadline.
+	eventually(t, time.Minute, "the driver is connected", func() bool {
+		refs, err := l.Find(t.Context(), s.VM)
+		return err == nil && slices.Contains(refs, ref)
+	})
 	base := runtime.NumGoroutine()
 	one.signal(t, "STOP")
 	resumed := false

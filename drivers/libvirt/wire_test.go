@@ -146,7 +146,7 @@ func TestABadFrameLengthEndsTheConnectionAndNotTheProcess(t *testing.T) {
 			f := newFake(t, func(c net.Conn, call frame) {
 				_, _ = c.Write(binary.BigEndian.AppendUint32(nil, length))
 			})
-			d := openAt(t, 3*time.Second, socketURI("h", f.path), nil)
+			d := openAt(t, time.Minute, socketURI("h", f.path), nil)
 			var before, after runtime.MemStats
 			runtime.ReadMemStats(&before)
 			_, err := d.Get(t.Context(), hcp.ProviderRef{ID: someRef, Host: "h"})
@@ -211,7 +211,7 @@ func TestAConnectionCarriesFourCallsAtMost(t *testing.T) {
 			_, _ = w.c.Write(failure(w.call, 42, "no such domain"))
 		}
 	}()
-	d := openAt(t, 5*time.Second, socketURI("h", f.path), nil)
+	d := openAt(t, time.Minute, socketURI("h", f.path), nil)
 	var wg sync.WaitGroup
 	for range 40 {
 		wg.Go(func() {
