@@ -236,6 +236,8 @@ func (s *Server) count(c *call, j compiled, in policy.Input, note string) {
 type hits struct {
 	mu  sync.Mutex
 	all map[hitKey]hcp.PolicyHits
+
+	writing sync.Mutex // held from take until the commit of what was taken has ended
 }
 
 type hitKey struct {
@@ -377,10 +379,8 @@ func (s *Server) reportPolicy(c *call) (answer, error) {
 	if err != nil {
 		return answer{}, err
 	}
-	if counted := s.hits.take(); len(counted) > 0 {
-		if err := s.Store.Commit(c.ctx, persistence.Commit{Hits: counted}); err != nil {
-			return answer{}, err
-		}
+	if err := s.flushHits(c.ctx); err != nil {
+		return answer{}, err
 	}
 	found, err := s.Store.PolicyHits(c.ctx, r.value.ID)
 	if err != nil {

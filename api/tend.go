@@ -60,18 +60,21 @@ func (s *Server) tend() {
 		select {
 		case <-ticks:
 			ended := s.open.over() // before the new markers: none of these is among them
-			s.write(persistence.Commit{Closed: ended, Opened: s.open.late(s.Clock.Now()), Audit: s.floods.over(s.Clock.Now()), Hits: s.hits.take()})
+			s.write(persistence.Commit{Closed: ended, Opened: s.open.late(s.Clock.Now()), Audit: s.floods.over(s.Clock.Now())})
 			s.sealing.look(s)
 			s.views.sweep(s)
 		case <-s.calls.Done():
-			s.write(persistence.Commit{Closed: s.open.over(), Audit: s.floods.over(time.Time{}), Hits: s.hits.take()})
+			s.write(persistence.Commit{Closed: s.open.over(), Audit: s.floods.over(time.Time{})})
 			return
 		}
 	}
 }
 
-// write commits what a call need not wait for, if it is anything.
+// write commits what a call need not wait for, with the policy hits, if it is anything.
 func (s *Server) write(c persistence.Commit) {
+	s.hits.writing.Lock()
+	defer s.hits.writing.Unlock()
+	c.Hits = s.hits.take()
 	if len(c.Opened)+len(c.Closed)+len(c.Audit)+len(c.Hits) == 0 {
 		return
 	}
@@ -81,6 +84,17 @@ func (s *Server) write(c persistence.Commit) {
 		s.Log.Error("rows of the audit log were not written", slog.Int("opened", len(c.Opened)), slog.Int("closed", len(c.Closed)),
 			slog.Int("rows", len(c.Audit)), slog.String("cause", err.Error()))
 	}
+}
+
+// flushHits commits the pending policy hits, after waiting for any that are being committed.
+func (s *Server) flushHits(ctx context.Context) error {
+	s.hits.writing.Lock()
+	defer s.hits.writing.Unlock()
+	counted := s.hits.take()
+	if len(counted) == 0 {
+		return nil
+	}
+	return s.Store.Commit(ctx, persistence.Commit{Hits: counted})
 }
 
 // noteCall notes that the call may change something and is being served. forgetCall is
