@@ -34,9 +34,9 @@ type readyFile struct {
 	SimURL       string `json:"sim_url"`
 }
 
-// firstRun makes the admin's token, with --dev the world to try, and says where
-// hcpd is.
-func (p *plane) firstRun(ctx context.Context, stdout io.Writer) error {
+// firstRun makes the admin's token, with --dev the world to try, says where
+// hcpd is, and reports it ready.
+func (p *plane) firstRun(ctx context.Context, stdout io.Writer, admin *admin) error {
 	for _, role := range []string{auth.CloudOperator, auth.InfraAdmin, auth.SecurityAuditor} {
 		if err := p.bind(ctx, hcp.RoleBinding{Subject: adminSubject, Role: role, Scope: hcp.ScopeOps}); err != nil {
 			return err
@@ -63,6 +63,7 @@ func (p *plane) firstRun(ctx context.Context, stdout io.Writer) error {
 		fmt.Fprintf(stdout, "HCP serves at %s\nAn operator's token is in %s:\n  export HCP_SERVER=%s HCP_TOKEN_FILE=%s\n  hcpctl cluster list\n",
 			ready.URL, tokenPath, ready.URL, tokenPath)
 	}
+	admin.setReady(true) // before the file: a script that waits for it may call /readyz at once
 	if p.cfg.ReadyFile == "" {
 		return nil
 	}

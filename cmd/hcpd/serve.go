@@ -173,10 +173,9 @@ func serve(ctx context.Context, cfg config.Config, stdout, stderr io.Writer) (er
 	served := make(chan error, 1)
 	go func() { served <- p.api.Listen(ln) }()
 
-	if err := p.firstRun(ctx, stdout); err != nil {
+	if err := p.firstRun(ctx, stdout, admin); err != nil {
 		return errors.Join(err, p.stop(admin))
 	}
-	admin.setReady(true)
 	p.log.Info("hcpd serves", "url", p.apiURL, "admin", p.adminURL, "data", cfg.Data, "version", version)
 	p.notify("READY=1")
 	go p.watchdog(ctx)
