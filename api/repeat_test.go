@@ -41,7 +41,7 @@ func commanded() (routes []api.Route) {
 
 // twice is a world behind a second server whose commands are delivered twice.
 func twice(t *testing.T, lost bool) (w, repeated *world) {
-	w = newWorld(t)
+	w = unchanging(t) // the marker of a slow call would count as a commit
 	w.deps.Commander = &repeating{owner: w.owner, lost: lost}
 	_, url := w.serve()
 	return w, w.at(url)
