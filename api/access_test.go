@@ -338,7 +338,7 @@ func TestOtherOriginsAreShutOutUnlessNamed(t *testing.T) {
 
 func TestAProjectHasARateThatStrangersDoNotSpend(t *testing.T) {
 	t.Parallel()
-	w := newWorld(t, func(d *api.Deps) { d.Limits.ProjectRate, d.Limits.ProjectBurst = 1, 3 })
+	w := newWorld(t, stopClock, func(d *api.Deps) { d.Limits.ProjectRate, d.Limits.ProjectBurst = 1, 3 })
 	for range 10 {
 		if r := w.do("GET", "/v1/projects/demo/vms", w.other, nil); r.status != 404 {
 			t.Fatalf("a stranger got %d", r.status)
@@ -357,7 +357,7 @@ func TestAProjectHasARateThatStrangersDoNotSpend(t *testing.T) {
 
 func TestGuessingHasARate(t *testing.T) {
 	t.Parallel()
-	w := newWorld(t, func(d *api.Deps) { d.Limits.StrangerRate, d.Limits.StrangerBurst = 1, 3 })
+	w := newWorld(t, stopClock, func(d *api.Deps) { d.Limits.StrangerRate, d.Limits.StrangerBurst = 1, 3 })
 	var last reply
 	for range 4 {
 		last, _ = w.exchange("hcpkey.x")

@@ -60,3 +60,35 @@ func (c *manualClock) advance(d time.Duration) {
 	c.ticks <- c.Now()
 	c.ticks <- c.Now()
 }
+
+// stopClock makes time pass only when the test moves the clock, so no rate limit refills by itself.
+func stopClock(d *api.Deps) { d.Clock = &standing{shifted: d.Clock.(*shifted), at: d.Clock.Now()} }
+
+// heldClock holds back the timers and tickers of one duration until the test calls release.
+type heldClock struct {
+	clock.Clock
+	duration time.Duration
+	released chan struct{}
+	release  func()
+}
+
+func holdTimers(d time.Duration) *heldClock {
+	released := make(chan struct{})
+	return &heldClock{duration: d, released: released, release: sync.OnceFunc(func() { close(released) })}
+}
+
+func (c *heldClock) install(d *api.Deps) { c.Clock, d.Clock = d.Clock, c }
+
+func (c *heldClock) AfterFunc(d time.Duration, f func()) func() bool {
+	if d != c.duration {
+		return c.Clock.AfterFunc(d, f)
+	}
+	return c.Clock.AfterFunc(d, func() { <-c.released; f() })
+}
+
+func (c *heldClock) NewTicker(d time.Duration) (<-chan time.Time, func()) {
+	if d == c.duration {
+		<-c.released
+	}
+	return c.Clock.NewTicker(d)
+}

@@ -270,9 +270,12 @@ func TestAConsoleGoesOnAfterACut(t *testing.T) {
 // A viewer that was frozen, or whose network is gone, says nothing and closes nothing.
 func TestAConsoleEndsWhenItsViewerIsSilent(t *testing.T) {
 	t.Parallel()
-	w := newWorld(t, func(d *api.Deps) { d.Limits.Heartbeat = 200 * time.Millisecond })
+	beats := holdTimers(200 * time.Millisecond) // no ping may time out during the handshake
+	defer beats.release()
+	w := newWorld(t, beats.install, func(d *api.Deps) { d.Limits.Heartbeat = beats.duration })
 	ws, _ := w.dial(w.console(w.running("web"), w.token), "", "")
 	must(t, rfb.Enter(websocket.NetConn(t.Context(), ws, websocket.MessageBinary), "")) // nobody reads from here on
+	beats.release()
 	w.tells(hcp.ConsoleLost)
 	eventually(t, "the hypervisor's side is closed", func() bool { return w.consoles.count() == 0 })
 }

@@ -123,7 +123,9 @@ func TestCallsUnderWayFinishWhileTheServerStops(t *testing.T) {
 // on the way.
 func TestAConnectionJustMadeBringsItsRequestWhileTheServerStops(t *testing.T) {
 	t.Parallel()
-	w := newWorld(t)
+	grace := holdTimers(time.Second) // the time that a new connection has for its request
+	defer grace.release()
+	w := newWorld(t, grace.install)
 	begun, release := w.owner.hold(hcp.VerbCreate)
 	defer release()
 	go w.create("web")
@@ -151,6 +153,7 @@ func TestAConnectionJustMadeBringsItsRequestWhileTheServerStops(t *testing.T) {
 	if resp.StatusCode != 503 || !resp.Close {
 		t.Errorf("answered %s, closes %v", resp.Status, resp.Close)
 	}
+	grace.release()
 	release()
 	must(t, <-stopped)
 }

@@ -104,7 +104,7 @@ func TestNobodyGivesMoreThanTheyHave(t *testing.T) {
 
 func TestCallersHaveARate(t *testing.T) {
 	t.Parallel()
-	w := newWorld(t, func(d *api.Deps) { d.Limits.Rate, d.Limits.Burst = 1, 3 })
+	w := newWorld(t, stopClock, func(d *api.Deps) { d.Limits.Rate, d.Limits.Burst = 1, 3 })
 	var last reply
 	for range 4 {
 		last = w.do("GET", "/v1/projects/demo/vms", w.token, nil)

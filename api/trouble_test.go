@@ -69,9 +69,10 @@ func TestWithoutTheStoreNothingIsAccepted(t *testing.T) {
 			var store *fault.Store
 			w := newWorld(t, func(d *api.Deps) {
 				store = fault.Wrap(d.Store)
-				d.Store, d.Limits.Command = store, 500*time.Millisecond
+				d.Store = store
 			})
 			a := w.created("web")
+			w.server.Limits.Command = 500 * time.Millisecond // only for the calls that must fail
 			contract := reflect.TypeFor[persistence.Store]()
 			for i := range contract.NumMethod() {
 				if m := contract.Method(i).Name; !slices.Contains([]string{"Submit", "Stats", "Close"}, m) {
