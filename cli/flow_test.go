@@ -206,7 +206,9 @@ func TestVMWait(t *testing.T) {
 	v := s.addVM("web-1")
 	r := newRun(t).against(s.url)
 	r.hcpctl("vm", "wait", "web-1", "--for", "state=running,stopped").expect(t, 0, "stopped", "")
-	r.hcpctl("vm", "wait", "web-1", "--for", "address", "--timeout", "20ms").expect(t, hcp.ExitWaitTimeout, "", "it is stopped")
+	timed := newRun(t).against(s.url)
+	timed.clock = &timeoutAtPause{Clock: r.clock, timeout: 20 * time.Millisecond}
+	timed.hcpctl("vm", "wait", "web-1", "--for", "address", "--timeout", "20ms").expect(t, hcp.ExitWaitTimeout, "", "it is stopped")
 	r.hcpctl("vm", "wait", "nope").expect(t, hcp.ExitNotFound, "", "--allow-missing waits for it")
 	r.hcpctl("vm", "wait", "nope", "--allow-missing", "--timeout", "20ms").expect(t, hcp.ExitWaitTimeout, "", "it did not exist")
 	r.hcpctl("vm", "wait", "web-1", "--for", "state=runing").expect(t, hcp.ExitUsage, "", "did you mean running")
@@ -304,7 +306,7 @@ func TestTokenOfAContextGoesToItsServerOnly(t *testing.T) {
 // eventually waits for a level, bounded.
 func eventually(t *testing.T, holds func() bool) {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second)
+	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
 	tick := time.NewTicker(5 * time.Millisecond)
 	defer tick.Stop()

@@ -22,6 +22,23 @@ type stillClock struct{ clock.Clock }
 
 func (stillClock) Now() time.Time { return testNow }
 
+// timeoutAtPause fires the timer of a wait's timeout when the wait first pauses, which is
+// after its first poll has been answered.
+type timeoutAtPause struct {
+	clock.Clock
+	timeout time.Duration
+	expire  func()
+}
+
+func (c *timeoutAtPause) AfterFunc(d time.Duration, f func()) func() bool {
+	if d == c.timeout {
+		c.expire = f
+	} else {
+		c.expire()
+	}
+	return func() bool { return false }
+}
+
 // run is one run of hcpctl in a test, with its own configuration file.
 type run struct {
 	env   map[string]string
