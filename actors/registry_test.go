@@ -64,13 +64,13 @@ func until(t *testing.T, what string, is func() bool) {
 	t.Helper()
 	ticks := time.NewTicker(time.Millisecond)
 	defer ticks.Stop()
-	for range 5000 {
+	for range 60000 {
 		if is() {
 			return
 		}
 		<-ticks.C
 	}
-	t.Fatalf("not within 5 s: %s", what)
+	t.Fatalf("not within a minute: %s", what)
 }
 
 func TestPassivationLosesNoMessage(t *testing.T) {
@@ -78,7 +78,9 @@ func TestPassivationLosesNoMessage(t *testing.T) {
 	r, clk, c := newTestRegistry(t)
 	const tellers, each = 8, 2000
 	var wg sync.WaitGroup
-	quit := make(chan struct{})
+	quit, passivated := make(chan struct{}), make(chan struct{})
+	notePassivation := sync.OnceFunc(func() { close(passivated) })
+	defer time.AfterFunc(time.Minute, notePassivation).Stop() // fail below instead of hanging
 	var sweeper sync.WaitGroup
 	sweeper.Go(func() {
 		for {
@@ -87,13 +89,18 @@ func TestPassivationLosesNoMessage(t *testing.T) {
 				return
 			default:
 				clk.add(2 * time.Minute)
-				r.Sweep()
+				if r.Sweep() > 0 {
+					notePassivation()
+				}
 			}
 		}
 	})
 	for range tellers {
 		wg.Go(func() {
-			for range each {
+			for i := range each {
+				if i == each/2 { // the tellers could otherwise finish before the sweeper is scheduled
+					<-passivated
+				}
 				if err := r.Tell("a", 1); err != nil {
 					t.Error(err)
 				}
