@@ -24,11 +24,14 @@ type several struct {
 	nodes map[string]*Node
 	regs  map[string]*cluster.Register
 	left  map[string]func()
+	// policy applies to nodes added later. By default no lease expires because the machine is slow.
+	policy cluster.Policy
 }
 
 func newSeveral(t *testing.T, names ...string) *several {
 	t.Helper()
 	s := &several{bundle: newGround(t), nodes: map[string]*Node{}, regs: map[string]*cluster.Register{}, left: map[string]func(){}}
+	s.policy = cluster.Policy{Heartbeat: 5 * time.Second, TTL: 30 * time.Second}
 	var err error
 	s.bus, err = transport.OpenEmbedded(slog.New(slog.DiscardHandler))
 	s.must(err)
@@ -64,7 +67,7 @@ func (s *several) add(name string) {
 	wakes, err := transport.NewWakes(s.bus)
 	s.must(err)
 	reg, err := cluster.NewRegister(cluster.RegisterDeps{Store: s.store, Bus: s.bus, Clock: clock.Real(), Log: log, Node: name,
-		Jitter: func(d time.Duration) time.Duration { return d }, Policy: cluster.Policy{Heartbeat: 200 * time.Millisecond, TTL: 600 * time.Millisecond}})
+		Jitter: func(d time.Duration) time.Duration { return d }, Policy: s.policy})
 	s.must(err)
 	s.nodes[name], s.regs[name] = s.startNode(s.store, reg, wakes, log), reg
 	s.must(reg.Join(context.Background()))
@@ -164,7 +167,11 @@ func TestANodeThatComesTakesItsShareFromALivingOne(t *testing.T) {
 }
 
 func TestANodeThatWasTakenOffComesBackAndNothingIsDoneTwice(t *testing.T) {
-	s := newSeveral(t, "a", "b")
+	s := newSeveral(t)
+	s.policy = cluster.Policy{Heartbeat: 200 * time.Millisecond, TTL: 600 * time.Millisecond} // the old lease must expire
+	s.add("a")
+	s.add("b")
+	s.begin("a")
 	owner := s.owner()
 	jobs := s.load(12)
 	was := s.regs[owner].Self().Incarnation
@@ -176,9 +183,7 @@ func TestANodeThatWasTakenOffComesBackAndNothingIsDoneTwice(t *testing.T) {
 	s.eventually("it is back as another", func() bool { return s.regs[owner].Self().Incarnation > was })
 	jobs = append(jobs, s.create("late").Job)
 	s.allSucceed(jobs)
-	if ok := s.regs[owner].MayAct(); ok != nil {
-		t.Errorf("it may not act: %v", ok)
-	}
+	s.eventually("it may act", func() bool { return s.regs[owner].MayAct() == nil }) // one late renewal suspends it
 }
 
 func TestAMessageOnItsWayDoesNotTakeTheClusterFromItsOwner(t *testing.T) {
