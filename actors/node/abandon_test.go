@@ -14,7 +14,9 @@ func TestAnAbandonedCallThatMakesItsMachineAfterTheDeleteLeavesNothing(t *testin
 	b := newBundle(t)
 	b.must(b.sim.Hang(context.Background(), simapi.OpClone, 1))
 	a := b.create("web")
-	b.eventually("the call is out", func() bool { return b.explain(a.VM).InFlight != nil && b.explain(a.VM).Step == "create" })
+	b.eventually("the call is out", func() bool {
+		return b.count(simapi.OpClone) > 0 && b.explain(a.VM).InFlight != nil && b.explain(a.VM).Step == "create"
+	})
 	b.do(hcp.Command{Verb: hcp.VerbAbandon, VM: a.VM, Job: a.Job, Reason: "it hangs"})
 	if job := b.final(b.do(hcp.Command{Verb: hcp.VerbDelete, VM: a.VM}).Job); job.State != hcp.JobSucceeded {
 		t.Fatalf("delete: %s; error %+v", stepsOf(job), job.Error)

@@ -27,6 +27,7 @@ func TestAMarkerThatComesLateIsTakenOffAndTheMachineStays(t *testing.T) {
 	if n, err := b.sim.Release(context.Background(), simapi.OpMark); err != nil || n == 0 {
 		t.Fatalf("%d calls were released: %v", n, err)
 	}
+	b.do(hcp.Command{Verb: hcp.VerbClusterSweep}) // see hangPastDeadline
 	b.eventually("the late marker is taken off", func() bool {
 		v := b.vm(a.VM)
 		return b.machine(m.ID).Marker == "" && !v.CreateIntent && v.LastJob.Kind == hcp.JobCleanup && v.LastJob.State == hcp.JobSucceeded

@@ -41,6 +41,9 @@ func (c *skipping) watch(sim http.Handler) http.Handler {
 // hangPastDeadline makes the next n calls of op hang (0: all of them), and lets the step's
 // deadline pass when the first one reaches the simulator. The node is restarted with a short
 // call timeout; any other call that exceeds it is retried.
+//
+// A sweep that is running when the clock moves appears slow, which postpones the next one by a
+// minute. A test that needs another sweep must request it or restart the node.
 func (b *bundle) hangPastDeadline(op simapi.Op, n int) {
 	b.t.Helper()
 	b.callTimeout = 3 * time.Second

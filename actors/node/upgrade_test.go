@@ -5,10 +5,9 @@ import (
 	"errors"
 	"sync/atomic"
 	"testing"
-	"time"
 
 	"github.com/lotuscloud/hcp"
-	"github.com/lotuscloud/hcp/drivers/sim/simapi"
+	"github.com/lotuscloud/hcp/drivers/fault"
 	"github.com/lotuscloud/hcp/persistence"
 )
 
@@ -35,9 +34,10 @@ func TestI10_AJobOfAnotherReleaseWaitsForANodeThatKnowsIt(t *testing.T) {
 	// step of a job that had one more, or fell over.
 	t.Parallel()
 	b := newBundle(t)
-	b.must(b.sim.Delay(context.Background(), simapi.OpPowerOn, 200*time.Millisecond))
+	b.faults.Set(fault.Rule{Op: "Start", When: fault.Before, Err: awayForAMoment}) // the job cannot end on this node
 	a := b.create("web")
 	b.stop()
+	b.faults.Set()
 	if j, err := b.store.GetJob(context.Background(), "", a.Job); err != nil || j.State.Final() {
 		t.Fatalf("the job is over before the upgrade: %s, %v", j.State, err)
 	}
