@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/lotuscloud/hcp/internal/testenv"
 	"github.com/lotuscloud/hcp/transport"
 )
 
@@ -45,21 +46,25 @@ func TestAFrozenNodeIsNoticedAndComesBack(t *testing.T) {
 			t.Errorf("the other node: %v", err)
 		}
 	})
-	if err := m.Await(0, 1, nil, 10*time.Second); err != nil {
+	if err := m.Await(0, 1, nil, time.Minute); err != nil {
 		t.Fatal(err)
 	}
 	if err := other.Process.Signal(syscall.SIGSTOP); err != nil {
 		t.Fatal(err)
 	}
-	if err := m.Await(0, 1, transport.ErrNoResponders, 4*time.Second); err != nil {
+	began := time.Now()
+	if err := m.Await(0, 1, transport.ErrNoResponders, time.Minute); err != nil {
 		t.Fatal(err)
 	}
+	testenv.CheckSpeed(t, "noticing the freeze", time.Since(began), 4*time.Second)
 	if err := other.Process.Signal(syscall.SIGCONT); err != nil {
 		t.Fatal(err)
 	}
-	if err := m.Await(0, 1, nil, 3*time.Second); err != nil {
+	began = time.Now()
+	if err := m.Await(0, 1, nil, time.Minute); err != nil {
 		t.Fatal(err)
 	}
+	testenv.CheckSpeed(t, "reconnecting", time.Since(began), 3*time.Second)
 }
 
 func serveUntilStdinEnds(t *testing.T, cfg transport.Config) {
