@@ -29,7 +29,7 @@ func BenchmarkCommit(b *testing.B) {
 }
 
 func benchCommit(b *testing.B, kind string, submitters int) {
-	s := open(b, shared.Database(b))
+	s := open(b, durable.Database(b))
 	ids := ident.Random()
 	must(b, s.Commit(b.Context(), storetest.LoadRoom()))
 	turns := make([]persistence.Commit, submitters)

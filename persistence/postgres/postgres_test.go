@@ -15,14 +15,20 @@ import (
 	"github.com/lotuscloud/hcp/persistence/storetest"
 )
 
-// shared is the server of most tests; each has a database of its own.
-var shared = pgtest.Shared{Template: func(ctx context.Context, url string) error {
+// shared is the server of most tests; each has a database of its own. It runs without fsync so
+// that a busy disk cannot exceed the store's time limits, which are as short as one second.
+var shared = pgtest.Shared{Options: pgtest.Options{Settings: map[string]string{"fsync": "off"}}, Template: migrated}
+
+// durable is the server of benchmarks, which measure the disk too.
+var durable = pgtest.Shared{Template: migrated}
+
+func migrated(ctx context.Context, url string) error {
 	s, err := postgres.Open(ctx, postgres.Config{URL: url})
 	if err != nil {
 		return err
 	}
 	return s.Close()
-}}
+}
 
 func TestMain(m *testing.M) {
 	if url := os.Getenv(victimEnv); url != "" {
@@ -30,7 +36,7 @@ func TestMain(m *testing.M) {
 		os.Exit(1)
 	}
 	code := m.Run()
-	if err := errors.Join(shared.Close(), goleak.Find()); err != nil { // a closed store leaves no goroutine
+	if err := errors.Join(shared.Close(), durable.Close(), goleak.Find()); err != nil { // a closed store leaves no goroutine
 		fmt.Fprintln(os.Stderr, err)
 		code = max(code, 1)
 	}
