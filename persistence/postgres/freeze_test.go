@@ -14,6 +14,7 @@ import (
 
 	"github.com/lotuscloud/hcp"
 	"github.com/lotuscloud/hcp/internal/ident"
+	"github.com/lotuscloud/hcp/internal/testenv"
 	"github.com/lotuscloud/hcp/persistence/postgres"
 	"github.com/lotuscloud/hcp/persistence/storetest"
 )
@@ -92,14 +93,20 @@ func TestAFrozenProcessHoldsNobodyUpForLong(t *testing.T) {
 				return err
 			}
 			wait(t, 2200*time.Millisecond)
-			return victim.Process.Signal(syscall.SIGCONT)
+			// The victim stays frozen until the others commit, so only the server can have freed its locks.
+			before := l.acknowledged()
+			err := eventually(t, func() error {
+				if l.acknowledged() < before+20 {
+					return errors.New("nothing is committed while another process is frozen")
+				}
+				return nil
+			})
+			return errors.Join(err, victim.Process.Signal(syscall.SIGCONT))
 		})
 		if gap > 500*time.Millisecond {
 			held++
 		}
-		if gap > 2500*time.Millisecond {
-			t.Errorf("nothing was committed for %s while another process was frozen", gap)
-		}
+		testenv.CheckSpeed(t, "the longest pause between commits", gap, 2500*time.Millisecond)
 		mu.Lock()
 		fresh = 0
 		mu.Unlock()

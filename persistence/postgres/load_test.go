@@ -97,6 +97,12 @@ func (l *load) note(id hcp.VMID, err error) {
 	}
 }
 
+func (l *load) acknowledged() int {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.acks
+}
+
 func (l *load) end() {
 	close(l.stop)
 	l.wg.Wait()

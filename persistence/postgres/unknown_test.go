@@ -4,7 +4,8 @@ import (
 	"context"
 	"errors"
 	"testing"
-	"time"
+
+	"github.com/jackc/pgx/v5"
 
 	"github.com/lotuscloud/hcp"
 	"github.com/lotuscloud/hcp/internal/ident"
@@ -89,17 +90,19 @@ func TestALockHeldElsewhereEndsInTime(t *testing.T) {
 	ids := ident.Random()
 	held, free := storetest.CreateCommit(ids), storetest.CreateCommit(ids)
 	must(t, errors.Join(s.Commit(t.Context(), held), s.Commit(t.Context(), free)))
-	released := make(chan error, 1)
-	go func() {
-		released <- shared.Server(t).Do(context.Background(), databaseOf(t, rawURL), "begin; select 1 from vms where id = '"+held.Actor.ID+"' for update; select pg_sleep(6); rollback")
-	}()
-	wait(t, 500*time.Millisecond)
+	holder, err := pgx.Connect(t.Context(), rawURL)
+	must(t, err)
+	defer holder.Close(context.Background())
+	_, err = holder.Exec(t.Context(), "begin; select 1 from vms where id = '"+held.Actor.ID+"' for update")
+	must(t, err)
 	turn := func(c persistence.Commit) persistence.Commit {
 		return persistence.Commit{Actor: c.Actor, Epoch: 1, Seq: 1, VM: c.VM}
 	}
 	blocked := make(chan error, 1)
 	s.Submit(turn(held), func(err error) { blocked <- err })
-	wait(t, 100*time.Millisecond)
+	must(t, eventually(t, func() error { // no rows until the commit waits for the lock
+		return holder.QueryRow(t.Context(), "select 1 from pg_locks where not granted and pg_backend_pid() = any(pg_blocking_pids(pid))").Scan(new(int))
+	}))
 	if err := s.Commit(t.Context(), turn(free)); err != nil {
 		t.Errorf("a stranger was held up: %v", err)
 	}
@@ -111,7 +114,8 @@ func TestALockHeldElsewhereEndsInTime(t *testing.T) {
 	if err := <-blocked; !hcp.IsCode(err, hcp.CodeUnavailable) || errors.Is(err, persistence.ErrUnknownOutcome) {
 		t.Errorf("got %v, want unavailable", err)
 	}
-	must(t, <-released)
+	_, err = holder.Exec(t.Context(), "rollback")
+	must(t, err)
 	must(t, s.Commit(t.Context(), turn(held)))
 }
 
