@@ -16,6 +16,7 @@ func TestD01_AKillAtEachStepEndsAsIfNothingHadBeen(t *testing.T) {
 }
 
 func aKillAtEachStepEndsAsIfNothingHadBeen(t *testing.T, on harness.Options) {
+	on.Valve = true
 	w := system(t, on)
 	kills := 0
 	for _, c := range []struct {
@@ -53,6 +54,7 @@ func aKillAtEachStepEndsAsIfNothingHadBeen(t *testing.T, on harness.Options) {
 				t.Fatalf("%s, step %s: %s", c.verb, step, why)
 			}
 			w.Kill()
+			w.Valve.Open()
 			kills++
 			ok(t, w.Sim.Clear(t.Context()))
 			w.Restart()

@@ -90,6 +90,7 @@ func TestD01_AKillDuringResizeSnapshotOrRevertEndsAsIfNothingHadBeen(t *testing.
 }
 
 func aKillDuringResizeSnapshotOrRevert(t *testing.T, on harness.Options) {
+	on.Valve = true
 	w := system(t, on)
 	w.P.Made(t, "web", harness.With("power", "stopped"))
 	for _, c := range []struct {
@@ -107,6 +108,7 @@ func aKillDuringResizeSnapshotOrRevert(t *testing.T, on harness.Options) {
 			t.Fatalf("%s, step %s: %s", c.path, c.step, why)
 		}
 		w.Kill()
+		w.Valve.Open()
 		ok(t, w.Sim.Clear(t.Context()))
 		w.Restart()
 		w.P.Succeeds(t, a.JobID, 60*time.Second)
@@ -129,6 +131,7 @@ func TestD06_ASnapshotAndAResizeOfOneVMBothEndAfterAKill(t *testing.T) {
 }
 
 func aSnapshotAndAResizeBothEnd(t *testing.T, on harness.Options) {
+	on.Valve = true
 	w := system(t, on)
 	w.P.Made(t, "web", harness.With("power", "stopped"))
 	slow(t, w, 400*time.Millisecond)
@@ -139,7 +142,17 @@ func aSnapshotAndAResizeBothEnd(t *testing.T, on harness.Options) {
 			t.Fatal(why)
 		}
 		w.Kill()
-		w.Restart()
+		// The valve stays shut, so that the resize cannot end before the second kill.
+		restarted := make(chan error, 1)
+		go func() { restarted <- w.TryRestart() }()
+		for len(restarted) == 0 {
+			w.Valve.Step(func() string { return "hcpd is starting" })
+			harness.Pause(20 * time.Millisecond)
+		}
+		ok(t, <-restarted)
+	}
+	w.Valve.Open()
+	for _, a := range []hcp.AcceptedView{snapshot, resize} {
 		w.P.Succeeds(t, a.JobID, 60*time.Second)
 	}
 	ok(t, w.Sim.Clear(t.Context()))

@@ -15,23 +15,33 @@ import (
 // each step of a create, all at once.
 func TestB08_CancelAtEachStepLeavesNothing(t *testing.T) {
 	t.Parallel()
-	w := system(t, harness.Options{})
+	w := system(t, harness.Options{Valve: true})
 	slow(t, w, 500*time.Millisecond)
 	steps := []string{"prepare", "create", "configure", "start", "verify"}
-	vms := make([]hcp.VMID, len(steps))
+	vms, jobs := make([]hcp.VMID, len(steps)), make([]hcp.AcceptedView, len(steps))
+	for i, step := range steps {
+		jobs[i] = w.P.Create(t, "at-"+step)
+		vms[i] = jobs[i].ResourceID
+	}
+	cancels := map[int]harness.Response{}
+	cancelAtStep := func() (why string) {
+		for i, a := range jobs {
+			if _, isSent := cancels[i]; isSent {
+				continue
+			}
+			if where := atStep(w, a, steps[i]); where != "" {
+				why += fmt.Sprintf("\nstep %s: %s", steps[i], where)
+				continue
+			}
+			cancels[i] = w.P.Post("/jobs/"+string(a.JobID)+"/cancel", "", nil)
+		}
+		return why
+	}
+	harness.Eventually(t, time.Minute, "each job is cancelled at its step", func() string { return w.Valve.Step(cancelAtStep) })
+	w.Valve.Open()
 	parallel(len(steps), func(i int) {
-		var a hcp.AcceptedView
-		if r := w.P.Post("/vms", steps[i], harness.VMSpec("at-"+steps[i])); r.Status != http.StatusAccepted || r.Into(&a) != nil {
-			t.Errorf("create: %s", r)
-			return
-		}
-		vms[i] = a.ResourceID
-		if why := reaches(w, a, steps[i]); why != "" {
-			t.Errorf("step %s: %s", steps[i], why)
-			return
-		}
-		asked := w.P.Post("/jobs/"+string(a.JobID)+"/cancel", "", nil)
-		j, why := w.P.TryEnds(a.JobID, 30*time.Second)
+		asked := cancels[i]
+		j, why := w.P.TryEnds(jobs[i].JobID, 30*time.Second)
 		switch {
 		case why != "":
 			t.Errorf("cancelled at %s: %s", steps[i], why)
@@ -76,67 +86,74 @@ func TestB08_CancelAtEachStepLeavesNothing(t *testing.T) {
 	}
 }
 
-// slow makes each call to the hypervisor take that long.
+// slow makes each call to the hypervisor take that long, and shuts the valve: from here on,
+// jobs advance only while reaches watches them.
 func slow(t *testing.T, w *harness.World, d time.Duration) {
 	t.Helper()
 	ok(t, w.Sim.Delay(t.Context(), "*", d))
+	w.Valve.Shut()
 }
 
-// reaches waits until the job is at that step. One that shares its intent with the
+// reaches advances the job to that step. It stays there until the valve is opened.
+func reaches(w *harness.World, a hcp.AcceptedView, step string) string {
+	return harness.Poll(time.Minute, func() string {
+		return w.Valve.Step(func() string { return atStep(w, a, step) })
+	})
+}
+
+// atStep returns "" if the job is at that step. One that shares its intent with the
 // step before is not recorded when it begins: there the call that is out and the
 // machine tell.
-func reaches(w *harness.World, a hcp.AcceptedView, step string) string {
+func atStep(w *harness.World, a hcp.AcceptedView, step string) string {
 	if step == "prepare" {
 		return "" // it has begun with the 202, and needs no call to this hypervisor
 	}
-	return harness.Poll(30*time.Second, func() string {
-		var e hcp.Explanation
-		if r := w.P.Get("/jobs/" + string(a.JobID) + "/explain"); r.Status != http.StatusOK || r.Into(&e) != nil || e.Job == nil {
-			return r.String()
-		}
-		if e.Job.State.Final() {
-			return "too late: " + harness.DescribeJob(*e.Job)
-		}
-		before := ""
-		for i, s := range e.Job.Steps {
-			if s.State == hcp.StepRunning && s.Name == step {
-				return ""
-			}
-			if s.State == hcp.StepRunning && i+1 < len(e.Job.Steps) {
-				before = s.Name
-			}
-		}
-		list, err := w.Sim.List(w.Context())
-		if err != nil {
-			return err.Error()
-		}
-		machine := "absent"
-		for _, m := range list.Machines {
-			if m.Marker == string(a.ResourceID) {
-				machine = m.Power
-				if m.Lock != nil {
-					machine = "locked"
-				}
-			}
-		}
-		call := ""
-		if e.InFlight != nil {
-			call = e.InFlight.Op
-		}
-		at := false
-		switch step {
-		case "configure": // nothing is to be done here for it: the moment before is meant
-			at = before == "create" && machine == simapi.Stopped
-		case "delete":
-			at = call == "delete"
-		case "verify":
-			at = call == "get" && (before == "start" && machine == simapi.Running || (before == "stop" || before == "delete") && machine == "absent")
-		}
-		if at {
+	var e hcp.Explanation
+	if r := w.P.Get("/jobs/" + string(a.JobID) + "/explain"); r.Status != http.StatusOK || r.Into(&e) != nil || e.Job == nil {
+		return r.String()
+	}
+	if e.Job.State.Final() {
+		return "too late: " + harness.DescribeJob(*e.Job)
+	}
+	before := ""
+	for i, s := range e.Job.Steps {
+		if s.State == hcp.StepRunning && s.Name == step {
 			return ""
 		}
-		return fmt.Sprintf("%s; call %q, machine %s", harness.DescribeJob(*e.Job), call, machine)
-	})
+		if s.State == hcp.StepRunning && i+1 < len(e.Job.Steps) {
+			before = s.Name
+		}
+	}
+	list, err := w.Sim.List(w.Context())
+	if err != nil {
+		return err.Error()
+	}
+	machine := "absent"
+	for _, m := range list.Machines {
+		if m.Marker == string(a.ResourceID) {
+			machine = m.Power
+			if m.Lock != nil {
+				machine = "locked"
+			}
+		}
+	}
+	call := ""
+	if e.InFlight != nil {
+		call = e.InFlight.Op
+	}
+	at := false
+	switch step {
+	case "configure": // nothing is to be done here for it: the moment before is meant
+		at = before == "create" && machine == simapi.Stopped
+	case "delete":
+		at = call == "delete"
+	case "verify":
+		at = call == "get" && (before == "start" && machine == simapi.Running || (before == "stop" || before == "delete") && machine == "absent")
+	}
+	if at {
+		return ""
+	}
+	return fmt.Sprintf("%s; call %q, machine %s", harness.DescribeJob(*e.Job), call, machine)
 }
 
 // D03: an undo failed once, and the VM was stuck for ever.

@@ -115,6 +115,7 @@ func TestD01_AKillDuringAVolumesJobEndsAsIfNothingHadBeen(t *testing.T) {
 }
 
 func aKillDuringAVolumesJobEndsAsIfNothingHadBeen(t *testing.T, on harness.Options) {
+	on.Valve = true
 	w := system(t, on)
 	vm := w.P.Made(t, "db")
 	for _, c := range []struct {
@@ -134,6 +135,7 @@ func aKillDuringAVolumesJobEndsAsIfNothingHadBeen(t *testing.T, on harness.Optio
 			t.Fatalf("%s: %s", c.step, why)
 		}
 		w.Kill()
+		w.Valve.Open()
 		ok(t, w.Sim.Clear(t.Context()))
 		w.Restart()
 		w.P.Succeeds(t, a.JobID, 60*time.Second)

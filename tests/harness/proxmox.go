@@ -31,6 +31,7 @@ func (w *World) startProxmox() {
 	if err := json.Unmarshal(raw, w.PVE); err != nil {
 		w.T.Fatal(err)
 	}
+	w.PVE.URL = w.Valve.proxy(w.T, w.PVE.URL)
 	w.Sim = simctl.NewClient(w.PVE.ControlURL)
 	w.T.Cleanup(w.Sim.Close)
 }

@@ -46,6 +46,7 @@ func (w *World) startVSphere() {
 	if err := json.Unmarshal(raw, w.VC); err != nil {
 		w.T.Fatal(err)
 	}
+	w.VC.URL = w.Valve.proxy(w.T, w.VC.URL)
 	w.Sim = simctl.NewClient(w.VC.ControlURL)
 	w.T.Cleanup(w.Sim.Close)
 }

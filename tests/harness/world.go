@@ -23,6 +23,8 @@ type Options struct {
 	// OnVSphere puts it on a made-up vCenter.
 	OnVSphere bool
 	Machines  int // that the made-up vCenter has before, none of them ours
+	// Valve routes the calls to the hypervisor through World.Valve.
+	Valve bool
 }
 
 // Ready is what hcpd writes once it serves.
@@ -46,6 +48,7 @@ type World struct {
 	Sim   *simctl.Client
 	PVE   *proxmoxtest.Facts // of the Proxmox cluster, with OnProxmox
 	VC    *VCenter           // with OnVSphere
+	Valve *Valve             // with Options.Valve
 	// P is the tenant of project demo, Q the one of project other, Ops the operator.
 	P, Q, Ops *Client
 
@@ -61,6 +64,9 @@ type World struct {
 func Start(t testing.TB, opt Options) *World {
 	t.Helper()
 	w := &World{T: t, Dir: t.TempDir(), opt: opt, calls: &callLog{}}
+	if opt.Valve {
+		w.Valve = &Valve{}
+	}
 	switch {
 	case opt.OnProxmox:
 		w.startProxmox()
@@ -90,8 +96,8 @@ func (w *World) startSim() {
 	if err != nil {
 		w.T.Fatal(err)
 	}
-	w.simURL = strings.TrimSpace(string(url))
-	w.Sim = simctl.NewClient(w.simURL)
+	direct := strings.TrimSpace(string(url))
+	w.simURL, w.Sim = w.Valve.proxy(w.T, direct), simctl.NewClient(direct)
 	w.T.Cleanup(w.Sim.Close)
 }
 
@@ -156,6 +162,9 @@ func (w *World) Log() string { return w.hcpd.output.String() }
 func (w *World) Context() context.Context { return context.WithoutCancel(w.T.Context()) }
 
 func (w *World) finish() {
+	if w.Valve != nil {
+		w.Valve.Open()
+	}
 	if w.hcpd == nil {
 		return
 	}
