@@ -22,7 +22,9 @@ func credentials(password string) map[string]any {
 
 // I09: to change a password, jobs had to stop, and a wrong one took the cluster down.
 func TestI09_CredentialsChangeUnderLoadAndNoJobFails(t *testing.T) {
-	w := system(t, harness.Options{Env: map[string]string{"HCP_PROVIDER__CALL_TIMEOUT": "3s"}})
+	t.Parallel()
+	// Former sessions are closed after twice the call timeout.
+	w := system(t, harness.Options{Env: map[string]string{"HCP_PROVIDER__CALL_TIMEOUT": "8s"}})
 	const jobs, every = 200, 50 * time.Millisecond // 20 a second
 	answers := make(chan harness.Response, jobs)
 	go func() {
@@ -44,6 +46,10 @@ func TestI09_CredentialsChangeUnderLoadAndNoJobFails(t *testing.T) {
 			if r := w.Ops.Post("/v1/ops/clusters/local-sim/credentials", "", credentials(password)); r.Status != http.StatusOK {
 				t.Errorf("the right password is refused: %s", r)
 			}
+			// The new driver must have logged in before the password changes again.
+			if r := w.Ops.Post("/v1/ops/clusters/local-sim/probe", "", nil); r.Status != http.StatusOK {
+				t.Errorf("the probe with the new password failed: %s", r)
+			}
 			harness.Pause(time.Second)
 		}
 	}()
@@ -56,7 +62,7 @@ func TestI09_CredentialsChangeUnderLoadAndNoJobFails(t *testing.T) {
 	if n != jobs {
 		t.Errorf("%d jobs, want %d", n, jobs)
 	}
-	harness.Eventually(t, 30*time.Second, "the sessions of former credentials are closed", func() string {
+	harness.Eventually(t, time.Minute, "the sessions of former credentials are closed", func() string {
 		s, err := w.Sim.Sessions(t.Context())
 		if err != nil {
 			return err.Error()

@@ -51,17 +51,24 @@ func TestG09_OfTwoChangesOfOneReadingOneIsRefused(t *testing.T) {
 func TestG11_EveryFaultOfAHypervisorIsOneOfTheCatalogue(t *testing.T) {
 	t.Parallel()
 	everywhere(t, func(t *testing.T, on harness.Options) {
-		on.Env = map[string]string{"HCP_JOBS__STEP_TIMEOUT": "3s", "HCP_JOBS__JOB_TIMEOUT": "6s", "HCP_PROVIDER__CALL_TIMEOUT": "1s", "HCP_JOBS__UNDO_TIMEOUT": "5s"}
+		on.Env = map[string]string{}
 		w := system(t, on)
 		for i, fault := range []struct {
 			code string
 			want []hcp.Code
 		}{
 			{"500", []hcp.Code{hcp.CodeInternal}},
-			{"locked", []hcp.Code{hcp.CodeProviderUnavailable, hcp.CodeProviderTimeout}},
 			{"no_capacity", []hcp.Code{hcp.CodeNoCapacity}},
+			{"locked", []hcp.Code{hcp.CodeProviderUnavailable, hcp.CodeProviderTimeout}},
 			{"forbidden", []hcp.Code{hcp.CodeProviderUnavailable, hcp.CodeProviderTimeout}},
 		} {
+			// The remaining faults are retried until a deadline. The earlier ones run without short
+			// deadlines, which a busy machine would turn into PROVIDER_TIMEOUT.
+			if fault.code == "locked" {
+				on.Env["HCP_JOBS__STEP_TIMEOUT"], on.Env["HCP_JOBS__JOB_TIMEOUT"], on.Env["HCP_JOBS__UNDO_TIMEOUT"] = "3s", "6s", "5s"
+				w.Kill()
+				w.Restart()
+			}
 			ok(t, w.Sim.Fail(t.Context(), simapi.OpClone, fault.code, 1000))
 			a := w.P.Create(t, name("web", i))
 			j := w.P.Ends(t, a.JobID, 60*time.Second)

@@ -69,7 +69,7 @@ func calls(t *testing.T, w *harness.World, name, op string) {
 
 var situations = []stuck{
 	{name: "the hypervisor is away during a create", cause: "the hypervisor does not answer", make: func(t *testing.T, w *harness.World) {
-		ok(t, w.Sim.Delay(t.Context(), simapi.OpClone, 20*time.Second))
+		ok(t, w.Sim.HangTask(t.Context(), simapi.OpClone, 1))
 		w.P.Create(t, "web")
 		calls(t, w, "web", "poll")
 		ok(t, w.Sim.Down(t.Context(), "refuse"))
@@ -97,8 +97,9 @@ var situations = []stuck{
 		done(t, w.P.Post("/vms/web/start", "s", nil))
 	}},
 	{name: "an operator froze the cluster", cause: "(attempt N); work on this part of the zone is frozen by the operator", make: func(t *testing.T, w *harness.World) {
-		ok(t, w.Sim.Delay(t.Context(), simapi.OpClone, 2*time.Second))
+		ok(t, w.Sim.HangTask(t.Context(), simapi.OpClone, 1))
 		w.P.Create(t, "web")
+		calls(t, w, "web", "poll")
 		done(t, w.Ops.Post("/v1/ops/freezes", "f", map[string]any{"scope": "cluster", "target": "local-sim", "reason": "the storage is being moved"}))
 	}},
 	{name: "the hypervisor does not let HCP in", cause: "does not let HCP in", make: func(t *testing.T, w *harness.World) {

@@ -6,6 +6,7 @@ import (
 	"sync"
 	"testing"
 
+	"github.com/lotuscloud/hcp/drivers/sim/simapi"
 	"github.com/lotuscloud/hcp/tests/harness"
 )
 
@@ -35,6 +36,13 @@ func ok(t *testing.T, err error) {
 	if err != nil {
 		t.Fatal(err)
 	}
+}
+
+// release ends a Hang or HangTask fault, and lets the calls that it holds go on.
+func release(t *testing.T, w *harness.World, op simapi.Op) {
+	t.Helper()
+	_, err := w.Sim.Release(t.Context(), op)
+	ok(t, err)
 }
 
 // machines counts what carries our marker.

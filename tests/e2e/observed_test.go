@@ -10,6 +10,7 @@ import (
 	"github.com/lotuscloud/hcp"
 	v1 "github.com/lotuscloud/hcp/api/v1"
 	"github.com/lotuscloud/hcp/drivers/sim/simapi"
+	"github.com/lotuscloud/hcp/internal/testenv"
 	"github.com/lotuscloud/hcp/tests/harness"
 )
 
@@ -64,7 +65,26 @@ func TestC04_ReportsDuringAStartDoNotFlipThePower(t *testing.T) {
 	w := system(t, harness.Options{Env: map[string]string{"HCP_PROVIDER__INVENTORY_INTERVAL": "200ms"}})
 	v := w.P.Made(t, "web", harness.With("power", "stopped"))
 	ok(t, w.Sim.ResetCounts(t.Context()))
-	ok(t, w.Sim.Delay(t.Context(), simapi.OpPowerOn, 3*time.Second))
+	lists := func() int64 {
+		count, err := w.Sim.Count(t.Context(), simapi.OpList)
+		ok(t, err)
+		return count.Calls
+	}
+	// slowStart holds a start until five reports have come, and calls look meanwhile.
+	slowStart := func(look func()) hcp.AcceptedView {
+		ok(t, w.Sim.HangTask(t.Context(), simapi.OpPowerOn, 1))
+		a := harness.Accepted(t, w.P.Post("/vms/web/start", "", nil))
+		before := lists()
+		harness.Eventually(t, time.Minute, "reports come during the start", func() string {
+			look()
+			if n := lists() - before; n < 5 {
+				return fmt.Sprint(n, " reports")
+			}
+			return ""
+		})
+		release(t, w, simapi.OpPowerOn)
+		return a
+	}
 	var powers, states []string
 	var a hcp.AcceptedView
 	add := func(list *[]string, s string) {
@@ -75,7 +95,7 @@ func TestC04_ReportsDuringAStartDoNotFlipThePower(t *testing.T) {
 	open := map[hcp.EventType]bool{hcp.EventVMStarted: true, hcp.EventJobSucceeded: true}
 	err := w.P.Stream(t.Context(), "", 20*time.Second, func(e harness.StreamEvent) bool {
 		if a.JobID == "" { // the first is the bookmark: from here on nothing is missed
-			a = harness.Accepted(t, w.P.Post("/vms/web/start", "", nil))
+			a = slowStart(func() {})
 		}
 		add(&powers, string(e.Event.Data.OldPower))
 		add(&powers, string(e.Event.Data.NewPower))
@@ -91,13 +111,16 @@ func TestC04_ReportsDuringAStartDoNotFlipThePower(t *testing.T) {
 	// Once more, as a client sees it that only asks.
 	w.P.Succeeds(t, harness.Accepted(t, w.P.Post("/vms/web/stop", "", map[string]any{"mode": "force"})).JobID, 60*time.Second)
 	powers = nil
-	b := harness.Accepted(t, w.P.Post("/vms/web/start", "", nil))
-	harness.Eventually(t, 20*time.Second, "the VM is started", func() string {
+	poll := func() hcp.State {
 		now := w.P.VM(t, string(v.ID))
 		add(&powers, string(now.Power))
 		add(&states, string(now.State))
-		if now.State != hcp.StateRunning {
-			return string(now.State)
+		return now.State
+	}
+	b := slowStart(func() { poll() })
+	harness.Eventually(t, 20*time.Second, "the VM is started", func() string {
+		if state := poll(); state != hcp.StateRunning {
+			return string(state)
 		}
 		return ""
 	})
@@ -105,10 +128,8 @@ func TestC04_ReportsDuringAStartDoNotFlipThePower(t *testing.T) {
 	if p, s := strings.Join(powers, " "), strings.Join(states, " "); p != "stopped running" || s != "starting running" {
 		t.Errorf("a client that polls sees the powers %q and the states %q", p, s)
 	}
-	count, err := w.Sim.Count(t.Context(), simapi.OpList)
-	ok(t, err)
-	if count.Calls < 10 {
-		t.Errorf("only %d reports came meanwhile: the test shows nothing", count.Calls)
+	if n := lists(); n < 10 {
+		t.Errorf("only %d reports came meanwhile: the test shows nothing", n)
 	}
 }
 
@@ -136,12 +157,14 @@ func anOutageMakesThePowerUnknown(t *testing.T, on harness.Options) {
 	ok(t, w.Sim.ResetCounts(t.Context()))
 	for round := 1; round <= 2; round++ {
 		ok(t, w.Sim.Down(t.Context(), ""))
-		harness.Eventually(t, 2*probe, "every VM's power is unknown", func() string {
+		down := time.Now()
+		harness.Eventually(t, time.Minute, "every VM's power is unknown", func() string {
 			if n := len(inState(t, w, hcp.StateUnknown)); n != vms {
 				return fmt.Sprintf("%d of %d VMs are listed as unknown", n, vms)
 			}
 			return ""
 		})
+		testenv.CheckSpeed(t, "noticing the outage", time.Since(down), 2*probe)
 		for id, was := range before {
 			v := w.P.VM(t, string(id))
 			if v.Power != hcp.PowerUnknown || v.State != hcp.StateUnknown || v.LastSeen == nil || v.LastSeen.Power != was.Power || v.LastSeen.At.IsZero() {

@@ -48,7 +48,9 @@ func TestC07_OwnChangesAtOnceForeignOnesWithinAPoll(t *testing.T) {
 
 // C09: a build could hang for ever, as no deadline was set by default.
 func TestC09_AHangingCallEndsTheJob(t *testing.T) {
-	w := system(t, harness.Options{Env: map[string]string{"HCP_JOBS__STEP_TIMEOUT": "2s", "HCP_PROVIDER__CALL_TIMEOUT": "1s",
+	t.Parallel()
+	// The calls before the clone must succeed within these timeouts, also on a busy machine.
+	w := system(t, harness.Options{Env: map[string]string{"HCP_JOBS__STEP_TIMEOUT": "10s", "HCP_PROVIDER__CALL_TIMEOUT": "8s",
 		"HCP_JOBS__UNDO_TIMEOUT": "1s"}})
 	ok(t, w.Sim.Hang(t.Context(), simapi.OpClone, 0))
 	began := time.Now()
@@ -66,7 +68,7 @@ func TestC09_AHangingCallEndsTheJob(t *testing.T) {
 		return harness.DescribeJob(j)
 	})
 	// The call still hangs, and the default step timeout is 30 minutes: the configured one ended the job.
-	testenv.CheckSpeed(t, "ending the job", time.Since(began), 5*time.Second)
+	testenv.CheckSpeed(t, "ending the job", time.Since(began), 13*time.Second)
 	if j.State != hcp.JobFailed && j.State != hcp.JobNeedsAttention || j.Error == nil || j.Error.Code != hcp.CodeProviderTimeout {
 		t.Errorf("want a job that failed with PROVIDER_TIMEOUT: %s", harness.DescribeJob(j))
 	}
@@ -124,9 +126,10 @@ func TestD16_EveryJobHasItsTimes(t *testing.T) {
 	if j := w.P.Ends(t, failed.JobID, 60*time.Second); j.State != hcp.JobFailed {
 		t.Fatalf("want a failed create: %s", harness.DescribeJob(j))
 	}
-	ok(t, w.Sim.Delay(t.Context(), simapi.OpClone, 2*time.Second))
+	ok(t, w.Sim.HangTask(t.Context(), simapi.OpClone, 1))
 	cancelled := w.P.Create(t, "never")
 	harness.Accepted(t, w.P.Post("/jobs/"+string(cancelled.JobID)+"/cancel", "", nil))
+	release(t, w, simapi.OpClone)
 	if j := w.P.Ends(t, cancelled.JobID, 60*time.Second); j.State != hcp.JobCancelled {
 		t.Fatalf("want a cancelled create: %s", harness.DescribeJob(j))
 	}

@@ -223,7 +223,7 @@ func TestD04_AnUndoThatWaitsSaysSo(t *testing.T) {
 	t.Parallel()
 	w := system(t, harness.Options{})
 	ok(t, w.Sim.Fail(t.Context(), simapi.OpPowerOn, "500", 1))
-	ok(t, w.Sim.Delay(t.Context(), simapi.OpDelete, 3*time.Second))
+	ok(t, w.Sim.HangTask(t.Context(), simapi.OpDelete, 1))
 	a := w.P.Create(t, "web")
 	harness.Eventually(t, 30*time.Second, "the undo is at work", func() string {
 		status, err := w.Sim.Status(t.Context())
@@ -253,6 +253,7 @@ func TestD04_AnUndoThatWaitsSaysSo(t *testing.T) {
 		}
 		return ""
 	})
+	release(t, w, simapi.OpDelete)
 	ok(t, w.Sim.Up(t.Context()))
 	if j := w.P.Ends(t, a.JobID, 60*time.Second); j.State != hcp.JobFailed || len(j.Residue) > 0 {
 		t.Fatalf("want a failed job without residue: %s", harness.DescribeJob(j))
