@@ -31,7 +31,7 @@ func auditRows(t *testing.T, w *harness.World, query string) []hcp.AuditRecord {
 // H09: who tried to get in and failed left no trace.
 func TestH09_EveryFailedTryHasItsRow(t *testing.T) {
 	t.Parallel()
-	w := system(t, harness.Options{Env: map[string]string{"HCP_API__RATE": "200", "HCP_API__BURST": "60"}})
+	w := system(t, harness.Options{Env: map[string]string{"HCP_API__RATE": "5", "HCP_API__BURST": "60"}})
 	parts := strings.Split(w.Ready.Token, ".")
 	signature := []byte(parts[2])
 	signature[5] ^= 1
@@ -69,6 +69,8 @@ func TestH09_EveryFailedTryHasItsRow(t *testing.T) {
 	if limited == 0 || len(rows) != limited || rows[0].Result != "RATE_LIMITED" {
 		t.Errorf("%d calls were too many, %d rows tell of it", limited, len(rows))
 	}
+	w.Kill() // a restart resets the rate limit for the final checks
+	w.Restart()
 }
 
 // H10: a call whose process died was never heard of, or for ever "in progress".
@@ -131,8 +133,16 @@ func TestTheAuditLogShowsWhatWasDoneToIt(t *testing.T) {
 		if code, out := verify("verify", "--heads", heads); code != 0 || !strings.Contains(out, "rows are as they were written") || strings.HasPrefix(out, "0 ") {
 			return out
 		}
+		if _, out := verify("verify", "-o", "json"); !strings.Contains(out, `"unsealed": 0`) {
+			return out
+		}
 		return ""
 	})
+	// A head that is written after the export would show the export as cut off.
+	headsBeforeExport := filepath.Join(w.Dir, "heads.jsonl")
+	content, err := os.ReadFile(heads)
+	ok(t, err)
+	ok(t, os.WriteFile(headsBeforeExport, content, 0o600))
 	export := filepath.Join(w.Dir, "audit.jsonl")
 	if code, out := verify("export", "--file", export); code != 0 {
 		t.Fatal(out)
@@ -167,7 +177,7 @@ func TestTheAuditLogShowsWhatWasDoneToIt(t *testing.T) {
 	} {
 		file := filepath.Join(w.Dir, "changed.jsonl")
 		ok(t, os.WriteFile(file, []byte(strings.Join(c.change(append([]string(nil), lines...)), "\n")+"\n"), 0o600))
-		if code, out := verify("verify", "--file", file, "--heads", heads); code != c.code || !strings.Contains(out, c.says) {
+		if code, out := verify("verify", "--file", file, "--heads", headsBeforeExport); code != c.code || !strings.Contains(out, c.says) {
 			t.Errorf("%s: exit %d, want %d and %q:\n%s", what, code, c.code, c.says, out)
 		}
 	}
