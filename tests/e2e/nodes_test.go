@@ -167,28 +167,32 @@ func TestWhatOneNodeHandsOutIsGoodAtTheOther(t *testing.T) {
 		if why := p.AwaitRest(60 * time.Second); why != "" {
 			t.Fatal(why)
 		}
-		for turn := 0; turn < 400; turn++ {
-			few := 7
-			err := p.Nodes[turn%2].P.Stream(t.Context(), cursor, 2*time.Second, func(e harness.StreamEvent) bool {
-				cursor = e.Cursor
-				if e.Event.ID != "" {
-					ids = append(ids, e.Event.ID)
-					few--
+		// A slow node is silent too, so reading goes on behind the cursor while events are missing.
+		harness.Eventually(t, time.Minute, "the streams have each event once", func() string {
+			for turn := 0; turn < 400; turn++ {
+				few := 7
+				err := p.Nodes[turn%2].P.Stream(t.Context(), cursor, 2*time.Second, func(e harness.StreamEvent) bool {
+					cursor = e.Cursor
+					if e.Event.ID != "" {
+						ids = append(ids, e.Event.ID)
+						few--
+					}
+					return few > 0
+				})
+				if err != nil && few == 7 {
+					break // silent: that was all
 				}
-				return few > 0
-			})
-			if err != nil && few == 7 {
-				break // silent: that was all
 			}
-		}
-		stored, err := p.Stored()
-		if err != nil {
-			t.Fatal(err)
-		}
-		stored.Streamed, stored.Project = ids, projectID(t, p)
-		for _, v := range history.Check(nil, stored) {
-			t.Error(v)
-		}
+			stored, err := p.Stored()
+			if err != nil {
+				t.Fatal(err)
+			}
+			stored.Streamed, stored.Project = ids, projectID(t, p)
+			if found := history.Check(nil, stored); len(found) > 0 {
+				return fmt.Sprint(found)
+			}
+			return ""
+		})
 		if len(ids) < 3*n {
 			t.Errorf("%d events of %d reboots", len(ids), n)
 		}
