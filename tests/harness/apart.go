@@ -112,7 +112,7 @@ func (p *ControlPlane) startNATS() {
 	if err := built.with("nats-server", "github.com/nats-io/nats-server/v2"); err != nil {
 		p.T.Fatal(err)
 	}
-	ports, err := freePorts(1)
+	ports, err := freePorts(p.T, 1)
 	if err != nil {
 		p.T.Fatal(err)
 	}

@@ -131,7 +131,7 @@ func StartPlane(t testing.TB, opt PlaneOptions) *ControlPlane {
 func (p *ControlPlane) makeNodes() {
 	p.T.Helper()
 	n := p.opt.Nodes
-	ports, err := freePorts(5 * n)
+	ports, err := freePorts(p.T, 5*n)
 	if err != nil {
 		p.T.Fatal(err)
 	}

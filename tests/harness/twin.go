@@ -14,7 +14,7 @@ import (
 func (p *ControlPlane) Twin(node int, bound time.Duration) (said string, refused bool) {
 	p.T.Helper()
 	first := p.Nodes[node]
-	ports, err := freePorts(3)
+	ports, err := freePorts(p.T, 3)
 	if err != nil {
 		p.T.Fatal(err)
 	}
