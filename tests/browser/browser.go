@@ -19,6 +19,9 @@ import (
 	"github.com/chromedp/chromedp"
 )
 
+// actionTimeout bounds each action. The first one starts Chromium, which is slow on a busy machine.
+const actionTimeout = 3 * time.Minute
+
 // Page is one tab.
 type Page struct {
 	t   testing.TB
@@ -38,7 +41,8 @@ func Open(t testing.TB, url string) *Page {
 		}
 		t.Skip("there is no chromium")
 	}
-	options := append(chromedp.DefaultExecAllocatorOptions[:], chromedp.ExecPath(path), chromedp.WindowSize(1280, 800), chromedp.UserDataDir(t.TempDir()))
+	options := append(chromedp.DefaultExecAllocatorOptions[:], chromedp.ExecPath(path), chromedp.WindowSize(1280, 800), chromedp.UserDataDir(profileDir(t)),
+		chromedp.WSURLReadTimeout(actionTimeout))
 	if os.Getuid() == 0 {
 		options = append(options, chromedp.NoSandbox)
 	}
@@ -64,6 +68,22 @@ func Open(t testing.TB, url string) *Page {
 	return p
 }
 
+// profileDir returns a temporary folder that is emptied when the test ends. Chromium's helper
+// processes may still write to it after the browser has exited, which would fail t.TempDir.
+func profileDir(t testing.TB) string {
+	dir := t.TempDir()
+	t.Cleanup(func() {
+		for limit := time.After(time.Minute); os.RemoveAll(dir) != nil; {
+			select {
+			case <-limit:
+				return // t.TempDir reports the error
+			case <-time.After(50 * time.Millisecond):
+			}
+		}
+	})
+	return dir
+}
+
 // Troubles are what the browser has complained of: errors of scripts, what a policy forbids.
 func (p *Page) Troubles() string {
 	p.mu.Lock()
@@ -73,10 +93,10 @@ func (p *Page) Troubles() string {
 
 func (p *Page) do(action chromedp.Action[chromedp.Void]) { p.t.Helper(); run(p, action) }
 
-// run gives an action a minute.
+// run gives an action actionTimeout.
 func run[T any](p *Page, action chromedp.Action[T]) T {
 	p.t.Helper()
-	ctx, cancel := context.WithTimeout(p.ctx, time.Minute)
+	ctx, cancel := context.WithTimeout(p.ctx, actionTimeout)
 	defer cancel()
 	result, err := chromedp.Run(ctx, action)
 	if err != nil {

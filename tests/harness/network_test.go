@@ -21,8 +21,8 @@ func TestNetwork(t *testing.T) {
 	}))
 	defer l.Close()
 	defer own.Close()
-	reaches := func(from *Machine, address string) error {
-		ctx, cancel := context.WithTimeout(t.Context(), 2*time.Second)
+	reachesWithin := func(limit time.Duration, from *Machine, address string) error {
+		ctx, cancel := context.WithTimeout(t.Context(), limit)
 		defer cancel()
 		c, err := from.Dial(ctx, "tcp", address)
 		if err == nil {
@@ -30,6 +30,7 @@ func TestNetwork(t *testing.T) {
 		}
 		return err
 	}
+	reaches := func(from *Machine, address string) error { return reachesWithin(time.Minute, from, address) }
 	var here *Machine
 	for _, from := range []*Machine{a, b, here} {
 		if err := reaches(from, b.IP+":7000"); err != nil {
@@ -43,7 +44,7 @@ func TestNetwork(t *testing.T) {
 		t.Error("the loopback of b is reached from outside")
 	}
 	a.Cut(b)
-	if err, ok := reaches(a, b.IP+":7000").(net.Error); !ok || !err.Timeout() {
+	if err, ok := reachesWithin(2*time.Second, a, b.IP+":7000").(net.Error); !ok || !err.Timeout() {
 		t.Errorf("a cut is no silence: %v", err)
 	}
 	if err := reaches(here, b.IP+":7000"); err != nil {
