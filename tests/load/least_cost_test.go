@@ -10,9 +10,9 @@ const (
 	costCalls   = 30 // of each verb in a batch
 )
 
-// leastCosts measures each verb in several batches. Timers and garbage collection only add
-// allocations, and add more on a busy machine, so the cheapest batch is closest to the cost
-// of the call itself. Commits do not depend on timing, so the highest count is kept.
+// leastCosts measures each verb in several batches. A busy machine only adds to the cost: timers
+// and garbage collection allocate, and the audit marker of a slow call takes two commits. So the
+// cheapest batch is closest to the cost of the call itself.
 func leastCosts(t *testing.T, w *world) map[string]cost {
 	t.Helper()
 	scrape := scrapeCost(t, w)
@@ -22,7 +22,7 @@ func leastCosts(t *testing.T, w *world) map[string]cost {
 			c := f.cost
 			c.Objects, c.KiB = c.Objects-scrape.Objects, c.KiB-scrape.KiB
 			if before, ok := least[verb]; ok {
-				c.Objects, c.KiB, c.Commits = min(c.Objects, before.Objects), min(c.KiB, before.KiB), max(c.Commits, before.Commits)
+				c.Objects, c.KiB, c.Commits = min(c.Objects, before.Objects), min(c.KiB, before.KiB), min(c.Commits, before.Commits)
 			}
 			least[verb] = c
 		})
