@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"slices"
+	"sync"
 
 	"github.com/spf13/cobra"
 
@@ -208,15 +209,23 @@ func (a *app) watchVMs(ctx context.Context, selection client.ListVMs, limit int)
 		return err
 	}
 	show := watchedRows(a, vmListing)
-	items, err := collect(p.AllVMs(ctx, selection), limit)
-	if err != nil {
-		return a.about("vm", "", "list").failed(err)
+	showList := sync.OnceValue(func() error {
+		items, err := collect(p.AllVMs(ctx, selection), limit)
+		if err != nil {
+			return a.about("vm", "", "list").failed(err)
+		}
+		return show("initial", items...)
+	})
+	// The list is read once the stream is open, so that no change falls between the two.
+	streaming, stop := context.WithCancel(ctx)
+	defer stop()
+	heard := func(error) {
+		if showList() != nil {
+			stop()
+		}
 	}
-	if err := show("initial", items...); err != nil {
-		return err
-	}
-	err = p.WatchEvents(ctx, client.WatchEvents{}, func(r client.Received) error {
-		if r.Event.VM == "" {
+	err = p.WatchEvents(streaming, client.WatchEvents{Heard: heard}, func(r client.Received) error {
+		if r.Event.VM == "" || streaming.Err() != nil {
 			return nil
 		}
 		v, err := p.GetVM(ctx, string(r.Event.VM))
@@ -232,6 +241,9 @@ func (a *app) watchVMs(ctx context.Context, selection client.ListVMs, limit int)
 		}
 		return show("changed", now.Items...)
 	})
+	if err := showList(); err != nil {
+		return err
+	}
 	return a.streamEnded(ctx, err)
 }
 
