@@ -4,14 +4,19 @@ import (
 	"bytes"
 	"encoding/json"
 	"errors"
+	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"strconv"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/rogpeppe/go-internal/testscript"
+
+	"github.com/lotuscloud/hcp/tests/harness"
 )
 
 // TestScripts runs the stories. Each has an hcpd --dev of its own, so that the
@@ -24,6 +29,7 @@ import (
 //
 //	exits CODE command...   runs it and demands that exit code
 //	capture VAR             keeps the last stdout, trimmed, in a variable
+//	awaits FILE PATTERN     waits until a background command has written a match
 //	json stdout|stderr      demands exactly one JSON document, on stderr one line
 //	plain                   demands that no escape byte is in either stream
 func TestScripts(t *testing.T) {
@@ -37,7 +43,7 @@ func TestScripts(t *testing.T) {
 		RequireUniqueNames:  true,
 		Setup:               bin.setup,
 		Cmds: map[string]func(*testscript.TestScript, bool, []string){
-			"exits": exits, "capture": capture, "json": isJSON, "plain": isPlain,
+			"exits": exits, "capture": capture, "awaits": awaits, "json": isJSON, "plain": isPlain,
 		},
 	})
 }
@@ -100,6 +106,24 @@ func capture(ts *testscript.TestScript, neg bool, args []string) {
 		ts.Fatalf("usage: capture VAR")
 	}
 	ts.Setenv(args[0], strings.TrimSpace(ts.ReadFile("stdout")))
+}
+
+func awaits(ts *testscript.TestScript, neg bool, args []string) {
+	if neg || len(args) != 2 {
+		ts.Fatalf("usage: awaits FILE PATTERN")
+	}
+	pattern, err := regexp.Compile(args[1])
+	ts.Check(err)
+	why := harness.Poll(time.Minute, func() string {
+		content, err := os.ReadFile(ts.MkAbs(args[0]))
+		if pattern.Match(content) {
+			return ""
+		}
+		return fmt.Sprintf("it has %q (%v)", content, err)
+	})
+	if why != "" {
+		ts.Fatalf("no match for %s in %s: %s", args[1], args[0], why)
+	}
 }
 
 func isJSON(ts *testscript.TestScript, neg bool, args []string) {
