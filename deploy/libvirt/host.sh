@@ -171,9 +171,10 @@ start() { # start NAME [DIR]
   pid=$(first_process "$dir")
   exec_inside "$pid" pgrep -x libvirtd >/dev/null || daemons "$pid" "$dir"
   if ! await $READY_WITHIN libvirtd answers "$name" "$dir"; then
-    tail -n5 "$dir/log/start.log" "$dir/log/libvirtd.log" >&2 || true
+    # The ethtool errors are harmless and numerous: /sys lists NICs that are outside the namespace.
+    grep -hv virNetDevSendEthtoolIoctl "$dir/log/start.log" "$dir/log/libvirtd.log" | tail -n15 >&2 || true
     stop "$name"
-    die "libvirtd of $name does not answer within $READY_WITHIN s" "see $dir/log/libvirtd.log"
+    die "libvirtd of $name or its default network did not start within $READY_WITHIN s" "see $dir/log/libvirtd.log"
   fi
   link_when_deep "$name"
   uri "$name"
