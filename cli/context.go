@@ -107,6 +107,7 @@ func (a *app) contextAdd() *cobra.Command {
 		if x.Project == "" {
 			x.Project = a.env[envProject]
 		}
+		x.Server = canonicalServer(x.Server)
 		if err := checkServer(x.Server, "the context", a); err != nil {
 			return err
 		}
@@ -126,7 +127,7 @@ func (a *app) contextAdd() *cobra.Command {
 // server drops it.
 func mergeContext(old, changed contextConfig) contextConfig {
 	merged := old
-	if changed.Server != "" && changed.Server != old.Server {
+	if changed.Server != "" && !sameServer(changed.Server, old.Server) {
 		merged = contextConfig{Name: old.Name, Server: changed.Server, Project: old.Project, ReadOnly: old.ReadOnly, Protected: old.Protected, Colour: old.Colour}
 	}
 	if changed.Project != "" {

@@ -191,7 +191,7 @@ func (e *examination) transport() {
 			return
 		}
 		e.add("tls", checkOK, "", "the certificate is good until %s", rfc3339(end))
-	case slices.Contains([]string{"127.0.0.1", "::1", "localhost"}, u.Hostname()):
+	case isLoopbackHost(u.Hostname()):
 		e.add("tls", checkOK, "", "none is needed: the server is this machine")
 	default:
 		e.add("tls", checkWarning, "use the https address of the server", "your token crosses the network in clear text")

@@ -106,7 +106,7 @@ func (a *app) loginContext() (contextConfig, *configFile, error) {
 	if x.Server == "" {
 		x.Server = defaultServer
 	}
-	x.Name = name
+	x.Name, x.Server = name, canonicalServer(x.Server)
 	return x, c, checkServer(x.Server, "the context "+name, a)
 }
 

@@ -39,7 +39,7 @@ func (a *app) target() (target, error) {
 	}
 	t := target{context: x.Name}
 	a.chooseServer(&t, x)
-	if t.server == x.Server { // what the context says is said of its server
+	if x.Server == "" || maybeSameServer(t.server, x.Server) {
 		t.isReadOnly, t.isProtected, t.colour = x.ReadOnly, x.Protected, tagColours[x.Colour]
 	}
 	if err := checkServer(t.server, t.serverVia, a); err != nil {
@@ -100,6 +100,10 @@ func (a *app) chooseServer(t *target, x contextConfig) {
 	default:
 		t.serverVia = envServer
 	}
+	if sameServer(t.server, x.Server) {
+		t.server = x.Server // The context's token goes only to the name that the context has.
+	}
+	t.server = canonicalServer(t.server)
 }
 
 // chooseToken never sends a context's token to another server than the context's.
@@ -115,7 +119,7 @@ func (a *app) chooseToken(t *target, x contextConfig) error {
 		}
 		return nil
 	}
-	useContext := t.serverVia == "the context "+x.Name || x.Server == t.server
+	useContext := sameServer(t.server, x.Server)
 	explicit := a.global.context != "" && useContext && (x.Token != "" || x.TokenFile != "")
 	switch {
 	case a.global.tokenFile != "":
@@ -149,7 +153,7 @@ func checkServer(raw, via string, a *app) error {
 		return f
 	case u.Scheme != "http" && u.Scheme != "https":
 		return usage("invalid_server", "the server of %s has the scheme %q; it must be http or https", via, u.Scheme)
-	case u.Host == "":
+	case u.Hostname() == "":
 		return usage("invalid_server", "the server of %s names no host: %q", via, raw)
 	case u.User != nil:
 		return usage("invalid_server", "the server of %s carries a user name or password; credentials go into %s only", via, envToken)
