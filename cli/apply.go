@@ -52,8 +52,7 @@ func (a *app) applyCommand() *cobra.Command {
 	dryRun := cmd.Flags().Bool("dry-run", false, "show the plan, let the server judge it, and do nothing")
 	cmd.Flags().BoolVar(&allow.destructive, "allow-destructive", false, "also detach disks")
 	cmd.Flags().BoolVar(&allow.stop, "allow-stop", false, "also stop machines that take new sizes only while they are off")
-	prune := cmd.Flags().Bool("prune", false, "delete the VMs that have the labels of --selector and are in no file")
-	selector := cmd.Flags().StringArrayP("selector", "l", nil, "label, key=value, for --prune (may be repeated)")
+	pruneBy := addPruneFlags(cmd, "delete the VMs that have the labels of --selector and are in no file")
 	yes := confirmFlag(cmd)
 	w := &waitFlags{}
 	a.addWatchFlags(cmd, w)
@@ -61,21 +60,19 @@ func (a *app) applyCommand() *cobra.Command {
 		if err := w.check(); err != nil {
 			return err
 		}
-		labels, err := parseSelector("selector", *selector)
+		labels, err := pruneBy()
 		if err != nil {
 			return err
-		}
-		if *prune != (len(labels) > 0) {
-			return usage("missing_flag", "--prune and --selector go together: what is deleted has those labels")
 		}
 		p, err := a.readPlan(cmd.Context(), f, false)
 		if err != nil {
 			return err
 		}
-		if *prune {
-			if err := p.prune(cmd.Context(), labels); err != nil {
-				return err
-			}
+		if err := p.emptyScopes(); err != nil {
+			return err
+		}
+		if err := p.prune(cmd.Context(), labels); err != nil {
+			return err
 		}
 		tooMuch := p.judge(cmd.Context())
 		if *dryRun {
@@ -118,9 +115,17 @@ func (a *app) diffCommand() *cobra.Command {
 	}
 	f := a.addFileFlags(cmd)
 	detailed := cmd.Flags().Bool("detailed-exitcode", false, "exit 20 when there are changes, 0 without")
+	pruneBy := addPruneFlags(cmd, "also show the VMs that apply --prune would delete")
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
+		labels, err := pruneBy()
+		if err != nil {
+			return err
+		}
 		p, err := a.readPlan(cmd.Context(), f, false)
 		if err != nil {
+			return err
+		}
+		if err := p.prune(cmd.Context(), labels); err != nil {
 			return err
 		}
 		if err := p.unreadable(); err != nil {
@@ -157,6 +162,9 @@ func (a *app) deleteFilesCommand() *cobra.Command {
 		if err != nil {
 			return err
 		}
+		if err := p.emptyScopes(); err != nil {
+			return err
+		}
 		all := consent{destructive: true, stop: true} // the question is about it
 		if err := p.judge(cmd.Context()); err != nil {
 			return err
@@ -182,6 +190,7 @@ func (a *app) deleteFilesCommand() *cobra.Command {
 type plan struct {
 	a       *app
 	docs    []manifest.Document
+	skipped []string // why each link that may lead to more manifests was not followed
 	world   *manifest.World
 	clients manifest.Clients
 	changes []manifest.Change
@@ -189,14 +198,14 @@ type plan struct {
 
 func (a *app) readPlan(ctx context.Context, f *fileFlags, gone bool) (*plan, error) {
 	p := &plan{a: a}
-	var err error
-	if p.docs, err = a.readDocuments(f.files); err != nil {
+	err := p.readDocuments(f.files)
+	if err != nil {
 		return nil, err
 	}
 	if p.clients, err = a.clientsFor(f); err != nil {
 		return nil, err
 	}
-	if err := a.place(p.docs); err != nil {
+	if err := p.place(ctx); err != nil {
 		return nil, err
 	}
 	manifest.Sort(p.docs)

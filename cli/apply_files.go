@@ -1,10 +1,7 @@
 package cli
 
 import (
-	"errors"
-	"io/fs"
-	"path/filepath"
-	"slices"
+	"context"
 	"strings"
 
 	"github.com/lotuscloud/hcp"
@@ -12,59 +9,34 @@ import (
 )
 
 // readDocuments reads all files before anything is asked, and tells all that is wrong in them.
-func (a *app) readDocuments(paths []string) ([]manifest.Document, error) {
+func (p *plan) readDocuments(paths []string) error {
+	a := p.a
 	if len(paths) == 0 {
-		return nil, usage("missing_flag", "hcpctl %s needs --file", strings.Join(a.path, " "))
+		return usage("missing_flag", "hcpctl %s needs --file", strings.Join(a.path, " "))
 	}
-	var docs []manifest.Document
-	var problems []manifest.Problem
+	var found manifestFiles
 	for _, path := range paths {
-		files, err := filesBelow(a.expandHome(path))
-		if err != nil {
-			return nil, err
-		}
-		for _, name := range files {
-			text, err := a.readFile(name)
-			if err != nil {
-				return nil, usage("unreadable", "%s cannot be read: %v", name, err)
-			}
-			found, wrong := manifest.Parse(name, text)
-			docs, problems = append(docs, found...), append(problems, wrong...)
-		}
-	}
-	if len(problems) == 0 && len(docs) == 0 {
-		return nil, usage("no_documents", "there is no document in %s", strings.Join(paths, ", "))
-	}
-	return docs, inFiles(problems)
-}
-
-// filesBelow is the file itself, or all that a folder and those in it have. What begins
-// with a dot is left out.
-func filesBelow(path string) (files []string, err error) {
-	if path == "-" {
-		return []string{path}, nil
-	}
-	err = filepath.WalkDir(path, func(at string, d fs.DirEntry, err error) error {
-		switch {
-		case err != nil:
+		if err := found.add(a.expandHome(path)); err != nil {
 			return err
-		case at == path && !d.IsDir():
-			files = append(files, at)
-		case at != path && strings.HasPrefix(d.Name(), "."):
-			if d.IsDir() {
-				return fs.SkipDir
-			}
-		case !d.IsDir() && slices.Contains([]string{".yaml", ".yml", ".json"}, filepath.Ext(at)):
-			files = append(files, at)
 		}
-		return nil
-	})
-	if errors.Is(err, fs.ErrNotExist) {
-		return nil, usage("unreadable", "there is no file %s", path)
-	} else if err != nil {
-		return nil, usage("unreadable", "%s cannot be read: %v", path, err)
 	}
-	return files, nil
+	p.skipped = found.skipped()
+	for _, why := range p.skipped {
+		a.warn(why)
+	}
+	var problems []manifest.Problem
+	for _, name := range found.files {
+		text, err := a.readFile(name)
+		if err != nil {
+			return usage("unreadable", "%s cannot be read: %v", name, err)
+		}
+		docs, wrong := manifest.Parse(name, text)
+		p.docs, problems = append(p.docs, docs...), append(problems, wrong...)
+	}
+	if len(problems) == 0 && len(p.docs) == 0 {
+		return usage("no_documents", "there is no document in %s", strings.Join(paths, ", "))
+	}
+	return inFiles(problems)
 }
 
 // inFiles is the failure of files that are wrong; nil when none is.
@@ -116,7 +88,7 @@ func (a *app) clientsFor(f *fileFlags) (c manifest.Clients, err error) {
 	if err != nil {
 		return c, err
 	}
-	if ops.server != t.server {
+	if !sameServer(ops.server, t.server) {
 		return c, usage("other_server", "the context %s is of the server %s, not of %s", f.operator, ops.server, t.server)
 	}
 	ops.isReadOnly = ops.isReadOnly || t.isReadOnly // who looks at a place changes nothing there by another way
@@ -127,31 +99,52 @@ func (a *app) clientsFor(f *fileFlags) (c manifest.Clients, err error) {
 	return c, nil
 }
 
-// place gives each document its project, and refuses those that are for another place
-// than this run.
-func (a *app) place(docs []manifest.Document) error {
+// place gives each document its project and resolves its references. It refuses documents that are
+// for another server or project than this run, and those that declare a resource twice.
+func (p *plan) place(ctx context.Context) error {
+	a := p.a
+	api, err := a.connect(*a.known)
+	if err != nil {
+		return err
+	}
+	names := &resolver{clients: p.clients, api: api, names: map[[2]string]string{}}
 	var problems []manifest.Problem
 	wrong := func(d manifest.Document, text string) {
 		problems = append(problems, manifest.Problem{File: d.File, Line: d.Line, Text: d.String() + " " + text})
 	}
-	for i := range docs {
-		d := &docs[i]
-		if s := d.Meta.Server; s != "" && strings.TrimRight(s, "/") != strings.TrimRight(a.known.server, "/") {
+	for i := range p.docs {
+		d := &p.docs[i]
+		if s := d.Meta.Server; s != "" && !sameServer(s, a.known.server) {
 			wrong(*d, "is for the server "+s+", and this is "+a.known.server)
-		}
-		if !manifest.InProject(d.Kind) {
 			continue
 		}
-		if asked := a.global.project; asked != "" && d.Meta.Project != "" && d.Meta.Project != asked {
-			wrong(*d, "is for the project "+d.Meta.Project+", and --project is "+asked)
-		}
-		if d.Meta.Project == "" {
+		if manifest.InProject(d.Kind) && d.Meta.Project == "" {
 			t, err := a.inProject()
 			if err != nil {
 				return err
 			}
 			d.Meta.Project = t.project
 		}
+		names.document(ctx, d)
+		if asked := a.global.project; asked != "" && d.Meta.Project != "" && d.Meta.Project != names.project(ctx, asked) {
+			wrong(*d, "is for the project "+d.Meta.Project+", and --project is "+asked)
+		}
 	}
-	return inFiles(append(problems, manifest.Duplicates(docs)...))
+	if names.err != nil {
+		return a.about("", "", "").failed(names.err)
+	}
+	return inFiles(append(problems, manifest.Duplicates(p.docs)...))
+}
+
+// emptyScopes refuses documents with an empty project, server or zone, as a template writes them
+// for an unset variable. The change would go to the default instead of where the caller meant.
+func (p *plan) emptyScopes() error {
+	var problems []manifest.Problem
+	for _, d := range p.docs {
+		for _, field := range d.EmptyScopes {
+			problems = append(problems, manifest.Problem{File: d.File, Line: d.Line,
+				Text: field + " is empty; give it a value or leave the field out (is a template variable unset?)"})
+		}
+	}
+	return inFiles(problems)
 }

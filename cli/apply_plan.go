@@ -1,10 +1,10 @@
 package cli
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 	"strings"
 
 	"github.com/lotuscloud/hcp"
@@ -35,27 +35,6 @@ func (p *plan) judge(ctx context.Context) error {
 		f := p.a.about("quota", "", "").failed(err)
 		f.Message = "the files ask for too much, nothing was done: " + f.Message
 		return f
-	}
-	return nil
-}
-
-// prune adds the delete of what has the labels and is in no file.
-func (p *plan) prune(ctx context.Context, labels map[string]string) error {
-	if p.clients.Project == nil {
-		return usage("wrong_token", "--prune is about VMs, and the token is an operator's")
-	}
-	var projects []string
-	for _, d := range p.docs {
-		if manifest.InProject(d.Kind) && !slices.Contains(projects, d.Meta.Project) {
-			projects = append(projects, d.Meta.Project)
-		}
-	}
-	for _, project := range projects {
-		gone, err := manifest.Prune(ctx, p.clients, project, labels, p.docs)
-		if err != nil {
-			return p.a.about("vm", "", "list").failed(err)
-		}
-		p.changes = append(p.changes, gone...)
 	}
 	return nil
 }
@@ -230,9 +209,10 @@ func planText(changes []manifest.Change, paint bool) string {
 }
 
 func fieldText(f manifest.Field) string {
-	text := f.Name + ": " + f.New
+	value := cmp.Or(f.New, `""`)
+	text := f.Name + ": " + value
 	if f.Old != "" {
-		text = f.Name + ": " + f.Old + " -> " + f.New
+		text = f.Name + ": " + f.Old + " -> " + value
 	}
 	if f.Note != "" {
 		text += "  (" + f.Note + ")"

@@ -70,7 +70,7 @@ func (p *plan) run(ctx context.Context, w *waitFlags, allow consent) error {
 				failures[begin+i] = err
 				return applied{}, err
 			}
-			verb, err := r.one(ctx, c)
+			verb, err := r.one(ctx, &c)
 			if err != nil {
 				failures[begin+i] = p.a.explainFailure(ctx, err)
 			}
@@ -104,7 +104,8 @@ var changeResults = map[manifest.Verb]string{manifest.Keep: "unchanged", manifes
 
 // one makes one change, and says what it did. When somebody else was faster, or a job was
 // at work, it looks again and does what is left.
-func (r *applying) one(ctx context.Context, c manifest.Change) (result string, err error) {
+func (r *applying) one(ctx context.Context, shown *manifest.Change) (result string, err error) {
+	c := *shown
 	for try := 1; ; try++ {
 		if c, err = r.quiet(ctx, c); err != nil {
 			return "", err
@@ -115,6 +116,7 @@ func (r *applying) one(ctx context.Context, c manifest.Change) (result string, e
 		if err := r.a.tooMuch(c, r.allow); err != nil { // it may have come up meanwhile
 			return "", err
 		}
+		r.amend(shown, c)
 		err = r.steps(ctx, c)
 		overtaken := c.Verb != manifest.Delete && (hcp.IsCode(err, hcp.CodeConflict) || hcp.IsCode(err, hcp.CodePreconditionFailed))
 		if err == nil || !overtaken || try == applyTries {
@@ -134,6 +136,20 @@ func (r *applying) one(ctx context.Context, c manifest.Change) (result string, e
 			try = 0 // somebody does the same, and has done a part of it
 		}
 		c = left
+	}
+}
+
+// amend prints the fields that appeared when a change was planned again, before they are changed,
+// and adds them to the result.
+func (r *applying) amend(shown *manifest.Change, now manifest.Change) {
+	var lines []string
+	for _, f := range now.Fields {
+		if !slices.ContainsFunc(shown.Fields, func(old manifest.Field) bool { return old.Name == f.Name && old.New == f.New }) {
+			shown.Verb, shown.Fields, lines = now.Verb, append(shown.Fields, f), append(lines, fieldText(f))
+		}
+	}
+	if len(lines) > 0 {
+		r.show.notice(printable(now.Title() + " changed after the plan was made; the plan now includes " + strings.Join(lines, "; ")))
 	}
 }
 

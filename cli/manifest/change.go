@@ -54,6 +54,8 @@ type Change struct {
 	Document Document `json:"-"`
 	// Steps are the calls, one after the other; each waits for the job of the one before.
 	Steps []Step `json:"-"`
+	// VM is the existing VM that the document resolved to, or that its volume belongs to.
+	VM hcp.VMID `json:"-"`
 	// Busy is the VM that a job works on: what is to be done shows when that has ended.
 	Busy hcp.VMID `json:"-"`
 	// Judge asks the server whether it would do it; nil: only the doing tells.

@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/json"
 	"slices"
+	"time"
 
 	"github.com/lotuscloud/hcp"
 	"github.com/lotuscloud/hcp/api/client"
@@ -88,7 +89,7 @@ func (s *projectState) specOf(v hcp.VMView) *VM {
 		out.DeletionProtection = &v.DeletionProtection
 	}
 	if v.ExpiresAt != nil {
-		at := v.ExpiresAt.UTC().Format("2006-01-02T15:04:05Z07:00")
+		at := v.ExpiresAt.UTC().Format(time.RFC3339Nano)
 		out.ExpiresAt = &at
 	}
 	if v.Reconcile.OfPower() != hcp.DriftReport {

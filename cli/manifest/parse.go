@@ -28,6 +28,8 @@ type Document struct {
 	ID string
 	// Edit is of the text of a VM that is changed by hand; it is not written.
 	Edit *Edit
+	// EmptyScopes lists the fields that say where a change goes and that the file sets to "".
+	EmptyScopes []string
 }
 
 // Is reports whether a reference of a command line is to it: its name, id or LRN.
@@ -88,6 +90,7 @@ func Parse(file string, text []byte) (docs []Document, problems []Problem) {
 // at a document that is empty and says nothing of those behind it.
 func parts(text string) []string {
 	text = strings.TrimPrefix(text, "\ufeff")
+	text = strings.NewReplacer("\r\n", "\r\n", "\r", "\n").Replace(text) // A lone CR is a line break in YAML.
 	list, begin, at := []string{}, 0, 0
 	for line := range strings.Lines(text) {
 		if rest, isMarker := strings.CutPrefix(line, "---"); isMarker && strings.TrimLeft(rest, " \t\r\n") != rest && at > begin {
@@ -185,7 +188,19 @@ func parseOne(file string, body ast.Node) (Document, []Problem) {
 	if err := d.fill(raw); err != nil {
 		return d, []Problem{{file, line, hcp.AsError(err).Message}}
 	}
+	d.EmptyScopes = emptyScopes(value)
 	return d, nil
+}
+
+// emptyScopes finds the empty scope fields of a document that matches its schema.
+func emptyScopes(document any) (fields []string) {
+	top, _ := document.(map[string]any)
+	for _, path := range [][2]string{{"metadata", "project"}, {"metadata", "server"}, {"spec", "zone"}} {
+		if section, _ := top[path[0]].(map[string]any); section[path[1]] == "" {
+			fields = append(fields, path[0]+"."+path[1])
+		}
+	}
+	return fields
 }
 
 // faultsOf checks a document by the schema of the kind that it names.
@@ -230,6 +245,9 @@ func (d *Document) fill(raw []byte) error {
 		if err := json.Unmarshal(form.Spec, d.Spec); err != nil {
 			return hcp.Errorf(hcp.CodeInvalidRequest, "bad_document", "the document cannot be read: %v", err)
 		}
+	}
+	if err := d.canonicalize(); err != nil {
+		return err
 	}
 	switch spec := d.Spec.(type) {
 	case *RoleBinding:

@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/lotuscloud/hcp"
@@ -17,6 +18,12 @@ import (
 
 func createVM(w *World, p *projectState, c Change, want *VM) Change {
 	c.begin()
+	if i := slices.IndexFunc(c.Fields, func(f Field) bool { return f.Name == "disk_gib" }); i >= 0 {
+		c.Fields[i].New = strconv.Itoa(p.bootDiskGiB(want))
+	}
+	for _, v := range want.Volumes {
+		c.field(Field{Name: "volumes." + v.Name, New: v.text()})
+	}
 	c.askVM(p.flavors, want)
 	in := want.request(c.Name, c.Document.Meta.Labels)
 	c.step("create", func(ctx context.Context, at Clients) (client.Accepted, error) {
@@ -156,12 +163,12 @@ func brief(name string, v any) string {
 		}
 		parts := make([]string, len(v))
 		for i, one := range v {
-			parts[i] = brief("", one)
+			parts[i] = brief(name, one)
 		}
 		return strings.Join(parts, ", ")
 	case map[string]any:
-		if one, named := v["name"]; named {
-			return fmt.Sprint(one)
+		if name == "volumes" {
+			return fmt.Sprint(v["name"])
 		}
 		parts := []string{}
 		for _, k := range slices.Sorted(maps.Keys(v)) {

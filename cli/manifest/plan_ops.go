@@ -233,5 +233,5 @@ func (w *World) networkSpec(n v1.OpsNetwork) Network {
 		}
 		s.Clusters[name] = on
 	}
-	return s
+	return s.withCanonicalIPs() // Older releases stored the addresses as they were typed.
 }

@@ -23,6 +23,7 @@ func planVM(w *World, d Document) Change {
 	}
 	want := d.Spec.(*VM)
 	now, there := p.vms[d.Meta.Name]
+	c.VM = now.ID
 	if err := d.Edit.judge(now, there); err != nil {
 		return c.refuse(err)
 	}
@@ -39,7 +40,7 @@ func planVM(w *World, d Document) Change {
 		return c.fixed("image", now.Image.Name, want.Image)
 	case want.Zone != "" && want.Zone != now.Zone && !p.isZone(want.Zone, now.Zone):
 		return c.fixed("zone", now.Zone, want.Zone)
-	case want.PlacementGroup != "" && want.PlacementGroup != now.PlacementGroup:
+	case want.PlacementGroup != "" && !refers(want.PlacementGroup, p.groups[now.PlacementGroup].ID, now.PlacementGroup):
 		return c.fixed("placement_group", cmp.Or(now.PlacementGroup, "none"), want.PlacementGroup)
 	case len(want.Networks) > 0 && !slices.Equal(want.Networks, now.Networks):
 		return c.fixed("networks", cmp.Or(strings.Join(now.Networks, ", "), "the cluster's own"), strings.Join(want.Networks, ", "))
@@ -75,7 +76,7 @@ func (c *Change) updateVM(now hcp.VMView, labels map[string]string, want *VM) {
 	if want.ExpiresAt != nil && !sameTime(now.ExpiresAt, *want.ExpiresAt) {
 		old := "never"
 		if now.ExpiresAt != nil {
-			old = now.ExpiresAt.Format(time.RFC3339)
+			old = now.ExpiresAt.Format(time.RFC3339Nano)
 		}
 		c.field(Field{Name: "expires_at", Old: old, New: cmp.Or(*want.ExpiresAt, "never")})
 		in.ExpiresAt = want.ExpiresAt
@@ -109,10 +110,19 @@ func (c *Change) mapping(name string, old, want map[string]string) {
 	}
 	maps.Copy(keys, want)
 	for _, k := range slices.Sorted(maps.Keys(keys)) {
-		if was, is := old[k], want[k]; was != is {
+		if was, is := entryText(old, k), entryText(want, k); was != is {
 			c.field(Field{Name: name + "." + k, Old: was, New: cmp.Or(is, "none")})
 		}
 	}
+}
+
+// entryText is "" for a missing key. It quotes values that would otherwise read as missing or as quoted.
+func entryText(m map[string]string, key string) string {
+	value, ok := m[key]
+	if ok && (value == "" || value == "none" || value[0] == '"') {
+		return strconv.Quote(value)
+	}
+	return value
 }
 
 // workOnVM plans what touches the machine: sizes, volumes and power, with as few stops as
@@ -127,8 +137,11 @@ func (c *Change) workOnVM(w *World, p *projectState, now hcp.VMView, want *VM) C
 	if err != nil {
 		return c.refuse(err)
 	}
-	if want.Power != "" && power != want.Power {
-		c.field(Field{Name: "power", Old: string(power), New: string(want.Power)})
+	if mustBeOff && target != hcp.PowerRunning {
+		target = hcp.PowerStopped // A paused or suspended VM stays off after the resize.
+	}
+	if power != target {
+		c.field(Field{Name: "power", Old: string(power), New: string(target)})
 	}
 	at := &onVM{c: c, vm: string(now.ID), power: power}
 	at.turn(target == hcp.PowerStopped || mustBeOff, hcp.PowerStopped)
@@ -148,7 +161,7 @@ func (c *Change) workOnVM(w *World, p *projectState, now hcp.VMView, want *VM) C
 // larger than the new flavor's stays as it is.
 func (c *Change) resize(p *projectState, now hcp.VMView, want *VM) (in *v1.ResizeVM, mustBeOff bool, err error) {
 	disk := max(now.Flavor.DiskGiB, want.DiskGiB)
-	if want.DiskGiB != 0 && want.DiskGiB < now.Flavor.DiskGiB {
+	if want.DiskGiB != 0 && p.bootDiskGiB(want) < now.Flavor.DiskGiB {
 		return nil, false, hcp.Errorf(hcp.CodeConflict, "shrink", "the disk of %s has %d GiB and cannot become smaller; the file says %d", now.Name, now.Flavor.DiskGiB, want.DiskGiB)
 	}
 	in = &v1.ResizeVM{}
@@ -176,6 +189,12 @@ func (c *Change) resize(p *projectState, now hcp.VMView, want *VM) (in *v1.Resiz
 	}
 	in.DiskGiB = disk
 	return in, mustBeOff, nil
+}
+
+// bootDiskGiB is the size that the document asks for. The flavor's disk is the minimum.
+func (s *projectState) bootDiskGiB(want *VM) int {
+	f, _ := named(s.flavors, want.Flavor, flavorKey)
+	return max(want.DiskGiB, f.DiskGiB)
 }
 
 func sizes(vcpus, memory int) string { return fmt.Sprintf(" (%d vCPUs, %d MiB)", vcpus, memory) }

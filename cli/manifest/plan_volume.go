@@ -19,6 +19,7 @@ func planVolume(w *World, d Document) Change {
 	}
 	want := d.Spec.(*Volume)
 	vm, there := p.vms[want.VM]
+	c.VM = vm.ID
 	coming := w.coming[thing("VM", d.Meta.Project, want.VM)]
 	if !there || coming && vm.Lifecycle == hcp.LifecycleError { // that one is made anew
 		if !coming {
@@ -64,12 +65,20 @@ func (o *onVM) volumes(w *World, now hcp.VMView, want *VM) error {
 	}
 	for _, one := range want.Volumes {
 		if !slices.ContainsFunc(now.Volumes, func(v hcp.VolumeView) bool { return v.Name == one.Name }) {
-			o.c.field(Field{Name: "volumes." + one.Name, New: strconv.Itoa(one.SizeGiB) + " GiB"})
+			o.c.field(Field{Name: "volumes." + one.Name, New: one.text()})
 			o.createVolume(one.Name, one.VolumeSpec)
 		}
 	}
 	o.foreignDisks(now)
 	return nil
+}
+
+// text describes a new volume in a plan.
+func (v VolumeSpec) text() string {
+	if v.Detached {
+		return fmt.Sprintf("%d GiB, detached", v.SizeGiB)
+	}
+	return fmt.Sprintf("%d GiB", v.SizeGiB)
 }
 
 // foreignDisks tells of disks that nobody made through HCP. The file says that there are

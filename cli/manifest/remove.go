@@ -82,6 +82,7 @@ func removeVM(w *World, d Document) Change {
 }
 
 func (c *Change) removeVM(now hcp.VMView) Change {
+	c.VM = now.ID
 	if now.DeletionProtection {
 		return c.refuse(hcp.Errorf(hcp.CodeConflict, "protected", "%s is protected from deletion", now.Name).
 			WithHint("take the protection away first: hcpctl vm update " + now.Name + " --no-protect"))
@@ -113,17 +114,31 @@ func removeVolume(w *World, d Document) Change {
 }
 
 // Prune plans the delete of the VMs that have all these labels and stand in no document.
+// A VM also stays if a Volume document belongs to it.
 func Prune(ctx context.Context, c Clients, project string, labels map[string]string, docs []Document) ([]Change, error) {
-	stays := map[string]bool{}
+	if len(labels) == 0 {
+		return nil, hcp.Errorf(hcp.CodeInvalidRequest, "no_selector", "prune needs at least one label")
+	}
+	declaredIn := map[string][]string{} // projects, by the name or id of the VM
 	for _, d := range docs {
-		stays[thing(d.Kind, d.Meta.Project, d.Meta.Name)] = true
+		ref := d.Meta.Name
+		if volume, ok := d.Spec.(*Volume); ok {
+			ref = volume.VM
+		} else if d.Kind != "VM" {
+			continue
+		}
+		if l, err := hcp.ParseLRN(ref); err == nil {
+			ref = l.ID
+		}
+		declaredIn[ref] = append(declaredIn[ref], d.Meta.Project)
 	}
 	var changes []Change
 	for v, err := range c.Project(project).AllVMs(ctx, client.ListVMs{Labels: labels}) {
 		if err != nil {
 			return nil, err
 		}
-		if !holdsName(v) || stays[thing("VM", project, v.Name)] {
+		projects := slices.Concat(declaredIn[v.Name], declaredIn[string(v.ID)])
+		if !holdsName(v) || slices.ContainsFunc(projects, func(ref string) bool { return ref == project || mayHold(ctx, c.Project(ref), v) }) {
 			continue
 		}
 		one := changeOf(Document{Kind: "VM", Meta: Metadata{Name: v.Name, Project: project}, Spec: &VM{}})
@@ -131,4 +146,10 @@ func Prune(ctx context.Context, c Clients, project string, labels map[string]str
 		changes = append(changes, one.removeVM(v))
 	}
 	return changes, nil
+}
+
+// mayHold is false only if the server says that the VM is not in the project.
+func mayHold(ctx context.Context, p *client.Project, v hcp.VMView) bool {
+	_, err := p.GetVM(ctx, string(v.ID))
+	return !hcp.IsCode(err, hcp.CodeNotFound)
 }

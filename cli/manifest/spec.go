@@ -11,7 +11,7 @@ const Version = "hcp/v1"
 // Metadata says which thing a document is about.
 type Metadata struct {
 	Name    string            `json:"name" minLength:"1" doc:"Its name; the thing is known by it"`
-	Project string            `json:"project,omitempty" doc:"Name or id of its project; that of the command when absent. A command for another project is refused"`
+	Project string            `json:"project,omitempty" doc:"Name, id or LRN of its project; that of the command when absent. A command for another project is refused"`
 	Server  string            `json:"server,omitempty" doc:"URL of the only server that the document is for; any when absent"`
 	Labels  map[string]string `json:"labels,omitzero" doc:"All labels that it shall have; those that it has stay when absent"`
 }
@@ -28,7 +28,7 @@ type VM struct {
 	DeletionProtection *bool             `json:"deletion_protection,omitempty" doc:"Deletes are refused while it is true"`
 	ExpiresAt          *string           `json:"expires_at,omitempty" doc:"RFC 3339; the VM is stopped then, and deleted 24 hours later. Empty: never"`
 	Reconcile          *hcp.Reconcile    `json:"reconcile,omitempty" doc:"What HCP does when the VM is changed outside of it"`
-	PlacementGroup     string            `json:"placement_group,omitempty" doc:"Keeps the VM apart from others, or with them; by name. Cannot be changed later"`
+	PlacementGroup     string            `json:"placement_group,omitempty" doc:"Keeps the VM apart from others, or with them; by name, id or LRN. Cannot be changed later"`
 	Volumes            []VMVolume        `json:"volumes,omitzero" maxItems:"14" doc:"All data volumes that it shall have: another one would be detached, which needs a consent. Those that it has stay when absent"`
 	Networks           []string          `json:"networks,omitempty" maxItems:"8" doc:"Names of networks of the zone, one a card; cannot be changed later"`
 	Addresses          map[string]string `json:"addresses,omitempty" doc:"Fixed addresses, by network; cannot be changed later"`
@@ -51,7 +51,7 @@ type VolumeSpec struct {
 
 // Volume is a data volume in a document of its own.
 type Volume struct {
-	VM string `json:"vm" minLength:"1" doc:"Name of the VM that it belongs to"`
+	VM string `json:"vm" minLength:"1" doc:"Name, id or LRN of the VM that it belongs to"`
 	VolumeSpec
 }
 

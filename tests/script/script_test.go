@@ -29,6 +29,7 @@ import (
 //
 //	exits CODE command...   runs it and demands that exit code
 //	capture VAR             keeps the last stdout, trimmed, in a variable
+//	expand FILE...          replaces $VAR in the files with the variable's value
 //	awaits FILE PATTERN     waits until a background command has written a match
 //	json stdout|stderr      demands exactly one JSON document, on stderr one line
 //	plain                   demands that no escape byte is in either stream
@@ -43,7 +44,7 @@ func TestScripts(t *testing.T) {
 		RequireUniqueNames:  true,
 		Setup:               bin.setup,
 		Cmds: map[string]func(*testscript.TestScript, bool, []string){
-			"exits": exits, "capture": capture, "awaits": awaits, "json": isJSON, "plain": isPlain,
+			"exits": exits, "capture": capture, "expand": expand, "awaits": awaits, "json": isJSON, "plain": isPlain,
 		},
 	})
 }
@@ -106,6 +107,15 @@ func capture(ts *testscript.TestScript, neg bool, args []string) {
 		ts.Fatalf("usage: capture VAR")
 	}
 	ts.Setenv(args[0], strings.TrimSpace(ts.ReadFile("stdout")))
+}
+
+func expand(ts *testscript.TestScript, neg bool, args []string) {
+	if neg || len(args) == 0 {
+		ts.Fatalf("usage: expand FILE...")
+	}
+	for _, name := range args {
+		ts.Check(os.WriteFile(ts.MkAbs(name), []byte(os.Expand(ts.ReadFile(name), ts.Getenv)), 0o600))
+	}
 }
 
 func awaits(ts *testscript.TestScript, neg bool, args []string) {

@@ -1,0 +1,70 @@
+package cli
+
+import (
+	"context"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/lotuscloud/hcp"
+	"github.com/lotuscloud/hcp/cli/manifest"
+)
+
+// addPruneFlags adds --prune and --selector. The returned function gives the labels to prune by,
+// which are empty without --prune.
+func addPruneFlags(cmd *cobra.Command, help string) func() (map[string]string, error) {
+	prune := cmd.Flags().Bool("prune", false, help)
+	selector := cmd.Flags().StringArrayP("selector", "l", nil, "label, key=value, for --prune (may be repeated)")
+	return func() (map[string]string, error) {
+		labels, err := parseSelector("selector", *selector)
+		if err == nil && *prune != (len(labels) > 0) {
+			err = usage("missing_flag", "--prune and --selector go together: what is deleted has those labels")
+		}
+		return labels, err
+	}
+}
+
+// prune adds a delete for each VM in the documents' projects that has the labels and that no
+// document declares. Without labels it does nothing.
+func (p *plan) prune(ctx context.Context, labels map[string]string) error {
+	switch {
+	case len(labels) == 0:
+		return nil
+	case p.clients.Project == nil:
+		return usage("wrong_token", "--prune is about VMs, and the token is an operator's")
+	case len(p.skipped) > 0:
+		f := usage("unreadable", "--prune needs every manifest, but %s; nothing was done", strings.Join(p.skipped, ", and "))
+		f.Hint = "repair, rename or remove the link, or start its name with a dot to have it ignored"
+		return f
+	}
+	done := map[string]bool{}
+	for _, c := range p.changes {
+		if c.Kind == "Project" && c.Verb == manifest.Create {
+			done[c.Name] = true // A project that this plan creates has no VMs yet.
+		}
+	}
+	for _, d := range p.docs {
+		if !manifest.InProject(d.Kind) || done[d.Meta.Project] {
+			continue
+		}
+		done[d.Meta.Project] = true
+		deletes, err := manifest.Prune(ctx, p.clients, d.Meta.Project, labels, p.docs)
+		if err != nil {
+			return p.a.about("vm", "", "list").failed(err)
+		}
+		p.changes = appendUnplanned(p.changes, deletes)
+	}
+	return nil
+}
+
+// appendUnplanned appends the deletes of VMs that the plan does not cover yet. It is the second
+// guard of prune and compares only the ids that the server returned, so it also holds if a
+// reference was not resolved or a VM was renamed while the plan was built.
+func appendUnplanned(changes, deletes []manifest.Change) []manifest.Change {
+	planned := map[hcp.VMID]bool{}
+	for _, c := range changes {
+		planned[c.VM] = true
+	}
+	return append(changes, slices.DeleteFunc(deletes, func(c manifest.Change) bool { return planned[c.VM] })...)
+}

@@ -1,0 +1,108 @@
+package cli
+
+import (
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+)
+
+// manifestFiles collects the manifests below the paths of --file. A symbolic link stands for its
+// target, and a file or folder that is reached by several paths counts once.
+type manifestFiles struct {
+	files []string
+	seen  []fs.FileInfo
+	links []skippedLink
+}
+
+// skippedLink is a link that may lead to manifests but was not followed.
+type skippedLink struct {
+	why    string
+	target fs.FileInfo // nil if the target cannot be read
+}
+
+// add takes a path that the caller named: a file with any name, a folder, or - for standard input.
+func (m *manifestFiles) add(path string) error {
+	if path == "-" {
+		m.files = append(m.files, path)
+		return nil
+	}
+	info, err := os.Stat(path)
+	if errors.Is(err, fs.ErrNotExist) {
+		return usage("unreadable", "there is no file %s", path)
+	} else if err != nil {
+		return usage("unreadable", "%s cannot be read: %v", path, err)
+	}
+	if m.has(info) {
+		return nil
+	}
+	m.seen = append(m.seen, info)
+	if !info.IsDir() {
+		m.files = append(m.files, path)
+		return nil
+	}
+	entries, err := os.ReadDir(path)
+	if err != nil {
+		return usage("unreadable", "%s cannot be read: %v", path, err)
+	}
+	for _, e := range entries {
+		if at := joinPath(path, e.Name()); m.wants(at, e) {
+			if err := m.add(at); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+// wants reports whether a folder entry is a manifest or a folder, and records the links that it skips.
+func (m *manifestFiles) wants(path string, e fs.DirEntry) bool {
+	switch {
+	case strings.HasPrefix(e.Name(), "."):
+		return false
+	case e.IsDir() || isManifestName(path):
+		return true
+	case e.Type()&fs.ModeSymlink == 0:
+		return false
+	}
+	info, err := os.Stat(path)
+	if err != nil {
+		m.links = append(m.links, skippedLink{why: fmt.Sprintf("the link %s cannot be followed (%v)", path, errors.Unwrap(err))})
+		return false
+	}
+	if target, _ := filepath.EvalSymlinks(path); !info.IsDir() && isManifestName(target) {
+		why := fmt.Sprintf("the link %s to %s is not followed, because its own name does not end in .yaml, .yml or .json", path, target)
+		m.links = append(m.links, skippedLink{why, info})
+	}
+	return info.IsDir()
+}
+
+// skipped describes each skipped link whose target was not reached by another path.
+func (m *manifestFiles) skipped() (reasons []string) {
+	for _, l := range m.links {
+		if l.target == nil || !m.has(l.target) {
+			reasons = append(reasons, l.why)
+		}
+	}
+	return reasons
+}
+
+func (m *manifestFiles) has(info fs.FileInfo) bool {
+	return slices.ContainsFunc(m.seen, func(seen fs.FileInfo) bool { return os.SameFile(seen, info) })
+}
+
+func isManifestName(name string) bool {
+	return slices.Contains([]string{".yaml", ".yml", ".json"}, strings.ToLower(filepath.Ext(name)))
+}
+
+// joinPath is filepath.Join, except that it keeps "..": after a link, that element leads to the
+// parent of the link's target, so removing it would name another folder.
+func joinPath(dir, name string) string {
+	if strings.Contains(dir, "..") {
+		return strings.TrimRight(dir, "/") + "/" + name
+	}
+	return filepath.Join(dir, name)
+}
