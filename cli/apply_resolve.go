@@ -58,7 +58,7 @@ func (r *resolver) project(ctx context.Context, ref string) string {
 	return r.name("project", ref, func() (string, error) {
 		me, err := r.api.WhoAmI(ctx)
 		for _, p := range me.Projects {
-			if (manifest.Document{ID: string(p.ID)}).Is(ref) {
+			if refersTo(ref, p.ID, p.Name) {
 				return p.Name, nil
 			}
 		}

@@ -49,7 +49,7 @@ func (a *app) mutateAndShow(ctx context.Context, noun, verb string, w *waitFlags
 	if err := w.check(); err != nil {
 		return err
 	}
-	names = unique(names)
+	names = a.distinctVMs(ctx, unique(names))
 	if len(names) > 0 { // where to and as whom is wrong for all names or for none
 		if _, err := a.projectFor(names[0]); err != nil {
 			return err
@@ -137,8 +137,8 @@ func unique(names []string) []string {
 	seen := make(map[string]bool, len(names))
 	var out []string
 	for _, n := range names {
-		if !seen[n] {
-			seen[n] = true
+		if key := canonicalRef(n); !seen[key] {
+			seen[key] = true
 			out = append(out, n)
 		}
 	}

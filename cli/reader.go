@@ -139,7 +139,7 @@ func (r reads[T]) one(ctx context.Context, name string) (found T, err error) {
 	if err != nil {
 		return found, err
 	}
-	count := 0
+	count, name := 0, canonicalRef(name)
 	for _, it := range page.Items {
 		id, isName := idOf(it), r.l.name(it) == name || r.l.columns[0].cell(r.a, it) == name
 		if id == name {

@@ -122,7 +122,7 @@ func (a *app) systemUnfreeze() *cobra.Command {
 				return a.about("freeze", target, "list").failed(err)
 			}
 			i := slices.IndexFunc(page.Items, func(f hcp.Freeze) bool {
-				return f.Scope == scope && !f.Observe && (f.Target == target || f.Name == target)
+				return f.Scope == scope && !f.Observe && refersTo(target, f.Target, f.Name)
 			})
 			if i < 0 {
 				return &failure{Code: hcp.CodeNotFound, Reason: "no_freeze", Message: "that is not frozen: " + strings.Join(args, " "), Hint: "see what is",

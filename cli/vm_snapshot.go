@@ -35,7 +35,7 @@ func snapshotAfter(name string) listing[mutation] {
 			among = m.before.Snapshots
 		}
 		s := hcp.SnapshotView{Name: name}
-		if i := slices.IndexFunc(among, func(s hcp.SnapshotView) bool { return s.Name == name || string(s.ID) == name }); i >= 0 {
+		if i := slices.IndexFunc(among, func(s hcp.SnapshotView) bool { return refersTo(name, s.ID, s.Name) }); i >= 0 {
 			s = among[i]
 		}
 		if m.Job.Kind == hcp.JobDeleteSnapshot {

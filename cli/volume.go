@@ -35,7 +35,7 @@ func volumeAfter(name string) listing[mutation] {
 			among = m.before.Volumes
 		}
 		v := hcp.VolumeView{Name: name, VM: m.ResourceID, VMName: m.Resource.Name}
-		if i := slices.IndexFunc(among, func(v hcp.VolumeView) bool { return v.Name == name || string(v.ID) == name }); i >= 0 {
+		if i := slices.IndexFunc(among, func(v hcp.VolumeView) bool { return refersTo(name, v.ID, v.Name) }); i >= 0 {
 			v = among[i]
 		}
 		if m.Job.Kind == hcp.JobDeleteVolume {

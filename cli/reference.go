@@ -1,0 +1,45 @@
+package cli
+
+import (
+	"context"
+	"slices"
+
+	"golang.org/x/text/unicode/norm"
+
+	"github.com/lotuscloud/hcp"
+)
+
+// canonicalRef returns the id of an LRN, and any other reference in the Unicode form that the server stores.
+func canonicalRef(ref string) string {
+	if l, err := hcp.ParseLRN(ref); err == nil {
+		return l.ID
+	}
+	return norm.NFC.String(ref)
+}
+
+// refersTo reports whether a name, id or LRN means the resource with this id and name.
+func refersTo[ID ~string](ref string, id ID, name string) bool {
+	ref = canonicalRef(ref)
+	return ref == string(id) || ref == name
+}
+
+// distinctVMs drops each name whose VM is also given by id or LRN, so that a command acts on the VM once.
+// It makes requests only for a list that has both forms. A failed lookup is left for the command to report.
+func (a *app) distinctVMs(ctx context.Context, refs []string) []string {
+	isID := func(ref string) bool { return hcp.IsID(hcp.KindVM, canonicalRef(ref)) }
+	if !slices.ContainsFunc(refs, isID) {
+		return refs
+	}
+	ids := map[string]bool{}
+	for _, ref := range refs {
+		ids[canonicalRef(ref)] = isID(ref)
+	}
+	return slices.DeleteFunc(refs, func(ref string) bool {
+		p, err := a.projectFor(ref)
+		if isID(ref) || err != nil {
+			return false
+		}
+		vm, err := p.GetVM(ctx, ref)
+		return err == nil && ids[string(vm.ID)]
+	})
+}
