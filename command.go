@@ -180,6 +180,9 @@ type PutCluster struct {
 	Cluster     Cluster `json:"cluster"`
 	Credentials Sealed  `json:"credentials,omitempty"` // sealed with CredentialContext
 	Unchecked   bool    `json:"unchecked,omitempty"`   // saved although nobody has seen it answer
+	// Base holds the name, endpoint and options that an update was computed from. The update is
+	// refused if the cluster no longer has them. Nil means that the update is unconditional.
+	Base *Cluster `json:"base,omitempty"`
 }
 
 // IdempotencyKey is the identity of an idempotency record, and the fingerprint

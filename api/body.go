@@ -50,6 +50,9 @@ func (c *call) readBody() error {
 	if c.body, err = wire.Parse(raw, c.s.Limits.Nesting); err != nil {
 		return err
 	}
+	if c.isMergePatch {
+		return c.checkMergePatch()
+	}
 	return c.s.schemas.Check(c.route.ID, c.body)
 }
 
@@ -62,8 +65,8 @@ func (c *call) isUpload() bool {
 func (c *call) checkMedia() error {
 	mt, params, err := mime.ParseMediaType(c.http.Get(fiber.HeaderContentType))
 	charset := strings.ToLower(params["charset"])
-	merge := mt == "application/merge-patch+json" && c.method == fiber.MethodPatch
-	if err != nil || mt != fiber.MIMEApplicationJSON && !merge || charset != "" && charset != "utf-8" {
+	c.isMergePatch = mt == mergePatchType && c.method == fiber.MethodPatch
+	if err != nil || mt != fiber.MIMEApplicationJSON && !c.isMergePatch || charset != "" && charset != "utf-8" {
 		return hcp.Errorf(hcp.CodeUnsupportedMediaType, "media_type", "the body must be application/json")
 	}
 	if enc := c.http.Get(fiber.HeaderContentEncoding); enc != "" && enc != "identity" {
@@ -172,7 +175,7 @@ const (
 )
 
 // decode fills v from the validated body.
-func (c *call) decode(v any) error { return wire.Decode(c.raw, v) }
+func (c *call) decode(v any) error { return c.decodeUpdate(v, nil) }
 
 // fingerprint is of the call's meaning: method, resolved path and the body in
 // canonical form, so that order of keys and white space do not count.
@@ -186,5 +189,9 @@ func (c *call) fingerprint(resolved string) (string, error) {
 		}
 		h.Write(canonical)
 	}
-	return hex.EncodeToString(h.Sum(nil)), nil
+	sum := hex.EncodeToString(h.Sum(nil))
+	if c.isMergePatch {
+		return mergePatchPrefix + sum, nil
+	}
+	return sum, nil
 }

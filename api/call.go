@@ -46,6 +46,8 @@ type call struct {
 	reason  string // the caller's word why, see because
 	limited error  // the address has used up what strangers may call; who proves itself is heard all the same
 
+	isMergePatch bool // the body is a JSON merge patch
+
 	isDryRun bool // nothing may come of the call
 	ahead    int  // of a dry run about many VMs to make: those before this one
 
@@ -65,6 +67,8 @@ type answer struct {
 	location string
 	replayed bool
 	stream   func() error // takes over the response
+
+	generation int64 // what If-Match is compared with; set by the GET handler of a conditional route
 }
 
 func ok(body any) (answer, error) { return answer{status: 200, body: body}, nil }

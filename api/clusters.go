@@ -115,14 +115,15 @@ func (s *Server) registerCluster(c *call) (answer, error) {
 }
 
 func (s *Server) updateCluster(c *call) (answer, error) {
-	var in v1.UpdateCluster
-	if err := c.decode(&in); err != nil {
-		return answer{}, err
-	}
 	cl, err := c.theCluster()
 	if err != nil {
 		return answer{}, err
 	}
+	var in v1.UpdateCluster
+	if err := c.decodeUpdate(&in, v1.UpdateCluster{Options: &cl.Options}); err != nil {
+		return answer{}, err
+	}
+	base := hcp.Cluster{Name: cl.Name, Endpoint: cl.Endpoint, Options: cl.Options}
 	if in.Name != nil {
 		if cl.Name, err = cleanName(*in.Name); err != nil {
 			return answer{}, err
@@ -138,7 +139,8 @@ func (s *Server) updateCluster(c *call) (answer, error) {
 		cl.Options = *in.Options
 	}
 	cl.UpdatedAt = c.now()
-	return s.clusterCommand(c, hcp.Command{Verb: hcp.VerbClusterPut, Cluster: cl.ID, Put: &hcp.PutCluster{Cluster: cl, Unchecked: in.Unchecked}})
+	put := hcp.PutCluster{Cluster: cl, Unchecked: in.Unchecked, Base: &base}
+	return s.clusterCommand(c, hcp.Command{Verb: hcp.VerbClusterPut, Cluster: cl.ID, Put: &put})
 }
 
 // checkEndpoint refuses credentials in an address: it is shown and logged.

@@ -27,6 +27,9 @@ func newSchemas(routes []Route) *wire.Schemas {
 		if r.Body != nil || r.Mutates() {
 			s.Take(r.ID, r.Body)
 		}
+		if r.Method == http.MethodPatch {
+			s.Bodies[mergeSchemaKey(r.ID)] = mergeSchema(s, r)
+		}
 	}
 	return s
 }
@@ -111,7 +114,7 @@ func operation(s *wire.Schemas, r *Route, problem *huma.Schema) *huma.Operation 
 			op.RequestBody.Content["application/octet-stream"] = &huma.MediaType{Schema: &huma.Schema{Type: huma.TypeString, Format: "binary"}}
 		}
 		if r.Method == http.MethodPatch {
-			op.RequestBody.Content["application/merge-patch+json"] = &huma.MediaType{Schema: s.Bodies[r.ID]}
+			op.RequestBody.Content[mergePatchType] = &huma.MediaType{Schema: s.Bodies[mergeSchemaKey(r.ID)]}
 		}
 	}
 	success := success(s, r)
@@ -154,6 +157,9 @@ func answerHeaders(r *Route) map[string]*huma.Param {
 	}
 	if r.Mutates() {
 		h["Idempotent-Replayed"] = stringHeader("true when an earlier call with the key had this answer; absent otherwise")
+	}
+	if r.patchable {
+		h["Accept-Patch"] = stringHeader("The media types that PATCH accepts for this resource")
 	}
 	if len(h) == 0 {
 		return nil

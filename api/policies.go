@@ -345,6 +345,9 @@ func (s *Server) updatePolicy(c *call) (answer, error) {
 	if in.Mode != nil {
 		p.Mode = *in.Mode
 	}
+	if in.Actions != nil && len(in.Actions) == 0 && c.isMergePatch {
+		return answer{}, badField("/actions", "wrong_length", "a policy needs at least one action; set mode to off to disable it")
+	}
 	if len(in.Actions) > 0 {
 		p.Actions = in.Actions
 	}

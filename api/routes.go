@@ -41,6 +41,11 @@ type Route struct {
 
 	handle func(*Server, *call) (answer, error)
 	params []string // names in Path
+
+	// linkPatchRoutes sets these.
+	patchable bool                                 // the path accepts PATCH
+	read      func(*Server, *call) (answer, error) // the GET handler of a PATCH route's resource
+	resets    map[string]any                       // the value that null stands for in a merge patch, by field
 }
 
 // Mutates reports whether the call may change something.
@@ -77,6 +82,7 @@ func Routes() []Route {
 			}
 		}
 	}
+	linkPatchRoutes(routes)
 	return routes
 }
 

@@ -95,7 +95,7 @@ func (s *Server) run(c *call) (a answer, err error) {
 				WithHint("repeat the call, and keep the connection open until the answer").WithRetryAfter(time.Second)
 		}
 	}
-	a, err = c.route.handle(s, c)
+	a, err = s.dispatch(c)
 	if c.isDryRun {
 		a = a.tried()
 	}

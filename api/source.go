@@ -103,7 +103,7 @@ func (c *call) crossOrigin() {
 	h.Add(fiber.HeaderVary, fiber.HeaderOrigin)
 	if origin := c.http.Get(fiber.HeaderOrigin); slices.Contains(origins, origin) {
 		h.Set(fiber.HeaderAccessControlAllowOrigin, origin)
-		h.Set(fiber.HeaderAccessControlExposeHeaders, "ETag, Location, Request-Id, Trace-Id, Retry-After, RateLimit, RateLimit-Policy, Idempotent-Replayed")
+		h.Set(fiber.HeaderAccessControlExposeHeaders, "ETag, Location, Request-Id, Trace-Id, Retry-After, RateLimit, RateLimit-Policy, Idempotent-Replayed, Accept-Patch")
 	}
 }
 

@@ -58,12 +58,12 @@ func stopWay(in v1.StopVM) *hcp.StopVM {
 }
 
 func (s *Server) updateVM(c *call) (answer, error) {
-	var in v1.UpdateVM
-	if err := c.decode(&in); err != nil {
-		return answer{}, err
-	}
 	k, err := c.anyVM()
 	if err != nil {
+		return answer{}, err
+	}
+	var in v1.UpdateVM
+	if err := c.decodeUpdate(&in, v1.UpdateVM{Labels: &k.VM.Labels, Reconcile: &k.VM.Reconcile}); err != nil {
 		return answer{}, err
 	}
 	generation, err := c.ifMatch(k.VM.Generation)

@@ -64,10 +64,10 @@ func (s *Server) getVM(c *call) (answer, error) {
 	}
 	view := k.View()
 	tag := etag(k)
-	if none := c.http.Get("If-None-Match"); none != "" && matches(none, tag) {
+	if none := c.http.Get("If-None-Match"); none != "" && !c.route.Mutates() && matches(none, tag) {
 		return answer{status: 304, etag: tag}, nil
 	}
-	return answer{status: 200, body: view, etag: tag}, nil
+	return answer{status: 200, body: view, etag: tag, generation: k.VM.Generation}, nil
 }
 
 // etag is the generation, and behind it a mark of what the hypervisor shows:

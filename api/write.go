@@ -31,6 +31,9 @@ func (c *call) headers() {
 	if c.http.Context().IsTLS() {
 		h.Set("Strict-Transport-Security", "max-age=31536000")
 	}
+	if c.route.patchable {
+		h.Set(fiber.HeaderAcceptPatch, acceptPatch)
+	}
 	c.crossOrigin()
 	if c.s.isDraining() { // the next call goes to another node
 		h.SetConnectionClose()

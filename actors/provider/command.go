@@ -91,6 +91,12 @@ func (a *Actor) refusePut(m Ask, err error) {
 
 // save stores a cluster that put has judged.
 func (a *Actor) save(m Ask) {
+	if base := m.Command.Put.Base; base != nil && a.changedSince(*base) {
+		a.refuseOrReplay(m, hcp.Errorf(hcp.CodeConflict, "cluster_changed", "another request changed the cluster at the same time").
+			WithHint("send the request again"))
+		a.leaveIfAbsent()
+		return
+	}
 	given := m.Command.Put.Cluster
 	status := http.StatusOK
 	if a.cluster.ID == "" {
@@ -115,6 +121,15 @@ func (a *Actor) save(m Ask) {
 			c.CreatedAt = a.deps.Clock.Now()
 		}
 	}, a.reopen)
+}
+
+// changedSince reports whether the cluster's settings differ from base, or will once the queued commits are stored.
+func (a *Actor) changedSince(base hcp.Cluster) bool {
+	isQueued := slices.ContainsFunc(a.commits, func(p pendingCommit) bool {
+		return p.ask != nil && (p.ask.Command.Verb == hcp.VerbClusterPut || p.ask.Command.Verb == hcp.VerbClusterDelete)
+	})
+	c := a.cluster
+	return isQueued || c.Deleted || c.Name != base.Name || c.Endpoint != base.Endpoint || !maps.Equal(c.Options, base.Options)
 }
 
 // reopen makes a driver for the record as it is now, and probes at once.

@@ -27,10 +27,10 @@ type CreateImage struct {
 // UpdateImage changes the fields that are present.
 type UpdateImage struct {
 	State        *hcp.ImageState `json:"state,omitempty" enum:"active,deprecated,retired"`
-	OS           *hcp.OSKind     `json:"os,omitempty" enum:"linux,windows" doc:"VMs that exist keep their host names"`
-	MinDiskGiB   *int            `json:"min_disk_gib,omitempty" minimum:"0" maximum:"65536"`
-	MinMemoryMiB *int            `json:"min_memory_mib,omitempty" minimum:"0" maximum:"16777216"`
-	Orgs         *[]string       `json:"orgs,omitempty" nullable:"false" doc:"Organisations that may see and use it; empty for all"`
+	OS           *hcp.OSKind     `json:"os,omitempty" reset:"linux" enum:"linux,windows" doc:"VMs that exist keep their host names"`
+	MinDiskGiB   *int            `json:"min_disk_gib,omitempty" reset:"0" minimum:"0" maximum:"65536"`
+	MinMemoryMiB *int            `json:"min_memory_mib,omitempty" reset:"0" minimum:"0" maximum:"16777216"`
+	Orgs         *[]string       `json:"orgs,omitempty" reset:"[]" nullable:"false" doc:"Organisations that may see and use it; empty for all"`
 }
 
 // DistributeImage brings the file of an image to clusters that lack it.

@@ -21,8 +21,8 @@ type RegisterCluster struct {
 type UpdateCluster struct {
 	Name      *string            `json:"name,omitempty"`
 	Endpoint  *string            `json:"endpoint,omitempty"`
-	Options   *map[string]string `json:"options,omitempty"`
-	Unchecked bool               `json:"unchecked,omitempty" doc:"Save it although nobody has seen it answer"`
+	Options   *map[string]string `json:"options,omitempty" reset:"{}"`
+	Unchecked bool               `json:"unchecked,omitempty" reset:"false" doc:"Save it although nobody has seen it answer"`
 }
 
 // SetMaintenance switches maintenance: no new VM, running jobs finish.
@@ -73,7 +73,7 @@ type CreateFlavor struct {
 
 // UpdateFlavor changes the fields that are present.
 type UpdateFlavor struct {
-	Retired *bool `json:"retired,omitempty"`
+	Retired *bool `json:"retired,omitempty" reset:"false"`
 }
 
 type CreateOrg struct {

@@ -20,9 +20,9 @@ type CreatePolicy struct {
 // UpdatePolicy changes the fields that are present.
 type UpdatePolicy struct {
 	Deny    *string         `json:"deny,omitempty" minLength:"1" maxLength:"4096"`
-	Message *string         `json:"message,omitempty" maxLength:"500"`
-	Actions []hcp.Verb      `json:"actions,omitempty" nullable:"false" enum:"vm.create,vm.update,vm.start,vm.stop,vm.reboot,vm.delete"`
-	Mode    *hcp.PolicyMode `json:"mode,omitempty" enum:"enforce,dry_run,off"`
+	Message *string         `json:"message,omitempty" reset:"" maxLength:"500"`
+	Actions []hcp.Verb      `json:"actions,omitempty" reset:"[\"vm.create\"]" nullable:"false" enum:"vm.create,vm.update,vm.start,vm.stop,vm.reboot,vm.delete"`
+	Mode    *hcp.PolicyMode `json:"mode,omitempty" reset:"enforce" enum:"enforce,dry_run,off"`
 }
 
 // Policy is a guardrail.

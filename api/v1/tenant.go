@@ -32,14 +32,14 @@ type CreateVM struct {
 	PlaceLabels        map[string]string `json:"place_labels,omitempty" doc:"What the place must be like, for example {\"disk\":\"nvme\"}; the zone shows what there is"`
 }
 
-// UpdateVM changes the fields that are present. Labels replace the whole set.
+// UpdateVM changes the fields that are present. Labels replace the whole set, except in a merge patch.
 type UpdateVM struct {
 	Name               *string            `json:"name,omitempty"`
-	Labels             *map[string]string `json:"labels,omitempty"`
-	Description        *string            `json:"description,omitempty" maxLength:"1024"`
-	DeletionProtection *bool              `json:"deletion_protection,omitempty"`
-	ExpiresAt          *string            `json:"expires_at,omitempty" doc:"RFC 3339; empty: never"`
-	Reconcile          *hcp.Reconcile     `json:"reconcile,omitempty" doc:"What HCP does when the VM is changed outside of it"`
+	Labels             *map[string]string `json:"labels,omitempty" reset:"{}"`
+	Description        *string            `json:"description,omitempty" reset:"" maxLength:"1024"`
+	DeletionProtection *bool              `json:"deletion_protection,omitempty" reset:"false"`
+	ExpiresAt          *string            `json:"expires_at,omitempty" reset:"" doc:"RFC 3339; empty: never"`
+	Reconcile          *hcp.Reconcile     `json:"reconcile,omitempty" reset:"{}" doc:"What HCP does when the VM is changed outside of it"`
 }
 
 // StopVM says how to stop. An absent body is a graceful stop of 60 seconds.

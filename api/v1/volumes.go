@@ -21,7 +21,7 @@ type RestoreVM struct {
 
 // UpdateProject changes the fields that are present.
 type UpdateProject struct {
-	BinHours *int `json:"bin_hours,omitempty" minimum:"0" maximum:"2160" doc:"How long the recycle bin keeps deleted VMs; 0: there is none"`
+	BinHours *int `json:"bin_hours,omitempty" reset:"0" minimum:"0" maximum:"2160" doc:"How long the recycle bin keeps deleted VMs; 0: there is none"`
 }
 
 // Volume is a data volume as lists show it.
