@@ -1,6 +1,7 @@
 package hcp
 
 import (
+	"cmp"
 	"crypto/sha256"
 	"encoding/base32"
 	"strings"
@@ -66,33 +67,42 @@ const MaxHostnameLength = 63
 // MaxWindowsHostname is the longest name of a Windows computer (NetBIOS).
 const MaxWindowsHostname = 15
 
-// Hostname derives the guest's host name from the VM's name: lower case ASCII,
-// every run of other characters one dash, no dash at the ends, at most 63
-// characters (RFC 1123). Windows takes at most 15 and never digits only: such a name is
-// its first 8 characters and 6 made of the whole, so that db-production-1 and
-// db-production-17 stay apart. A name without a usable character gives "vm-" and 6 of
-// them. It depends on nothing else, so that a dry run shows what the create will take.
+// Hostname derives the guest's host name (RFC 1123) from the VM's name: lowercase ASCII letters and
+// digits, with one dash for each run of other characters and no dash at either end.
+//
+// If that would drop a letter or digit, because it is not ASCII or the name is too long, the result
+// ends in a six-character hash of the whole name, so that db-production-1 and db-production-17 stay
+// distinct. The limit is 63 characters, or 15 on Windows, which also rejects all-digit names.
+//
+// The result depends only on the arguments, so a dry run shows the host name that a create assigns.
+// It is stored in VM.Hostname at creation and must not be derived again for an existing VM.
 func Hostname(name string, os OSKind) string {
-	var b strings.Builder
-	for _, r := range strings.ToLower(name) {
-		isPlain := r >= 'a' && r <= 'z' || r >= '0' && r <= '9'
-		switch {
-		case isPlain:
-			b.WriteRune(r)
-		case b.Len() > 0 && !strings.HasSuffix(b.String(), "-"):
-			b.WriteByte('-')
-		}
+	limit := MaxHostnameLength
+	if os == OSWindows {
+		limit = MaxWindowsHostname
 	}
-	h := strings.Trim(b.String(), "-")
-	switch {
-	case h == "":
-		return "vm-" + nameTag(name)
-	case os == OSWindows && (len(h) > MaxWindowsHostname || strings.Trim(h, "0123456789") == ""):
-		return strings.Trim(h[:min(len(h), MaxWindowsHostname-7)], "-") + "-" + nameTag(name)
-	case len(h) > MaxHostnameLength:
-		return strings.Trim(h[:MaxHostnameLength], "-")
+	h := asciiLabel(name)
+	isAllDigits := strings.Trim(h, "0123456789") == ""
+	if h == "" || len(h) > limit || strings.ContainsFunc(name, isNonASCIIAlphanumeric) || os == OSWindows && isAllDigits {
+		tag := "-" + nameTag(name)
+		return cmp.Or(truncateLabel(h, limit-len(tag)), "vm") + tag
 	}
 	return h
+}
+
+// isNonASCIIAlphanumeric includes combining marks, which are part of the letter that they follow.
+func isNonASCIIAlphanumeric(r rune) bool {
+	return r > unicode.MaxASCII && unicode.In(r, unicode.Letter, unicode.Number, unicode.Mark)
+}
+
+// asciiLabel joins the name's runs of ASCII letters and digits with dashes, in lowercase.
+func asciiLabel(name string) string {
+	isSeparator := func(r rune) bool { return (r < 'a' || r > 'z') && (r < '0' || r > '9') }
+	return strings.Join(strings.FieldsFunc(strings.ToLower(name), isSeparator), "-")
+}
+
+func truncateLabel(label string, limit int) string {
+	return strings.TrimSuffix(label[:min(len(label), limit)], "-")
 }
 
 // nameTag is six characters that differ where names do: of 1,000 names two are alike once
@@ -105,9 +115,5 @@ func nameTag(name string) string {
 // ProviderName is the ASCII name the VM bears on its hypervisor: derived from
 // the tenant's name for the eye, unique by the id for the machine.
 func ProviderName(name string, id VMID) string {
-	h := Hostname(name, OSLinux)
-	if len(h) > 40 {
-		h = strings.Trim(h[:40], "-")
-	}
-	return h + "-" + id.Short()
+	return cmp.Or(truncateLabel(asciiLabel(name), 40), "vm-"+nameTag(name)) + "-" + id.Short()
 }
