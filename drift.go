@@ -93,24 +93,36 @@ func (k Known) Drift() []Drift {
 	if o == nil || o.Missing {
 		return list
 	}
-	wish, was := v.Shape(), Shape{}
+	return append(list, v.shapeDrift(*o)...)
+}
+
+// shapeDrift compares the observed sizes with the desired ones. An observation that predates HCP's
+// latest change says nothing about the machine as it is now. For shownWithin after a change, the
+// hypervisor may also still list the sizes that the change replaced.
+func (v VM) shapeDrift(o Observed) (list []Drift) {
+	past := slices.Clone(v.PastShapes)
+	if v.Was != nil {
+		past = append(past, *v.Was)
+	}
+	if slices.ContainsFunc(past, func(p WasShaped) bool { return !o.At.After(p.Until) }) {
+		return nil
+	}
+	past = slices.DeleteFunc(past, func(p WasShaped) bool { return o.At.Sub(p.Until) >= shownWithin })
+	desired, observed := v.Shape(), Shape{o.VCPUs, o.MemoryMiB, o.DiskGiB, o.Disks}
 	if v.Adoption != nil {
-		wish.Disks = o.Disks // how many it had is not known
+		desired.Disks = o.Disks // how many it had is not known
 	}
-	if v.Was != nil && o.At.Before(v.Was.Until.Add(shownWithin)) { // seen before HCP's own change showed
-		was = v.Was.Shape
-	}
-	for _, f := range []struct {
-		name               string
-		wished, was, there int
-	}{{"vcpus", wish.VCPUs, was.VCPUs, o.VCPUs}, {"memory_mib", wish.MemoryMiB, was.MemoryMiB, o.MemoryMiB},
-		{"disk_gib", wish.DiskGiB, was.DiskGiB, o.DiskGiB}, {"disks", wish.Disks, was.Disks, o.Disks}} {
-		if f.there > 0 && f.there != f.wished && f.there != f.was {
-			list = append(list, Drift{Field: f.name, Desired: strconv.Itoa(f.wished), Observed: strconv.Itoa(f.there), Policy: DriftReport})
+	for i, field := range []string{"vcpus", "memory_mib", "disk_gib", "disks"} {
+		want, got := desired.values()[i], observed.values()[i]
+		isPast := slices.ContainsFunc(past, func(p WasShaped) bool { return p.values()[i] == got })
+		if got > 0 && got != want && !isPast {
+			list = append(list, Drift{Field: field, Desired: strconv.Itoa(want), Observed: strconv.Itoa(got), Policy: DriftReport})
 		}
 	}
 	return list
 }
+
+func (s Shape) values() [4]int { return [4]int{s.VCPUs, s.MemoryMiB, s.DiskGiB, s.Disks} }
 
 // MostReverts is how often HCP makes a field as wished within RevertWindow: who
 // changes it again and again is told so, and not fought for ever.

@@ -115,6 +115,10 @@ type VM struct {
 	// Adoption says how HCP came to a machine that it did not make; nil: it made it.
 	Adoption *Adoption `json:"adoption,omitempty"`
 
+	// PastShapes are the shapes that the machine had, or may have had, during HCP's latest changes,
+	// oldest first. Was holds only one of them, and is kept for releases that do not know this field.
+	PastShapes []WasShaped `json:"past_shapes,omitempty"`
+
 	// Holding is true while the VM holds quota and capacity.
 	Holding bool `json:"holding"`
 	// Runs is true while the VM counts as running against the quota. The store keeps it

@@ -40,7 +40,7 @@ func (a *Actor) onSwept(s sweep) {
 		case a.stale(o.VM, s.moment):
 		default:
 			if at.isOwn(vm, o.Ref) {
-				a.note(o, s.began)
+				a.note(vm, o, s.began)
 			}
 			a.judge(vm, &o, s.began)
 		}
@@ -113,8 +113,9 @@ func wantsReconcile(vm hcp.VM) bool {
 	return vm.DriftsPower() && vm.Reconcile.OfPower() != hcp.DriftReport
 }
 
-// note keeps an observation for the store when it says anything new.
-func (a *Actor) note(o drivers.Observation, at time.Time) {
+// note keeps an observation for the store when it says anything new. Unchanged values are new if
+// the stored row is too old to count as drift of vm, which is the zero value when it was not read.
+func (a *Actor) note(vm hcp.VM, o drivers.Observation, at time.Time) {
 	row := hcp.Observed{VM: o.VM, Cluster: a.id, Power: o.Power, Host: o.Ref.Host, VCPUs: o.VCPUs, MemoryMiB: o.MemoryMiB,
 		DiskGiB: o.DiskGiB, Disks: o.Disks, Addresses: o.Addresses, At: at}
 	old, ok := a.fresh[o.VM]
@@ -123,7 +124,8 @@ func (a *Actor) note(o drivers.Observation, at time.Time) {
 	}
 	same := old
 	same.At = row.At
-	if ok && reflect.DeepEqual(same, row) {
+	if ok && reflect.DeepEqual(same, row) &&
+		slices.Equal(hcp.Known{VM: vm, Observed: &old}.Drift(), hcp.Known{VM: vm, Observed: &row}.Drift()) {
 		return
 	}
 	a.fresh[o.VM] = row
@@ -135,7 +137,7 @@ func (a *Actor) onReported(m reported) {
 		a.sweepSoon() // let go: what it uses is not to be given out again
 		return
 	}
-	a.note(m.obs, a.deps.Clock.Now())
+	a.note(hcp.VM{}, m.obs, a.deps.Clock.Now())
 	if m.obs.Power == hcp.PowerRunning && len(m.obs.Addresses) == 0 {
 		// The guest is coming up: look for its address before the next sweep.
 		vm := m.obs.VM
@@ -183,7 +185,7 @@ func (a *Actor) onLooked(m looked) {
 	if a.stale(m.obs.VM, m.moment) {
 		return
 	}
-	a.note(m.obs, m.began)
+	a.note(m.known.VM, m.obs, m.began)
 	a.judge(m.known.VM, &m.obs, m.began)
 }
 

@@ -2,6 +2,8 @@ package vm
 
 import (
 	"fmt"
+	"slices"
+	"time"
 
 	"github.com/lotuscloud/hcp"
 )
@@ -58,4 +60,37 @@ func (t *turn) revert() (changed bool) {
 	t.enqueue(kind, params)
 	t.startHead()
 	return true
+}
+
+// predatesLastJob reports whether the read behind a notice began before the VM's last job ended. Such a
+// notice may show the machine before or during that job, so it is dropped and the next inventory decides.
+func predatesLastJob(vm *hcp.VM, n Notice) bool {
+	return vm.LastJob != nil && n.At.Before(vm.LastJob.FinishedAt)
+}
+
+// pastShapeRetention is longer than any hypervisor lists a machine with its previous sizes.
+const pastShapeRetention = time.Minute
+
+// notePastShape records that the machine may have had this shape until now. Older entries can expire,
+// because the newest one alone marks every earlier observation as stale.
+func (t *turn) notePastShape(shape hcp.Shape) {
+	vm := &t.st.VM
+	kept := slices.DeleteFunc(slices.Clone(vm.PastShapes), func(p hcp.WasShaped) bool {
+		return p.Shape == shape || t.now.Sub(p.Until) > pastShapeRetention
+	})
+	vm.PastShapes = append(kept, hcp.WasShaped{Shape: shape, Until: t.now})
+}
+
+// noteJobShapes covers jobs that change the machine's sizes without changing the VM's record, such as
+// a resize that was rolled back or a snapshot revert that removed drift.
+func (t *turn) noteJobShapes(job *hcp.Job) {
+	shape := t.st.VM.Shape()
+	switch to := job.Params.Flavor; {
+	case to != nil:
+		shape.VCPUs, shape.MemoryMiB = to.VCPUs, to.MemoryMiB
+		shape.DiskGiB += to.DiskGiB - t.st.VM.Flavor.DiskGiB
+		t.notePastShape(shape)
+	case isVolumeJob(job.Kind):
+		t.notePastShape(shape)
+	}
 }

@@ -106,7 +106,7 @@ func TestWhatWasSeenBeforeAResizeIsNoDrift(t *testing.T) {
 	if drift := (hcp.Known{VM: st.VM, Observed: &old}).Drift(); len(drift) > 0 {
 		t.Errorf("the drift is %+v", drift)
 	}
-	old.DiskGiB = 3
+	old.DiskGiB, old.At = 3, now.Add(2*time.Second)
 	if drift := (hcp.Known{VM: st.VM, Observed: &old}).Drift(); len(drift) != 1 || drift[0].Field != "disk_gib" {
 		t.Errorf("a size that it never had: %+v", drift)
 	}

@@ -150,6 +150,7 @@ func (t *turn) ended(job hcp.Job) {
 			t.st.Attention = append(slices.Clone(t.st.Attention), *old)
 		}
 		t.st.Last = &last
+		t.noteJobShapes(&job)
 		t.st.VM.LastJob = &hcp.LastJob{ID: job.ID, Kind: job.Kind, State: job.State, Error: job.Error, FinishedAt: job.FinishedAt}
 	}
 	t.done = append(t.done, last)

@@ -145,6 +145,7 @@ func (t *turn) shaped() {
 	if t.old.ID == "" || before == vm.Shape() {
 		return
 	}
+	t.notePastShape(before)
 	was := hcp.WasShaped{Shape: before, Until: t.now}
 	if t.old.LastJob != nil {
 		was.After = t.old.LastJob.ID

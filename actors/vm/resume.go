@@ -124,7 +124,7 @@ func (c *Core) Observe(st State, n Notice, now time.Time) Decision {
 		vm.CreateIntent = true // it is seen: until it is gone it is residue, however long that takes
 		t.enqueue(hcp.JobCleanup, hcp.JobParams{})
 		t.startHead()
-	case vm.Lifecycle != hcp.LifecycleActive:
+	case vm.Lifecycle != hcp.LifecycleActive, predatesLastJob(vm, n):
 		return Decision{State: st}
 	case n.Missing:
 		if vm.HasCondition("missing") && vm.Power == hcp.PowerUnknown {
