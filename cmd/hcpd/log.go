@@ -3,9 +3,6 @@ package main
 import (
 	"io"
 	"log/slog"
-	"os"
-
-	"golang.org/x/term"
 
 	"github.com/lotuscloud/hcp/internal/config"
 	"github.com/lotuscloud/hcp/internal/correlate"
@@ -19,8 +16,7 @@ func logger(cfg config.Config, w io.Writer) *slog.Logger {
 		level = slog.LevelInfo
 	}
 	options := &slog.HandlerOptions{Level: level}
-	f, isFile := w.(*os.File)
-	if cfg.LogFormat == "text" || cfg.LogFormat == "auto" && isFile && term.IsTerminal(int(f.Fd())) {
+	if cfg.LogFormat == "text" || cfg.LogFormat == "auto" && isTerminal(w) {
 		return slog.New(correlate.Handler(slog.NewTextHandler(w, options)))
 	}
 	return slog.New(correlate.Handler(slog.NewJSONHandler(w, options)))

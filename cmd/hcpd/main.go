@@ -25,10 +25,19 @@ import (
 var version = "dev"
 
 func main() {
+	var stdout, stderr io.Writer = os.Stdout, os.Stderr
+	flush := func() {}
+	if isDaemon(os.Args[1:]) {
+		output := openDaemonOutput()
+		stdout, stderr, flush = output.stdout, output, output.flush
+	}
+	defer flush() // runs only on a panic, whose last log lines matter most
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
-	err := run(ctx, os.Args[1:], os.Environ(), os.Stdout, os.Stderr)
+	err := run(ctx, os.Args[1:], os.Environ(), stdout, stderr)
 	stop()
-	os.Exit(exit(err, os.Stderr))
+	code := exit(err, stderr)
+	flush()
+	os.Exit(code)
 }
 
 // usageError is wrong input on the command line, in a file or in the environment.

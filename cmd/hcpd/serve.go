@@ -85,9 +85,11 @@ func serve(ctx context.Context, cfg config.Config, stdout, stderr io.Writer) (er
 		p.steady = clock.NewSteady(p.clock)
 		p.clock = p.steady
 	}
+	captureLibraryLogs(stderr, p.log)
 	if err := p.openObserver(ctx); err != nil {
 		return err
 	}
+	watchOutput(stderr, p.log, p.tracer.Reopen)
 	var undo []func()
 	defer func() {
 		for i := len(undo) - 1; i >= 0; i-- {

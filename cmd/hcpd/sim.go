@@ -42,6 +42,8 @@ func runSim(ctx context.Context, args []string, stdout, stderr io.Writer) error 
 	}}
 	cfg.Data = *data
 	cfg.Log = slog.New(slog.NewTextHandler(stderr, &slog.HandlerOptions{Level: slog.LevelWarn}))
+	captureLibraryLogs(stderr, cfg.Log)
+	watchOutput(stderr, slog.New(slog.NewTextHandler(stderr, nil)))
 	return sim.Serve(ctx, cfg)
 }
 

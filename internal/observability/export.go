@@ -5,10 +5,8 @@ import (
 	"encoding/base64"
 	"encoding/hex"
 	"encoding/json"
-	"os"
 	"strconv"
 	"strings"
-	"sync"
 
 	"go.opentelemetry.io/otel/attribute"
 	"go.opentelemetry.io/otel/exporters/otlp/otlptrace"
@@ -21,6 +19,7 @@ import (
 	tracepb "go.opentelemetry.io/proto/otlp/trace/v1"
 
 	"github.com/lotuscloud/hcp"
+	"github.com/lotuscloud/hcp/internal/logio"
 )
 
 // TraceConfig says where spans go.
@@ -33,13 +32,14 @@ type TraceConfig struct {
 // OpenTracer makes the tracer; nil when neither a file nor a collector was named.
 func OpenTracer(ctx context.Context, cfg TraceConfig) (*Tracer, error) {
 	var options []sdk.TracerProviderOption
+	var file *logio.File
 	if cfg.File != "" {
-		f, err := os.OpenFile(cfg.File, os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o600)
-		if err != nil {
+		var err error
+		if file, err = logio.Open(cfg.File, 0o600); err != nil {
 			return nil, hcp.Errorf(hcp.CodeUnavailable, "unwritable", "the file of trace.file, %s, cannot be written", cfg.File).
 				WithHint("name another file, or give this user the right to write there").WithCause(err)
 		}
-		exporter, err := otlptrace.New(ctx, &lines{file: f})
+		exporter, err := otlptrace.New(ctx, &lines{file: file})
 		if err != nil {
 			return nil, err
 		}
@@ -64,7 +64,17 @@ func OpenTracer(ctx context.Context, cfg TraceConfig) (*Tracer, error) {
 	if err != nil {
 		return nil, err
 	}
-	return newTracer(append(options, sdk.WithResource(about), sdk.WithSampler(sampler(cfg.Getenv)))...), nil
+	t := newTracer(append(options, sdk.WithResource(about), sdk.WithSampler(sampler(cfg.Getenv)))...)
+	t.file = file
+	return t, nil
+}
+
+// Reopen reopens the trace file after log rotation. It does nothing if there is no such file.
+func (t *Tracer) Reopen() error {
+	if t == nil || t.file == nil {
+		return nil
+	}
+	return t.file.Reopen()
 }
 
 func hasCollector(env func(string) string) bool {
@@ -95,26 +105,17 @@ func sampler(env func(string) string) sdk.Sampler {
 
 // lines writes each batch as one line of OTLP's JSON, which collectors and the web pages
 // of tracing systems read.
-type lines struct {
-	mu   sync.Mutex
-	file *os.File
-}
+type lines struct{ file *logio.File }
 
 func (*lines) Start(context.Context) error { return nil }
 
-func (l *lines) Stop(context.Context) error {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	return l.file.Close()
-}
+func (l *lines) Stop(context.Context) error { return l.file.Close() }
 
 func (l *lines) UploadTraces(_ context.Context, batch []*tracepb.ResourceSpans) error {
 	line, err := otlpJSON(&tracepb.TracesData{ResourceSpans: batch})
 	if err != nil {
 		return err
 	}
-	l.mu.Lock()
-	defer l.mu.Unlock()
 	_, err = l.file.Write(append(line, '\n'))
 	return err
 }

@@ -16,6 +16,7 @@ import (
 
 	"github.com/lotuscloud/hcp"
 	"github.com/lotuscloud/hcp/internal/correlate"
+	"github.com/lotuscloud/hcp/internal/logio"
 )
 
 // Tracer tells the spans of a call: request, command, job, steps, calls to hypervisors.
@@ -27,6 +28,7 @@ import (
 type Tracer struct {
 	provider *sdk.TracerProvider
 	tracer   trace.Tracer
+	file     *logio.File // nil without a trace file
 }
 
 func newTracer(options ...sdk.TracerProviderOption) *Tracer {

@@ -1,0 +1,82 @@
+package logio
+
+import (
+	"bytes"
+	"context"
+	"io"
+	"sync/atomic"
+)
+
+// queueLength is how many writes a Queue holds while its destination is stalled.
+const queueLength = 8192
+
+// Queue is a writer that never blocks and never fails. It passes writes on in order, and drops and
+// counts those that do not fit or that the destination rejects.
+type Queue struct {
+	entries   chan entry
+	dropped   atomic.Int64
+	recovered chan struct{}
+}
+
+// entry is either data to write or a request to be told when everything before it was written.
+type entry struct {
+	data    []byte
+	flushed chan struct{}
+}
+
+// NewQueue returns a Queue that writes to w until ctx ends.
+func NewQueue(ctx context.Context, w io.Writer) *Queue {
+	q := &Queue{entries: make(chan entry, queueLength), recovered: make(chan struct{}, 1)}
+	go func() {
+		for {
+			select {
+			case e := <-q.entries:
+				q.deliver(w, e)
+			case <-ctx.Done():
+				return
+			}
+		}
+	}()
+	return q
+}
+
+func (q *Queue) deliver(w io.Writer, e entry) {
+	if e.flushed != nil {
+		close(e.flushed)
+	} else if _, err := w.Write(e.data); err != nil {
+		q.dropped.Add(1)
+	} else if q.dropped.Load() > 0 && len(q.entries) < queueLength/2 {
+		select {
+		case q.recovered <- struct{}{}:
+		default:
+		}
+	}
+}
+
+func (q *Queue) Write(p []byte) (int, error) {
+	select {
+	case q.entries <- entry{data: bytes.Clone(p)}:
+	default:
+		q.dropped.Add(1)
+	}
+	return len(p), nil
+}
+
+// Recovered receives a value when writes were dropped and the destination accepts data again.
+func (q *Queue) Recovered() <-chan struct{} { return q.recovered }
+
+// TakeDropped returns the number of writes dropped since the previous call.
+func (q *Queue) TakeDropped() int64 { return q.dropped.Swap(0) }
+
+// Flush waits until the writes queued so far have been passed on, or until ctx ends.
+func (q *Queue) Flush(ctx context.Context) {
+	flushed := make(chan struct{})
+	select {
+	case q.entries <- entry{flushed: flushed}:
+	case <-ctx.Done():
+	}
+	select {
+	case <-flushed:
+	case <-ctx.Done():
+	}
+}
