@@ -11,6 +11,7 @@ import (
 	"os"
 
 	"github.com/lotuscloud/hcp"
+	"github.com/lotuscloud/hcp/internal/atomicfile"
 	"github.com/lotuscloud/hcp/persistence"
 )
 
@@ -28,7 +29,7 @@ func (h *heads) append(head hcp.AuditHead) error {
 		return err
 	}
 	if info, err := os.Stat(h.path); err == nil && info.Size() >= headsSize {
-		if err := os.Rename(h.path, h.path+".1"); err != nil {
+		if err := atomicfile.Rotate(h.path, ".1"); err != nil {
 			return err
 		}
 	}
@@ -81,15 +82,19 @@ func (k *Keeper) compare(ctx context.Context) error {
 		k.isChecked = isThere
 		return err
 	}
-	aside := fmt.Sprintf("%s.lost-%d", k.deps.Heads, k.deps.Clock.Now().Unix())
+	target, err := atomicfile.Resolve(k.deps.Heads)
+	if err != nil {
+		return err
+	}
+	suffix := fmt.Sprintf(".lost-%d", k.deps.Clock.Now().Unix())
 	k.deps.Log.Error("the audit log is not the one whose heads this node has kept: it was cut, written anew, or restored from a backup",
-		"seal", head.N, "rows", head.Count, "sealed_at", head.Time, "heads", aside)
+		"seal", head.N, "rows", head.Count, "sealed_at", head.Time, "heads", target+suffix)
 	alert := hcp.Event{ID: hcp.EventID(k.deps.NewID(hcp.KindEvent)), Type: hcp.EventSecurityAlert, Subject: hcp.LRNOf("system", "audit"), Actor: "hcp",
 		Time: k.deps.Clock.Now(), Data: hcp.EventData{Name: "audit log", Reason: "audit_log_cut"}}
 	if err := k.deps.Store.Commit(ctx, persistence.Commit{Events: []hcp.Event{alert}}); err != nil {
 		return err
 	}
-	if err := os.Rename(k.deps.Heads, aside); err != nil {
+	if err := atomicfile.Rotate(target, suffix); err != nil {
 		return err
 	}
 	k.isChecked = true

@@ -7,10 +7,9 @@ import (
 	"fmt"
 	"io"
 	"log/slog"
-	"os"
-	"path/filepath"
 
 	"github.com/lotuscloud/hcp/drivers/sim"
+	"github.com/lotuscloud/hcp/internal/atomicfile"
 )
 
 // runSim is `hcpd sim`: the simulated hypervisor as a process of its own.
@@ -47,18 +46,7 @@ func runSim(ctx context.Context, args []string, stdout, stderr io.Writer) error 
 	return sim.Serve(ctx, cfg)
 }
 
-// writeFile puts the whole content there or nothing, readable by its owner only.
+// writeFile replaces a file that may hold a token.
 func writeFile(path string, content []byte) error {
-	f, err := os.CreateTemp(filepath.Dir(path), filepath.Base(path)+".*")
-	if err != nil {
-		return err
-	}
-	_, err = f.Write(content)
-	if err = errors.Join(err, f.Chmod(0o600), f.Close()); err == nil {
-		err = os.Rename(f.Name(), path)
-	}
-	if err != nil {
-		_ = os.Remove(f.Name())
-	}
-	return err
+	return atomicfile.WriteFile(path, content, atomicfile.NotWorldReadable)
 }

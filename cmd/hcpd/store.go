@@ -35,11 +35,11 @@ func (p *plane) openStore(ctx context.Context) error {
 	}
 	if isNew {
 		// The engine gives its other files the mode of this one.
-		f, err := os.OpenFile(database, os.O_CREATE|os.O_EXCL|os.O_WRONLY, 0o600)
+		f, err := os.OpenFile(database, os.O_CREATE|os.O_WRONLY, 0o600) // O_EXCL would not follow a symbolic link.
 		if err == nil {
 			err = f.Close()
 		}
-		if err != nil && !errors.Is(err, os.ErrExist) {
+		if err != nil {
 			return hcp.Errorf(hcp.CodeUnavailable, "unwritable", "the database %s cannot be made", database).
 				WithHint("give this user the right to write in the data folder").WithCause(err)
 		}

@@ -2,6 +2,7 @@ package secrets
 
 import (
 	"bytes"
+	"crypto/sha256"
 	"errors"
 	"fmt"
 	"io"
@@ -18,6 +19,7 @@ import (
 	"github.com/tink-crypto/tink-go/v2/tink"
 
 	"github.com/lotuscloud/hcp"
+	"github.com/lotuscloud/hcp/internal/atomicfile"
 	"github.com/lotuscloud/hcp/persistence"
 )
 
@@ -32,14 +34,12 @@ type KeyFile struct {
 type keys struct {
 	handle *keyset.Handle
 	aead   tink.AEAD
+	digest [sha256.Size]byte // Of the file, so that an unchanged one is not parsed again.
 }
 
 var _ persistence.Sealer = (*KeyFile)(nil)
 
-const (
-	keyMode    = 0o600
-	maxKeySize = 1 << 20
-)
+const maxKeySize = 1 << 20
 
 // OpenKeyFile reads the keyset at path. With create it makes one when none is
 // there; of several processes that do so at once one wins and all use its key.
@@ -66,13 +66,15 @@ func OpenKeyFile(path string, create bool) (*KeyFile, error) {
 	return k, removeLeftovers(path)
 }
 
-// besideName is what the files are called that become a key file, or did not.
+// besideName is the prefix of the temporary key files that earlier releases wrote.
 const besideName = ".key-"
 
 // removeLeftovers removes what a process that was killed has written beside the key
-// file: it holds whole keysets, also keys that were given up since. Who is writing one
-// now finds it gone, and either the key file in its place or an error.
+// file: it holds whole keysets, also keys that were given up since.
 func removeLeftovers(path string) error {
+	if err := atomicfile.RemoveLeftover(path); err != nil {
+		return trouble("key_leftover", path, "has a temporary copy that cannot be removed", "let the user that runs hcpd write its folder").WithCause(err)
+	}
 	entries, err := os.ReadDir(filepath.Dir(path))
 	for _, e := range entries {
 		if !strings.HasPrefix(e.Name(), besideName) || !e.Type().IsRegular() || e.Name() == filepath.Base(path) {
@@ -99,7 +101,7 @@ func (k *KeyFile) take(raw []byte) error {
 	if err != nil {
 		return trouble("key_damaged", k.path, "holds a keyset of another kind", "restore it from its backup; it must hold AEAD keys")
 	}
-	k.keys.Store(&keys{handle, primitive})
+	k.keys.Store(&keys{handle, primitive, sha256.Sum256(raw)})
 	return nil
 }
 
@@ -143,8 +145,7 @@ func isExposed(info fs.FileInfo, self int) bool {
 	return info.Mode().Perm()&^allowed != 0
 }
 
-// makeKeyFile writes the keyset beside its place, flushed, and links it there: no
-// moment shows half a key or a wrong mode, and whoever was first stays.
+// makeKeyFile creates the key file unless another process has done so first.
 func makeKeyFile(path string) (err error) {
 	defer func() {
 		var own *hcp.Error
@@ -152,52 +153,35 @@ func makeKeyFile(path string) (err error) {
 			err = trouble("key_unreadable", path, "cannot be made", "let the user that runs hcpd write its folder").WithCause(err)
 		}
 	}()
+	file, err := atomicfile.Lock(path)
+	if err != nil {
+		return err
+	}
+	defer file.Unlock()
+	if _, err := os.Stat(file.Path()); !errors.Is(err, fs.ErrNotExist) {
+		return err
+	}
 	handle, err := keyset.NewHandle(aead.AES256GCMKeyTemplate())
 	if err != nil {
 		return err
 	}
-	tmp, err := writeBeside(path, handle)
+	raw, err := encodeKeyset(path, handle)
 	if err != nil {
 		return err
 	}
-	defer func() {
-		if gone := os.Remove(tmp); !errors.Is(gone, fs.ErrNotExist) {
-			err = errors.Join(err, gone)
-		}
-	}()
-	// Somebody who found a key in its place may have removed ours.
-	if err := os.Link(tmp, path); err != nil && !errors.Is(err, fs.ErrExist) && !errors.Is(err, fs.ErrNotExist) {
-		return err
-	}
-	return syncFolder(path)
+	return file.Write(raw, atomicfile.OwnerOnly)
 }
 
-// writeBeside writes the keyset to a flushed file in the folder of path.
-func writeBeside(path string, handle *keyset.Handle) (name string, err error) {
+// encodeKeyset returns the content of the key file at path for a keyset.
+func encodeKeyset(path string, handle *keyset.Handle) ([]byte, error) {
 	var buf bytes.Buffer
 	if err := insecurecleartextkeyset.Write(handle, keyset.NewJSONWriter(&buf)); err != nil {
-		return "", err
+		return nil, err
 	}
 	if buf.Len() > maxKeySize {
-		return "", trouble("key_full", path, "would be larger than hcpd reads", "give up the old keys first: hcpctl system rotate-key --forget")
+		return nil, trouble("key_full", path, "would be larger than hcpd reads", "give up the old keys first: hcpctl system rotate-key --forget")
 	}
-	tmp, err := os.CreateTemp(filepath.Dir(path), besideName+"*") // mode 0600 by contract
-	if err != nil {
-		return "", err
-	}
-	_, err = tmp.Write(buf.Bytes())
-	if err = errors.Join(err, tmp.Chmod(keyMode), tmp.Sync(), tmp.Close()); err != nil {
-		return "", errors.Join(err, os.Remove(tmp.Name()))
-	}
-	return tmp.Name(), nil
-}
-
-func syncFolder(path string) error {
-	dir, err := os.Open(filepath.Dir(path))
-	if err != nil {
-		return err
-	}
-	return errors.Join(dir.Sync(), dir.Close())
+	return buf.Bytes(), nil
 }
 
 func trouble(reason, path, what, hint string) *hcp.Error {

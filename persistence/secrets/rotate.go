@@ -2,14 +2,17 @@ package secrets
 
 import (
 	"context"
+	"crypto/sha256"
 	"errors"
-	"os"
+	"io/fs"
+	"slices"
 	"strconv"
 
 	"github.com/tink-crypto/tink-go/v2/aead"
 	"github.com/tink-crypto/tink-go/v2/keyset"
 
 	"github.com/lotuscloud/hcp"
+	"github.com/lotuscloud/hcp/internal/atomicfile"
 )
 
 // ID names the key that the file seals with now.
@@ -29,7 +32,7 @@ func (k *KeyFile) Unwrap(_ context.Context, wrapped hcp.Sealed, place string) ([
 // Rotate adds a fresh key to the file and seals with it from now on. The old ones
 // stay: what they sealed still opens.
 func (k *KeyFile) Rotate(context.Context) error {
-	return k.rewrite(func(m *keyset.Manager) error {
+	return k.rewrite(func(m *keyset.Manager, _ []uint32) error {
 		id, err := m.Add(aead.AES256GCMKeyTemplate())
 		if err != nil {
 			return err
@@ -44,9 +47,9 @@ func (k *KeyFile) Forget(context.Context) error {
 	if len(info.GetKeyInfo()) == 1 {
 		return nil
 	}
-	return k.rewrite(func(m *keyset.Manager) (err error) {
+	return k.rewrite(func(m *keyset.Manager, stored []uint32) (err error) {
 		for _, key := range info.GetKeyInfo() {
-			if key.GetKeyId() != info.GetPrimaryKeyId() {
+			if key.GetKeyId() != info.GetPrimaryKeyId() && slices.Contains(stored, key.GetKeyId()) {
 				err = errors.Join(err, m.Delete(key.GetKeyId()))
 			}
 		}
@@ -54,34 +57,61 @@ func (k *KeyFile) Forget(context.Context) error {
 	})
 }
 
-// rewrite puts a changed keyset in the place of the file, whole or not at all.
-func (k *KeyFile) rewrite(change func(*keyset.Manager) error) error {
-	m := keyset.NewManagerFromHandle(k.keys.Load().handle)
-	if err := change(m); err != nil {
-		return hcp.Errorf(hcp.CodeInternal, "key_change", "the keys of %s could not be changed", k.path)
-	}
-	handle, err := m.Handle()
+// rewrite changes the keyset in the file, which another node that shares the file may have changed since k read it.
+func (k *KeyFile) rewrite(change func(m *keyset.Manager, stored []uint32) error) error {
+	unwritable := trouble("key_unreadable", k.path, "cannot be replaced", "let the user that runs hcpd write its folder")
+	file, err := atomicfile.Lock(k.path)
 	if err != nil {
-		return hcp.Errorf(hcp.CodeInternal, "key_change", "the keys of %s could not be changed", k.path)
+		return unwritable.WithCause(err)
 	}
-	tmp, err := writeBeside(k.path, handle)
-	if own, is := errors.AsType[*hcp.Error](err); is {
-		return own
-	}
-	if err == nil {
-		if err = os.Rename(tmp, k.path); err != nil {
-			err = errors.Join(err, os.Remove(tmp))
-		}
-	}
-	if err == nil {
-		err = syncFolder(k.path)
-	}
-	if err != nil {
-		return trouble("key_unreadable", k.path, "cannot be replaced", "let the user that runs hcpd write its folder").WithCause(err)
-	}
-	raw, err := read(k.path)
+	defer file.Unlock()
+	handle, err := k.currentKeyset()
 	if err != nil {
 		return err
 	}
+	m := keyset.NewManagerFromHandle(handle)
+	if err = change(m, keyIDs(handle)); err == nil {
+		handle, err = m.Handle()
+	}
+	if err != nil {
+		return hcp.Errorf(hcp.CodeInternal, "key_change", "the keys of %s could not be changed", k.path)
+	}
+	raw, err := encodeKeyset(k.path, handle)
+	if err != nil {
+		return err
+	}
+	if err := file.Write(raw, atomicfile.OwnerOnly); err != nil {
+		return unwritable.WithCause(err)
+	}
 	return k.take(raw)
+}
+
+func keyIDs(handle *keyset.Handle) (ids []uint32) {
+	for _, key := range handle.KeysetInfo().GetKeyInfo() {
+		ids = append(ids, key.GetKeyId())
+	}
+	return ids
+}
+
+// currentKeyset returns the keyset in the file. If the file is missing, it returns the one in memory. It refuses
+// a file without the key in use, because taking that keyset would make the stored secrets unreadable.
+func (k *KeyFile) currentKeyset() (*keyset.Handle, error) {
+	inUse := k.keys.Load()
+	raw, err := read(k.path)
+	if errors.Is(err, fs.ErrNotExist) || sha256.Sum256(raw) == inUse.digest {
+		return inUse.handle, nil
+	}
+	stored := &KeyFile{path: k.path}
+	if err == nil {
+		err = stored.take(raw)
+	}
+	if err != nil {
+		return nil, err
+	}
+	handle := stored.keys.Load().handle
+	if slices.Contains(keyIDs(handle), inUse.handle.KeysetInfo().GetPrimaryKeyId()) {
+		return handle, nil
+	}
+	return nil, trouble("key_damaged", k.path, "no longer holds the key that this node uses",
+		"restore the file, or restart hcpd if the file was replaced on purpose")
 }

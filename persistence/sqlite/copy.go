@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/lotuscloud/hcp"
+	"github.com/lotuscloud/hcp/internal/atomicfile"
 	"github.com/lotuscloud/hcp/persistence"
 	"github.com/lotuscloud/hcp/persistence/backup"
 	"github.com/lotuscloud/hcp/persistence/sqlstore"
@@ -64,11 +65,18 @@ func NewStage(path string, mayReplace bool) (*Stage, error) {
 	if err != nil {
 		return nil, unavailable("unwritable", "the path of the database is not valid", err)
 	}
-	lock, err := lockFile(path + ".lock")
+	target, err := resolveDatabase(path)
 	if err != nil {
 		return nil, err
 	}
-	s := &Stage{path: path, folder: filepath.Join(filepath.Dir(path), stageFolder), lock: lock}
+	lock, err := lockDatabase(path, target)
+	if err != nil {
+		return nil, err
+	}
+	s := &Stage{path: target, folder: filepath.Join(filepath.Dir(target), stageFolder), lock: lock}
+	if _, err := os.Readlink(path); err == nil {
+		s.folder = target + "." + stageFolder // The directory of a link's target may hold other data.
+	}
 	if s.isTaken() && !mayReplace {
 		lock.release()
 		return nil, hcp.Errorf(hcp.CodeConflict, "store_not_empty", "there is a database %s already", path).
@@ -175,7 +183,7 @@ func (s *Stage) Swap(ctx context.Context, now time.Time) (aside string, err erro
 			return aside, unavailable("unwritable", fmt.Sprintf("%s cannot be removed", s.path+suffix), err)
 		}
 	}
-	if err := errors.Join(os.Rename(s.file(), s.path), flushFile(filepath.Dir(s.path))); err != nil {
+	if err := atomicfile.Replace(s.path, s.file()); err != nil {
 		return aside, unavailable("unwritable", fmt.Sprintf("the database %s cannot be put in its place", s.path), err)
 	}
 	return aside, nil

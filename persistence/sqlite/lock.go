@@ -12,6 +12,8 @@ import (
 	"syscall"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/lotuscloud/hcp/internal/atomicfile"
 )
 
 // fileLock keeps a second process off the database. SQLite would let it in, and
@@ -21,12 +23,43 @@ import (
 type fileLock struct {
 	f    *os.File
 	mark atomic.Int64
+	// link is the lock beside a symbolic link to the database, if it was opened through one.
+	link *fileLock
 }
 
 const (
 	pidWidth = 32 // bytes at the start of the file, padded with spaces
 	markAt   = pidWidth
 )
+
+// resolveDatabase returns the file that path stands for.
+func resolveDatabase(path string) (string, error) {
+	target, err := atomicfile.Resolve(path)
+	if err != nil {
+		return "", unavailable("unwritable", fmt.Sprintf("the database %s cannot be reached", path), err).
+			WithHint("check the path's symbolic links and permissions")
+	}
+	return target, nil
+}
+
+// lockDatabase locks the database at target, which is what path resolves to. If path is a symbolic link, the
+// lock beside the link is taken too: earlier releases take only that one, and keep their watermark in it.
+func lockDatabase(path, target string) (*fileLock, error) {
+	l, err := lockFile(target + ".lock")
+	if err != nil {
+		return nil, err
+	}
+	beside, _ := os.Stat(path + ".lock")
+	if held, err := l.f.Stat(); err == nil && os.SameFile(held, beside) {
+		return l, nil
+	}
+	if l.link, err = lockFile(path + ".lock"); err != nil {
+		l.release()
+		return nil, err
+	}
+	l.mark.Store(max(l.watermark(), l.link.watermark()))
+	return l, nil
+}
 
 func lockFile(path string) (*fileLock, error) {
 	f, err := os.OpenFile(path, os.O_RDWR|os.O_CREATE, 0o600)
@@ -80,11 +113,19 @@ func (l *fileLock) advance(pos int64) {
 	var b [8]byte
 	binary.LittleEndian.PutUint64(b[:], uint64(pos))
 	_, _ = l.f.WriteAt(b[:], markAt) // a lost note only makes a restore harder to notice
+	if l.link != nil {
+		l.link.advance(pos)
+	}
 }
 
 // release gives the lock back; the file stays, or a third process could lock a
 // file that is no longer there.
-func (l *fileLock) release() { _ = l.f.Close() }
+func (l *fileLock) release() {
+	_ = l.f.Close()
+	if l.link != nil {
+		l.link.release()
+	}
+}
 
 // identityOf tells a file from its copy.
 func identityOf(path string) (string, error) {

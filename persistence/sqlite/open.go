@@ -60,14 +60,18 @@ func Open(ctx context.Context, cfg Config) (*Store, error) {
 	if err != nil || cfg.Path == "" {
 		return nil, unavailable("unwritable", "the path of the database is not valid", err)
 	}
-	if err := checkPath(path); err != nil {
-		return nil, err
-	}
-	lock, err := lockFile(path + ".lock")
+	target, err := resolveDatabase(path)
 	if err != nil {
 		return nil, err
 	}
-	s, err := open(ctx, path, cfg, lock)
+	if err := checkPath(target); err != nil {
+		return nil, err
+	}
+	lock, err := lockDatabase(path, target)
+	if err != nil {
+		return nil, err
+	}
+	s, err := open(ctx, target, cfg, lock)
 	if err != nil {
 		lock.release()
 		return nil, err

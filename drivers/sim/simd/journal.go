@@ -12,6 +12,7 @@ import (
 	"syscall"
 
 	"github.com/lotuscloud/hcp/drivers/sim/world"
+	"github.com/lotuscloud/hcp/internal/atomicfile"
 )
 
 // compactAt is how large a journal may grow beside a smaller snapshot.
@@ -183,29 +184,30 @@ func (j *journal) append(r *world.Record, w *world.World) error {
 // journal. Until the rename the old pair counts, after it the new one.
 func (j *journal) compact(w *world.World) error {
 	next := j.gen + 1
-	tmp, err := os.OpenFile(j.snapshotPath()+".new", os.O_CREATE|os.O_TRUNC|os.O_WRONLY, 0o600)
+	snapshot, err := atomicfile.Lock(j.snapshotPath())
 	if err != nil {
 		return fmt.Errorf("write a snapshot: %w", err)
 	}
-	defer tmp.Close()
-	counted := &counter{w: bufio.NewWriterSize(tmp, 1<<16)}
-	enc := json.NewEncoder(counted)
-	if err := enc.Encode(header{format, next}); err != nil {
-		return fmt.Errorf("write a snapshot: %w", err)
-	}
-	if err := w.Snapshot(func(r *world.Record) error { return enc.Encode(r) }); err != nil {
-		return fmt.Errorf("write a snapshot: %w", err)
-	}
-	if err := counted.w.Flush(); err != nil {
-		return fmt.Errorf("write a snapshot: %w", err)
-	}
+	defer snapshot.Unlock()
 	fresh, err := os.OpenFile(j.journalPath(next), os.O_CREATE|os.O_TRUNC|os.O_RDWR, 0o600)
 	if err != nil {
 		return fmt.Errorf("start a journal: %w", err)
 	}
-	if err := os.Rename(tmp.Name(), j.snapshotPath()); err != nil {
+	counted := &counter{}
+	err = snapshot.Stream(atomicfile.AnyMode, func(file io.Writer) error {
+		counted.w = bufio.NewWriterSize(file, 1<<16)
+		enc := json.NewEncoder(counted)
+		if err := enc.Encode(header{format, next}); err != nil {
+			return err
+		}
+		if err := w.Snapshot(func(r *world.Record) error { return enc.Encode(r) }); err != nil {
+			return err
+		}
+		return counted.w.Flush()
+	})
+	if err != nil {
 		_ = fresh.Close()
-		return fmt.Errorf("put a snapshot in place: %w", err)
+		return fmt.Errorf("write a snapshot: %w", err)
 	}
 	if j.file != nil {
 		_ = j.file.Close()

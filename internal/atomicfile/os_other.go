@@ -1,0 +1,16 @@
+//go:build !unix
+
+package atomicfile
+
+import (
+	"io/fs"
+	"os"
+)
+
+const noFollow = 0
+
+// copyOwner does nothing, because a new file inherits the access control list of its directory.
+func copyOwner(*os.File, fs.FileInfo) bool { return true }
+
+// syncDir does nothing, because Windows cannot flush a directory.
+func syncDir(string) error { return nil }
