@@ -11,6 +11,8 @@ import (
 	"path/filepath"
 	"runtime"
 	"time"
+
+	"github.com/lotuscloud/hcp/internal/atomicfile"
 )
 
 // completionFresh is how long an answer serves the next press of Tab.
@@ -95,13 +97,8 @@ func (c *completionCache) keep(file string, whole []byte) {
 			os.Remove(filepath.Join(c.dir, e.Name()))
 		}
 	}
-	tmp, err := os.CreateTemp(c.dir, "new-*")
-	if err != nil {
-		return
-	}
-	_, err = tmp.Write(whole)
-	now := c.a.clock.Now() // the clock that its age is told by
-	if tmp.Close() != nil || err != nil || os.Chtimes(tmp.Name(), now, now) != nil || os.Rename(tmp.Name(), file) != nil {
-		os.Remove(tmp.Name())
+	if atomicfile.WriteFile(file, whole, atomicfile.OwnerOnly) == nil {
+		now := c.a.clock.Now() // the clock that its age is told by
+		_ = os.Chtimes(file, now, now)
 	}
 }

@@ -12,6 +12,8 @@ import (
 	"slices"
 
 	"github.com/goccy/go-yaml"
+	"golang.org/x/text/encoding/unicode"
+	"golang.org/x/text/transform"
 
 	"github.com/lotuscloud/hcp"
 	"github.com/lotuscloud/hcp/internal/yamltext"
@@ -89,8 +91,12 @@ func (c *configFile) put(x contextConfig) {
 		*old = x
 		return
 	}
-	c.Contexts = append(c.Contexts, x)
-	slices.SortFunc(c.Contexts, func(a, b contextConfig) int { return compareStrings(a.Name, b.Name) })
+	// A sorted list stays sorted, and any other keeps its order.
+	at := len(c.Contexts)
+	for at > 0 && compareStrings(c.Contexts[at-1].Name, x.Name) > 0 {
+		at--
+	}
+	c.Contexts = slices.Insert(c.Contexts, at, x)
 }
 
 func (c *configFile) remove(name string) {
@@ -104,10 +110,7 @@ func (c *configFile) remove(name string) {
 }
 
 func (c *configFile) rename(from, to string) {
-	x := *c.find(from)
-	c.Contexts = slices.DeleteFunc(c.Contexts, func(x contextConfig) bool { return x.Name == from })
-	x.Name = to
-	c.put(x)
+	c.find(from).Name = to
 	for _, p := range []*string{&c.Current, &c.Previous} {
 		if *p == from {
 			*p = to
@@ -142,25 +145,47 @@ func (a *app) loadConfig() (*configFile, error) {
 	if err != nil {
 		return &configFile{}, nil // without a home there is no configuration; keeping one says so
 	}
-	b, err := readWhole(path)
-	switch {
-	case errors.Is(err, fs.ErrNotExist) || err == nil && len(bytes.TrimSpace(b)) == 0:
-		return &configFile{}, nil
-	case err != nil:
-		return nil, usage("config_unreadable", "the configuration file cannot be read: %v", err)
+	c, _, err := readConfig(path)
+	if err == nil {
+		a.warnIfReadableByOthers(path, c)
 	}
+	return c, err
+}
+
+// readConfig returns the configuration in a file, and the file's text.
+func readConfig(path string) (*configFile, []byte, error) {
+	text, err := readText(path)
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return nil, nil, usage("config_unreadable", "the configuration file cannot be read: %v", err)
+	}
+	c, err := parseConfig(text)
+	if err != nil {
+		return nil, nil, usage("config_invalid", "the configuration file %s is not valid: %s", path, firstLine(yaml.FormatError(err, false, false)))
+	}
+	return c, text, nil
+}
+
+func parseConfig(text []byte) (*configFile, error) {
 	var c configFile
-	if err := yaml.UnmarshalWithOptions(b, &c, yaml.Strict()); err != nil {
-		return nil, usage("config_invalid", "the configuration file %s is not valid: %s", path, firstLine(yaml.FormatError(err, false, false)))
+	if len(bytes.TrimSpace(text)) == 0 {
+		return &c, nil
 	}
-	a.warnIfReadableByOthers(path, &c)
-	return &c, nil
+	return &c, yaml.UnmarshalWithOptions(text, &c, yaml.Strict())
+}
+
+// readText reads a text file as UTF-8. Windows tools write a byte order mark, and some write UTF-16.
+func readText(path string) ([]byte, error) {
+	b, err := readWhole(path)
+	if err != nil {
+		return nil, err
+	}
+	b, _, err = transform.Bytes(unicode.BOMOverride(transform.Nop), b)
+	return b, err
 }
 
 func (a *app) warnIfReadableByOthers(path string, c *configFile) {
-	holdsToken := slices.ContainsFunc(c.Contexts, func(x contextConfig) bool { return x.Token != "" })
 	info, err := os.Stat(path)
-	if err != nil || !holdsToken || runtime.GOOS == "windows" || info.Mode().Perm()&0o077 == 0 {
+	if err != nil || !c.holdsToken() || runtime.GOOS == "windows" || info.Mode().Perm()&0o077 == 0 {
 		return
 	}
 	a.warn(fmt.Sprintf("%s holds a token and others can read it; protect it with: chmod 600 %s", path, shellQuote(path)))
@@ -184,36 +209,6 @@ func (c *configFile) text() ([]byte, error) {
 		return nil, err
 	}
 	return yamltext.FromJSON(b)
-}
-
-// saveConfig replaces the file whole, so that a crash leaves the old one.
-func (a *app) saveConfig(c *configFile) error {
-	path, err := a.configPath()
-	if err != nil {
-		return err
-	}
-	b, err := c.text()
-	if err != nil {
-		return err
-	}
-	dir := filepath.Dir(path)
-	if err := os.MkdirAll(dir, 0o700); err != nil {
-		return cannotSave(err)
-	}
-	tmp, err := os.CreateTemp(dir, ".config-*") // made with mode 0600
-	if err != nil {
-		return cannotSave(err)
-	}
-	_, err = tmp.Write(b)
-	err = errors.Join(err, tmp.Sync(), tmp.Close())
-	if err == nil {
-		err = os.Rename(tmp.Name(), path)
-	}
-	if err != nil {
-		os.Remove(tmp.Name())
-		return cannotSave(err)
-	}
-	return nil
 }
 
 func cannotSave(err error) error {

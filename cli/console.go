@@ -16,6 +16,7 @@ import (
 	"github.com/lotuscloud/hcp"
 	"github.com/lotuscloud/hcp/api/client"
 	v1 "github.com/lotuscloud/hcp/api/v1"
+	"github.com/lotuscloud/hcp/internal/atomicfile"
 )
 
 var consoleListing = listing[v1.ConsoleSession]{
@@ -135,17 +136,15 @@ func (a *app) openBrowser(url string) bool {
 		return false
 	}
 	page := filepath.Join(xdg.CacheHome, "hcpctl", "console.html")
-	if os.MkdirAll(filepath.Dir(page), 0o700) != nil || os.Remove(page) != nil && !isAbsent(page) {
+	if os.MkdirAll(filepath.Dir(page), 0o700) != nil {
 		return false
 	}
 	content := fmt.Sprintf("<!doctype html><meta name=referrer content=no-referrer><meta http-equiv=refresh content=\"0;url=%s\">", html.EscapeString(url))
-	if os.WriteFile(page, []byte(content), 0o600) != nil {
+	if atomicfile.WriteFile(page, []byte(content), atomicfile.OwnerOnly) != nil {
 		return false
 	}
 	return exec.Command(path, append(args, page)...).Run() == nil
 }
-
-func isAbsent(path string) bool { _, err := os.Stat(path); return os.IsNotExist(err) }
 
 func (a *app) consoleCommands() *cobra.Command {
 	list := &cobra.Command{

@@ -81,41 +81,40 @@ func (a *app) contextAdd() *cobra.Command {
 	colour := cmd.Flags().String("colour", "", "colour of its name in questions: "+strings.Join(colourNames(), ", "))
 	a.completeFlag(cmd, "colour", func(context.Context, string) ([]string, error) { return colourNames(), nil })
 	cmd.RunE = func(_ *cobra.Command, args []string) error {
-		c, err := a.loadConfig()
-		if err != nil {
-			return err
-		}
 		if *colour != "" && tagColours[*colour] == plain {
 			return usage("invalid_flag", "--colour is one of %s, not %q", strings.Join(colourNames(), ", "), *colour)
 		}
 		x := contextConfig{Name: args[0], Server: a.global.server, Project: a.global.project, TokenFile: absolute(a.global.tokenFile), Sim: *sim, CAFile: absolute(a.global.caFile)}
-		if old := c.find(x.Name); old != nil {
-			x = mergeContext(*old, x)
-		}
-		if a.given("read-only") {
-			x.ReadOnly = *readOnly
-		}
-		if a.given("protected") {
-			x.Protected = *protected
-		}
-		if a.given("colour") {
-			x.Colour = *colour
-		}
-		if x.Server == "" {
-			x.Server = a.pick("", a.env[envServer], defaultServer)
-		}
-		if x.Project == "" {
-			x.Project = a.env[envProject]
-		}
-		x.Server = canonicalServer(x.Server)
-		if err := checkServer(x.Server, "the context", a); err != nil {
-			return err
-		}
-		c.put(x)
-		if !*noUse {
-			c.use(x.Name)
-		}
-		if err := a.saveConfig(c); err != nil {
+		c, err := a.updateConfig(func(c *configFile) error {
+			if old := c.find(x.Name); old != nil {
+				x = mergeContext(*old, x)
+			}
+			if a.given("read-only") {
+				x.ReadOnly = *readOnly
+			}
+			if a.given("protected") {
+				x.Protected = *protected
+			}
+			if a.given("colour") {
+				x.Colour = *colour
+			}
+			if x.Server == "" {
+				x.Server = a.pick("", a.env[envServer], defaultServer)
+			}
+			if x.Project == "" {
+				x.Project = a.env[envProject]
+			}
+			x.Server = canonicalServer(x.Server)
+			if err := checkServer(x.Server, "the context", a); err != nil {
+				return err
+			}
+			c.put(x)
+			if !*noUse {
+				c.use(x.Name)
+			}
+			return nil
+		})
+		if err != nil {
 			return err
 		}
 		return showOne(a, contextListing, viewOfContext(c, x))
@@ -182,25 +181,23 @@ func (a *app) contextUse() *cobra.Command {
 		Example:           examples(example{"by name", "context use prod"}, example{"back to the one before", "context use -"}),
 		ValidArgsFunction: a.completeContexts,
 		RunE: func(_ *cobra.Command, args []string) error {
-			c, err := a.loadConfig()
+			name := args[0]
+			c, err := a.updateConfig(func(c *configFile) error {
+				if name == "-" {
+					if name = c.Previous; name == "" {
+						return usage("no_previous_context", "there is no context before this one").withTry(a.commandLine("context", "list"))
+					}
+				}
+				if c.find(name) == nil {
+					return noContext(a, c, name, "")
+				}
+				c.use(name)
+				return nil
+			})
 			if err != nil {
 				return err
 			}
-			name := args[0]
-			if name == "-" {
-				if name = c.Previous; name == "" {
-					return usage("no_previous_context", "there is no context before this one").withTry(a.commandLine("context", "list"))
-				}
-			}
-			x := c.find(name)
-			if x == nil {
-				return noContext(a, c, name, "")
-			}
-			c.use(name)
-			if err := a.saveConfig(c); err != nil {
-				return err
-			}
-			return showOne(a, contextListing, viewOfContext(c, *x))
+			return showOne(a, contextListing, viewOfContext(c, *c.find(name)))
 		},
 	}
 }
@@ -242,20 +239,19 @@ func (a *app) contextRename() *cobra.Command {
 		Example:           examples(example{"one context", "context rename dev laptop"}, example{"as JSON", "context rename dev laptop -o json"}),
 		ValidArgsFunction: a.completeContexts,
 		RunE: func(_ *cobra.Command, args []string) error {
-			c, err := a.loadConfig()
+			c, err := a.updateConfig(func(c *configFile) error {
+				switch {
+				case c.find(args[0]) == nil:
+					return noContext(a, c, args[0], "")
+				case c.find(args[1]) != nil:
+					f := usage("name_taken", "there is a context %q already; nothing was done", args[1])
+					f.Code, f.Exit = "CONFLICT", 0
+					return f.withTry(a.commandLine("context", "list"))
+				}
+				c.rename(args[0], args[1])
+				return nil
+			})
 			if err != nil {
-				return err
-			}
-			switch {
-			case c.find(args[0]) == nil:
-				return noContext(a, c, args[0], "")
-			case c.find(args[1]) != nil:
-				f := usage("name_taken", "there is a context %q already; nothing was done", args[1])
-				f.Code, f.Exit = "CONFLICT", 0
-				return f.withTry(a.commandLine("context", "list"))
-			}
-			c.rename(args[0], args[1])
-			if err := a.saveConfig(c); err != nil {
 				return err
 			}
 			return showOne(a, contextListing, viewOfContext(c, *c.find(args[1])))
@@ -283,8 +279,11 @@ func (a *app) contextDelete() *cobra.Command {
 		if err := a.confirm(*yes, "context delete", args, "context", "The token it holds goes too."); err != nil {
 			return err
 		}
-		c.remove(args[0])
-		if err := a.saveConfig(c); err != nil {
+		_, err = a.updateConfig(func(c *configFile) error {
+			c.remove(args[0])
+			return nil
+		})
+		if err != nil {
 			return err
 		}
 		return showOne(a, contextListing, view)

@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"context"
 	"strings"
 
@@ -31,7 +32,11 @@ func (a *app) loginCommand() *cobra.Command {
 		if *tokenStdin && *keyStdin {
 			return usage("invalid_flag", "--token-stdin and --access-key-stdin exclude each other")
 		}
-		x, c, err := a.loginContext()
+		c, err := a.loadConfig()
+		if err != nil {
+			return err
+		}
+		x, err := a.loginContext(c, cmp.Or(a.global.context, a.env[envContext], c.Current, "default"))
 		if err != nil {
 			return err
 		}
@@ -48,7 +53,7 @@ func (a *app) loginCommand() *cobra.Command {
 		if err != nil {
 			return err
 		}
-		return a.login(cmd.Context(), c, x, token, *noCheck)
+		return a.login(cmd.Context(), x, token, *noCheck)
 	}
 	return cmd
 }
@@ -86,17 +91,7 @@ func (a *app) exchangeKey(ctx context.Context) (secret, error) {
 }
 
 // loginContext is the context that a token is kept in.
-func (a *app) loginContext() (contextConfig, *configFile, error) {
-	c, err := a.loadConfig()
-	if err != nil {
-		return contextConfig{}, nil, err
-	}
-	name := a.global.context
-	for _, n := range []string{a.env[envContext], c.Current, "default"} {
-		if name == "" {
-			name = n
-		}
-	}
+func (a *app) loginContext(c *configFile, name string) (contextConfig, error) {
 	x := contextConfig{Name: name}
 	if old := c.find(name); old != nil {
 		x = *old
@@ -107,26 +102,36 @@ func (a *app) loginContext() (contextConfig, *configFile, error) {
 		x.Server = defaultServer
 	}
 	x.Name, x.Server = name, canonicalServer(x.Server)
-	return x, c, checkServer(x.Server, "the context "+name, a)
+	return x, checkServer(x.Server, "the context "+name, a)
 }
 
-func (a *app) login(ctx context.Context, c *configFile, x contextConfig, token secret, noCheck bool) error {
-	x.Token, x.TokenFile, x.Scope = token, "", ""
+func (a *app) login(ctx context.Context, x contextConfig, token secret, noCheck bool) error {
 	a.known.token = token
-	me := v1.WhoAmI{Projects: []v1.ProjectAccess{}, Roles: []string{}}
+	var me v1.WhoAmI
 	if !noCheck {
 		var err error
 		if me, err = a.me(ctx); err != nil {
 			return a.about("", "", "").failed(err)
 		}
-		x.Scope = me.Scope
+	}
+	c, err := a.updateConfig(func(c *configFile) (err error) {
+		// Another command may have changed the context while the user signed in.
+		if x, err = a.loginContext(c, x.Name); err != nil {
+			return err
+		}
+		if !sameServer(x.Server, a.known.server) {
+			return &failure{Code: hcp.CodeConflict, Reason: "context_changed", Hint: "check the context, then sign in again", Try: a.commandLine("context", "list"),
+				Message: "the context " + x.Name + " was removed or given another server during sign-in; the token was not saved"}
+		}
+		x.Token, x.TokenFile, x.Scope = token, "", me.Scope
 		if x.Project == "" && len(me.Projects) == 1 {
 			x.Project = me.Projects[0].Name
 		}
-	}
-	c.put(x)
-	c.use(x.Name)
-	if err := a.saveConfig(c); err != nil {
+		c.put(x)
+		c.use(x.Name)
+		return nil
+	})
+	if err != nil {
 		return err
 	}
 	a.note("Signed in to %s as the context %s.", x.Server, x.Name)
@@ -150,15 +155,8 @@ func (a *app) logoutCommand() *cobra.Command {
 			if err := client.SignOut(cmd.Context()); err != nil && !hcp.IsCode(err, hcp.CodeUnauthorized) {
 				return a.about("", "", "").failed(err)
 			}
-			c, err := a.loadConfig()
-			if err != nil {
+			if err := a.forgetToken(t); err != nil {
 				return err
-			}
-			if x := c.find(t.context); x != nil && x.Token == t.token && x.Token != "" {
-				x.Token, x.Scope = "", ""
-				if err := a.saveConfig(c); err != nil {
-					return err
-				}
 			}
 			if a.isForPeople() {
 				a.note("Signed out of %s.", t.server)
@@ -167,6 +165,26 @@ func (a *app) logoutCommand() *cobra.Command {
 			return a.printDocument(map[string]any{"server": t.server, "signed_out": true})
 		},
 	}
+}
+
+// forgetToken removes the target's token from its context. If the context does not hold that token, the
+// configuration file need not be writable.
+func (a *app) forgetToken(t target) error {
+	holds := func(c *configFile) bool {
+		x := c.find(t.context)
+		return x != nil && x.Token == t.token
+	}
+	c, err := a.loadConfig()
+	if err != nil || !holds(c) {
+		return err
+	}
+	_, err = a.updateConfig(func(c *configFile) error {
+		if x := c.find(t.context); holds(c) {
+			x.Token, x.Scope = "", ""
+		}
+		return nil
+	})
+	return err
 }
 
 // me asks the server who the token is.

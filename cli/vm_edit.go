@@ -14,6 +14,7 @@ import (
 
 	"github.com/lotuscloud/hcp"
 	"github.com/lotuscloud/hcp/cli/manifest"
+	"github.com/lotuscloud/hcp/internal/atomicfile"
 )
 
 const editLong = `Change a virtual machine as text: its name, labels, description, protection, expiry, flavor,
@@ -125,7 +126,7 @@ func (d *draft) edit(head string, text []byte, before manifest.Document) (*manif
 	}
 	for wrong := ""; ; {
 		shown := append([]byte(head+wrong), text...)
-		if err := d.write(shown); err != nil {
+		if err := atomicfile.WriteFile(d.path, shown, atomicfile.OwnerOnly); err != nil {
 			return nil, usage("unwritable", "%s cannot be written: %v", d.path, err)
 		}
 		if err := d.open(); err != nil {
@@ -146,15 +147,6 @@ func (d *draft) edit(head string, text []byte, before manifest.Document) (*manif
 		}
 		text, wrong = withoutHead(after), "#\n# This is not right yet: "+strings.ReplaceAll(err.Error(), "\n", "\n#   ")+"\n"
 	}
-}
-
-// write replaces the file whole: what a person has typed is not lost to a full disk.
-func (d *draft) write(text []byte) error {
-	next := d.path + ".next"
-	if err := os.WriteFile(next, text, 0o600); err != nil {
-		return errors.Join(err, os.Remove(next))
-	}
-	return os.Rename(next, d.path)
 }
 
 // withoutHead is a text without the remarks that it begins with.
