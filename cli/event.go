@@ -65,9 +65,16 @@ func (a *app) eventWatch() *cobra.Command {
 		if err != nil {
 			return err
 		}
+		show, err := newStream(a, eventListing)
+		if err != nil {
+			return err
+		}
+		if a.isForPeople() && len(a.global.columns) == 0 {
+			show = func(events ...v1.Event) error { return a.printEvent(events[0]) }
+		}
 		seen := 0
 		err = stream(cmd.Context(), w, func(r client.Received) error {
-			if err := a.printEvent(r.Event); err != nil {
+			if err := show(r.Event); err != nil {
 				return err
 			}
 			if seen++; *count > 0 && seen >= *count {
@@ -82,20 +89,6 @@ func (a *app) eventWatch() *cobra.Command {
 
 // printEvent writes one event at once: nobody waits for a table to be complete.
 func (a *app) printEvent(e v1.Event) error {
-	switch a.global.output {
-	case formatJSON, formatJSONLines:
-		return printLines(a, []v1.Event{e})
-	case formatYAML:
-		if err := a.write([]byte("---\n")); err != nil {
-			return err
-		}
-		return a.printYAML(e)
-	case formatName:
-		return a.write([]byte(string(e.ID) + "\n"))
-	}
-	if !a.isForPeople() {
-		return showOne(a, eventListing, e)
-	}
 	name := e.Data.Name
 	if name == "" {
 		name = e.Subject
@@ -208,7 +201,10 @@ func (a *app) watchVMs(ctx context.Context, selection client.ListVMs, limit int)
 	if err != nil {
 		return err
 	}
-	show := watchedRows(a, vmListing)
+	show, err := watchedRows(a, vmListing)
+	if err != nil {
+		return err
+	}
 	showList := sync.OnceValue(func() error {
 		items, err := collect(p.AllVMs(ctx, selection), limit)
 		if err != nil {

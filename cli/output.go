@@ -109,7 +109,7 @@ func printItems[T any](a *app, l listing[T], items []T) error {
 	case formatName:
 		return printNames(a, l, items)
 	case formatCSV:
-		return printCSV(a, l, items)
+		return printCSV(a, l, items, !a.global.noHeaders)
 	case formatColumns:
 		return printShapedColumns(a, items)
 	}
@@ -216,21 +216,29 @@ func encodeJSON(v any, indent string) ([]byte, error) {
 
 // printYAML goes by way of JSON, so that both have the same names and values.
 func (a *app) printYAML(v any) error {
-	values, err := a.queried(v)
+	text, err := a.yamlText(v)
 	if err != nil {
 		return err
+	}
+	return a.write(text)
+}
+
+func (a *app) yamlText(v any) ([]byte, error) {
+	values, err := a.queried(v)
+	if err != nil {
+		return nil, err
 	}
 	texts := make([][]byte, len(values))
 	for i, v := range values {
 		b, err := encodeJSON(v, "")
 		if err != nil {
-			return err
+			return nil, err
 		}
 		if texts[i], err = yamltext.FromJSON(b); err != nil {
-			return err
+			return nil, err
 		}
 	}
-	return a.write(yamltext.Join(texts))
+	return yamltext.Join(texts), nil
 }
 
 func printNames[T any](a *app, l listing[T], items []T) error {

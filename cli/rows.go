@@ -115,10 +115,10 @@ func sortItems[T any](a *app, l listing[T], items []T) ([]T, error) {
 func (a *app) inFull() *app { return &app{clock: a.clock, global: globalFlags{output: formatWide}} }
 
 // printCSV prints every column, also those of -o wide.
-func printCSV[T any](a *app, l listing[T], items []T) error {
+func printCSV[T any](a *app, l listing[T], items []T, withHeadings bool) error {
 	var b bytes.Buffer
 	w := csv.NewWriter(&b)
-	if !a.global.noHeaders {
+	if withHeadings {
 		w.Write(headings(l)) // a bytes.Buffer takes all
 	}
 	for _, it := range items {
@@ -133,12 +133,20 @@ func printCSV[T any](a *app, l listing[T], items []T) error {
 }
 
 func printShapedColumns[T any](a *app, items []T) error {
+	documents, err := genericItems(items)
+	if err != nil {
+		return err
+	}
+	return printTable(a, shapedListing(a.shape.columns), documents)
+}
+
+func genericItems[T any](items []T) ([]any, error) {
 	documents := make([]any, len(items))
 	for i, it := range items {
 		var err error
 		if documents[i], err = generic(it); err != nil {
-			return err
+			return nil, err
 		}
 	}
-	return printTable(a, shapedListing(a.shape.columns), documents)
+	return documents, nil
 }

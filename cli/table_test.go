@@ -16,7 +16,7 @@ func TestRowsThatComeLaterStandBelowTheirHead(t *testing.T) {
 		var out bytes.Buffer
 		a := newApp(program{env: environment{}, clock: stillClock{}, term: terminal{out: isTerminal, width: 100, noColor: true}, io: Stdio{Out: &out, Err: &out}})
 		a.global.output = formatTable
-		show := watchedRows(a, vmListing)
+		show, _ := watchedRows(a, vmListing)
 		vm := func(name string, state hcp.State, ip string) hcp.VMView {
 			v := hcp.VMView{Name: name, State: state, Zone: "local", CreatedAt: testNow.Add(-time.Hour)}
 			if ip != "" {

@@ -28,12 +28,10 @@ type watched[T any] struct {
 }
 
 // watchedRows prints things as they come: in a table that goes on, or one by one.
-func watchedRows[T any](a *app, l listing[T]) func(kind string, items ...T) error {
-	rows := newTable(a, l, true)
+func watchedRows[T any](a *app, l listing[T]) (func(kind string, items ...T) error, error) {
+	stream, err := newStream(a, l)
 	return func(kind string, items ...T) error {
 		switch a.global.output {
-		case formatTable, formatWide:
-			return rows.print(items)
 		case formatJSON, formatJSONLines, formatJQ:
 			lines := make([]watched[T], 0, len(items))
 			for _, v := range items {
@@ -41,13 +39,8 @@ func watchedRows[T any](a *app, l listing[T]) func(kind string, items ...T) erro
 			}
 			return printLines(a, lines)
 		}
-		for _, v := range items {
-			if err := showOne(a, l, v); err != nil {
-				return err
-			}
-		}
-		return nil
-	}
+		return stream(items...)
+	}, err
 }
 
 // watchList shows a list, then what becomes different in it, until Ctrl-C.
@@ -59,7 +52,11 @@ func watchList[T any](ctx context.Context, a *app, noun string, l listing[T], re
 		}
 		l = chosen
 	}
-	show, seen := watchedRows(a, l), map[string]sight[T]{}
+	show, err := watchedRows(a, l)
+	if err != nil {
+		return err
+	}
+	seen := map[string]sight[T]{}
 	for kind := "initial"; ; kind = "changed" {
 		page, err := read(ctx)
 		switch {
