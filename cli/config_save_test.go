@@ -183,6 +183,7 @@ func TestUnusualConfigFilesAreSaved(t *testing.T) {
 	for _, text := range []string{
 		"# Keep me.", "# Keep me.\n{}\n", "# Keep me.\n---\ncurrent: \"\"\n", "contexts: # Keep me.\n", "contexts: [] # Keep me.\n",
 		"\ufeff# Keep me.\ncontexts:\n- name: a\n", "\xff\xfe#\x00 \x00K\x00e\x00e\x00p\x00 \x00m\x00e\x00.\x00\n\x00",
+		"# Keep me.\rcontexts:\r- name: a\r", "# Keep me.\u2028\u2028\ncontexts:\n- name: a\n",
 		"{\"contexts\": [{\"name\": \"a\"}]} # Keep me.\n",
 		"contexts:\n- name: a # Keep me.\n  project: &p shop\n- name: b\n  project: *p\n",
 	} {

@@ -25,6 +25,9 @@ type configEditor struct {
 // editConfigText applies the difference between two configurations to the text of the first. It reports false if
 // the result would not read back as after.
 func editConfigText(text []byte, before, after *configFile) ([]byte, bool) {
+	if strings.ContainsAny(string(text), "\u0085\u2028\u2029") {
+		return nil, false // The parser counts these as line breaks, so its line numbers would be wrong.
+	}
 	var doc, from, to yaml.Node
 	fromText, fromErr := before.text()
 	toText, toErr := after.text()
@@ -172,9 +175,6 @@ func (e *configEditor) cutLine(n, column int) {
 }
 
 func (e *configEditor) splitLine(n, column int) (prefix, comment string) {
-	if n >= len(e.lines) { // The parser counts other line separators too.
-		return "", ""
-	}
 	line := []rune(e.lines[n])
 	return string(line[:min(column-1, len(line))]), commentOf(e.lines[n])
 }
@@ -200,8 +200,8 @@ func (e *configEditor) commentIndent(n int) int {
 // numberedLines returns the lines of a text without their endings, starting at index 1.
 func numberedLines(text []byte) []string {
 	lines := []string{""}
-	for line := range strings.Lines(string(text)) {
-		lines = append(lines, strings.TrimRight(line, "\r\n"))
+	for line := range strings.Lines(strings.NewReplacer("\r\n", "\n", "\r", "\n").Replace(string(text))) {
+		lines = append(lines, strings.TrimSuffix(line, "\n"))
 	}
 	return lines
 }
