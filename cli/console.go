@@ -90,7 +90,7 @@ func (a *app) vmConsole() *cobra.Command {
 		case *file != "":
 			return a.about("vm", args[0], "console").ended(a.forViewer(cmd.Context(), p, con, args[0], *file))
 		case isLine && !*isWeb && a.global.output == formatTable:
-			return a.about("vm", args[0], "console").ended(a.attach(cmd.Context(), p, con))
+			return a.about("vm", args[0], "console").ended(a.attach(cmd.Context(), p, con, args[0]))
 		case a.global.output == formatTable && a.term.out && a.openBrowser(con.URL):
 			a.note("The %s of %s opens in your browser.", con.Type, args[0])
 			return nil

@@ -26,10 +26,10 @@ const leaveKey = 0x1d
 
 // attach joins this terminal and a serial line, until one of them ends. What comes from no
 // terminal is sent as it is, and its end does not end the line: a script reads on.
-func (a *app) attach(ctx context.Context, p *client.Project, con v1.Console) error {
+func (a *app) attach(ctx context.Context, p *client.Project, con v1.Console, vm string) error {
 	ctx, leave := context.WithCancel(ctx)
 	defer leave()
-	line, err := p.DialConsole(context.WithoutCancel(ctx), con) // so that the server hears why it ends
+	line, err := a.dialSerial(ctx, p, con, vm)
 	if err != nil {
 		return err
 	}

@@ -148,6 +148,7 @@ func (a *app) logoutCommand() *cobra.Command {
 			if err != nil {
 				return err
 			}
+			t.source = nil // If this token is no longer valid, its replacement must not be revoked instead.
 			client, err := a.connect(t)
 			if err != nil {
 				return err

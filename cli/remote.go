@@ -52,6 +52,9 @@ func (a *app) connect(t target) (*client.Client, error) {
 	if a.around != nil {
 		opts = append(opts, client.WithTransport(a.around))
 	}
+	if t.source != nil { // Last, so that the other transports see every attempt with its token.
+		opts = append(opts, client.WithTransport(t.source.transport))
+	}
 	return client.New(t.server, t.token.reveal(), opts...)
 }
 

@@ -18,7 +18,8 @@ type target struct {
 	serverVia string // "--server", "HCP_SERVER", "the context dev", "the default"
 	token     secret
 	tokenVia  string
-	scope     hcp.Scope // of a context's token, when known
+	source    *tokenSource // Nil if the token cannot be read again.
+	scope     hcp.Scope    // of a context's token, when known
 	project   string
 	context   string
 	caFile    string
@@ -109,11 +110,13 @@ func (a *app) chooseServer(t *target, x contextConfig) {
 // chooseToken never sends a context's token to another server than the context's.
 func (a *app) chooseToken(t *target, x contextConfig) error {
 	fromFile := func(name, via string) error {
-		b, err := readWhole(name)
+		name = a.expandHome(name)
+		token, err := readTokenFile(name)
 		if err != nil {
 			return usage("token_file_unreadable", "the token file of %s cannot be read: %v", via, err)
 		}
-		t.token, t.tokenVia = secret(strings.TrimSpace(string(b))), via
+		t.token, t.tokenVia = token, via
+		t.source = a.newTokenSource(token, name, func() secret { return rereadTokenFile(name) })
 		if t.token == "" {
 			return usage("token_file_empty", "the token file of %s, %s, is empty", via, name)
 		}
@@ -130,8 +133,13 @@ func (a *app) chooseToken(t *target, x contextConfig) error {
 		return fromFile(a.env[envTokenFile], envTokenFile)
 	case useContext && x.Token != "":
 		t.token, t.tokenVia, t.scope = x.Token, "the context "+x.Name, x.Scope
+		t.source = a.contextTokenSource(t.token, x)
 	case useContext && x.TokenFile != "":
-		return fromFile(x.TokenFile, "the context "+x.Name)
+		err := fromFile(x.TokenFile, "the context "+x.Name)
+		if source := a.contextTokenSource(t.token, x); source != nil {
+			t.source = source // A later login replaces the context's token file with a token.
+		}
+		return err
 	}
 	if strings.ContainsFunc(string(t.token), isControl) {
 		return usage("invalid_token", "the token of %s holds a line break or control character; it must be one line", t.tokenVia)

@@ -20,11 +20,13 @@ type Source struct {
 	project *client.Project
 	ops     *client.Ops // nil with a tenant's token
 	names   names
+	// loaded signals that a view was read, which shows that the token is valid.
+	loaded chan struct{}
 }
 
 // NewSource asks nobody yet.
 func NewSource(c *client.Client, project string, isOps bool) *Source {
-	s := &Source{client: c, project: c.Project(project)}
+	s := &Source{client: c, project: c.Project(project), loaded: make(chan struct{}, 1)}
 	if isOps {
 		s.ops = c.Ops()
 	}
@@ -40,7 +42,14 @@ func (s *Source) Load(ctx context.Context, v *View, q Query, token string) (Page
 		return Page{}, hcp.Errorf(hcp.CodeForbidden, "wrong_scope", "%s are shown with %s token only", v.Name, whose).
 			WithHint("choose another context with :ctx NAME")
 	}
-	return v.load(ctx, s, q, token)
+	page, err := v.load(ctx, s, q, token)
+	if err == nil {
+		select {
+		case s.loaded <- struct{}{}:
+		default:
+		}
+	}
+	return page, err
 }
 
 // Identity is who looks, and what they may do.

@@ -50,8 +50,19 @@ func (s *Source) Watch(ctx context.Context, clk clock.Clock, tell func(any)) {
 		}
 		trouble := TroubleOf(err)
 		if trouble == nil || trouble.Code != "CURSOR_EXPIRED" {
+			select {
+			case <-s.loaded: // A view that loaded earlier says nothing about the token now.
+			default:
+			}
 			tell(Link{Ended: true, Trouble: trouble})
-			return
+			if trouble == nil || trouble.Code != "UNAUTHORIZED" {
+				return
+			}
+			select {
+			case <-s.loaded: // The user has signed in again.
+			case <-ctx.Done():
+				return
+			}
 		}
 		cursor = "" // what was missed is read from the lists: they follow a link that comes back
 	}
