@@ -2,6 +2,8 @@ package cli
 
 import (
 	"context"
+	"crypto/sha1"
+	"encoding/base64"
 	"fmt"
 	"io"
 	"net/http"
@@ -11,8 +13,6 @@ import (
 	"strings"
 	"sync"
 	"testing"
-
-	"github.com/coder/websocket"
 
 	"github.com/lotuscloud/hcp"
 	v1 "github.com/lotuscloud/hcp/api/v1"
@@ -167,6 +167,23 @@ func TestRenewalNeverMisusesAToken(t *testing.T) {
 	}
 }
 
+// sendAndCloseWebSocket responds with one short message and a close frame (RFC 6455). The WebSocket library may
+// not be imported in this package.
+func sendAndCloseWebSocket(t *testing.T, w http.ResponseWriter, r *http.Request, message, reason string) {
+	t.Helper()
+	conn, _, err := http.NewResponseController(w).Hijack()
+	if err != nil {
+		t.Error(err)
+		return
+	}
+	defer conn.Close()
+	accept := sha1.Sum([]byte(r.Header.Get("Sec-WebSocket-Key") + "258EAFA5-E914-47DA-95CA-C5AB0DC85B11"))
+	fmt.Fprintf(conn, "HTTP/1.1 101 Switching Protocols\r\nUpgrade: websocket\r\nConnection: Upgrade\r\nSec-WebSocket-Accept: %s\r\n\r\n",
+		base64.StdEncoding.EncodeToString(accept[:]))
+	fmt.Fprintf(conn, "\x82%c%s\x88%c\x03\xf0%s", len(message), message, 2+len(reason), reason)
+	_, _ = io.Copy(io.Discard, conn)
+}
+
 // S7: a serial console ended when its token was revoked, although the token file held a new one.
 func TestSerialConsoleReconnectsWithARenewedToken(t *testing.T) {
 	t.Parallel()
@@ -175,13 +192,7 @@ func TestSerialConsoleReconnectsWithARenewedToken(t *testing.T) {
 			answer(w, http.StatusCreated, v1.Console{ID: hcp.ConsoleID(strings.TrimPrefix(r.Header.Get("Authorization"), "Bearer ")), Token: "x"})
 			return
 		}
-		conn, err := websocket.Accept(w, r, nil)
-		if err != nil {
-			t.Error(err)
-			return
-		}
-		_ = conn.Write(r.Context(), websocket.MessageBinary, []byte(filepath.Base(r.URL.Path)+"\n"))
-		_ = conn.Close(websocket.StatusPolicyViolation, string(hcp.ConsoleRevoked)+": the token was revoked")
+		sendAndCloseWebSocket(t, w, r, filepath.Base(r.URL.Path)+"\n", string(hcp.ConsoleRevoked)+": the token was revoked")
 	})
 	r, _ := runWithTokenFile(t, s)
 	r.hcpctl("vm", "console", "web-1", "--type", "serial").expect(t, hcp.ExitNotAllowed, "old\nnew\n", "revoked")
