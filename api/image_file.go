@@ -4,6 +4,7 @@ import (
 	"errors"
 	"io"
 	"net/http"
+	"slices"
 	"strconv"
 
 	"github.com/lotuscloud/hcp"
@@ -84,7 +85,9 @@ func (c *call) orgsNamed(names []string) ([]hcp.OrgID, error) {
 		if err != nil {
 			return nil, err
 		}
-		orgs = append(orgs, o.ID)
+		if !slices.Contains(orgs, o.ID) {
+			orgs = append(orgs, o.ID)
+		}
 	}
 	return orgs, nil
 }

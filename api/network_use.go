@@ -8,6 +8,7 @@ import (
 
 	"github.com/lotuscloud/hcp"
 	v1 "github.com/lotuscloud/hcp/api/v1"
+	"github.com/lotuscloud/hcp/internal/canonical"
 	"github.com/lotuscloud/hcp/persistence"
 )
 
@@ -55,7 +56,7 @@ func (s *Server) freeAddress(c *call) (answer, error) {
 	if err != nil {
 		return answer{}, err
 	}
-	taken, err := s.Store.AddressesOf(c.ctx, r.value.ID, c.params["address"])
+	taken, err := s.Store.AddressesOf(c.ctx, r.value.ID, canonical.IPIn(r.value.CIDR, c.params["address"]))
 	switch {
 	case err != nil:
 		return answer{}, err

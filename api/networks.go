@@ -9,6 +9,7 @@ import (
 	"github.com/lotuscloud/hcp"
 	"github.com/lotuscloud/hcp/api/auth"
 	v1 "github.com/lotuscloud/hcp/api/v1"
+	"github.com/lotuscloud/hcp/internal/canonical"
 	"github.com/lotuscloud/hcp/persistence"
 )
 
@@ -63,13 +64,19 @@ func (s *Server) createNetwork(c *call) (answer, error) {
 	if err != nil {
 		return answer{}, err
 	}
-	n := hcp.Network{ID: id[hcp.NetworkID](s, hcp.KindNetwork), Name: name, Zone: z.ID, CIDR: in.CIDR, Gateway: in.Gateway, DNS: in.DNS,
-		On: map[hcp.ClusterID]string{}, CreatedAt: c.now()}
+	n := hcp.Network{ID: id[hcp.NetworkID](s, hcp.KindNetwork), Name: name, Zone: z.ID, CreatedAt: c.now(),
+		CIDR: canonical.IP(in.CIDR), Gateway: canonical.IP(in.Gateway), On: map[hcp.ClusterID]string{}}
+	for _, server := range in.DNS {
+		n.DNS = append(n.DNS, canonical.IP(server))
+	}
 	clusters := map[hcp.ClusterID]string{}
 	for cluster, there := range in.Clusters {
 		cl, err := c.clusterNamed(cluster)
 		if err != nil {
 			return answer{}, err
+		}
+		if other, repeated := n.On[cl.ID]; repeated && other != there {
+			return answer{}, badField("/clusters", "repeated", "cluster "+cl.Name+" is listed twice with different networks; list it once")
 		}
 		n.On[cl.ID], clusters[cl.ID] = there, cl.Name
 	}
@@ -86,6 +93,7 @@ func (s *Server) createNetwork(c *call) (answer, error) {
 		return answer{}, err
 	}
 	for _, other := range there {
+		other.value.CIDR = canonical.IP(other.value.CIDR) // earlier releases stored it as typed
 		if n.Overlaps(other.value) {
 			return answer{}, hcp.Errorf(hcp.CodeConflict, "overlap", "the network %s is the same one on a cluster and gives out addresses of this range", other.value.Name).
 				WithHint("choose another cidr, or leave it out")
@@ -142,11 +150,18 @@ func (s *Server) checkNetworks(c *call, p *plan) error {
 			return badField("/networks", "repeated", "a VM has one card on each network")
 		}
 	}
-	for name := range p.in.Addresses {
+	addresses := map[string]string{}
+	for name, address := range p.in.Addresses {
+		name = norm.NFC.String(name)
 		if !slices.Contains(names, name) {
 			return badField("/addresses", "unknown_network", "an address is for a network that the VM is not on")
 		}
+		if _, repeated := addresses[name]; repeated {
+			return badField("/addresses", "repeated", "network "+name+" is listed twice; give one address per network")
+		}
+		addresses[name] = address
 	}
+	p.in.Addresses = addresses
 	if len(names) == 0 {
 		return nil
 	}
@@ -163,7 +178,7 @@ func (s *Server) checkNetworks(c *call, p *plan) error {
 			continue
 		}
 		known[n.Name] = true
-		if _, err := n.Card(p.vm.ID, 0, "", p.in.Addresses[n.Name]); err != nil {
+		if _, err := n.Card(p.vm.ID, 0, "", p.addressIn(n)); err != nil {
 			wrong = err // in another zone it may be one of the network
 			continue
 		}
@@ -186,3 +201,6 @@ func (s *Server) checkNetworks(c *call, p *plan) error {
 	}
 	return wrong
 }
+
+// addressIn returns the static IP requested on the network, in the form in which it is reserved there.
+func (p *plan) addressIn(n hcp.Network) string { return canonical.IPIn(n.CIDR, p.in.Addresses[n.Name]) }

@@ -23,6 +23,11 @@ func (s *Server) quotaSubject(c *call) (hcp.QuotaSubject, error) {
 		return hcp.QuotaSubject{Scope: scope, ID: string(p.ID)}, err
 	case hcp.QuotaUser:
 		project, user, found := strings.Cut(value, "/")
+		if hcp.LooksLikeLRN(project) { // an LRN contains one slash itself
+			var id string
+			id, user, found = strings.Cut(user, "/")
+			project += "/" + id
+		}
 		if !found || user == "" {
 			return hcp.QuotaSubject{}, badPath("id", "a user is written project/subject, percent-encoded")
 		}

@@ -32,7 +32,7 @@ func outlookOf(ranked []hcp.Candidate, rejected []hcp.Rejection) v1.Placement {
 func (p *plan) site(at hcp.Candidate) hcp.Site {
 	site := hcp.Site{Cluster: at.Cluster, Pool: at.Member.Pool, Artefact: p.image.Artefacts[at.Cluster], Seat: at.Seat}
 	for i, name := range p.vm.Networks {
-		if card, err := at.Networks[name].Card(p.vm.ID, i, at.Cluster, p.in.Addresses[name]); err == nil && card != nil {
+		if card, err := at.Networks[name].Card(p.vm.ID, i, at.Cluster, p.addressIn(at.Networks[name])); err == nil && card != nil {
 			site.NICs = append(site.NICs, *card)
 		}
 	}

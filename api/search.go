@@ -46,6 +46,10 @@ func (c *call) parseFilter(text string, fields []filter.Field, pointer string) (
 		var err error
 		if t.Kind == filter.Name {
 			t.Text, err = c.idOf(t.Field, t.Text, pointer)
+		} else if t.Field == "id" && hcp.LooksLikeLRN(t.Text) {
+			var lrn hcp.LRN
+			lrn, err = hcp.ParseLRN(t.Text)
+			t.Text, err = lrn.ID, inField(err, pointer)
 		}
 		return t, err
 	})

@@ -6,6 +6,7 @@ import (
 	"golang.org/x/text/unicode/norm"
 
 	"github.com/lotuscloud/hcp"
+	"github.com/lotuscloud/hcp/internal/canonical"
 )
 
 // canonicalize rewrites the document's names and IP addresses in the form that the server stores,
@@ -84,7 +85,7 @@ func canonicalIP(text string) string {
 		return ip.Unmap().String()
 	}
 	if prefix, err := netip.ParsePrefix(text); err == nil {
-		return prefix.String()
+		return canonical.Prefix(prefix).String()
 	}
 	return text
 }

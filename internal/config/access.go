@@ -13,6 +13,8 @@ import (
 	"time"
 
 	"github.com/goccy/go-yaml"
+
+	"github.com/lotuscloud/hcp/internal/canonical"
 )
 
 // Access says who may come in, from where, and how often.
@@ -128,7 +130,7 @@ func prefixes(v string) (out []netip.Prefix, err error) {
 			}
 			p = netip.PrefixFrom(addr, addr.BitLen())
 		}
-		out = append(out, p.Masked())
+		out = append(out, canonical.Prefix(p).Masked())
 	}
 	return out, nil
 }
