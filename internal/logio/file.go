@@ -84,7 +84,7 @@ func (f *File) Reopen() error {
 	if err != nil {
 		return err
 	}
-	defer next.Close()
+	defer func() { _ = next.Close() }()
 	conn, err := f.file.SyscallConn()
 	if err != nil {
 		return err

@@ -66,7 +66,7 @@ func TestFailedReopenKeepsTheCurrentFile(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	defer f.Close()
+	defer func() { _ = f.Close() }()
 	if os.Rename(path, path+".1") != nil || os.Mkdir(path, 0o700) != nil || f.Reopen() == nil {
 		t.Fatal("reopening a directory did not fail")
 	}

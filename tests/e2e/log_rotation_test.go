@@ -156,7 +156,7 @@ func TestFailingLogCollectorDoesNotAffectRequests(t *testing.T) {
 			t.Parallel()
 			collector, output, err := os.Pipe()
 			ok(t, err)
-			defer collector.Close()
+			defer func() { _ = collector.Close() }()
 			switch failure {
 			case "exits":
 				ok(t, collector.Close())
