@@ -107,9 +107,6 @@ func (s *Server) registerCluster(c *call) (answer, error) {
 	cl := hcp.Cluster{ID: id[hcp.ClusterID](s, hcp.KindCluster), Name: name, Driver: in.Driver, Endpoint: in.Endpoint,
 		Options: in.Options, CreatedAt: now, UpdatedAt: now}
 	c.target = hcp.LRNOf("cluster", string(cl.ID))
-	if err := s.refuseDuplicateCluster(c, hcp.Cluster{}, cl, in.Unchecked); err != nil {
-		return answer{}, err
-	}
 	put := hcp.PutCluster{Cluster: cl, Unchecked: in.Unchecked}
 	if put.Credentials, err = s.sealCredentials(cl.ID, in.Credentials, false); err != nil {
 		return answer{}, err
@@ -126,7 +123,7 @@ func (s *Server) updateCluster(c *call) (answer, error) {
 	if err := c.decodeUpdate(&in, v1.UpdateCluster{Options: &cl.Options}); err != nil {
 		return answer{}, err
 	}
-	base := hcp.Cluster{Name: cl.Name, Driver: cl.Driver, Endpoint: cl.Endpoint, Options: cl.Options}
+	base := hcp.Cluster{Name: cl.Name, Endpoint: cl.Endpoint, Options: cl.Options}
 	if in.Name != nil {
 		if cl.Name, err = cleanName(*in.Name); err != nil {
 			return answer{}, err
@@ -140,9 +137,6 @@ func (s *Server) updateCluster(c *call) (answer, error) {
 	}
 	if in.Options != nil {
 		cl.Options = *in.Options
-	}
-	if err := s.refuseDuplicateCluster(c, base, cl, in.Unchecked); err != nil {
-		return answer{}, err
 	}
 	cl.UpdatedAt = c.now()
 	put := hcp.PutCluster{Cluster: cl, Unchecked: in.Unchecked, Base: &base}

@@ -86,9 +86,6 @@ func (s *Server) writeZone(c *call, z hcp.Zone, version int64, event hcp.EventTy
 		z.Members = append(z.Members, hcp.ZoneCluster{Cluster: cl.ID, Pool: m.Pool, Weight: m.Weight, CPURatio: m.CPURatio, MemoryRatio: m.MemoryRatio, Labels: m.Labels})
 	}
 	c.target = target
-	if repeatsMember(z.Members) && !repeatsMember(members) { // a zone that was stored so stays editable
-		return answer{}, badField("/members", "repeated", "a cluster is listed twice with the same pool and labels; list it once")
-	}
 	rec, err := record(persistence.RecordZone, string(z.ID), z.Name, "", version, z)
 	if err != nil {
 		return answer{}, err

@@ -55,12 +55,11 @@ func (w *world) repeat(r api.Route, repeated *world, headers ...string) (got rep
 	a := w.created(name)
 	w.gives(r, name)
 	var cl hcp.ClusterView
-	w.do("POST", "/v1/ops/clusters", w.ops, map[string]any{"name": name, "driver": "sim", "endpoint": "http://" + name}).into(w.t, &cl)
+	w.do("POST", "/v1/ops/clusters", w.ops, map[string]any{"name": name, "driver": "sim", "endpoint": "http://x"}).into(w.t, &cl)
 	target := *repeated
 	target.cluster.ID = cl.ID
 	body := w.validBody(r)
 	if text, is := body.(string); is {
-		text = strings.Replace(text, "http://", "http://"+name+".", 1)
 		body = strings.Replace(strings.Replace(text, `"fresh"`, `"fresh-`+name+`"`, 1), `"new"`, `"new-`+name+`"`, 1)
 	}
 	token := w.token

@@ -88,8 +88,6 @@ func TestOneResourceNamedTwiceCountsOnce(t *testing.T) {
 		fmt.Sprintf(`[%q]`, w.org.ID))
 	w.expect(w.do("POST", "/v1/ops/networks", w.ops, fmt.Sprintf(
 		`{"name":"n","zone":"local","clusters":{%q:"default",%q:"secret-bridge"}}`, w.cluster.Name, w.cluster.ID)), 400, "repeated")
-	w.expect(w.do("POST", "/v1/ops/zones", w.ops, fmt.Sprintf(
-		`{"name":"z","region":"r","members":[{"cluster":%q},{"cluster":%q}]}`, w.cluster.Name, w.cluster.ID)), 400, "repeated")
 
 	vm := w.created("web").Resource
 	var bulk v1.Bulk
@@ -117,19 +115,4 @@ func TestLRNsAreResolved(t *testing.T) {
 	var policy v1.Policy
 	w.do("GET", "/v1/ops/policies/no-giants", w.ops, nil).into(t, &policy)
 	w.expect(w.do("GET", "/v1/ops/policies/"+url.PathEscape(policy.LRN), w.ops, nil), 200)
-}
-
-// S1: a cluster could be registered again under another spelling of its endpoint.
-func TestClusterIsNotRegisteredTwice(t *testing.T) {
-	t.Parallel()
-	w := newWorld(t)
-	const duplicate = "HTTP://Secret-Endpoint:80/"
-	register := func(name, endpoint string, unchecked bool) reply {
-		return w.do("POST", "/v1/ops/clusters", w.ops, v1.RegisterCluster{Name: name, Driver: "sim", Endpoint: endpoint, Unchecked: unchecked})
-	}
-	w.expect(register("second", duplicate, false), 409, "duplicate_cluster", w.cluster.Name)
-	w.expect(register("other", "http://other", false), 201)
-	w.expect(w.do("PATCH", "/v1/ops/clusters/other", w.ops, map[string]any{"endpoint": duplicate}), 409, "duplicate_cluster")
-	w.expect(register("deliberate", duplicate, true), 201)
-	w.expect(w.do("PATCH", "/v1/ops/clusters/deliberate", w.ops, map[string]any{"name": "renamed"}), 200)
 }

@@ -1,8 +1,6 @@
 package manifest
 
 import (
-	"net/netip"
-
 	"golang.org/x/text/unicode/norm"
 
 	"github.com/lotuscloud/hcp"
@@ -26,7 +24,7 @@ func (d *Document) canonicalize() error {
 			return err
 		}
 		for network, ip := range spec.Addresses {
-			if spec.Addresses[network] = canonicalIP(ip); ip == "" {
+			if spec.Addresses[network] = canonical.IP(ip); ip == "" {
 				delete(spec.Addresses, network) // The server reads an empty address as none.
 			}
 		}
@@ -71,21 +69,9 @@ func rekey(field string, m map[string]string) error {
 
 func (n Network) withCanonicalIPs() Network {
 	servers := n.DNS
-	n.CIDR, n.Gateway, n.DNS = canonicalIP(n.CIDR), canonicalIP(n.Gateway), nil
+	n.CIDR, n.Gateway, n.DNS = canonical.IP(n.CIDR), canonical.IP(n.Gateway), nil
 	for _, ip := range servers {
-		n.DNS = append(n.DNS, canonicalIP(ip))
+		n.DNS = append(n.DNS, canonical.IP(ip))
 	}
 	return n
-}
-
-// canonicalIP returns an IP address or CIDR in the form of RFC 5952. Other text is returned
-// unchanged, for the server to reject.
-func canonicalIP(text string) string {
-	if ip, err := netip.ParseAddr(text); err == nil {
-		return ip.Unmap().String()
-	}
-	if prefix, err := netip.ParsePrefix(text); err == nil {
-		return canonical.Prefix(prefix).String()
-	}
-	return text
 }

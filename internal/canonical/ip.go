@@ -1,6 +1,5 @@
-// Package canonical reduces IP addresses and cluster endpoints to one spelling, so that they can be
-// compared. It resolves no host names and validates nothing: text that does not parse is returned
-// unchanged for the caller to reject. Start with IP.
+// Package canonical reduces IP addresses to one spelling, so that they can be compared. It validates
+// nothing: text that does not parse is returned unchanged for the caller to reject. Start with IP.
 package canonical
 
 import "net/netip"

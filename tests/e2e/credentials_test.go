@@ -9,7 +9,6 @@ import (
 	"net/http"
 	"os"
 	"path/filepath"
-	"strings"
 	"testing"
 	"time"
 
@@ -81,7 +80,7 @@ func TestH07_APasswordIsNowhereToBeFound(t *testing.T) {
 	const secret = "S3CR3T-7f21c0de9b"
 	w := system(t, harness.Options{})
 	ok(t, w.Sim.Password(t.Context(), "another"))
-	for i, endpoint := range []string{"http://127.0.0.1:1", aliasOf(w.Ready.SimURL), w.Ready.URL} { // nobody there, wrong password, something else
+	for i, endpoint := range []string{"http://127.0.0.1:1", w.Ready.SimURL, w.Ready.URL} { // nobody there, wrong password, something else
 		for _, unchecked := range []bool{false, true} {
 			body := credentials(secret)
 			body["name"], body["driver"], body["endpoint"], body["unchecked"] = name("lab", i), "sim", endpoint, unchecked
@@ -144,6 +143,3 @@ func TestH07_APasswordIsNowhereToBeFound(t *testing.T) {
 		t.Errorf("%d files and %d bytes of metrics were looked at", files, len(metrics))
 	}
 }
-
-// aliasOf returns another name for a local endpoint, so that registering it again reaches the credential check.
-func aliasOf(endpoint string) string { return strings.Replace(endpoint, "127.0.0.1", "localhost", 1) }

@@ -118,7 +118,7 @@ func TestProxmoxSecretsAreNowhere(t *testing.T) {
 	const inGuest = "S3CR3T-7f21-in-the-guest"
 	w.P.Made(t, "web", harness.With("user_data", "#cloud-config\npassword: "+inGuest+"\n"))
 	const wrong = "S3CR3T-7f21-wrong"
-	endpoint := map[string]any{"name": "other", "driver": "proxmox", "endpoint": aliasOf(w.PVE.URL), "credentials": w.Credentials(wrong)}
+	endpoint := map[string]any{"name": "other", "driver": "proxmox", "endpoint": w.PVE.URL, "credentials": w.Credentials(wrong)}
 	if r := w.Ops.Post("/v1/ops/clusters", "", endpoint); r.Status < 400 {
 		t.Errorf("a wrong token was taken: %s", r)
 	}
