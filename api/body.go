@@ -189,9 +189,5 @@ func (c *call) fingerprint(resolved string) (string, error) {
 		}
 		h.Write(canonical)
 	}
-	sum := hex.EncodeToString(h.Sum(nil))
-	if c.isMergePatch {
-		return mergePatchPrefix + sum, nil
-	}
-	return sum, nil
+	return hex.EncodeToString(h.Sum(nil)), nil
 }

@@ -47,11 +47,7 @@ func (s *Server) replay(c *call) (a answer, replayed bool, err error) {
 // answerFrom is the stored answer, or the refusal of a key that was used for
 // something else.
 func (c *call) answerFrom(rec persistence.IdempotencyRecord) (answer, error) {
-	isLegacy, err := c.isLegacyMergePatch(rec)
-	if err != nil {
-		return answer{}, err
-	}
-	if rec.Fingerprint != c.key.Fingerprint && !isLegacy {
+	if rec.Fingerprint != c.key.Fingerprint {
 		return answer{}, hcp.Errorf(hcp.CodeIdempotencyKeyReused, "idempotency_key_reused", "the idempotency key was used for another request")
 	}
 	a := answer{status: rec.Status, raw: rec.Body, replayed: true}

@@ -11,7 +11,6 @@ import (
 	"github.com/lotuscloud/hcp"
 	"github.com/lotuscloud/hcp/api/wire"
 	"github.com/lotuscloud/hcp/internal/mergepatch"
-	"github.com/lotuscloud/hcp/persistence"
 )
 
 // A merge patch (RFC 7396) is translated here into the plain JSON update with the same effect, so
@@ -136,25 +135,3 @@ func convertJSON(from, to any) error {
 	}
 	return json.Unmarshal(raw, to)
 }
-
-// isLegacyMergePatch reports whether rec may be this very merge patch as stored by a release that left
-// the media type out of the fingerprint. Such a record looks like one of a plain JSON request, so it
-// matches only if an older release can have written it.
-func (c *call) isLegacyMergePatch(rec persistence.IdempotencyRecord) (bool, error) {
-	if !c.isMergePatch || mergePatchPrefix+rec.Fingerprint != c.key.Fingerprint {
-		return false, nil
-	}
-	if rec.CreatedAt.Before(c.s.startedAt) {
-		return true, nil
-	}
-	members, err := c.s.Store.ListMembers(c.ctx)
-	age := c.now().Sub(rec.CreatedAt)
-	return slices.ContainsFunc(members, func(m persistence.Member) bool {
-		uptime := m.RenewedAt.Sub(m.JoinedAt) + m.SinceRenewal
-		return m.Version != c.s.Version || uptime < age
-	}), err
-}
-
-// mergePatchPrefix marks the fingerprint of a merge patch. Plain JSON keeps the unmarked fingerprint,
-// which every release computes.
-const mergePatchPrefix = "merge:"

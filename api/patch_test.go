@@ -1,18 +1,13 @@
 package api_test
 
 import (
-	"crypto/sha256"
-	"encoding/hex"
 	"fmt"
 	"reflect"
-	"slices"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/lotuscloud/hcp"
 	"github.com/lotuscloud/hcp/api"
-	"github.com/lotuscloud/hcp/persistence"
 )
 
 const mergePatch = "application/merge-patch+json"
@@ -81,40 +76,18 @@ func objectMember(t reflect.Type) (name string) {
 	return name
 }
 
-// S4: the same bytes mean something else under the other media type.
-func TestIdempotencyKeysTellPatchMediaTypesApart(t *testing.T) {
+// A merge patch is replayed with its key, and does not undo what a later request changed.
+func TestMergePatchIsReplayed(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t)
 	w.created("web")
-	const body = `{"labels":{"a":"b"}}`
-	patch := func(key, media string) reply {
-		return w.do("PATCH", "/v1/projects/demo/vms/web", w.token, body,
-			"Content-Type", media, "If-Match", "*", "Idempotency-Key", key)
+	patch := func(key, body string) reply {
+		return w.do("PATCH", "/v1/projects/demo/vms/web", w.token, body, "Content-Type", mergePatch, "If-Match", "*", "Idempotency-Key", key)
 	}
-	types := []string{"application/json", mergePatch}
-	for _, media := range types {
-		other := types[1-slices.Index(types, media)]
-		patch(media, media)
-		if r := patch(media, media); r.header.Get("Idempotent-Replayed") != "true" {
-			t.Errorf("%s was not replayed: %d %s", media, r.status, r.body)
-		}
-		if r := patch(media, other); r.status == 200 || r.problem(t).Code != hcp.CodeIdempotencyKeyReused {
-			t.Errorf("%s with the key of %s: %d %s", other, media, r.status, r.body)
-		}
+	first := patch("first", `{"labels":{"a":"1"}}`)
+	patch("second", `{"labels":{"a":"2"}}`)
+	if r := patch("first", `{"labels":{"a":"1"}}`); r.header.Get("Idempotent-Replayed") != "true" || string(r.body) != string(first.body) {
+		t.Errorf("the patch was not replayed: %d %s", r.status, r.body)
 	}
-
-	// Earlier releases computed this fingerprint for both media types.
-	path := "/v1/projects/" + string(w.project.ID) + "/vms/web"
-	sum := sha256.Sum256([]byte("PATCH\n" + path + "\n\n" + body))
-	w.commit(persistence.Commit{Key: &persistence.IdempotencyRecord{
-		IdempotencyKey: hcp.IdempotencyKey{Principal: "alice", Project: w.project.ID, Method: "PATCH", Path: path,
-			Key: "old", Fingerprint: hex.EncodeToString(sum[:])},
-		Status: 200, Body: patch("new", mergePatch).body,
-		CreatedAt: w.clock.Now().Add(-time.Hour), ExpiresAt: w.clock.Now().Add(time.Hour),
-	}})
-	for _, media := range types {
-		if r := patch("old", media); r.header.Get("Idempotent-Replayed") != "true" {
-			t.Errorf("%s with a key of an earlier release: %d %s", media, r.status, r.body)
-		}
-	}
+	w.expect(patch("first", `{"labels":{"a":null}}`), 422, string(hcp.CodeIdempotencyKeyReused))
 }

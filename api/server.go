@@ -57,8 +57,6 @@ type Server struct {
 	calls  context.Context
 	giveUp context.CancelFunc
 
-	startedAt time.Time
-
 	books
 }
 
@@ -88,7 +86,6 @@ func New(ctx context.Context, deps Deps) (*Server, error) {
 	s := &Server{Deps: deps, pages: &wire.Pages{Key: pageKey}, cursors: cursors, feed: feed{log: deps.Store, seal: cursors.Seal}, access: auth.NewAccess(deps.Store, now),
 		limiter: newLimiter(deps.Limits, now), slots: make(chan struct{}, deps.Limits.Streams), silent: silent{clock: deps.Clock},
 		infra: &infra{store: deps.Store, now: now}, drain: drain{begun: make(chan struct{}), streams: map[hurried]struct{}{}}}
-	s.startedAt = now()
 	s.calls, s.giveUp = context.WithCancel(context.Background())
 	s.orgs = newTable[hcp.Org](s, persistence.RecordOrg, "org")
 	s.projects = newTable[hcp.Project](s, persistence.RecordProject, "project")
