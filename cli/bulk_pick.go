@@ -30,9 +30,6 @@ func (a *app) addPickFlags(cmd *cobra.Command) *pickFlags {
 	cmd.Flags().IntVar(&f.max, "max", 0, "if more VMs are meant, do nothing (1 to 200)")
 	byName := cmd.Args
 	cmd.Args = func(cmd *cobra.Command, args []string) error {
-		if err := refuseBlankFlags(cmd, "filter", "retry-failed"); err != nil {
-			return err
-		}
 		switch {
 		case cmd.Flags().Changed("max") && (f.max < 1 || f.max > mostInBulk):
 			return usage("invalid_flag", "--max is 1 to %d", mostInBulk)

@@ -62,6 +62,7 @@ func (a *app) root() *cobra.Command {
 	add("offer", a.placementGroupCommands(), a.reservationCommands(), a.networkCommands())
 	root.SetHelpCommand(a.helpCommand(root))
 	a.addDryRun(root)
+	a.addEmptyCheck(root)
 	return root
 }
 

@@ -3,9 +3,6 @@ package cli
 import (
 	"maps"
 	"slices"
-	"strings"
-
-	"github.com/spf13/cobra"
 
 	"github.com/lotuscloud/hcp/internal/filter"
 )
@@ -22,15 +19,4 @@ func parseSelector(flag string, given []string) (map[string]string, error) {
 		}
 	}
 	return labels, nil
-}
-
-// refuseBlankFlags returns an error if one of the flags is given with a blank value.
-// Ignoring such a flag would select more VMs than the caller meant.
-func refuseBlankFlags(cmd *cobra.Command, names ...string) error {
-	for _, name := range names {
-		if f := cmd.Flags().Lookup(name); f.Changed && strings.TrimSpace(f.Value.String()) == "" {
-			return usage("invalid_flag", "--%s is empty, so nothing was done; give it a value or leave it out (is a shell variable unset?)", name)
-		}
-	}
-	return nil
 }

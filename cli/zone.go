@@ -79,7 +79,7 @@ func parseMember(s string) (m v1.ZoneMember, err error) {
 	if !strings.HasPrefix(rest, "lrn:") {
 		m.Cluster, m.Pool, _ = strings.Cut(rest, ":")
 	}
-	if m.Cluster == "" {
+	if m.Cluster == "" || strings.HasSuffix(strings.TrimSpace(rest), ":") { // An empty pool would mean the whole cluster.
 		return m, usage("invalid_flag", "--cluster is name[:pool][=weight], not %q", s)
 	}
 	return m, nil

@@ -1,0 +1,118 @@
+package cli
+
+import (
+	"slices"
+	"strings"
+)
+
+// This file lists the exemptions from checkEmpty. A command or flag that is not listed
+// rejects empty values.
+
+// readVerbs are read-only under every noun.
+var readVerbs = []string{"list", "get", "describe", "explain", "wait", "watch", "status", "verify", "export"}
+
+// readCommands are the other commands that change neither a server nor the configuration file.
+var readCommands = []string{
+	"auth can-i", "cluster orphans", "completion", "config check", "config path", "config view", "context show", "context test",
+	"diff", "doctor", "help", "job timeline", "network addresses", "policy report", "schema", "sim count", "sim sessions",
+	"support-bundle", "system data-keys", "system freezes", "system nodes", "system store", "token print", "version",
+	"vm history", "whoami", "zone capabilities", "zone capacity",
+}
+
+// optionalEverywhere are flags that never affect what a command acts on.
+var optionalEverywhere = []string{"output", "jq", "columns", "sort", "color", "progress", "ca-file", "idempotency-key"}
+
+// optionalFlags are, by command, the flags whose empty value means "none", "unchanged" or
+// "clear", or selects a default that has no bearing on the target of the command.
+var optionalFlags = map[string][]string{
+	"cluster adopt":          {"description"},
+	"cluster credentials":    {"credentials-file"},
+	"cluster register":       {"credentials-file"},
+	"cluster update":         {"remove-option"},
+	"context add":            {"colour", "sim", "context"},
+	"image artefact":         {"artefact", "file"},
+	"image create":           {"artefact", "cluster", "file", "os", "sha256"},
+	"image import":           {"format", "os", "sha256"},
+	"login":                  {"provider", "token-file"},
+	"network create":         {"cidr", "dns", "gateway"},
+	"policy create":          {"message", "mode"},
+	"policy update":          {"action", "message", "mode"},
+	"query":                  {"data", "if-match"},
+	"quota set":              {"memory-mib", "running-vms", "snapshots", "storage-gib", "vcpus", "vms"},
+	"reservation create":     {"image"},
+	"service-account create": {"scope"},
+	"sim lose-task":          {"when"},
+	"sim oob":                {"id", "marker", "name", "power"},
+	"ui":                     {"replay"},
+	"vm console":             {"type", "viewer"},
+	"vm create":              {"description", "expires", "placement-group", "user-data"},
+	"vm edit":                {"editor"},
+	"vm resize":              {"flavor"},
+	"vm restore":             {"name"},
+	"vm update":              {"description", "expires", "remove-label"},
+	"zone update":            {"name", "region"},
+}
+
+// projectlessVerbs are, by noun, the commands that ignore --project. The commands that create
+// a policy or a role binding are left out, because --project is easily taken for their scope.
+var projectlessVerbs = map[string][]string{
+	"break-glass":     {"open", "close"},
+	"cluster":         {"credentials", "delete", "maintenance", "probe", "register", "update"},
+	"flavor":          {"activate", "create", "delete", "retire", "update"},
+	"group":           {"delete", "set"},
+	"image":           {"activate", "artefact", "create", "delete", "deprecate", "distribute", "import", "retire", "update"},
+	"job":             {"abandon"},
+	"logout":          {""},
+	"network":         {"create", "delete", "free"},
+	"org":             {"create", "delete"},
+	"policy":          {"delete", "update"},
+	"project":         {"create", "delete", "update"},
+	"quota":           {"set"},
+	"role":            {"delete", "set"},
+	"role-binding":    {"delete"},
+	"service-account": {"create", "create-key", "delete", "delete-key"},
+	"system":          {"freeze", "resume", "rotate-data-keys", "rotate-key", "unfreeze"},
+	"user":            {"update"},
+	"zone":            {"create", "delete", "update"},
+}
+
+// isRead reports whether the command line cannot change anything. A dry run counts as a
+// change, so that it fails wherever the real command would.
+func (in invocation) isRead() bool {
+	switch in.command {
+	case "query":
+		method := strings.ToUpper(in.value("method"))
+		return method == "GET" || method == "" && in.value("data") == ""
+	case "ui":
+		return in.value("read-only") == "true" || in.value("replay") != "" && in.value("plain") != "true"
+	}
+	verb := in.command[strings.LastIndex(in.command, " ")+1:]
+	return slices.Contains(readVerbs, verb) || slices.Contains(readCommands, in.command)
+}
+
+// allowsEmpty reports whether an empty value of the flag is harmless on this command line.
+func (a *app) allowsEmpty(in invocation, flag string) bool {
+	noun, verb, _ := strings.Cut(in.command, " ")
+	switch {
+	case slices.Contains(optionalEverywhere, flag), slices.Contains(optionalFlags[in.command], flag):
+		return true
+	case noun == "sim":
+		return flag == "server" || flag == "token-file" || flag == "project"
+	case noun == "context" && slices.Contains([]string{"use", "rename", "delete"}, verb):
+		return slices.Contains([]string{"server", "token-file", "project", "context"}, flag)
+	case in.command == "context add" && (flag == "token-file" || flag == "project" && a.env[envProject] == ""):
+		// A new context has no earlier value that could take the place of the empty one.
+		c, err := a.loadConfig()
+		return err == nil && len(in.args) == 1 && c.find(in.args[0]) == nil
+	case flag == "in-org":
+		return !isBlank(in.value("in-project")) // The narrower scope is named.
+	case flag != "project":
+		return false
+	case in.command == "login":
+		current, _ := a.chosenContext() // login creates a context that does not exist.
+		return current.Project == "" && a.env[envProject] == ""
+	case in.command == "query":
+		return !strings.Contains(strings.Join(in.args, ""), "{project}")
+	}
+	return slices.Contains(projectlessVerbs[noun], verb)
+}
