@@ -79,6 +79,9 @@ func (s *Server) run(c *call) (a answer, err error) {
 	if err := c.readBody(); err != nil {
 		return answer{}, cmp.Or(c.limited, err)
 	}
+	if err := c.refuseEmpty(); err != nil {
+		return answer{}, cmp.Or(c.limited, err)
+	}
 	// Without a scope the call is about its token or key, and not about who it is of:
 	// what was answered to another one is no answer.
 	if c.route.Mutates() && c.route.Scope != "" {
