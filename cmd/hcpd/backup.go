@@ -55,7 +55,7 @@ func runBackup(ctx context.Context, args, environ []string, stdout, stderr io.Wr
 	if !known {
 		return usageError{fmt.Errorf("hcpd backup knows no %q; it knows create, verify and restore", args[0])}
 	}
-	if len(args) < 2 || strings.HasPrefix(args[1], "-") {
+	if len(args) < 2 || args[1] == "" || strings.HasPrefix(args[1], "-") {
 		return usageError{fmt.Errorf("the file is missing; the command is: hcpd backup %s FILE [flags]", args[0])}
 	}
 	flags := slices.DeleteFunc(slices.Clone(args[2:]), func(a string) bool { return a == "--replace" && args[0] == "restore" })
@@ -63,7 +63,8 @@ func runBackup(ctx context.Context, args, environ []string, stdout, stderr io.Wr
 		return usageError{errors.New("the key is never put into a backup: whoever has both can read the credentials of your hypervisors. " +
 			"Copy hcp.key to another place, such as a safe or a password manager; hcpctl system rotate-key makes a new one, which must be copied again")}
 	}
-	cfg, err := load(flags, environ, stderr)
+	nonEmpty := map[string][]string{"create": {"config"}, "restore": {"config", "store"}}
+	cfg, err := load(flags, environ, stderr, nonEmpty[args[0]]...)
 	if err != nil {
 		return err
 	}

@@ -60,7 +60,7 @@ func run(ctx context.Context, args, environ []string, stdout, stderr io.Writer) 
 		case "backup":
 			return runBackup(ctx, args[1:], environ, stdout, stderr)
 		case "restore":
-			cfg, err := load(args[1:], environ, stderr)
+			cfg, err := load(args[1:], environ, stderr, "config", "store")
 			if errors.Is(err, flag.ErrHelp) {
 				usage(stdout)
 				return nil
@@ -79,7 +79,7 @@ func run(ctx context.Context, args, environ []string, stdout, stderr io.Writer) 
 			return runHealth(ctx, args[1:], environ, stdout, stderr)
 		}
 	}
-	cfg, err := load(args, environ, stderr)
+	cfg, err := load(args, environ, stderr, "config")
 	if errors.Is(err, flag.ErrHelp) {
 		usage(stdout)
 		return nil
@@ -90,9 +90,9 @@ func run(ctx context.Context, args, environ []string, stdout, stderr io.Writer) 
 	return serve(ctx, cfg, stdout, stderr)
 }
 
-func load(args, environ []string, stderr io.Writer) (config.Config, error) {
+func load(args, environ []string, stderr io.Writer, nonEmpty ...string) (config.Config, error) {
 	defaults := config.Default(filepath.Join(xdg.DataHome, "hcp"))
-	cfg, err := config.Load(defaults, args, environ, func(w string) { fmt.Fprintln(stderr, "hcpd: warning:", w) })
+	cfg, err := config.Load(defaults, args, environ, func(w string) { fmt.Fprintln(stderr, "hcpd: warning:", w) }, nonEmpty...)
 	if err != nil && !errors.Is(err, flag.ErrHelp) {
 		return cfg, usageError{err}
 	}

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
+	"maps"
 	"os"
 	"slices"
 	"strings"
@@ -21,7 +22,11 @@ var clientEnv = []string{"HCP_SERVER", "HCP_CA_FILE", "HCP_TOKEN", "HCP_TOKEN_FI
 // later wins. warn hears of things that are odd but not wrong. The error is one
 // sentence that names the place, what was wrong and what is right; flag.ErrHelp
 // when help was asked for.
-func Load(defaults Config, args, environ []string, warn func(string)) (Config, error) {
+//
+// nonEmpty lists the keys, or "config", that the command must not take as empty because it
+// would then act on a default location. For these, an empty flag is an error, and so is an
+// empty environment variable that would override a value.
+func Load(defaults Config, args, environ []string, warn func(string), nonEmpty ...string) (Config, error) {
 	c := defaults
 	settings := Settings()
 	flags := flag.NewFlagSet("hcpd", flag.ContinueOnError)
@@ -42,6 +47,9 @@ func Load(defaults Config, args, environ []string, warn func(string)) (Config, e
 	if flags.NArg() > 0 {
 		return c, fmt.Errorf("hcpd knows no command %q; see hcpd --help", flags.Arg(0))
 	}
+	if name := emptyFlag(flags, given, *file, nonEmpty); name != "" {
+		return c, fmt.Errorf("the flag --%s is empty, so nothing was done; give it a value or leave it out (is a shell variable unset?)", name)
+	}
 	env := map[string]string{}
 	for _, kv := range environ {
 		if name, value, ok := strings.Cut(kv, "="); ok && strings.HasPrefix(name, "HCP_") {
@@ -59,6 +67,9 @@ func Load(defaults Config, args, environ []string, warn func(string)) (Config, e
 	}
 	for _, s := range settings {
 		if v, ok := env[s.Env()]; ok && s.Env() != "" {
+			if _, hasFlag := given[s.Key]; v == "" && !hasFlag && s.Value(c) != "" && slices.Contains(nonEmpty, s.Key) {
+				return c, fmt.Errorf("the environment variable %s is empty and would override %s, so nothing was done; give it a value or unset it", s.Env(), s.Key)
+			}
 			if err := s.set(&c, v); err != nil {
 				return c, fmt.Errorf("the environment variable %s is wrong: %w", s.Env(), err)
 			}
@@ -76,6 +87,22 @@ func Load(defaults Config, args, environ []string, warn func(string)) (Config, e
 		}
 	}
 	return c, c.check()
+}
+
+// emptyFlag returns the first of the keys whose flag was given with a blank value, or "".
+func emptyFlag(flags *flag.FlagSet, given map[string]string, file string, keys []string) string {
+	values := maps.Clone(given)
+	flags.Visit(func(f *flag.Flag) {
+		if f.Name == "config" {
+			values[f.Name] = file
+		}
+	})
+	for _, key := range keys {
+		if v, ok := values[key]; ok && strings.TrimSpace(v) == "" {
+			return Setting{Key: key}.Flag()
+		}
+	}
+	return ""
 }
 
 func (c *Config) fromFile(path string, settings []Setting) error {
@@ -169,7 +196,7 @@ func (c *Config) check() error {
 		return errors.New("--libvirt and --sim belong to --dev; without it register clusters with hcpctl cluster register")
 	case strings.TrimSpace(c.Node) == "" || strings.ContainsAny(c.Node, ".*> \t"):
 		return errors.New("node must be a name without dots, blanks and wildcards")
-	case c.Data == "":
+	case strings.TrimSpace(c.Data) == "":
 		return errors.New("data is empty: name a folder")
 	}
 	return c.checkNodes()
