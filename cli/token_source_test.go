@@ -176,11 +176,11 @@ func sendAndCloseWebSocket(t *testing.T, w http.ResponseWriter, r *http.Request,
 		t.Error(err)
 		return
 	}
-	defer conn.Close()
+	defer func() { _ = conn.Close() }()
 	accept := sha1.Sum([]byte(r.Header.Get("Sec-WebSocket-Key") + "258EAFA5-E914-47DA-95CA-C5AB0DC85B11"))
-	fmt.Fprintf(conn, "HTTP/1.1 101 Switching Protocols\r\nUpgrade: websocket\r\nConnection: Upgrade\r\nSec-WebSocket-Accept: %s\r\n\r\n",
+	_, _ = fmt.Fprintf(conn, "HTTP/1.1 101 Switching Protocols\r\nUpgrade: websocket\r\nConnection: Upgrade\r\nSec-WebSocket-Accept: %s\r\n\r\n",
 		base64.StdEncoding.EncodeToString(accept[:]))
-	fmt.Fprintf(conn, "\x82%c%s\x88%c\x03\xf0%s", len(message), message, 2+len(reason), reason)
+	_, _ = fmt.Fprintf(conn, "\x82%c%s\x88%c\x03\xf0%s", len(message), message, 2+len(reason), reason)
 	_, _ = io.Copy(io.Discard, conn)
 }
 

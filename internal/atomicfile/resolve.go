@@ -43,7 +43,7 @@ func Resolve(path string) (string, error) {
 // follow does not clean a path before it has resolved it, because ".." after a link is the parent of its target.
 func follow(path string, links int) (string, error) {
 	target, err := filepath.EvalSymlinks(path)
-	dir, name := filepath.Split(strings.TrimRight(path, "/"+string(filepath.Separator)))
+	dir, name := filepath.Split(strings.TrimRight(filepath.FromSlash(path), string(filepath.Separator)))
 	if !errors.Is(err, fs.ErrNotExist) || name == "" {
 		return target, err
 	}
