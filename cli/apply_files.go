@@ -136,7 +136,7 @@ func (p *plan) place(ctx context.Context) error {
 	return inFiles(append(problems, manifest.Duplicates(p.docs)...))
 }
 
-// emptyScopes refuses documents with an empty project, server or zone, as a template writes them
+// emptyScopes refuses documents with an empty project or server, as a template writes them
 // for an unset variable. The change would go to the default instead of where the caller meant.
 func (p *plan) emptyScopes() error {
 	var problems []manifest.Problem

@@ -25,6 +25,8 @@ var optionalEverywhere = []string{"output", "jq", "columns", "sort", "color", "p
 // optionalFlags are, by command, the flags whose empty value means "none", "unchanged" or
 // "clear", or selects a default that has no bearing on the target of the command.
 var optionalFlags = map[string][]string{
+	"apply":                  {"operator-context"},
+	"delete":                 {"operator-context"},
 	"cluster adopt":          {"description"},
 	"cluster credentials":    {"credentials-file"},
 	"cluster register":       {"credentials-file"},
@@ -32,7 +34,7 @@ var optionalFlags = map[string][]string{
 	"context add":            {"colour", "sim", "context"},
 	"image artefact":         {"artefact", "file"},
 	"image create":           {"artefact", "cluster", "file", "os", "sha256"},
-	"image import":           {"format", "os", "sha256"},
+	"image import":           {"format", "os", "sha256", "version"},
 	"login":                  {"provider", "token-file"},
 	"network create":         {"cidr", "dns", "gateway"},
 	"policy create":          {"message", "mode"},
@@ -42,10 +44,10 @@ var optionalFlags = map[string][]string{
 	"reservation create":     {"image"},
 	"service-account create": {"scope"},
 	"sim lose-task":          {"when"},
-	"sim oob":                {"id", "marker", "name", "power"},
+	"sim oob":                {"host", "id", "image", "marker", "name", "power"},
 	"ui":                     {"replay"},
 	"vm console":             {"type", "viewer"},
-	"vm create":              {"description", "expires", "placement-group", "user-data"},
+	"vm create":              {"description", "expires", "placement-group", "user-data", "zone"},
 	"vm edit":                {"editor"},
 	"vm resize":              {"flavor"},
 	"vm restore":             {"name"},

@@ -36,8 +36,8 @@ const (
 
 func emptyCases() map[string]emptyCase {
 	cases := map[string]emptyCase{
-		"apply":                  {refused: projectFlags + "file operator-context selector", args: "-f -"},
-		"delete":                 {refused: projectFlags + "file operator-context"},
+		"apply":                  {refused: projectFlags + "file selector", harmless: "operator-context", args: "-f -"},
+		"delete":                 {refused: projectFlags + "file", harmless: "operator-context"},
 		"cluster adopt":          {refused: projectFlags + "label name owner zone", harmless: "description"},
 		"cluster credentials":    {refused: serverFlags, harmless: "credentials-file"},
 		"cluster register":       {refused: serverFlags + "driver endpoint option", harmless: "credentials-file"},
@@ -49,7 +49,7 @@ func emptyCases() map[string]emptyCase {
 		"image artefact":         {refused: serverFlags + "cluster", harmless: "artefact file"},
 		"image create":           {refused: serverFlags + "firmware version", harmless: "artefact cluster file os sha256"},
 		"image distribute":       {refused: serverFlags + "cluster"},
-		"image import":           {refused: serverFlags + "cluster firmware name org version", harmless: "format os sha256"},
+		"image import":           {refused: serverFlags + "cluster firmware name org", harmless: "format os sha256 version"},
 		"image update":           {refused: serverFlags + "org os"},
 		"login":                  {refused: "config context server project", harmless: "provider"},
 		"network create":         {refused: serverFlags + "cluster zone", harmless: "cidr dns gateway"},
@@ -64,10 +64,10 @@ func emptyCases() map[string]emptyCase {
 		"role-binding create":    {refused: projectFlags + "in-org in-project"},
 		"service-account create": {refused: serverFlags, harmless: "scope"},
 		"sim lose-task":          {refused: simFlags, harmless: "when", args: "clone"},
-		"sim oob":                {refused: simFlags + "host image", harmless: "id marker name power", args: "create"},
+		"sim oob":                {refused: simFlags, harmless: "host id image marker name power", args: "create"},
 		"ui":                     {refused: projectFlags + "theme", harmless: "replay"},
 		"vm console":             {refused: projectFlags, harmless: "type viewer"},
-		"vm create":              {refused: projectFlags + "flavor image label network place ssh-key zone", harmless: "description expires placement-group user-data"},
+		"vm create":              {refused: projectFlags + "flavor image label network place ssh-key", harmless: "description expires placement-group user-data zone"},
 		"vm edit":                {refused: projectFlags, harmless: "editor", args: "web-1 --yes"},
 		"vm resize":              {refused: projectFlags, harmless: "flavor", args: "web-1 --disk-gib 9"},
 		"vm restore":             {refused: projectFlags, harmless: "name"},

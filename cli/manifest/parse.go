@@ -195,9 +195,10 @@ func parseOne(file string, body ast.Node) (Document, []Problem) {
 // emptyScopes finds the empty scope fields of a document that matches its schema.
 func emptyScopes(document any) (fields []string) {
 	top, _ := document.(map[string]any)
-	for _, path := range [][2]string{{"metadata", "project"}, {"metadata", "server"}, {"spec", "zone"}} {
-		if section, _ := top[path[0]].(map[string]any); section[path[1]] == "" {
-			fields = append(fields, path[0]+"."+path[1])
+	metadata, _ := top["metadata"].(map[string]any)
+	for _, name := range []string{"project", "server"} {
+		if metadata[name] == "" {
+			fields = append(fields, "metadata."+name)
 		}
 	}
 	return fields
