@@ -23,8 +23,9 @@ type tokenSource struct {
 	read  func() secret
 	pause func(context.Context, time.Duration)
 
-	mu    sync.Mutex
-	token secret
+	mu       sync.Mutex
+	token    secret
+	rejected secret // the token of the latest 401
 }
 
 // newTokenSource returns nil unless path is a regular file, because a pipe can be read only once.
@@ -75,6 +76,9 @@ func (s *tokenSource) current() secret {
 
 // renew reads the source again after the server rejected a token, and reports whether there is another to try.
 func (s *tokenSource) renew(ctx context.Context, rejected secret) bool {
+	s.mu.Lock()
+	s.rejected = rejected
+	s.mu.Unlock()
 	for attempt := 0; attempt < tokenReadAttempts && ctx.Err() == nil; attempt++ {
 		if token := s.read(); token != "" && !strings.ContainsFunc(token.reveal(), isControl) {
 			s.mu.Lock()
@@ -85,6 +89,20 @@ func (s *tokenSource) renew(ctx context.Context, rejected secret) bool {
 		s.pause(ctx, tokenReadPause)
 	}
 	return false
+}
+
+// awaitRenewal blocks until the source holds another token than the rejected one. It sends no request,
+// because the server records each rejected token in its audit log.
+func (s *tokenSource) awaitRenewal(ctx context.Context) {
+	s.mu.Lock()
+	rejected := s.rejected
+	s.mu.Unlock()
+	for ctx.Err() == nil {
+		s.pause(ctx, time.Second)
+		if token := s.read(); token != "" && token != rejected {
+			return
+		}
+	}
 }
 
 // transport sends each request with the current token, and repeats it after a 401 if the token has been replaced.

@@ -124,7 +124,11 @@ func (a *app) dashboardAt(context, project string, isReadOnly bool) (tui.Session
 		return tui.Session{}, err
 	}
 	place := model.Place{Server: t.server, Context: t.context, Project: t.project, Contexts: config.names(), IsReadOnly: isReadOnly || t.isReadOnly, IsProtected: t.isProtected, HasConsole: a.isCommand("vm", "console")}
-	return tui.Session{Source: data.NewSource(c, t.project, t.isOps()), Place: place}, nil
+	source := data.NewSource(c, t.project, t.isOps())
+	if t.source != nil {
+		source.AwaitToken = t.source.awaitRenewal
+	}
+	return tui.Session{Source: source, Place: place}, nil
 }
 
 // self is hcpctl with other arguments, at the place that the dashboard shows. Tokens

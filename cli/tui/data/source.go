@@ -20,13 +20,14 @@ type Source struct {
 	project *client.Project
 	ops     *client.Ops // nil with a tenant's token
 	names   names
-	// loaded signals that a view was read, which shows that the token is valid.
-	loaded chan struct{}
+
+	// AwaitToken, if set, blocks until a rejected token has been replaced or ctx ends.
+	AwaitToken func(ctx context.Context)
 }
 
 // NewSource asks nobody yet.
 func NewSource(c *client.Client, project string, isOps bool) *Source {
-	s := &Source{client: c, project: c.Project(project), loaded: make(chan struct{}, 1)}
+	s := &Source{client: c, project: c.Project(project)}
 	if isOps {
 		s.ops = c.Ops()
 	}
@@ -42,14 +43,7 @@ func (s *Source) Load(ctx context.Context, v *View, q Query, token string) (Page
 		return Page{}, hcp.Errorf(hcp.CodeForbidden, "wrong_scope", "%s are shown with %s token only", v.Name, whose).
 			WithHint("choose another context with :ctx NAME")
 	}
-	page, err := v.load(ctx, s, q, token)
-	if err == nil {
-		select {
-		case s.loaded <- struct{}{}:
-		default:
-		}
-	}
-	return page, err
+	return v.load(ctx, s, q, token)
 }
 
 // Identity is who looks, and what they may do.

@@ -50,19 +50,11 @@ func (s *Source) Watch(ctx context.Context, clk clock.Clock, tell func(any)) {
 		}
 		trouble := TroubleOf(err)
 		if trouble == nil || trouble.Code != "CURSOR_EXPIRED" {
-			select {
-			case <-s.loaded: // A view that loaded earlier says nothing about the token now.
-			default:
-			}
 			tell(Link{Ended: true, Trouble: trouble})
-			if trouble == nil || trouble.Code != "UNAUTHORIZED" {
+			if trouble == nil || trouble.Code != "UNAUTHORIZED" || s.AwaitToken == nil {
 				return
 			}
-			select {
-			case <-s.loaded: // The user has signed in again.
-			case <-ctx.Done():
-				return
-			}
+			s.AwaitToken(ctx)
 		}
 		cursor = "" // what was missed is read from the lists: they follow a link that comes back
 	}
