@@ -148,6 +148,7 @@ func (a *app) policyCreate() *cobra.Command {
 		if err != nil {
 			return err
 		}
+		a.warnIfProjectIsNoScope(in.Project, in.Org)
 		key := a.key(flag)
 		v, err := o.CreatePolicy(cmd.Context(), in, client.WithKey(key))
 		return changed(a, "policy", in.Name, "create", key, policyListing, v, err)

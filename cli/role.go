@@ -68,6 +68,7 @@ func (a *app) bindingCreate() *cobra.Command {
 		if in.Project != "" && in.Org != "" {
 			return usage("invalid_flag", "--in-project and --in-org exclude each other")
 		}
+		a.warnIfProjectIsNoScope(in.Project, in.Org)
 		o, err := a.ops()
 		if err != nil {
 			return err

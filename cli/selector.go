@@ -20,3 +20,11 @@ func parseSelector(flag string, given []string) (map[string]string, error) {
 	}
 	return labels, nil
 }
+
+// warnIfProjectIsNoScope warns if the global --project could be mistaken for the scope of a cloud-wide change.
+// It is no error, because wrappers pass --project to every command.
+func (a *app) warnIfProjectIsNoScope(inProject, inOrg string) {
+	if a.global.project != "" && inProject == "" && inOrg == "" {
+		a.warn("--project does not limit this command to a project; use --in-project for that")
+	}
+}
