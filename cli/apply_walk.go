@@ -16,6 +16,7 @@ type manifestFiles struct {
 	files []string
 	seen  []fs.FileInfo
 	links []skippedLink
+	open  []string // the folders that are being read, outermost first
 }
 
 // skippedLink is a link that may lead to manifests but was not followed.
@@ -48,6 +49,8 @@ func (m *manifestFiles) add(path string) error {
 	if err != nil {
 		return usage("unreadable", "%s cannot be read: %v", path, err)
 	}
+	m.open = append(m.open, path)
+	defer func() { m.open = m.open[:len(m.open)-1] }()
 	for _, e := range entries {
 		if at := joinPath(path, e.Name()); m.wants(at, e) {
 			if err := m.add(at); err != nil {
@@ -63,21 +66,42 @@ func (m *manifestFiles) wants(path string, e fs.DirEntry) bool {
 	switch {
 	case strings.HasPrefix(e.Name(), "."):
 		return false
-	case e.IsDir() || isManifestName(path):
-		return true
 	case e.Type()&fs.ModeSymlink == 0:
-		return false
+		return e.IsDir() || isManifestName(path)
 	}
 	info, err := os.Stat(path)
-	if err != nil {
-		m.links = append(m.links, skippedLink{why: fmt.Sprintf("the link %s cannot be followed (%v)", path, errors.Unwrap(err))})
+	target, _ := filepath.EvalSymlinks(path)
+	var why string
+	switch {
+	case err == nil && slices.ContainsFunc(m.open, func(dir string) bool { return isWithin(dir, info) }):
+		// Following the link would add the sibling folders, such as those of other environments.
+		why = fmt.Sprintf("the link %s is not followed, because it leads to a parent folder", path)
+	case isManifestName(path) || err == nil && info.IsDir():
+		return true
+	case err != nil:
+		why = fmt.Sprintf("the link %s cannot be followed (%v)", path, errors.Unwrap(err))
+	case isManifestName(target):
+		why = fmt.Sprintf("the link %s to %s is not followed, because its own name does not end in .yaml, .yml or .json", path, target)
+	default:
 		return false
 	}
-	if target, _ := filepath.EvalSymlinks(path); !info.IsDir() && isManifestName(target) {
-		why := fmt.Sprintf("the link %s to %s is not followed, because its own name does not end in .yaml, .yml or .json", path, target)
-		m.links = append(m.links, skippedLink{why, info})
+	m.links = append(m.links, skippedLink{why, info})
+	return false
+}
+
+// isWithin reports whether dir is the given folder or lies below it once its links are resolved.
+func isWithin(dir string, folder fs.FileInfo) bool {
+	var child fs.FileInfo
+	for ; ; dir += "/.." {
+		info, err := os.Stat(dir)
+		if err != nil || os.SameFile(info, child) { // The root is its own parent.
+			return false
+		}
+		if os.SameFile(info, folder) {
+			return true
+		}
+		child = info
 	}
-	return info.IsDir()
 }
 
 // skipped describes each skipped link whose target was not reached by another path.
