@@ -33,6 +33,8 @@ type app struct {
 	tree  *cobra.Command
 	// sim is --sim; simURL what was chosen.
 	sim, simURL string
+	// pipedConfig repeats the result of reading a configuration from a pipe, which can be read only once.
+	pipedConfig func() (*configFile, error)
 	// isDryRun: the server is asked to judge every change and to make none.
 	isDryRun bool
 	// isDescribing: people get every field of a thing, in place of a row.

@@ -145,7 +145,13 @@ func (a *app) loadConfig() (*configFile, error) {
 	if err != nil {
 		return &configFile{}, nil // without a home there is no configuration; keeping one says so
 	}
+	if a.pipedConfig != nil {
+		return a.pipedConfig()
+	}
 	c, _, err := readConfig(path)
+	if info, statErr := os.Stat(path); statErr == nil && info.Mode()&fs.ModeNamedPipe != 0 {
+		a.pipedConfig = func() (*configFile, error) { return c, err }
+	}
 	if err == nil {
 		a.warnIfReadableByOthers(path, c)
 	}
