@@ -201,9 +201,16 @@ func (a *app) watchVMs(ctx context.Context, selection client.ListVMs, limit int)
 	if err != nil {
 		return err
 	}
-	show, err := watchedRows(a, vmListing)
+	printRows, err := watchedRows(a, vmListing)
 	if err != nil {
 		return err
+	}
+	printedAs := map[hcp.VMID]string{} // the type of each VM's last row
+	show := func(kind string, vms ...hcp.VMView) error {
+		for _, v := range vms {
+			printedAs[v.ID] = kind
+		}
+		return printRows(kind, vms...)
 	}
 	showList := sync.OnceValue(func() error {
 		items, err := collect(p.AllVMs(ctx, selection), limit)
@@ -226,6 +233,16 @@ func (a *app) watchVMs(ctx context.Context, selection client.ListVMs, limit int)
 		}
 		v, err := p.GetVM(ctx, string(r.Event.VM))
 		if isMissing(err) {
+			switch printedAs[r.Event.VM] {
+			case "deleted":
+				return nil
+			case "": // The VM was never printed, so it may be outside the selection.
+				l := only(selection, r.Event.VM)
+				l.Deleted = true
+				if selected, err := p.ListVMs(ctx, l); err != nil || len(selected.Items) == 0 {
+					return err
+				}
+			}
 			return show("deleted", hcp.VMView{ID: r.Event.VM, Name: r.Event.Data.Name, State: hcp.StateDeleted, Lifecycle: hcp.LifecycleDeleted, CreatedAt: r.Event.Time})
 		}
 		if err != nil {

@@ -3,7 +3,7 @@ package cli
 // newStream returns a function that prints batches of items as one stream in the chosen output format. Every
 // command that keeps printing uses it, so that headings appear once and YAML documents are separated.
 func newStream[T any](a *app, l listing[T]) (func(items ...T) error, error) {
-	if len(a.global.columns) > 0 {
+	if len(a.global.columns) > 0 && (a.isForPeople() || a.global.output == formatCSV) {
 		var err error
 		if l, err = chooseColumns(a, l); err != nil {
 			return nil, err

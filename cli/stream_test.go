@@ -5,6 +5,7 @@ import (
 	"encoding/csv"
 	"encoding/json"
 	"errors"
+	"fmt"
 	"io"
 	"maps"
 	"net/http"
@@ -20,6 +21,7 @@ import (
 	"go.yaml.in/yaml/v3"
 
 	"github.com/lotuscloud/hcp"
+	v1 "github.com/lotuscloud/hcp/api/v1"
 	"github.com/lotuscloud/hcp/internal/clock"
 )
 
@@ -153,7 +155,7 @@ func TestEveryWatchPrintsOneValidStream(t *testing.T) {
 	}
 }
 
-// S9: the watches of VMs and events ignored --columns in a table.
+// S9: the watches of VMs and events ignored --columns in a table. In other formats they still do.
 func TestWatchesHonourColumnsAndNoHeaders(t *testing.T) {
 	t.Parallel()
 	s := newSampleServer(t)
@@ -162,10 +164,53 @@ func TestWatchesHonourColumnsAndNoHeaders(t *testing.T) {
 		"watch vm --columns name":                     `^NAME\n(web-x+\n)+$`,
 		"watch vm --columns name -o csv --no-headers": `^(web-x+\n)+$`,
 		"event watch --columns type":                  `^TYPE\n(\S+\n)+$`,
+		"watch vm --columns name -o jsonl":            `^(\{.*\}\n)+$`,
+		"event watch --columns type -o json":          `^(\{.*\}\n)+$`,
 		"event watch -o yaml --jq empty":              `^$`,
 	} {
 		if out := watchBatches(t, s, strings.Fields(command)); !regexp.MustCompile(want).MatchString(out) {
 			t.Errorf("%s printed:\n%s", command, out)
+		}
+	}
+}
+
+// S9: a watch with a selector printed the deletion of every VM in the project, once for each event.
+func TestAWatchReportsOnlyTheDeletionsThatItSelects(t *testing.T) {
+	t.Parallel()
+	for flags, want := range map[string]string{
+		"-l app=x": "initial vm_1, deleted vm_1",
+		"":         "initial vm_1, deleted vm_2, deleted vm_1",
+	} {
+		ctx, cancel := context.WithCancel(t.Context())
+		server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+			switch q := r.URL.Query(); {
+			case q.Has("cursor"):
+				cancel()
+			case q.Get("filter") == "id = vm_2": // This VM has no labels, and is deleted before it is printed.
+				var page v1.Page[hcp.VMView]
+				if q.Has("deleted") && !q.Has("label") {
+					page.Items = []hcp.VMView{{ID: "vm_2"}}
+				}
+				answer(w, http.StatusOK, page)
+			case strings.HasSuffix(r.URL.Path, "/events"):
+				for i, vm := range []hcp.VMID{"vm_2", "vm_2", "vm_1", "vm_1"} {
+					event, _ := json.Marshal(v1.Event{ID: "evt_1", VM: vm})
+					_, _ = fmt.Fprintf(w, "id: %d\ndata: %s\n\n", i+1, event)
+				}
+			case strings.HasSuffix(r.URL.Path, "/vms"):
+				answer(w, http.StatusOK, v1.Page[hcp.VMView]{Items: []hcp.VMView{{ID: "vm_1", Name: "mine"}}})
+			default:
+				refuse(w, hcp.NotFound("vm"), r.URL.Path)
+			}
+		}))
+		t.Cleanup(server.Close)
+		r := newRun(t).against(server.URL)
+		r.ctx, r.clock = ctx, noWaitClock{Clock: r.clock}
+		args := append(strings.Fields("vm list --watch "+flags), "--jq", `.type + " " + .object.id`)
+		out := r.hcpctl(args...).expect(t, hcp.ExitInterrupted, "", "").out
+		cancel()
+		if got := strings.ReplaceAll(strings.TrimSpace(out), "\n", ", "); got != want {
+			t.Errorf("with %q: got %s, want %s", flags, got, want)
 		}
 	}
 }
