@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"bytes"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -8,6 +9,8 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+
+	"github.com/lotuscloud/hcp/cli/manifest"
 )
 
 // manifestFiles collects the manifests below the paths of --file. A symbolic link stands for its
@@ -67,7 +70,7 @@ func (m *manifestFiles) wants(path string, e fs.DirEntry) bool {
 	case strings.HasPrefix(e.Name(), "."):
 		return false
 	case e.Type()&fs.ModeSymlink == 0:
-		return e.IsDir() || isManifestName(path)
+		return e.IsDir() || isManifest(path)
 	}
 	info, err := os.Stat(path)
 	target, _ := filepath.EvalSymlinks(path)
@@ -76,11 +79,11 @@ func (m *manifestFiles) wants(path string, e fs.DirEntry) bool {
 	case err == nil && slices.ContainsFunc(m.open, func(dir string) bool { return isWithin(dir, info) }):
 		// Following the link would add the sibling folders, such as those of other environments.
 		why = fmt.Sprintf("the link %s is not followed, because it leads to a parent folder", path)
-	case isManifestName(path) || err == nil && info.IsDir():
+	case isManifest(path) || err == nil && info.IsDir():
 		return true
 	case err != nil:
 		why = fmt.Sprintf("the link %s cannot be followed (%v)", path, errors.Unwrap(err))
-	case isManifestName(target):
+	case isManifest(target):
 		why = fmt.Sprintf("the link %s to %s is not followed, because its own name does not end in .yaml, .yml or .json", path, target)
 	default:
 		return false
@@ -118,8 +121,18 @@ func (m *manifestFiles) has(info fs.FileInfo) bool {
 	return slices.ContainsFunc(m.seen, func(seen fs.FileInfo) bool { return os.SameFile(seen, info) })
 }
 
-func isManifestName(name string) bool {
-	return slices.Contains([]string{".yaml", ".yml", ".json"}, strings.ToLower(filepath.Ext(name)))
+// isManifest reports whether a file has a manifest's suffix. Earlier releases ignored a suffix that is not in
+// lower case, so such a file counts only if it mentions HCP's API version or cannot be read.
+func isManifest(path string) bool {
+	suffix := filepath.Ext(path)
+	if !slices.Contains([]string{".yaml", ".yml", ".json"}, strings.ToLower(suffix)) {
+		return false
+	}
+	if suffix == strings.ToLower(suffix) {
+		return true
+	}
+	text, err := readText(path)
+	return err != nil || bytes.Contains(text, []byte(manifest.Version))
 }
 
 // joinPath is filepath.Join, except that it keeps "..": after a link, that element leads to the
