@@ -17,7 +17,8 @@ import (
 )
 
 // Privacy is the set of permission bits that a file's content does not allow. A file that has one of them gets
-// mode 0600 when it is rewritten, as does every new file.
+// mode 0600 when it is rewritten, as does every new file. Private content is never handed to the owner of a
+// foreign file (see IsForeign).
 type Privacy fs.FileMode
 
 // The levels of privacy. The zero value keeps every mode.
@@ -102,9 +103,31 @@ func (f *File) Write(content []byte, privacy Privacy) error {
 	})
 }
 
+// Create writes a new file with mode 0600, or fails with fs.ErrExist. It never replaces a file, even one whose
+// writer did not see the lock, such as an earlier release or another client of an NFS mount with local locks.
+func (f *File) Create(content []byte) error {
+	tmp, err := f.createTemp()
+	if err != nil {
+		return err
+	}
+	_, err = tmp.Write(content)
+	if err = errors.Join(err, tmp.Sync(), tmp.Close()); err == nil {
+		err = os.Link(tmp.Name(), f.path)
+	}
+	_ = os.Remove(tmp.Name())
+	if err != nil {
+		return err
+	}
+	return syncDir(filepath.Dir(f.path))
+}
+
+func (f *File) createTemp() (*os.File, error) {
+	return os.OpenFile(sibling(f.path, "tmp"), os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
+}
+
 // Stream replaces the content of the file with what fill writes. If fill fails, the file is unchanged.
 func (f *File) Stream(privacy Privacy, fill func(io.Writer) error) error {
-	tmp, err := os.OpenFile(sibling(f.path, "tmp"), os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
+	tmp, err := f.createTemp()
 	if err != nil {
 		return err
 	}
@@ -137,6 +160,9 @@ func copyAccess(to *os.File, path string, privacy Privacy) error {
 	}
 	if err != nil {
 		return err
+	}
+	if privacy != AnyMode && IsForeign(path, info) {
+		return nil
 	}
 	mode := info.Mode().Perm()
 	if sameGroup := copyOwner(to, info); !sameGroup {

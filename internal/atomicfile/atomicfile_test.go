@@ -147,3 +147,37 @@ func TestRootKeepsTheOwner(t *testing.T) {
 		t.Errorf("the owner changed: %+v", stat)
 	}
 }
+
+// A key file that appeared after the lock was taken was replaced, although its writer already used the key.
+func TestCreateNeverReplacesAFile(t *testing.T) {
+	t.Parallel()
+	path := filepath.Join(t.TempDir(), "file")
+	f, err := Lock(path)
+	must(t, err)
+	must(t, f.Create([]byte("first")))
+	err = f.Create([]byte("second"))
+	f.Unlock()
+	if entries, _ := os.ReadDir(filepath.Dir(path)); !errors.Is(err, fs.ErrExist) || len(entries) != 1 {
+		t.Errorf("got %v and the files %v", err, entries)
+	}
+	wantFile(t, path, "first", 0o600)
+}
+
+// A user who created the file first in /tmp became the owner of the token that root wrote there.
+func TestSecretIsNotGivenToTheOwnerOfAForeignFile(t *testing.T) {
+	t.Parallel()
+	dir := t.TempDir()
+	path := filepath.Join(dir, "file")
+	must(t, os.Chmod(dir, 0o777|fs.ModeSticky))
+	must(t, os.WriteFile(path, nil, 0o640))
+	if err := os.Chown(path, 1234, 5678); err != nil {
+		t.Skipf("this test needs root: %v", err)
+	}
+	must(t, WriteFile(path, []byte("token"), NotWorldReadable))
+	wantFile(t, path, "token", 0o600)
+	info, err := os.Stat(path)
+	must(t, err)
+	if uid, _ := ownerOf(info); uid != os.Geteuid() {
+		t.Errorf("user %d owns the token", uid)
+	}
+}

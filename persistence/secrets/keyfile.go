@@ -158,9 +158,6 @@ func makeKeyFile(path string) (err error) {
 		return err
 	}
 	defer file.Unlock()
-	if _, err := os.Stat(file.Path()); !errors.Is(err, fs.ErrNotExist) {
-		return err
-	}
 	handle, err := keyset.NewHandle(aead.AES256GCMKeyTemplate())
 	if err != nil {
 		return err
@@ -169,7 +166,10 @@ func makeKeyFile(path string) (err error) {
 	if err != nil {
 		return err
 	}
-	return file.Write(raw, atomicfile.OwnerOnly)
+	if err := file.Create(raw); !errors.Is(err, fs.ErrExist) {
+		return err
+	}
+	return nil
 }
 
 // encodeKeyset returns the content of the key file at path for a keyset.
