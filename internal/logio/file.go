@@ -19,6 +19,8 @@ type File struct {
 	path string // empty if the output is not a regular file with a known name
 	perm fs.FileMode
 
+	isRegular bool
+
 	mu     sync.Mutex
 	isTorn bool // a failed write left an incomplete line
 }
@@ -31,7 +33,7 @@ func Open(path string, perm fs.FileMode) (*File, error) {
 	}
 	f := &File{file: file, perm: perm}
 	if info, err := file.Stat(); err == nil && info.Mode().IsRegular() {
-		f.path = path
+		f.path, f.isRegular = path, true
 	}
 	return f, nil
 }
@@ -44,6 +46,7 @@ func Inherit(stream *os.File) *File {
 	if err != nil || !info.Mode().IsRegular() {
 		return f
 	}
+	f.isRegular = true
 	if flags, err := unix.FcntlInt(stream.Fd(), unix.F_GETFL, 0); err == nil {
 		_, _ = unix.FcntlInt(stream.Fd(), unix.F_SETFL, flags|unix.O_APPEND)
 	}

@@ -75,3 +75,21 @@ func TestFailedReopenKeepsTheCurrentFile(t *testing.T) {
 		t.Errorf("the rotated file contains %q", got)
 	}
 }
+
+// A burst overflowed the queue although the file was healthy, and a crash lost the queued lines.
+func TestRegularFileHasEveryLineWithoutAFlush(t *testing.T) {
+	t.Parallel()
+	stream, err := os.Create(filepath.Join(t.TempDir(), "log"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer func() { _ = stream.Close() }()
+	q := NewQueue(t.Context(), Inherit(stream))
+	const line, lines = "line\n", 4 * queueLength
+	for range lines {
+		_, _ = q.Write([]byte(line))
+	}
+	if got, _ := os.ReadFile(stream.Name()); len(got) != lines*len(line) {
+		t.Errorf("the file has %d of %d lines", len(got)/len(line), lines)
+	}
+}

@@ -10,9 +10,10 @@ import (
 // queueLength is how many writes a Queue holds while its destination is stalled.
 const queueLength = 8192
 
-// Queue is a writer that never blocks and never fails. It passes writes on in order, and drops and
-// counts those that do not fit or that the destination rejects.
+// Queue is a writer that never fails and never waits for a reader. It passes writes on in order, and
+// drops and counts those that do not fit or that the destination rejects.
 type Queue struct {
+	direct    io.Writer // the destination, if writes bypass the buffer
 	entries   chan entry
 	dropped   atomic.Int64
 	recovered chan struct{}
@@ -24,9 +25,13 @@ type entry struct {
 	flushed chan struct{}
 }
 
-// NewQueue returns a Queue that writes to w until ctx ends.
+// NewQueue returns a Queue that writes to w until ctx ends. A regular file has no reader that could
+// stall, so it is written directly and loses no lines to a burst or a crash.
 func NewQueue(ctx context.Context, w io.Writer) *Queue {
 	q := &Queue{entries: make(chan entry, queueLength), recovered: make(chan struct{}, 1)}
+	if f, ok := w.(*File); ok && f.isRegular {
+		q.direct = f
+	}
 	go func() {
 		for {
 			select {
@@ -54,6 +59,10 @@ func (q *Queue) deliver(w io.Writer, e entry) {
 }
 
 func (q *Queue) Write(p []byte) (int, error) {
+	if q.direct != nil {
+		q.deliver(q.direct, entry{data: p})
+		return len(p), nil
+	}
 	select {
 	case q.entries <- entry{data: bytes.Clone(p)}:
 	default:
