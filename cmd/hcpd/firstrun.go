@@ -36,7 +36,7 @@ type readyFile struct {
 
 // firstRun makes the admin's token, with --dev the world to try, says where
 // hcpd is, and reports it ready.
-func (p *plane) firstRun(ctx context.Context, stdout io.Writer, admin *admin) error {
+func (p *plane) firstRun(ctx context.Context, stdout, stderr io.Writer, admin *admin) error {
 	for _, role := range []string{auth.CloudOperator, auth.InfraAdmin, auth.SecurityAuditor} {
 		if err := p.bind(ctx, hcp.RoleBinding{Subject: adminSubject, Role: role, Scope: hcp.ScopeOps}); err != nil {
 			return err
@@ -69,7 +69,7 @@ func (p *plane) firstRun(ctx context.Context, stdout io.Writer, admin *admin) er
 	}
 	body, err := json.MarshalIndent(ready, "", "  ")
 	if err == nil {
-		err = writeFile(p.cfg.ReadyFile, append(body, '\n'))
+		err = writeReadyFile(p.cfg.ReadyFile, append(body, '\n'), stdout, stderr)
 	}
 	if err != nil {
 		return fmt.Errorf("the ready file cannot be written: %w", err)

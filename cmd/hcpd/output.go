@@ -36,11 +36,14 @@ type daemonOutput struct {
 	stdout  *logio.Queue
 	files   []*logio.File
 	rotated chan os.Signal
+	// stopsOnHangup is true if the server logs to a terminal and was not started with SIGHUP ignored.
+	stopsOnHangup bool
 }
 
 // openDaemonOutput must run before start-up. A rotation signal then waits until watchOutput handles it.
 func openDaemonOutput() *daemonOutput {
 	o := &daemonOutput{rotated: make(chan os.Signal, 1)}
+	o.stopsOnHangup = isTerminal(os.Stderr) && !signal.Ignored(syscall.SIGHUP)
 	signal.Notify(o.rotated, syscall.SIGHUP, syscall.SIGUSR1, syscall.SIGUSR2)
 	// Catching SIGPIPE turns it into EPIPE. Unlike ignoring it, this is not inherited by child processes.
 	signal.Notify(make(chan os.Signal, 1), syscall.SIGPIPE)
@@ -49,16 +52,10 @@ func openDaemonOutput() *daemonOutput {
 	o.files = []*logio.File{stdout, stderr}
 	o.Queue = logio.NewQueue(context.Background(), stderr)
 	o.stdout = o.Queue // one destination needs one queue to keep its lines in order
-	if !isSameFile(os.Stdout, os.Stderr) {
+	if info, err := os.Stdout.Stat(); err != nil || !isOpenAs(os.Stderr, info) {
 		o.stdout = logio.NewQueue(context.Background(), stdout)
 	}
 	return o
-}
-
-func isSameFile(a, b *os.File) bool {
-	infoA, errA := a.Stat()
-	infoB, errB := b.Stat()
-	return errA == nil && errB == nil && os.SameFile(infoA, infoB)
 }
 
 func (o *daemonOutput) flush() {
@@ -85,12 +82,17 @@ func watchOutput(stderr io.Writer, log *slog.Logger, reopen ...func() error) {
 		return
 	}
 	for _, f := range o.files {
-		reopen = append(reopen, f.Reopen)
+		reopen = slices.Insert(reopen, 0, f.Reopen) // The others may name these, as /dev/stdout does.
 	}
 	go func() {
 		for {
 			select {
 			case sig := <-o.rotated:
+				if sig == syscall.SIGHUP && o.stopsOnHangup && !isTerminal(os.Stderr) {
+					// The terminal was closed. A server left behind would keep its ports and its database.
+					_ = syscall.Kill(os.Getpid(), syscall.SIGTERM)
+					continue
+				}
 				var err error
 				for _, f := range reopen {
 					err = errors.Join(err, f())

@@ -175,7 +175,7 @@ func serve(ctx context.Context, cfg config.Config, stdout, stderr io.Writer) (er
 	served := make(chan error, 1)
 	go func() { served <- p.api.Listen(ln) }()
 
-	if err := p.firstRun(ctx, stdout, admin); err != nil {
+	if err := p.firstRun(ctx, stdout, stderr, admin); err != nil {
 		return errors.Join(err, p.stop(admin))
 	}
 	p.log.Info("hcpd serves", "url", p.apiURL, "admin", p.adminURL, "data", cfg.Data, "version", version)

@@ -9,7 +9,6 @@ import (
 	"log/slog"
 
 	"github.com/lotuscloud/hcp/drivers/sim"
-	"github.com/lotuscloud/hcp/internal/atomicfile"
 )
 
 // runSim is `hcpd sim`: the simulated hypervisor as a process of its own.
@@ -34,7 +33,7 @@ func runSim(ctx context.Context, args []string, stdout, stderr io.Writer) error 
 	cfg := sim.ServeConfig{Listen: *listen, Ready: func(url string) {
 		fmt.Fprintln(stdout, url)
 		if *ready != "" {
-			if err := writeFile(*ready, []byte(url+"\n")); err != nil {
+			if err := writeReadyFile(*ready, []byte(url+"\n"), stdout, stderr); err != nil {
 				fmt.Fprintln(stderr, "hcpd sim: the ready file cannot be written:", err)
 			}
 		}
@@ -44,9 +43,4 @@ func runSim(ctx context.Context, args []string, stdout, stderr io.Writer) error 
 	captureLibraryLogs(stderr, cfg.Log)
 	watchOutput(stderr, slog.New(slog.NewTextHandler(stderr, nil)))
 	return sim.Serve(ctx, cfg)
-}
-
-// writeFile replaces a file that may hold a token.
-func writeFile(path string, content []byte) error {
-	return atomicfile.WriteFile(path, content, atomicfile.NotWorldReadable)
 }

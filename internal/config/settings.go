@@ -200,7 +200,7 @@ func Settings() []Setting {
 		maybeAddress("metrics-listen", "one more address of /metrics alone, for a Prometheus on another machine; it has neither TLS nor authentication", func(c *Config) *string { return &c.MetricsListen }),
 		text("node", "stable name of this node", func(c *Config) *string { return &c.Node }),
 		onOff("dev", "add a world to try: projects, tokens, a simulated hypervisor; loopback only", func(c *Config) *bool { return &c.Dev }),
-		text("ready-file", "write addresses and, with --dev, tokens to this file once hcpd serves", func(c *Config) *string { return &c.ReadyFile }),
+		text("ready-file", "write addresses, an operator's token and, with --dev, tenant tokens to this file once hcpd serves", func(c *Config) *string { return &c.ReadyFile }),
 		text("libvirt", "with --dev: also register this libvirt, for example qemu:///system", func(c *Config) *string { return &c.Libvirt }),
 		// HCP_SIM is hcpctl's: what it names is not meant for a hcpd of the same shell.
 		flagOnly(text("sim", "with --dev: use the simulated hypervisor at this URL instead of one in the process", func(c *Config) *string { return &c.Sim })),

@@ -8,6 +8,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"syscall"
 	"testing"
@@ -34,7 +35,10 @@ func startDaemon(t *testing.T, output *os.File, args ...string) daemon {
 	if len(args) == 0 || args[0] != "sim" {
 		args = append(args, "--admin-listen", "127.0.0.1:0")
 	}
-	args = append(args, "--listen", "127.0.0.1:0", "--data", filepath.Join(dir, "data"), "--ready-file", d.ready)
+	if !slices.Contains(args, "--ready-file") {
+		args = append(args, "--ready-file", d.ready)
+	}
+	args = append(args, "--listen", "127.0.0.1:0", "--data", filepath.Join(dir, "data"))
 	d.Cmd = exec.CommandContext(t.Context(), filepath.Join(bin, "hcpd"), args...)
 	d.Env = append(harness.CleanEnv(), "OTEL_EXPORTER_OTLP_ENDPOINT=", "OTEL_RESOURCE_ATTRIBUTES=a=%zz")
 	d.Stdout, d.Stderr = output, output
