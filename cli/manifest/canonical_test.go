@@ -30,12 +30,16 @@ func TestDecomposedNamesMatchStoredNames(t *testing.T) {
 }
 
 // S2: in a file with CR line ends, the documents after an empty one were dropped, so prune deleted their VMs.
+// With CRLF, a quoted value that continues on the next line kept the line break.
 func TestNoLineEndHidesADocument(t *testing.T) {
-	const vm = "apiVersion: hcp/v1\nkind: VM\nmetadata: {name: a}\nspec: {image: i, flavor: f}\n"
+	const vm = "apiVersion: hcp/v1\nkind: VM\nmetadata: {name: a}\nspec: {image: i, flavor: f, description: \"a\n  b\"}\n"
 	for _, end := range []string{"\n", "\r\n", "\r"} {
 		docs, problems := Parse("f", []byte(strings.ReplaceAll(vm+"---\n---\n"+vm, "\n", end)))
-		if len(docs) != 2 || len(problems) > 0 || docs[1].Line != 7 {
-			t.Errorf("line end %q gives %v and %v, want a second document at line 7", end, docs, problems)
+		if len(docs) != 2 || len(problems) > 0 || docs[1].Line != 8 {
+			t.Fatalf("line end %q gives %v and %v, want a second document at line 8", end, docs, problems)
+		}
+		if vm, ok := docs[0].Spec.(*VM); !ok || *vm.Description != "a b" {
+			t.Errorf("line end %q does not fold the description to one line", end)
 		}
 	}
 }

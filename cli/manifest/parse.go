@@ -90,7 +90,7 @@ func Parse(file string, text []byte) (docs []Document, problems []Problem) {
 // at a document that is empty and says nothing of those behind it.
 func parts(text string) []string {
 	text = strings.TrimPrefix(text, "\ufeff")
-	text = strings.NewReplacer("\r\n", "\r\n", "\r", "\n").Replace(text) // A lone CR is a line break in YAML.
+	text = strings.NewReplacer("\r\n", "\n", "\r", "\n").Replace(text) // YAML treats all three as one line break.
 	list, begin, at := []string{}, 0, 0
 	for line := range strings.Lines(text) {
 		if rest, isMarker := strings.CutPrefix(line, "---"); isMarker && strings.TrimLeft(rest, " \t\r\n") != rest && at > begin {
