@@ -67,7 +67,11 @@ func (c *call) checkMedia() error {
 	charset := strings.ToLower(params["charset"])
 	c.isMergePatch = mt == mergePatchType && c.method == fiber.MethodPatch
 	if err != nil || mt != fiber.MIMEApplicationJSON && !c.isMergePatch || charset != "" && charset != "utf-8" {
-		return hcp.Errorf(hcp.CodeUnsupportedMediaType, "media_type", "the body must be application/json")
+		accepted := fiber.MIMEApplicationJSON
+		if c.method == fiber.MethodPatch {
+			accepted += " or " + mergePatchType
+		}
+		return hcp.Errorf(hcp.CodeUnsupportedMediaType, "media_type", "the body must be %s", accepted)
 	}
 	if enc := c.http.Get(fiber.HeaderContentEncoding); enc != "" && enc != "identity" {
 		return hcp.Errorf(hcp.CodeUnsupportedMediaType, "content_encoding", "a compressed body is not taken")
