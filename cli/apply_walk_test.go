@@ -20,14 +20,14 @@ func TestALinkToAParentFolderAddsNoManifests(t *testing.T) {
 		{"env/dev/up:..", "env/dev", "dev.yaml", 1},
 		{"env/dev/up.yaml:../..", "env/dev", "dev.yaml", 1},
 		{"env/dev/up:.. current:env/dev", "current", "dev.yaml", 1},
-		{"env/dev/more:../../shared shared/all:../env", "env/dev", "dev.yaml net.yaml", 1},
+		{"env/dev/more:../../common common/all:../env", "env/dev", "dev.yaml net.yaml", 1},
 		{"env/dev/self:.", "env/dev", "dev.yaml", 0},
 		{"env/dev/up:..", "env/dev env", "dev.yaml prod.yaml", 0},
-		{"env/dev/more:../../shared", "shared/net env/dev", "net.yaml dev.yaml", 0},
+		{"env/dev/more:../../common", "common/net env/dev", "net.yaml dev.yaml", 0},
 	} {
 		root := t.TempDir()
 		var err error
-		for _, dir := range []string{"env/dev", "env/prod", "shared/net"} {
+		for _, dir := range []string{"env/dev", "env/prod", "common/net"} {
 			err = errors.Join(err, os.MkdirAll(filepath.Join(root, dir), 0o700))
 			writeTestFile(t, filepath.Join(root, dir, filepath.Base(dir)+".yaml"), "")
 		}
