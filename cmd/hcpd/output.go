@@ -90,6 +90,8 @@ func watchOutput(stderr io.Writer, log *slog.Logger, reopen ...func() error) {
 			case sig := <-o.rotated:
 				if sig == syscall.SIGHUP && o.stopsOnHangup && !isTerminal(os.Stderr) {
 					// The terminal was closed. A server left behind would keep its ports and its database.
+					// Signal only once: a second SIGTERM could arrive after its handler was removed.
+					o.stopsOnHangup = false
 					_ = syscall.Kill(os.Getpid(), syscall.SIGTERM)
 					continue
 				}
