@@ -4,7 +4,7 @@
 # shellcheck source=deploy/ci/runner.sh
 . "$(dirname "$0")/runner.sh"
 
-known="$(awk '/^[^#]/ && !seen[$1]++ {printf "%s ", $1}' deploy/ci/long-tests.txt)fuzz package"
+known="$(awk '/^[^#]/ && !seen[$1]++ {printf "%s ", $1}' deploy/ci/long-tests.txt)fuzz package tutorial"
 read -ra parts <<<"${PART:-$known}"
 [ ${#parts[@]} -gt 0 ] || die "PART is blank" "set it to one or more of: $known"
 for part in "${parts[@]}"; do
@@ -29,6 +29,7 @@ for part in "${parts[@]}"; do
   # A count of inputs, not a duration: every machine does the same amount of work.
   fuzz) script_test fuzz env FUZZTIME=40000x deploy/ci/fuzz.sh ;;
   package) script_test package deploy/package/test.sh ;;
+  tutorial) script_test tutorial deploy/package/tutorial.sh ;;
   *)
     mapfile -t part_packages < <(awk -v part="$part" '$1 == part && !seen[$2]++ {print $2}' deploy/ci/long-tests.txt)
     for package in "${part_packages[@]}"; do

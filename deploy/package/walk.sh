@@ -1,13 +1,13 @@
 #!/usr/bin/env bash
-# walk.sh PAGE MACHINES FAKEPVE: does what PAGE tells a new operator, word for word, on the
-# machines of the page. MACHINES holds a root for each (db, hcp-1, hcp-2) with the files that
-# the operator has; FAKEPVE is pve1.
+# walk.sh PAGE MACHINES FIXTURE: runs the commands of a documentation page in booted containers.
+# MACHINES holds one root directory for each machine of the page. FIXTURE is the fakepve program
+# for two-nodes.md, and the directory of downloadable files for tutorial.md.
 #
-# A block of commands begins with "# on MACHINE...". A block of text behind it is what they
-# print: the walk ends where that differs, but for times, ids and addresses; "..." is any
-# number of lines. Runs as root in a network and mounts of its own, which test.sh makes.
+# Every sh block is a step. If the page has several machines, a step begins with "# on MACHINE...".
+# A text block after a step is its expected output, apart from times, IDs and IP addresses; "..."
+# matches any number of lines. Run it as root, in new network and mount namespaces.
 . "$(dirname "$0")/../ci/lib.sh"
-page=$1 machines=$2 fakepve=$3
+page=$1 machines=$2 fixture=$3
 
 declare -A leader # the first process of each machine
 finish() {
@@ -59,7 +59,7 @@ on() {
   cat - "$2" >"$machines/$1/root/.walk" <<'SH'
 cd; [ ! -e /run/walk ] || . /run/walk
 trap '{ export -p; printf "cd %q\n" "$PWD"; } >/run/walk' EXIT
-set -eo pipefail
+set -aeo pipefail
 SH
   nsenter --root --wd -t "${leader[$1]}" -a env -i HOME=/root USER=root PATH=/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin LC_ALL=C.UTF-8 DEBIAN_FRONTEND=noninteractive bash /root/.walk </dev/null
 }
@@ -78,14 +78,51 @@ alike() {
       exit !(any || j > m)}' <(mask "$1") <(mask "$2")
 }
 
+# Each page has a function that boots its machines. It may set a sed script that fills in the page's
+# placeholders, and the machine for steps that name none.
+placeholders='' only_machine=''
+
+two_nodes() {
+  boot db 10.0.0.9
+  boot hcp-1 10.0.0.1
+  boot hcp-2 10.0.0.2
+  "$fixture" --listen 10.0.0.21:8006 --ready-file "$machines/pve/ready.json" --data "$machines/pve" >"$machines/pve.log" 2>&1 &
+  until [ -e "$machines/pve/ready.json" ]; do kill -0 $! || die "fakepve does not start" "see $machines/pve.log"; sleep 0.1; done
+  fact() { sed -n "s/^ *\"$1\": \"\(.*\)\",*$/\1/p" "$machines/pve/ready.json"; }
+  token=$(fact token)
+  placeholders="s/TOKEN_SECRET/${token#*=}/; s/FINGERPRINT/$(fact fingerprint)/"
+}
+
+tutorial() {
+  only_machine=kvm
+  # The container has no internet access: curl copies the file that the URL ends with, and the
+  # package lists are already there.
+  install -D -t "$machines/kvm/srv/downloads" "$fixture"/*
+  install -m 755 /dev/stdin "$machines/kvm/usr/local/bin/curl" <<'SH'
+#!/bin/bash
+url=${!#}
+cp "/srv/downloads/${url##*/}" .
+SH
+  install -m 755 /dev/stdin "$machines/kvm/usr/local/bin/apt" <<'SH'
+#!/bin/sh
+[ "$1" = update ] || exec /usr/bin/apt "$@"
+SH
+  # A container cannot give QEMU its own device nodes, control groups or security labels.
+  printf '%s\n' 'namespaces = []' 'cgroup_controllers = []' 'security_driver = "none"' 'remember_owner = 0' \
+    >>"$machines/kvm/etc/libvirt/qemu.conf"
+  boot kvm 10.0.0.1
+  # libvirt configures its bridge through sysfs. This directory has only the container's own interfaces.
+  nsenter --root --wd -t "${leader[kvm]}" -a sh -ec 'net=/sys/devices/virtual/net
+    mount --bind $net $net; mount -o remount,bind,rw $net'
+  nsenter --root --wd -t "${leader[kvm]}" -a systemctl is-system-running --wait >/dev/null || true
+}
+
 say "the machines of ${page##*/}"
-boot db 10.0.0.9
-boot hcp-1 10.0.0.1
-boot hcp-2 10.0.0.2
-"$fakepve" --listen 10.0.0.21:8006 --ready-file "$machines/pve/ready.json" --data "$machines/pve" >"$machines/pve.log" 2>&1 &
-until [ -e "$machines/pve/ready.json" ]; do kill -0 $! || die "fakepve does not start" "see $machines/pve.log"; sleep 0.1; done
-fact() { sed -n "s/^ *\"$1\": \"\(.*\)\",*$/\1/p" "$machines/pve/ready.json"; }
-token=$(fact token)
+case ${page##*/} in
+two-nodes.md) two_nodes ;;
+tutorial.md) tutorial ;;
+*) die "walk.sh has no machines for $page" ;;
+esac
 
 mkdir "$machines/steps"
 awk -v to="$machines/steps/" '
@@ -96,10 +133,10 @@ awk -v to="$machines/steps/" '
   open {print >file}' "$page"
 for step in "$machines"/steps/*.sh; do
   [ ! -e "${step%.sh}.title" ] || say "$(cat "${step%.sh}.title")"
+  [ -z "$only_machine" ] || sed -i "1i # on $only_machine" "$step"
   read -r hash word names <"$step"
   [ "$hash $word" = "# on" ] || die "a block of $page does not say on which machine: $(head -n 1 "$step")" "begin it with: # on hcp-1"
-  # What the page has in capitals is the operator's own.
-  sed -i "s/TOKEN_SECRET/${token#*=}/; s/FINGERPRINT/$(fact fingerprint)/" "$step"
+  sed -i "$placeholders" "$step"
   want=${step%.sh}.out
   # One command alone is a look, which may be early: a node that has just come hears the others a moment later.
   looks=1; [ "$(wc -l <"$step")" != 2 ] || looks=20
