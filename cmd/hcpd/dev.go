@@ -46,10 +46,10 @@ func (p *plane) devWorld(ctx context.Context, ready *readyFile) error {
 	if err != nil {
 		return err
 	}
-	if err := p.devZone(ctx, "local", id); err != nil {
+	if err := p.devZone(ctx, "local", id, map[string]string{"simulated": "true"}); err != nil {
 		return err
 	}
-	for name, artefact := range map[string]string{"tiny": "tiny-bios", "tiny-uefi": "tiny-uefi", "debian-12": "debian-12", "ubuntu-24.04": "ubuntu-24.04"} {
+	for name, artefact := range devImages() {
 		if err := p.devImage(ctx, name, artefact, id); err != nil {
 			return err
 		}
@@ -60,7 +60,12 @@ func (p *plane) devWorld(ctx context.Context, ready *readyFile) error {
 	if id, err = p.ensureCluster(ctx, hcp.Cluster{Name: "local-libvirt", Driver: "libvirt", Endpoint: p.cfg.Libvirt}); err != nil {
 		return err
 	}
-	return p.devZone(ctx, "libvirt", id)
+	return p.devZone(ctx, "libvirt", id, nil)
+}
+
+// devImages maps the name of each simulated image to its artifact in the simulator.
+func devImages() map[string]string {
+	return map[string]string{"tiny": "tiny-bios", "tiny-uefi": "tiny-uefi", "debian-12": "debian-12", "ubuntu-24.04": "ubuntu-24.04"}
 }
 
 // simCluster is the name of the simulated hypervisor of --dev among the clusters.
@@ -142,9 +147,9 @@ func (p *plane) devFlavors(ctx context.Context) error {
 	return nil
 }
 
-func (p *plane) devZone(ctx context.Context, name string, id hcp.ClusterID) error {
+func (p *plane) devZone(ctx context.Context, name string, id hcp.ClusterID, labels map[string]string) error {
 	z := hcp.Zone{ID: hcp.ZoneID(p.ids.New(hcp.KindZone)), Name: name, Region: "local",
-		Members: []hcp.ZoneCluster{{Cluster: id, CPURatio: 16, MemoryRatio: 1}}, CreatedAt: p.clock.Now()}
+		Members: []hcp.ZoneCluster{{Cluster: id, CPURatio: 16, MemoryRatio: 1, Labels: labels}}, CreatedAt: p.clock.Now()}
 	r, err := record(persistence.RecordZone, string(z.ID), name, "", z)
 	if err != nil {
 		return err

@@ -7,8 +7,11 @@ import (
 	"fmt"
 	"io"
 	"log/slog"
+	"maps"
 	"net/http"
 	"path/filepath"
+	"slices"
+	"strings"
 	"time"
 
 	"github.com/lotuscloud/hcp"
@@ -109,23 +112,25 @@ func (p *plane) welcomeAdmin(ctx context.Context) error {
 }
 
 func greetDev(w io.Writer, r readyFile) {
-	fmt.Fprintf(w, `HCP is at %s (development: anybody on this machine who sees these tokens may use them)
+	fmt.Fprintf(w, `HCP is at %[1]s (development mode: anyone on this computer who sees these tokens can use them)
 
-  tenant token, project %s:
-    %s
-  operator token:
-    %s
+Zone "local" is simulated, and so are its images (%[2]s).
+Its VMs run no operating system.
 
-Try:
-  export HCP_SERVER=%s HCP_PROJECT=%s HCP_TOKEN=%s
+To work as a tenant in project %[3]s:
+  export HCP_SERVER=%[1]s HCP_PROJECT=%[3]s HCP_TOKEN=%[4]s
   hcpctl vm create web-1 --image tiny --flavor tiny --zone local
   hcpctl vm list
 
-For hcpctl sim:
-  export HCP_SIM=%s
+To work as the operator, in another terminal:
+  export HCP_SERVER=%[1]s HCP_TOKEN=%[5]s
+  hcpctl cluster list
 
-The API's reference: %s/docs
-`, r.URL, r.Project, r.Token, r.OpsToken, r.URL, r.Project, r.Token, r.SimURL, r.URL)
+To inject faults with hcpctl sim:
+  export HCP_SIM=%[6]s
+
+API reference: %[1]s/docs
+`, r.URL, strings.Join(slices.Sorted(maps.Keys(devImages())), ", "), r.Project, r.Token, r.OpsToken, r.SimURL)
 }
 
 // keep writes records of the first run, again while the store is slow or away: a start does

@@ -1,14 +1,14 @@
 #!/usr/bin/env bash
-# make demo: one real virtual machine, made by HCP on this machine. A second run
-# reuses what is there and takes seconds. make demo-clean removes it all.
+# make demo: starts HCP on this computer and creates one real VM. A second run
+# reuses what is there. make demo-clean removes everything.
 #
 #   DEMO_LISTEN, DEMO_ADMIN_LISTEN   other addresses than 127.0.0.1:8080 and :8081
 . "$(dirname "$0")/lib.sh"
 building=
-trap 'rc=$?; [ -z "$building" ] || kill "$building" 2>/dev/null || true; [ $rc = 0 ] || printf "The demo ended early. The log of hcpd is %s; to start over: make demo-clean && make demo\n" "${D#"$PWD"/}/hcpd.log" >&2' EXIT
+trap 'rc=$?; [ -z "$building" ] || kill "$building" 2>/dev/null || true; [ $rc = 0 ] || printf "The demo failed. The hcpd log is %s. To start over, run: make demo-clean && make demo\n" "${D#"$PWD"/}/hcpd.log" >&2' EXIT
 
 prepare() {
-  [ "$(uname -m)" = x86_64 ] || die "the demo's guest is for x86_64, this machine is $(uname -m)"
+  [ "$(uname -m)" = x86_64 ] || die "the demo needs x86_64, and this computer is $(uname -m)"
   need_go
   need_root "make demo"
   mkdir -p "$D"
@@ -18,9 +18,9 @@ prepare() {
   building=$!
   mapfile -t wanted < <(packages deploy/libvirt/packages.txt deploy/guest/packages.txt)
   apt_install "${wanted[@]}"
-  say "the guest image (built once, from Debian packages)"
-  IMAGE_FILE=$(deploy/guest/build.sh) || die "the guest image could not be built" "the reason is above; then: make demo"
-  wait "$building" || { tail -n 15 "$D/build.log" >&2; die "hcpd and hcpctl do not build" "see above, or: make build"; }
+  say "building the guest image from Debian packages (first run only)"
+  IMAGE_FILE=$(deploy/guest/build.sh) || die "the guest image could not be built" "fix the error above, then run make demo"
+  wait "$building" || { tail -n 15 "$D/build.log" >&2; die "building hcpd and hcpctl failed" "see the errors above, or run make build"; }
   building=
 }
 
@@ -30,20 +30,20 @@ libvirt() {
   if ! is_private && timeout 10 virsh -q -c qemu:///system uri >/dev/null 2>&1; then
     LIBVIRT=qemu:///system
     [ -e "$D/libvirt" ] || ! virsh_host pool-info hcp >/dev/null 2>&1 || : >"$D/pool-was-there"
-    say "libvirt: the one of this system, $LIBVIRT"
+    say "using the system libvirt at $LIBVIRT"
     return
   fi
   need_root "a private libvirt host"
   : >"$D/private"
-  LIBVIRT=$(host start demo) || die "the private libvirt host did not start" "see $HCP_HOSTS/demo/log/libvirtd.log; then: make demo-clean"
-  say "libvirt: a private one in its own namespaces, as no system libvirtd answers"
+  LIBVIRT=$(host start demo) || die "the private libvirt host did not start" "see $HCP_HOSTS/demo/log/libvirtd.log, then run make demo-clean"
+  say "no system libvirtd is reachable; using a private one in its own namespaces"
 }
 
 # hcpd is started again when it was built anew since; its data stay.
 hcpd() {
   if alive && [ "$(cat "$D/libvirt" 2>/dev/null)" = "$LIBVIRT" ] &&
     [ "$(stat -Lc %i "/proc/$(daemon)/exe")" = "$(stat -c %i bin/hcpd)" ]; then
-    say "hcpd runs already: $(ready url)"
+    say "hcpd is already running at $(ready url)"
     return
   fi
   stop_hcpd
@@ -59,12 +59,12 @@ hcpd() {
     kill -0 "$pid" 2>/dev/null || {
       rm -f "$D/hcpd.pid"
       grep -E '^(hcpd:|Try:|Cause:|panic)' "$D/hcpd.log" >&2 || tail -n 5 "$D/hcpd.log" >&2
-      die "hcpd did not start, see above" "if a port is taken: end its process, or DEMO_LISTEN=127.0.0.1:18080 DEMO_ADMIN_LISTEN=127.0.0.1:18081 make demo"
+      die "hcpd did not start; see the errors above" "if a port is in use, stop its process or run DEMO_LISTEN=127.0.0.1:18080 DEMO_ADMIN_LISTEN=127.0.0.1:18081 make demo"
     }
     [ $SECONDS -lt $until ] || die "hcpd is not ready after 60 s" "see $D/hcpd.log"
     sleep 0.1
   done
-  say "hcpd serves at $(ready url)"
+  say "hcpd is listening on $(ready url)"
 }
 
 # image: the guest's bytes on the libvirt cluster. Its name carries the sum once
@@ -116,26 +116,11 @@ proof() {
     greeting=$(on_host cat "$log" 2>/dev/null | tr -d '\r' | grep -a '^Hello from' | tail -n1 || true)
     [ -n "$greeting" ] || sleep 0.5
   done
-  [ -n "$greeting" ] || die "the guest did not greet on its serial console within two minutes" "see $log"
-  printf '\nThe guest says on its serial console:\n  %s\n' "$greeting"
-  printf '\nlibvirt agrees: virsh dominfo %s\n' "$uuid"
-  virsh_host dominfo "$uuid" | sed -n '/^\(Name\|UUID\|State\|CPU(s)\|Max memory\):/s/^/  /p'
-  virsh_host domstate "$uuid" | grep -q running || die "libvirt does not say that the machine runs" "tail $D/hcpd.log"
-}
-
-farewell() {
-  cat <<TEXT
-
-$VM runs; make demo took $SECONDS s. To look further, paste these:
-  export HCP_SERVER=$(ready url) HCP_PROJECT=$(ready project) PATH=\$PWD/bin:\$PATH
-  export HCP_TOKEN=\$(sed -n 's/^ *"token": "\(.*\)",/\1/p' .cache/demo/ready.json)
-  hcpctl vm list
-  hcpctl vm describe $VM
-  hcpctl event watch            # in a second terminal, then:
-  hcpctl vm reboot $VM
-  hcpctl vm stop $VM && hcpctl vm start $VM
-The log of hcpd is .cache/demo/hcpd.log; make demo-clean removes everything.
-TEXT
+  [ -n "$greeting" ] || die "the guest printed no greeting on its serial console within two minutes" "see $log"
+  printf '\nThe guest printed on its serial console:\n  %s\n' "$greeting"
+  printf "\n\033[1m$ virsh -c '%s' dominfo %s\033[0m\n" "$LIBVIRT" "$uuid"
+  timeout 30 virsh -q -c "$LIBVIRT" dominfo "$uuid" </dev/null | sed -n '/^\(Name\|UUID\|State\|CPU(s)\|Max memory\):/s/^/  /p'
+  virsh_host domstate "$uuid" | grep -q running || die "libvirt does not report the VM as running" "tail $D/hcpd.log"
 }
 
 prepare

@@ -44,3 +44,31 @@ is_private() { [ -e "$D/private" ]; }
 host() { as_root env HCP_HOSTS="$HCP_HOSTS" deploy/libvirt/host.sh "$@"; }
 on_host() { if is_private; then host exec demo "$@"; else as_root "$@"; fi; }
 virsh_host() { on_host timeout 30 virsh -q -c qemu:///system "$@" </dev/null; }
+
+# farewell prints the commands to try next. LIBVIRT is the URI that hcpd uses.
+farewell() {
+  local dir=${D#"$PWD"/}
+  cat <<TEXT
+
+$VM is running; make demo took $SECONDS s.
+
+To work as a tenant:
+  export HCP_SERVER=$(ready url) HCP_PROJECT=$(ready project) PATH=\$PWD/bin:\$PATH
+  export HCP_TOKEN=\$(sed -n 's/^ *"token": "\(.*\)",/\1/p' $dir/ready.json)
+  hcpctl vm list
+  hcpctl vm console $VM --type serial
+  hcpctl ui
+
+To work as the operator, in another terminal:
+  export HCP_SERVER=$(ready url) HCP_TOKEN=\$(cat $dir/data/admin.token) PATH=\$PWD/bin:\$PATH
+  hcpctl system status
+  hcpctl cluster list
+
+To see the VM in libvirt:
+  virsh -c '$LIBVIRT' list
+
+Zone "libvirt" runs real VMs. Zone "local" is simulated, and so are its images, such as debian-12 and ubuntu-24.04.
+TEXT
+  ! is_private || echo "The VM's IP address is in a private network namespace and is unreachable from this shell."
+  echo "The hcpd log is $dir/hcpd.log. make demo-clean removes everything."
+}
