@@ -24,4 +24,4 @@ if [[ " $HCP_BENCH " =~ \ (all|compare)\  ]]; then
   fi
 fi
 go test -count 1 -timeout 2h -v -run '^TestBench$' ./tests/load | { grep --line-buffered -vE '^ *(=== |--- |PASS|ok\s)' || true; }
-say "docs/performance.md has the figures"
+[ "$HCP_BENCH" = compare ] || say "updated docs/performance.md"

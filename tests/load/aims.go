@@ -17,22 +17,22 @@ type aim struct {
 
 // The names by which the sections tell what they measured.
 const (
-	aimAccept      = "accept of a create, p50 at 1 client"
+	aimAccept      = "create accepted, p50 at 1 client"
 	aimDone        = "create done, p50 at 1 client"
-	aimCreates     = "creates a second, 64 clients"
-	aimStops       = "stops a second, 64 clients"
-	aimCreateCPU   = "processor time of a create, 64 clients"
-	aimStopCPU     = "processor time of a stop, 64 clients"
-	aimAcceptRate  = "accepts at 64 clients, beside bare commits of the store"
+	aimCreates     = "creates per second, 64 clients"
+	aimStops       = "stops per second, 64 clients"
+	aimCreateCPU   = "CPU time per create, 64 clients"
+	aimStopCPU     = "CPU time per stop, 64 clients"
+	aimAcceptRate  = "accept rate at 64 clients, relative to the store alone"
 	aimFullList    = "list of 1,000, p50"
-	aimResident    = "resident at 1,000 VMs"
-	aimList        = "list of 100 at 20,000 VMs and 100 calls/s, p95"
-	aimGet         = "get at 20,000 VMs and 100 calls/s, p95"
-	aimFarPage     = "page 1,000 of 100,000 VMs, beside page 1"
-	aimScale       = "processor time of a create at 100,000 VMs, beside 100"
+	aimResident    = "resident memory at 1,000 VMs"
+	aimList        = "list of 100 at 20,000 VMs and 100 requests/s, p95"
+	aimGet         = "get at 20,000 VMs and 100 requests/s, p95"
+	aimFarPage     = "page 1,000 of 100,000 VMs, relative to page 1"
+	aimScale       = "CPU time per create at 100,000 VMs, relative to 100 VMs"
 	aimRestart     = "restart to ready at 100,000 VMs"
 	aimIdle        = "memory of an idle actor"
-	aimMillion     = "actors in memory beside 1,000,000 VMs at rest"
+	aimMillion     = "actors in memory with 1,000,000 idle VMs"
 	aimClientStart = "hcpctl --help"
 )
 
@@ -79,7 +79,7 @@ func figure(v float64) string {
 // before has them, since a run may be of one section only.
 func judge(measured map[string]float64, before string) string {
 	var b strings.Builder
-	b.WriteString("| Aim | Wanted | Measured | |\n|---|---|---|---|\n")
+	b.WriteString("| Metric | Target | Measured | |\n|---|---|---|---|\n")
 	for _, a := range aims() {
 		row := fmt.Sprintf("| %s | | not measured | |", a.what)
 		if value, ok := measured[a.what]; ok {

@@ -39,7 +39,7 @@ func bulkhead(t *bench) {
 			list[n] = append(list[n], now().Sub(began))
 		}
 	}
-	t.say("%d creates at one hypervisor, turn by turn, while another", rounds)
+	t.say("%d creates on one cluster, alternating, while another cluster", rounds)
 	for n, what := range []string{"is idle", "hangs on every call, 100 jobs waiting for it"} {
 		t.say("  %-46s accept p50 %s p95 %s, done p50 %s p95 %s, list p95 %s", what, ms(accept[n], .5), ms(accept[n], .95),
 			ms(done[n], .5), ms(done[n], .95), ms(list[n], .95))

@@ -42,13 +42,13 @@ func calls(b *bench) {
 			}
 		})
 		if load.clients == 64 {
-			b.say("creates done are %.0f%% of what the bare store accepts, %.0f%% of single flushes; stops %.0f%% of loopback requests",
+			b.say("completed creates: %.0f%% of the store alone, %.0f%% of single flushes; stops: %.0f%% of loopback requests",
 				100*rates["create"]/b.machine.creates[64], 100*rates["create"]/b.machine.single, 100*rates["stop"]/b.machine.requests)
 		}
 	}
 	accepts := b.accepts(w, 64, 3000)
 	share := 100 * accepts / b.machine.creates[64]
-	b.say("accepts of creates alone, 64 clients: %.0f/s, %.0f%% of what the bare store accepts", accepts, share)
+	b.say("creates accepted without waiting, 64 clients: %.0f/s, %.0f%% of the store alone", accepts, share)
 	b.aim(aimAcceptRate, share)
 	saved.report(b)
 }
@@ -96,7 +96,7 @@ func (b *bench) reads(w *world, ids []string) {
 		}
 	}
 	present, most := w.resident(b)
-	b.say("resident at %d VMs: %.0f MiB, %.0f at most so far", len(ids), present, most)
+	b.say("resident memory at %d VMs: %.0f MiB, %.0f MiB at peak", len(ids), present, most)
 	b.aim(aimResident, present)
 }
 
@@ -122,7 +122,7 @@ func savedCosts(t testing.TB) costs {
 func (c costs) report(b *bench) {
 	for _, verb := range []string{"create", "stop", "start", "delete"} {
 		was, is := c.saved[verb], c.now[verb]
-		b.say("%-7s beside the saved costs: flushes %+.2f, commits %+.2f, objects %+.0f%%, allocated %+.0f%%", verb,
+		fmt.Printf("%-7s relative to the saved costs: flushes %+.2f, commits %+.2f, objects %+.0f%%, allocated %+.0f%%\n", verb,
 			is.Flushes-was.Flushes, is.Commits-was.Commits, 100*(is.Objects/was.Objects-1), 100*(is.KiB/was.KiB-1))
 	}
 	if os.Getenv("HCP_BENCH_SAVE") == "" {

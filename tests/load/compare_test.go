@@ -38,7 +38,7 @@ func compareWith(b *bench) {
 			}, func(verb string, f figures) { note(at, verb, f) })
 		}
 	}
-	b.say("this hcpd beside %s, %d rounds in turns; the median of the ratios and its quartiles, below 1 is better", os.Getenv("HCP_BENCH_BASE_NAME"), rounds)
+	b.say("this hcpd relative to %s, %d alternating rounds; median ratio and quartiles, below 1 is better", os.Getenv("HCP_BENCH_BASE_NAME"), rounds)
 	for _, what := range []string{"create", "stop", "start", "delete", "list of 100"} {
 		for _, of := range []struct {
 			name string

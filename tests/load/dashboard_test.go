@@ -43,7 +43,7 @@ func dashboard(t *bench, w *world) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	t.say("%-15s first rows after %d ms, a key p50 %s (a look at the screen included), %.0f MiB at most, %.0f requests in 5 idle seconds",
+	t.say("%-15s first rows after %d ms, key press p50 %s (including screen capture), %.0f MiB at peak, %.0f requests in 5 idle seconds",
 		"hcpctl ui", first.Milliseconds(), ms(keys, .5), status(t, number, "VmHWM"), idle)
 	s.Keys("q")
 }

@@ -22,9 +22,12 @@ type section struct {
 	isAsked bool
 }
 
+// comparison is the section that is only printed: the page describes one version of HCP.
+const comparison = "compare"
+
 func sections() []section {
 	return []section{{"calls", calls, false}, {"sizes", sizes, false}, {"watch", watch, false}, {"bulkhead", bulkhead, false},
-		{"hcpctl", clientStart, false}, {"compare", compareWith, false}, {"million", million, true}}
+		{"hcpctl", clientStart, false}, {comparison, compareWith, false}, {"million", million, true}}
 }
 
 // bench is one section at work.
@@ -91,7 +94,7 @@ func (b *bench) publish(name string) {
 		}
 	}
 	path := os.Getenv("HCP_BENCH_PAGE")
-	if path == "" {
+	if path == "" || name == comparison {
 		return
 	}
 	raw, err := os.ReadFile(path)
@@ -106,8 +109,13 @@ func (b *bench) publish(name string) {
 	if page, err = replace(page, "aims", judge(b.measured, table)); err != nil {
 		b.Fatal(err)
 	}
-	text := fmt.Sprintf("```\n%s\n%s\n%s```\n", system(), b.machine, b.text)
-	if page, err = replace(page, name, text); err != nil {
+	if table, err = place(page, "baseline"); err != nil {
+		b.Fatal(err)
+	}
+	if page, err = replace(page, "baseline", withBaseline(table, name, b.machine.cells())); err != nil {
+		b.Fatal(err)
+	}
+	if page, err = replace(page, name, fmt.Sprintf("```text\n%s```\n", b.text)); err != nil {
 		b.Fatal(err)
 	}
 	if err := os.WriteFile(path, []byte(page), 0o644); err != nil {

@@ -31,6 +31,12 @@ func (m machine) String() string {
 		m.single, m.grouped, m.requests, m.creates[1], m.creates[16], m.creates[64])
 }
 
+// cells is the machine as the columns of the page's baseline table.
+func (m machine) cells() string {
+	return fmt.Sprintf("%s | %.0f, %.0f | %.0f | %.0f, %.0f, %.0f", system(), m.single, m.grouped, m.requests,
+		m.creates[1], m.creates[16], m.creates[64])
+}
+
 // measureMachine takes about ten seconds.
 func measureMachine(t *testing.T) machine {
 	t.Helper()

@@ -26,10 +26,10 @@ func million(b *bench) {
 	b.aim(aimMillion, actors)
 	rest := b.rest(w, time.Minute)
 	present, most := w.resident(b)
-	b.say("in the minute after that it took %.0f %% of a core; resident %.0f MiB, %.0f at most, %.0f actors in memory", 100*rest, present, most, actors)
+	b.say("in the next minute hcpd used %.0f %% of a core; resident %.0f MiB, %.0f MiB at peak, %.0f actors in memory", 100*rest, present, most, actors)
 	get, no := paced(b, w, 100, 1000, func(i int) string { return fmt.Sprint("/vms/vm-", i*(n/1000)) })
 	list, none := paced(b, w, 100, 1000, func(int) string { return "/vms?page_size=100" })
-	b.say("at 100 calls/s: get p50 %s, p95 %s, CPU %.2f ms; list of 100 p50 %s, p95 %s, CPU %.2f ms; %d refused",
+	b.say("at 100 requests/s: get p50 %s, p95 %s, CPU %.2f ms; list of 100 p50 %s, p95 %s, CPU %.2f ms; %d refused",
 		ms(get.done, .5), ms(get.done, .95), get.CPU, ms(list.done, .5), ms(list.done, .95), list.CPU, no+none)
 	if _, _, _, err := newCaller(w).verb(http.MethodDelete, "/vms/"+id, "", ""); err != nil {
 		b.Fatal(err)

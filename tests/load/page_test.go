@@ -8,7 +8,7 @@ import (
 
 func TestARunOfOneSectionKeepsTheOthers(t *testing.T) {
 	begin, end := marks("lists")
-	page := "# Title\n" + begin + "old\n" + end + "\nwritten by hand\n"
+	page := "# Title\n" + begin + "old\n" + end + "\nnot generated\n"
 	next, err := replace(page, "lists", "new\n")
 	if want := strings.Replace(page, "old", "new", 1); err != nil || next != want {
 		t.Errorf("the page is %q, %v; want %q", next, err, want)
@@ -50,9 +50,33 @@ func TestThePageHasAPlaceForEachSection(t *testing.T) {
 	if judge(nil, table) != table {
 		t.Errorf("the table of aims is not that of aims.go:\n%s\nwant\n%s", table, judge(nil, table))
 	}
+	baseline, err := place(string(page), "baseline")
+	if err != nil || !strings.HasPrefix(baseline, baselineHeader) {
+		t.Errorf("the baseline table is %q, %v", baseline, err)
+	}
 	for _, s := range sections() {
+		if s.name == comparison {
+			continue
+		}
 		if _, err := place(string(page), s.name); err != nil {
 			t.Error(err)
+		}
+		if strings.Count(baseline, " "+s.name) != 1 {
+			t.Errorf("section %s does not have exactly one baseline", s.name)
+		}
+	}
+}
+
+func TestEachSectionKeepsTheBaselineOfItsRun(t *testing.T) {
+	table := ""
+	for _, step := range []struct{ section, cells, want string }{
+		{"calls", "a | 1", "| calls | a | 1 |\n"},
+		{"watch", "a | 1", "| calls, watch | a | 1 |\n"},
+		{"calls", "a | 2", "| watch | a | 1 |\n| calls | a | 2 |\n"},
+		{"watch", "a | 2", "| calls, watch | a | 2 |\n"},
+	} {
+		if table = withBaseline(table, step.section, step.cells); table != baselineHeader+step.want {
+			t.Fatalf("after %s with %q the table is\n%s", step.section, step.cells, table)
 		}
 	}
 }

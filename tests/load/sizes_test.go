@@ -16,7 +16,7 @@ func sizes(b *bench) {
 	w := start(b)
 	m := newModel(b, w)
 	few := b.alone(w, m, 100)
-	b.say("%-8s %7s %9s %10s %9s %9s %9s %9s %9s %9s", "VMs", "ready", "first one", "at rest", "resident", "get p50", "get p95", "list p50", "list p95", "1,000 p50")
+	b.say("%-8s %7s %10s %9s %9s %9s %9s %9s %9s %9s", "VMs", "ready", "1st create", "idle CPU", "resident", "get p50", "get p95", "list p50", "list p95", "1,000 p50")
 	for _, n := range []int{1000, 20_000, 100_000} {
 		b.standing(w, m, n)
 	}
@@ -27,7 +27,7 @@ func sizes(b *bench) {
 	dashboard(b, w)
 	many := b.alone(w, m, 100_000)
 	for _, verb := range []string{"create", "stop", "start", "delete"} {
-		b.say("%-7s CPU %.2f ms beside 100 VMs, %.2f ms beside 100,000: %.2fx; objects %.2fx, flushes %.2fx", verb, few[verb].CPU, many[verb].CPU,
+		b.say("%-7s CPU %.2f ms with 100 VMs, %.2f ms with 100,000: %.2fx; objects %.2fx, flushes %.2fx", verb, few[verb].CPU, many[verb].CPU,
 			many[verb].CPU/few[verb].CPU, many[verb].Objects/few[verb].Objects, many[verb].Flushes/few[verb].Flushes)
 	}
 	b.aim(aimScale, many["create"].CPU/few["create"].CPU)
@@ -77,8 +77,9 @@ func (b *bench) standing(w *world, m *model, n int) {
 	case 100_000:
 		b.aim(aimRestart, ready.Seconds())
 	}
+	// Lists of 1,000 are left out: at two per second, their cost is lost in the variation of the idle load.
 	own := func(f figures, perSecond float64) float64 { return max(0, f.CPU-1000*rest/perSecond) }
-	b.reading = append(b.reading, fmt.Sprintf("CPU at %d VMs, without what it takes at rest: get %.2f ms, list of 100 %.2f ms, of 1,000 %.1f ms", n, own(get, 100), own(list, 100), own(full, 2)))
+	b.reading = append(b.reading, fmt.Sprintf("CPU at %d VMs, excluding idle load: get %.2f ms, list of 100 %.2f ms", n, own(get, 100), own(list, 100)))
 	if _, _, _, err := newCaller(w).verb(http.MethodDelete, "/vms/"+id, "", ""); err != nil {
 		b.Fatal(err)
 	}
@@ -119,7 +120,7 @@ func (b *bench) pages(w *world, rows int) {
 	b.aim(aimFarPage, ratio)
 	b.page(w, "by name", "order_by=name", rows)
 	b.page(w, "with a label", "label=tier%3Dweb", rows/2)
-	b.page(w, "with a rare one", "label=team%3Dteam-7", rows/100)
+	b.page(w, "rare label", "label=team%3Dteam-7", rows/100)
 	b.page(w, "with a filter", "filter="+url.QueryEscape("labels.tier = web AND vcpus > 0"), rows/2)
 }
 
@@ -171,6 +172,6 @@ func (b *bench) activations(w *world, n int) {
 		b.Fatalf("%.0f actors came into memory for %d VMs: they were there before, or are gone again", came, asked)
 	}
 	each := (w.live(b) - live) / came / 1024
-	b.say("cold actors: %.0f a second woken by 16 clients, p50 %s, p95 %s, CPU %.2f ms; each keeps %.1f KiB", f.rate, ms(f.done, .5), ms(f.done, .95), f.CPU, each)
+	b.say("cold actors: %.0f activations/s by 16 clients, p50 %s, p95 %s, CPU %.2f ms; each uses %.1f KiB", f.rate, ms(f.done, .5), ms(f.done, .95), f.CPU, each)
 	b.aim(aimIdle, each)
 }

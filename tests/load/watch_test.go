@@ -28,10 +28,10 @@ func watch(b *bench) {
 	quiet := b.wakeups(w, c, id, nil)
 	live := w.live(b)
 	a := newAudience(b, w, readers)
-	b.say("%d readers of events, on %d connections: each keeps %.0f KiB of hcpd", readers, readers, (w.live(b)-live)/readers/1024)
-	b.say("at rest they take %.1f %% of a core", 100*b.rest(w, 10*time.Second))
+	b.say("%d event readers on %d connections: each uses %.0f KiB in hcpd", readers, readers, (w.live(b)-live)/readers/1024)
+	b.say("while idle they use %.1f %% of a core", 100*b.rest(w, 10*time.Second))
 	watched := b.wakeups(w, c, id, a)
-	b.say("%-36s p50 %s, p95 %s; CPU per event and reader %.0f us", "from a VM's change to its last reader:", ms(watched.lags, .5), ms(watched.lags, .95),
+	b.say("%-36s p50 %s, p95 %s; CPU per event and reader %.0f us", "from a VM change to the last reader:", ms(watched.lags, .5), ms(watched.lags, .95),
 		1000*(watched.CPU-quiet.CPU)*float64(watched.changes)/float64(len(watched.lags)*readers))
 	b.say("%-36s p50 %s, p95 %s; %s without readers", "a stop or start meanwhile:", ms(watched.done, .5), ms(watched.done, .95), ms(quiet.done, .5))
 
@@ -40,7 +40,7 @@ func watch(b *bench) {
 		deaf(b, w)
 	}
 	beside := b.wakeups(w, c, id, a)
-	b.say("%-36s p50 %s, p95 %s", fmt.Sprintf("beside %d more that do not read:", slow), ms(beside.lags, .5), ms(beside.lags, .95))
+	b.say("%-36s p50 %s, p95 %s", fmt.Sprintf("with %d stalled readers:", slow), ms(beside.lags, .5), ms(beside.lags, .95))
 
 	const creates = 64
 	a.forget()
@@ -49,7 +49,7 @@ func watch(b *bench) {
 		return accept, done, err
 	})
 	lags := a.lags(b)
-	b.say("%-36s %.0f/s, %d events: last reader p50 %s, p95 %s; CPU per event and reader %.0f us, the creates' own included", "creates by 16 clients meanwhile:",
+	b.say("%-36s %.0f/s, %d events: last reader p50 %s, p95 %s; CPU per event and reader %.0f us, including the creates", "creates by 16 clients meanwhile:",
 		f.rate, len(lags), ms(lags, .5), ms(lags, .95), 1000*f.CPU*creates/float64(len(lags)*readers))
 }
 
