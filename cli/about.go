@@ -56,7 +56,7 @@ func (s about) failed(err error) *failure {
 	case f.Reason == reasonNotHCP || f.Reason == reasonBadAnswer:
 		s.notHCP(f)
 	case f.Code == hcp.CodeUnavailable && f.Reason == reasonUnreachable && !f.answered:
-		f.Message = s.what() + "the server " + s.a.serverText() + s.a.serverDefault() + " does not answer" + causeText(e)
+		f.Message = s.what() + "the server " + s.a.serverText() + s.a.serverDefault() + " is unreachable" + causeText(e)
 		f.Try = s.again()
 		if remedy := distrust(err); remedy != "" {
 			f.Hint = remedy
@@ -86,19 +86,19 @@ func causeText(e *hcp.Error) string {
 // distrust is what helps against a certificate that was refused.
 func distrust(err error) string {
 	if _, is := errors.AsType[x509.UnknownAuthorityError](err); is {
-		return "give the authority that signed its certificate: --ca-file FILE, or " + envCAFile
+		return "pass the CA certificate that signed the server's certificate with --ca-file FILE or " + envCAFile
 	}
 	if _, is := errors.AsType[x509.HostnameError](err); is {
-		return "call the server by a name that its certificate has"
+		return "use a host name that is listed in the server's certificate"
 	}
 	return ""
 }
 
 // interrupted tells whether it is known what became of the call.
 func (s about) interrupted(err error) *failure {
-	f := &failure{Code: codeInterrupted, Message: "interrupted before the server answered", Cause: err}
+	f := &failure{Code: codeInterrupted, Message: "interrupted before the server responded", Cause: err}
 	if s.key != "" {
-		f.Message = s.what() + "interrupted before the server answered; it may have taken the call. The same key asks again without doing it twice"
+		f.Message = s.what() + "interrupted before the server responded; the request may have been accepted. It is safe to retry with the same idempotency key"
 		f.Try = s.again()
 	}
 	return f
@@ -106,15 +106,15 @@ func (s about) interrupted(err error) *failure {
 
 // notHCP is an answer of something else than HCP: a proxy's page, another service.
 func (s about) notHCP(f *failure) {
-	f.Message = "what answers at " + s.a.serverText() + " is not HCP"
+	f.Message = "the server at " + s.a.serverText() + " is not an HCP server"
 	if f.Status != 0 {
-		f.Message += fmt.Sprintf(": it answered %d without a problem document", f.Status)
+		f.Message += fmt.Sprintf(": it returned HTTP %d without a problem document", f.Status)
 	} else {
-		f.Message += ": the answer is not HCP's JSON"
+		f.Message += ": the response is not valid HCP JSON"
 	}
-	f.Hint = "check the address in " + s.a.serverVia()
+	f.Hint = "check the server URL in " + s.a.serverVia()
 	if f.Code == hcp.CodeUnavailable { // a gateway before a server that is down
-		f.Message = s.what() + "a gateway at " + s.a.serverText() + fmt.Sprintf(" answers %d: HCP behind it is down", f.Status)
+		f.Message = s.what() + "a gateway at " + s.a.serverText() + fmt.Sprintf(" returned HTTP %d: the HCP server behind it is down", f.Status)
 		f.Try = s.again()
 		return
 	}
@@ -283,7 +283,7 @@ func (a *app) serverDefault() string {
 	if a.known == nil || a.known.serverVia != "the default" {
 		return ""
 	}
-	return " (the default: neither --server, HCP_SERVER nor a context names another)"
+	return " (the default, because no server is set by --server, HCP_SERVER or a context)"
 }
 
 func (a *app) serverVia() string {

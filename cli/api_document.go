@@ -54,7 +54,7 @@ type apiSchema struct {
 func readAPIDocument() (*apiDocument, error) {
 	var d apiDocument
 	if err := json.Unmarshal([]byte(v1.Document), &d); err != nil {
-		return nil, fmt.Errorf("the built-in description of the API: %w", err)
+		return nil, fmt.Errorf("parse the built-in API description: %w", err)
 	}
 	for path, methods := range d.Paths {
 		for method, op := range methods {

@@ -91,20 +91,20 @@ func (a *app) prescan(args []string) {
 
 func (a *app) addGlobalFlags(f *pflag.FlagSet) {
 	g := &a.global
-	f.StringVar(&g.server, "server", "", "URL of the server (env HCP_SERVER; default "+defaultServer+")")
-	f.StringVar(&g.tokenFile, "token-file", "", "file that holds the token (env HCP_TOKEN_FILE; HCP_TOKEN holds the token itself)")
-	f.StringVarP(&g.project, "project", "p", "", "project, by name, id or LRN (env HCP_PROJECT)")
-	f.StringVar(&g.context, "context", "", "context of the configuration file (env HCP_CONTEXT)")
-	f.StringVar(&g.config, "config", "", "configuration file (env HCP_CONFIG)")
-	f.StringVarP(&g.output, "output", "o", g.output, "form of the result: "+strings.Join(formats[:7], ", ")+", jsonpath=, go-template=, custom-columns= (env HCP_OUTPUT; default table)")
-	f.StringVar(&g.jq, "jq", "", "what of the JSON result to print, as a jq expression")
-	f.StringSliceVar(&g.columns, "columns", nil, "columns of a table, in this order, also those of -o wide")
-	f.StringVar(&g.sort, "sort", "", "order a list by a column or a field of its JSON, -FIELD the other way round")
-	f.StringVar(&g.color, "color", "auto", "colour: auto, always, never")
-	f.BoolVar(&g.noHeaders, "no-headers", false, "tables without the line of headings")
-	f.BoolVarP(&g.verbose, "verbose", "v", false, "show every request on stderr")
-	f.BoolVar(&g.debug, "debug", false, "show every request with its headers; secrets never")
-	f.StringVar(&g.caFile, "ca-file", "", "certificate authorities to trust for the server, in PEM (env HCP_CA_FILE)")
+	f.StringVar(&g.server, "server", "", "server URL (env HCP_SERVER; default "+defaultServer+")")
+	f.StringVar(&g.tokenFile, "token-file", "", "read the token from this file (env HCP_TOKEN_FILE, or HCP_TOKEN for the token itself)")
+	f.StringVarP(&g.project, "project", "p", "", "project name, ID or LRN (env HCP_PROJECT)")
+	f.StringVar(&g.context, "context", "", "context to use from the configuration file (env HCP_CONTEXT)")
+	f.StringVar(&g.config, "config", "", "path to the configuration file (env HCP_CONFIG)")
+	f.StringVarP(&g.output, "output", "o", g.output, "output format: "+strings.Join(formats[:7], ", ")+", jsonpath=, go-template=, custom-columns= (env HCP_OUTPUT; default table)")
+	f.StringVar(&g.jq, "jq", "", "filter the JSON output with a jq expression")
+	f.StringSliceVar(&g.columns, "columns", nil, "table columns to show, in order; may include -o wide columns")
+	f.StringVar(&g.sort, "sort", "", "sort a list by a column or JSON field; use -FIELD for descending order")
+	f.StringVar(&g.color, "color", "auto", "when to use color: auto, always, never")
+	f.BoolVar(&g.noHeaders, "no-headers", false, "omit table headers")
+	f.BoolVarP(&g.verbose, "verbose", "v", false, "log every request to stderr")
+	f.BoolVar(&g.debug, "debug", false, "log every request with its headers (secrets are redacted)")
+	f.StringVar(&g.caFile, "ca-file", "", "PEM file of CA certificates to trust for the server (env HCP_CA_FILE)")
 }
 
 // prepare checks what is common to all commands, before one runs.
@@ -115,7 +115,7 @@ func (a *app) prepare(cmd *cobra.Command) error {
 	}
 	if wrong, _, _ := strings.Cut(a.global.output, "="); !slices.Contains(formats, wrong) {
 		a.global.output = formatTable
-		return usage("unknown_output", "there is no output form %q; the forms are %s", wrong, strings.Join(formats, ", "))
+		return usage("unknown_output", "unknown output format %q; valid formats are %s", wrong, strings.Join(formats, ", "))
 	}
 	if err := a.compileShape(); err != nil {
 		return err
@@ -123,7 +123,7 @@ func (a *app) prepare(cmd *cobra.Command) error {
 	switch a.global.color {
 	case "auto", "always", "never":
 	default:
-		return usage("invalid_flag", "--color is auto, always or never, not %q", a.global.color)
+		return usage("invalid_flag", "--color must be auto, always or never, not %q", a.global.color)
 	}
 	for _, w := range a.env.misspelt() {
 		a.warn(w)
@@ -171,7 +171,7 @@ func (a *app) explainFailure(ctx context.Context, err error) *failure {
 		return f
 	}
 	if ctx.Err() != nil {
-		return &failure{Code: codeInterrupted, Message: "interrupted before the server answered", Cause: err}
+		return &failure{Code: codeInterrupted, Message: "interrupted before the server responded", Cause: err}
 	}
 	return a.about("", "", "").failed(err)
 }

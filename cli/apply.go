@@ -19,40 +19,40 @@ type fileFlags struct {
 
 func (a *app) addFileFlags(cmd *cobra.Command) *fileFlags {
 	f := &fileFlags{}
-	cmd.Flags().StringArrayVarP(&f.files, "file", "f", nil, "file, folder with all below it, or - for standard input (needed; may be repeated)")
+	cmd.Flags().StringArrayVarP(&f.files, "file", "f", nil, "manifest file, directory (read recursively), or - for standard input (required; repeatable)")
 	_ = cmd.MarkFlagFilename("file", "yaml", "yml", "json") // the flag is there
 	a.addOperatorFlag(cmd, f)
 	return f
 }
 
 func (a *app) addOperatorFlag(cmd *cobra.Command, f *fileFlags) {
-	cmd.Flags().StringVar(&f.operator, "operator-context", "", "context whose token is used for what is an operator's: projects, quotas, networks and the like")
+	cmd.Flags().StringVar(&f.operator, "operator-context", "", "context whose token is used for operator resources such as projects, quotas and networks")
 	a.completeFlag(cmd, "operator-context", a.contextNames)
 }
 
 // consent is what the caller allows a plan to cost.
 type consent struct{ destructive, stop bool }
 
-const applyLong = `Make what files say. Each document names one thing and what it shall be like. All files
-are read and judged before the first change, and the plan is shown.
+const applyLong = `Create or update resources from manifests. Each document describes the desired state of one
+resource. All files are read and validated, and the plan is shown, before anything changes.
 
-A field that is not in the file stays as it is; one that is there is made exactly so.
-What is in no file is left alone: only --prune deletes, and it asks. Nothing that holds
-data is taken off without --allow-destructive, and no machine is stopped for new sizes
-without --allow-stop. To apply the same files again changes nothing.`
+Fields in a manifest are set exactly as written; omitted fields keep their current values.
+Resources that are in no manifest are left alone unless you pass --prune, which asks for
+confirmation. Detaching a disk requires --allow-destructive, and stopping a VM to resize it
+requires --allow-stop. Applying the same manifests again changes nothing.`
 
 func (a *app) applyCommand() *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "apply -f FILE...", Short: "Make what files say", Long: applyLong, Args: a.wantArgs(0, 0, ""),
-		Example: examples(example{"all files of a folder", "apply -f deploy/"},
-			example{"what would happen, judged by the server; nothing is made", "apply -f web.yaml --dry-run"},
-			example{"and delete what has the label and is in no file any more", "apply -f deploy/ --prune -l app=shop"}),
+		Use: "apply -f FILE...", Short: "Create or update resources from manifests", Long: applyLong, Args: a.wantArgs(0, 0, ""),
+		Example: examples(example{"Apply all manifests in a directory", "apply -f deploy/"},
+			example{"Validate on the server and show the plan without applying it", "apply -f web.yaml --dry-run"},
+			example{"Also delete labeled VMs that are no longer in any manifest", "apply -f deploy/ --prune -l app=shop"}),
 	}
 	f, allow := a.addFileFlags(cmd), consent{}
-	dryRun := cmd.Flags().Bool("dry-run", false, "show the plan, let the server judge it, and do nothing")
-	cmd.Flags().BoolVar(&allow.destructive, "allow-destructive", false, "also detach disks")
-	cmd.Flags().BoolVar(&allow.stop, "allow-stop", false, "also stop machines that take new sizes only while they are off")
-	pruneBy := addPruneFlags(cmd, "delete the VMs that have the labels of --selector and are in no file")
+	dryRun := cmd.Flags().Bool("dry-run", false, "show the plan and validate it on the server without applying it")
+	cmd.Flags().BoolVar(&allow.destructive, "allow-destructive", false, "allow changes that detach disks")
+	cmd.Flags().BoolVar(&allow.stop, "allow-stop", false, "allow stopping VMs that cannot be resized while running")
+	pruneBy := addPruneFlags(cmd, "delete VMs that match --selector and are not in any manifest")
 	yes := confirmFlag(cmd)
 	w := &waitFlags{}
 	a.addWatchFlags(cmd, w)
@@ -87,17 +87,17 @@ func (a *app) applyCommand() *cobra.Command {
 			return err
 		}
 		if gone := p.toDelete(); len(gone) > 0 {
-			if err := a.confirm(*yes, "apply --prune", gone, "deletes", "Their data volumes stay."); err != nil {
+			if err := a.confirm(*yes, "apply --prune", gone, "deletes", "Their data volumes are kept."); err != nil {
 				return err
 			}
 		}
 		if given := p.titles(manifest.Change.GivesOperatorRole); len(given) > 0 { // the file may be somebody else's
-			if err := a.confirm(*yes, "apply", given, "makes an operator:", "An operator's role holds in every project."); err != nil {
+			if err := a.confirm(*yes, "apply", given, "grants an operator role:", "An operator role applies to every project."); err != nil {
 				return err
 			}
 		}
 		if costly := p.costly(); len(costly) > 0 {
-			if err := a.guard(*yes, "apply", costly, "changes", "They stop machines, or take off what holds data."); err != nil {
+			if err := a.guard(*yes, "apply", costly, "changes", "These changes stop VMs or detach disks."); err != nil {
 				return err
 			}
 		}
@@ -109,12 +109,12 @@ func (a *app) applyCommand() *cobra.Command {
 func (a *app) diffCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "diff -f FILE...", Short: "Show what apply would change", Args: a.wantArgs(0, 0, ""),
-		Long: "Show what apply would change, field by field. Nothing is done, and nothing is asked but what is there.",
-		Example: examples(example{"of a folder", "diff -f deploy/"},
-			example{"for a script: exit 20 when there is something to change", "diff -f deploy/ --detailed-exitcode"}),
+		Long: "Show what apply would change, field by field. This command only reads the current state and changes nothing.",
+		Example: examples(example{"Compare a directory of manifests with the current state", "diff -f deploy/"},
+			example{"Exit with code 20 if there are changes", "diff -f deploy/ --detailed-exitcode"}),
 	}
 	f := a.addFileFlags(cmd)
-	detailed := cmd.Flags().Bool("detailed-exitcode", false, "exit 20 when there are changes, 0 without")
+	detailed := cmd.Flags().Bool("detailed-exitcode", false, "exit with code 20 if there are changes and 0 if there are none")
 	pruneBy := addPruneFlags(cmd, "also show the VMs that apply --prune would delete")
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		labels, err := pruneBy()
@@ -144,13 +144,13 @@ func (a *app) diffCommand() *cobra.Command {
 
 func (a *app) deleteFilesCommand() *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "delete -f FILE...", Short: "Delete what files name", Args: a.wantArgs(0, 0, ""),
-		Long: "Delete what files name, the last made first. VMs go through the recycle bin of their project and leave their data volumes; " +
-			"a Volume that has a document of its own is destroyed with its data.",
-		Example: examples(example{"and ask first", "delete -f web.yaml"}, example{"from a script", "delete -f deploy/ --yes"}),
+		Use: "delete -f FILE...", Short: "Delete the resources listed in manifests", Args: a.wantArgs(0, 0, ""),
+		Long: "Delete the resources listed in manifests, in reverse order of creation. VMs go to the project's recycle bin, if it has one, and their data volumes are kept; " +
+			"a Volume that has its own document is permanently deleted with its data.",
+		Example: examples(example{"Delete after a confirmation prompt", "delete -f web.yaml"}, example{"Skip the confirmation prompt", "delete -f deploy/ --yes"}),
 	}
 	f := a.addFileFlags(cmd)
-	dryRun := cmd.Flags().Bool("dry-run", false, "show what would be deleted, and do nothing")
+	dryRun := cmd.Flags().Bool("dry-run", false, "show what would be deleted without deleting it")
 	yes := confirmFlag(cmd)
 	w := &waitFlags{}
 	a.addWatchFlags(cmd, w)

@@ -12,7 +12,7 @@ import (
 func (p *plan) readDocuments(paths []string) error {
 	a := p.a
 	if len(paths) == 0 {
-		return usage("missing_flag", "hcpctl %s needs --file", strings.Join(a.path, " "))
+		return usage("missing_flag", "hcpctl %s requires --file", strings.Join(a.path, " "))
 	}
 	var found manifestFiles
 	for _, path := range paths {
@@ -28,13 +28,13 @@ func (p *plan) readDocuments(paths []string) error {
 	for _, name := range found.files {
 		text, err := a.readFile(name)
 		if err != nil {
-			return usage("unreadable", "%s cannot be read: %v", name, err)
+			return usage("unreadable", "cannot read %s: %v", name, err)
 		}
 		docs, wrong := manifest.Parse(name, text)
 		p.docs, problems = append(p.docs, docs...), append(problems, wrong...)
 	}
 	if len(problems) == 0 && len(p.docs) == 0 {
-		return usage("no_documents", "there is no document in %s", strings.Join(paths, ", "))
+		return usage("no_documents", "no documents found in %s", strings.Join(paths, ", "))
 	}
 	return inFiles(problems)
 }
@@ -46,13 +46,13 @@ func inFiles(problems []manifest.Problem) error {
 	}
 	f := usage("invalid_file", "%s", problems[0])
 	if len(problems) > 1 {
-		f.Message = "the files are not right; nothing was done"
+		f.Message = "the manifests are invalid; nothing was done"
 		for _, p := range problems {
 			where, text, _ := strings.Cut(p.String(), ": ")
 			f.Fields = append(f.Fields, hcp.FieldError{Pointer: where, Reason: "invalid", Detail: text})
 		}
 	}
-	f.Hint = "hcpctl schema KIND shows what a document may say"
+	f.Hint = "run hcpctl schema KIND to list the valid fields"
 	return f
 }
 
@@ -80,7 +80,7 @@ func (a *app) clientsFor(f *fileFlags) (c manifest.Clients, err error) {
 		return c, err
 	}
 	if known.find(f.operator) == nil {
-		return c, noContext(a, known, f.operator, "as --operator-context asks")
+		return c, noContext(a, known, f.operator, "set by --operator-context")
 	}
 	other := *a
 	other.known, other.global.context, other.global.tokenFile = nil, f.operator, ""
@@ -89,7 +89,7 @@ func (a *app) clientsFor(f *fileFlags) (c manifest.Clients, err error) {
 		return c, err
 	}
 	if !sameServer(ops.server, t.server) {
-		return c, usage("other_server", "the context %s is of the server %s, not of %s", f.operator, ops.server, t.server)
+		return c, usage("other_server", "context %s points to server %s, not %s", f.operator, ops.server, t.server)
 	}
 	ops.isReadOnly = ops.isReadOnly || t.isReadOnly // who looks at a place changes nothing there by another way
 	if at, err = a.connect(ops); err != nil {
@@ -115,7 +115,7 @@ func (p *plan) place(ctx context.Context) error {
 	for i := range p.docs {
 		d := &p.docs[i]
 		if s := d.Meta.Server; s != "" && !sameServer(s, a.known.server) {
-			wrong(*d, "is for the server "+s+", and this is "+a.known.server)
+			wrong(*d, "is for server "+s+", but the current server is "+a.known.server)
 			continue
 		}
 		if manifest.InProject(d.Kind) && d.Meta.Project == "" {
@@ -127,7 +127,7 @@ func (p *plan) place(ctx context.Context) error {
 		}
 		names.document(ctx, d)
 		if asked := a.global.project; asked != "" && d.Meta.Project != "" && d.Meta.Project != names.project(ctx, asked) {
-			wrong(*d, "is for the project "+d.Meta.Project+", and --project is "+asked)
+			wrong(*d, "is for project "+d.Meta.Project+", but --project is "+asked)
 		}
 	}
 	if names.err != nil {
@@ -143,7 +143,7 @@ func (p *plan) emptyScopes() error {
 	for _, d := range p.docs {
 		for _, field := range d.EmptyScopes {
 			problems = append(problems, manifest.Problem{File: d.File, Line: d.Line,
-				Text: field + " is empty; give it a value or leave the field out (is a template variable unset?)"})
+				Text: field + " is empty; set a value or omit the field (is a template variable unset?)"})
 		}
 	}
 	return inFiles(problems)

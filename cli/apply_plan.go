@@ -33,7 +33,7 @@ func (p *plan) judge(ctx context.Context) error {
 	})
 	if err := manifest.Room(ctx, p.clients, p.changes); err != nil {
 		f := p.a.about("quota", "", "").failed(err)
-		f.Message = "the files ask for too much, nothing was done: " + f.Message
+		f.Message = "the manifests exceed the quota, so nothing was done: " + f.Message
 		return f
 	}
 	return nil
@@ -102,8 +102,8 @@ func (p *plan) refusedIf(is func(manifest.Change) bool) error {
 		items[0].Err.Message += "; nothing was done"
 		return items[0].Err
 	}
-	f := &failure{Code: hcp.CodeConflict, Reason: "impossible", answered: true, Message: fmt.Sprintf("%d of %d cannot be; nothing was done", len(items), len(p.changes)),
-		Hint: "the plan says why of each; of the first: " + items[0].Err.hint()}
+	f := &failure{Code: hcp.CodeConflict, Reason: "impossible", answered: true, Message: fmt.Sprintf("%d of %d changes cannot be applied; nothing was done", len(items), len(p.changes)),
+		Hint: "the plan shows each reason; for the first one: " + items[0].Err.hint()}
 	if sameExit(items) {
 		f.Code, f.Exit = items[0].Err.Code, items[0].Err.exitCode()
 	}
@@ -151,7 +151,7 @@ func (a *app) tooMuch(c manifest.Change, allow consent) error {
 			}
 		}
 		return &failure{Code: hcp.CodeConflict, Reason: string(r.risk), Message: c.Title() + ": " + strings.Join(notes, "; ") + ". Nothing was done",
-			Hint: "correct the file, or allow it with " + r.flag, Try: about{a: a}.again() + " " + r.flag}
+			Hint: "correct the manifest, or allow the change with " + r.flag, Try: about{a: a}.again() + " " + r.flag}
 	}
 	return nil
 }
@@ -191,10 +191,10 @@ func planText(changes []manifest.Change, paint bool) string {
 	}
 	atWork := ""
 	if busy > 0 {
-		atWork = fmt.Sprintf(" A job is at work on %d: what is left to do shows when it has ended.", busy)
+		atWork = fmt.Sprintf(" A job is in progress on %d of them; any remaining changes will show after it finishes.", busy)
 	}
 	if count[manifest.Keep] == len(changes) {
-		return fmt.Sprintf("Nothing to change: %d as the files say.%s\n", len(changes), atWork)
+		return fmt.Sprintf("No changes: %d up to date.%s\n", len(changes), atWork)
 	}
 	var parts []string
 	for _, v := range []struct {

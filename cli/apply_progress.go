@@ -55,7 +55,7 @@ func (p *countProgress) update(j hcp.JobView) {
 }
 
 func (p *countProgress) tell() {
-	text := fmt.Sprintf("%d jobs at work, %d done", len(p.ended)-p.done, p.done)
+	text := fmt.Sprintf("%d jobs running, %d done", len(p.ended)-p.done, p.done)
 	if p.failed > 0 {
 		text += fmt.Sprintf(", %d of them failed", p.failed)
 	}

@@ -15,11 +15,11 @@ import (
 // which are empty without --prune.
 func addPruneFlags(cmd *cobra.Command, help string) func() (map[string]string, error) {
 	prune := cmd.Flags().Bool("prune", false, help)
-	selector := cmd.Flags().StringArrayP("selector", "l", nil, "label, key=value, for --prune (may be repeated)")
+	selector := cmd.Flags().StringArrayP("selector", "l", nil, "label selector for --prune, as key=value (repeatable)")
 	return func() (map[string]string, error) {
 		labels, err := parseSelector("selector", *selector)
 		if err == nil && *prune != (len(labels) > 0) {
-			err = usage("missing_flag", "--prune and --selector go together: what is deleted has those labels")
+			err = usage("missing_flag", "--prune and --selector must be used together: the selector limits which VMs are deleted")
 		}
 		return labels, err
 	}
@@ -32,9 +32,9 @@ func (p *plan) prune(ctx context.Context, labels map[string]string) error {
 	case len(labels) == 0:
 		return nil
 	case p.clients.Project == nil:
-		return usage("wrong_token", "--prune is about VMs, and the token is an operator's")
+		return usage("wrong_token", "--prune deletes VMs and requires a project token, not an operator token")
 	case len(p.skipped) > 0:
-		f := usage("unreadable", "--prune needs every manifest, but %s; nothing was done", strings.Join(p.skipped, ", and "))
+		f := usage("unreadable", "--prune must read every manifest, but %s; nothing was done", strings.Join(p.skipped, ", and "))
 		f.Hint = "repair, rename or remove the link, or start its name with a dot to have it ignored"
 		return f
 	}

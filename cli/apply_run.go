@@ -81,7 +81,7 @@ func (p *plan) run(ctx context.Context, w *waitFlags, allow consent) error {
 	r.show.close()
 	err := joinFailures(titles, failures)
 	if err != nil && ctx.Err() != nil {
-		return &failure{Code: codeInterrupted, Message: "interrupted; jobs that have begun go on. The same command goes on where this one was", Try: about{a: p.a}.again()}
+		return &failure{Code: codeInterrupted, Message: "interrupted; jobs that have started keep running. Run the same command again to continue", Try: about{a: p.a}.again()}
 	}
 	if p.a.isForPeople() {
 		done = slices.DeleteFunc(done, func(c applied) bool { return c.Result == changeResults[manifest.Keep] })
@@ -93,8 +93,8 @@ func (p *plan) run(ctx context.Context, w *waitFlags, allow consent) error {
 func (p *plan) needed(c manifest.Change, before []*failure) *failure {
 	for i, f := range before {
 		if f != nil && c.Verb != manifest.Delete && c.Needs(p.changes[i]) {
-			return &failure{Code: f.Code, Reason: "not_begun", Exit: f.exitCode(), Message: c.Title() + " was not begun: it needs " + p.changes[i].Title() + ", which failed",
-				Hint: "correct that, and apply again"}
+			return &failure{Code: f.Code, Reason: "not_begun", Exit: f.exitCode(), Message: c.Title() + " was skipped: it depends on " + p.changes[i].Title() + ", which failed",
+				Hint: "fix that error and apply again"}
 		}
 	}
 	return nil
@@ -149,7 +149,7 @@ func (r *applying) amend(shown *manifest.Change, now manifest.Change) {
 		}
 	}
 	if len(lines) > 0 {
-		r.show.notice(printable(now.Title() + " changed after the plan was made; the plan now includes " + strings.Join(lines, "; ")))
+		r.show.notice(printable(now.Title() + " changed after the plan was computed; the plan now includes " + strings.Join(lines, "; ")))
 	}
 }
 
@@ -201,7 +201,7 @@ func (r *applying) send(ctx context.Context, s manifest.Step) (client.Accepted, 
 		if !isPassing(err) || hcp.AsError(err).Reason == hcp.ReasonZoneAway || ctx.Err() != nil || r.a.clock.Now().Sub(began) > patience {
 			return accepted, err
 		}
-		r.show.notice("the server does not answer, trying again: " + r.a.about("", "", "").failed(err).Message)
+		r.show.notice("the server is unreachable, retrying: " + r.a.about("", "", "").failed(err).Message)
 	}
 }
 

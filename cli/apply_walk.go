@@ -36,9 +36,9 @@ func (m *manifestFiles) add(path string) error {
 	}
 	info, err := os.Stat(path)
 	if errors.Is(err, fs.ErrNotExist) {
-		return usage("unreadable", "there is no file %s", path)
+		return usage("unreadable", "file %s does not exist", path)
 	} else if err != nil {
-		return usage("unreadable", "%s cannot be read: %v", path, err)
+		return usage("unreadable", "cannot read %s: %v", path, err)
 	}
 	if m.has(info) {
 		return nil
@@ -50,7 +50,7 @@ func (m *manifestFiles) add(path string) error {
 	}
 	entries, err := os.ReadDir(path)
 	if err != nil {
-		return usage("unreadable", "%s cannot be read: %v", path, err)
+		return usage("unreadable", "cannot read %s: %v", path, err)
 	}
 	m.open = append(m.open, path)
 	defer func() { m.open = m.open[:len(m.open)-1] }()
@@ -78,7 +78,7 @@ func (m *manifestFiles) wants(path string, e fs.DirEntry) bool {
 	switch {
 	case err == nil && slices.ContainsFunc(m.open, func(dir string) bool { return isWithin(dir, info) }):
 		// Following the link would add the sibling folders, such as those of other environments.
-		why = fmt.Sprintf("the link %s is not followed, because it leads to a parent folder", path)
+		why = fmt.Sprintf("the link %s is not followed, because it points to a parent directory", path)
 	case isManifest(path) || err == nil && info.IsDir():
 		return true
 	case err != nil:

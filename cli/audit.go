@@ -28,21 +28,21 @@ var auditListing = listing[hcp.AuditRecord]{
 
 func (a *app) auditCommands() *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "list", Aliases: []string{"ls"}, Short: "List who did what, newest first", Args: a.wantArgs(0, 0, ""),
-		Example: examples(example{"the last 100 of the project", "audit list"}, example{"one call with all that came of it", "audit list --request req_0193a5b2c4d87e0f9a1b2c3d4e5f6071 -o json"},
-			example{"every delete", "audit list --action vm.delete --limit 0"}),
+		Use: "list", Aliases: []string{"ls"}, Short: "List audit records, newest first", Args: a.wantArgs(0, 0, ""),
+		Example: examples(example{"List the project's last 100 records", "audit list"}, example{"Show all records of one request", "audit list --request req_0193a5b2c4d87e0f9a1b2c3d4e5f6071 -o json"},
+			example{"List every VM deletion", "audit list --action vm.delete --limit 0"}),
 	}
 	var l client.ListAudit
-	cmd.Flags().StringVar(&l.Actor, "actor", "", "only of this subject")
-	cmd.Flags().StringVar(&l.Action, "action", "", "only this action, for example vm.create")
-	cmd.Flags().StringVar(&l.RequestID, "request", "", "only of this request")
-	cmd.Flags().StringVar(&l.Since, "since", "", "rows from this time on, for example 2026-12-01T08:00:00Z")
-	cmd.Flags().StringVar(&l.Until, "until", "", "rows before this time")
-	kind := cmd.Flags().String("kind", "", "one of "+joinWords(hcp.AuditKinds()))
-	limit := cmd.Flags().Int("limit", 100, "at most so many (0: all)")
+	cmd.Flags().StringVar(&l.Actor, "actor", "", "filter by subject")
+	cmd.Flags().StringVar(&l.Action, "action", "", "filter by action, for example vm.create")
+	cmd.Flags().StringVar(&l.RequestID, "request", "", "filter by request ID")
+	cmd.Flags().StringVar(&l.Since, "since", "", "show records at or after this time, for example 2026-12-01T08:00:00Z")
+	cmd.Flags().StringVar(&l.Until, "until", "", "show records before this time")
+	kind := cmd.Flags().String("kind", "", "filter by kind: "+joinWords(hcp.AuditKinds()))
+	limit := cmd.Flags().Int("limit", 100, "maximum number of results (0 for no limit)")
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		if *limit < 0 {
-			return usage("invalid_flag", "--limit is 0 (all) or more")
+			return usage("invalid_flag", "--limit must be 0 (no limit) or greater")
 		}
 		l.Kind, l.PageSize = hcp.AuditKind(*kind), pageSize(*limit)
 		isOps, err := a.isOps()
@@ -76,5 +76,5 @@ func (a *app) auditCommands() *cobra.Command {
 		}
 		return showMany(a, auditListing, items)
 	}
-	return a.group("audit", "Who did what", cmd, a.auditExport(), a.auditVerify())
+	return a.group("audit", "View, export and verify the audit log", cmd, a.auditExport(), a.auditVerify())
 }

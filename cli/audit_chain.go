@@ -95,10 +95,10 @@ func (f *fileChain) read() (text []byte, parsed exportLine, err error) {
 func (f *fileChain) first(context.Context) (v1.AuditChain, error) {
 	text, l, err := f.read()
 	if err != nil || l.Chain == nil {
-		return v1.AuditChain{}, usage("no_export", "the file is no export of an audit log: its first line does not say so")
+		return v1.AuditChain{}, usage("no_export", "the file is not an audit log export: the first line is not an export header")
 	}
 	if !isExported(text, exportLine{Chain: l.Chain}) {
-		return v1.AuditChain{}, f.uncovered(f.line, "says more than the beginning of an export does")
+		return v1.AuditChain{}, f.uncovered(f.line, "has unexpected data in the export header")
 	}
 	return *l.Chain, nil
 }
@@ -119,14 +119,14 @@ func (f *fileChain) next(context.Context) (hcp.SealedAudit, error) {
 		switch {
 		case errors.Is(err, io.EOF) && len(rows) > 0:
 			return hcp.SealedAudit{}, &failure{Code: hcp.CodeVerificationFailed, Reason: "tail_cut", Exit: hcp.ExitFailed,
-				Message: "the export ends at line " + strconv.Itoa(f.line) + " with rows that no seal covers", Hint: "export it again"}
+				Message: "the export ends at line " + strconv.Itoa(f.line) + " with rows that are not covered by a seal", Hint: "export the audit log again"}
 		case err != nil:
 			return hcp.SealedAudit{}, err
 		case l.Row != nil:
 			rows = append(rows, fileRow{line: f.line, id: l.Row.ID, row: l.Row.AuditRow, isWrapped: true})
 		case l.Seal != nil:
 			if !isExported(text, exportLine{Seal: l.Seal}) {
-				return hcp.SealedAudit{}, f.uncovered(f.line, "says more than its seal does")
+				return hcp.SealedAudit{}, f.uncovered(f.line, "has unexpected data in its seal")
 			}
 			return f.matched(*l.Seal, rows)
 		default:
@@ -159,10 +159,10 @@ func (f *fileChain) matched(s hcp.AuditSeal, rows []fileRow) (hcp.SealedAudit, e
 		isElsewhere := func(other fileRow) bool { return other.id == m.ID }
 		switch {
 		case r.isWrapped && !r.row.IsMissing && !r.row.IsTwisted && isLine(r.row.Text):
-			return out, f.uncovered(r.line, "hides a row that could stand there as it is")
+			return out, f.uncovered(r.line, "wraps a row that an export would write unwrapped")
 		case r.id == m.ID:
 		case slices.ContainsFunc(rows[i+1:], isElsewhere):
-			return out, f.uncovered(r.line, "is not the row that its seal has there")
+			return out, f.uncovered(r.line, "is not the row that its seal lists at this position")
 		case slices.ContainsFunc(s.Marks[i+1:], func(other hcp.AuditMark) bool { return other.ID == r.id }):
 			return out, nil // the row of this mark is missing
 		}
@@ -172,7 +172,7 @@ func (f *fileChain) matched(s hcp.AuditSeal, rows []fileRow) (hcp.SealedAudit, e
 		}
 	}
 	if len(rows) > len(s.Marks) {
-		return out, f.uncovered(rows[len(s.Marks)].line, "is covered by no seal")
+		return out, f.uncovered(rows[len(s.Marks)].line, "is not covered by a seal")
 	}
 	return out, nil
 }
@@ -225,12 +225,12 @@ func isLine(text string) bool {
 
 func (a *app) auditExport() *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "export", Short: "Write the audit log with its seals as lines of JSON (operators)", Args: a.wantArgs(0, 0, ""),
-		Long: "Write the whole audit log as lines of JSON, rows as they are stored and the seals that cover them. audit verify --file judges such a file without a server.",
-		Example: examples(example{"to a file", "audit export --file audit.jsonl"},
-			example{"who deleted, for people with jq", "audit export | jq -c 'select(.action == \"vm.delete\")'"}),
+		Use: "export", Short: "Export the audit log and its seals as JSON Lines (operators)", Args: a.wantArgs(0, 0, ""),
+		Long: "Export the whole audit log as JSON Lines: the rows exactly as stored, and the seals that cover them. Use audit verify --file to verify an export offline.",
+		Example: examples(example{"Export to a file", "audit export --file audit.jsonl"},
+			example{"Find VM deletions with jq", "audit export | jq -c 'select(.action == \"vm.delete\")'"}),
 	}
-	file := cmd.Flags().String("file", "", "write to this file, readable by its owner alone (default: standard output)")
+	file := cmd.Flags().String("file", "", "write to this file, readable only by its owner (default: standard output)")
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		o, err := a.ops()
 		if err != nil {
@@ -245,13 +245,13 @@ func (a *app) auditExport() *cobra.Command {
 		}
 		f, err := os.OpenFile(a.expandHome(*file), os.O_CREATE|os.O_EXCL|os.O_WRONLY, 0o600)
 		if err != nil {
-			return usage("unwritable", "the export cannot be written: %v", err)
+			return usage("unwritable", "cannot write the export: %v", err)
 		}
 		rows, err := exportChain(cmd.Context(), f, from)
 		if err = errors.Join(err, f.Close()); err != nil {
 			return a.about("audit", "", "export").failed(errors.Join(err, os.Remove(f.Name())))
 		}
-		a.note("%d rows are in %s.", rows, *file)
+		a.note("Exported %d rows to %s.", rows, *file)
 		return nil
 	}
 	return cmd

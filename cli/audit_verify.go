@@ -25,13 +25,13 @@ type chainVerdict struct {
 
 func (a *app) auditVerify() *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "verify", Short: "Look for changes of the audit log; exits 1 and names the first bad row", Args: a.wantArgs(0, 0, ""),
-		Long: "Walk the chain of seals over the audit log and compare every row with what was sealed. The judgement is made here, not by the server. Heads that " +
-			"were kept apart (audit-heads.jsonl in the data folder of each node, or copies of it) also show a tail that was cut off and a log that was written anew.",
-		Example: examples(example{"the log of the server (operators)", "audit verify"}, example{"an export, without a server", "audit verify --file audit.jsonl --heads audit-heads.jsonl"}),
+		Use: "verify", Short: "Check the audit log for tampering", Args: a.wantArgs(0, 0, ""),
+		Long: "Verify the audit log's hash chain and compare every row with its seal. Verification runs in hcpctl, not on the server. If it fails, the command reports the first bad row and exits with code 1.\n\nChain heads that " +
+			"are stored separately (audit-heads.jsonl in each node's data directory, or copies of it) also reveal a log that was truncated or rewritten. Pass them with --heads.",
+		Example: examples(example{"Verify the server's audit log (operators)", "audit verify"}, example{"Verify an export offline", "audit verify --file audit.jsonl --heads audit-heads.jsonl"}),
 	}
-	file := cmd.Flags().String("file", "", "an export instead of a server")
-	headFiles := cmd.Flags().StringArray("heads", nil, "file of heads that were kept apart from the log; may be repeated")
+	file := cmd.Flags().String("file", "", "verify this export instead of the server's log")
+	headFiles := cmd.Flags().StringArray("heads", nil, "file of chain heads stored separately from the log (repeatable)")
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		heads, err := a.readHeads(*headFiles)
 		if err != nil {
@@ -40,14 +40,14 @@ func (a *app) auditVerify() *cobra.Command {
 		if *file != "" {
 			f, err := openFile(a.expandHome(*file))
 			if err != nil {
-				return usage("unreadable", "the export cannot be read: %v", err)
+				return usage("unreadable", "cannot read the export: %v", err)
 			}
 			defer f.Close()
 			if err := a.verifyChain(cmd.Context(), &fileChain{lines: bufio.NewReaderSize(f, 1<<20)}, heads); err != nil {
 				return err
 			}
 			if len(heads) == 0 {
-				a.note("This proves that the rows fit the key that the file itself names, up to its last seal. Only --heads proves that it is the key of your log, and that the end was not cut off.")
+				a.note("This only proves that the rows match the key named in the file, up to its last seal. Pass --heads to also prove that the key belongs to your log and that the log was not truncated.")
 			}
 			return nil
 		}
@@ -65,10 +65,10 @@ func (a *app) readHeads(files []string) (heads []hcp.AuditHead, err error) {
 	for _, name := range files {
 		last, err := a.lastHead(name)
 		if err != nil {
-			return nil, usage("unreadable", "the heads cannot be read: %v", err)
+			return nil, usage("unreadable", "cannot read the heads file: %v", err)
 		}
 		if last.N == 0 {
-			return nil, usage("no_heads", "%s has no head of an audit log", name)
+			return nil, usage("no_heads", "%s contains no audit log head", name)
 		}
 		heads = append(heads, last)
 	}
@@ -114,13 +114,13 @@ func (a *app) verifyChain(ctx context.Context, from chainReader, heads []hcp.Aud
 		bad = v.Next(s)
 	}
 	if bad == nil && chain.Strays > 0 {
-		bad = &hcp.AuditFault{Kind: "row_unsealed", Text: fmt.Sprintf("%d rows stand in the log that HCP did not write", chain.Strays)}
+		bad = &hcp.AuditFault{Kind: "row_unsealed", Text: fmt.Sprintf("the log contains %d rows that HCP did not write", chain.Strays)}
 	}
 	if bad == nil && chain.Spoiled > 0 {
-		bad = &hcp.AuditFault{Kind: "note_changed", Text: fmt.Sprintf("%d notes of rows that are to be sealed are not as HCP writes them", chain.Spoiled)}
+		bad = &hcp.AuditFault{Kind: "note_changed", Text: fmt.Sprintf("%d records of rows waiting to be sealed were modified outside HCP", chain.Spoiled)}
 	}
 	if bad == nil && chain.WaitingSince != nil {
-		bad = &hcp.AuditFault{Kind: "not_sealed", Text: fmt.Sprintf("%d rows wait for a seal, and none was made since %s", chain.Unsealed, rfc3339(*chain.WaitingSince))}
+		bad = &hcp.AuditFault{Kind: "not_sealed", Text: fmt.Sprintf("%d rows are waiting to be sealed, and no seal has been created since %s", chain.Unsealed, rfc3339(*chain.WaitingSince))}
 	}
 	if bad != nil {
 		return tampered(*bad)
@@ -129,12 +129,12 @@ func (a *app) verifyChain(ctx context.Context, from chainReader, heads []hcp.Aud
 	if !a.isForPeople() {
 		return a.printDocument(out)
 	}
-	text := fmt.Sprintf("%d rows are as they were written", out.Rows)
+	text := fmt.Sprintf("%d rows verified", out.Rows)
 	if out.Last.N > 0 {
-		text += fmt.Sprintf("; the last seal is %d of %s", out.Last.N, rfc3339(out.Last.Time))
+		text += fmt.Sprintf("; the last seal is number %d, created %s", out.Last.N, rfc3339(out.Last.Time))
 	}
 	if out.Cut != nil {
-		text += fmt.Sprintf("; rows before %s were dropped by retention", rfc3339(out.Cut.Before))
+		text += fmt.Sprintf("; rows before %s were removed by the retention policy", rfc3339(out.Cut.Before))
 	}
 	return a.write([]byte(text + "\n"))
 }
@@ -145,5 +145,5 @@ func tampered(bad hcp.AuditFault) *failure {
 		details["row"], details["time"] = bad.Row, bad.Time
 	}
 	return &failure{Code: hcp.CodeVerificationFailed, Reason: bad.Kind, Exit: hcp.ExitFailed, Details: details,
-		Message: "the audit log is not as it was written: " + bad.Text, Hint: "compare it with a backup or an earlier export"}
+		Message: "the audit log has been modified: " + bad.Text, Hint: "compare it with a backup or an earlier export"}
 }

@@ -11,7 +11,7 @@ import (
 )
 
 func (a *app) authCommands() *cobra.Command {
-	return a.group("auth", "What you may do", a.canI())
+	return a.group("auth", "Check your permissions", a.canI())
 }
 
 // permission is one line of can-i.
@@ -27,11 +27,11 @@ var permissionListing = listing[permission]{noun: "actions", name: func(p permis
 
 func (a *app) canI() *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "can-i [ACTION...]", Short: "Ask whether you may do something, without doing it", Args: a.wantArgs(0, -1, "action"),
-		Long: "Ask the server whether the present token allows actions in the project, or as an operator. Without an action all are listed. " +
-			"Ends with 4 when one that was asked for is not allowed.",
-		Example: examples(example{"one action", "auth can-i vm.create"}, example{"everything, in another project", "auth can-i --project shop"},
-			example{"in a script", "auth can-i vm.delete -o json"}),
+		Use: "can-i [ACTION...]", Short: "Check whether you are allowed to perform an action", Args: a.wantArgs(0, -1, "action"),
+		Long: "Check whether the current token allows the given actions, in the project or as an operator. With no arguments, list all actions. " +
+			"Exits with code 4 if any of the given actions is denied.",
+		Example: examples(example{"Check one action", "auth can-i vm.create"}, example{"List all actions in another project", "auth can-i --project shop"},
+			example{"Print JSON for a script", "auth can-i vm.delete -o json"}),
 		ValidArgsFunction: cobra.NoFileCompletions,
 	}
 	cmd.RunE = func(cmd *cobra.Command, actions []string) error {

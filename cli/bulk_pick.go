@@ -24,19 +24,19 @@ type pickFlags struct {
 // addPickFlags lets a command that takes names take these flags instead.
 func (a *app) addPickFlags(cmd *cobra.Command) *pickFlags {
 	f := &pickFlags{}
-	cmd.Flags().StringArrayVarP(&f.labels, "label", "l", nil, "in place of names: all with this label, key=value (may be repeated)")
-	cmd.Flags().StringVar(&f.filter, "filter", "", "in place of names: all that vm list finds with this filter")
-	cmd.Flags().StringVar(&f.failedOf, "retry-failed", "", "in place of names: those that this bulk failed on")
-	cmd.Flags().IntVar(&f.max, "max", 0, "if more VMs are meant, do nothing (1 to 200)")
+	cmd.Flags().StringArrayVarP(&f.labels, "label", "l", nil, "select VMs by label instead of by name, as key=value (repeatable)")
+	cmd.Flags().StringVar(&f.filter, "filter", "", "select VMs with a vm list filter expression instead of by name")
+	cmd.Flags().StringVar(&f.failedOf, "retry-failed", "", "select the VMs that failed in this bulk operation")
+	cmd.Flags().IntVar(&f.max, "max", 0, "do nothing if more than this many VMs are selected (1 to 200)")
 	byName := cmd.Args
 	cmd.Args = func(cmd *cobra.Command, args []string) error {
 		switch {
 		case cmd.Flags().Changed("max") && (f.max < 1 || f.max > mostInBulk):
-			return usage("invalid_flag", "--max is 1 to %d", mostInBulk)
+			return usage("invalid_flag", "--max must be between 1 and %d", mostInBulk)
 		case f.isGiven():
 			return a.wantArgs(0, 0, "")(cmd, args)
 		case f.max > 0 && len(args) > f.max:
-			return usage("too_many_arguments", "%d VMs are named and --max is %d; nothing was done", len(args), f.max)
+			return usage("too_many_arguments", "%d VMs were specified, but --max is %d; nothing was done", len(args), f.max)
 		}
 		return byName(cmd, args)
 	}
@@ -58,7 +58,7 @@ func (a *app) meant(ctx context.Context, f *pickFlags, names []string) ([]string
 		_, err := a.projectFor(names[0])
 		return names, err
 	case f.failedOf != "":
-		return []string{"what failed of " + f.failedOf}, nil
+		return []string{"that failed in " + f.failedOf}, nil
 	}
 	in, err := f.pick()
 	if err != nil || !a.term.in {
@@ -78,7 +78,7 @@ func (a *app) meant(ctx context.Context, f *pickFlags, names []string) ([]string
 		}
 	}
 	if len(names) == 0 {
-		return []string{"(none just now)"}, nil
+		return []string{"(none currently match)"}, nil
 	}
 	slices.Sort(names)
 	return names, nil

@@ -81,7 +81,7 @@ func (a *app) followBulk(ctx context.Context, w *waitFlags, p *client.Project, i
 			f.Job, f.Try = "", a.commandLine("bulk", "wait", id)
 		}
 		if f.Code == codeInterrupted {
-			f.Message = "the jobs go on: " + f.Try
+			f.Message = "the jobs are still running: " + f.Try
 		}
 		return f
 	}
@@ -123,9 +123,9 @@ func (a *app) bulkFailure(b v1.Bulk) error {
 		if isFinal, isGood := it.State.Outcome(); !isFinal || isGood {
 			continue
 		}
-		f := &failure{Code: hcp.CodeCancelled, Message: "the job ended as " + string(it.State), Job: it.JobID, answered: true}
+		f := &failure{Code: hcp.CodeCancelled, Message: "the job ended in state " + string(it.State), Job: it.JobID, answered: true}
 		if it.State == hcp.BulkItemNotAsked {
-			f.Code, f.Message = hcp.CodeUnavailable, "the call was cut before this VM was asked for"
+			f.Code, f.Message = hcp.CodeUnavailable, "the request was interrupted before this VM was processed"
 		}
 		if e := it.Error; e != nil {
 			f.Code, f.Reason, f.Message, f.Hint, f.Details = e.Code, e.Reason, e.Message, e.Hint, e.Details
@@ -153,13 +153,13 @@ func (a *app) bulkFailure(b v1.Bulk) error {
 }
 
 func (a *app) bulkCommands() *cobra.Command {
-	return a.group("bulk", "Calls about many virtual machines", a.bulkGet(), a.bulkWait(), a.bulkCancel())
+	return a.group("bulk", "Manage bulk operations on VMs", a.bulkGet(), a.bulkWait(), a.bulkCancel())
 }
 
 func (a *app) bulkGet() *cobra.Command {
 	return &cobra.Command{
-		Use: "get BULK", Short: "Show what became of each virtual machine of a bulk", Args: a.wantArgs(1, 1, "bulk"),
-		Example:           examples(example{"each VM", "bulk get blk_0193a5b2c4d87e0f9a1b2c3d4e5f6071"}, example{"with errors, for a script", "bulk get blk_0193a5b2c4d87e0f9a1b2c3d4e5f6071 -o json"}),
+		Use: "get BULK", Short: "Show the result of a bulk operation for each VM", Args: a.wantArgs(1, 1, "bulk"),
+		Example:           examples(example{"Show the result for each VM", "bulk get blk_0193a5b2c4d87e0f9a1b2c3d4e5f6071"}, example{"Print JSON, including errors", "bulk get blk_0193a5b2c4d87e0f9a1b2c3d4e5f6071 -o json"}),
 		ValidArgsFunction: cobra.NoFileCompletions,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			p, err := a.project()
@@ -181,9 +181,9 @@ func (a *app) bulkGet() *cobra.Command {
 
 func (a *app) bulkWait() *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "wait BULK", Short: "Wait until all jobs of a bulk have ended", Args: a.wantArgs(1, 1, "bulk"),
-		Example: examples(example{"and show what became of each VM", "bulk wait blk_0193a5b2c4d87e0f9a1b2c3d4e5f6071"},
-			example{"not longer than a minute", "bulk wait blk_0193a5b2c4d87e0f9a1b2c3d4e5f6071 --wait-timeout 1m"}),
+		Use: "wait BULK", Short: "Wait for all jobs of a bulk operation to finish", Args: a.wantArgs(1, 1, "bulk"),
+		Example: examples(example{"Wait, then show the result for each VM", "bulk wait blk_0193a5b2c4d87e0f9a1b2c3d4e5f6071"},
+			example{"Wait for at most one minute", "bulk wait blk_0193a5b2c4d87e0f9a1b2c3d4e5f6071 --wait-timeout 1m"}),
 		ValidArgsFunction: cobra.NoFileCompletions,
 	}
 	w := &waitFlags{}
@@ -203,9 +203,9 @@ func (a *app) bulkWait() *cobra.Command {
 
 func (a *app) bulkCancel() *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "cancel BULK", Short: "Ask all jobs of a bulk to stop where they can", Args: a.wantArgs(1, 1, "bulk"),
-		Example: examples(example{"all that has not ended", "bulk cancel blk_0193a5b2c4d87e0f9a1b2c3d4e5f6071"},
-			example{"as JSON", "bulk cancel blk_0193a5b2c4d87e0f9a1b2c3d4e5f6071 -o json"}),
+		Use: "cancel BULK", Short: "Cancel the unfinished jobs of a bulk operation", Args: a.wantArgs(1, 1, "bulk"),
+		Example: examples(example{"Cancel each unfinished job at its next safe point", "bulk cancel blk_0193a5b2c4d87e0f9a1b2c3d4e5f6071"},
+			example{"Print the result as JSON", "bulk cancel blk_0193a5b2c4d87e0f9a1b2c3d4e5f6071 -o json"}),
 		ValidArgsFunction: cobra.NoFileCompletions,
 	}
 	flag := keyFlag(cmd)

@@ -16,21 +16,21 @@ import (
 
 func (a *app) clusterCommands() *cobra.Command {
 	cluster := reads[hcp.ClusterView]{a, "cluster", clusterListing, ofOps(a, (*client.Ops).ListClusters), a.getCluster}
-	return a.group("cluster", "Provider clusters: hypervisors (operators)",
-		a.listCommand("List clusters with health and use", cluster, nil, example{"all", "cluster list"}, example{"with endpoints and versions", "cluster list -o wide"}),
-		a.getCommand("cluster", "Show clusters", cluster, nil, example{"by name", "cluster get lab"}, example{"hosts, capacity and capabilities", "cluster get lab -o json"}),
+	return a.group("cluster", "Manage provider clusters (operators)",
+		a.listCommand("List clusters with their health and usage", cluster, nil, example{"List all clusters", "cluster list"}, example{"Include endpoints and versions", "cluster list -o wide"}),
+		a.getCommand("cluster", "Show clusters", cluster, nil, example{"Look up by name", "cluster get lab"}, example{"Show hosts, capacity and capabilities", "cluster get lab -o json"}),
 		a.clusterDescribe(), a.clusterRegister(), a.clusterUpdate(), a.clusterCredentials(),
-		changeCommand(a, "cluster", "probe", "Look at clusters now", clusterListing, a.clusterNames,
+		changeCommand(a, "cluster", "probe", "Probe clusters now", clusterListing, a.clusterNames,
 			func(ctx context.Context, o *client.Ops, name string, key client.CallOption) (hcp.ClusterView, error) {
 				return o.ProbeCluster(ctx, name, key)
 			},
-			example{"is it there again", "cluster probe lab"}, example{"with all that was found", "cluster probe lab -o yaml"}),
+			example{"Check whether a cluster is reachable again", "cluster probe lab"}, example{"Show the full probe result", "cluster probe lab -o yaml"}),
 		a.clusterMaintenance(), a.clusterOrphans(), a.clusterAdopt(),
-		a.deleteCommand("cluster", "Forget clusters; one with VMs is refused", "HCP forgets it and its credentials; nothing is removed on it.", a.clusterNames,
+		a.deleteCommand("cluster", "Unregister clusters that have no VMs", "HCP removes its record of the cluster and the stored credentials. Nothing is deleted on the hypervisor.", a.clusterNames,
 			func(ctx context.Context, o *client.Ops, name string, key client.CallOption) error {
 				return o.DeleteCluster(ctx, name, key)
 			},
-			example{"ask first", "cluster delete lab"}, example{"in a script", "cluster delete lab --yes"}))
+			example{"Delete after a confirmation prompt", "cluster delete lab"}, example{"Skip the confirmation prompt", "cluster delete lab --yes"}))
 }
 
 var clusterListing = listing[hcp.ClusterView]{
@@ -72,7 +72,7 @@ func clusterState(c hcp.ClusterView) string {
 func reachText(r hcp.Reachability) string {
 	switch {
 	case r.Reachable && len(r.Unreached) > 0:
-		return "reachable, but not " + strings.Join(r.Unreached, ", ")
+		return "reachable, except " + strings.Join(r.Unreached, ", ")
 	case r.Reachable:
 		return "reachable"
 	case r.Reason == "" || r.Reason == "unreachable":
@@ -109,21 +109,21 @@ const maxCredentials = 1 << 20
 
 func (a *app) clusterRegister() *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "register NAME", Short: "Make a hypervisor known", Args: a.wantArgs(1, 1, "name of the cluster"),
-		Long: "Make a hypervisor known. Credentials are a JSON object, read from a file or standard input, never from the command line; they are " +
-			"sealed by the server and never shown again. HCP looks at the hypervisor first and saves nothing when it does not answer, or when " +
-			"something is missing there: it says what.",
+		Use: "register NAME", Short: "Register a hypervisor cluster", Args: a.wantArgs(1, 1, "cluster name"),
+		Long: "Register a hypervisor cluster. Credentials are a JSON object read from a file or standard input, never from the command line. The server " +
+			"encrypts them and never shows them again. HCP probes the hypervisor first. If it is unreachable or " +
+			"a prerequisite is missing, HCP reports the problem and saves nothing.",
 		Example: examples(
-			example{"the libvirt of this machine", "cluster register lab --driver libvirt --endpoint qemu:///system"},
-			example{"with credentials from a password store", "cluster register pve-a --driver proxmox --endpoint https://pve-a.example.com:8006 --credentials-stdin < pve-a.json"}),
+			example{"Register the local libvirt daemon", "cluster register lab --driver libvirt --endpoint qemu:///system"},
+			example{"Read credentials from standard input", "cluster register pve-a --driver proxmox --endpoint https://pve-a.example.com:8006 --credentials-stdin < pve-a.json"}),
 		ValidArgsFunction: cobra.NoFileCompletions,
 	}
 	in := v1.RegisterCluster{}
-	cmd.Flags().StringVar(&in.Driver, "driver", "", "sim, libvirt, proxmox, vsphere or hyperv (needed)")
-	cmd.Flags().StringVar(&in.Endpoint, "endpoint", "", "address without credentials; several hosts comma-separated (needed)")
-	options := cmd.Flags().StringArray("option", nil, "option of the driver, key=value (may be repeated)")
-	file := cmd.Flags().String("credentials-file", "", "file with the credentials")
-	stdin := cmd.Flags().Bool("credentials-stdin", false, "credentials come on standard input")
+	cmd.Flags().StringVar(&in.Driver, "driver", "", "provider driver: sim, libvirt, proxmox or vsphere (required)")
+	cmd.Flags().StringVar(&in.Endpoint, "endpoint", "", "endpoint URL without credentials; separate multiple hosts with commas (required)")
+	options := cmd.Flags().StringArray("option", nil, "driver option, as key=value (repeatable)")
+	file := cmd.Flags().String("credentials-file", "", "read the credentials from this JSON file")
+	stdin := cmd.Flags().Bool("credentials-stdin", false, "read the credentials from standard input")
 	uncheckedFlag(cmd, &in.Unchecked)
 	a.completeFlag(cmd, "driver", func(context.Context, string) ([]string, error) {
 		return []string{"sim", "libvirt", "proxmox", "vsphere", "hyperv"}, nil
@@ -133,7 +133,7 @@ func (a *app) clusterRegister() *cobra.Command {
 		in.Name = args[0]
 		for _, need := range []struct{ flag, value string }{{"driver", in.Driver}, {"endpoint", in.Endpoint}} {
 			if need.value == "" {
-				return usage("missing_flag", "hcpctl cluster register needs --%s", need.flag)
+				return usage("missing_flag", "hcpctl cluster register requires --%s", need.flag)
 			}
 		}
 		var err error
@@ -155,14 +155,14 @@ func (a *app) clusterRegister() *cobra.Command {
 }
 
 func uncheckedFlag(cmd *cobra.Command, to *bool) {
-	cmd.Flags().BoolVar(to, "unchecked", false, "save it although the hypervisor does not answer now")
+	cmd.Flags().BoolVar(to, "unchecked", false, "save even if the hypervisor is currently unreachable")
 }
 
 // readCredentials never shows what it read, not even when it is not JSON.
 func (a *app) readCredentials(file string, stdin bool) (json.RawMessage, error) {
 	switch {
 	case file != "" && stdin:
-		return nil, usage("invalid_flag", "--credentials-file and --credentials-stdin exclude each other")
+		return nil, usage("invalid_flag", "--credentials-file and --credentials-stdin are mutually exclusive")
 	case stdin:
 		file = "-"
 	case file == "":
@@ -172,7 +172,7 @@ func (a *app) readCredentials(file string, stdin bool) (json.RawMessage, error) 
 	b = bytes.TrimSpace(b)
 	switch {
 	case err != nil:
-		return nil, usage("unreadable", "the credentials cannot be read: %v", err)
+		return nil, usage("unreadable", "cannot read the credentials: %v", err)
 	case len(b) > maxCredentials:
 		return nil, usage("too_large", "the credentials are larger than %d bytes", maxCredentials)
 	case len(b) == 0 || b[0] != '{' || !json.Valid(b):
@@ -183,8 +183,10 @@ func (a *app) readCredentials(file string, stdin bool) (json.RawMessage, error) 
 
 func (a *app) clusterMaintenance() *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "maintenance CLUSTER on|off", Short: "No new VM, running jobs finish, no power change; or as before", Args: a.wantArgs(2, 2, "cluster, and on or off"),
-		Example: examples(example{"before work on the hosts", "cluster maintenance lab on"}, example{"and after", "cluster maintenance lab off"}),
+		Use: "maintenance CLUSTER on|off", Short: "Enter or leave maintenance mode", Args: a.wantArgs(2, 2, "cluster and either on or off"),
+		Long: "Enter or leave maintenance mode. In maintenance mode, HCP places no new VMs on the cluster and changes no power states there. " +
+			"Jobs that are already running finish.",
+		Example: examples(example{"Enter maintenance mode before working on the hosts", "cluster maintenance lab on"}, example{"Leave maintenance mode", "cluster maintenance lab off"}),
 		ValidArgsFunction: func(cmd *cobra.Command, args []string, prefix string) ([]string, cobra.ShellCompDirective) {
 			if len(args) == 1 {
 				return []string{"on", "off"}, cobra.ShellCompDirectiveNoFileComp
@@ -199,7 +201,7 @@ func (a *app) clusterMaintenance() *cobra.Command {
 			name, word = args[1], args[0]
 		}
 		if word != "on" && word != "off" {
-			return usage("invalid_argument", "maintenance is on or off, not %q", args[1])
+			return usage("invalid_argument", "maintenance mode must be on or off, not %q", args[1])
 		}
 		o, err := a.ops()
 		if err != nil {
@@ -226,8 +228,8 @@ var orphanListing = listing[hcp.Orphan]{
 
 func (a *app) clusterOrphans() *cobra.Command {
 	return &cobra.Command{
-		Use: "orphans CLUSTER", Short: "List machines of a cluster that HCP has no record of; they are never touched", Args: a.wantArgs(1, 1, "cluster"),
-		Example:           examples(example{"what is there beside HCP", "cluster orphans lab"}, example{"as JSON", "cluster orphans lab -o json"}),
+		Use: "orphans CLUSTER", Short: "List the unmanaged VMs on a cluster", Args: a.wantArgs(1, 1, "cluster"),
+		Example:           examples(example{"List VMs that HCP has no record of and never modifies", "cluster orphans lab"}, example{"Print the result as JSON", "cluster orphans lab -o json"}),
 		ValidArgsFunction: a.completeOne(a.clusterNames),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			o, err := a.ops()
@@ -239,7 +241,7 @@ func (a *app) clusterOrphans() *cobra.Command {
 				return a.about("cluster", args[0], "").failed(err)
 			}
 			if len(list.Unreached) > 0 {
-				a.warn("these hosts did not answer, so the list may lack theirs: " + strings.Join(list.Unreached, ", "))
+				a.warn("the list may be incomplete because these hosts are unreachable: " + strings.Join(list.Unreached, ", "))
 			}
 			if a.isDocument() {
 				return a.printDocument(list)

@@ -17,21 +17,21 @@ import (
 
 func (a *app) clusterAdopt() *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "adopt CLUSTER PROVIDER-ID", Short: "Take a machine that HCP did not make into a project", Args: a.wantArgs(2, 2, "cluster and provider id"),
-		Long: "Take a machine that HCP did not make into a project of --project. It is looked at first, and you are asked: from then on the project may start, " +
-			"stop and delete it. Nothing but HCP's marker is written on it, and it may run meanwhile. Its sizes count against the quota. A machine of another " +
-			"HCP, or one that is a VM already, is refused. The VM starts with deletion protection.",
+		Use: "adopt CLUSTER PROVIDER-ID", Short: "Adopt an unmanaged VM into a project", Args: a.wantArgs(2, 2, "cluster and the provider ID"),
+		Long: "Adopt a VM that HCP did not create into the project given by --project. HCP inspects the VM and asks for confirmation, because the project can then start, " +
+			"stop and delete it. HCP writes only its ownership marker to the VM, which can keep running. The VM counts against the quota. A VM that is already managed by this or another " +
+			"HCP installation is rejected. The adopted VM has deletion protection enabled.",
 		Example: examples(
-			example{"look, ask, adopt", "cluster adopt lab 104 --project demo --name web-1 --zone local"},
-			example{"only say what it is and what would happen", "cluster adopt lab 104 --project demo --name web-1 --zone local --dry-run"}),
+			example{"Inspect a VM and adopt it after confirmation", "cluster adopt lab 104 --project demo --name web-1 --zone local"},
+			example{"Preview the adoption without applying it", "cluster adopt lab 104 --project demo --name web-1 --zone local --dry-run"}),
 		ValidArgsFunction: a.completeOne(a.clusterNames),
 	}
 	in := v1.AdoptMachine{}
-	cmd.Flags().StringVar(&in.Name, "name", "", "name of the VM in the project (needed)")
-	cmd.Flags().StringVar(&in.Zone, "zone", "", "zone that the cluster is in (needed)")
-	cmd.Flags().StringVar(&in.Owner, "owner", "", "whose user quota holds it (default: you)")
-	cmd.Flags().StringVar(&in.Description, "description", "", "description")
-	labels := cmd.Flags().StringArrayP("label", "l", nil, "label, key=value (may be repeated)")
+	cmd.Flags().StringVar(&in.Name, "name", "", "name for the VM in the project (required)")
+	cmd.Flags().StringVar(&in.Zone, "zone", "", "zone that contains the cluster (required)")
+	cmd.Flags().StringVar(&in.Owner, "owner", "", "user whose quota the VM counts against (default: you)")
+	cmd.Flags().StringVar(&in.Description, "description", "", "description of the VM")
+	labels := cmd.Flags().StringArrayP("label", "l", nil, "label to set, as key=value (repeatable)")
 	a.completeFlag(cmd, "zone", a.zoneNames)
 	w := a.addWaitFlags(cmd)
 	yes := confirmFlag(cmd)
@@ -46,7 +46,7 @@ func (a *app) clusterAdopt() *cobra.Command {
 		in.ProviderRef, in.Project = args[1], a.known.project
 		for _, need := range []struct{ flag, value string }{{"project", in.Project}, {"name", in.Name}, {"zone", in.Zone}} {
 			if need.value == "" {
-				return usage("missing_flag", "hcpctl cluster adopt needs --%s", need.flag)
+				return usage("missing_flag", "hcpctl cluster adopt requires --%s", need.flag)
 			}
 		}
 		if in.Labels, err = parseLabels("label", *labels); err != nil {
@@ -59,9 +59,9 @@ func (a *app) clusterAdopt() *cobra.Command {
 		if a.isDryRun {
 			return a.showAdoption(in, plan)
 		}
-		consequence := fmt.Sprintf("It is %s.\nThe project %s may start, stop and delete it from then on; nothing but HCP's marker is written on it.",
+		consequence := fmt.Sprintf("It is %s.\nProject %s will be able to start, stop and delete it. HCP writes only its ownership marker to the VM.",
 			printable(machineText(plan.Machine)), printable(in.Project))
-		if err := a.confirm(*yes, "cluster adopt", args, "machine", consequence); err != nil {
+		if err := a.confirm(*yes, "cluster adopt", args, "unmanaged VM", consequence); err != nil {
 			return err
 		}
 		in.Consent = true
@@ -85,10 +85,10 @@ func (a *app) showAdoption(in v1.AdoptMachine, plan v1.AdoptPlan) error {
 	l := listing[v1.AdoptPlan]{noun: "plans", name: func(p v1.AdoptPlan) string { return p.Machine.Ref.ID }}
 	m := plan.Machine
 	details := [][2]string{{"Name", in.Name}, {"Project", string(plan.Project)}, {"Zone", plan.Zone}, {"Region", plan.Region},
-		{"Machine", m.Name}, {"Provider id", m.Ref.ID}, {"Host", m.Ref.Host}, {"Power", string(m.Power)}, {"Firmware", string(m.Firmware)},
-		{"Sizes", sizeText(m.VCPUs, m.MemoryMiB, m.DiskGiB)}}
+		{"Provider name", m.Name}, {"Provider ID", m.Ref.ID}, {"Host", m.Ref.Host}, {"Power", string(m.Power)}, {"Firmware", string(m.Firmware)},
+		{"Size", sizeText(m.VCPUs, m.MemoryMiB, m.DiskGiB)}}
 	for _, d := range m.Disks {
-		size := "size not known"
+		size := "size unknown"
 		if d.SizeGiB > 0 {
 			size = strconv.Itoa(d.SizeGiB) + " GiB"
 		}
@@ -100,11 +100,11 @@ func (a *app) showAdoption(in v1.AdoptMachine, plan v1.AdoptPlan) error {
 
 func (a *app) vmUnmanage() *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "unmanage VM", Short: "Let a VM's machine go as it is; nothing is deleted (operators)", Args: a.wantArgs(1, 1, "VM"),
-		Long: "Let a VM's machine go: HCP takes its marker off and forgets it. The machine goes on at its hypervisor as it is, running or not, with all " +
-			"its disks, and shows among the orphans of its cluster. Quota is given back. To have it again, adopt it.",
-		Example: examples(example{"asks first", "vm unmanage web-1 --project demo --reason moved"},
-			example{"in a script", "vm unmanage vm_0193a5b2c4d87e0f9a1b2c3d4e5f6071 --reason moves --yes"}),
+		Use: "unmanage VM", Short: "Stop managing a VM without deleting it (operators)", Args: a.wantArgs(1, 1, "VM"),
+		Long: "Stop managing a VM. HCP removes its ownership marker and its record of the VM. The VM stays on the hypervisor in its current power state, with all " +
+			"its disks, and is listed by cluster orphans. Its quota is released. To manage it again, use cluster adopt.",
+		Example: examples(example{"Release a VM after a confirmation prompt", "vm unmanage web-1 --project demo --reason moved"},
+			example{"Skip the confirmation prompt", "vm unmanage vm_0193a5b2c4d87e0f9a1b2c3d4e5f6071 --reason moves --yes"}),
 		ValidArgsFunction: a.completeOne(a.vmNames),
 	}
 	reason := reasonFlag(cmd)
@@ -125,7 +125,7 @@ func (a *app) vmUnmanage() *cobra.Command {
 		if err != nil {
 			return err
 		}
-		if err := a.confirm(*yes, "vm unmanage", args, "VM", "Its machine stays as it is; HCP forgets it."); err != nil {
+		if err := a.confirm(*yes, "vm unmanage", args, "VM", "The VM stays on the hypervisor, but HCP no longer manages it."); err != nil {
 			return err
 		}
 		return a.opsMutate(cmd.Context(), o, "vm", args[0], "unmanage", w, func(ctx context.Context, opts ...client.CallOption) (client.Accepted, error) {
@@ -165,7 +165,7 @@ func (a *app) opsMutate(ctx context.Context, o *client.Ops, noun, name, verb str
 	if v, err := o.GetVM(ctx, string(m.ResourceID)); err == nil {
 		m.Resource = v.VMView
 	} else {
-		a.warn("the job ended, but the VM could not be read again: " + a.about("vm", "", "").failed(err).Message)
+		a.warn("the job finished, but the VM could not be fetched afterwards: " + a.about("vm", "", "").failed(err).Message)
 	}
 	return showOne(a, waitedListing, m)
 }

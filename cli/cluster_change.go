@@ -12,15 +12,15 @@ import (
 
 func (a *app) clusterUpdate() *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "update CLUSTER", Short: "Change name, endpoint or options of a cluster", Args: a.wantArgs(1, 1, "cluster"),
-		Example: examples(example{"it moved", "cluster update lab --endpoint qemu+ssh://root@host/system"},
-			example{"one option more; the others stay", "cluster update lab --option pool=fast"}),
+		Use: "update CLUSTER", Short: "Update a cluster's name, endpoint or options", Args: a.wantArgs(1, 1, "cluster"),
+		Example: examples(example{"Change the endpoint", "cluster update lab --endpoint qemu+ssh://root@host/system"},
+			example{"Set one option and keep the others", "cluster update lab --option pool=fast"}),
 		ValidArgsFunction: a.completeOne(a.clusterNames),
 	}
 	name := cmd.Flags().String("name", "", "new name")
 	endpoint := cmd.Flags().String("endpoint", "", "new endpoint")
-	options := cmd.Flags().StringArray("option", nil, "set an option, key=value (may be repeated)")
-	drop := cmd.Flags().StringArray("remove-option", nil, "remove the option with this key (may be repeated)")
+	options := cmd.Flags().StringArray("option", nil, "set an option, as key=value (repeatable)")
+	drop := cmd.Flags().StringArray("remove-option", nil, "remove the option with this key (repeatable)")
 	var in v1.UpdateCluster
 	uncheckedFlag(cmd, &in.Unchecked)
 	flag := keyFlag(cmd)
@@ -37,7 +37,7 @@ func (a *app) clusterUpdate() *cobra.Command {
 		}
 		changesOptions := len(set)+len(*drop) > 0
 		if in.Name == nil && in.Endpoint == nil && !changesOptions {
-			return usage("nothing_to_change", "nothing to change: give --name, --endpoint, --option or --remove-option")
+			return usage("nothing_to_change", "nothing to change: specify --name, --endpoint, --option or --remove-option")
 		}
 		o, err := a.ops()
 		if err != nil {
@@ -68,12 +68,12 @@ func (a *app) clusterUpdate() *cobra.Command {
 func (a *app) clusterCredentials() *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "credentials CLUSTER", Short: "Replace the credentials of a cluster", Args: a.wantArgs(1, 1, "cluster"),
-		Example: examples(example{"from a password store", "cluster credentials pve-a --credentials-stdin < pve-a.json"},
-			example{"from a file", "cluster credentials pve-a --credentials-file pve-a.json"}),
+		Example: examples(example{"Read the credentials from standard input", "cluster credentials pve-a --credentials-stdin < pve-a.json"},
+			example{"Read the credentials from a file", "cluster credentials pve-a --credentials-file pve-a.json"}),
 		ValidArgsFunction: a.completeOne(a.clusterNames),
 	}
-	file := cmd.Flags().String("credentials-file", "", "file with the credentials, a JSON object")
-	stdin := cmd.Flags().Bool("credentials-stdin", false, "credentials come on standard input")
+	file := cmd.Flags().String("credentials-file", "", "read the credentials from this JSON file")
+	stdin := cmd.Flags().Bool("credentials-stdin", false, "read the credentials from standard input")
 	in := v1.SetCredentials{}
 	uncheckedFlag(cmd, &in.Unchecked)
 	flag := keyFlag(cmd)
@@ -83,7 +83,7 @@ func (a *app) clusterCredentials() *cobra.Command {
 		case err != nil:
 			return err
 		case credentials == nil:
-			return usage("missing_flag", "hcpctl cluster credentials needs --credentials-file or --credentials-stdin")
+			return usage("missing_flag", "hcpctl cluster credentials requires --credentials-file or --credentials-stdin")
 		}
 		o, err := a.ops()
 		if err != nil {
@@ -99,20 +99,20 @@ func (a *app) clusterCredentials() *cobra.Command {
 
 func (a *app) zoneUpdate() *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "update ZONE", Short: "Change name, region or members of a zone (operators)", Args: a.wantArgs(1, 1, "zone"),
-		Long: "Change name, region or members of a zone. --cluster, when given, replaces all members; those that stay keep their overcommit and labels, which hcpctl apply sets.",
-		Example: examples(example{"other members", "zone update prod --cluster pve-a --cluster pve-c=2"},
-			example{"another name", "zone update prod --name production"}),
+		Use: "update ZONE", Short: "Update a zone's name, region or members (operators)", Args: a.wantArgs(1, 1, "zone"),
+		Long: "Update a zone's name, region or members. --cluster replaces the whole member list. Members that remain keep their overcommit ratios and labels, which are set with hcpctl apply.",
+		Example: examples(example{"Replace the members", "zone update prod --cluster pve-a --cluster pve-c=2"},
+			example{"Rename a zone", "zone update prod --name production"}),
 		ValidArgsFunction: a.completeOne(a.zoneNames),
 	}
 	name := cmd.Flags().String("name", "", "new name")
 	region := cmd.Flags().String("region", "", "new region")
-	clusters := cmd.Flags().StringArray("cluster", nil, "member: name[:pool][=weight] (may be repeated)")
+	clusters := cmd.Flags().StringArray("cluster", nil, "member cluster, as name[:pool][=weight] (repeatable)")
 	a.completeFlag(cmd, "cluster", a.clusterNames)
 	flag := keyFlag(cmd)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		if *name == "" && *region == "" && len(*clusters) == 0 {
-			return usage("nothing_to_change", "nothing to change: give --name, --region or --cluster")
+			return usage("nothing_to_change", "nothing to change: specify --name, --region or --cluster")
 		}
 		o, err := a.ops()
 		if err != nil {
@@ -158,22 +158,22 @@ func (a *app) zoneUpdate() *cobra.Command {
 
 func (a *app) imageUpdate() *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "update IMAGE", Short: "Change the kind, least disk or least memory of an image, or who may use it (operators)", Args: a.wantArgs(1, 1, "image"),
-		Example:           examples(example{"it needs more disk", "image update tiny --min-disk-gib 2"}, example{"for one organisation only", "image update tiny --org acme"}, example{"it is Windows", "image update server-2025 --os windows"}),
+		Use: "update IMAGE", Short: "Update an image's OS type, minimum sizes or visibility (operators)", Args: a.wantArgs(1, 1, "image"),
+		Example:           examples(example{"Raise the minimum disk size", "image update tiny --min-disk-gib 2"}, example{"Restrict the image to one organization", "image update tiny --org acme"}, example{"Mark the image as Windows", "image update server-2025 --os windows"}),
 		ValidArgsFunction: a.completeOne(a.imageNames),
 	}
-	disk := cmd.Flags().Int("min-disk-gib", 0, "least disk")
-	memory := cmd.Flags().Int("min-memory-mib", 0, "least memory")
+	disk := cmd.Flags().Int("min-disk-gib", 0, "minimum disk size in GiB")
+	memory := cmd.Flags().Int("min-memory-mib", 0, "minimum memory in MiB")
 	var os hcp.OSKind
 	osFlag(cmd, &os)
-	orgs := cmd.Flags().StringArray("org", nil, "organisation that may see and use it, repeatable; the list replaces the one before")
-	all := cmd.Flags().Bool("all-orgs", false, "every organisation may see and use it")
+	orgs := cmd.Flags().StringArray("org", nil, "organization that can see and use the image (repeatable; replaces the current list)")
+	all := cmd.Flags().Bool("all-orgs", false, "make the image available to all organizations")
 	flag := keyFlag(cmd)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		var in v1.UpdateImage
 		switch {
 		case *all && len(*orgs) > 0:
-			return usage("invalid_flag", "--org and --all-orgs do not go together")
+			return usage("invalid_flag", "--org and --all-orgs are mutually exclusive")
 		case *all:
 			in.Orgs = &[]string{}
 		case len(*orgs) > 0:
@@ -189,7 +189,7 @@ func (a *app) imageUpdate() *cobra.Command {
 			in.OS = &os
 		}
 		if in == (v1.UpdateImage{}) {
-			return usage("nothing_to_change", "nothing to change: give --os, --min-disk-gib, --min-memory-mib, --org or --all-orgs")
+			return usage("nothing_to_change", "nothing to change: specify --os, --min-disk-gib, --min-memory-mib, --org or --all-orgs")
 		}
 		o, err := a.ops()
 		if err != nil {

@@ -16,8 +16,8 @@ import (
 
 func (a *app) clusterDescribe() *cobra.Command {
 	return &cobra.Command{
-		Use: "describe CLUSTER", Short: "Show a cluster with its health, hosts, room and what it can do", Args: a.wantArgs(1, 1, "cluster"),
-		Example:           examples(example{"what is the matter with it", "cluster describe lab"}, example{"as YAML", "cluster describe lab -o yaml"}),
+		Use: "describe CLUSTER", Short: "Show a cluster's health, hosts, capacity and capabilities", Args: a.wantArgs(1, 1, "cluster"),
+		Example:           examples(example{"Troubleshoot a cluster", "cluster describe lab"}, example{"Print the result as YAML", "cluster describe lab -o yaml"}),
 		ValidArgsFunction: a.completeOne(a.clusterNames),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			c, err := a.getCluster(cmd.Context(), args[0])
@@ -36,9 +36,9 @@ func clusterDetails(a *app, c hcp.ClusterView) [][2]string {
 			d = append(d, [2]string{"Hypervisor", reachText(*r)})
 		}
 		if !r.Reachable {
-			d = append(d, [2]string{"Last good", agoText(a, r.LastGoodAt)})
+			d = append(d, [2]string{"Last contact", agoText(a, r.LastGoodAt)})
 		}
-		d = append(d, [2]string{"Since", rfc3339(r.ChangedAt)}, [2]string{"No answer", strings.Join(r.Unreached, ", ")})
+		d = append(d, [2]string{"Since", rfc3339(r.ChangedAt)}, [2]string{"Unreachable", strings.Join(r.Unreached, ", ")})
 	}
 	for _, k := range slices.Sorted(maps.Keys(c.Options)) {
 		d = append(d, [2]string{"Option", k + "=" + c.Options[k]})
@@ -76,7 +76,7 @@ func agoText(a *app, t time.Time) string {
 }
 
 func roomText(claimed, limit int64) string {
-	text := fmt.Sprintf("%d of %d claimed", claimed, limit)
+	text := fmt.Sprintf("%d of %d allocated", claimed, limit)
 	if limit > 0 {
 		text += fmt.Sprintf(" (%d %%)", claimed*100/limit)
 	}
@@ -107,10 +107,10 @@ func capabilityDetails(caps hcp.Capabilities) (d [][2]string) {
 			can = append(can, string(k))
 		}
 	}
-	d = append(d, [2]string{"Can", strings.Join(can, ", ")})
+	d = append(d, [2]string{"Supported", strings.Join(can, ", ")})
 	for _, k := range slices.Sorted(maps.Keys(caps)) {
 		if !caps[k].Supported {
-			d = append(d, [2]string{"Cannot", strings.TrimSuffix(string(k)+": "+caps[k].Reason, ": ")})
+			d = append(d, [2]string{"Unsupported", strings.TrimSuffix(string(k)+": "+caps[k].Reason, ": ")})
 		}
 	}
 	return d

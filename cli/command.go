@@ -50,8 +50,8 @@ func (a *app) group(use, short string, verbs ...*cobra.Command) *cobra.Command {
 // describeCommand is get with every field told, for nouns that have no words of their own for it.
 func (a *app) describeCommand(noun string, get *cobra.Command) *cobra.Command {
 	return &cobra.Command{
-		Use: strings.Replace(get.Use, "get", "describe", 1), Short: get.Short + ", with every field", Args: get.Args, ValidArgsFunction: get.ValidArgsFunction,
-		Example: examples(example{"everything about one", noun + " describe NAME"}, example{"the same for a program", noun + " describe NAME -o yaml"}),
+		Use: strings.Replace(get.Use, "get", "describe", 1), Short: get.Short + " in detail", Args: get.Args, ValidArgsFunction: get.ValidArgsFunction,
+		Example: examples(example{"Show all fields", noun + " describe NAME"}, example{"Print all fields as YAML", noun + " describe NAME -o yaml"}),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			a.isDescribing = true
 			return get.RunE(cmd, args)
@@ -117,11 +117,11 @@ func (a *app) wantArgs(lowest, highest int, what string) cobra.PositionalArgs {
 		}
 		switch {
 		case len(args) < lowest:
-			return usage("missing_argument", "%s needs the %s", cmd.CommandPath(), what).withTry(help)
+			return usage("missing_argument", "%s requires the %s", cmd.CommandPath(), what).withTry(help)
 		case highest == 0 && len(args) > 0:
-			return usage("too_many_arguments", "%s takes no argument, but there is %q", cmd.CommandPath(), args[0]).withTry(help)
+			return usage("too_many_arguments", "%s takes no arguments, but got %q", cmd.CommandPath(), args[0]).withTry(help)
 		case highest >= 0 && len(args) > highest:
-			return usage("too_many_arguments", "%s: %q is one argument too many", cmd.CommandPath(), args[highest]).withTry(help)
+			return usage("too_many_arguments", "%s: unexpected argument %q", cmd.CommandPath(), args[highest]).withTry(help)
 		}
 		return nil
 	}
@@ -136,10 +136,10 @@ func parsePairs(flag string, pairs []string) (map[string]string, error) {
 	for _, p := range pairs {
 		k, v, ok := strings.Cut(p, "=")
 		if !ok || k == "" {
-			return nil, usage("invalid_flag", "--%s takes key=value, not %q", flag, p)
+			return nil, usage("invalid_flag", "--%s must be key=value, not %q", flag, p)
 		}
 		if old, is := m[k]; is && old != v {
-			return nil, usage("invalid_flag", "--%s gives %q twice: as %q and as %q", flag, k, old, v)
+			return nil, usage("invalid_flag", "--%s sets %q twice, to %q and to %q", flag, k, old, v)
 		}
 		m[k] = v
 	}
@@ -159,7 +159,7 @@ func parseLabels(flag string, given []string) (map[string]string, error) {
 	}
 	for _, p := range pairs {
 		if k, v, _ := strings.Cut(p, "="); strings.HasSuffix(k, "!") || strings.HasPrefix(v, "=") {
-			return nil, usage("invalid_flag", "--%s takes key=value, not %q; VMs are compared otherwise by --filter 'labels.KEY != VALUE'", flag, p)
+			return nil, usage("invalid_flag", "--%s must be key=value, not %q; for other comparisons use --filter 'labels.KEY != VALUE'", flag, p)
 		}
 	}
 	return parsePairs(flag, pairs)

@@ -29,14 +29,14 @@ func (a *app) completionCommand(root *cobra.Command) *cobra.Command {
 		"powershell": func(b *bytes.Buffer) error { return root.GenPowerShellCompletionWithDesc(b) },
 	}
 	return &cobra.Command{
-		Use: "completion bash|zsh|fish|powershell", Short: "Print the completion script of a shell", Args: a.wantArgs(1, 1, "shell"),
-		Long:      "Print the completion script of a shell. It completes commands, flags and the names that the server knows.",
-		Example:   examples(example{"for this session", "completion bash > /tmp/hcpctl.bash && . /tmp/hcpctl.bash"}, example{"for good, fish", "completion fish > ~/.config/fish/completions/hcpctl.fish"}),
+		Use: "completion bash|zsh|fish|powershell", Short: "Generate a shell completion script", Args: a.wantArgs(1, 1, "shell"),
+		Long:      "Generate a shell completion script. It completes commands, flags and resource names from the server.",
+		Example:   examples(example{"Enable completion in the current bash session", "completion bash > /tmp/hcpctl.bash && . /tmp/hcpctl.bash"}, example{"Install completion permanently for fish", "completion fish > ~/.config/fish/completions/hcpctl.fish"}),
 		ValidArgs: []string{"bash", "zsh", "fish", "powershell"},
 		RunE: func(_ *cobra.Command, args []string) error {
 			generate, ok := shells[args[0]]
 			if !ok {
-				return usage("unknown_shell", "there is no completion for %q; the shells are bash, zsh, fish and powershell", args[0])
+				return usage("unknown_shell", "unsupported shell %q; supported shells are bash, zsh, fish and powershell", args[0])
 			}
 			var b bytes.Buffer
 			if err := generate(&b); err != nil {

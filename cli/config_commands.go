@@ -10,7 +10,7 @@ import (
 
 // configCommands are about the file; what stands in it is changed by context and login.
 func (a *app) configCommands() *cobra.Command {
-	return a.group("config", "The configuration file of hcpctl", a.configPathCommand(), a.configView(), a.configCheck())
+	return a.group("config", "Inspect the hcpctl configuration file", a.configPathCommand(), a.configView(), a.configCheck())
 }
 
 // configPlace is where the file is.
@@ -33,8 +33,8 @@ func (a *app) configPlace() (configPlace, *configFile, error) {
 
 func (a *app) configPathCommand() *cobra.Command {
 	return &cobra.Command{
-		Use: "path", Short: "Print where the configuration file is", Args: a.wantArgs(0, 0, ""),
-		Example: examples(example{"to look at it", "config path"}, example{"as JSON", "config path -o json"}),
+		Use: "path", Short: "Print the path of the configuration file", Args: a.wantArgs(0, 0, ""),
+		Example: examples(example{"Print the path", "config path"}, example{"Print the result as JSON", "config path -o json"}),
 		RunE: func(*cobra.Command, []string) error {
 			path, err := a.configPath()
 			if err != nil {
@@ -50,8 +50,8 @@ func (a *app) configPathCommand() *cobra.Command {
 
 func (a *app) configView() *cobra.Command {
 	return &cobra.Command{
-		Use: "view", Short: "Print the configuration without its tokens", Args: a.wantArgs(0, 0, ""),
-		Example: examples(example{"as it stands in the file", "config view"}, example{"as JSON", "config view -o json"}),
+		Use: "view", Short: "Print the configuration with tokens redacted", Args: a.wantArgs(0, 0, ""),
+		Example: examples(example{"Print the configuration", "config view"}, example{"Print the result as JSON", "config view -o json"}),
 		RunE: func(*cobra.Command, []string) error {
 			_, c, err := a.configPlace()
 			if err != nil {
@@ -74,8 +74,8 @@ func (a *app) configView() *cobra.Command {
 
 func (a *app) configCheck() *cobra.Command {
 	return &cobra.Command{
-		Use: "check", Short: "Check the configuration file, without asking a server", Args: a.wantArgs(0, 0, ""),
-		Example: examples(example{"is it valid", "config check"}, example{"another file", "config check --config ./team.yaml"}),
+		Use: "check", Short: "Validate the configuration file without contacting a server", Args: a.wantArgs(0, 0, ""),
+		Example: examples(example{"Validate the default file", "config check"}, example{"Validate another file", "config check --config ./team.yaml"}),
 		RunE: func(*cobra.Command, []string) error {
 			place, c, err := a.configPlace()
 			if err != nil {
@@ -87,7 +87,7 @@ func (a *app) configCheck() *cobra.Command {
 				}
 			}
 			if c.Current != "" && c.find(c.Current) == nil {
-				return noContext(a, c, c.Current, "which the file has as the current one")
+				return noContext(a, c, c.Current, "set as the current context in the file")
 			}
 			l := listing[configPlace]{noun: "files", name: func(p configPlace) string { return p.Path }}
 			return showDetails(a, l, place, [][2]string{{"File", place.Path}, {"Contexts", joinWords(c.names())}, {"State", "valid"}})

@@ -12,7 +12,7 @@ import (
 
 // confirmFlag adds --yes to a destructive command.
 func confirmFlag(cmd *cobra.Command) *bool {
-	return cmd.Flags().BoolP("yes", "y", false, "do not ask")
+	return cmd.Flags().BoolP("yes", "y", false, "skip the confirmation prompt")
 }
 
 // namesShown is how many things a question lists by name.
@@ -41,13 +41,13 @@ func (a *app) confirm(yes bool, verb string, names []string, noun, consequence s
 	}
 	again := "hcpctl " + verb // the words as given; flags and names follow
 	if !a.term.in {
-		f := usage("confirmation_needed", "%s needs a confirmation and there is no terminal to ask on; nothing was done", again)
+		f := usage("confirmation_needed", "%s requires confirmation, but standard input is not a terminal; nothing was done", again)
 		f.Try = about{a: a}.again()
 		if !yes {
 			f.Try += " --yes"
 		}
 		if t.isProtected && !a.given("context") {
-			f.Message = fmt.Sprintf("the context %s is protected: %s must name it, beside --yes; nothing was done", t.context, again)
+			f.Message = fmt.Sprintf("context %s is protected: %s requires --context as well as --yes; nothing was done", t.context, again)
 			f.Try += " --context " + shellQuote(t.context)
 		}
 		return f
@@ -63,17 +63,17 @@ func (a *app) confirm(yes bool, verb string, names []string, noun, consequence s
 	if consequence != "" {
 		fmt.Fprintln(a.io.Err, consequence)
 	}
-	fmt.Fprintf(a.io.Err, "Type %s to go on: ", printable(wanted))
+	fmt.Fprintf(a.io.Err, "Type %s to continue: ", printable(wanted))
 	line, err := bufio.NewReader(a.io.In).ReadString('\n')
 	if isCancelled(err) {
-		return &failure{Code: codeInterrupted, Message: "interrupted at the question; nothing was done", Hint: "answer " + wanted + ", or give --yes"}
+		return &failure{Code: codeInterrupted, Message: "interrupted at the confirmation prompt; nothing was done", Hint: "type " + wanted + ", or pass --yes"}
 	}
 	answer := strings.TrimSpace(line)
 	if answer == wanted || !t.isProtected && (strings.EqualFold(answer, "yes") || strings.EqualFold(answer, "y")) {
 		return nil
 	}
 	return &failure{Code: hcp.CodeInvalidRequest, Reason: "confirmation_refused", Exit: hcp.ExitUsage,
-		Message: "not confirmed; nothing was done", Hint: "answer " + wanted + ", or give --yes"}
+		Message: "not confirmed; nothing was done", Hint: "type " + wanted + ", or pass --yes"}
 }
 
 // guard asks as confirm does, but in a protected context only: for what says in its own

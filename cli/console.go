@@ -49,32 +49,32 @@ var consolePage = listing[v1.Console]{
 
 func (a *app) vmConsole() *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "console VM", Short: "Open the screen or the serial line of a running virtual machine", Args: a.wantArgs(1, 1, "VM"),
-		Long: "Open the screen of a running virtual machine in a browser, or its serial line in this terminal (leave it with Ctrl-]). " +
-			"With --type spice the screen opens in remote-viewer, with the clipboard and the size of the window where the guest has spice-vdagent. " +
-			"Where no browser can be opened, or with -o, the address is printed: it opens the console once, within a minute, and for whoever has it. " +
-			"Which types there are, hcpctl zone capabilities tells.",
+		Use: "console VM", Short: "Open the graphical or serial console of a running VM", Args: a.wantArgs(1, 1, "VM"),
+		Long: "Open the graphical console of a running VM in a browser, or its serial console in this terminal (press Ctrl-] to exit). " +
+			"With --type spice the console opens in remote-viewer, with clipboard sharing and automatic resizing if the guest runs spice-vdagent. " +
+			"If no browser is available, or with -o, the console URL is printed instead. Anyone who has the URL can use it, once, within one minute. " +
+			"Run hcpctl zone capabilities to see which console types are available.",
 		Example: examples(
-			example{"the screen, in a browser", "vm console web-1"},
-			example{"the serial line, in this terminal", "vm console web-1 --type serial"},
-			example{"the screen in remote-viewer, by SPICE", "vm console web-1 --type spice"},
-			example{"the screen in a VNC viewer, by a file for virt-viewer", "vm console web-1 --viewer web-1.vv"},
-			example{"the address alone", "vm console web-1 -o name"}),
+			example{"Open the graphical console in a browser", "vm console web-1"},
+			example{"Attach to the serial console in this terminal", "vm console web-1 --type serial"},
+			example{"Open a SPICE console in remote-viewer", "vm console web-1 --type spice"},
+			example{"Write a virt-viewer connection file for VNC", "vm console web-1 --viewer web-1.vv"},
+			example{"Print only the console URL", "vm console web-1 -o name"}),
 		ValidArgsFunction: a.completeOne(a.vmNames),
 	}
-	typ := cmd.Flags().String("type", string(hcp.ConsoleVNC), "vnc (the screen), spice (the same, in remote-viewer) or serial")
-	isWeb := cmd.Flags().Bool("web", false, "in a browser, the serial line too")
-	file := cmd.Flags().String("viewer", "", "write a .vv file for virt-viewer, and carry the screen as long as it looks")
+	typ := cmd.Flags().String("type", string(hcp.ConsoleVNC), "console type: vnc, spice (opens in remote-viewer) or serial")
+	isWeb := cmd.Flags().Bool("web", false, "open in a browser, even for a serial console")
+	file := cmd.Flags().String("viewer", "", "write a .vv file for virt-viewer and proxy the console while the viewer is connected")
 	a.completeFlag(cmd, "type", func(context.Context, string) ([]string, error) {
 		return []string{string(hcp.ConsoleVNC), string(hcp.ConsoleSPICE), string(hcp.ConsoleSerial)}, nil
 	})
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		isLine, isSPICE := hcp.ConsoleType(*typ) == hcp.ConsoleSerial, hcp.ConsoleType(*typ) == hcp.ConsoleSPICE
 		if *file != "" && (isLine || *isWeb) {
-			return usage("invalid_flag", "--viewer is for a screen, and goes without --web")
+			return usage("invalid_flag", "--viewer requires a graphical console and cannot be combined with --web")
 		}
 		if isSPICE && *isWeb {
-			return usage("invalid_flag", "no browser speaks SPICE: --web goes with --type vnc and serial")
+			return usage("invalid_flag", "browsers do not support SPICE: use --web with --type vnc or serial")
 		}
 		p, err := a.projectFor(args[0])
 		if err != nil {
@@ -92,7 +92,7 @@ func (a *app) vmConsole() *cobra.Command {
 		case isLine && !*isWeb && a.global.output == formatTable:
 			return a.about("vm", args[0], "console").ended(a.attach(cmd.Context(), p, con, args[0]))
 		case a.global.output == formatTable && a.term.out && a.openBrowser(con.URL):
-			a.note("The %s of %s opens in your browser.", con.Type, args[0])
+			a.note("Opening the %s console of %s in your browser.", con.Type, args[0])
 			return nil
 		}
 		return showOne(a, consolePage, con)
@@ -109,14 +109,14 @@ func (s about) ended(err error) error {
 	case !is:
 		return s.failed(err)
 	case why == hcp.ConsoleVMStopped, why == hcp.ConsoleVMDeleted, why == hcp.ConsoleTimeOver:
-		s.a.note("The console has ended: %s.", text)
+		s.a.note("Console session ended: %s.", text)
 		return nil
 	}
 	code := hcp.CodeUnavailable
 	if why == hcp.ConsoleRevoked {
 		code = hcp.CodeForbidden
 	}
-	return &failure{Code: code, Reason: string(why), Message: "the console has ended: " + text, Try: s.a.commandLine("vm", "console", s.name), Cause: err}
+	return &failure{Code: code, Reason: string(why), Message: "the console session ended: " + text, Try: s.a.commandLine("vm", "console", s.name), Cause: err}
 }
 
 // openBrowser brings the address there by a file that only its owner reads: everybody on
@@ -148,18 +148,18 @@ func (a *app) openBrowser(url string) bool {
 
 func (a *app) consoleCommands() *cobra.Command {
 	list := &cobra.Command{
-		Use: "list", Aliases: []string{"ls"}, Short: "List who looks at which virtual machine", Args: a.wantArgs(0, 0, ""),
-		Long:    "List the consoles that are open, or that a token opens yet. With an operator's token they are those of all projects.",
-		Example: examples(example{"of the project", "console list"}, example{"how long they may stay open", "console list -o wide"}),
+		Use: "list", Aliases: []string{"ls"}, Short: "List console sessions", Args: a.wantArgs(0, 0, ""),
+		Long:    "List console sessions that are open or have a token that is still valid. With an operator token, list the sessions of all projects.",
+		Example: examples(example{"List the project's sessions", "console list"}, example{"Include expiry times", "console list -o wide"}),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			page, _, err := a.consoles(cmd.Context())
 			return listPage(a, "console", consoleListing, page, err)
 		},
 	}
 	end := &cobra.Command{
-		Use: "end ID...", Short: "End consoles, whoever looks at them", Args: a.wantArgs(1, -1, "console"),
-		Long:    "End consoles. Who looks at one is told so at once. Whoever may open consoles may open another one: take the role away first, if that must not be.",
-		Example: examples(example{"ask first", "console end con_0193a5b2c4d87e0f9a1b2c3d4e5f6071"}, example{"in a script", "console end con_0193a5b2c4d87e0f9a1b2c3d4e5f6071 --yes"}),
+		Use: "end ID...", Short: "End console sessions", Args: a.wantArgs(1, -1, "console"),
+		Long:    "End console sessions, including those of other users. Connected users are notified immediately. They can open a new session unless you first remove their role.",
+		Example: examples(example{"End a session after a confirmation prompt", "console end con_0193a5b2c4d87e0f9a1b2c3d4e5f6071"}, example{"Skip the confirmation prompt", "console end con_0193a5b2c4d87e0f9a1b2c3d4e5f6071 --yes"}),
 		ValidArgsFunction: a.completeMany(func(ctx context.Context, _ string) (ids []string, err error) {
 			page, _, err := a.consoles(ctx)
 			for _, c := range page.Items {
@@ -174,7 +174,7 @@ func (a *app) consoleCommands() *cobra.Command {
 		if err != nil {
 			return err
 		}
-		if err := a.confirm(*yes, "console end", args, "console", "Whoever looks at it sees nothing more."); err != nil {
+		if err := a.confirm(*yes, "console end", args, "console", "Anyone who is using the console is disconnected."); err != nil {
 			return err
 		}
 		key := a.key(flag)
@@ -186,7 +186,7 @@ func (a *app) consoleCommands() *cobra.Command {
 		})
 		return showPartial(a, removedListing, items, len(args), err)
 	}
-	return a.group("console", "Who looks at which virtual machine", list, end)
+	return a.group("console", "Manage console sessions", list, end)
 }
 
 // consoles are those that the caller may see.

@@ -36,7 +36,7 @@ func (a *app) attach(ctx context.Context, p *client.Project, con v1.Console, vm 
 	defer line.Close()
 	defer context.AfterFunc(ctx, func() { _ = line.Close() })()
 	if a.term.in {
-		a.note("Connected. Leave with Ctrl-].")
+		a.note("Connected. Press Ctrl-] to exit.")
 		restore, err := a.rawTerminal()
 		if err != nil {
 			return err
@@ -80,7 +80,7 @@ func (a *app) rawTerminal() (restore func(), err error) {
 	}
 	before, err := term.MakeRaw(int(file.Fd()))
 	if err != nil {
-		return nil, fmt.Errorf("the terminal cannot be used for a console: %w", err)
+		return nil, fmt.Errorf("cannot use the terminal for a console: %w", err)
 	}
 	return func() {
 		_ = term.Restore(int(file.Fd()), before)
@@ -97,7 +97,7 @@ func writeViewerFile(file string, typ hcp.ConsoleType, ln net.Listener, password
 		typ, ln.Addr().(*net.TCPAddr).Port, password, printable(vm))
 	f, err := os.OpenFile(file, os.O_CREATE|os.O_EXCL|os.O_WRONLY, 0o600) // the viewer deletes it: never somebody's own
 	if errors.Is(err, fs.ErrExist) {
-		return usage("file_exists", "there is a file %s already; the viewer would delete it", file)
+		return usage("file_exists", "file %s already exists, and the viewer would delete it", file)
 	}
 	if err != nil {
 		return err
@@ -119,7 +119,7 @@ func (a *app) forViewer(ctx context.Context, p *client.Project, con v1.Console, 
 	if err := writeViewerFile(file, con.Type, ln, password, vm); err != nil {
 		return err
 	}
-	a.note("Open it within a minute: remote-viewer %s", shellQuote(file))
+	a.note("Run within one minute: remote-viewer %s", shellQuote(file))
 	var viewer net.Conn
 	for {
 		if viewer, err = ln.Accept(); err != nil {

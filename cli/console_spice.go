@@ -64,7 +64,7 @@ func (a *app) forSPICE(ctx context.Context, p *client.Project, con v1.Console, v
 		}
 	}()
 	if !starts || !a.startViewer(ctx, file, leave) {
-		a.note("Open it: remote-viewer %s", shellQuote(file))
+		a.note("To connect, run: remote-viewer %s", shellQuote(file))
 	}
 	ended := make(chan error, 1)
 	go func() { ended <- d.screen.Wait() }()

@@ -12,7 +12,7 @@ import (
 
 // contextCommands work on the configuration file only.
 func (a *app) contextCommands() *cobra.Command {
-	return a.group("context", "Servers, projects and tokens under one name",
+	return a.group("context", "Manage contexts (saved server, project and token settings)",
 		a.contextAdd(), a.contextList(), a.contextUse(), a.contextShow(), a.contextTest(), a.contextRename(), a.contextDelete())
 }
 
@@ -64,25 +64,25 @@ var contextListing = listing[contextView]{
 
 func (a *app) contextAdd() *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "add NAME", Short: "Add a context, or change one, and use it",
-		Long: "Add a context from --server, --project, --ca-file and --token-file (or the environment). The token itself is stored by hcpctl login. " +
-			"With --read-only hcpctl sends nothing that could change something; with --protected what destroys wants the name typed, and a script must give --context beside --yes.",
-		Args: a.wantArgs(1, 1, "name of the context"),
+		Use: "add NAME", Short: "Add or update a context and switch to it",
+		Long: "Add or update a context using --server, --project, --ca-file and --token-file, or their environment variables. To store a token in the context, run hcpctl login. " +
+			"In a --read-only context, hcpctl sends no request that could change anything. In a --protected context, destructive commands require you to type the name, and scripts must pass --context as well as --yes.",
+		Args: a.wantArgs(1, 1, "context name"),
 		Example: examples(
-			example{"a server and a project", "context add dev --server http://127.0.0.1:8080 --project demo"},
-			example{"the token stays in a file of yours", "context add prod --server https://hcp.example.com --project shop --token-file ~/.hcp-token"},
-			example{"one where a slip must not cost anything", "context add prod --protected --colour red"}),
+			example{"Save a server and a project", "context add dev --server http://127.0.0.1:8080 --project demo"},
+			example{"Read the token from your own file", "context add prod --server https://hcp.example.com --project shop --token-file ~/.hcp-token"},
+			example{"Protect a production context from mistakes", "context add prod --protected --colour red"}),
 		ValidArgsFunction: cobra.NoFileCompletions,
 	}
-	noUse := cmd.Flags().Bool("no-use", false, "do not make it the current context")
-	sim := cmd.Flags().String("sim", "", "URL of the simulated hypervisor's controls")
-	readOnly := cmd.Flags().Bool("read-only", false, "refuse every change")
-	protected := cmd.Flags().Bool("protected", false, "ask for the name before something is destroyed")
-	colour := cmd.Flags().String("colour", "", "colour of its name in questions: "+strings.Join(colourNames(), ", "))
+	noUse := cmd.Flags().Bool("no-use", false, "do not switch to the context")
+	sim := cmd.Flags().String("sim", "", "URL of the simulator's control API")
+	readOnly := cmd.Flags().Bool("read-only", false, "reject all commands that make changes")
+	protected := cmd.Flags().Bool("protected", false, "require typing the name to confirm destructive commands")
+	colour := cmd.Flags().String("colour", "", "color of the context name in prompts: "+strings.Join(colourNames(), ", "))
 	a.completeFlag(cmd, "colour", func(context.Context, string) ([]string, error) { return colourNames(), nil })
 	cmd.RunE = func(_ *cobra.Command, args []string) error {
 		if *colour != "" && tagColours[*colour] == plain {
-			return usage("invalid_flag", "--colour is one of %s, not %q", strings.Join(colourNames(), ", "), *colour)
+			return usage("invalid_flag", "--colour must be one of %s, not %q", strings.Join(colourNames(), ", "), *colour)
 		}
 		x := contextConfig{Name: args[0], Server: a.global.server, Project: a.global.project, TokenFile: absolute(a.global.tokenFile), Sim: *sim, CAFile: absolute(a.global.caFile)}
 		c, err := a.updateConfig(func(c *configFile) error {
@@ -159,8 +159,8 @@ func colourNames() []string { return slices.Sorted(maps.Keys(tagColours)) }
 
 func (a *app) contextList() *cobra.Command {
 	return &cobra.Command{
-		Use: "list", Aliases: []string{"ls"}, Short: "List the contexts", Args: a.wantArgs(0, 0, ""),
-		Example: examples(example{"all", "context list"}, example{"the names alone", "context list -o name"}),
+		Use: "list", Aliases: []string{"ls"}, Short: "List contexts", Args: a.wantArgs(0, 0, ""),
+		Example: examples(example{"List all contexts", "context list"}, example{"Print only the names", "context list -o name"}),
 		RunE: func(*cobra.Command, []string) error {
 			c, err := a.loadConfig()
 			if err != nil {
@@ -177,15 +177,15 @@ func (a *app) contextList() *cobra.Command {
 
 func (a *app) contextUse() *cobra.Command {
 	return &cobra.Command{
-		Use: "use NAME", Short: "Make a context the current one; - is the one before", Args: a.wantArgs(1, 1, "name of the context"),
-		Example:           examples(example{"by name", "context use prod"}, example{"back to the one before", "context use -"}),
+		Use: "use NAME", Short: "Switch to a context (- for the previous one)", Args: a.wantArgs(1, 1, "context name"),
+		Example:           examples(example{"Switch to a context", "context use prod"}, example{"Switch back to the previous context", "context use -"}),
 		ValidArgsFunction: a.completeContexts,
 		RunE: func(_ *cobra.Command, args []string) error {
 			name := args[0]
 			c, err := a.updateConfig(func(c *configFile) error {
 				if name == "-" {
 					if name = c.Previous; name == "" {
-						return usage("no_previous_context", "there is no context before this one").withTry(a.commandLine("context", "list"))
+						return usage("no_previous_context", "there is no previous context").withTry(a.commandLine("context", "list"))
 					}
 				}
 				if c.find(name) == nil {
@@ -204,8 +204,8 @@ func (a *app) contextUse() *cobra.Command {
 
 func (a *app) contextShow() *cobra.Command {
 	return &cobra.Command{
-		Use: "show [NAME]", Short: "Show one context, the current one without a name", Args: a.wantArgs(0, 1, "name of the context"),
-		Example:           examples(example{"the current one", "context show"}, example{"as JSON; the token never shows", "context show prod -o json"}),
+		Use: "show [NAME]", Short: "Show a context (default: the current one)", Args: a.wantArgs(0, 1, "context name"),
+		Example:           examples(example{"Show the current context", "context show"}, example{"Print as JSON; the token is never shown", "context show prod -o json"}),
 		ValidArgsFunction: a.completeContexts,
 		RunE: func(_ *cobra.Command, args []string) error {
 			c, err := a.loadConfig()
@@ -222,7 +222,7 @@ func (a *app) contextShow() *cobra.Command {
 				name = args[0]
 			}
 			if name == "" {
-				return usage("no_context", "no context is in use").withTry(a.commandLine("context", "list"))
+				return usage("no_context", "no current context is set").withTry(a.commandLine("context", "list"))
 			}
 			x := c.find(name)
 			if x == nil {
@@ -235,8 +235,8 @@ func (a *app) contextShow() *cobra.Command {
 
 func (a *app) contextRename() *cobra.Command {
 	return &cobra.Command{
-		Use: "rename NAME NEW-NAME", Short: "Rename a context", Args: a.wantArgs(2, 2, "old and the new name"),
-		Example:           examples(example{"one context", "context rename dev laptop"}, example{"as JSON", "context rename dev laptop -o json"}),
+		Use: "rename NAME NEW-NAME", Short: "Rename a context", Args: a.wantArgs(2, 2, "current name and the new name"),
+		Example:           examples(example{"Rename a context", "context rename dev laptop"}, example{"Print the result as JSON", "context rename dev laptop -o json"}),
 		ValidArgsFunction: a.completeContexts,
 		RunE: func(_ *cobra.Command, args []string) error {
 			c, err := a.updateConfig(func(c *configFile) error {
@@ -244,7 +244,7 @@ func (a *app) contextRename() *cobra.Command {
 				case c.find(args[0]) == nil:
 					return noContext(a, c, args[0], "")
 				case c.find(args[1]) != nil:
-					f := usage("name_taken", "there is a context %q already; nothing was done", args[1])
+					f := usage("name_taken", "context %q already exists; nothing was done", args[1])
 					f.Code, f.Exit = "CONFLICT", 0
 					return f.withTry(a.commandLine("context", "list"))
 				}
@@ -261,8 +261,8 @@ func (a *app) contextRename() *cobra.Command {
 
 func (a *app) contextDelete() *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "delete NAME", Aliases: []string{"rm"}, Short: "Delete a context and the token it holds", Args: a.wantArgs(1, 1, "name of the context"),
-		Example:           examples(example{"ask first", "context delete dev"}, example{"in a script", "context delete dev --yes"}),
+		Use: "delete NAME", Aliases: []string{"rm"}, Short: "Delete a context and its stored token", Args: a.wantArgs(1, 1, "context name"),
+		Example:           examples(example{"Delete after a confirmation prompt", "context delete dev"}, example{"Skip the confirmation prompt", "context delete dev --yes"}),
 		ValidArgsFunction: a.completeContexts,
 	}
 	yes := confirmFlag(cmd)
@@ -276,7 +276,7 @@ func (a *app) contextDelete() *cobra.Command {
 			return noContext(a, c, args[0], "")
 		}
 		view := viewOfContext(c, *x)
-		if err := a.confirm(*yes, "context delete", args, "context", "The token it holds goes too."); err != nil {
+		if err := a.confirm(*yes, "context delete", args, "context", "Its stored token is also deleted."); err != nil {
 			return err
 		}
 		_, err = a.updateConfig(func(c *configFile) error {
@@ -292,9 +292,9 @@ func (a *app) contextDelete() *cobra.Command {
 }
 
 func noContext(a *app, c *configFile, name, asked string) error {
-	f := &failure{Code: "NOT_FOUND", Reason: "no_context", Message: "there is no context " + shellQuote(name)}
+	f := &failure{Code: "NOT_FOUND", Reason: "no_context", Message: "context " + shellQuote(name) + " not found"}
 	if asked != "" {
-		f.Message += ", " + asked
+		f.Message += " (" + asked + ")"
 	}
 	if near := suggestWord(name, c.names()); near != "" {
 		f.Message += "; did you mean " + shellQuote(near) + "?"

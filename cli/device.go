@@ -26,22 +26,22 @@ func (a *app) signIn(ctx context.Context, name string, isOps bool) (secret, erro
 		if e, is := errors.AsType[*oauth2.RetrieveError](err); is && e.ErrorCode != "" {
 			err = errorText(e.ErrorCode)
 		}
-		return &failure{Code: hcp.CodeUnauthorized, Reason: "sign_in", Message: "you were not signed in: " + what + " (" + err.Error() + ")", Cause: err,
+		return &failure{Code: hcp.CodeUnauthorized, Reason: "sign_in", Message: "login failed: " + what + " (" + err.Error() + ")", Cause: err,
 			Try: a.commandLine("login")}
 	}
 	found, err := oidc.NewProvider(ctx, p.URL)
 	if err != nil {
-		return "", failed("the identity provider "+p.Name+" does not answer", err)
+		return "", failed("identity provider "+p.Name+" is unreachable", err)
 	}
 	endpoint := found.Endpoint()
 	endpoint.AuthStyle = oauth2.AuthStyleInParams // hcpctl has no secret of its own
 	if endpoint.DeviceAuthURL == "" {
-		return "", failed("the identity provider "+p.Name+" has no sign-in by device code", errorText("no device_authorization_endpoint"))
+		return "", failed("identity provider "+p.Name+" does not support device code login", errorText("no device_authorization_endpoint"))
 	}
 	flow := oauth2.Config{ClientID: client, Endpoint: endpoint, Scopes: p.Scopes}
 	device, err := flow.DeviceAuth(ctx)
 	if err != nil {
-		return "", failed("the identity provider "+p.Name+" gives no code", err)
+		return "", failed("identity provider "+p.Name+" did not issue a device code", err)
 	}
 	page := device.VerificationURIComplete
 	if page == "" {
@@ -50,11 +50,11 @@ func (a *app) signIn(ctx context.Context, name string, isOps bool) (secret, erro
 	a.prompt("Open %s and confirm the code %s", page, device.UserCode)
 	token, err := flow.DeviceAccessToken(ctx, device)
 	if err != nil {
-		return "", failed("nobody confirmed it", err)
+		return "", failed("the code was not confirmed", err)
 	}
 	id, _ := token.Extra("id_token").(string)
 	if id == "" || strings.ContainsFunc(id, isControl) {
-		return "", failed("the identity provider "+p.Name+" gave no id_token", errorText("the client needs the scope openid"))
+		return "", failed("identity provider "+p.Name+" returned no id_token", errorText("the client requires the openid scope"))
 	}
 	return secret(id), nil
 }
@@ -87,11 +87,11 @@ func (a *app) provider(ctx context.Context, name string, isOps bool) (p v1.Ident
 	}
 	switch {
 	case len(names) == 0 && name != "":
-		return p, "", usage("no_provider", "the server knows no identity provider %q for this", name)
+		return p, "", usage("no_provider", "the server has no identity provider %q for this type of login", name)
 	case len(names) == 0:
-		return p, "", usage("no_provider", "the server has no identity provider to sign in with: give a token").withTry(a.commandLine("login", "--token-stdin"))
+		return p, "", usage("no_provider", "the server has no identity provider configured; log in with a token").withTry(a.commandLine("login", "--token-stdin"))
 	case len(names) > 1:
-		return p, "", usage("which_provider", "there are several identity providers: give --provider with one of %s", strings.Join(names, ", "))
+		return p, "", usage("which_provider", "the server has several identity providers; set --provider to one of %s", strings.Join(names, ", "))
 	}
 	return p, client, nil
 }

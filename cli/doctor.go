@@ -47,9 +47,9 @@ var checkListing = listing[check]{
 
 func (a *app) doctorCommand() *cobra.Command {
 	return &cobra.Command{
-		Use: "doctor", Short: "Find out why hcpctl does not work: configuration, network, TLS, clock, token, rights", Args: a.wantArgs(0, 0, ""),
-		Long:    "Look at everything between you and the server, and name a remedy for what is wrong. Nothing is changed. Ends with 1 when a check failed.",
-		Example: examples(example{"of the current context", "doctor"}, example{"of another, for a script", "doctor --context prod -o json"}),
+		Use: "doctor", Short: "Diagnose configuration, network, TLS, clock, token and permission problems", Args: a.wantArgs(0, 0, ""),
+		Long:    "Check the configuration and the connection to the server, and suggest a fix for each problem. This command changes nothing. Exits with code 1 if a check fails.",
+		Example: examples(example{"Check the current context", "doctor"}, example{"Check another context and print JSON", "doctor --context prod -o json"}),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			return a.showChecks(a.examine(cmd.Context()))
 		},
@@ -58,8 +58,8 @@ func (a *app) doctorCommand() *cobra.Command {
 
 func (a *app) contextTest() *cobra.Command {
 	return &cobra.Command{
-		Use: "test [NAME]", Short: "Try a context: does its server answer, is its token good", Args: a.wantArgs(0, 1, "name of the context"),
-		Example:           examples(example{"the current one", "context test"}, example{"another", "context test prod"}),
+		Use: "test [NAME]", Short: "Test a context's server connection and token", Args: a.wantArgs(0, 1, "context name"),
+		Example:           examples(example{"Test the current context", "context test"}, example{"Test another context", "context test prod"}),
 		ValidArgsFunction: a.completeContexts,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if len(args) == 1 {
@@ -167,12 +167,12 @@ func (e *examination) server(ctx context.Context) bool {
 		}
 		return false
 	}
-	e.add("server", checkOK, "", "%s (%s) answers in %s", a.known.server, a.known.serverVia, e.took.Round(time.Millisecond))
+	e.add("server", checkOK, "", "%s (%s) responded in %s", a.known.server, a.known.serverVia, e.took.Round(time.Millisecond))
 	if v.Version != Version() && v.Version != "dev" && Version() != "dev" {
-		e.add("version", checkWarning, "install the hcpctl of the server's version", "hcpctl is %s, the server %s", Version(), v.Version)
+		e.add("version", checkWarning, "install the hcpctl version that matches the server", "client %s, server %s", Version(), v.Version)
 		return true
 	}
-	e.add("version", checkOK, "", "hcpctl is %s, the server %s", Version(), v.Version)
+	e.add("version", checkOK, "", "client %s, server %s", Version(), v.Version)
 	return true
 }
 
@@ -187,14 +187,14 @@ func (e *examination) transport() {
 	case state != nil && len(state.PeerCertificates) > 0:
 		end := state.PeerCertificates[0].NotAfter
 		if end.Sub(e.a.clock.Now()) < certificateWarning {
-			e.add("tls", checkWarning, "tell whoever runs the server", "the certificate ends at %s", rfc3339(end))
+			e.add("tls", checkWarning, "ask the server's operator to renew the certificate", "the certificate expires at %s", rfc3339(end))
 			return
 		}
-		e.add("tls", checkOK, "", "the certificate is good until %s", rfc3339(end))
+		e.add("tls", checkOK, "", "the certificate is valid until %s", rfc3339(end))
 	case isLoopbackHost(u.Hostname()):
-		e.add("tls", checkOK, "", "none is needed: the server is this machine")
+		e.add("tls", checkOK, "", "not required for a server on localhost")
 	default:
-		e.add("tls", checkWarning, "use the https address of the server", "your token crosses the network in clear text")
+		e.add("tls", checkWarning, "use the server's https URL", "your token is sent over the network unencrypted")
 	}
 }
 
@@ -208,10 +208,10 @@ func (e *examination) clock() {
 	}
 	skew := e.a.clock.Now().Sub(at).Round(time.Second)
 	if skew.Abs() > maxSkew {
-		e.add("clock", checkWarning, "set the clock of this machine (timedatectl set-ntp true)", "this machine's clock differs from the server's by %s; tokens are judged by time", skew)
+		e.add("clock", checkWarning, "synchronize the local clock (timedatectl set-ntp true)", "the local clock differs from the server's by %s, which can affect token validation", skew)
 		return
 	}
-	e.add("clock", checkOK, "", "it agrees with the server's")
+	e.add("clock", checkOK, "", "in sync with the server")
 }
 
 func (e *examination) token(ctx context.Context) {
@@ -223,9 +223,9 @@ func (e *examination) token(ctx context.Context) {
 	}
 	left := me.ExpiresAt.Sub(a.clock.Now())
 	if !me.ExpiresAt.IsZero() && left < 10*time.Minute {
-		e.add("token", checkWarning, a.commandLine("login"), "%s, of %s, expires in %s", me.Subject, a.known.tokenVia, clock.Coarse(left))
+		e.add("token", checkWarning, a.commandLine("login"), "%s, from %s, expires in %s", me.Subject, a.known.tokenVia, clock.Coarse(left))
 	} else {
-		e.add("token", checkOK, "", "%s, of %s, good until %s", me.Subject, a.known.tokenVia, orDash(rfc3339(me.ExpiresAt)))
+		e.add("token", checkOK, "", "%s, from %s, valid until %s", me.Subject, a.known.tokenVia, orDash(rfc3339(me.ExpiresAt)))
 	}
 	if me.Scope == hcp.ScopeOps {
 		e.add("rights", rightsState(me.Roles), "", "operator: %s", orDash(strings.Join(me.Roles, ", ")))
@@ -245,11 +245,11 @@ func (e *examination) project(me v1.WhoAmI) {
 	}
 	switch {
 	case len(names) == 0:
-		e.add("rights", checkFailed, "ask the owner of a project for a role", "%s has no role in any project", me.Subject)
+		e.add("rights", checkFailed, "ask a project owner to grant you a role", "%s has no role in any project", me.Subject)
 	case e.a.known.project == "":
-		e.add("rights", checkWarning, "hcpctl context add NAME --project "+shellQuote(names[0]), "no project is chosen; there are %s", strings.Join(names, ", "))
+		e.add("rights", checkWarning, "hcpctl context add NAME --project "+shellQuote(names[0]), "no project is selected; available projects: %s", strings.Join(names, ", "))
 	default:
-		e.add("rights", checkFailed, "choose one with --project", "%s has no role in the project %s; it has in %s", me.Subject, e.a.known.project, strings.Join(names, ", "))
+		e.add("rights", checkFailed, "select a project with --project", "%s has no role in project %s; available projects: %s", me.Subject, e.a.known.project, strings.Join(names, ", "))
 	}
 }
 

@@ -19,14 +19,14 @@ func (a *app) addDryRun(cmd *cobra.Command) {
 		a.addDryRun(c)
 	}
 	if cmd.Flags().Lookup("idempotency-key") != nil {
-		cmd.Flags().BoolVar(&a.isDryRun, "dry-run", false, "let the server judge it, say what would happen, and do nothing")
+		cmd.Flags().BoolVar(&a.isDryRun, "dry-run", false, "validate the request and show the result without applying it")
 	}
 }
 
 // tellDryRun ends what a dry run says, however it went.
 func (a *app) tellDryRun() {
 	if a.isDryRun {
-		a.note("This was a dry run. Nothing was done.")
+		a.note("Dry run: no changes were made.")
 	}
 }
 
@@ -40,8 +40,8 @@ func (a *app) noDryRun(path []string) *failure {
 	command := strings.Join(path, " ")
 	for _, op := range d.operations(command) {
 		if op.NoDryRun != "" {
-			return &failure{Code: hcp.CodeFeatureNotSupported, Reason: "no_dry_run", Message: command + " has no dry run: " + op.NoDryRun + "; nothing was done",
-				Hint: "the request can be looked at", Try: "hcpctl explain " + command}
+			return &failure{Code: hcp.CodeFeatureNotSupported, Reason: "no_dry_run", Message: command + " does not support --dry-run: " + op.NoDryRun + "; nothing was done",
+				Hint: "use hcpctl explain to see the request that it sends", Try: "hcpctl explain " + command}
 		}
 	}
 	return nil
@@ -69,7 +69,7 @@ func (a *app) showTriedBulk(b v1.Bulk) error {
 		{head: "NAME", keep: true, cell: func(_ *app, i v1.BulkItem) string { return i.Name }},
 		{head: "WOULD", keep: true, cell: func(_ *app, i v1.BulkItem) string {
 			if i.State == hcp.BulkItemUnchanged {
-				return "stay as it is"
+				return "stay unchanged"
 			}
 			return string(b.Verb)
 		}},

@@ -59,7 +59,7 @@ func (a *app) checkEmpty(in invocation) error {
 	var refusal *failure
 	err := typed.ParseAll(a.args, func(f *pflag.Flag, value string) error {
 		if problem := emptiness(f, value); problem != "" && refusal == nil && !a.allowsEmpty(in, f.Name) {
-			refusal = usage("invalid_flag", "--%s %s, so nothing was done; give it a value or leave it out (is a shell variable unset?)", f.Name, problem)
+			refusal = usage("invalid_flag", "--%s %s, so nothing was done; set a value or omit the flag (is a shell variable unset?)", f.Name, problem)
 		}
 		return nil
 	})
@@ -117,7 +117,7 @@ func (a *app) checkEmptyVariables(in invocation) *failure {
 	for _, name := range empty {
 		if redirects[name] {
 			f := usage("empty_variable", "%s is set but empty, and the change would go to the current context %q instead, so nothing was done", name, current.Name)
-			f.Hint = fmt.Sprintf("give %s a value, unset it, or add --context %s", name, shellQuote(current.Name))
+			f.Hint = fmt.Sprintf("set %s to a value, unset it, or add --context %s", name, shellQuote(current.Name))
 			return f
 		}
 	}

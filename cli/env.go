@@ -70,7 +70,7 @@ func (e environment) misspelt() (warnings []string) {
 			continue
 		}
 		if near := spelling.Nearest(strings.ToUpper(k), clientVariables, maxTypos); near != "" {
-			warnings = append(warnings, "the variable "+k+" is not known and was ignored; did you mean "+near+"?")
+			warnings = append(warnings, "unknown environment variable "+k+" was ignored; did you mean "+near+"?")
 		}
 	}
 	slices.Sort(warnings)

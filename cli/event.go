@@ -14,7 +14,7 @@ import (
 )
 
 func (a *app) eventCommands() *cobra.Command {
-	return a.group("event", "What happens, as it happens", a.eventWatch(), a.eventList())
+	return a.group("event", "List and watch events", a.eventWatch(), a.eventList())
 }
 
 // watchFunc streams events of the project, or of all with an operator's token.
@@ -44,18 +44,18 @@ var errEnough = errors.New("enough")
 
 func (a *app) eventWatch() *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "watch", Short: "Show events as they happen, until Ctrl-C", Args: a.wantArgs(0, 0, ""),
-		Long: "Show events as they happen. A connection that breaks is taken up again where it was: no event is lost, none comes twice. With -o json " +
-			"each event is one line.",
-		Example: examples(example{"everything of the project", "event watch"},
-			example{"what fails, for a script", "event watch --type job.failed --type job.needs_attention -o json"},
-			example{"the next ten of one VM", "event watch --vm web-1 --count 10"}),
+		Use: "watch", Short: "Stream events until interrupted", Args: a.wantArgs(0, 0, ""),
+		Long: "Stream events as they happen. If the connection drops, the stream resumes where it stopped, with no lost or duplicate events. With -o json, " +
+			"each event is printed on one line.",
+		Example: examples(example{"Watch all events in the project", "event watch"},
+			example{"Watch job failures as JSON", "event watch --type job.failed --type job.needs_attention -o json"},
+			example{"Show the next ten events of one VM", "event watch --vm web-1 --count 10"}),
 	}
 	var w client.WatchEvents
-	types := cmd.Flags().StringArray("type", nil, "only of this type, for example vm.started (may be repeated)")
-	cmd.Flags().StringVar(&w.VM, "vm", "", "only of this VM")
-	cmd.Flags().StringVar(&w.Cursor, "cursor", "", "go on behind this cursor")
-	count := cmd.Flags().Int("count", 0, "end after so many (0: never)")
+	types := cmd.Flags().StringArray("type", nil, "filter by event type, for example vm.started (repeatable)")
+	cmd.Flags().StringVar(&w.VM, "vm", "", "filter by VM")
+	cmd.Flags().StringVar(&w.Cursor, "cursor", "", "resume after this cursor")
+	count := cmd.Flags().Int("count", 0, "exit after this many events (0 for no limit)")
 	a.completeFlag(cmd, "vm", a.vmNames)
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		for _, t := range *types {
@@ -106,25 +106,25 @@ func (a *app) streamEnded(ctx context.Context, err error) error {
 	case err == nil || errors.Is(err, errEnough):
 		return nil
 	case ctx.Err() != nil:
-		return &failure{Code: codeInterrupted, Message: "the watch ended; nothing else did"}
+		return &failure{Code: codeInterrupted, Message: "the watch was interrupted; running jobs are not affected"}
 	}
 	return a.about("event", "", "watch").failed(err)
 }
 
 func (a *app) eventList() *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "list", Aliases: []string{"ls"}, Short: "List what happened, newest first", Args: a.wantArgs(0, 0, ""),
-		Long: "List the events of the project, or of one virtual machine, newest first; with an operator's token those of all projects. For events as they happen, see event watch.",
-		Example: examples(example{"the last 50", "event list"}, example{"of one VM", "event list --vm web-1"},
-			example{"everything that failed, as JSON lines", "event list --type job.failed --limit 0 -o jsonl"}),
+		Use: "list", Aliases: []string{"ls"}, Short: "List events, newest first", Args: a.wantArgs(0, 0, ""),
+		Long: "List the events of the project or of one VM, newest first. With an operator token, list the events of all projects. To stream new events, use event watch.",
+		Example: examples(example{"List the last 50 events", "event list"}, example{"List the events of one VM", "event list --vm web-1"},
+			example{"List all job failures as JSON Lines", "event list --type job.failed --limit 0 -o jsonl"}),
 	}
-	vm := cmd.Flags().String("vm", "", "only of this VM")
-	types := cmd.Flags().StringArray("type", nil, "only of this type (may be repeated)")
-	limit := cmd.Flags().Int("limit", 50, "at most so many (0: all)")
+	vm := cmd.Flags().String("vm", "", "filter by VM")
+	types := cmd.Flags().StringArray("type", nil, "filter by event type (repeatable)")
+	limit := cmd.Flags().Int("limit", 50, "maximum number of results (0 for no limit)")
 	a.completeFlag(cmd, "vm", a.vmNames)
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		if *limit < 0 {
-			return usage("invalid_flag", "--limit is 0 (all) or more")
+			return usage("invalid_flag", "--limit must be 0 (no limit) or greater")
 		}
 		var events []v1.Event
 		var err error

@@ -15,32 +15,32 @@ var exitMeanings = []struct {
 	meaning string
 }{
 	{hcp.ExitOK, "done"},
-	{hcp.ExitFailed, "failed for another reason than those below"},
-	{hcp.ExitUsage, "wrong usage, an invalid request, or a confirmation that was refused; nothing was done"},
-	{hcp.ExitNotFound, "there is no such thing"},
-	{hcp.ExitNotAllowed, "not signed in, or not allowed"},
-	{hcp.ExitConflict, "conflict with the present state, or a precondition that no longer holds"},
+	{hcp.ExitFailed, "general failure not covered by another code"},
+	{hcp.ExitUsage, "usage error, invalid request or declined confirmation; nothing was done"},
+	{hcp.ExitNotFound, "resource not found"},
+	{hcp.ExitNotAllowed, "not logged in, or permission denied"},
+	{hcp.ExitConflict, "conflict with the current state, or a failed precondition"},
 	{hcp.ExitJobFailed, "the job failed or was cancelled"},
-	{hcp.ExitWaitTimeout, "the wait timed out; the job goes on"},
-	{hcp.ExitNeedsAttention, "the job needs attention: something is left over that HCP could not undo; of system status --check: something is wrong"},
-	{hcp.ExitPartial, "some of many failed"},
-	{hcp.ExitRefused, "refused by capability, capacity, policy or quota"},
+	{hcp.ExitWaitTimeout, "the wait timed out; the job is still running"},
+	{hcp.ExitNeedsAttention, "the job needs attention because HCP could not roll it back completely; for system status --check, a problem was found"},
+	{hcp.ExitPartial, "partial failure: some items failed"},
+	{hcp.ExitRefused, "rejected by a capability, capacity, policy or quota check"},
 	{hcp.ExitChanges, "diff --detailed-exitcode: there are changes"},
 	{hcp.ExitUnavailable, "the server or the hypervisor is unavailable; try again later"},
-	{hcp.ExitInterrupted, "interrupted; a job that was waited for goes on"},
+	{hcp.ExitInterrupted, "interrupted; any job that was being waited for is still running"},
 }
 
 func exitCodesText() string {
 	var b strings.Builder
-	b.WriteString("hcpctl ends with one of these codes. They are part of the contract with scripts.\n\n")
+	b.WriteString("hcpctl exits with one of these codes. They are stable, so scripts can rely on them.\n\n")
 	for _, e := range exitMeanings {
 		fmt.Fprintf(&b, "  %3d  %s\n", e.code, e.meaning)
 	}
-	b.WriteString("\nThe code of every error of the server is shown by: hcpctl explain error CODE")
+	b.WriteString("\nTo see the exit code for a server error, run: hcpctl explain error CODE")
 	return b.String()
 }
 
 // exitCodesTopic is `hcpctl help exit-codes`.
 func (a *app) exitCodesTopic() *cobra.Command {
-	return &cobra.Command{Use: "exit-codes", Short: "The exit codes of hcpctl", Long: exitCodesText()}
+	return &cobra.Command{Use: "exit-codes", Short: "Exit codes of hcpctl", Long: exitCodesText()}
 }

@@ -13,11 +13,11 @@ import (
 
 func (a *app) explainCommand() *cobra.Command {
 	return &cobra.Command{
-		Use: "explain WORD...", Short: "What a field, a command or an error code means; asks no server", Args: a.wantArgs(1, 3, "field, command or code"),
-		Long: "Explain a field of a thing (vm.flavor.vcpus) or of its file (vm.spec), the request behind a command (vm create), or an error code (error NO_CAPACITY; " +
-			"error alone lists them all). All of it is built into hcpctl.",
-		Example: examples(example{"the fields of a virtual machine", "explain vm"}, example{"one of them", "explain vm.addresses.ip"},
-			example{"the HTTP request behind a command", "explain vm create"}, example{"an error code, and its exit code", "explain error NO_CAPACITY"}),
+		Use: "explain WORD...", Short: "Explain a field, command or error code (works offline)", Args: a.wantArgs(1, 3, "field, command or code"),
+		Long: "Explain a resource field (vm.flavor.vcpus), a manifest field (vm.spec), the API request that a command sends (vm create), or an error code (error NO_CAPACITY; " +
+			"error alone lists all codes). The documentation is built into hcpctl, so no server is needed.",
+		Example: examples(example{"List the fields of a VM", "explain vm"}, example{"Explain one field", "explain vm.addresses.ip"},
+			example{"Show the HTTP request that a command sends", "explain vm create"}, example{"Explain an error code and its exit code", "explain error NO_CAPACITY"}),
 		ValidArgsFunction: a.completeExplain,
 		RunE: func(_ *cobra.Command, args []string) error {
 			if args[0] == "error" {
@@ -59,7 +59,7 @@ func (f fieldView) meaning() string {
 		text = strings.TrimPrefix(text+"; one of "+strings.Join(f.Values, ", "), "; ")
 	}
 	if f.Required {
-		text = strings.TrimSuffix("needed; "+text, "; ")
+		text = strings.TrimSuffix("required; "+text, "; ")
 	}
 	return text
 }
@@ -104,7 +104,7 @@ func (a *app) explainField(d *apiDocument, path string) error {
 	}
 	below := d.fields(path+".", at)
 	if len(below) == 0 {
-		return showDetails(a, fieldListing, self, [][2]string{{"Field", self.Name}, {"Type", self.Type}, {"Meaning", self.meaning()}})
+		return showDetails(a, fieldListing, self, [][2]string{{"Field", self.Name}, {"Type", self.Type}, {"Description", self.meaning()}})
 	}
 	return showMany(a, fieldListing, below)
 }
@@ -124,7 +124,7 @@ func (d *apiDocument) nouns() (nouns []string) {
 // nothingToExplain names the word that was perhaps meant; wrong is the one that is, if
 // not all of path.
 func (a *app) nothingToExplain(path string, known []string, wrong ...string) *failure {
-	f := &failure{Code: hcp.CodeNotFound, Reason: "no_such_word", Message: "there is nothing called " + shellQuote(path) + " to explain", Try: "hcpctl explain --help"}
+	f := &failure{Code: hcp.CodeNotFound, Reason: "no_such_word", Message: "unknown field or command " + shellQuote(path), Try: "hcpctl explain --help"}
 	if near := suggestWord(append(wrong, path)[0], known); near != "" {
 		f.Message += "; did you mean " + near + "?"
 	}
@@ -168,7 +168,7 @@ func (a *app) explainRequest(d *apiDocument, command string) error {
 	if len(ops) == 0 {
 		if a.isCommand(strings.Fields(command)...) {
 			f := a.nothingToExplain(command, nil)
-			f.Message = "hcpctl " + command + " has no request of its own: it works on this machine, or by the requests of other commands"
+			f.Message = "hcpctl " + command + " has no API request of its own: it runs locally or uses the requests of other commands"
 			f.Try = "hcpctl " + command + " --help"
 			return f
 		}
@@ -187,7 +187,7 @@ func (a *app) explainRequest(d *apiDocument, command string) error {
 				return err
 			}
 		}
-		if err := a.describe(a.io.Out, [][2]string{{"Request", v.Method + " " + v.Path}, {"What", v.Summary}, {"Needs", v.Action}, {"By hand", v.Command}}); err != nil {
+		if err := a.describe(a.io.Out, [][2]string{{"Request", v.Method + " " + v.Path}, {"Summary", v.Summary}, {"Permission", v.Action}, {"Raw command", v.Command}}); err != nil {
 			return err
 		}
 		for _, part := range []struct {

@@ -53,7 +53,7 @@ func (a *app) explainError(args []string) error {
 		}
 		names = append(names, string(c.Code))
 	}
-	f := &failure{Code: hcp.CodeNotFound, Reason: "no_code", Message: "there is no error code " + string(want), Try: "hcpctl explain error"}
+	f := &failure{Code: hcp.CodeNotFound, Reason: "no_code", Message: "unknown error code " + string(want), Try: "hcpctl explain error"}
 	if near := suggestWord(string(want), names); near != "" {
 		f.Message += "; did you mean " + near + "?"
 		f.Try += " " + near
@@ -74,8 +74,8 @@ func codeDetails(c codeView) [][2]string {
 	if c.Audience == hcp.AudienceOperator {
 		who = "the operator"
 	}
-	d := [][2]string{{"Code", string(c.Code)}, {"Meaning", c.Title}, {"What to do", c.Hint}, {"Who can act", who},
-		{"Worth a retry", yesNo(c.Retryable)}, {"Exit code", strconv.Itoa(c.ExitCode)}}
+	d := [][2]string{{"Code", string(c.Code)}, {"Meaning", c.Title}, {"Hint", c.Hint}, {"Who can act", who},
+		{"Retryable", yesNo(c.Retryable)}, {"Exit code", strconv.Itoa(c.ExitCode)}}
 	if c.Status != 0 {
 		d = append(d, [2]string{"HTTP status", strconv.Itoa(c.Status)})
 	}

@@ -14,8 +14,8 @@ import (
 
 func (a *app) vmExplain() *cobra.Command {
 	return &cobra.Command{
-		Use: "explain VM", Short: "Say why a virtual machine is where it is, and what may be done", Args: a.wantArgs(1, 1, "VM"),
-		Example:           examples(example{"what is it waiting for", "vm explain web-1"}, example{"as JSON", "vm explain web-1 -o json"}),
+		Use: "explain VM", Short: "Explain a VM's current state and suggest next steps", Args: a.wantArgs(1, 1, "VM"),
+		Example:           examples(example{"Find out what it is waiting for", "vm explain web-1"}, example{"Print the result as JSON", "vm explain web-1 -o json"}),
 		ValidArgsFunction: a.completeOne(a.vmNames),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			e, err := a.explanationOf(cmd.Context(), "vm", args[0])
@@ -29,9 +29,9 @@ func (a *app) vmExplain() *cobra.Command {
 
 func (a *app) jobExplain() *cobra.Command {
 	return &cobra.Command{
-		Use: "explain JOB", Short: "Say what a job waits for, or how it ended and what may be done", Args: a.wantArgs(1, 1, "job"),
-		Example: examples(example{"what is it waiting for", "job explain job_0193a5b2c4d87e0f9a1b2c3d4e5f6071"},
-			example{"as JSON", "job explain job_0193a5b2c4d87e0f9a1b2c3d4e5f6071 -o json"}),
+		Use: "explain JOB", Short: "Explain why a job is waiting or how it ended, and suggest next steps", Args: a.wantArgs(1, 1, "job"),
+		Example: examples(example{"Find out what it is waiting for", "job explain job_0193a5b2c4d87e0f9a1b2c3d4e5f6071"},
+			example{"Print the result as JSON", "job explain job_0193a5b2c4d87e0f9a1b2c3d4e5f6071 -o json"}),
 		ValidArgsFunction: a.completeOne(a.jobIDs),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			e, err := a.explanationOf(cmd.Context(), "job", args[0])
@@ -45,9 +45,9 @@ func (a *app) jobExplain() *cobra.Command {
 
 func (a *app) jobTimeline() *cobra.Command {
 	return &cobra.Command{
-		Use: "timeline JOB", Short: "List what happened to a job, oldest first, and how long each step took", Args: a.wantArgs(1, 1, "job"),
-		Example: examples(example{"where did the time go", "job timeline job_0193a5b2c4d87e0f9a1b2c3d4e5f6071"},
-			example{"as JSON lines", "job timeline job_0193a5b2c4d87e0f9a1b2c3d4e5f6071 -o jsonl"}),
+		Use: "timeline JOB", Short: "Show a job's timeline with the duration of each step", Args: a.wantArgs(1, 1, "job"),
+		Example: examples(example{"Find out which step was slow", "job timeline job_0193a5b2c4d87e0f9a1b2c3d4e5f6071"},
+			example{"Print the timeline as JSON Lines", "job timeline job_0193a5b2c4d87e0f9a1b2c3d4e5f6071 -o jsonl"}),
 		ValidArgsFunction: a.completeOne(a.jobIDs),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			e, err := a.explanationOf(cmd.Context(), "job", args[0])
@@ -131,22 +131,22 @@ func explanationDetails(a *app, e hcp.Explanation) [][2]string {
 	for _, q := range e.Queue {
 		d = append(d, [2]string{"Queued", string(q.ID) + " " + string(q.Kind)})
 	}
-	d = append(d, [2]string{"Step", e.Step}, [2]string{"Held by", holdText(a, e.HeldBy)})
+	d = append(d, [2]string{"Step", e.Step}, [2]string{"Blocked by", holdText(a, e.HeldBy)})
 	if p := e.Position; p != nil {
-		d = append(d, [2]string{"Position", fmt.Sprintf("%d in the queue at the hypervisor, where %d of %d places are taken", p.Position, p.Running, p.Cap)})
+		d = append(d, [2]string{"Position", fmt.Sprintf("%d in the hypervisor's queue; %d of %d concurrency slots in use", p.Position, p.Running, p.Cap)})
 		for _, q := range p.InFront {
-			d = append(d, [2]string{"In front", string(q.Job) + " " + string(q.Kind) + " of " + string(q.VM)})
+			d = append(d, [2]string{"Queued ahead", string(q.Job) + " " + string(q.Kind) + " of " + string(q.VM)})
 		}
 	}
 	for _, t := range e.Tasks {
 		d = append(d, [2]string{"Task", taskText(a, t)})
 	}
-	d = append(d, [2]string{"In flight", callText(a, e.InFlight)}, [2]string{"Last call", callText(a, e.LastCall)},
-		[2]string{"Next attempt", rfc3339Ptr(e.NextAttemptAt)}, [2]string{"Gives up", rfc3339Ptr(e.Deadline)})
+	d = append(d, [2]string{"Current call", callText(a, e.InFlight)}, [2]string{"Last call", callText(a, e.LastCall)},
+		[2]string{"Next attempt", rfc3339Ptr(e.NextAttemptAt)}, [2]string{"Deadline", rfc3339Ptr(e.Deadline)})
 	if c := e.Cluster; c != nil {
 		text := reachText(*c)
 		if !c.Reachable {
-			text += ", last good " + orDash(rfc3339(c.LastGoodAt))
+			text += ", last contact " + orDash(rfc3339(c.LastGoodAt))
 		}
 		d = append(d, [2]string{"Cluster", text})
 	}
@@ -169,10 +169,10 @@ func explanationDetails(a *app, e hcp.Explanation) [][2]string {
 		if r.Ref != "" {
 			text += " (" + r.Ref + ")"
 		}
-		d = append(d, [2]string{"Left over", text})
+		d = append(d, [2]string{"Leftovers", text})
 	}
 	for i, m := range e.MayDo {
-		label := "You may"
+		label := "Next steps"
 		if i > 0 {
 			label = "or"
 		}

@@ -12,19 +12,19 @@ import (
 
 func (a *app) exportCommand() *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "export [KIND[/NAME]...]", Short: "Write what is there as files that apply takes", Args: a.wantArgs(0, -1, "kind"),
-		Long: "Write what is there as files that apply takes: of the project, or with --all of every project that you are in; with an operator's token what " +
-			"is an operator's. To apply it at once changes nothing. User data, SSH keys and place labels of a VM are not in it: nobody can read them again.\n\n" +
+		Use: "export [KIND[/NAME]...]", Short: "Export resources as manifests", Args: a.wantArgs(0, -1, "kind"),
+		Long: "Export resources as manifests for hcpctl apply. By default the current project is exported; --all exports every project that you belong to, and an operator token exports " +
+			"the operator resources. Applying a fresh export changes nothing. A VM's user data, SSH keys and placement constraints are write-only and are not exported.\n\n" +
 			"Kinds: " + kindsText() + ".",
-		Example: examples(example{"all of the project", "export > project.yaml"}, example{"one machine", "export vm/web-1"},
-			example{"every project that you are in", "export --all"}),
+		Example: examples(example{"Export the current project", "export > project.yaml"}, example{"Export one VM", "export vm/web-1"},
+			example{"Export every project that you belong to", "export --all"}),
 		ValidArgsFunction: func(*cobra.Command, []string, string) ([]string, cobra.ShellCompDirective) {
 			return wordsBelow(manifest.Kinds()), cobra.ShellCompDirectiveNoFileComp
 		},
 	}
 	f := &fileFlags{}
 	a.addOperatorFlag(cmd, f)
-	all := cmd.Flags().Bool("all", false, "every project that you are in")
+	all := cmd.Flags().Bool("all", false, "export every project that you belong to")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		if err := checkKinds(args); err != nil {
 			return err
@@ -115,7 +115,7 @@ func checkKinds(args []string) error {
 	for _, arg := range args {
 		kind, _, _ := strings.Cut(arg, "/")
 		if !slices.Contains(words, kindWord(kind)) {
-			f := usage("invalid_argument", "there is no kind %q; the kinds are %s", kind, kindsText())
+			f := usage("invalid_argument", "unknown kind %q; valid kinds are %s", kind, kindsText())
 			if near := suggestWord(kindWord(kind), words); near != "" {
 				f.Message += "; did you mean " + near + "?"
 			}

@@ -19,11 +19,11 @@ const (
 // localCatalogue has the same columns as the catalogue of the domain.
 var localCatalogue = []hcp.CatalogueEntry{
 	{Code: codeWaitTimeout, Retryable: true, Audience: hcp.AudienceCaller, Exit: hcp.ExitWaitTimeout,
-		Title: "The wait timed out", Hint: "the job goes on: wait again, or look at it"},
+		Title: "The wait timed out", Hint: "the job is still running: wait again, or check its status"},
 	{Code: codeInterrupted, Retryable: true, Audience: hcp.AudienceCaller, Exit: hcp.ExitInterrupted,
-		Title: "Interrupted", Hint: "a job that was accepted goes on; only job cancel cancels it"},
+		Title: "Interrupted", Hint: "a job that was accepted keeps running; use job cancel to cancel it"},
 	{Code: codePartial, Audience: hcp.AudienceCaller, Exit: hcp.ExitPartial,
-		Title: "Some of many failed", Hint: "see the error of each item"},
+		Title: "Some items failed", Hint: "see the error of each item"},
 }
 
 func entryOf(code hcp.Code) hcp.CatalogueEntry {

@@ -12,36 +12,36 @@ import (
 func (a *app) flavorCommands() *cobra.Command {
 	tenant := reads[v1.Flavor]{a, "flavor", flavorListing, ofProject(a, (*client.Project).ListFlavors), oneOfProject(a, (*client.Project).GetFlavor)}
 	ops := reads[v1.Flavor]{a, "flavor", flavorListing, ofOps(a, (*client.Ops).ListFlavors), oneOfOps(a, (*client.Ops).GetFlavor)}
-	return a.group("flavor", "Sizes of virtual machines",
-		a.listCommand("List flavors", tenant, ops, example{"what is on offer", "flavor list"}, example{"the names alone", "flavor list -o name"}),
-		a.getCommand("flavor", "Show flavors", tenant, ops, example{"by name", "flavor get small"}, example{"as JSON", "flavor get small -o json"}),
+	return a.group("flavor", "Manage flavors (VM sizes)",
+		a.listCommand("List flavors", tenant, ops, example{"List the available flavors", "flavor list"}, example{"Print only the names", "flavor list -o name"}),
+		a.getCommand("flavor", "Show flavors", tenant, ops, example{"Look up by name", "flavor get small"}, example{"Print the result as JSON", "flavor get small -o json"}),
 		a.flavorCreate(), a.flavorUpdate(),
-		a.flavorRetire("retire", "Take no new virtual machine of flavors (operators)", true),
-		a.flavorRetire("activate", "Offer retired flavors again (operators)", false),
-		a.deleteCommand("flavor", "Delete flavors (operators); existing VMs keep their sizes", "Existing VMs keep their sizes.", a.flavorNames,
+		a.flavorRetire("retire", "Retire flavors so that new VMs cannot use them (operators)", true),
+		a.flavorRetire("activate", "Reactivate retired flavors (operators)", false),
+		a.deleteCommand("flavor", "Delete flavors without affecting existing VMs (operators)", "Existing VMs keep their sizes.", a.flavorNames,
 			func(ctx context.Context, o *client.Ops, name string, key client.CallOption) error {
 				return o.DeleteFlavor(ctx, name, key)
 			},
-			example{"ask first", "flavor delete tiny"}, example{"in a script", "flavor delete tiny --yes"}))
+			example{"Delete after a confirmation prompt", "flavor delete tiny"}, example{"Skip the confirmation prompt", "flavor delete tiny --yes"}))
 }
 
 func (a *app) flavorCreate() *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "create NAME", Short: "Offer a size (operators)", Args: a.wantArgs(1, 1, "name of the flavor"),
-		Long: "Offer a size. Sizes never change afterwards: retire a flavor and make another.",
-		Example: examples(example{"a small one", "flavor create small --vcpus 1 --memory-mib 512 --disk-gib 5"},
-			example{"as JSON", "flavor create large --vcpus 8 --memory-mib 32768 --disk-gib 100 -o json"}),
+		Use: "create NAME", Short: "Create a flavor (operators)", Args: a.wantArgs(1, 1, "flavor name"),
+		Long: "Create a flavor. Its sizes cannot be changed later; retire it and create a new flavor instead.",
+		Example: examples(example{"Create a small flavor", "flavor create small --vcpus 1 --memory-mib 512 --disk-gib 5"},
+			example{"Print the result as JSON", "flavor create large --vcpus 8 --memory-mib 32768 --disk-gib 100 -o json"}),
 		ValidArgsFunction: cobra.NoFileCompletions,
 	}
 	in := v1.CreateFlavor{}
-	cmd.Flags().IntVar(&in.VCPUs, "vcpus", 0, "virtual processors (needed)")
-	cmd.Flags().IntVar(&in.MemoryMiB, "memory-mib", 0, "memory in MiB (needed)")
-	cmd.Flags().IntVar(&in.DiskGiB, "disk-gib", 0, "disk in GiB (needed)")
+	cmd.Flags().IntVar(&in.VCPUs, "vcpus", 0, "number of vCPUs (required)")
+	cmd.Flags().IntVar(&in.MemoryMiB, "memory-mib", 0, "memory in MiB (required)")
+	cmd.Flags().IntVar(&in.DiskGiB, "disk-gib", 0, "disk size in GiB (required)")
 	flag := keyFlag(cmd)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		for _, need := range []string{"vcpus", "memory-mib", "disk-gib"} {
 			if !a.given(need) {
-				return usage("missing_flag", "hcpctl flavor create needs --%s", need)
+				return usage("missing_flag", "hcpctl flavor create requires --%s", need)
 			}
 		}
 		in.Name = args[0]
@@ -59,16 +59,16 @@ func (a *app) flavorCreate() *cobra.Command {
 // flavorUpdate changes what can change of a flavor: whether it is offered.
 func (a *app) flavorUpdate() *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "update FLAVOR", Short: "Offer a flavor, or no longer (operators)", Args: a.wantArgs(1, 1, "flavor"),
-		Long:              "Offer a flavor, or no longer. Its sizes never change; retire and activate are the same in one word.",
-		Example:           examples(example{"no longer", "flavor update tiny --retired"}, example{"again", "flavor update tiny --retired=false"}),
+		Use: "update FLAVOR", Short: "Retire or reactivate a flavor (operators)", Args: a.wantArgs(1, 1, "flavor"),
+		Long:              "Retire or reactivate a flavor. Its sizes cannot be changed. The retire and activate commands are shortcuts for this command.",
+		Example:           examples(example{"Retire a flavor", "flavor update tiny --retired"}, example{"Reactivate a flavor", "flavor update tiny --retired=false"}),
 		ValidArgsFunction: a.completeOne(a.flavorNames),
 	}
-	retired := cmd.Flags().Bool("retired", false, "take no new virtual machine")
+	retired := cmd.Flags().Bool("retired", false, "prevent new VMs from using the flavor")
 	flag := keyFlag(cmd)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		if !a.given("retired") {
-			return usage("nothing_to_change", "nothing to change: give --retired or --retired=false")
+			return usage("nothing_to_change", "nothing to change: specify --retired or --retired=false")
 		}
 		o, err := a.ops()
 		if err != nil {
@@ -86,5 +86,5 @@ func (a *app) flavorRetire(verb, short string, retired bool) *cobra.Command {
 		func(ctx context.Context, o *client.Ops, name string, key client.CallOption) (v1.Flavor, error) {
 			return o.UpdateFlavor(ctx, name, v1.UpdateFlavor{Retired: &retired}, key)
 		},
-		example{"one flavor", "flavor " + verb + " tiny"}, example{"several", "flavor " + verb + " tiny small"})
+		example{"One flavor", "flavor " + verb + " tiny"}, example{"Several flavors", "flavor " + verb + " tiny small"})
 }

@@ -14,7 +14,7 @@ import (
 )
 
 func (a *app) jobCommands() *cobra.Command {
-	return a.group("job", "What HCP is doing, and did", a.jobList(), a.jobGet(), a.jobDescribe(), a.jobExplain(), a.jobTimeline(),
+	return a.group("job", "Inspect and manage jobs", a.jobList(), a.jobGet(), a.jobDescribe(), a.jobExplain(), a.jobTimeline(),
 		a.jobWait(), a.jobCancel(), a.jobRetry(), a.jobRetryUndo(), a.jobAbandon())
 }
 
@@ -29,29 +29,29 @@ var opsJobListing = func() listing[v1.OpsJob] {
 func (a *app) jobList() *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "list", Aliases: []string{"ls"}, Short: "List jobs, newest first", Args: a.wantArgs(0, 0, ""),
-		Example: examples(example{"the last 100", "job list"}, example{"what failed on one VM", "job list --vm web-1 --state failed"},
-			example{"everything that needs a person", "job list --state needs_attention --limit 0"},
-			example{"what failed in December, the oldest first", "job list --filter 'state = failed AND finished_at >= 2026-12-01' --sort created_at"}),
+		Example: examples(example{"List the last 100 jobs", "job list"}, example{"List the failed jobs of one VM", "job list --vm web-1 --state failed"},
+			example{"List all jobs that need attention", "job list --state needs_attention --limit 0"},
+			example{"List jobs that failed since December 1, oldest first", "job list --filter 'state = failed AND finished_at >= 2026-12-01' --sort created_at"}),
 	}
 	search := a.addSearchFlags(cmd, "created_at")
 	var vm, state, kind string
-	cmd.Flags().StringVar(&vm, "vm", "", "only of this VM")
-	cmd.Flags().StringVar(&state, "state", "", "only in this state")
-	cmd.Flags().StringVar(&kind, "kind", "", "only of this kind, for example vm.create")
-	limit := cmd.Flags().Int("limit", 100, "at most so many (0: all)")
+	cmd.Flags().StringVar(&vm, "vm", "", "filter by VM")
+	cmd.Flags().StringVar(&state, "state", "", "filter by state")
+	cmd.Flags().StringVar(&kind, "kind", "", "filter by job kind, for example vm.create")
+	limit := cmd.Flags().Int("limit", 100, "maximum number of results (0 for no limit)")
 	isWatched := watchFlag(cmd)
 	a.completeFlag(cmd, "vm", a.vmNames)
 	a.completeFlag(cmd, "state", jobStateWords)
 	a.completeFlag(cmd, "kind", jobKindWords)
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		if state != "" && !slices.Contains(hcp.JobStates(), hcp.JobState(state)) {
-			return usage("unknown_state", "there is no job state %q; the states are %s", state, joinWords(hcp.JobStates()))
+			return usage("unknown_state", "unknown job state %q; valid states are %s", state, joinWords(hcp.JobStates()))
 		}
 		if kind != "" && !slices.Contains(hcp.JobKinds(), hcp.JobKind(kind)) {
-			return usage("unknown_kind", "there is no job kind %q; the kinds are %s", kind, joinWords(hcp.JobKinds()))
+			return usage("unknown_kind", "unknown job kind %q; valid kinds are %s", kind, joinWords(hcp.JobKinds()))
 		}
 		if *limit < 0 {
-			return usage("invalid_flag", "--limit is 0 (all) or more")
+			return usage("invalid_flag", "--limit must be 0 (no limit) or greater")
 		}
 		order, err := search.order(a, *limit)
 		if err != nil {
@@ -109,8 +109,8 @@ func joinWords[T ~string](words []T) string {
 func (a *app) jobGet() *cobra.Command {
 	return &cobra.Command{
 		Use: "get JOB...", Short: "Show jobs, one line each", Args: a.wantArgs(1, -1, "job"),
-		Example: examples(example{"one job", "job get job_0193a5b2c4d87e0f9a1b2c3d4e5f6071"},
-			example{"the whole record", "job get job_0193a5b2c4d87e0f9a1b2c3d4e5f6071 -o json"}),
+		Example: examples(example{"Show one job", "job get job_0193a5b2c4d87e0f9a1b2c3d4e5f6071"},
+			example{"Print the full record as JSON", "job get job_0193a5b2c4d87e0f9a1b2c3d4e5f6071 -o json"}),
 		ValidArgsFunction: a.completeMany(a.jobIDs),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			isOps, err := a.isOps()
@@ -157,8 +157,8 @@ func (a *app) getOpsJob(ctx context.Context, id string) (v1.OpsJob, error) {
 func (a *app) jobDescribe() *cobra.Command {
 	return &cobra.Command{
 		Use: "describe JOB", Aliases: []string{"show"}, Short: "Show a job with every step, attempt and error", Args: a.wantArgs(1, 1, "job"),
-		Example: examples(example{"why did it fail", "job describe job_0193a5b2c4d87e0f9a1b2c3d4e5f6071"},
-			example{"as YAML", "job describe job_0193a5b2c4d87e0f9a1b2c3d4e5f6071 -o yaml"}),
+		Example: examples(example{"Find out why a job failed", "job describe job_0193a5b2c4d87e0f9a1b2c3d4e5f6071"},
+			example{"Print the result as YAML", "job describe job_0193a5b2c4d87e0f9a1b2c3d4e5f6071 -o yaml"}),
 		ValidArgsFunction: a.completeOne(a.jobIDs),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			isOps, err := a.isOps()
@@ -175,7 +175,7 @@ func (a *app) jobDescribe() *cobra.Command {
 					details = append(details, [2]string{"Task", taskText(a, t)})
 				}
 				for _, t := range j.Trail {
-					details = append(details, [2]string{"Trail", rfc3339(t.At) + " " + t.Text})
+					details = append(details, [2]string{"History", rfc3339(t.At) + " " + t.Text})
 				}
 				return showDetails(a, opsJobListing, j, details)
 			}
@@ -190,9 +190,9 @@ func (a *app) jobDescribe() *cobra.Command {
 
 func (a *app) jobWait() *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "wait JOB...", Short: "Wait until jobs have ended; exits as waiting for the command would have", Args: a.wantArgs(1, -1, "job"),
-		Example: examples(example{"go on waiting after Ctrl-C", "job wait job_0193a5b2c4d87e0f9a1b2c3d4e5f6071"},
-			example{"what --no-wait started", "job wait $(hcpctl vm start web-1 --no-wait -o name) --wait-timeout 5m"}),
+		Use: "wait JOB...", Short: "Wait for jobs to finish and exit with their result", Args: a.wantArgs(1, -1, "job"),
+		Example: examples(example{"Resume waiting after Ctrl-C", "job wait job_0193a5b2c4d87e0f9a1b2c3d4e5f6071"},
+			example{"Wait for a job started with --no-wait", "job wait $(hcpctl vm start web-1 --no-wait -o name) --wait-timeout 5m"}),
 		ValidArgsFunction: a.completeMany(a.jobIDs),
 	}
 	w := &waitFlags{}
@@ -232,15 +232,15 @@ func (a *app) waitJob(ctx context.Context, w *waitFlags, show progress, id strin
 }
 
 func (a *app) jobCancel() *cobra.Command {
-	return a.jobVerb("cancel", "Ask jobs to stop at the next point where they can; what is done is undone", (*client.Project).CancelJob,
-		example{"and wait until it has ended", "job cancel job_0193a5b2c4d87e0f9a1b2c3d4e5f6071"},
-		example{"only ask", "job cancel job_0193a5b2c4d87e0f9a1b2c3d4e5f6071 --no-wait"})
+	return a.jobVerb("cancel", "Cancel jobs at the next safe point and roll them back", (*client.Project).CancelJob,
+		example{"Cancel a job and wait for it to finish", "job cancel job_0193a5b2c4d87e0f9a1b2c3d4e5f6071"},
+		example{"Send the request without waiting", "job cancel job_0193a5b2c4d87e0f9a1b2c3d4e5f6071 --no-wait"})
 }
 
 func (a *app) jobRetry() *cobra.Command {
-	return a.jobVerb("retry", "Try a failed create again on the same VM", (*client.Project).RetryJob,
-		example{"and wait", "job retry job_0193a5b2c4d87e0f9a1b2c3d4e5f6071"},
-		example{"as JSON", "job retry job_0193a5b2c4d87e0f9a1b2c3d4e5f6071 -o json"})
+	return a.jobVerb("retry", "Retry a failed create job on the same VM", (*client.Project).RetryJob,
+		example{"Retry a job and wait for it to finish", "job retry job_0193a5b2c4d87e0f9a1b2c3d4e5f6071"},
+		example{"Print the result as JSON", "job retry job_0193a5b2c4d87e0f9a1b2c3d4e5f6071 -o json"})
 }
 
 func (a *app) jobVerb(verb, short string, call func(*client.Project, context.Context, string, ...client.CallOption) (client.Accepted, error), list ...example) *cobra.Command {

@@ -12,9 +12,9 @@ import (
 )
 
 func (a *app) jobRetryUndo() *cobra.Command {
-	cmd := &cobra.Command{Use: "retry-undo JOB...", Short: "Go on undoing jobs that gave up, when what was in the way is gone", Args: a.wantArgs(1, -1, "job"),
-		Example: examples(example{"and wait until it has ended", "job retry-undo job_0193a5b2c4d87e0f9a1b2c3d4e5f6071"},
-			example{"only ask", "job retry-undo job_0193a5b2c4d87e0f9a1b2c3d4e5f6071 --no-wait"}),
+	cmd := &cobra.Command{Use: "retry-undo JOB...", Short: "Retry the rollback of jobs whose rollback failed", Args: a.wantArgs(1, -1, "job"),
+		Example: examples(example{"After fixing the cause, retry the rollback and wait for it", "job retry-undo job_0193a5b2c4d87e0f9a1b2c3d4e5f6071"},
+			example{"Send the request without waiting", "job retry-undo job_0193a5b2c4d87e0f9a1b2c3d4e5f6071 --no-wait"}),
 		ValidArgsFunction: a.completeMany(a.jobIDs)}
 	w := a.addWaitFlags(cmd)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
@@ -35,11 +35,11 @@ func (a *app) jobRetryUndo() *cobra.Command {
 }
 
 func (a *app) jobAbandon() *cobra.Command {
-	cmd := &cobra.Command{Use: "abandon JOB...", Short: "End jobs that cannot end by themselves (operators)", Args: a.wantArgs(1, -1, "job"),
-		Long: "End jobs that cannot end by themselves. HCP stops trying; what a job left at the hypervisor is named in its answer and is yours to remove. " +
-			"The reason stands in the audit log. Try retry-undo first.",
-		Example: examples(example{"after removing a disk by hand", "job abandon job_0193a5b2c4d87e0f9a1b2c3d4e5f6071 --reason 'disk removed by hand'"},
-			example{"without a question", "job abandon job_0193a5b2c4d87e0f9a1b2c3d4e5f6071 --reason 'host is scrap' --yes"}),
+	cmd := &cobra.Command{Use: "abandon JOB...", Short: "Abandon stuck jobs (operators)", Args: a.wantArgs(1, -1, "job"),
+		Long: "Abandon jobs that cannot finish. HCP stops retrying. The output lists any resources left on the hypervisor, which you must remove yourself. " +
+			"The reason is recorded in the audit log. Try retry-undo first.",
+		Example: examples(example{"Abandon a job after removing its disk manually", "job abandon job_0193a5b2c4d87e0f9a1b2c3d4e5f6071 --reason 'disk removed by hand'"},
+			example{"Skip the confirmation prompt", "job abandon job_0193a5b2c4d87e0f9a1b2c3d4e5f6071 --reason 'host is scrap' --yes"}),
 		ValidArgsFunction: a.completeMany(a.jobIDs)}
 	w := a.addWaitFlags(cmd)
 	reason := reasonFlag(cmd)
@@ -51,7 +51,7 @@ func (a *app) jobAbandon() *cobra.Command {
 		if _, err := a.ops(); err != nil {
 			return err
 		}
-		if err := a.confirm(*yes, "job abandon", args, "job", "HCP stops trying; what is left at the hypervisor is yours to remove."); err != nil {
+		if err := a.confirm(*yes, "job abandon", args, "job", "HCP stops retrying. You must remove any resources left on the hypervisor yourself."); err != nil {
 			return err
 		}
 		return a.repairAll(cmd.Context(), "abandon", w, args, func(ctx context.Context, o *client.Ops, id string, opts ...client.CallOption) (hcp.AcceptedView, error) {
@@ -99,12 +99,12 @@ func (a *app) repairAll(ctx context.Context, verb string, w *waitFlags, ids []st
 }
 
 func reasonFlag(cmd *cobra.Command) *string {
-	return cmd.Flags().String("reason", "", "why, for the record (required)")
+	return cmd.Flags().String("reason", "", "reason to record in the audit log (required)")
 }
 
 func wantReason(reason string) error {
 	if strings.TrimSpace(reason) == "" {
-		return usage("missing_flag", "--reason is required: it stands in the audit log")
+		return usage("missing_flag", "--reason is required: it is recorded in the audit log")
 	}
 	return nil
 }

@@ -43,7 +43,7 @@ func jobDetails(j hcp.JobView) [][2]string {
 	d := [][2]string{
 		{"ID", string(j.ID)}, {"Kind", string(j.Kind)}, {"State", string(j.State)}, {"VM", strings.TrimSpace(j.Target.Name + " " + string(j.Target.ID))},
 		{"Phase", string(j.Phase)}, {"Progress", strconv.Itoa(j.Progress) + "%"}, {"Requested by", j.RequestedBy}, {"Cancelling", j.Cancelling},
-		{"Created", rfc3339(j.CreatedAt)}, {"Started", rfc3339Ptr(j.StartedAt)}, {"Finished", rfc3339Ptr(j.FinishedAt)}, {"Took", tookText(j)},
+		{"Created", rfc3339(j.CreatedAt)}, {"Started", rfc3339Ptr(j.StartedAt)}, {"Finished", rfc3339Ptr(j.FinishedAt)}, {"Duration", tookText(j)},
 		{"Next attempt", rfc3339Ptr(j.NextAttemptAt)}, {"Deadline", rfc3339(j.Deadline)},
 	}
 	for _, s := range j.Steps {
@@ -56,7 +56,7 @@ func jobDetails(j hcp.JobView) [][2]string {
 	if e := j.Error; e != nil {
 		d = append(d, [2]string{"Error", e.Message}, [2]string{"Code", faultText(e)}, [2]string{"Hint", e.Hint})
 	}
-	d = append(d, [2]string{"Left over", residueText(j.Residue)}, [2]string{"Trace", j.TraceID})
+	d = append(d, [2]string{"Leftovers", residueText(j.Residue)}, [2]string{"Trace", j.TraceID})
 	return d
 }
 

@@ -94,7 +94,7 @@ func cutBrace(s string) (inner, after string, err error) {
 			return s[:i], s[i+1:], nil
 		}
 	}
-	return "", "", fmt.Errorf("a { has no }")
+	return "", "", fmt.Errorf("missing closing }")
 }
 
 // The pieces of a path, each with what it is in jq.
@@ -127,7 +127,7 @@ func jqPath(path string) (string, error) {
 		case match(pathName, rest, &m):
 			q += "|." + jqString(strings.ReplaceAll(m[1], `\`, "")) + "?"
 		default:
-			return "", fmt.Errorf("%q is no path: a path looks like .items[*].name", path)
+			return "", fmt.Errorf("invalid path %q: expected a path such as .items[*].name", path)
 		}
 		rest = rest[len(m[0]):]
 	}

@@ -16,21 +16,21 @@ const maxToken = 64 << 10
 
 func (a *app) loginCommand() *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "login", Short: "Sign in, and keep the token in a context", Args: a.wantArgs(0, 0, ""),
-		Long: "Sign in with a browser at the server's identity provider, or read a token or an access key from standard input. The token is kept in the current context " +
-			"(or the one of --context, made when new). The configuration file is readable by you alone. No secret is ever given on the command line.",
-		Example: examples(example{"with a browser, here or elsewhere", "login"}, example{"as an operator", "login --ops --context ops"},
-			example{"with a token", "login --token-stdin < token"},
-			example{"as a service account", "login --access-key-stdin --context ci --server https://hcp.example.com < key"}),
+		Use: "login", Short: "Log in and save the token in a context", Args: a.wantArgs(0, 0, ""),
+		Long: "Log in with a browser through the server's identity provider, or read a token or access key from standard input. The token is saved in the current context " +
+			"or in the one given by --context, which is created if needed. Only you can read the configuration file. Secrets are never passed on the command line.",
+		Example: examples(example{"Log in with a browser on this or another device", "login"}, example{"Log in as an operator", "login --ops --context ops"},
+			example{"Log in with a token", "login --token-stdin < token"},
+			example{"Log in as a service account", "login --access-key-stdin --context ci --server https://hcp.example.com < key"}),
 	}
 	tokenStdin := cmd.Flags().Bool("token-stdin", false, "read the token from standard input")
-	keyStdin := cmd.Flags().Bool("access-key-stdin", false, "read the access key of a service account from standard input, and exchange it")
-	provider := cmd.Flags().String("provider", "", "identity provider, when there are several")
-	isOps := cmd.Flags().Bool("ops", false, "sign in as an operator")
-	noCheck := cmd.Flags().Bool("no-check", false, "do not ask the server whether the token is good")
+	keyStdin := cmd.Flags().Bool("access-key-stdin", false, "read a service account access key from standard input and exchange it for a token")
+	provider := cmd.Flags().String("provider", "", "identity provider to use if the server has several")
+	isOps := cmd.Flags().Bool("ops", false, "log in as an operator")
+	noCheck := cmd.Flags().Bool("no-check", false, "save the token without validating it on the server")
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		if *tokenStdin && *keyStdin {
-			return usage("invalid_flag", "--token-stdin and --access-key-stdin exclude each other")
+			return usage("invalid_flag", "--token-stdin and --access-key-stdin are mutually exclusive")
 		}
 		c, err := a.loadConfig()
 		if err != nil {
@@ -69,7 +69,7 @@ func (a *app) readSecret(what string) (secret, error) {
 	}
 	s := strings.TrimSpace(string(b))
 	if s == "" || strings.ContainsFunc(s, isControl) {
-		return "", usage("invalid_token", "standard input held no %s; it is one line", what)
+		return "", usage("invalid_token", "no %s found on standard input; expected a single line", what)
 	}
 	return secret(s), nil
 }
@@ -120,8 +120,8 @@ func (a *app) login(ctx context.Context, x contextConfig, token secret, noCheck 
 			return err
 		}
 		if !sameServer(x.Server, a.known.server) {
-			return &failure{Code: hcp.CodeConflict, Reason: "context_changed", Hint: "check the context, then sign in again", Try: a.commandLine("context", "list"),
-				Message: "the context " + x.Name + " was removed or given another server during sign-in; the token was not saved"}
+			return &failure{Code: hcp.CodeConflict, Reason: "context_changed", Hint: "check the context, then log in again", Try: a.commandLine("context", "list"),
+				Message: "the context " + x.Name + " was removed or pointed to another server during login; the token was not saved"}
 		}
 		x.Token, x.TokenFile, x.Scope = token, "", me.Scope
 		if x.Project == "" && len(me.Projects) == 1 {
@@ -134,15 +134,15 @@ func (a *app) login(ctx context.Context, x contextConfig, token secret, noCheck 
 	if err != nil {
 		return err
 	}
-	a.note("Signed in to %s as the context %s.", x.Server, x.Name)
+	a.note("Logged in to %s (context %s).", x.Server, x.Name)
 	return showOne(a, contextListing, viewOfContext(c, x))
 }
 
 func (a *app) logoutCommand() *cobra.Command {
 	return &cobra.Command{
-		Use: "logout", Short: "End the token, and forget it", Args: a.wantArgs(0, 0, ""),
-		Long:    "End the present token: nobody who has it can use it any more, on any node. The context forgets it. A token that got into wrong hands is ended in the same way.",
-		Example: examples(example{"of the current context", "logout"}, example{"a token that leaked", "logout --token-file leaked-token"}),
+		Use: "logout", Short: "Revoke the token and remove it from the context", Args: a.wantArgs(0, 0, ""),
+		Long:    "Revoke the current token on all nodes and remove it from the context. You can also use this command to revoke a leaked token.",
+		Example: examples(example{"Log out of the current context", "logout"}, example{"Revoke a leaked token", "logout --token-file leaked-token"}),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			t, err := a.signedIn()
 			if err != nil {
@@ -160,7 +160,7 @@ func (a *app) logoutCommand() *cobra.Command {
 				return err
 			}
 			if a.isForPeople() {
-				a.note("Signed out of %s.", t.server)
+				a.note("Logged out of %s.", t.server)
 				return nil
 			}
 			return a.printDocument(map[string]any{"server": t.server, "signed_out": true})
@@ -203,8 +203,8 @@ func (a *app) me(ctx context.Context) (v1.WhoAmI, error) {
 
 func (a *app) whoamiCommand() *cobra.Command {
 	return &cobra.Command{
-		Use: "whoami", Short: "Show who you are to the server, and what you may", Args: a.wantArgs(0, 0, ""),
-		Example: examples(example{"subject, projects and roles", "whoami"}, example{"with every action, as JSON", "whoami -o json"}),
+		Use: "whoami", Short: "Show your identity and permissions", Args: a.wantArgs(0, 0, ""),
+		Example: examples(example{"Show your subject, projects and roles", "whoami"}, example{"Include every allowed action, as JSON", "whoami -o json"}),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			me, err := a.me(cmd.Context())
 			if err != nil {
@@ -215,7 +215,7 @@ func (a *app) whoamiCommand() *cobra.Command {
 				{"Server", t.server + " (" + t.serverVia + ")"}, {"Token", "from " + t.tokenVia + ", expires " + orDash(rfc3339(me.ExpiresAt))},
 				{"Project", t.project}, {"Context", t.context}}
 			for _, p := range me.Projects {
-				details = append(details, [2]string{"May use", p.Name + " (" + strings.Join(p.Roles, ", ") + ")"})
+				details = append(details, [2]string{"Member of", p.Name + " (" + strings.Join(p.Roles, ", ") + ")"})
 			}
 			l := listing[v1.WhoAmI]{noun: "subjects", name: func(w v1.WhoAmI) string { return w.Subject }}
 			return showDetails(a, l, me, details)
@@ -231,10 +231,10 @@ type versions struct {
 
 func (a *app) versionCommand() *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "version", Short: "Show the versions of hcpctl and of the server", Args: a.wantArgs(0, 0, ""),
-		Example: examples(example{"both", "version"}, example{"only hcpctl; nothing is asked over the network", "version --client"}),
+		Use: "version", Short: "Show the client and server versions", Args: a.wantArgs(0, 0, ""),
+		Example: examples(example{"Show both versions", "version"}, example{"Show the client version without contacting the server", "version --client"}),
 	}
-	clientOnly := cmd.Flags().Bool("client", false, "only of hcpctl")
+	clientOnly := cmd.Flags().Bool("client", false, "show only the client version")
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		v := versions{Client: Version()}
 		if !*clientOnly {
@@ -266,7 +266,7 @@ func (a *app) serverVersion(ctx context.Context) (v1.Version, error) {
 	}
 	v, err := c.Version(ctx)
 	if err == nil && v.Version == "" {
-		return v, hcp.Errorf(hcp.CodeInternal, reasonBadAnswer, "the server's answer is not HCP's")
+		return v, hcp.Errorf(hcp.CodeInternal, reasonBadAnswer, "the response is not from an HCP server")
 	}
 	return v, err
 }

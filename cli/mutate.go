@@ -100,7 +100,7 @@ func (a *app) mutateOne(ctx context.Context, noun, verb string, w *waitFlags, sh
 		return mutation{}, f
 	}
 	if slices.ContainsFunc(m.Job.Residue, func(r hcp.ResidueView) bool { return r.Kind == hcp.ResidueDisk }) {
-		a.warn("disks of " + name + " that are not recorded as HCP's own were kept on the hypervisor; an operator can list them with: hcpctl job explain " + string(m.JobID))
+		a.warn("disks of " + name + " that are not recorded as owned by HCP were kept on the hypervisor; an operator can list them with: hcpctl job explain " + string(m.JobID))
 	}
 	m.Resource = a.afterwards(ctx, p, m)
 	return m, nil
@@ -128,7 +128,7 @@ func (a *app) afterwards(ctx context.Context, p *client.Project, m mutation) hcp
 	if err == nil {
 		return v
 	}
-	a.warn("the job ended, but the VM could not be read again: " + a.about("vm", "", "").failed(err).Message)
+	a.warn("the job finished, but the VM could not be fetched afterwards: " + a.about("vm", "", "").failed(err).Message)
 	return m.Resource
 }
 

@@ -34,16 +34,16 @@ var opsNetworkListing = func() listing[v1.OpsNetwork] {
 func (a *app) networkCommands() *cobra.Command {
 	tenant := reads[v1.Network]{a, "network", networkListing, ofProject(a, (*client.Project).ListNetworks), nil}
 	ops := reads[v1.OpsNetwork]{a, "network", opsNetworkListing, ofOps(a, (*client.Ops).ListNetworks), nil}
-	return a.group("network", "What virtual machines are attached to",
-		a.listCommand("List networks", tenant, ops, example{"what a VM may be on", "network list"}, example{"with ids", "network list -o wide"}),
-		a.getCommand("network", "Show networks", tenant, ops, example{"by name", "network get front"}, example{"as JSON", "network get front -o json"}),
+	return a.group("network", "Manage networks",
+		a.listCommand("List networks", tenant, ops, example{"List the networks that VMs can attach to", "network list"}, example{"Include IDs", "network list -o wide"}),
+		a.getCommand("network", "Show networks", tenant, ops, example{"Look up by name", "network get front"}, example{"Print the result as JSON", "network get front -o json"}),
 		a.networkCreate(), a.networkAddresses(), a.networkFree(),
-		a.deleteCommand("network", "Take networks back, by id (operators)", "No new VM can name it; the VMs on it keep their cards.", a.networkIDs,
+		a.deleteCommand("network", "Delete networks (operators)", "New VMs can no longer use it. Existing VMs keep their NICs.", a.networkIDs,
 			func(ctx context.Context, o *client.Ops, id string, key client.CallOption) error {
 				return o.DeleteNetwork(ctx, id, key)
 			},
-			example{"ask first", "network delete back"},
-			example{"in a script", "network delete net_0193a5b2c4d87e0f9a1b2c3d4e5f6071 --yes"}))
+			example{"Delete after a confirmation prompt", "network delete back"},
+			example{"Skip the confirmation prompt", "network delete net_0193a5b2c4d87e0f9a1b2c3d4e5f6071 --yes"}))
 }
 
 func (a *app) networkIDs(ctx context.Context, _ string) ([]string, error) {
@@ -61,23 +61,23 @@ func (a *app) networkIDs(ctx context.Context, _ string) ([]string, error) {
 
 func (a *app) networkCreate() *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "create NAME", Short: "Publish a network in a zone (operators)", Args: a.wantArgs(1, 1, "name of the network"),
-		Example: examples(example{"a bridge of a Proxmox VE cluster", "network create front --zone prod --cluster pve=vmbr0"},
-			example{"with fixed addresses", "network create back --zone lab --cluster lab=default --cidr 192.168.122.0/24 --gateway 192.168.122.1"}),
+		Use: "create NAME", Short: "Create a network in a zone (operators)", Args: a.wantArgs(1, 1, "network name"),
+		Example: examples(example{"Use a bridge on a Proxmox VE cluster", "network create front --zone prod --cluster pve=vmbr0"},
+			example{"Create a network with static IP addresses", "network create back --zone lab --cluster lab=default --cidr 192.168.122.0/24 --gateway 192.168.122.1"}),
 		ValidArgsFunction: cobra.NoFileCompletions,
 	}
 	in := v1.CreateNetwork{}
-	cmd.Flags().StringVar(&in.Zone, "zone", "", "zone (needed)")
-	cmd.Flags().StringVar(&in.CIDR, "cidr", "", "where fixed addresses are from, like 10.0.0.0/24 (default: there are none)")
-	cmd.Flags().StringVar(&in.Gateway, "gateway", "", "way out for machines with a fixed address")
-	cmd.Flags().StringSliceVar(&in.DNS, "dns", nil, "name servers for them")
-	clusters := cmd.Flags().StringArray("cluster", nil, "cluster=NAME: the bridge, port group, switch or libvirt network there (may be repeated)")
+	cmd.Flags().StringVar(&in.Zone, "zone", "", "zone name (required)")
+	cmd.Flags().StringVar(&in.CIDR, "cidr", "", "subnet for static IP addresses, for example 10.0.0.0/24 (default: none)")
+	cmd.Flags().StringVar(&in.Gateway, "gateway", "", "default gateway for VMs with a static IP address")
+	cmd.Flags().StringSliceVar(&in.DNS, "dns", nil, "DNS servers for VMs with a static IP address")
+	clusters := cmd.Flags().StringArray("cluster", nil, "backing bridge, port group, switch or libvirt network, as cluster=NAME (repeatable)")
 	a.completeFlag(cmd, "zone", a.zoneNames)
 	flag := keyFlag(cmd)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		in.Name = args[0]
 		if in.Zone == "" {
-			return usage("missing_flag", "hcpctl network create needs --zone")
+			return usage("missing_flag", "hcpctl network create requires --zone")
 		}
 		var err error
 		if in.Clusters, err = parsePairs("cluster", *clusters); err != nil {
@@ -90,7 +90,7 @@ func (a *app) networkCreate() *cobra.Command {
 		key := a.key(flag)
 		n, err := o.CreateNetwork(cmd.Context(), in, client.WithKey(key))
 		if len(n.Unchecked) > 0 {
-			a.warn("nobody could tell whether these clusters have the network: " + strings.Join(n.Unchecked, ", "))
+			a.warn("could not verify that the network exists on these clusters: " + strings.Join(n.Unchecked, ", "))
 		}
 		return changed(a, "network", in.Name, "create", key, opsNetworkListing, n, err)
 	}

@@ -25,11 +25,11 @@ var addressListing = listing[v1.NetworkAddress]{
 
 func (a *app) networkAddresses() *cobra.Command {
 	return &cobra.Command{
-		Use: "addresses NETWORK", Short: "List who has the fixed addresses of a network (operators)", Args: a.wantArgs(1, 1, "network"),
-		Long: "Left is an address whose VM is no more while its machine may go on: one that was released, or could not be deleted. " +
-			"Nobody else gets it until it is freed.",
-		Example: examples(example{"by its name, which one zone has", "network addresses back"},
-			example{"with the VMs' ids", "network addresses net_0193a5b2c4d87e0f9a1b2c3d4e5f6071 -o wide"}),
+		Use: "addresses NETWORK", Short: "List the static IP addresses allocated in a network (operators)", Args: a.wantArgs(1, 1, "network"),
+		Long: "List the static IP addresses allocated in a network. An address is marked as left if its VM was unmanaged or could not be deleted, and so may still be running on the hypervisor. " +
+			"Such an address is not reused until you release it with network free.",
+		Example: examples(example{"Look up the network by name, if only one zone has that name", "network addresses back"},
+			example{"Include VM IDs", "network addresses net_0193a5b2c4d87e0f9a1b2c3d4e5f6071 -o wide"}),
 		ValidArgsFunction: a.completeOne(a.networkIDs),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			o, err := a.ops()
@@ -44,9 +44,9 @@ func (a *app) networkAddresses() *cobra.Command {
 
 func (a *app) networkFree() *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "free NETWORK ADDRESS", Short: "Free the address that a released machine has left (operators)", Args: a.wantArgs(2, 2, "network and an address"),
-		Example: examples(example{"ask first", "network free net_0193a5b2c4d87e0f9a1b2c3d4e5f6071 10.7.0.5"},
-			example{"in a script", "network free net_0193a5b2c4d87e0f9a1b2c3d4e5f6071 10.7.0.5 --yes"}),
+		Use: "free NETWORK ADDRESS", Short: "Release an IP address left by a VM that HCP no longer manages (operators)", Args: a.wantArgs(2, 2, "network and the IP address"),
+		Example: examples(example{"Release an address after a confirmation prompt", "network free net_0193a5b2c4d87e0f9a1b2c3d4e5f6071 10.7.0.5"},
+			example{"Skip the confirmation prompt", "network free net_0193a5b2c4d87e0f9a1b2c3d4e5f6071 10.7.0.5 --yes"}),
 		ValidArgsFunction: a.completeOne(a.networkIDs),
 	}
 	flag, yes := keyFlag(cmd), confirmFlag(cmd)
@@ -55,7 +55,7 @@ func (a *app) networkFree() *cobra.Command {
 		if err != nil {
 			return err
 		}
-		if err := a.confirm(*yes, "network free", args[1:], "address", "Another VM may get it: make sure that the machine that was left does not use it any more."); err != nil {
+		if err := a.confirm(*yes, "network free", args[1:], "address", "The address can be assigned to another VM. Make sure that the previous VM no longer uses it."); err != nil {
 			return err
 		}
 		key := a.key(flag)

@@ -18,7 +18,7 @@ func (a *app) opsVM(ctx context.Context, o *client.Ops, ref string) (string, err
 		return "", err
 	}
 	if t.project == "" {
-		return "", usage("no_project", "%q is a name, and names are a project's: give --project, or the VM's id", ref).
+		return "", usage("no_project", "VM name %q is only unique within a project: pass --project, or use the VM's ID", ref).
 			withTry(a.commandLine("vm", "list", "--name", ref))
 	}
 	page, err := o.ListVMs(ctx, client.ListVMs{Project: t.project, Name: ref, PageSize: 1})

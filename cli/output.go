@@ -83,7 +83,7 @@ func showMany[T any](a *app, l listing[T], items []T) error {
 	case a.isDocument():
 		return a.printDocument(list[T]{items})
 	case len(items) == 0 && a.isForPeople():
-		a.note("There are no %s here.", l.noun)
+		a.note("No %s found.", l.noun)
 		return nil
 	}
 	return printItems(a, l, items)
@@ -252,8 +252,8 @@ func printNames[T any](a *app, l listing[T], items []T) error {
 // write sends the result to stdout; a reader that went away (head, less) is no failure.
 func (a *app) write(b []byte) error {
 	if _, err := a.io.Out.Write(b); err != nil && !isBrokenPipe(err) {
-		return &failure{Code: "INTERNAL_ERROR", Reason: "stdout", Message: fmt.Sprintf("the result could not be written: %v", err),
-			Hint: "what was asked for may be done all the same: look before doing it again", Cause: err}
+		return &failure{Code: "INTERNAL_ERROR", Reason: "stdout", Message: fmt.Sprintf("cannot write the output: %v", err),
+			Hint: "the operation may have succeeded; check before you retry", Cause: err}
 	}
 	return nil
 }

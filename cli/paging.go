@@ -44,8 +44,8 @@ type searchFlags struct {
 
 func (a *app) addSearchFlags(cmd *cobra.Command, fields ...string) *searchFlags {
 	f := &searchFlags{fields: fields}
-	cmd.Flags().StringVar(&f.filter, "filter", "", "only what an expression selects, such as 'state = running AND labels.tier = web'")
-	cmd.Flags().StringVar(&f.sort, "sort", "", "in the order of "+strings.Join(fields, " or ")+", or with --limit 0 of any field; -FIELD from the end (default -created_at)")
+	cmd.Flags().StringVar(&f.filter, "filter", "", "filter by an expression, such as 'state = running AND labels.tier = web'")
+	cmd.Flags().StringVar(&f.sort, "sort", "", "sort by "+strings.Join(fields, " or ")+", or by any field with --limit 0; use -FIELD for descending order (default -created_at)")
 	a.completeFlag(cmd, "sort", func(context.Context, string) ([]string, error) {
 		words := slices.Clone(fields)
 		for _, field := range fields {
@@ -69,7 +69,7 @@ func (f *searchFlags) order(a *app, limit int) (string, error) {
 		a.global.sort = f.sort
 		return "", nil
 	default:
-		return "", usage("invalid_flag", "--sort is %s, or one of them with a - in front; any other field needs --limit 0", strings.Join(f.fields, " or "))
+		return "", usage("invalid_flag", "--sort must be %s, optionally prefixed with -; other fields require --limit 0", strings.Join(f.fields, " or "))
 	}
 	if isDown {
 		field += " desc"

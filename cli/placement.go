@@ -26,10 +26,10 @@ var placementGroupListing = listing[v1.PlacementGroup]{
 
 func (a *app) placementGroupCommands() *cobra.Command {
 	group := a.placementGroups()
-	return a.group("placement-group", "Virtual machines that are to be apart, or together",
-		a.listCommand("List placement groups", group, nil, example{"all", "placement-group list"}, example{"as JSON", "placement-group list -o json"}),
-		a.getCommand("placement-group", "Show placement groups, and whether their rule holds", group, nil,
-			example{"by name", "placement-group get db"}, example{"who breaks the rule", "placement-group get db -o json"}),
+	return a.group("placement-group", "Manage placement groups (affinity and anti-affinity)",
+		a.listCommand("List placement groups", group, nil, example{"List all placement groups", "placement-group list"}, example{"Print the result as JSON", "placement-group list -o json"}),
+		a.getCommand("placement-group", "Show placement groups and whether their rules are satisfied", group, nil,
+			example{"Look up by name", "placement-group get db"}, example{"Show which VMs violate the rule", "placement-group get db -o json"}),
 		a.placementGroupCreate(), a.placementGroupDelete())
 }
 
@@ -40,15 +40,15 @@ func (a *app) placementGroups() reads[v1.PlacementGroup] {
 
 func (a *app) placementGroupCreate() *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "create NAME", Short: "Make a placement group", Args: a.wantArgs(1, 1, "name of the group"),
-		Long: "Make a group. A virtual machine enters it when it is created with --placement-group, and is refused if no host suits the rule; " +
-			"with --soft the rule is only a wish.",
-		Example: examples(example{"each on a host of its own", "placement-group create db"},
-			example{"all on one host, if it can be", "placement-group create cache --rule affinity --soft"}),
+		Use: "create NAME", Short: "Create a placement group", Args: a.wantArgs(1, 1, "group name"),
+		Long: "Create a placement group. A VM joins the group when it is created with --placement-group, and is rejected if no host satisfies the rule. " +
+			"With --soft, the rule is best-effort.",
+		Example: examples(example{"Place each VM on a different host", "placement-group create db"},
+			example{"Place all VMs on the same host if possible", "placement-group create cache --rule affinity --soft"}),
 		ValidArgsFunction: cobra.NoFileCompletions,
 	}
-	rule := cmd.Flags().String("rule", string(hcp.RuleAntiAffinity), "anti_affinity: each on a host of its own; affinity: all on one host")
-	soft := cmd.Flags().Bool("soft", false, "a wish: nothing is refused for it")
+	rule := cmd.Flags().String("rule", string(hcp.RuleAntiAffinity), "anti_affinity (each VM on a different host) or affinity (all VMs on the same host)")
+	soft := cmd.Flags().Bool("soft", false, "make the rule best-effort, so that it never causes a VM to be rejected")
 	flag := keyFlag(cmd)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		p, err := a.project()
@@ -64,8 +64,8 @@ func (a *app) placementGroupCreate() *cobra.Command {
 
 func (a *app) placementGroupDelete() *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "delete NAME...", Aliases: []string{"rm"}, Short: "Delete placement groups that are empty", Args: a.wantArgs(1, -1, "placement group"),
-		Example:           examples(example{"ask first", "placement-group delete db"}, example{"in a script", "placement-group delete db --yes"}),
+		Use: "delete NAME...", Aliases: []string{"rm"}, Short: "Delete empty placement groups", Args: a.wantArgs(1, -1, "placement group"),
+		Example:           examples(example{"Delete after a confirmation prompt", "placement-group delete db"}, example{"Skip the confirmation prompt", "placement-group delete db --yes"}),
 		ValidArgsFunction: a.completeMany(a.placementGroups().words),
 	}
 	flag, yes := keyFlag(cmd), confirmFlag(cmd)
@@ -74,7 +74,7 @@ func (a *app) placementGroupDelete() *cobra.Command {
 		if err != nil {
 			return err
 		}
-		if err := a.confirm(*yes, "placement-group delete", args, "placement group", "No new VM can enter it."); err != nil {
+		if err := a.confirm(*yes, "placement-group delete", args, "placement group", "New VMs can no longer join it."); err != nil {
 			return err
 		}
 		key := a.key(flag)
@@ -107,19 +107,19 @@ func sizesText(s hcp.Sizes) string {
 
 func (a *app) zoneCapacity() *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "capacity ZONE", Short: "How many more virtual machines of a flavor fit (operators)", Args: a.wantArgs(1, 1, "zone"),
-		Example: examples(example{"of one flavor", "zone capacity local --flavor small"},
-			example{"do a thousand fit, of an image that not every cluster has", "zone capacity local --flavor small --image debian --count 1000"}),
+		Use: "capacity ZONE", Short: "Show how many more VMs of a flavor fit in a zone (operators)", Args: a.wantArgs(1, 1, "zone"),
+		Example: examples(example{"Check the capacity for one flavor", "zone capacity local --flavor small"},
+			example{"Check whether 1000 VMs fit on the clusters that have an image", "zone capacity local --flavor small --image debian --count 1000"}),
 		ValidArgsFunction: a.completeMany(a.zoneNames),
 	}
-	flavor := cmd.Flags().String("flavor", "", "flavor (needed)")
+	flavor := cmd.Flags().String("flavor", "", "flavor name (required)")
 	image := cmd.Flags().String("image", "", "count only clusters that have this image")
-	count := cmd.Flags().Int("count", 1000, "how many are wanted, up to 10000")
+	count := cmd.Flags().Int("count", 1000, "number of VMs to check for, up to 10000")
 	a.completeFlag(cmd, "flavor", a.flavorNames)
 	a.completeFlag(cmd, "image", a.imageNames)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		if *flavor == "" {
-			return usage("missing_flag", "hcpctl zone capacity needs --flavor")
+			return usage("missing_flag", "hcpctl zone capacity requires --flavor")
 		}
 		o, err := a.ops()
 		if err != nil {
@@ -132,7 +132,7 @@ func (a *app) zoneCapacity() *cobra.Command {
 		if err := showMany(a, capacityListing, c.Clusters); err != nil {
 			return err
 		}
-		a.note("%d of %d VMs of the flavor %s fit into %s.", c.Fits, *count, c.Flavor, c.Zone)
+		a.note("%d of %d VMs of flavor %s fit in zone %s.", c.Fits, *count, c.Flavor, c.Zone)
 		return nil
 	}
 	return cmd

@@ -60,7 +60,7 @@ func (a *app) runPlugin(ctx context.Context, path string, args []string) error {
 		return verdict(exit.ExitCode())
 	}
 	if err != nil {
-		return &failure{Code: hcp.CodeInternal, Reason: "plugin_failed", Message: "the plugin " + path + " did not run: " + err.Error(), Cause: err}
+		return &failure{Code: hcp.CodeInternal, Reason: "plugin_failed", Message: "plugin " + path + " failed to run: " + err.Error(), Cause: err}
 	}
 	return nil
 }
@@ -80,16 +80,16 @@ var pluginListing = listing[pluginView]{
 }
 
 func (a *app) pluginCommands() *cobra.Command {
-	return a.group("plugin", "Commands of your own", &cobra.Command{
+	return a.group("plugin", "Inspect hcpctl plugins", &cobra.Command{
 		Use: "list", Aliases: []string{"ls"}, Short: "List the plugins on the PATH", Args: a.wantArgs(0, 0, ""),
-		Long: "List the plugins. A program called hcpctl-foo on the PATH is the command hcpctl foo. It finds the server, project and context in " +
-			"HCP_SERVER, HCP_PROJECT and HCP_CONTEXT, and gets a token from hcpctl token print. It cannot replace a command of hcpctl.",
-		Example: examples(example{"all", "plugin list"}, example{"where they are", "plugin list -o json"}),
+		Long: "List plugins. An executable named hcpctl-foo on the PATH becomes the command hcpctl foo. It receives the server, project and context in " +
+			"HCP_SERVER, HCP_PROJECT and HCP_CONTEXT, and can get a token by running hcpctl token print. A plugin cannot override a built-in command.",
+		Example: examples(example{"List all plugins", "plugin list"}, example{"Print names and paths as JSON", "plugin list -o json"}),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			var list []pluginView
 			for _, p := range a.plugins() {
 				if at, _, err := cmd.Root().Find([]string{p.Name}); err == nil && at != cmd.Root() {
-					a.warn(p.Path + " is not used: " + p.Name + " is a command of hcpctl")
+					a.warn(p.Path + " is ignored: " + p.Name + " is a built-in command")
 					continue
 				}
 				list = append(list, p)
@@ -123,11 +123,11 @@ func (a *app) plugins() (found []pluginView) {
 }
 
 func (a *app) tokenCommands() *cobra.Command {
-	return a.group("token", "The token of this run", &cobra.Command{
-		Use: "print", Short: "Print the token, for a program that asks the API itself", Args: a.wantArgs(0, 0, ""),
-		Long: "Print the token that a command would use now, and nothing else. It is a secret: whoever has it is you until it expires or you sign out.",
-		Example: examples(example{"for another program", "token print | my-report --token-stdin"},
-			example{"of another context", "token print --context prod"}),
+	return a.group("token", "Access the current token", &cobra.Command{
+		Use: "print", Short: "Print the current token for use by other API clients", Args: a.wantArgs(0, 0, ""),
+		Long: "Print the token that hcpctl would use, and nothing else. Keep it secret: anyone who has it can act as you until it expires or you log out.",
+		Example: examples(example{"Pass the token to another program", "token print | my-report --token-stdin"},
+			example{"Print the token of another context", "token print --context prod"}),
 		RunE: func(*cobra.Command, []string) error {
 			t, err := a.signedIn()
 			if err != nil {

@@ -47,15 +47,15 @@ var hitsListing = listing[v1.PolicyHits]{
 
 func (a *app) policyCommands() *cobra.Command {
 	policy := reads[v1.Policy]{a, "policy", policyListing, ofOps(a, (*client.Ops).ListPolicies), oneOfOps(a, (*client.Ops).GetPolicy)}
-	return a.group("policy", "Guardrails: what nobody may ask for",
-		a.listCommand("List policies (operators)", policy, nil, example{"all", "policy list"}, example{"with their messages", "policy list -o wide"}),
-		a.getCommand("policy", "Show policies (operators)", policy, nil, example{"by name", "policy get no-giants"}, example{"as JSON", "policy get no-giants -o json"}),
+	return a.group("policy", "Manage admission policies",
+		a.listCommand("List policies (operators)", policy, nil, example{"List all policies", "policy list"}, example{"Include their messages", "policy list -o wide"}),
+		a.getCommand("policy", "Show policies (operators)", policy, nil, example{"Look up by name", "policy get no-giants"}, example{"Print the result as JSON", "policy get no-giants -o json"}),
 		a.policyCreate(), a.policyUpdate(), a.policyReport(),
-		a.deleteCommand("policy", "Delete policies (operators)", "What they forbid is allowed at once.", a.policyNames,
+		a.deleteCommand("policy", "Delete policies (operators)", "Requests that they deny are allowed immediately.", a.policyNames,
 			func(ctx context.Context, o *client.Ops, name string, key client.CallOption) error {
 				return o.DeletePolicy(ctx, name, key)
 			},
-			example{"ask first", "policy delete no-giants"}, example{"in a script", "policy delete no-giants --yes"}))
+			example{"Delete after a confirmation prompt", "policy delete no-giants"}, example{"Skip the confirmation prompt", "policy delete no-giants --yes"}))
 }
 
 func (a *app) policyNames(ctx context.Context, _ string) ([]string, error) {
@@ -71,13 +71,13 @@ type guardrail struct {
 }
 
 func (g *guardrail) flags(cmd *cobra.Command) {
-	cmd.Flags().StringVar(&g.deny, "deny", "", "CEL expression that is true of what is denied, for example 'vm.vcpus > 16'")
-	cmd.Flags().StringSliceVar(&g.labels, "require-label", nil, "deny what lacks this label")
-	cmd.Flags().StringSliceVar(&g.zones, "only-zone", nil, "deny every other zone")
-	cmd.Flags().StringSliceVar(&g.images, "only-image", nil, "deny every other image")
-	cmd.Flags().StringSliceVar(&g.flavors, "only-flavor", nil, "deny every other flavor")
-	cmd.Flags().IntVar(&g.maxVCPUs, "max-vcpus", 0, "deny more virtual processors")
-	cmd.Flags().IntVar(&g.maxMemory, "max-memory-mib", 0, "deny more memory")
+	cmd.Flags().StringVar(&g.deny, "deny", "", "CEL expression that is true for requests to deny, for example 'vm.vcpus > 16'")
+	cmd.Flags().StringSliceVar(&g.labels, "require-label", nil, "deny VMs that do not have this label")
+	cmd.Flags().StringSliceVar(&g.zones, "only-zone", nil, "allow only these zones")
+	cmd.Flags().StringSliceVar(&g.images, "only-image", nil, "allow only these images")
+	cmd.Flags().StringSliceVar(&g.flavors, "only-flavor", nil, "allow only these flavors")
+	cmd.Flags().IntVar(&g.maxVCPUs, "max-vcpus", 0, "deny VMs with more than this many vCPUs")
+	cmd.Flags().IntVar(&g.maxMemory, "max-memory-mib", 0, "deny VMs with more than this much memory in MiB")
 }
 
 func (g *guardrail) expression() string {
@@ -121,28 +121,28 @@ func policyVerbs(words []string) (verbs []hcp.Verb) {
 
 func (a *app) policyCreate() *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "create NAME", Short: "Forbid something (operators)", Args: a.wantArgs(1, 1, "name of the policy"),
-		Long: "Forbid something to every tenant, or to those of one organisation or project. What is denied is said by an expression, or by the flags for what is " +
-			"asked most; of several one is enough. With --mode dry_run nothing is refused: policy report tells what would have been.",
-		Example: examples(example{"every VM says who pays", "policy create cost-center --require-label cost-center --message 'label your VMs with cost-center'"},
-			example{"look first what it would hit", "policy create no-giants --max-vcpus 16 --mode dry_run"},
-			example{"an expression", "policy create quiet-hours --action vm.delete --deny 'now.getHours() >= 18'"}),
+		Use: "create NAME", Short: "Create a policy (operators)", Args: a.wantArgs(1, 1, "policy name"),
+		Long: "Create a policy that denies requests from all tenants, or from one organization or project. Define it with a CEL expression or with the flags for common " +
+			"rules; a request is denied if any rule matches. With --mode dry_run nothing is denied, and policy report shows what would have been.",
+		Example: examples(example{"Require a cost-center label on every VM", "policy create cost-center --require-label cost-center --message 'label your VMs with cost-center'"},
+			example{"Test a policy without enforcing it", "policy create no-giants --max-vcpus 16 --mode dry_run"},
+			example{"Use a CEL expression", "policy create quiet-hours --action vm.delete --deny 'now.getHours() >= 18'"}),
 		ValidArgsFunction: cobra.NoFileCompletions,
 	}
 	in, g := v1.CreatePolicy{}, &guardrail{}
 	g.flags(cmd)
-	actions := cmd.Flags().StringSlice("action", nil, "what it judges: "+joinWords(hcp.PolicyActions())+" (default vm.create)")
-	mode := cmd.Flags().String("mode", "", "one of "+joinWords(hcp.PolicyModes())+" (default enforce)")
-	cmd.Flags().StringVar(&in.Message, "message", "", "what the tenant is told")
-	cmd.Flags().StringVar(&in.Org, "in-org", "", "only in this organisation")
-	cmd.Flags().StringVar(&in.Project, "in-project", "", "only in this project")
+	actions := cmd.Flags().StringSlice("action", nil, "actions that the policy applies to: "+joinWords(hcp.PolicyActions())+" (default vm.create)")
+	mode := cmd.Flags().String("mode", "", "policy mode: "+joinWords(hcp.PolicyModes())+" (default enforce)")
+	cmd.Flags().StringVar(&in.Message, "message", "", "message shown to the tenant when a request is denied")
+	cmd.Flags().StringVar(&in.Org, "in-org", "", "apply the policy only to this organization")
+	cmd.Flags().StringVar(&in.Project, "in-project", "", "apply the policy only to this project")
 	a.completeFlag(cmd, "in-org", a.orgNames)
 	a.completeFlag(cmd, "in-project", a.projectNames)
 	flag := keyFlag(cmd)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		in.Name, in.Deny, in.Actions, in.Mode = args[0], g.expression(), policyVerbs(*actions), hcp.PolicyMode(*mode)
 		if in.Deny == "" {
-			return usage("missing_flag", "hcpctl policy create needs --deny or one of the flags that say what is denied")
+			return usage("missing_flag", "hcpctl policy create requires --deny or a rule flag such as --require-label")
 		}
 		o, err := a.ops()
 		if err != nil {
@@ -158,15 +158,15 @@ func (a *app) policyCreate() *cobra.Command {
 
 func (a *app) policyUpdate() *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "update POLICY", Short: "Change a policy, for example from dry run to enforced (operators)", Args: a.wantArgs(1, 1, "policy"),
-		Example:           examples(example{"enforce it", "policy update no-giants --mode enforce"}, example{"switch it off", "policy update no-giants --mode off"}),
+		Use: "update POLICY", Short: "Update a policy's mode, rule, actions or message (operators)", Args: a.wantArgs(1, 1, "policy"),
+		Example:           examples(example{"Enforce a policy", "policy update no-giants --mode enforce"}, example{"Disable a policy", "policy update no-giants --mode off"}),
 		ValidArgsFunction: a.completeOne(a.policyNames),
 	}
 	g := &guardrail{}
 	g.flags(cmd)
-	actions := cmd.Flags().StringSlice("action", nil, "what it judges: "+joinWords(hcp.PolicyActions()))
-	mode := cmd.Flags().String("mode", "", "one of "+joinWords(hcp.PolicyModes()))
-	message := cmd.Flags().String("message", "", "what the tenant is told")
+	actions := cmd.Flags().StringSlice("action", nil, "actions that the policy applies to: "+joinWords(hcp.PolicyActions()))
+	mode := cmd.Flags().String("mode", "", "policy mode: "+joinWords(hcp.PolicyModes()))
+	message := cmd.Flags().String("message", "", "message shown to the tenant when a request is denied")
 	flag := keyFlag(cmd)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		in := v1.UpdatePolicy{Actions: policyVerbs(*actions)}
@@ -181,7 +181,7 @@ func (a *app) policyUpdate() *cobra.Command {
 			in.Mode = &m
 		}
 		if in.Deny == nil && in.Message == nil && in.Mode == nil && len(in.Actions) == 0 {
-			return usage("nothing_to_change", "nothing to change: give --mode, --message, --action or what is denied")
+			return usage("nothing_to_change", "nothing to change: specify --mode, --message, --action, --deny or a rule flag")
 		}
 		o, err := a.ops()
 		if err != nil {
@@ -196,8 +196,8 @@ func (a *app) policyUpdate() *cobra.Command {
 
 func (a *app) policyReport() *cobra.Command {
 	return &cobra.Command{
-		Use: "report POLICY", Short: "What a policy forbade, or in dry run would have (operators)", Args: a.wantArgs(1, 1, "policy"),
-		Example:           examples(example{"by project", "policy report no-giants"}, example{"as JSON", "policy report no-giants -o json"}),
+		Use: "report POLICY", Short: "Show the requests that a policy denied, or would have denied (operators)", Args: a.wantArgs(1, 1, "policy"),
+		Example:           examples(example{"Show denials by project", "policy report no-giants"}, example{"Print the result as JSON", "policy report no-giants -o json"}),
 		ValidArgsFunction: a.completeOne(a.policyNames),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			o, err := a.ops()

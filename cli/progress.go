@@ -169,7 +169,7 @@ func faultText(f *hcp.Fault) string {
 func jobText(j hcp.JobView, now time.Time) string {
 	text := string(j.State)
 	if j.Phase == hcp.PhaseUndo && !j.State.Final() {
-		text += ", undoing"
+		text += ", rolling back"
 	}
 	if j.State == hcp.JobWaiting && j.NextAttemptAt != nil {
 		text += ", next attempt at " + j.NextAttemptAt.UTC().Format(time.TimeOnly)

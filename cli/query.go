@@ -17,18 +17,18 @@ const maxBody = 4 << 20
 
 func (a *app) queryCommand() *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "query PATH", Short: "Send any request to the API and print the answer as it came", Args: a.wantArgs(1, 1, "path"),
-		Long: "Send a request to the API, with your token and an idempotency key, and print the answer. {project} in the path stands for the chosen " +
-			"project. The requests behind the commands are shown by hcpctl explain vm create.",
-		Example: examples(example{"what no command shows", "query /v1/whoami"},
-			example{"all pages of a list, one thing a line", "query '/v1/projects/{project}/vms' --all -o jsonl"},
-			example{"a POST with a body from a file", "query -X POST '/v1/projects/{project}/vms' -d @vm.json"}),
+		Use: "query PATH", Short: "Send a raw API request and print the response", Args: a.wantArgs(1, 1, "path"),
+		Long: "Send a request to the API with your token and an idempotency key, and print the response. {project} in the path is replaced with the current " +
+			"project. To see the request that a command sends, run for example hcpctl explain vm create.",
+		Example: examples(example{"Send a GET request", "query /v1/whoami"},
+			example{"Fetch all pages of a list, one item per line", "query '/v1/projects/{project}/vms' --all -o jsonl"},
+			example{"Send a POST request with a body from a file", "query -X POST '/v1/projects/{project}/vms' -d @vm.json"}),
 		ValidArgsFunction: a.completeOne(pathWords),
 	}
 	method := cmd.Flags().StringP("method", "X", "", "HTTP method (default GET, or POST with --data)")
-	data := cmd.Flags().StringP("data", "d", "", "JSON body: the text itself, @FILE, or @- for standard input")
-	all := cmd.Flags().Bool("all", false, "follow next_page_token and print one list")
-	match := cmd.Flags().String("if-match", "", "entity tag that an update needs; * for any")
+	data := cmd.Flags().StringP("data", "d", "", "JSON request body: inline JSON, @FILE, or @- for standard input")
+	all := cmd.Flags().Bool("all", false, "follow next_page_token and print all pages as one list")
+	match := cmd.Flags().String("if-match", "", "ETag for the If-Match header, required for updates; * matches any")
 	flag := keyFlag(cmd)
 	yes := confirmFlag(cmd)
 	a.completeFlag(cmd, "method", func(context.Context, string) ([]string, error) {
@@ -47,7 +47,7 @@ func (a *app) queryCommand() *cobra.Command {
 			verb = "GET"
 		}
 		if *all && verb != "GET" {
-			return usage("invalid_flag", "--all reads the pages of a list: it goes with GET only")
+			return usage("invalid_flag", "--all fetches the pages of a list and works only with GET")
 		}
 		c, path, err := a.queryTarget(args[0])
 		if err != nil {
@@ -58,7 +58,7 @@ func (a *app) queryCommand() *cobra.Command {
 		}
 		opts := []client.CallOption{client.IfMatch(*match)}
 		if verb != "GET" {
-			if err := a.guard(*yes, "query -X "+verb, args, "path", "A request like any other: nothing else asks."); err != nil {
+			if err := a.guard(*yes, "query -X "+verb, args, "path", "The request is sent as is, with no further confirmation."); err != nil {
 				return err
 			}
 			opts = append(opts, client.WithKey(a.key(flag)))
@@ -83,14 +83,14 @@ func (a *app) queryBody(data string) (json.RawMessage, error) {
 	if name, isFile := strings.CutPrefix(data, "@"); isFile {
 		var err error
 		if b, err = a.readFile(a.expandHome(name)); err != nil {
-			return nil, usage("unreadable", "the body cannot be read: %v", err)
+			return nil, usage("unreadable", "cannot read the request body: %v", err)
 		}
 	}
 	switch {
 	case len(b) > maxBody:
-		return nil, usage("too_large", "the body is larger than %d bytes", maxBody)
+		return nil, usage("too_large", "the request body is larger than %d bytes", maxBody)
 	case !json.Valid(b):
-		return nil, usage("invalid_body", "the body is not JSON; a file is given as @FILE")
+		return nil, usage("invalid_body", "the request body is not valid JSON; to read a file, use @FILE")
 	}
 	return b, nil
 }
@@ -109,7 +109,7 @@ func (a *app) queryTarget(path string) (*client.Client, string, error) {
 		whole = strings.ReplaceAll(path, "{project}", url.PathEscape(t.project))
 	}
 	if !strings.HasPrefix(whole, "/") || strings.HasPrefix(whole, "//") || strings.ContainsFunc(whole, isControl) || strings.ContainsAny(whole, " {}") {
-		return nil, "", usage("invalid_argument", "the path begins with one / and is escaped, for example /v1/whoami, not %q", path)
+		return nil, "", usage("invalid_argument", "the path must start with a single / and be URL-encoded, for example /v1/whoami, not %q", path)
 	}
 	c, err := a.connect(t)
 	return c, whole, err
@@ -128,14 +128,14 @@ func (a *app) queryPages(ctx context.Context, c *client.Client, path string) err
 			Next  string            `json:"next_page_token"`
 		}
 		if json.Unmarshal(answer, &page) != nil || page.Items == nil {
-			return usage("no_list", "%s is no list: --all needs one", path)
+			return usage("no_list", "%s does not return a list, which --all requires", path)
 		}
 		if items = append(items, page.Items...); page.Next == "" {
 			break
 		}
 		u, err := url.Parse(path)
 		if err != nil {
-			return usage("invalid_argument", "the path is not one: %v", err)
+			return usage("invalid_argument", "invalid path: %v", err)
 		}
 		q := u.Query()
 		q.Set("page_token", page.Next)
@@ -168,13 +168,13 @@ func (a *app) printRaw(body []byte) error {
 	isJSON := json.Valid(body)
 	switch {
 	case !isJSON && !a.isForPeople():
-		return &failure{Code: "INTERNAL_ERROR", Reason: reasonBadAnswer, Message: "the answer is not JSON", Try: a.commandLine("query", "/v1/version")}
+		return &failure{Code: "INTERNAL_ERROR", Reason: reasonBadAnswer, Message: "the response is not JSON", Try: a.commandLine("query", "/v1/version")}
 	case !isJSON:
 		return a.write(a.onScreen(body))
 	case a.isDocument() || a.isForPeople():
 		return a.printDocument(json.RawMessage(bytes.TrimSpace(body))) // the fields in the server's order
 	case a.global.output != formatJSONLines && a.global.output != formatColumns:
-		return usage("invalid_flag", "-o %s needs a command that knows what the answer is; query has json, jsonl, yaml, jsonpath, go-template and custom-columns", a.global.output)
+		return usage("invalid_flag", "query does not support -o %s; use json, jsonl, yaml, jsonpath, go-template or custom-columns", a.global.output)
 	}
 	var page struct{ Items []json.RawMessage }
 	if json.Unmarshal(body, &page) != nil || page.Items == nil {

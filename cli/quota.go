@@ -14,7 +14,7 @@ import (
 )
 
 func (a *app) quotaCommands() *cobra.Command {
-	return a.group("quota", "How much may be used, and is", a.quotaGet(), a.quotaSet(), a.quotaVerify())
+	return a.group("quota", "Manage quotas", a.quotaGet(), a.quotaSet(), a.quotaVerify())
 }
 
 // quotaRow is one line of one counter.
@@ -59,10 +59,10 @@ var quotaScopes = []hcp.QuotaScope{hcp.QuotaOrg, hcp.QuotaProject, hcp.QuotaUser
 
 func (a *app) quotaGet() *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "get [SCOPE SUBJECT]", Aliases: []string{"show", "list"}, Short: "Show limits and use", Args: a.wantArgs(0, 2, "scope and the subject"),
-		Long: "Show the limits and the use of the project: of its organisation, of itself, and of the caller in it. Operators name a scope " +
-			"(org, project or user) and a subject (a user as project/subject).",
-		Example:           examples(example{"of the project", "quota get"}, example{"of an organisation (operators)", "quota get org acme -o json"}),
+		Use: "get [SCOPE SUBJECT]", Aliases: []string{"show", "list"}, Short: "Show quota limits and usage", Args: a.wantArgs(0, 2, "scope and the subject"),
+		Long: "Show quota limits and usage for the current project, its organization, and your user in the project. Operators specify a scope " +
+			"(org, project or user) and a subject; a user is written as project/subject.",
+		Example:           examples(example{"Show the quotas of the current project", "quota get"}, example{"Show the quota of an organization (operators)", "quota get org acme -o json"}),
 		ValidArgsFunction: a.completeQuota,
 	}
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
@@ -98,24 +98,24 @@ func quotaSubject(args []string) (hcp.QuotaScope, string, error) {
 	scope := hcp.QuotaScope(args[0])
 	switch {
 	case !slices.Contains(quotaScopes, scope):
-		return "", "", usage("invalid_argument", "there is no quota scope %q; the scopes are %s", args[0], joinWords(quotaScopes))
+		return "", "", usage("invalid_argument", "unknown quota scope %q; valid scopes are %s", args[0], joinWords(quotaScopes))
 	case len(args) < 2:
-		return "", "", usage("missing_argument", "the subject is missing: the %s by name or id", scope)
+		return "", "", usage("missing_argument", "missing subject: specify the %s by name or ID", scope)
 	}
 	return scope, args[1], nil
 }
 
 func (a *app) quotaSet() *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "set SCOPE SUBJECT", Short: "Set limits (operators)", Args: a.wantArgs(2, 2, "scope and the subject"),
-		Long: "Set the limits that are given; the others stay. A limit is a whole number, 0 is none at all, unlimited is a word.",
-		Example: examples(example{"of a project", "quota set project demo --vms 20 --vcpus 40 --memory-mib 81920"},
-			example{"no limit for an organisation", "quota set org acme --vms unlimited"}),
+		Use: "set SCOPE SUBJECT", Short: "Set quota limits (operators)", Args: a.wantArgs(2, 2, "scope and the subject"),
+		Long: "Set the given quota limits and leave the others unchanged. A limit is a non-negative integer or the word unlimited. A limit of 0 allows no usage.",
+		Example: examples(example{"Set the limits of a project", "quota set project demo --vms 20 --vcpus 40 --memory-mib 81920"},
+			example{"Remove an organization's VM limit", "quota set org acme --vms unlimited"}),
 		ValidArgsFunction: a.completeQuota,
 	}
 	flags := map[hcp.Resource]*string{}
 	for _, r := range hcp.QuotaResources() {
-		flags[r] = cmd.Flags().String(strings.ReplaceAll(string(r), "_", "-"), "", "limit of "+string(r)+", a number or unlimited")
+		flags[r] = cmd.Flags().String(strings.ReplaceAll(string(r), "_", "-"), "", "limit for "+string(r)+": a number or unlimited")
 	}
 	flag := keyFlag(cmd)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
@@ -133,7 +133,7 @@ func (a *app) quotaSet() *cobra.Command {
 			}
 		}
 		if len(in.Limits) == 0 {
-			return usage("missing_flag", "no limit is given, for example --vms 20")
+			return usage("missing_flag", "specify at least one limit, for example --vms 20")
 		}
 		o, err := a.ops()
 		if err != nil {
@@ -155,7 +155,7 @@ func parseLimit(s string) (hcp.Limit, error) {
 	}
 	n, err := strconv.ParseInt(s, 10, 64)
 	if err != nil || n < 0 {
-		return hcp.Limit{}, usage("invalid_flag", "a limit is a whole number from 0 up, or unlimited, not %q", s)
+		return hcp.Limit{}, usage("invalid_flag", "a limit must be a non-negative integer or unlimited, not %q", s)
 	}
 	return hcp.LimitOf(n), nil
 }
@@ -174,9 +174,9 @@ func (a *app) completeQuota(cmd *cobra.Command, args []string, prefix string) ([
 
 func (a *app) quotaVerify() *cobra.Command {
 	return &cobra.Command{
-		Use: "verify", Short: "Compare the counters with what live VMs add up to; exits 1 when they differ", Args: a.wantArgs(0, 0, ""),
-		Long:    "Compare the project's counters with what its live VMs add up to; exits 1 when they differ.\n\nIt takes a token of the project, not an operator's.",
-		Example: examples(example{"of the project", "quota verify"}, example{"as JSON", "quota verify -o json"}),
+		Use: "verify", Short: "Check quota usage counters against existing VMs", Args: a.wantArgs(0, 0, ""),
+		Long:    "Compare the project's quota usage counters with the totals of its existing VMs. Exits with code 1 if they differ.\n\nRequires a project token, not an operator token.",
+		Example: examples(example{"Check the current project", "quota verify"}, example{"Print the result as JSON", "quota verify -o json"}),
 		RunE:    func(cmd *cobra.Command, _ []string) error { return a.verifyQuota(cmd.Context()) },
 	}
 }
@@ -203,7 +203,7 @@ func (a *app) verifyQuota(ctx context.Context) error {
 	}
 	if q.Drift != 0 {
 		f := &failure{Code: hcp.CodeVerificationFailed, Reason: "quota_drift", Exit: hcp.ExitFailed, Details: map[string]any{"drift": q.Drift, "differences": q.Differences},
-			Message: "the quota counters differ from the live VMs in " + strconv.Itoa(q.Drift) + " places", Try: a.commandLine("quota", "get")}
+			Message: "the quota usage counters do not match the existing VMs in " + strconv.Itoa(q.Drift) + " places", Try: a.commandLine("quota", "get")}
 		if a.isForPeople() {
 			if err := showMany(a, driftListing, q.Differences); err != nil {
 				return err

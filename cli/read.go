@@ -36,7 +36,7 @@ func openFile(name string) (*os.File, error) {
 		return nil, err
 	}
 	if kind := info.Mode().Type(); kind&^(fs.ModeDir|fs.ModeNamedPipe) != 0 && name != os.DevNull {
-		return nil, fmt.Errorf("%s is neither a file nor a pipe", name)
+		return nil, fmt.Errorf("%s is not a regular file or a pipe", name)
 	}
 	return os.Open(name)
 }
@@ -60,7 +60,7 @@ func readLimited(r io.Reader, limit int64, what string) ([]byte, error) {
 	if _, isLarge := errors.AsType[tooLarge](err); isLarge {
 		return nil, usage("too_large", "the %s is larger than %d bytes", what, limit)
 	} else if err != nil && !isCancelled(err) {
-		return nil, usage("unreadable", "the %s cannot be read: %v", what, err)
+		return nil, usage("unreadable", "cannot read the %s: %v", what, err)
 	}
 	return b, err
 }

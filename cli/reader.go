@@ -155,7 +155,7 @@ func (r reads[T]) one(ctx context.Context, name string) (found T, err error) {
 	case 1:
 		return found, nil
 	}
-	return found, usage("ambiguous", "there are %d %s called %s: give the id of one, see %s list -o wide", count, r.l.noun, name, r.noun)
+	return found, usage("ambiguous", "there are %d %s named %s; use an ID from %s list -o wide", count, r.l.noun, name, r.noun)
 }
 
 // words offers the names of the list for completion.

@@ -62,11 +62,11 @@ func (a *app) connect(t target) (*client.Client, error) {
 func (a *app) trustOf(caFile string) (*tls.Config, error) {
 	pem, err := readWhole(a.expandHome(caFile))
 	if err != nil {
-		return nil, usage("ca_file_unreadable", "the file of certificate authorities cannot be read: %v", err)
+		return nil, usage("ca_file_unreadable", "cannot read the CA file: %v", err)
 	}
 	pool := x509.NewCertPool()
 	if !pool.AppendCertsFromPEM(pem) {
-		return nil, usage("ca_file_invalid", "there is no certificate in PEM in %s", caFile)
+		return nil, usage("ca_file_invalid", "no PEM certificate found in %s", caFile)
 	}
 	return &tls.Config{RootCAs: pool, MinVersion: tls.VersionTLS12}, nil
 }
@@ -80,7 +80,7 @@ func (a *app) refuseChange(t target, method, path string) error {
 }
 
 func readOnly(a *app, context string) *failure {
-	return &failure{Code: hcp.CodeForbidden, Reason: "read_only_context", Message: "the context " + context + " is for reading only; nothing was done",
+	return &failure{Code: hcp.CodeForbidden, Reason: "read_only_context", Message: "context " + context + " is read-only; nothing was done",
 		Hint: "use another context, or allow changes with: hcpctl context add " + shellQuote(context) + " --read-only=false", Try: "hcpctl context list"}
 }
 
@@ -147,7 +147,7 @@ func (t *tracingTransport) RoundTrip(r *http.Request) (*http.Response, error) {
 	resp, err := t.next.RoundTrip(r)
 	took := t.a.clock.Now().Sub(began).Round(time.Millisecond)
 	if err != nil {
-		t.a.note("%s %s: no answer after %s: %v", r.Method, r.URL.RequestURI(), took, err)
+		t.a.note("%s %s: no response after %s: %v", r.Method, r.URL.RequestURI(), took, err)
 		return resp, err
 	}
 	t.a.note("%s %s: %d in %s, trace %s", r.Method, r.URL.RequestURI(), resp.StatusCode, took, orDash(resp.Header.Get("Trace-Id")))
@@ -186,7 +186,7 @@ func isCancelled(err error) bool {
 // seconds checks a flag that the API takes in whole seconds.
 func seconds(flag string, d time.Duration) (int, error) {
 	if d <= 0 || d%time.Second != 0 {
-		return 0, usage("invalid_flag", "--%s is a whole number of seconds above 0, for example 90s", flag)
+		return 0, usage("invalid_flag", "--%s must be a positive whole number of seconds, for example 90s", flag)
 	}
 	return int(d / time.Second), nil
 }

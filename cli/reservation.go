@@ -25,10 +25,10 @@ var reservationListing = listing[v1.Reservation]{
 
 func (a *app) reservationCommands() *cobra.Command {
 	reservation := a.reservations()
-	return a.group("reservation", "Room and quota held for virtual machines that are to come",
-		a.listCommand("List reservations, and what is left of them", reservation, nil, example{"all", "reservation list"}, example{"as JSON", "reservation list -o json"}),
-		a.getCommand("reservation", "Show reservations", reservation, nil, example{"by id", "reservation get rsv_0193a5b2c4d87e0f9a1b2c3d4e5f6071"},
-			example{"what is left, for a script", "reservation get rsv_0193a5b2c4d87e0f9a1b2c3d4e5f6071 --jq .left"}),
+	return a.group("reservation", "Manage capacity reservations",
+		a.listCommand("List reservations and their remaining capacity", reservation, nil, example{"List all reservations", "reservation list"}, example{"Print the result as JSON", "reservation list -o json"}),
+		a.getCommand("reservation", "Show reservations", reservation, nil, example{"Look up by ID", "reservation get rsv_0193a5b2c4d87e0f9a1b2c3d4e5f6071"},
+			example{"Print the number of VMs remaining", "reservation get rsv_0193a5b2c4d87e0f9a1b2c3d4e5f6071 --jq .left"}),
 		a.reservationCreate(), a.reservationDelete())
 }
 
@@ -38,26 +38,26 @@ func (a *app) reservations() reads[v1.Reservation] {
 
 func (a *app) reservationCreate() *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "create", Short: "Hold room and quota for virtual machines that are to come", Args: a.wantArgs(0, 0, ""),
-		Long: "Hold room and quota for virtual machines of one flavor. Creates of the project with that flavor in that zone take from it; " +
-			"what is left when it expires is given back.",
-		Example: examples(example{"for the release tonight", "reservation create --zone local --flavor small --count 20 --expires 12h"},
-			example{"where an image can run", "reservation create --zone local --flavor small --count 5 --expires 2h --image debian"}),
+		Use: "create", Short: "Reserve capacity and quota for future VMs", Args: a.wantArgs(0, 0, ""),
+		Long: "Reserve capacity and quota for VMs of one flavor. New VMs in the project with that flavor and zone use the reservation. " +
+			"Unused capacity is released when the reservation expires.",
+		Example: examples(example{"Reserve capacity for 20 VMs for 12 hours", "reservation create --zone local --flavor small --count 20 --expires 12h"},
+			example{"Reserve capacity on clusters that can run an image", "reservation create --zone local --flavor small --count 5 --expires 2h --image debian"}),
 		ValidArgsFunction: cobra.NoFileCompletions,
 	}
 	in := v1.CreateReservation{}
-	cmd.Flags().StringVar(&in.Zone, "zone", "", "zone (needed)")
-	cmd.Flags().StringVar(&in.Flavor, "flavor", "", "flavor (needed)")
-	cmd.Flags().IntVar(&in.Count, "count", 1, "for how many, up to 1000")
-	cmd.Flags().StringVar(&in.Image, "image", "", "hold room only where this image can run")
-	expires := cmd.Flags().String("expires", "", "when it ends: a duration from now, or a time (needed)")
+	cmd.Flags().StringVar(&in.Zone, "zone", "", "zone name (required)")
+	cmd.Flags().StringVar(&in.Flavor, "flavor", "", "flavor name (required)")
+	cmd.Flags().IntVar(&in.Count, "count", 1, "number of VMs, up to 1000")
+	cmd.Flags().StringVar(&in.Image, "image", "", "reserve capacity only where this image can run")
+	expires := cmd.Flags().String("expires", "", "expiry, as a duration from now or a timestamp (required)")
 	a.completeFlag(cmd, "zone", a.zoneNames)
 	a.completeFlag(cmd, "flavor", a.flavorNames)
 	a.completeFlag(cmd, "image", a.imageNames)
 	flag := keyFlag(cmd)
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		if in.Zone == "" || in.Flavor == "" || *expires == "" {
-			return usage("missing_flag", "hcpctl reservation create needs --zone, --flavor and --expires")
+			return usage("missing_flag", "hcpctl reservation create requires --zone, --flavor and --expires")
 		}
 		var err error
 		if in.ExpiresAt, err = a.expiryText(*expires); err != nil {
@@ -76,9 +76,9 @@ func (a *app) reservationCreate() *cobra.Command {
 
 func (a *app) reservationDelete() *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "delete ID...", Aliases: []string{"rm"}, Short: "Give back what is left of reservations", Args: a.wantArgs(1, -1, "reservation"),
-		Example: examples(example{"ask first", "reservation delete rsv_0193a5b2c4d87e0f9a1b2c3d4e5f6071"},
-			example{"in a script", "reservation delete rsv_0193a5b2c4d87e0f9a1b2c3d4e5f6071 --yes"}),
+		Use: "delete ID...", Aliases: []string{"rm"}, Short: "Delete reservations and release their unused capacity", Args: a.wantArgs(1, -1, "reservation"),
+		Example: examples(example{"Delete after a confirmation prompt", "reservation delete rsv_0193a5b2c4d87e0f9a1b2c3d4e5f6071"},
+			example{"Skip the confirmation prompt", "reservation delete rsv_0193a5b2c4d87e0f9a1b2c3d4e5f6071 --yes"}),
 		ValidArgsFunction: a.completeMany(a.reservations().words),
 	}
 	flag, yes := keyFlag(cmd), confirmFlag(cmd)
@@ -87,7 +87,7 @@ func (a *app) reservationDelete() *cobra.Command {
 		if err != nil {
 			return err
 		}
-		if err := a.confirm(*yes, "reservation delete", args, "reservation", "Others may take the room."); err != nil {
+		if err := a.confirm(*yes, "reservation delete", args, "reservation", "The unused capacity becomes available to others."); err != nil {
 			return err
 		}
 		key := a.key(flag)

@@ -29,25 +29,25 @@ func (a *app) bindingCommands() *cobra.Command {
 	binding := reads[hcp.RoleBinding]{a, "role-binding", bindingListing, ofOps(a, func(o *client.Ops, ctx context.Context) (v1.Page[hcp.RoleBinding], error) {
 		return o.ListBindings(ctx, *subject)
 	}), nil}
-	list := a.listCommand("List role bindings", binding, nil, example{"who may what", "role-binding list"}, example{"of one subject", "role-binding list --subject demo-user"})
-	list.Flags().StringVar(subject, "subject", "", "only of this subject")
-	return a.group("role-binding", "Who may do what, and where (operators)", list,
-		a.getCommand("role-binding", "Show role bindings", binding, nil, example{"by id", "role-binding get rb_1"}, example{"as JSON", "role-binding get rb_1 -o json"}),
+	list := a.listCommand("List role bindings", binding, nil, example{"List all role bindings", "role-binding list"}, example{"List the bindings of one subject", "role-binding list --subject demo-user"})
+	list.Flags().StringVar(subject, "subject", "", "filter by subject")
+	return a.group("role-binding", "Manage role bindings (operators)", list,
+		a.getCommand("role-binding", "Show role bindings", binding, nil, example{"Look up by ID", "role-binding get rb_1"}, example{"Print the result as JSON", "role-binding get rb_1 -o json"}),
 		a.bindingCreate(),
-		a.deleteCommand("role-binding", "Take roles away", "The subject loses the role within two seconds.", binding.words,
+		a.deleteCommand("role-binding", "Delete role bindings", "The subject loses the role within two seconds.", binding.words,
 			func(ctx context.Context, o *client.Ops, id string, key client.CallOption) error {
 				return o.DeleteBinding(ctx, id, key)
 			},
-			example{"ask first", "role-binding delete rb_1"}, example{"in a script", "role-binding delete rb_1 --yes"}))
+			example{"Delete after a confirmation prompt", "role-binding delete rb_1"}, example{"Skip the confirmation prompt", "role-binding delete rb_1 --yes"}))
 }
 
 func (a *app) bindingCreate() *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "create SUBJECT ROLE", Short: "Give a subject a role in a project, an organisation, or as an operator", Args: a.wantArgs(2, 2, "subject and the role"),
-		Example: examples(example{"in one project", "role-binding create alice project-operator --in-project demo"},
-			example{"in every project of an organisation", "role-binding create alice project-viewer --in-org acme"},
-			example{"to a group of the identity provider, for a day", "role-binding create group:corp:staff project-viewer --in-project demo --hours 24"},
-			example{"as an operator", "role-binding create bob cloud-operator"}),
+		Use: "create SUBJECT ROLE", Short: "Grant a project, organization or operator role to a subject", Args: a.wantArgs(2, 2, "subject and the role"),
+		Example: examples(example{"Grant a role in one project", "role-binding create alice project-operator --in-project demo"},
+			example{"Grant a role in every project of an organization", "role-binding create alice project-viewer --in-org acme"},
+			example{"Grant a role to an identity provider group for one day", "role-binding create group:corp:staff project-viewer --in-project demo --hours 24"},
+			example{"Grant an operator role", "role-binding create bob cloud-operator"}),
 		ValidArgsFunction: func(cmd *cobra.Command, args []string, prefix string) ([]string, cobra.ShellCompDirective) {
 			if len(args) != 1 {
 				return nil, cobra.ShellCompDirectiveNoFileComp
@@ -57,16 +57,16 @@ func (a *app) bindingCreate() *cobra.Command {
 	}
 	var in v1.CreateBinding
 	// --project is where a tenant's command goes; the target of a binding has a name of its own.
-	cmd.Flags().StringVar(&in.Project, "in-project", "", "project, by name, id or LRN")
-	cmd.Flags().StringVar(&in.Org, "in-org", "", "organisation, by name, id or LRN")
-	cmd.Flags().IntVar(&in.Hours, "hours", 0, "how long it holds (default: until it is deleted)")
+	cmd.Flags().StringVar(&in.Project, "in-project", "", "project to grant the role in, by name, ID or LRN")
+	cmd.Flags().StringVar(&in.Org, "in-org", "", "organization to grant the role in, by name, ID or LRN")
+	cmd.Flags().IntVar(&in.Hours, "hours", 0, "hours until the binding expires (default: never)")
 	a.completeFlag(cmd, "in-project", a.projectNames)
 	a.completeFlag(cmd, "in-org", a.orgNames)
 	flag := keyFlag(cmd)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		in.Subject, in.Role = args[0], args[1]
 		if in.Project != "" && in.Org != "" {
-			return usage("invalid_flag", "--in-project and --in-org exclude each other")
+			return usage("invalid_flag", "--in-project and --in-org are mutually exclusive")
 		}
 		a.warnIfProjectIsNoScope(in.Project, in.Org)
 		o, err := a.ops()
@@ -96,26 +96,26 @@ func (a *app) roleNames(ctx context.Context, _ string) ([]string, error) {
 
 func (a *app) roleCommands() *cobra.Command {
 	role := reads[v1.Role]{a, "role", roleListing, ofOps(a, (*client.Ops).ListRoles), nil}
-	list := a.listCommand("List the roles", role, nil, example{"all", "role list"}, example{"with every action", "role list -o yaml"})
-	return a.group("role", "Sets of actions (operators)", list,
-		a.getCommand("role", "Show roles", role, nil, example{"by name", "role get project-owner"}, example{"what it allows", "role get project-owner --jq '.actions[]'"}),
+	list := a.listCommand("List roles", role, nil, example{"List all roles", "role list"}, example{"Include every action", "role list -o yaml"})
+	return a.group("role", "Manage roles (operators)", list,
+		a.getCommand("role", "Show roles", role, nil, example{"Look up by name", "role get project-owner"}, example{"List the actions that a role allows", "role get project-owner --jq '.actions[]'"}),
 		a.roleSet(),
-		a.deleteCommand("role", "Delete roles that are not bound", "", a.roleNames,
+		a.deleteCommand("role", "Delete roles that have no bindings", "", a.roleNames,
 			func(ctx context.Context, o *client.Ops, name string, key client.CallOption) error {
 				return o.DeleteRole(ctx, name, key)
 			},
-			example{"ask first", "role delete starter"}, example{"in a script", "role delete starter --yes"}))
+			example{"Delete after a confirmation prompt", "role delete starter"}, example{"Skip the confirmation prompt", "role delete starter --yes"}))
 }
 
 func (a *app) roleSet() *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "set ROLE ACTION...", Short: "Make a role of actions, or replace them", Args: a.wantArgs(2, -1, "role and at least one action"),
-		Long: "Make a role of actions, or replace them. Who has the role has the new actions within seconds. The built-in roles do not change.",
-		Example: examples(example{"to start and to look", "role set starter vm.list vm.get vm.start"},
-			example{"for operators", "role set librarian --scope ops ops.image.read ops.image.write"}),
+		Use: "set ROLE ACTION...", Short: "Create a role or replace its actions", Args: a.wantArgs(2, -1, "role and at least one action"),
+		Long: "Create a role or replace its actions. The change applies to everyone who has the role within seconds. Built-in roles cannot be changed.",
+		Example: examples(example{"Create a role that can view and start VMs", "role set starter vm.list vm.get vm.start"},
+			example{"Create an operator role", "role set librarian --scope ops ops.image.read ops.image.write"}),
 		ValidArgsFunction: cobra.NoFileCompletions,
 	}
-	scope := cmd.Flags().String("scope", string(hcp.ScopeTenant), "tenant or ops")
+	scope := cmd.Flags().String("scope", string(hcp.ScopeTenant), "scope: tenant or ops")
 	flag := keyFlag(cmd)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		o, err := a.ops()

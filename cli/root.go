@@ -8,22 +8,22 @@ import (
 	"github.com/spf13/pflag"
 )
 
-const rootLong = `hcpctl works with HCP, the compute control plane of LotusCloud.
+const rootLong = `hcpctl is the command-line client for HCP, the LotusCloud compute control plane.
 
-A command is a noun and a verb: hcpctl vm create. Names, ids and LRNs are
-accepted everywhere. The result goes to stdout, everything else to stderr.
+Commands have the form NOUN VERB, for example hcpctl vm create. Resources can be
+given by name, ID or LRN. Results go to stdout and all other output to stderr.
 
-Where to: --server, --project and --token-file, or HCP_SERVER, HCP_PROJECT and
-HCP_TOKEN, or a context of the configuration file (hcpctl context add); a flag
-goes before the environment, the environment before the context.`
+Set the server, project and token with --server, --project and --token-file, with
+HCP_SERVER, HCP_PROJECT and HCP_TOKEN, or with a context (hcpctl context add).
+Flags override environment variables, which override the context.`
 
 // root is the whole command tree.
 func (a *app) root() *cobra.Command {
 	root := &cobra.Command{
-		Use: "hcpctl", Short: "Virtual machines on any hypervisor", Long: rootLong,
+		Use: "hcpctl", Short: "Manage VMs on any hypervisor", Long: rootLong,
 		Example: examples(
-			example{"a machine, and wait until it runs", "vm create web-1 --image tiny --flavor small --ssh-key ~/.ssh/id_ed25519.pub"},
-			example{"what is there", "vm list -o wide"}),
+			example{"Create a VM and wait until it is running", "vm create web-1 --image tiny --flavor small --ssh-key ~/.ssh/id_ed25519.pub"},
+			example{"List VMs", "vm list -o wide"}),
 		SilenceUsage: true, SilenceErrors: true, Version: Version(),
 		PersistentPreRunE: func(cmd *cobra.Command, _ []string) error { return a.prepare(cmd) },
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -40,8 +40,8 @@ func (a *app) root() *cobra.Command {
 	root.SetVersionTemplate("{{.Version}}\n")
 	a.addGlobalFlags(root.PersistentFlags())
 	a.completeGlobalFlags(root)
-	root.AddGroup(&cobra.Group{ID: "work", Title: "Machines:"}, &cobra.Group{ID: "offer", Title: "What is on offer, and who may:"},
-		&cobra.Group{ID: "watch", Title: "What happened:"}, &cobra.Group{ID: "client", Title: "hcpctl itself:"})
+	root.AddGroup(&cobra.Group{ID: "work", Title: "Compute:"}, &cobra.Group{ID: "offer", Title: "Infrastructure and access:"},
+		&cobra.Group{ID: "watch", Title: "Monitoring and operations:"}, &cobra.Group{ID: "client", Title: "Client and tools:"})
 	add := func(group string, cmds ...*cobra.Command) {
 		for _, c := range cmds {
 			c.GroupID = group
@@ -69,8 +69,8 @@ func (a *app) root() *cobra.Command {
 // helpCommand is cobra's, but a topic that does not exist is an error.
 func (a *app) helpCommand(root *cobra.Command) *cobra.Command {
 	return &cobra.Command{
-		Use: "help [COMMAND]", Short: "Help about a command or a topic", Hidden: true,
-		Example: examples(example{"of one command", "help vm create"}, example{"the exit codes", "help exit-codes"}),
+		Use: "help [COMMAND]", Short: "Show help for a command or topic", Hidden: true,
+		Example: examples(example{"Show help for a command", "help vm create"}, example{"List the exit codes", "help exit-codes"}),
 		ValidArgsFunction: func(_ *cobra.Command, args []string, _ string) ([]string, cobra.ShellCompDirective) {
 			at, _, err := root.Find(args)
 			if err != nil {
@@ -174,12 +174,12 @@ Flags:
 {{- end}}
 {{- if .HasAvailableInheritedFlags}}
 
-Flags of every command:
+Global flags:
 {{.InheritedFlags.FlagUsages | trimTrailingWhitespaces}}
 {{- end}}
 {{- if .HasHelpSubCommands}}
 
-Topics:
+Help topics:
 {{- range .Commands}}{{if .IsAdditionalHelpTopicCommand}}
   {{rpad .CommandPath .CommandPathPadding}} {{.Short}}
 {{- end}}{{end}}

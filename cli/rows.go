@@ -43,13 +43,13 @@ func headings[T any](l listing[T]) (names []string) {
 
 func chooseColumns[T any](a *app, l listing[T]) (listing[T], error) {
 	if !a.isForPeople() && a.global.output != formatCSV {
-		return l, usage("invalid_flag", "--columns chooses those of a table: it goes with -o table, wide or csv, not with -o %s", a.global.output)
+		return l, usage("invalid_flag", "--columns works only with -o table, wide or csv, not with -o %s", a.global.output)
 	}
 	var chosen []column[T]
 	for _, name := range a.global.columns {
 		i := findColumn(l, name)
 		if i < 0 {
-			return l, usage("unknown_column", "there is no column %q; the columns are %s", name, strings.Join(headings(l), ", "))
+			return l, usage("unknown_column", "unknown column %q; valid columns are %s", name, strings.Join(headings(l), ", "))
 		}
 		c := l.columns[i]
 		c.isWide, c.spare = false, false
@@ -93,7 +93,7 @@ func sortItems[T any](a *app, l listing[T], items []T) ([]T, error) {
 		}
 	}
 	if !isFound {
-		return nil, usage("unknown_column", "there is nothing to sort by called %q: it is a field as -o json shows it, or one of %s", name, strings.Join(headings(l), ", "))
+		return nil, usage("unknown_column", "unknown sort key %q; use a field from -o json or one of %s", name, strings.Join(headings(l), ", "))
 	}
 	slices.SortStableFunc(rows, func(x, y keyed) int {
 		switch {

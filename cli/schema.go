@@ -12,15 +12,15 @@ import (
 )
 
 func notThere(args []string) error {
-	return hcp.Errorf(hcp.CodeNotFound, "not_found", "there is no %s", strings.Join(args, ", "))
+	return hcp.Errorf(hcp.CodeNotFound, "not_found", "%s not found", strings.Join(args, ", "))
 }
 
 func (a *app) schemaCommand() *cobra.Command {
 	return &cobra.Command{
-		Use: "schema [KIND[.FIELD]]", Short: "Show what the files of apply may say; asks no server", Args: a.wantArgs(0, 1, "kind"),
-		Long: "Show what the files of apply may say: of one kind, or of one field of it. Without a kind, or with -o json, it is a JSON Schema for editors.\n\n" +
+		Use: "schema [KIND[.FIELD]]", Short: "Show the manifest schema (works offline)", Args: a.wantArgs(0, 1, "kind"),
+		Long: "Show the manifest schema for a kind or for one of its fields. With no kind, or with -o json, print a JSON Schema for use in editors.\n\n" +
 			"Kinds: " + kindsText() + ".",
-		Example: examples(example{"the fields of a VM", "schema vm.spec"}, example{"for an editor", "schema > hcp.schema.json"}),
+		Example: examples(example{"List the fields of a VM manifest", "schema vm.spec"}, example{"Save the JSON Schema for an editor", "schema > hcp.schema.json"}),
 		ValidArgsFunction: func(*cobra.Command, []string, string) ([]string, cobra.ShellCompDirective) {
 			return wordsBelow(manifest.Kinds()), cobra.ShellCompDirectiveNoFileComp
 		},
@@ -73,7 +73,7 @@ func schemaText(path string, s *manifest.Schema) string {
 		field := s.Properties[name]
 		needed := ""
 		if slices.Contains(s.Required, name) {
-			needed = ", needed"
+			needed = ", required"
 		}
 		b.WriteString("\n  " + name + "  " + schemaType(field) + needed + "\n")
 		if field.Description != "" {

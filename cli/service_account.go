@@ -37,28 +37,28 @@ func (a *app) accountNames(ctx context.Context, _ string) ([]string, error) {
 
 func (a *app) accountCommands() *cobra.Command {
 	account := reads[v1.ServiceAccount]{a, "service-account", accountListing, ofOps(a, (*client.Ops).ListServiceAccounts), nil}
-	list := a.listCommand("List service accounts", account, nil, example{"all", "service-account list"}, example{"with the ids of their keys", "service-account list -o yaml"})
-	return a.group("service-account", "Programs that call, and their keys (operators)", list,
-		a.getCommand("service-account", "Show service accounts", account, nil, example{"by name", "service-account get nightly"},
-			example{"the ids of its keys", "service-account get nightly --jq '.keys[].id'"}),
+	list := a.listCommand("List service accounts", account, nil, example{"List all service accounts", "service-account list"}, example{"Include the IDs of their access keys", "service-account list -o yaml"})
+	return a.group("service-account", "Manage service accounts and access keys (operators)", list,
+		a.getCommand("service-account", "Show service accounts", account, nil, example{"Look up by name", "service-account get nightly"},
+			example{"List the IDs of its access keys", "service-account get nightly --jq '.keys[].id'"}),
 		a.accountCreate(),
-		a.deleteCommand("service-account", "Delete service accounts, their keys and role bindings", "Programs that use it are shut out within seconds.", a.accountNames,
+		a.deleteCommand("service-account", "Delete service accounts with their keys and role bindings", "Clients that use it lose access within seconds.", a.accountNames,
 			func(ctx context.Context, o *client.Ops, name string, key client.CallOption) error {
 				return o.DeleteServiceAccount(ctx, name, key)
 			},
-			example{"ask first", "service-account delete nightly"}, example{"in a script", "service-account delete nightly --yes"}),
+			example{"Delete after a confirmation prompt", "service-account delete nightly"}, example{"Skip the confirmation prompt", "service-account delete nightly --yes"}),
 		a.keyCreate(), a.keyDelete())
 }
 
 func (a *app) accountCreate() *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "create NAME", Short: "Make a subject for a program", Args: a.wantArgs(1, 1, "name of the service account"),
-		Long: "Make a subject for a program. It may nothing until it has a role: its subject is sa:NAME.",
-		Example: examples(example{"for a tenant's program", "service-account create nightly"},
-			example{"for one of operators", "service-account create backup --scope ops"}),
+		Use: "create NAME", Short: "Create a service account", Args: a.wantArgs(1, 1, "service account name"),
+		Long: "Create a service account. It has no permissions until you grant a role to its subject, sa:NAME.",
+		Example: examples(example{"Create a tenant service account", "service-account create nightly"},
+			example{"Create an operator service account", "service-account create backup --scope ops"}),
 		ValidArgsFunction: cobra.NoFileCompletions,
 	}
-	scope := cmd.Flags().String("scope", string(hcp.ScopeTenant), "tenant or ops")
+	scope := cmd.Flags().String("scope", string(hcp.ScopeTenant), "scope: tenant or ops")
 	flag := keyFlag(cmd)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		o, err := a.ops()
@@ -74,14 +74,14 @@ func (a *app) accountCreate() *cobra.Command {
 
 func (a *app) keyCreate() *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "create-key ACCOUNT", Short: "Make an access key; it is shown this once", Args: a.wantArgs(1, 1, "service account"),
-		Long: "Make an access key. It is shown this once: HCP keeps only a hash. A program exchanges it for a short token: POST /v1/token, " +
+		Use: "create-key ACCOUNT", Short: "Create an access key (shown only once)", Args: a.wantArgs(1, 1, "service account"),
+		Long: "Create an access key. The key is shown only once, because HCP stores only its hash. Clients exchange it for a short-lived token with POST /v1/token " +
 			"or hcpctl login --access-key-stdin.",
-		Example: examples(example{"good for 90 days", "service-account create-key nightly --days 90"},
-			example{"into a file", "service-account create-key nightly -o json > key.json"}),
+		Example: examples(example{"Create a key that is valid for 90 days", "service-account create-key nightly --days 90"},
+			example{"Save the key to a file", "service-account create-key nightly -o json > key.json"}),
 		ValidArgsFunction: a.completeOne(a.accountNames),
 	}
-	days := cmd.Flags().Int("days", 0, "how long it is good (default: until it is deleted)")
+	days := cmd.Flags().Int("days", 0, "days until the key expires (default: never)")
 	flag := keyFlag(cmd)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		o, err := a.ops()
@@ -91,7 +91,7 @@ func (a *app) keyCreate() *cobra.Command {
 		key := a.key(flag)
 		k, err := o.CreateKey(cmd.Context(), args[0], v1.CreateKey{Days: *days}, client.WithKey(key))
 		if err == nil && k.AccessKey == "" {
-			a.warn("the server had answered this call before, and shows a key only once; delete this one and make another")
+			a.warn("this request was already processed, and a key is shown only once; delete this key and create a new one")
 		}
 		return changed(a, "access key of "+args[0], "", "create", key, accessKeyListing, k, err)
 	}
@@ -100,9 +100,9 @@ func (a *app) keyCreate() *cobra.Command {
 
 func (a *app) keyDelete() *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "delete-key ACCOUNT KEY", Short: "Revoke an access key and the tokens it was exchanged for", Args: a.wantArgs(2, 2, "service account and the id of the key"),
-		Example: examples(example{"ask first", "service-account delete-key nightly key_0193a5b2c4d87e0f9a1b2c3d4e5f6071"},
-			example{"in a script", "service-account delete-key nightly key_0193a5b2c4d87e0f9a1b2c3d4e5f6071 --yes"}),
+		Use: "delete-key ACCOUNT KEY", Short: "Revoke an access key and all tokens issued for it", Args: a.wantArgs(2, 2, "service account and the key ID"),
+		Example: examples(example{"Delete after a confirmation prompt", "service-account delete-key nightly key_0193a5b2c4d87e0f9a1b2c3d4e5f6071"},
+			example{"Skip the confirmation prompt", "service-account delete-key nightly key_0193a5b2c4d87e0f9a1b2c3d4e5f6071 --yes"}),
 		ValidArgsFunction: a.completeOne(a.accountNames),
 	}
 	flag, yes := keyFlag(cmd), confirmFlag(cmd)
@@ -111,7 +111,7 @@ func (a *app) keyDelete() *cobra.Command {
 		if err != nil {
 			return err
 		}
-		if err := a.confirm(*yes, "service-account delete-key", args, "access key", "Programs that use it are shut out within seconds."); err != nil {
+		if err := a.confirm(*yes, "service-account delete-key", args, "access key", "Clients that use it lose access within seconds."); err != nil {
 			return err
 		}
 		key := a.key(flag)
@@ -131,19 +131,19 @@ var glassListing = listing[hcp.BreakGlass]{
 
 func (a *app) glassCommands() *cobra.Command {
 	open := &cobra.Command{
-		Use: "open", Short: "Let your role of emergencies count for a while", Args: a.wantArgs(0, 0, ""),
-		Long: "Let your role break-glass count for a while. Every operator sees the event, and the reason stands beside each call in the audit log.",
-		Example: examples(example{"an hour", "break-glass open --reason 'nobody of infra answers, storage is full'"},
-			example{"ten minutes", "break-glass open --for 10m --reason 'a stuck cluster'"}),
+		Use: "open", Short: "Activate your break-glass role for a limited time", Args: a.wantArgs(0, 0, ""),
+		Long: "Activate your break-glass role for a limited time. All operators can see the event, and the reason is recorded with each request in the audit log.",
+		Example: examples(example{"Activate emergency access for one hour", "break-glass open --reason 'nobody of infra answers, storage is full'"},
+			example{"Activate emergency access for ten minutes", "break-glass open --for 10m --reason 'a stuck cluster'"}),
 	}
-	lasts := open.Flags().Duration("for", time.Hour, "how long, at most 4h")
+	lasts := open.Flags().Duration("for", time.Hour, "duration of emergency access, at most 4h")
 	reason, openKey := reasonFlag(open), keyFlag(open)
 	open.RunE = func(cmd *cobra.Command, _ []string) error {
 		if err := wantReason(*reason); err != nil {
 			return err
 		}
 		if *lasts < time.Minute || *lasts%time.Minute != 0 {
-			return usage("invalid_flag", "--for is whole minutes, for example 30m")
+			return usage("invalid_flag", "--for must be a whole number of minutes, for example 30m")
 		}
 		o, err := a.ops()
 		if err != nil {
@@ -154,8 +154,8 @@ func (a *app) glassCommands() *cobra.Command {
 		return changed(a, "emergency", "", "create", key, glassListing, g, err)
 	}
 	end := &cobra.Command{
-		Use: "close", Short: "End the emergency", Args: a.wantArgs(0, 0, ""),
-		Example: examples(example{"when it is over", "break-glass close"}, example{"as JSON", "break-glass close -o json"}),
+		Use: "close", Short: "Deactivate your break-glass role", Args: a.wantArgs(0, 0, ""),
+		Example: examples(example{"End emergency access", "break-glass close"}, example{"Print the result as JSON", "break-glass close -o json"}),
 	}
 	endKey := keyFlag(end)
 	end.RunE = func(cmd *cobra.Command, _ []string) error {
@@ -167,5 +167,5 @@ func (a *app) glassCommands() *cobra.Command {
 		err = o.CloseGlass(cmd.Context(), client.WithKey(key))
 		return changed(a, "emergency", "", "cancel", key, removedListing, a.gone("emergency"), err)
 	}
-	return a.group("break-glass", "Emergencies (operators)", open, end)
+	return a.group("break-glass", "Manage emergency access (operators)", open, end)
 }

@@ -36,7 +36,7 @@ func (a *app) compileShape() error {
 	var err error
 	switch {
 	case needsExpression && (!hasExpression || expression == ""):
-		return usage("invalid_flag", "-o %s needs an expression: %s", kind, formatExamples[kind])
+		return usage("invalid_flag", "-o %s requires an expression, for example %s", kind, formatExamples[kind])
 	case kind == formatJSONPath:
 		a.shape.text, err = jsonPathText(expression)
 	case kind == formatTemplate:
@@ -45,20 +45,20 @@ func (a *app) compileShape() error {
 		a.shape.columns, err = parseShapedColumns(expression)
 	}
 	if err != nil {
-		return usage("invalid_expression", "-o %s does not understand its expression: %v; it looks like %s", kind, err, formatExamples[kind])
+		return usage("invalid_expression", "invalid expression for -o %s: %v; example: %s", kind, err, formatExamples[kind])
 	}
 	if g.jq == "" {
 		return nil
 	}
 	if a.shape.query, err = compileJQ(g.jq); err != nil {
-		return usage("invalid_expression", "--jq does not understand its expression: %v", err)
+		return usage("invalid_expression", "invalid --jq expression: %v", err)
 	}
 	switch g.output {
 	case formatTable:
 		g.output = formatJQ
 	case formatJSON, formatJSONLines, formatYAML:
 	default:
-		return usage("invalid_flag", "--jq works on JSON: it goes with -o json, jsonl or yaml, or without -o, not with -o %s", g.output)
+		return usage("invalid_flag", "--jq works only with -o json, jsonl or yaml, or without -o, not with -o %s", g.output)
 	}
 	return nil
 }
@@ -161,8 +161,8 @@ func runJQ(code *gojq.Code, document any) (results []any, err error) {
 
 // shapeFailed is an expression that does not suit the answer. The command did its work.
 func shapeFailed(err error) error {
-	f := usage("expression_failed", "the expression does not suit the answer: %v", err)
-	f.Hint = "look at the answer with -o json; what the command was asked for is done all the same"
+	f := usage("expression_failed", "the expression failed on the response: %v", err)
+	f.Hint = "the command itself succeeded; use -o json to inspect the response"
 	return f
 }
 

@@ -18,17 +18,17 @@ import (
 // simCommands drive the simulated hypervisor. They speak to it, not to HCP, and
 // need no token.
 func (a *app) simCommands() *cobra.Command {
-	sim := a.group("sim", "The simulated hypervisor: faults to rehearse an outage",
+	sim := a.group("sim", "Inject faults into the simulated hypervisor",
 		a.simDelay(), a.simFail(), a.simHang(), a.simLoseTask(),
-		a.simOpFault("drop", "Cut the next calls before they do anything", (*simctl.Client).Drop,
-			example{"the request is lost", "sim drop power_on"}, example{"three times", "sim drop power_on --count 3"}),
-		a.simOpFault("commit-then-drop", "Let the next calls take effect and cut them instead of an answer", (*simctl.Client).CommitThenDrop,
-			example{"the answer is lost", "sim commit-then-drop clone"}, example{"twice", "sim commit-then-drop clone --count 2"}),
-		a.simOpFault("commit-noop", "Answer OK to the next calls and do nothing", (*simctl.Client).CommitNoop,
-			example{"a delete that is none", "sim commit-noop delete"}, example{"each time until clear", "sim commit-noop delete --count -1"}),
+		a.simOpFault("drop", "Drop the next calls before they take effect", (*simctl.Client).Drop,
+			example{"Simulate a lost request", "sim drop power_on"}, example{"Drop three calls", "sim drop power_on --count 3"}),
+		a.simOpFault("commit-then-drop", "Apply the next calls, then drop the connection without responding", (*simctl.Client).CommitThenDrop,
+			example{"Simulate a lost response", "sim commit-then-drop clone"}, example{"Affect two calls", "sim commit-then-drop clone --count 2"}),
+		a.simOpFault("commit-noop", "Report success for the next calls without applying them", (*simctl.Client).CommitNoop,
+			example{"Simulate a delete that has no effect", "sim commit-noop delete"}, example{"Affect every call until sim clear", "sim commit-noop delete --count -1"}),
 		a.simRelease(), a.simClear(), a.simDown(), a.simUp(), a.simHost(), a.simBoot(), a.simPassword(), a.simExpire(), a.simOmit(),
 		a.simOOB(), a.simList(), a.simCount(), a.simResetCounts(), a.simSessions(), a.simStatus())
-	sim.Long = "Faults of the simulated hypervisor, to rehearse an outage. The commands speak to it directly: --sim or HCP_SIM is the URL that hcpd sim " +
+	sim.Long = "Inject faults into the simulated hypervisor to rehearse an outage. These commands connect directly to the simulator: set --sim or HCP_SIM to the URL that hcpd sim " +
 		"or hcpd --dev printed.\n\nOperations: " + joinWords(simapi.Ops()) + ", or * for all."
 	sim.PersistentFlags().StringVar(&a.sim, "sim", "", "URL of the simulated hypervisor (env HCP_SIM)")
 	return sim
@@ -62,12 +62,12 @@ func (a *app) simClient() (*simctl.Client, error) {
 		raw = x.Sim
 	}
 	if raw == "" {
-		return nil, usage("no_sim", "no simulated hypervisor is named: give --sim or set %s to the URL that hcpd printed", envSim).
+		return nil, usage("no_sim", "no simulator URL is set: pass --sim or set %s to the URL that hcpd printed", envSim).
 			withTry(a.commandLine("sim", "status", "--sim", "http://127.0.0.1:8090"))
 	}
 	u, err := url.Parse(raw)
 	if err != nil || u.Host == "" || u.Scheme != "http" && u.Scheme != "https" {
-		return nil, usage("invalid_sim", "the address of the simulated hypervisor is not a URL: %q", raw)
+		return nil, usage("invalid_sim", "invalid simulator URL %q", raw)
 	}
 	a.simURL = strings.TrimRight(raw, "/")
 	return simctl.NewClient(a.simURL), nil
@@ -82,7 +82,7 @@ func (a *app) simFailed(err error) error {
 		return a.about("", "", "").failed(err)
 	}
 	f := &failure{Code: hcp.CodeUnavailable, Reason: reasonUnreachable, Cause: err,
-		Message: "the simulated hypervisor at " + a.simURL + " does not answer (" + firstLine(err.Error()) + ")", Hint: "check --sim and that hcpd sim runs"}
+		Message: "the simulated hypervisor at " + a.simURL + " is unreachable (" + firstLine(err.Error()) + ")", Hint: "check --sim and that hcpd sim is running"}
 	if e, ok := errors.AsType[*simapi.Error](err); ok {
 		f.Reason, f.Message, f.Hint = e.Code, e.Message, ""
 		switch {
@@ -118,11 +118,11 @@ func parseOp(s string) (simapi.Op, error) {
 	for _, o := range simapi.Ops() {
 		names = append(names, string(o))
 	}
-	f := usage("unknown_operation", "the simulated hypervisor has no operation %q", s)
+	f := usage("unknown_operation", "unknown simulator operation %q", s)
 	if near := suggestWord(string(op), names); near != "" {
 		f.Message += "; did you mean " + near + "?"
 	}
-	f.Hint = "the operations are " + strings.Join(names, ", ")
+	f.Hint = "valid operations are " + strings.Join(names, ", ")
 	return "", f
 }
 
@@ -133,7 +133,7 @@ func opWords(context.Context, string) ([]string, error) {
 func (a *app) simOpFault(name, short string, set func(*simctl.Client, context.Context, simapi.Op, int) error, list ...example) *cobra.Command {
 	cmd := &cobra.Command{Use: name + " OP", Short: short, Args: a.wantArgs(1, 1, "operation"), Example: examples(list...),
 		ValidArgsFunction: a.completeOne(opWords)}
-	count := cmd.Flags().Int("count", 1, "how many calls; -1 until sim clear")
+	count := cmd.Flags().Int("count", 1, "number of calls to affect (-1 for all until sim clear)")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		op, err := parseOp(args[0])
 		if err != nil {
@@ -146,8 +146,8 @@ func (a *app) simOpFault(name, short string, set func(*simctl.Client, context.Co
 
 func (a *app) simDelay() *cobra.Command {
 	return &cobra.Command{
-		Use: "delay OP DURATION", Short: "Make an operation slow; 0s ends it", Args: a.wantArgs(2, 2, "operation and the duration"),
-		Example:           examples(example{"a clone takes 20 seconds", "sim delay clone 20s"}, example{"as quick as before", "sim delay clone 0s"}),
+		Use: "delay OP DURATION", Short: "Add latency to an operation (0s removes it)", Args: a.wantArgs(2, 2, "operation and the duration"),
+		Example:           examples(example{"Delay every clone by 20 seconds", "sim delay clone 20s"}, example{"Remove the delay", "sim delay clone 0s"}),
 		ValidArgsFunction: a.completeOne(opWords),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			op, err := parseOp(args[0])
@@ -166,21 +166,21 @@ func (a *app) simDelay() *cobra.Command {
 func parseDelay(s string) (time.Duration, error) {
 	d, err := time.ParseDuration(s)
 	if err != nil || d < 0 {
-		return 0, usage("invalid_argument", "%q is not a duration; it looks like 20s or 1500ms", s)
+		return 0, usage("invalid_argument", "invalid duration %q; use a value such as 20s or 1500ms", s)
 	}
 	return d, nil
 }
 
 func (a *app) simFail() *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "fail OP CODE", Short: "Make the next calls fail without effect", Args: a.wantArgs(2, 2, "operation and the code"),
-		Long: "Make the next calls of an operation fail without effect. CODE is an HTTP status (500) or a word of the hypervisor (locked, no_capacity, " +
-			"unauthorized ...); ok ends it.",
-		Example:           examples(example{"the next start", "sim fail power_on 500"}, example{"each clone until it is cleared, in its task", "sim fail clone no_capacity --count -1 --in-task"}),
+		Use: "fail OP CODE", Short: "Fail the next calls without applying them", Args: a.wantArgs(2, 2, "operation and the code"),
+		Long: "Fail the next calls of an operation without applying them. CODE is an HTTP status (500) or a simulator error code (such as locked, no_capacity or " +
+			"unauthorized). The code ok removes the fault.",
+		Example:           examples(example{"Fail the next power-on", "sim fail power_on 500"}, example{"Fail the task of every clone until sim clear", "sim fail clone no_capacity --count -1 --in-task"}),
 		ValidArgsFunction: a.completeOne(opWords),
 	}
-	count := cmd.Flags().Int("count", 1, "how many calls; -1 until sim clear")
-	inTask := cmd.Flags().Bool("in-task", false, "answer the call with a running task which then fails")
+	count := cmd.Flags().Int("count", 1, "number of calls to affect (-1 for all until sim clear)")
+	inTask := cmd.Flags().Bool("in-task", false, "accept the call and fail its task instead")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		op, err := parseOp(args[0])
 		if err != nil {
@@ -206,17 +206,17 @@ func checkFailCode(code string) error {
 	if parsed.UnmarshalJSON([]byte(code)) == nil || parsed.UnmarshalJSON([]byte(strconv.Quote(code))) == nil {
 		return nil
 	}
-	return usage("invalid_argument", "%q is neither an HTTP error status nor a word of the simulated hypervisor", code)
+	return usage("invalid_argument", "%q is not an HTTP error status or a simulator error code", code)
 }
 
 func (a *app) simHang() *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "hang OP", Short: "Leave calls without an answer until sim release; their effect then comes late", Args: a.wantArgs(1, 1, "operation"),
-		Example:           examples(example{"every clone", "sim hang clone"}, example{"one, answered with a task that does not end", "sim hang clone --count 1 --answer"}),
+		Use: "hang OP", Short: "Block calls until sim release, then apply them late", Args: a.wantArgs(1, 1, "operation"),
+		Example:           examples(example{"Block every clone", "sim hang clone"}, example{"Respond to one clone with a task that never finishes", "sim hang clone --count 1 --answer"}),
 		ValidArgsFunction: a.completeOne(opWords),
 	}
-	count := cmd.Flags().Int("count", 0, "how many calls; 0 until sim release")
-	answered := cmd.Flags().Bool("answer", false, "answer with a task that does not end")
+	count := cmd.Flags().Int("count", 0, "number of calls to affect (0 for all until sim release)")
+	answered := cmd.Flags().Bool("answer", false, "respond with a task that never finishes")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		op, err := parseOp(args[0])
 		if err != nil {
@@ -234,12 +234,12 @@ func (a *app) simHang() *cobra.Command {
 
 func (a *app) simLoseTask() *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "lose-task OP", Short: "Answer the next calls with a task that nobody knows afterwards", Args: a.wantArgs(1, 1, "operation"),
-		Example:           examples(example{"the effect happens", "sim lose-task clone"}, example{"it never does", "sim lose-task clone --when before"}),
+		Use: "lose-task OP", Short: "Respond to the next calls with a task that is then lost", Args: a.wantArgs(1, 1, "operation"),
+		Example:           examples(example{"Lose the task after it takes effect", "sim lose-task clone"}, example{"Lose the task before it takes effect", "sim lose-task clone --when before"}),
 		ValidArgsFunction: a.completeOne(opWords),
 	}
-	count := cmd.Flags().Int("count", 1, "how many calls; -1 until sim clear")
-	when := cmd.Flags().String("when", "after", "lose it before or after its effect")
+	count := cmd.Flags().Int("count", 1, "number of calls to affect (-1 for all until sim clear)")
+	when := cmd.Flags().String("when", "after", "when to lose the task: before or after it takes effect")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		op, err := parseOp(args[0])
 		if err != nil {

@@ -13,8 +13,8 @@ import (
 
 func (a *app) simStatus() *cobra.Command {
 	return &cobra.Command{
-		Use: "status", Short: "Show every fault that is set and what is at work", Args: a.wantArgs(0, 0, ""),
-		Example: examples(example{"what did I break", "sim status"}, example{"as JSON", "sim status -o json"}),
+		Use: "status", Short: "Show active faults and running tasks", Args: a.wantArgs(0, 0, ""),
+		Example: examples(example{"List the active faults", "sim status"}, example{"Print the result as JSON", "sim status -o json"}),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			c, err := a.simClient()
 			if err != nil {
@@ -46,7 +46,7 @@ func simDetails(s simapi.StatusAnswer) [][2]string {
 		}
 	}
 	for _, t := range s.Running {
-		d = append(d, [2]string{"At work", t.ID + " " + string(t.Op) + " " + t.Machine})
+		d = append(d, [2]string{"Running", t.ID + " " + string(t.Op) + " " + t.Machine})
 	}
 	for _, h := range s.Hosts {
 		state := "up"

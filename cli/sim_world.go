@@ -22,30 +22,30 @@ func (a *app) simPlain(name, short string, do func(*simctl.Client, context.Conte
 }
 
 func (a *app) simClear() *cobra.Command {
-	return a.simPlain("clear", "End every fault; hosts and API are up again", (*simctl.Client).Clear,
-		example{"back to normal; what hangs needs release", "sim clear"}, example{"as JSON", "sim clear -o json"})
+	return a.simPlain("clear", "Clear all faults and bring the hosts and API back up", (*simctl.Client).Clear,
+		example{"Clear all faults; blocked calls still need sim release", "sim clear"}, example{"Print the result as JSON", "sim clear -o json"})
 }
 
 func (a *app) simUp() *cobra.Command {
-	return a.simPlain("up", "Let the hypervisor answer again", (*simctl.Client).Up, example{"the end of an outage", "sim up"}, example{"as JSON", "sim up -o json"})
+	return a.simPlain("up", "Bring the hypervisor API back up", (*simctl.Client).Up, example{"End a simulated outage", "sim up"}, example{"Print the result as JSON", "sim up -o json"})
 }
 
 func (a *app) simExpire() *cobra.Command {
-	return a.simPlain("expire-sessions", "End every session of the hypervisor at once", (*simctl.Client).ExpireSessions,
-		example{"HCP must sign in again", "sim expire-sessions"}, example{"as JSON", "sim expire-sessions -o json"})
+	return a.simPlain("expire-sessions", "Expire all hypervisor sessions immediately", (*simctl.Client).ExpireSessions,
+		example{"Force HCP to log in again", "sim expire-sessions"}, example{"Print the result as JSON", "sim expire-sessions -o json"})
 }
 
 func (a *app) simResetCounts() *cobra.Command {
-	return a.simPlain("reset-counts", "Start every counter anew", (*simctl.Client).ResetCounts,
-		example{"before a measurement", "sim reset-counts"}, example{"as JSON", "sim reset-counts -o json"})
+	return a.simPlain("reset-counts", "Reset all call counters", (*simctl.Client).ResetCounts,
+		example{"Reset the counters before a measurement", "sim reset-counts"}, example{"Print the result as JSON", "sim reset-counts -o json"})
 }
 
 func (a *app) simDown() *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "down", Short: "Let the hypervisor refuse every call; its machines run on", Args: a.wantArgs(0, 0, ""),
-		Example: examples(example{"an outage", "sim down"}, example{"cut connections in place of 503", "sim down --cut"}),
+		Use: "down", Short: "Take the hypervisor API down; its VMs keep running", Args: a.wantArgs(0, 0, ""),
+		Example: examples(example{"Simulate an outage", "sim down"}, example{"Drop connections instead of returning 503", "sim down --cut"}),
 	}
-	cutting := cmd.Flags().Bool("cut", false, "cut the connection of each call")
+	cutting := cmd.Flags().Bool("cut", false, "drop the connection of each call")
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		mode := "refuse"
 		if *cutting {
@@ -58,21 +58,21 @@ func (a *app) simDown() *cobra.Command {
 
 func (a *app) simHost() *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "host NAME", Short: "Cut a host off, bring it back, resize it, or add one", Args: a.wantArgs(1, 1, "host"),
-		Example:           examples(example{"a host nobody can see", "sim host host-1 --down"}, example{"a small new host", "sim host host-9 --vcpus 2 --memory-mib 2048 --disk-gib 20"}),
+		Use: "host NAME", Short: "Disconnect, reconnect, resize or add a host", Args: a.wantArgs(1, 1, "host"),
+		Example:           examples(example{"Simulate an unreachable host", "sim host host-1 --down"}, example{"Add a small host", "sim host host-9 --vcpus 2 --memory-mib 2048 --disk-gib 20"}),
 		ValidArgsFunction: cobra.NoFileCompletions,
 	}
 	var r simapi.HostRequest
-	down := cmd.Flags().Bool("down", false, "cut it off")
-	up := cmd.Flags().Bool("up", false, "bring it back")
-	cmd.Flags().Int64Var(&r.VCPUs, "vcpus", 0, "virtual processors")
+	down := cmd.Flags().Bool("down", false, "disconnect the host")
+	up := cmd.Flags().Bool("up", false, "reconnect the host")
+	cmd.Flags().Int64Var(&r.VCPUs, "vcpus", 0, "number of vCPUs")
 	cmd.Flags().Int64Var(&r.MemoryMiB, "memory-mib", 0, "memory in MiB")
-	cmd.Flags().Int64Var(&r.DiskGiB, "disk-gib", 0, "disk in GiB")
+	cmd.Flags().Int64Var(&r.DiskGiB, "disk-gib", 0, "disk size in GiB")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		r.Name = args[0]
 		switch {
 		case *down && *up:
-			return usage("invalid_flag", "--down and --up exclude each other")
+			return usage("invalid_flag", "--down and --up are mutually exclusive")
 		case *down || *up:
 			r.Down = down
 		}
@@ -83,8 +83,8 @@ func (a *app) simHost() *cobra.Command {
 
 func (a *app) simBoot() *cobra.Command {
 	return &cobra.Command{
-		Use: "boot DURATION", Short: "Set how long a machine takes from power on to its address", Args: a.wantArgs(1, 1, "duration"),
-		Example:           examples(example{"like a real guest", "sim boot 20s"}, example{"at once", "sim boot 0s"}),
+		Use: "boot DURATION", Short: "Set how long a VM takes to get an IP address after power-on", Args: a.wantArgs(1, 1, "duration"),
+		Example:           examples(example{"Simulate a realistic boot time", "sim boot 20s"}, example{"Boot instantly", "sim boot 0s"}),
 		ValidArgsFunction: cobra.NoFileCompletions,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			d, err := parseDelay(args[0])
@@ -98,8 +98,8 @@ func (a *app) simBoot() *cobra.Command {
 
 func (a *app) simPassword() *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "password", Short: "Set the password that the hypervisor demands, from standard input; empty takes any", Args: a.wantArgs(0, 0, ""),
-		Example: examples(example{"credentials that no longer work", "sim password < new-password"}, example{"any will do", "sim password < /dev/null"}),
+		Use: "password", Short: "Set the hypervisor password from standard input (empty accepts any)", Args: a.wantArgs(0, 0, ""),
+		Example: examples(example{"Invalidate the credentials that HCP has stored", "sim password < new-password"}, example{"Accept any password", "sim password < /dev/null"}),
 	}
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		b, err := readLimited(a.io.In, maxToken, "password")
@@ -114,11 +114,11 @@ func (a *app) simPassword() *cobra.Command {
 
 func (a *app) simOmit() *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "omit VM", Short: "Leave a machine out of the next lists, as a stale inventory does", Args: a.wantArgs(1, 1, "VM id or provider id"),
-		Example:           examples(example{"from the next list", "sim omit 1042"}, example{"from all until clear", "sim omit vm_0193a5b2c4d87e0f9a1b2c3d4e5f6071 --count -1"}),
+		Use: "omit VM", Short: "Omit a VM from the next listings to simulate a stale inventory", Args: a.wantArgs(1, 1, "VM ID or provider ID"),
+		Example:           examples(example{"Omit a VM from the next listing", "sim omit 1042"}, example{"Omit a VM from all listings until sim clear", "sim omit vm_0193a5b2c4d87e0f9a1b2c3d4e5f6071 --count -1"}),
 		ValidArgsFunction: a.completeOne(a.simMachines),
 	}
-	count := cmd.Flags().Int("count", 1, "how many lists; -1 all")
+	count := cmd.Flags().Int("count", 1, "number of listings to affect (-1 for all)")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		return a.simControl(cmd.Context(), "omit", args[0], func(ctx context.Context, c *simctl.Client) error { return c.Omit(ctx, args[0], *count) })
 	}
@@ -127,8 +127,8 @@ func (a *app) simOmit() *cobra.Command {
 
 func (a *app) simRelease() *cobra.Command {
 	return &cobra.Command{
-		Use: "release [OP]", Short: "Let what hangs go on", Args: a.wantArgs(0, 1, "operation"),
-		Example:           examples(example{"everything", "sim release"}, example{"one operation", "sim release clone"}),
+		Use: "release [OP]", Short: "Release blocked calls", Args: a.wantArgs(0, 1, "operation"),
+		Example:           examples(example{"Release all blocked calls", "sim release"}, example{"Release the calls of one operation", "sim release clone"}),
 		ValidArgsFunction: a.completeOne(opWords),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			var op simapi.Op
@@ -154,11 +154,11 @@ func (a *app) simRelease() *cobra.Command {
 
 func (a *app) simOOB() *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "oob VERB [VM]", Short: "Act behind HCP's back, as another administrator would", Args: a.wantArgs(1, 2, "verb, and mostly a VM"),
-		Long: "Act behind HCP's back. VERB is create, delete, start, stop, unmark, set_cpu, add_disk, migrate, recycle (delete, and a stranger gets its " +
-			"provider id) or lose_image (with --image, and no VM). VM is a VM id of HCP or a provider id. It prints the provider ids that were touched.",
-		Example: examples(example{"somebody deletes it on the hypervisor", "sim oob delete vm_0193a5b2c4d87e0f9a1b2c3d4e5f6071"},
-			example{"ten machines that are not HCP's", "sim oob create --name stranger --count 10"}),
+		Use: "oob VERB [VM]", Short: "Make an out-of-band change, as another administrator might", Args: a.wantArgs(1, 2, "verb and, for most verbs, a VM"),
+		Long: "Change the hypervisor directly, bypassing HCP. VERB is create, delete, start, stop, unmark, set_cpu, add_disk, migrate, recycle (delete the VM and give an unmanaged VM its " +
+			"provider ID) or lose_image (takes --image instead of a VM). VM is an HCP VM ID or a provider ID. Prints the affected provider IDs.",
+		Example: examples(example{"Delete a VM directly on the hypervisor", "sim oob delete vm_0193a5b2c4d87e0f9a1b2c3d4e5f6071"},
+			example{"Create ten unmanaged VMs", "sim oob create --name stranger --count 10"}),
 		ValidArgsFunction: func(cmd *cobra.Command, args []string, prefix string) ([]string, cobra.ShellCompDirective) {
 			if len(args) == 0 {
 				return []string{"create", "delete", "start", "stop", "unmark", "set_cpu", "add_disk", "migrate", "recycle", "lose_image"}, cobra.ShellCompDirectiveNoFileComp
@@ -168,17 +168,17 @@ func (a *app) simOOB() *cobra.Command {
 	}
 	var r simapi.OOBRequest
 	f := cmd.Flags()
-	f.StringVar(&r.Name, "name", "", "create: name")
-	f.StringVar(&r.ID, "id", "", "create: provider id")
-	f.StringVar(&r.Marker, "marker", "", "create: the VM id that it claims to be")
+	f.StringVar(&r.Name, "name", "", "create: VM name")
+	f.StringVar(&r.ID, "id", "", "create: provider ID")
+	f.StringVar(&r.Marker, "marker", "", "create: VM ID to write in the ownership marker")
 	f.StringVar(&r.Image, "image", "", "create, lose_image: image")
 	f.StringVar(&r.Power, "power", "", "create: running or stopped")
 	f.StringVar(&r.Host, "host", "", "migrate, create: host")
-	f.IntVar(&r.VCPUs, "vcpus", 0, "set_cpu, create: virtual processors")
+	f.IntVar(&r.VCPUs, "vcpus", 0, "set_cpu, create: number of vCPUs")
 	f.IntVar(&r.MemoryMiB, "memory-mib", 0, "create: memory in MiB")
-	f.IntVar(&r.DiskGiB, "disk-gib", 0, "create: disk in GiB")
-	f.IntVar(&r.GiB, "gib", 0, "add_disk: size")
-	f.IntVar(&r.N, "count", 0, "create: how many")
+	f.IntVar(&r.DiskGiB, "disk-gib", 0, "create: disk size in GiB")
+	f.IntVar(&r.GiB, "gib", 0, "add_disk: size in GiB")
+	f.IntVar(&r.N, "count", 0, "create: number of VMs")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		r.Verb = strings.ReplaceAll(args[0], "-", "_")
 		if len(args) == 2 {
@@ -192,14 +192,14 @@ func (a *app) simOOB() *cobra.Command {
 		if err != nil {
 			return a.simFailed(err)
 		}
-		l := listing[simapi.OOBAnswer]{noun: "machines", name: func(o simapi.OOBAnswer) string { return strings.Join(o.IDs, "\n") }}
-		return showDetails(a, l, simapi.OOBAnswer{IDs: ids}, [][2]string{{"Provider ids", strings.Join(ids, " ")}})
+		l := listing[simapi.OOBAnswer]{noun: "VMs", name: func(o simapi.OOBAnswer) string { return strings.Join(o.IDs, "\n") }}
+		return showDetails(a, l, simapi.OOBAnswer{IDs: ids}, [][2]string{{"Provider IDs", strings.Join(ids, " ")}})
 	}
 	return cmd
 }
 
 var machineListing = listing[simapi.ListedEntry]{
-	noun: "machines", name: func(m simapi.ListedEntry) string { return m.ID },
+	noun: "VMs", name: func(m simapi.ListedEntry) string { return m.ID },
 	columns: []column[simapi.ListedEntry]{
 		{head: "ID", keep: true, cell: func(_ *app, m simapi.ListedEntry) string { return m.ID }},
 		{head: "NAME", cell: func(_ *app, m simapi.ListedEntry) string { return m.Name }},
@@ -227,8 +227,8 @@ func (a *app) simMachines(ctx context.Context, _ string) ([]string, error) {
 
 func (a *app) simList() *cobra.Command {
 	return &cobra.Command{
-		Use: "list", Aliases: []string{"ls"}, Short: "List the machines of the hypervisor as they really are", Args: a.wantArgs(0, 0, ""),
-		Example: examples(example{"whatever the faults say", "sim list"}, example{"with volumes", "sim list -o json"}),
+		Use: "list", Aliases: []string{"ls"}, Short: "List the actual VMs on the simulated hypervisor", Args: a.wantArgs(0, 0, ""),
+		Example: examples(example{"List VMs regardless of active faults", "sim list"}, example{"Include volumes", "sim list -o json"}),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			c, err := a.simClient()
 			if err != nil {
@@ -262,8 +262,8 @@ var countListing = listing[countRow]{
 
 func (a *app) simCount() *cobra.Command {
 	return &cobra.Command{
-		Use: "count [OP]", Short: "Count calls and effects of the operations", Args: a.wantArgs(0, 1, "operation"),
-		Example:           examples(example{"all", "sim count"}, example{"how often was it switched on", "sim count power_on -o json"}),
+		Use: "count [OP]", Short: "Show call and effect counts for each operation", Args: a.wantArgs(0, 1, "operation"),
+		Example:           examples(example{"Show the counts of all operations", "sim count"}, example{"Count power-on calls", "sim count power_on -o json"}),
 		ValidArgsFunction: a.completeOne(opWords),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			c, err := a.simClient()
@@ -296,8 +296,8 @@ func (a *app) simCount() *cobra.Command {
 
 func (a *app) simSessions() *cobra.Command {
 	return &cobra.Command{
-		Use: "sessions", Short: "Count open sessions and logins", Args: a.wantArgs(0, 0, ""),
-		Example: examples(example{"does HCP keep one", "sim sessions"}, example{"as JSON", "sim sessions -o json"}),
+		Use: "sessions", Short: "Show the number of open sessions and logins", Args: a.wantArgs(0, 0, ""),
+		Example: examples(example{"Check whether HCP reuses its session", "sim sessions"}, example{"Print the result as JSON", "sim sessions -o json"}),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			c, err := a.simClient()
 			if err != nil {

@@ -47,7 +47,7 @@ func (a *app) key(flag *string) string {
 }
 
 func keyFlag(cmd *cobra.Command) *string {
-	return cmd.Flags().String("idempotency-key", "", "the same key and request is the same effect (default: random)")
+	return cmd.Flags().String("idempotency-key", "", "key that makes it safe to repeat this request (default: random)")
 }
 
 // changed is what a change without a job answers: the thing, or why not.

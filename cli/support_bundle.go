@@ -18,10 +18,10 @@ import (
 	"github.com/lotuscloud/hcp/api/client"
 )
 
-const bundleReadme = `What support needs to see of a trouble with HCP, collected by hcpctl support-bundle.
+const bundleReadme = `Diagnostic data for HCP support, collected by hcpctl support-bundle.
 
-Tokens, keys, passwords and user data were taken out before anything was written.
-Names, labels and addresses of machines are in here: look through it before you send it.
+Tokens, keys, passwords and user data were redacted before anything was written.
+VM names, labels and IP addresses are included, so review the bundle before you send it.
 `
 
 // bundleReads are the answers of the API that a bundle holds, by file name.
@@ -40,15 +40,15 @@ var (
 
 func (a *app) supportBundle() *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "support-bundle", Short: "Collect what support needs into one file, without secrets", Args: a.wantArgs(0, 0, ""),
-		Long: "Collect the checks of hcpctl doctor, the configuration, the last jobs and events, and with an operator's token the state of nodes and " +
-			"clusters, into a .tar.gz. Tokens, keys, passwords and user data are taken out; names and addresses of machines are not. Nothing is sent.",
-		Example: examples(example{"of the project", "support-bundle"},
-			example{"about one virtual machine and one job", "support-bundle --vm web-1 --job job_0193a5b2c4d87e0f9a1b2c3d4e5f6071 --file trouble.tar.gz"}),
+		Use: "support-bundle", Short: "Collect diagnostics for support, with secrets redacted", Args: a.wantArgs(0, 0, ""),
+		Long: "Collect the hcpctl doctor results, the configuration, recent jobs and events, and (with an operator token) the state of nodes and " +
+			"clusters into a .tar.gz file. Tokens, keys, passwords and user data are redacted; VM names and IP addresses are not. Nothing is uploaded.",
+		Example: examples(example{"Collect diagnostics for the current project", "support-bundle"},
+			example{"Include the details of one VM and one job", "support-bundle --vm web-1 --job job_0193a5b2c4d87e0f9a1b2c3d4e5f6071 --file trouble.tar.gz"}),
 	}
-	file := cmd.Flags().String("file", "", "where to write it (default hcp-support-TIME.tar.gz; - is standard output)")
-	vm := cmd.Flags().String("vm", "", "with all about this VM")
-	job := cmd.Flags().String("job", "", "with all about this job")
+	file := cmd.Flags().String("file", "", "output file, or - for standard output (default hcp-support-TIME.tar.gz)")
+	vm := cmd.Flags().String("vm", "", "include the details of this VM")
+	job := cmd.Flags().String("job", "", "include the details of this job")
 	a.completeFlag(cmd, "vm", a.vmNames)
 	a.completeFlag(cmd, "job", a.jobIDs)
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
@@ -67,11 +67,11 @@ func (a *app) supportBundle() *cobra.Command {
 			name = "hcp-support-" + a.clock.Now().UTC().Format("20060102-150405") + ".tar.gz"
 		}
 		if err := writeNew(name, packed); err != nil {
-			return usage("unwritable", "the bundle cannot be written: %v", err)
+			return usage("unwritable", "cannot write the bundle: %v", err)
 		}
 		v := bundleView{File: name, Bytes: len(packed), Holds: b.names}
 		l := listing[bundleView]{noun: "bundles", name: func(v bundleView) string { return v.File }}
-		return showDetails(a, l, v, [][2]string{{"File", v.File}, {"Holds", strings.Join(v.Holds, ", ")}})
+		return showDetails(a, l, v, [][2]string{{"File", v.File}, {"Contents", strings.Join(v.Holds, ", ")}})
 	}
 	return cmd
 }

@@ -15,17 +15,17 @@ import (
 )
 
 func (a *app) systemCommands() *cobra.Command {
-	return a.group("system", "The control plane itself (operators)", a.systemStatus(), a.systemNodes(), a.systemStore(), a.systemFreezes(), a.systemFreeze(), a.systemUnfreeze(), a.systemResume(), a.systemRotateKey(), a.systemRotateDataKeys(), a.systemDataKeys())
+	return a.group("system", "Manage the control plane (operators)", a.systemStatus(), a.systemNodes(), a.systemStore(), a.systemFreezes(), a.systemFreeze(), a.systemUnfreeze(), a.systemResume(), a.systemRotateKey(), a.systemRotateDataKeys(), a.systemDataKeys())
 }
 
 func (a *app) systemStatus() *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "status", Short: "Show the control plane at a glance: what is wrong, and what to do next", Args: a.wantArgs(0, 0, ""),
-		Long: "Show the control plane at a glance: what is wrong and what to do next, then clusters with their owners and the jobs that are open. " +
-			"It ends with 0 whatever it shows; with --check it ends with " + strconv.Itoa(hcp.ExitNeedsAttention) + " when something needs attention.",
-		Example: examples(example{"is all well", "system status"}, example{"for a script", "system status --check -o json"}),
+		Use: "status", Short: "Show control plane health, problems and next steps", Args: a.wantArgs(0, 0, ""),
+		Long: "Show control plane health: problems and suggested next steps, followed by clusters with their owner nodes and unfinished jobs. " +
+			"Exits with code 0 regardless of health; with --check, exits with code " + strconv.Itoa(hcp.ExitNeedsAttention) + " if something needs attention.",
+		Example: examples(example{"Check control plane health", "system status"}, example{"Run a health check from a script", "system status --check -o json"}),
 	}
-	check := cmd.Flags().Bool("check", false, fmt.Sprintf("end with %d when something needs attention", hcp.ExitNeedsAttention))
+	check := cmd.Flags().Bool("check", false, fmt.Sprintf("exit with code %d if something needs attention", hcp.ExitNeedsAttention))
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		o, err := a.ops()
 		if err != nil {
@@ -81,11 +81,11 @@ func (a *app) statusDetails(s v1.SystemStatus) [][2]string {
 	health := string(s.Health)
 	switch n := len(s.Attention); {
 	case n == 1:
-		health += ", 1 thing needs attention"
+		health += ", 1 problem needs attention"
 	case n > 1:
-		health += ", " + strconv.Itoa(n) + " things need attention"
+		health += ", " + strconv.Itoa(n) + " problems need attention"
 	}
-	mode := s.Engine + ", for one node alone"
+	mode := s.Engine + ", single node"
 	if s.Mode == v1.ModeShared {
 		mode = s.Engine + ", shared by nodes"
 	}
@@ -96,8 +96,8 @@ func (a *app) statusDetails(s v1.SystemStatus) [][2]string {
 		}
 	}
 	d := [][2]string{
-		{"Health", health}, {"Nodes", nodeCounts(s.Nodes)}, {"Store", mode},
-		{"Jobs", strconv.Itoa(open) + " open"}, {"Answered by", strings.TrimSpace(s.Node + " " + s.Version)},
+		{"Health", health}, {"Nodes", nodeCounts(s.Nodes)}, {"Database", mode},
+		{"Jobs", strconv.Itoa(open) + " open"}, {"Served by", strings.TrimSpace(s.Node + " " + s.Version)},
 	}
 	if a.global.output == formatWide {
 		d = append(d, [2]string{"Generation", s.Generation})

@@ -29,10 +29,10 @@ var dataKeysListing = listing[v1.DataKeys]{
 
 func (a *app) systemDataKeys() *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "data-keys", Short: "Show how far a change of the data keys is (operators)", Args: a.wantArgs(0, 0, ""),
-		Long: "Show which data key seals secrets, and how far its change is: spreading while nodes load the new key, resealing while what older keys have sealed " +
-			"is sealed anew, steady when the older keys are gone.",
-		Example: examples(example{"how far is it", "system data-keys"}, example{"for a script: the phase is steady at the end", "system data-keys -o json"}),
+		Use: "data-keys", Short: "Show the progress of data key rotation (operators)", Args: a.wantArgs(0, 0, ""),
+		Long: "Show which data key encrypts secrets and the phase of its rotation: spreading while nodes load the new key, resealing while existing secrets " +
+			"are re-encrypted, and steady once the old keys are removed.",
+		Example: examples(example{"Show rotation progress", "system data-keys"}, example{"Print JSON; the phase is steady when rotation is complete", "system data-keys -o json"}),
 	}
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		o, err := a.ops()
@@ -50,11 +50,11 @@ func (a *app) systemDataKeys() *cobra.Command {
 
 func (a *app) systemRotateDataKeys() *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "rotate-data-keys", Short: "Change the keys that secrets are sealed with (operators)", Args: a.wantArgs(0, 0, ""),
-		Long: "Change the keys that secrets are sealed with. When every node has the new key, all secrets are sealed anew; then the older keys are dropped. " +
-			"Nothing stops meanwhile, and it goes on by itself, also after a restart. 'system data-keys' shows how far it is.",
-		Example: examples(example{"a fresh data key", "system rotate-data-keys --reason 'a backup was stolen'"},
-			example{"as JSON, for a script", "system rotate-data-keys --reason 'a year has passed' -o json"}),
+		Use: "rotate-data-keys", Short: "Rotate the data keys that encrypt secrets (operators)", Args: a.wantArgs(0, 0, ""),
+		Long: "Rotate the data keys that encrypt secrets. Once every node has the new key, all secrets are re-encrypted and the old keys are removed. " +
+			"Rotation runs in the background without downtime and resumes after a restart. Use 'system data-keys' to check its progress.",
+		Example: examples(example{"Rotate the data keys", "system rotate-data-keys --reason 'a backup was stolen'"},
+			example{"Print the result as JSON", "system rotate-data-keys --reason 'a year has passed' -o json"}),
 	}
 	reason := reasonFlag(cmd)
 	flag := keyFlag(cmd)

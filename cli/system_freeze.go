@@ -36,8 +36,8 @@ func frozenText(f hcp.Freeze) string {
 
 func (a *app) systemFreezes() *cobra.Command {
 	return &cobra.Command{
-		Use: "freezes", Short: "List what is frozen, by whom and why", Args: a.wantArgs(0, 0, ""),
-		Example: examples(example{"what holds work back", "system freezes"}, example{"with their ids", "system freezes -o wide"}),
+		Use: "freezes", Short: "List active freezes, who created them and why", Args: a.wantArgs(0, 0, ""),
+		Example: examples(example{"List active freezes", "system freezes"}, example{"Include IDs", "system freezes -o wide"}),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			o, err := a.ops()
 			if err != nil {
@@ -51,12 +51,12 @@ func (a *app) systemFreezes() *cobra.Command {
 
 func (a *app) systemFreeze() *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "freeze SCOPE [TARGET]", Short: "Hold work back: everything, or that of a cluster, project or verb", Args: a.wantArgs(1, 2, "scope"),
-		Long: "Hold work back. Commands of that scope are refused with 409 frozen, and jobs of it make no further step; what is out at a hypervisor ends, " +
-			"and reads go on. The scopes are all, cluster, project and verb. A freeze stands until it is taken back with system unfreeze.",
-		Example: examples(example{"before work on the storage of a cluster", "system freeze cluster lab --reason 'storage is being moved'"},
-			example{"no creates anywhere", "system freeze verb create --reason 'image store is full'"},
-			example{"everything", "system freeze all --reason 'something is wrong, look first'"}),
+		Use: "freeze SCOPE [TARGET]", Short: "Pause operations globally or for a cluster, project or verb", Args: a.wantArgs(1, 2, "scope"),
+		Long: "Pause operations in a scope: all, cluster, project or verb. New commands in the scope are rejected with 409 frozen, and its jobs start no further steps. Provider calls in progress finish, " +
+			"and reads still work. A freeze lasts until you remove it with system unfreeze.",
+		Example: examples(example{"Freeze a cluster before storage maintenance", "system freeze cluster lab --reason 'storage is being moved'"},
+			example{"Block VM creation everywhere", "system freeze verb create --reason 'image store is full'"},
+			example{"Freeze everything", "system freeze all --reason 'something is wrong, look first'"}),
 		ValidArgsFunction: a.completeFreeze,
 	}
 	reason := reasonFlag(cmd)
@@ -84,16 +84,16 @@ func (a *app) systemFreeze() *cobra.Command {
 func freezeArgs(args []string) (scope hcp.FreezeScope, target string, err error) {
 	scope = hcp.FreezeScope(strings.ToLower(args[0]))
 	if !slices.Contains(hcp.FreezeScopes(), scope) {
-		return "", "", usage("unknown_scope", "there is no scope %q; the scopes are %s", args[0], joinWords(hcp.FreezeScopes()))
+		return "", "", usage("unknown_scope", "unknown scope %q; valid scopes are %s", args[0], joinWords(hcp.FreezeScopes()))
 	}
 	if len(args) == 2 {
 		target = args[1]
 	}
 	switch {
 	case scope == hcp.FreezeAll && target != "":
-		return "", "", usage("invalid_target", "the scope all takes no target")
+		return "", "", usage("invalid_target", "scope all takes no target")
 	case scope != hcp.FreezeAll && target == "":
-		return "", "", usage("invalid_target", "the scope %s takes a target, for example: %s", scope,
+		return "", "", usage("invalid_target", "scope %s requires a target, for example: %s", scope,
 			map[hcp.FreezeScope]string{hcp.FreezeCluster: "cluster lab", hcp.FreezeProject: "project demo", hcp.FreezeVerb: "verb create"}[scope])
 	}
 	return scope, target, nil
@@ -101,8 +101,8 @@ func freezeArgs(args []string) (scope hcp.FreezeScope, target string, err error)
 
 func (a *app) systemUnfreeze() *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "unfreeze SCOPE [TARGET] | ID", Short: "Take a freeze back: its work goes on at once", Args: a.wantArgs(1, 2, "scope or id"),
-		Example:           examples(example{"a cluster", "system unfreeze cluster lab"}, example{"by its id", "system unfreeze frz_0193a5b2c4d87e0f9a1b2c3d4e5f6071"}),
+		Use: "unfreeze SCOPE [TARGET] | ID", Short: "Remove a freeze and resume its jobs immediately", Args: a.wantArgs(1, 2, "scope or ID"),
+		Example:           examples(example{"Unfreeze a cluster", "system unfreeze cluster lab"}, example{"Remove a freeze by ID", "system unfreeze frz_0193a5b2c4d87e0f9a1b2c3d4e5f6071"}),
 		ValidArgsFunction: a.completeFreeze,
 	}
 	flag := keyFlag(cmd)
@@ -125,7 +125,7 @@ func (a *app) systemUnfreeze() *cobra.Command {
 				return f.Scope == scope && !f.Observe && refersTo(target, f.Target, f.Name)
 			})
 			if i < 0 {
-				return &failure{Code: hcp.CodeNotFound, Reason: "no_freeze", Message: "that is not frozen: " + strings.Join(args, " "), Hint: "see what is",
+				return &failure{Code: hcp.CodeNotFound, Reason: "no_freeze", Message: "no freeze found for " + strings.Join(args, " "), Hint: "list the active freezes",
 					Try: a.commandLine("system", "freezes")}
 			}
 			id = string(page.Items[i].ID)
@@ -161,11 +161,11 @@ func (a *app) completeFreeze(cmd *cobra.Command, args []string, prefix string) (
 
 func (a *app) systemResume() *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "resume", Short: "End observe mode: HCP makes true again what its store says", Args: a.wantArgs(0, 0, ""),
-		Long: "End observe mode. HCP goes into it by itself when its store went back in time, for example after a restore: it then only looks, so that it does " +
-			"not undo what happened after the backup. Look at what differs first: system status, cluster orphans, vm list.",
-		Example: examples(example{"after a look", "system resume --reason 'compared with the hypervisors'"},
-			example{"without a question", "system resume --reason 'test restore' --yes"}),
+		Use: "resume", Short: "Leave observe mode and resume reconciliation", Args: a.wantArgs(0, 0, ""),
+		Long: "Leave observe mode and resume reconciliation. HCP enters observe mode automatically when its database goes back in time, for example after a restore. In this mode it changes nothing, so that it does " +
+			"not revert changes made after the backup. Review the differences first with system status, cluster orphans and vm list.",
+		Example: examples(example{"Resume after reviewing the differences", "system resume --reason 'compared with the hypervisors'"},
+			example{"Skip the confirmation prompt", "system resume --reason 'test restore' --yes"}),
 	}
 	reason := reasonFlag(cmd)
 	flag := keyFlag(cmd)
@@ -178,7 +178,7 @@ func (a *app) systemResume() *cobra.Command {
 		if err != nil {
 			return err
 		}
-		if err := a.confirm(*yes, "system resume", nil, "observe mode", "Jobs go on, and HCP acts on what its store says."); err != nil {
+		if err := a.confirm(*yes, "system resume", nil, "observe mode", "Jobs resume, and HCP reconciles the hypervisors with its database."); err != nil {
 			return err
 		}
 		key := a.key(flag)

@@ -14,13 +14,13 @@ var rotatedKeyListing = listing[v1.KeyRotated]{
 
 func (a *app) systemRotateKey() *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "rotate-key", Short: "Change the key that the store's secrets hang on (operators)", Args: a.wantArgs(0, 0, ""),
-		Long: "Change the key that the store's secrets hang on: a fresh one in the key file of the node that answers, or a new version in Vault. Nothing stops " +
-			"meanwhile, and older keys still open the store. With several nodes copy the key file to the others, then forget the old keys with --forget.",
-		Example: examples(example{"a fresh key", "system rotate-key --reason 'a year has passed'"},
-			example{"then, when every node has it", "system rotate-key --forget --reason 'all nodes have the new one'"}),
+		Use: "rotate-key", Short: "Rotate the master encryption key (operators)", Args: a.wantArgs(0, 0, ""),
+		Long: "Rotate the master key that protects secrets in the database. This adds a new key to the key file of the node that serves the request, or creates a new key version in Vault. There is no " +
+			"downtime, and the old keys remain valid. With several nodes, copy the key file to the other nodes, then remove the old keys with --forget.",
+		Example: examples(example{"Create a new master key", "system rotate-key --reason 'a year has passed'"},
+			example{"Remove the old keys once every node has the new one", "system rotate-key --forget --reason 'all nodes have the new one'"}),
 	}
-	forget := cmd.Flags().Bool("forget", false, "make no new key, but give up the old ones")
+	forget := cmd.Flags().Bool("forget", false, "remove the old keys instead of creating a new one")
 	reason := reasonFlag(cmd)
 	flag := keyFlag(cmd)
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {

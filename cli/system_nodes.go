@@ -13,10 +13,10 @@ import (
 
 func (a *app) systemNodes() *cobra.Command {
 	return &cobra.Command{
-		Use: "nodes", Short: "List the nodes of the control plane, with the clusters that each owns", Args: a.wantArgs(0, 0, ""),
-		Long: "List the nodes of the control plane. A node is active, or late when it has not renewed its membership for half its lease, or gone: it left, " +
-			"its lease expired, it was evicted because it did not answer, or it was deaf and stepped aside. The node that answers is marked with *.",
-		Example: examples(example{"who is there, and who owns what", "system nodes"}, example{"with addresses and incarnations", "system nodes -o wide"}),
+		Use: "nodes", Short: "List control plane nodes and the clusters that each one owns", Args: a.wantArgs(0, 0, ""),
+		Long: "List control plane nodes. A node is active, late (it has not renewed its membership for half of its lease) or gone (it left, " +
+			"its lease expired, it was evicted as unreachable, or it stepped down because it received no messages from the other nodes). The node that served the request is marked with *.",
+		Example: examples(example{"List nodes and their clusters", "system nodes"}, example{"Include peer addresses and incarnations", "system nodes -o wide"}),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			o, err := a.ops()
 			if err != nil {

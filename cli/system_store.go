@@ -12,10 +12,10 @@ import (
 
 func (a *app) systemStore() *cobra.Command {
 	return &cobra.Command{
-		Use: "store", Short: "Show how large the store is, table by table, and what goes by itself", Args: a.wantArgs(0, 0, ""),
-		Long: "Show how large the store is, table by table. KEPT is how long rows are kept (history.keep, history.keep_audit), DUE how many are older: they go with " +
-			"the next purge, but for those that others need. DEAD rows wait for PostgreSQL's vacuum. Free room is taken by the next rows.",
-		Example: examples(example{"what takes the room", "system store"}, example{"for a script", "system store -o json"}),
+		Use: "store", Short: "Show database size and retention by table", Args: a.wantArgs(0, 0, ""),
+		Long: "Show database size by table. KEPT is the retention period (history.keep, history.keep_audit). DUE is the number of older rows, which " +
+			"the next purge deletes unless they are still referenced. DEAD rows are waiting for PostgreSQL's vacuum. Free space is reused for new rows.",
+		Example: examples(example{"Find the largest tables", "system store"}, example{"Print JSON for a script", "system store -o json"}),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			o, err := a.ops()
 			if err != nil {
@@ -28,7 +28,7 @@ func (a *app) systemStore() *cobra.Command {
 			if a.global.output != formatTable && a.global.output != formatWide {
 				return showOne(a, listing[v1.StoreSize]{noun: "stores", name: func(s v1.StoreSize) string { return s.Engine }}, s)
 			}
-			if err := a.describe(a.io.Out, [][2]string{{"Store", s.Engine}, {"Size", megabytes(s.Bytes)}, {"Free", megabytes(s.FreeBytes)}}); err != nil {
+			if err := a.describe(a.io.Out, [][2]string{{"Database", s.Engine}, {"Size", megabytes(s.Bytes)}, {"Free", megabytes(s.FreeBytes)}}); err != nil {
 				return err
 			}
 			return a.tableBelow(func() error { return printTable(a, tableSizes, s.Tables) })

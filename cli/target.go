@@ -86,7 +86,7 @@ func (a *app) chosenContext() (contextConfig, error) {
 	if x := c.find(name); x != nil {
 		return *x, nil
 	}
-	return contextConfig{}, noContext(a, c, name, "as "+via+" asks")
+	return contextConfig{}, noContext(a, c, name, "set by "+via)
 }
 
 func (a *app) chooseServer(t *target, x contextConfig) {
@@ -113,12 +113,12 @@ func (a *app) chooseToken(t *target, x contextConfig) error {
 		name = a.expandHome(name)
 		token, err := readTokenFile(name)
 		if err != nil {
-			return usage("token_file_unreadable", "the token file of %s cannot be read: %v", via, err)
+			return usage("token_file_unreadable", "cannot read the token file from %s: %v", via, err)
 		}
 		t.token, t.tokenVia = token, via
 		t.source = a.newTokenSource(token, name, func() secret { return rereadTokenFile(name) })
 		if t.token == "" {
-			return usage("token_file_empty", "the token file of %s, %s, is empty", via, name)
+			return usage("token_file_empty", "the token file from %s, %s, is empty", via, name)
 		}
 		return nil
 	}
@@ -142,7 +142,7 @@ func (a *app) chooseToken(t *target, x contextConfig) error {
 		return err
 	}
 	if strings.ContainsFunc(string(t.token), isControl) {
-		return usage("invalid_token", "the token of %s holds a line break or control character; it must be one line", t.tokenVia)
+		return usage("invalid_token", "the token from %s contains a line break or control character; it must be a single line", t.tokenVia)
 	}
 	return nil
 }
@@ -153,20 +153,20 @@ func checkServer(raw, via string, a *app) error {
 	switch {
 	case err != nil || u.Scheme == "" || u.Host == "" && u.Scheme != "http" && u.Scheme != "https":
 		guess := "http://" + strings.TrimLeft(raw, "/:")
-		f := usage("invalid_server", "the server of %s is not a URL: %q; it looks like %s", via, raw, defaultServer)
+		f := usage("invalid_server", "the server URL from %s is invalid: %q; expected a URL such as %s", via, raw, defaultServer)
 		if g, err := url.Parse(guess); err == nil && g.Host != "" && !strings.ContainsAny(raw, " \t\n") {
-			f.Message = fmt.Sprintf("the server of %s has no scheme: %q", via, raw)
+			f.Message = fmt.Sprintf("the server URL from %s has no scheme: %q", via, raw)
 			f.Try = a.commandLine("version", "--server", guess)
 		}
 		return f
 	case u.Scheme != "http" && u.Scheme != "https":
-		return usage("invalid_server", "the server of %s has the scheme %q; it must be http or https", via, u.Scheme)
+		return usage("invalid_server", "the server URL from %s has the scheme %q; it must be http or https", via, u.Scheme)
 	case u.Hostname() == "":
-		return usage("invalid_server", "the server of %s names no host: %q", via, raw)
+		return usage("invalid_server", "the server URL from %s has no host: %q", via, raw)
 	case u.User != nil:
-		return usage("invalid_server", "the server of %s carries a user name or password; credentials go into %s only", via, envToken)
+		return usage("invalid_server", "the server URL from %s contains a user name or password; pass credentials in %s instead", via, envToken)
 	case u.RawQuery != "" || u.Fragment != "":
-		return usage("invalid_server", "the server of %s has a query or fragment; it is scheme, host and port only", via)
+		return usage("invalid_server", "the server URL from %s has a query or fragment; use only a scheme, host and port", via)
 	}
 	return nil
 }
@@ -179,7 +179,7 @@ func (a *app) signedIn() (target, error) {
 	}
 	if t.token == "" {
 		return t, &failure{Code: hcp.CodeUnauthorized, Reason: "no_token",
-			Message: "you are not signed in to " + t.server + ": there is no token in " + envToken + ", " + envTokenFile + ", --token-file or the context",
+			Message: "you are not logged in to " + t.server + ": no token found in " + envToken + ", " + envTokenFile + ", --token-file or the context",
 			Try:     a.commandLine("login", "--token-stdin")}
 	}
 	return t, nil
@@ -192,7 +192,7 @@ func (a *app) inProject() (target, error) {
 		return t, err
 	}
 	if t.project == "" {
-		return t, usage("no_project", "no project is chosen: give --project, set %s, or use a context that has one", envProject).
+		return t, usage("no_project", "no project is selected: pass --project, set %s, or use a context that has a project", envProject).
 			withTry(a.commandLine("context", "list"))
 	}
 	return t, nil

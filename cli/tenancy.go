@@ -22,8 +22,8 @@ var orgListing = listing[v1.Org]{
 func (a *app) orgCommands() *cobra.Command {
 	org := reads[v1.Org]{a, "org", orgListing, ofOps(a, (*client.Ops).ListOrgs), oneOfOps(a, (*client.Ops).GetOrg)}
 	create := &cobra.Command{
-		Use: "create NAME", Short: "Create an organisation", Args: a.wantArgs(1, 1, "name of the organisation"),
-		Example:           examples(example{"one", "org create acme"}, example{"its id alone", "org create acme -o json"}),
+		Use: "create NAME", Short: "Create an organization", Args: a.wantArgs(1, 1, "organization name"),
+		Example:           examples(example{"Create an organization", "org create acme"}, example{"Print the new organization as JSON", "org create acme -o json"}),
 		ValidArgsFunction: cobra.NoFileCompletions,
 	}
 	flag := keyFlag(create)
@@ -36,15 +36,15 @@ func (a *app) orgCommands() *cobra.Command {
 		v, err := o.CreateOrg(cmd.Context(), v1.CreateOrg{Name: args[0]}, client.WithKey(key))
 		return changed(a, "org", args[0], "create", key, orgListing, v, err)
 	}
-	return a.group("org", "Organisations: who owns projects (operators)",
-		a.listCommand("List organisations", org, nil, example{"all", "org list"}, example{"as JSON", "org list -o json"}),
-		a.getCommand("org", "Show organisations", org, nil, example{"by name", "org get acme"}, example{"as JSON", "org get acme -o json"}),
+	return a.group("org", "Manage organizations (operators)",
+		a.listCommand("List organizations", org, nil, example{"List all organizations", "org list"}, example{"Print the result as JSON", "org list -o json"}),
+		a.getCommand("org", "Show organizations", org, nil, example{"Look up by name", "org get acme"}, example{"Print the result as JSON", "org get acme -o json"}),
 		create,
-		a.deleteCommand("org", "Delete organisations; one with projects is refused", "", a.orgNames,
+		a.deleteCommand("org", "Delete organizations that have no projects", "", a.orgNames,
 			func(ctx context.Context, o *client.Ops, name string, key client.CallOption) error {
 				return o.DeleteOrg(ctx, name, key)
 			},
-			example{"ask first", "org delete acme"}, example{"in a script", "org delete acme --yes"}))
+			example{"Delete after a confirmation prompt", "org delete acme"}, example{"Skip the confirmation prompt", "org delete acme --yes"}))
 }
 
 var projectListing = listing[v1.Project]{
@@ -67,19 +67,19 @@ func (a *app) projectCommands() *cobra.Command {
 	ops := reads[v1.Project]{a, "project", projectListing, ofOps(a, func(o *client.Ops, ctx context.Context) (v1.Page[v1.Project], error) {
 		return o.ListProjects(ctx, *org)
 	}), oneOfOps(a, (*client.Ops).GetProject)}
-	list := a.listCommand("List projects", tenant, ops, example{"all", "project list"}, example{"of one organisation", "project list --org acme"})
-	list.Long = "List projects: all of them with an operator's token, else those that the token may reach."
-	list.Flags().StringVar(org, "org", "", "only of this organisation (operators)")
+	list := a.listCommand("List projects", tenant, ops, example{"List all projects", "project list"}, example{"List the projects of one organization", "project list --org acme"})
+	list.Long = "List the projects that your token can access. An operator token lists all projects."
+	list.Flags().StringVar(org, "org", "", "filter by organization (operators)")
 	a.completeFlag(list, "org", a.orgNames)
-	return a.group("project", "Projects: where virtual machines live (operators)", list,
+	return a.group("project", "Manage projects (operators)", list,
 		a.getCommand("project", "Show projects", tenant, ops,
-			example{"by name", "project get demo"}, example{"as JSON", "project get demo -o json"}),
+			example{"Look up by name", "project get demo"}, example{"Print the result as JSON", "project get demo -o json"}),
 		a.projectCreate(), a.projectUpdate(),
-		a.deleteCommand("project", "Delete projects; one with VMs is refused", "", a.projectNames,
+		a.deleteCommand("project", "Delete projects that have no VMs", "", a.projectNames,
 			func(ctx context.Context, o *client.Ops, name string, key client.CallOption) error {
 				return o.DeleteProject(ctx, name, key)
 			},
-			example{"ask first", "project delete demo"}, example{"in a script", "project delete demo --yes"}))
+			example{"Delete after a confirmation prompt", "project delete demo"}, example{"Skip the confirmation prompt", "project delete demo --yes"}))
 }
 
 // accessListing shows the projects a tenant's token reaches.
@@ -96,17 +96,17 @@ var accessListing = listing[v1.ProjectAccess]{
 
 func (a *app) projectCreate() *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "create NAME", Short: "Create a project", Args: a.wantArgs(1, 1, "name of the project"),
-		Example: examples(example{"in an organisation", "project create shop --org acme"}, example{"as JSON", "project create shop --org acme -o json"}),
+		Use: "create NAME", Short: "Create a project", Args: a.wantArgs(1, 1, "project name"),
+		Example: examples(example{"Create a project in an organization", "project create shop --org acme"}, example{"Print the result as JSON", "project create shop --org acme -o json"}),
 
 		ValidArgsFunction: cobra.NoFileCompletions,
 	}
-	org := cmd.Flags().String("org", "", "organisation, by name, id or LRN (needed)")
+	org := cmd.Flags().String("org", "", "organization name, ID or LRN (required)")
 	a.completeFlag(cmd, "org", a.orgNames)
 	flag := keyFlag(cmd)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		if *org == "" {
-			return usage("missing_flag", "hcpctl project create needs --org").withTry(a.commandLine("org", "list"))
+			return usage("missing_flag", "hcpctl project create requires --org").withTry(a.commandLine("org", "list"))
 		}
 		o, err := a.ops()
 		if err != nil {

@@ -19,11 +19,11 @@ import (
 
 func (a *app) uiCommand() *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "ui [VIEW [FILTER...]]", Short: "The dashboard: machines, jobs and clusters, live", Args: cobra.ArbitraryArgs,
-		Long: "Show machines, jobs, clusters and more as they change, and act on them. Press ? there for the keys. Nothing is changed without a question, " +
-			"and the answer that has the focus changes nothing. With an operator's token it shows all projects.",
-		Example: examples(example{"the machines of the project", "ui"}, example{"what has failed", "ui jobs state=failed"},
-			example{"look, and change nothing", "ui --read-only"}, example{"line by line, for a screen reader", "ui --plain"}),
+		Use: "ui [VIEW [FILTER...]]", Short: "Open a live dashboard of VMs, jobs and clusters", Args: cobra.ArbitraryArgs,
+		Long: "Open a terminal dashboard to watch and manage VMs, jobs, clusters and other resources. Press ? to list the keys. Every change asks for confirmation, " +
+			"and the default choice changes nothing. With an operator token, the dashboard shows all projects.",
+		Example: examples(example{"Show the project's VMs", "ui"}, example{"Show failed jobs", "ui jobs state=failed"},
+			example{"Browse without allowing changes", "ui --read-only"}, example{"Use line-by-line output for a screen reader", "ui --plain"}),
 		ValidArgsFunction: func(_ *cobra.Command, args []string, _ string) ([]string, cobra.ShellCompDirective) {
 			var names []string
 			for _, v := range data.Views() {
@@ -36,16 +36,16 @@ func (a *app) uiCommand() *cobra.Command {
 	}
 	var opt tui.Options
 	f := cmd.Flags()
-	f.StringVar(&opt.Theme, "theme", "default", "colours: "+strings.Join(model.Themes(), ", ")+" (NO_COLOR means mono)")
-	f.BoolVar(&opt.IsASCII, "ascii", false, "no signs but ASCII")
-	f.BoolVar(&opt.HasMouse, "mouse", false, "take the mouse: the terminal no longer selects text with it")
-	readOnly := f.Bool("read-only", false, "no key changes anything")
-	plain := f.Bool("plain", false, "line by line, without a screen: for screen readers and pipes")
-	replay := f.String("replay", "", "play a recording that ctrl+r has written")
+	f.StringVar(&opt.Theme, "theme", "default", "color theme: "+strings.Join(model.Themes(), ", ")+" (NO_COLOR selects mono)")
+	f.BoolVar(&opt.IsASCII, "ascii", false, "use only ASCII characters")
+	f.BoolVar(&opt.HasMouse, "mouse", false, "enable mouse support (disables text selection in the terminal)")
+	readOnly := f.Bool("read-only", false, "disable all actions that make changes")
+	plain := f.Bool("plain", false, "use line-by-line output, for screen readers and pipes")
+	replay := f.String("replay", "", "replay a recording saved with ctrl+r")
 	_ = cmd.RegisterFlagCompletionFunc("theme", cobra.FixedCompletions(model.Themes(), cobra.ShellCompDirectiveNoFileComp))
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		if !slices.Contains(model.Themes(), opt.Theme) {
-			return usage("invalid_flag", "there is no theme %q; there are %s", opt.Theme, strings.Join(model.Themes(), ", "))
+			return usage("invalid_flag", "unknown theme %q; valid themes are %s", opt.Theme, strings.Join(model.Themes(), ", "))
 		}
 		if !a.paints(a.term.out) {
 			opt.Theme = "mono"
@@ -71,7 +71,7 @@ func (a *app) uiCommand() *cobra.Command {
 			return tui.RunPlain(cmd.Context(), opt)
 		}
 		if !a.term.in || !a.term.out || a.term.dumb {
-			return usage("no_terminal", "the dashboard needs a terminal that can move its cursor; --plain does without").withTry(a.commandLine("ui", "--plain"))
+			return usage("no_terminal", "the dashboard requires a terminal with cursor control; use --plain instead").withTry(a.commandLine("ui", "--plain"))
 		}
 		opt.In = a.io.In.(interruptible).r // the terminal itself: it is put into raw mode
 		var err error
@@ -81,7 +81,7 @@ func (a *app) uiCommand() *cobra.Command {
 			err = tui.Run(cmd.Context(), opt)
 		}
 		if err == nil && cmd.Context().Err() != nil {
-			return &failure{Code: codeInterrupted, Message: "the dashboard was told to end; nothing else did"}
+			return &failure{Code: codeInterrupted, Message: "the dashboard was interrupted; VMs and jobs are not affected"}
 		}
 		return err
 	}
@@ -91,7 +91,7 @@ func (a *app) uiCommand() *cobra.Command {
 func (a *app) replay(cmd *cobra.Command, opt tui.Options, name string) error {
 	f, err := openFile(name)
 	if err != nil {
-		return usage("unreadable", "the recording cannot be read: %v", err)
+		return usage("unreadable", "cannot read the recording: %v", err)
 	}
 	defer f.Close()
 	return tui.Replay(cmd.Context(), opt, f)

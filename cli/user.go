@@ -12,7 +12,7 @@ import (
 )
 
 var userListing = listing[v1.User]{
-	noun: "users that something is kept of", name: func(u v1.User) string { return u.Subject },
+	noun: "user records", name: func(u v1.User) string { return u.Subject },
 	columns: []column[v1.User]{
 		{head: "SUBJECT", keep: true, cell: func(_ *app, u v1.User) string { return u.Subject }},
 		{head: "KIND", cell: func(_ *app, u v1.User) string { return string(u.Kind) }},
@@ -27,24 +27,24 @@ func (a *app) userCommands() *cobra.Command {
 		all, err := collect(client.All(func(token string) (v1.Page[v1.User], error) { return o.ListUsers(ctx, 0, token) }), 0)
 		return v1.Page[v1.User]{Items: all}, err
 	}), nil}
-	list := a.listCommand("List subjects that HCP keeps something of", user, nil, example{"who is shut out", "user list"}, example{"as JSON", "user list -o json"})
-	list.Long = "List subjects that were disabled or signed out, broke a glass, or are service accounts. Of everybody else there are only role bindings."
-	return a.group("user", "Take access away, and give it back (operators)", list,
-		a.getCommand("user", "Show what HCP keeps of subjects", user, nil, example{"by subject", "user get corp:alice"}, example{"as JSON", "user get corp:alice -o json"}),
+	list := a.listCommand("List users that HCP has a record of", user, nil, example{"See which users are disabled", "user list"}, example{"Print the result as JSON", "user list -o json"})
+	list.Long = "List users that were disabled or logged out, users that activated break-glass access, and service accounts. Other users appear only in role bindings."
+	return a.group("user", "Disable or enable users (operators)", list,
+		a.getCommand("user", "Show user records", user, nil, example{"Look up by subject", "user get corp:alice"}, example{"Print the result as JSON", "user get corp:alice -o json"}),
 		a.userUpdate())
 }
 
 func (a *app) userUpdate() *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "update SUBJECT", Short: "Disable a user, enable one, or end all their tokens", Args: a.wantArgs(1, 1, "subject"),
-		Long: "Disable a user, enable one, or end all their tokens. It takes effect on every node within seconds, open event streams included. " +
-			"After a sign-out half a minute passes until a new token counts: clocks may differ by that.",
-		Example: examples(example{"somebody left", "user update corp:alice --disabled --reason 'left the company'"},
-			example{"a laptop was lost", "user update corp:alice --sign-out --reason 'lost a laptop'"}),
+		Use: "update SUBJECT", Short: "Disable or enable a user, or revoke all their tokens", Args: a.wantArgs(1, 1, "subject"),
+		Long: "Disable or enable a user, or revoke all their tokens. The change takes effect on every node within seconds, including on open event streams. " +
+			"After --sign-out, tokens issued in the next 30 seconds are also rejected, to allow for clock skew.",
+		Example: examples(example{"Disable a user who has left", "user update corp:alice --disabled --reason 'left the company'"},
+			example{"Revoke a user's tokens after a lost laptop", "user update corp:alice --sign-out --reason 'lost a laptop'"}),
 		ValidArgsFunction: cobra.NoFileCompletions,
 	}
-	disabled := cmd.Flags().Bool("disabled", false, "no token of the user counts; =false gives the access back")
-	signOut := cmd.Flags().Bool("sign-out", false, "end every token that was issued so far")
+	disabled := cmd.Flags().Bool("disabled", false, "reject all of the user's tokens; --disabled=false restores access")
+	signOut := cmd.Flags().Bool("sign-out", false, "revoke all tokens issued to the user so far")
 	reason, flag := reasonFlag(cmd), keyFlag(cmd)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		in := v1.UpdateUser{Subject: args[0], SignOut: *signOut, Reason: *reason}
@@ -52,7 +52,7 @@ func (a *app) userUpdate() *cobra.Command {
 			in.Disabled = disabled
 		}
 		if in.Disabled == nil && !in.SignOut {
-			return usage("nothing_to_change", "nothing to change: give --disabled, --disabled=false or --sign-out")
+			return usage("nothing_to_change", "nothing to change: specify --disabled, --disabled=false or --sign-out")
 		}
 		if err := wantReason(*reason); err != nil {
 			return err
@@ -82,12 +82,12 @@ func (a *app) groupNames(ctx context.Context, _ string) ([]string, error) {
 
 func (a *app) groupCommands() *cobra.Command {
 	group := reads[hcp.Group]{a, "group", groupListing, ofOps(a, (*client.Ops).ListGroups), nil}
-	list := a.listCommand("List groups with their members", group, nil, example{"all", "group list"}, example{"the names alone", "group list -o name"})
+	list := a.listCommand("List groups with their members", group, nil, example{"List all groups", "group list"}, example{"Print only the names", "group list -o name"})
 	set := &cobra.Command{
-		Use: "set GROUP [SUBJECT...]", Short: "Make a group, or replace its members", Args: a.wantArgs(1, -1, "group"),
-		Long: "Make a group, or replace its members. A role is given to it as group:NAME. Groups of an identity provider need no entry here: " +
-			"they are group:PROVIDER:NAME in a role binding.",
-		Example: examples(example{"two members", "group set staff corp:alice corp:bob"}, example{"then a role", "group set night sa:nightly -o json"}),
+		Use: "set GROUP [SUBJECT...]", Short: "Create a group or replace its members", Args: a.wantArgs(1, -1, "group"),
+		Long: "Create a group or replace its members. To grant it a role, use the subject group:NAME. Identity provider groups do not need to be created here: " +
+			"use group:PROVIDER:NAME in a role binding.",
+		Example: examples(example{"Create a group with two members", "group set staff corp:alice corp:bob"}, example{"Create a group for a service account and print it as JSON", "group set night sa:nightly -o json"}),
 	}
 	set.ValidArgsFunction = a.completeOne(a.groupNames)
 	flag := keyFlag(set)
@@ -100,12 +100,12 @@ func (a *app) groupCommands() *cobra.Command {
 		g, err := o.PutGroup(cmd.Context(), args[0], v1.PutGroup{Members: append([]string{}, args[1:]...)}, client.WithKey(key))
 		return changed(a, "group", args[0], "set", key, groupListing, g, err)
 	}
-	return a.group("group", "Subjects that share roles (operators)", list,
-		a.getCommand("group", "Show groups", group, nil, example{"by name", "group get staff"}, example{"its members", "group get staff --jq '.members[]'"}),
+	return a.group("group", "Manage groups (operators)", list,
+		a.getCommand("group", "Show groups", group, nil, example{"Look up by name", "group get staff"}, example{"List its members", "group get staff --jq '.members[]'"}),
 		set,
-		a.deleteCommand("group", "Delete groups and their role bindings", "Its members lose the roles that they have through it.", a.groupNames,
+		a.deleteCommand("group", "Delete groups and their role bindings", "Its members lose the roles granted through the group.", a.groupNames,
 			func(ctx context.Context, o *client.Ops, name string, key client.CallOption) error {
 				return o.DeleteGroup(ctx, name, key)
 			},
-			example{"ask first", "group delete staff"}, example{"in a script", "group delete staff --yes"}))
+			example{"Delete after a confirmation prompt", "group delete staff"}, example{"Skip the confirmation prompt", "group delete staff --yes"}))
 }

@@ -14,7 +14,7 @@ import (
 )
 
 func (a *app) vmCommands() *cobra.Command {
-	return a.group("vm", "Virtual machines",
+	return a.group("vm", "Manage virtual machines",
 		a.vmCreate(), a.vmList(), a.vmGet(), a.vmDescribe(), a.vmUpdate(), a.vmEdit(), a.vmDelete(), a.vmRestore(),
 		a.vmStart(), a.vmStop(), a.vmReboot(), a.vmConsole(), a.vmPause(), a.vmSuspend(), a.vmResume(), a.vmResize(), a.snapshotCommands(), a.vmRecover(), a.vmRefresh(), a.vmWait(), a.vmExplain(), a.vmHistory(), a.vmUnmanage())
 }
@@ -38,22 +38,22 @@ var opsVMListing = func() listing[v1.OpsVM] {
 
 func (a *app) vmList() *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "list", Aliases: []string{"ls"}, Short: "List virtual machines, newest first", Args: a.wantArgs(0, 0, ""),
-		Long: "List the virtual machines of a project, newest first. With an operator's token the list is of all projects, or of the one of --project.",
+		Use: "list", Aliases: []string{"ls"}, Short: "List VMs, newest first", Args: a.wantArgs(0, 0, ""),
+		Long: "List the VMs in a project, newest first. With an operator token, list the VMs in all projects, or in the one given by --project.",
 		Example: examples(
-			example{"all of the project", "vm list"},
-			example{"what runs in one zone with a label", "vm list --state running --zone local -l tier=web"},
-			example{"the last ten that are large, or of nobody's tier", "vm list --filter 'vcpus >= 8 OR NOT labels:tier' --limit 10"},
-			example{"start everything that is stopped", "vm list --state stopped -o name | xargs -d '\\n' hcpctl vm start"}),
+			example{"List all VMs in the project", "vm list"},
+			example{"List running VMs in one zone that have a label", "vm list --state running --zone local -l tier=web"},
+			example{"List the ten newest VMs that are large or have no tier label", "vm list --filter 'vcpus >= 8 OR NOT labels:tier' --limit 10"},
+			example{"Start all stopped VMs", "vm list --state stopped -o name | xargs -d '\\n' hcpctl vm start"}),
 	}
 	f := &listVMFlags{search: a.addSearchFlags(cmd, "name", "created_at")}
-	cmd.Flags().StringVar(&f.state, "state", "", "only in this state")
-	cmd.Flags().StringVar(&f.zone, "zone", "", "only in this zone")
-	cmd.Flags().StringVar(&f.name, "name", "", "only with exactly this name")
-	cmd.Flags().StringArrayVarP(&f.labels, "label", "l", nil, "only with this label, key=value (may be repeated)")
-	cmd.Flags().IntVar(&f.limit, "limit", 0, "at most so many (0: all)")
-	cmd.Flags().BoolVar(&f.deleted, "deleted", false, "also those whose deletion is done")
-	cmd.Flags().BoolVarP(&f.watch, "watch", "w", false, "go on and show each VM that changes")
+	cmd.Flags().StringVar(&f.state, "state", "", "filter by state")
+	cmd.Flags().StringVar(&f.zone, "zone", "", "filter by zone")
+	cmd.Flags().StringVar(&f.name, "name", "", "filter by exact name")
+	cmd.Flags().StringArrayVarP(&f.labels, "label", "l", nil, "filter by label, as key=value (repeatable)")
+	cmd.Flags().IntVar(&f.limit, "limit", 0, "maximum number of results (0 for no limit)")
+	cmd.Flags().BoolVar(&f.deleted, "deleted", false, "include deleted VMs")
+	cmd.Flags().BoolVarP(&f.watch, "watch", "w", false, "after listing, watch for changes")
 	a.completeFlag(cmd, "state", stateWords)
 	a.completeFlag(cmd, "zone", a.zoneNames)
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
@@ -100,7 +100,7 @@ func (f *listVMFlags) selection(a *app) (client.ListVMs, error) {
 		return client.ListVMs{}, unknownState(f.state)
 	}
 	if f.limit < 0 {
-		return client.ListVMs{}, usage("invalid_flag", "--limit is 0 (all) or more")
+		return client.ListVMs{}, usage("invalid_flag", "--limit must be 0 (no limit) or greater")
 	}
 	order, err := f.search.order(a, f.limit)
 	return client.ListVMs{Name: f.name, State: hcp.State(f.state), Zone: f.zone, Labels: labels, Deleted: f.deleted, Filter: f.search.filter, OrderBy: order, PageSize: pageSize(f.limit)}, err
@@ -108,7 +108,7 @@ func (f *listVMFlags) selection(a *app) (client.ListVMs, error) {
 
 func unknownState(word string) *failure {
 	states := strings.Split(joinWords(hcp.States()), ", ")
-	f := usage("unknown_state", "there is no state %q", word)
+	f := usage("unknown_state", "unknown state %q", word)
 	if near := suggestWord(word, states); near != "" {
 		f.Message += "; did you mean " + near + "?"
 	}
@@ -130,8 +130,8 @@ func (a *app) listOpsVMs(ctx context.Context, selection client.ListVMs, limit in
 
 func (a *app) vmGet() *cobra.Command {
 	return &cobra.Command{
-		Use: "get VM...", Short: "Show virtual machines, one line each", Args: a.wantArgs(1, -1, "VM"),
-		Example:           examples(example{"by name", "vm get web-1"}, example{"the whole record of two", "vm get web-1 web-2 -o json"}),
+		Use: "get VM...", Short: "Show VMs, one line each", Args: a.wantArgs(1, -1, "VM"),
+		Example:           examples(example{"Look up by name", "vm get web-1"}, example{"Print the full records of two VMs", "vm get web-1 web-2 -o json"}),
 		ValidArgsFunction: a.completeMany(a.vmNames),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			isOps, err := a.isOps()
@@ -177,8 +177,8 @@ func (a *app) getOpsVM(ctx context.Context, name string) (v1.OpsVM, error) {
 
 func (a *app) vmDescribe() *cobra.Command {
 	return &cobra.Command{
-		Use: "describe VM", Aliases: []string{"show"}, Short: "Show everything about one virtual machine", Args: a.wantArgs(1, 1, "VM"),
-		Example:           examples(example{"with the last job and why it failed", "vm describe web-1"}, example{"as YAML", "vm describe web-1 -o yaml"}),
+		Use: "describe VM", Aliases: []string{"show"}, Short: "Show the details of a VM", Args: a.wantArgs(1, 1, "VM"),
+		Example:           examples(example{"Show details, including the last job and its error", "vm describe web-1"}, example{"Print the result as YAML", "vm describe web-1 -o yaml"}),
 		ValidArgsFunction: a.completeOne(a.vmNames),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			isOps, err := a.isOps()
@@ -204,7 +204,7 @@ func (a *app) vmDescribe() *cobra.Command {
 func opsVMDetails(v v1.OpsVM) [][2]string {
 	d := [][2]string{{"Org", string(v.Org)}, {"Cluster", string(v.Cluster)}, {"Pool", v.Pool}, {"Provider name", v.ProviderName}}
 	if v.ProviderRef != nil {
-		d = append(d, [2]string{"Provider id", v.ProviderRef.ID}, [2]string{"Host", v.ProviderRef.Host})
+		d = append(d, [2]string{"Provider ID", v.ProviderRef.ID}, [2]string{"Host", v.ProviderRef.Host})
 	}
 	return d
 }

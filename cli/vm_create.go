@@ -27,31 +27,31 @@ type createFlags struct {
 
 func (a *app) vmCreate() *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "create NAME", Short: "Create a virtual machine", Args: a.wantArgs(1, 1, "name of the VM"),
-		Long: "Create a virtual machine and wait until it runs. A repeated call with the same --idempotency-key makes no second one.",
+		Use: "create NAME", Short: "Create a VM", Args: a.wantArgs(1, 1, "VM name"),
+		Long: "Create a VM and wait until it is running. Repeating the command with the same --idempotency-key does not create a second VM.",
 		Example: examples(
-			example{"and wait until it runs", "vm create web-1 --image tiny --flavor small --ssh-key ~/.ssh/id_ed25519.pub"},
-			example{"what would happen; nothing is made", "vm create web-1 --image tiny --flavor small --dry-run"},
-			example{"with cloud-init data, labels, and no power yet", "vm create db-1 --image tiny --flavor small --user-data init.yaml -l tier=db --stopped"},
-			example{"from a script: the job to wait for later", "vm create web-2 --image tiny --flavor small --no-wait -o name"},
-			example{"ten, web-1 to web-10", "vm create web --image tiny --flavor small --count 10"}),
+			example{"Create a VM and wait until it is running", "vm create web-1 --image tiny --flavor small --ssh-key ~/.ssh/id_ed25519.pub"},
+			example{"Validate the request without creating anything", "vm create web-1 --image tiny --flavor small --dry-run"},
+			example{"Create a stopped VM with cloud-init user data and a label", "vm create db-1 --image tiny --flavor small --user-data init.yaml -l tier=db --stopped"},
+			example{"Print the job ID and return without waiting", "vm create web-2 --image tiny --flavor small --no-wait -o name"},
+			example{"Create ten VMs, web-1 to web-10", "vm create web --image tiny --flavor small --count 10"}),
 		ValidArgsFunction: cobra.NoFileCompletions,
 	}
 	f := &createFlags{}
-	cmd.Flags().StringVar(&f.image, "image", "", "image, by name, id or LRN (needed)")
-	cmd.Flags().StringVar(&f.flavor, "flavor", "", "size, by name, id or LRN (needed)")
-	cmd.Flags().StringVar(&f.zone, "zone", "", "zone (default: HCP chooses)")
-	cmd.Flags().StringArrayVar(&f.sshKeys, "ssh-key", nil, "public key: a file, or the key itself (may be repeated)")
-	cmd.Flags().StringVar(&f.userData, "user-data", "", "file for cloud-init, byte for byte; - is standard input")
-	cmd.Flags().StringArrayVarP(&f.labels, "label", "l", nil, "label, key=value (may be repeated)")
-	cmd.Flags().StringArrayVar(&f.networks, "network", nil, "network, or network=ADDRESS for a fixed one (may be repeated, one a card)")
-	cmd.Flags().StringVar(&f.group, "placement-group", "", "keep it apart from the others of this group, or with them")
-	cmd.Flags().StringArrayVar(&f.placeLabels, "place", nil, "what the place must be like, key=value; zone get shows what there is (may be repeated)")
-	cmd.Flags().StringVar(&f.description, "description", "", "a remark")
-	cmd.Flags().BoolVar(&f.stopped, "stopped", false, "do not switch it on")
-	cmd.Flags().BoolVar(&f.protect, "protect", false, "deletion protection")
-	cmd.Flags().StringVar(&f.expires, "expires", "", "when it ends by itself: a duration from now, or a time")
-	cmd.Flags().IntVar(&f.count, "count", 0, "make so many, up to 200: NAME-1, NAME-2 and so on")
+	cmd.Flags().StringVar(&f.image, "image", "", "image name, ID or LRN (required)")
+	cmd.Flags().StringVar(&f.flavor, "flavor", "", "flavor name, ID or LRN (required)")
+	cmd.Flags().StringVar(&f.zone, "zone", "", "zone to create the VM in (default: chosen by HCP)")
+	cmd.Flags().StringArrayVar(&f.sshKeys, "ssh-key", nil, "SSH public key, or the path to a public key file (repeatable)")
+	cmd.Flags().StringVar(&f.userData, "user-data", "", "cloud-init user data file, passed unmodified; - for standard input")
+	cmd.Flags().StringArrayVarP(&f.labels, "label", "l", nil, "label to set, as key=value (repeatable)")
+	cmd.Flags().StringArrayVar(&f.networks, "network", nil, "network to attach, or network=ADDRESS for a static IP address (repeat for each NIC)")
+	cmd.Flags().StringVar(&f.group, "placement-group", "", "placement group to join, for affinity or anti-affinity")
+	cmd.Flags().StringArrayVar(&f.placeLabels, "place", nil, "placement constraint, as key=value; zone get lists the available labels (repeatable)")
+	cmd.Flags().StringVar(&f.description, "description", "", "description of the VM")
+	cmd.Flags().BoolVar(&f.stopped, "stopped", false, "do not start the VM")
+	cmd.Flags().BoolVar(&f.protect, "protect", false, "enable deletion protection")
+	cmd.Flags().StringVar(&f.expires, "expires", "", "expiry, as a duration from now or a timestamp")
+	cmd.Flags().IntVar(&f.count, "count", 0, "number of VMs to create, up to 200, named NAME-1, NAME-2 and so on")
 	a.completeFlag(cmd, "image", a.imageNames)
 	a.completeFlag(cmd, "flavor", a.flavorNames)
 	a.completeFlag(cmd, "zone", a.zoneNames)
@@ -67,7 +67,7 @@ func (a *app) vmCreate() *cobra.Command {
 		}
 		if a.given("count") {
 			if f.count < 1 || f.count > 200 {
-				return usage("invalid_flag", "--count is 1 to 200")
+				return usage("invalid_flag", "--count must be between 1 and 200")
 			}
 			return a.mutateBulk(cmd.Context(), "create", w, func(ctx context.Context, p *client.Project, key client.CallOption) (v1.Bulk, error) {
 				return p.CreateVMs(ctx, v1.CreateVMs{Count: f.count, VM: in}, key)
@@ -88,7 +88,7 @@ func (a *app) createRequest(name string, f *createFlags) (v1.CreateVM, error) {
 	}
 	for _, need := range []struct{ flag, value string }{{"image", f.image}, {"flavor", f.flavor}} {
 		if need.value == "" {
-			return in, usage("missing_flag", "hcpctl vm create needs --%s", need.flag).withTry(a.commandLine(need.flag, "list"))
+			return in, usage("missing_flag", "hcpctl vm create requires --%s", need.flag).withTry(a.commandLine(need.flag, "list"))
 		}
 	}
 	in.Networks = nil
@@ -120,7 +120,7 @@ func (a *app) createRequest(name string, f *createFlags) (v1.CreateVM, error) {
 	}
 	data, err := a.readFile(a.expandHome(f.userData))
 	if err != nil {
-		return in, usage("unreadable", "the user data cannot be read: %v", err)
+		return in, usage("unreadable", "cannot read the user data: %v", err)
 	}
 	if utf8.Valid(data) {
 		in.UserData = string(data)
@@ -139,14 +139,14 @@ func (a *app) readSSHKeys(values []string) ([]string, error) {
 			b, err := a.readFile(a.expandHome(v))
 			switch {
 			case errors.Is(err, fs.ErrNotExist):
-				return nil, usage("unreadable", "--ssh-key is neither a public key nor a file that exists: %s", shorten(v, 60))
+				return nil, usage("unreadable", "--ssh-key is not a public key or an existing file: %s", shorten(v, 60))
 			case err != nil:
-				return nil, usage("unreadable", "the key file cannot be read: %v", err)
+				return nil, usage("unreadable", "cannot read the key file: %v", err)
 			}
 			text = string(b)
 		}
 		if strings.Contains(text, "PRIVATE KEY") {
-			return nil, usage("private_key", "%s is a private key; it was not sent. Give the public one, mostly the same name with .pub", filepath.Base(v))
+			return nil, usage("private_key", "%s is a private key and was not sent; use the public key, usually the same file name with .pub", filepath.Base(v))
 		}
 		found := 0
 		for line := range strings.Lines(text) {
@@ -156,7 +156,7 @@ func (a *app) readSSHKeys(values []string) ([]string, error) {
 			}
 		}
 		if found == 0 {
-			return nil, usage("no_key", "there is no key in %s", v)
+			return nil, usage("no_key", "no SSH key found in %s", v)
 		}
 	}
 	return keys, nil

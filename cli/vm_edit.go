@@ -17,24 +17,24 @@ import (
 	"github.com/lotuscloud/hcp/internal/atomicfile"
 )
 
-const editLong = `Change a virtual machine as text: its name, labels, description, protection, expiry, flavor,
-disks and power. The editor is $VISUAL or $EDITOR, else vi.
+const editLong = `Edit a VM's name, labels, description, deletion protection, expiry, flavor, disks and power
+state as YAML. The editor is $VISUAL, $EDITOR or vi, in that order.
 
-What would change is shown when the editor ends, and is done after a yes. When somebody else has
-changed the machine meanwhile nothing is done. Your text is kept then, and its file is named.`
+When the editor exits, the changes are shown and applied after you confirm. If someone else
+modified the VM in the meantime, nothing is applied, and the path of your edited file is printed.`
 
-const editHead = `# %s as it is now. Save it and leave the editor; what changes is shown, and asked about.
-# A line that is taken away changes nothing; labels and volumes become those that stand here.
+const editHead = `# Current state of %s. Save and exit to review and confirm your changes.
+# Removing a field leaves it unchanged; labels and volumes are replaced by those listed here.
 # Image, zone, networks and placement group cannot be changed.
 `
 
 func (a *app) vmEdit() *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "edit VM", Short: "Change a virtual machine in your editor", Long: editLong, Args: a.wantArgs(1, 1, "VM"),
-		Example:           examples(example{"labels, sizes, protection and more at once", "vm edit web-1"}, example{"in another editor", "vm edit web-1 --editor nano"}),
+		Use: "edit VM", Short: "Edit a VM in your editor", Long: editLong, Args: a.wantArgs(1, 1, "VM"),
+		Example:           examples(example{"Change labels, size, deletion protection and more in one step", "vm edit web-1"}, example{"Use another editor", "vm edit web-1 --editor nano"}),
 		ValidArgsFunction: a.completeOne(a.vmNames),
 	}
-	editor := cmd.Flags().String("editor", "", "command that edits a file (default: VISUAL, EDITOR or vi)")
+	editor := cmd.Flags().String("editor", "", "editor command (default: VISUAL, EDITOR or vi)")
 	yes := confirmFlag(cmd)
 	w := &waitFlags{}
 	a.addWatchFlags(cmd, w)
@@ -70,7 +70,7 @@ func (a *app) editVM(ctx context.Context, name, editor string, yes bool, w *wait
 	case err != nil:
 		return err
 	case edited == nil && a.isForPeople():
-		a.note("%s is as it was", now.Name)
+		a.note("%s is unchanged", now.Name)
 		return nil
 	case edited == nil:
 		return showMany(a, changeListing, []applied{})
@@ -118,7 +118,7 @@ type draft struct {
 func (d *draft) edit(head string, text []byte, before manifest.Document) (*manifest.Document, error) {
 	f, err := os.CreateTemp("", "hcp-*.yaml")
 	if err != nil {
-		return nil, usage("unwritable", "there is no place for the text: %v", err)
+		return nil, usage("unwritable", "cannot create a temporary file: %v", err)
 	}
 	d.path = f.Name()
 	if err := f.Close(); err != nil {
@@ -127,7 +127,7 @@ func (d *draft) edit(head string, text []byte, before manifest.Document) (*manif
 	for wrong := ""; ; {
 		shown := append([]byte(head+wrong), text...)
 		if err := atomicfile.WriteFile(d.path, shown, atomicfile.OwnerOnly); err != nil {
-			return nil, usage("unwritable", "%s cannot be written: %v", d.path, err)
+			return nil, usage("unwritable", "cannot write %s: %v", d.path, err)
 		}
 		if err := d.open(); err != nil {
 			return nil, d.keep(err)
@@ -135,9 +135,9 @@ func (d *draft) edit(head string, text []byte, before manifest.Document) (*manif
 		after, err := os.ReadFile(d.path)
 		switch {
 		case err != nil:
-			return nil, usage("unreadable", "%s cannot be read: %v", d.path, err)
+			return nil, usage("unreadable", "cannot read %s: %v", d.path, err)
 		case bytes.Equal(after, shown) && wrong != "":
-			return nil, d.keep(usage("invalid_file", "the text is still not right; nothing was done"))
+			return nil, d.keep(usage("invalid_file", "the edited file is still invalid; nothing was done"))
 		case bytes.Equal(after, shown):
 			return nil, d.remove()
 		}
@@ -145,7 +145,7 @@ func (d *draft) edit(head string, text []byte, before manifest.Document) (*manif
 		if err == nil {
 			return &doc, nil
 		}
-		text, wrong = withoutHead(after), "#\n# This is not right yet: "+strings.ReplaceAll(err.Error(), "\n", "\n#   ")+"\n"
+		text, wrong = withoutHead(after), "#\n# Validation failed: "+strings.ReplaceAll(err.Error(), "\n", "\n#   ")+"\n"
 	}
 }
 
@@ -165,8 +165,8 @@ func (d *draft) open() error {
 		cmd.Stdin = in.r
 	}
 	if err := cmd.Run(); err != nil {
-		f := usage("no_editor", "the editor %s did not end well: %v; nothing was done", words[0], err)
-		f.Hint = "choose another one with --editor, or in EDITOR"
+		f := usage("no_editor", "editor %s failed: %v; nothing was done", words[0], err)
+		f.Hint = "choose another editor with --editor or EDITOR"
 		return f
 	}
 	return nil
@@ -175,13 +175,13 @@ func (d *draft) open() error {
 // keep says where the text is of an edit that did not come to its end.
 func (d *draft) keep(err error) error {
 	f := *d.a.explainFailure(context.Background(), err)
-	f.Message = strings.TrimSuffix(f.Message, ".") + ". Your text is in " + d.path
+	f.Message = strings.TrimSuffix(f.Message, ".") + ". Your changes are saved in " + d.path
 	return &f
 }
 
 func (d *draft) remove() error {
 	if err := os.Remove(d.path); err != nil && !errors.Is(err, os.ErrNotExist) {
-		return usage("unwritable", "%s is left: %v", d.path, err)
+		return usage("unwritable", "cannot remove %s: %v", d.path, err)
 	}
 	return nil
 }

@@ -48,18 +48,18 @@ func eventText(e v1.Event) string {
 
 func (a *app) vmHistory() *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "history VM", Short: "List what happened to a virtual machine, newest first", Args: a.wantArgs(1, 1, "VM"),
-		Example:           examples(example{"the last 50 events", "vm history web-1"}, example{"everything, as JSON lines", "vm history web-1 --limit 0 -o jsonl"}),
+		Use: "history VM", Short: "List a VM's events, newest first", Args: a.wantArgs(1, 1, "VM"),
+		Example:           examples(example{"List the last 50 events", "vm history web-1"}, example{"List all events as JSON Lines", "vm history web-1 --limit 0 -o jsonl"}),
 		ValidArgsFunction: a.completeOne(a.vmNames),
 	}
-	limit := cmd.Flags().Int("limit", 50, "at most so many (0: all)")
+	limit := cmd.Flags().Int("limit", 50, "maximum number of results (0 for no limit)")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		p, err := a.projectFor(args[0])
 		if err != nil {
 			return err
 		}
 		if *limit < 0 {
-			return usage("invalid_flag", "--limit is 0 (all) or more")
+			return usage("invalid_flag", "--limit must be 0 (no limit) or greater")
 		}
 		events, err := collect(client.All(func(token string) (v1.Page[v1.Event], error) {
 			return p.HistoryVM(cmd.Context(), args[0], pageSize(*limit), token)

@@ -13,19 +13,19 @@ import (
 )
 
 func (a *app) vmStart() *cobra.Command {
-	return a.powerVerb("start", "Start virtual machines", (*client.Project).StartVM, (*client.Project).StartVMs,
-		example{"and wait until it runs", "vm start web-1"}, example{"several; the result is told for each", "vm start web-1 web-2"},
-		example{"all with a label, but not more than 20", "vm start -l tier=web --max 20"})
+	return a.powerVerb("start", "Start VMs", (*client.Project).StartVM, (*client.Project).StartVMs,
+		example{"Start a VM and wait until it is running", "vm start web-1"}, example{"Start several VMs and show the result for each", "vm start web-1 web-2"},
+		example{"Start all VMs with a label, unless more than 20 match", "vm start -l tier=web --max 20"})
 }
 
 func (a *app) vmReboot() *cobra.Command {
-	return a.powerVerb("reboot", "Restart virtual machines", (*client.Project).RebootVM, (*client.Project).RebootVMs,
-		example{"and wait until it runs again", "vm reboot web-1"}, example{"return at once with the job", "vm reboot web-1 --no-wait -o name"})
+	return a.powerVerb("reboot", "Reboot VMs", (*client.Project).RebootVM, (*client.Project).RebootVMs,
+		example{"Reboot a VM and wait until it is running again", "vm reboot web-1"}, example{"Print the job ID and return without waiting", "vm reboot web-1 --no-wait -o name"})
 }
 
 func (a *app) vmRefresh() *cobra.Command {
-	return a.powerVerb("refresh", "Read the hypervisor now and correct what HCP shows", (*client.Project).RefreshVM, nil,
-		example{"after an unknown outcome", "vm refresh web-1"}, example{"as JSON", "vm refresh web-1 -o json"})
+	return a.powerVerb("refresh", "Refresh the state of VMs from the hypervisor", (*client.Project).RefreshVM, nil,
+		example{"Refresh a VM after an operation with an unknown outcome", "vm refresh web-1"}, example{"Print the result as JSON", "vm refresh web-1 -o json"})
 }
 
 // powerVerb is a verb that takes nothing but the VM. many is nil where it has no bulk.
@@ -49,7 +49,7 @@ func (a *app) powerVerb(verb, short string, call func(*client.Project, context.C
 			if err != nil {
 				return err
 			}
-			if err := a.guard(*yes, "vm "+verb, names, "VM", "The guest is away until it has started again."); err != nil {
+			if err := a.guard(*yes, "vm "+verb, names, "VM", "The guest is unavailable until it has restarted."); err != nil {
 				return err
 			}
 		}
@@ -71,17 +71,17 @@ func (a *app) powerVerb(verb, short string, call func(*client.Project, context.C
 
 func (a *app) vmStop() *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "stop VM...", Short: "Stop virtual machines", Args: a.wantArgs(1, -1, "VM"),
-		Long: "Ask the guest to shut down and wait until it is off. --force cuts the power instead: what the guest has not written is lost, so it asks first. In a protected context every stop asks.",
+		Use: "stop VM...", Short: "Stop VMs", Args: a.wantArgs(1, -1, "VM"),
+		Long: "Shut down the guest gracefully and wait until the VM is stopped. --force powers the VM off immediately; data not yet written to disk is lost, so it asks for confirmation. In a protected context, every stop asks for confirmation.",
 		Example: examples(
-			example{"give the guest two minutes", "vm stop web-1 --timeout 2m"},
-			example{"cut the power, in a script", "vm stop web-1 --force --yes"},
-			example{"all with a label", "vm stop -l tier=web"}),
+			example{"Give the guest two minutes to shut down", "vm stop web-1 --timeout 2m"},
+			example{"Power off immediately without a confirmation prompt", "vm stop web-1 --force --yes"},
+			example{"Stop all VMs with a label", "vm stop -l tier=web"}),
 		ValidArgsFunction: a.completeMany(a.vmNames),
 	}
 	w, picked := a.addWaitFlags(cmd), a.addPickFlags(cmd)
-	force := cmd.Flags().Bool("force", false, "cut the power")
-	timeout := cmd.Flags().Duration("timeout", 0, "how long the guest may take, 1s to 1h (default: the server's, 60s)")
+	force := cmd.Flags().Bool("force", false, "power off immediately instead of shutting down the guest")
+	timeout := cmd.Flags().Duration("timeout", 0, "time to allow for guest shutdown, 1s to 1h (default: set by the server, 60s)")
 	yes := confirmFlag(cmd)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		in := v1.StopVM{Mode: hcp.StopGraceful}
@@ -95,10 +95,10 @@ func (a *app) vmStop() *cobra.Command {
 		ask, verb, consequence := a.guard, "vm stop", "The guest shuts down."
 		if *force {
 			if in.TimeoutS != 0 {
-				return usage("invalid_flag", "--force does not wait for the guest: --timeout makes no sense with it")
+				return usage("invalid_flag", "--force does not wait for the guest and cannot be combined with --timeout")
 			}
 			in.Mode = hcp.StopForce
-			ask, verb, consequence = a.confirm, "vm stop --force", "The power is cut; what the guest has not written to disk is lost."
+			ask, verb, consequence = a.confirm, "vm stop --force", "The VM is powered off immediately. Data not yet written to disk is lost."
 		}
 		names, err := a.meant(cmd.Context(), picked, args)
 		if err != nil {
@@ -125,16 +125,16 @@ func (a *app) vmStop() *cobra.Command {
 
 func (a *app) vmWait() *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "wait VM", Short: "Wait until a virtual machine is in a state, has an address, or is gone", Args: a.wantArgs(1, 1, "VM"),
-		Long: "Wait until one of the conditions holds. It ends early where none can come true any more: a VM that is deleted, or in error.",
+		Use: "wait VM", Short: "Wait for a VM to reach a state, get an IP address or be deleted", Args: a.wantArgs(1, 1, "VM"),
+		Long: "Wait until one of the conditions is met. The command fails early if none can be met, for example because the VM is deleted or in the error state.",
 		Example: examples(
-			example{"until it runs or is off", "vm wait web-1 --for state=running,stopped"},
-			example{"until the guest has an address", "vm wait web-1 --for address --wait-timeout 2m"},
-			example{"until somebody made it", "vm wait web-1 --for state=running --allow-missing"}),
+			example{"Wait until the VM is running or stopped", "vm wait web-1 --for state=running,stopped"},
+			example{"Wait until the guest has an IP address", "vm wait web-1 --for address --wait-timeout 2m"},
+			example{"Wait for a VM that has not been created yet", "vm wait web-1 --for state=running --allow-missing"}),
 		ValidArgsFunction: a.completeOne(a.vmNames),
 	}
-	condition := cmd.Flags().String("for", "state=running", "state=STATE[,STATE], address, or deleted")
-	timeout := cmd.Flags().Duration("wait-timeout", 10*time.Minute, "how long to wait")
+	condition := cmd.Flags().String("for", "state=running", "condition: state=STATE[,STATE], address or deleted")
+	timeout := cmd.Flags().Duration("wait-timeout", 10*time.Minute, "maximum time to wait")
 	cmd.Flags().SetNormalizeFunc(func(_ *pflag.FlagSet, name string) pflag.NormalizedName {
 		if name == "timeout" { // its name of old
 			name = "wait-timeout"
@@ -149,7 +149,7 @@ func (a *app) vmWait() *cobra.Command {
 			return err
 		}
 		if *timeout <= 0 {
-			return usage("invalid_flag", "--wait-timeout must be more than 0")
+			return usage("invalid_flag", "--wait-timeout must be greater than 0")
 		}
 		v, err := a.waitVM(cmd.Context(), args[0], want, *timeout, *allowMissing)
 		if err != nil {

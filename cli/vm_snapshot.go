@@ -54,21 +54,21 @@ func snapshotText(all []hcp.SnapshotView) string {
 }
 
 func (a *app) snapshotCommands() *cobra.Command {
-	return a.group("snapshot", "Set the state of a virtual machine aside, and bring it back",
+	return a.group("snapshot", "Manage VM snapshots",
 		a.snapshotCreate(), a.snapshotList(), a.snapshotRevert(), a.snapshotDelete())
 }
 
 func (a *app) snapshotCreate() *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "create VM SNAPSHOT", Short: "Take a snapshot of a virtual machine", Args: a.wantArgs(2, 2, "VM and SNAPSHOT"),
-		Long: "Set the disk and the sizes of a virtual machine aside. What the guest has not written to disk is not in it, unless it is taken with --memory.",
+		Use: "create VM SNAPSHOT", Short: "Create a snapshot of a VM", Args: a.wantArgs(2, 2, "VM and the snapshot name"),
+		Long: "Create a snapshot of a VM's disk and size settings. Data that the guest has not written to disk is included only with --memory.",
 		Example: examples(
-			example{"before an upgrade", "vm snapshot create web-1 before-upgrade"},
-			example{"of a running VM, to run on from there", "vm snapshot create web-1 warm --memory"}),
+			example{"Create a snapshot before an upgrade", "vm snapshot create web-1 before-upgrade"},
+			example{"Include memory, so that a revert resumes the running VM", "vm snapshot create web-1 warm --memory"}),
 		ValidArgsFunction: a.completeOne(a.vmNames),
 	}
 	w := a.addWaitFlags(cmd)
-	memory := cmd.Flags().Bool("memory", false, "with the memory of the running VM")
+	memory := cmd.Flags().Bool("memory", false, "include the memory of the running VM")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		return a.mutateAndShow(cmd.Context(), "vm", "snapshot", w, args[:1], snapshotAfter(args[1]), func(ctx context.Context, p *client.Project, name string, opts ...client.CallOption) (client.Accepted, error) {
 			return p.CreateSnapshot(ctx, name, v1.CreateSnapshot{Name: args[1], Memory: *memory}, opts...)
@@ -79,8 +79,8 @@ func (a *app) snapshotCreate() *cobra.Command {
 
 func (a *app) snapshotList() *cobra.Command {
 	return &cobra.Command{
-		Use: "list VM", Aliases: []string{"ls"}, Short: "List the snapshots of a virtual machine, oldest first", Args: a.wantArgs(1, 1, "VM"),
-		Example:           examples(example{"with their sizes", "vm snapshot list web-1"}, example{"the names alone", "vm snapshot list web-1 -o name"}),
+		Use: "list VM", Aliases: []string{"ls"}, Short: "List the snapshots of a VM, oldest first", Args: a.wantArgs(1, 1, "VM"),
+		Example:           examples(example{"List snapshots with their sizes", "vm snapshot list web-1"}, example{"Print only the names", "vm snapshot list web-1 -o name"}),
 		ValidArgsFunction: a.completeOne(a.vmNames),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			p, err := a.projectFor(args[0])
@@ -97,20 +97,20 @@ func (a *app) snapshotList() *cobra.Command {
 }
 
 func (a *app) snapshotRevert() *cobra.Command {
-	return a.snapshotVerb("revert", "Bring back what a virtual machine was", "What the VM is now, its disk included, is lost.",
-		"Bring back the disk and the sizes that a virtual machine had when the snapshot was taken. What it is now is lost. After it the VM is off, unless the snapshot has memory.",
-		(*client.Project).RevertSnapshot, example{"ask first", "vm snapshot revert web-1 before-upgrade"}, example{"in a script", "vm snapshot revert web-1 before-upgrade --yes"})
+	return a.snapshotVerb("revert", "Revert a VM to a snapshot", "The VM's current state, including changes to its disk, is lost.",
+		"Revert a VM's disk and size settings to a snapshot. The current state is lost. Afterwards the VM is stopped, unless the snapshot includes memory.",
+		(*client.Project).RevertSnapshot, example{"Revert after a confirmation prompt", "vm snapshot revert web-1 before-upgrade"}, example{"Skip the confirmation prompt", "vm snapshot revert web-1 before-upgrade --yes"})
 }
 
 func (a *app) snapshotDelete() *cobra.Command {
-	return a.snapshotVerb("delete", "Delete a snapshot; the virtual machine stays as it is", "Nothing can go back to it then.", "",
-		(*client.Project).DeleteSnapshot, example{"ask first", "vm snapshot delete web-1 before-upgrade"}, example{"in a script", "vm snapshot delete web-1 before-upgrade --yes"})
+	return a.snapshotVerb("delete", "Delete a snapshot without changing the VM", "You can no longer revert to this snapshot.", "",
+		(*client.Project).DeleteSnapshot, example{"Delete after a confirmation prompt", "vm snapshot delete web-1 before-upgrade"}, example{"Skip the confirmation prompt", "vm snapshot delete web-1 before-upgrade --yes"})
 }
 
 // snapshotVerb is a verb on one snapshot that cannot be taken back.
 func (a *app) snapshotVerb(verb, short, consequence, long string, call func(*client.Project, context.Context, string, string, ...client.CallOption) (client.Accepted, error), list ...example) *cobra.Command {
 	cmd := &cobra.Command{
-		Use: verb + " VM SNAPSHOT", Short: short, Long: long, Args: a.wantArgs(2, 2, "VM and SNAPSHOT"), Example: examples(list...),
+		Use: verb + " VM SNAPSHOT", Short: short, Long: long, Args: a.wantArgs(2, 2, "VM and the snapshot name"), Example: examples(list...),
 		ValidArgsFunction: a.completeOne(a.vmNames),
 	}
 	w := a.addWaitFlags(cmd)

@@ -12,28 +12,28 @@ import (
 
 func (a *app) vmDelete() *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "delete VM...", Aliases: []string{"rm"}, Short: "Delete virtual machines and their disks", Args: a.wantArgs(1, -1, "VM"),
-		Long: "Delete virtual machines and their disks for good. A VM with deletion protection is refused by the server.\n\n" +
-			"Data volumes stay, and can be listed and deleted by themselves, unless --delete-volumes is given. Where the project has a recycle bin " +
-			"the VM goes there first, off, and `hcpctl vm restore` brings it back; --now deletes it at once, also out of the bin.",
-		Example: examples(example{"ask first", "vm delete web-1"}, example{"in a script, several", "vm delete web-1 web-2 --yes"},
-			example{"with its data, and past the recycle bin", "vm delete web-1 --delete-volumes --now"},
-			example{"all with a label, but not more than 20", "vm delete -l run=42 --max 20 --yes"}),
+		Use: "delete VM...", Aliases: []string{"rm"}, Short: "Delete VMs and their disks", Args: a.wantArgs(1, -1, "VM"),
+		Long: "Permanently delete VMs and their disks. The server rejects the request for a VM that has deletion protection.\n\n" +
+			"Data volumes are kept unless you pass --delete-volumes; you can list and delete them separately. If the project has a recycle bin, " +
+			"the VM is stopped and moved there, and `hcpctl vm restore` restores it. --now deletes the VM immediately, even if it is already in the recycle bin.",
+		Example: examples(example{"Delete after a confirmation prompt", "vm delete web-1"}, example{"Delete several VMs without a confirmation prompt", "vm delete web-1 web-2 --yes"},
+			example{"Delete a VM and its data volumes, bypassing the recycle bin", "vm delete web-1 --delete-volumes --now"},
+			example{"Delete all VMs with a label, unless more than 20 match", "vm delete -l run=42 --max 20 --yes"}),
 		ValidArgsFunction: a.completeMany(a.vmNames),
 	}
 	w, picked := a.addWaitFlags(cmd), a.addPickFlags(cmd)
 	yes := confirmFlag(cmd)
 	way := client.DeleteVMOptions{}
-	cmd.Flags().BoolVar(&way.Now, "now", false, "at once, not through the recycle bin")
-	cmd.Flags().BoolVar(&way.Volumes, "delete-volumes", false, "the data volumes, too")
+	cmd.Flags().BoolVar(&way.Now, "now", false, "delete immediately, bypassing the recycle bin")
+	cmd.Flags().BoolVar(&way.Volumes, "delete-volumes", false, "also delete the data volumes")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		names, err := a.meant(cmd.Context(), picked, args)
 		if err != nil {
 			return err
 		}
-		consequence := "The disks go too; there is no way back."
+		consequence := "All disks except data volumes are also deleted. This cannot be undone."
 		if way.Volumes {
-			consequence = "The disks and the data volumes go too; there is no way back."
+			consequence = "All disks, including data volumes, are also deleted. This cannot be undone."
 		}
 		if err := a.confirm(*yes, "vm delete", names, "VM", consequence); err != nil {
 			return err
@@ -56,12 +56,12 @@ func (a *app) vmDelete() *cobra.Command {
 
 func (a *app) vmRestore() *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "restore VM", Short: "Take a virtual machine out of the recycle bin", Args: a.wantArgs(1, 1, "VM"),
-		Long:              "Take a virtual machine out of the recycle bin. It stays off. Its name may have been taken since: then give it another one.",
-		Example:           examples(example{"by the name it had", "vm restore web-1"}, example{"under another name", "vm restore web-1 --name web-old"}),
+		Use: "restore VM", Short: "Restore a VM from the recycle bin", Args: a.wantArgs(1, 1, "VM"),
+		Long:              "Restore a VM from the recycle bin. The VM stays stopped. If another VM now has its name, choose a new one with --name.",
+		Example:           examples(example{"Restore a VM under its original name", "vm restore web-1"}, example{"Restore a VM under a new name", "vm restore web-1 --name web-old"}),
 		ValidArgsFunction: cobra.NoFileCompletions,
 	}
-	name := cmd.Flags().String("name", "", "another name")
+	name := cmd.Flags().String("name", "", "new name for the restored VM")
 	flag := keyFlag(cmd)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		p, err := a.projectFor(args[0])
@@ -86,20 +86,20 @@ func (a *app) expiryText(value string) (string, error) {
 	if at, err := time.Parse(time.RFC3339, value); err == nil {
 		return at.UTC().Format(time.RFC3339), nil
 	}
-	return "", usage("invalid_flag", "--expires is a duration like 72h, a time like 2027-01-31T12:00:00Z, or never, not %q", value)
+	return "", usage("invalid_flag", "--expires must be a duration such as 72h, a timestamp such as 2027-01-31T12:00:00Z, or never, not %q", value)
 }
 
 func (a *app) projectUpdate() *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "update PROJECT", Short: "Change how long a project's recycle bin keeps virtual machines", Args: a.wantArgs(1, 1, "project"),
-		Example:           examples(example{"three days", "project update demo --bin-hours 72"}, example{"no recycle bin", "project update demo --bin-hours 0"}),
+		Use: "update PROJECT", Short: "Set a project's recycle bin retention period", Args: a.wantArgs(1, 1, "project"),
+		Example:           examples(example{"Keep deleted VMs for three days", "project update demo --bin-hours 72"}, example{"Disable the recycle bin", "project update demo --bin-hours 0"}),
 		ValidArgsFunction: a.completeOne(a.projectNames),
 	}
-	hours := cmd.Flags().Int("bin-hours", 0, "how long a deleted VM can be restored; 0: not at all (needed)")
+	hours := cmd.Flags().Int("bin-hours", 0, "hours that a deleted VM can be restored; 0 disables the recycle bin (required)")
 	flag := keyFlag(cmd)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		if !a.given("bin-hours") {
-			return usage("nothing_to_change", "nothing to change: give --bin-hours")
+			return usage("nothing_to_change", "nothing to change: specify --bin-hours")
 		}
 		o, err := a.ops()
 		if err != nil {

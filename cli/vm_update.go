@@ -26,28 +26,28 @@ type updateFlags struct {
 
 func (a *app) vmUpdate() *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "update VM", Short: "Change name, description, labels, protection or what is done about drift", Args: a.wantArgs(1, 1, "VM"),
-		Long: "Change name, description, labels or protection of a virtual machine. The change is made on what was just read, so that nobody else's " +
-			"change is lost; --if-match names the generation that you saw.",
+		Use: "update VM", Short: "Update a VM's name, description, labels, protection, expiry or drift policy", Args: a.wantArgs(1, 1, "VM"),
+		Long: "Update a VM's name, description, labels, deletion protection, expiry or drift policy. The update applies only to the version that hcpctl has just read, so concurrent " +
+			"changes are not overwritten. Use --if-match to require a specific generation.",
 		Example: examples(
-			example{"a label more, another away", "vm update web-1 --label tier=web --remove-label old"},
-			example{"protect it from deletion", "vm update web-1 --protect"},
-			example{"start it again whenever it is stopped outside of HCP", "vm update web-1 --on-power-drift revert"},
-			example{"only if nobody changed it since", "vm update web-1 --name www-1 --if-match 7"}),
+			example{"Add one label and remove another", "vm update web-1 --label tier=web --remove-label old"},
+			example{"Enable deletion protection", "vm update web-1 --protect"},
+			example{"Restart the VM whenever it is stopped outside HCP", "vm update web-1 --on-power-drift revert"},
+			example{"Rename the VM only if it is still at generation 7", "vm update web-1 --name www-1 --if-match 7"}),
 		ValidArgsFunction: a.completeOne(a.vmNames),
 	}
 	f := &updateFlags{}
 	cmd.Flags().StringVar(&f.name, "name", "", "new name")
-	cmd.Flags().StringVar(&f.description, "description", "", "new remark; empty removes it")
-	cmd.Flags().StringArrayVarP(&f.labels, "label", "l", nil, "set a label, key=value (may be repeated)")
-	cmd.Flags().StringArrayVar(&f.dropLabels, "remove-label", nil, "remove the label with this key (may be repeated)")
-	cmd.Flags().BoolVar(&f.protect, "protect", false, "refuse deletion from now on")
-	cmd.Flags().BoolVar(&f.noProtect, "no-protect", false, "allow deletion again")
-	cmd.Flags().StringVar(&f.onPowerDrift, "on-power-drift", "", "when the power is changed outside of HCP: report (only say so), revert, accept")
+	cmd.Flags().StringVar(&f.description, "description", "", "new description; an empty value removes it")
+	cmd.Flags().StringArrayVarP(&f.labels, "label", "l", nil, "set a label, as key=value (repeatable)")
+	cmd.Flags().StringArrayVar(&f.dropLabels, "remove-label", nil, "remove the label with this key (repeatable)")
+	cmd.Flags().BoolVar(&f.protect, "protect", false, "enable deletion protection")
+	cmd.Flags().BoolVar(&f.noProtect, "no-protect", false, "disable deletion protection")
+	cmd.Flags().StringVar(&f.onPowerDrift, "on-power-drift", "", "what to do when the power state changes outside HCP: report, revert or accept")
 	a.completeFlag(cmd, "on-power-drift", driftPolicyWords)
-	cmd.Flags().StringVar(&f.expires, "expires", "", "when it ends by itself: a duration from now, a time, or never")
-	cmd.Flags().StringVar(&f.ifMatch, "if-match", "", "generation the VM must have (default: the one just read)")
-	cmd.Flags().StringVar(&f.key, "idempotency-key", "", "the same key and request is the same effect (default: random)")
+	cmd.Flags().StringVar(&f.expires, "expires", "", "expiry, as a duration from now, a timestamp, or never")
+	cmd.Flags().StringVar(&f.ifMatch, "if-match", "", "update only if the VM is at this generation (default: the generation just read)")
+	cmd.Flags().StringVar(&f.key, "idempotency-key", "", "key that makes it safe to repeat this request (default: random)")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error { return a.updateVM(cmd.Context(), args[0], f) }
 	return cmd
 }
@@ -56,13 +56,13 @@ func (a *app) updateVM(ctx context.Context, name string, f *updateFlags) error {
 	changesLabels := len(f.labels) > 0 || len(f.dropLabels) > 0
 	switch {
 	case f.protect && f.noProtect:
-		return usage("invalid_flag", "--protect and --no-protect exclude each other")
+		return usage("invalid_flag", "--protect and --no-protect are mutually exclusive")
 	case !a.given("name") && !a.given("description") && !changesLabels && !f.protect && !f.noProtect && !a.given("on-power-drift") && !a.given("expires"):
-		return usage("nothing_to_change", "nothing to change: give --name, --description, --label, --remove-label, --protect, --no-protect, --expires or --on-power-drift").
+		return usage("nothing_to_change", "nothing to change: specify --name, --description, --label, --remove-label, --protect, --no-protect, --expires or --on-power-drift").
 			withTry(a.commandLine("vm", "update", "--help"))
 	}
 	if a.given("on-power-drift") && !slices.Contains(hcp.DriftPolicies(), hcp.DriftPolicy(f.onPowerDrift)) {
-		return usage("invalid_flag", "--on-power-drift is %s, not %q", joinWords(hcp.DriftPolicies()), f.onPowerDrift)
+		return usage("invalid_flag", "--on-power-drift must be one of %s, not %q", joinWords(hcp.DriftPolicies()), f.onPowerDrift)
 	}
 	labels, err := parseLabels("label", f.labels)
 	if err != nil {
@@ -135,7 +135,7 @@ func parseGeneration(s string) (client.CallOption, error) {
 	}
 	n, err := strconv.ParseInt(strings.Trim(s, `"`), 10, 64)
 	if err != nil || n < 0 {
-		return nil, usage("invalid_flag", "--if-match is the generation that `vm get -o json` shows, or *, not %q", s)
+		return nil, usage("invalid_flag", "--if-match must be * or the generation shown by `vm get -o json`, not %q", s)
 	}
 	return client.IfGeneration(n), nil
 }

@@ -93,25 +93,25 @@ func labelText(labels map[string]string) string {
 // vmDetails is everything a person wants to know of one VM.
 func vmDetails(v hcp.VMView) [][2]string {
 	d := [][2]string{
-		{"Name", v.Name}, {"ID", string(v.ID)}, {"LRN", v.LRN}, {"State", stateText(v)}, {"Wished", string(v.Desired.Power)},
+		{"Name", v.Name}, {"ID", string(v.ID)}, {"LRN", v.LRN}, {"State", stateText(v)}, {"Desired state", string(v.Desired.Power)},
 		{"Activity", v.Activity}, {"Project", string(v.Project)}, {"Zone", v.Zone}, {"Hostname", v.Hostname}, {"Networks", strings.Join(v.Networks, ", ")},
 	}
 	if v.LastSeen != nil && !v.LastSeen.At.IsZero() {
 		d = append(d, [2]string{"Last seen", string(v.LastSeen.Power) + ", at " + rfc3339(v.LastSeen.At)})
 	}
 	for _, f := range v.Drift {
-		d = append(d, [2]string{"Drift", f.Field + ": wished " + f.Desired + ", is " + f.Observed + " (" + string(f.Policy) + ")"})
+		d = append(d, [2]string{"Drift", f.Field + ": desired " + f.Desired + ", actual " + f.Observed + " (" + string(f.Policy) + ")"})
 	}
 	for _, n := range v.Networks {
-		d = append(d, [2]string{"Card", strings.TrimSpace(n + " " + v.MACAddresses[n] + " " + v.FixedAddresses[n])})
+		d = append(d, [2]string{"NIC", strings.TrimSpace(n + " " + v.MACAddresses[n] + " " + v.FixedAddresses[n])})
 	}
 	for _, a := range v.Addresses {
-		d = append(d, [2]string{"Address", a.IP + " (" + a.Source + ")"})
+		d = append(d, [2]string{"IP address", a.IP + " (" + a.Source + ")"})
 	}
 	d = append(d, [][2]string{
 		{"Flavor", v.Flavor.Name + " (" + sizeText(v.Flavor.VCPUs, v.Flavor.MemoryMiB, v.Flavor.DiskGiB) + ")"},
 		{"Snapshots", snapshotText(v.Snapshots)},
-		{"Image", strings.TrimSpace(v.Image.Name + " " + v.Image.Version)}, {"Image sha256", v.Image.SHA256},
+		{"Image", strings.TrimSpace(v.Image.Name + " " + v.Image.Version)}, {"Image SHA-256", v.Image.SHA256},
 		{"Labels", labelText(v.Labels)}, {"Owner", v.Owner}, {"Description", v.Description},
 		{"Volumes", volumeText(v.Volumes)}, {"Expires", timeText(v.ExpiresAt)}, {"Kept until", timeText(v.BinnedUntil)},
 		{"Protected", yesNo(v.DeletionProtection)}, {"Generation", strconv.FormatInt(v.Generation, 10)},

@@ -32,7 +32,7 @@ func parseCondition(s string) (vmCondition, error) {
 	}
 	words, ok := strings.CutPrefix(s, "state=")
 	if !ok {
-		return c, usage("invalid_flag", "--for is state=STATE[,STATE], address or deleted, not %q", s)
+		return c, usage("invalid_flag", "--for must be state=STATE[,STATE], address or deleted, not %q", s)
 	}
 	for _, w := range strings.Split(words, ",") {
 		if !slices.Contains(hcp.States(), hcp.State(w)) {
@@ -123,7 +123,7 @@ func (w *vmWaiter) look(ctx context.Context) (done bool, err error) {
 			return true, nil
 		}
 		f := w.a.about("vm", w.name, "").failed(err)
-		f.Message = fmt.Sprintf("%s was deleted while it was waited for (%s)", w.name, w.want.text)
+		f.Message = fmt.Sprintf("%s was deleted while waiting for %s", w.name, w.want.text)
 		f.Try = w.a.commandLine("vm", "list")
 		return false, f
 	case isMissing(err) && w.want.deleted:
@@ -136,21 +136,21 @@ func (w *vmWaiter) look(ctx context.Context) (done bool, err error) {
 			return true, nil
 		}
 		f := w.a.about("vm", w.name, "").failed(err) // a name says nothing: it may never have been one
-		f.Message += "; its id would tell whether it is deleted, --allow-missing takes it for deleted"
+		f.Message += "; use the VM's ID to confirm that it was deleted, or --allow-missing to treat a missing VM as deleted"
 		return false, f
 	case isMissing(err) && w.allowMissing, isPassing(err):
 		return false, nil
 	}
 	f := w.a.about("vm", w.name, "").failed(err)
 	if isMissing(err) {
-		f.Message += "; --allow-missing waits for it to appear"
+		f.Message += "; use --allow-missing to wait for it to be created"
 	}
 	return false, f
 }
 
 func (w *vmWaiter) gaveUp(v hcp.VMView) *failure {
 	f := &failure{Code: hcp.CodeConflict, Reason: "wrong_lifecycle", Exit: hcp.ExitJobFailed, Details: map[string]any{"state": v.State},
-		Message: fmt.Sprintf("%s is %s and will not come to %s by itself", w.name, v.State, w.want.text),
+		Message: fmt.Sprintf("%s is in the %s state, so the condition %s cannot be met", w.name, v.State, w.want.text),
 		Try:     w.a.commandLine("vm", "describe", string(v.ID))}
 	if v.Lifecycle == hcp.LifecycleDeleted {
 		f.Code, f.Reason, f.Exit = hcp.CodeNotFound, "deleted", hcp.ExitNotFound
@@ -163,10 +163,10 @@ func (w *vmWaiter) gaveUp(v hcp.VMView) *failure {
 }
 
 func (w *vmWaiter) timedOut(after time.Duration) *failure {
-	state := "it did not exist"
+	state := "it does not exist"
 	if w.last.ID != "" {
 		state = "it is " + stateText(w.last)
 	}
-	return &failure{Code: codeWaitTimeout, Message: fmt.Sprintf("waited %s for %s to come to %s; %s", after, w.name, w.want.text, state),
-		Hint: "wait longer with --wait-timeout", Try: w.a.commandLine("vm", "explain", w.name)}
+	return &failure{Code: codeWaitTimeout, Message: fmt.Sprintf("timed out after %s waiting for %s to meet the condition %s; %s", after, w.name, w.want.text, state),
+		Hint: "increase --wait-timeout", Try: w.a.commandLine("vm", "explain", w.name)}
 }

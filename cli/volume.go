@@ -62,10 +62,10 @@ func volumeText(all []hcp.VolumeView) string {
 }
 
 func (a *app) volumeCommands() *cobra.Command {
-	return a.group("volume", "Data volumes of virtual machines",
+	return a.group("volume", "Manage data volumes",
 		a.volumeCreate(), a.volumeList(),
-		a.getCommand("volume", "Show data volumes", a.volumes(), nil, example{"by name; by id where several VMs have one of that name", "volume get data"},
-			example{"as JSON", "volume get data -o json"}),
+		a.getCommand("volume", "Show data volumes", a.volumes(), nil, example{"Look up by name; use the ID if several VMs have a volume with that name", "volume get data"},
+			example{"Print the result as JSON", "volume get data -o json"}),
 		a.volumeAttach(), a.volumeDetach(), a.volumeGrow(), a.volumeDelete())
 }
 
@@ -79,10 +79,10 @@ func (a *app) volumes() reads[hcp.VolumeView] {
 
 func (a *app) volumeList() *cobra.Command {
 	return &cobra.Command{
-		Use: "list [VM]", Aliases: []string{"ls"}, Short: "List data volumes, of a project or of one virtual machine", Args: a.wantArgs(0, 1, "VM"),
-		Long: "List data volumes. Those that outlived their VM are there, too: the VM is shown by its id, which every command about the volume takes.",
-		Example: examples(example{"all of the project", "volume list"},
-			example{"of one VM, with the serial numbers that its guest sees", "volume list db-1"}),
+		Use: "list [VM]", Aliases: []string{"ls"}, Short: "List the data volumes of a project or a VM", Args: a.wantArgs(0, 1, "VM"),
+		Long: "List data volumes, including those of deleted VMs. A deleted VM is shown by its ID, which all volume commands accept.",
+		Example: examples(example{"List all volumes in the project", "volume list"},
+			example{"List one VM's volumes with the serial numbers that the guest sees", "volume list db-1"}),
 		ValidArgsFunction: a.completeOne(a.vmNames),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if len(args) == 0 {
@@ -111,14 +111,14 @@ func (a *app) volumeList() *cobra.Command {
 
 func (a *app) volumeCreate() *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "create VM VOLUME", Short: "Make an empty data volume and attach it", Args: a.wantArgs(2, 2, "VM and VOLUME"),
-		Long: "Make an empty data volume and attach it to the virtual machine. The guest sees a disk whose serial number `hcpctl volume list` shows.",
-		Example: examples(example{"100 GiB for a database", "volume create db-1 data --size-gib 100"},
-			example{"and attach it later", "volume create db-1 data --size-gib 100 --detached"}),
+		Use: "create VM VOLUME", Short: "Create an empty data volume and attach it", Args: a.wantArgs(2, 2, "VM and the volume name"),
+		Long: "Create an empty data volume and attach it to the VM. In the guest, identify the disk by the serial number that `hcpctl volume list` shows.",
+		Example: examples(example{"Create a 100 GiB volume for a database", "volume create db-1 data --size-gib 100"},
+			example{"Create a volume and attach it later", "volume create db-1 data --size-gib 100 --detached"}),
 		ValidArgsFunction: a.completeOne(a.vmNames),
 	}
-	size := cmd.Flags().Int("size-gib", 0, "size (needed)")
-	detached := cmd.Flags().Bool("detached", false, "only make it")
+	size := cmd.Flags().Int("size-gib", 0, "size in GiB (required)")
+	detached := cmd.Flags().Bool("detached", false, "create the volume without attaching it")
 	return a.volumeVerb(cmd, "create", func(p *client.Project, ctx context.Context, vm, volume string, opts ...client.CallOption) (client.Accepted, error) {
 		return p.CreateVolume(ctx, vm, v1.CreateVolume{Name: volume, SizeGiB: *size, Detached: *detached}, opts...)
 	}, size)
@@ -126,29 +126,29 @@ func (a *app) volumeCreate() *cobra.Command {
 
 func (a *app) volumeAttach() *cobra.Command {
 	return a.volumeVerb(&cobra.Command{
-		Use: "attach VM VOLUME", Short: "Attach a volume to its virtual machine", Args: a.wantArgs(2, 2, "VM and VOLUME"),
-		Example:           examples(example{"while it runs", "volume attach db-1 data"}, example{"return at once with the job", "volume attach db-1 data --no-wait -o name"}),
+		Use: "attach VM VOLUME", Short: "Attach a volume to the VM that owns it", Args: a.wantArgs(2, 2, "VM and the volume name"),
+		Example:           examples(example{"Attach a volume to a running VM", "volume attach db-1 data"}, example{"Print the job ID and return without waiting", "volume attach db-1 data --no-wait -o name"}),
 		ValidArgsFunction: a.completeOne(a.vmNames),
 	}, "attach", (*client.Project).AttachVolume, nil)
 }
 
 func (a *app) volumeDetach() *cobra.Command {
 	return a.volumeVerb(&cobra.Command{
-		Use: "detach VM VOLUME", Short: "Take a volume off its virtual machine and keep it", Args: a.wantArgs(2, 2, "VM and VOLUME"),
-		Long:              "Take a volume off its virtual machine and keep it. Unmount it in the guest first: what is not written is lost.",
-		Example:           examples(example{"after an umount in the guest", "volume detach db-1 data"}, example{"return at once with the job", "volume detach db-1 data --no-wait -o name"}),
+		Use: "detach VM VOLUME", Short: "Detach a volume from its VM and keep its data", Args: a.wantArgs(2, 2, "VM and the volume name"),
+		Long:              "Detach a volume from its VM and keep its data. Unmount it in the guest first, or unwritten data is lost.",
+		Example:           examples(example{"Detach a volume after unmounting it in the guest", "volume detach db-1 data"}, example{"Print the job ID and return without waiting", "volume detach db-1 data --no-wait -o name"}),
 		ValidArgsFunction: a.completeOne(a.vmNames),
 	}, "detach", (*client.Project).DetachVolume, nil)
 }
 
 func (a *app) volumeGrow() *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "grow VM VOLUME", Short: "Make an attached volume larger", Args: a.wantArgs(2, 2, "VM and VOLUME"),
-		Long:              "Make an attached volume larger. Its file system is the guest's own to grow. A volume never gets smaller.",
-		Example:           examples(example{"to 200 GiB", "volume grow db-1 data --size-gib 200"}, example{"return at once with the job", "volume grow db-1 data --size-gib 200 --no-wait -o name"}),
+		Use: "grow VM VOLUME", Short: "Increase the size of an attached volume", Args: a.wantArgs(2, 2, "VM and the volume name"),
+		Long:              "Increase the size of an attached volume. You must grow the file system in the guest yourself. Volumes cannot be shrunk.",
+		Example:           examples(example{"Grow a volume to 200 GiB", "volume grow db-1 data --size-gib 200"}, example{"Print the job ID and return without waiting", "volume grow db-1 data --size-gib 200 --no-wait -o name"}),
 		ValidArgsFunction: a.completeOne(a.vmNames),
 	}
-	size := cmd.Flags().Int("size-gib", 0, "size after it (needed)")
+	size := cmd.Flags().Int("size-gib", 0, "new size in GiB (required)")
 	return a.volumeVerb(cmd, "grow", func(p *client.Project, ctx context.Context, vm, volume string, opts ...client.CallOption) (client.Accepted, error) {
 		return p.GrowVolume(ctx, vm, volume, v1.GrowVolume{SizeGiB: *size}, opts...)
 	}, size)
@@ -156,10 +156,10 @@ func (a *app) volumeGrow() *cobra.Command {
 
 func (a *app) volumeDelete() *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "delete VM VOLUME", Aliases: []string{"rm"}, Short: "Destroy a detached volume with its data", Args: a.wantArgs(2, 2, "VM and VOLUME"),
-		Long: "Destroy a detached volume with its data. One that outlived its VM is named with the id of that VM, as `hcpctl volume list` shows it.",
-		Example: examples(example{"ask first", "volume delete db-1 data"},
-			example{"of a VM that is deleted", "volume delete vm_0193a5b2c4d87e0f9a1b2c3d4e5f6071 data --yes"}),
+		Use: "delete VM VOLUME", Aliases: []string{"rm"}, Short: "Delete a detached volume and its data", Args: a.wantArgs(2, 2, "VM and the volume name"),
+		Long: "Permanently delete a detached volume and its data. If its VM was deleted, pass the VM ID that `hcpctl volume list` shows.",
+		Example: examples(example{"Delete after a confirmation prompt", "volume delete db-1 data"},
+			example{"Delete a volume of a deleted VM", "volume delete vm_0193a5b2c4d87e0f9a1b2c3d4e5f6071 data --yes"}),
 		ValidArgsFunction: a.completeOne(a.vmNames),
 	}
 	yes := confirmFlag(cmd)
@@ -169,7 +169,7 @@ func (a *app) volumeDelete() *cobra.Command {
 		if _, err := a.projectFor(args[0]); err != nil {
 			return err
 		}
-		if err := a.confirm(*yes, "volume delete", args, "VM", "Its data are lost; there is no way back."); err != nil {
+		if err := a.confirm(*yes, "volume delete", args, "VM", "The volume's data is deleted. This cannot be undone."); err != nil {
 			return err
 		}
 		return remove(cmd, args)
@@ -186,7 +186,7 @@ func (a *app) volumeVerb(cmd *cobra.Command, verb string, call volumeCall, size 
 	w := a.addWaitFlags(cmd)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		if size != nil && *size < 1 {
-			return usage("missing_flag", "hcpctl volume %s needs --size-gib", verb)
+			return usage("missing_flag", "hcpctl volume %s requires --size-gib", verb)
 		}
 		w.volume = args[1]
 		return a.mutateAndShow(cmd.Context(), "vm", verb, w, args[:1], volumeAfter(args[1]), func(ctx context.Context, p *client.Project, name string, opts ...client.CallOption) (client.Accepted, error) {

@@ -34,9 +34,9 @@ type waitFlags struct {
 
 func (a *app) addWaitFlags(cmd *cobra.Command) *waitFlags {
 	w := &waitFlags{}
-	cmd.Flags().BoolVar(&w.noWait, "no-wait", false, "do not wait: print the job and return")
+	cmd.Flags().BoolVar(&w.noWait, "no-wait", false, "print the job and return without waiting for it")
 	a.addWatchFlags(cmd, w)
-	cmd.Flags().StringVar(&w.key, "idempotency-key", "", "the same key and request is the same effect (default: random)")
+	cmd.Flags().StringVar(&w.key, "idempotency-key", "", "key that makes it safe to repeat this request (default: random)")
 	return w
 }
 
@@ -46,18 +46,18 @@ func (a *app) addWatchFlags(cmd *cobra.Command, w *waitFlags) {
 	if auto == "" {
 		auto = progressAuto
 	}
-	cmd.Flags().DurationVar(&w.timeout, "wait-timeout", 30*time.Minute, "how long to wait for the job; it goes on afterwards")
-	cmd.Flags().StringVar(&w.progress, "progress", auto, "progress on stderr: auto, plain, json, none (env HCP_PROGRESS)")
+	cmd.Flags().DurationVar(&w.timeout, "wait-timeout", 30*time.Minute, "maximum time to wait for the job; the job keeps running after a timeout")
+	cmd.Flags().StringVar(&w.progress, "progress", auto, "progress format on stderr: auto, plain, json, none (env HCP_PROGRESS)")
 }
 
 func (w *waitFlags) check() error {
 	switch w.progress {
 	case progressAuto, progressPlain, progressJSON, progressNone:
 	default:
-		return usage("invalid_flag", "--progress is auto, plain, json or none, not %q", w.progress)
+		return usage("invalid_flag", "--progress must be auto, plain, json or none, not %q", w.progress)
 	}
 	if w.timeout <= 0 {
-		return usage("invalid_flag", "--wait-timeout must be more than 0; to not wait at all give --no-wait")
+		return usage("invalid_flag", "--wait-timeout must be greater than 0; use --no-wait to skip waiting")
 	}
 	return nil
 }
@@ -102,7 +102,7 @@ func (a *app) follow(ctx context.Context, w *waitFlags, show progress, job hcp.J
 				f.Job, f.Try = job, a.commandLine("job", "wait", string(job))
 				return last, f
 			}
-			show.notice("the server does not answer, trying again: " + a.about("", "", "").failed(err).Message)
+			show.notice("the server is unreachable, retrying: " + a.about("", "", "").failed(err).Message)
 			a.pause(timed, time.Second)
 		}
 		if ctx.Err() == nil && timed.Err() != nil {
@@ -126,16 +126,16 @@ func (a *app) pause(ctx context.Context, d time.Duration) {
 
 func (a *app) detached(job hcp.JobID, last hcp.JobView) *failure {
 	try := a.commandLine("job", "wait", string(job))
-	return &failure{Code: codeInterrupted, Message: "the job goes on: " + try, Job: job, Trace: last.TraceID, Try: try}
+	return &failure{Code: codeInterrupted, Message: "the job is still running: " + try, Job: job, Trace: last.TraceID, Try: try}
 }
 
 func (a *app) waitTimedOut(job hcp.JobID, last hcp.JobView, waited time.Duration) *failure {
 	state := ""
 	if last.State != "" {
-		state = ", it is " + jobText(last, a.clock.Now())
+		state = ", which is " + jobText(last, a.clock.Now())
 	}
 	return &failure{Code: codeWaitTimeout, Job: job, Trace: last.TraceID,
-		Message: fmt.Sprintf("waited %s and the job has not ended%s; it goes on", waited.Round(time.Second/10), state),
+		Message: fmt.Sprintf("timed out after %s waiting for the job%s; the job continues in the background", waited.Round(time.Second/10), state),
 		Try:     a.commandLine("job", "wait", string(job))}
 }
 
@@ -145,7 +145,7 @@ func (a *app) jobFailure(j hcp.JobView) *failure {
 		return nil
 	}
 	f := &failure{Code: hcp.CodeInternal, Job: j.ID, Trace: j.TraceID, Exit: hcp.ExitJobFailed, answered: true}
-	why := "the job ended as " + string(j.State)
+	why := "the job ended in state " + string(j.State)
 	if e := j.Error; e != nil {
 		f.Code, f.Reason, f.Hint, f.Details = e.Code, e.Reason, e.Hint, e.Details
 		why = e.Message
@@ -164,7 +164,7 @@ func (a *app) jobFailure(j hcp.JobView) *failure {
 	if j.State == hcp.JobNeedsAttention {
 		f.Exit = hcp.ExitNeedsAttention
 		if names := residueText(j.Residue); names != "" {
-			f.Message += "; left over: " + names
+			f.Message += "; leftover resources: " + names
 		}
 		f.Try = a.commandLine("vm", "explain", string(j.Target.ID))
 	}
@@ -175,10 +175,10 @@ var notDone = map[hcp.JobKind]string{
 	hcp.JobCreate: "was not created", hcp.JobStart: "was not started", hcp.JobStop: "was not stopped",
 	hcp.JobReboot: "was not rebooted", hcp.JobDelete: "was not deleted", hcp.JobRefresh: "was not refreshed",
 	hcp.JobCleanup: "was not cleaned up", hcp.JobAdopt: "was not adopted", hcp.JobUnmanage: "was not released",
-	hcp.JobResize: "was not resized", hcp.JobSnapshot: "has no new snapshot", hcp.JobRevert: "was not reverted",
-	hcp.JobBin: "was not put into the recycle bin", hcp.JobCreateVolume: "has no new volume", hcp.JobAttachVolume: "has not got the volume",
-	hcp.JobDetachVolume: "still has the volume", hcp.JobGrowVolume: "has the volume in its old size", hcp.JobDeleteVolume: "still has the volume",
-	hcp.JobDeleteSnapshot: "still has the snapshot", hcp.JobPause: "was not paused", hcp.JobSuspend: "was not suspended", hcp.JobResume: "was not resumed",
+	hcp.JobResize: "was not resized", hcp.JobSnapshot: "snapshot was not created", hcp.JobRevert: "was not reverted",
+	hcp.JobBin: "was not moved to the recycle bin", hcp.JobCreateVolume: "volume was not created", hcp.JobAttachVolume: "volume was not attached",
+	hcp.JobDetachVolume: "volume was not detached", hcp.JobGrowVolume: "volume was not grown", hcp.JobDeleteVolume: "volume was not deleted",
+	hcp.JobDeleteSnapshot: "snapshot was not deleted", hcp.JobPause: "was not paused", hcp.JobSuspend: "was not suspended", hcp.JobResume: "was not resumed",
 }
 
 func residueText(residue []hcp.ResidueView) string {

@@ -54,21 +54,21 @@ func (t thing) name() string {
 
 func (a *app) waitCommand() *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "wait KIND/NAME...", Short: "Wait until things are as you want them", Args: a.wantArgs(1, -1, "thing, as kind/name"),
-		Long: "Wait until each thing is in one of the states, has a field of that value (--for maintenance=false), or is gone (--for deleted). It ends at " +
-			"once where that cannot come true any more: a job that failed, a VM in error.",
-		Example: examples(example{"until a machine runs or is off", "wait vm/web-1 --for state=running,stopped"},
-			example{"for one that somebody else is about to make", "wait vm/web-1 --for state=running --allow-missing --wait-timeout 5m"},
-			example{"until a job ended well, and an image may be used", "wait job/job_0193a5b2c4d87e0f9a1b2c3d4e5f6071 image/debian-13 --for state=succeeded,active"}),
+		Use: "wait KIND/NAME...", Short: "Wait for resources to meet a condition", Args: a.wantArgs(1, -1, "resource, as kind/name"),
+		Long: "Wait until each resource is in one of the given states, has a given field value (--for maintenance=false), or is deleted (--for deleted). The command fails " +
+			"immediately if the condition can no longer be met, for example because a job failed or a VM is in the error state.",
+		Example: examples(example{"Wait until a VM is running or stopped", "wait vm/web-1 --for state=running,stopped"},
+			example{"Wait for a VM that has not been created yet", "wait vm/web-1 --for state=running --allow-missing --wait-timeout 5m"},
+			example{"Wait until a job has succeeded and an image is active", "wait job/job_0193a5b2c4d87e0f9a1b2c3d4e5f6071 image/debian-13 --for state=succeeded,active"}),
 		ValidArgsFunction: a.completeThings,
 	}
-	want := cmd.Flags().String("for", "", "state=STATE[,STATE], FIELD=VALUE[,VALUE], deleted, or address of a VM (default: running; of a job: succeeded)")
-	timeout := cmd.Flags().Duration("wait-timeout", 10*time.Minute, "how long to wait")
-	allowMissing := cmd.Flags().Bool("allow-missing", false, "wait for what does not exist yet")
+	want := cmd.Flags().String("for", "", "condition: state=STATE[,STATE], FIELD=VALUE[,VALUE], deleted, or address for a VM (default: running, or succeeded for a job)")
+	timeout := cmd.Flags().Duration("wait-timeout", 10*time.Minute, "maximum time to wait")
+	allowMissing := cmd.Flags().Bool("allow-missing", false, "wait for resources that do not exist yet")
 	a.completeFlag(cmd, "for", waitWords)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		if *timeout <= 0 {
-			return usage("invalid_flag", "--wait-timeout must be more than 0")
+			return usage("invalid_flag", "--wait-timeout must be greater than 0")
 		}
 		d, err := readAPIDocument()
 		if err != nil {
@@ -88,7 +88,7 @@ func (a *app) waitCommand() *cobra.Command {
 func (a *app) waitThing(ctx context.Context, d *apiDocument, ref, want string, timeout time.Duration, allowMissing bool) (thing, error) {
 	kind, name, ok := strings.Cut(ref, "/")
 	if !ok || name == "" {
-		return thing{}, usage("invalid_argument", "what is waited for is kind/name, for example vm/web-1, not %q", ref)
+		return thing{}, usage("invalid_argument", "the resource must be kind/name, for example vm/web-1, not %q", ref)
 	}
 	if want == "" {
 		if want = "state=running"; kind == "job" || kind == "bulk" {
@@ -151,7 +151,7 @@ type thingWaiter struct {
 func (w *thingWaiter) wait(ctx context.Context, timeout time.Duration) (thing, error) {
 	field, values, _ := strings.Cut(w.want, "=")
 	if values == "" && w.want != "deleted" {
-		return thing{}, usage("invalid_flag", "--for is state=STATE[,STATE], FIELD=VALUE or deleted, not %q", w.want)
+		return thing{}, usage("invalid_flag", "--for must be state=STATE[,STATE], FIELD=VALUE or deleted, not %q", w.want)
 	}
 	t, err := w.a.signedIn()
 	if err != nil {
@@ -170,8 +170,8 @@ func (w *thingWaiter) wait(ctx context.Context, timeout time.Duration) (thing, e
 		case ctx.Err() != nil:
 			return w.last, &failure{Code: codeInterrupted, Message: "interrupted while waiting for " + w.name}
 		case errors.Is(context.Cause(timed), errWaitTimedOut):
-			return w.last, &failure{Code: codeWaitTimeout, Message: fmt.Sprintf("waited %s for %s %s to come to %s; %s", timeout, w.kind, w.name, w.want, w.present(field)),
-				Hint: "wait longer with --wait-timeout"}
+			return w.last, &failure{Code: codeWaitTimeout, Message: fmt.Sprintf("timed out after %s waiting for %s %s to meet the condition %s; %s", timeout, w.kind, w.name, w.want, w.present(field)),
+				Hint: "increase --wait-timeout"}
 		case err != nil || done:
 			return w.last, err
 		}
@@ -181,7 +181,7 @@ func (w *thingWaiter) wait(ctx context.Context, timeout time.Duration) (thing, e
 
 func (w *thingWaiter) present(field string) string {
 	if w.last.RawMessage == nil {
-		return "it did not exist"
+		return "it does not exist"
 	}
 	return "its " + field + " is " + orDash(w.last.field(field))
 }
@@ -201,7 +201,7 @@ func (w *thingWaiter) look(ctx context.Context, c *client.Client, field string, 
 	default:
 		f := w.a.about(w.kind, w.name, "").failed(err)
 		if isMissing(err) {
-			f.Message += "; --allow-missing waits for it to appear, or takes it for deleted"
+			f.Message += "; use --allow-missing to wait for it to be created, or to treat it as deleted"
 		}
 		return false, f
 	}
@@ -211,7 +211,7 @@ func (w *thingWaiter) look(ctx context.Context, c *client.Client, field string, 
 	}
 	if (w.kind == "job" || w.kind == "bulk") && field == "state" && slices.Contains(ended, now) {
 		return false, &failure{Code: hcp.CodeConflict, Reason: "ended_otherwise", Exit: hcp.ExitJobFailed, Details: map[string]any{"state": now},
-			Message: fmt.Sprintf("%s %s ended as %s and will not come to %s", w.kind, w.name, now, w.want), Try: w.a.look(w.kind, w.name)}
+			Message: fmt.Sprintf("%s %s ended in state %s, so the condition %s cannot be met", w.kind, w.name, now, w.want), Try: w.a.look(w.kind, w.name)}
 	}
 	return false, nil
 }
@@ -255,9 +255,9 @@ func (a *app) completeThings(cmd *cobra.Command, args []string, prefix string) (
 // watchCommand is `KIND list --watch`, for who thinks of the verb first.
 func (a *app) watchCommand() *cobra.Command {
 	return &cobra.Command{
-		Use: "watch KIND", Short: "Show things of a kind, and go on with what changes", Args: a.wantArgs(1, 1, "kind"),
-		Long:    "Show the list of a kind, then what changes in it, until Ctrl-C. It is the kind's list --watch, which has the filters.",
-		Example: examples(example{"virtual machines", "watch vm"}, example{"clusters, a line of JSON for each change", "watch cluster -o jsonl"}),
+		Use: "watch KIND", Short: "List resources of a kind and watch for changes", Args: a.wantArgs(1, 1, "kind"),
+		Long:    "List resources of a kind, then stream changes until interrupted. This is the same as KIND list --watch, which also accepts filters.",
+		Example: examples(example{"Watch VMs", "watch vm"}, example{"Watch clusters, printing one JSON line per change", "watch cluster -o jsonl"}),
 		ValidArgsFunction: a.completeOne(func(context.Context, string) ([]string, error) {
 			d, err := readAPIDocument()
 			if err != nil {
@@ -272,7 +272,7 @@ func (a *app) watchCommand() *cobra.Command {
 			}
 			list, rest, err := cmd.Root().Find([]string{args[0], verb})
 			if err != nil || len(rest) > 0 || verb == "list" && list.Flags().Lookup("watch") == nil {
-				return usage("unknown_kind", "there is nothing to watch called %q", args[0]).withTry("hcpctl watch --help")
+				return usage("unknown_kind", "unknown or unwatchable kind %q", args[0]).withTry("hcpctl watch --help")
 			}
 			if verb == "list" {
 				if err := list.Flags().Set("watch", "true"); err != nil {

@@ -18,7 +18,7 @@ import (
 const watchEvery = 2 * time.Second
 
 func watchFlag(cmd *cobra.Command) *bool {
-	return cmd.Flags().BoolP("watch", "w", false, "go on and show what changes; with -o json a line for each, {type, object}")
+	return cmd.Flags().BoolP("watch", "w", false, "after listing, watch for changes; with -o json, print one {type, object} line per change")
 }
 
 // watched is one line of `list --watch -o json`.
@@ -70,7 +70,7 @@ func watchList[T any](ctx context.Context, a *app, noun string, l listing[T], re
 				return err
 			}
 			if len(gone) > 0 {
-				a.note("Gone: %s", strings.Join(namesOf(l, gone), ", "))
+				a.note("Removed: %s", strings.Join(namesOf(l, gone), ", "))
 				if !a.isForPeople() {
 					if err := show("deleted", gone...); err != nil {
 						return err

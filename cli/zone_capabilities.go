@@ -27,12 +27,12 @@ var offeredListing = listing[offered]{
 
 func (a *app) zoneCapabilities() *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "capabilities ZONE", Short: "What can be done with virtual machines of a zone, and why not the rest", Args: a.wantArgs(1, 1, "zone"),
-		Example: examples(example{"of a zone", "zone capabilities local"},
-			example{"with VMs of one image, which not every place may have", "zone capabilities local --image debian"}),
+		Use: "capabilities ZONE", Short: "Show which VM features a zone supports, and why others are unavailable", Args: a.wantArgs(1, 1, "zone"),
+		Example: examples(example{"Show the capabilities of a zone", "zone capabilities local"},
+			example{"Show the capabilities for VMs of one image", "zone capabilities local --image debian"}),
 		ValidArgsFunction: a.completeOne(a.zoneNames),
 	}
-	image := cmd.Flags().String("image", "", "only places that can run this image")
+	image := cmd.Flags().String("image", "", "consider only clusters that can run this image")
 	a.completeFlag(cmd, "image", a.imageNames)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		p, err := a.project()
@@ -53,7 +53,7 @@ func (a *app) zoneCapabilities() *cobra.Command {
 			if at >= 0 {
 				caps = i.InZones[at].Capabilities
 				if in := i.InZones[at]; !in.Available {
-					a.note("%s takes no VM of %s now: %s.", zone.Name, i.Name, in.Detail)
+					a.note("Zone %s cannot currently run VMs from image %s: %s.", zone.Name, i.Name, in.Detail)
 				}
 			}
 		}

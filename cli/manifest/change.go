@@ -146,8 +146,8 @@ func (c *Change) refuse(err error) Change {
 // fixed refuses to change a field that stays as it was made.
 func (c *Change) fixed(field, old, want string) Change {
 	c.field(Field{Name: field, Old: old, New: want})
-	e := hcp.Errorf(hcp.CodeConflict, "cannot_change", "%s of %s is %s and cannot become %s", field, c.Title(), old, want)
-	return c.refuse(e.WithHint("write what it is into the file, or delete it and make it anew"))
+	e := hcp.Errorf(hcp.CodeConflict, "cannot_change", "%s of %s cannot be changed from %s to %s", field, c.Title(), old, want)
+	return c.refuse(e.WithHint("put the current value in the manifest, or delete and recreate the resource"))
 }
 
 func (c *Change) field(f Field) {

@@ -27,26 +27,26 @@ func (s *Schema) check(path []string, v any) []fault {
 	}
 	if len(s.OneOf) > 0 { // of values: a limit
 		if !slices.ContainsFunc(s.OneOf, func(one *Schema) bool { return len(one.check(path, v)) == 0 }) {
-			return wrong(`%s is neither a whole number from 0 up nor the word unlimited`, show(v))
+			return wrong(`expected a non-negative integer or "unlimited", got %s`, show(v))
 		}
 		return nil
 	}
 	if v == nil {
-		return wrong("there is no value; give one, or leave the field out")
+		return wrong("missing value; set one or omit the field")
 	}
 	switch s.Type {
 	case "object":
 		if m, ok := v.(map[string]any); ok {
 			return s.checkFields(path, m)
 		}
-		return wrong("%s is no mapping of fields", show(v))
+		return wrong("expected a map, got %s", show(v))
 	case "array":
 		list, ok := v.([]any)
 		if !ok {
-			return wrong("%s is no list", show(v))
+			return wrong("expected a list, got %s", show(v))
 		}
 		if s.MaxItems > 0 && len(list) > s.MaxItems {
-			return wrong("there are %d, and at most %d can be", len(list), s.MaxItems)
+			return wrong("the list has %d items; the maximum is %d", len(list), s.MaxItems)
 		}
 		var faults []fault
 		for i, item := range list {
@@ -55,7 +55,7 @@ func (s *Schema) check(path []string, v any) []fault {
 		return faults
 	case "boolean":
 		if _, ok := v.(bool); !ok {
-			return wrong("%s is neither true nor false", show(v))
+			return wrong("expected true or false, got %s", show(v))
 		}
 	case "integer", "number":
 		return s.checkNumber(path, v)
@@ -68,7 +68,7 @@ func (s *Schema) check(path []string, v any) []fault {
 func (s *Schema) checkFields(path []string, m map[string]any) (faults []fault) {
 	for _, name := range s.Required {
 		if _, there := m[name]; !there {
-			faults = append(faults, fault{path: path, text: name + " is missing"})
+			faults = append(faults, fault{path: path, text: name + " is required"})
 		}
 	}
 	for _, name := range slices.Sorted(maps.Keys(m)) {
@@ -82,11 +82,11 @@ func (s *Schema) checkFields(path []string, m map[string]any) (faults []fault) {
 			continue
 		}
 		names := slices.Sorted(maps.Keys(s.Properties))
-		text := "there is no such field"
+		text := "unknown field"
 		if near := spelling.Suggest(name, names); near != "" {
 			text += "; did you mean " + near + "?"
 		} else if len(names) > 0 {
-			text += "; there are " + strings.Join(names, ", ")
+			text += "; valid fields are " + strings.Join(names, ", ")
 		}
 		faults = append(faults, fault{path: at, text: text})
 	}
@@ -96,16 +96,16 @@ func (s *Schema) checkFields(path []string, m map[string]any) (faults []fault) {
 func (s *Schema) checkNumber(path []string, v any) []fault {
 	text, ok := v.(json.Number)
 	if !ok {
-		return []fault{{path: path, text: show(v) + " is no number"}}
+		return []fault{{path: path, text: show(v) + " is not a number"}}
 	}
 	n, err := text.Int64()
 	switch {
 	case err != nil && s.Type == "integer":
-		return []fault{{path: path, text: show(v) + " is no whole number"}}
+		return []fault{{path: path, text: show(v) + " is not an integer"}}
 	case s.Minimum != nil && n < *s.Minimum:
-		return []fault{{path: path, text: fmt.Sprintf("%d is less than %d", n, *s.Minimum)}}
+		return []fault{{path: path, text: fmt.Sprintf("%d is below the minimum of %d", n, *s.Minimum)}}
 	case s.Maximum != nil && n > *s.Maximum:
-		return []fault{{path: path, text: fmt.Sprintf("%d is more than %d", n, *s.Maximum)}}
+		return []fault{{path: path, text: fmt.Sprintf("%d is above the maximum of %d", n, *s.Maximum)}}
 	}
 	return nil
 }
@@ -119,17 +119,17 @@ func (s *Schema) checkText(path []string, v any) []fault {
 	case !ok:
 		switch v.(type) {
 		case []any, map[string]any:
-			return wrong("%s is no text", show(v))
+			return wrong("expected a string, got %s", show(v))
 		}
 		return []fault{{path: path, text: show(v), isUnquoted: true}}
 	case s.Const != "" && text != s.Const:
-		return wrong("it is %s, not %s", s.Const, show(v))
+		return wrong("expected %s, got %s", s.Const, show(v))
 	case len(s.Enum) > 0 && !slices.Contains(s.Enum, text):
-		return wrong("%s is none of %s", show(v), strings.Join(s.Enum, ", "))
+		return wrong("%s is not one of %s", show(v), strings.Join(s.Enum, ", "))
 	case utf8.RuneCountInString(text) < s.MinLength:
-		return wrong("it is empty")
+		return wrong("must not be empty")
 	case s.MaxLength > 0 && utf8.RuneCountInString(text) > s.MaxLength:
-		return wrong("it is longer than %d characters", s.MaxLength)
+		return wrong("must be at most %d characters", s.MaxLength)
 	}
 	return nil
 }
@@ -147,9 +147,9 @@ func show(v any) string {
 	case []any:
 		return "a list"
 	case map[string]any:
-		return "a mapping"
+		return "a map"
 	case nil:
-		return "nothing"
+		return "null"
 	}
 	return fmt.Sprint(v)
 }

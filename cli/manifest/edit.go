@@ -47,7 +47,7 @@ func (d Document) Edited(file string, text []byte) (Document, error) {
 		return d, hcp.Errorf(hcp.CodeInvalidRequest, "invalid_file", "%s", strings.Join(lines, "\n"))
 	}
 	if len(docs) != 1 || docs[0].Kind != d.Kind || docs[0].Meta.Project != d.Meta.Project {
-		return d, hcp.Errorf(hcp.CodeInvalidRequest, "invalid_file", "the text has to stay one %s of the project %s", d.Kind, d.Meta.Project)
+		return d, hcp.Errorf(hcp.CodeInvalidRequest, "invalid_file", "the file must contain exactly one %s in project %s", d.Kind, d.Meta.Project)
 	}
 	after, edit := docs[0], *d.Edit
 	edit.Name = after.Meta.Name
@@ -73,11 +73,11 @@ func (e *Edit) judge(now hcp.VMView, there bool) error {
 	case e == nil:
 		return nil
 	case !there || now.ID != e.VM:
-		return hcp.Errorf(hcp.CodeNotFound, "gone", "the VM is not there any more under its name")
+		return hcp.Errorf(hcp.CodeNotFound, "gone", "the VM has been deleted or renamed")
 	case now.Lifecycle != hcp.LifecycleActive:
-		return hcp.Errorf(hcp.CodeConflict, "wrong_state", "the VM is in %s and cannot be changed", now.State)
+		return hcp.Errorf(hcp.CodeConflict, "wrong_state", "the VM is in state %s and cannot be changed", now.State)
 	case now.Generation != e.Generation:
-		return hcp.Errorf(hcp.CodePreconditionFailed, "changed", "somebody has changed the VM while you edited it").WithHint("edit it again: the text begins with what is there now")
+		return hcp.Errorf(hcp.CodePreconditionFailed, "changed", "the VM was modified while you were editing it").WithHint("run the edit again to start from the current version")
 	}
 	return nil
 }

@@ -34,7 +34,7 @@ func Rights(ctx context.Context, at Clients, changes []Change) error {
 			}
 			for _, s := range c.Steps {
 				if slices.Contains(answer.Denied, c.action(s)) {
-					changes[i] = c.refuse(hcp.Errorf(hcp.CodeForbidden, "missing_action", "%s needs the right to %s, which you do not have", c.Title(), c.action(s)))
+					changes[i] = c.refuse(hcp.Errorf(hcp.CodeForbidden, "missing_action", "%s requires the %s permission, which you do not have", c.Title(), c.action(s)))
 					break
 				}
 			}

@@ -19,14 +19,14 @@ type kind struct {
 // kinds are in the order in which they are made: what others need is first.
 func kinds() []kind {
 	return []kind{
-		{name: "Org", doc: "An organisation", spec: func() any { return &Org{} }, plan: planOrg, remove: removeOrg, ofOps: true},
-		{name: "Project", doc: "A project of an organisation", spec: func() any { return &Project{} }, plan: planProject, remove: removeProject, ofOps: true},
-		{name: "RoleBinding", doc: "Who may do what, and where", spec: func() any { return &RoleBinding{} }, plan: planBinding, remove: removeBinding, ofOps: true},
-		{name: "Quota", doc: "How much may be used", spec: func() any { return &Quota{} }, plan: planQuota, remove: removeQuota, ofOps: true},
-		{name: "Flavor", doc: "A size that tenants choose from", spec: func() any { return &Flavor{} }, plan: planFlavor, remove: removeFlavor, ofOps: true},
-		{name: "Zone", doc: "A place that tenants may name", spec: func() any { return &Zone{} }, plan: planZone, remove: removeZone, ofOps: true},
-		{name: "Network", doc: "A network that VMs of a zone may be on", spec: func() any { return &Network{} }, plan: planNetwork, remove: removeNetwork, ofOps: true},
-		{name: "PlacementGroup", doc: "VMs that are to be apart, or together", spec: func() any { return &PlacementGroup{} }, plan: planGroup, remove: removeGroup},
+		{name: "Org", doc: "An organization", spec: func() any { return &Org{} }, plan: planOrg, remove: removeOrg, ofOps: true},
+		{name: "Project", doc: "A project in an organization", spec: func() any { return &Project{} }, plan: planProject, remove: removeProject, ofOps: true},
+		{name: "RoleBinding", doc: "A role granted to a subject", spec: func() any { return &RoleBinding{} }, plan: planBinding, remove: removeBinding, ofOps: true},
+		{name: "Quota", doc: "Resource limits for an organization, project or user", spec: func() any { return &Quota{} }, plan: planQuota, remove: removeQuota, ofOps: true},
+		{name: "Flavor", doc: "A VM size that tenants can choose", spec: func() any { return &Flavor{} }, plan: planFlavor, remove: removeFlavor, ofOps: true},
+		{name: "Zone", doc: "A group of clusters that tenants can place VMs in", spec: func() any { return &Zone{} }, plan: planZone, remove: removeZone, ofOps: true},
+		{name: "Network", doc: "A network that VMs in a zone can attach to", spec: func() any { return &Network{} }, plan: planNetwork, remove: removeNetwork, ofOps: true},
+		{name: "PlacementGroup", doc: "An affinity or anti-affinity group of VMs", spec: func() any { return &PlacementGroup{} }, plan: planGroup, remove: removeGroup},
 		{name: "VM", doc: "A virtual machine", spec: func() any { return &VM{} }, plan: planVM, remove: removeVM, labels: true},
 		{name: "Volume", doc: "A data volume of a VM", spec: func() any { return &Volume{} }, plan: planVolume, remove: removeVolume},
 	}

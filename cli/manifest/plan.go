@@ -17,7 +17,7 @@ func Duplicates(docs []Document) (problems []Problem) {
 	first := map[string]string{}
 	note := func(d Document, key string, what string) {
 		if at, twice := first[key]; twice {
-			problems = append(problems, Problem{d.File, d.Line, what + " stands in " + at + " already"})
+			problems = append(problems, Problem{d.File, d.Line, what + " is already defined in " + at})
 			return
 		}
 		first[key] = d.At()
@@ -73,8 +73,8 @@ func (w *World) one(d Document, gone bool) Change {
 	c := changeOf(d)
 	if k.ofOps && w.ops == nil {
 		w.coming[d.key()] = true
-		return c.refuse(hcp.Errorf(hcp.CodeForbidden, "wrong_scope", "the kind %s is an operator's", d.Kind).
-			WithHint("give the context of an operator with --operator-context"))
+		return c.refuse(hcp.Errorf(hcp.CodeForbidden, "wrong_scope", "kind %s requires an operator token", d.Kind).
+			WithHint("pass an operator's context with --operator-context"))
 	}
 	if gone {
 		return k.remove(w, d)

@@ -70,7 +70,7 @@ func createVM(w *World, p *projectState, c Change, want *VM) Change {
 // corrected since.
 func makeAnew(w *World, p *projectState, c Change, now hcp.VMView, want *VM) Change {
 	if !slices.ContainsFunc(now.Conditions, func(one hcp.Condition) bool { return one.Type == "create_failed" }) {
-		return c.refuse(hcp.Errorf(hcp.CodeConflict, "in_error", "%s is in the state error", now.Name).WithHint("see hcpctl vm explain " + now.Name))
+		return c.refuse(hcp.Errorf(hcp.CodeConflict, "in_error", "%s is in the error state", now.Name).WithHint("see hcpctl vm explain " + now.Name))
 	}
 	if now.DeletionProtection {
 		c.call("update", func(ctx context.Context, at Clients) error {
@@ -81,7 +81,7 @@ func makeAnew(w *World, p *projectState, c Change, now hcp.VMView, want *VM) Cha
 	(&onVM{c: &c, vm: string(now.ID)}).do("delete", (*client.Project).DeleteVM)
 	c = createVM(w, p, c, want)
 	c.Judge = nil // the name is taken until then
-	c.Fields = append(c.Fields, Field{Name: "state", Old: string(now.State), New: "made anew", Note: "its create failed, and what is left of it is deleted first"})
+	c.Fields = append(c.Fields, Field{Name: "state", Old: string(now.State), New: "recreated", Note: "its creation failed, so the failed VM is deleted first"})
 	return c
 }
 
@@ -123,7 +123,7 @@ func keyOfCreate(ctx context.Context, p *client.Project, in v1.CreateVM) (string
 	}
 	b, err := json.Marshal(in)
 	if err != nil {
-		return "", hcp.Errorf(hcp.CodeInternal, "bad_body", "the VM cannot be written as JSON").WithCause(err)
+		return "", hcp.Errorf(hcp.CodeInternal, "bad_body", "cannot encode the VM as JSON").WithCause(err)
 	}
 	sum := sha256.Sum256(append(b, last...))
 	return "apply-" + hex.EncodeToString(sum[:16]), nil

@@ -43,7 +43,7 @@ func planVM(w *World, d Document) Change {
 	case want.PlacementGroup != "" && !refers(want.PlacementGroup, p.groups[now.PlacementGroup].ID, now.PlacementGroup):
 		return c.fixed("placement_group", cmp.Or(now.PlacementGroup, "none"), want.PlacementGroup)
 	case len(want.Networks) > 0 && !slices.Equal(want.Networks, now.Networks):
-		return c.fixed("networks", cmp.Or(strings.Join(now.Networks, ", "), "the cluster's own"), strings.Join(want.Networks, ", "))
+		return c.fixed("networks", cmp.Or(strings.Join(now.Networks, ", "), "the cluster's default"), strings.Join(want.Networks, ", "))
 	case len(want.Addresses) > 0 && !maps.Equal(want.Addresses, now.FixedAddresses):
 		return c.fixed("addresses", cmp.Or(brief("", asLoose(now.FixedAddresses)), "none"), brief("", asLoose(want.Addresses)))
 	}
@@ -162,19 +162,19 @@ func (c *Change) workOnVM(w *World, p *projectState, now hcp.VMView, want *VM) C
 func (c *Change) resize(p *projectState, now hcp.VMView, want *VM) (in *v1.ResizeVM, mustBeOff bool, err error) {
 	disk := max(now.Flavor.DiskGiB, want.DiskGiB)
 	if want.DiskGiB != 0 && p.bootDiskGiB(want) < now.Flavor.DiskGiB {
-		return nil, false, hcp.Errorf(hcp.CodeConflict, "shrink", "the disk of %s has %d GiB and cannot become smaller; the file says %d", now.Name, now.Flavor.DiskGiB, want.DiskGiB)
+		return nil, false, hcp.Errorf(hcp.CodeConflict, "shrink", "the disk of %s is %d GiB and cannot be shrunk to %d GiB", now.Name, now.Flavor.DiskGiB, want.DiskGiB)
 	}
 	in = &v1.ResizeVM{}
 	if !refers(want.Flavor, now.Flavor.ID, now.Flavor.Name) {
 		i := slices.IndexFunc(p.flavors, func(f v1.Flavor) bool { return refers(want.Flavor, f.ID, f.Name) })
 		if i < 0 {
-			return nil, false, hcp.Errorf(hcp.CodeNotFound, "not_found", "there is no flavor %s", want.Flavor)
+			return nil, false, hcp.Errorf(hcp.CodeNotFound, "not_found", "flavor %s not found", want.Flavor)
 		}
 		f := p.flavors[i]
 		in.Flavor, disk = f.Name, max(disk, f.DiskGiB)
 		field := Field{Name: "flavor", Old: now.Flavor.Name + sizes(now.Flavor.VCPUs, now.Flavor.MemoryMiB), New: f.Name + sizes(f.VCPUs, f.MemoryMiB)}
 		if (f.VCPUs != now.Flavor.VCPUs || f.MemoryMiB != now.Flavor.MemoryMiB) && now.Power != hcp.PowerStopped && !p.resizesLive(now.Zone) {
-			mustBeOff, field.Risk, field.Note = true, Downtime, "the VM is stopped for it"
+			mustBeOff, field.Risk, field.Note = true, Downtime, "requires stopping the VM"
 		}
 		c.field(field)
 		c.ask(hcp.ResourceVCPUs, max(f.VCPUs-now.Flavor.VCPUs, 0))

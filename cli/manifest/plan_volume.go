@@ -23,7 +23,7 @@ func planVolume(w *World, d Document) Change {
 	coming := w.coming[thing("VM", d.Meta.Project, want.VM)]
 	if !there || coming && vm.Lifecycle == hcp.LifecycleError { // that one is made anew
 		if !coming {
-			return c.refuse(hcp.Errorf(hcp.CodeNotFound, "not_found", "there is no VM %s, and no file makes one", want.VM))
+			return c.refuse(hcp.Errorf(hcp.CodeNotFound, "not_found", "VM %s does not exist and is not defined in any manifest", want.VM))
 		}
 		c.begin()
 		(&onVM{c: &c, vm: want.VM}).createVolume(d.Meta.Name, want.VolumeSpec)
@@ -92,7 +92,7 @@ func (o *onVM) foreignDisks(now hcp.VMView) {
 	seen, _ := strconv.Atoi(now.Drift[i].Observed)
 	if n := seen - wished; n > 0 {
 		o.c.field(Field{Name: "disks", Old: strconv.Itoa(seen), New: strconv.Itoa(wished), Risk: Destructive,
-			Note: fmt.Sprintf("would detach disk: %d was added outside of HCP, and HCP itself leaves it alone", n)})
+			Note: fmt.Sprintf("would detach disk: %d added outside HCP, which HCP never detaches itself", n)})
 	}
 }
 
@@ -102,12 +102,12 @@ func (o *onVM) volume(prefix string, now hcp.VolumeView, want VolumeSpec) error 
 	grow := want.SizeGiB > now.SizeGiB
 	switch {
 	case now.State == hcp.VolumeMissing || now.State == hcp.VolumeUnknown:
-		return hcp.Errorf(hcp.CodeConflict, "volume_"+string(now.State), "the volume %s of %s is %s", now.Name, now.VMName, now.State).
-			WithHint("look at it with hcpctl vm explain")
+		return hcp.Errorf(hcp.CodeConflict, "volume_"+string(now.State), "volume %s of %s is %s", now.Name, now.VMName, now.State).
+			WithHint("run hcpctl vm explain for details")
 	case want.SizeGiB < now.SizeGiB:
-		return hcp.Errorf(hcp.CodeConflict, "shrink", "the volume %s of %s has %d GiB and cannot become smaller; the file says %d", now.Name, now.VMName, now.SizeGiB, want.SizeGiB)
+		return hcp.Errorf(hcp.CodeConflict, "shrink", "volume %s of %s is %d GiB and cannot be shrunk to %d GiB", now.Name, now.VMName, now.SizeGiB, want.SizeGiB)
 	case grow && !attached && want.Detached:
-		return hcp.Errorf(hcp.CodeConflict, "not_attached", "the volume %s of %s grows only while it is attached", now.Name, now.VMName)
+		return hcp.Errorf(hcp.CodeConflict, "not_attached", "volume %s of %s must be attached to be grown", now.Name, now.VMName)
 	}
 	if !attached && !want.Detached {
 		o.c.field(Field{Name: prefix + "detached", Old: "true", New: "false"})
@@ -135,7 +135,7 @@ func (o *onVM) createVolume(name string, want VolumeSpec) {
 
 func (o *onVM) detach(prefix string, v hcp.VolumeView) {
 	o.c.field(Field{Name: prefix + "detached", Old: "false", New: "true", Risk: Destructive,
-		Note: fmt.Sprintf("would detach disk %s (%d GiB) of %s; its data are kept", v.Name, v.SizeGiB, v.VMName)})
+		Note: fmt.Sprintf("would detach disk %s (%d GiB) from %s; its data is kept", v.Name, v.SizeGiB, v.VMName)})
 	o.do("detach volume", onVolume(v.Name, (*client.Project).DetachVolume))
 }
 

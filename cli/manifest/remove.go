@@ -84,8 +84,8 @@ func removeVM(w *World, d Document) Change {
 func (c *Change) removeVM(now hcp.VMView) Change {
 	c.VM = now.ID
 	if now.DeletionProtection {
-		return c.refuse(hcp.Errorf(hcp.CodeConflict, "protected", "%s is protected from deletion", now.Name).
-			WithHint("take the protection away first: hcpctl vm update " + now.Name + " --no-protect"))
+		return c.refuse(hcp.Errorf(hcp.CodeConflict, "protected", "%s has deletion protection enabled", now.Name).
+			WithHint("disable deletion protection first: hcpctl vm update " + now.Name + " --no-protect"))
 	}
 	c.remove(true, "", nil)
 	(&onVM{c: c, vm: string(now.ID)}).do("delete", (*client.Project).DeleteVM)
@@ -104,7 +104,7 @@ func removeVolume(w *World, d Document) Change {
 	if i < 0 {
 		return c
 	}
-	c.remove(true, "all that is on the disk is lost; there is no way back", nil)
+	c.remove(true, "all data on the volume is permanently deleted", nil)
 	at := &onVM{c: &c, vm: string(vm.ID)}
 	if vm.Volumes[i].State == hcp.VolumeAttached {
 		at.do("detach volume", onVolume(c.Name, (*client.Project).DetachVolume))
@@ -117,7 +117,7 @@ func removeVolume(w *World, d Document) Change {
 // A VM also stays if a Volume document belongs to it.
 func Prune(ctx context.Context, c Clients, project string, labels map[string]string, docs []Document) ([]Change, error) {
 	if len(labels) == 0 {
-		return nil, hcp.Errorf(hcp.CodeInvalidRequest, "no_selector", "prune needs at least one label")
+		return nil, hcp.Errorf(hcp.CodeInvalidRequest, "no_selector", "prune requires at least one label")
 	}
 	declaredIn := map[string][]string{} // projects, by the name or id of the VM
 	for _, d := range docs {

@@ -32,7 +32,7 @@ type Schema struct {
 
 // FileSchema is the schema of one document of any kind, for editors.
 func FileSchema() *Schema {
-	all := &Schema{Dialect: "https://json-schema.org/draft/2020-12/schema", Title: "A document of hcpctl apply"}
+	all := &Schema{Dialect: "https://json-schema.org/draft/2020-12/schema", Title: "An hcpctl apply manifest"}
 	for _, name := range Kinds() {
 		s, _ := SchemaOf(name)
 		all.OneOf = append(all.OneOf, s)

@@ -156,8 +156,8 @@ func (w *World) project(d Document) (*projectState, error) {
 		return &projectState{}, nil
 	}
 	if s == nil {
-		return nil, hcp.Errorf(hcp.CodeForbidden, "wrong_scope", "the kind %s is for members of a project, not for operators", d.Kind).
-			WithHint("use the token of a member, and --operator-context for what is an operator's")
+		return nil, hcp.Errorf(hcp.CodeForbidden, "wrong_scope", "kind %s requires a project token, not an operator token", d.Kind).
+			WithHint("use a project member's token, and --operator-context for operator resources")
 	}
 	return s, s.err
 }

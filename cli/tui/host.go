@@ -142,7 +142,7 @@ func (o *outside) SetStderr(io.Writer)   {} // it is kept, too
 func (o *outside) Run() error {
 	err := o.Cmd.Run()
 	if o.isRead {
-		fmt.Fprint(o.Stdout, "\nEnter goes back to the dashboard. ")
+		fmt.Fprint(o.Stdout, "\nPress Enter to return to the dashboard. ")
 		_, _ = bufio.NewReader(o.Stdin).ReadString('\n') // the end of the input goes back, too
 	}
 	return err
@@ -164,7 +164,7 @@ func (h *host) write(name string, content io.Reader) tea.Cmd {
 			}
 		}
 		if err != nil {
-			return model.Told{Text: "not written: " + err.Error(), IsTrouble: true}
+			return model.Told{Text: "cannot write the file: " + err.Error(), IsTrouble: true}
 		}
 		return model.Told{Text: "written: " + path}
 	}

@@ -12,8 +12,8 @@ import (
 	"github.com/lotuscloud/hcp/cli/tui/views"
 )
 
-const plainHelp = `A number opens that row, or chooses an answer. A key and a number act on the row: "d 2".
-Nothing reads again. :jobs goes to a view, /web filters, b goes back, ? lists the keys, q quits.`
+const plainHelp = `Type a number to open that row or choose an option. Type a key and a number to act on a row: "d 2".
+An empty line refreshes. :jobs opens a view, /web filters, b goes back, ? lists the keys, q quits.`
 
 // RunPlain is the dashboard line by line: it says what it shows, and reads a line. The
 // state, its keys and its questions are the same.
@@ -122,7 +122,7 @@ func (l *linear) pick(n int, key string) {
 	f := l.state.Frame()
 	rows := f.Rows()
 	if n < 1 || n > len(rows) {
-		l.take(model.Told{Text: fmt.Sprintf("there is no row %d", n), IsTrouble: true})
+		l.take(model.Told{Text: fmt.Sprintf("row %d does not exist", n), IsTrouble: true})
 		return
 	}
 	f.Selected = rows[n-1].ID

@@ -71,7 +71,7 @@ func (h *host) show(p program) error {
 	_, err := running.Run()
 	switch {
 	case errors.Is(err, tea.ErrProgramPanic):
-		return hcp.Errorf(hcp.CodeInternal, "unexpected", "the dashboard fell over; nothing else did").WithCause(err)
+		return hcp.Errorf(hcp.CodeInternal, "unexpected", "the dashboard crashed; VMs and jobs are not affected").WithCause(err)
 	case h.ctx.Err() != nil:
 		return nil // it was told to end
 	}

@@ -88,7 +88,7 @@ func nameOf(m any) string { return fmt.Sprintf("%T", m) }
 // readRecording returns the state in which the recording begins and what came after it.
 func readRecording(r io.Reader) (*model.State, []entry, error) {
 	bad := func(line int, why string) error {
-		return hcp.Errorf(hcp.CodeInvalidRequest, "bad_recording", "line %d is no part of a recording of the dashboard: %s", line, why)
+		return hcp.Errorf(hcp.CodeInvalidRequest, "bad_recording", "invalid dashboard recording at line %d: %s", line, why)
 	}
 	lines := bufio.NewScanner(r)
 	lines.Buffer(nil, halfBytes*4)
@@ -101,7 +101,7 @@ func readRecording(r io.Reader) (*model.State, []entry, error) {
 		}
 		switch {
 		case state == nil && e.Type != startType:
-			return nil, nil, bad(n, "it begins without a state")
+			return nil, nil, bad(n, "the initial state is missing")
 		case state == nil:
 			if err := json.Unmarshal(e.Msg, &state); err != nil {
 				return nil, nil, bad(n, err.Error())
@@ -111,7 +111,7 @@ func readRecording(r io.Reader) (*model.State, []entry, error) {
 		}
 	}
 	if err := lines.Err(); err != nil || state == nil {
-		return nil, nil, bad(1, "it is empty, or a line is too long")
+		return nil, nil, bad(1, "the file is empty or a line is too long")
 	}
 	return state, entries, nil
 }
@@ -162,7 +162,7 @@ func (h *host) play(s *model.State, m model.Msg) tea.Cmd {
 		s.Update(e.At, recorded)
 	}
 	if h.replay = h.replay[1:]; len(h.replay) == 0 {
-		s.Update(e.At, model.Told{Text: "the recording ends here; q quits"})
+		s.Update(e.At, model.Told{Text: "end of recording; press q to quit"})
 	}
 	if _, isKey := m.(model.Key); isKey {
 		return nil

@@ -129,8 +129,8 @@ func loadEvents(ctx context.Context, s *Source, q Query, token string) (Page, er
 	var err error
 	switch {
 	case s.ops != nil && q["vm"] != "":
-		err = hcp.Errorf(hcp.CodeFeatureNotSupported, "wrong_scope", "the events of one machine are shown with a tenant's token only").
-			WithHint("its jobs are in :jobs vm=ID")
+		err = hcp.Errorf(hcp.CodeFeatureNotSupported, "wrong_scope", "listing the events of one VM requires a tenant token").
+			WithHint("list its jobs with :jobs vm=ID")
 	case s.ops != nil:
 		p, err = s.ops.ListEvents(ctx, l)
 	case q["vm"] != "":

@@ -122,7 +122,7 @@ func loadQuota(ctx context.Context, s *Source, q Query, _ string) (Page, error) 
 		}
 		subjects = mine.Subjects
 	case q["project"] == "":
-		return Page{}, hcp.Errorf(hcp.CodeInvalidRequest, "no_project", "a quota is a project's").WithHint("type :quota project=NAME, or press u on a project")
+		return Page{}, hcp.Errorf(hcp.CodeInvalidRequest, "no_project", "no project is selected for the quota view").WithHint("type :quota project=NAME, or press u on a project")
 	default:
 		one, err := s.ops.GetQuota(ctx, hcp.QuotaProject, q["project"])
 		if err != nil {

@@ -36,7 +36,7 @@ func loadPulse(ctx context.Context, s *Source, _ Query, _ string) (Page, error) 
 		if c.Reachability != nil {
 			at = &c.Reachability.ChangedAt
 		}
-		r := pulseRow(clusterState(c.Maintenance, c.Reachability), "cluster "+c.Name, "cluster "+c.Name, "", c.Driver+", owned by "+or(c.Owner, "nobody"), at)
+		r := pulseRow(clusterState(c.Maintenance, c.Reachability), "cluster "+c.Name, "cluster "+c.Name, "", c.Driver+", owned by "+or(c.Owner, "no node"), at)
 		r.Refs = map[string]string{"cluster": string(c.ID)}
 		return r
 	})...)

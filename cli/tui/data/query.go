@@ -45,9 +45,9 @@ func (v View) ParseQuery(typed string) (q Query, wrong string) {
 		case slices.Contains(v.Filters, "label"):
 			wrong = q.set("label", word)
 		case len(v.Filters) == 0:
-			return nil, v.Name + " can only be searched for text"
+			return nil, v.Name + " supports only text search"
 		default:
-			return nil, v.Name + " cannot be filtered by " + key + ": there are " + strings.Join(v.Filters, ", ")
+			return nil, v.Name + " cannot be filtered by " + key + "; valid filters are " + strings.Join(v.Filters, ", ")
 		}
 		if wrong != "" {
 			return nil, wrong

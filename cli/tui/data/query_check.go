@@ -24,7 +24,7 @@ func (q Query) checkPair(key, value string) string {
 	case isSet && old != value:
 		return key + " is given twice; use an expression with AND or OR"
 	case key == "label" && (!isSelector || label == ""):
-		return "a label selector is key=value; use labels:KEY for every VM that has the label"
+		return "a label selector must be key=value; use labels:KEY for every VM that has the label"
 	case key == "label":
 		return filter.CheckSelector(label, labelValue)
 	case filter.HasQuote(value):

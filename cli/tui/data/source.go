@@ -39,9 +39,9 @@ func NewSource(c *client.Client, project string, isOps bool) *Source {
 func (s *Source) Load(ctx context.Context, v *View, q Query, token string) (Page, error) {
 	isOps := s.ops != nil
 	if !v.Only.Allows(isOps) {
-		whose := map[bool]string{true: "a tenant's", false: "an operator's"}[isOps]
-		return Page{}, hcp.Errorf(hcp.CodeForbidden, "wrong_scope", "%s are shown with %s token only", v.Name, whose).
-			WithHint("choose another context with :ctx NAME")
+		whose := map[bool]string{true: "a tenant", false: "an operator"}[isOps]
+		return Page{}, hcp.Errorf(hcp.CodeForbidden, "wrong_scope", "the %s view requires %s token", v.Name, whose).
+			WithHint("switch context with :ctx NAME")
 	}
 	return v.load(ctx, s, q, token)
 }

@@ -34,18 +34,18 @@ func loadJob(ctx context.Context, s *Source, q Query, _ string) (Page, error) {
 	}
 	j := *e.Job
 	refs := map[string]string{"job": string(j.ID), "vm": string(j.Target.ID)}
-	p := Page{Notes: []Note{note("Job", j.Kind.Word()+" "+j.Target.Name+", "+string(j.State)+", asked for by "+j.RequestedBy), note("Why", e.Summary)}}
+	p := Page{Notes: []Note{note("Job", j.Kind.Word()+" "+j.Target.Name+", "+string(j.State)+", requested by "+j.RequestedBy), note("Summary", e.Summary)}}
 	if e.HeldBy != nil && e.HeldBy.Kind != hcp.HoldRetry { // the why has told that
-		p.Notes = append(p.Notes, note("Held by", strings.ReplaceAll(string(e.HeldBy.Kind), "_", " ")+": "+e.HeldBy.Text))
+		p.Notes = append(p.Notes, note("Blocked by", strings.ReplaceAll(string(e.HeldBy.Kind), "_", " ")+": "+e.HeldBy.Text))
 	}
 	if !j.State.Final() {
 		if e.NextAttemptAt != nil {
-			p.Notes = append(p.Notes, Note{"Next try", Cell{Until: *e.NextAttemptAt}})
+			p.Notes = append(p.Notes, Note{"Next attempt", Cell{Until: *e.NextAttemptAt}})
 		}
-		p.Notes = append(p.Notes, Note{"Gives up", Cell{Until: j.Deadline}})
+		p.Notes = append(p.Notes, Note{"Deadline", Cell{Until: j.Deadline}})
 	}
 	if len(e.MayDo) > 0 {
-		p.Notes = append(p.Notes, note("You may", strings.Join(e.MayDo, ", or ")))
+		p.Notes = append(p.Notes, note("Next steps", strings.Join(e.MayDo, ", or ")))
 	}
 	p.Notes = append(p.Notes, note(TraceLabel, j.TraceID))
 	if at := slices.IndexFunc(j.Steps, isAsked); at >= 0 {
@@ -114,7 +114,7 @@ func loadStory(ctx context.Context, s *Source, q Query, _ string) (Page, error) 
 			fmt.Fprintf(&b, "%-9s  %s\n", label, Clean(text))
 		}
 	}
-	line("Why", e.Summary)
+	line("Summary", e.Summary)
 	line("State", string(e.State))
 	if e.Job != nil {
 		line("Job", string(e.Job.ID)+" "+string(e.Job.Kind)+" "+string(e.Job.State))
@@ -125,36 +125,36 @@ func loadStory(ctx context.Context, s *Source, q Query, _ string) (Page, error) 
 		if h.Detail != "" && h.Detail != string(h.Kind) {
 			text += " (" + h.Detail + ")"
 		}
-		line("Held by", text)
+		line("Blocked by", text)
 	}
 	if p := e.Position; p != nil {
-		line("Queue", fmt.Sprintf("%d in line at the hypervisor, where %d of %d places are taken", p.Position, p.Running, p.Cap))
+		line("Queue", fmt.Sprintf("position %d at the hypervisor; %d of %d concurrency slots in use", p.Position, p.Running, p.Cap))
 	}
 	for _, t := range e.Tasks {
 		line("Task", t.Step+": "+t.String())
 	}
-	line("Call now", callText(e.InFlight))
+	line("Current call", callText(e.InFlight))
 	line("Last call", callText(e.LastCall))
-	line("Next try", timeText(e.NextAttemptAt))
-	line("Gives up", timeText(e.Deadline))
+	line("Next attempt", timeText(e.NextAttemptAt))
+	line("Deadline", timeText(e.Deadline))
 	if c := e.Cluster; c != nil {
-		line("Cluster", clusterState(false, c)+", last good "+c.LastGoodAt.Format(time.RFC3339))
+		line("Cluster", clusterState(false, c)+", last contact "+c.LastGoodAt.Format(time.RFC3339))
 	}
 	line("Cause", e.Cause)
 	for _, c := range e.Conditions {
 		line("Condition", c.Type+": "+c.Message)
 	}
 	for _, r := range e.Residue {
-		line("Left over", strings.TrimSpace(r.Kind+" "+r.Name+" "+r.Ref))
+		line("Leftovers", strings.TrimSpace(r.Kind+" "+r.Name+" "+r.Ref))
 	}
 	for _, q := range e.Queue {
-		line("Behind it", string(q.Kind)+" "+string(q.ID))
+		line("Queued", string(q.Kind)+" "+string(q.ID))
 	}
 	for i, m := range e.MayDo {
-		line(map[bool]string{true: "You may", false: "or"}[i == 0], m)
+		line(map[bool]string{true: "Next steps", false: "or"}[i == 0], m)
 	}
 	if len(e.Timeline) > 0 {
-		b.WriteString("\nWhat happened\n")
+		b.WriteString("\nTimeline\n")
 	}
 	for _, t := range e.Told() {
 		fmt.Fprintf(&b, "%s  %-10s %s\n", t.At.Format("15:04:05.000"), t.Step, Clean(t.Text))

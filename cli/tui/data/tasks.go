@@ -26,10 +26,10 @@ func loadTasks(ctx context.Context, s *Source, q Query, _ string) (Page, error) 
 		return Page{}, err
 	}
 	s.names.learn(ctx, s.ops, string(vm.Cluster))
-	p := Page{Notes: []Note{note("Machine", strings.TrimSpace(vm.ProviderName+" "+machineText(vm.ProviderRef, vm.Host)+" in cluster "+s.names.of(string(vm.Cluster))))}}
+	p := Page{Notes: []Note{note("VM", strings.TrimSpace(vm.ProviderName+" "+machineText(vm.ProviderRef, vm.Host)+" in cluster "+s.names.of(string(vm.Cluster))))}}
 	if e.Step == step { // the job is there
 		if now := callText(e.InFlight); now != "" {
-			p.Notes = append(p.Notes, note("Call now", now))
+			p.Notes = append(p.Notes, note("Current call", now))
 		}
 		p.Notes = append(p.Notes, note("Last call", or(callText(e.LastCall), "none yet")))
 	}

@@ -133,7 +133,7 @@ func (s *State) where() string {
 // power offers what makes sense: one machine that runs is not started.
 func (s *State) power() []Effect {
 	start, stop := choice{"Start %s", data.Start, "vm.start", false}, []choice{{"Shut down %s", data.Stop, "vm.stop", false},
-		{"Reboot %s", data.Reboot, "vm.reboot", false}, {"Cut the power of %s", data.CutPower, "vm.stop", true}}
+		{"Reboot %s", data.Reboot, "vm.reboot", false}, {"Force stop %s", data.CutPower, "vm.stop", true}}
 	choices := append([]choice{start}, stop...)
 	if rows := s.Frame().chosen(); len(rows) == 1 {
 		switch hcp.State(rows[0].State) {
@@ -143,38 +143,38 @@ func (s *State) power() []Effect {
 			choices = choices[:1]
 		}
 	}
-	return s.offer("Power of %s", "Leave it as it is", "A guest has a minute to shut down. Cutting the power loses what it has not written.", choices...)
+	return s.offer("Power actions for %s", "Do nothing", "The guest has one minute to shut down. A force stop loses any data not yet written to disk.", choices...)
 }
 
 func (s *State) remove() []Effect {
 	for _, r := range s.Frame().chosen() {
 		if r.Protected {
-			s.warn(r.Name + " is protected against deletion: hcpctl vm update " + r.Name + " --no-protect")
+			s.warn(r.Name + " has deletion protection enabled: hcpctl vm update " + r.Name + " --no-protect")
 			return nil
 		}
 	}
-	return s.offer("Delete %s?", "Keep it", "The machine and its disk go, or wait in the project's recycle bin if it has one. Data volumes stay.", choice{"Delete %s", data.Delete, "vm.delete", true})
+	return s.offer("Delete %s?", "Keep it", "The VM and its disks are deleted, or moved to the project's recycle bin if it has one. Data volumes are kept.", choice{"Delete %s", data.Delete, "vm.delete", true})
 }
 
 func (s *State) cancel() []Effect {
-	return s.offer("Stop %s?", "Let it go on", "It stops at the next point where it can, and what it did is undone.",
+	return s.offer("Cancel %s?", "Keep running", "The job stops at the next safe point and is rolled back.",
 		choice{"Cancel %s", data.Cancel, "job.cancel", false})
 }
 
 func (s *State) retry() []Effect {
-	return s.offer("Try %s again?", "Leave it", "A job that gave up while it undid something can go on undoing.",
-		choice{"Retry %s", data.Retry, "job.retry", false}, choice{"Go on undoing %s", data.RetryUndo, "job.retry_undo", false},
-		choice{"Go on undoing %s", data.RetryUndo, "ops.job.repair", false})
+	return s.offer("Retry %s?", "Do nothing", "If the job's rollback failed, you can retry the rollback.",
+		choice{"Retry %s", data.Retry, "job.retry", false}, choice{"Retry rollback of %s", data.RetryUndo, "job.retry_undo", false},
+		choice{"Retry rollback of %s", data.RetryUndo, "ops.job.repair", false})
 }
 
 func (s *State) maintain() []Effect {
-	c := choice{"Put %s into maintenance", data.Close, "ops.cluster.maintenance", false}
+	c := choice{"Enter maintenance mode on %s", data.Close, "ops.cluster.maintenance", false}
 	if rows := s.Frame().chosen(); len(rows) > 0 && rows[0].State == data.Maintained {
-		c = choice{"Open %s again", data.Open, "ops.cluster.maintenance", false}
+		c = choice{"Leave maintenance mode on %s", data.Open, "ops.cluster.maintenance", false}
 	}
-	return s.offer("Maintenance of %s", "Leave it as it is", "In maintenance a cluster takes no new machine, and its jobs wait.", c)
+	return s.offer("Maintenance mode for %s", "Do nothing", "In maintenance mode, a cluster accepts no new VMs and its jobs wait.", c)
 }
 
 func (s *State) probe() []Effect {
-	return s.offer("Look at %s now?", "Not now", "It changes nothing there.", choice{"Look at %s", data.Probe, "ops.cluster.probe", false})
+	return s.offer("Probe %s now?", "Not now", "A probe changes nothing on the cluster.", choice{"Probe %s", data.Probe, "ops.cluster.probe", false})
 }

@@ -25,7 +25,7 @@ func (s *State) load(f *Frame) []Effect {
 		return nil
 	}
 	if missing := v.Missing(f.Wants()); missing != "" {
-		f.Trouble = &data.Trouble{Text: "choose one first: :" + v.Name + " " + missing + "=NAME"}
+		f.Trouble = &data.Trouble{Text: "select a resource first: :" + v.Name + " " + missing + "=NAME"}
 		return nil
 	}
 	if len(f.Tokens) == 0 {

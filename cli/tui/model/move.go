@@ -224,7 +224,7 @@ func (s *State) sort() []Effect {
 func (s *State) reverse() []Effect {
 	f := s.Frame()
 	if f.SortBy == 0 {
-		s.say("choose a column first: S")
+		s.say("press S to choose a sort column first")
 		return nil
 	}
 	before := f.order()

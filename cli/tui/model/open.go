@@ -61,7 +61,7 @@ func (s *State) crumb(r data.Row) []data.Note {
 	if len(f.Source().Columns) == 0 || f.View == "jobs" || f.View == "job" {
 		return nil // the view behind tells it
 	}
-	return []data.Note{{Label: "Of", Cell: data.Cell{Text: strings.TrimSuffix(f.View, "s") + " " + r.Name}}}
+	return []data.Note{{Label: "Resource", Cell: data.Cell{Text: strings.TrimSuffix(f.View, "s") + " " + r.Name}}}
 }
 
 // back leaves the frame; what it showed can be gone to again.
@@ -139,11 +139,11 @@ func (s *State) yaml() []Effect {
 // yamlOf is the row as the API shows it.
 func yamlOf(r data.Row) string {
 	if !json.Valid(r.Doc) {
-		return "there is no more to tell of it"
+		return "no details available"
 	}
 	b, err := yamltext.FromJSON(r.Doc)
 	if err != nil {
-		return "it cannot be written as YAML: " + err.Error()
+		return "cannot convert to YAML: " + err.Error()
 	}
 	lines := strings.Split(strings.TrimSpace(string(b)), "\n")
 	for i := range lines {

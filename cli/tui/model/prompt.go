@@ -169,7 +169,7 @@ func (s *State) command(line string) []Effect {
 		}
 	case "theme":
 		if !slices.Contains(Themes(), args) {
-			s.warn("the themes are " + strings.Join(Themes(), ", "))
+			s.warn("valid themes are " + strings.Join(Themes(), ", "))
 			return nil
 		}
 		s.Theme = args
@@ -177,7 +177,7 @@ func (s *State) command(line string) []Effect {
 	}
 	v := data.Find(name)
 	if v == nil {
-		s.warn("there is no view " + name + "; press ? for all")
+		s.warn("unknown view " + name + "; press ? to list the views")
 		return nil
 	}
 	q, wrong := v.ParseQuery(args)

@@ -95,6 +95,6 @@ func (s *State) done(m Done) []Effect {
 	return s.refresh(f)
 }
 
-var sayings = map[data.Verb]string{data.Start: "starting", data.Stop: "shutting down", data.CutPower: "cutting the power of", data.Reboot: "rebooting",
-	data.Delete: "deleting", data.Cancel: "asked to stop:", data.Retry: "trying again:", data.RetryUndo: "going on to undo:", data.Probe: "looked at",
-	data.Close: "in maintenance:", data.Open: "open again:"}
+var sayings = map[data.Verb]string{data.Start: "starting", data.Stop: "shutting down", data.CutPower: "force stopping", data.Reboot: "rebooting",
+	data.Delete: "deleting", data.Cancel: "cancelling:", data.Retry: "retrying:", data.RetryUndo: "retrying rollback:", data.Probe: "probed",
+	data.Close: "entered maintenance mode:", data.Open: "left maintenance mode:"}

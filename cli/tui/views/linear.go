@@ -25,7 +25,7 @@ func Linear(s *model.State) string {
 			line("%d: %s", i+1, button.Label)
 		}
 		if d.Expect != "" {
-			line("To choose what destroys, type its number and then %s.", d.Expect)
+			line("To choose a destructive option, type its number followed by %s.", d.Expect)
 		}
 		return b.String()
 	}

@@ -22,7 +22,7 @@ const (
 // where typing goes on, as column and line; ok is false when nothing is typed.
 func Screen(s *model.State) (text string, column, line int, ok bool) {
 	if s.Width < leastWidth || s.Height < leastHeight {
-		words := fmt.Sprintf("This terminal has %dx%d characters; the dashboard needs %dx%d. Make it larger, or use hcpctl ui --plain.", s.Width, s.Height, leastWidth, leastHeight)
+		words := fmt.Sprintf("The terminal is %dx%d, but the dashboard needs at least %dx%d. Enlarge it, or use hcpctl ui --plain.", s.Width, s.Height, leastWidth, leastHeight)
 		return ansi.Wordwrap(words, max(1, s.Width), ""), 0, 0, false
 	}
 	t := ThemeOf(s.Theme, s.IsASCII)
@@ -101,13 +101,13 @@ func linkText(s *model.State) (string, mood) {
 	case s.Link.Ended && s.Link.Trouble != nil:
 		return "not live: " + s.Link.Trouble.Code, bad
 	case s.Link.Trouble != nil && s.HeardAt.IsZero():
-		return "no answer yet, trying", warn
+		return "no response, retrying", warn
 	case s.Link.Trouble != nil:
 		return "stale " + clock.Coarse(silent) + ", reconnecting", warn
 	case !s.Link.Up:
 		return "connecting", busy
 	case silent > silentAfter:
-		return "no word for " + clock.Coarse(silent), warn
+		return "no updates for " + clock.Coarse(silent), warn
 	}
 	return "live", good
 }
@@ -131,7 +131,7 @@ func (t Theme) amount(s *model.State) string {
 	var parts []string
 	switch {
 	case f.Trouble != nil && !f.ReadAt.IsZero():
-		return "not current: " + f.Trouble.Text
+		return "out of date: " + f.Trouble.Text
 	case f.ReadAt.IsZero() && f.IsLoading():
 		return "reading"
 	case f.Source().IsText:

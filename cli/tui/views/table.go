@@ -57,11 +57,11 @@ func nothing(f *model.Frame) string {
 	case f.ReadAt.IsZero():
 		return "reading"
 	case len(f.Page.Rows) > 0 && f.Page.Next != "":
-		return "none of these " + f.View + " matches; more are on the next page: PgDn"
+		return "none of these " + f.View + " match; press PgDn for the next page"
 	case f.Query.String() != "":
-		return "no " + f.View + " match " + f.Query.String() + "; / changes the filter"
+		return "no " + f.View + " match " + f.Query.String() + "; press / to change the filter"
 	}
-	return "there are no " + f.View + " here"
+	return "no " + f.View + " found"
 }
 
 // layout gives each column the width of its widest value, leaves out what can be spared
