@@ -49,6 +49,8 @@ type Rejection struct {
 	Cluster ClusterID
 	Zone    string
 	Reason  string // maintenance, frozen, no_artefact, capability, network, labels, unreachable, no_room, anti_affinity, affinity
+	// Short is the requested amount of each resource that the candidate lacks. Only no_room sets it.
+	Short Sizes
 }
 
 // filters run in this order; the first that refuses gives the reason.
@@ -107,13 +109,17 @@ candidate:
 	for _, c := range candidates {
 		for _, f := range filters {
 			if !f.keeps(r, c) {
-				rejected = append(rejected, Rejection{c.Cluster, c.Zone.Name, f.reason})
+				rejection := Rejection{Cluster: c.Cluster, Zone: c.Zone.Name, Reason: f.reason}
+				if f.reason == "no_room" {
+					rejection.Short = r.shortage(c)
+				}
+				rejected = append(rejected, rejection)
 				continue candidate
 			}
 		}
 		var why string
 		if c.Seat, why = r.seatOn(c); why != "" {
-			rejected = append(rejected, Rejection{c.Cluster, c.Zone.Name, why})
+			rejected = append(rejected, Rejection{Cluster: c.Cluster, Zone: c.Zone.Name, Reason: why})
 			continue
 		}
 		ranked = append(ranked, c)
@@ -149,17 +155,17 @@ func PlaceRefusal(rejected []Rejection) *Error {
 	var e *Error
 	switch {
 	case total == 0:
-		e = Errorf(CodeNoCapacity, "empty_zone", "no cluster serves this zone").WithHint("choose another zone, or ask the operator")
+		e = Errorf(CodeNoCapacity, "empty_zone", "the zone has no clusters").WithHint("choose another zone, or ask the operator")
 	case counts["capability"] == total:
-		e = Errorf(CodeFeatureNotSupported, "capability", "no cluster of the zone can do what the image or request needs")
+		e = Errorf(CodeFeatureNotSupported, "capability", "no cluster in the zone has the capabilities that the image or request requires")
 	case counts["labels"] > 0 && counts["labels"]+counts["no_artefact"]+counts["capability"] == total:
-		e = Errorf(CodeFeatureNotSupported, "labels", "no place of the zone has the labels that were asked for").WithHint("see the labels of the zone")
+		e = Errorf(CodeFeatureNotSupported, "labels", "no cluster in the zone matches the requested placement labels").WithHint("check the zone's placement labels")
 	case counts["network"] > 0 && counts["network"]+counts["labels"]+counts["no_artefact"]+counts["capability"] == total:
-		e = Errorf(CodeFeatureNotSupported, "network", "no place of the zone has the networks that were asked for").WithHint("see the networks of the zone")
+		e = Errorf(CodeFeatureNotSupported, "network", "no cluster in the zone has all the requested networks").WithHint("check the zone's networks")
 	case counts["no_artefact"]+counts["capability"] == total:
 		e = Errorf(CodeFeatureNotSupported, "no_artefact", "the image is not available in this zone").WithHint("choose another zone or image")
 	case counts["unreachable"] > 0:
-		e = Errorf(CodeUnavailable, ReasonZoneAway, "a hypervisor of the zone that may have room does not answer just now, and no other can take the VM").
+		e = Errorf(CodeUnavailable, ReasonZoneAway, "a hypervisor in the zone is unreachable, and no other can host the VM").
 			WithHint("try again later, or choose another zone").WithRetryAfter(lookAgainAfter)
 	default:
 		reason := "no_room"
@@ -173,7 +179,7 @@ func PlaceRefusal(rejected []Rejection) *Error {
 				reason = string(rule) // it would have had room but for its group
 			}
 		}
-		e = Errorf(CodeNoCapacity, reason, "no cluster of the zone can take this VM now")
+		e = Errorf(CodeNoCapacity, reason, "%s", noCapacityMessage(reason, rejected))
 	}
 	if total > 0 {
 		e.Details = map[string]any{"reasons": counts}

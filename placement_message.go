@@ -1,0 +1,67 @@
+package hcp
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+)
+
+// shortage returns the requested amount of each resource that the candidate has too little of.
+func (r PlaceRequest) shortage(c Candidate) Sizes {
+	var short Sizes
+	free := c.Free()
+	if r.Sizes.VCPUs > free.VCPUs {
+		short.VCPUs = r.Sizes.VCPUs
+	}
+	if r.Sizes.MemoryMiB > free.MemoryMiB || r.exceedsEveryHost(c) {
+		short.MemoryMiB = r.Sizes.MemoryMiB
+	}
+	if r.Sizes.DiskGiB > free.DiskGiB {
+		short.DiskGiB = r.Sizes.DiskGiB
+	}
+	return short
+}
+
+// noCapacityMessage explains a NO_CAPACITY reason to a tenant. It may name the zone and the
+// requested amounts, but not clusters or free capacity, which only operators may read.
+func noCapacityMessage(reason string, rejected []Rejection) string {
+	where := "any eligible zone"
+	zone := rejected[0].Zone
+	if zone != "" && !slices.ContainsFunc(rejected, func(r Rejection) bool { return r.Zone != zone }) {
+		where = fmt.Sprintf("zone %q", zone)
+	}
+	prefix := "cannot place the VM in " + where + ": "
+	switch reason {
+	case "maintenance":
+		return prefix + "all clusters are in maintenance mode"
+	case "frozen":
+		return prefix + "the operator has frozen all clusters"
+	case string(RuleAntiAffinity):
+		return prefix + "no available host satisfies the placement group's anti-affinity rule"
+	case string(RuleAffinity):
+		return prefix + "no available host satisfies the placement group's affinity rule"
+	}
+	if short := describeShortage(rejected); short != "" {
+		return prefix + short
+	}
+	return prefix + "no available cluster has enough free capacity"
+}
+
+// describeShortage lists each resource that at least one candidate has too little of.
+func describeShortage(rejected []Rejection) string {
+	var short Sizes
+	for _, r := range rejected {
+		short = Sizes{max(short.VCPUs, r.Short.VCPUs), max(short.MemoryMiB, r.Short.MemoryMiB), max(short.DiskGiB, r.Short.DiskGiB)}
+	}
+	var parts []string
+	if short.VCPUs > 0 {
+		parts = append(parts, fmt.Sprintf("insufficient vCPUs (%d requested)", short.VCPUs))
+	}
+	if short.MemoryMiB > 0 {
+		parts = append(parts, fmt.Sprintf("insufficient memory (%d MiB requested)", short.MemoryMiB))
+	}
+	if short.DiskGiB > 0 {
+		parts = append(parts, fmt.Sprintf("insufficient disk space (%d GiB requested)", short.DiskGiB))
+	}
+	return strings.Join(parts, ", ")
+}
