@@ -94,10 +94,10 @@ type CustomRole struct {
 // compared byte for byte, so that nothing that people do not see may be in it.
 func CheckSubject(s string) error {
 	if s == "" || len(s) > 255 || !isVisible(s) {
-		return badName("/subject", "a subject has 1 to 255 bytes of visible characters, and no white space around them")
+		return badName("/subject", "a subject must be 1 to 255 bytes of printable characters without leading or trailing whitespace")
 	}
 	if _, _, isID := ParseID(strings.ToLower(s)); isID {
-		return badName("/subject", "it reads as an id")
+		return badName("/subject", "it must not look like an ID")
 	}
 	return nil
 }
@@ -108,7 +108,7 @@ func CheckHandle(s string) error {
 		strings.ContainsFunc(s, func(r rune) bool {
 			return (r < 'a' || r > 'z') && (r < '0' || r > '9') && !strings.ContainsRune("-.", r)
 		}) {
-		return badName("/name", "it has at most 63 lower-case letters, digits, and - . between them")
+		return badName("/name", "it must be at most 63 lowercase letters and digits, optionally separated by - or .")
 	}
 	return nil
 }

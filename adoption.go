@@ -25,7 +25,7 @@ type Machine struct {
 	Power     Power         `json:"power" enum:"running,stopped,paused,suspended,unknown"`
 	VCPUs     int           `json:"vcpus"`
 	MemoryMiB int           `json:"memory_mib"`
-	DiskGiB   int           `json:"disk_gib" doc:"All its disks together, each rounded up"`
+	DiskGiB   int           `json:"disk_gib" doc:"Total size of all disks, each rounded up"`
 	Disks     []MachineDisk `json:"disks" nullable:"false"`
 	Firmware  Firmware      `json:"firmware,omitempty" enum:"bios,uefi"`
 	Addresses []Address     `json:"addresses,omitempty"`
@@ -36,7 +36,7 @@ type Machine struct {
 // MachineDisk is one disk of a machine by the provider's name.
 type MachineDisk struct {
 	Name    string `json:"name"`
-	SizeGiB int    `json:"size_gib" doc:"0 when the provider does not tell"`
+	SizeGiB int    `json:"size_gib" doc:"Size in GiB, or 0 if the provider does not report it"`
 }
 
 // Sizes is what the machine counts as.

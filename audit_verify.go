@@ -48,16 +48,16 @@ func NewAuditVerifier(publicKey string, cut *AuditCut, heads []AuditHead) (*Audi
 	v := &AuditVerifier{key: publicKey, heads: heads}
 	for _, h := range heads {
 		if !h.isSigned("head", h.PublicKey) {
-			return nil, &AuditFault{Kind: "bad_signature", Seal: h.N, Text: fmt.Sprintf("the head of seal %d that was kept apart is not signed by its key", h.N)}
+			return nil, &AuditFault{Kind: "bad_signature", Seal: h.N, Text: fmt.Sprintf("the saved head for seal %d has an invalid signature", h.N)}
 		}
 		if publicKey != "" && h.PublicKey != publicKey {
-			return nil, &AuditFault{Kind: "rewritten", Seal: h.N, Text: "the log is signed with another key than the heads that were kept apart"}
+			return nil, &AuditFault{Kind: "rewritten", Seal: h.N, Text: "the log and the saved heads are signed with different keys"}
 		}
 		v.key = h.PublicKey
 	}
 	if cut != nil {
 		if !cut.isSigned(cut.word(), v.key) {
-			return nil, &AuditFault{Kind: "bad_signature", Seal: cut.N, Text: fmt.Sprintf("rows up to seal %d are gone, and that is not signed as retention", cut.N)}
+			return nil, &AuditFault{Kind: "bad_signature", Seal: cut.N, Text: fmt.Sprintf("rows up to seal %d were removed without a signed retention record", cut.N)}
 		}
 		v.last = cut.AuditHead
 	}
@@ -69,9 +69,9 @@ func (v *AuditVerifier) Next(s SealedAudit) *AuditFault {
 	seal := &s.Seal
 	switch {
 	case seal.N != v.last.N+1:
-		return &AuditFault{Kind: "seal_missing", Seal: v.last.N + 1, Text: fmt.Sprintf("seal %d is missing, with the rows it covered", v.last.N+1)}
+		return &AuditFault{Kind: "seal_missing", Seal: v.last.N + 1, Text: fmt.Sprintf("seal %d and the rows it covered are missing", v.last.N+1)}
 	case seal.Prev != v.last.Hash, seal.Count != v.last.Count+int64(len(seal.Marks)), seal.Hash != seal.link():
-		return v.blame(s, &AuditFault{Kind: "seal_changed", Seal: seal.N, Text: fmt.Sprintf("seal %d was changed, or one before it", seal.N)})
+		return v.blame(s, &AuditFault{Kind: "seal_changed", Seal: seal.N, Text: fmt.Sprintf("seal %d or an earlier seal was modified", seal.N)})
 	case !seal.isSigned("head", v.key):
 		return &AuditFault{Kind: "bad_signature", Seal: seal.N, Text: fmt.Sprintf("seal %d is not signed with the log's key", seal.N)}
 	}
@@ -80,7 +80,7 @@ func (v *AuditVerifier) Next(s SealedAudit) *AuditFault {
 	}
 	for _, h := range v.heads {
 		if h.N == seal.N && h.Hash != seal.Hash {
-			return &AuditFault{Kind: "rewritten", Seal: seal.N, Text: fmt.Sprintf("seal %d is another than the one whose head was kept apart: the log was written anew", seal.N)}
+			return &AuditFault{Kind: "rewritten", Seal: seal.N, Text: fmt.Sprintf("seal %d does not match the saved head: the log was rewritten", seal.N)}
 		}
 	}
 	v.last = seal.AuditHead
@@ -101,10 +101,10 @@ func (v *AuditVerifier) judgeRows(s SealedAudit) *AuditFault {
 		fault := &AuditFault{Seal: s.Seal.N, Row: m.ID, Time: time.UnixMicro(m.At).UTC()}
 		switch {
 		case i >= len(s.Rows), s.Rows[i].IsMissing, m.Hash == "":
-			fault.Kind, fault.Text = "row_missing", fmt.Sprintf("the row %s of %s is missing", m.ID, fault.Time.Format(time.RFC3339Nano))
+			fault.Kind, fault.Text = "row_missing", fmt.Sprintf("row %s from %s is missing", m.ID, fault.Time.Format(time.RFC3339Nano))
 			return fault
 		case HashAudit(s.Rows[i].Text) != m.Hash, s.Rows[i].IsTwisted:
-			fault.Kind, fault.Text = "row_changed", fmt.Sprintf("the row %s of %s was changed%s", m.ID, fault.Time.Format(time.RFC3339Nano), isNow(m.ID, s.Rows[i].Text))
+			fault.Kind, fault.Text = "row_changed", fmt.Sprintf("row %s from %s was modified%s", m.ID, fault.Time.Format(time.RFC3339Nano), isNow(m.ID, s.Rows[i].Text))
 			return fault
 		}
 	}
@@ -117,7 +117,7 @@ func isNow(id AuditID, text string) string {
 	if json.Unmarshal([]byte(text), &r) != nil || r.ID == id || r.ID == "" {
 		return ""
 	}
-	return fmt.Sprintf(": it has the text of %.60q", string(r.ID))
+	return fmt.Sprintf(": it now has the content of %.60q", string(r.ID))
 }
 
 // Last is the newest seal that was found good.
@@ -128,7 +128,7 @@ func (v *AuditVerifier) End() *AuditFault {
 	for _, h := range v.heads {
 		if h.N > v.last.N {
 			return &AuditFault{Kind: "tail_cut", Seal: v.last.N + 1, Text: fmt.Sprintf(
-				"the log ends at seal %d with %d rows; a head that was kept apart has seen seal %d with %d", v.last.N, v.last.Count, h.N, h.Count)}
+				"the log ends at seal %d with %d rows, but a saved head records seal %d with %d rows", v.last.N, v.last.Count, h.N, h.Count)}
 		}
 	}
 	return nil

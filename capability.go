@@ -42,24 +42,24 @@ func (c Capabilities) Has(k Capability) bool { return c[k].Supported }
 
 // inTenantsWords says of each capability what its absence means to a tenant.
 var inTenantsWords = map[Capability]string{
-	CapReboot:         "a reboot is a stop and a start",
-	CapWatch:          "a change made outside of HCP shows at the next look, not at once",
-	CapConsole:        "VMs have no screen that can be opened",
-	CapSerialConsole:  "VMs have no serial line that can be opened",
-	CapSPICEConsole:   "VMs have no screen for SPICE viewers",
-	CapRDPConsole:     "VMs have no screen for RDP clients",
-	CapSnapshot:       "VMs cannot be set back to a snapshot",
-	CapResize:         "a VM keeps its vCPUs, memory and disk",
-	CapResizeLive:     "a VM takes other vCPUs and memory only while it is off",
+	CapReboot:         "a reboot is performed as a stop followed by a start",
+	CapWatch:          "changes made outside HCP are detected at the next inventory scan, not immediately",
+	CapConsole:        "the graphical (VNC) console is not available",
+	CapSerialConsole:  "the serial console is not available",
+	CapSPICEConsole:   "the SPICE console is not available",
+	CapRDPConsole:     "the RDP console is not available",
+	CapSnapshot:       "snapshots are not supported",
+	CapResize:         "VMs cannot be resized",
+	CapResizeLive:     "vCPUs and memory can be changed only while the VM is stopped",
 	CapPause:          "VMs cannot be paused",
 	CapSuspend:        "VMs cannot be suspended to disk",
-	CapAdopt:          "machines that HCP did not make stay as they are",
-	CapImageImport:    "operators bring images there by other ways",
-	CapDisks:          "VMs have no data volumes",
-	CapPinHost:        "a placement group cannot choose hosts",
-	CapAntiAffinity:   "VMs cannot be kept on different hosts",
-	CapUEFI:           "images with UEFI do not start",
-	CapGuestAddresses: "the addresses of guests are not known",
+	CapAdopt:          "unmanaged VMs cannot be adopted",
+	CapImageImport:    "images cannot be uploaded through HCP; operators must copy them manually",
+	CapDisks:          "data volumes are not supported",
+	CapPinHost:        "placement groups cannot select hosts",
+	CapAntiAffinity:   "host anti-affinity is not supported",
+	CapUEFI:           "UEFI images cannot boot",
+	CapGuestAddresses: "guest IP addresses are not reported",
 }
 
 // Offer is what a tenant sees of several places: what at least one can do, with the number
@@ -81,13 +81,13 @@ func Offer(places ...Capabilities) Capabilities {
 	for k, why := range inTenantsWords {
 		switch n := can[k]; {
 		case len(places) == 0:
-			offer[k] = CapabilityState{Reason: "no place there takes such VMs"}
+			offer[k] = CapabilityState{Reason: "no cluster in the zone can run such VMs"}
 		case known == 0:
-			offer[k] = CapabilityState{Reason: "it is not known yet what can be done there"}
+			offer[k] = CapabilityState{Reason: "the zone's capabilities have not been probed yet"}
 		case n == 0:
 			offer[k] = CapabilityState{Reason: why}
 		case n < known:
-			offer[k] = CapabilityState{Supported: true, Reason: fmt.Sprintf("at %d of %d places", n, known)}
+			offer[k] = CapabilityState{Supported: true, Reason: fmt.Sprintf("on %d of %d placement targets", n, known)}
 		default:
 			offer[k] = CapabilityState{Supported: true}
 		}

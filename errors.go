@@ -87,7 +87,7 @@ func AsError(err error) *Error {
 	if e, ok := errors.AsType[*Error](err); ok {
 		return e
 	}
-	return &Error{Code: CodeInternal, Reason: "unexpected", Message: "HCP met an error it did not expect", Err: err}
+	return &Error{Code: CodeInternal, Reason: "unexpected", Message: "an unexpected internal error occurred", Err: err}
 }
 
 // CodeOf is the code of an error, or "" for nil.
@@ -130,5 +130,5 @@ func (e *Error) Fault() *Fault {
 // NotFound is the one answer for what does not exist and for what belongs to
 // somebody else; both read the same.
 func NotFound(kind string) *Error {
-	return Errorf(CodeNotFound, "not_found", "there is no such %s here", kind)
+	return Errorf(CodeNotFound, "not_found", "no such %s", kind)
 }

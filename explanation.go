@@ -17,14 +17,14 @@ type Explanation struct {
 	Job      *JobView    `json:"job,omitempty"`
 	Queue    []JobView   `json:"queue"` // of the VM, behind the job that has the turn
 	Step     string      `json:"step,omitempty"`
-	HeldBy   *HeldBy     `json:"held_by,omitempty" doc:"What keeps the job from going on now"`
-	Position *QueuePlace `json:"position,omitempty" doc:"Where the job stands in the queue at the hypervisor"`
+	HeldBy   *HeldBy     `json:"held_by,omitempty" doc:"What is currently blocking the job"`
+	Position *QueuePlace `json:"position,omitempty" doc:"Position of the job in the hypervisor's queue"`
 	// InFlight is the provider call that is out; LastCall the last that ended, with its answer.
 	InFlight      *InFlightCall `json:"in_flight,omitempty"`
 	LastCall      *InFlightCall `json:"last_call,omitempty"`
 	NextAttemptAt *time.Time    `json:"next_attempt_at,omitempty"`
-	Deadline      *time.Time    `json:"deadline,omitempty" doc:"When the job gives up"`
-	Timeline      []TimelineRow `json:"timeline" doc:"What happened to the job, oldest first"`
+	Deadline      *time.Time    `json:"deadline,omitempty" doc:"When the job times out"`
+	Timeline      []TimelineRow `json:"timeline" doc:"History of the job, oldest first"`
 	Conditions    []Condition   `json:"conditions"`
 	LastJob       *LastJob      `json:"last_job,omitempty"`
 	Cluster       *Reachability `json:"cluster,omitempty"` // operators only

@@ -33,8 +33,8 @@ func FreezeScopes() []FreezeScope {
 type Freeze struct {
 	ID     FreezeID    `json:"id"`
 	Scope  FreezeScope `json:"scope" enum:"all,cluster,project,verb"`
-	Target string      `json:"target,omitempty" doc:"Id of the cluster or project, or the kind of job: vm.create"`
-	Name   string      `json:"name,omitempty" doc:"What the target was called when it was frozen"`
+	Target string      `json:"target,omitempty" doc:"ID of the cluster or project, or a job kind such as vm.create"`
+	Name   string      `json:"name,omitempty" doc:"Name of the target when it was frozen"`
 	Reason string      `json:"reason"`
 	// Observe marks observe mode: the store went back in time, and HCP only looks
 	// until somebody has judged what it would do.
@@ -111,18 +111,18 @@ func (fs Freezes) Observing() *Freeze {
 // Refusal is what a caller hears whose command the freeze covers.
 func (f Freeze) Refusal() *Error {
 	if f.Observe {
-		return Errorf(CodeConflict, "observe_mode", "HCP only observes: its store went back in time").
-			WithHint("an operator looks at what differs and ends it with hcpctl system resume").WithDetail("since", f.Since)
+		return Errorf(CodeConflict, "observe_mode", "HCP is in observe mode because its database was restored to an earlier state").
+			WithHint("an operator must review the differences and run hcpctl system resume").WithDetail("since", f.Since)
 	}
-	return Errorf(CodeConflict, "frozen", "work on %s is frozen by the operator", f.What()).
-		WithHint("wait until the operator takes the freeze back").WithDetail("since", f.Since)
+	return Errorf(CodeConflict, "frozen", "the operator has frozen %s", f.What()).
+		WithHint("wait for the operator to lift the freeze").WithDetail("since", f.Since)
 }
 
 // Hold is the freeze as what keeps work from going on.
 func (f Freeze) Hold() *HeldBy {
-	h := &HeldBy{Kind: HoldFreeze, Since: f.Since, Text: "work on " + f.What() + " is frozen by the operator", Detail: f.By + ": " + f.Reason}
+	h := &HeldBy{Kind: HoldFreeze, Since: f.Since, Text: "the operator has frozen " + f.What(), Detail: f.By + ": " + f.Reason}
 	if f.Observe {
-		h.Kind, h.Text = HoldObserve, "HCP only observes: its store went back in time"
+		h.Kind, h.Text = HoldObserve, "HCP is in observe mode because its database was restored to an earlier state"
 	}
 	return h
 }
@@ -130,23 +130,23 @@ func (f Freeze) Hold() *HeldBy {
 // Remedy is what ends the freeze.
 func (f Freeze) Remedy() string {
 	if f.Observe {
-		return AsOperator + "look at what differs, then resume the system"
+		return AsOperator + "review the differences, then resume the system"
 	}
-	return AsOperator + "take the freeze back"
+	return AsOperator + "lift the freeze"
 }
 
 // What says what is frozen, without a name that a tenant may not know.
 func (f Freeze) What() string {
 	switch f.Scope {
 	case FreezeCluster:
-		return "this part of the zone"
+		return "operations in this part of the zone"
 	case FreezeProject:
-		return "this project"
+		return "operations in this project"
 	case FreezeVerb:
 		_, word, _ := strings.Cut(f.Target, ".")
-		return "the verb " + word
+		return "all " + word + " operations"
 	}
-	return "all VMs"
+	return "all VM operations"
 }
 
 // HeldBy says what keeps work from going on.

@@ -57,7 +57,7 @@ var transitions = map[edge]Lifecycle{
 func (l Lifecycle) Next(on Trigger) (Lifecycle, error) {
 	to, ok := transitions[edge{l, on}]
 	if !ok {
-		return l, Errorf(CodeConflict, "wrong_lifecycle", "a VM that is %s cannot take %s", l, on)
+		return l, Errorf(CodeConflict, "wrong_lifecycle", "a VM that is %s does not allow the %s operation", l, on)
 	}
 	return to, nil
 }
@@ -151,16 +151,16 @@ var verbRules = map[JobKind]verbRule{
 func JudgeVerb(verb JobKind, l Lifecycle, p Power) error {
 	rule, ok := verbRules[verb]
 	if !ok {
-		return Errorf(CodeInternal, "no_rule", "there is no rule for the verb %s", verb)
+		return Errorf(CodeInternal, "no_rule", "no lifecycle rule is defined for the operation %s", verb)
 	}
 	if !slices.Contains(rule.lifecycles, l) {
-		return Errorf(CodeConflict, "wrong_lifecycle", "a VM that is %s cannot take %s", l, verb.Word())
+		return Errorf(CodeConflict, "wrong_lifecycle", "a VM that is %s does not allow the %s operation", l, verb.Word())
 	}
 	if rule.done != "" && p == rule.done {
-		return Errorf(CodeConflict, "already_in_state", "the VM is already %s", p).WithHint("nothing is left to do")
+		return Errorf(CodeConflict, "already_in_state", "the VM is already %s", p).WithHint("no action is needed")
 	}
 	if len(rule.powers) > 0 && !slices.Contains(rule.powers, p) {
-		e := Errorf(CodeConflict, "wrong_power", "a VM that is %s cannot take %s", p, verb.Word())
+		e := Errorf(CodeConflict, "wrong_power", "a VM that is %s does not allow the %s operation", p, verb.Word())
 		if p == PowerPaused || p == PowerSuspended {
 			e = e.WithHint("resume the VM first")
 		}

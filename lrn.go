@@ -62,10 +62,10 @@ func ParseLRN(s string) (LRN, error) {
 		return bad("its type is unknown")
 	}
 	if !IsID(kind, id) {
-		return bad(fmt.Sprintf("its id is not a %s id", typ))
+		return bad(fmt.Sprintf("its ID is not a %s ID", typ))
 	}
 	if parts[2] != "" && !IsID(KindProject, parts[2]) {
-		return bad("its project is not a project id")
+		return bad("its project is not a project ID")
 	}
 	return LRN{Service: parts[0], Region: parts[1], Project: ProjectID(parts[2]), Type: typ, ID: id}, nil
 }

@@ -41,21 +41,21 @@ func CheckName(s string) error {
 	case utf8.RuneCountInString(s) > MaxNameLength:
 		return bad("it is longer than 128 characters")
 	case s == "." || s == "..":
-		return bad("it is a path element")
+		return bad("it must not be . or ..")
 	case strings.TrimSpace(s) != s:
-		return bad("it begins or ends with white space")
+		return bad("it begins or ends with whitespace")
 	case LooksLikeLRN(s):
-		return bad("it reads as an LRN")
+		return bad("it must not look like an LRN")
 	}
 	if _, _, isID := ParseID(strings.ToLower(s)); isID {
-		return bad("it reads as an id")
+		return bad("it must not look like an ID")
 	}
 	for _, r := range s {
 		if r == '/' || r == '\\' || r == '%' {
 			return bad("it contains one of / \\ %")
 		}
 		if IsHidden(r) {
-			return bad("it contains a control character, or one that nobody sees")
+			return bad("it contains a control character or an invisible character")
 		}
 	}
 	return nil

@@ -55,7 +55,7 @@ type AddressUse struct {
 
 // AddressTaken refuses an address that another VM has.
 func AddressTaken() *Error {
-	return Errorf(CodeConflict, "address_taken", "another VM has this address of the network").WithHint("choose another address, or none")
+	return Errorf(CodeConflict, "address_taken", "the IP address is already in use by another VM on this network").WithHint("choose another IP address, or omit it")
 }
 
 // IP is the fixed address alone.
@@ -109,18 +109,18 @@ func (w Network) Card(vm VMID, n int, cluster ClusterID, fixed string) (*NIC, er
 	card := NIC{Network: w.ID, On: w.On[cluster], MAC: macOf(vm, n), Gateway: w.Gateway, DNS: w.DNS}
 	if fixed != "" {
 		bad := func(why string) error {
-			return Errorf(CodeInvalidRequest, "invalid_address", "the address for the network %s is not valid: %s", w.Name, why).WithHint("see the network for what it has")
+			return Errorf(CodeInvalidRequest, "invalid_address", "the IP address for network %s is not valid: %s", w.Name, why).WithHint("check the network's CIDR and default gateway")
 		}
 		ip, err := netip.ParseAddr(fixed)
 		within, none := netip.ParsePrefix(w.CIDR)
 		gateway, _ := netip.ParseAddr(w.Gateway)
 		switch {
 		case err != nil:
-			return nil, bad("it is no IP address")
+			return nil, bad("it cannot be parsed as an IP address")
 		case none != nil:
-			return nil, bad("the network has no fixed addresses")
+			return nil, bad("the network has no CIDR, so it does not support static IP addresses")
 		case !within.Contains(ip) || ip == within.Masked().Addr() || isBroadcast(ip, within) || ip == gateway:
-			return nil, bad("it is not one of the network for machines")
+			return nil, bad("it is outside the network's CIDR, or is the network, broadcast or gateway address")
 		}
 		card.Address = netip.PrefixFrom(ip, within.Bits()).String()
 	}
@@ -165,24 +165,24 @@ func (w Network) Check() error {
 	}
 	within, err := netip.ParsePrefix(w.CIDR)
 	if w.CIDR != "" && (err != nil || within != within.Masked()) {
-		return bad("/cidr", "cidr is the network's range, like 10.0.0.0/24")
+		return bad("/cidr", "cidr must be a network prefix such as 10.0.0.0/24")
 	}
 	switch ip, err := netip.ParseAddr(w.Gateway); {
 	case w.Gateway == "":
 	case err != nil || ip.Zone() != "":
-		return bad("/gateway", "gateway is an IP address")
+		return bad("/gateway", "gateway must be an IP address")
 	case within.Addr().Is6() && ip.Is6() && ip.IsLinkLocalUnicast(): // as routers of IPv6 are known
 	case within.IsValid() && !within.Contains(ip):
-		return bad("/gateway", "gateway is an address within cidr")
+		return bad("/gateway", "gateway must be within cidr")
 	}
 	for _, server := range w.DNS {
 		if ip, err := netip.ParseAddr(server); err != nil || ip.Zone() != "" {
-			return bad("/dns", "dns are IP addresses")
+			return bad("/dns", "dns must be a list of IP addresses")
 		}
 	}
 	for _, name := range slices.Collect(maps.Values(w.On)) {
 		if name == "" || CheckName(name) != nil {
-			return bad("/clusters", "the name of the network on a cluster is not valid")
+			return bad("/clusters", "the provider network name for a cluster is not valid")
 		}
 	}
 	return nil

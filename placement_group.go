@@ -141,7 +141,7 @@ func (g GroupPin) Takes(m GroupMember, crowd int, others []GroupMember) *Error {
 	if g.Hard && g.allows(with, len(others)) || !g.Hard && (g.Rule == RuleAffinity || with <= crowd || m.Host == "") {
 		return nil
 	}
-	return Errorf(CodeNoCapacity, string(g.Rule), "the host chosen for this VM does not suit its placement group any more")
+	return Errorf(CodeNoCapacity, string(g.Rule), "the selected host no longer satisfies the VM's placement group")
 }
 
 // Breaking lists the VMs that are not where the rule wants them: for anti-affinity those

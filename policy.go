@@ -53,9 +53,9 @@ func (p Policy) Judges(action Verb, org OrgID, project ProjectID) bool {
 func (p Policy) Refusal() *Error {
 	text := p.Message
 	if text == "" {
-		text = "an operator's policy forbids it"
+		text = "an operator's policy forbids the request"
 	}
-	return Errorf(CodePolicyDenied, "policy_denied", "the policy %s does not allow this: %s", p.Name, text).
+	return Errorf(CodePolicyDenied, "policy_denied", "denied by policy %s: %s", p.Name, text).
 		WithDetail("policy", p.Name).WithDetail("policy_id", string(p.ID))
 }
 

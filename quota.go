@@ -76,7 +76,7 @@ func (l *Limit) UnmarshalJSON(b []byte) error {
 	}
 	var n int64
 	if bytes.Equal(b, []byte("null")) || json.Unmarshal(b, &n) != nil || n < 0 {
-		return fmt.Errorf(`a limit is a whole number from 0 up, or "unlimited"`)
+		return fmt.Errorf(`a limit must be a non-negative integer or "unlimited"`)
 	}
 	*l = LimitOf(n)
 	return nil
@@ -139,7 +139,7 @@ func ShortfallOf(e *Error) *QuotaShortfall {
 
 // QuotaRefusal is the error of a hold that does not fit.
 func QuotaRefusal(s QuotaSubject, r Resource, limit Limit, used, requested int64) *Error {
-	e := Errorf(CodeQuotaExceeded, "quota_exceeded", "the quota of the %s for %s does not allow this: %d of %s are used, and this asks for %d", s.Scope, r, used, limit, requested)
+	e := Errorf(CodeQuotaExceeded, "quota_exceeded", "%s quota exceeded for %s: %d of %s used, %d requested", s.Scope, r, used, limit, requested)
 	e.Details = map[string]any{"scope": string(s.Scope), "resource": string(r), "limit": limit, "used": used, "requested": requested}
 	return e
 }

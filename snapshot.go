@@ -44,8 +44,8 @@ type SnapshotView struct {
 	Name      string        `json:"name"`
 	State     SnapshotState `json:"state" enum:"taking,ready,deleting,failed"`
 	CreatedAt time.Time     `json:"created_at"`
-	HasMemory bool          `json:"has_memory" doc:"With the memory of the running VM: after a revert the VM runs on"`
-	Flavor    FlavorView    `json:"flavor" doc:"The sizes that a revert brings back"`
+	HasMemory bool          `json:"has_memory" doc:"Whether the snapshot includes memory, so that the VM is running after a revert"`
+	Flavor    FlavorView    `json:"flavor" doc:"The vCPU, memory and disk sizes that a revert restores"`
 }
 
 // View is the tenant's sight of a snapshot.

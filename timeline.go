@@ -17,18 +17,18 @@ func (j Job) Timeline() []TimelineRow {
 		}
 	}
 	for i, r := range j.Requests {
-		text := "asked for by " + r.Actor
+		text := "requested by " + r.Actor
 		if i > 0 {
-			text = "asked again by " + r.Actor
+			text = "requested again by " + r.Actor
 		}
 		add(r.At, "", text)
 	}
-	add(j.StartedAt, "", "got the turn")
+	add(j.StartedAt, "", "job started")
 	for _, s := range j.Steps {
 		if s.StartedAt.IsZero() {
 			continue
 		}
-		add(s.StartedAt, s.Name, "begun")
+		add(s.StartedAt, s.Name, "started")
 		end := StepEnd{s.State, s.FinishedAt, s.Error}
 		if s.Ended != nil {
 			if s.State != StepUndoing {
@@ -58,7 +58,7 @@ func (j Job) Timeline() []TimelineRow {
 func (e StepEnd) text(tries int, note string) string {
 	text := strings.ReplaceAll(string(e.State), "_", " ")
 	if tries > 1 {
-		text += fmt.Sprintf(" in %d attempts", tries)
+		text += fmt.Sprintf(" after %d attempts", tries)
 	}
 	if note != "" {
 		text += " (" + note + ")"
@@ -84,7 +84,7 @@ func ExplainEnded(j Job, known Known) Explanation {
 	case isLast && known.VM.Lifecycle != LifecycleDeleted:
 		x.MayDo = j.Remedies()
 	case j.State == JobNeedsAttention:
-		x.MayDo = append(x.MayDo, AsOperator+"remove what is left by hand, then abandon the job")
+		x.MayDo = append(x.MayDo, AsOperator+"remove the leftover resources manually, then abandon the job")
 	}
 	return x
 }
@@ -92,7 +92,7 @@ func ExplainEnded(j Job, known Known) Explanation {
 // Ending is one sentence about how a final job ended.
 func (j Job) Ending() string {
 	text := string(j.Kind) + " " + map[JobState]string{JobSucceeded: "succeeded", JobFailed: "failed", JobCancelled: "was cancelled",
-		JobNeedsAttention: "gave up and needs a person"}[j.State]
+		JobNeedsAttention: "failed and needs manual intervention"}[j.State]
 	for i := range j.Steps {
 		if s := j.Steps[i]; s.State == StepFailed || s.State == StepUndoFailed || s.State == StepUndone && s.Error != nil {
 			text += " at step " + s.Name
@@ -102,14 +102,14 @@ func (j Job) Ending() string {
 	if j.Error != nil && j.State != JobCancelled {
 		text += fmt.Sprintf(" with %s: %s", j.Error.Code, j.Error.Message)
 		if since, has := j.Error.Details["call_started_at"]; has {
-			text += fmt.Sprintf(" (the call began at %v)", since)
+			text += fmt.Sprintf(" (the provider call started at %v)", since)
 		}
 	}
 	if j.Abandoned != nil {
-		text += "; an operator ended it"
+		text += "; an operator abandoned it"
 	}
 	for _, r := range j.Residue {
-		text += fmt.Sprintf("; left at the hypervisor: %s %s", r.Kind, r.Name)
+		text += fmt.Sprintf("; leftover on the hypervisor: %s %s", r.Kind, r.Name)
 	}
 	return text
 }
@@ -122,12 +122,12 @@ func (j Job) Remedies() []string {
 	case j.State == JobNeedsAttention && j.Phase == PhaseUndo:
 		may = append(may, "go on undoing the job")
 	case j.Kind == JobAdopt:
-		may = append(may, "as operator: adopt the machine again")
+		may = append(may, "as operator: adopt the VM again")
 	case j.Kind != JobCleanup:
 		may = append(may, "retry the job")
 	}
 	if j.State == JobNeedsAttention {
-		may = append(may, AsOperator+"remove what is left by hand, then abandon the job")
+		may = append(may, AsOperator+"remove the leftover resources manually, then abandon the job")
 	}
 	return may
 }
@@ -146,8 +146,8 @@ func ExplainQueued(j Job, of Explanation) Explanation {
 		}
 		ahead++
 	}
-	x.HeldBy = &HeldBy{Kind: HoldVMQueue, Since: j.CreatedAt, Text: "another job of the VM has the turn"}
-	x.Summary = fmt.Sprintf("%s waits for its turn behind %d more of its VM", j.Kind, ahead+1)
+	x.HeldBy = &HeldBy{Kind: HoldVMQueue, Since: j.CreatedAt, Text: "another job is running on the VM"}
+	x.Summary = fmt.Sprintf("%s is queued behind %d more on the same VM", j.Kind, ahead+1)
 	if of.Job != nil {
 		x.Summary += "; " + of.Summary
 	}

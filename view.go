@@ -12,7 +12,7 @@ import (
 
 // VMView is the tenant's shape of a VM.
 type VMView struct {
-	ID                 VMID              `json:"id" doc:"Identity of the VM"`
+	ID                 VMID              `json:"id" doc:"ID of the VM"`
 	LRN                string            `json:"lrn"`
 	Name               string            `json:"name"`
 	Project            ProjectID         `json:"project"`
@@ -20,29 +20,29 @@ type VMView struct {
 	State              State             `json:"state" enum:"creating,starting,running,stopping,stopped,restarting,deleting,deleted,error,unknown,paused,suspended,binned"`
 	Lifecycle          Lifecycle         `json:"lifecycle" enum:"creating,active,deleting,deleted,error,binned"`
 	Power              Power             `json:"power" enum:"running,stopped,paused,suspended,unknown"`
-	LastSeen           *LastSeen         `json:"last_seen,omitempty" doc:"The last power the hypervisor reported, and when"`
-	Activity           string            `json:"activity,omitempty" doc:"Kind of the job that has the turn; undo while it takes back what it did"`
-	Waiting            *Waiting          `json:"waiting,omitempty" doc:"Why that job pauses, and until when"`
+	LastSeen           *LastSeen         `json:"last_seen,omitempty" doc:"The last power state that the hypervisor reported, and when"`
+	Activity           string            `json:"activity,omitempty" doc:"Kind of the active job, or undo while the job is rolling back"`
+	Waiting            *Waiting          `json:"waiting,omitempty" doc:"Why the active job is waiting, and until when"`
 	Desired            DesiredView       `json:"desired"`
 	Observed           *ObservedView     `json:"observed,omitempty"`
-	Reconcile          Reconcile         `json:"reconcile" doc:"What HCP does about a field that is changed outside of it"`
-	Drift              []Drift           `json:"drift,omitempty" doc:"What is not as it was wished"`
+	Reconcile          Reconcile         `json:"reconcile" doc:"How HCP reconciles fields that are changed outside HCP"`
+	Drift              []Drift           `json:"drift,omitempty" doc:"Fields that differ from the desired state"`
 	Addresses          []Address         `json:"addresses"`
 	Hostname           string            `json:"hostname"`
 	Image              ImagePinView      `json:"image"`
 	Flavor             FlavorView        `json:"flavor"`
 	Snapshots          []SnapshotView    `json:"snapshots" nullable:"false"`
-	PlacementGroup     string            `json:"placement_group,omitempty" doc:"Name of the group that it is in"`
-	Networks           []string          `json:"networks,omitempty" doc:"Names of the networks that it is on, one a card; absent: the cluster's own"`
-	FixedAddresses     map[string]string `json:"fixed_addresses,omitempty" doc:"Those that it was made with, by network"`
-	MACAddresses       map[string]string `json:"mac_addresses,omitempty" doc:"Those of its cards, by network; they never change"`
+	PlacementGroup     string            `json:"placement_group,omitempty" doc:"Name of the VM's placement group"`
+	Networks           []string          `json:"networks,omitempty" doc:"Names of the VM's networks, one per NIC. Omitted if the VM uses the cluster's default network"`
+	FixedAddresses     map[string]string `json:"fixed_addresses,omitempty" doc:"Static IP addresses assigned at creation, by network"`
+	MACAddresses       map[string]string `json:"mac_addresses,omitempty" doc:"MAC addresses of the VM's NICs, by network. They never change"`
 	Labels             map[string]string `json:"labels"`
 	Owner              string            `json:"owner"`
 	Description        string            `json:"description"`
 	DeletionProtection bool              `json:"deletion_protection"`
-	Volumes            []VolumeView      `json:"volumes,omitempty" doc:"Data volumes, beside the disk of the flavor"`
-	ExpiresAt          *time.Time        `json:"expires_at,omitempty" doc:"The VM is stopped then, and deleted 24 hours later unless it is protected"`
-	BinnedUntil        *time.Time        `json:"binned_until,omitempty" doc:"It is in the recycle bin, and deleted for good then"`
+	Volumes            []VolumeView      `json:"volumes,omitempty" doc:"Data volumes, in addition to the boot disk"`
+	ExpiresAt          *time.Time        `json:"expires_at,omitempty" doc:"When the VM expires. It is stopped at this time and deleted 24 hours later unless deletion protection is enabled"`
+	BinnedUntil        *time.Time        `json:"binned_until,omitempty" doc:"When the VM is permanently deleted from the recycle bin"`
 	Generation         int64             `json:"generation"`
 	CreatedAt          time.Time         `json:"created_at"`
 	UpdatedAt          time.Time         `json:"updated_at"`
@@ -100,8 +100,8 @@ type JobView struct {
 	Progress      int           `json:"progress" minimum:"0" maximum:"100"`
 	Error         *Fault        `json:"error,omitempty"`
 	Residue       []ResidueView `json:"residue"`
-	Cancelling    string        `json:"cancelling,omitempty" doc:"Why the job was asked to stop: asked or deleted"`
-	Abandoned     *Abandonment  `json:"abandoned,omitempty" doc:"An operator ended the job"`
+	Cancelling    string        `json:"cancelling,omitempty" doc:"Why the job is being cancelled: asked (by request) or deleted (the VM is being deleted)"`
+	Abandoned     *Abandonment  `json:"abandoned,omitempty" doc:"Set if an operator abandoned the job"`
 	RequestedBy   string        `json:"requested_by"`
 	NextAttemptAt *time.Time    `json:"next_attempt_at,omitempty"`
 	CreatedAt     time.Time     `json:"created_at"`

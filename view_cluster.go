@@ -12,10 +12,10 @@ type ClusterView struct {
 	Endpoint     string            `json:"endpoint"`
 	Options      map[string]string `json:"options"`
 	Maintenance  bool              `json:"maintenance"`
-	Info         *ClusterInfoView  `json:"info,omitempty" doc:"What the last successful probe found; absent before it"`
+	Info         *ClusterInfoView  `json:"info,omitempty" doc:"Result of the last successful probe. Omitted until a probe succeeds"`
 	Reachability *Reachability     `json:"reachability,omitempty"`
-	Limit        *Sizes            `json:"limit,omitempty" doc:"How much may be claimed"`
-	Claimed      *Sizes            `json:"claimed,omitempty" doc:"How much is claimed by VMs"`
+	Limit        *Sizes            `json:"limit,omitempty" doc:"Capacity that can be allocated"`
+	Claimed      *Sizes            `json:"claimed,omitempty" doc:"Capacity allocated to VMs"`
 	CreatedAt    time.Time         `json:"created_at"`
 	UpdatedAt    time.Time         `json:"updated_at"`
 }
@@ -28,7 +28,7 @@ type ClusterInfoView struct {
 	Capacity     Sizes        `json:"capacity"`
 	ClockSkewMS  int64        `json:"clock_skew_ms"`
 	SettleTimeMS int64        `json:"settle_time_ms"`
-	Networks     []string     `json:"networks,omitempty" doc:"What networks may be published as; absent: the driver cannot tell"`
+	Networks     []string     `json:"networks,omitempty" doc:"Provider networks that can be published. Omitted if the driver cannot list them"`
 	ProbedAt     time.Time    `json:"probed_at"`
 }
 

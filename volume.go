@@ -99,8 +99,8 @@ type VolumeView struct {
 	Name      string      `json:"name"`
 	SizeGiB   int         `json:"size_gib"`
 	State     VolumeState `json:"state" enum:"creating,attached,detached,missing,unknown"`
-	Serial    string      `json:"serial" doc:"The guest sees the disk with this serial number"`
-	VM        VMID        `json:"vm" doc:"The VM for which it was made; only that one can use it"`
+	Serial    string      `json:"serial" doc:"Serial number of the disk as seen by the guest"`
+	VM        VMID        `json:"vm" doc:"The VM that the volume was created for. No other VM can use it"`
 	VMName    string      `json:"vm_name"`
 	VMState   State       `json:"vm_state" enum:"creating,starting,running,stopping,stopped,restarting,deleting,deleted,error,unknown,paused,suspended,binned"`
 	CreatedAt time.Time   `json:"created_at"`

@@ -60,7 +60,7 @@ type Self struct {
 
 // Errors of Tell.
 var (
-	ErrClosed      = errors.New("this node is stopping")
+	ErrClosed      = errors.New("this node is shutting down")
 	ErrQuarantined = errors.New("the actor panicked repeatedly and is quarantined")
 )
 

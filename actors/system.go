@@ -123,7 +123,7 @@ func (s *shell) handle(msg any) {
 	defer func() {
 		if p := recover(); p != nil {
 			s.broken = fmt.Errorf("actor panicked: %v", p)
-			s.log.ErrorContext(s.about(), "an actor panicked", "message", fmt.Sprintf("%T", msg), "panic", fmt.Sprint(p), "stack", string(debug.Stack()))
+			s.log.ErrorContext(s.about(), "actor panicked", "message", fmt.Sprintf("%T", msg), "panic", fmt.Sprint(p), "stack", string(debug.Stack()))
 			s.behaviour.Crashed(msg, s.broken)
 			s.crashed()
 		}

@@ -151,7 +151,7 @@ func (s *Server) createKey(c *call) (answer, error) {
 		}
 		sub.Keys = slices.DeleteFunc(sub.Keys, func(k hcp.AccessKey) bool { return k.IsOver(c.now()) })
 		if len(sub.Keys) >= maxKeys {
-			return change{}, hcp.Errorf(hcp.CodeConflict, "too_many_keys", "a service account has at most %d keys", maxKeys).WithHint("delete one that is not in use")
+			return change{}, hcp.Errorf(hcp.CodeConflict, "too_many_keys", "a service account can have at most %d access keys", maxKeys).WithHint("delete an unused key")
 		}
 		key := hcp.AccessKey{ID: s.IDs.New(hcp.KindKey), CreatedAt: c.now()}
 		if in.Days > 0 {

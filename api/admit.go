@@ -10,11 +10,11 @@ import (
 )
 
 func wrongScope(needed hcp.Scope) error {
-	text := "this call takes an operator's token, and yours is a tenant's"
+	text := "this request requires an operator token, but a tenant token was sent"
 	if needed == hcp.ScopeTenant {
-		text = "this call takes a tenant's token, and yours is an operator's"
+		text = "this request requires a tenant token, but an operator token was sent"
 	}
-	return hcp.Errorf(hcp.CodeForbidden, "wrong_scope", "%s", text).WithHint("use a token of the other scope")
+	return hcp.Errorf(hcp.CodeForbidden, "wrong_scope", "%s", text).WithHint("use a token with the required scope")
 }
 
 // admit authenticates and authorises.
@@ -56,7 +56,7 @@ func (s *Server) admit(c *call) error {
 		return nil
 	}
 	if !c.grants.Allow(c.route.Action) {
-		return hcp.Errorf(hcp.CodeForbidden, "missing_role", "none of the caller's roles allows %s", c.route.Action)
+		return hcp.Errorf(hcp.CodeForbidden, "missing_role", "none of your roles allows %s", c.route.Action)
 	}
 	c.reason = c.grants.Emergency(c.route.Action)
 	c.isEmergency = c.reason != ""
@@ -95,11 +95,11 @@ func (s *Server) enterProject(c *call, grants auth.Grants) error {
 func (s *Server) authenticate(c *call) error {
 	header := c.http.Get(fiber.HeaderAuthorization)
 	if header == "" {
-		return hcp.Errorf(hcp.CodeUnauthorized, "no_token", "the call carries no token").
-			WithHint("send Authorization: Bearer and a token")
+		return hcp.Errorf(hcp.CodeUnauthorized, "no_token", "the request has no token").
+			WithHint("send the header Authorization: Bearer TOKEN")
 	}
 	if len(c.http.Request().Header.PeekAll(fiber.HeaderAuthorization)) > 1 { // a gateway may have judged the other one
-		return hcp.Errorf(hcp.CodeUnauthorized, "bad_token", "the call carries two Authorization headers")
+		return hcp.Errorf(hcp.CodeUnauthorized, "bad_token", "the request has more than one Authorization header")
 	}
 	scheme, token, _ := strings.Cut(header, " ")
 	if token = strings.TrimSpace(token); !strings.EqualFold(scheme, "Bearer") || token == "" {

@@ -10,9 +10,9 @@ import (
 func adoptRoutes() []Route {
 	accepted := hcp.AcceptedView{}
 	adopt := opsRoute("ops.clusters.adopt", "POST", "/clusters/{cluster}/adopt", auth.ClusterAdopt, "cluster adopt",
-		"Take a machine that HCP did not make into a project", v1.AdoptMachine{}, accepted, (*Server).adoptMachine)
+		"Adopt an unmanaged VM into a project", v1.AdoptMachine{}, accepted, (*Server).adoptMachine)
 	unmanage := opsRoute("ops.vms.unmanage", "POST", "/vms/{vm}/unmanage", auth.OpsVMUnmanage, "vm unmanage",
-		"Let a VM's machine go as it is; nothing is deleted", v1.UnmanageVM{}, accepted, (*Server).unmanageVM)
+		"Stop managing a VM without deleting it", v1.UnmanageVM{}, accepted, (*Server).unmanageVM)
 	routes := []Route{adopt, unmanage}
 	for i := range routes {
 		routes[i].Async, routes[i].Audit, routes[i].Status = true, AuditActor, 0
@@ -28,7 +28,7 @@ func (s *Server) adoptMachine(c *call) (answer, error) {
 		return answer{}, err
 	}
 	if !in.Consent && !c.isDryRun {
-		return answer{}, badField("/consent", "consent_needed", "to adopt a machine its owner's consent must be stated: consent is true")
+		return answer{}, badField("/consent", "consent_needed", "adopting a VM requires its owner's consent; set consent to true")
 	}
 	vm, err := s.adoptedVM(c, in)
 	if err != nil {
@@ -36,7 +36,7 @@ func (s *Server) adoptMachine(c *call) (answer, error) {
 	}
 	a, err := s.do(c, hcp.Command{Verb: hcp.VerbClusterInspect, Cluster: vm.Cluster, Ref: in.ProviderRef})
 	if hcp.IsCode(err, hcp.CodeNotFound) {
-		return answer{}, badField("/provider_ref", "not_found", "the cluster has no machine of that id")
+		return answer{}, badField("/provider_ref", "not_found", "the cluster has no VM with this provider ID")
 	}
 	if err != nil {
 		return answer{}, err
@@ -62,7 +62,7 @@ func (s *Server) adoptMachine(c *call) (answer, error) {
 }
 
 func alreadyManaged() *hcp.Error {
-	return hcp.Errorf(hcp.CodeConflict, "already_managed", "the machine is a VM of HCP already, or is being adopted")
+	return hcp.Errorf(hcp.CodeConflict, "already_managed", "the VM is already managed by HCP or is being adopted")
 }
 
 // judgeMarker says whether a machine that bears this marker may be adopted, and as
@@ -79,12 +79,12 @@ func (s *Server) judgeMarker(c *call, cluster hcp.ClusterID, m hcp.Machine) (was
 	k, err := s.Store.GetVM(c.ctx, "", string(m.Marker))
 	switch {
 	case hcp.IsCode(err, hcp.CodeNotFound):
-		return "", hcp.Errorf(hcp.CodeConflict, "foreign_marker", "the machine carries the marker of a VM of another HCP").
-			WithHint("release it there first").WithDetail("marker", string(m.Marker))
+		return "", hcp.Errorf(hcp.CodeConflict, "foreign_marker", "the VM carries the ownership marker of another HCP installation").
+			WithHint("release it from that installation first").WithDetail("marker", string(m.Marker))
 	case err != nil:
 		return "", err
 	case k.VM.IsLate(m.Ref.ID, c.now()):
-		return "", hcp.Errorf(hcp.CodeConflict, "cleanup_pending", "the machine carries the marker of a deleted VM, and HCP is about to clean up").
+		return "", hcp.Errorf(hcp.CodeConflict, "cleanup_pending", "the VM carries the ownership marker of a deleted VM, and cleanup is pending").
 			WithDetail("vm", string(k.VM.ID))
 	case k.VM.Lifecycle != hcp.LifecycleDeleted && k.VM.Ref == nil: // it may be just what the VM waits for
 		return "", alreadyManaged().WithDetail("vm", string(k.VM.ID))

@@ -19,7 +19,7 @@ func (s *Server) adoptedVM(c *call, in v1.AdoptMachine) (hcp.VM, error) {
 		return none, err
 	}
 	if cl.Maintenance {
-		return none, hcp.Errorf(hcp.CodeConflict, "maintenance", "the cluster is in maintenance").WithHint("end the maintenance first")
+		return none, hcp.Errorf(hcp.CodeConflict, "maintenance", "the cluster is in maintenance mode").WithHint("take the cluster out of maintenance mode first")
 	}
 	name, err := cleanName(in.Name)
 	if err != nil {
@@ -60,7 +60,7 @@ func canAdopt(cl hcp.Cluster) error {
 	if cl.Info == nil || cl.Info.Capabilities.Has(hcp.CapAdopt) {
 		return nil
 	}
-	return hcp.Errorf(hcp.CodeFeatureNotSupported, "capability", "the cluster cannot adopt or release machines").
+	return hcp.Errorf(hcp.CodeFeatureNotSupported, "capability", "the cluster does not support adopting or releasing VMs").
 		WithDetail("why", cl.Info.Capabilities[hcp.CapAdopt].Reason)
 }
 

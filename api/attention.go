@@ -37,15 +37,15 @@ func (sys *system) nodeTrouble() (list []v1.Attention) {
 		about := v1.Attention{Severity: v1.HealthWarning, Subject: n.Name, Since: &at}
 		switch {
 		case isMissed(n):
-			about.Reason, about.Message = "node_gone", fmt.Sprintf("node %s is gone: %s", n.Name, goneText(n.GoneReason))
-			about.Hint = "start hcpd there again if it should serve; the others own its clusters meanwhile"
+			about.Reason, about.Message = "node_gone", fmt.Sprintf("node %s is down: %s", n.Name, goneText(n.GoneReason))
+			about.Hint = "restart hcpd on that node if it is still needed; other nodes have taken over its clusters"
 		case n.State == v1.NodeLate:
 			about.Reason = "node_late"
 			about.Message = fmt.Sprintf("node %s has not renewed its membership for %s", n.Name, milliseconds(n.SinceRenewalMS))
-			about.Hint = "look at that machine and at its way to the database"
+			about.Hint = "check the node and its connection to the database"
 		case n.State == v1.NodeActive && !n.Hears:
-			about.Reason, about.Message = "node_deaf", fmt.Sprintf("node %s does not hear the other nodes", n.Name)
-			about.Hint = "look at NATS and at the network between the nodes"
+			about.Reason, about.Message = "node_deaf", fmt.Sprintf("node %s is not receiving messages from the other nodes", n.Name)
+			about.Hint = "check NATS and the network between the nodes"
 		}
 		if about.Reason != "" {
 			list = append(list, about)
@@ -74,9 +74,9 @@ func versionSkew(versions map[string][]string) v1.Attention {
 func goneText(why string) string {
 	switch persistence.GoneReason(why) {
 	case persistence.GoneEvicted:
-		return "nobody answered for it and its renewal was late (evicted)"
+		return "it stopped responding and its membership renewal was late (evicted)"
 	case persistence.GoneDeaf:
-		return "it did not hear the other nodes and stepped aside (deaf)"
+		return "it received no messages from the other nodes and left (deaf)"
 	}
 	return "it did not renew its membership in time (expired)"
 }
@@ -95,22 +95,22 @@ func (sys *system) clusterTrouble() (list []v1.Attention) {
 		switch {
 		case c.Owner == "" && sys.knowsOwners:
 			about.Reason, about.Message = "cluster_unowned", fmt.Sprintf("no node owns cluster %s", c.Name)
-			about.Hint = "see which nodes are members"
+			about.Hint = "check which nodes are members"
 		case r == nil:
 			about.Severity, about.Reason = v1.HealthWarning, "cluster_unknown"
-			about.Message = fmt.Sprintf("cluster %s has not been looked at yet", c.Name)
-			about.Hint = "look at it now"
+			about.Message = fmt.Sprintf("cluster %s has not been probed yet", c.Name)
+			about.Hint = "probe the cluster"
 		case !r.Reachable:
 			since := r.ChangedAt
-			about.Since, about.Message = &since, fmt.Sprintf("cluster %s does not answer", c.Name)
+			about.Since, about.Message = &since, fmt.Sprintf("cluster %s is unreachable", c.Name)
 			if r.Reason != "" && r.Reason != "unreachable" {
 				about.Message += " (" + r.Reason + ")"
 			}
 			about.Reason, about.Hint = unreachable(r.Reason)
 		case len(r.Unreached) > 0:
 			about.Severity, about.Reason = v1.HealthWarning, "hosts_unreachable"
-			about.Message = fmt.Sprintf("%s of cluster %s: no answer", strings.Join(r.Unreached, ", "), c.Name)
-			about.Hint = "look at those hosts"
+			about.Message = fmt.Sprintf("cannot reach %s in cluster %s", strings.Join(r.Unreached, ", "), c.Name)
+			about.Hint = "check those hosts"
 		default:
 			continue
 		}
@@ -123,8 +123,8 @@ func (sys *system) clusterTrouble() (list []v1.Attention) {
 func (sys *system) copyTrouble() (list []v1.Attention) {
 	for _, c := range sys.copied {
 		list = append(list, v1.Attention{Severity: v1.HealthWarning, Reason: "machines_copied", Subject: c.Name,
-			Message: fmt.Sprintf("cluster %s has copies of %s: other machines that carry the marker of %s", c.Name, several(len(c.Copied), "VM", "VMs"), c.Copied[0]),
-			Hint:    "HCP leaves them alone: see the orphans of the cluster, then adopt each, or remove it there"})
+			Message: fmt.Sprintf("cluster %s has copies of %s: unmanaged VMs carry the ownership marker of %s", c.Name, several(len(c.Copied), "VM", "VMs"), c.Copied[0]),
+			Hint:    "HCP does not change the copies; list the cluster's orphans, then adopt each one or delete it on the hypervisor"})
 	}
 	return list
 }
@@ -132,11 +132,11 @@ func (sys *system) copyTrouble() (list []v1.Attention) {
 func unreachable(why string) (reason, hint string) {
 	switch why {
 	case "auth_failed":
-		return "cluster_auth_failed", "its credentials are refused: replace them"
+		return "cluster_auth_failed", "the cluster rejected its credentials; replace them"
 	case "forbidden":
-		return "cluster_forbidden", "its account lacks rights: give them there, then look again"
+		return "cluster_forbidden", "the provider account lacks permissions; grant them on the hypervisor, then probe the cluster"
 	}
-	return "cluster_unreachable", "look at the hypervisor and the network to it, then look again; jobs go on by themselves"
+	return "cluster_unreachable", "check the hypervisor and the network path to it, then probe the cluster; jobs resume automatically"
 }
 
 func (sys *system) jobTrouble() (list []v1.Attention) {
@@ -147,15 +147,15 @@ func (sys *system) jobTrouble() (list []v1.Attention) {
 			since = j.Deadline
 		}
 		list = append(list, v1.Attention{Severity: v1.HealthCritical, Reason: "jobs_overdue", Subject: string(j.ID), Since: &since,
-			Message: fmt.Sprintf("%s and not taken up; the oldest is %s of %s", several(n, "job is due", "jobs are due"), j.Kind, j.VMName),
-			Hint:    "see whether a node owns its cluster, then what the job waits for"})
+			Message: fmt.Sprintf("%s but not running; the oldest is %s on %s", several(n, "job is due", "jobs are due"), j.Kind, j.VMName),
+			Hint:    "check that a node owns the job's cluster, then check what the job is waiting for"})
 	}
 	if n := len(sys.left); n > 0 {
 		j, vm := sys.left[0].job, sys.left[0].vm
 		since := j.FinishedAt
 		list = append(list, v1.Attention{Severity: v1.HealthWarning, Reason: "jobs_need_attention", Subject: string(vm.ID), Since: &since,
-			Message: fmt.Sprintf("%s something on the hypervisor that HCP could not remove; the newest is of %s", several(n, "job has left", "jobs have left"), vm.Name),
-			Hint:    "see what is left and what may be done about it"})
+			Message: fmt.Sprintf("%s resources on the hypervisor that HCP could not remove; the most recent is on %s", several(n, "job has left", "jobs have left"), vm.Name),
+			Hint:    "review the leftover resources and the available actions"})
 	}
 	return list
 }
@@ -164,15 +164,15 @@ func (sys *system) jobTrouble() (list []v1.Attention) {
 func (sys *system) freezeTrouble() (list []v1.Attention) {
 	for _, f := range sys.freezes {
 		about := v1.Attention{Severity: v1.HealthWarning, Reason: "frozen", Subject: string(f.ID), Since: &f.Since,
-			Message: "work is held back: " + string(f.Scope) + " " + f.Name + " is frozen by " + f.By + ": " + f.Reason,
-			Hint:    "take the freeze back when what it is for is done: hcpctl system unfreeze"}
+			Message: "operations are paused: " + string(f.Scope) + " " + f.Name + " was frozen by " + f.By + ": " + f.Reason,
+			Hint:    "lift the freeze when it is no longer needed: hcpctl system unfreeze"}
 		switch {
 		case f.Observe:
 			about.Severity, about.Reason = v1.HealthCritical, "observe_mode"
-			about.Message = "HCP only observes: " + f.Reason
-			about.Hint = "compare what the hypervisors have with what HCP knows, then hcpctl system resume"
+			about.Message = "HCP is in observe mode: " + f.Reason
+			about.Hint = "compare the hypervisors' inventory with HCP's, then run hcpctl system resume"
 		case f.Scope == hcp.FreezeAll:
-			about.Message = "all work is frozen by " + f.By + ": " + f.Reason
+			about.Message = "all operations were frozen by " + f.By + ": " + f.Reason
 		}
 		list = append(list, about)
 	}

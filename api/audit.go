@@ -77,7 +77,7 @@ func (s *Server) audit(c *call, a answer, e *hcp.Error) {
 	err := s.Store.Commit(ctx, persistence.Commit{Audit: []hcp.AuditRecord{row}, Events: c.refusalEvents(e)})
 	if err != nil && !errors.Is(err, persistence.ErrUnknownOutcome) {
 		c.isUnnoted = true
-		s.Log.Error("an audit row was not written", slog.String("request_id", string(c.requestID)), slog.String("result", result),
+		s.Log.Error("failed to write an audit row", slog.String("request_id", string(c.requestID)), slog.String("result", result),
 			slog.String("actor", c.identity.Subject), slog.String("status", strconv.Itoa(status)), slog.String("cause", err.Error()))
 	}
 }

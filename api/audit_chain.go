@@ -14,9 +14,9 @@ import (
 
 func auditRoutes() []Route {
 	chain := opsRoute("ops.audit.chain", "GET", "/audit/chain", auth.OpsAuditRead, "audit export",
-		"The seals of the audit log with the rows they cover, in order: all that is needed to verify it", nil, v1.AuditChain{}, (*Server).auditChain)
+		"Export the audit log's hash chain for verification", nil, v1.AuditChain{}, (*Server).auditChain)
 	chain.Audit = AuditRead
-	chain.Query = []Param{{Name: "after", Type: "integer", Doc: "Seals above this number; 0 when absent"}}
+	chain.Query = []Param{{Name: "after", Type: "integer", Doc: "Return only seals with a higher number. Defaults to 0"}}
 	return []Route{chain}
 }
 
@@ -30,7 +30,7 @@ func (s *Server) auditChain(c *call) (answer, error) {
 	if v := c.query.Get("after"); v != "" {
 		after, err := strconv.ParseInt(v, 10, 64)
 		if err != nil || after < 0 {
-			return answer{}, badQuery("after", "out_of_range", "the value is the number of a seal")
+			return answer{}, badQuery("after", "out_of_range", "the value must be a seal number")
 		}
 		out.After = after
 	}
@@ -75,7 +75,7 @@ func (c *call) instant(name string) (time.Time, error) {
 	}
 	t, err := time.Parse(time.RFC3339Nano, v)
 	if err != nil {
-		return t, badQuery(name, "malformed", "the value is a time such as 2026-12-01T08:00:00Z")
+		return t, badQuery(name, "malformed", "the value must be a timestamp such as 2026-12-01T08:00:00Z")
 	}
 	return t.UTC(), nil
 }

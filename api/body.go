@@ -40,7 +40,7 @@ func (c *call) readBody() error {
 	c.raw = raw
 	if len(raw) == 0 {
 		if c.route.Body != nil && !c.route.BodyOptional {
-			return hcp.Errorf(hcp.CodeInvalidRequest, "no_body", "the call needs a JSON body")
+			return hcp.Errorf(hcp.CodeInvalidRequest, "no_body", "the request requires a JSON body")
 		}
 		return nil
 	}
@@ -74,7 +74,7 @@ func (c *call) checkMedia() error {
 		return hcp.Errorf(hcp.CodeUnsupportedMediaType, "media_type", "the body must be %s", accepted)
 	}
 	if enc := c.http.Get(fiber.HeaderContentEncoding); enc != "" && enc != "identity" {
-		return hcp.Errorf(hcp.CodeUnsupportedMediaType, "content_encoding", "a compressed body is not taken")
+		return hcp.Errorf(hcp.CodeUnsupportedMediaType, "content_encoding", "compressed request bodies are not supported")
 	}
 	return nil
 }
@@ -105,7 +105,7 @@ func (c *call) bytes(limit int) ([]byte, error) {
 		case err == io.EOF:
 			return buf, nil
 		case err != nil:
-			return nil, hcp.Errorf(hcp.CodeInvalidRequest, "body_cut", "the body ended early").WithCause(err)
+			return nil, hcp.Errorf(hcp.CodeInvalidRequest, "body_cut", "the request body is truncated").WithCause(err)
 		}
 	}
 }

@@ -34,17 +34,17 @@ func bulkRoutes() []Route {
 	look := func(id, method, path string, action auth.Action, cli, summary string, h func(*Server, *call) (answer, error)) Route {
 		return Route{ID: id, Method: method, Path: path, Action: action, Scope: hcp.ScopeTenant, CLI: cli, Summary: summary, Answer: v1.Bulk{}, handle: h}
 	}
-	wait := look("bulk.wait", "GET", one+"/wait", auth.JobGet, "bulk wait", "Wait until all jobs of a bulk are final or the time is over", (*Server).waitBulk)
-	wait.Waits, wait.Query = true, []Param{{Name: "timeout", Type: "string", Doc: "A duration from 0s to 60s; 30s when absent"}}
-	cancel := look("bulk.cancel", "POST", one+"/cancel", auth.JobCancel, "bulk cancel", "Ask all jobs of a bulk to stop where they can", (*Server).cancelBulk)
+	wait := look("bulk.wait", "GET", one+"/wait", auth.JobGet, "bulk wait", "Wait for all jobs of a bulk operation to finish", (*Server).waitBulk)
+	wait.Waits, wait.Query = true, []Param{{Name: "timeout", Type: "string", Doc: "How long to wait, from 0s to 60s. Defaults to 30s"}}
+	cancel := look("bulk.cancel", "POST", one+"/cancel", auth.JobCancel, "bulk cancel", "Cancel all cancellable jobs of a bulk operation", (*Server).cancelBulk)
 	cancel.Audit, cancel.Status = AuditOwn, http.StatusAccepted
 	return []Route{
-		ask("create", auth.VMCreate, "Create several VMs", v1.CreateVMs{}, (*Server).createVMs),
-		ask("start", auth.VMStart, "Power on several VMs", v1.PickVMs{}, bulkVerb(hcp.VerbStart)),
-		ask("stop", auth.VMStop, "Stop several VMs", v1.StopVMs{}, (*Server).stopVMs),
-		ask("reboot", auth.VMReboot, "Restart several VMs", v1.PickVMs{}, bulkVerb(hcp.VerbReboot)),
-		ask("delete", auth.VMDelete, "Delete several VMs", v1.DeleteVMs{}, (*Server).deleteVMs),
-		look("bulk.get", "GET", one, auth.JobGet, "bulk get", "Show a bulk with the result of each VM", (*Server).getBulk),
+		ask("create", auth.VMCreate, "Create multiple VMs", v1.CreateVMs{}, (*Server).createVMs),
+		ask("start", auth.VMStart, "Start multiple VMs", v1.PickVMs{}, bulkVerb(hcp.VerbStart)),
+		ask("stop", auth.VMStop, "Stop multiple VMs", v1.StopVMs{}, (*Server).stopVMs),
+		ask("reboot", auth.VMReboot, "Reboot multiple VMs", v1.PickVMs{}, bulkVerb(hcp.VerbReboot)),
+		ask("delete", auth.VMDelete, "Delete multiple VMs", v1.DeleteVMs{}, (*Server).deleteVMs),
+		look("bulk.get", "GET", one, auth.JobGet, "bulk get", "Show a bulk operation and the result for each VM", (*Server).getBulk),
 		wait, cancel,
 	}
 }
@@ -56,7 +56,7 @@ func (s *Server) createVMs(c *call) (answer, error) {
 		return answer{}, err
 	}
 	if in.Count > 1 && len(in.VM.Addresses) > 0 {
-		return answer{}, badField("/vm/addresses", "repeated", "a fixed address is for one VM: make each by itself, or leave the address out")
+		return answer{}, badField("/vm/addresses", "repeated", "a static IP address can be assigned to only one VM; create the VMs individually, or omit the address")
 	}
 	items := make([]hcp.BulkItem, in.Count)
 	for i := range items {
@@ -127,7 +127,7 @@ func (s *Server) picked(c *call, in v1.PickVMs) ([]hcp.BulkItem, error) {
 		}
 	}
 	if ways != 1 {
-		return nil, badField("/vms", "one_way", "say which VMs are meant in exactly one way: vms, labels and filter, or failed_of")
+		return nil, badField("/vms", "one_way", "select VMs in exactly one way: with vms, with labels and filter, or with failed_of")
 	}
 	var items []hcp.BulkItem
 	switch {
@@ -137,7 +137,7 @@ func (s *Server) picked(c *call, in v1.PickVMs) ([]hcp.BulkItem, error) {
 			return nil, err
 		}
 		if where == nil && in.Filter != "" { // blanks, as of a variable that was empty, would mean all
-			return nil, badField("/filter", "malformed", "it has no condition")
+			return nil, badField("/filter", "malformed", "the filter has no condition")
 		}
 		all, err := s.Store.ListVMs(c.ctx, persistence.VMFilter{Project: c.project.ID, Labels: in.Labels, Where: where, Page: persistence.Page{Limit: mostInBulk + 1}})
 		if err != nil {
@@ -189,7 +189,7 @@ func (s *Server) picked(c *call, in v1.PickVMs) ([]hcp.BulkItem, error) {
 	}
 	switch {
 	case len(items) == 0:
-		return nil, hcp.Errorf(hcp.CodeNotFound, "none_meant", "no VM is meant by this")
+		return nil, hcp.Errorf(hcp.CodeNotFound, "none_meant", "no VM matches the selection")
 	case len(items) > most:
 		return nil, tooMany(most)
 	}
@@ -197,8 +197,8 @@ func (s *Server) picked(c *call, in v1.PickVMs) ([]hcp.BulkItem, error) {
 }
 
 func tooMany(most int) error {
-	return hcp.Errorf(hcp.CodeConflict, "too_many", "more than %d VMs are meant; nothing was done", most).
-		WithHint("say more closely which; max allows up to 200 at a time")
+	return hcp.Errorf(hcp.CodeConflict, "too_many", "more than %d VMs match the selection; nothing was changed", most).
+		WithHint("narrow the selection, or raise max (up to 200)")
 }
 
 // bulk asks for each item, as a call of its own would, and answers with what became of
@@ -235,7 +235,7 @@ func (s *Server) bulk(c *call, verb hcp.Verb, items []hcp.BulkItem, ask func(*ca
 	}
 	all.Wait()
 	if c.ctx.Err() != nil { // what was not asked for is not refused
-		return answer{}, hcp.Errorf(hcp.CodeUnavailable, "timeout", "HCP did not ask for all VMs in time").WithHint(repeatHint).WithCause(c.ctx.Err())
+		return answer{}, hcp.Errorf(hcp.CodeUnavailable, "timeout", "the request timed out before all VMs were submitted").WithHint(repeatHint).WithCause(c.ctx.Err())
 	}
 	b.AskedAt = c.now()
 	rec, err := record(persistence.RecordBulk, string(b.ID), name, string(b.Project), 1, b)
@@ -264,7 +264,7 @@ func (s *Server) tryBulk(c *call, verb hcp.Verb, items []hcp.BulkItem, ask func(
 			c.ahead++
 		}
 		if c.ctx.Err() != nil {
-			return answer{}, hcp.Errorf(hcp.CodeUnavailable, "timeout", "HCP did not judge all VMs in time").WithHint("try fewer at a time").WithCause(c.ctx.Err())
+			return answer{}, hcp.Errorf(hcp.CodeUnavailable, "timeout", "the request timed out before all VMs were validated").WithHint("select fewer VMs").WithCause(c.ctx.Err())
 		}
 	}
 	return ok(viewOfBulk(b, func(hcp.BulkItem) (hcp.BulkItemState, *hcp.Fault) { return hcp.BulkItemState(hcp.JobQueued), nil }))
@@ -285,7 +285,7 @@ func (s *Server) beginBulk(c *call, name string, b hcp.Bulk) (_ hcp.Bulk, isNew 
 		return b, false, err
 	}
 	if b, err = decoded[hcp.Bulk](old); err == nil && b.Fingerprint != c.key.Fingerprint {
-		err = hcp.Errorf(hcp.CodeIdempotencyKeyReused, "idempotency_key_reused", "the idempotency key was used for another request")
+		err = hcp.Errorf(hcp.CodeIdempotencyKeyReused, "idempotency_key_reused", "the idempotency key was already used for a different request")
 	}
 	return b, false, err
 }
@@ -325,8 +325,8 @@ func (s *Server) askItem(c *call, b *hcp.Bulk, i int, isNew bool, ask func(*call
 	}
 	defer func() {
 		if p := recover(); p != nil {
-			s.Log.Error("an item of a bulk panicked", slog.Any("panic", p), slog.String("request_id", string(c.requestID)), slog.String("stack", string(debug.Stack())))
-			refused = refuse(hcp.Errorf(hcp.CodeInternal, "panic", "HCP met an error it did not expect"))
+			s.Log.Error("bulk operation item panicked", slog.Any("panic", p), slog.String("request_id", string(c.requestID)), slog.String("stack", string(debug.Stack())))
+			refused = refuse(hcp.Errorf(hcp.CodeInternal, "panic", "an unexpected internal error occurred"))
 		}
 	}()
 	if !isNew {

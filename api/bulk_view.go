@@ -20,7 +20,7 @@ func (s *Server) bulkNamed(c *call, value string) (r row[hcp.Bulk], err error) {
 		r.value, err = decoded[hcp.Bulk](rec)
 	}
 	if hcp.IsCode(err, hcp.CodeNotFound) || err == nil && r.value.Project != c.project.ID {
-		return row[hcp.Bulk]{}, notHere("bulk")
+		return row[hcp.Bulk]{}, notHere("bulk operation")
 	}
 	return r, err
 }

@@ -97,7 +97,7 @@ func (c *call) readParams() error {
 		v, err := url.PathUnescape(c.http.Params(name))
 		switch {
 		case err != nil:
-			return badPath(name, "its percent-encoding is broken")
+			return badPath(name, "its percent-encoding is malformed")
 		case v == "":
 			return badPath(name, "it is empty")
 		case len(v) > maxPathValue:
@@ -105,11 +105,11 @@ func (c *call) readParams() error {
 		}
 		v = norm.NFC.String(v)
 		if strings.Contains(v, "/") && !hcp.LooksLikeLRN(v) && !c.route.SlashIn(name) {
-			return badPath(name, "a name or id has no slash")
+			return badPath(name, "a name or ID cannot contain a slash")
 		}
 		for _, r := range v {
 			if r < ' ' || r == 0x7f || r == '\uFFFD' {
-				return badPath(name, "it has a character that no name has")
+				return badPath(name, "it contains a character that is not allowed in names")
 			}
 		}
 		c.params[name] = v

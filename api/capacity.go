@@ -24,7 +24,7 @@ func (s *Server) zoneCapacity(c *call) (answer, error) {
 	count := 1000
 	if n := c.query.Get("count"); n != "" {
 		if count, err = strconv.Atoi(n); err != nil || count < 1 || count > mostForeseen {
-			return answer{}, badQuery("count", "out_of_range", "it is a whole number from 1 to 10000")
+			return answer{}, badQuery("count", "out_of_range", "the value must be an integer from 1 to 10000")
 		}
 	}
 	req := hcp.PlaceRequest{Zone: z.value.ID, Sizes: flavor.value.Pin().Sizes(), AnyImage: c.query.Get("image") == ""}

@@ -170,11 +170,11 @@ func (s *Server) sealCredentials(cluster hcp.ClusterID, raw json.RawMessage, req
 		return nil, nil
 	}
 	if raw[0] != '{' {
-		return nil, badField("/credentials", "wrong_type", "credentials are an object")
+		return nil, badField("/credentials", "wrong_type", "credentials must be an object")
 	}
 	sealed, err := s.Sealer.Seal(raw, hcp.CredentialContext(cluster))
 	if err != nil {
-		return nil, hcp.Errorf(hcp.CodeInternal, "seal", "the credentials cannot be sealed").WithCause(err)
+		return nil, hcp.Errorf(hcp.CodeInternal, "seal", "the credentials could not be encrypted").WithCause(err)
 	}
 	return sealed, nil
 }

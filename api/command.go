@@ -33,7 +33,7 @@ func (s *Server) do(c *call, cmd hcp.Command) (hcp.Answer, error) {
 	if err != nil {
 		c.unknown = changes
 		if c.ctx.Err() != nil {
-			return a, hcp.Errorf(hcp.CodeUnavailable, "timeout", "HCP did not answer in time").
+			return a, hcp.Errorf(hcp.CodeUnavailable, "timeout", "the request timed out").
 				WithHint(repeatHint).WithCause(err)
 		}
 		return a, err
@@ -51,7 +51,7 @@ func (s *Server) do(c *call, cmd hcp.Command) (hcp.Answer, error) {
 	return a, nil
 }
 
-const repeatHint = "repeat the call with the same Idempotency-Key: it has one effect"
+const repeatHint = "retry with the same Idempotency-Key; the operation is applied only once"
 
 // isQuestion names the verbs that change nothing, so that asking twice is no harm.
 func isQuestion(v hcp.Verb) bool {

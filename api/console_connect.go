@@ -31,8 +31,8 @@ const (
 )
 
 func badConsoleToken() error {
-	return hcp.Errorf(hcp.CodeUnauthorized, "bad_console_token", "the token opens no console").
-		WithHint("a token is good for one console, once, within a minute: ask for a new one with hcpctl vm console")
+	return hcp.Errorf(hcp.CodeUnauthorized, "bad_console_token", "the console token is invalid, expired or already used").
+		WithHint("a token opens one console once and expires after a minute; get a new one with hcpctl vm console")
 }
 
 // connectConsole takes the token and hands the connection over to a view.
@@ -65,7 +65,7 @@ func (s *Server) connectConsole(c *call) (answer, error) {
 	put, err := record(persistence.RecordConsole, r.id, "", string(rec.Project), r.version, v.record)
 	rows := []hcp.AuditRecord{c.auditRow("ok", http.StatusSwitchingProtocols)}
 	if !rec.ConnectedAt.IsZero() { // the view before may be a dead node's, which tells nothing
-		rows = append(rows, s.endRow(rec, hcp.ConsoleReplaced, "the same viewer connected again"))
+		rows = append(rows, s.endRow(rec, hcp.ConsoleReplaced, "the same client reconnected"))
 	}
 	if err == nil {
 		err = s.Store.Commit(c.ctx, persistence.Commit{Records: []persistence.RecordChange{put}, Audit: rows})
@@ -93,13 +93,13 @@ func (s *Server) connectConsole(c *call) (answer, error) {
 func (c *call) handshake() (token string, next []byte, err error) {
 	key, _ := base64.StdEncoding.DecodeString(c.http.Get("Sec-WebSocket-Key"))
 	if !strings.EqualFold(c.http.Get(fiber.HeaderUpgrade), "websocket") || c.http.Get("Sec-WebSocket-Version") != "13" || len(key) != 16 {
-		return "", nil, hcp.Errorf(hcp.CodeInvalidRequest, "no_websocket", "a console is a WebSocket, version 13, and this request begins none")
+		return "", nil, hcp.Errorf(hcp.CodeInvalidRequest, "no_websocket", "a console connection requires a WebSocket (version 13) handshake")
 	}
 	if origin := c.http.Get(fiber.HeaderOrigin); origin != "" && !slices.Contains(c.s.Edge.Origins, origin) {
 		// A page cannot change what its browser says here, a gateway tells what it was asked for.
 		if u, err := url.Parse(origin); err != nil || !strings.EqualFold(u.Host, c.http.Hostname()) {
-			return "", nil, hcp.Errorf(hcp.CodeForbidden, "foreign_origin", "pages of %q may not open consoles here", origin).
-				WithHint("an operator lists the origins that may: api.origins")
+			return "", nil, hcp.Errorf(hcp.CodeForbidden, "foreign_origin", "the origin %q is not allowed to open consoles", origin).
+				WithHint("ask an operator to add the origin to api.origins")
 		}
 	}
 	for p := range strings.SplitSeq(c.http.Get("Sec-WebSocket-Protocol"), ",") {
@@ -109,7 +109,7 @@ func (c *call) handshake() (token string, next []byte, err error) {
 		}
 		if h, is := strings.CutPrefix(p, nextProtocol); is {
 			if next, err = base64.RawURLEncoding.DecodeString(h); err != nil || len(next) != len(hashToken("")) {
-				return "", nil, hcp.Errorf(hcp.CodeInvalidRequest, "bad_next", "%s takes a SHA-256 in base64url", nextProtocol)
+				return "", nil, hcp.Errorf(hcp.CodeInvalidRequest, "bad_next", "%s requires a base64url-encoded SHA-256 hash", nextProtocol)
 			}
 		}
 	}

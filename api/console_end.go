@@ -48,8 +48,8 @@ func (v *view) lookBehind(e *ending) *ending {
 }
 
 var (
-	vmStopped = &ending{hcp.ConsoleVMStopped, "the VM does not run any more"}
-	nodeStops = &ending{hcp.ConsoleNodeStops, "this node stops, and another one goes on"}
+	vmStopped = &ending{hcp.ConsoleVMStopped, "the VM is no longer running"}
+	nodeStops = &ending{hcp.ConsoleNodeStops, "this node is shutting down; another node will take over"}
 	vmDeleted = &ending{hcp.ConsoleVMDeleted, "the VM was deleted"}
 )
 
@@ -130,15 +130,15 @@ func (s *Server) endRow(r consoleRecord, why hcp.ConsoleEnd, detail string) hcp.
 // close writes down how the view ended, and whether its viewer may come back.
 func (v *view) close(e *ending) {
 	took := v.s.Clock.Now().Sub(v.record.ConnectedAt).Round(time.Second)
-	row := v.s.endRow(v.record, e.why, fmt.Sprintf("after %v, with %d bytes shown and %d typed", took, v.shown.Load(), v.typed.Load()))
+	row := v.s.endRow(v.record, e.why, fmt.Sprintf("after %v, with %d bytes of output and %d bytes of input", took, v.shown.Load(), v.typed.Load()))
 	err := v.s.leaveConsole(v.record, v.version, e.why, row)
 	if _, isRefused := persistence.RefusalOf(err); isRefused {
 		err = v.s.writeLostRow(row, v.record.ID)
 	}
 	if err != nil {
-		v.log.Error("the end of a console was not written", slog.String("end", e.Error()), slog.String("cause", err.Error()))
+		v.log.Error("failed to record the end of a console session", slog.String("end", e.Error()), slog.String("cause", err.Error()))
 	}
-	v.log.Info("a console ended", slog.String("end", e.Error()), slog.String("actor", v.record.Caller.Subject))
+	v.log.Info("console session ended", slog.String("end", e.Error()), slog.String("actor", v.record.Caller.Subject))
 }
 
 // writeLostRow stores the row of a view whose record is gone. A record that is another
@@ -176,7 +176,7 @@ func (s *views) sweep(server *Server) {
 	if now := server.Clock.Mono(); now-s.looked >= sweepEvery { // only tend comes here
 		s.looked = now
 		if err := server.sweepConsoles(); err != nil {
-			server.Log.Warn("consoles were not looked after", slog.String("cause", err.Error()))
+			server.Log.Warn("failed to clean up console sessions", slog.String("cause", err.Error()))
 		}
 	}
 }
@@ -204,7 +204,7 @@ func (s *Server) sweepConsoles() error {
 		case rec.isOver(s.Clock.Now()):
 			err = s.Store.Commit(ctx, persistence.Commit{Records: []persistence.RecordChange{dropRecord(persistence.RecordConsole, r.ID, "", r.Version)}})
 		case !rec.ConnectedAt.IsZero() && (rec.Node == s.self() && !s.views.has(rec.ID) || isGone(rec.Node)):
-			err = s.leaveConsole(rec, r.Version, hcp.ConsoleNodeLost, s.endRow(rec, hcp.ConsoleNodeLost, "the node that carried it died"))
+			err = s.leaveConsole(rec, r.Version, hcp.ConsoleNodeLost, s.endRow(rec, hcp.ConsoleNodeLost, "the node serving the session failed"))
 		}
 		if _, isRefused := persistence.RefusalOf(err); !isRefused { // else another server did it, or somebody came back
 			errs = append(errs, err)

@@ -54,7 +54,7 @@ func (v *view) run(conn net.Conn, shake *http.Request) {
 	ws, err := websocket.Accept(&upgrade{conn, http.Header{}}, shake, &websocket.AcceptOptions{Subprotocols: []string{binaryProtocol},
 		InsecureSkipVerify: true}) // the origin was judged with the token
 	if err != nil {
-		v.close(&ending{hcp.ConsoleNotOpened, "the WebSocket did not begin"})
+		v.close(&ending{hcp.ConsoleNotOpened, "the WebSocket handshake failed"})
 		return
 	}
 	ws.SetReadLimit(maxMessage)
@@ -84,7 +84,7 @@ func (v *view) show(near *viewer, carriers *sync.WaitGroup) *ending {
 			defer func() {
 				if p := recover(); p != nil {
 					v.panicked(p)
-					end(&ending{hcp.ConsoleNotOpened, "HCP met an error it did not expect"})
+					end(&ending{hcp.ConsoleNotOpened, "an unexpected internal error occurred"})
 				}
 			}()
 			if err := carry(); err != nil {
@@ -124,7 +124,7 @@ func (v *view) carry(to io.Writer, from io.Reader) error {
 }
 
 func (v *view) panicked(p any) {
-	v.log.Error("a console panicked", slog.Any("panic", p), slog.String("stack", string(debug.Stack())))
+	v.log.Error("console session panicked", slog.Any("panic", p), slog.String("stack", string(debug.Stack())))
 }
 
 func (v *view) open(ctx context.Context) (io.ReadWriteCloser, error) {
@@ -142,13 +142,13 @@ func (v *view) open(ctx context.Context) (io.ReadWriteCloser, error) {
 func (v *view) judge(err error) *ending {
 	gone, is := errors.AsType[*viewerGone](err)
 	if !is {
-		return &ending{hcp.ConsoleCut, "the hypervisor has closed the console"}
+		return &ending{hcp.ConsoleCut, "the hypervisor closed the console"}
 	}
 	switch websocket.CloseStatus(gone.err) {
 	case websocket.StatusNormalClosure, websocket.StatusNoStatusRcvd:
-		return &ending{hcp.ConsoleLeft, "the viewer has left"}
+		return &ending{hcp.ConsoleLeft, "the client disconnected"}
 	}
-	return &ending{hcp.ConsoleLost, "the viewer is gone, or does not take what is shown"}
+	return &ending{hcp.ConsoleLost, "the client connection was lost or stalled"}
 }
 
 // listen asks the viewer at each beat whether it is there; it has until the next to answer.
@@ -194,17 +194,17 @@ func (v *view) watch(ctx context.Context) error {
 
 func (v *view) over(ctx context.Context) *ending {
 	if !v.s.Clock.Now().Before(v.record.EndsAt) {
-		return &ending{hcp.ConsoleTimeOver, fmt.Sprintf("a console may be open for %v", v.s.Limits.Console)}
+		return &ending{hcp.ConsoleTimeOver, fmt.Sprintf("the console session reached its time limit of %v", v.s.Limits.Console)}
 	}
 	if v.mayGo(ctx) != nil {
-		return &ending{hcp.ConsoleRevoked, "the access to this console was taken away"}
+		return &ending{hcp.ConsoleRevoked, "access to this console was revoked"}
 	}
 	r, err := v.s.tickets.fresh(ctx, string(v.record.ID))
 	switch {
 	case hcp.IsCode(err, hcp.CodeNotFound):
-		return &ending{hcp.ConsoleEnded, "somebody has ended this console"}
+		return &ending{hcp.ConsoleEnded, "the console session was ended on request"}
 	case err == nil && r.version != v.version:
-		return &ending{hcp.ConsoleReplaced, "you have connected again from elsewhere"}
+		return &ending{hcp.ConsoleReplaced, "the session was replaced by a newer connection"}
 	}
 	return endOfVM(v.s.Store.GetVM(ctx, v.record.Project, string(v.record.VM)))
 }

@@ -26,7 +26,7 @@ func (v *view) viewer(wire context.Context, ws *websocket.Conn) *viewer {
 
 type viewerGone struct{ err error }
 
-func (e *viewerGone) Error() string { return "the viewer is gone: " + e.err.Error() }
+func (e *viewerGone) Error() string { return "the client connection was lost: " + e.err.Error() }
 
 func (n *viewer) Read(b []byte) (int, error) {
 	for {

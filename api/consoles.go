@@ -51,17 +51,17 @@ type consoleRecord struct {
 
 func consoleRoutes() []Route {
 	tenant := hcp.ScopeTenant
-	list, end := v1.Page[v1.ConsoleSession]{}, "End a console, whoever looks at it"
+	list, end := v1.Page[v1.ConsoleSession]{}, "End any user's console session"
 	return []Route{
 		{ID: "vms.console", Method: "POST", Path: vmPath + "/console", Action: auth.VMConsole, Scope: tenant, Audit: AuditOwn, CLI: "vm console",
-			Summary: "Open the screen or the serial line of a running VM", Body: v1.OpenConsole{}, BodyOptional: true, Answer: v1.Console{}, Status: 201, handle: (*Server).createConsole},
+			Summary: "Open the graphical or serial console of a running VM", Body: v1.OpenConsole{}, BodyOptional: true, Answer: v1.Console{}, Status: 201, handle: (*Server).createConsole},
 		{ID: "consoles.list", Method: "GET", Path: tenantPath + "/consoles", Action: auth.VMConsoles, Scope: tenant, CLI: "console list",
-			Summary: "List the project's consoles, oldest first", Answer: list, handle: (*Server).listConsoles},
+			Summary: "List the project's console sessions, oldest first", Answer: list, handle: (*Server).listConsoles},
 		{ID: "consoles.end", Method: "DELETE", Path: tenantPath + "/consoles/{console}", Action: auth.VMEndConsole, Scope: tenant, Audit: AuditOwn, CLI: "console end",
 			Summary: end, handle: (*Server).endConsole},
 		{ID: "consoles.connect", Method: "GET", Path: "/v1/consoles/{console}", Action: auth.ConsoleConnect, CLI: "vm console", Socket: true,
 			Summary: "Connect to a console with its token", handle: (*Server).connectConsole},
-		opsRoute("ops.consoles.list", "GET", "/consoles", auth.OpsConsoles, "console list", "List the consoles of all projects, oldest first", nil, list, (*Server).listConsoles),
+		opsRoute("ops.consoles.list", "GET", "/consoles", auth.OpsConsoles, "console list", "List the console sessions of all projects, oldest first", nil, list, (*Server).listConsoles),
 		opsRoute("ops.consoles.end", "DELETE", "/consoles/{console}", auth.OpsEndConsole, "console end", end, nil, nil, (*Server).endConsole),
 	}
 }
@@ -94,8 +94,8 @@ func (s *Server) createConsole(c *call) (answer, error) {
 	}
 	needs, known := in.Type.Needs()
 	if !known {
-		return answer{}, hcp.Errorf(hcp.CodeFeatureNotSupported, "console_type", "no cluster has a console of the type %q", in.Type).
-			WithHint("there are vnc, spice and serial; hcpctl zone capabilities shows where")
+		return answer{}, hcp.Errorf(hcp.CodeFeatureNotSupported, "console_type", "the console type %q is not supported", in.Type).
+			WithHint("use vnc, spice or serial; hcpctl zone capabilities shows which are available")
 	}
 	if _, err := s.needs(c, k, needs); err != nil {
 		return answer{}, err
@@ -115,8 +115,8 @@ func (s *Server) createConsole(c *call) (answer, error) {
 		return answer{}, err
 	}
 	if len(have) >= mostConsoles {
-		return answer{}, hcp.Errorf(hcp.CodeRateLimited, "too_many_consoles", "the project has %d consoles", len(have)).
-			WithHint("end some, or wait a minute until unused tokens are gone: hcpctl console list").WithRetryAfter(time.Minute)
+		return answer{}, hcp.Errorf(hcp.CodeRateLimited, "too_many_consoles", "the project has reached its limit of console sessions (%d open)", len(have)).
+			WithHint("end a session (see hcpctl console list), or wait a minute for unused tokens to expire").WithRetryAfter(time.Minute)
 	}
 	now := c.now()
 	rec := consoleRecord{ID: id[hcp.ConsoleID](s, hcp.KindConsole), Type: in.Type, VM: k.VM.ID, Name: k.VM.Name, Region: k.VM.Region, Org: k.VM.Org, Project: k.VM.Project,
@@ -145,9 +145,9 @@ func (s *Server) createConsole(c *call) (answer, error) {
 func hasConsole(k hcp.Known) error {
 	switch power := k.View().Power; {
 	case power == hcp.PowerUnknown:
-		return hcp.Errorf(hcp.CodeProviderUnavailable, "unreachable", "the hypervisor of the VM does not answer just now")
+		return hcp.Errorf(hcp.CodeProviderUnavailable, "unreachable", "the VM's hypervisor is unreachable")
 	case k.VM.Ref == nil || power != hcp.PowerRunning && power != hcp.PowerPaused:
-		return hcp.Errorf(hcp.CodeConflict, "not_running", "the VM does not run, so it has no console").WithHint("start it first")
+		return hcp.Errorf(hcp.CodeConflict, "not_running", "the VM is not running, so it has no console").WithHint("start the VM first")
 	}
 	return nil
 }

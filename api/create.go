@@ -52,7 +52,7 @@ func (s *Server) create(c *call, in v1.CreateVM) (answer, error) {
 	}
 	if len(p.userData) > 0 {
 		if p.vm.UserData, err = s.Sealer.Seal(p.userData, hcp.UserDataContext(p.vm.ID)); err != nil {
-			return answer{}, hcp.Errorf(hcp.CodeInternal, "seal", "the user data cannot be sealed").WithCause(err)
+			return answer{}, hcp.Errorf(hcp.CodeInternal, "seal", "the user data could not be encrypted").WithCause(err)
 		}
 	}
 	if p.vm.Group != nil {
@@ -210,15 +210,15 @@ func (s *Server) plan(c *call, in v1.CreateVM) (*plan, error) {
 	}
 	switch {
 	case image.State == hcp.ImageRetired:
-		return nil, hcp.Errorf(hcp.CodeConflict, "image_retired", "the image is retired and takes no new VM").WithHint("choose another image")
+		return nil, hcp.Errorf(hcp.CodeConflict, "image_retired", "the image is retired and cannot be used for new VMs").WithHint("choose another image")
 	case flavor.Retired:
-		return nil, hcp.Errorf(hcp.CodeConflict, "flavor_retired", "the flavor is retired and takes no new VM").WithHint("choose another flavor")
+		return nil, hcp.Errorf(hcp.CodeConflict, "flavor_retired", "the flavor is retired and cannot be used for new VMs").WithHint("choose another flavor")
 	case flavor.VCPUs <= 0 || flavor.MemoryMiB <= 0 || flavor.DiskGiB <= 0:
 		return nil, badField("/flavor", "flavor_too_small", "the flavor has no vCPU, memory or disk")
 	case flavor.DiskGiB < image.MinDisk:
-		return nil, badField("/flavor", "flavor_too_small", "the image needs a larger disk than the flavor has")
+		return nil, badField("/flavor", "flavor_too_small", "the flavor's disk is smaller than the image's minimum")
 	case flavor.MemoryMiB < image.MinMemory:
-		return nil, badField("/flavor", "flavor_too_small", "the image needs more memory than the flavor has")
+		return nil, badField("/flavor", "flavor_too_small", "the flavor's memory is less than the image's minimum")
 	}
 	if err := checkLabels(in.Labels); err != nil {
 		return nil, err
@@ -322,22 +322,22 @@ var sshKeyTypes = []string{"ssh-ed25519", "ssh-rsa", "ecdsa-sha2-nistp256", "ecd
 // sshKeyFault says why the line is no OpenSSH public key; empty when it is one.
 func sshKeyFault(line string) string {
 	if len(line) > 16<<10 || strings.ContainsAny(line, "\r\n\x00") {
-		return "it is not one line"
+		return "it must be a single line"
 	}
 	fields := strings.Fields(line)
 	if len(fields) < 2 {
-		return "it has no type and key"
+		return "it must contain a key type and key data"
 	}
 	if !slices.Contains(sshKeyTypes, fields[0]) {
-		return "its type is not known"
+		return "its key type is not supported"
 	}
 	blob, err := base64.StdEncoding.DecodeString(fields[1])
 	if err != nil || len(blob) < 4 {
-		return "its key is not base64"
+		return "its key data is not valid base64"
 	}
 	n := binary.BigEndian.Uint32(blob)
 	if uint64(n) >= uint64(len(blob)-4) || string(blob[4:4+n]) != fields[0] {
-		return "its key is of another type, or cut"
+		return "its key data is truncated or does not match its type"
 	}
 	return ""
 }

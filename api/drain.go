@@ -98,8 +98,8 @@ func (s *Server) isDraining() bool {
 // refuseDraining is the answer to what should be asked of another node. It had no
 // effect, so that repeating it is safe.
 func refuseDraining() error {
-	return hcp.Errorf(hcp.CodeUnavailable, "draining", "this node is about to stop and takes nothing new").
-		WithHint("repeat the call after Retry-After: another node answers it").WithRetryAfter(time.Second)
+	return hcp.Errorf(hcp.CodeUnavailable, "draining", "this node is shutting down and is not accepting new requests").
+		WithHint("retry after the delay given in Retry-After; another node will handle the request").WithRetryAfter(time.Second)
 }
 
 // openStream counts a stream in, or refuses it; each needs one closeStream.
@@ -113,7 +113,7 @@ func (s *Server) openStream(st hurried) error {
 	select {
 	case s.slots <- struct{}{}:
 	default:
-		return hcp.Errorf(hcp.CodeUnavailable, "too_many_streams", "the server has no stream left").WithRetryAfter(5 * time.Second)
+		return hcp.Errorf(hcp.CodeUnavailable, "too_many_streams", "the server has reached its limit of open streams").WithRetryAfter(5 * time.Second)
 	}
 	d.streams[st] = struct{}{}
 	d.open.Add(1)

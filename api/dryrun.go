@@ -14,24 +14,24 @@ import (
 
 // dryRunParam is what every call that changes something takes, unless untried names it.
 func dryRunParam() Param {
-	return Param{Name: "dry_run", Type: "boolean", Doc: "Judge the call as any other, say what would happen, and do nothing"}
+	return Param{Name: "dry_run", Type: "boolean", Doc: "Validate the request and report what would happen, without applying it"}
 }
 
 // untried says of the calls that have no dry run why that is so.
 func untried(routeID string) string {
 	switch routeID {
 	case "token.issue":
-		return "a token is all that the call makes, and HCP keeps none"
+		return "it only issues a token, which HCP does not store"
 	case "sign_out":
-		return "it only ends the token that the call carries"
+		return "it only revokes the token sent with the request"
 	case "vms.console":
-		return "the console is opened by the token of the answer, and one that was not made opens nothing"
+		return "it only issues a console token, and a simulated token could not open a console"
 	case "ops.images.file":
-		return "what is judged is the file itself, and it would be sent for nothing; creating the image has a dry run"
+		return "validation requires uploading the whole file; use a dry run when creating the image instead"
 	case "ops.clusters.probe":
-		return "a probe changes nothing at the cluster: it looks, and HCP keeps what it sees"
+		return "a probe only reads from the cluster and records the result"
 	case "ops.system.rotate_key", "ops.system.rotate_data_keys":
-		return "whether a change of keys succeeds is seen at the key itself, which lies outside of the store"
+		return "the outcome of a key rotation depends on the master key, which is outside the database"
 	}
 	return ""
 }
@@ -40,11 +40,11 @@ func untried(routeID string) string {
 func (c *call) wantDryRun() error {
 	why := c.route.NoDryRun
 	if why == "" && c.isUpload() {
-		why = "the file would be sent for nothing"
+		why = "it would require uploading the whole file"
 	}
 	if why != "" {
-		return hcp.Errorf(hcp.CodeFeatureNotSupported, "no_dry_run", "this call has no dry run: %s; nothing was done", why).
-			WithHint("call it without dry_run to have it done")
+		return hcp.Errorf(hcp.CodeFeatureNotSupported, "no_dry_run", "this request does not support dry run: %s; nothing was changed", why).
+			WithHint("send the request without dry_run to apply it")
 	}
 	c.isDryRun = true
 	return nil

@@ -95,5 +95,5 @@ func isEmpty(value any) bool {
 }
 
 func emptyValue(pointer string) error {
-	return badField(pointer, "empty_value", pointer[1:]+" is empty, so nothing was done; give it a value or leave it out")
+	return badField(pointer, "empty_value", pointer[1:]+" is empty, so nothing was changed; set a value or omit the field")
 }

@@ -128,7 +128,7 @@ func (st *stream) begin(c *call) error {
 		return err
 	}
 	if pos+1 < first {
-		return hcp.Errorf(hcp.CodeCursorExpired, "purged", "the events behind the cursor are no longer kept")
+		return hcp.Errorf(hcp.CodeCursorExpired, "purged", "the events after this cursor have been purged")
 	}
 	st.pos = pos
 	return nil
@@ -155,7 +155,7 @@ func (s *Server) permissionOf(identity auth.Identity, action auth.Action, projec
 			grants = grants.In(project)
 		}
 		if !grants.Allow(action) {
-			return hcp.Errorf(hcp.CodeForbidden, "missing_role", "the role was taken away")
+			return hcp.Errorf(hcp.CodeForbidden, "missing_role", "the required role was revoked")
 		}
 		return nil
 	}
@@ -186,13 +186,13 @@ func (st *stream) run(w *bufio.Writer, remaining time.Duration) {
 		// Before each event, and every Reread: what was taken away ends the stream soon,
 		// quiet or busy.
 		if err := st.mayGo(ctx); err != nil {
-			st.log.Info("an event stream ended", slog.String("cause", err.Error()))
-			_ = st.write(w, ": the access to these events was taken away\n\n")
+			st.log.Info("event stream ended", slog.String("cause", err.Error()))
+			_ = st.write(w, ": access to these events was revoked\n\n")
 			return
 		}
 		if err := st.catchUp(ctx, w); err != nil {
 			if ctx.Err() == nil {
-				st.log.Info("an event stream was cut off: its reader is gone, or does not read", slog.String("cause", err.Error()))
+				st.log.Info("event stream closed: the client disconnected or stopped reading", slog.String("cause", err.Error()))
 				isCut = true
 			}
 			return
@@ -260,7 +260,7 @@ func (st *stream) bookmark(w *bufio.Writer) error {
 // farewell ends the stream of a node that stops: the place to go on from, and how
 // soon, in milliseconds.
 func (st *stream) farewell(w *bufio.Writer) error {
-	if _, err := w.WriteString(": this node stops; connect again and go on behind this id\nretry: 1000\n"); err != nil {
+	if _, err := w.WriteString(": this node is shutting down; reconnect and resume from this id\nretry: 1000\n"); err != nil {
 		return err
 	}
 	return st.bookmark(w)

@@ -123,7 +123,7 @@ func (s *Server) createFreeze(c *call) (answer, error) {
 		return answer{}, err
 	}
 	if slices.ContainsFunc(standing, func(r persistence.Record) bool { return r.Name == f.Key() }) {
-		return answer{}, hcp.Errorf(hcp.CodeConflict, "already_frozen", "that is frozen already").WithHint("take the freeze that stands back first")
+		return answer{}, hcp.Errorf(hcp.CodeConflict, "already_frozen", "the target is already frozen").WithHint("lift the existing freeze first")
 	}
 	rec, err := record(persistence.RecordFreeze, string(f.ID), f.Key(), "", 0, f)
 	if err != nil {
@@ -138,7 +138,7 @@ func (s *Server) createFreeze(c *call) (answer, error) {
 // aimFreeze resolves what is to be frozen.
 func (s *Server) aimFreeze(c *call, f *hcp.Freeze, target string) error {
 	if (f.Scope == hcp.FreezeAll) != (target == "") {
-		return badField("/target", "invalid_target", "scope all takes no target, every other scope takes one")
+		return badField("/target", "invalid_target", "target must be omitted for scope all and is required for every other scope")
 	}
 	switch f.Scope {
 	case hcp.FreezeCluster:
@@ -156,7 +156,7 @@ func (s *Server) aimFreeze(c *call, f *hcp.Freeze, target string) error {
 	case hcp.FreezeVerb:
 		i := slices.IndexFunc(hcp.JobKinds(), func(k hcp.JobKind) bool { return string(k) == target || k.Word() == target })
 		if i < 0 {
-			return badField("/target", "unknown_verb", "there is no such verb; for example create, start, stop, delete")
+			return badField("/target", "unknown_verb", "unknown operation; valid examples are create, start, stop and delete")
 		}
 		f.Target, f.Name = string(hcp.JobKinds()[i]), hcp.JobKinds()[i].Word()
 	}
@@ -169,8 +169,8 @@ func (s *Server) deleteFreeze(c *call) (answer, error) {
 		return answer{}, err
 	}
 	if r.value.Observe {
-		return answer{}, hcp.Errorf(hcp.CodeConflict, "observe_mode", "observe mode is no freeze of an operator's").
-			WithHint("look at what differs, then end it with hcpctl system resume")
+		return answer{}, hcp.Errorf(hcp.CodeConflict, "observe_mode", "observe mode cannot be lifted like a freeze").
+			WithHint("review the differences, then run hcpctl system resume")
 	}
 	defer s.freezes.forget()
 	defer s.infra.forget()

@@ -81,7 +81,7 @@ func (c *call) eventTypes() (types []hcp.EventType, err error) {
 	for _, v := range c.query["types"] {
 		for t := range strings.SplitSeq(v, ",") {
 			if !slices.Contains(eventTypes(), hcp.EventType(t)) {
-				return nil, badQuery("types", "not_allowed", "there is no such event type")
+				return nil, badQuery("types", "not_allowed", "unknown event type")
 			}
 			types = append(types, hcp.EventType(t))
 		}

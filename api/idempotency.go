@@ -14,15 +14,15 @@ func (s *Server) replay(c *call) (a answer, replayed bool, err error) {
 	header := c.http.Get("Idempotency-Key")
 	if header == "" {
 		if c.route.KeyRequired {
-			return a, false, hcp.Errorf(hcp.CodeInvalidRequest, "missing_idempotency_key", "the call needs an Idempotency-Key header").
-				WithHint("send a fresh random key, and the same one again when you repeat the call")
+			return a, false, hcp.Errorf(hcp.CodeInvalidRequest, "missing_idempotency_key", "the Idempotency-Key header is required").
+				WithHint("send a new random key, and reuse it when you retry the request")
 		}
 		return a, false, nil
 	}
 	key, valid := parseKey(header)
 	if !valid {
 		return a, false, hcp.Errorf(hcp.CodeInvalidRequest, "bad_idempotency_key", "the Idempotency-Key header is not valid").
-			WithHint("a key has 1 to 255 visible ASCII characters, quoted or bare")
+			WithHint("use 1 to 255 printable ASCII characters, quoted or unquoted")
 	}
 	if c.isDryRun {
 		return a, false, nil // nothing happens, nothing is remembered
@@ -48,7 +48,7 @@ func (s *Server) replay(c *call) (a answer, replayed bool, err error) {
 // something else.
 func (c *call) answerFrom(rec persistence.IdempotencyRecord) (answer, error) {
 	if rec.Fingerprint != c.key.Fingerprint {
-		return answer{}, hcp.Errorf(hcp.CodeIdempotencyKeyReused, "idempotency_key_reused", "the idempotency key was used for another request")
+		return answer{}, hcp.Errorf(hcp.CodeIdempotencyKeyReused, "idempotency_key_reused", "the idempotency key was already used for a different request")
 	}
 	a := answer{status: rec.Status, raw: rec.Body, replayed: true}
 	if rec.Status == http.StatusAccepted && rec.Job != "" {

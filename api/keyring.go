@@ -11,17 +11,17 @@ import (
 
 func keyRoutes() []Route {
 	rotate := opsRoute("ops.system.rotate_key", "POST", "/system/rotate-key", auth.SystemKey, "system rotate-key",
-		"Change the key that the store's secrets hang on", v1.RotateKey{}, v1.KeyRotated{}, (*Server).rotateKey)
+		"Rotate the master encryption key", v1.RotateKey{}, v1.KeyRotated{}, (*Server).rotateKey)
 	rotate.Status = 200
 	data := opsRoute("ops.system.rotate_data_keys", "POST", "/system/data-keys", auth.SystemKey, "system rotate-data-keys",
-		"Change the keys that secrets are sealed with", v1.RotateDataKeys{}, v1.DataKeys{}, (*Server).rotateDataKeys)
+		"Rotate the data encryption keys", v1.RotateDataKeys{}, v1.DataKeys{}, (*Server).rotateDataKeys)
 	data.Status = 202
 	return []Route{rotate, data, opsRoute("ops.system.data_keys", "GET", "/system/data-keys", auth.SystemRead, "system data-keys",
-		"How far a change of the data keys is", nil, v1.DataKeys{}, (*Server).dataKeys)}
+		"Show the progress of a data key rotation", nil, v1.DataKeys{}, (*Server).dataKeys)}
 }
 
 func errNoKeyring() error {
-	return hcp.Errorf(hcp.CodeFeatureNotSupported, "no_keyring", "the key of this node cannot be changed while it runs")
+	return hcp.Errorf(hcp.CodeFeatureNotSupported, "no_keyring", "this node's master key cannot be rotated while it is running")
 }
 
 func (s *Server) dataKeys(c *call) (answer, error) {

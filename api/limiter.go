@@ -26,17 +26,17 @@ func newLimiter(l Limits, now func() time.Time) *limiter {
 }
 
 func (l *limiter) takePrincipal(c *call) error {
-	return l.principals.take(c, string(c.identity.Scope)+"/"+c.identity.Subject, "the caller makes too many calls")
+	return l.principals.take(c, string(c.identity.Scope)+"/"+c.identity.Subject, "the rate limit for this user was exceeded")
 }
 
 // takeProject counts only whoever may enter: nobody spends what another project has.
 func (l *limiter) takeProject(c *call) error {
-	return l.projects.take(c, string(c.project.ID), "the project's callers make too many calls together")
+	return l.projects.take(c, string(c.project.ID), "the rate limit for this project was exceeded")
 }
 
 // takeStranger counts a call that has not proved who it is.
 func (l *limiter) takeStranger(c *call) error {
-	return l.strangers.take(c, c.source, "too many calls without a good token come from this address")
+	return l.strangers.take(c, c.source, "too many unauthenticated requests from this IP address")
 }
 
 // buckets are of one kind, under one name of the RateLimit headers.

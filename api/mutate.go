@@ -95,7 +95,7 @@ func (s *Server) commit(c *call, ch change) (answer, error) {
 	}
 	if errors.Is(err, persistence.ErrUnknownOutcome) {
 		c.audited = true // the row is in the commit, wherever that is
-		return answer{}, hcp.Errorf(hcp.CodeUnavailable, "outcome_unknown", "HCP did not answer in time").
+		return answer{}, hcp.Errorf(hcp.CodeUnavailable, "outcome_unknown", "the request timed out, and its outcome is unknown").
 			WithHint(repeatHint).WithCause(err)
 	}
 	if r, refused := persistence.RefusalOf(err); refused {
@@ -109,7 +109,7 @@ func (s *Server) commit(c *call, ch change) (answer, error) {
 				return c.answerFrom(*r.Record)
 			}
 		case persistence.RefusedName:
-			return answer{}, hcp.Errorf(hcp.CodeConflict, "name_taken", "the name is taken")
+			return answer{}, hcp.Errorf(hcp.CodeConflict, "name_taken", "the name is already in use")
 		case persistence.RefusedVersion:
 			return answer{}, errChanged
 		}
@@ -150,8 +150,8 @@ func (s *Server) pause(ctx context.Context, d time.Duration) bool {
 	}
 }
 
-var errChanged = hcp.Errorf(hcp.CodeConflict, "changed_meanwhile", "somebody else changed it at the same time").
-	WithHint("read it again and repeat the change on what you see")
+var errChanged = hcp.Errorf(hcp.CodeConflict, "changed_meanwhile", "the resource was modified by another request at the same time").
+	WithHint("read the resource again and reapply the change")
 
 // cleanName is the name in NFC, checked.
 func cleanName(name string) (string, error) {
@@ -161,5 +161,5 @@ func cleanName(name string) (string, error) {
 
 // inUse refuses a delete.
 func inUse(what, by string) error {
-	return hcp.Errorf(hcp.CodeConflict, "in_use", "the %s is in use by %s", what, by).WithHint("remove what uses it first")
+	return hcp.Errorf(hcp.CodeConflict, "in_use", "the %s is in use by %s", what, by).WithHint("remove the resources that use it first")
 }

@@ -28,7 +28,7 @@ func (s *Server) checkWires(c *call, n hcp.Network, clusters map[hcp.ClusterID]s
 			continue
 		}
 		if info.LacksNetwork(n.On[id]) {
-			return nil, badField("/clusters/"+name, "unknown_wire", "the cluster "+name+" has no network "+n.On[id]+"; it has "+strings.Join(info.Networks, ", "))
+			return nil, badField("/clusters/"+name, "unknown_wire", "cluster "+name+" has no network named "+n.On[id]+"; available networks: "+strings.Join(info.Networks, ", "))
 		}
 	}
 	slices.Sort(unchecked)
@@ -63,7 +63,7 @@ func (s *Server) freeAddress(c *call) (answer, error) {
 	case len(taken) == 0 || c.params["address"] == "":
 		return answer{}, hcp.NotFound("address")
 	case !taken[0].Left:
-		return answer{}, hcp.Errorf(hcp.CodeConflict, "in_use", "the VM %s has the address", taken[0].Name).WithHint("delete the VM: that gives the address back")
+		return answer{}, hcp.Errorf(hcp.CodeConflict, "in_use", "the IP address is in use by VM %s", taken[0].Name).WithHint("delete the VM to release the address")
 	}
 	return s.commit(c, change{event: hcp.EventResourceUpdated, subject: hcp.LRNOf("network", r.id), status: http.StatusNoContent,
 		addresses: []persistence.AddressChange{{Network: r.value.ID, IP: taken[0].IP, VM: taken[0].VM, Release: true}}})

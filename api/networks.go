@@ -18,11 +18,11 @@ func networkRoutes() []Route {
 	return []Route{
 		{ID: "networks.list", Method: "GET", Path: tenantPath + "/networks", Action: auth.NetworkRead, Scope: hcp.ScopeTenant, CLI: "network list",
 			Summary: "List the networks of all zones", Answer: v1.Page[v1.Network]{}, handle: (*Server).listNetworks},
-		opsRoute("ops.networks.list", "GET", "/networks", auth.OpsNetworkRead, "network list", "List networks with what they are on each cluster", nil, v1.Page[v1.OpsNetwork]{}, (*Server).opsListNetworks),
+		opsRoute("ops.networks.list", "GET", "/networks", auth.OpsNetworkRead, "network list", "List networks and their provider networks on each cluster", nil, v1.Page[v1.OpsNetwork]{}, (*Server).opsListNetworks),
 		opsRoute("ops.networks.create", "POST", "/networks", auth.NetworkWrite, "network create", "Publish a network in a zone", v1.CreateNetwork{}, v1.OpsNetwork{}, (*Server).createNetwork),
-		opsRoute("ops.networks.addresses", "GET", one+"/addresses", auth.OpsNetworkRead, "network addresses", "Who has the fixed addresses of a network", nil, v1.Page[v1.NetworkAddress]{}, (*Server).listAddresses),
-		opsRoute("ops.networks.free", "DELETE", one+"/addresses/{address}", auth.NetworkWrite, "network free", "Free the address that a released machine has left", nil, nil, (*Server).freeAddress),
-		opsRoute("ops.networks.delete", "DELETE", one, auth.NetworkWrite, "network delete", "Take a network back; VMs keep their cards", nil, nil, (*Server).deleteNetwork),
+		opsRoute("ops.networks.addresses", "GET", one+"/addresses", auth.OpsNetworkRead, "network addresses", "List the static IP addresses allocated in a network", nil, v1.Page[v1.NetworkAddress]{}, (*Server).listAddresses),
+		opsRoute("ops.networks.free", "DELETE", one+"/addresses/{address}", auth.NetworkWrite, "network free", "Release an IP address still held for a VM that is no longer managed", nil, nil, (*Server).freeAddress),
+		opsRoute("ops.networks.delete", "DELETE", one, auth.NetworkWrite, "network delete", "Delete a network; existing VMs keep their NICs", nil, nil, (*Server).deleteNetwork),
 	}
 }
 
@@ -95,8 +95,8 @@ func (s *Server) createNetwork(c *call) (answer, error) {
 	for _, other := range there {
 		other.value.CIDR = canonical.IP(other.value.CIDR) // earlier releases stored it as typed
 		if n.Overlaps(other.value) {
-			return answer{}, hcp.Errorf(hcp.CodeConflict, "overlap", "the network %s is the same one on a cluster and gives out addresses of this range", other.value.Name).
-				WithHint("choose another cidr, or leave it out")
+			return answer{}, hcp.Errorf(hcp.CodeConflict, "overlap", "network %s uses the same provider network and an overlapping IP range", other.value.Name).
+				WithHint("choose another cidr, or omit it")
 		}
 	}
 	rec, err := record(persistence.RecordNetwork, string(n.ID), string(n.Zone)+"/"+n.Name, string(n.Zone), 0, n)
@@ -126,7 +126,7 @@ func (s *Server) theNetwork(c *call) (row[hcp.Network], error) {
 	case len(named) == 0:
 		return r, absent
 	case len(named) > 1:
-		return r, hcp.Errorf(hcp.CodeConflict, "ambiguous", "%d zones have a network of this name", len(named)).WithHint("name it by its id: hcpctl network list -o wide")
+		return r, hcp.Errorf(hcp.CodeConflict, "ambiguous", "%d zones have a network with this name", len(named)).WithHint("use the network's ID; see hcpctl network list -o wide")
 	}
 	c.target = hcp.LRNOf("network", named[0].id)
 	return named[0], nil
@@ -147,14 +147,14 @@ func (s *Server) checkNetworks(c *call, p *plan) error {
 	for i := range names {
 		names[i] = norm.NFC.String(names[i])
 		if slices.Contains(names[:i], names[i]) {
-			return badField("/networks", "repeated", "a VM has one card on each network")
+			return badField("/networks", "repeated", "a VM can have only one NIC per network")
 		}
 	}
 	addresses := map[string]string{}
 	for name, address := range p.in.Addresses {
 		name = norm.NFC.String(name)
 		if !slices.Contains(names, name) {
-			return badField("/addresses", "unknown_network", "an address is for a network that the VM is not on")
+			return badField("/addresses", "unknown_network", "an IP address was given for a network that the VM is not attached to")
 		}
 		if _, repeated := addresses[name]; repeated {
 			return badField("/addresses", "repeated", "network "+name+" is listed twice; give one address per network")
@@ -190,7 +190,7 @@ func (s *Server) checkNetworks(c *call, p *plan) error {
 	for _, name := range names {
 		if !known[name] {
 			e := *hcp.NotFound("network")
-			e.Fields = []hcp.FieldError{{Pointer: "/networks", Reason: e.Reason, Detail: "no network of the zone has this name"}}
+			e.Fields = []hcp.FieldError{{Pointer: "/networks", Reason: e.Reason, Detail: "the zone has no network with this name"}}
 			return &e
 		}
 	}

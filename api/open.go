@@ -82,7 +82,7 @@ func (c *openCall) mark() hcp.OpenCall {
 	return hcp.OpenCall{Until: c.until, Record: hcp.AuditRecord{
 		ID: c.id, Kind: hcp.AuditCall, Time: c.started, Actor: c.call.Actor, Scope: c.call.Scope, Action: c.call.Action, Target: cut(c.call.Path),
 		Org: c.org, Project: c.project, Result: hcp.AuditUnknown, RequestID: c.call.RequestID, TraceID: c.call.TraceID, Source: c.call.Source,
-		Auth: c.call.Auth, Reason: "the process that served the call ended before it could say how", Method: c.call.Method, Path: cut(c.call.Path)}}
+		Auth: c.call.Auth, Reason: "the process handling the request exited before it recorded the result", Method: c.call.Method, Path: cut(c.call.Path)}}
 }
 
 func cut(path string) string { return path[:min(len(path), maxAuditPath)] }

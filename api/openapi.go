@@ -37,8 +37,8 @@ func newSchemas(routes []Route) *wire.Schemas {
 func document(s *wire.Schemas, routes []Route) ([]byte, error) {
 	doc := &huma.OpenAPI{
 		OpenAPI: "3.1.0",
-		Info: &huma.Info{Title: "LotusCloud compute", Version: "v1", Description: "Virtual machines on any hypervisor. " +
-			"Answers may gain fields and words: clients ignore what they do not know. Requests may not."},
+		Info: &huma.Info{Title: "LotusCloud compute", Version: "v1", Description: "Manage virtual machines on any supported hypervisor. " +
+			"Responses may gain new fields and enum values, so clients must ignore those they do not recognize. Unknown fields in requests are rejected."},
 		Paths: map[string]*huma.PathItem{},
 		Components: &huma.Components{Schemas: s.Registry, SecuritySchemes: map[string]*huma.SecurityScheme{
 			"token": {Type: "http", Scheme: "bearer", BearerFormat: "JWT"}}},
@@ -88,7 +88,7 @@ func operation(s *wire.Schemas, r *Route, problem *huma.Schema) *huma.Operation 
 	}
 	for _, p := range r.params {
 		op.Parameters = append(op.Parameters, &huma.Param{Name: p, In: "path", Required: true, Schema: &huma.Schema{Type: huma.TypeString},
-			Description: "Name, id or LRN, percent-encoded"})
+			Description: "Name, ID or LRN, percent-encoded"})
 	}
 	for _, q := range r.Query {
 		op.Parameters = append(op.Parameters, queryParam(q))
@@ -97,16 +97,16 @@ func operation(s *wire.Schemas, r *Route, problem *huma.Schema) *huma.Operation 
 		op.Parameters = append(op.Parameters, &huma.Param{Name: name, In: "header", Required: required, Description: doc, Schema: &huma.Schema{Type: huma.TypeString}})
 	}
 	if r.Mutates() {
-		header("Idempotency-Key", "1 to 255 visible characters; the same key and request again get the same answer", r.KeyRequired)
+		header("Idempotency-Key", "1 to 255 printable characters. Repeating a request with the same key returns the original response", r.KeyRequired)
 	}
 	switch {
 	case r.Conditional && r.Mutates():
-		header("If-Match", "ETag that was read, or *; missing is 428", true)
+		header("If-Match", "ETag from an earlier response, or *. Requests without it fail with 428", true)
 	case r.Conditional:
-		header("If-None-Match", "ETag that was read; 304 when nothing changed", false)
+		header("If-None-Match", "ETag from an earlier response. The response is 304 if nothing has changed", false)
 	}
 	if r.Stream {
-		header("Last-Event-ID", "Go on behind this event", false)
+		header("Last-Event-ID", "Resume the stream after this event", false)
 	}
 	if r.Body != nil {
 		op.RequestBody = &huma.RequestBody{Required: !r.BodyOptional, Content: map[string]*huma.MediaType{"application/json": {Schema: s.Bodies[r.ID]}}}
@@ -122,10 +122,10 @@ func operation(s *wire.Schemas, r *Route, problem *huma.Schema) *huma.Operation 
 	op.Responses[strconv.Itoa(r.Status)] = success
 	dryRun(s, r, op)
 	if r.Conditional && !r.Mutates() {
-		op.Responses["304"] = &huma.Response{Description: "Not changed", Headers: answerHeaders(r)}
+		op.Responses["304"] = &huma.Response{Description: "Not modified", Headers: answerHeaders(r)}
 	}
-	op.Responses["default"] = &huma.Response{Description: "A problem; its code is one of the catalogue",
-		Headers: map[string]*huma.Param{"Retry-After": stringHeader("Seconds to wait before the call is repeated; with codes that are retryable")},
+	op.Responses["default"] = &huma.Response{Description: "An error, as a problem document with a code from the error catalog",
+		Headers: map[string]*huma.Param{"Retry-After": stringHeader("Seconds to wait before retrying. Sent with retryable error codes")},
 		Content: map[string]*huma.MediaType{"application/problem+json": {Schema: problem}}}
 	return op
 }
@@ -138,11 +138,11 @@ func dryRun(s *wire.Schemas, r *Route, op *huma.Operation) {
 	case r.NoDryRun != "":
 		op.Extensions["x-no-dry-run"] = r.NoDryRun
 	case r.ID == "vms.create":
-		op.Responses["200"] = jsonResponse("What the create would do (dry_run=true)", s.Of(v1.DryRun{}))
+		op.Responses["200"] = jsonResponse("Preview of the VM that would be created (dry_run=true)", s.Of(v1.DryRun{}))
 	case r.ID == "ops.clusters.adopt":
-		op.Responses["200"] = jsonResponse("What the adoption would do (dry_run=true)", s.Of(v1.AdoptPlan{}))
+		op.Responses["200"] = jsonResponse("Preview of the adoption (dry_run=true)", s.Of(v1.AdoptPlan{}))
 	case r.Status == http.StatusCreated || r.Status == http.StatusAccepted:
-		op.Responses["200"] = jsonResponse("What the call would answer (dry_run=true); its ids name nothing", s.Of(r.Answer))
+		op.Responses["200"] = jsonResponse("Preview of the response (dry_run=true). Its IDs do not refer to real resources", s.Of(r.Answer))
 	}
 }
 
@@ -153,10 +153,10 @@ func answerHeaders(r *Route) map[string]*huma.Param {
 		h["Location"] = stringHeader("Path of the job")
 	}
 	if r.Conditional {
-		h["ETag"] = stringHeader("Of what was read; send it as If-Match or If-None-Match")
+		h["ETag"] = stringHeader("Version of the resource, for use in If-Match or If-None-Match")
 	}
 	if r.Mutates() {
-		h["Idempotent-Replayed"] = stringHeader("true when an earlier call with the key had this answer; absent otherwise")
+		h["Idempotent-Replayed"] = stringHeader("true if this is the stored response to an earlier request with the same key; otherwise omitted")
 	}
 	if r.patchable {
 		h["Accept-Patch"] = stringHeader("The media types that PATCH accepts for this resource")
@@ -174,16 +174,16 @@ func stringHeader(doc string) *huma.Param {
 func success(s *wire.Schemas, r *Route) *huma.Response {
 	switch {
 	case r.Stream:
-		return &huma.Response{Description: "Server-sent events; data is an Event", Content: map[string]*huma.MediaType{
+		return &huma.Response{Description: "Server-sent events. Each data field is an Event", Content: map[string]*huma.MediaType{
 			"text/event-stream": {Schema: &huma.Schema{Type: huma.TypeString}, Extensions: map[string]any{"x-event": s.Of(v1.Event{})}}}}
 	case r.Socket:
-		return &huma.Response{Description: "A WebSocket; its binary messages are the bytes of the console's protocol, and its end says why in code and reason"}
+		return &huma.Response{Description: "A WebSocket. Binary messages carry the console protocol, and the close code and reason say why the session ended"}
 	case r.Answer == nil:
 		return &huma.Response{Description: "Done"}
 	case r.ID == "openapi":
-		return jsonResponse("The document", &huma.Schema{Type: huma.TypeObject, AdditionalProperties: true})
+		return jsonResponse("The OpenAPI document", &huma.Schema{Type: huma.TypeObject, AdditionalProperties: true})
 	case r.Async:
-		return jsonResponse("Accepted: the resource as it is now, and the job that works on it", s.Of(r.Answer))
+		return jsonResponse("Accepted. The response contains the resource's current state and the job that applies the change", s.Of(r.Answer))
 	}
 	return jsonResponse(http.StatusText(r.Status), s.Of(r.Answer))
 }

@@ -29,12 +29,12 @@ func (s *Server) quotaSubject(c *call) (hcp.QuotaSubject, error) {
 			project += "/" + id
 		}
 		if !found || user == "" {
-			return hcp.QuotaSubject{}, badPath("id", "a user is written project/subject, percent-encoded")
+			return hcp.QuotaSubject{}, badPath("id", "a user must be given as project/subject, percent-encoded")
 		}
 		p, err := findIn(c, s.projects, project, "project", "{id}")
 		return hcp.QuotaSubject{Scope: scope, ID: string(p.ID) + "/" + user}, err
 	}
-	return hcp.QuotaSubject{}, badPath("scope", "it is none of org, project, user")
+	return hcp.QuotaSubject{}, badPath("scope", "it must be org, project or user")
 }
 
 func (s *Server) readQuota(c *call, subject hcp.QuotaSubject) (v1.QuotaSubject, error) {
@@ -81,7 +81,7 @@ func (s *Server) setQuota(c *call) (answer, error) {
 	var limits []persistence.LimitChange
 	for r, l := range in.Limits {
 		if !slices.Contains(hcp.QuotaResources(), r) {
-			return answer{}, badField("/limits", "unknown_field", "a quota counts "+strings.Join(words(hcp.QuotaResources()), ", "))
+			return answer{}, badField("/limits", "unknown_field", "unknown quota resource; valid resources are "+strings.Join(words(hcp.QuotaResources()), ", "))
 		}
 		limits = append(limits, persistence.LimitChange{Subject: subject, Resource: r, Limit: l})
 		for i := range view.Lines {

@@ -13,14 +13,14 @@ import (
 	"github.com/lotuscloud/hcp/persistence"
 )
 
-var errEscalation = hcp.Errorf(hcp.CodeForbidden, "escalation", "nobody can give a role that may do more than the giver's own roles").
-	WithHint("ask somebody who has the role")
+var errEscalation = hcp.Errorf(hcp.CodeForbidden, "escalation", "you cannot grant a role that has permissions you do not have").
+	WithHint("ask someone who has the role")
 
-var errTenantsRole = hcp.Errorf(hcp.CodeForbidden, "escalation", "only who may bind roles gives a tenant's role, by whatever way").
-	WithHint("ask somebody who has " + string(auth.BindingWrite))
+var errTenantsRole = hcp.Errorf(hcp.CodeForbidden, "escalation", "granting a tenant role, directly or indirectly, requires permission to create role bindings").
+	WithHint("ask someone who has " + string(auth.BindingWrite))
 
-var errOutlives = hcp.Errorf(hcp.CodeForbidden, "outlives_giver", "the caller's own role ends, and what this gives has no end").
-	WithHint("bind a role, which ends with the caller's, or ask somebody whose role does not end")
+var errOutlives = hcp.Errorf(hcp.CodeForbidden, "outlives_giver", "your own role expires, so you cannot grant access that does not expire").
+	WithHint("create a role binding, which expires with yours, or ask someone whose role does not expire")
 
 // mayGive refuses to give away a role of operators unless the caller has all that it
 // allows, and a tenant's unless the caller may bind roles. What is given must not
@@ -91,12 +91,12 @@ func (s *Server) putRole(c *call) (answer, error) {
 		return answer{}, err
 	}
 	if _, builtIn := auth.RoleNamed(name); builtIn {
-		return answer{}, hcp.Errorf(hcp.CodeConflict, "built_in", "the built-in roles do not change").WithHint("make a role with another name")
+		return answer{}, hcp.Errorf(hcp.CodeConflict, "built_in", "built-in roles cannot be modified").WithHint("create a role with another name")
 	}
 	known := auth.ActionsOf(in.Scope)
 	for _, a := range in.Actions {
 		if !slices.Contains(known, auth.Action(a)) {
-			return answer{}, badField("/actions", "unknown_action", "the scope has no such action; docs/roles.md lists them")
+			return answer{}, badField("/actions", "unknown_action", "unknown action for this scope; see docs/roles.md for the list")
 		}
 	}
 	slices.Sort(in.Actions)
@@ -117,7 +117,7 @@ func (s *Server) putRole(c *call) (answer, error) {
 			return answer{}, err
 		}
 		if before.Scope != r.Scope {
-			return answer{}, hcp.Errorf(hcp.CodeConflict, "other_scope", "a role keeps its scope").WithHint("make a role with another name")
+			return answer{}, hcp.Errorf(hcp.CodeConflict, "other_scope", "the scope of a role cannot be changed").WithHint("create a role with another name")
 		}
 		if isWider := slices.ContainsFunc(r.Actions, func(a string) bool { return !slices.Contains(before.Actions, a) }); isWider {
 			if err := s.mayWiden(c, auth.CustomRole(r)); err != nil {
@@ -218,9 +218,9 @@ func (s *Server) createBinding(c *call) (answer, error) {
 	}
 	switch {
 	case role.Scope == hcp.ScopeOps && (in.Project != "" || in.Org != ""):
-		return answer{}, badField("/project", "not_allowed", "a role of the ops scope holds everywhere")
+		return answer{}, badField("/project", "not_allowed", "a role with the ops scope is global and cannot be bound to a project or organization")
 	case role.Scope == hcp.ScopeTenant && (in.Project == "") == (in.Org == ""):
-		return answer{}, badField("/project", "required", "a project role needs exactly one of project and org")
+		return answer{}, badField("/project", "required", "a project role requires exactly one of project and org")
 	case in.Project != "":
 		p, err := findIn(c, s.projects, in.Project, "project", "/project")
 		if err != nil {
@@ -288,7 +288,7 @@ func (s *Server) dropBindings(c *call, name string) ([]persistence.RecordChange,
 
 func decoded[T any](r persistence.Record) (v T, err error) {
 	if err := json.Unmarshal(r.Body, &v); err != nil {
-		return v, hcp.Errorf(hcp.CodeInternal, "bad_record", "a record cannot be read").WithCause(err)
+		return v, hcp.Errorf(hcp.CodeInternal, "bad_record", "a database record cannot be decoded").WithCause(err)
 	}
 	return v, nil
 }
@@ -318,7 +318,7 @@ func (s *Server) putGroup(c *call) (answer, error) {
 	}
 	for _, m := range in.Members {
 		if err := hcp.CheckSubject(m); err != nil || strings.HasPrefix(m, hcp.GroupPrefix) {
-			return answer{}, badField("/members", "invalid_member", "a member is a subject as tokens name it, and no group")
+			return answer{}, badField("/members", "invalid_member", "a member must be a token subject and cannot be a group")
 		}
 	}
 	ends, err := s.mayGiveAll(c, hcp.GroupPrefix+name, "")

@@ -146,7 +146,7 @@ func (s *Server) deleteProject(c *call) (answer, error) {
 		return answer{}, err
 	}
 	if len(volumes) > 0 {
-		return answer{}, inUse("project", "a data volume that outlived its VM")
+		return answer{}, inUse("project", "a data volume retained from a deleted VM")
 	}
 	defer s.projects.forget()
 	return s.drop(c, persistence.RecordProject, r.id, r.name, r.version, "project")

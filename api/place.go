@@ -60,7 +60,7 @@ const groupTries = 50
 func (s *Server) createInGroup(c *call, p *plan) (answer, error) {
 	release, err := s.inGroup.Take(c.ctx, string(p.vm.Group.ID))
 	if err != nil {
-		return answer{}, hcp.Errorf(hcp.CodeUnavailable, "timeout", "too many creates of this placement group wait").WithHint(repeatHint).WithCause(err)
+		return answer{}, hcp.Errorf(hcp.CodeUnavailable, "timeout", "too many create requests are waiting for this placement group").WithHint(repeatHint).WithCause(err)
 	}
 	defer release()
 	return s.createSomewhere(c, p, groupTries)

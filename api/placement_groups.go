@@ -15,18 +15,18 @@ const groupsPath = tenantPath + "/placement-groups"
 func placementRoutes() []Route {
 	tenant, view := hcp.ScopeTenant, v1.PlacementGroup{}
 	one := groupsPath + "/{placement_group}"
-	capacity := opsRoute("ops.zones.capacity", "GET", "/zones/{zone}/capacity/{flavor}", auth.OpsZoneRead, "zone capacity", "How many more VMs of a flavor fit", nil, v1.ZoneCapacity{}, (*Server).zoneCapacity)
-	capacity.Query = []Param{{Name: "image", Type: "string", Doc: "Name or id: only clusters that have it count"},
-		{Name: "count", Type: "integer", Doc: "How many are asked for, 1 to 10000; 1000 when absent"}}
+	capacity := opsRoute("ops.zones.capacity", "GET", "/zones/{zone}/capacity/{flavor}", auth.OpsZoneRead, "zone capacity", "Show how many more VMs of a flavor fit in a zone", nil, v1.ZoneCapacity{}, (*Server).zoneCapacity)
+	capacity.Query = []Param{{Name: "image", Type: "string", Doc: "Name or ID of an image. Only clusters that have the image are counted"},
+		{Name: "count", Type: "integer", Doc: "Number of VMs to check for, from 1 to 10000. Defaults to 1000"}}
 	return []Route{
 		{ID: "placement_groups.list", Method: "GET", Path: groupsPath, Action: auth.PlacementGroupRead, Scope: tenant, CLI: "placement-group list",
 			Summary: "List placement groups", Answer: v1.Page[v1.PlacementGroup]{}, handle: (*Server).listPlacementGroups},
 		{ID: "placement_groups.create", Method: "POST", Path: groupsPath, Action: auth.PlacementGroupWrite, Scope: tenant, Audit: AuditOwn, CLI: "placement-group create",
-			Summary: "Make a group of VMs that are to be apart, or together", Status: 201, Body: v1.CreatePlacementGroup{}, Answer: view, handle: (*Server).createPlacementGroup},
+			Summary: "Create an affinity or anti-affinity placement group", Status: 201, Body: v1.CreatePlacementGroup{}, Answer: view, handle: (*Server).createPlacementGroup},
 		{ID: "placement_groups.get", Method: "GET", Path: one, Action: auth.PlacementGroupRead, Scope: tenant, CLI: "placement-group get",
-			Summary: "Show a placement group, and whether its rule holds", Answer: view, handle: (*Server).getPlacementGroup},
+			Summary: "Show a placement group and whether its rule is satisfied", Answer: view, handle: (*Server).getPlacementGroup},
 		{ID: "placement_groups.delete", Method: "DELETE", Path: one, Action: auth.PlacementGroupWrite, Scope: tenant, Audit: AuditOwn, CLI: "placement-group delete",
-			Summary: "Delete a placement group that no VM is in", handle: (*Server).deletePlacementGroup},
+			Summary: "Delete an empty placement group", handle: (*Server).deletePlacementGroup},
 		capacity,
 	}
 }

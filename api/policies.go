@@ -16,13 +16,13 @@ import (
 func policyRoutes() []Route {
 	one := "/policies/{policy}"
 	return []Route{
-		opsRoute("ops.policies.list", "GET", "/policies", auth.PolicyRead, "policy list", "List guardrails", nil, v1.Page[v1.Policy]{}, (*Server).listPolicies),
-		opsRoute("ops.policies.create", "POST", "/policies", auth.PolicyWrite, "policy create", "Make a guardrail", v1.CreatePolicy{}, v1.Policy{}, (*Server).createPolicy),
-		opsRoute("ops.policies.get", "GET", one, auth.PolicyRead, "policy get", "Show a guardrail", nil, v1.Policy{}, (*Server).getPolicy),
-		opsRoute("ops.policies.update", "PATCH", one, auth.PolicyWrite, "policy update", "Change a guardrail", v1.UpdatePolicy{}, v1.Policy{}, (*Server).updatePolicy),
-		opsRoute("ops.policies.report", "GET", one+"/report", auth.PolicyRead, "policy report", "What a guardrail forbade, or in dry run would have", nil,
+		opsRoute("ops.policies.list", "GET", "/policies", auth.PolicyRead, "policy list", "List policies", nil, v1.Page[v1.Policy]{}, (*Server).listPolicies),
+		opsRoute("ops.policies.create", "POST", "/policies", auth.PolicyWrite, "policy create", "Create a policy", v1.CreatePolicy{}, v1.Policy{}, (*Server).createPolicy),
+		opsRoute("ops.policies.get", "GET", one, auth.PolicyRead, "policy get", "Show a policy", nil, v1.Policy{}, (*Server).getPolicy),
+		opsRoute("ops.policies.update", "PATCH", one, auth.PolicyWrite, "policy update", "Update a policy", v1.UpdatePolicy{}, v1.Policy{}, (*Server).updatePolicy),
+		opsRoute("ops.policies.report", "GET", one+"/report", auth.PolicyRead, "policy report", "List the requests that a policy denied, or would have denied in dry-run mode", nil,
 			v1.Page[v1.PolicyHits]{}, (*Server).reportPolicy),
-		opsRoute("ops.policies.delete", "DELETE", one, auth.PolicyWrite, "policy delete", "Delete a guardrail", nil, nil, (*Server).deletePolicy),
+		opsRoute("ops.policies.delete", "DELETE", one, auth.PolicyWrite, "policy delete", "Delete a policy", nil, nil, (*Server).deletePolicy),
 	}
 }
 
@@ -219,7 +219,7 @@ func (s *Server) refuseBy(c *call, j compiled, in policy.Input, note string) err
 	s.count(c, j, in, note)
 	e := j.rule.Refusal()
 	if note != "" {
-		s.Log.Warn("a policy cannot be judged and forbids", "policy", j.rule.Name, "why", note)
+		s.Log.Warn("policy evaluation failed; denying the request", "policy", j.rule.Name, "why", note)
 	}
 	return e
 }
@@ -309,7 +309,7 @@ func (s *Server) createPolicy(c *call) (answer, error) {
 	}
 	switch {
 	case in.Org != "" && in.Project != "":
-		return answer{}, badField("/project", "not_both", "a policy holds in an organisation, in a project, or everywhere")
+		return answer{}, badField("/project", "not_both", "set org or project, not both; omit both for a global policy")
 	case in.Org != "":
 		org, err := findIn(c, s.orgs, in.Org, "org", "/org")
 		if err != nil {

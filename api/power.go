@@ -6,8 +6,8 @@ import (
 	"github.com/lotuscloud/hcp/persistence"
 )
 
-var errStronger = hcp.Errorf(hcp.CodeForbidden, "escalation", "nobody can take from or change what may do more than the caller's own roles").
-	WithHint("ask somebody who has those roles; in an emergency, break the glass")
+var errStronger = hcp.Errorf(hcp.CodeForbidden, "escalation", "you cannot modify or revoke access that has more permissions than your own roles").
+	WithHint("ask someone who has those roles; in an emergency, use break-glass access")
 
 // mayChange refuses a change of who may do what, unless the caller may give all that it
 // touches: who may shut out the stronger may shut out everybody. Every write of the

@@ -54,7 +54,7 @@ func (c *call) readQuery() error {
 			if len(name) <= 64 && utf8.ValidString(name) {
 				shown += name
 			}
-			return badField(shown, "unknown_parameter", "this call has no such parameter")
+			return badField(shown, "unknown_parameter", "unknown query parameter")
 		}
 		if err := c.route.Query[i].check(values); err != nil {
 			return err
@@ -69,10 +69,10 @@ func (c *call) readQuery() error {
 
 func (p Param) check(values []string) error {
 	if len(values) > 1 && !p.Multi {
-		return badQuery(p.Name, "repeated", "the parameter may come once only")
+		return badQuery(p.Name, "repeated", "the parameter can be given only once")
 	}
 	if len(values) > 64 {
-		return badQuery(p.Name, "repeated", "the parameter comes too often")
+		return badQuery(p.Name, "repeated", "the parameter is repeated too many times")
 	}
 	for _, v := range values {
 		switch {
@@ -81,9 +81,9 @@ func (p Param) check(values []string) error {
 		case !utf8.ValidString(v):
 			return badQuery(p.Name, "malformed", "the value is not valid UTF-8")
 		case len(p.Enum) > 0 && !slices.Contains(p.Enum, v):
-			return badQuery(p.Name, "not_allowed", "the value is none of "+strings.Join(p.Enum, ", "))
+			return badQuery(p.Name, "not_allowed", "the value must be one of "+strings.Join(p.Enum, ", "))
 		case p.Type == "boolean" && v != "true" && v != "false":
-			return badQuery(p.Name, "wrong_type", "the value is neither true nor false")
+			return badQuery(p.Name, "wrong_type", "the value must be true or false")
 		}
 	}
 	return nil
@@ -100,14 +100,14 @@ func (c *call) page(filter string) (persistence.Page, error) {
 	if v, has := c.query["page_size"]; has {
 		n, err := strconv.Atoi(v[0])
 		if err != nil || n < 1 || n > maxPageSize {
-			return p, badQuery("page_size", "out_of_range", "a page has 1 to 1000 items")
+			return p, badQuery("page_size", "out_of_range", "page_size must be from 1 to 1000")
 		}
 		p.Limit = n
 	}
 	if token := c.query.Get("page_token"); token != "" {
 		pos, ok := c.s.pages.Open(token, c.pageScope(filter))
 		if !ok {
-			return p, badQuery("page_token", "bad_page_token", "the page token is not of this list and filter")
+			return p, badQuery("page_token", "bad_page_token", "the page token does not belong to this list and filter")
 		}
 		p.After = &pos
 	}
@@ -140,7 +140,7 @@ func (c *call) duration(name string, def, least, most time.Duration) (time.Durat
 	}
 	d, err := time.ParseDuration(v)
 	if err != nil || d < least || d > most {
-		return 0, badQuery(name, "out_of_range", "the value is a duration from "+least.String()+" to "+most.String()+", such as 30s")
+		return 0, badQuery(name, "out_of_range", "the value must be a duration from "+least.String()+" to "+most.String()+", such as 30s")
 	}
 	return d, nil
 }

@@ -16,7 +16,7 @@ func (c *call) because(reason *string) error {
 		return r
 	}, *reason))
 	if *reason == "" {
-		return badField("/reason", "missing", "say why: it stands in the audit log")
+		return badField("/reason", "missing", "a reason is required; it is recorded in the audit log")
 	}
 	c.reason = *reason
 	return nil

@@ -15,11 +15,11 @@ func reservationRoutes() []Route {
 	path := tenantPath + "/reservations"
 	return []Route{
 		{ID: "reservations.list", Method: "GET", Path: path, Action: auth.QuotaRead, Scope: hcp.ScopeTenant, CLI: "reservation list",
-			Summary: "List what is reserved for the project", Answer: v1.Page[v1.Reservation]{}, handle: (*Server).listReservations},
+			Summary: "List the project's reservations", Answer: v1.Page[v1.Reservation]{}, handle: (*Server).listReservations},
 		{ID: "reservations.create", Method: "POST", Path: path, Action: auth.VMCreate, Scope: hcp.ScopeTenant, Audit: AuditOwn, CLI: "reservation create",
-			Summary: "Hold room and quota for VMs that are to come", Status: 201, Body: v1.CreateReservation{}, Answer: v1.Reservation{}, handle: (*Server).createReservation},
+			Summary: "Reserve capacity and quota for future VMs", Status: 201, Body: v1.CreateReservation{}, Answer: v1.Reservation{}, handle: (*Server).createReservation},
 		{ID: "reservations.delete", Method: "DELETE", Path: path + "/{reservation}", Action: auth.VMCreate, Scope: hcp.ScopeTenant, Audit: AuditOwn, CLI: "reservation delete",
-			Summary: "Give back what is left of a reservation", handle: (*Server).deleteReservation},
+			Summary: "Delete a reservation and release its unused capacity and quota", handle: (*Server).deleteReservation},
 	}
 }
 
@@ -67,7 +67,7 @@ func (s *Server) createReservation(c *call) (answer, error) {
 		return answer{}, err
 	}
 	if flavor.Retired {
-		return answer{}, hcp.Errorf(hcp.CodeConflict, "flavor_retired", "the flavor is retired and takes no new VM").WithHint("choose another flavor")
+		return answer{}, hcp.Errorf(hcp.CodeConflict, "flavor_retired", "the flavor is retired and cannot be used for new VMs").WithHint("choose another flavor")
 	}
 	z, err := findIn(c, s.zones, in.Zone, "zone", "/zone")
 	if err != nil {
@@ -145,7 +145,7 @@ func (s *Server) lookForReserved(c *call, p *plan) error {
 func (s *Server) awaitReserved(c *call) (release func(), err error) {
 	release, err = s.inGroup.Take(c.ctx, "reservations of "+string(c.project.ID))
 	if err != nil {
-		return nil, hcp.Errorf(hcp.CodeUnavailable, "timeout", "too many creates take from the reservations of this project").WithHint(repeatHint).WithCause(err)
+		return nil, hcp.Errorf(hcp.CodeUnavailable, "timeout", "too many create requests are waiting for this project's reservations").WithHint(repeatHint).WithCause(err)
 	}
 	return release, nil
 }

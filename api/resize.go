@@ -15,15 +15,15 @@ func capabilityRoutes() []Route {
 			Summary: summary, Body: body, Answer: hcp.AcceptedView{}, handle: handle}
 	}
 	return []Route{
-		route("vms.resize", "POST", "/resize", auth.VMResize, "vm resize", "Give a VM another flavor, or a larger boot disk", v1.ResizeVM{}, (*Server).resizeVM),
-		route("vms.pause", "POST", "/pause", auth.VMPause, "vm pause", "Stop the processors and keep the memory", nil, able(hcp.VerbPause, hcp.CapPause)),
-		route("vms.suspend", "POST", "/suspend", auth.VMSuspend, "vm suspend", "Write the memory to disk and free the host", nil, able(hcp.VerbSuspend, hcp.CapSuspend)),
-		route("vms.resume", "POST", "/resume", auth.VMResume, "vm resume", "Let a paused or suspended VM run on", nil, able(hcp.VerbResume, hcp.CapPause, hcp.CapSuspend)),
-		route("vms.recover", "POST", "/recover", auth.VMRecover, "vm recover", "Take a VM back that hangs in a job beyond its time", nil, verb(hcp.VerbRecover)),
+		route("vms.resize", "POST", "/resize", auth.VMResize, "vm resize", "Change a VM's flavor or grow its boot disk", v1.ResizeVM{}, (*Server).resizeVM),
+		route("vms.pause", "POST", "/pause", auth.VMPause, "vm pause", "Pause a VM, keeping its state in memory", nil, able(hcp.VerbPause, hcp.CapPause)),
+		route("vms.suspend", "POST", "/suspend", auth.VMSuspend, "vm suspend", "Suspend a VM to disk and free its host resources", nil, able(hcp.VerbSuspend, hcp.CapSuspend)),
+		route("vms.resume", "POST", "/resume", auth.VMResume, "vm resume", "Resume a paused or suspended VM", nil, able(hcp.VerbResume, hcp.CapPause, hcp.CapSuspend)),
+		route("vms.recover", "POST", "/recover", auth.VMRecover, "vm recover", "Recover a VM whose job is stuck past its deadline", nil, verb(hcp.VerbRecover)),
 		{ID: "snapshots.list", Method: "GET", Path: vmPath + "/snapshots", Action: auth.VMSnapshots, Scope: hcp.ScopeTenant, CLI: "vm snapshot list",
 			Summary: "List the snapshots of a VM, oldest first", Answer: v1.Page[hcp.SnapshotView]{}, handle: (*Server).listSnapshots},
-		route("snapshots.create", "POST", "/snapshots", auth.VMSnapshot, "vm snapshot create", "Set the state of a VM aside", v1.CreateSnapshot{}, (*Server).createSnapshot),
-		route("snapshots.revert", "POST", "/snapshots/{snapshot}/revert", auth.VMRevert, "vm snapshot revert", "Bring back what a VM was; what it is now is lost", nil, snapshotVerb(hcp.VerbRevert)),
+		route("snapshots.create", "POST", "/snapshots", auth.VMSnapshot, "vm snapshot create", "Create a snapshot of a VM", v1.CreateSnapshot{}, (*Server).createSnapshot),
+		route("snapshots.revert", "POST", "/snapshots/{snapshot}/revert", auth.VMRevert, "vm snapshot revert", "Revert a VM to a snapshot, discarding its current state", nil, snapshotVerb(hcp.VerbRevert)),
 		route("snapshots.delete", "DELETE", "/snapshots/{snapshot}", auth.VMDeleteSnapshot, "vm snapshot delete", "Delete a snapshot", nil, snapshotVerb(hcp.VerbDeleteSnapshot)),
 	}
 }
@@ -57,7 +57,7 @@ func (s *Server) needs(c *call, k hcp.Known, any ...hcp.Capability) (caps hcp.Ca
 			return caps, nil
 		}
 	}
-	e := hcp.Errorf(hcp.CodeFeatureNotSupported, "capability", "the cluster of this VM does not support %s", any[0]).WithDetail("capability", string(any[0]))
+	e := hcp.Errorf(hcp.CodeFeatureNotSupported, "capability", "the VM's cluster does not support %s", any[0]).WithDetail("capability", string(any[0]))
 	return nil, e.WithHint(hcp.Offer(caps)[any[0]].Reason)
 }
 
@@ -67,7 +67,7 @@ func (s *Server) resizeVM(c *call) (answer, error) {
 		return answer{}, err
 	}
 	if in.Flavor == "" && in.DiskGiB == 0 {
-		return answer{}, badField("/flavor", "required", "a resize names a flavor, disk_gib, or both")
+		return answer{}, badField("/flavor", "required", "a resize requires flavor, disk_gib or both")
 	}
 	k, err := c.theVM()
 	if err != nil {
@@ -84,7 +84,7 @@ func (s *Server) resizeVM(c *call) (answer, error) {
 			return answer{}, err
 		}
 		if flavor.Retired {
-			return answer{}, hcp.Errorf(hcp.CodeConflict, "flavor_retired", "the flavor is retired and takes no VM").WithHint("choose another flavor")
+			return answer{}, hcp.Errorf(hcp.CodeConflict, "flavor_retired", "the flavor is retired and cannot be used for a resize").WithHint("choose another flavor")
 		}
 		if flavor.VCPUs <= 0 || flavor.MemoryMiB <= 0 {
 			return answer{}, badField("/flavor", "flavor_too_small", "the flavor has no vCPU or memory")

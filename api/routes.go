@@ -97,17 +97,17 @@ const (
 )
 
 func pageParams(more ...Param) []Param {
-	return append(more, Param{Name: "page_size", Type: "integer", Doc: "1 to 1000; 50 when absent"},
-		Param{Name: "page_token", Type: "string", Doc: "next_page_token of the page before, with the same filter"})
+	return append(more, Param{Name: "page_size", Type: "integer", Doc: "Items per page, from 1 to 1000. Defaults to 50"},
+		Param{Name: "page_token", Type: "string", Doc: "The next_page_token of the previous page. Use the same filter"})
 }
 
 func rootRoutes() []Route {
 	return []Route{
-		{ID: "version", Method: "GET", Path: "/v1/version", Action: auth.Public, CLI: "version", Summary: "What serves the API",
+		{ID: "version", Method: "GET", Path: "/v1/version", Action: auth.Public, CLI: "version", Summary: "Show the server version",
 			Answer: v1.Version{}, handle: (*Server).version},
-		{ID: "openapi", Method: "GET", Path: "/openapi.json", Action: auth.Public, CLI: "version", Summary: "This document",
+		{ID: "openapi", Method: "GET", Path: "/openapi.json", Action: auth.Public, CLI: "version", Summary: "Get the OpenAPI document",
 			Answer: map[string]any{}, handle: (*Server).document},
-		{ID: "whoami", Method: "GET", Path: "/v1/whoami", Action: auth.WhoAmI, CLI: "whoami", Summary: "How HCP sees the caller",
+		{ID: "whoami", Method: "GET", Path: "/v1/whoami", Action: auth.WhoAmI, CLI: "whoami", Summary: "Show the caller's identity and roles",
 			Answer: v1.WhoAmI{}, handle: (*Server).whoami},
 	}
 }
@@ -115,9 +115,9 @@ func rootRoutes() []Route {
 func vmRoutes() []Route {
 	tenant := hcp.ScopeTenant
 	filters := append(searchParams(persistence.NewestFirst, persistence.OldestFirst, persistence.ByName, persistence.ByNameDown), []Param{{Name: "name", Type: "string", Doc: "Exact name"}, {Name: "state", Type: "string", Enum: words(hcp.States())},
-		{Name: "lifecycle", Type: "string", Enum: words(hcp.Lifecycles())}, {Name: "zone", Type: "string", Doc: "Name, id or LRN"},
-		{Name: "label", Type: "string", Multi: true, Doc: "key=value; all must match"},
-		{Name: "deleted", Type: "boolean", Doc: "Also VMs whose deletion is done"}}...)
+		{Name: "lifecycle", Type: "string", Enum: words(hcp.Lifecycles())}, {Name: "zone", Type: "string", Doc: "Name, ID or LRN"},
+		{Name: "label", Type: "string", Multi: true, Doc: "Label selector as key=value. All labels must match"},
+		{Name: "deleted", Type: "boolean", Doc: "Include deleted VMs"}}...)
 	accepted := hcp.AcceptedView{}
 	return []Route{
 		{ID: "vms.create", Method: "POST", Path: tenantPath + "/vms", Action: auth.VMCreate, Scope: tenant, Async: true, Audit: AuditActor, CLI: "vm create",
@@ -128,25 +128,25 @@ func vmRoutes() []Route {
 		{ID: "vms.get", Method: "GET", Path: vmPath, Action: auth.VMGet, Scope: tenant, CLI: "vm get", Conditional: true,
 			Summary: "Show a VM", Answer: hcp.VMView{}, handle: (*Server).getVM},
 		{ID: "vms.update", Method: "PATCH", Path: vmPath, Action: auth.VMUpdate, Scope: tenant, Audit: AuditActor, CLI: "vm update", Conditional: true,
-			Summary: "Change name, labels, description, protection or expiry", Body: v1.UpdateVM{}, Answer: hcp.VMView{}, handle: (*Server).updateVM},
+			Summary: "Update a VM's name, labels, description, deletion protection or expiry", Body: v1.UpdateVM{}, Answer: hcp.VMView{}, handle: (*Server).updateVM},
 		{ID: "vms.delete", Method: "DELETE", Path: vmPath, Action: auth.VMDelete, Scope: tenant, Async: true, Audit: AuditActor, CLI: "vm delete",
-			Summary: "Delete a VM, through the recycle bin of its project if it has one", Answer: accepted, handle: (*Server).deleteVM,
-			Query: []Param{{Name: "now", Type: "boolean", Doc: "For good at once, also what is in the recycle bin"},
-				{Name: "volumes", Type: "string", Enum: []string{"keep", "delete"}, Doc: "What becomes of its data volumes; keep when absent"}}},
+			Summary: "Delete a VM, or move it to the recycle bin if the project has one", Answer: accepted, handle: (*Server).deleteVM,
+			Query: []Param{{Name: "now", Type: "boolean", Doc: "Delete permanently and immediately, even if the VM is in the recycle bin"},
+				{Name: "volumes", Type: "string", Enum: []string{"keep", "delete"}, Doc: "Whether to keep or delete the VM's data volumes. Defaults to keep"}}},
 		{ID: "vms.restore", Method: "POST", Path: vmPath + "/restore", Action: auth.VMRestore, Scope: tenant, Audit: AuditActor, CLI: "vm restore",
-			Summary: "Take a VM out of the recycle bin; it stays off", Body: v1.RestoreVM{}, BodyOptional: true, Answer: hcp.VMView{}, handle: (*Server).restoreVM},
+			Summary: "Restore a VM from the recycle bin; it remains stopped", Body: v1.RestoreVM{}, BodyOptional: true, Answer: hcp.VMView{}, handle: (*Server).restoreVM},
 		{ID: "vms.start", Method: "POST", Path: vmPath + "/start", Action: auth.VMStart, Scope: tenant, Async: true, Audit: AuditActor, CLI: "vm start",
-			Summary: "Power on", Answer: accepted, handle: verb(hcp.VerbStart)},
+			Summary: "Start a VM", Answer: accepted, handle: verb(hcp.VerbStart)},
 		{ID: "vms.stop", Method: "POST", Path: vmPath + "/stop", Action: auth.VMStop, Scope: tenant, Async: true, Audit: AuditActor, CLI: "vm stop",
-			Summary: "Stop gracefully or by force", Body: v1.StopVM{}, BodyOptional: true, Answer: accepted, handle: (*Server).stopVM},
+			Summary: "Stop a VM, gracefully or by force", Body: v1.StopVM{}, BodyOptional: true, Answer: accepted, handle: (*Server).stopVM},
 		{ID: "vms.reboot", Method: "POST", Path: vmPath + "/reboot", Action: auth.VMReboot, Scope: tenant, Async: true, Audit: AuditActor, CLI: "vm reboot",
-			Summary: "Restart the guest", Answer: accepted, handle: verb(hcp.VerbReboot)},
+			Summary: "Reboot a VM", Answer: accepted, handle: verb(hcp.VerbReboot)},
 		{ID: "vms.refresh", Method: "POST", Path: vmPath + "/refresh", Action: auth.VMRefresh, Scope: tenant, Async: true, Audit: AuditActor, CLI: "vm refresh",
-			Summary: "Read the hypervisor now", Answer: accepted, handle: verb(hcp.VerbRefresh)},
+			Summary: "Refresh a VM's state from the hypervisor", Answer: accepted, handle: verb(hcp.VerbRefresh)},
 		{ID: "vms.explain", Method: "GET", Path: vmPath + "/explain", Action: auth.VMExplain, Scope: tenant, CLI: "vm explain",
-			Summary: "Why the VM is where it is", Answer: hcp.Explanation{}, handle: (*Server).explainVM},
+			Summary: "Explain a VM's current state", Answer: hcp.Explanation{}, handle: (*Server).explainVM},
 		{ID: "vms.history", Method: "GET", Path: vmPath + "/history", Action: auth.VMHistory, Scope: tenant, CLI: "vm history",
-			Summary: "The VM's events, newest first", Query: pageParams(), Answer: v1.Page[v1.Event]{}, handle: (*Server).vmHistory},
+			Summary: "List a VM's events, newest first", Query: pageParams(), Answer: v1.Page[v1.Event]{}, handle: (*Server).vmHistory},
 	}
 }
 
@@ -156,21 +156,21 @@ func jobRoutes() []Route {
 	return []Route{
 		{ID: "jobs.list", Method: "GET", Path: tenantPath + "/jobs", Action: auth.JobList, Scope: tenant, CLI: "job list", Conditional: true,
 			Summary: "List jobs, newest first", Answer: v1.Page[hcp.JobView]{}, handle: (*Server).listJobs,
-			Query: pageParams(append(searchParams(persistence.NewestFirst, persistence.OldestFirst), Param{Name: "vm", Type: "string", Doc: "Name, id or LRN"},
+			Query: pageParams(append(searchParams(persistence.NewestFirst, persistence.OldestFirst), Param{Name: "vm", Type: "string", Doc: "Name, ID or LRN"},
 				Param{Name: "kind", Type: "string", Enum: words(hcp.JobKinds())}, Param{Name: "state", Type: "string", Enum: words(hcp.JobStates())})...)},
 		{ID: "jobs.get", Method: "GET", Path: jobPath, Action: auth.JobGet, Scope: tenant, CLI: "job get",
 			Summary: "Show a job", Answer: hcp.JobView{}, handle: (*Server).getJob},
 		{ID: "jobs.wait", Method: "GET", Path: jobPath + "/wait", Action: auth.JobGet, Scope: tenant, CLI: "job wait", Waits: true,
-			Summary: "Wait until the job is final or the time is over", Answer: hcp.JobView{}, handle: (*Server).waitJob,
-			Query: []Param{{Name: "timeout", Type: "string", Doc: "A duration from 0s to 60s; 30s when absent"}}},
+			Summary: "Wait for a job to finish", Answer: hcp.JobView{}, handle: (*Server).waitJob,
+			Query: []Param{{Name: "timeout", Type: "string", Doc: "How long to wait, from 0s to 60s. Defaults to 30s"}}},
 		{ID: "jobs.cancel", Method: "POST", Path: jobPath + "/cancel", Action: auth.JobCancel, Scope: tenant, Async: true, Audit: AuditActor, CLI: "job cancel",
-			Summary: "Ask the job to stop where it can", Answer: accepted, handle: jobVerb(hcp.VerbCancel)},
+			Summary: "Cancel a job at the next safe point", Answer: accepted, handle: jobVerb(hcp.VerbCancel)},
 		{ID: "jobs.retry", Method: "POST", Path: jobPath + "/retry", Action: auth.JobRetry, Scope: tenant, Async: true, Audit: AuditActor, CLI: "job retry",
-			Summary: "Ask again for what the job did not do", Answer: accepted, handle: jobVerb(hcp.VerbRetry)},
+			Summary: "Retry a failed or cancelled job", Answer: accepted, handle: jobVerb(hcp.VerbRetry)},
 		{ID: "jobs.retry_undo", Method: "POST", Path: jobPath + "/retry-undo", Action: auth.JobRetryUndo, Scope: tenant, Async: true, Audit: AuditActor, CLI: "job retry-undo",
-			Summary: "Go on undoing a job that gave up", Answer: accepted, handle: jobVerb(hcp.VerbRetryUndo)},
+			Summary: "Retry a job's failed rollback", Answer: accepted, handle: jobVerb(hcp.VerbRetryUndo)},
 		{ID: "jobs.explain", Method: "GET", Path: jobPath + "/explain", Action: auth.JobGet, Scope: tenant, CLI: "job explain",
-			Summary: "Why the job is where it is, and all that happened to it", Answer: hcp.Explanation{}, handle: (*Server).explainJob},
+			Summary: "Explain a job's current state and show its timeline", Answer: hcp.Explanation{}, handle: (*Server).explainJob},
 	}
 }
 
@@ -183,7 +183,7 @@ func tenantReadRoutes() []Route {
 	events.Stream, events.Query = true, eventParams()
 	history := read("events.list", "/history", auth.EventRead, "event list", "List the project's events, newest first", v1.Page[v1.Event]{}, (*Server).eventHistory)
 	history.Query = pageParams(eventParams()[0])
-	audit := read("audit.list", "/audit", auth.AuditRead, "audit list", "List audit rows, newest first", v1.Page[hcp.AuditRecord]{}, (*Server).listAudit)
+	audit := read("audit.list", "/audit", auth.AuditRead, "audit list", "List audit log entries, newest first", v1.Page[hcp.AuditRecord]{}, (*Server).listAudit)
 	audit.Query = auditParams()
 	return []Route{
 		read("images.list", "/images", auth.ImageRead, "image list", "List images", v1.Page[v1.Image]{}, (*Server).listImages),
@@ -192,22 +192,22 @@ func tenantReadRoutes() []Route {
 		read("flavors.get", "/flavors/{flavor}", auth.FlavorRead, "flavor get", "Show a flavor", v1.Flavor{}, (*Server).getFlavor),
 		read("zones.list", "/zones", auth.ZoneRead, "zone list", "List zones with their capabilities", v1.Page[v1.Zone]{}, (*Server).listZones),
 		read("zones.get", "/zones/{zone}", auth.ZoneRead, "zone get", "Show a zone", v1.Zone{}, (*Server).getZone),
-		read("quota.get", "/quota", auth.QuotaRead, "quota get", "Limits and use of the project", v1.Quota{}, (*Server).quota),
-		read("quota.verify", "/quota/verify", auth.QuotaRead, "quota verify", "Compare the counters with what lives", v1.QuotaVerify{}, (*Server).verifyQuota),
+		read("quota.get", "/quota", auth.QuotaRead, "quota get", "Show the project's quota limits and usage", v1.Quota{}, (*Server).quota),
+		read("quota.verify", "/quota/verify", auth.QuotaRead, "quota verify", "Check quota usage against existing resources", v1.QuotaVerify{}, (*Server).verifyQuota),
 		audit, events, history,
 	}
 }
 
 func eventParams() []Param {
-	return []Param{{Name: "types", Type: "string", Multi: true, Doc: "Event types; several by comma or repetition"},
-		{Name: "vm", Type: "string", Doc: "Name, id or LRN"}, {Name: "cursor", Type: "string", Doc: "Go on behind it; Last-Event-ID counts the same"}}
+	return []Param{{Name: "types", Type: "string", Multi: true, Doc: "Event types. Separate them with commas or repeat the parameter"},
+		{Name: "vm", Type: "string", Doc: "Name, ID or LRN"}, {Name: "cursor", Type: "string", Doc: "Resume after this cursor. Equivalent to Last-Event-ID"}}
 }
 
 func auditParams(more ...Param) []Param {
 	return pageParams(append(more, Param{Name: "actor", Type: "string"}, Param{Name: "action", Type: "string"},
 		Param{Name: "kind", Type: "string", Enum: words(hcp.AuditKinds())},
-		Param{Name: "request_id", Type: "string"}, Param{Name: "since", Type: "string", Doc: "Rows from this time on, RFC 3339"},
-		Param{Name: "until", Type: "string", Doc: "Rows before this time, RFC 3339"})...)
+		Param{Name: "request_id", Type: "string"}, Param{Name: "since", Type: "string", Doc: "Only entries at or after this time (RFC 3339)"},
+		Param{Name: "until", Type: "string", Doc: "Only entries before this time (RFC 3339)"})...)
 }
 
 func words[T ~string](list []T) []string {

@@ -10,35 +10,35 @@ import (
 // somebody may have to be let in, or shut out.
 func accessRoutes() []Route {
 	asked := func(actions []auth.Action) []Param {
-		return []Param{{Name: "action", Type: "string", Multi: true, Enum: words(actions), Doc: "Absent: all there are"}}
+		return []Param{{Name: "action", Type: "string", Multi: true, Enum: words(actions), Doc: "Actions to check. Defaults to all actions"}}
 	}
-	tests := opsRoute("ops.permissions.test", "GET", "/test-permissions", auth.OpsPermissionTest, "auth can-i", "What the caller may do as an operator", nil, v1.Permissions{}, (*Server).testPermissions)
+	tests := opsRoute("ops.permissions.test", "GET", "/test-permissions", auth.OpsPermissionTest, "auth can-i", "Check the caller's operator permissions", nil, v1.Permissions{}, (*Server).testPermissions)
 	tests.Query = asked(auth.OpsActions())
-	users := opsRoute("ops.users.list", "GET", "/users", auth.UserRead, "user list", "Subjects that HCP keeps something of", nil, v1.Page[v1.User]{}, (*Server).listUsers)
+	users := opsRoute("ops.users.list", "GET", "/users", auth.UserRead, "user list", "List the users that HCP has a record of", nil, v1.Page[v1.User]{}, (*Server).listUsers)
 	users.Query = pageParams()
 	routes := []Route{
-		{ID: "identity_providers.list", Method: "GET", Path: "/v1/identity-providers", Action: auth.Public, CLI: "login", Summary: "Where people sign in",
+		{ID: "identity_providers.list", Method: "GET", Path: "/v1/identity-providers", Action: auth.Public, CLI: "login", Summary: "List identity providers",
 			Answer: v1.Page[v1.IdentityProvider]{}, handle: (*Server).listProviders},
-		{ID: "token.issue", Method: "POST", Path: "/v1/token", Action: auth.TokenIssue, Audit: AuditOwn, CLI: "login", Summary: "Exchange an access key for a short token",
+		{ID: "token.issue", Method: "POST", Path: "/v1/token", Action: auth.TokenIssue, Audit: AuditOwn, CLI: "login", Summary: "Exchange an access key for a short-lived token",
 			Body: v1.ExchangeKey{}, Answer: v1.Token{}, Status: 201, handle: (*Server).issueToken},
-		{ID: "sign_out", Method: "POST", Path: "/v1/sign-out", Action: auth.SignOut, Audit: AuditOwn, CLI: "logout", Summary: "End the token that the call carries",
+		{ID: "sign_out", Method: "POST", Path: "/v1/sign-out", Action: auth.SignOut, Audit: AuditOwn, CLI: "logout", Summary: "Log out by revoking the current token",
 			handle: (*Server).signOut},
 		{ID: "permissions.test", Method: "GET", Path: tenantPath + "/test-permissions", Action: auth.PermissionTest, Scope: hcp.ScopeTenant, CLI: "auth can-i",
-			Summary: "What the caller may do in the project", Query: asked(auth.TenantActions()), Answer: v1.Permissions{}, handle: (*Server).testPermissions},
+			Summary: "Check the caller's permissions in the project", Query: asked(auth.TenantActions()), Answer: v1.Permissions{}, handle: (*Server).testPermissions},
 		tests, users,
-		opsRoute("ops.users.update", "POST", "/users", auth.UserWrite, "user update", "Take a subject's access away, or give it back", v1.UpdateUser{}, v1.User{}, (*Server).updateUser),
+		opsRoute("ops.users.update", "POST", "/users", auth.UserWrite, "user update", "Disable, enable or log out a user", v1.UpdateUser{}, v1.User{}, (*Server).updateUser),
 		opsRoute("ops.groups.list", "GET", "/groups", auth.UserRead, "group list", "List groups with their members", nil, v1.Page[hcp.Group]{}, (*Server).listGroups),
-		opsRoute("ops.groups.put", "PUT", "/groups/{group}", auth.GroupWrite, "group set", "Make a group, or replace its members", v1.PutGroup{}, hcp.Group{}, (*Server).putGroup),
+		opsRoute("ops.groups.put", "PUT", "/groups/{group}", auth.GroupWrite, "group set", "Create a group or replace its members", v1.PutGroup{}, hcp.Group{}, (*Server).putGroup),
 		opsRoute("ops.groups.delete", "DELETE", "/groups/{group}", auth.GroupWrite, "group delete", "Delete a group and its role bindings", nil, nil, (*Server).deleteGroup),
-		opsRoute("ops.roles.put", "PUT", "/roles/{role}", auth.RoleWrite, "role set", "Make a role of actions, or replace them", v1.PutRole{}, v1.Role{}, (*Server).putRole),
-		opsRoute("ops.roles.delete", "DELETE", "/roles/{role}", auth.RoleWrite, "role delete", "Delete a role that is not bound", nil, nil, (*Server).deleteRole),
+		opsRoute("ops.roles.put", "PUT", "/roles/{role}", auth.RoleWrite, "role set", "Create a custom role or replace its actions", v1.PutRole{}, v1.Role{}, (*Server).putRole),
+		opsRoute("ops.roles.delete", "DELETE", "/roles/{role}", auth.RoleWrite, "role delete", "Delete a role that has no bindings", nil, nil, (*Server).deleteRole),
 		opsRoute("ops.service_accounts.list", "GET", "/service-accounts", auth.UserRead, "service-account list", "List service accounts with their keys", nil, v1.Page[v1.ServiceAccount]{}, (*Server).listAccounts),
-		opsRoute("ops.service_accounts.create", "POST", "/service-accounts", auth.AccountWrite, "service-account create", "Make a subject for a program", v1.CreateServiceAccount{}, v1.ServiceAccount{}, (*Server).createAccount),
-		opsRoute("ops.access_keys.create", "POST", "/service-accounts/{account}/keys", auth.AccountWrite, "service-account create-key", "Make an access key; its secret is shown once", v1.CreateKey{}, v1.AccessKey{}, (*Server).createKey),
-		opsRoute("ops.access_keys.delete", "DELETE", "/service-accounts/{account}/keys/{key}", auth.AccountWrite, "service-account delete-key", "Revoke an access key and the tokens it was exchanged for", nil, nil, (*Server).deleteKey),
+		opsRoute("ops.service_accounts.create", "POST", "/service-accounts", auth.AccountWrite, "service-account create", "Create a service account", v1.CreateServiceAccount{}, v1.ServiceAccount{}, (*Server).createAccount),
+		opsRoute("ops.access_keys.create", "POST", "/service-accounts/{account}/keys", auth.AccountWrite, "service-account create-key", "Create an access key; its secret is shown only once", v1.CreateKey{}, v1.AccessKey{}, (*Server).createKey),
+		opsRoute("ops.access_keys.delete", "DELETE", "/service-accounts/{account}/keys/{key}", auth.AccountWrite, "service-account delete-key", "Revoke an access key and the tokens issued for it", nil, nil, (*Server).deleteKey),
 		opsRoute("ops.service_accounts.delete", "DELETE", "/service-accounts/{account}", auth.AccountWrite, "service-account delete", "Delete a service account, its keys and role bindings", nil, nil, (*Server).deleteAccount),
-		opsRoute("ops.break_glass.open", "POST", "/break-glass", auth.GlassBreak, "break-glass open", "Let the caller's role of emergencies count for a while", v1.OpenGlass{}, hcp.BreakGlass{}, (*Server).breakGlass),
-		opsRoute("ops.break_glass.close", "DELETE", "/break-glass", auth.GlassBreak, "break-glass close", "End the emergency", nil, nil, (*Server).closeGlass),
+		opsRoute("ops.break_glass.open", "POST", "/break-glass", auth.GlassBreak, "break-glass open", "Activate the caller's break-glass role for a limited time", v1.OpenGlass{}, hcp.BreakGlass{}, (*Server).breakGlass),
+		opsRoute("ops.break_glass.close", "DELETE", "/break-glass", auth.GlassBreak, "break-glass close", "End break-glass access", nil, nil, (*Server).closeGlass),
 	}
 	for i := range routes {
 		routes[i].Observing = routes[i].Mutates()

@@ -45,7 +45,7 @@ func (l *sealing) look(s *Server) {
 	defer cancel()
 	tail, err := s.Store.AuditTail(ctx, 1)
 	if err != nil {
-		s.Log.Warn("whether the audit log is sealed is not known", slog.String("cause", err.Error()))
+		s.Log.Warn("failed to check whether the audit log is sealed", slog.String("cause", err.Error()))
 		return
 	}
 	l.mu.Lock()
@@ -78,6 +78,6 @@ func (sys *system) auditTrouble() []v1.Attention {
 		return nil
 	}
 	return []v1.Attention{{Severity: v1.HealthCritical, Reason: "audit_unsealed", Subject: "audit", Since: sys.unsealed,
-		Message: "rows of the audit log wait for their seal and none is made: until then a change of them does not show",
-		Hint:    "look for \"the audit log could not be sealed\" in the log of hcpd"}}
+		Message: "audit log rows are not being sealed, so tampering with them cannot be detected",
+		Hint:    `search the hcpd log for "the audit log could not be sealed"`}}
 }

@@ -13,8 +13,8 @@ import (
 
 // searchParams are the parameters of a list that can be searched and sorted.
 func searchParams(orders ...persistence.Order) []Param {
-	return []Param{{Name: "filter", Type: "string", Doc: `Such as state = "running" AND (labels.tier = web OR created_at > 2026-12-01); fields are compared with = != < <= > >=, and : for a part. Values may be in single or double quotes`},
-		{Name: "order_by", Type: "string", Enum: words(orders), Doc: string(persistence.NewestFirst) + " when absent"}}
+	return []Param{{Name: "filter", Type: "string", Doc: `Filter expression, such as state = "running" AND (labels.tier = web OR created_at > 2026-12-01). Compare fields with = != < <= > >=, or with : for a partial match. Values can be in single or double quotes`},
+		{Name: "order_by", Type: "string", Enum: words(orders), Doc: "Sort order. Defaults to " + string(persistence.NewestFirst)}}
 }
 
 // search reads filter and order_by.

@@ -61,9 +61,9 @@ func (s *Server) timeout(r *Route) time.Duration {
 func (s *Server) run(c *call) (a answer, err error) {
 	defer func() {
 		if p := recover(); p != nil {
-			s.Log.Error("a handler panicked", slog.Any("panic", p), slog.String("route", c.route.ID),
+			s.Log.Error("request handler panicked", slog.Any("panic", p), slog.String("route", c.route.ID),
 				slog.String("request_id", string(c.requestID)), slog.String("stack", string(debug.Stack())))
-			err = hcp.Errorf(hcp.CodeInternal, "panic", "HCP met an error it did not expect").WithCause(fmt.Errorf("panic: %v", p))
+			err = hcp.Errorf(hcp.CodeInternal, "panic", "an unexpected internal error occurred").WithCause(fmt.Errorf("panic: %v", p))
 		}
 	}()
 	if err := s.admit(c); err != nil {
@@ -94,8 +94,8 @@ func (s *Server) run(c *call) (a answer, err error) {
 		}
 		// It may have been refused at another node meanwhile, which no key remembers.
 		if !c.route.Upload && hasHungUp(c.http.Context().Conn()) {
-			return answer{}, hcp.Errorf(hcp.CodeUnavailable, "caller_gone", "the caller had closed the connection before its turn; nothing was done").
-				WithHint("repeat the call, and keep the connection open until the answer").WithRetryAfter(time.Second)
+			return answer{}, hcp.Errorf(hcp.CodeUnavailable, "caller_gone", "the client closed the connection before the request was processed; nothing was changed").
+				WithHint("retry the request and keep the connection open until the response arrives").WithRetryAfter(time.Second)
 		}
 	}
 	a, err = s.dispatch(c)
@@ -142,14 +142,14 @@ func (s *Server) awaitBeat(c *call) {
 // HCP did not answer in time, trouble of the store that it is away.
 func publicError(c *call, err error) *hcp.Error {
 	if _, is := errors.AsType[*hcp.Error](err); !is && (errors.Is(err, context.DeadlineExceeded) || errors.Is(err, context.Canceled)) {
-		return hcp.Errorf(hcp.CodeUnavailable, "timeout", "HCP did not answer in time").WithCause(err)
+		return hcp.Errorf(hcp.CodeUnavailable, "timeout", "the request timed out").WithCause(err)
 	}
 	if errors.Is(err, persistence.ErrClosed) || errors.Is(err, persistence.ErrUnknownOutcome) {
-		return hcp.Errorf(hcp.CodeUnavailable, "store_unavailable", "HCP does not reach its store just now").WithCause(err)
+		return hcp.Errorf(hcp.CodeUnavailable, "store_unavailable", "the database is unreachable").WithCause(err)
 	}
 	e := hcp.AsError(err)
 	if e.Code.Entry().Status == 0 { // a code of jobs has no place here
-		e = hcp.Errorf(hcp.CodeInternal, "unexpected", "HCP met an error it did not expect").WithCause(err)
+		e = hcp.Errorf(hcp.CodeInternal, "unexpected", "an unexpected internal error occurred").WithCause(err)
 	}
 	return e
 }
@@ -198,7 +198,7 @@ func (s *Server) knownMethods(next fasthttp.RequestHandler) fasthttp.RequestHand
 // hangUp ends a connection that sent no whole request in time, or broke: nobody there
 // waits for an answer, and anybody can make any number of them.
 func (s *Server) hangUp(f *fiber.Ctx, why error) error {
-	s.Log.Debug("a connection ended before its request was there", "source", s.Edge.source(f), "why", why)
+	s.Log.Debug("connection closed before the request was received", "source", s.Edge.source(f), "why", why)
 	f.Context().Conn().Close()
 	return nil
 }
@@ -214,9 +214,9 @@ func (s *Server) fiberError(f *fiber.Ctx, err error) error {
 	if fe, is := errors.AsType[*fiber.Error](err); is {
 		switch fe.Code {
 		case fiber.StatusNotFound:
-			e = hcp.Errorf(hcp.CodeNotFound, "no_route", "there is no such path").WithHint("see /openapi.json for the paths")
+			e = hcp.Errorf(hcp.CodeNotFound, "no_route", "no such path").WithHint("see /openapi.json for the available paths")
 		case fiber.StatusMethodNotAllowed:
-			e = hcp.Errorf(hcp.CodeMethodNotAllowed, "method_not_allowed", "this path does not take the method")
+			e = hcp.Errorf(hcp.CodeMethodNotAllowed, "method_not_allowed", "this path does not support the request method")
 		case fiber.StatusRequestHeaderFieldsTooLarge:
 			e = hcp.Errorf(hcp.CodeInvalidRequest, "headers_too_large", "the request line and headers are too long")
 		case fiber.StatusRequestEntityTooLarge:

@@ -107,7 +107,7 @@ func (s *Server) updateUser(c *call) (answer, error) {
 		return answer{}, err
 	}
 	if in.Disabled != nil && *in.Disabled && name == c.identity.Subject {
-		return answer{}, hcp.Errorf(hcp.CodeConflict, "own_access", "nobody takes their own access away").WithHint("sign out, or ask another operator")
+		return answer{}, hcp.Errorf(hcp.CodeConflict, "own_access", "you cannot disable your own account").WithHint("log out, or ask another operator")
 	}
 	return s.changeSubject(c, name, func(sub *hcp.Subject) (change, error) {
 		if in.Disabled != nil {
@@ -161,7 +161,7 @@ func (s *Server) breakGlass(c *call) (answer, error) {
 func (s *Server) closeGlass(c *call) (answer, error) {
 	return s.changeSubject(c, c.identity.Subject, func(sub *hcp.Subject) (change, error) {
 		if sub.Glass == nil || !c.now().Before(sub.Glass.Until) {
-			return change{}, hcp.Errorf(hcp.CodeConflict, "no_emergency", "there is no emergency of the caller's to end")
+			return change{}, hcp.Errorf(hcp.CodeConflict, "no_emergency", "you have no active break-glass access")
 		}
 		sub.Glass = nil
 		return change{event: hcp.EventResourceUpdated, data: hcp.EventData{Name: sub.Name}, status: http.StatusNoContent}, nil

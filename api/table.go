@@ -43,7 +43,7 @@ func newTable[T any](s *Server, kind persistence.RecordKind, word string) *table
 func (t *table[T]) decode(r persistence.Record) (row[T], error) {
 	out := row[T]{id: r.ID, name: r.Name, parent: r.Parent, version: r.Version}
 	if err := json.Unmarshal(r.Body, &out.value); err != nil {
-		return out, hcp.Errorf(hcp.CodeInternal, "bad_record", "the record of a %s cannot be read", t.word).WithCause(err)
+		return out, hcp.Errorf(hcp.CodeInternal, "bad_record", "a %s record cannot be decoded", t.word).WithCause(err)
 	}
 	return out, nil
 }

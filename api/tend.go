@@ -81,7 +81,7 @@ func (s *Server) write(c persistence.Commit) {
 	ctx, cancel := context.WithTimeout(context.Background(), 2*time.Second)
 	defer cancel()
 	if err := s.Store.Commit(ctx, c); err != nil {
-		s.Log.Error("rows of the audit log were not written", slog.Int("opened", len(c.Opened)), slog.Int("closed", len(c.Closed)),
+		s.Log.Error("failed to write audit rows", slog.Int("opened", len(c.Opened)), slog.Int("closed", len(c.Closed)),
 			slog.Int("rows", len(c.Audit)), slog.String("cause", err.Error()))
 	}
 }

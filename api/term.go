@@ -50,8 +50,8 @@ func (c *call) binnedVM() (k hcp.Known, found bool, err error) {
 	case err != nil || len(all) == 0:
 		return k, false, err
 	case len(all) > 1:
-		return k, false, hcp.Errorf(hcp.CodeConflict, "ambiguous", "the recycle bin has several VMs of this name").
-			WithHint("name it by its id, see hcpctl vm list --state binned -o wide")
+		return k, false, hcp.Errorf(hcp.CodeConflict, "ambiguous", "the recycle bin has more than one VM with this name").
+			WithHint("use the VM's ID; see hcpctl vm list --state binned -o wide")
 	}
 	c.target = hcp.LRNOfVM(all[0].VM.Region, all[0].VM.Project, all[0].VM.ID)
 	return all[0], true, nil
@@ -88,9 +88,9 @@ func (c *call) expiry(text string) (time.Time, error) {
 	at, err := time.Parse(time.RFC3339, text)
 	switch {
 	case err != nil:
-		return at, badField("/expires_at", "wrong_format", "expires_at is a time like 2027-01-31T12:00:00Z, or empty for never")
+		return at, badField("/expires_at", "wrong_format", "expires_at must be a timestamp such as 2027-01-31T12:00:00Z, or empty for no expiry")
 	case !at.After(c.now()):
-		return at, badField("/expires_at", "in_the_past", "expires_at must be later than now")
+		return at, badField("/expires_at", "in_the_past", "expires_at must be in the future")
 	}
 	return at.UTC(), nil
 }
@@ -138,6 +138,6 @@ func (s *Server) withBin(c *call, e *hcp.Error) error {
 		return e
 	}
 	told := e.WithDetail("in_bin", inBin).WithHint("see hcpctl vm list --state binned, and empty the recycle bin with hcpctl vm delete ID --now")
-	told.Message += fmt.Sprintf("; %d of the used lie in the recycle bin", inBin)
+	told.Message += fmt.Sprintf("; VMs in the recycle bin account for %d of the usage", inBin)
 	return told
 }

@@ -73,7 +73,7 @@ func (s *Server) updateVM(c *call) (answer, error) {
 	up := hcp.UpdateVM{IfGeneration: generation, Labels: in.Labels, Description: in.Description, DeletionProtection: in.DeletionProtection,
 		Reconcile: in.Reconcile}
 	if in.Reconcile != nil && !slices.Contains(hcp.DriftPolicies(), in.Reconcile.OfPower()) {
-		return answer{}, badField("/reconcile/power", "unknown_policy", "the policies are report, revert and accept")
+		return answer{}, badField("/reconcile/power", "unknown_policy", "the drift policy must be report, revert or accept")
 	}
 	if in.ExpiresAt != nil {
 		at, err := c.expiry(*in.ExpiresAt)
@@ -113,7 +113,7 @@ func (s *Server) updateVM(c *call) (answer, error) {
 func (c *call) ifMatch(present int64) (int64, error) {
 	header := c.http.Get("If-Match")
 	if header == "" {
-		return 0, hcp.Errorf(hcp.CodePreconditionRequired, "if_match_missing", "the call needs an If-Match header")
+		return 0, hcp.Errorf(hcp.CodePreconditionRequired, "if_match_missing", "the If-Match header is required")
 	}
 	for part := range strings.SplitSeq(header, ",") {
 		part = strings.TrimSpace(part)
@@ -133,7 +133,7 @@ func (c *call) ifMatch(present int64) (int64, error) {
 
 func unmarshalAnswer(a hcp.Answer, v any) error {
 	if err := json.Unmarshal(a.Body, v); err != nil {
-		return hcp.Errorf(hcp.CodeInternal, "bad_answer", "the owner's answer cannot be read").WithCause(err)
+		return hcp.Errorf(hcp.CodeInternal, "bad_answer", "the response from the owning node cannot be decoded").WithCause(err)
 	}
 	return nil
 }

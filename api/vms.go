@@ -130,7 +130,7 @@ func (s *Server) vmFilter(c *call) (persistence.VMFilter, string, error) {
 	f := persistence.VMFilter{Name: c.word("name"), State: hcp.State(c.query.Get("state")), Lifecycle: hcp.Lifecycle(c.query.Get("lifecycle")),
 		WithDeleted: c.query.Get("deleted") == "true" || c.query.Get("state") == string(hcp.StateDeleted) || c.query.Get("lifecycle") == string(hcp.LifecycleDeleted)}
 	if utf8.RuneCountInString(f.Name) > hcp.MaxNameLength {
-		return f, "", badQuery("name", "too_long", "no name is longer than 128 characters")
+		return f, "", badQuery("name", "too_long", "a name can be at most 128 characters")
 	}
 	if err := c.idsOf(map[string]*string{"zone": (*string)(&f.Zone), "project": (*string)(&f.Project), "org": (*string)(&f.Org),
 		"cluster": (*string)(&f.Cluster)}); err != nil {
@@ -142,7 +142,7 @@ func (s *Server) vmFilter(c *call) (persistence.VMFilter, string, error) {
 	for _, l := range c.query["label"] {
 		k, v, found := strings.Cut(l, "=")
 		if !found || k == "" {
-			return f, "", badQuery("label", "malformed", "a label filter is key=value")
+			return f, "", badQuery("label", "malformed", "a label filter must have the form key=value")
 		}
 		if why := syntax.CheckSelector(k, v); why != "" {
 			return f, "", badQuery("label", "malformed", why)
@@ -151,7 +151,7 @@ func (s *Server) vmFilter(c *call) (persistence.VMFilter, string, error) {
 			f.Labels = map[string]string{}
 		}
 		if old, twice := f.Labels[k]; twice && old != v {
-			return f, "", badQuery("label", "repeated", "one label cannot have two values")
+			return f, "", badQuery("label", "repeated", "the same label is given with two different values")
 		}
 		f.Labels[k] = v
 	}
@@ -195,14 +195,14 @@ var labelKey = regexp.MustCompile(`^[A-Za-z0-9]([A-Za-z0-9._/-]{0,61}[A-Za-z0-9]
 
 func checkLabels(labels map[string]string) error {
 	if len(labels) > maxLabels {
-		return badField("/labels", "too_many", "a VM has at most 64 labels")
+		return badField("/labels", "too_many", "a VM can have at most 64 labels")
 	}
 	for k, v := range labels {
 		if !labelKey.MatchString(k) {
-			return badField("/labels", "invalid_label", "a label key has 1 to 63 letters, digits and . _ / - inside")
+			return badField("/labels", "invalid_label", "a label key must be 1 to 63 letters and digits, optionally separated by . _ / or -")
 		}
 		if utf8.RuneCountInString(v) > maxLabelValue || strings.ContainsFunc(v, hcp.IsHidden) {
-			return badField("/labels", "invalid_label", "a label value has at most 255 characters, none of them hidden")
+			return badField("/labels", "invalid_label", "a label value can be at most 255 characters and cannot contain control or invisible characters")
 		}
 	}
 	return nil

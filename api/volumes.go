@@ -18,14 +18,14 @@ func volumeRoutes() []Route {
 	}
 	return []Route{
 		{ID: "volumes.list", Method: "GET", Path: tenantPath + "/volumes", Action: auth.VMVolumes, Scope: hcp.ScopeTenant, CLI: "volume list",
-			Summary: "List the data volumes of a project, also those of deleted VMs", Query: pageParams(), Answer: v1.Page[v1.Volume]{}, handle: (*Server).listVolumes},
+			Summary: "List a project's data volumes, including those of deleted VMs", Query: pageParams(), Answer: v1.Page[v1.Volume]{}, handle: (*Server).listVolumes},
 		{ID: "vms.volumes", Method: "GET", Path: vmPath + "/volumes", Action: auth.VMVolumes, Scope: hcp.ScopeTenant, CLI: "volume list",
 			Summary: "List the data volumes of a VM, oldest first", Answer: v1.Page[v1.Volume]{}, handle: (*Server).listVolumesOf},
-		route("volumes.create", "POST", "", auth.VMCreateVolume, "volume create", "Make an empty data volume and attach it", v1.CreateVolume{}, (*Server).createVolume),
-		route("volumes.attach", "POST", "/{volume}/attach", auth.VMAttachVolume, "volume attach", "Put a volume on its VM's machine", nil, volumeVerb(hcp.VerbAttachVolume)),
-		route("volumes.detach", "POST", "/{volume}/detach", auth.VMDetachVolume, "volume detach", "Take a volume off the machine and keep it", nil, volumeVerb(hcp.VerbDetachVolume)),
-		route("volumes.grow", "POST", "/{volume}/grow", auth.VMGrowVolume, "volume grow", "Make an attached volume larger", v1.GrowVolume{}, volumeVerb(hcp.VerbGrowVolume)),
-		route("volumes.delete", "DELETE", "/{volume}", auth.VMDeleteVolume, "volume delete", "Destroy a detached volume with its data", nil, volumeVerb(hcp.VerbDeleteVolume)),
+		route("volumes.create", "POST", "", auth.VMCreateVolume, "volume create", "Create an empty data volume and attach it", v1.CreateVolume{}, (*Server).createVolume),
+		route("volumes.attach", "POST", "/{volume}/attach", auth.VMAttachVolume, "volume attach", "Attach a volume to its VM", nil, volumeVerb(hcp.VerbAttachVolume)),
+		route("volumes.detach", "POST", "/{volume}/detach", auth.VMDetachVolume, "volume detach", "Detach a volume and keep its data", nil, volumeVerb(hcp.VerbDetachVolume)),
+		route("volumes.grow", "POST", "/{volume}/grow", auth.VMGrowVolume, "volume grow", "Grow an attached volume", v1.GrowVolume{}, volumeVerb(hcp.VerbGrowVolume)),
+		route("volumes.delete", "DELETE", "/{volume}", auth.VMDeleteVolume, "volume delete", "Delete a detached volume and its data", nil, volumeVerb(hcp.VerbDeleteVolume)),
 	}
 }
 

@@ -87,7 +87,7 @@ func (k *Keeper) compare(ctx context.Context) error {
 		return err
 	}
 	suffix := fmt.Sprintf(".lost-%d", k.deps.Clock.Now().Unix())
-	k.deps.Log.Error("the audit log is not the one whose heads this node has kept: it was cut, written anew, or restored from a backup",
+	k.deps.Log.Error("the audit log does not match the heads saved by this node: it was truncated, rewritten or restored from a backup",
 		"seal", head.N, "rows", head.Count, "sealed_at", head.Time, "heads", target+suffix)
 	alert := hcp.Event{ID: hcp.EventID(k.deps.NewID(hcp.KindEvent)), Type: hcp.EventSecurityAlert, Subject: hcp.LRNOf("system", "audit"), Actor: "hcp",
 		Time: k.deps.Clock.Now(), Data: hcp.EventData{Name: "audit log", Reason: "audit_log_cut"}}

@@ -88,7 +88,7 @@ func (k *Keeper) retain() {
 				case <-over:
 				}
 			}()
-			k.must("old audit rows could not be dropped", k.Purge(ctx))
+			k.must("failed to purge old audit rows", k.Purge(ctx))
 			close(over)
 			cancel()
 		}
@@ -124,12 +124,12 @@ func (k *Keeper) work() {
 	defer cancel()
 	now := k.deps.Clock.Now()
 	if !k.isChecked {
-		k.must("the heads of the audit log could not be compared with it", k.compare(ctx))
+		k.must("failed to compare the audit log with its saved heads", k.compare(ctx))
 	}
 	k.must("the audit log could not be sealed", k.Seal(ctx))
 	if now.Sub(k.swept) >= sweepEvery {
 		k.swept = now
-		k.must("calls that nobody ended could not be closed", k.Sweep(ctx))
+		k.must("failed to close the audit records of unfinished requests", k.Sweep(ctx))
 	}
 }
 
@@ -155,7 +155,7 @@ func (k *Keeper) Seal(ctx context.Context) error {
 			return err
 		}
 		if err := k.heads.append(s.AuditHead); err != nil {
-			k.deps.Log.Error("a head of the audit log could not be kept apart from it", "file", k.deps.Heads, "err", err)
+			k.deps.Log.Error("failed to save a head of the audit log outside the database", "file", k.deps.Heads, "err", err)
 		}
 		if s.Time.Sub(k.logged) >= logEvery {
 			k.logged = s.Time
@@ -213,5 +213,5 @@ func (k *Keeper) Purge(ctx context.Context) error {
 		return err
 	}
 	return k.deps.Store.Commit(ctx, persistence.Commit{Audit: []hcp.AuditRecord{{ID: hcp.AuditID(k.deps.NewID(hcp.KindAudit)), Kind: hcp.AuditSystem, Time: now,
-		Actor: "hcp", Action: "audit.purge", Target: hcp.LRNOf("system", "audit"), Result: "ok", Count: rows, Reason: "rows before " + before.Format(time.RFC3339) + " are not kept"}}})
+		Actor: "hcp", Action: "audit.purge", Target: hcp.LRNOf("system", "audit"), Result: "ok", Count: rows, Reason: "rows before " + before.Format(time.RFC3339) + " were removed by retention"}}})
 }

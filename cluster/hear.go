@@ -33,7 +33,7 @@ func (r *Register) hearing() {
 		r.mu.Unlock()
 		r.set(func() { r.isDeaf = silence >= 2*p.Heartbeat && overshadowed })
 		if self := r.Self(); silence >= 4*p.Heartbeat && overshadowed && self.Incarnation != 0 {
-			r.log.Warn("this node does not hear the others and steps aside", "silence", silence)
+			r.log.Warn("this node is not receiving messages from the other nodes and is leaving the control plane", "silence", silence)
 			// The renewal that is refused next does the rest.
 			r.mark(persistence.Gone{Node: self.Name, Incarnation: self.Incarnation, Why: persistence.GoneDeaf})
 		}

@@ -35,11 +35,11 @@ func (r *Register) join(ctx context.Context, first bool) error {
 			break
 		}
 		if tries%remindEvery == 0 {
-			r.log.Warn("this node waits until it hears the others before it joins; see that all use the same nats settings", "others", r.others())
+			r.log.Warn("waiting for messages from the other nodes before joining; check that all nodes use the same nats settings", "others", r.others())
 		}
 		if !wait(ctx, r.deps.Clock, r.deps.Policy.Heartbeat/4) {
-			return hcp.Errorf(hcp.CodeUnavailable, "not_heard", "this node does not hear the other nodes of the register").
-				WithHint("see that their NATS servers reach each other, and that all nodes use the same nats settings").WithCause(ctx.Err())
+			return hcp.Errorf(hcp.CodeUnavailable, "not_heard", "this node is not receiving messages from the other registered nodes").
+				WithHint("check that the NATS servers can reach each other and that all nodes use the same nats settings").WithCause(ctx.Err())
 		}
 	}
 	var err error
@@ -55,7 +55,7 @@ func (r *Register) join(ctx context.Context, first bool) error {
 	r.heard = r.deps.Clock.Mono()
 	r.mu.Unlock()
 	r.joined(incarnation, began, r.deps.Policy.lease())
-	r.log.Info("this node is a member", "incarnation", incarnation)
+	r.log.Info("joined the control plane", "incarnation", incarnation)
 	r.read()
 	r.hint()
 	return nil
@@ -83,11 +83,11 @@ func (r *Register) predecessor(ctx context.Context, first bool) (int64, error) {
 		}
 		seen = m
 		if renewals > 1 || !first {
-			return 0, hcp.Errorf(hcp.CodeConflict, "node_taken", "another process is the node %s now", r.deps.Node).
-				WithHint("give each node a name of its own with --node")
+			return 0, hcp.Errorf(hcp.CodeConflict, "node_taken", "another process is now running as node %s", r.deps.Node).
+				WithHint("give each node a unique name with --node")
 		}
 		if !wait(ctx, r.deps.Clock, r.deps.Policy.late()-m.SinceRenewal+time.Millisecond) {
-			return 0, hcp.Errorf(hcp.CodeUnavailable, "interrupted", "the node was stopped while it joined").WithCause(ctx.Err())
+			return 0, hcp.Errorf(hcp.CodeUnavailable, "interrupted", "the node was stopped while joining").WithCause(ctx.Err())
 		}
 	}
 }

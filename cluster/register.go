@@ -162,14 +162,14 @@ func (r *Register) renewing() {
 		case r.ctx.Err() != nil:
 			return
 		case refused:
-			r.log.Warn("this node was taken off the register and joins again", "incarnation", self.Incarnation)
+			r.log.Warn("this node was removed from the membership and is rejoining", "incarnation", self.Incarnation)
 			if !r.rejoin() {
 				return
 			}
 		case err != nil:
 			r.set(func() {
 				if r.storeOK {
-					r.log.Warn("the store is not reached: this node accepts nothing", "err", err)
+					r.log.Warn("the database is unreachable; this node is rejecting requests", "err", err)
 				}
 				r.storeOK = false
 			})
@@ -196,7 +196,7 @@ func (r *Register) rejoin() bool {
 		if err == nil || r.ctx.Err() != nil {
 			return err == nil
 		}
-		r.log.Warn("this node cannot join again yet", "err", err)
+		r.log.Warn("failed to rejoin the control plane; will retry", "err", err)
 		if !r.pause(r.deps.Jitter(time.Second) + 100*time.Millisecond) {
 			return false
 		}
@@ -247,7 +247,7 @@ func (r *Register) read() {
 	nodes := r.view.nodes()
 	r.mu.Unlock()
 	if changed {
-		r.log.Info("the nodes have changed", "nodes", nodes)
+		r.log.Info("membership changed", "nodes", nodes)
 	}
 	for _, g := range reap {
 		r.mark(g)
@@ -267,7 +267,7 @@ func (r *Register) list() (rows []persistence.Member, err error) {
 	} else if len(rows) > 0 && r.deps.HearTime != nil {
 		off := r.deps.HearTime(rows[0].RenewedAt.Add(rows[0].SinceRenewal))
 		if off != 0 && !r.isOff {
-			r.log.Warn("the clock of this machine is wrong, and this node goes on without it: run NTP", "by", off.Round(time.Second).String())
+			r.log.Warn("the system clock is wrong and this node is ignoring it; enable NTP", "by", off.Round(time.Second).String())
 		}
 		r.isOff = off != 0
 	}
@@ -283,7 +283,7 @@ func (r *Register) mark(g persistence.Gone) {
 	if err != nil || !marked {
 		return
 	}
-	r.log.Warn("a node is gone", "gone", g.Node, "incarnation", g.Incarnation, "why", string(g.Why))
+	r.log.Warn("node is down", "gone", g.Node, "incarnation", g.Incarnation, "why", string(g.Why))
 	r.hint()
 	r.readSoon()
 }

@@ -106,8 +106,8 @@ func (r *Router) Do(ctx context.Context, c hcp.Command) (hcp.Answer, error) {
 // otherRelease answers a dry run for an owner that did not know what was asked of it:
 // whatever it said, it judged nothing.
 func otherRelease() hcp.Answer {
-	return hcp.Answer{Fault: hcp.Errorf(hcp.CodeFeatureNotSupported, "other_release", "the node that governs the cluster is of a release without dry runs; nothing was done").
-		WithHint("repeat it when the upgrade of HCP has come to its end").Wire()}
+	return hcp.Answer{Fault: hcp.Errorf(hcp.CodeFeatureNotSupported, "other_release", "the node that owns the cluster runs a version without dry-run support; nothing was changed").
+		WithHint("retry when the HCP upgrade is complete").Wire()}
 }
 
 // rest waits before the next try, or until the nodes change.
@@ -131,7 +131,7 @@ func (r *Router) once(ctx context.Context, id hcp.ClusterID, changed <-chan stru
 	var err error
 	switch owner {
 	case "":
-		return hcp.Answer{}, errors.New("no node is a member")
+		return hcp.Answer{}, errors.New("the control plane has no active nodes")
 	case r.deps.Members.Self().Name:
 		data, err = r.local(ctx, payload)
 	default:
@@ -224,10 +224,10 @@ func (r *Router) lostTo(ctx context.Context, owner string, incarnation int64) er
 }
 
 func unreachable(cause error) error {
-	reason, message := "owner_unreachable", "the owner of the cluster did not answer in time"
+	reason, message := "owner_unreachable", "the request to the node that owns the cluster timed out"
 	if errors.Is(cause, transport.ErrDisconnected) {
-		reason, message = "bus_down", "this node does not reach the other nodes just now"
+		reason, message = "bus_down", "this node cannot currently reach the other nodes"
 	}
 	return hcp.Errorf(hcp.CodeUnavailable, reason, "%s", message).
-		WithHint("repeat the call with the same idempotency key").WithRetryAfter(time.Second).WithCause(cause)
+		WithHint("retry the request with the same idempotency key").WithRetryAfter(time.Second).WithCause(cause)
 }

@@ -21,7 +21,7 @@ func envelope(left time.Duration, command []byte) []byte {
 
 func unwrap(b []byte, now time.Time) (c hcp.Command, err error) {
 	if len(b) < 8 {
-		return c, hcp.Errorf(hcp.CodeInternal, "malformed_command", "a command came cut short")
+		return c, hcp.Errorf(hcp.CodeInternal, "malformed_command", "received a truncated command")
 	}
 	if err := json.Unmarshal(b[8:], &c); err != nil {
 		return c, err
@@ -79,9 +79,9 @@ func (s *Service) Take(payload []byte, reply func([]byte)) {
 	case err != nil:
 		answer(hcp.Answer{Fault: hcp.AsError(err).Wire()})
 	case s.stopped.Load():
-		answer(moved("this node is stopping", nil))
+		answer(moved("this node is shutting down", nil))
 	case s.members.MayAct() != nil:
-		answer(moved("this node may not act just now", s.members.MayAct()))
+		answer(moved("this node cannot currently process commands", s.members.MayAct()))
 	case !IsMine(s.members, c.Cluster):
 		answer(moved("another node owns the cluster", nil))
 	default:

@@ -56,9 +56,9 @@ func (s *standing) MayAct() error {
 	defer s.mu.Unlock()
 	switch {
 	case s.self.Incarnation == 0:
-		return notActing("not_a_member", "this node is no member of the control plane just now")
+		return notActing("not_a_member", "this node is not currently a member of the control plane")
 	case !s.storeOK:
-		return notActing("store_gate", "this node does not reach the store just now")
+		return notActing("store_gate", "this node cannot currently reach the database")
 	case s.mono() >= s.until:
 		return notActing("no_lease", "this node could not renew its membership in time")
 	}
@@ -67,7 +67,7 @@ func (s *standing) MayAct() error {
 
 func notActing(reason, message string) *hcp.Error {
 	return hcp.Errorf(hcp.CodeUnavailable, reason, "%s", message).WithRetryAfter(time.Second).
-		WithHint("repeat the call with the same idempotency key; another node may answer it")
+		WithHint("retry the request with the same idempotency key; another node may be able to handle it")
 }
 
 // Ready is MayAct, and that this node hears the others: one that does not reaches
@@ -79,7 +79,7 @@ func (s *standing) Ready() error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.isDeaf {
-		return notActing("deaf", "this node does not hear the other nodes")
+		return notActing("deaf", "this node is not receiving messages from the other nodes")
 	}
 	return nil
 }

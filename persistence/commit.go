@@ -240,7 +240,7 @@ func RefusalOf(err error) (*Refusal, bool) { return errors.AsType[*Refusal](err)
 // ErrUnknownOutcome says that the store cannot tell whether the commit was
 // applied (the connection was lost at COMMIT). The actor re-reads; it never
 // retries from memory.
-var ErrUnknownOutcome = errors.New("the outcome of the commit is not known")
+var ErrUnknownOutcome = errors.New("the outcome of the commit is unknown")
 
 // ErrClosed is returned by every method after Close.
-var ErrClosed = errors.New("the store is closed")
+var ErrClosed = errors.New("the database is closed")

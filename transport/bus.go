@@ -10,7 +10,7 @@ import (
 
 // ErrNoResponders says that nobody serves the subject now. It is a hint that a
 // node is down, never proof.
-var ErrNoResponders = errors.New("nobody serves this subject")
+var ErrNoResponders = errors.New("no node is subscribed to this subject")
 
 // ErrDisconnected says that the bus has no connection to any server now.
 var ErrDisconnected = errors.New("the bus is not connected")

@@ -40,7 +40,7 @@ func connect(log *slog.Logger, url string, opts ...nats.Option) (*natsBus, error
 			if sub != nil {
 				subject = sub.Subject
 			}
-			log.Warn("a NATS subscription met trouble", "subject", subject, "err", err)
+			log.Warn("NATS subscription error", "subject", subject, "err", err)
 		}))
 	conn, err := nats.Connect(url, opts...)
 	if err != nil {
@@ -92,7 +92,7 @@ func (b *natsBus) Serve(subject string, handle func([]byte, func([]byte))) (func
 			}
 			// A requester that does not hear re-reads; there is nobody else to tell.
 			if err != nil && !errors.Is(err, ErrDisconnected) {
-				b.log.Warn("an answer could not be sent", "subject", subject, "err", err)
+				b.log.Warn("failed to send a response", "subject", subject, "err", err)
 			}
 		})
 	})
@@ -112,8 +112,8 @@ func (b *natsBus) Subscribe(subject string, handle func([]byte)) (func(), error)
 // CheckSize refuses what one message cannot carry.
 func CheckSize(payload []byte) error {
 	if len(payload) > maxPayload {
-		return hcp.Errorf(hcp.CodeInternal, "message_too_large", "a message between nodes has %d bytes; it may have %d", len(payload), maxPayload).
-			WithHint("ask for less at once; bytes in bulk go over a stream between the nodes")
+		return hcp.Errorf(hcp.CodeInternal, "message_too_large", "a message between nodes is %d bytes, which exceeds the limit of %d", len(payload), maxPayload).
+			WithHint("request less data at once; bulk data must use a peer stream")
 	}
 	return nil
 }

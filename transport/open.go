@@ -67,7 +67,7 @@ func Open(ctx context.Context, cfg Config, log *slog.Logger) (*Conn, error) {
 	}
 	s, err := server.NewServer(opts)
 	if err != nil {
-		return nil, fmt.Errorf("make the embedded NATS server: %w", err)
+		return nil, fmt.Errorf("create the embedded NATS server: %w", err)
 	}
 	fatal := make(chan string, 1)
 	s.SetLoggerV2(serverLog{log.With("part", "nats"), fatal}, false, false, false)
@@ -102,8 +102,8 @@ func waitReady(ctx context.Context, s *server.Server, fatal <-chan string) error
 		}
 		break
 	}
-	return hcp.Errorf(hcp.CodeUnavailable, "bus_down", "the NATS server in this process cannot start").
-		WithHint("see that nats.listen and nats.cluster_listen name free ports of this machine").WithCause(errors.New(why))
+	return hcp.Errorf(hcp.CodeUnavailable, "bus_down", "the embedded NATS server failed to start").
+		WithHint("check that nats.listen and nats.cluster_listen are free local ports").WithCause(errors.New(why))
 }
 
 func (cfg Config) serverOptions() (*server.Options, error) {
@@ -148,7 +148,7 @@ func split(setting, address string) (host string, port int, err error) {
 		port, err = strconv.Atoi(p)
 	}
 	if err != nil {
-		return "", 0, hcp.Errorf(hcp.CodeInvalidRequest, "bad_address", "%s is no address to listen at", setting).
+		return "", 0, hcp.Errorf(hcp.CodeInvalidRequest, "bad_address", "%s is not a valid listen address", setting).
 			WithHint("give host:port, as in 0.0.0.0:6222").WithCause(err)
 	}
 	if port == 0 {
@@ -163,8 +163,8 @@ func openClient(ctx context.Context, cfg Config, log *slog.Logger) (*Conn, error
 	for _, s := range cfg.Servers {
 		u, err := url.Parse(s)
 		if err != nil {
-			return nil, hcp.Errorf(hcp.CodeInvalidRequest, "bad_nats_url", "a URL of nats.url cannot be read").
-				WithHint("write it as nats://host:4222, with what is special in a password percent-encoded")
+			return nil, hcp.Errorf(hcp.CodeInvalidRequest, "bad_nats_url", "a URL in nats.url cannot be parsed").
+				WithHint("use the form nats://host:4222, and percent-encode special characters in the password")
 		}
 		if u.User == nil && cfg.User != "" {
 			u.User = url.UserPassword(cfg.User, cfg.Password)
@@ -179,12 +179,12 @@ func openClient(ctx context.Context, cfg Config, log *slog.Logger) (*Conn, error
 		case err == nil:
 			// No refusal: it may be one of three that is down just now, or one server's second address.
 			if bus.conn.ConnectedClusterName() != "" && len(bus.conn.Servers()) == 2 {
-				log.Warn("the NATS of nats.url seems to have two servers: use one or three, neither of two can tell that it is the one cut off")
+				log.Warn("the NATS cluster in nats.url appears to have two servers; use one or three, because neither of two can tell which one is isolated in a network partition")
 			}
 			return &Conn{natsBus: bus}, nil
 		case errors.Is(err, nats.ErrAuthorization), errors.Is(err, nats.ErrAuthExpired):
-			return nil, hcp.Errorf(hcp.CodeUnavailable, "bus_auth_failed", "the NATS server does not accept this node's credentials").
-				WithHint("put user and password into nats.url, or use the key file of the node whose server it is").WithCause(err)
+			return nil, hcp.Errorf(hcp.CodeUnavailable, "bus_auth_failed", "the NATS server rejected this node's credentials").
+				WithHint("put the user and password in nats.url, or use the key file of the node that runs the server").WithCause(err)
 		}
 		over := make(chan struct{})
 		stop := clock.Real().AfterFunc(reconnectPause, func() { close(over) })
@@ -195,8 +195,8 @@ func openClient(ctx context.Context, cfg Config, log *slog.Logger) (*Conn, error
 			if ctx.Err() != nil {
 				return nil, ctx.Err()
 			}
-			return nil, hcp.Errorf(hcp.CodeUnavailable, "bus_down", "the NATS server of nats.url did not answer within %s", startWithin).
-				WithHint("see that it runs and that the URL is right").WithCause(err)
+			return nil, hcp.Errorf(hcp.CodeUnavailable, "bus_down", "the NATS server in nats.url did not respond within %s", startWithin).
+				WithHint("check that it is running and that the URL is correct").WithCause(err)
 		}
 	}
 }

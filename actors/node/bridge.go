@@ -18,7 +18,7 @@ import (
 // Submit brings work of a VM to its cluster's workers.
 func (n *Node) Submit(id hcp.ClusterID, w provider.Work) {
 	if err := n.clusters.Tell(string(id), w); err != nil {
-		go w.Refused(hcp.Errorf(hcp.CodeProviderUnavailable, hcp.ReasonNotGoverned, "the cluster is not governed here just now").WithCause(err))
+		go w.Refused(hcp.Errorf(hcp.CodeProviderUnavailable, hcp.ReasonNotGoverned, "this node does not currently own the cluster").WithCause(err))
 	}
 }
 
@@ -38,7 +38,7 @@ func (n *Node) settled(id hcp.ClusterID, d time.Duration) {
 // Notice brings what a sweep saw to the VM's actor.
 func (n *Node) Notice(id hcp.VMID, seen *drivers.Observation, missing, residue bool, at time.Time) {
 	if err := n.vms.Tell(string(id), vm.Notice{Seen: seen, Missing: missing, Residue: residue, At: at}); err != nil {
-		n.deps.Log.Debug("a notice was not taken; the next sweep repeats it", "vm", id, "err", err)
+		n.deps.Log.Debug("inventory update was not delivered; the next inventory scan will resend it", "vm", id, "err", err)
 	}
 }
 
@@ -98,5 +98,5 @@ func (n *Node) logEnd(j hcp.Job) {
 	if j.Error != nil {
 		attrs = append(attrs, slog.String("code", string(j.Error.Code)), slog.String("reason", j.Error.Reason), slog.String("cause", j.Cause))
 	}
-	n.deps.Log.LogAttrs(ctx, level, "a job ended", attrs...)
+	n.deps.Log.LogAttrs(ctx, level, "job finished", attrs...)
 }

@@ -17,7 +17,7 @@ const freezeEvery = time.Second
 // unread is what holds until the freezes were read once: a node that does not know
 // them calls no provider.
 func unread() hcp.Freezes {
-	return hcp.Freezes{{Scope: hcp.FreezeAll, Reason: "the node has not read the freezes yet", By: "hcp"}}
+	return hcp.Freezes{{Scope: hcp.FreezeAll, Reason: "the node has not loaded the freezes yet", By: "hcp"}}
 }
 
 // Freezes are the operators' holds as this node knows them.
@@ -49,15 +49,15 @@ func (n *Node) readFreezes() {
 	defer cancel()
 	records, err := n.deps.Store.ListRecords(ctx, persistence.RecordFreeze, "")
 	if err != nil {
-		n.deps.Log.Warn("the freezes could not be read", "err", err)
+		n.deps.Log.Warn("failed to read freezes", "err", err)
 		return
 	}
 	list := make(hcp.Freezes, 0, len(records))
 	for _, r := range records {
 		var f hcp.Freeze
 		if err := json.Unmarshal(r.Body, &f); err != nil {
-			n.deps.Log.Error("the record of a freeze cannot be read; everything is held", "freeze", r.ID, "err", err)
-			f = hcp.Freeze{ID: hcp.FreezeID(r.ID), Scope: hcp.FreezeAll, Reason: "its record cannot be read", By: "hcp"}
+			n.deps.Log.Error("failed to decode a freeze record; all work is paused", "freeze", r.ID, "err", err)
+			f = hcp.Freeze{ID: hcp.FreezeID(r.ID), Scope: hcp.FreezeAll, Reason: "the freeze record cannot be decoded", By: "hcp"}
 		}
 		list = append(list, f)
 	}

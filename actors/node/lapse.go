@@ -19,14 +19,14 @@ func (n *Node) lapse() {
 	defer cancel()
 	records, err := n.deps.Store.ListRecords(ctx, persistence.RecordReservation, "")
 	if err != nil {
-		n.deps.Log.Warn("the reservations could not be read", "err", err)
+		n.deps.Log.Warn("failed to read reservations", "err", err)
 		return
 	}
 	now := n.deps.Clock.Now()
 	for _, rec := range records {
 		var r hcp.Reservation
 		if err := json.Unmarshal(rec.Body, &r); err != nil {
-			n.deps.Log.Error("a reservation cannot be read", "reservation", rec.ID, "err", err)
+			n.deps.Log.Error("failed to decode a reservation", "reservation", rec.ID, "err", err)
 			continue
 		}
 		if now.Before(r.ExpiresAt) {
@@ -36,7 +36,7 @@ func (n *Node) lapse() {
 			Time: now, Org: r.Org, Project: r.Project, Owner: r.Owner, Data: hcp.EventData{Zone: r.ZoneName, Reason: "expired"}}}}
 		c.EndReservation(r, rec.Version)
 		if err := n.deps.Store.Commit(ctx, c); err != nil { // the next scan comes soon
-			n.deps.Log.Info("a reservation that is over could not be ended yet", "reservation", rec.ID, "err", err)
+			n.deps.Log.Info("failed to release an expired reservation; will retry", "reservation", rec.ID, "err", err)
 		}
 	}
 }

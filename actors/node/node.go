@@ -157,7 +157,7 @@ func refusedBy(err error) *hcp.Error {
 		return hcp.Errorf(hcp.CodeUnavailable, "quarantined", "the resource is quarantined after repeated internal errors").
 			WithRetryAfter(10 * time.Second).WithCause(err)
 	}
-	return hcp.Errorf(hcp.CodeUnavailable, hcp.ReasonMoved, "this node is stopping").WithRetryAfter(time.Second).WithCause(err)
+	return hcp.Errorf(hcp.CodeUnavailable, hcp.ReasonMoved, "this node is shutting down").WithRetryAfter(time.Second).WithCause(err)
 }
 
 // Counts of the registries, for metrics.

@@ -78,7 +78,7 @@ func (p *publisher) publish() {
 		n, err := p.store.Publish(ctx, publishBatch)
 		cancel()
 		if err != nil {
-			p.log.Warn("events could not be published", "err", err)
+			p.log.Warn("failed to publish events", "err", err)
 			return
 		}
 		if n > 0 {

@@ -51,7 +51,7 @@ func (n *Node) govern() {
 	defer cancel()
 	all, err := n.deps.Store.ListClusters(ctx)
 	if err != nil {
-		n.deps.Log.Warn("the clusters could not be read", "err", err)
+		n.deps.Log.Warn("failed to read clusters", "err", err)
 		return
 	}
 	for _, c := range all {
@@ -59,7 +59,7 @@ func (n *Node) govern() {
 			continue
 		}
 		if err := n.clusters.Tell(string(c.Cluster.ID), provider.Activate{}); err != nil {
-			n.deps.Log.Warn("a cluster is not governed", "cluster", c.Cluster.ID, "err", err)
+			n.deps.Log.Warn("failed to take ownership of a cluster", "cluster", c.Cluster.ID, "err", err)
 		}
 	}
 }
@@ -78,7 +78,7 @@ func (n *Node) wakeDue() {
 	for woken := 0; woken < scanLimit; {
 		due, err := n.deps.Store.DueJobs(ctx, now, after, scanPage)
 		if err != nil {
-			n.deps.Log.Warn("due jobs could not be read", "err", err)
+			n.deps.Log.Warn("failed to read due jobs", "err", err)
 			return
 		}
 		for _, d := range due {
@@ -87,7 +87,7 @@ func (n *Node) wakeDue() {
 			}
 			woken++
 			if err := n.vms.Tell(string(d.VM), vm.Wake{Job: d.Job}); err != nil {
-				n.deps.Log.Warn("a due job could not be woken", "vm", d.VM, "cluster", d.Cluster, "job_id", d.Job, "err", err)
+				n.deps.Log.Warn("failed to resume a due job", "vm", d.VM, "cluster", d.Cluster, "job_id", d.Job, "err", err)
 			}
 		}
 		if len(due) < scanPage {
@@ -103,22 +103,22 @@ func (n *Node) purge() {
 	ctx, cancel := context.WithTimeout(context.Background(), 10*time.Second)
 	defer cancel()
 	if _, err := n.deps.Store.PurgeKeys(ctx, n.deps.Clock.Now()); err != nil {
-		n.deps.Log.Warn("expired idempotency records could not be purged", "err", err)
+		n.deps.Log.Warn("failed to purge expired idempotency records", "err", err)
 	}
 	if n.deps.Keep > 0 {
 		before := n.deps.Clock.Now().Add(-n.deps.Keep)
 		if _, err := n.deps.Store.PurgeJobs(ctx, before); err != nil {
-			n.deps.Log.Warn("old jobs could not be purged", "err", err)
+			n.deps.Log.Warn("failed to purge old jobs", "err", err)
 		}
 		if err := n.purgeBulks(ctx, before); err != nil {
-			n.deps.Log.Warn("old bulks could not be purged", "err", err)
+			n.deps.Log.Warn("failed to purge old bulk operations", "err", err)
 		}
 		if _, err := n.deps.Store.PurgeEvents(ctx, before); err != nil {
-			n.deps.Log.Warn("old events could not be purged", "err", err)
+			n.deps.Log.Warn("failed to purge old events", "err", err)
 		}
 	}
 	if _, err := n.deps.Store.PurgeMembers(ctx, membersKept); err != nil {
-		n.deps.Log.Warn("rows of nodes that are gone could not be purged", "err", err)
+		n.deps.Log.Warn("failed to purge records of departed nodes", "err", err)
 	}
 }
 

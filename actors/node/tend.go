@@ -17,7 +17,7 @@ func (n *Node) tend() {
 	defer cancel()
 	due, err := n.deps.Store.DueVMs(ctx, n.deps.Clock.Now(), scanLimit)
 	if err != nil {
-		n.deps.Log.Warn("VMs that are due could not be read", "err", err)
+		n.deps.Log.Warn("failed to read VMs that are due for expiry or deletion", "err", err)
 		return
 	}
 	retention := map[hcp.ProjectID]time.Duration{}
@@ -28,13 +28,13 @@ func (n *Node) tend() {
 		keep, known := retention[v.Project]
 		if !known {
 			if keep, err = n.retentionOf(ctx, v.Project); err != nil {
-				n.deps.Log.Warn("the recycle bin of a project could not be read", "project", v.Project, "err", err)
+				n.deps.Log.Warn("failed to read the recycle bin retention of a project", "project", v.Project, "err", err)
 				continue // better late than for good
 			}
 			retention[v.Project] = keep
 		}
 		if err := n.vms.Tell(string(v.ID), vm.Tend{Retention: keep}); err != nil {
-			n.deps.Log.Warn("a VM could not be told what is due", "vm", v.ID, "err", err)
+			n.deps.Log.Warn("failed to trigger the expiry or deletion of a VM", "vm", v.ID, "err", err)
 		}
 	}
 }

@@ -14,8 +14,8 @@ func (n *Node) ImportImage(ctx context.Context, id hcp.ClusterID, use func(drive
 	return n.use(ctx, id, func(s provider.Session) error {
 		importer, ok := drivers.As[drivers.ImageImporter](s.Driver)
 		if !ok || !s.Info.Capabilities.Has(hcp.CapImageImport) {
-			return hcp.Errorf(hcp.CodeFeatureNotSupported, "image_import", "the cluster cannot take an image file").
-				WithHint("bring the image there with the hypervisor's own tools and register its name")
+			return hcp.Errorf(hcp.CodeFeatureNotSupported, "image_import", "the cluster does not support image uploads").
+				WithHint("copy the image to the cluster with the hypervisor's own tools, then register it by name")
 		}
 		return use(importer)
 	})
@@ -27,7 +27,7 @@ func (n *Node) OpenConsole(ctx context.Context, id hcp.ClusterID, vm hcp.VMID, r
 	err := n.use(ctx, id, func(s provider.Session) error {
 		opener, ok := drivers.As[drivers.ConsoleOpener](s.Driver)
 		if !ok {
-			return hcp.Errorf(hcp.CodeFeatureNotSupported, "console_type", "this cluster has no console of that type")
+			return hcp.Errorf(hcp.CodeFeatureNotSupported, "console_type", "the cluster does not support this console type")
 		}
 		con, err := opener.OpenConsole(drivers.WithPermit(ctx, s.MaySend), vm, ref, typ)
 		if err == nil {
@@ -60,6 +60,6 @@ func (n *Node) use(ctx context.Context, id hcp.ClusterID, with func(provider.Ses
 	case err := <-result:
 		return err
 	case <-ctx.Done():
-		return hcp.Errorf(hcp.CodeUnavailable, "deadline_passed", "the hypervisor did not answer in time").WithRetryAfter(time.Second).WithCause(ctx.Err())
+		return hcp.Errorf(hcp.CodeUnavailable, "deadline_passed", "the request to the hypervisor timed out").WithRetryAfter(time.Second).WithCause(ctx.Err())
 	}
 }

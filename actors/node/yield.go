@@ -46,6 +46,6 @@ func (n *Node) drain(ctx context.Context) {
 	select {
 	case <-rested:
 	case <-ctx.Done():
-		n.deps.Log.Warn("provider calls are under way yet; the next owner takes them up", "waited", drainWithin)
+		n.deps.Log.Warn("provider calls are still in progress; the next owner will resume them", "waited", drainWithin)
 	}
 }

@@ -252,7 +252,7 @@ func (a *Actor) Receive(msg any) {
 	case listed:
 		a.onListed(m)
 	default:
-		a.log.Error("an actor got a message it does not know", "message", msg)
+		a.log.Error("actor received an unknown message", "message", msg)
 	}
 }
 
@@ -297,7 +297,7 @@ func (a *Actor) turnAway(msg any) {
 }
 
 func gone() *hcp.Error {
-	return hcp.Errorf(hcp.CodeProviderUnavailable, hcp.ReasonNotGoverned, "the cluster is not governed here just now")
+	return hcp.Errorf(hcp.CodeProviderUnavailable, hcp.ReasonNotGoverned, "this node does not currently own the cluster")
 }
 
 func refuse(err error) hcp.Answer { return hcp.Answer{Fault: hcp.AsError(err).Wire()} }

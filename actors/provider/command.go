@@ -57,7 +57,7 @@ func (a *Actor) onAsk(m Ask) {
 	case hcp.VerbClusterArtefact:
 		a.judgeArtefact(m)
 	default:
-		m.Reply(refuse(hcp.Errorf(hcp.CodeInternal, "unknown_verb", "a cluster does not know the verb %s", cmd.Verb)))
+		m.Reply(refuse(hcp.Errorf(hcp.CodeInternal, "unknown_verb", "unknown cluster operation %s", cmd.Verb)))
 	}
 }
 
@@ -65,9 +65,9 @@ func (a *Actor) onAsk(m Ask) {
 func (a *Actor) put(m Ask) {
 	given := m.Command.Put.Cluster
 	if _, ok := a.deps.Openers[given.Driver]; !ok {
-		e := hcp.Errorf(hcp.CodeInvalidRequest, "unknown_driver", "there is no such driver in this build")
+		e := hcp.Errorf(hcp.CodeInvalidRequest, "unknown_driver", "this build does not include the requested driver")
 		e.Fields = []hcp.FieldError{{Pointer: "/driver", Reason: "unknown_driver",
-			Detail: "this build has: " + strings.Join(slices.Sorted(maps.Keys(a.deps.Openers)), ", ")}}
+			Detail: "available drivers: " + strings.Join(slices.Sorted(maps.Keys(a.deps.Openers)), ", ")}}
 		a.refusePut(m, e)
 		return
 	}
@@ -93,7 +93,7 @@ func (a *Actor) refusePut(m Ask, err error) {
 func (a *Actor) save(m Ask) {
 	if base := m.Command.Put.Base; base != nil && a.changedSince(*base) {
 		a.refuseOrReplay(m, hcp.Errorf(hcp.CodeConflict, "cluster_changed", "another request changed the cluster at the same time").
-			WithHint("send the request again"))
+			WithHint("retry the request"))
 		a.leaveIfAbsent()
 		return
 	}
@@ -180,8 +180,8 @@ func (a *Actor) onEmptied(m emptied) {
 		}
 		err := m.err
 		if err == nil {
-			err = hcp.Errorf(hcp.CodeConflict, "in_use", "VMs live on the cluster, or data volumes of theirs").
-				WithHint("set it to maintenance, delete its VMs, then delete the cluster")
+			err = hcp.Errorf(hcp.CodeConflict, "in_use", "the cluster still has VMs or data volumes").
+				WithHint("put the cluster in maintenance mode, delete its VMs, then delete the cluster")
 		}
 		m.ask.Reply(refuse(err))
 	case !m.isShut && !m.ask.Command.DryRun:
@@ -265,13 +265,13 @@ func refusedBy(err error, key *hcp.IdempotencyKey) hcp.Answer {
 	refusal, ok := persistence.RefusalOf(err)
 	switch {
 	case !ok:
-		return refuse(hcp.Errorf(hcp.CodeUnavailable, "store_unavailable", "HCP could not store the request").WithCause(err))
+		return refuse(hcp.Errorf(hcp.CodeUnavailable, "store_unavailable", "the request could not be saved to the database").WithCause(err))
 	case refusal.Kind == persistence.RefusedKey && key != nil && refusal.Record.Fingerprint == key.Fingerprint:
 		return hcp.Answer{Status: refusal.Record.Status, Body: refusal.Record.Body, Replayed: true}
 	case refusal.Kind == persistence.RefusedKey:
-		return refuse(hcp.Errorf(hcp.CodeIdempotencyKeyReused, "key_reused", "the idempotency key was used for another request"))
+		return refuse(hcp.Errorf(hcp.CodeIdempotencyKeyReused, "key_reused", "the idempotency key was already used for a different request"))
 	case refusal.Kind == persistence.RefusedFenced:
-		return refuse(hcp.Errorf(hcp.CodeUnavailable, hcp.ReasonMoved, "the cluster has moved to another owner"))
+		return refuse(hcp.Errorf(hcp.CodeUnavailable, hcp.ReasonMoved, "the cluster has moved to another node"))
 	}
 	return refuse(refusal.Err)
 }

@@ -104,7 +104,7 @@ func (a *Actor) onRefused(err error, wasDryRun bool) {
 		}
 		return
 	}
-	a.log.Warn("the activation leaves", "err", err)
+	a.log.Warn("stopping the cluster actor", "err", err)
 	a.leave(err)
 }
 

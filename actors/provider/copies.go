@@ -52,7 +52,7 @@ func (a *Actor) tellCopies(copied []hcp.VMID, isWhole bool) {
 	e.Data.Reason = "copies_gone"
 	if len(copied) > 0 {
 		e.Data.Reason = "copies_found"
-		a.log.Warn("machines carry the marker of a VM that has another machine; they are orphans", "vms", copied)
+		a.log.Warn("found copies that carry the ownership marker of a managed VM; treating them as orphans", "vms", copied)
 	}
 	a.commit(persistence.Commit{Events: []hcp.Event{e}}, func(c *hcp.Cluster) { c.Copied = copied }, func(error) { a.isTellingCopies = false })
 }

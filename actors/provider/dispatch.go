@@ -11,11 +11,11 @@ import (
 
 func (a *Actor) onWork(w Work) {
 	if a.cluster.ID == "" || a.cluster.Deleted {
-		go w.Refused(hcp.Errorf(hcp.CodeProviderUnavailable, "no_cluster", "the VM's cluster is not registered any more"))
+		go w.Refused(hcp.Errorf(hcp.CodeProviderUnavailable, "no_cluster", "the VM's cluster is no longer registered"))
 		return
 	}
 	if a.queue.len() >= a.deps.Policy.Queue {
-		go w.Refused(hcp.Errorf(hcp.CodeProviderUnavailable, "busy", "too much work waits for the hypervisor"))
+		go w.Refused(hcp.Errorf(hcp.CodeProviderUnavailable, "busy", "the hypervisor's work queue is full"))
 		return
 	}
 	if seat, has := a.seats[w.VM]; has {
@@ -47,7 +47,7 @@ func (a *Actor) dispatch() {
 		}
 		settle, err := a.breaker.Allow()
 		if err != nil {
-			go w.Refused(hcp.Errorf(hcp.CodeProviderUnavailable, "breaker_open", "the hypervisor does not answer; HCP waits before it tries again").
+			go w.Refused(hcp.Errorf(hcp.CodeProviderUnavailable, "breaker_open", "the hypervisor is unreachable and the circuit breaker is open; HCP will retry later").
 				WithCause(a.lastTrouble()))
 			continue
 		}
@@ -64,7 +64,7 @@ func (a *Actor) lastTrouble() error {
 
 func (a *Actor) notOpen() *hcp.Error {
 	if a.openErr != nil {
-		return hcp.Errorf(hcp.CodeProviderUnavailable, "not_open", "the hypervisor cannot be used as it is configured").WithCause(a.openErr)
+		return hcp.Errorf(hcp.CodeProviderUnavailable, "not_open", "the hypervisor cannot be used with its current configuration").WithCause(a.openErr)
 	}
 	return gone()
 }
@@ -158,7 +158,7 @@ func (a *Actor) openDriver() {
 		old := a.openErr
 		a.driver, a.openErr = nil, hcp.AsError(err)
 		if old == nil || old.Error() != a.openErr.Error() { // it is tried again at every probe
-			a.log.Error("the driver could not be opened", "driver", a.cluster.Driver, "err", err, "fields", a.openErr.Fields)
+			a.log.Error("failed to initialize the driver", "driver", a.cluster.Driver, "err", err, "fields", a.openErr.Fields)
 		}
 		return
 	}
@@ -172,7 +172,7 @@ func (a *Actor) openDriver() {
 func (a *Actor) open(record hcp.Cluster, sealed hcp.Sealed) (drivers.Driver, error) {
 	open, ok := a.deps.Openers[record.Driver]
 	if !ok {
-		return nil, hcp.Errorf(hcp.CodeInvalidRequest, "unknown_driver", "there is no driver %q in this build", record.Driver)
+		return nil, hcp.Errorf(hcp.CodeInvalidRequest, "unknown_driver", "this build does not include the driver %q", record.Driver)
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), 10*time.Second)
 	defer cancel()
@@ -209,7 +209,7 @@ func (a *Actor) watch() {
 			if ctx.Err() != nil {
 				return
 			}
-			a.log.Debug("the watch ended and begins again", "err", err)
+			a.log.Debug("provider watch ended; restarting it", "err", err)
 			again := make(chan struct{})
 			a.deps.Clock.AfterFunc(time.Second, func() { close(again) })
 			select {

@@ -13,7 +13,7 @@ var _ drivers.Adopter = (*Fenced)(nil)
 // refused with it before there is a job; a job meets it only when the driver
 // changed meanwhile.
 func NotAdopter() *hcp.Error {
-	return hcp.Errorf(hcp.CodeFeatureNotSupported, "capability", "the cluster cannot adopt or release machines")
+	return hcp.Errorf(hcp.CodeFeatureNotSupported, "capability", "the cluster does not support adopting or releasing VMs")
 }
 
 func (f *Fenced) adopter() (drivers.Adopter, error) {

@@ -12,7 +12,7 @@ var _ drivers.Resizer = (*Fenced)(nil)
 // Lacks is the answer of a cluster that cannot do what is asked. A command is refused
 // with it before there is a job; a job meets it only when the cluster changed meanwhile.
 func Lacks(c hcp.Capability) *hcp.Error {
-	return hcp.Errorf(hcp.CodeFeatureNotSupported, "capability", "the cluster of this VM does not support %s", c)
+	return hcp.Errorf(hcp.CodeFeatureNotSupported, "capability", "the VM's cluster does not support %s", c)
 }
 
 // through makes one call of the optional interface I, if the driver has it. Those

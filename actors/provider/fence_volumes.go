@@ -15,7 +15,7 @@ func disks[T any](ctx context.Context, f *Fenced, op string, mutates bool, do fu
 	m, is := drivers.As[drivers.DiskManager](f.Inner)
 	if !is {
 		var none T
-		return none, hcp.Errorf(hcp.CodeFeatureNotSupported, "capability", "the cluster cannot keep data volumes")
+		return none, hcp.Errorf(hcp.CodeFeatureNotSupported, "capability", "the cluster does not support data volumes")
 	}
 	return call(ctx, f, op, mutates, func(ctx context.Context) (T, error) { return do(ctx, m) })
 }

@@ -61,9 +61,9 @@ func (a *Actor) heldByLook(c class) *hcp.HeldBy {
 	case !c.mutates:
 		return nil
 	case a.first.ahead != "": // the freeze is on its way
-		return &hcp.HeldBy{Kind: hcp.HoldObserve, Text: "HCP only observes: its store went back in time"}
+		return &hcp.HeldBy{Kind: hcp.HoldObserve, Text: "HCP is in observe mode because its database was restored to an earlier state"}
 	case !a.first.isOver && a.deps.Clock.Now().Before(a.first.until) && !a.isAway():
-		return &hcp.HeldBy{Kind: hcp.HoldLook, Text: "HCP has just taken the hypervisor over and looks first what is there"}
+		return &hcp.HeldBy{Kind: hcp.HoldLook, Text: "HCP has just taken over the hypervisor and is running the first inventory scan"}
 	}
 	return nil
 }
@@ -77,6 +77,6 @@ func (a *Actor) refusesUnseen(w queued) bool {
 	if !w.Mutates || a.first.isOver || a.first.until.IsZero() || !a.isAway() {
 		return false
 	}
-	go w.Refused(hcp.Errorf(hcp.CodeProviderUnavailable, a.reach.Reason, "the hypervisor does not answer").WithCause(a.lastTrouble()))
+	go w.Refused(hcp.Errorf(hcp.CodeProviderUnavailable, a.reach.Reason, "the hypervisor is unreachable").WithCause(a.lastTrouble()))
 	return true
 }

@@ -54,7 +54,7 @@ func (a *Actor) refusal() *hcp.Error {
 
 // moved makes the caller repeat its call at the cluster's current owner.
 func moved() *hcp.Error {
-	return hcp.Errorf(hcp.CodeUnavailable, hcp.ReasonMoved, "the cluster has moved to another owner").WithRetryAfter(time.Second)
+	return hcp.Errorf(hcp.CodeUnavailable, hcp.ReasonMoved, "the cluster has moved to another node").WithRetryAfter(time.Second)
 }
 
 // isFenced reports whether err says that another activation has claimed the cluster.

@@ -142,10 +142,10 @@ func (a *Actor) setReach(r hcp.Reachability, why *hcp.Error) {
 	a.reach = r
 	typ := hcp.EventClusterUp
 	if r.Reachable {
-		a.log.Info("the cluster answers")
+		a.log.Info("cluster is reachable")
 	} else {
 		typ = hcp.EventClusterDown
-		a.log.Warn("the cluster does not answer", "reason", r.Reason, "err", why)
+		a.log.Warn("cluster is unreachable", "reason", r.Reason, "err", why)
 	}
 	a.isReachNew = true
 	a.storeReach()
@@ -176,7 +176,7 @@ func (a *Actor) onStoredReach(m storedReach) {
 		a.storeReach() // it may have changed meanwhile
 		return
 	}
-	a.log.Warn("reachability could not be stored", "err", m.err)
+	a.log.Warn("failed to save cluster reachability", "err", m.err)
 	a.isReachNew = true
 	a.leaveIfFenced(m.err)
 }

@@ -43,10 +43,10 @@ func (a *Actor) onInquire(m Inquire) {
 		}
 		o.HeldBy = a.heldBy(l.class)
 		if o.HeldBy == nil {
-			o.HeldBy = &hcp.HeldBy{Kind: hcp.HoldQueue, Text: "its turn is about to come"}
+			o.HeldBy = &hcp.HeldBy{Kind: hcp.HoldQueue, Text: "it is about to start"}
 		}
 		if o.HeldBy.Kind == hcp.HoldQueue && len(front) > 0 {
-			o.HeldBy.Text = fmt.Sprintf("%s; %s in front of it", o.HeldBy.Text, are(len(front)))
+			o.HeldBy.Text = fmt.Sprintf("%s; %s ahead of it", o.HeldBy.Text, are(len(front)))
 		}
 		if o.HeldBy.Kind != hcp.HoldQueue && o.HeldBy.Kind != hcp.HoldCap {
 			o.Place = nil // whoever is first there is no nearer to its turn
@@ -60,16 +60,16 @@ func (a *Actor) onInquire(m Inquire) {
 
 func are(n int) string {
 	if n == 1 {
-		return "1 is"
+		return "1 job is"
 	}
-	return fmt.Sprintf("%d are", n)
+	return fmt.Sprintf("%d jobs are", n)
 }
 
 func places(n int) string {
 	if n == 1 {
-		return "the only place at the hypervisor is taken"
+		return "the hypervisor's only concurrency slot is in use"
 	}
-	return fmt.Sprintf("all %d places at the hypervisor are taken", n)
+	return fmt.Sprintf("all %d concurrency slots of the hypervisor are in use", n)
 }
 
 func (a *Actor) freezes() hcp.Freezes {
@@ -90,7 +90,7 @@ func (a *Actor) freezeOf(c class) *hcp.Freeze {
 // heldBy says what keeps work of the class from beginning now; nil: nothing.
 func (a *Actor) heldBy(c class) *hcp.HeldBy {
 	if a.isDraining || a.isYielding || !a.claimed {
-		return &hcp.HeldBy{Kind: hcp.HoldMoving, Text: "its cluster is being handed to another node"}
+		return &hcp.HeldBy{Kind: hcp.HoldMoving, Text: "its cluster is moving to another node"}
 	}
 	if f := a.freezeOf(c); f != nil {
 		return f.Hold()
@@ -99,13 +99,13 @@ func (a *Actor) heldBy(c class) *hcp.HeldBy {
 		return h
 	}
 	if a.cluster.Maintenance && !c.begun && changesPowerOnly(c.kind) {
-		return &hcp.HeldBy{Kind: hcp.HoldMaintenance, Text: "the hypervisor is in maintenance: no power is changed there"}
+		return &hcp.HeldBy{Kind: hcp.HoldMaintenance, Text: "the hypervisor is in maintenance mode, which blocks power operations"}
 	}
 	if c.seated {
 		return nil
 	}
 	if n := a.capOf(c.kind); n < a.concurrency() && a.occupiedBy(c.kind) >= n {
-		return &hcp.HeldBy{Kind: hcp.HoldCap, Text: fmt.Sprintf("%d of this kind are at work at the hypervisor, as many as may be", n)}
+		return &hcp.HeldBy{Kind: hcp.HoldCap, Text: fmt.Sprintf("the hypervisor has reached its concurrency limit of %d for this kind of job", n)}
 	}
 	if n := a.concurrency(); a.occupied() >= n {
 		return &hcp.HeldBy{Kind: hcp.HoldQueue, Text: places(n)}
@@ -124,7 +124,7 @@ func changesPowerOnly(kind hcp.JobKind) bool {
 func (a *Actor) refuseOverdue() {
 	now := a.deps.Clock.Now()
 	for _, w := range a.queue.expire(now) {
-		why := "its turn at the hypervisor did not come before its deadline"
+		why := "the job reached its deadline while queued for the hypervisor"
 		if h := a.heldBy(classOf(w.Work)); h != nil {
 			why += ": " + h.Text
 		}

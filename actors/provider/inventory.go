@@ -17,7 +17,7 @@ func (a *Actor) onSwept(s sweep) {
 	now := a.deps.Clock.Now()
 	a.sweepAgain(s, now)
 	if s.err != nil {
-		a.log.Warn("the inventory failed", "err", s.err)
+		a.log.Warn("inventory scan failed", "err", s.err)
 		if !a.first.isOver { // work waits for it
 			a.nextSweep = now.Add(min(a.deps.Policy.InventoryInterval, time.Second))
 		}
@@ -211,7 +211,7 @@ func (a *Actor) flush() {
 func (a *Actor) onStored(m storedRows) {
 	a.isStoring = false
 	if m.err != nil {
-		a.log.Error("observations could not be stored", "err", m.err)
+		a.log.Error("failed to save inventory results", "err", m.err)
 		a.leaveIfFenced(m.err)
 		return // the next sweep sees them again
 	}

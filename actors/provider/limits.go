@@ -40,14 +40,14 @@ func judgeLimits(options map[string]string) error {
 		switch name {
 		case optionRate:
 			if f, err := strconv.ParseFloat(value, 64); err != nil || !(f > 0 && f <= maxRate) {
-				detail = "it is a number of calls a second, above 0 and up to 10000"
+				detail = "must be a number of provider calls per second, greater than 0 and at most 10000"
 			}
 		default:
 			if n, err := strconv.Atoi(value); err != nil || n < 1 || n > maxConcurrency {
-				detail = "it is a number from 1 to 1000"
+				detail = "must be an integer from 1 to 1000"
 			}
 			if verb, isCap := strings.CutPrefix(name, optionConcurrency+"."); isCap && kindOf(verb) == "" {
-				detail = "there is no verb " + strconv.Quote(verb) + "; they are " + verbList()
+				detail = "unknown operation " + strconv.Quote(verb) + "; valid operations are " + verbList()
 			}
 		}
 		if detail != "" {
@@ -57,7 +57,7 @@ func judgeLimits(options map[string]string) error {
 	if len(fields) == 0 {
 		return nil
 	}
-	e := hcp.Errorf(hcp.CodeInvalidRequest, "invalid_option", "an option of the cluster is not valid")
+	e := hcp.Errorf(hcp.CodeInvalidRequest, "invalid_option", "a cluster option is not valid")
 	e.Fields = fields
 	return e
 }
@@ -164,7 +164,7 @@ func (p *pace) admit(ctx context.Context, log *CallLog) error {
 		case <-ctx.Done():
 			stop()
 			r.CancelAt(p.clock.Now())
-			return hcp.Errorf(hcp.CodeProviderUnavailable, "cancelled", "the call was given up before it was sent").WithCause(ctx.Err())
+			return hcp.Errorf(hcp.CodeProviderUnavailable, "cancelled", "the provider call was cancelled before it was sent").WithCause(ctx.Err())
 		}
 	}
 }

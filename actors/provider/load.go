@@ -33,7 +33,7 @@ func (a *Actor) onLoaded(m loaded) {
 	case hcp.IsCode(m.err, hcp.CodeNotFound):
 		a.isLoaded = true // a registration may follow
 	case m.err != nil:
-		a.log.Warn("the cluster could not be read", "err", m.err)
+		a.log.Warn("failed to load the cluster", "err", m.err)
 		for _, msg := range a.early {
 			a.turnAway(msg)
 		}

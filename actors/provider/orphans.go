@@ -138,11 +138,11 @@ func (a *Actor) inspect(m Ask) {
 			m.Reply(refuse(err))
 			return
 		case d.Locked:
-			m.Reply(refuse(hcp.Errorf(hcp.CodeConflict, "machine_busy", "the hypervisor is at work on the machine").
-				WithHint("try again when it is done")))
+			m.Reply(refuse(hcp.Errorf(hcp.CodeConflict, "machine_busy", "the VM is locked by another hypervisor operation").
+				WithHint("retry when that operation has finished")))
 			return
 		case d.Obstacle != "":
-			m.Reply(refuse(hcp.Errorf(hcp.CodeConflict, "not_adoptable", "a machine of this sort cannot be adopted: %s", d.Obstacle)))
+			m.Reply(refuse(hcp.Errorf(hcp.CodeConflict, "not_adoptable", "this kind of VM cannot be adopted: %s", d.Obstacle)))
 			return
 		}
 		machine := hcp.Machine{Ref: d.Ref, Name: d.Name, Power: d.Power, VCPUs: d.VCPUs, MemoryMiB: d.MemoryMiB, DiskGiB: d.DiskGiB,

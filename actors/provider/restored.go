@@ -56,7 +56,7 @@ func (a *Actor) observeOnly(ahead hcp.VMID) {
 		return
 	}
 	f := hcp.Observe(hcp.FreezeID(a.deps.NewID(hcp.KindFreeze)),
-		"a machine carries the id of a VM that is newer than all that the store knows: the store was restored from a backup", a.deps.Clock.Now())
+		"a VM on the hypervisor has an ID newer than any in the database, so the database was restored from a backup", a.deps.Clock.Now())
 	f.Marker = ahead
 	body, err := json.Marshal(f)
 	if err != nil {
@@ -65,7 +65,7 @@ func (a *Actor) observeOnly(ahead hcp.VMID) {
 	a.commit(persistence.Commit{Records: []persistence.RecordChange{{Record: persistence.Record{Kind: persistence.RecordFreeze, ID: string(f.ID), Name: f.Key(), Body: body}}}},
 		nil, func(err error) {
 			if err == nil {
-				a.log.Error("HCP only observes from now on: its store went back in time", "marker", string(ahead))
+				a.log.Error("entering observe mode because the database was restored to an earlier state", "marker", string(ahead))
 			}
 		})
 }

@@ -53,7 +53,7 @@ func (a *Actor) tell() {
 
 func (a *Actor) onListed(m listed) {
 	if m.err != nil {
-		a.log.Warn("the VMs of the cluster could not be listed", "err", m.err)
+		a.log.Warn("failed to list the cluster's VMs", "err", m.err)
 		a.isTelling = false // the next tick tries again
 		return
 	}

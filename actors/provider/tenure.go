@@ -64,7 +64,7 @@ func (a *Actor) closeFormer(t *tenure) {
 		return
 	}
 	a.former = slices.Delete(a.former, i, i+1)
-	a.log.Info("the former settings of the cluster are given up")
+	a.log.Info("closed the connection that used the cluster's previous settings")
 	go t.close()
 }
 

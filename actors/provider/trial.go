@@ -31,7 +31,7 @@ func (a *Actor) tryOut(m Ask, record hcp.Cluster, sealed hcp.Sealed, save func()
 		a.refusePut(m, err)
 		return
 	case err != nil: // trouble of ours: nothing is known of the settings
-		a.refusePut(m, hcp.Errorf(hcp.CodeUnavailable, "store_unavailable", "HCP could not try the settings").WithCause(err))
+		a.refusePut(m, hcp.Errorf(hcp.CodeUnavailable, "store_unavailable", "HCP could not test the connection settings").WithCause(err))
 		return
 	case m.Command.Put.Unchecked:
 		_ = d.Close()
@@ -82,7 +82,7 @@ func (a *Actor) onTried(m tried) {
 	case e.Err != nil:
 		e = e.WithDetail("cause", e.Err.Error()) // operators only: they must be able to mend it
 	}
-	a.refuseOrReplay(m.ask, e.WithHint("nothing was saved: correct it, or save it unchecked when the cluster is away for now"))
+	a.refuseOrReplay(m.ask, e.WithHint("nothing was saved; correct the settings, or save them unchecked if the cluster is temporarily unreachable"))
 	a.leaveIfAbsent()
 }
 

@@ -22,7 +22,7 @@ func (a *Actor) mustWait(st persistence.ClusterState) bool {
 	now := a.deps.Clock.Mono()
 	if a.claimAt == 0 {
 		a.claimAt = now + st.HolderLease
-		a.log.Info("the cluster's former node has a lease yet", "holder", st.Holder.Node, "for", st.HolderLease)
+		a.log.Info("waiting for the lease of the cluster's previous owner to expire", "holder", st.Holder.Node, "for", st.HolderLease)
 	}
 	return now < a.claimAt
 }
@@ -38,13 +38,13 @@ func (a *Actor) onDrain(m Drain) {
 func (a *Actor) onYield(m Yield) {
 	a.isMoving = true
 	if m.Lost || !a.isLoaded {
-		a.log.Info("the cluster is let go at once")
+		a.log.Info("releasing the cluster immediately")
 		a.leave(movedOn())
 		return
 	}
 	if !a.isYielding {
 		a.isYielding = true
-		a.log.Info("the cluster goes to another node")
+		a.log.Info("handing the cluster over to another node")
 	}
 	a.rest()
 }
@@ -86,13 +86,13 @@ func (a *Actor) Stopped() {
 // movedOn answers a command so that its router asks the next owner.
 func movedOn() error {
 	return &persistence.Refusal{Kind: persistence.RefusedFenced,
-		Err: hcp.Errorf(hcp.CodeUnavailable, hcp.ReasonMoved, "the cluster has moved to another owner")}
+		Err: hcp.Errorf(hcp.CodeUnavailable, hcp.ReasonMoved, "the cluster has moved to another node")}
 }
 
 // leaveIfFenced leaves when the store says that another activation has claimed.
 func (a *Actor) leaveIfFenced(err error) {
 	if r, ok := persistence.RefusalOf(err); ok && r.Kind == persistence.RefusedFenced && !a.isClosed {
-		a.log.Warn("the activation leaves", "err", err)
+		a.log.Warn("stopping the cluster actor", "err", err)
 		a.leave(err)
 	}
 }
@@ -104,7 +104,7 @@ func (a *Actor) leaveIfOutlived() bool {
 	if !a.claimed || a.holder == a.deps.Standing.Holder() {
 		return false
 	}
-	a.log.Warn("the activation leaves: its node has lost the incarnation that claimed the cluster", "incarnation", a.holder.Incarnation)
+	a.log.Warn("stopping the cluster actor: this node lost the membership under which it claimed the cluster", "incarnation", a.holder.Incarnation)
 	a.isMoving = true
 	a.leave(movedOn())
 	return true
@@ -130,7 +130,7 @@ func (a *Actor) checkClaim() {
 func (a *Actor) onChecked(m checked) {
 	a.isChecking = false
 	if m.isOvertaken && !a.isClosed {
-		a.log.Warn("the activation leaves: another has claimed the cluster")
+		a.log.Warn("stopping the cluster actor: another owner has claimed the cluster")
 		a.isMoving = true
 		a.leave(movedOn())
 	}

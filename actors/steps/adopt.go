@@ -15,7 +15,7 @@ import (
 func adopterOf(in saga.Input) (drivers.Adopter, error) {
 	a, is := drivers.As[drivers.Adopter](in.Driver)
 	if !is || in.VM.Ref == nil {
-		return nil, hcp.Errorf(hcp.CodeFeatureNotSupported, "capability", "the cluster cannot adopt or release machines")
+		return nil, hcp.Errorf(hcp.CodeFeatureNotSupported, "capability", "the cluster does not support adopting or releasing VMs")
 	}
 	return a, nil
 }
@@ -29,20 +29,20 @@ func inspect(ctx context.Context, in saga.Input) saga.Result {
 	d, err := a.Describe(ctx, *in.VM.Ref)
 	switch {
 	case hcp.IsCode(err, hcp.CodeNotFound):
-		return never(hcp.CodeNotFound, "missing", "the machine that was to be adopted is not there any more")
+		return never(hcp.CodeNotFound, "missing", "the VM to adopt no longer exists on the hypervisor")
 	case err != nil:
 		return saga.Fail(err)
 	case d.Marked(in.VM.ID):
 		return saga.Finish(drivers.NoteAlreadyThere)
 	case d.VM != in.VM.Adoption.Was:
-		return never(hcp.CodeConflict, "already_managed", "the machine carries the marker of another VM by now; it was left alone")
+		return never(hcp.CodeConflict, "already_managed", "the VM to adopt now carries another VM's ownership marker and was not changed")
 	case d.Obstacle != "":
 		return saga.Result{Outcome: saga.Failed, NoRetry: true, Err: hcp.Errorf(hcp.CodeConflict, "not_adoptable",
-			"a machine of this sort cannot be adopted").WithHint(d.Obstacle)}
+			"this kind of VM cannot be adopted").WithHint(d.Obstacle)}
 	case d.Locked:
 		return saga.Repeat(pause(in.Round))
 	case d.VCPUs != in.VM.Flavor.VCPUs || d.MemoryMiB != in.VM.Flavor.MemoryMiB || d.DiskGiB != in.VM.Flavor.DiskGiB:
-		return never(hcp.CodeConflict, "changed_meanwhile", "the machine has other sizes than it had when its adoption was accepted")
+		return never(hcp.CodeConflict, "changed_meanwhile", "the VM was resized after the adoption was accepted")
 	}
 	return saga.Finish("")
 }
@@ -66,7 +66,7 @@ func mark(ctx context.Context, in saga.Input) saga.Result {
 	}
 	task, err := a.Mark(ctx, in.Token, *in.VM.Ref, spec, in.VM.Adoption.Was)
 	if hcp.IsCode(err, hcp.CodeNotFound) {
-		return never(hcp.CodeNotFound, "missing", "the machine that was to be adopted is not there any more")
+		return never(hcp.CodeNotFound, "missing", "the VM to adopt no longer exists on the hypervisor")
 	}
 	return await(task, err)
 }
@@ -75,13 +75,13 @@ func verifyMarked(ctx context.Context, in saga.Input) saga.Result {
 	obs, err := in.Driver.Get(ctx, *in.VM.Ref)
 	switch {
 	case hcp.IsCode(err, hcp.CodeNotFound):
-		return never(hcp.CodeVerificationFailed, "missing", "the machine was marked, but it is not there any more")
+		return never(hcp.CodeVerificationFailed, "missing", "the ownership marker was set, but the VM no longer exists on the hypervisor")
 	case err != nil:
 		return saga.Fail(err)
 	case obs.Marked(in.VM.ID) && !obs.Locked:
 		return saga.Finish("").With(seen(in, obs))
 	case in.Round >= verifyRounds:
-		return never(hcp.CodeVerificationFailed, "not_marked", "the hypervisor said marked, but the machine does not carry the marker")
+		return never(hcp.CodeVerificationFailed, "not_marked", "the hypervisor reported success, but the VM has no ownership marker")
 	}
 	return saga.Repeat(pause(in.Round))
 }
@@ -125,7 +125,7 @@ func unmarkWhatWeMarked(ctx context.Context, in saga.Input) saga.Result {
 func unmarkLate(ctx context.Context, in saga.Input) saga.Result {
 	a, is := drivers.As[drivers.Adopter](in.Driver)
 	if !is {
-		return never(hcp.CodeFeatureNotSupported, "capability", "the cluster cannot adopt or release machines")
+		return never(hcp.CodeFeatureNotSupported, "capability", "the cluster does not support adopting or releasing VMs")
 	}
 	refs, err := findOurs(ctx, in)
 	switch {
@@ -206,7 +206,7 @@ func markAgain(ctx context.Context, in saga.Input) saga.Result {
 	case obs.VM != "":
 		return saga.Result{Outcome: saga.Failed, NoRetry: true, Err: foreign()}
 	case in.Round > verifyRounds:
-		return saga.Fail(hcp.Errorf(hcp.CodeVerificationFailed, "not_marked", "the hypervisor said marked, but the machine does not carry the marker"))
+		return saga.Fail(hcp.Errorf(hcp.CodeVerificationFailed, "not_marked", "the hypervisor reported success, but the VM has no ownership marker"))
 	}
 	spec, err := in.Spec()
 	if err != nil {
@@ -236,6 +236,6 @@ func ownTaskOver(ctx context.Context, in saga.Input) (saga.Result, bool) {
 }
 
 func stillMarked() *hcp.Error {
-	return hcp.Errorf(hcp.CodeVerificationFailed, "still_marked", "the hypervisor said done, but the machine still carries HCP's marker").
-		WithHint("try again; if that does not help, ask the operator to look at the cluster")
+	return hcp.Errorf(hcp.CodeVerificationFailed, "still_marked", "the hypervisor reported success, but the VM still has HCP's ownership marker").
+		WithHint("retry; if it fails again, ask the operator to check the cluster")
 }

@@ -29,7 +29,7 @@ func ours(ctx context.Context, in saga.Input) (obs drivers.Observation, res saga
 
 // lacks is met by a job only when the cluster changed after its accept.
 func lacks(c hcp.Capability) saga.Result {
-	return never(hcp.CodeFeatureNotSupported, "capability", "the cluster of this VM does not support "+string(c)+" any more")
+	return never(hcp.CodeFeatureNotSupported, "capability", "the VM's cluster no longer supports "+string(c))
 }
 
 // isLeaving reports whether the VM is about to be deleted: what a job did to its

@@ -94,8 +94,8 @@ func exists(ref *hcp.ProviderRef) saga.Change {
 }
 
 func duplicate(n int) *hcp.Error {
-	return hcp.Errorf(hcp.CodeConflict, "duplicate", "the cluster has %d machines for this VM; HCP touches none of them", n).
-		WithHint("ask the operator to remove the wrong ones")
+	return hcp.Errorf(hcp.CodeConflict, "duplicate", "the cluster has %d VMs with this VM's ownership marker; HCP will not change any of them", n).
+		WithHint("ask the operator to remove the duplicates")
 }
 
 // configure sets sizes, disks, seed and nics, as often as the driver asks.
@@ -216,5 +216,5 @@ func locked(in saga.Input) saga.Result {
 	if in.Round < verifyRounds {
 		return saga.Repeat(pause(in.Round))
 	}
-	return saga.Fail(hcp.Errorf(hcp.CodeProviderUnavailable, "busy", "the hypervisor is at work on the machine and has it locked"))
+	return saga.Fail(hcp.Errorf(hcp.CodeProviderUnavailable, "busy", "the VM is locked by another hypervisor operation"))
 }

@@ -102,6 +102,6 @@ func goneFor(in saga.Input) saga.Change {
 }
 
 func stillThere() *hcp.Error {
-	return hcp.Errorf(hcp.CodeVerificationFailed, "still_there", "the hypervisor said deleted, but the machine is still there").
-		WithHint("delete it again; if that does not help, ask the operator to look at the cluster")
+	return hcp.Errorf(hcp.CodeVerificationFailed, "still_there", "the hypervisor reported the VM as deleted, but it still exists").
+		WithHint("delete it again; if that fails, ask the operator to check the cluster")
 }

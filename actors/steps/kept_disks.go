@@ -27,7 +27,7 @@ func recordingKeptDisks(action saga.Action) saga.Action {
 			if len(added) == 0 {
 				return nil
 			}
-			return hcp.Errorf(hcp.CodeConflict, reasonRecordingDisks, "the delete continues after the disks that it keeps are recorded in the job")
+			return hcp.Errorf(hcp.CodeConflict, reasonRecordingDisks, "the deletion will continue once the retained disks are recorded in the job")
 		}), in)
 		if len(added) == 0 {
 			return res

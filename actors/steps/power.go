@@ -12,7 +12,7 @@ import (
 // noMachine is the answer of a power verb on a VM without a machine.
 func noMachine() saga.Result {
 	return saga.Result{Outcome: saga.Failed, NoRetry: true, Err: hcp.Errorf(hcp.CodeConflict, "missing",
-		"the VM has no machine on the hypervisor any more").WithHint("refresh the VM; delete it if the machine is gone for good")}
+		"the VM no longer exists on the hypervisor").WithHint("refresh the VM, and delete it if it is permanently gone from the hypervisor")}
 }
 
 func start(ctx context.Context, in saga.Input) saga.Result {
@@ -42,7 +42,7 @@ func verifyPower(ctx context.Context, in saga.Input, want hcp.Power) saga.Result
 	switch {
 	case hcp.IsCode(err, hcp.CodeNotFound):
 		return saga.Result{Outcome: saga.Failed, NoRetry: true, Err: hcp.Errorf(hcp.CodeVerificationFailed, "missing",
-			"the hypervisor said done, but the machine is not there")}
+			"the hypervisor reported success, but the VM does not exist there")}
 	case err != nil:
 		return saga.Fail(err)
 	case !obs.Marked(in.VM.ID):
@@ -51,7 +51,7 @@ func verifyPower(ctx context.Context, in saga.Input, want hcp.Power) saga.Result
 		return saga.Finish("").With(seen(in, obs))
 	case !in.Step.StartedAt.IsZero() && in.Now().Sub(in.Step.StartedAt) >= patience:
 		return saga.Result{Outcome: saga.Failed, NoRetry: true, Err: hcp.Errorf(hcp.CodeVerificationFailed, "wrong_power",
-			"the hypervisor said done, but the machine is %s and not %s", obs.Power, want)}.With(seen(in, obs))
+			"the hypervisor reported success, but the VM is %s instead of %s", obs.Power, want)}.With(seen(in, obs))
 	}
 	if in.Round >= verifyRounds {
 		return saga.Repeat(10 * time.Second)
@@ -95,7 +95,7 @@ func forceOff(ctx context.Context, in saga.Input) saga.Result {
 func cutPower(ctx context.Context, in saga.Input, ref hcp.ProviderRef, obs drivers.Observation) saga.Result {
 	return pursue(ctx, in, hcp.AimOff, func() (drivers.Task, error) { return in.Driver.Stop(ctx, in.Token, ref, hcp.StopForce) },
 		func(said time.Duration) *hcp.Error {
-			return hcp.Errorf(hcp.CodeVerificationFailed, "wrong_power", "the hypervisor said %s ago that the stop is done, but the machine is %s", said, obs.Power)
+			return hcp.Errorf(hcp.CodeVerificationFailed, "wrong_power", "the hypervisor reported the stop as complete %s ago, but the VM is %s", said, obs.Power)
 		})
 }
 
@@ -108,7 +108,7 @@ func read(ctx context.Context, in saga.Input) saga.Result {
 	switch {
 	case hcp.IsCode(err, hcp.CodeNotFound):
 		return saga.Result{Outcome: saga.Failed, NoRetry: true, Err: hcp.Errorf(hcp.CodeNotFound, "missing",
-			"the hypervisor has no such machine any more").WithHint("delete the VM, or ask the operator what became of it")}
+			"the VM no longer exists on the hypervisor").WithHint("delete the VM, or ask the operator what happened to it")}
 	case err != nil:
 		return saga.Fail(err)
 	case !obs.Marked(in.VM.ID):

@@ -42,7 +42,7 @@ func sizeTo(ctx context.Context, in saga.Input, to hcp.FlavorPin) saga.Result {
 	return pursue(ctx, in, aimOf(in, hcp.AimSized), func() (drivers.Task, error) {
 		return r.Resize(ctx, in.Token, *in.VM.Ref, to.VCPUs, to.MemoryMiB)
 	}, func(said time.Duration) *hcp.Error {
-		return hcp.Errorf(hcp.CodeVerificationFailed, "wrong_sizes", "the hypervisor said %s ago that the machine has its new sizes, but it has %d vCPUs and %d MiB",
+		return hcp.Errorf(hcp.CodeVerificationFailed, "wrong_sizes", "the hypervisor reported the resize as complete %s ago, but the VM has %d vCPUs and %d MiB of memory",
 			said, obs.VCPUs, obs.MemoryMiB)
 	})
 }
@@ -94,7 +94,7 @@ func growDisk(ctx context.Context, in saga.Input) saga.Result {
 		return saga.Finish("").With(saga.Change{Flavor: &to})
 	case !said.IsZero() && in.Now().Sub(said) >= patience, in.Round >= verifyRounds:
 		return saga.Result{Outcome: saga.Failed, NoRetry: true, TaskOver: true, Err: hcp.Errorf(hcp.CodeVerificationFailed, "disk_not_grown",
-			"the hypervisor said that the disk has grown, but it has not")}
+			"the hypervisor reported the disk as extended, but its size is unchanged")}
 	case !task.Done:
 		return journal(task.Ref, hcp.AimGrown, said)
 	case in.Round == 0:
@@ -137,7 +137,7 @@ func diskOf(ctx context.Context, in saga.Input, smaller, larger int) (int, error
 	case err == nil && task.Note == drivers.NoteAlreadyThere:
 		return smaller, nil
 	case err == nil:
-		return 0, hcp.Errorf(hcp.CodeProviderUnavailable, "busy", "the hypervisor is at work on the disk")
+		return 0, hcp.Errorf(hcp.CodeProviderUnavailable, "busy", "the disk is locked by another hypervisor operation")
 	case hcp.IsCode(err, hcp.CodeConflict) && hcp.AsError(err).Reason == "shrink":
 		return larger, nil
 	}

@@ -46,7 +46,7 @@ func takeSnapshot(ctx context.Context, in saga.Input) saga.Result {
 	return pursue(ctx, in, hcp.AimTaken, func() (drivers.Task, error) {
 		return s.TakeSnapshot(ctx, in.Token, *in.VM.Ref, nameOf(in), in.Job.Params.Memory)
 	}, func(said time.Duration) *hcp.Error {
-		return hcp.Errorf(hcp.CodeVerificationFailed, "no_snapshot", "the hypervisor said %s ago that the snapshot was taken, but it has none", said)
+		return hcp.Errorf(hcp.CodeVerificationFailed, "no_snapshot", "the hypervisor reported the snapshot as created %s ago, but it does not exist", said)
 	})
 }
 
@@ -76,7 +76,7 @@ func deleteSnapshot(ctx context.Context, in saga.Input) saga.Result {
 	return pursue(ctx, in, hcp.AimDropped, func() (drivers.Task, error) {
 		return s.DeleteSnapshot(ctx, in.Token, *in.VM.Ref, nameOf(in))
 	}, func(said time.Duration) *hcp.Error {
-		return hcp.Errorf(hcp.CodeVerificationFailed, "still_there", "the hypervisor said %s ago that the snapshot was deleted, but it is still there", said)
+		return hcp.Errorf(hcp.CodeVerificationFailed, "still_there", "the hypervisor reported the snapshot as deleted %s ago, but it still exists", said)
 	})
 }
 
@@ -89,7 +89,7 @@ func revertSnapshot(ctx context.Context, in saga.Input) saga.Result {
 		return res
 	}
 	if there == nil {
-		return never(hcp.CodeNotFound, "snapshot_missing", "the hypervisor has no such snapshot any more")
+		return never(hcp.CodeNotFound, "snapshot_missing", "the snapshot no longer exists on the hypervisor")
 	}
 	if asked := taskFor(in, hcp.AimReverted); asked != nil && !asked.SaidDoneAt.IsZero() && there.IsCurrent {
 		if done, isDone := reverted(ctx, in, *there); isDone {
@@ -99,7 +99,7 @@ func revertSnapshot(ctx context.Context, in saga.Input) saga.Result {
 	res = pursue(ctx, in, hcp.AimReverted, func() (drivers.Task, error) {
 		return s.RevertSnapshot(ctx, in.Token, *in.VM.Ref, nameOf(in))
 	}, func(said time.Duration) *hcp.Error {
-		return hcp.Errorf(hcp.CodeVerificationFailed, "not_reverted", "the hypervisor said %s ago that the machine was reverted, but it does not show that", said)
+		return hcp.Errorf(hcp.CodeVerificationFailed, "not_reverted", "the hypervisor reported the revert as complete %s ago, but the VM does not match the snapshot", said)
 	})
 	if res.Outcome == saga.Again && taskFor(in, hcp.AimReverted) == nil {
 		return saidDone(in, hcp.AimReverted, time.Time{}) // it was asked: from here on the look counts

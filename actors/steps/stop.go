@@ -91,7 +91,7 @@ func askedBefore(ctx context.Context, in saga.Input, asked hcp.TaskRef, wait sag
 // notShutDown says what is known of why the guest runs on.
 func notShutDown(ctx context.Context, in saga.Input, asked *hcp.TaskRef, timeout time.Duration) saga.Result {
 	e := hcp.Errorf(hcp.CodeProviderTimeout, "stop_timeout", "the guest did not shut down within %s", timeout).
-		WithHint("stop it with mode force, or give it more time")
+		WithHint("force the stop, or use a longer timeout")
 	var why *hcp.Error
 	if asked != nil {
 		if status, err := in.Driver.Poll(ctx, *asked); err == nil && status.State == drivers.TaskFailed {
@@ -101,8 +101,8 @@ func notShutDown(ctx context.Context, in saga.Input, asked *hcp.TaskRef, timeout
 		why = hcp.Errorf(f.Code, f.Reason, "%s", f.Message)
 	}
 	if why != nil && why.Code == hcp.CodeProviderUnavailable {
-		e = hcp.Errorf(hcp.CodeProviderTimeout, "stop_timeout", "the guest could not be asked to shut down within %s: %s", timeout, why.Message).
-			WithHint("stop it again when the hypervisor is done with the machine")
+		e = hcp.Errorf(hcp.CodeProviderTimeout, "stop_timeout", "the shutdown request could not be sent to the guest within %s: %s", timeout, why.Message).
+			WithHint("stop the VM again when the hypervisor's current operation on it has finished")
 	}
 	if why != nil {
 		e = e.WithCause(why)

@@ -46,6 +46,6 @@ func holdAt(ctx context.Context, in saga.Input, want hcp.Power, aim hcp.Aim, ask
 		return saga.Finish("").With(seen(in, obs))
 	}
 	return pursue(ctx, in, aim, func() (drivers.Task, error) { return ask(ctx, in.Token, *in.VM.Ref) }, func(said time.Duration) *hcp.Error {
-		return hcp.Errorf(hcp.CodeVerificationFailed, "wrong_power", "the hypervisor said %s ago that the machine is %s, but it is %s", said, want, obs.Power)
+		return hcp.Errorf(hcp.CodeVerificationFailed, "wrong_power", "the hypervisor reported %s ago that the VM is %s, but it is %s", said, want, obs.Power)
 	})
 }

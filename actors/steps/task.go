@@ -54,8 +54,8 @@ func await(task drivers.Task, err error) saga.Result {
 
 // foreign is the answer when another machine, or a stranger's, sits under our provider id.
 func foreign() *hcp.Error {
-	return hcp.Errorf(hcp.CodeConflict, "foreign_object", "the hypervisor has another machine under this VM's id; nothing was done to it").
-		WithHint("ask the operator to look at the cluster")
+	return hcp.Errorf(hcp.CodeConflict, "foreign_object", "a different VM on the hypervisor has this VM's ID and was not changed").
+		WithHint("ask the operator to check the cluster")
 }
 
 // seen is what one reading tells about the VM.

@@ -50,7 +50,7 @@ func (s sight) change() saga.Change { return saga.Change{Volumes: &saga.Volumes{
 func lookAtVolumes(ctx context.Context, in saga.Input) (s sight, err error) {
 	disks, is := drivers.As[drivers.DiskManager](in.Driver)
 	if !is {
-		return s, hcp.Errorf(hcp.CodeFeatureNotSupported, "capability", "the cluster cannot keep data volumes")
+		return s, hcp.Errorf(hcp.CodeFeatureNotSupported, "capability", "the cluster does not support data volumes")
 	}
 	s = sight{disks: disks, name: string(in.Job.Params.Volume)}
 	if in.VM.Ref != nil {
@@ -104,7 +104,7 @@ func otherTaskOver(ctx context.Context, in saga.Input, aim hcp.Aim) (saga.Result
 
 func notSo(what string) func(time.Duration) *hcp.Error {
 	return func(time.Duration) *hcp.Error {
-		return hcp.Errorf(hcp.CodeVerificationFailed, "unchanged", "the hypervisor said done, but the volume %s", what)
+		return hcp.Errorf(hcp.CodeVerificationFailed, "unchanged", "the hypervisor reported success, but the volume %s", what)
 	}
 }
 
@@ -131,7 +131,7 @@ func makeVolume(ctx context.Context, in saga.Input) saga.Result {
 	}
 	return toMachine(ctx, in, s, hcp.AimMade, func() (drivers.Task, error) {
 		return s.disks.CreateVolume(ctx, in.Token, s.ref, s.name, in.Job.Params.VolumeGiB)
-	}, "is not there")
+	}, "does not exist")
 }
 
 func attachIfAsked(ctx context.Context, in saga.Input) saga.Result {
@@ -190,7 +190,7 @@ func growVolume(ctx context.Context, in saga.Input) saga.Result {
 	}
 	return toMachine(ctx, in, s, hcp.AimGrown, func() (drivers.Task, error) {
 		return s.disks.GrowVolume(ctx, in.Token, s.ref, s.name, in.Job.Params.VolumeGiB)
-	}, "has its old size")
+	}, "still has its old size")
 }
 
 // dropVolume is a job, and takes back what a create made.
@@ -210,7 +210,7 @@ func dropVolume(ctx context.Context, in saga.Input) saga.Result {
 	}
 	res := pursue(ctx, in, hcp.AimGone, func() (drivers.Task, error) {
 		return s.disks.DeleteVolume(ctx, in.Token, usedBy(in, s), s.name)
-	}, notSo("is still there"))
+	}, notSo("still exists"))
 	if res.Outcome == saga.Failed && hcp.IsCode(res.Err, hcp.CodeNotFound) { // a call that was lost has done it
 		res = saga.Result{Outcome: saga.Journal}
 	}
@@ -226,7 +226,7 @@ func usedBy(in saga.Input, s sight) hcp.ProviderRef {
 }
 
 func volumeMissing(s sight) saga.Result {
-	return never(hcp.CodeNotFound, "volume_missing", "the hypervisor has no such volume any more").With(s.change())
+	return never(hcp.CodeNotFound, "volume_missing", "the volume no longer exists on the hypervisor").With(s.change())
 }
 
 // leaveVolumes ends the delete of a VM: its machine is gone, and its volumes stay, or go
@@ -248,7 +248,7 @@ func leaveVolumes(ctx context.Context, in saga.Input) saga.Result {
 			continue
 		}
 		if in.Round > verifyRounds+hcp.MaxVolumes {
-			return saga.Fail(notSo("is still there")(0)).With(s.change())
+			return saga.Fail(notSo("still exists")(0)).With(s.change())
 		}
 		task, err := s.disks.DeleteVolume(ctx, in.Token, s.ref, string(v.ID))
 		switch {

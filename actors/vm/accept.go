@@ -61,14 +61,14 @@ func (c *Core) Accept(st State, cmd hcp.Command, now time.Time) (Decision, error
 	}
 	kind, ok := verbJobs[cmd.Verb]
 	if !ok {
-		return Decision{}, hcp.Errorf(hcp.CodeInternal, "unknown_verb", "a VM does not know the verb %s", cmd.Verb)
+		return Decision{}, hcp.Errorf(hcp.CodeInternal, "unknown_verb", "unknown VM operation %s", cmd.Verb)
 	}
 	return t.acceptVerb(cmd, kind)
 }
 
 func (t *turn) acceptCreate(cmd hcp.Command) (Decision, error) {
 	if t.st.exists() {
-		return Decision{}, hcp.Errorf(hcp.CodeConflict, "exists", "the VM exists already")
+		return Decision{}, hcp.Errorf(hcp.CodeConflict, "exists", "the VM already exists")
 	}
 	vm := cmd.Create.VM
 	vm.Lifecycle, vm.Power, vm.Generation, vm.CreatedAt = hcp.LifecycleCreating, hcp.PowerStopped, 1, t.now
@@ -95,7 +95,7 @@ func (t *turn) acceptVerb(cmd hcp.Command, kind hcp.JobKind) (Decision, error) {
 			if cmd.Stop != nil && cmd.Stop.Mode == hcp.StopForce && last.Params.StopMode != hcp.StopForce {
 				// It joins, and what asked the guest so far cuts the power from its next round on.
 				last.Params.StopMode = hcp.StopForce
-				t.trail(last, "a later call asks for force")
+				t.trail(last, "a later request changed this to a forced stop")
 				if n == 1 && last.State == hcp.JobWaiting {
 					t.again(last) // it waited to ask the guest once more
 				}
@@ -114,8 +114,8 @@ func (t *turn) acceptVerb(cmd hcp.Command, kind hcp.JobKind) (Decision, error) {
 			params.StopMode, params.StopTimeout = cmd.Stop.Mode, cmd.Stop.Timeout
 		}
 		if params.StopMode == hcp.StopGraceful && (power == hcp.PowerPaused || power == hcp.PowerSuspended) {
-			return Decision{}, hcp.Errorf(hcp.CodeConflict, "wrong_power", "a guest that is %s cannot be asked to shut down: resume the VM first, or stop it by force", power).
-				WithHint("resume the VM first, or stop it with mode force")
+			return Decision{}, hcp.Errorf(hcp.CodeConflict, "wrong_power", "a %s VM cannot be shut down gracefully; resume it first, or force the stop", power).
+				WithHint("resume the VM first, or force the stop")
 		}
 	}
 	// Paused and suspended are ways of running that somebody wants to come back from.
@@ -148,7 +148,7 @@ func (t *turn) acceptUpdate(cmd hcp.Command) (Decision, error) {
 		return Decision{}, hcp.Errorf(hcp.CodePreconditionFailed, "generation_moved", "the VM has changed since it was read")
 	}
 	if vm.Lifecycle == hcp.LifecycleDeleting || vm.Lifecycle == hcp.LifecycleBinned {
-		return Decision{}, hcp.Errorf(hcp.CodeConflict, "wrong_lifecycle", "a VM that is %s cannot be changed", vm.Lifecycle)
+		return Decision{}, hcp.Errorf(hcp.CodeConflict, "wrong_lifecycle", "the VM cannot be updated while it is %s", vm.Lifecycle)
 	}
 	if u.Name != nil {
 		vm.Name = *u.Name

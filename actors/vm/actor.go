@@ -153,7 +153,7 @@ func (a *Actor) Receive(msg any) {
 		return
 	case stale:
 		if a.phase != left && m.epoch == a.epoch && m.seq == a.seq {
-			a.log.InfoContext(a.About(), "the activation is out of date and leaves", "seq", a.seq)
+			a.log.InfoContext(a.About(), "stopping the VM actor: its state is stale", "seq", a.seq)
 			a.giveUp(moved())
 		}
 		return
@@ -235,13 +235,13 @@ func (a *Actor) handle(msg any) {
 			a.perform(msg, core.Hurry(a.state, now))
 		}
 	default:
-		a.log.ErrorContext(a.About(), "an actor got a message it does not know", "message", msg)
+		a.log.ErrorContext(a.About(), "actor received an unknown message", "message", msg)
 	}
 }
 
 func (a *Actor) onAsk(m Ask, now time.Time) {
 	if !m.Command.Deadline.IsZero() && now.After(m.Command.Deadline) {
-		m.Reply(refuse(hcp.Errorf(hcp.CodeUnavailable, "deadline_passed", "the call waited longer than its caller")))
+		m.Reply(refuse(hcp.Errorf(hcp.CodeUnavailable, "deadline_passed", "the request timed out before it was processed")))
 		return
 	}
 	if m.Command.Verb == hcp.VerbExplain {
@@ -277,13 +277,13 @@ func refuse(err error) hcp.Answer { return hcp.Answer{Fault: hcp.AsError(err).Wi
 
 // moved tells the router to ask again: another activation owns the VM.
 func moved() hcp.Answer {
-	return refuse(hcp.Errorf(hcp.CodeUnavailable, hcp.ReasonMoved, "the VM has moved to another owner"))
+	return refuse(hcp.Errorf(hcp.CodeUnavailable, hcp.ReasonMoved, "the VM has moved to another node"))
 }
 
 // Crashed answers whoever waits for a broken activation.
 func (a *Actor) Crashed(msg any, why error) {
 	if ask, ok := msg.(Ask); ok {
-		ask.Reply(refuse(hcp.Errorf(hcp.CodeInternal, "actor_failed", "HCP met an error it did not expect").WithCause(why)))
+		ask.Reply(refuse(hcp.Errorf(hcp.CodeInternal, "actor_failed", "an unexpected internal error occurred").WithCause(why)))
 	}
 	a.answerAll(moved())
 }
@@ -315,14 +315,14 @@ func (a *Actor) onLoaded(m loaded) {
 	case hcp.IsCode(m.err, hcp.CodeNotFound):
 		a.state = State{}
 	case m.err != nil:
-		a.log.WarnContext(a.About(), "the VM could not be read", "err", m.err)
+		a.log.WarnContext(a.About(), "failed to load the VM", "err", m.err)
 		a.giveUp(refuse(m.err))
 		return
 	case !a.deps.Core.knows(m.state.Jobs):
 		// Its turn comes again with each scan, here or where the VM goes meanwhile.
-		a.log.WarnContext(a.About(), "a node of another release made a job of this VM, and this one does not know its steps: it waits for such a node")
-		a.giveUp(refuse(hcp.Errorf(hcp.CodeUnavailable, "other_release", "a node of another release works on the VM").
-			WithHint("repeat the call; if it stays so, an upgrade of HCP has not come to its end").WithRetryAfter(5 * time.Second)))
+		a.log.WarnContext(a.About(), "a job of this VM was created by another HCP version and has unknown steps; waiting for a node of that version")
+		a.giveUp(refuse(hcp.Errorf(hcp.CodeUnavailable, "other_release", "a node running a different HCP version is working on the VM").
+			WithHint("retry the request; if the error persists, an HCP upgrade is incomplete").WithRetryAfter(5 * time.Second)))
 		return
 	default:
 		a.state = State{VM: m.state.VM, Jobs: m.state.Jobs, Last: m.state.Last, Attention: m.state.Attention}

@@ -13,11 +13,11 @@ func begins(v hcp.Verb) bool { return v == hcp.VerbCreate || v == hcp.VerbAdopt 
 // counted and not weighed: it is in use already.
 func (t *turn) acceptAdopt(cmd hcp.Command) (Decision, error) {
 	if t.st.exists() {
-		return Decision{}, hcp.Errorf(hcp.CodeConflict, "exists", "the VM exists already")
+		return Decision{}, hcp.Errorf(hcp.CodeConflict, "exists", "the VM already exists")
 	}
 	vm := cmd.Create.VM
 	if vm.Ref == nil || vm.Adoption == nil {
-		return Decision{}, hcp.Errorf(hcp.CodeInternal, "no_machine", "an adoption names no machine")
+		return Decision{}, hcp.Errorf(hcp.CodeInternal, "no_machine", "the adoption does not specify a VM on the hypervisor")
 	}
 	vm.Lifecycle, vm.Generation, vm.CreatedAt = hcp.LifecycleCreating, 1, t.now
 	adoption := *vm.Adoption
@@ -28,7 +28,7 @@ func (t *turn) acceptAdopt(cmd hcp.Command) (Decision, error) {
 	t.hold(cmd.Create.Claim)
 	t.commit.Claims[len(t.commit.Claims)-1].Standing = true
 	job := t.enqueue(hcp.JobAdopt, hcp.JobParams{})
-	t.trail(job, "adopts %s with the consent of %s", vm.ProviderName, adoption.By)
+	t.trail(job, "adopting %s with the consent of %s", vm.ProviderName, adoption.By)
 	return t.accepted(cmd, job)
 }
 
@@ -43,17 +43,17 @@ func (t *turn) acceptUnmanage(cmd hcp.Command) (Decision, error) {
 	}
 	switch {
 	case vm.Lifecycle == hcp.LifecycleDeleting, vm.Lifecycle == hcp.LifecycleCreating && !vm.Adopting():
-		return Decision{}, hcp.Errorf(hcp.CodeConflict, "wrong_lifecycle", "a VM that is %s cannot be released", vm.Lifecycle)
+		return Decision{}, hcp.Errorf(hcp.CodeConflict, "wrong_lifecycle", "the VM cannot be released while it is %s", vm.Lifecycle)
 	case vm.Ref == nil:
-		return Decision{}, hcp.Errorf(hcp.CodeConflict, "no_machine", "the VM has no machine that could be released").
+		return Decision{}, hcp.Errorf(hcp.CodeConflict, "no_machine", "the VM does not exist on the hypervisor, so there is nothing to release").
 			WithHint("delete the VM instead")
 	case vm.CreateIntent && !vm.Adopting():
-		return Decision{}, hcp.Errorf(hcp.CodeConflict, "unclear_create", "nobody knows yet what the VM's create has made").
+		return Decision{}, hcp.Errorf(hcp.CodeConflict, "unclear_create", "the outcome of the VM's creation is not known yet").
 			WithHint("retry the create, or delete the VM")
 	}
 	if hasDetached(vm) {
-		return Decision{}, hcp.Errorf(hcp.CodeConflict, "detached_volumes", "the VM has data volumes that its machine would not take along").
-			WithHint("attach them, or delete them, first")
+		return Decision{}, hcp.Errorf(hcp.CodeConflict, "detached_volumes", "the VM has detached data volumes that would be left behind").
+			WithHint("attach or delete them first")
 	}
 	t.endOthers("released")
 	job := t.enqueue(hcp.JobUnmanage, hcp.JobParams{Reason: cmd.Reason})

@@ -83,7 +83,7 @@ func (t *turn) thaw(job *hcp.Job, held time.Duration) {
 	if !job.UndoDeadline.IsZero() {
 		job.UndoDeadline = job.UndoDeadline.Add(held)
 	}
-	t.trail(job, "a freeze held it for %s", held.Round(time.Second))
+	t.trail(job, "paused by a freeze for %s", held.Round(time.Second))
 }
 
 // enterJoined notes that the run went on into a step that needs no intent of its own.
@@ -177,7 +177,7 @@ func (t *turn) failed(job *hcp.Job, r saga.StepResult) {
 		}
 		job.NextAttemptAt = t.now.Add(pause)
 		t.wakeAt = job.NextAttemptAt
-		t.trail(job, "%s failed with %s; the next attempt is in %s", step.Name, r.Err.Code, pause.Round(time.Millisecond))
+		t.trail(job, "%s failed with %s; retrying in %s", step.Name, r.Err.Code, pause.Round(time.Millisecond))
 		return
 	}
 	if mayRetry {
@@ -216,7 +216,7 @@ func (t *turn) prepareAgain(job *hcp.Job) {
 	for i := 0; i <= job.Step; i++ {
 		job.Steps[i].State, job.Steps[i].Task, job.Steps[i].Unknown = hcp.StepPending, nil, false
 	}
-	t.trail(job, "the provider id was taken by another machine; taking another one")
+	t.trail(job, "the provider ID is in use by another VM; allocating a new one")
 	t.beginStep(job, 0)
 }
 
@@ -233,7 +233,7 @@ func (c *Core) RefTaken(st State, refID string, now time.Time) Decision {
 // timeUp is the failure of a step that went round until its deadline.
 func timeUp(step *hcp.Step, r saga.StepResult) saga.StepResult {
 	r.Outcome, r.NoRetry = saga.Failed, true
-	r.Err = hcp.Errorf(hcp.CodeProviderTimeout, "step_deadline", "the step %s did not end before its deadline", step.Name)
+	r.Err = hcp.Errorf(hcp.CodeProviderTimeout, "step_deadline", "step %s timed out", step.Name)
 	r.Err = withCall(r.Err, step, r)
 	return r
 }
@@ -244,7 +244,7 @@ func outOfTime(step *hcp.Step, r saga.StepResult) saga.StepResult {
 	if r.Err.Code == hcp.CodeOutcomeUnknown || r.Err.Code == hcp.CodeProviderTimeout {
 		cause := r.Err
 		r.Err = hcp.Errorf(hcp.CodeProviderTimeout, "step_deadline",
-			"the hypervisor did not finish the step %s before its deadline", step.Name).WithCause(cause)
+			"step %s timed out waiting for the hypervisor", step.Name).WithCause(cause)
 	}
 	r.Err = withCall(r.Err, step, r)
 	return r

@@ -22,7 +22,7 @@ func (t *turn) resolve(by *hcp.Job) {
 		if old.Cancel != nil {
 			old.State = hcp.JobCancelled
 		}
-		old.AddTrail(t.now, "nothing is left of it any more: "+string(by.Kind)+" "+string(by.ID)+" saw to it")
+		old.AddTrail(t.now, "leftover resources were removed: "+string(by.Kind)+" "+string(by.ID)+" cleaned them up")
 		t.commit.Jobs = append(t.commit.Jobs, old)
 	}
 	t.st.Attention = nil
@@ -74,7 +74,7 @@ func (t *turn) abandonEnded(id hcp.JobID, word *hcp.Abandonment) (job hcp.Job, f
 func (t *turn) giveUp(job hcp.Job, word *hcp.Abandonment) hcp.Job {
 	job = job.Clone()
 	job.State, job.Abandoned = hcp.JobFailed, word
-	job.AddTrail(t.now, "abandoned after it had given up")
+	job.AddTrail(t.now, "abandoned after its retries were exhausted")
 	t.done = append(t.done, job)
 	t.event(hcp.EventJobAbandoned, &job, hcp.EventData{})
 	return job

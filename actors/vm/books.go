@@ -73,7 +73,7 @@ func (c *Core) QuotaFull(st State, why *hcp.Error, now time.Time) Decision {
 	t := c.begin(st, now)
 	t.st.VM.ClearCondition(driftCondition) // its time begins anew
 	t.st.VM.SetCondition(hcp.Condition{Type: driftCondition, Reason: quotaReason, Since: now,
-		Message: "the VM was stopped outside of HCP, and the quota does not allow to start it again"})
+		Message: "the VM was stopped outside HCP, and starting it again would exceed the quota"})
 	t.event(hcp.EventQuotaExceeded, nil, hcp.EventData{Code: hcp.CodeQuotaExceeded, Quota: hcp.ShortfallOf(why)})
 	return t.decision()
 }

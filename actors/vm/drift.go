@@ -46,7 +46,7 @@ func (t *turn) revert() (changed bool) {
 			return false
 		}
 		vm.SetCondition(hcp.Condition{Type: driftCondition, Reason: "flapping", Since: t.now,
-			Message: fmt.Sprintf("the power was changed outside of HCP %d times within %s; HCP has made it %s each time and leaves it now for a while",
+			Message: fmt.Sprintf("the power state was changed outside HCP %d times within %s; HCP reverted it to %s each time and has paused reconciliation for a while",
 				hcp.MostReverts, rounded(hcp.RevertWindow), vm.Desired.Power)})
 		return true
 	}

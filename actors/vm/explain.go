@@ -93,20 +93,20 @@ func Explain(s Sight) hcp.Explanation {
 func sentence(job *hcp.Job, step *hcp.Step, why string, left time.Duration, behind int) string {
 	way, tries := "is at step", step.Attempts
 	if job.Phase == hcp.PhaseUndo {
-		way, tries = "is undoing step", step.UndoTries
+		way, tries = "is rolling back step", step.UndoTries
 	}
 	text := fmt.Sprintf("%s %s %s (attempt %d); %s", job.Kind, way, step.Name, max(tries, 1), why)
 	if job.Phase == hcp.PhaseUndo && job.Error != nil && job.Cancel == nil {
 		text += fmt.Sprintf("; it failed with %s: %s", job.Error.Code, job.Error.Message)
 	}
 	if job.Cancel != nil {
-		text += fmt.Sprintf("; it was asked to cancel (%s)", job.Cancel.Reason)
+		text += fmt.Sprintf("; cancellation was requested (%s)", job.Cancel.Reason)
 	}
 	if behind > 0 {
-		text += fmt.Sprintf("; %d more wait behind it", behind)
+		text += fmt.Sprintf("; %d more queued behind it", behind)
 	}
 	if left > 0 {
-		text += "; it gives up in " + rounded(left)
+		text += "; it times out in " + rounded(left)
 	}
 	return text
 }
@@ -118,23 +118,23 @@ func (s Sight) held(job *hcp.Job, step *hcp.Step) (*hcp.HeldBy, string) {
 	case !job.NextAttemptAt.IsZero() && step.Error != nil:
 		return s.heldByFailure(job, step)
 	case s.InFlight != nil:
-		return nil, fmt.Sprintf("the call %s to the hypervisor has been out for %s", s.InFlight.Op, rounded(s.Now.Sub(s.InFlight.Since)))
+		return nil, fmt.Sprintf("the hypervisor call %s has been running for %s", s.InFlight.Op, rounded(s.Now.Sub(s.InFlight.Since)))
 	case !s.RateSince.IsZero():
-		h := &hcp.HeldBy{Kind: hcp.HoldRate, Since: s.RateSince, Text: "the limit of calls a second to the hypervisor is reached"}
+		h := &hcp.HeldBy{Kind: hcp.HoldRate, Since: s.RateSince, Text: "the hypervisor's rate limit has been reached"}
 		return h, h.Text
 	case o.HeldBy != nil:
 		return o.HeldBy, o.HeldBy.Text
 	case !o.IsGoverned:
-		h := &hcp.HeldBy{Kind: hcp.HoldMoving, Text: "no node governs its cluster just now; one takes it over within seconds"}
+		h := &hcp.HeldBy{Kind: hcp.HoldMoving, Text: "no node currently owns its cluster; one will take over within seconds"}
 		return h, h.Text
 	case step.Task != nil && !step.Task.SaidDoneAt.IsZero():
-		return nil, fmt.Sprintf("the hypervisor says since %s that it is done, and the machine does not show it yet", step.Task.SaidDoneAt.UTC().Format(time.RFC3339))
+		return nil, fmt.Sprintf("the hypervisor reported success at %s, but the VM does not show the change yet", step.Task.SaidDoneAt.UTC().Format(time.RFC3339))
 	case step.Task.IsWork():
-		return nil, fmt.Sprintf("the hypervisor works on it (%s) since %s", step.Task.Op, step.StartedAt.UTC().Format(time.RFC3339))
+		return nil, fmt.Sprintf("the hypervisor task (%s) has been running since %s", step.Task.Op, step.StartedAt.UTC().Format(time.RFC3339))
 	case step.Name == "stop" && job.Params.StopMode == hcp.StopGraceful && s.State.Running != nil:
-		return nil, "the guest was asked to shut down and has not done so for " + rounded(s.Now.Sub(step.StartedAt))
+		return nil, "the guest has not shut down yet; shutdown has been pending for " + rounded(s.Now.Sub(step.StartedAt))
 	}
-	return nil, "it waits for the hypervisor's answer to be read again"
+	return nil, "it is waiting for the next poll of the hypervisor"
 }
 
 // heldByFailure is the pause after an attempt that failed.
@@ -143,27 +143,27 @@ func (s Sight) heldByFailure(job *hcp.Job, step *hcp.Step) (*hcp.HeldBy, string)
 	in := rounded(max(job.NextAttemptAt.Sub(s.Now), 0))
 	if e.Code != hcp.CodeProviderUnavailable || o.IsGoverned && o.Reach.Reachable && !o.BreakerOpen && o.LostHost == "" {
 		h := &hcp.HeldBy{Kind: hcp.HoldRetry, Since: step.StartedAt, Text: fmt.Sprintf("the last attempt failed with %s: %s", e.Code, e.Message), Detail: job.Cause}
-		return h, h.Text + "; the next is in " + in
+		return h, h.Text + "; retrying in " + in
 	}
 	h := s.away()
 	switch {
 	case o.LostHost != "":
 	case o.BreakerOpen:
-		h.Kind, h.Text = hcp.HoldBreaker, "the hypervisor failed too often in a row; HCP lets it rest and tries it with one call a second"
+		h.Kind, h.Text = hcp.HoldBreaker, "the circuit breaker is open after repeated hypervisor failures; HCP probes it once per second"
 	case o.Reach.Reason == "auth_failed":
-		h.Text = "the hypervisor does not let HCP in"
+		h.Text = "the hypervisor rejected HCP's credentials"
 	}
 	if h.Since.IsZero() {
 		h.Since = step.StartedAt
 	}
-	return h, fmt.Sprintf("%s (since %s); the next attempt is in %s, or when it answers again", h.Text, h.Since.UTC().Format(time.RFC3339), in)
+	return h, fmt.Sprintf("%s (since %s); retrying in %s, or as soon as it is reachable", h.Text, h.Since.UTC().Format(time.RFC3339), in)
 }
 
 // away says that the hypervisor does not answer; which host it is is the operator's.
 func (s Sight) away() *hcp.HeldBy {
-	h := &hcp.HeldBy{Kind: hcp.HoldUnreachable, Since: s.Outlook.Reach.ChangedAt, Text: "the hypervisor does not answer", Detail: s.Outlook.Reach.Reason}
+	h := &hcp.HeldBy{Kind: hcp.HoldUnreachable, Since: s.Outlook.Reach.ChangedAt, Text: "the hypervisor is unreachable", Detail: s.Outlook.Reach.Reason}
 	if host := s.Outlook.LostHost; host != "" {
-		h.Detail = "the cluster answers, its host " + host + " does not"
+		h.Detail = "the cluster is reachable, but its host " + host + " is not"
 	}
 	return h
 }
@@ -175,9 +175,9 @@ func mayDo(job *hcp.Job, step *hcp.Step, h *hcp.HeldBy, isProtected bool) []stri
 		case hcp.HoldFreeze, hcp.HoldObserve:
 			may = append(may, hcp.Freeze{Observe: h.Kind == hcp.HoldObserve}.Remedy())
 		case hcp.HoldMaintenance:
-			may = append(may, hcp.AsOperator+"end the maintenance of the cluster")
+			may = append(may, hcp.AsOperator+"take the cluster out of maintenance mode")
 		case hcp.HoldUnreachable, hcp.HoldBreaker:
-			may = append(may, "wait: it goes on by itself when the hypervisor answers", hcp.AsOperator+"look at the cluster")
+			may = append(may, "wait: the job resumes automatically when the hypervisor is reachable", hcp.AsOperator+"check the cluster")
 		case hcp.HoldQueue, hcp.HoldCap, hcp.HoldRate, hcp.HoldLook, hcp.HoldMoving, hcp.HoldRetry:
 			may = append(may, "wait")
 		}
@@ -189,7 +189,7 @@ func mayDo(job *hcp.Job, step *hcp.Step, h *hcp.HeldBy, isProtected bool) []stri
 		may = append(may, "stop it with force")
 	}
 	if job.Phase == hcp.PhaseUndo && leavesAVM(job.Kind) {
-		may = append(may, "recover the VM: the job ends as it stands")
+		may = append(may, "recover the VM: this ends the job in its current state")
 	}
 	if job.Kind != hcp.JobDelete && !isProtected {
 		may = append(may, "delete the VM")
@@ -200,7 +200,7 @@ func mayDo(job *hcp.Job, step *hcp.Step, h *hcp.HeldBy, isProtected bool) []stri
 // in is a state as a sentence has it.
 func in(s hcp.State) string {
 	if s == hcp.StateError {
-		return "in error"
+		return "in error state"
 	}
 	return string(s)
 }
@@ -238,12 +238,12 @@ func shown(c *provider.Call) *hcp.InFlightCall {
 func (s Sight) atRest(x *hcp.Explanation, known hcp.Known) {
 	st := s.State
 	view := known.View()
-	x.Summary = fmt.Sprintf("the VM is %s and has nothing to do", in(x.State))
+	x.Summary = fmt.Sprintf("the VM is %s and has no active job", in(x.State))
 	if !known.Reachable() && view.LastSeen != nil && st.VM.Lifecycle == hcp.LifecycleActive {
 		x.HeldBy = s.away()
-		x.Summary = fmt.Sprintf("the hypervisor does not answer since %s; the VM was last seen %s at %s", x.HeldBy.Since.UTC().Format(time.RFC3339),
+		x.Summary = fmt.Sprintf("the hypervisor has been unreachable since %s; the VM was last seen %s at %s", x.HeldBy.Since.UTC().Format(time.RFC3339),
 			view.LastSeen.Power, view.LastSeen.At.UTC().Format(time.RFC3339))
-		x.MayDo = append(x.MayDo, "wait: HCP shows the power again when the hypervisor answers")
+		x.MayDo = append(x.MayDo, "wait: the power state is updated when the hypervisor is reachable again")
 	}
 	if last := st.Last; last != nil {
 		x.Timeline, x.Cause, x.Residue, x.Tasks = last.Timeline(), last.Cause, last.Residue, last.ProviderTasks()
@@ -259,7 +259,7 @@ func (s Sight) atRest(x *hcp.Explanation, known hcp.Known) {
 	}
 	for _, d := range known.Drift() {
 		if d.Field != "machine" {
-			x.Summary += fmt.Sprintf("; its %s was changed outside of HCP: wished %s, is %s (%s)", d.Field, d.Desired, d.Observed, d.Policy)
+			x.Summary += fmt.Sprintf("; its %s was changed outside HCP: desired %s, actual %s (%s)", d.Field, d.Desired, d.Observed, d.Policy)
 		}
 	}
 	if st.mayRetry() && (st.Last == nil || st.Last.Kind != hcp.JobCreate) {
@@ -267,7 +267,7 @@ func (s Sight) atRest(x *hcp.Explanation, known hcp.Known) {
 	}
 	isMissing := st.VM.HasCondition("missing")
 	if isMissing {
-		x.MayDo = append(x.MayDo, "refresh the VM: HCP looks for its machine again")
+		x.MayDo = append(x.MayDo, "refresh the VM: HCP searches the hypervisor for it again")
 	}
 	for _, kind := range []hcp.JobKind{hcp.JobStart, hcp.JobStop, hcp.JobReboot, hcp.JobResume} {
 		isUnsure := kind == hcp.JobResume && st.VM.Power == hcp.PowerUnknown

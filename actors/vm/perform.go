@@ -85,11 +85,11 @@ func (a *Actor) onRefused(err error, d Decision, msg any) {
 	refusal, ok := persistence.RefusalOf(err)
 	switch {
 	case ok && refusal.Kind == persistence.RefusedFenced:
-		a.log.InfoContext(a.About(), "the activation is fenced and leaves", "seq", a.seq)
+		a.log.InfoContext(a.About(), "stopping the VM actor: it was fenced by a newer owner", "seq", a.seq)
 		if asked && begins(ask.Command.Verb) && a.seq == 0 {
 			// Its first delivery was accepted by an owner that did not live to say so.
 			a.replayOr(ask, func(context.Context) hcp.Answer {
-				return refuse(hcp.Errorf(hcp.CodeConflict, "exists", "the VM exists already"))
+				return refuse(hcp.Errorf(hcp.CodeConflict, "exists", "the VM already exists"))
 			})
 			asked = false
 		}
@@ -104,7 +104,7 @@ func (a *Actor) onRefused(err error, d Decision, msg any) {
 		a.perform(msg, a.deps.Core.RefTaken(a.state, d.State.VM.Ref.ID, a.deps.Clock.Now()))
 	case ok && refusal.Kind == persistence.RefusedName && !asked && a.state.VM.Name != ownName(a.state.VM):
 		a.state = renamed(a.state)
-		a.log.WarnContext(a.About(), "the VM's name was taken while it was being deleted", "name", a.state.VM.Name)
+		a.log.WarnContext(a.About(), "the VM's name was reused while the VM was being deleted", "name", a.state.VM.Name)
 		a.handle(msg)
 	case ok && refusal.Kind == persistence.RefusedQuota && !asked:
 		a.perform(msg, a.deps.Core.QuotaFull(a.state, refusal.Err, a.deps.Clock.Now()))
@@ -117,20 +117,20 @@ func (a *Actor) onRefused(err error, d Decision, msg any) {
 	case asked:
 		// The store is in trouble, or cannot tell. The caller repeats with its key; what
 		// the row says is read afresh.
-		a.log.ErrorContext(a.About(), "a commit failed", "err", err)
+		a.log.ErrorContext(a.About(), "commit failed", "err", err)
 		ask.Reply(unstored(err))
 		a.giveUp(moved())
 	default:
 		// Work has ended and its outcome is not stored. Nothing further may be called
 		// before it is: read the row afresh and take the job up from there.
-		a.log.ErrorContext(a.About(), "the outcome of provider work could not be stored", "err", err)
+		a.log.ErrorContext(a.About(), "failed to save the result of a provider call", "err", err)
 		a.turnAway(unstored(err))
 		a.reload()
 	}
 }
 
 func unstored(err error) hcp.Answer {
-	return refuse(hcp.Errorf(hcp.CodeUnavailable, "store_unavailable", "HCP could not store the request").
+	return refuse(hcp.Errorf(hcp.CodeUnavailable, "store_unavailable", "the request could not be saved to the database").
 		WithRetryAfter(time.Second).WithCause(err))
 }
 
@@ -180,7 +180,7 @@ func (a *Actor) reload() {
 // replayed answers a command whose key was used before.
 func replayed(r *persistence.IdempotencyRecord, key *hcp.IdempotencyKey) hcp.Answer {
 	if key == nil || r.Fingerprint != key.Fingerprint {
-		return refuse(hcp.Errorf(hcp.CodeIdempotencyKeyReused, "key_reused", "the idempotency key was used for another request"))
+		return refuse(hcp.Errorf(hcp.CodeIdempotencyKeyReused, "key_reused", "the idempotency key was already used for a different request"))
 	}
 	return hcp.Answer{Status: r.Status, Body: r.Body, VM: r.VM, Job: r.Job, Replayed: true}
 }

@@ -66,7 +66,7 @@ func (t *turn) placeAgain(job *hcp.Job) {
 		steps[i].Attempts, steps[i].UndoTries, steps[i].UndoBase = old.Attempts, old.UndoTries, old.UndoTries
 	}
 	job.Steps = steps
-	t.trail(job, "the place chosen first has no room after all; going on at the next")
+	t.trail(job, "the first placement has insufficient capacity; trying the next candidate")
 	t.beginStep(job, 0)
 }
 

@@ -128,7 +128,7 @@ func (t *turn) finishQueued(i int, reason string) {
 	job := &t.st.Jobs[i]
 	job.State, job.FinishedAt = hcp.JobCancelled, t.now
 	job.Cancel = &hcp.CancelRequest{Actor: t.call.Actor, Reason: reason, At: t.now}
-	job.Error = hcp.Errorf(hcp.CodeCancelled, reason, "the job was cancelled before it began").Fault()
+	job.Error = hcp.Errorf(hcp.CodeCancelled, reason, "the job was cancelled before it started").Fault()
 	for s := range job.Steps {
 		job.Steps[s].State = hcp.StepSkipped
 	}
@@ -188,7 +188,7 @@ func (t *turn) settleVM(job *hcp.Job) {
 			kind = "residue" // named residue keeps its quota and room until it is gone
 		}
 		vm.SetCondition(hcp.Condition{Type: kind, Reason: string(faultCode(job)), Since: t.now,
-			Message: "something of the VM may be left on the hypervisor; see the job for what"})
+			Message: "the VM may have leftover resources on the hypervisor; see the job for details"})
 	}
 	switch job.Kind {
 	case hcp.JobCreate:
@@ -256,10 +256,10 @@ func (t *turn) settleMachine(job *hcp.Job) {
 // the store may not know: it may be older than that.
 func (t *turn) missing(isReplaced bool) {
 	c := hcp.Condition{Type: "missing", Reason: "not_found", Since: t.now,
-		Message: "the hypervisor has no such machine any more, and HCP has no record of removing it"}
+		Message: "the VM no longer exists on the hypervisor, and HCP has no record of deleting it"}
 	if isReplaced {
 		c.Reason = "unmarked"
-		c.Message = "the machine under its id on the hypervisor does not carry its marker: the marker was taken off, or it is another machine; HCP does not touch it"
+		c.Message = "the VM with this ID on the hypervisor has no matching ownership marker: either the marker was removed or it is a different VM; HCP will not change it"
 	}
 	t.st.VM.Power, t.st.VM.PowerAt = hcp.PowerUnknown, t.now
 	t.st.VM.SetCondition(c)

@@ -9,8 +9,8 @@ import (
 // stays listed on the VM.
 func (t *turn) acceptRecover(cmd hcp.Command) (Decision, error) {
 	if l := t.st.VM.Lifecycle; l != hcp.LifecycleActive {
-		return Decision{}, hcp.Errorf(hcp.CodeConflict, "wrong_lifecycle", "a VM that is %s cannot be recovered", l).
-			WithHint("see hcpctl vm explain for what may be done")
+		return Decision{}, hcp.Errorf(hcp.CodeConflict, "wrong_lifecycle", "the VM cannot be recovered while it is %s", l).
+			WithHint("run hcpctl vm explain to see the available actions")
 	}
 	job := t.head()
 	if job == nil {
@@ -20,15 +20,15 @@ func (t *turn) acceptRecover(cmd hcp.Command) (Decision, error) {
 	hangs := job.Phase == hcp.PhaseUndo && leavesAVM(job.Kind) ||
 		job.Phase == hcp.PhaseForward && job.Kind != hcp.JobUnmanage && !step.Deadline.IsZero() && !t.now.Before(step.Deadline)
 	if !hangs {
-		return Decision{}, hcp.Errorf(hcp.CodeConflict, "job_running", "the VM's %s is at work and has time left", job.Kind.Word()).
+		return Decision{}, hcp.Errorf(hcp.CodeConflict, "job_running", "the VM's %s job is still running and has not reached its deadline", job.Kind.Word()).
 			WithHint("cancel the job, or recover the VM after its deadline").WithDetail("job_id", string(job.ID)).WithDetail("deadline", step.Deadline)
 	}
 	if job.Error == nil {
-		job.Error = hcp.Errorf(hcp.CodeProviderTimeout, "step_deadline", "the step %s did not end before its deadline", step.Name).Fault()
+		job.Error = hcp.Errorf(hcp.CodeProviderTimeout, "step_deadline", "step %s timed out", step.Name).Fault()
 	}
 	step.State, step.FinishedAt = hcp.StepUndoFailed, t.now
 	job.Residue = append(t.residue(), keptDisks(job)...)
-	t.trail(job, "ended at %s, for %s recovers the VM", step.Name, t.call.Actor)
+	t.trail(job, "ended at step %s because %s recovered the VM", step.Name, t.call.Actor)
 	t.finish(t.endOf(job))
 	return t.accepted(cmd, t.enqueue(hcp.JobRefresh, hcp.JobParams{}))
 }

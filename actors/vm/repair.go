@@ -14,19 +14,19 @@ func (t *turn) acceptRetry(cmd hcp.Command) (Decision, error) {
 	last := t.st.Last
 	switch {
 	case len(t.st.Jobs) > 0:
-		return Decision{}, hcp.Errorf(hcp.CodeConflict, "job_running", "the VM has a job at work; only a job that has ended can be tried again")
+		return Decision{}, hcp.Errorf(hcp.CodeConflict, "job_running", "the VM has an active job; only a finished job can be retried")
 	case last == nil || last.ID != cmd.Job && !onlyLooked(last.Kind):
-		return Decision{}, hcp.Errorf(hcp.CodeConflict, "not_last_job", "only the VM's last job can be tried again")
+		return Decision{}, hcp.Errorf(hcp.CodeConflict, "not_last_job", "only the VM's most recent job can be retried")
 	case last.ID == cmd.Job && last.State == hcp.JobSucceeded:
-		return Decision{}, hcp.Errorf(hcp.CodeConflict, "not_retryable", "the job has succeeded: there is nothing to try again")
+		return Decision{}, hcp.Errorf(hcp.CodeConflict, "not_retryable", "the job succeeded, so there is nothing to retry")
 	}
 	t.retried = &hcp.EarlierJob{ID: last.ID, TraceID: last.TraceID}
 	switch {
 	case last.ID == cmd.Job && last.Kind != hcp.JobCreate:
 		return t.askAgain(cmd, last)
 	case !t.st.mayRetry():
-		return Decision{}, hcp.Errorf(hcp.CodeConflict, "not_retryable", "the VM has no create that could be tried again").
-			WithHint("ask for the verb again instead")
+		return Decision{}, hcp.Errorf(hcp.CodeConflict, "not_retryable", "the VM has no failed create job to retry").
+			WithHint("request the operation again instead")
 	}
 	next, err := vm.Lifecycle.Next(hcp.TriggerRetryAsked)
 	if err != nil {
@@ -79,11 +79,11 @@ func (t *turn) askAgain(cmd hcp.Command, last *hcp.Job) (Decision, error) {
 		cmd.Reason = last.Params.Reason
 		return t.acceptUnmanage(cmd)
 	case hcp.JobAdopt:
-		return Decision{}, hcp.Errorf(hcp.CodeConflict, "not_retryable", "an adoption is asked for anew, not tried again").
-			WithHint("go on undoing it, then adopt the machine again")
+		return Decision{}, hcp.Errorf(hcp.CodeConflict, "not_retryable", "an adoption cannot be retried").
+			WithHint("retry its rollback, then adopt the VM again")
 	case hcp.JobCleanup:
-		return Decision{}, hcp.Errorf(hcp.CodeConflict, "not_retryable", "HCP cleans up by itself").
-			WithHint("delete the VM to make it try at once")
+		return Decision{}, hcp.Errorf(hcp.CodeConflict, "not_retryable", "cleanup jobs are retried automatically").
+			WithHint("delete the VM to retry the cleanup immediately")
 	}
 	if p := last.Params; isVolumeJob(last.Kind) {
 		cmd.Volume = &hcp.VolumeWish{ID: p.Volume, Name: p.VolumeName, SizeGiB: p.VolumeGiB, Attach: p.AttachVolume}
@@ -91,7 +91,7 @@ func (t *turn) askAgain(cmd hcp.Command, last *hcp.Job) (Decision, error) {
 	}
 	switch p := last.Params; last.Kind {
 	case hcp.JobBin:
-		return Decision{}, hcp.Errorf(hcp.CodeConflict, "not_retryable", "a delete is asked for anew, not tried again").WithHint("delete the VM again")
+		return Decision{}, hcp.Errorf(hcp.CodeConflict, "not_retryable", "a delete job cannot be retried").WithHint("delete the VM again")
 	case hcp.JobResize:
 		cmd.Resize = &hcp.ResizeVM{Flavor: p.Flavor, Live: p.Live}
 		return t.acceptResize(cmd)
@@ -115,14 +115,14 @@ func (t *turn) acceptRetryUndo(cmd hcp.Command) (Decision, error) {
 	last := t.st.Last
 	switch {
 	case len(t.st.Jobs) > 0:
-		return Decision{}, hcp.Errorf(hcp.CodeConflict, "job_running", "the VM has a job at work")
+		return Decision{}, hcp.Errorf(hcp.CodeConflict, "job_running", "the VM has an active job")
 	case last == nil || last.ID != cmd.Job:
-		return Decision{}, hcp.Errorf(hcp.CodeConflict, "not_last_job", "only the VM's last job can be undone further")
+		return Decision{}, hcp.Errorf(hcp.CodeConflict, "not_last_job", "only the rollback of the VM's most recent job can be retried")
 	case last.State != hcp.JobNeedsAttention || last.Phase != hcp.PhaseUndo:
-		return Decision{}, hcp.Errorf(hcp.CodeConflict, "nothing_to_undo", "the job has no undo that gave up").
-			WithHint("ask for the delete again to remove what is left")
+		return Decision{}, hcp.Errorf(hcp.CodeConflict, "nothing_to_undo", "the job has no failed rollback to retry").
+			WithHint("delete the VM again to remove the leftover resources")
 	}
-	t.undoAgain("asked to go on undoing " + last.Current().Name)
+	t.undoAgain("retrying the rollback of " + last.Current().Name)
 	return t.answered(cmd, t.head(), http.StatusAccepted)
 }
 
@@ -166,7 +166,7 @@ func (t *turn) acceptAbandon(cmd hcp.Command) (Decision, error) {
 			t.st.VM.LateUntil = t.now.Add(hcp.LateWindow)
 		}
 		if job.Error == nil {
-			job.Error = hcp.Errorf(hcp.CodeCancelled, "abandoned", "the operator ended the job").Fault()
+			job.Error = hcp.Errorf(hcp.CodeCancelled, "abandoned", "the operator abandoned the job").Fault()
 		}
 		if step := job.Current(); step.State != hcp.StepSucceeded {
 			step.State, step.FinishedAt = hcp.StepFailed, t.now
@@ -177,7 +177,7 @@ func (t *turn) acceptAbandon(cmd hcp.Command) (Decision, error) {
 	}
 	job, found := t.abandonEnded(cmd.Job, word)
 	if !found {
-		return Decision{}, hcp.Errorf(hcp.CodeConflict, "job_over", "the job has ended and needs nobody's attention")
+		return Decision{}, hcp.Errorf(hcp.CodeConflict, "job_over", "the job has finished and does not need attention")
 	}
 	t.keepRunning()
 	return t.answered(cmd, &job, http.StatusAccepted)

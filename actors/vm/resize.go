@@ -24,17 +24,17 @@ func (t *turn) acceptResize(cmd hcp.Command) (Decision, error) {
 		want.DiskGiB = r.DiskGiB
 	}
 	if want.DiskGiB < now.DiskGiB {
-		return Decision{}, hcp.Errorf(hcp.CodeConflict, "shrink", "a disk cannot be made smaller: it has %d GiB, and this asks for %d; name its size as disk_gib to keep it", now.DiskGiB, want.DiskGiB).
-			WithHint("name the size that it has as disk_gib to keep it")
+		return Decision{}, hcp.Errorf(hcp.CodeConflict, "shrink", "a disk cannot be shrunk: it is %d GiB and the request is for %d GiB; set disk_gib to the current size to keep it", now.DiskGiB, want.DiskGiB).
+			WithHint("set disk_gib to the disk's current size")
 	}
 	if want.SameSizes(now) {
 		if n := len(t.st.Jobs); n > 0 && t.st.Jobs[n-1].Kind == hcp.JobResize && t.st.Jobs[n-1].Cancel == nil {
 			return t.joined(cmd, &t.st.Jobs[n-1])
 		}
-		return Decision{}, hcp.Errorf(hcp.CodeConflict, "already_in_state", "the VM has these sizes already").WithHint("nothing is left to do")
+		return Decision{}, hcp.Errorf(hcp.CodeConflict, "already_in_state", "the VM already has the requested size").WithHint("no action is needed")
 	}
 	if changes := want.VCPUs != now.VCPUs || want.MemoryMiB != now.MemoryMiB; changes && power != hcp.PowerStopped && !r.Live {
-		return Decision{}, hcp.Errorf(hcp.CodeConflict, "not_stopped", "the cluster of this VM changes vCPUs and memory only while the machine is off").
+		return Decision{}, hcp.Errorf(hcp.CodeConflict, "not_stopped", "the VM's cluster can change vCPUs and memory only while the VM is stopped").
 			WithHint("stop the VM first")
 	}
 	return t.accepted(cmd, t.enqueue(hcp.JobResize, hcp.JobParams{Flavor: &want, Live: r.Live}))
@@ -49,8 +49,8 @@ func (t *turn) admit(kind hcp.JobKind) (after hcp.Power, err error) {
 		}
 	}
 	if len(t.st.Jobs) > t.Policy.Queue {
-		return power, hcp.Errorf(hcp.CodeConflict, "queue_full", "the VM has %d jobs waiting already", t.Policy.Queue).
-			WithHint("wait until some have ended, or cancel them")
+		return power, hcp.Errorf(hcp.CodeConflict, "queue_full", "the VM already has %d queued jobs", t.Policy.Queue).
+			WithHint("wait for some of them to finish, or cancel them")
 	}
 	return power, nil
 }

@@ -25,7 +25,7 @@ func (c *Core) Resume(st State, now time.Time) Decision {
 		}
 		t.again(job)
 	default:
-		t.trail(job, "taken up again by a new activation")
+		t.trail(job, "resumed after a restart or failover")
 		t.interrupted(job)
 	}
 	return t.decision()
@@ -131,7 +131,7 @@ func (c *Core) Observe(st State, n Notice, now time.Time) Decision {
 			return Decision{State: st}
 		}
 		if t.isReleasedLate(n) {
-			t.undoAgain("the release took effect late; taking it back again")
+			t.undoAgain("the release took effect late; rolling it back again")
 			break
 		}
 		t.missing(n.Seen != nil)

@@ -16,12 +16,12 @@ func (t *turn) acceptSnapshot(cmd hcp.Command) (Decision, error) {
 	vm, s := &t.st.VM, cmd.Snapshot
 	switch {
 	case vm.Snapshot(s.Name) != nil:
-		return Decision{}, hcp.Errorf(hcp.CodeConflict, "name_taken", "the VM has a snapshot of this name").WithHint("choose another name")
+		return Decision{}, hcp.Errorf(hcp.CodeConflict, "name_taken", "the VM already has a snapshot with this name").WithHint("choose another name")
 	case len(vm.Snapshots) >= hcp.MostSnapshots:
-		return Decision{}, hcp.Errorf(hcp.CodeConflict, "too_many_snapshots", "a VM has at most %d snapshots", hcp.MostSnapshots).WithHint("delete some first")
+		return Decision{}, hcp.Errorf(hcp.CodeConflict, "too_many_snapshots", "a VM can have at most %d snapshots", hcp.MostSnapshots).WithHint("delete a snapshot first")
 	case s.Memory && (power == hcp.PowerStopped || power == hcp.PowerPaused):
-		return Decision{}, hcp.Errorf(hcp.CodeConflict, "wrong_power", "the memory of a VM can be taken only while it runs").
-			WithHint("take the snapshot without memory, or let the VM run first")
+		return Decision{}, hcp.Errorf(hcp.CodeConflict, "wrong_power", "a snapshot can include memory only while the VM is running").
+			WithHint("create the snapshot without memory, or start or resume the VM first")
 	}
 	id := hcp.SnapshotID(t.NewID(hcp.KindSnapshot))
 	vm.Snapshots = append(vm.Snapshots, hcp.Snapshot{ID: id, Name: s.Name, State: hcp.SnapshotTaking, CreatedAt: t.now, HasMemory: s.Memory, Flavor: t.flavorAfterQueue()})
@@ -38,7 +38,7 @@ func (t *turn) acceptRevert(cmd hcp.Command) (Decision, error) {
 	case s == nil:
 		return Decision{}, hcp.NotFound("snapshot")
 	case s.State != hcp.SnapshotReady && s.State != hcp.SnapshotTaking:
-		return Decision{}, hcp.Errorf(hcp.CodeConflict, "snapshot_not_ready", "the snapshot is %s", s.State).WithHint("choose another one")
+		return Decision{}, hcp.Errorf(hcp.CodeConflict, "snapshot_not_ready", "the snapshot is %s", s.State).WithHint("choose another snapshot")
 	}
 	flavor := s.Flavor
 	job := t.enqueue(hcp.JobRevert, hcp.JobParams{Snapshot: s.ID, Memory: s.HasMemory, Flavor: &flavor})

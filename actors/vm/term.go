@@ -18,8 +18,8 @@ func (t *turn) acceptDelete(cmd hcp.Command) (Decision, error) {
 		way = *cmd.Delete
 	}
 	if vm.DeletionProtection {
-		return Decision{}, hcp.Errorf(hcp.CodeConflict, "deletion_protected", "the VM is protected against deletion").
-			WithHint("switch deletion_protection off first")
+		return Decision{}, hcp.Errorf(hcp.CodeConflict, "deletion_protected", "the VM has deletion protection enabled").
+			WithHint("disable deletion_protection first")
 	}
 	if vm.Adopting() {
 		// The machine is not ours: all that may go is our marker.
@@ -31,14 +31,14 @@ func (t *turn) acceptDelete(cmd hcp.Command) (Decision, error) {
 		if j := &t.st.Jobs[i]; j.Kind == hcp.JobDelete || isBin && j.Kind == hcp.JobBin {
 			if way.DropVolumes && !j.Params.DropVolumes {
 				j.Params.DropVolumes = true
-				t.trail(j, "a later call asks for the data volumes, too")
+				t.trail(j, "a later request also deletes the data volumes")
 			}
 			return t.joined(cmd, j)
 		}
 	}
 	if isBin && vm.Lifecycle == hcp.LifecycleBinned {
-		return Decision{}, hcp.Errorf(hcp.CodeConflict, "already_binned", "the VM is in the recycle bin already").
-			WithHint("restore it, or delete it now")
+		return Decision{}, hcp.Errorf(hcp.CodeConflict, "already_binned", "the VM is already in the recycle bin").
+			WithHint("restore it, or delete it permanently")
 	}
 	if isBin {
 		return t.accepted(cmd, t.toBin(way))
@@ -106,9 +106,9 @@ func (t *turn) acceptRestore(cmd hcp.Command) (Decision, error) {
 	vm := &t.st.VM
 	switch {
 	case vm.Lifecycle != hcp.LifecycleBinned:
-		return Decision{}, hcp.Errorf(hcp.CodeConflict, "not_binned", "the VM is not in the recycle bin").WithHint("nothing is left to do")
+		return Decision{}, hcp.Errorf(hcp.CodeConflict, "not_binned", "the VM is not in the recycle bin").WithHint("no action is needed")
 	case len(t.st.Jobs) > 0:
-		return Decision{}, hcp.Errorf(hcp.CodeConflict, "job_running", "the VM is still being put off").WithHint("wait for the job, or cancel it")
+		return Decision{}, hcp.Errorf(hcp.CodeConflict, "job_running", "the VM is still being moved to the recycle bin").WithHint("wait for the job, or cancel it")
 	}
 	t.move(hcp.TriggerRestored)
 	vm.Bin = nil
@@ -167,7 +167,7 @@ func (t *turn) end(dropVolumes bool) {
 	if err != nil {
 		panic("lifecycle table lacks an edge: " + err.Error())
 	}
-	t.trail(job, "its time is over")
+	t.trail(job, "the VM's expiry or retention period has ended")
 	t.startHead()
 }
 

@@ -17,7 +17,7 @@ func (t *turn) acceptCancel(cmd hcp.Command) (Decision, error) {
 			continue
 		}
 		if job.Kind == hcp.JobDelete || job.Kind == hcp.JobCleanup {
-			return Decision{}, hcp.Errorf(hcp.CodeConflict, "not_cancellable", "a %s cannot be cancelled", job.Kind.Word())
+			return Decision{}, hcp.Errorf(hcp.CodeConflict, "not_cancellable", "a %s job cannot be cancelled", job.Kind.Word())
 		}
 		job.Requests = append(job.Requests, t.request())
 		t.dirty[job.ID] = true
@@ -33,7 +33,7 @@ func (t *turn) acceptCancel(cmd hcp.Command) (Decision, error) {
 		}
 		return t.answered(cmd, t.head(), http.StatusAccepted)
 	}
-	return Decision{}, hcp.Errorf(hcp.CodeConflict, "job_over", "the job has ended already")
+	return Decision{}, hcp.Errorf(hcp.CodeConflict, "job_over", "the job has already finished")
 }
 
 // cancelAsked is the reason of a cancel that somebody asked for, and no other command led to.
@@ -56,7 +56,7 @@ func (t *turn) askCancel(job *hcp.Job, reason string) {
 		return
 	}
 	job.Cancel = &hcp.CancelRequest{Actor: t.call.Actor, Reason: reason, At: t.now}
-	t.trail(job, "asked to cancel (%s)", reason)
+	t.trail(job, "cancellation requested (%s)", reason)
 	if job.State == hcp.JobWaiting && t.cancelsHere(job) {
 		job.Current().State, job.Current().FinishedAt = hcp.StepFailed, t.now
 		t.beginUndo(job)
@@ -165,7 +165,7 @@ func (t *turn) advanceUndo(job *hcp.Job, run Run, r saga.StepResult) Decision {
 			t.st.Running = &next
 			return Decision{State: t.st, Run: &next}
 		}
-		t.undoFailed(job, hcp.Errorf(hcp.CodeProviderTimeout, "undo_deadline", "the undo did not end before its deadline"), true)
+		t.undoFailed(job, hcp.Errorf(hcp.CodeProviderTimeout, "undo_deadline", "the rollback timed out"), true)
 	case saga.Failed:
 		if r.TaskOver {
 			step.TaskOver(hcp.TaskFailed, t.now, cmp.Or(causeOf(r.Err), r.Err.Message))
@@ -206,7 +206,7 @@ func (t *turn) undoFailed(job *hcp.Job, e *hcp.Error, isOver bool) {
 	if !isOver && mayTry && t.now.Add(pause).Before(job.UndoDeadline) {
 		job.State, job.NextAttemptAt = hcp.JobWaiting, t.now.Add(pause)
 		t.wakeAt = job.NextAttemptAt
-		t.trail(job, "undo of %s failed with %s; the next attempt is in %s", step.Name, e.Code, pause.Round(time.Millisecond))
+		t.trail(job, "rollback of %s failed with %s; retrying in %s", step.Name, e.Code, pause.Round(time.Millisecond))
 		return
 	}
 	step.State, step.FinishedAt = hcp.StepUndoFailed, t.now
@@ -215,10 +215,10 @@ func (t *turn) undoFailed(job *hcp.Job, e *hcp.Error, isOver bool) {
 	}
 	job.Residue = append(t.residue(), keptDisks(job)...)
 	if leavesAVM(job.Kind) {
-		t.trail(job, "undo of %s failed %d times; the VM is its tenant's again", step.Name, step.UndoTries)
+		t.trail(job, "rollback of %s failed %d times; the VM accepts new operations again", step.Name, step.UndoTries)
 		t.finish(t.endOf(job))
 		return
 	}
-	t.trail(job, "undo of %s failed %d times; a person must look", step.Name, step.UndoTries)
+	t.trail(job, "rollback of %s failed %d times; manual intervention is required", step.Name, step.UndoTries)
 	t.finish(hcp.JobNeedsAttention)
 }

@@ -50,9 +50,9 @@ func (t *turn) newVolume(wish *hcp.VolumeWish, params *hcp.JobParams) error {
 	vm := &t.st.VM
 	switch {
 	case slices.ContainsFunc(vm.Volumes, func(v hcp.Volume) bool { return v.Name == wish.Name }):
-		return hcp.Errorf(hcp.CodeConflict, "name_taken", "the VM has a volume of this name").WithHint("choose another name")
+		return hcp.Errorf(hcp.CodeConflict, "name_taken", "the VM already has a volume with this name").WithHint("choose another name")
 	case len(vm.Volumes) >= hcp.MaxVolumes:
-		return hcp.Errorf(hcp.CodeConflict, "too_many_volumes", "a VM has at most %d data volumes", hcp.MaxVolumes).WithHint("grow one that is there, or delete some")
+		return hcp.Errorf(hcp.CodeConflict, "too_many_volumes", "a VM can have at most %d data volumes", hcp.MaxVolumes).WithHint("grow an existing volume, or delete one")
 	}
 	params.Volume, params.VolumeName = hcp.VolumeID(t.NewID(hcp.KindVolume)), wish.Name
 	vm.Volumes = append(vm.Volumes, hcp.Volume{ID: params.Volume, Name: wish.Name, SizeGiB: wish.SizeGiB, State: hcp.VolumeCreating, CreatedAt: t.now})
@@ -85,18 +85,18 @@ func judgeVolume(kind hcp.JobKind, v hcp.Volume, gib int) error {
 	isUnsure := v.State == hcp.VolumeUnknown
 	switch {
 	case v.State == hcp.VolumeMissing && kind != hcp.JobDeleteVolume:
-		return hcp.Errorf(hcp.CodeConflict, "volume_missing", "the hypervisor has no such volume any more").WithHint("refresh the VM to look again, or delete the volume")
+		return hcp.Errorf(hcp.CodeConflict, "volume_missing", "the volume no longer exists on the hypervisor").WithHint("refresh the VM to check again, or delete the volume")
 	case kind == hcp.JobAttachVolume && v.State == hcp.VolumeAttached, kind == hcp.JobDetachVolume && v.State == hcp.VolumeDetached:
-		return hcp.Errorf(hcp.CodeConflict, "already_in_state", "the volume is already %s", v.State).WithHint("nothing is left to do")
+		return hcp.Errorf(hcp.CodeConflict, "already_in_state", "the volume is already %s", v.State).WithHint("no action is needed")
 	case kind == hcp.JobDeleteVolume && v.State == hcp.VolumeAttached && v.LeftOn == nil:
 		return hcp.Errorf(hcp.CodeConflict, "volume_attached", "the volume is attached").WithHint("detach it first")
 	case kind == hcp.JobGrowVolume && v.State != hcp.VolumeAttached && !isUnsure:
-		return hcp.Errorf(hcp.CodeConflict, "not_attached", "a volume grows only while it is attached").WithHint("attach it first")
+		return hcp.Errorf(hcp.CodeConflict, "not_attached", "a volume can be grown only while it is attached").WithHint("attach it first")
 	case kind == hcp.JobGrowVolume && gib < v.SizeGiB:
-		return hcp.Errorf(hcp.CodeConflict, "shrink", "a volume cannot be made smaller: it has %d GiB, and this asks for %d", v.SizeGiB, gib).
-			WithHint("make a new, smaller one and copy the data")
+		return hcp.Errorf(hcp.CodeConflict, "shrink", "a volume cannot be shrunk: it is %d GiB and the request is for %d GiB", v.SizeGiB, gib).
+			WithHint("create a smaller volume and copy the data to it")
 	case kind == hcp.JobGrowVolume && gib == v.SizeGiB && !isUnsure:
-		return hcp.Errorf(hcp.CodeConflict, "already_in_state", "the volume has this size already").WithHint("nothing is left to do")
+		return hcp.Errorf(hcp.CodeConflict, "already_in_state", "the volume already has the requested size").WithHint("no action is needed")
 	}
 	return nil
 }

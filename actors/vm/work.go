@@ -155,7 +155,7 @@ func (w *worker) driver(step hcp.Step) drivers.Driver {
 		Check: func(ctx context.Context) error {
 			err := deps.Store.CheckFence(ctx, fence)
 			if refusal, fenced := persistence.RefusalOf(err); fenced {
-				return hcp.Errorf(hcp.CodeUnavailable, hcp.ReasonFenced, "the intent of this call no longer stands: %s", hcp.AsError(refusal.Err).Message)
+				return hcp.Errorf(hcp.CodeUnavailable, hcp.ReasonFenced, "the provider call was superseded before it was sent: %s", hcp.AsError(refusal.Err).Message)
 			}
 			return err
 		},
@@ -183,7 +183,7 @@ func (a *Actor) spec(vm hcp.VM) (drivers.Spec, error) {
 	if len(vm.UserData) > 0 {
 		plain, err := a.deps.Sealer.Open(vm.UserData, hcp.UserDataContext(vm.ID))
 		if err != nil {
-			return drivers.Spec{}, hcp.Errorf(hcp.CodeInternal, "unseal", "the VM's user data could not be opened").WithCause(err)
+			return drivers.Spec{}, hcp.Errorf(hcp.CodeInternal, "unseal", "the VM's user data could not be decrypted").WithCause(err)
 		}
 		s.UserData = plain
 	}

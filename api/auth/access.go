@@ -113,13 +113,13 @@ func (a *Access) Bound(ctx context.Context, name string, glass *hcp.BreakGlass) 
 func stands(s hcp.Subject, id Identity, now time.Time) error {
 	switch {
 	case s.Disabled:
-		return refused("disabled", "the caller's access was taken away", nil)
+		return refused("disabled", "the account is disabled", nil)
 	case !s.TokensFrom.IsZero() && id.IssuedAt.Before(s.TokensFrom.Add(id.Leeway)):
-		return refused("token_revoked", "the caller was signed out", nil)
+		return refused("token_revoked", "the user was logged out and the token revoked", nil)
 	case slices.ContainsFunc(s.Revoked, func(r hcp.RevokedToken) bool { return r.Sum == id.Sum }):
-		return refused("token_revoked", "the token was signed out", nil)
+		return refused("token_revoked", "the token was revoked by a logout", nil)
 	case id.Key != "" && !slices.ContainsFunc(s.Keys, func(k hcp.AccessKey) bool { return k.ID == id.Key && !k.IsOver(now) }):
-		return refused("key_revoked", "the access key behind the token was revoked", nil)
+		return refused("key_revoked", "the access key that this token was issued for was revoked", nil)
 	}
 	return nil
 }
@@ -213,5 +213,5 @@ func all[T any](ctx context.Context, store persistence.Catalogue, kind persisten
 }
 
 func unreadable(err error) error {
-	return hcp.Errorf(hcp.CodeInternal, "bad_record", "a record of who may do what cannot be read").WithCause(err)
+	return hcp.Errorf(hcp.CodeInternal, "bad_record", "an access control record cannot be decoded").WithCause(err)
 }

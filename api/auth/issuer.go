@@ -111,7 +111,7 @@ func RingKey(ctx context.Context, keys persistence.Keys, sealer persistence.Seal
 	rand.Read(fresh)
 	sealed, err := sealer.Seal(fresh, sealContext)
 	if err != nil {
-		return nil, hcp.Errorf(hcp.CodeInternal, "seal", "the key for %s cannot be sealed", purpose).WithCause(err)
+		return nil, hcp.Errorf(hcp.CodeInternal, "seal", "the key for %s could not be encrypted", purpose).WithCause(err)
 	}
 	stored, err := keys.RingKey(ctx, purpose, sealed)
 	if err != nil {
@@ -119,8 +119,8 @@ func RingKey(ctx context.Context, keys persistence.Keys, sealer persistence.Seal
 	}
 	key, err := sealer.Open(stored, sealContext)
 	if err != nil {
-		return nil, hcp.Errorf(hcp.CodeInternal, "seal", "the key for %s cannot be opened", purpose).
-			WithHint("the store was sealed with another key file").WithCause(err)
+		return nil, hcp.Errorf(hcp.CodeInternal, "seal", "the key for %s could not be decrypted", purpose).
+			WithHint("the database was encrypted with a different key file; use the original one").WithCause(err)
 	}
 	if len(key) != n {
 		return nil, hcp.Errorf(hcp.CodeInternal, "seal", "the key for %s has the wrong length", purpose)
@@ -137,11 +137,11 @@ func (i *Issuer) Issue(subject string, scope hcp.Scope, ttl time.Duration) (stri
 func (i *Issuer) IssueFor(key, subject string, scope hcp.Scope, ttl time.Duration) (string, error) {
 	switch {
 	case hcp.CheckSubject(subject) != nil:
-		return "", hcp.Errorf(hcp.CodeInvalidRequest, "bad_subject", "a token needs a subject of at most 255 visible bytes")
+		return "", hcp.Errorf(hcp.CodeInvalidRequest, "bad_subject", "a token requires a subject of at most 255 bytes of printable characters")
 	case scope != hcp.ScopeTenant && scope != hcp.ScopeOps:
-		return "", hcp.Errorf(hcp.CodeInvalidRequest, "bad_scope", "a token's scope is tenant or ops")
+		return "", hcp.Errorf(hcp.CodeInvalidRequest, "bad_scope", "a token's scope must be tenant or ops")
 	case ttl <= 0 || ttl > MaxTTL:
-		return "", hcp.Errorf(hcp.CodeInvalidRequest, "bad_ttl", "a token lives longer than nothing and at most a year")
+		return "", hcp.Errorf(hcp.CodeInvalidRequest, "bad_ttl", "a token's lifetime must be positive and at most one year")
 	}
 	now := i.now()
 	t := jwt.NewWithClaims(jwt.SigningMethodEdDSA, Claims{Scope: scope, Key: key, At: now.UnixNano(), RegisteredClaims: jwt.RegisteredClaims{
@@ -171,7 +171,7 @@ func (i *Issuer) Verify(token string) (Identity, error) {
 			return nil, err
 		}
 		if kid, has := t.Header["kid"]; has && kid != i.kid {
-			return nil, errors.New("the key is not known")
+			return nil, errors.New("unknown signing key")
 		}
 		return i.key.Public(), nil
 	})
@@ -199,7 +199,7 @@ func (i *Issuer) Verify(token string) (Identity, error) {
 // (RFC 7515, 4.1.11): HCP knows none.
 func understood(t *jwt.Token) error {
 	if _, has := t.Header["crit"]; has {
-		return errors.New("it has an extension that must be understood, and is not")
+		return errors.New("the token has an unsupported critical extension")
 	}
 	return nil
 }
@@ -209,7 +209,7 @@ func (id *Identity) complete(token string, claims jwt.RegisteredClaims) error {
 	// One that is not in NFC is refused and not brought there: two people of a provider
 	// could become one.
 	if err := hcp.CheckSubject(id.Subject); err != nil || !norm.NFC.IsNormalString(id.Subject) {
-		return refused("bad_token", "the token is not valid", errors.New("no subject, or none that can be one"))
+		return refused("bad_token", "the token is not valid", errors.New("missing or invalid subject"))
 	}
 	if claims.IssuedAt != nil {
 		id.IssuedAt = claims.IssuedAt.UTC()

@@ -144,10 +144,10 @@ func (p *Providers) keysOf(from *provider) (keyfunc.Keyfunc, error) {
 		return from.keys, nil
 	}
 	away := func(err error) error {
-		return hcp.Errorf(hcp.CodeUnavailable, "identity_provider", "the identity provider %s does not answer", from.Name).WithCause(err)
+		return hcp.Errorf(hcp.CodeUnavailable, "identity_provider", "the identity provider %s is unreachable", from.Name).WithCause(err)
 	}
 	if p.now().Before(from.tried.Add(discoverEvery)) {
-		return nil, away(errors.New("it was asked a moment ago"))
+		return nil, away(errors.New("discovery failed recently and will be retried shortly"))
 	}
 	// The pause begins when the answer is there: whoever waited behind this call must
 	// not ask again, one after the other.
@@ -162,7 +162,7 @@ func (p *Providers) keysOf(from *provider) (keyfunc.Keyfunc, error) {
 		Keys string `json:"jwks_uri"`
 	}
 	if err := found.Claims(&doc); err != nil || doc.Keys == "" {
-		return nil, away(errors.Join(err, errors.New("it names no keys")))
+		return nil, away(errors.Join(err, errors.New("the discovery document has no jwks_uri")))
 	}
 	mustRead := false
 	keys, err := keyfunc.NewDefaultOverrideCtx(p.ctx, []string{doc.Keys}, keyfunc.Override{Client: p.client, HTTPTimeout: providerPatience,
@@ -172,7 +172,7 @@ func (p *Providers) keysOf(from *provider) (keyfunc.Keyfunc, error) {
 		NoErrorReturnFirstHTTPReq: &mustRead,
 		RefreshErrorHandlerFunc: func(string) func(context.Context, error) {
 			return func(_ context.Context, err error) {
-				p.log.Warn("the keys of an identity provider cannot be read", slog.String("provider", from.Name), slog.String("cause", err.Error()))
+				p.log.Warn("failed to fetch the signing keys of an identity provider", slog.String("provider", from.Name), slog.String("cause", err.Error()))
 			}
 		}})
 	if err != nil {
@@ -192,26 +192,26 @@ func (p *provider) identity(claims jwt.MapClaims, token string) (Identity, error
 		return bad(err.Error())
 	}
 	if by, has := claims["azp"]; has && by != client {
-		return bad("it was made for another client")
+		return bad("the token was issued for another client")
 	}
 	if _, is := claims["events"]; is {
-		return bad("it is a message between servers, and signs nobody in")
+		return bad("the token is a security event token, not a login token")
 	}
 	name, _ := claims[p.SubjectClaim].(string)
 	if strings.TrimSpace(name) == "" {
-		return bad("it has no claim " + p.SubjectClaim)
+		return bad("the token is missing the claim " + p.SubjectClaim)
 	}
 	if p.SubjectClaim == "email" && claims["email_verified"] != true {
-		return bad("the address is not verified")
+		return bad("the email address is not verified")
 	}
 	id := Identity{Subject: p.Name + ":" + name, Scope: scope, Method: "oidc:" + p.Name, Groups: p.groups(claims)}
 	at, err := claims.GetIssuedAt()
 	if err != nil || at == nil {
-		return bad("it does not say when it was issued")
+		return bad("the token has no issue time (iat)")
 	}
 	until, err := claims.GetExpirationTime()
 	if err != nil || until == nil {
-		return bad("it has no end")
+		return bad("the token has no expiry (exp)")
 	}
 	err = id.complete(token, jwt.RegisteredClaims{IssuedAt: at, ExpiresAt: until})
 	return id, err
@@ -231,7 +231,7 @@ func (p *provider) scope(claims jwt.MapClaims) (hcp.Scope, string, error) {
 	case isOps && !isTenant:
 		return hcp.ScopeOps, p.OpsClientID, nil
 	}
-	return "", "", fmt.Errorf("it is for %d others, not for one client of HCP", len(aud))
+	return "", "", fmt.Errorf("the token has %d audiences instead of exactly one HCP client", len(aud))
 }
 
 // maxGroups bounds what one token may ask the store for.

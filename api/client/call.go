@@ -83,7 +83,7 @@ var errSlept = errors.New("slept")
 // carries an idempotency key and so has one effect however often it is sent.
 func (c *Client) call(ctx context.Context, r request, out any) (Meta, error) {
 	if strings.Contains(r.path, "#") { // what follows it is never sent: another thing's name, and no dry run
-		return Meta{}, hcp.Errorf(hcp.CodeInvalidRequest, "bad_path", "the path has a # in it; nothing was sent").WithHint("write it as %23")
+		return Meta{}, hcp.Errorf(hcp.CodeInvalidRequest, "bad_path", "the path contains a #, so the request was not sent").WithHint("encode it as %23")
 	}
 	if c.isDryRun && r.method != http.MethodGet {
 		r.path = tried(r.path)
@@ -97,7 +97,7 @@ func (c *Client) call(ctx context.Context, r request, out any) (Meta, error) {
 	if r.body != nil {
 		b, err := json.Marshal(r.body)
 		if err != nil {
-			return Meta{}, hcp.Errorf(hcp.CodeInvalidRequest, "bad_body", "the request cannot be written as JSON").WithCause(err)
+			return Meta{}, hcp.Errorf(hcp.CodeInvalidRequest, "bad_body", "the request cannot be encoded as JSON").WithCause(err)
 		}
 		body = b
 	}
@@ -151,7 +151,7 @@ func (c *Client) once(ctx context.Context, r request, body []byte, out any) (Met
 	}
 	data, err := io.ReadAll(resp.Body)
 	if err != nil {
-		return meta, unreachable(ctx, "the answer was cut", err)
+		return meta, unreachable(ctx, "the response was truncated", err)
 	}
 	switch o := out.(type) {
 	case nil:
@@ -164,8 +164,8 @@ func (c *Client) once(ctx context.Context, r request, body []byte, out any) (Met
 		return meta, nil
 	}
 	if err := json.Unmarshal(data, out); err != nil {
-		return meta, hcp.Errorf(hcp.CodeInternal, "bad_answer", "the server's answer is not HCP's").
-			WithHint("check that the server address is one of HCP").WithCause(err)
+		return meta, hcp.Errorf(hcp.CodeInternal, "bad_answer", "the response is not from an HCP server").
+			WithHint("check that the server URL points to HCP").WithCause(err)
 	}
 	return meta, nil
 }
@@ -188,7 +188,7 @@ func (c *Client) send(ctx context.Context, r request, body []byte) (*http.Respon
 	}
 	req, err := http.NewRequestWithContext(ctx, r.method, u, reader)
 	if err != nil {
-		return nil, hcp.Errorf(hcp.CodeInvalidRequest, "bad_server", "the request has no valid address").WithCause(err)
+		return nil, hcp.Errorf(hcp.CodeInvalidRequest, "bad_server", "the request URL is not valid").WithCause(err)
 	}
 	req.Header.Set("User-Agent", c.userAgent)
 	req.Header.Set("Accept", "application/json, application/problem+json")
@@ -213,7 +213,7 @@ func (c *Client) send(ctx context.Context, r request, body []byte) (*http.Respon
 	}
 	resp, err := c.http.Do(req)
 	if err != nil {
-		return nil, unreachable(ctx, "the server does not answer", err)
+		return nil, unreachable(ctx, "the server is unreachable", err)
 	}
 	return resp, nil
 }
@@ -229,7 +229,7 @@ func unreachable(ctx context.Context, what string, err error) error {
 		return fmt.Errorf("%s: %w", what, ctx.Err())
 	}
 	return hcp.Errorf(hcp.CodeUnavailable, "unreachable", "%s", what).
-		WithHint("check the server address and that hcpd runs").WithCause(err)
+		WithHint("check the server URL and that hcpd is running").WithCause(err)
 }
 
 func get[T any](ctx context.Context, c *Client, path string, query url.Values) (T, error) {

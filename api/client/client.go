@@ -108,8 +108,8 @@ func transport(cfg *tls.Config) *http.Transport {
 
 func parseServer(server string) (*url.URL, error) {
 	bad := func(why string) (*url.URL, error) {
-		return nil, hcp.Errorf(hcp.CodeInvalidRequest, "bad_server", "the server address is not valid: %s", why).
-			WithHint("it looks like http://127.0.0.1:8080 or https://hcp.example.org")
+		return nil, hcp.Errorf(hcp.CodeInvalidRequest, "bad_server", "the server URL is not valid: %s", why).
+			WithHint("use a URL such as http://127.0.0.1:8080 or https://hcp.example.org")
 	}
 	if strings.TrimSpace(server) == "" {
 		return bad("it is empty")

@@ -42,7 +42,7 @@ func (p *Project) DialConsole(ctx context.Context, con v1.Console) (net.Conn, er
 	if resp != nil && resp.StatusCode >= http.StatusBadRequest {
 		return nil, problemOf(resp, metaOf(resp))
 	}
-	return nil, unreachable(ctx, "the console's connection does not open", err)
+	return nil, unreachable(ctx, "the console connection failed", err)
 }
 
 // Channels is a SPICE console: its viewer has several connections.

@@ -165,7 +165,7 @@ func readStream(body io.Reader, got func(Received) error) error {
 			r := Received{Cursor: id}
 			if data != "" && data != "{}" {
 				if err := json.Unmarshal([]byte(data), &r.Event); err != nil {
-					return hcp.Errorf(hcp.CodeInternal, "bad_answer", "the stream carries something that is not an event").WithCause(err)
+					return hcp.Errorf(hcp.CodeInternal, "bad_answer", "the event stream contains invalid data").WithCause(err)
 				}
 			}
 			if err := got(r); err != nil {
@@ -184,7 +184,7 @@ func readStream(body io.Reader, got func(Received) error) error {
 		}
 	}
 	if err := lines.Err(); err != nil {
-		return hcp.Errorf(hcp.CodeUnavailable, "unreachable", "the event stream was cut").WithCause(err)
+		return hcp.Errorf(hcp.CodeUnavailable, "unreachable", "the event stream was interrupted").WithCause(err)
 	}
 	return nil
 }

@@ -41,8 +41,8 @@ func problemOf(resp *http.Response, meta Meta) error {
 			code = hcp.CodeNotFound
 		}
 		p = v1.Problem{Status: resp.StatusCode, Code: code, Reason: "not_hcp", Title: code.Entry().Title,
-			Detail: "the server answered " + strconv.Itoa(resp.StatusCode) + " without a problem document",
-			Hint:   "check that the server address is one of HCP", Retryable: code.Entry().Retryable}
+			Detail: "the server returned HTTP " + strconv.Itoa(resp.StatusCode) + " without a problem document",
+			Hint:   "check that the server URL points to HCP", Retryable: code.Entry().Retryable}
 	}
 	if p.TraceID == "" {
 		p.TraceID = meta.TraceID

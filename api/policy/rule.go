@@ -72,7 +72,7 @@ func NewEnv() (*Env, error) {
 	env, err := cel.NewEnv(append(variables(), cel.ParserExpressionSizeLimit(MaxLength), cel.ParserRecursionLimit(maxDepth),
 		cel.ExpressionNodeLimit(maxNodes), cel.ExpressionNestingDepthLimit(maxDepth), cel.DefaultUTCTimeZone(true))...)
 	if err != nil {
-		return nil, fmt.Errorf("the language of policies cannot be set up: %w", err)
+		return nil, fmt.Errorf("failed to initialize the CEL environment for policies: %w", err)
 	}
 	return &Env{env}, nil
 }
@@ -97,11 +97,11 @@ func (e *Env) Compile(p hcp.Policy) (*Rule, error) {
 		return nil, fault("line %d, column %d: %s", first.Location.Line(), first.Location.Column()+1, quoted.ReplaceAllString(first.Message, "(here)"))
 	}
 	if ast.OutputType() != cel.BoolType {
-		return nil, fault("it is neither true nor false, but of type %s", ast.OutputType())
+		return nil, fault("it must evaluate to a boolean, but has type %s", ast.OutputType())
 	}
 	program, err := e.env.Program(ast, cel.EvalOptions(cel.OptOptimize), cel.CostLimit(maxCost), cel.InterruptCheckFrequency(100))
 	if err != nil {
-		return nil, fault("it cannot be prepared: %s", quoted.ReplaceAllString(err.Error(), "(here)"))
+		return nil, fault("it cannot be compiled: %s", quoted.ReplaceAllString(err.Error(), "(here)"))
 	}
 	return &Rule{Policy: p, program: program}, nil
 }
@@ -113,7 +113,7 @@ func fault(format string, args ...any) error {
 }
 
 // errNoAnswer is what an expression that gives no truth value comes to.
-var errNoAnswer = errors.New("the expression gave no answer")
+var errNoAnswer = errors.New("the expression did not return a boolean")
 
 // Denies judges. An expression that fails forbids: a guardrail that is broken holds,
 // and note says what is wrong with it.

@@ -104,7 +104,7 @@ type Shape struct {
 var methods = []string{"get", "post", "put", "patch", "delete"}
 
 func (d *document) chapters() []Chapter {
-	chapters := []Chapter{{Title: "For everybody"}, {Title: "In a project"}, {Title: "For operators"}}
+	chapters := []Chapter{{Title: "General"}, {Title: "Project API"}, {Title: "Operator API"}}
 	nouns := map[string]*Noun{}
 	place := map[string]int{}
 	for _, path := range slices.SortedFunc(maps.Keys(d.Paths), func(a, b string) int {
@@ -120,7 +120,7 @@ func (d *document) chapters() []Chapter {
 			case strings.HasPrefix(path, "/v1/ops"):
 				chapter = 2
 			case !strings.HasPrefix(path, "/v1/projects/"): // one call each: together they are a noun
-				tag, chapter = "sign in", 0
+				tag, chapter = "authentication", 0
 			}
 			if nouns[tag] == nil {
 				name := strings.NewReplacer("_", " ", "vms", "VMs").Replace(strings.TrimPrefix(tag, "ops "))
@@ -239,11 +239,11 @@ func typeOf(s schema) Type {
 		t.Text = "list of " + t.Text
 	case t.Text == "object" && json.Unmarshal(s.More, &values) == nil && (values.Type != nil || values.Ref != ""):
 		t = typeOf(values)
-		t.Text = "map to " + t.Text
+		t.Text = "map of " + t.Text
 	case s.Format == "date-time":
 		t.Text = "time"
 	case len(s.OneOf) > 0:
-		t.Text = "any of several"
+		t.Text = "one of several types"
 	}
 	switch {
 	case s.Minimum != nil && s.Maximum != nil:

@@ -14,21 +14,21 @@ type User struct {
 	Kind       hcp.SubjectKind `json:"kind" enum:"user,service_account"`
 	Disabled   bool            `json:"disabled"`
 	Reason     string          `json:"reason,omitempty"`
-	TokensFrom *time.Time      `json:"tokens_from,omitempty" doc:"Tokens that were issued before do not count"`
+	TokensFrom *time.Time      `json:"tokens_from,omitempty" doc:"Tokens issued before this time are rejected"`
 	CreatedAt  time.Time       `json:"created_at"`
 }
 
 // UpdateUser takes access away, or gives it back.
 type UpdateUser struct {
-	Subject  string `json:"subject" minLength:"1" maxLength:"255" doc:"As tokens name it"`
-	Disabled *bool  `json:"disabled,omitempty" doc:"No token of the subject counts until this is false again"`
-	SignOut  bool   `json:"sign_out,omitempty" doc:"End every token that was issued so far"`
+	Subject  string `json:"subject" minLength:"1" maxLength:"255" doc:"The user's subject, as it appears in tokens"`
+	Disabled *bool  `json:"disabled,omitempty" doc:"While true, all of the user's tokens are rejected"`
+	SignOut  bool   `json:"sign_out,omitempty" doc:"Revoke all tokens issued so far"`
 	Reason   string `json:"reason" minLength:"1" maxLength:"500"`
 }
 
 // PutGroup replaces the members of a group.
 type PutGroup struct {
-	Members []string `json:"members" nullable:"false" maxItems:"1000" doc:"Subjects"`
+	Members []string `json:"members" nullable:"false" maxItems:"1000" doc:"Subjects of the group's members"`
 }
 
 // PutRole makes a role of actions, or replaces them.
@@ -40,14 +40,14 @@ type PutRole struct {
 // CreateServiceAccount makes a subject for a program.
 type CreateServiceAccount struct {
 	Name  string    `json:"name" minLength:"1"`
-	Scope hcp.Scope `json:"scope,omitempty" enum:"tenant,ops" doc:"Of its tokens; tenant when absent"`
+	Scope hcp.Scope `json:"scope,omitempty" enum:"tenant,ops" doc:"Scope of the account's tokens. Defaults to tenant"`
 }
 
 // ServiceAccount is a program that calls.
 type ServiceAccount struct {
 	ID        string      `json:"id"`
 	Name      string      `json:"name"`
-	Subject   string      `json:"subject" doc:"What role bindings name"`
+	Subject   string      `json:"subject" doc:"The subject to use in role bindings"`
 	Scope     hcp.Scope   `json:"scope" enum:"tenant,ops"`
 	Disabled  bool        `json:"disabled"`
 	Keys      []AccessKey `json:"keys" nullable:"false"`
@@ -59,12 +59,12 @@ type AccessKey struct {
 	ID        string     `json:"id"`
 	CreatedAt time.Time  `json:"created_at"`
 	ExpiresAt *time.Time `json:"expires_at,omitempty"`
-	AccessKey string     `json:"access_key,omitempty" doc:"The secret, in the answer to its creation only and never again"`
+	AccessKey string     `json:"access_key,omitempty" doc:"The secret. Returned only when the key is created"`
 }
 
 // CreateKey makes an access key.
 type CreateKey struct {
-	Days int `json:"days,omitempty" minimum:"0" maximum:"3650" doc:"How long it is good; for ever when absent"`
+	Days int `json:"days,omitempty" minimum:"0" maximum:"3650" doc:"Lifetime in days. If omitted, the key never expires"`
 }
 
 // ExchangeKey asks for a token.
@@ -81,15 +81,15 @@ type Token struct {
 // OpenGlass opens an emergency.
 type OpenGlass struct {
 	Reason  string `json:"reason" minLength:"1" maxLength:"500"`
-	Minutes int    `json:"minutes,omitempty" minimum:"0" maximum:"240" doc:"60 when absent"`
+	Minutes int    `json:"minutes,omitempty" minimum:"0" maximum:"240" doc:"Duration in minutes. Defaults to 60"`
 }
 
 // IdentityProvider is where people sign in.
 type IdentityProvider struct {
 	Name        string   `json:"name"`
 	URL         string   `json:"url"`
-	ClientID    string   `json:"client_id,omitempty" doc:"For tenants"`
-	OpsClientID string   `json:"ops_client_id,omitempty" doc:"For operators"`
+	ClientID    string   `json:"client_id,omitempty" doc:"OIDC client ID for tenants"`
+	OpsClientID string   `json:"ops_client_id,omitempty" doc:"OIDC client ID for operators"`
 	Scopes      []string `json:"scopes" nullable:"false"`
 }
 

@@ -9,22 +9,22 @@ import (
 // AuditChain is a piece of the audit log as it was sealed. Ask again with after set to
 // the number of the last seal until there are none.
 type AuditChain struct {
-	PublicKey string        `json:"public_key" doc:"Base64 of the Ed25519 key that signs the seals"`
+	PublicKey string        `json:"public_key" doc:"Base64-encoded Ed25519 public key that verifies the seals"`
 	After     int64         `json:"after"`
-	Cut       *hcp.AuditCut `json:"cut,omitempty" doc:"Up to where retention dropped rows"`
-	Rows      int64         `json:"rows,omitempty" doc:"Rows of the whole log; in the first answer only"`
-	Unsealed  int64         `json:"unsealed,omitempty" doc:"Rows that wait for their seal; in the first answer only"`
-	Strays    int64         `json:"strays,omitempty" doc:"Rows that HCP did not write; in the first answer only"`
-	Spoiled   int64         `json:"spoiled,omitempty" doc:"Notes of rows to seal that HCP did not write as they are; in the first answer only"`
+	Cut       *hcp.AuditCut `json:"cut,omitempty" doc:"The point up to which retention has removed rows"`
+	Rows      int64         `json:"rows,omitempty" doc:"Total number of rows in the log. First page only"`
+	Unsealed  int64         `json:"unsealed,omitempty" doc:"Number of rows not yet sealed. First page only"`
+	Strays    int64         `json:"strays,omitempty" doc:"Number of rows not written by HCP. First page only"`
+	Spoiled   int64         `json:"spoiled,omitempty" doc:"Number of pending seal records that were forged or modified. First page only"`
 	// WaitingSince is absent while the log is sealed as it should be.
-	WaitingSince *time.Time        `json:"waiting_since,omitempty" doc:"Since when rows wait and nothing is sealed; in the first answer only, and only when it is too long"`
+	WaitingSince *time.Time        `json:"waiting_since,omitempty" doc:"When sealing stalled. First page only, and only if sealing is overdue"`
 	Items        []hcp.SealedAudit `json:"items" nullable:"false"`
 }
 
 // RotateKey changes the key-encryption key.
 type RotateKey struct {
 	Reason string `json:"reason" minLength:"1" maxLength:"500"`
-	Forget bool   `json:"forget,omitempty" doc:"Make no new key, but give up the old ones: every node must have the new one"`
+	Forget bool   `json:"forget,omitempty" doc:"Discard the old keys instead of creating a new one. Every node must already have the new key"`
 }
 
 // KeyRotated names the key that wraps the data keys now.
@@ -50,9 +50,9 @@ const (
 type DataKeys struct {
 	Key   string        `json:"key"`
 	Phase DataKeysPhase `json:"phase" enum:"steady,spreading,resealing"`
-	Since *time.Time    `json:"since,omitempty" doc:"When the phase began"`
+	Since *time.Time    `json:"since,omitempty" doc:"When the current phase started"`
 	// Waiting is never null.
-	Waiting  []string `json:"waiting" doc:"Nodes that have not loaded the keys of this phase"`
-	Resealed int64    `json:"resealed" doc:"Secrets that the change has sealed anew"`
-	HeldBy   string   `json:"held_by,omitempty" doc:"What keeps it from going on"`
+	Waiting  []string `json:"waiting" doc:"Nodes that have not yet loaded the keys for this phase"`
+	Resealed int64    `json:"resealed" doc:"Number of secrets re-encrypted by this rotation"`
+	HeldBy   string   `json:"held_by,omitempty" doc:"What is blocking the rotation"`
 }

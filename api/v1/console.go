@@ -8,7 +8,7 @@ import (
 
 // OpenConsole asks for a console of a running VM.
 type OpenConsole struct {
-	Type hcp.ConsoleType `json:"type,omitempty" doc:"vnc is the screen, spice the same for SPICE viewers, serial the serial line; vnc when absent. Zones say which there are"`
+	Type hcp.ConsoleType `json:"type,omitempty" doc:"vnc or spice for a graphical console, or serial for the serial console. Defaults to vnc. The zone's capabilities list the available types"`
 }
 
 // Console is the way to one. Token opens it once, and is told once: whoever repeats
@@ -16,11 +16,11 @@ type OpenConsole struct {
 type Console struct {
 	ID        hcp.ConsoleID   `json:"id"`
 	Type      hcp.ConsoleType `json:"type"`
-	URL       string          `json:"url,omitempty" doc:"Page for a browser; spice has none. The token stands behind its #, which no browser sends anywhere"`
-	Socket    string          `json:"socket" doc:"WebSocket for programs; its subprotocols are binary and hcp.token. with the token behind it. That of spice carries streams of yamux, one for each connection of a viewer"`
+	URL       string          `json:"url,omitempty" doc:"URL of the browser console; not available for spice. The token is in the URL fragment, which browsers do not send to servers"`
+	Socket    string          `json:"socket" doc:"WebSocket URL for clients. The subprotocols are binary and hcp.token. followed by the token. For spice, it carries one yamux stream per viewer connection"`
 	Token     string          `json:"token,omitempty"`
-	ExpiresAt time.Time       `json:"expires_at" doc:"Of the token, as long as nobody has connected with it"`
-	EndsAt    time.Time       `json:"ends_at" doc:"Of the console, at the latest"`
+	ExpiresAt time.Time       `json:"expires_at" doc:"When the token expires if it has not been used"`
+	EndsAt    time.Time       `json:"ends_at" doc:"When the session reaches its time limit"`
 }
 
 // ConsoleSession is a console as others see it.
@@ -28,10 +28,10 @@ type ConsoleSession struct {
 	ID          hcp.ConsoleID   `json:"id"`
 	Type        hcp.ConsoleType `json:"type"`
 	VM          hcp.VMID        `json:"vm"`
-	Name        string          `json:"name" doc:"Of the VM"`
+	Name        string          `json:"name" doc:"Name of the VM"`
 	Project     hcp.ProjectID   `json:"project"`
-	Subject     string          `json:"subject" doc:"Who looks"`
-	Source      string          `json:"source,omitempty" doc:"From which address; absent: nobody is connected"`
+	Subject     string          `json:"subject" doc:"The user who opened the session"`
+	Source      string          `json:"source,omitempty" doc:"The client's IP address. Omitted if no client is connected"`
 	ConnectedAt *time.Time      `json:"connected_at,omitempty"`
 	CreatedAt   time.Time       `json:"created_at"`
 	EndsAt      time.Time       `json:"ends_at"`

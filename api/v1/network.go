@@ -8,12 +8,12 @@ import (
 
 // CreateNetwork publishes a network in a zone.
 type CreateNetwork struct {
-	Name     string            `json:"name" minLength:"1" doc:"Unique in the zone; tenants attach VMs by it"`
-	Zone     string            `json:"zone" minLength:"1" doc:"Name, id or LRN"`
-	CIDR     string            `json:"cidr,omitempty" doc:"Where fixed addresses are from, like 10.0.0.0/24; without it there are none"`
+	Name     string            `json:"name" minLength:"1" doc:"Unique within the zone. Tenants use this name to attach VMs"`
+	Zone     string            `json:"zone" minLength:"1" doc:"Name, ID or LRN"`
+	CIDR     string            `json:"cidr,omitempty" doc:"Range for static IP addresses, such as 10.0.0.0/24. If omitted, static IP addresses are not available"`
 	Gateway  string            `json:"gateway,omitempty"`
 	DNS      []string          `json:"dns,omitempty" nullable:"false" maxItems:"8"`
-	Clusters map[string]string `json:"clusters" doc:"Cluster to what the network is there: a bridge (vmbr0, or vmbr0:12 for a VLAN), a port group, a switch, a libvirt network"`
+	Clusters map[string]string `json:"clusters" doc:"Maps each cluster to its provider network: a bridge (vmbr0, or vmbr0:12 for a VLAN), port group, switch or libvirt network"`
 }
 
 // Network is the tenant's sight of a network.
@@ -22,7 +22,7 @@ type Network struct {
 	LRN       string        `json:"lrn"`
 	Name      string        `json:"name"`
 	Zone      string        `json:"zone"`
-	CIDR      string        `json:"cidr,omitempty" doc:"Where fixed addresses are from; absent: there are none"`
+	CIDR      string        `json:"cidr,omitempty" doc:"Range for static IP addresses. Omitted if the network has none"`
 	Gateway   string        `json:"gateway,omitempty"`
 	DNS       []string      `json:"dns" nullable:"false"`
 	CreatedAt time.Time     `json:"created_at"`
@@ -31,16 +31,16 @@ type Network struct {
 // OpsNetwork is an operator's.
 type OpsNetwork struct {
 	Network
-	On map[hcp.ClusterID]string `json:"on" doc:"Cluster id to what the network is there"`
+	On map[hcp.ClusterID]string `json:"on" doc:"Maps each cluster ID to its provider network"`
 	// Unchecked is said once, to whoever publishes it.
-	Unchecked []string `json:"unchecked,omitempty" doc:"Clusters that could not tell whether they have it, by name"`
+	Unchecked []string `json:"unchecked,omitempty" doc:"Names of the clusters on which the provider network could not be verified"`
 }
 
 // NetworkAddress is a fixed address that is taken.
 type NetworkAddress struct {
 	Address string        `json:"address"`
 	VM      hcp.VMID      `json:"vm"`
-	Name    string        `json:"name" doc:"Of the VM"`
+	Name    string        `json:"name" doc:"Name of the VM"`
 	Project hcp.ProjectID `json:"project"`
-	Left    bool          `json:"left" doc:"The VM is no more, but its machine was left and may use the address: free it when it does not"`
+	Left    bool          `json:"left" doc:"The VM is no longer managed by HCP but may still use the address on the hypervisor. Release the address once it is unused"`
 }

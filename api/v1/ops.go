@@ -10,11 +10,11 @@ import (
 // RegisterCluster makes a provider cluster known.
 type RegisterCluster struct {
 	Name        string            `json:"name" minLength:"1"`
-	Driver      string            `json:"driver" minLength:"1" doc:"sim, libvirt, proxmox, vsphere or hyperv"`
-	Endpoint    string            `json:"endpoint" minLength:"1" doc:"No credentials in it; several hosts comma-separated"`
-	Credentials json.RawMessage   `json:"credentials,omitempty" doc:"An object the driver knows; sealed at rest and never shown"`
+	Driver      string            `json:"driver" minLength:"1" doc:"sim, libvirt, proxmox or vsphere"`
+	Endpoint    string            `json:"endpoint" minLength:"1" doc:"URL of the provider, without credentials. Separate multiple hosts with commas"`
+	Credentials json.RawMessage   `json:"credentials,omitempty" doc:"Driver-specific credentials object. Encrypted at rest and never returned"`
 	Options     map[string]string `json:"options,omitempty"`
-	Unchecked   bool              `json:"unchecked,omitempty" doc:"Save it although nobody has seen it answer"`
+	Unchecked   bool              `json:"unchecked,omitempty" doc:"Save the cluster without a successful connection test"`
 }
 
 // UpdateCluster changes the fields that are present.
@@ -22,7 +22,7 @@ type UpdateCluster struct {
 	Name      *string            `json:"name,omitempty"`
 	Endpoint  *string            `json:"endpoint,omitempty"`
 	Options   *map[string]string `json:"options,omitempty" reset:"{}"`
-	Unchecked bool               `json:"unchecked,omitempty" reset:"false" doc:"Save it although nobody has seen it answer"`
+	Unchecked bool               `json:"unchecked,omitempty" reset:"false" doc:"Save the change without a successful connection test"`
 }
 
 // SetMaintenance switches maintenance: no new VM, running jobs finish.
@@ -32,8 +32,8 @@ type SetMaintenance struct {
 
 // SetCredentials replaces the credentials of a cluster.
 type SetCredentials struct {
-	Credentials json.RawMessage `json:"credentials" doc:"An object the driver knows; sealed at rest and never shown"`
-	Unchecked   bool            `json:"unchecked,omitempty" doc:"Save them although nobody has seen them work"`
+	Credentials json.RawMessage `json:"credentials" doc:"Driver-specific credentials object. Encrypted at rest and never returned"`
+	Unchecked   bool            `json:"unchecked,omitempty" doc:"Save the credentials without a successful connection test"`
 }
 
 // PutZone makes or replaces a zone. Members name clusters by name, id or LRN.
@@ -50,7 +50,7 @@ type ZoneMember struct {
 	CPURatio    float64 `json:"cpu_ratio,omitempty" minimum:"0" maximum:"64"`
 	MemoryRatio float64 `json:"memory_ratio,omitempty" minimum:"0" maximum:"64"`
 
-	Labels map[string]string `json:"labels,omitempty" doc:"What the place is like; tenants see them and may ask for them"`
+	Labels map[string]string `json:"labels,omitempty" doc:"Placement labels. Tenants can see them and use them as placement constraints"`
 }
 
 // OpsZone is an operator's sight of a zone.
@@ -98,7 +98,7 @@ type Project struct {
 	LRN       string        `json:"lrn"`
 	Org       hcp.OrgID     `json:"org"`
 	Name      string        `json:"name"`
-	BinHours  int           `json:"bin_hours" doc:"How long the recycle bin keeps deleted VMs; 0: there is none"`
+	BinHours  int           `json:"bin_hours" doc:"Hours that deleted VMs stay in the recycle bin. 0 disables the recycle bin"`
 	CreatedAt time.Time     `json:"created_at"`
 }
 
@@ -110,11 +110,11 @@ type SetQuota struct {
 // CreateBinding gives a subject a role. Project roles need exactly one of
 // Project and Org, ops roles need none.
 type CreateBinding struct {
-	Subject string `json:"subject" minLength:"1" maxLength:"255" doc:"As tokens name it, or group:NAME"`
+	Subject string `json:"subject" minLength:"1" maxLength:"255" doc:"A token subject, or group:NAME"`
 	Role    string `json:"role" minLength:"1"`
-	Project string `json:"project,omitempty" doc:"Name, id or LRN"`
-	Org     string `json:"org,omitempty" doc:"Name, id or LRN"`
-	Hours   int    `json:"hours,omitempty" minimum:"0" maximum:"87600" doc:"How long it holds; for ever when absent"`
+	Project string `json:"project,omitempty" doc:"Name, ID or LRN"`
+	Org     string `json:"org,omitempty" doc:"Name, ID or LRN"`
+	Hours   int    `json:"hours,omitempty" minimum:"0" maximum:"87600" doc:"Lifetime in hours. If omitted, the binding never expires"`
 }
 
 // Role is a named set of actions.
@@ -142,28 +142,28 @@ type OpsJob struct {
 	Org     hcp.OrgID        `json:"org"`
 	Project hcp.ProjectID    `json:"project"`
 	Cluster hcp.ClusterID    `json:"cluster"`
-	Cause   string           `json:"cause,omitempty" doc:"The provider's words"`
+	Cause   string           `json:"cause,omitempty" doc:"The provider's original error message"`
 	Trail   []hcp.TrailEntry `json:"trail" nullable:"false"`
 	// Tasks are the last of each step, as HCP followed them.
-	Tasks []hcp.ProviderTask `json:"provider_tasks" nullable:"false" doc:"The tasks of its steps at the provider: the last of each step, with the id in the provider's own log"`
+	Tasks []hcp.ProviderTask `json:"provider_tasks" nullable:"false" doc:"The latest provider task of each step, with its ID in the provider's task log"`
 }
 
 // AbandonJob ends a job by an operator's word.
 type AbandonJob struct {
-	Reason string `json:"reason" minLength:"1" maxLength:"500" doc:"Why, for the record: what was done about what it left"`
+	Reason string `json:"reason" minLength:"1" maxLength:"500" doc:"Reason, recorded in the audit log. Say how the leftover resources were handled"`
 }
 
 // CreateFreeze holds work back: no command of the scope is taken, and jobs of it
 // make no further step.
 type CreateFreeze struct {
 	Scope  hcp.FreezeScope `json:"scope" enum:"all,cluster,project,verb"`
-	Target string          `json:"target,omitempty" doc:"Name, id or LRN of the cluster or project, or the verb; none with scope all"`
+	Target string          `json:"target,omitempty" doc:"Name, ID or LRN of the cluster or project, or the operation to freeze. Omit for scope all"`
 	Reason string          `json:"reason" minLength:"1" maxLength:"500"`
 }
 
 // Resume ends observe mode.
 type Resume struct {
-	Reason string `json:"reason" minLength:"1" maxLength:"500" doc:"For the record: what was looked at"`
+	Reason string `json:"reason" minLength:"1" maxLength:"500" doc:"Reason, recorded in the audit log. Say what was reviewed"`
 }
 
 // Resumed says what held the system until now.

@@ -12,28 +12,28 @@ import (
 
 // Placement says how a place for a VM was looked for. It names no cluster and no host.
 type Placement struct {
-	Considered int            `json:"considered" doc:"Places that were looked at: each cluster or pool of the zones"`
-	Fits       int            `json:"fits" doc:"Places that would take the VM"`
-	Refused    map[string]int `json:"refused" doc:"How many of the others were left out, by reason"`
+	Considered int            `json:"considered" doc:"Number of placement targets considered: each cluster or pool in the zones"`
+	Fits       int            `json:"fits" doc:"Number of placement targets that can host the VM"`
+	Refused    map[string]int `json:"refused" doc:"Number of rejected placement targets, by reason"`
 }
 
 func (p Placement) String() string {
-	text := fmt.Sprintf("%d of %d places fit", p.Fits, p.Considered)
+	text := fmt.Sprintf("%d of %d placement targets fit", p.Fits, p.Considered)
 	var why []string
 	for _, reason := range slices.Sorted(maps.Keys(p.Refused)) {
 		why = append(why, fmt.Sprintf("%s %d", reason, p.Refused[reason]))
 	}
 	if len(why) > 0 {
-		text += "; left out: " + strings.Join(why, ", ")
+		text += "; rejected: " + strings.Join(why, ", ")
 	}
 	return text
 }
 
 // CreatePlacementGroup makes a group for VMs that are to be apart, or together.
 type CreatePlacementGroup struct {
-	Name string        `json:"name" minLength:"1" doc:"Unique in the project"`
-	Rule hcp.GroupRule `json:"rule" enum:"anti_affinity,affinity" doc:"anti_affinity: each VM on a host of its own; affinity: all on one host"`
-	Soft bool          `json:"soft,omitempty" doc:"The rule is a wish: no VM is refused for it"`
+	Name string        `json:"name" minLength:"1" doc:"Unique within the project"`
+	Rule hcp.GroupRule `json:"rule" enum:"anti_affinity,affinity" doc:"anti_affinity places each VM on a different host; affinity places all VMs on the same host"`
+	Soft bool          `json:"soft,omitempty" doc:"Apply the rule on a best-effort basis, so that it never causes a VM to be rejected"`
 }
 
 // PlacementGroup is a group with those in it.
@@ -43,7 +43,7 @@ type PlacementGroup struct {
 	Name      string               `json:"name"`
 	Rule      hcp.GroupRule        `json:"rule" enum:"anti_affinity,affinity"`
 	Soft      bool                 `json:"soft"`
-	Compliant bool                 `json:"compliant" doc:"The rule holds where the VMs are now"`
+	Compliant bool                 `json:"compliant" doc:"Whether the current placement of the VMs satisfies the rule"`
 	Members   []GroupMember        `json:"members" nullable:"false"`
 	CreatedAt time.Time            `json:"created_at"`
 }
@@ -51,15 +51,15 @@ type PlacementGroup struct {
 // GroupMember is one VM of a placement group.
 type GroupMember struct {
 	VM     hcp.VMID `json:"vm"`
-	Name   string   `json:"name,omitempty" doc:"Absent in lists"`
-	Breaks bool     `json:"breaks" doc:"It is not where the rule wants it"`
+	Name   string   `json:"name,omitempty" doc:"Name of the VM. Omitted in lists"`
+	Breaks bool     `json:"breaks" doc:"Whether the VM's current host violates the rule"`
 }
 
 // ZoneCapacity says how many more VMs of one flavor a zone takes.
 type ZoneCapacity struct {
 	Zone     string        `json:"zone"`
 	Flavor   string        `json:"flavor"`
-	Fits     int           `json:"fits" doc:"How many more find a place; at most as many as were asked for"`
+	Fits     int           `json:"fits" doc:"Number of additional VMs that fit, up to the requested count"`
 	Clusters []ClusterRoom `json:"clusters" nullable:"false"`
 }
 
@@ -67,8 +67,8 @@ type ZoneCapacity struct {
 type ClusterRoom struct {
 	ID      hcp.ClusterID `json:"id"`
 	Name    string        `json:"name"`
-	Limit   hcp.Sizes     `json:"limit" doc:"What may be claimed: capacity with overcommit, without what machines use that are not HCP's"`
+	Limit   hcp.Sizes     `json:"limit" doc:"Allocatable capacity: total capacity with overcommit, minus the usage of unmanaged VMs"`
 	Claimed hcp.Sizes     `json:"claimed"`
 	Fits    int           `json:"fits"`
-	Reason  string        `json:"reason,omitempty" doc:"Why it takes no more"`
+	Reason  string        `json:"reason,omitempty" doc:"Why no more VMs fit"`
 }

@@ -10,11 +10,11 @@ import (
 type CreatePolicy struct {
 	Name    string         `json:"name" minLength:"1"`
 	Deny    string         `json:"deny" minLength:"1" maxLength:"4096" doc:"A CEL expression over action, subject, project, now and vm"`
-	Message string         `json:"message,omitempty" maxLength:"500" doc:"What the tenant is told"`
-	Actions []hcp.Verb     `json:"actions,omitempty" nullable:"false" enum:"vm.create,vm.update,vm.start,vm.stop,vm.reboot,vm.delete" doc:"vm.create when absent"`
-	Mode    hcp.PolicyMode `json:"mode,omitempty" enum:"enforce,dry_run,off" doc:"enforce when absent; dry_run only counts"`
-	Org     string         `json:"org,omitempty" doc:"Holds in this organisation alone"`
-	Project string         `json:"project,omitempty" doc:"Holds in this project alone"`
+	Message string         `json:"message,omitempty" maxLength:"500" doc:"Message shown to the tenant when a request is denied"`
+	Actions []hcp.Verb     `json:"actions,omitempty" nullable:"false" enum:"vm.create,vm.update,vm.start,vm.stop,vm.reboot,vm.delete" doc:"Actions that the policy applies to. Defaults to vm.create"`
+	Mode    hcp.PolicyMode `json:"mode,omitempty" enum:"enforce,dry_run,off" doc:"Defaults to enforce. dry_run counts violations without denying requests"`
+	Org     string         `json:"org,omitempty" doc:"Apply the policy only to this organization"`
+	Project string         `json:"project,omitempty" doc:"Apply the policy only to this project"`
 }
 
 // UpdatePolicy changes the fields that are present.

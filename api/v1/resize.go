@@ -2,12 +2,12 @@ package v1
 
 // ResizeVM asks for other sizes. At least one field must be there.
 type ResizeVM struct {
-	Flavor  string `json:"flavor,omitempty" doc:"Name, id or LRN; empty: vCPUs and memory stay"`
-	DiskGiB int    `json:"disk_gib,omitempty" minimum:"1" doc:"Size of the boot disk, in place of the flavor's. A disk never gets smaller"`
+	Flavor  string `json:"flavor,omitempty" doc:"Name, ID or LRN. If empty, vCPUs and memory are unchanged"`
+	DiskGiB int    `json:"disk_gib,omitempty" minimum:"1" doc:"Size of the boot disk, overriding the flavor. A disk cannot be shrunk"`
 }
 
 // CreateSnapshot sets the state of a VM aside.
 type CreateSnapshot struct {
-	Name   string `json:"name" minLength:"1" doc:"Unique among the snapshots of the VM"`
-	Memory bool   `json:"memory,omitempty" doc:"With the memory of the running VM: after a revert it runs on"`
+	Name   string `json:"name" minLength:"1" doc:"Unique among the VM's snapshots"`
+	Memory bool   `json:"memory,omitempty" doc:"Include the memory of the running VM, so that it is running after a revert"`
 }

@@ -28,26 +28,26 @@ const (
 // SystemStatus is the control plane at a glance: what there is, what is wrong,
 // and what to do about it.
 type SystemStatus struct {
-	Health     Health                               `json:"health" enum:"ok,warning,critical" doc:"The worst of attention"`
-	Attention  []Attention                          `json:"attention" nullable:"false" doc:"What somebody should look at, the worst first"`
-	Version    string                               `json:"version" doc:"Of the node that answers"`
-	Node       string                               `json:"node" doc:"Name of the node that answers"`
+	Health     Health                               `json:"health" enum:"ok,warning,critical" doc:"The highest severity in attention"`
+	Attention  []Attention                          `json:"attention" nullable:"false" doc:"Problems that need attention, most severe first"`
+	Version    string                               `json:"version" doc:"Version of the responding node"`
+	Node       string                               `json:"node" doc:"Name of the responding node"`
 	Mode       Mode                                 `json:"mode" enum:"single,shared"`
-	Engine     string                               `json:"engine" doc:"Of the store: sqlite or postgresql"`
-	Generation string                               `json:"generation" doc:"Identity of the store's history"`
+	Engine     string                               `json:"engine" doc:"Database engine: sqlite or postgresql"`
+	Generation string                               `json:"generation" doc:"ID of the database's history. It changes when the database is restored"`
 	Nodes      NodeCounts                           `json:"nodes"`
-	Clusters   []ClusterStatus                      `json:"clusters" nullable:"false" doc:"By name"`
-	Jobs       map[hcp.JobKind]map[hcp.JobState]int `json:"jobs" doc:"Jobs that are not final, by kind and state"`
+	Clusters   []ClusterStatus                      `json:"clusters" nullable:"false" doc:"Clusters, sorted by name"`
+	Jobs       map[hcp.JobKind]map[hcp.JobState]int `json:"jobs" doc:"Number of unfinished jobs, by kind and state"`
 }
 
 // Attention is one thing that is wrong.
 type Attention struct {
 	Severity Health     `json:"severity" enum:"warning,critical"`
-	Reason   string     `json:"reason" doc:"A word for scripts, for example node_gone or cluster_unreachable"`
-	Subject  string     `json:"subject" doc:"Name of the node or cluster, id of the job or VM; empty when it is about all"`
+	Reason   string     `json:"reason" doc:"Machine-readable reason, such as node_gone or cluster_unreachable"`
+	Subject  string     `json:"subject" doc:"Name of the node or cluster, or ID of the job or VM. Empty for system-wide problems"`
 	Message  string     `json:"message"`
 	Since    *time.Time `json:"since,omitempty"`
-	Hint     string     `json:"hint" doc:"What to do next"`
+	Hint     string     `json:"hint" doc:"Suggested next step"`
 }
 
 // NodeCounts counts rows of the register. A node that left on purpose is gone and
@@ -55,7 +55,7 @@ type Attention struct {
 type NodeCounts struct {
 	Active int `json:"active"`
 	Late   int `json:"late"`
-	Gone   int `json:"gone" doc:"Without those that left on purpose"`
+	Gone   int `json:"gone" doc:"Nodes that are down, excluding those that shut down cleanly"`
 }
 
 // ClusterStatus is the health of one cluster and who governs it.
@@ -63,8 +63,8 @@ type ClusterStatus struct {
 	ID          hcp.ClusterID `json:"id"`
 	Name        string        `json:"name"`
 	Driver      string        `json:"driver"`
-	Owner       string        `json:"owner" doc:"Node that owns it now; empty when none does"`
-	Holder      string        `json:"holder,omitempty" doc:"Node that claimed it last; another one than the owner while it is handed over"`
+	Owner       string        `json:"owner" doc:"The node that currently owns the cluster. Empty if there is none"`
+	Holder      string        `json:"holder,omitempty" doc:"The node that last claimed the cluster. Differs from owner during a handover"`
 	Maintenance bool          `json:"maintenance"`
 	// Reachability is nil before the first probe.
 	Reachability *hcp.Reachability `json:"reachability,omitempty"`
@@ -83,17 +83,17 @@ const (
 type Node struct {
 	Name        string    `json:"name"`
 	State       NodeState `json:"state" enum:"active,late,gone"`
-	IsThis      bool      `json:"is_this" doc:"It is the node that answers"`
+	IsThis      bool      `json:"is_this" doc:"Whether this is the responding node"`
 	Version     string    `json:"version"`
-	Incarnation int64     `json:"incarnation" doc:"Rises with each start, over all nodes"`
-	Hears       bool      `json:"hears" doc:"It hears the other nodes over NATS"`
-	Clusters    []string  `json:"clusters" nullable:"false" doc:"Names of the clusters it owns"`
-	PeerAddress string    `json:"peer_address,omitempty" doc:"Where other nodes send it bytes"`
+	Incarnation int64     `json:"incarnation" doc:"A counter, shared by all nodes, that increases each time a node starts"`
+	Hears       bool      `json:"hears" doc:"Whether the node receives messages from the other nodes over NATS"`
+	Clusters    []string  `json:"clusters" nullable:"false" doc:"Names of the clusters that the node owns"`
+	PeerAddress string    `json:"peer_address,omitempty" doc:"Address at which other nodes forward uploads and console traffic to this node"`
 	JoinedAt    time.Time `json:"joined_at"`
 	RenewedAt   time.Time `json:"renewed_at"`
 	// SinceRenewalMS and LeaseLeftMS are absent without a lease: the store's own lock
 	// keeps every other node out.
 	SinceRenewalMS *int64 `json:"since_renewal_ms,omitempty"`
-	LeaseLeftMS    *int64 `json:"lease_left_ms,omitempty" doc:"Below zero: the lease has run out"`
+	LeaseLeftMS    *int64 `json:"lease_left_ms,omitempty" doc:"Time left on the lease. Negative if the lease has expired"`
 	GoneReason     string `json:"gone_reason,omitempty" enum:"left,expired,evicted,deaf"`
 }

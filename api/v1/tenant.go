@@ -9,27 +9,27 @@ import (
 // Page is one page of a list, newest first. An empty NextPageToken ends the list.
 type Page[T any] struct {
 	Items         []T    `json:"items" nullable:"false"`
-	NextPageToken string `json:"next_page_token" doc:"Pass it as page_token with the same filter; empty on the last page"`
+	NextPageToken string `json:"next_page_token" doc:"Pass this as page_token with the same filter to get the next page. Empty on the last page"`
 }
 
 // CreateVM asks for a machine. Image, Flavor and Zone take a name, an id or an LRN.
 type CreateVM struct {
-	Name               string            `json:"name" minLength:"1" doc:"Unique among the live VMs of the project"`
+	Name               string            `json:"name" minLength:"1" doc:"Unique among the project's existing VMs"`
 	Image              string            `json:"image" minLength:"1"`
 	Flavor             string            `json:"flavor" minLength:"1"`
-	Zone               string            `json:"zone,omitempty" doc:"Empty: HCP chooses"`
-	SSHKeys            []string          `json:"ssh_keys,omitempty" maxItems:"32" nullable:"false" doc:"OpenSSH public keys, one a string"`
-	UserData           string            `json:"user_data,omitempty" doc:"Text for cloud-init, at most 64 KiB; never shown again"`
-	UserDataBase64     string            `json:"user_data_base64,omitempty" doc:"The same for arbitrary bytes; only one of both"`
-	Labels             map[string]string `json:"labels,omitempty" doc:"At most 64"`
+	Zone               string            `json:"zone,omitempty" doc:"If empty, HCP selects a zone"`
+	SSHKeys            []string          `json:"ssh_keys,omitempty" maxItems:"32" nullable:"false" doc:"OpenSSH public keys, one per item"`
+	UserData           string            `json:"user_data,omitempty" doc:"cloud-init user data, at most 64 KiB. Never returned"`
+	UserDataBase64     string            `json:"user_data_base64,omitempty" doc:"Base64-encoded user data, for binary content. Mutually exclusive with user_data"`
+	Labels             map[string]string `json:"labels,omitempty" doc:"Up to 64 labels"`
 	Description        string            `json:"description,omitempty" maxLength:"1024"`
-	DeletionProtection bool              `json:"deletion_protection,omitempty" doc:"Deletes are refused while it is true"`
-	ExpiresAt          string            `json:"expires_at,omitempty" doc:"RFC 3339; the VM is stopped then, and deleted 24 hours later. Empty: never"`
-	Networks           []string          `json:"networks,omitempty" maxItems:"8" nullable:"false" doc:"Names of networks of the zone, one a card; the cluster's own when absent"`
-	Addresses          map[string]string `json:"addresses,omitempty" doc:"Fixed addresses, by network: {\"front\":\"10.0.0.5\"}"`
-	Power              hcp.Power         `json:"power,omitempty" enum:"running,stopped" doc:"Wished power once it is made; running when empty"`
-	PlacementGroup     string            `json:"placement_group,omitempty" doc:"Keeps the VM apart from others, or with them; name or id"`
-	PlaceLabels        map[string]string `json:"place_labels,omitempty" doc:"What the place must be like, for example {\"disk\":\"nvme\"}; the zone shows what there is"`
+	DeletionProtection bool              `json:"deletion_protection,omitempty" doc:"While true, delete requests are rejected"`
+	ExpiresAt          string            `json:"expires_at,omitempty" doc:"When the VM expires (RFC 3339). It is stopped at this time and deleted 24 hours later. If empty, it never expires"`
+	Networks           []string          `json:"networks,omitempty" maxItems:"8" nullable:"false" doc:"Names of networks in the zone, one per NIC. Defaults to the cluster's default network"`
+	Addresses          map[string]string `json:"addresses,omitempty" doc:"Static IP addresses by network, such as {\"front\":\"10.0.0.5\"}"`
+	Power              hcp.Power         `json:"power,omitempty" enum:"running,stopped" doc:"Desired power state after creation. Defaults to running"`
+	PlacementGroup     string            `json:"placement_group,omitempty" doc:"Name or ID of an affinity or anti-affinity placement group"`
+	PlaceLabels        map[string]string `json:"place_labels,omitempty" doc:"Placement constraints, such as {\"disk\":\"nvme\"}. The zone lists the available labels"`
 }
 
 // UpdateVM changes the fields that are present. Labels replace the whole set, except in a merge patch.
@@ -38,26 +38,26 @@ type UpdateVM struct {
 	Labels             *map[string]string `json:"labels,omitempty" reset:"{}"`
 	Description        *string            `json:"description,omitempty" reset:"" maxLength:"1024"`
 	DeletionProtection *bool              `json:"deletion_protection,omitempty" reset:"false"`
-	ExpiresAt          *string            `json:"expires_at,omitempty" reset:"" doc:"RFC 3339; empty: never"`
-	Reconcile          *hcp.Reconcile     `json:"reconcile,omitempty" reset:"{}" doc:"What HCP does when the VM is changed outside of it"`
+	ExpiresAt          *string            `json:"expires_at,omitempty" reset:"" doc:"When the VM expires (RFC 3339). If empty, it never expires"`
+	Reconcile          *hcp.Reconcile     `json:"reconcile,omitempty" reset:"{}" doc:"How HCP reconciles changes made to the VM outside HCP"`
 }
 
 // StopVM says how to stop. An absent body is a graceful stop of 60 seconds.
 type StopVM struct {
 	Mode     hcp.StopMode `json:"mode,omitempty" enum:"graceful,force"`
-	TimeoutS int          `json:"timeout_s,omitempty" minimum:"1" maximum:"3600" doc:"How long a graceful stop may take"`
+	TimeoutS int          `json:"timeout_s,omitempty" minimum:"1" maximum:"3600" doc:"Timeout for a graceful stop, in seconds"`
 }
 
 // DryRun is what a create would do; nothing was written.
 type DryRun struct {
-	Hostname     string           `json:"hostname" doc:"Host name the guest would get; at most 15 characters with an image of Windows"`
+	Hostname     string           `json:"hostname" doc:"The host name that the guest would get. At most 15 characters for Windows images"`
 	Zone         string           `json:"zone"`
 	Region       string           `json:"region"`
 	Image        hcp.ImagePinView `json:"image"`
 	Flavor       hcp.FlavorView   `json:"flavor"`
-	Quota        []QuotaSubject   `json:"quota" nullable:"false" doc:"Counters as they would be afterwards"`
+	Quota        []QuotaSubject   `json:"quota" nullable:"false" doc:"Quota usage after the VM is created"`
 	Capabilities hcp.Capabilities `json:"capabilities"`
-	Placement    Placement        `json:"placement" doc:"How the place was found"`
+	Placement    Placement        `json:"placement" doc:"Summary of the placement decision"`
 }
 
 // Image is the tenant's sight of an image.
@@ -68,22 +68,22 @@ type Image struct {
 	Version      string         `json:"version"`
 	SHA256       string         `json:"sha256"`
 	Firmware     hcp.Firmware   `json:"firmware" enum:"bios,uefi"`
-	OS           hcp.OSKind     `json:"os,omitempty" enum:"linux,windows" doc:"Absent when nobody said"`
-	State        hcp.ImageState `json:"state" enum:"importing,failed,active,deprecated,retired" doc:"Operators see the first two only"`
+	OS           hcp.OSKind     `json:"os,omitempty" enum:"linux,windows" doc:"Guest operating system. Omitted if not specified"`
+	State        hcp.ImageState `json:"state" enum:"importing,failed,active,deprecated,retired" doc:"Images in the importing and failed states are visible only to operators"`
 	MinDiskGiB   int            `json:"min_disk_gib"`
 	MinMemoryMiB int            `json:"min_memory_mib"`
-	Zones        []string       `json:"zones" nullable:"false" doc:"Names of the zones that have it"`
-	InZones      []ImageZone    `json:"in_zones,omitempty" nullable:"false" doc:"What a VM of it finds in each zone. Absent in lists"`
+	Zones        []string       `json:"zones" nullable:"false" doc:"Names of the zones where the image is available"`
+	InZones      []ImageZone    `json:"in_zones,omitempty" nullable:"false" doc:"Availability and capabilities of the image in each zone. Omitted in lists"`
 	CreatedAt    time.Time      `json:"created_at"`
 }
 
 // ImageZone is what a VM of the image finds in one zone.
 type ImageZone struct {
 	Zone         string           `json:"zone"`
-	Available    bool             `json:"available" doc:"The zone takes a VM of the image now, if there is room for its flavor"`
-	Reason       string           `json:"reason,omitempty" doc:"Why not, as a create would be refused"`
-	Detail       string           `json:"detail,omitempty" doc:"The same for people"`
-	Capabilities hcp.Capabilities `json:"capabilities" doc:"What such a VM could do, and why not the rest"`
+	Available    bool             `json:"available" doc:"Whether a VM can currently be created from the image in this zone, given enough capacity for its flavor"`
+	Reason       string           `json:"reason,omitempty" doc:"If unavailable, the reason that a create request would fail with"`
+	Detail       string           `json:"detail,omitempty" doc:"Human-readable explanation of the reason"`
+	Capabilities hcp.Capabilities `json:"capabilities" doc:"Capabilities of a VM created from the image, with a reason for each unsupported one"`
 }
 
 // Flavor is a size tenants choose from.
@@ -94,7 +94,7 @@ type Flavor struct {
 	VCPUs     int          `json:"vcpus"`
 	MemoryMiB int          `json:"memory_mib"`
 	DiskGiB   int          `json:"disk_gib"`
-	Retired   bool         `json:"retired" doc:"Takes no new VM"`
+	Retired   bool         `json:"retired" doc:"A retired flavor cannot be used for new VMs"`
 	CreatedAt time.Time    `json:"created_at"`
 }
 
@@ -104,10 +104,10 @@ type Zone struct {
 	LRN          string           `json:"lrn"`
 	Name         string           `json:"name"`
 	Region       string           `json:"region"`
-	Available    bool             `json:"available" doc:"Takes new VMs now"`
-	Capabilities hcp.Capabilities `json:"capabilities" doc:"What can be done at one place of the zone at least, and why not the rest"`
+	Available    bool             `json:"available" doc:"Whether the zone currently accepts new VMs"`
+	Capabilities hcp.Capabilities `json:"capabilities" doc:"Capabilities supported by at least one cluster in the zone, with a reason for each unsupported one"`
 	// PlaceLabels are what creates may ask of a place there.
-	PlaceLabels map[string][]string `json:"place_labels" doc:"What places of the zone are like: each label with its values"`
+	PlaceLabels map[string][]string `json:"place_labels" doc:"Placement labels available in the zone, each with its values"`
 }
 
 // Quota is the use of a project: its org, itself, and the caller in it.
@@ -124,7 +124,7 @@ type QuotaSubject struct {
 
 // QuotaVerify compares the counters with what live VMs add up to.
 type QuotaVerify struct {
-	Drift       int               `json:"drift" doc:"Number of differences; 0 is right"`
+	Drift       int               `json:"drift" doc:"Number of inconsistencies. 0 means that usage is consistent"`
 	Differences []QuotaDifference `json:"differences" nullable:"false"`
 }
 
@@ -140,9 +140,9 @@ type QuotaDifference struct {
 type Event struct {
 	ID      hcp.EventID   `json:"id"`
 	Type    hcp.EventType `json:"type"`
-	Subject string        `json:"subject" doc:"LRN of what it is about"`
-	Actor   string        `json:"actor" doc:"Who caused it"`
-	Seq     int64         `json:"seq" doc:"Rises by one per event of what wrote it: the VM, or its cluster when that goes away or comes back"`
+	Subject string        `json:"subject" doc:"LRN of the affected resource"`
+	Actor   string        `json:"actor" doc:"Who caused the event"`
+	Seq     int64         `json:"seq" doc:"Sequence number that increases by one per event from the same source: the VM, or its cluster for reachability changes"`
 	Time    time.Time     `json:"time"`
 	TraceID string        `json:"trace_id"`
 	Org     hcp.OrgID     `json:"org"`
@@ -163,7 +163,7 @@ type WhoAmI struct {
 	Subject   string          `json:"subject"`
 	Scope     hcp.Scope       `json:"scope" enum:"tenant,ops"`
 	ExpiresAt time.Time       `json:"expires_at"`
-	Roles     []string        `json:"roles" nullable:"false" doc:"Roles at ops scope"`
+	Roles     []string        `json:"roles" nullable:"false" doc:"Roles in the ops scope"`
 	Projects  []ProjectAccess `json:"projects" nullable:"false"`
 }
 

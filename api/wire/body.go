@@ -56,9 +56,9 @@ func Decode(raw []byte, v any) error {
 		return nil
 	}
 	if err := json.Unmarshal(raw, v); err != nil {
-		e := hcp.Errorf(hcp.CodeInvalidRequest, "invalid_body", "the body does not have the shape of this call")
+		e := hcp.Errorf(hcp.CodeInvalidRequest, "invalid_body", "the body does not match the schema of this request")
 		if t, ok := errors.AsType[*json.UnmarshalTypeError](err); ok {
-			e.Fields = []hcp.FieldError{{Pointer: "/" + strings.ReplaceAll(t.Field, ".", "/"), Reason: "wrong_type", Detail: "the value does not fit the type of this field"}}
+			e.Fields = []hcp.FieldError{{Pointer: "/" + strings.ReplaceAll(t.Field, ".", "/"), Reason: "wrong_type", Detail: "the value has the wrong type for this field"}}
 		}
 		return e
 	}

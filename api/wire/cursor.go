@@ -51,7 +51,7 @@ func (c *Cursors) Open(cursor string) (int64, error) {
 		return 0, BadField("?cursor", "bad_cursor", "the cursor is not valid")
 	}
 	if string(plain[8:]) != c.generation {
-		return 0, hcp.Errorf(hcp.CodeCursorExpired, "other_generation", "the cursor is from before the store was restored")
+		return 0, hcp.Errorf(hcp.CodeCursorExpired, "other_generation", "the cursor was issued before the database was restored")
 	}
 	return int64(binary.BigEndian.Uint64(plain)), nil
 }

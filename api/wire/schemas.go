@@ -26,7 +26,7 @@ func (limitSchema) Schema(huma.Registry) *huma.Schema {
 	word := &huma.Schema{Type: huma.TypeString, Enum: []any{"unlimited"}}
 	whole.PrecomputeMessages()
 	word.PrecomputeMessages()
-	return &huma.Schema{Description: `A whole number from 0 up, or "unlimited"`, OneOf: []*huma.Schema{whole, word}}
+	return &huma.Schema{Description: `A non-negative integer, or "unlimited"`, OneOf: []*huma.Schema{whole, word}}
 }
 
 // NewSchemas has none of a body yet.
@@ -154,7 +154,7 @@ func fieldError(d *huma.ErrorDetail) hcp.FieldError {
 		f.Detail = "the field is required"
 	}
 	if f.Reason == "unknown_field" {
-		f.Detail = "there is no such field"
+		f.Detail = "unknown field"
 	}
 	return f
 }

@@ -84,7 +84,7 @@ func (a *admin) migrated(ctx context.Context) error {
 		return err
 	}
 	if last := a.schema.Swap(max(now, a.schema.Load())); now < last {
-		return fmt.Errorf("the database is at migration %d and was at %d: it was restored; start hcpd anew", now, last)
+		return fmt.Errorf("the database schema is at migration %d but was at %d, so the database was restored; restart hcpd", now, last)
 	}
 	return nil
 }

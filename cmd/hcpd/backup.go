@@ -27,21 +27,21 @@ import (
 	"github.com/lotuscloud/hcp/persistence/sqlstore"
 )
 
-const backupUsage = `hcpd backup copies the store into one file, and back. hcpd may run meanwhile.
+const backupUsage = `hcpd backup creates, verifies and restores database backups. You can create a backup while hcpd is running.
 
-  hcpd backup create FILE [flags]             write a backup; in a folder it gets a name with the time
-  hcpd backup verify FILE [flags]             read it whole and try it out; with a key also its secrets
+  hcpd backup create FILE [flags]             write a backup; if FILE is a directory, use a timestamped name in it
+  hcpd backup verify FILE [flags]             check the backup with a test restore; with a key, also check its secrets
   hcpd backup restore FILE [--replace] [flags]
-                                              fill an empty store, or replace one, which is then kept aside
+                                              restore into an empty database, or replace one and keep the old data
 
 Examples:
   hcpd backup create /var/backups/hcp/ --data /srv/hcp
   hcpd backup verify /var/backups/hcp/hcp-20261217T020000Z.backup --key-file /media/escrow/hcp.key
-  hcpd backup restore hcp-20261217T020000Z.backup --data /srv/new       # hcp.key lies there already
+  hcpd backup restore hcp-20261217T020000Z.backup --data /srv/new       # hcp.key is already in /srv/new
   hcpd backup restore hcp-20261217T020000Z.backup --store postgres://hcp@db.example/hcp --key-file /etc/hcp/hcp.key
 
-A backup never holds the key (hcp.key): whoever has both can read the credentials of your
-hypervisors. Keep the key of its time elsewhere. The flags are those of hcpd.
+Backups never include the master key (hcp.key), because anyone with both could read your hypervisor
+credentials. Separately store the key that was current at backup time. The flags are the same as for hcpd.
 `
 
 // runBackup is `hcpd backup`. The file stands right behind the verb.
@@ -53,15 +53,15 @@ func runBackup(ctx context.Context, args, environ []string, stdout, stderr io.Wr
 	verbs := map[string]func(b *backups, file string) error{"create": (*backups).create, "verify": (*backups).verify, "restore": (*backups).restore}
 	run, known := verbs[args[0]]
 	if !known {
-		return usageError{fmt.Errorf("hcpd backup knows no %q; it knows create, verify and restore", args[0])}
+		return usageError{fmt.Errorf("unknown backup command %q; use create, verify or restore", args[0])}
 	}
 	if len(args) < 2 || args[1] == "" || strings.HasPrefix(args[1], "-") {
-		return usageError{fmt.Errorf("the file is missing; the command is: hcpd backup %s FILE [flags]", args[0])}
+		return usageError{fmt.Errorf("missing FILE argument; usage: hcpd backup %s FILE [flags]", args[0])}
 	}
 	flags := slices.DeleteFunc(slices.Clone(args[2:]), func(a string) bool { return a == "--replace" && args[0] == "restore" })
 	if slices.Contains(flags, "--with-key") {
-		return usageError{errors.New("the key is never put into a backup: whoever has both can read the credentials of your hypervisors. " +
-			"Copy hcp.key to another place, such as a safe or a password manager; hcpctl system rotate-key makes a new one, which must be copied again")}
+		return usageError{errors.New("backups never include the master key, because anyone with both could read your hypervisor credentials. " +
+			"Store a copy of hcp.key separately, such as in a safe or a password manager, and copy it again after each hcpctl system rotate-key")}
 	}
 	nonEmpty := map[string][]string{"create": {"config"}, "restore": {"config", "store"}}
 	cfg, err := load(flags, environ, stderr, nonEmpty[args[0]]...)
@@ -108,11 +108,11 @@ func (b *backups) create(file string) (err error) {
 	if err != nil {
 		return err
 	}
-	return b.say("%s\n%sIt does not hold the key (%s): keep a copy of that elsewhere.\n", file, about(m), b.keyPath())
+	return b.say("%s\n%sThe backup does not include the master key (%s). Store a copy of the key separately.\n", file, about(m), b.keyPath())
 }
 
 func about(m backup.Manifest) string {
-	return fmt.Sprintf("taken at %s by hcpd %s from %s, schema %d, history %s up to event %d\n%d rows, of them %d VMs, %d jobs, %d events, %d of the audit log; %.1f MB\nsha256 %s\n",
+	return fmt.Sprintf("created at %s by hcpd %s from %s, schema %d, history %s up to event %d\n%d rows, including %d VMs, %d jobs, %d events and %d audit rows; %.1f MB\nsha256 %s\n",
 		m.TakenAt.Format("2006-01-02 15:04:05 MST"), m.Release, m.Engine, m.Schema, m.Generation, m.Position,
 		m.Total(), m.Rows["vms"], m.Rows["jobs"], m.Rows["events"], m.Rows["audit"], float64(m.Bytes)/1e6, m.SHA256)
 }
@@ -145,15 +145,15 @@ func (b *backups) verify(file string) (err error) {
 	if err != nil {
 		return err
 	}
-	key := fmt.Sprintf("secrets: all %d open with the key", found.Opened)
+	key := fmt.Sprintf("secrets: all %d can be decrypted with the key", found.Opened)
 	if !hasKey {
-		key = "secrets: not looked at, no key was given (--key-file hcp.key)"
+		key = "secrets: not checked because no key was given (--key-file hcp.key)"
 	}
-	if err := b.say("%s is whole and can be restored\n%s%s\naudit log: %d rows are as they were sealed, %d had no seal yet\n", file, about(m), key, found.Audited, found.Unsealed); err != nil {
+	if err := b.say("%s is intact and can be restored\n%s%s\naudit log: %d sealed rows verified, %d not yet sealed\n", file, about(m), key, found.Audited, found.Unsealed); err != nil {
 		return err
 	}
 	if len(found.Drift) > 0 {
-		return b.say("quota and capacity: %d counters differ from what VMs hold, as in the store at that time\n", len(found.Drift))
+		return b.say("quota and capacity: %d counters do not match the VMs' usage, as was the case in the source database\n", len(found.Drift))
 	}
 	return nil
 }
@@ -190,7 +190,7 @@ func (b *backups) stage() (backup.Stage, error) {
 		return postgres.NewStage(b.ctx, b.cfg.Store, b.mayReplace)
 	}
 	if err := os.MkdirAll(b.cfg.Data, 0o700); err != nil {
-		return nil, hcp.Errorf(hcp.CodeUnavailable, "unwritable", "the data folder %s cannot be made", b.cfg.Data).WithHint("name another folder with --data").WithCause(err)
+		return nil, hcp.Errorf(hcp.CodeUnavailable, "unwritable", "cannot create the data directory %s", b.cfg.Data).WithHint("choose another directory with --data").WithCause(err)
 	}
 	return sqlite.NewStage(b.database(), b.mayReplace)
 }
@@ -215,14 +215,14 @@ func (b *backups) restore(file string) (err error) {
 		return err
 	}
 	if aside != "" {
-		aside = "The store that was there is kept in " + aside + ".\n"
+		aside = "The previous database was saved in " + aside + ".\n"
 	}
-	return b.say("The store is restored, and hcpd only observes on it.\n%s%s%s", about(m), aside, afterRestore)
+	return b.say("The database was restored. hcpd will start in observe mode.\n%s%s%s", about(m), aside, afterRestore)
 }
 
 // afterRestore is what a person does next.
-const afterRestore = `Start hcpd, compare what the hypervisors have with what it knows
+const afterRestore = `Start hcpd and compare its inventory with the hypervisors'
 (hcpctl system status, hcpctl cluster orphans, hcpctl vm list). Keys, accounts and roles
-that were taken away since the backup are back: take them away again. Then end it:
+revoked since the backup are valid again, so revoke them again. Then leave observe mode:
   hcpctl system resume --reason "..."
 `

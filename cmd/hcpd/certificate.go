@@ -35,7 +35,7 @@ const lookEvery = 2 * time.Second
 func openCertificate(cert, key string, c clock.Clock, log *slog.Logger) (*certificate, error) {
 	out := &certificate{cert: cert, key: key, clock: c, log: log}
 	if err := out.read(); err != nil {
-		return nil, fmt.Errorf("the certificate of the API cannot be used: %w", err)
+		return nil, fmt.Errorf("cannot load the API's TLS certificate: %w", err)
 	}
 	return out, nil
 }
@@ -58,9 +58,9 @@ func (c *certificate) get(*tls.ClientHelloInfo) (*tls.Certificate, error) {
 		return c.pair, nil
 	}
 	if err := c.read(); err != nil {
-		c.log.Warn("the new certificate of the API cannot be used; the old one stays", slog.String("cause", err.Error()))
+		c.log.Warn("failed to load the new TLS certificate; keeping the current one", slog.String("cause", err.Error()))
 	} else {
-		c.log.Info("the certificate of the API was read again")
+		c.log.Info("reloaded the TLS certificate")
 	}
 	return c.pair, nil
 }

@@ -23,7 +23,7 @@ import (
 // runConfig is `hcpd config print|check`.
 func runConfig(args, environ []string, stdout, stderr io.Writer) error {
 	if len(args) == 0 || args[0] != "print" && args[0] != "check" {
-		return usageError{errors.New("the command is: hcpd config print [flags], or hcpd config check [flags]")}
+		return usageError{errors.New("usage: hcpd config print [flags], or hcpd config check [flags]")}
 	}
 	cfg, err := load(args[1:], environ, stderr)
 	if errors.Is(err, flag.ErrHelp) {
@@ -41,10 +41,10 @@ func runConfig(args, environ []string, stdout, stderr io.Writer) error {
 	}
 	if cfg.TLSCert != "" {
 		if _, err := tls.LoadX509KeyPair(cfg.TLSCert, cfg.TLSKey); err != nil {
-			return usageError{fmt.Errorf("tls.cert and tls.key cannot be used: %w", err)}
+			return usageError{fmt.Errorf("cannot load tls.cert and tls.key: %w", err)}
 		}
 	}
-	_, err = fmt.Fprintln(stdout, "The configuration can be used.")
+	_, err = fmt.Fprintln(stdout, "The configuration is valid.")
 	return err
 }
 
@@ -52,7 +52,7 @@ func runConfig(args, environ []string, stdout, stderr io.Writer) error {
 // without the file.
 func runInit(args []string, stdout io.Writer) error {
 	if len(args) == 0 || args[0] == "" || args[0][0] == '-' && args[0] != "-" {
-		return usageError{errors.New("the command is: hcpd init FILE [flags]; - writes to standard output")}
+		return usageError{errors.New("usage: hcpd init FILE [flags]; use - to write to standard output")}
 	}
 	defaults := config.Default(filepath.Join(xdg.DataHome, "hcp"))
 	cfg, err := config.Load(defaults, args[1:], nil, func(string) {})
@@ -64,15 +64,15 @@ func runInit(args []string, stdout io.Writer) error {
 	}
 	f, err := os.OpenFile(args[0], os.O_CREATE|os.O_EXCL|os.O_WRONLY, 0o640)
 	if errors.Is(err, fs.ErrExist) {
-		return usageError{fmt.Errorf("%s is there already: name another file, or move it away", args[0])}
+		return usageError{fmt.Errorf("%s already exists; choose another file name, or move the existing file", args[0])}
 	}
 	if err != nil {
-		return fmt.Errorf("the configuration file cannot be written: %w", err)
+		return fmt.Errorf("cannot write the configuration file: %w", err)
 	}
 	if err := errors.Join(config.Init(f, cfg, defaults), f.Close()); err != nil {
 		return errors.Join(err, os.Remove(args[0]))
 	}
-	_, err = fmt.Fprintf(stdout, "%s is written. Edit it, then: hcpd config check --config %s\n", args[0], args[0])
+	_, err = fmt.Fprintf(stdout, "Wrote %s. Edit it, then run: hcpd config check --config %s\n", args[0], args[0])
 	return err
 }
 
@@ -80,15 +80,15 @@ func runInit(args []string, stdout io.Writer) error {
 // must be there before the first of them starts.
 func runNewKey(args []string, stdout io.Writer) error {
 	if len(args) != 1 || args[0] == "" || args[0][0] == '-' {
-		return usageError{errors.New("the command is: hcpd new-key FILE")}
+		return usageError{errors.New("usage: hcpd new-key FILE")}
 	}
 	if _, err := os.Lstat(args[0]); !errors.Is(err, fs.ErrNotExist) {
-		return usageError{fmt.Errorf("%s is there already: a store may hang on it", args[0])}
+		return usageError{fmt.Errorf("%s already exists, and a database may be encrypted with it", args[0])}
 	}
 	if _, err := secrets.OpenKeyFile(args[0], true); err != nil {
 		return err
 	}
-	_, err := fmt.Fprintf(stdout, "%s is made. Keep a copy apart from the backups of the store: without it they cannot be used.\n", args[0])
+	_, err := fmt.Fprintf(stdout, "Created %s. Store a copy separately from your database backups, which cannot be used without it.\n", args[0])
 	return err
 }
 
@@ -114,8 +114,8 @@ func runHealth(ctx context.Context, args, environ []string, stdout, stderr io.Wr
 	// No proxy of the environment: the way is loopback.
 	res, err := (&http.Client{Transport: &http.Transport{}}).Do(req)
 	if err != nil {
-		return hcp.Errorf(hcp.CodeUnavailable, "not_running", "no hcpd answers at %s", cfg.AdminListen).
-			WithHint("start it, or name its address with --admin-listen or --config").WithCause(err)
+		return hcp.Errorf(hcp.CodeUnavailable, "not_running", "hcpd is not reachable at %s", cfg.AdminListen).
+			WithHint("start hcpd, or give its address with --admin-listen or --config").WithCause(err)
 	}
 	defer res.Body.Close()
 	if _, err := io.Copy(stdout, res.Body); err != nil {

@@ -67,7 +67,7 @@ func (c consoles) openAtOwner(ctx context.Context, v viewing) (io.ReadWriteClose
 	if fault != nil {
 		return nil, fault.Error()
 	}
-	return nil, hcp.Errorf(hcp.CodeUnavailable, "owner_lost", "the node that opens the console was lost").WithRetryAfter(time.Second).WithCause(err)
+	return nil, hcp.Errorf(hcp.CodeUnavailable, "owner_lost", "the connection to the node that serves the console was lost").WithRetryAfter(time.Second).WithCause(err)
 }
 
 // here opens a console of this node's own cluster, and shows the password that its
@@ -85,7 +85,7 @@ func (c consoles) here(ctx context.Context, v viewing) (io.ReadWriteCloser, erro
 		return con, nil
 	}
 	_ = con.Close()
-	return nil, hcp.Errorf(hcp.CodeProviderUnavailable, "console_silent", "the hypervisor opened the screen and does not show it").
+	return nil, hcp.Errorf(hcp.CodeProviderUnavailable, "console_silent", "the hypervisor opened the graphical console but did not complete the handshake").
 		WithHint("open the console again").WithCause(errors.Join(err, opening.Err()))
 }
 
@@ -97,7 +97,7 @@ func (c consoles) take(ctx context.Context, header []byte, s peer.Stream) error 
 	var con io.ReadWriteCloser
 	err := json.Unmarshal(header, &v)
 	if err == nil && !cluster.IsMine(c.members, v.Cluster) {
-		err = hcp.Errorf(hcp.CodeUnavailable, hcp.ReasonMoved, "another node governs the cluster by now").WithRetryAfter(time.Second)
+		err = hcp.Errorf(hcp.CodeUnavailable, hcp.ReasonMoved, "the cluster has moved to another node").WithRetryAfter(time.Second)
 	}
 	if err == nil {
 		con, err = c.here(ctx, v)

@@ -67,8 +67,8 @@ func formerSealer(ctx context.Context, store secrets.Ring, file *secrets.KeyFile
 				return file, nil
 			}
 		}
-		return nil, hcp.Errorf(hcp.CodeUnavailable, "key_mismatch", "the key file is not the one that this store is sealed with").
-			WithHint("copy the key file of a node that uses this store; several nodes share one key")
+		return nil, hcp.Errorf(hcp.CodeUnavailable, "key_mismatch", "the key file does not match the master key that this database is encrypted with").
+			WithHint("copy the key file from a node that uses this database; all nodes share one master key")
 	}
 	return nil, nil
 }

@@ -102,21 +102,21 @@ func load(args, environ []string, stderr io.Writer, nonEmpty ...string) (config.
 func usage(w io.Writer) {
 	fmt.Fprint(w, `hcpd is the compute control plane of LotusCloud.
 
-  hcpd [flags]               run one node; without flags on embedded defaults
-  hcpd --dev                 the same with a world to try: tokens, projects, a simulated hypervisor
-  hcpd sim [flags]           run a simulated hypervisor as a process of its own
+  hcpd [flags]               run a node, by default with embedded SQLite
+  hcpd --dev                 run a node with sample tokens, projects and a simulated hypervisor
+  hcpd sim [flags]           run a simulated hypervisor as a separate process
   hcpd backup create|verify|restore FILE [flags]
-                             copy the store into one file while hcpd runs, and back; see hcpd backup --help
-  hcpd restore [flags]       mark a store that was restored by other means: hcpd then only observes
-  hcpd init FILE [flags]     write a commented configuration file in which the flags stand as settings
-  hcpd config print [flags]  show the effective configuration and what each key means
-  hcpd config check [flags]  say what is wrong with it, and with the files that it names
-  hcpd new-key FILE          make a key file before the first start, for nodes that share a store
-  hcpd health [live] [flags] ask the hcpd of this machine whether it is ready, or alive
+                             back up or restore the database; see hcpd backup --help
+  hcpd restore [flags]       mark a database restored with other tools, so that hcpd starts in observe mode
+  hcpd init FILE [flags]     write a commented configuration file from the given flags
+  hcpd config print [flags]  show the effective configuration with a description of each key
+  hcpd config check [flags]  validate the configuration and the files that it refers to
+  hcpd new-key FILE          create a master key file before the first start, for nodes that share a database
+  hcpd health [live] [flags] check the readiness or liveness of the local hcpd
   hcpd version
 
-Flags, with what holds now; each is also a key of the file and an environment variable:
-  --config FILE                    read hcp.yaml from here
+Flags and their defaults (each is also a configuration key and an environment variable):
+  --config FILE                    path of the configuration file (hcp.yaml)
 `)
 	config.Usage(w, config.Default(filepath.Join(xdg.DataHome, "hcp")))
 }

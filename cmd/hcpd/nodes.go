@@ -78,8 +78,8 @@ func (p *plane) enroll(ctx context.Context) (join func(context.Context) error, e
 		}
 		// Subscriptions first, the row after: a fresh member is found by its first caller.
 		if err := p.bus.Flush(ctx); err != nil {
-			return hcp.Errorf(hcp.CodeUnavailable, "bus_down", "the NATS server does not answer").
-				WithHint("see that it runs, and that nats.url is right").WithCause(err)
+			return hcp.Errorf(hcp.CodeUnavailable, "bus_down", "the NATS server is unreachable").
+				WithHint("check that it is running and that nats.url is correct").WithCause(err)
 		}
 		return register.Join(ctx)
 	}, nil

@@ -20,7 +20,7 @@ func (p *plane) openObserver(ctx context.Context) (err error) {
 		return err
 	}
 	if p.tracer != nil {
-		otel.SetErrorHandler(otel.ErrorHandlerFunc(func(err error) { p.log.Warn("traces could not be exported", "err", err) }))
+		otel.SetErrorHandler(otel.ErrorHandlerFunc(func(err error) { p.log.Warn("failed to export traces", "err", err) }))
 	}
 	p.observer = observability.NewObserver(version, p.tracer)
 	return nil
@@ -29,7 +29,7 @@ func (p *plane) openObserver(ctx context.Context) (err error) {
 // closeTracer exports what is left. That a collector is away keeps no node from stopping.
 func (p *plane) closeTracer(ctx context.Context) {
 	if err := p.tracer.Close(ctx); err != nil {
-		p.log.Warn("the last traces could not be exported", "err", err)
+		p.log.Warn("failed to export the remaining traces at shutdown", "err", err)
 	}
 }
 

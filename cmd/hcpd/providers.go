@@ -27,10 +27,10 @@ func (p *plane) providers() (*auth.Providers, error) {
 		if e.CAFile != "" {
 			pem, err := os.ReadFile(e.CAFile)
 			if err != nil {
-				return nil, fmt.Errorf("the ca_file of the identity provider %s cannot be read: %w", e.Name, err)
+				return nil, fmt.Errorf("cannot read the ca_file of identity provider %s: %w", e.Name, err)
 			}
 			if !roots.AppendCertsFromPEM(pem) {
-				return nil, fmt.Errorf("the ca_file of the identity provider %s holds no certificate", e.Name)
+				return nil, fmt.Errorf("the ca_file of identity provider %s contains no certificate", e.Name)
 			}
 		}
 		if len(e.Scopes) == 0 {

@@ -55,7 +55,7 @@ func writeStream(path string, info fs.FileInfo, content []byte, stderr io.Writer
 			err = errors.Join(err, f.Close())
 		}
 		if err != nil {
-			_, _ = fmt.Fprintln(stderr, "hcpd: the ready file cannot be written:", err)
+			_, _ = fmt.Fprintln(stderr, "hcpd: cannot write the ready file:", err)
 		}
 	}()
 	return nil

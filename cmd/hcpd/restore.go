@@ -23,8 +23,8 @@ func runRestore(ctx context.Context, cfg config.Config, stdout, stderr io.Writer
 	p := &plane{cfg: cfg, log: logger(cfg, stderr), clock: clock.Real(), ids: ident.Random()}
 	if database := filepath.Join(cfg.Data, "hcp.db"); !cfg.IsShared() {
 		if _, err := os.Stat(database); errors.Is(err, os.ErrNotExist) {
-			return hcp.Errorf(hcp.CodeNotFound, "no_database", "there is no database %s", database).
-				WithHint("put the backup there first, with hcp.key beside it, or name its folder with --data")
+			return hcp.Errorf(hcp.CodeNotFound, "no_database", "the database %s does not exist", database).
+				WithHint("copy the backup and hcp.key into that directory first, or choose the directory with --data")
 		}
 	}
 	if err := p.openStore(ctx); err != nil {
@@ -40,7 +40,7 @@ func runRestore(ctx context.Context, cfg config.Config, stdout, stderr io.Writer
 		stands = stands || r.Name == hcp.Freeze{Observe: true}.Key()
 	}
 	if !stands {
-		f := hcp.Observe(hcp.FreezeID(p.ids.New(hcp.KindFreeze)), "the store was restored from a backup, and marked so with hcpd restore", p.clock.Now())
+		f := hcp.Observe(hcp.FreezeID(p.ids.New(hcp.KindFreeze)), "the database was restored from a backup and marked as restored with hcpd restore", p.clock.Now())
 		body, err := json.Marshal(f)
 		if err != nil {
 			return err
@@ -50,6 +50,6 @@ func runRestore(ctx context.Context, cfg config.Config, stdout, stderr io.Writer
 			return err
 		}
 	}
-	_, err = fmt.Fprint(stdout, "The store is marked as restored: hcpd only observes on it.\n", afterRestore)
+	_, err = fmt.Fprint(stdout, "The database is marked as restored. hcpd will start in observe mode.\n", afterRestore)
 	return err
 }

@@ -178,14 +178,14 @@ func serve(ctx context.Context, cfg config.Config, stdout, stderr io.Writer) (er
 	if err := p.firstRun(ctx, stdout, stderr, admin); err != nil {
 		return errors.Join(err, p.stop(admin))
 	}
-	p.log.Info("hcpd serves", "url", p.apiURL, "admin", p.adminURL, "data", cfg.Data, "version", version)
+	p.log.Info("hcpd started", "url", p.apiURL, "admin", p.adminURL, "data", cfg.Data, "version", version)
 	p.notify("READY=1")
 	go p.watchdog(ctx)
 	select {
 	case <-ctx.Done():
-		p.log.Info("hcpd stops")
+		p.log.Info("hcpd is shutting down")
 	case err = <-served:
-		err = fmt.Errorf("the API stopped: %w", err)
+		err = fmt.Errorf("the API server stopped: %w", err)
 	}
 	return errors.Join(err, p.stop(admin))
 }
@@ -223,10 +223,10 @@ func listen(address, setting string) (net.Listener, error) {
 	case err == nil:
 		return ln, nil
 	case errors.Is(err, syscall.EADDRINUSE):
-		return nil, hcp.Errorf(hcp.CodeUnavailable, "port_taken", "%s %s is taken by another process", setting, address).
-			WithHint(fmt.Sprintf("stop that process, or give another address with --%s (port 0 picks a free one)", setting))
+		return nil, hcp.Errorf(hcp.CodeUnavailable, "port_taken", "%s address %s is already in use", setting, address).
+			WithHint(fmt.Sprintf("stop the process that uses it, or choose another address with --%s (port 0 picks a free port)", setting))
 	case errors.Is(err, syscall.EACCES):
-		return nil, hcp.Errorf(hcp.CodeUnavailable, "port_forbidden", "hcpd may not listen on %s", address).
+		return nil, hcp.Errorf(hcp.CodeUnavailable, "port_forbidden", "permission denied to listen on %s", address).
 			WithHint("use a port above 1023, or grant CAP_NET_BIND_SERVICE")
 	}
 	return nil, hcp.Errorf(hcp.CodeUnavailable, "cannot_listen", "hcpd cannot listen on %s", address).WithCause(err)

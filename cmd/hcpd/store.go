@@ -18,8 +18,8 @@ import (
 // openStore opens the data folder, the key and the database.
 func (p *plane) openStore(ctx context.Context) error {
 	if err := os.MkdirAll(p.cfg.Data, 0o700); err != nil {
-		return hcp.Errorf(hcp.CodeUnavailable, "unwritable", "the data folder %s cannot be made", p.cfg.Data).
-			WithHint("name another folder with --data, or give this user the right to write there").WithCause(err)
+		return hcp.Errorf(hcp.CodeUnavailable, "unwritable", "cannot create the data directory %s", p.cfg.Data).
+			WithHint("choose another directory with --data, or give this user write permission").WithCause(err)
 	}
 	if p.cfg.IsShared() {
 		return p.openShared(ctx)
@@ -40,8 +40,8 @@ func (p *plane) openStore(ctx context.Context) error {
 			err = f.Close()
 		}
 		if err != nil {
-			return hcp.Errorf(hcp.CodeUnavailable, "unwritable", "the database %s cannot be made", database).
-				WithHint("give this user the right to write in the data folder").WithCause(err)
+			return hcp.Errorf(hcp.CodeUnavailable, "unwritable", "cannot create the database %s", database).
+				WithHint("give this user write permission on the data directory").WithCause(err)
 		}
 	}
 	store, err := sqlite.Open(ctx, sqlite.Config{Path: database, Now: p.clock.Now, Log: p.log})
@@ -95,7 +95,7 @@ func (p *plane) openShared(ctx context.Context) (err error) {
 	key, err := p.openKeyFile(isNew && err != nil)
 	if err != nil {
 		if e, ok := errors.AsType[*hcp.Error](err); ok && e.Reason == "key_missing" {
-			return e.WithHint(fmt.Sprintf("copy the key file of a node that uses this store to %s, readable by this user alone", p.keyPath()))
+			return e.WithHint(fmt.Sprintf("copy the key file from a node that uses this database to %s, readable only by this user", p.keyPath()))
 		}
 		return err
 	}

@@ -21,7 +21,7 @@ func (p *plane) notify(state string) {
 		_ = conn.Close()
 	}
 	if err != nil {
-		p.log.Warn("the service manager could not be told", "state", state, "err", err)
+		p.log.Warn("failed to notify the service manager", "state", state, "err", err)
 	}
 }
 

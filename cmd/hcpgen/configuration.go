@@ -11,12 +11,12 @@ import (
 func configurationPage() []byte {
 	var b strings.Builder
 	fmt.Fprintf(&b, generated, "internal/config/settings.go")
-	b.WriteString("# Configuration of hcpd\n\n" +
-		"Every setting has a default, so that `hcpd` runs without any. What is given later wins: the file that `--config` (or `HCP_CONFIG_FILE`)\n" +
-		"names, then the environment, then flags. An unknown key or flag is an error, and so is an unknown `HCP_` variable that resembles a known\n" +
-		"one; any other is a warning.\n\n" +
-		"In the file a dot is nesting: `jobs.queue` is `queue` below `jobs`. `hcpd config print` shows what holds now. No setting is a\nsecret; secrets stand in files, and settings name the files. `HCP_SIM` belongs to `hcpctl sim`: hcpd takes `sim` from its flag or file only.\n\n" +
-		"| Key in hcp.yaml | Flag | Environment | Default | What it is |\n|---|---|---|---|---|\n")
+	b.WriteString("# hcpd configuration\n\n" +
+		"Every setting has a default, so `hcpd` runs without configuration. Flags override environment variables, which override the file\n" +
+		"given by `--config` (or `HCP_CONFIG_FILE`). An unknown key or flag is an error. An unknown `HCP_` variable is an error if it resembles a known\n" +
+		"one, and a warning otherwise.\n\n" +
+		"In the file, a dot means nesting: `jobs.queue` is `queue` under `jobs`. `hcpd config print` shows the effective configuration. Settings never\ncontain secrets; they point to files that do. `HCP_SIM` is used by `hcpctl sim`, so hcpd reads `sim` only from the flag or the file.\n\n" +
+		"| Key in hcp.yaml | Flag | Environment | Default | Description |\n|---|---|---|---|---|\n")
 	defaults := config.Default("$XDG_DATA_HOME/hcp")
 	for _, s := range config.Settings() {
 		value := ""

@@ -15,11 +15,11 @@ import (
 func generate() (map[string][]byte, error) {
 	document, err := api.OpenAPI()
 	if err != nil {
-		return nil, fmt.Errorf("make the OpenAPI document: %w", err)
+		return nil, fmt.Errorf("generate the OpenAPI document: %w", err)
 	}
 	schema, err := json.MarshalIndent(manifest.FileSchema(), "", "  ")
 	if err != nil {
-		return nil, fmt.Errorf("make the schema of files: %w", err)
+		return nil, fmt.Errorf("generate the manifest schema: %w", err)
 	}
 	files := map[string][]byte{
 		"api/v1/openapi.json": document,
@@ -52,7 +52,7 @@ func addTree(files map[string][]byte, folder string, tree func(string) error) er
 	}
 	defer os.RemoveAll(dir)
 	if err := tree(dir); err != nil {
-		return fmt.Errorf("make %s: %w", folder, err)
+		return fmt.Errorf("generate %s: %w", folder, err)
 	}
 	entries, err := os.ReadDir(dir)
 	if err != nil {

@@ -11,25 +11,19 @@ import (
 func metricsPage() []byte {
 	var b strings.Builder
 	fmt.Fprintf(&b, generated, "internal/observability")
-	b.WriteString(`# Metrics
-
-` + "`GET /metrics`" + ` on the admin listener, in the Prometheus text format. The usual ` + "`go_*` and `process_*`" + ` series are there as well. A series with labels appears with its first
-event, and a histogram has the usual ` + "`_bucket`, `_sum` and `_count`" + `. No label holds a VM, or a word that a tenant chose: there are as many series as there are routes, kinds
-of jobs and clusters.
-
-[Traces, logs and health](observability.md) says how to scrape, and where the dashboards are; [alerts](alerts.md) says what to do when one fires.
-
-| Metric | Kind | Labels | What it is |
-|---|---|---|---|
-`)
+	b.WriteString("# Metrics\n\n" +
+		"hcpd serves metrics at `GET /metrics` on the admin listener, in the Prometheus text format, along with the standard `go_*` and\n" +
+		"`process_*` series. A labeled series appears after its first event. Histograms have the usual `_bucket`, `_sum` and `_count` series.\n" +
+		"No label contains a VM or a tenant-supplied value, so cardinality depends only on the number of routes, job kinds and clusters.\n\n" +
+		"See [Traces, logs and health](observability.md) for scraping and dashboards, and [Alerts](alerts.md) for runbooks.\n\n" +
+		"| Metric | Kind | Labels | Description |\n|---|---|---|---|\n")
 	for _, m := range observability.NewObserver("", nil).Catalogue() {
 		fmt.Fprintf(&b, "| `%s` | %s | %s | %s |\n", m.Name, m.Kind, strings.Join(m.Labels, ", "), m.Help)
 	}
-	b.WriteString(`
-` + "`cluster`" + ` is the cluster's id: ` + "`hcp_cluster_info`" + ` has its name. ` + "`code`" + ` is one of the [catalogue](../errors.md). What comes from the store is the same at each node, so that ` + "`max`" + `
-is the sum: ` + "`hcp_jobs`, `hcp_job_oldest_age_seconds`, `hcp_provider_up`, `hcp_cluster_info`, `hcp_outbox_lag_seconds`" + `. All else counts what that node did.
-
-` + "`hcp_store_commits_total` over `hcp_store_groups_total`" + ` is how many commits share a flush. It rises with load by itself; latency that rises while it is near 1 is a slow disk.
-`)
+	b.WriteString("\nThe `cluster` label is the cluster's ID; `hcp_cluster_info` maps it to the name. The `code` label is an [error code](../errors.md).\n\n" +
+		"These metrics come from the database and are the same on every node, so aggregate them with `max` instead of `sum`: `hcp_jobs`,\n" +
+		"`hcp_job_oldest_age_seconds`, `hcp_provider_up`, `hcp_cluster_info` and `hcp_outbox_lag_seconds`. All other metrics are per node.\n\n" +
+		"`hcp_store_commits_total` divided by `hcp_store_groups_total` is the number of commits per flush, which normally rises with load.\n" +
+		"If latency rises while this ratio stays near 1, the disk is slow.\n")
 	return []byte(b.String())
 }

@@ -16,11 +16,11 @@ func errorsPage() []byte {
 	fmt.Fprintf(&b, generated, "catalogue.go")
 	b.WriteString(`# Errors
 
-Every error of HCP carries one of these codes, in the API (` + "`application/problem+json`, field `code`" + `), on jobs and in ` + "`hcpctl`" + `.
-A code is never renamed. *Retry* says whether the same call may succeed later without anybody changing anything; *exit*
-is the exit code of ` + "`hcpctl`" + `. Codes without a status appear on jobs only.
+Every HCP error has one of these codes, whether it appears in the API (` + "`application/problem+json`, field `code`" + `), on a job or in ` + "`hcpctl`" + `.
+Codes are never renamed. *Retry* says whether the same request can succeed later without any other change. *Exit*
+is the exit code of ` + "`hcpctl`" + `. Codes without an HTTP status appear only on jobs.
 
-| Code | Status | Retry | Exit | Who can act | What it means | What to do |
+| Code | Status | Retry | Exit | Who can act | Meaning | What to do |
 |---|---|---|---|---|---|---|
 `)
 	for _, e := range hcp.Catalogue() {
@@ -38,12 +38,12 @@ is the exit code of ` + "`hcpctl`" + `. Codes without a status appear on jobs on
 		code    int
 		meaning string
 	}{
-		{hcp.ExitOK, "done"}, {hcp.ExitFailed, "failed for another reason"}, {hcp.ExitUsage, "wrong usage, or a confirmation was refused"},
-		{hcp.ExitNotFound, "not found"}, {hcp.ExitNotAllowed, "not signed in, or not allowed"}, {hcp.ExitConflict, "conflict or failed precondition"},
-		{hcp.ExitJobFailed, "the job ended failed or cancelled"}, {hcp.ExitWaitTimeout, "the wait timed out; the job goes on"},
-		{hcp.ExitNeedsAttention, "the job needs a person's attention"}, {hcp.ExitPartial, "some of many failed"},
-		{hcp.ExitRefused, "refused: capability, policy, quota or capacity"}, {hcp.ExitUnavailable, "unavailable now, try later"},
-		{hcp.ExitInterrupted, "interrupted; the job goes on"},
+		{hcp.ExitOK, "success"}, {hcp.ExitFailed, "other failure"}, {hcp.ExitUsage, "usage error, or confirmation declined"},
+		{hcp.ExitNotFound, "not found"}, {hcp.ExitNotAllowed, "not logged in, or permission denied"}, {hcp.ExitConflict, "conflict or failed precondition"},
+		{hcp.ExitJobFailed, "the job failed or was cancelled"}, {hcp.ExitWaitTimeout, "the wait timed out; the job continues"},
+		{hcp.ExitNeedsAttention, "the job needs manual intervention"}, {hcp.ExitPartial, "partial failure: some items failed"},
+		{hcp.ExitRefused, "rejected because of a capability, policy, quota or capacity"}, {hcp.ExitUnavailable, "temporarily unavailable; retry later"},
+		{hcp.ExitInterrupted, "interrupted; the job continues"},
 	} {
 		fmt.Fprintf(&b, "| %d | %s |\n", e.code, e.meaning)
 	}
@@ -54,7 +54,7 @@ is the exit code of ` + "`hcpctl`" + `. Codes without a status appear on jobs on
 func lifecyclePage() []byte {
 	var b strings.Builder
 	fmt.Fprintf(&b, generated, "lifecycle.go")
-	b.WriteString("# Lifecycle of a VM\n\nWhere a VM goes from a lifecycle (row) on a trigger (column). An empty cell is a `CONFLICT`.\n\n| |")
+	b.WriteString("# VM lifecycle\n\nThe table shows the next lifecycle state for each current state (row) and trigger (column). An empty cell means `CONFLICT`.\n\n| |")
 	for _, on := range hcp.Triggers() {
 		fmt.Fprintf(&b, " %s |", on)
 	}
@@ -78,7 +78,7 @@ func lifecyclePage() []byte {
 			}
 		}
 	}
-	b.WriteString("  deleted --> [*]\n```\n\n## Verbs\n\nWhat a verb is answered, by the power the VM will have after the jobs already queued (a VM that is not `active` answers\n`wrong_lifecycle`). Delete is always taken.\n\n")
+	b.WriteString("  deleted --> [*]\n```\n\n## Operations\n\nThe result of an operation depends on the power state that the VM will have after its queued jobs finish. If the VM is not `active`,\nthe operation fails with `wrong_lifecycle`. Delete is accepted in every power state.\n\n")
 	verbs, powers := []hcp.JobKind{hcp.JobStart, hcp.JobStop, hcp.JobReboot, hcp.JobPause, hcp.JobSuspend, hcp.JobResume, hcp.JobResize,
 		hcp.JobSnapshot, hcp.JobRevert, hcp.JobDeleteSnapshot,
 		hcp.JobCreateVolume, hcp.JobAttachVolume, hcp.JobDetachVolume, hcp.JobGrowVolume, hcp.JobDeleteVolume}, []hcp.Power{hcp.PowerRunning, hcp.PowerStopped, hcp.PowerPaused, hcp.PowerSuspended, hcp.PowerUnknown}
@@ -98,7 +98,7 @@ func lifecyclePage() []byte {
 		}
 		b.WriteString("\n")
 	}
-	b.WriteString("\n## State\n\nThe one word that tenants see: `" + strings.Join(words(hcp.States()), "` `") + "`. A live job wins, then the lifecycle, then the power.\n")
+	b.WriteString("\n## State\n\nTenants see a single state: `" + strings.Join(words(hcp.States()), "` `") + "`. It is derived from the active job if there is one, then from the lifecycle, then from the power state.\n")
 	return []byte(b.String())
 }
 
@@ -106,9 +106,9 @@ func lifecyclePage() []byte {
 func rolesPage() []byte {
 	var b strings.Builder
 	fmt.Fprintf(&b, generated, "api/auth/roles.go")
-	b.WriteString("# Roles\n\nWhat each built-in role may do. Roles come from bindings only; what is not listed is denied.\n\n" +
-		"Nobody can take from, sign out or disable an operator who may do more than they themselves. HCP knows the groups of an identity provider only from the tokens\n" +
-		"of their members, so this does not protect an operator whose roles all come from such a group: give one or two of them a binding of their own.\n")
+	b.WriteString("# Roles\n\nThis page lists the permissions of each built-in role. Roles are granted only through role bindings, and anything not listed is denied.\n\n" +
+		"You cannot revoke roles from, log out or disable an operator who has more permissions than you. HCP learns identity provider groups only from their\n" +
+		"members' tokens, so this does not protect an operator whose roles all come from such a group. Give one or two operators a direct role binding.\n")
 	for _, scope := range []struct {
 		title   string
 		scope   hcp.Scope

@@ -66,72 +66,72 @@ tests:
         alertname: HCPDown
         exp_alerts:
           - exp_labels: {severity: critical}
-            exp_annotations: {summary: "No hcpd answers Prometheus", runbook: "docs/operators/alerts.md#hcpdown"}
+            exp_annotations: {summary: "Prometheus cannot scrape any hcpd node", runbook: "docs/operators/alerts.md#hcpdown"}
       - eval_time: 150m
         alertname: HCPNodeNotReady
         exp_alerts:
           - exp_labels: {instance: a, severity: critical}
-            exp_annotations: {summary: "a takes no calls", runbook: "docs/operators/alerts.md#hcpnodenotready"}
+            exp_annotations: {summary: "a is not ready to accept requests", runbook: "docs/operators/alerts.md#hcpnodenotready"}
       - eval_time: 150m
         alertname: HCPNodesDisagree
         exp_alerts:
           - exp_labels: {severity: warning}
-            exp_annotations: {summary: "The nodes do not agree on how many they are", runbook: "docs/operators/alerts.md#hcpnodesdisagree"}
+            exp_annotations: {summary: "The nodes disagree on the number of members", runbook: "docs/operators/alerts.md#hcpnodesdisagree"}
       - eval_time: 150m
         alertname: HCPClusterDown
         exp_alerts:
           - exp_labels: {cluster: cl_1, name: lab, severity: critical}
-            exp_annotations: {summary: "The cluster lab does not answer", runbook: "docs/operators/alerts.md#hcpclusterdown"}
+            exp_annotations: {summary: "Cluster lab is unreachable", runbook: "docs/operators/alerts.md#hcpclusterdown"}
       - eval_time: 150m
         alertname: HCPInventoryStale
         exp_alerts:
           - exp_labels: {cluster: cl_2, severity: warning}
-            exp_annotations: {summary: "HCP has not seen all machines of cl_2 for 20m 0s", runbook: "docs/operators/alerts.md#hcpinventorystale"}
+            exp_annotations: {summary: "No complete inventory scan of cl_2 for 20m 0s", runbook: "docs/operators/alerts.md#hcpinventorystale"}
       - eval_time: 150m
         alertname: HCPJobOld
         exp_alerts:
           - exp_labels: {kind: vm.create, severity: warning}
-            exp_annotations: {summary: "A job vm.create has not ended for 3h 0m 0s", runbook: "docs/operators/alerts.md#hcpjobold"}
+            exp_annotations: {summary: "A vm.create job has been unfinished for 3h 0m 0s", runbook: "docs/operators/alerts.md#hcpjobold"}
       - eval_time: 150m
         alertname: HCPJobNeedsAttention
         exp_alerts:
           - exp_labels: {kind: vm.delete, severity: warning}
-            exp_annotations: {summary: "A job vm.delete ended and left something that a person must see to", runbook: "docs/operators/alerts.md#hcpjobneedsattention"}
+            exp_annotations: {summary: "A vm.delete job left resources that need manual cleanup", runbook: "docs/operators/alerts.md#hcpjobneedsattention"}
       - eval_time: 150m
         alertname: HCPJobsFail
         exp_alerts:
           - exp_labels: {severity: critical}
-            exp_annotations: {summary: "50% of all jobs fail", runbook: "docs/operators/alerts.md#hcpjobsfail"}
+            exp_annotations: {summary: "50% of jobs are failing", runbook: "docs/operators/alerts.md#hcpjobsfail"}
       - eval_time: 150m
         alertname: HCPAPIFails
         exp_alerts:
           - exp_labels: {severity: critical}
-            exp_annotations: {summary: "25% of all calls are answered 5xx", runbook: "docs/operators/alerts.md#hcpapifails"}
+            exp_annotations: {summary: "25% of API requests return 5xx", runbook: "docs/operators/alerts.md#hcpapifails"}
       - eval_time: 150m
         alertname: HCPEventsDelayed
         exp_alerts:
           - exp_labels: {severity: warning}
-            exp_annotations: {summary: "Events reach nobody since 2m 0s", runbook: "docs/operators/alerts.md#hcpeventsdelayed"}
+            exp_annotations: {summary: "Event publishing is delayed by 2m 0s", runbook: "docs/operators/alerts.md#hcpeventsdelayed"}
       - eval_time: 150m
         alertname: HCPLeaseConflicts
         exp_alerts:
           - exp_labels: {severity: warning}
-            exp_annotations: {summary: "The nodes take work from one another again and again", runbook: "docs/operators/alerts.md#hcpleaseconflicts"}
+            exp_annotations: {summary: "Ownership keeps moving between nodes", runbook: "docs/operators/alerts.md#hcpleaseconflicts"}
       - eval_time: 150m
         alertname: HCPAuditNotWritten
         exp_alerts:
           - exp_labels: {severity: critical}
-            exp_annotations: {summary: "Rows of the audit log are lost", runbook: "docs/operators/alerts.md#hcpauditnotwritten"}
+            exp_annotations: {summary: "Audit log writes are failing", runbook: "docs/operators/alerts.md#hcpauditnotwritten"}
       - eval_time: 150m
         alertname: HCPActorQuarantined
         exp_alerts:
           - exp_labels: {type: vm, severity: critical}
-            exp_annotations: {summary: "HCP met the same error of its own again and again, at a vm", runbook: "docs/operators/alerts.md#hcpactorquarantined"}
+            exp_annotations: {summary: "Repeated internal errors quarantined an actor of type vm", runbook: "docs/operators/alerts.md#hcpactorquarantined"}
       - eval_time: 150m
         alertname: HCPCertificateEnds
         exp_alerts:
           - exp_labels: {instance: a, severity: warning}
-            exp_annotations: {summary: "The certificate of a ends in 1d 0h 0m 0s", runbook: "docs/operators/alerts.md#hcpcertificateends"}
+            exp_annotations: {summary: "The TLS certificate of a expires in 1d 0h 0m 0s", runbook: "docs/operators/alerts.md#hcpcertificateends"}
   - name: one node of two died, and nothing fired
     interval: 1m
     input_series:
@@ -145,4 +145,4 @@ tests:
         alertname: HCPNodeDown
         exp_alerts:
           - exp_labels: {severity: critical, instance: b}
-            exp_annotations: {summary: "b does not answer Prometheus", runbook: "docs/operators/alerts.md#hcpnodedown"}
+            exp_annotations: {summary: "b cannot be scraped by Prometheus", runbook: "docs/operators/alerts.md#hcpnodedown"}

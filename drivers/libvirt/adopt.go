@@ -98,7 +98,7 @@ func (d *Driver) Describe(ctx context.Context, ref hcp.ProviderRef) (drivers.Des
 		return drivers.Description{}, err
 	}
 	if p == nil {
-		return drivers.Description{}, hcp.NotFound("machine")
+		return drivers.Description{}, hcp.NotFound("VM on the hypervisor")
 	}
 	f, err := d.factsOf(ctx, p.host, p.dom, fresh)
 	if err != nil {
@@ -124,7 +124,7 @@ func (d *Driver) Describe(ctx context.Context, ref hcp.ProviderRef) (drivers.Des
 	return out, nil
 }
 
-const transientText = "the domain is transient: it is gone when it is off, and its marker with it; define it first"
+const transientText = "the libvirt domain is transient, so it and its ownership marker disappear when it stops; make it persistent with virsh define first"
 
 func isPersistent(ctx context.Context, p *place) (bool, error) {
 	n, err := call(ctx, p.host, func(lv *golibvirt.Libvirt) (int32, error) { return lv.DomainIsPersistent(p.dom) })
@@ -144,7 +144,7 @@ func (d *Driver) Mark(ctx context.Context, tok drivers.Token, ref hcp.ProviderRe
 	}
 	defer end()
 	if p == nil {
-		return drivers.Task{}, hcp.NotFound("machine")
+		return drivers.Task{}, hcp.NotFound("VM on the hypervisor")
 	}
 	live, defined, err := d.marks(ctx, p)
 	switch {
@@ -160,7 +160,7 @@ func (d *Driver) Mark(ctx context.Context, tok drivers.Token, ref hcp.ProviderRe
 	case err != nil:
 		return drivers.Task{}, surelyNot(fail(err, opRead))
 	case !lasting:
-		return drivers.Task{}, hcp.Errorf(hcp.CodeConflict, "not_adoptable", "a machine of this sort cannot be adopted").WithHint(transientText)
+		return drivers.Task{}, hcp.Errorf(hcp.CodeConflict, "not_adoptable", "this kind of VM cannot be adopted").WithHint(transientText)
 	}
 	record := ""
 	if !spec.RestoresMarker {

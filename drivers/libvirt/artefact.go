@@ -26,7 +26,7 @@ func (d *Driver) CheckArtefact(ctx context.Context, artefact string) error {
 			return fail(err, opRead)
 		}
 	}
-	return &hcp.Error{Code: hcp.CodeInvalidRequest, Reason: "invalid_artefact", Message: "no machine can be made from this: no host has such an image, whole",
-		Hint:   "bring the file there with hcpctl image import or image artefact --file",
-		Fields: []hcp.FieldError{{Pointer: "/artefact", Reason: "invalid_artefact", Detail: "no host has the volume with its mark " + artefact + completeMark}}}
+	return &hcp.Error{Code: hcp.CodeInvalidRequest, Reason: "invalid_artefact", Message: "the image artifact is not usable: no host has a complete copy of it",
+		Hint:   "upload the file with hcpctl image import or hcpctl image artefact --file",
+		Fields: []hcp.FieldError{{Pointer: "/artefact", Reason: "invalid_artefact", Detail: "no host has both the volume and its completion marker " + artefact + completeMark}}}
 }

@@ -19,7 +19,7 @@ func (d *Driver) OpenConsole(ctx context.Context, vm hcp.VMID, ref hcp.ProviderR
 	open, known := map[hcp.ConsoleType]func(context.Context, context.Context, *place) (net.Conn, string, error){
 		hcp.ConsoleVNC: d.openScreen, hcp.ConsoleSPICE: d.openSPICE, hcp.ConsoleSerial: d.openSerial}[typ]
 	if !known {
-		return drivers.Console{}, hcp.Errorf(hcp.CodeFeatureNotSupported, "console_type", "this cluster has no console of that type")
+		return drivers.Console{}, hcp.Errorf(hcp.CodeFeatureNotSupported, "console_type", "the cluster does not support this console type")
 	}
 	opening, cancel := d.bounded(ctx)
 	defer cancel()
@@ -28,7 +28,7 @@ func (d *Driver) OpenConsole(ctx context.Context, vm hcp.VMID, ref hcp.ProviderR
 		return drivers.Console{}, surelyNot(err)
 	}
 	if p == nil {
-		return drivers.Console{}, hcp.NotFound("machine")
+		return drivers.Console{}, hcp.NotFound("VM on the hypervisor")
 	}
 	state, reason, err := domainState(opening, p)
 	if err != nil {
@@ -74,7 +74,7 @@ func (d *Driver) openSerial(opening, life context.Context, p *place) (net.Conn, 
 	}
 	if ok, err := s.enter(opening); !ok {
 		s.close()
-		return nil, "", &errLink{err: errors.Join(err, errors.New("the console's connection broke"))}
+		return nil, "", &errLink{err: errors.Join(err, errors.New("the console connection was lost"))}
 	}
 	near, far := net.Pipe()
 	line := &serialLine{far: far, open: make(chan struct{})}
@@ -99,7 +99,7 @@ func (d *Driver) openSerial(opening, life context.Context, p *place) (net.Conn, 
 	case isCode(err, codeInternal, codeUnsupported): // an adopted machine may have none
 		return nil, "", noConsole.WithCause(err)
 	case isCode(err, codeOperationFailed):
-		return nil, "", hcp.Errorf(hcp.CodeConflict, "console_in_use", "somebody else is at the machine's serial console").WithCause(err)
+		return nil, "", hcp.Errorf(hcp.CodeConflict, "console_in_use", "the VM's serial console is in use by another session").WithCause(err)
 	case err == nil:
 		err = &errLink{err: io.ErrUnexpectedEOF}
 	}

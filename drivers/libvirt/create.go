@@ -38,7 +38,7 @@ func (d *Driver) Prepare(ctx context.Context, tok drivers.Token, spec drivers.Sp
 	if spec.Host != "" {
 		h, err := d.host(spec.Host)
 		if err != nil {
-			return hcp.ProviderRef{}, hcp.Errorf(hcp.CodeNoCapacity, "host_gone", "the host that was chosen for the machine is not there any more").WithCause(err)
+			return hcp.ProviderRef{}, hcp.Errorf(hcp.CodeNoCapacity, "host_gone", "the host selected for the VM is no longer in the cluster").WithCause(err)
 		}
 		hosts = []*host{h}
 	}
@@ -114,8 +114,8 @@ func (d *Driver) findImage(ctx context.Context, h *host, spec drivers.Spec) (*im
 	if spec.Image == "" {
 		return nil, nil
 	}
-	none := hcp.Errorf(hcp.CodeNoCapacity, "no_artefact", "the image is not on this host").WithCause(errNoImage).
-		WithHint("an operator imports the image again: it goes to every host that lacks it")
+	none := hcp.Errorf(hcp.CodeNoCapacity, "no_artefact", "the image is not on the selected host").WithCause(errNoImage).
+		WithHint("ask the operator to import the image again, which copies it to every host that lacks it")
 	if strings.Contains(spec.Image, "/") {
 		return nil, none
 	}
@@ -180,7 +180,7 @@ func (d *Driver) Create(ctx context.Context, tok drivers.Token, ref hcp.Provider
 	}
 	uuid, err := parseUUID(ref.ID)
 	if err != nil {
-		return drivers.Task{}, hcp.Errorf(hcp.CodeInternal, "invalid_ref", "the machine's id on the hypervisor is not valid").WithCause(err)
+		return drivers.Task{}, hcp.Errorf(hcp.CodeInternal, "invalid_ref", "the VM's provider ID is not valid").WithCause(err)
 	}
 	release, err := d.turn(ctx, string(tok.VM))
 	if err != nil {
@@ -222,13 +222,13 @@ func (d *Driver) standing(ctx context.Context, h *host, uuid golibvirt.UUID, spe
 			return false, surelyNot(fail(err, opRead))
 		}
 		if mark.ID != spec.VM {
-			return false, hcp.Errorf(hcp.CodeConflict, "ref_taken", "the id that was chosen for the machine is in use")
+			return false, hcp.Errorf(hcp.CodeConflict, "ref_taken", "the provider ID chosen for the VM is already in use")
 		}
 		return true, nil
 	}
 	_, err = call(ctx, h, func(lv *golibvirt.Libvirt) (golibvirt.Domain, error) { return lv.DomainLookupByName(spec.Name) })
 	if err == nil {
-		return false, hcp.Errorf(hcp.CodeConflict, "name_taken", "another machine on the hypervisor has the name that was chosen")
+		return false, hcp.Errorf(hcp.CodeConflict, "name_taken", "another VM on the hypervisor already has the chosen name")
 	}
 	if !isCode(err, codeNoDomain) {
 		return false, surelyNot(fail(err, opRead))
@@ -254,7 +254,7 @@ func (d *Driver) plan(ctx context.Context, h *host, ref hcp.ProviderRef, spec dr
 		return w, err
 	}
 	if w.img != nil && uint64(spec.DiskGiB)<<30 < w.img.capacity {
-		return w, hcp.Errorf(hcp.CodeInvalidRequest, "disk_too_small", "the disk is smaller than the image needs").
+		return w, hcp.Errorf(hcp.CodeInvalidRequest, "disk_too_small", "the disk is smaller than the image").
 			WithDetail("required_gib", (w.img.capacity+1<<30-1)>>30)
 	}
 	kind, err := d.kindOf(ctx, h)
@@ -355,7 +355,7 @@ func (d *Driver) Configure(ctx context.Context, tok drivers.Token, ref hcp.Provi
 	}
 	defer end()
 	if p == nil {
-		return drivers.Task{}, false, hcp.NotFound("machine")
+		return drivers.Task{}, false, hcp.NotFound("VM on the hypervisor")
 	}
 	return drivers.Finished(drivers.NoteAlreadyThere), false, d.reserveAddresses(ctx, p.host, spec)
 }

@@ -67,7 +67,7 @@ func (d *Driver) Delete(ctx context.Context, tok drivers.Token, ref hcp.Provider
 }
 
 func notStopped() *hcp.Error {
-	return hcp.Errorf(hcp.CodeConflict, "not_stopped", "the machine is not off").WithHint("stop it first")
+	return hcp.Errorf(hcp.CodeConflict, "not_stopped", "the VM is not stopped").WithHint("stop it first")
 }
 
 func (d *Driver) undefine(ctx context.Context, p *place, vm hcp.VMID, adopted bool) error {
@@ -86,7 +86,7 @@ func (d *Driver) undefine(ctx context.Context, p *place, vm hcp.VMID, adopted bo
 		if libvirtCode(err) == 0 {
 			return fail(err, opDelete)
 		}
-		d.log.WarnContext(ctx, "the console log of a deleted machine stays on its host", "host", p.host.name, "machine", p.dom.Name, "error", err)
+		d.log.WarnContext(ctx, "failed to remove the console log of a deleted VM from its host", "host", p.host.name, "machine", p.dom.Name, "error", err)
 	}
 	id := formatUUID(p.dom.UUID)
 	d.traces.working(id, vm, p.host.name, d.now())
@@ -117,7 +117,7 @@ func (d *Driver) verifyGone(ctx context.Context, ref hcp.ProviderRef, p *place) 
 		return fail(err, opDelete)
 	}
 	if there {
-		return hcp.Errorf(hcp.CodeVerificationFailed, "still_there", "the hypervisor said that the machine was removed, but it is still there")
+		return hcp.Errorf(hcp.CodeVerificationFailed, "still_there", "the hypervisor reported the VM as deleted, but it still exists")
 	}
 	return nil
 }
@@ -159,7 +159,7 @@ func (d *Driver) deleteVolumes(ctx context.Context, h *host, vm hcp.VMID) (kept 
 			if _, there, err := findVolume(ctx, h, pool, name); err != nil {
 				return kept, err
 			} else if there {
-				return kept, hcp.Errorf(hcp.CodeVerificationFailed, "still_there", "the hypervisor said that the disk was removed, but it is still there")
+				return kept, hcp.Errorf(hcp.CodeVerificationFailed, "still_there", "the hypervisor reported the disk as deleted, but it still exists")
 			}
 		}
 	}

@@ -12,7 +12,7 @@ import (
 	"github.com/lotuscloud/hcp"
 )
 
-var noDisk = hcp.Errorf(hcp.CodeConflict, "no_disk", "the machine has no disk to start from")
+var noDisk = hcp.Errorf(hcp.CodeConflict, "no_disk", "the VM has no boot disk")
 
 // isBoot reports whether it is the disk that the machine starts from.
 func (f facts) isBoot(b block) bool {
@@ -91,5 +91,5 @@ func (m *machine) nextDisk(used []block, file, name string) (block, error) {
 			return b, nil
 		}
 	}
-	return b, hcp.Errorf(hcp.CodeConflict, "too_many_disks", "the machine cannot take another disk")
+	return b, hcp.Errorf(hcp.CodeConflict, "too_many_disks", "the VM has no free slot for another disk")
 }

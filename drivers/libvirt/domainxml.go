@@ -178,17 +178,17 @@ func poolXML(name, path string) (string, error) {
 // not have asked for it: whoever asked HCP did nothing wrong.
 func checkSpec(s drivers.Spec) error {
 	bad := func(why string) error {
-		return hcp.Errorf(hcp.CodeInternal, "invalid_spec", "the machine cannot be made: %s", why)
+		return hcp.Errorf(hcp.CodeInternal, "invalid_spec", "the VM cannot be created: %s", why)
 	}
 	switch {
 	case !hcp.IsID(hcp.KindVM, string(s.VM)):
-		return bad("its id is not an id")
+		return bad("its ID is malformed")
 	case s.Name == "" || len(s.Name) > 100 || strings.Trim(s.Name, "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789-_.") != "" || s.Name[0] == '.':
 		return bad("its name on the hypervisor is not plain ASCII")
 	case s.VCPUs < 1 || s.MemoryMiB < 1 || s.DiskGiB < 0:
-		return bad("a size is not positive")
+		return bad("its vCPU, memory or disk size is not positive")
 	case s.Firmware != hcp.FirmwareBIOS && s.Firmware != hcp.FirmwareUEFI && s.Firmware != "":
-		return bad(fmt.Sprintf("firmware %q is not known", s.Firmware))
+		return bad(fmt.Sprintf("unknown firmware %q", s.Firmware))
 	}
 	return nil
 }

@@ -99,8 +99,8 @@ func (d *Driver) host(name string) (*host, error) {
 			return h, nil
 		}
 	}
-	return nil, hcp.Errorf(hcp.CodeProviderUnavailable, "unreachable", "the host of the machine is not part of the cluster any more").
-		WithHint("an operator adds the host to the cluster's endpoint again, under the name that it had").WithCause(fmt.Errorf("no host %q", name))
+	return nil, hcp.Errorf(hcp.CodeProviderUnavailable, "unreachable", "the VM's host is no longer part of the cluster").
+		WithHint("ask the operator to add the host back to the cluster's endpoint under its previous name").WithCause(fmt.Errorf("no host %q", name))
 }
 
 // place is where a machine was found.
@@ -128,7 +128,7 @@ func (d *Driver) locate(ctx context.Context, ref hcp.ProviderRef) (*place, error
 	}
 	id, err := parseUUID(ref.ID)
 	if err != nil {
-		return nil, hcp.NotFound("machine").WithCause(err) // no host can have it
+		return nil, hcp.NotFound("VM on the hypervisor").WithCause(err) // no host can have it
 	}
 	h, gone := d.host(ref.Host)
 	if gone == nil {
@@ -205,7 +205,7 @@ func (d *Driver) begin(ctx context.Context, tok drivers.Token, ref hcp.ProviderR
 func surelyNot(err error) error {
 	e := hcp.AsError(err)
 	if e.Code == hcp.CodeProviderTimeout || e.Code == hcp.CodeOutcomeUnknown {
-		return hcp.Errorf(hcp.CodeProviderUnavailable, "unreachable", "the hypervisor does not answer").WithCause(err)
+		return hcp.Errorf(hcp.CodeProviderUnavailable, "unreachable", "the hypervisor is unreachable").WithCause(err)
 	}
 	return err
 }

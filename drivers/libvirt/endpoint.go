@@ -38,13 +38,13 @@ func parseEndpoints(list string, creds credentials) ([]endpoint, error) {
 			return nil, err
 		}
 		if seen[ep.name] {
-			return nil, badEndpoint("two hosts have the same name: add ?name= to their URIs")
+			return nil, badEndpoint("two hosts have the same name; add ?name= to their URIs")
 		}
 		seen[ep.name] = true
 		eps = append(eps, ep)
 	}
 	if len(eps) == 0 {
-		return nil, badEndpoint("it names no host")
+		return nil, badEndpoint("it has no host")
 	}
 	return eps, nil
 }
@@ -56,17 +56,17 @@ func parseEndpoint(raw string, creds credentials) (endpoint, error) {
 	}
 	if u.User != nil {
 		if _, has := u.User.Password(); has {
-			return endpoint{}, badEndpoint("it holds a password; secrets belong into the credentials")
+			return endpoint{}, badEndpoint("it contains a password; put secrets in the credentials")
 		}
 	}
 	q := u.Query()
 	for key := range q {
 		if key != "socket" && key != "name" {
-			return endpoint{}, badEndpoint("it has a parameter that HCP does not know; it knows socket and name")
+			return endpoint{}, badEndpoint("it has an unknown parameter; only socket and name are supported")
 		}
 	}
 	if u.Path != "/system" {
-		return endpoint{}, badEndpoint("its path is not /system; only the system instance can be driven")
+		return endpoint{}, badEndpoint("its path must be /system; only the system instance is supported")
 	}
 	ep := endpoint{name: q.Get("name"), driverURI: "qemu:///system"}
 	socket := q.Get("socket")
@@ -74,13 +74,13 @@ func parseEndpoint(raw string, creds credentials) (endpoint, error) {
 		socket = systemSocket
 	}
 	if !strings.HasPrefix(socket, "/") {
-		return endpoint{}, badEndpoint("its socket is not an absolute path")
+		return endpoint{}, badEndpoint("its socket must be an absolute path")
 	}
 	fallback := u.Hostname()
 	switch u.Scheme {
 	case "qemu", "qemu+unix":
 		if u.Host != "" {
-			return endpoint{}, badEndpoint("a host name needs a transport: qemu+ssh://user@host/system")
+			return endpoint{}, badEndpoint("a remote host requires a transport, as in qemu+ssh://user@host/system")
 		}
 		fallback = "local"
 		if q.Get("socket") != "" {
@@ -89,17 +89,17 @@ func parseEndpoint(raw string, creds credentials) (endpoint, error) {
 		ep.dial, ep.here = dialer("unix", socket), true
 	case "qemu+tcp":
 		if u.Hostname() == "" {
-			return endpoint{}, badEndpoint("it names no host")
+			return endpoint{}, badEndpoint("it has no host")
 		}
 		// Plain TCP has no authentication and no secrecy: it never leaves this machine.
 		if ip := net.ParseIP(u.Hostname()); u.Hostname() != "localhost" && (ip == nil || !ip.IsLoopback()) {
-			return endpoint{}, badEndpoint("qemu+tcp is plain text without authentication and reaches this machine only; use qemu+ssh")
+			return endpoint{}, badEndpoint("qemu+tcp is unencrypted and unauthenticated, so it is allowed only for localhost; use qemu+ssh")
 		}
 		ep.dial = dialer("tcp", net.JoinHostPort(u.Hostname(), orDefault(u.Port(), "16509")))
 		ep.forward = (&net.Dialer{}).DialContext
 	case "qemu+ssh":
 		if u.Hostname() == "" {
-			return endpoint{}, badEndpoint("it names no host")
+			return endpoint{}, badEndpoint("it has no host")
 		}
 		through, err := sshDialer(u, creds)
 		if err != nil {
@@ -108,7 +108,7 @@ func parseEndpoint(raw string, creds credentials) (endpoint, error) {
 		ep.dial = func(ctx context.Context) (net.Conn, error) { return through(ctx, "unix", socket) }
 		ep.forward = through
 	default:
-		return endpoint{}, badEndpoint("its scheme is none of qemu, qemu+unix and qemu+ssh")
+		return endpoint{}, badEndpoint("its scheme must be qemu, qemu+unix or qemu+ssh")
 	}
 	if ep.name == "" {
 		ep.name = fallback
@@ -131,6 +131,6 @@ func orDefault(s, d string) string {
 
 func badEndpoint(why string) error {
 	return &hcp.Error{Code: hcp.CodeInvalidRequest, Reason: "invalid_endpoint", Message: fmt.Sprintf("the endpoint is not valid: %s", why),
-		Hint:   "give one URI a host, comma-separated, like qemu:///system or qemu+ssh://root@host/system",
+		Hint:   "give one URI per host, separated by commas, such as qemu:///system or qemu+ssh://root@host/system",
 		Fields: []hcp.FieldError{{Pointer: "/endpoint", Reason: "invalid_endpoint", Detail: why}}}
 }

@@ -58,7 +58,7 @@ func (d *Driver) send(ctx context.Context, p *place, name string, f func(context
 	}
 	if ok, err := s.enter(ctx); !ok {
 		s.close()
-		return drivers.Task{}, fail(&errLink{err: errors.Join(err, errors.New("the connection broke"))}, opChange)
+		return drivers.Task{}, fail(&errLink{err: errors.Join(err, errors.New("the connection was lost"))}, opChange)
 	}
 	if err := drivers.MaySend(ctx); err != nil {
 		s.close()

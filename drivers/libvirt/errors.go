@@ -91,7 +91,7 @@ func classify(err error, o op) *hcp.Error {
 		return classifyLink(link, o).WithCause(err)
 	}
 	if errors.Is(err, golibvirt.ErrUnsupported) {
-		return hcp.Errorf(hcp.CodeFeatureNotSupported, "unsupported", "the hypervisor cannot do this").WithCause(err)
+		return hcp.Errorf(hcp.CodeFeatureNotSupported, "unsupported", "the hypervisor does not support this operation").WithCause(err)
 	}
 	if e, ok := errors.AsType[golibvirt.Error](err); ok {
 		return classifyAnswer(e, o).WithCause(err)
@@ -99,22 +99,22 @@ func classify(err error, o op) *hcp.Error {
 	if errors.Is(err, context.Canceled) || errors.Is(err, context.DeadlineExceeded) {
 		return classifyLink(&errLink{sent: o.mutates(), err: err}, o).WithCause(err)
 	}
-	return hcp.Errorf(hcp.CodeInternal, "unexpected", "the hypervisor answered in a way that HCP does not understand").WithCause(err)
+	return hcp.Errorf(hcp.CodeInternal, "unexpected", "the hypervisor returned an unexpected response").WithCause(err)
 }
 
 func classifyLink(link *errLink, o op) *hcp.Error {
 	text := link.Error()
 	switch {
 	case link.sent && o.mutates():
-		return hcp.Errorf(hcp.CodeOutcomeUnknown, "connection_lost", "the connection to the hypervisor ended before it answered")
+		return hcp.Errorf(hcp.CodeOutcomeUnknown, "connection_lost", "the connection to the hypervisor was lost before it responded")
 	case !o.mutates() && errors.Is(link.err, context.DeadlineExceeded):
-		return hcp.Errorf(hcp.CodeProviderTimeout, "no_answer", "the hypervisor did not answer in time")
+		return hcp.Errorf(hcp.CodeProviderTimeout, "no_answer", "the request to the hypervisor timed out")
 	case errors.Is(link.err, errHostKey), strings.Contains(text, "ssh: unable to authenticate"), isCode(link.err, codeAuthFailed, codeAuthCancelled, codeAuthUnavailable):
-		return hcp.Errorf(hcp.CodeProviderUnavailable, "auth_failed", "the hypervisor and HCP do not accept each other's keys")
+		return hcp.Errorf(hcp.CodeProviderUnavailable, "auth_failed", "authentication or host key verification with the hypervisor failed")
 	case isCode(link.err, codeAccessDenied, codeOperationDenied), strings.Contains(text, "permission denied"):
-		return hcp.Errorf(hcp.CodeProviderUnavailable, "forbidden", "the hypervisor does not let HCP in")
+		return hcp.Errorf(hcp.CodeProviderUnavailable, "forbidden", "the hypervisor denied access to HCP")
 	}
-	return hcp.Errorf(hcp.CodeProviderUnavailable, "unreachable", "the hypervisor does not answer")
+	return hcp.Errorf(hcp.CodeProviderUnavailable, "unreachable", "the hypervisor is unreachable")
 }
 
 // knownTexts tells apart what libvirt says with its catch-all codes.
@@ -132,12 +132,12 @@ var knownTexts = []struct {
 	{"cannot allocate memory", noRoom},
 	{"No space left", noRoom},
 	{"Disk quota exceeded", noRoom},
-	{"image which has snapshots", hcp.Errorf(hcp.CodeConflict, "has_snapshots", "a disk of this old form cannot grow while it has snapshots").WithHint("delete the snapshots first")},
+	{"image which has snapshots", hcp.Errorf(hcp.CodeConflict, "has_snapshots", "a disk in this legacy format cannot be grown while it has snapshots").WithHint("delete the snapshots first")},
 }
 
 var (
-	busy   = hcp.Errorf(hcp.CodeProviderUnavailable, "busy", "the hypervisor is busy with this object")
-	noRoom = hcp.Errorf(hcp.CodeNoCapacity, "no_room", "the host has no room for this")
+	busy   = hcp.Errorf(hcp.CodeProviderUnavailable, "busy", "the resource is locked by another hypervisor operation")
+	noRoom = hcp.Errorf(hcp.CodeNoCapacity, "no_room", "the host has insufficient memory or disk space")
 )
 
 func classifyAnswer(e golibvirt.Error, o op) *hcp.Error {
@@ -149,41 +149,41 @@ func classifyAnswer(e golibvirt.Error, o op) *hcp.Error {
 	switch e.Code {
 	case codeNoNetwork:
 		if o == opStart || o == opDefine || o == opSetup {
-			return hcp.Errorf(hcp.CodeConflict, "network_missing", "a network of the machine is not there")
+			return hcp.Errorf(hcp.CodeConflict, "network_missing", "one of the VM's networks does not exist on the hypervisor")
 		}
 		return hcp.NotFound("network")
 	case codeNoDomain, codeNoPool, codeNoVolume, codeNoSnapshot, codeNoMetadata, codeNoCheckpoint:
 		return hcp.NotFound("object")
 	case codeVolumeExists:
-		return hcp.Errorf(hcp.CodeConflict, "exists", "the volume exists already")
+		return hcp.Errorf(hcp.CodeConflict, "exists", "the volume already exists")
 	case codeOperationFailed:
-		return hcp.Errorf(hcp.CodeConflict, "operation_failed", "the hypervisor could not do this in the present state")
+		return hcp.Errorf(hcp.CodeConflict, "operation_failed", "the hypervisor operation failed in the current state")
 	case codeOperationInvalid:
-		return hcp.Errorf(hcp.CodeConflict, "invalid_state", "the machine's state does not allow this")
+		return hcp.Errorf(hcp.CodeConflict, "invalid_state", "the VM's current state does not allow this operation")
 	case codeSystemError:
-		return hcp.Errorf(hcp.CodeConflict, "precondition", "something that the machine needs on its host is missing")
+		return hcp.Errorf(hcp.CodeConflict, "precondition", "a resource that the VM requires is missing on its host")
 	case codeInvalidArg, codeXMLError, codeXMLDetail, codeXMLSchema:
 		// All that is sent is of HCP's own making: whoever asked HCP did nothing wrong.
-		return hcp.Errorf(hcp.CodeInternal, "refused", "the hypervisor does not understand what HCP asks of it")
+		return hcp.Errorf(hcp.CodeInternal, "refused", "the hypervisor rejected HCP's request as invalid")
 	case codeUnsupported, codeOpUnsupported, codeArgUnsupported:
-		return hcp.Errorf(hcp.CodeFeatureNotSupported, "unsupported", "the hypervisor cannot do this")
+		return hcp.Errorf(hcp.CodeFeatureNotSupported, "unsupported", "the hypervisor does not support this operation")
 	case codeAgentSilent:
-		return hcp.Errorf(hcp.CodeProviderUnavailable, "agent_silent", "the guest's agent does not answer")
+		return hcp.Errorf(hcp.CodeProviderUnavailable, "agent_silent", "the guest agent is not responding")
 	case codeOperationTimeout, codeBlockCopyActive, codeResourceBusy:
 		return busy
 	case codeOperationDenied, codeAccessDenied:
-		return hcp.Errorf(hcp.CodeProviderUnavailable, "forbidden", "the hypervisor does not let HCP do this")
+		return hcp.Errorf(hcp.CodeProviderUnavailable, "forbidden", "the hypervisor denied HCP permission for this operation")
 	case codeAuthFailed, codeAuthCancelled, codeAuthUnavailable:
-		return hcp.Errorf(hcp.CodeProviderUnavailable, "auth_failed", "the hypervisor does not accept HCP's credentials")
+		return hcp.Errorf(hcp.CodeProviderUnavailable, "auth_failed", "the hypervisor rejected HCP's credentials")
 	case codeNoConnect:
 		return hcp.Errorf(hcp.CodeInvalidRequest, "no_driver", "the host has no QEMU driver")
 	}
-	return hcp.Errorf(hcp.CodeInternal, "hypervisor_error", "the hypervisor reports an internal error")
+	return hcp.Errorf(hcp.CodeInternal, "hypervisor_error", "the hypervisor reported an internal error")
 }
 
 // foreign is the refusal to touch what does not carry our marker.
 func foreign() *hcp.Error {
-	return hcp.Errorf(hcp.CodeConflict, "foreign_object", "the machine under this id is not the one that was meant")
+	return hcp.Errorf(hcp.CodeConflict, "foreign_object", "the provider ID now belongs to a different VM")
 }
 
 // fail is classify for a return: a nil *hcp.Error must not become a non-nil error.

@@ -81,7 +81,7 @@ func (h *host) stream(ctx context.Context, f func(*golibvirt.Libvirt) error) err
 	}
 	defer s.close()
 	if ok, err := s.enter(ctx); !ok {
-		return &errLink{err: errors.Join(err, errors.New("the stream's connection broke"))}
+		return &errLink{err: errors.Join(err, errors.New("the stream connection was lost"))}
 	}
 	return s.call(ctx, f)
 }

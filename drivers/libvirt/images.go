@@ -52,7 +52,7 @@ func artefactName(name, sum, format string) string {
 // that refers to another file is refused: it could read the host's own.
 func (d *Driver) ImportImage(ctx context.Context, name, sha string, size int64, content io.Reader) (string, error) {
 	if raw, err := hex.DecodeString(sha); err != nil || len(raw) != sha256.Size || strings.ToLower(sha) != sha {
-		return "", badImage("its sha256 is not 64 lower-case hex digits")
+		return "", badImage("its sha256 must be 64 lowercase hex digits")
 	}
 	in := bufio.NewReaderSize(content, 64<<10)
 	head, err := in.Peek(112)
@@ -124,11 +124,11 @@ func (d *Driver) ImportImage(ctx context.Context, name, sha string, size int64, 
 	n, copyErr := io.Copy(io.MultiWriter(writers...), io.LimitReader(in, size))
 	if copyErr == nil {
 		if _, more := in.ReadByte(); n != size || more == nil {
-			copyErr = badImage("its size is not the one that was told")
+			copyErr = badImage("its size does not match the declared size")
 		}
 	}
 	if copyErr == nil && hex.EncodeToString(sum.Sum(nil)) != sha {
-		copyErr = badImage("its content has another sha256 than the one that was told")
+		copyErr = badImage("its content does not match the declared sha256 checksum")
 	}
 	for _, t := range sinks {
 		_ = t.pipe.CloseWithError(copyErr) // nil is the end of the file
@@ -190,7 +190,7 @@ func (d *Driver) receive(ctx context.Context, h *host, pool golibvirt.StoragePoo
 		cctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), dialWithin)
 		defer cancel()
 		if cerr := deleteVolume(cctx, h, pool.Name, vol); cerr != nil {
-			d.log.Warn("a half image stays until it is imported again", "host", h.name, "volume", artefact, "error", cerr)
+			d.log.Warn("failed to remove a partial image; it remains until the image is imported again", "host", h.name, "volume", artefact, "error", cerr)
 		}
 	}
 	return err
@@ -268,7 +268,7 @@ func (d *Driver) finishImage(ctx context.Context, h *host, pool golibvirt.Storag
 	}
 	vol, there, err := findVolume(ctx, h, pool, artefact)
 	if err == nil && !there {
-		err = hcp.Errorf(hcp.CodeVerificationFailed, "still_missing", "the hypervisor took the image, but does not show it")
+		err = hcp.Errorf(hcp.CodeVerificationFailed, "still_missing", "the hypervisor accepted the image but does not list it")
 	}
 	if err != nil {
 		return err
@@ -279,7 +279,7 @@ func (d *Driver) finishImage(ctx context.Context, h *host, pool golibvirt.Storag
 	}
 	img := asImage(v)
 	if want := artefact[strings.LastIndexByte(artefact, '.')+1:]; img.format != want || v.BackingStore != nil && v.BackingStore.Path != "" {
-		return badImage("the hypervisor reads another format in it")
+		return badImage("the hypervisor detected a different disk format")
 	}
 	mark, err := volumeXML(artefact+completeMark, "raw", 0, nil)
 	if err != nil {
@@ -298,7 +298,7 @@ func imageFormat(head []byte) (string, error) {
 		return "raw", nil
 	}
 	if len(head) < 72 {
-		return "", badImage("its qcow2 header is cut")
+		return "", badImage("its qcow2 header is truncated")
 	}
 	version := binary.BigEndian.Uint32(head[4:])
 	if version != 2 && version != 3 {
@@ -309,7 +309,7 @@ func imageFormat(head []byte) (string, error) {
 	}
 	const externalData = 1 << 2
 	if version == 3 && (len(head) < 80 || binary.BigEndian.Uint64(head[72:])&externalData != 0) {
-		return "", badImage("it keeps its data in another file")
+		return "", badImage("it uses an external data file")
 	}
 	return "qcow2", nil
 }

@@ -20,7 +20,7 @@ func (d *Driver) Get(ctx context.Context, ref hcp.ProviderRef) (drivers.Observat
 		return drivers.Observation{}, err
 	}
 	if p == nil {
-		return drivers.Observation{}, hcp.NotFound("machine")
+		return drivers.Observation{}, hcp.NotFound("VM on the hypervisor")
 	}
 	began := d.now()
 	state, reason, err := domainState(ctx, p)
@@ -112,7 +112,7 @@ func (d *Driver) Inventory(ctx context.Context, yield func(drivers.Observation) 
 		if errs[i] != nil {
 			unreached = append(unreached, h.name)
 			last = errs[i]
-			d.log.Warn("host does not answer the sweep", "host", h.name, "error", errs[i])
+			d.log.Warn("host is unreachable during inventory scan", "host", h.name, "error", errs[i])
 			continue
 		}
 		all = append(all, seen[i]...)

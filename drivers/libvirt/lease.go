@@ -47,7 +47,7 @@ func (d *Driver) endLeases(ctx context.Context, h *host, network, server string,
 			return nil
 		}
 		if last != nil || tries == 0 {
-			d.log.WarnContext(ctx, "the DHCP lease of a deleted machine stays until it runs out", "host", h.name, "network", network, "error", last)
+			d.log.WarnContext(ctx, "failed to release the DHCP lease of a deleted VM; it remains until it expires", "host", h.name, "network", network, "error", last)
 			return nil
 		}
 		if err := pause(ctx, forgetPause); err != nil {
@@ -96,7 +96,7 @@ func releasePacket(mac, ip string, server netip.Addr) ([]byte, error) {
 	}
 	addr, err := netip.ParseAddr(ip)
 	if err != nil || !addr.Is4() || !server.Is4() || len(hw) != 6 {
-		return nil, fmt.Errorf("no lease of IPv4 over Ethernet: %s %s %s", mac, ip, server)
+		return nil, fmt.Errorf("not an IPv4 Ethernet lease: %s %s %s", mac, ip, server)
 	}
 	p := make([]byte, 240, 300)
 	p[0], p[1], p[2] = 1, 1, 6 // a request, Ethernet, six bytes

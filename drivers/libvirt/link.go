@@ -93,7 +93,7 @@ func (l *link) do(ctx context.Context, f func(*golibvirt.Libvirt) error) error {
 
 // errSilent is a host that takes connections or keeps them, but says nothing. It is
 // not the deadline of the caller, who may wait for longer.
-var errSilent = errors.New("the host does not answer a simple question")
+var errSilent = errors.New("the host's health check timed out")
 
 func ping(lv *golibvirt.Libvirt) error {
 	_, err := lv.ConnectGetLibVersion()

@@ -10,8 +10,8 @@ import (
 )
 
 var (
-	suspended  = hcp.Errorf(hcp.CodeConflict, "suspended", "the machine is suspended").WithHint("resume it first")
-	notRunning = hcp.Errorf(hcp.CodeConflict, "not_running", "the machine does not run").WithHint("start it first")
+	suspended  = hcp.Errorf(hcp.CodeConflict, "suspended", "the VM is suspended").WithHint("resume it first")
+	notRunning = hcp.Errorf(hcp.CodeConflict, "not_running", "the VM is not running").WithHint("start it first")
 )
 
 // machine is one of ours with its definition and its state, as they were a moment ago.
@@ -29,7 +29,7 @@ func (d *Driver) existing(ctx context.Context, tok drivers.Token, ref hcp.Provid
 	}
 	if p == nil {
 		end()
-		return nil, nil, nil, hcp.NotFound("machine")
+		return nil, nil, nil, hcp.NotFound("VM on the hypervisor")
 	}
 	m, err := d.look(ctx, p)
 	if err != nil {

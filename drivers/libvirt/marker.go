@@ -96,11 +96,11 @@ func candidate(vm hcp.VMID, n int) string {
 func parseUUID(s string) (golibvirt.UUID, error) {
 	var u golibvirt.UUID
 	if len(s) != 36 || strings.Count(s, "-") != 4 {
-		return u, fmt.Errorf("%q is no uuid", s)
+		return u, fmt.Errorf("%q is not a UUID", s)
 	}
 	n, err := hex.Decode(u[:], []byte(strings.ReplaceAll(s, "-", "")))
 	if err != nil || n != len(u) {
-		return u, fmt.Errorf("%q is no uuid", s)
+		return u, fmt.Errorf("%q is not a UUID", s)
 	}
 	return u, nil
 }

@@ -31,10 +31,10 @@ func parseOptions(in map[string]string) (options, error) {
 	for key, value := range in {
 		dst, ok := known[key]
 		if !ok {
-			return o, badOption(key, fmt.Sprintf("it is not known; known are %s", strings.Join(sorted(known), ", ")))
+			return o, badOption(key, fmt.Sprintf("unknown option; valid options are %s", strings.Join(sorted(known), ", ")))
 		}
 		if value == "" || strings.ContainsAny(value, "\x00\n<>&'\"") {
-			return o, badOption(key, "it is empty or has characters that do not belong there")
+			return o, badOption(key, "it is empty or contains invalid characters")
 		}
 		*dst = value
 	}
@@ -45,7 +45,7 @@ func parseOptions(in map[string]string) (options, error) {
 		return o, badOption("pool_path", "it is not a clean absolute path")
 	}
 	if !slices.Contains([]string{"auto", "kvm", "qemu"}, o.domainType) {
-		return o, badOption("domain_type", "it is none of auto, kvm and qemu")
+		return o, badOption("domain_type", "it must be auto, kvm or qemu")
 	}
 	return o, nil
 }
@@ -59,6 +59,6 @@ func sorted(m map[string]*string) (keys []string) {
 }
 
 func badOption(key, why string) error {
-	return &hcp.Error{Code: hcp.CodeInvalidRequest, Reason: "invalid_option", Message: "an option of the cluster is not valid: " + why,
+	return &hcp.Error{Code: hcp.CodeInvalidRequest, Reason: "invalid_option", Message: "a cluster option is not valid: " + why,
 		Fields: []hcp.FieldError{{Pointer: "/options/" + key, Reason: "invalid_option", Detail: why}}}
 }

@@ -66,8 +66,8 @@ func (d *Driver) ensurePool(ctx context.Context, h *host, name string) (golibvir
 	pool, err := call(ctx, h, func(lv *golibvirt.Libvirt) (golibvirt.StoragePool, error) { return lv.StoragePoolLookupByName(name) })
 	if isCode(err, codeNoPool) {
 		if name != d.opts.pool {
-			return pool, hcp.Errorf(hcp.CodeConflict, "pool_missing", "the storage that the zone names is not there").
-				WithHint("an operator makes the pool on every host, or changes the zone")
+			return pool, hcp.Errorf(hcp.CodeConflict, "pool_missing", "the storage pool configured for the zone does not exist").
+				WithHint("ask the operator to create the pool on every host, or to update the zone")
 		}
 		pool, err = d.makePool(ctx, h)
 	}

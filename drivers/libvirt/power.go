@@ -69,7 +69,7 @@ func (d *Driver) Start(ctx context.Context, tok drivers.Token, ref hcp.ProviderR
 	}
 	defer end()
 	if p == nil {
-		return drivers.Task{}, hcp.NotFound("machine")
+		return drivers.Task{}, hcp.NotFound("VM on the hypervisor")
 	}
 	state, reason, err := domainState(ctx, p)
 	if err != nil {
@@ -154,7 +154,7 @@ func (d *Driver) Stop(ctx context.Context, tok drivers.Token, ref hcp.ProviderRe
 	}
 	defer end()
 	if p == nil {
-		return drivers.Task{}, hcp.NotFound("machine")
+		return drivers.Task{}, hcp.NotFound("VM on the hypervisor")
 	}
 	state, reason, err := domainState(ctx, p)
 	if err != nil {
@@ -199,7 +199,7 @@ func confirmOff(ctx context.Context, p *place, said error) error {
 			return fail(said, opStop)
 		}
 		if !waited(ctx, pause) {
-			return hcp.Errorf(hcp.CodeOutcomeUnknown, "still_running", "the machine was told to stop and still runs")
+			return hcp.Errorf(hcp.CodeOutcomeUnknown, "still_running", "the VM is still running after the stop request")
 		}
 	}
 }

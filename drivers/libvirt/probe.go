@@ -109,13 +109,13 @@ func (d *Driver) Probe(ctx context.Context) (hcp.ClusterInfo, error) {
 		info.Capacity = info.Capacity.Plus(info.Hosts[i].Capacity)
 		versions[found[i].version] = true
 		if !found[i].uefi {
-			uefi = "a host has no UEFI firmware for guests: install the ovmf package there"
+			uefi = "a host has no UEFI guest firmware; install the ovmf package on it"
 		}
 		if !found[i].vnc {
-			screen = "the QEMU of a host has no VNC"
+			screen = "QEMU on one of the hosts has no VNC support"
 		}
 		if !found[i].spice {
-			spice = "the QEMU of a host has no SPICE: install qemu-system-modules-spice there, if its distribution has that"
+			spice = "QEMU on one of the hosts has no SPICE support; install qemu-system-modules-spice if the distribution provides it"
 		}
 	}
 	if answered == 0 {
@@ -146,8 +146,8 @@ func capabilities(noUEFI, noScreen, noSPICE string) hcp.Capabilities {
 		hcp.CapConsole:      {Supported: noScreen == "", Reason: noScreen},
 		hcp.CapSPICEConsole: {Supported: noSPICE == "", Reason: noSPICE},
 		hcp.CapUEFI:         {Supported: noUEFI == "", Reason: noUEFI},
-		hcp.CapReboot:       {Reason: "a reboot is a stop and a start, which can be verified"},
-		hcp.CapResizeLive:   {Reason: "a machine takes other sizes while it is off"},
+		hcp.CapReboot:       {Reason: "a reboot is performed as a stop followed by a start, so that it can be verified"},
+		hcp.CapResizeLive:   {Reason: "a VM can be resized only while it is stopped"},
 		hcp.CapPinHost:      yes, hcp.CapAntiAffinity: yes}
 }
 
@@ -263,7 +263,7 @@ func kindIn(capabilities string) (string, error) {
 		}
 	}
 	if kind == "" {
-		return "", hcp.Errorf(hcp.CodeFeatureNotSupported, "no_x86_64", "a host cannot run x86_64 machines").WithCause(errors.New("no x86_64 hvm guest in its capabilities"))
+		return "", hcp.Errorf(hcp.CodeFeatureNotSupported, "no_x86_64", "a host cannot run x86_64 VMs").WithCause(errors.New("no x86_64 hvm guest in its capabilities"))
 	}
 	return kind, nil
 }

@@ -67,7 +67,7 @@ func (d *Driver) reserveAddresses(ctx context.Context, h *host, spec drivers.Spe
 		case served.server == "" || at >= 0 && strings.EqualFold(served.hosts[at].MAC, mac):
 			continue
 		case at >= 0:
-			return hcp.Errorf(hcp.CodeConflict, "address_taken", "the hypervisor has given the address to another machine").WithHint("choose another address")
+			return hcp.Errorf(hcp.CodeConflict, "address_taken", "the hypervisor has assigned the IP address to another VM").WithHint("choose another IP address")
 		}
 		if err := changeReservation(ctx, h, net, golibvirt.NetworkUpdateCommandAddLast, mac, address); err != nil {
 			return fail(err, opSetup)

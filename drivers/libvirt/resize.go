@@ -9,13 +9,13 @@ import (
 	"github.com/lotuscloud/hcp/drivers"
 )
 
-var shrink = hcp.Errorf(hcp.CodeConflict, "shrink", "a disk cannot be made smaller").WithHint("make a new, smaller one and copy the data")
+var shrink = hcp.Errorf(hcp.CodeConflict, "shrink", "a disk cannot be shrunk").WithHint("create a smaller disk and copy the data to it")
 
 // Resize changes the definition of a machine that is off. For a running one libvirt
 // would keep the change for its next start, which may be weeks away.
 func (d *Driver) Resize(ctx context.Context, tok drivers.Token, ref hcp.ProviderRef, vcpus, memoryMiB int) (drivers.Task, error) {
 	if vcpus < 1 || memoryMiB < 16 {
-		return drivers.Task{}, hcp.Errorf(hcp.CodeInvalidRequest, "invalid_size", "a machine needs a processor and some memory")
+		return drivers.Task{}, hcp.Errorf(hcp.CodeInvalidRequest, "invalid_size", "a VM requires at least 1 vCPU and 16 MiB of memory")
 	}
 	m, ctx, end, err := d.existing(ctx, tok, ref)
 	if err != nil {
@@ -40,7 +40,7 @@ func (d *Driver) Resize(ctx context.Context, tok drivers.Token, ref hcp.Provider
 		if err := m.setVCPUs(ctx, vcpus); err != nil {
 			if libvirtCode(err) != 0 && m.memoryMiB != memoryMiB { // refused: half of it is not wanted
 				if back := m.setMemory(ctx, m.memoryMiB); back != nil {
-					d.log.WarnContext(ctx, "a machine keeps the memory of a resize that was refused", "host", m.host.name, "machine", m.dom.Name, "error", back)
+					d.log.WarnContext(ctx, "failed to restore a VM's memory size after a rejected resize", "host", m.host.name, "machine", m.dom.Name, "error", back)
 				}
 			}
 			return drivers.Task{}, fail(err, opChange)
@@ -110,7 +110,7 @@ func (d *Driver) grow(ctx context.Context, m *machine, disk block, gib int) (dri
 	case err != nil:
 		return drivers.Task{}, surelyNot(fail(err, opRead))
 	case have == 0:
-		return drivers.Task{}, hcp.Errorf(hcp.CodeConflict, "no_size", "the hypervisor does not tell how large the disk is")
+		return drivers.Task{}, hcp.Errorf(hcp.CodeConflict, "no_size", "the hypervisor does not report the size of the disk")
 	case want < have:
 		return drivers.Task{}, shrink
 	case want == have:
@@ -134,7 +134,7 @@ func (d *Driver) grow(ctx context.Context, m *machine, disk block, gib int) (dri
 		return drivers.Task{}, fail(err, opChange)
 	}
 	if now, err := capacityOf(ctx, m.host, m.dom, disk); err == nil && now < want {
-		return drivers.Task{}, hcp.Errorf(hcp.CodeVerificationFailed, "unchanged", "the hypervisor said done, and the disk is as it was")
+		return drivers.Task{}, hcp.Errorf(hcp.CodeVerificationFailed, "unchanged", "the hypervisor reported success, but the disk size is unchanged")
 	}
 	return drivers.Finished(""), nil
 }

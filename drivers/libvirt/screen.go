@@ -46,7 +46,7 @@ func (d *Driver) openScreen(opening, _ context.Context, p *place) (net.Conn, str
 	return conn, password, nil
 }
 
-var noConsole = hcp.Errorf(hcp.CodeFeatureNotSupported, "console_type", "the machine has no console of that type")
+var noConsole = hcp.Errorf(hcp.CodeFeatureNotSupported, "console_type", "the VM has no console of this type")
 
 // screenOf finds a machine's server of one protocol among its screens. A machine that was
 // adopted may have others, or none: then the index is below zero.
@@ -171,7 +171,7 @@ func (w *handWire) ask(proc uint32, args []byte) (kind uint32, payload []byte, e
 // remoteError reads code, domain and message.
 func remoteError(b []byte) error {
 	if len(b) < 16 {
-		return errors.New("the host sent an error that cannot be read")
+		return errors.New("the host sent a malformed error")
 	}
 	e := golibvirt.Error{Code: binary.BigEndian.Uint32(b)}
 	if n := binary.BigEndian.Uint32(b[12:]); binary.BigEndian.Uint32(b[8:]) == 1 && uint64(n) <= uint64(len(b)-16) {
@@ -196,7 +196,7 @@ func handedScreen(ctx context.Context, p *place, index int) (net.Conn, error) {
 	defer stop()
 	unix, is := raw.(*net.UnixConn)
 	if !is {
-		return nil, errors.New("the connection is no unix socket")
+		return nil, errors.New("the connection is not a Unix socket")
 	}
 	w := &handWire{Conn: unix}
 	err = w.enter(p.host.ep.driverURI)
@@ -214,7 +214,7 @@ func handedScreen(ctx context.Context, p *place, index int) (net.Conn, error) {
 	case err != nil:
 		return nil, err
 	case kind != replyWithFDs:
-		return nil, errors.New("the host sent no connection")
+		return nil, errors.New("the host did not pass a file descriptor")
 	}
 	return received(unix)
 }
@@ -248,7 +248,7 @@ func received(from *net.UnixConn) (net.Conn, error) {
 		fds, err = syscall.ParseUnixRights(&messages[0])
 	}
 	if err != nil || len(fds) != 1 {
-		return nil, errors.Join(err, errors.New("the host sent no connection"))
+		return nil, errors.Join(err, errors.New("the host did not pass a file descriptor"))
 	}
 	file := os.NewFile(uintptr(fds[0]), "screen")
 	defer file.Close()

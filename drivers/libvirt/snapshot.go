@@ -25,7 +25,7 @@ func checkName(name string) error {
 	if ourName.MatchString(name) {
 		return nil
 	}
-	return hcp.Errorf(hcp.CodeInternal, "invalid_name", "HCP chose a name that the hypervisor cannot take")
+	return hcp.Errorf(hcp.CodeInternal, "invalid_name", "HCP generated a name that the hypervisor does not accept")
 }
 
 // disksOnly in a snapshot's description: nobody asked for the memory in it.
@@ -133,7 +133,7 @@ func (d *Driver) Snapshots(ctx context.Context, ref hcp.ProviderRef) ([]drivers.
 		return nil, err
 	}
 	if p == nil {
-		return nil, hcp.NotFound("machine")
+		return nil, hcp.NotFound("VM on the hypervisor")
 	}
 	list, err := d.snapshots(ctx, p)
 	var out []drivers.Snapshot
@@ -178,7 +178,7 @@ func (d *Driver) TakeSnapshot(ctx context.Context, tok drivers.Token, ref hcp.Pr
 		case there != nil:
 			return drivers.Task{}, busy
 		case m.isOn() && m.firmware == hcp.FirmwareUEFI:
-			return drivers.Task{}, hcp.Errorf(hcp.CodeConflict, "not_stopped", "this hypervisor takes snapshots of a machine with UEFI firmware only while it is off").WithHint("stop it first")
+			return drivers.Task{}, hcp.Errorf(hcp.CodeConflict, "not_stopped", "this hypervisor can snapshot a UEFI VM only while it is stopped").WithHint("stop it first")
 		}
 		if err := m.mustBeIdle(ctx); err != nil {
 			return drivers.Task{}, err
@@ -196,7 +196,7 @@ func (d *Driver) TakeSnapshot(ctx context.Context, tok drivers.Token, ref hcp.Pr
 			return err
 		})
 		if isCode(err, codeUnsupported, codeOpUnsupported, codeOperationInvalid) {
-			return task, hcp.Errorf(hcp.CodeFeatureNotSupported, "disk_format", "a disk of the machine cannot be in a snapshot").WithCause(err)
+			return task, hcp.Errorf(hcp.CodeFeatureNotSupported, "disk_format", "one of the VM's disks does not support snapshots").WithCause(err)
 		}
 		return task, fail(err, opChange)
 	})

@@ -9,8 +9,8 @@ import (
 	"github.com/lotuscloud/hcp"
 )
 
-var noSPICE = hcp.Errorf(hcp.CodeFeatureNotSupported, "console_type", "the machine has no SPICE: it was made before its cluster had, or elsewhere").
-	WithHint("open its screen with --type vnc; an operator can add SPICE while the machine is off")
+var noSPICE = hcp.Errorf(hcp.CodeFeatureNotSupported, "console_type", "the VM has no SPICE console: it was created outside HCP or before its cluster supported SPICE").
+	WithHint("use --type vnc, or ask the operator to add SPICE while the VM is stopped")
 
 // spiceScreen is a server on a socket that only the host's root and QEMU reach, so that it
 // needs no password; viewers come through HCP.

@@ -36,7 +36,7 @@ func parseCredentials(raw []byte) (credentials, error) {
 	dec := json.NewDecoder(bytes.NewReader(raw))
 	dec.DisallowUnknownFields()
 	if err := dec.Decode(&c); err != nil {
-		return c, badCredentials("they are not a JSON object with private_key and known_hosts or host_key")
+		return c, badCredentials("expected a JSON object with private_key and either known_hosts or host_key")
 	}
 	return c, nil
 }
@@ -47,13 +47,13 @@ func badCredentials(why string) error {
 }
 
 // errHostKey is a host that shows another key than the pinned one.
-var errHostKey = errors.New("the host shows a key that is not pinned")
+var errHostKey = errors.New("the host key does not match the pinned key")
 
 // sshDialer reaches a host's sockets and ports through SSH. Unlike the library's own,
 // its connection closes the SSH client with it.
 func sshDialer(u *url.URL, creds credentials) (func(ctx context.Context, network, target string) (net.Conn, error), error) {
 	if creds.PrivateKey == "" {
-		return nil, badCredentials("a host over SSH needs private_key")
+		return nil, badCredentials("private_key is required for SSH hosts")
 	}
 	var signer ssh.Signer
 	var err error
@@ -63,7 +63,7 @@ func sshDialer(u *url.URL, creds credentials) (func(ctx context.Context, network
 		signer, err = ssh.ParsePrivateKey([]byte(creds.PrivateKey))
 	}
 	if err != nil {
-		return nil, badCredentials("private_key cannot be read")
+		return nil, badCredentials("private_key cannot be parsed")
 	}
 	address := net.JoinHostPort(u.Hostname(), orDefault(u.Port(), "22"))
 	keys, err := pinnedKeys(creds, u.Hostname(), address)
@@ -131,7 +131,7 @@ func pinnedKeys(creds credentials, host, address string) ([]ssh.PublicKey, error
 	if creds.HostKey != "" {
 		k, _, _, _, err := ssh.ParseAuthorizedKey([]byte(creds.HostKey))
 		if err != nil {
-			return nil, badCredentials("host_key cannot be read")
+			return nil, badCredentials("host_key cannot be parsed")
 		}
 		keys = append(keys, k)
 	}
@@ -139,7 +139,7 @@ func pinnedKeys(creds credentials, host, address string) ([]ssh.PublicKey, error
 	for len(bytes.TrimSpace(rest)) > 0 {
 		marker, hosts, k, _, next, err := ssh.ParseKnownHosts(rest)
 		if err != nil {
-			return nil, badCredentials("known_hosts cannot be read")
+			return nil, badCredentials("known_hosts cannot be parsed")
 		}
 		rest = next
 		h, port, _ := net.SplitHostPort(address)
@@ -150,7 +150,7 @@ func pinnedKeys(creds credentials, host, address string) ([]ssh.PublicKey, error
 		}
 	}
 	if len(keys) == 0 {
-		return nil, badCredentials("a host over SSH needs its key in known_hosts (as name or [name]:port, not hashed) or host_key")
+		return nil, badCredentials("an SSH host's key must be in known_hosts (as name or [name]:port, not hashed) or in host_key")
 	}
 	return keys, nil
 }

@@ -82,7 +82,7 @@ func (d *Driver) Resume(ctx context.Context, tok drivers.Token, ref hcp.Provider
 		task, err := d.wake(ctx, m.place)
 		return task, fail(err, opStart)
 	}
-	return drivers.Task{}, hcp.Errorf(hcp.CodeConflict, "not_suspended", "the machine is off, not paused or suspended").WithHint("start it")
+	return drivers.Task{}, hcp.Errorf(hcp.CodeConflict, "not_suspended", "the VM is stopped, not paused or suspended").WithHint("start it")
 }
 
 // wake reads the memory back. The guest keeps its address and asks for no new lease:

@@ -48,7 +48,7 @@ func (d *Driver) DeleteVolume(ctx context.Context, tok drivers.Token, ref hcp.Pr
 	if _, there, err := findVolume(ctx, v.host, v.pool, v.vol.Name); err != nil {
 		return drivers.Task{}, fail(err, opDelete)
 	} else if there {
-		return drivers.Task{}, hcp.Errorf(hcp.CodeVerificationFailed, "still_there", "the hypervisor said that the volume was removed, but it is still there")
+		return drivers.Task{}, hcp.Errorf(hcp.CodeVerificationFailed, "still_there", "the hypervisor reported the volume as deleted, but it still exists")
 	}
 	return drivers.Finished(""), nil
 }
@@ -96,7 +96,7 @@ func (d *Driver) mustBeFree(ctx context.Context, v *stored) error {
 		if is, err := d.isInSnapshot(ctx, p, v.path); err != nil {
 			return err
 		} else if is {
-			return hcp.Errorf(hcp.CodeConflict, "in_snapshot", "a snapshot of the machine needs the volume").WithHint("delete the snapshot first")
+			return hcp.Errorf(hcp.CodeConflict, "in_snapshot", "the volume is used by a snapshot of the VM").WithHint("delete the snapshot first")
 		}
 	}
 	return nil

@@ -134,8 +134,8 @@ func mustBeAwake(ctx context.Context, h *host) error {
 	if err != nil || len(asleep) == 0 {
 		return err
 	}
-	return hcp.Errorf(hcp.CodeProviderUnavailable, "unreachable", "a store of the hypervisor does not answer").
-		WithCause(fmt.Errorf("the pool %s should be active: start it, or switch its autostart off", asleep[0].Name))
+	return hcp.Errorf(hcp.CodeProviderUnavailable, "unreachable", "a storage pool on the hypervisor is unavailable").
+		WithCause(fmt.Errorf("pool %s is inactive; start it, or disable its autostart", asleep[0].Name))
 }
 
 // Volumes lists what the pools hold for the VM, and the strange disks of its machine.
@@ -193,7 +193,7 @@ func (d *Driver) CreateVolume(ctx context.Context, tok drivers.Token, ref hcp.Pr
 		return drivers.Task{}, err
 	}
 	if gib < 1 {
-		return drivers.Task{}, hcp.Errorf(hcp.CodeInvalidRequest, "invalid_size", "a volume needs a size")
+		return drivers.Task{}, hcp.Errorf(hcp.CodeInvalidRequest, "invalid_size", "a volume must be at least 1 GiB")
 	}
 	m, ctx, end, err := d.existing(ctx, tok, ref)
 	if err != nil {
@@ -271,7 +271,7 @@ func (d *Driver) AttachVolume(ctx context.Context, tok drivers.Token, ref hcp.Pr
 	case v == nil:
 		return drivers.Task{}, hcp.NotFound("volume")
 	case v.host != m.host:
-		return drivers.Task{}, hcp.Errorf(hcp.CodeConflict, "out_of_reach", "the volume lies where the machine cannot reach it")
+		return drivers.Task{}, hcp.Errorf(hcp.CodeConflict, "out_of_reach", "the volume is on storage that the VM's host cannot access")
 	}
 	b := cmp.Or(inDefined, inLive)
 	if b == (block{}) {

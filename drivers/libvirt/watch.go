@@ -34,7 +34,7 @@ func (d *Driver) Watch(ctx context.Context, hint func(hcp.VMID)) error {
 	for {
 		ids, err := box.wait(ctx)
 		if err != nil {
-			return hcp.Errorf(hcp.CodeProviderUnavailable, "closed", "watching the hypervisor has ended").WithCause(err)
+			return hcp.Errorf(hcp.CodeProviderUnavailable, "closed", "the hypervisor's event stream ended").WithCause(err)
 		}
 		for _, id := range ids {
 			hint(id)
@@ -48,7 +48,7 @@ func (d *Driver) watchHost(ctx context.Context, h *host, box *mailbox) {
 		if ctx.Err() != nil {
 			return
 		}
-		d.log.Warn("events of a host ended", "host", h.name, "error", err)
+		d.log.Warn("host event stream ended", "host", h.name, "error", err)
 		if listened {
 			pause = backoffMin
 			box.put(eventsLost) // whoever waits looks now, not only when the host is back

@@ -29,7 +29,7 @@ func sendFrom(ctx context.Context, ep endpoint, bridge string, to netip.Addr, pa
 		if namespace != nil {
 			runtime.LockOSThread() // for good: the thread ends with the goroutine, and its namespace with it
 			if err := unix.Setns(int(namespace.Fd()), unix.CLONE_NEWNET); err != nil {
-				sent <- fmt.Errorf("enter the network of libvirtd: %w", err)
+				sent <- fmt.Errorf("enter the network namespace of libvirtd: %w", err)
 				return
 			}
 		}

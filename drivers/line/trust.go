@@ -39,7 +39,7 @@ func ParseFingerprint(s string) ([]byte, error) {
 func Pinned(sum []byte) Judge {
 	return func(s tls.ConnectionState, _ string) error {
 		if got := sha256.Sum256(s.PeerCertificates[0].Raw); !bytes.Equal(got[:], sum) {
-			return errors.New("another one is pinned")
+			return errors.New("it does not match the pinned fingerprint")
 		}
 		return nil
 	}

@@ -22,7 +22,7 @@ type isoFile struct {
 // on the input alone: there are no times in it.
 func writeISO(label string, files []isoFile) ([]byte, error) {
 	if label == "" || len(label) > 16 {
-		return nil, errors.New("an ISO label has 1 to 16 characters")
+		return nil, errors.New("an ISO label must be 1 to 16 characters")
 	}
 	// sectors: 16 primary, 17 Joliet, 18 end, 19..22 path tables, 23 and 24 the two
 	// root directories, then the files

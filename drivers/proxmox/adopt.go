@@ -12,11 +12,11 @@ import (
 func (m *machine) obstacle() string {
 	switch {
 	case m.other != "":
-		return "it is a container; HCP manages virtual machines"
+		return "it is a container, and HCP manages only VMs"
 	case m.conf.isTemplate():
-		return "it is a template; machines are made of it, and it cannot run"
+		return "it is a template, which can be cloned but cannot run"
 	case m.conf.isHalfMade():
-		return "it is still being made"
+		return "it is still being created"
 	}
 	return ""
 }
@@ -48,10 +48,10 @@ func (d *Driver) Mark(ctx context.Context, tok drivers.Token, ref hcp.ProviderRe
 	}
 	defer end()
 	if m == nil {
-		return drivers.Task{}, hcp.NotFound("machine")
+		return drivers.Task{}, hcp.NotFound("VM on the hypervisor")
 	}
 	if why := m.obstacle(); why != "" {
-		return drivers.Task{}, hcp.Errorf(hcp.CodeConflict, "not_adoptable", "a machine of this sort cannot be adopted").WithHint(why)
+		return drivers.Task{}, hcp.Errorf(hcp.CodeConflict, "not_adoptable", "this kind of VM cannot be adopted").WithHint(why)
 	}
 	note := drivers.NoteAlreadyThere
 	err = d.edit(ctx, m, func(c config) (url.Values, error) {

@@ -33,7 +33,7 @@ func (d *Driver) CheckArtefact(ctx context.Context, artefact string) error {
 				return err
 			}
 		case len(src.templates) == 0:
-			return badArtefact("it names nothing")
+			return badArtefact("it is empty")
 		}
 	}
 	return nil
@@ -42,7 +42,7 @@ func (d *Driver) CheckArtefact(ctx context.Context, artefact string) error {
 func (d *Driver) checkFile(ctx context.Context, src source) error {
 	storage := storageOf(src.volume)
 	if len(src.nodes) == 0 {
-		return badArtefact(fmt.Sprintf("the account sees no storage %s", storage))
+		return badArtefact(fmt.Sprintf("storage %s does not exist or is not visible to the account", storage))
 	}
 	for _, node := range src.nodes {
 		var files []struct {
@@ -57,11 +57,11 @@ func (d *Driver) checkFile(ctx context.Context, src source) error {
 			}
 		}
 	}
-	return badArtefact(fmt.Sprintf("no node has the file %s", src.volume))
+	return badArtefact(fmt.Sprintf("no Proxmox node has the file %s", src.volume))
 }
 
 func badArtefact(why string) *hcp.Error {
-	return &hcp.Error{Code: hcp.CodeInvalidRequest, Reason: "invalid_artefact", Message: "no machine can be made from this: " + why,
-		Hint:   "name a template's number, or several with commas, or a file of an import storage such as local:import/debian.qcow2",
+	return &hcp.Error{Code: hcp.CodeInvalidRequest, Reason: "invalid_artefact", Message: "the image artifact is not usable: " + why,
+		Hint:   "give one or more comma-separated template VMIDs, or a file on an import storage such as local:import/debian.qcow2",
 		Fields: []hcp.FieldError{{Pointer: "/artefact", Reason: "invalid_artefact", Detail: why}}}
 }

@@ -13,19 +13,19 @@ func (d *Driver) capabilities(absent map[hcp.Capability]string) hcp.Capabilities
 		hcp.CapPinHost: yes, hcp.CapAntiAffinity: yes,
 		// Both depend on how each machine is made, and Proxmox says nothing when it keeps a
 		// change for the next start.
-		hcp.CapResizeLive: {Reason: "a running machine keeps its vCPUs and memory until it is stopped"},
+		hcp.CapResizeLive: {Reason: "vCPUs and memory can be changed only while the VM is stopped"},
 		// Its proxy checks the ticket by the name of a user, which a token is not.
-		hcp.CapSerialConsole: {Reason: "the serial line does not open for API tokens"},
-		hcp.CapSPICEConsole:  {Reason: "the Proxmox driver opens screens by VNC only"},
+		hcp.CapSerialConsole: {Reason: "Proxmox does not allow serial console access with API tokens"},
+		hcp.CapSPICEConsole:  {Reason: "the Proxmox driver supports only VNC for the graphical console"},
 	}
 	for name, implemented := range drivers.Optional() {
 		c[name] = yes
 		if !implemented(d) {
-			c[name] = hcp.CapabilityState{Reason: "the Proxmox driver does not offer it"}
+			c[name] = hcp.CapabilityState{Reason: "not supported by the Proxmox driver"}
 		}
 	}
 	if !c.Has(hcp.CapReboot) {
-		c[hcp.CapReboot] = hcp.CapabilityState{Reason: "a reboot is a stop and a start, which can be verified"}
+		c[hcp.CapReboot] = hcp.CapabilityState{Reason: "a reboot is performed as a stop followed by a start, so that it can be verified"}
 	}
 	for name, why := range absent {
 		if c.Has(name) {

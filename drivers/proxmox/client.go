@@ -194,7 +194,7 @@ func (c *client) once(ctx context.Context, node *url.URL, x exchange, seal stamp
 	defer res.Body.Close()
 	raw, err := io.ReadAll(io.LimitReader(res.Body, maxAnswer+1))
 	if err == nil && len(raw) > maxAnswer {
-		err = errors.New("the answer is too long")
+		err = errors.New("the response is too large")
 	}
 	if err != nil {
 		return &linkError{what: x.String(), sent: true, err: err}
@@ -227,7 +227,7 @@ func (c *client) decode(x exchange, res *http.Response, raw []byte) error {
 		broken = json.Unmarshal(a.Data, x.out)
 	}
 	if broken != nil {
-		return &linkError{what: x.String(), sent: true, err: fmt.Errorf("the answer cannot be read: %w", broken)}
+		return &linkError{what: x.String(), sent: true, err: fmt.Errorf("the response cannot be decoded: %w", broken)}
 	}
 	return nil
 }

@@ -126,7 +126,7 @@ func (c config) bootDisk() (disk, error) {
 			return d, nil
 		}
 	}
-	return disk{}, errors.New("the machine has no disk")
+	return disk{}, errors.New("the VM has no disk")
 }
 
 func (c config) diskGiB() (sum int) {

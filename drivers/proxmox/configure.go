@@ -30,7 +30,7 @@ func (d *Driver) Configure(ctx context.Context, tok drivers.Token, ref hcp.Provi
 	defer end()
 	switch {
 	case m == nil:
-		return none, false, hcp.NotFound("machine")
+		return none, false, hcp.NotFound("VM on the hypervisor")
 	case m.conf.isLocked():
 		return none, false, busy
 	}

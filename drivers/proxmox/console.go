@@ -18,7 +18,7 @@ import (
 // users and no tokens; it is refused before anything is sent.
 func (d *Driver) OpenConsole(ctx context.Context, vm hcp.VMID, ref hcp.ProviderRef, typ hcp.ConsoleType) (drivers.Console, error) {
 	if typ != hcp.ConsoleVNC {
-		return drivers.Console{}, hcp.Errorf(hcp.CodeFeatureNotSupported, "console_type", "this cluster has no console of that type")
+		return drivers.Console{}, hcp.Errorf(hcp.CodeFeatureNotSupported, "console_type", "the cluster does not support this console type")
 	}
 	opening, cancel := d.bounded(ctx)
 	defer cancel()
@@ -27,7 +27,7 @@ func (d *Driver) OpenConsole(ctx context.Context, vm hcp.VMID, ref hcp.ProviderR
 		return drivers.Console{}, surelyNot(err)
 	}
 	if m == nil {
-		return drivers.Console{}, hcp.NotFound("machine")
+		return drivers.Console{}, hcp.NotFound("VM on the hypervisor")
 	}
 	if err := m.mustBe(vm); err != nil {
 		return drivers.Console{}, err

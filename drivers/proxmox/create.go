@@ -13,13 +13,13 @@ import (
 )
 
 func refTaken() *hcp.Error {
-	return hcp.Errorf(hcp.CodeConflict, "ref_taken", "the number that was chosen for the machine is in use")
+	return hcp.Errorf(hcp.CodeConflict, "ref_taken", "the provider ID chosen for the VM is already in use")
 }
 
 // stillMaking: the id is ours by reservation, and whoever works on it is most
 // likely an earlier call of ours. What it becomes shows when it is whole.
 func stillMaking() error {
-	return hcp.Errorf(hcp.CodeOutcomeUnknown, "still_making", "the hypervisor is still at work on this machine")
+	return hcp.Errorf(hcp.CodeOutcomeUnknown, "still_making", "the hypervisor is still creating the VM")
 }
 
 // Create copies the image's template, or makes a machine around an imported file or
@@ -48,7 +48,7 @@ func (d *Driver) Create(ctx context.Context, tok drivers.Token, ref hcp.Provider
 	switch {
 	case !d.api.silence.isOn(ref.Host):
 	case isUntouched: // nothing can appear under this id: another one, on another node, will do
-		return drivers.Task{}, refTaken().WithCause(fmt.Errorf("node %s went silent before anything was made there", ref.Host))
+		return drivers.Task{}, refTaken().WithCause(fmt.Errorf("node %s became unreachable before anything was created on it", ref.Host))
 	default:
 		return drivers.Task{}, away
 	}
@@ -61,7 +61,7 @@ func (d *Driver) Create(ctx context.Context, tok drivers.Token, ref hcp.Provider
 		return drivers.Task{}, surelyNot(err)
 	}
 	if !src.canBeOn(ref.Host) {
-		return drivers.Task{}, noArtefact(fmt.Errorf("node %s does not reach the image's storage", ref.Host))
+		return drivers.Task{}, noArtefact(fmt.Errorf("node %s cannot access the image's storage", ref.Host))
 	}
 	if t := src.on(ref.Host); t != nil {
 		return d.clone(ctx, t, list, ref, spec)

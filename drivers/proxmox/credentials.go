@@ -39,25 +39,25 @@ func parseCredentials(raw []byte) (credentials, error) {
 	dec := json.NewDecoder(bytes.NewReader(raw))
 	dec.DisallowUnknownFields()
 	if len(raw) == 0 || dec.Decode(&c) != nil {
-		return c, badCredentials("they are not a JSON object with token_id and token_secret (or username and password), and ca or fingerprint")
+		return c, badCredentials("expected a JSON object with token_id and token_secret (or username and password), and ca or fingerprint")
 	}
 	switch {
 	case c.TokenID != "" && c.Username != "":
 		return c, badCredentials("give a token or a user, not both")
 	case c.TokenID != "" && !tokenID.MatchString(c.TokenID):
-		return c, badCredentials("token_id does not have the form user@realm!name")
+		return c, badCredentials("token_id must have the form user@realm!name")
 	case c.TokenID != "" && (c.TokenSecret == "" || strings.ContainsAny(c.TokenSecret, " \r\n")):
-		return c, badCredentials("token_secret is missing, or is more than one word")
+		return c, badCredentials("token_secret is missing or contains whitespace")
 	case c.TokenID == "" && !userID.MatchString(c.Username):
-		return c, badCredentials("there is neither token_id nor a username of the form user@realm")
+		return c, badCredentials("either token_id or a username of the form user@realm is required")
 	case c.TokenID == "" && c.Password == "":
 		return c, badCredentials("password is missing")
 	}
 	if c.CA != "" && !x509.NewCertPool().AppendCertsFromPEM([]byte(c.CA)) {
-		return c, badCredentials("ca holds no certificate in PEM form")
+		return c, badCredentials("ca contains no PEM certificate")
 	}
 	if _, err := line.ParseFingerprint(c.Fingerprint); c.Fingerprint != "" && err != nil {
-		return c, badCredentials("fingerprint is not the SHA-256 of a certificate: 64 hex digits, colons allowed")
+		return c, badCredentials("fingerprint must be a certificate's SHA-256 fingerprint: 64 hex digits, optionally with colons")
 	}
 	return c, nil
 }
@@ -81,11 +81,11 @@ func parseEndpoints(list string) ([]*url.URL, error) {
 		case err != nil || u.Host == "":
 			return nil, badEndpoint("it is not a URL")
 		case u.Scheme != "https":
-			return nil, badEndpoint("its scheme is not https")
+			return nil, badEndpoint("its scheme must be https")
 		case u.User != nil:
-			return nil, badEndpoint("it holds a user; that belongs into the credentials")
+			return nil, badEndpoint("it contains a user name; put that in the credentials")
 		case u.Path != "" && u.Path != "/" || u.RawQuery != "" || u.Fragment != "":
-			return nil, badEndpoint("it has more than a host and a port")
+			return nil, badEndpoint("it must contain only a host and a port")
 		}
 		if u.Port() == "" {
 			u.Host = net.JoinHostPort(u.Hostname(), "8006")
@@ -93,13 +93,13 @@ func parseEndpoints(list string) ([]*url.URL, error) {
 		out = append(out, &url.URL{Scheme: u.Scheme, Host: u.Host})
 	}
 	if len(out) == 0 {
-		return nil, badEndpoint("it names no host")
+		return nil, badEndpoint("it has no host")
 	}
 	return out, nil
 }
 
 func badEndpoint(why string) error {
 	return &hcp.Error{Code: hcp.CodeInvalidRequest, Reason: "invalid_endpoint", Message: "the endpoint is not valid: " + why,
-		Hint:   "give the address of one node or several, comma-separated, like https://pve1.example.com:8006",
+		Hint:   "give the URLs of one or more Proxmox nodes, separated by commas, such as https://pve1.example.com:8006",
 		Fields: []hcp.FieldError{{Pointer: "/endpoint", Reason: "invalid_endpoint", Detail: why}}}
 }

@@ -141,7 +141,7 @@ func (d *Driver) dropLost(ctx context.Context, vm hcp.VMID) {
 func (d *Driver) dropElsewhere(ctx context.Context, but string, vm hcp.VMID) {
 	list, err := d.resources(ctx, "storage")
 	if err != nil {
-		d.log.WarnContext(ctx, "first-boot discs of a removed machine may be left", "vm", string(vm), "error", err)
+		d.log.WarnContext(ctx, "cloud-init ISOs of a deleted VM may be left over", "vm", string(vm), "error", err)
 		return
 	}
 	var nodes []string
@@ -160,7 +160,7 @@ func (d *Driver) dropElsewhere(ctx context.Context, but string, vm hcp.VMID) {
 			err = d.removeAll(ctx, nodes[i], seeds)
 		}
 		if err != nil {
-			d.log.WarnContext(ctx, "the first-boot disc of a removed machine may be left", "vm", string(vm), "node", nodes[i], "error", err)
+			d.log.WarnContext(ctx, "the cloud-init ISO of a deleted VM may be left over", "vm", string(vm), "node", nodes[i], "error", err)
 		}
 	})
 }

@@ -62,7 +62,7 @@ func Open(_ context.Context, cfg drivers.Config) (drivers.Driver, error) {
 	d := &Driver{opts: opts, timeout: cfg.CallTimeout, now: cfg.Now, log: cfg.Log, clones: newClones(),
 		agents: newAgents(), facts: newFacts(), reserved: map[int]reservation{}}
 	if opts.isInsecure {
-		d.log.Warn("the certificate of the hypervisor is not checked: whoever sits between can read the token", "option", insecureOption)
+		d.log.Warn("TLS certificate verification is disabled for the hypervisor; a man-in-the-middle attacker can read the token", "option", insecureOption)
 	}
 	done, finish := context.WithCancel(context.Background())
 	d.finish = finish

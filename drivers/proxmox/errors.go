@@ -20,18 +20,18 @@ const (
 
 // What is said in more than one place.
 var (
-	busy = hcp.Errorf(hcp.CodeProviderUnavailable, "busy", "the hypervisor is busy with this object")
-	away = hcp.Errorf(hcp.CodeProviderUnavailable, "unreachable", "the hypervisor does not answer")
+	busy = hcp.Errorf(hcp.CodeProviderUnavailable, "busy", "the resource is locked by another hypervisor operation")
+	away = hcp.Errorf(hcp.CodeProviderUnavailable, "unreachable", "the hypervisor is unreachable")
 
-	noRoom      = hcp.Errorf(hcp.CodeNoCapacity, "no_room", "the hypervisor has no room for this")
-	unsupported = hcp.Errorf(hcp.CodeFeatureNotSupported, "unsupported", "the hypervisor cannot do this")
-	unknown     = hcp.Errorf(hcp.CodeOutcomeUnknown, "interrupted", "the hypervisor gave up in the middle of its work")
-	exists      = hcp.Errorf(hcp.CodeConflict, "exists", "there is something of this name already")
-	changed     = hcp.Errorf(hcp.CodePreconditionFailed, "changed_meanwhile", "somebody else changed the machine at the same time")
-	notStopped  = hcp.Errorf(hcp.CodeConflict, "not_stopped", "the machine is not off").WithHint("stop it first")
-	runsAlready = hcp.Errorf(hcp.CodeConflict, "already_running", "the machine runs already")
+	noRoom      = hcp.Errorf(hcp.CodeNoCapacity, "no_room", "the hypervisor has insufficient memory or disk space")
+	unsupported = hcp.Errorf(hcp.CodeFeatureNotSupported, "unsupported", "the hypervisor does not support this operation")
+	unknown     = hcp.Errorf(hcp.CodeOutcomeUnknown, "interrupted", "the hypervisor operation was interrupted")
+	exists      = hcp.Errorf(hcp.CodeConflict, "exists", "a resource with this name already exists")
+	changed     = hcp.Errorf(hcp.CodePreconditionFailed, "changed_meanwhile", "the VM was modified concurrently on the hypervisor")
+	notStopped  = hcp.Errorf(hcp.CodeConflict, "not_stopped", "the VM is not stopped").WithHint("stop it first")
+	runsAlready = hcp.Errorf(hcp.CodeConflict, "already_running", "the VM is already running")
 	badKey      = hcp.Errorf(hcp.CodeInvalidRequest, "invalid_key", "an SSH key is not valid")
-	silent      = hcp.Errorf(hcp.CodeUnavailable, "agent_silent", "the guest's agent does not answer")
+	silent      = hcp.Errorf(hcp.CodeUnavailable, "agent_silent", "the guest agent is not responding")
 )
 
 // knownTexts is what Proxmox says, in answers and as the end of a task alike, and
@@ -42,21 +42,21 @@ var knownTexts = []struct {
 }{
 	{"can't lock file", busy},
 	{"VM is locked (", busy},
-	{"quit/powerdown failed", hcp.Errorf(hcp.CodeConflict, "still_running", "the guest did not shut down in time").WithHint("stop it by force, or give it more time")},
+	{"quit/powerdown failed", hcp.Errorf(hcp.CodeConflict, "still_running", "the guest did not shut down in time").WithHint("force the stop, or use a longer timeout")},
 	{"QEMU guest agent", silent},
 	{"qga command", silent},
 	{"checksum mismatch (file change", changed},
 	{"already running", runsAlready},
 	{"not running", notRunning},
 	{"is running - destroy failed", notStopped},
-	{"protection mode enabled", hcp.Errorf(hcp.CodeConflict, "protected", "the machine is protected on the hypervisor").WithHint("an operator removes the protection there")},
-	{"still in use by linked clone", hcp.Errorf(hcp.CodeConflict, "has_clones", "other machines are built on this one")},
-	{"if it's a template", hcp.Errorf(hcp.CodeConflict, "is_template", "this is a template and cannot run")},
+	{"protection mode enabled", hcp.Errorf(hcp.CodeConflict, "protected", "the VM is protected on the hypervisor").WithHint("ask the operator to disable protection on the hypervisor")},
+	{"still in use by linked clone", hcp.Errorf(hcp.CodeConflict, "has_clones", "the VM has linked clones")},
+	{"if it's a template", hcp.Errorf(hcp.CodeConflict, "is_template", "a template cannot be started")},
 	{"shrinking disks is not supported", shrink},
 	{"hotplug problem", notStopped},
 	{"incomplete snapshot", snapshotBroken},
-	{"is not most recent snapshot", hcp.Errorf(hcp.CodeConflict, "not_latest", "this storage goes back to the last snapshot only").WithHint("delete the later ones first")},
-	{"snapshot feature is not available", hcp.Errorf(hcp.CodeFeatureNotSupported, "no_snapshots", "a disk of the machine lies where no snapshots can be taken")},
+	{"is not most recent snapshot", hcp.Errorf(hcp.CodeConflict, "not_latest", "this storage can revert only to the most recent snapshot").WithHint("delete the newer snapshots first")},
+	{"snapshot feature is not available", hcp.Errorf(hcp.CodeFeatureNotSupported, "no_snapshots", "one of the VM's disks is on storage that does not support snapshots")},
 	{"SSH public key validation error", badKey},
 	{"only root can set", unsupported},
 	{"Only root may use this option", unsupported},
@@ -65,8 +65,8 @@ var knownTexts = []struct {
 	{"already used", exists},
 	{"already exists", exists},
 	{"File exists", exists},
-	{"Configuration file '", hcp.NotFound("machine")},
-	{"unable to find configuration file for VM", hcp.NotFound("machine")},
+	{"Configuration file '", hcp.NotFound("VM on the hypervisor")},
+	{"unable to find configuration file for VM", hcp.NotFound("VM on the hypervisor")},
 	{"no such task", hcp.NotFound("task")},
 	{"No space left", noRoom},
 	{"no space left", noRoom},
@@ -81,7 +81,7 @@ var knownTexts = []struct {
 	{"hostname lookup", away},
 	{"no quorum", away},
 	{"got timeout", busy},
-	{"does not exist", hcp.Errorf(hcp.CodeConflict, "precondition", "something that the machine needs is missing on the hypervisor")},
+	{"does not exist", hcp.Errorf(hcp.CodeConflict, "precondition", "a resource that the VM requires is missing on the hypervisor")},
 }
 
 // meaning is the entry of a text, or nil.
@@ -115,20 +115,20 @@ func classify(err error, o op) *hcp.Error {
 	if errors.Is(err, context.Canceled) || errors.Is(err, context.DeadlineExceeded) {
 		return classifyLink(&linkError{err: err}, o).WithCause(err)
 	}
-	return hcp.Errorf(hcp.CodeInternal, "unexpected", "the hypervisor answered in a way that HCP does not understand").WithCause(err)
+	return hcp.Errorf(hcp.CodeInternal, "unexpected", "the hypervisor returned an unexpected response").WithCause(err)
 }
 
 func classifyLink(e *linkError, o op) *hcp.Error {
 	_, isCertificate := errors.AsType[*line.UntrustedError](e.err)
 	switch {
 	case isCertificate:
-		return hcp.Errorf(hcp.CodeProviderUnavailable, "auth_failed", "the hypervisor shows a certificate that HCP does not trust")
+		return hcp.Errorf(hcp.CodeProviderUnavailable, "auth_failed", "the hypervisor's TLS certificate is not trusted")
 	case e.sent && o == opChange:
-		return hcp.Errorf(hcp.CodeOutcomeUnknown, "connection_lost", "the connection to the hypervisor ended before it answered")
+		return hcp.Errorf(hcp.CodeOutcomeUnknown, "connection_lost", "the connection to the hypervisor was lost before it responded")
 	case o == opRead && errors.Is(e.err, context.DeadlineExceeded):
-		return hcp.Errorf(hcp.CodeProviderTimeout, "no_answer", "the hypervisor did not answer in time")
+		return hcp.Errorf(hcp.CodeProviderTimeout, "no_answer", "the request to the hypervisor timed out")
 	case errors.Is(e.err, context.Canceled):
-		return hcp.Errorf(hcp.CodeProviderUnavailable, "cancelled", "the call was given up before the hypervisor answered")
+		return hcp.Errorf(hcp.CodeProviderUnavailable, "cancelled", "the provider call was cancelled before the hypervisor responded")
 	}
 	return away
 }
@@ -143,14 +143,14 @@ const (
 func classifyAnswer(e *apiError, o op) *hcp.Error {
 	switch e.status {
 	case http.StatusUnauthorized:
-		return hcp.Errorf(hcp.CodeProviderUnavailable, "auth_failed", "the hypervisor does not accept HCP's credentials")
+		return hcp.Errorf(hcp.CodeProviderUnavailable, "auth_failed", "the hypervisor rejected HCP's credentials")
 	case http.StatusForbidden:
-		return hcp.Errorf(hcp.CodeProviderUnavailable, "forbidden", "the hypervisor does not let HCP do this")
+		return hcp.Errorf(hcp.CodeProviderUnavailable, "forbidden", "the hypervisor denied HCP permission for this operation")
 	case statusNoWay, http.StatusServiceUnavailable:
 		return away
 	case statusCut, statusTooOften, http.StatusBadGateway, http.StatusGatewayTimeout:
 		if o == opChange {
-			return hcp.Errorf(hcp.CodeOutcomeUnknown, "connection_lost", "the hypervisor lost the request between two of its hosts")
+			return hcp.Errorf(hcp.CodeOutcomeUnknown, "connection_lost", "the hypervisor failed to forward the request between its hosts")
 		}
 		return away
 	case http.StatusNotImplemented:
@@ -164,7 +164,7 @@ func classifyAnswer(e *apiError, o op) *hcp.Error {
 	if e.fields["sshkeys"] != "" {
 		return badKey
 	}
-	return hcp.Errorf(hcp.CodeInternal, "hypervisor_error", "the hypervisor reports an internal error")
+	return hcp.Errorf(hcp.CodeInternal, "hypervisor_error", "the hypervisor reported an internal error")
 }
 
 // text is all that the answer says.
@@ -197,7 +197,7 @@ func isNodeAway(err error) bool {
 
 // foreign is the refusal to touch what does not carry our marker.
 func foreign() *hcp.Error {
-	return hcp.Errorf(hcp.CodeConflict, "foreign_object", "the machine under this id is not the one that was meant")
+	return hcp.Errorf(hcp.CodeConflict, "foreign_object", "the provider ID now belongs to a different VM")
 }
 
 // fail is classify for a return: a nil *hcp.Error must not become a non-nil error.

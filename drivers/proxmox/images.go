@@ -50,7 +50,7 @@ type site struct {
 // artefact is their numbers. What is there already is used again.
 func (d *Driver) ImportImage(ctx context.Context, name, sha string, size int64, content io.Reader) (string, error) {
 	if raw, err := hex.DecodeString(sha); err != nil || len(raw) != 32 || strings.ToLower(sha) != sha {
-		return "", badImage("its sha256 is not 64 lower-case hex digits")
+		return "", badImage("its sha256 must be 64 lowercase hex digits")
 	}
 	release, err := d.turn(ctx, "image "+sha)
 	if err != nil {
@@ -111,7 +111,7 @@ func (d *Driver) sites(ctx context.Context) (list []*site, areShared bool, err e
 		}
 		stores, err := d.stores(ctx, n.Node)
 		if isNodeAway(err) {
-			d.log.Warn("an image does not come to a node that does not answer: import it again later", "node", n.Node)
+			d.log.Warn("skipping an unreachable Proxmox node; import the image again later", "node", n.Node)
 			continue
 		}
 		if err != nil {
@@ -195,7 +195,7 @@ func (d *Driver) spread(ctx context.Context, sites []*site, areShared bool, name
 	}
 	n, copyErr := io.Copy(io.MultiWriter(writers...), io.LimitReader(content, size))
 	if copyErr == nil && n != size {
-		copyErr = badImage("it is shorter than was told")
+		copyErr = badImage("it is smaller than the declared size")
 	}
 	for _, w := range pipes {
 		_ = w.CloseWithError(copyErr) // nil is the end of the file
@@ -205,7 +205,7 @@ func (d *Driver) spread(ctx context.Context, sites []*site, areShared bool, name
 		if err := <-results; err != nil && first == nil {
 			first = err
 			if strings.Contains(err.Error(), "checksum mismatch: got") {
-				first = badImage("its content has another sha256 than the one that was told").WithCause(err)
+				first = badImage("its content does not match the declared sha256 checksum").WithCause(err)
 			}
 		}
 	}
@@ -238,7 +238,7 @@ func (d *Driver) makeTemplate(ctx context.Context, s *site, name, sha, file stri
 func (d *Driver) dropFiles(ctx context.Context, sites []*site, areShared bool, name string) {
 	for _, s := range sites {
 		if err := d.removeVolume(ctx, s.node, s.files+":import/"+name); err != nil {
-			d.log.Warn("an uploaded image file is left beside its template", "node", s.node, "storage", s.files, "file", name, "error", err)
+			d.log.Warn("failed to remove an uploaded image file after creating its template", "node", s.node, "storage", s.files, "file", name, "error", err)
 		}
 		if areShared {
 			return

@@ -28,7 +28,7 @@ func (d *Driver) look(ctx context.Context, ref hcp.ProviderRef) (drivers.Observa
 		return drivers.Observation{}, nil, err
 	}
 	if m == nil {
-		return drivers.Observation{}, nil, hcp.NotFound("machine")
+		return drivers.Observation{}, nil, hcp.NotFound("VM on the hypervisor")
 	}
 	o := m.observe()
 	o.At = began
@@ -38,7 +38,7 @@ func (d *Driver) look(ctx context.Context, ref hcp.ProviderRef) (drivers.Observa
 	s, err := d.state(ctx, m)
 	if err != nil {
 		if isMissing(err, m.id) { // it went between two reads
-			err = hcp.NotFound("machine").WithCause(err)
+			err = hcp.NotFound("VM on the hypervisor").WithCause(err)
 		}
 		return drivers.Observation{}, nil, err
 	}

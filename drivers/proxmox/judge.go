@@ -16,11 +16,11 @@ func (d *Driver) judgeCluster(found survey) *hcp.Error {
 	lacks := d.lacks(r)
 	if disks := storesOf(found.looks, "images"); d.opts.storage == "" && len(disks) > 0 &&
 		!slices.ContainsFunc(disks, func(name string) bool { return r.may("/storage/"+name, "Datastore.AllocateSpace") }) {
-		lacks = append(lacks, "Datastore.AllocateSpace on the storage of the images: one of "+list(disks))
+		lacks = append(lacks, "Datastore.AllocateSpace on the image storage, one of "+list(disks))
 	}
-	reason, message := "misconfigured", "the options of the cluster do not fit the hypervisor"
+	reason, message := "misconfigured", "the cluster's options do not match the hypervisor's configuration"
 	for _, lack := range lacks {
-		reason, message = "forbidden", "the hypervisor does not let HCP do all that it must"
+		reason, message = "forbidden", "HCP's account on the hypervisor lacks required privileges"
 		wrong = append(wrong, hcp.FieldError{Pointer: "/credentials", Reason: "missing_privilege", Detail: lack})
 	}
 	if len(wrong) == 0 {
@@ -31,7 +31,7 @@ func (d *Driver) judgeCluster(found survey) *hcp.Error {
 		all = append(all, strings.TrimPrefix(w.Pointer, "/options/")+": "+w.Detail)
 	}
 	return &hcp.Error{Code: hcp.CodeProviderUnavailable, Reason: reason, Message: message, Fields: wrong,
-		Hint: "an operator finds all that is missing in the log, and puts it right", Err: errors.New(strings.Join(all, "; "))}
+		Hint: "ask the operator to fix the problems listed in the hcpd log", Err: errors.New(strings.Join(all, "; "))}
 }
 
 // wrongOptions are those that name what the cluster does not have. What a node that is
@@ -54,7 +54,7 @@ func (d *Driver) wrongOptions(found survey) (wrong []hcp.FieldError) {
 	}
 	// Without the privilege to see the pool its absence says nothing; then that is what is told.
 	if pool := d.opts.pool; pool != "" && !slices.Contains(found.pools, pool) && found.rights.may("/pool/"+pool, "Pool.Audit") {
-		option("pool", "the cluster has no resource pool %s; the account sees %s", pool, list(found.pools))
+		option("pool", "the cluster has no resource pool %s; visible pools: %s", pool, list(found.pools))
 	}
 	if !isWhole {
 		return wrong
@@ -62,11 +62,11 @@ func (d *Driver) wrongOptions(found survey) (wrong []hcp.FieldError) {
 	for _, need := range []struct{ option, name, content string }{
 		{"storage", d.opts.storage, "images"}, {"seed_storage", d.opts.seedStorage, "iso"}, {"import_storage", d.opts.importStorage, "import"}} {
 		if there := storesOf(found.looks, need.content); need.name != "" && need.name != noSeedStorage && !slices.Contains(there, need.name) {
-			option(need.option, "the account sees no storage %s with the content %s; it sees %s", need.name, need.content, list(there))
+			option(need.option, "no storage %s with content type %s is visible to the account; visible storages: %s", need.name, need.content, list(there))
 		}
 	}
 	if bridge, _, _ := strings.Cut(d.opts.bridge, ":"); !slices.Contains(bridges, bridge) {
-		option("bridge", "the account sees no bridge %s; it sees %s", bridge, list(bridges))
+		option("bridge", "no bridge %s is visible to the account; visible bridges: %s", bridge, list(bridges))
 	}
 	return wrong
 }

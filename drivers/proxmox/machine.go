@@ -39,7 +39,7 @@ func (d *Driver) locate(ctx context.Context, ref hcp.ProviderRef) (*machine, err
 		return nil, fail(&linkError{what: "the driver is closed", err: context.Canceled}, opRead)
 	}
 	if _, ok := checkID(ref.ID); !ok {
-		return nil, hcp.NotFound("machine") // no cluster can have it
+		return nil, hcp.NotFound("VM on the hypervisor") // no cluster can have it
 	}
 	var silent error
 	if ref.Host != "" {
@@ -86,7 +86,7 @@ func (d *Driver) locate(ctx context.Context, ref hcp.ProviderRef) (*machine, err
 	if silent != nil {
 		return nil, fail(silent, opRead)
 	}
-	return nil, busy.WithCause(errors.New("the id is in use, and the cluster does not show by what: its lists lag, or the account may not see it"))
+	return nil, busy.WithCause(errors.New("the VMID is in use, but no VM is listed for it: the cluster's resource list is stale, or the account cannot see the VM"))
 }
 
 // isFree asks the cluster's own list of ids, which is never late and hides nothing
@@ -210,7 +210,7 @@ func (d *Driver) existing(ctx context.Context, tok drivers.Token, ref hcp.Provid
 	m, ctx, end, err := d.begin(ctx, tok, ref)
 	if err == nil && m == nil {
 		end()
-		return nil, nil, nil, hcp.NotFound("machine")
+		return nil, nil, nil, hcp.NotFound("VM on the hypervisor")
 	}
 	return m, ctx, end, err
 }

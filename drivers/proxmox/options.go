@@ -68,7 +68,7 @@ func parseOptions(in map[string]string) (options, error) {
 		"nodes": func(v string) string {
 			for name := range strings.SplitSeq(v, ",") {
 				if name = strings.TrimSpace(name); !dnsLabel.MatchString(name) {
-					return "it is a comma-separated list of node names, without domains"
+					return "it must be a comma-separated list of node names without domains"
 				}
 				o.nodes = append(o.nodes, name)
 			}
@@ -77,7 +77,7 @@ func parseOptions(in map[string]string) (options, error) {
 		insecureOption: func(v string) string {
 			o.isInsecure = v == "yes"
 			if !o.isInsecure {
-				return `it is "yes", or absent`
+				return `it must be "yes" or omitted`
 			}
 			return ""
 		},
@@ -85,7 +85,7 @@ func parseOptions(in map[string]string) (options, error) {
 	var fields []hcp.FieldError
 	for _, key := range slices.Sorted(maps.Keys(in)) {
 		set, ok := known[key]
-		why := fmt.Sprintf("it is not known; known are %s", strings.Join(slices.Sorted(maps.Keys(known)), ", "))
+		why := fmt.Sprintf("unknown option; valid options are %s", strings.Join(slices.Sorted(maps.Keys(known)), ", "))
 		if ok {
 			why = set(in[key])
 		}
@@ -94,11 +94,11 @@ func parseOptions(in map[string]string) (options, error) {
 		}
 	}
 	if len(fields) == 0 && o.vmidLast-o.vmidFirst < 9 {
-		fields = append(fields, badOption("vmid_last", "the range from vmid_first on holds fewer than ten ids"))
+		fields = append(fields, badOption("vmid_last", "the range from vmid_first to vmid_last must contain at least ten IDs"))
 	}
 	if len(fields) > 0 {
 		return o, &hcp.Error{Code: hcp.CodeInvalidRequest, Reason: "invalid_option",
-			Message: "an option of the cluster is not valid: " + fields[0].Detail, Fields: fields}
+			Message: "a cluster option is not valid: " + fields[0].Detail, Fields: fields}
 	}
 	return o, nil
 }
@@ -107,7 +107,7 @@ func number(dst *int, low, high int) func(string) string {
 	return func(v string) string {
 		n, err := strconv.Atoi(v)
 		if err != nil || n < low || n > high {
-			return fmt.Sprintf("it is a whole number from %d to %d", low, high)
+			return fmt.Sprintf("it must be an integer from %d to %d", low, high)
 		}
 		*dst = n
 		return ""
@@ -117,7 +117,7 @@ func number(dst *int, low, high int) func(string) string {
 func text(dst *string, form *regexp.Regexp) func(string) string {
 	return func(v string) string {
 		if !form.MatchString(v) {
-			return "it has characters that do not belong there"
+			return "it contains invalid characters"
 		}
 		*dst = v
 		return ""
@@ -127,7 +127,7 @@ func text(dst *string, form *regexp.Regexp) func(string) string {
 func oneOf(dst *string, words ...string) func(string) string {
 	return func(v string) string {
 		if !slices.Contains(words, v) {
-			return "it is one of " + strings.Join(words, ", ")
+			return "it must be one of " + strings.Join(words, ", ")
 		}
 		*dst = v
 		return ""

@@ -137,7 +137,7 @@ func (p *passport) mayLogin(now time.Time) error {
 	defer p.mu.Unlock()
 	p.logins = slices.DeleteFunc(p.logins, func(at time.Time) bool { return now.Sub(at) >= loginsIn })
 	if len(p.logins) >= loginsAtMax {
-		return &apiError{what: "login", status: http.StatusUnauthorized, message: "two logins within ten minutes were not enough; the next one waits"}
+		return &apiError{what: "login", status: http.StatusUnauthorized, message: "already logged in twice within ten minutes; delaying the next login"}
 	}
 	p.logins = append(p.logins, now)
 	return nil

@@ -22,23 +22,23 @@ const (
 // checkSpec finds what HCP should not have asked for: whoever asked HCP did nothing wrong.
 func checkSpec(s drivers.Spec) error {
 	bad := func(why string) error {
-		return hcp.Errorf(hcp.CodeInternal, "invalid_spec", "the machine cannot be made: %s", why)
+		return hcp.Errorf(hcp.CodeInternal, "invalid_spec", "the VM cannot be created: %s", why)
 	}
 	switch {
 	case !hcp.IsID(hcp.KindVM, string(s.VM)):
-		return bad("its id is not an id")
+		return bad("its ID is malformed")
 	case len(s.Name) > 63 || !dnsLabel.MatchString(s.Name):
 		return bad("its name on the hypervisor is not a DNS label")
 	case s.VCPUs < 1 || s.MemoryMiB < 16 || s.DiskGiB < 0:
-		return bad("a size is too small")
+		return bad("its vCPU, memory or disk size is too small")
 	case s.Firmware != hcp.FirmwareBIOS && s.Firmware != hcp.FirmwareUEFI && s.Firmware != "":
-		return bad("its firmware is not known")
+		return bad("its firmware type is unknown")
 	case s.Pool != "" && !poolName.MatchString(s.Pool):
-		return bad("the pool's name has characters that do not belong there")
+		return bad("the pool name contains invalid characters")
 	}
 	for _, n := range s.Networks {
 		if !bridgeName.MatchString(n) {
-			return bad("a network is not the name of a bridge, with :TAG for a VLAN")
+			return bad("a network must be a bridge name, optionally with :TAG for a VLAN")
 		}
 	}
 	return nil
@@ -107,8 +107,8 @@ func (d *Driver) freeID(ctx context.Context, key string, taken []string, list []
 			return n, nil
 		}
 	}
-	return 0, hcp.Errorf(hcp.CodeNoCapacity, "no_ids", "the cluster has no number left for another machine").
-		WithHint("an operator widens vmid_first and vmid_last in the cluster's options")
+	return 0, hcp.Errorf(hcp.CodeNoCapacity, "no_ids", "the cluster has no free provider ID for another VM").
+		WithHint("ask the operator to widen the range from vmid_first to vmid_last in the cluster's options")
 }
 
 // reservation is an id that was handed out, and the memory that will be used there.
@@ -167,11 +167,11 @@ func (d *Driver) place(src source, list []resource, spec drivers.Spec, id int) (
 		}
 	}
 	if best == "" && spec.Host != "" {
-		return "", hcp.Errorf(hcp.CodeNoCapacity, "host_gone", "the host that was chosen for the machine cannot take it now")
+		return "", hcp.Errorf(hcp.CodeNoCapacity, "host_gone", "the host selected for the VM is currently unavailable")
 	}
 	if best == "" {
-		return "", hcp.Errorf(hcp.CodeProviderUnavailable, "busy", "no host that has the image is there").
-			WithCause(errors.New("no node of the cluster that answers can have the image's storage"))
+		return "", hcp.Errorf(hcp.CodeProviderUnavailable, "busy", "no host that has the image is available").
+			WithCause(errors.New("no reachable Proxmox node can access the image's storage"))
 	}
 	d.reserved[id] = reservation{key: string(spec.VM), node: best, memoryMiB: spec.MemoryMiB, until: now.Add(reservedFor), isUsed: d.reserved[id].isUsed}
 	return best, nil

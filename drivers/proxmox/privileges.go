@@ -57,8 +57,8 @@ func (d *Driver) maySeeAll(ctx context.Context) error {
 	if r.may("/vms", "VM.Audit") || d.opts.pool != "" && r.may("/pool/"+d.opts.pool, "VM.Audit") {
 		return nil
 	}
-	return hcp.Errorf(hcp.CodeProviderUnavailable, "forbidden", "the hypervisor does not show HCP its machines").
-		WithCause(errors.New("the account has no VM.Audit on /vms"))
+	return hcp.Errorf(hcp.CodeProviderUnavailable, "forbidden", "HCP does not have permission to list VMs on the hypervisor").
+		WithCause(errors.New("the account lacks VM.Audit on /vms"))
 }
 
 // need is a set of privileges on a path. What the account has on the path instead

@@ -64,10 +64,10 @@ func (d *Driver) Probe(ctx context.Context) (hcp.ClusterInfo, error) {
 	info.Networks = slices.Compact(info.Networks)
 	absent := d.lackedVerbs(rights)
 	if !canImport {
-		absent[hcp.CapImageImport] = "no storage of the cluster takes images: give one the content type import"
+		absent[hcp.CapImageImport] = "no storage in the cluster accepts image uploads; enable the import content type on one"
 	}
 	if !rights.may("/vms", "VM.GuestAgent.Audit") && !rights.may("/vms", "VM.Monitor") {
-		absent[hcp.CapGuestAddresses] = "the account may not ask guest agents: give it VM.GuestAgent.Audit on /vms"
+		absent[hcp.CapGuestAddresses] = "the account cannot query guest agents; grant it VM.GuestAgent.Audit on /vms"
 	}
 	info.Capabilities = d.capabilities(absent)
 	return info, nil
@@ -133,7 +133,7 @@ func (d *Driver) warn(wrong *hcp.Error) {
 	d.warned = text
 	d.mu.Unlock()
 	if isNew && wrong != nil {
-		d.log.Warn("the cluster lacks something that HCP needs", "what", text)
+		d.log.Warn("cluster does not meet HCP's requirements", "what", text)
 	}
 }
 
@@ -177,7 +177,7 @@ func (d *Driver) measure(n node, l look, counted map[string]bool) (h hcp.Host, o
 		}
 	}
 	if strangers > 0 {
-		h.Message = fmt.Sprintf("%d machines that are not HCP's have numbers from %d to %d: HCP leaves them alone; another vmid_first keeps the two apart",
+		h.Message = fmt.Sprintf("%d unmanaged VMs have VMIDs from %d to %d; HCP does not change them, but a different vmid_first would keep the ranges separate",
 			strangers, d.opts.vmidFirst, d.opts.vmidLast)
 	}
 	for _, s := range l.stores {

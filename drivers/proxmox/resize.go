@@ -17,15 +17,15 @@ import (
 const opTaskResize = "resize"
 
 var (
-	suspended = hcp.Errorf(hcp.CodeConflict, "suspended", "the machine is suspended").WithHint("resume it first")
-	shrink    = hcp.Errorf(hcp.CodeConflict, "shrink", "a disk cannot be made smaller").WithHint("make a new, smaller one and copy the data")
+	suspended = hcp.Errorf(hcp.CodeConflict, "suspended", "the VM is suspended").WithHint("resume it first")
+	shrink    = hcp.Errorf(hcp.CodeConflict, "shrink", "a disk cannot be shrunk").WithHint("create a smaller disk and copy the data to it")
 )
 
 // Resize sets the keys of a machine that is off. A running one would keep most of
 // them for its next start, which may be weeks away.
 func (d *Driver) Resize(ctx context.Context, tok drivers.Token, ref hcp.ProviderRef, vcpus, memoryMiB int) (drivers.Task, error) {
 	if vcpus < 1 || memoryMiB < 16 {
-		return drivers.Task{}, hcp.Errorf(hcp.CodeInvalidRequest, "invalid_size", "a machine needs a processor and some memory")
+		return drivers.Task{}, hcp.Errorf(hcp.CodeInvalidRequest, "invalid_size", "a VM requires at least 1 vCPU and 16 MiB of memory")
 	}
 	m, ctx, end, err := d.existing(ctx, tok, ref)
 	if err != nil {
@@ -88,7 +88,7 @@ func (d *Driver) editLive(ctx context.Context, m *machine, isDone func(config) b
 	if err != nil && hcp.AsError(err).Reason != notStopped.Reason {
 		return err
 	}
-	unverified := hcp.Errorf(hcp.CodeOutcomeUnknown, "unverified", "it cannot be seen whether the machine took the change")
+	unverified := hcp.Errorf(hcp.CodeOutcomeUnknown, "unverified", "the change to the VM could not be verified")
 	now, failed := d.readConfig(ctx, m.node, m.id)
 	if failed != nil {
 		return unverified.WithCause(failed)
@@ -111,7 +111,7 @@ func (d *Driver) editLive(ctx context.Context, m *machine, isDone func(config) b
 		}
 	}
 	if len(back) == 0 {
-		return hcp.Errorf(hcp.CodeVerificationFailed, "unchanged", "the hypervisor said done, and changed nothing").WithCause(err)
+		return hcp.Errorf(hcp.CodeVerificationFailed, "unchanged", "the hypervisor reported success, but the VM is unchanged").WithCause(err)
 	}
 	if failed := d.api.change(ctx, http.MethodPut, m.path("config"), url.Values{"revert": {strings.Join(back, ",")}}, nil); failed != nil {
 		return fail(failed, opChange)
@@ -134,7 +134,7 @@ func (d *Driver) GrowDisk(ctx context.Context, tok drivers.Token, ref hcp.Provid
 }
 
 func noDisk(err error) error {
-	return hcp.Errorf(hcp.CodeConflict, "no_disk", "the machine has no disk to start from").WithCause(err)
+	return hcp.Errorf(hcp.CodeConflict, "no_disk", "the VM has no boot disk").WithCause(err)
 }
 
 // grow sends the size to reach, never the difference: a request that is repeated

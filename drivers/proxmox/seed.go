@@ -51,15 +51,15 @@ func seedName(vm hcp.VMID, iso []byte) string {
 func (d *Driver) plan(ctx context.Context, m *machine, spec drivers.Spec) (seed, error) {
 	if d.opts.seedStorage == noSeedStorage {
 		if len(spec.UserData) > 0 {
-			return seed{}, hcp.Errorf(hcp.CodeFeatureNotSupported, "no_user_data", "this cluster cannot give user data to a machine").
-				WithHint("an operator sets seed_storage in the cluster's options")
+			return seed{}, hcp.Errorf(hcp.CodeFeatureNotSupported, "no_user_data", "the cluster is not configured to support user data").
+				WithHint("ask the operator to set seed_storage in the cluster's options")
 		}
 		store, err := d.storeFor(ctx, m.node, "images", d.opts.storage)
 		return seed{store: store}, err
 	}
 	iso, err := nocloud.ISO(spec)
 	if err != nil {
-		return seed{}, hcp.Errorf(hcp.CodeInternal, "invalid_spec", "the first-boot data cannot be written").WithCause(err)
+		return seed{}, hcp.Errorf(hcp.CodeInternal, "invalid_spec", "the cloud-init data could not be generated").WithCause(err)
 	}
 	s := seed{iso: iso, name: seedName(spec.VM, iso)}
 	s.volume = d.opts.seedStorage + ":iso/" + s.name

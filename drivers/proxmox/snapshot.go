@@ -25,10 +25,10 @@ func checkName(name string) error {
 	if ourName.MatchString(name) && name != youAreHere && name != "pending" {
 		return nil
 	}
-	return hcp.Errorf(hcp.CodeInternal, "invalid_name", "the name does not have the form that hypervisors take")
+	return hcp.Errorf(hcp.CodeInternal, "invalid_name", "the name has a format that the hypervisor does not accept")
 }
 
-var snapshotBroken = hcp.Errorf(hcp.CodeConflict, "snapshot_broken", "the snapshot never became whole").WithHint("delete it and take another one")
+var snapshotBroken = hcp.Errorf(hcp.CodeConflict, "snapshot_broken", "the snapshot is incomplete").WithHint("delete it and create a new one")
 
 // taken is a line of the list. The last one is the machine as it is now.
 type taken struct {
@@ -57,7 +57,7 @@ func (d *Driver) Snapshots(ctx context.Context, ref hcp.ProviderRef) ([]drivers.
 		return nil, err
 	}
 	if m == nil || m.other != "" {
-		return nil, hcp.NotFound("machine")
+		return nil, hcp.NotFound("VM on the hypervisor")
 	}
 	list, err := d.snapshots(ctx, m)
 	if err != nil {

@@ -49,7 +49,7 @@ func (s source) on(node string) *template {
 
 func noArtefact(why error) error {
 	return hcp.Errorf(hcp.CodeNoCapacity, "no_artefact", "the image is not on this cluster").WithCause(why).
-		WithHint("an operator imports the image again, or names the template's number")
+		WithHint("ask the operator to import the image again, or to register the template's VMID")
 }
 
 // source reads the image's artefact: the numbers of templates, comma-separated, or
@@ -61,7 +61,7 @@ func (d *Driver) source(ctx context.Context, spec drivers.Spec, list []resource)
 	}
 	if storage, file, isVolume := strings.Cut(spec.Image, ":"); isVolume {
 		if !storageName.MatchString(storage) || !strings.HasPrefix(file, "import/") || strings.ContainsAny(file, ", \x00") || strings.Contains(file, "..") {
-			return s, noArtefact(fmt.Errorf("%q is no file of an import storage", spec.Image))
+			return s, noArtefact(fmt.Errorf("%q is not a file on an import storage", spec.Image))
 		}
 		s.volume, s.nodes = spec.Image, nodesWith(list, storage)
 		return s, nil
@@ -89,7 +89,7 @@ func (d *Driver) source(ctx context.Context, spec drivers.Spec, list []resource)
 func (d *Driver) template(ctx context.Context, id string, list []resource, spec drivers.Spec) (template, error) {
 	at := slices.IndexFunc(list, func(r resource) bool { return r.Type == "qemu" && string(r.VMID) == id })
 	if _, ok := checkID(id); !ok || at < 0 {
-		return template{}, noArtefact(fmt.Errorf("the cluster shows no machine %q", id))
+		return template{}, noArtefact(fmt.Errorf("the cluster has no VM %q", id))
 	}
 	m, err := d.readConfig(ctx, list[at].Node, id)
 	switch {
@@ -98,7 +98,7 @@ func (d *Driver) template(ctx context.Context, id string, list []resource, spec 
 	case err != nil:
 		return template{}, fail(err, opRead)
 	case !m.conf.isTemplate():
-		return template{}, noArtefact(fmt.Errorf("machine %s is no template", id))
+		return template{}, noArtefact(fmt.Errorf("VM %s is not a template", id))
 	}
 	boot, err := m.conf.bootDisk()
 	if err != nil {
@@ -106,11 +106,11 @@ func (d *Driver) template(ctx context.Context, id string, list []resource, spec 
 	}
 	// The other way round works: Configure gives the copy UEFI firmware.
 	if spec.Firmware == hcp.FirmwareBIOS && m.conf.firmware() == hcp.FirmwareUEFI {
-		return template{}, hcp.Errorf(hcp.CodeInvalidRequest, "wrong_firmware", "the image is made for other firmware than its record says").
+		return template{}, hcp.Errorf(hcp.CodeInvalidRequest, "wrong_firmware", "the image's actual firmware type differs from the registered one").
 			WithCause(fmt.Errorf("template %s has %s", id, m.conf.firmware()))
 	}
 	if spec.DiskGiB > 0 && int64(spec.DiskGiB)<<30 < boot.bytes {
-		return template{}, hcp.Errorf(hcp.CodeInvalidRequest, "disk_too_small", "the disk is smaller than the image needs").
+		return template{}, hcp.Errorf(hcp.CodeInvalidRequest, "disk_too_small", "the disk is smaller than the image").
 			WithDetail("required_gib", boot.gib())
 	}
 	t := template{machine: m, disk: boot, nodes: []string{m.node}}
@@ -194,7 +194,7 @@ func pickStore(list []store, node, content, named string) (store, error) {
 		}
 	}
 	if best == nil {
-		return store{}, hcp.Errorf(hcp.CodeNoCapacity, "no_storage", "the cluster has no storage for this").
+		return store{}, hcp.Errorf(hcp.CodeNoCapacity, "no_storage", "the cluster has no suitable storage").
 			WithCause(errors.New("node " + node + " has no active storage " + named + " with content " + content))
 	}
 	return *best, nil

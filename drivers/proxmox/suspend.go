@@ -13,7 +13,7 @@ const (
 	opTaskResume  = "resume"
 )
 
-var notRunning = hcp.Errorf(hcp.CodeConflict, "not_running", "the machine does not run").WithHint("start it first")
+var notRunning = hcp.Errorf(hcp.CodeConflict, "not_running", "the VM is not running").WithHint("start it first")
 
 // Pause stops the processors.
 func (d *Driver) Pause(ctx context.Context, tok drivers.Token, ref hcp.ProviderRef) (drivers.Task, error) {
@@ -41,7 +41,7 @@ func (d *Driver) hold(ctx context.Context, tok drivers.Token, ref hcp.ProviderRe
 			return drivers.Task{}, err
 		}
 		if want == hcp.PowerSuspended && s.HA.Managed.isSet() {
-			return drivers.Task{}, hcp.Errorf(hcp.CodeConflict, "ha_managed", "a machine under the hypervisor's high availability cannot be suspended")
+			return drivers.Task{}, hcp.Errorf(hcp.CodeConflict, "ha_managed", "a VM managed by the hypervisor's high availability (HA) cannot be suspended")
 		}
 		return d.order(ctx, m, opTaskSuspend, "suspend", params)
 	})
@@ -59,7 +59,7 @@ func (d *Driver) Resume(ctx context.Context, tok drivers.Token, ref hcp.Provider
 		case hcp.PowerSuspended:
 			verb = "start"
 		default:
-			return drivers.Task{}, hcp.Errorf(hcp.CodeConflict, "not_suspended", "the machine is off, not paused or suspended").WithHint("start it")
+			return drivers.Task{}, hcp.Errorf(hcp.CodeConflict, "not_suspended", "the VM is stopped, not paused or suspended").WithHint("start it")
 		}
 		if t, is := d.underWay(ctx, m, opTaskResume, "qmresume", "qmstart"); is {
 			return t, nil

@@ -128,7 +128,7 @@ func (d *Driver) await(ctx context.Context, upid string) error {
 			return err
 		}
 		if !waited(ctx, pause) {
-			return hcp.Errorf(hcp.CodeOutcomeUnknown, "still_working", "the hypervisor has not finished in time").WithCause(ctx.Err())
+			return hcp.Errorf(hcp.CodeOutcomeUnknown, "still_working", "the hypervisor task did not finish in time").WithCause(ctx.Err())
 		}
 	}
 }
@@ -145,7 +145,7 @@ func (d *Driver) judge(ctx context.Context, t taskID, op string, s taskStatus) (
 	done := drivers.TaskStatus{State: drivers.TaskDone, Progress: 100}
 	if s.isGood() {
 		if s.Exit != "OK" {
-			d.log.WarnContext(ctx, "a task ended with warnings", "task", t.upid, "exit", s.Exit, "log", d.tail(ctx, t))
+			d.log.WarnContext(ctx, "provider task finished with warnings", "task", t.upid, "exit", s.Exit, "log", d.tail(ctx, t))
 		}
 		switch {
 		case op == opTaskDelete:
@@ -164,9 +164,9 @@ func (d *Driver) judge(ctx context.Context, t taskID, op string, s taskStatus) (
 	case op == opTaskCreate && why == exists:
 		why = busy // whose it is, the next look tells
 	case why == nil:
-		why = hcp.Errorf(hcp.CodeInternal, "task_failed", "the hypervisor began the work and failed")
+		why = hcp.Errorf(hcp.CodeInternal, "task_failed", "the hypervisor task failed")
 	}
-	d.log.WarnContext(ctx, "a task failed", "task", t.upid, "exit", s.Exit, "log", d.tail(ctx, t))
+	d.log.WarnContext(ctx, "provider task failed", "task", t.upid, "exit", s.Exit, "log", d.tail(ctx, t))
 	return drivers.TaskStatus{State: drivers.TaskFailed, Err: why.WithCause(&apiError{what: "task " + t.upid, message: s.Exit})}, nil
 }
 
@@ -181,7 +181,7 @@ func (d *Driver) judgeDelete(ctx context.Context, t taskID, done drivers.TaskSta
 		return done, nil
 	}
 	return drivers.TaskStatus{State: drivers.TaskFailed, Err: hcp.Errorf(hcp.CodeVerificationFailed, "still_there",
-		"the hypervisor said that the machine was deleted, but it is still there")}, nil
+		"the hypervisor reported the VM as deleted, but it still exists")}, nil
 }
 
 // judgeHA: the task of a machine under high availability only asks the manager,
@@ -204,7 +204,7 @@ func (d *Driver) judgeHA(ctx context.Context, t taskID, done drivers.TaskStatus)
 	}
 	if s.HA.State == "error" {
 		return drivers.TaskStatus{State: drivers.TaskFailed, Err: hcp.Errorf(hcp.CodeConflict, "ha_error",
-			"the hypervisor's high availability has given this machine up").WithHint("an operator clears the error state there")}, nil
+			"the VM is in the error state of the hypervisor's high availability (HA) manager").WithHint("ask the operator to clear the HA error state on the hypervisor")}, nil
 	}
 	return drivers.TaskStatus{State: drivers.TaskRunning}, nil
 }

@@ -78,7 +78,7 @@ func (d *Driver) mustNotNeed(ctx context.Context, m *machine, vm hcp.VMID, name 
 			return err
 		}
 		if _, is, _ := then.plugged(vm, name); is {
-			return hcp.Errorf(hcp.CodeConflict, "in_snapshot", "a snapshot of the machine needs the volume").WithHint("delete the snapshot first")
+			return hcp.Errorf(hcp.CodeConflict, "in_snapshot", "the volume is used by a snapshot of the VM").WithHint("delete the snapshot first")
 		}
 	}
 	return nil

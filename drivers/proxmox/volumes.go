@@ -72,7 +72,7 @@ func (d *Driver) stored(ctx context.Context, vm hcp.VMID) (found []stored, unrea
 	}
 	for at, is := range isRead {
 		if !is {
-			unread = away.WithCause(fmt.Errorf("the store %s does not answer", at))
+			unread = away.WithCause(fmt.Errorf("storage %s is unavailable", at))
 		}
 	}
 	parts, errs := make([][]stored, len(stores)), make([]error, len(stores))
@@ -173,7 +173,7 @@ func (d *Driver) CreateVolume(ctx context.Context, tok drivers.Token, ref hcp.Pr
 		return drivers.Task{}, err
 	}
 	if gib < 1 {
-		return drivers.Task{}, hcp.Errorf(hcp.CodeInvalidRequest, "invalid_size", "a volume needs a size")
+		return drivers.Task{}, hcp.Errorf(hcp.CodeInvalidRequest, "invalid_size", "a volume must be at least 1 GiB")
 	}
 	m, ctx, end, err := d.existing(ctx, tok, ref)
 	if err != nil {
@@ -220,7 +220,7 @@ func (d *Driver) AttachVolume(ctx context.Context, tok drivers.Token, ref hcp.Pr
 	case v == nil:
 		return drivers.Task{}, hcp.NotFound("volume")
 	case !v.isReachedBy(m.node):
-		return drivers.Task{}, hcp.Errorf(hcp.CodeConflict, "out_of_reach", "the volume lies where the machine cannot reach it")
+		return drivers.Task{}, hcp.Errorf(hcp.CodeConflict, "out_of_reach", "the volume is on storage that the VM's host cannot access")
 	}
 	if err := m.mustRest(); err != nil {
 		return drivers.Task{}, err
@@ -252,7 +252,7 @@ func freeKey(c config) (string, error) {
 			return key, nil
 		}
 	}
-	return "", hcp.Errorf(hcp.CodeConflict, "too_many_disks", "the machine cannot take another disk")
+	return "", hcp.Errorf(hcp.CodeConflict, "too_many_disks", "the VM has no free slot for another disk")
 }
 
 // DetachVolume takes the key out of the configuration.

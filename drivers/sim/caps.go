@@ -24,7 +24,7 @@ func (d *Driver) Probe(ctx context.Context) (hcp.ClusterInfo, error) {
 		all := hcp.Sizes{VCPUs: h.VCPUs, MemoryMiB: h.MemoryMiB, DiskGiB: h.DiskGiB}
 		host := hcp.Host{Name: h.Name, Reachable: !h.Down, Capacity: all, Free: all.Minus(hcp.Sizes(h.Used))}
 		if h.Down {
-			host.Message = "the host does not answer"
+			host.Message = "the host is unreachable"
 		}
 		info.Hosts = append(info.Hosts, host)
 		info.Capacity = info.Capacity.Plus(all)
@@ -42,11 +42,11 @@ func capabilities(lacks []hcp.Capability) hcp.Capabilities {
 		hcp.CapUEFI:           yes,
 		hcp.CapAdopt:          yes,
 		hcp.CapGuestAddresses: yes,
-		hcp.CapReboot:         no("a reset cannot be told from no reset; a reboot is a shutdown and a start"),
-		hcp.CapWatch:          no("the simulated hypervisor pushes nothing"),
+		hcp.CapReboot:         no("a reset cannot be verified, so a reboot is performed as a shutdown followed by a start"),
+		hcp.CapWatch:          no("the simulated hypervisor does not push events"),
 		hcp.CapConsole:        yes,
 		hcp.CapSerialConsole:  yes,
-		hcp.CapSPICEConsole:   no("the simulated hypervisor shows its test card by VNC only"),
+		hcp.CapSPICEConsole:   no("the simulated hypervisor shows its test pattern only over VNC"),
 		hcp.CapSnapshot:       yes,
 		hcp.CapResize:         yes,
 		hcp.CapResizeLive:     yes,
@@ -57,7 +57,7 @@ func capabilities(lacks []hcp.Capability) hcp.Capabilities {
 		hcp.CapAntiAffinity:   yes,
 	}
 	for _, c := range lacks {
-		all[c] = no("the cluster is registered without it")
+		all[c] = no("disabled by the cluster's without option")
 	}
 	return all
 }

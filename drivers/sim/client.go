@@ -168,7 +168,7 @@ func (c *client) post(ctx context.Context, op simapi.Op, token string, body []by
 	if res.StatusCode != http.StatusOK {
 		e := &simapi.Error{}
 		if json.Unmarshal(b, e) != nil || e.Code == "" {
-			return &callError{op: op, sent: res.StatusCode != http.StatusServiceUnavailable, err: errors.New("HTTP " + res.Status + " of something that is no sim")}
+			return &callError{op: op, sent: res.StatusCode != http.StatusServiceUnavailable, err: errors.New("HTTP " + res.Status + " from a server that is not a simulator")}
 		}
 		return e
 	}

@@ -18,7 +18,7 @@ var _ drivers.ConsoleOpener = (*Driver)(nil)
 func (d *Driver) OpenConsole(ctx context.Context, vm hcp.VMID, ref hcp.ProviderRef, typ hcp.ConsoleType) (drivers.Console, error) {
 	show, known := map[hcp.ConsoleType]func(net.Conn){hcp.ConsoleVNC: showScreen, hcp.ConsoleSerial: showLine}[typ]
 	if !known {
-		return drivers.Console{}, hcp.Errorf(hcp.CodeFeatureNotSupported, "console_type", "this cluster has no console of that type")
+		return drivers.Console{}, hcp.Errorf(hcp.CodeFeatureNotSupported, "console_type", "the cluster does not support this console type")
 	}
 	req := simapi.ConsoleRequest{Target: ours(drivers.Token{VM: vm}, ref), Console: rand.Text()}
 	if err := d.api.call(ctx, simapi.OpOpenConsole, req, &simapi.TaskAnswer{}); err != nil {

@@ -29,8 +29,8 @@ const (
 // the same id again, and another one for each id that was taken.
 func (d *Driver) Prepare(_ context.Context, _ drivers.Token, spec drivers.Spec, taken []string) (hcp.ProviderRef, error) {
 	if slices.ContainsFunc(spec.Networks, func(n string) bool { return n != defaultNetwork && n != secondNetwork }) {
-		return hcp.ProviderRef{}, hcp.Errorf(hcp.CodeFeatureNotSupported, "unknown_network", "the cluster has no network of that name").
-			WithHint("name no network for the cluster's default")
+		return hcp.ProviderRef{}, hcp.Errorf(hcp.CodeFeatureNotSupported, "unknown_network", "the cluster has no network with this name").
+			WithHint("omit the network to use the cluster's default")
 	}
 	for n := uint32(0); ; n++ {
 		sum := sha256.Sum256(binary.BigEndian.AppendUint32([]byte(spec.VM), n))
@@ -68,7 +68,7 @@ func (d *Driver) already(ctx context.Context, tok drivers.Token, ref hcp.Provide
 	m, err := d.get(ctx, ref)
 	if err != nil {
 		if hcp.IsCode(err, hcp.CodeNotFound) { // gone between the two calls: nothing is known for sure
-			err = hcp.Errorf(hcp.CodeProviderUnavailable, "busy", "the hypervisor is at work on this machine").WithCause(err)
+			err = hcp.Errorf(hcp.CodeProviderUnavailable, "busy", "the VM is locked by another hypervisor operation").WithCause(err)
 		}
 		return drivers.Task{}, err
 	}
@@ -99,7 +99,7 @@ func taskOf(t simapi.Task) (drivers.Task, error) {
 
 func taskError(t simapi.Task) *hcp.Error {
 	if t.Error == nil {
-		return hcp.Errorf(hcp.CodeInternal, "provider_error", "the hypervisor failed to do this")
+		return hcp.Errorf(hcp.CodeInternal, "provider_error", "the hypervisor operation failed")
 	}
 	return classify(t.Op, t.Error)
 }

@@ -44,7 +44,7 @@ func (d *Driver) gone(ctx context.Context, id string) error {
 	case hcp.IsCode(err, hcp.CodeNotFound):
 		return nil
 	case err == nil:
-		return hcp.Errorf(hcp.CodeVerificationFailed, "still_there", "the hypervisor said that the machine was deleted, but it is still there")
+		return hcp.Errorf(hcp.CodeVerificationFailed, "still_there", "the hypervisor reported the VM as deleted, but it still exists")
 	}
-	return hcp.Errorf(hcp.CodeOutcomeUnknown, "no_answer", "the machine was deleted, but the hypervisor does not answer whether it is gone").WithCause(err)
+	return hcp.Errorf(hcp.CodeOutcomeUnknown, "no_answer", "the VM was deleted, but the hypervisor did not respond when HCP verified the deletion").WithCause(err)
 }

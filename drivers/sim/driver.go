@@ -46,31 +46,31 @@ func Open(_ context.Context, cfg drivers.Config) (drivers.Driver, error) {
 	}
 	u, err := url.Parse(cfg.Endpoint)
 	if err != nil || u.Scheme != "http" || u.Host == "" || strings.Trim(u.Path, "/") != "" || u.RawQuery != "" || u.User != nil {
-		wrong("/endpoint", "invalid", "the endpoint of a simulated hypervisor is a URL like http://127.0.0.1:9000")
+		wrong("/endpoint", "invalid", "the endpoint of a simulated hypervisor must be a URL such as http://127.0.0.1:9000")
 	}
 	d := &Driver{now: cfg.Now}
 	for _, name := range sorted(cfg.Options) {
 		if name == "without" {
 			for c := range strings.SplitSeq(cfg.Options[name], ",") {
 				if d.lacks = append(d.lacks, hcp.Capability(strings.TrimSpace(c))); !capabilities(nil).Has(d.lacks[len(d.lacks)-1]) {
-					wrong("/options/without", "invalid", "without names capabilities that a simulated hypervisor has, for example uefi")
+					wrong("/options/without", "invalid", "without must list capabilities of the simulated hypervisor, for example uefi")
 				}
 			}
 			continue
 		}
 		if name != "settle_time" {
-			wrong("/options/"+name, "unknown", "the option is unknown; there are settle_time and without")
+			wrong("/options/"+name, "unknown", "unknown option; valid options are settle_time and without")
 			continue
 		}
 		d.settle, err = time.ParseDuration(cfg.Options[name])
 		if err != nil || d.settle < 0 {
-			wrong("/options/settle_time", "invalid", "settle_time is a duration like 30s")
+			wrong("/options/settle_time", "invalid", "settle_time must be a duration such as 30s")
 		}
 	}
 	var login simapi.LoginRequest
 	if len(cfg.Credentials) > 0 {
 		if err := json.Unmarshal(cfg.Credentials, &login); err != nil {
-			wrong("/credentials", "invalid", "credentials are an object with user and password")
+			wrong("/credentials", "invalid", "credentials must be an object with user and password")
 		}
 	}
 	if len(fields) > 0 {

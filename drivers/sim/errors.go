@@ -28,63 +28,63 @@ func classify(op simapi.Op, err error) *hcp.Error {
 func classifyAnswer(e *simapi.Error) *hcp.Error {
 	switch e.Code {
 	case simapi.CodeUnauthorized:
-		return hcp.Errorf(hcp.CodeProviderUnavailable, "auth_failed", "the hypervisor does not accept HCP's credentials")
+		return hcp.Errorf(hcp.CodeProviderUnavailable, "auth_failed", "the hypervisor rejected HCP's credentials")
 	case simapi.CodeForbidden:
-		return hcp.Errorf(hcp.CodeProviderUnavailable, "forbidden", "the hypervisor does not allow HCP to do this")
+		return hcp.Errorf(hcp.CodeProviderUnavailable, "forbidden", "the hypervisor denied HCP permission for this operation")
 	case simapi.CodeUnavailable, simapi.CodeHostDown:
-		return hcp.Errorf(hcp.CodeProviderUnavailable, "unreachable", "the hypervisor does not answer")
+		return hcp.Errorf(hcp.CodeProviderUnavailable, "unreachable", "the hypervisor is unreachable")
 	case simapi.CodeLocked:
-		return hcp.Errorf(hcp.CodeProviderUnavailable, "busy", "the hypervisor is at work on this machine")
+		return hcp.Errorf(hcp.CodeProviderUnavailable, "busy", "the VM is locked by another hypervisor operation")
 	case simapi.CodeNotFound:
-		return hcp.Errorf(hcp.CodeNotFound, "not_found", "the hypervisor has no such machine")
+		return hcp.Errorf(hcp.CodeNotFound, "not_found", "the VM does not exist on the hypervisor")
 	case simapi.CodeForeign:
-		return hcp.Errorf(hcp.CodeConflict, "foreign_object", "the machine on the hypervisor is not the one HCP made; it was left alone")
+		return hcp.Errorf(hcp.CodeConflict, "foreign_object", "the VM on the hypervisor is not the one that HCP created and was not changed")
 	case simapi.CodeTaken:
-		return hcp.Errorf(hcp.CodeConflict, "ref_taken", "the place on the hypervisor is in use by another machine")
+		return hcp.Errorf(hcp.CodeConflict, "ref_taken", "the provider ID chosen for the VM is already in use")
 	case simapi.CodeNotStopped:
-		return hcp.Errorf(hcp.CodeConflict, "not_stopped", "the machine is not off")
+		return hcp.Errorf(hcp.CodeConflict, "not_stopped", "the VM is not stopped")
 	case simapi.CodeNotRunning:
-		return hcp.Errorf(hcp.CodeConflict, "not_running", "the machine does not run")
+		return hcp.Errorf(hcp.CodeConflict, "not_running", "the VM is not running")
 	case simapi.CodeSuspended:
-		return hcp.Errorf(hcp.CodeConflict, "suspended", "the machine is suspended").WithHint("resume it first")
+		return hcp.Errorf(hcp.CodeConflict, "suspended", "the VM is suspended").WithHint("resume it first")
 	case simapi.CodeNotSuspended:
-		return hcp.Errorf(hcp.CodeConflict, "not_suspended", "the machine is off, not paused or suspended").WithHint("start it")
+		return hcp.Errorf(hcp.CodeConflict, "not_suspended", "the VM is stopped, not paused or suspended").WithHint("start it")
 	case simapi.CodeShrink:
-		return hcp.Errorf(hcp.CodeConflict, "shrink", "a disk cannot be made smaller").WithHint("make a new, smaller one and copy the data")
+		return hcp.Errorf(hcp.CodeConflict, "shrink", "a disk cannot be shrunk").WithHint("create a smaller disk and copy the data to it")
 	case simapi.CodeNoSnapshot:
-		return hcp.Errorf(hcp.CodeNotFound, "not_found", "the hypervisor has no such snapshot of the machine")
+		return hcp.Errorf(hcp.CodeNotFound, "not_found", "the snapshot does not exist on the hypervisor")
 	case simapi.CodeNoVolume:
 		return hcp.NotFound("volume")
 	case simapi.CodeInSnapshot:
-		return hcp.Errorf(hcp.CodeConflict, "in_snapshot", "a snapshot of the machine needs the volume").WithHint("delete the snapshot first")
+		return hcp.Errorf(hcp.CodeConflict, "in_snapshot", "the volume is used by a snapshot of the VM").WithHint("delete the snapshot first")
 	case simapi.CodeNotAttached:
 		return hcp.Errorf(hcp.CodeConflict, "not_attached", "the volume is not attached").WithHint("attach it first")
 	case simapi.CodeVolumeShrink:
-		return hcp.Errorf(hcp.CodeConflict, "shrink", "a volume cannot be made smaller").WithHint("make a new, smaller one and copy the data")
+		return hcp.Errorf(hcp.CodeConflict, "shrink", "a volume cannot be shrunk").WithHint("create a smaller volume and copy the data to it")
 	case simapi.CodeNoCapacity:
-		return hcp.Errorf(hcp.CodeNoCapacity, "no_capacity", "the hypervisor has no room for the machine")
+		return hcp.Errorf(hcp.CodeNoCapacity, "no_capacity", "the hypervisor has insufficient capacity for the VM")
 	case simapi.CodeNoImage:
 		return hcp.Errorf(hcp.CodeNoCapacity, "no_artefact", "the image is not on this cluster")
 	case simapi.CodeExists, simapi.CodeInUse, simapi.CodeAlreadyRunning, simapi.CodeAlreadyStopped:
-		return hcp.Errorf(hcp.CodeConflict, e.Code, "the hypervisor is in another state than the call needs")
+		return hcp.Errorf(hcp.CodeConflict, e.Code, "the hypervisor's current state does not allow this operation")
 	}
-	return hcp.Errorf(hcp.CodeInternal, "provider_error", "the hypervisor failed to do this")
+	return hcp.Errorf(hcp.CodeInternal, "provider_error", "the hypervisor operation failed")
 }
 
 // classifySilence maps calls without an answer.
 func classifySilence(op simapi.Op, err error) *hcp.Error {
 	e, _ := errors.AsType[*callError](err)
 	if op.Mutating() && e != nil && e.sent {
-		return hcp.Errorf(hcp.CodeOutcomeUnknown, "no_answer", "the connection to the hypervisor was lost before it answered")
+		return hcp.Errorf(hcp.CodeOutcomeUnknown, "no_answer", "the connection to the hypervisor was lost before it responded")
 	}
 	ne, isNet := errors.AsType[net.Error](err)
 	if late := errors.Is(err, context.DeadlineExceeded) || isNet && ne.Timeout(); late && !op.Mutating() && !isDial(err) {
-		return hcp.Errorf(hcp.CodeProviderTimeout, "timeout", "the hypervisor did not answer in time")
+		return hcp.Errorf(hcp.CodeProviderTimeout, "timeout", "the request to the hypervisor timed out")
 	}
 	if errors.Is(err, context.Canceled) {
-		return hcp.Errorf(hcp.CodeProviderUnavailable, "cancelled", "the call was given up before it reached the hypervisor")
+		return hcp.Errorf(hcp.CodeProviderUnavailable, "cancelled", "the provider call was cancelled before it reached the hypervisor")
 	}
-	return hcp.Errorf(hcp.CodeProviderUnavailable, "unreachable", "the hypervisor does not answer")
+	return hcp.Errorf(hcp.CodeProviderUnavailable, "unreachable", "the hypervisor is unreachable")
 }
 
 func isDial(err error) bool {

@@ -17,10 +17,10 @@ func (d *Driver) ImportImage(ctx context.Context, name, digest string, size int6
 	sum := sha256.New()
 	n, err := io.Copy(sum, content)
 	if err != nil {
-		return "", hcp.Errorf(hcp.CodeInvalidRequest, "image_unreadable", "the image could not be read to its end").WithCause(err)
+		return "", hcp.Errorf(hcp.CodeInvalidRequest, "image_unreadable", "the image could not be read completely").WithCause(err)
 	}
 	if n != size || hex.EncodeToString(sum.Sum(nil)) != digest {
-		return "", hcp.Errorf(hcp.CodeInvalidRequest, "checksum_mismatch", "the image is not the one its size and sha256 say")
+		return "", hcp.Errorf(hcp.CodeInvalidRequest, "checksum_mismatch", "the image does not match its declared size and sha256 checksum")
 	}
 	artefact := name + "-" + digest[:12]
 	var a simapi.TaskAnswer
@@ -40,6 +40,6 @@ func (d *Driver) CheckArtefact(ctx context.Context, artefact string) error {
 		return nil
 	}
 	return &hcp.Error{Code: hcp.CodeInvalidRequest, Reason: "invalid_artefact", Message: "the simulated hypervisor has no such image",
-		Hint:   "hcpctl sim status shows what it has",
-		Fields: []hcp.FieldError{{Pointer: "/artefact", Reason: "invalid_artefact", Detail: "there is no image of that name"}}}
+		Hint:   "run hcpctl sim status to list its images",
+		Fields: []hcp.FieldError{{Pointer: "/artefact", Reason: "invalid_artefact", Detail: "there is no image with this name"}}}
 }

@@ -40,7 +40,7 @@ func (d *Driver) pollGone(ctx context.Context, id string) (drivers.TaskStatus, e
 		return drivers.TaskStatus{State: drivers.TaskFailed, Err: hcp.AsError(err)}, nil
 	}
 	// Asking again is harmless: the caller polls once more.
-	return drivers.TaskStatus{}, hcp.Errorf(hcp.CodeProviderUnavailable, "unreachable", "the hypervisor does not answer").WithCause(err)
+	return drivers.TaskStatus{}, hcp.Errorf(hcp.CodeProviderUnavailable, "unreachable", "the hypervisor is unreachable").WithCause(err)
 }
 
 // Get reads one machine.
@@ -72,7 +72,7 @@ func (d *Driver) Find(ctx context.Context, vm hcp.VMID) ([]hcp.ProviderRef, erro
 		refs = append(refs, hcp.ProviderRef{ID: m.ID, Host: m.Host})
 	}
 	if len(refs) == 0 && len(a.Unreached) > 0 {
-		return nil, hcp.Errorf(hcp.CodeProviderUnavailable, "unreachable", "a host of the hypervisor does not answer")
+		return nil, hcp.Errorf(hcp.CodeProviderUnavailable, "unreachable", "one of the hypervisor's hosts is unreachable")
 	}
 	return refs, nil
 }

@@ -31,7 +31,7 @@ func showScreen(conn net.Conn) {
 	if rfb.Welcome(s, "") != nil || s.skip(1) != nil { // the viewer says whether it shares the screen
 		return
 	}
-	name := "simulated machine"
+	name := "simulated VM"
 	first := binary.BigEndian.AppendUint16(binary.BigEndian.AppendUint16(nil, screenWidth), screenHeight)
 	first = append(first, 32, 24, 0, 1, 0, 255, 0, 255, 0, 255, 16, 8, 0, 0, 0, 0)
 	first = append(binary.BigEndian.AppendUint32(first, uint32(len(name))), name...)
@@ -114,7 +114,7 @@ func (s *screen) at(x, y int) [3]byte {
 // showLine is a serial line that repeats what is typed.
 func showLine(conn net.Conn) {
 	defer conn.Close()
-	if _, err := io.WriteString(conn, "simulated machine: what you type comes back\r\n"); err != nil {
+	if _, err := io.WriteString(conn, "simulated VM: your input is echoed back\r\n"); err != nil {
 		return
 	}
 	b := make([]byte, 1024)

@@ -98,7 +98,7 @@ func (d *Driver) mustBeOurs(ctx context.Context, ref hcp.ProviderRef, name strin
 	}
 	for _, id := range m.Volumes {
 		if id == name {
-			return classify(simapi.OpDetach, simapi.Errorf(simapi.CodeForeign, "disk %s of machine %s is not HCP's", id, m.ID))
+			return classify(simapi.OpDetach, simapi.Errorf(simapi.CodeForeign, "disk %s of VM %s is not owned by HCP", id, m.ID))
 		}
 	}
 	return nil

@@ -20,7 +20,7 @@ func (d *Driver) Describe(ctx context.Context, ref hcp.ProviderRef) (drivers.Des
 		return drivers.Description{}, err
 	}
 	if m == nil {
-		return drivers.Description{}, hcp.NotFound("machine")
+		return drivers.Description{}, hcp.NotFound("VM on the hypervisor")
 	}
 	out := drivers.Description{Observation: m.observe(began), Firmware: hcp.FirmwareBIOS, Obstacle: m.obstacle()}
 	out.Ref.ID = ref.ID
@@ -43,7 +43,7 @@ func (m *machine) obstacle() string {
 	case m.Config.Template:
 		return "it is a template"
 	case m.Config.ManagedBy != nil:
-		return "another product manages it: " + m.Config.ManagedBy.ExtensionKey
+		return "it is managed by another product: " + m.Config.ManagedBy.ExtensionKey
 	}
 	return ""
 }
@@ -66,14 +66,14 @@ func (d *Driver) Mark(ctx context.Context, tok drivers.Token, ref hcp.ProviderRe
 	}
 	defer end()
 	if m == nil {
-		return drivers.Task{}, hcp.NotFound("machine")
+		return drivers.Task{}, hcp.NotFound("VM on the hypervisor")
 	}
 	have := m.marker()
 	switch why := m.obstacle(); {
 	case have == tok.VM && have != "":
 		return drivers.Finished(drivers.NoteAlreadyThere), nil
 	case why != "":
-		return drivers.Task{}, hcp.Errorf(hcp.CodeConflict, "not_adoptable", "a machine of this sort cannot be adopted").WithCause(errText(why))
+		return drivers.Task{}, hcp.Errorf(hcp.CodeConflict, "not_adoptable", "this kind of VM cannot be adopted").WithCause(errText(why))
 	case have != was || tok.VM == "":
 		return drivers.Task{}, foreign()
 	}

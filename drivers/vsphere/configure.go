@@ -186,7 +186,7 @@ func (d *Driver) backing(ctx context.Context, name string) (types.BaseVirtualDev
 		}
 		return &types.VirtualEthernetCardNetworkBackingInfo{VirtualDeviceDeviceBackingInfo: types.VirtualDeviceDeviceBackingInfo{DeviceName: n.Name}, Network: &n.Self}, nil
 	}
-	return nil, badSite("network", "there is no port group "+name+"; the account sees "+listed(s.networksIn(at)))
+	return nil, badSite("network", "there is no port group "+name+"; visible port groups: "+listed(s.networksIn(at)))
 }
 
 // networksIn are the port groups of the datacenter, by name.
@@ -204,7 +204,7 @@ func (s *site) networksIn(at home) (names []string) {
 func (s *site) distributed(ref types.ManagedObjectReference) (types.BaseVirtualDeviceBackingInfo, error) {
 	group := s.groups[ref]
 	if group.Config.DistributedVirtualSwitch == nil || s.switches[*group.Config.DistributedVirtualSwitch] == "" {
-		return nil, forbidden.WithCause(errText("the account does not see the switch of port group " + group.Name))
+		return nil, forbidden.WithCause(errText("the account cannot see the distributed switch of port group " + group.Name))
 	}
 	return &types.VirtualEthernetCardDistributedVirtualPortBackingInfo{Port: types.DistributedVirtualSwitchPortConnection{
 		PortgroupKey: group.Key, SwitchUuid: s.switches[*group.Config.DistributedVirtualSwitch]}}, nil

@@ -28,7 +28,7 @@ import (
 // seconds and is good once; it names the host, and the certificate that the host shows.
 func (d *Driver) OpenConsole(ctx context.Context, vm hcp.VMID, ref hcp.ProviderRef, typ hcp.ConsoleType) (drivers.Console, error) {
 	if typ != hcp.ConsoleVNC {
-		return drivers.Console{}, hcp.Errorf(hcp.CodeFeatureNotSupported, "console_type", "this cluster has no console of that type")
+		return drivers.Console{}, hcp.Errorf(hcp.CodeFeatureNotSupported, "console_type", "the cluster does not support this console type")
 	}
 	opening, cancel := d.bounded(ctx)
 	defer cancel()
@@ -37,7 +37,7 @@ func (d *Driver) OpenConsole(ctx context.Context, vm hcp.VMID, ref hcp.ProviderR
 		return drivers.Console{}, surelyNot(err)
 	}
 	if m == nil {
-		return drivers.Console{}, hcp.NotFound("machine")
+		return drivers.Console{}, hcp.NotFound("VM on the hypervisor")
 	}
 	if err := m.mustBe(vm); err != nil {
 		return drivers.Console{}, err
@@ -100,13 +100,13 @@ func vouched(thumbprints ...string) (line.Judge, error) {
 		if err == nil && len(sum) == sha1.Size {
 			return func(s tls.ConnectionState, _ string) error {
 				if got := sha1.Sum(s.PeerCertificates[0].Raw); !bytes.Equal(got[:], sum) {
-					return errors.New("the vCenter names another one")
+					return errors.New("it does not match the thumbprint that vCenter reported")
 				}
 				return nil
 			}, nil
 		}
 	}
-	return nil, errors.New("the vCenter does not name the certificate of its host")
+	return nil, errors.New("vCenter did not report the host's certificate thumbprint")
 }
 
 // view is the byte stream of a console. It ends with its context and with the driver,

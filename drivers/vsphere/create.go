@@ -37,15 +37,15 @@ func candidate(vm hcp.VMID, n int) string {
 
 func checkSpec(s drivers.Spec) error {
 	bad := func(why string) error {
-		return hcp.Errorf(hcp.CodeInvalidRequest, "invalid_spec", "the machine cannot be made: %s", why)
+		return hcp.Errorf(hcp.CodeInvalidRequest, "invalid_spec", "the VM cannot be created: %s", why)
 	}
 	switch {
 	case s.VM == "" || s.Name == "":
-		return bad("it has no id or no name")
+		return bad("its ID or name is missing")
 	case len(s.Name) > 80:
-		return bad("its name has more than 80 characters")
+		return bad("its name is longer than 80 characters")
 	case s.VCPUs < 1 || s.MemoryMiB < 4:
-		return bad("its sizes are not positive")
+		return bad("it requires at least 1 vCPU and 4 MiB of memory")
 	case s.MemoryMiB%4 != 0:
 		return bad("its memory is not a multiple of 4 MiB")
 	}
@@ -87,7 +87,7 @@ func (d *Driver) placeOf(ctx context.Context, spec drivers.Spec) (*site, home, e
 }
 
 func refTaken() *hcp.Error {
-	return hcp.Errorf(hcp.CodeConflict, "ref_taken", "the id that was chosen for the machine is in use")
+	return hcp.Errorf(hcp.CodeConflict, "ref_taken", "the provider ID chosen for the VM is already in use")
 }
 
 // Create copies the image's template. Instance uuid and marker are in that one call:
@@ -149,7 +149,7 @@ func (d *Driver) Create(ctx context.Context, tok drivers.Token, ref hcp.Provider
 // stillMaking: the id is ours by reservation, and whoever works on it is most likely an
 // earlier call of ours.
 func stillMaking() error {
-	return hcp.Errorf(hcp.CodeOutcomeUnknown, "still_making", "the hypervisor is still at work on this machine")
+	return hcp.Errorf(hcp.CodeOutcomeUnknown, "still_making", "the hypervisor is still creating the VM")
 }
 
 // mayClone: while the vCenter copies, the new machine is nowhere to be found. A clone of
@@ -177,7 +177,7 @@ func (d *Driver) mayClone(ctx context.Context, tok drivers.Token, t *template) e
 		isOver := info.State == types.TaskInfoStateSuccess || info.State == types.TaskInfoStateError
 		isClone := info.Entity != nil && *info.Entity == t.Self && strings.HasSuffix(info.DescriptionId, ".clone")
 		if isClone && !isKnown && !isOver && (isLost || info.QueueTime.Before(d.opened)) {
-			return busy.WithCause(errText("a clone of the template runs that may be this machine: " + info.Key))
+			return busy.WithCause(errText("a running clone task of the template may be creating this VM: " + info.Key))
 		}
 	}
 	return nil
@@ -245,7 +245,7 @@ func (s *site) pool(at home, o options, zone string) (types.ManagedObjectReferen
 	}
 	if name == "" {
 		if at.compute.ResourcePool == nil {
-			return types.ManagedObjectReference{}, badSite("cluster", "the account sees no resource pool of it")
+			return types.ManagedObjectReference{}, badSite("cluster", "none of its resource pools is visible to the account")
 		}
 		return *at.compute.ResourcePool, nil
 	}
@@ -257,7 +257,7 @@ func (s *site) pool(at home, o options, zone string) (types.ManagedObjectReferen
 			}
 		}
 	}
-	return types.ManagedObjectReference{}, badSite(key, "the cluster has no resource pool "+name+"; it has "+listed(names))
+	return types.ManagedObjectReference{}, badSite(key, "the cluster has no resource pool "+name+"; available pools: "+listed(names))
 }
 
 // hostFor is the one that placement chose, or leaves the choice to DRS. Without that a
@@ -266,7 +266,7 @@ func (s *site) pool(at home, o options, zone string) (types.ManagedObjectReferen
 func (d *Driver) hostFor(ctx context.Context, s *site, at home, datastore *types.ManagedObjectReference) (*types.ManagedObjectReference, error) {
 	if at.host != nil {
 		if datastore != nil && !slices.Contains(at.host.Datastore, *datastore) {
-			return nil, noRoom.WithCause(errText("the host that was chosen does not reach the datastore"))
+			return nil, noRoom.WithCause(errText("the selected host cannot access the datastore"))
 		}
 		return &at.host.Self, nil
 	}
@@ -280,7 +280,7 @@ func (d *Driver) hostFor(ctx context.Context, s *site, at home, datastore *types
 		}
 	}
 	if len(open) == 0 {
-		return nil, noRoom.WithCause(errText("no host of the cluster is up and reaches the datastore"))
+		return nil, noRoom.WithCause(errText("no available host in the cluster can access the datastore"))
 	}
 	var hosts []mo.HostSystem
 	if err := d.read(ctx, open, "HostSystem", []string{"summary.hardware.memorySize", "summary.quickStats.overallMemoryUsage"}, &hosts); err != nil {

@@ -30,18 +30,18 @@ func parseCredentials(raw []byte) (credentials, error) {
 	dec := json.NewDecoder(bytes.NewReader(raw))
 	dec.DisallowUnknownFields()
 	if len(raw) == 0 || dec.Decode(&c) != nil {
-		return c, badCredentials("they are not a JSON object with username and password, and ca or thumbprint")
+		return c, badCredentials("expected a JSON object with username and password, and ca or thumbprint")
 	}
 	switch {
 	case c.Username == "" || strings.ContainsAny(c.Username, " \r\n"):
-		return c, badCredentials("username is missing, or is more than one word")
+		return c, badCredentials("username is missing or contains whitespace")
 	case c.Password == "":
 		return c, badCredentials("password is missing")
 	case c.CA != "" && !x509.NewCertPool().AppendCertsFromPEM([]byte(c.CA)):
-		return c, badCredentials("ca holds no certificate in PEM form")
+		return c, badCredentials("ca contains no PEM certificate")
 	}
 	if _, err := line.ParseFingerprint(c.Thumbprint); c.Thumbprint != "" && err != nil {
-		return c, badCredentials("thumbprint is not the SHA-256 of a certificate: 64 hex digits, colons allowed")
+		return c, badCredentials("thumbprint must be a certificate's SHA-256 fingerprint: 64 hex digits, optionally with colons")
 	}
 	return c, nil
 }
@@ -59,11 +59,11 @@ func parseEndpoint(raw string) (*url.URL, error) {
 	case err != nil || u.Host == "":
 		return nil, badEndpoint("it is not a URL")
 	case u.Scheme != "https":
-		return nil, badEndpoint("its scheme is not https")
+		return nil, badEndpoint("its scheme must be https")
 	case u.User != nil:
-		return nil, badEndpoint("it holds a user; that belongs into the credentials")
+		return nil, badEndpoint("it contains a user name; put that in the credentials")
 	case strings.Trim(u.Path, "/") != "" && strings.Trim(u.Path, "/") != "sdk" || u.RawQuery != "" || u.Fragment != "":
-		return nil, badEndpoint("it has more than a host and a port")
+		return nil, badEndpoint("it must contain only a host and a port")
 	}
 	if u.Port() == "" {
 		u.Host = net.JoinHostPort(u.Hostname(), "443")
@@ -73,6 +73,6 @@ func parseEndpoint(raw string) (*url.URL, error) {
 
 func badEndpoint(why string) error {
 	return &hcp.Error{Code: hcp.CodeInvalidRequest, Reason: "invalid_endpoint", Message: "the endpoint is not valid: " + why,
-		Hint:   "give the address of the vCenter, like https://vcenter.example.com",
+		Hint:   "give the URL of the vCenter, such as https://vcenter.example.com",
 		Fields: []hcp.FieldError{{Pointer: "/endpoint", Reason: "invalid_endpoint", Detail: why}}}
 }

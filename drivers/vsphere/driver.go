@@ -68,7 +68,7 @@ func Open(_ context.Context, cfg drivers.Config) (drivers.Driver, error) {
 	d := &Driver{opts: opts, timeout: cfg.CallTimeout, now: cfg.Now, log: cfg.Log, opened: cfg.Now(), facts: newFacts(), sites: &sites{},
 		began: map[string]hcp.VMID{}, lost: map[hcp.VMID]bool{}, templates: map[string]types.ManagedObjectReference{}}
 	if opts.isInsecure {
-		d.log.Warn("the certificate of the hypervisor is not checked: whoever sits between can read the password", "option", insecureOption)
+		d.log.Warn("TLS certificate verification is disabled for the hypervisor; a man-in-the-middle attacker can read the password", "option", insecureOption)
 	}
 	done, finish := context.WithCancel(context.Background())
 	d.finish = finish
@@ -115,7 +115,7 @@ func (d *Driver) ours(ctx context.Context, vm hcp.VMID, ref hcp.ProviderRef) (*m
 		return nil, nil, nil, err
 	}
 	if m == nil {
-		err = hcp.NotFound("machine")
+		err = hcp.NotFound("VM on the hypervisor")
 	} else {
 		err = m.mustBe(vm)
 	}

@@ -23,24 +23,24 @@ const (
 
 // What is said in more than one place.
 var (
-	busy = hcp.Errorf(hcp.CodeProviderUnavailable, "busy", "the hypervisor is busy with this object")
-	away = hcp.Errorf(hcp.CodeProviderUnavailable, "unreachable", "the hypervisor does not answer")
+	busy = hcp.Errorf(hcp.CodeProviderUnavailable, "busy", "the resource is locked by another hypervisor operation")
+	away = hcp.Errorf(hcp.CodeProviderUnavailable, "unreachable", "the hypervisor is unreachable")
 
-	authFailed  = hcp.Errorf(hcp.CodeProviderUnavailable, "auth_failed", "the hypervisor does not accept HCP's credentials")
-	forbidden   = hcp.Errorf(hcp.CodeProviderUnavailable, "forbidden", "the hypervisor does not let HCP do this")
-	noRoom      = hcp.Errorf(hcp.CodeNoCapacity, "no_room", "the hypervisor has no room for this")
-	unsupported = hcp.Errorf(hcp.CodeFeatureNotSupported, "unsupported", "the hypervisor cannot do this")
-	refused     = hcp.Errorf(hcp.CodeInvalidRequest, "refused", "the hypervisor refuses this configuration")
-	unknown     = hcp.Errorf(hcp.CodeOutcomeUnknown, "interrupted", "the hypervisor gave up in the middle of its work")
-	exists      = hcp.Errorf(hcp.CodeConflict, "exists", "there is something of this name already")
-	wrongState  = hcp.Errorf(hcp.CodeConflict, "wrong_state", "the machine is not in a state in which the hypervisor does this")
-	notStopped  = hcp.Errorf(hcp.CodeConflict, "not_stopped", "the machine is not off").WithHint("stop it first")
-	notRunning  = hcp.Errorf(hcp.CodeConflict, "not_running", "the machine is not running")
-	noTools     = hcp.Errorf(hcp.CodeUnavailable, "tools_silent", "the guest's VMware Tools do not answer").WithHint("stop it by force, or install the tools in the guest")
-	question    = hcp.Errorf(hcp.CodeConflict, "needs_answer", "the hypervisor waits for an answer of a person before the machine goes on").WithHint("the operator answers it in the vSphere client")
-	shrink      = hcp.Errorf(hcp.CodeConflict, "shrink", "a disk cannot be made smaller")
-	twins       = hcp.Errorf(hcp.CodeConflict, "duplicate", "the hypervisor has several machines with this VM's id; HCP touches none of them").
-			WithHint("ask the operator to remove the wrong ones")
+	authFailed  = hcp.Errorf(hcp.CodeProviderUnavailable, "auth_failed", "the hypervisor rejected HCP's credentials")
+	forbidden   = hcp.Errorf(hcp.CodeProviderUnavailable, "forbidden", "the hypervisor denied HCP permission for this operation")
+	noRoom      = hcp.Errorf(hcp.CodeNoCapacity, "no_room", "the hypervisor has insufficient capacity")
+	unsupported = hcp.Errorf(hcp.CodeFeatureNotSupported, "unsupported", "the hypervisor does not support this operation")
+	refused     = hcp.Errorf(hcp.CodeInvalidRequest, "refused", "the hypervisor rejected this configuration")
+	unknown     = hcp.Errorf(hcp.CodeOutcomeUnknown, "interrupted", "the hypervisor operation was interrupted")
+	exists      = hcp.Errorf(hcp.CodeConflict, "exists", "a resource with this name already exists")
+	wrongState  = hcp.Errorf(hcp.CodeConflict, "wrong_state", "the VM's current state does not allow this operation")
+	notStopped  = hcp.Errorf(hcp.CodeConflict, "not_stopped", "the VM is not stopped").WithHint("stop it first")
+	notRunning  = hcp.Errorf(hcp.CodeConflict, "not_running", "the VM is not running")
+	noTools     = hcp.Errorf(hcp.CodeUnavailable, "tools_silent", "VMware Tools in the guest is not responding").WithHint("force the stop, or install VMware Tools in the guest")
+	question    = hcp.Errorf(hcp.CodeConflict, "needs_answer", "the VM is blocked by a pending question on the hypervisor").WithHint("ask the operator to answer the question in the vSphere Client")
+	shrink      = hcp.Errorf(hcp.CodeConflict, "shrink", "a disk cannot be shrunk")
+	twins       = hcp.Errorf(hcp.CodeConflict, "duplicate", "the hypervisor has more than one VM with this VM's ID; HCP will not change any of them").
+			WithHint("ask the operator to remove the duplicates")
 )
 
 // knownFaults is what vSphere says, as the fault of a call and as the end of a task
@@ -48,7 +48,7 @@ var (
 var knownFaults = map[string]*hcp.Error{
 	"TaskInProgress": busy, "ConcurrentAccess": busy, "ResourceInUse": busy, "FileLocked": busy, "VAppTaskInProgress": busy,
 	"MethodDisabled": busy, "VmPowerOnDisabled": busy, "QuestionPending": question,
-	"ManagedObjectNotFound": hcp.NotFound("machine"), "NotFound": hcp.NotFound("object"), "FileNotFound": hcp.NotFound("file"),
+	"ManagedObjectNotFound": hcp.NotFound("VM on the hypervisor"), "NotFound": hcp.NotFound("object"), "FileNotFound": hcp.NotFound("file"),
 	"DuplicateName": exists, "AlreadyExists": exists, "FileAlreadyExists": exists,
 	"NotAuthenticated": authFailed, "InvalidLogin": authFailed, "NoPermission": forbidden, "RestrictedVersion": forbidden,
 	"RestrictedByAdministrator": forbidden, "LicenseRestricted": forbidden,
@@ -62,7 +62,7 @@ var knownFaults = map[string]*hcp.Error{
 	"NotSupported": unsupported, "MethodNotFound": unsupported, "NotImplemented": unsupported,
 	"ToolsUnavailable": noTools, "GuestOperationsUnavailable": noTools,
 	"InvalidState": wrongState, "InvalidPowerState": wrongState, "SnapshotLocked": busy, "CustomizationPending": busy,
-	"SnapshotFault":     hcp.Errorf(hcp.CodeConflict, "no_snapshot", "the hypervisor can take no such snapshot of this machine"),
+	"SnapshotFault":     hcp.Errorf(hcp.CodeConflict, "no_snapshot", "the hypervisor cannot create this kind of snapshot of the VM"),
 	"HostCommunication": away, "HostNotConnected": away, "HostNotReachable": away, "HostConnectFault": away, "InaccessibleDatastore": away,
 	"Timedout": unknown, "RequestCanceled": unknown,
 }
@@ -102,7 +102,7 @@ func tell(f types.BaseMethodFault) string {
 	case *types.InvalidArgument:
 		return "InvalidArgument " + f.InvalidProperty
 	case *types.InvalidPowerState:
-		return fmt.Sprintf("InvalidPowerState: it is %s, and would have to be %s", f.ExistingState, f.RequestedState)
+		return fmt.Sprintf("InvalidPowerState: the VM is %s but must be %s", f.ExistingState, f.RequestedState)
 	}
 	return kindOf(f)
 }
@@ -116,7 +116,7 @@ func meaning(f types.BaseMethodFault) *hcp.Error {
 	if e, known := knownFaults[kindOf(f)]; known {
 		return e
 	}
-	return hcp.Errorf(hcp.CodeInternal, "hypervisor_error", "the hypervisor reports an internal error")
+	return hcp.Errorf(hcp.CodeInternal, "hypervisor_error", "the hypervisor reported an internal error")
 }
 
 // classify is the one place where a failure becomes an error of HCP. Messages are for
@@ -140,7 +140,7 @@ func classify(err error, o op) *hcp.Error {
 	if errors.Is(err, context.Canceled) || errors.Is(err, context.DeadlineExceeded) {
 		return classifyLink(&linkError{err: err}, o).WithCause(err)
 	}
-	return hcp.Errorf(hcp.CodeInternal, "unexpected", "the hypervisor answered in a way that HCP does not understand").WithCause(err)
+	return hcp.Errorf(hcp.CodeInternal, "unexpected", "the hypervisor returned an unexpected response").WithCause(err)
 }
 
 func classifyLink(e *linkError, o op) *hcp.Error {
@@ -148,24 +148,24 @@ func classifyLink(e *linkError, o op) *hcp.Error {
 	status, hasStatus := errors.AsType[*statusError](e.err)
 	switch {
 	case isCertificate:
-		return hcp.Errorf(hcp.CodeProviderUnavailable, "auth_failed", "the hypervisor shows a certificate that HCP does not trust")
+		return hcp.Errorf(hcp.CodeProviderUnavailable, "auth_failed", "the hypervisor's TLS certificate is not trusted")
 	case hasStatus && status.code == http.StatusServiceUnavailable, hasStatus && status.code == http.StatusBadRequest:
 		return away // the server said no before it looked
 	case hasStatus && (status.code == http.StatusUnauthorized || status.code == http.StatusForbidden):
 		return authFailed
 	case e.sent && o == opChange:
-		return hcp.Errorf(hcp.CodeOutcomeUnknown, "connection_lost", "the connection to the hypervisor ended before it answered")
+		return hcp.Errorf(hcp.CodeOutcomeUnknown, "connection_lost", "the connection to the hypervisor was lost before it responded")
 	case o == opRead && errors.Is(e.err, context.DeadlineExceeded):
-		return hcp.Errorf(hcp.CodeProviderTimeout, "no_answer", "the hypervisor did not answer in time")
+		return hcp.Errorf(hcp.CodeProviderTimeout, "no_answer", "the request to the hypervisor timed out")
 	case errors.Is(e.err, context.Canceled):
-		return hcp.Errorf(hcp.CodeProviderUnavailable, "cancelled", "the call was given up before the hypervisor answered")
+		return hcp.Errorf(hcp.CodeProviderUnavailable, "cancelled", "the provider call was cancelled before the hypervisor responded")
 	}
 	return away
 }
 
 // foreign is the refusal to touch what does not carry our marker.
 func foreign() *hcp.Error {
-	return hcp.Errorf(hcp.CodeConflict, "foreign_object", "the machine under this id is not the one that was meant")
+	return hcp.Errorf(hcp.CodeConflict, "foreign_object", "the provider ID now belongs to a different VM")
 }
 
 // fail is classify for a return: a nil *hcp.Error must not become a non-nil error.

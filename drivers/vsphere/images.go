@@ -14,13 +14,13 @@ import (
 
 func noArtefact(why string) *hcp.Error {
 	return hcp.Errorf(hcp.CodeNoCapacity, "no_artefact", "the image is not on this cluster").
-		WithHint("an operator imports the image again, or names its template").WithCause(errText(why))
+		WithHint("ask the operator to import the image again, or to register its template").WithCause(errText(why))
 }
 
 // noClones keeps images from being named for such a host, so that nobody can ask for a
 // machine there: placement leaves it out.
-var noClones = hcp.Errorf(hcp.CodeFeatureNotSupported, "no_clones", "this hypervisor cannot copy machines: it is a lone ESXi host").
-	WithHint("register the vCenter that manages it; machines that are there can be adopted")
+var noClones = hcp.Errorf(hcp.CodeFeatureNotSupported, "no_clones", "a standalone ESXi host cannot clone VMs").
+	WithHint("register the vCenter that manages the host; existing VMs can still be adopted")
 
 // template is what machines are copied from.
 type template struct{ mo.VirtualMachine }
@@ -62,9 +62,9 @@ func (d *Driver) template(ctx context.Context, artefact string) (*template, erro
 	case len(found) == 1 && len(disksOf(found[0].Config.Hardware.Device)) == 0:
 		return nil, noArtefact("template " + artefact + " has no disk")
 	case len(found) > 1:
-		return nil, noArtefact("there are several templates " + artefact + ": give the path of one, /datacenter/vm/folder/name")
+		return nil, noArtefact("more than one template is named " + artefact + "; give the full path, such as /datacenter/vm/folder/name")
 	case len(found) == 0:
-		return nil, noArtefact("there is no template " + artefact + ", or it is a machine that was not converted")
+		return nil, noArtefact("there is no template " + artefact + ", or it is a VM that has not been converted to a template")
 	}
 	d.mu.Lock()
 	defer d.mu.Unlock()

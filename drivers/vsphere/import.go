@@ -47,7 +47,7 @@ func templateName(sha string) string { return "hcp-image-" + sha[:32] }
 // with one disk. The artefact is the template's name. What is there already is used again.
 func (d *Driver) ImportImage(ctx context.Context, name, sha string, size int64, content io.Reader) (string, error) {
 	if raw, err := hex.DecodeString(sha); err != nil || len(raw) != 32 || strings.ToLower(sha) != sha {
-		return "", badImage("its sha256 is not 64 lower-case hex digits")
+		return "", badImage("its sha256 must be 64 lowercase hex digits")
 	}
 	release, err := d.turns.Take(ctx, "image "+sha)
 	if err != nil {
@@ -59,7 +59,7 @@ func (d *Driver) ImportImage(ctx context.Context, name, sha string, size int64, 
 	}
 	dir, err := os.MkdirTemp("", "hcp-image-")
 	if err != nil {
-		return "", hcp.Errorf(hcp.CodeInternal, "no_scratch", "there is no room for the image on its way").WithCause(err)
+		return "", hcp.Errorf(hcp.CodeInternal, "no_scratch", "a temporary file for the image could not be created").WithCause(err)
 	}
 	defer os.RemoveAll(dir)
 	file := filepath.Join(dir, templateName(sha)+".vmdk")
@@ -99,7 +99,7 @@ func (d *Driver) imported(ctx context.Context, sha string) (bool, error) {
 		return false, err
 	}
 	if half.Config == nil || keyIn(half.Config.ExtraConfig, halfKey) != sha {
-		return false, hcp.Errorf(hcp.CodeConflict, "exists", "the cluster has a machine with the name of this image's template").
+		return false, hcp.Errorf(hcp.CodeConflict, "exists", "a VM in the cluster already has the name of this image's template").
 			WithHint("convert " + templateName(sha) + " back into a template, or rename it")
 	}
 	res, err := methods.Destroy_Task(ctx, d.api.changes, &types.Destroy_Task{This: half.Self})
@@ -121,7 +121,7 @@ func convert(file, sha string, size int64, content io.Reader) error {
 	}
 	switch {
 	case bytes.HasPrefix(head, []byte("QFI\xfb")):
-		return badImage("it is a qcow2 file; this cluster takes raw disks, stream-optimized VMDK files and OVA files: qemu-img convert -O vmdk -o subformat=streamOptimized")
+		return badImage("it is a qcow2 file, but this cluster accepts only raw disks, stream-optimized VMDK files and OVA files; convert it with qemu-img convert -O vmdk -o subformat=streamOptimized")
 	case bytes.HasPrefix(head, []byte("KDMV")):
 		err = write(file, in)
 	case len(head) > 262 && string(head[257:262]) == "ustar":
@@ -136,10 +136,10 @@ func convert(file, sha string, size int64, content io.Reader) error {
 		return err
 	}
 	if err != nil {
-		return hcp.Errorf(hcp.CodeUnavailable, "image_source", "the image cannot be read, or there is no room for it on its way").WithCause(err)
+		return hcp.Errorf(hcp.CodeUnavailable, "image_source", "the image cannot be read, or there is not enough temporary disk space for it").WithCause(err)
 	}
 	if hex.EncodeToString(sum.Sum(nil)) != sha {
-		return badImage("its content has another sha256 than the one that was told")
+		return badImage("its content does not match the declared sha256 checksum")
 	}
 	return nil
 }
@@ -180,7 +180,7 @@ func unpack(file string, in io.Reader) error {
 		case errors.Is(err, io.EOF) && disks == 1:
 			return nil
 		case errors.Is(err, io.EOF):
-			return badImage(fmt.Sprintf("the OVA has %d disks, and one is needed", disks))
+			return badImage(fmt.Sprintf("the OVA has %d disks, but exactly one is required", disks))
 		case err != nil:
 			return err
 		case !strings.HasSuffix(strings.ToLower(h.Name), ".vmdk"):
@@ -198,12 +198,12 @@ func unpack(file string, in io.Reader) error {
 func (d *Driver) upload(ctx context.Context, file, name, sha string) error {
 	disk, err := vmdk.Stat(file)
 	if err != nil {
-		return badImage("it is no stream-optimized VMDK: qemu-img convert -O vmdk -o subformat=streamOptimized").WithCause(err)
+		return badImage("it is not a stream-optimized VMDK; convert it with qemu-img convert -O vmdk -o subformat=streamOptimized").WithCause(err)
 	}
 	disk.ImportName = templateName(sha)
 	description, err := disk.OVF()
 	if err != nil {
-		return hcp.Errorf(hcp.CodeInternal, "ovf", "the image could not be described").WithCause(err)
+		return hcp.Errorf(hcp.CodeInternal, "ovf", "the OVF descriptor for the image could not be generated").WithCause(err)
 	}
 	description = strings.ReplaceAll(description, "vmx-07", "vmx-13") // older ones have no UEFI worth the name
 	lease, err := d.lease(ctx, description, disk, name, sha)
@@ -268,7 +268,7 @@ func (d *Driver) lease(ctx context.Context, description string, disk *vmdk.Info,
 		return ref, fail(err, opRead)
 	}
 	if len(made.Returnval.Error) > 0 {
-		return ref, badImage("the hypervisor refuses it").WithCause(errText(made.Returnval.Error[0].LocalizedMessage))
+		return ref, badImage("the hypervisor rejected it").WithCause(errText(made.Returnval.Error[0].LocalizedMessage))
 	}
 	if spec, ok := made.Returnval.ImportSpec.(*types.VirtualMachineImportSpec); ok {
 		spec.ConfigSpec.Annotation = "Image " + name + ", imported by HCP"
@@ -350,7 +350,7 @@ func (d *Driver) fill(ctx context.Context, ref types.ManagedObjectReference, fil
 		stop()
 		return lease.Info.Entity, err
 	}
-	return entity, badImage("the hypervisor made a machine without a disk of it")
+	return entity, badImage("importing it produced a VM without a disk")
 }
 
 func (d *Driver) put(ctx context.Context, device types.HttpNfcLeaseDeviceUrl, file string, size int64) error {
@@ -367,7 +367,7 @@ func (d *Driver) put(ctx context.Context, device types.HttpNfcLeaseDeviceUrl, fi
 	}
 	f, err := os.Open(file)
 	if err != nil {
-		return hcp.Errorf(hcp.CodeInternal, "no_scratch", "the image was lost on its way").WithCause(err)
+		return hcp.Errorf(hcp.CodeInternal, "no_scratch", "the temporary copy of the image cannot be read").WithCause(err)
 	}
 	defer f.Close()
 	req, err := http.NewRequestWithContext(ctx, http.MethodPost, to.String(), f)

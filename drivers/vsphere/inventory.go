@@ -219,7 +219,7 @@ func (d *Driver) Get(ctx context.Context, ref hcp.ProviderRef) (drivers.Observat
 		return drivers.Observation{}, err
 	}
 	if m == nil {
-		return drivers.Observation{}, hcp.NotFound("machine")
+		return drivers.Observation{}, hcp.NotFound("VM on the hypervisor")
 	}
 	o := m.observe(began)
 	o.Ref.ID = ref.ID
@@ -247,7 +247,7 @@ func (d *Driver) Find(ctx context.Context, vm hcp.VMID) ([]hcp.ProviderRef, erro
 		}
 	}
 	if len(refs) == 0 && isHidden {
-		return nil, away.WithCause(errText("a machine of the vCenter shows no configuration: it may be this one"))
+		return nil, away.WithCause(errText("a VM in vCenter has no readable configuration and may be this VM"))
 	}
 	return refs, nil
 }

@@ -129,7 +129,7 @@ func (l *link) negotiate(ctx context.Context) error {
 		return &linkError{what: "versions", err: &statusError{res.StatusCode}}
 	}
 	if err := xml.NewDecoder(io.LimitReader(res.Body, 1<<20)).Decode(&told); err != nil || told.Version == "" {
-		return &linkError{what: "versions", err: errors.New("this does not answer as a vCenter does")}
+		return &linkError{what: "versions", err: errors.New("the endpoint did not respond like a vCenter")}
 	}
 	if isNewer(told.Version, vim25.Version) { // it speaks ours, too
 		told.Version = vim25.Version
@@ -208,7 +208,7 @@ func (e *linkError) Unwrap() error { return e.err }
 type statusError struct{ code int }
 
 func (e *statusError) Error() string {
-	return fmt.Sprintf("the answer is HTTP %d %s", e.code, http.StatusText(e.code))
+	return fmt.Sprintf("the server returned HTTP %d %s", e.code, http.StatusText(e.code))
 }
 
 // guard refuses answers that are none of the API, before anybody reads them as XML.

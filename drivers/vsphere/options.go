@@ -47,7 +47,7 @@ func parseOptions(in map[string]string) (options, error) {
 	var fields []hcp.FieldError
 	for _, key := range slices.Sorted(maps.Keys(in)) {
 		set, ok := known[key]
-		why := fmt.Sprintf("it is not known; known are %s", strings.Join(slices.Sorted(maps.Keys(known)), ", "))
+		why := fmt.Sprintf("unknown option; valid options are %s", strings.Join(slices.Sorted(maps.Keys(known)), ", "))
 		if ok {
 			why = set(in[key])
 		}
@@ -57,7 +57,7 @@ func parseOptions(in map[string]string) (options, error) {
 	}
 	if len(fields) > 0 {
 		return o, &hcp.Error{Code: hcp.CodeInvalidRequest, Reason: "invalid_option",
-			Message: "an option of the cluster is not valid: " + fields[0].Detail, Fields: fields}
+			Message: "a cluster option is not valid: " + fields[0].Detail, Fields: fields}
 	}
 	return o, nil
 }
@@ -65,7 +65,7 @@ func parseOptions(in map[string]string) (options, error) {
 func name(dst *string) func(string) string {
 	return func(v string) string {
 		if *dst = strings.Trim(strings.TrimSpace(v), "/"); *dst == "" {
-			return "it is empty; leave it out instead"
+			return "it is empty; omit it instead"
 		}
 		return ""
 	}
@@ -74,7 +74,7 @@ func name(dst *string) func(string) string {
 func yes(dst *bool) func(string) string {
 	return func(v string) string {
 		if *dst = v == "yes"; !*dst {
-			return `it is "yes", or absent`
+			return `it must be "yes" or omitted`
 		}
 		return ""
 	}

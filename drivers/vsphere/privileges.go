@@ -17,13 +17,13 @@ type need struct {
 // needs are what the verbs of the contract take, and where.
 func needs(s *site, o options, at home) []need {
 	list := []need{
-		{at.folder, "the folder of the machines", []string{"VirtualMachine.Inventory.CreateFromExisting", "VirtualMachine.Inventory.Delete", "VirtualMachine.Provisioning.DeployTemplate",
+		{at.folder, "the VM folder", []string{"VirtualMachine.Inventory.CreateFromExisting", "VirtualMachine.Inventory.Delete", "VirtualMachine.Provisioning.DeployTemplate",
 			"VirtualMachine.Config.AddNewDisk", "VirtualMachine.Config.AddExistingDisk", "VirtualMachine.Config.AddRemoveDevice", "VirtualMachine.Config.AdvancedConfig",
 			"VirtualMachine.Config.Annotation", "VirtualMachine.Config.CPUCount", "VirtualMachine.Config.Memory", "VirtualMachine.Config.DiskExtend", "VirtualMachine.Config.EditDevice",
 			"VirtualMachine.Config.RemoveDisk", "VirtualMachine.Config.Rename", "VirtualMachine.Config.Settings", "VirtualMachine.Interact.PowerOn", "VirtualMachine.Interact.PowerOff"}},
 	}
 	if o.isPerProject {
-		list = append(list, need{at.folder, "the folder of the machines", []string{"Folder.Create"}})
+		list = append(list, need{at.folder, "the VM folder", []string{"Folder.Create"}})
 	}
 	if pool, err := s.pool(at, o, ""); err == nil {
 		list = append(list, need{pool, "resource pool " + s.parents[pool].name, []string{"Resource.AssignVMToPool"}})
@@ -47,7 +47,7 @@ func needs(s *site, o options, at home) []need {
 // wishes are what the optional verbs take: without them the cluster works, and lacks a
 // capability.
 func wishes(s *site, at home) []need {
-	list := []need{{at.folder, "the folder of the machines", []string{"VirtualMachine.State.CreateSnapshot", "VirtualMachine.State.RemoveSnapshot", "VirtualMachine.State.RevertToSnapshot",
+	list := []need{{at.folder, "the VM folder", []string{"VirtualMachine.State.CreateSnapshot", "VirtualMachine.State.RemoveSnapshot", "VirtualMachine.State.RevertToSnapshot",
 		"VirtualMachine.Interact.ConsoleInteract", "VirtualMachine.Interact.Suspend"}}}
 	if at.compute.ResourcePool != nil {
 		list = append(list, need{*at.compute.ResourcePool, "the cluster's resource pool", []string{"VApp.Import"}})

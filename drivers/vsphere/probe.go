@@ -78,7 +78,7 @@ func (d *Driver) isForDisks(s *site, ds mo.Datastore) bool {
 func (d *Driver) measure(s *site, h mo.HostSystem, machines map[types.ManagedObjectReference]fact) hcp.Host {
 	out := hcp.Host{Name: h.Name, Reachable: isUp(h)}
 	if !out.Reachable {
-		out.Message = "the vCenter says: " + string(h.Runtime.ConnectionState)
+		out.Message = "vCenter reports the connection state " + string(h.Runtime.ConnectionState)
 	} else if h.Runtime.InMaintenanceMode {
 		out.Message = "it is in maintenance mode"
 	}
@@ -124,7 +124,7 @@ func (d *Driver) absent(about types.ServiceContent, lacks map[string]string) map
 		}
 	}
 	if isLoneHost(about) {
-		out[hcp.CapImageImport] = "a lone ESXi host has no templates"
+		out[hcp.CapImageImport] = "a standalone ESXi host does not support templates"
 	}
 	return out
 }
@@ -140,7 +140,7 @@ func (d *Driver) warn(wrong *hcp.Error) {
 	d.warned = text
 	d.mu.Unlock()
 	if isNew && wrong != nil {
-		d.log.Warn("the cluster lacks something that HCP needs", "what", text)
+		d.log.Warn("cluster does not meet HCP's requirements", "what", text)
 	}
 }
 
@@ -177,7 +177,7 @@ func (d *Driver) check(ctx context.Context, s *site, at home) (lacks map[string]
 	if isLoneHost(d.api.session.about()) {
 		for _, h := range s.hosts {
 			if h.Summary.ManagementServerIp != "" {
-				fields = append(fields, hcp.FieldError{Pointer: "/endpoint", Reason: "managed", Detail: "a vCenter manages this host and undoes what others do there: register " + h.Summary.ManagementServerIp})
+				fields = append(fields, hcp.FieldError{Pointer: "/endpoint", Reason: "managed", Detail: "this host is managed by a vCenter, which reverts direct changes; register the vCenter at " + h.Summary.ManagementServerIp})
 			}
 		}
 	}
@@ -195,7 +195,7 @@ func (d *Driver) check(ctx context.Context, s *site, at home) (lacks map[string]
 	if err != nil {
 		return nil, classify(err, opRead)
 	}
-	reason, message := "misconfigured", "the options of the cluster do not fit the hypervisor"
+	reason, message := "misconfigured", "the cluster's options do not match the hypervisor's configuration"
 	for _, n := range needs(s, d.opts, at) {
 		var missing []string
 		for _, p := range n.privileges {
@@ -204,7 +204,7 @@ func (d *Driver) check(ctx context.Context, s *site, at home) (lacks map[string]
 			}
 		}
 		if len(missing) > 0 {
-			reason, message = "forbidden", "the hypervisor does not let HCP do all that it must"
+			reason, message = "forbidden", "HCP's account on the hypervisor lacks required privileges"
 			fields = append(fields, hcp.FieldError{Pointer: "/credentials", Reason: "missing_privilege", Detail: strings.Join(missing, ", ") + " on " + n.name})
 		}
 	}
@@ -216,5 +216,5 @@ func (d *Driver) check(ctx context.Context, s *site, at home) (lacks map[string]
 		all = append(all, strings.TrimPrefix(f.Pointer, "/options/")+": "+f.Detail)
 	}
 	return lacks, &hcp.Error{Code: hcp.CodeProviderUnavailable, Reason: reason, Message: message, Fields: fields,
-		Hint: "an operator finds all that is missing in the log, and puts it right", Err: fmt.Errorf("%s", strings.Join(all, "; "))}
+		Hint: "ask the operator to fix the problems listed in the hcpd log", Err: fmt.Errorf("%s", strings.Join(all, "; "))}
 }

@@ -31,7 +31,7 @@ func seedOf(spec drivers.Spec) (map[string]string, error) {
 	meta, err := json.Marshal(map[string]any{"instance-id": string(spec.VM), "local-hostname": spec.Hostname, "public-keys": keys, "redact": []string{"userdata"},
 		"network": string(nocloud.NetworkConfig(spec))})
 	if err != nil {
-		return nil, hcp.Errorf(hcp.CodeInternal, "seed", "the first-boot data could not be written").WithCause(err)
+		return nil, hcp.Errorf(hcp.CodeInternal, "seed", "the cloud-init data could not be generated").WithCause(err)
 	}
 	user := spec.UserData
 	if len(user) == 0 {
@@ -42,7 +42,7 @@ func seedOf(spec drivers.Spec) (map[string]string, error) {
 	for name, content := range map[string][]byte{"metadata": meta, "userdata": user} {
 		packed := pack(content)
 		if len(packed) > seedMost {
-			return nil, hcp.Errorf(hcp.CodeInvalidRequest, "user_data_too_large", "the user data are too long for this cluster: it takes 64 KiB after compression")
+			return nil, hcp.Errorf(hcp.CodeInvalidRequest, "user_data_too_large", "the user data exceeds this cluster's limit of 64 KiB after compression")
 		}
 		seed["guestinfo."+name], seed["guestinfo."+name+".encoding"] = packed, "gzip+base64"
 	}

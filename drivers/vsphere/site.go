@@ -191,12 +191,12 @@ func (h home) on(s *site, name string) (home, error) {
 			return h, nil
 		}
 	}
-	return h, hcp.Errorf(hcp.CodeNoCapacity, "host_gone", "the host that was chosen for the machine cannot take it now")
+	return h, hcp.Errorf(hcp.CodeNoCapacity, "host_gone", "the host selected for the VM is currently unavailable")
 }
 
 func badSite(key, why string) error {
-	return &hcp.Error{Code: hcp.CodeProviderUnavailable, Reason: "misconfigured", Message: "the options of the cluster do not fit the hypervisor",
-		Fields: []hcp.FieldError{badOption(key, why)}, Hint: "an operator finds what is missing in the log, and puts it right", Err: errText(key + ": " + why)}
+	return &hcp.Error{Code: hcp.CodeProviderUnavailable, Reason: "misconfigured", Message: "the cluster's options do not match the hypervisor's configuration",
+		Fields: []hcp.FieldError{badOption(key, why)}, Hint: "ask the operator to fix the problems listed in the hcpd log", Err: errText(key + ": " + why)}
 }
 
 type errText string
@@ -223,7 +223,7 @@ func (s *site) home(o options) (h home, err error) {
 	for part := range strings.SplitSeq(o.folder, "/") {
 		next, ok := s.folderIn(h.folder, part)
 		if !ok {
-			return h, badSite("folder", "there is no folder "+part+" on the way "+o.folder)
+			return h, badSite("folder", "there is no folder "+part+" in the path "+o.folder)
 		}
 		h.folder = next
 	}
@@ -249,9 +249,9 @@ func pick[T any](list []T, key, name string, nameOf func(T) string) (one T, err 
 	}
 	slices.Sort(names)
 	if name == "" {
-		return one, badSite(key, "there are several: "+listed(names)+"; name one")
+		return one, badSite(key, "more than one exists: "+listed(names)+"; specify one")
 	}
-	return one, badSite(key, "there is no "+name+"; the account sees "+listed(names))
+	return one, badSite(key, "there is no "+name+"; visible to the account: "+listed(names))
 }
 
 func listed(names []string) string {
@@ -324,10 +324,10 @@ func (s *site) store(h home, key, name string, needGiB int) (mo.Datastore, error
 	case best.Self.Value != "":
 		return best, nil
 	case isThere || isPod:
-		return best, noRoom.WithCause(errText("no member of " + name + " has room, or none is open"))
+		return best, noRoom.WithCause(errText("no datastore in " + name + " is available with enough free space"))
 	}
 	slices.Sort(names)
-	return best, badSite(key, "the cluster reaches no datastore "+name+"; it reaches "+listed(names))
+	return best, badSite(key, "the cluster cannot access a datastore named "+name+"; accessible datastores: "+listed(names))
 }
 
 // hostName is for operators and for lists of what does not answer.

@@ -13,8 +13,8 @@ import (
 )
 
 var (
-	suspended = hcp.Errorf(hcp.CodeConflict, "suspended", "the machine is suspended").WithHint("resume it first, or stop it by force")
-	noMemory  = hcp.Errorf(hcp.CodeConflict, "volumes_attached", "this cluster keeps no memory of a machine with data volumes").WithHint("take the snapshot without memory, or detach the volumes")
+	suspended = hcp.Errorf(hcp.CodeConflict, "suspended", "the VM is suspended").WithHint("resume it first, or force a stop")
+	noMemory  = hcp.Errorf(hcp.CodeConflict, "volumes_attached", "this cluster cannot include memory in a snapshot of a VM with attached data volumes").WithHint("create the snapshot without memory, or detach the volumes")
 )
 
 // shot is one snapshot with the configuration that it brings back.
@@ -64,7 +64,7 @@ func named(list []shot, name string) (one shot, isThere bool, err error) {
 			continue
 		}
 		if isThere {
-			return one, true, hcp.Errorf(hcp.CodeConflict, "snapshot_broken", "there are several snapshots of this name")
+			return one, true, hcp.Errorf(hcp.CodeConflict, "snapshot_broken", "more than one snapshot has this name")
 		}
 		one, isThere = s, true
 	}
@@ -80,7 +80,7 @@ func (d *Driver) Snapshots(ctx context.Context, ref hcp.ProviderRef) ([]drivers.
 		return nil, err
 	}
 	if m == nil {
-		return nil, hcp.NotFound("machine")
+		return nil, hcp.NotFound("VM on the hypervisor")
 	}
 	list, err := d.shots(ctx, m)
 	var out []drivers.Snapshot

@@ -45,7 +45,7 @@ func (d *Driver) Resume(ctx context.Context, tok drivers.Token, ref hcp.Provider
 	case hcp.PowerUnknown:
 		return drivers.Task{}, away
 	case hcp.PowerStopped:
-		return drivers.Task{}, hcp.Errorf(hcp.CodeConflict, "not_suspended", "the machine is off, and not suspended")
+		return drivers.Task{}, hcp.Errorf(hcp.CodeConflict, "not_suspended", "the VM is stopped, not suspended")
 	}
 	res, err := methods.PowerOnVM_Task(ctx, d.api.changes, &types.PowerOnVM_Task{This: m.Self})
 	if err != nil {

@@ -87,7 +87,7 @@ func (d *Driver) judge(ctx context.Context, info *types.TaskInfo, op string) dri
 	}
 	d.forget(info.Key)
 	if info.Error == nil || info.Error.Fault == nil {
-		return drivers.TaskStatus{State: drivers.TaskFailed, Err: hcp.Errorf(hcp.CodeInternal, "task_failed", "the hypervisor began the work and failed")}
+		return drivers.TaskStatus{State: drivers.TaskFailed, Err: hcp.Errorf(hcp.CodeInternal, "task_failed", "the hypervisor task failed")}
 	}
 	f := info.Error.Fault
 	if p, ok := f.(*types.InvalidPowerState); ok && p.ExistingState == p.RequestedState && (op == opTaskStart || op == opTaskStop) {
@@ -105,17 +105,17 @@ func (d *Driver) judge(ctx context.Context, info *types.TaskInfo, op string) dri
 	}
 	failed := &taskError{fault: f, message: info.Error.LocalizedMessage}
 	if op != opTaskSearch {
-		d.log.WarnContext(ctx, "a task failed", "task", info.Key, "what", info.DescriptionId, "error", failed)
+		d.log.WarnContext(ctx, "provider task failed", "task", info.Key, "what", info.DescriptionId, "error", failed)
 	}
 	return drivers.TaskStatus{State: drivers.TaskFailed, Err: why.WithCause(failed)}
 }
 
 // nameTaken: the name is made from the VM's id, so that whoever has it is most likely what an
 // earlier try left, and the look for the marker tells.
-var nameTaken = hcp.Errorf(hcp.CodeProviderUnavailable, "name_taken", "the hypervisor has a machine of this name already")
+var nameTaken = hcp.Errorf(hcp.CodeProviderUnavailable, "name_taken", "a VM with this name already exists on the hypervisor")
 
 // noGrowth: a vCenter leaves the disks of a machine with snapshots as large as they are.
-var noGrowth = hcp.Errorf(hcp.CodeConflict, "has_snapshots", "the hypervisor does not make this disk larger").WithHint("delete the machine's snapshots first")
+var noGrowth = hcp.Errorf(hcp.CodeConflict, "has_snapshots", "the hypervisor cannot grow this disk").WithHint("delete the VM's snapshots first")
 
 // result waits for a task and gives what it made.
 func (d *Driver) result(ctx context.Context, task types.ManagedObjectReference, op string) (types.AnyType, error) {
@@ -135,7 +135,7 @@ func (d *Driver) result(ctx context.Context, task types.ManagedObjectReference, 
 			return nil, err
 		}
 		if !waited(ctx, pause) {
-			return nil, hcp.Errorf(hcp.CodeOutcomeUnknown, "still_working", "the hypervisor has not finished in time").WithCause(ctx.Err())
+			return nil, hcp.Errorf(hcp.CodeOutcomeUnknown, "still_working", "the hypervisor task did not finish in time").WithCause(ctx.Err())
 		}
 	}
 }

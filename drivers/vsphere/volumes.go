@@ -106,7 +106,7 @@ func (d *Driver) volumes(ctx context.Context, vm hcp.VMID, m *machine) (list []v
 // searched looks into the VM's folder on one datastore.
 func (d *Driver) searched(ctx context.Context, ds mo.Datastore, vm hcp.VMID) (list []volume, err error) {
 	if !ds.Summary.Accessible {
-		return nil, away.WithCause(errText("datastore " + ds.Name + " cannot be reached: it may hold a volume of the VM"))
+		return nil, away.WithCause(errText("datastore " + ds.Name + " is inaccessible and may contain one of the VM's volumes"))
 	}
 	folder := "[" + ds.Name + "] " + volumesIn + "/" + string(vm)
 	spec := &types.HostDatastoreBrowserSearchSpec{MatchPattern: []string{"*.vmdk"},
@@ -180,7 +180,7 @@ func (d *Driver) holding(ctx context.Context, tok drivers.Token, ref hcp.Provide
 	isStrange := m != nil && m.isWhole() && m.marker() != tok.VM
 	switch {
 	case m == nil && !mayBeGone:
-		err = hcp.NotFound("machine")
+		err = hcp.NotFound("VM on the hypervisor")
 	case m != nil && !(isStrange && mayBeGone): // what ours left is still ours, and the stranger may use it
 		if err = m.mustBe(tok.VM); err == nil && power(m.Runtime) == hcp.PowerSuspended {
 			err = suspended
@@ -227,7 +227,7 @@ func (d *Driver) CreateVolume(ctx context.Context, tok drivers.Token, ref hcp.Pr
 		ds, _ = s.datastore(m.Datastore[0])
 	}
 	if ds.Name == "" {
-		return drivers.Task{}, badSite("volume_datastore", "the datastore of the machine is not known; name one")
+		return drivers.Task{}, badSite("volume_datastore", "the VM's datastore is unknown; specify one")
 	}
 	s.give(ds, gib)
 	content, err := d.content(ctx)
@@ -263,7 +263,7 @@ func (d *Driver) AttachVolume(ctx context.Context, tok drivers.Token, ref hcp.Pr
 	}
 	controller, unit, ok := m.freePlace()
 	if !ok {
-		return drivers.Task{}, hcp.Errorf(hcp.CodeConflict, "too_many_disks", "the machine has no place for one more disk")
+		return drivers.Task{}, hcp.Errorf(hcp.CodeConflict, "too_many_disks", "the VM has no free slot for another disk")
 	}
 	if serial := diskUUID(name); serial != "" {
 		content, err := d.content(ctx)
@@ -358,7 +358,7 @@ func (d *Driver) DeleteVolume(ctx context.Context, tok drivers.Token, ref hcp.Pr
 		isUsed = isUsed || slices.Contains(f.volumes, v.file)
 	}
 	if isUsed {
-		return drivers.Task{}, hcp.Errorf(hcp.CodeConflict, "attached", "a machine that is not the VM's has the volume").WithHint("an operator takes it off that machine")
+		return drivers.Task{}, hcp.Errorf(hcp.CodeConflict, "attached", "the volume is attached to a different VM on the hypervisor").WithHint("ask the operator to detach it from that VM")
 	}
 	if m != nil {
 		shots, err := d.shots(ctx, m)
@@ -367,7 +367,7 @@ func (d *Driver) DeleteVolume(ctx context.Context, tok drivers.Token, ref hcp.Pr
 		}
 		for _, s := range shots {
 			if slices.ContainsFunc(disksOf(s.config.Hardware.Device), func(disk *types.VirtualDisk) bool { return fileOf(disk) == v.file }) {
-				return drivers.Task{}, hcp.Errorf(hcp.CodeConflict, "in_snapshot", "a snapshot of the machine needs the volume").WithHint("delete the snapshot first")
+				return drivers.Task{}, hcp.Errorf(hcp.CodeConflict, "in_snapshot", "the volume is used by a snapshot of the VM").WithHint("delete the snapshot first")
 			}
 		}
 	}

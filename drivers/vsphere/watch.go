@@ -34,7 +34,7 @@ func (d *Driver) Watch(ctx context.Context, hint func(hcp.VMID)) error {
 		}
 		if err != nil {
 			cancel()
-			return hcp.Errorf(hcp.CodeProviderUnavailable, "closed", "watching the hypervisor has ended").WithCause(err)
+			return hcp.Errorf(hcp.CodeProviderUnavailable, "closed", "the hypervisor's event stream ended").WithCause(err)
 		}
 	}
 }

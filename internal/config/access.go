@@ -61,7 +61,7 @@ func accessSettings() []Setting {
 			set: func(c *Config, v string) error {
 				f, err := strconv.ParseFloat(v, 64)
 				if err != nil || !(f > 0) {
-					return errors.New("want a number above zero")
+					return errors.New("must be a positive number")
 				}
 				*at(c) = f
 				return nil
@@ -72,38 +72,38 @@ func accessSettings() []Setting {
 			set: func(c *Config, v string) error {
 				n, err := strconv.Atoi(v)
 				if err != nil || n <= 0 {
-					return errors.New("want a whole number above zero")
+					return errors.New("must be a positive integer")
 				}
 				*at(c) = n
 				return nil
 			}}
 	}
 	return []Setting{
-		word("identity_providers", "YAML file of the identity providers that people sign in with", func(c *Config) *string { return &c.Access.ProvidersFile }, func(string) error { return nil }),
-		{Key: "clock_leeway", Usage: "how far the clocks of HCP and of who issues tokens may differ; at most 5m",
+		word("identity_providers", "YAML file that lists the OIDC identity providers for login", func(c *Config) *string { return &c.Access.ProvidersFile }, func(string) error { return nil }),
+		{Key: "clock_leeway", Usage: "allowed clock skew between HCP and token issuers; at most 5m",
 			get: func(c *Config) string { return c.Access.Leeway.String() },
 			set: func(c *Config, v string) error {
 				d, err := time.ParseDuration(v)
 				if err != nil || d < time.Second || d > maxLeeway {
-					return errors.New("want a duration from 1s to 5m")
+					return errors.New("must be a duration from 1s to 5m")
 				}
 				c.Access.Leeway = d
 				return nil
 			}},
-		word("trusted_proxies", "addresses and networks of gateways whose proxy_header gives the client's address, comma separated",
+		word("trusted_proxies", "comma-separated IP addresses and CIDRs of proxies that are trusted to report the client's address in proxy_header",
 			func(c *Config) *string { return &c.Access.TrustedProxies }, func(v string) error { _, err := prefixes(v); return err }),
-		word("proxy_header", "header that the gateways write (x-forwarded-for, forwarded); a client's own must not pass them",
+		word("proxy_header", "header that trusted proxies set (x-forwarded-for, forwarded); they must not pass on a client's own value",
 			func(c *Config) *string { return &c.Access.ProxyHeader }, func(v string) error {
 				if v != "x-forwarded-for" && v != "forwarded" {
-					return errors.New("want one of x-forwarded-for, forwarded")
+					return errors.New("must be one of x-forwarded-for, forwarded")
 				}
 				return nil
 			}),
-		word("api.origins", "web origins whose scripts may call the API, comma separated; empty: none", func(c *Config) *string { return &c.Access.Origins }, checkOrigins),
-		number("api.project_rate", "calls a second that all callers of one project may make", func(c *Config) *float64 { return &c.Access.ProjectRate }),
-		whole("api.project_burst", "calls that all callers of one project may make at once", func(c *Config) *int { return &c.Access.ProjectBurst }),
-		number("api.anonymous_rate", "calls a second without a good token that one address may make", func(c *Config) *float64 { return &c.Access.AnonymousRate }),
-		whole("api.anonymous_burst", "calls without a good token that one address may make at once", func(c *Config) *int { return &c.Access.AnonymousBurst }),
+		word("api.origins", "comma-separated web origins allowed to call the API (CORS); none if empty", func(c *Config) *string { return &c.Access.Origins }, checkOrigins),
+		number("api.project_rate", "rate limit per project, in requests per second", func(c *Config) *float64 { return &c.Access.ProjectRate }),
+		whole("api.project_burst", "maximum burst of requests per project", func(c *Config) *int { return &c.Access.ProjectBurst }),
+		number("api.anonymous_rate", "rate limit for unauthenticated requests per IP address, in requests per second", func(c *Config) *float64 { return &c.Access.AnonymousRate }),
+		whole("api.anonymous_burst", "maximum burst of unauthenticated requests per IP address", func(c *Config) *int { return &c.Access.AnonymousBurst }),
 	}
 }
 
@@ -126,7 +126,7 @@ func prefixes(v string) (out []netip.Prefix, err error) {
 		if err != nil {
 			addr, err := netip.ParseAddr(s)
 			if err != nil {
-				return nil, fmt.Errorf("%q is neither an address nor a network such as 10.0.0.0/8", s)
+				return nil, fmt.Errorf("%q is not an IP address or a CIDR such as 10.0.0.0/8", s)
 			}
 			p = netip.PrefixFrom(addr, addr.BitLen())
 		}
@@ -139,7 +139,7 @@ func checkOrigins(v string) error {
 	for _, s := range list(v) {
 		u, err := url.Parse(s)
 		if err != nil || u.Scheme != "https" && u.Scheme != "http" || u.Host == "" || u.Scheme+"://"+u.Host != s {
-			return fmt.Errorf("%q is no origin such as https://console.example.com; a wildcard is none", s)
+			return fmt.Errorf("%q is not an origin such as https://console.example.com; wildcards are not allowed", s)
 		}
 	}
 	return nil
@@ -153,7 +153,7 @@ func (c *Config) IdentityProviders() ([]IdentityProvider, error) {
 	}
 	raw, err := os.ReadFile(path)
 	if err != nil {
-		return nil, fmt.Errorf("the file of identity_providers cannot be read: %w", err)
+		return nil, fmt.Errorf("cannot read the identity_providers file: %w", err)
 	}
 	var file struct {
 		Providers []IdentityProvider `yaml:"providers"`
@@ -168,7 +168,7 @@ func (c *Config) IdentityProviders() ([]IdentityProvider, error) {
 			return nil, fmt.Errorf("%s, provider %q: %w", path, p.Name, err)
 		}
 		if names[p.Name] || urls[p.URL] {
-			return nil, fmt.Errorf("%s, provider %q: its name or url stands there twice", path, p.Name)
+			return nil, fmt.Errorf("%s, provider %q: duplicate name or url", path, p.Name)
 		}
 		names[p.Name], urls[p.URL] = true, true
 		if p.CAFile != "" && !filepath.IsAbs(p.CAFile) {
@@ -183,15 +183,15 @@ func (p *IdentityProvider) check() error {
 	u, err := url.Parse(p.URL)
 	switch {
 	case p.Name == "" || strings.ContainsFunc(p.Name, func(r rune) bool { return (r < 'a' || r > 'z') && (r < '0' || r > '9') && r != '-' }):
-		return errors.New("name has lower-case letters, digits and dashes")
+		return errors.New("name must consist of lowercase letters, digits and dashes")
 	case p.Name == "sa" || p.Name == "group":
-		return fmt.Errorf("the name %s is taken by HCP's own", p.Name)
+		return fmt.Errorf("the name %s is reserved", p.Name)
 	case err != nil || u.Host == "" || u.Scheme != "https" && !(u.Scheme == "http" && isLoopback(net.JoinHostPort(u.Hostname(), "0"))):
-		return errors.New("url is the issuer's, with https; http only on loopback")
+		return errors.New("url must be the issuer's https URL; http is allowed only on loopback")
 	case p.ClientID == "" && p.OpsClientID == "":
-		return errors.New("client_id or ops_client_id is needed")
+		return errors.New("client_id or ops_client_id is required")
 	case p.ClientID == p.OpsClientID:
-		return errors.New("client_id and ops_client_id must differ: they tell operators from tenants")
+		return errors.New("client_id and ops_client_id must differ, because they distinguish tenants from operators")
 	}
 	return nil
 }

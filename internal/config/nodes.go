@@ -48,7 +48,7 @@ func postgresURL(key, usage string, at func(*Config) *string) Setting {
 			}
 			u, err := url.Parse(v)
 			if err != nil || u.Scheme != "postgres" && u.Scheme != "postgresql" {
-				return errors.New("want a URL such as postgres://hcp@db.example/hcp, or nothing for SQLite")
+				return errors.New("must be a URL such as postgres://hcp@db.example/hcp, or empty for SQLite")
 			}
 			*at(c) = v
 			return nil
@@ -99,7 +99,7 @@ func natsURLs(key, usage string, at func(*Config) *string) Setting {
 			for _, s := range list(v) {
 				u, err := url.Parse(s)
 				if err != nil || u.Scheme != "nats" && u.Scheme != "tls" || u.Host == "" {
-					return errors.New("want URLs such as nats://nats-1.example:4222, comma separated")
+					return errors.New("must be comma-separated URLs such as nats://nats-1.example:4222")
 				}
 			}
 			*at(c) = v
@@ -126,21 +126,21 @@ func (c *Config) checkNodes() error {
 	embedded := n.Listen != "" || n.ClusterListen != "" || n.Routes != "" || n.ClusterAdvertise != ""
 	switch {
 	case n.URL != "" && embedded:
-		return errors.New("nats.url names a NATS of your own; nats.listen, nats.cluster_listen and nats.routes belong to the server in this process: use one or the other")
+		return errors.New("nats.url selects an external NATS server, while nats.listen, nats.cluster_listen and nats.routes configure the embedded one; use one or the other")
 	case (n.ClusterListen == "") != (n.Routes == ""):
-		return errors.New("nats.cluster_listen and nats.routes belong together: one of them is missing")
+		return errors.New("nats.cluster_listen and nats.routes must be set together")
 	case n.ClusterAdvertise != "" && n.ClusterListen == "":
-		return errors.New("nats.cluster_advertise needs nats.cluster_listen")
+		return errors.New("nats.cluster_advertise requires nats.cluster_listen")
 	case len(n.Peers()) == 1 || len(n.Servers()) == 2:
-		return errors.New("two NATS servers are not supported: when their link breaks neither can tell that it is the one cut off; use one, or three")
+		return errors.New("two NATS servers are not supported, because neither can tell which one is isolated in a network partition; use one or three")
 	case len(n.Peers()) > 2:
-		return fmt.Errorf("nats.routes names %d other servers: use one server, or three; nodes beyond that connect with nats.url", len(n.Peers()))
+		return fmt.Errorf("nats.routes lists %d other servers; use one or three servers in total, and connect additional nodes with nats.url", len(n.Peers()))
 	case !c.IsShared() && (embedded || n.URL != "" || c.PeerListen != "" || c.PeerAdvertise != ""):
-		return errors.New("nats.* and peer.* are for several nodes, which need a shared store: set store to a postgres:// URL")
+		return errors.New("nats.* and peer.* are multi-node settings and require a shared database; set store to a postgres:// URL")
 	case c.PeerAdvertise != "" && c.PeerListen == "":
-		return errors.New("peer.advertise needs peer.listen")
+		return errors.New("peer.advertise requires peer.listen")
 	case c.IsShared() && c.Dev && c.Sim == "":
-		return errors.New("--dev with a shared store needs --sim: start the simulated hypervisor with hcpd sim, so that every node can reach it")
+		return errors.New("--dev with a shared database requires --sim; start the simulated hypervisor with hcpd sim so that every node can reach it")
 	}
 	return nil
 }

@@ -108,7 +108,7 @@ func Settings() []Setting {
 		s := text(key, usage, at)
 		s.set = func(c *Config, v string) error {
 			if _, port, err := net.SplitHostPort(v); err != nil || !isPort(port) {
-				return fmt.Errorf("want host:port with a port from 0 to 65535, for example 127.0.0.1:8080")
+				return fmt.Errorf("must be host:port with a port from 0 to 65535, for example 127.0.0.1:8080")
 			}
 			*at(c) = v
 			return nil
@@ -136,7 +136,7 @@ func Settings() []Setting {
 					return nil
 				}
 			}
-			return fmt.Errorf("want one of %s", strings.Join(words, ", "))
+			return fmt.Errorf("must be one of %s", strings.Join(words, ", "))
 		}
 		return s
 	}
@@ -145,7 +145,7 @@ func Settings() []Setting {
 			set: func(c *Config, v string) error {
 				d, err := time.ParseDuration(v)
 				if err != nil || d <= 0 {
-					return fmt.Errorf("want a duration above zero with its unit, for example 30s, 5m or 2h")
+					return fmt.Errorf("must be a positive duration with a unit, for example 30s, 5m or 2h")
 				}
 				*at(c) = d
 				return nil
@@ -165,7 +165,7 @@ func Settings() []Setting {
 				case v == "forever":
 					d = 0
 				case err != nil || d <= 0:
-					return fmt.Errorf("want a duration above zero with its unit, for example 720h, or forever")
+					return fmt.Errorf("must be a positive duration with a unit, for example 720h, or forever")
 				}
 				*at(c) = d
 				return nil
@@ -176,7 +176,7 @@ func Settings() []Setting {
 			set: func(c *Config, v string) error {
 				n, err := strconv.Atoi(v)
 				if err != nil || n <= 0 {
-					return fmt.Errorf("want a whole number above zero")
+					return fmt.Errorf("must be a positive integer")
 				}
 				*at(c) = n
 				return nil
@@ -187,71 +187,71 @@ func Settings() []Setting {
 			set: func(c *Config, v string) error {
 				b, err := strconv.ParseBool(v)
 				if err != nil {
-					return fmt.Errorf("want true or false")
+					return fmt.Errorf("must be true or false")
 				}
 				*at(c) = b
 				return nil
 			}}
 	}
 	return append([]Setting{
-		text("data", "folder of the database, the key file and all else that is kept", func(c *Config) *string { return &c.Data }),
-		address("listen", "address of the API; loopback unless TLS is set; port 0 picks a free one", func(c *Config) *string { return &c.Listen }),
-		address("admin-listen", "address of /livez, /readyz and /metrics; loopback only", func(c *Config) *string { return &c.AdminListen }),
-		maybeAddress("metrics-listen", "one more address of /metrics alone, for a Prometheus on another machine; it has neither TLS nor authentication", func(c *Config) *string { return &c.MetricsListen }),
+		text("data", "directory for the database, the key file and other persistent state", func(c *Config) *string { return &c.Data }),
+		address("listen", "API listen address; must be loopback unless TLS is configured; port 0 picks a free port", func(c *Config) *string { return &c.Listen }),
+		address("admin-listen", "listen address for /livez, /readyz and /metrics; loopback only", func(c *Config) *string { return &c.AdminListen }),
+		maybeAddress("metrics-listen", "additional listen address that serves only /metrics, for a remote Prometheus; no TLS or authentication", func(c *Config) *string { return &c.MetricsListen }),
 		text("node", "stable name of this node", func(c *Config) *string { return &c.Node }),
-		onOff("dev", "add a world to try: projects, tokens, a simulated hypervisor; loopback only", func(c *Config) *bool { return &c.Dev }),
-		text("ready-file", "write addresses, an operator's token and, with --dev, tenant tokens to this file once hcpd serves", func(c *Config) *string { return &c.ReadyFile }),
-		text("libvirt", "with --dev: also register this libvirt, for example qemu:///system", func(c *Config) *string { return &c.Libvirt }),
+		onOff("dev", "development mode with sample projects, tokens and a simulated hypervisor; loopback only", func(c *Config) *bool { return &c.Dev }),
+		text("ready-file", "once hcpd is ready, write its addresses, an operator token and (with --dev) tenant tokens to this file", func(c *Config) *string { return &c.ReadyFile }),
+		text("libvirt", "with --dev, also register this libvirt URI, for example qemu:///system", func(c *Config) *string { return &c.Libvirt }),
 		// HCP_SIM is hcpctl's: what it names is not meant for a hcpd of the same shell.
-		flagOnly(text("sim", "with --dev: use the simulated hypervisor at this URL instead of one in the process", func(c *Config) *string { return &c.Sim })),
-		text("tls.cert", "certificate file of the API", func(c *Config) *string { return &c.TLSCert }),
-		text("tls.key", "key file of the API's certificate", func(c *Config) *string { return &c.TLSKey }),
-		text("key-file", "file of the key that seals secrets; default: hcp.key in the data folder", func(c *Config) *string { return &c.KeyFile }),
-		text("vault.address", "Vault or OpenBao whose transit engine has the key that seals secrets, for example https://vault:8200; empty: the key file", func(c *Config) *string { return &c.Vault.Address }),
-		text("vault.mount", "path of the transit engine", func(c *Config) *string { return &c.Vault.Mount }),
-		text("vault.key", "name of the key in it", func(c *Config) *string { return &c.Vault.Key }),
-		text("vault.namespace", "namespace of the engine", func(c *Config) *string { return &c.Vault.Namespace }),
-		text("vault.token_file", "file with the token; it is read again for each call", func(c *Config) *string { return &c.Vault.TokenFile }),
-		text("vault.ca_file", "certificates to trust besides the system's", func(c *Config) *string { return &c.Vault.CAFile }),
-		postgresURL("store", "postgres:// URL of the store that several nodes share; empty: SQLite in the data folder", func(c *Config) *string { return &c.Store }),
-		natsURLs("nats.url", "servers of a NATS of your own, comma separated; empty: a server in this process", func(c *Config) *string { return &c.Nats.URL }),
-		maybeAddress("nats.listen", "let nodes without a server of their own connect to this node's NATS server here", func(c *Config) *string { return &c.Nats.Listen }),
-		maybeAddress("nats.cluster_listen", "where this node's NATS server takes routes from the servers of other nodes", func(c *Config) *string { return &c.Nats.ClusterListen }),
-		maybeAddress("nats.cluster_advertise", "address that other servers are told for routes; empty: cluster_listen", func(c *Config) *string { return &c.Nats.ClusterAdvertise }),
-		addresses("nats.routes", "cluster_listen addresses of the other nodes' NATS servers, comma separated: two of them, or none", func(c *Config) *string { return &c.Nats.Routes }),
-		maybeAddress("peer.listen", "where other nodes bring this one bytes: uploads, consoles; with a shared store only", func(c *Config) *string { return &c.PeerListen }),
-		maybeAddress("peer.advertise", "address that other nodes are told for it; empty: peer.listen", func(c *Config) *string { return &c.PeerAdvertise }),
-		choice("log.level", "least level that is logged", func(c *Config) *string { return &c.LogLevel }, "debug", "info", "warn", "error"),
-		choice("log.format", "form of log lines", func(c *Config) *string { return &c.LogFormat }, "auto", "text", "json"),
-		text("trace.file", "write traces to this file, as JSON that collectors and the pages of tracing systems read; empty: none", func(c *Config) *string { return &c.TraceFile }),
+		flagOnly(text("sim", "with --dev, use the simulated hypervisor at this URL instead of the embedded one", func(c *Config) *string { return &c.Sim })),
+		text("tls.cert", "TLS certificate file for the API", func(c *Config) *string { return &c.TLSCert }),
+		text("tls.key", "TLS private key file for the API", func(c *Config) *string { return &c.TLSKey }),
+		text("key-file", "master key file used to encrypt secrets; defaults to hcp.key in the data directory", func(c *Config) *string { return &c.KeyFile }),
+		text("vault.address", "URL of a Vault or OpenBao server whose transit engine holds the master key, for example https://vault:8200; if empty, the key file is used", func(c *Config) *string { return &c.Vault.Address }),
+		text("vault.mount", "mount path of the transit engine", func(c *Config) *string { return &c.Vault.Mount }),
+		text("vault.key", "name of the transit key", func(c *Config) *string { return &c.Vault.Key }),
+		text("vault.namespace", "Vault namespace of the transit engine", func(c *Config) *string { return &c.Vault.Namespace }),
+		text("vault.token_file", "file that contains the Vault token; reread for each request", func(c *Config) *string { return &c.Vault.TokenFile }),
+		text("vault.ca_file", "CA certificates to trust for Vault, in addition to the system's", func(c *Config) *string { return &c.Vault.CAFile }),
+		postgresURL("store", "postgres:// URL of the database shared by all nodes; if empty, SQLite in the data directory is used", func(c *Config) *string { return &c.Store }),
+		natsURLs("nats.url", "comma-separated URLs of external NATS servers; if empty, the embedded server is used", func(c *Config) *string { return &c.Nats.URL }),
+		maybeAddress("nats.listen", "client listen address of the embedded NATS server, for nodes that do not run their own", func(c *Config) *string { return &c.Nats.Listen }),
+		maybeAddress("nats.cluster_listen", "listen address of the embedded NATS server for routes from other nodes", func(c *Config) *string { return &c.Nats.ClusterListen }),
+		maybeAddress("nats.cluster_advertise", "route address advertised to other NATS servers; defaults to cluster_listen", func(c *Config) *string { return &c.Nats.ClusterAdvertise }),
+		addresses("nats.routes", "comma-separated cluster_listen addresses of the other nodes' NATS servers; either two or none", func(c *Config) *string { return &c.Nats.Routes }),
+		maybeAddress("peer.listen", "listen address for uploads and console traffic forwarded by other nodes; requires a shared database", func(c *Config) *string { return &c.PeerListen }),
+		maybeAddress("peer.advertise", "peer address advertised to other nodes; defaults to peer.listen", func(c *Config) *string { return &c.PeerAdvertise }),
+		choice("log.level", "minimum log level", func(c *Config) *string { return &c.LogLevel }, "debug", "info", "warn", "error"),
+		choice("log.format", "log format", func(c *Config) *string { return &c.LogFormat }, "auto", "text", "json"),
+		text("trace.file", "write traces to this file as OTLP JSON; disabled if empty", func(c *Config) *string { return &c.TraceFile }),
 		onOff("pprof", "serve /debug/pprof on the admin listener", func(c *Config) *bool { return &c.Pprof }),
-		period("jobs.step_timeout", "how long one step of a job may take", func(c *Config) *time.Duration { return &c.JobStepTimeout }),
-		period("jobs.job_timeout", "how long a job may take", func(c *Config) *time.Duration { return &c.JobTimeout }),
-		period("jobs.undo_timeout", "how long an undo is tried", func(c *Config) *time.Duration { return &c.UndoTimeout }),
-		count("jobs.undo_tries", "how often an undo is tried", func(c *Config) *int { return &c.UndoTries }),
-		count("jobs.queue", "how many jobs may wait on one VM", func(c *Config) *int { return &c.JobQueue }),
-		period("provider.call_timeout", "how long one call to a hypervisor may take", func(c *Config) *time.Duration { return &c.CallTimeout }),
-		period("provider.probe_interval", "how often a cluster's health is looked at", func(c *Config) *time.Duration { return &c.ProbeInterval }),
-		period("provider.inventory_interval", "how often all machines of a cluster are looked at; less often where that takes more than a tenth of the time", func(c *Config) *time.Duration { return &c.InventoryInterval }),
-		count("provider.concurrency", "how much work runs on a cluster at once, unless its option concurrency says otherwise", func(c *Config) *int { return &c.Concurrency }),
-		period("actors.idle", "how long a VM without work stays in memory", func(c *Config) *time.Duration { return &c.ActorIdle }),
-		period("actors.scan", "how often due jobs are looked for", func(c *Config) *time.Duration { return &c.ActorScan }),
-		keep("history.keep", "how long ended jobs and events are kept, or forever", func(c *Config) *time.Duration { return &c.HistoryKeep }),
-		keep("history.keep_audit", "how long rows of the audit log are kept, or forever; what is left can still be verified", func(c *Config) *time.Duration { return &c.AuditKeep }),
-		{Key: "api.rate", Usage: "calls a second that one principal may make",
+		period("jobs.step_timeout", "timeout for one step of a job", func(c *Config) *time.Duration { return &c.JobStepTimeout }),
+		period("jobs.job_timeout", "timeout for a whole job", func(c *Config) *time.Duration { return &c.JobTimeout }),
+		period("jobs.undo_timeout", "timeout for rolling back a job", func(c *Config) *time.Duration { return &c.UndoTimeout }),
+		count("jobs.undo_tries", "maximum number of rollback attempts", func(c *Config) *int { return &c.UndoTries }),
+		count("jobs.queue", "maximum number of queued jobs per VM", func(c *Config) *int { return &c.JobQueue }),
+		period("provider.call_timeout", "timeout for one hypervisor call", func(c *Config) *time.Duration { return &c.CallTimeout }),
+		period("provider.probe_interval", "interval between cluster health probes", func(c *Config) *time.Duration { return &c.ProbeInterval }),
+		period("provider.inventory_interval", "interval between inventory scans of a cluster; extended if scanning would take more than a tenth of the time", func(c *Config) *time.Duration { return &c.InventoryInterval }),
+		count("provider.concurrency", "maximum concurrent operations per cluster, unless the cluster's concurrency option overrides it", func(c *Config) *int { return &c.Concurrency }),
+		period("actors.idle", "how long an idle VM's actor stays in memory", func(c *Config) *time.Duration { return &c.ActorIdle }),
+		period("actors.scan", "interval between scans for due jobs", func(c *Config) *time.Duration { return &c.ActorScan }),
+		keep("history.keep", "retention period for finished jobs and events, or forever", func(c *Config) *time.Duration { return &c.HistoryKeep }),
+		keep("history.keep_audit", "retention period for the audit log, or forever; the remaining rows can still be verified", func(c *Config) *time.Duration { return &c.AuditKeep }),
+		{Key: "api.rate", Usage: "rate limit per principal, in requests per second",
 			get: func(c *Config) string { return strconv.FormatFloat(c.APIRate, 'g', -1, 64) },
 			set: func(c *Config, v string) error {
 				f, err := strconv.ParseFloat(v, 64)
 				if err != nil || f <= 0 {
-					return fmt.Errorf("want a number above zero")
+					return fmt.Errorf("must be a positive number")
 				}
 				c.APIRate = f
 				return nil
 			}},
-		count("api.burst", "calls that one principal may make at once", func(c *Config) *int { return &c.APIBurst }),
-		count("api.streams", "event streams and consoles that one node keeps open", func(c *Config) *int { return &c.APIStreams }),
-		count("api.body_limit", "largest JSON body in bytes", func(c *Config) *int { return &c.APIBodyLimit }),
-		period("console.limit", "how long one console may be open", func(c *Config) *time.Duration { return &c.ConsoleLimit }),
+		count("api.burst", "maximum burst of requests per principal", func(c *Config) *int { return &c.APIBurst }),
+		count("api.streams", "maximum number of open event streams and console sessions per node", func(c *Config) *int { return &c.APIStreams }),
+		count("api.body_limit", "maximum size of a JSON request body, in bytes", func(c *Config) *int { return &c.APIBodyLimit }),
+		period("console.limit", "maximum duration of a console session", func(c *Config) *time.Duration { return &c.ConsoleLimit }),
 	}, append(accessSettings(), imageSettings()...)...)
 }
 

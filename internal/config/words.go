@@ -29,11 +29,11 @@ func Print(w io.Writer, c Config) error {
 // its default. A password is refused: the file is there to be shown to people.
 func Init(w io.Writer, c, defaults Config) error {
 	if c.hasPassword() {
-		return errors.New("a configuration file holds no passwords: leave it out of the URL, and give it in HCP_STORE or HCP_NATS__URL, or in a password file of PostgreSQL (PGPASSFILE)")
+		return errors.New("the configuration file must not contain passwords; remove the password from the URL and use HCP_STORE, HCP_NATS__URL or a PostgreSQL password file (PGPASSFILE)")
 	}
-	if _, err := fmt.Fprint(w, `# The configuration of hcpd. Every setting has a default: what is a comment here holds already.
-# Environment variables win over this file, and flags over both.
-# After a change: hcpd config check --config THIS-FILE, then restart hcpd.
+	if _, err := fmt.Fprint(w, `# hcpd configuration. Commented-out settings show their default values.
+# Environment variables override this file, and flags override both.
+# After a change, run hcpd config check --config THIS-FILE, then restart hcpd.
 `); err != nil {
 		return err
 	}

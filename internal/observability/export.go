@@ -36,8 +36,8 @@ func OpenTracer(ctx context.Context, cfg TraceConfig) (*Tracer, error) {
 	if cfg.File != "" {
 		var err error
 		if file, err = logio.Open(cfg.File, 0o600); err != nil {
-			return nil, hcp.Errorf(hcp.CodeUnavailable, "unwritable", "the file of trace.file, %s, cannot be written", cfg.File).
-				WithHint("name another file, or give this user the right to write there").WithCause(err)
+			return nil, hcp.Errorf(hcp.CodeUnavailable, "unwritable", "cannot write to trace.file %s", cfg.File).
+				WithHint("choose another file, or give this user write permission").WithCause(err)
 		}
 		exporter, err := otlptrace.New(ctx, &lines{file: file})
 		if err != nil {
@@ -47,8 +47,8 @@ func OpenTracer(ctx context.Context, cfg TraceConfig) (*Tracer, error) {
 	}
 	if hasCollector(cfg.Getenv) {
 		if p := cfg.protocol(); p != "" && p != "http/protobuf" {
-			return nil, hcp.Errorf(hcp.CodeInvalidRequest, "trace_protocol", "hcpd exports traces by http/protobuf, not by %q", p).
-				WithHint("name the collector's HTTP port, which is 4318 as a rule, and unset OTEL_EXPORTER_OTLP_PROTOCOL")
+			return nil, hcp.Errorf(hcp.CodeInvalidRequest, "trace_protocol", "hcpd exports traces only over http/protobuf, not %q", p).
+				WithHint("use the collector's HTTP port (usually 4318) and unset OTEL_EXPORTER_OTLP_PROTOCOL")
 		}
 		exporter, err := otlptracehttp.New(ctx) // reads the rest of the variables itself
 		if err != nil {

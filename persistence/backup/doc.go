@@ -87,6 +87,6 @@ func (m Manifest) Total() (n int64) {
 }
 
 func damaged(text string, err error) *hcp.Error {
-	return hcp.Errorf(hcp.CodeVerificationFailed, "backup_damaged", "the backup is not as it was written: %s", text).
+	return hcp.Errorf(hcp.CodeVerificationFailed, "backup_damaged", "the backup is corrupt: %s", text).
 		WithHint("use another copy of it, or an earlier backup").WithCause(err)
 }

@@ -54,8 +54,8 @@ func (f *Findings) openAll(ctx context.Context, s persistence.Store, sealer pers
 				continue
 			}
 			if _, err := sealer.Open(v.Sealed, v.Context); err != nil {
-				return hcp.Errorf(hcp.CodeVerificationFailed, "unseal_failed", "the %s %s cannot be opened with the keys of this store", v.Kind, v.ID).
-					WithHint("store it again in the live store, and make another backup").WithCause(err)
+				return hcp.Errorf(hcp.CodeVerificationFailed, "unseal_failed", "the %s %s cannot be decrypted with this database's keys", v.Kind, v.ID).
+					WithHint("save the secret again in the live database, then create a new backup").WithCause(err)
 			}
 			f.Opened++
 		}
@@ -96,11 +96,11 @@ func (f *Findings) walkAudit(ctx context.Context, s persistence.Store, key strin
 		f.Last = v.Last()
 	}
 	if bad == nil && span.Strays > 0 {
-		bad = &hcp.AuditFault{Kind: "row_unsealed", Text: "rows stand in it that HCP did not write"}
+		bad = &hcp.AuditFault{Kind: "row_unsealed", Text: "it contains rows that HCP did not write"}
 	}
 	if bad != nil {
-		return hcp.Errorf(hcp.CodeVerificationFailed, bad.Kind, "the audit log is not as it was written: %s", bad.Text).
-			WithHint("compare it with the live store (hcpctl audit verify) and with an earlier backup")
+		return hcp.Errorf(hcp.CodeVerificationFailed, bad.Kind, "the audit log failed verification: %s", bad.Text).
+			WithHint("compare it with the live database (hcpctl audit verify) and with an earlier backup")
 	}
 	return nil
 }

@@ -41,10 +41,10 @@ type reader struct {
 func open(path string) (*reader, error) {
 	f, err := os.Open(path)
 	if errors.Is(err, fs.ErrNotExist) {
-		return nil, hcp.Errorf(hcp.CodeNotFound, "no_backup", "there is no backup %s", path).WithHint("name the file that hcpd backup create has written")
+		return nil, hcp.Errorf(hcp.CodeNotFound, "no_backup", "the backup %s does not exist", path).WithHint("give a file written by hcpd backup create")
 	}
 	if err != nil {
-		return nil, hcp.Errorf(hcp.CodeUnavailable, "unreadable", "the backup %s cannot be read", path).WithHint("let this user read the file").WithCause(err)
+		return nil, hcp.Errorf(hcp.CodeUnavailable, "unreadable", "the backup %s cannot be read", path).WithHint("give this user read permission on the file").WithCause(err)
 	}
 	r := &reader{file: f, sum: sha256.New(), rows: map[string]int64{}}
 	if err := r.begin(); err != nil {
@@ -62,16 +62,16 @@ func (r *reader) begin() error {
 	begin, trailer := make([]byte, 4), make([]byte, trailerSize)
 	_, err = r.file.ReadAt(begin, 0)
 	if err != nil || binary.LittleEndian.Uint32(begin) != 0xFD2FB528 { // of a zstd frame
-		return hcp.Errorf(hcp.CodeInvalidRequest, "not_a_backup", "%s is no backup of HCP", r.file.Name()).WithHint("name a file that hcpd backup create has written")
+		return hcp.Errorf(hcp.CodeInvalidRequest, "not_a_backup", "%s is not an HCP backup", r.file.Name()).WithHint("give a file written by hcpd backup create")
 	}
 	if r.bytes < trailerSize {
-		return damaged("its end is missing", nil)
+		return damaged("it is truncated", nil)
 	}
 	if _, err := r.file.ReadAt(trailer, r.bytes-trailerSize); err != nil {
-		return damaged("its end cannot be read", err)
+		return damaged("its trailer cannot be read", err)
 	}
 	if binary.LittleEndian.Uint32(trailer) != trailerMagic || binary.LittleEndian.Uint32(trailer[4:]) != sha256.Size {
-		return damaged("its end is missing", nil)
+		return damaged("it is truncated", nil)
 	}
 	r.want = trailer[8:]
 	r.all = io.TeeReader(io.NewSectionReader(r.file, 0, r.bytes-trailerSize), r.sum)
@@ -80,13 +80,13 @@ func (r *reader) begin() error {
 	}
 	r.in = bufio.NewReaderSize(r.zstd, 1<<16)
 	if word, err := r.value(); err != nil || string(word) != magic {
-		return damaged("it does not begin as one", err)
+		return damaged("its header is not valid", err)
 	}
 	if err := r.object(&r.Head); err != nil {
 		return err
 	}
 	if r.Format > format {
-		return hcp.Errorf(hcp.CodeUnavailable, "schema_newer", "the backup was made by the newer release %s", r.Release).WithHint("run that release, or a newer one")
+		return hcp.Errorf(hcp.CodeUnavailable, "schema_newer", "the backup was created by a newer release, %s", r.Release).WithHint("use that release or a newer one")
 	}
 	return nil
 }
@@ -136,7 +136,7 @@ func (r *reader) row(t Table, cells []any) ([]any, error) {
 		r.rows[t.Name] += 0 // an empty table counts, too
 		return nil, io.EOF
 	case err == nil && word != rowFollows:
-		err = errors.New("no row begins where one should")
+		err = errors.New("a row marker is missing")
 	}
 	for i := 0; i < len(t.Columns) && err == nil; i++ {
 		cells[i], err = r.cell(t.Columns[i].Kind)
@@ -181,17 +181,17 @@ func (r *reader) finish() (Manifest, error) {
 		return m, err
 	}
 	if !maps.Equal(m.Rows, r.rows) {
-		return m, damaged("it has other rows than were written", nil)
+		return m, damaged("its row counts do not match its manifest", nil)
 	}
 	if n, err := io.Copy(io.Discard, r.in); err != nil || n > 0 {
-		return m, damaged("something follows its end", err)
+		return m, damaged("it has trailing data", err)
 	}
 	if _, err := io.Copy(io.Discard, r.all); err != nil {
 		return m, damaged("it cannot be read", err)
 	}
 	sum := r.sum.Sum(nil)
 	if m.SHA256 = hex.EncodeToString(sum); !bytes.Equal(sum, r.want) {
-		return m, damaged("its hash is another", nil)
+		return m, damaged("its checksum does not match", nil)
 	}
 	return m, nil
 }

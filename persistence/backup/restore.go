@@ -25,8 +25,8 @@ func Restore(ctx context.Context, path string, into Stage, opening sqlstore.Open
 		return m, err
 	}
 	if r.Schema > newest {
-		return m, hcp.Errorf(hcp.CodeUnavailable, "schema_newer", "the backup was made by the newer release %s (schema %d, this release knows %d)", r.Release, r.Schema, newest).
-			WithHint("run that release, or a newer one")
+		return m, hcp.Errorf(hcp.CodeUnavailable, "schema_newer", "the backup was created by a newer release, %s (schema %d; this release supports %d)", r.Release, r.Schema, newest).
+			WithHint("use that release or a newer one")
 	}
 	err = into.Fill(ctx, r.Schema, func(f Filler) error {
 		for _, t := range r.Tables {
@@ -39,7 +39,7 @@ func Restore(ctx context.Context, path string, into Stage, opening sqlstore.Open
 		}
 		// It differs from every identity that an engine gives.
 		opening.Identity = "restored"
-		opening.Restored = "the store was restored from the backup of " + r.TakenAt.Format("2006-01-02 15:04:05 MST")
+		opening.Restored = "the database was restored from the backup of " + r.TakenAt.Format("2006-01-02 15:04:05 MST")
 		return sqlstore.SettleGeneration(ctx, f, opening)
 	})
 	return m, err
@@ -48,7 +48,7 @@ func Restore(ctx context.Context, path string, into Stage, opening sqlstore.Open
 func (r *reader) fill(ctx context.Context, f Filler, t Table) error {
 	isKnown := func(known sqlstore.Table) bool { return known.Name == t.Name && !known.IsPassing }
 	if !slices.ContainsFunc(sqlstore.Tables(), isKnown) || slices.ContainsFunc(t.Columns, func(c sqlstore.Column) bool { return !isName(c.Name) }) {
-		return damaged(fmt.Sprintf("it has a table %.40q that HCP does not know", t.Name), nil)
+		return damaged(fmt.Sprintf("it contains an unknown table %.40q", t.Name), nil)
 	}
 	// The migrations put rows into tables that are empty.
 	if _, err := f.Exec(ctx, `delete from `+t.Name); err != nil {

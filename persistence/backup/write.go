@@ -44,7 +44,7 @@ const (
 func Create(ctx context.Context, from Source, path, release string, now time.Time) (Manifest, error) {
 	var m Manifest
 	if _, err := os.Lstat(path); err == nil {
-		return m, hcp.Errorf(hcp.CodeConflict, "backup_exists", "%s is there already", path).WithHint("name another file: a backup is never written over")
+		return m, hcp.Errorf(hcp.CodeConflict, "backup_exists", "%s already exists", path).WithHint("choose another file name; backups are never overwritten")
 	}
 	err := writeWhole(path, func(f io.Writer) (err error) {
 		m, err = write(ctx, f, from, Head{Format: format, Release: release, Engine: from.Engine(), TakenAt: now.UTC()})
@@ -121,11 +121,11 @@ func unwritable(path string, err error) error {
 		return err
 	}
 	if errors.Is(err, syscall.ENOSPC) || errors.Is(err, syscall.EDQUOT) {
-		return hcp.Errorf(hcp.CodeUnavailable, "disk_full", "there is no room for the backup %s; nothing of it is left", path).
-			WithHint("free space there, or write it to another disk").WithCause(err)
+		return hcp.Errorf(hcp.CodeUnavailable, "disk_full", "there is not enough disk space for the backup %s; the partial file was removed", path).
+			WithHint("free up space, or write the backup to another disk").WithCause(err)
 	}
 	return hcp.Errorf(hcp.CodeUnavailable, "unwritable", "the backup %s cannot be written", path).
-		WithHint("name a file in a folder that exists and that this user may write").WithCause(err)
+		WithHint("choose a file in an existing directory that this user can write to").WithCause(err)
 }
 
 func syncFolder(path string) error {

@@ -35,25 +35,25 @@ const (
 // parse reads the URL. Its error never shows the password.
 func parse(raw string) (*pgx.ConnConfig, error) {
 	wrong := func(message string) error {
-		return hcp.Errorf(hcp.CodeInvalidRequest, "bad_store_url", "the URL of the store is wrong: %s", message).
-			WithHint("write it as postgres://user:password@host:5432/database?sslmode=verify-full")
+		return hcp.Errorf(hcp.CodeInvalidRequest, "bad_store_url", "the database URL is not valid: %s", message).
+			WithHint("use the form postgres://user:password@host:5432/database?sslmode=verify-full")
 	}
 	if !strings.HasPrefix(raw, "postgres://") && !strings.HasPrefix(raw, "postgresql://") {
 		return nil, wrong("it does not begin with postgres://")
 	}
 	if _, err := url.Parse(raw); err != nil {
-		return nil, wrong("it is no URL; percent-encode special characters of the password")
+		return nil, wrong("it cannot be parsed; percent-encode special characters in the password")
 	}
 	cfg, err := pgx.ParseConfig(raw)
 	if err != nil {
-		reason := "a setting in it is not known or not valid"
+		reason := "it contains an unknown or invalid setting"
 		if pc, ok := errors.AsType[*pgconn.ParseConfigError](err); ok && pc.Unwrap() != nil && !strings.Contains(pc.Unwrap().Error(), "://") {
 			reason = pc.Unwrap().Error()
 		}
 		return nil, wrong(reason)
 	}
 	if cfg.Database == "" {
-		return nil, wrong("it names no database")
+		return nil, wrong("it has no database name")
 	}
 	cfg.ConnectTimeout = startLimit
 	dialer := &net.Dialer{Timeout: patience(cfg), KeepAliveConfig: net.KeepAliveConfig{Enable: true, Idle: peerLimit, Interval: time.Second, Count: 3}, Control: userTimeout}
@@ -105,7 +105,7 @@ func place(cfg *pgx.ConnConfig) string {
 	if strings.HasPrefix(cfg.Host, "/") {
 		host = cfg.Host
 	}
-	return fmt.Sprintf("the database %s of PostgreSQL at %s", cfg.Database, host)
+	return fmt.Sprintf("the PostgreSQL database %s at %s", cfg.Database, host)
 }
 
 // discard throws a connection away at once: pgx would see it off in its own time.
@@ -128,23 +128,23 @@ func startError(cfg *pgx.ConnConfig, err error) error {
 	case isOurs(err):
 		return err
 	case state == codeBadPassword, state == codeBadAuth:
-		return unavailable("store_auth_failed", fmt.Sprintf("PostgreSQL refused the user %s for %s", cfg.User, where), withoutConfig(err)).
-			WithHint("check user and password in --store (or HCP_STORE), and pg_hba.conf of the server")
+		return unavailable("store_auth_failed", fmt.Sprintf("authentication failed for user %s on %s", cfg.User, where), withoutConfig(err)).
+			WithHint("check the user and password in --store (or HCP_STORE), and the server's pg_hba.conf")
 	case state == codeNoDatabase:
 		return unavailable("store_no_database", fmt.Sprintf("%s does not exist", where), withoutConfig(err)).
 			WithHint(fmt.Sprintf("create it: createdb --encoding UTF8 --owner %s %s", cfg.User, cfg.Database))
 	case state == codeNoRights:
-		return unavailable("store_forbidden", fmt.Sprintf("the role %s may not make tables in %s", cfg.User, where), withoutConfig(err)).
+		return unavailable("store_forbidden", fmt.Sprintf("the role %s does not have permission to create tables in %s", cfg.User, where), withoutConfig(err)).
 			WithHint(fmt.Sprintf("make it the owner: alter database %s owner to %s", cfg.Database, cfg.User))
 	case state == codeStartingUp:
 		return unavailable("store_starting", fmt.Sprintf("%s is starting up or shutting down", where), withoutConfig(err)).WithHint("try again in a few seconds")
 	case state == codeTooMany, state == codeReadOnly, state == codeDiskFull:
 		return engineError(withoutConfig(err))
 	case errors.As(err, &lookup):
-		return unavailable("store_unreachable", fmt.Sprintf("the host of %s is not known", where), withoutConfig(err)).WithHint("check the host in --store and the name service")
+		return unavailable("store_unreachable", fmt.Sprintf("the host name of %s cannot be resolved", where), withoutConfig(err)).WithHint("check the host in --store and your DNS configuration")
 	case lost(err), errors.Is(err, context.DeadlineExceeded):
-		return unavailable("store_unreachable", fmt.Sprintf("%s cannot be reached", where), withoutConfig(err)).
-			WithHint("check host and port in --store, that PostgreSQL runs and listens there, and the firewall; for TLS check sslmode")
+		return unavailable("store_unreachable", fmt.Sprintf("%s is unreachable", where), withoutConfig(err)).
+			WithHint("check the host and port in --store, that PostgreSQL is listening there, and the firewall; for TLS, check sslmode")
 	}
 	return unavailable("store_unavailable", fmt.Sprintf("%s cannot be used", where), withoutConfig(err)).WithHint("see the cause")
 }

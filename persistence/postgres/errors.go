@@ -61,30 +61,30 @@ func engineError(err error) error {
 	case errors.Is(err, persistence.ErrClosed), isOurs(err):
 		return err
 	case errors.Is(err, context.Canceled), errors.Is(err, context.DeadlineExceeded):
-		return unavailable("interrupted", "the store was not waited for", err)
+		return unavailable("interrupted", "the database request was cancelled or timed out", err)
 	}
 	switch state := stateOf(err); state {
 	case "":
 	case codeDiskFull:
-		return unavailable("disk_full", "the disk of PostgreSQL is full", err).WithHint("free space on the disk that holds PostgreSQL's data")
+		return unavailable("disk_full", "PostgreSQL's disk is full", err).WithHint("free space on the disk that holds PostgreSQL's data")
 	case codeTooMany:
-		return unavailable("pool_exhausted", "PostgreSQL has no connection left for HCP", err).
-			WithHint("raise max_connections of PostgreSQL, or end what else uses it: each node of HCP takes up to 16")
+		return unavailable("pool_exhausted", "PostgreSQL has reached its connection limit", err).
+			WithHint("raise max_connections in PostgreSQL, or close other clients; each HCP node uses up to 16 connections")
 	case codeOutOfMemory:
-		return unavailable("store_unavailable", "PostgreSQL ran out of shared memory for locks", err).WithHint("raise max_locks_per_transaction of PostgreSQL")
+		return unavailable("store_unavailable", "PostgreSQL ran out of shared memory for locks", err).WithHint("raise max_locks_per_transaction in PostgreSQL")
 	case codeReadOnly:
-		return unavailable("store_read_only", "this PostgreSQL is a standby and takes no writes", err).WithHint("point --store to the primary")
+		return unavailable("store_read_only", "the PostgreSQL server is a read-only standby", err).WithHint("point --store to the primary")
 	case codeNoRights, codeNoTable:
-		return unavailable("store_forbidden", "HCP's role in PostgreSQL may not use HCP's tables", err).
+		return unavailable("store_forbidden", "HCP's PostgreSQL role does not have permission to use HCP's tables", err).
 			WithHint("make the role the owner of the database and of its tables")
 	case codeBadText, codeNoText:
-		return hcp.Errorf(hcp.CodeInternal, "unstorable_text", "a text holds characters that cannot be stored").WithCause(err)
+		return hcp.Errorf(hcp.CodeInternal, "unstorable_text", "a string contains characters that cannot be stored").WithCause(err)
 	default:
 		if state[:2] == "23" {
-			return hcp.Errorf(hcp.CodeInternal, "constraint", "a row breaks a rule of the schema that no check foresaw").WithCause(err)
+			return hcp.Errorf(hcp.CodeInternal, "constraint", "a row unexpectedly violates a database constraint").WithCause(err)
 		}
 	}
-	return unavailable("store_unavailable", "the store cannot serve this just now", err)
+	return unavailable("store_unavailable", "the database is temporarily unavailable", err)
 }
 
 func isOurs(err error) bool {

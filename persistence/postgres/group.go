@@ -64,7 +64,7 @@ func (l *lane) serve(group []*member) {
 		l.lanes.answer(good, err)
 		return
 	}
-	l.log.Warn("a group commit runs again, one by one", slog.Int("members", len(good)), slog.Any("error", err))
+	l.log.Warn("group commit failed; retrying its commits individually", slog.Int("members", len(good)), slog.Any("error", err))
 	for _, m := range good {
 		one := []*member{m}
 		l.lanes.answer(one, l.retry(one, 4))
@@ -161,10 +161,10 @@ func (l *lane) flush(ctx context.Context, members int) error {
 	began := l.now()
 	err := commit(ctx, l.conn)
 	if took := l.now().Sub(began); took >= slowFlush {
-		l.log.Warn("a flush to disk took long", slog.Duration("took", took), slog.Int("members", members))
+		l.log.Warn("slow disk flush", slog.Duration("took", took), slog.Int("members", members))
 	}
 	if errors.Is(err, persistence.ErrUnknownOutcome) {
-		l.log.Warn("PostgreSQL did not answer a commit", slog.Int("members", members), slog.Any("error", err))
+		l.log.Warn("PostgreSQL did not acknowledge a commit", slog.Int("members", members), slog.Any("error", err))
 	}
 	return err
 }

@@ -100,7 +100,7 @@ func (s *Store) prepare(ctx context.Context, cfg *pgx.ConnConfig, log *slog.Logg
 		return startError(cfg, err)
 	}
 	s.seen(last)
-	log.Info("PostgreSQL is open", slog.String("database", cfg.Database), slog.String("host", cfg.Host), slog.String("version", server.name))
+	log.Info("connected to PostgreSQL", slog.String("database", cfg.Database), slog.String("host", cfg.Host), slog.String("version", server.name))
 	return nil
 }
 
@@ -111,7 +111,7 @@ func (s *Store) resettle(ctx context.Context, c *pgx.Conn) error {
 	last, err := settle(ctx, c, seen, s.now())
 	if err != nil {
 		// Not the outcome of anybody's commit is unknown: none was tried.
-		return unavailable("store_unavailable", "PostgreSQL went away while a connection to it was made", unknownNoMore(err))
+		return unavailable("store_unavailable", "PostgreSQL became unreachable while connecting", unknownNoMore(err))
 	}
 	if last < seen {
 		s.position.CompareAndSwap(seen, last)

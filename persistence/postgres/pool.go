@@ -32,7 +32,7 @@ var _ sqlstore.Snapshotter = (*pool)(nil)
 func newPool(cfg *pgx.ConnConfig) (*pool, error) {
 	pc, err := pgxpool.ParseConfig("")
 	if err != nil {
-		return nil, unavailable("store_unavailable", "the pool cannot be made", err)
+		return nil, unavailable("store_unavailable", "the connection pool cannot be created", err)
 	}
 	pc.ConnConfig = cfg
 	pc.MaxConns = poolSize
@@ -41,7 +41,7 @@ func newPool(cfg *pgx.ConnConfig) (*pool, error) {
 	pc.PingTimeout = dialLimit
 	p, err := pgxpool.NewWithConfig(context.Background(), pc)
 	if err != nil {
-		return nil, unavailable("store_unavailable", "the pool cannot be made", err)
+		return nil, unavailable("store_unavailable", "the connection pool cannot be created", err)
 	}
 	return &pool{p: p}, nil
 }
@@ -68,12 +68,12 @@ func (p *pool) take(ctx context.Context) (*pgxpool.Conn, error) {
 	case ctx.Err() != nil:
 		return nil, engineError(errors.Join(ctx.Err(), withoutConfig(err)))
 	case wait.Err() != nil && p.p.Stat().AcquiredConns() >= poolSize:
-		return nil, unavailable("pool_exhausted", "every connection of this node to PostgreSQL is busy", err).
-			WithHint("look for slow queries in pg_stat_activity of PostgreSQL")
+		return nil, unavailable("pool_exhausted", "all of this node's PostgreSQL connections are busy", err).
+			WithHint("check pg_stat_activity for slow queries")
 	case stateOf(err) != "":
 		return nil, engineError(withoutConfig(err))
 	}
-	return nil, unavailable("store_unavailable", "PostgreSQL cannot be reached just now", withoutConfig(err))
+	return nil, unavailable("store_unavailable", "PostgreSQL is unreachable", withoutConfig(err))
 }
 
 // give returns a connection, or throws it away when it is of no use any more.
@@ -87,7 +87,7 @@ func (p *pool) give(c *pgxpool.Conn) {
 }
 
 func (p *pool) Exec(context.Context, string, ...any) (int64, error) {
-	return 0, unavailable("read_only", "the read side of the store was asked to write", nil)
+	return 0, unavailable("read_only", "a write was attempted on a read-only database connection", nil)
 }
 
 // Query tries again where a pooled connection turns out to be dead: a read may

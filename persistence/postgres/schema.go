@@ -55,16 +55,16 @@ func examine(ctx context.Context, c *pgx.Conn) (server, error) {
 func (s server) suits(where string, log *slog.Logger) error {
 	switch {
 	case s.version < oldestVersion:
-		return unavailable("store_too_old", fmt.Sprintf("%s runs PostgreSQL %s, and HCP needs 13 or newer", where, s.name), nil).
+		return unavailable("store_too_old", fmt.Sprintf("%s runs PostgreSQL %s, but HCP requires 13 or newer", where, s.name), nil).
 			WithHint("upgrade the server, or use another")
 	case s.encoding != "UTF8":
-		return unavailable("store_encoding", fmt.Sprintf("%s has the encoding %s, and HCP needs UTF8", where, s.encoding), nil).
+		return unavailable("store_encoding", fmt.Sprintf("%s has the encoding %s, but HCP requires UTF8", where, s.encoding), nil).
 			WithHint("create the database with: createdb --encoding UTF8 --template template0")
 	case s.recovery:
-		return unavailable("store_read_only", fmt.Sprintf("%s is a standby and takes no writes", where), nil).WithHint("point --store to the primary")
+		return unavailable("store_read_only", fmt.Sprintf("%s is a read-only standby", where), nil).WithHint("point --store to the primary")
 	}
 	if !s.fsync {
-		log.Warn("PostgreSQL runs with fsync off: a crash of its machine loses what HCP has accepted", slog.String("setting", "fsync"))
+		log.Warn("PostgreSQL is running with fsync off; a server crash can lose requests that HCP has accepted", slog.String("setting", "fsync"))
 	}
 	return nil
 }
@@ -77,8 +77,8 @@ func migrate(ctx context.Context, lock *pgx.Conn, cfg *pgx.ConnConfig, version i
 	}
 	if _, err := lock.Exec(ctx, `select pg_advisory_lock($1)`, migrateLock); err != nil {
 		if stateOf(err) == codeLockTimeout {
-			return unavailable("store_migrating", fmt.Sprintf("another node has been changing the schema of %s for more than %s", place(cfg), migrateWait), err).
-				WithHint("look at the log of the other node, then start this one again")
+			return unavailable("store_migrating", fmt.Sprintf("another node has been migrating the schema of %s for more than %s", place(cfg), migrateWait), err).
+				WithHint("check the other node's log, then restart this node")
 		}
 		return startError(cfg, err)
 	}
@@ -103,8 +103,8 @@ func migrate(ctx context.Context, lock *pgx.Conn, cfg *pgx.ConnConfig, version i
 		} else if serves {
 			return nil
 		}
-		return unavailable("schema_newer", fmt.Sprintf("%s was written by a newer release of HCP (schema %d, this release knows %d)", place(cfg), have, want), nil).
-			WithHint("run the newer release, or restore a backup made by this one")
+		return unavailable("schema_newer", fmt.Sprintf("%s was written by a newer release of HCP (schema %d; this release supports %d)", place(cfg), have, want), nil).
+			WithHint("run the newer release, or restore a backup created by this one")
 	}
 	if have == want {
 		return nil
@@ -122,8 +122,8 @@ func schemaError(cfg *pgx.ConnConfig, err error) error {
 	if state := stateOf(err); state == codeNoRights || lost(err) {
 		return startError(cfg, err)
 	}
-	return unavailable("store_unavailable", fmt.Sprintf("the schema of %s cannot be brought up to date", place(cfg)), err).
-		WithHint("see the cause; each migration is applied whole or not at all")
+	return unavailable("store_unavailable", fmt.Sprintf("the schema migration of %s failed", place(cfg)), err).
+		WithHint("see the cause; each migration is applied atomically")
 }
 
 // identity tells a database from a copy, from one restored over it, and from one
@@ -168,9 +168,9 @@ func settle(ctx context.Context, c *pgx.Conn, seen int64, now time.Time) (last i
 		opening := sqlstore.Opening{Identity: who, Fresh: uuid.NewString(), Freeze: hcp.FreezeID(ident.Random().New(hcp.KindFreeze)), Now: now}
 		switch {
 		case last < seen:
-			opening.Restored = fmt.Sprintf("the database ends at position %d, and this node had seen %d: it went back in time", last, seen)
+			opening.Restored = fmt.Sprintf("the database ends at position %d, but this node had seen %d, so it was restored to an earlier state", last, seen)
 		case known != "" && withoutTimeline(known) != withoutTimeline(who):
-			opening.Restored = "the database is not the one that HCP used last: it was restored into another one"
+			opening.Restored = "the database is not the one that HCP last used, so it was restored into a different database"
 		}
 		return sqlstore.SettleGeneration(ctx, q, opening)
 	})

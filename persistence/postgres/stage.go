@@ -64,10 +64,10 @@ func NewStage(ctx context.Context, raw string, mayReplace bool) (_ *Stage, err e
 		return nil, startError(s.cfg, err)
 	}
 	if s.schema == "" {
-		return nil, unavailable("store_forbidden", fmt.Sprintf("%s has no schema for HCP's tables", place(s.cfg)), nil).WithHint("create the schema public, or name one with ?search_path= in --store")
+		return nil, unavailable("store_forbidden", fmt.Sprintf("%s has no schema for HCP's tables", place(s.cfg)), nil).WithHint("create the schema public, or select one with ?search_path= in --store")
 	}
 	if !isFree {
-		return nil, unavailable("store_restoring", fmt.Sprintf("another process is restoring %s", place(s.cfg)), nil).WithHint("wait until it has ended")
+		return nil, unavailable("store_restoring", fmt.Sprintf("another process is restoring %s", place(s.cfg)), nil).WithHint("wait for it to finish")
 	}
 	old, err := tablesIn(ctx, querier{s.c}, s.schema)
 	if err == nil && len(old) > 0 {
@@ -223,8 +223,8 @@ func tablesIn(ctx context.Context, q sqlstore.Querier, schema string) (all []str
 // not know whole.
 func (s *Stage) mayGo(ctx context.Context, q sqlstore.Querier) error {
 	if !s.mayReplace {
-		return hcp.Errorf(hcp.CodeConflict, "store_not_empty", "%s has a store of HCP already", place(s.cfg)).
-			WithHint("restore into another database with --store, or add --replace: the present tables are then kept in a schema of their own")
+		return hcp.Errorf(hcp.CodeConflict, "store_not_empty", "%s already contains HCP data", place(s.cfg)).
+			WithHint("restore into another database with --store, or add --replace, which moves the existing tables to a separate schema")
 	}
 	have, err := sqlstore.Schema(ctx, q)
 	if err != nil {
@@ -235,7 +235,7 @@ func (s *Stage) mayGo(ctx context.Context, q sqlstore.Querier) error {
 		return err
 	}
 	if have > newest {
-		return unavailable("schema_newer", fmt.Sprintf("%s was written by a newer release of HCP (schema %d, this release knows %d)", place(s.cfg), have, newest), nil).
+		return unavailable("schema_newer", fmt.Sprintf("%s was written by a newer release of HCP (schema %d; this release supports %d)", place(s.cfg), have, newest), nil).
 			WithHint("restore with that release, or into another database")
 	}
 	members, err := sqlstore.ListMembers(ctx, q, sqlstore.PostgresNow)
@@ -244,7 +244,7 @@ func (s *Stage) mayGo(ctx context.Context, q sqlstore.Querier) error {
 	}
 	for _, m := range members {
 		if !m.Gone && m.LeaseLeft > 0 {
-			return unavailable("database_in_use", fmt.Sprintf("%s is in use by the node %s", place(s.cfg), m.Node), nil).WithHint("stop every hcpd that uses it, then restore")
+			return unavailable("database_in_use", fmt.Sprintf("%s is in use by node %s", place(s.cfg), m.Node), nil).WithHint("stop every hcpd that uses it, then restore")
 		}
 	}
 	return nil

@@ -70,7 +70,7 @@ func (s *Store) write(ctx context.Context, fn func(context.Context, sqlstore.Que
 		}
 	}
 	if errors.Is(err, persistence.ErrUnknownOutcome) || ctx.Err() != nil && !errors.Is(err, ctx.Err()) {
-		err = unavailable("interrupted", "the store was not waited for", errors.Join(err, ctx.Err()))
+		err = unavailable("interrupted", "the database request was cancelled or timed out", errors.Join(err, ctx.Err()))
 	}
 	return err
 }

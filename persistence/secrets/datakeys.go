@@ -34,7 +34,7 @@ func parseKeys(plain []byte) (*keyset.Handle, error) {
 }
 
 func errKeysDamaged() error {
-	return hcp.Errorf(hcp.CodeUnavailable, "key_damaged", "the data keys in the store cannot be read").WithHint("restore the store from its backup")
+	return hcp.Errorf(hcp.CodeUnavailable, "key_damaged", "the data keys in the database cannot be read").WithHint("restore the database from a backup")
 }
 
 // renderKeys ends a change of the keyset.
@@ -45,7 +45,7 @@ func renderKeys(m *keyset.Manager, err error) ([]byte, error) {
 		err = insecurecleartextkeyset.Write(handle, keyset.NewJSONWriter(&buf))
 	}
 	if err != nil {
-		return nil, hcp.Errorf(hcp.CodeInternal, "key_change", "the data keys could not be made")
+		return nil, hcp.Errorf(hcp.CodeInternal, "key_change", "the data keys could not be generated")
 	}
 	return buf.Bytes(), nil
 }

@@ -152,7 +152,7 @@ func (e *Envelope) Forget(ctx context.Context) (id string, err error) {
 func (e *Envelope) Seal(plain []byte, place string) (hcp.Sealed, error) {
 	b, err := e.keys.Load().aead.Encrypt(plain, []byte(place))
 	if err != nil {
-		return nil, hcp.Errorf(hcp.CodeInternal, "seal_failed", "a secret could not be sealed")
+		return nil, hcp.Errorf(hcp.CodeInternal, "seal_failed", "a secret could not be encrypted")
 	}
 	return b, nil
 }
@@ -170,8 +170,8 @@ func (e *Envelope) Open(sealed hcp.Sealed, place string) ([]byte, error) {
 		}
 	}
 	if err != nil {
-		return nil, hcp.Errorf(hcp.CodeUnavailable, "unseal_failed", "a secret for %s cannot be opened with the store's data keys", place).
-			WithHint("store the secret again")
+		return nil, hcp.Errorf(hcp.CodeUnavailable, "unseal_failed", "a secret for %s cannot be decrypted with the database's data keys", place).
+			WithHint("save the secret again")
 	}
 	return b, nil
 }

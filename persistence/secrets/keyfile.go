@@ -55,7 +55,7 @@ func OpenKeyFile(path string, create bool) (*KeyFile, error) {
 	}
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
-		return nil, trouble("key_missing", path, "is missing", "restore it from its backup; without it nothing sealed in the database can be opened")
+		return nil, trouble("key_missing", path, "is missing", "restore it from a backup; the secrets in the database cannot be decrypted without it")
 	case err != nil:
 		return nil, err
 	}
@@ -73,7 +73,7 @@ const besideName = ".key-"
 // file: it holds whole keysets, also keys that were given up since.
 func removeLeftovers(path string) error {
 	if err := atomicfile.RemoveLeftover(path); err != nil {
-		return trouble("key_leftover", path, "has a temporary copy that cannot be removed", "let the user that runs hcpd write its folder").WithCause(err)
+		return trouble("key_leftover", path, "has a temporary copy that cannot be removed", "give the user that runs hcpd write permission on its directory").WithCause(err)
 	}
 	entries, err := os.ReadDir(filepath.Dir(path))
 	for _, e := range entries {
@@ -85,7 +85,7 @@ func removeLeftovers(path string) error {
 		}
 	}
 	if err != nil {
-		return trouble("key_leftover", path, "has old copies beside it that cannot be removed", "remove the files "+besideName+"* in its folder").WithCause(err)
+		return trouble("key_leftover", path, "has old copies next to it that cannot be removed", "remove the files "+besideName+"* in its directory").WithCause(err)
 	}
 	return nil
 }
@@ -95,11 +95,11 @@ func (k *KeyFile) take(raw []byte) error {
 	handle, err := insecurecleartextkeyset.Read(keyset.NewJSONReader(bytes.NewReader(raw)))
 	if err != nil {
 		// The cause stays out: a parser may quote what it read.
-		return trouble("key_damaged", k.path, "does not hold a keyset", "restore it from its backup; do not edit it")
+		return trouble("key_damaged", k.path, "does not contain a keyset", "restore it from a backup; do not edit it")
 	}
 	primitive, err := aead.New(handle)
 	if err != nil {
-		return trouble("key_damaged", k.path, "holds a keyset of another kind", "restore it from its backup; it must hold AEAD keys")
+		return trouble("key_damaged", k.path, "contains the wrong type of keyset", "restore it from a backup; it must contain AEAD keys")
 	}
 	k.keys.Store(&keys{handle, primitive, sha256.Sum256(raw)})
 	return nil
@@ -112,25 +112,25 @@ func read(path string) ([]byte, error) {
 		return nil, err
 	}
 	if err != nil {
-		return nil, trouble("key_unreadable", path, "cannot be opened", "let the user that runs hcpd own it").WithCause(err)
+		return nil, trouble("key_unreadable", path, "cannot be opened", "change its owner to the user that runs hcpd").WithCause(err)
 	}
 	defer f.Close()
 	info, err := f.Stat()
 	if err != nil {
-		return nil, trouble("key_unreadable", path, "cannot be examined", "let the user that runs hcpd own it").WithCause(err)
+		return nil, trouble("key_unreadable", path, "cannot be inspected", "change its owner to the user that runs hcpd").WithCause(err)
 	}
 	switch mode := info.Mode(); {
 	case !mode.IsRegular():
-		return nil, trouble("key_unreadable", path, "is not a regular file", "name a file with --key-file")
+		return nil, trouble("key_unreadable", path, "is not a regular file", "give a regular file with --key-file")
 	case isExposed(info, os.Geteuid()):
-		return nil, trouble("key_exposed", path, fmt.Sprintf("can be read by others (mode %04o)", mode.Perm()),
+		return nil, trouble("key_exposed", path, fmt.Sprintf("is readable by other users (mode %04o)", mode.Perm()),
 			"run: chmod 600 "+path+", and rotate the credentials if others had access")
 	case info.Size() == 0:
-		return nil, trouble("key_damaged", path, "is empty", "restore it from its backup, or remove it if nothing was ever sealed with it")
+		return nil, trouble("key_damaged", path, "is empty", "restore it from a backup, or remove it if nothing was ever encrypted with it")
 	}
 	raw, err := io.ReadAll(io.LimitReader(f, maxKeySize))
 	if err != nil {
-		return nil, trouble("key_unreadable", path, "cannot be read", "look at the disk").WithCause(err)
+		return nil, trouble("key_unreadable", path, "cannot be read", "check the disk").WithCause(err)
 	}
 	return raw, nil
 }
@@ -150,7 +150,7 @@ func makeKeyFile(path string) (err error) {
 	defer func() {
 		var own *hcp.Error
 		if err != nil && !errors.As(err, &own) {
-			err = trouble("key_unreadable", path, "cannot be made", "let the user that runs hcpd write its folder").WithCause(err)
+			err = trouble("key_unreadable", path, "cannot be created", "give the user that runs hcpd write permission on its directory").WithCause(err)
 		}
 	}()
 	file, err := atomicfile.Lock(path)
@@ -179,7 +179,7 @@ func encodeKeyset(path string, handle *keyset.Handle) ([]byte, error) {
 		return nil, err
 	}
 	if buf.Len() > maxKeySize {
-		return nil, trouble("key_full", path, "would be larger than hcpd reads", "give up the old keys first: hcpctl system rotate-key --forget")
+		return nil, trouble("key_full", path, "would exceed the maximum size that hcpd reads", "discard the old keys first: hcpctl system rotate-key --forget")
 	}
 	return buf.Bytes(), nil
 }
@@ -192,7 +192,7 @@ func trouble(reason, path, what, hint string) *hcp.Error {
 func (k *KeyFile) Seal(plain []byte, context string) (hcp.Sealed, error) {
 	b, err := k.keys.Load().aead.Encrypt(plain, []byte(context))
 	if err != nil {
-		return nil, hcp.Errorf(hcp.CodeInternal, "seal_failed", "a secret could not be sealed")
+		return nil, hcp.Errorf(hcp.CodeInternal, "seal_failed", "a secret could not be encrypted")
 	}
 	return b, nil
 }
@@ -201,8 +201,8 @@ func (k *KeyFile) Seal(plain []byte, context string) (hcp.Sealed, error) {
 func (k *KeyFile) Open(sealed hcp.Sealed, context string) ([]byte, error) {
 	b, err := k.keys.Load().aead.Decrypt(sealed, []byte(context))
 	if err != nil {
-		return nil, hcp.Errorf(hcp.CodeUnavailable, "unseal_failed", "a secret for %s cannot be opened with the key file %s", context, k.path).
-			WithHint("use the key file it was sealed with, or store the secret again")
+		return nil, hcp.Errorf(hcp.CodeUnavailable, "unseal_failed", "a secret for %s cannot be decrypted with the key file %s", context, k.path).
+			WithHint("use the key file that it was encrypted with, or save the secret again")
 	}
 	return b, nil
 }

@@ -121,7 +121,7 @@ func (m *Mover) Start(ctx context.Context) error {
 				return
 			}
 			if err := m.Step(ctx); err != nil && ctx.Err() == nil {
-				m.deps.Log.Warn("the change of the data keys does not go on", "err", err)
+				m.deps.Log.Warn("data key rotation is blocked", "err", err)
 			}
 		}
 	})
@@ -188,7 +188,7 @@ func (m *Mover) turn(ctx context.Context, r row, next persistence.KeyMove, chang
 	if err != nil {
 		return err
 	}
-	m.deps.Log.Info("the data keys change", "phase", string(next.Phase), "key", next.Key, "resealed", next.Resealed)
+	m.deps.Log.Info("data key rotation advanced", "phase", string(next.Phase), "key", next.Key, "resealed", next.Resealed)
 	_, err = m.deps.Keys.follow(ctx, m.deps.Self(), next.Since)
 	return err
 }
@@ -215,7 +215,7 @@ func sealWith(key string) func(*keyset.Manager) error {
 				return m.SetPrimary(info.GetKeyId())
 			}
 		}
-		return errors.New("the new key is not there")
+		return errors.New("the new key is missing")
 	}
 }
 
@@ -266,7 +266,7 @@ func (m *Mover) reseal(ctx context.Context, v persistence.SealedValue, t *tally)
 	}
 	next := m.deps.Keys.Renew(v.Sealed, v.Context)
 	if keyOf(next) != keys.primary {
-		t.heldBy = "the " + string(v.Kind) + " " + v.ID + " cannot be opened; store it again, or remove it"
+		t.heldBy = "the " + string(v.Kind) + " " + v.ID + " cannot be decrypted; save it again, or remove it"
 		return nil
 	}
 	err := m.deps.Store.ReplaceSealed(ctx, v, next)

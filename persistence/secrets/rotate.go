@@ -59,7 +59,7 @@ func (k *KeyFile) Forget(context.Context) error {
 
 // rewrite changes the keyset in the file, which another node that shares the file may have changed since k read it.
 func (k *KeyFile) rewrite(change func(m *keyset.Manager, stored []uint32) error) error {
-	unwritable := trouble("key_unreadable", k.path, "cannot be replaced", "let the user that runs hcpd write its folder")
+	unwritable := trouble("key_unreadable", k.path, "cannot be replaced", "give the user that runs hcpd write permission on its directory")
 	file, err := atomicfile.Lock(k.path)
 	if err != nil {
 		return unwritable.WithCause(err)
@@ -74,7 +74,7 @@ func (k *KeyFile) rewrite(change func(m *keyset.Manager, stored []uint32) error)
 		handle, err = m.Handle()
 	}
 	if err != nil {
-		return hcp.Errorf(hcp.CodeInternal, "key_change", "the keys of %s could not be changed", k.path)
+		return hcp.Errorf(hcp.CodeInternal, "key_change", "the keys of %s could not be rotated", k.path)
 	}
 	raw, err := encodeKeyset(k.path, handle)
 	if err != nil {
@@ -112,6 +112,6 @@ func (k *KeyFile) currentKeyset() (*keyset.Handle, error) {
 	if slices.Contains(keyIDs(handle), inUse.handle.KeysetInfo().GetPrimaryKeyId()) {
 		return handle, nil
 	}
-	return nil, trouble("key_damaged", k.path, "no longer holds the key that this node uses",
+	return nil, trouble("key_damaged", k.path, "no longer contains the key that this node uses",
 		"restore the file, or restart hcpd if the file was replaced on purpose")
 }

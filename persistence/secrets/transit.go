@@ -50,7 +50,7 @@ func NewTransit(cfg TransitConfig) (*Transit, error) {
 	}
 	u, err := url.Parse(cfg.Address)
 	if err != nil || u.Host == "" || u.Scheme != "https" && u.Scheme != "http" || cfg.Key == "" || cfg.TokenFile == "" {
-		return nil, hcp.Errorf(hcp.CodeInvalidRequest, "vault_config", "a key in Vault needs an address such as https://vault:8200, the name of the key and a token file")
+		return nil, hcp.Errorf(hcp.CodeInvalidRequest, "vault_config", "using Vault requires a URL such as https://vault:8200, a key name and a token file")
 	}
 	transport := http.DefaultTransport.(*http.Transport).Clone()
 	if cfg.CAFile != "" {
@@ -60,7 +60,7 @@ func NewTransit(cfg TransitConfig) (*Transit, error) {
 			pool = x509.NewCertPool()
 		}
 		if err != nil || !pool.AppendCertsFromPEM(pem) {
-			return nil, hcp.Errorf(hcp.CodeInvalidRequest, "vault_config", "the file %s has no certificate", cfg.CAFile).WithCause(err)
+			return nil, hcp.Errorf(hcp.CodeInvalidRequest, "vault_config", "the file %s contains no certificate", cfg.CAFile).WithCause(err)
 		}
 		transport.TLSClientConfig = &tls.Config{RootCAs: pool, MinVersion: tls.VersionTLS12}
 	}
@@ -83,7 +83,7 @@ func (t *Transit) Wrap(ctx context.Context, plain []byte, place string) (hcp.Sea
 	a, err := t.call(ctx, "encrypt/"+url.PathEscape(t.cfg.Key), map[string]string{
 		"plaintext": base64.StdEncoding.EncodeToString(plain), "associated_data": base64.StdEncoding.EncodeToString([]byte(place))})
 	if err == nil && a.Data.Ciphertext == "" {
-		err = t.trouble("vault_answer", "answered without a ciphertext", nil)
+		err = t.trouble("vault_answer", "returned no ciphertext", nil)
 	}
 	return hcp.Sealed(a.Data.Ciphertext), err
 }
@@ -100,7 +100,7 @@ func (t *Transit) Unwrap(ctx context.Context, wrapped hcp.Sealed, place string) 
 	}
 	plain, err := base64.StdEncoding.DecodeString(a.Data.Plaintext)
 	if err != nil || len(plain) == 0 {
-		return nil, t.trouble("vault_answer", "answered without a plaintext", nil)
+		return nil, t.trouble("vault_answer", "returned no plaintext", nil)
 	}
 	return plain, nil
 }
@@ -118,7 +118,7 @@ func (t *Transit) Forget(context.Context) error { return nil }
 func (t *Transit) call(ctx context.Context, path string, body map[string]string) (a transitAnswer, err error) {
 	token, err := os.ReadFile(t.cfg.TokenFile)
 	if err != nil || len(bytes.TrimSpace(token)) == 0 {
-		return a, t.trouble("vault_token", "needs a token, and "+t.cfg.TokenFile+" has none", err)
+		return a, t.trouble("vault_token", "requires a token, but "+t.cfg.TokenFile+" contains none", err)
 	}
 	raw, err := json.Marshal(body)
 	if err != nil {
@@ -126,7 +126,7 @@ func (t *Transit) call(ctx context.Context, path string, body map[string]string)
 	}
 	req, err := http.NewRequestWithContext(ctx, http.MethodPost, strings.TrimRight(t.cfg.Address, "/")+"/v1/"+t.cfg.Mount+"/"+path, bytes.NewReader(raw))
 	if err != nil {
-		return a, t.trouble("vault_config", "has an address that cannot be used", nil)
+		return a, t.trouble("vault_config", "has an invalid URL", nil)
 	}
 	req.Header.Set("Content-Type", "application/json")
 	req.Header.Set("X-Vault-Request", "true")
@@ -136,15 +136,15 @@ func (t *Transit) call(ctx context.Context, path string, body map[string]string)
 	}
 	res, err := t.http.Do(req)
 	if err != nil {
-		return a, t.trouble("vault_unreachable", "does not answer", err)
+		return a, t.trouble("vault_unreachable", "is unreachable", err)
 	}
 	defer res.Body.Close()
 	answer, err := io.ReadAll(io.LimitReader(res.Body, maxTransitBody))
 	if err != nil {
-		return a, t.trouble("vault_unreachable", "broke off its answer", err)
+		return a, t.trouble("vault_unreachable", "returned a truncated response", err)
 	}
 	if len(answer) > 0 && json.Unmarshal(answer, &a) != nil && res.StatusCode < 300 {
-		return a, t.trouble("vault_answer", "answered with something else than JSON", nil)
+		return a, t.trouble("vault_answer", "returned a response that is not JSON", nil)
 	}
 	switch cause := errors.New(strings.Join(a.Errors, "; ")); {
 	case res.StatusCode < 300:
@@ -152,11 +152,11 @@ func (t *Transit) call(ctx context.Context, path string, body map[string]string)
 	case res.StatusCode == http.StatusBadRequest && strings.HasPrefix(path, "decrypt/"):
 		return a, t.notOurs(cause)
 	case res.StatusCode == http.StatusForbidden:
-		return a, t.trouble("vault_forbidden", "does not let this token use the key", cause)
+		return a, t.trouble("vault_forbidden", "does not allow this token to use the key", cause)
 	case res.StatusCode == http.StatusServiceUnavailable:
 		return a, t.trouble("vault_sealed", "is sealed or in maintenance", cause)
 	default:
-		return a, t.trouble("vault_refused", fmt.Sprintf("refused with status %d", res.StatusCode), cause)
+		return a, t.trouble("vault_refused", fmt.Sprintf("rejected the request with status %d", res.StatusCode), cause)
 	}
 }
 
@@ -166,5 +166,5 @@ func (t *Transit) notOurs(cause error) *hcp.Error {
 
 func (t *Transit) trouble(reason, what string, cause error) *hcp.Error {
 	return hcp.Errorf(hcp.CodeUnavailable, reason, "the Vault at %s %s", t.cfg.Address, what).
-		WithHint("see that it is up and unsealed, and that the token may encrypt and decrypt with " + t.ID()).WithCause(cause)
+		WithHint("check that it is running and unsealed, and that the token can encrypt and decrypt with " + t.ID()).WithCause(cause)
 }

@@ -85,8 +85,8 @@ func (e *Envelope) unwrap(ctx context.Context, r row) (plain []byte, isOurs bool
 			return nil, false, err
 		}
 	}
-	return nil, false, hcp.Errorf(hcp.CodeUnavailable, "key_mismatch", "the key %s is not one that this store is sealed with", e.keks[0].ID()).
-		WithHint("copy the key file of a node that uses this store; several nodes share one key")
+	return nil, false, hcp.Errorf(hcp.CodeUnavailable, "key_mismatch", "the key %s is not a master key of this database", e.keks[0].ID()).
+		WithHint("copy the key file from a node that uses this database; all nodes share one master key")
 }
 
 // open tries what the key's name promises first: a renamed one opens it all the same.
@@ -141,8 +141,8 @@ func (e *Envelope) rewrap(ctx context.Context, alone bool) error {
 // them it refuses.
 func (e *Envelope) edit(ctx context.Context, r row, move *persistence.KeyMove, change func(*keyset.Manager) error) error {
 	if len(r.wraps) != 1 || r.wraps[0].KEK != e.keks[0].ID() {
-		return hcp.Errorf(hcp.CodeConflict, "key_moving", "the key that wraps the data keys is being changed, and not every node needs to have the new one yet").
-			WithHint("end that first: hcpctl system rotate-key --forget")
+		return hcp.Errorf(hcp.CodeConflict, "key_moving", "a master key rotation is in progress, and some nodes may not have the new key yet").
+			WithHint("finish that rotation first: hcpctl system rotate-key --forget")
 	}
 	plain, _, err := e.unwrap(ctx, r)
 	if err != nil {

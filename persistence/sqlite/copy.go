@@ -31,10 +31,10 @@ var _ backup.Source = Source{}
 func NewSource(path string) (Source, error) {
 	path, err := filepath.Abs(path)
 	if err != nil {
-		return Source{}, unavailable("unwritable", "the path of the database is not valid", err)
+		return Source{}, unavailable("unwritable", "the database path is not valid", err)
 	}
 	if _, err := os.Stat(path); errors.Is(err, fs.ErrNotExist) {
-		return Source{}, hcp.Errorf(hcp.CodeNotFound, "no_database", "there is no database %s", path).WithHint("name the data folder of hcpd with --data")
+		return Source{}, hcp.Errorf(hcp.CodeNotFound, "no_database", "the database %s does not exist", path).WithHint("give hcpd's data directory with --data")
 	}
 	if err := checkPath(path); err != nil {
 		return Source{}, err
@@ -63,7 +63,7 @@ var _ backup.Stage = (*Stage)(nil)
 func NewStage(path string, mayReplace bool) (*Stage, error) {
 	path, err := filepath.Abs(path)
 	if err != nil {
-		return nil, unavailable("unwritable", "the path of the database is not valid", err)
+		return nil, unavailable("unwritable", "the database path is not valid", err)
 	}
 	target, err := resolveDatabase(path)
 	if err != nil {
@@ -79,15 +79,15 @@ func NewStage(path string, mayReplace bool) (*Stage, error) {
 	}
 	if s.isTaken() && !mayReplace {
 		lock.release()
-		return nil, hcp.Errorf(hcp.CodeConflict, "store_not_empty", "there is a database %s already", path).
-			WithHint("restore into another folder with --data, or add --replace: the present database is then kept beside the new one")
+		return nil, hcp.Errorf(hcp.CodeConflict, "store_not_empty", "the database %s already exists", path).
+			WithHint("restore into another directory with --data, or add --replace, which keeps the existing database next to the new one")
 	}
 	if err = os.RemoveAll(s.folder); err == nil {
 		err = os.Mkdir(s.folder, 0o700)
 	}
 	if err != nil {
 		lock.release()
-		return nil, unavailable("unwritable", fmt.Sprintf("the folder %s cannot be made", s.folder), err).WithHint("let this user write the data folder")
+		return nil, unavailable("unwritable", fmt.Sprintf("the directory %s cannot be created", s.folder), err).WithHint("give this user write permission on the data directory")
 	}
 	return s, nil
 }
@@ -106,7 +106,7 @@ func (s *Stage) Fill(ctx context.Context, schema int64, fn func(backup.Filler) e
 		err = f.Close()
 	}
 	if err != nil {
-		return unavailable("unwritable", fmt.Sprintf("the database %s cannot be made", s.file()), err)
+		return unavailable("unwritable", fmt.Sprintf("the database %s cannot be created", s.file()), err)
 	}
 	if err := migrate(ctx, s.file(), true, schema); err != nil {
 		return err
@@ -166,7 +166,7 @@ func (s *Stage) Open(ctx context.Context) (persistence.Store, error) {
 // of the old one would be applied to the new: it must be out of the way before.
 func (s *Stage) Swap(ctx context.Context, now time.Time) (aside string, err error) {
 	if _, err := os.Stat(s.file() + "-wal"); err == nil {
-		return "", unavailable("store_unavailable", "the restored database was not closed: a part of it is still in its log", nil)
+		return "", unavailable("store_unavailable", "the restored database was not closed cleanly: some data is still in its write-ahead log", nil)
 	}
 	if err := flushFile(s.file()); err != nil {
 		return "", unavailable("store_unavailable", "the restored database cannot be flushed to disk", err)
@@ -174,7 +174,7 @@ func (s *Stage) Swap(ctx context.Context, now time.Time) (aside string, err erro
 	if s.isTaken() {
 		aside = filepath.Join(filepath.Dir(s.path), "replaced-"+now.UTC().Format("20060102T150405.000000Z"))
 		if err := s.keep(aside); err != nil {
-			return "", unavailable("unwritable", fmt.Sprintf("the present database cannot be kept in %s", aside), err).WithHint("look at the cause; nothing was replaced")
+			return "", unavailable("unwritable", fmt.Sprintf("the existing database cannot be saved in %s", aside), err).WithHint("see the cause; nothing was replaced")
 		}
 		s.fold(ctx)
 	}
@@ -184,7 +184,7 @@ func (s *Stage) Swap(ctx context.Context, now time.Time) (aside string, err erro
 		}
 	}
 	if err := atomicfile.Replace(s.path, s.file()); err != nil {
-		return aside, unavailable("unwritable", fmt.Sprintf("the database %s cannot be put in its place", s.path), err)
+		return aside, unavailable("unwritable", fmt.Sprintf("the database %s cannot be moved into place", s.path), err)
 	}
 	return aside, nil
 }

@@ -30,15 +30,15 @@ func engineError(err error) error {
 	case errors.As(err, &own), errors.Is(err, persistence.ErrClosed):
 		return err
 	case errors.Is(err, context.Canceled), errors.Is(err, context.DeadlineExceeded):
-		return unavailable("interrupted", "the store was not waited for", err)
+		return unavailable("interrupted", "the database request was cancelled or timed out", err)
 	case errors.Is(err, sql.ErrConnDone), err.Error() == "sql: database is closed":
 		return persistence.ErrClosed
 	case errors.As(err, &coded) && coded.Code()&0xff == codeFull:
-		return unavailable("disk_full", "the disk of the store is full", err).WithHint("free space on the disk that holds the data folder")
+		return unavailable("disk_full", "the database's disk is full", err).WithHint("free space on the disk that holds the data directory")
 	case errors.As(err, &coded) && coded.Code()&0xff == codeConstraint:
-		return hcp.Errorf(hcp.CodeInternal, "constraint", "a row breaks a rule of the schema that no check foresaw").WithCause(err)
+		return hcp.Errorf(hcp.CodeInternal, "constraint", "a row unexpectedly violates a database constraint").WithCause(err)
 	}
-	return unavailable("store_unavailable", "the store cannot serve this just now", err)
+	return unavailable("store_unavailable", "the database is temporarily unavailable", err)
 }
 
 // isFull reports whether a statement failed for want of space: then it is known

@@ -132,7 +132,7 @@ func (l *lane) serve(group []*member) {
 	}
 	err := l.transact(group)
 	if err != nil && len(group) > 1 && l.broken == nil && !errors.Is(err, persistence.ErrUnknownOutcome) {
-		l.log.Warn("a group commit runs again, one by one", slog.Int("members", len(group)), slog.Any("error", err))
+		l.log.Warn("group commit failed; retrying its commits individually", slog.Int("members", len(group)), slog.Any("error", err))
 		for _, m := range group {
 			l.answer([]*member{m}, l.transact([]*member{m}))
 		}
@@ -181,9 +181,9 @@ func (l *lane) transact(group []*member) error {
 		if isFull(err) {
 			return engineError(err)
 		}
-		l.broken = unavailable("store_broken", "the store could not flush to disk and accepts nothing until hcpd is restarted", err).
-			WithHint("look at the disk and the kernel log, then restart hcpd")
-		l.log.Error("the store could not flush to disk", slog.Any("error", err))
+		l.broken = unavailable("store_broken", "the database could not be flushed to disk and rejects writes until hcpd is restarted", err).
+			WithHint("check the disk and the kernel log, then restart hcpd")
+		l.log.Error("failed to flush the database to disk", slog.Any("error", err))
 		return persistence.ErrUnknownOutcome
 	}
 	l.nextEvent = nextEvent
@@ -205,7 +205,7 @@ func (l *lane) flush(ctx context.Context, members int) error {
 	began := l.now()
 	err := l.conn.commit(ctx)
 	if took := l.now().Sub(began); took >= slowFlush {
-		l.log.Warn("a flush to disk took long", slog.Duration("took", took), slog.Int("members", members))
+		l.log.Warn("slow disk flush", slog.Duration("took", took), slog.Int("members", members))
 	}
 	return err
 }
@@ -253,7 +253,7 @@ func write[T any](ctx context.Context, l *lane, do func(context.Context, sqlstor
 		return err
 	}})
 	if err != nil && ctx.Err() != nil && errors.Is(err, persistence.ErrUnknownOutcome) {
-		err = hcp.Errorf(hcp.CodeUnavailable, "interrupted", "the store was not waited for").WithCause(errors.Join(err, ctx.Err()))
+		err = hcp.Errorf(hcp.CodeUnavailable, "interrupted", "the database request was cancelled or timed out").WithCause(errors.Join(err, ctx.Err()))
 	}
 	if err != nil {
 		return none, err

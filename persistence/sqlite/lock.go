@@ -36,7 +36,7 @@ const (
 func resolveDatabase(path string) (string, error) {
 	target, err := atomicfile.Resolve(path)
 	if err != nil {
-		return "", unavailable("unwritable", fmt.Sprintf("the database %s cannot be reached", path), err).
+		return "", unavailable("unwritable", fmt.Sprintf("the database %s cannot be accessed", path), err).
 			WithHint("check the path's symbolic links and permissions")
 	}
 	return target, nil
@@ -64,16 +64,16 @@ func lockDatabase(path, target string) (*fileLock, error) {
 func lockFile(path string) (*fileLock, error) {
 	f, err := os.OpenFile(path, os.O_RDWR|os.O_CREATE, 0o600)
 	if err != nil {
-		return nil, unavailable("unwritable", fmt.Sprintf("the folder of the database cannot be written: %s cannot be made", path), err).
-			WithHint("give the user that runs hcpd the right to write the folder, or choose another with --data")
+		return nil, unavailable("unwritable", fmt.Sprintf("the database directory is not writable: %s cannot be created", path), err).
+			WithHint("give the user that runs hcpd write permission on the directory, or choose another with --data")
 	}
 	if err := unix.Flock(int(f.Fd()), unix.LOCK_EX|unix.LOCK_NB); err != nil {
 		defer f.Close()
 		if errors.Is(err, unix.EWOULDBLOCK) {
 			return nil, inUse(f, path)
 		}
-		return nil, unavailable("unwritable", fmt.Sprintf("the lock %s cannot be taken", path), err).
-			WithHint("the data folder must be on a file system with locks")
+		return nil, unavailable("unwritable", fmt.Sprintf("the lock %s cannot be acquired", path), err).
+			WithHint("the data directory must be on a file system that supports locks")
 	}
 	l := &fileLock{f: f}
 	l.mark.Store(readMark(f))
@@ -93,7 +93,7 @@ func inUse(f *os.File, path string) error {
 		}
 	}
 	return unavailable("database_in_use", fmt.Sprintf("the database %s is in use by %s", strings.TrimSuffix(path, ".lock"), holder), nil).
-		WithHint("stop the other hcpd, or choose another folder with --data")
+		WithHint("stop the other hcpd, or choose another directory with --data")
 }
 
 func readMark(f *os.File) int64 {

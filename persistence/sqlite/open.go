@@ -58,7 +58,7 @@ func Open(ctx context.Context, cfg Config) (*Store, error) {
 	}
 	path, err := filepath.Abs(cfg.Path)
 	if err != nil || cfg.Path == "" {
-		return nil, unavailable("unwritable", "the path of the database is not valid", err)
+		return nil, unavailable("unwritable", "the database path is not valid", err)
 	}
 	target, err := resolveDatabase(path)
 	if err != nil {
@@ -108,21 +108,21 @@ func checkPath(path string) error {
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
 		if info, err := os.Stat(filepath.Dir(path)); err != nil || !info.IsDir() {
-			return unavailable("unwritable", fmt.Sprintf("the folder of the database %s does not exist", path), err).
-				WithHint("create the folder, or choose another with --data")
+			return unavailable("unwritable", fmt.Sprintf("the directory of the database %s does not exist", path), err).
+				WithHint("create the directory, or choose another with --data")
 		}
 		return nil
 	case err != nil:
-		return unavailable("unwritable", fmt.Sprintf("the database %s cannot be reached", path), err)
+		return unavailable("unwritable", fmt.Sprintf("the database %s cannot be accessed", path), err)
 	case info.IsDir():
-		return unavailable("unwritable", fmt.Sprintf("the database %s is a folder", path), nil).WithHint("name a file, or choose another folder with --data")
+		return unavailable("unwritable", fmt.Sprintf("the database %s is a directory", path), nil).WithHint("give a file, or choose another directory with --data")
 	case info.Size() == 0:
 		return nil
 	}
 	f, err := os.OpenFile(path, os.O_RDWR, 0)
 	if err != nil {
 		return unavailable("unwritable", fmt.Sprintf("the database %s cannot be written", path), err).
-			WithHint("give the user that runs hcpd the right to write the file and its folder")
+			WithHint("give the user that runs hcpd write permission on the file and its directory")
 	}
 	defer f.Close()
 	const magic = "SQLite format 3\x00"
@@ -134,8 +134,8 @@ func checkPath(path string) error {
 }
 
 func notADatabase(path string, err error) *hcp.Error {
-	return unavailable("not_a_database", fmt.Sprintf("the file %s is not a database of HCP", path), err).
-		WithHint("move the file away, or choose another folder with --data")
+	return unavailable("not_a_database", fmt.Sprintf("the file %s is not an HCP database", path), err).
+		WithHint("move the file, or choose another directory with --data")
 }
 
 // dsn names the file and the settings every connection needs.
@@ -182,8 +182,8 @@ func migrate(ctx context.Context, path string, noSync bool, version int64) (err 
 		} else if serves {
 			return nil
 		}
-		return unavailable("schema_newer", fmt.Sprintf("the database %s was written by a newer release of HCP (schema %d, this release knows %d)", path, have, want), nil).
-			WithHint("run the newer release, or restore a backup made by this one")
+		return unavailable("schema_newer", fmt.Sprintf("the database %s was written by a newer release of HCP (schema %d; this release supports %d)", path, have, want), nil).
+			WithHint("run the newer release, or restore a backup created by this one")
 	}
 	if have == want {
 		return nil
@@ -202,8 +202,8 @@ func schemaError(path string, err error) error {
 	if errors.As(err, &coded) && coded.Code()&0xff == codeNotADatabase {
 		return notADatabase(path, err)
 	}
-	return unavailable("store_unavailable", fmt.Sprintf("the schema of the database %s cannot be brought up to date", path), err).
-		WithHint("see the cause in the log; the database was left as it was")
+	return unavailable("store_unavailable", fmt.Sprintf("the schema migration of the database %s failed", path), err).
+		WithHint("see the log for the cause; the database was not changed")
 }
 
 // settle gives the database its generation and finds the next event number. A
@@ -212,7 +212,7 @@ func schemaError(path string, err error) error {
 func settle(ctx context.Context, w *conn, path string, lock *fileLock, now func() time.Time) (nextEvent int64, err error) {
 	identity, err := identityOf(path)
 	if err != nil {
-		return 0, unavailable("store_unavailable", "the database file cannot be examined", err)
+		return 0, unavailable("store_unavailable", "the database file cannot be inspected", err)
 	}
 	if err := w.begin(ctx); err != nil {
 		return 0, err
@@ -236,9 +236,9 @@ func settle(ctx context.Context, w *conn, path string, lock *fileLock, now func(
 	}
 	switch mark := lock.watermark(); {
 	case last < mark:
-		opening.Restored = fmt.Sprintf("the database ends at position %d, and this folder had it at %d: it was restored from a backup", last, mark)
+		opening.Restored = fmt.Sprintf("the database ends at position %d, but this directory recorded %d, so it was restored from a backup", last, mark)
 	case known != identity && mark == 0 && last > 0:
-		opening.Restored = "the database is a copy without the note of how far the original had come: it may be a backup"
+		opening.Restored = "the database is a copy without a record of the original's last position, so it may be a backup"
 	}
 	if err := sqlstore.SettleGeneration(ctx, w, opening); err != nil {
 		return 0, err

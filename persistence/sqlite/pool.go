@@ -75,7 +75,7 @@ func (p *pool) give(c *conn) {
 }
 
 func (p *pool) Exec(context.Context, string, ...any) (int64, error) {
-	return 0, unavailable("read_only", "the read side of the store was asked to write", nil)
+	return 0, unavailable("read_only", "a write was attempted on a read-only database connection", nil)
 }
 
 func (p *pool) Query(ctx context.Context, query string, args ...any) (sqlstore.Rows, error) {

@@ -11,7 +11,7 @@ import (
 func (g *Group) checkAddresses(ctx context.Context, p *Prepared, _ *plan) (*persistence.Refusal, error) {
 	for _, a := range p.Addresses {
 		if a.Network == "" || a.IP == "" || a.VM == "" {
-			return nil, malformed("an address names no network, no IP or no VM")
+			return nil, malformed("an address record is missing its network, IP address or VM")
 		}
 		if a.Release {
 			continue
@@ -36,8 +36,8 @@ func (g *Group) hasNoAddresses(ctx context.Context, network string) (*persistenc
 		return nil, err
 	}
 	return &persistence.Refusal{Kind: persistence.RefusedAddress,
-		Err: hcp.Errorf(hcp.CodeConflict, "in_use", "fixed addresses of the network are in use").
-			WithHint("see hcpctl network addresses: delete these VMs, and free what released machines have left")}, nil
+		Err: hcp.Errorf(hcp.CodeConflict, "in_use", "the network has static IP addresses in use").
+			WithHint("list them with hcpctl network addresses, then delete those VMs and free the addresses held for released VMs")}, nil
 }
 
 // AddressesOf lists what is taken of a network.

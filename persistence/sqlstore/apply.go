@@ -105,17 +105,17 @@ func (g *Group) checkFence(ctx context.Context, p *Prepared, pl *plan) (*persist
 	}
 	h.found = err == nil
 	if h.found == p.Inserts() || h.epoch != p.Epoch || h.seq != p.Seq {
-		return fenced("another owner has taken over what this commit changes"), nil
+		return fenced("another owner has taken over the resource that this commit changes"), nil
 	}
 	if p.claims() {
 		if is, err := g.exists(ctx, memberNow, p.Holder.Node, p.Holder.Incarnation); err != nil {
 			return nil, err
 		} else if !is {
-			return fenced("the node that claims the cluster is no member any more"), nil
+			return fenced("the node that claims the cluster is no longer a member"), nil
 		}
 	}
 	if p.VM != nil && h.found && (h.project != string(p.vm.Project) || h.createdAt != micros(p.vm.CreatedAt)) {
-		return nil, malformed("a VM changes its project or its time of creation")
+		return nil, malformed("a VM's project and creation time cannot be changed")
 	}
 	return nil, nil
 }
@@ -136,7 +136,7 @@ func (g *Group) checkKey(ctx context.Context, p *Prepared, _ *plan) (*persistenc
 		return nil, err
 	}
 	return &persistence.Refusal{Kind: persistence.RefusedKey, Record: &record,
-		Err: hcp.Errorf(hcp.CodeConflict, "duplicate_key", "a command with this idempotency key was accepted already")}, nil
+		Err: hcp.Errorf(hcp.CodeConflict, "duplicate_key", "a command with this idempotency key was already accepted")}, nil
 }
 
 // What admission asks before a write. Each must be answered by an index of its
@@ -165,7 +165,7 @@ func (g *Group) checkNames(ctx context.Context, p *Prepared, pl *plan) (*persist
 	if p.Cluster != nil && !p.cluster.Deleted && (!h.found || h.gone || h.name != p.cluster.Name) {
 		taken, err := g.exists(ctx, clusterNameTaken, p.cluster.Name, p.cluster.ID)
 		if taken || err != nil {
-			return nameTaken("another cluster has this name"), err
+			return nameTaken("a cluster with this name already exists"), err
 		}
 	}
 	if p.VM == nil {
@@ -175,7 +175,7 @@ func (g *Group) checkNames(ctx context.Context, p *Prepared, pl *plan) (*persist
 	if v.HoldsName() && (!h.holdsName || h.name != v.Name) {
 		taken, err := g.exists(ctx, vmNameTaken, v.Project, v.Name, v.ID)
 		if taken || err != nil {
-			return nameTaken("another VM of the project has this name"), err
+			return nameTaken("a VM with this name already exists in the project"), err
 		}
 	}
 	if ref := refID(v); ref != "" && (h.refID != ref || h.cluster != string(v.Cluster)) {
@@ -185,7 +185,7 @@ func (g *Group) checkNames(ctx context.Context, p *Prepared, pl *plan) (*persist
 		}
 		if taken {
 			return &persistence.Refusal{Kind: persistence.RefusedRef,
-				Err: hcp.Errorf(hcp.CodeConflict, "ref_taken", "another VM of the cluster has this provider id")}, nil
+				Err: hcp.Errorf(hcp.CodeConflict, "ref_taken", "another VM in the cluster has this provider ID")}, nil
 		}
 	}
 	return nil, nil

@@ -156,14 +156,14 @@ func SealAudit(ctx context.Context, q Querier, s hcp.AuditSeal, batches []string
 			return err
 		}
 		if n != 1 {
-			return hcp.Errorf(hcp.CodeInternal, "lost_row", "a note of unsealed audit rows vanished")
+			return hcp.Errorf(hcp.CodeInternal, "lost_row", "a record of unsealed audit rows disappeared")
 		}
 	}
 	return nil
 }
 
 func tooLate() *persistence.Refusal {
-	return &persistence.Refusal{Kind: persistence.RefusedVersion, Err: hcp.Errorf(hcp.CodeConflict, "sealed_already", "another node has sealed the audit log meanwhile")}
+	return &persistence.Refusal{Kind: persistence.RefusedVersion, Err: hcp.Errorf(hcp.CodeConflict, "sealed_already", "another node sealed the audit log concurrently")}
 }
 
 // AuditSeals reads seals with their rows.

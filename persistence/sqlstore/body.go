@@ -11,7 +11,7 @@ import (
 func render(v any) (string, error) {
 	b, err := json.Marshal(v)
 	if err != nil {
-		return "", malformed("a row of the commit cannot be rendered").WithCause(err)
+		return "", malformed("a row of the commit cannot be encoded").WithCause(err)
 	}
 	return string(b), nil
 }

@@ -80,7 +80,7 @@ func malformed(format string, args ...any) *hcp.Error {
 
 // damaged is a row that cannot be read back.
 func damaged(what string, err error) error {
-	return hcp.Errorf(hcp.CodeInternal, "damaged_row", "a stored %s cannot be read", what).WithCause(err)
+	return hcp.Errorf(hcp.CodeInternal, "damaged_row", "a stored %s cannot be decoded", what).WithCause(err)
 }
 
 // collect reads every row of a query with scan.

@@ -65,7 +65,7 @@ func (r Reads) OldestJobs(ctx context.Context) (map[hcp.JobKind]time.Time, error
 // CheckFence is one statement, so that what it finds was true at one moment.
 func (r Reads) CheckFence(ctx context.Context, f persistence.Fence) error {
 	if f.Turn == (persistence.Turn{}) {
-		return fenced("no turn is journalled for this provider call")
+		return fenced("no job step is recorded for this provider call")
 	}
 	var member, cluster, epoch, turn bool
 	err := r.DB.QueryRow(ctx, `select
@@ -78,17 +78,17 @@ func (r Reads) CheckFence(ctx context.Context, f persistence.Fence) error {
 		Scan(&member, &cluster, &epoch, &turn)
 	switch {
 	case err == ErrNoRows:
-		return fenced("the VM is not there any more")
+		return fenced("the VM no longer exists")
 	case err != nil:
 		return err
 	case !member:
-		return fenced("this node is no member any more")
+		return fenced("this node is no longer a member")
 	case !cluster:
 		return fenced("another owner has taken over the cluster")
 	case !epoch:
 		return fenced("another owner has taken over the VM")
 	case !turn:
-		return fenced("the turn has passed to another step")
+		return fenced("the job has moved on to another step")
 	}
 	return nil
 }

@@ -93,7 +93,7 @@ func (r Reads) EventsAfter(ctx context.Context, f persistence.EventFilter, pos i
 			return err
 		}
 		if pos < first-1 {
-			return hcp.Errorf(hcp.CodeCursorExpired, "cursor_expired", "the events after this cursor are not kept any more")
+			return hcp.Errorf(hcp.CodeCursorExpired, "cursor_expired", "the events after this cursor have been purged")
 		}
 		if pos >= last {
 			return nil

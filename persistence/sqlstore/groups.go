@@ -14,7 +14,7 @@ const membersOf = `select grp, vm, cluster, host from group_members where grp = 
 func (g *Group) checkGroups(ctx context.Context, p *Prepared, _ *plan) (*persistence.Refusal, error) {
 	for _, c := range p.Groups {
 		if c.Group == "" || c.VM == "" {
-			return nil, malformed("a change of a placement group names no group or no VM")
+			return nil, malformed("a placement group change is missing its group or VM")
 		}
 		if c.Standing || c.Cluster == "" {
 			continue

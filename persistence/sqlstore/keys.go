@@ -63,7 +63,7 @@ func RingKey(ctx context.Context, q Querier, purpose string, fresh hcp.Sealed) (
 func ReplaceRingKey(ctx context.Context, q Querier, purpose string, old, next hcp.Sealed) error {
 	n, err := q.Exec(ctx, `update ring_keys set sealed = $1 where purpose = $2 and sealed = $3`, []byte(next), purpose, []byte(old))
 	if err == nil && n == 0 {
-		return &persistence.Refusal{Kind: persistence.RefusedVersion, Err: hcp.Errorf(hcp.CodeConflict, "key_moved", "another node has changed the key meanwhile")}
+		return &persistence.Refusal{Kind: persistence.RefusedVersion, Err: hcp.Errorf(hcp.CodeConflict, "key_moved", "another node changed the key concurrently")}
 	}
 	return err
 }

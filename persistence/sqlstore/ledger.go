@@ -185,7 +185,7 @@ func (d *draft) admitClaims(l *ledger, changes []persistence.CapacityChange) *hc
 		}
 		after, asked := r.claimed.Plus(more), more.Minus(standing[cluster])
 		if grows(asked) && (!r.limited || !fitsGrowth(after, asked, r.limit)) {
-			return hcp.Errorf(hcp.CodeNoCapacity, "no_room", "the place chosen for this VM has no room left")
+			return hcp.Errorf(hcp.CodeNoCapacity, "no_room", "the selected cluster no longer has enough capacity for this VM")
 		}
 		r.claimed = after
 		d.rooms[cluster] = r

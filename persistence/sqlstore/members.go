@@ -37,8 +37,8 @@ func Join(ctx context.Context, q Querier, now Now, j persistence.Joining) (int64
 		j.Node, incarnation, j.Version, j.PeerAddr, j.TTL.Microseconds(), j.Replaces)
 	if err == nil && n == 0 {
 		return 0, &persistence.Refusal{Kind: persistence.RefusedName,
-			Err: hcp.Errorf(hcp.CodeConflict, "node_taken", "another process is the node %s now", j.Node).
-				WithHint("give each node a name of its own with --node")}
+			Err: hcp.Errorf(hcp.CodeConflict, "node_taken", "another process is now running as node %s", j.Node).
+				WithHint("give each node a unique name with --node")}
 	}
 	return incarnation, err
 }
@@ -48,7 +48,7 @@ func Renew(ctx context.Context, q Querier, now Now, node string, incarnation int
 	n, err := q.Exec(ctx, `update members set gen = gen + 1, hears = $1, renewed_at = `+string(now)+`, until_at = `+string(now)+` + cast($2 as bigint)
 		where node = $3 and incarnation = $4 and gone = 0`, flag(hears), ttl.Microseconds(), node, incarnation)
 	if err == nil && n == 0 {
-		return fenced("this node is no member any more")
+		return fenced("this node is no longer a member")
 	}
 	return err
 }

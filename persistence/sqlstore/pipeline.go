@@ -18,7 +18,7 @@ type Pipeline interface {
 	Later(miss error, query string, args ...any)
 }
 
-var errLostRow = hcp.Errorf(hcp.CodeInternal, "lost_row", "a row vanished between its check and its write")
+var errLostRow = hcp.Errorf(hcp.CodeInternal, "lost_row", "a row disappeared between validation and write")
 
 // put runs a statement, now or later. miss is its error when it does not change
 // exactly one row: the checks saw the row in this transaction, so it must be there.

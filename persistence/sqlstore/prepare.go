@@ -138,38 +138,38 @@ func (p *Prepared) checkShape() error {
 	case persistence.ActorVM:
 		switch {
 		case p.Actor.ID == "":
-			return malformed("a commit of a VM names no VM")
+			return malformed("a VM commit has no VM ID")
 		case p.VM != nil && string(p.VM.ID) != p.Actor.ID:
-			return malformed("a commit of one VM carries another")
+			return malformed("a VM commit contains a different VM")
 		case p.VM == nil && p.Inserts():
 			return malformed("a VM is inserted without its row")
 		case p.Cluster != nil:
-			return malformed("a commit of a VM carries a cluster")
+			return malformed("a VM commit contains a cluster")
 		}
 	case persistence.ActorCluster:
 		switch {
 		case p.Actor.ID == "":
-			return malformed("a commit of a cluster names no cluster")
+			return malformed("a cluster commit has no cluster ID")
 		case p.Cluster != nil && string(p.Cluster.ID) != p.Actor.ID:
-			return malformed("a commit of one cluster carries another")
+			return malformed("a cluster commit contains a different cluster")
 		case p.Cluster == nil && p.Inserts():
 			return malformed("a cluster is inserted without its row")
 		case p.VM != nil || p.Turn != nil || len(p.Jobs) > 0:
-			return malformed("a commit of a cluster carries a VM's rows")
+			return malformed("a cluster commit contains VM rows")
 		}
 	case persistence.ActorNone:
 		if p.VM != nil || p.Turn != nil || p.Cluster != nil || len(p.Jobs) > 0 || p.Claim || p.Epoch != 0 || p.Seq != 0 {
-			return malformed("a commit of no actor carries an actor's rows")
+			return malformed("a commit without an actor contains actor rows")
 		}
 	default:
-		return malformed("the kind of actor is not known")
+		return malformed("unknown actor kind")
 	}
 	if p.Epoch < 0 || p.Seq < 0 {
 		return malformed("an epoch or a sequence is negative")
 	}
 	for i := range p.Jobs {
 		if string(p.Jobs[i].VM) != p.Actor.ID || p.Jobs[i].ID == "" {
-			return malformed("a job of a commit is not of the commit's VM")
+			return malformed("a commit contains a job of a different VM")
 		}
 	}
 	if p.Refill != nil && len(p.Records) > 0 {
@@ -181,32 +181,32 @@ func (p *Prepared) checkShape() error {
 func (p *Prepared) checkLedgerShape() error {
 	for _, h := range p.Holds {
 		if h.VM == "" {
-			return malformed("a hold names no VM")
+			return malformed("a quota reservation has no VM")
 		}
 		seen := map[hcp.QuotaScope]bool{}
 		for _, s := range h.Subjects {
 			if seen[s.Scope] || s.ID == "" || (s.Scope != hcp.QuotaOrg && s.Scope != hcp.QuotaProject && s.Scope != hcp.QuotaUser) {
-				return malformed("a hold counts against a wrong set of subjects")
+				return malformed("a quota reservation has an invalid set of subjects")
 			}
 			seen[s.Scope] = true
 		}
 		for r, n := range h.Amounts {
 			if n < 0 || !slices.Contains(hcp.QuotaResources(), r) {
-				return malformed("a hold has a negative amount or an unknown resource")
+				return malformed("a quota reservation has a negative amount or an unknown resource")
 			}
 		}
 		if len(h.Amounts) > 0 && len(h.Subjects) == 0 {
-			return malformed("a hold counts against nobody")
+			return malformed("a quota reservation has no subject")
 		}
 	}
 	for _, c := range p.Claims {
 		if c.VM == "" || c.Cluster == "" || !(hcp.Sizes{}).Fits(c.Sizes) {
-			return malformed("a claim names no VM, no cluster, or a negative size")
+			return malformed("a capacity claim has no VM, no cluster or a negative size")
 		}
 	}
 	for _, l := range p.Limits {
 		if l.Subject.ID == "" || !l.Limit.Unlimited && l.Limit.Max < 0 {
-			return malformed("a limit names no subject or is negative")
+			return malformed("a limit has no subject or is negative")
 		}
 	}
 	return nil

@@ -17,7 +17,7 @@ type Reads struct {
 
 func checkPage(p persistence.Page) error {
 	if p.Limit < 1 || p.Limit > persistence.MaxLimit {
-		return hcp.Errorf(hcp.CodeInternal, "malformed_page", "a page has between 1 and %d rows", persistence.MaxLimit)
+		return hcp.Errorf(hcp.CodeInternal, "malformed_page", "the page size must be from 1 to %d", persistence.MaxLimit)
 	}
 	return nil
 }

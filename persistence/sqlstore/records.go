@@ -51,7 +51,7 @@ func (g *Group) checkRecords(ctx context.Context, p *Prepared, _ *plan) (*persis
 
 func (c *catalogue) admit(ctx context.Context, ch *persistence.RecordChange) (*persistence.Refusal, error) {
 	if ch.ID == "" || ch.Kind == "" {
-		return nil, malformed("a record has no kind or no id")
+		return nil, malformed("a record has no kind or no ID")
 	}
 	now, err := c.row(ctx, recordKey{ch.Kind, ch.ID})
 	if err != nil {
@@ -59,7 +59,7 @@ func (c *catalogue) admit(ctx context.Context, ch *persistence.RecordChange) (*p
 	}
 	if now.Version != ch.Version || ch.Delete && ch.Version == 0 {
 		return &persistence.Refusal{Kind: persistence.RefusedVersion,
-			Err: hcp.Errorf(hcp.CodePreconditionFailed, "version_moved", "the record has changed meanwhile")}, nil
+			Err: hcp.Errorf(hcp.CodePreconditionFailed, "version_moved", "the record was modified concurrently")}, nil
 	}
 	if ch.Delete && ch.Kind == persistence.RecordNetwork {
 		if refusal, err := c.g.hasNoAddresses(ctx, ch.ID); refusal != nil || err != nil {
@@ -72,7 +72,7 @@ func (c *catalogue) admit(ctx context.Context, ch *persistence.RecordChange) (*p
 			return nil, err
 		}
 		if owner != "" && owner != ch.ID {
-			return nameTaken("another record of this kind has this name"), nil
+			return nameTaken("a record of this kind with this name already exists"), nil
 		}
 	}
 	c.apply(now, ch)

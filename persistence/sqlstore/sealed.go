@@ -93,10 +93,10 @@ func ReplaceSealed(ctx context.Context, q Querier, old persistence.SealedValue, 
 			n, err = q.Exec(ctx, `update vms set body = $1 where id = $2 and body = $3`, changed, old.ID, body)
 		}
 	default:
-		return malformed("there is no sealed value of that kind")
+		return malformed("unknown kind of encrypted value")
 	}
 	if err == ErrNoRows || err == nil && n == 0 {
-		return &persistence.Refusal{Kind: persistence.RefusedVersion, Err: hcp.Errorf(hcp.CodeConflict, "secret_moved", "the secret has changed meanwhile")}
+		return &persistence.Refusal{Kind: persistence.RefusedVersion, Err: hcp.Errorf(hcp.CodeConflict, "secret_moved", "the secret was modified concurrently")}
 	}
 	return err
 }

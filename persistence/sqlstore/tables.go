@@ -70,7 +70,7 @@ func Columns(ctx context.Context, q Querier, query, table string) ([]Column, err
 		case "bigint", "smallint", "integer":
 			c.Kind = ColumnInt
 		default:
-			return c, hcp.Errorf(hcp.CodeInternal, "unknown_column", "the column %s of %s has the type %s, which HCP never uses", c.Name, table, declared)
+			return c, hcp.Errorf(hcp.CodeInternal, "unknown_column", "column %s of %s has the unsupported type %s", c.Name, table, declared)
 		}
 		return c, err
 	})

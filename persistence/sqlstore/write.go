@@ -170,7 +170,7 @@ func (g *Group) writeJob(ctx context.Context, j *jobRow, isNew bool) error {
 		micros(j.FinishedAt), j.body)
 }
 
-var errForeignJob = malformed("a job of another VM has this id")
+var errForeignJob = malformed("a job of another VM has this ID")
 
 const (
 	upsertJob     = insertJob + `excluded.wake_at where jobs.vm = excluded.vm`

@@ -74,17 +74,17 @@ func NewIdentity(ctx context.Context, keys RingKeys, sealer Sealer, node string,
 	}
 	seed, err := sealer.Open(sealed, ringContext)
 	if err != nil || len(seed) != ed25519.SeedSize {
-		return nil, hcp.Errorf(hcp.CodeUnavailable, "key_mismatch", "the key of the nodes' authority cannot be opened").
-			WithHint("all nodes use the same key file").WithCause(err)
+		return nil, hcp.Errorf(hcp.CodeUnavailable, "key_mismatch", "the key of the nodes' certificate authority cannot be decrypted").
+			WithHint("use the same key file on all nodes").WithCause(err)
 	}
 	i := &Identity{node: node, now: now, seed: seed, key: ed25519.NewKeyFromSeed(seed), pool: x509.NewCertPool()}
 	// The same seed makes the same authority on every node, whenever it is made.
 	der, err := x509.CreateCertificate(rand.Reader, authority(), authority(), i.key.Public(), i.key)
 	if err != nil {
-		return nil, fmt.Errorf("make the nodes' authority: %w", err)
+		return nil, fmt.Errorf("create the nodes' certificate authority: %w", err)
 	}
 	if i.root, err = x509.ParseCertificate(der); err != nil {
-		return nil, fmt.Errorf("read the nodes' authority: %w", err)
+		return nil, fmt.Errorf("read the nodes' certificate authority: %w", err)
 	}
 	i.pool.AddCert(i.root)
 	return i, nil
@@ -127,7 +127,7 @@ func (i *Identity) certificate() (*tls.Certificate, error) {
 		KeyUsage: x509.KeyUsageDigitalSignature, ExtKeyUsage: []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth, x509.ExtKeyUsageClientAuth},
 	}, i.root, public, i.key)
 	if err != nil {
-		return nil, fmt.Errorf("make the node's certificate: %w", err)
+		return nil, fmt.Errorf("create the node's certificate: %w", err)
 	}
 	i.leaf, i.at = &tls.Certificate{Certificate: [][]byte{der}, PrivateKey: private}, now
 	return i.leaf, nil

@@ -64,7 +64,7 @@ func (s *Server) accept() {
 		case errors.Is(err, net.ErrClosed):
 			return
 		case err != nil:
-			s.log.Warn("a stream could not be taken", "err", err)
+			s.log.Warn("failed to accept a peer stream", "err", err)
 			continue
 		}
 		s.mu.Lock()
@@ -93,30 +93,30 @@ func (s *Server) serve(raw net.Conn, hasRoom bool) {
 		return
 	}
 	if err := conn.HandshakeContext(s.ctx); err != nil {
-		s.log.Debug("a stream was refused", "from", raw.RemoteAddr().String(), "err", err)
+		s.log.Debug("rejected a peer stream", "from", raw.RemoteAddr().String(), "err", err)
 		return
 	}
 	from := conn.ConnectionState().PeerCertificates[0].Subject.CommonName
 	var open opening
 	if err := ReadFrame(conn, &open); err != nil {
-		s.log.Warn("a stream did not say what it is for", "from", from, "err", err)
+		s.log.Warn("failed to read the header of a peer stream", "from", from, "err", err)
 		return
 	}
 	handle, known := s.handlers[open.Kind]
 	switch {
 	case !known:
-		s.refuse(conn, hcp.Errorf(hcp.CodeFeatureNotSupported, "unknown_stream", "this node knows no streams of this kind").
-			WithHint("nodes of one control plane run the same release, or two that follow each other"))
+		s.refuse(conn, hcp.Errorf(hcp.CodeFeatureNotSupported, "unknown_stream", "this node does not support this kind of stream").
+			WithHint("all nodes must run the same release or two consecutive releases"))
 		return
 	case !hasRoom:
-		s.refuse(conn, hcp.Errorf(hcp.CodeUnavailable, "busy", "this node serves too many transfers just now"))
+		s.refuse(conn, hcp.Errorf(hcp.CodeUnavailable, "busy", "this node has too many transfers in progress"))
 		return
 	}
 	if err := WriteFrame(conn, (*hcp.WireError)(nil)); err != nil {
 		return
 	}
 	if err := s.run(handle, open, idling(conn)); err != nil {
-		s.log.Warn("a stream ended with an error", "from", from, "kind", open.Kind, "err", err)
+		s.log.Warn("peer stream failed", "from", from, "kind", open.Kind, "err", err)
 	}
 }
 
@@ -126,7 +126,7 @@ func (s *Server) refuse(conn net.Conn, e *hcp.Error) { _ = WriteFrame(conn, e.Wi
 func (s *Server) run(handle Handler, open opening, stream *idle) (err error) {
 	defer func() {
 		if p := recover(); p != nil {
-			s.log.Error("a stream's handler panicked", "kind", open.Kind, "panic", fmt.Sprint(p), "stack", string(debug.Stack()))
+			s.log.Error("peer stream handler panicked", "kind", open.Kind, "panic", fmt.Sprint(p), "stack", string(debug.Stack()))
 			err = errors.New("the handler panicked")
 		}
 	}()

@@ -76,8 +76,8 @@ func (i *Identity) Dial(ctx context.Context, addr, node, kind string, header any
 }
 
 func unreachable(node string, err error) error {
-	return hcp.Errorf(hcp.CodeUnavailable, "peer_unreachable", "the node %s cannot be reached for a transfer", node).
-		WithHint("repeat the call; if it stays so, see that the nodes reach each other at peer.listen or peer.advertise").
+	return hcp.Errorf(hcp.CodeUnavailable, "peer_unreachable", "node %s is unreachable for a transfer", node).
+		WithHint("retry the request; if the error persists, check that the nodes can reach each other at peer.listen or peer.advertise").
 		WithRetryAfter(time.Second).WithCause(err)
 }
 

@@ -30,7 +30,7 @@ const (
 func Enter(server io.ReadWriter, password string) error {
 	banner := make([]byte, 12)
 	if _, err := io.ReadFull(server, banner); err != nil {
-		return fmt.Errorf("the VNC server does not greet: %w", err)
+		return fmt.Errorf("the VNC server did not send a handshake: %w", err)
 	}
 	minor, err := minorOf(banner)
 	if err != nil {
@@ -62,7 +62,7 @@ func Enter(server io.ReadWriter, password string) error {
 		return nil
 	}
 	if minor < 8 {
-		return errors.New("the VNC server refuses the password")
+		return errors.New("the VNC server rejected the password")
 	}
 	return refusal(server)
 }
@@ -71,7 +71,7 @@ func Enter(server io.ReadWriter, password string) error {
 func minorOf(banner []byte) (int, error) {
 	var major, minor int
 	if n, err := fmt.Sscanf(string(banner), "RFB %03d.%03d\n", &major, &minor); n != 2 || err != nil || major < 3 {
-		return 0, fmt.Errorf("what greets with %q is no VNC server", banner)
+		return 0, fmt.Errorf("the handshake %q is not from a VNC server", banner)
 	}
 	switch {
 	case major > 3 || minor >= 8:
@@ -110,7 +110,7 @@ func choose(server io.ReadWriter, minor int, hasPassword bool) (byte, error) {
 	chosen := byte(typeNone)
 	if !slices.Contains(offered, typeNone) {
 		if chosen = typeVNC; !slices.Contains(offered, typeVNC) || !hasPassword {
-			return 0, fmt.Errorf("the VNC server lets in by ways %v only, and HCP has none of them", offered)
+			return 0, fmt.Errorf("the VNC server offers only the security types %v, which HCP does not support", offered)
 		}
 	}
 	if minor == 3 {
@@ -123,11 +123,11 @@ func choose(server io.ReadWriter, minor int, hasPassword bool) (byte, error) {
 func refusal(server io.Reader) error {
 	var length uint32
 	if err := binary.Read(server, binary.BigEndian, &length); err != nil || length > maxReason {
-		return errors.Join(errors.New("the VNC server refuses"), err)
+		return errors.Join(errors.New("the VNC server refused the connection"), err)
 	}
 	reason := make([]byte, length)
 	_, err := io.ReadFull(server, reason)
-	return errors.Join(fmt.Errorf("the VNC server refuses: %q", reason), err)
+	return errors.Join(fmt.Errorf("the VNC server refused the connection: %q", reason), err)
 }
 
 // Answer encrypts the challenge as VNC does: DES, the bits of each byte of the key
@@ -160,7 +160,7 @@ func Welcome(viewer io.ReadWriter, password string) error {
 	}
 	minor, err := minorOf(banner)
 	if err != nil {
-		return errors.New("the viewer does not speak VNC")
+		return errors.New("the client did not send a VNC handshake")
 	}
 	way := byte(typeNone)
 	if password != "" {
@@ -179,7 +179,7 @@ func Welcome(viewer io.ReadWriter, password string) error {
 			return err
 		}
 		if chosen[0] != way {
-			return errors.New("the viewer wants to prove itself in a way that was not offered")
+			return errors.New("the client chose an authentication method that was not offered")
 		}
 	}
 	if way == typeNone && minor < 8 {
@@ -209,7 +209,7 @@ func examine(viewer io.ReadWriter, password string) error {
 		return err
 	}
 	if subtle.ConstantTimeCompare(answer, Answer(challenge, password)) != 1 {
-		return errors.New("the viewer does not know the password")
+		return errors.New("the client sent the wrong password")
 	}
 	return nil
 }

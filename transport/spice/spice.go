@@ -47,7 +47,7 @@ type Link []byte
 func ReadLink(viewer io.Reader) (Link, error) {
 	l, err := greeting(viewer, linkSize)
 	if err != nil {
-		return nil, fmt.Errorf("the viewer does not speak SPICE: %w", err)
+		return nil, fmt.Errorf("the client did not send a SPICE handshake: %w", err)
 	}
 	return l, nil
 }
@@ -63,7 +63,7 @@ func greeting(r io.Reader, size uint32) ([]byte, error) {
 	}
 	n := binary.LittleEndian.Uint32(b[12:])
 	if string(b[:4]) != magic || n < size || n > maxBody {
-		return nil, fmt.Errorf("%q begins no greeting", b)
+		return nil, fmt.Errorf("%q is not the start of a SPICE handshake", b)
 	}
 	b = append(b, make([]byte, n)...)
 	_, err := io.ReadFull(r, b[headSize:])
@@ -98,11 +98,11 @@ func Admit(viewer, server io.ReadWriter, link Link, key *rsa.PrivateKey, passwor
 	}
 	reply, err := greeting(server, 4)
 	if err != nil {
-		return fmt.Errorf("the SPICE server does not greet: %w", err)
+		return fmt.Errorf("the SPICE server did not send a handshake: %w", err)
 	}
 	if refusal := binary.LittleEndian.Uint32(reply[headSize:]); refusal != 0 || len(reply) < headSize+replySize {
 		_, err := viewer.Write(reply)
-		return errors.Join(fmt.Errorf("the SPICE server refuses with %d", refusal), err)
+		return errors.Join(fmt.Errorf("the SPICE server refused the connection with code %d", refusal), err)
 	}
 	place := reply[headSize+4 : headSize+4+keySize]
 	theirs, err := publicKey(place)
@@ -111,7 +111,7 @@ func Admit(viewer, server io.ReadWriter, link Link, key *rsa.PrivateKey, passwor
 	}
 	mine, err := x509.MarshalPKIXPublicKey(&key.PublicKey)
 	if err != nil || len(mine) != keySize {
-		return errors.Join(errors.New("the key has no room in SPICE"), err)
+		return errors.Join(errors.New("the key does not fit in a SPICE handshake"), err)
 	}
 	copy(place, mine)
 	offers := common(reply, 4+keySize)
@@ -128,7 +128,7 @@ func Admit(viewer, server io.ReadWriter, link Link, key *rsa.PrivateKey, passwor
 			return err
 		}
 		if !bytes.Equal(chosen, way) {
-			return errors.New("the viewer wants to prove itself in a way that was not offered")
+			return errors.New("the client chose an authentication method that was not offered")
 		}
 	}
 	if err := examine(viewer, key, password); err != nil {
@@ -150,7 +150,7 @@ func publicKey(der []byte) (*rsa.PublicKey, error) {
 	k, err := x509.ParsePKIXPublicKey(der)
 	key, is := k.(*rsa.PublicKey)
 	if err != nil || !is {
-		return nil, errors.Join(errors.New("the SPICE server shows no RSA key"), err)
+		return nil, errors.Join(errors.New("the SPICE server did not send an RSA key"), err)
 	}
 	return key, nil
 }
@@ -169,7 +169,7 @@ func examine(viewer io.Reader, key *rsa.PrivateKey, password string) error {
 	said, err := rsa.DecryptOAEP(sha1.New(), nil, key, ticket, nil) //nolint:gosec // see the import
 	said, _, _ = bytes.Cut(said, []byte{0})
 	if err != nil || subtle.ConstantTimeCompare(said, []byte(password)) != 1 {
-		return errors.New("the viewer does not know the password")
+		return errors.New("the client sent the wrong password")
 	}
 	return nil
 }

@@ -53,9 +53,9 @@ async function connect() {
 	socket.addEventListener("close", (event) => {
 		shown?.close();
 		shown = undefined;
-		if (!isOpen) return over("", "The token opens no console: it is good once, within a minute. Or the server does not answer.");
+		if (!isOpen) return over("", "Could not connect. The token was already used or has expired (it is valid for one minute), or the server is unreachable.");
 		const [, text] = event.reason.split(/: (.*)/s);
-		if (event.code === 1006) return over(asked.get("token"), "The connection was cut.");
+		if (event.code === 1006) return over(asked.get("token"), "The connection was lost.");
 		over(event.code === 4001 ? asked.get("token") : "", text ?? "You have disconnected.");
 	});
 	const connected = () => {
@@ -83,7 +83,7 @@ function over(token, why) {
 	at("again").hidden = !token;
 	const command = document.createElement("code");
 	command.textContent = `hcpctl vm console ${name}${type === "serial" ? " --type serial" : ""} --web`;
-	at("how").replaceChildren(token ? "For one minute you can come back without a new token. Later: " : "For a new one: ", command);
+	at("how").replaceChildren(token ? "You can reconnect without a new token for one minute. After that, run: " : "To open a new session, run: ", command);
 	at("end").hidden = false;
 }
 
@@ -96,7 +96,7 @@ function countDown() {
 
 document.title = `${name} - console`;
 at("name").textContent = name;
-at("type").textContent = type === "serial" ? "serial line" : "screen";
+at("type").textContent = type === "serial" ? "serial console" : "graphical console";
 at("again").onclick = connect;
 at("leave").onclick = () => shown?.leave();
 at("full").onclick = () => (document.fullscreenElement ? document.exitFullscreen() : document.documentElement.requestFullscreen());

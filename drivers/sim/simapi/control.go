@@ -167,7 +167,7 @@ type FailCode string
 func (c *FailCode) UnmarshalJSON(b []byte) error {
 	if n, err := strconv.Atoi(string(b)); err == nil {
 		if n < 400 || n > 599 {
-			return fmt.Errorf("code %d is no HTTP error status", n)
+			return fmt.Errorf("code %d is not an HTTP error status", n)
 		}
 		*c = FailCode(CodeOfStatus(n))
 		return nil

@@ -17,10 +17,10 @@ func Decode(body []byte, into any) *Error {
 	d := json.NewDecoder(bytes.NewReader(body))
 	d.DisallowUnknownFields()
 	if err := d.Decode(into); err != nil {
-		return Errorf(CodeBadRequest, "the body is wrong: %s", strings.TrimPrefix(err.Error(), "json: "))
+		return Errorf(CodeBadRequest, "the body is not valid: %s", strings.TrimPrefix(err.Error(), "json: "))
 	}
 	if _, err := d.Token(); !errors.Is(err, io.EOF) {
-		return Errorf(CodeBadRequest, "the body holds more than one JSON object")
+		return Errorf(CodeBadRequest, "the body contains more than one JSON object")
 	}
 	return nil
 }
@@ -42,7 +42,7 @@ func (f Faults) Set(op Op, change func(*OpState)) *Error {
 	if op == "*" {
 		ops = Ops()
 	} else if !op.Known() {
-		return Errorf(CodeBadRequest, "there is no operation %q", op)
+		return Errorf(CodeBadRequest, "unknown operation %q", op)
 	}
 	for _, o := range ops {
 		s := f[o]
@@ -160,10 +160,10 @@ func FaultControls() map[string]FaultControl {
 		}),
 		"fail": faultControl(func(r FailFault) (Op, func(*OpState), *Error) {
 			if r.Code == "" {
-				return refuse("code is missing: an HTTP status or a name; ok ends the fault")
+				return refuse("code is required: give an HTTP status or a name, or ok to clear the fault")
 			}
 			if r.InTask && !r.Op.Mutating() && r.Op != "*" {
-				return refuse("%s makes no task", r.Op)
+				return refuse("%s does not create a task", r.Op)
 			}
 			r.N = hits(r.N)
 			return r.Op, func(s *OpState) {
@@ -180,13 +180,13 @@ func FaultControls() map[string]FaultControl {
 		}),
 		"commit_noop": faultControl(func(r OpFault) (Op, func(*OpState), *Error) {
 			if !r.Op.Mutating() {
-				return refuse("op must be one that changes something")
+				return refuse("op must be a mutating operation")
 			}
 			return r.Op, func(s *OpState) { s.Noop = hits(r.N) }, nil
 		}),
 		"hang": faultControl(func(r HangFault) (Op, func(*OpState), *Error) {
 			if r.N < 0 || r.Answer && !r.Op.Mutating() {
-				return refuse("n must not be negative, and answer needs an op that makes a task")
+				return refuse("n must not be negative, and answer requires an op that creates a task")
 			}
 			return r.Op, func(s *OpState) { s.Hang = &r }, nil
 		}),
@@ -195,7 +195,7 @@ func FaultControls() map[string]FaultControl {
 				r.When = "after"
 			}
 			if !r.Op.Mutating() || r.When != "after" && r.When != "before" {
-				return refuse("op must be one that makes a task, when must be before or after")
+				return refuse("op must be an operation that creates a task, and when must be before or after")
 			}
 			r.N = hits(r.N)
 			return r.Op, func(s *OpState) { s.Lose = &r }, nil

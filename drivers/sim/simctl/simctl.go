@@ -55,7 +55,7 @@ func (c *Client) Control(ctx context.Context, name string, body any) (json.RawMe
 	if res.StatusCode != http.StatusOK {
 		var e simapi.Error
 		if json.Unmarshal(answer, &e) != nil || e.Code == "" {
-			return nil, fmt.Errorf("control %s: %s does not answer as a sim does: HTTP %d", name, c.url, res.StatusCode)
+			return nil, fmt.Errorf("control %s: %s did not respond like a simulator: HTTP %d", name, c.url, res.StatusCode)
 		}
 		return nil, &e
 	}
@@ -68,7 +68,7 @@ func call[Ans any](ctx context.Context, c *Client, name string, body any) (a Ans
 		return a, err
 	}
 	if err := json.Unmarshal(raw, &a); err != nil {
-		return a, fmt.Errorf("control %s: the answer is no JSON of its kind: %w", name, err)
+		return a, fmt.Errorf("control %s: the response is not the expected JSON: %w", name, err)
 	}
 	return a, nil
 }

@@ -12,7 +12,7 @@ import (
 // api answers one call of the hypervisor's API.
 func (s *Server) api(rw http.ResponseWriter, r *http.Request, op simapi.Op, body []byte) {
 	if !op.Known() {
-		fail(rw, simapi.Errorf(simapi.CodeNoPath, "there is no operation %q", op))
+		fail(rw, simapi.Errorf(simapi.CodeNoPath, "unknown operation %q", op))
 		return
 	}
 	var out world.Outcome
@@ -146,7 +146,7 @@ func (s *Server) read(rw http.ResponseWriter, r *http.Request, op simapi.Op, bod
 func (s *Server) login(w *world.World, req simapi.LoginRequest) (simapi.LoginAnswer, *simapi.Error) {
 	s.logins.Add(1)
 	if !w.Password(req.Password) {
-		return simapi.LoginAnswer{}, simapi.Errorf(simapi.CodeUnauthorized, "user or password is wrong")
+		return simapi.LoginAnswer{}, simapi.Errorf(simapi.CodeUnauthorized, "wrong user or password")
 	}
 	token := rand.Text()
 	s.sessions[token] = true

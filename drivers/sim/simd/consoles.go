@@ -65,7 +65,7 @@ func (s *Server) view(rw http.ResponseWriter, r *http.Request, body []byte) {
 		cut()
 	}
 	if c == nil {
-		fail(rw, simapi.Errorf(simapi.CodeNoConsole, "machine %s has no console of that id", req.ID))
+		fail(rw, simapi.Errorf(simapi.CodeNoConsole, "VM %s has no console with this ID", req.ID))
 		return
 	}
 	select {

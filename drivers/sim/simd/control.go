@@ -72,7 +72,7 @@ var controls = withFaults(map[string]control{
 			return a, nil
 		}
 		if !r.Op.Known() {
-			return a, simapi.Errorf(simapi.CodeBadRequest, "there is no operation %q", r.Op)
+			return a, simapi.Errorf(simapi.CodeBadRequest, "unknown operation %q", r.Op)
 		}
 		a.Ops = map[simapi.Op]simapi.Count{r.Op: a.Ops[r.Op]}
 		return a, nil
@@ -123,7 +123,7 @@ func Controls() []string {
 func (s *Server) control(rw http.ResponseWriter, name string, body []byte) {
 	f, ok := controls[name]
 	if !ok {
-		fail(rw, simapi.Errorf(simapi.CodeBadRequest, "there is no control %q; there are %s", name, strings.Join(Controls(), ", ")))
+		fail(rw, simapi.Errorf(simapi.CodeBadRequest, "unknown control %q; valid controls are %s", name, strings.Join(Controls(), ", ")))
 		return
 	}
 	var a any

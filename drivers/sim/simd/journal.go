@@ -41,12 +41,12 @@ const format = 1
 // openJournal locks the folder and reads its world, or starts a new one there.
 func openJournal(dir string, fresh world.Config) (_ *journal, _ *world.World, err error) {
 	if err := os.MkdirAll(dir, 0o700); err != nil {
-		return nil, nil, fmt.Errorf("the data folder of the sim cannot be made: %w", err)
+		return nil, nil, fmt.Errorf("cannot create the simulator's data directory: %w", err)
 	}
 	j := &journal{dir: dir}
 	j.lock, err = os.OpenFile(filepath.Join(dir, "lock"), os.O_CREATE|os.O_RDWR, 0o600)
 	if err != nil {
-		return nil, nil, fmt.Errorf("the data folder of the sim cannot be written: %w", err)
+		return nil, nil, fmt.Errorf("cannot write to the simulator's data directory: %w", err)
 	}
 	defer func() {
 		if err != nil {
@@ -54,7 +54,7 @@ func openJournal(dir string, fresh world.Config) (_ *journal, _ *world.World, er
 		}
 	}()
 	if err := syscall.Flock(int(j.lock.Fd()), syscall.LOCK_EX|syscall.LOCK_NB); err != nil {
-		return nil, nil, fmt.Errorf("the data folder %s is in use by another sim; stop it or choose another folder", dir)
+		return nil, nil, fmt.Errorf("the data directory %s is in use by another simulator; stop it or choose another directory", dir)
 	}
 	w, err := j.load()
 	if err != nil {
@@ -81,7 +81,7 @@ func (j *journal) load() (*world.World, error) {
 		return nil, nil
 	}
 	if err != nil {
-		return nil, fmt.Errorf("the world of the sim cannot be read: %w", err)
+		return nil, fmt.Errorf("cannot read the simulator's state: %w", err)
 	}
 	defer f.Close()
 	w := world.Restore()
@@ -92,7 +92,7 @@ func (j *journal) load() (*world.World, error) {
 			first = false
 			var h header
 			if err := json.Unmarshal(line, &h); err != nil || h.Sim != format {
-				return fmt.Errorf("its first line is no header of format %d", format)
+				return fmt.Errorf("its first line is not a format %d header", format)
 			}
 			j.gen = h.Gen
 			return nil
@@ -100,7 +100,7 @@ func (j *journal) load() (*world.World, error) {
 		return apply(w, line)
 	})
 	if err != nil {
-		return nil, fmt.Errorf("%s is damaged: %w", j.snapshotPath(), err)
+		return nil, fmt.Errorf("%s is corrupt: %w", j.snapshotPath(), err)
 	}
 	if err := j.replay(w); err != nil {
 		return nil, err
@@ -114,17 +114,17 @@ func (j *journal) replay(w *world.World) error {
 	path := j.journalPath(j.gen)
 	j.file, err = os.OpenFile(path, os.O_CREATE|os.O_RDWR, 0o600)
 	if err != nil {
-		return fmt.Errorf("the journal of the sim cannot be opened: %w", err)
+		return fmt.Errorf("cannot open the simulator's journal: %w", err)
 	}
 	j.size, err = lines(j.file, func(line []byte) error { return apply(w, line) })
 	if err != nil && !errors.Is(err, errTorn) {
-		return fmt.Errorf("%s is damaged after byte %d: %w", path, j.size, err)
+		return fmt.Errorf("%s is corrupt after byte %d: %w", path, j.size, err)
 	}
 	if err := j.file.Truncate(j.size); err != nil {
-		return fmt.Errorf("the journal of the sim cannot be cut to its last whole line: %w", err)
+		return fmt.Errorf("cannot truncate the simulator's journal to its last complete line: %w", err)
 	}
 	if _, err := j.file.Seek(j.size, io.SeekStart); err != nil {
-		return fmt.Errorf("the journal of the sim cannot be continued: %w", err)
+		return fmt.Errorf("cannot append to the simulator's journal: %w", err)
 	}
 	// A kill between a compaction's rename and its clean-up leaves the older journal.
 	_ = os.Remove(j.journalPath(j.gen - 1))
@@ -139,7 +139,7 @@ func apply(w *world.World, line []byte) error {
 	return w.Apply(&r)
 }
 
-var errTorn = errors.New("the last line is not whole")
+var errTorn = errors.New("the last line is incomplete")
 
 // lines calls f with each line and returns the length of what f took; errTorn
 // when the last one has no end.

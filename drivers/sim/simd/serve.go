@@ -28,7 +28,7 @@ func Serve(ctx context.Context, cfg ServeConfig) error {
 	defer s.Close()
 	l, err := net.Listen("tcp", cfg.Listen)
 	if err != nil {
-		return fmt.Errorf("the sim cannot listen on %q: %w", cfg.Listen, err)
+		return fmt.Errorf("the simulator cannot listen on %q: %w", cfg.Listen, err)
 	}
 	hs := &http.Server{Handler: s, ReadHeaderTimeout: 10 * time.Second, ErrorLog: slog.NewLogLogger(s.log.Handler(), slog.LevelDebug)}
 	ended := make(chan error, 1)
@@ -38,7 +38,7 @@ func Serve(ctx context.Context, cfg ServeConfig) error {
 	}
 	select {
 	case err := <-ended:
-		return fmt.Errorf("the sim stopped listening: %w", err)
+		return fmt.Errorf("the simulator stopped listening: %w", err)
 	case <-ctx.Done():
 	}
 	// Close of the server first, so that hung calls let go of their connections.

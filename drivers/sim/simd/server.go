@@ -122,7 +122,7 @@ func (s *Server) settle() {
 	if r := s.world.Drain(); r != nil && s.journal != nil {
 		if err := s.journal.append(r, s.world); err != nil {
 			s.broken = err
-			s.log.Error("the sim cannot write its world and stops answering", slog.Any("error", err))
+			s.log.Error("the simulator cannot save its state and has stopped serving requests", slog.Any("error", err))
 		}
 	}
 	due, ok := s.world.NextDue()
@@ -145,7 +145,7 @@ func (s *Server) settle() {
 func (s *Server) ServeHTTP(rw http.ResponseWriter, r *http.Request) {
 	area, name, _ := strings.Cut(strings.TrimPrefix(r.URL.Path, "/"), "/")
 	if area != "api" && area != "control" {
-		fail(rw, simapi.Errorf(simapi.CodeNoPath, "there is no path %q; use /api/{op} or /control/{name}", r.URL.Path))
+		fail(rw, simapi.Errorf(simapi.CodeNoPath, "unknown path %q; use /api/{op} or /control/{name}", r.URL.Path))
 		return
 	}
 	if r.Method != http.MethodPost {
@@ -153,7 +153,7 @@ func (s *Server) ServeHTTP(rw http.ResponseWriter, r *http.Request) {
 		return
 	}
 	if r.URL.RawQuery != "" {
-		fail(rw, simapi.Errorf(simapi.CodeBadRequest, "no query parameter is known; the request is the body"))
+		fail(rw, simapi.Errorf(simapi.CodeBadRequest, "query parameters are not supported; send the request in the body"))
 		return
 	}
 	body, err := io.ReadAll(http.MaxBytesReader(rw, r.Body, maxBody))

@@ -70,7 +70,7 @@ func (c *clone) begin(w *World) *simapi.Error {
 func (c *clone) effect(w *World) *simapi.Error {
 	m := w.machines[c.ID]
 	if m == nil || !m.Creating || m.Marker != c.Marker {
-		return simapi.Errorf(simapi.CodeNotFound, "machine %s was removed while it was cloned", c.ID)
+		return simapi.Errorf(simapi.CodeNotFound, "VM %s was deleted while it was being cloned", c.ID)
 	}
 	m.Creating = false
 	w.touch(m.ID)
@@ -112,7 +112,7 @@ func (r *remove) abort(*World)          {}
 func (r *remove) begin(w *World) *simapi.Error {
 	m, err := w.ready(r.Target)
 	if err == nil && m.Power != simapi.Stopped {
-		err = simapi.Errorf(simapi.CodeNotStopped, "machine %s is %s", m.ID, m.Power)
+		err = simapi.Errorf(simapi.CodeNotStopped, "VM %s is %s", m.ID, m.Power)
 	}
 	return err
 }

@@ -27,11 +27,11 @@ func (c *console) begin(w *World) *simapi.Error {
 	case c.Console == "":
 		return simapi.Errorf(simapi.CodeBadRequest, "console is missing")
 	case c.op == simapi.OpOpenConsole && open:
-		return simapi.Errorf(simapi.CodeExists, "there is a console of that id")
+		return simapi.Errorf(simapi.CodeExists, "a console with this ID already exists")
 	case c.op == simapi.OpOpenConsole && m.Power != simapi.Running:
-		return simapi.Errorf(simapi.CodeNotRunning, "machine %s is off", m.ID)
+		return simapi.Errorf(simapi.CodeNotRunning, "VM %s is stopped", m.ID)
 	case c.op == simapi.OpCloseConsole && holder != m.ID:
-		return simapi.Errorf(simapi.CodeNoConsole, "machine %s has no console of that id", m.ID)
+		return simapi.Errorf(simapi.CodeNoConsole, "VM %s has no console with this ID", m.ID)
 	}
 	return nil
 }
@@ -61,7 +61,7 @@ func (i *importImage) begin(w *World) *simapi.Error {
 	}
 	for _, have := range w.images {
 		if have.Ref == i.Name && have.SHA256 != i.SHA256 {
-			return simapi.Errorf(simapi.CodeExists, "image %q is there with another digest", i.Name)
+			return simapi.Errorf(simapi.CodeExists, "image %q already exists with a different checksum", i.Name)
 		}
 	}
 	return nil

@@ -42,7 +42,7 @@ func (w *World) Do(op simapi.Op, body []byte) Outcome {
 		w.keep(t, body)
 		return Outcome{Hang: t.ID}
 	case f.Fail != "" && !f.FailInTask:
-		return Outcome{Err: simapi.Errorf(string(f.Fail), "%s failed, as the control fail asked", op)}
+		return Outcome{Err: simapi.Errorf(string(f.Fail), "%s failed because of an injected fault (control fail)", op)}
 	case f.DropBefore:
 		return Outcome{Cut: true}
 	case f.Noop:
@@ -93,7 +93,7 @@ func (w *World) Gate(op simapi.Op) Outcome {
 		w.tasks[t.ID] = t
 		return Outcome{Hang: t.ID}
 	case f.Fail != "":
-		return Outcome{Err: simapi.Errorf(string(f.Fail), "%s failed, as the control fail asked", op)}
+		return Outcome{Err: simapi.Errorf(string(f.Fail), "%s failed because of an injected fault (control fail)", op)}
 	case f.DropBefore || f.DropAfter:
 		return Outcome{Cut: true}
 	}
@@ -147,7 +147,7 @@ func decode(op simapi.Op, body []byte) (action, *simapi.Error) {
 	case simapi.OpPause, simapi.OpSuspend, simapi.OpResume:
 		act = &hold{op: op}
 	default:
-		return nil, simapi.Errorf(simapi.CodeNoPath, "there is no operation %q", op)
+		return nil, simapi.Errorf(simapi.CodeNoPath, "unknown operation %q", op)
 	}
 	return act, simapi.Decode(body, act)
 }

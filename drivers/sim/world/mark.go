@@ -17,9 +17,9 @@ func (r *mark) begin(w *World) *simapi.Error {
 	case r.Marker == "":
 		return simapi.Errorf(simapi.CodeBadRequest, "marker is missing")
 	case m.Marker == r.Marker:
-		return simapi.Errorf(simapi.CodeExists, "machine %s carries the marker already", r.ID)
+		return simapi.Errorf(simapi.CodeExists, "VM %s already has the marker", r.ID)
 	case m.Marker != r.Was:
-		return simapi.Errorf(simapi.CodeForeign, "machine %s carries another marker", r.ID)
+		return simapi.Errorf(simapi.CodeForeign, "VM %s has a different marker", r.ID)
 	}
 	return nil
 }
@@ -44,7 +44,7 @@ func (r *unmark) begin(w *World) *simapi.Error {
 	if m := w.machines[r.ID]; m != nil && m.Marker == "" {
 		_, err := w.ready(simapi.Target{ID: r.ID})
 		if err == nil {
-			err = simapi.Errorf(simapi.CodeExists, "machine %s carries no marker", r.ID)
+			err = simapi.Errorf(simapi.CodeExists, "VM %s has no marker", r.ID)
 		}
 		return err
 	}

@@ -20,7 +20,7 @@ func (w *World) OOB(r simapi.OOBRequest) (simapi.OOBAnswer, *simapi.Error) {
 		return simapi.OOBAnswer{}, simapi.Errorf(simapi.CodeBadRequest, "verb %q is unknown; use create, delete, start, stop, set_cpu, add_disk, migrate, unmark, recycle or lose_image", r.Verb)
 	}
 	if m == nil {
-		return simapi.OOBAnswer{}, simapi.Errorf(simapi.CodeNotFound, "there is no machine with marker or id %q", r.VM)
+		return simapi.OOBAnswer{}, simapi.Errorf(simapi.CodeNotFound, "there is no VM with marker or ID %q", r.VM)
 	}
 	if err := w.oob(r, m); err != nil {
 		return simapi.OOBAnswer{}, err
@@ -126,7 +126,7 @@ func (w *World) oobCreate(r simapi.OOBRequest) (simapi.OOBAnswer, *simapi.Error)
 func (w *World) Omit(r simapi.OmitRequest) *simapi.Error {
 	m := w.lookup(r.VM)
 	if m == nil {
-		return simapi.Errorf(simapi.CodeNotFound, "there is no machine with marker or id %q", r.VM)
+		return simapi.Errorf(simapi.CodeNotFound, "there is no VM with marker or ID %q", r.VM)
 	}
 	w.omit[m.ID] = r.N
 	if r.N == 0 {

@@ -20,11 +20,11 @@ func (p *power) begin(w *World) *simapi.Error {
 	}
 	switch running, off := m.Power == simapi.Running, m.Power == simapi.Stopped; {
 	case p.op == simapi.OpPowerOn && running:
-		return simapi.Errorf(simapi.CodeAlreadyRunning, "machine %s runs", m.ID)
+		return simapi.Errorf(simapi.CodeAlreadyRunning, "VM %s is running", m.ID)
 	case (p.op == simapi.OpPowerOff || p.op == simapi.OpShutdown) && off:
-		return simapi.Errorf(simapi.CodeAlreadyStopped, "machine %s is off", m.ID)
+		return simapi.Errorf(simapi.CodeAlreadyStopped, "VM %s is stopped", m.ID)
 	case (p.op == simapi.OpReset || p.op == simapi.OpShutdown) && !running:
-		return simapi.Errorf(simapi.CodeNotRunning, "machine %s is %s", m.ID, m.Power)
+		return simapi.Errorf(simapi.CodeNotRunning, "VM %s is %s", m.ID, m.Power)
 	}
 	return nil
 }

@@ -19,18 +19,18 @@ func (r *resize) begin(w *World) *simapi.Error {
 	isSized := c == m.VCPUs && mem == m.MemoryMiB
 	switch {
 	case isSized && disk == m.DiskGiB:
-		return simapi.Errorf(simapi.CodeAlreadySo, "machine %s has these sizes", m.ID)
+		return simapi.Errorf(simapi.CodeAlreadySo, "VM %s already has this size", m.ID)
 	case c < 1 || mem < 1 || disk < 1:
 		return simapi.Errorf(simapi.CodeBadRequest, "sizes must be at least 1")
 	case disk < m.DiskGiB:
 		return simapi.Errorf(simapi.CodeShrink, "a disk cannot shrink")
 	case m.Power == simapi.Suspended:
-		return simapi.Errorf(simapi.CodeSuspended, "machine %s is suspended", m.ID)
+		return simapi.Errorf(simapi.CodeSuspended, "VM %s is suspended", m.ID)
 	case !isSized && m.Power != simapi.Stopped && !r.Live:
-		return simapi.Errorf(simapi.CodeNotStopped, "machine %s is %s", m.ID, m.Power)
+		return simapi.Errorf(simapi.CodeNotStopped, "VM %s is %s", m.ID, m.Power)
 	}
 	if h := w.host(m.Host); h != nil && !fits(h, max(mem-m.MemoryMiB, 0), disk-m.DiskGiB) {
-		return simapi.Errorf(simapi.CodeNoCapacity, "host %s has no room for the new sizes", h.Name)
+		return simapi.Errorf(simapi.CodeNoCapacity, "host %s has insufficient capacity for the new size", h.Name)
 	}
 	return nil
 }

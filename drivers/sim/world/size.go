@@ -34,12 +34,12 @@ func (s *size) begin(w *World) *simapi.Error {
 	case c < 1 || mem < 1 || disk < 1:
 		return simapi.Errorf(simapi.CodeBadRequest, "sizes must be at least 1")
 	case m.Power != simapi.Stopped:
-		return simapi.Errorf(simapi.CodeNotStopped, "machine %s is %s", m.ID, m.Power)
+		return simapi.Errorf(simapi.CodeNotStopped, "VM %s is %s", m.ID, m.Power)
 	case disk < m.DiskGiB:
 		return simapi.Errorf(simapi.CodeBadRequest, "a disk cannot shrink")
 	}
 	if h := w.host(m.Host); h != nil && !fits(h, mem-m.MemoryMiB, disk-m.DiskGiB) {
-		return simapi.Errorf(simapi.CodeNoCapacity, "host %s has no room for the new sizes", h.Name)
+		return simapi.Errorf(simapi.CodeNoCapacity, "host %s has insufficient capacity for the new size", h.Name)
 	}
 	return nil
 }

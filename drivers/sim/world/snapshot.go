@@ -28,13 +28,13 @@ func (s *snapshot) begin(w *World) *simapi.Error {
 	at := s.index(m)
 	switch {
 	case s.op == simapi.OpSnapshot && at >= 0:
-		return simapi.Errorf(simapi.CodeExists, "machine %s has a snapshot of that name", m.ID)
+		return simapi.Errorf(simapi.CodeExists, "VM %s already has a snapshot with this name", m.ID)
 	case s.op != simapi.OpSnapshot && at < 0:
-		return simapi.Errorf(simapi.CodeNoSnapshot, "machine %s has no snapshot of that name", m.ID)
+		return simapi.Errorf(simapi.CodeNoSnapshot, "VM %s has no snapshot with this name", m.ID)
 	case s.op == simapi.OpRevert && m.Snapshots[at].Marker != m.Marker:
-		return simapi.Errorf(simapi.CodeForeign, "the snapshot was taken while machine %s carried another marker", m.ID)
+		return simapi.Errorf(simapi.CodeForeign, "the snapshot was created while VM %s had a different marker", m.ID)
 	case m.Power == simapi.Suspended:
-		return simapi.Errorf(simapi.CodeSuspended, "machine %s is suspended", m.ID)
+		return simapi.Errorf(simapi.CodeSuspended, "VM %s is suspended", m.ID)
 	}
 	return nil
 }

@@ -29,11 +29,11 @@ func (h *hold) begin(w *World) *simapi.Error {
 	case err != nil:
 		return err
 	case m.Power == h.after():
-		return simapi.Errorf(simapi.CodeAlreadySo, "machine %s is %s", m.ID, m.Power)
+		return simapi.Errorf(simapi.CodeAlreadySo, "VM %s is %s", m.ID, m.Power)
 	case h.op == simapi.OpResume && m.Power == simapi.Stopped:
-		return simapi.Errorf(simapi.CodeNotSuspended, "machine %s is off", m.ID)
+		return simapi.Errorf(simapi.CodeNotSuspended, "VM %s is stopped", m.ID)
 	case h.op != simapi.OpResume && m.Power != simapi.Running:
-		return simapi.Errorf(simapi.CodeNotRunning, "machine %s is %s", m.ID, m.Power)
+		return simapi.Errorf(simapi.CodeNotRunning, "VM %s is %s", m.ID, m.Power)
 	}
 	return nil
 }

@@ -52,7 +52,7 @@ func (w *World) begin(t *task) *simapi.Error {
 			if _, err := w.ready(t.act.target()); err != nil {
 				return err
 			}
-			return simapi.Errorf(simapi.CodeLocked, "machine %s is locked by %s", id, m.Lock.Op)
+			return simapi.Errorf(simapi.CodeLocked, "VM %s is locked by %s", id, m.Lock.Op)
 		}
 	}
 	if err := t.act.begin(w); err != nil {
@@ -77,7 +77,7 @@ func (w *World) lock(t *task) {
 func (w *World) end(t *task) {
 	var err *simapi.Error
 	if t.Doom != "" {
-		err = simapi.Errorf(t.Doom, "%s failed, as the control fail asked", t.Op)
+		err = simapi.Errorf(t.Doom, "%s failed because of an injected fault (control fail)", t.Op)
 		t.act.abort(w)
 	} else if err = t.act.effect(w); err == nil {
 		w.count(t.Op, 0, 1)

@@ -27,11 +27,11 @@ func (a *attach) begin(w *World) *simapi.Error {
 	case !ok:
 		return simapi.Errorf(simapi.CodeNoVolume, "there is no volume %q", a.Volume)
 	case a.op == simapi.OpAttach && v.Machine == m.ID:
-		return simapi.Errorf(simapi.CodeExists, "volume %s is attached already", v.ID)
+		return simapi.Errorf(simapi.CodeExists, "volume %s is already attached", v.ID)
 	case a.op == simapi.OpAttach && v.Machine != "":
-		return simapi.Errorf(simapi.CodeInUse, "volume %s is attached to machine %s", v.ID, v.Machine)
+		return simapi.Errorf(simapi.CodeInUse, "volume %s is attached to VM %s", v.ID, v.Machine)
 	case a.op == simapi.OpDetach && v.Machine != m.ID:
-		return simapi.Errorf(simapi.CodeNotAttached, "volume %s is not attached to machine %s", v.ID, m.ID)
+		return simapi.Errorf(simapi.CodeNotAttached, "volume %s is not attached to VM %s", v.ID, m.ID)
 	}
 	return nil
 }
@@ -70,7 +70,7 @@ func (c *createVolume) begin(w *World) *simapi.Error {
 		return simapi.Errorf(simapi.CodeBadRequest, "volume and gib must be given, gib at least 1")
 	}
 	if _, ok := w.volumes[c.Volume]; ok {
-		return simapi.Errorf(simapi.CodeExists, "there is a volume %q", c.Volume)
+		return simapi.Errorf(simapi.CodeExists, "volume %q already exists", c.Volume)
 	}
 	return nil
 }
@@ -96,12 +96,12 @@ func (d *deleteVolume) begin(w *World) *simapi.Error {
 		return simapi.Errorf(simapi.CodeNoVolume, "there is no volume %q", d.Volume)
 	}
 	if v.Machine != "" {
-		return simapi.Errorf(simapi.CodeInUse, "volume %s is attached to machine %s", v.ID, v.Machine)
+		return simapi.Errorf(simapi.CodeInUse, "volume %s is attached to VM %s", v.ID, v.Machine)
 	}
 	for _, m := range w.machines {
 		for _, s := range m.Snapshots {
 			if slices.Contains(s.Volumes, v.ID) {
-				return simapi.Errorf(simapi.CodeInSnapshot, "snapshot %s of machine %s needs volume %s", s.Name, m.ID, v.ID)
+				return simapi.Errorf(simapi.CodeInSnapshot, "snapshot %s of VM %s uses volume %s", s.Name, m.ID, v.ID)
 			}
 		}
 	}
@@ -133,11 +133,11 @@ func (g *growVolume) begin(w *World) *simapi.Error {
 	case !ok:
 		return simapi.Errorf(simapi.CodeNoVolume, "there is no volume %q", g.Volume)
 	case v.Machine != m.ID:
-		return simapi.Errorf(simapi.CodeNotAttached, "volume %s is not attached to machine %s", v.ID, m.ID)
+		return simapi.Errorf(simapi.CodeNotAttached, "volume %s is not attached to VM %s", v.ID, m.ID)
 	case g.GiB < v.GiB:
 		return simapi.Errorf(simapi.CodeVolumeShrink, "volume %s has %d GiB", v.ID, v.GiB)
 	case g.GiB == v.GiB:
-		return simapi.Errorf(simapi.CodeExists, "volume %s has that size", v.ID)
+		return simapi.Errorf(simapi.CodeExists, "volume %s already has this size", v.ID)
 	}
 	return nil
 }

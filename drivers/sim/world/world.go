@@ -195,13 +195,13 @@ func fits(h *simapi.Host, memoryMiB, diskGiB int) bool {
 func (w *World) ready(t simapi.Target) (*machine, *simapi.Error) {
 	m := w.machines[t.ID]
 	if m == nil {
-		return nil, simapi.Errorf(simapi.CodeNotFound, "there is no machine %s", t.ID)
+		return nil, simapi.Errorf(simapi.CodeNotFound, "there is no VM %s", t.ID)
 	}
 	if h := w.host(m.Host); h != nil && h.Down {
-		return nil, simapi.Errorf(simapi.CodeHostDown, "host %s does not answer", m.Host)
+		return nil, simapi.Errorf(simapi.CodeHostDown, "host %s is unreachable", m.Host)
 	}
 	if t.ExpectMarker != "" && m.Marker != t.ExpectMarker {
-		return nil, simapi.Errorf(simapi.CodeForeign, "machine %s carries another marker", t.ID)
+		return nil, simapi.Errorf(simapi.CodeForeign, "VM %s has a different marker", t.ID)
 	}
 	return m, nil
 }
