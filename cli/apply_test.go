@@ -16,8 +16,8 @@ import (
 // A job a line filled more lines than a screen has, and painting them anew spoilt it.
 func TestManyJobsAreCountedOnOneLine(t *testing.T) {
 	for live, want := range map[bool]string{
-		false: "5 jobs at work, 50 done, 1 of them failed\n",
-		true:  "\r\x1b[2K0 jobs at work, 55 done, 1 of them failed\n",
+		false: "5 jobs running, 50 done, 1 of them failed\n",
+		true:  "\r\x1b[2K0 jobs running, 55 done, 1 of them failed\n",
 	} {
 		var out bytes.Buffer
 		p := &countProgress{w: &out, live: live, ended: map[hcp.JobID]bool{}}
@@ -58,7 +58,7 @@ func TestFewJobsAreShownOneByOne(t *testing.T) {
 // Changes whose turn came while hcpd started again were given up after a second and a half:
 // of 400 machines three were missing.
 func TestAnApplyOutlastsARestartOfTheServer(t *testing.T) {
-	down := hcp.Errorf(hcp.CodeUnavailable, reasonUnreachable, "the server does not answer")
+	down := hcp.Errorf(hcp.CodeUnavailable, reasonUnreachable, "the server is unreachable")
 	for name, c := range map[string]struct {
 		err   error
 		downs int

@@ -70,7 +70,7 @@ func verifyExport(t *testing.T, lines []string, heads string) result {
 // lines that no seal names were dropped.
 func TestAnExportWithALineThatNoSealCoversIsBad(t *testing.T) {
 	good, heads := anExport(t)
-	if r := verifyExport(t, good, heads); r.code != 0 || !strings.Contains(r.out, "6 rows are as they were written") {
+	if r := verifyExport(t, good, heads); r.code != 0 || !strings.Contains(r.out, "6 rows verified") {
 		t.Fatalf("the export as it was written: exit %d\n%s%s", r.code, r.out, r.err)
 	}
 	forged := func(text string) string { return strings.Replace(text, "mallory", "innocent", 1) }

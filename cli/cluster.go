@@ -215,7 +215,7 @@ func (a *app) clusterMaintenance() *cobra.Command {
 }
 
 var orphanListing = listing[hcp.Orphan]{
-	noun: "orphans", name: func(o hcp.Orphan) string { return o.Ref.ID },
+	noun: "unmanaged VMs", name: func(o hcp.Orphan) string { return o.Ref.ID },
 	columns: []column[hcp.Orphan]{
 		{head: "PROVIDER ID", keep: true, cell: func(_ *app, o hcp.Orphan) string { return o.Ref.ID }},
 		{head: "NAME", cell: func(_ *app, o hcp.Orphan) string { return o.Name }},

@@ -33,7 +33,7 @@ func TestAPipedConfigurationIsReadOnce(t *testing.T) {
 	c := newChangeRecorder(t)
 	c.env[envContext] = ""
 	config := "current: ro\ncontexts:\n- {name: ro, read_only: true, token: ops, server: '" + c.env[envServer] + "'}\n"
-	c.hcpctl("--config", pipeWith(t, config), "vm", "stop", "web-1").expect(t, hcp.ExitNotAllowed, "", "for reading only")
+	c.hcpctl("--config", pipeWith(t, config), "vm", "stop", "web-1").expect(t, hcp.ExitNotAllowed, "", "is read-only")
 	c.wantRefusal("is not valid", "--config", pipeWith(t, config+"typo: true\n"), "vm", "stop", "web-1")
 	c.stdin = relabeledVM
 	c.hcpctl("--config", pipeWith(t, config), "diff", "-f", "-", "--operator-context", "ro").expect(t, 0, "labels.a", "")

@@ -20,7 +20,7 @@ import (
 )
 
 var consoleListing = listing[v1.ConsoleSession]{
-	noun: "consoles", name: func(c v1.ConsoleSession) string { return string(c.ID) },
+	noun: "console sessions", name: func(c v1.ConsoleSession) string { return string(c.ID) },
 	columns: []column[v1.ConsoleSession]{
 		{head: "ID", keep: true, cell: func(_ *app, c v1.ConsoleSession) string { return string(c.ID) }},
 		{head: "VM", keep: true, cell: func(_ *app, c v1.ConsoleSession) string { return c.Name }},
@@ -40,7 +40,7 @@ var consoleListing = listing[v1.ConsoleSession]{
 
 // consolePage is the way to a console, for scripts and for people without a browser here.
 var consolePage = listing[v1.Console]{
-	noun: "consoles", name: func(c v1.Console) string { return cmp.Or(c.URL, c.Socket) },
+	noun: "console sessions", name: func(c v1.Console) string { return cmp.Or(c.URL, c.Socket) },
 	columns: []column[v1.Console]{
 		{head: "TYPE", cell: func(_ *app, c v1.Console) string { return string(c.Type) }},
 		{head: "URL", keep: true, cell: func(_ *app, c v1.Console) string { return cmp.Or(c.URL, c.Socket) }},

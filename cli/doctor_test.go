@@ -48,11 +48,11 @@ func TestDoctorNamesTheRemedy(t *testing.T) {
 		want   []string
 	}{
 		"well":       {exit: 0, want: []string{"ok       server", "ok       clock", "project-owner in project demo"}},
-		"clock":      {at: testNow.Add(5 * time.Minute), exit: 0, want: []string{"warning  clock", "differs from the server's by -5m0s", "Try: set the clock"}},
+		"clock":      {at: testNow.Add(5 * time.Minute), exit: 0, want: []string{"warning  clock", "differs from the server's by -5m0s", "Try: synchronize the local clock"}},
 		"token":      {change: func(r *run) { r.env[envToken] = "old" }, exit: 1, want: []string{"failed   token", "the token is not valid", "Try: hcpctl login"}},
-		"no token":   {change: func(r *run) { delete(r.env, envToken) }, exit: 1, want: []string{"failed   token", "you are not signed in"}},
-		"unreached":  {change: func(r *run) { r.env[envServer] = "http://127.0.0.1:1" }, exit: 1, want: []string{"failed   server", "does not answer", "Try: "}},
-		"project":    {change: func(r *run) { r.env[envProject] = "shop" }, exit: 1, want: []string{"failed   rights", "no role in the project shop; it has in demo"}},
+		"no token":   {change: func(r *run) { delete(r.env, envToken) }, exit: 1, want: []string{"failed   token", "you are not logged in"}},
+		"unreached":  {change: func(r *run) { r.env[envServer] = "http://127.0.0.1:1" }, exit: 1, want: []string{"failed   server", "is unreachable", "Try: "}},
+		"project":    {change: func(r *run) { r.env[envProject] = "shop" }, exit: 1, want: []string{"failed   rights", "no role in project shop; available projects: demo"}},
 		"variable":   {change: func(r *run) { r.env["HCP_SERVR"] = "x" }, exit: 0, want: []string{"warning  configuration", "did you mean HCP_SERVER?"}},
 		"config":     {change: func(r *run) { os.WriteFile(r.env[envConfig], []byte("contexts: 5"), 0o600) }, exit: 1, want: []string{"failed   configuration", "is not valid"}},
 		"expires":    {me: func(m v1.WhoAmI) v1.WhoAmI { m.ExpiresAt = testNow.Add(time.Minute); return m }, exit: 0, want: []string{"warning  token", "expires in 60s"}},
@@ -94,17 +94,17 @@ func TestAnAuthorityOfOnesOwn(t *testing.T) {
 	writePEM(t, ca, server.Certificate().Raw)
 	r.hcpctl("version", "--ca-file", ca).expect(t, 0, "Server", "")
 	r.hcpctl("context", "add", "dev", "--server", server.URL, "--ca-file", ca).expect(t, 0, "dev", "")
-	r.hcpctl("context", "test", "dev").expect(t, 1, "the certificate is good until", "")
+	r.hcpctl("context", "test", "dev").expect(t, 1, "the certificate is valid until", "")
 	// A sign-in knew nothing of the authority: where there was one, nobody could sign in.
 	r.stdin = "tenant-token"
 	r.hcpctl("login", "--token-stdin", "--context", "fresh", "--server", server.URL, "--no-check").expect(t, 0, "fresh", "")
-	r.hcpctl("whoami", "--context", "fresh").expect(t, hcp.ExitUnavailable, "", "--ca-file FILE, or HCP_CA_FILE")
+	r.hcpctl("whoami", "--context", "fresh").expect(t, hcp.ExitUnavailable, "", "--ca-file FILE or HCP_CA_FILE")
 	r.env[envCAFile] = ca
 	r.stdin = "tenant-token"
 	r.hcpctl("login", "--token-stdin", "--context", "signed", "--server", server.URL).expect(t, 0, "signed", "")
 	delete(r.env, envCAFile)
 	r.hcpctl("whoami", "--context", "signed").expect(t, 0, "alice", "")
-	r.hcpctl("version", "--ca-file", r.env[envConfig]).expect(t, hcp.ExitUsage, "", "no certificate in PEM")
+	r.hcpctl("version", "--ca-file", r.env[envConfig]).expect(t, hcp.ExitUsage, "", "no PEM certificate")
 }
 
 // A bundle goes to strangers: of every secret that was planted none may be in it.
@@ -146,7 +146,7 @@ func TestASupportBundleHoldsNoSecret(t *testing.T) {
 	if info, err := os.Stat(file); err != nil || info.Mode().Perm() != 0o600 {
 		t.Errorf("%v %v", info.Mode(), err)
 	}
-	r.hcpctl("support-bundle", "--file", file).expect(t, hcp.ExitUsage, "", "cannot be written") // it replaces none
+	r.hcpctl("support-bundle", "--file", file).expect(t, hcp.ExitUsage, "", "cannot write the bundle") // it replaces none
 }
 
 func unpacked(t *testing.T, file string) string {
@@ -188,7 +188,7 @@ func TestPlugins(t *testing.T) {
 	r.env["PATH"] = dir
 	r.hcpctl("report", "--weekly", "a b").expect(t, 7, s.url+" demo prod [--weekly a b]\n", "")
 	r.hcpctl("vm", "list", "-o", "json").expect(t, 0, "items", "") // never replaced
-	r.hcpctl("plugin", "list", "-o", "name").expect(t, 0, "report\n", "vm is a command of hcpctl")
+	r.hcpctl("plugin", "list", "-o", "name").expect(t, 0, "report\n", "vm is a built-in command")
 	r.hcpctl("text").expect(t, hcp.ExitUsage, "", `has no command "text"`)
 	r.hcpctl("token", "print").expect(t, 0, "tenant-token\n", "")
 }

@@ -53,7 +53,7 @@ func TestEveryCommandThatChangesSomethingCanBeTried(t *testing.T) {
 				t.Errorf("%s: exit %d\n%s", what, got.code, got.err)
 			case output == "json" && (got.err != "" || got.out != "" && !json.Valid([]byte(got.out))):
 				t.Errorf("%s: no single document\n%s%s", what, got.out, got.err)
-			case output == "table" && !strings.Contains(got.err, "Nothing was done."):
+			case output == "table" && !strings.Contains(got.err, "no changes were made."):
 				t.Errorf("%s does not say that nothing was done: %s", what, got.err)
 			}
 		}
@@ -77,9 +77,9 @@ func TestACommandWithoutADryRunSaysWhy(t *testing.T) {
 func TestADryRunSaysWhatWouldHappenToEach(t *testing.T) {
 	s := newSampleServer(t)
 	r := newRun(t).against(s.url)
-	r.hcpctl("vm", "stop", "web-1", "web-2", "--dry-run").expect(t, 0, "WOULD", "This was a dry run. Nothing was done.")
+	r.hcpctl("vm", "stop", "web-1", "web-2", "--dry-run").expect(t, 0, "WOULD", "Dry run: no changes were made.")
 	r.hcpctl("vm", "stop", "web-1", "--dry-run", "-o", "json").expect(t, 0, `"dry_run": true`, "")
 	r.env[envToken] = opsToken
-	r.hcpctl("flavor", "delete", "small", "large", "--dry-run").expect(t, 0, "would be deleted", "Nothing was done.")
+	r.hcpctl("flavor", "delete", "small", "large", "--dry-run").expect(t, 0, "would be deleted", "no changes were made.")
 	r.hcpctl("flavor", "delete", "small", "--dry-run", "-o", "json").expect(t, 0, `"deleted": false`, "")
 }

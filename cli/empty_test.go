@@ -33,7 +33,7 @@ func TestEmptyPoolDoesNotWidenAZone(t *testing.T) {
 	c := newChangeRecorder(t)
 	c.wantChange("zone", "create", "z", "--region", "r", "--cluster", "lab:fast=2")
 	for _, member := range []string{"lab:", "lab:=2"} {
-		c.wantRefusal("--cluster is name[:pool]", "zone", "create", "z", "--region", "r", "--cluster", member)
+		c.wantRefusal("--cluster must be name[:pool]", "zone", "create", "z", "--region", "r", "--cluster", member)
 	}
 }
 

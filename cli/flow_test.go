@@ -66,9 +66,9 @@ func TestJSONOfAMutationIsTheAnswerOfTheAPI(t *testing.T) {
 func TestI13_AJobThatFailedIsNotZero(t *testing.T) {
 	s := newStub(t)
 	s.addVM("web-1")
-	s.jobEnds = failWith(hcp.Errorf(hcp.CodeProviderUnavailable, "unreachable", "the hypervisor does not answer"))
+	s.jobEnds = failWith(hcp.Errorf(hcp.CodeProviderUnavailable, "unreachable", "the hypervisor is unreachable"))
 	got := newRun(t).against(s.url).hcpctl("vm", "start", "web-1")
-	got.expect(t, hcp.ExitJobFailed, "", "Error: web-1 was not started: the hypervisor does not answer (in step work)\nCode:  PROVIDER_UNAVAILABLE (unreachable)\n")
+	got.expect(t, hcp.ExitJobFailed, "", "Error: web-1 was not started: the hypervisor is unreachable (in step work)\nCode:  PROVIDER_UNAVAILABLE (unreachable)\n")
 	got.expect(t, hcp.ExitJobFailed, "", "Trace: "+stubTrace)
 	if got.out != "" {
 		t.Errorf("stdout: %q", got.out)
@@ -87,7 +87,7 @@ func TestNeedsAttentionIsExit8AndNamesWhatIsLeft(t *testing.T) {
 		j.State, j.Residue = hcp.JobNeedsAttention, []hcp.ResidueView{{Kind: "vm", Name: "web-1-5f607100"}}
 	}
 	newRun(t).against(s.url).hcpctl("vm", "delete", "web-1", "--yes").
-		expect(t, hcp.ExitNeedsAttention, "", "left over: vm web-1-5f607100")
+		expect(t, hcp.ExitNeedsAttention, "", "leftover resources: vm web-1-5f607100")
 }
 
 func TestNoWaitGivesTheJobAndJobWaitTheSameEnd(t *testing.T) {
@@ -127,7 +127,7 @@ func TestInterruptDetachesAndCancelsNothing(t *testing.T) {
 	})
 	cancel()
 	got := <-done
-	got.expect(t, hcp.ExitInterrupted, "", "the job goes on: hcpctl job wait job_")
+	got.expect(t, hcp.ExitInterrupted, "", "the job is still running: hcpctl job wait job_")
 	s.mu.Lock() // the server may still be at the look that was cut
 	defer s.mu.Unlock()
 	for _, line := range s.log {
@@ -158,7 +158,7 @@ func TestSeveralNames(t *testing.T) {
 	r := newRun(t).against(s.url)
 	got := r.hcpctl("vm", "start", "a", "nope", "b")
 	got.expect(t, hcp.ExitPartial, "a     running", "1 of 3 failed")
-	got.expect(t, hcp.ExitPartial, "b     running", "Error: nope was not started: there is no such vm here (project demo, server ")
+	got.expect(t, hcp.ExitPartial, "b     running", "Error: nope was not started: no such vm (project demo, server ")
 	r.hcpctl("vm", "start", "x", "y").expect(t, hcp.ExitNotFound, "", "all 2 failed")
 	p := r.hcpctl("vm", "get", "a", "nope", "-o", "json").oneProblem(t)
 	if p.Code != codePartial || len(p.Items) != 1 || p.Items[0].Name != "nope" || p.Items[0].Error.ExitCode != hcp.ExitNotFound {
@@ -185,7 +185,7 @@ func TestDestructiveVerbsAsk(t *testing.T) {
 	}
 	r := newRun(t).against(s.url)
 	r.term, r.stdin = terminal{in: true, err: true, width: 80}, "yes\n"
-	r.hcpctl("vm", "delete", "web-1").expect(t, 0, "deleted", "The disks go too")
+	r.hcpctl("vm", "delete", "web-1").expect(t, 0, "deleted", "All disks except data volumes are also deleted")
 }
 
 func TestUpdateReadsFirst(t *testing.T) {
@@ -198,7 +198,7 @@ func TestUpdateReadsFirst(t *testing.T) {
 	}
 	r.hcpctl("vm", "update", "web-1", "--name", "x", "--if-match", "3").expect(t, hcp.ExitConflict, "", "PRECONDITION_FAILED")
 	r.hcpctl("vm", "update", "web-1").expect(t, hcp.ExitUsage, "", "nothing to change")
-	r.hcpctl("vm", "update", "web-1", "--protect", "--no-protect").expect(t, hcp.ExitUsage, "", "exclude each other")
+	r.hcpctl("vm", "update", "web-1", "--protect", "--no-protect").expect(t, hcp.ExitUsage, "", "are mutually exclusive")
 }
 
 func TestVMWait(t *testing.T) {
@@ -209,15 +209,15 @@ func TestVMWait(t *testing.T) {
 	timed := newRun(t).against(s.url)
 	timed.clock = &timeoutAtPause{Clock: r.clock, timeout: 20 * time.Millisecond}
 	timed.hcpctl("vm", "wait", "web-1", "--for", "address", "--timeout", "20ms").expect(t, hcp.ExitWaitTimeout, "", "it is stopped")
-	r.hcpctl("vm", "wait", "nope").expect(t, hcp.ExitNotFound, "", "--allow-missing waits for it")
-	r.hcpctl("vm", "wait", "nope", "--allow-missing", "--timeout", "20ms").expect(t, hcp.ExitWaitTimeout, "", "it did not exist")
+	r.hcpctl("vm", "wait", "nope").expect(t, hcp.ExitNotFound, "", "use --allow-missing to wait for it")
+	r.hcpctl("vm", "wait", "nope", "--allow-missing", "--timeout", "20ms").expect(t, hcp.ExitWaitTimeout, "", "it does not exist")
 	r.hcpctl("vm", "wait", "web-1", "--for", "state=runing").expect(t, hcp.ExitUsage, "", "did you mean running")
 	s.vms[0].Lifecycle, s.vms[0].State = hcp.LifecycleError, hcp.StateError
 	s.vms[0].LastJob = &hcp.LastJob{Kind: hcp.JobCreate, State: hcp.JobFailed, Error: hcp.Errorf(hcp.CodeNoCapacity, "no_room", "no room").Fault()}
-	r.hcpctl("vm", "wait", "web-1").expect(t, hcp.ExitJobFailed, "", "web-1 is error and will not come to state=running by itself: no room")
+	r.hcpctl("vm", "wait", "web-1").expect(t, hcp.ExitJobFailed, "", "web-1 is in the error state, so the condition state=running cannot be met: no room")
 	s.vms[0].Lifecycle, s.vms[0].State = hcp.LifecycleDeleted, hcp.StateDeleted
 	r.hcpctl("vm", "wait", string(v.ID), "--for", "deleted").expect(t, 0, string(v.ID), "")
-	r.hcpctl("vm", "wait", "web-1", "--for", "deleted").expect(t, hcp.ExitNotFound, "", "its id would tell")
+	r.hcpctl("vm", "wait", "web-1", "--for", "deleted").expect(t, hcp.ExitNotFound, "", "use the VM's ID to confirm")
 }
 
 func TestServerThatIsNotOne(t *testing.T) {
@@ -235,17 +235,17 @@ func TestServerThatIsNotOne(t *testing.T) {
 		server, says string
 		code         int
 	}{
-		{html.URL, "is not HCP", hcp.ExitUsage},
-		{html.URL + "/bad", "HCP behind it is down", hcp.ExitUnavailable},
+		{html.URL, "is not an HCP server", hcp.ExitUsage},
+		{html.URL + "/bad", "the HCP server behind it is down", hcp.ExitUnavailable},
 		{"localhost:8080", "has no scheme", hcp.ExitUsage},
 		{"127.0.0.1:8080", "has no scheme", hcp.ExitUsage},
-		{"not a url", "is not a URL", hcp.ExitUsage},
+		{"not a url", "is invalid", hcp.ExitUsage},
 		{"ftp://host", "must be http or https", hcp.ExitUsage},
-		{"http://", "names no host", hcp.ExitUsage},
-		{"http://user:pass@host", "credentials go into HCP_TOKEN", hcp.ExitUsage},
+		{"http://", "has no host", hcp.ExitUsage},
+		{"http://user:pass@host", "pass credentials in HCP_TOKEN", hcp.ExitUsage},
 		{"http://host?x=1", "query or fragment", hcp.ExitUsage},
-		{"http://127.0.0.1:1", "does not answer", hcp.ExitUnavailable},
-		{"http://nowhere.invalid", "does not answer", hcp.ExitUnavailable},
+		{"http://127.0.0.1:1", "is unreachable", hcp.ExitUnavailable},
+		{"http://nowhere.invalid", "is unreachable", hcp.ExitUnavailable},
 	} {
 		t.Run(c.server, func(t *testing.T) {
 			for _, args := range [][]string{{"version"}, {"vm", "list"}} {
@@ -262,10 +262,10 @@ func TestWhatIsMissingIsNamedWithTheRemedy(t *testing.T) {
 	r := newRun(t)
 	r.hcpctl("vm", "list").expect(t, hcp.ExitNotAllowed, "", "Try:   hcpctl login --token-stdin")
 	r.env[envToken] = "x"
-	r.hcpctl("vm", "list").expect(t, hcp.ExitUsage, "", "give --project, set HCP_PROJECT")
+	r.hcpctl("vm", "list").expect(t, hcp.ExitUsage, "", "pass --project, set HCP_PROJECT")
 	r.env[envTokenFile+"S"] = "x"
-	r.hcpctl("version", "--client").expect(t, 0, "Client:", "HCP_TOKEN_FILES is not known and was ignored; did you mean HCP_TOKEN_FILE?")
-	r.hcpctl("vm", "list", "--token-file", "/nope").expect(t, hcp.ExitUsage, "", "token file of --token-file cannot be read")
+	r.hcpctl("version", "--client").expect(t, 0, "Client:", "unknown environment variable HCP_TOKEN_FILES was ignored; did you mean HCP_TOKEN_FILE?")
+	r.hcpctl("vm", "list", "--token-file", "/nope").expect(t, hcp.ExitUsage, "", "cannot read the token file from --token-file")
 }
 
 func TestFlagBeforeEnvironmentBeforeContext(t *testing.T) {
@@ -274,13 +274,13 @@ func TestFlagBeforeEnvironmentBeforeContext(t *testing.T) {
 	r.hcpctl("context", "add", "stub", "--server", s.url, "--project", "demo").expect(t, 0, "stub", "")
 	token := filepath.Join(t.TempDir(), "token")
 	os.WriteFile(token, []byte("t\n"), 0o600)
-	r.hcpctl("vm", "list", "--token-file", token).expect(t, 0, "", "There are no VMs here.")
+	r.hcpctl("vm", "list", "--token-file", token).expect(t, 0, "", "No VMs found.")
 	r.env[envProject] = "other"
 	r.hcpctl("vm", "list", "--token-file", token).expect(t, hcp.ExitNotFound, "", "project other")
 	r.hcpctl("--project", "demo", "vm", "list", "--token-file", token).expect(t, 0, "", "")
 	r.hcpctl("vm", "--context", "stub", "list", "--token-file", token).expect(t, 0, "", "")
 	r.env[envContext] = "nope"
-	r.hcpctl("vm", "list").expect(t, hcp.ExitNotFound, "", "there is no context nope, as HCP_CONTEXT asks")
+	r.hcpctl("vm", "list").expect(t, hcp.ExitNotFound, "", "context nope not found (set by HCP_CONTEXT)")
 }
 
 // A context's token went to whatever server was named beside it.
@@ -293,7 +293,7 @@ func TestTokenOfAContextGoesToItsServerOnly(t *testing.T) {
 	defer other.Close()
 	r := newRun(t)
 	os.WriteFile(r.env[envConfig], []byte("current: a\ncontexts:\n- name: a\n  server: http://127.0.0.1:1\n  token: hush\n  project: demo\n"), 0o600)
-	r.hcpctl("vm", "list", "--server", other.URL).expect(t, hcp.ExitNotAllowed, "", "there is no token")
+	r.hcpctl("vm", "list", "--server", other.URL).expect(t, hcp.ExitNotAllowed, "", "no token found")
 	r.hcpctl("version", "--server", other.URL)
 	close(seen)
 	for auth := range seen {

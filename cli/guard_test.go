@@ -39,8 +39,8 @@ func TestAReadOnlyContextSendsNoChange(t *testing.T) {
 		}
 	}
 	r := inContext(t, s.url, "--read-only")
-	r.hcpctl("vm", "start", "web-1").expect(t, hcp.ExitNotAllowed, "", "for reading only; nothing was done")
-	r.hcpctl("query", "-X", "DELETE", "/v1/projects/demo/vms/web-1").expect(t, hcp.ExitNotAllowed, "", "for reading only")
+	r.hcpctl("vm", "start", "web-1").expect(t, hcp.ExitNotAllowed, "", "is read-only; nothing was done")
+	r.hcpctl("query", "-X", "DELETE", "/v1/projects/demo/vms/web-1").expect(t, hcp.ExitNotAllowed, "", "is read-only")
 	r.hcpctl("vm", "create", "x", "--image", "i", "--flavor", "f", "--dry-run").expect(t, 0, "", "")
 	r.hcpctl("context", "add", "prod", "--read-only=false").expect(t, 0, "prod", "")
 	r.hcpctl("vm", "start", "web-1").expect(t, 0, "web-1", "")
@@ -52,7 +52,7 @@ func TestAProtectedContextWantsTheName(t *testing.T) {
 	r := inContext(t, s.url, "--protected", "--colour", "red")
 	r.hcpctl("vm", "delete", "web-1", "--yes").expect(t, hcp.ExitUsage, "", "Try:   hcpctl vm delete web-1 --yes --context prod\n")
 	// A raw request deleted without a word.
-	r.hcpctl("query", "-X", "DELETE", "/v1/projects/demo/vms/web-1").expect(t, hcp.ExitUsage, "", "the context prod is protected")
+	r.hcpctl("query", "-X", "DELETE", "/v1/projects/demo/vms/web-1").expect(t, hcp.ExitUsage, "", "context prod is protected")
 	r.term = terminal{in: true, err: true, width: 80}
 	for _, answer := range []string{"yes\n", "y\n", "\n", "web\n"} {
 		r.stdin = answer
@@ -62,7 +62,7 @@ func TestAProtectedContextWantsTheName(t *testing.T) {
 		t.Errorf("sent: %s", s.log)
 	}
 	r.stdin = "web-1\n"
-	r.hcpctl("vm", "delete", "web-1").expect(t, 0, "deleted", "Type web-1 to go on")
+	r.hcpctl("vm", "delete", "web-1").expect(t, 0, "deleted", "Type web-1 to continue")
 	s.addVM("web-2")
 	r.term = terminal{}
 	r.hcpctl("vm", "delete", "web-2", "--yes", "--context", "prod").expect(t, 0, "deleted", "")

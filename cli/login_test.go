@@ -39,7 +39,7 @@ func TestLoginWithABrowserElsewhere(t *testing.T) {
 	}))
 	defer server.Close()
 	r := newRun(t)
-	got := r.hcpctl("login", "--ops", "--server", server.URL).expect(t, 0, "default", "Signed in")
+	got := r.hcpctl("login", "--ops", "--server", server.URL).expect(t, 0, "default", "Logged in")
 	if !strings.Contains(got.err, idp.Code()) || !strings.Contains(got.err, idp.URL+"/activate") {
 		t.Errorf("the person saw no code: %s", got.err)
 	}
@@ -48,8 +48,8 @@ func TestLoginWithABrowserElsewhere(t *testing.T) {
 		t.Fatalf("no token was kept: %v", err)
 	}
 	r.hcpctl("auth", "can-i", "ops.cluster.read", "ops.cluster.delete").expect(t, hcp.ExitNotAllowed, "ops.cluster.delete  no", "")
-	r.hcpctl("logout").expect(t, 0, "", "Signed out")
-	r.hcpctl("whoami").expect(t, hcp.ExitNotAllowed, "", "not signed in")
+	r.hcpctl("logout").expect(t, 0, "", "Logged out")
+	r.hcpctl("whoami").expect(t, hcp.ExitNotAllowed, "", "not logged in")
 	mu.Lock()
 	defer mu.Unlock()
 	if want := "/v1/identity-providers /v1/whoami /v1/ops/test-permissions /v1/sign-out"; strings.Join(asked, " ") != want {

@@ -117,7 +117,7 @@ func TestCompletionIsSilentWithoutServer(t *testing.T) {
 func TestConfigurationFile(t *testing.T) {
 	r := newRun(t)
 	file := r.env[envConfig]
-	r.hcpctl("context", "list").expect(t, 0, "", "There are no contexts here.")
+	r.hcpctl("context", "list").expect(t, 0, "", "No contexts found.")
 	if _, err := os.Stat(file); err == nil {
 		t.Error("a read made the file")
 	}
@@ -126,7 +126,7 @@ func TestConfigurationFile(t *testing.T) {
 		t.Errorf("%v %v", info, err)
 	}
 	r.hcpctl("context", "add", "b", "--server", "nope").expect(t, hcp.ExitUsage, "", "has no scheme")
-	r.hcpctl("context", "use", "-").expect(t, hcp.ExitUsage, "", "no context before")
+	r.hcpctl("context", "use", "-").expect(t, hcp.ExitUsage, "", "no previous context")
 	r.hcpctl("context", "add", "b", "--server", "http://b").expect(t, 0, "b     yes", "")
 	r.hcpctl("context", "use", "-").expect(t, 0, "a     yes", "")
 	r.hcpctl("context", "rename", "a", "b").expect(t, hcp.ExitConflict, "", "already")
@@ -163,8 +163,8 @@ func TestLoginKeepsTheTokenWithItsServer(t *testing.T) {
 		t.Error("a bad token was kept")
 	}
 	r.stdin = "good\n"
-	r.hcpctl("login", "--token-stdin", "--server", good.URL).expect(t, 0, "default  yes      "+good.URL+"  only     yes", "Signed in")
-	r.hcpctl("whoami").expect(t, 0, "Subject:  me", "")
+	r.hcpctl("login", "--token-stdin", "--server", good.URL).expect(t, 0, "default  yes      "+good.URL+"  only     yes", "Logged in")
+	r.hcpctl("whoami").expect(t, 0, "Subject:    me", "")
 	for _, in := range []string{"", "\n", "two\nlines\n"} {
 		r.stdin = in
 		r.hcpctl("login", "--token-stdin", "--server", good.URL).expect(t, hcp.ExitUsage, "", "no token")
@@ -277,19 +277,19 @@ func TestWithoutAHome(t *testing.T) {
 	r := newRun(t).against(s.url)
 	delete(r.env, envConfig)
 	delete(r.env, "HOME")
-	r.hcpctl("vm", "list").expect(t, 0, "", "There are no VMs here.")
+	r.hcpctl("vm", "list").expect(t, 0, "", "No VMs found.")
 	r.hcpctl("context", "add", "a").expect(t, hcp.ExitUsage, "", "set HCP_CONFIG")
 }
 
 func TestWrongCommandLines(t *testing.T) {
 	for line, says := range map[string]string{
-		"vm list extra": `takes no argument, but there is "extra"`, "vm list --limit x": `invalid argument "x" for "--limit" flag`,
-		"vm list --limit -1": "--limit is 0 (all) or more", "vm wait x --timeout -1s": "--wait-timeout must be more than 0", "vm list -o bogus": "there is no output form",
-		"help nope": `no command "nope"`, "completion nope": "the shells are", "vm start": "needs the VM", "vm list -l x": "--label takes key=value",
-		"vm start a --progress loud": "--progress is auto", "vm start a --wait-timeout 0s": "--wait-timeout must be more than 0",
-		"vm stop a --force --timeout 5s --yes": "--timeout makes no sense", "vm stop a --timeout 1500ms": "whole number of seconds", "vm list --color pink": "--color is auto",
-		"cluster maintenance a maybe": "maintenance is on or off", "quota get team x": "there is no quota scope", "quota get org": "the subject is missing",
-		"quota set org x": "no limit is given", "quota set org x --vms many": "a limit is a whole number", "query v1/x": "begins with one /",
+		"vm list extra": `takes no arguments, but got "extra"`, "vm list --limit x": `invalid argument "x" for "--limit" flag`,
+		"vm list --limit -1": "--limit must be 0 (no limit) or greater", "vm wait x --timeout -1s": "--wait-timeout must be greater than 0", "vm list -o bogus": "unknown output format",
+		"help nope": `no command "nope"`, "completion nope": "supported shells are", "vm start": "requires the VM", "vm list -l x": "--label must be key=value",
+		"vm start a --progress loud": "--progress must be auto", "vm start a --wait-timeout 0s": "--wait-timeout must be greater than 0",
+		"vm stop a --force --timeout 5s --yes": "cannot be combined with --timeout", "vm stop a --timeout 1500ms": "whole number of seconds", "vm list --color pink": "--color must be auto",
+		"cluster maintenance a maybe": "maintenance mode must be on or off", "quota get team x": "unknown quota scope", "quota get org": "missing subject",
+		"quota set org x": "specify at least one limit", "quota set org x --vms many": "a limit must be a non-negative integer", "query v1/x": "must start with a single /",
 	} {
 		r := newRun(t).against("http://127.0.0.1:1")
 		got := r.hcpctl(strings.Fields(line)...).expect(t, hcp.ExitUsage, "", says)

@@ -33,5 +33,5 @@ func TestAnOperatorNamesAVMByItsNameInAProject(t *testing.T) {
 	r.hcpctl("vm", "explain", id).expect(t, 0, "all is well", "")
 	r.hcpctl("vm", "explain", "web-2").expect(t, hcp.ExitNotFound, "", "web-2")
 	delete(r.env, envProject)
-	r.hcpctl("vm", "explain", "web-1").expect(t, hcp.ExitUsage, "", "give --project")
+	r.hcpctl("vm", "explain", "web-1").expect(t, hcp.ExitUsage, "", "pass --project")
 }

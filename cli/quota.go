@@ -221,7 +221,7 @@ func (a *app) verifyQuota(ctx context.Context) error {
 func quotaDetails(subjects []v1.QuotaSubject) (d [][2]string) {
 	for _, s := range subjects {
 		for _, line := range s.Lines {
-			d = append(d, [2]string{"Quota of the " + string(s.Scope), string(line.Resource) + " " + strconv.FormatInt(line.Used, 10) + " of " + line.Limit.String()})
+			d = append(d, [2]string{"Quota (" + string(s.Scope) + ")", string(line.Resource) + " " + strconv.FormatInt(line.Used, 10) + " of " + line.Limit.String()})
 		}
 	}
 	return d

@@ -35,7 +35,7 @@ func TestNothingIsReadWithoutEnd(t *testing.T) {
 		t.Error("a file beyond the limit was read")
 	}
 	if _, err := os.Stat("/dev/zero"); err == nil {
-		if _, err := a.readFile("/dev/zero"); err == nil || !strings.Contains(err.Error(), "neither a file nor a pipe") {
+		if _, err := a.readFile("/dev/zero"); err == nil || !strings.Contains(err.Error(), "not a regular file or a pipe") {
 			t.Errorf("/dev/zero: %v", err)
 		}
 	}

@@ -19,7 +19,7 @@ func TestListsAreSearchedAndSortedByTheServer(t *testing.T) {
 			t.Errorf("%s was not asked for:\n%s", want, strings.Join(s.log, "\n"))
 		}
 	}
-	r.hcpctl("vm", "list", "--sort", "owner", "--limit", "3").expect(t, hcp.ExitUsage, "", "--sort is name or created_at")
+	r.hcpctl("vm", "list", "--sort", "owner", "--limit", "3").expect(t, hcp.ExitUsage, "", "--sort must be name or created_at")
 	r.hcpctl("job", "list", "--sort", "name").expect(t, hcp.ExitUsage, "", "--sort is created_at")
 }
 

@@ -52,7 +52,7 @@ func TestContextGuardsHoldForEverySpelling(t *testing.T) {
 	for _, url := range []string{s.url + "/", strings.ToUpper(s.url), strings.Replace(s.url, "127.0.0.1", "localhost", 1)} {
 		r := inContext(t, s.url, "--read-only")
 		r.env[envServer] = url
-		r.hcpctl("vm", "delete", "web-1", "--yes").expect(t, hcp.ExitNotAllowed, "", "for reading only")
+		r.hcpctl("vm", "delete", "web-1", "--yes").expect(t, hcp.ExitNotAllowed, "", "is read-only")
 		r = inContext(t, url, "--protected")
 		r.hcpctl("vm", "delete", "web-1", "--yes", "--server", s.url).expect(t, hcp.ExitUsage, "", "is protected")
 	}
@@ -68,6 +68,6 @@ func TestContextTokenFollowsOnlyTheSameServer(t *testing.T) {
 	r.hcpctl("token", "print", "--server", strings.ToUpper(s.url)).expect(t, 0, "secret-token", "")
 	r.hcpctl("context", "add", "default", "--server", s.url+"//", "--jq", ".has_token").expect(t, 0, "true", "")
 	for _, url := range []string{strings.Replace(s.url, "127.0.0.1", "localhost", 1), strings.Replace(s.url, "http", "https", 1)} {
-		r.hcpctl("token", "print", "--server", url).expect(t, hcp.ExitNotAllowed, "", "not signed in")
+		r.hcpctl("token", "print", "--server", url).expect(t, hcp.ExitNotAllowed, "", "not logged in")
 	}
 }

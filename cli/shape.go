@@ -168,7 +168,7 @@ func shapeFailed(err error) error {
 
 // shapedListing shows things in the columns of -o custom-columns.
 func shapedListing(columns []shapedColumn) listing[any] {
-	l := listing[any]{noun: "things"}
+	l := listing[any]{noun: "resources"}
 	for _, c := range columns {
 		l.columns = append(l.columns, column[any]{head: c.head, keep: true, cell: func(_ *app, item any) string {
 			results, err := runJQ(c.cell, item)

@@ -79,7 +79,7 @@ func TestAWrongExpressionSendsNothing(t *testing.T) {
 	}
 	s := shapedWorld(t)
 	r := newRun(t).against(s.url)
-	r.hcpctl("vm", "list", "--columns", "nmae").expect(t, hcp.ExitUsage, "", "the columns are name, state")
-	r.hcpctl("vm", "list", "--sort", "nmae").expect(t, hcp.ExitUsage, "", "a field as -o json shows it")
-	r.hcpctl("vm", "list", "--columns", "name", "-o", "json").expect(t, hcp.ExitUsage, "", "goes with -o table")
+	r.hcpctl("vm", "list", "--columns", "nmae").expect(t, hcp.ExitUsage, "", "valid columns are name, state")
+	r.hcpctl("vm", "list", "--sort", "nmae").expect(t, hcp.ExitUsage, "", "use a field from -o json")
+	r.hcpctl("vm", "list", "--columns", "name", "-o", "json").expect(t, hcp.ExitUsage, "", "works only with -o table")
 }

@@ -22,7 +22,7 @@ func simRun(t *testing.T) *run {
 	t.Cleanup(func() { server.Close(); s.Close() })
 	r := newRun(t)
 	r.env[envSim] = server.URL
-	r.hcpctl("sim", "oob", "create", "--name", "stranger", "--count", "2").expect(t, 0, "Provider ids:", "")
+	r.hcpctl("sim", "oob", "create", "--name", "stranger", "--count", "2").expect(t, 0, "Provider IDs:", "")
 	return r
 }
 
@@ -74,12 +74,12 @@ func TestSimFaultsAreSet(t *testing.T) {
 func TestSimErrors(t *testing.T) {
 	r := simRun(t)
 	r.hcpctl("sim", "fail", "power_onn", "500").expect(t, hcp.ExitUsage, "", "did you mean power_on?")
-	r.hcpctl("sim", "delay", "clone", "soon").expect(t, hcp.ExitUsage, "", "is not a duration")
+	r.hcpctl("sim", "delay", "clone", "soon").expect(t, hcp.ExitUsage, "", "invalid duration")
 	r.hcpctl("sim", "oob", "delete", "99999999").expect(t, hcp.ExitNotFound, "", "Try:   hcpctl sim list")
 	r.hcpctl("sim", "oob", "dance", "1").expect(t, hcp.ExitUsage, "", "INVALID_REQUEST")
 	r.hcpctl("sim", "fail", "clone", "nonsense").expect(t, hcp.ExitUsage, "", "nonsense")
-	r.hcpctl("sim", "list", "--sim", "http://127.0.0.1:1").expect(t, hcp.ExitUnavailable, "", "does not answer")
+	r.hcpctl("sim", "list", "--sim", "http://127.0.0.1:1").expect(t, hcp.ExitUnavailable, "", "is unreachable")
 	r.hcpctl("sim", "list", "--sim", "nope", "-o", "json").oneProblem(t)
 	delete(r.env, envSim)
-	r.hcpctl("sim", "list").expect(t, hcp.ExitUsage, "", "give --sim or set HCP_SIM")
+	r.hcpctl("sim", "list").expect(t, hcp.ExitUsage, "", "pass --sim or set HCP_SIM")
 }

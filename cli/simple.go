@@ -96,7 +96,7 @@ type removed struct {
 // gone is the answer to a delete of that name.
 func (a *app) gone(name string) removed { return removed{name, !a.isDryRun, a.isDryRun} }
 
-var removedListing = listing[removed]{noun: "things", name: func(r removed) string { return r.Name }, columns: []column[removed]{
+var removedListing = listing[removed]{noun: "resources", name: func(r removed) string { return r.Name }, columns: []column[removed]{
 	{head: "NAME", keep: true, cell: func(_ *app, r removed) string { return r.Name }},
 	{head: "STATE", state: true, cell: func(_ *app, r removed) string {
 		if r.DryRun {

@@ -11,7 +11,7 @@ import (
 )
 
 var orgListing = listing[v1.Org]{
-	noun: "organisations", name: func(o v1.Org) string { return o.Name },
+	noun: "organizations", name: func(o v1.Org) string { return o.Name },
 	columns: []column[v1.Org]{
 		{head: "NAME", keep: true, cell: func(_ *app, o v1.Org) string { return o.Name }},
 		{head: "ID", keep: true, cell: func(_ *app, o v1.Org) string { return string(o.ID) }},

@@ -18,7 +18,7 @@ import (
 
 // thingListing shows things of any kind by what they have in common.
 var thingListing = listing[thing]{
-	noun: "things", name: func(t thing) string { return t.name() },
+	noun: "resources", name: func(t thing) string { return t.name() },
 	columns: []column[thing]{
 		{head: "NAME", keep: true, cell: func(_ *app, t thing) string { return t.name() }},
 		{head: "STATE", state: true, keep: true, cell: func(_ *app, t thing) string { return t.field("state") }},

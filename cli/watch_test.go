@@ -66,10 +66,10 @@ func TestWaitForAnyKind(t *testing.T) {
 		id = string(job)
 	}
 	r.hcpctl("wait", "vm/web-1", "job/"+id).expect(t, 0, "web-1", "")
-	r.hcpctl("wait", "job/"+id, "--for", "state=failed").expect(t, hcp.ExitJobFailed, "", "ended as succeeded and will not come to state=failed")
+	r.hcpctl("wait", "job/"+id, "--for", "state=failed").expect(t, hcp.ExitJobFailed, "", "ended in state succeeded, so the condition state=failed cannot be met")
 	r.hcpctl("wait", "job/"+id, "--for", "kind=vm.start").expect(t, 0, "succeeded", "")
-	r.hcpctl("wait", "job/job_9").expect(t, hcp.ExitNotFound, "", "--allow-missing waits for it")
-	r.hcpctl("wait", "job/job_9", "--allow-missing", "--wait-timeout", "20ms").expect(t, hcp.ExitWaitTimeout, "", "it did not exist")
+	r.hcpctl("wait", "job/job_9").expect(t, hcp.ExitNotFound, "", "use --allow-missing to wait for it")
+	r.hcpctl("wait", "job/job_9", "--allow-missing", "--wait-timeout", "20ms").expect(t, hcp.ExitWaitTimeout, "", "it does not exist")
 	r.hcpctl("wait", "job/job_9", "--allow-missing", "--for", "deleted").expect(t, 0, "", "")
 	r.hcpctl("wait", "vm/web-1", "vm/nope").expect(t, hcp.ExitPartial, "web-1", "1 of 2 failed")
 	r.hcpctl("wait", "web-1").expect(t, hcp.ExitUsage, "", "kind/name")
@@ -83,7 +83,7 @@ func TestExplain(t *testing.T) {
 	r.hcpctl("explain", "vm.powr").expect(t, hcp.ExitNotFound, "", "did you mean power?")
 	r.hcpctl("explain", "vm", "create").expect(t, 0, "POST /v1/projects/{project}/vms", "")
 	r.hcpctl("explain", "vm", "create", "--jq", ".items[0].body[]|select(.required).name").expect(t, 0, "flavor\nimage\nname\n", "")
-	r.hcpctl("explain", "context", "use").expect(t, hcp.ExitNotFound, "", "no request of its own")
+	r.hcpctl("explain", "context", "use").expect(t, hcp.ExitNotFound, "", "no API request of its own")
 	r.hcpctl("explain", "error", "no-capacity").expect(t, 0, "NO_CAPACITY", "")
 	d, err := readAPIDocument()
 	if err != nil {
@@ -101,8 +101,8 @@ func TestQuerySendsAnything(t *testing.T) {
 	r.hcpctl("query", "/v1/projects/{project}/vms", "-d", "@-", "--idempotency-key", "k1", "--jq", ".resource.name").expect(t, 0, "web-1\n", "")
 	r.hcpctl("query", "-X", "PATCH", "/v1/projects/demo/vms/web-1", "-d", `{"name":"web-2"}`, "--if-match", `"7"`).expect(t, 0, "web-2", "")
 	r.hcpctl("query", "/v1/projects/demo/vms", "--all", "-o", "jsonl", "--jq", ".name").expect(t, 0, "\"web-2\"\n", "")
-	r.hcpctl("query", "/v1/x", "-d", "{").expect(t, hcp.ExitUsage, "", "the body is not JSON")
-	r.hcpctl("query", "/v1/x", "-d", "{}", "--all").expect(t, hcp.ExitUsage, "", "GET only")
+	r.hcpctl("query", "/v1/x", "-d", "{").expect(t, hcp.ExitUsage, "", "the request body is not valid JSON")
+	r.hcpctl("query", "/v1/x", "-d", "{}", "--all").expect(t, hcp.ExitUsage, "", "only with GET")
 	if len(s.keys) != 2 || s.keys[0] != "k1" {
 		t.Errorf("keys %q of %q", s.keys, s.log)
 	}

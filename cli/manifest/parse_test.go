@@ -56,18 +56,18 @@ metadata: {name: a/b}
 spec: {image: a, flavor: b}
 `))
 	want := `a.yaml:4: metadata.labels.port: 8080 is no text; write it in quotes: "8080"
-a.yaml:5: spec: flavor is missing
-a.yaml:9: spec.description: there is no value; give one, or leave the field out
-a.yaml:7: spec.flavour: there is no such field; did you mean flavor?
-a.yaml:8: spec.power: "on" is none of running, stopped
-a.yaml:12: spec.volumes.0.size_gib: "10" is no number
-a.yaml:13: spec.volumes.1.size_gib: 0 is less than 1
+a.yaml:5: spec: flavor is required
+a.yaml:9: spec.description: missing value; set one or omit the field
+a.yaml:7: spec.flavour: unknown field; did you mean flavor?
+a.yaml:8: spec.power: "on" is not one of running, stopped
+a.yaml:12: spec.volumes.0.size_gib: "10" is not a number
+a.yaml:13: spec.volumes.1.size_gib: 0 is below the minimum of 1
 a.yaml:16: apiVersion: it is hcp/v1, not "hcp/v2"
 a.yaml:20: kind: there is no kind "Vm"; did you mean VM?
 a.yaml:21: a document is a mapping with apiVersion, kind, metadata and spec
-a.yaml:27: metadata.labels: there is no such field; there are name, server
-a.yaml:30: spec.limits.vcpu: there is no such field; did you mean vcpus?
-a.yaml:30: spec.limits.vms: "many" is neither a whole number from 0 up nor the word unlimited
+a.yaml:27: metadata.labels: unknown field; valid fields are name, server
+a.yaml:30: spec.limits.vcpu: unknown field; did you mean vcpus?
+a.yaml:30: spec.limits.vms: expected a non-negative integer or "unlimited", got "many"
 a.yaml:32: the name is not valid: it contains one of / \ %
 `
 	if diff := cmp.Diff(want, textOf(problems)); diff != "" || len(docs) != 0 {
@@ -166,7 +166,7 @@ spec: {image: a, flavor: b}
 `))
 	want := `a.yaml:3: metadata.labels.a: 7 is no text; write it in quotes: "7"
 a.yaml:3: metadata.labels.big: 1_000 is no text; write it in quotes: "1_000"
-a.yaml:3: metadata.labels.l: a list is no text
+a.yaml:3: metadata.labels.l: expected a string, got a list
 a.yaml:3: metadata.labels.n: 010 is no text; write it in quotes: "010"
 a.yaml:3: metadata.labels.on: TRUE is no text; write it in quotes: "TRUE"
 a.yaml:3: metadata.labels.v: 1.10 is no text; write it in quotes: "1.10"

@@ -89,19 +89,19 @@ func TestThePlanOfAVM(t *testing.T) {
 			want: "update db; power paused>running | resume"},
 		{name: "its hypervisor is away", spec: "image: debian, flavor: small, power: running", change: func(v *hcp.VMView) { v.Power = hcp.PowerUnknown }, want: "unchanged db"},
 		{name: "a smaller disk", spec: "image: debian, flavor: small, disk_gib: 4", change: func(v *hcp.VMView) { v.Flavor.DiskGiB = 6 },
-			want: "impossible db; the disk of db has 6 GiB and cannot become smaller; the file says 4"},
-		{name: "another image", spec: "image: arch, flavor: small", want: "impossible db; image debian>arch; image of VM db is debian and cannot become arch"},
-		{name: "no such size", spec: "image: debian, flavor: smal", want: "impossible db; there is no flavor smal"},
+			want: "impossible db; the disk of db is 6 GiB and cannot be shrunk to 4 GiB"},
+		{name: "another image", spec: "image: arch, flavor: small", want: "impossible db; image debian>arch; image of VM db cannot be changed from debian to arch"},
+		{name: "no such size", spec: "image: debian, flavor: smal", want: "impossible db; flavor smal not found"},
 		{name: "what one call changes", spec: "image: debian, flavor: small, description: x, deletion_protection: true, expires_at: \"2027-01-01T00:00:00Z\", reconcile: {power: revert}",
 			want: "update db; description >x; deletion_protection false>true; expires_at never>2027-01-01T00:00:00Z; reconcile.power report>revert | update"},
 		{name: "a volume that is in no file", spec: "image: debian, flavor: small, volumes: []", want: "update db; volumes.data.detached false>true (destructive) | detach volume"},
 		{name: "volumes", spec: "image: debian, flavor: small, volumes: [{name: data, size_gib: 20}, {name: log, size_gib: 1}]",
 			want: "update db; volumes.data.size_gib 10>20; volumes.log >1 GiB | grow volume | create volume"},
 		{name: "a smaller volume", spec: "image: debian, flavor: small, volumes: [{name: data, size_gib: 1}]",
-			want: "impossible db; the volume data of db has 10 GiB and cannot become smaller; the file says 1"},
+			want: "impossible db; volume data of db is 10 GiB and cannot be shrunk to 1 GiB"},
 		{name: "a disk of somebody else", spec: "image: debian, flavor: small, volumes: [{name: data, size_gib: 10}]",
 			change: func(v *hcp.VMView) { v.Drift = []hcp.Drift{{Field: "disks", Desired: "2", Observed: "3"}} }, want: "update db; disks 3>2 (destructive)"},
-		{name: "its create failed", spec: "image: arch, flavor: small", want: "create db; flavor >small; image >arch; state error>made anew | delete | create",
+		{name: "its create failed", spec: "image: arch, flavor: small", want: "create db; flavor >small; image >arch; state error>recreated | delete | create",
 			change: func(v *hcp.VMView) {
 				v.Lifecycle, v.State, v.Conditions = hcp.LifecycleError, hcp.StateError, []hcp.Condition{{Type: "create_failed"}}
 			}},
@@ -126,7 +126,7 @@ func TestWhatIsNeededIsMadeFirst(t *testing.T) {
 	want := `create g; rule >affinity | create
 create new; flavor >small; image >debian; placement_group >g | create
 create data; size_gib >1; vm >new | create volume
-impossible lost; there is no VM nobody, and no file makes one
+impossible lost; VM nobody does not exist and is not defined in any manifest
 `
 	if diff := cmp.Diff(want, got); diff != "" {
 		t.Error(diff)
@@ -159,7 +159,7 @@ func TestAThingStandsOnce(t *testing.T) {
 ---
 {apiVersion: hcp/v1, kind: Volume, metadata: {name: d}, spec: {vm: a, size_gib: 1}}
 `))
-	want := "f:3: VM a stands in f:1 already\nf:5: Volume d of a stands in f:1 already\n"
+	want := "f:3: VM a is already defined in f:1\nf:5: Volume d of a is already defined in f:1\n"
 	if diff := cmp.Diff(want, textOf(Duplicates(docs))); diff != "" {
 		t.Error(diff)
 	}

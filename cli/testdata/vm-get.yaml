@@ -42,7 +42,7 @@ last_job:
     code: NO_CAPACITY
     reason: no_room
     message: no cluster has room for this
-    hint: try a smaller flavor or another zone, or ask the operator for capacity
+    hint: try a smaller flavor or another zone, or ask the operator to add capacity
     retryable: false
 conditions:
 - type: create_failed

@@ -40,7 +40,7 @@ func loadJob(ctx context.Context, s *Source, q Query, _ string) (Page, error) {
 	}
 	if !j.State.Final() {
 		if e.NextAttemptAt != nil {
-			p.Notes = append(p.Notes, Note{"Next attempt", Cell{Until: *e.NextAttemptAt}})
+			p.Notes = append(p.Notes, Note{"Next retry", Cell{Until: *e.NextAttemptAt}})
 		}
 		p.Notes = append(p.Notes, Note{"Deadline", Cell{Until: j.Deadline}})
 	}
@@ -111,7 +111,7 @@ func loadStory(ctx context.Context, s *Source, q Query, _ string) (Page, error) 
 	var b strings.Builder
 	line := func(label, text string) {
 		if text != "" {
-			fmt.Fprintf(&b, "%-9s  %s\n", label, Clean(text))
+			fmt.Fprintf(&b, "%-10s  %s\n", label, Clean(text))
 		}
 	}
 	line("Summary", e.Summary)
@@ -133,9 +133,9 @@ func loadStory(ctx context.Context, s *Source, q Query, _ string) (Page, error) 
 	for _, t := range e.Tasks {
 		line("Task", t.Step+": "+t.String())
 	}
-	line("Current call", callText(e.InFlight))
+	line("In flight", callText(e.InFlight))
 	line("Last call", callText(e.LastCall))
-	line("Next attempt", timeText(e.NextAttemptAt))
+	line("Next retry", timeText(e.NextAttemptAt))
 	line("Deadline", timeText(e.Deadline))
 	if c := e.Cluster; c != nil {
 		line("Cluster", clusterState(false, c)+", last contact "+c.LastGoodAt.Format(time.RFC3339))

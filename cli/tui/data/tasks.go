@@ -29,7 +29,7 @@ func loadTasks(ctx context.Context, s *Source, q Query, _ string) (Page, error) 
 	p := Page{Notes: []Note{note("VM", strings.TrimSpace(vm.ProviderName+" "+machineText(vm.ProviderRef, vm.Host)+" in cluster "+s.names.of(string(vm.Cluster))))}}
 	if e.Step == step { // the job is there
 		if now := callText(e.InFlight); now != "" {
-			p.Notes = append(p.Notes, note("Current call", now))
+			p.Notes = append(p.Notes, note("In flight", now))
 		}
 		p.Notes = append(p.Notes, note("Last call", or(callText(e.LastCall), "none yet")))
 	}

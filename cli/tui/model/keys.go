@@ -46,7 +46,7 @@ func keyMap() []Binding {
 		{Keys: []string{"m"}, Short: "maintenance", Help: "enter or leave maintenance mode", Views: []string{"clusters"}, Needs: []string{"ops.cluster.maintenance"}, Do: (*State).maintain},
 		{Keys: []string{"u"}, Short: "quota", Help: "show the project's quota", Views: []string{"projects"}, Do: to("quota", "project")},
 		{Keys: []string{"d"}, Short: "describe", Help: "show details and explain the current state", Tables: true, Do: (*State).describe},
-		{Keys: []string{"/"}, Short: "filter", Help: "filter rows: web, !test, state=running, -l tier=web", Tables: true,
+		{Keys: []string{"/"}, Short: "filter", Help: "filter: web, !test, state=running, -l tier=web", Tables: true,
 			Do: func(s *State) []Effect { return s.ask("/", s.Frame().Query.String()) }},
 		{Keys: []string{":"}, Short: "go to", Help: "switch view, or run one of the commands below", Do: ask(":")},
 		{Keys: []string{"l"}, Short: "log", Help: "show the VM's events", Views: []string{"vms", "jobs"}, Only: data.Tenants, Do: to("events", "vm")},

@@ -193,9 +193,9 @@ func TestCommands(t *testing.T) {
 		{typed: "vms -l tier=web", want: Load{View: "vms", Query: data.Query{"label": "tier=web"}}},
 		{typed: "vms tier=web", want: Load{View: "vms", Query: data.Query{"label": "tier=web"}}},
 		{typed: "vms /web", want: Load{View: "vms", Query: data.Query{}}},
-		{typed: "jobs colour=red", flash: "jobs cannot be filtered by colour: there are state, kind, vm, project, cluster"},
-		{typed: "nonsense", flash: "there is no view nonsense; press ? for all"},
-		{typed: "theme pink", flash: "the themes are default, dark, light, high-contrast, deuteranopia, tritanopia, mono"},
+		{typed: "jobs colour=red", flash: "jobs cannot be filtered by colour; valid filters are state, kind, vm, project, cluster"},
+		{typed: "nonsense", flash: "unknown view nonsense; press ? to list the views"},
+		{typed: "theme pink", flash: "valid themes are default, dark, light, high-contrast, deuteranopia, tritanopia, mono"},
 	} {
 		s := newScreen("zones")
 		s.loads = nil

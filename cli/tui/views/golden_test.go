@@ -56,8 +56,8 @@ func steps() data.Page {
 		return r
 	}
 	return data.Page{Rows: []data.Row{step("prepare", "succeeded", 0, 5*time.Second, ""), step("create", "succeeded", 5*time.Second, 30*time.Second, ""),
-		step("start", "waiting", 30*time.Second, 0, "PROVIDER_UNAVAILABLE: the hypervisor does not answer")},
-		Notes: []data.Note{{Label: "Why", Cell: data.Cell{Text: "vm.create waits for its next attempt at step start"}}, {Label: "Next try", Cell: data.Cell{Until: now.Add(12 * time.Second)}}}}
+		step("start", "waiting", 30*time.Second, 0, "PROVIDER_UNAVAILABLE: the hypervisor is unreachable")},
+		Notes: []data.Note{{Label: "Summary", Cell: data.Cell{Text: "vm.create waits for its next attempt at step start"}}, {Label: "Next retry", Cell: data.Cell{Until: now.Add(12 * time.Second)}}}}
 }
 
 // scene is a state that was gone through like a real one.
@@ -153,8 +153,8 @@ func TestASmallTerminalGetsASentence(t *testing.T) {
 func TestEveryButtonOfADialogIsOnTheScreen(t *testing.T) {
 	s := scene(60, 16, "mono", true, "vms", data.Page{Rows: machines()})
 	s.Dialog = &model.Dialog{Title: "Power", Text: []string{strings.Repeat("n", 128), strings.Repeat("a name, ", 80)}, Expect: "prod",
-		Buttons: []model.Button{{Label: "Cancel"}, {Label: "Start"}, {Label: "Stop"}, {Label: "Reboot"}, {Label: "Cut the power"}}}
-	if text, _, _, _ := Screen(s); strings.Count(text, "\n") != 15 || !strings.Contains(text, "Cut the power") {
+		Buttons: []model.Button{{Label: "Cancel"}, {Label: "Start"}, {Label: "Stop"}, {Label: "Reboot"}, {Label: "Force stop"}}}
+	if text, _, _, _ := Screen(s); strings.Count(text, "\n") != 15 || !strings.Contains(text, "Force stop") {
 		t.Errorf("\n%s", text)
 	}
 }
