@@ -20,7 +20,7 @@ func TestListsAreSearchedAndSortedByTheServer(t *testing.T) {
 		}
 	}
 	r.hcpctl("vm", "list", "--sort", "owner", "--limit", "3").expect(t, hcp.ExitUsage, "", "--sort must be name or created_at")
-	r.hcpctl("job", "list", "--sort", "name").expect(t, hcp.ExitUsage, "", "--sort is created_at")
+	r.hcpctl("job", "list", "--sort", "name").expect(t, hcp.ExitUsage, "", "--sort must be created_at")
 }
 
 // A watched list showed VMs that its filter had not selected.
