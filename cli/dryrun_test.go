@@ -63,7 +63,7 @@ func TestEveryCommandThatChangesSomethingCanBeTried(t *testing.T) {
 // A command without a dry run must not be done for it, and says why it has none.
 func TestACommandWithoutADryRunSaysWhy(t *testing.T) {
 	s := newSampleServer(t)
-	for path, why := range map[string]string{"vm console": "token", "image import": "file", "logout": "token", "cluster probe": "changes nothing", "system rotate-key": "key"} {
+	for path, why := range map[string]string{"vm console": "token", "image import": "file", "logout": "token", "cluster probe": "only reads from the cluster", "system rotate-key": "key"} {
 		r := newRun(t).against(s.url)
 		r.env[envToken] = opsToken
 		args, _ := argsOf(path)
