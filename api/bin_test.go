@@ -24,7 +24,7 @@ func TestARefusalByTheQuotaTellsOfTheRecycleBin(t *testing.T) {
 	w.do("PUT", "/v1/ops/quotas/project/demo", w.ops, `{"limits":{"vms":1}}`)
 	for _, query := range []string{"", "?dry_run=true"} {
 		r := w.do("POST", "/v1/projects/demo/vms"+query, w.token, `{"name":"next","image":"debian","flavor":"small"}`, "Idempotency-Key", w.ids.New(hcp.KindCommand))
-		if r.status != 429 || !strings.Contains(string(r.body), "1 of the used lie in the recycle bin") || !strings.Contains(string(r.body), `"in_bin":1`) {
+		if r.status != 429 || !strings.Contains(string(r.body), "VMs in the recycle bin account for 1 of the usage") || !strings.Contains(string(r.body), `"in_bin":1`) {
 			t.Errorf("%q: %d: %s", query, r.status, r.body)
 		}
 	}

@@ -129,7 +129,7 @@ func (w *world) tells(want hcp.ConsoleEnd) {
 	eventually(w.t, "a row of the audit log says "+string(want), func() bool {
 		rows, err := w.store.ListAudit(context.Background(), persistence.AuditFilter{Kind: hcp.AuditConsoleEnded, Page: persistence.Page{Limit: 1}})
 		must(w.t, err)
-		return len(rows) == 1 && rows[0].Result == string(want) && rows[0].Actor == "alice" && strings.Contains(rows[0].Reason, "bytes shown")
+		return len(rows) == 1 && rows[0].Result == string(want) && rows[0].Actor == "alice" && strings.Contains(rows[0].Reason, "bytes of output")
 	})
 }
 

@@ -26,7 +26,7 @@ func TestAConnectionWithoutARequestIsNoError(t *testing.T) {
 		}
 		conn.Close()
 	}
-	if logs := w.logs.String(); strings.Contains(logs, "level=ERROR") || !strings.Contains(logs, "a connection ended before its request was there") {
+	if logs := w.logs.String(); strings.Contains(logs, "level=ERROR") || !strings.Contains(logs, "connection closed before the request was received") {
 		t.Errorf("the log says %s", logs)
 	}
 }

@@ -30,7 +30,7 @@ func TestAWireThatTheClusterLacksIsNotPublished(t *testing.T) {
 	// A bridge with a slip of the pen was published, and each VM on it failed at its create.
 	w := newWorld(t)
 	body := `{"name":"slip","zone":"local","clusters":{"` + string(w.cluster.ID) + `":"secret-brigde"}}`
-	if r := w.do("POST", "/v1/ops/networks", w.ops, body); r.status != 400 || !strings.Contains(string(r.body), "it has default, secret-bridge") {
+	if r := w.do("POST", "/v1/ops/networks", w.ops, body); r.status != 400 || !strings.Contains(string(r.body), "available networks: default, secret-bridge") {
 		t.Errorf("%d: %s", r.status, r.body)
 	}
 	w.owner.refuse = func(c hcp.Command) (hcp.Answer, error, bool) {

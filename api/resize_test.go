@@ -23,7 +23,7 @@ func TestWhatTheClusterCannotDoMakesNoJob(t *testing.T) {
 		if p.Code != hcp.CodeFeatureNotSupported {
 			t.Errorf("%s answered %d: %s", path, got.status, got.body)
 		}
-		if path == "snapshots" && p.Hint != "VMs cannot be set back to a snapshot" {
+		if path == "snapshots" && p.Hint != "snapshots are not supported" {
 			t.Errorf("the refusal does not say why in words for tenants: %s", got.body)
 		}
 	}
@@ -41,7 +41,7 @@ func TestCapabilitiesHaveReasonsPerZoneAndImage(t *testing.T) {
 	var zone v1.Zone
 	w.do("GET", "/v1/projects/demo/zones/local", w.token, nil).into(t, &zone)
 	if snapshot, console := zone.Capabilities[hcp.CapSnapshot], zone.Capabilities[hcp.CapSerialConsole]; !snapshot.Supported || snapshot.Reason != "" ||
-		console.Supported || console.Reason != "VMs have no serial line that can be opened" {
+		console.Supported || console.Reason != "the serial console is not available" {
 		t.Errorf("the zone can %+v", zone.Capabilities)
 	}
 	in := func(image string) v1.ImageZone {

@@ -32,12 +32,12 @@ func TestABackupIsOfNoUseWithAnotherKey(t *testing.T) {
 		code int
 		says string
 	}{
-		{[]string{"backup", "create", file, "--data", data, "--with-key"}, hcp.ExitUsage, "never put into a backup"},
-		{[]string{"backup", "create", file, "--data", data}, hcp.ExitOK, "keep a copy of that elsewhere"},
-		{[]string{"backup", "create", file, "--data", data}, hcp.ExitConflict, "is there already"},
-		{[]string{"backup", "create", "--data", data}, hcp.ExitUsage, "the file is missing"},
+		{[]string{"backup", "create", file, "--data", data, "--with-key"}, hcp.ExitUsage, "never include the master key"},
+		{[]string{"backup", "create", file, "--data", data}, hcp.ExitOK, "Store a copy of the key separately"},
+		{[]string{"backup", "create", file, "--data", data}, hcp.ExitConflict, "already exists"},
+		{[]string{"backup", "create", "--data", data}, hcp.ExitUsage, "missing FILE argument"},
 		{[]string{"backup", "verify", file, "--data", dir}, hcp.ExitOK, "no key was given"},
-		{[]string{"backup", "verify", file, "--data", data}, hcp.ExitOK, "open with the key"},
+		{[]string{"backup", "verify", file, "--data", data}, hcp.ExitOK, "can be decrypted with the key"},
 		{[]string{"backup", "verify", file, "--key-file", other}, hcp.ExitUnavailable, "key"},
 		{[]string{"backup", "restore", file, "--data", data, "--replace"}, hcp.ExitUnavailable, "in use by process"},
 		{[]string{"backup", "restore", file, "--data", filepath.Join(dir, "new"), "--key-file", other}, hcp.ExitUnavailable, "key"},

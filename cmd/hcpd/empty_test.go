@@ -41,7 +41,7 @@ func TestEmptyValuesDoNotRedirectToAnotherStore(t *testing.T) {
 		{args: []string{"restore", "--data", " "}, refusal: "data is empty"},
 		{args: []string{"restore", "--config", file}, env: "HCP_STORE=", refusal: "HCP_STORE is empty"},
 		{args: []string{"backup", "create", backup + "2", "--config", ""}, refusal: "--config is empty"},
-		{args: []string{"backup", "restore", "", "--replace"}, refusal: "the file is missing"},
+		{args: []string{"backup", "restore", "", "--replace"}, refusal: "missing FILE argument"},
 		{args: []string{"backup", "restore", backup, "--replace", "--config", ""}, refusal: "--config is empty"},
 		{args: []string{"backup", "restore", backup, "--replace", "--store", ""}, refusal: "--store is empty"},
 		{args: []string{"backup", "restore", backup, "--replace", "--config", file}, env: "HCP_STORE=", refusal: "HCP_STORE is empty"},

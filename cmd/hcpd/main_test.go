@@ -174,8 +174,8 @@ func TestWhatKeepsANodeFromStartingIsSaidClearly(t *testing.T) {
 		want string
 		exit int
 	}{
-		"port taken":      {[]string{"--listen", taken.Addr().String()}, "taken by another process", hcp.ExitUnavailable},
-		"data is a file":  {[]string{"--data", file}, "cannot be made", hcp.ExitUnavailable},
+		"port taken":      {[]string{"--listen", taken.Addr().String()}, "is already in use", hcp.ExitUnavailable},
+		"data is a file":  {[]string{"--data", file}, "cannot create the data directory", hcp.ExitUnavailable},
 		"database in use": {[]string{"--data", used}, "in use by process", hcp.ExitUnavailable},
 		"wrong flag":      {[]string{"--lisen", "x"}, "did you mean", hcp.ExitUsage},
 		"wrong command":   {[]string{"serve"}, "no command", hcp.ExitUsage},

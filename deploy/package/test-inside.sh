@@ -42,7 +42,7 @@ hcpd health >/dev/null
 has "$(hcpctl version)" "1.1.0"
 has "$(hcpctl org list)" acme
 has "$(tail -n 1 /etc/hcp/hcp.yaml)" debug
-has "$(journalctl -u hcpd --no-pager -o cat)" "hcpd stops"
+has "$(journalctl -u hcpd --no-pager -o cat)" "hcpd is shutting down"
 
 step "the key may come from the credentials of systemd"
 install -D -m 600 /var/lib/hcp/hcp.key /etc/credstore/hcp.key

@@ -65,7 +65,7 @@ func (v *viewers) look(at *harness.Node, cluster, vm string) {
 		return
 	}
 	defer line.Close()
-	if !reads(line, "simulated machine: what you type comes back\r\n") {
+	if !reads(line, "simulated VM: your input is echoed back\r\n") {
 		return
 	}
 	v.mu.Lock()

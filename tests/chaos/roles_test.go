@@ -147,7 +147,7 @@ func (tr *traffic) strike(s *score, random *rand.Rand) {
 
 // refused counts what a node tried as an owner that it was no more, and was refused.
 func (tr *traffic) refused(n *harness.Node) (writes, calls int) {
-	return n.Said("the activation is fenced and leaves"), n.Said(`"reason":"fenced"`)
+	return n.Said("it was fenced by a newer owner"), n.Said(`"reason":"fenced"`)
 }
 
 // awaitOwners waits until every node owns what it owned before, and has claimed it.

@@ -54,7 +54,7 @@ func TestPruneKeepsDeclaredVMsWhenNamesMislead(t *testing.T) {
 	}))
 	defer proxy.Close()
 	code, _, errOut := hcpctl(t, w, "apply", "-f", file, "--prune", "-l", "app=x", "--yes", "--server", proxy.URL)
-	if code != hcp.ExitOK || !strings.Contains(errOut, "Nothing to change: 2 ") {
+	if code != hcp.ExitOK || !strings.Contains(errOut, "No changes: 2 ") {
 		t.Errorf("apply exits with %d:\n%s", code, errOut)
 	}
 	if now := w.P.VM(t, string(a.ID)); now.Name != "renamed" || now.Lifecycle != hcp.LifecycleActive {

@@ -130,7 +130,7 @@ func TestTheAuditLogShowsWhatWasDoneToIt(t *testing.T) {
 	}
 	heads := filepath.Join(w.Dir, "data", "audit-heads.jsonl")
 	harness.Eventually(t, 20*time.Second, "the log is sealed", func() string {
-		if code, out := verify("verify", "--heads", heads); code != 0 || !strings.Contains(out, "rows are as they were written") || strings.HasPrefix(out, "0 ") {
+		if code, out := verify("verify", "--heads", heads); code != 0 || !strings.Contains(out, "rows verified") || strings.HasPrefix(out, "0 ") {
 			return out
 		}
 		if _, out := verify("verify", "-o", "json"); !strings.Contains(out, `"unsealed": 0`) {
@@ -167,7 +167,7 @@ func TestTheAuditLogShowsWhatWasDoneToIt(t *testing.T) {
 		code   int
 		says   string
 	}{
-		"nothing": {func(l []string) []string { return l }, 0, "rows are as they were written"},
+		"nothing": {func(l []string) []string { return l }, 0, "rows verified"},
 		"one byte changed": {func(l []string) []string {
 			l[rows[2]] = strings.Replace(l[rows[2]], `"actor":"`, `"actor":"x`, 1)
 			return l

@@ -63,7 +63,7 @@ func drill(t *testing.T, p *harness.ControlPlane) {
 	p.MoveStore()
 	said, err := p.Backup("verify", file)
 	ok(t, err)
-	if !strings.Contains(said, "open with the key") {
+	if !strings.Contains(said, "can be decrypted with the key") {
 		t.Errorf("the secrets were not looked at:\n%s", said)
 	}
 	_, err = p.Backup("restore", file)

@@ -23,7 +23,7 @@ func TestReadyFileOnStdoutKeepsTheLog(t *testing.T) {
 	d := startDaemon(t, output, "--ready-file", "/proc/self/fd/1")
 	awaitText(t, log, "ops_token")
 	d.stop()
-	awaitText(t, log, "hcpd stops")
+	awaitText(t, log, "hcpd is shutting down")
 }
 
 // A named pipe as ready file ended the start. The server must not wait for the pipe's reader either.
@@ -33,7 +33,7 @@ func TestReadyFileCanBeANamedPipe(t *testing.T) {
 	pipe := filepath.Join(t.TempDir(), "ready")
 	ok(t, syscall.Mkfifo(pipe, 0o600))
 	d := startDaemon(t, output, "--ready-file", pipe)
-	awaitText(t, log, "hcpd serves")
+	awaitText(t, log, "hcpd started")
 	content, err := os.ReadFile(pipe)
 	ok(t, err)
 	if !strings.Contains(string(content), "ops_token") {
@@ -47,7 +47,7 @@ func TestTraceFileOnStdoutFollowsRotation(t *testing.T) {
 	t.Parallel()
 	output, log := createLog(t)
 	d := startDaemon(t, output, "--trace.file", "/proc/self/fd/1")
-	awaitText(t, log, "hcpd serves")
+	awaitText(t, log, "hcpd started")
 	ok(t, os.Rename(log, log+".1"))
 	ok(t, d.Process.Signal(syscall.SIGHUP))
 	awaitText(t, log, reopenedMessage)

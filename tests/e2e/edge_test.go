@@ -119,7 +119,7 @@ func TestH17_ASlowReaderIsCutOffAndNobodyWaits(t *testing.T) {
 		select {
 		case <-slow.C:
 			_, err := conn.Read(first[:1])
-			isCut = err != nil || strings.Contains(w.Log(), "an event stream was cut off")
+			isCut = err != nil || strings.Contains(w.Log(), "event stream closed")
 		default:
 		}
 	}

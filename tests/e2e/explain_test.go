@@ -68,24 +68,24 @@ func calls(t *testing.T, w *harness.World, name, op string) {
 }
 
 var situations = []stuck{
-	{name: "the hypervisor is away during a create", cause: "the hypervisor does not answer", make: func(t *testing.T, w *harness.World) {
+	{name: "the hypervisor is away during a create", cause: "the hypervisor is unreachable", make: func(t *testing.T, w *harness.World) {
 		ok(t, w.Sim.HangTask(t.Context(), simapi.OpClone, 1))
 		w.P.Create(t, "web")
 		calls(t, w, "web", "poll")
 		ok(t, w.Sim.Down(t.Context(), "refuse"))
 	}},
-	{name: "a call hangs", cause: "the call create to the hypervisor has been out for", make: func(t *testing.T, w *harness.World) {
+	{name: "a call hangs", cause: "the hypervisor call create has been running for", make: func(t *testing.T, w *harness.World) {
 		ok(t, w.Sim.Hang(t.Context(), simapi.OpClone, 0))
 		w.P.Create(t, "web")
 	}},
-	{name: "others are in front", cause: "the only place at the hypervisor is taken; 1 is in front of it", make: func(t *testing.T, w *harness.World) {
+	{name: "others are in front", cause: "the hypervisor's only concurrency slot is in use; 1 job is ahead of it", make: func(t *testing.T, w *harness.World) {
 		patch(t, w, map[string]string{"concurrency": "1"})
 		ok(t, w.Sim.Hang(t.Context(), simapi.OpClone, 0))
 		hangs(t, w, "first")
 		w.P.Create(t, "second")
 		w.P.Create(t, "web")
 	}},
-	{name: "as many of the kind run as may", cause: "1 of this kind are at work at the hypervisor", make: func(t *testing.T, w *harness.World) {
+	{name: "as many of the kind run as may", cause: "concurrency limit of 1 for this kind of job", make: func(t *testing.T, w *harness.World) {
 		patch(t, w, map[string]string{"concurrency.create": "1"})
 		ok(t, w.Sim.Hang(t.Context(), simapi.OpClone, 0))
 		hangs(t, w, "first")
@@ -96,13 +96,13 @@ var situations = []stuck{
 		done(t, w.Ops.Post(cluster+"/maintenance", "m", map[string]any{"enabled": true}))
 		done(t, w.P.Post("/vms/web/start", "s", nil))
 	}},
-	{name: "an operator froze the cluster", cause: "(attempt N); work on this part of the zone is frozen by the operator", make: func(t *testing.T, w *harness.World) {
+	{name: "an operator froze the cluster", cause: "(attempt N); the operator has frozen operations in this part of the zone", make: func(t *testing.T, w *harness.World) {
 		ok(t, w.Sim.HangTask(t.Context(), simapi.OpClone, 1))
 		w.P.Create(t, "web")
 		calls(t, w, "web", "poll")
 		done(t, w.Ops.Post("/v1/ops/freezes", "f", map[string]any{"scope": "cluster", "target": "local-sim", "reason": "the storage is being moved"}))
 	}},
-	{name: "the hypervisor does not let HCP in", cause: "does not let HCP in", make: func(t *testing.T, w *harness.World) {
+	{name: "the hypervisor does not let HCP in", cause: "rejected HCP's credentials", make: func(t *testing.T, w *harness.World) {
 		w.P.Made(t, "web", harness.With("power", "stopped"))
 		ok(t, w.Sim.Password(t.Context(), "changed"))
 		ok(t, w.Sim.ExpireSessions(t.Context()))
@@ -113,7 +113,7 @@ var situations = []stuck{
 		ok(t, w.Sim.CommitNoop(t.Context(), simapi.OpDelete, simapi.Forever))
 		done(t, w.P.Delete("/vms/web"))
 	}},
-	{name: "an undo that cannot", cause: "is undoing step create (attempt N); the last attempt failed", make: func(t *testing.T, w *harness.World) {
+	{name: "an undo that cannot", cause: "is rolling back step create (attempt N); the last attempt failed", make: func(t *testing.T, w *harness.World) {
 		ok(t, w.Sim.Fail(t.Context(), simapi.OpPowerOn, "400", simapi.Forever))
 		ok(t, w.Sim.Fail(t.Context(), simapi.OpDelete, "500", simapi.Forever))
 		w.P.Create(t, "web")
@@ -127,18 +127,18 @@ var situations = []stuck{
 		w.P.Made(t, "web")
 		ok(t, w.Sim.Down(t.Context(), "refuse"))
 	}},
-	{name: "the machine is gone", cause: "the hypervisor has no such machine any more", make: func(t *testing.T, w *harness.World) {
+	{name: "the machine is gone", cause: "the VM no longer exists on the hypervisor", make: func(t *testing.T, w *harness.World) {
 		a := w.P.Made(t, "web")
 		_, err := w.Sim.OOB(t.Context(), simapi.OOBRequest{Verb: "delete", VM: string(a.ID)})
 		ok(t, err)
 	}, after: func(t *testing.T, w *harness.World) { done(t, w.P.Delete("/vms/web")) }},
-	{name: "behind another job of the VM", cause: "1 more wait behind it", make: func(t *testing.T, w *harness.World) {
+	{name: "behind another job of the VM", cause: "1 more queued behind it", make: func(t *testing.T, w *harness.World) {
 		w.P.Made(t, "web", harness.With("power", "stopped"))
 		ok(t, w.Sim.Hang(t.Context(), simapi.OpPowerOn, 0))
 		done(t, w.P.Post("/vms/web/start", "a", nil))
 		done(t, w.P.Post("/vms/web/stop", "b", map[string]any{"mode": "force"}))
 	}},
-	{name: "the rate of calls is used up", cause: "the limit of calls a second", env: map[string]string{"HCP_PROVIDER__PROBE_INTERVAL": "60s", "HCP_PROVIDER__INVENTORY_INTERVAL": "60s"},
+	{name: "the rate of calls is used up", cause: "rate limit has been reached", env: map[string]string{"HCP_PROVIDER__PROBE_INTERVAL": "60s", "HCP_PROVIDER__INVENTORY_INTERVAL": "60s"},
 		make: func(t *testing.T, w *harness.World) {
 			patch(t, w, map[string]string{"rate": "0.02", "burst": "1"})
 			w.P.Create(t, "web")

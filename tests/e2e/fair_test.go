@@ -141,8 +141,8 @@ func manyJobsShareFewSessions(t *testing.T, on harness.Options) {
 		t.Fatal("hcpd did not end by itself")
 	}
 	testenv.CheckSpeed(t, "stopping hcpd", time.Since(asked), 5*time.Second)
-	for _, timeout := range []string{"provider calls are under way yet", context.DeadlineExceeded.Error()} {
-		if _, stopping, _ := strings.Cut(w.Log(), "hcpd stops"); stopping == "" || strings.Contains(stopping, timeout) {
+	for _, timeout := range []string{"provider calls are still in progress", context.DeadlineExceeded.Error()} {
+		if _, stopping, _ := strings.Cut(w.Log(), "hcpd is shutting down"); stopping == "" || strings.Contains(stopping, timeout) {
 			t.Errorf("hcpd did not stop before its shutdown timeouts: %q", stopping)
 		}
 	}

@@ -95,7 +95,7 @@ func TestRotationSignalsReopenTheOutputFiles(t *testing.T) {
 	output, log := createLog(t)
 	trace := log + ".trace"
 	d := startDaemon(t, output, "--trace.file", trace)
-	for line := range strings.Lines(awaitText(t, log, "hcpd serves")) {
+	for line := range strings.Lines(awaitText(t, log, "hcpd started")) {
 		if strings.Contains(line, "%zz") && !json.Valid([]byte(line)) {
 			t.Errorf("a library bypassed the log format: %s", line)
 		}
@@ -108,7 +108,7 @@ func TestRotationSignalsReopenTheOutputFiles(t *testing.T) {
 	}
 	d.request(1)
 	d.stop()
-	awaitText(t, log, "hcpd stops")
+	awaitText(t, log, "hcpd is shutting down")
 	awaitText(t, trace, "resourceSpans")
 }
 
@@ -144,10 +144,10 @@ func TestTruncatedLogHasNoHole(t *testing.T) {
 	t.Parallel()
 	output, log := createLog(t)
 	d := startDaemon(t, output)
-	awaitText(t, log, "hcpd serves")
+	awaitText(t, log, "hcpd started")
 	ok(t, os.Truncate(log, 0))
 	d.stop()
-	if content := awaitText(t, log, "hcpd stops"); strings.Contains(content, "\x00") {
+	if content := awaitText(t, log, "hcpd is shutting down"); strings.Contains(content, "\x00") {
 		t.Errorf("the log contains NUL bytes: %q", content)
 	}
 }

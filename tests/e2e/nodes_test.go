@@ -229,7 +229,7 @@ func TestASecondNodeOfOneNameIsRefused(t *testing.T) {
 	if !refused {
 		t.Fatalf("a second %s is not refused beside the first:\n%s", p.Nodes[1].Name, said)
 	}
-	if !strings.Contains(said, "another process is the node "+p.Nodes[1].Name) || !strings.Contains(said, "--node") {
+	if !strings.Contains(said, "another process is now running as node "+p.Nodes[1].Name) || !strings.Contains(said, "--node") {
 		t.Errorf("it does not say why, or what to do:\n%s", said)
 	}
 	after, err := p.Incarnations()

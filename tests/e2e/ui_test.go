@@ -45,12 +45,12 @@ func TestDashboard(t *testing.T) {
 	s.Shows("web-1", "enter open  s power")
 
 	s.Keys("s")
-	s.Shows("Power of web-1", "▸ Leave it as it is")
+	s.Shows("Power actions for web-1", "▸ Do nothing")
 	s.Keys("Enter", "s", "Right", "Enter") // the first Enter changes nothing
 	s.Shows("○ stopped")
 
 	s.Resize(50, 10)
-	s.Shows("needs 60x16")
+	s.Shows("dashboard needs", "60x16")
 	s.Resize(120, 40)
 	s.Shows("web-1", w.Ready.URL)
 	s.Keys("q")
@@ -69,7 +69,7 @@ func TestDashboardToldToEnd(t *testing.T) {
 	w := system(t, harness.Options{})
 	s := seated(t, w, 80, 24)
 	s.Keys("hcpctl ui --mouse & echo $! > "+w.Dir+"/pid; fg; echo ended with $?", "Enter")
-	s.Shows("live", "there are no vms here")
+	s.Shows("live", "no vms found")
 	pid, err := os.ReadFile(filepath.Join(w.Dir, "pid"))
 	ok(t, err)
 	ok(t, exec.Command("kill", "-TERM", strings.TrimSpace(string(pid))).Run())

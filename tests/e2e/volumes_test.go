@@ -71,7 +71,7 @@ func TestC10_AnOldFileTakesNoDiskOff(t *testing.T) {
 			t.Errorf("apply %v: exit %d, want %d and %q\n%s%s", args, code, want, told, out, errOut)
 		}
 	}
-	apply(hcp.ExitOK, "Nothing to change")
+	apply(hcp.ExitOK, "No changes")
 	_, err := w.Sim.OOB(t.Context(), simapi.OOBRequest{Verb: "add_disk", VM: string(vm.ID), GiB: 3})
 	ok(t, err)
 	harness.Eventually(t, 60*time.Second, "the VM says that it has a disk more", func() string {
@@ -83,9 +83,9 @@ func TestC10_AnOldFileTakesNoDiskOff(t *testing.T) {
 		return "no drift of disks"
 	})
 	apply(hcp.ExitConflict, "would detach disk")
-	apply(hcp.ExitOK, "HCP itself leaves it alone", "--allow-destructive")
+	apply(hcp.ExitOK, "HCP never detaches itself", "--allow-destructive")
 	w.P.Succeeds(t, harness.Accepted(t, w.P.Post("/vms/web/volumes", "", map[string]any{"name": "data", "size_gib": 1})).JobID, 60*time.Second)
-	apply(hcp.ExitConflict, "would detach disk data (1 GiB) of web")
+	apply(hcp.ExitConflict, "would detach disk data (1 GiB) from web")
 	if v := volumeOf(t, w, "web"); v.State != hcp.VolumeAttached {
 		t.Errorf("the volume is %s", v.State)
 	}

@@ -235,7 +235,7 @@ func TestDamagedJournalIsRefused(t *testing.T) {
 	if err := os.WriteFile(journal, append([]byte("{rubbish}\n"), b...), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := simd.NewServer(simd.Config{Data: data}); err == nil || !strings.Contains(err.Error(), "damaged after byte 0") {
+	if _, err := simd.NewServer(simd.Config{Data: data}); err == nil || !strings.Contains(err.Error(), "corrupt after byte 0") {
 		t.Errorf("a damaged journal gives %v", err)
 	}
 }
@@ -245,7 +245,7 @@ func TestUnusableFolderIsExplained(t *testing.T) {
 	if err := os.WriteFile(file, nil, 0o600); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := simd.NewServer(simd.Config{Data: filepath.Join(file, "x")}); err == nil || !strings.Contains(err.Error(), "data folder of the sim") {
+	if _, err := simd.NewServer(simd.Config{Data: filepath.Join(file, "x")}); err == nil || !strings.Contains(err.Error(), "simulator's data directory") {
 		t.Errorf("got %v", err)
 	}
 }

@@ -110,16 +110,16 @@ func TestRequestsAreCheckedStrictly(t *testing.T) {
 		status     int
 		text       string
 	}{
-		{"/", "{}", 404, "no path"},
-		{"/api", "{}", 404, "no operation"},
-		{"/api/fly", "{}", 404, `no operation \"fly\"`},
-		{"/api/get/5000", "{}", 404, "no operation"},
+		{"/", "{}", 404, "unknown path"},
+		{"/api", "{}", 404, "unknown operation"},
+		{"/api/fly", "{}", 404, `unknown operation \"fly\"`},
+		{"/api/get/5000", "{}", 404, "unknown operation"},
 		{"/api/get?id=1", "{}", 400, "query"},
 		{"/api/get", `{"id":"1","colour":"red"}`, 400, `unknown field \"colour\"`},
 		{"/api/get", `{"id":1}`, 400, "cannot unmarshal number"},
 		{"/api/get", `{"id":"1"} {}`, 400, "more than one"},
-		{"/api/get", `[`, 400, "the body is wrong"},
-		{"/api/get", ``, 404, "no machine"},
+		{"/api/get", `[`, 400, "the body is not valid"},
+		{"/api/get", ``, 404, "no VM"},
 		{"/api/clone", `{"naem":"x"}`, 400, `unknown field \"naem\"`},
 		{"/api/clone", `{"id":"5000"}`, 400, "name is missing"},
 		{"/api/clone", strings.Replace(cloneBody, `"5000"`, `"05"`, 1), 400, "leading zero"},
@@ -128,24 +128,24 @@ func TestRequestsAreCheckedStrictly(t *testing.T) {
 		{"/api/clone", strings.Replace(cloneBody, "debian-12", "beos", 1), 404, "no image"},
 		{"/api/list", `{"limit":1001}`, 400, "limit"},
 		{"/api/power_on", `{"id":"1","force":true}`, 400, "unknown field"},
-		{"/api/power_on", `{"id":"1"}`, 404, "no machine"},
-		{"/control/explode", `{}`, 400, "there is no control"},
-		{"/control/delay", `{"op":"fly","ms":1}`, 400, "no operation"},
+		{"/api/power_on", `{"id":"1"}`, 404, "no VM"},
+		{"/control/explode", `{}`, 400, "unknown control"},
+		{"/control/delay", `{"op":"fly","ms":1}`, 400, "unknown operation"},
 		{"/control/delay", `{"op":"clone","ms":-1}`, 400, "negative"},
-		{"/control/fail", `{"op":"clone"}`, 400, "code is missing"},
-		{"/control/fail", `{"op":"clone","code":200}`, 400, "no HTTP error"},
+		{"/control/fail", `{"op":"clone"}`, 400, "code is required"},
+		{"/control/fail", `{"op":"clone","code":200}`, 400, "not an HTTP error"},
 		{"/control/fail", `{"op":"clone","code":"weather"}`, 400, "unknown"},
-		{"/control/fail", `{"op":"get","code":500,"in_task":true}`, 400, "makes no task"},
-		{"/control/hang", `{"op":"get","answer":true}`, 400, "makes a task"},
+		{"/control/fail", `{"op":"get","code":500,"in_task":true}`, 400, "does not create a task"},
+		{"/control/hang", `{"op":"get","answer":true}`, 400, "creates a task"},
 		{"/control/lose_task", `{"op":"clone","when":"never"}`, 400, "before or after"},
-		{"/control/commit_noop", `{"op":"get"}`, 400, "changes something"},
+		{"/control/commit_noop", `{"op":"get"}`, 400, "mutating operation"},
 		{"/control/down", `{"mode":"slowly"}`, 400, "refuse or cut"},
 		{"/control/oob", `{"verb":"paint","vm":"1"}`, 400, "is unknown"},
-		{"/control/oob", `{"verb":"delete","vm":"1"}`, 404, "no machine"},
+		{"/control/oob", `{"verb":"delete","vm":"1"}`, 404, "no VM"},
 		{"/control/oob", `{"verb":"create","id":"5","n":2}`, 400, "both"},
-		{"/control/omit", `{"vm":"1","n":1}`, 404, "no machine"},
+		{"/control/omit", `{"vm":"1","n":1}`, 404, "no VM"},
 		{"/control/host", `{"name":"new"}`, 400, "no host"},
-		{"/control/count", `{"op":"fly"}`, 400, "no operation"},
+		{"/control/count", `{"op":"fly"}`, 400, "unknown operation"},
 	} {
 		r.want(row.path, row.body, row.status, row.text)
 	}
@@ -179,7 +179,7 @@ func TestControlsAnswerWhileTheAPIIsDown(t *testing.T) {
 	}
 	r.want("/control/status", `{}`, 200, `"down":"cut"`)
 	r.want("/control/up", `{}`, 200, "")
-	r.want("/api/get", `{"id":"1"}`, 404, "no machine")
+	r.want("/api/get", `{"id":"1"}`, 404, "no VM")
 }
 
 func TestCloneIsNotIdempotent(t *testing.T) {
