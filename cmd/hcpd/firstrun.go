@@ -93,7 +93,7 @@ func (p *plane) welcomeAdmin(ctx context.Context) error {
 		}
 		var admin hcp.Subject
 		if err := json.Unmarshal(r.Body, &admin); err != nil {
-			return fmt.Errorf("what is kept of %s cannot be read: %w", adminSubject, err)
+			return fmt.Errorf("the stored record of %s cannot be read: %w", adminSubject, err)
 		}
 		now := p.clock.Now()
 		if !admin.Disabled && !admin.TokensFrom.After(now) {
@@ -145,7 +145,7 @@ func (p *plane) keep(ctx context.Context, changes ...persistence.RecordChange) e
 		if !errors.Is(err, persistence.ErrUnknownOutcome) && !hcp.IsCode(err, hcp.CodeUnavailable) || p.clock.Now().After(until) {
 			return err
 		}
-		p.log.Warn("the store is slow; what the start writes is tried again", slog.Any("err", err))
+		p.log.Warn("the store is slow; retrying a startup write", slog.Any("err", err))
 		select {
 		case <-ticks:
 		case <-ctx.Done():
@@ -272,13 +272,13 @@ func (p *plane) awaitCluster(ctx context.Context, c hcp.Cluster) error {
 			return nil
 		}
 		if !isUp && p.clock.Now().Sub(began) > answerWithin {
-			return hcp.Errorf(hcp.CodeProviderUnavailable, "unreachable", "the cluster %s at %s does not answer", c.Name, c.Endpoint).
-				WithHint("start it, or leave the flag that registers it away")
+			return hcp.Errorf(hcp.CodeProviderUnavailable, "unreachable", "cluster %s at %s is unreachable", c.Name, c.Endpoint).
+				WithHint("start it, or omit the flag that registers it")
 		}
 		select {
 		case <-ticks:
 		case <-ctx.Done():
-			return hcp.Errorf(hcp.CodeProviderTimeout, "no_inventory", "the cluster %s at %s answers, but its inventory does not come", c.Name, c.Endpoint)
+			return hcp.Errorf(hcp.CodeProviderTimeout, "no_inventory", "cluster %s at %s is reachable, but its inventory scan timed out", c.Name, c.Endpoint)
 		}
 	}
 }
