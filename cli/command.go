@@ -30,7 +30,7 @@ func (a *app) group(use, short string, verbs ...*cobra.Command) *cobra.Command {
 	cmd := &cobra.Command{Use: use, Short: short,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if len(args) > 0 {
-				return a.unknownCommand(cmd, args[0])
+				return a.unknownCommand(cmd, args)
 			}
 			return cmd.Help()
 		}}
@@ -57,24 +57,6 @@ func (a *app) describeCommand(noun string, get *cobra.Command) *cobra.Command {
 			return get.RunE(cmd, args)
 		},
 	}
-}
-
-// unknownCommand names the verb that was perhaps meant.
-func (a *app) unknownCommand(cmd *cobra.Command, word string) error {
-	var names []string
-	for _, c := range cmd.Commands() {
-		if c.IsAvailableCommand() {
-			names = append(names, c.Name())
-			names = append(names, c.Aliases...)
-		}
-	}
-	f := usage("unknown_command", "%s has no command %q", cmd.CommandPath(), word)
-	path := strings.Fields(cmd.CommandPath())[1:]
-	if near := suggestWord(word, names); near != "" {
-		f.Message += fmt.Sprintf("; did you mean %q?", near)
-		return f.withTry(a.commandLine(append(path, near, "--help")...))
-	}
-	return f.withTry(a.commandLine(append(path, "--help")...))
 }
 
 // suggestWord is the word that was perhaps meant.

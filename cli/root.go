@@ -28,7 +28,7 @@ func (a *app) root() *cobra.Command {
 		PersistentPreRunE: func(cmd *cobra.Command, _ []string) error { return a.prepare(cmd) },
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if len(args) > 0 {
-				return a.unknownCommand(cmd, args[0])
+				return a.unknownCommand(cmd, args)
 			}
 			return cmd.Help()
 		},
@@ -92,7 +92,7 @@ func (a *app) helpCommand(root *cobra.Command) *cobra.Command {
 				if at == nil {
 					at = root
 				}
-				return a.unknownCommand(at, word)
+				return a.unknownCommand(at, []string{word})
 			}
 			at.InitDefaultHelpFlag()
 			return at.Help()

@@ -5,8 +5,9 @@ package spelling
 import "strings"
 
 // Suggest is the candidate nearest to word, or one that begins alike; "" if none is near.
+// It allows one edit in up to six letters: two would turn rename into resume.
 func Suggest(word string, candidates []string) string {
-	if near := Nearest(word, candidates, max(1, min(3, len(word)/2))); near != "" {
+	if near := Nearest(word, candidates, max(1, min(3, (len(word)+1)/4))); near != "" {
 		return near
 	}
 	for _, c := range candidates {
