@@ -82,7 +82,8 @@ func (v VM) FindVolume(idOrName string) (Volume, error) {
 			return one, nil
 		}
 	}
-	return Volume{}, NotFound("volume")
+	return Volume{}, NotFound("volume on this VM").
+		WithHint("a volume belongs to the VM that it was created for and cannot be moved to another VM; list the volumes to find its VM")
 }
 
 // KeptHolds is what a VM without a machine still counts as: the volumes it left.

@@ -47,7 +47,7 @@ func snapshotVerb(v hcp.Verb) func(*Server, *call) (answer, error) {
 		}
 		snapshot := k.VM.Snapshot(norm.NFC.String(ref))
 		if snapshot == nil {
-			return answer{}, hcp.NotFound("snapshot")
+			return answer{}, hcp.NotFound("snapshot of this VM")
 		}
 		if _, err := s.needs(c, k, hcp.CapSnapshot); err != nil {
 			return answer{}, err
