@@ -31,6 +31,7 @@ type app struct {
 	path  []string // words of the command that runs, without hcpctl
 	shape shape
 	tree  *cobra.Command
+	names *nameCache
 	// sim is --sim; simURL what was chosen.
 	sim, simURL string
 	// pipedConfig repeats the result of reading a configuration from a pipe, which can be read only once.
@@ -110,6 +111,7 @@ func (a *app) addGlobalFlags(f *pflag.FlagSet) {
 // prepare checks what is common to all commands, before one runs.
 func (a *app) prepare(cmd *cobra.Command) error {
 	a.flagSet, a.path = cmd.Flags(), strings.Fields(cmd.CommandPath())[1:]
+	a.names = a.newNameCache(cmd.Context())
 	if a.global.output == "" {
 		a.global.output = formatTable
 	}

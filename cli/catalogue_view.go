@@ -60,7 +60,7 @@ var flavorListing = listing[v1.Flavor]{
 			return "active"
 		}},
 		{head: "ID", isWide: true, keep: true, cell: func(_ *app, f v1.Flavor) string { return string(f.ID) }},
-		{head: "CREATED", isWide: true, cell: func(a *app, f v1.Flavor) string { return a.when(f.CreatedAt) }},
+		{head: "CREATED", isWide: true, cell: func(_ *app, f v1.Flavor) string { return orDash(rfc3339(f.CreatedAt)) }},
 	},
 }
 
@@ -93,15 +93,15 @@ var opsZoneListing = listing[v1.OpsZone]{
 		{head: "CLUSTERS", right: true, cell: func(_ *app, z v1.OpsZone) string { return strconv.Itoa(len(z.Members)) }},
 		{head: "AGE", keep: true, cell: func(a *app, z v1.OpsZone) string { return a.when(z.CreatedAt) }},
 		{head: "ID", isWide: true, keep: true, cell: func(_ *app, z v1.OpsZone) string { return string(z.ID) }},
-		{head: "MEMBERS", isWide: true, keep: true, cell: func(_ *app, z v1.OpsZone) string { return memberText(z.Members) }},
+		{head: "MEMBERS", isWide: true, keep: true, cell: func(a *app, z v1.OpsZone) string { return memberText(a, z.Members) }},
 	},
 }
 
 // memberText writes members as `zone create --cluster` takes them.
-func memberText(members []hcp.ZoneCluster) string {
+func memberText(a *app, members []hcp.ZoneCluster) string {
 	var parts []string
 	for _, m := range members {
-		text := string(m.Cluster)
+		text := a.nameOf(string(m.Cluster))
 		if m.Pool != "" {
 			text += ":" + m.Pool
 		}

@@ -84,7 +84,7 @@ func machineText(m hcp.Machine) string {
 func (a *app) showAdoption(in v1.AdoptMachine, plan v1.AdoptPlan) error {
 	l := listing[v1.AdoptPlan]{noun: "plans", name: func(p v1.AdoptPlan) string { return p.Machine.Ref.ID }}
 	m := plan.Machine
-	details := [][2]string{{"Name", in.Name}, {"Project", string(plan.Project)}, {"Zone", plan.Zone}, {"Region", plan.Region},
+	details := [][2]string{{"Name", in.Name}, {"Project", a.nameAndID(string(plan.Project))}, {"Zone", plan.Zone}, {"Region", plan.Region},
 		{"Provider name", m.Name}, {"Provider ID", m.Ref.ID}, {"Host", m.Ref.Host}, {"Power", string(m.Power)}, {"Firmware", string(m.Firmware)},
 		{"Size", sizeText(m.VCPUs, m.MemoryMiB, m.DiskGiB)}}
 	for _, d := range m.Disks {

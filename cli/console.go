@@ -34,7 +34,7 @@ var consoleListing = listing[v1.ConsoleSession]{
 			return a.when(*c.ConnectedAt)
 		}},
 		{head: "ENDS", isWide: true, cell: func(_ *app, c v1.ConsoleSession) string { return rfc3339(c.EndsAt) }},
-		{head: "PROJECT", isWide: true, keep: true, cell: func(_ *app, c v1.ConsoleSession) string { return string(c.Project) }},
+		{head: "PROJECT", isWide: true, keep: true, cell: func(a *app, c v1.ConsoleSession) string { return a.nameOf(string(c.Project)) }},
 	},
 }
 

@@ -21,7 +21,7 @@ func (a *app) jobCommands() *cobra.Command {
 var opsJobListing = func() listing[v1.OpsJob] {
 	l := mapListing(jobListing, func(j v1.OpsJob) hcp.JobView { return j.JobView })
 	l.columns = append(l.columns,
-		column[v1.OpsJob]{head: "CLUSTER", isWide: true, keep: true, cell: func(_ *app, j v1.OpsJob) string { return string(j.Cluster) }},
+		column[v1.OpsJob]{head: "CLUSTER", isWide: true, keep: true, cell: func(a *app, j v1.OpsJob) string { return a.nameOf(string(j.Cluster)) }},
 		column[v1.OpsJob]{head: "CAUSE", isWide: true, cell: func(_ *app, j v1.OpsJob) string { return j.Cause }})
 	return l
 }()
@@ -170,7 +170,7 @@ func (a *app) jobDescribe() *cobra.Command {
 				if err != nil {
 					return err
 				}
-				details := append(jobDetails(j.JobView), [2]string{"Cause", j.Cause}, [2]string{"Cluster", string(j.Cluster)})
+				details := append(jobDetails(j.JobView), [2]string{"Cause", j.Cause}, [2]string{"Cluster", a.nameAndID(string(j.Cluster))})
 				for _, t := range j.Tasks {
 					details = append(details, [2]string{"Task", taskText(a, t)})
 				}

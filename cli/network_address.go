@@ -19,7 +19,7 @@ var addressListing = listing[v1.NetworkAddress]{
 			return "used"
 		}},
 		{head: "VM ID", isWide: true, cell: func(_ *app, n v1.NetworkAddress) string { return string(n.VM) }},
-		{head: "PROJECT", isWide: true, cell: func(_ *app, n v1.NetworkAddress) string { return string(n.Project) }},
+		{head: "PROJECT", isWide: true, cell: func(a *app, n v1.NetworkAddress) string { return a.nameOf(string(n.Project)) }},
 	},
 }
 

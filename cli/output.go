@@ -275,12 +275,12 @@ func (a *app) describe(w io.Writer, pairs [][2]string) error {
 	return err
 }
 
-// when is a time: an age in a table, RFC 3339 in wide and everywhere else.
+// when is a time: an age in a table, wide or not, and RFC 3339 everywhere else.
 func (a *app) when(t time.Time) string {
 	if t.IsZero() {
 		return "-"
 	}
-	if a.global.output != formatTable {
+	if !a.isForPeople() {
 		return t.UTC().Format(time.RFC3339)
 	}
 	return clock.Coarse(a.clock.Now().Sub(t))

@@ -20,7 +20,7 @@ var policyListing = listing[v1.Policy]{
 		{head: "MODE", state: true, cell: func(_ *app, p v1.Policy) string { return string(p.Mode) }},
 		{head: "ACTIONS", cell: func(_ *app, p v1.Policy) string { return joinWords(p.Actions) }},
 		{head: "DENIES", cell: func(_ *app, p v1.Policy) string { return p.Deny }},
-		{head: "IN", isWide: true, keep: true, cell: func(_ *app, p v1.Policy) string { return string(p.Org) + string(p.Project) }},
+		{head: "IN", isWide: true, keep: true, cell: func(a *app, p v1.Policy) string { return a.nameOf(string(p.Org) + string(p.Project)) }},
 		{head: "MESSAGE", isWide: true, cell: func(_ *app, p v1.Policy) string { return p.Message }},
 		{head: "ID", isWide: true, keep: true, cell: func(_ *app, p v1.Policy) string { return string(p.ID) }},
 	},

@@ -19,8 +19,8 @@ var bindingListing = listing[hcp.RoleBinding]{
 		{head: "SUBJECT", keep: true, cell: func(_ *app, b hcp.RoleBinding) string { return b.Subject }},
 		{head: "ROLE", keep: true, cell: func(_ *app, b hcp.RoleBinding) string { return b.Role }},
 		{head: "SCOPE", cell: func(_ *app, b hcp.RoleBinding) string { return string(b.Scope) }},
-		{head: "PROJECT", cell: func(_ *app, b hcp.RoleBinding) string { return string(b.Project) }},
-		{head: "ORG", cell: func(_ *app, b hcp.RoleBinding) string { return string(b.Org) }},
+		{head: "PROJECT", cell: func(a *app, b hcp.RoleBinding) string { return a.nameOf(string(b.Project)) }},
+		{head: "ORG", cell: func(a *app, b hcp.RoleBinding) string { return a.nameOf(string(b.Org)) }},
 	},
 }
 

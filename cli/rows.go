@@ -112,7 +112,7 @@ func sortItems[T any](a *app, l listing[T], items []T) ([]T, error) {
 }
 
 // inFull is an app whose cells hold times, not ages: those compare.
-func (a *app) inFull() *app { return &app{clock: a.clock, global: globalFlags{output: formatWide}} }
+func (a *app) inFull() *app { return &app{clock: a.clock, global: globalFlags{output: formatCSV}} }
 
 // printCSV prints every column, also those of -o wide.
 func printCSV[T any](a *app, l listing[T], items []T, withHeadings bool) error {

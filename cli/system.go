@@ -126,7 +126,7 @@ func (a *app) attentionText(list []v1.Attention) []byte {
 		since := ""
 		switch {
 		case t.Since != nil && a.global.output == formatWide:
-			since = ", since " + a.when(*t.Since)
+			since = ", since " + rfc3339(*t.Since)
 		case t.Since != nil:
 			since = ", for " + a.when(*t.Since)
 		}

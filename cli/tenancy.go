@@ -52,7 +52,7 @@ var projectListing = listing[v1.Project]{
 	columns: []column[v1.Project]{
 		{head: "NAME", keep: true, cell: func(_ *app, p v1.Project) string { return p.Name }},
 		{head: "ID", keep: true, cell: func(_ *app, p v1.Project) string { return string(p.ID) }},
-		{head: "ORG", cell: func(_ *app, p v1.Project) string { return string(p.Org) }},
+		{head: "ORG", cell: func(a *app, p v1.Project) string { return a.nameOf(string(p.Org)) }},
 		{head: "BIN HOURS", isWide: true, right: true, cell: func(_ *app, p v1.Project) string { return strconv.Itoa(p.BinHours) }},
 		{head: "AGE", keep: true, cell: func(a *app, p v1.Project) string { return a.when(p.CreatedAt) }},
 	},
@@ -89,7 +89,7 @@ var accessListing = listing[v1.ProjectAccess]{
 		{head: "NAME", keep: true, cell: func(_ *app, p v1.ProjectAccess) string { return p.Name }},
 		{head: "ID", keep: true, cell: func(_ *app, p v1.ProjectAccess) string { return string(p.ID) }},
 		{head: "ROLES", cell: func(_ *app, p v1.ProjectAccess) string { return joinWords(p.Roles) }},
-		{head: "ORG", isWide: true, cell: func(_ *app, p v1.ProjectAccess) string { return string(p.Org) }},
+		{head: "ORG", isWide: true, cell: func(a *app, p v1.ProjectAccess) string { return a.nameOf(string(p.Org)) }},
 		{head: "ACTIONS", isWide: true, cell: func(_ *app, p v1.ProjectAccess) string { return joinWords(p.Actions) }},
 	},
 }

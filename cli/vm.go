@@ -24,10 +24,10 @@ var opsVMListing = func() listing[v1.OpsVM] {
 	l := mapListing(vmListing, func(v v1.OpsVM) hcp.VMView { return v.VMView })
 	at := slices.IndexFunc(l.columns, func(c column[v1.OpsVM]) bool { return c.isWide })
 	l.columns = slices.Insert(l.columns, at,
-		column[v1.OpsVM]{head: "PROJECT", cell: func(_ *app, v v1.OpsVM) string { return string(v.Project) }},
+		column[v1.OpsVM]{head: "PROJECT", cell: func(a *app, v v1.OpsVM) string { return a.nameOf(string(v.Project)) }},
 		column[v1.OpsVM]{head: "PROVIDER NAME", isWide: true, keep: true, cell: func(_ *app, v v1.OpsVM) string { return v.ProviderName }},
 		column[v1.OpsVM]{head: "HOST", isWide: true, cell: func(_ *app, v v1.OpsVM) string { return v.Host }},
-		column[v1.OpsVM]{head: "CLUSTER", isWide: true, cell: func(_ *app, v v1.OpsVM) string { return string(v.Cluster) }})
+		column[v1.OpsVM]{head: "CLUSTER", isWide: true, cell: func(a *app, v v1.OpsVM) string { return a.nameOf(string(v.Cluster)) }})
 	// A name is a project's: operators paste the id.
 	l.columns[0] = column[v1.OpsVM]{head: "ID", keep: true, cell: func(_ *app, v v1.OpsVM) string { return string(v.ID) }}
 	l.columns = slices.Insert(l.columns, 1, column[v1.OpsVM]{head: "NAME", cell: func(_ *app, v v1.OpsVM) string { return v.Name }})
@@ -52,7 +52,7 @@ func (a *app) vmList() *cobra.Command {
 	cmd.Flags().StringVar(&f.name, "name", "", "filter by exact name")
 	cmd.Flags().StringArrayVarP(&f.labels, "label", "l", nil, "filter by label, as key=value (repeatable)")
 	cmd.Flags().IntVar(&f.limit, "limit", 0, "maximum number of results (0 for no limit)")
-	cmd.Flags().BoolVar(&f.deleted, "deleted", false, "include deleted VMs")
+	cmd.Flags().BoolVar(&f.deleted, "deleted", false, "include deleted VMs; -o wide shows their IDs")
 	cmd.Flags().BoolVarP(&f.watch, "watch", "w", false, "after listing, watch for changes")
 	a.completeFlag(cmd, "state", stateWords)
 	a.completeFlag(cmd, "zone", a.zoneNames)
@@ -190,19 +190,19 @@ func (a *app) vmDescribe() *cobra.Command {
 				if err != nil {
 					return err
 				}
-				return showDetails(a, opsVMListing, v, append(vmDetails(v.VMView), opsVMDetails(v)...))
+				return showDetails(a, opsVMListing, v, append(vmDetails(a, v.VMView), opsVMDetails(a, v)...))
 			}
 			v, err := a.getVM(cmd.Context(), args[0])
 			if err != nil {
 				return err
 			}
-			return showDetails(a, vmListing, v, vmDetails(v))
+			return showDetails(a, vmListing, v, vmDetails(a, v))
 		},
 	}
 }
 
-func opsVMDetails(v v1.OpsVM) [][2]string {
-	d := [][2]string{{"Org", string(v.Org)}, {"Cluster", string(v.Cluster)}, {"Pool", v.Pool}, {"Provider name", v.ProviderName}}
+func opsVMDetails(a *app, v v1.OpsVM) [][2]string {
+	d := [][2]string{{"Org", a.nameAndID(string(v.Org))}, {"Cluster", a.nameAndID(string(v.Cluster))}, {"Pool", v.Pool}, {"Provider name", v.ProviderName}}
 	if v.ProviderRef != nil {
 		d = append(d, [2]string{"Provider ID", v.ProviderRef.ID}, [2]string{"Host", v.ProviderRef.Host})
 	}

@@ -94,6 +94,9 @@ func (a *app) updateVM(ctx context.Context, name string, f *updateFlags) error {
 	if err != nil {
 		return a.about("vm", name, "update").withKey(key).failed(err)
 	}
+	if a.isForPeople() { // The response lacks what the inventory scan observed, and an update does not change that.
+		changed.State, changed.Addresses, changed.LastSeen = now.State, now.Addresses, now.LastSeen
+	}
 	return showOne(a, vmListing, changed)
 }
 

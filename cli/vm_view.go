@@ -10,13 +10,12 @@ import (
 	"github.com/lotuscloud/hcp"
 )
 
-// vmListing shows VMs. The first column answers to the next look: the name, and the
-// id of what is deleted. With -o name it is what answers to any command.
+// vmListing shows VMs. -o name prints a reference that every command accepts.
 var vmListing = listing[hcp.VMView]{
 	noun: "VMs",
 	name: vmName,
 	columns: []column[hcp.VMView]{
-		{head: "NAME", keep: true, room: 16, cell: func(_ *app, v hcp.VMView) string { return shownName(v) }},
+		{head: "NAME", keep: true, room: 16, cell: shownName},
 		{head: "STATE", state: true, keep: true, room: len("restarting"), cell: func(a *app, v hcp.VMView) string { return stateText(v) }},
 		{head: "ADDRESS", room: len("192.168.100.100"), cell: func(_ *app, v hcp.VMView) string { return addressText(v) }},
 		{head: "ZONE", cell: func(_ *app, v hcp.VMView) string { return v.Zone }},
@@ -40,9 +39,10 @@ func vmName(v hcp.VMView) string {
 	return v.Name
 }
 
-// shownName is what a person knows the VM by, also while it is being deleted.
-func shownName(v hcp.VMView) string {
-	if v.Name == "" || v.Lifecycle == hcp.LifecycleDeleted || v.State == hcp.StateDeleted {
+// shownName is the NAME column. CSV has the ID of a deleted VM there, which scripts rely on.
+func shownName(a *app, v hcp.VMView) string {
+	isDeleted := v.Lifecycle == hcp.LifecycleDeleted || v.State == hcp.StateDeleted
+	if v.Name == "" || isDeleted && !a.isForPeople() {
 		return string(v.ID)
 	}
 	return v.Name
@@ -91,10 +91,10 @@ func labelText(labels map[string]string) string {
 }
 
 // vmDetails is everything a person wants to know of one VM.
-func vmDetails(v hcp.VMView) [][2]string {
+func vmDetails(a *app, v hcp.VMView) [][2]string {
 	d := [][2]string{
 		{"Name", v.Name}, {"ID", string(v.ID)}, {"LRN", v.LRN}, {"State", stateText(v)}, {"Desired state", string(v.Desired.Power)},
-		{"Activity", v.Activity}, {"Project", string(v.Project)}, {"Zone", v.Zone}, {"Hostname", v.Hostname}, {"Networks", strings.Join(v.Networks, ", ")},
+		{"Activity", v.Activity}, {"Project", a.nameAndID(string(v.Project))}, {"Zone", v.Zone}, {"Hostname", v.Hostname}, {"Networks", strings.Join(v.Networks, ", ")},
 	}
 	if v.LastSeen != nil && !v.LastSeen.At.IsZero() {
 		d = append(d, [2]string{"Last seen", string(v.LastSeen.Power) + ", at " + rfc3339(v.LastSeen.At)})
