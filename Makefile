@@ -47,7 +47,7 @@ model: ## check 100,000 random job steps with crashes and lost responses against
 	@HCP_MODEL_STEPS=$${STEPS:-100000} go test -count 1 -timeout 2h -v -run AnySequence ./actors/saga/sagatest
 
 gen: ## regenerate the OpenAPI document, the CLI reference and the other generated files
-	@go run ./cmd/hcpgen
+	@go run ./internal/hcpgen
 
 isolation-report: ## request every route as every role, and update docs/isolation.md
 	@go test -count 1 ./api -run IsolationReport -update && echo docs/isolation.md

@@ -17,6 +17,7 @@ var imports = map[string][]string{
 	"internal":            {"persistence", "transport", "drivers"},
 	"internal/clock":      {},
 	"internal/archtest":   {},
+	"internal/hcpgen":     {"..."}, // not in cmd, so that go install ./cmd/... leaves it out
 	"internal/sqlitetest": {"persistence/sqlite"},
 	"persistence":         {"persistence/..."},
 	"transport":           {"transport/..."},
