@@ -20,6 +20,7 @@ const (
 	formatYAML      = "yaml"
 	formatName      = "name"
 	formatCSV       = "csv"
+	formatRawCSV    = "csv-raw"
 	// These take an expression: -o jsonpath='{.items[*].name}'.
 	formatJSONPath = "jsonpath"
 	formatTemplate = "go-template"
@@ -29,12 +30,14 @@ const (
 )
 
 // formats are what -o takes.
-var formats = []string{formatTable, formatWide, formatJSON, formatJSONLines, formatYAML, formatName, formatCSV, formatJSONPath, formatTemplate, formatColumns}
+var formats = []string{formatTable, formatWide, formatJSON, formatJSONLines, formatYAML, formatName, formatCSV, formatRawCSV, formatJSONPath, formatTemplate, formatColumns}
 
 // isForPeople reports whether the answer is laid out to be read, not parsed.
 func (a *app) isForPeople() bool {
 	return a.global.output == formatTable || a.global.output == formatWide
 }
+
+func (a *app) isCSV() bool { return a.global.output == formatCSV || a.global.output == formatRawCSV }
 
 // isDocument reports whether the form shows the whole answer of the API, as it is or
 // through an expression.
@@ -108,7 +111,7 @@ func printItems[T any](a *app, l listing[T], items []T) error {
 		return printLines(a, items)
 	case formatName:
 		return printNames(a, l, items)
-	case formatCSV:
+	case formatCSV, formatRawCSV:
 		return printCSV(a, l, items, !a.global.noHeaders)
 	case formatColumns:
 		return printShapedColumns(a, items)

@@ -7,6 +7,8 @@ import (
 	"strings"
 
 	"github.com/itchyny/gojq"
+
+	"github.com/lotuscloud/hcp/internal/csvcell"
 )
 
 // choose applies --columns and --sort to a list: the same for every kind of thing.
@@ -42,7 +44,7 @@ func headings[T any](l listing[T]) (names []string) {
 }
 
 func chooseColumns[T any](a *app, l listing[T]) (listing[T], error) {
-	if !a.isForPeople() && a.global.output != formatCSV {
+	if !a.isForPeople() && !a.isCSV() {
 		return l, usage("invalid_flag", "--columns works only with -o table, wide or csv, not with -o %s", a.global.output)
 	}
 	var chosen []column[T]
@@ -125,6 +127,10 @@ func printCSV[T any](a *app, l listing[T], items []T, withHeadings bool) error {
 		row := make([]string, len(l.columns))
 		for i, c := range l.columns {
 			row[i] = printable(c.cell(a, it))
+			isPlaceholder := row[i] == "-" && c.head != "NAME"
+			if a.global.output == formatCSV && !isPlaceholder && !c.right {
+				row[i] = csvcell.Escape(row[i])
+			}
 		}
 		w.Write(row)
 	}

@@ -3,7 +3,7 @@ package cli
 // newStream returns a function that prints batches of items as one stream in the chosen output format. Every
 // command that keeps printing uses it, so that headings appear once and YAML documents are separated.
 func newStream[T any](a *app, l listing[T]) (func(items ...T) error, error) {
-	if len(a.global.columns) > 0 && (a.isForPeople() || a.global.output == formatCSV) {
+	if len(a.global.columns) > 0 && (a.isForPeople() || a.isCSV()) {
 		var err error
 		if l, err = chooseColumns(a, l); err != nil {
 			return nil, err
@@ -21,7 +21,7 @@ func newStream[T any](a *app, l listing[T]) (func(items ...T) error, error) {
 				return err
 			}
 			return customRows.print(documents)
-		case formatCSV:
+		case formatCSV, formatRawCSV:
 			defer func() { headings = false }()
 			return printCSV(a, l, items, headings)
 		case formatName:

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/lotuscloud/hcp/cli/tui/data"
+	"github.com/lotuscloud/hcp/internal/csvcell"
 )
 
 // console opens the machine's screen, in a browser or by an address that is told; serial
@@ -63,7 +64,7 @@ func (s *State) save() []Effect {
 					text = t.UTC().Format(time.RFC3339)
 				}
 			}
-			line = append(line, text)
+			line = append(line, csvcell.Escape(text))
 		}
 		_ = w.Write(line)
 	}
