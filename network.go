@@ -119,7 +119,7 @@ func (w Network) Card(vm VMID, n int, cluster ClusterID, fixed string) (*NIC, er
 			return nil, bad("it cannot be parsed as an IP address")
 		case none != nil:
 			return nil, bad("the network has no CIDR, so it does not support static IP addresses")
-		case !within.Contains(ip) || ip == within.Masked().Addr() || isBroadcast(ip, within) || ip == gateway:
+		case !within.Contains(ip) || isNetworkAddress(ip, within) || isBroadcast(ip, within) || ip == gateway:
 			return nil, bad("it is outside the network's CIDR, or is the network, broadcast or gateway address")
 		}
 		card.Address = netip.PrefixFrom(ip, within.Bits()).String()
@@ -128,6 +128,11 @@ func (w Network) Card(vm VMID, n int, cluster ClusterID, fixed string) (*NIC, er
 		return nil, nil
 	}
 	return &card, nil
+}
+
+// isNetworkAddress is false on a point-to-point link, where both addresses are usable (RFC 3021, RFC 6164).
+func isNetworkAddress(ip netip.Addr, within netip.Prefix) bool {
+	return ip == within.Masked().Addr() && within.Bits() < ip.BitLen()-1
 }
 
 // isBroadcast reports whether the address is that of all machines of the range.

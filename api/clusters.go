@@ -9,6 +9,7 @@ import (
 
 	"github.com/lotuscloud/hcp"
 	v1 "github.com/lotuscloud/hcp/api/v1"
+	"github.com/lotuscloud/hcp/internal/canonical"
 )
 
 // theCluster resolves {cluster} on a fresh read.
@@ -104,7 +105,7 @@ func (s *Server) registerCluster(c *call) (answer, error) {
 		return answer{}, err
 	}
 	now := c.now()
-	cl := hcp.Cluster{ID: id[hcp.ClusterID](s, hcp.KindCluster), Name: name, Driver: in.Driver, Endpoint: in.Endpoint,
+	cl := hcp.Cluster{ID: id[hcp.ClusterID](s, hcp.KindCluster), Name: name, Driver: in.Driver, Endpoint: canonical.Endpoint(in.Driver, in.Endpoint),
 		Options: in.Options, CreatedAt: now, UpdatedAt: now}
 	c.target = hcp.LRNOf("cluster", string(cl.ID))
 	put := hcp.PutCluster{Cluster: cl, Unchecked: in.Unchecked}
@@ -133,7 +134,7 @@ func (s *Server) updateCluster(c *call) (answer, error) {
 		if err := checkEndpoint(*in.Endpoint); err != nil {
 			return answer{}, err
 		}
-		cl.Endpoint = *in.Endpoint
+		cl.Endpoint = canonical.Endpoint(cl.Driver, *in.Endpoint)
 	}
 	if in.Options != nil {
 		cl.Options = *in.Options

@@ -55,6 +55,9 @@ func (s about) failed(err error) *failure {
 	switch {
 	case f.Reason == reasonNotHCP || f.Reason == reasonBadAnswer:
 		s.notHCP(f)
+	case f.Reason == "no_route" && s.a.serverSuffix() != "":
+		f.Message = s.what() + "the server URL " + s.a.serverText() + " includes a path of the API"
+		f.Hint = "leave out " + s.a.serverSuffix() + " in " + s.a.serverVia()
 	case f.Code == hcp.CodeUnavailable && f.Reason == reasonUnreachable && !f.answered:
 		f.Message = s.what() + "the server " + s.a.serverText() + s.a.serverDefault() + " is unreachable" + causeText(e)
 		f.Try = s.again()

@@ -86,3 +86,14 @@ func isLoopbackHost(host string) bool {
 	}
 	return strings.HasSuffix("."+strings.TrimSuffix(host, "."), ".localhost")
 }
+
+// serverSuffix returns the path of HCP's own that the server URL ends with, if any. It is not removed silently,
+// because a gateway may serve HCP below a prefix of the same name.
+func (a *app) serverSuffix() string {
+	for _, path := range []string{"/v1", "/docs", "/openapi.json"} {
+		if strings.HasSuffix(strings.TrimRight(a.serverText(), "/"), path) {
+			return path
+		}
+	}
+	return ""
+}

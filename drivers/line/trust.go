@@ -8,7 +8,7 @@ import (
 	"encoding/hex"
 	"errors"
 	"fmt"
-	"strings"
+	"regexp"
 )
 
 // UntrustedError is a server that shows a certificate which nobody vouches for.
@@ -26,9 +26,12 @@ func (e *UntrustedError) Unwrap() error { return e.Err }
 // Judge decides on the certificates that a host shows.
 type Judge func(state tls.ConnectionState, host string) error
 
+// fingerprintNoise is what openssl, browsers and the Proxmox VE interface print around the digits.
+var fingerprintNoise = regexp.MustCompile(`(?i)^\s*(sha-?256\s*(fingerprint)?|fingerprint)\s*[=:]|[\s:]`)
+
 // ParseFingerprint reads the SHA-256 of a certificate: 64 hex digits, colons allowed.
 func ParseFingerprint(s string) ([]byte, error) {
-	sum, err := hex.DecodeString(strings.ReplaceAll(s, ":", ""))
+	sum, err := hex.DecodeString(fingerprintNoise.ReplaceAllString(s, ""))
 	if err == nil && len(sum) != sha256.Size {
 		err = hex.ErrLength
 	}

@@ -1,4 +1,4 @@
-// Package canonical reduces IP addresses to one spelling, so that they can be compared. It validates
+// Package canonical reduces IP addresses and endpoints to one spelling, so that they can be compared. It validates
 // nothing: text that does not parse is returned unchanged for the caller to reject. Start with IP.
 package canonical
 
