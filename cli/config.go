@@ -1,7 +1,6 @@
 package cli
 
 import (
-	"bytes"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -11,11 +10,9 @@ import (
 	"runtime"
 	"slices"
 
-	"github.com/goccy/go-yaml"
-	"golang.org/x/text/encoding/unicode"
-	"golang.org/x/text/transform"
-
 	"github.com/lotuscloud/hcp"
+	"github.com/lotuscloud/hcp/internal/textfile"
+	"github.com/lotuscloud/hcp/internal/yamlfile"
 	"github.com/lotuscloud/hcp/internal/yamltext"
 )
 
@@ -133,7 +130,7 @@ func (a *app) configPath() (string, error) {
 	case runtime.GOOS == "windows" && a.env["APPDATA"] != "":
 		return filepath.Join(a.env["APPDATA"], "hcp", "config.yaml"), nil
 	case home == "":
-		return "", usage("no_config_folder", "there is no home folder to keep the configuration in: set %s", envConfig)
+		return "", usage("no_config_folder", "there is no home directory for the configuration file; set %s", envConfig)
 	default:
 		return filepath.Join(home, ".config", "hcp", "config.yaml"), nil
 	}
@@ -160,33 +157,23 @@ func (a *app) loadConfig() (*configFile, error) {
 
 // readConfig returns the configuration in a file, and the file's text.
 func readConfig(path string) (*configFile, []byte, error) {
-	text, err := readText(path)
+	text, err := readWhole(path)
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
-		return nil, nil, usage("config_unreadable", "the configuration file cannot be read: %v", err)
+		return nil, nil, usage("config_unreadable", "cannot read the configuration file %s: %v", path, err)
 	}
 	c, err := parseConfig(text)
+	if err == nil {
+		text, err = textfile.ToUTF8(text)
+	}
 	if err != nil {
-		return nil, nil, usage("config_invalid", "the configuration file %s is not valid: %s", path, firstLine(yaml.FormatError(err, false, false)))
+		return nil, nil, usage("config_invalid", "the configuration file %s is not valid: %v", path, err)
 	}
 	return c, text, nil
 }
 
 func parseConfig(text []byte) (*configFile, error) {
 	var c configFile
-	if len(bytes.TrimSpace(text)) == 0 {
-		return &c, nil
-	}
-	return &c, yaml.UnmarshalWithOptions(text, &c, yaml.Strict())
-}
-
-// readText reads a text file as UTF-8. Windows tools write a byte order mark, and some write UTF-16.
-func readText(path string) ([]byte, error) {
-	b, err := readWhole(path)
-	if err != nil {
-		return nil, err
-	}
-	b, _, err = transform.Bytes(unicode.BOMOverride(transform.Nop), b)
-	return b, err
+	return &c, yamlfile.Unmarshal(text, &c)
 }
 
 func (a *app) warnIfReadableByOthers(path string, c *configFile) {
@@ -194,7 +181,7 @@ func (a *app) warnIfReadableByOthers(path string, c *configFile) {
 	if err != nil || !c.holdsToken() || runtime.GOOS == "windows" || info.Mode().Perm()&0o077 == 0 {
 		return
 	}
-	a.warn(fmt.Sprintf("%s holds a token and others can read it; protect it with: chmod 600 %s", path, shellQuote(path)))
+	a.warn(fmt.Sprintf("%s contains a token and is readable by other users; protect it with: chmod 600 %s", path, shellQuote(path)))
 }
 
 // text is the file, the only place where tokens stand as they are.
@@ -218,5 +205,5 @@ func (c *configFile) text() ([]byte, error) {
 }
 
 func cannotSave(err error) error {
-	return usage("config_unwritable", "the configuration file cannot be written: %v", err)
+	return usage("config_unwritable", "cannot write the configuration file: %v", err)
 }

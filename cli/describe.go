@@ -1,10 +1,10 @@
 package cli
 
 import (
+	"bytes"
+	"encoding/json"
 	"fmt"
 	"strings"
-
-	"github.com/goccy/go-yaml"
 )
 
 // describeItems tells every field of things, in the API's order and words.
@@ -14,10 +14,13 @@ func describeItems[T any](a *app, items []T) error {
 		if err != nil {
 			return err
 		}
-		var fields yaml.MapSlice
-		if err := yaml.UnmarshalWithOptions(b, &fields, yaml.UseOrderedMap()); err != nil {
+		d := json.NewDecoder(bytes.NewReader(b))
+		d.UseNumber()
+		value, err := decodeOrdered(d)
+		if err != nil {
 			return err
 		}
+		fields, _ := value.([]member)
 		if i > 0 {
 			if err := a.write([]byte("\n")); err != nil {
 				return err
@@ -31,14 +34,14 @@ func describeItems[T any](a *app, items []T) error {
 }
 
 // fieldLines makes lines of fields: what is nested gets its path, each of a list a line.
-func fieldLines(path string, fields yaml.MapSlice) (lines [][2]string) {
+func fieldLines(path string, fields []member) (lines [][2]string) {
 	for _, f := range fields {
-		name := strings.TrimSpace(path + " " + strings.ReplaceAll(fmt.Sprint(f.Key), "_", " "))
+		name := strings.TrimSpace(path + " " + strings.ReplaceAll(f.Key, "_", " "))
 		if path == "" {
 			name = strings.ToUpper(name[:1]) + name[1:]
 		}
 		switch v := f.Value.(type) {
-		case yaml.MapSlice:
+		case []member:
 			lines = append(lines, fieldLines(name, v)...)
 		case []any:
 			for _, one := range v {
@@ -55,11 +58,11 @@ func oneLine(v any) string {
 	switch v := v.(type) {
 	case nil:
 		return ""
-	case yaml.MapSlice:
+	case []member:
 		var parts []string
 		for _, f := range v {
 			if text := oneLine(f.Value); text != "" {
-				parts = append(parts, strings.ReplaceAll(fmt.Sprint(f.Key), "_", " ")+" "+text)
+				parts = append(parts, strings.ReplaceAll(f.Key, "_", " ")+" "+text)
 			}
 		}
 		return strings.Join(parts, ", ")
@@ -71,4 +74,35 @@ func oneLine(v any) string {
 		return strings.Join(parts, " ")
 	}
 	return fmt.Sprint(v)
+}
+
+// member is a field of a JSON object.
+type member struct {
+	Key   string
+	Value any
+}
+
+// decodeOrdered decodes the next value, with objects as []member so that their fields keep their order.
+func decodeOrdered(d *json.Decoder) (any, error) {
+	token, err := d.Token()
+	open, isNested := token.(json.Delim)
+	if !isNested {
+		return token, err
+	}
+	var items []any
+	for d.More() {
+		item, err := decodeOrdered(d)
+		if err != nil {
+			return nil, err
+		}
+		items = append(items, item)
+	}
+	if _, err := d.Token(); err != nil || open == '[' {
+		return items, err
+	}
+	var members []member
+	for i := 0; i < len(items); i += 2 {
+		members = append(members, member{fmt.Sprint(items[i]), items[i+1]})
+	}
+	return members, nil
 }

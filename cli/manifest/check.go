@@ -9,6 +9,7 @@ import (
 	"strings"
 	"unicode/utf8"
 
+	"github.com/lotuscloud/hcp/internal/scalar"
 	"github.com/lotuscloud/hcp/internal/spelling"
 )
 
@@ -96,7 +97,13 @@ func (s *Schema) checkFields(path []string, m map[string]any) (faults []fault) {
 func (s *Schema) checkNumber(path []string, v any) []fault {
 	text, ok := v.(json.Number)
 	if !ok {
-		return []fault{{path: path, text: show(v) + " is not a number"}}
+		why := ""
+		if written, isText := v.(string); isText {
+			if _, err := scalar.Quantity(path[len(path)-1], written); err != nil {
+				why = "; " + err.Error()
+			}
+		}
+		return []fault{{path: path, text: show(v) + " is not a number" + why}}
 	}
 	n, err := text.Int64()
 	switch {

@@ -1,91 +1,75 @@
 package manifest
 
 import (
+	"encoding/json"
+	"regexp"
 	"strconv"
 
-	"github.com/goccy/go-yaml/ast"
+	"github.com/lotuscloud/hcp/internal/scalar"
+	"github.com/lotuscloud/hcp/internal/yamlfile"
 )
 
-// locate is the value of a field and its line, or the line of the nearest thing around it
-// that stands in the text: what comes from an alias stands elsewhere, and has no value here.
-func locate(node ast.Node, path []string) (value ast.Node, line int) {
-	line = lineOf(node)
+// locate returns the value at a path and its line, or nil and the line of the nearest enclosing value.
+func locate(node *yamlfile.Node, path []string) (value *yamlfile.Node, line int) {
+	line = node.Line
 	for _, name := range path {
-		if a, ok := node.(*ast.AnchorNode); ok {
-			node = a.Value
-		}
-		var next ast.Node
-		switch n := node.(type) {
-		case *ast.MappingNode:
-			for _, v := range n.Values {
-				if keyOf(v) == name {
-					next, line = v.Value, v.Key.GetToken().Position.Line
-				}
-			}
-		case *ast.MappingValueNode: // a mapping with one key
-			if keyOf(n) == name {
-				next, line = n.Value, n.Key.GetToken().Position.Line
-			}
-		case *ast.SequenceNode:
-			if i, err := strconv.Atoi(name); err == nil && i < len(n.Values) {
-				next, line = n.Values[i], lineOf(n.Values[i])
-			}
-		}
-		if next == nil {
+		if f, ok := node.Field(name); ok {
+			node, line = f.Value, f.Line
+		} else if i, err := strconv.Atoi(name); err == nil && i >= 0 && i < len(node.Items) {
+			node, line = node.Items[i], node.Items[i].Line
+		} else {
 			return nil, line
 		}
-		node = next
 	}
 	return node, line
 }
 
-func keyOf(v *ast.MappingValueNode) string {
-	if s, ok := v.Key.(*ast.StringNode); ok {
-		return s.Value
-	}
-	return v.Key.GetToken().Value
-}
+var zeroPadded = regexp.MustCompile(`^0\d+$`)
 
-// lineOf is where a node begins. The token of a mapping is its first colon.
-func lineOf(n ast.Node) int {
-	switch n := n.(type) {
-	case *ast.MappingNode:
-		if len(n.Values) > 0 {
-			return lineOf(n.Values[0])
+// valueOf converts the node of a field to what encoding/json would decode, with numbers as json.Number. The field's
+// schema, which may be nil, decides what a spelling means: 4GiB is a number for memory_mib, yes is true for a
+// boolean, and 010 is ten for a number but three digits for a string.
+func valueOf(node *yamlfile.Node, name string, s *Schema) any {
+	if s == nil {
+		s = &Schema{}
+	}
+	switch node.Kind {
+	case yamlfile.Null:
+		return nil
+	case yamlfile.Bool:
+		b, _ := scalar.Bool(node.Text) // The kind guarantees it.
+		return b
+	case yamlfile.Number:
+		if s.Type == "string" && zeroPadded.MatchString(node.Text) {
+			return node.Text
 		}
-	case *ast.MappingValueNode:
-		return n.Key.GetToken().Position.Line
-	}
-	if t := n.GetToken(); t != nil && t.Position != nil {
-		return t.Position.Line
-	}
-	return 1
-}
-
-// sizer counts the values of a document as they are once each alias is replaced.
-type sizer struct{ known map[string]int }
-
-func (s *sizer) of(node ast.Node) int {
-	sum := 1
-	add := func(n ast.Node) { sum = min(sum+s.of(n), mostNodes+1) }
-	switch n := node.(type) {
-	case *ast.AnchorNode:
-		add(n.Value)
-		s.known[n.Name.GetToken().Value] = sum
-	case *ast.AliasNode:
-		return s.known[n.Value.GetToken().Value] + 1
-	case *ast.TagNode:
-		add(n.Value)
-	case *ast.MappingNode:
-		for _, v := range n.Values {
-			add(v.Value)
+		return node.Decimal()
+	case yamlfile.List:
+		list := make([]any, len(node.Items))
+		for i, item := range node.Items {
+			list[i] = valueOf(item, name, s.Items)
 		}
-	case *ast.MappingValueNode:
-		add(n.Value)
-	case *ast.SequenceNode:
-		for _, v := range n.Values {
-			add(v)
+		return list
+	case yamlfile.Map:
+		fields := make(map[string]any, len(node.Fields))
+		for _, f := range node.Fields {
+			field, isKnown := s.Properties[f.Key]
+			if !isKnown {
+				field, _ = s.Others.(*Schema)
+			}
+			fields[f.Key] = valueOf(f.Value, f.Key, field)
+		}
+		return fields
+	}
+	if s.Type == "boolean" {
+		if b, err := scalar.Bool(node.Text); err == nil {
+			return b
 		}
 	}
-	return sum
+	if s.Type == "integer" || len(s.OneOf) > 0 {
+		if n, err := scalar.Quantity(name, node.Text); err == nil {
+			return json.Number(strconv.FormatInt(n, 10))
+		}
+	}
+	return node.Text
 }

@@ -1,20 +1,17 @@
 package manifest
 
 import (
-	"bytes"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"strconv"
 	"strings"
 
-	"github.com/goccy/go-yaml"
-	"github.com/goccy/go-yaml/ast"
-	"github.com/goccy/go-yaml/parser"
 	"golang.org/x/text/unicode/norm"
 
 	"github.com/lotuscloud/hcp"
 	"github.com/lotuscloud/hcp/internal/spelling"
+	"github.com/lotuscloud/hcp/internal/sshkey"
+	"github.com/lotuscloud/hcp/internal/yamlfile"
 )
 
 // Document is one document of a file.
@@ -63,133 +60,81 @@ type Problem struct {
 
 func (p Problem) String() string { return p.File + ":" + strconv.Itoa(p.Line) + ": " + p.Text }
 
-// mostNodes bounds how large a document gets when its aliases are replaced by what they
-// stand for: a few lines can else fill any memory.
-const mostNodes = 200_000
+// maxProblems is how many problems of one file are reported.
+const maxProblems = 100
 
 // Parse reads all documents of a text. With a problem there are no documents to trust:
 // nothing may be done with the rest.
 func Parse(file string, text []byte) (docs []Document, problems []Problem) {
-	line := 0 // lines before the part
-	for _, part := range parts(string(text)) {
-		found, wrong := parsePart(file, part)
-		for _, d := range found {
-			d.Line += line
-			docs = append(docs, d)
+	for node, err := range yamlfile.Documents(text) {
+		var bodies []*yamlfile.Node
+		switch {
+		case err != nil:
+			problems = append(problems, Problem{file, err.Line, err.Cause})
+		case len(node.Items) > 0 && node.Items[0].Kind == yamlfile.Map: // A JSON array of documents.
+			bodies = node.Items
+		default:
+			bodies = []*yamlfile.Node{node}
 		}
-		for _, p := range wrong {
-			p.Line += line
-			problems = append(problems, p)
+		for i := 0; i < len(bodies) && len(problems) < maxProblems; i++ {
+			doc, found := parseOne(file, bodies[i])
+			if problems = append(problems, found...); len(found) == 0 {
+				docs = append(docs, doc)
+			}
 		}
-		line += strings.Count(part, "\n")
-	}
-	return docs, problems
-}
-
-// parts cuts a text before each marker of a document. The parser, given all at once, ends
-// at a document that is empty and says nothing of those behind it.
-func parts(text string) []string {
-	text = strings.TrimPrefix(text, "\ufeff")
-	text = strings.NewReplacer("\r\n", "\n", "\r", "\n").Replace(text) // YAML treats all three as one line break.
-	list, begin, at := []string{}, 0, 0
-	for line := range strings.Lines(text) {
-		if rest, isMarker := strings.CutPrefix(line, "---"); isMarker && strings.TrimLeft(rest, " \t\r\n") != rest && at > begin {
-			list, begin = append(list, text[begin:at]), at
-		}
-		at += len(line)
-	}
-	return append(list, text[begin:])
-}
-
-// deepest is how many levels a document may have. The parser's memory grows with their square.
-const deepest = 500
-
-// tooDeep is the line where a text opens more levels than that, 0 when nowhere.
-func tooDeep(text string) int {
-	depth, at := 0, 0
-	for line := range strings.Lines(text) {
-		at++
-		depth += strings.Count(line, "[") + strings.Count(line, "{") - strings.Count(line, "]") - strings.Count(line, "}")
-		if dashes := len(line) - len(strings.TrimLeft(line, "- \t")); depth > deepest || strings.Count(line[:dashes], "-") > deepest {
-			return at
-		}
-	}
-	return 0
-}
-
-func parsePart(file, text string) (docs []Document, problems []Problem) {
-	if line := tooDeep(text); line > 0 {
-		return nil, []Problem{{file, line, fmt.Sprintf("the document has more than %d levels", deepest)}}
-	}
-	tree, err := parser.ParseBytes([]byte(text), 0)
-	if err != nil {
-		return nil, []Problem{problemOf(file, 1, err)}
-	}
-	for _, part := range tree.Docs {
-		if part.Body == nil || part.Body.Type() == ast.NullType || part.Body.Type() == ast.CommentType {
-			continue // nothing but comments
-		}
-		doc, found := parseOne(file, part.Body)
-		if problems = append(problems, found...); len(found) == 0 {
-			docs = append(docs, doc)
+		if len(problems) >= maxProblems {
+			return docs, problems[:maxProblems]
 		}
 	}
 	return docs, problems
 }
 
-func problemOf(file string, line int, err error) Problem {
-	if at, ok := errors.AsType[yaml.Error](err); ok {
-		if t := at.GetToken(); t != nil && t.Position != nil {
-			line = t.Position.Line
+func parseOne(file string, body *yamlfile.Node) (Document, []Problem) {
+	d := Document{File: file, Line: body.Line}
+	var schema *Schema
+	if kind, ok := body.Field("kind"); ok {
+		schema, _ = SchemaOf(kind.Value.Text)
+	}
+	value := valueOf(body, "", schema)
+	faults := faultsOf(value, schema)
+	if len(faults) == 0 {
+		if err := d.fill(value); err != nil {
+			return d, []Problem{{file, d.Line, hcp.AsError(err).Message}}
 		}
-		return Problem{file, line, "this is no valid YAML: " + at.GetMessage()}
-	}
-	return Problem{file, line, "this is no valid YAML: " + err.Error()}
-}
-
-func parseOne(file string, body ast.Node) (Document, []Problem) {
-	line := lineOf(body)
-	d := Document{File: file, Line: line}
-	if (&sizer{known: map[string]int{}}).of(body) > mostNodes {
-		return d, []Problem{{file, line, fmt.Sprintf("the document has more than %d values once its aliases are replaced", mostNodes)}}
-	}
-	var loose any
-	if err := yaml.NodeToValue(body, &loose); err != nil {
-		return d, []Problem{problemOf(file, line, err)}
-	}
-	raw, err := json.Marshal(loose)
-	if err != nil {
-		return d, []Problem{{file, line, "the document has a value that is neither text, number, list nor mapping"}}
-	}
-	dec := json.NewDecoder(bytes.NewReader(raw))
-	dec.UseNumber()
-	var value any
-	if err := dec.Decode(&value); err != nil {
-		return d, []Problem{problemOf(file, line, err)}
+		d.EmptyScopes = emptyScopes(value)
+		faults = d.readSSHKeys()
 	}
 	var problems []Problem
-	for _, f := range faultsOf(value) {
-		text, node, line := f.text, ast.Node(nil), 0
-		if node, line = locate(body, f.path); f.isUnquoted {
-			switch node.(type) {
-			case *ast.IntegerNode, *ast.FloatNode, *ast.BoolNode:
-				text = node.GetToken().Value // 1.10, not 1.1
-			}
-			text += " is no text; write it in quotes: " + strconv.Quote(text)
+	for _, f := range faults[:min(len(faults), maxProblems)] {
+		text := f.text
+		node, line := locate(body, f.path)
+		if f.isUnquoted {
+			text = fmt.Sprintf("expected a string, got %s; write it in quotes: %q", node.Kind, node.Text)
 		}
 		if len(f.path) > 0 {
 			text = strings.Join(f.path, ".") + ": " + text
 		}
 		problems = append(problems, Problem{file, line, text})
 	}
-	if len(problems) > 0 {
-		return d, problems
+	return d, problems
+}
+
+// readSSHKeys replaces the entries of a VM's ssh_keys with the keys in them, so that no private key reaches the server.
+func (d *Document) readSSHKeys() (faults []fault) {
+	vm, ok := d.Spec.(*VM)
+	if !ok {
+		return nil
 	}
-	if err := d.fill(raw); err != nil {
-		return d, []Problem{{file, line, hcp.AsError(err).Message}}
+	var all []string
+	for i, entry := range vm.SSHKeys {
+		keys, err := sshkey.Parse([]byte(entry))
+		if err != nil {
+			faults = append(faults, fault{path: []string{"spec", "ssh_keys", strconv.Itoa(i)}, text: err.Error()})
+		}
+		all = append(all, keys...)
 	}
-	d.EmptyScopes = emptyScopes(value)
-	return d, nil
+	vm.SSHKeys = all
+	return faults
 }
 
 // emptyScopes finds the empty scope fields of a document that matches its schema.
@@ -205,39 +150,42 @@ func emptyScopes(document any) (fields []string) {
 }
 
 // faultsOf checks a document by the schema of the kind that it names.
-func faultsOf(value any) []fault {
+func faultsOf(value any, s *Schema) []fault {
 	m, ok := value.(map[string]any)
 	if !ok {
-		return []fault{{text: "a document is a mapping with apiVersion, kind, metadata and spec"}}
+		return []fault{{text: "expected a map with apiVersion, kind, metadata and spec"}}
 	}
 	if v, there := m["apiVersion"]; there && v != Version {
-		return []fault{{path: []string{"apiVersion"}, text: fmt.Sprintf("it is %s, not %s", Version, show(v))}}
+		return []fault{{path: []string{"apiVersion"}, text: fmt.Sprintf("expected %s, got %s", Version, show(v))}}
 	}
 	name, isText := m["kind"].(string)
 	if !isText {
-		return []fault{{text: "kind is missing; there are " + strings.Join(Kinds(), ", ") + "; hcpctl export writes such documents, get -o yaml does not"}}
+		return []fault{{text: "kind is missing; the kinds are " + strings.Join(Kinds(), ", ") + "; hcpctl export writes manifests, but get -o yaml does not"}}
 	}
-	s, known := SchemaOf(name)
-	if !known {
-		text := fmt.Sprintf("there is no kind %s", show(name))
+	if s == nil {
+		text := fmt.Sprintf("unknown kind %s", show(name))
 		for _, k := range Kinds() {
 			if strings.EqualFold(k, name) || spelling.Nearest(name, []string{k}, 2) != "" {
 				return []fault{{path: []string{"kind"}, text: text + "; did you mean " + k + "?"}}
 			}
 		}
-		return []fault{{path: []string{"kind"}, text: text + "; there are " + strings.Join(Kinds(), ", ")}}
+		return []fault{{path: []string{"kind"}, text: text + "; the kinds are " + strings.Join(Kinds(), ", ")}}
 	}
 	return s.check(nil, value)
 }
 
 // fill takes a document that was checked.
-func (d *Document) fill(raw []byte) error {
+func (d *Document) fill(value any) error {
 	var form struct {
 		Kind     string          `json:"kind"`
 		Metadata Metadata        `json:"metadata"`
 		Spec     json.RawMessage `json:"spec"`
 	}
-	if err := json.Unmarshal(raw, &form); err != nil {
+	raw, err := json.Marshal(value)
+	if err == nil {
+		err = json.Unmarshal(raw, &form)
+	}
+	if err != nil {
 		return hcp.Errorf(hcp.CodeInvalidRequest, "bad_document", "the document cannot be read: %v", err)
 	}
 	k, _ := kindNamed(form.Kind)

@@ -8,6 +8,8 @@ import (
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
+
+	"github.com/lotuscloud/hcp/internal/textfile/textfiletest"
 )
 
 func textOf(problems []Problem) string {
@@ -30,7 +32,7 @@ spec:
   description:
   volumes:
     - name: data
-      size_gib: "10"
+      size_gib: 10GB
     - size_gib: 0
       name: x
 ---
@@ -55,16 +57,16 @@ kind: VM
 metadata: {name: a/b}
 spec: {image: a, flavor: b}
 `))
-	want := `a.yaml:4: metadata.labels.port: 8080 is no text; write it in quotes: "8080"
+	want := `a.yaml:4: metadata.labels.port: expected a string, got a number; write it in quotes: "8080"
 a.yaml:5: spec: flavor is required
 a.yaml:9: spec.description: missing value; set one or omit the field
 a.yaml:7: spec.flavour: unknown field; did you mean flavor?
 a.yaml:8: spec.power: "on" is not one of running, stopped
-a.yaml:12: spec.volumes.0.size_gib: "10" is not a number
+a.yaml:12: spec.volumes.0.size_gib: "10GB" is not a number; GB can mean a power of 1000 or of 1024; write GiB
 a.yaml:13: spec.volumes.1.size_gib: 0 is below the minimum of 1
-a.yaml:16: apiVersion: it is hcp/v1, not "hcp/v2"
-a.yaml:20: kind: there is no kind "Vm"; did you mean VM?
-a.yaml:21: a document is a mapping with apiVersion, kind, metadata and spec
+a.yaml:16: apiVersion: expected hcp/v1, got "hcp/v2"
+a.yaml:20: kind: unknown kind "Vm"; did you mean VM?
+a.yaml:21: expected a map with apiVersion, kind, metadata and spec
 a.yaml:27: metadata.labels: unknown field; valid fields are name, server
 a.yaml:30: spec.limits.vcpu: unknown field; did you mean vcpus?
 a.yaml:30: spec.limits.vms: expected a non-negative integer or "unlimited", got "many"
@@ -97,7 +99,7 @@ func TestAliasesAreKnownAndBounded(t *testing.T) {
 	for c := 'b'; c <= 'k'; c++ {
 		bomb += fmt.Sprintf("%c: &%c [%s*%c]\n", c, c, strings.Repeat(fmt.Sprintf("*%c,", c-1), 9), c-1)
 	}
-	if _, problems = Parse("a.yaml", []byte(bomb)); !strings.Contains(textOf(problems), "once its aliases are replaced") {
+	if _, problems = Parse("a.yaml", []byte(bomb)); !strings.Contains(textOf(problems), "once its aliases are expanded") {
 		t.Errorf("a document that fills any memory: %v", problems)
 	}
 }
@@ -105,7 +107,7 @@ func TestAliasesAreKnownAndBounded(t *testing.T) {
 // A line of 100,000 brackets took all memory there is.
 func TestDepthIsBounded(t *testing.T) {
 	for _, level := range []string{"[", "{a: ", "- "} {
-		if _, problems := Parse("f", []byte("a: 1\n"+strings.Repeat(level, 100_000))); textOf(problems) != "f:2: the document has more than 500 levels\n" {
+		if _, problems := Parse("f", []byte("a:\n "+strings.Repeat(level, 100_000))); textOf(problems) != "f:2: the document has more than 500 levels\n" {
 			t.Errorf("%q: %v", level, textOf(problems))
 		}
 	}
@@ -164,15 +166,35 @@ kind: VM
 metadata: {name: 0x1F, labels: {v: 1.10, n: 010, on: TRUE, big: 1_000, a: &a 7, l: [1]}}
 spec: {image: a, flavor: b}
 `))
-	want := `a.yaml:3: metadata.labels.a: 7 is no text; write it in quotes: "7"
-a.yaml:3: metadata.labels.big: 1_000 is no text; write it in quotes: "1_000"
+	want := `a.yaml:3: metadata.labels.a: expected a string, got a number; write it in quotes: "7"
+a.yaml:3: metadata.labels.big: expected a string, got a number; write it in quotes: "1_000"
 a.yaml:3: metadata.labels.l: expected a string, got a list
-a.yaml:3: metadata.labels.n: 010 is no text; write it in quotes: "010"
-a.yaml:3: metadata.labels.on: TRUE is no text; write it in quotes: "TRUE"
-a.yaml:3: metadata.labels.v: 1.10 is no text; write it in quotes: "1.10"
-a.yaml:3: metadata.name: 0x1F is no text; write it in quotes: "0x1F"
+a.yaml:3: metadata.labels.on: expected a string, got a boolean; write it in quotes: "TRUE"
+a.yaml:3: metadata.labels.v: expected a string, got a number; write it in quotes: "1.10"
+a.yaml:3: metadata.name: expected a string, got a number; write it in quotes: "0x1F"
 `
 	if diff := cmp.Diff(want, textOf(problems)); diff != "" {
 		t.Error(diff)
+	}
+}
+
+func TestASpellingMeansWhatItsFieldExpects(t *testing.T) {
+	const vm = `{"apiVersion": "hcp/v1", "kind": "VM", "metadata": {"name": "010", "labels": {"rack": "08"}},
+		"spec": {"image": "a", "flavor": "b", "disk_gib": 1024, "deletion_protection": true}}`
+	want, problems := Parse("f", []byte(vm))
+	if len(want) != 1 {
+		t.Fatal(problems)
+	}
+	for text, count := range map[string]int{
+		"apiVersion: hcp/v1\nkind: VM\nmetadata: {name: 010, labels: {rack: 08}}\nspec: {image: a, flavor: b, disk_gib: 1TiB, deletion_protection: yes}": 1,
+		"[" + vm + ",\n" + vm + "]": 2,
+		vm + "\n" + vm:              2,
+	} {
+		for name, raw := range textfiletest.Variants(text) {
+			got, problems := Parse("f", raw)
+			if len(got) != count || len(problems) > 0 || !cmp.Equal(got[0], want[0]) {
+				t.Errorf("%q as %s: %+v %v", text, name, got, problems)
+			}
+		}
 	}
 }

@@ -13,6 +13,7 @@ import (
 	"github.com/lotuscloud/hcp"
 	"github.com/lotuscloud/hcp/api/client"
 	v1 "github.com/lotuscloud/hcp/api/v1"
+	"github.com/lotuscloud/hcp/internal/scalar"
 )
 
 func planVM(w *World, d Document) Change {
@@ -95,7 +96,7 @@ func (c *Change) updateVM(now hcp.VMView, labels map[string]string, want *VM) {
 }
 
 func sameTime(now *time.Time, want string) bool {
-	t, err := time.Parse(time.RFC3339, want)
+	t, err := scalar.Time(want)
 	if now == nil || err != nil {
 		return now == nil && want == ""
 	}

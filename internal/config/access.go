@@ -6,15 +6,14 @@ import (
 	"net"
 	"net/netip"
 	"net/url"
-	"os"
 	"path/filepath"
 	"strconv"
 	"strings"
 	"time"
 
-	"github.com/goccy/go-yaml"
-
 	"github.com/lotuscloud/hcp/internal/canonical"
+	"github.com/lotuscloud/hcp/internal/textfile"
+	"github.com/lotuscloud/hcp/internal/yamlfile"
 )
 
 // Access says who may come in, from where, and how often.
@@ -151,15 +150,15 @@ func (c *Config) IdentityProviders() ([]IdentityProvider, error) {
 	if path == "" {
 		return nil, nil
 	}
-	raw, err := os.ReadFile(path)
+	raw, err := textfile.ReadRaw(path)
 	if err != nil {
 		return nil, fmt.Errorf("cannot read the identity_providers file: %w", err)
 	}
 	var file struct {
 		Providers []IdentityProvider `yaml:"providers"`
 	}
-	if err := yaml.UnmarshalWithOptions(raw, &file, yaml.Strict()); err != nil {
-		return nil, fmt.Errorf("%s is not valid: %s", path, yaml.FormatError(err, false, true))
+	if err := yamlfile.Unmarshal(raw, &file); err != nil {
+		return nil, fmt.Errorf("%s is not valid: %w", path, err)
 	}
 	names, urls := map[string]bool{}, map[string]bool{}
 	for i := range file.Providers {

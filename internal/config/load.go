@@ -5,17 +5,14 @@ import (
 	"flag"
 	"fmt"
 	"io"
-	"io/fs"
 	"maps"
-	"os"
 	"slices"
 	"strings"
-
-	"github.com/goccy/go-yaml"
 )
 
 // clientEnv are HCP_* variables of hcpctl and of HCP's own tests.
 var clientEnv = []string{"HCP_SERVER", "HCP_CA_FILE", "HCP_TOKEN", "HCP_TOKEN_FILE", "HCP_PROJECT", "HCP_CONTEXT", "HCP_CONFIG", "HCP_SIM", "HCP_BENCH",
+	"HCP_OUTPUT", "HCP_PROGRESS",
 	"HCP_REQUIRE_LIBVIRT", "HCP_REQUIRE_POSTGRES", "HCP_SKIP_E2E", "HCPD_READY"}
 
 // Load lays file, environment and flags over the defaults, in this order: the
@@ -45,7 +42,7 @@ func Load(defaults Config, args, environ []string, warn func(string), nonEmpty .
 		return c, flagError(err, settings)
 	}
 	if flags.NArg() > 0 {
-		return c, fmt.Errorf("hcpd knows no command %q; see hcpd --help", flags.Arg(0))
+		return c, fmt.Errorf("unknown command %q; see hcpd --help", flags.Arg(0))
 	}
 	if name := emptyFlag(flags, given, *file, nonEmpty); name != "" {
 		return c, fmt.Errorf("the flag --%s is empty, so nothing was done; give it a value or leave it out (is a shell variable unset?)", name)
@@ -70,8 +67,8 @@ func Load(defaults Config, args, environ []string, warn func(string), nonEmpty .
 			if _, hasFlag := given[s.Key]; v == "" && !hasFlag && s.Value(c) != "" && slices.Contains(nonEmpty, s.Key) {
 				return c, fmt.Errorf("the environment variable %s is empty and would override %s, so nothing was done; give it a value or unset it", s.Env(), s.Key)
 			}
-			if err := s.set(&c, v); err != nil {
-				return c, fmt.Errorf("the environment variable %s is wrong: %w", s.Env(), err)
+			if err := s.apply(&c, v); err != nil {
+				return c, fmt.Errorf("invalid environment variable %s: %w", s.Env(), err)
 			}
 			delete(env, s.Env())
 		}
@@ -81,8 +78,8 @@ func Load(defaults Config, args, environ []string, warn func(string), nonEmpty .
 	}
 	for _, s := range settings {
 		if v, ok := given[s.Key]; ok {
-			if err := s.set(&c, v); err != nil {
-				return c, fmt.Errorf("the flag --%s is wrong: %w", s.Flag(), err)
+			if err := s.apply(&c, v); err != nil {
+				return c, fmt.Errorf("invalid flag --%s: %w", s.Flag(), err)
 			}
 		}
 	}
@@ -105,48 +102,6 @@ func emptyFlag(flags *flag.FlagSet, given map[string]string, file string, keys [
 	return ""
 }
 
-func (c *Config) fromFile(path string, settings []Setting) error {
-	raw, err := os.ReadFile(path)
-	if err != nil {
-		if errors.Is(err, fs.ErrNotExist) {
-			return fmt.Errorf("the configuration file %s does not exist", path)
-		}
-		return fmt.Errorf("the configuration file cannot be read: %w", err)
-	}
-	var tree map[string]any
-	if err := yaml.Unmarshal(raw, &tree); err != nil {
-		return fmt.Errorf("the configuration file %s is not valid YAML: %s", path, yaml.FormatError(err, false, true))
-	}
-	flat := map[string]string{}
-	flatten("", tree, flat)
-	byKey := map[string]Setting{}
-	keys := []string{}
-	for _, s := range settings {
-		byKey[s.Key] = s
-		keys = append(keys, s.Key)
-	}
-	for _, key := range sortedKeys(flat) {
-		s, ok := byKey[key]
-		if !ok {
-			return fmt.Errorf("the configuration file %s has the unknown key %q%s", path, key, didYouMean(key, keys))
-		}
-		if err := s.set(c, flat[key]); err != nil {
-			return fmt.Errorf("the key %q in %s is wrong: %w", key, path, err)
-		}
-	}
-	return nil
-}
-
-func flatten(prefix string, tree map[string]any, into map[string]string) {
-	for k, v := range tree {
-		if sub, ok := v.(map[string]any); ok {
-			flatten(prefix+k+".", sub, into)
-			continue
-		}
-		into[prefix+k] = fmt.Sprint(v)
-	}
-}
-
 func flagError(err error, settings []Setting) error {
 	if errors.Is(err, flag.ErrHelp) {
 		return err
@@ -157,7 +112,7 @@ func flagError(err error, settings []Setting) error {
 			known = append(known, s.Flag())
 		}
 		name = strings.TrimLeft(name, "-")
-		return fmt.Errorf("hcpd knows no flag --%s%s", name, didYouMean(name, known))
+		return fmt.Errorf("unknown flag --%s%s", name, didYouMean(name, known))
 	}
 	return fmt.Errorf("%w; see hcpd --help", err)
 }
@@ -175,9 +130,9 @@ func unknownEnv(env map[string]string, settings []Setting, warn func(string)) er
 			continue
 		}
 		if hint := didYouMean(name, known); hint != "" {
-			return fmt.Errorf("the environment variable %s is unknown%s", name, hint)
+			return fmt.Errorf("unknown environment variable %s%s", name, hint)
 		}
-		warn("the environment variable " + name + " is not known to hcpd")
+		warn("ignoring the unknown environment variable " + name)
 	}
 	return nil
 }
@@ -185,19 +140,19 @@ func unknownEnv(env map[string]string, settings []Setting, warn func(string)) er
 func (c *Config) check() error {
 	switch {
 	case (c.TLSCert == "") != (c.TLSKey == ""):
-		return errors.New("tls.cert and tls.key belong together: one of them is missing")
+		return errors.New("tls.cert and tls.key must be set together")
 	case !isLoopback(c.Listen) && c.TLSCert == "":
-		return fmt.Errorf("listen %s is not loopback: set tls.cert and tls.key, or listen on 127.0.0.1", c.Listen)
+		return fmt.Errorf("listen %s is not a loopback address: set tls.cert and tls.key, or listen on 127.0.0.1", c.Listen)
 	case !isLoopback(c.AdminListen):
-		return fmt.Errorf("admin-listen %s is not loopback: /metrics has no authentication; a Prometheus elsewhere is served by metrics-listen", c.AdminListen)
+		return fmt.Errorf("admin-listen %s is not a loopback address, and it has no authentication; use metrics-listen for a remote Prometheus", c.AdminListen)
 	case c.Dev && !isLoopback(c.Listen):
-		return errors.New("--dev hands out tokens and listens on loopback only")
+		return errors.New("--dev prints tokens, so listen must be a loopback address")
 	case (c.Libvirt != "" || c.Sim != "") && !c.Dev:
-		return errors.New("--libvirt and --sim belong to --dev; without it register clusters with hcpctl cluster register")
+		return errors.New("--libvirt and --sim require --dev; otherwise register clusters with hcpctl cluster register")
 	case strings.TrimSpace(c.Node) == "" || strings.ContainsAny(c.Node, ".*> \t"):
-		return errors.New("node must be a name without dots, blanks and wildcards")
+		return errors.New("node must be a name without dots, spaces or wildcards")
 	case strings.TrimSpace(c.Data) == "":
-		return errors.New("data is empty: name a folder")
+		return errors.New("data is empty: set it to a directory")
 	}
 	return c.checkNodes()
 }
