@@ -10,6 +10,7 @@ import (
 	"github.com/lotuscloud/hcp"
 	"github.com/lotuscloud/hcp/api/auth"
 	v1 "github.com/lotuscloud/hcp/api/v1"
+	"github.com/lotuscloud/hcp/internal/scalar"
 )
 
 func auditRoutes() []Route {
@@ -73,9 +74,9 @@ func (c *call) instant(name string) (time.Time, error) {
 	if v == "" {
 		return time.Time{}, nil
 	}
-	t, err := time.Parse(time.RFC3339Nano, v)
+	t, err := scalar.Time(v)
 	if err != nil {
-		return t, badQuery(name, "malformed", "the value must be a timestamp such as 2026-12-01T08:00:00Z")
+		return t, badQuery(name, "malformed", err.Error())
 	}
 	return t.UTC(), nil
 }

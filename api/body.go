@@ -18,6 +18,7 @@ import (
 	"github.com/lotuscloud/hcp"
 	"github.com/lotuscloud/hcp/api/wire"
 	"github.com/lotuscloud/hcp/internal/clock"
+	"github.com/lotuscloud/hcp/internal/textfile"
 )
 
 // maxStrangersBody is enough for an access key.
@@ -36,6 +37,9 @@ func (c *call) readBody() error {
 	raw, err := c.bytes(limit)
 	if err != nil {
 		return err
+	}
+	if text, err := textfile.ToUTF8(raw); err == nil { // Otherwise the parser reports what is wrong.
+		raw = text
 	}
 	c.raw = raw
 	if len(raw) == 0 {

@@ -3,14 +3,13 @@ package api
 import (
 	"context"
 	"encoding/base64"
-	"encoding/binary"
-	"slices"
-	"strings"
+	"fmt"
 
 	"golang.org/x/text/unicode/norm"
 
 	"github.com/lotuscloud/hcp"
 	v1 "github.com/lotuscloud/hcp/api/v1"
+	"github.com/lotuscloud/hcp/internal/sshkey"
 )
 
 // MaxUserData is the most user data a VM takes, in bytes.
@@ -223,10 +222,9 @@ func (s *Server) plan(c *call, in v1.CreateVM) (*plan, error) {
 	if err := checkLabels(in.Labels); err != nil {
 		return nil, err
 	}
-	for _, k := range in.SSHKeys {
-		if why := sshKeyFault(k); why != "" {
-			return nil, badField("/ssh_keys", "invalid_ssh_key", "an SSH key is not valid: "+why)
-		}
+	keys, err := sshKeys(in.SSHKeys)
+	if err != nil {
+		return nil, err
 	}
 	if p.userData, err = userData(in); err != nil {
 		return nil, err
@@ -248,7 +246,7 @@ func (s *Server) plan(c *call, in v1.CreateVM) (*plan, error) {
 		Image:    hcp.ImagePin{ID: image.ID, Name: image.Name, Version: image.Version, SHA256: image.SHA256, Firmware: image.Firmware},
 		Flavor:   flavor.Pin(),
 		Hostname: hcp.Hostname(name, image.OS), ProviderName: hcp.ProviderName(name, vmID),
-		SSHKeys: in.SSHKeys, Networks: in.Networks, Labels: in.Labels, Description: in.Description,
+		SSHKeys: keys, Networks: in.Networks, Labels: in.Labels, Description: in.Description,
 		DeletionProtection: in.DeletionProtection, ExpiresAt: expires, Generation: 1, CreatedAt: now, UpdatedAt: now,
 	}
 	if err := s.checkNetworks(c, p); err != nil {
@@ -316,28 +314,20 @@ func userData(in v1.CreateVM) ([]byte, error) {
 	return data, nil
 }
 
-var sshKeyTypes = []string{"ssh-ed25519", "ssh-rsa", "ecdsa-sha2-nistp256", "ecdsa-sha2-nistp384", "ecdsa-sha2-nistp521",
-	"sk-ssh-ed25519@openssh.com", "sk-ecdsa-sha2-nistp256@openssh.com"}
+// maxSSHKeys is also the maxItems of CreateVM.SSHKeys, which counts entries rather than keys.
+const maxSSHKeys = 32
 
-// sshKeyFault says why the line is no OpenSSH public key; empty when it is one.
-func sshKeyFault(line string) string {
-	if len(line) > 16<<10 || strings.ContainsAny(line, "\r\n\x00") {
-		return "it must be a single line"
+// sshKeys returns the keys in the entries of a request.
+func sshKeys(entries []string) (all []string, err error) {
+	for i, entry := range entries {
+		keys, err := sshkey.Parse([]byte(entry))
+		if err != nil {
+			return nil, badField("/ssh_keys", "invalid_ssh_key", fmt.Sprintf("entry %d of ssh_keys: %v", i+1, err))
+		}
+		all = append(all, keys...)
 	}
-	fields := strings.Fields(line)
-	if len(fields) < 2 {
-		return "it must contain a key type and key data"
+	if len(all) > maxSSHKeys {
+		return nil, badField("/ssh_keys", "invalid_ssh_key", fmt.Sprintf("there are %d SSH keys; the maximum is %d", len(all), maxSSHKeys))
 	}
-	if !slices.Contains(sshKeyTypes, fields[0]) {
-		return "its key type is not supported"
-	}
-	blob, err := base64.StdEncoding.DecodeString(fields[1])
-	if err != nil || len(blob) < 4 {
-		return "its key data is not valid base64"
-	}
-	n := binary.BigEndian.Uint32(blob)
-	if uint64(n) >= uint64(len(blob)-4) || string(blob[4:4+n]) != fields[0] {
-		return "its key data is truncated or does not match its type"
-	}
-	return ""
+	return all, nil
 }

@@ -11,6 +11,7 @@ import (
 	"golang.org/x/text/unicode/norm"
 
 	"github.com/lotuscloud/hcp/api/wire"
+	"github.com/lotuscloud/hcp/internal/scalar"
 	"github.com/lotuscloud/hcp/persistence"
 )
 
@@ -138,7 +139,7 @@ func (c *call) duration(name string, def, least, most time.Duration) (time.Durat
 	if _, has := c.query[name]; !has {
 		return def, nil
 	}
-	d, err := time.ParseDuration(v)
+	d, err := scalar.Duration(v)
 	if err != nil || d < least || d > most {
 		return 0, badQuery(name, "out_of_range", "the value must be a duration from "+least.String()+" to "+most.String()+", such as 30s")
 	}

@@ -206,8 +206,8 @@ func eventParams() []Param {
 func auditParams(more ...Param) []Param {
 	return pageParams(append(more, Param{Name: "actor", Type: "string"}, Param{Name: "action", Type: "string"},
 		Param{Name: "kind", Type: "string", Enum: words(hcp.AuditKinds())},
-		Param{Name: "request_id", Type: "string"}, Param{Name: "since", Type: "string", Doc: "Only entries at or after this time (RFC 3339)"},
-		Param{Name: "until", Type: "string", Doc: "Only entries before this time (RFC 3339)"})...)
+		Param{Name: "request_id", Type: "string"}, Param{Name: "since", Type: "string", Doc: "Only entries at or after this time (RFC 3339), or midnight UTC of this date"},
+		Param{Name: "until", Type: "string", Doc: "Only entries before this time (RFC 3339), or midnight UTC of this date"})...)
 }
 
 func words[T ~string](list []T) []string {

@@ -9,6 +9,7 @@ import (
 
 	"github.com/lotuscloud/hcp"
 	v1 "github.com/lotuscloud/hcp/api/v1"
+	"github.com/lotuscloud/hcp/internal/scalar"
 	"github.com/lotuscloud/hcp/persistence"
 )
 
@@ -85,10 +86,10 @@ func (c *call) expiry(text string) (time.Time, error) {
 	if text == "" {
 		return time.Time{}, nil
 	}
-	at, err := time.Parse(time.RFC3339, text)
+	at, err := scalar.Time(text)
 	switch {
 	case err != nil:
-		return at, badField("/expires_at", "wrong_format", "expires_at must be a timestamp such as 2027-01-31T12:00:00Z, or empty for no expiry")
+		return at, badField("/expires_at", "wrong_format", "expires_at: "+err.Error())
 	case !at.After(c.now()):
 		return at, badField("/expires_at", "in_the_past", "expires_at must be in the future")
 	}

@@ -97,7 +97,7 @@ func (a *app) addGlobalFlags(f *pflag.FlagSet) {
 	f.StringVarP(&g.project, "project", "p", "", "project name, ID or LRN (env HCP_PROJECT)")
 	f.StringVar(&g.context, "context", "", "context to use from the configuration file (env HCP_CONTEXT)")
 	f.StringVar(&g.config, "config", "", "path to the configuration file (env HCP_CONFIG)")
-	f.StringVarP(&g.output, "output", "o", g.output, "output format: "+strings.Join(formats[:7], ", ")+", jsonpath=, go-template=, custom-columns= (env HCP_OUTPUT; default table)")
+	f.StringVarP(&g.output, "output", "o", g.output, "output format: "+strings.Join(formats[:8], ", ")+", jsonpath=, go-template=, custom-columns= (env HCP_OUTPUT; default table)")
 	f.StringVar(&g.jq, "jq", "", "filter the JSON output with a jq expression")
 	f.StringSliceVar(&g.columns, "columns", nil, "table columns to show, in order; may include -o wide columns")
 	f.StringVar(&g.sort, "sort", "", "sort a list by a column or JSON field; use -FIELD for descending order")
@@ -127,6 +127,8 @@ func (a *app) prepare(cmd *cobra.Command) error {
 	default:
 		return usage("invalid_flag", "--color must be auto, always or never, not %q", a.global.color)
 	}
+	trimLists(a.flagSet)
+	a.warnAboutQuotes(a.flagSet)
 	for _, w := range a.env.misspelt() {
 		a.warn(w)
 	}

@@ -217,5 +217,10 @@ func (a *app) readPlan(ctx context.Context, f *fileFlags, gone bool) (*plan, err
 	} else {
 		p.changes = manifest.Plan(p.world, p.docs)
 	}
+	for _, c := range p.changes {
+		if vm, ok := c.Document.Spec.(*manifest.VM); ok && !gone {
+			a.warnAboutUserData(c.Document.At(), []byte(vm.UserData))
+		}
+	}
 	return p, nil
 }

@@ -36,8 +36,8 @@ func (a *app) auditCommands() *cobra.Command {
 	cmd.Flags().StringVar(&l.Actor, "actor", "", "filter by subject")
 	cmd.Flags().StringVar(&l.Action, "action", "", "filter by action, for example vm.create")
 	cmd.Flags().StringVar(&l.RequestID, "request", "", "filter by request ID")
-	cmd.Flags().StringVar(&l.Since, "since", "", "show records at or after this time, for example 2026-12-01T08:00:00Z")
-	cmd.Flags().StringVar(&l.Until, "until", "", "show records before this time")
+	cmd.Flags().StringVar(&l.Since, "since", "", "show records at or after this date or time, or from this long ago, for example 2026-12-01 or 24h")
+	cmd.Flags().StringVar(&l.Until, "until", "", "show records before this date or time, or older than this duration")
 	kind := cmd.Flags().String("kind", "", "filter by kind: "+joinWords(hcp.AuditKinds()))
 	limit := cmd.Flags().Int("limit", 100, "maximum number of results (0 for no limit)")
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
@@ -45,6 +45,13 @@ func (a *app) auditCommands() *cobra.Command {
 			return usage("invalid_flag", "--limit must be 0 (no limit) or greater")
 		}
 		l.Kind, l.PageSize = hcp.AuditKind(*kind), pageSize(*limit)
+		var err error
+		if l.Since, err = a.timeFlag("since", l.Since, -1); err != nil {
+			return err
+		}
+		if l.Until, err = a.timeFlag("until", l.Until, -1); err != nil {
+			return err
+		}
 		isOps, err := a.isOps()
 		if err != nil {
 			return err

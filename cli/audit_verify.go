@@ -11,6 +11,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/lotuscloud/hcp"
+	"github.com/lotuscloud/hcp/internal/textfile"
 )
 
 // chainVerdict is what audit verify answers when nothing is wrong.
@@ -43,7 +44,7 @@ func (a *app) auditVerify() *cobra.Command {
 				return usage("unreadable", "cannot read the export: %v", err)
 			}
 			defer f.Close()
-			if err := a.verifyChain(cmd.Context(), &fileChain{lines: bufio.NewReaderSize(f, 1<<20)}, heads); err != nil {
+			if err := a.verifyChain(cmd.Context(), &fileChain{lines: bufio.NewReaderSize(textfile.NewReader(f), 1<<20)}, heads); err != nil {
 				return err
 			}
 			if len(heads) == 0 {
@@ -86,7 +87,7 @@ func (a *app) lastHead(name string) (last hcp.AuditHead, err error) {
 		defer f.Close()
 		from = f
 	}
-	lines := bufio.NewScanner(from)
+	lines := bufio.NewScanner(textfile.NewReader(from))
 	for lines.Scan() {
 		var h hcp.AuditHead
 		if json.Unmarshal(lines.Bytes(), &h) == nil && h.N > last.N {

@@ -1,7 +1,6 @@
 package cli
 
 import (
-	"bytes"
 	"context"
 	"encoding/json"
 	"strconv"
@@ -12,6 +11,7 @@ import (
 	"github.com/lotuscloud/hcp"
 	"github.com/lotuscloud/hcp/api/client"
 	v1 "github.com/lotuscloud/hcp/api/v1"
+	"github.com/lotuscloud/hcp/internal/textfile"
 )
 
 func (a *app) clusterCommands() *cobra.Command {
@@ -169,13 +169,15 @@ func (a *app) readCredentials(file string, stdin bool) (json.RawMessage, error) 
 		return nil, nil
 	}
 	b, err := a.readFile(a.expandHome(file))
-	b = bytes.TrimSpace(b)
-	switch {
-	case err != nil:
+	if err != nil {
 		return nil, usage("unreadable", "cannot read the credentials: %v", err)
+	}
+	switch b, err = textfile.JSON(b); {
+	case err != nil:
+		return nil, usage("invalid_credentials", "the credentials are not a JSON object: %s, %v", file, err)
 	case len(b) > maxCredentials:
 		return nil, usage("too_large", "the credentials are larger than %d bytes", maxCredentials)
-	case len(b) == 0 || b[0] != '{' || !json.Valid(b):
+	case b[0] != '{':
 		return nil, usage("invalid_credentials", "the credentials are not a JSON object")
 	}
 	return b, nil

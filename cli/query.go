@@ -10,6 +10,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/lotuscloud/hcp/api/client"
+	"github.com/lotuscloud/hcp/internal/textfile"
 )
 
 // maxBody is more than the API takes as JSON.
@@ -86,13 +87,14 @@ func (a *app) queryBody(data string) (json.RawMessage, error) {
 			return nil, usage("unreadable", "cannot read the request body: %v", err)
 		}
 	}
-	switch {
+	switch b, err := textfile.JSON(b); {
+	case err != nil:
+		return nil, usage("invalid_body", "the request body is not valid JSON (to read a file, use @FILE): %v", err)
 	case len(b) > maxBody:
 		return nil, usage("too_large", "the request body is larger than %d bytes", maxBody)
-	case !json.Valid(b):
-		return nil, usage("invalid_body", "the request body is not valid JSON; to read a file, use @FILE")
+	default:
+		return b, nil
 	}
-	return b, nil
 }
 
 // queryTarget puts the project into the path and checks what would go to another host.

@@ -11,6 +11,7 @@ import (
 	"github.com/lotuscloud/hcp"
 	"github.com/lotuscloud/hcp/api/client"
 	v1 "github.com/lotuscloud/hcp/api/v1"
+	"github.com/lotuscloud/hcp/internal/scalar"
 )
 
 func (a *app) quotaCommands() *cobra.Command {
@@ -128,7 +129,7 @@ func (a *app) quotaSet() *cobra.Command {
 			if *flags[r] == "" {
 				continue
 			}
-			if in.Limits[r], err = parseLimit(*flags[r]); err != nil {
+			if in.Limits[r], err = parseLimit(r, *flags[r]); err != nil {
 				return err
 			}
 		}
@@ -149,12 +150,15 @@ func (a *app) quotaSet() *cobra.Command {
 	return cmd
 }
 
-func parseLimit(s string) (hcp.Limit, error) {
+func parseLimit(r hcp.Resource, s string) (hcp.Limit, error) {
 	if s == "unlimited" {
 		return hcp.NoLimit(), nil
 	}
-	n, err := strconv.ParseInt(s, 10, 64)
-	if err != nil || n < 0 {
+	n, err := scalar.Quantity(string(r), s)
+	if err != nil {
+		return hcp.Limit{}, usage("invalid_flag", "invalid limit %q for %s: %v, or unlimited", s, r, err)
+	}
+	if n < 0 {
 		return hcp.Limit{}, usage("invalid_flag", "a limit must be a non-negative integer or unlimited, not %q", s)
 	}
 	return hcp.LimitOf(n), nil

@@ -6,10 +6,12 @@ import (
 	"io"
 	"io/fs"
 	"os"
+
+	"github.com/lotuscloud/hcp/internal/textfile"
 )
 
 // maxFile is far above any file that hcpctl takes whole.
-const maxFile = 16 << 20
+const maxFile = textfile.MaxSize
 
 // readFile reads a file, or standard input for "-".
 func (a *app) readFile(name string) ([]byte, error) {
@@ -17,6 +19,15 @@ func (a *app) readFile(name string) ([]byte, error) {
 		return readAtMost(a.io.In, maxFile)
 	}
 	return readWhole(name)
+}
+
+// readText reads a file and decodes it as text.
+func readText(name string) ([]byte, error) {
+	raw, err := readWhole(name)
+	if err != nil {
+		return nil, err
+	}
+	return textfile.Decode(raw)
 }
 
 // readWhole reads a file, never more than maxFile.
@@ -57,6 +68,9 @@ func readAtMost(r io.Reader, limit int64) ([]byte, error) {
 // readLimited reads at most limit bytes and says so when there are more.
 func readLimited(r io.Reader, limit int64, what string) ([]byte, error) {
 	b, err := readAtMost(r, limit)
+	if err == nil {
+		b, err = textfile.Decode(b)
+	}
 	if _, isLarge := errors.AsType[tooLarge](err); isLarge {
 		return nil, usage("too_large", "the %s is larger than %d bytes", what, limit)
 	} else if err != nil && !isCancelled(err) {

@@ -38,7 +38,7 @@ func (a *app) knownSecrets() redactor {
 		}
 	}
 	for _, name := range files {
-		if b, err := readWhole(a.expandHome(name)); err == nil {
+		if b, err := readText(a.expandHome(name)); err == nil {
 			add(string(b))
 		}
 	}

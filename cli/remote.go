@@ -14,6 +14,7 @@ import (
 
 	"github.com/lotuscloud/hcp"
 	"github.com/lotuscloud/hcp/api/client"
+	"github.com/lotuscloud/hcp/internal/textfile"
 )
 
 // buildVersion is set by the linker; without it the module's version is used.
@@ -65,7 +66,7 @@ func (a *app) trustOf(caFile string) (*tls.Config, error) {
 		return nil, usage("ca_file_unreadable", "cannot read the CA file: %v", err)
 	}
 	pool := x509.NewCertPool()
-	if !pool.AppendCertsFromPEM(pem) {
+	if !pool.AppendCertsFromPEM(textfile.PEM(pem)) {
 		return nil, usage("ca_file_invalid", "no PEM certificate found in %s", caFile)
 	}
 	return &tls.Config{RootCAs: pool, MinVersion: tls.VersionTLS12}, nil

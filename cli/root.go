@@ -63,6 +63,7 @@ func (a *app) root() *cobra.Command {
 	root.SetHelpCommand(a.helpCommand(root))
 	a.addDryRun(root)
 	a.addEmptyCheck(root)
+	addSpellings(root)
 	return root
 }
 

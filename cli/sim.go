@@ -13,6 +13,7 @@ import (
 	"github.com/lotuscloud/hcp"
 	"github.com/lotuscloud/hcp/drivers/sim/simapi"
 	"github.com/lotuscloud/hcp/drivers/sim/simctl"
+	"github.com/lotuscloud/hcp/internal/scalar"
 )
 
 // simCommands drive the simulated hypervisor. They speak to it, not to HCP, and
@@ -164,7 +165,7 @@ func (a *app) simDelay() *cobra.Command {
 }
 
 func parseDelay(s string) (time.Duration, error) {
-	d, err := time.ParseDuration(s)
+	d, err := scalar.Duration(s)
 	if err != nil || d < 0 {
 		return 0, usage("invalid_argument", "invalid duration %q; use a value such as 20s or 1500ms", s)
 	}

@@ -3,8 +3,6 @@ package cli
 import (
 	"context"
 	"encoding/base64"
-	"errors"
-	"io/fs"
 	"path/filepath"
 	"strings"
 	"unicode/utf8"
@@ -14,6 +12,7 @@ import (
 	"github.com/lotuscloud/hcp"
 	"github.com/lotuscloud/hcp/api/client"
 	v1 "github.com/lotuscloud/hcp/api/v1"
+	"github.com/lotuscloud/hcp/internal/userdata"
 )
 
 type createFlags struct {
@@ -122,6 +121,7 @@ func (a *app) createRequest(name string, f *createFlags) (v1.CreateVM, error) {
 	if err != nil {
 		return in, usage("unreadable", "cannot read the user data: %v", err)
 	}
+	a.warnAboutUserData(f.userData, data)
 	if utf8.Valid(data) {
 		in.UserData = string(data)
 	} else {
@@ -130,41 +130,14 @@ func (a *app) createRequest(name string, f *createFlags) (v1.CreateVM, error) {
 	return in, nil
 }
 
-// readSSHKeys takes keys as they are and files of keys, one a line.
-func (a *app) readSSHKeys(values []string) ([]string, error) {
-	var keys []string
-	for _, v := range values {
-		text := v
-		if !looksLikePublicKey(v) {
-			b, err := a.readFile(a.expandHome(v))
-			switch {
-			case errors.Is(err, fs.ErrNotExist):
-				return nil, usage("unreadable", "--ssh-key is not a public key or an existing file: %s", shorten(v, 60))
-			case err != nil:
-				return nil, usage("unreadable", "cannot read the key file: %v", err)
-			}
-			text = string(b)
-		}
-		if strings.Contains(text, "PRIVATE KEY") {
-			return nil, usage("private_key", "%s is a private key and was not sent; use the public key, usually the same file name with .pub", filepath.Base(v))
-		}
-		found := 0
-		for line := range strings.Lines(text) {
-			if line = strings.TrimSpace(line); line != "" && !strings.HasPrefix(line, "#") {
-				keys = append(keys, line)
-				found++
-			}
-		}
-		if found == 0 {
-			return nil, usage("no_key", "no SSH key found in %s", v)
+// warnAboutUserData warns at once, so that a person can stop before the VM is created.
+func (a *app) warnAboutUserData(source string, data []byte) {
+	if why := userdata.Warning(data); why != "" {
+		a.warn("check the user data in " + source + ": " + why)
+		if a.isForPeople() {
+			a.flushWarnings()
 		}
 	}
-	return keys, nil
-}
-
-func looksLikePublicKey(s string) bool {
-	kind, rest, ok := strings.Cut(s, " ")
-	return ok && rest != "" && (strings.HasPrefix(kind, "ssh-") || strings.HasPrefix(kind, "ecdsa-") || strings.HasPrefix(kind, "sk-"))
 }
 
 // expandHome does what the shell leaves undone in --flag=~/file.

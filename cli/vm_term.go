@@ -2,7 +2,6 @@ package cli
 
 import (
 	"context"
-	"time"
 
 	"github.com/spf13/cobra"
 
@@ -80,13 +79,7 @@ func (a *app) expiryText(value string) (string, error) {
 	if value == "" || value == "never" {
 		return "", nil
 	}
-	if d, err := time.ParseDuration(value); err == nil && d > 0 {
-		return a.clock.Now().Add(d).UTC().Format(time.RFC3339), nil
-	}
-	if at, err := time.Parse(time.RFC3339, value); err == nil {
-		return at.UTC().Format(time.RFC3339), nil
-	}
-	return "", usage("invalid_flag", "--expires must be a duration such as 72h, a timestamp such as 2027-01-31T12:00:00Z, or never, not %q", value)
+	return a.timeFlag("expires", value, 1)
 }
 
 func (a *app) projectUpdate() *cobra.Command {

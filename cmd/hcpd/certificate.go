@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/lotuscloud/hcp/internal/clock"
+	"github.com/lotuscloud/hcp/internal/textfile"
 )
 
 // certificate is the API's, read again when its files change: whoever renews it
@@ -74,7 +75,7 @@ func (c *certificate) until() time.Time {
 
 func (c *certificate) read() error {
 	stamp := c.stamps()
-	pair, err := tls.LoadX509KeyPair(c.cert, c.key)
+	pair, err := loadKeyPair(c.cert, c.key)
 	if err != nil {
 		return err
 	}
@@ -89,4 +90,17 @@ func (c *certificate) stamps() (out [2]fileStamp) {
 		}
 	}
 	return out
+}
+
+// loadKeyPair is tls.LoadX509KeyPair for files in any text encoding.
+func loadKeyPair(certFile, keyFile string) (tls.Certificate, error) {
+	cert, err := textfile.ReadPEM(certFile)
+	if err != nil {
+		return tls.Certificate{}, err
+	}
+	key, err := textfile.ReadPEM(keyFile)
+	if err != nil {
+		return tls.Certificate{}, err
+	}
+	return tls.X509KeyPair(cert, key)
 }

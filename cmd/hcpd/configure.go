@@ -2,7 +2,6 @@ package main
 
 import (
 	"context"
-	"crypto/tls"
 	"errors"
 	"flag"
 	"fmt"
@@ -40,7 +39,7 @@ func runConfig(args, environ []string, stdout, stderr io.Writer) error {
 		return usageError{err}
 	}
 	if cfg.TLSCert != "" {
-		if _, err := tls.LoadX509KeyPair(cfg.TLSCert, cfg.TLSKey); err != nil {
+		if _, err := loadKeyPair(cfg.TLSCert, cfg.TLSKey); err != nil {
 			return usageError{fmt.Errorf("cannot load tls.cert and tls.key: %w", err)}
 		}
 	}

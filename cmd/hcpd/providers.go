@@ -6,9 +6,9 @@ import (
 	"crypto/x509"
 	"fmt"
 	"net/http"
-	"os"
 
 	"github.com/lotuscloud/hcp/api/auth"
+	"github.com/lotuscloud/hcp/internal/textfile"
 )
 
 // providers are the identity providers of the configuration. None is asked yet:
@@ -25,7 +25,7 @@ func (p *plane) providers() (*auth.Providers, error) {
 	var list []auth.Provider
 	for _, e := range entries {
 		if e.CAFile != "" {
-			pem, err := os.ReadFile(e.CAFile)
+			pem, err := textfile.ReadPEM(e.CAFile)
 			if err != nil {
 				return nil, fmt.Errorf("cannot read the ca_file of identity provider %s: %w", e.Name, err)
 			}

@@ -13,6 +13,7 @@ import (
 	"golang.org/x/crypto/ssh"
 
 	"github.com/lotuscloud/hcp"
+	"github.com/lotuscloud/hcp/internal/textfile"
 )
 
 // credentials of a cluster, as JSON. Only hosts over SSH need any.
@@ -37,6 +38,9 @@ func parseCredentials(raw []byte) (credentials, error) {
 	dec.DisallowUnknownFields()
 	if err := dec.Decode(&c); err != nil {
 		return c, badCredentials("expected a JSON object with private_key and either known_hosts or host_key")
+	}
+	for _, file := range []*string{&c.PrivateKey, &c.KnownHosts, &c.HostKey} {
+		*file = string(textfile.PEM([]byte(*file)))
 	}
 	return c, nil
 }

@@ -11,6 +11,7 @@ import (
 
 	"github.com/lotuscloud/hcp"
 	"github.com/lotuscloud/hcp/drivers/line"
+	"github.com/lotuscloud/hcp/internal/textfile"
 )
 
 // credentials of a cluster: an API token, or a user with a password.
@@ -41,6 +42,7 @@ func parseCredentials(raw []byte) (credentials, error) {
 	if len(raw) == 0 || dec.Decode(&c) != nil {
 		return c, badCredentials("expected a JSON object with token_id and token_secret (or username and password), and ca or fingerprint")
 	}
+	c.CA = string(textfile.PEM([]byte(c.CA)))
 	switch {
 	case c.TokenID != "" && c.Username != "":
 		return c, badCredentials("give a token or a user, not both")

@@ -10,6 +10,7 @@ import (
 
 	"github.com/lotuscloud/hcp"
 	"github.com/lotuscloud/hcp/drivers/line"
+	"github.com/lotuscloud/hcp/internal/textfile"
 )
 
 // credentials of a vCenter or an ESXi host.
@@ -32,6 +33,7 @@ func parseCredentials(raw []byte) (credentials, error) {
 	if len(raw) == 0 || dec.Decode(&c) != nil {
 		return c, badCredentials("expected a JSON object with username and password, and ca or thumbprint")
 	}
+	c.CA = string(textfile.PEM([]byte(c.CA)))
 	switch {
 	case c.Username == "" || strings.ContainsAny(c.Username, " \r\n"):
 		return c, badCredentials("username is missing or contains whitespace")

@@ -9,7 +9,6 @@ package filter
 import (
 	"slices"
 	"strconv"
-	"time"
 )
 
 // Kind is what values a field takes, and with which operators.
@@ -121,13 +120,3 @@ type Error struct {
 }
 
 func (e *Error) Error() string { return "at character " + strconv.Itoa(e.At) + ": " + e.Text }
-
-// timeOf reads a time or a day of UTC.
-func timeOf(s string) (int64, bool) {
-	for _, layout := range []string{time.RFC3339Nano, time.DateOnly} {
-		if t, err := time.Parse(layout, s); err == nil {
-			return t.UnixMicro(), true
-		}
-	}
-	return 0, false
-}

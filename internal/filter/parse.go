@@ -7,6 +7,7 @@ import (
 	"unicode"
 	"unicode/utf8"
 
+	"github.com/lotuscloud/hcp/internal/scalar"
 	"github.com/lotuscloud/hcp/internal/spelling"
 )
 
@@ -113,7 +114,7 @@ func (p *parser) term() (Expr, error) {
 		return p.test()
 	}
 	if p.depth++; p.depth > maxDepth {
-		return nil, p.wrongAt(start, "parentheses and NOT go deeper than "+strconv.Itoa(maxDepth))
+		return nil, p.wrongAt(start, "parentheses and NOT are nested deeper than "+strconv.Itoa(maxDepth))
 	}
 	defer func() { p.depth-- }()
 	if sign == "NOT" {
@@ -150,7 +151,7 @@ func (p *parser) test() (Expr, error) {
 		return nil, p.wrong(checkKey(`"`, false))
 	}
 	if hasKey && (f.Kind != Map || key == "") {
-		return nil, p.wrong("nothing of that name is in " + name)
+		return nil, p.wrong("the field has no such key: " + name)
 	}
 	start := p.at
 	p.at += len(word)
@@ -162,7 +163,7 @@ func (p *parser) test() (Expr, error) {
 	case f.Kind == Map:
 		return nil, p.wrongAt(at, "write "+name+".KEY = VALUE, or "+name+":KEY")
 	default:
-		return nil, p.wrongAt(at, name+" is compared with "+strings.Join(operators, " "))
+		return nil, p.wrongAt(at, name+" supports the operators "+strings.Join(operators, " "))
 	}
 	at = p.at
 	isNegated := p.isNegated != (op == "!=")
@@ -196,9 +197,9 @@ func (p *parser) unknown(name string) error {
 		names[i] = f.Name
 	}
 	if near := spelling.Suggest(name, names); near != "" {
-		return p.wrong("there is no such field; did you mean " + near + "?")
+		return p.wrong("unknown field; did you mean " + near + "?")
 	}
-	return p.wrong("there is no such field; there are " + strings.Join(names, ", "))
+	return p.wrong("unknown field; valid fields are " + strings.Join(names, ", "))
 }
 
 // value is a text in single or double quotes, or all up to the next space or parenthesis.
@@ -235,7 +236,7 @@ func (p *parser) value(isNegated bool) (string, error) {
 				return "", p.wrong(listsUnsupported)
 			}
 			if !endsWord(p.rest()) {
-				return "", p.wrong(`a space is missing behind the quote; write \" or \' for a quote inside a value`)
+				return "", p.wrong(`a space is missing after the quote; write \" or \' for a quote inside a value`)
 			}
 			p.space()
 			return b.String(), nil
@@ -243,7 +244,7 @@ func (p *parser) value(isNegated bool) (string, error) {
 		escaped = false
 		b.WriteRune(r)
 	}
-	return "", p.wrongAt(start, "the quote does not end; add a closing "+rest[:1])
+	return "", p.wrongAt(start, "the quote is not closed; add a closing "+rest[:1])
 }
 
 func (f Field) operators(hasKey bool) []string {
@@ -264,25 +265,26 @@ func (f Field) operators(hasKey bool) []string {
 
 // set reads the value as the field's kind, and says why it is none.
 func (t *Test) set(f Field, value string) (why string) {
-	var isGood bool
 	switch f.Kind {
 	case Number:
 		var err error
-		if t.Number, err = strconv.ParseInt(value, 10, 64); err != nil {
-			return "the value is not a whole number"
+		if t.Number, err = scalar.Quantity(f.Name, value); err != nil {
+			return err.Error()
 		}
 		return ""
 	case Time:
-		if t.Number, isGood = timeOf(value); !isGood {
-			return "the value is not a time, such as 2026-12-01 or 2026-12-01T08:30:00Z"
+		at, err := scalar.Time(value)
+		if err != nil {
+			return err.Error()
 		}
+		t.Number = at.UnixMicro()
 		return ""
 	case Word:
 		if !slices.Contains(f.Words, value) {
 			if near := spelling.Suggest(value, f.Words); near != "" {
-				return "there is no such word for " + f.Name + "; did you mean " + near + "?"
+				return "unknown value for " + f.Name + "; did you mean " + near + "?"
 			}
-			return "the value is none of " + strings.Join(f.Words, ", ")
+			return "the value must be one of " + strings.Join(f.Words, ", ")
 		}
 	}
 	switch {

@@ -40,14 +40,29 @@ func Int(s string) (n int64, err error) {
 	return n, nil
 }
 
-// Quantity parses the integer value of a field or flag. If the name ends in a unit, as memory_mib and disk-gib do,
-// the value may have a binary unit of its own and is converted: 4GiB for memory_mib is 4096.
+// Quantity parses the integer value of a field or flag. If the name ends in a unit, as memory_mib and bin-hours do,
+// the value may have a unit of its own and is converted: 4GiB for memory_mib is 4096.
 func Quantity(name, s string) (int64, error) {
-	unit := map[string]string{"mib": "MiB", "gib": "GiB"}[name[strings.LastIndexAny(name, "-_")+1:]]
 	n, err := Int(s)
-	if err == nil || unit == "" {
-		return n, err
+	if err == nil {
+		return n, nil
 	}
+	switch unit := name[strings.LastIndexAny(name, "-_")+1:]; unit {
+	case "mib":
+		return sizeIn("MiB", s)
+	case "gib":
+		return sizeIn("GiB", s)
+	case "minutes", "hours", "days":
+		length := map[string]time.Duration{"minutes": time.Minute, "hours": time.Hour, "days": 24 * time.Hour}[unit]
+		if d, err := Duration(s); err == nil && d%length == 0 {
+			return int64(d / length), nil
+		}
+		return 0, fmt.Errorf("expected a whole number of %s", unit)
+	}
+	return 0, err
+}
+
+func sizeIn(unit, s string) (int64, error) {
 	m := size.FindStringSubmatch(strings.TrimSpace(s))
 	if m == nil {
 		return 0, fmt.Errorf("expected a whole number of %s, or a size with its unit such as 4GiB", unit)
@@ -113,10 +128,6 @@ func Time(s string) (time.Time, error) {
 	}
 	return t, nil
 }
-
-// IsDate reports whether a value starts like a date, for a caller that also accepts other forms and has to choose
-// which error to show.
-func IsDate(s string) bool { return strings.Count(s, "-") >= 2 }
 
 // HasTypographicQuotes reports whether a value is enclosed in the quotes that word processors and chat programs
 // substitute for straight ones.

@@ -42,6 +42,7 @@ func TestSizesAreConvertedToTheUnitOfTheField(t *testing.T) {
 		"lots": "!expected a whole number of MiB", "-1G": "!expected", "99999999999999999T": "!the number is too large",
 	})
 	expect(t, in("size_gib"), map[string]string{"2TiB": "2048", "2048M": "2", "1500M": "!the size is not a whole number of GiB"})
+	expect(t, in("bin-hours"), map[string]string{"3d": "72", "072": "72", "90m": "!expected a whole number of hours"})
 	expect(t, in("vcpus"), map[string]string{"4": "4", "4G": "!expected an integer"})
 }
 

@@ -13,6 +13,9 @@ import (
 	"os"
 	"unicode/utf16"
 	"unicode/utf8"
+
+	"golang.org/x/text/encoding/unicode"
+	"golang.org/x/text/transform"
 )
 
 // MaxSize is the size limit of a file, in bytes.
@@ -119,6 +122,9 @@ func JSON(raw []byte) (json.RawMessage, error) {
 	}
 	return nil, Errorf(lineAt(text, at), "invalid JSON; check the commas, use straight double quotes, remove comments, and write a line break in a string as \\n")
 }
+
+// NewReader decodes a file that is too large for Decode. It leaves line endings and invalid UTF-8 to the caller.
+func NewReader(r io.Reader) io.Reader { return transform.NewReader(r, unicode.BOMOverride(transform.Nop)) }
 
 // ReadRaw reads a file of at most MaxSize bytes.
 func ReadRaw(path string) ([]byte, error) {

@@ -20,6 +20,7 @@ import (
 
 	"github.com/lotuscloud/hcp"
 	"github.com/lotuscloud/hcp/internal/atomicfile"
+	"github.com/lotuscloud/hcp/internal/textfile"
 	"github.com/lotuscloud/hcp/persistence"
 )
 
@@ -92,7 +93,7 @@ func removeLeftovers(path string) error {
 
 // take makes the content of the file what k seals with.
 func (k *KeyFile) take(raw []byte) error {
-	handle, err := insecurecleartextkeyset.Read(keyset.NewJSONReader(bytes.NewReader(raw)))
+	handle, err := insecurecleartextkeyset.Read(keyset.NewJSONReader(textfile.NewReader(bytes.NewReader(raw))))
 	if err != nil {
 		// The cause stays out: a parser may quote what it read.
 		return trouble("key_damaged", k.path, "does not contain a keyset", "restore it from a backup; do not edit it")

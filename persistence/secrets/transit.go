@@ -12,11 +12,11 @@ import (
 	"io"
 	"net/http"
 	"net/url"
-	"os"
 	"strings"
 	"time"
 
 	"github.com/lotuscloud/hcp"
+	"github.com/lotuscloud/hcp/internal/textfile"
 )
 
 // TransitConfig says where a key lies in the transit engine of a Vault or OpenBao.
@@ -54,7 +54,7 @@ func NewTransit(cfg TransitConfig) (*Transit, error) {
 	}
 	transport := http.DefaultTransport.(*http.Transport).Clone()
 	if cfg.CAFile != "" {
-		pem, err := os.ReadFile(cfg.CAFile)
+		pem, err := textfile.ReadPEM(cfg.CAFile)
 		pool, poolErr := x509.SystemCertPool()
 		if poolErr != nil {
 			pool = x509.NewCertPool()
@@ -116,7 +116,7 @@ func (t *Transit) Rotate(ctx context.Context) error {
 func (t *Transit) Forget(context.Context) error { return nil }
 
 func (t *Transit) call(ctx context.Context, path string, body map[string]string) (a transitAnswer, err error) {
-	token, err := os.ReadFile(t.cfg.TokenFile)
+	token, err := textfile.Read(t.cfg.TokenFile)
 	if err != nil || len(bytes.TrimSpace(token)) == 0 {
 		return a, t.trouble("vault_token", "requires a token, but "+t.cfg.TokenFile+" contains none", err)
 	}
