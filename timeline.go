@@ -120,7 +120,7 @@ func (j Job) Remedies() []string {
 	switch {
 	case j.State == JobSucceeded:
 	case j.State == JobNeedsAttention && j.Phase == PhaseUndo:
-		may = append(may, "go on undoing the job")
+		may = append(may, "resume the job's rollback")
 	case j.Kind == JobAdopt:
 		may = append(may, "as operator: adopt the VM again")
 	case j.Kind != JobCleanup:

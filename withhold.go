@@ -48,7 +48,7 @@ func offered(what string) (kind JobKind, isFrozen bool) {
 	switch what {
 	case "start the VM":
 		return JobStart, true
-	case "stop the VM", "stop it with force":
+	case "stop the VM", "force-stop the VM":
 		return JobStop, true
 	case "reboot the VM":
 		return JobReboot, true
@@ -56,7 +56,7 @@ func offered(what string) (kind JobKind, isFrozen bool) {
 		return JobResume, true
 	case "delete the VM":
 		return JobDelete, true
-	case "retry the job", "retry the create", "go on undoing the job":
+	case "retry the job", "retry the create", "resume the job's rollback":
 		return "", true
 	}
 	return "", false

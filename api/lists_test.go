@@ -82,7 +82,7 @@ func TestListsAreSearchedAndSorted(t *testing.T) {
 	}
 	// Nobody asks for what is not theirs to see, and a mistake is the caller's to mend.
 	for filter, want := range map[string]string{
-		"project = other": "at character 1: there is no such field", "cluster = cl-secret-name": "there is no such field", "zone = nowhere": "zone",
+		"project = other": "at character 1: unknown field", "cluster = cl-secret-name": "unknown field", "zone = nowhere": "zone",
 		"staet = running": "did you mean state?", "name = a b": "at character 10: AND or OR is missing",
 	} {
 		r := w.do("GET", tenant+"?filter="+url.QueryEscape(filter), w.token, nil)

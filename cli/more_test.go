@@ -132,7 +132,7 @@ func TestConfigurationFile(t *testing.T) {
 	r.hcpctl("context", "rename", "a", "b").expect(t, hcp.ExitConflict, "", "already")
 	os.WriteFile(file, []byte("contexts:\n- name: a\n  server: http://a\n  token: hush\n"), 0o600)
 	os.Chmod(file, 0o644)
-	got := r.hcpctl("context", "list").expect(t, 0, "a", "others can read it; protect it with: chmod 600")
+	got := r.hcpctl("context", "list").expect(t, 0, "a", "is readable by other users; protect it with: chmod 600")
 	if strings.Contains(got.out+got.err, "hush") {
 		t.Error("the token shows")
 	}
@@ -175,8 +175,9 @@ func TestLoginKeepsTheTokenWithItsServer(t *testing.T) {
 func TestCreateRequest(t *testing.T) {
 	a := newApp(program{env: environment{"HOME": t.TempDir()}, io: Stdio{In: strings.NewReader("\xff\x00binary")}})
 	keys := a.env["HOME"] + "/id.pub"
-	os.WriteFile(keys, []byte("# mine\nssh-ed25519 AAAA one\n\nssh-rsa BBBB two\n"), 0o600)
-	in, err := a.createRequest("web", &createFlags{image: "i", flavor: "f", sshKeys: []string{"~/id.pub", "ssh-ed25519 CCCC three"}, userData: "-"})
+	const key = "ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIHaSw601QLuAPAILOu5mzYiHEjI06gxucUPArdc/9DHt"
+	os.WriteFile(keys, []byte("# mine\n"+key+" one\n\n"+key+" two\n"), 0o600)
+	in, err := a.createRequest("web", &createFlags{image: "i", flavor: "f", sshKeys: []string{"~/id.pub", key + " three"}, userData: "-"})
 	if err != nil || len(in.SSHKeys) != 3 || in.UserData != "" || in.UserDataBase64 != "/wBiaW5hcnk=" {
 		t.Errorf("%v %+v", err, in)
 	}
@@ -289,7 +290,7 @@ func TestWrongCommandLines(t *testing.T) {
 		"vm start a --progress loud": "--progress must be auto", "vm start a --wait-timeout 0s": "--wait-timeout must be greater than 0",
 		"vm stop a --force --timeout 5s --yes": "cannot be combined with --timeout", "vm stop a --timeout 1500ms": "whole number of seconds", "vm list --color pink": "--color must be auto",
 		"cluster maintenance a maybe": "maintenance mode must be on or off", "quota get team x": "unknown quota scope", "quota get org": "missing subject",
-		"quota set org x": "specify at least one limit", "quota set org x --vms many": "a limit must be a non-negative integer", "query v1/x": "must start with a single /",
+		"quota set org x": "specify at least one limit", "quota set org x --vms many": "invalid limit \"many\" for vms: expected an integer", "query v1/x": "must start with a single /",
 	} {
 		r := newRun(t).against("http://127.0.0.1:1")
 		got := r.hcpctl(strings.Fields(line)...).expect(t, hcp.ExitUsage, "", says)

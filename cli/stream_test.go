@@ -127,9 +127,10 @@ func TestEveryWatchPrintsOneValidStream(t *testing.T) {
 		return n, err
 	}
 	yamlDocuments := func(out string) (int, error) { return decodeAll(yaml.NewDecoder(strings.NewReader(out)).Decode) }
+	csvRows := func(out string) (int, error) { return countRows(csv.NewReader(strings.NewReader(out)).ReadAll()) }
 	parsers := map[string]func(string) (int, error){
 		"table": table, "wide": table, "custom-columns=HEAD:.id": table, "json": jsonLines, "jsonl": jsonLines, "table --jq {a:1}": jsonLines,
-		"csv":  func(out string) (int, error) { return countRows(csv.NewReader(strings.NewReader(out)).ReadAll()) },
+		"csv": csvRows, "csv-raw": csvRows,
 		"yaml": yamlDocuments, "yaml --jq {a:1},{b:2}": yamlDocuments, "name": lines, "jsonpath=x{.id}": lines, "go-template=x{{.id}}": lines,
 	}
 	for _, format := range formats {

@@ -186,7 +186,7 @@ func mayDo(job *hcp.Job, step *hcp.Step, h *hcp.HeldBy, isProtected bool) []stri
 		may = append(may, "cancel the job")
 	}
 	if job.Kind == hcp.JobStop && job.Params.StopMode == hcp.StopGraceful {
-		may = append(may, "stop it with force")
+		may = append(may, "force-stop the VM")
 	}
 	if job.Phase == hcp.PhaseUndo && leavesAVM(job.Kind) {
 		may = append(may, "recover the VM: this ends the job in its current state")

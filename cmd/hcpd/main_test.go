@@ -178,7 +178,7 @@ func TestWhatKeepsANodeFromStartingIsSaidClearly(t *testing.T) {
 		"data is a file":  {[]string{"--data", file}, "cannot create the data directory", hcp.ExitUnavailable},
 		"database in use": {[]string{"--data", used}, "in use by process", hcp.ExitUnavailable},
 		"wrong flag":      {[]string{"--lisen", "x"}, "did you mean", hcp.ExitUsage},
-		"wrong command":   {[]string{"serve"}, "no command", hcp.ExitUsage},
+		"wrong command":   {[]string{"serve"}, "unknown command", hcp.ExitUsage},
 	} {
 		args := append([]string{"--data", filepath.Join(dir, "other"), "--listen", "127.0.0.1:0", "--admin-listen", "127.0.0.1:0"}, c.args...)
 		var out bytes.Buffer
