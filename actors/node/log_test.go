@@ -49,6 +49,8 @@ func TestEachLineAboutAJobHasItsIDs(t *testing.T) {
 	jobs := map[string]hcp.Job{}
 	a := b.do(hcp.Command{Verb: hcp.VerbCreate, VM: v.ID, Create: &hcp.CreateVM{VM: v, Claim: v.Flavor.Sizes(), Start: true}})
 	jobs[string(a.Job)] = b.final(a.Job)
+	// The store shows the result before the actor hears of its commit, and a stopped actor logs nothing.
+	b.eventually("the failed job is logged", func() bool { return strings.Contains(out.said(), "job finished") })
 	b.faults.Set()
 	b.restart() // the next job is of another activation
 	a = b.do(hcp.Command{Verb: hcp.VerbRetry, VM: v.ID, Job: a.Job})
