@@ -63,7 +63,7 @@ func TestAnErrorSaysWhereAndWhat(t *testing.T) {
 		"vcpus = 4GiB":                         "9: expected an integer",
 		"labels = web":                         "8: write labels.KEY = VALUE, or labels:KEY",
 		"labels.tier:web":                      "12: write labels.KEY = VALUE",
-		"labels. = web":                        "1: nothing of that name is in labels",
+		"labels. = web":                        "1: the field has no such key: labels",
 		"name.first = a":                       "1: the field has no such key: name",
 		"name = ":                              "8: a value is missing",
 		"name = AND name = a":                  "8: a value is missing",
