@@ -233,7 +233,7 @@ func TestInputUsualSpellings(t *testing.T) {
 	if start := w.P.VM(t, "week").ExpiresAt.Add(-168 * time.Hour); start.Before(before) || start.After(time.Now()) {
 		t.Errorf("7d ends 168 hours after %s", start)
 	}
-	s.prints(`new dated --expires 2999-01-31 --jq .expires_at`, "2999-01-31T00:00:00Z")
+	s.prints(`new dated --expires 2999-01-31; hcpctl vm get dated --jq .expires_at`, "2999-01-31T00:00:00Z")
 	s.write("vm.yaml", fmt.Appendf(nil, vmManifest+"  expires_at: 2999-01-31\n  disk_gib: 20GiB\n  deletion_protection: yes\n", "spelled"))
 	s.prints(`hcpctl apply -f vm.yaml; hcpctl diff --detailed-exitcode -f vm.yaml; hcpctl vm get spelled --jq '"\(.expires_at) \(.deletion_protection)"'`,
 		"2999-01-31T00:00:00Z true")
