@@ -30,11 +30,14 @@ func (a *app) vmDelete() *cobra.Command {
 		if err != nil {
 			return err
 		}
-		consequence := "All disks except data volumes are also deleted. This cannot be undone."
+		disks, undo := "All disks except data volumes are also deleted.", "This cannot be undone unless the project has a recycle bin."
 		if way.Volumes {
-			consequence = "All disks, including data volumes, are also deleted. This cannot be undone."
+			disks = "All disks, including data volumes, are also deleted."
 		}
-		if err := a.confirm(*yes, "vm delete", names, "VM", consequence); err != nil {
+		if way.Now {
+			undo = "This cannot be undone."
+		}
+		if err := a.confirm(*yes, "vm delete", names, "VM", disks+" "+undo); err != nil {
 			return err
 		}
 		if picked.isGiven() {
