@@ -39,6 +39,7 @@ require (
 	github.com/spf13/cobra v1.10.2
 	github.com/spf13/pflag v1.0.10
 	github.com/tink-crypto/tink-go/v2 v2.9.0
+	github.com/ulikunitz/xz v0.5.18
 	github.com/valyala/fasthttp v1.69.0
 	github.com/vmware/govmomi v0.56.0
 	github.com/yuin/goldmark v1.8.7

@@ -43,18 +43,23 @@ const (
 
 // Image is one logical image: one artefact on each provider cluster that has it.
 type Image struct {
-	ID        ImageID              `json:"id"`
-	Name      string               `json:"name"`
-	Version   string               `json:"version"`
-	SHA256    string               `json:"sha256"` // of the file that was imported, in its own format
-	Firmware  Firmware             `json:"firmware"`
-	OS        OSKind               `json:"os,omitempty"` // empty: nobody said, it is treated as Linux
-	State     ImageState           `json:"state"`
-	Fault     *Fault               `json:"fault,omitempty"` // why it failed
-	MinDisk   int                  `json:"min_disk_gib,omitempty"`
-	MinMemory int                  `json:"min_memory_mib,omitempty"`
-	Orgs      []OrgID              `json:"orgs,omitempty"`      // who may see and use it; empty: all
-	Artefacts map[ClusterID]string `json:"artefacts,omitempty"` // cluster -> reference there. Operators only
+	ID      ImageID `json:"id"`
+	Name    string  `json:"name"`
+	Version string  `json:"version"`
+	SHA256  string  `json:"sha256"` // of the file that was imported, in its own format
+	// SHA512 is of the same file, if the import was verified by one. SHA256 is then empty until
+	// the file has been received.
+	SHA512 string `json:"sha512,omitempty"`
+	// ClaimsName marks a new version that has yet to take over its name; see CanTakeName.
+	ClaimsName bool                 `json:"claims_name,omitempty"`
+	Firmware   Firmware             `json:"firmware"`
+	OS         OSKind               `json:"os,omitempty"` // empty: nobody said, it is treated as Linux
+	State      ImageState           `json:"state"`
+	Fault      *Fault               `json:"fault,omitempty"` // why it failed
+	MinDisk    int                  `json:"min_disk_gib,omitempty"`
+	MinMemory  int                  `json:"min_memory_mib,omitempty"`
+	Orgs       []OrgID              `json:"orgs,omitempty"`      // who may see and use it; empty: all
+	Artefacts  map[ClusterID]string `json:"artefacts,omitempty"` // cluster -> reference there. Operators only
 	// File is what HCP itself keeps of the image; nil: nothing, the clusters have it.
 	File *ImageFile `json:"file,omitempty"`
 	// Copies says how the file comes to the clusters; one without an entry was never asked.
@@ -64,6 +69,20 @@ type Image struct {
 
 // SeenBy reports whether the organisation may see and use the image.
 func (i Image) SeenBy(org OrgID) bool { return len(i.Orgs) == 0 || slices.Contains(i.Orgs, org) }
+
+// VersionedName addresses this version of the image, whichever version the name refers to.
+func (i Image) VersionedName() string { return i.Name + "@" + i.Version }
+
+// CanTakeName reports whether the name should now move to this new version. It waits for the
+// copies to the clusters, because creates by name would fail until one of them is ready.
+func (i Image) CanTakeName() bool {
+	for _, c := range i.Copies {
+		if c.State == CopyPending || c.State == CopyCopying {
+			return false
+		}
+	}
+	return i.ClaimsName && i.State == ImageActive && (len(i.Copies) == 0 || len(i.Artefacts) > 0)
+}
 
 // ImageFile is an image's file in the folder of one node. What the record says is on
 // disk there.
@@ -77,12 +96,25 @@ type ImageFile struct {
 	URL string `json:"url,omitempty"`
 	// Sum is the state of the hash at Offset, so that an upload goes on without reading again.
 	Sum []byte `json:"sum,omitempty"`
+	// Sum512 is the same for SHA-512, if the image is verified by one.
+	Sum512 []byte `json:"sum512,omitempty"`
+	// SHA256 is set if HCP keeps an unpacked or converted disk in place of the published file.
+	// It is the checksum of that disk, which Size and Format then describe.
+	SHA256 string `json:"sha256,omitempty"`
+	// DetectFirmware lets an OVF descriptor in the file set the image's firmware.
+	DetectFirmware bool `json:"detect_firmware,omitempty"`
 	// ExpiresAt is when the import fails unless more bytes come; zero: the file is whole.
 	ExpiresAt time.Time `json:"expires_at,omitzero"`
 }
 
 // IsWhole reports whether all bytes are there and were checked.
 func (f *ImageFile) IsWhole() bool { return f != nil && f.ExpiresAt.IsZero() }
+
+// IsUnpacking reports whether the published file has been received and verified, and has yet
+// to be unpacked or converted.
+func (f *ImageFile) IsUnpacking() bool {
+	return f != nil && !f.IsWhole() && f.Size > 0 && f.Offset == f.Size
+}
 
 // CopyState is how far an image is on one cluster.
 type CopyState string
@@ -183,8 +215,8 @@ func (i *Image) Lost(cluster ClusterID, now time.Time) (coming bool) {
 	case !c.LostAt.IsZero() && now.Sub(c.LostAt) < LostAgain:
 		i.SetArtefact(cluster, "")
 		i.Put(cluster, ImageCopy{State: CopyFailed, LostAt: c.LostAt, UpdatedAt: now,
-			Fault: Errorf(CodeConflict, "artefact_lost", "the cluster lost the image twice within an hour").
-				WithHint("see who removes it there, then distribute the image again").Fault()})
+			Fault: Errorf(CodeConflict, "artefact_lost", "the image disappeared from the cluster twice within an hour").
+				WithHint("find out what deletes it on the cluster, then run hcpctl image distribute").Fault()})
 		return false
 	}
 	i.Put(cluster, ImageCopy{State: CopyPending, LostAt: now, UpdatedAt: now})

@@ -8,12 +8,14 @@ import (
 	"encoding/json"
 	"errors"
 	"io"
+	"math"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"slices"
 	"strconv"
 	"strings"
+	"syscall"
 	"time"
 
 	"github.com/lotuscloud/hcp"
@@ -22,14 +24,18 @@ import (
 // judge looks at a whole file. What QEMU must read later it reads once here: it says what
 // the header alone does not, and a format that it cannot open is refused now.
 func (k *Keeper) judge(ctx context.Context, f *os.File, size int64, isRaw bool) (content, error) {
-	about, err := inspect(f, size, isRaw)
+	r := cancelableFile{ctx, f}
+	about, err := inspect(r, size, isRaw)
 	if errors.Is(err, errShort) {
-		err = badImage("its header is cut")
+		err = truncated()
+	}
+	if err == nil {
+		err = checkTables(r, size, about.format)
 	}
 	if err != nil || about.format == hcp.FormatRaw || about.format == hcp.FormatQCOW2 {
 		return about, err
 	}
-	out, err := k.qemuImg(ctx, time.Minute, 1<<30, "info", "-f", string(about.format), "--output", "json", f.Name())
+	out, err := k.qemuImg(ctx, time.Minute, 1<<30, 0, "info", "--output", "json", "--image-opts", imageOpts(f.Name(), about.format))
 	if err != nil {
 		return about, err
 	}
@@ -45,13 +51,13 @@ func (k *Keeper) judge(ctx context.Context, f *os.File, size int64, isRaw bool) 
 		} `json:"format-specific"`
 	}
 	if err := json.Unmarshal(out, &info); err != nil {
-		return about, badImage("QEMU does not understand it").WithCause(err)
+		return about, badImage("the output of qemu-img info cannot be parsed").WithCause(err)
 	}
 	if info.Backing != nil {
 		return about, badImage("it refers to a backing file")
 	}
 	for _, e := range info.Specific.Data.Extents {
-		if e.Filename != f.Name() {
+		if e.Filename != filepath.Base(f.Name()) {
 			return about, badImage("it keeps its data in another file")
 		}
 	}
@@ -59,12 +65,22 @@ func (k *Keeper) judge(ctx context.Context, f *os.File, size int64, isRaw bool) 
 	return about, nil
 }
 
+// imageOpts opens a file of the image directory, which is where qemu-img runs, with an
+// explicit format. The base name needs no escaping.
+func imageOpts(path string, format hcp.ImageFormat) string {
+	opts := "driver=" + string(format) + ",file.driver=file,file.filename=" + filepath.Base(path)
+	if format == formatVHD { // By default QEMU may use the CHS geometry, which drops the end of the disk.
+		opts += ",force_size_calc=current_size"
+	}
+	return opts
+}
+
 // qemuImg runs the tool with bounds on time, memory and what it may write, and without an
 // environment. Its words are for operators.
-func (k *Keeper) qemuImg(ctx context.Context, within time.Duration, memory int64, args ...string) ([]byte, error) {
+func (k *Keeper) qemuImg(ctx context.Context, within time.Duration, memory, output int64, args ...string) ([]byte, error) {
 	tool, err := exec.LookPath("qemu-img")
 	if err != nil {
-		return nil, hcp.Errorf(hcp.CodeFeatureNotSupported, "no_qemu_img", "HCP cannot read this format here").
+		return nil, hcp.Errorf(hcp.CodeFeatureNotSupported, "no_qemu_img", "this image format requires qemu-img, which is not installed on the node").
 			WithHint("install qemu-img on the node (package qemu-utils), or convert the image to qcow2 before the import").WithCause(err)
 	}
 	ctx, cancel := context.WithTimeout(ctx, within)
@@ -72,15 +88,21 @@ func (k *Keeper) qemuImg(ctx context.Context, within time.Duration, memory int64
 	// The shell sets the limits and becomes the tool: no value of ours is read as shell.
 	limits := `ulimit -c 0; ulimit -v "$1"; ulimit -t "$2"; ulimit -f "$3"; shift 3; exec "$@"`
 	cmd := exec.CommandContext(ctx, "/bin/sh", append([]string{"-c", limits, "sh", strconv.FormatInt(memory>>10, 10),
-		strconv.FormatInt(int64(within/time.Second), 10), strconv.FormatInt(k.deps.Limits.Size/512, 10), tool}, args...)...)
+		strconv.FormatInt(int64(within/time.Second), 10), strconv.FormatInt(output/512, 10), tool}, args...)...)
 	cmd.Env, cmd.Dir, cmd.WaitDelay = []string{"LC_ALL=C"}, k.deps.Dir, 5*time.Second
 	var out, words bytes.Buffer
 	cmd.Stdout, cmd.Stderr = &out, &words
 	if err := cmd.Run(); err != nil {
 		if ctx.Err() != nil && !errors.Is(ctx.Err(), context.DeadlineExceeded) {
-			return nil, hcp.Errorf(hcp.CodeUnavailable, "stopping", "the node stops").WithCause(err)
+			return nil, stopping(err)
 		}
-		return nil, badImage("QEMU cannot read it").WithCause(errors.Join(err, errors.New(strings.TrimSpace(words.String()))))
+		switch said := err.Error() + words.String(); {
+		case strings.Contains(said, "file size limit exceeded"), strings.Contains(said, "File too large"):
+			return nil, unpackedTooLarge(output)
+		case strings.Contains(said, "No space left on device"):
+			return nil, diskTrouble(syscall.ENOSPC)
+		}
+		return nil, badImage("qemu-img cannot read it").WithCause(errors.Join(err, errors.New(strings.TrimSpace(words.String()))))
 	}
 	return out.Bytes(), nil
 }
@@ -97,51 +119,68 @@ func (k *Keeper) artefactFor(ctx context.Context, i hcp.Image, takes []hcp.Image
 	if len(takes) == 0 {
 		takes = []hcp.ImageFormat{hcp.FormatQCOW2, hcp.FormatRaw}
 	}
+	source, isUnpacked := k.derivedFile(i.ID, i.File.Format)
+	if !isUnpacked {
+		source = artefact{k.path(i.ID), i.SHA256, i.File.Size}
+	}
 	if slices.Contains(takes, i.File.Format) {
-		return artefact{k.path(i.ID), i.SHA256, i.File.Size}, nil
+		return source, nil
 	}
 	k.converting.Lock() // one at a time: it takes the processor and the disk
 	defer k.converting.Unlock()
-	format := takes[0]
-	made, err := filepath.Glob(k.path(i.ID) + ".*." + string(format))
-	if err != nil {
-		return artefact{}, err
+	if converted, ok := k.derivedFile(i.ID, takes[0]); ok {
+		return converted, nil
 	}
-	if len(made) == 0 {
-		one, err := k.convert(ctx, i, format)
-		if err != nil {
-			return artefact{}, err
-		}
-		made = []string{one}
-	}
-	info, err := os.Stat(made[0])
-	if err != nil {
-		return artefact{}, diskTrouble(err)
-	}
-	sum := strings.Split(strings.TrimPrefix(made[0], k.path(i.ID)+"."), ".")[0]
-	return artefact{made[0], sum, info.Size()}, nil
+	return k.convert(ctx, i.ID, source.path, i.File.Format, takes[0], max(k.deps.Limits.Size, k.deps.Limits.Unpacked))
 }
 
 // convert writes the image in another format; the name of the file has its sum, and is
 // only given to a whole one.
-func (k *Keeper) convert(ctx context.Context, i hcp.Image, format hcp.ImageFormat) (string, error) {
-	half := k.path(i.ID) + ".half"
+func (k *Keeper) convert(ctx context.Context, id hcp.ImageID, source string, from, to hcp.ImageFormat, limit int64) (artefact, error) {
+	half := k.path(id) + tempSuffix
 	defer os.Remove(half)
-	if _, err := k.qemuImg(ctx, 2*time.Hour, 8<<30, "convert", "-f", string(i.File.Format), "-O", string(format), k.path(i.ID), half); err != nil {
-		return "", err
-	}
-	f, err := os.Open(half)
+	_, err := k.qemuImg(ctx, 2*time.Hour, 8<<30, limit, "convert", "-O", string(to), "--image-opts", imageOpts(source, from), filepath.Base(half))
 	if err != nil {
-		return "", diskTrouble(err)
+		return artefact{}, err
+	}
+	return k.keepFile(ctx, id, half, to)
+}
+
+// keepFile flushes a finished temporary file and renames it to ID.SHA256.FORMAT.
+func (k *Keeper) keepFile(ctx context.Context, id hcp.ImageID, temp string, format hcp.ImageFormat) (artefact, error) {
+	f, err := os.Open(temp)
+	if err != nil {
+		return artefact{}, diskTrouble(err)
 	}
 	defer f.Close()
 	sum := sha256.New()
-	if _, err := io.CopyBuffer(struct{ io.Writer }{sum}, struct{ io.Reader }{f}, make([]byte, blockSize)); err != nil {
-		return "", diskTrouble(err)
+	size, err := io.CopyBuffer(sum, io.NewSectionReader(cancelableFile{ctx, f}, 0, math.MaxInt64), make([]byte, blockSize))
+	if err != nil {
+		return artefact{}, err
 	}
-	path := k.path(i.ID) + "." + hex.EncodeToString(sum.Sum(nil)) + "." + string(format)
-	if err := errors.Join(f.Sync(), os.Rename(half, path)); err != nil {
-		return "", diskTrouble(err)
+	a := artefact{sum: hex.EncodeToString(sum.Sum(nil)), size: size}
+	a.path = k.path(id) + "." + a.sum + "." + string(format)
+	if err := errors.Join(f.Sync(), os.Rename(temp, a.path), syncDir(k.deps.Dir)); err != nil {
+		return artefact{}, diskTrouble(err)
 	}
-	return path, nil
+	return a, nil
+}
+
+func syncDir(path string) error {
+	dir, err := os.Open(path)
+	if err != nil {
+		return err
+	}
+	return errors.Join(dir.Sync(), dir.Close())
+}
+
+// derivedFile finds what keepFile stored in that format.
+func (k *Keeper) derivedFile(id hcp.ImageID, format hcp.ImageFormat) (artefact, bool) {
+	for _, path := range k.derivedFiles(id) {
+		sum, ok := strings.CutSuffix(strings.TrimPrefix(path, k.path(id)+"."), "."+string(format))
+		if info, err := os.Stat(path); ok && err == nil {
+			return artefact{path, sum, info.Size()}, true
+		}
+	}
+	return artefact{}, false
 }

@@ -68,7 +68,7 @@ func (k *Keeper) copy(ctx context.Context, id hcp.ImageID, cluster hcp.ClusterID
 		return nil
 	})
 	if err != nil && !hcp.IsCode(err, hcp.CodeNotFound) {
-		k.deps.Log.Warn("how an image came to a cluster could not be noted", "image", id, "cluster", cluster, "err", err)
+		k.deps.Log.Warn("cannot record the result of an image copy", "image", id, "cluster", cluster, "err", err)
 	}
 }
 
@@ -110,7 +110,7 @@ func (k *Keeper) send(ctx context.Context, i hcp.Image, cluster hcp.ClusterID) (
 			return nil
 		})
 		if err != nil {
-			k.deps.Log.Debug("the progress of a copy was not noted", "image", i.ID, "err", err)
+			k.deps.Log.Debug("cannot record the progress of an image copy", "image", i.ID, "err", err)
 		}
 	}})
 }
@@ -140,7 +140,7 @@ func (k *Keeper) check(ctx context.Context, id hcp.ImageID, cluster hcp.ClusterI
 	ctx, cancel := context.WithTimeout(ctx, time.Minute)
 	defer cancel()
 	if err := k.deps.Check(ctx, cluster, ref); hcp.IsCode(err, hcp.CodeInvalidRequest) {
-		k.deps.Log.Warn("a cluster lost an image", "image", id, "cluster", cluster, "err", err)
+		k.deps.Log.Warn("image is missing from a cluster", "image", id, "cluster", cluster, "err", err)
 		k.Lost(ctx, id, cluster, ref)
 	}
 }

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/lotuscloud/hcp"
+	"github.com/lotuscloud/hcp/internal/checksum"
 )
 
 // Expect is what the record of a new image says of its file: size bytes that somebody
@@ -28,7 +29,7 @@ func (k *Keeper) Expect(ctx context.Context, size int64, address string) (hcp.Im
 	}
 	u, err := url.Parse(address)
 	if err != nil {
-		return f, hcp.Errorf(hcp.CodeInvalidRequest, "invalid_url", "the address of the image file is no URL")
+		return f, hcp.Errorf(hcp.CodeInvalidRequest, "invalid_url", "the URL is not valid")
 	}
 	if err := checkURL(u); err != nil {
 		return f, err
@@ -59,7 +60,7 @@ func (k *Keeper) fetch(ctx context.Context, id hcp.ImageID) {
 			k.fail(ctx, id, e)
 			return
 		default:
-			k.deps.Log.Info("an image file could not be fetched yet", "image", id, "why", e.Message, "cause", e.Err)
+			k.deps.Log.Info("image download failed and will be retried", "image", id, "why", e.Message, "cause", e.Err)
 			_, _ = k.change(ctx, id, false, func(i *hcp.Image) error { // for whoever looks; the next try says it again
 				if i.State != hcp.ImageImporting {
 					return errSame
@@ -79,7 +80,7 @@ func (k *Keeper) fetchOnce(ctx context.Context, client *http.Client, i hcp.Image
 	defer cancel()
 	req, err := http.NewRequestWithContext(ctx, http.MethodGet, i.File.URL, nil)
 	if err != nil {
-		return hcp.Errorf(hcp.CodeInvalidRequest, "invalid_url", "the address of the image file is no URL")
+		return hcp.Errorf(hcp.CodeInvalidRequest, "invalid_url", "the URL is not valid")
 	}
 	req.Header.Set("User-Agent", "hcp")
 	offset := i.File.Offset
@@ -88,13 +89,7 @@ func (k *Keeper) fetchOnce(ctx context.Context, client *http.Client, i hcp.Image
 	}
 	resp, err := client.Do(req)
 	if err != nil {
-		if refused, is := errors.AsType[*hcp.Error](err); is {
-			return refused
-		}
-		if u, is := errors.AsType[*url.Error](err); is {
-			err = u.Err // without the address: it may hold a secret
-		}
-		return hcp.Errorf(hcp.CodeUnavailable, "source_unreachable", "the address does not answer").WithCause(err)
+		return downloadError(err)
 	}
 	defer resp.Body.Close()
 	whole := resp.ContentLength
@@ -104,11 +99,11 @@ func (k *Keeper) fetchOnce(ctx context.Context, client *http.Client, i hcp.Image
 	case resp.StatusCode == http.StatusOK:
 		offset = 0 // the server sends it all
 	case resp.StatusCode >= 500, resp.StatusCode == http.StatusTooManyRequests:
-		return hcp.Errorf(hcp.CodeUnavailable, "source_unreachable", "the address answers %d", resp.StatusCode)
+		return hcp.Errorf(hcp.CodeUnavailable, "source_unreachable", "the download server responded with HTTP %d", resp.StatusCode)
 	case resp.StatusCode == http.StatusRequestedRangeNotSatisfiable && offset > 0: // all came, or the source has changed
 		return k.beginAnew(ctx, i.ID)
 	default:
-		return hcp.Errorf(hcp.CodeInvalidRequest, "source_refused", "the address answers %d", resp.StatusCode)
+		return hcp.Errorf(hcp.CodeInvalidRequest, "source_refused", "the download server responded with HTTP %d", resp.StatusCode)
 	}
 	if whole > k.deps.Limits.Size {
 		return k.tooLarge()
@@ -129,6 +124,34 @@ func (k *Keeper) fetchOnce(ctx context.Context, client *http.Client, i hcp.Image
 	return w.receive(ctx, max(whole-offset, 0), body)
 }
 
+func downloadError(err error) error {
+	if refused, is := errors.AsType[*hcp.Error](err); is {
+		return refused
+	}
+	if u, is := errors.AsType[*url.Error](err); is {
+		err = u.Err // without the address: it may hold a secret
+	}
+	return hcp.Errorf(hcp.CodeUnavailable, "source_unreachable", "the download server is unreachable").WithCause(err)
+}
+
+// FetchChecksums downloads a checksum file, under the same network restrictions as an image.
+func (k *Keeper) FetchChecksums(ctx context.Context, address string) (string, error) {
+	ctx, cancel := context.WithTimeout(ctx, time.Minute)
+	defer cancel()
+	req, err := http.NewRequestWithContext(ctx, http.MethodGet, address, nil)
+	if err != nil {
+		return "", hcp.Errorf(hcp.CodeInvalidRequest, "invalid_url", "the URL is not valid")
+	}
+	if err := checkURL(req.URL); err != nil {
+		return "", err
+	}
+	text, err := checksum.Download(k.guard().client(), req)
+	if err != nil {
+		return "", downloadError(err)
+	}
+	return text, nil
+}
+
 // beginAnew forgets what the record says of the file and the disk does not have.
 func (k *Keeper) beginAnew(ctx context.Context, id hcp.ImageID) error {
 	_, err := k.change(ctx, id, false, func(i *hcp.Image) error {
@@ -136,11 +159,11 @@ func (k *Keeper) beginAnew(ctx context.Context, id hcp.ImageID) error {
 			return errSame
 		}
 		f := *i.File
-		f.Offset, f.Sum = 0, nil
+		f.Offset, f.Sum, f.Sum512 = 0, nil, nil
 		i.File = &f
 		return nil
 	})
-	return errors.Join(err, hcp.Errorf(hcp.CodeUnavailable, "begins_anew", "the file is fetched from its start"))
+	return errors.Join(err, hcp.Errorf(hcp.CodeUnavailable, "begins_anew", "the download restarts from the beginning"))
 }
 
 // patient watches each read.

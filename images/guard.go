@@ -40,17 +40,17 @@ func (g guard) permits(addr netip.Addr) bool {
 }
 
 func forbiddenAddress() *hcp.Error {
-	return hcp.Errorf(hcp.CodeInvalidRequest, "forbidden_address", "HCP fetches nothing from private networks").
-		WithHint("an operator may allow the network with images.networks, or upload the file")
+	return hcp.Errorf(hcp.CodeInvalidRequest, "forbidden_address", "downloads from private networks are not allowed").
+		WithHint("add the network to images.networks, or upload the file")
 }
 
 // checkURL refuses what can be refused without a connection.
 func checkURL(u *url.URL) error {
 	switch {
 	case u.Scheme != "https" && u.Scheme != "http" || u.Hostname() == "":
-		return hcp.Errorf(hcp.CodeInvalidRequest, "invalid_url", "the address of an image file begins with https:// or http://")
+		return hcp.Errorf(hcp.CodeInvalidRequest, "invalid_url", "the URL must start with https:// or http://")
 	case u.User != nil:
-		return hcp.Errorf(hcp.CodeInvalidRequest, "invalid_url", "the address must not hold a user or password")
+		return hcp.Errorf(hcp.CodeInvalidRequest, "invalid_url", "the URL must not contain a user name or password")
 	}
 	return nil
 }
@@ -72,10 +72,10 @@ func (g guard) client() *http.Client {
 			ResponseHeaderTimeout: time.Minute, DisableCompression: true, MaxResponseHeaderBytes: 64 << 10, DisableKeepAlives: true},
 		CheckRedirect: func(next *http.Request, via []*http.Request) error {
 			if len(via) > mostRedirects {
-				return hcp.Errorf(hcp.CodeInvalidRequest, "too_many_redirects", "the address leads from one to another without end")
+				return hcp.Errorf(hcp.CodeInvalidRequest, "too_many_redirects", "the URL redirects more than 5 times")
 			}
 			if via[len(via)-1].URL.Scheme == "https" && next.URL.Scheme != "https" {
-				return hcp.Errorf(hcp.CodeInvalidRequest, "invalid_url", "the address leads from https to http")
+				return hcp.Errorf(hcp.CodeInvalidRequest, "invalid_url", "the URL redirects from HTTPS to HTTP")
 			}
 			return checkURL(next.URL)
 		},

@@ -18,15 +18,62 @@ type content struct {
 }
 
 func badImage(why string) *hcp.Error {
-	return hcp.Errorf(hcp.CodeInvalidRequest, "invalid_image", "the image cannot be used: %s", why)
+	return hcp.Errorf(hcp.CodeInvalidRequest, "invalid_image", "invalid image: %s", why)
 }
 
 // errShort says that the part to look at has not come yet.
-var errShort = errors.New("the file is too short to tell")
+var errShort = errors.New("the file is too short to identify")
 
-// packed are files that hold an image, and are none.
-var packed = []struct{ magic, what string }{
-	{"\x1f\x8b", "gzip"}, {"\xfd7zXZ\x00", "xz"}, {"\x28\xb5\x2f\xfd", "zstd"}, {"BZh", "bzip2"}, {"PK\x03\x04", "zip"}, {"7z\xbc\xaf", "7z"},
+// errNoPartitionTable is only certain at the end of a file, where a fixed VHD has its footer.
+var errNoPartitionTable = badImage("its format is unknown and it has no partition table").
+	WithHint("to import a raw disk without a partition table, use --format raw")
+
+func truncated() *hcp.Error {
+	return badImage("the file is truncated").WithHint("download or copy the file again")
+}
+
+const flattenHint = "convert it to a standalone file: qemu-img convert -O qcow2"
+
+func differencingDisk() *hcp.Error {
+	return badImage("it is a differencing disk that refers to a parent file").WithHint("merge it with its parent before you import it")
+}
+
+// These formats are converted to qcow2 during the import, so no record contains them.
+const (
+	formatVHD hcp.ImageFormat = "vpc" // as QEMU calls it
+	formatVDI hcp.ImageFormat = "vdi"
+)
+
+const vhdMagic = "conectix"
+
+func isConvertedOnImport(f hcp.ImageFormat) bool { return f == formatVHD || f == formatVDI }
+
+func hasBootSignature(head []byte) bool {
+	return len(head) == sector && bytes.HasSuffix(head, []byte{0x55, 0xaa})
+}
+
+// isContainer reports whether the file is compressed or a tar archive.
+func isContainer(r io.ReaderAt) bool {
+	s, _ := peek(io.NewSectionReader(r, 0, sector)) // inspect reports a read error
+	return compressionOf(s.head) != "" || isTar(s.head)
+}
+
+// formatOf recognizes the formats that have a signature in their first sector.
+func formatOf(head []byte) hcp.ImageFormat {
+	starts := func(magic string) bool { return bytes.HasPrefix(head, []byte(magic)) }
+	switch {
+	case starts("QFI\xfb"):
+		return hcp.FormatQCOW2
+	case starts("KDMV"):
+		return hcp.FormatVMDK
+	case starts("vhdxfile"):
+		return hcp.FormatVHDX
+	case starts(vhdMagic):
+		return formatVHD
+	case len(head) >= 0x44 && le32(head[0x40:]) == 0xbeda107f:
+		return formatVDI
+	}
+	return ""
 }
 
 // inspect tells the format by what the file begins with, and never by its name. A file
@@ -39,23 +86,26 @@ func inspect(r io.ReaderAt, size int64, isRaw bool) (content, error) {
 		return content{}, err
 	}
 	head = head[:min(int64(n), size)]
-	for _, p := range packed {
-		if bytes.HasPrefix(head, []byte(p.magic)) {
-			return content{}, badImage("it is packed with " + p.what).WithHint("unpack the file first")
-		}
-	}
 	starts := func(magic string) bool { return bytes.HasPrefix(head, []byte(magic)) }
-	switch {
-	case starts("QFI\xfb"):
+	switch format := formatOf(head); {
+	case format == hcp.FormatQCOW2:
 		return inspectQCOW2(head)
-	case starts("KDMV"):
+	case format == hcp.FormatVMDK:
 		return inspectVMDK(r, head, size)
-	case starts("vhdxfile"):
-		return content{format: hcp.FormatVHDX}, nil
+	case format != "":
+		return content{format: format}, nil
+	case compressionOf(head) != "":
+		return content{}, badImage("it has a second layer of compression (" + compressionOf(head) + ")").WithHint("decompress the file before you import it")
+	case starts("PK\x03\x04"), starts("7z\xbc\xaf"):
+		return content{}, badImage("zip and 7z archives are not supported").WithHint("extract the disk and import that file")
 	case starts("COWD"), starts("# Disk Descripto"):
-		return content{}, badImage("this sort of vmdk names other files").WithHint("make one file of it: qemu-img convert -O qcow2")
-	case starts("conectix"), starts("QED\x00"), starts("<<< "):
-		return content{}, badImage("its format is none of qcow2, raw, vmdk, vhdx").WithHint("convert it: qemu-img convert -O qcow2")
+		return content{}, badImage("this type of VMDK keeps its data in other files").WithHint(flattenHint)
+	case starts("QED\x00"):
+		return content{}, badImage("the QED format is not supported").WithHint("convert it: qemu-img convert -O qcow2")
+	}
+	footer := make([]byte, len(vhdMagic))
+	if _, err := r.ReadAt(footer, max(size-sector, 0)); err == nil && string(footer) == vhdMagic {
+		return content{format: formatVHD}, nil
 	}
 	if !isRaw {
 		if err := looksRaw(r, head); err != nil {
@@ -75,17 +125,17 @@ func looksRaw(r io.ReaderAt, head []byte) error {
 	case len(head) == 0:
 		return badImage("it is empty")
 	case err == nil && string(disc) == "CD001":
-		return badImage("it is a CD or DVD, and no disk").WithHint("take the publisher's disk image; a disc that starts like a disk is imported with the format raw")
+		return badImage("it is a CD or DVD image (ISO), not a disk").WithHint("use the publisher's disk image; to import a hybrid ISO as a disk, use --format raw")
 	case len(head) < sector && kind == "application/octet-stream":
 		return errShort
-	case bytes.HasSuffix(head, []byte{0x55, 0xaa}):
+	case hasBootSignature(head):
 		return nil
-	case bytes.HasPrefix(head[min(257, len(head)):], []byte("ustar")):
-		return badImage("it is a tar archive").WithHint("unpack the file first")
+	case isTar(head):
+		return badImage("it is a tar archive inside another archive").WithHint("extract the disk and import that file")
 	case kind != "application/octet-stream":
-		return badImage("it is no disk, but " + kind).WithHint("look at what the file begins with: a server may have sent an error in place of it")
+		return badImage("its content is " + kind + ", not a disk").WithHint("check the start of the file: the download may be an error page")
 	}
-	return badImage("it is no qcow2, vmdk or vhdx, and has no partition table").WithHint("a raw disk without one is imported with the format raw")
+	return errNoPartitionTable
 }
 
 func inspectQCOW2(head []byte) (content, error) {
@@ -98,11 +148,11 @@ func inspectQCOW2(head []byte) (content, error) {
 	case version != 2 && version != 3:
 		return content{}, badImage("its qcow2 version is not 2 or 3")
 	case binary.BigEndian.Uint64(head[8:]) != 0 || binary.BigEndian.Uint32(head[16:]) != 0:
-		return content{}, badImage("it refers to a backing file").WithHint("make one file of it: qemu-img convert -O qcow2")
+		return content{}, badImage("it refers to a backing file").WithHint(flattenHint)
 	case binary.BigEndian.Uint32(head[32:]) != 0:
 		return content{}, badImage("it is encrypted")
 	case version == 3 && binary.BigEndian.Uint64(head[72:])&externalData != 0:
-		return content{}, badImage("it keeps its data in another file").WithHint("make one file of it: qemu-img convert -O qcow2")
+		return content{}, badImage("it keeps its data in another file").WithHint(flattenHint)
 	}
 	return content{hcp.FormatQCOW2, int64(binary.BigEndian.Uint64(head[24:]) & (1<<62 - 1))}, nil
 }
@@ -119,7 +169,7 @@ func inspectVMDK(r io.ReaderAt, head []byte, size int64) (content, error) {
 	capacity, at, length := binary.LittleEndian.Uint64(head[12:]), binary.LittleEndian.Uint64(head[28:]), binary.LittleEndian.Uint64(head[36:])
 	const most = 128 // sectors; the text has twenty
 	if capacity == 0 || capacity > 1<<50 || at == 0 || at > 1<<20 || length == 0 || length > most {
-		return content{}, badImage("its vmdk header is not that of one whole file")
+		return content{}, badImage("its VMDK header does not describe a standalone disk")
 	}
 	// QEMU looks for a parent in twenty sectors, whatever the header says.
 	text := make([]byte, max(length, 20)*sector)
@@ -133,9 +183,9 @@ func inspectVMDK(r io.ReaderAt, head []byte, size int64) (content, error) {
 	text = text[:n]
 	switch {
 	case bytes.Contains(text, []byte("parentFileNameHint")), !bytes.Contains(text, []byte("parentCID=ffffffff")):
-		return content{}, badImage("it refers to a parent file")
+		return content{}, differencingDisk()
 	case !bytes.Contains(text, []byte(`"monolithicSparse"`)) && !bytes.Contains(text, []byte(`"streamOptimized"`)):
-		return content{}, badImage("this sort of vmdk names other files")
+		return content{}, badImage("this type of VMDK keeps its data in other files").WithHint(flattenHint)
 	}
 	return content{hcp.FormatVMDK, int64(capacity) * sector}, nil
 }

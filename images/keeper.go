@@ -46,6 +46,9 @@ type Deps struct {
 type Limits struct {
 	// Size is the largest file in bytes, as it comes and after conversion.
 	Size int64
+	// Unpacked is the largest disk in bytes that a compressed file or an archive may expand to.
+	// Zero means Size.
+	Unpacked int64
 	// Patience is how long an import lives without a byte.
 	Patience time.Duration
 	// Networks may be fetched from although they are private.
@@ -58,6 +61,8 @@ const (
 	checkEvery = 10 * time.Minute
 	// atOnce is how many files a node sends at a time.
 	atOnce = 4
+	// maxUnpacking is how many files a node unpacks at a time, which bounds decoder memory.
+	maxUnpacking = 2
 )
 
 // Keeper works from Start until Stop. Append and Lost need no Start.
@@ -68,6 +73,7 @@ type Keeper struct {
 	ended sync.WaitGroup
 
 	converting sync.Mutex
+	unpacking  chan struct{} // semaphore
 
 	mu      sync.Mutex
 	turns   map[hcp.ImageID]*turn // who writes a file
@@ -78,17 +84,18 @@ type Keeper struct {
 // New makes the folder. Nothing is done in the background before Start.
 func New(deps Deps) (*Keeper, error) {
 	if err := os.MkdirAll(deps.Dir, 0o700); err != nil {
-		return nil, hcp.Errorf(hcp.CodeUnavailable, "images_dir", "the folder for image files cannot be made").
-			WithHint("see that hcpd may write there, or set images.dir").WithCause(err)
+		return nil, hcp.Errorf(hcp.CodeUnavailable, "images_dir", "cannot create the image directory").
+			WithHint("check that hcpd can write to it, or set images.dir").WithCause(err)
 	}
 	return &Keeper{deps: deps, wake: make(chan struct{}, 1), turns: map[hcp.ImageID]*turn{}, busy: map[string]bool{},
-		checked: map[string]time.Time{}}, nil
+		checked: map[string]time.Time{}, unpacking: make(chan struct{}, maxUnpacking)}, nil
 }
 
 // Start begins to fetch, to copy and to tidy up.
 func (k *Keeper) Start() {
 	ctx, quit := context.WithCancel(context.Background())
 	k.quit = quit
+	k.removeTempFiles()
 	k.ended.Go(func() { k.run(ctx) })
 }
 
@@ -113,7 +120,7 @@ func (k *Keeper) run(ctx context.Context) {
 	defer stop()
 	for {
 		if err := k.look(ctx); err != nil && ctx.Err() == nil {
-			k.deps.Log.Warn("image files could not be looked after", "err", err)
+			k.deps.Log.Warn("cannot reconcile image files", "err", err)
 		}
 		select {
 		case <-ticks:
@@ -135,11 +142,17 @@ func (k *Keeper) look(ctx context.Context) error {
 		f := i.File
 		switch {
 		case f == nil || i.State == hcp.ImageFailed:
+		case f.IsUnpacking() && f.Node == k.deps.Node:
+			k.begin("unpack "+string(i.ID), func() { k.unpack(ctx, i.ID) })
 		case !f.IsWhole() && !now.Before(f.ExpiresAt):
 			k.expire(ctx, i.ID)
 		case f.Node != k.deps.Node:
 		case !f.IsWhole() && f.URL != "":
 			k.begin("fetch "+string(i.ID), func() { k.fetch(ctx, i.ID) })
+		case i.CanTakeName(): // A request ended the wait, for example by registering an artifact.
+			if _, err := k.change(ctx, i.ID, true, func(*hcp.Image) error { return nil }); err != nil {
+				k.deps.Log.Warn("cannot move an image name to its new version", "image", i.ID, "err", err)
+			}
 		case f.IsWhole():
 			k.copies(ctx, i, now)
 		}

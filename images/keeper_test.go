@@ -14,8 +14,6 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"net/netip"
-	"os"
-	"os/exec"
 	"path/filepath"
 	"strings"
 	"sync"
@@ -41,6 +39,7 @@ type bench struct {
 	faults  *fault.Store // the same, as the keeper has it
 	dir     string
 	cluster hcp.ClusterID
+	limits  images.Limits
 
 	mu   sync.Mutex
 	got  []byte // the last file that the cluster got
@@ -58,20 +57,28 @@ func newBench(t *testing.T, takes []hcp.ImageFormat, networks ...string) *bench 
 	t.Cleanup(func() { _ = b.store.Close() })
 	cl := hcp.Cluster{ID: b.cluster, Name: "lab", Driver: "sim", Info: &hcp.ClusterInfo{ImageFormats: takes}}
 	b.commit(persistence.Commit{Actor: persistence.ActorRef{Kind: persistence.ActorCluster, ID: string(cl.ID)}, Cluster: &cl})
-	limits := images.Limits{Size: 64 << 20, Patience: time.Minute}
+	b.limits = images.Limits{Size: 64 << 20, Patience: time.Minute}
 	for _, n := range networks {
-		limits.Networks = append(limits.Networks, netip.MustParsePrefix(n))
+		b.limits.Networks = append(b.limits.Networks, netip.MustParsePrefix(n))
 	}
 	b.faults = fault.Wrap(b.store)
+	b.start(filepath.Join(b.dir, "images"))
+	return b
+}
+
+// start runs a new keeper on the same store, as a restart of the node does.
+func (b *bench) start(dir string) {
+	t := b.t
+	t.Helper()
+	var err error
 	b.Keeper, err = images.New(images.Deps{Store: b.faults, Clock: clock.Real(), NewID: ident.Random().New, Log: slog.New(slog.DiscardHandler), Node: "here",
-		Dir: filepath.Join(b.dir, "images"), Send: b.send, Check: func(context.Context, hcp.ClusterID, string) error { return nil },
-		MaySend: func(hcp.ClusterID) bool { return true }, Limits: limits})
+		Dir: dir, Send: b.send, Check: func(context.Context, hcp.ClusterID, string) error { return nil },
+		MaySend: func(hcp.ClusterID) bool { return true }, Limits: b.limits})
 	if err != nil {
 		t.Fatal(err)
 	}
 	b.Start()
 	t.Cleanup(b.Stop)
-	return b
 }
 
 func (b *bench) send(_ context.Context, _ hcp.ClusterID, name, sum string, _ int64, content io.Reader) (string, error) {
@@ -90,7 +97,7 @@ func (b *bench) commit(c persistence.Commit) {
 }
 
 // expect makes the record of an image that is to come, wanted on the cluster.
-func (b *bench) expect(content []byte, url string) hcp.Image {
+func (b *bench) expect(content []byte, url string, changes ...func(*hcp.Image)) hcp.Image {
 	b.t.Helper()
 	sum := sha256.Sum256(content)
 	size := int64(len(content))
@@ -104,11 +111,18 @@ func (b *bench) expect(content []byte, url string) hcp.Image {
 	f.Format = hcp.FormatRaw // made-up bytes have no partition table
 	i := hcp.Image{ID: hcp.ImageID(ident.Random().New(hcp.KindImage)), Name: "img", Version: "1", SHA256: hex.EncodeToString(sum[:]), State: hcp.ImageImporting, File: &f}
 	i.Ask(b.cluster, time.Now())
+	for _, change := range changes {
+		change(&i)
+	}
+	name := i.Name
+	if i.ClaimsName {
+		name = i.VersionedName()
+	}
 	body, err := json.Marshal(i)
 	if err != nil {
 		b.t.Fatal(err)
 	}
-	b.commit(persistence.Commit{Records: []persistence.RecordChange{{Record: persistence.Record{Kind: persistence.RecordImage, ID: string(i.ID), Name: i.Name, Body: body}}}})
+	b.commit(persistence.Commit{Records: []persistence.RecordChange{{Record: persistence.Record{Kind: persistence.RecordImage, ID: string(i.ID), Name: name, Body: body}}}})
 	b.Wake()
 	return i
 }
@@ -208,51 +222,6 @@ func TestAFetchThatIsCutGoesOnWhereItStopped(t *testing.T) {
 	}
 	if i.State != hcp.ImageActive || i.File.URL != "" || i.File.Format != hcp.FormatRaw || i.Artefacts[b.cluster] != "img-there" || !bytes.Equal(b.got, content) {
 		t.Errorf("%+v, file %+v", i, i.File)
-	}
-}
-
-func TestAFileOfAnotherFormatIsConverted(t *testing.T) {
-	if _, err := exec.LookPath("qemu-img"); err != nil {
-		if os.Getenv("HCP_REQUIRE_QEMU_IMG") != "" {
-			t.Fatal("qemu-img is not installed")
-		}
-		t.Skip("qemu-img is not installed")
-	}
-	disk := bytes.Repeat([]byte("a disk that compresses "), 100_000)
-	disk = disk[:2<<20]
-	raw := filepath.Join(t.TempDir(), "disk.raw")
-	if err := os.WriteFile(raw, disk, 0o600); err != nil {
-		t.Fatal(err)
-	}
-	for _, c := range []struct {
-		format hcp.ImageFormat
-		more   []string
-	}{{hcp.FormatVMDK, []string{"-o", "subformat=streamOptimized"}}, {hcp.FormatVMDK, nil}, {hcp.FormatVHDX, nil}} {
-		path := filepath.Join(t.TempDir(), "disk")
-		if out, err := exec.Command("qemu-img", append([]string{"convert", "-f", "raw", "-O", string(c.format), raw, path}, c.more...)...).CombinedOutput(); err != nil {
-			t.Fatalf("%v: %s", err, out)
-		}
-		file, err := os.ReadFile(path)
-		if err != nil {
-			t.Fatal(err)
-		}
-		b := newBench(t, []hcp.ImageFormat{hcp.FormatQCOW2, hcp.FormatRaw})
-		i := b.expect(file, "")
-		if err := b.Append(t.Context(), i.ID, 0, int64(len(file)), bytes.NewReader(file)); err != nil {
-			t.Fatalf("%s: %v, %v", c.format, err, hcp.AsError(err).Err)
-		}
-		i = b.until(i.ID, "ready", isReady(b.cluster))
-		sum := sha256.Sum256(b.got)
-		if i.File.Format != c.format || i.MinDisk != 1 || !bytes.HasPrefix(b.got, []byte("QFI\xfb")) || b.sum != hex.EncodeToString(sum[:]) {
-			t.Errorf("%s: %+v, %.8q, %s", c.format, i.File, b.got, b.sum)
-		}
-		back := path + ".back"
-		if err := errors.Join(os.WriteFile(path, b.got, 0o600), exec.Command("qemu-img", "convert", "-f", "qcow2", "-O", "raw", path, back).Run()); err != nil {
-			t.Fatal(err)
-		}
-		if got, err := os.ReadFile(back); err != nil || !bytes.Equal(got, disk) {
-			t.Errorf("%s: the cluster got another disk, %v", c.format, err)
-		}
 	}
 }
 

@@ -13,7 +13,7 @@ import (
 func decode(r persistence.Record) (hcp.Image, error) {
 	var i hcp.Image
 	if err := json.Unmarshal(r.Body, &i); err != nil {
-		return i, hcp.Errorf(hcp.CodeInternal, "bad_record", "the record of an image cannot be read").WithCause(err)
+		return i, hcp.Errorf(hcp.CodeInternal, "bad_record", "cannot decode an image record").WithCause(err)
 	}
 	return i, nil
 }
@@ -69,20 +69,30 @@ func (k *Keeper) change(ctx context.Context, id hcp.ImageID, isNews bool, f func
 			}
 			return i, err
 		}
+		var c persistence.Commit
+		movesName := i.CanTakeName()
+		if movesName {
+			i.ClaimsName = false
+			if c.Records, err = k.takeName(ctx, &r, i); err != nil {
+				return i, err
+			}
+		}
 		if r.Body, err = json.Marshal(i); err != nil {
 			return i, err
 		}
-		c := persistence.Commit{Records: []persistence.RecordChange{{Record: r}}}
-		if isNews {
-			c.Events = []hcp.Event{{ID: hcp.EventID(k.deps.NewID(hcp.KindEvent)), Type: hcp.EventResourceUpdated, Subject: hcp.LRNOf("image", string(id)),
-				Actor: "hcp", Time: k.deps.Clock.Now()}}
+		c.Records = append(c.Records, persistence.RecordChange{Record: r})
+		if isNews || movesName {
+			for _, changed := range c.Records {
+				c.Events = append(c.Events, hcp.Event{ID: hcp.EventID(k.deps.NewID(hcp.KindEvent)), Type: hcp.EventResourceUpdated,
+					Subject: hcp.LRNOf("image", changed.ID), Actor: "hcp", Time: k.deps.Clock.Now()})
+			}
 		}
 		err = k.deps.Store.Commit(ctx, c)
 		refusal, isRefused := persistence.RefusalOf(err)
 		switch {
 		case err == nil:
 			return i, nil
-		case isRefused && refusal.Kind == persistence.RefusedVersion, errors.Is(err, persistence.ErrUnknownOutcome):
+		case isRefused && (refusal.Kind == persistence.RefusedVersion || refusal.Kind == persistence.RefusedName), errors.Is(err, persistence.ErrUnknownOutcome):
 			if !k.pause(ctx, 20*time.Millisecond) {
 				return i, err
 			}
@@ -90,6 +100,25 @@ func (k *Keeper) change(ctx context.Context, id hcp.ImageID, isNews bool, f func
 			return i, err
 		}
 	}
+}
+
+// advance applies the next step of an import, unless the import has ended.
+func (k *Keeper) advance(ctx context.Context, id hcp.ImageID, step func(*hcp.Image)) error {
+	defer k.Wake()
+	_, err := k.change(ctx, id, true, func(i *hcp.Image) error {
+		if i.State != hcp.ImageImporting || i.File == nil {
+			return notImporting(*i)
+		}
+		step(i)
+		return nil
+	})
+	return err
+}
+
+// activate ends an import with a disk file of that size.
+func activate(i *hcp.Image, size int64, disk content) {
+	i.State, i.File = hcp.ImageActive, &hcp.ImageFile{Node: i.File.Node, Size: size, Offset: size, Format: disk.format}
+	i.MinDisk = max(i.MinDisk, int((disk.capacity+1<<30-1)>>30))
 }
 
 // fail ends the import of an image; what came of its file is removed.
@@ -102,9 +131,9 @@ func (k *Keeper) fail(ctx context.Context, id hcp.ImageID, why *hcp.Error) {
 		return nil
 	})
 	if err != nil && !hcp.IsCode(err, hcp.CodeNotFound) {
-		k.deps.Log.Warn("an import failed, and its record does not say so yet", "image", id, "why", why.Message, "err", err)
+		k.deps.Log.Warn("cannot record a failed image import", "image", id, "why", why.Message, "err", err)
 		return
 	}
-	k.deps.Log.Info("an image was not imported", "image", id, "why", why.Message, "cause", why.Err)
+	k.deps.Log.Info("image import failed", "image", id, "why", why.Message, "cause", why.Err)
 	k.drop(id)
 }

@@ -3,12 +3,16 @@ package images
 import (
 	"context"
 	"errors"
+	"io/fs"
 	"os"
 	"path/filepath"
 	"strings"
 
 	"github.com/lotuscloud/hcp"
 )
+
+// tempSuffix ends the name of a file that is still being written.
+const tempSuffix = ".half"
 
 // path is the file of an image. What is made of it has the same name with more behind it.
 func (k *Keeper) path(id hcp.ImageID) string { return filepath.Join(k.deps.Dir, string(id)) }
@@ -21,8 +25,8 @@ func (k *Keeper) expire(ctx context.Context, id hcp.ImageID) {
 	if err != nil || i.File.IsWhole() || i.State != hcp.ImageImporting || now.Before(i.File.ExpiresAt) {
 		return
 	}
-	why := hcp.Errorf(hcp.CodeCancelled, "upload_expired", "no byte of the file came for %s", k.deps.Limits.Patience).
-		WithHint("delete the image and import it again")
+	why := hcp.Errorf(hcp.CodeCancelled, "upload_expired", "the import timed out: no data was received for %s", k.deps.Limits.Patience).
+		WithHint("import the image again")
 	if i.Fault != nil {
 		why.Message += ": " + i.Fault.Message
 	}
@@ -30,21 +34,43 @@ func (k *Keeper) expire(ctx context.Context, id hcp.ImageID) {
 }
 
 // drop removes all files of an image.
-func (k *Keeper) drop(id hcp.ImageID) {
-	names, err := filepath.Glob(k.path(id) + "*")
-	for _, name := range names {
-		err = errors.Join(err, os.Remove(name))
+func (k *Keeper) drop(id hcp.ImageID) { k.remove(id, append(k.derivedFiles(id), k.path(id))) }
+
+// derivedFiles lists the unpacked, converted and temporary files of an image.
+func (k *Keeper) derivedFiles(id hcp.ImageID) []string { return k.glob(string(id) + ".*") }
+
+// glob matches file names only, so the path of the directory may contain any character.
+func (k *Keeper) glob(pattern string) []string {
+	names, _ := fs.Glob(os.DirFS(k.deps.Dir), pattern) // fails only for a malformed pattern
+	for i, name := range names {
+		names[i] = filepath.Join(k.deps.Dir, name)
 	}
-	if err != nil {
-		k.deps.Log.Warn("a file of an image that is gone could not be removed", "image", id, "err", err)
+	return names
+}
+
+func (k *Keeper) remove(id hcp.ImageID, paths []string) {
+	for _, path := range paths {
+		if err := os.Remove(path); err != nil && !errors.Is(err, fs.ErrNotExist) {
+			k.deps.Log.Warn("cannot remove an image file", "image", id, "err", err)
+		}
+	}
+}
+
+// removeTempFiles cleans up after a process that was killed. No work may be running.
+func (k *Keeper) removeTempFiles() {
+	for _, path := range k.glob("*" + tempSuffix) {
+		if id, _, _ := strings.Cut(filepath.Base(path), "."); hcp.IsID(hcp.KindImage, id) {
+			k.remove(hcp.ImageID(id), []string{path})
+		}
 	}
 }
 
 // tidy removes the files that no record accounts for: the image was deleted, or failed.
 func (k *Keeper) tidy(ctx context.Context, all []hcp.Image) error {
-	mine := map[hcp.ImageID]bool{}
+	mine, unpacked := map[hcp.ImageID]bool{}, map[string]bool{}
 	for _, i := range all {
 		mine[i.ID] = i.File != nil && i.File.Node == k.deps.Node
+		unpacked[string(i.ID)] = i.File.IsWhole() && i.File.SHA256 != ""
 	}
 	files, err := os.ReadDir(k.deps.Dir)
 	if err != nil {
@@ -53,6 +79,9 @@ func (k *Keeper) tidy(ctx context.Context, all []hcp.Image) error {
 	for _, f := range files {
 		name, _, _ := strings.Cut(f.Name(), ".")
 		id := hcp.ImageID(name)
+		if unpacked[f.Name()] { // the published file, which the unpacked disk has replaced
+			k.remove(id, []string{k.path(id)})
+		}
 		if mine[id] || !hcp.IsID(hcp.KindImage, name) {
 			continue // somebody else's file is left alone
 		}

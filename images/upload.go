@@ -2,11 +2,7 @@ package images
 
 import (
 	"context"
-	"crypto/sha256"
-	"encoding"
-	"encoding/hex"
 	"errors"
-	"hash"
 	"io"
 	"os"
 	"sync"
@@ -34,6 +30,8 @@ type turn struct {
 
 func (k *Keeper) take(id hcp.ImageID) *turn {
 	t := &turn{}
+	t.mu.Lock() // A third request waits for the former one, too.
+	defer t.mu.Unlock()
 	k.mu.Lock()
 	former := k.turns[id]
 	k.turns[id] = t
@@ -70,14 +68,16 @@ func (k *Keeper) Append(ctx context.Context, id hcp.ImageID, offset, size int64,
 	case i.State != hcp.ImageImporting || f == nil:
 		return notImporting(i)
 	case f.Node != k.deps.Node:
-		return hcp.Errorf(hcp.CodeUnavailable, hcp.ReasonMoved, "another node takes the file of this image").WithRetryAfter(time.Second)
+		return hcp.Errorf(hcp.CodeUnavailable, hcp.ReasonMoved, "another node stores the file of this image").WithRetryAfter(time.Second)
+	case f.IsUnpacking():
+		return hcp.Errorf(hcp.CodeConflict, "not_importing", "the file has been received and is being unpacked")
 	case f.URL != "":
-		return hcp.Errorf(hcp.CodeConflict, "is_fetched", "HCP fetches the file of this image itself")
+		return hcp.Errorf(hcp.CodeConflict, "is_fetched", "this image is downloaded from a URL and accepts no upload")
 	case offset != 0 && offset != f.Offset:
-		return hcp.Errorf(hcp.CodeConflict, "wrong_offset", "the upload goes on at byte %d", f.Offset).WithDetail("offset", f.Offset).
-			WithHint("read the image, and send the file from the offset that it shows")
+		return hcp.Errorf(hcp.CodeConflict, "wrong_offset", "the upload must resume at offset %d", f.Offset).WithDetail("offset", f.Offset).
+			WithHint("get the image and resume the upload at file.offset")
 	case size <= 0 || offset+size > f.Size:
-		return hcp.Errorf(hcp.CodeInvalidRequest, "wrong_size", "the file is not as long as was said when the image was made").WithDetail("size", f.Size)
+		return hcp.Errorf(hcp.CodeInvalidRequest, "wrong_size", "the upload does not match the size_bytes of the image").WithDetail("size", f.Size)
 	}
 	w, err := k.open(i, t, offset)
 	if err != nil {
@@ -88,9 +88,9 @@ func (k *Keeper) Append(ctx context.Context, id hcp.ImageID, offset, size int64,
 }
 
 func notImporting(i hcp.Image) error {
-	e := hcp.Errorf(hcp.CodeConflict, "not_importing", "the image takes no file: it is %s", i.State)
+	e := hcp.Errorf(hcp.CodeConflict, "not_importing", "the image is %s and accepts no upload", i.State)
 	if i.Fault != nil {
-		e = hcp.Errorf(hcp.CodeConflict, "import_failed", "the import has failed: %s", i.Fault.Message).WithHint("delete the image and import it again")
+		e = hcp.Errorf(hcp.CodeConflict, "import_failed", "the import failed: %s", i.Fault.Message).WithHint("import the image again")
 	}
 	return e
 }
@@ -100,10 +100,9 @@ type writer struct {
 	k      *Keeper
 	turn   *turn
 	id     hcp.ImageID
-	want   string // sha256
-	size   int64  // of the whole file; 0: until it ends
+	size   int64 // of the whole file; 0: until it ends
 	file   *os.File
-	sum    hash.Hash
+	sums   sums
 	offset int64
 
 	saved   int64 // offset in the record
@@ -113,10 +112,11 @@ type writer struct {
 }
 
 func (k *Keeper) open(i hcp.Image, t *turn, offset int64) (*writer, error) {
-	w := &writer{k: k, turn: t, id: i.ID, want: i.SHA256, size: i.File.Size, sum: sha256.New(), offset: offset, saved: offset, isRaw: i.File.Format == hcp.FormatRaw, savedAt: k.deps.Clock.Mono()}
+	w := &writer{k: k, turn: t, id: i.ID, size: i.File.Size, sums: newSums(i), offset: offset, saved: offset,
+		isRaw: i.File.Format == hcp.FormatRaw, savedAt: k.deps.Clock.Mono()}
 	if offset > 0 {
-		if err := w.sum.(encoding.BinaryUnmarshaler).UnmarshalBinary(i.File.Sum); err != nil {
-			return nil, hcp.Errorf(hcp.CodeConflict, "wrong_offset", "the upload must begin anew").WithDetail("offset", 0).WithCause(err)
+		if err := w.sums.restore(i.File); err != nil {
+			return nil, hcp.Errorf(hcp.CodeConflict, "wrong_offset", "the upload must restart at offset 0").WithDetail("offset", 0).WithCause(err)
 		}
 	}
 	file, err := os.OpenFile(k.path(i.ID), os.O_CREATE|os.O_RDWR, 0o600)
@@ -125,7 +125,7 @@ func (k *Keeper) open(i hcp.Image, t *turn, offset int64) (*writer, error) {
 	}
 	if info, err := file.Stat(); err != nil || info.Size() < offset {
 		_ = file.Close()
-		return nil, hcp.Errorf(hcp.CodeConflict, "wrong_offset", "what came before is not on this node any more: the upload must begin anew").
+		return nil, hcp.Errorf(hcp.CodeConflict, "wrong_offset", "the partial file is no longer on this node; the upload must restart at offset 0").
 			WithDetail("offset", 0).WithCause(err)
 	}
 	w.file = file
@@ -136,10 +136,10 @@ func (w *writer) close() { _ = w.file.Close() }
 
 func diskTrouble(err error) error {
 	if errors.Is(err, syscall.ENOSPC) || errors.Is(err, syscall.EDQUOT) {
-		return hcp.Errorf(hcp.CodeNoCapacity, "no_space", "the node has no room for the file").
-			WithHint("make room in images.dir, and go on where the upload stopped").WithCause(err)
+		return hcp.Errorf(hcp.CodeNoCapacity, "no_space", "the node is out of disk space for images").
+			WithHint("free up space in images.dir, then run the import again").WithCause(err)
 	}
-	return hcp.Errorf(hcp.CodeInternal, "images_dir", "the node cannot write the file").WithCause(err)
+	return hcp.Errorf(hcp.CodeInternal, "images_dir", "the node cannot read or write the image file").WithCause(err)
 }
 
 // receive writes size bytes of content, or all with size 0.
@@ -161,8 +161,8 @@ func (w *writer) receive(ctx context.Context, size int64, content io.Reader) err
 		}
 		switch {
 		case end > 0 && w.offset < end, readErr != nil && readErr != io.EOF:
-			return hcp.Errorf(hcp.CodeInvalidRequest, "body_cut", "the upload ended early").WithDetail("offset", w.offset).
-				WithHint("read the image, and send the rest from the offset that it shows").WithCause(readErr)
+			return hcp.Errorf(hcp.CodeInvalidRequest, "body_cut", "the upload was interrupted").WithDetail("offset", w.offset).
+				WithHint("get the image and resume the upload at file.offset").WithCause(readErr)
 		case w.size > 0 && w.offset < w.size:
 			return nil // a part; more will come
 		}
@@ -185,7 +185,7 @@ func (w *writer) write(ctx context.Context, block []byte, isLast bool) error {
 	w.turn.mu.Lock()
 	defer w.turn.mu.Unlock()
 	if w.turn.over {
-		return hcp.Errorf(hcp.CodeConflict, "upload_taken_over", "the same file is sent by another call")
+		return takenOver()
 	}
 	if w.offset+int64(len(block)) > w.k.deps.Limits.Size {
 		return w.k.tooLarge()
@@ -193,7 +193,7 @@ func (w *writer) write(ctx context.Context, block []byte, isLast bool) error {
 	if _, err := w.file.WriteAt(block, w.offset); err != nil {
 		return diskTrouble(err)
 	}
-	w.sum.Write(block)
+	w.sums.add(block)
 	w.offset += int64(len(block))
 	if w.size > 0 && w.offset == w.size {
 		return nil // finish notes it: a record that says that all is there leaves nothing to go on with
@@ -207,8 +207,8 @@ func (w *writer) write(ctx context.Context, block []byte, isLast bool) error {
 }
 
 func (k *Keeper) tooLarge() *hcp.Error {
-	return hcp.Errorf(hcp.CodePayloadTooLarge, "image_too_large", "the file is larger than HCP takes").WithDetail("limit", k.deps.Limits.Size).
-		WithHint("an operator may raise images.max_gib")
+	return hcp.Errorf(hcp.CodePayloadTooLarge, "image_too_large", "the file exceeds the maximum image size").WithDetail("limit", k.deps.Limits.Size).
+		WithHint("raise images.max_gib")
 }
 
 // checkpoint notes in the record what is on disk.
@@ -216,25 +216,21 @@ func (w *writer) checkpoint(ctx context.Context) error {
 	if err := w.file.Sync(); err != nil {
 		return diskTrouble(err)
 	}
-	state, err := w.sum.(encoding.BinaryMarshaler).MarshalBinary()
-	if err != nil {
-		return err
-	}
-	if !w.isKnown { // better now than after hours
+	if !w.isKnown && w.offset >= blockSize && !isContainer(w.file) { // better now than after hours
 		w.isKnown = true
-		if _, err := inspect(w.file, w.offset, w.isRaw); err != nil && !errors.Is(err, errShort) {
+		if _, err := inspect(w.file, w.offset, w.isRaw); err != nil && err != errShort && err != errNoPartitionTable {
 			w.k.fail(ctx, w.id, hcp.AsError(err))
 			return err
 		}
 	}
-	_, err = w.k.change(ctx, w.id, false, func(i *hcp.Image) error {
+	_, err := w.k.change(ctx, w.id, false, func(i *hcp.Image) error {
 		if i.State != hcp.ImageImporting || i.File == nil {
 			return notImporting(*i)
 		}
 		f := *i.File
-		f.Offset, f.Sum, f.Size, f.ExpiresAt = w.offset, state, w.size, w.k.deps.Clock.Now().Add(w.k.deps.Limits.Patience)
+		f.Offset, f.Size, f.ExpiresAt = w.offset, w.size, w.k.deps.Clock.Now().Add(w.k.deps.Limits.Patience)
 		i.File, i.Fault = &f, nil
-		return nil
+		return w.sums.save(&f)
 	})
 	w.saved = w.offset
 	return err
@@ -242,31 +238,37 @@ func (w *writer) checkpoint(ctx context.Context) error {
 
 // finish judges the whole file. Only then can anything be made from it.
 func (w *writer) finish(ctx context.Context) error {
-	if err := w.file.Sync(); err != nil {
+	w.turn.mu.Lock() // No other request may write between the check and the commit.
+	defer w.turn.mu.Unlock()
+	if w.turn.over {
+		return takenOver()
+	}
+	if err := errors.Join(w.file.Truncate(w.offset), w.file.Sync()); err != nil { // a longer try may have come before
 		return diskTrouble(err)
 	}
-	var why error
 	var about content
-	if got := hex.EncodeToString(w.sum.Sum(nil)); got != w.want {
-		why = hcp.Errorf(hcp.CodeInvalidRequest, "checksum_mismatch", "the file does not have the sha256 of the image").
-			WithHint("the image has failed: delete it, and import the right file")
-	} else if err := w.file.Truncate(w.offset); err != nil { // a longer try may have come before
-		return diskTrouble(err)
-	} else {
-		about, why = w.k.judge(ctx, w.file, w.offset, w.isRaw)
+	err, needsUnpacking := w.sums.verify(), isContainer(w.file)
+	if err == nil && !needsUnpacking {
+		about, err = w.k.judge(ctx, w.file, w.offset, w.isRaw)
 	}
-	if why != nil {
-		w.k.fail(ctx, w.id, hcp.AsError(why))
-		return why
-	}
-	_, err := w.k.change(ctx, w.id, true, func(i *hcp.Image) error {
-		if i.State != hcp.ImageImporting || i.File == nil {
-			return notImporting(*i)
+	if err != nil {
+		if ctx.Err() == nil {
+			w.k.fail(ctx, w.id, hcp.AsError(err))
 		}
-		i.State, i.File = hcp.ImageActive, &hcp.ImageFile{Node: w.k.deps.Node, Size: w.offset, Offset: w.offset, Format: about.format}
-		i.MinDisk = max(i.MinDisk, int((about.capacity+1<<30-1)>>30))
-		return nil
+		return err
+	}
+	return w.k.advance(ctx, w.id, func(i *hcp.Image) {
+		i.SHA256, i.Fault = hexSum(w.sums.sha256), nil
+		if !needsUnpacking && !isConvertedOnImport(about.format) {
+			activate(i, w.offset, about)
+			return
+		}
+		f := i.File
+		f.Size, f.Offset, f.URL, f.Sum, f.Sum512 = w.offset, w.offset, "", nil, nil
+		f.ExpiresAt = w.k.deps.Clock.Now().Add(w.k.deps.Limits.Patience)
 	})
-	w.k.Wake()
-	return err
+}
+
+func takenOver() error {
+	return hcp.Errorf(hcp.CodeConflict, "upload_taken_over", "another request has taken over this upload")
 }

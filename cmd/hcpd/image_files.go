@@ -32,7 +32,8 @@ func (p *plane) openImages() (err error) {
 		},
 		Check:   p.checkArtefact,
 		MaySend: func(cluster hcp.ClusterID) bool { return p.node.Freezes().Of(cluster, "", "") == nil },
-		Limits:  files.Limits{Size: int64(p.cfg.Images.MaxGiB) << 30, Patience: p.cfg.Images.Patience, Networks: p.cfg.Images.Private()},
+		Limits: files.Limits{Size: int64(p.cfg.Images.MaxGiB) << 30, Unpacked: int64(p.cfg.Images.MaxUnpackedGiB) << 30,
+			Patience: p.cfg.Images.Patience, Networks: p.cfg.Images.Private()},
 	})
 	return err
 }
@@ -54,6 +55,11 @@ func (p *plane) checkArtefact(ctx context.Context, cluster hcp.ClusterID, artefa
 // Expect is as in api.Images.
 func (i images) Expect(ctx context.Context, size int64, url string) (hcp.ImageFile, error) {
 	return i.keeper.Expect(ctx, size, url)
+}
+
+// FetchChecksums downloads a checksum file for the API.
+func (i images) FetchChecksums(ctx context.Context, url string) (string, error) {
+	return i.keeper.FetchChecksums(ctx, url)
 }
 
 // Wake is as in api.Images. Other nodes look by themselves.

@@ -119,8 +119,8 @@ func (i images) exchange(ctx context.Context, node, kind string, header any, con
 	_ = s.Close()
 	sendErr := <-sent // content is the caller's again
 	if err != nil {
-		return "", hcp.Errorf(hcp.CodeUnavailable, "owner_lost", "the node that takes the file was lost during the upload").
-			WithHint("repeat the upload").WithRetryAfter(time.Second).WithCause(errors.Join(sendErr, err))
+		return "", hcp.Errorf(hcp.CodeUnavailable, "owner_lost", "the connection to the node that receives the file was lost during the upload").
+			WithHint("retry the upload").WithRetryAfter(time.Second).WithCause(errors.Join(sendErr, err))
 	}
 	if out.Fault != nil {
 		return "", out.Fault.Error()
@@ -143,8 +143,8 @@ func (i images) address(ctx context.Context, owner string) (string, error) {
 			cause = nil
 		}
 	}
-	return "", hcp.Errorf(hcp.CodeUnavailable, "no_peer_address", "node %s takes no transfers from other nodes, or is away", owner).
-		WithHint("set peer.listen on every node, or upload at that node: hcpctl system nodes shows where it is").WithCause(cause)
+	return "", hcp.Errorf(hcp.CodeUnavailable, "no_peer_address", "node %s is unreachable or has no peer address", owner).
+		WithHint("set peer.listen on every node, or upload to that node directly; hcpctl system nodes shows its address").WithCause(cause)
 }
 
 // peerHandlers are what this node does with the streams of others.
@@ -159,8 +159,8 @@ func (i images) take(ctx context.Context, header []byte, s peer.Stream) error {
 	var out imported
 	err := json.Unmarshal(header, &in)
 	if err == nil && !cluster.IsMine(i.members, in.Cluster) {
-		err = hcp.Errorf(hcp.CodeUnavailable, hcp.ReasonMoved, "another node governs the cluster by now").
-			WithHint("repeat the upload").WithRetryAfter(time.Second)
+		err = hcp.Errorf(hcp.CodeUnavailable, hcp.ReasonMoved, "the cluster has moved to another owner").
+			WithHint("retry the upload").WithRetryAfter(time.Second)
 	}
 	if err == nil {
 		out.Artefact, err = i.here(ctx, in, s)

@@ -23,7 +23,7 @@ func awaitConfirmation(s peer.Stream) error {
 	var fault *hcp.WireError
 	if err := peer.ReadFrame(s, &fault); err != nil {
 		return hcp.Errorf(hcp.CodeUnavailable, "owner_lost", "the connection to the cluster's owner was lost before the upload started").
-			WithHint("repeat the upload").WithRetryAfter(time.Second).WithCause(err)
+			WithHint("retry the upload").WithRetryAfter(time.Second).WithCause(err)
 	}
 	if fault != nil {
 		return fault.Error()
@@ -37,7 +37,7 @@ func (i images) takeConfirmed(ctx context.Context, header []byte, s peer.Stream)
 	err := json.Unmarshal(header, &in)
 	if err == nil && !cluster.IsMine(i.members, in.Cluster) {
 		err = hcp.Errorf(hcp.CodeUnavailable, hcp.ReasonMoved, "the cluster has moved to another owner").
-			WithHint("repeat the upload").WithRetryAfter(time.Second)
+			WithHint("retry the upload").WithRetryAfter(time.Second)
 	}
 	if err != nil {
 		return peer.WriteFrame(s, hcp.AsError(err).Wire())
