@@ -38,6 +38,7 @@ func (d *Driver) Probe(ctx context.Context) (hcp.ClusterInfo, error) {
 	d.warn(wrong)
 	about := d.api.session.about()
 	info := hcp.ClusterInfo{Version: about.About.FullName, SettleTime: settleTime, ProbedAt: d.now(), ClockSkew: d.skew(ctx), Capabilities: d.capabilities(d.absent(about, lacks))}
+	info.ImageFormats = []hcp.ImageFormat{hcp.FormatRaw} // Not vmdk: ImportImage reads only the stream-optimized kind.
 	for _, h := range s.hostsOf(at.compute) {
 		info.Hosts = append(info.Hosts, d.measure(s, h, seen))
 	}
