@@ -15,15 +15,15 @@ import (
 
 func imageFileRoute() Route {
 	r := opsRoute("ops.images.file", "PUT", "/images/{image}/file", auth.ImageWrite, "image import",
-		"Send the image file (application/octet-stream), or the part of it behind offset", nil, v1.OpsImage{}, (*Server).putImageFile)
+		"Upload the image file (application/octet-stream), or the part of it from offset on", nil, v1.OpsImage{}, (*Server).putImageFile)
 	r.Upload = true
-	r.Query = []Param{{Name: "offset", Type: "integer", Doc: "Bytes that are there already, as the image shows them; 0 begins anew"}}
+	r.Query = []Param{{Name: "offset", Type: "integer", Doc: "Where to resume: the image's file.offset, or 0 to restart"}}
 	return r
 }
 
 func distributeRoute() Route {
 	r := opsRoute("ops.images.distribute", "POST", "/images/{image}/distribute", auth.ImageWrite, "image distribute",
-		"Bring the image to clusters that lack it", v1.DistributeImage{}, v1.OpsImage{}, (*Server).distributeImage)
+		"Copy the image to clusters that do not have it", v1.DistributeImage{}, v1.OpsImage{}, (*Server).distributeImage)
 	r.BodyOptional, r.Status = true, http.StatusOK
 	return r
 }
@@ -32,10 +32,10 @@ func distributeRoute() Route {
 func (s *Server) expectFile(c *call, i *hcp.Image, in v1.CreateImage) error {
 	switch {
 	case in.SizeBytes > 0 && in.URL != "":
-		return badField("/url", "not_both", "only one of size_bytes and url can be given")
+		return badField("/url", "not_both", "size_bytes and url are mutually exclusive")
 	case in.SizeBytes == 0 && in.URL == "":
 		if len(in.Clusters) > 0 {
-			return badField("/clusters", "no_file", "HCP brings no image to clusters whose file it does not get: give size_bytes or url")
+			return badField("/clusters", "no_file", "clusters requires size_bytes or url")
 		}
 		return nil
 	}
@@ -43,7 +43,7 @@ func (s *Server) expectFile(c *call, i *hcp.Image, in v1.CreateImage) error {
 	if err != nil {
 		return inField(err, "/url")
 	}
-	f.Format = in.Format
+	f.Format, f.DetectFirmware = in.Format, in.Firmware == ""
 	i.State, i.File = hcp.ImageImporting, &f
 	return c.askFor(i, in.Clusters)
 }
@@ -58,8 +58,8 @@ func (c *call) askFor(i *hcp.Image, named []string) error {
 			return inField(err, "/clusters")
 		}
 		if cl.Info != nil && !cl.Info.Capabilities.Has(hcp.CapImageImport) {
-			return hcp.Errorf(hcp.CodeFeatureNotSupported, "image_import", "cluster %s cannot take an image file", cl.Name).
-				WithHint("bring the image there with the hypervisor's own tools, and register it: hcpctl image artefact")
+			return hcp.Errorf(hcp.CodeFeatureNotSupported, "image_import", "cluster %s does not support image import", cl.Name).
+				WithHint("copy the image with the hypervisor's own tools, then register it with hcpctl image artefact")
 		}
 		i.Ask(cl.ID, c.now())
 	}
@@ -94,9 +94,9 @@ func (c *call) orgsNamed(names []string) ([]hcp.OrgID, error) {
 
 func notUsable(i hcp.Image) error {
 	if i.State == hcp.ImageImporting {
-		return hcp.Errorf(hcp.CodeConflict, "image_importing", "the image's file is not here yet").WithHint("wait for the import: hcpctl image get")
+		return hcp.Errorf(hcp.CodeConflict, "image_importing", "the image is still being imported").WithHint("check its progress with hcpctl image get")
 	}
-	return hcp.Errorf(hcp.CodeConflict, "import_failed", "the import of the image has failed").WithHint("delete the image and import it again")
+	return hcp.Errorf(hcp.CodeConflict, "import_failed", "the import of the image failed").WithHint("import the image again")
 }
 
 // putImageFile takes a part of the file. Parts may come through any node.
@@ -111,7 +111,7 @@ func (s *Server) putImageFile(c *call) (answer, error) {
 	offset := int64(0)
 	if v := c.query.Get("offset"); v != "" {
 		if offset, err = strconv.ParseInt(v, 10, 64); err != nil || offset < 0 {
-			return answer{}, badField("?offset", "wrong_format", "offset is a whole number of bytes")
+			return answer{}, badField("?offset", "wrong_format", "offset must be a non-negative integer")
 		}
 	}
 	stream, size, err := c.file()
@@ -125,7 +125,7 @@ func (s *Server) putImageFile(c *call) (answer, error) {
 	if r, err = s.images.fresh(c.ctx, r.id); err != nil {
 		return answer{}, err
 	}
-	view, err := s.opsImageView(c, r.value)
+	view, err := s.opsImageView(c, r)
 	if err != nil {
 		return answer{}, err
 	}
@@ -149,13 +149,13 @@ func (s *Server) distributeImage(c *call) (answer, error) {
 		case !r.value.State.IsUsable():
 			return answer{}, notUsable(r.value)
 		case r.value.File == nil:
-			return answer{}, hcp.Errorf(hcp.CodeConflict, "no_file", "HCP does not have the file of this image").
-				WithHint("import the file as a new image, or say what the cluster has: hcpctl image artefact")
+			return answer{}, hcp.Errorf(hcp.CodeConflict, "no_file", "HCP does not store a file for this image").
+				WithHint("import the file with hcpctl image import, or register the cluster's copy with hcpctl image artefact")
 		}
 		if err := c.askFor(&r.value, in.Clusters); err != nil {
 			return answer{}, err
 		}
-		a, err := s.writeImage(c, r.value, r.version, hcp.EventResourceUpdated, http.StatusOK)
+		a, err := s.writeImage(c, r, hcp.EventResourceUpdated, http.StatusOK)
 		if errors.Is(err, errChanged) && try < 5 {
 			continue
 		}
@@ -167,11 +167,11 @@ func (s *Server) distributeImage(c *call) (answer, error) {
 func (c *call) file() (io.Reader, int64, error) {
 	size := int64(c.http.Request().Header.ContentLength())
 	if size <= 0 {
-		return nil, 0, hcp.Errorf(hcp.CodeInvalidRequest, "no_length", "an upload needs a Content-Length")
+		return nil, 0, hcp.Errorf(hcp.CodeInvalidRequest, "no_length", "an upload requires a Content-Length header")
 	}
 	stream := c.bodyStream()
 	if stream == nil {
-		return nil, 0, hcp.Errorf(hcp.CodeInvalidRequest, "no_body", "the upload has no content")
+		return nil, 0, hcp.Errorf(hcp.CodeInvalidRequest, "no_body", "the request body is empty")
 	}
 	return &steadyReader{r: stream, c: c}, size, nil
 }

@@ -12,6 +12,7 @@ import (
 
 	"github.com/lotuscloud/hcp"
 	v1 "github.com/lotuscloud/hcp/api/v1"
+	"github.com/lotuscloud/hcp/internal/checksum"
 	"github.com/lotuscloud/hcp/persistence"
 )
 
@@ -22,7 +23,7 @@ func (s *Server) opsListImages(c *call) (answer, error) {
 	}
 	views := make([]v1.OpsImage, 0, len(rows))
 	for _, r := range rows {
-		v, err := s.opsImageView(c, r.value)
+		v, err := s.opsImageView(c, r)
 		if err != nil {
 			return answer{}, err
 		}
@@ -37,7 +38,8 @@ func (s *Server) opsGetImage(c *call) (answer, error) {
 	if err != nil {
 		return answer{}, err
 	}
-	v, err := s.opsImageView(c, r.value)
+	s.images.forget() // A create that follows must see the image, and its name, as this response does.
+	v, err := s.opsImageView(c, r)
 	if err != nil {
 		return answer{}, err
 	}
@@ -56,16 +58,27 @@ func (s *Server) createImage(c *call) (answer, error) {
 	if err != nil {
 		return answer{}, err
 	}
-	i := hcp.Image{ID: id[hcp.ImageID](s, hcp.KindImage), Name: name, Version: in.Version, SHA256: in.SHA256, Firmware: in.Firmware, OS: in.OS,
+	sum, err := s.imageChecksum(c.ctx, in)
+	if err != nil {
+		return answer{}, err
+	}
+	i := hcp.Image{ID: id[hcp.ImageID](s, hcp.KindImage), Name: name, Version: in.Version, SHA256: sum.Hex, Firmware: in.Firmware, OS: in.OS,
 		State: hcp.ImageActive, MinDisk: in.MinDiskGiB, MinMemory: in.MinMemoryMiB, CreatedAt: c.now()}
+	if sum.Algorithm == checksum.SHA512 {
+		i.SHA256, i.SHA512 = "", sum.Hex
+	}
 	if i.Orgs, err = c.orgsNamed(in.Orgs); err != nil {
 		return answer{}, err
 	}
 	if err := s.expectFile(c, &i, in); err != nil {
 		return answer{}, err
 	}
+	r, drops, err := s.nameImage(c.ctx, i, in.NewVersion)
+	if err != nil {
+		return answer{}, err
+	}
 	defer s.Images.Wake()
-	return s.writeImage(c, i, 0, hcp.EventResourceCreated, http.StatusCreated)
+	return s.writeImage(c, r, hcp.EventResourceCreated, http.StatusCreated, drops...)
 }
 
 func (s *Server) updateImage(c *call) (answer, error) {
@@ -97,20 +110,20 @@ func (s *Server) updateImage(c *call) (answer, error) {
 			return answer{}, err
 		}
 	}
-	return s.writeImage(c, r.value, r.version, hcp.EventResourceUpdated, http.StatusOK)
+	return s.writeImage(c, r, hcp.EventResourceUpdated, http.StatusOK)
 }
 
-func (s *Server) writeImage(c *call, i hcp.Image, version int64, event hcp.EventType, status int) (answer, error) {
-	rec, err := record(persistence.RecordImage, string(i.ID), i.Name, "", version, i)
+func (s *Server) writeImage(c *call, r row[hcp.Image], event hcp.EventType, status int, before ...persistence.RecordChange) (answer, error) {
+	rec, err := record(persistence.RecordImage, r.id, r.name, "", r.version, r.value)
 	if err != nil {
 		return answer{}, err
 	}
-	view, err := s.opsImageView(c, i)
+	view, err := s.opsImageView(c, r)
 	if err != nil {
 		return answer{}, err
 	}
 	defer s.images.forget()
-	return s.commit(c, change{records: []persistence.RecordChange{rec}, event: event, subject: hcp.LRNOf("image", string(i.ID)),
+	return s.commit(c, change{records: append(before, rec), event: event, subject: hcp.LRNOf("image", r.id),
 		status: status, body: view})
 }
 
@@ -125,8 +138,8 @@ func (s *Server) deleteImage(c *call) (answer, error) {
 		return answer{}, err
 	}
 	if n > 0 {
-		return answer{}, hcp.Errorf(hcp.CodeConflict, "in_use", "the image is in use, VMs that were made from it: %d", n).WithDetail("vms", n).
-			WithHint("retire it instead: no new VM takes it then")
+		return answer{}, hcp.Errorf(hcp.CodeConflict, "in_use", "the image is in use; VMs created from it: %d", n).WithDetail("vms", n).
+			WithHint("retire the image instead, so that no new VM uses it")
 	}
 	defer s.Images.Wake() // its file goes, too
 	defer s.images.forget()
@@ -169,7 +182,7 @@ func (s *Server) putArtefact(c *call) (answer, error) {
 		r.value.SetArtefact(cl.ID, artefact)
 		r.value.Copies = maps.Clone(r.value.Copies)
 		delete(r.value.Copies, cl.ID) // the operator's word stands, not what HCP has copied
-		a, err := s.writeImage(c, r.value, r.version, hcp.EventResourceUpdated, http.StatusOK)
+		a, err := s.writeImage(c, r, hcp.EventResourceUpdated, http.StatusOK)
 		if errors.Is(err, errChanged) && try < 5 {
 			continue
 		}
@@ -192,8 +205,12 @@ func (s *Server) upload(c *call, i hcp.Image, cl hcp.Cluster) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	checked := &checkedReader{r: stream, sum: sha256.New(), want: i.SHA256}
-	artefact, err := s.Images.ImportImage(c.ctx, cl.ID, i.Name, i.SHA256, size, checked)
+	want := i.SHA256
+	if i.File != nil && i.File.SHA256 != "" { // A cluster cannot use the published file, only the disk in it.
+		want = i.File.SHA256
+	}
+	checked := &checkedReader{r: stream, sum: sha256.New(), want: want}
+	artefact, err := s.Images.ImportImage(c.ctx, cl.ID, i.Name, want, size, checked)
 	if checked.err != nil { // whatever the importer made of it
 		return "", checked.err
 	}
@@ -201,7 +218,7 @@ func (s *Server) upload(c *call, i hcp.Image, cl hcp.Cluster) (string, error) {
 		return "", err
 	}
 	if !checked.complete && checked.n > 0 {
-		return "", hcp.Errorf(hcp.CodeInternal, "short_import", "the import ended before the file did")
+		return "", hcp.Errorf(hcp.CodeInternal, "short_import", "the provider did not read the whole file")
 	}
 	return artefact, nil
 }
@@ -227,12 +244,12 @@ func (c *checkedReader) Read(p []byte) (int, error) {
 	switch {
 	case err == io.EOF:
 		if subtle.ConstantTimeCompare([]byte(hex.EncodeToString(c.sum.Sum(nil))), []byte(c.want)) != 1 {
-			c.err = hcp.Errorf(hcp.CodeInvalidRequest, "checksum_mismatch", "the file does not have the sha256 of the image")
+			c.err = hcp.Errorf(hcp.CodeInvalidRequest, "checksum_mismatch", "checksum mismatch: the file does not have the SHA-256 of the image")
 			return 0, c.err // not even the last bytes: nothing is whole
 		}
 		c.complete = true
 	case err != nil:
-		c.err = hcp.Errorf(hcp.CodeInvalidRequest, "body_cut", "the upload ended early").WithCause(err)
+		c.err = hcp.Errorf(hcp.CodeInvalidRequest, "body_cut", "the upload was interrupted").WithCause(err)
 		return n, c.err
 	}
 	return n, err

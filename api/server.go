@@ -91,6 +91,7 @@ func New(ctx context.Context, deps Deps) (*Server, error) {
 	s.projects = newTable[hcp.Project](s, persistence.RecordProject, "project")
 	s.zones = newTable[hcp.Zone](s, persistence.RecordZone, "zone")
 	s.images = newTable[hcp.Image](s, persistence.RecordImage, "image")
+	s.images.store = imageCatalogue{s.Store}
 	s.flavors = newTable[hcp.Flavor](s, persistence.RecordFlavor, "flavor")
 	s.freezes = newTable[hcp.Freeze](s, persistence.RecordFreeze, "freeze")
 	s.groups = newTable[hcp.PlacementGroup](s, persistence.RecordPlacementGroup, "placement group")

@@ -14,9 +14,9 @@ import (
 func upper(s string) string { return strings.ToUpper(s) }
 
 var imageListing = listing[v1.Image]{
-	noun: "images", name: func(i v1.Image) string { return i.Name },
+	noun: "images", name: imageRef,
 	columns: []column[v1.Image]{
-		{head: "NAME", keep: true, cell: func(_ *app, i v1.Image) string { return i.Name }},
+		{head: "NAME", keep: true, cell: func(_ *app, i v1.Image) string { return imageRef(i) }},
 		{head: "VERSION", cell: func(_ *app, i v1.Image) string { return i.Version }},
 		{head: "STATE", state: true, cell: func(_ *app, i v1.Image) string { return string(i.State) }},
 		{head: "FIRMWARE", cell: func(_ *app, i v1.Image) string { return string(i.Firmware) }},

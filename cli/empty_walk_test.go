@@ -49,7 +49,7 @@ func emptyCases() map[string]emptyCase {
 		"image artefact":         {refused: serverFlags + "cluster", harmless: "artefact file"},
 		"image create":           {refused: serverFlags + "firmware version", harmless: "artefact cluster file os sha256"},
 		"image distribute":       {refused: serverFlags + "cluster"},
-		"image import":           {refused: serverFlags + "cluster firmware name org", harmless: "format os sha256 version"},
+		"image import":           {refused: serverFlags + "checksum cluster firmware name org", harmless: "format os sha256 version"},
 		"image update":           {refused: serverFlags + "org os"},
 		"login":                  {refused: "config context server project", harmless: "provider"},
 		"network create":         {refused: serverFlags + "cluster zone", harmless: "cidr dns gateway"},

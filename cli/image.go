@@ -8,58 +8,60 @@ import (
 	"github.com/lotuscloud/hcp"
 	"github.com/lotuscloud/hcp/api/client"
 	v1 "github.com/lotuscloud/hcp/api/v1"
+	"github.com/lotuscloud/hcp/internal/checksum"
 )
 
 func (a *app) imageCommands() *cobra.Command {
 	tenant := reads[v1.Image]{a, "image", imageListing, ofProject(a, (*client.Project).ListImages), oneOfProject(a, (*client.Project).GetImage)}
 	ops := reads[v1.OpsImage]{a, "image", opsImageListing, ofOps(a, (*client.Ops).ListImages), oneOfOps(a, (*client.Ops).GetImage)}
-	return a.group("image", "What virtual machines are made from",
-		a.listCommand("List images", tenant, ops, example{"what is on offer", "image list"}, example{"with versions and sums, as JSON", "image list -o json"}),
-		a.getCommand("image", "Show images", tenant, ops, example{"by name", "image get tiny"}, example{"the whole record", "image get tiny -o yaml"}),
+	return a.group("image", "Manage images",
+		a.listCommand("List images", tenant, ops, example{"list the available images", "image list"}, example{"include checksums, as JSON", "image list -o json"}),
+		a.getCommand("image", "Show images", tenant, ops, example{"show an image", "image get tiny"}, example{"show all fields", "image get tiny -o yaml"}),
 		a.imageCreate(), a.imageImport(), a.imageDistribute(), a.imageArtefact(), a.imageUpdate(),
-		a.imageState("deprecate", "Mark images as no longer recommended; they still work", hcp.ImageDeprecated),
-		a.imageState("retire", "Take no new virtual machine from images", hcp.ImageRetired),
-		a.imageState("activate", "Offer images again", hcp.ImageActive),
-		a.deleteCommand("image", "Delete images; one in use is refused", "Its record goes; the artefacts on the clusters stay.", a.imageNames,
+		a.imageState("deprecate", "Mark images as deprecated; they remain usable", hcp.ImageDeprecated),
+		a.imageState("retire", "Retire images so that no new VM can use them", hcp.ImageRetired),
+		a.imageState("activate", "Reactivate deprecated or retired images", hcp.ImageActive),
+		a.deleteCommand("image", "Delete images that no VM uses", "HCP deletes its record and its file. The artifacts on the clusters remain.", a.imageNames,
 			func(ctx context.Context, o *client.Ops, name string, key client.CallOption) error {
 				return o.DeleteImage(ctx, name, key)
 			},
-			example{"ask first", "image delete old"}, example{"in a script", "image delete old --yes"}))
+			example{"delete after confirmation", "image delete old"}, example{"delete an earlier version without a prompt", "image delete debian-13@1 --yes"}))
 }
 
 func (a *app) imageCreate() *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "create NAME", Short: "Make an image known (operators)", Args: a.wantArgs(1, 1, "name of the image"),
-		Long: "Make a logical image known whose bytes the clusters have (--artefact with --cluster) or get by image artefact. For a file or an address there is image import.",
+		Use: "create NAME", Short: "Register an image without importing a file (operators)", Args: a.wantArgs(1, 1, "image name"),
+		Long: "Register an image that already exists on a cluster (--cluster and --artefact), or whose artifacts you add later with image artefact. " +
+			"To import a file or a URL, use image import.",
 		Example: examples(
-			example{"the sum is taken from the file", "image create tiny --version 1 --file tiny.img"},
-			example{"a cluster has it already", "image create tiny --version 1 --sha256 4355a46b19d348dc2f57c046f8ef63d4538ebb936000f3c9ee954a27460dd865 --cluster lab --artefact tiny-1"}),
+			example{"compute the checksum from a file", "image create tiny --version 1 --file tiny.img"},
+			example{"register an artifact that exists on a cluster", "image create tiny --version 1 --sha256 4355a46b19d348dc2f57c046f8ef63d4538ebb936000f3c9ee954a27460dd865 --cluster lab --artefact tiny-1"}),
 		ValidArgsFunction: cobra.NoFileCompletions,
 	}
 	in := v1.CreateImage{}
 	var file, firmware, cluster, artefact string
-	cmd.Flags().StringVar(&in.Version, "version", "", "version (needed)")
-	cmd.Flags().StringVar(&in.SHA256, "sha256", "", "sha256 of the image file (or --file)")
-	cmd.Flags().StringVar(&file, "file", "", "take the sha256 of this file; it is not sent")
+	cmd.Flags().StringVar(&in.Version, "version", "", "image version (required)")
+	cmd.Flags().StringVar(&in.SHA256, "sha256", "", "SHA-256 of the image file, as a digest or a checksum line (or --file)")
+	cmd.Flags().StringVar(&file, "file", "", "compute the SHA-256 from this file, without uploading it")
 	cmd.Flags().StringVar(&firmware, "firmware", string(hcp.FirmwareBIOS), "bios or uefi")
 	osFlag(cmd, &in.OS)
-	cmd.Flags().IntVar(&in.MinDiskGiB, "min-disk-gib", 0, "least disk")
-	cmd.Flags().IntVar(&in.MinMemoryMiB, "min-memory-mib", 0, "least memory")
-	cmd.Flags().StringVar(&cluster, "cluster", "", "cluster that has the artefact")
+	cmd.Flags().IntVar(&in.MinDiskGiB, "min-disk-gib", 0, "minimum disk size in GiB")
+	cmd.Flags().IntVar(&in.MinMemoryMiB, "min-memory-mib", 0, "minimum memory in MiB")
+	cmd.Flags().StringVar(&cluster, "cluster", "", "cluster that has the artifact")
 	cmd.Flags().StringVar(&artefact, "artefact", "", "the image's reference on that cluster")
 	flag := keyFlag(cmd)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		in.Name, in.Firmware = args[0], hcp.Firmware(firmware)
 		switch {
 		case in.Version == "":
-			return usage("missing_flag", "hcpctl image create needs --version")
+			return usage("missing_flag", "hcpctl image create requires --version")
 		case (in.SHA256 == "") == (file == ""):
-			return usage("missing_flag", "hcpctl image create needs one of --sha256 and --file")
+			return usage("missing_flag", "hcpctl image create requires exactly one of --sha256 and --file")
 		case (cluster == "") != (artefact == ""):
-			return usage("missing_flag", "--cluster and --artefact go together")
+			return usage("missing_flag", "--cluster and --artefact must be used together")
 		}
 		if file != "" {
-			sum, err := sumOfFile(a.expandHome(file))
+			sum, err := sumOfFile(a.expandHome(file), checksum.Sum{})
 			if err != nil {
 				return err
 			}
@@ -89,5 +91,5 @@ func (a *app) imageState(verb, short string, state hcp.ImageState) *cobra.Comman
 		func(ctx context.Context, o *client.Ops, name string, key client.CallOption) (v1.OpsImage, error) {
 			return o.UpdateImage(ctx, name, v1.UpdateImage{State: &state}, key)
 		},
-		example{"one image", "image " + verb + " tiny"}, example{"several", "image " + verb + " tiny old -o json"})
+		example{verb + " one image", "image " + verb + " tiny"}, example{verb + " several images", "image " + verb + " tiny old -o json"})
 }

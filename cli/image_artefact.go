@@ -11,24 +11,24 @@ import (
 
 func (a *app) imageArtefact() *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "artefact IMAGE", Short: "Say what a cluster has of an image, or give it the file alone (operators)", Args: a.wantArgs(1, 1, "image"),
-		Long: "Name what a cluster has of an image already, such as a template that somebody made there; no bytes are sent. With --file the image file is streamed " +
-			"to this one cluster, and HCP keeps nothing of it. New virtual machines are made from it; one named before is replaced.",
-		Example: examples(example{"a template of Proxmox VE, by its number", "image artefact tiny --cluster pve-a --artefact 9000"},
-			example{"the file, past HCP's own folder", "image artefact tiny --cluster lab --file tiny.img"}),
+		Use: "artefact IMAGE", Short: "Register or upload an image's artifact on one cluster (operators)", Args: a.wantArgs(1, 1, "image"),
+		Long: "Register an artifact that already exists on a cluster, such as a template. With --file, stream an uncompressed qcow2 or raw disk " +
+			"to the cluster without storing it in HCP. The artifact replaces the previous one for new VMs on that cluster.",
+		Example: examples(example{"register a Proxmox VE template by its VMID", "image artefact tiny --cluster pve-a --artefact 9000"},
+			example{"upload a file directly to a cluster", "image artefact tiny --cluster lab --file tiny.img"}),
 		ValidArgsFunction: a.completeOne(a.imageNames),
 	}
-	cluster := cmd.Flags().String("cluster", "", "cluster, by name, id or LRN (needed)")
+	cluster := cmd.Flags().String("cluster", "", "cluster name, ID or LRN (required)")
 	artefact := cmd.Flags().String("artefact", "", "the image's reference on that cluster (or --file)")
-	file := cmd.Flags().String("file", "", "image file to send there (or --artefact)")
+	file := cmd.Flags().String("file", "", "image file to upload (or --artefact)")
 	a.completeFlag(cmd, "cluster", a.clusterNames)
 	flag := keyFlag(cmd)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		if *cluster == "" {
-			return usage("missing_flag", "hcpctl image artefact needs --cluster")
+			return usage("missing_flag", "hcpctl image artefact requires --cluster")
 		}
 		if (*artefact == "") == (*file == "") {
-			return usage("missing_flag", "hcpctl image artefact needs one of --artefact and --file")
+			return usage("missing_flag", "hcpctl image artefact requires exactly one of --artefact and --file")
 		}
 		o, err := a.ops()
 		if err != nil {
@@ -56,12 +56,12 @@ func (a *app) imageArtefact() *cobra.Command {
 func (a *app) openImage(name string) (*os.File, int64, error) {
 	f, err := openFile(a.expandHome(name))
 	if err != nil {
-		return nil, 0, usage("unreadable", "the image file cannot be read: %v", err)
+		return nil, 0, usage("unreadable", "cannot read the image file: %v", err)
 	}
 	info, err := f.Stat()
 	if err != nil || !info.Mode().IsRegular() || info.Size() == 0 {
 		_ = f.Close()
-		return nil, 0, usage("unreadable", "%s is not a regular file with content", name)
+		return nil, 0, usage("unreadable", "%s is empty or not a regular file", name)
 	}
 	return f, info.Size(), nil
 }

@@ -17,15 +17,15 @@ import (
 
 func (a *app) imageDistribute() *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "distribute IMAGE", Short: "Bring an image to clusters that lack it (operators)", Args: a.wantArgs(1, 1, "image"),
-		Long: "Bring an image that HCP keeps the file of to clusters that lack it, before anybody needs it there. A copy that failed is tried again.",
-		Example: examples(example{"to all clusters that take image files", "image distribute debian-13"},
-			example{"to one", "image distribute debian-13 --cluster lab"}),
+		Use: "distribute IMAGE", Short: "Copy an image to clusters that do not have it (operators)", Args: a.wantArgs(1, 1, "image"),
+		Long: "Copy an imported image to clusters that do not have it, and retry copies that failed.",
+		Example: examples(example{"copy to all clusters that support image import", "image distribute debian-13"},
+			example{"copy to one cluster", "image distribute debian-13 --cluster lab"}),
 		ValidArgsFunction: a.completeOne(a.imageNames),
 	}
-	clusters := cmd.Flags().StringArray("cluster", nil, "cluster, by name, id or LRN, repeatable (default: all that take image files)")
+	clusters := cmd.Flags().StringArray("cluster", nil, "cluster name, ID or LRN, repeatable (default: all that support image import)")
 	a.completeFlag(cmd, "cluster", a.clusterNames)
-	noWait := cmd.Flags().Bool("no-wait", false, "do not wait until the clusters have it")
+	noWait := cmd.Flags().Bool("no-wait", false, "do not wait for the copies to finish")
 	flag := keyFlag(cmd)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		o, err := a.ops()
@@ -63,14 +63,16 @@ func (a *app) followImage(ctx context.Context, o *client.Ops, line *transferLine
 		switch {
 		case image.State == hcp.ImageFailed:
 			return image, importFailed(image)
+		case isUnpacking(image):
+			line.say("unpacking")
 		case image.State == hcp.ImageImporting && image.File != nil:
-			line.bytes("fetching", image.File.Offset, image.File.SizeBytes)
+			line.bytes("downloading", image.File.Offset, image.File.SizeBytes)
 		case len(open) > 0:
 			slices.Sort(open)
 			line.say(strings.Join(open, ", "))
 		case len(failed) > 0:
-			return image, hcp.Errorf(hcp.CodeProviderUnavailable, "not_copied", "the image did not come to %s", strings.Join(failed, ", ")).
-				WithHint("see hcpctl image get -o yaml, then: hcpctl image distribute " + image.Name)
+			return image, hcp.Errorf(hcp.CodeProviderUnavailable, "not_copied", "the image could not be copied to %s", strings.Join(failed, ", ")).
+				WithHint("see the cause with hcpctl image get -o yaml, then run hcpctl image distribute " + imageRef(image.Image))
 		default:
 			return image, nil
 		}

@@ -1,76 +1,78 @@
 package cli
 
 import (
+	"cmp"
 	"context"
-	"crypto/sha256"
-	"encoding/hex"
 	"io"
 	"os"
-	"path"
 	"path/filepath"
-	"strings"
+	"regexp"
 
 	"github.com/spf13/cobra"
 
 	"github.com/lotuscloud/hcp"
 	"github.com/lotuscloud/hcp/api/client"
 	v1 "github.com/lotuscloud/hcp/api/v1"
+	"github.com/lotuscloud/hcp/internal/checksum"
 )
 
 func (a *app) imageImport() *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "import FILE|URL", Aliases: []string{"upload"}, Short: "Import an image and bring it to the clusters (operators)", Args: a.wantArgs(1, 1, "image file or its address"),
-		Long: "Make an image of a file, or of what is at an address, and bring it to the clusters. Formats are qcow2, raw, vmdk and vhdx. " +
-			"The sha256 is enforced. An import that was cut goes on where it stopped when the same command is given again.",
-		Example: examples(example{"a file, to all clusters", "image import debian-13.qcow2"},
-			example{"named, to two clusters", "image import disk.vmdk --name erp --version 7 --cluster lab --cluster pve-a"},
-			example{"HCP fetches it", "image import https://images.example.org/debian-13.qcow2 --sha256 4355a46b19d348dc2f57c046f8ef63d4538ebb936000f3c9ee954a27460dd865"}),
+		Use: "import FILE|URL", Aliases: []string{"upload"}, Short: "Import an image and copy it to the clusters (operators)", Args: a.wantArgs(1, 1, "image file or URL"),
+		Long: "Import an image from a file or a URL and copy it to the clusters. The disk can be qcow2, raw, VMDK, VHDX, VHD or VDI, on its own or " +
+			"in an OVA or tar archive, and compressed with xz, gzip, bzip2 or zstd. The checksum applies to the file as published. " +
+			"To resume an interrupted import, run the same command again.",
+		Example: examples(example{"upload a file", "image import debian-13.qcow2.xz"},
+			example{"set the name, version and clusters", "image import erp.ova --name erp --version 7 --cluster lab --cluster pve-a"},
+			example{"download from a URL", "image import https://images.example.org/debian-13.qcow2 --checksum https://images.example.org/SHA512SUMS"},
+			example{"publish a new version under an existing name", "image import debian-13.qcow2 --new-version"}),
 	}
 	in := v1.CreateImage{}
-	var firmware string
-	cmd.Flags().StringVar(&in.Name, "name", "", "name of the image (default: that of the file, without its ending)")
-	cmd.Flags().StringVar(&in.Version, "version", "1", "version")
-	cmd.Flags().StringVar(&in.SHA256, "sha256", "", "sha256 of the file; needed with an address, else checked before anything is sent")
-	cmd.Flags().StringVar(&firmware, "firmware", string(hcp.FirmwareBIOS), "bios or uefi")
+	cmd.Flags().StringVar(&in.Name, "name", "", "image name (default: the file name without its extensions)")
+	cmd.Flags().StringVar(&in.Version, "version", "1", "image version; with --new-version, the default is the next number")
+	cmd.Flags().BoolVar(&in.NewVersion, "new-version", false, "if the name exists, import a new version that takes over the name when it is ready")
+	cmd.Flags().StringVar(&in.Checksum, "checksum", "", "SHA-256 or SHA-512: a digest, a checksum line, or the path or URL of a checksum file; required for a URL")
+	cmd.Flags().StringVar(&in.SHA256, "sha256", "", "like --checksum, but SHA-256 only")
+	cmd.Flags().StringVar((*string)(&in.Firmware), "firmware", string(hcp.FirmwareBIOS), "bios or uefi; an OVA or the current version overrides the default")
 	osFlag(cmd, &in.OS)
-	cmd.Flags().IntVar(&in.MinDiskGiB, "min-disk-gib", 0, "least disk; at least what the image needs")
-	cmd.Flags().IntVar(&in.MinMemoryMiB, "min-memory-mib", 0, "least memory")
-	cmd.Flags().StringArrayVar(&in.Orgs, "org", nil, "organisation that may use it, repeatable (default: all)")
-	cmd.Flags().StringVar((*string)(&in.Format), "format", "", "raw: take a disk without a partition table as it is (default: found out)")
-	cmd.Flags().StringArrayVar(&in.Clusters, "cluster", nil, "cluster to bring it to, repeatable (default: all that take image files)")
+	cmd.Flags().IntVar(&in.MinDiskGiB, "min-disk-gib", 0, "minimum disk size in GiB; raised to the image's virtual size")
+	cmd.Flags().IntVar(&in.MinMemoryMiB, "min-memory-mib", 0, "minimum memory in MiB")
+	cmd.Flags().StringArrayVar(&in.Orgs, "org", nil, "organization that can use the image, repeatable (default: all, or those of the current version)")
+	cmd.Flags().StringVar((*string)(&in.Format), "format", "", "raw: accept a disk without a partition table (default: detect the format)")
+	cmd.Flags().StringArrayVar(&in.Clusters, "cluster", nil, "cluster to copy the image to, repeatable (default: all that support image import)")
 	a.completeFlag(cmd, "cluster", a.clusterNames)
-	noWait := cmd.Flags().Bool("no-wait", false, "do not wait until the clusters have it")
+	noWait := cmd.Flags().Bool("no-wait", false, "do not wait for a download or for the copies to the clusters")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		in.Firmware = hcp.Firmware(firmware)
-		isAddress := strings.HasPrefix(args[0], "https://") || strings.HasPrefix(args[0], "http://")
-		if in.Name == "" {
-			in.Name = nameOfFile(args[0], isAddress)
+		file := filepath.Base(args[0])
+		if checksum.IsURL(args[0]) {
+			in.URL, file = args[0], checksum.FileOfURL(args[0])
 		}
-		i := importing{a: a, line: a.transferLine(), in: in}
-		if isAddress {
-			if in.SHA256 == "" {
-				return usage("missing_flag", "an image from an address needs --sha256: see what its publisher says")
-			}
-			i.in.URL = args[0]
-		} else {
-			f, size, err := a.openImage(args[0])
-			if err != nil {
-				return err
-			}
-			defer f.Close()
-			if i.in.SHA256, err = sumOfFile(f.Name()); err != nil {
-				return err
-			}
-			if in.SHA256 != "" && in.SHA256 != i.in.SHA256 {
-				return usage("checksum_mismatch", "the file has another sha256: %s", i.in.SHA256)
-			}
-			i.file, i.in.SizeBytes = f, size
+		in.Name = cmp.Or(in.Name, nameOfFile(file))
+		// The server chooses the firmware if there may be something to go by. A plain disk names
+		// it, because servers of the previous release require the field.
+		if !cmd.Flags().Changed("firmware") && (in.NewVersion || !plainDisk.MatchString(file)) {
+			in.Firmware = ""
 		}
-		o, err := a.ops()
+		want, err := a.wantedChecksum(cmd.Context(), in, file)
 		if err != nil {
 			return err
 		}
-		i.ops = o
+		i := importing{a: a, line: a.transferLine(), in: in, hasVersion: cmd.Flags().Changed("version")}
+		i.in.SHA256, i.in.Checksum = want.Hex, ""
+		if in.URL == "" {
+			if i.file, i.in.SizeBytes, err = a.openImage(args[0]); err != nil {
+				return err
+			}
+			defer i.file.Close()
+			if i.in.SHA256, err = sumOfFile(i.file.Name(), want); err != nil {
+				return err
+			}
+		} else if want.Algorithm == checksum.SHA512 {
+			i.in.SHA256, i.in.Checksum = "", want.Hex
+		}
+		if i.ops, err = a.ops(); err != nil {
+			return err
+		}
 		image, err := i.run(cmd.Context(), !*noWait)
 		i.line.end()
 		if err != nil {
@@ -81,31 +83,32 @@ func (a *app) imageImport() *cobra.Command {
 	return cmd
 }
 
-// nameOfFile is the last part of a path or address without the ending of an image.
-func nameOfFile(source string, isAddress bool) string {
-	name := filepath.Base(source)
-	if isAddress {
-		source, _, _ = strings.Cut(source, "?")
-		name = path.Base(source)
+// wantedChecksum resolves the checksum flags. The result is zero for an upload without one.
+func (a *app) wantedChecksum(ctx context.Context, in v1.CreateImage, file string) (checksum.Sum, error) {
+	switch {
+	case in.SHA256 != "" && in.Checksum != "":
+		return checksum.Sum{}, usage("not_both", "--checksum and --sha256 are mutually exclusive")
+	case in.Checksum != "":
+		return a.findChecksum(ctx, in.Checksum, file, checksum.Any)
+	case in.SHA256 != "":
+		sum, err := a.findChecksum(ctx, in.SHA256, file, checksum.SHA256)
+		if e := hcp.AsError(err); err != nil && e.Reason == checksum.ReasonSHA512 {
+			err = e.WithHint("pass it with --checksum instead of --sha256")
+		}
+		return sum, err
+	case in.URL != "":
+		return checksum.Sum{}, usage("missing_flag", "an import from a URL requires --checksum or --sha256")
 	}
-	for _, ending := range []string{".qcow2", ".img", ".raw", ".vmdk", ".vhdx"} {
-		name = strings.TrimSuffix(name, ending)
-	}
-	return name
+	return checksum.Sum{}, nil
 }
 
-func sumOfFile(name string) (string, error) {
-	f, err := openFile(name)
-	if err != nil {
-		return "", usage("unreadable", "the image file cannot be read: %v", err)
-	}
-	defer f.Close()
-	h := sha256.New()
-	if _, err := io.Copy(h, f); err != nil {
-		return "", usage("unreadable", "the image file cannot be read: %v", err)
-	}
-	return hex.EncodeToString(h.Sum(nil)), nil
-}
+var (
+	plainDisk       = regexp.MustCompile(`(?i)\.(qcow2|img|raw|vmdk|vhdx)$`)
+	imageExtensions = regexp.MustCompile(`(?i)(\.(qcow2|img|raw|vmdk|vhdx?|vdi|ova|tar|t[gx]z|gz|xz|bz2|zst))+$`)
+)
+
+// nameOfFile is the file name without the extensions of disks, archives and compression.
+func nameOfFile(file string) string { return imageExtensions.ReplaceAllString(file, "") }
 
 // importing is one run of image import.
 type importing struct {
@@ -114,6 +117,8 @@ type importing struct {
 	line *transferLine
 	in   v1.CreateImage
 	file *os.File // nil: the server fetches it
+	// hasVersion is false if in.Version is the default.
+	hasVersion bool
 }
 
 func (i importing) run(ctx context.Context, wait bool) (v1.OpsImage, error) {
@@ -123,6 +128,9 @@ func (i importing) run(ctx context.Context, wait bool) (v1.OpsImage, error) {
 	}
 	if i.file != nil && image.State == hcp.ImageImporting {
 		if image, err = i.send(ctx, image); err != nil {
+			return image, err
+		}
+		if image, err = i.awaitUnpacking(ctx, image); err != nil {
 			return image, err
 		}
 	}
@@ -141,27 +149,32 @@ func (i importing) run(ctx context.Context, wait bool) (v1.OpsImage, error) {
 func (i importing) begin(ctx context.Context) (image v1.OpsImage, was bool, err error) {
 	image, err = i.ops.GetImage(ctx, i.in.Name)
 	switch {
-	case isMissing(err):
-		image, err = i.ops.CreateImage(ctx, i.in)
+	case isMissing(err), err == nil && (image.State == hcp.ImageFailed || image.Name+"@"+image.Version == i.in.Name):
+		image, err = i.ops.CreateImage(ctx, i.in) // It replaces a failed import.
 		return image, false, err
 	case err != nil:
 		return image, false, err
-	case image.SHA256 != i.in.SHA256:
-		return image, true, hcp.Errorf(hcp.CodeConflict, "name_taken", "there is an image %s of another file", i.in.Name).WithHint("give another name with --name")
-	case image.State == hcp.ImageFailed:
-		return image, true, importFailed(image)
+	case i.in.NewVersion:
+		return i.beginVersion(ctx, image)
+	case !i.hasFile(image):
+		return image, true, hcp.Errorf(hcp.CodeConflict, "name_taken", "an image named %q already exists with a different file", i.in.Name).
+			WithHint("choose another name with --name, or import the file as a new version with --new-version")
 	case image.File == nil:
-		return image, true, hcp.Errorf(hcp.CodeConflict, "name_taken", "there is an image %s already, and HCP has no file of it", i.in.Name).
-			WithHint("give another name with --name, or give the file to one cluster: hcpctl image artefact")
+		return image, true, hcp.Errorf(hcp.CodeConflict, "name_taken", "an image named %q already exists, and HCP does not store its file", i.in.Name).
+			WithHint("use --name or --new-version, or upload the file to one cluster with hcpctl image artefact")
+	case image.State == hcp.ImageImporting:
+		i.a.note("Resuming the import.")
+	default:
+		i.a.note("The image already has this file.")
 	}
-	i.a.note("Going on with the import that is there.")
 	return image, true, nil
 }
 
 func importFailed(image v1.OpsImage) error {
-	e := hcp.Errorf(hcp.CodeConflict, "import_failed", "the import has failed").WithHint("delete the image and import it again")
+	e := hcp.Errorf(hcp.CodeConflict, "import_failed", "the import failed").WithHint("correct the cause and import the image again")
 	if image.Fault != nil {
 		e.Message += ": " + image.Fault.Message
+		e.Hint = cmp.Or(image.Fault.Hint, e.Hint)
 	}
 	return e
 }
@@ -169,7 +182,7 @@ func importFailed(image v1.OpsImage) error {
 // send brings the file, in as many parts as the line allows.
 func (i importing) send(ctx context.Context, image v1.OpsImage) (v1.OpsImage, error) {
 	silentSince := i.a.clock.Now()
-	for {
+	for !isUnpacking(image) {
 		offset := image.File.Offset
 		size := i.in.SizeBytes - offset
 		rest := io.NewSectionReader(i.file, offset, size)
@@ -181,7 +194,7 @@ func (i importing) send(ctx context.Context, image v1.OpsImage) (v1.OpsImage, er
 		if ctx.Err() != nil || !isPassing(err) && reason != "wrong_offset" && reason != "body_cut" {
 			return image, err
 		}
-		i.line.say("the connection was lost, going on")
+		i.line.say("connection lost, resuming")
 		i.a.pause(ctx, i.a.retryPause())
 		now, again := i.ops.GetImage(ctx, string(image.ID))
 		switch {
@@ -200,6 +213,27 @@ func (i importing) send(ctx context.Context, image v1.OpsImage) (v1.OpsImage, er
 			return image, err
 		}
 	}
+	return image, nil
+}
+
+func isUnpacking(image v1.OpsImage) bool {
+	f := image.File
+	return image.State == hcp.ImageImporting && f != nil && f.SizeBytes > 0 && f.Offset == f.SizeBytes
+}
+
+// awaitUnpacking reports a refused archive with the same error as a refused plain disk.
+func (i importing) awaitUnpacking(ctx context.Context, image v1.OpsImage) (_ v1.OpsImage, err error) {
+	for isUnpacking(image) {
+		i.line.say("unpacking")
+		i.a.pause(ctx, i.a.retryPause())
+		if image, err = i.ops.GetImage(ctx, string(image.ID)); err != nil {
+			return image, err
+		}
+	}
+	if f := image.Fault; image.State == hcp.ImageFailed && f != nil {
+		return image, &hcp.Error{Code: f.Code, Reason: f.Reason, Message: f.Message, Hint: f.Hint, Details: f.Details}
+	}
+	return image, nil
 }
 
 // counted tells how much was read.

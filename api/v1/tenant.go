@@ -66,6 +66,7 @@ type Image struct {
 	LRN          string         `json:"lrn"`
 	Name         string         `json:"name"`
 	Version      string         `json:"version"`
+	VersionRef   string         `json:"version_ref,omitempty" doc:"How to address this version, normally NAME@VERSION. Absent for the version that the name refers to"`
 	SHA256       string         `json:"sha256"`
 	Firmware     hcp.Firmware   `json:"firmware" enum:"bios,uefi"`
 	OS           hcp.OSKind     `json:"os,omitempty" enum:"linux,windows" doc:"Guest operating system. Omitted if not specified"`

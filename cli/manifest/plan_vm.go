@@ -37,7 +37,7 @@ func planVM(w *World, d Document) Change {
 		return makeAnew(w, p, c, now, want)
 	}
 	switch {
-	case !refers(want.Image, now.Image.ID, now.Image.Name):
+	case !refers(want.Image, now.Image.ID, now.Image.Name) && want.Image != now.Image.Name+"@"+now.Image.Version:
 		return c.fixed("image", now.Image.Name, want.Image)
 	case want.Zone != "" && want.Zone != now.Zone && !p.isZone(want.Zone, now.Zone):
 		return c.fixed("zone", now.Zone, want.Zone)

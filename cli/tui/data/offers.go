@@ -1,6 +1,7 @@
 package data
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"strconv"
@@ -20,7 +21,8 @@ func loadImages(ctx context.Context, s *Source, _ Query, _ string) (Page, error)
 }
 
 func imageRow(i v1.Image) Row {
-	r := Row{ID: string(i.ID), Name: i.Name, Cells: texts(i.Name, i.Version, string(i.State), string(i.OS), strings.Join(i.Zones, ", "), "", i.SHA256)}
+	name := cmp.Or(i.VersionRef, i.Name)
+	r := Row{ID: string(i.ID), Name: name, Cells: texts(name, i.Version, string(i.State), string(i.OS), strings.Join(i.Zones, ", "), "", i.SHA256)}
 	r.Cells[5] = since(i.CreatedAt)
 	return r
 }

@@ -1,0 +1,42 @@
+package api
+
+import (
+	"cmp"
+	"context"
+
+	"github.com/lotuscloud/hcp"
+	v1 "github.com/lotuscloud/hcp/api/v1"
+	"github.com/lotuscloud/hcp/internal/checksum"
+)
+
+// checksumFetcher is optional for an implementation of Images.
+type checksumFetcher interface {
+	FetchChecksums(ctx context.Context, url string) (string, error)
+}
+
+// imageChecksum resolves the sha256 or checksum field of a request.
+func (s *Server) imageChecksum(ctx context.Context, in v1.CreateImage) (checksum.Sum, error) {
+	text, pointer, want := in.Checksum, "/checksum", checksum.Any
+	switch {
+	case in.SHA256 != "" && in.Checksum != "":
+		return checksum.Sum{}, badField(pointer, "not_both", "sha256 and checksum are mutually exclusive")
+	case in.SHA256 == "" && in.Checksum == "":
+		return checksum.Sum{}, badField("/sha256", "required", "sha256 or checksum is required")
+	case in.SHA256 != "":
+		text, pointer, want = in.SHA256, "/sha256", checksum.SHA256
+	}
+	if fetcher, ok := s.Images.(checksumFetcher); ok && checksum.IsURL(text) {
+		var err error
+		if text, err = fetcher.FetchChecksums(ctx, text); err != nil {
+			return checksum.Sum{}, inField(err, pointer)
+		}
+	}
+	sum, err := checksum.Find(text, cmp.Or(in.FileName, checksum.FileOfURL(in.URL)), want)
+	switch e := hcp.AsError(err); {
+	case err != nil && e.Reason == checksum.ReasonSHA512:
+		err = e.WithHint("send it in the checksum field")
+	case sum.Algorithm == checksum.SHA512 && in.URL == "" && in.SizeBytes == 0:
+		return sum, badField(pointer, "no_file", "an image without size_bytes or url requires a SHA-256")
+	}
+	return sum, inField(err, pointer)
+}

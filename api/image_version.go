@@ -1,0 +1,100 @@
+package api
+
+import (
+	"cmp"
+	"context"
+	"strings"
+
+	"github.com/lotuscloud/hcp"
+	"github.com/lotuscloud/hcp/persistence"
+)
+
+// Each version of an image is a record of its own, and all have the same Name in their body.
+// The record of the current version is stored under that name, and any other under
+// NAME@VERSION. The keeper swaps the two when a new version is ready.
+
+// imageCatalogue also finds the current version of an image as NAME@VERSION.
+type imageCatalogue struct{ persistence.Catalogue }
+
+func (c imageCatalogue) GetRecord(ctx context.Context, kind persistence.RecordKind, ref string) (persistence.Record, error) {
+	r, notFound := c.Catalogue.GetRecord(ctx, kind, ref)
+	at := strings.LastIndexByte(ref, '@')
+	if at < 1 || !hcp.IsCode(notFound, hcp.CodeNotFound) {
+		return r, notFound
+	}
+	r, err := c.Catalogue.GetRecord(ctx, kind, ref[:at])
+	if err != nil {
+		return r, err
+	}
+	i, err := decoded[hcp.Image](r)
+	if err != nil || i.VersionedName() != ref {
+		return persistence.Record{}, cmp.Or(err, notFound)
+	}
+	return r, nil
+}
+
+// imageRef addresses a version that its name does not refer to. It is empty for the current one.
+func imageRef(r row[hcp.Image]) string {
+	switch {
+	case r.name == r.value.Name:
+		return ""
+	case hcp.CheckName(r.name) != nil:
+		return r.id
+	}
+	return r.name
+}
+
+// storedImage returns the record with exactly that name, or a zero row.
+func (s *Server) storedImage(ctx context.Context, name string) (row[hcp.Image], error) {
+	r, err := s.Store.GetRecord(ctx, persistence.RecordImage, name)
+	if hcp.IsCode(err, hcp.CodeNotFound) {
+		return row[hcp.Image]{}, nil
+	}
+	if err != nil {
+		return row[hcp.Image]{}, err
+	}
+	return s.images.decode(r)
+}
+
+// nameImage reads what planImage needs.
+func (s *Server) nameImage(ctx context.Context, i hcp.Image, isNewVersion bool) (row[hcp.Image], []persistence.RecordChange, error) {
+	current, err := s.storedImage(ctx, i.Name)
+	if err != nil {
+		return current, nil, err
+	}
+	sameVersion, err := s.storedImage(ctx, i.VersionedName())
+	if err != nil {
+		return current, nil, err
+	}
+	return planImage(i, isNewVersion, current, sameVersion)
+}
+
+// planImage decides how a new image is stored, given the records that have its name and its
+// versioned name. It also returns the deletions of failed imports that are in the way.
+func planImage(i hcp.Image, isNewVersion bool, current, sameVersion row[hcp.Image]) (r row[hcp.Image], drops []persistence.RecordChange, err error) {
+	for _, other := range []*row[hcp.Image]{&current, &sameVersion} {
+		if other.value.State == hcp.ImageFailed && other.value.Name == i.Name {
+			drops = append(drops, dropRecord(persistence.RecordImage, other.id, other.name, other.version))
+			*other = row[hcp.Image]{}
+		}
+	}
+	name, old := i.Name, current.value
+	switch {
+	case isNewVersion && i.File == nil:
+		return r, nil, badField("/new_version", "no_file", "new_version requires size_bytes or url")
+	case current.id != "" && (!isNewVersion || old.Name != i.Name):
+		return r, nil, hcp.Errorf(hcp.CodeConflict, "name_taken", "an image named %q already exists", i.Name).
+			WithHint("choose another name, or import the file as a new version (--new-version, or new_version in the API)")
+	case current.id != "" && old.Version == i.Version, sameVersion.value.Name == i.Name:
+		return r, nil, hcp.Errorf(hcp.CodeConflict, "version_taken", "image %q already has a version %q", i.Name, i.Version).
+			WithHint("choose another version")
+	case current.id != "":
+		name, i.ClaimsName = i.VersionedName(), true
+		i.Firmware, i.OS, i.MinMemory = cmp.Or(i.Firmware, old.Firmware), cmp.Or(i.OS, old.OS), cmp.Or(i.MinMemory, old.MinMemory)
+		if len(i.Orgs) == 0 { // A new version must not make a private image public.
+			i.Orgs = old.Orgs
+		}
+	}
+	i.Firmware = cmp.Or(i.Firmware, hcp.FirmwareBIOS)
+	return row[hcp.Image]{value: i, id: string(i.ID), name: name}, drops, nil
+}
