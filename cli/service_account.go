@@ -133,7 +133,7 @@ func (a *app) glassCommands() *cobra.Command {
 	open := &cobra.Command{
 		Use: "open", Short: "Activate your break-glass role for a limited time", Args: a.wantArgs(0, 0, ""),
 		Long: "Activate your break-glass role for a limited time. All operators can see the event, and the reason is recorded with each request in the audit log.",
-		Example: examples(example{"Activate emergency access for one hour", "break-glass open --reason 'nobody of infra answers, storage is full'"},
+		Example: examples(example{"Activate emergency access for one hour", "break-glass open --reason 'storage is full and on-call is unreachable'"},
 			example{"Activate emergency access for ten minutes", "break-glass open --for 10m --reason 'a stuck cluster'"}),
 	}
 	lasts := open.Flags().Duration("for", time.Hour, "duration of emergency access, at most 4h")

@@ -54,7 +54,7 @@ func (p *plane) firstRun(ctx context.Context, stdout, stderr io.Writer, admin *a
 	}
 	tokenPath := filepath.Join(p.cfg.Data, "admin.token")
 	if err := writeFile(tokenPath, []byte(ops+"\n")); err != nil {
-		return fmt.Errorf("the admin token cannot be written: %w", err)
+		return fmt.Errorf("cannot write the admin token: %w", err)
 	}
 	ready := readyFile{URL: p.apiURL, AdminURL: p.adminURL, OpsToken: ops}
 	if p.cfg.Dev {
@@ -63,7 +63,7 @@ func (p *plane) firstRun(ctx context.Context, stdout, stderr io.Writer, admin *a
 		}
 		greetDev(stdout, ready)
 	} else {
-		fmt.Fprintf(stdout, "HCP serves at %s\nAn operator's token is in %s:\n  export HCP_SERVER=%s HCP_TOKEN_FILE=%s\n  hcpctl cluster list\n",
+		fmt.Fprintf(stdout, "HCP is listening on %s\nThe operator token is in %s:\n  export HCP_SERVER=%s HCP_TOKEN_FILE=%s\n  hcpctl cluster list\n",
 			ready.URL, tokenPath, ready.URL, tokenPath)
 	}
 	admin.setReady(true) // before the file: a script that waits for it may call /readyz at once
@@ -75,7 +75,7 @@ func (p *plane) firstRun(ctx context.Context, stdout, stderr io.Writer, admin *a
 		err = writeReadyFile(p.cfg.ReadyFile, append(body, '\n'), stdout, stderr)
 	}
 	if err != nil {
-		return fmt.Errorf("the ready file cannot be written: %w", err)
+		return fmt.Errorf("cannot write the ready file: %w", err)
 	}
 	return nil
 }

@@ -1,6 +1,6 @@
 apiVersion: v2
 name: hcp
-description: The compute control plane of a private cloud, several nodes on one PostgreSQL
+description: HCP, a compute control plane for private clouds, as several nodes that share a PostgreSQL database
 type: application
 version: 0.1.0
 appVersion: "0.1.0"

@@ -1,5 +1,5 @@
 {{- if and (gt (int .Values.replicas) 1) (not .Values.nats.url) (not .Values.secrets.nats) }}
-{{- fail "several nodes hear each other through a NATS: set nats.url, or secrets.nats" }}
+{{- fail "several nodes require a NATS server: set nats.url or secrets.nats" }}
 {{- end }}
 apiVersion: apps/v1
 kind: StatefulSet
