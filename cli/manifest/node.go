@@ -24,7 +24,7 @@ func locate(node *yamlfile.Node, path []string) (value *yamlfile.Node, line int)
 	return node, line
 }
 
-var zeroPadded = regexp.MustCompile(`^0\d+$`)
+var zeroPadded = regexp.MustCompile(`^[-+]?0[\d_]+$`)
 
 // valueOf converts the node of a field to what encoding/json would decode, with numbers as json.Number. The field's
 // schema, which may be nil, decides what a spelling means: 4GiB is a number for memory_mib, yes is true for a

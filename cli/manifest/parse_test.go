@@ -179,14 +179,14 @@ a.yaml:3: metadata.name: expected a string, got a number; write it in quotes: "0
 }
 
 func TestASpellingMeansWhatItsFieldExpects(t *testing.T) {
-	const vm = `{"apiVersion": "hcp/v1", "kind": "VM", "metadata": {"name": "010", "labels": {"rack": "08"}},
+	const vm = `{"apiVersion": "hcp/v1", "kind": "VM", "metadata": {"name": "010", "labels": {"rack": "08", "slot": "08_15"}},
 		"spec": {"image": "a", "flavor": "b", "disk_gib": 1024, "deletion_protection": true}}`
 	want, problems := Parse("f", []byte(vm))
 	if len(want) != 1 {
 		t.Fatal(problems)
 	}
 	for text, count := range map[string]int{
-		"apiVersion: hcp/v1\nkind: VM\nmetadata: {name: 010, labels: {rack: 08}}\nspec: {image: a, flavor: b, disk_gib: 1TiB, deletion_protection: yes}": 1,
+		"apiVersion: hcp/v1\nkind: VM\nmetadata: {name: 010, labels: {rack: 08, slot: 08_15}}\nspec: {image: a, flavor: b, disk_gib: 1TiB, deletion_protection: yes}": 1,
 		"[" + vm + ",\n" + vm + "]": 2,
 		vm + "\n" + vm:              2,
 	} {

@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"math/big"
 	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -130,9 +131,10 @@ func Time(s string) (time.Time, error) {
 }
 
 // HasTypographicQuotes reports whether a value is enclosed in the quotes that word processors and chat programs
-// substitute for straight ones.
+// substitute for straight ones. Text with two quotations, such as “a” or “b”, is not.
 func HasTypographicQuotes(s string) bool {
 	const quotes = "“”„‟‘’‚‛«»"
 	r := []rune(s)
-	return len(r) >= 2 && strings.ContainsRune(quotes, r[0]) && strings.ContainsRune(quotes, r[len(r)-1])
+	return len(r) >= 2 && strings.ContainsRune(quotes, r[0]) && strings.ContainsRune(quotes, r[len(r)-1]) &&
+		!slices.Contains(r[1:len(r)-1], r[0])
 }

@@ -38,6 +38,8 @@ type Node struct {
 	Text   string
 	Items  []*Node
 	Fields []Field // In the order of the file, followed by the merged ones.
+	// IsPlain marks a scalar without quotes, | or >. IsFlow marks a list or map in brackets.
+	IsPlain, IsFlow bool
 
 	values, size, depth int // With aliases expanded.
 }
@@ -103,7 +105,7 @@ type builder struct {
 }
 
 func (b *builder) build(from *yaml.Node) (*Node, *Error) {
-	n := &Node{Line: b.linesBefore + from.Line, values: 1, size: valueOverhead}
+	n := &Node{Line: b.linesBefore + from.Line, IsFlow: from.Style&yaml.FlowStyle != 0, values: 1, size: valueOverhead}
 	if from.Kind == yaml.AliasNode {
 		if target := b.anchored[from.Alias]; target != nil {
 			return target, nil
@@ -153,7 +155,7 @@ func (b *builder) fillScalar(n *Node, from *yaml.Node) *Error {
 	if from.Style != 0 {
 		return nil
 	}
-	n.Kind = kindOf(n.Text)
+	n.Kind, n.IsPlain = kindOf(n.Text), true
 	if scalar.HasTypographicQuotes(n.Text) {
 		return errorf(Ambiguous, n.Line, `the value is in typographic quotes, which would become part of it; use straight quotes ("), or put straight quotes around them to keep them`)
 	}
@@ -178,6 +180,7 @@ func (b *builder) fillList(n *Node, from *yaml.Node) *Error {
 // fillMap applies a merge key as YAML defines it: the map's own keys win wherever they are, then earlier sources.
 func (b *builder) fillMap(n *Node, from *yaml.Node) *Error {
 	n.Kind = Map
+	splitPairs(from)
 	lines := map[string]int{}
 	var sources []*Node
 	for i := 0; i < len(from.Content); i += 2 {
@@ -189,7 +192,9 @@ func (b *builder) fillMap(n *Node, from *yaml.Node) *Error {
 		if key.Kind == List || key.Kind == Map {
 			return errorf(Invalid, line, "%s is used as a key; put the value in quotes, or render the template if it is a {{ placeholder }}", key.Kind)
 		}
-		if first, isDuplicate := lines[key.Text]; isDuplicate {
+		if first, isDuplicate := lines[key.Text]; isDuplicate && key.Text == "<<" {
+			return errorf(Ambiguous, line, "the merge key << is already used on line %d; list the maps in one, as in <<: [*a, *b]", first)
+		} else if isDuplicate {
 			return errorf(Invalid, line, "the key %.60q is already defined on line %d; remove one, or put --- between two documents", key.Text, first)
 		}
 		lines[key.Text] = line

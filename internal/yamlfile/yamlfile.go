@@ -153,21 +153,35 @@ func parse(text string, linesBefore int) (*Node, *Error) {
 	if !ok {
 		return nil, errorf(OverLimit, linesBefore+1, "the document has too many different escaped characters")
 	}
+	root, err := loadLeniently(masked)
+	switch {
+	case err != nil:
+		return nil, syntaxError(err, text, linesBefore)
+	case root == nil:
+		return nil, nil
+	}
+	return b.build(root)
+}
+
+// load parses one document. It returns nil for an empty one.
+func load(text []byte) (*yaml.Node, error) {
 	var document yaml.Node
-	loader, err := yaml.NewLoader(bytes.NewReader(masked), yaml.WithPlugin(loaderlimits.New(loaderlimits.DepthValue(maxDepth))))
+	loader, err := yaml.NewLoader(bytes.NewReader(text), yaml.WithPlugin(loaderlimits.New(loaderlimits.DepthValue(maxDepth))))
 	if err == nil {
 		err = loader.Load(&document)
 	}
 	if err == nil {
-		err = loader.Load(new(yaml.Node)) // Finds text that follows the document.
+		err = loader.Load(new(yaml.Node))
 	}
 	switch {
+	case err == nil:
+		return nil, errors.New("text follows the document")
 	case !errors.Is(err, io.EOF):
-		return nil, syntaxError(err, text, linesBefore)
+		return nil, err
 	case len(document.Content) == 0:
 		return nil, nil
 	}
-	return b.build(document.Content[0])
+	return document.Content[0], nil
 }
 
 func syntaxError(err error, text string, linesBefore int) *Error {

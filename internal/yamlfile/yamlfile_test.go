@@ -81,8 +81,27 @@ func TestValuesMeanWhatWasWritten(t *testing.T) {
 	}
 }
 
+// Files that the previous release read as their writers meant were refused.
+func TestCommonDeviationsFromYAMLAreRead(t *testing.T) {
+	for text, want := range map[string]string{
+		"ä: \"ü\"# one\nb: ['x'#two\n  ,y]#three\nc: x\"#y\nd: |\n  \"z\"#": `1 {"b":["x","y"],"c":"x\"#y","d":"\"z\"#","ä":"ü"}`,
+		"ä: [tar, -f, -, -]\nb: {c: -}":                                     `1 {"b":{"c":"-"},"ä":["tar","-f","-","-"]}`,
+		"{app:web, size:10, v:\"1.10\", url:http://h:80}":                   `1 {"app":"web","size":10,"url":"http://h:80","v":"1.10"}`,
+		"a:b:\nc: {d:e: f, 'g:h', i:j: ~, k:l: ''}":                         `1 {"a:b":null,"c":{"d:e":"f","g:h":null,"i:j":null,"k:l":""}}`,
+		"a: &größe 1\nb: &grüße 2\nc: *größe":                               `1 {"a":1,"b":2,"c":1}`,
+		"a: “blue” or “green”":                                              `1 {"a":"“blue” or “green”"}`,
+		strings.Repeat("- []#\n", maxRepairs+1):                             "line 101: invalid YAML: found a comment without preceding whitespace",
+	} {
+		if got := read([]byte(text)); got != want {
+			t.Errorf("%q:\n got %s\nwant %s", text, got, want)
+		}
+	}
+}
+
 func TestErrorsNameTheLineAndTheCause(t *testing.T) {
 	for text, want := range map[string]string{
+		"<<: {a: 1}\n<<: {b: 1}":       "line 2: the merge key << is already used on line 1; list the maps in one",
+		"a: ‘it’s’":                    "line 1: the value is in typographic quotes",
 		"a: 1\nb: !include x":          "line 2: the tag !include is not supported",
 		"a: !vault {b: c}":             "line 1: the tag !vault is not supported",
 		"a: !!int x":                   "line 1: the tag !!int needs a number, got a string",
