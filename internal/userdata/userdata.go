@@ -7,6 +7,7 @@ import (
 	"encoding/base64"
 	"encoding/json"
 	"errors"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -17,7 +18,13 @@ const cloudConfig = "#cloud-config"
 
 // otherHeaders start the other formats of cloud-init and of Cloudbase-Init.
 var otherHeaders = []string{"#include", "#cloud-boothook", "#part-handler", "#upstart-job", "#cloud-config-archive", "#cloud-config-jsonp",
-	"## template: jinja", "## template:jinja", "#ps1", "rem cmd", "<powershell>", "<script>", "-----begin certificate-----"}
+	"## template: jinja", "#ps1", "rem cmd", "-----begin certificate-----"}
+
+var (
+	jinjaHeader = regexp.MustCompile(`^#+\s*template\s*:\s*jinja`)
+	// Cloudbase-Init finds these tags anywhere in the data.
+	scriptTag = regexp.MustCompile(`<(powershell|script)>`)
+)
 
 // Warning says why the guest will not use the data as its writer intended. It returns "" if it finds no reason.
 func Warning(data []byte) string {
@@ -26,7 +33,7 @@ func Warning(data []byte) string {
 	first, rest, _ := strings.Cut(text, "\n")
 	first = strings.ToLower(strings.TrimSpace(first))
 	switch {
-	case text == "" || isGzip(data) || isMIME(data) || isIgnition(data):
+	case text == "" || isGzip(data) || isIgnition(data):
 		return ""
 	case strings.HasPrefix(text, "\ufeff"):
 		return "it starts with a byte order mark, which hides the header from cloud-init; save it as UTF-8 without BOM"
@@ -44,6 +51,12 @@ func Warning(data []byte) string {
 		return ""
 	case strings.HasPrefix(first, cloudConfig):
 		return cloudConfigWarning(data)
+	case isMIME(data) || scriptTag.Match(data):
+		return ""
+	case strings.HasPrefix(first, "content-type: multipart"):
+		return "the MIME-Version header is missing, so cloud-init will ignore it; add the line MIME-Version: 1.0"
+	case jinjaHeader.MatchString(first):
+		return `cloud-init will ignore it unless the header is exactly "## template: jinja"`
 	case isBase64(text):
 		return "it is base64, which cloud-init does not decode; decode it first"
 	}
@@ -60,6 +73,9 @@ func cloudConfigWarning(data []byte) string {
 	}
 	if node.Kind != yamlfile.Map && node.Kind != yamlfile.Null {
 		return "cloud-init expects a YAML map after #cloud-config, but it is " + node.Kind.String()
+	}
+	if err := checkForPyYAML(data, node); err != nil {
+		return "cloud-init cannot parse it: " + err.Error()
 	}
 	return ""
 }
