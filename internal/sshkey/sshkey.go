@@ -47,7 +47,8 @@ var (
 func LooksLikeKey(s string) bool {
 	s = strings.TrimSpace(withPlainSpaces(s))
 	kind, _, hasSpace := strings.Cut(s, " ")
-	return hasSpace && slices.Contains(types, kind) || keyStart.MatchString(s) || private.MatchString(s) || strings.Contains(s, "PUBLIC KEY")
+	return hasSpace && slices.Contains(types, kind) || keyStart.MatchString(s) || private.MatchString(s) ||
+		strings.Contains(s, "----") && strings.Contains(s, "PUBLIC KEY")
 }
 
 // Parse returns the keys of a text as authorized_keys lines. The text may have OpenSSH lines, comments, and blocks in

@@ -132,3 +132,14 @@ func FuzzParse(f *testing.F) {
 		}
 	})
 }
+
+// A file with PUBLIC KEY in its path was taken for a key.
+func TestAPathIsNotAKey(t *testing.T) {
+	for value, want := range map[string]bool{
+		"team/PUBLIC KEYS/ana.pub": false, "ssh-keys/ana.pub": false, "---- BEGIN SSH2 PUBLIC KEY ----\n": true, "-----BEGIN PUBLIC KEY-----\n": true,
+	} {
+		if got := LooksLikeKey(value); got != want {
+			t.Errorf("%q: got %v", value, got)
+		}
+	}
+}
