@@ -8,7 +8,7 @@ import (
 // endpoints match, by driver, a URL as it is copied from a browser or from the configuration of another client.
 var endpoints = map[string]*regexp.Regexp{
 	"proxmox": regexp.MustCompile(`^(?:https://)?([\w.:\[\]-]+)(?:/api2(?:/json|/extjs)?)?/?(?:#.*)?$`),
-	"vsphere": regexp.MustCompile(`^(?:https://)?([\w.:\[\]-]+)(?:/(?:ui|vsphere-client)(?:[/#?].*)?|/(?:api|rest)/?|/sdk/vimService(?:\.wsdl)?|/?(?:#.*)?)$`),
+	"vsphere": regexp.MustCompile(`^(?:https://)?([\w.:\[\]-]+)(?:/(?:ui|vsphere-client)(?:[/#?].*)?|/(?:api|rest|sdk)/?|/sdk/vimService(?:\.wsdl)?|/?(?:#.*)?)$`),
 }
 
 // Endpoint reduces each URL of a cluster's endpoint to the scheme and host that its driver expects.
@@ -20,7 +20,8 @@ func Endpoint(driver, endpoint string) string {
 	urls := strings.Split(endpoint, ",")
 	for i, given := range urls {
 		// What the driver accepts already is stored as it was given.
-		if m := pattern.FindStringSubmatch(strings.TrimSpace(given)); m != nil && strings.Trim(given, " /") != "https://"+m[1] {
+		base := strings.TrimSuffix(strings.Trim(given, " /"), "/sdk")
+		if m := pattern.FindStringSubmatch(strings.TrimSpace(given)); m != nil && base != "https://"+m[1] {
 			urls[i] = "https://" + m[1]
 		}
 	}

@@ -8,6 +8,7 @@ func TestEndpoint(t *testing.T) {
 		{"proxmox", "pve1:8006,https://[fd00::1]:8006/#v1:0:=qemu%2F100", "https://pve1:8006,https://[fd00::1]:8006"},
 		{"vsphere", "https://vc.example/ui/app/vm;nav=h/urn:vmomi:VirtualMachine:vm-1/summary", "https://vc.example"},
 		{"vsphere", "vc.example", "https://vc.example"},
+		{"vsphere", "vc.example/sdk", "https://vc.example"},
 	} {
 		if got := Endpoint(c[0], c[1]); got != c[2] {
 			t.Errorf("%s: got %s, want %s", c[1], got, c[2])
