@@ -13,17 +13,17 @@ import (
 // This file accepts spellings that the library refuses or misreads, but that have one meaning and occur in existing files
 // because other parsers, including that of earlier HCP releases, read them.
 
-// maxRepairs limits how often a document is parsed again. A large document gets fewer attempts.
-const maxRepairs = 100
+// repairBudget is how many bytes of one file may be parsed again.
+const repairBudget = 4 << 20
 
 // loadLeniently is load for a text that may have a comment directly after a quote or bracket, a lone - in
 // brackets, or an anchor name that is not ASCII. Only the parser can tell these from the same characters in a string,
 // so each is repaired where it fails.
-func loadLeniently(text []byte) (*yaml.Node, error) {
-	for attempts := min(maxRepairs, 2*maxDocumentSize/(len(text)+1)); ; attempts-- {
+func loadLeniently(text []byte, budget *int) (*yaml.Node, error) {
+	for ; ; *budget -= len(text) {
 		root, err := load(text)
 		e, failed := errors.AsType[*yaml.LoadError](err)
-		if !failed || attempts == 0 {
+		if !failed || *budget < len(text) {
 			return root, err
 		}
 		runes, at := []rune(string(text)), e.Mark.Index

@@ -68,9 +68,9 @@ func Documents(raw []byte) iter.Seq2[*Node, *Error] {
 			yield(nil, errorf(Invalid, at.Line, "%s", at.Cause))
 			return
 		}
-		linesBefore, count, expanded := 0, 0, 0
+		linesBefore, count, expanded, budget := 0, 0, 0, repairBudget
 		for part := range split(versionDirective.ReplaceAllLiteralString(string(text), "")) {
-			node, err := parse(part, linesBefore)
+			node, err := parse(part, linesBefore, &budget)
 			if node != nil {
 				expanded += node.size
 			}
@@ -144,16 +144,24 @@ func split(text string) iter.Seq[string] {
 }
 
 // parse reads one document, which follows linesBefore lines of its file.
-func parse(text string, linesBefore int) (*Node, *Error) {
+func parse(text string, linesBefore int, budget *int) (*Node, *Error) {
 	if len(text) > maxDocumentSize {
 		return nil, errorf(OverLimit, linesBefore+1, "the document is larger than %d MiB", maxDocumentSize>>20)
+	}
+	// The parser builds a whole document before its values can be counted, and needs one of these characters for each.
+	separators := 0
+	for _, s := range []string{",", ":", "?", "[", "{", "- ", "-\t", "-\n"} {
+		separators += strings.Count(text, s)
+	}
+	if separators > maxValues {
+		return nil, errorf(OverLimit, linesBefore+1, "the document has more than %d values or separators", maxValues)
 	}
 	b := builder{linesBefore: linesBefore, anchored: map[*yaml.Node]*Node{}}
 	masked, ok := b.masks.hide(text)
 	if !ok {
 		return nil, errorf(OverLimit, linesBefore+1, "the document has too many different escaped characters")
 	}
-	root, err := loadLeniently(masked)
+	root, err := loadLeniently(masked, budget)
 	switch {
 	case err != nil:
 		return nil, syntaxError(err, text, linesBefore)

@@ -90,7 +90,6 @@ func TestCommonDeviationsFromYAMLAreRead(t *testing.T) {
 		"a:b:\nc: {d:e: f, 'g:h', i:j: ~, k:l: ''}":                         `1 {"a:b":null,"c":{"d:e":"f","g:h":null,"i:j":null,"k:l":""}}`,
 		"a: &größe 1\nb: &grüße 2\nc: *größe":                               `1 {"a":1,"b":2,"c":1}`,
 		"a: “blue” or “green”":                                              `1 {"a":"“blue” or “green”"}`,
-		strings.Repeat("- []#\n", maxRepairs+1):                             "line 101: invalid YAML: found a comment without preceding whitespace",
 	} {
 		if got := read([]byte(text)); got != want {
 			t.Errorf("%q:\n got %s\nwant %s", text, got, want)
@@ -143,6 +142,7 @@ func TestLimits(t *testing.T) {
 		"aliases":         {fanOut + "f: [*e,*e,*e,*e]", "line 6: the document has more than 200000 values once its aliases are expanded"},
 		"aliased text":    {"- &a " + strings.Repeat("x", 100_000) + strings.Repeat("\n- *a", 1000), "the file is larger than 64 MiB once its aliases are expanded"},
 		"many expansions": {strings.Repeat(fanOut+"---\n", 100), "the file is larger than 64 MiB once its aliases are expanded"},
+		"dense":           {"[" + strings.Repeat("?,", 500_000) + "]", "line 1: the document has more than 200000 values or separators"},
 		"one large":       {"a: " + strings.Repeat("x", maxDocumentSize), "line 1: the document is larger than 1 MiB"},
 		"many documents":  {strings.Repeat("---\n", maxDocuments+1), "the file has more than 100000 documents"},
 	} {
@@ -222,4 +222,12 @@ func FuzzDocuments(f *testing.F) {
 			}
 		}
 	})
+}
+
+// Each repair parses a document again, so many small documents must not get a budget each.
+func TestRepairsAreLimitedPerFile(t *testing.T) {
+	got := read([]byte(strings.Repeat("---\n["+strings.Repeat(" ", repairBudget/10)+"]#\n", 10)))
+	if strings.Count(got, "[]") != 9 || !strings.HasSuffix(got, "line 20: invalid YAML: found a comment without preceding whitespace") {
+		t.Errorf("got %s", got)
+	}
 }
