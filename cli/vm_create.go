@@ -45,7 +45,7 @@ func (a *app) vmCreate() *cobra.Command {
 	cmd.Flags().StringArrayVarP(&f.labels, "label", "l", nil, "label to set, as key=value (repeatable)")
 	cmd.Flags().StringArrayVar(&f.networks, "network", nil, "network to attach, or network=ADDRESS for a static IP address (repeat for each NIC)")
 	cmd.Flags().StringVar(&f.group, "placement-group", "", "placement group to join, for affinity or anti-affinity")
-	cmd.Flags().StringArrayVar(&f.placeLabels, "place", nil, "placement constraint, as key=value; zone get lists the available labels (repeatable)")
+	cmd.Flags().StringArrayVar(&f.placeLabels, "place", nil, "placement constraint, as key=value; zone describe lists the available labels (repeatable)")
 	cmd.Flags().StringVar(&f.description, "description", "", "description of the VM")
 	cmd.Flags().BoolVar(&f.stopped, "stopped", false, "do not start the VM")
 	cmd.Flags().BoolVar(&f.protect, "protect", false, "enable deletion protection")

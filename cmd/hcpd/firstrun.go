@@ -63,7 +63,7 @@ func (p *plane) firstRun(ctx context.Context, stdout, stderr io.Writer, admin *a
 		}
 		greetDev(stdout, ready)
 	} else {
-		fmt.Fprintf(stdout, "HCP is listening on %s\nThe operator token is in %s:\n  export HCP_SERVER=%s HCP_TOKEN_FILE=%s\n  hcpctl cluster list\n",
+		fmt.Fprintf(stdout, "HCP is listening at %s\nThe operator token is in %s:\n  export HCP_SERVER=%s HCP_TOKEN_FILE=%s\n  hcpctl cluster list\n",
 			ready.URL, tokenPath, ready.URL, tokenPath)
 	}
 	admin.setReady(true) // before the file: a script that waits for it may call /readyz at once
