@@ -236,7 +236,7 @@ func TestV19_AMissingPrivilegeIsNamedToOperatorsOnly(t *testing.T) {
 	l.refuse(err, hcp.CodeProviderUnavailable, "forbidden")
 	e := hcp.AsError(err)
 	if !slices.ContainsFunc(e.Fields, func(f hcp.FieldError) bool {
-		return f.Reason == "missing_privilege" && strings.Contains(f.Detail, "VirtualMachine.Interact.PowerOn on the folder")
+		return f.Reason == "missing_privilege" && strings.Contains(f.Detail, "VirtualMachine.Interact.PowerOn on the VM folder")
 	}) || len(e.Fields) != 1 {
 		t.Errorf("the check names %+v", e.Fields)
 	}

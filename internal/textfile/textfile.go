@@ -124,7 +124,9 @@ func JSON(raw []byte) (json.RawMessage, error) {
 }
 
 // NewReader decodes a file that is too large for Decode. It leaves line endings and invalid UTF-8 to the caller.
-func NewReader(r io.Reader) io.Reader { return transform.NewReader(r, unicode.BOMOverride(transform.Nop)) }
+func NewReader(r io.Reader) io.Reader {
+	return transform.NewReader(r, unicode.BOMOverride(transform.Nop))
+}
 
 // ReadRaw reads a file of at most MaxSize bytes.
 func ReadRaw(path string) ([]byte, error) {
