@@ -107,8 +107,8 @@ func (p *passport) login(ctx context.Context, old stamp) (stamp, error) {
 		CSRF   string `json:"CSRFPreventionToken"`
 	}
 	err := p.mayLogin(now)
-	isRefused := false
-	if err == nil {
+	isCounted, isRefused := err == nil, false
+	if isCounted {
 		err = p.api.call(ctx, exchange{method: http.MethodPost, path: "/access/ticket", isLogin: true, out: &got,
 			params: url.Values{"username": {p.creds.Username}, "password": {p.creds.Password}}})
 		e, ok := errors.AsType[*apiError](err)
@@ -116,8 +116,8 @@ func (p *passport) login(ctx context.Context, old stamp) (stamp, error) {
 	}
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if link, ok := errors.AsType[*linkError](err); ok && !link.sent {
-		p.logins = p.logins[:len(p.logins)-1] // no server has seen it: it locks no account
+	if isCounted && err != nil && !isRefused {
+		p.logins = p.logins[:len(p.logins)-1] // An outage must not delay the first login after it.
 	}
 	switch {
 	case err == nil:

@@ -107,6 +107,23 @@ func TestALoginThatWasNeverSentDoesNotCount(t *testing.T) {
 	ok(t, err)
 }
 
+// Two logins that an outage interrupted used up the limit, so that the cluster seemed to
+// reject its password for ten minutes after it was back.
+func TestAnInterruptedLoginDoesNotCount(t *testing.T) {
+	peer := proxmoxtest.Start(t, proxmoxtest.Options{})
+	l := &lab{TB: t, peer: peer, ctl: controls(t, peer)}
+	l.Driver = l.open(withPassword(t, peer, peer.Password))
+	ok(t, l.ctl.Drop(t.Context(), simapi.OpLogin, 2))
+	ok(t, l.ctl.Fail(t.Context(), simapi.OpLogin, "503", 2))
+	for range 4 {
+		if _, err := l.Probe(t.Context()); err == nil || hcp.AsError(err).Reason == "auth_failed" {
+			t.Fatalf("an interrupted login gave %v", err)
+		}
+	}
+	_, err := l.Probe(t.Context())
+	ok(t, err)
+}
+
 // Each refusal costs the server three seconds, and would hold up every other VM.
 func TestARefusedTokenRestsForAWhile(t *testing.T) {
 	l := newLab(t, proxmoxtest.Options{}, nil)
