@@ -32,11 +32,10 @@ var published = map[string]struct {
 	"vmdk streamed":         {recipe: "vmdk d"},
 	"vhdx":                  {recipe: "to vhdx -o block_size=1M"},
 	"vhd dynamic":           {recipe: "to vpc -o force_size=on"},
-	"vhd fixed":             {recipe: "to vpc -o subformat=fixed,force_size=on"},
 	"vdi":                   {recipe: "to vdi"},
 	"vdi fixed":             {recipe: "to vdi -o static=on"},
 	"qcow2.xz":              {recipe: "to qcow2; xz -1 d; mv d.xz d"},
-	"vhd.gz":                {recipe: "to vpc -o subformat=fixed,force_size=on; gzip d; mv d.gz d"},
+	"vhd.gz":                {recipe: "to vpc -o force_size=on; gzip d; mv d.gz d"},
 	"xz streams":            {recipe: "twice xz -1 --block-size=1M; head -c 8 /dev/zero >> d"},
 	"gzip streams":          {recipe: "twice gzip"},
 	"bzip2 streams":         {recipe: "twice bzip2"},
@@ -136,9 +135,8 @@ func TestAStreamedVMDKNeedsItsFooter(t *testing.T) {
 // For some creators QEMU derives the size of a VHD from its CHS geometry, which is smaller.
 func TestAVHDKeepsItsLastSectors(t *testing.T) {
 	disk := sourceDisk()
-	disk[446+4], disk[510] = 0, 0 // The footer identifies a fixed VHD without a partition table.
-	file := sample(t, disk, "to vpc -o subformat=fixed,force_size=on")
-	footer := file[len(disk):]
+	file := sample(t, disk, "to vpc -o force_size=on")
+	footer := file[:512]
 	copy(footer[28:], "vpc ")
 	copy(footer[56:], []byte{0, 150, 4, 17})
 	clear(footer[64:68])
@@ -148,14 +146,36 @@ func TestAVHDKeepsItsLastSectors(t *testing.T) {
 	}
 	binary.BigEndian.PutUint32(footer[64:], ^sum)
 	b := newBench(t, []hcp.ImageFormat{hcp.FormatRaw})
-	i := b.expect(file, "", detectFormat)
-	for _, part := range [][2]int{{0, 1 << 20}, {1 << 20, len(file)}} {
-		if err := b.Append(t.Context(), i.ID, int64(part[0]), int64(part[1]-part[0]), bytes.NewReader(file[part[0]:])); err != nil {
-			t.Fatal(err)
-		}
-	}
-	if i = b.awaitEnd(i.ID); !bytes.Equal(b.got, disk) {
+	if i := b.upload(file); !bytes.Equal(b.got, disk) {
 		t.Errorf("the cluster got %d of %d bytes: %+v", len(b.got), len(disk), i.Fault)
+	}
+}
+
+// A fixed VHD required qemu-img, and was still importing when its upload returned.
+func TestAFixedVHDIsActiveAsARawDiskWithItsLastByte(t *testing.T) {
+	const recipe = "to vpc -o subformat=fixed,force_size=on"
+	files := map[string][]byte{
+		"partitioned":   sample(t, sourceDisk(), recipe),
+		"unpartitioned": sample(t, make([]byte, 2<<20), recipe),
+	}
+	t.Setenv("PATH", "")
+	b := newBench(t, nil)
+	for name, file := range files {
+		id := b.expect(file, "", named(name), detectFormat).ID
+		for _, part := range [][2]int{{0, 1 << 20}, {1 << 20, len(file)}} {
+			if err := b.Append(t.Context(), id, int64(part[0]), int64(part[1]-part[0]), bytes.NewReader(file[part[0]:])); err != nil {
+				t.Fatal(name, err)
+			}
+		}
+		if i := b.image(id); i.State != hcp.ImageActive || i.File.Format != hcp.FormatRaw {
+			t.Fatalf("%s: %s, %+v", name, i.State, i.File)
+		}
+		if b.awaitEnd(id); !bytes.Equal(b.got, file) {
+			t.Errorf("%s: the cluster got another file", name)
+		}
+		if i := b.upload(file[:len(file)/2], named("half "+name)); i.State != hcp.ImageFailed {
+			t.Errorf("half of %s is %s", name, i.State)
+		}
 	}
 }
 

@@ -40,7 +40,7 @@ func differencingDisk() *hcp.Error {
 
 // These formats are converted to qcow2 during the import, so no record contains them.
 const (
-	formatVHD hcp.ImageFormat = "vpc" // as QEMU calls it
+	formatVHD hcp.ImageFormat = "vpc" // dynamic VHD, as QEMU calls it
 	formatVDI hcp.ImageFormat = "vdi"
 )
 
@@ -103,16 +103,21 @@ func inspect(r io.ReaderAt, size int64, isRaw bool) (content, error) {
 	case starts("QED\x00"):
 		return content{}, badImage("the QED format is not supported").WithHint("convert it: qemu-img convert -O qcow2")
 	}
-	footer := make([]byte, len(vhdMagic))
-	if _, err := r.ReadAt(footer, max(size-sector, 0)); err == nil && string(footer) == vhdMagic {
-		return content{format: formatVHD}, nil
-	}
-	if !isRaw {
+	if !isRaw && !isFixedVHD(r, size) {
 		if err := looksRaw(r, head); err != nil {
 			return content{}, err
 		}
 	}
 	return content{format: hcp.FormatRaw, capacity: size}, nil
+}
+
+// isFixedVHD recognizes a raw disk that is followed by a VHD footer. Guests ignore the footer,
+// so the file is used as it is.
+func isFixedVHD(r io.ReaderAt, size int64) bool {
+	const fixed = 2
+	footer := make([]byte, 64)
+	_, err := r.ReadAt(footer, max(size-sector, 0))
+	return err == nil && bytes.HasPrefix(footer, []byte(vhdMagic)) && be32(footer[60:]) == fixed && be64(footer[48:]) < uint64(size)
 }
 
 // looksRaw refuses what has no boot sector, and says what it seems to be: a page that tells

@@ -124,31 +124,23 @@ func (t *tables) vhdx() {
 }
 
 func (t *tables) vhd() {
-	const fixed, dynamic, differencing = 2, 3, 4
-	footer := t.read(t.size-sector, sector)
-	if !bytes.HasPrefix(footer, []byte(vhdMagic)) {
+	const dynamic, differencing = 3, 4
+	if !bytes.HasPrefix(t.read(t.size-sector, sector), []byte(vhdMagic)) {
 		t.refuse(truncated())
 	}
-	// QEMU prefers the copy of the footer at the start of the file.
-	if head := t.read(0, sector); bytes.HasPrefix(head, []byte(vhdMagic)) {
-		footer = head
-	}
-	switch kind := be32(footer[60:]); kind {
-	case fixed:
-		t.need(sector, be64(footer[48:]))
-	case differencing:
+	footer := t.read(0, sector) // QEMU reads the copy at the start of the file.
+	if be32(footer[60:]) == differencing {
 		t.refuse(differencingDisk())
-	default:
-		head := t.read(be64(footer[16:]), 36)
-		t.valid(kind == dynamic && bytes.HasPrefix(head, []byte("cxsparse")))
-		block := be32(head[32:])
-		bitmap := (block/sector/8 + sector - 1) &^ (sector - 1)
-		t.walk(be64(head[16:]), be32(head[28:]), 4, func(i uint64, entry []byte) {
-			if be32(entry) != math.MaxUint32 {
-				t.need(be32(entry)*sector, bitmap+usedBytes(i, block, be64(footer[48:]))+sector)
-			}
-		})
 	}
+	head := t.read(be64(footer[16:]), 36)
+	t.valid(be32(footer[60:]) == dynamic && bytes.HasPrefix(head, []byte("cxsparse")))
+	block := be32(head[32:])
+	bitmap := (block/sector/8 + sector - 1) &^ (sector - 1)
+	t.walk(be64(head[16:]), be32(head[28:]), 4, func(i uint64, entry []byte) {
+		if be32(entry) != math.MaxUint32 {
+			t.need(be32(entry)*sector, bitmap+usedBytes(i, block, be64(footer[48:]))+sector)
+		}
+	})
 }
 
 func (t *tables) vdi() {
