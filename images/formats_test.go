@@ -179,17 +179,25 @@ func TestAFixedVHDIsActiveAsARawDiskWithItsLastByte(t *testing.T) {
 	}
 }
 
-func TestAGPTDiskNeedsItsBackupHeader(t *testing.T) {
-	disk := sourceDisk()
-	disk[446+4] = 0xee
-	binary.LittleEndian.PutUint32(disk[446+12:], 1<<32-1)
-	copy(disk[512:], "EFI PART")
-	binary.LittleEndian.PutUint64(disk[512+32:], uint64(len(disk)/512-1))
-	b := newBench(t, nil)
-	if i := b.upload(disk[:len(disk)-512], named("short")); i.State != hcp.ImageFailed || !strings.Contains(i.Fault.Message, "truncated") {
-		t.Errorf("without its last sector: %s, %+v", i.State, i.Fault)
-	}
-	if i := b.upload(disk); i.State != hcp.ImageActive {
-		t.Errorf("complete: %+v", i.Fault)
+// A disk that ends with its last partition, as OpenWrt's do, was refused as truncated.
+func TestAGPTDiskNeedsItsPartitionsButNoBackupTable(t *testing.T) {
+	b, put := newBench(t, nil), binary.LittleEndian.PutUint64
+	for _, sector := range []int{512, 4096} {
+		disk := make([]byte, 100*sector)
+		disk[446+4], disk[510], disk[511] = 0xee, 0x55, 0xaa
+		head, partition := disk[sector:], disk[2*sector+128:]
+		copy(head, "EFI PART")
+		put(head[32:], 132)           // the backup header
+		put(head[72:], 2)             // the partition entries
+		head[80], head[84] = 128, 128 // their number and size
+		partition[0] = 1
+		put(partition[32:], 40)
+		put(partition[40:], 99)
+		if i := b.upload(disk[:len(disk)-1], named(fmt.Sprint("short", sector))); i.State != hcp.ImageFailed || !strings.Contains(i.Fault.Message, "truncated") {
+			t.Errorf("%d-byte sectors, truncated: %s, %+v", sector, i.State, i.Fault)
+		}
+		if i := b.upload(disk, named(fmt.Sprint(sector))); i.State != hcp.ImageActive {
+			t.Errorf("%d-byte sectors: %+v", sector, i.Fault)
+		}
 	}
 }

@@ -184,9 +184,23 @@ func (t *tables) partitions() {
 		return
 	}
 	for _, sectorSize := range []uint64{sector, 4096} {
-		if head := t.read(sectorSize, 40); bytes.HasPrefix(head, []byte("EFI PART")) {
-			t.need(min(le64(head[32:]), 1<<50)*sectorSize, sectorSize) // the backup header is the last sector
+		if head := t.read(sectorSize, 88); bytes.HasPrefix(head, []byte("EFI PART")) {
+			t.gpt(head, sectorSize)
 			return
 		}
 	}
+}
+
+// gpt requires the partitions, but not the backup table after them, which OpenWrt omits.
+func (t *tables) gpt(head []byte, sectorSize uint64) {
+	offset := func(lba []byte) uint64 { return min(le64(lba), 1<<50) * sectorSize }
+	width := le32(head[84:])
+	if !t.valid(width >= 128 && width <= 4096) {
+		return
+	}
+	t.walk(offset(head[72:]), le32(head[80:]), width, func(_ uint64, entry []byte) {
+		if partitionType := [16]byte(entry); partitionType != [16]byte{} {
+			t.need(offset(entry[40:]), sectorSize) // its last sector
+		}
+	})
 }
