@@ -109,6 +109,9 @@ type decoder struct {
 
 func (d decoder) Read(p []byte) (int, error) {
 	n, err := d.r.Read(p)
+	if errors.Is(err, gzip.ErrHeader) { // Other data follows a complete stream, such as OpenWrt's signature.
+		err = io.EOF
+	}
 	if err != nil && err != io.EOF {
 		err = decodeError(d.format, err)
 	}

@@ -38,6 +38,7 @@ var published = map[string]struct {
 	"vhd.gz":                {recipe: "to vpc -o force_size=on; gzip d; mv d.gz d"},
 	"xz streams":            {recipe: "twice xz -1 --block-size=1M; head -c 8 /dev/zero >> d"},
 	"gzip streams":          {recipe: "twice gzip"},
+	"gzip with a signature": {recipe: "gzip < disk.raw > d; echo 'a signature of the publisher' >> d"},
 	"bzip2 streams":         {recipe: "twice bzip2"},
 	"zstd streams":          {recipe: "twice zstd"},
 	"zstd skippable frame":  {recipe: `{ printf 'P*M\030\0\0\0\0'; zstd < disk.raw; } > d`},
