@@ -70,14 +70,12 @@ func walkTar(r io.Reader, limit int64, visit func(name string, content io.Reader
 type archive struct {
 	out      io.Writer
 	limit    int64
-	names    map[string]bool
 	disk     string
 	ovf      ovf
 	manifest []checksum.Sum // File is the path in the archive
 }
 
 func (a *archive) add(name string, content io.Reader) error {
-	a.names[name] = true
 	switch ext := strings.ToLower(path.Ext(name)); ext {
 	case ".ovf", ".mf":
 		text, err := readDescriptor(name, content)
@@ -90,6 +88,9 @@ func (a *archive) add(name string, content io.Reader) error {
 		a.ovf, err = parseOVF(text, path.Dir(name))
 		return err
 	case ".iso", ".nvram":
+		return nil
+	}
+	if a.ovf.disk != "" && name != a.ovf.disk { // for example a floppy image
 		return nil
 	}
 	s, err := peek(content)
@@ -132,18 +133,16 @@ func (a *archive) addManifest(name string, text []byte) error {
 	for i, sum := range a.manifest {
 		a.manifest[i].File = path.Join(path.Dir(name), sum.File)
 	}
+	// A manifest cannot contain its own checksum, but some list themselves anyway.
+	a.manifest = slices.DeleteFunc(a.manifest, func(s checksum.Sum) bool { return s.File == name })
 	return nil
 }
 
-// checkComplete requires a disk, and the files that the descriptor and the manifest name.
+// checkComplete requires the disk. Some of VMware's manifests list files that were never
+// exported, so other files may be missing.
 func (a *archive) checkComplete() error {
 	if a.ovf.disk != "" && a.ovf.disk != a.disk {
 		return badImage(fmt.Sprintf("the OVF descriptor refers to the disk %q, which is not in the archive", a.ovf.disk))
-	}
-	for _, sum := range a.manifest {
-		if !a.names[sum.File] {
-			return badImage(fmt.Sprintf("the manifest lists %q, which is not in the archive", sum.File))
-		}
 	}
 	if a.disk == "" {
 		return badImage("the archive contains no disk").WithHint("import a disk image, not a root file system or container archive")

@@ -20,7 +20,7 @@ func extract(file *io.SectionReader, out io.Writer, limit int64) (hcp.Firmware, 
 	if !isTar(s.head) {
 		return "", copyDisk(out, s, limit)
 	}
-	a := archive{out: out, limit: limit, names: map[string]bool{}}
+	a := archive{out: out, limit: limit}
 	if err := walkTar(s, limit, a.add); err != nil {
 		return "", err
 	}
