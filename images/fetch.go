@@ -1,6 +1,7 @@
 package images
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -8,6 +9,7 @@ import (
 	"net/http"
 	"net/netip"
 	"net/url"
+	"os"
 	"strconv"
 	"strings"
 	"time"
@@ -47,6 +49,9 @@ func (k *Keeper) guard() guard { return guard{k.deps.Limits.Networks} }
 func (k *Keeper) fetch(ctx context.Context, id hcp.ImageID) {
 	client := k.guard().client()
 	defer client.CloseIdleConnections()
+	// A server without range requests starts over after each failure. Receiving the same bytes
+	// again must not postpone the expiry, or a full disk would repeat the download forever.
+	furthest, expiry := int64(0), time.Time{}
 	for pause := time.Second; ; pause = min(2*pause, time.Minute) {
 		i, err := k.get(ctx, id)
 		if err != nil || i.State != hcp.ImageImporting || i.File == nil || i.File.URL == "" {
@@ -65,7 +70,10 @@ func (k *Keeper) fetch(ctx context.Context, id hcp.ImageID) {
 				if i.State != hcp.ImageImporting {
 					return errSame
 				}
-				i.Fault = e.Fault()
+				if info, err := os.Stat(k.path(id)); err == nil && info.Size() > furthest {
+					furthest, expiry = info.Size(), i.File.ExpiresAt
+				}
+				i.Fault, i.File.ExpiresAt = e.Fault(), cmp.Or(expiry, i.File.ExpiresAt)
 				return nil
 			})
 		}

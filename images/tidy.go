@@ -25,7 +25,7 @@ func (k *Keeper) expire(ctx context.Context, id hcp.ImageID) {
 	if err != nil || i.File.IsWhole() || i.State != hcp.ImageImporting || now.Before(i.File.ExpiresAt) {
 		return
 	}
-	why := hcp.Errorf(hcp.CodeCancelled, "upload_expired", "the import timed out: no data was received for %s", k.deps.Limits.Patience).
+	why := hcp.Errorf(hcp.CodeCancelled, "upload_expired", "the import timed out: no new data was received for %s", k.deps.Limits.Patience).
 		WithHint("import the image again")
 	if i.Fault != nil {
 		why.Message += ": " + i.Fault.Message

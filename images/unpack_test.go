@@ -50,6 +50,34 @@ func TestADownloadIsVerifiedBySHA512AndStoredSparse(t *testing.T) {
 	}
 }
 
+// A download that restarted and failed at the same byte each time never expired.
+func TestRepeatingADownloadDoesNotPostponeItsExpiry(t *testing.T) {
+	t.Parallel()
+	disk, attempts := sourceDisk(), make(chan chan struct{})
+	s := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		proceed := make(chan struct{})
+		select {
+		case attempts <- proceed:
+			<-proceed
+		case <-r.Context().Done():
+		}
+		w.Header().Set("Content-Length", fmt.Sprint(len(disk)))
+		_, _ = w.Write(disk[:1000])
+	}))
+	t.Cleanup(s.Close)
+	b := newBench(t, nil, "127.0.0.0/8")
+	id := b.expect(disk, s.URL).ID
+	var before [3]time.Time // the expiry before each attempt
+	for n := range before {
+		proceed := <-attempts
+		before[n] = b.image(id).File.ExpiresAt
+		close(proceed)
+	}
+	if !before[1].After(before[0]) || !before[2].Equal(before[1]) {
+		t.Errorf("only the first attempt received new data, but the expiry was %v", before)
+	}
+}
+
 func TestADecompressionBombIsRefusedWithBoundedMemory(t *testing.T) {
 	const repeat = "; for i in $(seq 12); do cat d d > x; mv x d; done" // 64 GiB
 	for _, recipe := range []string{
