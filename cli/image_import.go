@@ -6,7 +6,7 @@ import (
 	"io"
 	"os"
 	"path/filepath"
-	"regexp"
+	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -48,9 +48,7 @@ func (a *app) imageImport() *cobra.Command {
 			in.URL, file = args[0], checksum.FileOfURL(args[0])
 		}
 		in.Name = cmp.Or(in.Name, nameOfFile(file))
-		// The server chooses the firmware if there may be something to go by. A plain disk names
-		// it, because servers of the previous release require the field.
-		if !cmd.Flags().Changed("firmware") && (in.NewVersion || !plainDisk.MatchString(file)) {
+		if !cmd.Flags().Changed("firmware") { // The server takes it from an OVA or the current version.
 			in.Firmware = ""
 		}
 		want, err := a.wantedChecksum(cmd.Context(), in, file)
@@ -102,13 +100,14 @@ func (a *app) wantedChecksum(ctx context.Context, in v1.CreateImage, file string
 	return checksum.Sum{}, nil
 }
 
-var (
-	plainDisk       = regexp.MustCompile(`(?i)\.(qcow2|img|raw|vmdk|vhdx)$`)
-	imageExtensions = regexp.MustCompile(`(?i)(\.(qcow2|img|raw|vmdk|vhdx?|vdi|ova|tar|t[gx]z|gz|xz|bz2|zst))+$`)
-)
-
-// nameOfFile is the file name without the extensions of disks, archives and compression.
-func nameOfFile(file string) string { return imageExtensions.ReplaceAllString(file, "") }
+// nameOfFile is the file name without the extensions of compression, archives and disks.
+// Scripts rely on the names that earlier releases derived, so the order matters and .vhd stays.
+func nameOfFile(file string) string {
+	for extension := range strings.FieldsSeq(".gz .xz .bz2 .zst .tgz .txz .tar .ova .vdi .qcow2 .img .raw .vmdk .vhdx") {
+		file = strings.TrimSuffix(file, extension)
+	}
+	return file
+}
 
 // importing is one run of image import.
 type importing struct {
@@ -150,7 +149,11 @@ func (i importing) begin(ctx context.Context) (image v1.OpsImage, was bool, err 
 	image, err = i.ops.GetImage(ctx, i.in.Name)
 	switch {
 	case isMissing(err), err == nil && (image.State == hcp.ImageFailed || image.Name+"@"+image.Version == i.in.Name):
-		image, err = i.ops.CreateImage(ctx, i.in) // It replaces a failed import.
+		image, err = i.ops.CreateImage(ctx, i.in)                                       // It replaces a failed import.
+		if err != nil && i.in.Firmware == "" && hcp.AsError(err).Reason == "required" { // by earlier servers
+			i.in.Firmware = hcp.FirmwareBIOS
+			image, err = i.ops.CreateImage(ctx, i.in)
+		}
 		return image, false, err
 	case err != nil:
 		return image, false, err

@@ -4,8 +4,10 @@ import (
 	"encoding/json"
 	"net/http"
 	"net/http/httptest"
+	"strings"
 	"testing"
 
+	"github.com/lotuscloud/hcp"
 	v1 "github.com/lotuscloud/hcp/api/v1"
 )
 
@@ -26,4 +28,33 @@ func TestAnImageTakesWhatAnotherClusterHas(t *testing.T) {
 	if method != http.MethodPut || path != "/v1/ops/images/tiny/artefacts/pve-b" || sent.Artefact != "9000" {
 		t.Errorf("the request is %s %s %+v", method, path, sent)
 	}
+}
+
+// Files that the previous release imported got another default name.
+func TestTheDefaultImageName(t *testing.T) {
+	for file, want := range map[string]string{
+		"os.qcow2": "os", "os.qcow2.xz": "os", "os.raw.tar.gz": "os", "os-1.2.ova": "os-1.2",
+		"os.vhd": "os.vhd", "os.vhd.xz": "os.vhd", "os.qcow2.img": "os.qcow2", "OS.IMG": "OS.IMG",
+	} {
+		if got := nameOfFile(file); got != want {
+			t.Errorf("%s is named %q, want %q", file, got, want)
+		}
+	}
+}
+
+// A server of the previous release refused the import of a file with an unusual extension.
+func TestAnImportNamesTheFirmwareIfTheServerRequiresIt(t *testing.T) {
+	s := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		var in v1.CreateImage
+		switch _ = json.NewDecoder(r.Body).Decode(&in); {
+		case r.Method == http.MethodGet:
+			refuse(w, hcp.NotFound("image"), r.URL.Path)
+		case in.Firmware == "":
+			refuse(w, hcp.Errorf(hcp.CodeInvalidRequest, "required", "firmware is required"), r.URL.Path)
+		default:
+			answer(w, http.StatusCreated, v1.OpsImage{Image: v1.Image{Name: in.Name, Firmware: in.Firmware}})
+		}
+	}))
+	defer s.Close()
+	newRun(t).against(s.URL).hcpctl("image", "import", s.URL+"/os.vhd", "--sha256", strings.Repeat("a", 64)).expect(t, 0, "bios", "")
 }
