@@ -161,7 +161,8 @@ func (a *archive) verify(name string, content io.Reader) error {
 		return err
 	}
 	if hex.EncodeToString(h.Sum(nil)) != a.manifest[i].Hex {
-		return hcp.Errorf(hcp.CodeInvalidRequest, "checksum_mismatch", "%q does not match its checksum in the OVA manifest", name)
+		return hcp.Errorf(hcp.CodeInvalidRequest, "checksum_mismatch", "%q does not match its checksum in the OVA manifest", name).
+			WithHint(checkFileHint)
 	}
 	return nil
 }

@@ -111,7 +111,8 @@ func (k *Keeper) fetchOnce(ctx context.Context, client *http.Client, i hcp.Image
 	case resp.StatusCode == http.StatusRequestedRangeNotSatisfiable && offset > 0: // all came, or the source has changed
 		return k.beginAnew(ctx, i.ID)
 	default:
-		return hcp.Errorf(hcp.CodeInvalidRequest, "source_refused", "the download server responded with HTTP %d", resp.StatusCode)
+		return hcp.Errorf(hcp.CodeInvalidRequest, "source_refused", "the download server responded with HTTP %d", resp.StatusCode).
+			WithHint("check the URL; if it redirects to mirrors, import again or use one mirror directly")
 	}
 	if whole > k.deps.Limits.Size {
 		return k.tooLarge()

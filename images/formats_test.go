@@ -110,7 +110,7 @@ func TestUnusableFilesAreRefusedWithTheirCause(t *testing.T) {
 			t.Parallel()
 			b := newBench(t, nil)
 			i := b.upload(sample(t, sourceDisk(), c.recipe))
-			if i.State != hcp.ImageFailed || !strings.Contains(i.Fault.Message, c.says) {
+			if i.State != hcp.ImageFailed || !strings.Contains(i.Fault.Message, c.says) || i.Fault.Hint == "" || strings.Contains(i.Fault.Hint, "fields") {
 				t.Fatalf("%s: %s, %+v", c.recipe, i.State, i.Fault)
 			}
 			b.awaitFiles(i.ID, 0)

@@ -18,7 +18,7 @@ type content struct {
 }
 
 func badImage(why string) *hcp.Error {
-	return hcp.Errorf(hcp.CodeInvalidRequest, "invalid_image", "invalid image: %s", why)
+	return hcp.Errorf(hcp.CodeInvalidRequest, "invalid_image", "invalid image: %s", why).WithHint(checkFileHint)
 }
 
 // errShort says that the part to look at has not come yet.
@@ -32,7 +32,10 @@ func truncated() *hcp.Error {
 	return badImage("the file is truncated").WithHint("download or copy the file again")
 }
 
-const flattenHint = "convert it to a standalone file: qemu-img convert -O qcow2"
+const (
+	checkFileHint = "check the file, or get it from its publisher again"
+	flattenHint   = "convert it to a standalone file: qemu-img convert -O qcow2"
+)
 
 func differencingDisk() *hcp.Error {
 	return badImage("it is a differencing disk that refers to a parent file").WithHint("merge it with its parent before you import it")
