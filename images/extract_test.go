@@ -40,7 +40,8 @@ func smallContainers(t testing.TB) map[string][]byte {
 		t.Fatal(err)
 	}
 	files := map[string][]byte{"tar": ova.Bytes()[:ova.Len()-sector]} // One end-of-archive block is enough.
-	for _, tool := range []string{"gzip", "bzip2", "zstd", "xz -0 --block-size=500"} {
+	// Small windows keep the fuzzer fast, because a decoder allocates one for each input.
+	for _, tool := range []string{"gzip", "bzip2 -1", "zstd --zstd=wlog=10", "xz -0 --block-size=500"} {
 		cmd := exec.Command("sh", "-c", tool)
 		cmd.Stdin = strings.NewReader(smallDisk)
 		out, err := cmd.Output()
@@ -94,9 +95,15 @@ func FuzzParseOVF(f *testing.F) {
 func FuzzCheckTables(f *testing.F) {
 	testenv.NeedImageTools(f)
 	formats := []hcp.ImageFormat{hcp.FormatQCOW2, hcp.FormatVMDK, hcp.FormatVHDX, formatVHD, formatVDI, hcp.FormatRaw}
+	// Large inputs slow the fuzzer down, so it only varies the start of a file's tables.
+	start := map[hcp.ImageFormat]int{hcp.FormatVHDX: 192 << 10}
 	for i, format := range formats {
 		path := filepath.Join(f.TempDir(), "d")
-		if out, err := exec.Command("qemu-img", "create", "-f", string(format), path, "64k").CombinedOutput(); err != nil {
+		args := []string{"create", "-f", string(format), path, "64k"}
+		if format == hcp.FormatQCOW2 {
+			args = append(args, "-o", "cluster_size=512")
+		}
+		if out, err := exec.Command("qemu-img", args...).CombinedOutput(); err != nil {
 			f.Fatalf("%v: %s", err, out)
 		}
 		file, err := os.ReadFile(path)
@@ -106,10 +113,12 @@ func FuzzCheckTables(f *testing.F) {
 		if err := checkTables(bytes.NewReader(file), int64(len(file)), format); err != nil {
 			f.Fatalf("an empty %s disk: %v", format, err)
 		}
-		f.Add(file[:min(len(file), 200<<10)], uint8(i))
+		f.Add(file[start[format]:min(len(file), start[format]+4096)], uint8(i))
 	}
-	f.Fuzz(func(t *testing.T, file []byte, format uint8) {
-		err := checkTables(bytes.NewReader(file), int64(len(file)), formats[int(format)%len(formats)])
+	f.Fuzz(func(t *testing.T, tables []byte, i uint8) {
+		format := formats[int(i)%len(formats)]
+		file := append(make([]byte, start[format]), tables...)
+		err := checkTables(bytes.NewReader(file), int64(len(file)), format)
 		if err != nil && !hcp.IsCode(err, hcp.CodeInvalidRequest) {
 			t.Error(err)
 		}

@@ -12,7 +12,8 @@ trap 'rm -f "$out"' EXIT
 while IFS=: read -r file target; do
   pkg=./$(dirname "$file")
   say "$pkg $target"
-  go test "$pkg" -run '^$' -fuzz "^$target\$" -fuzztime "${FUZZTIME:-20s}" -parallel 2 | tee "$out" || failed=1
+  # By default, minimizing one new input may use up a whole run.
+  go test "$pkg" -run '^$' -fuzz "^$target\$" -fuzztime "${FUZZTIME:-20s}" -fuzzminimizetime 100x -parallel 2 | tee "$out" || failed=1
   if ! grep -q 'new interesting' "$out"; then
     say "$target tried nothing but its seeds"
     failed=1
