@@ -35,6 +35,8 @@ func (s *Server) imageChecksum(ctx context.Context, in v1.CreateImage) (checksum
 	switch e := hcp.AsError(err); {
 	case err != nil && e.Reason == checksum.ReasonSHA512:
 		err = e.WithHint("send it in the checksum field")
+	case err != nil && e.Reason == "invalid_checksum" && in.SHA256 != "":
+		return sum, badField(pointer, "wrong_format", e.Message) // Clients know this reason for the field.
 	case sum.Algorithm == checksum.SHA512 && in.URL == "" && in.SizeBytes == 0:
 		return sum, badField(pointer, "no_file", "an image without size_bytes or url requires a SHA-256")
 	}
