@@ -64,7 +64,7 @@ systemctl restart hcpd
 step "removed, it stops; purged, its data stay unless they are asked away"
 dpkg -r hcp >/dev/null
 refuses systemctl is-active --quiet hcpd
-has "$(dpkg -P hcp)" "stay in /var/lib/hcp"
+has "$(dpkg -P hcp)" "in /var/lib/hcp and the user hcp were kept"
 [ -e /var/lib/hcp/hcp.db ]
 [ ! -e /etc/hcp ]
 dpkg -i /test/hcp_1.1.0_*.deb >/dev/null
