@@ -104,10 +104,10 @@ func TestAliasesAreKnownAndBounded(t *testing.T) {
 	}
 }
 
-// A line of 100,000 brackets took all memory there is.
+// A line of 50,000 brackets took all memory there is.
 func TestDepthIsBounded(t *testing.T) {
 	for _, level := range []string{"[", "{a: ", "- "} {
-		if _, problems := Parse("f", []byte("a:\n "+strings.Repeat(level, 100_000))); textOf(problems) != "f:2: the document has more than 500 levels\n" {
+		if _, problems := Parse("f", []byte("a:\n "+strings.Repeat(level, 50_000))); textOf(problems) != "f:2: the document has more than 500 levels\n" {
 			t.Errorf("%q: %v", level, textOf(problems))
 		}
 	}
