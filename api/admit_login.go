@@ -4,8 +4,8 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/lotuscloud/hcp"
 	v1 "github.com/lotuscloud/hcp/api/v1"
+	"github.com/lotuscloud/hcp/domain/hcp"
 )
 
 // applyLoginTime dates a refreshed token back to its login, so that a refresh does not undo a logout of all the

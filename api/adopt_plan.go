@@ -4,8 +4,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/lotuscloud/hcp"
 	v1 "github.com/lotuscloud/hcp/api/v1"
+	"github.com/lotuscloud/hcp/domain/hcp"
 )
 
 // adoptedVM is the record of an adoption, without what only the machine tells.

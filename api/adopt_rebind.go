@@ -1,8 +1,8 @@
 package api
 
 import (
-	"github.com/lotuscloud/hcp"
 	v1 "github.com/lotuscloud/hcp/api/v1"
+	"github.com/lotuscloud/hcp/domain/hcp"
 )
 
 // rebindVM points a missing VM at a machine that carries its marker under another provider ID.

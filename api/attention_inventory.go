@@ -4,8 +4,8 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/lotuscloud/hcp"
 	v1 "github.com/lotuscloud/hcp/api/v1"
+	"github.com/lotuscloud/hcp/domain/hcp"
 )
 
 // staleInventoryAfter is also the threshold of the alert HCPInventoryStale.

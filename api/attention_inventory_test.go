@@ -4,7 +4,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/lotuscloud/hcp"
+	"github.com/lotuscloud/hcp/domain/hcp"
 )
 
 // OB4: the system status did not name a cluster whose inventory scans all failed.

@@ -3,8 +3,8 @@ package api
 import (
 	"fmt"
 
-	"github.com/lotuscloud/hcp"
 	v1 "github.com/lotuscloud/hcp/api/v1"
+	"github.com/lotuscloud/hcp/domain/hcp"
 )
 
 // haltedVMs reports the VMs of a cluster that are missing, or should run but do not, as of its last inventory scan.

@@ -11,8 +11,8 @@ import (
 	"syscall"
 	"testing"
 
-	"github.com/lotuscloud/hcp"
 	"github.com/lotuscloud/hcp/api"
+	"github.com/lotuscloud/hcp/domain/hcp"
 )
 
 // BenchmarkCreate measures the API alone: the owner answers at once and the

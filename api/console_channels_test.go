@@ -6,9 +6,9 @@ import (
 	"net/http"
 	"testing"
 
-	"github.com/lotuscloud/hcp"
 	"github.com/lotuscloud/hcp/api/client"
 	v1 "github.com/lotuscloud/hcp/api/v1"
+	"github.com/lotuscloud/hcp/domain/hcp"
 	"github.com/lotuscloud/hcp/persistence"
 	"github.com/lotuscloud/hcp/transport/spice/spicetest"
 )

@@ -15,8 +15,8 @@ import (
 
 	"github.com/gofiber/fiber/v2"
 
-	"github.com/lotuscloud/hcp"
 	"github.com/lotuscloud/hcp/api/auth"
+	"github.com/lotuscloud/hcp/domain/hcp"
 	"github.com/lotuscloud/hcp/persistence"
 )
 

@@ -3,7 +3,7 @@ package api_test
 import (
 	"testing"
 
-	"github.com/lotuscloud/hcp"
+	"github.com/lotuscloud/hcp/domain/hcp"
 )
 
 func TestCreateGoesToTheOwnerOfTheChosenCluster(t *testing.T) {

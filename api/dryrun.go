@@ -4,8 +4,8 @@ import (
 	"net/http"
 	"slices"
 
-	"github.com/lotuscloud/hcp"
 	v1 "github.com/lotuscloud/hcp/api/v1"
+	"github.com/lotuscloud/hcp/domain/hcp"
 )
 
 // A dry run is the call itself: its handler judges and resolves as ever. What would change

@@ -1,7 +1,7 @@
 package api
 
 import (
-	"github.com/lotuscloud/hcp"
+	"github.com/lotuscloud/hcp/domain/hcp"
 )
 
 func (s *Server) explainVM(c *call) (answer, error) {

@@ -4,7 +4,7 @@ import (
 	"context"
 	"sync"
 
-	"github.com/lotuscloud/hcp"
+	"github.com/lotuscloud/hcp/domain/hcp"
 )
 
 // wakeAllEvery is the number of events after which every stream is woken, so that the streams of quiet

@@ -6,8 +6,8 @@ import (
 	"net/url"
 	"slices"
 
-	"github.com/lotuscloud/hcp"
 	v1 "github.com/lotuscloud/hcp/api/v1"
+	"github.com/lotuscloud/hcp/domain/hcp"
 )
 
 func imageView(r row[hcp.Image], zones []row[hcp.Zone]) v1.Image {

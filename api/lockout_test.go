@@ -4,9 +4,9 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/lotuscloud/hcp"
 	"github.com/lotuscloud/hcp/api"
 	"github.com/lotuscloud/hcp/api/auth"
+	"github.com/lotuscloud/hcp/domain/hcp"
 )
 
 // Whoever had ops.user.write alone could disable and sign out every stronger operator,

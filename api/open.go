@@ -4,7 +4,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/lotuscloud/hcp"
+	"github.com/lotuscloud/hcp/domain/hcp"
 )
 
 // openCall is what the marker of a call says, taken when it began: the call itself

@@ -9,10 +9,10 @@ import (
 
 	"github.com/danielgtaylor/huma/v2"
 
-	"github.com/lotuscloud/hcp"
 	"github.com/lotuscloud/hcp/api/auth"
 	v1 "github.com/lotuscloud/hcp/api/v1"
 	"github.com/lotuscloud/hcp/api/wire"
+	"github.com/lotuscloud/hcp/domain/hcp"
 )
 
 // OpenAPI is the document of the whole API, the same bytes each time.

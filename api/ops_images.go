@@ -10,8 +10,8 @@ import (
 	"maps"
 	"net/http"
 
-	"github.com/lotuscloud/hcp"
 	v1 "github.com/lotuscloud/hcp/api/v1"
+	"github.com/lotuscloud/hcp/domain/hcp"
 	"github.com/lotuscloud/hcp/internal/checksum"
 	"github.com/lotuscloud/hcp/persistence"
 )

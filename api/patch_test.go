@@ -6,8 +6,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/lotuscloud/hcp"
 	"github.com/lotuscloud/hcp/api"
+	"github.com/lotuscloud/hcp/domain/hcp"
 )
 
 const mergePatch = "application/merge-patch+json"

@@ -3,8 +3,8 @@ package api
 import (
 	"context"
 
-	"github.com/lotuscloud/hcp"
 	v1 "github.com/lotuscloud/hcp/api/v1"
+	"github.com/lotuscloud/hcp/domain/hcp"
 )
 
 // placeRequest is what the VM needs of a place, with the members of its group as they

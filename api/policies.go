@@ -6,10 +6,10 @@ import (
 	"slices"
 	"sync"
 
-	"github.com/lotuscloud/hcp"
 	"github.com/lotuscloud/hcp/api/auth"
 	"github.com/lotuscloud/hcp/api/policy"
 	v1 "github.com/lotuscloud/hcp/api/v1"
+	"github.com/lotuscloud/hcp/domain/hcp"
 	"github.com/lotuscloud/hcp/persistence"
 )
 

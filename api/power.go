@@ -1,8 +1,8 @@
 package api
 
 import (
-	"github.com/lotuscloud/hcp"
 	"github.com/lotuscloud/hcp/api/auth"
+	"github.com/lotuscloud/hcp/domain/hcp"
 	"github.com/lotuscloud/hcp/persistence"
 )
 

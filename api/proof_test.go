@@ -3,9 +3,9 @@ package api_test
 import (
 	"testing"
 
-	"github.com/lotuscloud/hcp"
 	"github.com/lotuscloud/hcp/api"
 	"github.com/lotuscloud/hcp/api/auth"
+	"github.com/lotuscloud/hcp/domain/hcp"
 )
 
 // Whoever guessed keys from an address shut out all who had a good one behind it.

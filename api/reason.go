@@ -3,7 +3,7 @@ package api
 import (
 	"strings"
 
-	"github.com/lotuscloud/hcp"
+	"github.com/lotuscloud/hcp/domain/hcp"
 )
 
 // because takes the caller's word why for the record: the audit row of this call

@@ -3,7 +3,7 @@ package api_test
 import (
 	"testing"
 
-	"github.com/lotuscloud/hcp"
+	"github.com/lotuscloud/hcp/domain/hcp"
 )
 
 // An operator was made to say why, and the words stood nowhere; blanks were taken, too.

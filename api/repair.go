@@ -1,8 +1,8 @@
 package api
 
 import (
-	"github.com/lotuscloud/hcp"
 	v1 "github.com/lotuscloud/hcp/api/v1"
+	"github.com/lotuscloud/hcp/domain/hcp"
 )
 
 // abandonJob ends a job by an operator's word.

@@ -3,9 +3,9 @@ package api
 import (
 	"slices"
 
-	"github.com/lotuscloud/hcp"
 	"github.com/lotuscloud/hcp/api/auth"
 	v1 "github.com/lotuscloud/hcp/api/v1"
+	"github.com/lotuscloud/hcp/domain/hcp"
 )
 
 // capabilityRoutes are the verbs on a VM that not every cluster has.

@@ -3,8 +3,8 @@ package api
 import (
 	"slices"
 
-	"github.com/lotuscloud/hcp"
 	v1 "github.com/lotuscloud/hcp/api/v1"
+	"github.com/lotuscloud/hcp/domain/hcp"
 )
 
 func (s *Server) version(*call) (answer, error) {

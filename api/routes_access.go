@@ -1,9 +1,9 @@
 package api
 
 import (
-	"github.com/lotuscloud/hcp"
 	"github.com/lotuscloud/hcp/api/auth"
 	v1 "github.com/lotuscloud/hcp/api/v1"
+	"github.com/lotuscloud/hcp/domain/hcp"
 )
 
 // accessRoutes are about who calls. All of them work in observe mode: that is when

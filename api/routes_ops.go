@@ -3,9 +3,9 @@ package api
 import (
 	"slices"
 
-	"github.com/lotuscloud/hcp"
 	"github.com/lotuscloud/hcp/api/auth"
 	v1 "github.com/lotuscloud/hcp/api/v1"
+	"github.com/lotuscloud/hcp/domain/hcp"
 )
 
 // opsRoute is one row of the operators' scope. Mutations of the catalogue have

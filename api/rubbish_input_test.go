@@ -7,8 +7,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/lotuscloud/hcp"
 	"github.com/lotuscloud/hcp/api"
+	"github.com/lotuscloud/hcp/domain/hcp"
 )
 
 // A page token that was not made for this very list opens nothing, and breaks nothing.

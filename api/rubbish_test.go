@@ -13,8 +13,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/lotuscloud/hcp"
 	"github.com/lotuscloud/hcp/api"
+	"github.com/lotuscloud/hcp/domain/hcp"
 )
 
 // Rubbish in any parameter of any route is refused, and never breaks the server

@@ -3,8 +3,8 @@ package api
 import (
 	"golang.org/x/text/unicode/norm"
 
-	"github.com/lotuscloud/hcp"
 	v1 "github.com/lotuscloud/hcp/api/v1"
+	"github.com/lotuscloud/hcp/domain/hcp"
 )
 
 func (s *Server) listSnapshots(c *call) (answer, error) {

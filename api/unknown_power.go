@@ -1,6 +1,6 @@
 package api
 
-import "github.com/lotuscloud/hcp"
+import "github.com/lotuscloud/hcp/domain/hcp"
 
 // isUnreachable reports whether a command is for a VM whose cluster or host is unreachable. The VM's actor
 // holds only the last known power state, so it needs this to agree with what a GET of the VM returns.

@@ -9,8 +9,8 @@ import (
 	"time"
 	"unicode/utf8"
 
-	"github.com/lotuscloud/hcp"
 	v1 "github.com/lotuscloud/hcp/api/v1"
+	"github.com/lotuscloud/hcp/domain/hcp"
 	syntax "github.com/lotuscloud/hcp/internal/filter"
 	"github.com/lotuscloud/hcp/persistence"
 )

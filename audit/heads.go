@@ -10,7 +10,7 @@ import (
 	"io/fs"
 	"os"
 
-	"github.com/lotuscloud/hcp"
+	"github.com/lotuscloud/hcp/domain/hcp"
 	"github.com/lotuscloud/hcp/internal/atomicfile"
 	"github.com/lotuscloud/hcp/persistence"
 )

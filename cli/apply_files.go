@@ -4,8 +4,8 @@ import (
 	"context"
 	"strings"
 
-	"github.com/lotuscloud/hcp"
 	"github.com/lotuscloud/hcp/cli/manifest"
+	"github.com/lotuscloud/hcp/domain/hcp"
 )
 
 // readDocuments reads all files before anything is asked, and tells all that is wrong in them.

@@ -5,8 +5,8 @@ import (
 	"io"
 	"sync"
 
-	"github.com/lotuscloud/hcp"
 	"github.com/lotuscloud/hcp/cli/manifest"
+	"github.com/lotuscloud/hcp/domain/hcp"
 )
 
 // manyChanges is from how many on their jobs are counted, and not shown one by one: more

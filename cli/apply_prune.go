@@ -7,8 +7,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/lotuscloud/hcp"
 	"github.com/lotuscloud/hcp/cli/manifest"
+	"github.com/lotuscloud/hcp/domain/hcp"
 )
 
 // addPruneFlags adds --prune and --selector. The returned function gives the labels to prune by,

@@ -6,9 +6,9 @@ import (
 
 	"golang.org/x/text/unicode/norm"
 
-	"github.com/lotuscloud/hcp"
 	"github.com/lotuscloud/hcp/api/client"
 	"github.com/lotuscloud/hcp/cli/manifest"
+	"github.com/lotuscloud/hcp/domain/hcp"
 )
 
 // resolver replaces the ids and LRNs by which documents identify their resources with names, so

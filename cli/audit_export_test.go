@@ -14,8 +14,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/lotuscloud/hcp"
 	v1 "github.com/lotuscloud/hcp/api/v1"
+	"github.com/lotuscloud/hcp/domain/hcp"
 )
 
 // anExport has two seals of three rows each: lines 1 to 3 and 5 to 7, behind the

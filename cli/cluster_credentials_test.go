@@ -10,7 +10,7 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/lotuscloud/hcp"
+	"github.com/lotuscloud/hcp/domain/hcp"
 )
 
 // N12: SSH credentials could be given only as JSON, which operators had to build with jq.

@@ -10,7 +10,7 @@ import (
 	"runtime"
 	"slices"
 
-	"github.com/lotuscloud/hcp"
+	"github.com/lotuscloud/hcp/domain/hcp"
 	"github.com/lotuscloud/hcp/internal/textfile"
 	"github.com/lotuscloud/hcp/internal/yamlfile"
 	"github.com/lotuscloud/hcp/internal/yamltext"

@@ -8,7 +8,7 @@ import (
 	"os"
 	"testing"
 
-	"github.com/lotuscloud/hcp"
+	"github.com/lotuscloud/hcp/domain/hcp"
 )
 
 // pipeWith returns the path of a pipe that holds the text, as the shell's <(...) does.

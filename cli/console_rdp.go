@@ -7,9 +7,9 @@ import (
 	"net"
 	"sync"
 
-	"github.com/lotuscloud/hcp"
 	"github.com/lotuscloud/hcp/api/client"
 	v1 "github.com/lotuscloud/hcp/api/v1"
+	"github.com/lotuscloud/hcp/domain/hcp"
 )
 
 // rdpInstructions takes the port and the preconnection blob. FreeRDP needs /port, because /vmconnect

@@ -6,9 +6,9 @@ import (
 	"net"
 	"sync"
 
-	"github.com/lotuscloud/hcp"
 	"github.com/lotuscloud/hcp/api/client"
 	v1 "github.com/lotuscloud/hcp/api/v1"
+	"github.com/lotuscloud/hcp/domain/hcp"
 )
 
 // serialConsole is a serial console that reconnects when the server ends it because its token was revoked, if the

@@ -6,8 +6,8 @@ import (
 	"errors"
 	"strings"
 
-	"github.com/lotuscloud/hcp"
 	v1 "github.com/lotuscloud/hcp/api/v1"
+	"github.com/lotuscloud/hcp/domain/hcp"
 )
 
 // signIn lets a person sign in with a browser, on this machine or another: the

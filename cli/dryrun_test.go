@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/lotuscloud/hcp"
+	"github.com/lotuscloud/hcp/domain/hcp"
 )
 
 // judged are commands whose dry run is a plan of files: the server is asked about each part.

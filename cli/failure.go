@@ -6,7 +6,7 @@ import (
 	"io"
 	"strings"
 
-	"github.com/lotuscloud/hcp"
+	"github.com/lotuscloud/hcp/domain/hcp"
 )
 
 // Codes that only hcpctl gives; they name how a run ended, not what a server said.

@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/lotuscloud/hcp"
+	"github.com/lotuscloud/hcp/domain/hcp"
 )
 
 // inContext is a run with a context for the server, made with these flags.

@@ -9,7 +9,7 @@ import (
 	"net/url"
 	"time"
 
-	"github.com/lotuscloud/hcp"
+	"github.com/lotuscloud/hcp/domain/hcp"
 	"github.com/lotuscloud/hcp/internal/checksum"
 )
 

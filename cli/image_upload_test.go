@@ -13,8 +13,8 @@ import (
 	"sync"
 	"testing"
 
-	"github.com/lotuscloud/hcp"
 	v1 "github.com/lotuscloud/hcp/api/v1"
+	"github.com/lotuscloud/hcp/domain/hcp"
 )
 
 // uploadServer stores one image file. Its gateway sees each upload request first, and returns true if it has responded.

@@ -3,8 +3,8 @@ package cli
 import (
 	"strings"
 
-	"github.com/lotuscloud/hcp"
 	v1 "github.com/lotuscloud/hcp/api/v1"
+	"github.com/lotuscloud/hcp/domain/hcp"
 )
 
 // installationText says whose marker an unmanaged VM has.

@@ -4,7 +4,7 @@ import (
 	"context"
 	"time"
 
-	"github.com/lotuscloud/hcp"
+	"github.com/lotuscloud/hcp/domain/hcp"
 )
 
 // isLimited reports whether the server refused a request with 429 because of a limit on its load.

@@ -7,8 +7,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/lotuscloud/hcp"
 	"github.com/lotuscloud/hcp/api/auth/authtest"
+	"github.com/lotuscloud/hcp/domain/hcp"
 )
 
 // ID1, ID5: login, refresh and logout must work with the requirements that differ between providers.

@@ -7,8 +7,8 @@ import (
 
 	"github.com/google/uuid"
 
-	"github.com/lotuscloud/hcp"
 	"github.com/lotuscloud/hcp/api/client"
+	"github.com/lotuscloud/hcp/domain/hcp"
 )
 
 // mutation is what a command that makes a job answers: the API's 202, with the

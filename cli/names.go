@@ -5,8 +5,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/lotuscloud/hcp"
 	"github.com/lotuscloud/hcp/api/client"
+	"github.com/lotuscloud/hcp/domain/hcp"
 )
 
 // namesMaxAge is how old the names of a kind must be before an unknown ID fetches them again. It lets a

@@ -4,7 +4,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/lotuscloud/hcp"
+	"github.com/lotuscloud/hcp/domain/hcp"
 )
 
 // The description of a VM steered the terminal of whoever asked for it by --jq or a

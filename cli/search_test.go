@@ -4,8 +4,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/lotuscloud/hcp"
 	"github.com/lotuscloud/hcp/api/client"
+	"github.com/lotuscloud/hcp/domain/hcp"
 )
 
 func TestListsAreSearchedAndSortedByTheServer(t *testing.T) {

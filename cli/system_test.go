@@ -8,8 +8,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/lotuscloud/hcp"
 	v1 "github.com/lotuscloud/hcp/api/v1"
+	"github.com/lotuscloud/hcp/domain/hcp"
 )
 
 // aPlane serves the status and the nodes of a control plane in trouble, or of one

@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/lotuscloud/hcp"
+	"github.com/lotuscloud/hcp/domain/hcp"
 )
 
 // Each line of a watch was a table of its own, as wide as its own values: nothing

@@ -14,8 +14,8 @@ import (
 	"sync"
 	"testing"
 
-	"github.com/lotuscloud/hcp"
 	v1 "github.com/lotuscloud/hcp/api/v1"
+	"github.com/lotuscloud/hcp/domain/hcp"
 )
 
 // revokingServer accepts the token "old" for a number of requests, and after them only the token "new".

@@ -11,10 +11,10 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/lotuscloud/hcp"
 	"github.com/lotuscloud/hcp/cli/tui"
 	"github.com/lotuscloud/hcp/cli/tui/data"
 	"github.com/lotuscloud/hcp/cli/tui/model"
+	"github.com/lotuscloud/hcp/domain/hcp"
 )
 
 func (a *app) uiCommand() *cobra.Command {

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/lotuscloud/hcp"
+	"github.com/lotuscloud/hcp/domain/hcp"
 )
 
 // vmListing shows VMs. -o name prints a reference that every command accepts.

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/lotuscloud/hcp"
+	"github.com/lotuscloud/hcp/domain/hcp"
 )
 
 // vmCondition is what `vm wait --for` waits for: any of it.

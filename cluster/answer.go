@@ -7,7 +7,7 @@ import (
 	"errors"
 	"io"
 
-	"github.com/lotuscloud/hcp"
+	"github.com/lotuscloud/hcp/domain/hcp"
 	"github.com/lotuscloud/hcp/transport"
 )
 

@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/lotuscloud/hcp"
+	"github.com/lotuscloud/hcp/domain/hcp"
 )
 
 // A list of 7,000 foreign machines was more than a message may carry: it was dropped, and

@@ -3,7 +3,7 @@ package cluster
 import (
 	"hash/fnv"
 
-	"github.com/lotuscloud/hcp"
+	"github.com/lotuscloud/hcp/domain/hcp"
 )
 
 // Owner is the default owner of a provider cluster and every VM placed on it: by

@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/lotuscloud/hcp"
+	"github.com/lotuscloud/hcp/domain/hcp"
 )
 
 // A long list that the release before had carried came compressed, which it cannot read.

@@ -4,7 +4,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/lotuscloud/hcp"
+	"github.com/lotuscloud/hcp/domain/hcp"
 )
 
 // standing is this node's own place among the members, as every goroutine may

@@ -3,7 +3,7 @@ package drivers
 import (
 	"context"
 
-	"github.com/lotuscloud/hcp"
+	"github.com/lotuscloud/hcp/domain/hcp"
 )
 
 // Checker says what keeps HCP from working on a cluster that answers, for operators

@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/lotuscloud/hcp"
+	"github.com/lotuscloud/hcp/domain/hcp"
 )
 
 // Driver is what every hypervisor offers HCP. All methods honour ctx, are safe

@@ -3,7 +3,7 @@ package drivers
 import (
 	"errors"
 
-	"github.com/lotuscloud/hcp"
+	"github.com/lotuscloud/hcp/domain/hcp"
 )
 
 // ReasonStorageOffline is the reason of a call that needs a storage which is offline.

@@ -4,7 +4,7 @@ import (
 	"context"
 	"io"
 
-	"github.com/lotuscloud/hcp"
+	"github.com/lotuscloud/hcp/domain/hcp"
 )
 
 // A capability exists exactly when the driver implements its interface and the

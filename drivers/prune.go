@@ -3,7 +3,7 @@ package drivers
 import (
 	"context"
 
-	"github.com/lotuscloud/hcp"
+	"github.com/lotuscloud/hcp/domain/hcp"
 )
 
 // ImagePruner reclaims the space of image copies that ImportImage created.

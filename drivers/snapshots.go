@@ -4,7 +4,7 @@ import (
 	"context"
 	"time"
 
-	"github.com/lotuscloud/hcp"
+	"github.com/lotuscloud/hcp/domain/hcp"
 )
 
 // Snapshotter sets the state of a machine aside and brings it back: its disks,

@@ -3,7 +3,7 @@ package drivers
 import (
 	"context"
 
-	"github.com/lotuscloud/hcp"
+	"github.com/lotuscloud/hcp/domain/hcp"
 )
 
 // DiskManager keeps the data volumes of a VM: disks beside the boot disk, which

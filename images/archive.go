@@ -12,7 +12,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/lotuscloud/hcp"
+	"github.com/lotuscloud/hcp/domain/hcp"
 	"github.com/lotuscloud/hcp/internal/checksum"
 	"github.com/lotuscloud/hcp/internal/textfile"
 )

@@ -18,7 +18,7 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/lotuscloud/hcp"
+	"github.com/lotuscloud/hcp/domain/hcp"
 )
 
 // judge looks at a whole file. What QEMU must read later it reads once here: it says what

@@ -6,7 +6,7 @@ import (
 	"io"
 	"os"
 
-	"github.com/lotuscloud/hcp"
+	"github.com/lotuscloud/hcp/domain/hcp"
 )
 
 // extract streams the disk in a compressed file or an archive to out, and returns the

@@ -12,7 +12,7 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/lotuscloud/hcp"
+	"github.com/lotuscloud/hcp/domain/hcp"
 )
 
 // guard keeps fetches out of the networks that only HCP's node reaches.

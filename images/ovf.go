@@ -9,7 +9,7 @@ import (
 	"path"
 	"strings"
 
-	"github.com/lotuscloud/hcp"
+	"github.com/lotuscloud/hcp/domain/hcp"
 )
 
 // ovf is what HCP uses of an OVF descriptor.

@@ -6,7 +6,7 @@ import (
 	"errors"
 	"time"
 
-	"github.com/lotuscloud/hcp"
+	"github.com/lotuscloud/hcp/domain/hcp"
 	"github.com/lotuscloud/hcp/internal/correlate"
 	"github.com/lotuscloud/hcp/persistence"
 )

@@ -7,7 +7,7 @@ import (
 	"encoding/hex"
 	"hash"
 
-	"github.com/lotuscloud/hcp"
+	"github.com/lotuscloud/hcp/domain/hcp"
 )
 
 // sums hashes the published file as it arrives. SHA-256 is always computed, because it

@@ -6,7 +6,7 @@ import (
 	"errors"
 	"io"
 
-	"github.com/lotuscloud/hcp"
+	"github.com/lotuscloud/hcp/domain/hcp"
 )
 
 // checkTables refuses a disk whose allocation or partition tables point past the end of the

@@ -6,7 +6,7 @@ import (
 	"io"
 	"os"
 
-	"github.com/lotuscloud/hcp"
+	"github.com/lotuscloud/hcp/domain/hcp"
 )
 
 // unpackedDisk is the file that HCP keeps in place of the published one.

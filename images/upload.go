@@ -9,7 +9,7 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/lotuscloud/hcp"
+	"github.com/lotuscloud/hcp/domain/hcp"
 )
 
 const (

@@ -4,7 +4,7 @@ import (
 	"context"
 	"time"
 
-	"github.com/lotuscloud/hcp"
+	"github.com/lotuscloud/hcp/domain/hcp"
 )
 
 // AuditTail is what the next seal of the audit log has to cover.

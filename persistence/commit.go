@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/lotuscloud/hcp"
+	"github.com/lotuscloud/hcp/domain/hcp"
 )
 
 // ActorKind tells the actors that own rows.

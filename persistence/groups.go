@@ -3,7 +3,7 @@ package persistence
 import (
 	"context"
 
-	"github.com/lotuscloud/hcp"
+	"github.com/lotuscloud/hcp/domain/hcp"
 )
 
 // PlacementGroups says where the VMs of placement groups are; Commit.Groups writes it.

@@ -3,7 +3,7 @@ package persistence
 import (
 	"context"
 
-	"github.com/lotuscloud/hcp"
+	"github.com/lotuscloud/hcp/domain/hcp"
 )
 
 // ImageUse says what stands on an image.

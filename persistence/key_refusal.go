@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/lotuscloud/hcp"
+	"github.com/lotuscloud/hcp/domain/hcp"
 )
 
 // KeyRefusal records that a request with this idempotency key was refused. From then on, a

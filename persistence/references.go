@@ -6,7 +6,7 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/lotuscloud/hcp"
+	"github.com/lotuscloud/hcp/domain/hcp"
 )
 
 // RecordCluster is the kind of a Reference to a cluster. Clusters have their own table, so no Record has this kind.

@@ -5,7 +5,7 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/lotuscloud/hcp"
+	"github.com/lotuscloud/hcp/domain/hcp"
 )
 
 // Reserve makes a reservation what it says: its record, and what is left of it as a hold and

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/lotuscloud/hcp"
+	"github.com/lotuscloud/hcp/domain/hcp"
 )
 
 // Sealer encrypts secrets at rest. Context binds the ciphertext to its place: a

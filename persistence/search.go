@@ -1,7 +1,7 @@
 package persistence
 
 import (
-	"github.com/lotuscloud/hcp"
+	"github.com/lotuscloud/hcp/domain/hcp"
 	"github.com/lotuscloud/hcp/internal/filter"
 )
 

@@ -4,7 +4,7 @@ import (
 	"context"
 	"time"
 
-	"github.com/lotuscloud/hcp"
+	"github.com/lotuscloud/hcp/domain/hcp"
 )
 
 // VolumeFilter selects data volumes: those of the newest VM first, and of one VM in

@@ -5,10 +5,10 @@ import (
 	"log/slog"
 	"time"
 
-	"github.com/lotuscloud/hcp"
 	"github.com/lotuscloud/hcp/actors/provider"
 	"github.com/lotuscloud/hcp/actors/vm"
 	"github.com/lotuscloud/hcp/cluster"
+	"github.com/lotuscloud/hcp/domain/hcp"
 	"github.com/lotuscloud/hcp/drivers"
 	"github.com/lotuscloud/hcp/internal/correlate"
 	"github.com/lotuscloud/hcp/persistence"

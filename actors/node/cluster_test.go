@@ -9,7 +9,7 @@ import (
 	"sync"
 	"testing"
 
-	"github.com/lotuscloud/hcp"
+	"github.com/lotuscloud/hcp/domain/hcp"
 )
 
 func (b *bundle) put(change func(*hcp.Cluster)) error {

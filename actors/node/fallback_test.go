@@ -4,8 +4,8 @@ import (
 	"net/http/httptest"
 	"testing"
 
-	"github.com/lotuscloud/hcp"
 	"github.com/lotuscloud/hcp/cluster"
+	"github.com/lotuscloud/hcp/domain/hcp"
 	"github.com/lotuscloud/hcp/drivers/sim"
 	"github.com/lotuscloud/hcp/drivers/sim/simapi"
 	"github.com/lotuscloud/hcp/persistence"

@@ -8,9 +8,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/lotuscloud/hcp"
 	"github.com/lotuscloud/hcp/actors/provider"
 	"github.com/lotuscloud/hcp/cluster"
+	"github.com/lotuscloud/hcp/domain/hcp"
 	"github.com/lotuscloud/hcp/drivers/sim/simapi"
 	"github.com/lotuscloud/hcp/internal/clock"
 	"github.com/lotuscloud/hcp/internal/testenv"

@@ -8,7 +8,7 @@ import (
 	"sync"
 	"testing"
 
-	"github.com/lotuscloud/hcp"
+	"github.com/lotuscloud/hcp/domain/hcp"
 	"github.com/lotuscloud/hcp/drivers/fault"
 	"github.com/lotuscloud/hcp/internal/correlate"
 )

@@ -5,9 +5,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/lotuscloud/hcp"
 	"github.com/lotuscloud/hcp/actors/steps"
 	"github.com/lotuscloud/hcp/actors/vm"
+	"github.com/lotuscloud/hcp/domain/hcp"
 	"github.com/lotuscloud/hcp/internal/clock"
 	"github.com/lotuscloud/hcp/persistence"
 )

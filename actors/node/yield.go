@@ -5,9 +5,9 @@ import (
 	"sync"
 	"time"
 
-	"github.com/lotuscloud/hcp"
 	"github.com/lotuscloud/hcp/actors/provider"
 	"github.com/lotuscloud/hcp/actors/vm"
+	"github.com/lotuscloud/hcp/domain/hcp"
 )
 
 // yield lets go what this node runs and does not own any more. A new incarnation

@@ -9,9 +9,9 @@ import (
 	"github.com/sony/gobreaker/v2"
 	"golang.org/x/sync/semaphore"
 
-	"github.com/lotuscloud/hcp"
 	"github.com/lotuscloud/hcp/actors"
 	"github.com/lotuscloud/hcp/actors/provider/internal/takeover"
+	"github.com/lotuscloud/hcp/domain/hcp"
 	"github.com/lotuscloud/hcp/drivers"
 	"github.com/lotuscloud/hcp/internal/clock"
 	"github.com/lotuscloud/hcp/persistence"

@@ -4,7 +4,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/lotuscloud/hcp"
+	"github.com/lotuscloud/hcp/domain/hcp"
 )
 
 // firstLook is the first list of the cluster's machines after this activation's

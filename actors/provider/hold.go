@@ -5,7 +5,7 @@ import (
 
 	"github.com/sony/gobreaker/v2"
 
-	"github.com/lotuscloud/hcp"
+	"github.com/lotuscloud/hcp/domain/hcp"
 )
 
 // Inquire asks how a VM's work stands here. Reply is called exactly once and must

@@ -3,7 +3,7 @@ package provider
 import (
 	"time"
 
-	"github.com/lotuscloud/hcp"
+	"github.com/lotuscloud/hcp/domain/hcp"
 )
 
 // class is all that decides whether work may begin now.

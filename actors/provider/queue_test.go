@@ -4,7 +4,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/lotuscloud/hcp"
+	"github.com/lotuscloud/hcp/domain/hcp"
 )
 
 func TestAProjectWithManyJobsDelaysAnotherByOne(t *testing.T) {

@@ -3,7 +3,7 @@ package provider
 import (
 	"fmt"
 
-	"github.com/lotuscloud/hcp"
+	"github.com/lotuscloud/hcp/domain/hcp"
 )
 
 // isShort reports whether a kind of job copies no disk, and so normally holds its slot for seconds.

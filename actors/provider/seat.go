@@ -3,7 +3,7 @@ package provider
 import (
 	"time"
 
-	"github.com/lotuscloud/hcp"
+	"github.com/lotuscloud/hcp/domain/hcp"
 )
 
 // seat is the place of a VM whose task goes on at the hypervisor while nobody here

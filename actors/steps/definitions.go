@@ -3,8 +3,8 @@ package steps
 import (
 	"time"
 
-	"github.com/lotuscloud/hcp"
 	"github.com/lotuscloud/hcp/actors/saga"
+	"github.com/lotuscloud/hcp/domain/hcp"
 )
 
 // Definitions declares every kind of job.

@@ -4,8 +4,8 @@ import (
 	"context"
 	"fmt"
 
-	"github.com/lotuscloud/hcp"
 	"github.com/lotuscloud/hcp/actors/saga"
+	"github.com/lotuscloud/hcp/domain/hcp"
 )
 
 // missingMachine ends a refresh that found nothing under the VM's provider ID. It advises

@@ -1,7 +1,7 @@
 package vm
 
 import (
-	"github.com/lotuscloud/hcp"
+	"github.com/lotuscloud/hcp/domain/hcp"
 )
 
 // begins reports whether the verb brings the VM's record into being.

@@ -5,8 +5,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/lotuscloud/hcp"
 	"github.com/lotuscloud/hcp/actors/saga"
+	"github.com/lotuscloud/hcp/domain/hcp"
 )
 
 var zeroTime time.Time

@@ -4,7 +4,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/lotuscloud/hcp"
+	"github.com/lotuscloud/hcp/domain/hcp"
 )
 
 // held is what a decision takes of the quota; nil: it touches nothing.

@@ -5,8 +5,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/lotuscloud/hcp"
 	"github.com/lotuscloud/hcp/actors/provider"
+	"github.com/lotuscloud/hcp/domain/hcp"
 )
 
 func TestNoExplanationOffersWhatAFreezeRefuses(t *testing.T) {

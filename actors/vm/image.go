@@ -5,7 +5,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/lotuscloud/hcp"
+	"github.com/lotuscloud/hcp/domain/hcp"
 )
 
 // ImageLossFunc reports that a cluster does not have the copy seen of an image. It returns the copy

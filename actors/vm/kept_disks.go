@@ -3,7 +3,7 @@ package vm
 import (
 	"slices"
 
-	"github.com/lotuscloud/hcp"
+	"github.com/lotuscloud/hcp/domain/hcp"
 )
 
 // keptDisks returns the disks that the job left on the provider on purpose. No later

@@ -3,7 +3,7 @@ package vm
 import (
 	"testing"
 
-	"github.com/lotuscloud/hcp"
+	"github.com/lotuscloud/hcp/domain/hcp"
 )
 
 // Whatever a command did, its record is in the commit that did it: without, a

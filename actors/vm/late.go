@@ -4,7 +4,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/lotuscloud/hcp"
+	"github.com/lotuscloud/hcp/domain/hcp"
 )
 
 // The pause between two checks for late effects is a quarter of the newest call's age, within these bounds.

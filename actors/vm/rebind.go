@@ -1,7 +1,7 @@
 package vm
 
 import (
-	"github.com/lotuscloud/hcp"
+	"github.com/lotuscloud/hcp/domain/hcp"
 )
 
 // acceptRebind points a missing VM at the machine that an operator chose, and refreshes it. The

@@ -3,7 +3,7 @@ package vm
 import (
 	"testing"
 
-	"github.com/lotuscloud/hcp"
+	"github.com/lotuscloud/hcp/domain/hcp"
 )
 
 func TestEveryChangeOfTheStateStandsOnAnEvent(t *testing.T) {

@@ -1,7 +1,7 @@
 package vm
 
 import (
-	"github.com/lotuscloud/hcp"
+	"github.com/lotuscloud/hcp/domain/hcp"
 )
 
 // acceptRecover gives a VM back to its tenant that hangs in a job beyond its time: the

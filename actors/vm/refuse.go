@@ -3,7 +3,7 @@ package vm
 import (
 	"context"
 
-	"github.com/lotuscloud/hcp"
+	"github.com/lotuscloud/hcp/domain/hcp"
 )
 
 // refuseOrReplay answers a command that cannot be taken as things stand in

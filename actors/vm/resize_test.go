@@ -3,7 +3,7 @@ package vm
 import (
 	"testing"
 
-	"github.com/lotuscloud/hcp"
+	"github.com/lotuscloud/hcp/domain/hcp"
 )
 
 func resizeTo(vcpus, memory, disk int) hcp.Command {

@@ -3,8 +3,8 @@ package vm
 import (
 	"testing"
 
-	"github.com/lotuscloud/hcp"
 	"github.com/lotuscloud/hcp/actors/saga"
+	"github.com/lotuscloud/hcp/domain/hcp"
 )
 
 // A retry-undo of a create panicked when the undo ended: the VM is in error by

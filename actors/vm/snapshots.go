@@ -3,7 +3,7 @@ package vm
 import (
 	"slices"
 
-	"github.com/lotuscloud/hcp"
+	"github.com/lotuscloud/hcp/domain/hcp"
 )
 
 // acceptSnapshot notes the new snapshot in the commit that accepts it: from there on

@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/lotuscloud/hcp"
+	"github.com/lotuscloud/hcp/domain/hcp"
 )
 
 // runAt accepts cmd and runs its job to the end at the given time. The VM then passes through JSON, as

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/lotuscloud/hcp"
+	"github.com/lotuscloud/hcp/domain/hcp"
 )
 
 // acceptDelete is always taken, but for a VM that is protected: it frees the name at

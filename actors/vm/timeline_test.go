@@ -4,8 +4,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/lotuscloud/hcp"
 	"github.com/lotuscloud/hcp/actors/saga"
+	"github.com/lotuscloud/hcp/domain/hcp"
 )
 
 // made is a create whose machine was started and verified, but for the last results.

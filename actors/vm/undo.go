@@ -5,8 +5,8 @@ import (
 	"net/http"
 	"time"
 
-	"github.com/lotuscloud/hcp"
 	"github.com/lotuscloud/hcp/actors/saga"
+	"github.com/lotuscloud/hcp/domain/hcp"
 )
 
 // acceptCancel asks a job to stop at the next point where it can.

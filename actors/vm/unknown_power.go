@@ -1,6 +1,6 @@
 package vm
 
-import "github.com/lotuscloud/hcp"
+import "github.com/lotuscloud/hcp/domain/hcp"
 
 // known is the VM as a tenant sees it in this turn.
 func (t *turn) known() hcp.Known {

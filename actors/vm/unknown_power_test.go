@@ -6,8 +6,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/lotuscloud/hcp"
 	"github.com/lotuscloud/hcp/actors/saga"
+	"github.com/lotuscloud/hcp/domain/hcp"
 )
 
 // CP5: while the hypervisor was unreachable, operations were refused or answered on the basis of the last

@@ -4,7 +4,7 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/lotuscloud/hcp"
+	"github.com/lotuscloud/hcp/domain/hcp"
 )
 
 func TestACustomRoleOfTheFirstReleaseStillCoversTheBuiltInRoles(t *testing.T) {

@@ -4,7 +4,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/lotuscloud/hcp"
+	"github.com/lotuscloud/hcp/domain/hcp"
 )
 
 // Grant is one role where it holds: a project, an org, or everywhere at ops scope.

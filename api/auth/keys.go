@@ -9,7 +9,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/lotuscloud/hcp"
+	"github.com/lotuscloud/hcp/domain/hcp"
 )
 
 // KeyTokenTTL is how long the token lives that an access key is exchanged for. It

@@ -9,9 +9,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/lotuscloud/hcp"
 	"github.com/lotuscloud/hcp/api/auth"
 	"github.com/lotuscloud/hcp/api/auth/authtest"
+	"github.com/lotuscloud/hcp/domain/hcp"
 )
 
 // ID2: a token that a portal had obtained for HCP was refused.

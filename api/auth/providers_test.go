@@ -12,9 +12,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/lotuscloud/hcp"
 	"github.com/lotuscloud/hcp/api/auth"
 	"github.com/lotuscloud/hcp/api/auth/authtest"
+	"github.com/lotuscloud/hcp/domain/hcp"
 )
 
 func providers(t *testing.T, now func() time.Time, list ...auth.Provider) *auth.Providers {

@@ -3,7 +3,7 @@ package auth
 import (
 	"slices"
 
-	"github.com/lotuscloud/hcp"
+	"github.com/lotuscloud/hcp/domain/hcp"
 )
 
 // The built-in roles. Operators may put others together, see CustomRole.

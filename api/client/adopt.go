@@ -4,8 +4,8 @@ import (
 	"context"
 	"net/http"
 
-	"github.com/lotuscloud/hcp"
 	v1 "github.com/lotuscloud/hcp/api/v1"
+	"github.com/lotuscloud/hcp/domain/hcp"
 )
 
 // PlanAdoption tells what a machine is and what its adoption would do.

@@ -9,8 +9,8 @@ import (
 	"sync/atomic"
 	"testing"
 
-	"github.com/lotuscloud/hcp"
 	"github.com/lotuscloud/hcp/api/client"
+	"github.com/lotuscloud/hcp/domain/hcp"
 )
 
 // A certificate of an unknown authority was asked for again, and again, for seconds.

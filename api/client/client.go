@@ -22,8 +22,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/lotuscloud/hcp"
 	v1 "github.com/lotuscloud/hcp/api/v1"
+	"github.com/lotuscloud/hcp/domain/hcp"
 )
 
 // Client speaks to one server with one token. It is safe for concurrent use.

@@ -6,9 +6,9 @@ import (
 	"fmt"
 	"log"
 
-	"github.com/lotuscloud/hcp"
 	"github.com/lotuscloud/hcp/api/client"
 	v1 "github.com/lotuscloud/hcp/api/v1"
+	"github.com/lotuscloud/hcp/domain/hcp"
 )
 
 // Make a VM and wait until it runs. The server of this example refuses the first call, as

@@ -7,8 +7,8 @@ import (
 	"net/http"
 	"time"
 
-	"github.com/lotuscloud/hcp"
 	v1 "github.com/lotuscloud/hcp/api/v1"
+	"github.com/lotuscloud/hcp/domain/hcp"
 )
 
 // reasonNotHCP marks an error response without a problem document, which comes from a gateway or another server.

@@ -8,8 +8,8 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/lotuscloud/hcp"
 	v1 "github.com/lotuscloud/hcp/api/v1"
+	"github.com/lotuscloud/hcp/domain/hcp"
 )
 
 // ListJobs selects jobs; zero fields do not filter.

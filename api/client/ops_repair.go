@@ -4,8 +4,8 @@ import (
 	"context"
 	"net/http"
 
-	"github.com/lotuscloud/hcp"
 	v1 "github.com/lotuscloud/hcp/api/v1"
+	"github.com/lotuscloud/hcp/domain/hcp"
 )
 
 // What operators do about work that is stuck, and to hold work back.

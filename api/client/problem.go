@@ -11,8 +11,8 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/lotuscloud/hcp"
 	v1 "github.com/lotuscloud/hcp/api/v1"
+	"github.com/lotuscloud/hcp/domain/hcp"
 )
 
 // Problem is an error answer of the server. It unwraps to *hcp.Error, so that

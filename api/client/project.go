@@ -4,8 +4,8 @@ import (
 	"context"
 	"net/url"
 
-	"github.com/lotuscloud/hcp"
 	v1 "github.com/lotuscloud/hcp/api/v1"
+	"github.com/lotuscloud/hcp/domain/hcp"
 )
 
 func (p *Project) ListImages(ctx context.Context) (v1.Page[v1.Image], error) {

@@ -4,8 +4,8 @@ import (
 	"context"
 	"net/http"
 
-	"github.com/lotuscloud/hcp"
 	v1 "github.com/lotuscloud/hcp/api/v1"
+	"github.com/lotuscloud/hcp/domain/hcp"
 )
 
 // ResizeVM gives a VM another flavor, or a larger boot disk.

@@ -3,7 +3,7 @@ package client
 import (
 	"testing"
 
-	"github.com/lotuscloud/hcp"
+	"github.com/lotuscloud/hcp/domain/hcp"
 )
 
 // CP14: a retry failed as superseded when the attempt that had timed out was refused meanwhile.

@@ -5,8 +5,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/lotuscloud/hcp"
 	"github.com/lotuscloud/hcp/api/policy"
+	"github.com/lotuscloud/hcp/domain/hcp"
 )
 
 func input() policy.Input {

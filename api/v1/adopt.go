@@ -1,6 +1,6 @@
 package v1
 
-import "github.com/lotuscloud/hcp"
+import "github.com/lotuscloud/hcp/domain/hcp"
 
 // AdoptMachine takes a machine that HCP did not make into a project. Nothing but
 // HCP's marker is written on it.

@@ -3,7 +3,7 @@ package v1
 import (
 	"time"
 
-	"github.com/lotuscloud/hcp"
+	"github.com/lotuscloud/hcp/domain/hcp"
 )
 
 // CreateVMs asks for VMs that differ in their names alone: {name}-1 to {name}-{count}.

@@ -3,7 +3,7 @@ package v1
 import (
 	"time"
 
-	"github.com/lotuscloud/hcp"
+	"github.com/lotuscloud/hcp/domain/hcp"
 )
 
 // OpenConsole asks for a console of a running VM.

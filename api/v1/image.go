@@ -3,7 +3,7 @@ package v1
 import (
 	"time"
 
-	"github.com/lotuscloud/hcp"
+	"github.com/lotuscloud/hcp/domain/hcp"
 )
 
 // CreateImage makes a logical image. With size_bytes or url HCP gets the file and brings

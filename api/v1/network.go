@@ -3,7 +3,7 @@ package v1
 import (
 	"time"
 
-	"github.com/lotuscloud/hcp"
+	"github.com/lotuscloud/hcp/domain/hcp"
 )
 
 // CreateNetwork publishes a network in a zone.

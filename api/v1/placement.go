@@ -7,7 +7,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/lotuscloud/hcp"
+	"github.com/lotuscloud/hcp/domain/hcp"
 )
 
 // Placement says how a place for a VM was looked for. It names no cluster and no host.

@@ -3,7 +3,7 @@ package v1
 import (
 	"time"
 
-	"github.com/lotuscloud/hcp"
+	"github.com/lotuscloud/hcp/domain/hcp"
 )
 
 // Health is how bad it is. Warning: it works, and somebody should look. Critical:

@@ -1,6 +1,6 @@
 package v1
 
-import "github.com/lotuscloud/hcp"
+import "github.com/lotuscloud/hcp/domain/hcp"
 
 // CreateVolume asks for a data volume of a VM.
 type CreateVolume struct {

@@ -7,7 +7,7 @@ import (
 	"encoding/base64"
 	"encoding/binary"
 
-	"github.com/lotuscloud/hcp"
+	"github.com/lotuscloud/hcp/domain/hcp"
 )
 
 // Cursors seal a position in the event log together with the generation of the

@@ -3,7 +3,7 @@ package manifest
 import (
 	"golang.org/x/text/unicode/norm"
 
-	"github.com/lotuscloud/hcp"
+	"github.com/lotuscloud/hcp/domain/hcp"
 	"github.com/lotuscloud/hcp/internal/canonical"
 )
 

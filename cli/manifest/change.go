@@ -6,8 +6,8 @@ import (
 	"reflect"
 	"slices"
 
-	"github.com/lotuscloud/hcp"
 	"github.com/lotuscloud/hcp/api/client"
+	"github.com/lotuscloud/hcp/domain/hcp"
 )
 
 // Verb is what a change does to the thing of a document.

@@ -5,8 +5,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/lotuscloud/hcp"
 	"github.com/lotuscloud/hcp/api/client"
+	"github.com/lotuscloud/hcp/domain/hcp"
 )
 
 // Edit is what a document remembers that was made of a VM to be changed by hand.

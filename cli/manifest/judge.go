@@ -6,8 +6,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/lotuscloud/hcp"
 	v1 "github.com/lotuscloud/hcp/api/v1"
+	"github.com/lotuscloud/hcp/domain/hcp"
 )
 
 // Rights refuses the changes with a call that the caller may not make, before any is made.

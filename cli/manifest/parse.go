@@ -8,7 +8,7 @@ import (
 
 	"golang.org/x/text/unicode/norm"
 
-	"github.com/lotuscloud/hcp"
+	"github.com/lotuscloud/hcp/domain/hcp"
 	"github.com/lotuscloud/hcp/internal/spelling"
 	"github.com/lotuscloud/hcp/internal/sshkey"
 	"github.com/lotuscloud/hcp/internal/yamlfile"

@@ -4,7 +4,7 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/lotuscloud/hcp"
+	"github.com/lotuscloud/hcp/domain/hcp"
 )
 
 // Sort puts documents into the order in which they are made: what others need is first.

@@ -3,8 +3,8 @@ package manifest
 import (
 	"context"
 
-	"github.com/lotuscloud/hcp"
 	v1 "github.com/lotuscloud/hcp/api/v1"
+	"github.com/lotuscloud/hcp/domain/hcp"
 )
 
 // A role binding is made or taken away, never changed: all of it is what it is known by.

@@ -9,8 +9,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/lotuscloud/hcp"
 	v1 "github.com/lotuscloud/hcp/api/v1"
+	"github.com/lotuscloud/hcp/domain/hcp"
 )
 
 // named finds a thing by what a file calls it.

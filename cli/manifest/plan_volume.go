@@ -6,9 +6,9 @@ import (
 	"slices"
 	"strconv"
 
-	"github.com/lotuscloud/hcp"
 	"github.com/lotuscloud/hcp/api/client"
 	v1 "github.com/lotuscloud/hcp/api/v1"
+	"github.com/lotuscloud/hcp/domain/hcp"
 )
 
 func planVolume(w *World, d Document) Change {

@@ -4,8 +4,8 @@ import (
 	"context"
 	"slices"
 
-	"github.com/lotuscloud/hcp"
 	"github.com/lotuscloud/hcp/api/client"
+	"github.com/lotuscloud/hcp/domain/hcp"
 )
 
 // remove makes the change a delete when the thing is there.

@@ -1,8 +1,8 @@
 package manifest
 
 import (
-	"github.com/lotuscloud/hcp"
 	v1 "github.com/lotuscloud/hcp/api/v1"
+	"github.com/lotuscloud/hcp/domain/hcp"
 )
 
 // Version is the apiVersion of every document.

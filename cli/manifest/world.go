@@ -6,9 +6,9 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/lotuscloud/hcp"
 	"github.com/lotuscloud/hcp/api/client"
 	v1 "github.com/lotuscloud/hcp/api/v1"
+	"github.com/lotuscloud/hcp/domain/hcp"
 )
 
 // World is what is there, as far as the documents ask.

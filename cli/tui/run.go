@@ -9,10 +9,10 @@ import (
 
 	tea "charm.land/bubbletea/v2"
 
-	"github.com/lotuscloud/hcp"
 	"github.com/lotuscloud/hcp/cli/tui/data"
 	"github.com/lotuscloud/hcp/cli/tui/model"
 	"github.com/lotuscloud/hcp/cli/tui/views"
+	"github.com/lotuscloud/hcp/domain/hcp"
 	"github.com/lotuscloud/hcp/internal/clock"
 )
 

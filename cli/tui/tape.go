@@ -11,9 +11,9 @@ import (
 
 	tea "charm.land/bubbletea/v2"
 
-	"github.com/lotuscloud/hcp"
 	"github.com/lotuscloud/hcp/cli/tui/data"
 	"github.com/lotuscloud/hcp/cli/tui/model"
+	"github.com/lotuscloud/hcp/domain/hcp"
 )
 
 // tape keeps the last messages, so that what went wrong on a screen can be played again.

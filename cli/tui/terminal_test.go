@@ -11,8 +11,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/lotuscloud/hcp"
 	"github.com/lotuscloud/hcp/cli/tui/model"
+	"github.com/lotuscloud/hcp/domain/hcp"
 )
 
 // paper is what was written to a terminal so far.

@@ -14,7 +14,7 @@ import (
 
 	"github.com/adrg/xdg"
 
-	"github.com/lotuscloud/hcp"
+	"github.com/lotuscloud/hcp/domain/hcp"
 	"github.com/lotuscloud/hcp/internal/config"
 	"github.com/lotuscloud/hcp/internal/textfile"
 	"github.com/lotuscloud/hcp/persistence/secrets"

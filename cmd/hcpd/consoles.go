@@ -8,8 +8,8 @@ import (
 	"sync"
 	"time"
 
-	"github.com/lotuscloud/hcp"
 	"github.com/lotuscloud/hcp/cluster"
+	"github.com/lotuscloud/hcp/domain/hcp"
 	"github.com/lotuscloud/hcp/transport/peer"
 	"github.com/lotuscloud/hcp/transport/rfb"
 )

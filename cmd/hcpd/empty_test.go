@@ -8,7 +8,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/lotuscloud/hcp"
+	"github.com/lotuscloud/hcp/domain/hcp"
 )
 
 // S3: an empty --config or --store made hcpd start on, back up or overwrite another store.

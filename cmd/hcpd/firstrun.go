@@ -14,8 +14,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/lotuscloud/hcp"
 	"github.com/lotuscloud/hcp/api/auth"
+	"github.com/lotuscloud/hcp/domain/hcp"
 	"github.com/lotuscloud/hcp/persistence"
 )
 

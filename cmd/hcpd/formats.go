@@ -3,9 +3,9 @@ package main
 import (
 	"context"
 
-	"github.com/lotuscloud/hcp"
 	"github.com/lotuscloud/hcp/api/auth"
 	"github.com/lotuscloud/hcp/cluster"
+	"github.com/lotuscloud/hcp/domain/hcp"
 )
 
 // admitFormats gives the store its installation ID, and refuses a store with a format that this

@@ -6,7 +6,7 @@ import (
 	"io"
 	"time"
 
-	"github.com/lotuscloud/hcp"
+	"github.com/lotuscloud/hcp/domain/hcp"
 	files "github.com/lotuscloud/hcp/images"
 	"github.com/lotuscloud/hcp/internal/clock"
 	"github.com/lotuscloud/hcp/transport/peer"

@@ -7,8 +7,8 @@ import (
 	"io"
 	"time"
 
-	"github.com/lotuscloud/hcp"
 	"github.com/lotuscloud/hcp/cluster"
+	"github.com/lotuscloud/hcp/domain/hcp"
 	"github.com/lotuscloud/hcp/drivers"
 	files "github.com/lotuscloud/hcp/images"
 	"github.com/lotuscloud/hcp/persistence"

@@ -15,8 +15,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/lotuscloud/hcp"
 	"github.com/lotuscloud/hcp/cluster"
+	"github.com/lotuscloud/hcp/domain/hcp"
 	"github.com/lotuscloud/hcp/drivers"
 	files "github.com/lotuscloud/hcp/images"
 	"github.com/lotuscloud/hcp/internal/clock"

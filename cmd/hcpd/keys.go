@@ -5,7 +5,7 @@ import (
 	"errors"
 	"os"
 
-	"github.com/lotuscloud/hcp"
+	"github.com/lotuscloud/hcp/domain/hcp"
 	"github.com/lotuscloud/hcp/persistence/secrets"
 )
 

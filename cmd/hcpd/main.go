@@ -17,7 +17,7 @@ import (
 	"github.com/adrg/xdg"
 	_ "golang.org/x/crypto/x509roots/fallback" // where the system has no authorities, as in an image with nothing but hcpd
 
-	"github.com/lotuscloud/hcp"
+	"github.com/lotuscloud/hcp/domain/hcp"
 	"github.com/lotuscloud/hcp/internal/config"
 )
 

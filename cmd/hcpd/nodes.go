@@ -4,8 +4,8 @@ import (
 	"context"
 	"net"
 
-	"github.com/lotuscloud/hcp"
 	"github.com/lotuscloud/hcp/cluster"
+	"github.com/lotuscloud/hcp/domain/hcp"
 	"github.com/lotuscloud/hcp/transport"
 	"github.com/lotuscloud/hcp/transport/peer"
 )

@@ -6,8 +6,8 @@ import (
 	"os"
 	"time"
 
-	"github.com/lotuscloud/hcp"
 	"github.com/lotuscloud/hcp/actors"
+	"github.com/lotuscloud/hcp/domain/hcp"
 	"github.com/lotuscloud/hcp/internal/config"
 	"github.com/lotuscloud/hcp/internal/observability"
 )

@@ -13,7 +13,6 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/lotuscloud/hcp"
 	"github.com/lotuscloud/hcp/actors/node"
 	"github.com/lotuscloud/hcp/actors/provider"
 	"github.com/lotuscloud/hcp/actors/vm"
@@ -21,6 +20,7 @@ import (
 	"github.com/lotuscloud/hcp/api/auth"
 	"github.com/lotuscloud/hcp/audit"
 	"github.com/lotuscloud/hcp/cluster"
+	"github.com/lotuscloud/hcp/domain/hcp"
 	"github.com/lotuscloud/hcp/drivers"
 	"github.com/lotuscloud/hcp/drivers/hyperv"
 	"github.com/lotuscloud/hcp/drivers/libvirt"

@@ -3,7 +3,7 @@ package drivertest
 import (
 	"net/netip"
 
-	"github.com/lotuscloud/hcp"
+	"github.com/lotuscloud/hcp/domain/hcp"
 	"github.com/lotuscloud/hcp/drivers"
 )
 

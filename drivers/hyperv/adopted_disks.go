@@ -8,7 +8,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/lotuscloud/hcp"
+	"github.com/lotuscloud/hcp/domain/hcp"
 )
 
 // diskFileName splits the path of a disk into the part that its checkpoints share and the rest.

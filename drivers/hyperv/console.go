@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"io"
 
-	"github.com/lotuscloud/hcp"
+	"github.com/lotuscloud/hcp/domain/hcp"
 	"github.com/lotuscloud/hcp/drivers"
 	"github.com/lotuscloud/hcp/drivers/hyperv/internal/console"
 	"github.com/lotuscloud/hcp/drivers/hyperv/internal/winrs"

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/lotuscloud/hcp"
+	"github.com/lotuscloud/hcp/domain/hcp"
 )
 
 // sharedRoot is the folder in which Windows mounts cluster shared volumes, without its drive.

@@ -3,7 +3,7 @@ package hyperv_test
 import (
 	"testing"
 
-	"github.com/lotuscloud/hcp"
+	"github.com/lotuscloud/hcp/domain/hcp"
 	"github.com/lotuscloud/hcp/drivers"
 	"github.com/lotuscloud/hcp/drivers/hyperv/hypervtest"
 )

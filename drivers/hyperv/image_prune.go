@@ -7,7 +7,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/lotuscloud/hcp"
+	"github.com/lotuscloud/hcp/domain/hcp"
 )
 
 // importGrace is how long HCP may take to record an artifact after ImportImage has returned it.

@@ -5,7 +5,7 @@ import (
 	"embed"
 	"errors"
 
-	"github.com/lotuscloud/hcp"
+	"github.com/lotuscloud/hcp/domain/hcp"
 	"github.com/lotuscloud/hcp/drivers/hyperv/internal/winrs"
 )
 

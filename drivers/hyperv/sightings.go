@@ -6,7 +6,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/lotuscloud/hcp"
+	"github.com/lotuscloud/hcp/domain/hcp"
 )
 
 // sightings remembers where this process last saw each VM. ProviderRef.Host is only where a VM

@@ -3,7 +3,7 @@ package hyperv
 import (
 	"fmt"
 
-	"github.com/lotuscloud/hcp"
+	"github.com/lotuscloud/hcp/domain/hcp"
 )
 
 // state is the EnabledState of Msvm_ComputerSystem.

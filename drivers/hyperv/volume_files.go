@@ -9,7 +9,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/lotuscloud/hcp"
+	"github.com/lotuscloud/hcp/domain/hcp"
 )
 
 // The volume NAME is the file NAME.vhdx in its VM's volume folder. A checkpoint freezes that file

@@ -7,7 +7,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/lotuscloud/hcp"
+	"github.com/lotuscloud/hcp/domain/hcp"
 	"github.com/lotuscloud/hcp/drivers"
 )
 

@@ -9,7 +9,7 @@ import (
 
 	"libvirt.org/go/libvirtxml"
 
-	"github.com/lotuscloud/hcp"
+	"github.com/lotuscloud/hcp/domain/hcp"
 )
 
 var noDisk = hcp.Errorf(hcp.CodeConflict, "no_disk", "the VM has no boot disk")

@@ -12,7 +12,7 @@ import (
 
 	golibvirt "github.com/digitalocean/go-libvirt"
 
-	"github.com/lotuscloud/hcp"
+	"github.com/lotuscloud/hcp/domain/hcp"
 )
 
 // Codes and messages as libvirt 9.0 with QEMU 7.2 gave them.

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/lotuscloud/hcp"
+	"github.com/lotuscloud/hcp/domain/hcp"
 )
 
 // options of a cluster, from its registration.

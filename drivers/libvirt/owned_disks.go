@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/lotuscloud/hcp"
+	"github.com/lotuscloud/hcp/domain/hcp"
 )
 
 var errBootDiskReplaced = hcp.Errorf(hcp.CodeConflict, "disk_not_owned", "the boot disk that HCP recorded for the VM is no longer attached to it").

@@ -6,7 +6,7 @@ import (
 
 	"libvirt.org/go/libvirtxml"
 
-	"github.com/lotuscloud/hcp"
+	"github.com/lotuscloud/hcp/domain/hcp"
 )
 
 var noSPICE = hcp.Errorf(hcp.CodeFeatureNotSupported, "console_type", "the VM has no SPICE console: it was created outside HCP or before its cluster supported SPICE").

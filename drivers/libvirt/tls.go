@@ -10,7 +10,7 @@ import (
 	"net"
 	"net/url"
 
-	"github.com/lotuscloud/hcp"
+	"github.com/lotuscloud/hcp/domain/hcp"
 )
 
 // errCertificate is a TLS connection on which one side rejected the other's certificate.

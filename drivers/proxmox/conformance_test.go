@@ -5,7 +5,7 @@ import (
 	"strconv"
 	"testing"
 
-	"github.com/lotuscloud/hcp"
+	"github.com/lotuscloud/hcp/domain/hcp"
 	"github.com/lotuscloud/hcp/drivers"
 	"github.com/lotuscloud/hcp/drivers/drivertest"
 	"github.com/lotuscloud/hcp/drivers/proxmox/proxmoxtest"

@@ -7,7 +7,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/lotuscloud/hcp"
+	"github.com/lotuscloud/hcp/domain/hcp"
 )
 
 // diskID identifies a disk by its slot and either a serial number or a volume ID. A volume

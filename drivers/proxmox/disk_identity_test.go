@@ -5,7 +5,7 @@ import (
 	"strconv"
 	"testing"
 
-	"github.com/lotuscloud/hcp"
+	"github.com/lotuscloud/hcp/domain/hcp"
 	"github.com/lotuscloud/hcp/drivers/proxmox/proxmoxtest"
 	"github.com/lotuscloud/hcp/drivers/sim/simapi"
 )

@@ -7,7 +7,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/lotuscloud/hcp"
+	"github.com/lotuscloud/hcp/domain/hcp"
 )
 
 // rights are the privileges of the account by path; each stands for all below it

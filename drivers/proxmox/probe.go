@@ -7,7 +7,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/lotuscloud/hcp"
+	"github.com/lotuscloud/hcp/domain/hcp"
 )
 
 // settleTime is how long a create whose answer was lost may take to show: the wait

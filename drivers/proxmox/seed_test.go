@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/lotuscloud/hcp"
+	"github.com/lotuscloud/hcp/domain/hcp"
 	"github.com/lotuscloud/hcp/drivers"
 	"github.com/lotuscloud/hcp/drivers/proxmox/proxmoxtest"
 	"github.com/lotuscloud/hcp/drivers/sim/simapi"

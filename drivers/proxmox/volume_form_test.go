@@ -4,7 +4,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/lotuscloud/hcp"
+	"github.com/lotuscloud/hcp/domain/hcp"
 )
 
 const someVM = hcp.VMID("vm_0193a5b2c4d87e0f9a1b2c3d4e5f6071")

@@ -10,7 +10,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/lotuscloud/hcp"
+	"github.com/lotuscloud/hcp/domain/hcp"
 )
 
 // A data volume is a disk image whose owner is a VMID that no machine has, because Proxmox

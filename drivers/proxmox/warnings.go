@@ -6,7 +6,7 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/lotuscloud/hcp"
+	"github.com/lotuscloud/hcp/domain/hcp"
 )
 
 // nodeWarnings names the offline storages that HCP may use, and the nodes without KVM.

@@ -7,7 +7,7 @@ import (
 	"io"
 	"slices"
 
-	"github.com/lotuscloud/hcp"
+	"github.com/lotuscloud/hcp/domain/hcp"
 	"github.com/lotuscloud/hcp/drivers/sim/simapi"
 )
 

@@ -1,7 +1,7 @@
 package vsphere
 
 import (
-	"github.com/lotuscloud/hcp"
+	"github.com/lotuscloud/hcp/domain/hcp"
 	"github.com/lotuscloud/hcp/drivers/internal/capabilities"
 )
 

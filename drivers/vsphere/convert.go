@@ -14,7 +14,7 @@ import (
 
 	"github.com/vmware/govmomi/vmdk"
 
-	"github.com/lotuscloud/hcp"
+	"github.com/lotuscloud/hcp/domain/hcp"
 )
 
 // convert writes the image's disk as a VMDK for streams, and checks the sum of what came.

@@ -5,7 +5,7 @@ import (
 
 	"github.com/vmware/govmomi/vim25/types"
 
-	"github.com/lotuscloud/hcp"
+	"github.com/lotuscloud/hcp/domain/hcp"
 )
 
 const backingsVM = hcp.VMID("vm_0193a5b2c4d87e0f9a1b2c3d4e5f6071")

@@ -13,7 +13,7 @@ import (
 
 	"github.com/vmware/govmomi/vmdk"
 
-	"github.com/lotuscloud/hcp"
+	"github.com/lotuscloud/hcp/domain/hcp"
 	"github.com/lotuscloud/hcp/drivers/sim/simapi"
 	"github.com/lotuscloud/hcp/drivers/vsphere/vspheretest"
 )

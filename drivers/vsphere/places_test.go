@@ -3,7 +3,7 @@ package vsphere_test
 import (
 	"testing"
 
-	"github.com/lotuscloud/hcp"
+	"github.com/lotuscloud/hcp/domain/hcp"
 	"github.com/lotuscloud/hcp/drivers"
 	"github.com/lotuscloud/hcp/drivers/sim/simapi"
 	"github.com/lotuscloud/hcp/drivers/vsphere"

@@ -25,8 +25,9 @@ func TestEachRuleCatchesItsViolation(t *testing.T) {
 		name, rule, path, code string
 		right                  bool
 	}{
-		{name: "the domain imports a module", rule: "imports", path: "vm.go", code: `package hcp; import _ "github.com/google/uuid"`},
-		{name: "the domain imports a folder", rule: "imports", path: "vm.go", code: `package hcp; import _ ` + hcp + `/internal/clock"`},
+		{name: "the domain imports a module", rule: "imports", path: "domain/hcp/vm.go", code: `package hcp; import _ "github.com/google/uuid"`},
+		{name: "the domain imports a folder", rule: "imports", path: "domain/hcp/vm.go", code: `package hcp; import _ ` + hcp + `/internal/clock"`},
+		{name: "the API imports the aliases", rule: "imports", path: "api/a.go", code: `package api; import _ ` + hcp + `"`},
 		{name: "actors import the API", rule: "imports", path: "actors/vm/a.go", code: `package vm; import _ ` + hcp + `/api"`},
 		{name: "actors import a contract", right: true, path: "actors/vm/a.go", code: `package vm; import _ ` + hcp + `/persistence"`},
 		{name: "actors import an implementation", rule: "imports", path: "actors/vm/a.go", code: `package vm; import _ ` + hcp + `/persistence/sqlite"`},
@@ -71,7 +72,7 @@ func TestEachRuleCatchesItsViolation(t *testing.T) {
 		{name: "works before main", rule: "init", path: "api/a.go", code: `package api; func init() {}`},
 		{name: "a method called init", right: true, path: "api/a.go", code: `package api; type t int; func (t) init() {}`},
 		{name: "a vague package", rule: "name", path: "api/util/a.go", code: `package util`},
-		{name: "ciphertext that no new key would seal anew", rule: "sealed", path: "job.go", code: `package hcp; type Sealed []byte; type j struct { Note *Sealed }`},
+		{name: "ciphertext that no new key would seal anew", rule: "sealed", path: "domain/hcp/job.go", code: `package hcp; type Sealed []byte; type j struct { Note *Sealed }`},
 		{name: "the same in a map of another package", rule: "sealed", path: "api/a.go", code: `package api; type j struct { notes map[string]hcp.Sealed }`},
 		{name: "a function that seals", right: true, path: "api/a.go", code: `package api; type j struct { seal func() hcp.Sealed }`},
 		{name: "a column of ciphertext", rule: "sealed", path: "persistence/migrations/00099_x.sql", code: "create table x (\n  token bytea not null\n);"},

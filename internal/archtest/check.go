@@ -120,7 +120,7 @@ func checkImports(s source) (found []Violation) {
 		path := importPath(i)
 		target, ours := strings.CutPrefix(path, module)
 		if !ours {
-			if s.dir == "." && !isStandard(path) && !isTestCode(s.path) {
+			if s.dir == domain && !isStandard(path) && !isTestCode(s.path) {
 				found = append(found, Violation{"imports", s.at(i.Pos()), "the domain uses the standard library only, not " + path})
 			}
 			continue
@@ -140,10 +140,10 @@ func mayImport(s source, target string) bool {
 	if within(target, "cmd") && !within(s.dir, "cmd") {
 		return false
 	}
-	if s.dir == "." && !isTestCode(s.path) {
+	if target == "." || s.dir == domain && !isTestCode(s.path) {
 		return false
 	}
-	if target == "." || within(target, "internal") || target == s.dir {
+	if target == domain || within(target, "internal") || target == s.dir {
 		return true
 	}
 	if strings.HasSuffix(s.path, "_test.go") && (!within(s.dir, "api") || within(target, "persistence")) && !within(target, "actors") {
@@ -170,7 +170,7 @@ func mayImport(s source, target string) bool {
 func allowedFor(dir string) []string {
 	var longest string
 	for folder := range imports {
-		if folder != "." && within(dir, folder) && len(folder) > len(longest) {
+		if within(dir, folder) && len(folder) > len(longest) {
 			longest = folder
 		}
 	}

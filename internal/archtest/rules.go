@@ -5,15 +5,18 @@ import "strings"
 // module is the path of this repository's module.
 const module = "github.com/lotuscloud/hcp"
 
+// domain is the folder of the domain package. The root package only forwards to it, for other modules.
+const domain = "domain/hcp"
+
 // MaxLines is how long a file of Go may be; generated files are excepted.
 const MaxLines = 400
 
 // imports says which folders of the module a folder may import. The longest
 // matching key counts for a package; an entry allows a folder and, with /..., what
-// is below it. The root package, internal/... and the folder itself are always
+// is below it. The domain, internal/... and the folder itself are always
 // allowed but where stated otherwise. Test files may import more: see mayImport.
 var imports = map[string][]string{
-	".":                         {}, // the domain: standard library only
+	domain:                      {}, // standard library only
 	"internal":                  {"persistence", "transport", "drivers"},
 	"internal/clock":            {},
 	"internal/archtest":         {},

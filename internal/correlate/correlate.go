@@ -8,7 +8,7 @@ import (
 	"context"
 	"log/slog"
 
-	"github.com/lotuscloud/hcp"
+	"github.com/lotuscloud/hcp/domain/hcp"
 )
 
 // IDs name the work; what is not known stays empty.

@@ -8,7 +8,7 @@ import (
 	"maps"
 	"testing"
 
-	"github.com/lotuscloud/hcp"
+	"github.com/lotuscloud/hcp/domain/hcp"
 )
 
 // What the logger or the line says itself is not said twice: a reader of JSON would keep either.

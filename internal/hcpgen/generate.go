@@ -12,7 +12,7 @@ import (
 )
 
 // generate returns every generated file by its path in the repository.
-func generate() (map[string][]byte, error) {
+func generate(root string) (map[string][]byte, error) {
 	document, err := api.OpenAPI()
 	if err != nil {
 		return nil, fmt.Errorf("generate the OpenAPI document: %w", err)
@@ -21,7 +21,12 @@ func generate() (map[string][]byte, error) {
 	if err != nil {
 		return nil, fmt.Errorf("generate the manifest schema: %w", err)
 	}
+	aliases, err := aliasFile(root)
+	if err != nil {
+		return nil, fmt.Errorf("generate the aliases of the domain: %w", err)
+	}
 	files := map[string][]byte{
+		"hcp.go":              aliases,
 		"api/v1/openapi.json": document,
 		"docs/errors.md":      errorsPage(),
 		"docs/lifecycle.md":   lifecyclePage(),

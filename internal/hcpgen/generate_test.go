@@ -10,7 +10,7 @@ import (
 // What is generated and committed is what the code says now.
 func TestGeneratedFilesAreNotStale(t *testing.T) {
 	const root = "../.."
-	files, err := generate()
+	files, err := generate(root)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -1,5 +1,5 @@
 // Command hcpgen writes everything in the repository that is generated from code:
-// the OpenAPI document, the man pages and the reference of hcpctl, the tables
+// the root package, the OpenAPI document, the man pages and the reference of hcpctl, the tables
 // of errors, lifecycle, roles, settings and metrics, and the dashboards. A test fails when any of it is stale.
 package main
 
@@ -19,7 +19,7 @@ func main() {
 // write puts every generated file below root, and removes those of commands that
 // are gone.
 func write(root string) error {
-	files, err := generate()
+	files, err := generate(root)
 	if err != nil {
 		return err
 	}

@@ -4,7 +4,7 @@ package ident
 import (
 	"github.com/google/uuid"
 
-	"github.com/lotuscloud/hcp"
+	"github.com/lotuscloud/hcp/domain/hcp"
 )
 
 // Source makes new ids. It is an interface so that tests get ids they know.

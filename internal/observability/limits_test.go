@@ -3,7 +3,7 @@ package observability
 import (
 	"testing"
 
-	"github.com/lotuscloud/hcp"
+	"github.com/lotuscloud/hcp/domain/hcp"
 )
 
 // CP11: a rejection by a request limit is counted by limit and scope, and one by a quota is not.

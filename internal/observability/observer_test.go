@@ -9,7 +9,7 @@ import (
 
 	"go.opentelemetry.io/otel/codes"
 
-	"github.com/lotuscloud/hcp"
+	"github.com/lotuscloud/hcp/domain/hcp"
 	"github.com/lotuscloud/hcp/internal/correlate"
 )
 

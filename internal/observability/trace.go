@@ -15,7 +15,7 @@ import (
 	sdk "go.opentelemetry.io/otel/sdk/trace"
 	"go.opentelemetry.io/otel/trace"
 
-	"github.com/lotuscloud/hcp"
+	"github.com/lotuscloud/hcp/domain/hcp"
 	"github.com/lotuscloud/hcp/internal/correlate"
 	"github.com/lotuscloud/hcp/internal/logio"
 )
@@ -35,7 +35,7 @@ type Tracer struct {
 
 func newTracer(options ...sdk.TracerProviderOption) *Tracer {
 	p := sdk.NewTracerProvider(append(options, sdk.WithIDGenerator(givenIDs{}), sdk.WithSampler(sdk.AlwaysSample()))...)
-	return &Tracer{provider: p, tracer: p.Tracer("github.com/lotuscloud/hcp"), sampler: sdk.ParentBased(sdk.AlwaysSample())}
+	return &Tracer{provider: p, tracer: p.Tracer("github.com/lotuscloud/hcp/domain/hcp"), sampler: sdk.ParentBased(sdk.AlwaysSample())}
 }
 
 // Close exports what is left.

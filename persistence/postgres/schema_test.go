@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/lotuscloud/hcp"
+	"github.com/lotuscloud/hcp/domain/hcp"
 )
 
 func TestAServerThatDoesNotSuitIsRefusedAndARiskyOneNamed(t *testing.T) {

@@ -15,7 +15,7 @@ import (
 	"sync"
 	"testing"
 
-	"github.com/lotuscloud/hcp"
+	"github.com/lotuscloud/hcp/domain/hcp"
 	"github.com/lotuscloud/hcp/internal/sqlitetest"
 	"github.com/lotuscloud/hcp/persistence/fault"
 	"github.com/lotuscloud/hcp/persistence/secrets"

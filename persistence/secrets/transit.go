@@ -15,7 +15,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/lotuscloud/hcp"
+	"github.com/lotuscloud/hcp/domain/hcp"
 	"github.com/lotuscloud/hcp/internal/textfile"
 )
 

@@ -18,7 +18,7 @@ import (
 	"github.com/pressly/goose/v3"
 	vendor "modernc.org/sqlite"
 
-	"github.com/lotuscloud/hcp"
+	"github.com/lotuscloud/hcp/domain/hcp"
 	"github.com/lotuscloud/hcp/internal/ident"
 	"github.com/lotuscloud/hcp/persistence"
 	"github.com/lotuscloud/hcp/persistence/migrations"

@@ -13,7 +13,7 @@ import (
 	"errors"
 	"time"
 
-	"github.com/lotuscloud/hcp"
+	"github.com/lotuscloud/hcp/domain/hcp"
 )
 
 // Querier runs statements with $1 placeholders. Arguments are int, int64,

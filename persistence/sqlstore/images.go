@@ -4,7 +4,7 @@ import (
 	"context"
 	"strings"
 
-	"github.com/lotuscloud/hcp"
+	"github.com/lotuscloud/hcp/domain/hcp"
 )
 
 // CountVMs looks into the bodies: a column, which every create would write, is not worth

@@ -3,7 +3,7 @@ package sqlstore
 import (
 	"context"
 
-	"github.com/lotuscloud/hcp"
+	"github.com/lotuscloud/hcp/domain/hcp"
 )
 
 // lost is what of the clusters does not answer, as the search for a state needs it.

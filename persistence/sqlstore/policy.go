@@ -3,7 +3,7 @@ package sqlstore
 import (
 	"context"
 
-	"github.com/lotuscloud/hcp"
+	"github.com/lotuscloud/hcp/domain/hcp"
 )
 
 // writeHits adds to what was counted. The body is that of the last hit.

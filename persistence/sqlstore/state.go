@@ -4,7 +4,7 @@ import (
 	"context"
 	"slices"
 
-	"github.com/lotuscloud/hcp"
+	"github.com/lotuscloud/hcp/domain/hcp"
 )
 
 // statesOf asks the domain for the VM's word twice: as it reads while its cluster

@@ -3,7 +3,7 @@ package storetest
 import (
 	"testing"
 
-	"github.com/lotuscloud/hcp"
+	"github.com/lotuscloud/hcp/domain/hcp"
 )
 
 func (s *suite) TestAnImageIsCountedByTheVMsThatStandOnIt(t *testing.T) {

@@ -20,6 +20,12 @@ ln "$work/bin/hcpd" "$work/bin/hcpd-clock"
 
 flags=(-record-from "$work/source" -record-to "$work/baseline")
 HCPTEST_BIN=$work/bin HCP_REQUIRE_POSTGRES=1 go test -count 1 ./tests/compat "${flags[@]}"
+if [ ! -d "$work/source/domain/hcp" ]; then
+  # apidiff reports a moved type despite its alias, so a release with the domain at the root is recorded after the same move.
+  mkdir -p "$work/source/domain/hcp"
+  mv "$work"/source/*.go "$work/source/domain/hcp"
+  find "$work/source" -name '*.go' -exec sed -i 's#"github.com/lotuscloud/hcp"#"github.com/lotuscloud/hcp/domain/hcp"#' {} +
+fi
 go test -C tests/compat/api -count 1 . "${flags[@]}"
 mkdir -p "${target%/*}"
 mv "$work/baseline" "$target"

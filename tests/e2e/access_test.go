@@ -17,10 +17,10 @@ import (
 	"testing"
 	"time"
 
-	"github.com/lotuscloud/hcp"
 	"github.com/lotuscloud/hcp/api/auth"
 	"github.com/lotuscloud/hcp/api/auth/authtest"
 	v1 "github.com/lotuscloud/hcp/api/v1"
+	"github.com/lotuscloud/hcp/domain/hcp"
 	"github.com/lotuscloud/hcp/internal/testenv"
 	"github.com/lotuscloud/hcp/tests/harness"
 )

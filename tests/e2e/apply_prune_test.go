@@ -10,9 +10,9 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/lotuscloud/hcp"
 	"github.com/lotuscloud/hcp/api/client"
 	"github.com/lotuscloud/hcp/cli/manifest"
+	"github.com/lotuscloud/hcp/domain/hcp"
 	"github.com/lotuscloud/hcp/tests/harness"
 )
 

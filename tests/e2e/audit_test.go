@@ -13,8 +13,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/lotuscloud/hcp"
 	v1 "github.com/lotuscloud/hcp/api/v1"
+	"github.com/lotuscloud/hcp/domain/hcp"
 	_ "github.com/lotuscloud/hcp/persistence/sqlite" // registers the SQL driver
 	"github.com/lotuscloud/hcp/tests/harness"
 )

@@ -12,9 +12,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/lotuscloud/hcp"
 	"github.com/lotuscloud/hcp/api/client"
 	v1 "github.com/lotuscloud/hcp/api/v1"
+	"github.com/lotuscloud/hcp/domain/hcp"
 	"github.com/lotuscloud/hcp/drivers/sim/simctl"
 	"github.com/lotuscloud/hcp/tests/browser"
 	"github.com/lotuscloud/hcp/tests/harness"

@@ -16,7 +16,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/lotuscloud/hcp"
+	"github.com/lotuscloud/hcp/domain/hcp"
 	"github.com/lotuscloud/hcp/tests/browser"
 	"github.com/lotuscloud/hcp/tests/harness"
 )

@@ -11,8 +11,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/lotuscloud/hcp"
 	"github.com/lotuscloud/hcp/api/auth/authtest"
+	"github.com/lotuscloud/hcp/domain/hcp"
 	"github.com/lotuscloud/hcp/tests/harness"
 )
 

@@ -11,7 +11,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/lotuscloud/hcp"
+	"github.com/lotuscloud/hcp/domain/hcp"
 )
 
 // Client is one caller. It is plain HTTP on purpose: a defect of the Go SDK must

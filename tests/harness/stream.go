@@ -12,8 +12,8 @@ import (
 	"sync"
 	"time"
 
-	"github.com/lotuscloud/hcp"
 	v1 "github.com/lotuscloud/hcp/api/v1"
+	"github.com/lotuscloud/hcp/domain/hcp"
 )
 
 // StreamEvent is one event of a stream; Cursor resumes behind it. A bookmark has

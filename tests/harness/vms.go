@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/lotuscloud/hcp"
+	"github.com/lotuscloud/hcp/domain/hcp"
 )
 
 // VMSpec is the body of a create; zone local is the simulated hypervisor.

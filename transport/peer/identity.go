@@ -20,7 +20,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/lotuscloud/hcp"
+	"github.com/lotuscloud/hcp/domain/hcp"
 )
 
 // RingKeys is where all nodes read the same seed.

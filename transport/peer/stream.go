@@ -13,7 +13,7 @@ import (
 
 	"crypto/tls"
 
-	"github.com/lotuscloud/hcp"
+	"github.com/lotuscloud/hcp/domain/hcp"
 	"github.com/lotuscloud/hcp/internal/clock"
 )
 

@@ -3,8 +3,8 @@ package sagatest_test
 import (
 	"testing"
 
-	"github.com/lotuscloud/hcp"
 	"github.com/lotuscloud/hcp/actors/saga/sagatest"
+	"github.com/lotuscloud/hcp/domain/hcp"
 )
 
 // CP6: HCP's own deletion of a late volume or snapshot must wait for the end of a freeze.

@@ -5,9 +5,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/lotuscloud/hcp"
 	"github.com/lotuscloud/hcp/actors/saga/sagatest"
 	"github.com/lotuscloud/hcp/actors/steps"
+	"github.com/lotuscloud/hcp/domain/hcp"
 )
 
 // lateWorld has a VM whose job has ended while the first call of one driver method is still under way.

@@ -4,8 +4,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/lotuscloud/hcp"
 	"github.com/lotuscloud/hcp/actors/saga/sagatest"
+	"github.com/lotuscloud/hcp/domain/hcp"
 )
 
 // step plays one random step.

@@ -10,9 +10,9 @@ import (
 
 	"pgregory.net/rapid"
 
-	"github.com/lotuscloud/hcp"
 	"github.com/lotuscloud/hcp/actors/saga/sagatest"
 	"github.com/lotuscloud/hcp/actors/steps"
+	"github.com/lotuscloud/hcp/domain/hcp"
 )
 
 // TestAnySequenceEndsAsTheModelSays plays random commands, deaths, lost calls, lies,

@@ -4,8 +4,8 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/lotuscloud/hcp"
 	"github.com/lotuscloud/hcp/actors/saga/sagatest"
+	"github.com/lotuscloud/hcp/domain/hcp"
 )
 
 // model is what HCP promises, in small: which commands it takes, in which order their

@@ -6,9 +6,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/lotuscloud/hcp"
 	"github.com/lotuscloud/hcp/actors/saga/sagatest"
 	"github.com/lotuscloud/hcp/actors/steps"
+	"github.com/lotuscloud/hcp/domain/hcp"
 )
 
 // CP10: a call that reported success and did nothing held the VM until the step's deadline, and

@@ -4,10 +4,10 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/lotuscloud/hcp"
 	"github.com/lotuscloud/hcp/actors/saga"
 	"github.com/lotuscloud/hcp/actors/saga/sagatest"
 	"github.com/lotuscloud/hcp/actors/steps"
+	"github.com/lotuscloud/hcp/domain/hcp"
 )
 
 func TestEveryStepSurvivesEverything(t *testing.T) {

@@ -3,7 +3,7 @@ package sagatest
 import (
 	"time"
 
-	"github.com/lotuscloud/hcp"
+	"github.com/lotuscloud/hcp/domain/hcp"
 )
 
 // Way brings a VM to where a kind of job can be asked for, and asks.

@@ -3,9 +3,9 @@ package data
 import (
 	"context"
 
-	"github.com/lotuscloud/hcp"
 	"github.com/lotuscloud/hcp/api/client"
 	v1 "github.com/lotuscloud/hcp/api/v1"
+	"github.com/lotuscloud/hcp/domain/hcp"
 )
 
 // Verb is one thing that the dashboard can do to a row. Its name is the action that

@@ -1,6 +1,6 @@
 package data
 
-import "github.com/lotuscloud/hcp"
+import "github.com/lotuscloud/hcp/domain/hcp"
 
 // byAge: the youngest is the newest.
 var byAge = [2]string{"created_at desc", "created_at"}

@@ -6,9 +6,9 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/lotuscloud/hcp"
 	"github.com/lotuscloud/hcp/api/client"
 	v1 "github.com/lotuscloud/hcp/api/v1"
+	"github.com/lotuscloud/hcp/domain/hcp"
 )
 
 func listAudit(q Query, token string) client.ListAudit {

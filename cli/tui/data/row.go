@@ -8,8 +8,8 @@ import (
 	"time"
 	"unicode"
 
-	"github.com/lotuscloud/hcp"
 	v1 "github.com/lotuscloud/hcp/api/v1"
+	"github.com/lotuscloud/hcp/domain/hcp"
 )
 
 // Cell is one value of a row. What only time changes (an age, a countdown, a bar) is

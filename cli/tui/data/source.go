@@ -4,9 +4,9 @@ import (
 	"context"
 	"sync"
 
-	"github.com/lotuscloud/hcp"
 	"github.com/lotuscloud/hcp/api/client"
 	v1 "github.com/lotuscloud/hcp/api/v1"
+	"github.com/lotuscloud/hcp/domain/hcp"
 )
 
 // PageSize is how many rows one load brings, and how many a view holds: a list of

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/lotuscloud/hcp"
+	"github.com/lotuscloud/hcp/domain/hcp"
 )
 
 // tasksOf are those of one step, the last at the end. A tenant is told of none.

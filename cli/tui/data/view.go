@@ -5,8 +5,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/lotuscloud/hcp"
 	v1 "github.com/lotuscloud/hcp/api/v1"
+	"github.com/lotuscloud/hcp/domain/hcp"
 )
 
 // View is one table of the dashboard, as data: what it is called, its columns, where its

@@ -4,8 +4,8 @@ import (
 	"fmt"
 	"strings"
 
-	"github.com/lotuscloud/hcp"
 	"github.com/lotuscloud/hcp/cli/tui/data"
+	"github.com/lotuscloud/hcp/domain/hcp"
 )
 
 // Dialog asks before anything is changed. The first button changes nothing and has the

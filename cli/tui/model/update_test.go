@@ -7,9 +7,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/lotuscloud/hcp"
 	v1 "github.com/lotuscloud/hcp/api/v1"
 	"github.com/lotuscloud/hcp/cli/tui/data"
+	"github.com/lotuscloud/hcp/domain/hcp"
 )
 
 var begin = time.Date(2026, 12, 1, 12, 0, 0, 0, time.UTC)

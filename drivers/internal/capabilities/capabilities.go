@@ -4,7 +4,7 @@ package capabilities
 import (
 	"maps"
 
-	"github.com/lotuscloud/hcp"
+	"github.com/lotuscloud/hcp/domain/hcp"
 	"github.com/lotuscloud/hcp/drivers"
 )
 

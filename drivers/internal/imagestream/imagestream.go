@@ -9,7 +9,7 @@ import (
 	"io"
 	"strings"
 
-	"github.com/lotuscloud/hcp"
+	"github.com/lotuscloud/hcp/domain/hcp"
 )
 
 // Invalid is the error for an image that no retry can import.

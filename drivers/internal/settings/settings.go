@@ -10,7 +10,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/lotuscloud/hcp"
+	"github.com/lotuscloud/hcp/domain/hcp"
 )
 
 // Option stores the value of one option. It returns why the value is not valid, or "".

@@ -6,6 +6,8 @@ import (
 	"go/token"
 	"go/types"
 	"io/fs"
+	"os/exec"
+	"slices"
 	"strings"
 	"testing"
 
@@ -14,15 +16,20 @@ import (
 	"golang.org/x/tools/go/packages"
 )
 
-const modulePath = "github.com/lotuscloud/hcp"
+const (
+	modulePath = "github.com/lotuscloud/hcp"
+	domainPath = modulePath + "/domain/hcp"
+)
 
 func TestGoAPI(t *testing.T) {
 	t.Parallel()
 	current, err := loadPublicPackages(repository)
 	must(t, err)
 	forEachBaseline(t, func(t *testing.T, baseline fs.FS) {
+		released := readPackages(t, baseline)
+		checkAliases(t, find(t, released, domainPath), find(t, current, modulePath))
 		report := apidiff.ModuleChanges(
-			&apidiff.Module{Path: modulePath, Packages: readPackages(t, baseline)},
+			&apidiff.Module{Path: modulePath, Packages: released},
 			&apidiff.Module{Path: modulePath, Packages: current})
 		for _, change := range report.Changes {
 			if !change.Compatible {
@@ -30,6 +37,28 @@ func TestGoAPI(t *testing.T) {
 			}
 		}
 	})
+}
+
+func find(t *testing.T, all []*types.Package, path string) *types.Package {
+	i := slices.IndexFunc(all, func(p *types.Package) bool { return p.Path() == path })
+	if i < 0 {
+		t.Fatalf("there is no package %s", path)
+	}
+	return all[i]
+}
+
+// checkAliases expects every name of the released domain in the root package, with the type that it has in the domain.
+func checkAliases(t *testing.T, released, root *types.Package) {
+	domain := find(t, root.Imports(), domainPath)
+	for _, name := range released.Scope().Names() {
+		if !token.IsExported(name) {
+			continue
+		}
+		alias, moved := root.Scope().Lookup(name), domain.Scope().Lookup(name)
+		if alias == nil || moved == nil || !types.Identical(alias.Type(), moved.Type()) {
+			t.Errorf("the root package does not forward %s to the domain", name)
+		}
+	}
 }
 
 // loadPublicPackages loads the packages of the module in dir that another module can import.
@@ -69,4 +98,14 @@ func readPackages(t *testing.T, baseline fs.FS) (found []*types.Package) {
 		t.Fatal("the baseline has no packages")
 	}
 	return found
+}
+
+func TestProgramForTheFirstReleaseRuns(t *testing.T) {
+	t.Parallel()
+	run := exec.Command("go", "run", "./tests/compat/api/testdata/program/main.go")
+	run.Dir, run.Stderr = repository, t.Output()
+	out, err := run.Output()
+	if want := "NOT_FOUND vm_1 prepare 1 of 2\n"; err != nil || string(out) != want {
+		t.Errorf("got %q, %v; want %q", out, err, want)
+	}
 }

@@ -4,7 +4,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/lotuscloud/hcp"
+	"github.com/lotuscloud/hcp/domain/hcp"
 )
 
 // Kind is what a call asks for.

@@ -1,7 +1,7 @@
 package history
 
 import (
-	"github.com/lotuscloud/hcp"
+	"github.com/lotuscloud/hcp/domain/hcp"
 )
 
 // checkMachines: a hypervisor has each VM once, under the id that is recorded, and

@@ -3,8 +3,8 @@ package history
 import (
 	"time"
 
-	"github.com/lotuscloud/hcp"
 	v1 "github.com/lotuscloud/hcp/api/v1"
+	"github.com/lotuscloud/hcp/domain/hcp"
 )
 
 // Stored is what there is once everything has come to rest.

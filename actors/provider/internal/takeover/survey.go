@@ -1,6 +1,6 @@
 package takeover
 
-import "github.com/lotuscloud/hcp"
+import "github.com/lotuscloud/hcp/domain/hcp"
 
 // Survey asks other nodes whether they reach the hypervisor.
 type Survey struct {

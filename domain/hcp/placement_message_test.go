@@ -3,7 +3,7 @@ package hcp_test
 import (
 	"testing"
 
-	"github.com/lotuscloud/hcp"
+	"github.com/lotuscloud/hcp/domain/hcp"
 )
 
 // NO_CAPACITY did not say which resource was short, or that capacity was not the cause.

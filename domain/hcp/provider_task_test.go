@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/lotuscloud/hcp"
+	"github.com/lotuscloud/hcp/domain/hcp"
 )
 
 // The id under which the provider logs a task was forgotten when the step went on, and with it

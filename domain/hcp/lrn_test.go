@@ -3,7 +3,7 @@ package hcp_test
 import (
 	"testing"
 
-	"github.com/lotuscloud/hcp"
+	"github.com/lotuscloud/hcp/domain/hcp"
 )
 
 // S1: the API showed LRNs of policies and freezes, but rejected them as references.

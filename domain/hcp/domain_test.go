@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/lotuscloud/hcp"
+	"github.com/lotuscloud/hcp/domain/hcp"
 )
 
 const vmID = hcp.VMID("vm_0193a5b2c4d87e0f9a1b2c3d4e5f6071")

@@ -3,7 +3,7 @@ package hcp_test
 import (
 	"testing"
 
-	"github.com/lotuscloud/hcp"
+	"github.com/lotuscloud/hcp/domain/hcp"
 )
 
 // VS5, P8: an empty host in maintenance, or one that cannot clone the image, won the placement.

@@ -3,7 +3,7 @@ package hcp_test
 import (
 	"testing"
 
-	"github.com/lotuscloud/hcp"
+	"github.com/lotuscloud/hcp/domain/hcp"
 )
 
 func TestACardKeepsItsMACAndTakesOnlyAddressesOfItsNetwork(t *testing.T) {
