@@ -46,6 +46,7 @@ type (
 	Capability        = hcp.Capability
 	CapabilityState   = hcp.CapabilityState
 	CatalogueEntry    = hcp.CatalogueEntry
+	Child             = hcp.Child
 	Cluster           = hcp.Cluster
 	ClusterID         = hcp.ClusterID
 	ClusterInfo       = hcp.ClusterInfo
@@ -67,6 +68,7 @@ type (
 	Drift             = hcp.Drift
 	DriftPolicy       = hcp.DriftPolicy
 	EarlierJob        = hcp.EarlierJob
+	EdgeType          = hcp.EdgeType
 	Error             = hcp.Error
 	Event             = hcp.Event
 	EventData         = hcp.EventData
@@ -139,6 +141,7 @@ type (
 	Orphan            = hcp.Orphan
 	OrphanList        = hcp.OrphanList
 	OwnerOverride     = hcp.OwnerOverride
+	Parent            = hcp.Parent
 	Phase             = hcp.Phase
 	PlaceRequest      = hcp.PlaceRequest
 	PlacementGroup    = hcp.PlacementGroup
@@ -175,6 +178,8 @@ type (
 	ResidueView       = hcp.ResidueView
 	ResizeVM          = hcp.ResizeVM
 	Resource          = hcp.Resource
+	ResourceState     = hcp.ResourceState
+	ResourceView      = hcp.ResourceView
 	RevokedToken      = hcp.RevokedToken
 	RoleBinding       = hcp.RoleBinding
 	Scope             = hcp.Scope
@@ -333,6 +338,11 @@ const (
 	DriftAccept               = hcp.DriftAccept
 	DriftReport               = hcp.DriftReport
 	DriftRevert               = hcp.DriftRevert
+	EdgeAttachedTo            = hcp.EdgeAttachedTo
+	EdgeBelongsTo             = hcp.EdgeBelongsTo
+	EdgeConnectedTo           = hcp.EdgeConnectedTo
+	EdgeHasPermission         = hcp.EdgeHasPermission
+	EdgeMemberOf              = hcp.EdgeMemberOf
 	EventClusterChanged       = hcp.EventClusterChanged
 	EventClusterDown          = hcp.EventClusterDown
 	EventClusterOwnerChanged  = hcp.EventClusterOwnerChanged
@@ -386,6 +396,7 @@ const (
 	FormatOwnerOverride       = hcp.FormatOwnerOverride
 	FormatQCOW2               = hcp.FormatQCOW2
 	FormatRaw                 = hcp.FormatRaw
+	FormatResources           = hcp.FormatResources
 	FormatShortVolumeNames    = hcp.FormatShortVolumeNames
 	FormatVHDX                = hcp.FormatVHDX
 	FormatVMDK                = hcp.FormatVMDK
@@ -513,10 +524,16 @@ const (
 	ReasonSuperseded          = hcp.ReasonSuperseded
 	ReasonZoneAway            = hcp.ReasonZoneAway
 	ResidueDisk               = hcp.ResidueDisk
+	ResourceActive            = hcp.ResourceActive
+	ResourceCreating          = hcp.ResourceCreating
+	ResourceDeleted           = hcp.ResourceDeleted
+	ResourceDeleting          = hcp.ResourceDeleting
+	ResourceError             = hcp.ResourceError
 	ResourceMemoryMiB         = hcp.ResourceMemoryMiB
 	ResourceRunningVMs        = hcp.ResourceRunningVMs
 	ResourceSnapshots         = hcp.ResourceSnapshots
 	ResourceStorageGiB        = hcp.ResourceStorageGiB
+	ResourceUpdating          = hcp.ResourceUpdating
 	ResourceVCPUs             = hcp.ResourceVCPUs
 	ResourceVMs               = hcp.ResourceVMs
 	RevertWindow              = hcp.RevertWindow
@@ -639,6 +656,8 @@ func Catalogue() []CatalogueEntry { return hcp.Catalogue() }
 
 func CheckHandle(s string) error { return hcp.CheckHandle(s) }
 
+func CheckLabels(labels map[string]string) error { return hcp.CheckLabels(labels) }
+
 func CheckName(s string) error { return hcp.CheckName(s) }
 
 func CheckSubject(s string) error { return hcp.CheckSubject(s) }
@@ -656,6 +675,8 @@ func DeriveState(l Lifecycle, p Power, activity JobKind) State {
 }
 
 func DriftPolicies() []DriftPolicy { return hcp.DriftPolicies() }
+
+func EdgeTypes() []EdgeType { return hcp.EdgeTypes() }
 
 func Errorf(code Code, reason, format string, args ...any) *Error {
 	return hcp.Errorf(code, reason, format, args...)
@@ -683,6 +704,12 @@ func HoldsOf(f FlavorPin) map[Resource]int64 { return hcp.HoldsOf(f) }
 
 func Hostname(name string, os OSKind) string { return hcp.Hostname(name, os) }
 
+func IDKindOf(kind string) IDKind { return hcp.IDKindOf(kind) }
+
+func InvalidField(pointer, reason, detail string) error {
+	return hcp.InvalidField(pointer, reason, detail)
+}
+
 func IsCode(err error, code Code) bool { return hcp.IsCode(err, code) }
 
 func IsHidden(r rune) bool { return hcp.IsHidden(r) }
@@ -701,6 +728,10 @@ func LRNOf(typ, id string) string { return hcp.LRNOf(typ, id) }
 
 func LRNOfJob(region string, project ProjectID, id JobID) string {
 	return hcp.LRNOfJob(region, project, id)
+}
+
+func LRNOfResource(kind string, project ProjectID, id string) string {
+	return hcp.LRNOfResource(kind, project, id)
 }
 
 func LRNOfVM(region string, project ProjectID, id VMID) string {
@@ -752,6 +783,8 @@ func QuotaRefusal(s QuotaSubject, r Resource, limit Limit, used, requested int64
 }
 
 func QuotaResources() []Resource { return hcp.QuotaResources() }
+
+func ResourceStates() []ResourceState { return hcp.ResourceStates() }
 
 func RevertsSince(reverts []time.Time, now time.Time) []time.Time {
 	return hcp.RevertsSince(reverts, now)

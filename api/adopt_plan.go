@@ -25,7 +25,7 @@ func (s *Server) adoptedVM(c *call, in v1.AdoptMachine) (hcp.VM, error) {
 	if err != nil {
 		return none, err
 	}
-	if err := checkLabels(in.Labels); err != nil {
+	if err := hcp.CheckLabels(in.Labels); err != nil {
 		return none, err
 	}
 	project, err := findIn(c, s.projects, in.Project, "project", "/project")

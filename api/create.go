@@ -219,7 +219,7 @@ func (s *Server) plan(c *call, in v1.CreateVM) (*plan, error) {
 	case flavor.MemoryMiB < image.MinMemory:
 		return nil, badField("/flavor", "flavor_too_small", "the flavor's memory is less than the image's minimum")
 	}
-	if err := checkLabels(in.Labels); err != nil {
+	if err := hcp.CheckLabels(in.Labels); err != nil {
 		return nil, err
 	}
 	keys, err := sshKeys(in.SSHKeys)

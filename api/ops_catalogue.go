@@ -76,7 +76,7 @@ func (s *Server) writeZone(c *call, z hcp.Zone, version int64, event hcp.EventTy
 	z.Region, z.Members = in.Region, make([]hcp.ZoneCluster, 0, len(in.Members))
 	target := c.target
 	for _, m := range in.Members {
-		if err := checkLabels(m.Labels); err != nil {
+		if err := hcp.CheckLabels(m.Labels); err != nil {
 			return answer{}, err
 		}
 		cl, err := c.clusterNamed(m.Cluster)

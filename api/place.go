@@ -68,7 +68,7 @@ func (s *Server) createInGroup(c *call, p *plan) (answer, error) {
 
 // joinGroup resolves the placement group of a create.
 func (s *Server) joinGroup(c *call, p *plan) error {
-	if err := checkLabels(p.labels); err != nil {
+	if err := hcp.CheckLabels(p.labels); err != nil {
 		return err
 	}
 	if p.in.PlacementGroup == "" {

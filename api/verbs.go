@@ -90,7 +90,7 @@ func (s *Server) updateVM(c *call) (answer, error) {
 		up.Name = &name
 	}
 	if in.Labels != nil {
-		if err := checkLabels(*in.Labels); err != nil {
+		if err := hcp.CheckLabels(*in.Labels); err != nil {
 			return answer{}, err
 		}
 	}

@@ -3,7 +3,6 @@ package api
 import (
 	"hash/fnv"
 	"net/http"
-	"regexp"
 	"strconv"
 	"strings"
 	"time"
@@ -185,26 +184,4 @@ func (s *Server) vmHistory(c *call) (answer, error) {
 	return paged(c, filter, events, page.Limit, func(e hcp.Event) persistence.Position {
 		return persistence.Position{CreatedAt: time.UnixMicro(e.N)} // the order of insertion is all of it
 	}, v1.EventView)
-}
-
-const (
-	maxLabels     = 64
-	maxLabelValue = 255
-)
-
-var labelKey = regexp.MustCompile(`^[A-Za-z0-9]([A-Za-z0-9._/-]{0,61}[A-Za-z0-9])?$`)
-
-func checkLabels(labels map[string]string) error {
-	if len(labels) > maxLabels {
-		return badField("/labels", "too_many", "a VM can have at most 64 labels")
-	}
-	for k, v := range labels {
-		if !labelKey.MatchString(k) {
-			return badField("/labels", "invalid_label", "a label key must be 1 to 63 letters and digits, optionally separated by . _ / or -")
-		}
-		if utf8.RuneCountInString(v) > maxLabelValue || strings.ContainsFunc(v, hcp.IsHidden) {
-			return badField("/labels", "invalid_label", "a label value can be at most 255 characters and cannot contain control or invisible characters")
-		}
-	}
-	return nil
 }

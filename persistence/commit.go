@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/lotuscloud/hcp/domain/hcp"
+	"github.com/lotuscloud/hcp/internal/resource"
 )
 
 // ActorKind tells the actors that own rows.
@@ -50,7 +51,9 @@ type Commit struct {
 	VM      *hcp.VM      // the row after this turn; nil: unchanged
 	Turn    *Turn        // who may call the provider for this VM from now on; nil: unchanged
 	Cluster *hcp.Cluster // for cluster actors
-	Jobs    []hcp.Job    // inserted or replaced by id; all of Actor's VM
+	// Resource is required in a commit of ActorResource. The state deleted removes its row.
+	Resource *resource.Resource
+	Jobs     []hcp.Job // inserted or replaced by id; all of Actor's VM or resource
 	// Wake says when a non-final job of this commit wants its actor active again.
 	Wake      map[hcp.JobID]time.Time
 	Events    []hcp.Event // journal and outbox in one; Seq is set by the store
@@ -81,6 +84,8 @@ type Commit struct {
 	// that needs a resource and one that deletes it as unused, at most one is applied.
 	Needs  []Reference
 	Unused []Reference
+	// Parent, if it is a job, must still be at the step that submitted this commit; otherwise it is RefusedReference.
+	Parent *hcp.Parent
 }
 
 // Turn is the intent that a provider call must find unchanged: no intent, no

@@ -218,7 +218,7 @@ type AuditLog interface {
 // QuotaUse is one counter with its limit.
 type QuotaUse struct {
 	Subject hcp.QuotaSubject
-	Lines   []hcp.QuotaLine // one per hcp.QuotaResources, in that order
+	Lines   []hcp.QuotaLine // one per hcp.QuotaResources, in that order, then any others that have a limit or are in use
 }
 
 // QuotaDrift is a counter that differs from what live holds add up to.

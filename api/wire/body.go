@@ -67,6 +67,5 @@ func Decode(raw []byte, v any) error {
 
 // BadField refuses one field of a body (a JSON pointer) or, behind a ?, of the query.
 func BadField(pointer, reason, detail string) error {
-	return &hcp.Error{Code: hcp.CodeInvalidRequest, Reason: reason, Message: "the request is not valid: " + detail,
-		Fields: []hcp.FieldError{{Pointer: pointer, Reason: reason, Detail: detail}}}
+	return hcp.InvalidField(pointer, reason, detail)
 }

@@ -107,6 +107,8 @@ type Command struct {
 	Ref      string       `json:"ref,omitempty"`    // cluster.inspect: the provider id; cluster.artefact: the image's reference
 	// Machine is the new provider ID and host for vm.rebind.
 	Machine *ProviderRef `json:"machine,omitempty"`
+	// Resource is the resolved create or update of a registered kind. VM is then its ID, and Cluster its shard.
+	Resource json.RawMessage `json:"resource,omitempty"`
 }
 
 // CreateVM is a resolved create: image pinned, sizes copied, cluster chosen. For an

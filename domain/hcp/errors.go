@@ -132,3 +132,9 @@ func (e *Error) Fault() *Fault {
 func NotFound(kind string) *Error {
 	return Errorf(CodeNotFound, "not_found", "no such %s", kind)
 }
+
+// InvalidField rejects one field of a request. pointer is a JSON pointer into the body, or ? and a query parameter.
+func InvalidField(pointer, reason, detail string) error {
+	return &Error{Code: CodeInvalidRequest, Reason: reason, Message: "the request is not valid: " + detail,
+		Fields: []FieldError{{Pointer: pointer, Reason: reason, Detail: detail}}}
+}

@@ -14,11 +14,15 @@ const FormatInstallationID Format = "installation-id"
 // FormatOwnerOverride allows Cluster.Override. Earlier releases would keep routing to the default owner.
 const FormatOwnerOverride Format = "owner-override"
 
+// FormatResources allows resources of the registered kinds. Earlier releases would take their jobs for those of VMs.
+const FormatResources Format = "resources"
+
 // Formats lists the formats that this release supports. A format is never removed from the list.
 func Formats() []Format {
 	return []Format{
 		FormatInstallationID,
 		FormatOwnerOverride,
+		FormatResources,
 		FormatShortVolumeNames,
 	}
 }

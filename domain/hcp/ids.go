@@ -62,9 +62,18 @@ func FormatID(kind IDKind, uuid [16]byte) string {
 // exactly 32 lower-case hex digits, UUID version 7. Every other string is not
 // an id, and only then may it be a name.
 func ParseID(s string) (IDKind, [16]byte, bool) {
+	kind, uuid, ok := splitID(s)
+	if !ok || !idKinds[kind] {
+		return "", [16]byte{}, false
+	}
+	return kind, uuid, true
+}
+
+// splitID is ParseID for any prefix, including those of registered kinds.
+func splitID(s string) (IDKind, [16]byte, bool) {
 	var uuid [16]byte
 	prefix, digits, found := strings.Cut(s, "_")
-	if !found || !idKinds[IDKind(prefix)] || len(digits) != 32 || strings.ToLower(digits) != digits {
+	if !found || prefix == "" || len(digits) != 32 || strings.ToLower(digits) != digits {
 		return "", uuid, false
 	}
 	if _, err := hex.Decode(uuid[:], []byte(digits)); err != nil || uuid[6]>>4 != 7 {
@@ -75,7 +84,7 @@ func ParseID(s string) (IDKind, [16]byte, bool) {
 
 // IsID reports whether s is a well-formed id of the given kind.
 func IsID(kind IDKind, s string) bool {
-	k, _, ok := ParseID(s)
+	k, _, ok := splitID(s)
 	return ok && k == kind
 }
 

@@ -108,7 +108,8 @@ const (
 	StepUndoFailed StepState = "undo_failed"
 )
 
-// Job is one asynchronous piece of work on one VM.
+// Job is one asynchronous piece of work on one resource. For a registered kind, VM and VMName identify
+// that resource, and Cluster is its shard.
 type Job struct {
 	ID       JobID     `json:"id"`
 	Kind     JobKind   `json:"kind"`
@@ -149,6 +150,9 @@ type Job struct {
 	TraceID string `json:"trace_id"`
 	// RetryOf is the job that this one tries again; nil for what was asked for anew.
 	RetryOf *EarlierJob `json:"retry_of,omitempty"`
+
+	Parent   *Parent `json:"parent,omitempty"`
+	Children []Child `json:"children,omitempty"` // The slice is replaced and never changed.
 }
 
 // EarlierJob names a job that has ended, and the trace where it is told.

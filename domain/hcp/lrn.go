@@ -33,7 +33,7 @@ var lrnTypes = map[string]IDKind{
 	"vm": KindVM, "job": KindJob, "image": KindImage, "flavor": KindFlavor, "zone": KindZone,
 	"cluster": KindCluster, "org": KindOrg, "project": KindProject,
 	"placement-group": KindPlacementGroup, "network": KindNetwork, "bulk": KindBulk, "reservation": KindReservation,
-	"policy": KindPolicy, "freeze": KindFreeze,
+	"policy": KindPolicy, "freeze": KindFreeze, "volume": KindVolume,
 }
 
 // LooksLikeLRN reports whether s means to be an LRN, well-formed or not.
@@ -57,8 +57,8 @@ func ParseLRN(s string) (LRN, error) {
 	if !ok {
 		return bad("its last part must be type/id")
 	}
-	kind, known := lrnTypes[typ]
-	if !known {
+	kind := IDKindOf(typ)
+	if _, known := lrnTypes[typ]; !known && (idKinds[kind] || !IsID(kind, id)) {
 		return bad("its type is unknown")
 	}
 	if !IsID(kind, id) {

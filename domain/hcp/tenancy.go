@@ -63,4 +63,5 @@ type Call struct {
 	Path      string    `json:"path"`
 
 	Sampling TraceSampling `json:"sampling,omitzero"`
+	Parent   *Parent       `json:"parent,omitempty"` // nil for a request from a client
 }

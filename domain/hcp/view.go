@@ -111,6 +111,9 @@ type JobView struct {
 	FinishedAt    *time.Time    `json:"finished_at,omitempty"`
 	Deadline      time.Time     `json:"deadline"`
 	TraceID       string        `json:"trace_id"`
+
+	ParentID string  `json:"parent_id,omitempty" doc:"The job or bulk operation that submitted this job"`
+	Children []Child `json:"children,omitempty" doc:"The requests that this job has submitted"`
 }
 
 type JobTarget struct {
@@ -255,10 +258,13 @@ func (k Known) View() VMView {
 func (j Job) View() JobView {
 	v := JobView{
 		ID: j.ID, LRN: LRNOfJob(j.Region, j.Project, j.ID), Kind: j.Kind, State: j.State, Phase: j.Phase,
-		Target: JobTarget{j.VM, LRNOfVM(j.Region, j.Project, j.VM), j.VMName}, Steps: make([]StepView, 0, len(j.Steps)),
+		Target: JobTarget{j.VM, j.TargetLRN(), j.VMName}, Steps: make([]StepView, 0, len(j.Steps)),
 		Progress: j.Progress(), Error: j.Error, Residue: make([]ResidueView, 0, len(j.Residue)),
 		NextAttemptAt: timePtr(j.NextAttemptAt), CreatedAt: j.CreatedAt, StartedAt: timePtr(j.StartedAt),
-		FinishedAt: timePtr(j.FinishedAt), Deadline: j.Deadline, TraceID: j.TraceID, Trigger: j.Params.Trigger,
+		FinishedAt: timePtr(j.FinishedAt), Deadline: j.Deadline, TraceID: j.TraceID, Trigger: j.Params.Trigger, Children: j.Children,
+	}
+	if j.Parent != nil {
+		v.ParentID = j.Parent.ID
 	}
 	if j.Abandoned != nil {
 		v.Abandoned = &Abandonment{Actor: "operator", Reason: "abandoned", At: j.Abandoned.At}

@@ -116,6 +116,9 @@ type VM struct {
 	// SentRefs are the provider ids under which HCP has sent a call that makes the
 	// machine, or marks it, until that has ended well: a late one can only be there.
 	SentRefs []string `json:"sent_refs,omitempty"`
+	// Parent is the resource that owns the VM, if any.
+	Parent string `json:"parent,omitempty"`
+
 	// LateCalls may still take effect, oldest first. LateCheckAt is when HCP next checks for that.
 	LateCalls   []LateCall `json:"late_calls,omitempty"`
 	LateCheckAt time.Time  `json:"late_check_at,omitzero"`

@@ -18,6 +18,9 @@ const MaxLines = 400
 var imports = map[string][]string{
 	domain:                      {}, // standard library only
 	"internal":                  {"persistence", "transport", "drivers"},
+	"internal/admission":        {"persistence", "api/v1", "api/policy"},
+	"internal/kind":             {"persistence", "api/v1"},
+	"internal/resource":         {},
 	"internal/clock":            {},
 	"internal/archtest":         {},
 	"internal/hcpgen":           {"..."}, // not in cmd, so that go install ./cmd/... leaves it out

@@ -9,6 +9,7 @@ import (
 	"github.com/lotuscloud/hcp/api"
 	"github.com/lotuscloud/hcp/cli"
 	"github.com/lotuscloud/hcp/cli/manifest"
+	"github.com/lotuscloud/hcp/internal/kinds"
 )
 
 // generate returns every generated file by its path in the repository.
@@ -25,9 +26,14 @@ func generate(root string) (map[string][]byte, error) {
 	if err != nil {
 		return nil, fmt.Errorf("generate the aliases of the domain: %w", err)
 	}
+	descriptors, err := json.MarshalIndent(kinds.All().Descriptors(), "", "  ")
+	if err != nil {
+		return nil, fmt.Errorf("generate the descriptors of the kinds: %w", err)
+	}
 	files := map[string][]byte{
 		"hcp.go":              aliases,
 		"api/v1/openapi.json": document,
+		"api/v1/kinds.json":   append(descriptors, '\n'),
 		"docs/errors.md":      errorsPage(),
 		"docs/lifecycle.md":   lifecyclePage(),
 		"docs/roles.md":       rolesPage(),

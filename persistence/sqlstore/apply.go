@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/lotuscloud/hcp/domain/hcp"
+	"github.com/lotuscloud/hcp/internal/resource"
 	"github.com/lotuscloud/hcp/persistence"
 )
 
@@ -75,6 +76,7 @@ type head struct {
 	createdAt, dueAt       int64
 	volumeGiB              int
 	turn                   persistence.Turn
+	resource               *resource.Resource
 }
 
 // check only reads. The order is part of the contract: a fenced actor hears that
@@ -82,7 +84,7 @@ type head struct {
 func (g *Group) check(ctx context.Context, p *Prepared) (*plan, *persistence.Refusal, error) {
 	pl := &plan{}
 	for _, step := range []func(context.Context, *Prepared, *plan) (*persistence.Refusal, error){
-		g.checkFence, g.checkKey, g.checkNames, g.checkRefill, g.checkRecords, g.checkBooks, g.checkGroups, g.checkAddresses,
+		g.checkFence, g.checkKey, g.checkParent, g.checkNames, g.checkResourceName, g.checkRefill, g.checkRecords, g.checkBooks, g.checkGroups, g.checkAddresses,
 		g.checkNeeds, g.checkUnused, g.checkSuperseded, g.judgeState,
 	} {
 		if refusal, err := step(ctx, p, pl); refusal != nil || err != nil {
@@ -102,6 +104,8 @@ func (g *Group) checkFence(ctx context.Context, p *Prepared, pl *plan) (*persist
 		err = g.q.QueryRow(ctx, headOfVM, p.Actor.ID).
 			Scan(&h.epoch, &h.seq, &h.eventSeq, &h.name, &h.holdsName, &h.gone, &h.cluster, &h.refID, &h.labels, &h.state, &h.project, &h.createdAt,
 				(*string)(&h.turn.Job), &h.turn.Step, &h.turn.Attempt, &h.volumeGiB, &h.dueAt)
+	case persistence.ActorResource:
+		err = g.readResourceHead(ctx, p.Actor.ID, h)
 	case persistence.ActorCluster:
 		err = g.q.QueryRow(ctx, headOfCluster, p.Actor.ID).
 			Scan(&h.epoch, &h.seq, &h.eventSeq, &h.name, &h.gone)

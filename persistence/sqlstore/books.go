@@ -217,7 +217,7 @@ func (g *Group) writeHold(ctx context.Context, vm hcp.VMID, old, h hold) error {
 		old = hold{}
 	}
 	var args []any
-	for _, r := range hcp.QuotaResources() {
+	for _, r := range quotaOrder(old.amounts, h.amounts) {
 		n, was := h.amounts[r], old.amounts[r]
 		switch {
 		case n == was:

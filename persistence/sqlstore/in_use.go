@@ -34,7 +34,11 @@ func dependentsOf(kind persistence.RecordKind) []dependents {
 	case persistence.RecordOrg:
 		return []dependents{{"project", "projects", "delete the projects", countRecords(persistence.RecordProject)}}
 	case persistence.RecordProject:
-		return []dependents{vms("project"), volumes("project")}
+		return []dependents{vms("project"), volumes("project"), {"other resource", "resources", "delete the project's other resources",
+			countRows(`select count(*), coalesce(min(id), '') from resources where project = $1`)}}
+	case persistence.RecordResource:
+		return []dependents{{"resource", "resources", "delete those resources, or change them to refer to another",
+			countRows(`select count(distinct source), coalesce(min(source), '') from edges where target = $1 and owned = 0`)}}
 	case persistence.RecordZone:
 		return []dependents{vms("zone"), {"network", "networks", "delete the networks", countRecords(persistence.RecordNetwork)}, reservations}
 	case persistence.RecordCluster:

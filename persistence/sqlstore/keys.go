@@ -34,9 +34,9 @@ func PurgeKeys(ctx context.Context, q Querier, now time.Time, limit int) (int64,
 // is its VM's last stays while a retry, an undo or a cleanup may ask for it.
 func PurgeJobs(ctx context.Context, q Querier, before time.Time, limit int) (int64, error) {
 	return q.Exec(ctx, `delete from jobs where id in
-		(select j.id from jobs j join vms v on v.id = j.vm
+		(select j.id from jobs j left join vms v on v.id = j.vm left join resources r on r.id = j.vm
 		where j.created_at < $1 and j.final = 1 and j.finished_at < $1
-			and (v.gone = 1 or (v.lifecycle = 'active' and j.state = 'succeeded')
+			and (v.gone = 1 or (v.id is null and r.id is null) or (coalesce(v.lifecycle, r.state) = 'active' and j.state = 'succeeded')
 				or exists (select 1 from jobs n where n.vm = j.vm and n.final = 1
 					and (n.finished_at > j.finished_at or (n.finished_at = j.finished_at and n.queue > j.queue))))
 		order by j.created_at, j.id limit $2)`, micros(before), limit)

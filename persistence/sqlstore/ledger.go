@@ -103,7 +103,7 @@ func (d *draft) admitHolds(l *ledger, changes []persistence.QuotaChange) *hcp.Er
 			if id == "" {
 				continue
 			}
-			for _, r := range hcp.QuotaResources() {
+			for _, r := range quotaOrder(h.amounts) {
 				if n := h.amounts[r]; n != 0 {
 					k := counterKey{hcp.QuotaSubject{Scope: holdScopes[i], ID: id}, r}
 					if _, seen := delta[k]; !seen {

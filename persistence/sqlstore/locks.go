@@ -43,6 +43,13 @@ func (p *Prepared) Locks() Locks {
 	case persistence.ActorCluster:
 		l.Clusters = append(l.Clusters, p.Actor.ID)
 	}
+	if r := p.Resource; r != nil {
+		key("record", string(persistence.RecordResource), r.ID)
+		key("resource name", string(r.Project), r.Kind, r.Name)
+	}
+	if p.Parent != nil && p.Parent.Resource != "" {
+		l.Shared = append(l.Shared, lockKey("record", string(persistence.RecordResource), p.Parent.Resource))
+	}
 	taken := row
 	if p.Inserts() {
 		taken = key

@@ -41,6 +41,8 @@ func (p *Prepared) Foresee(read func(query string, args ...any)) {
 	switch p.Actor.Kind {
 	case persistence.ActorVM:
 		read(headOfVM, p.Actor.ID)
+	case persistence.ActorResource:
+		read(headOfResource, p.Actor.ID)
 	case persistence.ActorCluster:
 		read(headOfCluster, p.Actor.ID)
 		if p.claims() {

@@ -13,14 +13,15 @@ import (
 // caller may change afterwards, but for slices and maps the contract hands over.
 type Prepared struct {
 	persistence.Commit
-	vm      hcp.VM // copy of *Commit.VM
-	vmBody  string
-	cluster hcp.Cluster
-	clBody  string
-	jobs    []jobRow
-	events  []eventRow
-	audit   []auditRow
-	opened  []openRow
+	vm           hcp.VM // copy of *Commit.VM
+	vmBody       string
+	cluster      hcp.Cluster
+	clBody       string
+	resourceBody string
+	jobs         []jobRow
+	events       []eventRow
+	audit        []auditRow
+	opened       []openRow
 
 	holds, claimed int // of the caller's own, before a refill
 }
@@ -87,6 +88,12 @@ func Prepare(c persistence.Commit) (*Prepared, error) {
 			return nil, err
 		}
 	}
+	if c.Resource != nil {
+		p.Resource = new(*c.Resource)
+		if p.resourceBody, err = render(c.Resource); err != nil {
+			return nil, err
+		}
+	}
 	for i := range c.Jobs {
 		row := jobRow{Job: c.Jobs[i]}
 		if row.body, err = render(&c.Jobs[i]); err != nil {
@@ -101,6 +108,9 @@ func Prepare(c persistence.Commit) (*Prepared, error) {
 		e := c.Events[i]
 		e.Seq, e.Pos = 0, 0
 		row := eventRow{kind: e.Type, time: micros(e.Time), project: e.Project, vm: e.VM}
+		if c.Resource != nil {
+			row.vm = hcp.VMID(c.Resource.ID)
+		}
 		if row.body, err = render(&e); err != nil {
 			return nil, err
 		}
@@ -134,7 +144,14 @@ func Prepare(c persistence.Commit) (*Prepared, error) {
 }
 
 func (p *Prepared) checkShape() error {
+	if p.Resource != nil && p.Actor.Kind != persistence.ActorResource {
+		return malformed("a commit of another actor contains a resource")
+	}
 	switch p.Actor.Kind {
+	case persistence.ActorResource:
+		if err := p.checkResourceShape(); err != nil {
+			return err
+		}
 	case persistence.ActorVM:
 		switch {
 		case p.Actor.ID == "":
@@ -191,7 +208,7 @@ func (p *Prepared) checkLedgerShape() error {
 			seen[s.Scope] = true
 		}
 		for r, n := range h.Amounts {
-			if n < 0 || !slices.Contains(hcp.QuotaResources(), r) {
+			if n < 0 || p.Resource == nil && !slices.Contains(hcp.QuotaResources(), r) {
 				return malformed("a quota reservation has a negative amount or an unknown resource")
 			}
 		}

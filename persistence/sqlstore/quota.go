@@ -40,9 +40,11 @@ func quotaUse(ctx context.Context, q Querier, s hcp.QuotaSubject) (persistence.Q
 			return use, err
 		}
 		line.Limit = limitOf(limit)
-		lines[line.Resource] = line
+		if line.Used != 0 || !line.Limit.Unlimited {
+			lines[line.Resource] = line
+		}
 	}
-	for _, resource := range hcp.QuotaResources() {
+	for _, resource := range quotaOrder(lines) {
 		line, ok := lines[resource]
 		if !ok {
 			line = hcp.QuotaLine{Resource: resource, Limit: hcp.NoLimit()}

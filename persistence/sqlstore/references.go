@@ -13,6 +13,9 @@ func existenceQuery(ref persistence.Reference) (query string, args []any) {
 	if ref.Kind == persistence.RecordCluster {
 		return `select 1 from clusters where id = $1 and deleted = 0`, []any{ref.ID}
 	}
+	if ref.Kind == persistence.RecordResource {
+		return resourceExists, []any{ref.ID}
+	}
 	return `select 1 from records where kind = $1 and id = $2`, []any{ref.Kind, ref.ID}
 }
 
@@ -41,6 +44,9 @@ func (g *Group) checkNeeds(ctx context.Context, p *Prepared, _ *plan) (*persiste
 func (g *Group) noteExistence(p *Prepared) {
 	for _, r := range p.Records {
 		g.existing[persistence.Reference{Kind: r.Kind, ID: r.ID}] = !r.Delete
+	}
+	if p.Resource != nil {
+		g.existing[persistence.Reference{Kind: persistence.RecordResource, ID: p.Resource.ID}] = p.Resource.AcceptsReferences()
 	}
 	if p.Cluster != nil {
 		g.existing[persistence.Reference{Kind: persistence.RecordCluster, ID: string(p.cluster.ID)}] = !p.cluster.Deleted

@@ -30,8 +30,10 @@ func (r Reads) VerifyQuota(ctx context.Context, project hcp.ProjectID) ([]persis
 		if holds, err = sumHolds(ctx, q, project); err != nil {
 			return err
 		}
-		vms, err = sumVMs(ctx, q, project)
-		return err
+		if vms, err = sumVMs(ctx, q, project); err != nil {
+			return err
+		}
+		return sumResources(ctx, q, project, vms)
 	})
 	if err != nil {
 		return nil, err

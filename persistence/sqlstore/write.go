@@ -3,6 +3,7 @@ package sqlstore
 import (
 	"context"
 	"slices"
+	"time"
 
 	"github.com/lotuscloud/hcp/domain/hcp"
 	"github.com/lotuscloud/hcp/persistence"
@@ -12,7 +13,7 @@ import (
 // is trouble of the engine, and rolls the transaction back.
 func (g *Group) write(ctx context.Context, p *Prepared, pl *plan) error {
 	for _, step := range []func(context.Context, *Prepared, *plan) error{
-		g.writeHead, g.writeLabels, g.writeJobs, g.writeEvents, g.writeBooks, g.writeGroups, g.writeAddresses, g.writeKey, g.writeKeyRefusal,
+		g.writeHead, g.writeLabels, g.writeVMEdges, g.writeJobs, g.writeEvents, g.writeBooks, g.writeGroups, g.writeAddresses, g.writeKey, g.writeKeyRefusal,
 		g.writeAudit, g.writeOpen, g.writeHits, g.writeRecords, g.writeSecrets, g.dropObserved,
 	} {
 		if err := step(ctx, p, pl); err != nil {
@@ -33,6 +34,8 @@ func (g *Group) writeHead(ctx context.Context, p *Prepared, pl *plan) error {
 		return nil
 	case p.Actor.Kind == persistence.ActorCluster:
 		return g.writeCluster(ctx, p, epoch, seq, eventSeq)
+	case p.Actor.Kind == persistence.ActorResource:
+		return g.writeResource(ctx, p, pl, epoch, seq, eventSeq)
 	case p.Inserts():
 		return g.insertVM(ctx, p, pl, eventSeq)
 	}
@@ -120,17 +123,21 @@ func (g *Group) writeLabels(ctx context.Context, p *Prepared, pl *plan) error {
 		return nil
 	}
 	v, h := &p.vm, &pl.head
-	if h.found {
-		if h.labels == labelsText(v.Labels) && h.gone == isGone(v) {
-			return nil
-		}
-		if err := g.put(ctx, nil, `delete from vm_labels where vm = $1`, v.ID); err != nil {
+	if h.found && h.labels == labelsText(v.Labels) && h.gone == isGone(v) {
+		return nil
+	}
+	return g.replaceLabels(ctx, string(v.ID), v.Project, v.Labels, h.found, isGone(v), v.CreatedAt)
+}
+
+func (g *Group) replaceLabels(ctx context.Context, id string, project hcp.ProjectID, labels map[string]string, existed, gone bool, created time.Time) error {
+	if existed {
+		if err := g.put(ctx, nil, `delete from vm_labels where vm = $1`, id); err != nil {
 			return err
 		}
 	}
-	for k, value := range v.Labels {
+	for k, value := range labels {
 		if err := g.put(ctx, nil, `insert into vm_labels (vm, label, value, project, gone, created_at) values ($1, $2, $3, $4, $5, $6)`,
-			v.ID, k, value, v.Project, flag(isGone(v)), micros(v.CreatedAt)); err != nil {
+			id, k, value, project, flag(gone), micros(created)); err != nil {
 			return err
 		}
 	}

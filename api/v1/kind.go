@@ -1,0 +1,90 @@
+package v1
+
+import (
+	"strings"
+
+	"github.com/lotuscloud/hcp/domain/hcp"
+)
+
+// Kind describes a registered kind of resource. Its routes, commands, manifests and views derive from this description.
+type Kind struct {
+	Name    string         `json:"name" doc:"The type in LRNs and the hcpctl command, such as ssh-key"`
+	Plural  string         `json:"plural" doc:"The collection below /v1/projects/{project}, such as ssh-keys"`
+	Noun    string         `json:"noun" doc:"The name in a sentence, such as SSH key"`
+	Type    string         `json:"type" doc:"The name in manifests and schemas, such as SSHKey"`
+	Summary string         `json:"summary"`
+	Fields  []KindField    `json:"fields" doc:"The fields in addition to name, description and labels"`
+	Verbs   []KindVerb     `json:"verbs" doc:"Create, update, delete, and the kind's own operations"`
+	Quota   []hcp.Resource `json:"quota" doc:"What its resources count toward. The first is their number"`
+	Example map[string]any `json:"example" doc:"The kind's fields in a valid create request"`
+}
+
+// KindField is one field of a kind.
+type KindField struct {
+	Name      string       `json:"name"`
+	Type      FieldType    `json:"type" enum:"string,integer,boolean,strings,map"`
+	Doc       string       `json:"doc"`
+	Enum      []string     `json:"enum,omitempty"`
+	Required  bool         `json:"required,omitempty"`
+	Immutable bool         `json:"immutable,omitempty" doc:"It can be set only in a create"`
+	ReadOnly  bool         `json:"read_only,omitempty" doc:"HCP sets it"`
+	Column    bool         `json:"column,omitempty" doc:"Tables show it"`
+	File      bool         `json:"file,omitempty" doc:"Users usually have its value in a file"`
+	Ref       string       `json:"ref,omitempty" doc:"The kind that it refers to. Requests take a name, ID or LRN; responses have the ID"`
+	Edge      hcp.EdgeType `json:"edge,omitempty" doc:"The type of the reference's edge"`
+}
+
+// FieldType is the JSON type of a field.
+type FieldType string
+
+// The types of fields.
+const (
+	FieldString  FieldType = "string"
+	FieldInteger FieldType = "integer"
+	FieldBoolean FieldType = "boolean"
+	FieldStrings FieldType = "strings" // an array of strings
+	FieldMap     FieldType = "map"     // an object with string values
+)
+
+// KindVerb is an operation that changes a resource. A kind's own operation is a POST to RESOURCE/NAME, without a body.
+type KindVerb struct {
+	Name    string `json:"name"`
+	Summary string `json:"summary"`
+	Async   bool   `json:"async" doc:"It responds with 202 and a job"`
+	// Operator is true if the role project-operator allows it. The role project-owner always does.
+	Operator bool `json:"operator,omitempty" doc:"The role project-operator allows it"`
+}
+
+// Action returns the name of a verb in roles, policies, jobs and the audit log, such as "ssh_key.create".
+// The action "read" covers get, list and explain.
+func (k Kind) Action(verb string) string {
+	return strings.ReplaceAll(k.Name+"."+verb, "-", "_")
+}
+
+// Verb finds a verb by name.
+func (k Kind) Verb(name string) (KindVerb, bool) {
+	for _, v := range k.Verbs {
+		if v.Name == name {
+			return v, true
+		}
+	}
+	return KindVerb{}, false
+}
+
+// HasJobs reports whether the kind has a lifecycle. Its create and delete are then asynchronous.
+func (k Kind) HasJobs() bool {
+	create, _ := k.Verb("create")
+	return create.Async
+}
+
+// Indefinite returns the noun with its article, such as "an SSH key".
+func (k Kind) Indefinite() string {
+	vowelSounds := "aeio"
+	if len(k.Noun) > 1 && k.Noun[:2] == strings.ToUpper(k.Noun[:2]) { // An initialism is spoken letter by letter.
+		vowelSounds = "AEFHILMNORSX"
+	}
+	if strings.IndexAny(k.Noun, vowelSounds) == 0 {
+		return "an " + k.Noun
+	}
+	return "a " + k.Noun
+}

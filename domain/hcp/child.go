@@ -1,0 +1,38 @@
+package hcp
+
+// Parent is the job or bulk operation that submitted a request.
+type Parent struct {
+	ID   string `json:"id"`
+	Slot string `json:"slot"` // tells the parent's children apart
+	// Resource and Step are set if the parent is a job. The request is accepted only while that job is at that step.
+	Resource string `json:"resource,omitempty"`
+	Step     string `json:"step,omitempty"`
+	// Owned says that the child belongs to Resource, which alone may delete it.
+	Owned bool `json:"owned,omitempty"`
+}
+
+// Owner returns the resource that owns what the request creates, or "" if there is none. p may be nil.
+func (p *Parent) Owner() string {
+	if p == nil || !p.Owned {
+		return ""
+	}
+	return p.Resource
+}
+
+// CheckOwner rejects a delete of an owned resource that does not come from its owner.
+func (p *Parent) CheckOwner(noun, owner string) error {
+	if owner == "" || p.Owner() == owner {
+		return nil
+	}
+	return Errorf(CodeConflict, "owned", "the %s belongs to %s and cannot be deleted separately", noun, owner).
+		WithHint("delete the resource that owns it").WithDetail("parent", owner)
+}
+
+// Child is the result of a request that a job submitted: a refusal, a job, or neither if it took effect at once.
+type Child struct {
+	Step     string `json:"step" doc:"The step of the parent job that submitted the request"`
+	Slot     string `json:"slot" doc:"Name of the child within the step"`
+	Resource string `json:"resource_id,omitempty"`
+	Job      JobID  `json:"job_id,omitempty"`
+	Fault    *Fault `json:"error,omitempty" doc:"Why the request was refused, or why its job failed"`
+}

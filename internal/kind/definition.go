@@ -1,0 +1,84 @@
+// Package kind turns the typed definition of a resource kind into the untyped Kind that the rest of HCP works with.
+// docs/how-to/add-a-kind.md shows how to write one. Start reading at Definition.
+package kind
+
+import (
+	"context"
+	"time"
+
+	"github.com/lotuscloud/hcp/domain/hcp"
+	"github.com/lotuscloud/hcp/internal/resource"
+)
+
+// Definition declares a kind. The struct S has the fields that users set, and T those that HCP sets.
+//
+// Each field is a string, an integer, a bool, a []string or a map[string]string, and has the tags json and doc.
+// A field of S without omitempty is required. Schema tags such as enum and maxLength validate API requests.
+// The tag kind:"immutable,column,file" sets those properties of v1.KindField. The tag ref:"KIND" makes a string
+// or []string a reference, whose edge is belongs_to unless the tag edge names another type.
+type Definition[S, T any] struct {
+	Name    string // "ssh-key"
+	Plural  string // Defaults to Name with an s.
+	Noun    string // "SSH key"; defaults to Name with spaces.
+	Summary string
+	Example S // is shown in help texts, and used by tests.
+
+	// Admit validates a create or an update after its references were resolved. It may normalize the spec. It may
+	// also set the status, except in an update of a kind with jobs. It must have no other effect.
+	Admit func(*Object[S, T]) error
+	// Usage names what a resource counts toward in addition to the number of resources of its kind.
+	Usage map[hcp.Resource]func(S) int64
+
+	// A kind with Create steps has a lifecycle: its resources are actors, and create and delete are jobs. An update is
+	// a job if there are Update steps. A delete first deletes the owned children, newest first.
+	Create, Update, Delete []Step[S, T]
+	Verbs                  []Verb[S, T]
+}
+
+// Object is a resource with its spec and status decoded.
+type Object[S, T any] struct {
+	resource.Meta
+	Spec   S
+	Status T
+	// Children has the IDs of the children of the running job's steps, by slot.
+	Children map[string]string
+}
+
+// Verb is an operation in addition to create, update and delete. It needs an active resource.
+type Verb[S, T any] struct {
+	Name     string
+	Summary  string
+	Operator bool // The role project-operator allows it.
+	Steps    []Step[S, T]
+}
+
+// Step is one step of a job. It has either Do or Children.
+type Step[S, T any] struct {
+	Name string
+	// Do may run more than once, also after it took effect, so it must be idempotent. Changes to the status are
+	// stored, even after an error. An *hcp.Error with a retryable code is retried, and any other error fails the job.
+	Do func(context.Context, *Object[S, T]) error
+	// Undo reverts Do, however far that got. It is optional.
+	Undo func(context.Context, *Object[S, T]) error
+
+	// Children returns requests that are submitted on behalf of the requester. The step ends when their jobs have.
+	// Children are owned: they are creates, they are deleted if the job fails, and later only with their parent.
+	Children func(Object[S, T]) []Child
+	// Independent children can have any verb. They all run to their end, are never undone, and are ordinary
+	// resources afterwards. The step fails if one of them does.
+	Independent bool
+}
+
+// Child is a request that a step submits.
+type Child struct {
+	Slot   string // unique in the job
+	Kind   string // "vm" or a registered kind
+	Verb   string // Defaults to create.
+	Target string // for the other verbs
+	Body   any    // the body of the equivalent API request
+}
+
+// Pending is what Do or Undo returns to be called again after a pause, until the step's deadline.
+type Pending struct{ After time.Duration }
+
+func (Pending) Error() string { return "the step has not finished" }

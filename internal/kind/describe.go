@@ -1,0 +1,116 @@
+package kind
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"reflect"
+	"regexp"
+	"slices"
+	"strings"
+
+	v1 "github.com/lotuscloud/hcp/api/v1"
+	"github.com/lotuscloud/hcp/domain/hcp"
+	"github.com/lotuscloud/hcp/internal/resource"
+)
+
+var kindName = regexp.MustCompile(`^[a-z]+(-[a-z]+)*$`)
+
+// typeName joins the words of a noun: "SSH key" becomes "SSHKey".
+func typeName(noun string) (name string) {
+	for _, word := range strings.Fields(noun) {
+		name += strings.ToUpper(word[:1]) + word[1:]
+	}
+	return name
+}
+
+func (k *Kind) describeFields() error {
+	taken := map[string]bool{}
+	for f := range reflect.TypeFor[hcp.ResourceView]().Fields() {
+		name, _, _ := strings.Cut(f.Tag.Get("json"), ",")
+		taken[name] = true
+	}
+	k.Fields = []v1.KindField{}
+	for i, t := range []reflect.Type{k.SpecType, k.StatusType} {
+		for f := range t.Fields() {
+			field, err := describeField(f, i == 1)
+			if err == nil && taken[field.Name] {
+				err = errors.New("another field has its name")
+			}
+			if err != nil {
+				return fmt.Errorf("field %s: %w", f.Name, err)
+			}
+			taken[field.Name] = true
+			k.Fields = append(k.Fields, field)
+		}
+	}
+	return nil
+}
+
+func describeField(f reflect.StructField, isStatus bool) (v1.KindField, error) {
+	name, options, _ := strings.Cut(f.Tag.Get("json"), ",")
+	flags := strings.Split(f.Tag.Get("kind"), ",")
+	field := v1.KindField{Name: name, Type: fieldType(f.Type), Doc: f.Tag.Get("doc"), Ref: f.Tag.Get("ref"),
+		Required: !isStatus && options == "", ReadOnly: isStatus,
+		Immutable: slices.Contains(flags, "immutable"), Column: slices.Contains(flags, "column"), File: slices.Contains(flags, "file")}
+	if enum := f.Tag.Get("enum"); enum != "" {
+		field.Enum = strings.Split(enum, ",")
+	}
+	if field.Ref != "" {
+		field.Edge = cmp.Or(hcp.EdgeType(f.Tag.Get("edge")), hcp.EdgeBelongsTo)
+	}
+	switch {
+	case field.Name == "" || field.Doc == "":
+		return field, errors.New("it needs the tags json and doc")
+	case field.Type == "":
+		return field, fmt.Errorf("the type %s is not supported", f.Type)
+	case field.Ref != "" && (isStatus || field.Type != v1.FieldString && field.Type != v1.FieldStrings):
+		return field, errors.New("only a string or []string of the spec can be a reference")
+	case field.Ref != "" && !slices.Contains(hcp.EdgeTypes(), field.Edge):
+		return field, fmt.Errorf("there is no edge type %s", field.Edge)
+	}
+	return field, nil
+}
+
+func fieldType(t reflect.Type) v1.FieldType {
+	switch kind := t.Kind(); {
+	case kind == reflect.String:
+		return v1.FieldString
+	case kind == reflect.Bool:
+		return v1.FieldBoolean
+	case kind == reflect.Int, kind == reflect.Int64:
+		return v1.FieldInteger
+	case t == reflect.TypeFor[[]string]():
+		return v1.FieldStrings
+	case t == reflect.TypeFor[map[string]string]():
+		return v1.FieldMap
+	}
+	return ""
+}
+
+func (k *Kind) validate() error {
+	if _, _, isBuiltIn := hcp.ParseID(hcp.FormatID(k.IDKind(), [16]byte{6: 0x70})); isBuiltIn || !kindName.MatchString(k.Name) {
+		return errors.New("its name must be lowercase words with hyphens, and not that of a built-in kind")
+	}
+	if k.Summary == "" {
+		return errors.New("it needs a summary")
+	}
+	if slices.ContainsFunc(k.Quota, func(r hcp.Resource) bool { return r == hcp.ResourceVMs || r == hcp.ResourceRunningVMs }) {
+		return errors.New("it cannot count as a VM")
+	}
+	for _, verb := range k.Verbs {
+		isStandard := slices.Contains([]string{resource.Create, resource.Update, resource.Delete}, verb.Name)
+		if verb.Async && !k.HasJobs() || !verb.Async && !isStandard {
+			return fmt.Errorf("verb %s: a kind with jobs needs Create steps, and its own verbs need steps", verb.Name)
+		}
+		for _, s := range k.Steps(k.JobKind(verb.Name)) {
+			if !s.DeletesChildren && (s.Name == "" || (s.Do == nil) == (s.Children == nil) || s.Do == nil && s.Undo != nil) {
+				return fmt.Errorf("verb %s: a step needs a name, and either Do or Children", verb.Name)
+			}
+			if verb.Name == resource.Delete && s.Children != nil && !s.Independent {
+				return errors.New("a delete cannot create owned children")
+			}
+		}
+	}
+	return nil
+}

@@ -1,0 +1,182 @@
+package kind
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"fmt"
+	"maps"
+	"reflect"
+	"slices"
+	"strings"
+
+	v1 "github.com/lotuscloud/hcp/api/v1"
+	"github.com/lotuscloud/hcp/domain/hcp"
+	"github.com/lotuscloud/hcp/internal/resource"
+)
+
+// Kind is a Definition without its type parameters.
+type Kind struct {
+	v1.Kind
+	SpecType, StatusType reflect.Type
+
+	admit func(*resource.Resource) error
+	steps map[hcp.JobKind][]JobStep
+}
+
+// JobStep is a Step without its type parameters. children is Object.Children.
+type JobStep struct {
+	Name        string
+	Do, Undo    func(ctx context.Context, r resource.Resource, children map[string]string) (status json.RawMessage, err error)
+	Children    func(r resource.Resource, children map[string]string) ([]Child, error)
+	Independent bool
+	// DeletesChildren marks the first step of a delete job, which the engine implements.
+	DeletesChildren bool
+}
+
+// Define returns the kind of a definition. It panics if the definition is invalid, which any test reveals.
+func Define[S, T any](d Definition[S, T]) Kind {
+	noun := cmp.Or(d.Noun, strings.ReplaceAll(d.Name, "-", " "))
+	k := Kind{SpecType: reflect.TypeFor[S](), StatusType: reflect.TypeFor[T](), admit: d.admit, steps: map[hcp.JobKind][]JobStep{},
+		Kind: v1.Kind{Name: d.Name, Plural: cmp.Or(d.Plural, d.Name+"s"), Noun: noun, Type: typeName(noun), Summary: d.Summary}}
+	k.Quota = append([]hcp.Resource{d.countedAs()}, slices.Sorted(maps.Keys(d.Usage))...)
+	if len(d.Create) > 0 {
+		k.steps[k.JobKind(resource.Delete)] = []JobStep{{Name: "delete_children", DeletesChildren: true}}
+	}
+	for _, v := range append([]Verb[S, T]{
+		{Name: resource.Create, Summary: "Create " + k.Indefinite(), Steps: d.Create},
+		{Name: resource.Update, Summary: "Update " + k.Indefinite(), Steps: d.Update},
+		{Name: resource.Delete, Summary: "Delete " + k.Indefinite(), Steps: d.Delete},
+	}, d.Verbs...) {
+		job := k.JobKind(v.Name)
+		for _, step := range v.Steps {
+			k.steps[job] = append(k.steps[job], step.erase())
+		}
+		k.Verbs = append(k.Verbs, v1.KindVerb{Name: v.Name, Summary: v.Summary, Async: len(k.steps[job]) > 0, Operator: v.Operator})
+	}
+	if err := cmp.Or(k.describeFields(), convert(d.Example, &k.Example), k.validate()); err != nil {
+		panic(fmt.Sprintf("the definition of kind %q is invalid: %v", d.Name, err))
+	}
+	return k
+}
+
+func (d Definition[S, T]) countedAs() hcp.Resource {
+	return hcp.Resource(strings.ReplaceAll(cmp.Or(d.Plural, d.Name+"s"), "-", "_"))
+}
+
+func (d Definition[S, T]) admit(r *resource.Resource) error {
+	o, err := decode[S, T](*r, nil)
+	if err != nil {
+		return hcp.Errorf(hcp.CodeInvalidRequest, "invalid_body", "a field of the body has the wrong type").WithCause(err)
+	}
+	if d.Admit != nil {
+		if err := d.Admit(&o); err != nil {
+			return err
+		}
+	}
+	r.Usage = map[hcp.Resource]int64{d.countedAs(): 1}
+	for name, amount := range d.Usage {
+		if n := amount(o.Spec); n > 0 {
+			r.Usage[name] = n
+		}
+	}
+	if r.Spec, err = json.Marshal(o.Spec); err != nil {
+		return err
+	}
+	r.Status, err = json.Marshal(o.Status)
+	return err
+}
+
+func (s Step[S, T]) erase() JobStep {
+	step := JobStep{Name: s.Name, Do: eraseAction(s.Do), Undo: eraseAction(s.Undo), Independent: s.Independent}
+	if s.Children != nil {
+		step.Children = func(r resource.Resource, children map[string]string) ([]Child, error) {
+			o, err := decode[S, T](r, children)
+			if err != nil {
+				return nil, err
+			}
+			return s.Children(o), nil
+		}
+	}
+	return step
+}
+
+func eraseAction[S, T any](action func(context.Context, *Object[S, T]) error) func(context.Context, resource.Resource, map[string]string) (json.RawMessage, error) {
+	if action == nil {
+		return nil
+	}
+	return func(ctx context.Context, r resource.Resource, children map[string]string) (json.RawMessage, error) {
+		o, err := decode[S, T](r, children)
+		if err != nil {
+			return r.Status, err
+		}
+		err = action(ctx, &o)
+		status, _ := json.Marshal(o.Status) // The types that a field can have always encode.
+		return status, err
+	}
+}
+
+func decode[S, T any](r resource.Resource, children map[string]string) (Object[S, T], error) {
+	o := Object[S, T]{Meta: r.Meta, Children: children}
+	o.Labels = maps.Clone(o.Labels)
+	return o, cmp.Or(json.Unmarshal(r.Spec, &o.Spec), json.Unmarshal(r.Status, &o.Status))
+}
+
+func convert(from, to any) error {
+	raw, err := json.Marshal(from)
+	if err != nil {
+		return err
+	}
+	return json.Unmarshal(raw, to)
+}
+
+// IDKind is the prefix of the kind's IDs.
+func (k Kind) IDKind() hcp.IDKind { return hcp.IDKindOf(k.Name) }
+
+// JobKind returns the kind of the job of a verb. It is also the verb of the command.
+func (k Kind) JobKind(verb string) hcp.JobKind { return hcp.JobKind(k.Action(verb)) }
+
+// Steps returns the steps of a kind of job, or none if its verb takes effect at once.
+func (k Kind) Steps(job hcp.JobKind) []JobStep { return k.steps[job] }
+
+// Registry is the registered kinds, each after those that it refers to.
+type Registry []Kind
+
+// Named finds a kind by name.
+func (r Registry) Named(name string) (Kind, bool) {
+	return r.find(func(k Kind) bool { return k.Name == name })
+}
+
+// OfID finds the kind of a resource by its ID.
+func (r Registry) OfID(id string) (Kind, bool) {
+	return r.find(func(k Kind) bool { return hcp.IsID(k.IDKind(), id) })
+}
+
+func (r Registry) find(matches func(Kind) bool) (Kind, bool) {
+	if i := slices.IndexFunc(r, matches); i >= 0 {
+		return r[i], true
+	}
+	return Kind{}, false
+}
+
+// Descriptors returns what GET /v1/kinds lists.
+func (r Registry) Descriptors() []v1.Kind {
+	all := make([]v1.Kind, len(r))
+	for i, k := range r {
+		all[i] = k.Kind
+	}
+	return all
+}
+
+// Format is enabled once all nodes have the kind.
+func (k Kind) Format() hcp.Format { return hcp.Format("kind-" + k.Name) }
+
+// Formats returns the formats of the release and of these kinds.
+func (r Registry) Formats() []hcp.Format {
+	formats := hcp.Formats()
+	for _, k := range r {
+		formats = append(formats, k.Format())
+	}
+	slices.Sort(formats)
+	return formats
+}

@@ -1,0 +1,14 @@
+// Package kinds registers the kinds of resources. Each has its own package below this one.
+package kinds
+
+import (
+	"github.com/lotuscloud/hcp/internal/kind"
+	"github.com/lotuscloud/hcp/internal/kinds/sshkeys"
+)
+
+// All returns the registered kinds. List a kind after those that it refers to.
+func All() kind.Registry {
+	return kind.Registry{
+		sshkeys.Kind(),
+	}
+}

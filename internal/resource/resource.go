@@ -1,0 +1,133 @@
+// Package resource is the stored form of a resource of any registered kind, and the request that changes one.
+// It knows no kind; see package kind for those. Start reading at Resource.
+package resource
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"fmt"
+	"hash/fnv"
+	"time"
+
+	"github.com/lotuscloud/hcp/domain/hcp"
+)
+
+// Meta has the fields that all kinds share.
+type Meta struct {
+	ID          string            `json:"id"`
+	Kind        string            `json:"kind"`
+	Name        string            `json:"name"`
+	Description string            `json:"description,omitempty"`
+	Labels      map[string]string `json:"labels,omitempty"`
+	Org         hcp.OrgID         `json:"org"`
+	Project     hcp.ProjectID     `json:"project"`
+	Owner       string            `json:"owner"`            // the subject that created it
+	Parent      string            `json:"parent,omitempty"` // the resource that owns it
+
+	State              hcp.ResourceState `json:"state"`
+	Activity           hcp.JobKind       `json:"activity,omitempty"`
+	LastJob            *hcp.LastJob      `json:"last_job,omitempty"`
+	Generation         int64             `json:"generation"`
+	ObservedGeneration int64             `json:"observed_generation"`
+	CreatedAt          time.Time         `json:"created_at"`
+	UpdatedAt          time.Time         `json:"updated_at"`
+}
+
+// Resource is one row. Its maps and slices are replaced and never changed, so copies may share them.
+type Resource struct {
+	Meta
+	Spec   json.RawMessage        `json:"spec"`   // what the user asked for
+	Status json.RawMessage        `json:"status"` // what HCP derived or observed
+	Edges  []Edge                 `json:"edges,omitempty"`
+	Usage  map[hcp.Resource]int64 `json:"usage,omitempty"` // what it counts toward the quota
+}
+
+// Edge is a stored reference from one resource to another. It prevents the deletion of its target,
+// unless the target owns the source.
+type Edge struct {
+	Type   hcp.EdgeType `json:"type"`
+	Target string       `json:"target"`
+	Owned  bool         `json:"owned,omitempty"`
+}
+
+// LRN names the resource.
+func (m Meta) LRN() string { return hcp.LRNOfResource(m.Kind, m.Project, m.ID) }
+
+// AcceptsReferences reports whether a new edge may point to the resource.
+func (m Meta) AcceptsReferences() bool {
+	return m.State != hcp.ResourceDeleting && m.State != hcp.ResourceDeleted
+}
+
+// MetaView returns the shared fields as a response shows them.
+func (m Meta) MetaView() hcp.ResourceView {
+	labels := m.Labels
+	if labels == nil {
+		labels = map[string]string{}
+	}
+	return hcp.ResourceView{ID: m.ID, LRN: m.LRN(), Kind: m.Kind, Name: m.Name, Project: m.Project, Description: m.Description,
+		Labels: labels, State: m.State, Activity: m.Activity, LastJob: m.LastJob, Parent: m.Parent, Owner: m.Owner,
+		Generation: m.Generation, ObservedGeneration: m.ObservedGeneration, CreatedAt: m.CreatedAt, UpdatedAt: m.UpdatedAt}
+}
+
+// View returns the resource as one flat JSON object: the shared fields, the spec and the status.
+func (r Resource) View() json.RawMessage {
+	view, _ := json.Marshal(r.MetaView()) // Strings, numbers and times always encode.
+	for _, object := range []json.RawMessage{r.Spec, r.Status} {
+		if fields := bytes.TrimPrefix(object, []byte("{")); len(fields) > 1 {
+			view[len(view)-1] = ','
+			view = append(view, fields...)
+		}
+	}
+	return view
+}
+
+// AcceptedBody returns the body of a 202 response.
+func (r Resource) AcceptedBody(job hcp.Job) ([]byte, error) {
+	return json.Marshal(struct {
+		ResourceID string          `json:"resource_id"`
+		JobID      hcp.JobID       `json:"job_id"`
+		Resource   json.RawMessage `json:"resource"`
+		Job        hcp.JobView     `json:"job"`
+	}{r.ID, job.ID, r.View(), job.View()})
+}
+
+// shards is the number of units in which nodes own resources. Stored jobs name their shard, so it cannot change.
+const shards = 64
+
+// Shard returns what stands for the cluster in the commands and jobs of a resource. Nodes divide the shards
+// among themselves as they do the clusters.
+func Shard(id string) hcp.ClusterID {
+	h := fnv.New32a()
+	_, _ = h.Write([]byte(id)) // A hash never fails.
+	return hcp.ClusterID(fmt.Sprintf("shard-%02d", h.Sum32()%shards))
+}
+
+// The verbs of every kind.
+const (
+	Create = "create"
+	Update = "update"
+	Delete = "delete"
+)
+
+// Request asks for one change of one resource. The caller has been authenticated and authorized.
+type Request struct {
+	Call    hcp.Call
+	Org     hcp.OrgID
+	Project hcp.ProjectID
+	Key     *hcp.IdempotencyKey // required, except in a dry run
+	DryRun  bool
+
+	Kind   string // "vm" or a registered kind
+	Verb   string // "create", "stop"
+	Target string // name, ID or LRN; empty for a create
+	// Body is the body of the equivalent API request. In an update, each field that is present replaces the stored one.
+	Body         json.RawMessage
+	IfGeneration int64 // 0: any
+}
+
+// Submitter admits requests. The error is the refusal, or UNAVAILABLE if the outcome is unknown; repeating the
+// request with its key is then safe. Answer.VM is the ID of the resource, whatever its kind.
+type Submitter interface {
+	Submit(ctx context.Context, r Request) (hcp.Answer, error)
+}

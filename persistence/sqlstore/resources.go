@@ -1,0 +1,126 @@
+package sqlstore
+
+import (
+	"context"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/lotuscloud/hcp/domain/hcp"
+	"github.com/lotuscloud/hcp/internal/filter"
+	"github.com/lotuscloud/hcp/internal/resource"
+	"github.com/lotuscloud/hcp/persistence"
+)
+
+var _ persistence.Resources = Reads{}
+
+const selectResource = `select epoch, seq, turn_job, turn_step, turn_attempt, body from resources where `
+
+func scanResource(row Row) (st persistence.ResourceState, err error) {
+	var body []byte
+	if err := row.Scan(&st.Epoch, &st.Seq, (*string)(&st.Turn.Job), &st.Turn.Step, &st.Turn.Attempt, &body); err != nil {
+		return one(st, err, "resource")
+	}
+	if err := parse(body, &st.Resource); err != nil {
+		return st, damaged("resource", err)
+	}
+	return st, nil
+}
+
+// LoadResource implements persistence.Resources.
+func (r Reads) LoadResource(ctx context.Context, id string) (st persistence.ResourceState, err error) {
+	err = r.DB.Snapshot(ctx, func(q Querier) error {
+		if st, err = scanResource(q.QueryRow(ctx, selectResource+`id = $1`, id)); err != nil {
+			return err
+		}
+		var last hcp.JobID
+		if st.Resource.LastJob != nil {
+			last = st.Resource.LastJob.ID
+		}
+		jobs, err := bodies[hcp.Job](q.Query(ctx, `select body from jobs where vm = $1 and (final = 0 or state = 'needs_attention' or id = $2) order by queue`, id, last))
+		for _, job := range jobs {
+			switch {
+			case !job.State.Final():
+				st.Jobs = append(st.Jobs, job)
+			case job.ID == last:
+				st.Last = &job
+			default:
+				st.Attention = append(st.Attention, job)
+			}
+		}
+		return err
+	})
+	return st, err
+}
+
+// GetResource implements persistence.Resources.
+func (r Reads) GetResource(ctx context.Context, project hcp.ProjectID, kind, idOrName string) (persistence.ResourceState, error) {
+	column := "name"
+	if hcp.IsID(hcp.IDKindOf(kind), idOrName) {
+		column = "id"
+	}
+	return scanResource(r.DB.QueryRow(ctx, selectResource+column+` = $1 and project = $2 and kind = $3`, idOrName, project, kind))
+}
+
+// ListResources implements persistence.Resources.
+func (r Reads) ListResources(ctx context.Context, f persistence.ResourceFilter) ([]resource.Resource, error) {
+	if err := checkPage(f.Page); err != nil {
+		return nil, err
+	}
+	var w where
+	w.and("v.project = ?", f.Project)
+	w.equal("v.kind", f.Kind)
+	for _, k := range slices.Sorted(maps.Keys(f.Labels)) {
+		w.and("exists (select 1 from vm_labels x where x.vm = v.id and x.label = ? and x.value = ?)", k, f.Labels[k])
+	}
+	w.expr(mergeLabelTests(f.Where), func(t filter.Test) condition {
+		if t.Field == "labels" {
+			return vmTest(lost{})(t)
+		}
+		return columnTest("v.", t)
+	})
+	rest := sortingOf(f.Order, "v.created_at", "v.name", "v.id").page(&w, f.Page)
+	return bodies[resource.Resource](r.DB.Query(ctx, `select v.body from resources v`+rest, w.args...))
+}
+
+// OwnedChildren implements persistence.Resources.
+func (r Reads) OwnedChildren(ctx context.Context, id string) ([]string, error) {
+	rows, err := r.DB.Query(ctx, `select distinct source from edges where target = $1 and owned = 1`, id)
+	ids, err := collect(rows, err, func(rows Rows) (child string, err error) {
+		err = rows.Scan(&child)
+		return child, err
+	})
+	uuid := func(id string) string { return id[strings.IndexByte(id, '_')+1:] }
+	slices.SortFunc(ids, func(a, b string) int { return strings.Compare(uuid(b), uuid(a)) })
+	return ids, err
+}
+
+// sumResources adds the usage of a project's resources, or of all if project is empty.
+func sumResources(ctx context.Context, q Querier, project hcp.ProjectID, into sums) error {
+	var w where
+	w.equal("project", string(project))
+	all, err := bodies[resource.Resource](q.Query(ctx, `select body from resources`+w.String(), w.args...))
+	for _, r := range all {
+		for name, n := range r.Usage {
+			for _, s := range hcp.SubjectsOf(r.Org, r.Project, r.Owner) {
+				into.add(s, name, n)
+			}
+		}
+	}
+	return err
+}
+
+// quotaOrder lists the quota resources of VMs, and then the others that occur in one of the maps.
+func quotaOrder[V any](amounts ...map[hcp.Resource]V) []hcp.Resource {
+	order := hcp.QuotaResources()
+	builtIn := len(order)
+	for _, m := range amounts {
+		for r := range m {
+			if !slices.Contains(order, r) {
+				order = append(order, r)
+			}
+		}
+	}
+	slices.Sort(order[builtIn:])
+	return order
+}

@@ -1,0 +1,94 @@
+package sqlstore
+
+import (
+	"context"
+	"maps"
+
+	"github.com/lotuscloud/hcp/domain/hcp"
+	"github.com/lotuscloud/hcp/internal/resource"
+	"github.com/lotuscloud/hcp/persistence"
+)
+
+const (
+	headOfResource    = `select epoch, seq, event_seq, body from resources where id = $1`
+	resourceNameTaken = `select 1 from resources where project = $1 and kind = $2 and name = $3`
+	resourceExists    = `select 1 from resources where id = $1 and state <> 'deleting'`
+	parentIsAtStep    = `select 1 from resources where id = $1 and turn_job = $2 and turn_step = $3`
+)
+
+func (p *Prepared) checkResourceShape() error {
+	if p.Resource == nil || p.Resource.ID != p.Actor.ID || p.Actor.ID == "" || p.VM != nil || p.Cluster != nil {
+		return malformed("a resource commit must contain its own row and no other")
+	}
+	return nil
+}
+
+func (g *Group) readResourceHead(ctx context.Context, id string, h *head) error {
+	var body []byte
+	if err := g.q.QueryRow(ctx, headOfResource, id).Scan(&h.epoch, &h.seq, &h.eventSeq, &body); err != nil {
+		return err
+	}
+	h.resource = &resource.Resource{}
+	if err := parse(body, h.resource); err != nil {
+		return damaged("resource", err)
+	}
+	return nil
+}
+
+func (g *Group) checkResourceName(ctx context.Context, p *Prepared, pl *plan) (*persistence.Refusal, error) {
+	r, old := p.Resource, pl.head.resource
+	if r == nil || old != nil && old.Name == r.Name {
+		return nil, nil
+	}
+	if taken, err := g.exists(ctx, resourceNameTaken, r.Project, r.Kind, r.Name); taken || err != nil {
+		return nameTaken("a resource of this kind with this name already exists in the project"), err
+	}
+	return nil, nil
+}
+
+// checkParent refuses a child whose parent has moved on, so that a delayed request cannot outlive the parent's rollback.
+func (g *Group) checkParent(ctx context.Context, p *Prepared, _ *plan) (*persistence.Refusal, error) {
+	if p.Parent == nil || p.Parent.Resource == "" {
+		return nil, nil
+	}
+	if is, err := g.exists(ctx, parentIsAtStep, p.Parent.Resource, p.Parent.ID, p.Parent.Step); is || err != nil {
+		return nil, err
+	}
+	return &persistence.Refusal{Kind: persistence.RefusedReference,
+		Err: hcp.Errorf(hcp.CodeConflict, "parent_moved_on", "the job that submitted this request no longer needs it")}, nil
+}
+
+func (g *Group) writeResource(ctx context.Context, p *Prepared, pl *plan, epoch, seq, eventSeq int64) error {
+	r, old := p.Resource, pl.head.resource
+	if old == nil {
+		old = &resource.Resource{}
+	}
+	var turn persistence.Turn
+	if p.Turn != nil {
+		turn = *p.Turn
+	}
+	labels, edges := r.Labels, r.Edges
+	var err error
+	switch {
+	case r.State == hcp.ResourceDeleted:
+		labels, edges = nil, nil
+		err = g.put(ctx, errLostRow, `delete from resources where id = $1`, r.ID)
+	case p.Inserts():
+		err = g.put(ctx, errLostRow, insertRows("resources",
+			"id, epoch, seq, event_seq, kind, project, owner, name, state, turn_job, turn_step, turn_attempt, created_at, body", 14, 1),
+			r.ID, epoch, seq, eventSeq, r.Kind, r.Project, r.Owner, r.Name, r.State, turn.Job, turn.Step, turn.Attempt, micros(r.CreatedAt), p.resourceBody)
+	default:
+		err = g.put(ctx, errLostRow, `update resources set epoch = $1, seq = $2, event_seq = $3, name = $4, state = $5,
+			turn_job = $6, turn_step = $7, turn_attempt = $8, body = $9 where id = $10`,
+			epoch, seq, eventSeq, r.Name, r.State, turn.Job, turn.Step, turn.Attempt, p.resourceBody, r.ID)
+	}
+	if err != nil {
+		return err
+	}
+	if !maps.Equal(old.Labels, labels) {
+		if err := g.replaceLabels(ctx, r.ID, r.Project, labels, pl.head.found, false, r.CreatedAt); err != nil {
+			return err
+		}
+	}
+	return g.replaceEdges(ctx, r.ID, r.Project, old.Edges, edges)
+}
