@@ -12,6 +12,7 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
+	v1 "github.com/lotuscloud/hcp/api/v1"
 	"github.com/lotuscloud/hcp/domain/hcp"
 	"github.com/lotuscloud/hcp/internal/clock"
 )
@@ -22,6 +23,7 @@ type app struct {
 	term     terminal
 	env      environment
 	io       Stdio
+	kinds    []v1.Kind
 	global   globalFlags
 	flagSet  *pflag.FlagSet // of the command that runs: tells which flags were given
 	warnings []string
@@ -63,7 +65,10 @@ type globalFlags struct {
 }
 
 func newApp(p program) *app {
-	a := &app{clock: p.clock, term: p.term, env: p.env, io: p.io}
+	a := &app{clock: p.clock, term: p.term, env: p.env, io: p.io, kinds: p.kinds}
+	if a.kinds == nil {
+		a.kinds = v1.Kinds()
+	}
 	a.global.output = p.env[envOutput]
 	return a
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"io"
 
+	v1 "github.com/lotuscloud/hcp/api/v1"
 	"github.com/lotuscloud/hcp/internal/clock"
 )
 
@@ -18,8 +19,13 @@ type Stdio struct {
 // name, env as os.Environ gives it. The end of ctx is an interrupt: whoever
 // waits for a job detaches from it, the job goes on.
 func Main(ctx context.Context, args, env []string, stdio Stdio) int {
+	return MainWithKinds(ctx, nil, args, env, stdio)
+}
+
+// MainWithKinds is Main with commands for these kinds of resources. If kinds is nil, they are v1.Kinds.
+func MainWithKinds(ctx context.Context, kinds []v1.Kind, args, env []string, stdio Stdio) int {
 	environ := newEnvironment(env)
-	p := program{clock: clock.Real(), term: detectTerminal(stdio, environ), env: environ, io: stdio}
+	p := program{clock: clock.Real(), term: detectTerminal(stdio, environ), env: environ, io: stdio, kinds: kinds}
 	return p.run(ctx, args)
 }
 
@@ -29,6 +35,7 @@ type program struct {
 	term  terminal
 	env   environment
 	io    Stdio
+	kinds []v1.Kind // nil: v1.Kinds()
 }
 
 func (p program) run(ctx context.Context, args []string) int {
