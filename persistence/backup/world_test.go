@@ -2,6 +2,7 @@ package backup_test
 
 import (
 	"context"
+	"database/sql"
 	"errors"
 	"fmt"
 	"io"
@@ -41,6 +42,7 @@ type place struct {
 	source func(t *testing.T) backup.Source
 	stage  func(mayReplace bool) (backup.Stage, error)
 	leave  func(t *testing.T) // what a killed restore does
+	exec   func(t *testing.T, statements string)
 }
 
 func made[T any](t *testing.T) func(T, error) T {
@@ -68,6 +70,11 @@ var engines = map[string]func(t *testing.T) place{
 				}
 				return s, nil
 			},
+			exec: func(t *testing.T, statements string) {
+				db := made[*sql.DB](t)(sql.Open("sqlite", path))
+				defer closed(t, db)
+				made[sql.Result](t)(db.ExecContext(t.Context(), statements))
+			},
 			leave: func(t *testing.T) {
 				dir := filepath.Join(filepath.Dir(path), "restoring")
 				if err := errors.Join(os.Mkdir(dir, 0o700), os.WriteFile(filepath.Join(dir, "hcp.db"), []byte("half"), 0o600)); err != nil {
@@ -78,6 +85,13 @@ var engines = map[string]func(t *testing.T) place{
 	},
 	"postgres": func(t *testing.T) place {
 		url := shared.Database(t)
+		exec := func(t *testing.T, statements string) {
+			c := made[*pgx.Conn](t)(pgx.Connect(t.Context(), url))
+			defer func() { _ = c.Close(context.Background()) }()
+			if _, err := c.Exec(t.Context(), statements); err != nil {
+				t.Fatal(err)
+			}
+		}
 		return place{
 			open: func(t *testing.T) persistence.Store {
 				return made[*postgres.Store](t)(postgres.Open(t.Context(), postgres.Config{URL: url}))
@@ -92,13 +106,8 @@ var engines = map[string]func(t *testing.T) place{
 				}
 				return s, nil
 			},
-			leave: func(t *testing.T) {
-				c := made[*pgx.Conn](t)(pgx.Connect(t.Context(), url))
-				defer func() { _ = c.Close(context.Background()) }()
-				if _, err := c.Exec(t.Context(), `create schema hcp_restoring; create table hcp_restoring.vms (half text)`); err != nil {
-					t.Fatal(err)
-				}
-			},
+			exec:  exec,
+			leave: func(t *testing.T) { exec(t, `create schema hcp_restoring; create table hcp_restoring.vms (half text)`) },
 		}
 	},
 }

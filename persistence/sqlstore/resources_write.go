@@ -10,7 +10,7 @@ import (
 )
 
 const (
-	headOfResource    = `select epoch, seq, event_seq, body from resources where id = $1`
+	headOfResource    = `select epoch, seq, event_seq, turn_job, turn_step, turn_attempt, body from resources where id = $1`
 	resourceNameTaken = `select 1 from resources where project = $1 and kind = $2 and name = $3`
 	resourceExists    = `select 1 from resources where id = $1 and state <> 'deleting'`
 	parentIsAtStep    = `select 1 from resources where id = $1 and turn_job = $2 and turn_step = $3`
@@ -25,7 +25,7 @@ func (p *Prepared) checkResourceShape() error {
 
 func (g *Group) readResourceHead(ctx context.Context, id string, h *head) error {
 	var body []byte
-	if err := g.q.QueryRow(ctx, headOfResource, id).Scan(&h.epoch, &h.seq, &h.eventSeq, &body); err != nil {
+	if err := g.q.QueryRow(ctx, headOfResource, id).Scan(&h.epoch, &h.seq, &h.eventSeq, (*string)(&h.turn.Job), &h.turn.Step, &h.turn.Attempt, &body); err != nil {
 		return err
 	}
 	h.resource = &resource.Resource{}
@@ -63,7 +63,7 @@ func (g *Group) writeResource(ctx context.Context, p *Prepared, pl *plan, epoch,
 	if old == nil {
 		old = &resource.Resource{}
 	}
-	var turn persistence.Turn
+	turn := pl.head.turn
 	if p.Turn != nil {
 		turn = *p.Turn
 	}

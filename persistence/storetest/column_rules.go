@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/lotuscloud/hcp/domain/hcp"
+	"github.com/lotuscloud/hcp/internal/resource"
 	"github.com/lotuscloud/hcp/persistence"
 	"github.com/lotuscloud/hcp/persistence/sqlstore"
 )
@@ -36,7 +37,11 @@ func RunColumns(t *testing.T, open func(t *testing.T) (persistence.Store, sqlsto
 	w.must(persistence.Commit{Hits: []hcp.PolicyHits{hit}})
 	w.check(store.PutReachability(w.ctx, governor(clusterC), hcp.Reachability{Reachable: true}), "put reachability")
 	w.check(store.PutObserved(w.ctx, governor(clusterC), []hcp.Observed{{VM: v.ID, Cluster: clusterC, Power: hcp.PowerRunning, At: w.at(2)}}), "observe")
+	r := w.stored("before", func(r *resource.Resource) { r.Labels = v.Labels }, edgeTo(w.stored("target"), false))
 	w.columnsEqualBodies(db, "the inserts")
+
+	r.Name, r.State, r.Labels, r.Edges = "after", hcp.ResourceError, map[string]string{"tier": "db", "team": "a"}, nil
+	w.must(w.save(r, 1))
 
 	cl.Name, cl.Deleted, hit.LastAt = "after", true, w.at(3)
 	w.must(persistence.Commit{Actor: clusterActor, Epoch: 1, Seq: 1, Cluster: &cl})
@@ -69,6 +74,9 @@ func RunColumns(t *testing.T, open func(t *testing.T) (persistence.Store, sqlsto
 		w.must(persistence.Commit{Actor: vmActor(v.ID), Epoch: 1, Seq: int64(i + 1), VM: &v, Jobs: []hcp.Job{job}})
 		w.columnsEqualBodies(db, fmt.Sprintf("update %d", i))
 	}
+
+	w.must(w.remove(r, 2))
+	w.same("labels of a deleted resource", 0, len(w.textRows(db, "vm_labels where vm = '"+r.ID+"'", []string{"label"})))
 }
 
 // row holds the value of each column, by name.
@@ -104,11 +112,22 @@ func projections() map[string]projection {
 				`(select count(*) from vm_labels l where l.vm = vms.id and l.project = vms.project and l.gone = vms.gone
 					and l.created_at = vms.created_at and vms.body like '%"' || l.label || '":"' || l.value || '"%')`: len(v.Labels)}
 		}),
+		"resources": project(func(r resource.Resource) row {
+			return row{"id": r.ID, "kind": r.Kind, "project": r.Project, "owner": r.Owner, "name": r.Name, "state": r.State, "created_at": r.CreatedAt,
+				"(select count(*) from vm_labels l where l.vm = resources.id)": len(r.Labels),
+				"(select count(*) from edges e where e.source = resources.id)": len(r.Edges)}
+		}),
 		"jobs": project(func(j hcp.Job) row {
 			return row{"id": j.ID, "vm": j.VM, "cluster": j.Cluster, "org": j.Org, "project": j.Project, "kind": j.Kind, "state": j.State,
 				"final": j.State.Final(), "queue": j.Queue, "created_at": j.CreatedAt, "finished_at": j.FinishedAt}
 		}),
-		"events": project(func(e hcp.Event) row { return row{"type": e.Type, "time": e.Time, "project": e.Project, "vm": e.VM} }),
+		"events": project(func(e hcp.Event) row {
+			target := string(e.VM)
+			if _, id, isResource := strings.Cut(e.Subject, ":widget/"); isResource {
+				target = id
+			}
+			return row{"type": e.Type, "time": e.Time, "project": e.Project, "vm": target}
+		}),
 		"audit": project(func(a hcp.AuditRecord) row {
 			return row{"time": a.Time, "id": a.ID, "kind": a.Kind, "actor": a.Actor, "action": a.Action, "project": a.Project, "request_id": a.RequestID}
 		}),

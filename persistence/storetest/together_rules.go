@@ -32,6 +32,7 @@ func RunTogether(t *testing.T, pair func(t *testing.T) [2]persistence.Store) {
 		"OneNameAndOneProviderIDHaveOneHolder":       s.nameRace,
 		"OneClaimWins":                               s.claimRace,
 		"OfACreateAndADeleteOneIsRefused":            s.deleteRace,
+		"OfTwoConflictingResourcesOneIsRefused":      s.resourceRace,
 		"RecordsOfOneNameAreOne":                     s.recordRace,
 		"PositionsAreGapFreeWithTwoPublishers":       s.publishRace,
 		"OneRingKeyForAll":                           s.ringRace,
