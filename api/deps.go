@@ -10,6 +10,7 @@ import (
 	"github.com/lotuscloud/hcp/domain/hcp"
 	"github.com/lotuscloud/hcp/internal/clock"
 	"github.com/lotuscloud/hcp/internal/ident"
+	"github.com/lotuscloud/hcp/internal/kind"
 	"github.com/lotuscloud/hcp/persistence"
 )
 
@@ -41,6 +42,8 @@ type Deps struct {
 	// they nor an Edge need be set.
 	Providers *auth.Providers
 	Edge      Edge
+	// Kinds are the kinds of resources that the server serves; nil means those of this release.
+	Kinds kind.Registry
 }
 
 // Limits bound what one caller can take.

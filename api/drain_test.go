@@ -46,12 +46,12 @@ func (o *owner) hold(verb hcp.Verb) (begun chan hcp.Command, release func()) {
 // connections: a load balancer went on sending to it.
 func TestADrainingNodeSendsItsCallersAway(t *testing.T) {
 	t.Parallel()
-	w := newWorld(t)
+	w := kindWorld(t)
 	a := w.created("web")
 	w.server.Drain()
 	w.server.Drain() // once is as good as twice
 	before := len(w.owner.commands())
-	for _, r := range api.Routes() {
+	for _, r := range guardedRoutes() {
 		if !r.Mutates() || !r.Action.NeedsToken() {
 			continue
 		}

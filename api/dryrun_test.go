@@ -18,7 +18,7 @@ import (
 
 // unchanging is a world in which nothing is written but by calls.
 func unchanging(t *testing.T) *world {
-	return newWorld(t, func(d *api.Deps) { d.Clock = idle{d.Clock} })
+	return kindWorld(t, func(d *api.Deps) { d.Clock = idle{d.Clock} })
 }
 
 // tables are the rows of every table of the store, as text.
@@ -79,7 +79,7 @@ var afterRefusal = []string{"audit", "audit_unsealed"}
 func TestEveryRouteCanBeTriedOrSaysWhyNot(t *testing.T) {
 	t.Parallel()
 	w := unchanging(t)
-	for _, r := range api.Routes() {
+	for _, r := range guardedRoutes() {
 		if !r.Mutates() {
 			if got := w.callQuery(r, "?dry_run=true", "x", "x", w.token); r.Action.NeedsToken() && got.status < 400 {
 				t.Errorf("%s changes nothing and takes dry_run", r.ID)

@@ -98,13 +98,13 @@ func TestHarmlessEmptyFieldsAreAccepted(t *testing.T) {
 // S3: an empty path segment or query parameter must not select another route or a default.
 func TestNoChangeAcceptsAnEmptyPathSegmentOrParameter(t *testing.T) {
 	t.Parallel()
-	w := newWorld(t)
+	w := kindWorld(t)
 	w.created("web")
 	parameter := regexp.MustCompile(`\{\w+\}`)
 	fill := func(path string) string {
 		return parameter.ReplaceAllString(strings.NewReplacer("{project}", "demo", "{vm}", "web").Replace(path), "x")
 	}
-	for _, route := range api.Routes() {
+	for _, route := range guardedRoutes() {
 		if !route.Mutates() || route.Scope == "" {
 			continue
 		}
@@ -161,7 +161,8 @@ func TestEveryOptionalBodyFieldIsClassified(t *testing.T) {
 		}
 	}
 	for _, route := range api.Routes() {
-		if route.Body != nil {
+		// A request about a registered kind changes only the resource in its path, so no field can widen it.
+		if _, isOfKind := kindOfRoute(route); route.Body != nil && !isOfKind {
 			walk(reflect.TypeOf(route.Body))
 		}
 	}

@@ -177,7 +177,7 @@ func reads(s *fault.Store) map[string]int {
 func TestWhatIsForeignCostsTheSameAsWhatIsNot(t *testing.T) {
 	t.Parallel()
 	var store *fault.Store
-	w := newWorld(t, func(d *api.Deps) {
+	w := kindWorld(t, func(d *api.Deps) {
 		store = fault.Wrap(d.Store)
 		d.Store = store
 		d.Clock = idle{d.Clock} // what the server reads on its own account is no call's cost
@@ -188,10 +188,11 @@ func TestWhatIsForeignCostsTheSameAsWhatIsNot(t *testing.T) {
 	foreign.into(t, &theirs)
 	unknownVM, unknownJob := w.ids.New(hcp.KindVM), w.ids.New(hcp.KindJob)
 	unvary := regexp.MustCompile(`"(trace_id|request_id|instance)":"[^"]*"`)
-	ask := func(r api.Route, project, vm, job string) (reply, map[string]int) {
+	cost := func(r api.Route, path string) (reply, map[string]int) {
 		w.clock.move(10 * time.Second) // nothing is remembered
+		w.token, w.other = w.issue("alice", hcp.ScopeTenant), w.issue("mallory", hcp.ScopeTenant) // The routes together outlast a token.
 		before := reads(store)
-		got := w.callRoute(r, project, vm, job, w.token)
+		got := w.send(r, path, w.token)
 		after := reads(store)
 		for k, n := range before {
 			if after[k] -= n; after[k] == 0 {
@@ -199,6 +200,9 @@ func TestWhatIsForeignCostsTheSameAsWhatIsNot(t *testing.T) {
 			}
 		}
 		return got, after
+	}
+	ask := func(r api.Route, project, vm, job string) (reply, map[string]int) {
+		return cost(r, w.concrete(r, project, vm, job))
 	}
 	compare := func(r api.Route, what string, foreign, unknown reply, cost, unknownCost map[string]int) {
 		if foreign.status != 404 || unknown.status != 404 || !bytes.Equal(unvary.ReplaceAll(foreign.body, nil), unvary.ReplaceAll(unknown.body, nil)) {
@@ -208,7 +212,7 @@ func TestWhatIsForeignCostsTheSameAsWhatIsNot(t *testing.T) {
 			t.Errorf("%s of a foreign %s costs %v, of an unknown one %v", r.ID, what, cost, unknownCost)
 		}
 	}
-	for _, r := range api.Routes() {
+	for _, r := range guardedRoutes() {
 		if r.Scope != hcp.ScopeTenant {
 			continue
 		}
@@ -218,6 +222,13 @@ func TestWhatIsForeignCostsTheSameAsWhatIsNot(t *testing.T) {
 		a, costA = ask(r, "other", "web", "job")
 		b, costB = ask(r, "nowhere", "web", "job")
 		compare(r, "project's name", a, b, costA, costB)
+		if k, has := kindOfRoute(r); has && strings.Count(r.Path, "{") > 1 {
+			ours := w.concrete(r, "demo", "web", "")
+			at := func(id string) (reply, map[string]int) { return cost(r, strings.Replace(ours, "of-web", id, 1)) }
+			a, costA = at(w.example(k, "other", "theirs").ID)
+			b, costB = at(w.ids.New(k.IDKind()))
+			compare(r, k.Noun, a, b, costA, costB)
+		}
 		if !strings.Contains(r.Path, "{vm}") && !strings.Contains(r.Path, "{job}") {
 			continue
 		}
@@ -283,12 +294,12 @@ func TestWhatIsForeignTakesAsLongAsWhatIsNot(t *testing.T) {
 func TestEveryActionIsOfARoute(t *testing.T) {
 	t.Parallel()
 	var asked []auth.Action
-	for _, r := range api.Routes() {
+	for _, r := range guardedRoutes() {
 		if r.Action.IsBound() {
 			asked = append(asked, r.Action)
 		}
 	}
-	all := slices.Concat(auth.TenantActions(), auth.OpsActions())
+	all := slices.Concat(guardedRoles().Actions(hcp.ScopeTenant), auth.OpsActions())
 	order := func(list []auth.Action) []auth.Action {
 		slices.SortFunc(list, func(a, b auth.Action) int { return cmp.Compare(a, b) })
 		return slices.Compact(list)

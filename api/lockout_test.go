@@ -4,7 +4,6 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/lotuscloud/hcp/api"
 	"github.com/lotuscloud/hcp/api/auth"
 	"github.com/lotuscloud/hcp/domain/hcp"
 )
@@ -60,7 +59,7 @@ func TestWhoeverWasSignedOutSignsInAtOnce(t *testing.T) {
 // bindings that its deleter could not have given. Every route of those actions is asked.
 func TestNobodyTakesFromTheStronger(t *testing.T) {
 	t.Parallel()
-	w := newWorld(t)
+	w := kindWorld(t)
 	writes := []auth.Action{auth.BindingWrite, auth.UserWrite, auth.GroupWrite, auth.RoleWrite, auth.AccountWrite}
 	w.do("PUT", "/v1/ops/roles/desk", w.ops, map[string]any{"scope": "ops", "actions": writes})
 	w.bindMade("weak", "desk")
@@ -93,7 +92,7 @@ func TestNobodyTakesFromTheStronger(t *testing.T) {
 		"ops.roles.delete":            nil, // one that is bound is in use
 		"ops.service_accounts.create": nil, // takes from nobody
 	}
-	for _, r := range api.Routes() {
+	for _, r := range guardedRoutes() {
 		if !r.Mutates() || !slices.Contains(writes, r.Action) {
 			continue
 		}

@@ -16,11 +16,10 @@ import (
 )
 
 // OpenAPI is the document of the whole API, the same bytes each time.
-func OpenAPI() ([]byte, error) { return openAPIAt("/") }
+func OpenAPI() ([]byte, error) { return openAPIAt(Routes(), "/") }
 
 // openAPIAt returns the document with the given server URL, which may be relative to the document's own.
-func openAPIAt(server string) ([]byte, error) {
-	routes := Routes()
+func openAPIAt(routes []Route, server string) ([]byte, error) {
 	return document(newSchemas(routes), routes, server)
 }
 

@@ -45,7 +45,7 @@ func TestOpenAPIDocumentIsTheGoldenFile(t *testing.T) {
 
 func TestOpenAPIDocumentIsValid(t *testing.T) {
 	t.Parallel()
-	doc, err := api.OpenAPI()
+	doc, err := api.OpenAPIOf(guardedKinds())
 	must(t, err)
 	d, err := libopenapi.NewDocument(doc)
 	must(t, err)
@@ -129,7 +129,7 @@ type routePattern struct {
 
 // theContract compiles the document once for all tests.
 var theContract = sync.OnceValue(func() *contract {
-	doc, err := api.OpenAPI()
+	doc, err := api.OpenAPIOf(guardedKinds())
 	if err != nil {
 		panic(err)
 	}
@@ -144,7 +144,7 @@ var theContract = sync.OnceValue(func() *contract {
 	if err := c.schemas.AddResource("openapi.json", tree); err != nil {
 		panic(err)
 	}
-	for _, r := range api.Routes() {
+	for _, r := range guardedRoutes() {
 		p := regexp.MustCompile(`\\\{[^}]+\\\}`).ReplaceAllString(regexp.QuoteMeta(r.Path), `[^/]+`)
 		c.routes = append(c.routes, routePattern{r.Method, r.Path, regexp.MustCompile("^" + p + "$")})
 	}

@@ -70,13 +70,13 @@ func (s *Server) listRoles(c *call) (answer, error) {
 	if err != nil {
 		return answer{}, err
 	}
-	roles := auth.Roles()
+	roles := s.access.Roles.BuiltIn()
 	for _, rec := range records {
 		r, err := decoded[hcp.CustomRole](rec)
 		if err != nil {
 			return answer{}, err
 		}
-		roles = append(roles, auth.CustomRole(r))
+		roles = append(roles, s.access.Roles.Custom(r))
 	}
 	return all(roles, roleView)
 }
@@ -90,10 +90,10 @@ func (s *Server) putRole(c *call) (answer, error) {
 	if err := hcp.CheckHandle(name); err != nil {
 		return answer{}, err
 	}
-	if _, builtIn := auth.RoleNamed(name); builtIn {
+	if _, builtIn := s.access.Roles.Named(name); builtIn {
 		return answer{}, hcp.Errorf(hcp.CodeConflict, "built_in", "built-in roles cannot be modified").WithHint("create a role with another name")
 	}
-	known := auth.ActionsOf(in.Scope)
+	known := s.access.Roles.Actions(in.Scope)
 	for _, a := range in.Actions {
 		if !slices.Contains(known, auth.Action(a)) {
 			return answer{}, badField("/actions", "unknown_action", "unknown action for this scope; see docs/roles.md for the list")
@@ -102,7 +102,7 @@ func (s *Server) putRole(c *call) (answer, error) {
 	slices.Sort(in.Actions)
 	r := hcp.CustomRole{ID: s.IDs.New(hcp.KindRole), Name: name, Scope: in.Scope, Actions: slices.Compact(in.Actions)}
 	if in.Scope == hcp.ScopeOps {
-		if err := mayGiveForEver(c, auth.CustomRole(r)); err != nil {
+		if err := mayGiveForEver(c, s.access.Roles.Custom(r)); err != nil {
 			return answer{}, err
 		}
 	}
@@ -120,7 +120,7 @@ func (s *Server) putRole(c *call) (answer, error) {
 			return answer{}, hcp.Errorf(hcp.CodeConflict, "other_scope", "the scope of a role cannot be changed").WithHint("create a role with another name")
 		}
 		if isWider := slices.ContainsFunc(r.Actions, func(a string) bool { return !slices.Contains(before.Actions, a) }); isWider {
-			if err := s.mayWiden(c, auth.CustomRole(r)); err != nil {
+			if err := s.mayWiden(c, s.access.Roles.Custom(r)); err != nil {
 				return answer{}, err
 			}
 		}
@@ -131,7 +131,7 @@ func (s *Server) putRole(c *call) (answer, error) {
 		return answer{}, err
 	}
 	defer s.access.Forget()
-	return s.commit(c, change{records: []persistence.RecordChange{rec}, event: event, subject: "role/" + name, status: http.StatusOK, body: roleView(auth.CustomRole(r))})
+	return s.commit(c, change{records: []persistence.RecordChange{rec}, event: event, subject: "role/" + name, status: http.StatusOK, body: roleView(s.access.Roles.Custom(r))})
 }
 
 // mayGiveForEver is mayGive for what has no end of its own.
@@ -254,7 +254,7 @@ func (s *Server) createBinding(c *call) (answer, error) {
 		return answer{}, err
 	}
 	var needs []persistence.Reference
-	if _, isBuiltIn := auth.RoleNamed(role.Name); !isBuiltIn {
+	if _, isBuiltIn := s.access.Roles.Named(role.Name); !isBuiltIn {
 		custom, err := s.Store.GetRecord(c.ctx, persistence.RecordRole, role.Name)
 		if err != nil {
 			return answer{}, err

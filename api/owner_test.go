@@ -66,6 +66,9 @@ func (o *owner) Do(ctx context.Context, c hcp.Command) (hcp.Answer, error) {
 			return hcp.Answer{Status: r.Status, Body: r.Body, VM: r.VM, Job: r.Job, Replayed: true}, nil
 		}
 	}
+	if k, isResource := guardedKinds().OfID(string(c.VM)); isResource && c.Verb != hcp.VerbExplain {
+		return o.resourceActor(ctx, k, c)
+	}
 	switch c.Verb {
 	case hcp.VerbClusterInspect:
 		o.mu.Lock()

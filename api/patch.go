@@ -43,7 +43,7 @@ func linkPatchRoutes(routes []Route) {
 
 // dispatch runs the route's handler. An update that lost a race is applied again to the new state.
 func (s *Server) dispatch(c *call) (answer, error) {
-	if c.isMergePatch && mergepatch.IsEmpty(c.body) {
+	if c.isMergePatch && mergepatch.IsEmpty(c.body) && !c.route.Async { // An asynchronous update always responds with a job.
 		return s.respondUnchanged(c)
 	}
 	for {

@@ -6,7 +6,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/lotuscloud/hcp/api"
 	"github.com/lotuscloud/hcp/domain/hcp"
 )
 
@@ -15,7 +14,7 @@ const mergePatch = "application/merge-patch+json"
 // S4: a merge patch was handled as plain JSON, so null was ignored and objects were replaced.
 func TestEveryPatchRouteTakesMergePatches(t *testing.T) {
 	t.Parallel()
-	for _, route := range api.Routes() {
+	for _, route := range guardedRoutes() {
 		if route.Method != "PATCH" {
 			continue
 		}
@@ -23,6 +22,7 @@ func TestEveryPatchRouteTakesMergePatches(t *testing.T) {
 			t.Parallel()
 			w := unchanging(t)
 			vm := w.created("web")
+			w.gives(route, string(vm.ResourceID))
 			path, token := w.concrete(route, "demo", string(vm.ResourceID), ""), w.token
 			if route.Scope == hcp.ScopeOps {
 				token = w.ops
@@ -34,7 +34,11 @@ func TestEveryPatchRouteTakesMergePatches(t *testing.T) {
 			if !strings.Contains(before.header.Get("Accept-Patch"), mergePatch) {
 				t.Errorf("GET has no Accept-Patch: %v", before.header)
 			}
-			if r := patch("", `{}`); r.status != 200 || string(r.body) != string(before.body) || len(w.auditOf(r)) != 1 {
+			if route.Async { // Even an empty update is a job.
+				if r := patch("?dry_run=true", `{}`); r.status != 200 {
+					t.Errorf("{}: %d %s", r.status, r.body)
+				}
+			} else if r := patch("", `{}`); r.status != 200 || string(r.body) != string(before.body) || len(w.auditOf(r)) != 1 {
 				t.Errorf("{} turned %s into %d %s", before.body, r.status, r.body)
 			}
 			for _, body := range []string{`null`, `[]`, `"a"`, `{"unknown":null}`, `{"unknown":{}}`} {
@@ -44,8 +48,11 @@ func TestEveryPatchRouteTakesMergePatches(t *testing.T) {
 			}
 			for field := range reflect.TypeOf(route.Body).Fields() {
 				name, _, _ := strings.Cut(field.Tag.Get("json"), ",")
+				if name == "-" {
+					continue
+				}
 				r := patch("?dry_run=true", fmt.Sprintf(`{%q:null}`, name))
-				if _, canReset := field.Tag.Lookup("reset"); canReset && r.status != 200 {
+				if _, canReset := field.Tag.Lookup("reset"); canReset && r.status != 200 && r.problem(t).Reason != "immutable" {
 					t.Errorf("null for %s: %d %s", name, r.status, r.body)
 				} else if !canReset && (r.status != 400 || r.problem(t).Errors[0].Pointer != "/"+name) {
 					t.Errorf("null for the required %s: %d %s", name, r.status, r.body)

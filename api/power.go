@@ -1,7 +1,6 @@
 package api
 
 import (
-	"github.com/lotuscloud/hcp/api/auth"
 	"github.com/lotuscloud/hcp/domain/hcp"
 	"github.com/lotuscloud/hcp/persistence"
 )
@@ -69,6 +68,6 @@ func (s *Server) mayChangeRole(c *call, name string) error {
 	if err != nil || !isBound {
 		return err
 	}
-	_, err = mayGive(c, auth.CustomRole(before))
+	_, err = mayGive(c, s.access.Roles.Custom(before))
 	return err
 }

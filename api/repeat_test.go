@@ -31,7 +31,7 @@ func (r *repeating) Do(ctx context.Context, c hcp.Command) (hcp.Answer, error) {
 
 // commanded are the routes whose commands change something at an actor.
 func commanded() (routes []api.Route) {
-	for _, r := range api.Routes() {
+	for _, r := range guardedRoutes() {
 		if r.Mutates() && r.Audit == api.AuditActor {
 			routes = append(routes, r)
 		}

@@ -7,6 +7,8 @@ import (
 	"github.com/lotuscloud/hcp/api/auth"
 	v1 "github.com/lotuscloud/hcp/api/v1"
 	"github.com/lotuscloud/hcp/domain/hcp"
+	"github.com/lotuscloud/hcp/internal/kind"
+	"github.com/lotuscloud/hcp/internal/kinds"
 	"github.com/lotuscloud/hcp/persistence"
 )
 
@@ -41,6 +43,7 @@ type Route struct {
 
 	handle func(*Server, *call) (answer, error)
 	params []string // names in Path
+	noun   string   // of the route's kind, if that is a registered one
 
 	// linkPatchRoutes sets these.
 	patchable bool                                 // the path accepts PATCH
@@ -57,8 +60,12 @@ func (r Route) SlashIn(param string) bool {
 }
 
 // Routes is the whole table, in the order of the documentation.
-func Routes() []Route {
-	routes := slices.Concat(rootRoutes(), vmRoutes(), capabilityRoutes(), consoleRoutes(), volumeRoutes(), jobRoutes(), tenantReadRoutes(), opsInfraRoutes(), opsTenancyRoutes(), opsReadRoutes(), adoptRoutes(), accessRoutes(), placementRoutes(), networkRoutes(), bulkRoutes(), reservationRoutes())
+func Routes() []Route { return routesOf(kinds.All()) }
+
+// routesOf returns the table of a server that has these kinds.
+func routesOf(registry kind.Registry) []Route {
+	routes := slices.Concat(rootRoutes(), vmRoutes(), capabilityRoutes(), consoleRoutes(), volumeRoutes(), jobRoutes(), tenantReadRoutes(), opsInfraRoutes(), opsTenancyRoutes(), opsReadRoutes(), adoptRoutes(), accessRoutes(auth.NewRoleSet(registry.Descriptors())), placementRoutes(), networkRoutes(), bulkRoutes(), reservationRoutes())
+	routes = append(routes, kindRoutes(registry)...)
 	for i := range routes {
 		r := &routes[i]
 		for part := range strings.SplitSeq(r.Path, "/") {
@@ -116,8 +123,7 @@ func vmRoutes() []Route {
 	tenant := hcp.ScopeTenant
 	filters := append(searchParams(persistence.NewestFirst, persistence.OldestFirst, persistence.ByName, persistence.ByNameDown), []Param{{Name: "name", Type: "string", Doc: "Exact name"}, {Name: "state", Type: "string", Enum: words(hcp.States())},
 		{Name: "lifecycle", Type: "string", Enum: words(hcp.Lifecycles())}, {Name: "zone", Type: "string", Doc: "Name, ID or LRN"},
-		{Name: "label", Type: "string", Multi: true, Doc: "Label selector as key=value. All labels must match"},
-		{Name: "deleted", Type: "boolean", Doc: "Include deleted VMs"}}...)
+		labelParam(), {Name: "deleted", Type: "boolean", Doc: "Include deleted VMs"}}...)
 	accepted := hcp.AcceptedView{}
 	return []Route{
 		{ID: "vms.create", Method: "POST", Path: tenantPath + "/vms", Action: auth.VMCreate, Scope: tenant, Async: true, Audit: AuditActor, CLI: "vm create",

@@ -8,7 +8,7 @@ import (
 
 // accessRoutes are about who calls. All of them work in observe mode: that is when
 // somebody may have to be let in, or shut out.
-func accessRoutes() []Route {
+func accessRoutes(roles auth.RoleSet) []Route {
 	asked := func(actions []auth.Action) []Param {
 		return []Param{{Name: "action", Type: "string", Multi: true, Enum: words(actions), Doc: "Actions to check. Defaults to all actions"}}
 	}
@@ -24,7 +24,7 @@ func accessRoutes() []Route {
 		{ID: "sign_out", Method: "POST", Path: "/v1/sign-out", Action: auth.SignOut, Audit: AuditOwn, CLI: "logout", Summary: "Log out by revoking the current token",
 			handle: (*Server).signOut},
 		{ID: "permissions.test", Method: "GET", Path: tenantPath + "/test-permissions", Action: auth.PermissionTest, Scope: hcp.ScopeTenant, CLI: "auth can-i",
-			Summary: "Check the caller's permissions in the project", Query: asked(auth.TenantActions()), Answer: v1.Permissions{}, handle: (*Server).testPermissions},
+			Summary: "Check the caller's permissions in the project", Query: asked(roles.Actions(hcp.ScopeTenant)), Answer: v1.Permissions{}, handle: (*Server).testPermissions},
 		tests, users,
 		opsRoute("ops.users.update", "POST", "/users", auth.UserWrite, "user update", "Disable, enable or log out a user", v1.UpdateUser{}, v1.User{}, (*Server).updateUser),
 		opsRoute("ops.groups.list", "GET", "/groups", auth.UserRead, "group list", "List groups with their members", nil, v1.Page[hcp.Group]{}, (*Server).listGroups),

@@ -31,6 +31,9 @@ func (w *world) concrete(r api.Route, project, vm, job string) string {
 	values["reservation"] = "rsv_0193a5b2c4d87e0f9a1b2c3d4e5f6071"
 	values["network"] = frontID
 	values["address"] = "10.7.0.5"
+	if k, has := kindOfRoute(r); has {
+		values[strings.ReplaceAll(k.Name, "-", "_")] = "of-" + vm
+	}
 	return regexp.MustCompile(`\{[^}]+\}`).ReplaceAllStringFunc(r.Path, func(p string) string {
 		v, known := values[strings.Trim(p, "{}")]
 		if !known {
@@ -43,6 +46,9 @@ func (w *world) concrete(r api.Route, project, vm, job string) string {
 // bodies are valid requests, so that what is refused is not the body.
 // gives the VM what the route's path names beside it.
 func (w *world) gives(r api.Route, vm string) {
+	if k, has := kindOfRoute(r); has {
+		w.example(k, "demo", "of-"+vm)
+	}
 	if strings.Contains(r.Path, "{snapshot}") {
 		w.do("POST", "/v1/projects/demo/vms/"+vm+"/snapshots", w.token, `{"name":"before"}`)
 	}
@@ -78,6 +84,9 @@ func (w *world) validBody(r api.Route) any {
 		"placement_groups.create": `{"name":"cache","rule":"affinity"}`,
 	}
 	b, has := bodies[r.ID]
+	if k, isOfKind := kindOfRoute(r); isOfKind && r.Body != nil {
+		b, has = map[string]string{"POST": w.exampleBody(k, "fresh"), "PATCH": `{"description":"x"}`}[r.Method], true
+	}
 	if has != (r.Body != nil && !r.BodyOptional) {
 		w.t.Fatalf("the tests have no body for %s, or one too many", r.ID)
 	}
@@ -98,7 +107,7 @@ func (w *world) send(r api.Route, path, token string, headers ...string) reply {
 	if r.Mutates() {
 		headers = append(headers, "Idempotency-Key", w.ids.New(hcp.KindCommand))
 	}
-	if r.ID == "vms.update" {
+	if r.Conditional && r.Mutates() {
 		headers = append(headers, "If-Match", "*")
 	}
 	body := w.validBody(r)
@@ -123,8 +132,8 @@ func (w *world) oneCallRow(r reply, id, actor, result string) {
 
 func TestEveryRouteRefusesACallWithoutAToken(t *testing.T) {
 	t.Parallel()
-	w := newWorld(t)
-	for _, r := range api.Routes() {
+	w := kindWorld(t)
+	for _, r := range guardedRoutes() {
 		if !r.Action.NeedsToken() {
 			continue
 		}
@@ -139,9 +148,9 @@ func TestEveryRouteRefusesACallWithoutAToken(t *testing.T) {
 // The same body for a project of somebody else and for one that does not exist.
 func TestEveryTenantRouteAnswers404ForAForeignProject(t *testing.T) {
 	t.Parallel()
-	w := newWorld(t)
+	w := kindWorld(t)
 	unvary := regexp.MustCompile(`"(trace_id|request_id|instance)":"[^"]*"`)
-	for _, r := range api.Routes() {
+	for _, r := range guardedRoutes() {
 		if r.Scope != hcp.ScopeTenant {
 			continue
 		}
@@ -161,14 +170,14 @@ func TestEveryTenantRouteAnswers404ForAForeignProject(t *testing.T) {
 
 func TestEveryRouteAnswers403ForARoleWithoutTheAction(t *testing.T) {
 	t.Parallel()
-	w := newWorld(t)
+	w := kindWorld(t)
 	w.bind("vera", auth.ProjectViewer, "", w.project.ID)
 	w.bind("sam", auth.SecurityAuditor, "", "")
 	viewer, auditor := w.issue("vera", hcp.ScopeTenant), w.issue("sam", hcp.ScopeOps)
 	nobody := w.issue("nobody", hcp.ScopeOps)
-	viewerRole, _ := auth.RoleNamed(auth.ProjectViewer)
+	viewerRole, _ := guardedRoles().Named(auth.ProjectViewer)
 	auditorRole, _ := auth.RoleNamed(auth.SecurityAuditor)
-	for _, r := range api.Routes() {
+	for _, r := range guardedRoutes() {
 		switch r.Scope {
 		case hcp.ScopeTenant:
 			if r.Action.IsBound() && !viewerRole.Allows(r.Action) {
@@ -200,9 +209,9 @@ func (w *world) refused(r reply, id, actor, reason string) {
 // Every route works for who may call it, and leaves the row its entry names.
 func TestEveryRouteWorksAndLeavesItsAuditRow(t *testing.T) {
 	t.Parallel()
-	w := newWorld(t)
+	w := kindWorld(t)
 	binding := w.bind("temp", auth.ProjectViewer, "", w.project.ID)
-	for _, r := range api.Routes() {
+	for _, r := range guardedRoutes() {
 		if r.Stream || r.Socket || r.ID == "ops.role_bindings.delete" || r.ID == "sign_out" {
 			continue // have their own tests
 		}
@@ -318,7 +327,7 @@ func (w *world) restore(r api.Route) {
 func TestRouteTableIsSound(t *testing.T) {
 	t.Parallel()
 	ids, paths := map[string]bool{}, map[string]bool{}
-	for _, r := range api.Routes() {
+	for _, r := range guardedRoutes() {
 		if ids[r.ID] || paths[r.Method+" "+r.Path] {
 			t.Errorf("%s %s stands twice", r.ID, r.Path)
 		}
@@ -329,7 +338,7 @@ func TestRouteTableIsSound(t *testing.T) {
 		if r.Async && (r.Status != 202 || !r.Mutates()) {
 			t.Errorf("%s is async and answers %d", r.ID, r.Status)
 		}
-		if r.KeyRequired != (r.ID == "vms.create" || r.Path == "/v1/projects/{project}/bulk/"+strings.TrimPrefix(r.ID, "bulk.")) {
+		if r.KeyRequired != (r.Async && r.Method == "POST" && strings.Count(r.Path, "/") == 4 || r.Path == "/v1/projects/{project}/bulk/"+strings.TrimPrefix(r.ID, "bulk.")) {
 			t.Errorf("%s: KeyRequired is %v", r.ID, r.KeyRequired)
 		}
 		ofOps := strings.HasPrefix(r.Path, "/v1/ops/")
@@ -337,7 +346,7 @@ func TestRouteTableIsSound(t *testing.T) {
 			t.Errorf("%s %s has scope %q and action %q", r.ID, r.Path, r.Scope, r.Action)
 		}
 		granted := !r.Action.IsBound()
-		for _, role := range auth.Roles() {
+		for _, role := range guardedRoles().BuiltIn() {
 			granted = granted || role.Allows(r.Action)
 		}
 		if !granted {

@@ -7,7 +7,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/lotuscloud/hcp/api"
 	"github.com/lotuscloud/hcp/domain/hcp"
 )
 
@@ -36,11 +35,12 @@ func TestAPageTokenOpensItsListAlone(t *testing.T) {
 // No body of any route makes an error of ours out of an error of the caller's.
 func TestRubbishInTheBodyOfEveryRoute(t *testing.T) {
 	t.Parallel()
-	w := newWorld(t)
-	for _, r := range api.Routes() {
+	w := kindWorld(t)
+	for _, r := range guardedRoutes() {
 		if r.Body == nil || r.Upload {
 			continue
 		}
+		w.gives(r, "web")
 		for _, body := range []string{"{}", "null", "[[[", `{"name":1e999}`, `{"name":"\ud800"}`, `{"labels":{"a":null}}`, "\xff"} {
 			if got := w.plain(t, r.Method, w.concrete(r, "demo", "web", "job"), body); got >= 500 && got != http.StatusServiceUnavailable {
 				t.Errorf("%s answered %d to %q", r.ID, got, body)

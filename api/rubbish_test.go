@@ -13,7 +13,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/lotuscloud/hcp/api"
 	"github.com/lotuscloud/hcp/domain/hcp"
 )
 
@@ -21,9 +20,9 @@ import (
 // or reaches an owner.
 func TestRubbishInEveryPathParameter(t *testing.T) {
 	t.Parallel()
-	w := newWorld(t)
+	w := kindWorld(t)
 	params := regexp.MustCompile(`\{[^}]+\}`)
-	for _, r := range api.Routes() {
+	for _, r := range guardedRoutes() {
 		names := params.FindAllString(r.Path, -1)
 		for at, name := range names {
 			if name == "{project}" && at == 0 && len(names) > 1 {

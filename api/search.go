@@ -3,6 +3,8 @@ package api
 import (
 	"errors"
 	"slices"
+	"strings"
+	"time"
 
 	"golang.org/x/text/unicode/norm"
 
@@ -15,6 +17,40 @@ import (
 func searchParams(orders ...persistence.Order) []Param {
 	return []Param{{Name: "filter", Type: "string", Doc: `Filter expression, such as state = "running" AND (labels.tier = web OR created_at > 2026-12-01). Compare fields with = != < <= > >=, or with : for a partial match. Values can be in single or double quotes`},
 		{Name: "order_by", Type: "string", Enum: words(orders), Doc: "Sort order. Defaults to " + string(persistence.NewestFirst)}}
+}
+
+func labelParam() Param {
+	return Param{Name: "label", Type: "string", Multi: true, Doc: "Label selector as key=value. All labels must match"}
+}
+
+// labelSelector reads the label parameters.
+func (c *call) labelSelector() (labels map[string]string, err error) {
+	for _, l := range c.query["label"] {
+		k, v, found := strings.Cut(l, "=")
+		if !found || k == "" {
+			return nil, badQuery("label", "malformed", "a label filter must have the form key=value")
+		}
+		if why := filter.CheckSelector(k, v); why != "" {
+			return nil, badQuery("label", "malformed", why)
+		}
+		if labels == nil {
+			labels = map[string]string{}
+		}
+		if old, twice := labels[k]; twice && old != v {
+			return nil, badQuery("label", "repeated", "the same label is given with two different values")
+		}
+		labels[k] = v
+	}
+	return labels, nil
+}
+
+// positionOf is the place of an item in a list of that order.
+func positionOf(order persistence.Order, createdAt time.Time, id, name string) persistence.Position {
+	at := persistence.Position{CreatedAt: createdAt, ID: id}
+	if order == persistence.ByName || order == persistence.ByNameDown {
+		at.Name = name
+	}
+	return at
 }
 
 // search reads filter and order_by.

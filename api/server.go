@@ -12,7 +12,9 @@ import (
 	"github.com/lotuscloud/hcp/api/reference"
 	"github.com/lotuscloud/hcp/api/wire"
 	"github.com/lotuscloud/hcp/domain/hcp"
+	"github.com/lotuscloud/hcp/internal/admission"
 	"github.com/lotuscloud/hcp/internal/clock"
+	"github.com/lotuscloud/hcp/internal/kinds"
 	"github.com/lotuscloud/hcp/internal/turns"
 	"github.com/lotuscloud/hcp/persistence"
 )
@@ -34,6 +36,7 @@ type Server struct {
 	feed        feed
 	streamWakes streamWakes
 	access      *auth.Access
+	resources   *admission.Resources
 	limiter     *limiter
 	infra       *infra
 	left        leftovers
@@ -75,6 +78,9 @@ func New(ctx context.Context, deps Deps) (*Server, error) {
 		return nil, err
 	}
 	deps.Limits = deps.Limits.withDefaults()
+	if deps.Kinds == nil {
+		deps.Kinds = kinds.All()
+	}
 	pageKey, err := auth.RingKey(ctx, deps.Store, deps.Sealer, "page/hmac", "ring/page/hmac", 32)
 	if err != nil {
 		return nil, err
@@ -95,6 +101,8 @@ func New(ctx context.Context, deps Deps) (*Server, error) {
 	s := &Server{Deps: deps, pages: &wire.Pages{Key: pageKey}, cursors: cursors, feed: feed{log: deps.Store, seal: cursors.Seal}, access: auth.NewAccess(deps.Store, deps.Clock.Now),
 		limiter: newLimiter(deps.Limits, now), shares: newShares(deps.Limits, deps.Clock), hangUps: hangUps{clock: deps.Clock}, silent: silent{clock: deps.Clock},
 		infra: &infra{store: deps.Store, now: now}, drain: drain{begun: make(chan struct{}), streams: map[hurried]func(){}}}
+	s.access.Roles = auth.NewRoleSet(s.Kinds.Descriptors())
+	s.resources = &admission.Resources{Store: s.Store, Kinds: s.Kinds, Commander: s.Commander, Clock: s.Clock, IDs: s.IDs, KeyTTL: s.Limits.IdempotencyTTL}
 	s.streamWakes = streamWakes{feed: &s.feed, hints: deps.Wakes}
 	s.calls, s.giveUp = context.WithCancel(context.Background())
 	s.orgs = newTable[hcp.Org](s, persistence.RecordOrg, "org")
@@ -117,10 +125,10 @@ func New(ctx context.Context, deps Deps) (*Server, error) {
 		return nil, err
 	}
 
-	routes := Routes()
+	routes := routesOf(s.Kinds)
 	s.schemas = newSchemas(routes)
-	s.openapi = sync.OnceValues(OpenAPI) // a tenth of a second, which no start waits for
-	s.publicOpenAPI = sync.OnceValues(func() ([]byte, error) { return openAPIAt(s.public.origin + s.public.prefix) })
+	s.openapi = sync.OnceValues(func() ([]byte, error) { return openAPIAt(routes, "/") }) // a tenth of a second, which no start waits for
+	s.publicOpenAPI = sync.OnceValues(func() ([]byte, error) { return openAPIAt(routes, s.public.origin+s.public.prefix) })
 	s.reference = sync.OnceValues(func() (*reference.Page, error) {
 		doc, err := s.openapi()
 		if err != nil {

@@ -171,7 +171,7 @@ func (s *Server) closeGlass(c *call) (answer, error) {
 func (s *Server) testPermissions(c *call) (answer, error) {
 	asked := c.query["action"]
 	if len(asked) == 0 {
-		asked = words(auth.ActionsOf(c.route.Scope))
+		asked = words(s.access.Roles.Actions(c.route.Scope))
 	}
 	out := v1.Permissions{Allowed: []string{}, Denied: []string{}}
 	for _, a := range asked {

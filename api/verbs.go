@@ -135,7 +135,7 @@ func (c *call) ifMatch(present int64) (int64, error) {
 		return 0, hcp.Errorf(hcp.CodePreconditionFailed, "weak_etag", "If-Match requires a strong ETag, but the request has a weak one").
 			WithHint("send the ETag without its W/ prefix, which a gateway adds when it compresses a response").WithDetail("generation", present)
 	}
-	return 0, hcp.Errorf(hcp.CodePreconditionFailed, "etag_mismatch", "the VM has changed since it was read").WithDetail("generation", present)
+	return 0, hcp.Errorf(hcp.CodePreconditionFailed, "etag_mismatch", "the %s has changed since it was read", cmp.Or(c.route.noun, "VM")).WithDetail("generation", present)
 }
 
 func unmarshalAnswer(a hcp.Answer, v any) error {

@@ -10,7 +10,6 @@ import (
 
 	v1 "github.com/lotuscloud/hcp/api/v1"
 	"github.com/lotuscloud/hcp/domain/hcp"
-	syntax "github.com/lotuscloud/hcp/internal/filter"
 	"github.com/lotuscloud/hcp/persistence"
 )
 
@@ -116,11 +115,7 @@ func (s *Server) listVMs(c *call) (answer, error) {
 // positionIn is the place of a VM in a list of that order.
 func positionIn(order persistence.Order) func(hcp.Known) persistence.Position {
 	return func(k hcp.Known) persistence.Position {
-		at := persistence.Position{CreatedAt: k.VM.CreatedAt, ID: string(k.VM.ID)}
-		if order == persistence.ByName || order == persistence.ByNameDown {
-			at.Name = k.VM.Name
-		}
-		return at
+		return positionOf(order, k.VM.CreatedAt, string(k.VM.ID), k.VM.Name)
 	}
 }
 
@@ -139,23 +134,10 @@ func (s *Server) vmFilter(c *call) (persistence.VMFilter, string, error) {
 	if c.project.ID != "" {
 		f.Project = c.project.ID
 	}
-	for _, l := range c.query["label"] {
-		k, v, found := strings.Cut(l, "=")
-		if !found || k == "" {
-			return f, "", badQuery("label", "malformed", "a label filter must have the form key=value")
-		}
-		if why := syntax.CheckSelector(k, v); why != "" {
-			return f, "", badQuery("label", "malformed", why)
-		}
-		if f.Labels == nil {
-			f.Labels = map[string]string{}
-		}
-		if old, twice := f.Labels[k]; twice && old != v {
-			return f, "", badQuery("label", "repeated", "the same label is given with two different values")
-		}
-		f.Labels[k] = v
-	}
 	var err error
+	if f.Labels, err = c.labelSelector(); err != nil {
+		return f, "", err
+	}
 	if f.Where, f.Order, err = c.search(persistence.VMFields()); err != nil {
 		return f, "", err
 	}
@@ -168,7 +150,12 @@ func (s *Server) vmHistory(c *call) (answer, error) {
 	if err != nil {
 		return answer{}, err
 	}
-	filter := string(k.VM.ID)
+	return s.historyOf(c, k.VM.ID)
+}
+
+// historyOf lists the events of a VM or of a resource of a registered kind.
+func (s *Server) historyOf(c *call, id hcp.VMID) (answer, error) {
+	filter := string(id)
 	page, err := c.page(filter)
 	if err != nil {
 		return answer{}, err
@@ -177,7 +164,7 @@ func (s *Server) vmHistory(c *call) (answer, error) {
 	if page.After != nil {
 		before = page.After.CreatedAt.UnixMicro()
 	}
-	events, err := s.Store.VMHistory(c.ctx, k.VM.ID, before, page.Limit)
+	events, err := s.Store.VMHistory(c.ctx, id, before, page.Limit)
 	if err != nil {
 		return answer{}, err
 	}

@@ -18,6 +18,9 @@ const AccessTTL = 2 * time.Second
 // Access says whether a verified caller is still welcome, and what was granted. All
 // of it stands in the store; nothing of it in a token.
 type Access struct {
+	// Roles defaults to those of this release's kinds. Set it before the first call.
+	Roles RoleSet
+
 	store persistence.Catalogue
 	now   func() time.Time
 
@@ -32,7 +35,7 @@ type Access struct {
 
 // NewAccess reads from the store; now is the clock.
 func NewAccess(store persistence.Catalogue, now func() time.Time) *Access {
-	return &Access{store: store, now: now}
+	return &Access{Roles: releaseRoles, store: store, now: now}
 }
 
 // BindingRecord is the catalogue row of a binding. Its parent is the subject, so
@@ -174,14 +177,14 @@ func (a *Access) readGroups(ctx context.Context) (map[string][]string, error) {
 
 // Role finds a built-in role, or one that an operator has made.
 func (a *Access) Role(ctx context.Context, name string) (Role, bool, error) {
-	if r, known := RoleNamed(name); known {
+	if r, known := a.Roles.Named(name); known {
 		return r, true, nil
 	}
 	made, err := a.roles.get("", a.now(), func() (map[string]Role, error) {
 		list, err := all[hcp.CustomRole](ctx, a.store, persistence.RecordRole, "")
 		roles := make(map[string]Role, len(list))
 		for _, r := range list {
-			roles[r.Name] = CustomRole(r)
+			roles[r.Name] = a.Roles.Custom(r)
 		}
 		return roles, err
 	})

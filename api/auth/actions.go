@@ -1,6 +1,10 @@
 package auth
 
-import "slices"
+import (
+	"slices"
+
+	"github.com/lotuscloud/hcp/domain/hcp"
+)
 
 // Action is what a route does, the unit of permission and the word in the audit log.
 type Action string
@@ -146,7 +150,10 @@ func opsReads() []Action {
 }
 
 // TenantActions and OpsActions list every action of their scope.
-func TenantActions() []Action {
+func TenantActions() []Action { return ActionsOf(hcp.ScopeTenant) }
+
+// fixedTenantActions are those that do not come from a kind of resource.
+func fixedTenantActions() []Action {
 	return slices.Concat(tenantReads(), []Action{VMCreate, VMUpdate, VMDelete, VMStart, VMStop, VMReboot, VMRefresh,
 		VMResize, VMPause, VMSuspend, VMResume, VMRecover, VMSnapshot, VMRevert, VMDeleteSnapshot, VMConsole, VMEndConsole,
 		VMRestore, VMCreateVolume, VMAttachVolume, VMDetachVolume, VMGrowVolume, VMDeleteVolume,

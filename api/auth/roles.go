@@ -23,6 +23,8 @@ type Role struct {
 	Name    string
 	Scope   hcp.Scope
 	actions map[Action]bool
+	// kindActions are those of a built-in role's actions that come from kinds of resources.
+	kindActions []Action
 }
 
 // Allows reports whether the role has the action. What no role has, nobody may.
@@ -31,7 +33,7 @@ func (r Role) Allows(a Action) bool { return r.actions[a] }
 // gainedLater reports whether a is an action that a built-in role did not have in the first release.
 // A custom role that could grant or revoke the built-in role then must still be able to.
 func (r Role) gainedLater(a Action) bool {
-	return a == OpsRDPConsole && (r.Name == CloudOperator || r.Name == BreakGlass)
+	return a == OpsRDPConsole && (r.Name == CloudOperator || r.Name == BreakGlass) || slices.Contains(r.kindActions, a)
 }
 
 // Actions of the role, sorted.
@@ -45,16 +47,16 @@ func (r Role) Actions() []string {
 }
 
 func role(name string, scope hcp.Scope, actions ...[]Action) Role {
-	r := Role{name, scope, map[Action]bool{}}
+	r := Role{Name: name, Scope: scope, actions: map[Action]bool{}}
 	for _, a := range slices.Concat(actions...) {
 		r.actions[a] = true
 	}
 	return r
 }
 
-// roles is the matrix; testdata/roles.golden shows it role by action.
+// roles is the matrix before NewRoleSet adds the actions of kinds; testdata/roles.golden shows it role by action.
 var roles = []Role{
-	role(ProjectOwner, hcp.ScopeTenant, TenantActions()),
+	role(ProjectOwner, hcp.ScopeTenant, fixedTenantActions()),
 	role(ProjectOperator, hcp.ScopeTenant, tenantReads(), []Action{VMStart, VMStop, VMReboot, VMRefresh,
 		VMPause, VMSuspend, VMResume, VMRecover, VMSnapshot, VMConsole, VMEndConsole, VMAttachVolume, VMDetachVolume, JobCancel, JobRetry, JobRetryUndo}),
 	role(ProjectViewer, hcp.ScopeTenant, tenantReads()),
@@ -71,34 +73,14 @@ var roles = []Role{
 // sealed is what a role of emergencies allows before the glass is broken.
 var sealed = role(BreakGlass, hcp.ScopeOps, []Action{GlassBreak})
 
-// CustomRole is a role that an operator has put together. An action that its scope
-// does not have is none: a tenant's role never reaches the operators'.
-func CustomRole(r hcp.CustomRole) Role {
-	out := role(r.Name, r.Scope)
-	for _, a := range r.Actions {
-		if slices.Contains(ActionsOf(r.Scope), Action(a)) {
-			out.actions[Action(a)] = true
-		}
-	}
-	return out
-}
+// CustomRole is RoleSet.Custom for the kinds of this release.
+func CustomRole(r hcp.CustomRole) Role { return releaseRoles.Custom(r) }
 
-// ActionsOf lists every action of a scope.
-func ActionsOf(s hcp.Scope) []Action {
-	if s == hcp.ScopeOps {
-		return OpsActions()
-	}
-	return TenantActions()
-}
+// ActionsOf is RoleSet.Actions for the kinds of this release.
+func ActionsOf(s hcp.Scope) []Action { return releaseRoles.Actions(s) }
 
-// Roles lists the built-in roles in documentation order.
-func Roles() []Role { return slices.Clone(roles) }
+// Roles is RoleSet.BuiltIn for the kinds of this release.
+func Roles() []Role { return releaseRoles.BuiltIn() }
 
-// RoleNamed finds a role.
-func RoleNamed(name string) (Role, bool) {
-	i := slices.IndexFunc(roles, func(r Role) bool { return r.Name == name })
-	if i < 0 {
-		return Role{}, false
-	}
-	return roles[i], true
-}
+// RoleNamed is RoleSet.Named for the kinds of this release.
+func RoleNamed(name string) (Role, bool) { return releaseRoles.Named(name) }

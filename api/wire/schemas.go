@@ -58,8 +58,20 @@ func (s *Schemas) Of(sample any) *huma.Schema {
 	return s.Registry.Schema(t, true, t.Name())
 }
 
+// NamedStruct returns a struct type whose schema has that name. A type that is built at run time has no name of
+// its own, so a field that is never encoded carries it.
+func NamedStruct(name string, fields []reflect.StructField) reflect.Type {
+	marker := reflect.StructField{Name: "SchemaName", Type: reflect.TypeFor[bool](), Tag: reflect.StructTag(`json:"-" schema:"` + name + `"`)}
+	return reflect.StructOf(append([]reflect.StructField{marker}, fields...))
+}
+
 // schemaName is the type's name; a page of VMs is PageVMView.
 func schemaName(t reflect.Type, hint string) string {
+	if t.Kind() == reflect.Struct && t.NumField() > 0 {
+		if name, isNamed := t.Field(0).Tag.Lookup("schema"); isNamed {
+			return name
+		}
+	}
 	name := huma.DefaultSchemaNamer(t, hint)
 	return strings.NewReplacer("[", "", "]", "", ".", "").Replace(name)
 }

@@ -1,0 +1,70 @@
+package api
+
+import (
+	"fmt"
+	"reflect"
+	"slices"
+
+	v1 "github.com/lotuscloud/hcp/api/v1"
+	"github.com/lotuscloud/hcp/api/wire"
+	"github.com/lotuscloud/hcp/domain/hcp"
+)
+
+// kindBodies has samples of a kind's request and response bodies. Their types are built at run time, so that the
+// route table, request validation and the OpenAPI document treat them like those in api/v1.
+type kindBodies struct{ create, update, view, page, accepted any }
+
+// createFields are the fields that the creates of all kinds share.
+type createFields struct {
+	Name        string            `json:"name" minLength:"1" doc:"Unique among the project's resources of this kind"`
+	Description string            `json:"description,omitempty" maxLength:"1024"`
+	Labels      map[string]string `json:"labels,omitempty" doc:"Up to 64 labels"`
+}
+
+// updateFields are the fields that the updates of all kinds share.
+type updateFields struct {
+	Name        *string            `json:"name,omitempty"`
+	Description *string            `json:"description,omitempty" reset:"" maxLength:"1024"`
+	Labels      *map[string]string `json:"labels,omitempty" reset:"{}"`
+}
+
+func (k collection) bodies() kindBodies {
+	create, update, view := fieldsOf[createFields](), fieldsOf[updateFields](), fieldsOf[hcp.ResourceView]()
+	for i, f := range slices.Concat(slices.Collect(k.SpecType.Fields()), slices.Collect(k.StatusType.Fields())) {
+		field, name := k.Fields[i], fmt.Sprint("Field", i)
+		// A response may have any value, such as an empty status or one from before a rule became stricter.
+		view = append(view, structField(name, f.Type, `json:%q doc:%q nullable:"%t"`, f.Tag.Get("json"), field.Doc,
+			field.Type == v1.FieldStrings || field.Type == v1.FieldMap))
+		if field.ReadOnly {
+			continue
+		}
+		// Of two tags with the same key, the first counts.
+		create = append(create, structField(name, f.Type, `nullable:"false" %s`, f.Tag))
+		reset := `reset:"null"`
+		if field.Required {
+			reset = ""
+		}
+		update = append(update, structField(name, reflect.PointerTo(f.Type), `json:"%s,omitempty" nullable:"false" %s %s`, field.Name, reset, f.Tag))
+	}
+
+	viewType := wire.NamedStruct(k.Type, view)
+	page := fieldsOf[v1.Page[any]]()
+	page[0].Type = reflect.SliceOf(viewType)
+	accepted := []reflect.StructField{
+		structField("ResourceID", reflect.TypeFor[string](), `json:"resource_id"`),
+		structField("JobID", reflect.TypeFor[hcp.JobID](), `json:"job_id"`),
+		structField("Resource", viewType, `json:"resource"`),
+		structField("Job", reflect.TypeFor[hcp.JobView](), `json:"job"`),
+	}
+	sample := func(name string, fields []reflect.StructField) any {
+		return reflect.Zero(wire.NamedStruct(name+k.Type, fields)).Interface()
+	}
+	return kindBodies{create: sample("Create", create), update: sample("Update", update), view: sample("", view),
+		page: sample("Page", page), accepted: sample("Accepted", accepted)}
+}
+
+func fieldsOf[T any]() []reflect.StructField { return slices.Collect(reflect.TypeFor[T]().Fields()) }
+
+func structField(name string, t reflect.Type, tagFormat string, args ...any) reflect.StructField {
+	return reflect.StructField{Name: name, Type: t, Tag: reflect.StructTag(fmt.Sprintf(tagFormat, args...))}
+}

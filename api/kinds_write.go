@@ -1,0 +1,91 @@
+package api
+
+import (
+	"encoding/json"
+	"maps"
+	"net/http"
+
+	v1 "github.com/lotuscloud/hcp/api/v1"
+	"github.com/lotuscloud/hcp/domain/hcp"
+	"github.com/lotuscloud/hcp/internal/resource"
+)
+
+func (k collection) create(s *Server, c *call) (answer, error) {
+	body, err := c.givenFields(nil)
+	if err != nil {
+		return answer{}, err
+	}
+	return k.submit(s, c, resource.Request{Verb: resource.Create, Body: body})
+}
+
+func (k collection) update(s *Server, c *call) (answer, error) {
+	r, err := k.find(s, c)
+	if err != nil {
+		return answer{}, err
+	}
+	current := map[string]any{}
+	for _, f := range k.Fields {
+		if f.Type == v1.FieldMap { // The view omits an empty map, but a patch can add to it.
+			current[f.Name] = nil
+		}
+	}
+	if err := json.Unmarshal(r.View(), &current); err != nil {
+		return answer{}, err
+	}
+	body, err := c.givenFields(current)
+	if err != nil {
+		return answer{}, err
+	}
+	generation, err := c.ifMatch(r.Generation)
+	if err != nil {
+		return answer{}, err
+	}
+	a, err := k.submit(s, c, resource.Request{Verb: resource.Update, Target: r.ID, Body: body, IfGeneration: generation})
+	var updated hcp.ResourceView
+	if a.status == http.StatusOK && !a.replayed && json.Unmarshal(a.raw, &updated) == nil {
+		a.etag = resourceETag(updated.Generation, a.raw)
+	}
+	return a, err
+}
+
+// run returns the handler of a verb that has no body.
+func (k collection) run(verb string) func(*Server, *call) (answer, error) {
+	return func(s *Server, c *call) (answer, error) {
+		r, err := k.find(s, c)
+		if err != nil {
+			return answer{}, err
+		}
+		return k.submit(s, c, resource.Request{Verb: verb, Target: r.ID})
+	}
+}
+
+// givenFields returns the fields that the request sets, as resource.Request.Body has them. Null resets a field
+// in a merge patch, which is applied to current. In plain JSON it means that the field is not given.
+func (c *call) givenFields(current map[string]any) (json.RawMessage, error) {
+	var fields map[string]json.RawMessage
+	if err := c.decodeUpdate(&fields, current); err != nil {
+		return nil, err
+	}
+	if !c.isMergePatch {
+		maps.DeleteFunc(fields, func(_ string, value json.RawMessage) bool { return string(value) == "null" })
+	}
+	return json.Marshal(fields)
+}
+
+// submit completes the request with what the call says, and submits it. An accepted request has its audit row in
+// its own commit.
+func (k collection) submit(s *Server, c *call, r resource.Request) (answer, error) {
+	r.Kind, r.Call, r.Org, r.Project, r.Key, r.DryRun = k.Name, c.hcpCall(), c.project.Org, c.project.ID, c.key, c.isDryRun
+	if r.Key == nil && !r.DryRun {
+		r.Key = c.ownKey(string(c.requestID))
+	}
+	a, err := s.resources.Submit(c.ctx, r)
+	if err != nil {
+		c.unknown = !r.DryRun && publicError(c, err).Code == hcp.CodeUnavailable
+		return answer{}, err
+	}
+	a.Replayed = a.Replayed && !s.isOwn(c)
+	out := c.accepted(a)
+	c.audited = !a.Replayed
+	return out, nil
+}
