@@ -75,20 +75,20 @@ func (s *Server) enterProject(c *call, grants auth.Grants) error {
 		return err
 	}
 	into := func(r row[hcp.Project]) bool {
-		in := grants.In(r.value)
+		in := grants.In(r.Value)
 		if len(in) > 0 {
-			c.project, c.grants = r.value, in
+			c.project, c.grants = r.Value, in
 		}
 		return len(in) > 0
 	}
-	known, has, err := s.projects.known(c.ctx, ref)
+	known, has, err := s.projects.Known(c.ctx, ref)
 	if err != nil {
 		return err
 	}
 	if has && into(known) {
 		return nil
 	}
-	fresh, err := s.projects.fresh(c.ctx, ref)
+	fresh, err := s.projects.Fresh(c.ctx, ref)
 	if err == nil && !into(fresh) {
 		return hcp.NotFound("project")
 	}

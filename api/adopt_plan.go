@@ -78,7 +78,7 @@ func fillAdopted(vm *hcp.VM, m hcp.Machine, now time.Time) {
 
 // adoptPlan says what the adoption would do, once its owner has judged it.
 func (s *Server) adoptPlan(c *call, vm hcp.VM, m hcp.Machine) (answer, error) {
-	quota, err := s.foreseenQuota(c, &plan{vm: vm})
+	quota, err := s.Admission.QuotaWith(c.ctx, vm)
 	if err != nil {
 		return answer{}, err
 	}

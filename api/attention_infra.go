@@ -14,36 +14,36 @@ import (
 // infraTrouble reports what keeps reachable clusters from hosting VMs well: faults that their
 // drivers found, full zones and images that did not reach them.
 func (s *Server) infraTrouble(ctx context.Context) ([]v1.Attention, error) {
-	p, err := s.infra.get(ctx, true)
+	p, err := s.infra.Get(ctx, true)
 	if err != nil {
 		return nil, err
 	}
-	zones, err := s.zones.list(ctx)
+	zones, err := s.zones.List(ctx)
 	if err != nil {
 		return nil, err
 	}
-	flavors, err := s.flavors.list(ctx)
+	flavors, err := s.flavors.List(ctx)
 	if err != nil {
 		return nil, err
 	}
-	images, err := s.images.list(ctx)
+	images, err := s.images.List(ctx)
 	if err != nil {
 		return nil, err
 	}
-	list := p.degradedClusters()
+	list := degradedClusters(p)
 	for _, z := range zones {
-		list = append(list, p.fullZone(z.value, flavors)...)
+		list = append(list, fullZone(p, z.Value, flavors)...)
 	}
 	for _, i := range images {
-		list = append(list, p.undistributed(i.value)...)
+		list = append(list, undistributed(p, i.Value)...)
 	}
 	return list, nil
 }
 
-func (p *picture) degradedClusters() (list []v1.Attention) {
-	for _, id := range slices.Sorted(maps.Keys(p.clusters)) {
-		c := p.view(p.clusters[id])
-		if c.Info == nil || len(c.Info.Warnings) == 0 || !p.reach[id].Reachable {
+func degradedClusters(p *picture) (list []v1.Attention) {
+	for _, id := range slices.Sorted(maps.Keys(p.Clusters)) {
+		c := clusterView(p, p.Clusters[id])
+		if c.Info == nil || len(c.Info.Warnings) == 0 || !p.Reach[id].Reachable {
 			continue
 		}
 		list = append(list, v1.Attention{Severity: v1.HealthWarning, Reason: "cluster_degraded", Subject: c.Name,
@@ -54,19 +54,19 @@ func (p *picture) degradedClusters() (list []v1.Attention) {
 }
 
 // fullZone warns of a zone that has no capacity for any flavor.
-func (p *picture) fullZone(z hcp.Zone, flavors []row[hcp.Flavor]) (list []v1.Attention) {
-	candidates := p.candidates([]hcp.Zone{z})
+func fullZone(p *picture, z hcp.Zone, flavors []row[hcp.Flavor]) (list []v1.Attention) {
+	candidates := p.Candidates([]hcp.Zone{z})
 	for _, f := range flavors {
-		if f.value.Retired {
+		if f.Value.Retired {
 			continue
 		}
-		ranked, rejected := hcp.Place(hcp.PlaceRequest{Sizes: f.value.Pin().Sizes(), AnyImage: true}, candidates)
+		ranked, rejected := hcp.Place(hcp.PlaceRequest{Sizes: f.Value.Pin().Sizes(), AnyImage: true}, candidates)
 		if len(ranked) > 0 {
 			return nil
 		}
 		if refusal := hcp.PlaceRefusal(rejected); refusal.Reason == "no_room" && list == nil {
 			list = []v1.Attention{{Severity: v1.HealthWarning, Reason: "zone_full", Subject: z.Name,
-				Message: fmt.Sprintf("zone %s has no capacity for any flavor; for flavor %s: %s", z.Name, f.value.Name, refusal.Message),
+				Message: fmt.Sprintf("zone %s has no capacity for any flavor; for flavor %s: %s", z.Name, f.Value.Name, refusal.Message),
 				Hint:    "add hosts, delete VMs, or overcommit with hcpctl zone update --cpu-ratio or --memory-ratio"}}
 		}
 	}
@@ -74,13 +74,13 @@ func (p *picture) fullZone(z hcp.Zone, flavors []row[hcp.Flavor]) (list []v1.Att
 }
 
 // undistributed warns of an imported image that a cluster refused, or that no cluster has.
-func (p *picture) undistributed(i hcp.Image) []v1.Attention {
+func undistributed(p *picture, i hcp.Image) []v1.Attention {
 	if i.State != hcp.ImageActive || i.File == nil {
 		return nil
 	}
 	var failed []string
 	for id, c := range i.Copies {
-		if cl, isRegistered := p.clusters[id]; isRegistered && c.State == hcp.CopyFailed {
+		if cl, isRegistered := p.Clusters[id]; isRegistered && c.State == hcp.CopyFailed {
 			failed = append(failed, cl.Name)
 		}
 	}
@@ -90,7 +90,7 @@ func (p *picture) undistributed(i hcp.Image) []v1.Attention {
 	switch {
 	case len(failed) > 0:
 		about.Message = fmt.Sprintf("image %s could not be copied to %s", i.VersionedName(), strings.Join(failed, ", "))
-	case len(i.Copies)+len(i.Artefacts) == 0 && len(p.clusters) > 0:
+	case len(i.Copies)+len(i.Artefacts) == 0 && len(p.Clusters) > 0:
 		about.Message = fmt.Sprintf("image %s is on no cluster, so no VM can be created from it", i.VersionedName())
 	default:
 		return nil

@@ -15,6 +15,8 @@ import (
 	"github.com/lotuscloud/hcp/api/auth"
 	v1 "github.com/lotuscloud/hcp/api/v1"
 	"github.com/lotuscloud/hcp/domain/hcp"
+	"github.com/lotuscloud/hcp/internal/admission"
+	"github.com/lotuscloud/hcp/internal/catalog"
 	"github.com/lotuscloud/hcp/persistence"
 )
 
@@ -86,7 +88,7 @@ func (s *Server) stopVMs(c *call) (answer, error) {
 	if err := c.decode(&in); err != nil {
 		return answer{}, err
 	}
-	return s.bulkOf(c, in.PickVMs, hcp.Command{Verb: hcp.VerbStop, Stop: stopWay(in.StopVM)})
+	return s.bulkOf(c, in.PickVMs, hcp.Command{Verb: hcp.VerbStop, Stop: admission.StopOptions(in.StopVM)})
 }
 
 func (s *Server) deleteVMs(c *call) (answer, error) {
@@ -155,9 +157,9 @@ func (s *Server) picked(c *call, in v1.PickVMs) ([]hcp.BulkItem, error) {
 	case in.FailedOf != "":
 		r, err := s.bulkNamed(c, in.FailedOf)
 		if err != nil {
-			return nil, inField(err, "/failed_of")
+			return nil, catalog.InField(err, "/failed_of")
 		}
-		v, err := s.bulkView(c, r.value)
+		v, err := s.bulkView(c, r.Value)
 		if err != nil {
 			return nil, err
 		}
@@ -308,7 +310,7 @@ func (s *Server) beginBulk(c *call, name string, b hcp.Bulk) (_ hcp.Bulk, isNew 
 // bulkName is the name of the bulk record that belongs to an idempotency key.
 func bulkName(key hcp.IdempotencyKey) string {
 	sum := sha256.Sum256([]byte(key.Principal + "\n" + key.Path + "\n" + key.Key))
-	return nameInProject(key.Project, hex.EncodeToString(sum[:]))
+	return catalog.NameInProject(key.Project, hex.EncodeToString(sum[:]))
 }
 
 // itemKey is of no caller: theirs have no space.

@@ -17,10 +17,10 @@ func (s *Server) bulkNamed(c *call, value string) (r row[hcp.Bulk], err error) {
 	}
 	rec, err := s.Store.GetRecord(c.ctx, persistence.RecordBulk, ref)
 	if err == nil {
-		r.value, err = decoded[hcp.Bulk](rec)
+		r.Value, err = decoded[hcp.Bulk](rec)
 	}
-	if hcp.IsCode(err, hcp.CodeNotFound) || err == nil && r.value.Project != c.project.ID {
-		return row[hcp.Bulk]{}, notHere("bulk operation")
+	if hcp.IsCode(err, hcp.CodeNotFound) || err == nil && r.Value.Project != c.project.ID {
+		return row[hcp.Bulk]{}, hcp.NotFound("bulk operation")
 	}
 	return r, err
 }
@@ -28,9 +28,9 @@ func (s *Server) bulkNamed(c *call, value string) (r row[hcp.Bulk], err error) {
 func (c *call) theBulk() (hcp.Bulk, error) {
 	r, err := c.s.bulkNamed(c, c.params["bulk"])
 	if err == nil {
-		c.target = lrnOfBulk(r.value)
+		c.target = lrnOfBulk(r.Value)
 	}
-	return r.value, err
+	return r.Value, err
 }
 
 // viewOfBulk adds up what the jobs of the items say.

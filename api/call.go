@@ -128,34 +128,6 @@ func badPath(name, why string) error {
 	return e
 }
 
-// ref reads a reference to a thing of that LRN type: an LRN becomes its id, all
-// else stays. An LRN of another type or project names nothing here.
-func (c *call) ref(value, typ string) (string, error) {
-	value = norm.NFC.String(value)
-	if !hcp.LooksLikeLRN(value) {
-		return value, nil
-	}
-	l, err := hcp.ParseLRN(value)
-	if err != nil {
-		return "", err
-	}
-	if l.Service != hcp.ServiceCompute || l.Type != typ {
-		return "", notHere(typ)
-	}
-	if c.project.ID != "" && l.Project != "" && l.Project != c.project.ID {
-		return "", notHere(typ)
-	}
-	return l.ID, nil
-}
-
-// notHere says the same of what does not exist and what is somebody else's.
-func notHere(typ string) error {
-	if typ == "vm" {
-		typ = "VM"
-	}
-	return hcp.NotFound(typ)
-}
-
 func (c *call) paramRef(name, typ string) (string, error) { return c.ref(c.params[name], typ) }
 
 // resolvedPath is the path with ids for LRNs and the project's id: the same call

@@ -6,6 +6,7 @@ import (
 
 	v1 "github.com/lotuscloud/hcp/api/v1"
 	"github.com/lotuscloud/hcp/domain/hcp"
+	"github.com/lotuscloud/hcp/internal/catalog"
 )
 
 // mostForeseen bounds a forecast.
@@ -27,20 +28,20 @@ func (s *Server) zoneCapacity(c *call) (answer, error) {
 			return answer{}, badQuery("count", "out_of_range", "the value must be an integer from 1 to 10000")
 		}
 	}
-	req := hcp.PlaceRequest{Zone: z.value.ID, Sizes: flavor.value.Pin().Sizes(), AnyImage: c.query.Get("image") == ""}
+	req := hcp.PlaceRequest{Zone: z.Value.ID, Sizes: flavor.Value.Pin().Sizes(), AnyImage: c.query.Get("image") == ""}
 	if n := c.word("image"); n != "" {
 		if req.Image, err = findIn(c, s.images, n, "image", "?image"); err != nil {
 			return answer{}, err
 		}
-		req.Requires = needsOf(req.Image)
+		req.Requires = catalog.NeedsOf(req.Image)
 	}
-	pic, err := s.infra.get(c.ctx, true)
+	pic, err := s.infra.Get(c.ctx, true)
 	if err != nil {
 		return answer{}, err
 	}
-	candidates := pic.candidates([]hcp.Zone{z.value})
+	candidates := pic.Candidates([]hcp.Zone{z.Value})
 	f := hcp.Foresee(req, candidates, count)
-	out := v1.ZoneCapacity{Zone: z.value.Name, Flavor: flavor.value.Name, Fits: f.Fits, Clusters: []v1.ClusterRoom{}}
+	out := v1.ZoneCapacity{Zone: z.Value.Name, Flavor: flavor.Value.Name, Fits: f.Fits, Clusters: []v1.ClusterRoom{}}
 	why := map[hcp.ClusterID]string{}
 	for _, r := range f.Rejected {
 		why[r.Cluster] = r.Reason
@@ -53,14 +54,6 @@ func (s *Server) zoneCapacity(c *call) (answer, error) {
 		}
 	}
 	return ok(out)
-}
-
-// needsOf is what an image needs of a cluster.
-func needsOf(image hcp.Image) []hcp.Capability {
-	if image.Firmware == hcp.FirmwareUEFI {
-		return []hcp.Capability{hcp.CapUEFI}
-	}
-	return nil
 }
 
 // placeLabels are what the places of a zone are like.

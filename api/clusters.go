@@ -36,7 +36,7 @@ func (s *Server) listClusters(c *call) (answer, error) {
 	if err != nil {
 		return answer{}, err
 	}
-	p, err := s.infra.get(c.ctx, true)
+	p, err := s.infra.Get(c.ctx, true)
 	if err != nil {
 		return answer{}, err
 	}
@@ -44,7 +44,7 @@ func (s *Server) listClusters(c *call) (answer, error) {
 	for _, st := range states {
 		clusters = append(clusters, st.Cluster)
 	}
-	return all(clusters, p.view)
+	return all(clusters, func(cl hcp.Cluster) hcp.ClusterView { return clusterView(p, cl) })
 }
 
 func (s *Server) getCluster(c *call) (answer, error) {
@@ -52,18 +52,18 @@ func (s *Server) getCluster(c *call) (answer, error) {
 	if err != nil {
 		return answer{}, err
 	}
-	p, err := s.infra.get(c.ctx, true)
+	p, err := s.infra.Get(c.ctx, true)
 	if err != nil {
 		return answer{}, err
 	}
-	return ok(p.view(cl))
+	return ok(clusterView(p, cl))
 }
 
 // clusterCommand sends a command to the cluster's owner and answers with the
 // view as it is afterwards. The actor's own bytes are kept for replays.
 func (s *Server) clusterCommand(c *call, cmd hcp.Command) (answer, error) {
 	a, err := s.do(c, cmd)
-	s.infra.forget()
+	s.infra.Forget()
 	if err != nil {
 		return answer{}, err
 	}
@@ -84,11 +84,11 @@ func (s *Server) clusterCommand(c *call, cmd hcp.Command) (answer, error) {
 	if err != nil {
 		return answer{}, err
 	}
-	p, err := s.infra.get(c.ctx, true)
+	p, err := s.infra.Get(c.ctx, true)
 	if err != nil {
 		return answer{}, err
 	}
-	out.body = p.view(st.Cluster)
+	out.body = clusterView(p, st.Cluster)
 	return out, nil
 }
 

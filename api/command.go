@@ -1,75 +1,44 @@
 package api
 
 import (
+	"cmp"
 	"context"
 	"net/http"
 
 	"github.com/lotuscloud/hcp/domain/hcp"
-	"github.com/lotuscloud/hcp/internal/clock"
+	"github.com/lotuscloud/hcp/internal/admission"
+	"github.com/lotuscloud/hcp/internal/resource"
 	"github.com/lotuscloud/hcp/persistence"
 )
 
-// do sends the command to its owner and turns what came back into the answer.
-// Accepted, the audit row is in the actor's commit; a replay or a refusal leaves
-// it to us.
+const repeatHint = admission.RepeatHint
+
+// do sends a command through admission to its owner.
 func (s *Server) do(c *call, cmd hcp.Command) (hcp.Answer, error) {
-	if err := s.refuseFrozen(c, cmd); err != nil {
-		return hcp.Answer{}, err
-	}
-	if err := s.refuseByPolicy(c, cmd); err != nil {
-		return hcp.Answer{}, err
-	}
-	var err error
-	if cmd.Unreachable, err = c.isUnreachable(cmd); err != nil {
-		return hcp.Answer{}, err
-	}
-	if cmd.Create != nil {
-		cmd.Create.CheckReferences = true
-	}
-	cmd.ID = id[hcp.CommandID](s, hcp.KindCommand)
-	cmd.Call = c.hcpCall()
-	cmd.Key, cmd.DryRun = c.key, c.isDryRun && !isQuestion(cmd.Verb)
-	changes := !isQuestion(cmd.Verb) && !cmd.DryRun
-	if cmd.Key == nil && changes {
-		cmd.Key = c.ownKey(string(cmd.ID))
-	}
-	if end, has := clock.EndOf(c.ctx, s.Clock); has {
-		cmd.Deadline = end
+	attempt := c.attempt()
+	if admission.IsQuestion(cmd.Verb) {
+		attempt.Key = c.key
 	}
 	c.suspendRead() // An unreachable node or hypervisor must not hold up other reads.
-	a, err := s.Commander.Do(c.ctx, cmd)
-	if err != nil {
-		c.unknown = changes
-		if c.ctx.Err() != nil {
-			return a, hcp.Errorf(hcp.CodeUnavailable, "timeout", "the request timed out").
-				WithHint(repeatHint).WithCause(err)
-		}
-		return a, err
-	}
-	if a.Fault != nil {
-		e := a.Fault.Error()
-		if a.Fault.Job != "" {
-			e = e.WithDetail("job_id", string(a.Fault.Job))
-		}
-		return a, s.withBin(c, e)
-	}
-	if a.Replayed && s.isOwn(c) {
-		a.Replayed = false
-	}
-	return a, nil
+	a, err := s.Admission.Send(c.ctx, attempt, cmd)
+	return c.noteOutcome(attempt, a), err
 }
 
-const repeatHint = "retry with the same Idempotency-Key; the operation is applied only once"
-
-// isQuestion names the verbs that change nothing, so that asking twice is no harm.
-func isQuestion(v hcp.Verb) bool {
-	switch v {
-	case hcp.VerbExplain, hcp.VerbClusterOrphans, hcp.VerbClusterInspect, hcp.VerbClusterLook, hcp.VerbClusterArtefact, hcp.VerbClusterSweep:
-		return true
-	case hcp.VerbClusterPruneImages: // It changes nothing in the store and carries its own dry run.
-		return true
+// attempt returns the call as admission takes it. Pass it to noteOutcome afterwards.
+func (c *call) attempt() *admission.Attempt {
+	key := c.key
+	if key == nil && !c.isDryRun {
+		key = c.ownKey(c.s.IDs.New(hcp.KindCommand))
 	}
-	return false
+	return &admission.Attempt{In: c.project, Found: c.foundVM,
+		Request: resource.Request{Call: c.hcpCall(), Org: c.project.Org, Project: c.project.ID, Key: key, DryRun: c.isDryRun, Ahead: c.ahead}}
+}
+
+// noteOutcome keeps what the call's audit row needs, and returns the response as the caller should see it.
+func (c *call) noteOutcome(attempt *admission.Attempt, a hcp.Answer) hcp.Answer {
+	c.target, c.unknown = cmp.Or(attempt.LRN, c.target), c.unknown || attempt.Unknown
+	a.Replayed = a.Replayed && !c.s.isOwn(c)
+	return a
 }
 
 // ownKey is the key of a call that brought none. A command may be delivered twice:

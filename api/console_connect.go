@@ -41,8 +41,8 @@ func (s *Server) connectConsole(c *call) (answer, error) {
 	if err != nil {
 		return answer{}, err
 	}
-	r, err := s.tickets.fresh(c.ctx, c.params["console"])
-	now, rec := c.now(), r.value
+	r, err := s.tickets.Fresh(c.ctx, c.params["console"])
+	now, rec := c.now(), r.Value
 	isGood := err == nil && subtle.ConstantTimeCompare(rec.Hash, hashToken(token)) == 1 && now.Before(rec.EndsAt) && !rec.isOver(now)
 	switch {
 	case err != nil && !hcp.IsCode(err, hcp.CodeNotFound):
@@ -61,12 +61,12 @@ func (s *Server) connectConsole(c *call) (answer, error) {
 		return answer{}, err
 	}
 	v.record.Hash, v.record.Node, v.record.Source, v.record.ConnectedAt = next, s.self(), c.source, now
-	v.record.Request, v.record.Trace, v.version = c.requestID, c.traceID, r.version+1
+	v.record.Request, v.record.Trace, v.version = c.requestID, c.traceID, r.Version+1
 	if err := s.openStream(c, v); err != nil {
 		return answer{}, err
 	}
 	s.views.add(v)
-	put, err := record(persistence.RecordConsole, r.id, rec.Slot, string(rec.Project), r.version, v.record)
+	put, err := record(persistence.RecordConsole, r.ID, rec.Slot, string(rec.Project), r.Version, v.record)
 	rows := []hcp.AuditRecord{c.auditRow("ok", http.StatusSwitchingProtocols)}
 	if !rec.ConnectedAt.IsZero() { // the view before may be a dead node's, which tells nothing
 		rows = append(rows, s.endRow(rec, hcp.ConsoleReplaced, "the same client reconnected"))

@@ -150,7 +150,7 @@ func (v *view) close(e *ending) {
 func (s *Server) writeLostRow(row hcp.AuditRecord, id hcp.ConsoleID) error {
 	ctx, cancel := context.WithTimeout(context.Background(), s.Limits.Command)
 	defer cancel()
-	if _, err := s.tickets.fresh(ctx, string(id)); !hcp.IsCode(err, hcp.CodeNotFound) {
+	if _, err := s.tickets.Fresh(ctx, string(id)); !hcp.IsCode(err, hcp.CodeNotFound) {
 		return err
 	}
 	return s.Store.Commit(ctx, persistence.Commit{Audit: []hcp.AuditRecord{row}})
@@ -200,8 +200,8 @@ func (s *Server) sweepConsoles() error {
 	}
 	var errs []error
 	for _, r := range records {
-		row, err := s.tickets.decode(r)
-		rec := row.value
+		row, err := s.tickets.Decode(r)
+		rec := row.Value
 		switch {
 		case err != nil:
 		case rec.isOver(s.Clock.Now()):

@@ -201,11 +201,11 @@ func (v *view) over(ctx context.Context) *ending {
 	if v.mayGo(ctx) != nil {
 		return &ending{hcp.ConsoleRevoked, "access to this console was revoked"}
 	}
-	r, err := v.s.tickets.fresh(ctx, string(v.record.ID))
+	r, err := v.s.tickets.Fresh(ctx, string(v.record.ID))
 	switch {
 	case hcp.IsCode(err, hcp.CodeNotFound):
 		return &ending{hcp.ConsoleEnded, "the console session was ended on request"}
-	case err == nil && r.version != v.version:
+	case err == nil && r.Version != v.version:
 		return &ending{hcp.ConsoleReplaced, "the session was replaced by a newer connection"}
 	}
 	return endOfVM(v.s.Store.GetVM(ctx, v.record.Project, string(v.record.VM)))

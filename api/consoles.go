@@ -13,6 +13,7 @@ import (
 	"github.com/lotuscloud/hcp/api/auth"
 	v1 "github.com/lotuscloud/hcp/api/v1"
 	"github.com/lotuscloud/hcp/domain/hcp"
+	"github.com/lotuscloud/hcp/internal/catalog"
 	"github.com/lotuscloud/hcp/internal/clock"
 	"github.com/lotuscloud/hcp/persistence"
 )
@@ -156,7 +157,7 @@ func (s *Server) freeConsoleSlot(c *call, project hcp.ProjectID) (string, error)
 		taken[r.Name] = true
 	}
 	for n := 0; ; n++ {
-		if slot := nameInProject(project, strconv.Itoa(n)); !taken[slot] {
+		if slot := catalog.NameInProject(project, strconv.Itoa(n)); !taken[slot] {
 			return slot, nil
 		}
 	}
@@ -223,12 +224,12 @@ func (s *Server) listConsoles(c *call) (answer, error) {
 	}
 	out := v1.Page[v1.ConsoleSession]{Items: []v1.ConsoleSession{}}
 	for _, r := range records {
-		row, err := s.tickets.decode(r)
+		row, err := s.tickets.Decode(r)
 		if err != nil {
 			return answer{}, err
 		}
-		if !row.value.isOver(c.now()) {
-			out.Items = append(out.Items, row.value.view())
+		if !row.Value.isOver(c.now()) {
+			out.Items = append(out.Items, row.Value.view())
 		}
 	}
 	return ok(out)
@@ -241,13 +242,13 @@ func (s *Server) endConsole(c *call) (answer, error) {
 	if err != nil {
 		return answer{}, err
 	}
-	r, err := s.tickets.fresh(c.ctx, ref)
-	if err == nil && c.project.ID != "" && r.value.Project != c.project.ID {
+	r, err := s.tickets.Fresh(c.ctx, ref)
+	if err == nil && c.project.ID != "" && r.Value.Project != c.project.ID {
 		err = hcp.NotFound("console")
 	}
 	if err != nil {
 		return answer{}, err
 	}
-	defer s.views.look(r.value.ID)
-	return s.commit(c, change{records: []persistence.RecordChange{dropRecord(persistence.RecordConsole, r.id, "", r.version)}, subject: r.value.lrn(), status: http.StatusNoContent})
+	defer s.views.look(r.Value.ID)
+	return s.commit(c, change{records: []persistence.RecordChange{dropRecord(persistence.RecordConsole, r.ID, "", r.Version)}, subject: r.Value.lrn(), status: http.StatusNoContent})
 }

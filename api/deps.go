@@ -8,6 +8,7 @@ import (
 
 	"github.com/lotuscloud/hcp/api/auth"
 	"github.com/lotuscloud/hcp/domain/hcp"
+	"github.com/lotuscloud/hcp/internal/admission"
 	"github.com/lotuscloud/hcp/internal/clock"
 	"github.com/lotuscloud/hcp/internal/ident"
 	"github.com/lotuscloud/hcp/internal/kind"
@@ -31,6 +32,8 @@ type Deps struct {
 	Metrics   func(Observation)
 	Version   string // of the program
 	Limits    Limits
+	// Admission is shared with the rest of the process; nil: New builds one from these fields.
+	Admission *admission.Service
 	// Nodes is asked for `system status` and `system nodes`; nil: no owner is shown.
 	Nodes Nodes
 	// Engine of the store, "sqlite" or "postgresql": other nodes can share the second.

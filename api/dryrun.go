@@ -2,9 +2,7 @@ package api
 
 import (
 	"net/http"
-	"slices"
 
-	v1 "github.com/lotuscloud/hcp/api/v1"
 	"github.com/lotuscloud/hcp/domain/hcp"
 )
 
@@ -58,73 +56,4 @@ func (a answer) tried() answer {
 	}
 	a.location, a.etag = "", ""
 	return a
-}
-
-// foreseen says what the create would do, once its owner has judged it at that place.
-func (s *Server) foreseen(c *call, p *plan, at hcp.Candidate) (answer, error) {
-	if c.ahead > 0 {
-		if err := s.roomForAll(c, p); err != nil {
-			return answer{}, err
-		}
-	}
-	quota, err := s.foreseenQuota(c, p)
-	if err != nil {
-		return answer{}, s.withBin(c, hcp.AsError(err))
-	}
-	return ok(v1.DryRun{Hostname: p.vm.Hostname, Zone: at.Zone.Name, Region: at.Zone.Region,
-		Image:  hcp.ImagePinView{ID: p.image.ID, Name: p.image.Name, Version: p.image.Version, SHA256: p.image.SHA256},
-		Flavor: hcp.FlavorView(p.vm.Flavor), Quota: quota, Capabilities: hcp.Offer(at.Capabilities), Placement: p.outlook})
-}
-
-// roomForAll refuses a VM of many that would find no place behind those before it.
-func (s *Server) roomForAll(c *call, p *plan) error {
-	pic, err := s.infra.get(c.ctx, false)
-	if err != nil {
-		return err
-	}
-	req, err := s.placeRequest(c.ctx, p)
-	if err != nil {
-		return err
-	}
-	candidates := p.candidates(pic)
-	for i, at := range candidates {
-		if p.isHeld(at.Cluster) {
-			for range p.reserved.value.Left[at.Cluster] - 1 { // the room of one is given back already
-				candidates[i].Claimed = candidates[i].Claimed.Minus(req.Sizes)
-			}
-		}
-	}
-	if f := hcp.Foresee(req, candidates, c.ahead+1); f.Fits <= c.ahead {
-		return hcp.PlaceRefusal(f.Rejected)
-	}
-	return nil
-}
-
-// foreseenQuota is the use as it would be with the VM and those of the call before it, or the
-// refusal. What the VM takes from a reservation counts already.
-func (s *Server) foreseenQuota(c *call, p *plan) ([]v1.QuotaSubject, error) {
-	vm, from := p.vm, p.reserved
-	uses, err := s.Store.Quota(c.ctx, hcp.SubjectsOf(vm.Org, vm.Project, vm.Owner))
-	if err != nil {
-		return nil, err
-	}
-	vm.Runs = vm.Desired.Power == hcp.PowerRunning
-	holds, out := vm.Holds(), []v1.QuotaSubject{}
-	for _, u := range uses {
-		vms := c.ahead + 1
-		if from != nil && slices.Contains(from.value.Subjects(), u.Subject) {
-			vms = max(0, vms-p.reservedFor)
-		}
-		q := v1.QuotaSubject{Scope: u.Subject.Scope, ID: u.Subject.ID, Lines: []hcp.QuotaLine{}}
-		for _, l := range u.Lines {
-			more := int64(vms) * holds[l.Resource]
-			if !l.Limit.Allows(l.Used, more) {
-				return nil, hcp.QuotaRefusal(u.Subject, l.Resource, l.Limit, l.Used, more)
-			}
-			l.Used += more
-			q.Lines = append(q.Lines, l)
-		}
-		out = append(out, q)
-	}
-	return out, nil
 }

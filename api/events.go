@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/lotuscloud/hcp/api/auth"
-	"github.com/lotuscloud/hcp/api/internal/admission"
+	"github.com/lotuscloud/hcp/api/internal/fairqueue"
 	"github.com/lotuscloud/hcp/domain/hcp"
 	"github.com/lotuscloud/hcp/internal/clock"
 	"github.com/lotuscloud/hcp/persistence"
@@ -34,7 +34,7 @@ func eventTypes() []hcp.EventType {
 // It holds nothing of the request.
 type stream struct {
 	s      *Server
-	caller admission.Caller
+	caller fairqueue.Caller
 	filter persistence.EventFilter
 	pos    int64
 	conn   net.Conn

@@ -46,7 +46,7 @@ func (s *Server) explainJob(c *call) (answer, error) {
 
 // explained answers with the explanation: it offers nothing that a freeze refuses.
 func (s *Server) explained(c *call, x hcp.Explanation, cluster hcp.ClusterID, project hcp.ProjectID) (answer, error) {
-	standing, err := s.standingFreezes(c)
+	standing, err := s.catalog.StandingFreezes(c.ctx)
 	if err != nil {
 		return answer{}, err
 	}

@@ -10,7 +10,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/lotuscloud/hcp/api/internal/admission"
+	"github.com/lotuscloud/hcp/api/internal/fairqueue"
 	"github.com/lotuscloud/hcp/domain/hcp"
 	"github.com/lotuscloud/hcp/internal/clock"
 )
@@ -38,19 +38,19 @@ func (f Fairness) withDefaults() Fairness {
 
 // shares are the pools and queues of one node.
 type shares struct {
-	streams, waits         *admission.Pool
-	reads, searches, bulks *admission.Queue
+	streams, waits         *fairqueue.Pool
+	reads, searches, bulks *fairqueue.Queue
 }
 
 func newShares(l Limits, clk clock.Clock) shares {
 	f := l.Fairness
-	queue := func(share, perOrg, total, backlog int) *admission.Queue {
-		return admission.NewQueue(admission.QueueConfig{Share: share, PerOrg: perOrg, Total: total,
-			Backlog: admission.NewPool(backlog, f.ReservePercent), MaxWait: l.queueWait(), Clock: clk})
+	queue := func(share, perOrg, total, backlog int) *fairqueue.Queue {
+		return fairqueue.NewQueue(fairqueue.QueueConfig{Share: share, PerOrg: perOrg, Total: total,
+			Backlog: fairqueue.NewPool(backlog, f.ReservePercent), MaxWait: l.queueWait(), Clock: clk})
 	}
 	return shares{
-		streams:  admission.NewPool(l.Streams, f.ReservePercent),
-		waits:    admission.NewPool(f.Waits, f.ReservePercent),
+		streams:  fairqueue.NewPool(l.Streams, f.ReservePercent),
+		waits:    fairqueue.NewPool(f.Waits, f.ReservePercent),
 		reads:    queue(f.Reads, 2*f.Reads, 4*f.Reads, f.ReadQueue),
 		searches: queue(f.Searches, f.Searches+1, f.Searches+2, f.SearchQueue), // The store has more connections than this.
 		bulks:    queue(f.Bulks, 2*f.Bulks, 8*f.Bulks, f.BulkQueue),
@@ -61,11 +61,11 @@ func newShares(l Limits, clk clock.Clock) shares {
 func (l Limits) queueWait() time.Duration { return l.Command / 2 }
 
 // caller is who the call is charged to. The project is set only once the caller has a role in it.
-func (c *call) caller() admission.Caller {
+func (c *call) caller() fairqueue.Caller {
 	if c.identity.Scope == hcp.ScopeOps {
-		return admission.Caller{Principal: c.identity.Subject, IsOperator: true}
+		return fairqueue.Caller{Principal: c.identity.Subject, IsOperator: true}
 	}
-	return admission.Caller{Org: string(c.project.Org), Project: string(c.project.ID), Principal: c.identity.Subject}
+	return fairqueue.Caller{Org: string(c.project.Org), Project: string(c.project.ID), Principal: c.identity.Subject}
 }
 
 // largePage is the largest page that counts as a plain read.
@@ -172,7 +172,7 @@ func (s *Server) beginWait(c *call, timeout time.Duration) (over <-chan struct{}
 func (s *Server) takeStreamSlot(c *call) (release func(), err error) {
 	const retryAfter = 5 * time.Second
 	release, err = s.shares.streams.Acquire(c.caller())
-	if full, is := errors.AsType[*admission.LimitError](err); is && full.Scope == admission.Node {
+	if full, is := errors.AsType[*fairqueue.LimitError](err); is && full.Scope == fairqueue.Node {
 		return nil, hcp.Errorf(hcp.CodeUnavailable, "too_many_streams", "the server has reached its limit of open streams").
 			WithDetail("limit", "streams").WithDetail("scope", string(full.Scope)).WithRetryAfter(retryAfter)
 	}
@@ -181,17 +181,17 @@ func (s *Server) takeStreamSlot(c *call) (release func(), err error) {
 
 // overLimit turns a refusal into a 429 response, and returns any other error unchanged.
 func overLimit(err error, limit, what string, retryAfter time.Duration) error {
-	full, is := errors.AsType[*admission.LimitError](err)
+	full, is := errors.AsType[*fairqueue.LimitError](err)
 	if !is {
 		return err
 	}
 	who := "the server"
 	switch full.Scope {
-	case admission.Principal:
+	case fairqueue.Principal:
 		who = "this user"
-	case admission.Project:
+	case fairqueue.Project:
 		who = "this project"
-	case admission.Org:
+	case fairqueue.Org:
 		who = "this organization"
 	}
 	return hcp.Errorf(hcp.CodeRateLimited, "too_many_"+limit, "%s has reached its limit of %s", who, what).

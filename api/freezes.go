@@ -10,85 +10,13 @@ import (
 	"github.com/lotuscloud/hcp/persistence"
 )
 
-// refuseFrozen refuses a command that a freeze covers. A node that has not heard
-// of the freeze yet may accept it: then its job is held. To look, to cancel and to
-// end a job goes on.
-func (s *Server) refuseFrozen(c *call, cmd hcp.Command) error {
-	kind, covered := freezable(cmd.Verb)
-	if !covered {
-		return nil
-	}
-	standing, err := s.standingFreezes(c)
-	if err != nil || len(standing) == 0 {
-		return err
-	}
-	project, err := s.projectOf(c, cmd)
-	if err != nil {
-		return err
-	}
-	if f := standing.Of(cmd.Cluster, project, kind); f != nil {
-		return f.Refusal()
-	}
-	return nil
-}
-
-// freezable reports whether a freeze stops the verb, and of what kind its job is;
-// what a retry repeats is known to the job's owner, who holds it.
-func freezable(v hcp.Verb) (kind hcp.JobKind, is bool) {
-	switch v {
-	case hcp.VerbCreate:
-		return hcp.JobCreate, true
-	case hcp.VerbStart:
-		return hcp.JobStart, true
-	case hcp.VerbStop:
-		return hcp.JobStop, true
-	case hcp.VerbReboot:
-		return hcp.JobReboot, true
-	case hcp.VerbDelete:
-		return hcp.JobDelete, true
-	case hcp.VerbAdopt, hcp.VerbRebind:
-		return hcp.JobAdopt, true
-	case hcp.VerbUnmanage:
-		return hcp.JobUnmanage, true
-	case hcp.VerbResize, hcp.VerbSnapshot, hcp.VerbRevert, hcp.VerbDeleteSnapshot, hcp.VerbPause, hcp.VerbSuspend, hcp.VerbResume:
-		return hcp.JobKind(v), true
-	case hcp.VerbRetry, hcp.VerbRetryUndo:
-		return "", true
-	}
-	return "", false
-}
-
-// projectOf is the project that a command works in; an operator's call names none.
-func (s *Server) projectOf(c *call, cmd hcp.Command) (hcp.ProjectID, error) {
-	switch {
-	case cmd.Create != nil:
-		return cmd.Create.VM.Project, nil
-	case c.project.ID != "":
-		return c.project.ID, nil
-	}
-	k, err := s.Store.GetVM(c.ctx, "", string(cmd.VM))
-	return k.VM.Project, err
-}
-
-func (s *Server) standingFreezes(c *call) (hcp.Freezes, error) {
-	rows, err := s.freezes.list(c.ctx)
-	if err != nil {
-		return nil, err
-	}
-	list := make(hcp.Freezes, len(rows))
-	for i, r := range rows {
-		list[i] = r.value
-	}
-	return list, nil
-}
-
 // refuseObserving refuses every mutation in observe mode but those that an
 // operator needs to judge what happened and to end it.
 func (s *Server) refuseObserving(c *call) error {
 	if !c.route.Mutates() || c.route.Observing {
 		return nil
 	}
-	standing, err := s.standingFreezes(c)
+	standing, err := s.catalog.StandingFreezes(c.ctx)
 	if err != nil {
 		return err
 	}
@@ -99,11 +27,11 @@ func (s *Server) refuseObserving(c *call) error {
 }
 
 func (s *Server) listFreezes(c *call) (answer, error) {
-	rows, err := s.freezes.list(c.ctx)
+	rows, err := s.freezes.List(c.ctx)
 	if err != nil {
 		return answer{}, err
 	}
-	return all(rows, func(r row[hcp.Freeze]) hcp.Freeze { return r.value })
+	return all(rows, func(r row[hcp.Freeze]) hcp.Freeze { return r.Value })
 }
 
 func (s *Server) createFreeze(c *call) (answer, error) {
@@ -129,8 +57,8 @@ func (s *Server) createFreeze(c *call) (answer, error) {
 	if err != nil {
 		return answer{}, err
 	}
-	defer s.freezes.forget()
-	defer s.infra.forget()
+	defer s.freezes.Forget()
+	defer s.infra.Forget()
 	return s.commit(c, change{records: []persistence.RecordChange{rec}, event: hcp.EventResourceCreated,
 		subject: hcp.LRNOf("freeze", string(f.ID)), status: http.StatusCreated, body: f})
 }
@@ -168,14 +96,14 @@ func (s *Server) deleteFreeze(c *call) (answer, error) {
 	if err != nil {
 		return answer{}, err
 	}
-	if r.value.Observe {
+	if r.Value.Observe {
 		return answer{}, hcp.Errorf(hcp.CodeConflict, "observe_mode", "observe mode cannot be lifted like a freeze").
 			WithHint("review the differences, then run hcpctl system resume")
 	}
-	defer s.freezes.forget()
-	defer s.infra.forget()
-	return s.commit(c, change{records: []persistence.RecordChange{dropRecord(persistence.RecordFreeze, r.id, r.name, r.version)},
-		event: hcp.EventResourceDeleted, subject: hcp.LRNOf("freeze", r.id), status: http.StatusNoContent})
+	defer s.freezes.Forget()
+	defer s.infra.Forget()
+	return s.commit(c, change{records: []persistence.RecordChange{dropRecord(persistence.RecordFreeze, r.ID, r.Name, r.Version)},
+		event: hcp.EventResourceDeleted, subject: hcp.LRNOf("freeze", r.ID), status: http.StatusNoContent})
 }
 
 // resumeSystem ends observe mode: from now on HCP makes true what its store says.
@@ -194,13 +122,13 @@ func (s *Server) resumeSystem(c *call) (answer, error) {
 	var drops []persistence.RecordChange
 	out := v1.Resumed{Freezes: []hcp.Freeze{}}
 	for _, r := range records {
-		f, err := s.freezes.decode(r)
+		f, err := s.freezes.Decode(r)
 		if err != nil {
 			return answer{}, err
 		}
-		if f.value.Observe {
+		if f.Value.Observe {
 			drops = append(drops, dropRecord(persistence.RecordFreeze, r.ID, r.Name, r.Version))
-			out.Freezes = append(out.Freezes, f.value)
+			out.Freezes = append(out.Freezes, f.Value)
 		}
 	}
 	if len(drops) == 0 {
@@ -210,8 +138,8 @@ func (s *Server) resumeSystem(c *call) (answer, error) {
 	if err != nil {
 		return answer{}, err
 	}
-	defer s.freezes.forget()
-	defer s.infra.forget()
+	defer s.freezes.Forget()
+	defer s.infra.Forget()
 	return s.commit(c, change{records: append(drops, judged...), event: hcp.EventResourceUpdated, subject: hcp.LRNOf("system", "mode"), status: http.StatusOK, body: out})
 }
 

@@ -6,6 +6,7 @@ import (
 
 	v1 "github.com/lotuscloud/hcp/api/v1"
 	"github.com/lotuscloud/hcp/domain/hcp"
+	"github.com/lotuscloud/hcp/internal/catalog"
 	"github.com/lotuscloud/hcp/internal/checksum"
 )
 
@@ -28,7 +29,7 @@ func (s *Server) imageChecksum(ctx context.Context, in v1.CreateImage) (checksum
 	if fetcher, ok := s.Images.(checksumFetcher); ok && checksum.IsURL(text) {
 		var err error
 		if text, err = fetcher.FetchChecksums(ctx, text); err != nil {
-			return checksum.Sum{}, inField(err, pointer)
+			return checksum.Sum{}, catalog.InField(err, pointer)
 		}
 	}
 	sum, err := checksum.Find(text, cmp.Or(in.FileName, checksum.FileOfURL(in.URL)), want)
@@ -40,5 +41,5 @@ func (s *Server) imageChecksum(ctx context.Context, in v1.CreateImage) (checksum
 	case sum.Algorithm == checksum.SHA512 && in.URL == "" && in.SizeBytes == 0:
 		return sum, badField(pointer, "no_file", "an image without size_bytes or url requires a SHA-256")
 	}
-	return sum, inField(err, pointer)
+	return sum, catalog.InField(err, pointer)
 }

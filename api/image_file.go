@@ -11,6 +11,7 @@ import (
 	"github.com/lotuscloud/hcp/api/auth"
 	v1 "github.com/lotuscloud/hcp/api/v1"
 	"github.com/lotuscloud/hcp/domain/hcp"
+	"github.com/lotuscloud/hcp/internal/catalog"
 	"github.com/lotuscloud/hcp/internal/clock"
 )
 
@@ -42,7 +43,7 @@ func (s *Server) expectFile(c *call, i *hcp.Image, in v1.CreateImage) error {
 	}
 	f, err := s.Images.Expect(c.ctx, in.SizeBytes, in.URL)
 	if err != nil {
-		return inField(err, "/url")
+		return catalog.InField(err, "/url")
 	}
 	f.Format, f.DetectFirmware = in.Format, in.Firmware == ""
 	i.State, i.File = hcp.ImageImporting, &f
@@ -56,7 +57,7 @@ func (c *call) askFor(i *hcp.Image, named []string) error {
 	for _, name := range named {
 		cl, err := c.clusterNamed(name)
 		if err != nil {
-			return inField(err, "/clusters")
+			return catalog.InField(err, "/clusters")
 		}
 		if cl.Info != nil && !cl.Info.Capabilities.Has(hcp.CapImageImport) {
 			return hcp.Errorf(hcp.CodeFeatureNotSupported, "image_import", "%s",
@@ -68,11 +69,11 @@ func (c *call) askFor(i *hcp.Image, named []string) error {
 	if len(named) > 0 {
 		return nil
 	}
-	p, err := c.s.infra.get(c.ctx, true)
+	p, err := c.s.infra.Get(c.ctx, true)
 	if err != nil {
 		return err
 	}
-	for _, cl := range p.clusters {
+	for _, cl := range p.Clusters {
 		if cl.Info != nil && cl.Info.Capabilities.Has(hcp.CapImageImport) {
 			i.Ask(cl.ID, c.now())
 		}
@@ -120,11 +121,11 @@ func (s *Server) putImageFile(c *call) (answer, error) {
 	if err != nil {
 		return answer{}, err
 	}
-	defer s.images.forget()
-	if err := s.Images.Append(c.ctx, r.value, offset, size, stream); err != nil {
+	defer s.images.Forget()
+	if err := s.Images.Append(c.ctx, r.Value, offset, size, stream); err != nil {
 		return answer{}, err
 	}
-	if r, err = s.images.fresh(c.ctx, r.id); err != nil {
+	if r, err = s.images.Fresh(c.ctx, r.ID); err != nil {
 		return answer{}, err
 	}
 	view, err := s.opsImageView(c, r)
@@ -132,7 +133,7 @@ func (s *Server) putImageFile(c *call) (answer, error) {
 		return answer{}, err
 	}
 	// The record is written already; this is the call's own row and answer.
-	return s.commit(c, change{subject: hcp.LRNOf("image", r.id), status: http.StatusOK, body: view})
+	return s.commit(c, change{subject: hcp.LRNOf("image", r.ID), status: http.StatusOK, body: view})
 }
 
 // distributeImage asks for copies. One that failed is tried anew.
@@ -148,13 +149,13 @@ func (s *Server) distributeImage(c *call) (answer, error) {
 			return answer{}, err
 		}
 		switch {
-		case !r.value.State.IsUsable():
-			return answer{}, notUsable(r.value)
-		case r.value.File == nil:
+		case !r.Value.State.IsUsable():
+			return answer{}, notUsable(r.Value)
+		case r.Value.File == nil:
 			return answer{}, hcp.Errorf(hcp.CodeConflict, "no_file", "HCP does not store a file for this image").
 				WithHint("import the file with hcpctl image import, or register the cluster's copy with hcpctl image artefact")
 		}
-		if err := c.askFor(&r.value, in.Clusters); err != nil {
+		if err := c.askFor(&r.Value, in.Clusters); err != nil {
 			return answer{}, err
 		}
 		a, err := s.writeImage(c, r, hcp.EventResourceUpdated, http.StatusOK)

@@ -22,21 +22,21 @@ func (s *Server) pruneImages(c *call) (answer, error) {
 	if err != nil {
 		return answer{}, err
 	}
-	freezes, err := s.standingFreezes(c)
+	freezes, err := s.catalog.StandingFreezes(c.ctx)
 	if err != nil {
 		return answer{}, err
 	}
 	if f := freezes.Of(cl.ID, "", ""); f != nil {
 		return answer{}, f.Refusal()
 	}
-	s.images.forget() // Another node may have changed an image a moment ago.
-	images, err := s.images.list(c.ctx)
+	s.images.Forget() // Another node may have changed an image a moment ago.
+	images, err := s.images.List(c.ctx)
 	if err != nil {
 		return answer{}, err
 	}
 	prune := hcp.PruneImages{DryRun: c.isDryRun}
 	for _, i := range images { // Clusters can share storage, so the artifacts of all of them are kept.
-		prune.Keep = slices.AppendSeq(prune.Keep, maps.Values(i.value.Artefacts))
+		prune.Keep = slices.AppendSeq(prune.Keep, maps.Values(i.Value.Artefacts))
 	}
 	prune.Keep = slices.Compact(slices.Sorted(slices.Values(prune.Keep)))
 	a, err := s.do(c, hcp.Command{Verb: hcp.VerbClusterPruneImages, Cluster: cl.ID, Prune: &prune})

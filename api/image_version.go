@@ -3,7 +3,6 @@ package api
 import (
 	"cmp"
 	"context"
-	"strings"
 
 	"github.com/lotuscloud/hcp/domain/hcp"
 	"github.com/lotuscloud/hcp/persistence"
@@ -13,35 +12,15 @@ import (
 // The record of the current version is stored under that name, and any other under
 // NAME@VERSION. The keeper swaps the two when a new version is ready.
 
-// imageCatalogue also finds the current version of an image as NAME@VERSION.
-type imageCatalogue struct{ persistence.Catalogue }
-
-func (c imageCatalogue) GetRecord(ctx context.Context, kind persistence.RecordKind, ref string) (persistence.Record, error) {
-	r, notFound := c.Catalogue.GetRecord(ctx, kind, ref)
-	at := strings.LastIndexByte(ref, '@')
-	if at < 1 || !hcp.IsCode(notFound, hcp.CodeNotFound) {
-		return r, notFound
-	}
-	r, err := c.Catalogue.GetRecord(ctx, kind, ref[:at])
-	if err != nil {
-		return r, err
-	}
-	i, err := decoded[hcp.Image](r)
-	if err != nil || i.VersionedName() != ref {
-		return persistence.Record{}, cmp.Or(err, notFound)
-	}
-	return r, nil
-}
-
 // imageRef addresses a version that its name does not refer to. It is empty for the current one.
 func imageRef(r row[hcp.Image]) string {
 	switch {
-	case r.name == r.value.Name:
+	case r.Name == r.Value.Name:
 		return ""
-	case hcp.CheckName(r.name) != nil:
-		return r.id
+	case hcp.CheckName(r.Name) != nil:
+		return r.ID
 	}
-	return r.name
+	return r.Name
 }
 
 // storedImage returns the record with exactly that name, or a zero row.
@@ -53,7 +32,7 @@ func (s *Server) storedImage(ctx context.Context, name string) (row[hcp.Image], 
 	if err != nil {
 		return row[hcp.Image]{}, err
 	}
-	return s.images.decode(r)
+	return s.images.Decode(r)
 }
 
 // nameImage reads what planImage needs.
@@ -73,22 +52,22 @@ func (s *Server) nameImage(ctx context.Context, i hcp.Image, isNewVersion bool) 
 // versioned name. It also returns the deletions of failed imports that are in the way.
 func planImage(i hcp.Image, isNewVersion bool, current, sameVersion row[hcp.Image]) (r row[hcp.Image], drops []persistence.RecordChange, err error) {
 	for _, other := range []*row[hcp.Image]{&current, &sameVersion} {
-		if other.value.State == hcp.ImageFailed && other.value.Name == i.Name {
-			drops = append(drops, dropRecord(persistence.RecordImage, other.id, other.name, other.version))
+		if other.Value.State == hcp.ImageFailed && other.Value.Name == i.Name {
+			drops = append(drops, dropRecord(persistence.RecordImage, other.ID, other.Name, other.Version))
 			*other = row[hcp.Image]{}
 		}
 	}
-	name, old := i.Name, current.value
+	name, old := i.Name, current.Value
 	switch {
 	case isNewVersion && i.File == nil:
 		return r, nil, badField("/new_version", "no_file", "new_version requires size_bytes or url")
-	case current.id != "" && (!isNewVersion || old.Name != i.Name):
+	case current.ID != "" && (!isNewVersion || old.Name != i.Name):
 		return r, nil, hcp.Errorf(hcp.CodeConflict, "name_taken", "an image named %q already exists", i.Name).
 			WithHint("choose another name, or import the file as a new version (--new-version, or new_version in the API)")
-	case current.id != "" && old.Version == i.Version, sameVersion.value.Name == i.Name:
+	case current.ID != "" && old.Version == i.Version, sameVersion.Value.Name == i.Name:
 		return r, nil, hcp.Errorf(hcp.CodeConflict, "version_taken", "image %q already has a version %q", i.Name, i.Version).
 			WithHint("choose another version")
-	case current.id != "":
+	case current.ID != "":
 		name, i.ClaimsName = i.VersionedName(), true
 		i.Firmware, i.OS, i.MinMemory = cmp.Or(i.Firmware, old.Firmware), cmp.Or(i.OS, old.OS), cmp.Or(i.MinMemory, old.MinMemory)
 		if len(i.Orgs) == 0 { // A new version must not make a private image public.
@@ -97,5 +76,5 @@ func planImage(i hcp.Image, isNewVersion bool, current, sameVersion row[hcp.Imag
 	}
 	i.DetectFirmware = i.Firmware == "" && i.File == nil
 	i.Firmware = cmp.Or(i.Firmware, hcp.FirmwareBIOS)
-	return row[hcp.Image]{value: i, id: string(i.ID), name: name}, drops, nil
+	return row[hcp.Image]{Value: i, ID: string(i.ID), Name: name}, drops, nil
 }

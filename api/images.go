@@ -8,89 +8,61 @@ import (
 
 	v1 "github.com/lotuscloud/hcp/api/v1"
 	"github.com/lotuscloud/hcp/domain/hcp"
+	"github.com/lotuscloud/hcp/internal/catalog"
 )
 
 func imageView(r row[hcp.Image], zones []row[hcp.Zone]) v1.Image {
-	i := r.value
+	i := r.Value
 	v := v1.Image{ID: i.ID, LRN: hcp.LRNOf("image", string(i.ID)), Name: i.Name, Version: i.Version, SHA256: i.SHA256, Firmware: i.Firmware, OS: i.OS,
 		VersionRef: imageRef(r), State: i.State, MinDiskGiB: i.MinDisk, MinMemoryMiB: i.MinMemory, Zones: []string{}, CreatedAt: i.CreatedAt}
 	for _, z := range zones {
-		if slices.ContainsFunc(z.value.Members, func(m hcp.ZoneCluster) bool { return i.Artefacts[m.Cluster] != "" }) {
-			v.Zones = append(v.Zones, z.value.Name)
+		if slices.ContainsFunc(z.Value.Members, func(m hcp.ZoneCluster) bool { return i.Artefacts[m.Cluster] != "" }) {
+			v.Zones = append(v.Zones, z.Value.Name)
 		}
 	}
 	return v
 }
 
-// shows reports whether the project may know of the image.
-func (c *call) shows(i hcp.Image) bool { return i.State.IsUsable() && i.SeenBy(c.project.Org) }
-
-// imageNamed resolves a tenant's word for an image.
-func (c *call) imageNamed(value string) (row[hcp.Image], error) {
-	ref, err := c.ref(value, "image")
-	if err != nil {
-		return row[hcp.Image]{}, err
-	}
-	r, err := c.s.images.find(c.ctx, ref)
-	if err != nil {
-		return row[hcp.Image]{}, err
-	}
-	if !c.shows(r.value) {
-		// One that does not exist is looked for in the store: this one must cost the same.
-		if _, err := c.s.images.fresh(c.ctx, ref); err != nil {
-			return row[hcp.Image]{}, err
-		}
-		return row[hcp.Image]{}, hcp.NotFound("image")
-	}
-	return r, nil
-}
-
-// imageIn is imageNamed for a reference in a body; the error names the field.
-func (c *call) imageIn(value, pointer string) (hcp.Image, error) {
-	r, err := c.imageNamed(value)
-	return r.value, inField(err, pointer)
-}
-
 // listImages shows what a new VM can be made from; a retired one is found by its name.
 func (s *Server) listImages(c *call) (answer, error) {
-	images, err := s.images.list(c.ctx)
+	images, err := s.images.List(c.ctx)
 	if err != nil {
 		return answer{}, err
 	}
-	zones, err := s.zones.list(c.ctx)
+	zones, err := s.zones.List(c.ctx)
 	if err != nil {
 		return answer{}, err
 	}
 	images = slices.DeleteFunc(slices.Clone(images), func(r row[hcp.Image]) bool {
-		return !c.shows(r.value) || r.value.State == hcp.ImageRetired || imageRef(r) != ""
+		return !catalog.IsVisible(r.Value, c.project) || r.Value.State == hcp.ImageRetired || imageRef(r) != ""
 	})
 	return all(images, func(r row[hcp.Image]) v1.Image { return imageView(r, zones) })
 }
 
 func (s *Server) getImage(c *call) (answer, error) {
-	r, err := c.imageNamed(c.params["image"])
+	r, err := s.catalog.Image(c.ctx, c.project, c.params["image"])
 	if err != nil {
 		return answer{}, err
 	}
-	c.target = hcp.LRNOf("image", r.id)
-	zones, err := s.zones.list(c.ctx)
+	c.target = hcp.LRNOf("image", r.ID)
+	zones, err := s.zones.List(c.ctx)
 	if err != nil {
 		return answer{}, err
 	}
 	v := imageView(r, zones)
-	if v.InZones, err = s.imageInZones(c, r.value); err != nil {
+	if v.InZones, err = s.imageInZones(c, r.Value); err != nil {
 		return answer{}, err
 	}
 	return ok(v)
 }
 
 func (s *Server) opsImageView(c *call, r row[hcp.Image]) (v1.OpsImage, error) {
-	i := r.value
-	zones, err := s.zones.list(c.ctx)
+	i := r.Value
+	zones, err := s.zones.List(c.ctx)
 	if err != nil {
 		return v1.OpsImage{}, err
 	}
-	p, err := s.infra.get(c.ctx, false)
+	p, err := s.infra.Get(c.ctx, false)
 	if err != nil {
 		return v1.OpsImage{}, err
 	}
@@ -119,12 +91,12 @@ func copyViews(i hcp.Image, p *picture) []v1.ImageCopy {
 	views := []v1.ImageCopy{}
 	for cluster := range i.Artefacts {
 		if _, copied := i.Copies[cluster]; !copied {
-			views = append(views, v1.ImageCopy{Cluster: cluster, ClusterName: p.clusters[cluster].Name, State: hcp.CopyReady, Progress: 100})
+			views = append(views, v1.ImageCopy{Cluster: cluster, ClusterName: p.Clusters[cluster].Name, State: hcp.CopyReady, Progress: 100})
 		}
 	}
 	for _, cluster := range slices.Sorted(maps.Keys(i.Copies)) {
 		c := i.Copies[cluster]
-		v := v1.ImageCopy{Cluster: cluster, ClusterName: p.clusters[cluster].Name, State: c.State, Fault: c.Fault, Cause: c.Cause}
+		v := v1.ImageCopy{Cluster: cluster, ClusterName: p.Clusters[cluster].Name, State: c.State, Fault: c.Fault, Cause: c.Cause}
 		switch {
 		case c.State == hcp.CopyReady:
 			v.Progress = 100

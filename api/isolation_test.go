@@ -189,7 +189,7 @@ func TestWhatIsForeignCostsTheSameAsWhatIsNot(t *testing.T) {
 	unknownVM, unknownJob := w.ids.New(hcp.KindVM), w.ids.New(hcp.KindJob)
 	unvary := regexp.MustCompile(`"(trace_id|request_id|instance)":"[^"]*"`)
 	cost := func(r api.Route, path string) (reply, map[string]int) {
-		w.clock.move(10 * time.Second) // nothing is remembered
+		w.clock.move(10 * time.Second)                                                            // nothing is remembered
 		w.token, w.other = w.issue("alice", hcp.ScopeTenant), w.issue("mallory", hcp.ScopeTenant) // The routes together outlast a token.
 		before := reads(store)
 		got := w.send(r, path, w.token)

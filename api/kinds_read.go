@@ -14,7 +14,7 @@ import (
 
 // find returns the resource that the path names.
 func (k collection) find(s *Server, c *call) (resource.Resource, error) {
-	found, err := s.resources.Find(c.ctx, c.project.ID, k.Name, c.params[k.param()])
+	found, err := s.Admission.Find(c.ctx, c.project.ID, k.Name, c.params[k.param()])
 	if err == nil {
 		c.target = found.Resource.LRN()
 	}

@@ -79,7 +79,7 @@ func (k collection) submit(s *Server, c *call, r resource.Request) (answer, erro
 	if r.Key == nil && !r.DryRun {
 		r.Key = c.ownKey(string(c.requestID))
 	}
-	a, err := s.resources.Submit(c.ctx, r)
+	a, err := s.Admission.Submit(c.ctx, r)
 	if err != nil {
 		c.unknown = !r.DryRun && publicError(c, err).Code == hcp.CodeUnavailable
 		return answer{}, err

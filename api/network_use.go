@@ -59,7 +59,7 @@ func (s *Server) listAddresses(c *call) (answer, error) {
 	if err != nil {
 		return answer{}, err
 	}
-	taken, err := s.Store.AddressesOf(c.ctx, r.value.ID, "")
+	taken, err := s.Store.AddressesOf(c.ctx, r.Value.ID, "")
 	if err != nil {
 		return answer{}, err
 	}
@@ -75,7 +75,7 @@ func (s *Server) freeAddress(c *call) (answer, error) {
 	if err != nil {
 		return answer{}, err
 	}
-	taken, err := s.Store.AddressesOf(c.ctx, r.value.ID, canonical.IPIn(r.value.CIDR, c.params["address"]))
+	taken, err := s.Store.AddressesOf(c.ctx, r.Value.ID, canonical.IPIn(r.Value.CIDR, c.params["address"]))
 	switch {
 	case err != nil:
 		return answer{}, err
@@ -85,6 +85,6 @@ func (s *Server) freeAddress(c *call) (answer, error) {
 		return answer{}, hcp.Errorf(hcp.CodeConflict, "in_use", "the IP address is in use by VM %s", taken[0].Name).
 			WithDetail("vms", 1).WithHint("delete the VM to release the address")
 	}
-	return s.commit(c, change{event: hcp.EventResourceUpdated, subject: hcp.LRNOf("network", r.id), status: http.StatusNoContent,
-		addresses: []persistence.AddressChange{{Network: r.value.ID, IP: taken[0].IP, VM: taken[0].VM, Release: true}}})
+	return s.commit(c, change{event: hcp.EventResourceUpdated, subject: hcp.LRNOf("network", r.ID), status: http.StatusNoContent,
+		addresses: []persistence.AddressChange{{Network: r.Value.ID, IP: taken[0].IP, VM: taken[0].VM, Release: true}}})
 }

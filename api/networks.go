@@ -30,26 +30,26 @@ func networkRoutes() []Route {
 func (s *Server) networkView(c *call, n hcp.Network) v1.OpsNetwork {
 	v := v1.OpsNetwork{On: n.On, Network: v1.Network{ID: n.ID, LRN: hcp.LRNOf("network", string(n.ID)), Name: n.Name, CIDR: n.CIDR, Gateway: n.Gateway,
 		DNS: append([]string{}, n.DNS...), CreatedAt: n.CreatedAt}}
-	if z, err := s.zones.find(c.ctx, string(n.Zone)); err == nil {
-		v.Zone = z.value.Name
+	if z, err := s.zones.Find(c.ctx, string(n.Zone)); err == nil {
+		v.Zone = z.Value.Name
 	}
 	return v
 }
 
 func (s *Server) listNetworks(c *call) (answer, error) {
-	rows, err := s.networks.list(c.ctx)
+	rows, err := s.networks.List(c.ctx)
 	if err != nil {
 		return answer{}, err
 	}
-	return all(rows, func(r row[hcp.Network]) v1.Network { return s.networkView(c, r.value).Network })
+	return all(rows, func(r row[hcp.Network]) v1.Network { return s.networkView(c, r.Value).Network })
 }
 
 func (s *Server) opsListNetworks(c *call) (answer, error) {
-	rows, err := s.networks.list(c.ctx)
+	rows, err := s.networks.List(c.ctx)
 	if err != nil {
 		return answer{}, err
 	}
-	return all(rows, func(r row[hcp.Network]) v1.OpsNetwork { return s.networkView(c, r.value) })
+	return all(rows, func(r row[hcp.Network]) v1.OpsNetwork { return s.networkView(c, r.Value) })
 }
 
 func (s *Server) createNetwork(c *call) (answer, error) {
@@ -88,15 +88,15 @@ func (s *Server) createNetwork(c *call) (answer, error) {
 	if err != nil {
 		return answer{}, err
 	}
-	s.networks.forget() // another node may have published one a moment ago
-	there, err := s.networks.list(c.ctx)
+	s.networks.Forget() // another node may have published one a moment ago
+	there, err := s.networks.List(c.ctx)
 	if err != nil {
 		return answer{}, err
 	}
 	for _, other := range there {
-		other.value.CIDR = canonical.IP(other.value.CIDR) // earlier releases stored it as typed
-		if n.Overlaps(other.value) {
-			return answer{}, hcp.Errorf(hcp.CodeConflict, "overlap", "network %s uses the same provider network and an overlapping IP range", other.value.Name).
+		other.Value.CIDR = canonical.IP(other.Value.CIDR) // earlier releases stored it as typed
+		if n.Overlaps(other.Value) {
+			return answer{}, hcp.Errorf(hcp.CodeConflict, "overlap", "network %s uses the same provider network and an overlapping IP range", other.Value.Name).
 				WithHint("choose another cidr, or omit it")
 		}
 	}
@@ -106,7 +106,7 @@ func (s *Server) createNetwork(c *call) (answer, error) {
 	}
 	view := s.networkView(c, n)
 	view.Unchecked = unchecked
-	defer s.networks.forget()
+	defer s.networks.Forget()
 	return s.commit(c, change{records: []persistence.RecordChange{rec}, event: hcp.EventResourceCreated, subject: hcp.LRNOf("network", string(n.ID)),
 		status: http.StatusCreated, body: view})
 }
@@ -118,9 +118,9 @@ func (s *Server) theNetwork(c *call) (row[hcp.Network], error) {
 	if !hcp.IsCode(absent, hcp.CodeNotFound) {
 		return r, absent
 	}
-	s.networks.forget()
-	rows, err := s.networks.list(c.ctx)
-	named := slices.DeleteFunc(slices.Clone(rows), func(r row[hcp.Network]) bool { return r.value.Name != norm.NFC.String(c.params["network"]) })
+	s.networks.Forget()
+	rows, err := s.networks.List(c.ctx)
+	named := slices.DeleteFunc(slices.Clone(rows), func(r row[hcp.Network]) bool { return r.Value.Name != norm.NFC.String(c.params["network"]) })
 	switch {
 	case err != nil:
 		return r, err
@@ -129,12 +129,12 @@ func (s *Server) theNetwork(c *call) (row[hcp.Network], error) {
 	case len(named) > 1:
 		var ids []string
 		for _, n := range named {
-			ids = append(ids, n.id)
+			ids = append(ids, n.ID)
 		}
 		return r, hcp.Errorf(hcp.CodeConflict, "ambiguous", "%d zones have a network with this name: %s", len(named), strings.Join(ids, ", ")).
 			WithHint("use the network's ID; see hcpctl network list -o wide")
 	}
-	c.target = hcp.LRNOf("network", named[0].id)
+	c.target = hcp.LRNOf("network", named[0].ID)
 	return named[0], nil
 }
 
@@ -143,70 +143,6 @@ func (s *Server) deleteNetwork(c *call) (answer, error) {
 	if err != nil {
 		return answer{}, err
 	}
-	defer s.networks.forget()
-	return s.drop(c, persistence.RecordNetwork, r.id, r.name, r.version, "network")
+	defer s.networks.Forget()
+	return s.drop(c, persistence.RecordNetwork, r.ID, r.Name, r.Version, "network")
 }
-
-// checkNetworks resolves the networks of a create in each zone where it may go.
-func (s *Server) checkNetworks(c *call, p *plan) error {
-	names := p.vm.Networks
-	for i := range names {
-		names[i] = norm.NFC.String(names[i])
-		if slices.Contains(names[:i], names[i]) {
-			return badField("/networks", "repeated", "a VM can have only one NIC per network")
-		}
-	}
-	addresses := map[string]string{}
-	for name, address := range p.in.Addresses {
-		name = norm.NFC.String(name)
-		if !slices.Contains(names, name) {
-			return badField("/addresses", "unknown_network", "an IP address was given for a network that the VM is not attached to")
-		}
-		if _, repeated := addresses[name]; repeated {
-			return badField("/addresses", "repeated", "network "+name+" is listed twice; give one address per network")
-		}
-		addresses[name] = address
-	}
-	p.in.Addresses = addresses
-	if len(names) == 0 {
-		return nil
-	}
-	rows, err := s.networks.list(c.ctx)
-	if err != nil {
-		return err
-	}
-	p.networks = map[hcp.ZoneID]map[string]hcp.Network{}
-	known := map[string]bool{}
-	var wrong error
-	for _, r := range rows {
-		n := r.value
-		if !slices.ContainsFunc(p.zones, func(z hcp.Zone) bool { return z.ID == n.Zone }) || !slices.Contains(names, n.Name) {
-			continue
-		}
-		known[n.Name] = true
-		if _, err := n.Card(p.vm.ID, 0, "", p.addressIn(n)); err != nil {
-			wrong = err // in another zone it may be one of the network
-			continue
-		}
-		if p.networks[n.Zone] == nil {
-			p.networks[n.Zone] = map[string]hcp.Network{}
-		}
-		p.networks[n.Zone][n.Name] = n
-	}
-	for _, name := range names {
-		if !known[name] {
-			e := *hcp.NotFound("network")
-			e.Fields = []hcp.FieldError{{Pointer: "/networks", Reason: e.Reason, Detail: "the zone has no network with this name"}}
-			return &e
-		}
-	}
-	for _, ofZone := range p.networks {
-		if len(ofZone) == len(names) {
-			return nil
-		}
-	}
-	return wrong
-}
-
-// addressIn returns the static IP requested on the network, in the form in which it is reserved there.
-func (p *plan) addressIn(n hcp.Network) string { return canonical.IPIn(n.CIDR, p.in.Addresses[n.Name]) }

@@ -17,9 +17,9 @@ func theFresh[T any](c *call, t *table[T], param, typ string) (row[T], error) {
 	if err != nil {
 		return row[T]{}, err
 	}
-	r, err := t.fresh(c.ctx, ref)
+	r, err := t.Fresh(c.ctx, ref)
 	if err == nil {
-		c.target = hcp.LRNOf(typ, r.id)
+		c.target = hcp.LRNOf(typ, r.ID)
 	}
 	return r, err
 }
@@ -35,11 +35,11 @@ func opsZoneView(z hcp.Zone) v1.OpsZone {
 }
 
 func (s *Server) opsListZones(c *call) (answer, error) {
-	rows, err := s.zones.list(c.ctx)
+	rows, err := s.zones.List(c.ctx)
 	if err != nil {
 		return answer{}, err
 	}
-	return all(rows, func(r row[hcp.Zone]) v1.OpsZone { return opsZoneView(r.value) })
+	return all(rows, func(r row[hcp.Zone]) v1.OpsZone { return opsZoneView(r.Value) })
 }
 
 func (s *Server) opsGetZone(c *call) (answer, error) {
@@ -47,7 +47,7 @@ func (s *Server) opsGetZone(c *call) (answer, error) {
 	if err != nil {
 		return answer{}, err
 	}
-	return ok(opsZoneView(r.value))
+	return ok(opsZoneView(r.Value))
 }
 
 func (s *Server) createZone(c *call) (answer, error) {
@@ -60,7 +60,7 @@ func (s *Server) putZone(c *call) (answer, error) {
 	if err != nil {
 		return answer{}, err
 	}
-	return s.writeZone(c, r.value, r.version, hcp.EventResourceUpdated, http.StatusOK)
+	return s.writeZone(c, r.Value, r.Version, hcp.EventResourceUpdated, http.StatusOK)
 }
 
 func (s *Server) writeZone(c *call, z hcp.Zone, version int64, event hcp.EventType, status int) (answer, error) {
@@ -90,7 +90,7 @@ func (s *Server) writeZone(c *call, z hcp.Zone, version int64, event hcp.EventTy
 	if err != nil {
 		return answer{}, err
 	}
-	defer s.zones.forget()
+	defer s.zones.Forget()
 	a, err := s.commit(c, change{records: []persistence.RecordChange{rec}, event: event, subject: hcp.LRNOf("zone", string(z.ID)),
 		status: status, body: opsZoneView(z)})
 	if err == nil {
@@ -124,10 +124,10 @@ func (s *Server) deleteZone(c *call) (answer, error) {
 	if err != nil {
 		return answer{}, err
 	}
-	defer s.zones.forget()
-	a, err := s.drop(c, persistence.RecordZone, r.id, r.name, r.version, "zone")
+	defer s.zones.Forget()
+	a, err := s.drop(c, persistence.RecordZone, r.ID, r.Name, r.Version, "zone")
 	if err == nil {
-		s.judgeRoom(c, r.value.Members)
+		s.judgeRoom(c, r.Value.Members)
 	}
 	return a, err
 }
@@ -164,9 +164,9 @@ func (s *Server) updateFlavor(c *call) (answer, error) {
 		return answer{}, err
 	}
 	if in.Retired != nil {
-		r.value.Retired = *in.Retired
+		r.Value.Retired = *in.Retired
 	}
-	return s.writeFlavor(c, r.value, r.version, hcp.EventResourceUpdated, http.StatusOK)
+	return s.writeFlavor(c, r.Value, r.Version, hcp.EventResourceUpdated, http.StatusOK)
 }
 
 func (s *Server) writeFlavor(c *call, f hcp.Flavor, version int64, event hcp.EventType, status int) (answer, error) {
@@ -174,9 +174,9 @@ func (s *Server) writeFlavor(c *call, f hcp.Flavor, version int64, event hcp.Eve
 	if err != nil {
 		return answer{}, err
 	}
-	defer s.flavors.forget()
+	defer s.flavors.Forget()
 	return s.commit(c, change{records: []persistence.RecordChange{rec}, event: event, subject: hcp.LRNOf("flavor", string(f.ID)),
-		status: status, body: flavorView(row[hcp.Flavor]{value: f})})
+		status: status, body: flavorView(row[hcp.Flavor]{Value: f})})
 }
 
 // deleteFlavor takes nothing from VMs: they have its sizes copied. Its reservations end, as no VM can use them.
@@ -185,6 +185,6 @@ func (s *Server) deleteFlavor(c *call) (answer, error) {
 	if err != nil {
 		return answer{}, err
 	}
-	defer s.flavors.forget()
-	return s.dropOwner(c, persistence.RecordFlavor, r.id, r.name, r.version)
+	defer s.flavors.Forget()
+	return s.dropOwner(c, persistence.RecordFlavor, r.ID, r.Name, r.Version)
 }

@@ -17,7 +17,7 @@ import (
 )
 
 func (s *Server) opsListImages(c *call) (answer, error) {
-	rows, err := s.images.list(c.ctx)
+	rows, err := s.images.List(c.ctx)
 	if err != nil {
 		return answer{}, err
 	}
@@ -38,12 +38,12 @@ func (s *Server) opsGetImage(c *call) (answer, error) {
 	if err != nil {
 		return answer{}, err
 	}
-	s.images.forget() // A create that follows must see the image, and its name, as this response does.
+	s.images.Forget() // A create that follows must see the image, and its name, as this response does.
 	v, err := s.opsImageView(c, r)
 	if err != nil {
 		return answer{}, err
 	}
-	if v.InZones, err = s.imageInZones(c, r.value); err != nil {
+	if v.InZones, err = s.imageInZones(c, r.Value); err != nil {
 		return answer{}, err
 	}
 	return ok(v)
@@ -91,22 +91,22 @@ func (s *Server) updateImage(c *call) (answer, error) {
 		return answer{}, err
 	}
 	if in.State != nil {
-		if !r.value.State.IsUsable() {
-			return answer{}, notUsable(r.value)
+		if !r.Value.State.IsUsable() {
+			return answer{}, notUsable(r.Value)
 		}
-		r.value.State = *in.State
+		r.Value.State = *in.State
 	}
 	if in.OS != nil {
-		r.value.OS = *in.OS
+		r.Value.OS = *in.OS
 	}
 	if in.MinDiskGiB != nil {
-		r.value.MinDisk = *in.MinDiskGiB
+		r.Value.MinDisk = *in.MinDiskGiB
 	}
 	if in.MinMemoryMiB != nil {
-		r.value.MinMemory = *in.MinMemoryMiB
+		r.Value.MinMemory = *in.MinMemoryMiB
 	}
 	if in.Orgs != nil {
-		if r.value.Orgs, err = c.orgsNamed(*in.Orgs); err != nil {
+		if r.Value.Orgs, err = c.orgsNamed(*in.Orgs); err != nil {
 			return answer{}, err
 		}
 	}
@@ -114,7 +114,7 @@ func (s *Server) updateImage(c *call) (answer, error) {
 }
 
 func (s *Server) writeImage(c *call, r row[hcp.Image], event hcp.EventType, status int, before ...persistence.RecordChange) (answer, error) {
-	rec, err := record(persistence.RecordImage, r.id, r.name, "", r.version, r.value)
+	rec, err := record(persistence.RecordImage, r.ID, r.Name, "", r.Version, r.Value)
 	if err != nil {
 		return answer{}, err
 	}
@@ -122,8 +122,8 @@ func (s *Server) writeImage(c *call, r row[hcp.Image], event hcp.EventType, stat
 	if err != nil {
 		return answer{}, err
 	}
-	defer s.images.forget()
-	return s.commit(c, change{records: append(before, rec), event: event, subject: hcp.LRNOf("image", r.id),
+	defer s.images.Forget()
+	return s.commit(c, change{records: append(before, rec), event: event, subject: hcp.LRNOf("image", r.ID),
 		status: status, body: view})
 }
 
@@ -134,7 +134,7 @@ func (s *Server) deleteImage(c *call) (answer, error) {
 		return answer{}, err
 	}
 	// The commit counts again. This count keeps the usual refusal from reading all VMs inside a write transaction.
-	n, err := s.Store.CountVMs(c.ctx, r.value.ID)
+	n, err := s.Store.CountVMs(c.ctx, r.Value.ID)
 	if err != nil {
 		return answer{}, err
 	}
@@ -143,8 +143,8 @@ func (s *Server) deleteImage(c *call) (answer, error) {
 			WithHint("retire the image instead, so that no new VM uses it")
 	}
 	defer s.Images.Wake() // its file goes, too
-	defer s.images.forget()
-	return s.drop(c, persistence.RecordImage, r.id, r.name, r.version, "image")
+	defer s.images.Forget()
+	return s.drop(c, persistence.RecordImage, r.ID, r.Name, r.Version, "image")
 }
 
 // putArtefact adds what one cluster has of the image: a file that passes through
@@ -154,8 +154,8 @@ func (s *Server) putArtefact(c *call) (answer, error) {
 	if err != nil {
 		return answer{}, err
 	}
-	if !r.value.State.IsUsable() {
-		return answer{}, notUsable(r.value)
+	if !r.Value.State.IsUsable() {
+		return answer{}, notUsable(r.Value)
 	}
 	target := c.target
 	cl, err := c.theCluster()
@@ -166,7 +166,7 @@ func (s *Server) putArtefact(c *call) (answer, error) {
 	var artefact string
 	var firmware hcp.Firmware
 	if c.isUpload() {
-		artefact, err = s.upload(c, r.value, cl)
+		artefact, err = s.upload(c, r.Value, cl)
 	} else {
 		var in v1.SetArtefact
 		if err = c.decode(&in); err == nil {
@@ -178,15 +178,15 @@ func (s *Server) putArtefact(c *call) (answer, error) {
 		return answer{}, err
 	}
 	for try := 0; ; try++ { // an upload takes long: others may have changed the record
-		if r, err = s.images.fresh(c.ctx, r.id); err != nil {
+		if r, err = s.images.Fresh(c.ctx, r.ID); err != nil {
 			return answer{}, err
 		}
-		if err := r.value.MatchFirmware(firmware); err != nil {
+		if err := r.Value.MatchFirmware(firmware); err != nil {
 			return answer{}, err
 		}
-		r.value.SetArtefact(cl.ID, artefact)
-		r.value.Copies = maps.Clone(r.value.Copies)
-		delete(r.value.Copies, cl.ID) // the operator's word stands, not what HCP has copied
+		r.Value.SetArtefact(cl.ID, artefact)
+		r.Value.Copies = maps.Clone(r.Value.Copies)
+		delete(r.Value.Copies, cl.ID) // the operator's word stands, not what HCP has copied
 		a, err := s.writeImage(c, r, hcp.EventResourceUpdated, http.StatusOK)
 		if errors.Is(err, errChanged) && try < 5 {
 			continue

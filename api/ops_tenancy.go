@@ -17,11 +17,11 @@ func projectView(p hcp.Project) v1.Project {
 }
 
 func (s *Server) listOrgs(c *call) (answer, error) {
-	rows, err := s.orgs.list(c.ctx)
+	rows, err := s.orgs.List(c.ctx)
 	if err != nil {
 		return answer{}, err
 	}
-	return all(rows, func(r row[hcp.Org]) v1.Org { return orgView(r.value) })
+	return all(rows, func(r row[hcp.Org]) v1.Org { return orgView(r.Value) })
 }
 
 func (s *Server) getOrg(c *call) (answer, error) {
@@ -29,7 +29,7 @@ func (s *Server) getOrg(c *call) (answer, error) {
 	if err != nil {
 		return answer{}, err
 	}
-	return ok(orgView(r.value))
+	return ok(orgView(r.Value))
 }
 
 func (s *Server) createOrg(c *call) (answer, error) {
@@ -46,7 +46,7 @@ func (s *Server) createOrg(c *call) (answer, error) {
 	if err != nil {
 		return answer{}, err
 	}
-	defer s.orgs.forget()
+	defer s.orgs.Forget()
 	return s.commit(c, change{records: []persistence.RecordChange{rec}, event: hcp.EventResourceCreated,
 		subject: hcp.LRNOf("org", string(o.ID)), status: http.StatusCreated, body: orgView(o)})
 }
@@ -56,12 +56,12 @@ func (s *Server) deleteOrg(c *call) (answer, error) {
 	if err != nil {
 		return answer{}, err
 	}
-	defer s.orgs.forget()
-	return s.dropOwner(c, persistence.RecordOrg, r.id, r.name, r.version)
+	defer s.orgs.Forget()
+	return s.dropOwner(c, persistence.RecordOrg, r.ID, r.Name, r.Version)
 }
 
 func (s *Server) listProjects(c *call) (answer, error) {
-	rows, err := s.projects.list(c.ctx)
+	rows, err := s.projects.List(c.ctx)
 	if err != nil {
 		return answer{}, err
 	}
@@ -72,13 +72,13 @@ func (s *Server) listProjects(c *call) (answer, error) {
 		}
 		var of []row[hcp.Project]
 		for _, r := range rows {
-			if r.value.Org == org.ID {
+			if r.Value.Org == org.ID {
 				of = append(of, r)
 			}
 		}
 		rows = of
 	}
-	return all(rows, func(r row[hcp.Project]) v1.Project { return projectView(r.value) })
+	return all(rows, func(r row[hcp.Project]) v1.Project { return projectView(r.Value) })
 }
 
 func (s *Server) getProject(c *call) (answer, error) {
@@ -86,7 +86,7 @@ func (s *Server) getProject(c *call) (answer, error) {
 	if err != nil {
 		return answer{}, err
 	}
-	return ok(projectView(r.value))
+	return ok(projectView(r.Value))
 }
 
 // createProject also takes the org's record along unchanged, so that an org that
@@ -104,7 +104,7 @@ func (s *Server) createProject(c *call) (answer, error) {
 	if err != nil {
 		return answer{}, err
 	}
-	fresh, err := s.orgs.fresh(c.ctx, string(org.ID))
+	fresh, err := s.orgs.Fresh(c.ctx, string(org.ID))
 	if err != nil {
 		return answer{}, err
 	}
@@ -113,11 +113,11 @@ func (s *Server) createProject(c *call) (answer, error) {
 	if err != nil {
 		return answer{}, err
 	}
-	orgRec, err := record(persistence.RecordOrg, fresh.id, fresh.name, fresh.parent, fresh.version, fresh.value)
+	orgRec, err := record(persistence.RecordOrg, fresh.ID, fresh.Name, fresh.Parent, fresh.Version, fresh.Value)
 	if err != nil {
 		return answer{}, err
 	}
-	defer s.projects.forget()
+	defer s.projects.Forget()
 	return s.commit(c, change{records: []persistence.RecordChange{orgRec, rec}, event: hcp.EventResourceCreated,
 		subject: hcp.LRNOf("project", string(p.ID)), status: http.StatusCreated, body: projectView(p), project: p, data: hcp.EventData{Name: p.Name}})
 }
@@ -127,6 +127,6 @@ func (s *Server) deleteProject(c *call) (answer, error) {
 	if err != nil {
 		return answer{}, err
 	}
-	defer s.projects.forget()
-	return s.dropOwner(c, persistence.RecordProject, r.id, r.name, r.version)
+	defer s.projects.Forget()
+	return s.dropOwner(c, persistence.RecordProject, r.ID, r.Name, r.Version)
 }

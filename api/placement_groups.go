@@ -7,6 +7,7 @@ import (
 	"github.com/lotuscloud/hcp/api/auth"
 	v1 "github.com/lotuscloud/hcp/api/v1"
 	"github.com/lotuscloud/hcp/domain/hcp"
+	"github.com/lotuscloud/hcp/internal/catalog"
 	"github.com/lotuscloud/hcp/persistence"
 )
 
@@ -29,25 +30,6 @@ func placementRoutes() []Route {
 			Summary: "Delete an empty placement group", handle: (*Server).deletePlacementGroup},
 		capacity,
 	}
-}
-
-// nameInProject is the name of a record that is unique in its project alone.
-func nameInProject(project hcp.ProjectID, name string) string { return string(project) + "/" + name }
-
-// groupNamed finds a placement group of the caller's project by name, id or LRN.
-func (s *Server) groupNamed(c *call, value string) (row[hcp.PlacementGroup], error) {
-	ref, err := c.ref(value, "placement-group")
-	if err != nil {
-		return row[hcp.PlacementGroup]{}, err
-	}
-	if !hcp.IsID(hcp.KindPlacementGroup, ref) {
-		ref = nameInProject(c.project.ID, ref)
-	}
-	r, err := s.groups.find(c.ctx, ref)
-	if err == nil && r.value.Project != c.project.ID {
-		err = notHere("placement group")
-	}
-	return r, err
 }
 
 func (s *Server) listPlacementGroups(c *call) (answer, error) {
@@ -89,11 +71,11 @@ func lrnOfGroup(g hcp.PlacementGroup) string {
 }
 
 func (s *Server) getPlacementGroup(c *call) (answer, error) {
-	r, err := s.groupNamed(c, c.params["placement_group"])
+	r, err := s.catalog.Group(c.ctx, c.project.ID, c.params["placement_group"])
 	if err != nil {
 		return answer{}, err
 	}
-	v, err := s.groupView(c, r.value)
+	v, err := s.groupView(c, r.Value)
 	if err != nil {
 		return answer{}, err
 	}
@@ -118,7 +100,7 @@ func (s *Server) createPlacementGroup(c *call) (answer, error) {
 	}
 	g := hcp.PlacementGroup{ID: id[hcp.PlacementGroupID](s, hcp.KindPlacementGroup), Name: name, Org: c.project.Org, Project: c.project.ID,
 		Rule: in.Rule, Hard: !in.Soft, CreatedAt: c.now()}
-	rec, err := record(persistence.RecordPlacementGroup, string(g.ID), nameInProject(g.Project, name), string(g.Project), 0, g)
+	rec, err := record(persistence.RecordPlacementGroup, string(g.ID), catalog.NameInProject(g.Project, name), string(g.Project), 0, g)
 	if err != nil {
 		return answer{}, err
 	}
@@ -126,17 +108,17 @@ func (s *Server) createPlacementGroup(c *call) (answer, error) {
 	if err != nil {
 		return answer{}, err
 	}
-	defer s.groups.forget()
+	defer s.groups.Forget()
 	return s.commit(c, change{records: []persistence.RecordChange{rec}, event: hcp.EventResourceCreated, subject: v.LRN, status: http.StatusCreated, body: v,
 		data: hcp.EventData{Name: g.Name}})
 }
 
 func (s *Server) deletePlacementGroup(c *call) (answer, error) {
-	r, err := s.groupNamed(c, c.params["placement_group"])
+	r, err := s.catalog.Group(c.ctx, c.project.ID, c.params["placement_group"])
 	if err != nil {
 		return answer{}, err
 	}
-	defer s.groups.forget()
-	return s.commit(c, change{records: []persistence.RecordChange{dropRecord(persistence.RecordPlacementGroup, r.id, r.name, r.version)},
-		event: hcp.EventResourceDeleted, subject: lrnOfGroup(r.value), status: http.StatusNoContent, data: hcp.EventData{Name: r.value.Name}})
+	defer s.groups.Forget()
+	return s.commit(c, change{records: []persistence.RecordChange{dropRecord(persistence.RecordPlacementGroup, r.ID, r.Name, r.Version)},
+		event: hcp.EventResourceDeleted, subject: lrnOfGroup(r.Value), status: http.StatusNoContent, data: hcp.EventData{Name: r.Value.Name}})
 }

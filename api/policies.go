@@ -1,13 +1,9 @@
 package api
 
 import (
-	"context"
 	"net/http"
-	"slices"
-	"sync"
 
 	"github.com/lotuscloud/hcp/api/auth"
-	"github.com/lotuscloud/hcp/api/policy"
 	v1 "github.com/lotuscloud/hcp/api/v1"
 	"github.com/lotuscloud/hcp/domain/hcp"
 	"github.com/lotuscloud/hcp/persistence"
@@ -26,261 +22,17 @@ func policyRoutes() []Route {
 	}
 }
 
-// rules are the policies as they were compiled, each once a version.
-type rules struct {
-	env *policy.Env
-
-	mu    sync.Mutex
-	known map[hcp.PolicyID]compiled
-}
-
-type compiled struct {
-	version int64
-	rule    *policy.Rule
-	err     error
-}
-
-// of compiles what is new and forgets what is gone.
-func (r *rules) of(rows []row[hcp.Policy]) []compiled {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	next := make(map[hcp.PolicyID]compiled, len(rows))
-	out := make([]compiled, 0, len(rows))
-	for _, row := range rows {
-		c, has := r.known[row.value.ID]
-		if !has || c.version != row.version {
-			c = compiled{version: row.version}
-			c.rule, c.err = r.env.Compile(row.value)
-			if c.err != nil { // it was good when it was stored: another release reads it
-				c.rule = &policy.Rule{Policy: row.value}
-			}
-		}
-		next[row.value.ID] = c
-		out = append(out, c)
-	}
-	r.known = next
-	return out
-}
-
-// judging are the rules that have a say in the action on the VM.
-func (s *Server) judging(ctx context.Context, action hcp.Verb, vm *hcp.VM) ([]compiled, error) {
-	rows, err := s.policies.list(ctx)
-	if err != nil || len(rows) == 0 {
-		return nil, err
-	}
-	return slices.DeleteFunc(s.rules.of(rows), func(c compiled) bool { return !c.rule.Judges(action, vm.Org, vm.Project) }), nil
-}
-
-func (c compiled) denies(ctx context.Context, in policy.Input) (bool, string) {
-	if c.err != nil {
-		return true, c.err.Error()
-	}
-	return c.rule.Denies(ctx, in)
-}
-
-func (s *Server) policyInput(c *call, action hcp.Verb, vm hcp.VM) policy.Input {
-	in := policy.Input{Action: action, Subject: c.identity.Subject, Now: c.now(), VM: vm, Project: c.project.Name}
-	if in.Project == "" {
-		if p, err := s.projects.find(c.ctx, string(vm.Project)); err == nil {
-			in.Project = p.value.Name
-		}
-	}
-	return in
-}
-
-// allowedZones keeps the zones that no policy forbids to the VM, so that one which
-// names none is placed where it may be.
-func (s *Server) allowedZones(c *call, p *plan) error {
-	judges, err := s.judging(c.ctx, hcp.VerbCreate, &p.vm)
-	if err != nil || len(judges) == 0 {
-		return err
-	}
-	var refuse func() error // by the first that forbids a zone
-	var allowed []hcp.Zone
-	in := s.policyInput(c, hcp.VerbCreate, p.vm)
-	in.VM.UserData = p.userData
-zones:
-	for _, z := range p.zones {
-		in.VM.ZoneName, in.VM.Region = z.Name, z.Region
-		for _, j := range judges {
-			if j.rule.Mode != hcp.PolicyEnforce {
-				continue
-			}
-			if denied, note := j.denies(c.ctx, in); denied {
-				if refuse == nil {
-					judged := in
-					refuse = func() error { return s.refuseBy(c, j, judged, note) }
-				}
-				continue zones
-			}
-		}
-		allowed = append(allowed, z)
-	}
-	if len(allowed) == 0 && refuse != nil {
-		return refuse()
-	}
-	p.zones = allowed
-	return nil
-}
-
-// refuseByPolicy judges a command on its way to its owner; what a policy in dry run
-// would have refused is counted.
-func (s *Server) refuseByPolicy(c *call, cmd hcp.Command) error {
-	if !slices.Contains(hcp.PolicyActions(), cmd.Verb) && cmd.Verb != hcp.VerbRetry {
-		return nil
-	}
-	if rows, err := s.policies.list(c.ctx); err != nil || len(rows) == 0 {
-		return err
-	}
-	action, vm, err := s.judged(c, cmd)
-	if err != nil {
-		return err
-	}
-	judges, err := s.judging(c.ctx, action, &vm)
-	if err != nil || len(judges) == 0 {
-		return err
-	}
-	in := s.policyInput(c, action, vm)
-	for _, j := range judges {
-		denied, note := j.denies(c.ctx, in)
-		switch {
-		case denied && j.rule.Mode == hcp.PolicyEnforce:
-			return s.refuseBy(c, j, in, note)
-		case denied:
-			s.count(c, j, in, note)
-		}
-	}
-	return nil
-}
-
-// judged is what the command comes to: a retry is what it tries again, an update, a
-// start or a stop is judged by what it makes of the VM.
-func (s *Server) judged(c *call, cmd hcp.Command) (hcp.Verb, hcp.VM, error) {
-	if cmd.Create != nil {
-		return cmd.Verb, cmd.Create.VM, nil
-	}
-	k, err := s.Store.GetVM(c.ctx, "", string(cmd.VM))
-	if err != nil {
-		return "", hcp.VM{}, err
-	}
-	vm, action := k.VM, cmd.Verb
-	if cmd.Verb == hcp.VerbRetry && vm.LastJob != nil {
-		action = map[hcp.JobKind]hcp.Verb{hcp.JobCreate: hcp.VerbCreate, hcp.JobStart: hcp.VerbStart, hcp.JobStop: hcp.VerbStop,
-			hcp.JobReboot: hcp.VerbReboot, hcp.JobDelete: hcp.VerbDelete, hcp.JobResize: hcp.VerbResize}[vm.LastJob.Kind]
-	}
-	switch action {
-	case hcp.VerbResize:
-		if err := s.resized(c, cmd, &vm); err != nil {
-			return "", vm, err
-		}
-	case hcp.VerbStart, hcp.VerbReboot:
-		vm.Desired.Power = hcp.PowerRunning
-	case hcp.VerbStop:
-		vm.Desired.Power = hcp.PowerStopped
-	}
-	if u := cmd.Update; u != nil {
-		if u.Name != nil {
-			vm.Name = *u.Name
-		}
-		if u.Labels != nil {
-			vm.Labels = *u.Labels
-		}
-		if u.Description != nil {
-			vm.Description = *u.Description
-		}
-		if u.DeletionProtection != nil {
-			vm.DeletionProtection = *u.DeletionProtection
-		}
-	}
-	return action, vm, nil
-}
-
-// resized gives the VM the sizes that the command asks for: who may not make a VM as
-// large must not make one so.
-func (s *Server) resized(c *call, cmd hcp.Command, vm *hcp.VM) error {
-	r := cmd.Resize
-	if r == nil { // a retry
-		job, err := s.Store.GetJob(c.ctx, "", cmd.Job)
-		if err != nil {
-			return err
-		}
-		r = &hcp.ResizeVM{Flavor: job.Params.Flavor}
-	}
-	if r.Flavor != nil {
-		vm.Flavor = *r.Flavor
-	}
-	if r.DiskGiB > 0 {
-		vm.Flavor.DiskGiB = r.DiskGiB
-	}
-	return nil
-}
-
-func (s *Server) refuseBy(c *call, j compiled, in policy.Input, note string) error {
-	s.count(c, j, in, note)
-	e := j.rule.Refusal()
-	if note != "" {
-		s.Log.Warn("policy evaluation failed; denying the request", "policy", j.rule.Name, "why", note)
-	}
-	return e
-}
-
-// count adds to the report what a policy forbade, or would have.
-func (s *Server) count(c *call, j compiled, in policy.Input, note string) {
-	if !c.isDryRun {
-		s.hits.add(hcp.PolicyHits{Policy: j.rule.ID, Project: in.VM.Project, Action: in.Action, Mode: j.rule.Mode, Count: 1, FirstAt: in.Now, LastAt: in.Now,
-			Actor: c.identity.Subject, Target: in.VM.Name, Note: note})
-	}
-}
-
-// hits gathers what policies forbade until tend writes it: no call waits for it.
-type hits struct {
-	mu  sync.Mutex
-	all map[hitKey]hcp.PolicyHits
-
-	writing sync.Mutex // held from take until the commit of what was taken has ended
-}
-
-type hitKey struct {
-	policy  hcp.PolicyID
-	project hcp.ProjectID
-	action  hcp.Verb
-	mode    hcp.PolicyMode
-}
-
-func (h *hits) add(hit hcp.PolicyHits) {
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	if h.all == nil {
-		h.all = map[hitKey]hcp.PolicyHits{}
-	}
-	key := hitKey{hit.Policy, hit.Project, hit.Action, hit.Mode}
-	if before, has := h.all[key]; has {
-		hit.Count, hit.FirstAt = hit.Count+before.Count, before.FirstAt
-	}
-	h.all[key] = hit
-}
-
-func (h *hits) take() (out []hcp.PolicyHits) {
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	for _, hit := range h.all {
-		out = append(out, hit)
-	}
-	h.all = nil
-	return out
-}
-
 func (s *Server) policyView(p hcp.Policy) v1.Policy {
 	return v1.Policy{ID: p.ID, LRN: hcp.LRNOf("policy", string(p.ID)), Name: p.Name, Org: p.Org, Project: p.Project, Actions: p.Actions, Deny: p.Deny,
 		Message: p.Message, Mode: p.Mode, CreatedAt: p.CreatedAt, UpdatedAt: p.UpdatedAt}
 }
 
 func (s *Server) listPolicies(c *call) (answer, error) {
-	rows, err := s.policies.list(c.ctx)
+	rows, err := s.policies.List(c.ctx)
 	if err != nil {
 		return answer{}, err
 	}
-	return all(rows, func(r row[hcp.Policy]) v1.Policy { return s.policyView(r.value) })
+	return all(rows, func(r row[hcp.Policy]) v1.Policy { return s.policyView(r.Value) })
 }
 
 func (s *Server) getPolicy(c *call) (answer, error) {
@@ -288,7 +40,7 @@ func (s *Server) getPolicy(c *call) (answer, error) {
 	if err != nil {
 		return answer{}, err
 	}
-	return ok(s.policyView(r.value))
+	return ok(s.policyView(r.Value))
 }
 
 func (s *Server) createPolicy(c *call) (answer, error) {
@@ -335,7 +87,7 @@ func (s *Server) updatePolicy(c *call) (answer, error) {
 	if err != nil {
 		return answer{}, err
 	}
-	p := r.value
+	p := r.Value
 	if in.Deny != nil {
 		p.Deny = *in.Deny
 	}
@@ -351,11 +103,11 @@ func (s *Server) updatePolicy(c *call) (answer, error) {
 	if len(in.Actions) > 0 {
 		p.Actions = in.Actions
 	}
-	return s.writePolicy(c, p, r.version, hcp.EventResourceUpdated, http.StatusOK)
+	return s.writePolicy(c, p, r.Version, hcp.EventResourceUpdated, http.StatusOK)
 }
 
 func (s *Server) writePolicy(c *call, p hcp.Policy, version int64, event hcp.EventType, status int) (answer, error) {
-	if _, err := s.rules.env.Compile(p); err != nil {
+	if err := s.Admission.CheckPolicy(p); err != nil {
 		return answer{}, err
 	}
 	p.UpdatedAt = c.now()
@@ -363,7 +115,7 @@ func (s *Server) writePolicy(c *call, p hcp.Policy, version int64, event hcp.Eve
 	if err != nil {
 		return answer{}, err
 	}
-	defer s.policies.forget()
+	defer s.policies.Forget()
 	return s.commit(c, change{records: []persistence.RecordChange{rec}, event: event, subject: hcp.LRNOf("policy", string(p.ID)), status: status, body: s.policyView(p)})
 }
 
@@ -372,8 +124,8 @@ func (s *Server) deletePolicy(c *call) (answer, error) {
 	if err != nil {
 		return answer{}, err
 	}
-	defer s.policies.forget()
-	return s.drop(c, persistence.RecordPolicy, r.id, r.name, r.version, "policy")
+	defer s.policies.Forget()
+	return s.drop(c, persistence.RecordPolicy, r.ID, r.Name, r.Version, "policy")
 }
 
 // reportPolicy also tells what this node has counted and not written yet.
@@ -382,17 +134,17 @@ func (s *Server) reportPolicy(c *call) (answer, error) {
 	if err != nil {
 		return answer{}, err
 	}
-	if err := s.flushHits(c.ctx); err != nil {
+	if err := s.Admission.CommitWithHits(c.ctx, persistence.Commit{}); err != nil {
 		return answer{}, err
 	}
-	found, err := s.Store.PolicyHits(c.ctx, r.value.ID)
+	found, err := s.Store.PolicyHits(c.ctx, r.Value.ID)
 	if err != nil {
 		return answer{}, err
 	}
 	return all(found, func(h hcp.PolicyHits) v1.PolicyHits {
 		out := v1.PolicyHits{PolicyHits: h}
-		if p, err := s.projects.find(c.ctx, string(h.Project)); err == nil {
-			out.ProjectName = p.value.Name
+		if p, err := s.projects.Find(c.ctx, string(h.Project)); err == nil {
+			out.ProjectName = p.Value.Name
 		}
 		return out
 	})

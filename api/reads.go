@@ -10,7 +10,7 @@ import (
 )
 
 func flavorView(f row[hcp.Flavor]) v1.Flavor {
-	v := f.value
+	v := f.Value
 	return v1.Flavor{ID: v.ID, LRN: hcp.LRNOf("flavor", string(v.ID)), Name: v.Name, VCPUs: v.VCPUs, MemoryMiB: v.MemoryMiB,
 		DiskGiB: v.DiskGiB, Retired: v.Retired, CreatedAt: v.CreatedAt}
 }
@@ -21,21 +21,21 @@ func the[T any](c *call, t *table[T], param, typ string) (row[T], error) {
 	if err != nil {
 		return row[T]{}, err
 	}
-	r, err := t.find(c.ctx, ref)
+	r, err := t.Find(c.ctx, ref)
 	if err == nil {
-		c.target = hcp.LRNOf(typ, r.id)
+		c.target = hcp.LRNOf(typ, r.ID)
 	}
 	return r, err
 }
 
 func (s *Server) listFlavors(c *call) (answer, error) {
-	rows, err := s.flavors.list(c.ctx)
+	rows, err := s.flavors.List(c.ctx)
 	if err != nil {
 		return answer{}, err
 	}
 	rows = slices.Clone(rows)
 	slices.SortStableFunc(rows, func(a, b row[hcp.Flavor]) int {
-		return cmp.Or(cmp.Compare(a.value.VCPUs, b.value.VCPUs), cmp.Compare(a.value.MemoryMiB, b.value.MemoryMiB))
+		return cmp.Or(cmp.Compare(a.Value.VCPUs, b.Value.VCPUs), cmp.Compare(a.Value.MemoryMiB, b.Value.MemoryMiB))
 	})
 	return all(rows, flavorView)
 }
@@ -49,20 +49,20 @@ func (s *Server) getFlavor(c *call) (answer, error) {
 }
 
 func (s *Server) zoneView(p *picture, z hcp.Zone) v1.Zone {
-	caps, available := p.zoneCapabilities(z)
+	caps, available := zoneCapabilities(p, z)
 	return v1.Zone{ID: z.ID, LRN: hcp.LRNOf("zone", string(z.ID)), Name: z.Name, Region: z.Region, Available: available, Capabilities: caps, PlaceLabels: placeLabels(z)}
 }
 
 func (s *Server) listZones(c *call) (answer, error) {
-	rows, err := s.zones.list(c.ctx)
+	rows, err := s.zones.List(c.ctx)
 	if err != nil {
 		return answer{}, err
 	}
-	p, err := s.infra.get(c.ctx, false)
+	p, err := s.infra.Get(c.ctx, false)
 	if err != nil {
 		return answer{}, err
 	}
-	return all(rows, func(r row[hcp.Zone]) v1.Zone { return s.zoneView(p, r.value) })
+	return all(rows, func(r row[hcp.Zone]) v1.Zone { return s.zoneView(p, r.Value) })
 }
 
 func (s *Server) getZone(c *call) (answer, error) {
@@ -70,11 +70,11 @@ func (s *Server) getZone(c *call) (answer, error) {
 	if err != nil {
 		return answer{}, err
 	}
-	p, err := s.infra.get(c.ctx, false)
+	p, err := s.infra.Get(c.ctx, false)
 	if err != nil {
 		return answer{}, err
 	}
-	return ok(s.zoneView(p, r.value))
+	return ok(s.zoneView(p, r.Value))
 }
 
 func quotaView(u persistence.QuotaUse) v1.QuotaSubject {

@@ -47,8 +47,8 @@ func (s *Server) cascadeDelete(c *call) {
 	if err := cleaner.Run(ctx); err != nil {
 		s.Log.WarnContext(ctx, "failed to remove the records of a deleted resource; will retry", "err", err)
 	}
-	for _, forget := range []func(){s.reservations.forget, s.groups.forget, s.policies.forget, s.freezes.forget, s.zones.forget,
-		s.networks.forget, s.access.Forget, s.infra.forget} {
+	for _, forget := range []func(){s.reservations.Forget, s.groups.Forget, s.policies.Forget, s.freezes.Forget, s.zones.Forget,
+		s.networks.Forget, s.access.Forget, s.infra.Forget} {
 		forget()
 	}
 }

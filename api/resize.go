@@ -46,11 +46,11 @@ func able(v hcp.Verb, any ...hcp.Capability) func(*Server, *call) (answer, error
 // capabilities. It refuses only on a picture that it has just taken.
 func (s *Server) needs(c *call, k hcp.Known, any ...hcp.Capability) (caps hcp.Capabilities, err error) {
 	for _, fresh := range []bool{false, true} {
-		pic, err := s.infra.get(c.ctx, fresh)
+		pic, err := s.infra.Get(c.ctx, fresh)
 		if err != nil {
 			return nil, err
 		}
-		if info := pic.clusters[k.VM.Cluster].Info; info != nil {
+		if info := pic.Clusters[k.VM.Cluster].Info; info != nil {
 			caps = info.Capabilities
 		}
 		if slices.ContainsFunc(any, caps.Has) {

@@ -31,13 +31,13 @@ func (s *Server) whoami(c *call) (answer, error) {
 		out.Roles = c.grants.Ops().Names()
 		return ok(out)
 	}
-	projects, err := s.projects.list(c.ctx)
+	projects, err := s.projects.List(c.ctx)
 	if err != nil {
 		return answer{}, err
 	}
 	for _, p := range projects {
-		if in := c.grants.In(p.value); len(in) > 0 {
-			out.Projects = append(out.Projects, v1.ProjectAccess{ID: p.value.ID, Name: p.value.Name, Org: p.value.Org,
+		if in := c.grants.In(p.Value); len(in) > 0 {
+			out.Projects = append(out.Projects, v1.ProjectAccess{ID: p.Value.ID, Name: p.Value.Name, Org: p.Value.Org,
 				Roles: in.Names(), Actions: slices.Clip(in.Actions())})
 		}
 	}

@@ -9,6 +9,7 @@ import (
 	"golang.org/x/text/unicode/norm"
 
 	"github.com/lotuscloud/hcp/domain/hcp"
+	"github.com/lotuscloud/hcp/internal/catalog"
 	"github.com/lotuscloud/hcp/internal/filter"
 	"github.com/lotuscloud/hcp/persistence"
 )
@@ -85,7 +86,7 @@ func (c *call) parseFilter(text string, fields []filter.Field, pointer string) (
 		} else if t.Field == "id" && hcp.LooksLikeLRN(t.Text) {
 			var lrn hcp.LRN
 			lrn, err = hcp.ParseLRN(t.Text)
-			t.Text, err = lrn.ID, inField(err, pointer)
+			t.Text, err = lrn.ID, catalog.InField(err, pointer)
 		}
 		return t, err
 	})
@@ -120,7 +121,7 @@ func (c *call) idOf(kind, value, pointer string) (id string, err error) {
 			id = string(k.VM.ID)
 		}
 	}
-	return id, inField(err, pointer)
+	return id, catalog.InField(err, pointer)
 }
 
 // idsOf puts the ids of what parameters name into the fields of a list's filter.

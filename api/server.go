@@ -12,7 +12,7 @@ import (
 	"github.com/lotuscloud/hcp/api/reference"
 	"github.com/lotuscloud/hcp/api/wire"
 	"github.com/lotuscloud/hcp/domain/hcp"
-	"github.com/lotuscloud/hcp/internal/admission"
+	"github.com/lotuscloud/hcp/internal/catalog"
 	"github.com/lotuscloud/hcp/internal/clock"
 	"github.com/lotuscloud/hcp/internal/kinds"
 	"github.com/lotuscloud/hcp/internal/turns"
@@ -36,25 +36,23 @@ type Server struct {
 	feed        feed
 	streamWakes streamWakes
 	access      *auth.Access
-	resources   *admission.Resources
 	limiter     *limiter
-	infra       *infra
 	left        leftovers
 
-	orgs     *table[hcp.Org]
-	projects *table[hcp.Project]
-	zones    *table[hcp.Zone]
-	images   *table[hcp.Image]
-	flavors  *table[hcp.Flavor]
-	freezes  *table[hcp.Freeze]
-	groups   *table[hcp.PlacementGroup]
-	networks *table[hcp.Network]
-	tickets  *table[consoleRecord]
-	// reservations say here only whether a project had any: what is left changes with each create.
+	catalog      *catalog.Catalog
+	infra        *catalog.Infra
+	orgs         *table[hcp.Org]
+	projects     *table[hcp.Project]
+	zones        *table[hcp.Zone]
+	images       *table[hcp.Image]
+	flavors      *table[hcp.Flavor]
+	freezes      *table[hcp.Freeze]
+	groups       *table[hcp.PlacementGroup]
+	networks     *table[hcp.Network]
+	tickets      *table[consoleRecord]
+	policies     *table[hcp.Policy]
 	reservations *table[hcp.Reservation]
-	// inGroup lets one create at a time into a placement group: of several at once all but
-	// one would be refused and come again.
-	inGroup turns.Turns
+
 	// consoleTurns issues one console at a time for each project, so that only other nodes compete for a slot.
 	consoleTurns turns.Turns
 
@@ -100,23 +98,15 @@ func New(ctx context.Context, deps Deps) (*Server, error) {
 	now := clock.WithoutSteps(deps.Clock).Now
 	s := &Server{Deps: deps, pages: &wire.Pages{Key: pageKey}, cursors: cursors, feed: feed{log: deps.Store, seal: cursors.Seal}, access: auth.NewAccess(deps.Store, deps.Clock.Now),
 		limiter: newLimiter(deps.Limits, now), shares: newShares(deps.Limits, deps.Clock), hangUps: hangUps{clock: deps.Clock}, silent: silent{clock: deps.Clock},
-		infra: &infra{store: deps.Store, now: now}, drain: drain{begun: make(chan struct{}), streams: map[hurried]func(){}}}
+		drain: drain{begun: make(chan struct{}), streams: map[hurried]func(){}}}
 	s.access.Roles = auth.NewRoleSet(s.Kinds.Descriptors())
-	s.resources = &admission.Resources{Store: s.Store, Kinds: s.Kinds, Commander: s.Commander, Clock: s.Clock, IDs: s.IDs, KeyTTL: s.Limits.IdempotencyTTL}
 	s.streamWakes = streamWakes{feed: &s.feed, hints: deps.Wakes}
 	s.calls, s.giveUp = context.WithCancel(context.Background())
-	s.orgs = newTable[hcp.Org](s, persistence.RecordOrg, "org")
-	s.projects = newTable[hcp.Project](s, persistence.RecordProject, "project")
-	s.zones = newTable[hcp.Zone](s, persistence.RecordZone, "zone")
-	s.images = newTable[hcp.Image](s, persistence.RecordImage, "image")
-	s.images.store = imageCatalogue{s.Store}
-	s.flavors = newTable[hcp.Flavor](s, persistence.RecordFlavor, "flavor")
-	s.freezes = newTable[hcp.Freeze](s, persistence.RecordFreeze, "freeze")
-	s.groups = newTable[hcp.PlacementGroup](s, persistence.RecordPlacementGroup, "placement group")
-	s.networks = newTable[hcp.Network](s, persistence.RecordNetwork, "network")
-	s.tickets = newTable[consoleRecord](s, persistence.RecordConsole, "console")
-	s.tickets.adjust = func(r consoleRecord) consoleRecord { return r.onClock(s.Clock) }
-	s.reservations = newTable[hcp.Reservation](s, persistence.RecordReservation, "reservation")
+	if err := s.useAdmission(); err != nil {
+		return nil, err
+	}
+	s.tickets = catalog.NewTable[consoleRecord](s.Store, s.Clock, persistence.RecordConsole, "console")
+	s.tickets.Adjust = func(r consoleRecord) consoleRecord { return r.onClock(s.Clock) }
 	if s.books, err = openBooks(ctx, s); err != nil {
 		return nil, err
 	}

@@ -77,7 +77,7 @@ func (s *Server) readStatus(c *call) (none v1.SystemStatus, err error) {
 	if sys.overdue, err = s.overdueJobs(c.ctx); err != nil {
 		return none, err
 	}
-	if sys.freezes, err = s.standingFreezes(c); err != nil {
+	if sys.freezes, err = s.catalog.StandingFreezes(c.ctx); err != nil {
 		return none, err
 	}
 	if sys.infra, err = s.infraTrouble(c.ctx); err != nil {

@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"github.com/lotuscloud/hcp/api/auth"
-	"github.com/lotuscloud/hcp/api/policy"
 	"github.com/lotuscloud/hcp/domain/hcp"
 	"github.com/lotuscloud/hcp/internal/clock"
 	"github.com/lotuscloud/hcp/persistence"
@@ -23,12 +22,8 @@ const (
 	openMargin = 10 * time.Second
 )
 
-// books are what the server keeps behind the calls: guardrails and what they forbade,
-// calls that take long, refusals that are folded.
+// books are what the server keeps behind the calls: calls that take long, refusals that are folded.
 type books struct {
-	policies *table[hcp.Policy]
-	rules    *rules
-	hits     *hits
 	open     *openCalls
 	floods   *floods
 	sealing  *sealing
@@ -37,15 +32,11 @@ type books struct {
 }
 
 func openBooks(ctx context.Context, s *Server) (b books, err error) {
-	env, err := policy.NewEnv()
-	if err != nil {
-		return b, err
-	}
 	key, err := auth.AuditKey(ctx, s.Store, s.Sealer)
 	if err != nil {
 		return b, err
 	}
-	return books{policies: newTable[hcp.Policy](s, persistence.RecordPolicy, "policy"), rules: &rules{env: env}, hits: &hits{}, open: &openCalls{},
+	return books{open: &openCalls{},
 		floods: &floods{most: s.Limits.Refusals}, sealing: &sealing{looked: s.Clock.Mono()}, auditKey: key.Public().(ed25519.PublicKey), tended: make(chan struct{})}, nil
 }
 
@@ -72,29 +63,12 @@ func (s *Server) tend() {
 
 // write commits what a call need not wait for, with the policy hits, if it is anything.
 func (s *Server) write(c persistence.Commit) {
-	s.hits.writing.Lock()
-	defer s.hits.writing.Unlock()
-	c.Hits = s.hits.take()
-	if len(c.Opened)+len(c.Closed)+len(c.Audit)+len(c.Hits) == 0 {
-		return
-	}
 	ctx, cancel := context.WithTimeout(context.Background(), 2*time.Second)
 	defer cancel()
-	if err := s.Store.Commit(ctx, c); err != nil {
+	if err := s.Admission.CommitWithHits(ctx, c); err != nil {
 		s.Log.Error("failed to write audit rows", slog.Int("opened", len(c.Opened)), slog.Int("closed", len(c.Closed)),
 			slog.Int("rows", len(c.Audit)), slog.String("cause", err.Error()))
 	}
-}
-
-// flushHits commits the pending policy hits, after waiting for any that are being committed.
-func (s *Server) flushHits(ctx context.Context) error {
-	s.hits.writing.Lock()
-	defer s.hits.writing.Unlock()
-	counted := s.hits.take()
-	if len(counted) == 0 {
-		return nil
-	}
-	return s.Store.Commit(ctx, persistence.Commit{Hits: counted})
 }
 
 // noteCall notes that the call may change something and is being served. forgetCall is

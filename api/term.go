@@ -1,15 +1,12 @@
 package api
 
 import (
-	"fmt"
 	"net/http"
-	"time"
 
 	"golang.org/x/text/unicode/norm"
 
 	v1 "github.com/lotuscloud/hcp/api/v1"
 	"github.com/lotuscloud/hcp/domain/hcp"
-	"github.com/lotuscloud/hcp/internal/scalar"
 	"github.com/lotuscloud/hcp/persistence"
 )
 
@@ -81,21 +78,6 @@ func (s *Server) restoreVM(c *call) (answer, error) {
 	return s.accept(c, hcp.Command{Verb: hcp.VerbRestore, Cluster: k.VM.Cluster, VM: k.VM.ID, Update: &up})
 }
 
-// expiry reads when a VM is to end; empty: never.
-func (c *call) expiry(text string) (time.Time, error) {
-	if text == "" {
-		return time.Time{}, nil
-	}
-	at, err := scalar.Time(text)
-	switch {
-	case err != nil:
-		return at, badField("/expires_at", "wrong_format", "expires_at: "+err.Error())
-	case !at.After(c.now()):
-		return at, badField("/expires_at", "in_the_past", "expires_at must be in the future")
-	}
-	return at.UTC(), nil
-}
-
 func (s *Server) updateProject(c *call) (answer, error) {
 	var in v1.UpdateProject
 	if err := c.decode(&in); err != nil {
@@ -105,40 +87,15 @@ func (s *Server) updateProject(c *call) (answer, error) {
 	if err != nil {
 		return answer{}, err
 	}
-	p := r.value
+	p := r.Value
 	if in.BinHours != nil {
 		p.BinHours = *in.BinHours
 	}
-	rec, err := record(persistence.RecordProject, r.id, r.name, r.parent, r.version, p)
+	rec, err := record(persistence.RecordProject, r.ID, r.Name, r.Parent, r.Version, p)
 	if err != nil {
 		return answer{}, err
 	}
-	defer s.projects.forget()
+	defer s.projects.Forget()
 	return s.commit(c, change{records: []persistence.RecordChange{rec}, event: hcp.EventResourceUpdated,
-		subject: hcp.LRNOf("project", r.id), status: http.StatusOK, body: projectView(p), project: p, data: hcp.EventData{Name: p.Name}})
-}
-
-// withBin says of a refusal by the quota how much of what is used lies in the project's
-// recycle bin: it counts like machines that are off, and no list shows it unasked.
-func (s *Server) withBin(c *call, e *hcp.Error) error {
-	resource, _ := e.Details["resource"].(string)
-	if e.Code != hcp.CodeQuotaExceeded || c.project.ID == "" || resource == "" {
-		return e
-	}
-	binned, err := s.Store.ListVMs(c.ctx, persistence.VMFilter{Project: c.project.ID, Lifecycle: hcp.LifecycleBinned, Page: persistence.Page{Limit: persistence.MaxLimit}})
-	if err != nil {
-		return e // the refusal stands without it
-	}
-	var inBin int64
-	for _, k := range binned {
-		if e.Details["scope"] != string(hcp.QuotaUser) || k.VM.Owner == c.identity.Subject {
-			inBin += k.VM.Holds()[hcp.Resource(resource)]
-		}
-	}
-	if inBin == 0 {
-		return e
-	}
-	told := e.WithDetail("in_bin", inBin).WithHint("see hcpctl vm list --state binned, and empty the recycle bin with hcpctl vm delete ID --now")
-	told.Message += fmt.Sprintf("; VMs in the recycle bin account for %d of the usage", inBin)
-	return told
+		subject: hcp.LRNOf("project", r.ID), status: http.StatusOK, body: projectView(p), project: p, data: hcp.EventData{Name: p.Name}})
 }

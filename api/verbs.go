@@ -6,12 +6,12 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-	"time"
 
 	"golang.org/x/text/unicode/norm"
 
 	v1 "github.com/lotuscloud/hcp/api/v1"
 	"github.com/lotuscloud/hcp/domain/hcp"
+	"github.com/lotuscloud/hcp/internal/admission"
 )
 
 // verb is the handler of a command on one VM that has no options.
@@ -33,9 +33,6 @@ func (s *Server) accept(c *call, cmd hcp.Command) (answer, error) {
 	return c.accepted(a), nil
 }
 
-// defaultStopTimeout is how long a graceful stop may take when nothing is said.
-const defaultStopTimeout = 60 * time.Second
-
 func (s *Server) stopVM(c *call) (answer, error) {
 	var in v1.StopVM
 	if err := c.decode(&in); err != nil {
@@ -45,16 +42,7 @@ func (s *Server) stopVM(c *call) (answer, error) {
 	if err != nil {
 		return answer{}, err
 	}
-	return s.accept(c, hcp.Command{Verb: hcp.VerbStop, Cluster: k.VM.Cluster, VM: k.VM.ID, Stop: stopWay(in)})
-}
-
-// stopWay fills in what is not said.
-func stopWay(in v1.StopVM) *hcp.StopVM {
-	stop := hcp.StopVM{Mode: cmp.Or(in.Mode, hcp.StopGraceful), Timeout: time.Duration(in.TimeoutS) * time.Second}
-	if stop.Timeout == 0 {
-		stop.Timeout = defaultStopTimeout
-	}
-	return &stop
+	return s.accept(c, hcp.Command{Verb: hcp.VerbStop, Cluster: k.VM.Cluster, VM: k.VM.ID, Stop: admission.StopOptions(in)})
 }
 
 func (s *Server) updateVM(c *call) (answer, error) {
@@ -76,7 +64,7 @@ func (s *Server) updateVM(c *call) (answer, error) {
 		return answer{}, badField("/reconcile/power", "unknown_policy", "the drift policy must be report, revert or accept")
 	}
 	if in.ExpiresAt != nil {
-		at, err := c.expiry(*in.ExpiresAt)
+		at, err := admission.Expiry(*in.ExpiresAt, c.now())
 		if err != nil {
 			return answer{}, err
 		}

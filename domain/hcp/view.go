@@ -38,6 +38,7 @@ type VMView struct {
 	MACAddresses       map[string]string `json:"mac_addresses,omitempty" doc:"MAC addresses of the VM's NICs, by network. They never change"`
 	Labels             map[string]string `json:"labels"`
 	Owner              string            `json:"owner"`
+	Parent             string            `json:"parent,omitempty" doc:"ID of the resource that owns the VM and deletes it"`
 	Description        string            `json:"description"`
 	DeletionProtection bool              `json:"deletion_protection"`
 	AutoRestart        *bool             `json:"auto_restart,omitempty" doc:"Whether HCP restarts the VM after a reboot of its host. Omitted by servers that lack the setting"`
@@ -227,7 +228,7 @@ func (k Known) View() VMView {
 		Image:  ImagePinView{v.Image.ID, v.Image.Name, v.Image.Version, v.Image.SHA256},
 		Flavor: FlavorView(v.Flavor), Snapshots: v.SnapshotViews(), Labels: v.Labels, Owner: v.Owner, Description: v.Description,
 		DeletionProtection: v.DeletionProtection, ExpiresAt: timePtr(v.ExpiresAt), Generation: v.Generation, CreatedAt: v.CreatedAt, UpdatedAt: v.UpdatedAt,
-		LastJob: v.LastJob, Conditions: v.Conditions, AutoRestart: &autoRestart,
+		LastJob: v.LastJob, Conditions: v.Conditions, AutoRestart: &autoRestart, Parent: v.Parent,
 	}
 	if len(v.Volumes) > 0 {
 		view.Volumes = k.VolumeViews()

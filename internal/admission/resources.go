@@ -1,5 +1,3 @@
-// Package admission decides whether a request may proceed and submits it. It knows no HTTP, so handlers,
-// bulk operations and parent jobs all use it. Start reading at Resources.Submit.
 package admission
 
 import (
@@ -10,57 +8,37 @@ import (
 	"golang.org/x/text/unicode/norm"
 
 	"github.com/lotuscloud/hcp/domain/hcp"
-	"github.com/lotuscloud/hcp/internal/clock"
-	"github.com/lotuscloud/hcp/internal/ident"
 	"github.com/lotuscloud/hcp/internal/journal"
 	"github.com/lotuscloud/hcp/internal/kind"
 	"github.com/lotuscloud/hcp/internal/resource"
 	"github.com/lotuscloud/hcp/persistence"
 )
 
-// Commander sends a command to the actor that it is for.
-type Commander interface {
-	Do(ctx context.Context, c hcp.Command) (hcp.Answer, error)
-}
+var errRace = hcp.Errorf(hcp.CodeUnavailable, "changed_meanwhile", "the resource was modified by another request at the same time")
 
-// Resources admits requests about the registered kinds.
-type Resources struct {
-	Store     persistence.Store
-	Kinds     kind.Registry
-	Commander Commander
-	Clock     clock.Clock
-	IDs       ident.Source
-	KeyTTL    time.Duration
-	// Check applies the operator's rules to a request and the resource as it would be afterwards. It may be nil.
-	Check func(context.Context, resource.Request, resource.Resource) error
-}
-
-// Submit implements resource.Submitter.
-func (a *Resources) Submit(ctx context.Context, r resource.Request) (hcp.Answer, error) {
-	k, isKnown := a.Kinds.Named(r.Kind)
-	if _, hasVerb := k.Verb(r.Verb); !isKnown || !hasVerb {
-		return hcp.Answer{}, hcp.Errorf(hcp.CodeInternal, "unknown_verb", "unknown operation %s on %s", r.Verb, r.Kind)
+// submitResource admits a request about a registered kind, and starts over if it loses a race with another change.
+func (s *Service) submitResource(ctx context.Context, a *Attempt) (hcp.Answer, error) {
+	k, isKnown := s.Kinds.Named(a.Kind)
+	if _, hasVerb := k.Verb(a.Verb); !isKnown || !hasVerb {
+		return hcp.Answer{}, unknownVerb(a.Request)
 	}
 	for {
-		answer, err := a.submit(ctx, k, r)
-		isRace := errors.Is(err, errRace) || err != nil && r.IfGeneration == 0 && hcp.AsError(err).Reason == "generation_moved"
+		answer, err := s.tryResource(ctx, k, a)
+		isRace := errors.Is(err, errRace) || err != nil && a.IfGeneration == 0 && hcp.AsError(err).Reason == "generation_moved"
 		if !isRace || ctx.Err() != nil {
 			return answer, err
 		}
 	}
 }
 
-var errRace = hcp.Errorf(hcp.CodeUnavailable, "changed_meanwhile", "the resource was modified by another request at the same time")
-
-func (a *Resources) submit(ctx context.Context, k kind.Kind, r resource.Request) (hcp.Answer, error) {
-	current, next, err := a.resolve(ctx, k, r)
-	if err != nil {
-		return a.replayOr(ctx, r, err)
+func (s *Service) tryResource(ctx context.Context, k kind.Kind, a *Attempt) (hcp.Answer, error) {
+	r := a.Request
+	current, next, err := s.resolveResource(ctx, k, r)
+	if current.Resource.ID != "" {
+		a.LRN = current.Resource.LRN()
 	}
-	if a.Check != nil {
-		if err := a.Check(ctx, r, next); err != nil {
-			return a.replayOr(ctx, r, err)
-		}
+	if err != nil {
+		return hcp.Answer{}, err
 	}
 	ifGeneration := r.IfGeneration
 	if ifGeneration == 0 && r.Verb == resource.Update {
@@ -70,54 +48,27 @@ func (a *Resources) submit(ctx context.Context, k kind.Kind, r resource.Request)
 	if err != nil {
 		return hcp.Answer{}, err
 	}
-	cmd.ID, cmd.Call, cmd.Key, cmd.DryRun = hcp.CommandID(a.IDs.New(hcp.KindCommand)), r.Call, r.Key, r.DryRun
-	if !k.HasJobs() {
-		return a.commit(ctx, k, r, current, cmd)
+	if k.HasJobs() {
+		return s.Send(ctx, a, cmd)
 	}
-	cmd.Deadline, _ = clock.EndOf(ctx, a.Clock)
-	answer, err := a.Commander.Do(ctx, cmd)
-	if err != nil {
-		return answer, err
-	}
-	return unpack(answer)
+	cmd.Call, cmd.Key, cmd.DryRun = r.Call, r.Key, r.DryRun
+	return s.commit(ctx, k, a, current, cmd)
 }
 
-func unpack(answer hcp.Answer) (hcp.Answer, error) {
-	if answer.Fault != nil {
-		return hcp.Answer{}, answer.Fault.Error()
-	}
-	return answer, nil
-}
-
-// replayOr returns the response to an earlier delivery of the request, whose effect may be the cause of the refusal.
-func (a *Resources) replayOr(ctx context.Context, r resource.Request, refusal error) (hcp.Answer, error) {
-	if r.Key == nil {
-		return hcp.Answer{}, refusal
-	}
-	record, err := a.Store.FindKey(ctx, *r.Key)
-	switch {
-	case hcp.IsCode(err, hcp.CodeNotFound):
-		return hcp.Answer{}, refusal
-	case err != nil:
-		return hcp.Answer{}, err
-	}
-	return unpack(journal.Replay(&record, r.Key))
-}
-
-func (a *Resources) resolve(ctx context.Context, k kind.Kind, r resource.Request) (current persistence.ResourceState, next resource.Resource, err error) {
+func (s *Service) resolveResource(ctx context.Context, k kind.Kind, r resource.Request) (current persistence.ResourceState, next resource.Resource, err error) {
 	if r.Verb == resource.Create {
-		if err := a.checkFormat(ctx, k); err != nil {
+		if err := s.checkFormat(ctx, k); err != nil {
 			return current, next, err
 		}
-		next.Meta = resource.Meta{ID: a.IDs.New(k.IDKind()), Org: r.Org, Project: r.Project, Owner: r.Call.Actor, Parent: r.Call.Parent.Owner()}
-	} else if current, err = a.Find(ctx, r.Project, k.Name, r.Target); err != nil {
+		next.Meta = resource.Meta{ID: s.IDs.New(k.IDKind()), Org: r.Org, Project: r.Project, Owner: r.Call.Actor, Parent: r.Call.Parent.Owner()}
+	} else if current, err = s.Find(ctx, r.Project, k.Name, r.Target); err != nil {
 		return current, next, err
 	} else {
 		next = current.Resource
 	}
 	if r.Verb == resource.Create || r.Verb == resource.Update {
 		next, err = k.Resolve(next, r.Body, func(kind, ref string) (string, error) {
-			found, err := a.Find(ctx, r.Project, kind, ref)
+			found, err := s.Find(ctx, r.Project, kind, ref)
 			return found.Resource.ID, err
 		})
 	}
@@ -125,8 +76,8 @@ func (a *Resources) resolve(ctx context.Context, k kind.Kind, r resource.Request
 }
 
 // checkFormat refuses to create a resource while a node would mishandle it.
-func (a *Resources) checkFormat(ctx context.Context, k kind.Kind) error {
-	installation, _, err := persistence.ReadInstallation(ctx, a.Store)
+func (s *Service) checkFormat(ctx context.Context, k kind.Kind) error {
+	installation, _, err := persistence.ReadInstallation(ctx, s.Store)
 	if err != nil || installation.FormatEnabled(hcp.FormatResources) && installation.FormatEnabled(k.Format()) {
 		return err
 	}
@@ -135,8 +86,8 @@ func (a *Resources) checkFormat(ctx context.Context, k kind.Kind) error {
 }
 
 // Find returns a project's resource of a kind, given its name, ID or LRN.
-func (a *Resources) Find(ctx context.Context, project hcp.ProjectID, kindName, ref string) (persistence.ResourceState, error) {
-	k, isKnown := a.Kinds.Named(kindName)
+func (s *Service) Find(ctx context.Context, project hcp.ProjectID, kindName, ref string) (persistence.ResourceState, error) {
+	k, isKnown := s.Kinds.Named(kindName)
 	if !isKnown {
 		return persistence.ResourceState{}, hcp.Errorf(hcp.CodeInternal, "unknown_kind", "the kind %s is not registered", kindName)
 	}
@@ -150,7 +101,7 @@ func (a *Resources) Find(ctx context.Context, project hcp.ProjectID, kindName, r
 		}
 		ref = l.ID
 	}
-	found, err := persistence.ResourcesOf(a.Store).GetResource(ctx, project, k.Name, ref)
+	found, err := persistence.ResourcesOf(s.Store).GetResource(ctx, project, k.Name, ref)
 	if hcp.IsCode(err, hcp.CodeNotFound) {
 		err = hcp.NotFound(k.Noun)
 	}
@@ -158,23 +109,24 @@ func (a *Resources) Find(ctx context.Context, project hcp.ProjectID, kindName, r
 }
 
 // commit stores a change of a kind without jobs. It needs no actor, because the row's sequence number orders its writers.
-func (a *Resources) commit(ctx context.Context, k kind.Kind, r resource.Request, current persistence.ResourceState, cmd hcp.Command) (hcp.Answer, error) {
-	w := journal.Writer{Call: cmd.Call, Now: a.Clock.Now(), NewID: a.IDs.New, KeyTTL: a.KeyTTL}
+func (s *Service) commit(ctx context.Context, k kind.Kind, a *Attempt, current persistence.ResourceState, cmd hcp.Command) (hcp.Answer, error) {
+	w := journal.Writer{Call: cmd.Call, Now: s.Clock.Now(), NewID: s.IDs.New, KeyTTL: s.KeyTTL}
 	answer, err := k.Decide(&w, current.Resource, cmd)
 	if err != nil {
-		return a.replayOr(ctx, r, err)
+		return hcp.Answer{}, err
 	}
 	c := w.Commit
 	c.Actor = persistence.ActorRef{Kind: persistence.ActorResource, ID: string(cmd.VM)}
 	c.Epoch, c.Seq, c.DryRun = current.Epoch, current.Seq, cmd.DryRun
-	err = a.Store.Commit(ctx, c)
+	err = s.Store.Commit(ctx, c)
 	refusal, isRefused := persistence.RefusalOf(err)
 	switch {
 	case err == nil:
 		return *answer, nil
 	case !isRefused:
+		a.Unknown = !a.DryRun
 		return hcp.Answer{}, hcp.Errorf(hcp.CodeUnavailable, "outcome_unknown", "the request could not be saved, and its outcome is unknown").
-			WithHint("retry with the same Idempotency-Key; the operation is applied only once").WithRetryAfter(time.Second).WithCause(err)
+			WithHint(RepeatHint).WithRetryAfter(time.Second).WithCause(err)
 	case refusal.Kind == persistence.RefusedFenced:
 		return hcp.Answer{}, errRace
 	case refusal.Kind == persistence.RefusedKey:

@@ -124,6 +124,8 @@ type Request struct {
 	// Body is the body of the equivalent API request. In an update, each field that is present replaces the stored one.
 	Body         json.RawMessage
 	IfGeneration int64 // 0: any
+	// Ahead is for a dry run of several equal VM creates: it counts those before this one, which use capacity and quota.
+	Ahead int
 }
 
 // Submitter admits requests. The error is the refusal, or UNAVAILABLE if the outcome is unknown; repeating the

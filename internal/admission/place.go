@@ -1,15 +1,58 @@
-package api
+package admission
 
 import (
 	"context"
 
 	v1 "github.com/lotuscloud/hcp/api/v1"
 	"github.com/lotuscloud/hcp/domain/hcp"
+	"github.com/lotuscloud/hcp/internal/catalog"
 )
+
+// place ranks the clusters; it refuses only on a picture it has just taken.
+func (s *Service) place(ctx context.Context, p *plan) ([]hcp.Candidate, error) {
+	for _, fresh := range []bool{false, true} {
+		pic, err := s.Catalog.Infra.Get(ctx, fresh)
+		if err != nil {
+			return nil, err
+		}
+		req, err := s.placeRequest(ctx, p)
+		if err != nil {
+			return nil, err
+		}
+		ranked, rejected := hcp.Place(req, p.candidates(pic))
+		p.outlook = outlookOf(ranked, rejected)
+		if len(ranked) > 0 {
+			p.heldFirst(ranked)
+			return ranked, nil
+		}
+		if fresh {
+			return nil, hcp.PlaceRefusal(rejected)
+		}
+		// The picture may be old, and so may the image's artefacts.
+		row, err := s.Catalog.Images.Fresh(ctx, string(p.image.ID))
+		if err != nil {
+			return nil, err
+		}
+		p.image = row.Value
+	}
+	panic("unreachable")
+}
+
+// candidates are the places of the picture, as the create finds them.
+func (p *plan) candidates(pic *catalog.Picture) []hcp.Candidate {
+	candidates := pic.Candidates(p.zones)
+	for i := range candidates {
+		candidates[i].Networks = p.networks[candidates[i].Zone.ID]
+		if p.isHeld(candidates[i].Cluster) {
+			candidates[i].Claimed = candidates[i].Claimed.Minus(p.vm.Flavor.Sizes())
+		}
+	}
+	return candidates
+}
 
 // placeRequest is what the VM needs of a place, with the members of its group as they
 // are now.
-func (s *Server) placeRequest(ctx context.Context, p *plan) (hcp.PlaceRequest, error) {
+func (s *Service) placeRequest(ctx context.Context, p *plan) (hcp.PlaceRequest, error) {
 	req := hcp.PlaceRequest{Sizes: p.vm.Flavor.Sizes(), Image: p.image, Requires: p.requires, Labels: p.labels, Group: p.vm.Group, Networks: p.vm.Networks}
 	if len(p.zones) == 1 {
 		req.Zone = p.zones[0].ID
@@ -49,38 +92,4 @@ func (p *plan) elsewhere(at hcp.Candidate, others []hcp.Candidate) (sites []hcp.
 		}
 	}
 	return sites
-}
-
-// groupTries bounds how often a create chooses a host anew that another process was
-// faster to take. Each time somebody got in.
-const groupTries = 50
-
-// createInGroup places a VM by the rule of its group. Within this process creates of one
-// group go one after the other; of two processes the claim in the commit tells who was first.
-func (s *Server) createInGroup(c *call, p *plan) (answer, error) {
-	release, err := s.inGroup.Take(c.ctx, string(p.vm.Group.ID))
-	if err != nil {
-		return answer{}, hcp.Errorf(hcp.CodeUnavailable, "timeout", "too many create requests are waiting for this placement group").WithHint(repeatHint).WithCause(err)
-	}
-	defer release()
-	return s.createSomewhere(c, p, groupTries)
-}
-
-// joinGroup resolves the placement group of a create.
-func (s *Server) joinGroup(c *call, p *plan) error {
-	if err := hcp.CheckLabels(p.labels); err != nil {
-		return err
-	}
-	if p.in.PlacementGroup == "" {
-		return nil
-	}
-	r, err := s.groupNamed(c, p.in.PlacementGroup)
-	if err != nil {
-		e := *hcp.AsError(err)
-		e.Fields = []hcp.FieldError{{Pointer: "/placement_group", Reason: e.Reason, Detail: e.Message}}
-		return &e
-	}
-	pin := r.value.Pin()
-	p.vm.Group, p.requires = &pin, append(p.requires, pin.Needs()...)
-	return nil
 }

@@ -1,7 +1,7 @@
-// Package admission shares a node's capacity among callers. A Pool bounds requests that stay open,
+// Package fairqueue shares a node's capacity among callers. A Pool bounds requests that stay open,
 // and a Queue orders short requests fairly. It knows nothing about HTTP or authorization, so count a
 // Caller only after it has been authorized. Start reading at Pool.Acquire.
-package admission
+package fairqueue
 
 // Caller is who a request is charged to. Org and Project are empty for an operator.
 type Caller struct {

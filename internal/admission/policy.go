@@ -1,0 +1,223 @@
+package admission
+
+import (
+	"context"
+	"slices"
+	"sync"
+
+	"github.com/lotuscloud/hcp/api/policy"
+	"github.com/lotuscloud/hcp/domain/hcp"
+	"github.com/lotuscloud/hcp/internal/catalog"
+)
+
+// rules are the policies as they were compiled, each once a version.
+type rules struct {
+	env *policy.Env
+
+	mu    sync.Mutex
+	known map[hcp.PolicyID]compiled
+}
+
+type compiled struct {
+	version int64
+	rule    *policy.Rule
+	err     error
+}
+
+// of compiles what is new and forgets what is gone.
+func (r *rules) of(rows []catalog.Row[hcp.Policy]) []compiled {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	next := make(map[hcp.PolicyID]compiled, len(rows))
+	out := make([]compiled, 0, len(rows))
+	for _, row := range rows {
+		c, has := r.known[row.Value.ID]
+		if !has || c.version != row.Version {
+			c = compiled{version: row.Version}
+			c.rule, c.err = r.env.Compile(row.Value)
+			if c.err != nil { // it was good when it was stored: another release reads it
+				c.rule = &policy.Rule{Policy: row.Value}
+			}
+		}
+		next[row.Value.ID] = c
+		out = append(out, c)
+	}
+	r.known = next
+	return out
+}
+
+// judging are the rules that have a say in the action on the VM.
+func (s *Service) judging(ctx context.Context, action hcp.Verb, vm *hcp.VM) ([]compiled, error) {
+	rows, err := s.Catalog.Policies.List(ctx)
+	if err != nil || len(rows) == 0 {
+		return nil, err
+	}
+	return slices.DeleteFunc(s.rules.of(rows), func(c compiled) bool { return !c.rule.Judges(action, vm.Org, vm.Project) }), nil
+}
+
+func (c compiled) denies(ctx context.Context, in policy.Input) (bool, string) {
+	if c.err != nil {
+		return true, c.err.Error()
+	}
+	return c.rule.Denies(ctx, in)
+}
+
+func (s *Service) policyInput(ctx context.Context, a *Attempt, action hcp.Verb, vm hcp.VM) policy.Input {
+	in := policy.Input{Action: action, Subject: a.Call.Actor, Now: s.Clock.Now(), VM: vm, Project: a.In.Name}
+	if in.Project == "" {
+		if p, err := s.Catalog.Projects.Find(ctx, string(vm.Project)); err == nil {
+			in.Project = p.Value.Name
+		}
+	}
+	return in
+}
+
+// applyPolicies keeps the zones that no policy forbids to the VM, so that one which
+// names none is placed where it may be.
+func (s *Service) applyPolicies(ctx context.Context, p *plan) error {
+	judges, err := s.judging(ctx, hcp.VerbCreate, &p.vm)
+	if err != nil || len(judges) == 0 {
+		return err
+	}
+	var refuse func() error // by the first that forbids a zone
+	var allowed []hcp.Zone
+	in := s.policyInput(ctx, p.Attempt, hcp.VerbCreate, p.vm)
+	in.VM.UserData = p.userData
+zones:
+	for _, z := range p.zones {
+		in.VM.ZoneName, in.VM.Region = z.Name, z.Region
+		for _, j := range judges {
+			if j.rule.Mode != hcp.PolicyEnforce {
+				continue
+			}
+			if denied, note := j.denies(ctx, in); denied {
+				if refuse == nil {
+					judged := in
+					refuse = func() error { return s.refuseBy(ctx, p.Attempt, j, judged, note) }
+				}
+				continue zones
+			}
+		}
+		allowed = append(allowed, z)
+	}
+	if len(allowed) == 0 && refuse != nil {
+		return refuse()
+	}
+	p.zones = allowed
+	return nil
+}
+
+// refuseByPolicy judges a command on its way to its owner; what a policy in dry run
+// would have refused is counted.
+func (s *Service) refuseByPolicy(ctx context.Context, a *Attempt, cmd hcp.Command) error {
+	if !slices.Contains(hcp.PolicyActions(), cmd.Verb) && cmd.Verb != hcp.VerbRetry || s.isResource(cmd) {
+		return nil
+	}
+	if rows, err := s.Catalog.Policies.List(ctx); err != nil || len(rows) == 0 {
+		return err
+	}
+	action, vm, err := s.judged(ctx, a, cmd)
+	if err != nil {
+		return err
+	}
+	judges, err := s.judging(ctx, action, &vm)
+	if err != nil || len(judges) == 0 {
+		return err
+	}
+	in := s.policyInput(ctx, a, action, vm)
+	for _, j := range judges {
+		denied, note := j.denies(ctx, in)
+		switch {
+		case denied && j.rule.Mode == hcp.PolicyEnforce:
+			return s.refuseBy(ctx, a, j, in, note)
+		case denied:
+			s.count(ctx, a, j, in, note)
+		}
+	}
+	return nil
+}
+
+// judged is what the command comes to: a retry is what it tries again, an update, a
+// start or a stop is judged by what it makes of the VM.
+func (s *Service) judged(ctx context.Context, a *Attempt, cmd hcp.Command) (hcp.Verb, hcp.VM, error) {
+	if cmd.Create != nil {
+		return cmd.Verb, cmd.Create.VM, nil
+	}
+	k, err := s.Store.GetVM(ctx, "", string(cmd.VM))
+	if err != nil {
+		return "", hcp.VM{}, err
+	}
+	vm, action := k.VM, cmd.Verb
+	if cmd.Verb == hcp.VerbRetry && vm.LastJob != nil {
+		action = map[hcp.JobKind]hcp.Verb{hcp.JobCreate: hcp.VerbCreate, hcp.JobStart: hcp.VerbStart, hcp.JobStop: hcp.VerbStop,
+			hcp.JobReboot: hcp.VerbReboot, hcp.JobDelete: hcp.VerbDelete, hcp.JobResize: hcp.VerbResize}[vm.LastJob.Kind]
+	}
+	switch action {
+	case hcp.VerbResize:
+		if err := s.resized(ctx, a, cmd, &vm); err != nil {
+			return "", vm, err
+		}
+	case hcp.VerbStart, hcp.VerbReboot:
+		vm.Desired.Power = hcp.PowerRunning
+	case hcp.VerbStop:
+		vm.Desired.Power = hcp.PowerStopped
+	}
+	if u := cmd.Update; u != nil {
+		if u.Name != nil {
+			vm.Name = *u.Name
+		}
+		if u.Labels != nil {
+			vm.Labels = *u.Labels
+		}
+		if u.Description != nil {
+			vm.Description = *u.Description
+		}
+		if u.DeletionProtection != nil {
+			vm.DeletionProtection = *u.DeletionProtection
+		}
+	}
+	return action, vm, nil
+}
+
+// resized gives the VM the sizes that the command asks for: who may not make a VM as
+// large must not make one so.
+func (s *Service) resized(ctx context.Context, a *Attempt, cmd hcp.Command, vm *hcp.VM) error {
+	r := cmd.Resize
+	if r == nil { // a retry
+		job, err := s.Store.GetJob(ctx, "", cmd.Job)
+		if err != nil {
+			return err
+		}
+		r = &hcp.ResizeVM{Flavor: job.Params.Flavor}
+	}
+	if r.Flavor != nil {
+		vm.Flavor = *r.Flavor
+	}
+	if r.DiskGiB > 0 {
+		vm.Flavor.DiskGiB = r.DiskGiB
+	}
+	return nil
+}
+
+func (s *Service) refuseBy(ctx context.Context, a *Attempt, j compiled, in policy.Input, note string) error {
+	s.count(ctx, a, j, in, note)
+	e := j.rule.Refusal()
+	if note != "" {
+		s.Log.Warn("policy evaluation failed; denying the request", "policy", j.rule.Name, "why", note)
+	}
+	return e
+}
+
+// count adds to the report what a policy forbade, or would have.
+func (s *Service) count(ctx context.Context, a *Attempt, j compiled, in policy.Input, note string) {
+	if !a.DryRun {
+		s.hits.add(hcp.PolicyHits{Policy: j.rule.ID, Project: in.VM.Project, Action: in.Action, Mode: j.rule.Mode, Count: 1, FirstAt: in.Now, LastAt: in.Now,
+			Actor: a.Call.Actor, Target: in.VM.Name, Note: note})
+	}
+}
+
+// CheckPolicy rejects a policy that cannot be stored.
+func (s *Service) CheckPolicy(p hcp.Policy) error {
+	_, err := s.rules.env.Compile(p)
+	return err
+}

@@ -1,0 +1,89 @@
+package catalog
+
+import (
+	"context"
+
+	"golang.org/x/text/unicode/norm"
+
+	"github.com/lotuscloud/hcp/domain/hcp"
+)
+
+// Ref reads a reference to a resource of an LRN type. An LRN becomes its ID, and a name or ID stays. An LRN of another
+// type or project is not found. project is empty for an operator.
+func Ref(project hcp.ProjectID, value, typ string) (string, error) {
+	value = norm.NFC.String(value)
+	if !hcp.LooksLikeLRN(value) {
+		return value, nil
+	}
+	l, err := hcp.ParseLRN(value)
+	if err != nil {
+		return "", err
+	}
+	if l.Service != hcp.ServiceCompute || l.Type != typ || project != "" && l.Project != "" && l.Project != project {
+		if typ == "vm" {
+			typ = "VM"
+		}
+		return "", hcp.NotFound(typ)
+	}
+	return l.ID, nil
+}
+
+// InField adds to an error about a reference the field that holds the reference.
+func InField(err error, pointer string) error {
+	e := hcp.AsError(err)
+	if e == nil || e.Code != hcp.CodeNotFound && e.Code != hcp.CodeInvalidRequest {
+		return err
+	}
+	named := *e
+	named.Fields = []hcp.FieldError{{Pointer: pointer, Reason: e.Reason, Detail: e.Message}}
+	return &named
+}
+
+// Resolve finds the record that a field of a body refers to. The error names the field.
+func (t *Table[T]) Resolve(ctx context.Context, project hcp.ProjectID, value, typ, pointer string) (T, error) {
+	var r Row[T]
+	ref, err := Ref(project, value, typ)
+	if err == nil {
+		r, err = t.Find(ctx, ref)
+	}
+	return r.Value, InField(err, pointer)
+}
+
+// IsVisible reports whether a project may know of an image.
+func IsVisible(i hcp.Image, to hcp.Project) bool { return i.State.IsUsable() && i.SeenBy(to.Org) }
+
+// Image finds an image that is visible to a project, given its name, ID or LRN.
+func (c *Catalog) Image(ctx context.Context, project hcp.Project, value string) (Row[hcp.Image], error) {
+	ref, err := Ref(project.ID, value, "image")
+	if err != nil {
+		return Row[hcp.Image]{}, err
+	}
+	r, err := c.Images.Find(ctx, ref)
+	if err != nil || IsVisible(r.Value, project) {
+		return r, err
+	}
+	// An image that does not exist is looked up in the store, so a hidden one must take as long.
+	if _, err := c.Images.Fresh(ctx, ref); err != nil {
+		return Row[hcp.Image]{}, err
+	}
+	return Row[hcp.Image]{}, hcp.NotFound("image")
+}
+
+// NameInProject is the stored name of a record whose name is unique only in its project.
+func NameInProject(project hcp.ProjectID, name string) string { return string(project) + "/" + name }
+
+// Group finds a placement group of a project, given its name, ID or LRN.
+func (c *Catalog) Group(ctx context.Context, project hcp.ProjectID, value string) (Row[hcp.PlacementGroup], error) {
+	ref, err := Ref(project, value, "placement-group")
+	if err != nil {
+		return Row[hcp.PlacementGroup]{}, err
+	}
+	if !hcp.IsID(hcp.KindPlacementGroup, ref) {
+		ref = NameInProject(project, ref)
+	}
+	r, err := c.Groups.Find(ctx, ref)
+	if err == nil && r.Value.Project != project {
+		err = hcp.NotFound("placement group")
+	}
+	return r, err
+}
