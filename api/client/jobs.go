@@ -19,6 +19,8 @@ type ListJobs struct {
 	State   hcp.JobState
 	Filter  string // such as `state = failed AND finished_at > 2026-12-01`
 	OrderBy string // "created_at desc" (the default) or "created_at"
+	// TargetKind is the name of a registered kind, or "all". By default, only the jobs of VMs are listed.
+	TargetKind string
 	// Operators only.
 	Project string
 	Cluster string
@@ -32,6 +34,7 @@ func (l ListJobs) query() url.Values {
 	set(q, "vm", l.VM)
 	set(q, "kind", string(l.Kind))
 	set(q, "state", string(l.State))
+	set(q, "target_kind", l.TargetKind)
 	set(q, "filter", l.Filter)
 	set(q, "order_by", l.OrderBy)
 	set(q, "project", l.Project)
