@@ -162,7 +162,7 @@ func (s about) sayWhere(f *failure) {
 		return
 	}
 	var where []string
-	if slices.Contains(projectNouns, s.noun) && t.project != "" && !t.isOps() {
+	if s.a.isProjectNoun(s.noun) && t.project != "" && !t.isOps() {
 		where = append(where, "project "+t.project)
 	}
 	where = append(where, "server "+t.server)

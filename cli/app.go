@@ -244,7 +244,7 @@ func (a *app) commandLine(words ...string) string {
 	add("token-file", a.global.tokenFile)
 	add("ca-file", a.global.caFile)
 	project := a.global.project
-	if project == "" && a.known != nil && len(words) > 0 && !slices.Contains(words, "--help") && slices.Contains(projectNouns, words[0]) {
+	if project == "" && a.known != nil && len(words) > 0 && !slices.Contains(words, "--help") && a.isProjectNoun(words[0]) {
 		project = a.known.project
 	}
 	add("project", project)

@@ -23,11 +23,18 @@ type pickFlags struct {
 
 // addPickFlags lets a command that takes names take these flags instead.
 func (a *app) addPickFlags(cmd *cobra.Command) *pickFlags {
-	f := &pickFlags{}
-	cmd.Flags().StringArrayVarP(&f.labels, "label", "l", nil, "select VMs by label instead of by name, as key=value (repeatable)")
-	cmd.Flags().StringVar(&f.filter, "filter", "", "select VMs with a vm list filter expression instead of by name")
+	f := a.addSelectorFlags(cmd, "VMs")
+	cmd.Flag("filter").Usage = "select VMs with a vm list filter expression instead of by name"
 	cmd.Flags().StringVar(&f.failedOf, "retry-failed", "", "select the VMs that failed in this bulk operation")
-	cmd.Flags().IntVar(&f.max, "max", 0, "do nothing if more than this many VMs are selected (1 to 200)")
+	return f
+}
+
+// addSelectorFlags adds those of the flags that need no bulk operation.
+func (a *app) addSelectorFlags(cmd *cobra.Command, plural string) *pickFlags {
+	f := &pickFlags{}
+	cmd.Flags().StringArrayVarP(&f.labels, "label", "l", nil, "select "+plural+" by label instead of by name, as key=value (repeatable)")
+	cmd.Flags().StringVar(&f.filter, "filter", "", "select "+plural+" with a list filter expression instead of by name")
+	cmd.Flags().IntVar(&f.max, "max", 0, "do nothing if more than this many "+plural+" are selected (1 to 200)")
 	byName := cmd.Args
 	cmd.Args = func(cmd *cobra.Command, args []string) error {
 		switch {
@@ -36,7 +43,7 @@ func (a *app) addPickFlags(cmd *cobra.Command) *pickFlags {
 		case f.isGiven():
 			return a.wantArgs(0, 0, "")(cmd, args)
 		case f.max > 0 && len(args) > f.max:
-			return usage("too_many_arguments", "%d VMs were specified, but --max is %d; nothing was done", len(args), f.max)
+			return usage("too_many_arguments", "%d %s were specified, but --max is %d; nothing was done", len(args), plural, f.max)
 		}
 		return byName(cmd, args)
 	}

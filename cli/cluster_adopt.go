@@ -157,7 +157,7 @@ func (a *app) opsMutate(ctx context.Context, o *client.Ops, noun, name, verb str
 	if err != nil {
 		return a.about(noun, name, verb).withKey(key).failed(err)
 	}
-	m := mutation{accepted.AcceptedView, accepted.Meta.Replayed, a.isDryRun, accepted.Resource}
+	m := mutation{accepted.AcceptedView, accepted.Meta.Replayed, a.isDryRun, accepted.Resource, nil}
 	if a.isDryRun {
 		return showOne(a, triedListing, m)
 	}

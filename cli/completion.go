@@ -3,12 +3,14 @@ package cli
 import (
 	"bytes"
 	"context"
+	"slices"
 	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
 
 	"github.com/lotuscloud/hcp/api/client"
+	v1 "github.com/lotuscloud/hcp/api/v1"
 	"github.com/lotuscloud/hcp/domain/hcp"
 )
 
@@ -123,6 +125,17 @@ func (a *app) completeFlag(cmd *cobra.Command, flag string, words wordsFunc) {
 	}
 }
 
+// completeFlagOrFile is completeFlag for a flag that also takes a file, which the shell offers if no word matches.
+func (a *app) completeFlagOrFile(cmd *cobra.Command, flag string, words wordsFunc) {
+	err := cmd.RegisterFlagCompletionFunc(flag, func(cmd *cobra.Command, _ []string, prefix string) ([]string, cobra.ShellCompDirective) {
+		found, _ := a.complete(cmd, words, nil, prefix)
+		return found, cobra.ShellCompDirectiveDefault
+	})
+	if err != nil {
+		panic(err)
+	}
+}
+
 func (a *app) completeGlobalFlags(root *cobra.Command) {
 	a.completeFlag(root, "output", func(context.Context, string) ([]string, error) { return formats, nil })
 	a.completeFlag(root, "color", func(context.Context, string) ([]string, error) { return []string{"auto", "always", "never"}, nil })
@@ -156,7 +169,11 @@ func (a *app) jobIDs(ctx context.Context, _ string) ([]string, error) {
 	if err != nil {
 		return nil, err
 	}
-	page, err := p.ListJobs(ctx, client.ListJobs{PageSize: 50})
+	l := client.ListJobs{PageSize: 50}
+	if slices.ContainsFunc(a.kinds, v1.Kind.HasJobs) {
+		l.TargetKind = "all"
+	}
+	page, err := p.ListJobs(ctx, l)
 	return wordsOf(page.Items, err, func(j hcp.JobView) (string, string) {
 		return string(j.ID), string(j.Kind) + " " + subject(j) + " " + string(j.State)
 	})
@@ -214,8 +231,8 @@ func stateWords(context.Context, string) ([]string, error) {
 func jobStateWords(context.Context, string) ([]string, error) {
 	return strings.Split(joinWords(hcp.JobStates()), ", "), nil
 }
-func jobKindWords(context.Context, string) ([]string, error) {
-	return strings.Split(joinWords(hcp.JobKinds()), ", "), nil
+func (a *app) jobKindWords(context.Context, string) ([]string, error) {
+	return strings.Split(joinWords(a.jobKinds()), ", "), nil
 }
 
 func waitWords(context.Context, string) ([]string, error) {

@@ -49,9 +49,9 @@ func (a *app) noDryRun(path []string) *failure {
 
 // triedListing shows the job that a command would have made.
 var triedListing = listing[mutation]{
-	noun: "jobs", name: func(m mutation) string { return m.Resource.Name },
+	noun: "jobs", name: func(m mutation) string { return m.name() },
 	columns: []column[mutation]{
-		{head: "NAME", keep: true, cell: func(_ *app, m mutation) string { return m.Resource.Name }},
+		{head: "NAME", keep: true, cell: func(_ *app, m mutation) string { return m.name() }},
 		{head: "WOULD", keep: true, cell: func(_ *app, m mutation) string { return string(m.Job.Kind) }},
 		{head: "STEPS", cell: func(_ *app, m mutation) string {
 			steps := make([]string, len(m.Job.Steps))

@@ -3,20 +3,22 @@ package cli
 import (
 	"slices"
 	"strings"
+
+	"github.com/lotuscloud/hcp/domain/hcp"
 )
 
 // This file lists the exemptions from checkEmpty. A command or flag that is not listed
 // rejects empty values.
 
 // readVerbs are read-only under every noun.
-var readVerbs = []string{"list", "get", "describe", "explain", "wait", "watch", "status", "verify", "export"}
+var readVerbs = []string{"list", "get", "describe", "explain", "wait", "watch", "status", "verify", "export", "history"}
 
 // readCommands are the other commands that change neither a server nor the configuration file.
 var readCommands = []string{
 	"auth can-i", "cluster orphans", "completion", "config check", "config path", "config view", "context show", "context test",
 	"diff", "doctor", "help", "job timeline", "network addresses", "policy report", "schema", "sim count", "sim sessions",
 	"support-bundle", "system data-keys", "system freezes", "system nodes", "system store", "token print", "version",
-	"vm history", "whoami", "zone capabilities", "zone capacity",
+	"kinds", "whoami", "zone capabilities", "zone capacity",
 }
 
 // optionalEverywhere are flags that never affect what a command acts on.
@@ -40,7 +42,6 @@ var optionalFlags = map[string][]string{
 	"policy create":          {"message", "mode"},
 	"policy update":          {"action", "message", "mode"},
 	"query":                  {"data", "if-match"},
-	"quota set":              {"memory-mib", "running-vms", "snapshots", "storage-gib", "vcpus", "vms"},
 	"reservation create":     {"image"},
 	"service-account create": {"scope"},
 	"sim lose-task":          {"when"},
@@ -89,14 +90,20 @@ func (in invocation) isRead() bool {
 		return in.value("read-only") == "true" || in.value("replay") != "" && in.value("plain") != "true"
 	}
 	verb := in.command[strings.LastIndex(in.command, " ")+1:]
-	return slices.Contains(readVerbs, verb) || slices.Contains(readCommands, in.command)
+	isChange := in.flags.Lookup("idempotency-key") != nil // A kind's own verb may have any name.
+	return slices.Contains(readVerbs, verb) && !isChange || slices.Contains(readCommands, in.command)
 }
 
 // allowsEmpty reports whether an empty value of the flag is harmless on this command line.
 func (a *app) allowsEmpty(in invocation, flag string) bool {
 	noun, verb, _ := strings.Cut(in.command, " ")
+	_, isKind := a.kind(noun)
 	switch {
 	case slices.Contains(optionalEverywhere, flag), slices.Contains(optionalFlags[in.command], flag):
+		return true
+	case isKind: // Fields are cleared with --unset.
+		return flag == "description" || flag == "remove-label"
+	case in.command == "quota set" && slices.Contains(a.quotaResources(), hcp.Resource(strings.ReplaceAll(flag, "-", "_"))):
 		return true
 	case noun == "sim":
 		return flag == "server" || flag == "token-file" || flag == "project"

@@ -97,6 +97,7 @@ func emptyCases() map[string]emptyCase {
 	add(emptyCase{refused: simFlags, args: "1s"}, "sim boot")
 	add(emptyCase{refused: simFlags, args: "clone 1s"}, "sim delay")
 	add(emptyCase{refused: simFlags, args: "clone 500"}, "sim fail")
+	addKindEmptyCases(cases)
 	return cases
 }
 
@@ -110,7 +111,7 @@ var alternativeArgs = map[string]string{
 // relabeledVM differs from the sample server's VM in one label.
 const relabeledVM = "{apiVersion: hcp/v1, kind: VM, metadata: {name: web-1, labels: {a: b}}, spec: {image: web-1, flavor: web-1}}"
 
-// readOnlyCommands are the commands that change nothing, besides every list, get and describe.
+// readOnlyCommands are the commands that change nothing, besides every list, get, describe, explain and history.
 const readOnlyCommands = `audit export, audit verify, auth can-i, bulk wait, cluster orphans, completion, config check, config path,
 	config view, context show, context test, diff, doctor, event watch, explain, export, job explain, job timeline, job wait,
 	network addresses, policy report, quota verify, schema, sim count, sim sessions, sim status, support-bundle, system data-keys,
@@ -119,7 +120,7 @@ const readOnlyCommands = `audit export, audit verify, auth can-i, bulk wait, clu
 
 func isReadOnlyCommand(cmd *cobra.Command) bool {
 	listed := strings.Split(strings.Join(strings.Fields(readOnlyCommands), " ")+" ", ", ")
-	return slices.Contains([]string{"list", "get", "describe"}, cmd.Name()) || slices.Contains(listed, commandName(cmd))
+	return slices.Contains([]string{"list", "get", "describe", "explain", "history", "kinds"}, cmd.Name()) || slices.Contains(listed, commandName(cmd))
 }
 
 func commandName(cmd *cobra.Command) string { return strings.TrimPrefix(cmd.CommandPath(), "hcpctl ") }

@@ -23,7 +23,7 @@ func (a *app) explainCommand() *cobra.Command {
 			if args[0] == "error" {
 				return a.explainError(args[1:])
 			}
-			d, err := readAPIDocument()
+			d, err := a.apiDocument()
 			if err != nil {
 				return err
 			}
@@ -213,7 +213,7 @@ func (a *app) completeExplain(cmd *cobra.Command, args []string, prefix string) 
 		if len(args) == 1 && args[0] == "error" {
 			return wordsOf(allCodes(), nil, func(c codeView) (string, string) { return string(c.Code), c.Title })
 		}
-		d, err := readAPIDocument()
+		d, err := a.apiDocument()
 		if err != nil {
 			return nil, err
 		}

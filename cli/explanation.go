@@ -124,7 +124,7 @@ func showExplanation(a *app, e hcp.Explanation) error {
 }
 
 func explanationDetails(a *app, e hcp.Explanation) [][2]string {
-	d := [][2]string{{"Summary", e.Summary}, {"VM", string(e.VM)}, {"State", string(e.State)}}
+	d := [][2]string{{"Summary", e.Summary}, {targetLabel(e.VM), string(e.VM)}, {"State", string(e.State)}}
 	if e.Job != nil {
 		d = append(d, [2]string{"Job", string(e.Job.ID) + " " + string(e.Job.Kind) + " " + jobText(*e.Job, a.clock.Now())})
 	}

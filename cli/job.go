@@ -42,13 +42,13 @@ func (a *app) jobList() *cobra.Command {
 	isWatched := watchFlag(cmd)
 	a.completeFlag(cmd, "vm", a.vmNames)
 	a.completeFlag(cmd, "state", jobStateWords)
-	a.completeFlag(cmd, "kind", jobKindWords)
+	a.completeFlag(cmd, "kind", a.jobKindWords)
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		if state != "" && !slices.Contains(hcp.JobStates(), hcp.JobState(state)) {
 			return usage("unknown_state", "unknown job state %q; valid states are %s", state, joinWords(hcp.JobStates()))
 		}
-		if kind != "" && !slices.Contains(hcp.JobKinds(), hcp.JobKind(kind)) {
-			return usage("unknown_kind", "unknown job kind %q; valid kinds are %s", kind, joinWords(hcp.JobKinds()))
+		if kind != "" && !slices.Contains(a.jobKinds(), hcp.JobKind(kind)) {
+			return usage("unknown_kind", "unknown job kind %q; valid kinds are %s", kind, joinWords(a.jobKinds()))
 		}
 		if *limit < 0 {
 			return usage("invalid_flag", "--limit must be 0 (no limit) or greater")

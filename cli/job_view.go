@@ -41,9 +41,9 @@ func tookText(j hcp.JobView) string {
 // jobDetails tells a job's whole story: each step with its attempts and times.
 func jobDetails(j hcp.JobView) [][2]string {
 	d := [][2]string{
-		{"ID", string(j.ID)}, {"Kind", string(j.Kind)}, {"State", string(j.State)}, {"VM", strings.TrimSpace(j.Target.Name + " " + string(j.Target.ID))},
+		{"ID", string(j.ID)}, {"Kind", string(j.Kind)}, {"State", string(j.State)}, {targetLabel(j.Target.ID), strings.TrimSpace(j.Target.Name + " " + string(j.Target.ID))},
 		{"Phase", string(j.Phase)}, {"Progress", strconv.Itoa(j.Progress) + "%"}, {"Requested by", j.RequestedBy}, {"Trigger", j.Trigger},
-		{"Cancelling", j.Cancelling},
+		{"Cancelling", j.Cancelling}, {"Parent", j.ParentID},
 		{"Created", rfc3339(j.CreatedAt)}, {"Started", rfc3339Ptr(j.StartedAt)}, {"Finished", rfc3339Ptr(j.FinishedAt)}, {"Duration", tookText(j)},
 		{"Next attempt", rfc3339Ptr(j.NextAttemptAt)}, {"Deadline", rfc3339(j.Deadline)},
 	}
@@ -53,6 +53,13 @@ func jobDetails(j hcp.JobView) [][2]string {
 			text += " in " + s.FinishedAt.Sub(*s.StartedAt).Round(time.Millisecond).String()
 		}
 		d = append(d, [2]string{"Step", text})
+	}
+	for _, c := range j.Children {
+		text := strings.Join(strings.Fields(c.Slot+" "+c.Resource+" "+string(c.Job)), " ")
+		if c.Fault != nil {
+			text += ": " + c.Fault.Message
+		}
+		d = append(d, [2]string{"Child", text})
 	}
 	if e := j.Error; e != nil {
 		d = append(d, [2]string{"Error", e.Message}, [2]string{"Code", faultText(e)}, [2]string{"Hint", e.Hint})

@@ -48,6 +48,9 @@ func (p program) run(ctx context.Context, args []string) int {
 	root.SetIn(p.io.In)
 	root.SetOut(p.io.Out)
 	root.SetErr(p.io.Err)
+	if err := a.refusePrivateKeys(root); err != nil {
+		return a.finish(ctx, err)
+	}
 	if path, ok := a.plugin(root, args); ok {
 		return a.finish(ctx, a.runPlugin(ctx, path, args[1:]))
 	}

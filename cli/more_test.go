@@ -183,7 +183,7 @@ func TestCreateRequest(t *testing.T) {
 	}
 	private := a.env["HOME"] + "/id"
 	os.WriteFile(private, []byte("-----BEGIN OPENSSH PRIVATE KEY-----\nsecret\n-----END"), 0o600)
-	for _, bad := range []string{private, "/nope", "nonsense"} {
+	for _, bad := range []string{private, "/nope", "nonsense.pub"} {
 		_, err := a.createRequest("web", &createFlags{image: "i", flavor: "f", sshKeys: []string{bad}})
 		if err == nil || strings.Contains(err.Error(), "secret") {
 			t.Errorf("%s: %v", bad, err)

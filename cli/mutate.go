@@ -8,6 +8,7 @@ import (
 	"github.com/google/uuid"
 
 	"github.com/lotuscloud/hcp/api/client"
+	v1 "github.com/lotuscloud/hcp/api/v1"
 	"github.com/lotuscloud/hcp/domain/hcp"
 )
 
@@ -18,6 +19,7 @@ type mutation struct {
 	Replayed bool `json:"replayed,omitempty"` // the server knew this idempotency key
 	DryRun   bool `json:"dry_run,omitempty"`  // nothing was done: there is no such job
 	before   hcp.VMView
+	other    *v1.Resource // replaces Resource if the job belongs to a registered kind
 }
 
 // waitedListing shows the VM that came of it, startedListing the job to wait for.
@@ -63,7 +65,7 @@ func (a *app) mutateAndShow(ctx context.Context, noun, verb string, w *waitFlags
 	if a.isDryRun {
 		return showPartial(a, triedListing, results, len(names), err)
 	}
-	if w.noWait {
+	if w.noWait || noun == "job" && slices.ContainsFunc(results, func(m mutation) bool { return m.other != nil }) {
 		return showPartial(a, startedListing, results, len(names), err)
 	}
 	return showPartial(a, result, results, len(names), err)
@@ -85,8 +87,8 @@ func (a *app) mutateOne(ctx context.Context, noun, verb string, w *waitFlags, sh
 		}
 		return mutation{}, a.about(noun, name, verb).withKey(key).failed(err)
 	}
-	m := mutation{accepted.AcceptedView, accepted.Meta.Replayed, a.isDryRun, accepted.Resource}
-	if w.noWait || a.isDryRun {
+	m := mutation{accepted.AcceptedView, accepted.Meta.Replayed, a.isDryRun, accepted.Resource, accepted.Other}
+	if w.noWait || a.isDryRun || m.other != nil && m.JobID == "" { // An update that changes nothing has no job.
 		return m, nil
 	}
 	show.update(m.Job)
@@ -105,7 +107,11 @@ func (a *app) mutateOne(ctx context.Context, noun, verb string, w *waitFlags, sh
 	if slices.ContainsFunc(m.Job.Steps, func(s hcp.StepView) bool { return s.Note == hcp.NoteForcedOff }) {
 		a.warn("the guest of " + name + " did not shut down in time, so the hypervisor's high availability (HA) manager powered it off")
 	}
-	m.Resource = a.afterwards(ctx, p, m)
+	if m.other != nil {
+		m.other = a.otherAfterwards(ctx, p, m)
+	} else {
+		m.Resource = a.afterwards(ctx, p, m)
+	}
 	return m, nil
 }
 

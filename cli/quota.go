@@ -115,7 +115,7 @@ func (a *app) quotaSet() *cobra.Command {
 		ValidArgsFunction: a.completeQuota,
 	}
 	flags := map[hcp.Resource]*string{}
-	for _, r := range hcp.QuotaResources() {
+	for _, r := range a.quotaResources() {
 		flags[r] = cmd.Flags().String(strings.ReplaceAll(string(r), "_", "-"), "", "limit for "+string(r)+": a number or unlimited")
 	}
 	flag := keyFlag(cmd)
@@ -125,7 +125,7 @@ func (a *app) quotaSet() *cobra.Command {
 			return err
 		}
 		in := v1.SetQuota{Limits: map[hcp.Resource]hcp.Limit{}}
-		for _, r := range hcp.QuotaResources() {
+		for _, r := range a.quotaResources() {
 			if *flags[r] == "" {
 				continue
 			}

@@ -23,10 +23,18 @@ func refersTo[ID ~string](ref string, id ID, name string) bool {
 	return ref == string(id) || ref == name
 }
 
-// distinctVMs drops each name whose VM is also given by id or LRN, so that a command acts on the VM once.
-// It makes requests only for a list that has both forms. A failed lookup is left for the command to report.
+// distinctVMs is distinct for VMs.
 func (a *app) distinctVMs(ctx context.Context, refs []string) []string {
-	isID := func(ref string) bool { return hcp.IsID(hcp.KindVM, canonicalRef(ref)) }
+	return distinct(refs, hcp.KindVM, func(ref string) (string, error) {
+		vm, err := a.getVM(ctx, ref)
+		return string(vm.ID), err
+	})
+}
+
+// distinct drops each name whose resource is also given by id or LRN, so that a command acts on it once.
+// It makes requests only for a list that has both forms. A failed lookup is left for the command to report.
+func distinct(refs []string, kind hcp.IDKind, lookup func(name string) (id string, err error)) []string {
+	isID := func(ref string) bool { return hcp.IsID(kind, canonicalRef(ref)) }
 	if !slices.ContainsFunc(refs, isID) {
 		return refs
 	}
@@ -35,11 +43,10 @@ func (a *app) distinctVMs(ctx context.Context, refs []string) []string {
 		ids[canonicalRef(ref)] = isID(ref)
 	}
 	return slices.DeleteFunc(refs, func(ref string) bool {
-		p, err := a.projectFor(ref)
-		if isID(ref) || err != nil {
+		if isID(ref) {
 			return false
 		}
-		vm, err := p.GetVM(ctx, ref)
-		return err == nil && ids[string(vm.ID)]
+		id, err := lookup(ref)
+		return err == nil && ids[id]
 	})
 }

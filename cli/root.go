@@ -50,6 +50,8 @@ func (a *app) root() *cobra.Command {
 	}
 	add("offer", a.userCommands(), a.groupCommands(), a.accountCommands(), a.glassCommands())
 	add("work", a.vmCommands(), a.volumeCommands(), a.consoleCommands(), a.jobCommands(), a.bulkCommands())
+	add("work", a.kindCommands()...)
+	add("client", a.kindsCommand())
 	add("work", a.applyCommand(), a.diffCommand(), a.deleteFilesCommand(), a.exportCommand())
 	add("client", a.schemaCommand())
 	add("offer", a.imageCommands(), a.flavorCommands(), a.zoneCommands(), a.clusterCommands(), a.orgCommands(), a.projectCommands(), a.quotaCommands(), a.roleCommands(), a.bindingCommands())

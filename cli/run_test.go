@@ -11,6 +11,7 @@ import (
 	"testing"
 	"time"
 
+	v1 "github.com/lotuscloud/hcp/api/v1"
 	"github.com/lotuscloud/hcp/internal/clock"
 )
 
@@ -46,6 +47,7 @@ type run struct {
 	term  terminal
 	ctx   context.Context
 	clock clock.Clock
+	kinds []v1.Kind
 }
 
 // result is what a run left.
@@ -68,7 +70,7 @@ func (r *run) against(url string) *run {
 
 func (r *run) hcpctl(args ...string) result {
 	var out, errOut bytes.Buffer
-	p := program{clock: r.clock, term: r.term, env: environment(r.env),
+	p := program{clock: r.clock, term: r.term, env: environment(r.env), kinds: r.kinds,
 		io: Stdio{In: strings.NewReader(r.stdin), Out: &out, Err: &errOut}}
 	code := p.run(r.ctx, args)
 	return result{code, out.String(), errOut.String()}

@@ -5,13 +5,19 @@ import (
 	"fmt"
 	"io/fs"
 
+	"github.com/lotuscloud/hcp/domain/hcp"
 	"github.com/lotuscloud/hcp/internal/sshkey"
 )
 
-// readSSHKeys reads the values of --ssh-key, each of which is a key or a file of keys.
+// readSSHKeys reads the values of --ssh-key, each of which is a key, a file of keys, or a stored key,
+// which the server resolves.
 func (a *app) readSSHKeys(values []string) ([]string, error) {
 	var all []string
 	for i, v := range values {
+		if a.meansStoredKey(v) {
+			all = append(all, v)
+			continue
+		}
 		text, source := []byte(v), fmt.Sprintf("value %d of --ssh-key", i+1)
 		if !sshkey.LooksLikeKey(v) {
 			var err error
@@ -26,7 +32,7 @@ func (a *app) readSSHKeys(values []string) ([]string, error) {
 		keys, err := sshkey.Parse(text)
 		switch {
 		case errors.Is(err, sshkey.ErrPrivate):
-			return nil, usage("private_key", "%s is a private key; it was not sent. Use the public key, which usually has the same file name with .pub", source)
+			return nil, privateKeyRefusal(source)
 		case errors.Is(err, sshkey.ErrNoKey):
 			return nil, usage("no_key", "there is no key in %s", source)
 		case err != nil:
@@ -35,4 +41,9 @@ func (a *app) readSSHKeys(values []string) ([]string, error) {
 		all = append(all, keys...)
 	}
 	return all, nil
+}
+
+// meansStoredKey reports whether a value of --ssh-key is the name, ID or LRN of a stored key.
+func (a *app) meansStoredKey(value string) bool {
+	return hcp.LooksLikeLRN(value) || hcp.CheckName(value) == nil && !sshkey.LooksLikeKey(value) && !a.meansFile(value)
 }

@@ -100,7 +100,7 @@ func exampleWords(line string) (words []string, is bool) {
 
 // commandArgs gives each leaf arguments with which it reaches the server. A leaf
 // that is missing here fails the test.
-var commandArgs = map[string][]string{
+var commandArgs = withKindArgs(map[string][]string{
 	"user list": {}, "user update": {"corp:alice", "--sign-out", "--reason", "lost"}, "group list": {}, "group set": {"staff", "corp:alice"}, "group delete": {"staff", "--yes"},
 	"role set": {"starter", "vm.start"}, "role delete": {"starter", "--yes"}, "service-account list": {}, "service-account create": {"nightly"},
 	"service-account delete": {"nightly", "--yes"}, "service-account create-key": {"nightly"}, "service-account delete-key": {"nightly", "key_1", "--yes"},
@@ -143,7 +143,7 @@ var commandArgs = map[string][]string{
 	"network get": {"front"}, "reservation get": {"rsv_1"}, "role get": {"starter"}, "role-binding get": {"rb_1"}, "service-account get": {"nightly"},
 	"wait": {"cluster/lab", "--for", "maintenance=false"}, "watch": {"zone"}, "group get": {"staff"}, "user get": {"corp:alice"}, "volume get": {"data"},
 	"login": {"--token-stdin"}, "whoami": {}, "version": {}, "query": {"/v1/whoami"},
-}
+})
 
 // localCommands ask no server.
 var localCommands = []string{"context add", "context list", "context use", "context show", "context rename", "context delete",

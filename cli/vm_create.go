@@ -40,7 +40,7 @@ func (a *app) vmCreate() *cobra.Command {
 	cmd.Flags().StringVar(&f.image, "image", "", "image name, ID or LRN (required)")
 	cmd.Flags().StringVar(&f.flavor, "flavor", "", "flavor name, ID or LRN (required)")
 	cmd.Flags().StringVar(&f.zone, "zone", "", "zone to create the VM in (default: chosen by HCP)")
-	cmd.Flags().StringArrayVar(&f.sshKeys, "ssh-key", nil, "SSH public key, or the path to a public key file (repeatable)")
+	cmd.Flags().StringArrayVar(&f.sshKeys, "ssh-key", nil, "SSH public key, path to a public key file, or name of a stored key (repeatable)")
 	cmd.Flags().StringVar(&f.userData, "user-data", "", "cloud-init user data file, passed unmodified; - for standard input")
 	cmd.Flags().StringArrayVarP(&f.labels, "label", "l", nil, "label to set, as key=value (repeatable)")
 	cmd.Flags().StringArrayVar(&f.networks, "network", nil, "network to attach, or network=ADDRESS for a static IP address (repeat for each NIC)")
@@ -56,6 +56,9 @@ func (a *app) vmCreate() *cobra.Command {
 	a.completeFlag(cmd, "flavor", a.flavorNames)
 	a.completeFlag(cmd, "zone", a.zoneNames)
 	a.completeFlag(cmd, "placement-group", a.placementGroups().words)
+	if keys, isKind := a.kind("ssh-key"); isKind {
+		a.completeFlagOrFile(cmd, "ssh-key", keys.names)
+	}
 	w := a.addWaitFlags(cmd)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		in, err := a.createRequest(args[0], f)

@@ -90,7 +90,7 @@ func (a *app) updateVM(ctx context.Context, name string, f *updateFlags) error {
 	}
 	condition := client.IfGeneration(now.Generation)
 	if f.ifMatch != "" {
-		if condition, err = parseGeneration(f.ifMatch); err != nil {
+		if condition, err = parseGeneration("vm", f.ifMatch); err != nil {
 			return err
 		}
 	}
@@ -143,13 +143,13 @@ func (f *updateFlags) change(a *app, now hcp.VMView, labels map[string]string, c
 }
 
 // parseGeneration takes the generation as a number or as the ETag has it.
-func parseGeneration(s string) (client.CallOption, error) {
+func parseGeneration(noun, s string) (client.CallOption, error) {
 	if s == "*" {
 		return client.IfAny(), nil
 	}
 	n, err := strconv.ParseInt(strings.Trim(s, `"`), 10, 64)
 	if err != nil || n < 0 {
-		return nil, usage("invalid_flag", "--if-match must be * or the generation shown by `vm get -o json`, not %q", s)
+		return nil, usage("invalid_flag", "--if-match must be * or the generation shown by `%s get -o json`, not %q", noun, s)
 	}
 	return client.IfGeneration(n), nil
 }

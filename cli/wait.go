@@ -159,6 +159,8 @@ func (a *app) jobFailure(j hcp.JobView) *failure {
 	what := "did not " + j.Kind.Word()
 	if verb, ok := notDone[j.Kind]; ok {
 		what = verb
+	} else if past, ok := pastForms[j.Kind.Word()]; ok {
+		what = "was not " + past
 	}
 	f.Message = fmt.Sprintf("%s %s: %s", subject(j), what, why)
 	if s, ok := currentStep(j); ok {
@@ -171,6 +173,9 @@ func (a *app) jobFailure(j hcp.JobView) *failure {
 			f.Message += "; leftover resources: " + names
 		}
 		f.Try = a.commandLine("vm", "explain", string(j.Target.ID))
+		if k, isKind := a.kind(j.Kind.TargetKind()); isKind {
+			f.Try = a.commandLine(k.Name, "explain", string(j.Target.ID))
+		}
 	}
 	return f
 }

@@ -62,7 +62,7 @@ func (a *app) waitCommand() *cobra.Command {
 			example{"Wait until a job has succeeded and an image is active", "wait job/job_0193a5b2c4d87e0f9a1b2c3d4e5f6071 image/debian-13 --for state=succeeded,active"}),
 		ValidArgsFunction: a.completeThings,
 	}
-	want := cmd.Flags().String("for", "", "condition: state=STATE[,STATE], FIELD=VALUE[,VALUE], deleted, or address for a VM (default: running, or succeeded for a job)")
+	want := cmd.Flags().String("for", "", "condition: state=STATE[,STATE], FIELD=VALUE[,VALUE], deleted, or address for a VM (default: running for a VM, succeeded for a job, active for a registered kind)")
 	timeout := cmd.Flags().Duration("wait-timeout", 10*time.Minute, "maximum time to wait")
 	allowMissing := cmd.Flags().Bool("allow-missing", false, "wait for resources that do not exist yet")
 	a.completeFlag(cmd, "for", waitWords)
@@ -70,7 +70,7 @@ func (a *app) waitCommand() *cobra.Command {
 		if *timeout <= 0 {
 			return usage("invalid_flag", "--wait-timeout must be greater than 0")
 		}
-		d, err := readAPIDocument()
+		d, err := a.apiDocument()
 		if err != nil {
 			return err
 		}
@@ -87,10 +87,16 @@ func (a *app) waitCommand() *cobra.Command {
 
 func (a *app) waitThing(ctx context.Context, d *apiDocument, ref, want string, timeout time.Duration, allowMissing bool) (thing, error) {
 	kind, name, ok := strings.Cut(ref, "/")
+	if k, isKind := a.kindOfRef(ref); isKind {
+		kind, name, ok = k.Name, ref, true
+	}
 	if !ok || name == "" {
 		return thing{}, usage("invalid_argument", "the resource must be kind/name, for example vm/web-1, not %q", ref)
 	}
-	if want == "" {
+	_, isKind := a.kind(kind)
+	if want == "" && isKind {
+		want = "state=active"
+	} else if want == "" {
 		if want = "state=running"; kind == "job" || kind == "bulk" {
 			want = "state=succeeded"
 		}
@@ -111,7 +117,7 @@ func (a *app) waitThing(ctx context.Context, d *apiDocument, ref, want string, t
 	if err != nil {
 		return thing{}, err
 	}
-	w := thingWaiter{a: a, kind: kind, name: name, path: path, want: want, allowMissing: allowMissing}
+	w := thingWaiter{a: a, kind: kind, name: name, path: path, want: want, allowMissing: allowMissing, isRegistered: isKind}
 	return w.wait(ctx, timeout)
 }
 
@@ -145,6 +151,7 @@ type thingWaiter struct {
 	a                      *app
 	kind, name, path, want string
 	allowMissing           bool
+	isRegistered           bool // The kind is a registered one.
 	last                   thing
 }
 
@@ -214,6 +221,11 @@ func (w *thingWaiter) look(ctx context.Context, c *client.Client, field string, 
 		return false, &failure{Code: hcp.CodeConflict, Reason: "ended_otherwise", Exit: hcp.ExitJobFailed, Details: map[string]any{"state": now},
 			Message: fmt.Sprintf("%s %s ended in state %s, so the condition %s cannot be met", w.kind, w.name, now, w.want), Try: w.a.look(w.kind, w.name)}
 	}
+	isStuck := w.isRegistered && w.last.field("state") == string(hcp.ResourceError) && w.last.field("activity") == ""
+	if isStuck && (w.want != "deleted" || strings.HasSuffix(w.last.field("last_job.kind"), ".delete")) {
+		return false, &failure{Code: hcp.CodeConflict, Reason: "wrong_lifecycle", Exit: hcp.ExitJobFailed, Details: map[string]any{"state": hcp.ResourceError},
+			Message: fmt.Sprintf("%s is in the error state, so the condition %s cannot be met", w.name, w.want), Try: w.a.commandLine(w.kind, "explain", w.name)}
+	}
 	return false, nil
 }
 
@@ -229,7 +241,7 @@ func (a *app) look(kind, name string) string {
 func (a *app) completeThings(cmd *cobra.Command, args []string, prefix string) ([]string, cobra.ShellCompDirective) {
 	kind, start, hasKind := strings.Cut(prefix, "/")
 	if !hasKind {
-		d, err := readAPIDocument()
+		d, err := a.apiDocument()
 		if err != nil {
 			return nil, cobra.ShellCompDirectiveNoFileComp
 		}
@@ -260,7 +272,7 @@ func (a *app) watchCommand() *cobra.Command {
 		Long:    "List resources of a kind, then stream changes until interrupted. This is the same as KIND list --watch, which also accepts filters.",
 		Example: examples(example{"Watch VMs", "watch vm"}, example{"Watch clusters, printing one JSON line per change", "watch cluster -o jsonl"}),
 		ValidArgsFunction: a.completeOne(func(context.Context, string) ([]string, error) {
-			d, err := readAPIDocument()
+			d, err := a.apiDocument()
 			if err != nil {
 				return nil, err
 			}

@@ -25,5 +25,5 @@ func (o *Ops) UnmanageVM(ctx context.Context, vm, reason string, opts ...CallOpt
 
 func (o *Ops) command(ctx context.Context, path string, body any, opts []CallOption) (Accepted, error) {
 	out, meta, err := send[hcp.AcceptedView](ctx, o.c, http.MethodPost, ops+path, body, opts)
-	return Accepted{out, meta}, err
+	return Accepted{AcceptedView: out, Meta: meta}, err
 }

@@ -59,6 +59,7 @@ type request struct {
 	key     string
 	trace   string
 	ifMatch string
+	isPatch bool // The body is a JSON merge patch.
 }
 
 type rawBody []byte
@@ -199,6 +200,8 @@ func (c *Client) send(ctx context.Context, r request, body []byte) (*http.Respon
 	case r.stream != nil:
 		req.ContentLength = r.size
 		req.Header.Set("Content-Type", "application/octet-stream")
+	case r.isPatch:
+		req.Header.Set("Content-Type", "application/merge-patch+json")
 	case body != nil:
 		req.Header.Set("Content-Type", "application/json")
 	}

@@ -17,12 +17,14 @@ func (o *Ops) ExplainJob(ctx context.Context, job string) (hcp.Explanation, erro
 
 // RetryUndo goes on undoing a job that gave up.
 func (o *Ops) RetryUndo(ctx context.Context, job string, opts ...CallOption) (hcp.AcceptedView, error) {
-	return mutate[hcp.AcceptedView](ctx, o.c, http.MethodPost, ops+"/jobs/"+escape(job)+"/retry-undo", nil, opts)
+	out, err := mutate[acceptedBody](ctx, o.c, http.MethodPost, ops+"/jobs/"+escape(job)+"/retry-undo", nil, opts)
+	return out.view, err
 }
 
 // AbandonJob ends a job; what it left is the operator's.
 func (o *Ops) AbandonJob(ctx context.Context, job, reason string, opts ...CallOption) (hcp.AcceptedView, error) {
-	return mutate[hcp.AcceptedView](ctx, o.c, http.MethodPost, ops+"/jobs/"+escape(job)+"/abandon", v1.AbandonJob{Reason: reason}, opts)
+	out, err := mutate[acceptedBody](ctx, o.c, http.MethodPost, ops+"/jobs/"+escape(job)+"/abandon", v1.AbandonJob{Reason: reason}, opts)
+	return out.view, err
 }
 
 // ListFreezes lists the freezes that stand, observe mode among them.

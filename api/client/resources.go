@@ -86,6 +86,11 @@ func (r Resources[T, C, U]) Update(ctx context.Context, ref string, in U, opts .
 	return r.change(ctx, http.MethodPatch, r.item(ref), in, opts)
 }
 
+// Patch is Update with a JSON merge patch: maps are merged, and nil removes a map entry or clears an optional field.
+func (r Resources[T, C, U]) Patch(ctx context.Context, ref string, patch map[string]any, opts ...CallOption) (Result[T], error) {
+	return r.change(ctx, http.MethodPatch, r.item(ref), patch, append([]CallOption{func(r *request) { r.isPatch = true }}, opts...))
+}
+
 // Delete deletes a resource.
 func (r Resources[T, C, U]) Delete(ctx context.Context, ref string, opts ...CallOption) (Result[T], error) {
 	return r.change(ctx, http.MethodDelete, r.item(ref), nil, opts)

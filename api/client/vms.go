@@ -15,6 +15,8 @@ import (
 type Accepted struct {
 	hcp.AcceptedView
 	Meta Meta `json:"-"`
+	// Other is set instead of Resource if the job belongs to a resource of a registered kind.
+	Other *v1.Resource `json:"-"`
 }
 
 // ListVMs selects VMs; zero fields do not filter.
@@ -158,6 +160,6 @@ func (p *Project) HistoryVM(ctx context.Context, vm string, pageSize int, pageTo
 }
 
 func (p *Project) command(ctx context.Context, method, path string, body any, opts []CallOption) (Accepted, error) {
-	out, meta, err := send[hcp.AcceptedView](ctx, p.c, method, p.path+path, body, opts)
-	return Accepted{out, meta}, err
+	out, meta, err := send[acceptedBody](ctx, p.c, method, p.path+path, body, opts)
+	return Accepted{out.view, meta, out.other}, err
 }

@@ -24,6 +24,7 @@ var imports = map[string][]string{
 	"internal/clock":            {},
 	"internal/archtest":         {},
 	"internal/hcpgen":           {"..."}, // not in cmd, so that go install ./cmd/... leaves it out
+	"internal/sdkgen":           {"api/v1"},
 	"internal/sqlitetest":       {"persistence/sqlite"},
 	"persistence":               {"persistence/..."},
 	"transport":                 {"transport/..."},

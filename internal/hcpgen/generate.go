@@ -3,6 +3,7 @@ package main
 import (
 	"encoding/json"
 	"fmt"
+	"maps"
 	"os"
 	"path/filepath"
 
@@ -10,6 +11,7 @@ import (
 	"github.com/lotuscloud/hcp/cli"
 	"github.com/lotuscloud/hcp/cli/manifest"
 	"github.com/lotuscloud/hcp/internal/kinds"
+	"github.com/lotuscloud/hcp/internal/sdkgen"
 )
 
 // generate returns every generated file by its path in the repository.
@@ -42,6 +44,11 @@ func generate(root string) (map[string][]byte, error) {
 		"docs/users/apply.schema.json":    append(schema, '\n'),
 		"docs/operators/metrics.md":       metricsPage(),
 	}
+	sdk, err := sdkgen.Files(kinds.All().Descriptors())
+	if err != nil {
+		return nil, err
+	}
+	maps.Copy(files, sdk)
 	for _, d := range dashboards() {
 		if files["deploy/observability/dashboards/"+d.uid+".json"], err = d.json(); err != nil {
 			return nil, err

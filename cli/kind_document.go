@@ -1,0 +1,60 @@
+package cli
+
+import (
+	"net/http"
+	"strings"
+
+	v1 "github.com/lotuscloud/hcp/api/v1"
+)
+
+// apiDocument returns the built-in API description, with the main routes of any kind that it does not have.
+func (a *app) apiDocument() (*apiDocument, error) {
+	d, err := readAPIDocument()
+	for _, k := range a.kinds {
+		if collection := "/v1/projects/{project}/" + k.Plural; err == nil && d.Paths[collection] == nil {
+			d.addKind(kindCLI{k, a}, collection)
+		}
+	}
+	return d, err
+}
+
+func (d *apiDocument) addKind(k kindCLI, collection string) {
+	item := collection + "/{" + strings.ReplaceAll(k.Name, "-", "_") + "}"
+	add := func(method, path, verb, action, summary string) *apiOperation {
+		op := &apiOperation{Command: k.Name + " " + verb, Summary: summary, Action: k.Action(action), method: method, path: path}
+		if d.Paths[path] == nil {
+			d.Paths[path] = map[string]*apiOperation{}
+		}
+		d.Paths[path][strings.ToLower(method)] = op
+		return op
+	}
+	add(http.MethodGet, collection, "list", "read", "List "+k.pluralNoun())
+	add(http.MethodGet, item, "get", "read", "Get "+k.Indefinite()).Responses = map[string]struct{ Content apiContent }{"200": {contentOf(k.Fields)}}
+	for _, v := range k.Verbs {
+		switch v.Name {
+		case "create":
+			add(http.MethodPost, collection, v.Name, v.Name, v.Summary).RequestBody.Content = contentOf(k.settable(v.Name))
+		case "update":
+			add(http.MethodPatch, item, v.Name, v.Name, v.Summary).RequestBody.Content = contentOf(k.settable(v.Name))
+		case "delete":
+			add(http.MethodDelete, item, v.Name, v.Name, v.Summary)
+		default:
+			add(http.MethodPost, item+"/"+v.Name, v.Name, v.Name, v.Summary)
+		}
+	}
+}
+
+func contentOf(fields []v1.KindField) apiContent {
+	object := &apiSchema{Type: "object", Properties: map[string]*apiSchema{}}
+	for _, f := range append([]v1.KindField{{Name: "name"}, {Name: "description"}, {Name: "labels", Type: v1.FieldMap}}, fields...) {
+		s := &apiSchema{Type: string(f.Type), Description: f.Doc, Enum: f.Enum}
+		switch f.Type {
+		case v1.FieldStrings:
+			s.Type, s.Items = "array", &apiSchema{}
+		case v1.FieldMap:
+			s.Type, s.AdditionalProperties = "object", []byte("{}")
+		}
+		object.Properties[f.Name] = s
+	}
+	return apiContent{"application/json": {object}}
+}

@@ -1,0 +1,202 @@
+package cli
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
+
+	v1 "github.com/lotuscloud/hcp/api/v1"
+)
+
+// sharedFlags are the flags of create and update commands, besides the global ones and those of fields.
+const sharedFlags = "label remove-label unset if-match idempotency-key dry-run no-wait wait-timeout progress help"
+
+// flagOf returns the name of a field's flag. If another flag has the field's name, the kind's name is its prefix.
+func (k kindCLI) flagOf(f v1.KindField) string {
+	name := strings.ReplaceAll(f.Name, "_", "-")
+	var global pflag.FlagSet
+	new(app).addGlobalFlags(&global)
+	if global.Lookup(name) != nil || slices.Contains(strings.Fields(sharedFlags), name) {
+		return k.Name + "-" + name
+	}
+	return name
+}
+
+// settable returns the fields that a create or an update can set.
+func (k kindCLI) settable(verb string) []v1.KindField {
+	return slices.DeleteFunc(slices.Clone(k.Fields), func(f v1.KindField) bool { return f.ReadOnly || f.Immutable && verb != "create" })
+}
+
+func (k kindCLI) addFieldFlags(cmd *cobra.Command) {
+	for _, f := range k.settable(cmd.Name()) {
+		name, help := k.flagOf(f), fieldHelp(f, cmd.Name() == "create")
+		switch f.Type {
+		case v1.FieldInteger:
+			cmd.Flags().Int64(name, 0, help)
+		case v1.FieldBoolean:
+			cmd.Flags().Bool(name, false, help)
+		case v1.FieldStrings, v1.FieldMap:
+			cmd.Flags().StringArray(name, nil, help)
+		default:
+			cmd.Flags().String(name, "", help)
+		}
+		if target, isKind := k.a.kind(f.Ref); isKind {
+			k.a.completeFlag(cmd, name, target.names)
+		} else if !f.File {
+			k.a.completeFlag(cmd, name, func(context.Context, string) ([]string, error) { return f.Enum, nil })
+		}
+	}
+}
+
+func fieldHelp(f v1.KindField, isCreate bool) string {
+	help := strings.ReplaceAll(f.Doc, "`", "'") // pflag would take a word in backquotes for the name of the value.
+	if len(help) > 1 && help[1:2] == strings.ToLower(help[1:2]) {
+		help = strings.ToLower(help[:1]) + help[1:]
+	}
+	var notes []string
+	note := func(applies bool, text string) {
+		if applies {
+			notes = append(notes, text)
+		}
+	}
+	note(len(f.Enum) > 0, "one of "+strings.Join(f.Enum, ", "))
+	note(f.Ref != "", "name, ID or LRN")
+	note(f.File, "the text, a file, or - for standard input")
+	note(f.Type == v1.FieldMap, "key=value; repeatable")
+	note(f.Type == v1.FieldStrings, "repeatable")
+	note(f.Type == v1.FieldStrings && !isCreate, "replaces the list")
+	note(f.Type == v1.FieldBoolean && !isCreate, "=false turns it off")
+	note(f.Required && isCreate, "required")
+	if len(notes) > 0 {
+		help += " (" + strings.Join(notes, "; ") + ")"
+	}
+	return help
+}
+
+// body returns the request for the flags that were given to a create or an update. Maps have the type map[string]any.
+func (k kindCLI) body(cmd *cobra.Command) (map[string]any, error) {
+	body := map[string]any{}
+	for _, name := range []string{"name", "description"} {
+		if cmd.Flags().Changed(name) {
+			body[name] = cmd.Flag(name).Value.String()
+		}
+	}
+	labels, err := parseLabels("label", flagItems(cmd.Flag("label")))
+	if len(labels) > 0 {
+		body["labels"] = anyValues(labels)
+	}
+	for _, f := range k.settable(cmd.Name()) {
+		switch flag := k.flagOf(f); {
+		case err != nil:
+		case cmd.Flags().Changed(flag):
+			body[f.Name], err = k.fieldValue(f, cmd.Flags(), flag)
+		case f.Required && cmd.Name() == "create":
+			err = usage("missing_flag", "%s requires --%s", cmd.CommandPath(), flag)
+		}
+	}
+	return body, err
+}
+
+func (k kindCLI) fieldValue(f v1.KindField, flags *pflag.FlagSet, flag string) (value any, err error) {
+	items := flagItems(flags.Lookup(flag))
+	switch f.Type {
+	case v1.FieldInteger:
+		return flags.GetInt64(flag)
+	case v1.FieldBoolean:
+		return flags.GetBool(flag)
+	case v1.FieldMap:
+		pairs, err := parsePairs(flag, items)
+		return anyValues(pairs), err
+	}
+	for i, item := range items {
+		if len(f.Enum) > 0 && !slices.Contains(f.Enum, item) {
+			return nil, usage("invalid_flag", "--%s must be one of %s, not %q", flag, strings.Join(f.Enum, ", "), item)
+		}
+		if f.File {
+			if items[i], err = k.a.textOrFile(flag, item); err != nil {
+				return nil, err
+			}
+		}
+	}
+	if f.Type == v1.FieldString {
+		return items[0], nil
+	}
+	return items, nil
+}
+
+func flagItems(f *pflag.Flag) []string {
+	if list, isList := f.Value.(pflag.SliceValue); isList {
+		return list.GetSlice()
+	}
+	return []string{f.Value.String()}
+}
+
+func anyValues(pairs map[string]string) map[string]any {
+	object := map[string]any{}
+	for key, value := range pairs {
+		object[key] = value
+	}
+	return object
+}
+
+// optional returns the names of the fields that --unset accepts.
+func (k kindCLI) optional() (names []string) {
+	for _, f := range k.settable("update") {
+		if !f.Required {
+			names = append(names, f.Name)
+		}
+	}
+	return names
+}
+
+// unset adds one value of --unset, which is FIELD or FIELD.KEY, to a merge patch.
+func (k kindCLI) unset(patch map[string]any, path string) error {
+	name, key, hasKey := strings.Cut(path, ".")
+	for _, f := range k.settable("update") {
+		_, isSet := patch[f.Name]
+		switch {
+		case name != f.Name && name != k.flagOf(f):
+		case hasKey && key != "" && f.Type == v1.FieldMap:
+			removeKey(patch, f.Name, key)
+			return nil
+		case !hasKey && !f.Required && isSet && patch[f.Name] != nil:
+			return usage("invalid_flag", "--unset %s cannot be combined with another change of that field", name)
+		case !hasKey && !f.Required:
+			patch[f.Name] = nil
+			return nil
+		}
+	}
+	return usage("invalid_flag", "--unset must be an optional field (%s), or FIELD.KEY for an entry of a map, not %q", strings.Join(k.optional(), ", "), path)
+}
+
+// removeKey makes a merge patch remove one entry of a map.
+func removeKey(patch map[string]any, field, key string) {
+	if _, isSet := patch[field]; !isSet {
+		patch[field] = map[string]any{}
+	}
+	if object, isObject := patch[field].(map[string]any); isObject { // Otherwise the patch removes the whole map.
+		object[key] = nil
+	}
+}
+
+// exampleFlags returns the kind's example as flags. File fields come from files if that is wanted or necessary.
+func (k kindCLI) exampleFlags(fromFiles bool) (words []string) {
+	for _, f := range k.settable("create") {
+		flag := "--" + k.flagOf(f)
+		for _, item := range fieldItems(k.Example[f.Name]) {
+			switch {
+			case f.Type == v1.FieldBoolean:
+				words = append(words, strings.TrimSuffix(flag+"="+item, "=true"))
+			case f.File && (fromFiles || strings.Contains(item, "\n")):
+				words = append(words, fmt.Sprintf("%s ./%s.txt", flag, k.flagOf(f)))
+			case item != "":
+				words = append(words, flag+" "+shellQuote(item))
+			}
+		}
+	}
+	return words
+}

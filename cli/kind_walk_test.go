@@ -1,0 +1,46 @@
+package cli
+
+import (
+	"strings"
+
+	v1 "github.com/lotuscloud/hcp/api/v1"
+)
+
+// The tests that walk all commands get those of the registered kinds by rule, so a new kind needs no edit here.
+
+// withKindArgs adds the commands of the registered kinds to commandArgs.
+func withKindArgs(all map[string][]string) map[string][]string {
+	all["kinds"] = nil
+	for _, k := range v1.Kinds() {
+		name := "my-" + k.Name
+		for _, verb := range []string{"get", "explain", "history"} {
+			all[k.Name+" "+verb] = []string{name}
+		}
+		for _, verb := range k.Verbs {
+			all[k.Name+" "+verb.Name] = []string{name}
+		}
+		all[k.Name+" list"] = nil
+		all[k.Name+" create"] = append([]string{name}, shellWords(strings.Join(kindCLI{Kind: k}.exampleFlags(false), " "))...)
+		all[k.Name+" update"] = []string{name, "--label", "a=b"}
+		all[k.Name+" delete"] = []string{name, "--yes"}
+	}
+	return all
+}
+
+// addKindEmptyCases classifies the flags of the registered kinds. Every field's flag refuses an empty value.
+func addKindEmptyCases(cases map[string]emptyCase) {
+	quota := cases["quota set"]
+	for _, k := range v1.Kinds() {
+		refused := projectFlags + "filter if-match label name unset"
+		for _, f := range k.Fields {
+			refused += " " + kindCLI{Kind: k}.flagOf(f)
+		}
+		for _, verb := range k.Verbs {
+			cases[k.Name+" "+verb.Name] = emptyCase{refused: refused, harmless: "description remove-label"}
+		}
+		for _, r := range k.Quota {
+			quota.harmless += " " + strings.ReplaceAll(string(r), "_", "-")
+		}
+	}
+	cases["quota set"] = quota
+}
