@@ -90,7 +90,7 @@ func (c *call) hcpCall() hcp.Call {
 const maxPathValue = 1024
 
 // readParams decodes the path's parameters, each exactly once. A slash that was
-// percent-encoded can only be in an LRN or a quota's user: elsewhere it is
+// percent-encoded can only be in an LRN or a user's subject: elsewhere it is
 // refused here, so that it never reads as another path.
 func (c *call) readParams() error {
 	names := c.route.params

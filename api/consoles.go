@@ -60,6 +60,7 @@ func consoleRoutes() []Route {
 			Summary: "Open the graphical or serial console of a running VM", Body: v1.OpenConsole{}, BodyOptional: true, Answer: v1.Console{}, Status: 201, handle: (*Server).createConsole},
 		{ID: "consoles.list", Method: "GET", Path: tenantPath + "/consoles", Action: auth.VMConsoles, Scope: tenant, CLI: "console list",
 			Summary: "List the project's console sessions, oldest first", Answer: list, handle: (*Server).listConsoles},
+		itemRoute("consoles.get", tenantPath+"/consoles/{console}", auth.VMConsoles, "console get", "Show a console session", v1.ConsoleSession{}, (*Server).getConsole),
 		{ID: "consoles.end", Method: "DELETE", Path: tenantPath + "/consoles/{console}", Action: auth.VMEndConsole, Scope: tenant, Audit: AuditOwn, CLI: "console end",
 			Summary: end, handle: (*Server).endConsole},
 		{ID: "consoles.connect", Method: "GET", Path: "/v1/consoles/{console}", Action: auth.ConsoleConnect, CLI: "vm console", Socket: true,
@@ -67,6 +68,7 @@ func consoleRoutes() []Route {
 		opsRoute("ops.vms.rdp_console", "POST", "/vms/{vm}/rdp-console", auth.OpsRDPConsole, "vm console",
 			"Open an RDP tunnel to the console of a running Hyper-V VM", nil, v1.Console{}, (*Server).createRDPConsole),
 		opsRoute("ops.consoles.list", "GET", "/consoles", auth.OpsConsoles, "console list", "List the console sessions of all projects, oldest first", nil, list, (*Server).listConsoles),
+		opsRoute("ops.consoles.get", "GET", "/consoles/{console}", auth.OpsConsoles, "console get", "Show a console session of any project", nil, v1.ConsoleSession{}, (*Server).getConsole),
 		opsRoute("ops.consoles.end", "DELETE", "/consoles/{console}", auth.OpsEndConsole, "console end", end, nil, nil, (*Server).endConsole),
 	}
 }
@@ -238,17 +240,23 @@ func (s *Server) listConsoles(c *call) (answer, error) {
 // endConsole serves both scopes. Whoever carries the console notices that its record
 // is gone.
 func (s *Server) endConsole(c *call) (answer, error) {
-	ref, err := c.paramRef("console", "console")
-	if err != nil {
-		return answer{}, err
-	}
-	r, err := s.tickets.Fresh(c.ctx, ref)
-	if err == nil && c.project.ID != "" && r.Value.Project != c.project.ID {
-		err = hcp.NotFound("console")
-	}
+	r, err := s.theConsole(c)
 	if err != nil {
 		return answer{}, err
 	}
 	defer s.views.look(r.Value.ID)
 	return s.commit(c, change{records: []persistence.RecordChange{dropRecord(persistence.RecordConsole, r.ID, "", r.Version)}, subject: r.Value.lrn(), status: http.StatusNoContent})
+}
+
+// theConsole reads the console in the path. A tenant finds only those of the project.
+func (s *Server) theConsole(c *call) (r row[consoleRecord], err error) {
+	ref, err := c.paramRef("console", "console")
+	if err != nil {
+		return r, err
+	}
+	r, err = s.tickets.Fresh(c.ctx, ref)
+	if err == nil && c.project.ID != "" && r.Value.Project != c.project.ID {
+		err = hcp.NotFound("console")
+	}
+	return r, err
 }

@@ -63,9 +63,11 @@ func (s *Server) listAddresses(c *call) (answer, error) {
 	if err != nil {
 		return answer{}, err
 	}
-	return all(taken, func(a hcp.AddressUse) v1.NetworkAddress {
-		return v1.NetworkAddress{Address: a.IP, VM: a.VM, Name: a.Name, Project: a.Project, Left: a.Left}
-	})
+	return all(taken, addressView)
+}
+
+func addressView(a hcp.AddressUse) v1.NetworkAddress {
+	return v1.NetworkAddress{Address: a.IP, VM: a.VM, Name: a.Name, Project: a.Project, Left: a.Left}
 }
 
 // freeAddress gives back what a machine that was let go has kept. A VM that is no more

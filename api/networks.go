@@ -19,9 +19,12 @@ func networkRoutes() []Route {
 	return []Route{
 		{ID: "networks.list", Method: "GET", Path: tenantPath + "/networks", Action: auth.NetworkRead, Scope: hcp.ScopeTenant, CLI: "network list",
 			Summary: "List the networks of all zones", Answer: v1.Page[v1.Network]{}, handle: (*Server).listNetworks},
+		itemRoute("networks.get", tenantPath+one, auth.NetworkRead, "network get", "Show a network", v1.Network{}, (*Server).getNetwork),
 		opsRoute("ops.networks.list", "GET", "/networks", auth.OpsNetworkRead, "network list", "List networks and their provider networks on each cluster", nil, v1.Page[v1.OpsNetwork]{}, (*Server).opsListNetworks),
 		opsRoute("ops.networks.create", "POST", "/networks", auth.NetworkWrite, "network create", "Publish a network in a zone", v1.CreateNetwork{}, v1.OpsNetwork{}, (*Server).createNetwork),
+		opsRoute("ops.networks.get", "GET", one, auth.OpsNetworkRead, "network get", "Show a network and its provider networks", nil, v1.OpsNetwork{}, (*Server).getNetwork),
 		opsRoute("ops.networks.addresses", "GET", one+"/addresses", auth.OpsNetworkRead, "network addresses", "List the static IP addresses allocated in a network", nil, v1.Page[v1.NetworkAddress]{}, (*Server).listAddresses),
+		opsRoute("ops.networks.address", "GET", one+"/addresses/{address}", auth.OpsNetworkRead, "network addresses", "Show the allocation of a static IP address", nil, v1.NetworkAddress{}, (*Server).getAddress),
 		opsRoute("ops.networks.free", "DELETE", one+"/addresses/{address}", auth.NetworkWrite, "network free", "Release an IP address still held for a VM that is no longer managed", nil, nil, (*Server).freeAddress),
 		opsRoute("ops.networks.delete", "DELETE", one, auth.NetworkWrite, "network delete", "Delete a network; existing VMs keep their NICs", nil, nil, (*Server).deleteNetwork),
 	}

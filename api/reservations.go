@@ -19,6 +19,7 @@ func reservationRoutes() []Route {
 			Summary: "List the project's reservations", Answer: v1.Page[v1.Reservation]{}, handle: (*Server).listReservations},
 		{ID: "reservations.create", Method: "POST", Path: path, Action: auth.VMCreate, Scope: hcp.ScopeTenant, Audit: AuditOwn, CLI: "reservation create",
 			Summary: "Reserve capacity and quota for future VMs", Status: 201, Body: v1.CreateReservation{}, Answer: v1.Reservation{}, handle: (*Server).createReservation},
+		itemRoute("reservations.get", path+"/{reservation}", auth.QuotaRead, "reservation get", "Show a reservation", v1.Reservation{}, (*Server).getReservation),
 		{ID: "reservations.delete", Method: "DELETE", Path: path + "/{reservation}", Action: auth.VMCreate, Scope: hcp.ScopeTenant, Audit: AuditOwn, CLI: "reservation delete",
 			Summary: "Delete a reservation and release its unused capacity and quota", handle: (*Server).deleteReservation},
 	}

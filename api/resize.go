@@ -22,6 +22,7 @@ func capabilityRoutes() []Route {
 		route("vms.recover", "POST", "/recover", auth.VMRecover, "vm recover", "Recover a VM whose job is stuck past its deadline", nil, verb(hcp.VerbRecover)),
 		{ID: "snapshots.list", Method: "GET", Path: vmPath + "/snapshots", Action: auth.VMSnapshots, Scope: hcp.ScopeTenant, CLI: "vm snapshot list",
 			Summary: "List the snapshots of a VM, oldest first", Answer: v1.Page[hcp.SnapshotView]{}, handle: (*Server).listSnapshots},
+		itemRoute("snapshots.get", vmPath+"/snapshots/{snapshot}", auth.VMSnapshots, "vm snapshot get", "Show a snapshot", hcp.SnapshotView{}, (*Server).getSnapshot),
 		route("snapshots.create", "POST", "/snapshots", auth.VMSnapshot, "vm snapshot create", "Create a snapshot of a VM", v1.CreateSnapshot{}, (*Server).createSnapshot),
 		route("snapshots.revert", "POST", "/snapshots/{snapshot}/revert", auth.VMRevert, "vm snapshot revert", "Revert a VM to a snapshot, discarding its current state", nil, snapshotVerb(hcp.VerbRevert)),
 		route("snapshots.delete", "DELETE", "/snapshots/{snapshot}", auth.VMDeleteSnapshot, "vm snapshot delete", "Delete a snapshot", nil, snapshotVerb(hcp.VerbDeleteSnapshot)),

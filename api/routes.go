@@ -56,7 +56,7 @@ func (r Route) Mutates() bool { return r.Method != "GET" }
 
 // SlashIn reports whether that path parameter may contain a percent-encoded slash.
 func (r Route) SlashIn(param string) bool {
-	return strings.HasPrefix(r.ID, "ops.quotas.") && param == "id"
+	return strings.HasPrefix(r.ID, "ops.quotas.") && param == "id" || r.ID == "ops.users.get"
 }
 
 // Routes is the whole table, in the order of the documentation.

@@ -91,6 +91,7 @@ func opsTenancyRoutes() []Route {
 		opsRoute("ops.quotas.set", "PUT", "/quotas/{scope}/{id}", auth.QuotaWrite, "quota set", "Set quota limits", v1.SetQuota{}, v1.QuotaSubject{}, (*Server).setQuota),
 		bindings,
 		opsRoute("ops.role_bindings.create", "POST", "/role-bindings", auth.BindingWrite, "role-binding create", "Create a role binding", v1.CreateBinding{}, hcp.RoleBinding{}, (*Server).createBinding),
+		opsRoute("ops.role_bindings.get", "GET", "/role-bindings/{binding}", auth.BindingRead, "role-binding get", "Show a role binding", nil, hcp.RoleBinding{}, (*Server).getBinding),
 		opsRoute("ops.role_bindings.delete", "DELETE", "/role-bindings/{binding}", auth.BindingWrite, "role-binding delete", "Delete a role binding", nil, nil, (*Server).deleteBinding),
 		opsRoute("ops.roles.list", "GET", "/roles", auth.RoleRead, "role list", "List roles", nil, v1.Page[v1.Role]{}, (*Server).listRoles),
 	}
@@ -132,9 +133,11 @@ func opsReadRoutes() []Route {
 		opsRoute("ops.jobs.get", "GET", "/jobs/{job}", auth.OpsJobRead, "job get", "Show a job", nil, v1.OpsJob{}, (*Server).opsGetJob),
 		retryUndo, abandon, audit, events, history,
 		opsRoute("ops.freezes.list", "GET", "/freezes", auth.SystemRead, "system freezes", "List active freezes", nil, v1.Page[hcp.Freeze]{}, (*Server).listFreezes),
+		opsRoute("ops.freezes.get", "GET", "/freezes/{freeze}", auth.SystemRead, "system freezes", "Show a freeze", nil, hcp.Freeze{}, (*Server).getFreeze),
 		freeze, unfreeze, resume,
 		opsRoute("ops.system.status", "GET", "/system", auth.SystemRead, "system status", "Show control plane health and current problems", nil, v1.SystemStatus{}, (*Server).systemStatus),
 		nodes,
+		opsRoute("ops.system.node", "GET", "/system/nodes/{node}", auth.SystemRead, "system nodes", "Show a control plane node", nil, v1.Node{}, (*Server).getNode),
 		opsRoute("ops.system.store", "GET", "/system/store", auth.SystemRead, "system store", "Show database size and retention", nil, v1.StoreSize{}, (*Server).storeSize),
 	})
 }

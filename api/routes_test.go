@@ -10,6 +10,7 @@ import (
 	"regexp"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/lotuscloud/hcp/api"
 	"github.com/lotuscloud/hcp/api/auth"
@@ -23,14 +24,14 @@ func (w *world) concrete(r api.Route, project, vm, job string) string {
 		"org": "acme", "scope": "project", "id": "demo", "binding": "none", "freeze": "frz_none"}
 	values["console"] = "con_none"
 	if id, made := w.prepared[r.ID]; made {
-		values["freeze"], values["image"], values["console"] = id, id, id
+		values["freeze"], values["image"], values["console"], values["binding"] = id, id, id, id
 	}
 	maps.Copy(values, map[string]string{"group": "staff", "role": "starter", "account": "ci", "key": w.keyID})
 	values["policy"], values["snapshot"], values["volume"], values["placement_group"] = "no-giants", "before", "data", "db"
 	values["bulk"] = "blk_0193a5b2c4d87e0f9a1b2c3d4e5f6071"
 	values["reservation"] = "rsv_0193a5b2c4d87e0f9a1b2c3d4e5f6071"
 	values["network"] = frontID
-	values["address"] = "10.7.0.5"
+	values["address"], values["user"], values["node"] = "10.7.0.5", "sa:ci", "n1"
 	if k, has := kindOfRoute(r); has {
 		values[strings.ReplaceAll(k.Name, "-", "_")] = "of-" + vm
 	}
@@ -263,10 +264,10 @@ func (w *world) prepare(r api.Route) {
 		w.commit(persistence.Commit{Records: []persistence.RecordChange{w.record(persistence.RecordImage, string(i.ID), i.Name, "", i)}})
 		w.prepared = map[string]string{r.ID: string(i.ID)}
 		return
-	case "consoles.end", "ops.consoles.end":
+	case "consoles.get", "ops.consoles.get", "consoles.end", "ops.consoles.end":
 		id := w.ids.New(hcp.KindConsole)
 		w.commit(persistence.Commit{Records: []persistence.RecordChange{w.record(persistence.RecordConsole, id, "", string(w.project.ID),
-			map[string]any{"id": id, "project": w.project.ID, "vm": "vm_0193a5b2c4d87e0f9a1b2c3d4e5f6071"})}})
+			map[string]any{"id": id, "project": w.project.ID, "vm": "vm_0193a5b2c4d87e0f9a1b2c3d4e5f6071", "expires_at": w.clock.Now().Add(time.Hour)})}})
 		w.prepared = map[string]string{r.ID: id}
 		return
 	case "ops.clusters.adopt":
@@ -274,9 +275,18 @@ func (w *world) prepare(r api.Route) {
 		w.owner.machine = stray()
 		w.owner.mu.Unlock()
 		return
-	case "ops.networks.free":
+	case "ops.role_bindings.get":
+		w.prepared = map[string]string{r.ID: w.bind("shown", auth.ProjectViewer, "", w.project.ID).ID}
+		return
+	case "ops.system.node":
+		_, err := w.store.Join(w.t.Context(), persistence.Joining{Node: "n1"})
+		must(w.t, err)
+		return
+	case "ops.networks.address", "ops.networks.free":
 		w.commit(persistence.Commit{Addresses: []persistence.AddressChange{{Network: frontID, IP: "10.7.0.5", VM: "vm_gone"}}})
 		return
+	case "ops.freezes.get":
+		f.Target = "prj_shown"
 	case "ops.freezes.delete":
 	case "ops.system.resume":
 		f.Scope, f.Target, f.Observe = hcp.FreezeAll, "", true

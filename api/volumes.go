@@ -19,8 +19,10 @@ func volumeRoutes() []Route {
 	return []Route{
 		{ID: "volumes.list", Method: "GET", Path: tenantPath + "/volumes", Action: auth.VMVolumes, Scope: hcp.ScopeTenant, CLI: "volume list",
 			Summary: "List a project's data volumes, including those of deleted VMs", Query: pageParams(), Answer: v1.Page[v1.Volume]{}, handle: (*Server).listVolumes},
+		itemRoute("volumes.get", tenantPath+"/volumes/{volume}", auth.VMVolumes, "volume get", "Show a data volume", v1.Volume{}, (*Server).getVolume),
 		{ID: "vms.volumes", Method: "GET", Path: vmPath + "/volumes", Action: auth.VMVolumes, Scope: hcp.ScopeTenant, CLI: "volume list",
 			Summary: "List the data volumes of a VM, oldest first", Answer: v1.Page[v1.Volume]{}, handle: (*Server).listVolumesOf},
+		itemRoute("vms.volume", vmPath+"/volumes/{volume}", auth.VMVolumes, "volume get", "Show a data volume of a VM", v1.Volume{}, (*Server).getVolumeOf),
 		route("volumes.create", "POST", "", auth.VMCreateVolume, "volume create", "Create an empty data volume and attach it", v1.CreateVolume{}, (*Server).createVolume),
 		route("volumes.attach", "POST", "/{volume}/attach", auth.VMAttachVolume, "volume attach", "Attach a volume to its VM", nil, volumeVerb(hcp.VerbAttachVolume)),
 		route("volumes.detach", "POST", "/{volume}/detach", auth.VMDetachVolume, "volume detach", "Detach a volume and keep its data", nil, volumeVerb(hcp.VerbDetachVolume)),
@@ -39,9 +41,11 @@ func (s *Server) listVolumes(c *call) (answer, error) {
 	if err != nil {
 		return answer{}, err
 	}
-	return paged(c, filter, rows, page.Limit, func(v persistence.OwnedVolume) persistence.Position {
-		return persistence.Position{CreatedAt: v.VM.VM.CreatedAt, ID: string(v.VM.VM.ID) + "/" + string(v.Volume.ID)}
-	}, func(v persistence.OwnedVolume) v1.Volume { return v.Volume })
+	return paged(c, filter, rows, page.Limit, volumePosition, func(v persistence.OwnedVolume) v1.Volume { return v.Volume })
+}
+
+func volumePosition(v persistence.OwnedVolume) persistence.Position {
+	return persistence.Position{CreatedAt: v.VM.VM.CreatedAt, ID: string(v.VM.VM.ID) + "/" + string(v.Volume.ID)}
 }
 
 func (s *Server) listVolumesOf(c *call) (answer, error) {

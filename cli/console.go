@@ -157,6 +157,8 @@ func (a *app) openBrowser(url string) bool {
 }
 
 func (a *app) consoleCommands() *cobra.Command {
+	tenant := reads[v1.ConsoleSession]{a, "console", consoleListing, ofProject(a, (*client.Project).ListConsoles), oneOfProject(a, (*client.Project).GetConsole)}
+	ops := reads[v1.ConsoleSession]{a, "console", consoleListing, ofOps(a, (*client.Ops).ListConsoles), oneOfOps(a, (*client.Ops).GetConsole)}
 	list := &cobra.Command{
 		Use: "list", Aliases: []string{"ls"}, Short: "List console sessions", Args: a.wantArgs(0, 0, ""),
 		Long:    "List console sessions that are open or have a token that is still valid. With an operator token, list the sessions of all projects.",
@@ -196,7 +198,9 @@ func (a *app) consoleCommands() *cobra.Command {
 		})
 		return showPartial(a, removedListing, items, len(args), err)
 	}
-	return a.group("console", "Manage console sessions", list, end)
+	get := a.getCommand("console", "Show console sessions", tenant, ops, example{"Look up by ID", "console get con_0193a5b2c4d87e0f9a1b2c3d4e5f6071"},
+		example{"Print who opened it", "console get con_0193a5b2c4d87e0f9a1b2c3d4e5f6071 --jq .subject"})
+	return a.group("console", "Manage console sessions", list, get, end)
 }
 
 // consoles are those that the caller may see.

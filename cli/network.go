@@ -32,8 +32,8 @@ var opsNetworkListing = func() listing[v1.OpsNetwork] {
 }()
 
 func (a *app) networkCommands() *cobra.Command {
-	tenant := reads[v1.Network]{a, "network", networkListing, ofProject(a, (*client.Project).ListNetworks), nil}
-	ops := reads[v1.OpsNetwork]{a, "network", opsNetworkListing, ofOps(a, (*client.Ops).ListNetworks), nil}
+	tenant := reads[v1.Network]{a, "network", networkListing, ofProject(a, (*client.Project).ListNetworks), oneOfProject(a, (*client.Project).GetNetwork)}
+	ops := reads[v1.OpsNetwork]{a, "network", opsNetworkListing, ofOps(a, (*client.Ops).ListNetworks), oneOfOps(a, (*client.Ops).GetNetwork)}
 	return a.group("network", "Manage networks",
 		a.listCommand("List networks", tenant, ops, example{"List the networks that VMs can attach to", "network list"}, example{"Include IDs", "network list -o wide"}),
 		a.getCommand("network", "Show networks", tenant, ops, example{"Look up by name", "network get front"}, example{"Print the result as JSON", "network get front -o json"}),

@@ -25,16 +25,21 @@ var addressListing = listing[v1.NetworkAddress]{
 
 func (a *app) networkAddresses() *cobra.Command {
 	return &cobra.Command{
-		Use: "addresses NETWORK", Short: "List the static IP addresses allocated in a network (operators)", Args: a.wantArgs(1, 1, "network"),
+		Use: "addresses NETWORK [ADDRESS]", Short: "List the static IP addresses allocated in a network (operators)", Args: a.wantArgs(1, 2, "network"),
 		Long: "List the static IP addresses allocated in a network. An address is marked as left if its VM was unmanaged or could not be deleted, and so may still be running on the hypervisor. " +
 			"Such an address is not reused until you release it with network free.",
 		Example: examples(example{"Look up the network by name, if only one zone has that name", "network addresses back"},
+			example{"Show which VM has an address", "network addresses back 10.7.0.5"},
 			example{"Include VM IDs", "network addresses net_0193a5b2c4d87e0f9a1b2c3d4e5f6071 -o wide"}),
 		ValidArgsFunction: a.completeOne(a.networkIDs),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			o, err := a.ops()
 			if err != nil {
 				return err
+			}
+			if len(args) == 2 {
+				address, err := o.GetNetworkAddress(cmd.Context(), args[0], args[1])
+				return showItem(a, "network", args[0], addressListing, address, err)
 			}
 			page, err := o.NetworkAddresses(cmd.Context(), args[0])
 			return listPage(a, "address", addressListing, page, err)

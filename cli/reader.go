@@ -3,6 +3,7 @@ package cli
 import (
 	"context"
 	"encoding/json"
+	"slices"
 
 	"github.com/spf13/cobra"
 
@@ -130,11 +131,19 @@ func (a *app) getCommand(noun, short string, tenant, ops reader, list ...example
 	}
 }
 
-// one reads a thing by name: by its own route, or out of the list where it has none.
-func (r reads[T]) one(ctx context.Context, name string) (found T, err error) {
+// one reads an item by its own route. It searches the list instead if the server is too old to have that route,
+// or if several items have the name, so that the error can show their IDs.
+func (r reads[T]) one(ctx context.Context, name string) (T, error) {
 	if r.get != nil {
-		return r.get(ctx, name)
+		v, err := r.get(ctx, name)
+		if err == nil || !slices.Contains([]string{"no_route", "method_not_allowed", "ambiguous"}, hcp.AsError(err).Reason) {
+			return v, err
+		}
 	}
+	return r.search(ctx, name)
+}
+
+func (r reads[T]) search(ctx context.Context, name string) (found T, err error) {
 	page, err := r.list(ctx)
 	if err != nil {
 		return found, err

@@ -33,7 +33,7 @@ func (a *app) reservationCommands() *cobra.Command {
 }
 
 func (a *app) reservations() reads[v1.Reservation] {
-	return reads[v1.Reservation]{a, "reservation", reservationListing, ofProject(a, (*client.Project).ListReservations), nil}
+	return reads[v1.Reservation]{a, "reservation", reservationListing, ofProject(a, (*client.Project).ListReservations), oneOfProject(a, (*client.Project).GetReservation)}
 }
 
 func (a *app) reservationCreate() *cobra.Command {

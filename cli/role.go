@@ -28,7 +28,7 @@ func (a *app) bindingCommands() *cobra.Command {
 	subject := new(string)
 	binding := reads[hcp.RoleBinding]{a, "role-binding", bindingListing, ofOps(a, func(o *client.Ops, ctx context.Context) (v1.Page[hcp.RoleBinding], error) {
 		return o.ListBindings(ctx, *subject)
-	}), nil}
+	}), oneOfOps(a, (*client.Ops).GetBinding)}
 	list := a.listCommand("List role bindings", binding, nil, example{"List all role bindings", "role-binding list"}, example{"List the bindings of one subject", "role-binding list --subject demo-user"})
 	list.Flags().StringVar(subject, "subject", "", "filter by subject")
 	return a.group("role-binding", "Manage role bindings (operators)", list,
@@ -95,7 +95,7 @@ func (a *app) roleNames(ctx context.Context, _ string) ([]string, error) {
 }
 
 func (a *app) roleCommands() *cobra.Command {
-	role := reads[v1.Role]{a, "role", roleListing, ofOps(a, (*client.Ops).ListRoles), nil}
+	role := reads[v1.Role]{a, "role", roleListing, ofOps(a, (*client.Ops).ListRoles), oneOfOps(a, (*client.Ops).GetRole)}
 	list := a.listCommand("List roles", role, nil, example{"List all roles", "role list"}, example{"Include every action", "role list -o yaml"})
 	return a.group("role", "Manage roles (operators)", list,
 		a.getCommand("role", "Show roles", role, nil, example{"Look up by name", "role get project-owner"}, example{"List the actions that a role allows", "role get project-owner --jq '.actions[]'"}),

@@ -36,7 +36,7 @@ func (a *app) accountNames(ctx context.Context, _ string) ([]string, error) {
 }
 
 func (a *app) accountCommands() *cobra.Command {
-	account := reads[v1.ServiceAccount]{a, "service-account", accountListing, ofOps(a, (*client.Ops).ListServiceAccounts), nil}
+	account := reads[v1.ServiceAccount]{a, "service-account", accountListing, ofOps(a, (*client.Ops).ListServiceAccounts), oneOfOps(a, (*client.Ops).GetServiceAccount)}
 	list := a.listCommand("List service accounts", account, nil, example{"List all service accounts", "service-account list"}, example{"Include the IDs of their access keys", "service-account list -o yaml"})
 	return a.group("service-account", "Manage service accounts and access keys (operators)", list,
 		a.getCommand("service-account", "Show service accounts", account, nil, example{"Look up by name", "service-account get nightly"},
@@ -47,7 +47,7 @@ func (a *app) accountCommands() *cobra.Command {
 				return o.DeleteServiceAccount(ctx, name, key)
 			},
 			example{"Delete after a confirmation prompt", "service-account delete nightly"}, example{"Skip the confirmation prompt", "service-account delete nightly --yes"}),
-		a.keyCreate(), a.keyDelete())
+		a.keyCreate(), a.keyGet(), a.keyDelete())
 }
 
 func (a *app) accountCreate() *cobra.Command {

@@ -27,6 +27,8 @@ var otherWays = []commandRun{
 	{"vm create", []string{"web", "--count", "2", "--image", "tiny", "--flavor", "small"}}, {"vm start", []string{"-l", "a=b"}}, {"vm stop", []string{"-l", "a=b"}},
 	{"vm reboot", []string{"-l", "a=b"}}, {"vm delete", []string{"-l", "a=b", "--yes"}}, {"volume list", []string{"db-1"}}, {"quota get", []string{"org", "acme"}},
 	{"vm console", []string{"vm_0193a5b2c4d87e0f9a1b2c3d4e5f6071", "--type", "rdp"}},
+	{"volume get", []string{"data", "--vm", "db-1"}}, {"network addresses", []string{"net_1", "10.0.0.5"}},
+	{"system freezes", []string{"frz_1"}}, {"system nodes", []string{"hcp-1"}},
 	{"query", []string{"/openapi.json"}}, {"login", []string{"--access-key-stdin"}},
 }
 

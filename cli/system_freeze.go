@@ -36,12 +36,17 @@ func frozenText(f hcp.Freeze) string {
 
 func (a *app) systemFreezes() *cobra.Command {
 	return &cobra.Command{
-		Use: "freezes", Short: "List active freezes, who created them and why", Args: a.wantArgs(0, 0, ""),
-		Example: examples(example{"List active freezes", "system freezes"}, example{"Include IDs", "system freezes -o wide"}),
-		RunE: func(cmd *cobra.Command, _ []string) error {
+		Use: "freezes [ID]", Short: "List active freezes, who created them and why", Args: a.wantArgs(0, 1, "freeze ID"), ValidArgsFunction: cobra.NoFileCompletions,
+		Example: examples(example{"List active freezes", "system freezes"}, example{"Include IDs", "system freezes -o wide"},
+			example{"Show one freeze", "system freezes frz_0193a5b2c4d87e0f9a1b2c3d4e5f6071"}),
+		RunE: func(cmd *cobra.Command, args []string) error {
 			o, err := a.ops()
 			if err != nil {
 				return err
+			}
+			if len(args) == 1 {
+				freeze, err := o.GetFreeze(cmd.Context(), args[0])
+				return showItem(a, "freeze", args[0], freezeListing, freeze, err)
 			}
 			page, err := o.ListFreezes(cmd.Context())
 			return listPage(a, "freeze", freezeListing, page, err)

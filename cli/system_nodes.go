@@ -13,14 +13,19 @@ import (
 
 func (a *app) systemNodes() *cobra.Command {
 	return &cobra.Command{
-		Use: "nodes", Short: "List control plane nodes and the clusters that each one owns", Args: a.wantArgs(0, 0, ""),
+		Use: "nodes [NODE]", Short: "List control plane nodes and the clusters that each one owns", Args: a.wantArgs(0, 1, "node"), ValidArgsFunction: cobra.NoFileCompletions,
 		Long: "List control plane nodes. A node is active, late (it has not renewed its membership for half of its lease) or gone (it left, " +
 			"its lease expired, it was evicted as unreachable, or it stepped down because it received no messages from the other nodes). The node that served the request is marked with *.",
-		Example: examples(example{"List nodes and their clusters", "system nodes"}, example{"Include peer addresses and incarnations", "system nodes -o wide"}),
-		RunE: func(cmd *cobra.Command, _ []string) error {
+		Example: examples(example{"List nodes and their clusters", "system nodes"}, example{"Include peer addresses and incarnations", "system nodes -o wide"},
+			example{"Print the version of one node", "system nodes hcp-1 --jq .version"}),
+		RunE: func(cmd *cobra.Command, args []string) error {
 			o, err := a.ops()
 			if err != nil {
 				return err
+			}
+			if len(args) == 1 {
+				node, err := o.GetNode(cmd.Context(), args[0])
+				return showItem(a, "node", args[0], nodeListing, node, err)
 			}
 			nodes, err := collect(client.All(func(token string) (v1.Page[v1.Node], error) {
 				return o.ListNodes(cmd.Context(), 0, token)

@@ -26,7 +26,7 @@ func (a *app) userCommands() *cobra.Command {
 	user := reads[v1.User]{a, "user", userListing, ofOps(a, func(o *client.Ops, ctx context.Context) (v1.Page[v1.User], error) {
 		all, err := collect(client.All(func(token string) (v1.Page[v1.User], error) { return o.ListUsers(ctx, 0, token) }), 0)
 		return v1.Page[v1.User]{Items: all}, err
-	}), nil}
+	}), oneOfOps(a, (*client.Ops).GetUser)}
 	list := a.listCommand("List users that HCP has a record of", user, nil, example{"See which users are disabled", "user list"}, example{"Print the result as JSON", "user list -o json"})
 	list.Long = "List users that were disabled or logged out, users that activated break-glass access, and service accounts. Other users appear only in role bindings."
 	return a.group("user", "Disable or enable users (operators)", list,
@@ -81,7 +81,7 @@ func (a *app) groupNames(ctx context.Context, _ string) ([]string, error) {
 }
 
 func (a *app) groupCommands() *cobra.Command {
-	group := reads[hcp.Group]{a, "group", groupListing, ofOps(a, (*client.Ops).ListGroups), nil}
+	group := reads[hcp.Group]{a, "group", groupListing, ofOps(a, (*client.Ops).ListGroups), oneOfOps(a, (*client.Ops).GetGroup)}
 	list := a.listCommand("List groups with their members", group, nil, example{"List all groups", "group list"}, example{"Print only the names", "group list -o name"})
 	set := &cobra.Command{
 		Use: "set GROUP [SUBJECT...]", Short: "Create a group or replace its members", Args: a.wantArgs(1, -1, "group"),

@@ -55,7 +55,7 @@ func snapshotText(all []hcp.SnapshotView) string {
 
 func (a *app) snapshotCommands() *cobra.Command {
 	return a.group("snapshot", "Manage VM snapshots",
-		a.snapshotCreate(), a.snapshotList(), a.snapshotRevert(), a.snapshotDelete())
+		a.snapshotCreate(), a.snapshotList(), a.snapshotGet(), a.snapshotRevert(), a.snapshotDelete())
 }
 
 func (a *app) snapshotCreate() *cobra.Command {

@@ -63,18 +63,7 @@ func volumeText(all []hcp.VolumeView) string {
 
 func (a *app) volumeCommands() *cobra.Command {
 	return a.group("volume", "Manage data volumes",
-		a.volumeCreate(), a.volumeList(),
-		a.getCommand("volume", "Show data volumes", a.volumes(), nil, example{"Look up by name; use the ID if several VMs have a volume with that name", "volume get data"},
-			example{"Print the result as JSON", "volume get data -o json"}),
-		a.volumeAttach(), a.volumeDetach(), a.volumeGrow(), a.volumeDelete())
-}
-
-// volumes are all of the project: a name is a VM's, so that there may be several.
-func (a *app) volumes() reads[hcp.VolumeView] {
-	return reads[hcp.VolumeView]{a, "volume", volumeListing, ofProject(a, func(p *client.Project, ctx context.Context) (v1.Page[hcp.VolumeView], error) {
-		all, err := collect(p.AllVolumes(ctx, pageSize(0)), 0)
-		return v1.Page[hcp.VolumeView]{Items: all}, err
-	}), nil}
+		a.volumeCreate(), a.volumeList(), a.volumeGet(), a.volumeAttach(), a.volumeDetach(), a.volumeGrow(), a.volumeDelete())
 }
 
 func (a *app) volumeList() *cobra.Command {
