@@ -155,10 +155,13 @@ func (sys *system) jobTrouble() (list []v1.Attention) {
 			Hint:    "check that a node owns the job's cluster, then check what the job is waiting for"})
 	}
 	if n := len(sys.left); n > 0 {
-		j, vm := sys.left[0].job, sys.left[0].vm
+		j, where := sys.left[0].job, ""
+		if j.Kind.TargetKind() == targetVMs {
+			where = " on the hypervisor"
+		}
 		since := j.FinishedAt
-		list = append(list, v1.Attention{Severity: v1.HealthWarning, Reason: "jobs_need_attention", Subject: string(vm.ID), Since: &since, Count: n,
-			Message: fmt.Sprintf("%s resources on the hypervisor that HCP could not remove; the most recent is on %s", several(n, "job has left", "jobs have left"), vm.Name),
+		list = append(list, v1.Attention{Severity: v1.HealthWarning, Reason: "jobs_need_attention", Subject: string(j.VM), Since: &since, Count: n,
+			Message: fmt.Sprintf("%s resources%s that HCP could not remove; the most recent is on %s", several(n, "job has left", "jobs have left"), where, sys.left[0].name),
 			Hint:    "review the leftover resources and the available actions"})
 	}
 	return list

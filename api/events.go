@@ -61,6 +61,9 @@ func (s *Server) streamEvents(c *call) (answer, error) {
 		}
 		st.filter.VM = k.VM.ID
 	}
+	if st.filter.VM, err = c.targetOr(st.filter.VM); err != nil {
+		return answer{}, err
+	}
 	if err := st.begin(c); err != nil {
 		return answer{}, err
 	}

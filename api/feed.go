@@ -150,7 +150,7 @@ func (f *feed) write(events []hcp.Event) ([]frame, error) {
 		if err != nil {
 			return nil, err
 		}
-		frames[i] = frame{pos: e.Pos, project: e.Project, vm: e.VM, kind: e.Type,
+		frames[i] = frame{pos: e.Pos, project: e.Project, vm: targetOf(e), kind: e.Type,
 			text: "id: " + f.seal(e.Pos) + "\nevent: " + string(e.Type) + "\ndata: " + string(data) + "\n\n"}
 	}
 	return frames, nil

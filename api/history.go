@@ -34,6 +34,9 @@ func (s *Server) eventHistory(c *call) (answer, error) {
 	if err := c.idsOf(map[string]*string{"vm": (*string)(&f.VM)}); err != nil {
 		return answer{}, err
 	}
+	if f.VM, err = c.targetOr(f.VM); err != nil {
+		return answer{}, err
+	}
 	first, err := s.Store.FirstPosition(c.ctx)
 	if err != nil {
 		return answer{}, err

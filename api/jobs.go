@@ -60,7 +60,11 @@ func (s *Server) jobFilter(c *call) (f persistence.JobFilter, filter string, err
 	if c.project.ID != "" {
 		f.Project = c.project.ID
 	}
-	if f.Where, f.Order, err = c.search(persistence.JobFields()); err != nil {
+	fields, err := c.selectJobTargets(&f)
+	if err != nil {
+		return f, "", err
+	}
+	if f.Where, f.Order, err = c.search(fields); err != nil {
 		return f, "", err
 	}
 	f.Page, err = c.page(filter)

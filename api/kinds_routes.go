@@ -14,7 +14,7 @@ import (
 
 // kindRoutes returns the route that lists the kinds, and the routes of each kind.
 func kindRoutes(kinds kind.Registry) []Route {
-	routes := []Route{{ID: "kinds.list", Method: "GET", Path: "/v1/kinds", Action: auth.WhoAmI, CLI: "kind list",
+	routes := []Route{{ID: "kinds.list", Method: "GET", Path: "/v1/kinds", Action: auth.WhoAmI, CLI: "kinds",
 		Summary: "List the kinds of resources that share the generic routes", Answer: v1.Page[v1.Kind]{}, handle: (*Server).listKinds}}
 	for _, k := range kinds {
 		routes = append(routes, collection{k}.routes()...)
@@ -41,7 +41,7 @@ func (k collection) routes() []Route {
 			Scope: hcp.ScopeTenant, CLI: k.Name + " " + verb, Summary: summary, Answer: answer, handle: handle, noun: k.Noun}
 	}
 
-	list := route("list", "GET", many, "List "+k.pluralNoun()+", newest first", bodies.page, k.list)
+	list := route("list", "GET", many, "List "+k.PluralNoun()+", newest first", bodies.page, k.list)
 	list.Conditional = true
 	list.Query = pageParams(append(searchParams(persistence.NewestFirst, persistence.OldestFirst, persistence.ByName, persistence.ByNameDown),
 		Param{Name: "name", Type: "string", Doc: "Exact name"}, Param{Name: "state", Type: "string", Enum: words(hcp.ResourceStates())}, labelParam())...)
@@ -72,15 +72,4 @@ func (k collection) routes() []Route {
 		routes = append(routes, r)
 	}
 	return routes
-}
-
-// pluralNoun returns the plural with the capitals of the noun, such as "SSH keys".
-func (k collection) pluralNoun() string {
-	plural, singular := strings.Split(k.Plural, "-"), strings.Fields(k.Noun)
-	for i := range min(len(plural), len(singular)) {
-		if suffix, found := strings.CutPrefix(plural[i], strings.ToLower(singular[i])); found {
-			plural[i] = singular[i] + suffix
-		}
-	}
-	return strings.Join(plural, " ")
 }

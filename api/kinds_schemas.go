@@ -8,6 +8,7 @@ import (
 	v1 "github.com/lotuscloud/hcp/api/v1"
 	"github.com/lotuscloud/hcp/api/wire"
 	"github.com/lotuscloud/hcp/domain/hcp"
+	"github.com/lotuscloud/hcp/internal/kind"
 )
 
 // kindBodies has samples of a kind's request and response bodies. Their types are built at run time, so that the
@@ -61,6 +62,16 @@ func (k collection) bodies() kindBodies {
 	}
 	return kindBodies{create: sample("Create", create), update: sample("Update", update), view: sample("", view),
 		page: sample("Page", page), accepted: sample("Accepted", accepted)}
+}
+
+// acceptedBodies returns a sample of the 202 response of each kind with jobs.
+func acceptedBodies(kinds kind.Registry) (samples []any) {
+	for _, k := range kinds {
+		if k.HasJobs() {
+			samples = append(samples, collection{k}.bodies().accepted)
+		}
+	}
+	return samples
 }
 
 func fieldsOf[T any]() []reflect.StructField { return slices.Collect(reflect.TypeFor[T]().Fields()) }

@@ -72,19 +72,15 @@ func (c *call) givenFields(current map[string]any) (json.RawMessage, error) {
 	return json.Marshal(fields)
 }
 
-// submit completes the request with what the call says, and submits it. An accepted request has its audit row in
+// submit passes the verb, target, body and precondition of r to admission. An accepted request has its audit row in
 // its own commit.
 func (k collection) submit(s *Server, c *call, r resource.Request) (answer, error) {
-	r.Kind, r.Call, r.Org, r.Project, r.Key, r.DryRun = k.Name, c.hcpCall(), c.project.Org, c.project.ID, c.key, c.isDryRun
-	if r.Key == nil && !r.DryRun {
-		r.Key = c.ownKey(string(c.requestID))
-	}
-	a, err := s.Admission.Submit(c.ctx, r)
-	if err != nil {
-		c.unknown = !r.DryRun && publicError(c, err).Code == hcp.CodeUnavailable
+	attempt := c.attempt()
+	attempt.Kind, attempt.Verb, attempt.Target, attempt.Body, attempt.IfGeneration = k.Name, r.Verb, r.Target, r.Body, r.IfGeneration
+	a, err := s.Admission.Admit(c.ctx, attempt)
+	if a = c.noteOutcome(attempt, a); err != nil {
 		return answer{}, err
 	}
-	a.Replayed = a.Replayed && !s.isOwn(c)
 	out := c.accepted(a)
 	c.audited = !a.Replayed
 	return out, nil

@@ -150,7 +150,7 @@ func dryRun(s *wire.Schemas, r *Route, op *huma.Operation) {
 	case r.ID == "ops.clusters.adopt":
 		op.Responses["200"] = jsonResponse("Preview of the adoption (dry_run=true)", s.Of(v1.AdoptPlan{}))
 	case r.Status == http.StatusCreated || r.Status == http.StatusAccepted:
-		op.Responses["200"] = jsonResponse("Preview of the response (dry_run=true). Its IDs do not refer to real resources", s.Of(r.Answer))
+		op.Responses["200"] = jsonResponse("Preview of the response (dry_run=true). Its IDs do not refer to real resources", answerSchema(s, r))
 	}
 }
 
@@ -191,9 +191,20 @@ func success(s *wire.Schemas, r *Route) *huma.Response {
 	case r.ID == "openapi":
 		return jsonResponse("The OpenAPI document", &huma.Schema{Type: huma.TypeObject, AdditionalProperties: true})
 	case r.Async:
-		return jsonResponse("Accepted. The response contains the resource's current state and the job that applies the change", s.Of(r.Answer))
+		return jsonResponse("Accepted. The response contains the resource's current state and the job that applies the change", answerSchema(s, r))
 	}
-	return jsonResponse(http.StatusText(r.Status), s.Of(r.Answer))
+	return jsonResponse(http.StatusText(r.Status), answerSchema(s, r))
+}
+
+func answerSchema(s *wire.Schemas, r *Route) *huma.Schema {
+	schemas := []*huma.Schema{s.Of(r.Answer)}
+	for _, sample := range r.kindAnswers {
+		schemas = append(schemas, s.Of(sample))
+	}
+	if len(schemas) == 1 {
+		return schemas[0]
+	}
+	return &huma.Schema{AnyOf: schemas}
 }
 
 func jsonResponse(description string, schema *huma.Schema) *huma.Response {

@@ -44,7 +44,7 @@ func (s *Server) readQuota(c *call, subject hcp.QuotaSubject) (v1.QuotaSubject, 
 	}
 	for _, u := range uses {
 		if u.Subject == subject {
-			return quotaView(u), nil
+			return s.quotaView(u), nil
 		}
 	}
 	return v1.QuotaSubject{}, hcp.NotFound("quota")
@@ -80,8 +80,8 @@ func (s *Server) setQuota(c *call) (answer, error) {
 	}
 	var limits []persistence.LimitChange
 	for r, l := range in.Limits {
-		if !slices.Contains(hcp.QuotaResources(), r) {
-			return answer{}, badField("/limits", "unknown_field", "unknown quota resource; valid resources are "+strings.Join(words(hcp.QuotaResources()), ", "))
+		if !slices.Contains(s.quotaResources(), r) {
+			return answer{}, badField("/limits", "unknown_field", "unknown quota resource; valid resources are "+strings.Join(words(s.quotaResources()), ", "))
 		}
 		limits = append(limits, persistence.LimitChange{Subject: subject, Resource: r, Limit: l})
 		for i := range view.Lines {

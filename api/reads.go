@@ -77,14 +77,6 @@ func (s *Server) getZone(c *call) (answer, error) {
 	return ok(s.zoneView(p, r.Value))
 }
 
-func quotaView(u persistence.QuotaUse) v1.QuotaSubject {
-	v := v1.QuotaSubject{Scope: u.Subject.Scope, ID: u.Subject.ID, Lines: u.Lines}
-	if v.Lines == nil {
-		v.Lines = []hcp.QuotaLine{}
-	}
-	return v
-}
-
 func (s *Server) quota(c *call) (answer, error) {
 	uses, err := s.Store.Quota(c.ctx, hcp.SubjectsOf(c.project.Org, c.project.ID, c.identity.Subject))
 	if err != nil {
@@ -92,7 +84,7 @@ func (s *Server) quota(c *call) (answer, error) {
 	}
 	out := v1.Quota{Subjects: make([]v1.QuotaSubject, 0, len(uses))}
 	for _, u := range uses {
-		out.Subjects = append(out.Subjects, quotaView(u))
+		out.Subjects = append(out.Subjects, s.quotaView(u))
 	}
 	return ok(out)
 }

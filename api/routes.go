@@ -44,6 +44,8 @@ type Route struct {
 	handle func(*Server, *call) (answer, error)
 	params []string // names in Path
 	noun   string   // of the route's kind, if that is a registered one
+	// kindAnswers are samples of the responses that replace Answer if the call is about a registered kind.
+	kindAnswers []any
 
 	// linkPatchRoutes sets these.
 	patchable bool                                 // the path accepts PATCH
@@ -64,7 +66,7 @@ func Routes() []Route { return routesOf(kinds.All()) }
 
 // routesOf returns the table of a server that has these kinds.
 func routesOf(registry kind.Registry) []Route {
-	routes := slices.Concat(rootRoutes(), vmRoutes(), capabilityRoutes(), consoleRoutes(), volumeRoutes(), jobRoutes(), tenantReadRoutes(), opsInfraRoutes(), opsTenancyRoutes(), opsReadRoutes(), adoptRoutes(), accessRoutes(auth.NewRoleSet(registry.Descriptors())), placementRoutes(), networkRoutes(), bulkRoutes(), reservationRoutes())
+	routes := slices.Concat(rootRoutes(), vmRoutes(), capabilityRoutes(), consoleRoutes(), volumeRoutes(), jobRoutes(registry), tenantReadRoutes(), opsInfraRoutes(), opsTenancyRoutes(), opsReadRoutes(registry), adoptRoutes(), accessRoutes(auth.NewRoleSet(registry.Descriptors())), placementRoutes(), networkRoutes(), bulkRoutes(), reservationRoutes())
 	routes = append(routes, kindRoutes(registry)...)
 	for i := range routes {
 		r := &routes[i]
@@ -75,6 +77,9 @@ func routesOf(registry kind.Registry) []Route {
 		}
 		if r.NoDryRun = untried(r.ID); r.Mutates() && r.NoDryRun == "" {
 			r.Query = slices.Concat(r.Query, []Param{dryRunParam()})
+		}
+		if r.Async && slices.Contains(r.params, "job") {
+			r.kindAnswers = acceptedBodies(registry)
 		}
 		if r.Status == 0 {
 			switch {
@@ -156,14 +161,14 @@ func vmRoutes() []Route {
 	}
 }
 
-func jobRoutes() []Route {
+func jobRoutes(registry kind.Registry) []Route {
 	tenant := hcp.ScopeTenant
 	accepted := hcp.AcceptedView{}
 	return []Route{
 		{ID: "jobs.list", Method: "GET", Path: tenantPath + "/jobs", Action: auth.JobList, Scope: tenant, CLI: "job list", Conditional: true,
 			Summary: "List jobs, newest first", Answer: v1.Page[hcp.JobView]{}, handle: (*Server).listJobs,
-			Query: pageParams(append(searchParams(persistence.NewestFirst, persistence.OldestFirst), Param{Name: "vm", Type: "string", Doc: "Name, ID or LRN"},
-				Param{Name: "kind", Type: "string", Enum: words(hcp.JobKinds())}, Param{Name: "state", Type: "string", Enum: words(hcp.JobStates())})...)},
+			Query: pageParams(slices.Concat(searchParams(persistence.NewestFirst, persistence.OldestFirst), []Param{{Name: "vm", Type: "string", Doc: "Name, ID or LRN"}},
+				jobTargetParams(registry), []Param{{Name: "state", Type: "string", Enum: words(hcp.JobStates())}})...)},
 		{ID: "jobs.get", Method: "GET", Path: jobPath, Action: auth.JobGet, Scope: tenant, CLI: "job get",
 			Summary: "Show a job", Answer: hcp.JobView{}, handle: (*Server).getJob},
 		{ID: "jobs.wait", Method: "GET", Path: jobPath + "/wait", Action: auth.JobGet, Scope: tenant, CLI: "job wait", Waits: true,
@@ -188,7 +193,7 @@ func tenantReadRoutes() []Route {
 	events := read("events.stream", "/events", auth.EventRead, "event watch", "Stream events", nil, (*Server).streamEvents)
 	events.Stream, events.Query = true, eventParams()
 	history := read("events.list", "/history", auth.EventRead, "event list", "List the project's events, newest first", v1.Page[v1.Event]{}, (*Server).eventHistory)
-	history.Query = pageParams(eventParams()[0])
+	history.Query = pageParams(eventParams()[0], targetParam())
 	audit := read("audit.list", "/audit", auth.AuditRead, "audit list", "List audit log entries, newest first", v1.Page[hcp.AuditRecord]{}, (*Server).listAudit)
 	audit.Query = auditParams()
 	return []Route{
@@ -206,7 +211,8 @@ func tenantReadRoutes() []Route {
 
 func eventParams() []Param {
 	return []Param{{Name: "types", Type: "string", Multi: true, Doc: "Event types. Separate them with commas or repeat the parameter"},
-		{Name: "vm", Type: "string", Doc: "Name, ID or LRN"}, {Name: "cursor", Type: "string", Doc: "Resume after this cursor. Equivalent to Last-Event-ID"}}
+		{Name: "vm", Type: "string", Doc: "Name, ID or LRN"}, {Name: "cursor", Type: "string", Doc: "Resume after this cursor. Equivalent to Last-Event-ID"},
+		targetParam()}
 }
 
 func auditParams(more ...Param) []Param {

@@ -6,6 +6,7 @@ import (
 	"github.com/lotuscloud/hcp/api/auth"
 	v1 "github.com/lotuscloud/hcp/api/v1"
 	"github.com/lotuscloud/hcp/domain/hcp"
+	"github.com/lotuscloud/hcp/internal/kind"
 )
 
 // opsRoute is one row of the operators' scope. Mutations of the catalogue have
@@ -97,20 +98,20 @@ func opsTenancyRoutes() []Route {
 	}
 }
 
-func opsReadRoutes() []Route {
+func opsReadRoutes(registry kind.Registry) []Route {
 	project := Param{Name: "project", Type: "string", Doc: "Name, ID or LRN"}
 	cluster := Param{Name: "cluster", Type: "string", Doc: "Name, ID or LRN"}
 	vms := opsRoute("ops.vms.list", "GET", "/vms", auth.OpsVMRead, "vm list", "List the VMs of all projects", nil, v1.Page[v1.OpsVM]{}, (*Server).opsListVMs)
 	vms.Query = append(vmRoutes()[1].Query, project, Param{Name: "org", Type: "string", Doc: "Name, ID or LRN"}, cluster)
 	jobs := opsRoute("ops.jobs.list", "GET", "/jobs", auth.OpsJobRead, "job list", "List the jobs of all projects", nil, v1.Page[v1.OpsJob]{}, (*Server).opsListJobs)
-	jobs.Query = append(jobRoutes()[0].Query, project, cluster)
+	jobs.Query = append(jobRoutes(registry)[0].Query, project, cluster)
 	vms.Conditional, jobs.Conditional = true, true
 	audit := opsRoute("ops.audit.list", "GET", "/audit", auth.OpsAuditRead, "audit list", "List the audit log entries of all projects", nil, v1.Page[hcp.AuditRecord]{}, (*Server).listAudit)
 	audit.Query, audit.Audit = auditParams(project), AuditRead
 	events := opsRoute("ops.events.stream", "GET", "/events", auth.OpsEventRead, "event watch", "Stream the events of all projects and operators", nil, nil, (*Server).streamEvents)
 	events.Stream, events.Query = true, eventParams()
 	history := opsRoute("ops.events.list", "GET", "/history", auth.OpsEventRead, "event list", "List the events of all projects and operators, newest first", nil, v1.Page[v1.Event]{}, (*Server).eventHistory)
-	history.Query = pageParams(eventParams()[0], Param{Name: "vm", Type: "string", Doc: "ID or LRN"})
+	history.Query = pageParams(eventParams()[0], Param{Name: "vm", Type: "string", Doc: "ID or LRN"}, targetParam())
 	retryUndo := opsRoute("ops.jobs.retry_undo", "POST", "/jobs/{job}/retry-undo", auth.OpsJobRepair, "job retry-undo", "Retry a job's failed rollback", nil, hcp.AcceptedView{}, (*Server).opsRetryUndo)
 	abandon := opsRoute("ops.jobs.abandon", "POST", "/jobs/{job}/abandon", auth.OpsJobRepair, "job abandon", "Abandon a job; the operator must clean up any leftover resources", v1.AbandonJob{}, hcp.AcceptedView{}, (*Server).abandonJob)
 	abandon.Observing = true

@@ -51,6 +51,11 @@ func (s *Server) Status(ctx context.Context) (v1.SystemStatus, map[hcp.JobKind]i
 	}
 	left, err := s.left.get(ctx, s)
 	kinds := map[hcp.JobKind]int{}
+	for _, k := range s.Kinds {
+		for _, job := range k.JobKinds() {
+			kinds[job] = 0 // The metrics know only the kinds of VM jobs.
+		}
+	}
 	for _, l := range left {
 		kinds[l.job.Kind]++
 	}
@@ -93,7 +98,7 @@ func (s *Server) readStatus(c *call) (none v1.SystemStatus, err error) {
 	if out.Engine == engineShared {
 		out.Mode = v1.ModeShared
 	}
-	out.Installation, out.Formats = sys.installation.ID, sys.formats(out.Mode)
+	out.Installation, out.Formats = sys.installation.ID, sys.formats(s.Kinds.Formats(), out.Mode)
 	if out.Jobs == nil {
 		out.Jobs = map[hcp.JobKind]map[hcp.JobState]int{}
 	}
@@ -230,8 +235,8 @@ func isMissed(n v1.Node) bool {
 
 // leftover is a job that needs attention, and what it left is still there.
 type leftover struct {
-	job hcp.Job
-	vm  hcp.VM
+	job  hcp.Job
+	name string // of its VM or resource
 }
 
 // mostLooks bounds how many rows the status looks at one by one.
@@ -280,20 +285,25 @@ func (s *Server) findLeftovers(ctx context.Context) ([]leftover, error) {
 		if seen[j.VM] {
 			continue
 		}
-		seen[j.VM] = true
-		k, err := s.Store.GetVM(ctx, "", string(j.VM))
-		if hcp.IsCode(err, hcp.CodeNotFound) {
-			continue
-		}
-		if err != nil {
+		name, isLeft, err := s.hasLeftovers(ctx, j)
+		if err != nil && !hcp.IsCode(err, hcp.CodeNotFound) {
 			return nil, err
 		}
-		isLeft := func(c hcp.Condition) bool { return c.Type == "residue" || c.Type == "leftover" }
-		if slices.ContainsFunc(k.VM.Conditions, isLeft) {
-			out = append(out, leftover{j, k.VM})
+		if seen[j.VM] = isLeft || j.Kind.TargetKind() == targetVMs; isLeft { // A VM's conditions cover all of its jobs.
+			out = append(out, leftover{j, name})
 		}
 	}
 	return out, nil
+}
+
+// hasLeftovers reports whether a job that needed attention still does, and the current name of its target.
+func (s *Server) hasLeftovers(ctx context.Context, j hcp.Job) (name string, isLeft bool, err error) {
+	if k, isResource := s.Kinds.OfID(string(j.VM)); isResource {
+		found, err := persistence.ResourcesOf(s.Store).GetResource(ctx, j.Project, k.Name, string(j.VM))
+		return found.Resource.Name, err == nil && j.Abandoned == nil, err
+	}
+	k, err := s.Store.GetVM(ctx, "", string(j.VM))
+	return k.VM.Name, slices.ContainsFunc(k.VM.Conditions, func(c hcp.Condition) bool { return c.Type == "residue" || c.Type == "leftover" }), err
 }
 
 // patience is how long a job may be due before nobody seems to be at it; owners

@@ -10,12 +10,12 @@ import (
 )
 
 // formats shows each format of this release as enabled, or with the nodes that it waits for.
-func (sys *system) formats(mode v1.Mode) (list []v1.FormatStatus) {
+func (sys *system) formats(supported []hcp.Format, mode v1.Mode) (list []v1.FormatStatus) {
 	members := sys.members
 	if mode == v1.ModeSingle { // Other rows are former names of this node.
 		members = slices.DeleteFunc(slices.Clone(members), func(m persistence.Member) bool { return m.Gone })
 	}
-	for _, f := range hcp.Formats() {
+	for _, f := range supported {
 		if at, isEnabled := sys.installation.Formats[f]; isEnabled {
 			list = append(list, v1.FormatStatus{Name: f, Enabled: true, EnabledAt: &at})
 			continue

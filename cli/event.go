@@ -54,6 +54,7 @@ func (a *app) eventWatch() *cobra.Command {
 	var w client.WatchEvents
 	types := cmd.Flags().StringArray("type", nil, "filter by event type, for example vm.started (repeatable)")
 	cmd.Flags().StringVar(&w.VM, "vm", "", "filter by VM")
+	cmd.Flags().StringVar(&w.Target, "target", "", "filter by the ID or LRN of a resource")
 	cmd.Flags().StringVar(&w.Cursor, "cursor", "", "resume after this cursor")
 	count := cmd.Flags().Int("count", 0, "exit after this many events (0 for no limit)")
 	a.completeFlag(cmd, "vm", a.vmNames)

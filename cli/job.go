@@ -29,20 +29,24 @@ var opsJobListing = func() listing[v1.OpsJob] {
 func (a *app) jobList() *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "list", Aliases: []string{"ls"}, Short: "List jobs, newest first", Args: a.wantArgs(0, 0, ""),
+		Long: "List jobs, newest first. The list has only the jobs of VMs unless --target, --target-kind or --kind selects others.",
 		Example: examples(example{"List the last 100 jobs", "job list"}, example{"List the failed jobs of one VM", "job list --vm web-1 --state failed"},
 			example{"List all jobs that need attention", "job list --state needs_attention --limit 0"},
 			example{"List jobs that failed since December 1, oldest first", "job list --filter 'state = failed AND finished_at >= 2026-12-01' --sort created_at"}),
 	}
 	search := a.addSearchFlags(cmd, "created_at")
-	var vm, state, kind string
+	var vm, state, kind, target, targetKind string
 	cmd.Flags().StringVar(&vm, "vm", "", "filter by VM")
 	cmd.Flags().StringVar(&state, "state", "", "filter by state")
 	cmd.Flags().StringVar(&kind, "kind", "", "filter by job kind, for example vm.create")
+	cmd.Flags().StringVar(&target, "target", "", "filter by the ID or LRN of the resource that the jobs change")
+	cmd.Flags().StringVar(&targetKind, "target-kind", "", "list the jobs of this kind of resource instead of VMs, or of all kinds with \"all\"")
 	limit := cmd.Flags().Int("limit", 100, "maximum number of results (0 for no limit)")
 	isWatched := watchFlag(cmd)
 	a.completeFlag(cmd, "vm", a.vmNames)
 	a.completeFlag(cmd, "state", jobStateWords)
 	a.completeFlag(cmd, "kind", a.jobKindWords)
+	a.completeFlag(cmd, "target-kind", a.targetKindWords)
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		if state != "" && !slices.Contains(hcp.JobStates(), hcp.JobState(state)) {
 			return usage("unknown_state", "unknown job state %q; valid states are %s", state, joinWords(hcp.JobStates()))
@@ -57,7 +61,8 @@ func (a *app) jobList() *cobra.Command {
 		if err != nil {
 			return err
 		}
-		l := client.ListJobs{State: hcp.JobState(state), Kind: hcp.JobKind(kind), Filter: search.filter, OrderBy: order, PageSize: pageSize(*limit)}
+		l := client.ListJobs{State: hcp.JobState(state), Kind: hcp.JobKind(kind), Target: target, TargetKind: targetKind,
+			Filter: search.filter, OrderBy: order, PageSize: pageSize(*limit)}
 		if l.VM, err = a.vmFilter(cmd.Context(), vm); err != nil {
 			return err
 		}

@@ -45,15 +45,21 @@ func (a *app) isProjectNoun(noun string) bool {
 
 // jobKinds lists the kinds of jobs of VMs and of the registered kinds.
 func (a *app) jobKinds() []hcp.JobKind {
-	all := slices.Clone(hcp.JobKinds())
+	all := hcp.JobKinds()
 	for _, k := range a.kinds {
-		for _, verb := range k.Verbs {
-			if verb.Async {
-				all = append(all, hcp.JobKind(k.Action(verb.Name)))
-			}
-		}
+		all = append(all, k.JobKinds()...)
 	}
 	return all
+}
+
+func (a *app) targetKindWords(context.Context, string) ([]string, error) {
+	words := []string{"all", "vm"}
+	for _, k := range a.kinds {
+		if k.HasJobs() {
+			words = append(words, k.Name)
+		}
+	}
+	return words, nil
 }
 
 // quotaResources lists everything that a quota can limit.
@@ -77,7 +83,7 @@ func (a *app) kindCommands() (groups []*cobra.Command) {
 		for _, verb := range k.Verbs {
 			verbs = append(verbs, k.verbCommand(verb))
 		}
-		group := a.group(k.Name, "Manage "+k.pluralNoun(), verbs...)
+		group := a.group(k.Name, "Manage "+k.PluralNoun(), verbs...)
 		group.Long = group.Short + ". " + k.Summary + "."
 		groups = append(groups, group)
 	}
@@ -102,14 +108,6 @@ func (a *app) kindsCommand() *cobra.Command {
 			return listPage(a, "kinds", kindListing, v1.Page[v1.Kind]{Items: kinds}, err)
 		},
 	}
-}
-
-// pluralNoun returns the plural for a sentence, such as "SSH keys".
-func (k kindCLI) pluralNoun() string {
-	if suffix, isRegular := strings.CutPrefix(k.Plural, k.Name); isRegular {
-		return k.Noun + suffix
-	}
-	return strings.ReplaceAll(k.Plural, "-", " ")
 }
 
 // example returns a command line for a verb and one resource.

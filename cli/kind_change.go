@@ -108,8 +108,8 @@ func (k kindCLI) defineVerb(cmd *cobra.Command, run runChange) {
 	a, verb := k.a, cmd.Name()
 	cmd.Use, cmd.Args, cmd.ValidArgsFunction = cmd.Use+"...", a.wantArgs(1, -1, k.Noun), a.completeMany(k.names)
 	cmd.Example = examples(k.example(cmd.Short, verb),
-		example{"Select " + k.pluralNoun() + " by label, unless more than 5 match", k.Name + " " + verb + " -l team=web --max 5"})
-	selector := a.addSelectorFlags(cmd, k.pluralNoun())
+		example{"Select " + k.PluralNoun() + " by label, unless more than 5 match", k.Name + " " + verb + " -l team=web --max 5"})
+	selector := a.addSelectorFlags(cmd, k.PluralNoun())
 	var yes *bool
 	if verb == "delete" {
 		cmd.Aliases, yes = []string{"rm"}, confirmFlag(cmd)
@@ -156,7 +156,7 @@ func (k kindCLI) targets(ctx context.Context, selector *pickFlags, args []string
 		return nil, nil, k.a.about(k.Name, "", "list").failed(err)
 	}
 	if len(selected) > limit {
-		return nil, nil, usage("too_many_selected", "more than %d %s match, so nothing was done; narrow the selection", limit, k.pluralNoun())
+		return nil, nil, usage("too_many_selected", "more than %d %s match, so nothing was done; narrow the selection", limit, k.PluralNoun())
 	}
 	ids = map[string]string{}
 	for _, r := range selected {

@@ -28,7 +28,7 @@ func (d *apiDocument) addKind(k kindCLI, collection string) {
 		d.Paths[path][strings.ToLower(method)] = op
 		return op
 	}
-	add(http.MethodGet, collection, "list", "read", "List "+k.pluralNoun())
+	add(http.MethodGet, collection, "list", "read", "List "+k.PluralNoun())
 	add(http.MethodGet, item, "get", "read", "Get "+k.Indefinite()).Responses = map[string]struct{ Content apiContent }{"200": {contentOf(k.Fields)}}
 	for _, v := range k.Verbs {
 		switch v.Name {

@@ -12,8 +12,8 @@ import (
 func (k kindCLI) listCommand() *cobra.Command {
 	a := k.a
 	cmd := &cobra.Command{
-		Use: "list", Aliases: []string{"ls"}, Short: "List " + k.pluralNoun() + ", newest first", Args: a.wantArgs(0, 0, ""),
-		Example: examples(example{"List all " + k.pluralNoun() + " in the project", k.Name + " list"},
+		Use: "list", Aliases: []string{"ls"}, Short: "List " + k.PluralNoun() + ", newest first", Args: a.wantArgs(0, 0, ""),
+		Example: examples(example{"List all " + k.PluralNoun() + " in the project", k.Name + " list"},
 			example{"List those with a label, by name", k.Name + " list -l team=web --sort name"},
 			example{"List those without a team label", k.Name + " list --filter 'NOT labels:team'"}),
 	}
@@ -47,7 +47,7 @@ func (k kindCLI) listCommand() *cobra.Command {
 
 func (k kindCLI) getCommand() *cobra.Command {
 	return &cobra.Command{
-		Use: "get " + upper(k.Name) + "...", Short: "Show " + k.pluralNoun(), Args: k.a.wantArgs(1, -1, k.Noun),
+		Use: "get " + upper(k.Name) + "...", Short: "Show " + k.PluralNoun(), Args: k.a.wantArgs(1, -1, k.Noun),
 		Example:           examples(k.example("Look up by name", "get"), k.example("Print the full record", "get", "-o json")),
 		ValidArgsFunction: k.a.completeMany(k.names),
 		RunE: func(cmd *cobra.Command, args []string) error {

@@ -47,7 +47,7 @@ func (k kindCLI) listing() listing[v1.Resource] {
 	if k.HasJobs() {
 		columns = append(columns, col{head: "LAST JOB", isWide: true, cell: func(_ *app, r v1.Resource) string { return lastJobText(r.LastJob) }})
 	}
-	return listing[v1.Resource]{noun: k.pluralNoun(), name: resourceRef, columns: columns}
+	return listing[v1.Resource]{noun: k.PluralNoun(), name: resourceRef, columns: columns}
 }
 
 // resourceRef returns the name, or the ID if the name may already belong to another resource.

@@ -140,6 +140,8 @@ type JobFilter struct {
 	Where   filter.Expr // over JobFields
 	Order   Order
 	Page    Page
+
+	TargetKind string // of the resources that the jobs change, such as "vm"
 }
 
 // DueJob is a non-final job whose actor should be active.

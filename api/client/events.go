@@ -24,6 +24,8 @@ type WatchEvents struct {
 	// Heard, if not nil, is told of the connection: nil whenever the server says
 	// something, at least each heartbeat, and the trouble when the stream is lost.
 	Heard func(error)
+	// Target is the ID or LRN of a VM or of a resource of a registered kind.
+	Target string
 }
 
 // Received is one event and the cursor behind it.
@@ -51,6 +53,7 @@ type ListEvents struct {
 	PageSize  int
 	PageToken string
 	VM        string // ID or LRN. It is for operators only; tenants use HistoryVM.
+	Target    string // the ID or LRN of a VM or of a resource of a registered kind
 }
 
 func (l ListEvents) query() url.Values {
@@ -61,6 +64,7 @@ func (l ListEvents) query() url.Values {
 	for _, t := range l.Types {
 		q.Add("types", string(t))
 	}
+	set(q, "target", l.Target)
 	page(q, l.PageSize, l.PageToken)
 	return q
 }
@@ -85,6 +89,7 @@ func (c *Client) watch(ctx context.Context, path string, w WatchEvents, yield fu
 		q.Add("types", string(t))
 	}
 	set(q, "vm", w.VM)
+	set(q, "target", w.Target)
 	cursor := w.Cursor
 	for attempt := 0; ; attempt++ {
 		set(q, "cursor", cursor)

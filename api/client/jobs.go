@@ -12,29 +12,32 @@ import (
 	"github.com/lotuscloud/hcp/domain/hcp"
 )
 
-// ListJobs selects jobs; zero fields do not filter.
+// ListJobs selects jobs. It selects only those of VMs unless Kind, Target or TargetKind names others.
+// Other zero fields do not filter.
 type ListJobs struct {
 	VM      string // a VM's name, id or LRN; operators: its id
 	Kind    hcp.JobKind
 	State   hcp.JobState
 	Filter  string // such as `state = failed AND finished_at > 2026-12-01`
 	OrderBy string // "created_at desc" (the default) or "created_at"
-	// TargetKind is the name of a registered kind, or "all". By default, only the jobs of VMs are listed.
-	TargetKind string
 	// Operators only.
 	Project string
 	Cluster string
 
 	PageSize  int
 	PageToken string
+
+	Target     string // the ID or LRN of a VM or of a resource of a registered kind
+	TargetKind string // "vm", a registered kind, or "all"
 }
 
 func (l ListJobs) query() url.Values {
 	q := url.Values{}
 	set(q, "vm", l.VM)
+	set(q, "target", l.Target)
+	set(q, "target_kind", l.TargetKind)
 	set(q, "kind", string(l.Kind))
 	set(q, "state", string(l.State))
-	set(q, "target_kind", l.TargetKind)
 	set(q, "filter", l.Filter)
 	set(q, "order_by", l.OrderBy)
 	set(q, "project", l.Project)

@@ -77,6 +77,24 @@ func (k Kind) HasJobs() bool {
 	return create.Async
 }
 
+// JobKinds returns the kinds of the jobs of its asynchronous verbs.
+func (k Kind) JobKinds() (kinds []hcp.JobKind) {
+	for _, v := range k.Verbs {
+		if v.Async {
+			kinds = append(kinds, hcp.JobKind(k.Action(v.Name)))
+		}
+	}
+	return kinds
+}
+
+// PluralNoun returns the plural in a sentence, such as "SSH keys".
+func (k Kind) PluralNoun() string {
+	if suffix, isRegular := strings.CutPrefix(k.Plural, k.Name); isRegular {
+		return k.Noun + suffix
+	}
+	return strings.ReplaceAll(k.Plural, "-", " ")
+}
+
 // Indefinite returns the noun with its article, such as "an SSH key".
 func (k Kind) Indefinite() string {
 	vowelSounds := "aeio"

@@ -9,6 +9,7 @@ import (
 	"github.com/lotuscloud/hcp/actors"
 	"github.com/lotuscloud/hcp/domain/hcp"
 	"github.com/lotuscloud/hcp/internal/config"
+	"github.com/lotuscloud/hcp/internal/kinds"
 	"github.com/lotuscloud/hcp/internal/observability"
 )
 
@@ -20,6 +21,9 @@ func (p *plane) openObserver(ctx context.Context) (err error) {
 		return err
 	}
 	p.observer = observability.NewObserver(version, p.tracer)
+	for _, k := range kinds.All() {
+		p.observer.InitJobKinds(k.JobKinds())
+	}
 	return nil
 }
 

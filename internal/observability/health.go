@@ -2,6 +2,7 @@ package observability
 
 import (
 	"context"
+	"maps"
 	"strconv"
 	"sync"
 	"time"
@@ -46,8 +47,13 @@ func (r *reader) systemStatus(say say) bool {
 		health = max(health, 1+one(p.Severity == "critical"))
 	}
 	say("hcp_system_health", health)
+	leftovers := map[hcp.JobKind]int{}
 	for _, kind := range hcp.JobKinds() {
-		say("hcp_jobs_needing_attention", float64(status.Leftovers[kind]), string(kind))
+		leftovers[kind] = 0
+	}
+	maps.Copy(leftovers, status.Leftovers)
+	for kind, n := range leftovers {
+		say("hcp_jobs_needing_attention", float64(n), string(kind))
 	}
 	return true
 }

@@ -59,9 +59,7 @@ func NewObserver(version string, tracer *Tracer) *Observer {
 
 // initSeries creates series at 0, because rate and increase miss the events that a series first appears with.
 func (o *Observer) initSeries() {
-	for _, kind := range hcp.JobKinds() {
-		o.attention.WithLabelValues(string(kind))
-	}
+	o.InitJobKinds(hcp.JobKinds())
 	for _, outcome := range []string{"succeeded", "failed", "cancelled", "rejected"} {
 		o.outcomes.WithLabelValues(outcome)
 	}
@@ -69,6 +67,13 @@ func (o *Observer) initSeries() {
 		o.responses.WithLabelValues(class)
 	}
 	o.jobTime.WithLabelValues(string(hcp.JobCreate), string(hcp.JobSucceeded))
+}
+
+// InitJobKinds does what initSeries does, for more kinds of jobs.
+func (o *Observer) InitJobKinds(kinds []hcp.JobKind) {
+	for _, kind := range kinds {
+		o.attention.WithLabelValues(string(kind))
+	}
 }
 
 // Request is one API call that was answered.

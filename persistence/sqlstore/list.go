@@ -197,6 +197,10 @@ func (r Reads) ListJobs(ctx context.Context, f persistence.JobFilter) ([]hcp.Job
 	w.equal("cluster", string(f.Cluster))
 	w.equal("kind", string(f.Kind))
 	w.equal("state", string(f.State))
+	if f.TargetKind != "" {
+		prefix := strings.ReplaceAll(f.TargetKind, "-", "_") + "."
+		w.and("substr(kind, 1, "+strconv.Itoa(len(prefix))+") = ?", prefix)
+	}
 	w.expr(f.Where, func(t filter.Test) condition { return columnTest("", t) })
 	rest := sortingOf(f.Order, "created_at", "", "id").page(&w, f.Page)
 	rows, err := r.DB.Query(ctx, `select body from jobs`+rest, w.args...)

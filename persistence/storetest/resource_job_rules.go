@@ -93,6 +93,9 @@ func (s *suite) TestTheJobsOfAResourceArePurgedAsThoseOfAVM(t *testing.T) {
 		w.must(commit)
 		isKept[commit.Jobs[0].ID] = c.isKept
 	}
+	for kind, want := range map[string]int{"vm": 0, w.jobOf(w.stored("other"), hcp.JobFailed, 1).Kind.TargetKind(): len(isKept)} {
+		w.same("jobs of the kind "+kind, want, len(ok(w.store.ListJobs(w.ctx, persistence.JobFilter{TargetKind: kind, Page: page(10)}))(w)))
+	}
 	w.same("purged before they ended", int64(0), ok(w.store.PurgeJobs(w.ctx, w.at(1)))(w))
 	w.same("purged", int64(3), ok(w.store.PurgeJobs(w.ctx, w.at(100)))(w))
 	for _, job := range ok(w.store.ListJobs(w.ctx, persistence.JobFilter{Page: page(10)}))(w) {
