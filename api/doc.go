@@ -1,6 +1,7 @@
 // Package api is HCP's REST API: stateless, one route table, one way through for
 // every request. It reads the store, and changes VMs and clusters only by
-// commands to their owners (Commander). It imports neither actors nor drivers nor
+// commands to their owners, which internal/admission checks and sends.
+// It imports neither actors nor drivers nor
 // a store's implementation. Fiber and huma stay in here: Fiber carries requests,
 // huma makes schemas, validates bodies by them and renders the OpenAPI document.
 //
@@ -13,5 +14,5 @@
 // Every call that changes something can be tried (dry_run=true), see dryrun.go.
 //
 // Start reading at routes.go (what there is), then Server.serve in serve.go (what
-// every request goes through), then a noun: create.go, vms.go, jobs.go.
+// every request goes through), then a noun: vms.go, jobs.go.
 package api

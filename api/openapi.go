@@ -33,6 +33,7 @@ func newSchemas(routes []Route) *wire.Schemas {
 			s.Bodies[mergeSchemaKey(r.ID)] = mergeSchema(s, r)
 		}
 	}
+	allowKindActions(s, routes)
 	return s
 }
 

@@ -5,6 +5,7 @@ import (
 
 	"github.com/lotuscloud/hcp/api/auth"
 	v1 "github.com/lotuscloud/hcp/api/v1"
+	"github.com/lotuscloud/hcp/api/wire"
 	"github.com/lotuscloud/hcp/domain/hcp"
 	"github.com/lotuscloud/hcp/persistence"
 )
@@ -19,6 +20,19 @@ func policyRoutes() []Route {
 		opsRoute("ops.policies.report", "GET", one+"/report", auth.PolicyRead, "policy report", "List the requests that a policy denied, or would have denied in dry-run mode", nil,
 			v1.Page[v1.PolicyHits]{}, (*Server).reportPolicy),
 		opsRoute("ops.policies.delete", "DELETE", one, auth.PolicyWrite, "policy delete", "Delete a policy", nil, nil, (*Server).deletePolicy),
+	}
+}
+
+// allowKindActions adds the actions that change a resource of a registered kind to those that a policy can name.
+func allowKindActions(s *wire.Schemas, routes []Route) {
+	for _, body := range []any{v1.CreatePolicy{}, v1.UpdatePolicy{}} {
+		action := objectSchema(s, s.Of(body)).Properties["actions"].Items
+		for _, r := range routes {
+			if r.noun != "" && r.Mutates() {
+				action.Enum = append(action.Enum, string(r.Action))
+			}
+		}
+		action.PrecomputeMessages()
 	}
 }
 
@@ -107,7 +121,7 @@ func (s *Server) updatePolicy(c *call) (answer, error) {
 }
 
 func (s *Server) writePolicy(c *call, p hcp.Policy, version int64, event hcp.EventType, status int) (answer, error) {
-	if err := s.Admission.CheckPolicy(p); err != nil {
+	if err := s.Admission.CheckPolicy(c.ctx, p); err != nil {
 		return answer{}, err
 	}
 	p.UpdatedAt = c.now()

@@ -3,6 +3,7 @@ package cli
 import (
 	"context"
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -72,7 +73,7 @@ type guardrail struct {
 
 func (g *guardrail) flags(cmd *cobra.Command) {
 	cmd.Flags().StringVar(&g.deny, "deny", "", "CEL expression that is true for requests to deny, for example 'vm.vcpus > 16'")
-	cmd.Flags().StringSliceVar(&g.labels, "require-label", nil, "deny VMs that do not have this label")
+	cmd.Flags().StringSliceVar(&g.labels, "require-label", nil, "deny VMs or other resources that do not have this label")
 	cmd.Flags().StringSliceVar(&g.zones, "only-zone", nil, "allow only these zones")
 	cmd.Flags().StringSliceVar(&g.images, "only-image", nil, "allow only these images")
 	cmd.Flags().StringSliceVar(&g.flavors, "only-flavor", nil, "allow only these flavors")
@@ -80,13 +81,17 @@ func (g *guardrail) flags(cmd *cobra.Command) {
 	cmd.Flags().IntVar(&g.maxMemory, "max-memory-mib", 0, "deny VMs with more than this much memory in MiB")
 }
 
-func (g *guardrail) expression() string {
+func (g *guardrail) expression(actions []string) string {
+	target := "vm" // Older servers have no resource variables.
+	if slices.ContainsFunc(actions, func(action string) bool { return !strings.HasPrefix(action, "vm.") }) {
+		target = "resource"
+	}
 	var parts []string
 	if g.deny != "" {
 		parts = append(parts, g.deny)
 	}
 	for _, l := range g.labels {
-		parts = append(parts, fmt.Sprintf("!(%q in vm.labels)", l))
+		parts = append(parts, fmt.Sprintf("!(%q in %s.labels)", l, target))
 	}
 	for _, only := range []struct {
 		field string
@@ -131,7 +136,7 @@ func (a *app) policyCreate() *cobra.Command {
 	}
 	in, g := v1.CreatePolicy{}, &guardrail{}
 	g.flags(cmd)
-	actions := cmd.Flags().StringSlice("action", nil, "actions that the policy applies to: "+joinWords(hcp.PolicyActions())+" (default vm.create)")
+	actions := cmd.Flags().StringSlice("action", nil, "actions that the policy applies to: "+joinWords(hcp.PolicyActions())+", or KIND.VERB for other kinds (default vm.create)")
 	mode := cmd.Flags().String("mode", "", "policy mode: "+joinWords(hcp.PolicyModes())+" (default enforce)")
 	cmd.Flags().StringVar(&in.Message, "message", "", "message shown to the tenant when a request is denied")
 	cmd.Flags().StringVar(&in.Org, "in-org", "", "apply the policy only to this organization")
@@ -140,7 +145,7 @@ func (a *app) policyCreate() *cobra.Command {
 	a.completeFlag(cmd, "in-project", a.projectNames)
 	flag := keyFlag(cmd)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		in.Name, in.Deny, in.Actions, in.Mode = args[0], g.expression(), policyVerbs(*actions), hcp.PolicyMode(*mode)
+		in.Name, in.Deny, in.Actions, in.Mode = args[0], g.expression(*actions), policyVerbs(*actions), hcp.PolicyMode(*mode)
 		if in.Deny == "" {
 			return usage("missing_flag", "hcpctl policy create requires --deny or a rule flag such as --require-label")
 		}
@@ -164,13 +169,13 @@ func (a *app) policyUpdate() *cobra.Command {
 	}
 	g := &guardrail{}
 	g.flags(cmd)
-	actions := cmd.Flags().StringSlice("action", nil, "actions that the policy applies to: "+joinWords(hcp.PolicyActions()))
+	actions := cmd.Flags().StringSlice("action", nil, "actions that the policy applies to: "+joinWords(hcp.PolicyActions())+", or KIND.VERB for other kinds")
 	mode := cmd.Flags().String("mode", "", "policy mode: "+joinWords(hcp.PolicyModes()))
 	message := cmd.Flags().String("message", "", "message shown to the tenant when a request is denied")
 	flag := keyFlag(cmd)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		in := v1.UpdatePolicy{Actions: policyVerbs(*actions)}
-		if deny := g.expression(); deny != "" {
+		if deny := g.expression(*actions); deny != "" {
 			in.Deny = &deny
 		}
 		if a.given("message") {

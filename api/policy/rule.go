@@ -5,6 +5,8 @@ import (
 	"errors"
 	"fmt"
 	"regexp"
+	"slices"
+	"strings"
 	"time"
 
 	"cel.dev/cel-go/cel"
@@ -29,6 +31,24 @@ type Input struct {
 	Project string // its name
 	Now     time.Time
 	VM      hcp.VM // as it would be afterwards
+	// Resource is set instead of VM if the action is that of a registered kind.
+	Resource *Resource
+}
+
+// Resource has the values of the variables that exist for every kind, including VMs.
+type Resource struct {
+	Kind, Name, Description, Owner string
+	Project                        hcp.ProjectID
+	Labels                         map[string]string
+	Spec                           map[string]any // empty for a VM
+}
+
+// Target returns the resource or the VM that the action is about.
+func (in Input) Target() Resource {
+	if in.Resource != nil {
+		return *in.Resource
+	}
+	return Resource{Kind: "vm", Name: in.VM.Name, Description: in.VM.Description, Owner: in.VM.Owner, Project: in.VM.Project, Labels: in.VM.Labels}
 }
 
 // Env knows what an expression can speak of. It is safe for concurrent use.
@@ -46,11 +66,14 @@ func variables() []cel.EnvOption {
 		cel.Variable("vm.flavor", cel.StringType), cel.Variable("vm.vcpus", cel.IntType), cel.Variable("vm.memory_mib", cel.IntType),
 		cel.Variable("vm.disk_gib", cel.IntType), cel.Variable("vm.networks", cel.ListType(cel.StringType)), cel.Variable("vm.power", cel.StringType),
 		cel.Variable("vm.has_user_data", cel.BoolType), cel.Variable("vm.deletion_protection", cel.BoolType),
+		cel.Variable("resource.kind", cel.StringType), cel.Variable("resource.name", cel.StringType), cel.Variable("resource.labels", words),
+		cel.Variable("resource.description", cel.StringType), cel.Variable("resource.owner", cel.StringType),
+		cel.Variable("resource.spec", cel.MapType(cel.StringType, cel.DynType)),
 	}
 }
 
 func (in Input) values() map[string]any {
-	v := &in.VM
+	v, r := &in.VM, in.Target()
 	labels, networks := v.Labels, v.Networks
 	if labels == nil {
 		labels = map[string]string{}
@@ -64,6 +87,8 @@ func (in Input) values() map[string]any {
 		"vm.image": v.Image.Name, "vm.image_version": v.Image.Version, "vm.firmware": string(v.Image.Firmware),
 		"vm.flavor": v.Flavor.Name, "vm.vcpus": int64(v.Flavor.VCPUs), "vm.memory_mib": int64(v.Flavor.MemoryMiB), "vm.disk_gib": int64(v.Flavor.DiskGiB),
 		"vm.networks": networks, "vm.power": string(v.Desired.Power), "vm.has_user_data": len(v.UserData) > 0, "vm.deletion_protection": v.DeletionProtection,
+		"resource.kind": r.Kind, "resource.name": r.Name, "resource.labels": r.Labels, "resource.description": r.Description, "resource.owner": r.Owner,
+		"resource.spec": r.Spec,
 	}
 }
 
@@ -81,6 +106,12 @@ func NewEnv() (*Env, error) {
 type Rule struct {
 	hcp.Policy
 	program cel.Program
+	names   []string // what the expression refers to
+}
+
+// Reads reports whether the expression reads a variable of a group, which is "vm" or "resource".
+func (r *Rule) Reads(group string) bool {
+	return slices.ContainsFunc(r.names, func(name string) bool { return strings.HasPrefix(name, group+".") })
 }
 
 // quoted is what a compiler's message repeats of the expression.
@@ -103,7 +134,11 @@ func (e *Env) Compile(p hcp.Policy) (*Rule, error) {
 	if err != nil {
 		return nil, fault("it cannot be compiled: %s", quoted.ReplaceAllString(err.Error(), "(here)"))
 	}
-	return &Rule{Policy: p, program: program}, nil
+	rule := &Rule{Policy: p, program: program}
+	for _, ref := range ast.NativeRep().ReferenceMap() {
+		rule.names = append(rule.names, strings.TrimPrefix(ref.Name, "."))
+	}
+	return rule, nil
 }
 
 func fault(format string, args ...any) error {

@@ -18,7 +18,7 @@ type CreateVM struct {
 	Image              string            `json:"image" minLength:"1"`
 	Flavor             string            `json:"flavor" minLength:"1"`
 	Zone               string            `json:"zone,omitempty" doc:"If empty, HCP selects a zone"`
-	SSHKeys            []string          `json:"ssh_keys,omitempty" maxItems:"32" nullable:"false" doc:"OpenSSH public keys, one per item"`
+	SSHKeys            []string          `json:"ssh_keys,omitempty" maxItems:"32" nullable:"false" doc:"Each item is an OpenSSH public key, or the name, ID or LRN of a stored SSH key of the project"`
 	UserData           string            `json:"user_data,omitempty" doc:"cloud-init user data, at most 64 KiB. Never returned"`
 	UserDataBase64     string            `json:"user_data_base64,omitempty" doc:"Base64-encoded user data, for binary content. Mutually exclusive with user_data"`
 	Labels             map[string]string `json:"labels,omitempty" doc:"Up to 64 labels"`

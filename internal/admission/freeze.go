@@ -28,6 +28,20 @@ func (s *Service) refuseFrozen(ctx context.Context, a *Attempt, cmd hcp.Command)
 	return nil
 }
 
+// refuseResourceFrozen refuses a change of a resource in observe mode, or under a global or project freeze.
+func (s *Service) refuseResourceFrozen(ctx context.Context, project hcp.ProjectID, kind hcp.JobKind) error {
+	standing, err := s.Catalog.StandingFreezes(ctx)
+	f := standing.Of("", project, kind)
+	if f == nil {
+		return err
+	}
+	refusal := f.Refusal()
+	if f.Scope == hcp.FreezeAll && !f.Observe {
+		refusal.Message = "the operator has frozen all operations" // The usual message speaks only of VMs.
+	}
+	return refusal
+}
+
 // freezable reports whether a freeze stops the verb, and of what kind its job is;
 // what a retry repeats is known to the job's owner, who holds it.
 func freezable(v hcp.Verb) (kind hcp.JobKind, is bool) {

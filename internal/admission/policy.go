@@ -46,13 +46,13 @@ func (r *rules) of(rows []catalog.Row[hcp.Policy]) []compiled {
 	return out
 }
 
-// judging are the rules that have a say in the action on the VM.
-func (s *Service) judging(ctx context.Context, action hcp.Verb, vm *hcp.VM) ([]compiled, error) {
+// judging are the rules that have a say in an action in a project.
+func (s *Service) judging(ctx context.Context, action hcp.Verb, org hcp.OrgID, project hcp.ProjectID) ([]compiled, error) {
 	rows, err := s.Catalog.Policies.List(ctx)
 	if err != nil || len(rows) == 0 {
 		return nil, err
 	}
-	return slices.DeleteFunc(s.rules.of(rows), func(c compiled) bool { return !c.rule.Judges(action, vm.Org, vm.Project) }), nil
+	return slices.DeleteFunc(s.rules.of(rows), func(c compiled) bool { return !c.rule.Judges(action, org, project) }), nil
 }
 
 func (c compiled) denies(ctx context.Context, in policy.Input) (bool, string) {
@@ -62,10 +62,11 @@ func (c compiled) denies(ctx context.Context, in policy.Input) (bool, string) {
 	return c.rule.Denies(ctx, in)
 }
 
-func (s *Service) policyInput(ctx context.Context, a *Attempt, action hcp.Verb, vm hcp.VM) policy.Input {
-	in := policy.Input{Action: action, Subject: a.Call.Actor, Now: s.Clock.Now(), VM: vm, Project: a.In.Name}
+// policyInput adds the caller, the time and the name of the project.
+func (s *Service) policyInput(ctx context.Context, a *Attempt, in policy.Input) policy.Input {
+	in.Subject, in.Now, in.Project = a.Call.Actor, s.Clock.Now(), a.In.Name
 	if in.Project == "" {
-		if p, err := s.Catalog.Projects.Find(ctx, string(vm.Project)); err == nil {
+		if p, err := s.Catalog.Projects.Find(ctx, string(in.Target().Project)); err == nil {
 			in.Project = p.Value.Name
 		}
 	}
@@ -75,13 +76,13 @@ func (s *Service) policyInput(ctx context.Context, a *Attempt, action hcp.Verb, 
 // applyPolicies keeps the zones that no policy forbids to the VM, so that one which
 // names none is placed where it may be.
 func (s *Service) applyPolicies(ctx context.Context, p *plan) error {
-	judges, err := s.judging(ctx, hcp.VerbCreate, &p.vm)
+	judges, err := s.judging(ctx, hcp.VerbCreate, p.vm.Org, p.vm.Project)
 	if err != nil || len(judges) == 0 {
 		return err
 	}
 	var refuse func() error // by the first that forbids a zone
 	var allowed []hcp.Zone
-	in := s.policyInput(ctx, p.Attempt, hcp.VerbCreate, p.vm)
+	in := s.policyInput(ctx, p.Attempt, policy.Input{Action: hcp.VerbCreate, VM: p.vm})
 	in.VM.UserData = p.userData
 zones:
 	for _, z := range p.zones {
@@ -93,7 +94,7 @@ zones:
 			if denied, note := j.denies(ctx, in); denied {
 				if refuse == nil {
 					judged := in
-					refuse = func() error { return s.refuseBy(ctx, p.Attempt, j, judged, note) }
+					refuse = func() error { return s.refuseBy(p.Attempt, j, judged, note) }
 				}
 				continue zones
 			}
@@ -110,28 +111,36 @@ zones:
 // refuseByPolicy judges a command on its way to its owner; what a policy in dry run
 // would have refused is counted.
 func (s *Service) refuseByPolicy(ctx context.Context, a *Attempt, cmd hcp.Command) error {
-	if !slices.Contains(hcp.PolicyActions(), cmd.Verb) && cmd.Verb != hcp.VerbRetry || s.isResource(cmd) {
+	if !slices.Contains(hcp.PolicyActions(), cmd.Verb) && cmd.Verb != hcp.VerbRetry {
 		return nil
 	}
 	if rows, err := s.Catalog.Policies.List(ctx); err != nil || len(rows) == 0 {
 		return err
 	}
-	action, vm, err := s.judged(ctx, a, cmd)
+	if s.isResource(cmd) {
+		return s.refuseRetryByPolicy(ctx, a, cmd.Job)
+	}
+	action, vm, err := s.judged(ctx, cmd)
 	if err != nil {
 		return err
 	}
-	judges, err := s.judging(ctx, action, &vm)
+	return s.enforce(ctx, a, vm.Org, policy.Input{Action: action, VM: vm})
+}
+
+// enforce evaluates the policies that apply to an action, and counts their hits.
+func (s *Service) enforce(ctx context.Context, a *Attempt, org hcp.OrgID, in policy.Input) error {
+	judges, err := s.judging(ctx, in.Action, org, in.Target().Project)
 	if err != nil || len(judges) == 0 {
 		return err
 	}
-	in := s.policyInput(ctx, a, action, vm)
+	in = s.policyInput(ctx, a, in)
 	for _, j := range judges {
 		denied, note := j.denies(ctx, in)
 		switch {
 		case denied && j.rule.Mode == hcp.PolicyEnforce:
-			return s.refuseBy(ctx, a, j, in, note)
+			return s.refuseBy(a, j, in, note)
 		case denied:
-			s.count(ctx, a, j, in, note)
+			s.count(a, j, in, note)
 		}
 	}
 	return nil
@@ -139,7 +148,7 @@ func (s *Service) refuseByPolicy(ctx context.Context, a *Attempt, cmd hcp.Comman
 
 // judged is what the command comes to: a retry is what it tries again, an update, a
 // start or a stop is judged by what it makes of the VM.
-func (s *Service) judged(ctx context.Context, a *Attempt, cmd hcp.Command) (hcp.Verb, hcp.VM, error) {
+func (s *Service) judged(ctx context.Context, cmd hcp.Command) (hcp.Verb, hcp.VM, error) {
 	if cmd.Create != nil {
 		return cmd.Verb, cmd.Create.VM, nil
 	}
@@ -154,7 +163,7 @@ func (s *Service) judged(ctx context.Context, a *Attempt, cmd hcp.Command) (hcp.
 	}
 	switch action {
 	case hcp.VerbResize:
-		if err := s.resized(ctx, a, cmd, &vm); err != nil {
+		if err := s.resized(ctx, cmd, &vm); err != nil {
 			return "", vm, err
 		}
 	case hcp.VerbStart, hcp.VerbReboot:
@@ -181,7 +190,7 @@ func (s *Service) judged(ctx context.Context, a *Attempt, cmd hcp.Command) (hcp.
 
 // resized gives the VM the sizes that the command asks for: who may not make a VM as
 // large must not make one so.
-func (s *Service) resized(ctx context.Context, a *Attempt, cmd hcp.Command, vm *hcp.VM) error {
+func (s *Service) resized(ctx context.Context, cmd hcp.Command, vm *hcp.VM) error {
 	r := cmd.Resize
 	if r == nil { // a retry
 		job, err := s.Store.GetJob(ctx, "", cmd.Job)
@@ -199,8 +208,8 @@ func (s *Service) resized(ctx context.Context, a *Attempt, cmd hcp.Command, vm *
 	return nil
 }
 
-func (s *Service) refuseBy(ctx context.Context, a *Attempt, j compiled, in policy.Input, note string) error {
-	s.count(ctx, a, j, in, note)
+func (s *Service) refuseBy(a *Attempt, j compiled, in policy.Input, note string) error {
+	s.count(a, j, in, note)
 	e := j.rule.Refusal()
 	if note != "" {
 		s.Log.Warn("policy evaluation failed; denying the request", "policy", j.rule.Name, "why", note)
@@ -209,15 +218,9 @@ func (s *Service) refuseBy(ctx context.Context, a *Attempt, j compiled, in polic
 }
 
 // count adds to the report what a policy forbade, or would have.
-func (s *Service) count(ctx context.Context, a *Attempt, j compiled, in policy.Input, note string) {
+func (s *Service) count(a *Attempt, j compiled, in policy.Input, note string) {
 	if !a.DryRun {
-		s.hits.add(hcp.PolicyHits{Policy: j.rule.ID, Project: in.VM.Project, Action: in.Action, Mode: j.rule.Mode, Count: 1, FirstAt: in.Now, LastAt: in.Now,
-			Actor: a.Call.Actor, Target: in.VM.Name, Note: note})
+		s.hits.add(hcp.PolicyHits{Policy: j.rule.ID, Project: in.Target().Project, Action: in.Action, Mode: j.rule.Mode, Count: 1, FirstAt: in.Now, LastAt: in.Now,
+			Actor: a.Call.Actor, Target: in.Target().Name, Note: note})
 	}
-}
-
-// CheckPolicy rejects a policy that cannot be stored.
-func (s *Service) CheckPolicy(p hcp.Policy) error {
-	_, err := s.rules.env.Compile(p)
-	return err
 }

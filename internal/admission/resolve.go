@@ -48,7 +48,7 @@ func (s *Service) resolve(ctx context.Context, a *Attempt, in v1.CreateVM) (*pla
 	if err := hcp.CheckLabels(in.Labels); err != nil {
 		return nil, err
 	}
-	keys, err := sshKeys(in.SSHKeys)
+	keys, err := s.sshKeys(ctx, a.In.ID, in.SSHKeys)
 	if err != nil {
 		return nil, err
 	}

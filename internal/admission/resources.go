@@ -40,6 +40,12 @@ func (s *Service) tryResource(ctx context.Context, k kind.Kind, a *Attempt) (hcp
 	if err != nil {
 		return hcp.Answer{}, err
 	}
+	if err := s.refuseResourceFrozen(ctx, r.Project, k.JobKind(r.Verb)); err != nil {
+		return hcp.Answer{}, err
+	}
+	if err := s.refuseResourceByPolicy(ctx, a, k, hcp.Verb(k.Action(r.Verb)), next); err != nil {
+		return hcp.Answer{}, err
+	}
 	ifGeneration := r.IfGeneration
 	if ifGeneration == 0 && r.Verb == resource.Update {
 		ifGeneration = current.Resource.Generation // The update was merged into this generation.
@@ -81,7 +87,11 @@ func (s *Service) checkFormat(ctx context.Context, k kind.Kind) error {
 	if err != nil || installation.FormatEnabled(hcp.FormatResources) && installation.FormatEnabled(k.Format()) {
 		return err
 	}
-	return hcp.Errorf(hcp.CodeFeatureNotSupported, "upgrade_incomplete", "%s cannot be created until all HCP nodes have been upgraded", k.Indefinite()).
+	return upgradeIncomplete(k.Indefinite() + " cannot be created")
+}
+
+func upgradeIncomplete(what string) error {
+	return hcp.Errorf(hcp.CodeFeatureNotSupported, "upgrade_incomplete", "%s until all HCP nodes have been upgraded", what).
 		WithHint("the operator can see with hcpctl system status which nodes are missing")
 }
 

@@ -1,0 +1,55 @@
+package admission_test
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/lotuscloud/hcp/domain/hcp"
+	"github.com/lotuscloud/hcp/internal/resource"
+)
+
+const publicKey = "ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIL/jJTw3QbABpdweXKOcmTq/eknzF47gImZ9xtpWNoDv alice"
+
+func (f *fixture) storeKey(project hcp.Project, name string) string {
+	r := f.request("ssh-key", "create", "", fmt.Sprintf(`{"name":%q,"public_key":%q}`, name, publicKey))
+	r.Project = project.ID
+	return string(f.accepted(r).VM)
+}
+
+func (f *fixture) createWithKey(name, entry string) resource.Request {
+	return f.request("vm", "create", "", fmt.Sprintf(`{"name":%q,"image":"debian","flavor":"small","ssh_keys":[%q]}`, name, entry))
+}
+
+func TestAVMCopiesAStoredKey(t *testing.T) {
+	f := newFixture(t)
+	id := f.storeKey(f.project, "café laptop")
+	f.storeKey(f.project, "ssh-rsa old")
+	for i, entry := range []string{"café laptop", "cafe\u0301 laptop", id, hcp.LRNOfResource("ssh-key", f.project.ID, id), "ssh-rsa old", publicKey} {
+		f.accepted(f.createWithKey(fmt.Sprint("web-", i), entry))
+		if got := f.last().Create.VM.SSHKeys; !slices.Equal(got, []string{publicKey}) {
+			t.Errorf("%s: the VM has the keys %q", entry, got)
+		}
+	}
+	f.accepted(f.request("ssh-key", "delete", id, ""))
+	f.refused(f.createWithKey("late", "café laptop"), "invalid_ssh_key")
+	f.refused(f.createWithKey("late", id), "invalid_ssh_key")
+}
+
+func TestAnUnknownKeyIsRejectedWithoutBeingQuoted(t *testing.T) {
+	f := newFixture(t)
+	foreign := f.storeKey(f.other, "theirs")
+	const both = "no stored SSH key with this name or ID, and it is not an SSH public key"
+	for entry, want := range map[string]string{
+		"theirs": both, foreign: both, hcp.LRNOfResource("ssh-key", f.other.ID, foreign): both, "lrn:broken": both,
+		"c2VjcmV0/c2VjcmV0": both,
+		publicKey[:50]:      "the key is truncated",
+		"-----BEGIN OPENSSH PRIVATE KEY-----\nc2VjcmV0": "it is a private key",
+	} {
+		e := f.refused(f.createWithKey("web", entry), "invalid_ssh_key")
+		if !strings.Contains(e.Message, want) || strings.Contains(fmt.Sprint(e.Message, e.Hint, e.Fields, e.Details), entry) {
+			t.Errorf("%q: got %q, want %q", entry, e.Message, want)
+		}
+	}
+}
