@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/lotuscloud/hcp/actors/internal/engine"
 	"github.com/lotuscloud/hcp/domain/hcp"
 	"github.com/lotuscloud/hcp/drivers"
 )
@@ -61,6 +62,9 @@ func (d Definition) Undoes(n int) bool {
 	return false
 }
 
+// HasUndo reports whether step i has something to undo.
+func (d Definition) HasUndo(i int) bool { return d.Steps[i].Undo != nil }
+
 // Knows reports whether the job has these steps: a node of another release may have made it.
 func (d Definition) Knows(j hcp.Job) bool {
 	return slices.EqualFunc(d.Steps, j.Steps, func(s Step, of hcp.Step) bool { return s.Name == of.Name })
@@ -100,14 +104,14 @@ type Outcome int
 
 const (
 	// Done: the step's goal is reached, and was read back where it can be.
-	Done Outcome = iota
+	Done = Outcome(engine.Done)
 	// Again: nothing durable has changed; run the action again after Result.After.
-	Again
+	Again = Outcome(engine.Again)
 	// Journal: store Result.Change and the task, then run again. Nothing may wait on a
 	// provider task before it is journalled.
-	Journal
+	Journal = Outcome(engine.Journal)
 	// Failed: Result.Err says why; the decision what to do is not the action's.
-	Failed
+	Failed = Outcome(engine.Failed)
 )
 
 // Result is what an action found out.

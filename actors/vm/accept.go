@@ -19,9 +19,9 @@ var verbJobs = map[hcp.Verb]hcp.JobKind{
 // error refuses it and changes nothing.
 func (c *Core) Accept(st State, cmd hcp.Command, now time.Time) (Decision, error) {
 	t := c.begin(st, now)
-	t.call, t.isAsked, t.isUnreachable = cmd.Call, true, cmd.Unreachable
+	t.Call, t.isAsked, t.isUnreachable = cmd.Call, true, cmd.Unreachable
 	if cmd.Create != nil && cmd.Create.CheckReferences {
-		t.commit.Needs = persistence.ReferencesOfVM(cmd.Create.VM)
+		t.Commit.Needs = persistence.ReferencesOfVM(cmd.Create.VM)
 	}
 	if cmd.Verb == hcp.VerbCreate {
 		return t.acceptCreate(cmd)
@@ -73,41 +73,39 @@ func (c *Core) Accept(st State, cmd hcp.Command, now time.Time) (Decision, error
 }
 
 func (t *turn) acceptCreate(cmd hcp.Command) (Decision, error) {
-	if t.st.exists() {
+	if t.state().exists() {
 		return Decision{}, hcp.Errorf(hcp.CodeConflict, "exists", "the VM already exists")
 	}
 	vm := cmd.Create.VM
-	vm.Lifecycle, vm.Power, vm.Generation, vm.CreatedAt = hcp.LifecycleCreating, hcp.PowerStopped, 1, t.now
-	t.st.VM = vm
+	vm.Lifecycle, vm.Power, vm.Generation, vm.CreatedAt = hcp.LifecycleCreating, hcp.PowerStopped, 1, t.Now
+	t.vm = vm
 	t.hold(cmd.Create.Claim)
 	t.join(cmd.Create.Crowd)
 	if u := cmd.Create.Reserved; u != nil {
-		if err := t.commit.Reserve(u.Next, u.Version); err != nil {
+		if err := t.Commit.Reserve(u.Next, u.Version); err != nil {
 			return Decision{}, err
 		}
-		t.st.VM.Took = &hcp.ReservationShare{Reservation: u.Next.ID, Owner: u.Next.Owner, Cluster: u.From}
+		t.vm.Took = &hcp.ReservationShare{Reservation: u.Next.ID, Owner: u.Next.Owner, Cluster: u.From}
 	}
 	job := t.enqueue(hcp.JobCreate, hcp.JobParams{StartAfter: cmd.Create.Start, Elsewhere: cmd.Create.Elsewhere})
 	if cmd.Create.Why != "" {
-		t.trail(job, "%s", cmd.Create.Why)
+		t.Trail(job, "%s", cmd.Create.Why)
 	}
 	return t.accepted(cmd, job)
 }
 
 func (t *turn) acceptVerb(cmd hcp.Command, kind hcp.JobKind) (Decision, error) {
-	vm := &t.st.VM
-	if n := len(t.st.Jobs); n > 0 {
-		if last := &t.st.Jobs[n-1]; last.Kind == kind && last.Cancel == nil && last.Phase == hcp.PhaseForward {
-			if cmd.Stop != nil && cmd.Stop.Mode == hcp.StopForce && last.Params.StopMode != hcp.StopForce {
-				// It joins, and what asked the guest so far cuts the power from its next round on.
-				last.Params.StopMode = hcp.StopForce
-				t.trail(last, "a later request changed this to a forced stop")
-				if n == 1 && last.State == hcp.JobWaiting {
-					t.again(last) // it waited to ask the guest once more
-				}
+	vm := &t.vm
+	if last := t.Joinable(kind); last != nil {
+		if cmd.Stop != nil && cmd.Stop.Mode == hcp.StopForce && last.Params.StopMode != hcp.StopForce {
+			// It joins, and what asked the guest so far cuts the power from its next round on.
+			last.Params.StopMode = hcp.StopForce
+			t.Trail(last, "a later request changed this to a forced stop")
+			if len(t.Jobs) == 1 && last.State == hcp.JobWaiting {
+				t.Retry(last) // it waited to ask the guest once more
 			}
-			return t.joined(cmd, last)
 		}
+		return t.joined(cmd, last)
 	}
 	power, err := t.admit(kind)
 	if err != nil {
@@ -133,8 +131,8 @@ func (t *turn) acceptVerb(cmd hcp.Command, kind hcp.JobKind) (Decision, error) {
 
 // afterQueue is where the VM will stand when its jobs have succeeded, starting from that power state.
 func (t *turn) afterQueue(power hcp.Power) (hcp.Lifecycle, hcp.Power) {
-	lifecycle := t.st.VM.Lifecycle
-	for _, j := range t.st.Jobs {
+	lifecycle := t.vm.Lifecycle
+	for _, j := range t.Jobs {
 		if j.Kind == hcp.JobCreate {
 			if j.Cancel != nil || j.Phase != hcp.PhaseForward {
 				continue
@@ -149,7 +147,7 @@ func (t *turn) afterQueue(power hcp.Power) (hcp.Lifecycle, hcp.Power) {
 }
 
 func (t *turn) acceptUpdate(cmd hcp.Command) (Decision, error) {
-	vm, u := &t.st.VM, cmd.Update
+	vm, u := &t.vm, cmd.Update
 	if u.IfGeneration != 0 && u.IfGeneration != vm.Generation {
 		return Decision{}, hcp.Errorf(hcp.CodePreconditionFailed, "generation_moved", "the VM has changed since it was read")
 	}
@@ -158,9 +156,9 @@ func (t *turn) acceptUpdate(cmd hcp.Command) (Decision, error) {
 	}
 	if u.Name != nil {
 		vm.Name = *u.Name
-		for i := range t.st.Jobs {
-			t.st.Jobs[i].VMName = vm.Name
-			t.dirty[t.st.Jobs[i].ID] = true
+		for i := range t.Jobs {
+			t.Jobs[i].VMName = vm.Name
+			t.Touch(&t.Jobs[i])
 		}
 	}
 	if u.Labels != nil {
@@ -184,25 +182,19 @@ func (t *turn) acceptUpdate(cmd hcp.Command) (Decision, error) {
 	}
 	vm.Generation++
 	t.event(hcp.EventResourceUpdated, nil, hcp.EventData{OldState: t.old.State(), NewState: vm.State()})
-	t.keepRunning()
+	t.KeepRunning()
 	return t.answered(cmd, nil, http.StatusOK)
 }
 
 // accepted answers a command that made a job.
 func (t *turn) accepted(cmd hcp.Command, job *hcp.Job) (Decision, error) {
-	if len(t.st.Jobs) == 1 {
-		t.startHead()
-	} else {
-		t.keepRunning()
-	}
+	t.Accepted()
 	return t.answered(cmd, job, http.StatusAccepted)
 }
 
 // joined answers a command that asks for what a live job does already.
 func (t *turn) joined(cmd hcp.Command, job *hcp.Job) (Decision, error) {
-	job.Requests = append(job.Requests, t.request())
-	t.dirty[job.ID] = true
-	t.keepRunning()
+	t.Join(job)
 	return t.answered(cmd, job, http.StatusAccepted)
 }
 
@@ -212,18 +204,12 @@ func (t *turn) answered(cmd hcp.Command, job *hcp.Job, status int) (Decision, er
 	if job != nil {
 		id = job.ID
 	}
-	result := "accepted"
-	if status == http.StatusOK {
-		result = "ok"
-	}
 	t.settle()
 	body, err := t.body(job)
 	if err != nil {
 		return Decision{}, err
 	}
-	t.remember(cmd.Key, status, body, id)
-	t.auditCall(id, result, status)
-	t.answer = &hcp.Answer{Status: status, Body: body, VM: t.st.VM.ID, Job: id}
+	t.Answer = t.Respond(t.subject(), cmd.Key, id, status, body)
 	return t.decision(), nil
 }
 
@@ -234,12 +220,4 @@ func (t *turn) body(job *hcp.Job) ([]byte, error) {
 		return json.Marshal(known.View())
 	}
 	return hcp.AcceptedBody(known, *job)
-}
-
-func (t *turn) request() hcp.Request {
-	via := "api"
-	if t.call.Actor == hcpItself {
-		via = "reconcile"
-	}
-	return hcp.Request{Actor: t.call.Actor, Via: via, RequestID: t.call.RequestID, TraceID: t.call.TraceID, At: t.now, Sampling: t.call.Sampling}
 }

@@ -12,33 +12,33 @@ func begins(v hcp.Verb) bool { return v == hcp.VerbCreate || v == hcp.VerbAdopt 
 // cluster: of two adoptions of one machine one is refused. The machine's room is
 // counted and not weighed: it is in use already.
 func (t *turn) acceptAdopt(cmd hcp.Command) (Decision, error) {
-	if t.st.exists() {
+	if t.state().exists() {
 		return Decision{}, hcp.Errorf(hcp.CodeConflict, "exists", "the VM already exists")
 	}
 	vm := cmd.Create.VM
 	if vm.Ref == nil || vm.Adoption == nil {
 		return Decision{}, hcp.Errorf(hcp.CodeInternal, "no_machine", "the adoption does not specify a VM on the hypervisor")
 	}
-	vm.Lifecycle, vm.Generation, vm.CreatedAt = hcp.LifecycleCreating, 1, t.now
+	vm.Lifecycle, vm.Generation, vm.CreatedAt = hcp.LifecycleCreating, 1, t.Now
 	adoption := *vm.Adoption
-	adoption.Done, adoption.At = false, t.now
+	adoption.Done, adoption.At = false, t.Now
 	vm.Adoption = &adoption
-	t.st.VM = vm
+	t.vm = vm
 	t.sends()
 	t.hold(cmd.Create.Claim)
-	t.commit.Claims[len(t.commit.Claims)-1].Standing = true
+	t.Commit.Claims[len(t.Commit.Claims)-1].Standing = true
 	job := t.enqueue(hcp.JobAdopt, hcp.JobParams{})
-	t.trail(job, "adopting %s with the consent of %s", vm.ProviderName, adoption.By)
+	t.Trail(job, "adopting %s with the consent of %s", vm.ProviderName, adoption.By)
 	return t.accepted(cmd, job)
 }
 
 // acceptUnmanage lets the VM's machine go as it is. Like a delete it ends what is
 // before it; unlike one it needs no leave of deletion protection: nothing is lost.
 func (t *turn) acceptUnmanage(cmd hcp.Command) (Decision, error) {
-	vm := &t.st.VM
-	for i := range t.st.Jobs {
-		if t.st.Jobs[i].Kind == hcp.JobUnmanage {
-			return t.joined(cmd, &t.st.Jobs[i])
+	vm := &t.vm
+	for i := range t.Jobs {
+		if t.Jobs[i].Kind == hcp.JobUnmanage {
+			return t.joined(cmd, &t.Jobs[i])
 		}
 	}
 	switch {
@@ -55,9 +55,9 @@ func (t *turn) acceptUnmanage(cmd hcp.Command) (Decision, error) {
 		return Decision{}, hcp.Errorf(hcp.CodeConflict, "detached_volumes", "the VM has detached data volumes that would be left behind").
 			WithHint("attach or delete them first")
 	}
-	t.endOthers("released")
+	t.CancelAll("released")
 	job := t.enqueue(hcp.JobUnmanage, hcp.JobParams{Reason: cmd.Reason})
-	t.trail(job, "released by %s: %s", t.call.Actor, cmd.Reason)
+	t.Trail(job, "released by %s: %s", t.Call.Actor, cmd.Reason)
 	return t.accepted(cmd, job)
 }
 
@@ -65,9 +65,9 @@ func (t *turn) acceptUnmanage(cmd hcp.Command) (Decision, error) {
 // back: the call that unmarks had been given up, and came true after the undo. Beyond
 // the window, or with other sizes, the machine may be somebody else's.
 func (t *turn) isReleasedLate(n Notice) bool {
-	last, vm := t.st.Last, &t.st.VM
+	last, vm := t.Last, &t.vm
 	return n.Seen != nil && n.Seen.VM == "" && last != nil && last.Kind == hcp.JobUnmanage && last.Phase == hcp.PhaseUndo &&
-		last.Abandoned == nil && last.State != hcp.JobSucceeded && t.now.Before(last.FinishedAt.Add(hcp.LateWindow)) &&
+		last.Abandoned == nil && last.State != hcp.JobSucceeded && t.Now.Before(last.FinishedAt.Add(hcp.LateWindow)) &&
 		n.Seen.VCPUs == vm.Flavor.VCPUs && n.Seen.MemoryMiB == vm.Flavor.MemoryMiB
 }
 
@@ -76,7 +76,7 @@ func (t *turn) settleAdopt(job *hcp.Job) {
 	switch {
 	case job.State == hcp.JobSucceeded:
 		t.move(hcp.TriggerCreated)
-		t.st.VM.Adoption.Done = true
+		t.vm.Adoption.Done = true
 		t.isMade()
 	case job.State == hcp.JobNeedsAttention, t.isReleasedNext():
 		t.move(hcp.TriggerCreateFailed) // our marker may be on the machine
@@ -87,21 +87,21 @@ func (t *turn) settleAdopt(job *hcp.Job) {
 
 // isReleasedNext reports whether a release waits behind the job that has the turn.
 func (t *turn) isReleasedNext() bool {
-	return len(t.st.Jobs) > 1 && t.st.Jobs[1].Kind == hcp.JobUnmanage
+	return len(t.Jobs) > 1 && t.Jobs[1].Kind == hcp.JobUnmanage
 }
 
 // released ends the record; the machine, if any, is its owner's. The intent of a
 // mark whose outcome nobody knows stays on it. A delete that was asked meanwhile
 // came too late: there is nothing of the VM's any more that it could remove.
 func (t *turn) released() {
-	vm := &t.st.VM
+	vm := &t.vm
 	on := hcp.TriggerReleased
 	if vm.Lifecycle == hcp.LifecycleDeleting {
 		on = hcp.TriggerDeleted
 	}
 	t.move(on)
 	vm.Ref, vm.Volumes = nil, nil // what is attached goes with its machine
-	vm.DeletedAt, vm.Power, vm.Conditions = t.now, hcp.PowerUnknown, nil
+	vm.DeletedAt, vm.Power, vm.Conditions = t.Now, hcp.PowerUnknown, nil
 	t.release()
-	t.commit.DropObserved = append(t.commit.DropObserved, vm.ID)
+	t.Commit.DropObserved = append(t.Commit.DropObserved, vm.ID)
 }

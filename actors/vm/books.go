@@ -13,15 +13,15 @@ import (
 // turn. Only what somebody asks for can be refused: a machine that runs already,
 // whoever started it, is counted.
 func (t *turn) book() {
-	vm := &t.st.VM
-	vm.Runs = vm.Holding && t.st.runs()
+	vm := &t.vm
+	vm.Runs = vm.Holding && t.state().runs()
 	t.claim()
 	if !t.isBooked && maps.Equal(counted(vm), counted(&t.old)) {
 		return
 	}
 	change := persistence.QuotaChange{VM: vm.ID, Subjects: hcp.SubjectsOf(vm.Org, vm.Project, vm.Owner), Standing: !t.isAsked || t.hasRun && !t.takesMore()}
 	change.Amounts = counted(vm)
-	t.commit.Holds = append(t.commit.Holds, change)
+	t.Commit.Holds = append(t.Commit.Holds, change)
 }
 
 // counted is what the VM counts as: its machine while it holds one's sizes, and the
@@ -36,7 +36,7 @@ func counted(vm *hcp.VM) map[hcp.Resource]int64 {
 // takesMore reports whether the VM counts as more than before, apart from running.
 func (t *turn) takesMore() bool {
 	before := counted(&t.old)
-	for r, n := range counted(&t.st.VM) {
+	for r, n := range counted(&t.vm) {
 		if r != hcp.ResourceRunningVMs && n > before[r] {
 			return true
 		}
@@ -71,8 +71,8 @@ const quotaPause = 10 * time.Minute
 // room for: the VM stays off and says why.
 func (c *Core) QuotaFull(st State, why *hcp.Error, now time.Time) Decision {
 	t := c.begin(st, now)
-	t.st.VM.ClearCondition(driftCondition) // its time begins anew
-	t.st.VM.SetCondition(hcp.Condition{Type: driftCondition, Reason: quotaReason, Since: now,
+	t.vm.ClearCondition(driftCondition) // its time begins anew
+	t.vm.SetCondition(hcp.Condition{Type: driftCondition, Reason: quotaReason, Since: now,
 		Message: "the VM was stopped outside HCP, and starting it again would exceed the quota"})
 	t.event(hcp.EventQuotaExceeded, nil, hcp.EventData{Code: hcp.CodeQuotaExceeded, Quota: hcp.ShortfallOf(why)})
 	return t.decision()
@@ -82,7 +82,7 @@ const quotaReason = "quota_exceeded"
 
 // lacksQuota reports whether the quota was in the way lately.
 func (t *turn) lacksQuota() bool {
-	return slices.ContainsFunc(t.st.VM.Conditions, func(c hcp.Condition) bool {
-		return c.Type == driftCondition && c.Reason == quotaReason && t.now.Sub(c.Since) < quotaPause
+	return slices.ContainsFunc(t.vm.Conditions, func(c hcp.Condition) bool {
+		return c.Type == driftCondition && c.Reason == quotaReason && t.Now.Sub(c.Since) < quotaPause
 	})
 }

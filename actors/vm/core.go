@@ -1,9 +1,9 @@
 package vm
 
 import (
-	"slices"
 	"time"
 
+	"github.com/lotuscloud/hcp/actors/internal/engine"
 	"github.com/lotuscloud/hcp/actors/saga"
 	"github.com/lotuscloud/hcp/domain/hcp"
 	"github.com/lotuscloud/hcp/persistence"
@@ -25,9 +25,8 @@ type State struct {
 // exists reports whether there is a row.
 func (s State) exists() bool { return s.VM.ID != "" }
 
-// knows reports whether memory holds the job; no job in particular is known.
-func (s State) knows(id hcp.JobID) bool {
-	return id == "" || slices.ContainsFunc(s.Jobs, func(j hcp.Job) bool { return j.ID == id })
+func (s State) queue() engine.Queue {
+	return engine.Queue{Jobs: s.Jobs, Last: s.Last, Attention: s.Attention, Running: (*engine.Run)(s.Running)}
 }
 
 // clone copies the state so that a decision can change the copy.
@@ -41,16 +40,7 @@ func (s State) clone() State {
 
 // Run is one piece of provider work: a step of the job that has the turn, and
 // those joined to it.
-type Run struct {
-	Job   hcp.JobID
-	Step  int
-	Undo  bool
-	Round int           // runs of this step since the last durable change
-	Mode  hcp.StopMode  // of the job when the run began
-	After time.Duration // pause before it begins
-	// Frozen is how long it waited for its turn under a freeze. Set by who brings its results.
-	Frozen time.Duration
-}
+type Run engine.Run
 
 // Decision is the outcome of one message.
 type Decision struct {
@@ -65,16 +55,7 @@ type Decision struct {
 }
 
 // Policy are the bounds of jobs. Every one is above zero.
-type Policy struct {
-	StepTimeout time.Duration
-	JobTimeout  time.Duration
-	UndoTimeout time.Duration
-	UndoTries   int
-	Queue       int // jobs behind the one that has the turn
-	RetryFirst  time.Duration
-	RetryMax    time.Duration
-	KeyTTL      time.Duration
-}
+type Policy engine.Policy
 
 // DefaultPolicy is what holds without configuration.
 func DefaultPolicy() Policy {
@@ -96,25 +77,12 @@ type Core struct {
 	Settle func(hcp.ClusterID) time.Duration
 }
 
-// knows reports whether this release has the steps of all these jobs.
-func (c *Core) knows(jobs []hcp.Job) bool {
-	return !slices.ContainsFunc(jobs, func(j hcp.Job) bool { return !c.Kinds[j.Kind].Knows(j) })
-}
-
-// turn gathers what one decision makes durable.
+// turn adds the VM to a turn of the job engine, and implements engine.Rules for it.
 type turn struct {
-	*Core
-	now    time.Time
-	st     State
-	old    hcp.VM
-	commit persistence.Commit
-	call   hcp.Call // who caused it
-	wake   map[hcp.JobID]time.Time
-	dirty  map[hcp.JobID]bool
-	done   []hcp.Job
-	run    *Run
-	wakeAt time.Time
-	answer *hcp.Answer
+	engine.Turn
+	core *Core
+	vm   hcp.VM
+	old  hcp.VM
 
 	retried  *hcp.EarlierJob // the ended job that the call tries again
 	isBooked bool            // quota and room were taken or given back
@@ -126,32 +94,46 @@ type turn struct {
 	isUnreachable bool     // the VM's power state is only the last known one
 }
 
-// hcpItself is the actor of what nobody asked for.
-const hcpItself = "hcp"
-
 func (c *Core) begin(st State, now time.Time) *turn {
-	return &turn{Core: c, now: now, st: st.clone(), old: st.VM, oldHead: firstJob(st), call: hcp.Call{Actor: hcpItself},
-		wake: map[hcp.JobID]time.Time{}, dirty: map[hcp.JobID]bool{}, hasRun: st.VM.Holding && st.runs()}
+	t := &turn{core: c, vm: st.VM.Clone(), old: st.VM, oldHead: st.queue().Head(), hasRun: st.VM.Holding && st.runs()}
+	t.Turn = engine.Begin(engine.Config{Policy: engine.Policy(c.Policy), NewID: c.NewID, Jitter: c.Jitter}, t, st.queue(), now)
+	return t
 }
+
+// decide runs a change of the jobs in a turn.
+func (c *Core) decide(st State, now time.Time, change func(*engine.Turn) (isDurable bool)) Decision {
+	t := c.begin(st, now)
+	return t.outcome(change(&t.Turn))
+}
+
+func (t *turn) outcome(isDurable bool) Decision {
+	if isDurable {
+		return t.decision()
+	}
+	return Decision{State: t.state(), Run: (*Run)(t.Next), WakeAt: t.WakeAt}
+}
+
+// state is the VM and its jobs as the turn has left them so far.
+func (t *turn) state() State {
+	return State{VM: t.vm, Jobs: t.Jobs, Last: t.Last, Attention: t.Attention, Running: (*Run)(t.Running)}
+}
+
+func (t *turn) Definition(kind hcp.JobKind) engine.Definition { return t.core.Kinds[kind] }
 
 // settle brings the derived fields of the VM up to date.
 func (t *turn) settle() {
-	vm := &t.st.VM
-	vm.UpdatedAt = t.now
-	vm.Activity, vm.Waiting = "", nil
+	vm := &t.vm
+	vm.UpdatedAt = t.Now
+	vm.Activity, vm.Waiting = t.Activity(), nil
 	t.moveJobs()
 	t.reserve()
 	t.reserveVolumes()
 	t.shaped()
 	t.settleRestart()
 	t.settleLateCondition()
-	head := t.head()
+	head := t.Head()
 	if head == nil {
 		return
-	}
-	vm.Activity = head.Kind
-	if head.Phase == hcp.PhaseUndo {
-		vm.Activity = hcp.ActivityUndo
 	}
 	if step := head.Current(); !head.NextAttemptAt.IsZero() && step.Error != nil {
 		vm.Waiting = &hcp.Waiting{Step: step.Name, Code: step.Error.Code, Reason: step.Error.Reason, NextAttemptAt: head.NextAttemptAt}
@@ -165,55 +147,7 @@ func (t *turn) decision() Decision {
 	t.stateEvents()
 	t.driftEvents()
 	t.maskStates()
-	turn := persistence.Turn{}
-	if head := t.head(); head != nil {
-		turn = t.turnOf(head)
-	}
-	t.commit.Turn = &turn
-	t.commit.Jobs = append(t.commit.Jobs, t.done...)
-	for i := range t.st.Jobs {
-		j := &t.st.Jobs[i]
-		if !t.dirty[j.ID] {
-			continue
-		}
-		t.commit.Jobs = append(t.commit.Jobs, j.Clone())
-		at := t.now
-		if j.State == hcp.JobWaiting && i == 0 {
-			at = j.NextAttemptAt
-		}
-		t.wake[j.ID] = at
-	}
-	t.commit.Wake = t.wake
-	t.st.Running = t.run
-	commit := t.commit
-	committed := t.st.VM.Clone()
-	commit.VM = &committed
-	return Decision{State: t.st, Commit: &commit, Answer: t.answer, Run: t.run, WakeAt: t.wakeAt, Done: t.done}
-}
-
-// head is the job that has the turn.
-func (t *turn) head() *hcp.Job {
-	if len(t.st.Jobs) == 0 {
-		return nil
-	}
-	return &t.st.Jobs[0]
-}
-
-// turnOf is the intent under which provider calls for the job may go out.
-func (t *turn) turnOf(j *hcp.Job) persistence.Turn {
-	step := j.Current()
-	if step == nil || j.State.Final() || j.State == hcp.JobQueued {
-		return persistence.Turn{}
-	}
-	if j.Phase == hcp.PhaseUndo {
-		return persistence.Turn{Job: j.ID, Step: hcp.UndoOf(step.Name), Attempt: step.UndoTries}
-	}
-	intent := &j.Steps[t.Kinds[j.Kind].IntentOf(j.Step)]
-	return persistence.Turn{Job: j.ID, Step: intent.Name, Attempt: intent.Attempts}
-}
-
-// pauseBefore is the pause before try n+1, growing and jittered.
-func (t *turn) pauseBefore(n int) time.Duration {
-	d := t.Policy.RetryFirst << min(max(n-1, 0), 20)
-	return t.Jitter(min(d, t.Policy.RetryMax))
+	commit := t.Close()
+	commit.VM = new(t.vm.Clone())
+	return Decision{State: t.state(), Commit: commit, Answer: t.Answer, Run: (*Run)(t.Next), WakeAt: t.WakeAt, Done: t.Done}
 }

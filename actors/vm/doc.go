@@ -5,6 +5,6 @@
 //
 // What to do is decided by pure functions (Core.Accept, Core.Advance,
 // Core.Resume ...) that take a State, a message and a time and return a Decision:
-// the state after, what to commit, what to answer, what to run next. The Actor
-// performs it. Start reading at Decision, then Accept, then Actor.Receive.
+// the state after, what to commit, what to answer, what to run next. The job engine
+// in actors/internal/engine performs it. Start reading at Decision, then Accept, then turn.
 package vm

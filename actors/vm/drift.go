@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/lotuscloud/hcp/actors/internal/engine"
 	"github.com/lotuscloud/hcp/domain/hcp"
 	"github.com/lotuscloud/hcp/internal/clock"
 )
@@ -15,7 +16,7 @@ const driftCondition = "drift"
 // reconcile does what the VM's policy says about a power that was changed outside
 // of HCP, and reports whether that changed anything.
 func (t *turn) reconcile() (changed bool) {
-	vm := &t.st.VM
+	vm := &t.vm
 	if !vm.DriftsPower() {
 		if vm.HasCondition(driftCondition) {
 			vm.ClearCondition(driftCondition)
@@ -40,29 +41,29 @@ func (t *turn) reconcile() (changed bool) {
 
 // revert makes the power as wished, unless somebody changes it again and again.
 func (t *turn) revert() (changed bool) {
-	vm := &t.st.VM
+	vm := &t.vm
 	if t.lacksQuota() {
 		return false
 	}
-	vm.Reverts = hcp.RevertsSince(vm.Reverts, t.now)
+	vm.Reverts = hcp.RevertsSince(vm.Reverts, t.Now)
 	if len(vm.Reverts) >= hcp.MostReverts {
 		if vm.HasCondition(driftCondition) {
 			return false
 		}
-		vm.SetCondition(hcp.Condition{Type: driftCondition, Reason: "flapping", Since: t.now,
+		vm.SetCondition(hcp.Condition{Type: driftCondition, Reason: "flapping", Since: t.Now,
 			Message: fmt.Sprintf("the power state was changed outside HCP %d times within %s; HCP reverted it to %s each time and has paused reconciliation for a while",
-				hcp.MostReverts, rounded(hcp.RevertWindow), vm.Desired.Power)})
+				hcp.MostReverts, engine.Rounded(hcp.RevertWindow), vm.Desired.Power)})
 		return true
 	}
 	vm.ClearCondition(driftCondition)
-	vm.Reverts = append(vm.Reverts, t.now)
+	vm.Reverts = append(vm.Reverts, t.Now)
 	kind, params := hcp.JobStart, hcp.JobParams{}
 	if vm.Desired.Power == hcp.PowerStopped {
 		kind, params.StopMode = hcp.JobStop, hcp.StopGraceful
 	}
 	t.isAsked = true
 	t.enqueue(kind, params)
-	t.startHead()
+	t.StartHead()
 	return true
 }
 
@@ -78,21 +79,21 @@ const pastShapeRetention = time.Minute
 // notePastShape records that the machine may have had this shape until now. Older entries can expire,
 // because the newest one alone marks every earlier observation as stale.
 func (t *turn) notePastShape(shape hcp.Shape) {
-	vm := &t.st.VM
+	vm := &t.vm
 	kept := slices.DeleteFunc(slices.Clone(vm.PastShapes), func(p hcp.WasShaped) bool {
-		return p.Shape == shape || t.now.Sub(p.Until) > pastShapeRetention
+		return p.Shape == shape || t.Now.Sub(p.Until) > pastShapeRetention
 	})
-	vm.PastShapes = append(kept, hcp.WasShaped{Shape: shape, Until: t.now})
+	vm.PastShapes = append(kept, hcp.WasShaped{Shape: shape, Until: t.Now})
 }
 
 // noteJobShapes covers jobs that change the machine's sizes without changing the VM's record, such as
 // a resize that was rolled back or a snapshot revert that removed drift.
 func (t *turn) noteJobShapes(job *hcp.Job) {
-	shape := t.st.VM.Shape()
+	shape := t.vm.Shape()
 	switch to := job.Params.Flavor; {
 	case to != nil:
 		shape.VCPUs, shape.MemoryMiB = to.VCPUs, to.MemoryMiB
-		shape.DiskGiB += to.DiskGiB - t.st.VM.Flavor.DiskGiB
+		shape.DiskGiB += to.DiskGiB - t.vm.Flavor.DiskGiB
 		t.notePastShape(shape)
 	case isVolumeJob(job.Kind):
 		t.notePastShape(shape)

@@ -97,10 +97,10 @@ func TestWhatWasSeenBeforeAResizeIsNoDrift(t *testing.T) {
 	st := at(hcp.LifecycleActive, hcp.PowerStopped)
 	st.VM.Desired.Power, st.VM.Flavor = hcp.PowerStopped, hcp.FlavorPin{VCPUs: 1, MemoryMiB: 256, DiskGiB: 1}
 	turn := c.begin(st, now)
-	turn.st.VM.Flavor.VCPUs = 2
+	turn.vm.Flavor.VCPUs = 2
 	st = turn.decision().State
 	turn = c.begin(st, now.Add(time.Second))
-	turn.st.VM.Flavor.DiskGiB = 5
+	turn.vm.Flavor.DiskGiB = 5
 	st = turn.decision().State
 	old := hcp.Observed{Power: hcp.PowerStopped, VCPUs: 1, MemoryMiB: 256, DiskGiB: 1, Disks: 1, At: t0}
 	if drift := (hcp.Known{VM: st.VM, Observed: &old}).Drift(); len(drift) > 0 {

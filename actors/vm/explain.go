@@ -6,6 +6,7 @@ import (
 	"net/http"
 	"time"
 
+	"github.com/lotuscloud/hcp/actors/internal/engine"
 	"github.com/lotuscloud/hcp/actors/provider"
 	"github.com/lotuscloud/hcp/domain/hcp"
 	"github.com/lotuscloud/hcp/drivers"
@@ -22,27 +23,23 @@ type Sight struct {
 	Outlook   provider.Outlook
 }
 
-// explain answers why the VM is where it is, from memory and from its governor's:
+// Explain answers why the VM is where it is, from memory and from its governor's:
 // it writes nothing and waits for nothing. The provider's own words are in it; the
 // API takes them out for tenants.
-func (a *Actor) explain(m Ask, now time.Time) {
-	if !a.state.exists() {
-		m.Reply(refuse(hcp.NotFound("VM")))
-		return
-	}
-	s := Sight{State: a.state.clone(), Now: now, RateSince: a.calls.Waiting()}
+func (a *adapter) Explain(m engine.Ask, now time.Time) {
+	s := Sight{State: a.State.clone(), Now: now, RateSince: a.calls.Waiting()}
 	s.InFlight, s.Last = a.calls.Snapshot()
-	id := a.state.VM.ID
-	a.deps.Workers.Inquire(a.state.VM.Cluster, provider.Inquire{VM: id, Reply: func(o provider.Outlook) {
+	id := a.State.VM.ID
+	a.deps.Workers.Inquire(a.State.VM.Cluster, provider.Inquire{VM: id, Reply: func(o provider.Outlook) {
 		if !o.IsGoverned && !a.deps.Owns(m.Command.Cluster) {
-			m.Reply(moved()) // the new owner has the current state
+			m.Reply(a.Moved()) // the new owner has the current state
 			return
 		}
 		s.Outlook = o
 		go func() {
 			body, err := json.Marshal(Explain(s))
 			if err != nil {
-				m.Reply(refuse(err))
+				m.Reply(engine.Refuse(err))
 				return
 			}
 			m.Reply(hcp.Answer{Status: http.StatusOK, Body: body, VM: id})
@@ -60,56 +57,21 @@ func Explain(s Sight) hcp.Explanation {
 	if o.LostHost != "" {
 		known.Observed = &hcp.Observed{VM: st.VM.ID, Host: o.LostHost}
 	}
-	x := hcp.Explanation{VM: st.VM.ID, State: known.View().State, Queue: []hcp.JobView{}, Timeline: []hcp.TimelineRow{}, MayDo: []string{},
-		Conditions: st.VM.Conditions, LastJob: st.VM.LastJob, InFlight: shown(s.InFlight), LastCall: shown(s.Last), Cluster: known.Reachability}
-	if x.Conditions == nil {
-		x.Conditions = []hcp.Condition{}
-	}
-	for i, j := range st.Jobs {
-		if i > 0 {
-			x.Queue = append(x.Queue, j.View())
-		}
-	}
+	x := st.queue().Explain()
+	x.VM, x.State, x.LastJob, x.Conditions = st.VM.ID, known.View().State, st.VM.LastJob, append(x.Conditions, st.VM.Conditions...)
+	x.InFlight, x.LastCall, x.Cluster = shown(s.InFlight), shown(s.Last), known.Reachability
 	if len(st.Jobs) == 0 {
 		s.atRest(&x, known)
 		return x
 	}
 	job := st.Jobs[0]
-	view, deadline := job.View(), job.CurrentDeadline()
-	x.Job, x.NextAttemptAt, x.Deadline, x.Timeline, x.Cause = &view, view.NextAttemptAt, &deadline, job.Timeline(), job.CurrentCause()
-	x.Tasks = job.ProviderTasks()
 	step := job.Current()
-	x.Step = step.Name
 	x.Position = o.Place
 	var why string
 	x.HeldBy, why = s.held(&job, step)
-	if h := x.HeldBy; h != nil && (h.Kind == hcp.HoldFreeze || h.Kind == hcp.HoldObserve) {
-		deadline = deadline.Add(s.Now.Sub(later(h.Since, step.StartedAt))) // The time under a freeze does not count.
-	}
-	x.Summary = sentence(&job, step, why, deadline.Sub(s.Now), len(x.Queue))
-	x.MayDo = mayDo(&job, step, x.HeldBy, st.VM.DeletionProtection)
+	st.queue().Summarize(&x, why, s.Now)
+	x.MayDo = mayDo(&job, x.HeldBy, st.VM.DeletionProtection)
 	return x
-}
-
-func sentence(job *hcp.Job, step *hcp.Step, why string, left time.Duration, behind int) string {
-	way, tries := "is at step", step.Attempts
-	if job.Phase == hcp.PhaseUndo {
-		way, tries = "is rolling back step", step.UndoTries
-	}
-	text := fmt.Sprintf("%s %s %s (attempt %d); %s", job.Kind, way, step.Name, max(tries, 1), why)
-	if job.Phase == hcp.PhaseUndo && job.Error != nil && job.Cancel == nil {
-		text += fmt.Sprintf("; it failed with %s: %s", job.Error.Code, job.Error.Message)
-	}
-	if job.Cancel != nil {
-		text += fmt.Sprintf("; cancellation was requested (%s)", job.Cancel.Reason)
-	}
-	if behind > 0 {
-		text += fmt.Sprintf("; %d more queued behind it", behind)
-	}
-	if left > 0 {
-		text += "; it times out in " + rounded(left)
-	}
-	return text
 }
 
 // held says what the job waits for, as a hold where something keeps it, and in words.
@@ -119,7 +81,7 @@ func (s Sight) held(job *hcp.Job, step *hcp.Step) (*hcp.HeldBy, string) {
 	case !job.NextAttemptAt.IsZero() && step.Error != nil:
 		return s.heldByFailure(job, step)
 	case s.InFlight != nil:
-		return nil, fmt.Sprintf("the hypervisor call %s has been running for %s", s.InFlight.Op, rounded(s.Now.Sub(s.InFlight.Since)))
+		return nil, fmt.Sprintf("the hypervisor call %s has been running for %s", s.InFlight.Op, engine.Rounded(s.Now.Sub(s.InFlight.Since)))
 	case !s.RateSince.IsZero():
 		h := &hcp.HeldBy{Kind: hcp.HoldRate, Since: s.RateSince, Text: "the hypervisor's rate limit has been reached"}
 		return h, h.Text
@@ -135,7 +97,7 @@ func (s Sight) held(job *hcp.Job, step *hcp.Step) (*hcp.HeldBy, string) {
 	case step.Task.IsWork():
 		return nil, fmt.Sprintf("the hypervisor task (%s) has been running since %s", step.Task.Op, step.StartedAt.UTC().Format(time.RFC3339))
 	case step.Name == "stop" && job.Params.StopMode == hcp.StopGraceful && s.State.Running != nil:
-		return nil, "the guest has not shut down yet; shutdown has been pending for " + rounded(s.Now.Sub(step.StartedAt))
+		return nil, "the guest has not shut down yet; shutdown has been pending for " + engine.Rounded(s.Now.Sub(step.StartedAt))
 	case s.Last != nil && s.Last.LockedBy != "":
 		h := &hcp.HeldBy{Kind: hcp.HoldLocked, Since: step.StartedAt, Text: "the VM is locked by another hypervisor operation", Detail: s.Last.LockedBy}
 		return h, h.Text
@@ -146,10 +108,9 @@ func (s Sight) held(job *hcp.Job, step *hcp.Step) (*hcp.HeldBy, string) {
 // heldByFailure is the pause after an attempt that failed.
 func (s Sight) heldByFailure(job *hcp.Job, step *hcp.Step) (*hcp.HeldBy, string) {
 	o, e := s.Outlook, step.Error
-	in := rounded(max(job.NextAttemptAt.Sub(s.Now), 0))
+	in := engine.Rounded(max(job.NextAttemptAt.Sub(s.Now), 0))
 	if e.Code != hcp.CodeProviderUnavailable || o.IsGoverned && o.Reach.Reachable && !o.BreakerOpen && o.LostHost == "" {
-		h := &hcp.HeldBy{Kind: hcp.HoldRetry, Since: step.StartedAt, Text: fmt.Sprintf("the last attempt failed with %s: %s", e.Code, e.Message), Detail: job.Cause}
-		return h, h.Text + "; retrying in " + in
+		return engine.HeldByRetry(job, s.Now)
 	}
 	h := s.away()
 	switch {
@@ -174,7 +135,7 @@ func (s Sight) away() *hcp.HeldBy {
 	return h
 }
 
-func mayDo(job *hcp.Job, step *hcp.Step, h *hcp.HeldBy, isProtected bool) []string {
+func mayDo(job *hcp.Job, h *hcp.HeldBy, isProtected bool) []string {
 	may := []string{}
 	if h != nil {
 		switch h.Kind {
@@ -188,7 +149,7 @@ func mayDo(job *hcp.Job, step *hcp.Step, h *hcp.HeldBy, isProtected bool) []stri
 			may = append(may, "wait")
 		}
 	}
-	if job.Cancel == nil && step.Cancellable && job.Phase == hcp.PhaseForward {
+	if engine.IsCancellable(job) {
 		may = append(may, "cancel the job")
 	}
 	if job.Kind == hcp.JobStop && job.Params.StopMode == hcp.StopGraceful {
@@ -209,17 +170,6 @@ func in(s hcp.State) string {
 		return "in error state"
 	}
 	return string(s)
-}
-
-// rounded is a duration as a person says it.
-func rounded(d time.Duration) string {
-	switch {
-	case d < time.Second:
-		return d.Round(time.Millisecond).String()
-	case d < time.Minute:
-		return d.Round(100 * time.Millisecond).String()
-	}
-	return d.Round(time.Second).String()
 }
 
 func shown(c *provider.Call) *hcp.InFlightCall {
@@ -251,12 +201,9 @@ func (s Sight) atRest(x *hcp.Explanation, known hcp.Known) {
 			view.LastSeen.Power, view.LastSeen.At.UTC().Format(time.RFC3339))
 		x.MayDo = append(x.MayDo, "wait: the power state is updated when the hypervisor is reachable again")
 	}
-	if last := st.Last; last != nil {
-		x.Timeline, x.Cause, x.Residue, x.Tasks = last.Timeline(), last.CurrentCause(), last.Residue, last.ProviderTasks()
-		if last.State != hcp.JobSucceeded && last.Error != nil {
-			x.Summary = fmt.Sprintf("the VM is %s; its last job %s", in(x.State), last.Ending())
-			x.MayDo = append(x.MayDo, last.Remedies()...)
-		}
+	if last := st.Last; last != nil && last.State != hcp.JobSucceeded && last.Error != nil {
+		x.Summary = fmt.Sprintf("the VM is %s; its last job %s", in(x.State), last.Ending())
+		x.MayDo = append(x.MayDo, last.Remedies()...)
 	}
 	for _, c := range st.VM.Conditions {
 		if c.Type != createFailed {

@@ -21,7 +21,7 @@ type seenCopy struct {
 }
 
 // lostImage returns saga.Input.LostImage for a VM. Workers call the result.
-func (a *Actor) lostImage(vm hcp.VM) func(context.Context) (string, bool) {
+func (a *adapter) lostImage(vm hcp.VM) func(context.Context) (string, bool) {
 	return func(ctx context.Context) (string, bool) {
 		switch {
 		case a.deps.ReportImageLoss != nil:

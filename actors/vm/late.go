@@ -43,7 +43,7 @@ func mayTakeEffectLate(job *hcp.Job) bool {
 
 // settleLateCalls updates the VM's late calls for a job that has ended.
 func (t *turn) settleLateCalls(job *hcp.Job) {
-	vm, isDone := &t.st.VM, job.State == hcp.JobSucceeded
+	vm, isDone := &t.vm, job.State == hcp.JobSucceeded
 	power, _ := job.PowerAfter()
 	vm.LateCalls = slices.DeleteFunc(vm.LateCalls, func(c hcp.LateCall) bool {
 		switch {
@@ -64,21 +64,21 @@ func (t *turn) settleLateCalls(job *hcp.Job) {
 			power = hcp.PowerStopped
 		}
 		vm.LateCalls = append(vm.LateCalls, hcp.LateCall{Job: job.ID, Kind: job.Kind, Params: job.Params, Power: power,
-			WasUsable: isDone, Since: t.now})
+			WasUsable: isDone, Since: t.Now})
 	}
 	vm.LateCheckAt = zeroTime
 	if len(vm.LateCalls) > 0 {
-		vm.LateCheckAt = t.now.Add(minLateCheckPause)
+		vm.LateCheckAt = t.Now.Add(minLateCheckPause)
 	}
 }
 
 // beginLateCheck stores the time of the next check before this one runs, so that a hypervisor that
 // does not respond is not asked at every scan.
 func (t *turn) beginLateCheck() Decision {
-	vm := &t.st.VM
-	age := t.now.Sub(vm.LateCalls[len(vm.LateCalls)-1].Since)
-	vm.LateCheckAt = t.now.Add(min(max(age/4, minLateCheckPause), maxLateCheckPause))
-	vm.LateCalls = slices.DeleteFunc(vm.LateCalls, func(c hcp.LateCall) bool { return t.now.Sub(c.Since) > lateCallRetention })
+	vm := &t.vm
+	age := t.Now.Sub(vm.LateCalls[len(vm.LateCalls)-1].Since)
+	vm.LateCheckAt = t.Now.Add(min(max(age/4, minLateCheckPause), maxLateCheckPause))
+	vm.LateCalls = slices.DeleteFunc(vm.LateCalls, func(c hcp.LateCall) bool { return t.Now.Sub(c.Since) > lateCallRetention })
 	d := t.unchangedForTenant()
 	d.checksLateCalls = len(vm.LateCalls) > 0
 	return d
@@ -99,11 +99,11 @@ func hasLateResidue(job hcp.Job) bool {
 
 // settleLateCondition keeps the condition by which the system status finds late residue.
 func (t *turn) settleLateCondition() {
-	vm := &t.st.VM
+	vm := &t.vm
 	switch {
-	case t.st.Last != nil && hasLateResidue(*t.st.Last), slices.ContainsFunc(t.st.Attention, hasLateResidue):
+	case t.Last != nil && hasLateResidue(*t.Last), slices.ContainsFunc(t.Attention, hasLateResidue):
 		if !vm.HasCondition("leftover") {
-			vm.SetCondition(hcp.Condition{Type: "leftover", Reason: hcp.JobTriggerLateEffect, Since: t.now,
+			vm.SetCondition(hcp.Condition{Type: "leftover", Reason: hcp.JobTriggerLateEffect, Since: t.Now,
 				Message: "an operation took effect on the hypervisor after its job had failed; see the job that needs attention"})
 		}
 	case slices.ContainsFunc(vm.Conditions, func(c hcp.Condition) bool { return c.Type == "leftover" && c.Reason == hcp.JobTriggerLateEffect }):
@@ -113,7 +113,7 @@ func (t *turn) settleLateCondition() {
 
 // clearsLateResidue reports whether the job by has removed or accepted the late residue of old.
 func (t *turn) clearsLateResidue(by, old *hcp.Job) bool {
-	vm := &t.st.VM
+	vm := &t.vm
 	isSameVolume := old.Params.Volume != "" && old.Params.Volume == by.Params.Volume
 	_, setsPower := by.PowerAfter()
 	switch {

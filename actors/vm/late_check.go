@@ -27,8 +27,8 @@ type lateFinding struct {
 }
 
 // checkLateCalls reads the hypervisor in a worker. It needs no job, because it changes nothing there.
-func (a *Actor) checkLateCalls() {
-	vm, seq, about := a.state.VM.Clone(), a.seq, a.About()
+func (a *adapter) checkLateCalls() {
+	vm, seq, about := a.State.VM.Clone(), a.Seq(), a.About()
 	a.deps.Workers.Submit(vm.Cluster, provider.Work{
 		VM: vm.ID, Project: vm.Project, Kind: hcp.JobRefresh, Deadline: vm.LateCheckAt,
 		Refused: func(*hcp.Error) {}, // The next check is already scheduled.
@@ -41,7 +41,7 @@ func (a *Actor) checkLateCalls() {
 					f.job, err = a.readJob(ctx, call.Job)
 				}
 				if err != nil {
-					a.log.WarnContext(about, "failed to check whether a provider call took effect late", "job_id", call.Job, "err", err)
+					a.deps.Log.WarnContext(about, "failed to check whether a provider call took effect late", "job_id", call.Job, "err", err)
 					continue
 				}
 				report.findings = append(report.findings, f)
@@ -52,8 +52,8 @@ func (a *Actor) checkLateCalls() {
 	})
 }
 
-func (a *Actor) readJob(ctx context.Context, id hcp.JobID) (*hcp.Job, error) {
-	ctx, cancel := context.WithTimeout(ctx, loadTimeout)
+func (a *adapter) readJob(ctx context.Context, id hcp.JobID) (*hcp.Job, error) {
+	ctx, cancel := context.WithTimeout(ctx, 10*time.Second)
 	defer cancel()
 	job, err := a.deps.Store.GetJob(ctx, "", id)
 	if hcp.IsCode(err, hcp.CodeNotFound) {
@@ -109,7 +109,7 @@ func first[T any](all []T, is func(T) bool) *T {
 // applyLateReport records the effects that a check found, and forgets the calls whose window has passed.
 func (c *Core) applyLateReport(st State, report lateReport, now time.Time) Decision {
 	t := c.begin(st, now)
-	vm, isChanged := &t.st.VM, false
+	vm, isChanged := &t.vm, false
 	for _, f := range report.findings {
 		effect, isFound := t.recordLateEffect(f)
 		if isFound {
@@ -128,8 +128,8 @@ func (c *Core) applyLateReport(st State, report lateReport, now time.Time) Decis
 	}
 	vm.Generation++
 	t.event(hcp.EventResourceUpdated, nil, hcp.EventData{OldState: t.old.State(), NewState: vm.State(), Reason: hcp.JobTriggerLateEffect})
-	if len(t.st.Jobs) > 0 {
-		t.startHead()
+	if len(t.Jobs) > 0 {
+		t.StartHead()
 	}
 	return t.decision()
 }

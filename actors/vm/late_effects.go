@@ -20,23 +20,23 @@ func (t *turn) recordLateEffect(f lateFinding) (residue hcp.Residue, isFound boo
 	case f.machine == nil:
 		return residue, false
 	case t.recordLateSizes(f):
-		return hcp.Residue{Kind: "size", Name: t.st.VM.Name}, true
+		return hcp.Residue{Kind: "size", Name: t.vm.Name}, true
 	}
-	return hcp.Residue{Kind: "power", Name: t.st.VM.Name}, t.recordLatePower(f)
+	return hcp.Residue{Kind: "power", Name: t.vm.Name}, t.recordLatePower(f)
 }
 
 // lateName names a volume or snapshot whose own name may have been reused.
 func lateName(id string) string { return "late-" + id[max(len(id)-8, 0):] }
 
 func (t *turn) recordLateVolume(f lateFinding) (residue hcp.Residue, isFound bool) {
-	vm, id := &t.st.VM, f.call.Params.Volume
+	vm, id := &t.vm, f.call.Params.Volume
 	i := vm.VolumeAt(id)
 	if f.volume == nil || f.call.WasUsable && i >= 0 {
 		return residue, false
 	}
 	if i < 0 {
 		name := lateName(string(id))
-		vm.Volumes = append(vm.Volumes, hcp.Volume{ID: id, Name: name, CreatedAt: t.now})
+		vm.Volumes = append(vm.Volumes, hcp.Volume{ID: id, Name: name, CreatedAt: t.Now})
 		slices.SortFunc(vm.Volumes, func(a, b hcp.Volume) int { return cmp.Compare(a.ID, b.ID) })
 		if !f.call.WasUsable && !f.volume.IsAttached {
 			t.enqueue(hcp.JobDeleteVolume, hcp.JobParams{Volume: id, VolumeName: name, Trigger: hcp.JobTriggerLateEffect})
@@ -47,11 +47,11 @@ func (t *turn) recordLateVolume(f lateFinding) (residue hcp.Residue, isFound boo
 
 // recordLateVolumeChange does not reverse a change, because the guest may already depend on it.
 func (t *turn) recordLateVolumeChange(f lateFinding) (residue hcp.Residue, isFound bool) {
-	i := t.st.VM.VolumeAt(f.call.Params.Volume)
+	i := t.vm.VolumeAt(f.call.Params.Volume)
 	if i < 0 {
 		return residue, false
 	}
-	switch v, seen, kind := &t.st.VM.Volumes[i], f.volume, f.call.Kind; {
+	switch v, seen, kind := &t.vm.Volumes[i], f.volume, f.call.Kind; {
 	case seen == nil && kind == hcp.JobDeleteVolume && v.State != hcp.VolumeMissing:
 		v.State, v.LeftOn = hcp.VolumeMissing, nil
 		return residue, true
@@ -68,7 +68,7 @@ func (t *turn) recordLateVolumeChange(f lateFinding) (residue hcp.Residue, isFou
 
 // updateVolume copies a finding into the volume's record, and returns it as residue of that kind.
 func (t *turn) updateVolume(f lateFinding, kind string) hcp.Residue {
-	v := &t.st.VM.Volumes[t.st.VM.VolumeAt(f.call.Params.Volume)]
+	v := &t.vm.Volumes[t.vm.VolumeAt(f.call.Params.Volume)]
 	v.SizeGiB, v.Storage, v.State = f.volume.SizeGiB, f.volume.Storage, hcp.VolumeDetached
 	if f.volume.IsAttached {
 		v.State = hcp.VolumeAttached
@@ -77,13 +77,13 @@ func (t *turn) updateVolume(f lateFinding, kind string) hcp.Residue {
 }
 
 func (t *turn) recordLateSnapshot(f lateFinding) (residue hcp.Residue, isFound bool) {
-	vm, id := &t.st.VM, f.call.Params.Snapshot
+	vm, id := &t.vm, f.call.Params.Snapshot
 	isListed := vm.Snapshot(string(id)) != nil
 	if f.snapshot == nil || f.call.WasUsable && isListed {
 		return residue, false
 	}
 	if !isListed {
-		s := hcp.Snapshot{ID: id, Name: lateName(string(id)), State: hcp.SnapshotFailed, CreatedAt: t.now,
+		s := hcp.Snapshot{ID: id, Name: lateName(string(id)), State: hcp.SnapshotFailed, CreatedAt: t.Now,
 			HasMemory: f.snapshot.HasMemory, Flavor: vm.Flavor}
 		if !f.call.WasUsable {
 			s.State = hcp.SnapshotDeleting
@@ -96,7 +96,7 @@ func (t *turn) recordLateSnapshot(f lateFinding) (residue hcp.Residue, isFound b
 
 // recordLateSizes makes the sizes of a late resize or revert count toward the quota.
 func (t *turn) recordLateSizes(f lateFinding) bool {
-	vm, to, seen := &t.st.VM, f.call.Params.Flavor, f.machine
+	vm, to, seen := &t.vm, f.call.Params.Flavor, f.machine
 	if to == nil {
 		return false
 	}
@@ -118,11 +118,11 @@ func (t *turn) recordLateSizes(f lateFinding) bool {
 // recordLatePower ignores the desired power state, which leaves nothing to clean up. The drift
 // policy decides about any other, except in the recycle bin, where it does not apply.
 func (t *turn) recordLatePower(f lateFinding) bool {
-	vm, power := &t.st.VM, f.machine.Power
+	vm, power := &t.vm, f.machine.Power
 	if power != f.call.Power || power == vm.Desired.Power {
 		return false
 	}
-	vm.Power, vm.PowerAt = power, t.now
+	vm.Power, vm.PowerAt = power, t.Now
 	if vm.Lifecycle == hcp.LifecycleBinned {
 		t.enqueue(hcp.JobStop, hcp.JobParams{StopMode: hcp.StopForce, Trigger: hcp.JobTriggerLateEffect})
 	}
@@ -136,9 +136,9 @@ func (t *turn) reportLateEffect(f lateFinding, residue hcp.Residue) {
 		return
 	}
 	job := f.job.Clone()
-	job.AddTrail(t.now, "a provider call of this job took effect after the job had ended")
+	job.AddTrail(t.Now, "a provider call of this job took effect after the job had ended")
 	if residue.Kind != "" {
-		residue.Where = t.st.VM.ZoneName
+		residue.Where = t.vm.ZoneName
 		if !slices.Contains(job.Residue, residue) {
 			job.Residue = append(job.Residue, residue)
 		}
@@ -146,10 +146,10 @@ func (t *turn) reportLateEffect(f lateFinding, residue hcp.Residue) {
 			job.State = hcp.JobNeedsAttention
 		}
 	}
-	t.commit.Jobs = append(t.commit.Jobs, job)
-	if named := t.st.VM.LastJob; named != nil && named.ID == job.ID {
-		named.State, t.st.Last = job.State, &job
+	t.Commit.Jobs = append(t.Commit.Jobs, job)
+	if named := t.vm.LastJob; named != nil && named.ID == job.ID {
+		named.State, t.Last = job.State, &job
 	} else if job.State == hcp.JobNeedsAttention {
-		t.st.Attention = append(slices.Clone(t.st.Attention), job)
+		t.Attention = append(slices.Clone(t.Attention), job)
 	}
 }

@@ -1,80 +1,37 @@
 package vm
 
 import (
-	"cmp"
 	"slices"
 
+	"github.com/lotuscloud/hcp/actors/internal/engine"
 	"github.com/lotuscloud/hcp/domain/hcp"
 )
 
 // enqueue appends a new job behind those that live.
 func (t *turn) enqueue(kind hcp.JobKind, params hcp.JobParams) *hcp.Job {
-	vm := &t.st.VM
-	var order int64 = 1
-	if t.st.Last != nil {
-		order = t.st.Last.Queue + 1
-	}
-	if n := len(t.st.Jobs); n > 0 {
-		order = t.st.Jobs[n-1].Queue + 1
-	}
-	id := hcp.JobID(t.NewID(hcp.KindJob))
-	job := hcp.Job{
-		ID: id, Kind: kind, State: hcp.JobQueued, VM: vm.ID, VMName: vm.Name,
-		Region: vm.Region, Zone: vm.Zone, Cluster: vm.Cluster, Org: vm.Org, Project: vm.Project, Owner: vm.Owner,
-		Params: params, Requests: []hcp.Request{t.request()}, Phase: hcp.PhaseForward, Steps: t.Kinds[kind].Initial(),
-		Queue: order, CreatedAt: t.now, Deadline: t.now.Add(t.Policy.JobTimeout), TraceID: cmp.Or(t.call.TraceID, id.TraceID()), RetryOf: t.retried,
-	}
-	t.st.Jobs = append(t.st.Jobs, job)
-	t.dirty[job.ID] = true
-	queued := &t.st.Jobs[len(t.st.Jobs)-1]
-	if len(t.st.Jobs) > 1 { // alone it starts in the same commit, and job.started tells
-		t.event(hcp.EventJobQueued, queued, hcp.EventData{})
-	}
-	return queued
+	vm := &t.vm
+	return t.Enqueue(hcp.Job{Kind: kind, Params: params, RetryOf: t.retried, VM: vm.ID, VMName: vm.Name,
+		Region: vm.Region, Zone: vm.Zone, Cluster: vm.Cluster, Org: vm.Org, Project: vm.Project, Owner: vm.Owner})
 }
 
-// startHead gives the first job the turn.
-func (t *turn) startHead() {
-	job := t.head()
-	job.State, job.StartedAt, job.Step = hcp.JobRunning, t.now, 0
-	if job.Params.Flavor != nil {
-		was := t.st.VM.Flavor
-		job.Params.Was = &was
+// StepBegun notes the sizes that a job starts from, and the intent to create the VM.
+func (t *turn) StepBegun(job *hcp.Job) {
+	step := job.Current()
+	if job.Step == 0 && step.Attempts == 1 && job.Params.Flavor != nil {
+		job.Params.Was = new(t.vm.Flavor)
 	}
-	t.audit(hcp.AuditJobStarted, job, string(hcp.JobRunning))
-	t.beginStep(job, 0)
-	t.event(hcp.EventJobStarted, job, hcp.EventData{})
-}
-
-// beginStep makes the intent of step i durable and lets it run after the commit.
-func (t *turn) beginStep(job *hcp.Job, i int) {
-	step := &job.Steps[i]
-	job.Step = i
-	job.State = hcp.JobRunning
-	if job.Cancel != nil {
-		job.State = hcp.JobCancelling
-	}
-	job.NextAttemptAt = zeroTime
-	step.State = hcp.StepRunning
-	step.Attempts++
-	if step.StartedAt.IsZero() {
-		step.StartedAt = t.now
-		step.Deadline = earlier(t.now.Add(t.Policy.StepTimeout), job.Deadline)
-	}
-	if t.Kinds[job.Kind].Steps[i].Makes {
-		t.st.VM.CreateIntent = true
+	if t.makes(job) {
+		t.vm.CreateIntent = true
 		t.sends()
 		if step.Unknown && step.LookUntil.IsZero() {
-			step.LookUntil = t.now.Add(t.Settle(job.Cluster))
+			step.LookUntil = t.Now.Add(t.core.Settle(job.Cluster))
 		}
 	}
-	t.dirty[job.ID] = true
-	t.run = &Run{Job: job.ID, Step: i, Mode: job.Params.StopMode}
 }
 
 // sends notes that a call is about to go out that makes the machine under its provider id.
 func (t *turn) sends() {
-	if vm := &t.st.VM; vm.Ref != nil && !slices.Contains(vm.SentRefs, vm.Ref.ID) {
+	if vm := &t.vm; vm.Ref != nil && !slices.Contains(vm.SentRefs, vm.Ref.ID) {
 		vm.SentRefs = append(vm.SentRefs, vm.Ref.ID)
 	}
 }
@@ -83,107 +40,46 @@ func (t *turn) sends() {
 // of it still come true after the machine's end, that is for a person to judge: what
 // looks the same is a backup which somebody brought back under the old id.
 func (t *turn) isMade() {
-	t.st.VM.LateUntil, t.st.VM.SentRefs, t.st.VM.Took = zeroTime, nil, nil
+	t.vm.LateUntil, t.vm.SentRefs, t.vm.Took = zeroTime, nil, nil
 }
 
-// keepRunning leaves the work that is out at the workers alone.
-func (t *turn) keepRunning() {
-	if t.run == nil {
-		t.run = t.st.Running
+// Skip cancels the jobs that need a VM which was deleted or never created.
+func (t *turn) Skip(job *hcp.Job) (reason string) {
+	switch {
+	case job.Kind == hcp.JobDeleteVolume:
+	case t.vm.Lifecycle == hcp.LifecycleDeleted:
+		return "deleted"
+	case t.vm.Lifecycle == hcp.LifecycleError && job.Kind != hcp.JobDelete && job.Kind != hcp.JobUnmanage:
+		return "create_failed"
 	}
+	return ""
 }
 
-// finish ends the job that has the turn and gives the turn to the next.
-func (t *turn) finish(state hcp.JobState) {
-	job := t.head()
-	job.State, job.FinishedAt, job.NextAttemptAt = state, t.now, zeroTime
-	t.settleVM(job)
-	t.ended(*job)
-	t.resolve(job)
-	t.st.Jobs = t.st.Jobs[1:]
-	t.run = nil
-	t.nextJob()
-}
-
-// nextJob starts the next job, or ends it where the VM can no longer take it.
-func (t *turn) nextJob() {
-	for len(t.st.Jobs) > 0 {
-		switch {
-		case t.st.Jobs[0].Kind == hcp.JobDeleteVolume: // needs no machine
-			t.startHead()
-			return
-		case t.st.VM.Lifecycle == hcp.LifecycleDeleted:
-			t.finishQueued(0, "deleted")
-		case t.st.VM.Lifecycle == hcp.LifecycleError && t.st.Jobs[0].Kind != hcp.JobDelete && t.st.Jobs[0].Kind != hcp.JobUnmanage:
-			t.finishQueued(0, "create_failed")
-		default:
-			t.startHead()
-			return
-		}
+func (t *turn) Ending(job *hcp.Job) {
+	if !job.StartedAt.IsZero() {
+		t.settleVM(job)
 	}
-}
-
-// finishQueued cancels a job that has not begun.
-func (t *turn) finishQueued(i int, reason string) {
-	job := &t.st.Jobs[i]
-	job.State, job.FinishedAt = hcp.JobCancelled, t.now
-	job.Cancel = &hcp.CancelRequest{Actor: t.call.Actor, Reason: reason, At: t.now}
-	job.Error = hcp.Errorf(hcp.CodeCancelled, reason, "the job was cancelled before it started").Fault()
-	for s := range job.Steps {
-		job.Steps[s].State = hcp.StepSkipped
-	}
-	t.ended(*job)
-	t.st.Jobs = append(t.st.Jobs[:i:i], t.st.Jobs[i+1:]...)
-}
-
-// ended records the end of a job.
-func (t *turn) ended(job hcp.Job) {
-	t.isUnreachable = t.isUnreachable || failedUnreachable(job)
-	t.settleSizes(&job)
-	t.settleSnapshot(&job)
-	t.settleVolume(&job)
-	t.settleBin(&job)
-	t.settleLateCalls(&job)
+	t.isUnreachable = t.isUnreachable || failedUnreachable(*job)
+	t.settleSizes(job)
+	t.settleSnapshot(job)
+	t.settleVolume(job)
+	t.settleBin(job)
+	t.settleLateCalls(job)
 	if job.Params.Trigger == hcp.JobTriggerHostReboot && (job.Cancel != nil || job.Abandoned != nil) {
 		t.cancelRestart()
 	}
-	job.Error = job.Error.Final()
-	last := job.Clone()
-	for i := range last.Steps {
-		last.Steps[i].Error = last.Steps[i].Error.Final()
-	}
-	if !job.StartedAt.IsZero() {
-		// What was cancelled before it began says nothing of the VM: the job before it
-		// still explains how it stands, and can be tried again.
-		if old := t.st.Last; old != nil && old.State == hcp.JobNeedsAttention {
-			t.st.Attention = append(slices.Clone(t.st.Attention), *old)
-		}
-		t.st.Last = &last
-		t.noteJobShapes(&job)
-		t.st.VM.LastJob = &hcp.LastJob{ID: job.ID, Kind: job.Kind, State: job.State, Error: job.Error, FinishedAt: job.FinishedAt}
-	}
-	t.done = append(t.done, last)
-	delete(t.dirty, job.ID)
-	event, audit := hcp.EventJobFailed, hcp.AuditJobFailed
-	switch job.State {
-	case hcp.JobSucceeded:
-		event, audit = hcp.EventJobSucceeded, hcp.AuditJobSucceeded
-	case hcp.JobCancelled:
-		event = hcp.EventJobCancelled
-	case hcp.JobNeedsAttention:
-		event = hcp.EventJobAttention
-	}
-	if job.Abandoned != nil {
-		event = hcp.EventJobAbandoned
-	}
-	t.event(event, &job, hcp.EventData{})
-	t.audit(audit, &job, string(job.State))
+}
+
+func (t *turn) Ran(job *hcp.Job) {
+	t.noteJobShapes(job)
+	t.vm.LastJob = engine.Summary(job)
+	t.resolve(job)
 }
 
 // settleVM draws from a job's end what it means for the VM: lifecycle, quota,
 // capacity, conditions.
 func (t *turn) settleVM(job *hcp.Job) {
-	vm := &t.st.VM
+	vm := &t.vm
 	t.isLeft = (job.Abandoned != nil || job.State == hcp.JobSucceeded) && (job.Kind == hcp.JobUnmanage || leftMoreThanDisks(job))
 	if job.Abandoned != nil && job.Kind != hcp.JobCreate {
 		t.letGo(job)
@@ -196,7 +92,7 @@ func (t *turn) settleVM(job *hcp.Job) {
 		if vm.Holding {
 			kind = "residue" // named residue keeps its quota and room until it is gone
 		}
-		vm.SetCondition(hcp.Condition{Type: kind, Reason: string(faultCode(job)), Since: t.now,
+		vm.SetCondition(hcp.Condition{Type: kind, Reason: string(faultCode(job)), Since: t.Now,
 			Message: "the VM may have leftover resources on the hypervisor; see the job for details"})
 	}
 	switch job.Kind {
@@ -210,7 +106,7 @@ func (t *turn) settleVM(job *hcp.Job) {
 			t.move(hcp.TriggerCreateFailed)
 		}
 		if vm.Lifecycle == hcp.LifecycleError {
-			vm.SetCondition(hcp.Condition{Type: createFailed, Reason: string(faultCode(job)), Message: faultText(job), Since: t.now})
+			vm.SetCondition(hcp.Condition{Type: createFailed, Reason: string(faultCode(job)), Message: faultText(job), Since: t.Now})
 		}
 		switch {
 		case job.Abandoned != nil:
@@ -225,10 +121,10 @@ func (t *turn) settleVM(job *hcp.Job) {
 			return
 		}
 		t.move(hcp.TriggerDeleted)
-		vm.DeletedAt, vm.Power, vm.Conditions = t.now, hcp.PowerStopped, nil
+		vm.DeletedAt, vm.Power, vm.Conditions = t.Now, hcp.PowerStopped, nil
 		t.dropMissingVolumes()
 		t.release()
-		t.commit.DropObserved = append(t.commit.DropObserved, vm.ID)
+		t.Commit.DropObserved = append(t.Commit.DropObserved, vm.ID)
 	case hcp.JobAdopt:
 		t.settleAdopt(job)
 	case hcp.JobUnmanage:
@@ -253,9 +149,9 @@ func (t *turn) settleMachine(job *hcp.Job) {
 	switch {
 	case job.Kind == hcp.JobStop && job.State == hcp.JobSucceeded: // the next sweep knows whose was off
 	case job.State == hcp.JobSucceeded:
-		t.st.VM.ClearCondition("missing")
-	case e == nil || t.st.VM.Lifecycle != hcp.LifecycleActive:
-	case e.Reason == "missing" && t.st.VM.HasChangedID(): // only an inventory scan can tell otherwise
+		t.vm.ClearCondition("missing")
+	case e == nil || t.vm.Lifecycle != hcp.LifecycleActive:
+	case e.Reason == "missing" && t.vm.HasChangedID(): // only an inventory scan can tell otherwise
 	case e.Reason == "missing", e.Reason == "foreign_object":
 		t.missing(e.Reason == "foreign_object")
 	}
@@ -265,23 +161,23 @@ func (t *turn) settleMachine(job *hcp.Job) {
 // provider can tell: what it was seen as last is no power it can have. Who removed it
 // the store may not know: it may be older than that.
 func (t *turn) missing(isReplaced bool) {
-	c := hcp.Condition{Type: "missing", Reason: "not_found", Since: t.now,
+	c := hcp.Condition{Type: "missing", Reason: "not_found", Since: t.Now,
 		Message: "the VM no longer exists on the hypervisor, and HCP has no record of deleting it"}
 	if isReplaced {
 		c.Reason = "unmarked"
 		c.Message = "the VM with this ID on the hypervisor has no matching ownership marker: either the marker was removed or it is a different VM; HCP will not change it"
 	}
-	t.st.VM.Power, t.st.VM.PowerAt = hcp.PowerUnknown, t.now
-	t.st.VM.SetCondition(c)
+	t.vm.Power, t.vm.PowerAt = hcp.PowerUnknown, t.Now
+	t.vm.SetCondition(c)
 }
 
 // move takes a lifecycle edge; the table has all that can happen here.
 func (t *turn) move(on hcp.Trigger) {
-	next, err := t.st.VM.Lifecycle.Next(on)
+	next, err := t.vm.Lifecycle.Next(on)
 	if err != nil {
 		panic("lifecycle table lacks an edge: " + err.Error())
 	}
-	t.st.VM.Lifecycle = next
+	t.vm.Lifecycle = next
 }
 
 func faultCode(j *hcp.Job) hcp.Code {

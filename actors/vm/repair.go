@@ -10,21 +10,17 @@ import (
 // acceptRetry asks again for what the VM's last job did not do, as a new job: a
 // create on the same VM, a verb with the same options.
 func (t *turn) acceptRetry(cmd hcp.Command) (Decision, error) {
-	vm := &t.st.VM
-	last := t.st.Last
-	switch {
-	case len(t.st.Jobs) > 0:
-		return Decision{}, hcp.Errorf(hcp.CodeConflict, "job_running", "the VM has an active job; only a finished job can be retried")
-	case last == nil || last.ID != cmd.Job && !onlyLooked(last.Kind):
-		return Decision{}, hcp.Errorf(hcp.CodeConflict, "not_last_job", "only the VM's most recent job can be retried")
-	case last.ID == cmd.Job && last.State == hcp.JobSucceeded:
-		return Decision{}, hcp.Errorf(hcp.CodeConflict, "not_retryable", "the job succeeded, so there is nothing to retry")
+	vm := &t.vm
+	last := t.Last
+	isAfterLook := len(t.Jobs) == 0 && last != nil && last.ID != cmd.Job && onlyLooked(last.Kind)
+	if err := t.CheckRetry(noun, cmd.Job); err != nil && !isAfterLook {
+		return Decision{}, err
 	}
 	t.retried = &hcp.EarlierJob{ID: last.ID, TraceID: last.TraceID}
 	switch {
 	case last.ID == cmd.Job && last.Kind != hcp.JobCreate:
 		return t.askAgain(cmd, last)
-	case !t.st.mayRetry():
+	case !t.state().mayRetry():
 		return Decision{}, hcp.Errorf(hcp.CodeConflict, "not_retryable", "the VM has no failed create job to retry").
 			WithHint("request the operation again instead")
 	}
@@ -43,7 +39,7 @@ func (t *turn) acceptRetry(cmd hcp.Command) (Decision, error) {
 		params = last.Params
 	}
 	job := t.enqueue(hcp.JobCreate, params)
-	if last.State == hcp.JobNeedsAttention || vm.MayBeLate(t.now) {
+	if last.State == hcp.JobNeedsAttention || vm.MayBeLate(t.Now) {
 		// Something of the try before may be there: look before acting. Until then it is
 		// residue, also when this try ends before it has looked.
 		job.Steps[1].Unknown, vm.CreateIntent = true, true
@@ -112,82 +108,48 @@ func (t *turn) askAgain(cmd hcp.Command, last *hcp.Job) (Decision, error) {
 // acceptRetryUndo goes on where an undo gave up: the same job, with fresh tries
 // and time.
 func (t *turn) acceptRetryUndo(cmd hcp.Command) (Decision, error) {
-	last := t.st.Last
-	switch {
-	case len(t.st.Jobs) > 0:
-		return Decision{}, hcp.Errorf(hcp.CodeConflict, "job_running", "the VM has an active job")
-	case last == nil || last.ID != cmd.Job:
-		return Decision{}, hcp.Errorf(hcp.CodeConflict, "not_last_job", "only the rollback of the VM's most recent job can be retried")
-	case last.State != hcp.JobNeedsAttention || last.Phase != hcp.PhaseUndo:
-		return Decision{}, hcp.Errorf(hcp.CodeConflict, "nothing_to_undo", "the job has no failed rollback to retry").
-			WithHint("delete the VM again to remove the leftover resources")
+	job, err := t.RetryUndo(noun, cmd.Job)
+	if err != nil {
+		return Decision{}, err
 	}
-	t.undoAgain("retrying the rollback of " + last.Current().Name)
-	return t.answered(cmd, t.head(), http.StatusAccepted)
+	t.reopened(job)
+	return t.answered(cmd, job, http.StatusAccepted)
 }
 
-// undoAgain gives the VM's last job the turn once more, to undo the step it is at.
-func (t *turn) undoAgain(why string) {
-	job := t.st.Last.Clone()
-	job.FinishedAt, job.Residue = zeroTime, keptDisks(&job)
-	job.UndoDeadline = t.now.Add(t.Policy.UndoTimeout)
-	job.Requests = append(job.Requests, t.request())
-	step := job.Current()
-	step.UndoBase, step.Error, step.FinishedAt = step.UndoTries, nil, zeroTime
-	t.st.Jobs, t.st.Last = []hcp.Job{job}, nil
-	t.st.VM.ClearCondition("residue")
-	t.st.VM.ClearCondition("leftover")
-	t.trail(t.head(), "%s", why)
-	t.tryUndo(t.head())
-	t.event(hcp.EventJobProgress, t.head(), hcp.EventData{})
+// reopened forgets the residue of a job whose rollback runs again.
+func (t *turn) reopened(job *hcp.Job) {
+	job.Residue = keptDisks(job)
+	t.vm.ClearCondition("residue")
+	t.vm.ClearCondition("leftover")
 }
 
 // acceptAbandon ends a job by an operator's word. What it may have left at the
 // hypervisor stays named in it and is the operator's from now on. But what a call
 // makes that is still out is nobody's yet: the sweep removes it.
 func (t *turn) acceptAbandon(cmd hcp.Command) (Decision, error) {
-	word := &hcp.Abandonment{Actor: t.call.Actor, Reason: cmd.Reason, At: t.now}
-	for i := range t.st.Jobs {
-		if t.st.Jobs[i].ID != cmd.Job {
-			continue
-		}
-		if i > 0 {
-			t.st.Jobs[i].Abandoned = word
-			t.finishQueued(i, "abandoned")
-			t.keepRunning()
-			return t.answered(cmd, t.doneJob(cmd.Job), http.StatusAccepted)
-		}
-		job := t.head()
-		job.Abandoned = word
+	if job := t.Head(); job != nil && job.ID == cmd.Job {
 		if t.mayHaveLeft(job) {
 			job.Residue = append(t.residue(), keptDisks(job)...)
 		}
 		if t.isMaking(job) {
-			t.st.VM.LateUntil = t.now.Add(hcp.LateWindow)
+			t.vm.LateUntil = t.Now.Add(hcp.LateWindow)
 		}
-		if job.Error == nil {
-			job.Error = hcp.Errorf(hcp.CodeCancelled, "abandoned", "the operator abandoned the job").Fault()
-		}
-		if step := job.Current(); step.State != hcp.StepSucceeded {
-			step.State, step.FinishedAt = hcp.StepFailed, t.now
-		}
-		t.trail(job, "abandoned at step %s", job.Current().Name)
-		t.finish(hcp.JobFailed)
-		return t.answered(cmd, t.doneJob(cmd.Job), http.StatusAccepted)
 	}
-	job, found := t.abandonEnded(cmd.Job, word)
-	if !found {
-		return Decision{}, hcp.Errorf(hcp.CodeConflict, "job_over", "the job has finished and does not need attention")
+	job, wasFinal, err := t.Abandon(cmd.Job, cmd.Reason)
+	if err != nil {
+		return Decision{}, err
 	}
-	t.keepRunning()
-	return t.answered(cmd, &job, http.StatusAccepted)
+	if wasFinal {
+		t.abandonedFinal(job)
+	}
+	return t.answered(cmd, job, http.StatusAccepted)
 }
 
 // mayHaveLeft reports whether the job may have left something at the hypervisor.
 func (t *turn) mayHaveLeft(job *hcp.Job) bool {
 	switch job.Kind {
 	case hcp.JobCreate, hcp.JobDelete, hcp.JobCleanup, hcp.JobAdopt, hcp.JobUnmanage:
-		return t.st.VM.Ref != nil || t.st.VM.CreateIntent
+		return t.vm.Ref != nil || t.vm.CreateIntent
 	}
 	return false
 }
@@ -195,19 +157,19 @@ func (t *turn) mayHaveLeft(job *hcp.Job) bool {
 // letGo draws from an abandoned job what it means for the VM: it claims nothing
 // at the hypervisor any more, and holds nothing for it.
 func (t *turn) letGo(job *hcp.Job) {
-	vm := &t.st.VM
+	vm := &t.vm
 	vm.ClearCondition("residue")
 	vm.ClearCondition("leftover")
 	switch job.Kind {
 	case hcp.JobDelete:
 		t.move(hcp.TriggerAbandoned)
-		vm.DeletedAt, vm.Power, vm.Conditions = t.now, hcp.PowerStopped, nil
+		vm.DeletedAt, vm.Power, vm.Conditions = t.Now, hcp.PowerStopped, nil
 		t.leaveVolumesOn(vm.Ref)
-		t.commit.DropObserved = append(t.commit.DropObserved, vm.ID)
+		t.Commit.DropObserved = append(t.Commit.DropObserved, vm.ID)
 	case hcp.JobAdopt:
 		t.released()
 		vm.CreateIntent = false
-		t.giveUpOthers(job.Abandoned)
+		t.AbandonEarlier(job.Abandoned)
 		return
 	case hcp.JobCreate, hcp.JobCleanup:
 	default:
@@ -215,5 +177,5 @@ func (t *turn) letGo(job *hcp.Job) {
 	}
 	vm.Ref, vm.CreateIntent = nil, false
 	t.release()
-	t.giveUpOthers(job.Abandoned)
+	t.AbandonEarlier(job.Abandoned)
 }

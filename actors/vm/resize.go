@@ -28,13 +28,13 @@ func (t *turn) acceptResize(cmd hcp.Command) (Decision, error) {
 			WithHint("set disk_gib to the disk's current size")
 	}
 	if want.SameSizes(now) {
-		if n := len(t.st.Jobs); n > 0 && t.st.Jobs[n-1].Kind == hcp.JobResize && t.st.Jobs[n-1].Cancel == nil {
-			return t.joined(cmd, &t.st.Jobs[n-1])
+		if n := len(t.Jobs); n > 0 && t.Jobs[n-1].Kind == hcp.JobResize && t.Jobs[n-1].Cancel == nil {
+			return t.joined(cmd, &t.Jobs[n-1])
 		}
 		return Decision{}, hcp.Errorf(hcp.CodeConflict, "already_in_state", "the VM already has the requested size").WithHint("no action is needed")
 	}
 	// A VM that was last seen stopped is accepted during an outage, and the driver checks again.
-	_, lastKnown := t.afterQueue(t.st.VM.Power)
+	_, lastKnown := t.afterQueue(t.vm.Power)
 	if changes := want.VCPUs != now.VCPUs || want.MemoryMiB != now.MemoryMiB; changes && lastKnown != hcp.PowerStopped && !r.Live {
 		message := "the VM's cluster can change vCPUs and memory only while the VM is stopped"
 		if power == hcp.PowerUnknown {
@@ -53,17 +53,13 @@ func (t *turn) admit(kind hcp.JobKind) (after hcp.Power, err error) {
 			return power, err
 		}
 	}
-	if len(t.st.Jobs) > t.Policy.Queue {
-		return power, hcp.Errorf(hcp.CodeConflict, "queue_full", "the VM already has %d queued jobs", t.Policy.Queue).
-			WithHint("wait for some of them to finish, or cancel them")
-	}
-	return power, nil
+	return power, t.CheckQueue(noun)
 }
 
 // flavorAfterQueue is what the VM will have when its jobs have succeeded.
 func (t *turn) flavorAfterQueue() hcp.FlavorPin {
-	flavor := t.st.VM.Flavor
-	for _, j := range t.st.Jobs {
+	flavor := t.vm.Flavor
+	for _, j := range t.Jobs {
 		if j.Params.Flavor != nil && j.Cancel == nil && j.Phase == hcp.PhaseForward {
 			flavor = *j.Params.Flavor
 		}
@@ -73,9 +69,9 @@ func (t *turn) flavorAfterQueue() hcp.FlavorPin {
 
 // reserve notes the sizes that the VM may have before its jobs are through.
 func (t *turn) reserve() {
-	vm := &t.st.VM
+	vm := &t.vm
 	most := vm.Flavor
-	for _, j := range t.st.Jobs {
+	for _, j := range t.Jobs {
 		if j.Params.Flavor != nil {
 			most = most.Larger(*j.Params.Flavor)
 		}
@@ -88,15 +84,15 @@ func (t *turn) reserve() {
 
 // claim brings the VM's room on its cluster into step with what it may have.
 func (t *turn) claim() {
-	vm, volumes := &t.st.VM, int64(t.st.VM.VolumeGiB())
-	if n := len(t.commit.Claims); t.isBooked && n > 0 { // the machine's room was taken or given back
-		t.commit.Claims[n-1].Sizes.DiskGiB += volumes
+	vm, volumes := &t.vm, int64(t.vm.VolumeGiB())
+	if n := len(t.Commit.Claims); t.isBooked && n > 0 { // the machine's room was taken or given back
+		t.Commit.Claims[n-1].Sizes.DiskGiB += volumes
 		return
 	}
 	if roomOf(vm) == roomOf(&t.old) {
 		return
 	}
-	t.commit.Claims = append(t.commit.Claims, persistence.CapacityChange{Cluster: vm.Cluster, VM: vm.ID, Sizes: roomOf(vm), Standing: !t.isAsked})
+	t.Commit.Claims = append(t.Commit.Claims, persistence.CapacityChange{Cluster: vm.Cluster, VM: vm.ID, Sizes: roomOf(vm), Standing: !t.isAsked})
 }
 
 // roomOf is what a VM takes of its cluster: its machine, and the volumes made for it.
@@ -116,7 +112,7 @@ func (t *turn) settleSizes(job *hcp.Job) {
 	if to == nil || was == nil {
 		return
 	}
-	vm := &t.st.VM
+	vm := &t.vm
 	switch {
 	case job.State == hcp.JobSucceeded:
 		if job.Kind == hcp.JobResize {
@@ -145,13 +141,13 @@ func leavesAVM(kind hcp.JobKind) bool {
 // shaped notes how the machine was before a job that changes its sizes: what was seen of
 // it before is no drift. A job may do so in several turns, and the first one knows.
 func (t *turn) shaped() {
-	vm := &t.st.VM
+	vm := &t.vm
 	before := t.old.Shape()
 	if t.old.ID == "" || before == vm.Shape() {
 		return
 	}
 	t.notePastShape(before)
-	was := hcp.WasShaped{Shape: before, Until: t.now}
+	was := hcp.WasShaped{Shape: before, Until: t.Now}
 	if t.old.LastJob != nil {
 		was.After = t.old.LastJob.ID
 	}

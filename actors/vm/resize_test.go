@@ -89,22 +89,22 @@ func TestAFailedCreateGivesItsShareBackOnce(t *testing.T) {
 	st.VM.Holding, st.VM.Took = true, &hcp.ReservationShare{Reservation: "rsv_1", Cluster: "cls_1"}
 	turn := c.begin(st, t0)
 	turn.release()
-	if f := turn.commit.Refill; f == nil || f.Take || f.Reservation != "rsv_1" {
+	if f := turn.Commit.Refill; f == nil || f.Take || f.Reservation != "rsv_1" {
 		t.Errorf("a failure gives back %+v", f)
 	}
-	turn = c.begin(turn.st, t0)
+	turn = c.begin(turn.state(), t0)
 	turn.release()
-	if f := turn.commit.Refill; f != nil {
+	if f := turn.Commit.Refill; f != nil {
 		t.Errorf("the end of the failed VM gives back once more: %+v", f)
 	}
 	turn.hold(hcp.Sizes{})
-	if f := turn.commit.Refill; f == nil || !f.Take {
+	if f := turn.Commit.Refill; f == nil || !f.Take {
 		t.Errorf("tried again it takes %+v", f)
 	}
 	turn = c.begin(st, t0)
 	turn.release()
 	turn.hold(hcp.Sizes{}) // it goes on elsewhere
-	if f := turn.commit.Refill; f != nil {
+	if f := turn.Commit.Refill; f != nil {
 		t.Errorf("a create that goes on elsewhere moves %+v", f)
 	}
 }

@@ -27,7 +27,7 @@ const (
 
 // noteObservation records what an observation of the VM's machine says about why it is not running.
 func (t *turn) noteObservation(o drivers.Observation) {
-	vm := &t.st.VM
+	vm := &t.vm
 	vm.LastRun = provider.NextRun(vm.LastRun, o)
 	if o.Power == hcp.PowerRunning {
 		vm.ClearCondition(rebootCondition)
@@ -36,54 +36,54 @@ func (t *turn) noteObservation(o drivers.Observation) {
 		vm.ClearCondition(hcp.ConditionIOError)
 		return
 	}
-	vm.SetCondition(hcp.Condition{Type: hcp.ConditionIOError, Reason: "storage_error", Since: t.now,
+	vm.SetCondition(hcp.Condition{Type: hcp.ConditionIOError, Reason: "storage_error", Since: t.Now,
 		Message: "the hypervisor paused the VM because its storage is full or failing; resume the VM after the operator has repaired the storage"})
 }
 
 // autoRestart starts a VM that a reboot of its host has stopped, and reports whether it changed
 // anything. The VM stays interrupted until it is seen running, so a failed start is tried again.
 func (t *turn) autoRestart() (changed bool) {
-	vm := &t.st.VM
+	vm := &t.vm
 	if !vm.LastRun.Interrupted || !vm.WantsAutoRestart() || t.lacksQuota() {
 		return false
 	}
-	if last := t.st.Last; last != nil && last.Params.Trigger == hcp.JobTriggerHostReboot &&
-		last.State != hcp.JobSucceeded && t.now.Sub(last.FinishedAt) < restartPause {
+	if last := t.Last; last != nil && last.Params.Trigger == hcp.JobTriggerHostReboot &&
+		last.State != hcp.JobSucceeded && t.Now.Sub(last.FinishedAt) < restartPause {
 		return false
 	}
-	recent := slices.DeleteFunc(slices.Clone(vm.AutoRestarts), func(at time.Time) bool { return t.now.Sub(at) >= restartWindow })
+	recent := slices.DeleteFunc(slices.Clone(vm.AutoRestarts), func(at time.Time) bool { return t.Now.Sub(at) >= restartWindow })
 	if len(recent) >= maxRestarts {
 		vm.LastRun = hcp.LastRun{}
-		vm.SetCondition(hcp.Condition{Type: rebootCondition, Reason: restartLimit, Since: t.now,
+		vm.SetCondition(hcp.Condition{Type: rebootCondition, Reason: restartLimit, Since: t.Now,
 			Message: fmt.Sprintf("the VM's host rebooted, and HCP has reached its limit of %d automatic restarts in an hour; start the VM manually", maxRestarts)})
 		t.event(hcp.EventResourceUpdated, nil, hcp.EventData{Reason: restartLimit})
 		return true
 	}
-	vm.AutoRestarts = append(recent, t.now)
+	vm.AutoRestarts = append(recent, t.Now)
 	vm.ClearCondition(driftCondition)
 	t.isAsked = true
-	t.trail(t.enqueue(hcp.JobStart, hcp.JobParams{Trigger: hcp.JobTriggerHostReboot}), "restarting the VM because its host rebooted")
-	t.startHead()
+	t.Trail(t.enqueue(hcp.JobStart, hcp.JobParams{Trigger: hcp.JobTriggerHostReboot}), "restarting the VM because its host rebooted")
+	t.StartHead()
 	return true
 }
 
 // cancelRestart leaves an interrupted VM off.
 func (t *turn) cancelRestart() {
-	if vm := &t.st.VM; vm.LastRun.Interrupted {
+	if vm := &t.vm; vm.LastRun.Interrupted {
 		vm.LastRun = hcp.LastRun{}
 	}
 }
 
 // settleRestart drops a restart that is no longer wanted, and shows one that is pending as a condition.
 func (t *turn) settleRestart() {
-	vm := &t.st.VM
+	vm := &t.vm
 	if !vm.WantsAutoRestart() {
 		t.cancelRestart()
 	}
 	isPending := func(c hcp.Condition) bool { return c.Reason == restartPending }
 	switch {
 	case vm.LastRun.Interrupted:
-		vm.SetCondition(hcp.Condition{Type: rebootCondition, Reason: restartPending, Since: t.now,
+		vm.SetCondition(hcp.Condition{Type: rebootCondition, Reason: restartPending, Since: t.Now,
 			Message: "the VM stopped because its host rebooted; HCP restarts it as soon as no maintenance or freeze prevents that"})
 	case !vm.WantsAutoRestart() || slices.ContainsFunc(vm.Conditions, isPending):
 		vm.ClearCondition(rebootCondition)

@@ -4,49 +4,36 @@ import (
 	"slices"
 	"time"
 
+	"github.com/lotuscloud/hcp/actors/internal/engine"
 	"github.com/lotuscloud/hcp/actors/provider"
 	"github.com/lotuscloud/hcp/domain/hcp"
 	"github.com/lotuscloud/hcp/drivers"
 	"github.com/lotuscloud/hcp/internal/clock"
 )
 
-// Resume takes up the job that has the turn after an activation, and Due does so
-// when its next attempt has come. What was running when the process ended has an
-// unknown outcome: the next try looks before it acts.
+// Resume takes up the job that has the turn after an activation. What was running when
+// the process ended has an unknown outcome: the next try looks before it acts.
 func (c *Core) Resume(st State, now time.Time) Decision {
-	t := c.begin(st, now)
-	job := t.head()
-	if job == nil {
-		return Decision{State: t.st}
-	}
-	switch {
-	case job.State == hcp.JobQueued:
-		t.startHead()
-	case job.State == hcp.JobWaiting || !job.NextAttemptAt.IsZero():
-		if now.Before(job.NextAttemptAt) {
-			return Decision{State: t.st, WakeAt: job.NextAttemptAt}
-		}
-		t.again(job)
-	default:
-		t.trail(job, "resumed after a restart or failover")
-		t.interrupted(job)
-	}
-	return t.decision()
+	return c.decide(st, now, (*engine.Turn).Resume)
 }
 
 // Due begins the attempt that a waiting job waits for.
-func (c *Core) Due(st State, now time.Time) Decision {
-	job := firstJob(st)
-	if st.Running != nil || job == nil || job.NextAttemptAt.IsZero() {
-		return Decision{State: st, Run: nil}
+func (c *Core) Due(st State, now time.Time) Decision { return c.decide(st, now, (*engine.Turn).Due) }
+
+// Interrupted makes the next attempt look for a VM that the lost call may have created.
+func (t *turn) Interrupted(job *hcp.Job) {
+	if step := job.Current(); step.Task == nil && t.makes(job) {
+		step.Unknown, step.LookUntil = true, t.Now.Add(t.core.Settle(job.Cluster))
+		t.vm.LateUntil = t.Now.Add(hcp.LateWindow)
 	}
-	return c.Resume(st, now)
 }
+
+func (t *turn) ClockStepped(by time.Duration) { t.vm.LateUntil = clock.Shifted(t.vm.LateUntil, by) }
 
 // Hurry begins the next attempt of a job that waits for its provider: it answers
 // again.
 func (c *Core) Hurry(st State, now time.Time) Decision {
-	job := firstJob(st)
+	job := st.queue().Head()
 	if job == nil || job.NextAttemptAt.IsZero() {
 		return Decision{State: st}
 	}
@@ -54,51 +41,9 @@ func (c *Core) Hurry(st State, now time.Time) Decision {
 		return Decision{State: st}
 	}
 	t := c.begin(st, now)
-	t.again(t.head())
+	t.Retry(t.Head())
 	return t.decision()
 }
-
-func firstJob(st State) *hcp.Job {
-	if len(st.Jobs) == 0 {
-		return nil
-	}
-	return &st.Jobs[0]
-}
-
-// again starts the next attempt of the current step.
-func (t *turn) again(job *hcp.Job) {
-	if job.Phase == hcp.PhaseUndo {
-		t.tryUndo(job)
-		return
-	}
-	t.beginStep(job, job.Step)
-}
-
-// interrupted takes up a step whose run nobody heard of.
-func (t *turn) interrupted(job *hcp.Job) {
-	if job.Phase == hcp.PhaseUndo {
-		job.Current().UndoTries-- // the interrupted try does not count
-		job.UndoDeadline = later(job.UndoDeadline, t.now.Add(lastLook))
-		t.tryUndo(job)
-		return
-	}
-	step := job.Current()
-	// However long nobody was at it: what it made must be found before it is judged.
-	step.Deadline = later(step.Deadline, t.now.Add(lastLook))
-	if step.Task != nil {
-		t.beginStep(job, job.Step)
-		return
-	}
-	if t.Kinds[job.Kind].Steps[job.Step].Makes {
-		step.Unknown = true
-		step.LookUntil = t.now.Add(t.Settle(job.Cluster))
-		t.st.VM.LateUntil = t.now.Add(hcp.LateWindow)
-	}
-	t.beginStep(job, job.Step)
-}
-
-// lastLook is how much time a step has at least that was interrupted.
-const lastLook = time.Minute
 
 // Notice is what an inventory sweep saw and the VM's record does not say.
 type Notice struct {
@@ -120,7 +65,7 @@ func (c *Core) Observe(st State, n Notice, now time.Time) Decision {
 		return Decision{State: st}
 	}
 	t := c.begin(st, now)
-	vm := &t.st.VM
+	vm := &t.vm
 	switch {
 	case n.Residue:
 		gone := vm.Lifecycle == hcp.LifecycleError || vm.Lifecycle == hcp.LifecycleDeleted
@@ -129,7 +74,7 @@ func (c *Core) Observe(st State, n Notice, now time.Time) Decision {
 		}
 		vm.CreateIntent = true // it is seen: until it is gone it is residue, however long that takes
 		t.enqueue(hcp.JobCleanup, hcp.JobParams{})
-		t.startHead()
+		t.StartHead()
 	case vm.Lifecycle != hcp.LifecycleActive, predatesLastJob(vm, n, now):
 		return Decision{State: st}
 	case n.Missing && (n.Seen != nil && n.Seen.Marked(vm.ID) || n.Seen == nil && vm.HasChangedID()):
@@ -141,7 +86,7 @@ func (c *Core) Observe(st State, n Notice, now time.Time) Decision {
 			return Decision{State: st}
 		}
 		if t.isReleasedLate(n) {
-			t.undoAgain("the release took effect late; rolling it back again")
+			t.reopened(t.UndoAgain("the release took effect late; rolling it back again"))
 			break
 		}
 		t.missing(n.Seen != nil)

@@ -4,6 +4,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/lotuscloud/hcp/actors/internal/engine"
 	"github.com/lotuscloud/hcp/actors/saga"
 	"github.com/lotuscloud/hcp/domain/hcp"
 )
@@ -40,7 +41,7 @@ func TestADeleteOutlastsAPassingError(t *testing.T) {
 		}
 		st = c.Due(st, now).State
 	}
-	if tries+1 != deleteTries || st.Last == nil || st.Last.State != hcp.JobNeedsAttention {
+	if tries+1 != engine.DeleteTries || st.Last == nil || st.Last.State != hcp.JobNeedsAttention {
 		t.Errorf("after %d tries the job is %+v", tries+1, st.Last)
 	}
 }

@@ -13,7 +13,7 @@ func (t *turn) acceptSnapshot(cmd hcp.Command) (Decision, error) {
 	if err != nil {
 		return Decision{}, err
 	}
-	vm, s := &t.st.VM, cmd.Snapshot
+	vm, s := &t.vm, cmd.Snapshot
 	switch {
 	case vm.Snapshot(s.Name) != nil:
 		return Decision{}, hcp.Errorf(hcp.CodeConflict, "name_taken", "the VM already has a snapshot with this name").WithHint("choose another name")
@@ -24,7 +24,7 @@ func (t *turn) acceptSnapshot(cmd hcp.Command) (Decision, error) {
 			WithHint("create the snapshot without memory, or start or resume the VM first")
 	}
 	id := hcp.SnapshotID(t.NewID(hcp.KindSnapshot))
-	vm.Snapshots = append(vm.Snapshots, hcp.Snapshot{ID: id, Name: s.Name, State: hcp.SnapshotTaking, CreatedAt: t.now, HasMemory: s.Memory, Flavor: t.flavorAfterQueue()})
+	vm.Snapshots = append(vm.Snapshots, hcp.Snapshot{ID: id, Name: s.Name, State: hcp.SnapshotTaking, CreatedAt: t.Now, HasMemory: s.Memory, Flavor: t.flavorAfterQueue()})
 	return t.accepted(cmd, t.enqueue(hcp.JobSnapshot, hcp.JobParams{Snapshot: id, Name: s.Name, Memory: s.Memory}))
 }
 
@@ -33,7 +33,7 @@ func (t *turn) acceptRevert(cmd hcp.Command) (Decision, error) {
 	if _, err := t.admit(hcp.JobRevert); err != nil {
 		return Decision{}, err
 	}
-	s := t.st.VM.Snapshot(string(cmd.Snapshot.ID))
+	s := t.vm.Snapshot(string(cmd.Snapshot.ID))
 	switch {
 	case s == nil:
 		return Decision{}, hcp.NotFound("snapshot")
@@ -42,17 +42,17 @@ func (t *turn) acceptRevert(cmd hcp.Command) (Decision, error) {
 	}
 	flavor := s.Flavor
 	job := t.enqueue(hcp.JobRevert, hcp.JobParams{Snapshot: s.ID, Memory: s.HasMemory, Flavor: &flavor})
-	t.st.VM.Desired.Power, _ = job.PowerAfter()
+	t.vm.Desired.Power, _ = job.PowerAfter()
 	return t.accepted(cmd, job)
 }
 
 func (t *turn) acceptDeleteSnapshot(cmd hcp.Command) (Decision, error) {
-	s := t.st.VM.Snapshot(string(cmd.Snapshot.ID))
+	s := t.vm.Snapshot(string(cmd.Snapshot.ID))
 	if s == nil {
 		return Decision{}, hcp.NotFound("snapshot")
 	}
-	for i := range t.st.Jobs {
-		if j := &t.st.Jobs[i]; j.Kind == hcp.JobDeleteSnapshot && j.Params.Snapshot == s.ID && j.Cancel == nil {
+	for i := range t.Jobs {
+		if j := &t.Jobs[i]; j.Kind == hcp.JobDeleteSnapshot && j.Params.Snapshot == s.ID && j.Cancel == nil {
 			return t.joined(cmd, j)
 		}
 	}
@@ -66,7 +66,7 @@ func (t *turn) acceptDeleteSnapshot(cmd hcp.Command) (Decision, error) {
 // settleSnapshot draws from the end of a job what became of the snapshot that it took
 // or deleted. One of which nobody knows whether it is there stays listed, and counts.
 func (t *turn) settleSnapshot(job *hcp.Job) {
-	vm := &t.st.VM
+	vm := &t.vm
 	s := vm.Snapshot(string(job.Params.Snapshot))
 	if s == nil || job.Kind == hcp.JobRevert {
 		return

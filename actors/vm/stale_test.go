@@ -87,7 +87,8 @@ func TestObservationsDuringARolledBackJobAreNoDrift(t *testing.T) {
 	} {
 		job.State, job.StartedAt, job.FinishedAt = hcp.JobFailed, t0, t0.Add(time.Minute)
 		turn := newCore().begin(stoppedVM(), job.FinishedAt)
-		turn.ended(job)
+		turn.Ending(&job)
+		turn.Ran(&job)
 		vm := turn.decision().State.VM
 		during := hcp.Shape{VCPUs: 2, MemoryMiB: 512, DiskGiB: 3, Disks: 2}
 		if drift := driftOf(vm, during, t0.Add(time.Second)); len(drift) > 0 {

@@ -9,16 +9,16 @@ import (
 
 // stateEvents reports how this turn changed the state that a tenant sees.
 func (t *turn) stateEvents() {
-	vm, job := &t.st.VM, t.causingJob()
+	vm, job := &t.vm, t.causingJob()
 	oldState, newState := t.old.State(), vm.State()
 	change := hcp.EventData{OldState: oldState, NewState: newState, OldPower: t.old.Power, NewPower: vm.Power}
 	switch {
 	case t.old.ID == "":
 		change.OldState, change.OldPower = "", ""
-		t.effect(hcp.EventResourceCreated, t.head(), change)
+		t.effect(hcp.EventResourceCreated, t.Head(), change)
 		return
 	case vm.Lifecycle == hcp.LifecycleDeleted && t.old.Lifecycle != hcp.LifecycleDeleted:
-		if last := t.st.Last; last != nil && last.State == hcp.JobSucceeded && leftMoreThanDisks(last) {
+		if last := t.Last; last != nil && last.State == hcp.JobSucceeded && leftMoreThanDisks(last) {
 			change.Reason = "machine_left"
 		}
 		t.effect(hcp.EventResourceDeleted, job, change)
@@ -27,7 +27,7 @@ func (t *turn) stateEvents() {
 		t.effect(hcp.EventVMFailed, job, change)
 		return
 	}
-	switch events := t.commit.Events; {
+	switch events := t.Commit.Events; {
 	case vm.Power != t.old.Power && vm.Power == hcp.PowerRunning:
 		t.effect(hcp.EventVMStarted, job, change)
 	case vm.Power != t.old.Power && vm.Power == hcp.PowerStopped:
@@ -52,7 +52,7 @@ func (t *turn) stateEvents() {
 
 // driftEvents reports each field whose drift began or ended in this turn.
 func (t *turn) driftEvents() {
-	vm := &t.st.VM
+	vm := &t.vm
 	vm.ReportedDrift = vm.NextReportedDrift(nil)
 	report := func(typ hcp.EventType, drifts, except []hcp.Drift) {
 		for _, d := range drifts {
@@ -73,8 +73,8 @@ func (t *turn) driftEvents() {
 // causingJob is the job that changed the VM in this turn: the one that ended, or else the one that was running.
 // It is nil for a change that an inventory scan found, even if the scan starts a job.
 func (t *turn) causingJob() *hcp.Job {
-	if i := slices.IndexFunc(t.done, func(j hcp.Job) bool { return !j.StartedAt.IsZero() }); i >= 0 {
-		return &t.done[i]
+	if i := slices.IndexFunc(t.Done, func(j hcp.Job) bool { return !j.StartedAt.IsZero() }); i >= 0 {
+		return &t.Done[i]
 	}
 	return t.oldHead
 }
@@ -83,7 +83,7 @@ func (t *turn) causingJob() *hcp.Job {
 func (t *turn) effect(typ hcp.EventType, job *hcp.Job, data hcp.EventData) {
 	t.event(typ, nil, data)
 	if job != nil {
-		e := &t.commit.Events[len(t.commit.Events)-1]
+		e := &t.Commit.Events[len(t.Commit.Events)-1]
 		e.Job, e.TraceID = job.ID, cmp.Or(e.TraceID, job.TraceID)
 	}
 }

@@ -12,10 +12,13 @@ import (
 // once, ends what is before it and waits for the turn. Where the project has a recycle
 // bin the VM goes there first.
 func (t *turn) acceptDelete(cmd hcp.Command) (Decision, error) {
-	vm := &t.st.VM
+	vm := &t.vm
 	way := hcp.DeleteVM{}
 	if cmd.Delete != nil {
 		way = *cmd.Delete
+	}
+	if err := cmd.Call.Parent.CheckOwner(noun, vm.Parent); err != nil {
+		return Decision{}, err
 	}
 	if vm.DeletionProtection {
 		return Decision{}, hcp.Errorf(hcp.CodeConflict, "deletion_protected", "the VM has deletion protection enabled").
@@ -27,11 +30,11 @@ func (t *turn) acceptDelete(cmd hcp.Command) (Decision, error) {
 		return t.acceptUnmanage(cmd)
 	}
 	isBin := way.Retention > 0 && (vm.Lifecycle == hcp.LifecycleActive || vm.Lifecycle == hcp.LifecycleBinned)
-	for i := range t.st.Jobs {
-		if j := &t.st.Jobs[i]; j.Kind == hcp.JobDelete || isBin && j.Kind == hcp.JobBin {
+	for i := range t.Jobs {
+		if j := &t.Jobs[i]; j.Kind == hcp.JobDelete || isBin && j.Kind == hcp.JobBin {
 			if way.DropVolumes && !j.Params.DropVolumes {
 				j.Params.DropVolumes = true
-				t.trail(j, "a later request also deletes the data volumes")
+				t.Trail(j, "a later request also deletes the data volumes")
 			}
 			return t.joined(cmd, j)
 		}
@@ -52,41 +55,31 @@ func (t *turn) acceptDelete(cmd hcp.Command) (Decision, error) {
 
 // toDelete ends what the VM has to do and asks for its delete.
 func (t *turn) toDelete(dropVolumes bool) (*hcp.Job, error) {
-	vm := &t.st.VM
+	vm := &t.vm
 	next, err := vm.Lifecycle.Next(hcp.TriggerDeleteAsked)
 	if err != nil {
 		return nil, err
 	}
 	vm.Lifecycle, vm.Bin = next, nil
 	vm.Desired.Power = hcp.PowerStopped
-	t.endOthers("deleted")
+	t.CancelAll("deleted")
 	return t.enqueue(hcp.JobDelete, hcp.JobParams{StopMode: hcp.StopForce, DropVolumes: dropVolumes}), nil
 }
 
 // toBin puts the VM off and keeps it for a while.
 func (t *turn) toBin(way hcp.DeleteVM) *hcp.Job {
-	vm := &t.st.VM
+	vm := &t.vm
 	t.move(hcp.TriggerBinned)
-	vm.Bin = &hcp.Bin{At: t.now, Until: t.now.Add(way.Retention), By: t.call.Actor, DropVolumes: way.DropVolumes}
+	vm.Bin = &hcp.Bin{At: t.Now, Until: t.Now.Add(way.Retention), By: t.Call.Actor, DropVolumes: way.DropVolumes}
 	vm.Desired.Power = hcp.PowerStopped
 	vm.Generation++
-	t.endOthers("binned")
+	t.CancelAll("binned")
 	return t.enqueue(hcp.JobBin, hcp.JobParams{StopMode: hcp.StopGraceful, StopAnyway: true, DropVolumes: way.DropVolumes})
-}
-
-// endOthers ends what waits, and asks the job that has the turn to.
-func (t *turn) endOthers(reason string) {
-	for len(t.st.Jobs) > 1 {
-		t.finishQueued(1, reason)
-	}
-	if head := t.head(); head != nil {
-		t.askCancel(head, reason)
-	}
 }
 
 // settleBin draws from the end of the job that puts a VM into the bin whether it is there.
 func (t *turn) settleBin(job *hcp.Job) {
-	vm := &t.st.VM
+	vm := &t.vm
 	if job.Kind != hcp.JobBin || vm.Lifecycle != hcp.LifecycleBinned {
 		return
 	}
@@ -103,11 +96,11 @@ func (t *turn) settleBin(job *hcp.Job) {
 
 // acceptRestore takes the VM out of the bin. It stays off.
 func (t *turn) acceptRestore(cmd hcp.Command) (Decision, error) {
-	vm := &t.st.VM
+	vm := &t.vm
 	switch {
 	case vm.Lifecycle != hcp.LifecycleBinned:
 		return Decision{}, hcp.Errorf(hcp.CodeConflict, "not_binned", "the VM is not in the recycle bin").WithHint("no action is needed")
-	case len(t.st.Jobs) > 0:
+	case len(t.Jobs) > 0:
 		return Decision{}, hcp.Errorf(hcp.CodeConflict, "job_running", "the VM is still being moved to the recycle bin").WithHint("wait for the job, or cancel it")
 	}
 	t.move(hcp.TriggerRestored)
@@ -116,7 +109,7 @@ func (t *turn) acceptRestore(cmd hcp.Command) (Decision, error) {
 	if cmd.Update != nil && cmd.Update.Name != nil {
 		vm.Name = *cmd.Update.Name
 	}
-	if !vm.ExpiresAt.IsZero() && !t.now.Before(vm.ExpiresAt) { // it would be deleted again at once
+	if !vm.ExpiresAt.IsZero() && !t.Now.Before(vm.ExpiresAt) { // it would be deleted again at once
 		vm.ExpiresAt, vm.Expiry = zeroTime, ""
 	}
 	t.event(hcp.EventVMRestored, nil, hcp.EventData{OldState: t.old.State(), NewState: vm.State()})
@@ -131,7 +124,7 @@ func (c *Core) Tend(st State, retention time.Duration, now time.Time) Decision {
 		return Decision{State: st}
 	}
 	t := c.begin(st, now)
-	vm := &t.st.VM
+	vm := &t.vm
 	grace := vm.ExpiresAt.Add(hcp.ExpiryGrace)
 	switch {
 	case len(vm.LateCalls) > 0 && due.Equal(vm.LateCheckAt):
@@ -151,12 +144,12 @@ func (c *Core) Tend(st State, retention time.Duration, now time.Time) Decision {
 		t.event(hcp.EventVMExpired, nil, data)
 		if vm.Lifecycle == hcp.LifecycleActive && vm.Power != hcp.PowerStopped {
 			vm.Desired.Power = hcp.PowerStopped
-			t.trail(t.enqueue(hcp.JobStop, hcp.JobParams{StopMode: hcp.StopGraceful, StopAnyway: true}), "the VM has expired")
-			t.startHead()
+			t.Trail(t.enqueue(hcp.JobStop, hcp.JobParams{StopMode: hcp.StopGraceful, StopAnyway: true}), "the VM has expired")
+			t.StartHead()
 		}
 	case retention > 0 && vm.Lifecycle == hcp.LifecycleActive:
-		t.trail(t.toBin(hcp.DeleteVM{Retention: retention}), "the VM has expired")
-		t.startHead()
+		t.Trail(t.toBin(hcp.DeleteVM{Retention: retention}), "the VM has expired")
+		t.StartHead()
 	default:
 		t.end(false) // whoever expires has not asked for the end of its data
 	}
@@ -169,8 +162,8 @@ func (t *turn) end(dropVolumes bool) {
 	if err != nil {
 		panic("lifecycle table lacks an edge: " + err.Error())
 	}
-	t.trail(job, "the VM's expiry or retention period has ended")
-	t.startHead()
+	t.Trail(job, "the VM's expiry or retention period has ended")
+	t.StartHead()
 }
 
 // hasDetached reports whether the VM has volumes that no machine holds.

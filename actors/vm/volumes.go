@@ -18,10 +18,10 @@ func isVolumeJob(kind hcp.JobKind) bool { return slices.Contains(hcp.VolumeJobs(
 // acceptVolume judges what is asked of a data volume against how it will be after the
 // VM's jobs. A new one is recorded, and counts, from this commit on.
 func (t *turn) acceptVolume(cmd hcp.Command, kind hcp.JobKind) (Decision, error) {
-	vm, wish := &t.st.VM, cmd.Volume
+	vm, wish := &t.vm, cmd.Volume
 	params := hcp.JobParams{Volume: wish.ID, VolumeGiB: wish.SizeGiB, AttachVolume: wish.Attach}
-	if n := len(t.st.Jobs); n > 0 && kind != hcp.JobCreateVolume {
-		last := &t.st.Jobs[n-1]
+	if n := len(t.Jobs); n > 0 && kind != hcp.JobCreateVolume {
+		last := &t.Jobs[n-1]
 		if last.Kind == kind && last.Params.Volume == wish.ID && last.Params.VolumeGiB == wish.SizeGiB && last.Cancel == nil && last.Phase == hcp.PhaseForward {
 			return t.joined(cmd, last)
 		}
@@ -47,7 +47,7 @@ func (t *turn) acceptVolume(cmd hcp.Command, kind hcp.JobKind) (Decision, error)
 }
 
 func (t *turn) newVolume(wish *hcp.VolumeWish, params *hcp.JobParams) error {
-	vm := &t.st.VM
+	vm := &t.vm
 	switch {
 	case slices.ContainsFunc(vm.Volumes, func(v hcp.Volume) bool { return v.Name == wish.Name }):
 		return hcp.Errorf(hcp.CodeConflict, "name_taken", "the VM already has a volume with this name").WithHint("choose another name")
@@ -55,7 +55,7 @@ func (t *turn) newVolume(wish *hcp.VolumeWish, params *hcp.JobParams) error {
 		return hcp.Errorf(hcp.CodeConflict, "too_many_volumes", "a VM can have at most %d data volumes", hcp.MaxVolumes).WithHint("grow an existing volume, or delete one")
 	}
 	params.Volume, params.VolumeName = hcp.VolumeID(t.NewID(hcp.KindVolume)), wish.Name
-	vm.Volumes = append(vm.Volumes, hcp.Volume{ID: params.Volume, Name: wish.Name, SizeGiB: wish.SizeGiB, State: hcp.VolumeCreating, CreatedAt: t.now})
+	vm.Volumes = append(vm.Volumes, hcp.Volume{ID: params.Volume, Name: wish.Name, SizeGiB: wish.SizeGiB, State: hcp.VolumeCreating, CreatedAt: t.Now})
 	slices.SortFunc(vm.Volumes, func(a, b hcp.Volume) int { return cmp.Compare(a.ID, b.ID) })
 	return nil
 }
@@ -63,7 +63,7 @@ func (t *turn) newVolume(wish *hcp.VolumeWish, params *hcp.JobParams) error {
 // volumeAfterQueue is how the volume will be when the VM's jobs have succeeded.
 func (t *turn) volumeAfterQueue(v hcp.Volume) hcp.Volume {
 	v.SizeGiB = v.Counts()
-	for _, j := range t.st.Jobs {
+	for _, j := range t.Jobs {
 		if j.Params.Volume != v.ID || j.Cancel != nil || j.Phase != hcp.PhaseForward {
 			continue
 		}
@@ -103,10 +103,10 @@ func judgeVolume(kind hcp.JobKind, v hcp.Volume, gib int) error {
 
 // reserveVolumes notes how large volumes may be before the VM's jobs are through.
 func (t *turn) reserveVolumes() {
-	for i := range t.st.VM.Volumes {
-		v := &t.st.VM.Volumes[i]
+	for i := range t.vm.Volumes {
+		v := &t.vm.Volumes[i]
 		v.GrowTo = 0
-		for _, j := range t.st.Jobs {
+		for _, j := range t.Jobs {
 			if j.Kind == hcp.JobGrowVolume && j.Params.Volume == v.ID {
 				v.GrowTo = max(v.GrowTo, j.Params.VolumeGiB)
 			}
@@ -117,7 +117,7 @@ func (t *turn) reserveVolumes() {
 // settleVolume draws from the end of a job what became of its volume, beyond what was
 // read. One of which nobody knows whether it is there stays listed, and counts.
 func (t *turn) settleVolume(job *hcp.Job) {
-	vm := &t.st.VM
+	vm := &t.vm
 	i := vm.VolumeAt(job.Params.Volume)
 	if i < 0 || !isVolumeJob(job.Kind) {
 		return
@@ -144,13 +144,13 @@ func (t *turn) settleVolume(job *hcp.Job) {
 
 // dropMissingVolumes forgets those that went with the VM.
 func (t *turn) dropMissingVolumes() {
-	t.st.VM.Volumes = slices.DeleteFunc(t.st.VM.Volumes, func(v hcp.Volume) bool { return v.State == hcp.VolumeMissing })
+	t.vm.Volumes = slices.DeleteFunc(t.vm.Volumes, func(v hcp.Volume) bool { return v.State == hcp.VolumeMissing })
 }
 
 // leaveVolumesOn notes which machine may go on using the VM's volumes.
 func (t *turn) leaveVolumesOn(ref *hcp.ProviderRef) {
-	for i := range t.st.VM.Volumes {
-		if v := &t.st.VM.Volumes[i]; ref != nil && v.State == hcp.VolumeAttached {
+	for i := range t.vm.Volumes {
+		if v := &t.vm.Volumes[i]; ref != nil && v.State == hcp.VolumeAttached {
 			on := *ref
 			v.LeftOn = &on
 		}

@@ -4,47 +4,29 @@ import (
 	"context"
 	"time"
 
+	"github.com/lotuscloud/hcp/actors/internal/engine"
 	"github.com/lotuscloud/hcp/actors/provider"
 	"github.com/lotuscloud/hcp/actors/saga"
 	"github.com/lotuscloud/hcp/domain/hcp"
 	"github.com/lotuscloud/hcp/drivers"
-	"github.com/lotuscloud/hcp/internal/clock"
 	"github.com/lotuscloud/hcp/internal/correlate"
 	"github.com/lotuscloud/hcp/persistence"
 )
 
-// start begins a run, after its pause.
-func (a *Actor) start(run *Run) {
-	a.runID++
-	a.out = run
-	if run.After <= 0 {
-		a.submit(*run)
-		return
-	}
-	id := a.runID
-	a.deps.Clock.AfterFunc(run.After, func() { a.self.Tell(due{id}) })
-}
-
-// submit hands the run to the provider's workers. Everything it needs is copied:
+// Submit hands the run to the provider's workers. Everything it needs is copied:
 // the actor goes on meanwhile.
-func (a *Actor) submit(run Run) {
-	job := a.state.Jobs[0].Clone()
-	vm := a.state.VM.Clone()
+func (a *adapter) Submit(work engine.Work[saga.StepResult]) {
+	run, job, now, vm := work.Run, work.Job, work.Now, a.State.VM.Clone()
 	def := a.deps.Core.Kinds[job.Kind]
-	id := a.runID
-	turn := (&turn{Core: a.deps.Core, st: a.state}).turnOf(&job)
-	epoch, stepped := a.epoch, a.stepped
-	// The run compares times with its copy of the job, so it must not see later steps of the clock.
-	now := func() time.Time { return clock.NowAsOf(a.deps.Clock, stepped) }
 	a.deps.Workers.Submit(vm.Cluster, provider.Work{
 		VM: vm.ID, Job: job.ID, Project: vm.Project, Kind: job.Kind, Mutates: run.Undo || !def.Steps[run.Step].Reads,
-		Begun: hasBegun(job, run), Deadline: clock.Shifted(deadlineOf(job, run), clock.Stepped(a.deps.Clock)-stepped),
+		Begun: hasBegun(job, run), Deadline: work.Deadline,
 		Do: func(ctx context.Context, s provider.Session) error {
 			run := run
 			run.Frozen = s.Frozen
-			w := worker{a: a, vm: vm, job: job, run: run, session: s, turn: turn, epoch: epoch, now: now}
+			w := worker{a: a, vm: vm, job: job, run: run, session: s, turn: work.Intent, epoch: work.Epoch, now: now}
 			results := w.do(correlate.With(ctx, correlate.OfJob(job)), def)
-			a.self.Tell(ran{run: run, id: id, results: results, stepped: stepped})
+			work.Report(run, results)
 			last := results[len(results)-1]
 			if s.Stay != nil && staysOut(job, last) {
 				s.Stay()
@@ -61,7 +43,7 @@ func (a *Actor) submit(run Run) {
 				return
 			}
 			r := saga.StepResult{Index: run.Step, StartedAt: now(), EndedAt: now(), Result: saga.Fail(err)}
-			a.self.Tell(ran{run: run, id: id, results: []saga.StepResult{r}, stepped: stepped})
+			work.Report(run, []saga.StepResult{r})
 		},
 	})
 }
@@ -79,24 +61,16 @@ func staysOut(job hcp.Job, last saga.StepResult) bool {
 }
 
 // hasBegun reports whether the job may have called the provider before this run.
-func hasBegun(job hcp.Job, run Run) bool {
+func hasBegun(job hcp.Job, run engine.Run) bool {
 	return run.Undo || run.Step > 0 || run.Round > 0 || job.Steps[run.Step].Attempts > 1
-}
-
-// deadlineOf is until when the run may wait for its turn.
-func deadlineOf(job hcp.Job, run Run) time.Time {
-	if run.Undo {
-		return job.UndoDeadline
-	}
-	return job.Steps[run.Step].Deadline
 }
 
 // worker is one run outside of the mailbox.
 type worker struct {
-	a       *Actor
+	a       *adapter
 	vm      hcp.VM
 	job     hcp.Job
-	run     Run
+	run     engine.Run
 	session provider.Session
 	turn    persistence.Turn
 	epoch   int64
@@ -167,7 +141,7 @@ func (w *worker) driver(step hcp.Step) drivers.Driver {
 }
 
 // spec opens what is sealed and describes the machine for the driver.
-func (a *Actor) spec(vm hcp.VM) (drivers.Spec, error) {
+func (a *adapter) spec(vm hcp.VM) (drivers.Spec, error) {
 	s := drivers.Spec{
 		VM: vm.ID, Name: vm.ProviderName, Project: vm.Project, Hostname: vm.Hostname, VCPUs: vm.Flavor.VCPUs,
 		MemoryMiB: vm.Flavor.MemoryMiB, DiskGiB: vm.Flavor.DiskGiB, Image: vm.Image.Artefact, Firmware: vm.Image.Firmware,
