@@ -13,6 +13,7 @@ import (
 	"golang.org/x/sync/semaphore"
 
 	"github.com/lotuscloud/hcp/actors"
+	"github.com/lotuscloud/hcp/actors/internal/engine"
 	"github.com/lotuscloud/hcp/actors/provider"
 	"github.com/lotuscloud/hcp/actors/steps"
 	"github.com/lotuscloud/hcp/actors/vm"
@@ -21,6 +22,9 @@ import (
 	"github.com/lotuscloud/hcp/drivers"
 	"github.com/lotuscloud/hcp/internal/clock"
 	"github.com/lotuscloud/hcp/internal/ident"
+	"github.com/lotuscloud/hcp/internal/kind"
+	"github.com/lotuscloud/hcp/internal/kinds"
+	"github.com/lotuscloud/hcp/internal/resource"
 	"github.com/lotuscloud/hcp/persistence"
 	"github.com/lotuscloud/hcp/transport"
 )
@@ -51,6 +55,9 @@ type Deps struct {
 	Keep time.Duration
 	// Installation returns the installation's ID and enabled formats; nil: it has neither.
 	Installation func() hcp.Installation
+	// Kinds are the registered kinds; nil: those of this release. Children admits what their jobs submit.
+	Kinds    kind.Registry
+	Children resource.Submitter
 }
 
 // Observer is told what happens, to count and trace it; every method must be quick.
@@ -71,6 +78,7 @@ type Node struct {
 	deps      Deps
 	system    *actors.System
 	vms       *actors.Registry
+	resources *actors.Registry
 	clusters  *actors.Registry
 	publisher *publisher
 
@@ -92,6 +100,9 @@ type Node struct {
 // Start brings a node to life: it answers commands when Start returns, for what it
 // owns by then.
 func Start(deps Deps) (*Node, error) {
+	if deps.Kinds == nil {
+		deps.Kinds = kinds.All()
+	}
 	n := &Node{deps: deps, system: actors.NewSystem(deps.Log), settle: map[hcp.ClusterID]time.Duration{}, figures: map[hcp.ClusterID]provider.Figures{},
 		rescan: make(chan struct{}, 1), stopScan: make(chan struct{}), scanDone: make(chan struct{}), freezesDone: make(chan struct{})}
 	n.publisher = newPublisher(deps.Store, deps.Wakes, deps.Clock, deps.Log)
@@ -104,6 +115,7 @@ func Start(deps Deps) (*Node, error) {
 		ReportImageLoss: deps.ReportImageLoss, Installation: deps.Installation,
 	}
 	n.vms = actors.NewRegistry(n.system, clock.WithoutSteps(deps.Clock), limits, func(_ string, self *actors.Self) actors.Behaviour { return vm.New(vmDeps, self) })
+	n.resources = n.newResourceRegistry(limits)
 	clusterDeps := &provider.Deps{
 		Store: deps.Store, Reading: semaphore.NewWeighted(1), Standing: n, Openers: deps.Openers, Sealer: deps.Sealer, VMs: n, Clock: deps.Clock, NewID: deps.IDs.New,
 		Log: deps.Log, Policy: deps.Cluster, Published: n.publisher.wake, Settled: n.settled, Freezes: n.Freezes,
@@ -140,7 +152,7 @@ func (n *Node) Stop(ctx context.Context) error {
 	<-n.scanDone
 	<-n.freezesDone
 	n.drain(ctx)
-	err := errors.Join(n.vms.Close(ctx), n.clusters.Close(ctx))
+	err := errors.Join(n.resources.Close(ctx), n.vms.Close(ctx), n.clusters.Close(ctx))
 	n.publisher.stop()
 	n.system.Shutdown()
 	return err
@@ -157,7 +169,7 @@ func (n *Node) handle(c hcp.Command, reply func(hcp.Answer)) {
 	if strings.HasPrefix(string(c.Verb), "cluster.") {
 		err = n.clusters.Tell(string(c.Cluster), provider.Ask{Command: c, Reply: reply})
 	} else {
-		err = n.vms.Tell(string(c.VM), vm.Ask{Command: c, Reply: reply})
+		err = n.registryOf(c.VM).Tell(string(c.VM), engine.Ask{Command: c, Reply: reply})
 	}
 	if err != nil {
 		reply(hcp.Answer{Fault: refusedBy(err).Wire()})

@@ -6,8 +6,8 @@ import (
 	"math"
 	"time"
 
+	"github.com/lotuscloud/hcp/actors/internal/engine"
 	"github.com/lotuscloud/hcp/actors/provider"
-	"github.com/lotuscloud/hcp/actors/vm"
 	"github.com/lotuscloud/hcp/cluster"
 	"github.com/lotuscloud/hcp/domain/hcp"
 	"github.com/lotuscloud/hcp/internal/clock"
@@ -43,6 +43,7 @@ func (n *Node) scan() {
 		n.tend()
 		n.lapse()
 		n.vms.Sweep()
+		n.resources.Sweep()
 		if purge++; purge%purgeEvery == 0 {
 			n.purge()
 		}
@@ -107,7 +108,7 @@ func (n *Node) wakeDue(by time.Time, limit int) bool {
 				continue // however many of them come first
 			}
 			woken++
-			err := n.vms.Tell(string(d.VM), vm.Wake{Job: d.Job})
+			err := n.registryOf(d.VM).Tell(string(d.VM), engine.Wake{Job: d.Job})
 			faultlog.Warn(n.deps.Log, err, "failed to resume a due job", "vm", d.VM, "cluster", d.Cluster, "job_id", d.Job)
 		}
 		if len(due) < scanPage {

@@ -5,8 +5,9 @@ import (
 	"sync"
 	"time"
 
+	"github.com/lotuscloud/hcp/actors"
+	"github.com/lotuscloud/hcp/actors/internal/engine"
 	"github.com/lotuscloud/hcp/actors/provider"
-	"github.com/lotuscloud/hcp/actors/vm"
 	"github.com/lotuscloud/hcp/domain/hcp"
 )
 
@@ -21,8 +22,10 @@ func (n *Node) yield() {
 			n.clusters.TellActive(id, provider.Yield{Lost: isLost})
 		}
 	}
-	for _, id := range n.vms.Active() {
-		n.vms.TellActive(id, vm.Moved{Now: isLost})
+	for _, registry := range []*actors.Registry{n.vms, n.resources} {
+		for _, id := range registry.Active() {
+			registry.TellActive(id, engine.Moved{Now: isLost})
+		}
 	}
 }
 

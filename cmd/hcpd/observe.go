@@ -52,7 +52,7 @@ func (p *plane) sources(admin *admin, stderr io.Writer) observability.Sources {
 		Store: p.store, Clock: p.clock,
 		Actors: func() map[string]observability.Actors {
 			vms, clusters := p.node.Counts()
-			return map[string]observability.Actors{"vm": counts(vms), "cluster": counts(clusters)}
+			return map[string]observability.Actors{"vm": counts(vms), "cluster": counts(clusters), "resource": counts(p.node.ResourceCounts())}
 		},
 		Governed: func() map[hcp.ClusterID]observability.Governor {
 			out := map[hcp.ClusterID]observability.Governor{}

@@ -19,6 +19,7 @@ var imports = map[string][]string{
 	domain:                      {}, // standard library only
 	"internal":                  {"persistence", "transport", "drivers"},
 	"internal/admission":        {"persistence", "api/v1", "api/policy"},
+	"internal/children":         {"persistence", "api/v1"},
 	"internal/kind":             {"persistence", "api/v1"},
 	"internal/resource":         {},
 	"internal/clock":            {},

@@ -46,6 +46,23 @@ func (g *Group) checkResourceName(ctx context.Context, p *Prepared, pl *plan) (*
 	return nil, nil
 }
 
+// checkNoChildren keeps the row of a resource while it owns others. Only an abandoned delete gets this far with children.
+func (g *Group) checkNoChildren(ctx context.Context, p *Prepared, _ *plan) (*persistence.Refusal, error) {
+	if p.Resource == nil || p.Resource.State != hcp.ResourceDeleted {
+		return nil, nil
+	}
+	var child string
+	switch err := g.q.QueryRow(ctx, `select source from edges where target = $1 and owned = 1 limit 1`, p.Actor.ID).Scan(&child); err {
+	case ErrNoRows:
+		return nil, nil
+	case nil:
+		return &persistence.Refusal{Kind: persistence.RefusedReference, Err: hcp.Errorf(hcp.CodeConflict, "in_use", "the resource still owns %s", child).
+			WithHint("abandon the child's delete job first, or remove what prevents it and delete the resource again")}, nil
+	default:
+		return nil, err
+	}
+}
+
 // checkParent refuses a child whose parent has moved on, so that a delayed request cannot outlive the parent's rollback.
 func (g *Group) checkParent(ctx context.Context, p *Prepared, _ *plan) (*persistence.Refusal, error) {
 	if p.Parent == nil || p.Parent.Resource == "" {

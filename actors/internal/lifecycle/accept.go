@@ -1,0 +1,134 @@
+package lifecycle
+
+import (
+	"net/http"
+
+	"github.com/lotuscloud/hcp/domain/hcp"
+	"github.com/lotuscloud/hcp/internal/kind"
+	"github.com/lotuscloud/hcp/internal/resource"
+)
+
+// accept decides about a command and renders its response. An error refuses it.
+func (t *turn) accept(cmd hcp.Command) error {
+	t.Call = cmd.Call
+	job, err := t.dispatch(cmd)
+	if err != nil {
+		return err
+	}
+	t.res.Activity, t.res.UpdatedAt = t.Activity(), t.Now
+	if job == nil {
+		t.Answer = t.Respond(kind.SubjectOf(t.res), cmd.Key, "", http.StatusOK, t.res.View())
+		return nil
+	}
+	body, err := t.res.AcceptedBody(*job)
+	t.Answer = t.Respond(kind.SubjectOf(t.res), cmd.Key, job.ID, http.StatusAccepted, body)
+	return err
+}
+
+// dispatch returns the job that the command created or concerns, or nil if it took effect at once.
+func (t *turn) dispatch(cmd hcp.Command) (*hcp.Job, error) {
+	switch {
+	case t.res.ID == "" && hcp.JobKind(cmd.Verb) != t.kind.JobKind(resource.Create):
+		return nil, hcp.NotFound(t.kind.Noun)
+	case cmd.Verb == hcp.VerbCancel:
+		return t.Cancel(cmd.Job)
+	case cmd.Verb == hcp.VerbRetryUndo:
+		return t.RetryUndo(t.kind.Noun, cmd.Job)
+	case cmd.Verb == hcp.VerbRetry:
+		return t.retry(cmd)
+	case cmd.Verb == hcp.VerbAbandon:
+		return t.abandon(cmd)
+	}
+	return t.change(cmd, nil)
+}
+
+// change accepts one of the kind's verbs.
+func (t *turn) change(cmd hcp.Command, retryOf *hcp.EarlierJob) (*hcp.Job, error) {
+	jobKind := hcp.JobKind(cmd.Verb)
+	next, err := t.kind.Apply(&t.Writer, t.res, cmd)
+	if err == nil {
+		err = t.checkState(jobKind)
+	}
+	if err != nil {
+		return nil, err
+	}
+	t.res = next
+	if job := t.Joinable(jobKind); job != nil {
+		t.Join(job)
+		return job, nil
+	}
+	switch jobKind.Word() {
+	case resource.Delete:
+		t.CancelAll("deleted")
+	case resource.Update:
+		if len(t.kind.Steps(jobKind)) == 0 {
+			t.res.ObservedGeneration = t.res.Generation
+			return nil, nil
+		}
+		t.res.State = hcp.ResourceUpdating
+	}
+	return t.enqueue(jobKind, retryOf), nil
+}
+
+// checkState refuses a verb that the resource's state or its jobs do not allow. A delete is always allowed.
+func (t *turn) checkState(job hcp.JobKind) error {
+	noun, state := t.kind.Noun, t.res.State
+	isFailedUpdate := state == hcp.ResourceError && t.res.LastJob != nil && t.res.LastJob.Kind.Word() == resource.Update
+	switch verb := job.Word(); {
+	case verb == resource.Create, verb == resource.Delete:
+		return nil
+	case verb != resource.Update && len(t.kind.Steps(job)) == 0:
+		return hcp.Errorf(hcp.CodeFeatureNotSupported, "other_release", "the node that owns the %s does not support %s", noun, job).
+			WithHint("retry when the HCP upgrade is complete")
+	case state == hcp.ResourceDeleting:
+		return hcp.Errorf(hcp.CodeConflict, "wrong_lifecycle", "the %s is being deleted", noun)
+	case state == hcp.ResourceError && (verb != resource.Update || !isFailedUpdate):
+		return hcp.Errorf(hcp.CodeConflict, "wrong_lifecycle", "the %s is in error state", noun).WithHint("retry its last job, or delete it")
+	case verb == resource.Update && len(t.Jobs) > 0: // A job must see one spec from its first step to its last.
+		return hcp.Errorf(hcp.CodeConflict, "job_running", "the %s cannot be updated while a job is running", noun).
+			WithHint("wait for the job, or cancel it").WithDetail("job_id", string(t.Head().ID))
+	case t.Joinable(job) != nil:
+		return nil
+	}
+	return t.CheckQueue(noun)
+}
+
+func (t *turn) enqueue(jobKind hcp.JobKind, retryOf *hcp.EarlierJob) *hcp.Job {
+	r := &t.res
+	job := t.Enqueue(hcp.Job{Kind: jobKind, RetryOf: retryOf, VM: hcp.VMID(r.ID), VMName: r.Name, Cluster: resource.Shard(r.ID),
+		Org: r.Org, Project: r.Project, Owner: r.Owner})
+	t.Accepted()
+	return job
+}
+
+// retry repeats the last job as a new one.
+func (t *turn) retry(cmd hcp.Command) (*hcp.Job, error) {
+	if err := t.CheckRetry(t.kind.Noun, cmd.Job); err != nil {
+		return nil, err
+	}
+	jobKind, retryOf := t.Last.Kind, &hcp.EarlierJob{ID: t.Last.ID, TraceID: t.Last.TraceID}
+	switch jobKind.Word() {
+	case resource.Create:
+		t.res.State = hcp.ResourceCreating
+	case resource.Update:
+		t.res.State = hcp.ResourceUpdating
+	default:
+		cmd.Verb = hcp.Verb(jobKind)
+		return t.change(cmd, retryOf)
+	}
+	return t.enqueue(jobKind, retryOf), nil
+}
+
+// abandon ends a job. Abandoning a delete removes the resource, and leaves what it stood for to the operator.
+func (t *turn) abandon(cmd hcp.Command) (*hcp.Job, error) {
+	job, wasFinal, err := t.Abandon(cmd.Job, cmd.Reason)
+	if err != nil || !wasFinal || t.Last == nil || t.Last.ID != job.ID {
+		return job, err
+	}
+	t.Ran(job)
+	if job.Kind.Word() == resource.Delete && len(t.Jobs) == 0 {
+		t.res.State = hcp.ResourceDeleted
+		t.AbandonEarlier(job.Abandoned)
+	}
+	return job, nil
+}

@@ -1,0 +1,109 @@
+package lifecycle
+
+import (
+	"context"
+	"encoding/json"
+	"net/http"
+	"time"
+
+	"golang.org/x/sync/semaphore"
+
+	"github.com/lotuscloud/hcp/actors"
+	"github.com/lotuscloud/hcp/actors/internal/engine"
+	"github.com/lotuscloud/hcp/domain/hcp"
+	"github.com/lotuscloud/hcp/internal/kind"
+	"github.com/lotuscloud/hcp/internal/resource"
+	"github.com/lotuscloud/hcp/persistence"
+)
+
+// Deps are what the actors of all kinds share.
+type Deps struct {
+	Engine      engine.Deps
+	Config      engine.Config
+	Kinds       kind.Registry
+	Children    resource.Submitter
+	Freezes     func() hcp.Freezes
+	CallTimeout time.Duration // of one call of a step's Do or Undo
+}
+
+// maxCalls bounds the step calls of one kind on one node, so that a back end is not flooded and a slow one delays no other.
+const maxCalls = 32
+
+// Activator returns what activates the actors of a kind.
+func Activator(deps Deps, k kind.Kind) func(*actors.Self) actors.Behaviour {
+	deps.Engine.Kind, deps.Engine.Noun = persistence.ActorResource, k.Noun
+	calls := semaphore.NewWeighted(maxCalls)
+	return func(self *actors.Self) actors.Behaviour {
+		a := &adapter{deps: &deps, kind: &k, calls: calls, self: self}
+		a.alive, a.stop = context.WithCancel(context.Background())
+		a.Actor = engine.NewActor(deps.Engine, self, engine.Adapter[state, result](a))
+		return a
+	}
+}
+
+type adapter struct {
+	*engine.Actor[state, result]
+	deps  *Deps
+	kind  *kind.Kind
+	calls *semaphore.Weighted
+	self  *actors.Self
+	alive context.Context // ends with the activation
+	stop  context.CancelFunc
+}
+
+// Stopped also ends the work that is under way. The next activation repeats it.
+func (a *adapter) Stopped() {
+	a.stop()
+	a.Actor.Stopped()
+}
+
+func (a *adapter) Load(ctx context.Context) (state, int64, int64, error) {
+	st, err := persistence.ResourcesOf(a.deps.Engine.Store).LoadResource(ctx, a.self.ID())
+	return state{st.Resource, engine.Queue{Jobs: st.Jobs, Last: st.Last, Attention: st.Attention}}, st.Epoch, st.Seq, err
+}
+
+func (a *adapter) Overview(st state) engine.Overview {
+	return engine.Overview{Queue: st.Queue, Exists: st.ID != "", Cluster: resource.Shard(a.self.ID())}
+}
+
+func (a *adapter) Definition(job hcp.JobKind) engine.Definition { return definitionOf(*a.kind, job) }
+
+func (a *adapter) Creates(verb hcp.Verb) bool {
+	return hcp.JobKind(verb) == a.kind.JobKind(resource.Create)
+}
+
+func (a *adapter) Decide(st state, now time.Time, change func(*engine.Turn) bool) engine.Decision[state] {
+	t := begin(a.deps.Config, *a.kind, st, now)
+	return t.decision(change(&t.Turn))
+}
+
+func (a *adapter) Accept(st state, cmd hcp.Command, now time.Time) (engine.Decision[state], error) {
+	t := begin(a.deps.Config, *a.kind, st, now)
+	if err := t.accept(cmd); err != nil {
+		return engine.Decision[state]{}, err
+	}
+	return t.decision(true), nil
+}
+
+func (a *adapter) Advance(st state, run engine.Run, results []result, now time.Time) engine.Decision[state] {
+	t, r := begin(a.deps.Config, *a.kind, st, now), results[0]
+	r.Apply = func(job *hcp.Job) { t.res.Status, job.Children = r.Status, r.Children }
+	return t.decision(t.Advance(run, []engine.Result{r.Result}))
+}
+
+func (a *adapter) Explain(m engine.Ask, now time.Time) {
+	if !a.deps.Engine.Owns(m.Command.Cluster) {
+		m.Reply(a.Moved())
+		return
+	}
+	body, err := json.Marshal(explain(*a.kind, a.State, a.deps.Freezes(), now))
+	if err != nil {
+		m.Reply(engine.Refuse(err))
+		return
+	}
+	m.Reply(hcp.Answer{Status: http.StatusOK, Body: body, VM: m.Command.VM})
+}
+
+func (*adapter) Handle(any, time.Time) bool { return false }
+
+func (*adapter) Refused(*persistence.Refusal, engine.Decision[state], any) bool { return false }

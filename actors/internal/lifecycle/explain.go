@@ -1,0 +1,51 @@
+package lifecycle
+
+import (
+	"fmt"
+	"time"
+
+	"github.com/lotuscloud/hcp/actors/internal/engine"
+	"github.com/lotuscloud/hcp/domain/hcp"
+	"github.com/lotuscloud/hcp/internal/kind"
+	"github.com/lotuscloud/hcp/internal/resource"
+)
+
+// explain says what a resource's job waits for, or how its last one ended. The API adds the blocking child.
+func explain(k kind.Kind, st state, freezes hcp.Freezes, now time.Time) hcp.Explanation {
+	x := st.Explain()
+	x.VM, x.State, x.LastJob = hcp.VMID(st.ID), hcp.State(st.State), st.LastJob
+	job := st.Head()
+	switch {
+	case job != nil:
+		explainJob(&x, k, st.Queue, freezes.Of(job.Cluster, job.Project, job.Kind), now)
+	case st.Last != nil && st.Last.State != hcp.JobSucceeded:
+		x.Job, x.MayDo = new(st.Last.View()), st.Last.Remedies()
+		x.Summary = fmt.Sprintf("the %s is in state %s; its last job %s", k.Noun, st.State, st.Last.Ending())
+	default:
+		x.Summary = fmt.Sprintf("the %s is %s and has no active job", k.Noun, st.State)
+	}
+	if st.Parent == "" && st.State != hcp.ResourceDeleting {
+		x.MayDo = append(x.MayDo, "delete the "+k.Noun)
+	}
+	return x
+}
+
+func explainJob(x *hcp.Explanation, k kind.Kind, q engine.Queue, freeze *hcp.Freeze, now time.Time) {
+	job, why, remedy := q.Head(), "the step is running", "wait"
+	switch {
+	case freeze != nil:
+		x.HeldBy = freeze.Hold()
+		why, remedy = x.HeldBy.Text, freeze.Remedy()
+	case !job.NextAttemptAt.IsZero() && job.Current().Error != nil:
+		x.HeldBy, why = engine.HeldByRetry(job, now)
+	case job.Kind.Word() == resource.Delete && job.Step == 0, job.Phase == hcp.PhaseUndo && k.Steps(job.Kind)[job.Step].Do == nil:
+		why = "it is waiting for its children to be deleted"
+	case k.Steps(job.Kind)[job.Step].Do == nil:
+		why = "it is waiting for its children"
+	}
+	q.Summarize(x, why, now)
+	if x.MayDo = append(x.MayDo, remedy); engine.IsCancellable(job) {
+		x.MayDo = append(x.MayDo, "cancel the job")
+	}
+	x.MayDo = append(x.MayDo, hcp.AsOperator+"abandon the job")
+}

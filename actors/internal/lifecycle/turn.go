@@ -1,0 +1,140 @@
+// Package lifecycle is the actor of a resource whose registered kind has jobs. It adapts the kind's definition to the
+// job engine, as package vm does for VMs. Start reading at turn.accept, then worker.run.
+package lifecycle
+
+import (
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/lotuscloud/hcp/actors/internal/engine"
+	"github.com/lotuscloud/hcp/domain/hcp"
+	"github.com/lotuscloud/hcp/internal/kind"
+	"github.com/lotuscloud/hcp/internal/resource"
+)
+
+// state is a resource with its jobs. It is zero if there is no such resource.
+type state struct {
+	resource.Resource
+	engine.Queue
+}
+
+// turn adds the resource to a turn of the job engine, and implements engine.Rules for it.
+type turn struct {
+	engine.Turn
+	kind     kind.Kind
+	res, old resource.Resource
+}
+
+func begin(c engine.Config, k kind.Kind, st state, now time.Time) *turn {
+	t := &turn{kind: k, res: st.Resource, old: st.Resource}
+	t.Turn = engine.Begin(c, t, st.Queue, now)
+	return t
+}
+
+func (t *turn) decision(isDurable bool) engine.Decision[state] {
+	d := engine.Decision[state]{Answer: t.Answer, Run: t.Next, WakeAt: t.WakeAt, Done: t.Done}
+	if isDurable {
+		t.res.Activity = t.Activity()
+		kind.Record(&t.Writer, t.old, &t.res)
+		d.Commit = t.Close()
+	}
+	if t.res.State != hcp.ResourceDeleted {
+		d.State = state{t.res, t.Queue}
+	}
+	return d
+}
+
+// steps implements engine.Definition. Each step has its own intent.
+type steps struct {
+	all           []kind.JobStep
+	isCancellable bool
+}
+
+func definitionOf(k kind.Kind, job hcp.JobKind) steps {
+	return steps{k.Steps(job), job.Word() != resource.Delete}
+}
+
+func (s steps) Initial() []hcp.Step {
+	initial := make([]hcp.Step, len(s.all))
+	for i, step := range s.all {
+		initial[i] = hcp.Step{Name: step.Name, State: hcp.StepPending, Cancellable: s.isCancellable}
+	}
+	return initial
+}
+
+func (s steps) Knows(job hcp.Job) bool {
+	return slices.EqualFunc(s.all, job.Steps, func(a kind.JobStep, b hcp.Step) bool { return a.Name == b.Name })
+}
+
+func (steps) IntentOf(i int) int { return i }
+
+func (s steps) HasUndo(i int) bool {
+	return s.all[i].Undo != nil || s.all[i].Children != nil && !s.all[i].Independent
+}
+
+func (t *turn) Definition(job hcp.JobKind) engine.Definition { return definitionOf(t.kind, job) }
+
+func (t *turn) JobEvent(typ hcp.EventType, job *hcp.Job) {
+	t.AddEvent(kind.SubjectOf(t.res), typ, job, hcp.EventData{Name: t.res.Name})
+}
+
+// Skip cancels the kind's own operations once the create or update before them has failed.
+func (t *turn) Skip(job *hcp.Job) (reason string) {
+	if job.Kind.Word() != resource.Delete && t.res.State != hcp.ResourceActive {
+		return "resource_failed"
+	}
+	return ""
+}
+
+// StepBegun gives a step that waits for children the time of the whole job, because they are whole jobs.
+func (t *turn) StepBegun(job *hcp.Job) {
+	if t.kind.Steps(job.Kind)[job.Step].Do == nil {
+		job.Current().Deadline = engine.Later(job.Current().Deadline, job.Deadline)
+	}
+}
+
+func (*turn) Interrupted(*hcp.Job) {}
+
+func (*turn) Failed(*hcp.Job, *hcp.Error) (isHandled bool) { return false }
+
+func (*turn) ClockStepped(time.Duration) {}
+
+func (t *turn) Undone(job *hcp.Job) {
+	switch {
+	case job.Cancel != nil:
+		t.Finish(hcp.JobCancelled)
+	case job.Kind.Word() == resource.Delete:
+		t.Finish(hcp.JobNeedsAttention) // Part of what should be gone may still be there.
+	default:
+		t.Finish(hcp.JobFailed)
+	}
+}
+
+func (t *turn) UndoFailed(job *hcp.Job) { t.NeedsAttention(job) }
+
+// Ending sets the resource's state after a create, an update or a delete.
+func (t *turn) Ending(job *hcp.Job) {
+	switch verb, ok := job.Kind.Word(), job.State == hcp.JobSucceeded; {
+	case verb == resource.Delete && (ok || job.Abandoned != nil && !job.StartedAt.IsZero()):
+		t.res.State = hcp.ResourceDeleted
+	case verb == resource.Delete:
+		t.res.State = hcp.ResourceError
+	case verb != resource.Create && verb != resource.Update, t.res.State == hcp.ResourceDeleting:
+	case ok:
+		t.res.State, t.res.ObservedGeneration = hcp.ResourceActive, t.res.Generation
+	default:
+		t.res.State = hcp.ResourceError
+	}
+}
+
+// Ran ends the need for attention of earlier jobs once the same operation has succeeded, or the resource is gone.
+func (t *turn) Ran(job *hcp.Job) {
+	t.res.LastJob = engine.Summary(job)
+	t.Resolve(func(old *hcp.Job) string {
+		if t.res.State == hcp.ResourceDeleted || job.State == hcp.JobSucceeded && job.Kind == old.Kind {
+			return fmt.Sprintf("resolved by %s %s", job.Kind, job.ID)
+		}
+		return ""
+	})
+}

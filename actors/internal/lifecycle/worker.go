@@ -1,0 +1,142 @@
+package lifecycle
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"reflect"
+	"runtime/debug"
+	"time"
+
+	"github.com/lotuscloud/hcp/actors/internal/engine"
+	"github.com/lotuscloud/hcp/domain/hcp"
+	"github.com/lotuscloud/hcp/internal/children"
+	"github.com/lotuscloud/hcp/internal/correlate"
+	"github.com/lotuscloud/hcp/internal/kind"
+	"github.com/lotuscloud/hcp/internal/resource"
+	"github.com/lotuscloud/hcp/persistence"
+)
+
+// result is the outcome of a step, with the resource's status and the job's children after it.
+type result struct {
+	engine.Result
+	Status   json.RawMessage
+	Children []hcp.Child
+}
+
+// worker is one run of a step, outside of the mailbox.
+type worker struct {
+	engine.Work[result]
+	actor *adapter
+	res   resource.Resource
+}
+
+func (a *adapter) Submit(work engine.Work[result]) {
+	w := worker{work, a, a.State.Resource}
+	go w.run(correlate.AtStep(correlate.With(a.alive, correlate.OfJob(work.Job)), work.Intent.Step))
+}
+
+var errNotOwner = errors.New("this node no longer owns the resource")
+
+// run waits until the step may run, runs it once and reports the result.
+func (w *worker) run(ctx context.Context) {
+	w.Run.Frozen = w.awaitThaw(ctx)
+	r := result{Result: engine.Result{Index: w.Run.Step, StartedAt: w.Now()}, Status: w.res.Status, Children: w.Job.Children}
+	err := w.call(ctx, &r)
+	if errors.Is(err, errNotOwner) || ctx.Err() != nil { // A handover is not a failed attempt. The new owner resumes the job.
+		w.actor.self.Tell(engine.Moved{Now: true})
+		return
+	}
+	r.EndedAt, r.Durable = w.Now(), !bytes.Equal(r.Status, w.res.Status) || !reflect.DeepEqual(r.Children, w.Job.Children)
+	pending, isPending := errors.AsType[kind.Pending](err)
+	switch {
+	case err == nil:
+		r.Outcome = engine.Done
+	case isPending && pending.After > 0:
+		r.Outcome, r.After = engine.Again, pending.After
+	case isPending:
+		r.Outcome, r.After = engine.Again, min(20*time.Millisecond<<min(w.Run.Round, 6), time.Second)
+	case errors.Is(err, context.DeadlineExceeded):
+		r.Outcome, r.Err = engine.Failed, hcp.Errorf(hcp.CodeOutcomeUnknown, "call_timeout", "the step's call timed out").WithCause(err)
+	default:
+		r.Outcome, r.Err = engine.Failed, hcp.AsError(err)
+		_, r.NoRetry = errors.AsType[children.Failure](err)
+	}
+	w.Report(w.Run, []result{r})
+}
+
+// awaitThaw returns how long a freeze held the job.
+func (w *worker) awaitThaw(ctx context.Context) (held time.Duration) {
+	deps := w.actor.deps
+	began := deps.Engine.Clock.Mono()
+	for ctx.Err() == nil && deps.Freezes().Of(w.Job.Cluster, w.Job.Project, w.Job.Kind) != nil && deps.Engine.Owns(w.Job.Cluster) {
+		over := make(chan struct{})
+		stop := deps.Engine.Clock.AfterFunc(time.Second, func() { close(over) })
+		select {
+		case <-over:
+		case <-ctx.Done():
+			stop()
+		}
+		held = deps.Engine.Clock.Mono() - began
+	}
+	return held
+}
+
+func (w *worker) call(ctx context.Context, r *result) (err error) {
+	defer func() {
+		if p := recover(); p != nil {
+			w.actor.deps.Engine.Log.ErrorContext(ctx, "step panicked", "panic", fmt.Sprint(p), "stack", string(debug.Stack()))
+			err = fmt.Errorf("the step panicked: %v", p)
+		}
+	}()
+	step := w.actor.kind.Steps(w.Job.Kind)[w.Run.Step]
+	if step.Do != nil {
+		if err := w.actor.calls.Acquire(ctx, 1); err != nil {
+			return err
+		}
+		defer w.actor.calls.Release(1)
+	}
+	ctx, cancel := context.WithTimeout(ctx, w.actor.deps.CallTimeout)
+	defer cancel()
+	if err := w.checkFence(ctx); err != nil {
+		return err
+	}
+	parent := children.Job{Job: w.Job, Intent: w.Intent, Kinds: w.actor.deps.Kinds,
+		Store: w.actor.deps.Engine.Store, Submitter: w.actor.deps.Children, NewID: w.actor.deps.Config.NewID}
+	switch {
+	case step.Do != nil && w.Run.Undo:
+		r.Status, err = step.Undo(ctx, w.res, parent.IDs())
+	case step.Do != nil:
+		r.Status, err = step.Do(ctx, w.res, parent.IDs())
+	case step.DeletesChildren:
+		r.Children, err = parent.DeleteAll(ctx)
+	default:
+		var wanted []kind.Child
+		if wanted, err = step.Children(w.res, parent.IDs()); err != nil {
+			return err
+		}
+		if w.Run.Undo {
+			r.Children, err = parent.Undo(ctx, step.Name, wanted)
+		} else {
+			r.Children, err = parent.Run(ctx, wanted, !step.Independent)
+		}
+	}
+	return err
+}
+
+// checkFence permits a call only while the stored row has this activation's epoch and this run's intent.
+func (w *worker) checkFence(ctx context.Context) error {
+	deps := w.actor.deps.Engine
+	row, err := persistence.ResourcesOf(deps.Store).GetResource(ctx, w.res.Project, w.res.Kind, w.res.ID)
+	switch {
+	case err != nil && !hcp.IsCode(err, hcp.CodeNotFound):
+		return hcp.Errorf(hcp.CodeUnavailable, "store_unavailable", "the database is unreachable").WithCause(err)
+	case row.Epoch != w.Epoch, deps.MayAct() != nil, !deps.Owns(w.Job.Cluster):
+		return errNotOwner
+	case row.Turn != w.Intent: // The actor has moved on, and drops this result.
+		return hcp.Errorf(hcp.CodeUnavailable, hcp.ReasonFenced, "the call was superseded before it was sent")
+	}
+	return nil
+}
