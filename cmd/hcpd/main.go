@@ -19,6 +19,7 @@ import (
 
 	"github.com/lotuscloud/hcp/domain/hcp"
 	"github.com/lotuscloud/hcp/internal/config"
+	"github.com/lotuscloud/hcp/internal/kinds"
 )
 
 // version is set by the linker.
@@ -87,7 +88,7 @@ func run(ctx context.Context, args, environ []string, stdout, stderr io.Writer) 
 	if err != nil {
 		return err
 	}
-	return serve(ctx, cfg, stdout, stderr)
+	return serve(ctx, cfg, kinds.All(), stdout, stderr)
 }
 
 func load(args, environ []string, stderr io.Writer, nonEmpty ...string) (config.Config, error) {

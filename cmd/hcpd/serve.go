@@ -28,9 +28,11 @@ import (
 	"github.com/lotuscloud/hcp/drivers/sim"
 	"github.com/lotuscloud/hcp/drivers/vsphere"
 	files "github.com/lotuscloud/hcp/images"
+	"github.com/lotuscloud/hcp/internal/admission"
 	"github.com/lotuscloud/hcp/internal/clock"
 	"github.com/lotuscloud/hcp/internal/config"
 	"github.com/lotuscloud/hcp/internal/ident"
+	"github.com/lotuscloud/hcp/internal/kind"
 	"github.com/lotuscloud/hcp/internal/observability"
 	"github.com/lotuscloud/hcp/persistence"
 	"github.com/lotuscloud/hcp/persistence/secrets"
@@ -39,28 +41,30 @@ import (
 
 // plane is one running node, in the order in which it was built.
 type plane struct {
-	cfg      config.Config
-	log      *slog.Logger
-	clock    clock.Clock
-	steady   *clock.Steady // the same, with a shared store
-	ids      ident.Source
-	store    persistence.Store
-	sealer   persistence.Sealer
-	envelope *secrets.Envelope // is the sealer
-	peers    *peers            // nil: one node alone
-	bus      transport.Bus
-	wakes    *transport.Wakes
-	members  membership
-	formats  *cluster.FormatSwitch
-	node     *node.Node
-	router   *cluster.Router
-	issuer   *auth.Issuer
-	observer *observability.Observer
-	tracer   *observability.Tracer // nil: nothing is traced
-	cert     *certificate          // nil: plain HTTP
-	api      *api.Server
-	keeper   *audit.Keeper
-	mover    *secrets.Mover
+	cfg       config.Config
+	log       *slog.Logger
+	clock     clock.Clock
+	steady    *clock.Steady // the same, with a shared store
+	ids       ident.Source
+	store     persistence.Store
+	sealer    persistence.Sealer
+	envelope  *secrets.Envelope // is the sealer
+	peers     *peers            // nil: one node alone
+	bus       transport.Bus
+	wakes     *transport.Wakes
+	members   membership
+	formats   *cluster.FormatSwitch
+	node      *node.Node
+	router    *cluster.Router
+	issuer    *auth.Issuer
+	observer  *observability.Observer
+	tracer    *observability.Tracer // nil: nothing is traced
+	cert      *certificate          // nil: plain HTTP
+	kinds     kind.Registry
+	admission *admission.Service
+	api       *api.Server
+	keeper    *audit.Keeper
+	mover     *secrets.Mover
 	// keptImages are the image files of this node.
 	keptImages *files.Keeper
 
@@ -81,8 +85,8 @@ type membership interface {
 const stopWithin = 15 * time.Second
 
 // serve runs the node until ctx ends.
-func serve(ctx context.Context, cfg config.Config, stdout, stderr io.Writer) (err error) {
-	p := &plane{cfg: cfg, log: logger(cfg, stderr), clock: clock.Real(), ids: ident.Random()}
+func serve(ctx context.Context, cfg config.Config, registered kind.Registry, stdout, stderr io.Writer) (err error) {
+	p := &plane{cfg: cfg, kinds: registered, log: logger(cfg, stderr), clock: clock.Real(), ids: ident.Random()}
 	if cfg.IsShared() {
 		p.steady = clock.NewSteady(p.clock)
 		p.clock = p.steady
@@ -267,19 +271,22 @@ func (p *plane) startNode() (err error) {
 		clusters.TakeoverDelay, clusters.TakeoverHoldDown = t.Delay, t.HoldDown
 	}
 	clusters.ReservedSlots = p.cfg.Fairness.ReservedSlots
+	started := make(chan struct{}) // A parent job that the node resumes may submit a child before Start returns.
+	defer close(started)
+	p.router = cluster.NewRouter(cluster.RouterDeps{Bus: p.bus, Members: p.members, Clock: p.clock, Jitter: jitter, Log: p.log,
+		Local: func(payload []byte, reply func([]byte)) { <-started; p.node.Take(payload, reply) }})
+	p.admission, err = admission.New(admission.Deps{Store: p.store, Kinds: p.kinds, Commander: p.router, Sealer: p.sealer, Clock: p.clock, IDs: p.ids, Log: p.log})
+	if err != nil {
+		return err
+	}
 	p.node, err = node.Start(node.Deps{
 		Store: p.store, Sealer: p.sealer, Bus: p.bus, Wakes: p.wakes, Members: p.members,
 		Openers: drivers.Openers{"sim": sim.Open, "libvirt": libvirt.Open, "proxmox": proxmox.Open, "vsphere": vsphere.Open, "hyperv": hyperv.Open},
 		Clock:   p.clock, IDs: p.ids, Jitter: jitter, Log: p.log, Observer: p.observer,
 		Jobs: jobs, Cluster: clusters, Idle: p.cfg.ActorIdle, Scan: p.cfg.ActorScan, Keep: p.cfg.HistoryKeep, ReportImageLoss: p.keptImages.ReportLoss,
-		Installation: p.formats.Installation,
+		Installation: p.formats.Installation, Kinds: p.kinds, Children: p.admission,
 	})
-	if err != nil {
-		return err
-	}
-	p.router = cluster.NewRouter(cluster.RouterDeps{Bus: p.bus, Members: p.members, Local: p.node.Take,
-		Clock: p.clock, Jitter: jitter, Log: p.log})
-	return nil
+	return err
 }
 
 func (p *plane) startAPI(ctx context.Context) (err error) {
@@ -293,7 +300,7 @@ func (p *plane) startAPI(ctx context.Context) (err error) {
 	access := p.cfg.Access
 	p.api, err = api.New(ctx, api.Deps{
 		Store: p.store, Commander: p.router, Wakes: p.wakes, Images: p.images(), Consoles: consoles{p}, Nodes: owners{p.members}, Engine: p.engine(), Keep: api.Keep{History: p.cfg.HistoryKeep, Audit: p.cfg.AuditKeep}, Issuer: p.issuer, Sealer: p.sealer, Keyring: p.envelope,
-		Clock: p.clock, IDs: p.ids, Log: p.log, Version: version,
+		Clock: p.clock, IDs: p.ids, Log: p.log, Version: version, Kinds: p.kinds, Admission: p.admission,
 		Metrics: func(o api.Observation) { p.observer.Answered(observability.Request(o)) },
 		Limits: api.Limits{Rate: p.cfg.APIRate, Burst: p.cfg.APIBurst, Body: p.cfg.APIBodyLimit, ProjectRate: access.ProjectRate, ProjectBurst: access.ProjectBurst,
 			StrangerRate: access.AnonymousRate, StrangerBurst: access.AnonymousBurst, Streams: p.cfg.APIStreams, Console: p.cfg.ConsoleLimit,

@@ -139,6 +139,18 @@ func (k Kind) JobKind(verb string) hcp.JobKind { return hcp.JobKind(k.Action(ver
 // Steps returns the steps of a kind of job, or none if its verb takes effect at once.
 func (k Kind) Steps(job hcp.JobKind) []JobStep { return k.steps[job] }
 
+// WithSteps returns a copy of the kind in which wrap has changed each step.
+func (k Kind) WithSteps(wrap func(hcp.JobKind, JobStep) JobStep) Kind {
+	original := k.steps
+	k.steps = map[hcp.JobKind][]JobStep{}
+	for job, steps := range original {
+		for _, step := range steps {
+			k.steps[job] = append(k.steps[job], wrap(job, step))
+		}
+	}
+	return k
+}
+
 // Registry is the registered kinds, each after those that it refers to.
 type Registry []Kind
 

@@ -1,0 +1,33 @@
+package kinds_test
+
+import (
+	"slices"
+	"testing"
+
+	"github.com/lotuscloud/hcp/internal/kind"
+	"github.com/lotuscloud/hcp/internal/kinds"
+	"github.com/lotuscloud/hcp/internal/kinds/kindtest"
+)
+
+func TestKindsComeAfterThoseThatTheyReferTo(t *testing.T) {
+	all := kinds.All()
+	for i, k := range all {
+		if slices.ContainsFunc(all[:i], func(other kind.Kind) bool { return other.IDKind() == k.IDKind() || other.Plural == k.Plural }) {
+			t.Errorf("%s shares its ID prefix or its plural with another kind", k.Name)
+		}
+		for _, f := range k.Fields {
+			if _, isEarlier := all[:i+1].Named(f.Ref); f.Ref != "" && !isEarlier {
+				t.Errorf("%s refers to %s, which is not registered before it", k.Name, f.Ref)
+			}
+		}
+	}
+}
+
+// A kind with jobs runs the proof in its own package, with a fake of its back end.
+func TestKindsWithoutJobsSurviveCrashes(t *testing.T) {
+	for _, k := range kinds.All() {
+		if !k.HasJobs() {
+			t.Run(k.Name, func(t *testing.T) { kindtest.Prove(t, kinds.All(), k.Name, nil) })
+		}
+	}
+}
