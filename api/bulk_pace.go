@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/lotuscloud/hcp/domain/hcp"
+	"github.com/lotuscloud/hcp/internal/bulk"
 )
 
 // activeFor is how long a project counts as active after its last request.
@@ -64,6 +65,6 @@ func (p *bulkPace) next() (done func()) {
 		}
 	}
 	submitted := make(chan struct{})
-	p.previous, p.due = submitted, p.due+s.Limits.Command/2/mostInBulk
+	p.previous, p.due = submitted, p.due+s.Limits.Command/2/bulk.MaxItems
 	return func() { close(submitted) }
 }

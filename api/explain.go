@@ -1,8 +1,17 @@
 package api
 
 import (
+	"cmp"
+	"fmt"
+
+	"github.com/lotuscloud/hcp/api/auth"
 	"github.com/lotuscloud/hcp/domain/hcp"
+	"github.com/lotuscloud/hcp/internal/children"
+	"github.com/lotuscloud/hcp/persistence"
 )
+
+// maxExplainDepth is how many levels of children an explanation includes.
+const maxExplainDepth = 4
 
 func (s *Server) explainVM(c *call) (answer, error) {
 	k, err := c.theVM()
@@ -16,42 +25,128 @@ func (s *Server) explainVM(c *call) (answer, error) {
 	return s.explained(c, x, k.VM.Cluster, k.VM.Project)
 }
 
-// explainJob asks the owner about a job that lives; how one ended is in its row.
 func (s *Server) explainJob(c *call) (answer, error) {
 	j, err := c.theJob()
 	if err != nil {
 		return answer{}, err
 	}
-	if !j.State.Final() {
-		x, err := s.askExplain(c, j.Cluster, j.VM)
-		if err != nil {
-			return answer{}, err
-		}
-		if x.Job != nil && x.Job.ID == j.ID {
-			return s.explained(c, x, j.Cluster, j.Project)
-		}
-		if j, err = c.theJob(); err != nil { // it may have ended meanwhile
-			return answer{}, err
-		}
-		if !j.State.Final() {
-			return s.explained(c, hcp.ExplainQueued(j, x), j.Cluster, j.Project)
-		}
-	}
-	known, err := s.Store.GetVM(c.ctx, "", string(j.VM))
-	if err != nil && !hcp.IsCode(err, hcp.CodeNotFound) {
-		return answer{}, err
-	}
-	return s.explained(c, hcp.ExplainEnded(j, known), j.Cluster, j.Project)
-}
-
-// explained answers with the explanation: it offers nothing that a freeze refuses.
-func (s *Server) explained(c *call, x hcp.Explanation, cluster hcp.ClusterID, project hcp.ProjectID) (answer, error) {
-	standing, err := s.catalog.StandingFreezes(c.ctx)
+	x, err := s.jobExplanation(c, j)
 	if err != nil {
 		return answer{}, err
 	}
-	x.Withhold(standing, cluster, project)
+	return s.explained(c, x, j.Cluster, j.Project)
+}
+
+func (s *Server) explainBulk(c *call) (answer, error) {
+	progress, err := s.bulkProgress(c)
+	if err != nil {
+		return answer{}, err
+	}
+	x, item := progress.Explain()
+	if err := s.descend(c, &x, item, maxExplainDepth); err != nil {
+		return answer{}, err
+	}
 	return ok(c.sight(x))
+}
+
+// jobExplanation asks the owner about a job that is active. How a job ended is in its row.
+func (s *Server) jobExplanation(c *call, j hcp.Job) (hcp.Explanation, error) {
+	if !j.State.Final() {
+		x, err := s.askExplain(c, j.Cluster, j.VM)
+		if err != nil || x.Job != nil && x.Job.ID == j.ID {
+			return x, err
+		}
+		if j, err = s.Store.GetJob(c.ctx, j.Project, j.ID); err != nil { // It may have ended meanwhile.
+			return x, err
+		}
+		if !j.State.Final() {
+			return hcp.ExplainQueued(j, x), nil
+		}
+	}
+	if !isOfRegisteredKind(j.Kind) {
+		known, err := s.Store.GetVM(c.ctx, "", string(j.VM))
+		return hcp.ExplainEnded(j, known), unlessNotFound(err)
+	}
+	found, err := persistence.ResourcesOf(s.Store).GetResource(c.ctx, j.Project, j.Kind.TargetKind(), string(j.VM))
+	// The last job and the activity decide which remedies apply, as they do for a VM.
+	x := hcp.ExplainEnded(j, hcp.Known{VM: hcp.VM{LastJob: found.Resource.LastJob, Activity: found.Resource.Activity}})
+	x.State = hcp.State(cmp.Or(found.Resource.State, hcp.ResourceDeleted))
+	return x, unlessNotFound(err)
+}
+
+func isOfRegisteredKind(k hcp.JobKind) bool { return k != "" && k.TargetKind() != "vm" }
+
+func unlessNotFound(err error) error {
+	if hcp.IsCode(err, hcp.CodeNotFound) {
+		return nil
+	}
+	return err
+}
+
+// explained responds with the explanation of a VM, resource or job, and of the children that block it.
+func (s *Server) explained(c *call, x hcp.Explanation, cluster hcp.ClusterID, project hcp.ProjectID) (answer, error) {
+	if err := s.completeExplanation(c, &x, cluster, project, maxExplainDepth); err != nil {
+		return answer{}, err
+	}
+	return ok(c.sight(x))
+}
+
+// completeExplanation removes the remedies that a freeze refuses, and adds up to depth levels of children.
+func (s *Server) completeExplanation(c *call, x *hcp.Explanation, cluster hcp.ClusterID, project hcp.ProjectID, depth int) error {
+	standing, err := s.catalog.StandingFreezes(c.ctx)
+	if err != nil {
+		return err
+	}
+	x.Withhold(standing, cluster, project)
+	if depth == 0 || !c.grants.Allow(auth.JobGet) && !c.grants.Allow(auth.OpsJobRead) {
+		return nil
+	}
+	child, err := s.blockingChild(c, x)
+	if err != nil {
+		return unlessNotFound(err) // The job was purged from the history.
+	}
+	return s.descend(c, x, child, depth)
+}
+
+// blockingChild returns the child that blocks the explained job or, without one, that made the last job fail.
+func (s *Server) blockingChild(c *call, x *hcp.Explanation) (*children.Status, error) {
+	job := x.Job
+	if last := x.LastJob; job == nil && last != nil && last.Error != nil && isOfRegisteredKind(last.Kind) {
+		j, err := s.Store.GetJob(c.ctx, c.project.ID, last.ID)
+		if err != nil {
+			return nil, err
+		}
+		job = new(j.View())
+	}
+	if job == nil {
+		return nil, nil
+	}
+	return children.Blocking(c.ctx, s.Store, *job, x.Step)
+}
+
+// descend nests the explanation of a child in that of its parent, whose summary then ends with the child's. child may be nil.
+func (s *Server) descend(c *call, parent *hcp.Explanation, child *children.Status, depth int) error {
+	if child == nil {
+		return nil
+	}
+	x := child.Explain()
+	if child.Job != "" {
+		j, err := s.Store.GetJob(c.ctx, c.project.ID, child.Job)
+		if err != nil {
+			return unlessNotFound(err)
+		}
+		if x, err = s.jobExplanation(c, j); err == nil {
+			err = s.completeExplanation(c, &x, j.Cluster, j.Project, depth-1)
+		}
+		if hcp.IsCode(err, hcp.CodeUnavailable) { // The parent's explanation is still useful.
+			x = hcp.Explanation{VM: j.VM, Job: new(j.View()), Timeline: j.Timeline(),
+				Summary: fmt.Sprintf("%s is %s; details are unavailable because HCP did not respond in time", j.Kind, j.State)}
+		} else if err != nil {
+			return unlessNotFound(err) // The child has just been deleted.
+		}
+	}
+	parent.Child, parent.Summary = &x, parent.Summary+"; "+child.Blame()+": "+x.Summary
+	return nil
 }
 
 func (s *Server) askExplain(c *call, cluster hcp.ClusterID, vm hcp.VMID) (x hcp.Explanation, err error) {
@@ -68,17 +163,16 @@ func (c *call) sight(x hcp.Explanation) hcp.Explanation {
 	if c.identity.Scope != hcp.ScopeOps {
 		x.ForTenant(c.project.ID)
 	}
-	if x.Queue == nil {
-		x.Queue = []hcp.JobView{}
-	}
-	if x.MayDo == nil {
-		x.MayDo = []string{}
-	}
-	if x.Timeline == nil {
-		x.Timeline = []hcp.TimelineRow{}
-	}
-	if x.Conditions == nil {
-		x.Conditions = []hcp.Condition{}
+	for level := &x; level != nil; level = level.Child {
+		level.Queue, level.MayDo = emptyIfNil(level.Queue), emptyIfNil(level.MayDo)
+		level.Timeline, level.Conditions = emptyIfNil(level.Timeline), emptyIfNil(level.Conditions)
 	}
 	return x
+}
+
+func emptyIfNil[T any](list []T) []T {
+	if list == nil {
+		return []T{}
+	}
+	return list
 }

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/lotuscloud/hcp/domain/hcp"
+	"github.com/lotuscloud/hcp/internal/bulk"
 	"github.com/lotuscloud/hcp/persistence"
 )
 
@@ -113,16 +114,9 @@ func (c *call) sentKey() *hcp.IdempotencyKey {
 // refuseBulkItems refuses the items of a bulk operation that an earlier copy of the request began
 // and has not finished.
 func (s *Server) refuseBulkItems(ctx context.Context, key hcp.IdempotencyKey) error {
-	rec, err := s.Store.GetRecord(ctx, persistence.RecordBulk, bulkName(key))
-	if hcp.IsCode(err, hcp.CodeNotFound) {
-		return nil
-	}
-	if err != nil {
-		return err
-	}
-	b, err := decoded[hcp.Bulk](rec)
-	for i := 0; err == nil && b.AskedAt.IsZero() && i < len(b.Items); i++ {
-		_, err = s.refuseKey(ctx, itemKey(b, pathOfBulk(b), i), persistence.Commit{})
+	keys, err := bulk.Reader{Store: s.Store}.OpenKeys(ctx, key)
+	for i := 0; err == nil && i < len(keys); i++ {
+		_, err = s.refuseKey(ctx, keys[i], persistence.Commit{})
 	}
 	return err
 }

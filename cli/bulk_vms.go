@@ -158,7 +158,7 @@ func (a *app) bulkFailure(b v1.Bulk) error {
 }
 
 func (a *app) bulkCommands() *cobra.Command {
-	return a.group("bulk", "Manage bulk operations on VMs", a.bulkGet(), a.bulkWait(), a.bulkCancel())
+	return a.group("bulk", "Manage bulk operations on VMs", a.bulkGet(), a.bulkExplain(), a.bulkWait(), a.bulkCancel())
 }
 
 func (a *app) bulkGet() *cobra.Command {
@@ -180,6 +180,26 @@ func (a *app) bulkGet() *cobra.Command {
 			}
 			a.note("%s is %s: %d of %d succeeded, %d failed.", b.Verb, b.State, b.Succeeded, b.Total, b.Failed)
 			return showMany(a, bulkItemListing, b.Items)
+		},
+	}
+}
+
+func (a *app) bulkExplain() *cobra.Command {
+	return &cobra.Command{
+		Use: "explain BULK", Short: "Explain which VM a bulk operation is waiting for, or why one failed", Args: a.wantArgs(1, 1, "bulk"),
+		Example: examples(example{"Find out what it is waiting for", "bulk explain blk_0193a5b2c4d87e0f9a1b2c3d4e5f6071"},
+			example{"Print the result as JSON", "bulk explain blk_0193a5b2c4d87e0f9a1b2c3d4e5f6071 -o json"}),
+		ValidArgsFunction: cobra.NoFileCompletions,
+		RunE: func(cmd *cobra.Command, args []string) error {
+			p, err := a.project()
+			if err != nil {
+				return err
+			}
+			e, err := p.ExplainBulk(cmd.Context(), args[0])
+			if err != nil {
+				return a.explainFailed("bulk", args[0], err)
+			}
+			return showExplanation(a, e)
 		},
 	}
 }

@@ -178,6 +178,16 @@ func explanationDetails(a *app, e hcp.Explanation) [][2]string {
 		}
 		d = append(d, [2]string{label, m})
 	}
+	if e.Child != nil {
+		for i, line := range explanationDetails(a, *e.Child) {
+			if i == 0 { // The summary is the heading of the indented lines.
+				line[0] = "Child"
+			} else {
+				line[0] = "  " + line[0]
+			}
+			d = append(d, line)
+		}
+	}
 	return d
 }
 

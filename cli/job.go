@@ -20,7 +20,7 @@ func (a *app) jobCommands() *cobra.Command {
 
 var opsJobListing = func() listing[v1.OpsJob] {
 	l := mapListing(jobListing, func(j v1.OpsJob) hcp.JobView { return j.JobView })
-	l.columns = append(l.columns,
+	l.columns = slices.Insert(l.columns, len(l.columns)-2, // PARENT and CHILDREN come last, so that older CSV columns keep their positions.
 		column[v1.OpsJob]{head: "CLUSTER", isWide: true, keep: true, cell: func(a *app, j v1.OpsJob) string { return a.nameOf(string(j.Cluster)) }},
 		column[v1.OpsJob]{head: "CAUSE", isWide: true, cell: func(_ *app, j v1.OpsJob) string { return j.Cause }})
 	return l

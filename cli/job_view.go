@@ -28,6 +28,8 @@ var jobListing = listing[hcp.JobView]{
 		{head: "REQUESTED BY", isWide: true, cell: func(_ *app, j hcp.JobView) string { return j.RequestedBy }},
 		{head: "RESIDUE", isWide: true, cell: func(_ *app, j hcp.JobView) string { return residueText(j.Residue) }},
 		{head: "TRACE", isWide: true, keep: true, cell: func(_ *app, j hcp.JobView) string { return j.TraceID }},
+		{head: "PARENT", isWide: true, cell: func(_ *app, j hcp.JobView) string { return j.ParentID }},
+		{head: "CHILDREN", isWide: true, right: true, cell: func(_ *app, j hcp.JobView) string { return strconv.Itoa(len(j.Children)) }},
 	},
 }
 

@@ -88,8 +88,11 @@ func fieldItems(value any) (items []string) {
 
 // targetLabel names the line of a detail view that has the ID of a job's target.
 func targetLabel(id hcp.VMID) string {
-	if prefix, _, _ := strings.Cut(string(id), "_"); prefix != "" && prefix != string(hcp.KindVM) {
-		return "Resource"
+	switch prefix, _, _ := strings.Cut(string(id), "_"); hcp.IDKind(prefix) {
+	case "", hcp.KindVM:
+		return "VM"
+	case hcp.KindBulk:
+		return "Bulk"
 	}
-	return "VM"
+	return "Resource"
 }

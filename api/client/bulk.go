@@ -8,6 +8,7 @@ import (
 	"time"
 
 	v1 "github.com/lotuscloud/hcp/api/v1"
+	"github.com/lotuscloud/hcp/domain/hcp"
 )
 
 func (p *Project) bulk(ctx context.Context, verb string, in any, opts []CallOption) (v1.Bulk, error) {
@@ -46,6 +47,11 @@ func (p *Project) GetBulk(ctx context.Context, bulk string) (v1.Bulk, error) {
 func (p *Project) WaitBulkOnce(ctx context.Context, bulk string, timeout time.Duration) (v1.Bulk, error) {
 	q := url.Values{"timeout": {strconv.FormatInt(timeout.Milliseconds(), 10) + "ms"}}
 	return get[v1.Bulk](ctx, p.c, p.path+"/bulk/"+escape(bulk)+"/wait", q)
+}
+
+// ExplainBulk explains the item that a bulk operation is waiting for, or the first one that failed.
+func (p *Project) ExplainBulk(ctx context.Context, bulk string) (hcp.Explanation, error) {
+	return get[hcp.Explanation](ctx, p.c, p.path+"/bulk/"+escape(bulk)+"/explain", nil)
 }
 
 // CancelBulk asks each job that has not ended to stop at the next point where it can.

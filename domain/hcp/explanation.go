@@ -33,6 +33,8 @@ type Explanation struct {
 	// Tasks are the job's at the provider; operators only.
 	Tasks []ProviderTask `json:"provider_tasks,omitempty"`
 	MayDo []string       `json:"may_do"` // what a person may do now
+
+	Child *Explanation `json:"child,omitempty" doc:"Explanation of the child that the job or bulk operation is waiting for, or that made it fail"`
 }
 
 // QueuePlace is where work stands that waits for its turn at the hypervisor.
@@ -72,6 +74,9 @@ type TimelineRow struct {
 // ForTenant takes out what is the operator's: the provider's words, the state of
 // its cluster, and the work of others.
 func (x *Explanation) ForTenant(project ProjectID) {
+	if x.Child != nil {
+		x.Child.ForTenant(project)
+	}
 	x.Cluster, x.Cause, x.Tasks = nil, "", nil
 	for _, c := range []*InFlightCall{x.InFlight, x.LastCall} {
 		if c != nil {

@@ -108,11 +108,17 @@ func (j Job) Ending() string {
 	if j.Abandoned != nil {
 		text += "; an operator abandoned it"
 	}
+	leftover := "leftover"
+	if j.isOfVM() {
+		leftover += " on the hypervisor"
+	}
 	for _, r := range j.Residue {
-		text += fmt.Sprintf("; leftover on the hypervisor: %s %s", r.Kind, r.Name)
+		text += fmt.Sprintf("; %s: %s %s", leftover, r.Kind, r.Name)
 	}
 	return text
 }
+
+func (j Job) isOfVM() bool { return j.Kind == "" || j.Kind.TargetKind() == "vm" }
 
 // Remedies says what a person may do about a job that was the VM's last.
 func (j Job) Remedies() []string {
@@ -146,8 +152,12 @@ func ExplainQueued(j Job, of Explanation) Explanation {
 		}
 		ahead++
 	}
-	x.HeldBy = &HeldBy{Kind: HoldVMQueue, Since: j.CreatedAt, Text: "another job is running on the VM"}
-	x.Summary = fmt.Sprintf("%s is queued behind %d more on the same VM", j.Kind, ahead+1)
+	noun := "resource"
+	if j.isOfVM() {
+		noun = "VM"
+	}
+	x.HeldBy = &HeldBy{Kind: HoldVMQueue, Since: j.CreatedAt, Text: "another job is running on the " + noun}
+	x.Summary = fmt.Sprintf("%s is queued behind %d more on the same %s", j.Kind, ahead+1, noun)
 	if of.Job != nil {
 		x.Summary += "; " + of.Summary
 	}

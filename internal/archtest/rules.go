@@ -21,6 +21,7 @@ var imports = map[string][]string{
 	"internal/admission":        {"persistence", "api/v1", "api/policy"},
 	"internal/children":         {"persistence", "api/v1"},
 	"internal/kinds/kindtest":   {"actors/node", "actors/provider", "actors/vm", "cluster", "transport", "persistence/..."},
+	"internal/bulk":             {"persistence", "api/v1"},
 	"internal/kind":             {"persistence", "api/v1"},
 	"internal/resource":         {},
 	"internal/clock":            {},

@@ -1,0 +1,56 @@
+package api
+
+import (
+	"cmp"
+	"context"
+	"sync"
+
+	"github.com/lotuscloud/hcp/domain/hcp"
+	"github.com/lotuscloud/hcp/internal/admission"
+	"github.com/lotuscloud/hcp/internal/resource"
+	"github.com/lotuscloud/hcp/persistence"
+)
+
+// bulkItems admits the items of a bulk request. It treats a refusal as serve does for a whole request:
+// the refusal is stored under the idempotency key and gets an audit row.
+type bulkItems struct {
+	c       *call
+	mu      sync.Mutex
+	refused []hcp.AuditRecord
+}
+
+func (b *bulkItems) Submit(ctx context.Context, r resource.Request) (hcp.Answer, error) {
+	s, attempt := b.c.s, &admission.Attempt{Request: r, In: b.c.project}
+	result := hcp.CodeInternal // It remains if admission panics.
+	defer func() { b.auditRefusal(attempt, result) }()
+	a, err := s.Admission.Admit(ctx, attempt)
+	if err != nil && r.Key != nil && isFinalRefusal(publicError(b.c, err)) {
+		accepted, storeErr := s.refuseKey(ctx, *r.Key, persistence.Commit{})
+		if err = cmp.Or(storeErr, err); accepted != nil {
+			a, err = hcp.Answer{VM: accepted.VM, Job: accepted.Job}, nil
+		}
+	}
+	if err != nil {
+		err = publicError(b.c, err)
+	}
+	result = hcp.CodeOf(err)
+	return a, err
+}
+
+func (b *bulkItems) auditRefusal(attempt *admission.Attempt, code hcp.Code) {
+	if code == "" {
+		return
+	}
+	item := b.c.item(attempt.Call.RequestID)
+	item.target = attempt.LRN
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.refused = append(b.refused, item.auditRow(string(code), code.Entry().Status))
+}
+
+// item returns a call about one VM of a bulk operation. It has its own request ID and audit row, but shares the trace.
+func (c *call) item(request hcp.RequestID) *call {
+	one := *c
+	one.requestID, one.within, one.key, one.target = request, c.requestID, nil, ""
+	return &one
+}
