@@ -26,7 +26,7 @@ func (a *app) uiCommand() *cobra.Command {
 			example{"Browse without allowing changes", "ui --read-only"}, example{"Use line-by-line output for a screen reader", "ui --plain"}),
 		ValidArgsFunction: func(_ *cobra.Command, args []string, _ string) ([]string, cobra.ShellCompDirective) {
 			var names []string
-			for _, v := range data.Views() {
+			for _, v := range data.Kinds(a.kinds).Views() {
 				if len(args) == 0 && v.Missing(nil) == "" {
 					names = append(names, v.Name+"\t"+v.About)
 				}
@@ -125,6 +125,7 @@ func (a *app) dashboardAt(context, project string, isReadOnly bool) (tui.Session
 	}
 	place := model.Place{Server: t.server, Context: t.context, Project: t.project, Contexts: config.names(), IsReadOnly: isReadOnly || t.isReadOnly, IsProtected: t.isProtected, HasConsole: a.isCommand("vm", "console")}
 	source := data.NewSource(c, t.project, t.isOps())
+	source.Kinds = a.kinds
 	if t.source != nil {
 		source.AwaitToken = t.source.awaitRenewal
 	}

@@ -82,7 +82,7 @@ func (h *host) do(effect model.Effect) tea.Cmd {
 		return func() tea.Msg {
 			ctx, cancel := context.WithTimeout(h.ctx, loadWithin)
 			defer cancel()
-			page, err := source.Load(ctx, data.Find(e.View), e.Query, e.Token)
+			page, err := source.Load(ctx, source.Kinds.Find(e.View), e.Query, e.Token)
 			return model.Loaded{Frame: e.Frame, Ask: e.Ask, Page: page, Trouble: data.TroubleOf(err)}
 		}
 	case model.Do:

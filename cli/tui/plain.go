@@ -23,7 +23,7 @@ func RunPlain(ctx context.Context, opt Options) error {
 		return err
 	}
 	h := &host{Options: opt, ctx: ctx, session: first}
-	l := &linear{host: h, state: model.New(opt.Clock.Now(), first.Place, opt.Theme, true)}
+	l := &linear{host: h, state: first.newState(opt.Clock.Now(), opt.Theme, true)}
 	h.send = func(m any) { l.take(m) }
 	if err := l.identify(); err != nil { // there is no screen to tell it on while others are tried
 		return err

@@ -6,6 +6,7 @@ import (
 	"io"
 	"os/exec"
 	"strings"
+	"time"
 
 	tea "charm.land/bubbletea/v2"
 
@@ -20,6 +21,12 @@ import (
 type Session struct {
 	Source *data.Source
 	Place  model.Place
+}
+
+func (s Session) newState(now time.Time, theme string, isASCII bool) *model.State {
+	state := model.New(now, s.Place, theme, isASCII)
+	state.Kinds = s.Source.Kinds
+	return state
 }
 
 // Options of the dashboard.
@@ -51,7 +58,7 @@ func Run(ctx context.Context, opt Options) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	h := &host{Options: opt, ctx: ctx, session: first}
-	return h.show(program{host: h, state: model.New(opt.Clock.Now(), first.Place, opt.Theme, opt.IsASCII)})
+	return h.show(program{host: h, state: first.newState(opt.Clock.Now(), opt.Theme, opt.IsASCII)})
 }
 
 // Replay plays a recording in place of a server: any key goes on at once.

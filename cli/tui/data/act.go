@@ -55,7 +55,7 @@ func (s *Source) Do(ctx context.Context, verb Verb, id string) (job string, err 
 	case Close, Open:
 		_, err = s.ops.SetMaintenance(ctx, id, verb == Close)
 	default:
-		err = hcp.Errorf(hcp.CodeInternal, "unexpected", "the dashboard does not support the action %s", string(verb))
+		return s.doOnResource(ctx, verb, id)
 	}
 	return string(a.JobID), err
 }

@@ -5,8 +5,11 @@ import "github.com/lotuscloud/hcp/domain/hcp"
 // byAge: the youngest is the newest.
 var byAge = [2]string{"created_at desc", "created_at"}
 
-// Views is the catalogue, in the order of the help.
-func Views() []View {
+// Views is Kinds.Views for the kinds of this release.
+func Views() []View { return Kinds(nil).Views() }
+
+// builtInViews are in the order of the help.
+func builtInViews() []View {
 	return []View{
 		{Name: "vms", Also: []string{"vm", "machines"}, About: "VMs, newest first",
 			HasSearch: true, HasNames: true,
@@ -17,7 +20,7 @@ func Views() []View {
 			Into: []Step{{View: "jobs", By: "vm"}}, Follows: []string{"resource.", "vm.", "job.started"}, load: loadVMs},
 		{Name: "jobs", Also: []string{"job-list"}, About: "running and finished jobs",
 			HasSearch: true,
-			Columns: []Column{{Head: "KIND"}, {Head: "VM"}, {Head: "STATE", State: true}, {Head: "STEP", Spare: 3}, {Head: "DONE", Right: true, Spare: 4},
+			Columns: []Column{{Head: "KIND"}, {Head: "TARGET"}, {Head: "STATE", State: true}, {Head: "STEP", Spare: 3}, {Head: "DONE", Right: true, Spare: 4},
 				{Head: "NEXT TRY", Spare: 5}, {Head: "ERROR", Spare: 2}, {Head: "AGE", Right: true, Order: byAge}, {Head: "BY", Wide: true, Spare: 6}, {Head: "ID", Wide: true, Spare: 7},
 				{Head: "PROJECT", Only: Operators, Wide: true, Spare: 8}},
 			Filters: []string{"state", "kind", "vm", "project", "cluster"}, States: words(hcp.JobStates()),

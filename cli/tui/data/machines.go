@@ -3,8 +3,6 @@ package data
 import (
 	"context"
 	"fmt"
-	"maps"
-	"slices"
 	"strconv"
 	"strings"
 
@@ -39,15 +37,12 @@ func vmRow(v hcp.VMView) Row {
 	if v.State == hcp.StateUnknown && v.LastSeen != nil && v.LastSeen.Power != hcp.PowerUnknown {
 		state += " (was " + string(v.LastSeen.Power) + ")"
 	}
-	address, labels := "", []string{}
+	address := ""
 	if n := len(v.Addresses); n > 0 {
 		address = v.Addresses[0].IP
 		if n > 1 {
 			address += fmt.Sprintf(" +%d", n-1)
 		}
-	}
-	for _, k := range slices.Sorted(maps.Keys(v.Labels)) {
-		labels = append(labels, k+"="+v.Labels[k])
 	}
 	r := Row{ID: string(v.ID), Name: v.Name, State: string(v.State), Protected: v.DeletionProtection,
 		Refs: map[string]string{"vm": string(v.ID), "zone": v.Zone, "project": string(v.Project)}}
@@ -56,7 +51,7 @@ func vmRow(v hcp.VMView) Row {
 		last = j.Kind.Word() + " " + string(j.State)
 		r.Refs["job"] = string(j.ID)
 	}
-	r.Cells = texts(v.Name, state, address, v.Zone, v.Flavor.Name, v.Image.Name, "", last, "", v.Owner, strings.Join(labels, ","), string(v.ID))
+	r.Cells = texts(v.Name, state, address, v.Zone, v.Flavor.Name, v.Image.Name, "", last, "", v.Owner, pairsText(v.Labels), string(v.ID))
 	r.Cells[6] = since(v.CreatedAt)
 	return r
 }
@@ -68,11 +63,11 @@ func loadJobs(ctx context.Context, s *Source, q Query, token string) (Page, erro
 		l.Kind = "vm." + l.Kind
 	}
 	if s.ops == nil {
-		p, err := s.project.ListJobs(ctx, l)
+		p, err := listAllJobs(ctx, s.project.ListJobs, l)
 		return pageOf(p, err, jobRow)
 	}
 	l.Project, l.Cluster = q["project"], q["cluster"]
-	p, err := s.ops.ListJobs(ctx, l)
+	p, err := listAllJobs(ctx, s.ops.ListJobs, l)
 	s.names.learn(ctx, s.ops, idsOf(p, func(j v1.OpsJob) []string { return []string{string(j.Project)} })...)
 	return pageOf(p, err, func(j v1.OpsJob) Row {
 		r := jobRow(j.JobView)
@@ -93,8 +88,8 @@ func jobRow(j hcp.JobView) Row {
 	if j.Error != nil {
 		code = string(j.Error.Code)
 	}
-	r := Row{ID: string(j.ID), Name: j.Kind.Word() + " " + j.Target.Name, Refs: map[string]string{"job": string(j.ID), "vm": string(j.Target.ID)}}
-	r.Cells = texts(j.Kind.Word(), j.Target.Name, string(j.State), step, strconv.Itoa(j.Progress)+"%", "", code, "", j.RequestedBy, string(j.ID), "")
+	r := Row{ID: string(j.ID), Name: jobWord(j.Kind) + " " + j.Target.Name, Refs: map[string]string{"job": string(j.ID), "vm": string(j.Target.ID)}}
+	r.Cells = texts(jobWord(j.Kind), j.Target.Name, string(j.State), step, strconv.Itoa(j.Progress)+"%", "", code, "", j.RequestedBy, string(j.ID), "")
 	if j.NextAttemptAt != nil && !j.State.Final() {
 		r.Cells[5].Until = *j.NextAttemptAt
 	}
@@ -127,12 +122,14 @@ func loadEvents(ctx context.Context, s *Source, q Query, token string) (Page, er
 	}
 	var p v1.Page[v1.Event]
 	var err error
-	switch {
+	switch k, isResource := s.Kinds.ofID(q["vm"]); {
 	case s.ops != nil && q["vm"] != "":
 		err = hcp.Errorf(hcp.CodeFeatureNotSupported, "wrong_scope", "listing the events of one VM requires a tenant token").
 			WithHint("list its jobs with :jobs vm=ID")
 	case s.ops != nil:
 		p, err = s.ops.ListEvents(ctx, l)
+	case isResource:
+		p, err = s.project.Resources(k).History(ctx, q["vm"], PageSize, token)
 	case q["vm"] != "":
 		p, err = s.project.HistoryVM(ctx, q["vm"], PageSize, token)
 	default:

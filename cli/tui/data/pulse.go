@@ -55,7 +55,7 @@ func tenantPulse(ctx context.Context, s *Source) (Page, error) {
 	var rows []Row
 	told := map[hcp.JobID]bool{}
 	for _, state := range []hcp.JobState{hcp.JobNeedsAttention, hcp.JobFailed} {
-		jobs, err := s.project.ListJobs(ctx, client.ListJobs{State: state, PageSize: pulseSize})
+		jobs, err := listAllJobs(ctx, s.project.ListJobs, client.ListJobs{State: state, PageSize: pulseSize})
 		if err != nil {
 			return Page{}, err
 		}
@@ -65,7 +65,7 @@ func tenantPulse(ctx context.Context, s *Source) (Page, error) {
 			if j.Error != nil {
 				text = j.Error.Message
 			}
-			r := pulseRow(string(j.State), string(j.ID), j.Kind.Word()+" "+j.Target.Name, "", text, j.FinishedAt)
+			r := pulseRow(string(j.State), string(j.ID), jobWord(j.Kind)+" "+j.Target.Name, "", text, j.FinishedAt)
 			r.Refs = map[string]string{"job": string(j.ID), "vm": string(j.Target.ID)}
 			return r
 		})...)

@@ -21,6 +21,8 @@ type Source struct {
 	ops     *client.Ops // nil with a tenant's token
 	names   names
 
+	// Kinds is the registered kinds that the dashboard shows.
+	Kinds Kinds
 	// AwaitToken, if set, blocks until a rejected token has been replaced or ctx ends.
 	AwaitToken func(ctx context.Context)
 }

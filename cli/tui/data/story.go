@@ -12,13 +12,19 @@ import (
 	"github.com/lotuscloud/hcp/domain/hcp"
 )
 
-// explain asks for the explanation of a job, or else of a VM.
+// explain asks for the explanation of a job, or else of a VM or another resource.
 func (s *Source) explain(ctx context.Context, q Query) (hcp.Explanation, error) {
+	k, isResource := s.Kinds.ofID(q["vm"])
 	switch job, vm := q["job"], q["vm"]; {
 	case job != "" && s.ops != nil:
 		return s.ops.ExplainJob(ctx, job)
 	case job != "":
 		return s.project.ExplainJob(ctx, job)
+	case isResource && s.ops != nil:
+		return hcp.Explanation{}, hcp.Errorf(hcp.CodeForbidden, "wrong_scope", "explaining %s requires a tenant token", k.Indefinite()).
+			WithHint("switch context with :ctx NAME")
+	case isResource:
+		return s.project.Resources(k).Explain(ctx, vm)
 	case s.ops != nil:
 		return s.ops.ExplainVM(ctx, vm)
 	default:
@@ -34,7 +40,7 @@ func loadJob(ctx context.Context, s *Source, q Query, _ string) (Page, error) {
 	}
 	j := *e.Job
 	refs := map[string]string{"job": string(j.ID), "vm": string(j.Target.ID)}
-	p := Page{Notes: []Note{note("Job", j.Kind.Word()+" "+j.Target.Name+", "+string(j.State)+", requested by "+j.RequestedBy), note("Summary", e.Summary)}}
+	p := Page{Notes: []Note{note("Job", jobWord(j.Kind)+" "+j.Target.Name+", "+string(j.State)+", requested by "+j.RequestedBy), note("Summary", e.Summary)}}
 	if e.HeldBy != nil && e.HeldBy.Kind != hcp.HoldRetry { // the why has told that
 		p.Notes = append(p.Notes, note("Blocked by", strings.ReplaceAll(string(e.HeldBy.Kind), "_", " ")+": "+e.HeldBy.Text))
 	}

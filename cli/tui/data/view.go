@@ -22,6 +22,7 @@ type View struct {
 	Into    []Step   // what Enter opens: the first whose scope fits
 	Follows []string // types of events after which it is read again, as prefixes
 	IsText  bool     // no table
+	Kind    *Kind    // nil in a built-in view
 	// HasSearch: the server takes expressions, and looks for words in all names where
 	// HasNames says so.
 	HasSearch, HasNames bool
@@ -64,9 +65,10 @@ func (v View) Behind(r Row, isOps bool) (next *View, q Query, ok bool) {
 // IsRead reports whether the view has a source; a text that was made here has none.
 func (v View) IsRead() bool { return v.load != nil }
 
-// Find is the view of that name, or nil.
-func Find(name string) *View {
-	views := Views()
+// Find is Kinds.Find for the kinds of this release.
+func Find(name string) *View { return Kinds(nil).Find(name) }
+
+func find(views []View, name string) *View {
 	i := slices.IndexFunc(views, func(v View) bool { return v.Name == name || slices.Contains(v.Also, name) })
 	if i < 0 {
 		return nil
@@ -87,6 +89,9 @@ func (v View) Missing(q Query) string {
 func (v View) Touched(e v1.Event, held []Row, q Query, isFirst bool) bool {
 	if !slices.ContainsFunc(v.Follows, func(prefix string) bool { return strings.HasPrefix(string(e.Type), prefix) }) {
 		return false
+	}
+	if v.Kind != nil {
+		return hcp.IsID(hcp.IDKindOf(v.Kind.Name), string(e.VM))
 	}
 	var id string
 	switch v.Name {

@@ -78,10 +78,10 @@ func keyMap() []Binding {
 	}
 }
 
-// Keys are the bindings that work now.
+// Keys are the bindings that work now. A kind's keys follow open and back.
 func (s *State) Keys() []Binding {
 	view := s.Frame().Source()
-	return slices.DeleteFunc(keyMap(), func(b Binding) bool {
+	return slices.DeleteFunc(slices.Insert(keyMap(), 2, kindKeys(view.Kind)...), func(b Binding) bool {
 		return len(b.Views) > 0 && !slices.Contains(b.Views, view.Name) || b.Tables && view.IsText || !b.Only.Allows(s.Who.IsOps) ||
 			len(b.Needs) > 0 && (s.Place.IsReadOnly || !s.may(b.Needs)) || slices.Contains(b.Needs, consoleAction) && !s.Place.HasConsole
 	})
@@ -128,7 +128,7 @@ func (s *State) helpText() string {
 	b.WriteString("\nCommands\n  :jobs state=failed   open a view with a filter\n  :project NAME        switch project\n  :ctx NAME            switch context\n" +
 		"  :theme NAME          switch color theme\n  :quit\n")
 	b.WriteString("\nViews\n")
-	for _, v := range data.Views() {
+	for _, v := range s.Kinds.Views() {
 		if v.Only.Allows(s.Who.IsOps) && v.Missing(nil) == "" {
 			fmt.Fprintf(&b, "  %-14s %s\n", ":"+v.Name, v.About)
 		}

@@ -23,6 +23,9 @@ const deepest = 20
 func (s *State) push(f Frame) []Effect {
 	s.LastID++
 	f.ID = s.LastID
+	if v := s.Kinds.Find(f.View); v != nil {
+		f.Kind = v.Kind
+	}
 	s.Stack = append(s.Stack, f)
 	s.Stack = slices.Delete(s.Stack, 0, max(0, len(s.Stack)-deepest))
 	s.Ahead = nil
@@ -61,7 +64,11 @@ func (s *State) crumb(r data.Row) []data.Note {
 	if len(f.Source().Columns) == 0 || f.View == "jobs" || f.View == "job" {
 		return nil // the view behind tells it
 	}
-	return []data.Note{{Label: "Resource", Cell: data.Cell{Text: strings.TrimSuffix(f.View, "s") + " " + r.Name}}}
+	noun := strings.TrimSuffix(f.View, "s")
+	if f.Kind != nil {
+		noun = f.Kind.Noun
+	}
+	return []data.Note{{Label: "Resource", Cell: data.Cell{Text: noun + " " + r.Name}}}
 }
 
 // back leaves the frame; what it showed can be gone to again.
@@ -116,10 +123,10 @@ func (s *State) describe() []Effect {
 			facts = append(facts, data.Note{Label: title(c.Head), Cell: cell})
 		}
 	}
-	switch f.View {
-	case "vms":
+	switch {
+	case f.View == "vms" || f.Kind != nil:
 		return s.push(Frame{View: "story", Scope: data.Query{"vm": r.ID}, Facts: facts})
-	case "jobs", "job":
+	case f.View == "jobs" || f.View == "job":
 		return s.push(Frame{View: "story", Scope: data.Query{"job": r.Refs["job"]}})
 	}
 	return s.push(Frame{View: factView, Facts: facts, Page: data.Page{Text: yamlOf(r)}})

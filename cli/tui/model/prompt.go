@@ -84,7 +84,7 @@ func (s *State) Choices() []string {
 	last := words[len(words)-1]
 	var all []string
 	if s.Prompt.Sign == ":" && len(words) == 1 {
-		for _, v := range data.Views() {
+		for _, v := range s.Kinds.Views() {
 			if v.Only.Allows(s.Who.IsOps) && v.IsRead() && v.Missing(nil) == "" {
 				all = append(all, v.Name)
 			}
@@ -108,7 +108,7 @@ func (s *State) choicesOf(command string) (all []string) {
 		case "theme":
 			return Themes()
 		}
-		v := data.Find(command)
+		v := s.Kinds.Find(command)
 		if v == nil {
 			return nil
 		}
@@ -175,7 +175,7 @@ func (s *State) command(line string) []Effect {
 		s.Theme = args
 		return nil
 	}
-	v := data.Find(name)
+	v := s.Kinds.Find(name)
 	if v == nil {
 		s.warn("unknown view " + name + "; press ? to list the views")
 		return nil

@@ -13,6 +13,7 @@ type State struct {
 	Now           time.Time
 	Width, Height int
 	Place         Place
+	Kinds         data.Kinds
 	Who           data.Identity
 	Trouble       *data.Trouble // why nothing is known of who looks
 
@@ -50,6 +51,7 @@ type Place struct {
 type Frame struct {
 	ID       int
 	View     string
+	Kind     *data.Kind // nil in a built-in view
 	Scope    data.Query // whose rows: where it was opened from
 	Query    data.Query // the filter, as it may be typed again
 	Page     data.Page
@@ -132,7 +134,10 @@ func (f *Frame) IsWhole() bool { return len(f.Tokens) <= 1 && f.Page.Next == "" 
 // Source is the view of the catalogue that the frame shows; a text that was made here
 // has one without columns.
 func (f *Frame) Source() data.View {
-	if v := data.Find(f.View); v != nil {
+	if f.Kind != nil {
+		return f.Kind.View()
+	}
+	if v := (data.Kinds{}).Find(f.View); v != nil {
 		return *v
 	}
 	return data.View{Name: f.View, IsText: true}

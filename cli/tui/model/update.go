@@ -1,6 +1,7 @@
 package model
 
 import (
+	"cmp"
 	"time"
 
 	"github.com/lotuscloud/hcp/cli/tui/data"
@@ -88,7 +89,7 @@ func (s *State) done(m Done) []Effect {
 		s.warn(m.Name + ": " + m.Trouble.String())
 		return nil
 	}
-	s.say(sayings[m.Verb] + " " + m.Name)
+	s.say(cmp.Or(sayings[m.Verb], "requested "+string(m.Verb)+":") + " " + m.Name)
 	f := s.Frame()
 	clear(f.Marked)
 	f.IsStale = true

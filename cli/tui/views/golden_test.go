@@ -12,6 +12,7 @@ import (
 	"github.com/charmbracelet/x/ansi"
 	"github.com/google/go-cmp/cmp"
 
+	v1 "github.com/lotuscloud/hcp/api/v1"
 	"github.com/lotuscloud/hcp/cli/tui/data"
 	"github.com/lotuscloud/hcp/cli/tui/model"
 )
@@ -60,11 +61,26 @@ func steps() data.Page {
 		Notes: []data.Note{{Label: "Summary", Cell: data.Cell{Text: "vm.create waits for its next attempt at step start"}}, {Label: "Next retry", Cell: data.Cell{Until: now.Add(12 * time.Second)}}}}
 }
 
+// crates is a registered kind, so that the golden files do not change with the kinds of a release.
+func crates() (data.Kinds, data.Page) {
+	page := data.Page{}
+	for _, state := range []string{"active", "updating", "error"} {
+		r := row("box-"+state, words("box-"+state, state, "top", "4096", "true", "", "create succeeded", "ann", "", "", "tier=web", "crate_1")...)
+		r.Cells[5] = data.Cell{Since: now.Add(-time.Hour)}
+		page.Rows = append(page.Rows, r)
+	}
+	return data.Kinds{{Name: "crate", Plural: "crates", Noun: "crate", Summary: "A crate on a shelf",
+		Fields: []v1.KindField{{Name: "shelf", Column: true}, {Name: "size_mib", Type: v1.FieldInteger, Column: true}, {Name: "sealed"}},
+		Verbs:  []v1.KindVerb{{Name: "create", Async: true}, {Name: "delete", Async: true}, {Name: "repack", Summary: "Pack the crate again"}}}}, page
+}
+
 // scene is a state that was gone through like a real one.
 func scene(width, height int, theme string, isASCII bool, view string, page data.Page, then ...model.Msg) *model.State {
 	s := model.New(now, model.Place{Server: "https://hcp.example.com", Context: "prod", Project: "shop", IsProtected: theme != "mono"}, theme, isASCII)
+	s.Kinds, _ = crates()
 	s.Update(now, model.Resized{Width: width, Height: height})
-	s.Update(now, model.Known{Who: data.Identity{Subject: "ann", Roles: []string{"project-owner"}, Actions: map[string]bool{"vm.start": true, "vm.stop": true, "vm.reboot": true, "vm.delete": true, "job.cancel": true}}})
+	s.Update(now, model.Known{Who: data.Identity{Subject: "ann", Roles: []string{"project-owner"}, Actions: map[string]bool{"vm.start": true, "vm.stop": true, "vm.reboot": true, "vm.delete": true, "job.cancel": true,
+		"crate.delete": true, "crate.repack": true}}})
 	s.Update(now, data.Link{Up: true})
 	for _, e := range s.Update(now, model.Begun{View: view}) {
 		if l, is := e.(model.Load); is {
@@ -85,6 +101,7 @@ func TestScreensAreGolden(t *testing.T) {
 		page       data.Page
 		then       []model.Msg
 	}
+	_, cratePage := crates()
 	scenes := []scenery{
 		{"machines", "vms", data.Page{Rows: machines(), Next: "more"}, []model.Msg{model.Key{Name: "j"}, model.Key{Name: "space"}}},
 		{"delete", "vms", data.Page{Rows: machines()}, []model.Msg{model.Key{Name: "ctrl+d"}}},
@@ -92,6 +109,9 @@ func TestScreensAreGolden(t *testing.T) {
 		{"command", "vms", data.Page{Rows: machines()}, []model.Msg{model.Key{Name: ":"}, model.Pasted{Text: "jobs st"}}},
 		{"timeline", "job job=job_1", steps(), nil},
 		{"help", "vms", data.Page{}, []model.Msg{model.Key{Name: "?"}}},
+		{"kind", "crates", cratePage, nil},
+		{"kind actions", "crates", cratePage, []model.Msg{model.Key{Name: "s"}}},
+		{"kind delete", "crates", cratePage, []model.Msg{model.Key{Name: "ctrl+d"}}},
 	}
 	for _, size := range [][2]int{{60, 16}, {80, 24}, {120, 40}, {200, 50}} {
 		for _, look := range []struct {

@@ -91,7 +91,7 @@ func moodOf(state string) mood {
 	switch strings.TrimSuffix(word, ",") {
 	case "running", "succeeded", "active", "reachable", "ok", "available", "ready", "enforce", "accepted", "replayed", "done":
 		return good
-	case "creating", "starting", "stopping", "restarting", "deleting", "queued", "undoing", "taking", "importing":
+	case "creating", "updating", "starting", "stopping", "restarting", "deleting", "queued", "undoing", "taking", "importing":
 		return busy
 	case "unknown", "waiting", "cancelling", "cancelled", "deprecated", "maintenance", "warning", "late", "nearly", "undone", "paused", "suspended", "dry", "lost":
 		return warn
