@@ -31,7 +31,7 @@ func (a *app) addOperatorFlag(cmd *cobra.Command, f *fileFlags) {
 }
 
 // consent is what the caller allows a plan to cost.
-type consent struct{ destructive, stop bool }
+type consent struct{ destructive, stop, partial bool }
 
 const applyLong = `Create or update resources from manifests. Each document describes the desired state of one
 resource. All files are read and validated, and the plan is shown, before anything changes.
@@ -52,7 +52,7 @@ func (a *app) applyCommand() *cobra.Command {
 	dryRun := cmd.Flags().Bool("dry-run", false, "show the plan and validate it on the server without applying it")
 	cmd.Flags().BoolVar(&allow.destructive, "allow-destructive", false, "allow changes that detach disks")
 	cmd.Flags().BoolVar(&allow.stop, "allow-stop", false, "allow stopping VMs that cannot be resized while running")
-	pruneBy := addPruneFlags(cmd, "delete VMs that match --selector and are not in any manifest")
+	pruneBy := addPruneFlags(cmd, "delete resources that match --selector and are not in any manifest: VMs, and kinds such as SSHKey if a manifest has that kind")
 	yes := confirmFlag(cmd)
 	w := &waitFlags{}
 	a.addWatchFlags(cmd, w)
@@ -83,11 +83,12 @@ func (a *app) applyCommand() *cobra.Command {
 			return cmp.Or(p.show(), err)
 		}
 		a.tellPlan(p.changes)
+		allow.partial = true
 		if err := cmp.Or(p.refusal(allow), tooMuch); err != nil {
 			return err
 		}
 		if gone := p.toDelete(); len(gone) > 0 {
-			if err := a.confirm(*yes, "apply --prune", gone, "deletes", "Their data volumes are kept."); err != nil {
+			if err := a.confirm(*yes, "apply --prune", gone, "deletes", "The data volumes of VMs are kept."); err != nil {
 				return err
 			}
 		}
@@ -109,13 +110,13 @@ func (a *app) applyCommand() *cobra.Command {
 func (a *app) diffCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "diff -f FILE...", Short: "Show what apply would change", Args: a.wantArgs(0, 0, ""),
-		Long: "Show what apply would change, field by field. This command only reads the current state and changes nothing.",
+		Long: "Show what apply would change, field by field. This command changes nothing.",
 		Example: examples(example{"Compare a directory of manifests with the current state", "diff -f deploy/"},
 			example{"Exit with code 20 if there are changes", "diff -f deploy/ --detailed-exitcode"}),
 	}
 	f := a.addFileFlags(cmd)
 	detailed := cmd.Flags().Bool("detailed-exitcode", false, "exit with code 20 if there are changes and 0 if there are none")
-	pruneBy := addPruneFlags(cmd, "also show the VMs that apply --prune would delete")
+	pruneBy := addPruneFlags(cmd, "also show the resources that apply --prune would delete")
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		labels, err := pruneBy()
 		if err != nil {

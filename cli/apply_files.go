@@ -30,7 +30,7 @@ func (p *plan) readDocuments(paths []string) error {
 		if err != nil {
 			return usage("unreadable", "cannot read %s: %v", name, err)
 		}
-		docs, wrong := manifest.Parse(name, text)
+		docs, wrong := a.manifests().Parse(name, text)
 		p.docs, problems = append(p.docs, docs...), append(problems, wrong...)
 	}
 	if len(problems) == 0 && len(p.docs) == 0 {
@@ -118,7 +118,7 @@ func (p *plan) place(ctx context.Context) error {
 			wrong(*d, "is for server "+s+", but the current server is "+a.known.server)
 			continue
 		}
-		if manifest.InProject(d.Kind) && d.Meta.Project == "" {
+		if d.InProject() && d.Meta.Project == "" {
 			t, err := a.inProject()
 			if err != nil {
 				return err

@@ -70,14 +70,16 @@ func (p *plan) titles(isMeant func(manifest.Change) bool) (titles []string) {
 // unreadable is the failure of what could not even be looked at.
 func (p *plan) unreadable() error {
 	return p.refusedIf(func(c manifest.Change) bool {
-		return c.Verb == manifest.Never && !hcp.IsCode(c.Refused, hcp.CodeConflict)
+		return c.Verb == manifest.Never && !hcp.IsCode(c.Refused, hcp.CodeConflict) && !c.IsUnsupported()
 	})
 }
 
 // refusal is why the plan is not begun: something in it cannot be, or costs more than
-// the caller allows.
+// the caller allows. A kind that the server is too old for fails on its own when the plan runs, unless the plan
+// has deletes: they could remove what the skipped changes were meant to replace.
 func (p *plan) refusal(allow consent) error {
-	if err := p.refusedIf(func(c manifest.Change) bool { return c.Verb == manifest.Never }); err != nil {
+	mayBePartial := allow.partial && len(p.toDelete()) == 0
+	if err := p.refusedIf(func(c manifest.Change) bool { return c.Verb == manifest.Never && (!mayBePartial || !c.IsUnsupported()) }); err != nil {
 		return err
 	}
 	for _, c := range p.changes {
@@ -117,7 +119,7 @@ func (p *plan) refusedIf(is func(manifest.Change) bool) error {
 func (a *app) refused(c manifest.Change) *failure {
 	about := a.about("", "", "")
 	if _, answered := errors.AsType[*client.Problem](c.Refused); answered {
-		about = a.at(c).about(strings.ToLower(c.Kind), c.Name, "create")
+		about = a.at(c).about(c.Noun(), c.Name, "create")
 	}
 	f := *about.failed(c.Refused)
 	if c.At != "" {

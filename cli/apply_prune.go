@@ -19,14 +19,14 @@ func addPruneFlags(cmd *cobra.Command, help string) func() (map[string]string, e
 	return func() (map[string]string, error) {
 		labels, err := parseSelector("selector", *selector)
 		if err == nil && *prune != (len(labels) > 0) {
-			err = usage("missing_flag", "--prune and --selector must be used together: the selector limits which VMs are deleted")
+			err = usage("missing_flag", "--prune and --selector must be used together: the selector limits which resources are deleted")
 		}
 		return labels, err
 	}
 }
 
 // prune adds a delete for each VM in the documents' projects that has the labels and that no
-// document declares. Without labels it does nothing.
+// document declares, and then those of registered kinds. Without labels it does nothing.
 func (p *plan) prune(ctx context.Context, labels map[string]string) error {
 	switch {
 	case len(labels) == 0:
@@ -45,7 +45,7 @@ func (p *plan) prune(ctx context.Context, labels map[string]string) error {
 		}
 	}
 	for _, d := range p.docs {
-		if !manifest.InProject(d.Kind) || done[d.Meta.Project] {
+		if !d.InProject() || done[d.Meta.Project] {
 			continue
 		}
 		done[d.Meta.Project] = true
@@ -55,6 +55,11 @@ func (p *plan) prune(ctx context.Context, labels map[string]string) error {
 		}
 		p.changes = appendUnplanned(p.changes, deletes)
 	}
+	deletes, err := p.world.PruneResources(ctx, labels, p.docs)
+	if err != nil {
+		return p.a.about("", "", "").failed(err)
+	}
+	p.changes = append(p.changes, deletes...)
 	return nil
 }
 

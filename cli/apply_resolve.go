@@ -26,7 +26,7 @@ type resolver struct {
 func (r *resolver) document(ctx context.Context, d *manifest.Document) {
 	d.Meta.Project = r.project(ctx, d.Meta.Project)
 	ops := r.clients.Ops
-	if manifest.InProject(d.Kind) && r.clients.Project == nil || !manifest.InProject(d.Kind) && ops == nil {
+	if d.InProject() && r.clients.Project == nil || !d.InProject() && ops == nil {
 		return // The plan refuses the document.
 	}
 	opsProject := func(ref string) string {

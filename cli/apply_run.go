@@ -60,7 +60,7 @@ func (p *plan) run(ctx context.Context, w *waitFlags, allow consent) error {
 	var done []applied
 	for begin := 0; begin < len(p.changes); {
 		end := begin
-		for end < len(p.changes) && p.changes[end].Kind == p.changes[begin].Kind {
+		for end < len(p.changes) && !slices.ContainsFunc(p.changes[begin:end], p.changes[end].WaitsFor) {
 			titles[end] = p.changes[end].Title()
 			end++
 		}
@@ -170,7 +170,7 @@ func (r *applying) quiet(ctx context.Context, c manifest.Change) (manifest.Chang
 func (r *applying) again(ctx context.Context, c manifest.Change) (manifest.Change, error) {
 	now, err := manifest.Read(ctx, r.clients, []manifest.Document{c.Document})
 	if err != nil {
-		return c, r.a.at(c).about(strings.ToLower(c.Kind), c.Name, "get").failed(err)
+		return c, r.a.at(c).about(c.Noun(), c.Name, "get").failed(err)
 	}
 	return now.Again(c, r.world), nil
 }
@@ -179,7 +179,7 @@ func (r *applying) steps(ctx context.Context, c manifest.Change) error {
 	for _, s := range c.Steps {
 		accepted, err := r.send(ctx, s)
 		if err != nil {
-			return r.a.at(c).about(strings.ToLower(c.Kind), c.Name, s.Verb).failed(err)
+			return r.a.at(c).about(c.Noun(), c.Name, s.Verb).failed(err)
 		}
 		if accepted.JobID == "" {
 			continue
@@ -210,11 +210,15 @@ func (r *applying) send(ctx context.Context, s manifest.Step) (client.Accepted, 
 	}
 }
 
-// settle waits for the jobs of a VM that is at work: an apply that was interrupted has left them.
+// settle waits for the jobs of a resource that is at work: an apply that was interrupted has left them.
 func (r *applying) settle(ctx context.Context, c manifest.Change) error {
-	jobs, err := r.clients.Project(c.Project).ListJobs(ctx, client.ListJobs{VM: string(c.Busy)})
+	noun, list := "vm", client.ListJobs{VM: string(c.Busy)}
+	if _, isRegistered := c.Document.Spec.(*manifest.Resource); isRegistered {
+		noun, list.TargetKind = c.Noun(), "all"
+	}
+	jobs, err := r.clients.Project(c.Project).ListJobs(ctx, list)
 	if err != nil {
-		return r.a.about("vm", string(c.Busy), "").failed(err)
+		return r.a.about(noun, string(c.Busy), "").failed(err)
 	}
 	for _, j := range jobs.Items {
 		if j.State.Final() {
@@ -247,5 +251,8 @@ func (r *applying) follow(ctx context.Context, c manifest.Change, job hcp.JobID)
 	return nil
 }
 
+// manifests returns the registered kinds of this run.
+func (a *app) manifests() manifest.Registry { return a.kinds }
+
 // kindsText lists the kinds for help and messages.
-func kindsText() string { return strings.Join(manifest.Kinds(), ", ") }
+func (a *app) kindsText() string { return strings.Join(a.manifests().Kinds(), ", ") }

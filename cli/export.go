@@ -14,19 +14,19 @@ func (a *app) exportCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "export [KIND[/NAME]...]", Short: "Export resources as manifests", Args: a.wantArgs(0, -1, "kind"),
 		Long: "Export resources as manifests for hcpctl apply. By default the current project is exported; --all exports every project that you belong to, and an operator token exports " +
-			"the operator resources. Applying a fresh export changes nothing. A VM's user data, SSH keys and placement constraints are write-only and are not exported.\n\n" +
-			"Kinds: " + kindsText() + ".",
+			"the operator resources. Applying a fresh export changes nothing. Resources that another resource owns are not exported. A VM's user data, SSH keys and placement constraints are write-only and are not exported.\n\n" +
+			"Kinds: " + a.kindsText() + ".",
 		Example: examples(example{"Export the current project", "export > project.yaml"}, example{"Export one VM", "export vm/web-1"},
 			example{"Export every project that you belong to", "export --all"}),
 		ValidArgsFunction: func(*cobra.Command, []string, string) ([]string, cobra.ShellCompDirective) {
-			return wordsBelow(manifest.Kinds()), cobra.ShellCompDirectiveNoFileComp
+			return wordsBelow(a.manifests().Kinds()), cobra.ShellCompDirectiveNoFileComp
 		},
 	}
 	f := &fileFlags{}
 	a.addOperatorFlag(cmd, f)
 	all := cmd.Flags().Bool("all", false, "export every project that you belong to")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		if err := checkKinds(args); err != nil {
+		if err := a.checkKinds(args); err != nil {
 			return err
 		}
 		docs, err := a.export(cmd.Context(), f, *all)
@@ -66,9 +66,12 @@ func (a *app) export(ctx context.Context, f *fileFlags, all bool) (docs []manife
 		return nil, err
 	}
 	for _, project := range projects {
-		found, err := manifest.ExportProject(ctx, clients.Project(project))
+		found, forbidden, err := a.manifests().ExportProject(ctx, clients.Project(project))
 		if err != nil {
 			return nil, a.about("project", project, "").failed(err)
+		}
+		for _, kind := range forbidden {
+			a.warn("the kind " + kind + " is not exported from project " + project + ", because you do not have permission to read it")
 		}
 		docs = append(docs, found...)
 	}
@@ -110,12 +113,12 @@ func wordsBelow(kinds []string) []string {
 	return words
 }
 
-func checkKinds(args []string) error {
-	words := wordsBelow(manifest.Kinds())
+func (a *app) checkKinds(args []string) error {
+	words := wordsBelow(a.manifests().Kinds())
 	for _, arg := range args {
 		kind, _, _ := strings.Cut(arg, "/")
 		if !slices.Contains(words, kindWord(kind)) {
-			f := usage("invalid_argument", "unknown kind %q; valid kinds are %s", kind, kindsText())
+			f := usage("invalid_argument", "unknown kind %q; valid kinds are %s", kind, a.kindsText())
 			if near := suggestWord(kindWord(kind), words); near != "" {
 				f.Message += "; did you mean " + near + "?"
 			}

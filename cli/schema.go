@@ -19,14 +19,14 @@ func (a *app) schemaCommand() *cobra.Command {
 	return &cobra.Command{
 		Use: "schema [KIND[.FIELD]]", Short: "Show the manifest schema (works offline)", Args: a.wantArgs(0, 1, "kind"),
 		Long: "Show the manifest schema for a kind or for one of its fields. With no kind, or with -o json, print a JSON Schema for use in editors.\n\n" +
-			"Kinds: " + kindsText() + ".",
+			"Kinds: " + a.kindsText() + ".",
 		Example: examples(example{"List the fields of a VM manifest", "schema vm.spec"}, example{"Save the JSON Schema for an editor", "schema > hcp.schema.json"}),
 		ValidArgsFunction: func(*cobra.Command, []string, string) ([]string, cobra.ShellCompDirective) {
-			return wordsBelow(manifest.Kinds()), cobra.ShellCompDirectiveNoFileComp
+			return wordsBelow(a.manifests().Kinds()), cobra.ShellCompDirectiveNoFileComp
 		},
 		RunE: func(_ *cobra.Command, args []string) error {
 			if len(args) == 0 {
-				return a.printJSON(manifest.FileSchema())
+				return a.printJSON(a.manifests().FileSchema())
 			}
 			return a.showSchema(args[0])
 		},
@@ -35,7 +35,7 @@ func (a *app) schemaCommand() *cobra.Command {
 
 // showSchema shows a kind of document, or a field of one.
 func (a *app) showSchema(path string) error {
-	s, err := schemaNamed(path)
+	s, err := a.schemaNamed(path)
 	if err != nil {
 		return err
 	}
@@ -46,13 +46,13 @@ func (a *app) showSchema(path string) error {
 }
 
 // schemaNamed finds what vm.spec.volumes names: a kind in any spelling, and fields below it.
-func schemaNamed(path string) (*manifest.Schema, error) {
+func (a *app) schemaNamed(path string) (*manifest.Schema, error) {
 	word, field, _ := strings.Cut(path, ".")
-	if err := checkKinds([]string{word}); err != nil {
+	if err := a.checkKinds([]string{word}); err != nil {
 		return nil, err
 	}
-	i := slices.IndexFunc(manifest.Kinds(), func(k string) bool { return kindWord(k) == kindWord(word) })
-	s, known := manifest.SchemaAt(manifest.Kinds()[i], field)
+	i := slices.IndexFunc(a.manifests().Kinds(), func(k string) bool { return kindWord(k) == kindWord(word) })
+	s, known := a.manifests().SchemaAt(a.manifests().Kinds()[i], field)
 	if !known {
 		return nil, notThere([]string{path})
 	}

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"reflect"
 	"slices"
+	"strings"
 
 	"github.com/lotuscloud/hcp/api/client"
 	"github.com/lotuscloud/hcp/domain/hcp"
@@ -56,12 +57,14 @@ type Change struct {
 	Steps []Step `json:"-"`
 	// VM is the existing VM that the document resolved to, or that its volume belongs to.
 	VM hcp.VMID `json:"-"`
-	// Busy is the VM that a job works on: what is to be done shows when that has ended.
+	// Busy is the VM or resource that a job works on: what is to be done shows when that has ended.
 	Busy hcp.VMID `json:"-"`
 	// Judge asks the server whether it would do it; nil: only the doing tells.
 	Judge func(ctx context.Context, c Clients) error `json:"-"`
 	// asks is what it will use of the project's quota beyond what is used.
 	asks map[hcp.Resource]int64
+	// needs and uses are the keys of the resources that a resource of a registered kind will refer to, and refers to now.
+	needs, uses []string
 }
 
 // Step is one call of a change.
@@ -85,14 +88,28 @@ func changeOf(d Document) Change {
 // Title is what a person calls it: "VM web-1".
 func (c Change) Title() string { return c.Document.String() }
 
+// Noun is the kind as hcpctl commands name it.
+func (c Change) Noun() string {
+	if spec, ok := c.Document.Spec.(*Resource); ok {
+		return spec.Kind.Name
+	}
+	return strings.ToLower(c.Kind)
+}
+
+// IsUnsupported reports whether the change is impossible only because the server is too old for its kind.
+func (c Change) IsUnsupported() bool {
+	_, isRegistered := c.Document.Spec.(*Resource)
+	return isRegistered && c.Verb == Never && isUnsupported(c.Refused)
+}
+
 // key names the thing of a document, and what it needs, in the same form.
 func (d Document) key() string { return thing(d.Kind, d.Meta.Project, d.Meta.Name) }
 
 // Needs reports whether the change needs the thing of another one: where that failed,
 // this need not be tried.
 func (c Change) Needs(other Change) bool {
-	k, _ := kindNamed(c.Kind)
-	needs := []string{thing("Project", "", c.Project)}
+	k, _ := c.Document.kind()
+	needs := append(c.Document.referredKeys(), thing("Project", "", c.Project))
 	switch spec := c.Document.Spec.(type) {
 	case *Volume:
 		needs = append(needs, thing("VM", c.Project, spec.VM))
@@ -177,9 +194,13 @@ func becomes[T any](c *Change, name string, old T, want *T) bool {
 
 // refers reports whether a reference of a file is to the thing: by name, id or LRN.
 func refers[ID ~string](ref string, id ID, name string) bool {
-	if ref == name || ref == string(id) {
-		return true
+	return ref == name || idIn(ref) == string(id)
+}
+
+// idIn returns the ID in an LRN, and any other reference unchanged.
+func idIn(ref string) string {
+	if l, err := hcp.ParseLRN(ref); err == nil {
+		return l.ID
 	}
-	l, err := hcp.ParseLRN(ref)
-	return err == nil && l.ID == string(id)
+	return ref
 }

@@ -36,9 +36,28 @@ func Write(docs []Document) ([]byte, error) {
 	return yamltext.Join(texts), nil
 }
 
-// ExportProject writes what is in a project as documents, in the order in which they are
-// made. Data volumes stand in the documents of their VMs.
+// ExportProject is Registry.ExportProject for the kinds of this release.
 func ExportProject(ctx context.Context, p *client.Project) ([]Document, error) {
+	docs, _, err := Registry(nil).ExportProject(ctx, p)
+	return docs, err
+}
+
+// ExportProject returns a project's resources in creation order, except those that another resource owns. Data
+// volumes are in the documents of their VMs. forbidden names the registered kinds that the caller may not read.
+func (r Registry) ExportProject(ctx context.Context, p *client.Project) (docs []Document, forbidden []string, err error) {
+	if docs, err = exportBuiltIn(ctx, p); err != nil {
+		return nil, nil, err
+	}
+	resources, forbidden, err := r.orDefault().exportResources(ctx, p)
+	if err != nil {
+		return nil, nil, err
+	}
+	docs = append(docs, resources...)
+	Sort(docs)
+	return docs, forbidden, nil
+}
+
+func exportBuiltIn(ctx context.Context, p *client.Project) ([]Document, error) {
 	s := &projectState{}
 	groups, err := p.ListPlacementGroups(ctx)
 	if err != nil {
@@ -58,7 +77,7 @@ func ExportProject(ctx context.Context, p *client.Project) ([]Document, error) {
 		if err != nil {
 			return nil, err
 		}
-		if !holdsName(v) || v.Lifecycle == hcp.LifecycleError {
+		if !holdsName(v) || v.Lifecycle == hcp.LifecycleError || v.Parent != "" {
 			continue // there is nothing to make again
 		}
 		d := documentOf("VM", string(v.ID), v.Name, p.Name(), s.specOf(v))

@@ -52,6 +52,9 @@ func permissions(ctx context.Context, at Clients, project string, actions []stri
 
 // action is what the API calls the right to make the call.
 func (c Change) action(s Step) string {
+	if spec, ok := c.Document.Spec.(*Resource); ok {
+		return spec.Kind.Action(s.Verb)
+	}
 	switch c.Kind {
 	case "VM", "Volume":
 		return "vm." + strings.ReplaceAll(s.Verb, " ", "_")

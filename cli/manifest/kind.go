@@ -16,8 +16,8 @@ type kind struct {
 	labels bool // it has some
 }
 
-// kinds are in the order in which they are made: what others need is first.
-func kinds() []kind {
+// builtInKinds are in the order in which they are made: what others need is first.
+func builtInKinds() []kind {
 	return []kind{
 		{name: "Org", doc: "An organization", spec: func() any { return &Org{} }, plan: planOrg, remove: removeOrg, ofOps: true},
 		{name: "Project", doc: "A project in an organization", spec: func() any { return &Project{} }, plan: planProject, remove: removeProject, ofOps: true},
@@ -32,17 +32,7 @@ func kinds() []kind {
 	}
 }
 
-// Kinds names every kind, in the order in which they are made.
-func Kinds() []string {
-	var names []string
-	for _, k := range kinds() {
-		names = append(names, k.name)
-	}
-	return names
-}
-
-func kindNamed(name string) (kind, bool) {
-	all := kinds()
+func kindNamed(all []kind, name string) (kind, bool) {
 	i := slices.IndexFunc(all, func(k kind) bool { return k.name == name })
 	if i < 0 {
 		return kind{}, false
@@ -50,11 +40,19 @@ func kindNamed(name string) (kind, bool) {
 	return all[i], true
 }
 
-// rank is the place of a kind in the order of making.
-func rank(name string) int { return slices.Index(Kinds(), name) }
+func builtInRank(name string) int {
+	return slices.IndexFunc(builtInKinds(), func(k kind) bool { return k.name == name })
+}
 
-// InProject reports whether things of that kind live in a project; else they are an operator's.
-func InProject(name string) bool {
-	k, known := kindNamed(name)
+func (d Document) kind() (kind, bool) {
+	if spec, ok := d.Spec.(*Resource); ok {
+		return spec.kind(), true
+	}
+	return kindNamed(builtInKinds(), d.Kind)
+}
+
+// InProject reports whether the document's resource belongs to a project. The others are operator resources.
+func (d Document) InProject() bool {
+	k, known := d.kind()
 	return known && !k.ofOps
 }

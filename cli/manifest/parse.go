@@ -10,7 +10,6 @@ import (
 
 	"github.com/lotuscloud/hcp/domain/hcp"
 	"github.com/lotuscloud/hcp/internal/spelling"
-	"github.com/lotuscloud/hcp/internal/sshkey"
 	"github.com/lotuscloud/hcp/internal/yamlfile"
 )
 
@@ -65,7 +64,8 @@ const maxProblems = 100
 
 // Parse reads all documents of a text. With a problem there are no documents to trust:
 // nothing may be done with the rest.
-func Parse(file string, text []byte) (docs []Document, problems []Problem) {
+func (r Registry) Parse(file string, text []byte) (docs []Document, problems []Problem) {
+	r = r.orDefault()
 	for node, err := range yamlfile.Documents(text) {
 		var bodies []*yamlfile.Node
 		switch {
@@ -77,7 +77,7 @@ func Parse(file string, text []byte) (docs []Document, problems []Problem) {
 			bodies = []*yamlfile.Node{node}
 		}
 		for i := 0; i < len(bodies) && len(problems) < maxProblems; i++ {
-			doc, found := parseOne(file, bodies[i])
+			doc, found := r.parseOne(file, bodies[i])
 			if problems = append(problems, found...); len(found) == 0 {
 				docs = append(docs, doc)
 			}
@@ -89,20 +89,25 @@ func Parse(file string, text []byte) (docs []Document, problems []Problem) {
 	return docs, problems
 }
 
-func parseOne(file string, body *yamlfile.Node) (Document, []Problem) {
+func (r Registry) parseOne(file string, body *yamlfile.Node) (Document, []Problem) {
 	d := Document{File: file, Line: body.Line}
 	var schema *Schema
 	if kind, ok := body.Field("kind"); ok {
-		schema, _ = SchemaOf(kind.Value.Text)
+		schema, _ = r.SchemaOf(kind.Value.Text)
 	}
 	value := valueOf(body, "", schema)
-	faults := faultsOf(value, schema)
+	faults := r.faultsOf(value, schema)
 	if len(faults) == 0 {
-		if err := d.fill(value); err != nil {
+		if err := d.fill(r, value); err != nil {
 			return d, []Problem{{file, d.Line, hcp.AsError(err).Message}}
 		}
 		d.EmptyScopes = emptyScopes(value)
-		faults = d.readSSHKeys()
+		switch spec := d.Spec.(type) {
+		case *VM:
+			faults = spec.readSSHKeys()
+		case *Resource:
+			faults = spec.privateKeys()
+		}
 	}
 	var problems []Problem
 	for _, f := range faults[:min(len(faults), maxProblems)] {
@@ -119,24 +124,6 @@ func parseOne(file string, body *yamlfile.Node) (Document, []Problem) {
 	return d, problems
 }
 
-// readSSHKeys replaces the entries of a VM's ssh_keys with the keys in them, so that no private key reaches the server.
-func (d *Document) readSSHKeys() (faults []fault) {
-	vm, ok := d.Spec.(*VM)
-	if !ok {
-		return nil
-	}
-	var all []string
-	for i, entry := range vm.SSHKeys {
-		keys, err := sshkey.Parse([]byte(entry))
-		if err != nil {
-			faults = append(faults, fault{path: []string{"spec", "ssh_keys", strconv.Itoa(i)}, text: err.Error()})
-		}
-		all = append(all, keys...)
-	}
-	vm.SSHKeys = all
-	return faults
-}
-
 // emptyScopes finds the empty scope fields of a document that matches its schema.
 func emptyScopes(document any) (fields []string) {
 	top, _ := document.(map[string]any)
@@ -150,7 +137,7 @@ func emptyScopes(document any) (fields []string) {
 }
 
 // faultsOf checks a document by the schema of the kind that it names.
-func faultsOf(value any, s *Schema) []fault {
+func (r Registry) faultsOf(value any, s *Schema) []fault {
 	m, ok := value.(map[string]any)
 	if !ok {
 		return []fault{{text: "expected a map with apiVersion, kind, metadata and spec"}}
@@ -160,22 +147,22 @@ func faultsOf(value any, s *Schema) []fault {
 	}
 	name, isText := m["kind"].(string)
 	if !isText {
-		return []fault{{text: "kind is missing; the kinds are " + strings.Join(Kinds(), ", ") + "; hcpctl export writes manifests, but get -o yaml does not"}}
+		return []fault{{text: "kind is missing; the kinds are " + strings.Join(r.Kinds(), ", ") + "; hcpctl export writes manifests, but get -o yaml does not"}}
 	}
 	if s == nil {
 		text := fmt.Sprintf("unknown kind %s", show(name))
-		for _, k := range Kinds() {
+		for _, k := range r.Kinds() {
 			if strings.EqualFold(k, name) || spelling.Nearest(name, []string{k}, 2) != "" {
 				return []fault{{path: []string{"kind"}, text: text + "; did you mean " + k + "?"}}
 			}
 		}
-		return []fault{{path: []string{"kind"}, text: text + "; the kinds are " + strings.Join(Kinds(), ", ")}}
+		return []fault{{path: []string{"kind"}, text: text + "; the kinds are " + strings.Join(r.Kinds(), ", ")}}
 	}
 	return s.check(nil, value)
 }
 
 // fill takes a document that was checked.
-func (d *Document) fill(value any) error {
+func (d *Document) fill(r Registry, value any) error {
 	var form struct {
 		Kind     string          `json:"kind"`
 		Metadata Metadata        `json:"metadata"`
@@ -188,7 +175,7 @@ func (d *Document) fill(value any) error {
 	if err != nil {
 		return hcp.Errorf(hcp.CodeInvalidRequest, "bad_document", "the document cannot be read: %v", err)
 	}
-	k, _ := kindNamed(form.Kind)
+	k, _ := kindNamed(r.kinds(), form.Kind)
 	d.Kind, d.Meta, d.Spec = form.Kind, form.Metadata, k.spec()
 	if form.Spec != nil {
 		if err := json.Unmarshal(form.Spec, d.Spec); err != nil {

@@ -9,7 +9,8 @@ import (
 
 // Sort puts documents into the order in which they are made: what others need is first.
 func Sort(docs []Document) {
-	slices.SortStableFunc(docs, func(a, b Document) int { return rank(a.Kind) - rank(b.Kind) })
+	slices.SortStableFunc(docs, compareKinds)
+	copy(docs, referredFirst(docs, Document.key, Document.referredKeys))
 }
 
 // Duplicates are things that stand in the files more than once.
@@ -59,7 +60,7 @@ func PlanDelete(w *World, docs []Document) []Change {
 	for _, d := range slices.Backward(docs) {
 		changes = append(changes, w.one(d, true))
 	}
-	return changes
+	return usersFirst(changes)
 }
 
 // Again plans one document anew, on a later look at what is there.
@@ -68,8 +69,13 @@ func (w *World) Again(c Change, before *World) Change {
 	return w.one(c.Document, c.Verb == Delete)
 }
 
+// isComing reports whether the same plan creates any of these resources.
+func (w *World) isComing(keys ...string) bool {
+	return slices.ContainsFunc(keys, func(key string) bool { return w.coming[key] })
+}
+
 func (w *World) one(d Document, gone bool) Change {
-	k, _ := kindNamed(d.Kind)
+	k, _ := d.kind()
 	c := changeOf(d)
 	if k.ofOps && w.ops == nil {
 		w.coming[d.key()] = true

@@ -34,7 +34,7 @@ func createVM(w *World, p *projectState, c Change, want *VM) Change {
 		}
 		return p.CreateVM(ctx, in, client.WithKey(key))
 	})
-	if w.has(c.Project, want) {
+	if w.has(c.Project, want) && !w.isComing(c.Document.referredKeys()...) {
 		c.Judge = func(ctx context.Context, at Clients) error {
 			_, err := at.Project(c.Project).DryRunVM(ctx, in)
 			if e := hcp.AsError(err); e != nil && e.Reason == "name_taken" {

@@ -77,7 +77,13 @@ func planQuota(w *World, d Document) Change {
 		now[line.Resource] = line.Limit
 	}
 	in := v1.SetQuota{Limits: map[hcp.Resource]hcp.Limit{}}
-	for _, r := range hcp.QuotaResources() {
+	resources := hcp.QuotaResources()
+	for _, r := range slices.Sorted(maps.Keys(want.Limits)) {
+		if !slices.Contains(resources, r) { // It belongs to a registered kind.
+			resources = append(resources, r)
+		}
+	}
+	for _, r := range resources {
 		limit, asked := want.Limits[r]
 		was, known := now[r]
 		if !known { // of what is not there yet

@@ -114,7 +114,7 @@ func removeVolume(w *World, d Document) Change {
 }
 
 // Prune plans the delete of the VMs that have all these labels and stand in no document.
-// A VM also stays if a Volume document belongs to it.
+// A VM also stays if a Volume document belongs to it, or if another resource owns it.
 func Prune(ctx context.Context, c Clients, project string, labels map[string]string, docs []Document) ([]Change, error) {
 	if len(labels) == 0 {
 		return nil, hcp.Errorf(hcp.CodeInvalidRequest, "no_selector", "prune requires at least one label")
@@ -127,9 +127,7 @@ func Prune(ctx context.Context, c Clients, project string, labels map[string]str
 		} else if d.Kind != "VM" {
 			continue
 		}
-		if l, err := hcp.ParseLRN(ref); err == nil {
-			ref = l.ID
-		}
+		ref = idIn(ref)
 		declaredIn[ref] = append(declaredIn[ref], d.Meta.Project)
 	}
 	var changes []Change
@@ -138,7 +136,7 @@ func Prune(ctx context.Context, c Clients, project string, labels map[string]str
 			return nil, err
 		}
 		projects := slices.Concat(declaredIn[v.Name], declaredIn[string(v.ID)])
-		if !holdsName(v) || slices.ContainsFunc(projects, func(ref string) bool { return ref == project || mayHold(ctx, c.Project(ref), v) }) {
+		if !holdsName(v) || v.Parent != "" || slices.ContainsFunc(projects, func(ref string) bool { return ref == project || mayHold(ctx, c.Project(ref), v) }) {
 			continue
 		}
 		one := changeOf(Document{Kind: "VM", Meta: Metadata{Name: v.Name, Project: project}, Spec: &VM{}})

@@ -31,18 +31,18 @@ type Schema struct {
 }
 
 // FileSchema is the schema of one document of any kind, for editors.
-func FileSchema() *Schema {
+func (r Registry) FileSchema() *Schema {
 	all := &Schema{Dialect: "https://json-schema.org/draft/2020-12/schema", Title: "An hcpctl apply manifest"}
-	for _, name := range Kinds() {
-		s, _ := SchemaOf(name)
+	for _, name := range r.Kinds() {
+		s, _ := r.SchemaOf(name)
 		all.OneOf = append(all.OneOf, s)
 	}
 	return all
 }
 
 // SchemaOf is the schema of a whole document of that kind.
-func SchemaOf(name string) (s *Schema, ok bool) {
-	k, ok := kindNamed(name)
+func (r Registry) SchemaOf(name string) (s *Schema, ok bool) {
+	k, ok := kindNamed(r.kinds(), name)
 	if !ok {
 		return nil, false
 	}
@@ -53,7 +53,7 @@ func SchemaOf(name string) (s *Schema, ok bool) {
 	if k.ofOps {
 		delete(meta.Properties, "project")
 	}
-	spec := schemaOf(reflect.TypeOf(k.spec()).Elem())
+	spec := r.specSchema(k.spec())
 	s = &Schema{Title: k.name, Description: k.doc, Type: "object", Others: false, Required: []string{"apiVersion", "kind", "metadata"},
 		Properties: map[string]*Schema{"apiVersion": {Type: "string", Const: Version}, "kind": {Type: "string", Const: k.name}, "metadata": meta, "spec": spec}}
 	if len(spec.Required) > 0 {
@@ -62,10 +62,25 @@ func SchemaOf(name string) (s *Schema, ok bool) {
 	return s, true
 }
 
+func (r Registry) specSchema(spec any) *Schema {
+	if resource, ok := spec.(*Resource); ok {
+		return resource.schema()
+	}
+	s := schemaOf(reflect.TypeOf(spec).Elem())
+	if _, ok := spec.(*Quota); ok {
+		limits := s.Properties["limits"]
+		limits.Properties, limits.Others = map[string]*Schema{}, false
+		for _, name := range r.quotaResources() {
+			limits.Properties[string(name)] = schemaOf(reflect.TypeFor[hcp.Limit]())
+		}
+	}
+	return s
+}
+
 // SchemaAt is the schema of one field, by its path below the kind: "spec.volumes.size_gib".
 // Lists are walked through.
-func SchemaAt(kindName, path string) (s *Schema, ok bool) {
-	s, ok = SchemaOf(kindName)
+func (r Registry) SchemaAt(kindName, path string) (s *Schema, ok bool) {
+	s, ok = r.SchemaOf(kindName)
 	for part := range strings.SplitSeq(path, ".") {
 		if !ok || part == "" {
 			return s, ok
@@ -89,14 +104,7 @@ func schemaOf(t reflect.Type) *Schema {
 	case reflect.Slice:
 		return &Schema{Type: "array", Items: schemaOf(t.Elem())}
 	case reflect.Map:
-		s := &Schema{Type: "object", Others: schemaOf(t.Elem())}
-		if t.Key() == reflect.TypeFor[hcp.Resource]() {
-			s.Properties, s.Others = map[string]*Schema{}, false
-			for _, r := range hcp.QuotaResources() {
-				s.Properties[string(r)] = schemaOf(t.Elem())
-			}
-		}
-		return s
+		return &Schema{Type: "object", Others: schemaOf(t.Elem())}
 	case reflect.Bool:
 		return &Schema{Type: "boolean"}
 	case reflect.Int, reflect.Int64:

@@ -34,7 +34,7 @@ type VM struct {
 	Networks           []string          `json:"networks,omitempty" maxItems:"8" doc:"Names of networks in the zone, one per NIC. Cannot be changed later"`
 	Addresses          map[string]string `json:"addresses,omitempty" doc:"Static IP addresses, keyed by network. Cannot be changed later"`
 	PlaceLabels        map[string]string `json:"place_labels,omitempty" doc:"Placement constraints: labels that the cluster or pool must have. Used only at creation"`
-	SSHKeys            []string          `json:"ssh_keys,omitempty" maxItems:"32" doc:"OpenSSH public keys. Used only at creation"`
+	SSHKeys            []string          `json:"ssh_keys,omitempty" maxItems:"32" doc:"OpenSSH public keys, or the names, IDs or LRNs of stored SSH keys. Used only at creation"`
 	UserData           string            `json:"user_data,omitempty" doc:"User data for cloud-init, at most 64 KiB. Used only at creation"`
 }
 

@@ -20,6 +20,8 @@ type World struct {
 	coming map[string]bool
 	// claimed are volumes that have a document of their own, by project, VM and name.
 	claimed map[string]bool
+	// previews are by the key of their document.
+	previews map[string]preview
 }
 
 type projectState struct {
@@ -28,6 +30,8 @@ type projectState struct {
 	groups  map[string]v1.PlacementGroup
 	flavors []v1.Flavor
 	zones   []v1.Zone
+
+	resources *inventory
 }
 
 type opsState struct {
@@ -54,11 +58,12 @@ const fewNames = 8
 // Read looks at all that the documents are about. It fails when the server cannot be
 // asked; a project that the caller may not see is told by the plan.
 func Read(ctx context.Context, c Clients, docs []Document) (*World, error) {
-	w := &World{projects: map[string]*projectState{}, quotas: map[string]v1.QuotaSubject{}, coming: map[string]bool{}, claimed: map[string]bool{}}
+	w := &World{projects: map[string]*projectState{}, quotas: map[string]v1.QuotaSubject{}, coming: map[string]bool{}, claimed: map[string]bool{},
+		previews: map[string]preview{}}
 	names := map[string]map[string]bool{} // of VMs, by project
 	ops := map[string]bool{}              // kinds
 	for _, d := range docs {
-		if !InProject(d.Kind) {
+		if !d.InProject() {
 			ops[d.Kind] = true
 			if err := w.readQuota(ctx, c, d); err != nil {
 				return nil, err
@@ -86,11 +91,14 @@ func Read(ctx context.Context, c Clients, docs []Document) (*World, error) {
 		if c.Project == nil {
 			continue
 		}
-		s := &projectState{vms: map[string]hcp.VMView{}, groups: map[string]v1.PlacementGroup{}}
+		s := &projectState{vms: map[string]hcp.VMView{}, groups: map[string]v1.PlacementGroup{}, resources: newInventory(c.Project(project))}
 		if s.err = s.read(ctx, c.Project(project), vms); passing(ctx, s.err) {
 			return nil, s.err
 		}
 		w.projects[project] = s
+	}
+	if err := w.readResources(ctx, docs); err != nil {
+		return nil, err
 	}
 	return w, nil
 }

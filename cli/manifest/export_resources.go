@@ -1,0 +1,39 @@
+package manifest
+
+import (
+	"context"
+
+	"github.com/lotuscloud/hcp/api/client"
+	"github.com/lotuscloud/hcp/domain/hcp"
+)
+
+// exportResources returns a project's resources of the registered kinds. It skips the kinds that the server does
+// not have, and names those that the caller may not read.
+func (r Registry) exportResources(ctx context.Context, p *client.Project) (docs []Document, forbidden []string, err error) {
+	in := newInventory(p)
+	for _, k := range r {
+		if err := in.list(ctx, k); err != nil {
+			return nil, nil, err
+		}
+		if hcp.IsCode(in.of(k).err, hcp.CodeForbidden) {
+			forbidden = append(forbidden, k.Type)
+		}
+		for _, stored := range in.of(k).listed {
+			if verb := failedVerb(stored); stored.Parent != "" || stored.State == hcp.ResourceDeleting || verb == "create" || verb == "delete" {
+				continue
+			}
+			spec := &Resource{Kind: k, Fields: map[string]any{}, registry: r}
+			for _, f := range spec.settable() {
+				if _, isSet := stored.Fields[f.Name]; isSet || f.Required || f.Name == "description" && stored.Description != "" {
+					spec.Fields[f.Name] = in.withNames(spec, f, storedValue(stored, f))
+				}
+			}
+			d := documentOf(k.Type, stored.ID, stored.Name, p.Name(), spec)
+			if len(stored.Labels) > 0 {
+				d.Meta.Labels = stored.Labels
+			}
+			docs = append(docs, d)
+		}
+	}
+	return docs, forbidden, nil
+}

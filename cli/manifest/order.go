@@ -1,0 +1,76 @@
+package manifest
+
+import (
+	"cmp"
+	"slices"
+)
+
+// compareKinds orders documents by the creation order of their kinds. Registered kinds come right before VMs.
+func compareKinds(a, b Document) int {
+	rankA, withinA := a.rank()
+	rankB, withinB := b.rank()
+	return cmp.Or(rankA-rankB, withinA-withinB)
+}
+
+func (d Document) rank() (builtIn, registered int) {
+	if spec, ok := d.Spec.(*Resource); ok {
+		return builtInRank("VM") - 1, 1 + spec.registry.index(spec.Kind.Name)
+	}
+	return builtInRank(d.Kind), 0
+}
+
+// referredKeys returns the keys of the resources of registered kinds that the document refers to by name.
+func (d Document) referredKeys() (keys []string) {
+	switch spec := d.Spec.(type) {
+	case *VM:
+		for _, ref := range spec.storedKeys() {
+			keys = append(keys, thing(storedKeyKind, d.Meta.Project, ref))
+		}
+	case *Resource:
+		for _, r := range spec.references(spec.Fields) {
+			keys = append(keys, thing(r.kind.Type, d.Meta.Project, r.ref))
+		}
+	}
+	return keys
+}
+
+// referredFirst moves items before those that refer to them, and otherwise keeps their order. The order of the
+// kinds is not enough, because a kind may refer to itself.
+func referredFirst[T any](items []T, key func(T) string, refs func(T) []string) []T {
+	index := map[string]int{}
+	for i, item := range items {
+		index[key(item)] = i
+	}
+	sorted, isVisited := make([]T, 0, len(items)), make([]bool, len(items))
+	var visit func(i int)
+	visit = func(i int) {
+		if isVisited[i] {
+			return
+		}
+		isVisited[i] = true
+		for _, ref := range refs(items[i]) {
+			if j, ok := index[ref]; ok {
+				visit(j)
+			}
+		}
+		sorted = append(sorted, items[i])
+	}
+	for i := range items {
+		visit(i)
+	}
+	return sorted
+}
+
+// usersFirst orders deletes by the stored references, which may differ from those in the documents.
+func usersFirst(deletes []Change) []Change {
+	slices.Reverse(deletes)
+	deletes = referredFirst(deletes, func(c Change) string { return c.Document.key() }, func(c Change) []string { return c.uses })
+	slices.Reverse(deletes)
+	return deletes
+}
+
+// WaitsFor reports whether the change may start only after an earlier change of the plan has ended.
+func (c Change) WaitsFor(earlier Change) bool {
+	return c.Kind != earlier.Kind || len(c.needs) > 0 && slices.Contains(c.needs, earlier.Document.key()) ||
+		c.Verb == Delete && len(earlier.uses) > 0 && slices.Contains(earlier.uses, c.Document.key())
+}

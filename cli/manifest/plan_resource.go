@@ -1,0 +1,224 @@
+package manifest
+
+import (
+	"cmp"
+	"context"
+	"maps"
+	"reflect"
+	"slices"
+	"strings"
+
+	"github.com/lotuscloud/hcp/api/client"
+	v1 "github.com/lotuscloud/hcp/api/v1"
+	"github.com/lotuscloud/hcp/domain/hcp"
+)
+
+// resourceChange plans the change of one document of a registered kind.
+type resourceChange struct {
+	Change
+	spec      *Resource
+	inventory *inventory
+	now       *v1.Resource // nil if it does not exist
+}
+
+func (w *World) resourceChange(d Document) (*resourceChange, error) {
+	c := &resourceChange{Change: changeOf(d), spec: d.Spec.(*Resource)}
+	p, err := w.project(d)
+	if err != nil || p.resources == nil {
+		return c, err
+	}
+	c.inventory = p.resources
+	if c.now = p.resources.named(c.spec.Kind, c.Name); c.now != nil {
+		c.uses = c.keysOf(c.now.Fields)
+	}
+	return c, p.resources.of(c.spec.Kind).err
+}
+
+// keysOf returns the keys of the resources that the fields refer to.
+func (c *resourceChange) keysOf(fields map[string]any) (keys []string) {
+	for _, r := range c.spec.references(fields) {
+		keys = append(keys, thing(r.kind.Type, c.Project, c.inventory.name(r)))
+	}
+	return keys
+}
+
+func planResource(w *World, d Document) Change {
+	c, err := w.resourceChange(d)
+	if isUnsupported(err) {
+		return c.refuse(hcp.Errorf(hcp.CodeFeatureNotSupported, "upgrade_incomplete", "the server does not support the kind %s", d.Kind).
+			WithHint("ask the operator to upgrade HCP, or remove the document"))
+	} else if err != nil {
+		return c.refuse(err)
+	}
+	c.needs = c.keysOf(c.spec.Fields)
+	switch {
+	case c.now == nil:
+		c.create()
+		c.ask(c.spec.Kind.Quota[0], 1)
+	case c.now.Activity != "":
+		c.Busy = hcp.VMID(c.now.ID)
+		c.update(w.previews[d.key()])
+		c.Judge = nil
+	case failedVerb(*c.now) == "create":
+		c.delete()
+		c.create()
+		c.Judge = nil // The name is taken until the delete.
+		c.field(Field{Name: "state", Old: string(c.now.State), New: "recreated", Note: "its creation failed, so it is deleted first"})
+	case c.now.State == hcp.ResourceError && failedVerb(*c.now) != "update":
+		c.refuse(hcp.Errorf(hcp.CodeConflict, "in_error", "%s is in the error state", c.Title()).
+			WithHint("see hcpctl " + c.spec.Kind.Name + " explain " + c.now.ID))
+	default:
+		c.update(w.previews[d.key()])
+	}
+	if w.isComing(c.needs...) || w.isComing(thing("Project", "", c.Project)) {
+		c.Judge = nil
+	}
+	return c.Change
+}
+
+// failedVerb returns the verb whose job left the resource in the error state, or "".
+func failedVerb(r v1.Resource) string {
+	if r.State != hcp.ResourceError || r.LastJob == nil {
+		return ""
+	}
+	return r.LastJob.Kind.Word()
+}
+
+func (c *resourceChange) create() {
+	c.Verb = Create
+	body := map[string]any{"name": c.Name}
+	maps.Copy(body, c.spec.Fields)
+	for _, f := range c.spec.declared() {
+		c.field(Field{Name: f.Name, New: c.text(f, c.spec.Fields[f.Name])})
+	}
+	if labels := c.Document.Meta.Labels; len(labels) > 0 {
+		body["labels"] = labels
+		c.field(Field{Name: "labels", New: valueText(v1.KindField{}, labels)})
+	}
+	c.request("create", func(ctx context.Context, r client.UntypedResources, opts ...client.CallOption) (client.Result[v1.Resource], error) {
+		return r.Create(ctx, body, opts...)
+	})
+}
+
+// update sends the fields that differ once the server has normalized them.
+func (c *resourceChange) update(p preview) {
+	body := map[string]any{}
+	for _, f := range c.inventory.differing(c.spec, *c.now) {
+		old, want := storedValue(*c.now, f), c.spec.Fields[f.Name]
+		note := ""
+		switch {
+		case f.Ref != "":
+		case p.err == nil:
+			if want = storedValue(p.resource, f); reflect.DeepEqual(old, want) {
+				continue
+			}
+		case !isImmutable(p.err):
+			if equalButForSpace(old, want) && !hcp.IsCode(p.err, hcp.CodeInvalidRequest) {
+				continue
+			}
+			note = "compared as text, because the dry run failed: " + hcp.AsError(p.err).Message
+		case !slices.ContainsFunc(hcp.AsError(p.err).Fields, func(e hcp.FieldError) bool { return e.Pointer == "/"+f.Name }):
+			continue // Another field is the cause.
+		}
+		if f.Immutable && note == "" {
+			c.fixed(f.Name, cmp.Or(c.text(f, old), "none"), cmp.Or(c.text(f, want), "none"))
+			return
+		}
+		body[f.Name] = c.spec.Fields[f.Name]
+		c.field(Field{Name: f.Name, Old: c.text(f, old), New: c.text(f, want), Note: note})
+	}
+	if isImmutable(p.err) { // The server derived the value of a field that the document does not change.
+		c.refuse(p.err)
+		return
+	}
+	if labels := c.Document.Meta.Labels; labels != nil && !maps.Equal(labels, c.now.Labels) {
+		body["labels"] = labels
+		c.mapping("labels", c.now.Labels, labels)
+	}
+	if failedVerb(*c.now) == "update" {
+		body["name"] = c.Name // An update needs at least one field.
+		c.field(Field{Name: "state", Old: string(c.now.State), New: string(hcp.ResourceActive), Note: "its last update failed and is repeated"})
+	}
+	if len(body) > 0 {
+		c.request("update", func(ctx context.Context, r client.UntypedResources, opts ...client.CallOption) (client.Result[v1.Resource], error) {
+			return r.Update(ctx, c.now.ID, body, append(opts, client.IfGeneration(c.now.Generation))...)
+		})
+	}
+}
+
+func isImmutable(err error) bool { return err != nil && hcp.AsError(err).Reason == "immutable" }
+
+// equalButForSpace covers the most common normalization, the newline at the end of a YAML block, for callers
+// who may not send a dry run.
+func equalButForSpace(stored, want any) bool {
+	text, isText := want.(string)
+	return isText && stored == strings.TrimSpace(text)
+}
+
+// differing returns the declared fields that do not have the stored value. References are compared by identity.
+func (in *inventory) differing(spec *Resource, now v1.Resource) []v1.KindField {
+	return slices.DeleteFunc(spec.declared(), func(f v1.KindField) bool {
+		return !in.isPending(spec, f) &&
+			reflect.DeepEqual(in.withNames(spec, f, storedValue(now, f)), in.withNames(spec, f, spec.Fields[f.Name]))
+	})
+}
+
+// isPending reports whether a field refers to a resource that has yet to be created.
+func (in *inventory) isPending(spec *Resource, f v1.KindField) bool {
+	return slices.ContainsFunc(spec.references(map[string]any{f.Name: spec.Fields[f.Name]}), func(r reference) bool {
+		return in.find(r) == nil && in.of(r.kind).err == nil
+	})
+}
+
+func (c *resourceChange) text(f v1.KindField, value any) string {
+	return valueText(f, c.inventory.withNames(c.spec, f, value))
+}
+
+type resourceCall func(context.Context, client.UntypedResources, ...client.CallOption) (client.Result[v1.Resource], error)
+
+// request adds a step, and the same request as the change's dry run.
+func (c *resourceChange) request(verb string, send resourceCall) {
+	c.step(verb, func(ctx context.Context, at Clients) (client.Accepted, error) {
+		result, err := send(ctx, at.Project(c.Project).Resources(c.spec.Kind))
+		if err != nil || result.Job == nil {
+			return client.Accepted{}, err
+		}
+		return client.Accepted{AcceptedView: hcp.AcceptedView{JobID: result.Job.ID, Job: *result.Job}}, nil
+	})
+	c.Judge = func(ctx context.Context, at Clients) error {
+		_, err := send(ctx, at.Project(c.Project).Resources(c.spec.Kind), client.DryRun())
+		if hcp.IsCode(err, hcp.CodePreconditionFailed) || err != nil && hcp.AsError(err).Reason == "name_taken" {
+			return nil // Another client was faster. The change is planned again when it runs.
+		}
+		return err
+	}
+}
+
+func (c *resourceChange) delete() {
+	c.Verb = Delete
+	c.request("delete", func(ctx context.Context, r client.UntypedResources, opts ...client.CallOption) (client.Result[v1.Resource], error) {
+		result, err := r.Delete(ctx, c.now.ID, opts...)
+		if hcp.IsCode(err, hcp.CodeNotFound) && !isUnsupported(err) {
+			err = nil
+		}
+		return result, err
+	})
+	c.Judge = nil // It may be in use until the earlier deletes of the plan have run.
+}
+
+func removeResource(w *World, d Document) Change {
+	c, err := w.resourceChange(d)
+	switch {
+	case err != nil && !isUnsupported(err):
+		c.refuse(err)
+	case c.now == nil:
+	case c.now.Parent != "":
+		c.refuse(hcp.Errorf(hcp.CodeConflict, "owned", "%s belongs to %s and is deleted only with it", c.Title(), c.now.Parent).
+			WithHint("remove the document"))
+	default:
+		if c.delete(); c.now.Activity != "" {
+			c.Busy = hcp.VMID(c.now.ID)
+		}
+	}
+	return c.Change
+}

@@ -1,0 +1,199 @@
+package manifest
+
+import (
+	"crypto/sha256"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"golang.org/x/text/unicode/norm"
+
+	v1 "github.com/lotuscloud/hcp/api/v1"
+	"github.com/lotuscloud/hcp/internal/sshkey"
+)
+
+// Resource is the spec of a document of a registered kind.
+type Resource struct {
+	Kind v1.Kind
+	// Fields has the fields that the document sets, each a string, int64, bool, []string or map[string]string.
+	Fields map[string]any
+
+	registry Registry
+}
+
+func (r Resource) kind() kind {
+	return kind{name: r.Kind.Type, doc: r.Kind.Summary, plan: planResource, remove: removeResource, labels: true,
+		spec: func() any { return &Resource{Kind: r.Kind, registry: r.registry} }}
+}
+
+// settable returns the fields that a spec may have.
+func (r Resource) settable() []v1.KindField {
+	fields := slices.DeleteFunc(slices.Clone(r.Kind.Fields), func(f v1.KindField) bool { return f.ReadOnly })
+	return append(fields, v1.KindField{Name: "description", Type: v1.FieldString})
+}
+
+// declared returns the fields that the spec has.
+func (r Resource) declared() []v1.KindField {
+	return slices.DeleteFunc(r.settable(), func(f v1.KindField) bool { return r.Fields[f.Name] == nil })
+}
+
+// target returns the kind that a field refers to.
+func (r Resource) target(f v1.KindField) (k v1.Kind, isReference bool) {
+	if i := r.registry.index(f.Ref); i >= 0 {
+		return r.registry[i], true
+	}
+	return k, false
+}
+
+// reference is a name, ID or LRN of a resource in the same project.
+type reference struct {
+	kind v1.Kind
+	ref  string
+}
+
+// references lists those in the fields of a document or of a stored resource.
+func (r Resource) references(fields map[string]any) (all []reference) {
+	for _, f := range r.Kind.Fields {
+		if target, ok := r.target(f); ok {
+			mapReferences(typed(f, fields[f.Name]), func(ref string) string {
+				all = append(all, reference{target, ref})
+				return ref
+			})
+		}
+	}
+	return all
+}
+
+// mapReferences returns a copy of the value of a reference field, with each reference replaced.
+func mapReferences(value any, replace func(ref string) string) any {
+	switch value := value.(type) {
+	case string:
+		if value != "" {
+			return replace(value)
+		}
+	case []string:
+		replaced := make([]string, len(value))
+		for i, ref := range value {
+			replaced[i] = replace(ref)
+		}
+		return replaced
+	}
+	return value
+}
+
+// MarshalJSON writes the fields.
+func (r Resource) MarshalJSON() ([]byte, error) { return json.Marshal(r.Fields) }
+
+// UnmarshalJSON reads a spec that matches the kind's schema.
+func (r *Resource) UnmarshalJSON(data []byte) error {
+	var given map[string]json.RawMessage
+	if err := json.Unmarshal(data, &given); err != nil {
+		return err
+	}
+	r.Fields = map[string]any{}
+	for _, f := range r.settable() {
+		if raw, ok := given[f.Name]; ok {
+			r.Fields[f.Name] = typed(f, raw)
+			if f.Ref != "" {
+				r.Fields[f.Name] = mapReferences(r.Fields[f.Name], norm.NFC.String)
+			}
+		}
+	}
+	return nil
+}
+
+// typed converts a JSON value to the Go type of its field. A missing value is the same as an empty one.
+func typed(f v1.KindField, value any) any {
+	switch f.Type {
+	case v1.FieldInteger:
+		return convert(value, int64(0))
+	case v1.FieldBoolean:
+		return convert(value, false)
+	case v1.FieldStrings:
+		return convert(value, []string{})
+	case v1.FieldMap:
+		return convert(value, map[string]string{})
+	}
+	return convert(value, "")
+}
+
+func convert[T any](value any, empty T) T {
+	if raw, err := json.Marshal(value); err == nil && value != nil {
+		_ = json.Unmarshal(raw, &empty) // The schema or the server has checked the type.
+	}
+	return empty
+}
+
+// storedValue returns a field of a resource as a spec would have it.
+func storedValue(r v1.Resource, f v1.KindField) any {
+	if f.Name == "description" {
+		return r.Description
+	}
+	return typed(f, r.Fields[f.Name])
+}
+
+// valueText describes a value in a plan. The content of a file is too long for that.
+func valueText(f v1.KindField, value any) string {
+	var parts []string
+	switch value := value.(type) {
+	case string:
+		if f.File && value != "" {
+			sum := sha256.Sum256([]byte(value))
+			return fmt.Sprintf("%d bytes (sha256 %x)", len(value), sum[:4])
+		}
+		return value
+	case []string:
+		parts = value
+	case map[string]string:
+		for _, key := range slices.Sorted(maps.Keys(value)) {
+			parts = append(parts, key+"="+value[key])
+		}
+	default:
+		return fmt.Sprint(value)
+	}
+	return strings.Join(parts, ", ")
+}
+
+// privateKeys finds fields that were filled from the wrong file. Everyone who can read the resource would see them.
+func (r Resource) privateKeys() (faults []fault) {
+	for _, f := range r.declared() {
+		if text, _ := r.Fields[f.Name].(string); f.File {
+			if _, err := sshkey.Parse([]byte(text)); errors.Is(err, sshkey.ErrPrivate) {
+				faults = append(faults, fault{path: []string{"spec", f.Name}, text: err.Error()})
+			}
+		}
+	}
+	return faults
+}
+
+func (r Resource) schema() *Schema {
+	spec := &Schema{Type: "object", Others: false, Properties: map[string]*Schema{}}
+	for _, f := range r.settable() {
+		s := &Schema{Type: string(f.Type), Enum: f.Enum}
+		if f.Ref != "" && (f.Required || f.Type == v1.FieldStrings) {
+			s.MinLength = 1
+		}
+		switch f.Type {
+		case v1.FieldStrings:
+			s.Type = "string"
+			s = &Schema{Type: "array", Items: s}
+		case v1.FieldMap:
+			s = &Schema{Type: "object", Others: &Schema{Type: "string"}}
+		}
+		s.Description = f.Doc
+		if target, ok := r.target(f); ok {
+			s.Description += ". Refers to " + target.Indefinite() + " by name, ID or LRN"
+		}
+		if f.Immutable {
+			s.Description += ". Cannot be changed later"
+		}
+		if f.Required {
+			spec.Required = append(spec.Required, f.Name)
+		}
+		spec.Properties[f.Name] = s
+	}
+	return spec
+}

@@ -1,0 +1,175 @@
+package manifest
+
+import (
+	"context"
+	"slices"
+
+	"github.com/lotuscloud/hcp/api/client"
+	v1 "github.com/lotuscloud/hcp/api/v1"
+	"github.com/lotuscloud/hcp/domain/hcp"
+)
+
+// inventory caches the resources of registered kinds in one project.
+type inventory struct {
+	project *client.Project
+	kinds   map[string]*collection // by v1.Kind.Name
+}
+
+// collection is what has been read of one kind.
+type collection struct {
+	byRef    map[string]*v1.Resource // by name and by ID; nil if the server has none
+	listed   []v1.Resource           // oldest first
+	isListed bool
+	err      error // why the kind cannot be read
+}
+
+func newInventory(p *client.Project) *inventory {
+	return &inventory{project: p, kinds: map[string]*collection{}}
+}
+
+func (in *inventory) of(k v1.Kind) *collection {
+	if in.kinds[k.Name] == nil {
+		in.kinds[k.Name] = &collection{byRef: map[string]*v1.Resource{}}
+	}
+	return in.kinds[k.Name]
+}
+
+func (c *collection) add(r v1.Resource) { c.byRef[r.ID], c.byRef[r.Name] = &r, &r }
+
+// fail records that the caller cannot read the kind. It returns any other error.
+func (c *collection) fail(err error) error {
+	if isUnsupported(err) || hcp.IsCode(err, hcp.CodeForbidden) {
+		c.err = err
+		return nil
+	}
+	return err
+}
+
+// isUnsupported reports whether the server is too old for a kind.
+func isUnsupported(err error) bool {
+	return err != nil && slices.Contains([]string{"no_route", "upgrade_incomplete"}, hcp.AsError(err).Reason)
+}
+
+// list reads all resources of a kind.
+func (in *inventory) list(ctx context.Context, k v1.Kind) error {
+	c := in.of(k)
+	for r, err := range in.project.Resources(k).All(ctx, client.ListResources{OrderBy: "created_at", PageSize: 1000}) {
+		if err != nil {
+			return c.fail(err)
+		}
+		c.add(r)
+		c.listed = append(c.listed, r)
+	}
+	c.isListed = true
+	return nil
+}
+
+// load reads the first few resources of a kind one by one, and then lists them all.
+func (in *inventory) load(ctx context.Context, refs []reference) error {
+	for _, r := range refs {
+		c := in.of(r.kind)
+		if _, isKnown := c.byRef[idIn(r.ref)]; isKnown || c.isListed || c.err != nil {
+			continue
+		}
+		if len(c.byRef) >= 2*fewNames {
+			if err := in.list(ctx, r.kind); err != nil {
+				return err
+			}
+			continue
+		}
+		found, _, err := in.project.Resources(r.kind).Get(ctx, r.ref)
+		switch {
+		case err == nil:
+			c.add(found)
+		case !isUnsupported(err) && (hcp.IsCode(err, hcp.CodeNotFound) || hcp.IsCode(err, hcp.CodeInvalidRequest)):
+			c.byRef[r.ref] = nil
+		case c.fail(err) != nil:
+			return err
+		}
+	}
+	return nil
+}
+
+// find returns a resource that has been read, or nil.
+func (in *inventory) find(r reference) *v1.Resource {
+	if in == nil { // The same plan creates the project.
+		return nil
+	}
+	return in.of(r.kind).byRef[idIn(r.ref)]
+}
+
+// named is find for the name of a document, which never stands for an ID.
+func (in *inventory) named(k v1.Kind, name string) *v1.Resource {
+	if r := in.find(reference{k, name}); r != nil && r.Name == name {
+		return r
+	}
+	return nil
+}
+
+// name returns the name of a resource, or the reference itself if the resource is unknown.
+func (in *inventory) name(r reference) string {
+	if found := in.find(r); found != nil {
+		return found.Name
+	}
+	return r.ref
+}
+
+// withNames returns the value of a field with names in place of IDs and LRNs.
+func (in *inventory) withNames(spec *Resource, f v1.KindField, value any) any {
+	target, ok := spec.target(f)
+	if !ok {
+		return value
+	}
+	return mapReferences(value, func(ref string) string { return in.name(reference{target, ref}) })
+}
+
+// readResources reads the resources of the documents, and those that they refer to now or afterwards.
+func (w *World) readResources(ctx context.Context, docs []Document) error {
+	for _, d := range docs {
+		spec, ok := d.Spec.(*Resource)
+		p := w.projects[d.Meta.Project]
+		if !ok || p == nil || p.err != nil {
+			continue
+		}
+		in := p.resources
+		if err := in.load(ctx, append(spec.references(spec.Fields), reference{spec.Kind, d.Meta.Name})); err != nil {
+			return err
+		}
+		now := in.named(spec.Kind, d.Meta.Name)
+		if now == nil {
+			continue
+		}
+		if err := in.load(ctx, spec.references(now.Fields)); err != nil {
+			return err
+		}
+		if err := w.readPreview(ctx, in, d, *now); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// preview is the response to a dry run of an update. Only the server knows how it normalizes a value.
+type preview struct {
+	resource v1.Resource
+	err      error
+}
+
+// readPreview sends the dry run if a value is spelled differently from the stored one.
+func (w *World) readPreview(ctx context.Context, in *inventory, d Document, now v1.Resource) error {
+	spec, body, isNeeded := d.Spec.(*Resource), map[string]any{}, false
+	for _, f := range in.differing(spec, now) {
+		if !in.isPending(spec, f) {
+			body[f.Name], isNeeded = spec.Fields[f.Name], isNeeded || f.Ref == ""
+		}
+	}
+	if !isNeeded {
+		return nil
+	}
+	result, err := in.project.Resources(spec.Kind).Update(ctx, now.ID, body, client.IfAny(), client.DryRun())
+	w.previews[d.key()] = preview{result.Resource, err}
+	if ctx.Err() != nil || hcp.IsCode(err, hcp.CodeRateLimited) {
+		return err
+	}
+	return nil
+}
