@@ -80,7 +80,7 @@ func newManifestServer(t *testing.T) *manifestServer {
 	mux.HandleFunc(base+"jobs", func(w http.ResponseWriter, r *http.Request) {
 		var page v1.Page[hcp.JobView]
 		for _, j := range s.jobs {
-			if q := r.URL.Query(); q.Get("target_kind") == "all" && q.Get("vm") == string(j.VM) {
+			if r.URL.Query().Get("target") == string(j.VM) {
 				page.Items = append(page.Items, j.View())
 			}
 		}

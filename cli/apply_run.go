@@ -214,7 +214,7 @@ func (r *applying) send(ctx context.Context, s manifest.Step) (client.Accepted, 
 func (r *applying) settle(ctx context.Context, c manifest.Change) error {
 	noun, list := "vm", client.ListJobs{VM: string(c.Busy)}
 	if _, isRegistered := c.Document.Spec.(*manifest.Resource); isRegistered {
-		noun, list.TargetKind = c.Noun(), "all"
+		noun, list = c.Noun(), client.ListJobs{Target: string(c.Busy)}
 	}
 	jobs, err := r.clients.Project(c.Project).ListJobs(ctx, list)
 	if err != nil {

@@ -49,7 +49,7 @@ func openCrates(t *testing.T, place model.Place, isOld bool, actions ...string) 
 			w.Header().Set("Content-Type", "application/problem+json")
 			w.WriteHeader(http.StatusBadRequest)
 			_ = json.NewEncoder(w).Encode(v1.Problem{Status: http.StatusBadRequest, Code: hcp.CodeInvalidRequest, Reason: "unknown_parameter"})
-		case isAll:
+		case isAll && r.URL.Query().Get("target") == crateID:
 			reply(w, v1.Page[hcp.JobView]{Items: []hcp.JobView{job.View()}})
 		case responses[r.URL.Path] != nil:
 			reply(w, responses[r.URL.Path])
@@ -99,8 +99,8 @@ func TestARegisteredKindHasAView(t *testing.T) {
 
 func TestAKindsViewFollowsItsOwnEvents(t *testing.T) {
 	l, _ := openCrates(t, model.Place{}, false)
-	for i, id := range []hcp.VMID{"vm_1", crateID} {
-		effects := l.state.Update(l.state.Now.Add(time.Minute), data.Heard{Count: 1, Events: []v1.Event{{Type: hcp.EventResourceCreated, VM: id}}})
+	for i, id := range []string{"vm/vm_1", "big-crate/" + crateID} {
+		effects := l.state.Update(l.state.Now.Add(time.Minute), data.Heard{Count: 1, Events: []v1.Event{{Type: hcp.EventResourceCreated, Subject: "lrn:lotuscloud:compute:::" + id}}})
 		if len(effects) != i {
 			t.Errorf("an event of %s causes %d loads, want %d", id, len(effects), i)
 		}

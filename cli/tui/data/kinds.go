@@ -53,7 +53,7 @@ func (ks Kinds) ofID(id string) (v1.Kind, bool) {
 type Kind struct{ v1.Kind }
 
 // View derives the kind's table from its descriptor. In rows and queries, the key "vm" holds the ID of the
-// resource, as it does in jobs and events.
+// resource, so that the views of jobs, events and explanations serve all kinds.
 func (k *Kind) View() View {
 	v := View{Name: k.Plural, Also: []string{k.Name}, About: k.Summary, Kind: k, Only: Tenants, HasSearch: true, HasNames: true,
 		Columns: []Column{{Head: "NAME", Order: [2]string{"name", "name desc"}}, {Head: "STATE", State: true}},
@@ -191,6 +191,11 @@ func listAllJobs[T any](ctx context.Context, list func(context.Context, client.L
 		return list(ctx, l)
 	}
 	return p, err
+}
+
+// subjectID returns the ID of the resource that an event is about.
+func subjectID(e v1.Event) string {
+	return or(string(e.VM), e.Subject[strings.LastIndexAny(e.Subject, ":/")+1:])
 }
 
 // jobWord is "create" for a job of a VM, and "ssh_key.create" for that of another kind.

@@ -62,6 +62,9 @@ func loadJobs(ctx context.Context, s *Source, q Query, token string) (Page, erro
 	if l.Kind != "" && !strings.Contains(string(l.Kind), ".") {
 		l.Kind = "vm." + l.Kind
 	}
+	if _, isResource := s.Kinds.ofID(l.VM); isResource {
+		l.VM, l.Target = "", l.VM
+	}
 	if s.ops == nil {
 		p, err := listAllJobs(ctx, s.project.ListJobs, l)
 		return pageOf(p, err, jobRow)
@@ -142,6 +145,9 @@ func loadEvents(ctx context.Context, s *Source, q Query, token string) (Page, er
 		}
 		r := Row{ID: string(e.ID), Name: string(e.Type) + " " + name, Refs: map[string]string{"vm": string(e.VM), "job": string(e.Job)},
 			Cells: texts("", string(e.Type), name, EventText(e), e.Actor, string(e.ID))}
+		if _, isResource := s.Kinds.ofID(subjectID(e)); isResource {
+			r.Refs["vm"] = subjectID(e)
+		}
 		r.Cells[0] = since(e.Time)
 		return r
 	})

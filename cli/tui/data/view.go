@@ -91,7 +91,7 @@ func (v View) Touched(e v1.Event, held []Row, q Query, isFirst bool) bool {
 		return false
 	}
 	if v.Kind != nil {
-		return hcp.IsID(hcp.IDKindOf(v.Kind.Name), string(e.VM))
+		return hcp.IsID(hcp.IDKindOf(v.Kind.Name), subjectID(e))
 	}
 	var id string
 	switch v.Name {
@@ -102,7 +102,7 @@ func (v View) Touched(e v1.Event, held []Row, q Query, isFirst bool) bool {
 	case "tasks":
 		return e.Job != "" && strings.HasPrefix(q["step"], string(e.Job)+"/")
 	case "job", "story", "snapshots":
-		return q["job"] == string(e.Job) && e.Job != "" || q["vm"] == string(e.VM) && e.VM != ""
+		return q["job"] == string(e.Job) && e.Job != "" || q["vm"] == subjectID(e) && q["vm"] != ""
 	default:
 		return true
 	}
