@@ -47,4 +47,9 @@ func TestApplyStoredSSHKeys(t *testing.T) {
 	s.prints("hcpctl export ssh-key/alice", "kind: SSHKey") // The VM's document refers to it.
 	s.prints("printf 'd 1\\n' | hcpctl ui --plain ssh-keys name=carol", ssh.FingerprintSHA256(public))
 	s.prints("hcpctl delete -f all.yaml --yes 2>&1", "2 to delete, 1 unchanged")
+
+	s.write("quota.yaml", []byte("{apiVersion: hcp/v1, kind: Quota, metadata: {name: demo}, spec: {scope: project, limits: {ssh_keys: 2}}}"))
+	s.prints("ops apply -f quota.yaml 2>&1", "limits.ssh_keys: unlimited -> 2")
+	s.prints("ops export quota | ops apply -f - 2>&1", "No changes")
+	s.refuses("hcpctl apply -f all.yaml", "the manifests exceed the quota")
 }

@@ -162,7 +162,8 @@ func (t Theme) amount(s *model.State) string {
 }
 
 func (t Theme) note(s *model.State, n data.Note) string {
-	return t.cut("  "+t.quiet.Render(t.fit(n.Label, model.NoteIndent-2, false))+textOf(n.Cell, s.Now), s.Width)
+	width := max(model.NoteIndent-2, len(n.Label)+1) // The name of a kind's field may be longer than the indent.
+	return t.cut("  "+t.quiet.Render(t.fit(n.Label, width, false))+textOf(n.Cell, s.Now), s.Width)
 }
 
 // text draws exactly room lines of a text.
