@@ -46,7 +46,7 @@ func checkResources(t *testing.T, s persistence.Store, parent, child resource.Re
 	}
 }
 
-// Schema 21 is the last without the tables resources and edges.
+// Schema 21, which is 18 on SQLite, is the last without the tables resources and edges.
 func TestABackupOfSchema21IsRestoredAndMigrated(t *testing.T) {
 	t.Parallel()
 	everyEngine(t, func(t *testing.T, at func(*testing.T) place) {

@@ -14,6 +14,10 @@ const (
 	resourceNameTaken = `select 1 from resources where project = $1 and kind = $2 and name = $3`
 	resourceExists    = `select 1 from resources where id = $1 and state <> 'deleting'`
 	parentIsAtStep    = `select 1 from resources where id = $1 and turn_job = $2 and turn_step = $3`
+	// A release without the table resources would delete their projects and omit them from backups.
+	// It starts on a newer schema only while this row names its own; see migrations.Serves.
+	// That schema is 18 on SQLite and 21 on PostgreSQL.
+	lockOutEarlierReleases = `delete from meta where name = 'former_schema' and value in ('18', '21')`
 )
 
 func (p *Prepared) checkResourceShape() error {
@@ -91,6 +95,9 @@ func (g *Group) writeResource(ctx context.Context, p *Prepared, pl *plan, epoch,
 		labels, edges = nil, nil
 		err = g.put(ctx, errLostRow, `delete from resources where id = $1`, r.ID)
 	case p.Inserts():
+		if err := g.put(ctx, nil, lockOutEarlierReleases); err != nil {
+			return err
+		}
 		err = g.put(ctx, errLostRow, insertRows("resources",
 			"id, epoch, seq, event_seq, kind, project, owner, name, state, turn_job, turn_step, turn_attempt, created_at, body", 14, 1),
 			r.ID, epoch, seq, eventSeq, r.Kind, r.Project, r.Owner, r.Name, r.State, turn.Job, turn.Step, turn.Attempt, micros(r.CreatedAt), p.resourceBody)

@@ -16,7 +16,8 @@ import (
 // under load. The first new one changes the schema below the old ones; from then on clusters
 // and their VMs go from old to new nodes and back, and callers talk to both. No job is lost or
 // fails, and callers hear nothing worse than 503 with the time to come back. An old node that
-// is restarted meanwhile comes back; one from before releases could do that says why not.
+// is restarted meanwhile comes back. Bulk operations work on every node throughout. SSH keys are
+// refused until the last node is upgraded, and once one is stored an old node can no longer start.
 func TestI10_NodesOfTwoReleasesServeTogether(t *testing.T) {
 	if testing.Short() {
 		t.Skip("a minute of load")
@@ -45,22 +46,13 @@ func TestI10_NodesOfTwoReleasesServeTogether(t *testing.T) {
 	first, second, third := p.Nodes[0], p.Nodes[1], p.Nodes[2]
 	first.Upgrade()
 	turn(first, "is new, the others are old")
+	checkMixedReleases(t, p, "one-new", first)
 
 	second.Kill()
-	err := second.Start()
+	must(t, second.Start())
 	tr.awaitUpdates(60 * time.Second)
 	second.Upgrade()
-	switch {
-	case err == nil:
-		turn(second, "came back as an old one, and is new")
-	case !strings.Contains(err.Error(), "newer release of HCP"):
-		t.Fatal(err)
-	default:
-		if err := second.Start(); err != nil {
-			t.Fatal(err)
-		}
-		tr.awaitUpdates(60 * time.Second)
-	}
+	turn(second, "came back as an old one, and is new")
 	// VMs that a new node has had come to the old one that is left, and go back.
 	for range rounds {
 		for _, n := range []*harness.Node{first, second} {
@@ -77,6 +69,7 @@ func TestI10_NodesOfTwoReleasesServeTogether(t *testing.T) {
 	if f := formats()[0]; f.Enabled || !slices.Equal(f.WaitingFor, []string{third.Name}) {
 		t.Errorf("beside an old node the format is %+v", f)
 	}
+	checkMixedReleases(t, p, "one-old", first, second)
 	third.Upgrade()
 	turn(third, "is new, as all are")
 	harness.Eventually(t, time.Minute, "the formats are enabled", func() string {
@@ -85,6 +78,15 @@ func TestI10_NodesOfTwoReleasesServeTogether(t *testing.T) {
 		}
 		return ""
 	})
+	checkKindsAreOn(t, p)
+	third.Kill()
+	third.Downgrade()
+	if err := third.Start(); err == nil || !strings.Contains(err.Error(), "newer release of HCP") {
+		t.Fatalf("an old node starts although SSH keys are stored: %v", err)
+	}
+	third.Upgrade()
+	must(t, third.Start())
+	tr.awaitUpdates(60 * time.Second)
 
 	v := tr.judge()
 	for what, count := range tr.failed {

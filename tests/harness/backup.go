@@ -7,7 +7,7 @@ import (
 	"path/filepath"
 )
 
-// Backup runs `hcpd backup VERB FILE` on the store of the control plane.
+// Backup runs `hcpd backup VERB FILE` on the store of the control plane, with the release of the first node.
 func (p *ControlPlane) Backup(verb, file string, more ...string) (said string, err error) {
 	dir, err := Bin()
 	if err != nil {
@@ -17,7 +17,11 @@ func (p *ControlPlane) Backup(verb, file string, more ...string) (said string, e
 	if !p.opt.Embedded {
 		args = append(args, "--store", p.store, "--key-file", filepath.Join(p.Dir, "hcp.key"))
 	}
-	cmd := exec.Command(filepath.Join(dir, "hcpd"), append(args, more...)...)
+	program := "hcpd"
+	if p.Nodes[0].program == previousProgram {
+		program = previousProgram
+	}
+	cmd := exec.Command(filepath.Join(dir, program), append(args, more...)...)
 	cmd.Env = CleanEnv()
 	out, err := cmd.CombinedOutput()
 	if err != nil {
