@@ -121,6 +121,8 @@ func (l *fileLock) advance(pos int64) {
 // release gives the lock back; the file stays, or a third process could lock a
 // file that is no longer there.
 func (l *fileLock) release() {
+	// Closing is not enough: a child process shares the lock between its fork and its exec.
+	_ = unix.Flock(int(l.f.Fd()), unix.LOCK_UN)
 	_ = l.f.Close()
 	if l.link != nil {
 		l.link.release()
