@@ -79,6 +79,7 @@ type Commit struct {
 	Secrets      []SecretChange
 	Capacity     []CapacityLimit
 	DropObserved []hcp.VMID // observed rows that end with this turn
+	RebuildEdges []hcp.VMID // VMs whose edges are derived from their rows again; see EdgeIndex
 
 	// Needs must exist, and nothing may depend on Unused; otherwise the commit is RefusedReference. Of a commit
 	// that needs a resource and one that deletes it as unused, at most one is applied.

@@ -83,7 +83,7 @@ func ReferencesOf(r Record) ([]Reference, error) {
 	return refs, nil
 }
 
-// ReferencesOfVM lists what a new VM depends on. It copies its flavor, and needs a network only for a static address.
+// ReferencesOfVM lists what a new VM depends on. It copies its flavor.
 func ReferencesOfVM(vm hcp.VM) []Reference {
 	var refs references
 	refer(&refs, RecordProject, vm.Project)
@@ -94,9 +94,7 @@ func ReferencesOfVM(vm hcp.VM) []Reference {
 		refer(&refs, RecordPlacementGroup, vm.Group.ID)
 	}
 	for _, nic := range vm.NICs {
-		if nic.IP() != "" {
-			refer(&refs, RecordNetwork, nic.Network)
-		}
+		refer(&refs, RecordNetwork, nic.Network)
 	}
 	return refs
 }

@@ -42,6 +42,7 @@ func (n *Node) scan() {
 		}
 		n.tend()
 		n.lapse()
+		n.rebuildEdges()
 		n.vms.Sweep()
 		n.resources.Sweep()
 		if purge++; purge%purgeEvery == 0 {

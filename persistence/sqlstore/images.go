@@ -2,7 +2,6 @@ package sqlstore
 
 import (
 	"context"
-	"strings"
 
 	"github.com/lotuscloud/hcp/domain/hcp"
 )
@@ -18,6 +17,13 @@ func countVMsOfImage(ctx context.Context, q Querier, image hcp.ImageID) (n int64
 	if !hcp.IsID(hcp.KindImage, string(image)) {
 		return 0, nil
 	}
-	pin := `%"image":{"id":"` + strings.ReplaceAll(string(image), "_", `\_`) + `"%`
-	return n, q.QueryRow(ctx, `select count(*) from vms where gone = 0 and body like $1 escape '\'`, pin).Scan(&n)
+	w := vmsOfImage(image)
+	return n, q.QueryRow(ctx, `select count(*) from vms v`+w.String(), w.args...).Scan(&n)
+}
+
+func vmsOfImage(image hcp.ImageID) *where {
+	var w where
+	w.and("v.gone = 0")
+	w.bodyHas(`"image":{"id":"` + string(image) + `"`)
+	return &w
 }

@@ -3,7 +3,6 @@ package sqlstore
 import (
 	"context"
 	"fmt"
-	"slices"
 	"strings"
 
 	"github.com/lotuscloud/hcp/domain/hcp"
@@ -15,50 +14,45 @@ type dependents struct {
 	noun   string // singular, for the message
 	detail string // key of the count in the error's details
 	hint   string
-	// count returns how many depend on the resource, and the ID of one of them.
-	count func(ctx context.Context, q Querier, ref persistence.Reference) (n int64, example string, err error)
+	finder
 }
 
 // dependentsOf lists what prevents the deletion of a kind of resource.
 func dependentsOf(kind persistence.RecordKind) []dependents {
 	vms := func(column string) dependents {
 		return dependents{"VM", "vms", "delete the VMs, including those in the recycle bin",
-			countRows(`select count(*), coalesce(min(id), '') from vms where gone = 0 and ` + column + ` = $1`)}
+			findRows(`vms where gone = 0 and `+column+` = $1`, persistence.VMDependent)}
 	}
 	volumes := func(column string) dependents {
-		return dependents{"retained data volume", "volumes", "delete the volumes that deleted VMs left", countRetainedVolumes(column)}
+		return dependents{"retained data volume", "volumes", "delete the volumes that deleted VMs left", findRetainedVolumes(column)}
 	}
 	reservations := dependents{"reservation", "reservations", "have the tenants delete their reservations, or wait until they expire",
-		countRecords(persistence.RecordReservation)}
+		findRecords(persistence.RecordReservation)}
 	switch kind {
 	case persistence.RecordOrg:
-		return []dependents{{"project", "projects", "delete the projects", countRecords(persistence.RecordProject)}}
+		return []dependents{{"project", "projects", "delete the projects", findRecords(persistence.RecordProject)}}
 	case persistence.RecordProject:
 		return []dependents{vms("project"), volumes("project"), {"other resource", "resources", "delete the project's other resources",
-			countRows(`select count(*), coalesce(min(id), '') from resources where project = $1`)}}
+			findRows(`resources where project = $1`, resourceDependent)}}
 	case persistence.RecordResource:
-		return []dependents{{"resource", "resources", "delete those resources, or change them to refer to another",
-			countRows(`select count(distinct source), coalesce(min(source), '') from edges where target = $1 and owned = 0`)}}
+		return []dependents{{"resource", "resources", "delete those resources, or change them to refer to another", findReferringResources()}}
 	case persistence.RecordZone:
-		return []dependents{vms("zone"), {"network", "networks", "delete the networks", countRecords(persistence.RecordNetwork)}, reservations}
+		return []dependents{vms("zone"), {"network", "networks", "delete the networks", findRecords(persistence.RecordNetwork)}, reservations}
 	case persistence.RecordCluster:
 		return []dependents{vms("cluster"), volumes("cluster"), {"unfinished job", "jobs", "wait for the jobs or abandon them",
-			countRows(`select count(*), coalesce(min(id), '') from jobs where final = 0 and cluster = $1`)}, reservations}
+			findRows(`jobs where final = 0 and cluster = $1`, jobDependent)}, reservations}
 	case persistence.RecordImage:
-		return []dependents{{"VM", "vms", "retire the image instead, so that no new VM uses it",
-			func(ctx context.Context, q Querier, ref persistence.Reference) (int64, string, error) {
-				n, err := countVMsOfImage(ctx, q, hcp.ImageID(ref.ID))
-				return n, "", err
-			}}}
+		return []dependents{{"VM", "vms", "retire the image instead, so that no new VM uses it", findVMsOfImage()}}
 	case persistence.RecordPlacementGroup:
 		return []dependents{{"VM", "vms", "delete the VMs of the group",
-			countRows(`select count(*), coalesce(min(vm), '') from group_members where grp = $1`)}}
+			finder{countRows(`select count(*), coalesce(min(vm), '') from group_members where grp = $1`), findReferringVMs().list}}}
 	case persistence.RecordNetwork:
 		return []dependents{{"static IP assignment", "addresses",
 			"list them with hcpctl network addresses, then delete those VMs and free the addresses held for released VMs",
-			countRows(`select count(*), coalesce(min(address), '') from network_addresses where network = $1`)}}
+			finder{count: countRows(`select count(*), coalesce(min(address), '') from network_addresses where network = $1`)}},
+			{"VM", "vms", "delete the connected VMs, including those in the recycle bin", findReferringVMs()}}
 	case persistence.RecordRole:
-		return []dependents{{"role binding", "role_bindings", "delete the role bindings", countBindings}}
+		return []dependents{{"role binding", "role_bindings", "delete the role bindings", findAll(listBindings)}}
 	}
 	return nil
 }
@@ -104,66 +98,6 @@ func inUse(ctx context.Context, q Querier, ref persistence.Reference) (*hcp.Erro
 		WithHint(strings.Join(hints, "; "))
 	e.Details = counts
 	return e, nil
-}
-
-type countFunc = func(context.Context, Querier, persistence.Reference) (int64, string, error)
-
-func countRows(query string) countFunc {
-	return func(ctx context.Context, q Querier, ref persistence.Reference) (n int64, example string, err error) {
-		err = q.QueryRow(ctx, query, ref.ID).Scan(&n, &example)
-		return n, example, err
-	}
-}
-
-func countRetainedVolumes(column string) countFunc {
-	return func(ctx context.Context, q Querier, ref persistence.Reference) (n int64, example string, err error) {
-		vms, err := bodies[hcp.VM](q.Query(ctx, `select body from vms where volume_gib > 0 and gone = 1 and `+column+` = $1`, ref.ID))
-		for _, vm := range vms {
-			for _, v := range vm.Volumes {
-				n, example = n+1, string(v.ID)
-			}
-		}
-		return n, example, err
-	}
-}
-
-func countRecords(kind persistence.RecordKind) countFunc {
-	return func(ctx context.Context, q Querier, ref persistence.Reference) (n int64, example string, err error) {
-		rows, err := q.Query(ctx, `select id, parent, body from records where kind = $1`, kind)
-		records, err := collect(rows, err, func(rows Rows) (persistence.Record, error) {
-			r := persistence.Record{Kind: kind}
-			err := rows.Scan(&r.ID, &r.Parent, &r.Body)
-			return r, err
-		})
-		for _, r := range records {
-			refs, err := persistence.ReferencesOf(r)
-			if err != nil {
-				return 0, "", err
-			}
-			if !slices.Contains(refs, ref) {
-				continue
-			}
-			if n, example = n+1, r.ID; kind == persistence.RecordReservation {
-				example += " of project " + r.Parent // Operators have no list of reservations.
-			}
-		}
-		return n, example, err
-	}
-}
-
-// countBindings compares names, because that is how a binding refers to its role.
-func countBindings(ctx context.Context, q Querier, role persistence.Reference) (n int64, example string, err error) {
-	var name string
-	if err := q.QueryRow(ctx, `select name from records where kind = $1 and id = $2`, role.Kind, role.ID).Scan(&name); err != nil && err != ErrNoRows {
-		return 0, "", err
-	}
-	bindings, err := bodies[hcp.RoleBinding](q.Query(ctx, `select body from records where kind = $1`, persistence.RecordBinding))
-	for _, b := range bindings {
-		if b.Role == name {
-			n, example = n+1, b.ID
-		}
-	}
-	return n, example, err
 }
 
 func bodies[T any](rows Rows, err error) ([]T, error) {

@@ -114,7 +114,7 @@ func (p *Prepared) Locks() Locks {
 	for _, s := range p.Secrets {
 		key("secret", s.Name)
 	}
-	for _, vm := range p.DropObserved {
+	for _, vm := range slices.Concat(p.DropObserved, p.RebuildEdges) {
 		l.VMs = append(l.VMs, string(vm))
 	}
 	l = l.Sorted()

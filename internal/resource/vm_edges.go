@@ -1,0 +1,28 @@
+package resource
+
+import (
+	"slices"
+
+	"github.com/lotuscloud/hcp/domain/hcp"
+)
+
+// VMEdges returns the edges from a VM to its owner and its networks.
+func VMEdges(v *hcp.VM) (edges []Edge) {
+	if v.Parent != "" {
+		edges = append(edges, Edge{Type: hcp.EdgeBelongsTo, Target: v.Parent, Owned: true})
+	}
+	for _, nic := range v.NICs {
+		if e := (Edge{Type: hcp.EdgeConnectedTo, Target: string(nic.Network)}); e.Target != "" && !slices.Contains(edges, e) {
+			edges = append(edges, e)
+		}
+	}
+	return edges
+}
+
+// VolumeEdge returns the edge from a data volume to the VM that it was created for.
+func VolumeEdge(state hcp.VolumeState, vm hcp.VMID) Edge {
+	if state == hcp.VolumeAttached {
+		return Edge{Type: hcp.EdgeAttachedTo, Target: string(vm)}
+	}
+	return Edge{Type: hcp.EdgeBelongsTo, Target: string(vm)}
+}
