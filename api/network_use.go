@@ -84,8 +84,12 @@ func (s *Server) freeAddress(c *call) (answer, error) {
 	case len(taken) == 0 || c.params["address"] == "":
 		return answer{}, hcp.NotFound("address")
 	case !taken[0].Left:
-		return answer{}, hcp.Errorf(hcp.CodeConflict, "in_use", "the IP address is in use by VM %s", taken[0].Name).
-			WithDetail("vms", 1).WithHint("delete the VM to release the address")
+		k, err := s.Store.GetVM(c.ctx, "", string(taken[0].VM))
+		if err != nil {
+			return answer{}, err
+		}
+		return answer{}, hcp.Errorf(hcp.CodeConflict, "in_use", "the IP address is in use by VM %s", taken[0].Name).WithDetail("vms", 1).
+			WithDetail("dependents", s.graphView(c, c.project).Visible(persistence.VMDependent(k.VM))).WithHint("delete the VM to release the address")
 	}
 	return s.commit(c, change{event: hcp.EventResourceUpdated, subject: hcp.LRNOf("network", r.ID), status: http.StatusNoContent,
 		addresses: []persistence.AddressChange{{Network: r.Value.ID, IP: taken[0].IP, VM: taken[0].VM, Release: true}}})

@@ -26,7 +26,7 @@ func networkRoutes() []Route {
 		opsRoute("ops.networks.addresses", "GET", one+"/addresses", auth.OpsNetworkRead, "network addresses", "List the static IP addresses allocated in a network", nil, v1.Page[v1.NetworkAddress]{}, (*Server).listAddresses),
 		opsRoute("ops.networks.address", "GET", one+"/addresses/{address}", auth.OpsNetworkRead, "network addresses", "Show the allocation of a static IP address", nil, v1.NetworkAddress{}, (*Server).getAddress),
 		opsRoute("ops.networks.free", "DELETE", one+"/addresses/{address}", auth.NetworkWrite, "network free", "Release an IP address still held for a VM that is no longer managed", nil, nil, (*Server).freeAddress),
-		opsRoute("ops.networks.delete", "DELETE", one, auth.NetworkWrite, "network delete", "Delete a network; existing VMs keep their NICs", nil, nil, (*Server).deleteNetwork),
+		opsRoute("ops.networks.delete", "DELETE", one, auth.NetworkWrite, "network delete", "Delete a network that no VM is connected to", nil, nil, (*Server).deleteNetwork),
 	}
 }
 

@@ -131,7 +131,7 @@ func (s *Server) run(c *call) (a answer, err error) {
 	if c.isDryRun {
 		a = a.tried()
 	}
-	return a, err
+	return a, s.withDependents(c, err)
 }
 
 // finish writes the audit row that the call owes, then the answer.

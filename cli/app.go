@@ -120,9 +120,10 @@ func (a *app) prepare(cmd *cobra.Command) error {
 	if a.global.output == "" {
 		a.global.output = formatTable
 	}
-	if wrong, _, _ := strings.Cut(a.global.output, "="); !slices.Contains(formats, wrong) {
+	valid := formatsOf(cmd)
+	if wrong, _, _ := strings.Cut(a.global.output, "="); !slices.Contains(valid, wrong) {
 		a.global.output = formatTable
-		return usage("unknown_output", "unknown output format %q; valid formats are %s", wrong, strings.Join(formats, ", "))
+		return usage("unknown_output", "unknown output format %q; valid formats are %s", wrong, strings.Join(valid, ", "))
 	}
 	if err := a.compileShape(); err != nil {
 		return err

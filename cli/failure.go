@@ -98,6 +98,7 @@ func (f *failure) print(w io.Writer, paint bool) {
 	for _, fe := range f.Fields {
 		fmt.Fprintf(w, "       %s: %s\n", printable(fe.Pointer), printable(fe.Detail))
 	}
+	printDependents(w, f.Details)
 	if cause, ok := f.Details["cause"].(string); ok { // operators are told the provider's own words
 		fmt.Fprintf(w, "Cause: %s\n", printable(cause))
 	}

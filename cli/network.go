@@ -38,7 +38,7 @@ func (a *app) networkCommands() *cobra.Command {
 		a.listCommand("List networks", tenant, ops, example{"List the networks that VMs can attach to", "network list"}, example{"Include IDs", "network list -o wide"}),
 		a.getCommand("network", "Show networks", tenant, ops, example{"Look up by name", "network get front"}, example{"Print the result as JSON", "network get front -o json"}),
 		a.networkCreate(), a.networkAddresses(), a.networkFree(),
-		a.deleteCommand("network", "Delete networks (operators)", "New VMs can no longer use it. Existing VMs keep their NICs.", a.networkIDs,
+		a.deleteCommand("network", "Delete networks (operators)", "New VMs can no longer use it.", a.networkIDs,
 			func(ctx context.Context, o *client.Ops, id string, key client.CallOption) error {
 				return o.DeleteNetwork(ctx, id, key)
 			},

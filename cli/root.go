@@ -53,6 +53,7 @@ func (a *app) root() *cobra.Command {
 	add("work", a.kindCommands()...)
 	add("client", a.kindsCommand())
 	add("work", a.applyCommand(), a.diffCommand(), a.deleteFilesCommand(), a.exportCommand())
+	add("work", a.graphCommand(), a.searchCommand())
 	add("client", a.schemaCommand())
 	add("offer", a.imageCommands(), a.flavorCommands(), a.zoneCommands(), a.clusterCommands(), a.orgCommands(), a.projectCommands(), a.quotaCommands(), a.roleCommands(), a.bindingCommands())
 	add("watch", a.uiCommand(), a.eventCommands(), a.auditCommands(), a.systemCommands(), a.simCommands())

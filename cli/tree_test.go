@@ -101,6 +101,7 @@ func exampleWords(line string) (words []string, is bool) {
 // commandArgs gives each leaf arguments with which it reaches the server. A leaf
 // that is missing here fails the test.
 var commandArgs = withKindArgs(map[string][]string{
+	"graph": {}, "search": {},
 	"user list": {}, "user update": {"corp:alice", "--sign-out", "--reason", "lost"}, "group list": {}, "group set": {"staff", "corp:alice"}, "group delete": {"staff", "--yes"},
 	"role set": {"starter", "vm.start"}, "role delete": {"starter", "--yes"}, "service-account list": {}, "service-account create": {"nightly"},
 	"service-account delete": {"nightly", "--yes"}, "service-account create-key": {"nightly"}, "service-account delete-key": {"nightly", "key_1", "--yes"},

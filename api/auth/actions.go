@@ -130,6 +130,8 @@ const (
 	// PermissionTest and its sibling are for everybody with a role there.
 	PermissionTest    Action = "permission.test"
 	OpsPermissionTest Action = "ops.permission.test"
+	// GraphRead is for everybody with a role in the project. Each kind in the result needs its own read action.
+	GraphRead Action = "graph.read"
 )
 
 // NeedsToken reports whether the action is of somebody who is signed in.
@@ -137,7 +139,7 @@ func (a Action) NeedsToken() bool { return a != Public && a != TokenIssue && a !
 
 // IsBound reports whether the action takes a role that has it.
 func (a Action) IsBound() bool {
-	return a.NeedsToken() && a != WhoAmI && a != SignOut && a != PermissionTest && a != OpsPermissionTest
+	return a.NeedsToken() && a != WhoAmI && a != SignOut && a != PermissionTest && a != OpsPermissionTest && a != GraphRead
 }
 
 func tenantReads() []Action {

@@ -45,7 +45,7 @@ func (g Grants) Ops() Grants {
 // Allow reports whether any of the grants has the action. Whoever has any role
 // somewhere may ask what it allows there.
 func (g Grants) Allow(a Action) bool {
-	if a == PermissionTest || a == OpsPermissionTest {
+	if a == PermissionTest || a == OpsPermissionTest || a == GraphRead {
 		return len(g) > 0
 	}
 	return slices.ContainsFunc(g, func(grant Grant) bool { return grant.Role.Allows(a) })

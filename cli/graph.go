@@ -1,0 +1,173 @@
+package cli
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/spf13/cobra"
+
+	"github.com/lotuscloud/hcp/api/client"
+	v1 "github.com/lotuscloud/hcp/api/v1"
+	"github.com/lotuscloud/hcp/domain/hcp"
+)
+
+// These output formats exist only for hcpctl graph.
+const (
+	formatTree = "tree"
+	formatDOT  = "dot"
+)
+
+// formatsOf returns the values that -o takes on a command.
+func formatsOf(cmd *cobra.Command) []string {
+	if cmd.CommandPath() == "hcpctl graph" {
+		return append([]string{formatTree, formatDOT}, formats...)
+	}
+	return formats
+}
+
+func summaryListing() listing[v1.ResourceSummary] {
+	return listing[v1.ResourceSummary]{noun: "resources", name: func(r v1.ResourceSummary) string { return r.ID }, columns: []column[v1.ResourceSummary]{
+		{head: "KIND", keep: true, cell: func(_ *app, r v1.ResourceSummary) string { return r.Kind }},
+		{head: "NAME", keep: true, cell: func(_ *app, r v1.ResourceSummary) string { return r.Name }},
+		{head: "STATE", state: true, cell: func(_ *app, r v1.ResourceSummary) string { return r.State }},
+		{head: "AGE", cell: func(a *app, r v1.ResourceSummary) string { return a.when(r.CreatedAt) }},
+		{head: "ID", keep: true, cell: func(_ *app, r v1.ResourceSummary) string { return r.ID }},
+		{head: "OWNER", isWide: true, cell: func(_ *app, r v1.ResourceSummary) string { return r.Owner }},
+	}}
+}
+
+// projectReader reads across the kinds of one project, through the routes of tenants or of operators.
+type projectReader struct {
+	graph  func(context.Context, client.GraphQuery) (v1.Graph, error)
+	search func(context.Context, client.SearchResources) (v1.Page[v1.ResourceSummary], error)
+}
+
+// readerFor returns the reader of the project that ref lies in.
+func (a *app) readerFor(ref string) (projectReader, error) {
+	t, err := a.signedIn()
+	if err != nil {
+		return projectReader{}, err
+	}
+	project := a.projectOf(t, ref)
+	if l, err := hcp.ParseLRN(ref); err == nil && l.Type == "project" && a.global.project == "" {
+		project = l.ID
+	}
+	if project == "" {
+		_, err := a.inProject()
+		return projectReader{}, err
+	}
+	c, err := a.connect(t)
+	if err != nil {
+		return projectReader{}, err
+	}
+	if !t.isOps() {
+		return projectReader{c.Project(project).Graph, c.Project(project).SearchResources}, nil
+	}
+	return projectReader{
+		func(ctx context.Context, q client.GraphQuery) (v1.Graph, error) {
+			return c.Ops().Graph(ctx, project, q)
+		},
+		func(ctx context.Context, s client.SearchResources) (v1.Page[v1.ResourceSummary], error) {
+			return c.Ops().SearchResources(ctx, project, s)
+		}}, nil
+}
+
+func (a *app) graphCommand() *cobra.Command {
+	cmd := &cobra.Command{
+		Use: "graph [LRN | KIND/NAME]", Short: "Show how resources are related", Args: a.wantArgs(0, 1, "starting resource"),
+		Long: "Show the resources that are related to one resource, or to the project. Name a user as user/SUBJECT and a group of users as group/NAME. " +
+			"Besides the usual formats, -o takes tree, which is the default, and dot for Graphviz.",
+		Example: examples(example{"Show the VMs of the project", "graph --kind vm"}, example{"Show the disks of a VM", "graph vm/db-1 --kind volume"},
+			example{"Draw the VMs on a network with their disks", "graph network/front --depth 2 --kind vm,volume -o dot"},
+			example{"Show the roles of a user", "graph user/alice"}),
+		ValidArgsFunction: cobra.NoFileCompletions,
+	}
+	var q client.GraphQuery
+	cmd.Flags().IntVar(&q.Depth, "depth", 1, "how many edges to follow in a row, from 1 to 10")
+	cmd.Flags().StringSliceVar(&q.Kinds, "kind", nil, "visit only resources of these kinds, such as vm,volume")
+	types := cmd.Flags().StringSlice("type", nil, "follow only these edges: belongs_to, connected_to, attached_to, member_of, has_permission")
+	all := cmd.Flags().Bool("all", false, "fetch the whole result, even if it has more than 500 resources")
+	a.completeFlag(cmd, "type", func(context.Context, string) (words []string, _ error) {
+		for _, typ := range hcp.EdgeTypes() {
+			words = append(words, string(typ))
+		}
+		return words, nil
+	})
+	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+		if q.Depth < 1 {
+			return usage("invalid_flag", "--depth must be from 1 to 10")
+		}
+		if len(args) > 0 {
+			q.From = args[0]
+		}
+		for _, typ := range *types {
+			q.Types = append(q.Types, hcp.EdgeType(typ))
+		}
+		reader, err := a.readerFor(q.From)
+		if err != nil {
+			return err
+		}
+		var g v1.Graph
+		if *all {
+			g, err = client.WholeGraph(cmd.Context(), reader.graph, q)
+		} else {
+			g, err = reader.graph(cmd.Context(), q)
+		}
+		if err != nil {
+			return a.about("", "", "").failed(err)
+		}
+		if g.Truncated {
+			a.warn(fmt.Sprintf("the graph was truncated at %d resources; use --all, or narrow it with --kind, --type or --depth", len(g.Nodes)))
+		}
+		return a.showGraph(g)
+	}
+	return cmd
+}
+
+func (a *app) showGraph(g v1.Graph) error {
+	switch {
+	case a.isDocument():
+		return a.printDocument(g)
+	case a.global.output == formatDOT:
+		return a.write([]byte(graphAsDOT(g)))
+	case a.global.output == formatTree || a.global.output == formatTable && len(a.global.columns) == 0:
+		return a.write([]byte(graphAsTree(g)))
+	}
+	return showMany(a, mapListing(summaryListing(), func(n v1.GraphNode) v1.ResourceSummary { return n.ResourceSummary }), g.Nodes)
+}
+
+func (a *app) searchCommand() *cobra.Command {
+	cmd := &cobra.Command{
+		Use: "search [NAME]", Short: "Search the project's resources of all kinds", Args: a.wantArgs(0, 1, "name"),
+		Long: "List the resources of all kinds that you may read. NAME must match exactly; for a part of a name, use --filter name:TEXT.",
+		Example: examples(example{"List everything in the project", "search"}, example{"Find resources with a label", "search -l app=shop"},
+			example{"Find VMs and volumes by a part of their name", "search --kind vm,volume --filter name:db"}),
+		ValidArgsFunction: cobra.NoFileCompletions,
+	}
+	var s client.SearchResources
+	cmd.Flags().StringSliceVar(&s.Kinds, "kind", nil, "list only resources of these kinds, such as vm,volume")
+	cmd.Flags().StringVar(&s.Filter, "filter", "", "filter by an expression over id, name, state, labels, owner and created_at")
+	labels := cmd.Flags().StringArrayP("label", "l", nil, "filter by label, as key=value (repeatable)")
+	limit := cmd.Flags().Int("limit", 0, "maximum number of results (0 for no limit)")
+	cmd.RunE = func(cmd *cobra.Command, args []string) (err error) {
+		if len(args) > 0 {
+			s.Name = args[0]
+		}
+		if s.Labels, err = parseSelector("label", *labels); err != nil {
+			return err
+		}
+		reader, err := a.readerFor("")
+		if err != nil {
+			return err
+		}
+		items, err := collect(client.All(func(token string) (v1.Page[v1.ResourceSummary], error) {
+			s.PageSize, s.PageToken = pageSize(*limit), token
+			return reader.search(cmd.Context(), s)
+		}), *limit)
+		if err != nil {
+			return a.about("", "", "").failed(err)
+		}
+		return showMany(a, summaryListing(), items)
+	}
+	return cmd
+}
