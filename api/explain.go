@@ -6,6 +6,7 @@ import (
 
 	"github.com/lotuscloud/hcp/api/auth"
 	"github.com/lotuscloud/hcp/domain/hcp"
+	"github.com/lotuscloud/hcp/internal/admission"
 	"github.com/lotuscloud/hcp/internal/children"
 	"github.com/lotuscloud/hcp/persistence"
 )
@@ -63,7 +64,7 @@ func (s *Server) jobExplanation(c *call, j hcp.Job) (hcp.Explanation, error) {
 			return hcp.ExplainQueued(j, x), nil
 		}
 	}
-	if !isOfRegisteredKind(j.Kind) {
+	if j.Kind == "" || j.Kind.TargetKind() == admission.KindVM {
 		known, err := s.Store.GetVM(c.ctx, "", string(j.VM))
 		return hcp.ExplainEnded(j, known), unlessNotFound(err)
 	}
@@ -73,8 +74,6 @@ func (s *Server) jobExplanation(c *call, j hcp.Job) (hcp.Explanation, error) {
 	x.State = hcp.State(cmp.Or(found.Resource.State, hcp.ResourceDeleted))
 	return x, unlessNotFound(err)
 }
-
-func isOfRegisteredKind(k hcp.JobKind) bool { return k != "" && k.TargetKind() != "vm" }
 
 func unlessNotFound(err error) error {
 	if hcp.IsCode(err, hcp.CodeNotFound) {
@@ -98,30 +97,14 @@ func (s *Server) completeExplanation(c *call, x *hcp.Explanation, cluster hcp.Cl
 		return err
 	}
 	x.Withhold(standing, cluster, project)
-	if depth == 0 || !c.grants.Allow(auth.JobGet) && !c.grants.Allow(auth.OpsJobRead) {
+	if x.Job == nil || depth == 0 || !c.grants.Allow(auth.JobGet) && !c.grants.Allow(auth.OpsJobRead) {
 		return nil
 	}
-	child, err := s.blockingChild(c, x)
+	child, err := children.Blocking(c.ctx, s.Store, *x.Job, x.Step)
 	if err != nil {
 		return unlessNotFound(err) // The job was purged from the history.
 	}
 	return s.descend(c, x, child, depth)
-}
-
-// blockingChild returns the child that blocks the explained job or, without one, that made the last job fail.
-func (s *Server) blockingChild(c *call, x *hcp.Explanation) (*children.Status, error) {
-	job := x.Job
-	if last := x.LastJob; job == nil && last != nil && last.Error != nil && isOfRegisteredKind(last.Kind) {
-		j, err := s.Store.GetJob(c.ctx, c.project.ID, last.ID)
-		if err != nil {
-			return nil, err
-		}
-		job = new(j.View())
-	}
-	if job == nil {
-		return nil, nil
-	}
-	return children.Blocking(c.ctx, s.Store, *job, x.Step)
 }
 
 // descend nests the explanation of a child in that of its parent, whose summary then ends with the child's. child may be nil.

@@ -51,6 +51,9 @@ func (f family) add(name string, kind hcp.JobKind, state hcp.JobState, children 
 		Phase: hcp.PhaseForward, Step: 1, Steps: []hcp.Step{{Name: "earlier", State: hcp.StepSucceeded}, {Name: "members", State: hcp.StepRunning}}}
 	if state == hcp.JobFailed {
 		j.Error, j.Steps[1].State = &hcp.Fault{Code: hcp.CodeConflict, Message: name + " broke"}, hcp.StepFailed
+		if len(children) > 0 { // The last child is the cause.
+			j.Error.Details = map[string]any{"slot": children[len(children)-1].Slot}
+		}
 		j.Residue = []hcp.Residue{{Kind: "member", Name: name}}
 	}
 	f.jobs[j.ID] = j

@@ -92,8 +92,3 @@ func Recover(ctx context.Context, find KeyFinder, key *hcp.IdempotencyKey) (_ hc
 	}
 	return hcp.Answer{VM: record.VM, Job: record.Job}, err == nil, err
 }
-
-// Submit submits one child. A refusal is the child's result. An error means that the request must be repeated.
-func Submit(ctx context.Context, s resource.Submitter, r resource.Request) (hcp.Child, error) {
-	return Batch{Submitter: s}.submit(ctx, r)
-}

@@ -12,24 +12,21 @@ import (
 // Blocking returns the first unfinished child of an active job's current step, or the child that made a job fail.
 // It returns nil if no child is the cause.
 func Blocking(ctx context.Context, jobs persistence.JobReader, job hcp.JobView, currentStep string) (*Status, error) {
-	ofSteps := func(matches func(step string) bool) (Statuses, error) {
-		return Read(ctx, jobs, slices.DeleteFunc(slices.Clone(job.Children), func(c hcp.Child) bool { return !matches(c.Step) })...)
+	read := func(matches func(hcp.Child) bool) (Statuses, error) {
+		return Read(ctx, jobs, slices.DeleteFunc(slices.Clone(job.Children), func(c hcp.Child) bool { return !matches(c) })...)
 	}
-	switch job.State {
-	case hcp.JobSucceeded, hcp.JobCancelled:
-		return nil, nil
-	case hcp.JobFailed, hcp.JobNeedsAttention:
-		all, err := ofSteps(func(step string) bool {
-			return slices.ContainsFunc(job.Steps, func(s hcp.StepView) bool { return s.Name == step && hasFailed(s) })
-		})
+	if job.Phase == hcp.PhaseUndo {
+		currentStep = hcp.UndoOf(currentStep)
+	}
+	switch {
+	case !job.State.Final():
+		all, err := read(func(c hcp.Child) bool { return c.Step == currentStep })
+		return all.Unfinished(), err
+	case job.Error != nil: // A Failure names the slot.
+		all, err := read(func(c hcp.Child) bool { return c.Slot == job.Error.Details["slot"] })
 		return all.Failed(), err
 	}
-	all, err := ofSteps(func(step string) bool { return step == currentStep })
-	return all.Unfinished(), err
-}
-
-func hasFailed(s hcp.StepView) bool {
-	return s.State == hcp.StepFailed || s.State == hcp.StepUndoFailed || s.State == hcp.StepUndone && s.Error != nil
+	return nil, nil
 }
 
 // Blame is the clause with which a parent's explanation names the child.

@@ -38,15 +38,6 @@ func Read(ctx context.Context, jobs persistence.JobReader, all ...hcp.Child) (St
 	return statuses, nil
 }
 
-// State returns the state and the error of one child.
-func State(ctx context.Context, jobs persistence.JobReader, c hcp.Child) (hcp.JobState, *hcp.Fault, error) {
-	statuses, err := Read(ctx, jobs, c)
-	if err != nil {
-		return "", nil, err
-	}
-	return statuses[0].State, statuses[0].Fault, nil
-}
-
 // Sum adds the children up: they are running until all have ended, and then succeeded, failed or partial.
 func (all Statuses) Sum() (state hcp.BulkState, succeeded, failed int) {
 	states := make([]hcp.BulkItemState, len(all))

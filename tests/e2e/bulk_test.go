@@ -82,6 +82,27 @@ func TestI14_ABulkTellsTheResultOfEachVM(t *testing.T) {
 	}
 }
 
+func TestABulkOperationIsExplainedByItsBlockingJob(t *testing.T) {
+	t.Parallel()
+	w := system(t, harness.Options{})
+	ok(t, w.Sim.Fail(t.Context(), simapi.OpPowerOn, "503", simapi.Forever))
+	r := w.P.Post("/bulk/create", "make", manyVMs(2, "web"))
+	var b v1.Bulk
+	if r.Status != http.StatusAccepted || r.Into(&b) != nil {
+		t.Fatal(r)
+	}
+	var x hcp.Explanation
+	if r := w.P.Get("/bulk/" + string(b.ID) + "/explain"); r.Into(&x) != nil || x.Child == nil || x.Child.Job.ID != b.Items[0].JobID ||
+		x.Child.Job.ParentID != string(b.ID) || !strings.HasSuffix(x.Summary, x.Child.Summary) {
+		t.Errorf("the explanation is %s", r)
+	}
+	if code, out, errOut := hcpctl(t, w, "bulk", "explain", string(b.ID)); code != hcp.ExitOK || !strings.Contains(out, "\n  Job:") {
+		t.Errorf("exit %d, stdout:\n%s\nstderr:\n%s", code, out, errOut)
+	}
+	ok(t, w.Sim.Clear(t.Context()))
+	bulkEnds(t, w.P, r)
+}
+
 // A bulk judges quota and names of each VM, and can be cancelled as a whole.
 func TestABulkIsJudgedByItemAndCancelledAsAWhole(t *testing.T) {
 	t.Parallel()
