@@ -108,7 +108,8 @@ type Command struct {
 	// Machine is the new provider ID and host for vm.rebind.
 	Machine *ProviderRef `json:"machine,omitempty"`
 	// Resource is the resolved create or update of a registered kind. VM is then its ID, and Cluster its shard.
-	Resource json.RawMessage `json:"resource,omitempty"`
+	// It is a pointer so that Command stays comparable.
+	Resource *json.RawMessage `json:"resource,omitempty"`
 }
 
 // CreateVM is a resolved create: image pinned, sizes copied, cluster chosen. For an

@@ -18,7 +18,8 @@ func (k Kind) Command(verb string, r resource.Resource, ifGeneration int64) (hcp
 	cmd := hcp.Command{Verb: hcp.Verb(k.JobKind(verb)), Cluster: resource.Shard(r.ID), VM: hcp.VMID(r.ID), Update: &hcp.UpdateVM{IfGeneration: ifGeneration}}
 	var err error
 	if verb == resource.Create || verb == resource.Update {
-		cmd.Resource, err = json.Marshal(r)
+		cmd.Resource = new(json.RawMessage)
+		*cmd.Resource, err = json.Marshal(r)
 	}
 	return cmd, err
 }
@@ -29,7 +30,7 @@ func (k Kind) Apply(w *journal.Writer, current resource.Resource, cmd hcp.Comman
 	verb, next := hcp.JobKind(cmd.Verb).Word(), current
 	var resolved resource.Resource
 	if cmd.Resource != nil {
-		if err := json.Unmarshal(cmd.Resource, &resolved); err != nil {
+		if err := json.Unmarshal(*cmd.Resource, &resolved); err != nil {
 			return next, err
 		}
 	}
