@@ -42,12 +42,19 @@ func (l *locked) String() string {
 // and what ends it.
 func start(t *testing.T, data string, args ...string) (readyFile, func() error) {
 	t.Helper()
+	return startWith(t, func(ctx context.Context, args []string, stderr io.Writer) error {
+		return run(ctx, args, nil, io.Discard, stderr)
+	}, data, args...)
+}
+
+func startWith(t *testing.T, program func(context.Context, []string, io.Writer) error, data string, args ...string) (readyFile, func() error) {
+	t.Helper()
 	file := filepath.Join(t.TempDir(), "ready.json")
 	ctx, cancel := context.WithCancel(context.Background())
 	var errs locked
 	ended := make(chan error, 1)
 	args = append([]string{"--data", data, "--listen", "127.0.0.1:0", "--admin-listen", "127.0.0.1:0", "--ready-file", file, "--log.level", "warn"}, args...)
-	go func() { ended <- run(ctx, args, nil, io.Discard, &errs) }()
+	go func() { ended <- program(ctx, args, &errs) }()
 	stop := sync.OnceValue(func() error {
 		cancel()
 		select {
