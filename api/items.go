@@ -159,11 +159,11 @@ func (s *Server) getBinding(c *call) (answer, error) {
 }
 
 func (s *Server) getRole(c *call) (answer, error) {
-	if role, isBuiltIn := auth.RoleNamed(c.params["role"]); isBuiltIn {
+	if role, isBuiltIn := s.access.Roles.Named(c.params["role"]); isBuiltIn {
 		return ok(roleView(role))
 	}
 	custom, err := recordNamed[hcp.CustomRole](c, persistence.RecordRole, c.params["role"], "role")
-	return okOr(roleView(auth.CustomRole(custom)), err)
+	return okOr(roleView(s.access.Roles.Custom(custom)), err)
 }
 
 func (s *Server) getGroup(c *call) (answer, error) {

@@ -104,7 +104,7 @@ func TestExampleKindGainsEverySurface(t *testing.T) {
 
 	// Commands, jobs, children and LRNs.
 	n.run(true, sshkeys.Kind().Example["public_key"].(string), "ssh-key create deploy --public-key -")
-	n.ok("site create blog --domain blog.example.org --pages index,about --disk-gib 5 --deploy-key deploy --label tier=web")
+	n.ok("site create blog --domain blog.example.org --pages index --pages about --disk-gib 5 --deploy-key deploy --label tier=web")
 	n.ok("site list", `blog +.*active.*https://blog.example.org`)
 	n.ok("site-page list", "blog-index", "blog-about")
 	lrn := strings.TrimSpace(n.ok("site get blog --jq .lrn", `^lrn:lotuscloud:compute::prj_\w+:site/site_\w+\n$`))
@@ -176,7 +176,7 @@ func TestExampleKindGainsEverySurface(t *testing.T) {
 
 	// Manifests and the dashboard.
 	exported := n.ok("export", "kind: Site\n", "deploy_key: deploy")
-	n.run(true, exported, "apply -f -", "unchanged")
+	n.run(true, exported, "apply -f -", "No changes")
 	n.run(true, strings.ReplaceAll(exported, "disk_gib: 5", "disk_gib: 6"), "apply -f -")
 	n.ok("site get blog --jq .disk_gib", `^6\n$`)
 	n.run(true, "", "ui sites --plain", "blog")
@@ -212,11 +212,11 @@ func TestAKindOwnsVMs(t *testing.T) {
 		}}},
 	})}, filepath.Join(t.TempDir(), "data"))
 
-	n.ok("fleet create web --images tiny,tiny-uefi")
+	n.ok("fleet create web --images tiny --images tiny-uefi")
 	n.ok("vm list", `web-tiny +.*running`, `web-tiny-uefi +.*running`)
 	n.ok("graph fleet/web", "web-tiny-uefi")
 	n.refused("vm delete web-tiny --yes", "belongs to fleet_")
-	n.refused("fleet create bad --images tiny,missing", "the child missing failed")
+	n.refused("fleet create bad --images tiny --images missing", "the child missing failed")
 	n.ok("fleet delete web --yes")
 	n.ok("vm list --jq .items|length", `^0\n$`)
 	n.ok("fleet delete bad --yes")

@@ -9,7 +9,6 @@ import (
 	"github.com/lotuscloud/hcp/actors"
 	"github.com/lotuscloud/hcp/domain/hcp"
 	"github.com/lotuscloud/hcp/internal/config"
-	"github.com/lotuscloud/hcp/internal/kinds"
 	"github.com/lotuscloud/hcp/internal/observability"
 )
 
@@ -21,7 +20,7 @@ func (p *plane) openObserver(ctx context.Context) (err error) {
 		return err
 	}
 	p.observer = observability.NewObserver(version, p.tracer)
-	for _, k := range kinds.All() {
+	for _, k := range p.kinds {
 		p.observer.InitJobKinds(k.JobKinds())
 	}
 	return nil

@@ -20,7 +20,7 @@ func builtInViews() []View {
 			Into: []Step{{View: "jobs", By: "vm"}}, Follows: []string{"resource.", "vm.", "job.started"}, load: loadVMs},
 		{Name: "jobs", Also: []string{"job-list"}, About: "running and finished jobs",
 			HasSearch: true,
-			Columns: []Column{{Head: "KIND"}, {Head: "TARGET"}, {Head: "STATE", State: true}, {Head: "STEP", Spare: 3}, {Head: "DONE", Right: true, Spare: 4},
+			Columns: []Column{{Head: "KIND"}, {Head: "VM"}, {Head: "STATE", State: true}, {Head: "STEP", Spare: 3}, {Head: "DONE", Right: true, Spare: 4},
 				{Head: "NEXT TRY", Spare: 5}, {Head: "ERROR", Spare: 2}, {Head: "AGE", Right: true, Order: byAge}, {Head: "BY", Wide: true, Spare: 6}, {Head: "ID", Wide: true, Spare: 7},
 				{Head: "PROJECT", Only: Operators, Wide: true, Spare: 8}},
 			Filters: []string{"state", "kind", "vm", "project", "cluster"}, States: words(hcp.JobStates()),
