@@ -28,27 +28,26 @@ func (r Reads) Dependents(ctx context.Context, ref persistence.Reference, limit 
 
 // finder counts and lists one kind of dependent.
 type finder struct {
-	// count returns how many depend on the resource, and the ID of one of them or "".
 	count countFunc
 	list  listFunc
 }
 
 type (
-	countFunc = func(context.Context, Querier, persistence.Reference) (n int64, example string, err error)
+	countFunc = func(context.Context, Querier, persistence.Reference) (int64, error)
 	// listFunc may ignore the limit.
 	listFunc = func(ctx context.Context, q Querier, ref persistence.Reference, limit int) ([]persistence.Dependent, error)
 )
 
 func countRows(query string) countFunc {
-	return func(ctx context.Context, q Querier, ref persistence.Reference) (n int64, example string, err error) {
-		err = q.QueryRow(ctx, query, ref.ID).Scan(&n, &example)
-		return n, example, err
+	return func(ctx context.Context, q Querier, ref persistence.Reference) (n int64, err error) {
+		err = q.QueryRow(ctx, query, ref.ID).Scan(&n)
+		return n, err
 	}
 }
 
 // findRows finds the rows of "table where condition", whose bodies are of type T.
 func findRows[T any](rows string, describe func(T) persistence.Dependent) finder {
-	return finder{countRows(`select count(*), coalesce(min(id), '') from ` + rows),
+	return finder{countRows(`select count(*) from ` + rows),
 		func(ctx context.Context, q Querier, ref persistence.Reference, limit int) ([]persistence.Dependent, error) {
 			return listRows(ctx, q, `select body from `+rows+` order by id limit `+strconv.Itoa(limit), describe, ref.ID)
 		}}
@@ -64,16 +63,9 @@ func listRows[T any](ctx context.Context, q Querier, query string, describe func
 
 // findAll counts by listing, for dependents that no index finds. list must ignore its limit.
 func findAll(list listFunc) finder {
-	return finder{func(ctx context.Context, q Querier, ref persistence.Reference) (int64, string, error) {
+	return finder{func(ctx context.Context, q Querier, ref persistence.Reference) (int64, error) {
 		found, err := list(ctx, q, ref, 0)
-		if len(found) == 0 {
-			return 0, "", err
-		}
-		last := found[len(found)-1]
-		if last.Kind == "reservation" {
-			last.ID += " of project " + string(last.Project) // Operators have no list of reservations.
-		}
-		return int64(len(found)), last.ID, err
+		return int64(len(found)), err
 	}, list}
 }
 
@@ -85,21 +77,20 @@ func jobDependent(j hcp.Job) persistence.Dependent {
 	return persistence.Dependent{Kind: "job", ID: string(j.ID), LRN: hcp.LRNOfJob(j.Region, j.Project, j.ID), Name: string(j.Kind), Project: j.Project}
 }
 
-// findReferringResources gives no example, because the caller may not be allowed to see it.
 func findReferringResources() finder {
 	f := findRows(`resources where id in (select source from edges where target = $1 and owned = 0)`, resourceDependent)
-	f.count = countRows(`select count(distinct source), '' from edges where target = $1 and owned = 0`)
+	f.count = countRows(`select count(distinct source) from edges where target = $1 and owned = 0`)
 	return f
 }
 
 func findReferringVMs() finder {
-	return finder{func(ctx context.Context, q Querier, ref persistence.Reference) (n int64, example string, err error) {
+	return finder{func(ctx context.Context, q Querier, ref persistence.Reference) (n int64, err error) {
 		var w where
 		from, _, err := referringVMs(ctx, q, &w, "", ref.ID)
 		if err == nil {
-			err = q.QueryRow(ctx, `select count(*), coalesce(min(v.id), '') from `+from+w.String(), w.args...).Scan(&n, &example)
+			err = q.QueryRow(ctx, `select count(*) from `+from+w.String(), w.args...).Scan(&n)
 		}
-		return n, example, err
+		return n, err
 	}, func(ctx context.Context, q Querier, ref persistence.Reference, limit int) ([]persistence.Dependent, error) {
 		var w where
 		from, id, err := referringVMs(ctx, q, &w, "", ref.ID)
@@ -111,9 +102,8 @@ func findReferringVMs() finder {
 }
 
 func findVMsOfImage() finder {
-	return finder{func(ctx context.Context, q Querier, ref persistence.Reference) (int64, string, error) {
-		n, err := countVMsOfImage(ctx, q, hcp.ImageID(ref.ID))
-		return n, "", err
+	return finder{func(ctx context.Context, q Querier, ref persistence.Reference) (int64, error) {
+		return countVMsOfImage(ctx, q, hcp.ImageID(ref.ID))
 	}, func(ctx context.Context, q Querier, ref persistence.Reference, limit int) ([]persistence.Dependent, error) {
 		w := vmsOfImage(hcp.ImageID(ref.ID))
 		return listRows(ctx, q, `select v.body from vms v`+w.pageByID("v.id", persistence.Page{Limit: limit}), persistence.VMDependent, w.args...)

@@ -45,11 +45,11 @@ func dependentsOf(kind persistence.RecordKind) []dependents {
 		return []dependents{{"VM", "vms", "retire the image instead, so that no new VM uses it", findVMsOfImage()}}
 	case persistence.RecordPlacementGroup:
 		return []dependents{{"VM", "vms", "delete the VMs of the group",
-			finder{countRows(`select count(*), coalesce(min(vm), '') from group_members where grp = $1`), findReferringVMs().list}}}
+			finder{countRows(`select count(*) from group_members where grp = $1`), findReferringVMs().list}}}
 	case persistence.RecordNetwork:
 		return []dependents{{"static IP assignment", "addresses",
 			"list them with hcpctl network addresses, then delete those VMs and free the addresses held for released VMs",
-			finder{count: countRows(`select count(*), coalesce(min(address), '') from network_addresses where network = $1`)}},
+			finder{count: countRows(`select count(*) from network_addresses where network = $1`)}},
 			{"VM", "vms", "delete the connected VMs, including those in the recycle bin", findReferringVMs()}}
 	case persistence.RecordRole:
 		return []dependents{{"role binding", "role_bindings", "delete the role bindings", findAll(listBindings)}}
@@ -68,12 +68,13 @@ func (g *Group) checkUnused(ctx context.Context, p *Prepared, _ *plan) (*persist
 	return nil, nil
 }
 
-// inUse returns the error that counts what depends on a resource, or nil if nothing does.
+// inUse returns the error that counts what depends on a resource, or nil if nothing does. It names no
+// dependent, because the store does not know what the caller may see.
 func inUse(ctx context.Context, q Querier, ref persistence.Reference) (*hcp.Error, error) {
 	var users, hints []string
 	counts := map[string]any{}
 	for _, d := range dependentsOf(ref.Kind) {
-		n, example, err := d.count(ctx, q, ref)
+		n, err := d.count(ctx, q, ref)
 		if err != nil {
 			return nil, err
 		}
@@ -83,11 +84,6 @@ func inUse(ctx context.Context, q Querier, ref persistence.Reference) (*hcp.Erro
 		text := fmt.Sprintf("%d %s", n, d.noun)
 		if n > 1 {
 			text += "s"
-		}
-		if example != "" && n > 1 {
-			text += " (including " + example + ")"
-		} else if example != "" {
-			text += " (" + example + ")"
 		}
 		users, hints = append(users, text), append(hints, d.hint)
 	}
