@@ -149,6 +149,15 @@ func TestGraphHidesWhatTheCallerMayNotSee(t *testing.T) {
 	w.expect(w.do("GET", "/v1/projects/demo/graph?from=volume/data", w.token, nil), 409, "ambiguous")
 }
 
+func TestGraphFindsABinnedVMByNameUnlessTheNameWasReused(t *testing.T) {
+	t.Parallel()
+	w := newGraphWorld(t)
+	binned := w.storeVM(w.project, "app", func(v *hcp.VM) { v.Lifecycle = hcp.LifecycleBinned })
+	w.expect(w.do("GET", "/v1/projects/demo/graph?from=vm/app", w.token, nil), 200, string(binned.ID))
+	live := w.storeVM(w.project, "app", func(v *hcp.VM) { v.CreatedAt = v.CreatedAt.Add(-time.Hour) })
+	w.expect(w.do("GET", "/v1/projects/demo/graph?from=vm/app", w.token, nil), 200, string(live.ID))
+}
+
 func TestGraphComputesPermissionsFromBindings(t *testing.T) {
 	t.Parallel()
 	w := newGraphWorld(t)
@@ -217,6 +226,7 @@ func TestSearchCoversEveryKindThatTheCallerMayRead(t *testing.T) {
 		{w.token, client.SearchResources{Filter: "NOT labels:app AND name:e AND created_at >= " + hourAgo}, "jump-host/gate volume/kept volume/spare"},
 		{w.token, client.SearchResources{Filter: "created_at < " + hourAgo}, ""},
 		{w.tokenWith("keys", "ssh_key.read"), client.SearchResources{}, "ssh-key/laptop"},
+		{w.tokenWith("disks", "vm.list_volumes"), client.SearchResources{Filter: "owner = alice"}, ""}, // Only their VMs have an owner.
 		{w.ops, client.SearchResources{Name: "db"}, "placement-group/db vm/db"},
 	} {
 		var found []string
@@ -250,6 +260,9 @@ func TestInUseErrorListsTheDependentsThatTheCallerMaySee(t *testing.T) {
 			Details struct{ Dependents []persistence.Dependent }
 		}
 		r.into(t, &problem)
+		if token == blind && (strings.Contains(string(r.body), string(w.db.ID)) || strings.Contains(string(r.body), w.web.Parent)) {
+			t.Errorf("%s names a dependent that the caller may not see: %s", path, r.body)
+		}
 		for _, d := range problem.Details.Dependents {
 			if l, err := hcp.ParseLRN(d.LRN); d.Kind != "role-binding" && (err != nil || l.ID != d.ID || l.Type != d.Kind) {
 				t.Errorf("%s: the LRN of %+v is wrong: %v", path, d, err)

@@ -3,6 +3,7 @@ package cli
 import (
 	"net/http"
 	"net/http/httptest"
+	"strings"
 	"testing"
 
 	v1 "github.com/lotuscloud/hcp/api/v1"
@@ -47,9 +48,25 @@ func TestGraphPrintsNamesAsText(t *testing.T) {
 	r.hcpctl("vm", "list", "-o", "dot").expect(t, hcp.ExitUsage, "", "unknown output format")
 }
 
+func TestGraphTellsResourcesWithTheSameNameApart(t *testing.T) {
+	var g v1.Graph
+	for _, n := range []v1.ResourceSummary{{ID: "prj_1", Kind: "project", Name: "data"}, {ID: "vol_1", Kind: "volume", Name: "data"}, {ID: "vol_2", Kind: "volume", Name: "data"}} {
+		g.Nodes = append(g.Nodes, v1.GraphNode{ResourceSummary: n})
+		if n.Kind == "volume" {
+			g.Edges = append(g.Edges, v1.GraphEdge{Source: n.ID, Type: hcp.EdgeBelongsTo, Target: "prj_1"})
+		}
+	}
+	if got, want := graphAsTree(g), "project/data\n├ <--belongs_to-- volume/data vol_1\n└ <--belongs_to-- volume/data vol_2\n"; got != want {
+		t.Errorf("the tree is\n%swant\n%s", got, want)
+	}
+	if got := graphAsDOT(g); !strings.Contains(got, `[label="volume/data vol_2"]`) {
+		t.Errorf("the DOT label has no ID:\n%s", got)
+	}
+}
+
 func TestInUseErrorPrintsItsDependents(t *testing.T) {
 	inUse := hcp.Errorf(hcp.CodeConflict, "in_use", "the placement group is in use by 1 VM").
-		WithDetail("dependents", []map[string]string{{"kind": "vm", "id": "vm_1", "name": "db\x1b"}, {"kind": "reservation", "id": "rsv_1"}})
+		WithDetail("dependents", []map[string]string{{"kind": "vm", "id": "vm_1", "name": "db\x1b"}, {"kind": "reservation", "id": "rsv_1", "project": "prj_1"}})
 	newRun(t).against(problemServer(t, inUse)).hcpctl("placement-group", "delete", "db", "--yes").
-		expect(t, hcp.CodeConflict.Entry().Exit, "", "       used by vm/db\\x1b (vm_1)\n       used by reservation/rsv_1\n")
+		expect(t, hcp.CodeConflict.Entry().Exit, "", "       used by vm/db\\x1b (vm_1)\n       used by reservation/rsv_1 in project prj_1\n")
 }

@@ -10,8 +10,20 @@ import (
 	v1 "github.com/lotuscloud/hcp/api/v1"
 )
 
-// nodeLabel names a node as the argument of hcpctl graph does.
-func nodeLabel(n v1.GraphNode) string { return n.Kind + "/" + cmp.Or(n.Name, n.ID) }
+// nodeLabels names each node as the argument of hcpctl graph does, and adds the ID to a name that several nodes have.
+func nodeLabels(nodes []v1.GraphNode) []string {
+	labels, uses := make([]string, len(nodes)), map[string]int{}
+	for i, n := range nodes {
+		labels[i] = n.Kind + "/" + cmp.Or(n.Name, n.ID)
+		uses[labels[i]]++
+	}
+	for i, n := range nodes {
+		if uses[labels[i]] > 1 {
+			labels[i] += " " + n.ID
+		}
+	}
+	return labels
+}
 
 func edgeLabel(e v1.GraphEdge) string {
 	label := strings.TrimSpace(string(e.Type) + " " + e.Role)
@@ -38,7 +50,7 @@ func graphAsTree(g v1.Graph) string {
 		node    int
 		isFirst bool
 	}
-	index, reached := map[string]int{}, map[int]bool{}
+	labels, index, reached := nodeLabels(g.Nodes), map[string]int{}, map[int]bool{}
 	for i, n := range g.Nodes {
 		index[n.ID] = i
 	}
@@ -55,7 +67,7 @@ func graphAsTree(g v1.Graph) string {
 	var write func(b branch, lead, indent string)
 	write = func(b branch, lead, indent string) {
 		n := g.Nodes[b.node]
-		line := b.arrow + nodeLabel(n)
+		line := b.arrow + labels[b.node]
 		if n.State != "" {
 			line += " (" + n.State + ")"
 		}
@@ -80,12 +92,13 @@ func graphAsTree(g v1.Graph) string {
 func graphAsDOT(g v1.Graph) string {
 	var out strings.Builder
 	out.WriteString("digraph hcp {\n  rankdir=RL;\n  node [shape=box];\n")
-	for _, n := range g.Nodes {
+	labels := nodeLabels(g.Nodes)
+	for i, n := range g.Nodes {
 		style := ""
 		if n.Truncated {
 			style = ", style=dashed"
 		}
-		fmt.Fprintf(&out, "  %s [label=%s%s];\n", quoteDOT(n.ID), quoteDOT(nodeLabel(n)), style)
+		fmt.Fprintf(&out, "  %s [label=%s%s];\n", quoteDOT(n.ID), quoteDOT(labels[i]), style)
 	}
 	for _, e := range g.Edges {
 		fmt.Fprintf(&out, "  %s -> %s [label=%s];\n", quoteDOT(e.Source), quoteDOT(e.Target), quoteDOT(edgeLabel(e)))
@@ -107,6 +120,9 @@ func printDependents(w io.Writer, details map[string]any) {
 		text := fmt.Sprintf("%v/%v", d["kind"], d["id"])
 		if name, hasName := d["name"].(string); hasName {
 			text = fmt.Sprintf("%v/%s (%v)", d["kind"], name, d["id"])
+		}
+		if project, hasProject := d["project"].(string); hasProject {
+			text += " in project " + project
 		}
 		_, _ = fmt.Fprintf(w, "       used by %s\n", printable(text))
 	}

@@ -91,7 +91,7 @@ func (v *View) vmNode(ctx context.Context, k hcp.Known) (*node, error) {
 func volumeNode(k hcp.Known, volume hcp.VolumeView) *node {
 	id := string(volume.ID)
 	return newNode(v1.ResourceSummary{ID: id, Kind: kindVolume, Name: volume.Name, LRN: hcp.LRNOfResource(kindVolume, k.VM.Project, id),
-		State: string(volume.State), Owner: k.VM.Owner, CreatedAt: volume.CreatedAt}, resource.VolumeEdge(volume.State, k.VM.ID)).
+		State: string(volume.State), CreatedAt: volume.CreatedAt}, resource.VolumeEdge(volume.State, k.VM.ID)).
 		link(hcp.EdgeBelongsTo, string(k.VM.Project))
 }
 

@@ -174,16 +174,21 @@ func (v *View) find(ctx context.Context, ref string) (*node, error) {
 	default:
 		found, err = v.named(ctx, kindName, norm.NFC.String(name))
 	}
-	if found == nil && err == nil {
-		return nil, hcp.NotFound("resource")
+	switch {
+	case found != nil || err != nil:
+		return found, err
+	case kindName == kindUser || kindName == kindGroup:
+		return nil, hcp.NotFound("resource").WithHint("the graph has only users and groups with a role in the project, and tenants need audit.read to see others")
 	}
-	return found, err
+	return nil, hcp.NotFound("resource")
 }
 
 // named returns the only node of a kind with this name, or nil if there is none.
 func (v *View) named(ctx context.Context, kindName, name string) (*node, error) {
-	if kindName == kindVM { // A VM in the recycle bin has given up its name.
-		return v.load(ctx, kindVM, name)
+	if kindName == kindVM { // The VM that holds the name comes before those in the recycle bin.
+		if n, err := v.load(ctx, kindVM, name); n != nil || err != nil {
+			return n, err
+		}
 	}
 	var found []*node
 	var ids []string
