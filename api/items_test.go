@@ -24,6 +24,7 @@ func TestEveryCollectionHasAGetOfOneItem(t *testing.T) {
 		"identity_providers.list": "the discovery document for logging in",
 		"kinds.list":              "the discovery document for kinds",
 		"resources.search":        "each result has the route of its own kind",
+		"ops.resources.search":    "each result has the route of its own kind",
 		"ops.policies.report":     "a report of counts",
 		"bulk.create":             "read with bulk.get",
 		"ops.images.artefact":     "a field of the image",
