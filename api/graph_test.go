@@ -280,7 +280,7 @@ func TestInUseErrorListsTheDependentsThatTheCallerMaySee(t *testing.T) {
 		{"ops/networks/front", w.ops, "vm/db vm/theirs vm/web"},
 		{"ops/images/debian", w.ops, "vm/db vm/theirs vm/web"},
 		{"ops/zones/local", w.ops, "network/front vm/db vm/theirs vm/web"},
-		{"ops/projects/demo", w.ops, "jump-host/gate ssh-key/laptop vm/db vm/web volume/kept"},
+		{"ops/projects/demo", w.ops, "jump-host/gate vm/db vm/web volume/kept"},
 		{"ops/orgs/acme", w.ops, "project/demo"},
 		{"ops/roles/blind", w.ops, "role-binding/blind"},
 	} {

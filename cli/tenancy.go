@@ -76,7 +76,7 @@ func (a *app) projectCommands() *cobra.Command {
 			example{"Look up by name", "project get demo"}, example{"Print the result as JSON", "project get demo -o json"}),
 		a.projectCreate(), a.projectUpdate(),
 		a.deleteCommand("project", "Delete projects that have no VMs",
-			"Its reservations, placement groups, role bindings, policies and freezes are deleted too.", a.projectNames,
+			"Its SSH keys, reservations, placement groups, role bindings, policies and freezes are deleted too.", a.projectNames,
 			func(ctx context.Context, o *client.Ops, name string, key client.CallOption) error {
 				return o.DeleteProject(ctx, name, key)
 			},

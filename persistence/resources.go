@@ -50,6 +50,8 @@ type Resources interface {
 	ListResources(ctx context.Context, f ResourceFilter) ([]resource.Resource, error)
 	// OwnedChildren returns the IDs of the resources and VMs that a resource owns, newest first.
 	OwnedChildren(ctx context.Context, id string) ([]string, error)
+	// StrandedResources returns up to limit record-only resources whose project no longer exists.
+	StrandedResources(ctx context.Context, limit int) ([]ResourceState, error)
 }
 
 // ResourcesOf returns the Resources of a store. A store that was implemented before that interface existed has none.
@@ -75,3 +77,5 @@ func (noResources) ListResources(context.Context, ResourceFilter) ([]resource.Re
 }
 
 func (noResources) OwnedChildren(context.Context, string) ([]string, error) { return nil, nil }
+
+func (noResources) StrandedResources(context.Context, int) ([]ResourceState, error) { return nil, nil }

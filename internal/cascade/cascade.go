@@ -1,6 +1,6 @@
 // Package cascade removes what belonged to a deleted organization, project, zone, flavor or cluster: reservations,
-// placement groups, role bindings, policies and freezes, and a cluster's entries in zones and networks. It never
-// touches a VM or a hypervisor. Start at Cleaner.Run.
+// placement groups, resources of kinds without jobs, role bindings, policies and freezes, and a cluster's entries in
+// zones and networks. It never touches a VM or a hypervisor. Start at Cleaner.Run.
 //
 // The API runs it after each delete. One node also runs it periodically, which covers a crash between the two steps
 // and the deletes of earlier releases.
@@ -51,7 +51,7 @@ func (c Cleaner) Run(ctx context.Context) error {
 		}
 		errs = append(errs, err)
 	}
-	return errors.Join(errs...)
+	return errors.Join(append(errs, c.removeResources(ctx))...)
 }
 
 func (c Cleaner) existing(ctx context.Context) (map[persistence.Reference]bool, error) {

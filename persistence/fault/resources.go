@@ -35,3 +35,10 @@ func (f *Store) ListResources(ctx context.Context, filter persistence.ResourceFi
 func (f *Store) OwnedChildren(ctx context.Context, id string) ([]string, error) {
 	return around(ctx, f, "OwnedChildren", func() ([]string, error) { return persistence.ResourcesOf(f.Store).OwnedChildren(ctx, id) })
 }
+
+// StrandedResources implements persistence.Resources.
+func (f *Store) StrandedResources(ctx context.Context, limit int) ([]persistence.ResourceState, error) {
+	return around(ctx, f, "StrandedResources", func() ([]persistence.ResourceState, error) {
+		return persistence.ResourcesOf(f.Store).StrandedResources(ctx, limit)
+	})
+}

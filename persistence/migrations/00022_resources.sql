@@ -15,7 +15,8 @@ create table resources (
     turn_step    text not null,
     turn_attempt bigint not null,
     created_at   bigint not null,
-    body         text not null
+    body         text not null,
+    record_only  smallint not null default 0
 );
 create unique index resources_name on resources (project, kind, name);
 create index resources_kind on resources (project, kind, created_at, id);

@@ -95,6 +95,13 @@ func (r Reads) OwnedChildren(ctx context.Context, id string) ([]string, error) {
 	return ids, err
 }
 
+// StrandedResources implements persistence.Resources.
+func (r Reads) StrandedResources(ctx context.Context, limit int) ([]persistence.ResourceState, error) {
+	rows, err := r.DB.Query(ctx, selectResource+`record_only = 1 and not exists
+		(select 1 from records p where p.kind = $1 and p.id = resources.project) limit $2`, persistence.RecordProject, limit)
+	return collect(rows, err, func(rows Rows) (persistence.ResourceState, error) { return scanResource(rows) })
+}
+
 // sumResources adds the usage of a project's resources, or of all if project is empty.
 func sumResources(ctx context.Context, q Querier, project hcp.ProjectID, into sums) error {
 	var w where

@@ -99,8 +99,9 @@ func (g *Group) writeResource(ctx context.Context, p *Prepared, pl *plan, epoch,
 			return err
 		}
 		err = g.put(ctx, errLostRow, insertRows("resources",
-			"id, epoch, seq, event_seq, kind, project, owner, name, state, turn_job, turn_step, turn_attempt, created_at, body", 14, 1),
-			r.ID, epoch, seq, eventSeq, r.Kind, r.Project, r.Owner, r.Name, r.State, turn.Job, turn.Step, turn.Attempt, micros(r.CreatedAt), p.resourceBody)
+			"id, epoch, seq, event_seq, kind, project, owner, name, state, turn_job, turn_step, turn_attempt, created_at, body, record_only", 15, 1),
+			r.ID, epoch, seq, eventSeq, r.Kind, r.Project, r.Owner, r.Name, r.State, turn.Job, turn.Step, turn.Attempt, micros(r.CreatedAt), p.resourceBody,
+			flag(r.RecordOnly))
 	default:
 		err = g.put(ctx, errLostRow, `update resources set epoch = $1, seq = $2, event_seq = $3, name = $4, state = $5,
 			turn_job = $6, turn_step = $7, turn_attempt = $8, body = $9 where id = $10`,

@@ -114,6 +114,7 @@ func projections() map[string]projection {
 		}),
 		"resources": project(func(r resource.Resource) row {
 			return row{"id": r.ID, "kind": r.Kind, "project": r.Project, "owner": r.Owner, "name": r.Name, "state": r.State, "created_at": r.CreatedAt,
+				"record_only": r.RecordOnly,
 				"(select count(*) from vm_labels l where l.vm = resources.id)": len(r.Labels),
 				"(select count(*) from edges e where e.source = resources.id)": len(r.Edges)}
 		}),

@@ -211,3 +211,21 @@ func (w *world) raceResources(other *world) {
 	}
 	w.noDrift()
 }
+
+func (s *suite) TestRecordOnlyResourcesDoNotKeepTheirProjectInUse(t *testing.T) {
+	w := s.world(t)
+	project := persistence.Record{Kind: persistence.RecordProject, ID: "p1", Name: "one"}
+	w.must(persistence.Commit{Records: []persistence.RecordChange{{Record: project}}})
+	key := w.stored("key", func(r *resource.Resource) { r.Project, r.RecordOnly = "p1", true })
+	site := w.stored("site", func(r *resource.Resource) { r.Project = "p1" })
+	w.stored("lost", func(r *resource.Resource) { r.Project = "p2" })
+	w.same("stranded before", 0, len(ok(w.resources().StrandedResources(w.ctx, 10))(w)))
+
+	project.Version = 1
+	drop := persistence.Commit{Records: []persistence.RecordChange{{Record: project, Delete: true}},
+		Unused: []persistence.Reference{{Kind: project.Kind, ID: project.ID}}}
+	w.refused(drop, persistence.RefusedReference)
+	w.must(w.remove(site, 1))
+	w.must(drop)
+	w.same("stranded", []persistence.ResourceState{{Resource: key, Epoch: 1, Seq: 1}}, ok(w.resources().StrandedResources(w.ctx, 10))(w))
+}
