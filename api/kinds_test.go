@@ -89,6 +89,10 @@ func TestAKindsResourceHasAnETag(t *testing.T) {
 		}
 		w.expect(get(tag), 200, `"description":"x"`)
 		w.expect(patch(tag), 412, "the "+k.Noun+" has changed")
+		w.expect(w.do("DELETE", path+"/a", w.token, nil, "If-Match", tag), 412)
+		if deleted := w.do("DELETE", path+"/a", w.token, nil, "If-Match", get("").header.Get("ETag")); deleted.status >= 300 {
+			t.Errorf("a delete with the current ETag: %d %s", deleted.status, deleted.body)
+		}
 	})
 }
 

@@ -55,7 +55,13 @@ func (k collection) run(verb string) func(*Server, *call) (answer, error) {
 		if err != nil {
 			return answer{}, err
 		}
-		return k.submit(s, c, resource.Request{Verb: verb, Target: r.ID})
+		var generation int64
+		if c.http.Get("If-Match") != "" && c.http.Get("If-Match") != "*" {
+			if generation, err = c.ifMatch(r.Generation); err != nil {
+				return answer{}, err
+			}
+		}
+		return k.submit(s, c, resource.Request{Verb: verb, Target: r.ID, IfGeneration: generation})
 	}
 }
 

@@ -46,6 +46,11 @@ func (s *Service) tryResource(ctx context.Context, k kind.Kind, a *Attempt) (hcp
 	if err := s.refuseResourceByPolicy(ctx, a, k, hcp.Verb(k.Action(r.Verb)), next); err != nil {
 		return hcp.Answer{}, err
 	}
+	if r.Verb == resource.Create && next.RecordOnly {
+		if err := s.checkCount(ctx, k, r.Project); err != nil {
+			return hcp.Answer{}, err
+		}
+	}
 	ifGeneration := r.IfGeneration
 	if ifGeneration == 0 && r.Verb == resource.Update {
 		ifGeneration = current.Resource.Generation // The update was merged into this generation.
@@ -88,6 +93,25 @@ func (s *Service) checkFormat(ctx context.Context, k kind.Kind) error {
 		return err
 	}
 	return upgradeIncomplete(k.Indefinite() + " cannot be created")
+}
+
+// MaxWithoutQuota is how many resources of a kind without jobs a project can have unless its quota has a number for them.
+// Unlike VMs, they use no capacity that would bound them. Concurrent creates may exceed it slightly.
+const MaxWithoutQuota = 1000
+
+func (s *Service) checkCount(ctx context.Context, k kind.Kind, project hcp.ProjectID) error {
+	subject := hcp.QuotaSubject{Scope: hcp.QuotaProject, ID: string(project)}
+	use, err := s.Store.Quota(ctx, []hcp.QuotaSubject{subject})
+	if err != nil {
+		return err
+	}
+	for _, line := range use[0].Lines {
+		if line.Resource == k.Quota[0] && line.Limit.Unlimited && line.Used >= MaxWithoutQuota {
+			return hcp.QuotaRefusal(subject, line.Resource, hcp.LimitOf(MaxWithoutQuota), line.Used, 1).
+				WithHint("this limit applies while the project's quota is unlimited; delete unused " + k.PluralNoun() + ", or ask the operator to set a higher number")
+		}
+	}
+	return nil
 }
 
 func upgradeIncomplete(what string) error {

@@ -7,7 +7,9 @@ import (
 	"testing"
 
 	"github.com/lotuscloud/hcp/domain/hcp"
+	"github.com/lotuscloud/hcp/internal/admission"
 	"github.com/lotuscloud/hcp/internal/resource"
+	"github.com/lotuscloud/hcp/persistence"
 )
 
 const publicKey = "ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIL/jJTw3QbABpdweXKOcmTq/eknzF47gImZ9xtpWNoDv alice"
@@ -52,4 +54,32 @@ func TestAnUnknownKeyIsRejectedWithoutBeingQuoted(t *testing.T) {
 			t.Errorf("%q: got %q, want %q", entry, e.Message, want)
 		}
 	}
+}
+
+func TestAnUpdateCanRepeatAKeyInAnotherForm(t *testing.T) {
+	f := newFixture(t)
+	id, blob := f.storeKey(f.project, "a"), strings.Fields(publicKey)[1]
+	update := func(key string) resource.Request {
+		return f.request("ssh-key", "update", id, fmt.Sprintf(`{"public_key":%q}`, key))
+	}
+	for _, key := range []string{publicKey + "\r\n", "ssh-ed25519\t" + blob, publicKey + "@laptop",
+		"---- BEGIN SSH2 PUBLIC KEY ----\n" + blob + "\n---- END SSH2 PUBLIC KEY ----\n"} {
+		if body := string(f.accepted(update(key)).Body); !strings.Contains(body, `"`+publicKey+`"`) {
+			t.Errorf("%q changed the stored key: %s", key, body)
+		}
+	}
+	f.refused(update(strings.Replace(publicKey, "NoDv", "NoDw", 1)), "immutable")
+}
+
+func TestAProjectWithoutAQuotaHasALimitedNumberOfKeys(t *testing.T) {
+	f := newFixture(t)
+	for i := range admission.MaxWithoutQuota {
+		f.storeKey(f.project, fmt.Sprint("key-", i))
+	}
+	f.refused(f.request("ssh-key", "create", "", fmt.Sprintf(`{"name":"more","public_key":%q}`, publicKey)), "quota_exceeded")
+	f.accepted(f.request("ssh-key", "update", "key-0", `{"name":"first"}`))
+	f.storeKey(f.other, "more")
+	must(t, f.Store.Commit(t.Context(), persistence.Commit{Limits: []persistence.LimitChange{{
+		Subject: hcp.QuotaSubject{Scope: hcp.QuotaProject, ID: string(f.project.ID)}, Resource: "ssh_keys", Limit: hcp.LimitOf(2000)}}}))
+	f.storeKey(f.project, "more")
 }

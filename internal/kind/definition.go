@@ -40,6 +40,8 @@ type Object[S, T any] struct {
 	resource.Meta
 	Spec   S
 	Status T
+	// Stored is the spec before the update that Admit is called for. It is nil otherwise.
+	Stored *S
 	// Children has the IDs of the children of the running job's steps, by slot.
 	Children map[string]string
 }

@@ -20,7 +20,7 @@ type Kind struct {
 	v1.Kind
 	SpecType, StatusType reflect.Type
 
-	admit func(*resource.Resource) error
+	admit func(r *resource.Resource, storedSpec json.RawMessage) error
 	steps map[hcp.JobKind][]JobStep
 }
 
@@ -64,10 +64,15 @@ func (d Definition[S, T]) countedAs() hcp.Resource {
 	return hcp.Resource(strings.ReplaceAll(cmp.Or(d.Plural, d.Name+"s"), "-", "_"))
 }
 
-func (d Definition[S, T]) admit(r *resource.Resource) error {
+func (d Definition[S, T]) admit(r *resource.Resource, storedSpec json.RawMessage) error {
 	o, err := decode[S, T](*r, nil)
 	if err != nil {
 		return hcp.Errorf(hcp.CodeInvalidRequest, "invalid_body", "a field of the body has the wrong type").WithCause(err)
+	}
+	if storedSpec != nil {
+		if err := json.Unmarshal(storedSpec, &o.Stored); err != nil {
+			return err
+		}
 	}
 	if d.Admit != nil {
 		if err := d.Admit(&o); err != nil {

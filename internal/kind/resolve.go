@@ -14,6 +14,9 @@ import (
 	"github.com/lotuscloud/hcp/internal/resource"
 )
 
+// maxSpec bounds a spec, which merge patches could otherwise grow without end.
+const maxSpec = 128 << 10
+
 // Lookup returns the ID of a resource of the request's project, given its name, ID or LRN.
 type Lookup func(kind, ref string) (id string, err error)
 
@@ -23,6 +26,7 @@ func (k Kind) Resolve(current resource.Resource, body json.RawMessage, lookup Lo
 	next, isCreate := current, current.Generation == 0
 	if isCreate {
 		next.Kind, next.Spec, next.Status = k.Name, json.RawMessage("{}"), json.RawMessage("{}")
+		next.RecordOnly = !k.HasJobs()
 	}
 	var given, spec map[string]json.RawMessage
 	if json.Unmarshal(body, &given) != nil {
@@ -52,8 +56,11 @@ func (k Kind) Resolve(current resource.Resource, body json.RawMessage, lookup Lo
 		return next, hcp.InvalidField("/"+name, "unknown_field", k.Indefinite()+" has no such field that can be set")
 	}
 	next.Spec, _ = json.Marshal(spec) // Its values were just decoded.
-	if err := k.admit(&next); err != nil {
+	if err := k.admit(&next, current.Spec); err != nil {
 		return next, err
+	}
+	if len(next.Spec) > maxSpec {
+		return next, hcp.Errorf(hcp.CodeInvalidRequest, "too_large", "the fields of %s can have at most %d bytes in total", k.Indefinite(), maxSpec)
 	}
 	next.Edges = k.edges(next)
 	if isCreate {

@@ -48,6 +48,11 @@ func admit(o *kind.Object[Spec, Status]) error {
 	if err != nil {
 		return hcp.InvalidField("/public_key", "invalid_ssh_key", "public_key: "+err.Error())
 	}
-	o.Spec.PublicKey, o.Status = lines[0], Status{KeyType: key.Type(), Fingerprint: ssh.FingerprintSHA256(key)}
+	status := Status{KeyType: key.Type(), Fingerprint: ssh.FingerprintSHA256(key)}
+	if o.Stored != nil && status == o.Status {
+		o.Spec = *o.Stored // The same key in another format, or with another comment, is not a change.
+		return nil
+	}
+	o.Spec.PublicKey, o.Status = lines[0], status
 	return nil
 }
