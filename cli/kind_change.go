@@ -38,9 +38,10 @@ func (k kindCLI) verbCommand(verb v1.KindVerb) *cobra.Command {
 	}
 	if verb.Async {
 		flags := []string{"--no-wait -o name"}
-		if verb.Name == "create" {
+		switch verb.Name {
+		case "create":
 			flags = append(k.exampleFlags(true), flags...)
-		} else if verb.Name == "update" {
+		case "update":
 			flags = append(flags, "-l team=web")
 		}
 		cmd.Example += "\n\n" + examples(k.example("Print the job ID and return without waiting", verb.Name, flags...))

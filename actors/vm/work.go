@@ -16,19 +16,19 @@ import (
 // Submit hands the run to the provider's workers. Everything it needs is copied:
 // the actor goes on meanwhile.
 func (a *adapter) Submit(work engine.Work[saga.StepResult]) {
-	run, job, now, vm := work.Run, work.Job, work.Now, a.State.VM.Clone()
+	run, job, now, vm := work.Run, &work.Job, work.Now, a.State.VM.Clone()
 	def := a.deps.Core.Kinds[job.Kind]
 	a.deps.Workers.Submit(vm.Cluster, provider.Work{
 		VM: vm.ID, Job: job.ID, Project: vm.Project, Kind: job.Kind, Mutates: run.Undo || !def.Steps[run.Step].Reads,
-		Begun: hasBegun(job, run), Deadline: work.Deadline,
+		Begun: hasBegun(*job, run), Deadline: work.Deadline,
 		Do: func(ctx context.Context, s provider.Session) error {
 			run := run
 			run.Frozen = s.Frozen
-			w := worker{a: a, vm: vm, job: job, run: run, session: s, turn: work.Intent, epoch: work.Epoch, now: now}
-			results := w.do(correlate.With(ctx, correlate.OfJob(job)), def)
+			w := worker{a: a, vm: vm, job: *job, run: run, session: s, turn: work.Intent, epoch: work.Epoch, now: now}
+			results := w.do(correlate.With(ctx, correlate.OfJob(*job)), def)
 			work.Report(run, results)
 			last := results[len(results)-1]
-			if s.Stay != nil && staysOut(job, last) {
+			if s.Stay != nil && staysOut(*job, last) {
 				s.Stay()
 			}
 			if last.Err != nil {

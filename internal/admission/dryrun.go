@@ -10,7 +10,7 @@ import (
 	"github.com/lotuscloud/hcp/domain/hcp"
 )
 
-// foreseen says what the create would do, once its owner has judged it at that place.
+// foreseen says what the create would do, once its owner has validated it for that cluster.
 func (s *Service) foreseen(ctx context.Context, p *plan, at hcp.Candidate) (hcp.Answer, error) {
 	if p.Ahead > 0 {
 		if err := s.roomForAll(ctx, p); err != nil {
@@ -40,7 +40,7 @@ func (s *Service) roomForAll(ctx context.Context, p *plan) error {
 	candidates := p.candidates(pic)
 	for i, at := range candidates {
 		if p.isHeld(at.Cluster) {
-			for range p.reserved.Value.Left[at.Cluster] - 1 { // the room of one is given back already
+			for range p.reserved.Value.Left[at.Cluster] - 1 { // One VM's capacity has been released already.
 				candidates[i].Claimed = candidates[i].Claimed.Minus(req.Sizes)
 			}
 		}

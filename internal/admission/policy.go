@@ -46,8 +46,8 @@ func (r *rules) of(rows []catalog.Row[hcp.Policy]) []compiled {
 	return out
 }
 
-// judging are the rules that have a say in an action in a project.
-func (s *Service) judging(ctx context.Context, action hcp.Verb, org hcp.OrgID, project hcp.ProjectID) ([]compiled, error) {
+// rulesFor returns the rules that apply to an action in a project.
+func (s *Service) rulesFor(ctx context.Context, action hcp.Verb, org hcp.OrgID, project hcp.ProjectID) ([]compiled, error) {
 	rows, err := s.Catalog.Policies.List(ctx)
 	if err != nil || len(rows) == 0 {
 		return nil, err
@@ -76,8 +76,8 @@ func (s *Service) policyInput(ctx context.Context, a *Attempt, in policy.Input) 
 // applyPolicies keeps the zones that no policy forbids to the VM, so that one which
 // names none is placed where it may be.
 func (s *Service) applyPolicies(ctx context.Context, p *plan) error {
-	judges, err := s.judging(ctx, hcp.VerbCreate, p.vm.Org, p.vm.Project)
-	if err != nil || len(judges) == 0 {
+	applicable, err := s.rulesFor(ctx, hcp.VerbCreate, p.vm.Org, p.vm.Project)
+	if err != nil || len(applicable) == 0 {
 		return err
 	}
 	var refuse func() error // by the first that forbids a zone
@@ -87,14 +87,14 @@ func (s *Service) applyPolicies(ctx context.Context, p *plan) error {
 zones:
 	for _, z := range p.zones {
 		in.VM.ZoneName, in.VM.Region = z.Name, z.Region
-		for _, j := range judges {
+		for _, j := range applicable {
 			if j.rule.Mode != hcp.PolicyEnforce {
 				continue
 			}
 			if denied, note := j.denies(ctx, in); denied {
 				if refuse == nil {
-					judged := in
-					refuse = func() error { return s.refuseBy(p.Attempt, j, judged, note) }
+					input := in
+					refuse = func() error { return s.refuseBy(p.Attempt, j, input, note) }
 				}
 				continue zones
 			}
@@ -108,7 +108,7 @@ zones:
 	return nil
 }
 
-// refuseByPolicy judges a command on its way to its owner; what a policy in dry run
+// refuseByPolicy applicable a command on its way to its owner; what a policy in dry run
 // would have refused is counted.
 func (s *Service) refuseByPolicy(ctx context.Context, a *Attempt, cmd hcp.Command) error {
 	if !slices.Contains(hcp.PolicyActions(), cmd.Verb) && cmd.Verb != hcp.VerbRetry {
@@ -120,7 +120,7 @@ func (s *Service) refuseByPolicy(ctx context.Context, a *Attempt, cmd hcp.Comman
 	if s.isResource(cmd) {
 		return s.refuseRetryByPolicy(ctx, a, cmd.Job)
 	}
-	action, vm, err := s.judged(ctx, cmd)
+	action, vm, err := s.effectOf(ctx, cmd)
 	if err != nil {
 		return err
 	}
@@ -129,12 +129,12 @@ func (s *Service) refuseByPolicy(ctx context.Context, a *Attempt, cmd hcp.Comman
 
 // enforce evaluates the policies that apply to an action, and counts their hits.
 func (s *Service) enforce(ctx context.Context, a *Attempt, org hcp.OrgID, in policy.Input) error {
-	judges, err := s.judging(ctx, in.Action, org, in.Target().Project)
-	if err != nil || len(judges) == 0 {
+	applicable, err := s.rulesFor(ctx, in.Action, org, in.Target().Project)
+	if err != nil || len(applicable) == 0 {
 		return err
 	}
 	in = s.policyInput(ctx, a, in)
-	for _, j := range judges {
+	for _, j := range applicable {
 		denied, note := j.denies(ctx, in)
 		switch {
 		case denied && j.rule.Mode == hcp.PolicyEnforce:
@@ -146,9 +146,8 @@ func (s *Service) enforce(ctx context.Context, a *Attempt, org hcp.OrgID, in pol
 	return nil
 }
 
-// judged is what the command comes to: a retry is what it tries again, an update, a
-// start or a stop is judged by what it makes of the VM.
-func (s *Service) judged(ctx context.Context, cmd hcp.Command) (hcp.Verb, hcp.VM, error) {
+// effectOf returns the action of a command and the VM as it would be afterwards. A retry has the action that it repeats.
+func (s *Service) effectOf(ctx context.Context, cmd hcp.Command) (hcp.Verb, hcp.VM, error) {
 	if cmd.Create != nil {
 		return cmd.Verb, cmd.Create.VM, nil
 	}
@@ -188,8 +187,8 @@ func (s *Service) judged(ctx context.Context, cmd hcp.Command) (hcp.Verb, hcp.VM
 	return action, vm, nil
 }
 
-// resized gives the VM the sizes that the command asks for: who may not make a VM as
-// large must not make one so.
+// resized gives the VM the sizes that the command asks for, so that a resize
+// cannot exceed what a create may.
 func (s *Service) resized(ctx context.Context, cmd hcp.Command, vm *hcp.VM) error {
 	r := cmd.Resize
 	if r == nil { // a retry

@@ -82,12 +82,12 @@ func (s *Service) findReserved(ctx context.Context, p *plan) error {
 	return nil
 }
 
-// isHeld reports whether the create has room held on the cluster.
+// isHeld reports whether the create has reserved capacity on the cluster.
 func (p *plan) isHeld(cluster hcp.ClusterID) bool {
 	return p.reserved != nil && p.reserved.Value.Left[cluster] > 0
 }
 
-// heldFirst prefers places where room is held, but not to the rule of a placement group.
+// heldFirst prefers clusters with reserved capacity, unless the rule of a placement group prefers another.
 func (p *plan) heldFirst(ranked []hcp.Candidate) {
 	if p.reserved == nil || p.vm.Group != nil {
 		return

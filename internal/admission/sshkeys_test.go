@@ -35,8 +35,8 @@ func TestAVMCopiesAStoredKey(t *testing.T) {
 		}
 	}
 	f.accepted(f.request("ssh-key", "delete", id, ""))
-	f.refused(f.createWithKey("late", "café laptop"), "invalid_ssh_key")
-	f.refused(f.createWithKey("late", id), "invalid_ssh_key")
+	_ = f.refused(f.createWithKey("late", "café laptop"), "invalid_ssh_key")
+	_ = f.refused(f.createWithKey("late", id), "invalid_ssh_key")
 }
 
 func TestAnUnknownKeyIsRejectedWithoutBeingQuoted(t *testing.T) {
@@ -68,7 +68,7 @@ func TestAnUpdateCanRepeatAKeyInAnotherForm(t *testing.T) {
 			t.Errorf("%q changed the stored key: %s", key, body)
 		}
 	}
-	f.refused(update(strings.Replace(publicKey, "NoDv", "NoDw", 1)), "immutable")
+	_ = f.refused(update(strings.Replace(publicKey, "NoDv", "NoDw", 1)), "immutable")
 }
 
 func TestAProjectWithoutAQuotaHasALimitedNumberOfKeys(t *testing.T) {
@@ -76,7 +76,7 @@ func TestAProjectWithoutAQuotaHasALimitedNumberOfKeys(t *testing.T) {
 	for i := range admission.MaxWithoutQuota {
 		f.storeKey(f.project, fmt.Sprint("key-", i))
 	}
-	f.refused(f.request("ssh-key", "create", "", fmt.Sprintf(`{"name":"more","public_key":%q}`, publicKey)), "quota_exceeded")
+	_ = f.refused(f.request("ssh-key", "create", "", fmt.Sprintf(`{"name":"more","public_key":%q}`, publicKey)), "quota_exceeded")
 	f.accepted(f.request("ssh-key", "update", "key-0", `{"name":"first"}`))
 	f.storeKey(f.other, "more")
 	must(t, f.Store.Commit(t.Context(), persistence.Commit{Limits: []persistence.LimitChange{{

@@ -38,17 +38,17 @@ func TestSubmitCreatesAndOperatesAVM(t *testing.T) {
 	for _, target := range []string{"web", string(id), lrn} {
 		r := f.request("vm", "delete", target, "")
 		r.Project = f.other.ID
-		f.refused(r, hcp.NotFound("VM").Reason)
+		_ = f.refused(r, hcp.NotFound("VM").Reason)
 	}
 }
 
 func TestSubmitRejectsInvalidVMRequests(t *testing.T) {
 	f := newFixture(t)
-	f.refused(f.request("vm", "create", "", `{"name":"web","flavour":"small"}`), "invalid_body")
-	f.refused(f.request("vm", "create", "", `{"name":"web","image":"debian","flavor":"small","power":"paused"}`), "not_allowed")
-	f.refused(f.request("vm", "stop", "web", `{"mode":"gently"}`), "not_allowed")
-	f.refused(f.request("vm", "unmanage", "web", ""), "unknown_verb")
-	f.refused(f.request("vm", "start", "", ""), hcp.NotFound("VM").Reason)
+	_ = f.refused(f.request("vm", "create", "", `{"name":"web","flavour":"small"}`), "invalid_body")
+	_ = f.refused(f.request("vm", "create", "", `{"name":"web","image":"debian","flavor":"small","power":"paused"}`), "not_allowed")
+	_ = f.refused(f.request("vm", "stop", "web", `{"mode":"gently"}`), "not_allowed")
+	_ = f.refused(f.request("vm", "unmanage", "web", ""), "unknown_verb")
+	_ = f.refused(f.request("vm", "start", "", ""), hcp.NotFound("VM").Reason)
 	if len(f.sent) > 0 {
 		t.Errorf("sent %+v", f.sent)
 	}
@@ -76,7 +76,7 @@ func TestARepeatedCreateIsReplayedEvenIfItWouldNowBeRefused(t *testing.T) {
 	if again := f.accepted(r); again.VM != first.VM || !again.Replayed || len(f.sent) != 1 {
 		t.Errorf("got %+v after %+v, with %d commands", again, first, len(f.sent))
 	}
-	f.refused(f.request("vm", "create", "", webVM), "frozen")
+	_ = f.refused(f.request("vm", "create", "", webVM), "frozen")
 }
 
 func TestADryRunCountsTheVMsAheadOfIt(t *testing.T) {
@@ -89,5 +89,5 @@ func TestADryRunCountsTheVMsAheadOfIt(t *testing.T) {
 		t.Errorf("got %+v from %+v", plan, f.last())
 	}
 	r.Ahead++
-	f.refused(r, "no_room")
+	_ = f.refused(r, "no_room")
 }

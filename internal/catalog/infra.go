@@ -12,7 +12,7 @@ import (
 )
 
 // infraTTL is how old the picture of clusters may be on which a create is placed.
-// The owner claims the room in its commit, and a refusal is placed again on a
+// The owner claims the capacity in its commit, and a refusal is placed again on a
 // fresh picture, so that an old one never refuses and never overbooks.
 const infraTTL = 500 * time.Millisecond
 
@@ -84,9 +84,9 @@ func (i *Infra) Took(id hcp.ClusterID, sizes hcp.Sizes) {
 	}
 	next := *i.last
 	next.Capacity = maps.Clone(next.Capacity)
-	room := next.Capacity[id]
-	room.Claimed = room.Claimed.Plus(sizes)
-	next.Capacity[id] = room
+	capacity := next.Capacity[id]
+	capacity.Claimed = capacity.Claimed.Plus(sizes)
+	next.Capacity[id] = capacity
 	i.last = &next
 }
 
@@ -106,9 +106,9 @@ func (p *Picture) Candidates(zones []hcp.Zone) []hcp.Candidate {
 			if !known || cl.Deleted {
 				continue
 			}
-			room := p.Capacity[cl.ID]
+			capacity := p.Capacity[cl.ID]
 			cand := hcp.Candidate{Cluster: cl.ID, Name: cl.Name, Zone: z, Member: m, Reachable: p.Reach[cl.ID].Reachable,
-				Maintenance: cl.Maintenance, Frozen: p.frozen[cl.ID], Limit: room.Limit, Claimed: room.Claimed}
+				Maintenance: cl.Maintenance, Frozen: p.frozen[cl.ID], Limit: capacity.Limit, Claimed: capacity.Claimed}
 			if cl.Info != nil {
 				cand.Capabilities, cand.Hosts, cand.ImageHosts = cl.Info.Capabilities, cl.Info.Hosts, cl.Info.ImageHosts
 			}

@@ -129,7 +129,7 @@ func TestRacingAParentsDeleteAndAChildsCreateLeavesNoDanglingEdge(t *testing.T) 
 				}
 				both.Go(steps[1-round%2])
 				both.Wait()
-				if !(created == nil && hcp.IsCode(removed, hcp.CodeConflict) || removed == nil && hcp.IsCode(created, hcp.CodeNotFound)) {
+				if oneWon := created == nil && hcp.IsCode(removed, hcp.CodeConflict) || removed == nil && hcp.IsCode(created, hcp.CodeNotFound); !oneWon {
 					t.Fatalf("%s %s, round %d: create: %v; delete: %v", name, phase, round, created, removed)
 				}
 				wins[created == nil]++

@@ -42,11 +42,11 @@ func (s *suite) TestAChildIsAcceptedOnlyWhileItsParentIsAtItsStep(t *testing.T) 
 		return c
 	}
 	at := hcp.Parent{ID: string(job.ID), Resource: parent.ID, Step: "children"}
-	w.refused(from(at, w.insert(w.vm())), persistence.RefusedReference)
+	_ = w.refused(from(at, w.insert(w.vm())), persistence.RefusedReference)
 	w.must(moveTo("children", 0))
 	w.must(from(at, w.insert(w.vm())))
 	w.must(from(at, w.save(w.widget("a"), 0)))
-	w.refused(from(hcp.Parent{ID: w.id(hcp.KindJob), Resource: parent.ID, Step: at.Step}, w.insert(w.vm())), persistence.RefusedReference)
+	_ = w.refused(from(hcp.Parent{ID: w.id(hcp.KindJob), Resource: parent.ID, Step: at.Step}, w.insert(w.vm())), persistence.RefusedReference)
 
 	w.must(moveTo(hcp.UndoOf("children"), 1))
 	for _, late := range []persistence.Commit{w.insert(w.vm()), w.save(w.widget("b"), 0)} {

@@ -14,14 +14,14 @@ func (s *suite) TestAResourceIsFencedByEpochAndSequence(t *testing.T) {
 	w := s.world(t)
 	r := w.stored("a")
 	w.same("the row", persistence.ResourceState{Resource: r, Epoch: 1, Seq: 1}, ok(w.resources().LoadResource(w.ctx, r.ID))(w))
-	w.refused(w.save(r, 0), persistence.RefusedFenced)
-	w.refused(w.save(r, 2), persistence.RefusedFenced)
+	_ = w.refused(w.save(r, 0), persistence.RefusedFenced)
+	_ = w.refused(w.save(r, 2), persistence.RefusedFenced)
 
 	claim := w.save(r, 1)
 	claim.Claim = true
 	w.must(claim)
 	next := w.save(r, 2)
-	w.refused(next, persistence.RefusedFenced)
+	_ = w.refused(next, persistence.RefusedFenced)
 	next.Epoch = 2
 	w.must(next)
 
@@ -30,7 +30,7 @@ func (s *suite) TestAResourceIsFencedByEpochAndSequence(t *testing.T) {
 	w.must(remove)
 	w.wantCode(second(w.resources().LoadResource(w.ctx, r.ID)), hcp.CodeNotFound, "a deleted resource")
 	next.Seq = 4
-	w.refused(next, persistence.RefusedFenced)
+	_ = w.refused(next, persistence.RefusedFenced)
 	w.same("events", 4, len(ok(w.store.VMHistory(w.ctx, hcp.VMID(r.ID), 0, 10))(w)))
 }
 
@@ -54,7 +54,7 @@ func (s *suite) TestAResourceCommitContainsOnlyItsOwnRow(t *testing.T) {
 func (s *suite) TestAResourceNameIsUniqueInItsProjectAndKind(t *testing.T) {
 	w := s.world(t)
 	a, b := w.stored("a"), w.stored("b")
-	w.refused(w.save(w.widget("a"), 0), persistence.RefusedName)
+	_ = w.refused(w.save(w.widget("a"), 0), persistence.RefusedName)
 	w.stored("A")
 	foreign := w.stored("a", func(r *resource.Resource) { r.Project = projectQ })
 	w.stored("a", func(r *resource.Resource) { r.Kind = "gadget" })
@@ -65,7 +65,7 @@ func (s *suite) TestAResourceNameIsUniqueInItsProjectAndKind(t *testing.T) {
 	w.wantCode(second(w.resources().GetResource(w.ctx, projectP, "gadget", a.ID)), hcp.CodeNotFound, "another kind's")
 
 	a.Name, b.Name = "c", "a"
-	w.refused(w.save(b, 1), persistence.RefusedName)
+	_ = w.refused(w.save(b, 1), persistence.RefusedName)
 	w.must(w.save(a, 1))
 	w.must(w.save(b, 1))
 	w.same("the new holder", b.ID, ok(w.resources().GetResource(w.ctx, projectP, "widget", "a"))(w).Resource.ID)
@@ -144,7 +144,7 @@ func (s *suite) TestAKindHasItsOwnQuota(t *testing.T) {
 	a.Usage = map[hcp.Resource]int64{widgets: 3}
 	w.wantCode(w.refused(w.save(a, 1), persistence.RefusedQuota).Err, hcp.CodeQuotaExceeded, "an update beyond the limit")
 	w.stored("b", countsAsOne)
-	w.refused(w.save(w.widget("c", countsAsOne), 0), persistence.RefusedQuota)
+	_ = w.refused(w.save(w.widget("c", countsAsOne), 0), persistence.RefusedQuota)
 	w.stored("c", countsAsOne, func(r *resource.Resource) { r.Project = projectQ })
 	w.same("at the limit", []hcp.QuotaLine{{Resource: widgets, Used: 2, Limit: hcp.LimitOf(2)}}, lines())
 	w.noDrift()
@@ -224,7 +224,7 @@ func (s *suite) TestRecordOnlyResourcesDoNotKeepTheirProjectInUse(t *testing.T) 
 	project.Version = 1
 	drop := persistence.Commit{Records: []persistence.RecordChange{{Record: project, Delete: true}},
 		Unused: []persistence.Reference{{Kind: project.Kind, ID: project.ID}}}
-	w.refused(drop, persistence.RefusedReference)
+	_ = w.refused(drop, persistence.RefusedReference)
 	w.must(w.remove(site, 1))
 	w.must(drop)
 	w.same("stranded", []persistence.ResourceState{{Resource: key, Epoch: 1, Seq: 1}}, ok(w.resources().StrandedResources(w.ctx, 10))(w))
