@@ -82,6 +82,9 @@ func (s *Service) resolveResource(ctx context.Context, k kind.Kind, r resource.R
 			found, err := s.Find(ctx, r.Project, kind, ref)
 			return found.Resource.ID, err
 		})
+		if err == nil {
+			next.Edges, err = s.deletableEdges(ctx, k, next)
+		}
 	}
 	return current, next, err
 }
