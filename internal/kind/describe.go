@@ -103,7 +103,11 @@ func (k *Kind) validate() error {
 		if verb.Async && !k.HasJobs() || !verb.Async && !isStandard {
 			return fmt.Errorf("verb %s: a kind with jobs needs Create steps, and its own verbs need steps", verb.Name)
 		}
-		for _, s := range k.Steps(k.JobKind(verb.Name)) {
+		steps := k.Steps(k.JobKind(verb.Name))
+		for i, s := range steps {
+			if slices.ContainsFunc(steps[:i], func(other JobStep) bool { return other.Name == s.Name }) {
+				return fmt.Errorf("verb %s: two steps have the name %q", verb.Name, s.Name)
+			}
 			if !s.DeletesChildren && (s.Name == "" || (s.Do == nil) == (s.Children == nil) || s.Do == nil && s.Undo != nil) {
 				return fmt.Errorf("verb %s: a step needs a name, and either Do or Children", verb.Name)
 			}

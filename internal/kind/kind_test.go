@@ -75,9 +75,12 @@ func TestDefineRejectsAnInvalidDefinition(t *testing.T) {
 		Ratio float64 `json:"ratio" doc:"Ratio"`
 	}
 	for want, define := range map[string]func(){
-		"built-in":         with(func(d *Definition[spec, status]) { d.Name = "volume" }),
-		"lowercase":        with(func(d *Definition[spec, status]) { d.Name = "My_Thing" }),
-		"needs Create":     with(func(d *Definition[spec, status]) { d.Delete = []Step[spec, status]{{Name: "remove", Do: do}} }),
+		"built-in":     with(func(d *Definition[spec, status]) { d.Name = "volume" }),
+		"lowercase":    with(func(d *Definition[spec, status]) { d.Name = "My_Thing" }),
+		"needs Create": with(func(d *Definition[spec, status]) { d.Delete = []Step[spec, status]{{Name: "remove", Do: do}} }),
+		"two steps": with(func(d *Definition[spec, status]) {
+			d.Create = []Step[spec, status]{{Name: "a", Do: do}, {Name: "a", Do: do}}
+		}),
 		"Do or Children":   with(func(d *Definition[spec, status]) { d.Create = []Step[spec, status]{{Name: "nothing"}} }),
 		"has its name":     func() { Define(Definition[sharedName, struct{}]{Name: "thing", Summary: "A thing"}) },
 		"is not supported": func() { Define(Definition[float, struct{}]{Name: "thing", Summary: "A thing"}) },
