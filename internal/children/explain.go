@@ -1,6 +1,7 @@
 package children
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -17,6 +18,12 @@ func Blocking(ctx context.Context, jobs persistence.JobReader, job hcp.JobView, 
 	}
 	if job.Phase == hcp.PhaseUndo {
 		currentStep = hcp.UndoOf(currentStep)
+	}
+	if n := len(job.Children); job.State == hcp.JobNeedsAttention && n > 0 { // A rollback or a delete stops at its last child.
+		last, err := Read(ctx, jobs, job.Children[n-1])
+		if child := cmp.Or(last.Unfinished(), last.Failed()); child != nil || err != nil {
+			return child, err
+		}
 	}
 	switch {
 	case !job.State.Final():

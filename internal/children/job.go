@@ -80,9 +80,11 @@ func (j Job) submitMissing(ctx context.Context, wanted []kind.Child, areOwned bo
 	all := slices.Clone(j.Job.Children)
 	var requests []resource.Request
 	for i, c := range wanted {
-		if c.Verb = cmp.Or(c.Verb, resource.Create); areOwned && c.Verb != resource.Create ||
-			slices.ContainsFunc(wanted[:i], func(other kind.Child) bool { return other.Slot == c.Slot }) {
-			return all, fmt.Errorf("child %q repeats a slot, or is owned and not a create", c.Slot)
+		if c.Verb = cmp.Or(c.Verb, resource.Create); areOwned && c.Verb != resource.Create {
+			return all, fmt.Errorf("the child %q is owned but not a create", c.Slot)
+		}
+		if slices.ContainsFunc(wanted[:i], func(other kind.Child) bool { return other.Slot == c.Slot }) { // Slots often come from the spec.
+			return all, hcp.Errorf(hcp.CodeInvalidRequest, "repeated", "the child %q is requested twice", c.Slot)
 		}
 		if indexOf(all, j.Intent.Step, c.Slot) < 0 {
 			r, err := j.request(c, areOwned, j.key(j.Intent.Step, c.Slot))

@@ -70,8 +70,10 @@ func (t *Turn) advanceUndo(job *hcp.Job, run Run, r Result) (isDurable bool) {
 	case r.Outcome == Journal:
 		step.Journal(r.Task, t.Now)
 		return t.repeat(job, Run{Job: job.ID, Step: job.Step, Undo: true, After: journalPause}, true)
+	case r.Durable:
+		return t.repeat(job, Run{Job: job.ID, Step: job.Step, Undo: true, Round: 1, After: r.After}, true)
 	default:
-		return t.repeat(job, Run{Job: job.ID, Step: job.Step, Undo: true, Round: run.Round + 1, After: r.After}, r.Durable)
+		return t.repeat(job, Run{Job: job.ID, Step: job.Step, Undo: true, Round: run.Round + 1, After: r.After}, false)
 	}
 	return true
 }

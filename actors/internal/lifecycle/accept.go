@@ -2,6 +2,7 @@ package lifecycle
 
 import (
 	"net/http"
+	"slices"
 
 	"github.com/lotuscloud/hcp/domain/hcp"
 	"github.com/lotuscloud/hcp/internal/kind"
@@ -97,6 +98,12 @@ func (t *turn) enqueue(jobKind hcp.JobKind, retryOf *hcp.EarlierJob) *hcp.Job {
 	r := &t.res
 	job := t.Enqueue(hcp.Job{Kind: jobKind, RetryOf: retryOf, VM: hcp.VMID(r.ID), VMName: r.Name, Cluster: resource.Shard(r.ID),
 		Org: r.Org, Project: r.Project, Owner: r.Owner})
+	if retryOf != nil { // Independent children are never undone, so only those that failed are submitted again.
+		job.Children = slices.DeleteFunc(slices.Clone(t.Last.Children), func(c hcp.Child) bool {
+			step, _ := t.stepOf(c)
+			return !step.Independent || c.Fault != nil
+		})
+	}
 	t.Accepted()
 	return job
 }
@@ -105,6 +112,10 @@ func (t *turn) enqueue(jobKind hcp.JobKind, retryOf *hcp.EarlierJob) *hcp.Job {
 func (t *turn) retry(cmd hcp.Command) (*hcp.Job, error) {
 	if err := t.CheckRetry(t.kind.Noun, cmd.Job); err != nil {
 		return nil, err
+	}
+	if slices.ContainsFunc(t.Last.Children, t.remains) {
+		return nil, hcp.Errorf(hcp.CodeConflict, "children_remain", "the job cannot be retried, because the children that it created were not rolled back").
+			WithHint("resume the job's rollback if it failed, or delete the " + t.kind.Noun)
 	}
 	jobKind, retryOf := t.Last.Kind, &hcp.EarlierJob{ID: t.Last.ID, TraceID: t.Last.TraceID}
 	switch jobKind.Word() {
@@ -117,6 +128,22 @@ func (t *turn) retry(cmd hcp.Command) (*hcp.Job, error) {
 		return t.change(cmd, retryOf)
 	}
 	return t.enqueue(jobKind, retryOf), nil
+}
+
+// stepOf returns the step that submitted a child of the last job. It is zero for the deletes of a rollback.
+func (t *turn) stepOf(c hcp.Child) (kind.JobStep, hcp.StepState) {
+	for i, step := range t.kind.Steps(t.Last.Kind) {
+		if step.Name == c.Step && i < len(t.Last.Steps) {
+			return step, t.Last.Steps[i].State
+		}
+	}
+	return kind.JobStep{}, ""
+}
+
+// remains reports whether the last job created an owned child and did not finish undoing that step.
+func (t *turn) remains(c hcp.Child) bool {
+	step, state := t.stepOf(c)
+	return c.Resource != "" && step.Children != nil && !step.Independent && state != hcp.StepUndone
 }
 
 // abandon ends a job. Abandoning a delete removes the resource, and leaves what it stood for to the operator.

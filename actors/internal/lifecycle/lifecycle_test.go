@@ -32,7 +32,8 @@ type (
 	body = map[string]any
 )
 
-// world has one kind, whose children are of the same kind. A test says what "ACTION NAME" returns.
+// world has one kind, whose children are of the same kind. A test says what "ACTION NAME" returns,
+// and may set a child's request as "body NAME".
 type world struct {
 	*kindtest.World
 	t       *testing.T
@@ -62,7 +63,8 @@ func newWorld(t *testing.T) *world {
 	}
 	named := func(names []string) (children []kind.Child) {
 		for _, name := range names {
-			children = append(children, kind.Child{Slot: name, Kind: "box", Body: body{"name": name}})
+			b, _ := w.results.LoadOrStore("body "+name, body{"name": name})
+			children = append(children, kind.Child{Slot: name, Kind: "box", Body: b})
 		}
 		return children
 	}

@@ -94,6 +94,16 @@ func (t *turn) StepBegun(job *hcp.Job) {
 	}
 }
 
+// renewDeadline follows each new child of a rollback or a delete. Those remove one child at a time, however many there are.
+func (t *turn) renewDeadline(job *hcp.Job) {
+	if job.Phase == hcp.PhaseUndo {
+		job.UndoDeadline = engine.Later(job.UndoDeadline, t.Now.Add(t.Policy.UndoTimeout))
+	} else if t.kind.Steps(job.Kind)[job.Step].DeletesChildren {
+		job.Deadline = engine.Later(job.Deadline, t.Now.Add(t.Policy.JobTimeout))
+		t.StepBegun(job)
+	}
+}
+
 func (*turn) Interrupted(*hcp.Job) {}
 
 func (*turn) Failed(*hcp.Job, *hcp.Error) (isHandled bool) { return false }
