@@ -124,4 +124,5 @@ func TestExampleKindSurvivesCrashes(t *testing.T) {
 	t.Parallel()
 	server := &webServer{}
 	kindtest.Prove(t, exampleKinds(server), "site", server.check)
+	kindtest.Prove(t, exampleKinds(server), "site-page", server.check)
 }

@@ -57,6 +57,19 @@ func (f *faults) String() string {
 	return text
 }
 
+// outcome is how the operation's job must end. Only a failed delete needs attention, because no undo is made to fail.
+func (f *faults) outcome() hcp.JobState {
+	switch {
+	case f.twist == "":
+		return hcp.JobSucceeded
+	case f.twist == isCancelled:
+		return hcp.JobCancelled
+	case f.operation == resource.Delete:
+		return hcp.JobNeedsAttention
+	}
+	return hcp.JobFailed
+}
+
 // strikes counts a chance for a strike, and reports whether it is the run's.
 func (f *faults) strikes(s strike) bool { return f.strike == s && f.count.Add(1) == f.nth }
 

@@ -18,7 +18,8 @@ import (
 // Check compares a fake back end with the resources, while no job is running.
 type Check func([]resource.Resource) error
 
-// Prove proves one of the kinds, together with its children, which must be of registered kinds too. check may be nil.
+// Prove proves one of the kinds. Its children must be of registered kinds, which need their own proofs: a parent's
+// rollback deletes them, and so hides a fault of their own rollback. check may be nil.
 //
 // Each verb runs undisturbed, with each step failing, and cancelled at each step. Each of these stories is repeated
 // with every strike at every commit or call, and must always end the same. Afterwards a delete must leave nothing.
@@ -75,8 +76,8 @@ func (p *proof) createReferenced(k kind.Kind) {
 // strikeEverywhere runs a story undisturbed, and then with each strike wherever it can happen.
 func (p *proof) strikeEverywhere(story *faults) {
 	want := p.run(story)
-	if succeeded := strings.HasPrefix(want, string(hcp.JobSucceeded)); succeeded != (story.twist == "") {
-		p.t.Fatalf("%s: it ended as %q", story, want)
+	if !strings.HasPrefix(want, string(story.outcome())) {
+		p.t.Fatalf("%s: it ended as %q, want %s", story, want, story.outcome())
 	}
 	for _, s := range []strike{diesBeforeCommit, diesAfterCommit, diesAfterCall, losesResponse} {
 		for nth := int64(1); ; nth++ {
