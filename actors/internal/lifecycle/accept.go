@@ -100,7 +100,7 @@ func (t *turn) enqueue(jobKind hcp.JobKind, retryOf *hcp.EarlierJob) *hcp.Job {
 		Org: r.Org, Project: r.Project, Owner: r.Owner})
 	if retryOf != nil { // Independent children are never undone, so only those that failed are submitted again.
 		job.Children = slices.DeleteFunc(slices.Clone(t.Last.Children), func(c hcp.Child) bool {
-			step, _ := t.stepOf(c)
+			step, _ := stepOf(t.kind, t.Last, c)
 			return !step.Independent || c.Fault != nil
 		})
 	}
@@ -113,7 +113,7 @@ func (t *turn) retry(cmd hcp.Command) (*hcp.Job, error) {
 	if err := t.CheckRetry(t.kind.Noun, cmd.Job); err != nil {
 		return nil, err
 	}
-	if slices.ContainsFunc(t.Last.Children, t.remains) {
+	if leftChildren(t.kind, t.Last) {
 		return nil, hcp.Errorf(hcp.CodeConflict, "children_remain", "the job cannot be retried, because the children that it created were not rolled back").
 			WithHint("resume the job's rollback if it failed, or delete the " + t.kind.Noun)
 	}
@@ -130,20 +130,22 @@ func (t *turn) retry(cmd hcp.Command) (*hcp.Job, error) {
 	return t.enqueue(jobKind, retryOf), nil
 }
 
-// stepOf returns the step that submitted a child of the last job. It is zero for the deletes of a rollback.
-func (t *turn) stepOf(c hcp.Child) (kind.JobStep, hcp.StepState) {
-	for i, step := range t.kind.Steps(t.Last.Kind) {
-		if step.Name == c.Step && i < len(t.Last.Steps) {
-			return step, t.Last.Steps[i].State
+// stepOf returns the step that submitted a child, and its state. They are zero for the deletes of a rollback.
+func stepOf(k kind.Kind, job *hcp.Job, c hcp.Child) (kind.JobStep, hcp.StepState) {
+	for i, step := range k.Steps(job.Kind) {
+		if step.Name == c.Step && i < len(job.Steps) {
+			return step, job.Steps[i].State
 		}
 	}
 	return kind.JobStep{}, ""
 }
 
-// remains reports whether the last job created an owned child and did not finish undoing that step.
-func (t *turn) remains(c hcp.Child) bool {
-	step, state := t.stepOf(c)
-	return c.Resource != "" && step.Children != nil && !step.Independent && state != hcp.StepUndone
+// leftChildren reports whether a job created an owned child and did not finish undoing that step.
+func leftChildren(k kind.Kind, job *hcp.Job) bool {
+	return slices.ContainsFunc(job.Children, func(c hcp.Child) bool {
+		step, state := stepOf(k, job, c)
+		return c.Resource != "" && step.Children != nil && !step.Independent && state != hcp.StepUndone
+	})
 }
 
 // abandon ends a job. Abandoning a delete removes the resource, and leaves what it stood for to the operator.

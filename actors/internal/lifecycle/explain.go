@@ -20,6 +20,9 @@ func explain(k kind.Kind, st state, freezes hcp.Freezes, now time.Time) hcp.Expl
 		explainJob(&x, k, st.Queue, freezes.Of(job.Cluster, job.Project, job.Kind), now)
 	case st.Last != nil && st.Last.State != hcp.JobSucceeded:
 		x.Job, x.MayDo = new(st.Last.View()), st.Last.Remedies()
+		if st.Last.Abandoned != nil && leftChildren(k, st.Last) { // It can be neither retried nor rolled back.
+			x.MayDo = []string{}
+		}
 		x.Summary = fmt.Sprintf("the %s is in state %s; its last job %s", k.Noun, st.State, st.Last.Ending())
 	default:
 		x.Summary = fmt.Sprintf("the %s is %s and has no active job", k.Noun, st.State)
