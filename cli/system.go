@@ -161,7 +161,12 @@ func firstLook(t v1.Attention) []string {
 		return []string{"job", "describe", t.Subject}
 	case "audit_unsealed":
 		return []string{"audit", "verify"}
-	case "jobs_need_attention", "vms_io_error", "vms_not_running", "vms_missing":
+	case "jobs_need_attention":
+		if !hcp.IsID(hcp.KindVM, t.Subject) {
+			return []string{"job", "list", "--target", t.Subject}
+		}
+		fallthrough
+	case "vms_io_error", "vms_not_running", "vms_missing":
 		return []string{"vm", "explain", t.Subject}
 	}
 	return nil

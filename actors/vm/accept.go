@@ -154,6 +154,11 @@ func (t *turn) acceptUpdate(cmd hcp.Command) (Decision, error) {
 	if vm.Lifecycle == hcp.LifecycleDeleting || vm.Lifecycle == hcp.LifecycleBinned {
 		return Decision{}, hcp.Errorf(hcp.CodeConflict, "wrong_lifecycle", "the VM cannot be updated while it is %s", vm.Lifecycle)
 	}
+	if u.ExpiresAt != nil && !u.ExpiresAt.IsZero() && !u.ExpiresAt.Equal(vm.ExpiresAt) { // An expiry ends in a delete.
+		if err := cmd.Call.Parent.CheckOwner(noun, vm.Parent); err != nil {
+			return Decision{}, err
+		}
+	}
 	if u.Name != nil {
 		vm.Name = *u.Name
 		for i := range t.Jobs {
