@@ -334,7 +334,7 @@ func (s *together) observedRace(t *testing.T) {
 	// Observations lock VMs too: in another order than group commits they deadlock.
 	a, b := s.worlds(t)
 	var vms []hcp.VM
-	for range 40 {
+	for range 12 { // Each observer holds all their locks, and a commit may queue behind all four for at most five seconds.
 		v := a.vm(active)
 		a.must(a.insert(v))
 		vms = append(vms, v)

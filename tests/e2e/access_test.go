@@ -90,14 +90,14 @@ func TestH06_WhoeverHasNoRoleReachesNothing(t *testing.T) {
 		for _, q := range operations(t, w.Ready.URL) {
 			if !strings.HasPrefix(q.Path, "/v1/projects/") && !strings.HasPrefix(q.Path, "/v1/ops/") {
 				open++
-				continue // who one is, how one comes and goes, and a console, which takes a token of its own
+				continue // who one is, how one comes and goes, the kinds, and a console, which takes a token of its own
 			}
 			q.Token = token
 			if r := w.P.Do(t.Context(), q); r.Status != http.StatusForbidden && r.Status != http.StatusNotFound {
 				t.Errorf("%s %s: %s", q.Method, q.Path, r)
 			}
 		}
-		if open > 7 {
+		if open > 8 {
 			t.Errorf("%d operations are for everybody", open)
 		}
 		var me v1.WhoAmI
