@@ -108,7 +108,9 @@ func TestRacingAParentsDeleteAndAChildsCreateLeavesNoDanglingEdge(t *testing.T) 
 		},
 		"a project and a resource": func() (create, remove persistence.Commit) {
 			project, remove := n.record(persistence.RecordProject, hcp.KindProject)
-			return n.folder(resource.Create, resource.Resource{}, hcp.ProjectID(project), ""), remove
+			create = n.folder(resource.Create, resource.Resource{}, hcp.ProjectID(project), "")
+			create.Resource.RecordOnly = false // Only a resource with jobs keeps its project in use.
+			return create, remove
 		},
 		"a network and a VM": func() (create, remove persistence.Commit) {
 			network, remove := n.record(persistence.RecordNetwork, hcp.KindNetwork)
