@@ -36,6 +36,10 @@ func TestApplyStoredSSHKeys(t *testing.T) {
 	s.prints("hcpctl export | hcpctl apply -f - 2>&1", "No changes: 3")
 
 	s.write("changed.yaml", []byte(key("alice", []byte(strings.TrimSpace(string(line))+" comment"))))
+	s.prints("hcpctl apply -f changed.yaml 2>&1", "No changes")
+	other, err := ssh.NewPublicKey(ed25519.NewKeyFromSeed([]byte(strings.Repeat("x", ed25519.SeedSize))).Public())
+	ok(t, err)
+	s.write("changed.yaml", []byte(key("alice", ssh.MarshalAuthorizedKey(other))))
 	s.refuses("hcpctl apply -f changed.yaml", "public_key of SSHKey alice cannot be changed")
 	s.write("private.yaml", []byte(key("eve", pem.EncodeToMemory(secret))))
 	s.refuses("hcpctl apply -f private.yaml", "private.yaml:2: spec.public_key: it is a private key")
