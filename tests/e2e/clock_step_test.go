@@ -40,12 +40,19 @@ func TestJobsSurviveClockSteps(t *testing.T) {
 	for _, step := range []time.Duration{3 * time.Hour, -2 * time.Hour} {
 		t.Run(step.String(), func(t *testing.T) {
 			t.Parallel()
-			p, node := startWithClock(t, map[string]string{"HCP_PROVIDER__CONCURRENCY": "2", "HCP_ACTORS__SCAN": "1s"})
+			p, node := startWithClock(t, map[string]string{"HCP_ACTORS__SCAN": "1s"})
 			sim, offset := p.Sims[0].Control, 3*time.Hour+step
+			var clusters v1.Page[struct{ ID string }]
+			ok(t, node.Ops.Get("/v1/ops/clusters").Into(&clusters))
+			twoSlots := harness.Request{Method: http.MethodPatch, Path: "/v1/ops/clusters/" + clusters.Items[0].ID,
+				Body: map[string]any{"options": map[string]string{"concurrency": "2", "concurrency.create": "2"}}}
+			if r := node.Ops.Do(t.Context(), twoSlots); r.Status != http.StatusOK { // The simulator ignores provider.concurrency.
+				t.Fatal(r)
+			}
 			idle := node.P.Made(t, "idle")
 			ok(t, sim.HangTask(t.Context(), simapi.OpClone, 2))
 			var jobs []hcp.JobID
-			for i := range 4 { // Two run and two are queued.
+			for i := range 2 {
 				jobs = append(jobs, node.P.Create(t, name("web", i)).JobID)
 			}
 			harness.Eventually(t, time.Minute, "two clones run", func() string {
@@ -54,6 +61,9 @@ func TestJobsSurviveClockSteps(t *testing.T) {
 				}
 				return ""
 			})
+			for i := range 2 { // These are queued.
+				jobs = append(jobs, node.P.Create(t, name("queued", i)).JobID)
+			}
 
 			ok(t, node.SetClock(offset))
 			for _, job := range jobs {
