@@ -1,0 +1,145 @@
+package object
+
+import (
+	"context"
+	"fmt"
+	"strings"
+
+	"github.com/hashicorp/terraform-plugin-framework/resource/schema"
+	"github.com/hashicorp/terraform-plugin-framework/types"
+
+	"github.com/lotuscloud/hcp/cmd/terraform-provider-lotuscloud/internal/session"
+)
+
+// Field declares an attribute.
+type Field struct {
+	Name, Doc string
+	Kind      Kind
+	Use       Use
+	Fields    []Field // The attributes of Objects and ObjectSet.
+	// Default applies if the attribute is omitted. An optional Bool defaults to false.
+	Default any
+	Enum    []string
+	// AllowEmpty accepts "", [] or {} in place of omitting the attribute. Leave it unset wherever an unset variable
+	// could widen a change.
+	AllowEmpty bool
+	Replace    bool // A change replaces the object.
+	// Unreadable means that the API does not return the value, so the state keeps what was applied.
+	Unreadable bool
+	Sensitive  bool
+	// WriteOnly keeps a secret out of plans and state. The attribute NAME_version is added to trigger its changes.
+	WriteOnly bool
+	// Follows lists the attributes whose change makes a computed value unknown. "*" stands for all.
+	Follows []string
+	// Same is needed if HCP accepts several spellings of a value, as for references. The state then keeps the
+	// configured spelling, and another spelling of the same value is no change.
+	Same SameFunc
+}
+
+// SameFunc reports whether want is another spelling of the attribute's value in have. A not-found error means false.
+type SameFunc func(ctx context.Context, s *session.Session, have Values, want any) (bool, error)
+
+// SameRef compares references by the IDs that they resolve to.
+func SameRef(name string, resolve func(ctx context.Context, s *session.Session, have Values, ref string) (id string, err error)) SameFunc {
+	return func(ctx context.Context, s *session.Session, have Values, want any) (bool, error) {
+		old, err := resolve(ctx, s, have, have.String(name))
+		if err != nil {
+			return false, err
+		}
+		id, err := resolve(ctx, s, have, want.(string))
+		return id == old, err
+	}
+}
+
+// Kind is the type of an attribute.
+type Kind int
+
+// The types of attributes. The elements of List, Set and Map are strings.
+const (
+	String Kind = iota
+	Int
+	Bool
+	List
+	Set
+	Map
+	IntMap
+	Objects
+	ObjectSet
+)
+
+// Use says who sets an attribute.
+type Use int
+
+// The uses of attributes.
+const (
+	Optional         Use = iota // Omitting it clears the value.
+	Required                    // It cannot be omitted.
+	OptionalComputed            // If it is omitted, HCP chooses the value, and an existing value is kept.
+	Computed                    // Only HCP sets it.
+)
+
+func (f Field) defaultValue() any {
+	if f.Default == nil && f.Kind == Bool && f.Use == Optional {
+		return false
+	}
+	return plain(f.Default)
+}
+
+func (f Field) isComputed() bool {
+	return f.Use == Computed || f.Use == OptionalComputed || f.defaultValue() != nil
+}
+
+// Description returns Doc with the facts that the declaration holds.
+func (f Field) Description() string {
+	parts := []string{strings.TrimSuffix(f.Doc, ".") + "."}
+	if len(f.Enum) > 0 {
+		parts = append(parts, "One of `"+strings.Join(f.Enum, "`, `")+"`.")
+	}
+	if f.Default != nil {
+		parts = append(parts, fmt.Sprintf("Defaults to `%v`.", f.Default))
+	}
+	if f.WriteOnly {
+		parts = append(parts, "It is write-only, and is not stored in plans or state.")
+	} else if f.Replace {
+		parts = append(parts, "A change forces a replacement.")
+	}
+	return strings.Join(parts, " ")
+}
+
+// attributes builds a schema. The framework accepts these attribute types for data sources too.
+func attributes(fields []Field, isNested bool) map[string]schema.Attribute {
+	all := map[string]schema.Attribute{}
+	for _, f := range fields {
+		all[f.Name] = f.attribute(isNested)
+	}
+	return all
+}
+
+func (f Field) attribute(isNested bool) schema.Attribute {
+	required, optional := f.Use == Required, f.Use == Optional || f.Use == OptionalComputed
+	computed := f.Use == Computed || f.isComputed() && !isNested // Plans treat a nested value as a whole.
+	secret, doc := f.Sensitive || f.WriteOnly, f.Description()
+	switch f.Kind {
+	case Int:
+		return schema.Int64Attribute{Required: required, Optional: optional, Computed: computed, MarkdownDescription: doc}
+	case Bool:
+		return schema.BoolAttribute{Required: required, Optional: optional, Computed: computed, MarkdownDescription: doc}
+	case List:
+		return schema.ListAttribute{ElementType: types.StringType, Required: required, Optional: optional, Computed: computed, MarkdownDescription: doc}
+	case Set:
+		return schema.SetAttribute{ElementType: types.StringType, Required: required, Optional: optional, Computed: computed, MarkdownDescription: doc}
+	case IntMap:
+		return schema.MapAttribute{ElementType: types.Int64Type, Required: required, Optional: optional, Computed: computed, MarkdownDescription: doc}
+	case Map:
+		return schema.MapAttribute{ElementType: types.StringType, Required: required, Optional: optional, Computed: computed,
+			Sensitive: secret, WriteOnly: f.WriteOnly, MarkdownDescription: doc}
+	case Objects:
+		return schema.ListNestedAttribute{NestedObject: schema.NestedAttributeObject{Attributes: attributes(f.Fields, true)},
+			Required: required, Optional: optional, Computed: computed, MarkdownDescription: doc}
+	case ObjectSet:
+		return schema.SetNestedAttribute{NestedObject: schema.NestedAttributeObject{Attributes: attributes(f.Fields, true)},
+			Required: required, Optional: optional, Computed: computed, MarkdownDescription: doc}
+	}
+	return schema.StringAttribute{Required: required, Optional: optional, Computed: computed,
+		Sensitive: secret, WriteOnly: f.WriteOnly, MarkdownDescription: doc}
+}

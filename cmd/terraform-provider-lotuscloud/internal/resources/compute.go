@@ -1,0 +1,7 @@
+package resources
+
+import "github.com/lotuscloud/hcp/cmd/terraform-provider-lotuscloud/internal/object"
+
+func computeTypes() []object.Type { return []object.Type{placementGroup()} }
+
+func computeQueries() []object.Query { return queriesOf(computeTypes()...) }

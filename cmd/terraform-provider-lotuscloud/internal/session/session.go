@@ -1,0 +1,37 @@
+// Package session is the provider's connection to HCP: it waits for jobs and interprets errors.
+// It knows nothing about Terraform's types.
+package session
+
+import (
+	"cmp"
+	"context"
+
+	"github.com/lotuscloud/hcp/api/client"
+	"github.com/lotuscloud/hcp/domain/hcp"
+)
+
+// Session is one configured provider block. It is safe for concurrent use.
+type Session struct {
+	*client.Client
+	DefaultProject string // It may be empty.
+}
+
+// Await waits for a job. The error of a job that fails or outlasts ctx has the job's ID and trace ID.
+func Await(ctx context.Context, p *client.Project, job hcp.JobView) error {
+	done, err := p.Done(ctx, client.Accepted{AcceptedView: hcp.AcceptedView{JobID: job.ID}})
+	if err != nil {
+		return &jobError{err: err, job: job, isFinal: done.State.Final()}
+	}
+	return nil
+}
+
+// ProjectID resolves the name, ID or LRN of a project with a tenant's permissions.
+func (s *Session) ProjectID(ctx context.Context, ref string) (string, error) {
+	quota, err := s.Project(ref).Quota(ctx)
+	for _, subject := range quota.Subjects {
+		if subject.Scope == hcp.QuotaProject {
+			return subject.ID, nil
+		}
+	}
+	return "", cmp.Or(err, error(hcp.NotFound("project")))
+}
