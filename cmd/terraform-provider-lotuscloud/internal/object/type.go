@@ -18,6 +18,8 @@ type Type struct {
 	Name string // without the prefix lotuscloud_
 	Noun string // in a sentence, such as "placement group"
 	Doc  string
+	// Example is a configuration for the reference page. It must be valid by itself.
+	Example string
 	// Parents are the attributes that locate an object, outermost first. An import ID may begin with their values,
 	// separated by slashes. The parent "project" is declared by this package, like the attribute "id".
 	Parents []string

@@ -12,6 +12,10 @@ func placementGroup() object.Type {
 	return object.Type{
 		Name: "placement_group", Noun: "placement group", Parents: []string{"project"},
 		Doc: "A placement group keeps its VMs on different hosts, or on the same host.",
+		Example: `resource "lotuscloud_placement_group" "web" {
+  name = "web"
+  rule = "anti_affinity"
+}`,
 		Fields: []object.Field{
 			{Name: "name", Use: object.Required, Replace: true, Doc: "The name, which is unique within the project."},
 			{Name: "rule", Use: object.Required, Replace: true, Enum: []string{"anti_affinity", "affinity"},
