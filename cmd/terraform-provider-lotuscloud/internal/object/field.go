@@ -58,6 +58,7 @@ type Kind int
 const (
 	String Kind = iota
 	Int
+	Float
 	Bool
 	List
 	Set
@@ -122,6 +123,8 @@ func (f Field) attribute(isNested bool) schema.Attribute {
 	switch f.Kind {
 	case Int:
 		return schema.Int64Attribute{Required: required, Optional: optional, Computed: computed, MarkdownDescription: doc}
+	case Float:
+		return schema.NumberAttribute{Required: required, Optional: optional, Computed: computed, MarkdownDescription: doc}
 	case Bool:
 		return schema.BoolAttribute{Required: required, Optional: optional, Computed: computed, MarkdownDescription: doc}
 	case List:

@@ -49,7 +49,7 @@ func (f Field) zero() any {
 	switch f.Kind {
 	case String:
 		return nil
-	case Int:
+	case Int, Float:
 		return json.Number("0")
 	case Bool:
 		return false

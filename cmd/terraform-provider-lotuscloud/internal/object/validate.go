@@ -20,7 +20,7 @@ func validate(fields []Field, config Values) (diags diag.Diagnostics) {
 }
 
 func (f Field) check(value any) (problem string) {
-	if value != nil && isZero(value) && f.Kind != Int && f.Kind != Bool && !f.AllowEmpty {
+	if value != nil && isZero(value) && f.Kind != Int && f.Kind != Float && f.Kind != Bool && !f.AllowEmpty {
 		if f.Use == Required {
 			return f.Name + " must not be empty."
 		}

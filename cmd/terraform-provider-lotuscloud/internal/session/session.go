@@ -5,6 +5,7 @@ package session
 import (
 	"cmp"
 	"context"
+	"sync"
 
 	"github.com/lotuscloud/hcp/api/client"
 	"github.com/lotuscloud/hcp/domain/hcp"
@@ -14,6 +15,9 @@ import (
 type Session struct {
 	*client.Client
 	DefaultProject string // It may be empty.
+	// Renames maps the old and new name of each object that this run renames to its ID, so that the plan of another
+	// resource can tell a rename from a different object. A key is KIND/NAME.
+	Renames sync.Map
 }
 
 // Await waits for a job. The error of a job that fails or outlasts ctx has the job's ID and trace ID.
