@@ -1,9 +1,9 @@
 #!/usr/bin/env bash
-# make package: dist/ with static binaries, the Debian package and the OCI image of this
-# checkout. The same sources make the same bytes, on any machine with the same Go.
+# make package: dist/ with static binaries, the Debian package, the OCI image, the Terraform provider and the
+# Ansible collection of this checkout. The same sources make the same bytes, on any machine with the same Go.
 #
 # VERSION names the release; without it: 0.0.0~DATE.COMMIT. ARCH is amd64 or arm64. DIST
-# names another folder than dist.
+# names another folder than dist. PROVIDER_PLATFORMS adds providers, as in "darwin_arm64 windows_amd64".
 . "$(dirname "$0")/../ci/lib.sh"
 need_go
 command -v dpkg-deb >/dev/null || die "there is no dpkg-deb" "install the package dpkg"
@@ -28,6 +28,10 @@ fi
 
 deploy/package/deb.sh "$dist" "$run" "$version" "$arch" "$work/deb"
 deploy/package/image.sh "$dist" "$version" "$arch" "$work/image"
+for platform in "linux_$arch" ${PROVIDER_PLATFORMS:-}; do
+  say "the Terraform provider for $platform"
+  deploy/package/terraform.sh "$dist" "$version" "$platform"
+done
 (cd "$dist" && sha256sum -- * >"$work/SHA256SUMS" && mv "$work/SHA256SUMS" .)
 say "made in $dist:"
 (cd "$dist" && du -h -- *) >&2

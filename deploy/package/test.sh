@@ -22,6 +22,12 @@ SOURCE_DATE_EPOCH=$(git log -1 --format=%ct)
 export SOURCE_DATE_EPOCH
 make_release 1.1.0 new
 
+say "the archives for Terraform and Ansible"
+for archive in 'terraform-provider-lotuscloud_1\.1\.0_linux_.*'; do
+  grep -qE "  $archive\.tar\.gz\$" "$scratch/new/SHA256SUMS" || die "SHA256SUMS lists no archive that matches $archive" "see deploy/package/package.sh"
+done
+(cd "$scratch/new" && sha256sum --check --quiet SHA256SUMS)
+
 say "the image, as another tool reads it, and as its user"
 skopeo copy --quiet --insecure-policy "oci-archive:$(echo "$scratch"/new/*.oci.tar)" "dir:$scratch/image"
 skopeo inspect "docker-archive:$(echo "$scratch"/new/*.oci.tar)" >/dev/null
