@@ -2,7 +2,7 @@
 .DEFAULT_GOAL := help
 SHELL := /usr/bin/env bash
 
-.PHONY: help demo demo-clean build package test test-long lint check bench chaos failover cluster-test model gen isolation-report fuzz clean
+.PHONY: help demo demo-clean build package test test-iac test-long lint check bench chaos failover cluster-test model gen isolation-report fuzz clean
 
 help: ## list the targets
 	@awk -F':.*## ' '/^[a-z-]+:.*## /{printf "  make %-16s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
@@ -16,11 +16,14 @@ demo-clean: ## remove everything that make demo started or created
 build: ## build bin/hcpd and bin/hcpctl
 	@deploy/ci/build.sh
 
-package: ## build a Debian package, a container image and static binaries in dist/ (VERSION=1.2.3)
+package: ## build a Debian package, a container image, static binaries, the Terraform provider and the Ansible collection in dist/ (VERSION=1.2.3)
 	@deploy/package/package.sh
 
 test: ## install the test dependencies, lint, and run the tests that every change must pass
 	@deploy/ci/test.sh
+
+test-iac: ## test only the Terraform provider and the Ansible collection, with OpenTofu and ansible-core
+	@deploy/ci/test-iac.sh
 
 test-long: ## run the slow suites (PART=alerts, chaos, cluster, events, libvirt, migration, move, scale, fuzz, package or tutorial)
 	@deploy/ci/test-long.sh

@@ -1,4 +1,4 @@
-# Sourced by test.sh and test-long.sh: prepares the machine, runs Go tests and scripts, and
+# Sourced by the test and benchmark scripts: prepares the machine, runs Go tests and scripts, and
 # prints one report of all of them.
 # shellcheck shell=bash
 # shellcheck source=deploy/ci/lib.sh
@@ -17,6 +17,19 @@ install_pwsh() {
   } 9>"$cache/powershell.lock"
 }
 
+# install_tofu: puts OpenTofu on PATH, unless 1.11 or later is there. Without it, harness.NeedTofu skips its tests.
+install_tofu() {
+  local version=1.11.5 cache=${XDG_CACHE_HOME:-$HOME/.cache}/hcp
+  [[ ! $(tofu version 2>/dev/null) =~ OpenTofu\ v([0-9]+)\.([0-9]+) ]] || ((BASH_REMATCH[1] * 1000 + BASH_REMATCH[2] < 1011)) || return 0
+  mkdir -p "$cache"
+  {
+    flock 9 # Another checkout may be installing it.
+    compgen -G "$cache/opentofu-$version/conda-meta/opentofu-$version-*.json" >/dev/null ||
+      conda_install "$cache/opentofu-$version" opentofu "$version" || return 0
+  } 9>"$cache/opentofu.lock"
+  export PATH=$cache/opentofu-$version/bin:$PATH
+}
+
 # prepare WHAT: installs the test dependencies and builds the programs under test.
 prepare() {
   local wanted server new_servers=()
@@ -30,6 +43,7 @@ prepare() {
   # The tests start their own servers on loopback. Debian's services would listen on all addresses.
   [ ${#new_servers[@]} = 0 ] || [ ! -d /run/systemd/system ] || as_root systemctl disable --quiet --now "${new_servers[@]}"
   install_pwsh
+  install_tofu
   use_scratch
   results=$scratch/results
   mkdir "$results"
@@ -75,6 +89,12 @@ script_test() {
     echo "$result"
   } | go tool test2json -t -p "$1" >"$results/$1.json"
   say "$1: $result, $((SECONDS - start)) s"
+}
+
+# iac_tests: tests the Terraform provider's module, and then the packaged provider and Ansible collection.
+iac_tests() {
+  go_test provider -C cmd/terraform-provider-lotuscloud ./...
+  go_test iac -parallel $((2 * $(nproc))) ./tests/iac
 }
 
 # together FIRST SECOND: runs two functions at the same time. A pipeline keeps both in the

@@ -8,7 +8,7 @@ prepare "make test"
 # Every package belongs to the first of these groups that matches it, or else to plain.
 # The crash proof runs one goroutine at a time, so the race detector would find nothing.
 proof='actors/saga/sagatest'
-system='drivers/libvirt|tests/(e2e|chaos|harness)' # run by name below
+system='drivers/libvirt|tests/(e2e|chaos|harness|iac)' # run by name below
 race='(actors|cluster|transport|api|drivers/sim|persistence/(postgres|secrets|sqlite|sqlstore))(/.*)?'
 mapfile -t all < <(go list -f '{{if or .TestGoFiles .XTestGoFiles}}{{.ImportPath}}{{end}}' ./... | sed "s|^$(go list -m)|.|")
 mapfile -t race_packages < <(printf '%s\n' "${all[@]}" | grep -xE "./($race)" | grep -vxE "./$proof")
@@ -45,7 +45,14 @@ background_tests() {
   script_test package deploy/package/test.sh build
 }
 
+# These mostly compute too, but their servers have timeouts, so they yield less.
+background_iac_tests() {
+  renice -n 5 -p "$BASHPID" >/dev/null
+  iac_tests
+}
+all_background_tests() { together background_tests background_iac_tests; }
+
 script_test lint deploy/ci/lint.sh
 unit_tests
-together all_system_tests background_tests
+together all_system_tests all_background_tests
 report

@@ -11,9 +11,9 @@ import (
 	"strings"
 )
 
-// clientEnv are HCP_* variables of hcpctl and of HCP's own tests.
+// clientEnv are HCP_* variables of HCP's clients and of its own tests.
 var clientEnv = []string{"HCP_SERVER", "HCP_CA_FILE", "HCP_TOKEN", "HCP_TOKEN_FILE", "HCP_PROJECT", "HCP_CONTEXT", "HCP_CONFIG", "HCP_SIM", "HCP_BENCH",
-	"HCP_OUTPUT", "HCP_PROGRESS",
+	"HCP_OUTPUT", "HCP_PROGRESS", "HCP_ACCESS_KEY",
 	"HCP_REQUIRE_LIBVIRT", "HCP_REQUIRE_POSTGRES", "HCP_SKIP_E2E", "HCPD_READY"}
 
 // Load lays file, environment and flags over the defaults, in this order: the

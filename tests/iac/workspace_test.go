@@ -9,7 +9,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/lotuscloud/hcp/internal/testenv"
 	"github.com/lotuscloud/hcp/tests/harness"
 )
 
@@ -36,7 +35,7 @@ func asOperator(w *harness.World) []string { return append(asTenant(w), "HCP_TOK
 
 func newWorkspace(t *testing.T, env []string) *workspace {
 	t.Helper()
-	testenv.NeedTools(t, "tofu")
+	harness.NeedTofu(t)
 	config, err := cliConfig()
 	if err != nil {
 		t.Fatal(err)
