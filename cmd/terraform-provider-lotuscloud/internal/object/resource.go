@@ -59,6 +59,11 @@ func (r *managed) ValidateConfig(_ context.Context, req resource.ValidateConfigR
 
 func (r *managed) ModifyPlan(ctx context.Context, req resource.ModifyPlanRequest, resp *resource.ModifyPlanResponse) {
 	if req.Plan.Raw.IsNull() {
+		if state := decode(req.State.Raw); r.t.PlanDelete != nil {
+			if err := r.t.PlanDelete(state); err != nil {
+				r.report(&resp.Diagnostics, "destroy", state, err)
+			}
+		}
 		return
 	}
 	config := decode(req.Config.Raw)

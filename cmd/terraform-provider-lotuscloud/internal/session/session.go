@@ -18,6 +18,19 @@ type Session struct {
 	// Renames maps the old and new name of each object that this run renames to its ID, so that the plan of another
 	// resource can tell a rename from a different object. A key is KIND/NAME.
 	Renames sync.Map
+	locks   sync.Map
+}
+
+// Lock makes resources take turns with the object that has this ID.
+func (s *Session) Lock(ctx context.Context, id string) (unlock func(), err error) {
+	entry, _ := s.locks.LoadOrStore(id, make(chan struct{}, 1))
+	turn := entry.(chan struct{})
+	select {
+	case turn <- struct{}{}:
+		return func() { <-turn }, nil
+	case <-ctx.Done():
+		return nil, ctx.Err()
+	}
 }
 
 // Await waits for a job. The error of a job that fails or outlasts ctx has the job's ID and trace ID.
