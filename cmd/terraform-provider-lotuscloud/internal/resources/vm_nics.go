@@ -1,0 +1,131 @@
+package resources
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net/netip"
+	"slices"
+
+	"github.com/lotuscloud/hcp/api/client"
+	v1 "github.com/lotuscloud/hcp/api/v1"
+	"github.com/lotuscloud/hcp/cmd/terraform-provider-lotuscloud/internal/object"
+	"github.com/lotuscloud/hcp/cmd/terraform-provider-lotuscloud/internal/session"
+	"github.com/lotuscloud/hcp/domain/hcp"
+)
+
+// nic is an element of the attribute nics. The zero value stands for all NICs that have no network name.
+type nic struct {
+	Network string `json:"network,omitempty"`
+	Address string `json:"address,omitempty"`
+}
+
+func nicsIn(v object.Values) []nic {
+	var decoded struct{ NICs []nic }
+	_ = object.Values{"nics": v["nics"]}.Into(&decoded) // The schema guarantees the shape.
+	return decoded.NICs
+}
+
+// nicsOf leaves out a NIC whose state is unknown, so that the next apply adds it again.
+func nicsOf(vm hcp.VMView) (nics []nic) {
+	if len(vm.NICs) == 0 {
+		return []nic{{}}
+	}
+	for _, view := range vm.NICs {
+		if n := (nic{view.Network, view.Address}); view.State != hcp.NICUnknown && !slices.Contains(nics, n) {
+			nics = append(nics, n)
+		}
+	}
+	return nics
+}
+
+// assignedNICs returns the NICs of a state, with the assigned addresses in place of "auto".
+func assignedNICs(state object.Values) []nic {
+	nics := nicsIn(state)
+	fixed, _ := state["fixed_addresses"].(map[string]any)
+	for i := range nics {
+		nics[i].Address = object.Values(fixed).String(nics[i].Network)
+	}
+	return nics
+}
+
+func (n nic) isMetBy(have nic) bool {
+	if ip, err := netip.ParseAddr(n.Address); err == nil {
+		n.Address = ip.Unmap().String()
+	}
+	return n == have || n.Network == have.Network && n.Address == hcp.AutoAddress && have.Address != ""
+}
+
+func (n nic) sharesNetwork(other nic) bool { return n.Network == other.Network }
+
+func sameNICs(_ context.Context, _ *session.Session, have object.Values, want any) (bool, error) {
+	old, nics := assignedNICs(have), nicsIn(object.Values{"nics": want})
+	return len(old) == len(nics) && !slices.ContainsFunc(old, func(o nic) bool {
+		return !slices.ContainsFunc(nics, func(n nic) bool { return n.isMetBy(o) })
+	}), nil
+}
+
+// checkNICs refuses NICs that a VM cannot have, or cannot get from its old ones. old is nil for a new VM.
+func checkNICs(old, nics []nic) error {
+	if len(nics) > hcp.MaxNICs {
+		return fmt.Errorf("nics has %d elements, but a VM can have at most %d NICs", len(nics), hcp.MaxNICs)
+	}
+	for i, n := range nics {
+		_, err := netip.ParseAddr(n.Address)
+		switch {
+		case slices.ContainsFunc(nics[:i], n.sharesNetwork):
+			return fmt.Errorf("nics has the network %q twice, but a VM can have only one NIC on each network", n.Network)
+		case n.Address != "" && n.Address != hcp.AutoAddress && err != nil:
+			return fmt.Errorf("nics has the address %q; use an IP address without a prefix length, or \"auto\"", n.Address)
+		case n.Network == "" && n.Address != "":
+			return errors.New("a NIC with an address needs a network")
+		case n.Network == "" && old != nil && !slices.Contains(old, n):
+			return errors.New("a NIC on the default network cannot be added to an existing VM; set its network")
+		case len(nics) == 1 && len(old) == 1 && n.sharesNetwork(old[0]) && !n.isMetBy(old[0]):
+			return errors.New("the address of a VM's only NIC cannot be changed, because the NIC must be removed for that; " +
+				"add a second NIC, or replace the VM with tofu taint")
+		}
+	}
+	return nil
+}
+
+// changeNICs makes one change at a time, and adds before it removes, because a VM must always have a NIC.
+func (w *vmWork) changeNICs(ctx context.Context, nics []nic) error {
+	for range 4 * hcp.MaxNICs {
+		vm, err := w.p.GetVM(ctx, w.id)
+		if err != nil {
+			return err
+		}
+		add, remove := nextNICChange(vm.NICs, nics)
+		switch {
+		case remove != "":
+			err = w.run(ctx, func() (client.Accepted, error) { return w.p.RemoveNIC(ctx, w.id, remove) })
+		case add.Network != "":
+			err = w.run(ctx, func() (client.Accepted, error) { return w.p.AddNIC(ctx, w.id, v1.AddNIC(add)) })
+		default:
+			return nil
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return errors.New("another client keeps changing the VM's NICs; apply again when it has finished")
+}
+
+// nextNICChange returns a NIC to add, the MAC address of one to remove, or neither.
+func nextNICChange(have []hcp.NICView, nics []nic) (add nic, remove string) {
+	for _, n := range nics {
+		if n.Network != "" && len(have) < hcp.MaxNICs && !slices.ContainsFunc(have, func(h hcp.NICView) bool { return h.Is(n.Network) }) {
+			return n, ""
+		}
+	}
+	for _, h := range have {
+		old := nic{h.Network, h.Address}
+		if h.State == hcp.NICUnknown || !slices.ContainsFunc(nics, func(n nic) bool { return n.isMetBy(old) }) {
+			if remove == "" || slices.ContainsFunc(nics, old.sharesNetwork) { // A new address needs another NIC to remain.
+				remove = h.MAC
+			}
+		}
+	}
+	return nic{}, remove
+}
