@@ -2,17 +2,16 @@
 package provider
 
 import (
-	"cmp"
 	"context"
 	"os"
 
 	"github.com/hashicorp/terraform-plugin-framework/datasource"
+	"github.com/hashicorp/terraform-plugin-framework/path"
 	"github.com/hashicorp/terraform-plugin-framework/provider"
 	"github.com/hashicorp/terraform-plugin-framework/provider/schema"
 	"github.com/hashicorp/terraform-plugin-framework/resource"
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
-	"github.com/lotuscloud/hcp/api/client"
 	v1 "github.com/lotuscloud/hcp/api/v1"
 	"github.com/lotuscloud/hcp/cmd/terraform-provider-lotuscloud/internal/resources"
 	"github.com/lotuscloud/hcp/cmd/terraform-provider-lotuscloud/internal/session"
@@ -36,29 +35,34 @@ func (p lotusCloud) Metadata(_ context.Context, _ provider.MetadataRequest, resp
 }
 
 func (lotusCloud) Schema(_ context.Context, _ provider.SchemaRequest, resp *provider.SchemaResponse) {
-	resp.Schema = schema.Schema{Attributes: map[string]schema.Attribute{
-		"server":  schema.StringAttribute{Optional: true, MarkdownDescription: "The URL of HCP. Defaults to `HCP_SERVER`."},
-		"project": schema.StringAttribute{Optional: true, MarkdownDescription: "The project of new resources. Defaults to `HCP_PROJECT`."},
-		"token":   schema.StringAttribute{Optional: true, Sensitive: true, MarkdownDescription: "Defaults to `HCP_TOKEN`."},
-	}}
+	resp.Schema = schema.Schema{Attributes: map[string]schema.Attribute{}}
+	for _, s := range Settings() {
+		resp.Schema.Attributes[s.Name] = schema.StringAttribute{Optional: true, Sensitive: s.Sensitive,
+			MarkdownDescription: s.Doc + " Defaults to `" + s.Variable() + "`."}
+	}
 }
 
 func (p lotusCloud) Configure(ctx context.Context, req provider.ConfigureRequest, resp *provider.ConfigureResponse) {
-	var config struct {
-		Server  types.String `tfsdk:"server"`
-		Project types.String `tfsdk:"project"`
-		Token   types.String `tfsdk:"token"`
+	block := map[string]types.String{}
+	for _, s := range Settings() {
+		var value types.String
+		resp.Diagnostics.Append(req.Config.GetAttribute(ctx, path.Root(s.Name), &value)...)
+		block[s.Name] = value
 	}
-	if resp.Diagnostics.Append(req.Config.Get(ctx, &config)...); resp.Diagnostics.HasError() {
+	if resp.Diagnostics.HasError() {
 		return
 	}
-	c, err := client.New(cmp.Or(config.Server.ValueString(), os.Getenv("HCP_SERVER")), cmp.Or(config.Token.ValueString(), os.Getenv("HCP_TOKEN")),
-		client.WithUserAgent("terraform-provider-lotuscloud/"+p.version))
+	cfg, credential, err := resolve(block, os.Getenv)
 	if err != nil {
-		resp.Diagnostics.AddError("Cannot configure the provider", session.Describe(err))
+		resp.Diagnostics.AddError("Invalid provider configuration", err.Error())
 		return
 	}
-	s := &session.Session{Client: c, DefaultProject: cmp.Or(config.Project.ValueString(), os.Getenv("HCP_PROJECT"))}
+	cfg.UserAgent = "terraform-provider-lotuscloud/" + p.version
+	s, err := session.Connect(ctx, cfg)
+	if err != nil {
+		resp.Diagnostics.AddError("Cannot connect to HCP", session.Describe(err)+"\nCredential: "+credential)
+		return
+	}
 	resp.ResourceData, resp.DataSourceData = s, s
 }
 
