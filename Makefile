@@ -51,6 +51,7 @@ model: ## check 100,000 random job steps with crashes and lost responses against
 
 gen: ## regenerate the OpenAPI document, the CLI reference and the other generated files
 	@go run ./internal/hcpgen
+	@go run -C cmd/terraform-provider-lotuscloud ./internal/docgen
 
 isolation-report: ## request every route as every role, and update docs/isolation.md
 	@go test -count 1 ./api -run IsolationReport -update && echo docs/isolation.md

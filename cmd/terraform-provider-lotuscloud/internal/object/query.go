@@ -15,6 +15,7 @@ import (
 // Query declares a data source. Read receives the configuration, in which a ProjectField has its default.
 type Query struct {
 	Name, Noun, Doc string
+	Example         string // If it is empty, the reference page shows a lookup by name.
 	Fields          []Field
 	Read            ReadFunc
 }

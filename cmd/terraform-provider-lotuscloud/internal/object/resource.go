@@ -152,12 +152,17 @@ func (r *managed) limit(ctx context.Context, v Values, operation string) (contex
 	block, _ := v["timeouts"].(map[string]any)
 	timeout, err := time.ParseDuration(Values(block).String(operation))
 	if err != nil {
-		timeout = cmp.Or(r.t.Timeout, changeTimeout)
-		if operation == "read" {
-			timeout = readTimeout
-		}
+		timeout = r.t.DefaultTimeout(operation)
 	}
 	return context.WithTimeout(ctx, timeout)
+}
+
+// DefaultTimeout returns the limit of create, read, update or delete if the timeouts block sets none.
+func (t Type) DefaultTimeout(operation string) time.Duration {
+	if operation == "read" {
+		return readTimeout
+	}
+	return cmp.Or(t.Timeout, changeTimeout)
 }
 
 func (r *managed) title(v Values) string {
