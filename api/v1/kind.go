@@ -26,6 +26,7 @@ type KindField struct {
 	Type      FieldType    `json:"type" enum:"string,integer,boolean,strings,map"`
 	Doc       string       `json:"doc"`
 	Enum      []string     `json:"enum,omitempty"`
+	Default   any          `json:"default,omitempty" doc:"The string or integer that the field has if it is omitted, empty or 0"`
 	Required  bool         `json:"required,omitempty"`
 	Immutable bool         `json:"immutable,omitempty" doc:"It can be set only in a create"`
 	ReadOnly  bool         `json:"read_only,omitempty" doc:"HCP sets it"`

@@ -15,8 +15,8 @@ import (
 //
 // Each field is a string, an integer, a bool, a []string or a map[string]string, and has the tags json and doc.
 // A field of S without omitempty is required. Schema tags such as enum and maxLength validate API requests.
-// The tag kind:"immutable,column,file" sets those properties of v1.KindField. The tag ref:"KIND" makes a string
-// or []string a reference, whose edge is belongs_to unless the tag edge names another type.
+// The tag kind:"immutable,column,file,default=VALUE" sets those properties of v1.KindField. The tag ref:"KIND" makes
+// a string or []string a reference, whose edge is belongs_to unless the tag edge names another type.
 type Definition[S, T any] struct {
 	Name    string // "ssh-key"
 	Plural  string // Defaults to Name with an s.

@@ -7,6 +7,7 @@ import (
 	"reflect"
 	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 
 	v1 "github.com/lotuscloud/hcp/api/v1"
@@ -15,6 +16,20 @@ import (
 )
 
 var kindName = regexp.MustCompile(`^[a-z]+(-[a-z]+)*$`)
+
+var fieldName = regexp.MustCompile(`^[a-z][a-z0-9_]*$`)
+
+// checkAttribute refuses a name that the Terraform resource of a kind could not have as an attribute.
+func checkAttribute(name string) error {
+	reserved := []string{"connection", "count", "depends_on", "for_each", "lifecycle", "locals", "provider", "provisioner", "timeouts"}
+	switch {
+	case !fieldName.MatchString(name):
+		return errors.New("its name must be lowercase words with underscores")
+	case slices.Contains(reserved, name):
+		return fmt.Errorf("the name %s is reserved in Terraform resources", name)
+	}
+	return nil
+}
 
 // typeName joins the words of a noun: "SSH key" becomes "SSHKey".
 func typeName(noun string) (name string) {
@@ -40,6 +55,9 @@ func (k *Kind) describeFields() error {
 			field, err := describeField(f, i == 1)
 			if err == nil && taken[field.Name] {
 				err = errors.New("another field has its name")
+			}
+			if err == nil && !k.Ops {
+				err = checkAttribute(field.Name)
 			}
 			if err != nil {
 				return fmt.Errorf("field %s: %w", f.Name, err)
@@ -73,7 +91,25 @@ func describeField(f reflect.StructField, isStatus bool) (v1.KindField, error) {
 	case field.Ref != "" && !slices.Contains(hcp.EdgeTypes(), field.Edge):
 		return field, fmt.Errorf("there is no edge type %s", field.Edge)
 	}
-	return field, nil
+	var err error
+	for _, flag := range flags {
+		if text, isDefault := strings.CutPrefix(flag, "default="); isDefault {
+			field.Default, err = parseDefault(field, text)
+		}
+	}
+	return field, err
+}
+
+func parseDefault(f v1.KindField, text string) (any, error) {
+	switch {
+	case f.Required || f.ReadOnly || f.Ref != "" || f.Type != v1.FieldString && f.Type != v1.FieldInteger:
+		return nil, errors.New("only an optional string or integer of the spec that is not a reference can have a default")
+	case f.Type == v1.FieldInteger:
+		return strconv.Atoi(text)
+	case f.Enum != nil && !slices.Contains(f.Enum, text):
+		return nil, errors.New("its default is not in its enum")
+	}
+	return text, nil
 }
 
 func fieldType(t reflect.Type) v1.FieldType {

@@ -63,6 +63,27 @@ func TestResolveMergesABodyIntoTheResource(t *testing.T) {
 	}
 }
 
+func TestResolveAppliesDefaults(t *testing.T) {
+	type tiered struct {
+		Tier   string `json:"tier,omitempty" kind:"column,default=hot" doc:"Tier"`
+		Copies int    `json:"copies,omitempty" kind:"default=3" doc:"Copies"`
+	}
+	k := Define(Definition[tiered, struct{}]{Name: "thing", Summary: "A thing"})
+	var r resource.Resource
+	for _, step := range [][2]string{
+		{`{"name":"a"}`, `{"tier":"hot","copies":3}`},
+		{`{"tier":"cold","copies":1}`, `{"tier":"cold","copies":1}`},
+		{`{"tier":null}`, `{"tier":"hot","copies":1}`},
+		{`{"tier":"","copies":0}`, `{"tier":"hot","copies":3}`},
+	} {
+		var err error
+		if r, err = k.Resolve(r, json.RawMessage(step[0]), nil); err != nil || string(r.Spec) != step[1] {
+			t.Fatalf("%s: got %s, %v; want %s", step[0], r.Spec, err, step[1])
+		}
+		r.Generation++
+	}
+}
+
 func TestDefineRejectsAnInvalidDefinition(t *testing.T) {
 	do := func(context.Context, *Object[spec, status]) error { return nil }
 	with := func(change func(*Definition[spec, status])) func() {
@@ -74,10 +95,26 @@ func TestDefineRejectsAnInvalidDefinition(t *testing.T) {
 	type float struct {
 		Ratio float64 `json:"ratio" doc:"Ratio"`
 	}
+	type reserved struct {
+		Count int `json:"count" doc:"Count"`
+	}
+	type camelCase struct {
+		Size int `json:"sizeGiB" doc:"Size"`
+	}
+	type requiredDefault struct {
+		Size int `json:"size" kind:"default=1" doc:"Size"`
+	}
+	type foreignDefault struct {
+		Tier string `json:"tier,omitempty" kind:"default=gold" enum:"hot,cold" doc:"Tier"`
+	}
 	for want, define := range map[string]func(){
-		"built-in":     with(func(d *Definition[spec, status]) { d.Name = "volume" }),
-		"lowercase":    with(func(d *Definition[spec, status]) { d.Name = "My_Thing" }),
-		"needs Create": with(func(d *Definition[spec, status]) { d.Delete = []Step[spec, status]{{Name: "remove", Do: do}} }),
+		"reserved in Terraform": func() { Define(Definition[reserved, struct{}]{Name: "thing", Summary: "A thing"}) },
+		"with underscores":      func() { Define(Definition[camelCase, struct{}]{Name: "thing", Summary: "A thing"}) },
+		"can have a default":    func() { Define(Definition[requiredDefault, struct{}]{Name: "thing", Summary: "A thing"}) },
+		"not in its enum":       func() { Define(Definition[foreignDefault, struct{}]{Name: "thing", Summary: "A thing"}) },
+		"built-in":              with(func(d *Definition[spec, status]) { d.Name = "volume" }),
+		"lowercase":             with(func(d *Definition[spec, status]) { d.Name = "My_Thing" }),
+		"needs Create":          with(func(d *Definition[spec, status]) { d.Delete = []Step[spec, status]{{Name: "remove", Do: do}} }),
 		"two steps": with(func(d *Definition[spec, status]) {
 			d.Create = []Step[spec, status]{{Name: "a", Do: do}, {Name: "a", Do: do}}
 		}),

@@ -55,6 +55,7 @@ func (k Kind) Resolve(current resource.Resource, body json.RawMessage, lookup Lo
 	for _, name := range slices.Sorted(maps.Keys(given)) {
 		return next, hcp.InvalidField("/"+name, "unknown_field", k.Indefinite()+" has no such field that can be set")
 	}
+	k.applyDefaults(spec)
 	next.Spec, _ = json.Marshal(spec) // Its values were just decoded.
 	if err := k.admit(&next, current.Spec); err != nil {
 		return next, err
@@ -67,6 +68,15 @@ func (k Kind) Resolve(current resource.Resource, body json.RawMessage, lookup Lo
 		return next, nil
 	}
 	return next, k.checkImmutable(current, next)
+}
+
+// applyDefaults treats a zero value like an omitted one, because a stored spec does not tell them apart.
+func (k Kind) applyDefaults(spec map[string]json.RawMessage) {
+	for _, f := range k.Fields {
+		if f.Default != nil && slices.Contains([]string{"", "null", `""`, "0"}, string(spec[f.Name])) {
+			spec[f.Name], _ = json.Marshal(f.Default) // It is a string or an integer.
+		}
+	}
 }
 
 // resolveMeta moves the shared fields from a body to m.

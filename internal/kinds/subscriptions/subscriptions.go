@@ -3,7 +3,6 @@
 package subscriptions
 
 import (
-	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -20,7 +19,7 @@ const webhook = "webhook"
 
 // Spec is what users set.
 type Spec struct {
-	Channel    string            `json:"channel,omitempty" kind:"immutable,column" enum:"webhook,email,sms" doc:"How notifications are delivered. Defaults to webhook"`
+	Channel    string            `json:"channel,omitempty" kind:"immutable,column,default=webhook" enum:"webhook,email,sms" doc:"How notifications are delivered. Defaults to webhook"`
 	Target     string            `json:"target" kind:"column" minLength:"1" maxLength:"2048" doc:"The URL, email address or phone number to notify"`
 	EventTypes []string          `json:"event_types" kind:"column" minItems:"1" maxItems:"64" doc:"The event types to send, such as job.failed or vm.*. A webhook can also use * for all"`
 	Selector   map[string]string `json:"selector,omitempty" doc:"Send only the events of resources that have all of these labels"`
@@ -45,7 +44,6 @@ func Kind() kind.Kind {
 
 func admit(o *kind.Object[Spec, Status]) error {
 	s := &o.Spec
-	s.Channel = cmp.Or(s.Channel, webhook)
 	if s.Disabled {
 		o.Status.EnabledGeneration = 0
 	} else if o.Status.EnabledGeneration == 0 {
