@@ -113,6 +113,9 @@ func (r *managed) ImportState(ctx context.Context, req resource.ImportStateReque
 
 // parseImportID accepts an LRN, or an ID or name after any of the innermost parents.
 func (t Type) parseImportID(id string) (Values, error) {
+	if t.IDForm != "" {
+		return Values{"id": id}, nil
+	}
 	if hcp.LooksLikeLRN(id) {
 		lrn, err := hcp.ParseLRN(id)
 		if t.inProject() && lrn.Project != "" {
@@ -136,7 +139,7 @@ func (t Type) ImportForm() (form string) {
 	for _, parent := range t.Parents {
 		form = "[" + form + strings.ToUpper(parent) + "/]"
 	}
-	return form + "ID"
+	return form + cmp.Or(t.IDForm, "ID")
 }
 
 func useDefaultProject(s *session.Session, v Values) error {

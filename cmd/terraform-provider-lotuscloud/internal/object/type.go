@@ -23,6 +23,8 @@ type Type struct {
 	// Parents are the attributes that locate an object, outermost first. An import ID may begin with their values,
 	// separated by slashes. The parent "project" is declared by this package, like the attribute "id".
 	Parents []string
+	// IDForm describes the import IDs of a type whose IDs contain slashes. Read then receives an import ID whole.
+	IDForm  string
 	Fields  []Field
 	Timeout time.Duration // The default for create, update and delete. Zero means 30 minutes.
 
