@@ -16,7 +16,7 @@ func Types(kinds []v1.Kind) []object.Type {
 
 // Queries returns the data sources.
 func Queries(kinds []v1.Kind) []object.Query {
-	return slices.Concat(computeQueries(), catalogQueries(), queriesOf(tenancyTypes()...), queriesOf(kindTypes(kinds)...))
+	return slices.Concat(computeQueries(), catalogQueries(), tenancyQueries(), queriesOf(kindTypes(kinds)...))
 }
 
 func queriesOf(types ...object.Type) (queries []object.Query) {
