@@ -1,8 +1,130 @@
 package resources
 
 import (
+	"context"
+	"maps"
+	"strings"
+
+	"github.com/lotuscloud/hcp/api/client"
 	v1 "github.com/lotuscloud/hcp/api/v1"
 	"github.com/lotuscloud/hcp/cmd/terraform-provider-lotuscloud/internal/object"
+	"github.com/lotuscloud/hcp/cmd/terraform-provider-lotuscloud/internal/session"
+	"github.com/lotuscloud/hcp/domain/hcp"
 )
 
-func kindTypes([]v1.Kind) []object.Type { return nil }
+// registeredKind derives a resource from the descriptor of a kind. No code may depend on which kind it is.
+type registeredKind struct {
+	v1.Kind
+	all []v1.Kind
+}
+
+func kindTypes(kinds []v1.Kind) (types []object.Type) {
+	for _, descriptor := range kinds {
+		k := registeredKind{descriptor, kinds}
+		types = append(types, object.Type{
+			Name: k.typeName(), Noun: k.Noun, Doc: k.Summary + ".", Example: k.example(), Parents: []string{"project"},
+			Fields: k.attributes(), Plan: k.plan, Read: k.read, Create: k.create, Update: k.update, Delete: k.delete,
+		})
+	}
+	return types
+}
+
+func (k registeredKind) typeName() string { return strings.ReplaceAll(k.Name, "-", "_") }
+
+func (k registeredKind) client(s *session.Session, v object.Values) client.UntypedResources {
+	return s.Project(v.String("project")).Resources(k.Kind)
+}
+
+// explain names the cause of an unknown route.
+func (k registeredKind) explain(err error) error {
+	if err == nil || hcp.AsError(err).Reason != "no_route" {
+		return err
+	}
+	return hcp.Errorf(hcp.CodeFeatureNotSupported, "upgrade_incomplete", "the server does not support %s", k.PluralNoun()).
+		WithHint("the provider is newer than the server; check the server URL, or ask the operator to upgrade HCP").WithCause(err)
+}
+
+func (k registeredKind) get(ctx context.Context, s *session.Session, key object.Values) (v1.Resource, error) {
+	r, _, err := k.client(s, key).Get(ctx, key.String("id"))
+	return r, k.explain(err)
+}
+
+func (k registeredKind) read(ctx context.Context, s *session.Session, key object.Values) (object.Values, error) {
+	return object.From(k.get(ctx, s, key))
+}
+
+// settable returns the names of the fields that a request can have.
+func (k registeredKind) settable() []string {
+	names := []string{"name", "description", "labels"}
+	for _, f := range k.Fields {
+		if !f.ReadOnly {
+			names = append(names, f.Name)
+		}
+	}
+	return names
+}
+
+func (k registeredKind) createBody(want object.Values) map[string]any {
+	body := map[string]any{}
+	for _, name := range k.settable() {
+		if want[name] != nil {
+			body[name] = want[name]
+		}
+	}
+	return body
+}
+
+func (k registeredKind) create(ctx context.Context, s *session.Session, want object.Values) (string, func(context.Context) error, error) {
+	result, err := k.client(s, want).Create(ctx, k.createBody(want))
+	return result.Resource.ID, func(ctx context.Context) error { return awaitResult(ctx, s, want, result) }, k.explain(err)
+}
+
+func (k registeredKind) update(ctx context.Context, s *session.Session, c object.Change) error {
+	current, err := k.get(ctx, s, c.Old)
+	if err != nil {
+		return err
+	}
+	result, err := k.patch(ctx, s, current, c.Only(k.settable()...))
+	if err != nil {
+		return err
+	}
+	return awaitResult(ctx, s, c.Old, result)
+}
+
+// patch replaces fields. A merge patch is the only way to clear one, but it keeps the entries of a map unless it names them.
+func (k registeredKind) patch(ctx context.Context, s *session.Session, current v1.Resource, fields object.Values,
+	opts ...client.CallOption) (client.Result[v1.Resource], error) {
+	stored, _ := object.From(current, nil)
+	patch := map[string]any{}
+	for name, value := range fields {
+		patch[name] = value
+		if entries, isMap := value.(map[string]any); isMap {
+			replacement := map[string]any{}
+			old, _ := stored[name].(map[string]any)
+			for key := range old {
+				replacement[key] = nil
+			}
+			maps.Copy(replacement, entries)
+			patch[name] = replacement
+		}
+	}
+	if len(patch) == 0 { // A failed update is repeated, and a request needs at least one field.
+		patch["name"] = current.Name
+	}
+	return k.client(s, stored).Patch(ctx, current.ID, patch, append(opts, client.IfGeneration(current.Generation))...)
+}
+
+func (k registeredKind) delete(ctx context.Context, s *session.Session, have object.Values) error {
+	result, err := k.client(s, have).Delete(ctx, have.String("id"))
+	if err != nil {
+		return k.explain(err)
+	}
+	return awaitResult(ctx, s, have, result)
+}
+
+func awaitResult(ctx context.Context, s *session.Session, v object.Values, result client.Result[v1.Resource]) error {
+	if result.Job == nil {
+		return nil
+	}
+	return session.Await(ctx, s.Project(v.String("project")), *result.Job)
+}

@@ -1,0 +1,115 @@
+package resources
+
+import (
+	"context"
+	"fmt"
+	"reflect"
+	"slices"
+	"strings"
+
+	"github.com/lotuscloud/hcp/api/client"
+	v1 "github.com/lotuscloud/hcp/api/v1"
+	"github.com/lotuscloud/hcp/cmd/terraform-provider-lotuscloud/internal/object"
+	"github.com/lotuscloud/hcp/cmd/terraform-provider-lotuscloud/internal/session"
+	"github.com/lotuscloud/hcp/domain/hcp"
+)
+
+// plan validates a change with a dry run. Terraform plans the create of a replacement before it deletes anything.
+func (k registeredKind) plan(ctx context.Context, s *session.Session, p *object.Plan) error {
+	isKnown := allKnown(p.New, append(k.settable(), "project")...)
+	if p.Old == nil {
+		if !isKnown {
+			return nil
+		}
+		result, err := k.client(s, p.New).Create(ctx, k.createBody(p.New), client.DryRun())
+		if err != nil && hcp.AsError(err).Reason == "no_route" {
+			return k.explain(err)
+		}
+		return certainRefusal(result, err)
+	}
+	changed, state := p.Only(k.settable()...), hcp.ResourceState(p.Old.String("state"))
+	needsRepair := state == hcp.ResourceError || state == hcp.ResourceDeleting
+	if len(p.Replace) > 0 || len(changed) == 0 && !needsRepair {
+		return nil
+	}
+	current, err := k.get(ctx, s, p.Old)
+	if err != nil {
+		return err
+	}
+	if k.HasJobs() {
+		p.New["state"] = string(hcp.ResourceActive)
+	}
+	if needsRepair {
+		k.planRepair(p, current)
+	}
+	if !isKnown || len(p.Replace) > 0 {
+		return nil
+	}
+	return certainRefusal(k.patch(ctx, s, current, changed, client.DryRun()))
+}
+
+// planRepair repeats a failed update. The only request that HCP accepts in the other cases is a delete.
+func (k registeredKind) planRepair(p *object.Plan, current v1.Resource) {
+	for _, f := range k.Fields {
+		if f.ReadOnly {
+			p.New[f.Name] = object.Unknown{}
+		}
+	}
+	switch last := current.LastJob; {
+	case current.State == hcp.ResourceDeleting:
+		p.Replace = append(p.Replace, "state")
+		p.Warnings = append(p.Warnings, fmt.Sprintf("The %s is being deleted, so it is created again.", k.Noun))
+	case current.State == hcp.ResourceError && last != nil && last.Kind.Word() != "update":
+		p.Replace = append(p.Replace, "state")
+		p.Warnings = append(p.Warnings, fmt.Sprintf("The %s is replaced, because its %s has failed. For the cause, see hcpctl job explain %s.",
+			k.Noun, last.Kind.Word(), last.ID))
+	}
+}
+
+// sameReferences compares one reference, or a list of them, by the IDs that they resolve to.
+func (k registeredKind) sameReferences(f v1.KindField) object.SameFunc {
+	return func(ctx context.Context, s *session.Session, have object.Values, want any) (bool, error) {
+		i := slices.IndexFunc(k.all, func(other v1.Kind) bool { return other.Name == f.Ref })
+		if i < 0 {
+			return false, fmt.Errorf("%s refers to the unknown kind %s", f.Name, f.Ref)
+		}
+		var ids [2][]string
+		for side, value := range []any{have[f.Name], want} {
+			refs, isList := value.([]any)
+			if !isList {
+				refs = []any{value}
+			}
+			for _, ref := range refs {
+				target, err := registeredKind{Kind: k.all[i]}.get(ctx, s, have.With("id", ref))
+				if err != nil {
+					return false, err
+				}
+				ids[side] = append(ids[side], target.ID)
+			}
+		}
+		return slices.Equal(ids[0], ids[1]), nil
+	}
+}
+
+// sameOnceNormalized asks the server, which alone knows how a kind normalizes a field, whether a value would change it.
+func (k registeredKind) sameOnceNormalized(f v1.KindField) object.SameFunc {
+	return func(ctx context.Context, s *session.Session, have object.Values, want any) (bool, error) {
+		current, err := k.get(ctx, s, have)
+		if err != nil {
+			return false, err
+		}
+		stored := current.Fields[f.Name]
+		result, err := k.patch(ctx, s, current, object.Values{f.Name: want}, client.DryRun())
+		switch {
+		case err == nil:
+			return reflect.DeepEqual(stored, result.Resource.Fields[f.Name]), nil
+		case hcp.IsCode(err, hcp.CodeInvalidRequest): // The field is immutable, or the value needs other changes.
+			return false, nil
+		case ctx.Err() != nil, hcp.IsCode(err, hcp.CodeUnavailable), hcp.IsCode(err, hcp.CodeInternal), hcp.IsCode(err, hcp.CodeRateLimited):
+			return false, err // A guess could replace the resource.
+		}
+		// A role, a policy or the resource's state forbids the dry run. The most common normalization is known without it.
+		text, isText := want.(string)
+		return isText && stored == strings.TrimSpace(text), nil
+	}
+}

@@ -1,0 +1,94 @@
+package resources
+
+import (
+	"encoding/json"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	v1 "github.com/lotuscloud/hcp/api/v1"
+	"github.com/lotuscloud/hcp/cmd/terraform-provider-lotuscloud/internal/object"
+)
+
+// attributes cannot collide with each other or with Terraform's own names, because package kind refuses such a field.
+func (k registeredKind) attributes() []object.Field {
+	all := []object.Field{
+		{Name: "name", Use: object.Required, Doc: "The name, which is unique among the project's " + k.PluralNoun() + "."},
+		{Name: "description", AllowEmpty: true, Doc: "A description of the " + k.Noun + "."},
+		{Name: "labels", Kind: object.Map, AllowEmpty: true, Doc: "All labels of the " + k.Noun + "."},
+	}
+	for _, f := range k.Fields {
+		all = append(all, k.attribute(f))
+	}
+	if k.HasJobs() {
+		all = append(all, object.Field{Name: "state", Use: object.Computed, Doc: "The state, such as `active` or `error`. " +
+			"The next apply repeats a failed update, and replaces a resource whose create or delete has failed."})
+	}
+	return append(all, lrnField())
+}
+
+func (k registeredKind) attribute(f v1.KindField) object.Field {
+	a := object.Field{Name: f.Name, Enum: f.Enum, Default: f.Default, Replace: f.Immutable && !f.ReadOnly,
+		Doc: strings.TrimSuffix(f.Doc, fmt.Sprint(". Defaults to ", f.Default)), // The description gets this sentence anyway.
+		Kind: map[v1.FieldType]object.Kind{v1.FieldString: object.String, v1.FieldInteger: object.Int, v1.FieldBoolean: object.Bool,
+			v1.FieldStrings: object.List, v1.FieldMap: object.Map}[f.Type]}
+	if f.Required {
+		a.Use = object.Required
+	}
+	switch {
+	case f.ReadOnly:
+		a.Use, a.Follows = object.Computed, k.statusInputs()
+	case f.Ref != "":
+		a.Doc, a.Same = a.Doc+". A reference can be a name, an ID or an LRN", k.sameReferences(f)
+	case f.Type != v1.FieldBoolean && f.Enum == nil:
+		a.Same = k.sameOnceNormalized(f)
+	}
+	return a
+}
+
+// statusInputs returns the attributes whose update can change a read-only field.
+func (k registeredKind) statusInputs() (names []string) {
+	if update, _ := k.Verb("update"); update.Async {
+		return []string{"*"}
+	}
+	for _, f := range k.Fields {
+		if !f.ReadOnly && !f.Immutable {
+			names = append(names, f.Name)
+		}
+	}
+	return names
+}
+
+func (k registeredKind) example() string {
+	width := len("name")
+	for name := range k.Example {
+		width = max(width, len(name))
+	}
+	text := fmt.Sprintf("resource \"lotuscloud_%s\" \"example\" {\n  %-*s = \"example\"\n", k.typeName(), width, "name")
+	for _, f := range k.Fields {
+		if value := k.Example[f.Name]; value != nil {
+			text += fmt.Sprintf("  %-*s = %s\n", width, f.Name, hclLiteral(value))
+		}
+	}
+	return text + "}"
+}
+
+// hclLiteral writes a JSON value the way that tofu fmt does.
+func hclLiteral(value any) string {
+	var items []string
+	switch v := value.(type) {
+	case []any:
+		for _, item := range v {
+			items = append(items, hclLiteral(item))
+		}
+		return "[" + strings.Join(items, ", ") + "]"
+	case map[string]any:
+		for _, key := range slices.Sorted(maps.Keys(v)) {
+			items = append(items, hclLiteral(key)+" = "+hclLiteral(v[key]))
+		}
+		return "{ " + strings.Join(items, ", ") + " }"
+	}
+	data, _ := json.Marshal(value) // It was decoded from JSON.
+	return strings.NewReplacer("${", "$${", "%{", "%%{").Replace(string(data))
+}
