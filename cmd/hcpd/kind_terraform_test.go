@@ -1,18 +1,22 @@
 package main
 
 import (
+	"context"
 	"encoding/json"
 	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"strings"
+	"sync/atomic"
 	"testing"
+	"time"
 
 	"github.com/lotuscloud/hcp/domain/hcp"
 	"github.com/lotuscloud/hcp/internal/kind"
 	"github.com/lotuscloud/hcp/internal/kinds"
 	"github.com/lotuscloud/hcp/internal/kinds/sshkeys"
+	"github.com/lotuscloud/hcp/internal/resource"
 	"github.com/lotuscloud/hcp/internal/testenv"
 )
 
@@ -62,16 +66,36 @@ func (d tofuDir) run(n kindsNode, succeeds bool, command string, patterns ...str
 	n.match("tofu "+command, strings.Join(strings.Fields(string(out)), " "), patterns)
 }
 
+// withHeldDeletes keeps the delete jobs of the kinds pending while isHeld is true.
+func withHeldDeletes(all kind.Registry, isHeld *atomic.Bool) (held kind.Registry) {
+	for _, k := range all {
+		held = append(held, k.WithSteps(func(job hcp.JobKind, step kind.JobStep) kind.JobStep {
+			if do := step.Do; do != nil && job.Word() == resource.Delete {
+				step.Do = func(ctx context.Context, r resource.Resource, job *kind.Job) (json.RawMessage, error) {
+					if isHeld.Load() {
+						return r.Status, kind.Pending{After: 50 * time.Millisecond}
+					}
+					return do(ctx, r, job)
+				}
+			}
+			return step
+		}))
+	}
+	return held
+}
+
 func TestTerraformManagesTheExampleKind(t *testing.T) {
 	t.Parallel()
 	server := &webServer{}
 	d := newTofuDir(t, exampleKinds(server))
-	n := startWithKinds(t, exampleKinds(server), filepath.Join(t.TempDir(), "data"))
+	var isDeleteHeld atomic.Bool
+	n := startWithKinds(t, withHeldDeletes(exampleKinds(server), &isDeleteHeld), filepath.Join(t.TempDir(), "data"))
 	const apply = "apply -auto-approve"
+	keyName := "deploy"
 	configure := func(fields ...string) {
 		d.write("main.tf", fmt.Sprintf(`
 resource "lotuscloud_ssh_key" "deploy" {
-  name       = "deploy"
+  name       = %q
   public_key = %q
 }
 resource "lotuscloud_site" "blog" {
@@ -80,7 +104,7 @@ resource "lotuscloud_site" "blog" {
   pages  = ["index", "about"]
   %s
 }
-output "url" { value = lotuscloud_site.blog.url }`, sshkeys.Kind().Example["public_key"], strings.Join(fields, "\n")))
+output "url" { value = lotuscloud_site.blog.url }`, keyName, sshkeys.Kind().Example["public_key"], strings.Join(fields, "\n")))
 	}
 	refusal := hcp.Errorf(hcp.CodeInvalidRequest, "refused", "the web server refuses the site")
 
@@ -96,6 +120,12 @@ output "url" { value = lotuscloud_site.blog.url }`, sshkeys.Kind().Example["publ
 	configure("deploy_key = lotuscloud_ssh_key.deploy.lrn", "disk_gib = 5")
 	d.run(n, true, "plan", "No changes")
 
+	// Renaming the key does not change the site that names it, in that run or the next.
+	keyName = "upload"
+	configure("deploy_key = lotuscloud_ssh_key.deploy.name", "disk_gib = 5")
+	d.run(n, true, apply, "0 added, 1 changed, 0 destroyed")
+	d.run(n, true, "plan", "No changes")
+
 	// A failed update has stored the new fields, and is repeated all the same.
 	server.failures.Store("blog.example.org", refusal)
 	configure()
@@ -103,6 +133,12 @@ output "url" { value = lotuscloud_site.blog.url }`, sshkeys.Kind().Example["publ
 	server.failures.Clear()
 	d.run(n, true, apply, `state = "error" -> "active"`, "0 added, 1 changed, 0 destroyed")
 	n.ok("site get blog --jq [.state,.deploy_key,.disk_gib]", `^\W*active\W+null\W+null\W*$`)
+
+	isDeleteHeld.Store(true)
+	n.ok("site delete blog --yes --no-wait")
+	d.run(n, true, "plan -out=plan", "The site is being deleted", "1 to add, 0 to change, 1 to destroy")
+	isDeleteHeld.Store(false)
+	d.run(n, true, "apply plan", "1 added")
 
 	// A server without the kind has no route for it, which says nothing about the site.
 	older := startWithKinds(t, kinds.All(), filepath.Join(t.TempDir(), "data"))

@@ -14,7 +14,6 @@ import (
 
 	"github.com/lotuscloud/hcp/api/client"
 	v1 "github.com/lotuscloud/hcp/api/v1"
-	"github.com/lotuscloud/hcp/domain/hcp"
 	"github.com/lotuscloud/hcp/tests/harness"
 )
 
@@ -169,11 +168,7 @@ func TestTerraformKeepsTheStateWithoutARole(t *testing.T) {
 	t.Parallel()
 	w := harness.Start(t, harness.Options{})
 	api, ctx := newTenancyAPI(t, w), t.Context()
-	bindings, err := api.ListBindings(ctx, "")
-	api.must(err)
-	demo, err := api.GetProject(ctx, "demo")
-	api.must(err)
-	owner := bindings.Items[slices.IndexFunc(bindings.Items, func(b hcp.RoleBinding) bool { return b.Project == demo.ID })]
+	owner := api.demoOwner()
 	const key = "lotuscloud_ssh_key.laptop"
 	ws := newWorkspace(t, asTenant(w))
 	ws.write(fmt.Sprintf("resource \"lotuscloud_ssh_key\" \"laptop\" {\n  name = \"laptop\"\n  public_key = %q\n}", firstPublicKey+"\n"))
@@ -191,5 +186,41 @@ func TestTerraformKeepsTheStateWithoutARole(t *testing.T) {
 	api.did(api.CreateBinding(ctx, v1.CreateBinding{Subject: owner.Subject, Role: "project-viewer", Project: "demo"}))
 	ws.run("state", "rm", key)
 	ws.writeFile("imports.tf", "import {\n  to = "+key+"\n  id = \"laptop\"\n}\n")
-	ws.wantPlan(actions{key: "import"})
+	if got := ws.apply(); !maps.Equal(got, actions{key: "import"}) {
+		t.Errorf("applied %v, want only the import", got)
+	}
+}
+
+// A tenant cannot tell that a project was deleted, so its resources are planned again only once it is back.
+func TestTerraformAfterAProjectWasDeleted(t *testing.T) {
+	t.Parallel()
+	w := harness.Start(t, harness.Options{})
+	api := newTenancyAPI(t, w)
+	operator, tenant := newWorkspace(t, asOperator(w)), newWorkspace(t, asTenant(w))
+	operator.write(fmt.Sprintf(`
+data "lotuscloud_project" "demo" { name = "demo" }
+resource "lotuscloud_project" "shop" {
+  name = "shop"
+  org  = data.lotuscloud_project.demo.org
+}
+resource "lotuscloud_role_binding" "owner" {
+  subject = %q
+  role    = "project-owner"
+  project = lotuscloud_project.shop.id
+}`, api.demoOwner().Subject))
+	tenant.write(`
+resource "lotuscloud_placement_group" "web" {
+  project = "shop"
+  name    = "web"
+  rule    = "affinity"
+}`)
+	operator.apply()
+	tenant.apply()
+
+	api.must(api.DeleteProject(t.Context(), "shop"))
+	tenant.fails("plan", "Project shop was deleted, or these credentials have no role in it", "tofu state rm")
+	if got := operator.apply(); !maps.Equal(got, actions{"lotuscloud_project.shop": "create", "lotuscloud_role_binding.owner": "create"}) {
+		t.Errorf("the operator applied %v", got)
+	}
+	tenant.wantPlan(actions{"lotuscloud_placement_group.web": "create"})
 }

@@ -6,6 +6,7 @@ import (
 	"net/http"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 
@@ -41,6 +42,16 @@ func (a tenancyAPI) did(_ any, err error) { a.t.Helper(); a.must(err) }
 func (a tenancyAPI) setLimit(project string, resource hcp.Resource, limit hcp.Limit) {
 	a.t.Helper()
 	a.did(a.SetQuota(a.t.Context(), hcp.QuotaProject, project, v1.SetQuota{Limits: map[hcp.Resource]hcp.Limit{resource: limit}}))
+}
+
+// demoOwner returns the binding that asTenant relies on.
+func (a tenancyAPI) demoOwner() hcp.RoleBinding {
+	a.t.Helper()
+	bindings, err := a.ListBindings(a.t.Context(), "")
+	a.must(err)
+	demo, err := a.GetProject(a.t.Context(), "demo")
+	a.must(err)
+	return bindings.Items[slices.IndexFunc(bindings.Items, func(b hcp.RoleBinding) bool { return b.Project == demo.ID })]
 }
 
 // wantLimits compares all limits that are set, such as "vms=2 gpus=0".

@@ -42,6 +42,9 @@ func (k registeredKind) plan(ctx context.Context, s *session.Session, p *object.
 	if needsRepair {
 		k.planRepair(p, current)
 	}
+	if name := changed.String("name"); name != "" && len(p.Replace) == 0 {
+		s.Renames.Store(renameKey(k.Name, current, name), current.ID)
+	}
 	if !isKnown || len(p.Replace) > 0 {
 		return nil
 	}
@@ -66,29 +69,43 @@ func (k registeredKind) planRepair(p *object.Plan, current v1.Resource) {
 	}
 }
 
-// sameReferences compares one reference, or a list of them, by the IDs that they resolve to.
+// renameKey is the key in Session.Renames of a name in the project of r.
+func renameKey(kind string, r v1.Resource, name any) string {
+	return fmt.Sprint(kind, "/", r.Project, "/", name)
+}
+
+// sameReferences compares one reference, or a list of them, with the stored IDs. Renaming a target changes neither.
 func (k registeredKind) sameReferences(f v1.KindField) object.SameFunc {
 	return func(ctx context.Context, s *session.Session, have object.Values, want any) (bool, error) {
 		i := slices.IndexFunc(k.all, func(other v1.Kind) bool { return other.Name == f.Ref })
 		if i < 0 {
 			return false, fmt.Errorf("%s refers to the unknown kind %s", f.Name, f.Ref)
 		}
-		var ids [2][]string
-		for side, value := range []any{have[f.Name], want} {
-			refs, isList := value.([]any)
-			if !isList {
-				refs = []any{value}
-			}
-			for _, ref := range refs {
+		current, err := k.get(ctx, s, have)
+		if err != nil {
+			return false, err
+		}
+		var ids []any
+		for _, ref := range asList(want) {
+			id, isRenamed := s.Renames.Load(renameKey(f.Ref, current, ref))
+			if !isRenamed {
 				target, err := registeredKind{Kind: k.all[i]}.get(ctx, s, have.With("id", ref))
 				if err != nil {
 					return false, err
 				}
-				ids[side] = append(ids[side], target.ID)
+				id = target.ID
 			}
+			ids = append(ids, id)
 		}
-		return slices.Equal(ids[0], ids[1]), nil
+		return slices.Equal(ids, asList(current.Fields[f.Name])), nil
 	}
+}
+
+func asList(value any) []any {
+	if list, isList := value.([]any); isList {
+		return list
+	}
+	return []any{value}
 }
 
 // sameOnceNormalized asks the server, which alone knows how a kind normalizes a field, whether a value would change it.

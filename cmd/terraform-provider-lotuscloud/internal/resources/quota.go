@@ -58,6 +58,9 @@ func quota() object.Type {
 
 func quotaQuery() object.Query {
 	q := object.Query{Name: "quota", Noun: "quota", Doc: "Reads the limits and usage of an organization, a project, or one user in a project.",
+		Example: `data "lotuscloud_quota" "shop" {
+  project = "shop"
+}`,
 		Fields: []object.Field{
 			{Name: "id", Use: object.Computed, Doc: "The ID of the quota."},
 			{Name: "limits", Kind: object.IntMap, Use: object.Computed, Doc: "The limits by resource. An unlimited resource is absent."},

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"strings"
 	"time"
 
 	"github.com/lotuscloud/hcp/api/client"
@@ -50,7 +51,8 @@ func roleBinding() object.Type {
 
 func roleBindingQuery() object.Query {
 	t := roleBinding()
-	q := object.Query{Name: t.Name, Noun: t.Noun, Doc: "Reads one role binding, given its `id`, or its `subject`, `role` and `org` or `project`."}
+	q := object.Query{Name: t.Name, Noun: t.Noun, Example: strings.Replace(t.Example, "resource", "data", 1),
+		Doc: "Reads one role binding, given its `id`, or its `subject`, `role` and `org` or `project`."}
 	for _, f := range object.Outputs(t.Attributes()...) {
 		if f.Name != "expires_at" && f.Name != "scope" {
 			f.Use = object.OptionalComputed
