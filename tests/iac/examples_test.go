@@ -2,11 +2,14 @@ package iac_test
 
 import (
 	"fmt"
+	"net/http"
 	"os"
 	"path/filepath"
 	"regexp"
 	"strings"
 	"testing"
+
+	"github.com/lotuscloud/hcp/tests/harness"
 )
 
 // Each example becomes a module, so that one run of OpenTofu validates all of them separately.
@@ -42,4 +45,36 @@ func TestTerraformReferenceExamplesAreValidAndFormatted(t *testing.T) {
 	ws.run("get")
 	ws.run("validate")
 	ws.run("fmt", "-check", "-diff", "-recursive")
+}
+
+// The example also shows that the number of requests in a plan is linear in the number of resources.
+func TestTerraformExample(t *testing.T) {
+	t.Parallel()
+	example, err := os.ReadFile("../../deploy/examples/terraform/main.tf")
+	if err != nil {
+		t.Fatal(err)
+	}
+	w := harness.Start(t, harness.Options{})
+	ws := newWorkspace(t, asTenant(w))
+	ws.writeFile("providers.tf", "") // The example declares the provider itself.
+	ws.write(string(example))
+	ws.run("fmt", "-check", "-diff")
+	if out := ws.run("apply", "-auto-approve"); !regexp.MustCompile(`"shop-web-2" = "[0-9.]+"`).MatchString(out) {
+		t.Errorf("the output lacks an IP address:\n%s", out)
+	}
+
+	plan := ws.command("plan", "-detailed-exitcode")
+	plan.Env = append(plan.Env, "TF_LOG_PROVIDER=debug")
+	out, err := plan.CombinedOutput()
+	if err != nil {
+		t.Fatalf("the second plan is not empty: %v\n%s", err, out)
+	}
+	if got, want := strings.Count(string(out), "HCP request:"), len(ws.state())+1; got != want {
+		t.Errorf("the plan sent %d requests, want %d: one for each resource, and one that verifies the token", got, want)
+	}
+
+	ws.apply("-destroy")
+	if left := w.P.Get("/vms"); left.Status != http.StatusOK || strings.Contains(left.String(), "shop-") {
+		t.Errorf("VMs exist after destroy: %s", left)
+	}
 }
