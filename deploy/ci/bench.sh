@@ -4,7 +4,7 @@
 #   SECTION  names of sections (sections() in tests/load/load_test.go); default: all but the longest
 #   BASE     a commit, or the path of an hcpd, to compare with; default: the release before
 #   SAVE=1   takes the costs of a call as those that later runs and tests compare with
-. "$(dirname "$0")/lib.sh"
+. "$(dirname "$0")/runner.sh"
 need_go
 scratch=$(mktemp -d)
 trap 'rm -rf "$scratch"' EXIT
@@ -23,5 +23,6 @@ if [[ " $HCP_BENCH " =~ \ (all|compare)\  ]]; then
     deploy/ci/previous.sh "$HCP_BENCH_BASE" || HCP_BENCH_BASE= # the history may not go back so far
   fi
 fi
+[[ ! " $HCP_BENCH " =~ \ (all|terraform)\  ]] || install_tofu
 go test -count 1 -timeout 2h -v -run '^TestBench$' ./tests/load | { grep --line-buffered -vE '^ *(=== |--- |PASS|ok\s)' || true; }
 [ "$HCP_BENCH" = compare ] || say "updated docs/performance.md"

@@ -28,7 +28,8 @@ const comparison = "compare"
 func sections() []section {
 	return []section{{"calls", calls, false}, {"sizes", sizes, false}, {"watch", watch, false}, {"bulkhead", bulkhead, false}, {"notify", notifications, false},
 		{"fairness", fairness, false}, {"graph", graphQueries, false}, {"usage", usageReports, false}, {"hcpctl", clientStart, false},
-		{"events", eventCosts, false}, {"move", moves, false}, {comparison, compareWith, false}, {"million", million, true}}
+		{"events", eventCosts, false}, {"move", moves, false}, {"terraform", terraformPlans, false},
+		{comparison, compareWith, false}, {"million", million, true}}
 }
 
 // bench is one section at work.
@@ -77,6 +78,11 @@ func TestBench(t *testing.T) {
 			b := &bench{T: t, machine: limits, text: &strings.Builder{}, measured: map[string]float64{}}
 			fmt.Printf("\n%s\n", s.name)
 			began := now()
+			defer func() {
+				if t.Skipped() { // bench.sh hides the lines of go test.
+					fmt.Println("skipped; the page keeps its earlier figures")
+				}
+			}()
 			s.run(b)
 			fmt.Printf("(%.0f s)\n", now().Sub(began).Seconds())
 			if !t.Failed() {
