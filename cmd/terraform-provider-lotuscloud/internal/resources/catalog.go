@@ -1,7 +1,98 @@
 package resources
 
-import "github.com/lotuscloud/hcp/cmd/terraform-provider-lotuscloud/internal/object"
+import (
+	"context"
+	"fmt"
+	"reflect"
+	"slices"
+	"time"
 
-func catalogTypes() []object.Type { return nil }
+	"github.com/lotuscloud/hcp/api/client"
+	"github.com/lotuscloud/hcp/cmd/terraform-provider-lotuscloud/internal/object"
+	"github.com/lotuscloud/hcp/cmd/terraform-provider-lotuscloud/internal/session"
+	"github.com/lotuscloud/hcp/domain/hcp"
+	"github.com/lotuscloud/hcp/internal/clock"
+)
 
-func catalogQueries() []object.Query { return nil }
+func catalogTypes() []object.Type {
+	return []object.Type{clusterType(), zoneType(), imageType(), flavorType(), networkType(), gpuPoolType()}
+}
+
+func catalogQueries() []object.Query {
+	return slices.Concat(clusterListing().queries(), zoneListing().queries(), imageListing().queries(), flavorListing().queries(),
+		networkListing().queries(), gpuPoolListing().queries(), []object.Query{gpusQuery()})
+}
+
+// sameCanonical compares two values of an attribute by the form that canonical gives them.
+func sameCanonical[T any](name string, canonical func(context.Context, *session.Session, object.Values) (T, error)) object.SameFunc {
+	return func(ctx context.Context, s *session.Session, have object.Values, want any) (bool, error) {
+		old, err := canonical(ctx, s, have)
+		if err != nil {
+			return false, err
+		}
+		next, err := canonical(ctx, s, have.With(name, want))
+		return reflect.DeepEqual(old, next), err
+	}
+}
+
+// noteRename lets the resources that are planned later resolve both names, whether or not the rename is applied yet.
+func noteRename(s *session.Session, kind string, p *object.Plan) {
+	if p.Has("name") && len(p.Replace) == 0 {
+		s.Renames.Store(kind+"/"+p.Old.String("name"), p.Old.String("id"))
+		s.Renames.Store(kind+"/"+p.New.String("name"), p.Old.String("id"))
+	}
+}
+
+// idOrRenamed completes the lookup of a reference: a name that HCP does not know may be part of a rename.
+func idOrRenamed(s *session.Session, kind, ref, id string, err error) (string, error) {
+	if !session.IsNotFound(err) {
+		return id, err
+	}
+	if renamed, ok := s.Renames.Load(kind + "/" + ref); ok {
+		return renamed.(string), nil
+	}
+	return "", fmt.Errorf("%s %s: %w", kind, ref, err)
+}
+
+// warnIfDeleteFails only warns, because the same apply may remove what uses the object.
+func warnIfDeleteFails(ctx context.Context, p *object.Plan, remove func(context.Context, string, ...client.CallOption) error, remedy string) {
+	if len(p.Replace) == 0 {
+		return
+	}
+	if err := remove(ctx, p.Old.String("id"), client.DryRun()); hcp.IsCode(err, hcp.CodeConflict) {
+		p.Warnings = append(p.Warnings, "The plan replaces it, but it cannot be deleted now: "+hcp.AsError(err).Message+". "+remedy)
+	}
+}
+
+// certainRefusal keeps only those errors of a dry run that nothing else in the apply can cure.
+func certainRefusal[T any](_ T, err error) error {
+	if hcp.IsCode(err, hcp.CodeInvalidRequest) {
+		return err
+	}
+	return nil
+}
+
+func allKnown(v object.Values, names ...string) bool {
+	return !slices.ContainsFunc(names, func(name string) bool { return !object.IsKnown(v[name]) })
+}
+
+// pollCatalog repeats check until it reports success or a lasting error. It outlasts a restart of the server.
+func pollCatalog(ctx context.Context, what string, check func() (bool, error)) error {
+	ticks, stop := clock.Real().NewTicker(300 * time.Millisecond)
+	defer stop()
+	for {
+		isDone, err := check()
+		if ctx.Err() == nil && !isTransient(err) && (isDone || err != nil) {
+			return err
+		}
+		select {
+		case <-ctx.Done():
+			return fmt.Errorf("waiting for %s: %w", what, ctx.Err())
+		case <-ticks:
+		}
+	}
+}
+
+func isTransient(err error) bool {
+	return hcp.IsCode(err, hcp.CodeUnavailable) || hcp.IsCode(err, hcp.CodeRateLimited)
+}
