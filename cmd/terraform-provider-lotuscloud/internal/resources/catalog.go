@@ -54,6 +54,16 @@ func idOrRenamed(s *session.Session, kind, ref, id string, err error) (string, e
 	return "", fmt.Errorf("%s %s: %w", kind, ref, err)
 }
 
+// respell makes an update record the configured form of these references. The form in the state may be a name that
+// the same apply changes.
+func respell(p *object.Plan, names ...string) {
+	for _, name := range names {
+		if len(p.Fields) > 0 && p.Config[name] != nil {
+			p.New[name] = p.Config[name]
+		}
+	}
+}
+
 // warnIfDeleteFails only warns, because the same apply may remove what uses the object.
 func warnIfDeleteFails(ctx context.Context, p *object.Plan, remove func(context.Context, string, ...client.CallOption) error, remedy string) {
 	if len(p.Replace) == 0 {

@@ -35,6 +35,7 @@ func gpuPoolType() object.Type {
 			return gpuPoolValues(pool), err
 		},
 		Plan: func(ctx context.Context, s *session.Session, p *object.Plan) error {
+			respell(p, "devices")
 			warnIfDeleteFails(ctx, p, s.Ops().DeleteGPUPool, "The apply fails unless it first deletes those flavors and VMs.")
 			return nil
 		},

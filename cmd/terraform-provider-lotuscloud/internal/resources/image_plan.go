@@ -17,8 +17,13 @@ import (
 
 // planImage replaces an image if its content changes, and not if the same file has only moved.
 func planImage(ctx context.Context, s *session.Session, p *object.Plan) error {
-	if err := checkImageSource(p); err != nil || p.Old != nil && len(p.Replace) == 0 && !p.Has("checksum", "url", "file", "templates", "clusters") {
+	respell(p, "templates", "clusters")
+	if err := checkImageSource(p); err != nil {
 		return err
+	}
+	sources := []string{"checksum", "url", "file", "templates", "clusters"}
+	if p.Old != nil && len(p.Replace) == 0 && !p.Has(sources...) {
+		return nil
 	}
 	var sum checksum.Sum // It stays empty if it is not known yet.
 	if p.Old == nil && !checksum.IsURL(p.New.String("checksum")) || p.Has("checksum", "url", "file") || len(p.Replace) > 0 {
@@ -36,7 +41,7 @@ func planImage(ctx context.Context, s *session.Session, p *object.Plan) error {
 	}
 	isOtherFile := p.Has("checksum", "url", "file") && (sum.Hex == "" || sum.Hex != image.SHA256 && sum.Hex != image.SHA512)
 	isOtherSource := image.File == nil && hasImageFile(p.Config) || image.File != nil && p.Config["templates"] != nil
-	for _, name := range []string{"checksum", "url", "file", "templates", "clusters"} {
+	for _, name := range sources {
 		if p.Has(name) && (isOtherFile || isOtherSource) {
 			p.Replace = append(p.Replace, name)
 		}

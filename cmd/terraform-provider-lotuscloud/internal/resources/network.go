@@ -32,7 +32,7 @@ func networkType() object.Type {
 }`,
 		Fields: []object.Field{
 			{Name: "name", Use: object.Required, Replace: true, Doc: "The name, which is unique within the zone."},
-			{Name: "zone", Use: object.Required, Replace: true, Same: object.SameRef("zone", zoneID), Doc: "The name, ID or LRN of the zone."},
+			{Name: "zone", Use: object.Required, Replace: true, Same: object.SameRef("zone", opsZoneID), Doc: "The name, ID or LRN of the zone."},
 			{Name: "clusters", Kind: object.Map, Use: object.Required, Replace: true,
 				Doc: "The provider network on each cluster. A key is the name, ID or LRN of a cluster.",
 				Same: sameCanonical("clusters", func(ctx context.Context, s *session.Session, v object.Values) (map[string]any, error) {
@@ -55,6 +55,7 @@ func networkType() object.Type {
 			if p.Old != nil && len(p.Fields) == 0 {
 				return nil
 			}
+			respell(p, "zone", "clusters")
 			warnIfDeleteFails(ctx, p, s.Ops().DeleteNetwork, "Add a network with another name instead, and move the NICs to it.")
 			addresses, err := networkAddresses(p.New)
 			if err != nil || !allKnown(p.New, "cidr", "gateway", "dns", "allocation_range") {
