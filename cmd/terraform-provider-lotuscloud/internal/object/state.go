@@ -53,6 +53,11 @@ func (f Field) zero() any {
 		return json.Number("0")
 	case Bool:
 		return false
+	}
+	if f.Use == OptionalComputed && !f.AllowEmpty { // A generated configuration could not set it to an empty value.
+		return nil
+	}
+	switch f.Kind {
 	case Map, IntMap:
 		return map[string]any{}
 	}
