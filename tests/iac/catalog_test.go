@@ -256,6 +256,10 @@ func TestTerraformCatalogDriftAndImport(t *testing.T) {
 	w.Ops.Post("/v1/ops/clusters/lab/probe", "probe", nil)
 	ws.wantPlan(nil)
 
+	// A replacement that cannot be created must not begin with the deletion.
+	ws.write(w.withOrg(strings.NewReplacer("lotuscloud_zone.z.name", `"typo"`, "lotuscloud_gpu_pool.p.id", `"typo"`).Replace(catalogCreated)))
+	ws.fails("plan", "zone typo: NOT_FOUND", "GPU pool typo: NOT_FOUND")
+
 	// A second network of the same name makes the zone necessary in the import ID.
 	w.change(http.MethodPost, "networks", v1.CreateNetwork{Name: "lan", Zone: "local", Clusters: map[string]string{"local-sim": "private"}})
 	importer, blocks, want := newWorkspace(t, asOperator(w.World)), "", actions{}
@@ -270,11 +274,10 @@ func TestTerraformCatalogDriftAndImport(t *testing.T) {
 
 	// A tenant's token is refused, which must not look like deletion.
 	ws.env = append(ws.env, asTenant(w.World)...)
-	if out := ws.fails("apply -refresh-only -auto-approve", "requires an operator token"); strings.Count(out, "wrong_scope") == 0 {
-		t.Errorf("the error lacks its reason: %s", out)
-	}
-	if after := ws.state(); len(after) != len(before) {
-		t.Errorf("the state has %d resources after a refused refresh, want %d", len(after), len(before))
+	ws.write("") // Without dependencies, every resource is read.
+	out := ws.fails("apply -refresh-only -auto-approve", "requires an operator token")
+	if refused, kept := strings.Count(out, "FORBIDDEN (wrong_scope)"), len(ws.state()); refused != len(before) || kept != len(before) {
+		t.Errorf("%d reads were refused and %d resources are left, want %d of each: %s", refused, kept, len(before), out)
 	}
 }
 

@@ -255,23 +255,22 @@ resource "lotuscloud_zone" "z" {
 	ws.fails("plan", "exactly one of url, file and templates", "Cannot plan image md5", "gateway must be within cidr",
 		"Cannot plan flavor one", "Cannot plan zone a")
 
-	if err := w.Sim.Fail(t.Context(), simapi.OpImportImage, simapi.CodeForbidden, 100); err != nil {
+	if err := w.Sim.Fail(t.Context(), simapi.OpImportImage, simapi.CodeBadRequest, 100); err != nil {
 		t.Fatal(err)
 	}
 	ws.write(image("url", `url = "WEB/1.raw"; checksum = "SUM2"`) + image("file", `file = "DIR/1.raw"; checksum = "SUM2"`) +
 		image("missing", `file = "DIR/3.raw"; checksum = "SUM2"`) + image("template", `templates = { local-sim = "none" }; checksum = "SUM2"`) +
 		image("copy", `file = "DIR/1.raw"; checksum = "SUM1"`))
-	errors := map[string]string{}
+	messages := map[string]string{}
 	for text := range strings.SplitSeq(ws.fails("apply -auto-approve"), "Error: Cannot create image ") {
 		name, text, _ := strings.Cut(text, " ")
-		errors[name] = text
+		messages[name] = text
 	}
-	t.Log(errors["url"], errors["file"], errors["copy"], errors["template"])
-	wantFragments(t, "a download", errors["url"], "checksum_mismatch", "Hint: ", "Trace ID: ")
-	wantFragments(t, "an upload", errors["file"], "checksum_mismatch", "Hint: ", "Trace ID: ")
-	wantFragments(t, "a missing file", errors["missing"], "3.raw: no such file")
-	wantFragments(t, "a missing template", errors["template"], "INVALID_REQUEST", "Trace ID: ")
-	wantFragments(t, "a failed copy", errors["copy"], "could not be copied to cluster local-sim", "hcpctl image distribute", "tainted")
+	wantFragments(t, "a download", messages["url"], "checksum_mismatch", "Hint: ", "Trace ID: ")
+	wantFragments(t, "an upload", messages["file"], "checksum_mismatch", "Hint: ", "Trace ID: ")
+	wantFragments(t, "a missing file", messages["missing"], "3.raw: no such file")
+	wantFragments(t, "a missing template", messages["template"], "INVALID_REQUEST", "Trace ID: ")
+	wantFragments(t, "a failed copy", messages["copy"], "could not be copied to cluster local-sim", "hcpctl image distribute", "tainted")
 	w.wantAPI("images", `!"name":"url"`, `!"name":"file"`, `!"name":"template"`, `"name":"copy"`)
 	if s := ws.state(); len(s) != 1 {
 		t.Errorf("the state has %v, want only the image whose copy failed", s)

@@ -35,9 +35,19 @@ func sameCanonical[T any](name string, canonical func(context.Context, *session.
 	}
 }
 
-// noteRename lets the resources that are planned later resolve both names, whether or not the rename is applied yet.
-func noteRename(s *session.Session, kind string, p *object.Plan) {
-	if p.Has("name") && len(p.Replace) == 0 {
+// sameObject compares references to objects that belong to no project.
+func sameObject(name string, resolve func(context.Context, *session.Session, string) (string, error)) object.SameFunc {
+	return object.SameRef(name, func(ctx context.Context, s *session.Session, _ object.Values, ref string) (string, error) {
+		return resolve(ctx, s, ref)
+	})
+}
+
+// noteName tells the resources that are planned later about a name that the apply changes or creates.
+// A new object has an empty ID.
+func noteName(s *session.Session, kind string, p *object.Plan) {
+	if p.Old == nil {
+		s.Renames.Store(kind+"/"+p.New.String("name"), "")
+	} else if p.Has("name") && len(p.Replace) == 0 {
 		s.Renames.Store(kind+"/"+p.Old.String("name"), p.Old.String("id"))
 		s.Renames.Store(kind+"/"+p.New.String("name"), p.Old.String("id"))
 	}
@@ -48,10 +58,20 @@ func idOrRenamed(s *session.Session, kind, ref, id string, err error) (string, e
 	if !session.IsNotFound(err) {
 		return id, err
 	}
-	if renamed, ok := s.Renames.Load(kind + "/" + ref); ok {
+	if renamed, ok := s.Renames.Load(kind + "/" + ref); ok && renamed != "" {
 		return renamed.(string), nil
 	}
 	return "", fmt.Errorf("%s %s: %w", kind, ref, err)
+}
+
+// checkReference refuses to delete an object whose replacement refers to something that will not exist.
+func checkReference(ctx context.Context, s *session.Session, p *object.Plan, kind, ref string,
+	resolve func(context.Context, *session.Session, string) (string, error)) error {
+	if _, isPlanned := s.Renames.Load(kind + "/" + ref); isPlanned || ref == "" || len(p.Replace) == 0 {
+		return nil
+	}
+	_, err := resolve(ctx, s, ref)
+	return err
 }
 
 // respell makes an update record the configured form of these references. The form in the state may be a name that
@@ -72,18 +92,6 @@ func warnIfDeleteFails(ctx context.Context, p *object.Plan, remove func(context.
 	if err := remove(ctx, p.Old.String("id"), client.DryRun()); hcp.IsCode(err, hcp.CodeConflict) {
 		p.Warnings = append(p.Warnings, "The plan replaces it, but it cannot be deleted now: "+hcp.AsError(err).Message+". "+remedy)
 	}
-}
-
-// certainRefusal keeps only those errors of a dry run that nothing else in the apply can cure.
-func certainRefusal[T any](_ T, err error) error {
-	if hcp.IsCode(err, hcp.CodeInvalidRequest) {
-		return err
-	}
-	return nil
-}
-
-func allKnown(v object.Values, names ...string) bool {
-	return !slices.ContainsFunc(names, func(name string) bool { return !object.IsKnown(v[name]) })
 }
 
 // pollCatalog repeats check until it reports success or a lasting error. It outlasts a restart of the server.

@@ -66,7 +66,7 @@ func planCluster(ctx context.Context, s *session.Session, p *object.Plan) error 
 	if p.Has("credentials_version") && p.New["credentials_version"] != nil && p.Config["credentials"] == nil {
 		return errors.New("credentials_version changes, but credentials is not set; set the new credentials")
 	}
-	noteRename(s, "cluster", p)
+	noteName(s, "cluster", p)
 	warnIfDeleteFails(ctx, p, s.Ops().DeleteCluster, "Register a second cluster instead, and move the VMs there.")
 	return nil
 }

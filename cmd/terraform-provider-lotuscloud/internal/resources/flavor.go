@@ -30,10 +30,7 @@ func flavorType() object.Type {
 			{Name: "disk_gib", Kind: object.Int, Use: object.Required, Replace: true, Doc: "The size of the boot disk in GiB."},
 			{Name: "gpus", Kind: object.Int, Replace: true, Doc: "The number of passthrough GPUs. It requires `gpu_pool`."},
 			{Name: "gpu_pool", Replace: true, Doc: "The name, ID or LRN of the pool that the GPUs come from.",
-				Same: object.SameRef("gpu_pool", func(ctx context.Context, s *session.Session, _ object.Values, ref string) (string, error) {
-					pool, err := s.Ops().GetGPUPool(ctx, ref)
-					return string(pool.ID), err
-				})},
+				Same: sameObject("gpu_pool", gpuPoolID)},
 			{Name: "retired", Kind: object.Bool, Doc: "Whether new VMs are refused. Existing VMs are not affected."},
 			{Name: "force_destroy", Kind: object.Bool, Unreadable: true,
 				Doc: "Delete the flavor even if VMs use it. They keep their sizes. Apply this setting before the deletion."},
@@ -75,6 +72,9 @@ func planFlavor(ctx context.Context, s *session.Session, p *object.Plan) error {
 	}
 	if allKnown(p.New, "gpus", "gpu_pool") && (p.New.Int("gpus") > 0) != (p.New["gpu_pool"] != nil) {
 		return errors.New("gpus and gpu_pool must be set together")
+	}
+	if err := checkReference(ctx, s, p, "GPU pool", p.New.String("gpu_pool"), gpuPoolID); err != nil {
+		return err
 	}
 	warnIfDeleteFails(ctx, p, func(ctx context.Context, _ string, _ ...client.CallOption) error {
 		return checkFlavorUnused(ctx, s, p.Old)

@@ -35,6 +35,7 @@ func gpuPoolType() object.Type {
 			return gpuPoolValues(pool), err
 		},
 		Plan: func(ctx context.Context, s *session.Session, p *object.Plan) error {
+			noteName(s, "GPU pool", p)
 			respell(p, "devices")
 			warnIfDeleteFails(ctx, p, s.Ops().DeleteGPUPool, "The apply fails unless it first deletes those flavors and VMs.")
 			return nil
@@ -50,6 +51,11 @@ func gpuPoolType() object.Type {
 			return s.Ops().DeleteGPUPool(ctx, have.String("id"))
 		},
 	}
+}
+
+func gpuPoolID(ctx context.Context, s *session.Session, ref string) (string, error) {
+	pool, err := s.Ops().GetGPUPool(ctx, ref)
+	return idOrRenamed(s, "GPU pool", ref, string(pool.ID), err)
 }
 
 func gpuPoolValues(pool v1.GPUPool) object.Values {

@@ -32,7 +32,7 @@ func networkType() object.Type {
 }`,
 		Fields: []object.Field{
 			{Name: "name", Use: object.Required, Replace: true, Doc: "The name, which is unique within the zone."},
-			{Name: "zone", Use: object.Required, Replace: true, Same: object.SameRef("zone", opsZoneID), Doc: "The name, ID or LRN of the zone."},
+			{Name: "zone", Use: object.Required, Replace: true, Same: sameObject("zone", opsZoneID), Doc: "The name, ID or LRN of the zone."},
 			{Name: "clusters", Kind: object.Map, Use: object.Required, Replace: true,
 				Doc: "The provider network on each cluster. A key is the name, ID or LRN of a cluster.",
 				Same: sameCanonical("clusters", func(ctx context.Context, s *session.Session, v object.Values) (map[string]any, error) {
@@ -51,18 +51,7 @@ func networkType() object.Type {
 					return readWithClusters((*client.Ops).GetNetwork, clusterIndex.networkValues)(ctx, s, key)
 				})
 		},
-		Plan: func(ctx context.Context, s *session.Session, p *object.Plan) error {
-			if p.Old != nil && len(p.Fields) == 0 {
-				return nil
-			}
-			respell(p, "zone", "clusters")
-			warnIfDeleteFails(ctx, p, s.Ops().DeleteNetwork, "Add a network with another name instead, and move the NICs to it.")
-			addresses, err := networkAddresses(p.New)
-			if err != nil || !allKnown(p.New, "cidr", "gateway", "dns", "allocation_range") {
-				return err
-			}
-			return addresses.Check()
-		},
+		Plan: planNetwork,
 		Create: func(ctx context.Context, s *session.Session, want object.Values) (string, func(context.Context) error, error) {
 			var in v1.CreateNetwork
 			if err := want.Into(&in); err != nil {
@@ -80,6 +69,28 @@ func networkType() object.Type {
 			return s.Ops().DeleteNetwork(ctx, have.String("id"))
 		},
 	}
+}
+
+func planNetwork(ctx context.Context, s *session.Session, p *object.Plan) error {
+	if p.Old != nil && len(p.Fields) == 0 {
+		return nil
+	}
+	respell(p, "zone", "clusters")
+	if err := checkReference(ctx, s, p, "zone", p.New.String("zone"), opsZoneID); err != nil {
+		return err
+	}
+	clusters, _ := p.New["clusters"].(map[string]any)
+	for ref := range clusters {
+		if err := checkReference(ctx, s, p, "cluster", ref, clusterID); err != nil {
+			return err
+		}
+	}
+	warnIfDeleteFails(ctx, p, s.Ops().DeleteNetwork, "Add a network with another name instead, and move the NICs to it.")
+	addresses, err := networkAddresses(p.New)
+	if err != nil || !allKnown(p.New, "cidr", "gateway", "dns", "allocation_range") {
+		return err
+	}
+	return addresses.Check()
 }
 
 // networkAddresses returns the addresses as HCP stores them.

@@ -40,7 +40,7 @@ func zoneType() object.Type {
 		},
 		Read: readWithClusters((*client.Ops).GetZone, clusterIndex.zoneValues),
 		Plan: func(ctx context.Context, s *session.Session, p *object.Plan) error {
-			noteRename(s, "zone", p)
+			noteName(s, "zone", p)
 			respell(p, "members")
 			if p.Old != nil && !p.Has("name", "region") || !allKnown(p.New, "name", "region") {
 				return nil
@@ -86,7 +86,7 @@ func zoneMembers(ctx context.Context, s *session.Session, v object.Values) (_ []
 	return in.Members, nil
 }
 
-func opsZoneID(ctx context.Context, s *session.Session, _ object.Values, ref string) (string, error) {
+func opsZoneID(ctx context.Context, s *session.Session, ref string) (string, error) {
 	zone, err := s.Ops().GetZone(ctx, ref)
 	return idOrRenamed(s, "zone", ref, string(zone.ID), err)
 }

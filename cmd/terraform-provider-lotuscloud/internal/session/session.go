@@ -16,7 +16,7 @@ type Session struct {
 	*client.Client
 	DefaultProject string // It may be empty.
 	// Renames maps the old and new name of each object that this run renames to its ID, so that the plan of another
-	// resource can tell a rename from a different object. A key is KIND/NAME.
+	// resource can tell a rename from a different object. A key is KIND/NAME. The name of a new object maps to "".
 	Renames sync.Map
 	locks   sync.Map
 }
