@@ -6,6 +6,9 @@ import (
 	"io"
 	"maps"
 	"net/http"
+	"net/http/httptest"
+	"net/http/httputil"
+	"net/url"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -227,10 +230,30 @@ resource "lotuscloud_cluster" "c" {
 	w.wantAPI("clusters/lab", w.fill(`"endpoint":"ENDPOINT/"`), `"reachable":true`)
 }
 
+// bodyLimitGateway makes an upload need several chunks.
+func bodyLimitGateway(t *testing.T, server string) string {
+	t.Helper()
+	target, err := url.Parse(server)
+	if err != nil {
+		t.Fatal(err)
+	}
+	proxy := httputil.NewSingleHostReverseProxy(target)
+	gateway := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if r.ContentLength > 600<<10 {
+			_, _ = io.Copy(io.Discard, r.Body)
+			w.WriteHeader(http.StatusRequestEntityTooLarge)
+			return
+		}
+		proxy.ServeHTTP(w, r)
+	}))
+	t.Cleanup(gateway.Close)
+	return gateway.URL
+}
+
 func TestTerraformCatalogBadInput(t *testing.T) {
 	t.Parallel()
 	w := newSite(t)
-	ws := newWorkspace(t, asOperator(w.World))
+	ws := newWorkspace(t, append(asOperator(w.World), "HCP_SERVER="+bodyLimitGateway(t, w.Ready.URL)))
 	image := func(name, attributes string) string {
 		return w.fill("resource \"lotuscloud_image\" \"" + name + "\" {\nname = \"" + name + "\"\n" + strings.ReplaceAll(attributes, "; ", "\n") + "\n}\n")
 	}
@@ -255,7 +278,7 @@ resource "lotuscloud_zone" "z" {
 	ws.fails("plan", "exactly one of url, file and templates", "Cannot plan image md5", "gateway must be within cidr",
 		"Cannot plan flavor one", "Cannot plan zone a")
 
-	if err := w.Sim.Fail(t.Context(), simapi.OpImportImage, simapi.CodeBadRequest, 100); err != nil {
+	if err := w.Sim.Fail(t.Context(), simapi.OpImportImage, simapi.CodeInUse, 100); err != nil {
 		t.Fatal(err)
 	}
 	ws.write(image("url", `url = "WEB/1.raw"; checksum = "SUM2"`) + image("file", `file = "DIR/1.raw"; checksum = "SUM2"`) +
