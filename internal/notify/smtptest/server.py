@@ -6,6 +6,7 @@ import email
 import email.policy
 import json
 import ssl
+from typing import Any
 
 from aiosmtpd.smtp import SMTP, AuthResult
 
@@ -27,16 +28,16 @@ DATA_REPLIES = {
 
 
 class Handler:
-    async def handle_RCPT(self, server, session, envelope, address, options):
+    async def handle_RCPT(self, server: Any, session: Any, envelope: Any, address: str, options: list[str]) -> str:
         if reply := RCPT_REPLIES.get(address.partition("@")[0]):
             return reply
         envelope.rcpt_tos.append(address)
         return "250 OK"
 
-    async def handle_DATA(self, server, session, envelope):
+    async def handle_DATA(self, server: Any, session: Any, envelope: Any) -> str:
         if reply := DATA_REPLIES.get(envelope.rcpt_tos[0].partition("@")[0]):
             return reply
-        message = email.message_from_bytes(envelope.content, policy=email.policy.default)
+        message: Any = email.message_from_bytes(envelope.content, policy=email.policy.default)
         received = {
             "helo": session.host_name,
             "tls": server.transport.get_extra_info("ssl_object") is not None,
@@ -49,7 +50,7 @@ class Handler:
         return "250 OK"
 
 
-async def main():
+async def main() -> None:
     parser = argparse.ArgumentParser()
     for name in ("tls", "cert", "key", "mechanism", "user", "password"):
         parser.add_argument("--" + name)
@@ -57,11 +58,11 @@ async def main():
     context = ssl.create_default_context(ssl.Purpose.CLIENT_AUTH)
     context.load_cert_chain(args.cert, args.key)
 
-    def authenticate(server, session, envelope, mechanism, login):
+    def authenticate(server: Any, session: Any, envelope: Any, mechanism: str, login: Any) -> Any:
         is_valid = (login.login, login.password) == (args.user.encode(), args.password.encode())
         return AuthResult(success=is_valid, handled=False)
 
-    def session():
+    def session() -> Any:
         return SMTP(
             Handler(),
             hostname="mail.example.com",
