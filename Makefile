@@ -28,7 +28,7 @@ test-iac: ## test only the Terraform provider and the Ansible collection, with O
 test-long: ## run the slow suites (PART=alerts, chaos, cluster, events, libvirt, migration, move, scale, fuzz, package or tutorial)
 	@deploy/ci/test-long.sh
 
-lint: ## run golangci-lint and shellcheck on the files added after 99396fb
+lint: ## lint the Go, shell and Python code in the files added after 99396fb
 	@deploy/ci/lint.sh
 
 check: ## run gofmt, vet, staticcheck, the architecture rules and the short tests; installs nothing
@@ -52,6 +52,7 @@ model: ## check 100,000 random job steps with crashes and lost responses against
 gen: ## regenerate the OpenAPI document, the CLI reference and the other generated files
 	@go run ./internal/hcpgen
 	@go run -C cmd/terraform-provider-lotuscloud ./internal/docgen
+	@deploy/ansible/gen.sh
 
 isolation-report: ## request every route as every role, and update docs/isolation.md
 	@go test -count 1 ./api -run IsolationReport -update && echo docs/isolation.md

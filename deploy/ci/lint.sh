@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# make lint: runs golangci-lint and shellcheck on the files added after the baseline commit.
+# make lint: runs golangci-lint, shellcheck, flake8 and mypy on the files added after the baseline commit.
 # Older files are exempt from everything except type errors.
 # shellcheck source=deploy/ci/lib.sh
 . "$(dirname "$0")/lib.sh"
@@ -75,21 +75,29 @@ if ! git cat-file -e "$baseline^{commit}" 2>/dev/null; then
 fi
 
 new_files=$(deploy/ci/new-files.sh "$baseline")
-go_files=() scripts=()
+go_files=() scripts=() python_files=()
 while IFS= read -r file; do
   case /$file in
     */testdata/*.go) ;; # The go command ignores these too.
     *.go) go_files+=("$file") ;;
     *.sh) scripts+=("$file") ;;
-    *) if [ -f "$file" ] && grep -qIE '^#!.*[/ ](ba|da)?sh( |$)' <(head -n1 "$file"); then scripts+=("$file"); fi ;;
+    *.py) python_files+=("$file") ;;
+    *)
+      [ -f "$file" ] || continue
+      if grep -qIE '^#!.*[/ ](ba|da)?sh( |$)' <(head -n1 "$file"); then scripts+=("$file"); fi
+      if grep -qIE '^#!.*[/ ]python[0-9.]*( |$)' <(head -n1 "$file"); then python_files+=("$file"); fi
+      ;;
   esac
 done <<<"$new_files"
 
-say "lint: ${#go_files[@]} new Go files, ${#scripts[@]} new shell scripts"
+say "lint: ${#go_files[@]} new Go files, ${#scripts[@]} new shell scripts, ${#python_files[@]} new Python files"
 failed=0
 if [ ${#scripts[@]} -gt 0 ]; then
   command -v shellcheck >/dev/null || apt_install shellcheck
   shellcheck --external-sources --source-path=SCRIPTDIR --format=gcc -- "${scripts[@]}" || failed=1
+fi
+if [ ${#python_files[@]} -gt 0 ]; then
+  deploy/ansible/lint.sh "${python_files[@]}" || failed=1
 fi
 if [ ${#go_files[@]} -gt 0 ]; then
   need_go

@@ -32,6 +32,7 @@ for platform in "linux_$arch" ${PROVIDER_PLATFORMS:-}; do
   say "the Terraform provider for $platform"
   deploy/package/terraform.sh "$dist" "$version" "$platform"
 done
+deploy/package/ansible.sh "$dist" "$version"
 (cd "$dist" && sha256sum -- * >"$work/SHA256SUMS" && mv "$work/SHA256SUMS" .)
 say "made in $dist:"
 (cd "$dist" && du -h -- *) >&2

@@ -1,0 +1,73 @@
+"""Finds VMs, kinds and their resources for the modules and the inventory."""
+
+from __future__ import annotations
+
+import ipaddress
+from collections.abc import Mapping
+from typing import Any
+
+from .api import Client, id_in, refers_to
+from .connection import reject_empty
+from .errors import Json, invalid
+
+SELECTOR_SPEC: Json = {"labels": {"type": "dict"}, "filter": {"type": "str"}}
+
+
+def string_map(option: str, values: Mapping[Any, Any]) -> dict[str, str]:
+    """Converts integers to strings. YAML has lost the spelling of other types, such as 1.10 or yes."""
+    for key, value in values.items():
+        if isinstance(value, bool) or not isinstance(value, (str, int)):
+            raise invalid(f"{option}.{key} must be a string, got {value}", "put the value in quotes")
+    return {str(key): str(value) for key, value in values.items()}
+
+
+def select(client: Client, path: str, options: Mapping[str, Any]) -> list[Json]:
+    """Returns the resources that match the options name, labels and filter, oldest first."""
+    reject_empty(options, "name", *SELECTOR_SPEC)
+    labels = string_map("labels", options["labels"] or {})
+    name = options.get("name")
+    items = client.items(path, name=None if id_in(name or "") else name, filter=options["filter"],
+                         label=[f"{key}={value}" for key, value in labels.items()], page_size=1000)
+    return [item for item in reversed(items) if not name or refers_to(name, item)]
+
+
+def find_kind(client: Client, name: str) -> Json:
+    kinds = client.items("/v1/kinds")
+    for kind in kinds:
+        if name.replace("_", "-") in (kind["name"], kind["plural"], kind["type"]):
+            return kind
+    raise invalid(f"the server has no kind {name!r}", "use one of " + ", ".join(kind["name"] for kind in kinds))
+
+
+def holds_name(vm: Json) -> bool:
+    """A VM gives up its name as soon as its delete is accepted."""
+    return vm["lifecycle"] not in ("deleting", "deleted", "binned") and vm.get("activity") != "vm.delete"
+
+
+def nics_of(vm: Json) -> list[Json]:
+    return vm.get("nics") or [
+        {"network": name, "mac": vm.get("mac_addresses", {}).get(name), "state": "attached",
+         "address": vm.get("fixed_addresses", {}).get(name)}
+        for name in vm.get("networks", [])
+    ]
+
+
+def with_ip_address(vm: Json) -> Json:
+    """Adds ip_address, the address that hcpctl vm ssh would use, or None.
+
+    The guest controls the reported addresses, so those that could point at the controller or its link are ignored.
+    """
+    reported = []
+    for address in vm["addresses"]:
+        try:
+            ip = ipaddress.ip_address(address["ip"])
+        except ValueError:
+            continue
+        ip = getattr(ip, "ipv4_mapped", None) or ip
+        is_local = ip.is_loopback or ip.is_link_local or ip.is_multicast or ip.is_unspecified
+        if not is_local and "%" not in address["ip"] and str(ip) != "255.255.255.255":
+            reported.append(str(ip))
+    static = [nic.get("address") if nic["state"] == "attached" else None for nic in nics_of(vm)]
+    ipv4_first = sorted(reported, key=lambda ip: ":" in ip)
+    candidates = static[:1] + [ip for ip in static if ip in reported] + ipv4_first + static
+    return {**vm, "ip_address": next(filter(None, candidates), None)}

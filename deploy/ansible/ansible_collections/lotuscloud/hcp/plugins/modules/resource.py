@@ -1,0 +1,154 @@
+from __future__ import annotations
+
+from ansible.module_utils.basic import AnsibleModule
+from ansible.module_utils.common.validation import check_type_bool, check_type_dict, check_type_int, check_type_list
+
+from ..module_utils.errors import HcpError, Json, invalid
+from ..module_utils.lookup import find_kind, string_map
+from ..module_utils.reconciler import METADATA_SPEC, WAIT_SPEC, Reconciler, Step, given
+
+DOCUMENTATION = """
+module: resource
+short_description: Manage a resource of any kind, such as an SSH key or a subscription
+description:
+  - The module reads the kinds and their fields from the server (C(GET /v1/kinds)), so it also manages kinds that are
+    newer than the collection.
+  - An omitted option or field leaves the resource's value alone. The task fails if an immutable field differs.
+  - A resource whose creation failed is deleted and created again, and a failed update is repeated.
+author: LotusCloud
+extends_documentation_fragment: [lotuscloud.hcp.hcp, lotuscloud.hcp.hcp.wait, lotuscloud.hcp.hcp.metadata]
+options:
+  kind:
+    description: The kind, such as C(ssh-key) or C(subscription).
+    type: str
+    required: true
+  name:
+    description: The resource's name. An existing resource can also be given by ID or LRN.
+    type: str
+    required: true
+  state:
+    description: Whether the resource exists.
+    type: str
+    choices: [present, absent]
+    default: present
+  fields:
+    description:
+      - The kind's own fields. A list or map replaces the stored one, and an empty value resets an optional field.
+      - A field that refers to another resource takes its name, ID or LRN.
+      - The values appear in results and diffs. Set C(no_log) on the task if one of them is secret.
+    type: dict
+"""
+
+EXAMPLES = """
+- name: Store an SSH key
+  lotuscloud.hcp.resource:
+    kind: ssh-key
+    name: laptop
+    fields:
+      public_key: "{{ lookup('file', '~/.ssh/id_ed25519.pub') }}"
+
+- name: Send failed jobs to a webhook
+  lotuscloud.hcp.resource:
+    kind: subscription
+    name: failures
+    fields:
+      target: https://hooks.example.org/hcp
+      event_types: [job.failed]
+"""
+
+RETURN = """
+resource:
+  description: The resource as the API returns it, or null. In check mode, it is the resource before the change.
+  returned: success
+  type: dict
+actions:
+  description: The operations that the module performed, or would perform in check mode, in order.
+  returned: success
+  type: list
+  elements: str
+job_ids:
+  description: The IDs of the jobs that the module started.
+  returned: success
+  type: list
+  elements: str
+"""
+
+ARGUMENT_SPEC = {
+    **WAIT_SPEC,
+    **METADATA_SPEC,
+    "kind": {"type": "str", "required": True},
+    "name": {"type": "str", "required": True},
+    "state": {"type": "str", "choices": ["present", "absent"], "default": "present"},
+    "fields": {"type": "dict"},
+}
+
+
+def convert(name: str, field_type: str, value: object) -> object:
+    """Gives a value its field's JSON type. Templates turn numbers and booleans into strings."""
+    option = "fields." + name
+    try:
+        if field_type == "integer":
+            return check_type_int(value)
+        if field_type == "boolean":
+            return check_type_bool(value)
+        if field_type == "strings":
+            return list(string_map(option, dict(enumerate(check_type_list(value)))).values())
+        if field_type == "map":
+            return string_map(option, check_type_dict(value))
+    except TypeError:
+        raise invalid(f"{option} must be of the type {field_type}") from None
+    return string_map("fields", {name: value})[name] if field_type == "string" else value
+
+
+class Resource(Reconciler):
+    result_key = "resource"
+
+    def __init__(self, module: AnsibleModule) -> None:
+        super().__init__(module)
+        self.kind = find_kind(self.client, self.options["kind"])
+        self.path = f"{self.project}/{self.kind['plural']}"
+        self.writable = {field["name"]: field for field in self.kind["fields"] if not field.get("read_only")}
+        self.references = tuple(name for name, field in self.writable.items() if field.get("ref"))
+        self.fields = given(self.options["fields"] or {})
+        for name, value in self.fields.items():
+            if name not in self.writable:
+                raise invalid(f"the kind {self.kind['name']} has no writable field {name}",
+                              "use " + ", ".join(self.writable))
+            self.fields[name] = convert(name, self.writable[name]["type"], value)
+
+    def find(self) -> Json | None:
+        found = self.client.search(self.path, self.options["name"])
+        found.sort(key=lambda resource: bool(resource["state"] == "deleting"))
+        return found[0] if found else None
+
+    def summary(self, current: Json) -> Json:
+        return given({name: current.get(name) for name in ("name", "description", "labels", *self.writable)})
+
+    def create(self) -> list[Step]:
+        body = given({"name": self.options["name"], **self.metadata(None), **self.fields})
+        return [Step("create", "POST", self.path, body, body, references=self.references)]
+
+    def update(self, current: Json) -> list[Step]:
+        path, failed = f"{self.path}/{current['id']}", ""
+        if current["state"] == "deleting":
+            return self.create()
+        if current["state"] == "error" and not current.get("activity"):
+            failed = current.get("last_job", {}).get("kind", "unknown").rpartition(".")[2]
+        if failed == "create":
+            return [Step("delete", "DELETE", path, resolves=("name_taken",)), *self.create()]
+        if failed not in ("", "update"):
+            raise HcpError("CONFLICT", "in_error", f"the {self.kind['noun']} is in the error state",
+                           f"see hcpctl {self.kind['name']} explain {current['id']}")
+        steps = self.patch(path, current, {**self.metadata(current), **self.fields}, self.references)
+        if failed and not steps:
+            return [Step("update", "PATCH", path, {"name": current["name"]}, headers={"If-Match": "*"})]
+        return steps
+
+    def delete(self, current: Json) -> list[Step]:
+        if current["state"] == "deleting":
+            return []
+        return [Step("delete", "DELETE", f"{self.path}/{current['id']}")]
+
+
+if __name__ == "__main__":
+    Resource.run(ARGUMENT_SPEC)
