@@ -34,6 +34,9 @@ func TestAnsibleModules(t *testing.T) {
 		[]moduleTask{
 			// The refused resize must not leave the new labels behind, which the next diff would show.
 			failing("vm", `name: app, flavor: small, labels: {a: b}`, "not_stopped", "set allow_stop", "trace_id: "),
+			// HCP checks the quota only after the stop, so the module has to start the VM again.
+			{module: "vm", args: `name: app, flavor: small, disk_gib: 200, allow_stop: true`, actions: "stop start", fails: true,
+				has: []string{"QUOTA_EXCEEDED"}},
 			failing("vm", `name: app, image: other`, "image cannot be changed from tiny@1 to other"),
 			failing("vm", `name: huge, image: tiny, flavor: tiny, disk_gib: 100`, "QUOTA_EXCEEDED").inCheckMode(),
 		},
