@@ -18,10 +18,11 @@ const quotaIDForm = "org/ORG, project/PROJECT or user/PROJECT/SUBJECT"
 
 func quota() object.Type {
 	return object.Type{
-		Name: "quota", Noun: "quota", IDForm: quotaIDForm,
+		Name: "quota", Noun: "quota", IDForm: "SCOPE/ID",
 		Doc: "A quota limits an organization, a project, or one user in a project. The resource manages only the limits " +
 			"that it lists, and an import lists all that are set. Removing a limit or destroying the resource restores " +
-			"the default, which is unlimited. It needs an operator's credentials.",
+			"the default, which is unlimited. Its ID is `org/ORG`, `project/PROJECT` or `user/PROJECT/SUBJECT`. " +
+			"It needs an operator's credentials.",
 		Example: `resource "lotuscloud_quota" "shop" {
   project = "shop"
   limits  = { vms = 20, vcpus = 64, gpus = 0 }
