@@ -26,6 +26,9 @@ func planVM(ctx context.Context, s *session.Session, p *object.Plan) error {
 		}
 		return nil
 	}
+	if p.Has("name") {
+		s.Renames.Store("vm/"+p.New.String("name"), p.Old["id"])
+	}
 	switch state := hcp.State(p.Old.String("state")); {
 	case state == hcp.StateError:
 		p.Warnings = append(p.Warnings, "The VM is in the error state. Run hcpctl vm explain "+p.Old.String("id")+

@@ -183,16 +183,17 @@ func vmChildFields() []object.Field {
 
 func parentVM(v object.Values) string { return cmp.Or(v.String("vm_id"), v.String("vm")) }
 
-// sameVM refuses a name that no VM has yet. The same apply may give it to the current VM, and a rename must not delete data.
+// sameVM reports a change only if another VM exists, because a replacement deletes the data before it creates anything.
 func sameVM(ctx context.Context, s *session.Session, have object.Values, want any) (bool, error) {
 	ref := want.(string)
-	if ref == have["vm_id"] {
+	if renamed, _ := s.Renames.Load("vm/" + ref); ref == have["vm_id"] || renamed == have["vm_id"] {
 		return true, nil
 	}
-	vm, err := s.Project(have.String("project")).GetVM(ctx, ref)
-	if session.IsNotFound(err) && have["vm_state"] != string(hcp.StateDeleted) {
-		return false, fmt.Errorf("vm is %q, but the project has no such VM; to refer to a VM that is renamed or created "+
-			"in the same apply, use its id", ref)
+	switch vm, err := liveVM(ctx, s.Project(have.String("project")), ref); {
+	case !session.IsNotFound(err):
+		return string(vm.ID) == have["vm_id"], err
+	case have["vm_state"] == string(hcp.StateDeleted):
+		return true, nil
 	}
-	return string(vm.ID) == have["vm_id"], err
+	return false, fmt.Errorf("vm is %q, but the project has no such VM; to refer to a VM that the same apply creates, use its id", ref)
 }
