@@ -176,8 +176,8 @@ func TestTerraformVMStatesAreNotDrift(t *testing.T) {
 	releaseSim(t, w)
 	finishJob(t, w, deletion)
 
-	ws.write(web + vmBlock("paused", `flavor = "small"`) + vmBlock("suspended") + expired)
-	ws.fails("plan", "the VM is paused", "hcpctl vm resume")
+	ws.write(web + vmBlock("paused", `flavor = "small"`) + vmBlock("suspended", `expires_at = "`+expiry+`"`) + expired)
+	ws.fails("plan", "the VM is paused", "which is in the past", "hcpctl vm resume")
 	others = vmBlock("paused", `power = "stopped"`) + vmBlock("suspended") + vmBlock("expired")
 	ws.write(web + others)
 	ws.apply()

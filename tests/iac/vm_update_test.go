@@ -98,7 +98,7 @@ func TestTerraformVMDevicesAndDrift(t *testing.T) {
 		vmBlock("a", `user_data = "a"`, `user_data_wo = "b"`) + vmBlock("b", `expires_at = "2020-01-01T00:00:00Z"`) +
 		vmBlock("c", `expires_at = "72h"`) + vmBlock("d", `iso_boot = true`) + vmBlock("e", `nics = [{ network = "a" }, { network = "a" }]`) +
 		vmBlock("f", `nics = [{ network = "a", address = "10.0.0.1/24" }]`) + vmBlock("g", `wait_for_ip_timeout = "5"`))
-	ws.fails("plan", "cannot shrink to 1 GiB", "only NIC cannot be changed", "only one of user_data and user_data_wo", "in the past", "RFC 3339",
+	ws.fails("plan", "cannot shrink to 1 GiB", "only NIC cannot be changed", "only one of user_data and user_data_wo", "HCP will refuse to create the VM", "RFC 3339",
 		"iso_boot requires iso", `the network "a" twice`, "without a prefix length", "positive duration")
 	ws.write(vmBlock("web", `image = "debian-12"`) + vmBlock("installer", `image = "rescue@2"`))
 	ws.wantPlan(actions{webVM: "replace", installer: "replace"})
@@ -147,16 +147,25 @@ func TestTerraformStopsAVMOnlyIfAllowed(t *testing.T) {
 	releaseSim(t, w)
 	wantRunning("small", 3)
 
-	ws.write(vmBlock("web", allow))
+	ws.write(vmBlock("web", allow) + volumeBlock("data", webVM+".id", 1, allow))
 	ws.apply()
 	wantRunning("tiny", 4)
-	ws.wantPlan(nil)
+
+	simOK(t, w.Sim.FailInTask(t.Context(), simapi.OpDetach, simapi.CodeNotStopped, 1)) // The guest does not release the disk.
+	ws.write(vmBlock("web", allow))
+	ws.apply()
+	wantRunning("tiny", 5)
+	if volumes := w.P.VM(t, id).Volumes; len(volumes) > 0 {
+		t.Errorf("the VM still has %+v", volumes)
+	}
 }
 
 func TestTerraformVMSecretsProtectionAndRecycleBin(t *testing.T) {
 	t.Parallel()
 	w := harness.Start(t, harness.Options{})
 	patchAny(t, w.Ops, "/v1/ops/projects/demo", v1.UpdateProject{BinHours: new(24)})
+	addVMNetworks(t, w)
+	const fixed = `nics = [{ network = "front", address = "10.1.0.5" }]`
 	const secret = "password: correct-horse"
 	ws := newWorkspace(t, append(asTenant(w), "TF_VAR_secret="+secret))
 	write := func(arguments ...string) {
@@ -208,7 +217,12 @@ data "lotuscloud_vms" "all" { depends_on = [lotuscloud_vm.web] }`)
 		t.Errorf("the list includes the recycle bin: %v", vms)
 	}
 
+	write(fixed)
+	ws.apply()
+	write(fixed, `user_data_wo_version = 2`)
+	ws.fails("plan", "would keep the address 10.1.0.5 in the recycle bin")
 	finishJob(t, w, w.P.Delete("/vms/web"))
+	ws.fails("apply -auto-approve", "hcpctl vm delete "+second.id(webVM)+" --now")
 	write(`skip_recycle_bin = true`)
 	if got := ws.apply(); got[webVM] != "create" || got["lotuscloud_volume.data"] != "create" {
 		t.Errorf("applied %v after the VM was moved to the recycle bin", got)

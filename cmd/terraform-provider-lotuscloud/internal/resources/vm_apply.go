@@ -43,6 +43,12 @@ func createVM(ctx context.Context, s *session.Session, want object.Values) (stri
 
 	p := s.Project(want.String("project"))
 	accepted, err := p.CreateVM(ctx, in)
+	if hasReason(err, "address_taken") || hcp.IsCode(err, hcp.CodeQuotaExceeded) {
+		if bin, _ := p.ListVMs(ctx, client.ListVMs{Name: in.Name, Lifecycle: hcp.LifecycleBinned}); len(bin.Items) > 0 {
+			err = fmt.Errorf("%w\nAn earlier VM of this name keeps its quota and addresses in the recycle bin. "+
+				"To delete it permanently, run hcpctl vm delete %s --now", err, bin.Items[0].ID)
+		}
+	}
 	id := string(accepted.ResourceID)
 	return id, func(ctx context.Context) error {
 		if err := session.Await(ctx, p, accepted.Job); err != nil {

@@ -15,8 +15,11 @@ import (
 	"github.com/lotuscloud/hcp/domain/hcp"
 )
 
-// planVM sends requests only for a VM whose flavor changes.
+// planVM sends requests only for a VM that is resized or replaced.
 func planVM(ctx context.Context, s *session.Session, p *object.Plan) error {
+	if p.Old == nil && hasExpired(p.Config) { // An error would also block tofu destroy once HCP has deleted an expired VM.
+		p.Warnings = append(p.Warnings, "expires_at is in the past, so HCP will refuse to create the VM. Set a later time, or remove it.")
+	}
 	if err := checkVM(p); err != nil || p.Old == nil {
 		return err
 	}
@@ -24,7 +27,7 @@ func planVM(ctx context.Context, s *session.Session, p *object.Plan) error {
 		if err := checkUnprotected(p.Old); err != nil {
 			return fmt.Errorf("a change of %s replaces the VM, but %w", strings.Join(p.Replace, ", "), err)
 		}
-		return nil
+		return checkAddressesAreFreed(ctx, s.Project(p.Old.String("project")), p)
 	}
 	if p.Has("name") {
 		s.Renames.Store("vm/"+p.New.String("name"), p.Old["id"])
@@ -79,7 +82,7 @@ func checkVM(p *object.Plan) error {
 		return fmt.Errorf("wait_for_ip_timeout is %q, but must be a positive duration such as 10m", c["wait_for_ip_timeout"])
 	case c.String("expires_at") != "" && timeErr != nil:
 		return fmt.Errorf("expires_at is %q, but must be an RFC 3339 time such as 2030-01-31T18:00:00Z", c["expires_at"])
-	case (p.Old == nil || p.Has("expires_at")) && hasExpired(c):
+	case (len(p.Replace) > 0 || p.Has("expires_at")) && hasExpired(c):
 		return fmt.Errorf("expires_at is %s, which is in the past; set a later time, or remove it", c["expires_at"])
 	case c["disk_gib"] != nil && object.IsKnown(c["disk_gib"]) && c.Int("disk_gib") < 1:
 		return errors.New("disk_gib must be at least 1; omit it to use the flavor's size")
@@ -94,6 +97,20 @@ func checkUnprotected(have object.Values) error {
 	if have.Bool("deletion_protection") {
 		return fmt.Errorf("the VM has deletion protection; first apply deletion_protection = false, "+
 			"or run hcpctl vm update %s --no-protect", have.String("id"))
+	}
+	return nil
+}
+
+// checkAddressesAreFreed refuses a replacement that would destroy the VM and then fail to create the new one.
+func checkAddressesAreFreed(ctx context.Context, project *client.Project, p *object.Plan) error {
+	for _, n := range nicsIn(p.Config) {
+		if n.Address == "" || n.Address == hcp.AutoAddress || p.Old.Bool("skip_recycle_bin") || !slices.ContainsFunc(assignedNICs(p.Old), n.isMetBy) {
+			continue
+		}
+		if tried, _ := project.DeleteVM(ctx, p.Old.String("id"), client.DryRun()); tried.Job.Kind == hcp.JobBin {
+			return fmt.Errorf("the VM would be replaced, but the old one would keep the address %s in the recycle bin; "+
+				"first apply skip_recycle_bin = true, or choose another address", n.Address)
+		}
 	}
 	return nil
 }
