@@ -192,15 +192,18 @@ func TestTerraformVMStatesAreNotDrift(t *testing.T) {
 	ws.wantPlan(nil)
 
 	simOK(t, w.Sim.Down(t.Context(), ""))
-	for _, name := range []string{"paused", "suspended", "expired"} {
-		awaitVMState(t, w, name, hcp.StateUnknown)
-	}
+	harness.Eventually(t, time.Minute, "HCP knows that the cluster is unreachable", func() string {
+		if r := w.P.Post("/vms?dry_run=true", "outage", harness.VMSpec("new")); !strings.Contains(r.String(), "unreachable") {
+			return r.String()
+		}
+		return ""
+	})
 	ws.write(vmBlock("web", `wait_for_ip = true`, `description = "needs no hypervisor"`) + others)
 	if got := ws.apply(); len(got) != 1 || got[webVM] != "update" {
 		t.Errorf("applied %v while the cluster was unreachable", got)
 	}
 	wantAttributes(t, ws.state(), webVM, map[string]any{"state": "unknown", "power": "running", "ip_address": address})
-	ws.write(vmBlock("web", `power = "stopped"`, `timeouts { update = "1s" }`) + others + vmBlock("new"))
+	ws.write(vmBlock("web", `power = "stopped"`, `timeouts { update = "1s" }`) + others + vmBlock("new", `timeouts { create = "1s" }`))
 	ws.fails("apply -auto-approve", "Cannot create VM new", "unreachable", "Cannot update VM web", "continues on the server")
 	simOK(t, w.Sim.Clear(t.Context()))
 	awaitVMState(t, w, "web", hcp.StateStopped)

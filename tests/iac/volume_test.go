@@ -48,7 +48,7 @@ resource "lotuscloud_snapshot" "daily" {
 
 	// The new snapshots include the volumes, and nothing tells OpenTofu to destroy them first.
 	ws.apply(`-replace=lotuscloud_snapshot.daily[0]`)
-	ws.apply("-destroy")
+	ws.apply("-destroy", "-parallelism=20") // The waiting volumes must leave a slot for the snapshots.
 	if list, err := w.Sim.List(t.Context()); err != nil || len(list.Machines)+len(list.Volumes) > 0 {
 		t.Errorf("the hypervisor has %+v: %v", list, err)
 	}

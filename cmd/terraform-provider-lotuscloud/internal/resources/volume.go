@@ -165,7 +165,8 @@ func deleteVolume(ctx context.Context, s *session.Session, have object.Values) e
 		})
 		cancel()
 		if waitErr != nil {
-			return fmt.Errorf("%w\nThe volume is detached, and still has its data", err)
+			return fmt.Errorf("%w\nThe volume is detached, and still has its data. If this apply also destroys the "+
+				"snapshot, apply again, and list the volume in the snapshot's depends_on", err)
 		}
 	}
 }
