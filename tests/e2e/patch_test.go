@@ -82,6 +82,18 @@ func TestMergePatchMergesAndResets(t *testing.T) {
 	}
 }
 
+// A plain PATCH with If-Match: * failed with 412 if another update overtook it.
+func TestUnconditionalUpdatesDoNotFailEachOther(t *testing.T) {
+	t.Parallel()
+	w := system(t, harness.Options{})
+	w.P.Made(t, "web")
+	parallel(32, func(i int) {
+		if r := patchAs(t, w.P, "/vms/web", "application/json", fmt.Sprintf(`{"description":"%d"}`, i)); r.Status != http.StatusOK {
+			t.Errorf("update %d: %s", i, r)
+		}
+	})
+}
+
 // S4: concurrent merge patches must neither overwrite nor fail each other.
 func TestConcurrentMergePatchesAllTakeEffect(t *testing.T) {
 	t.Parallel()
