@@ -23,7 +23,7 @@ export SOURCE_DATE_EPOCH
 make_release 1.1.0 new
 
 say "the archives for Terraform and Ansible"
-for archive in 'terraform-provider-lotuscloud_1\.1\.0_linux_.*'; do
+for archive in 'terraform-provider-lotuscloud_1\.1\.0_linux_.*' 'lotuscloud-hcp-1\.1\.0'; do
   grep -qE "  $archive\.tar\.gz\$" "$scratch/new/SHA256SUMS" || die "SHA256SUMS lists no archive that matches $archive" "see deploy/package/package.sh"
 done
 (cd "$scratch/new" && sha256sum --check --quiet SHA256SUMS)
