@@ -35,6 +35,7 @@ func TestAnsibleInventory(t *testing.T) {
 	other := w.Q.Made(t, "web", harness.With("power", "stopped"), harness.With("labels", map[string]string{"tier": "web"}))
 	odd := w.P.Made(t, "odd", harness.With("name", template), harness.With("labels", map[string]string{"tier": "db,x"}))
 	local := w.P.Made(t, "localhost")
+	group, composed := w.P.Made(t, "hcp"), w.P.Made(t, "db")
 	harness.Eventually(t, time.Minute, "web has an IP address", func() string {
 		if web = w.P.VM(t, "web"); len(web.Addresses) == 0 {
 			return "it has none"
@@ -62,31 +63,36 @@ compose: {copied: hcp_description}
 keyed_groups: [{key: hcp_flavor.name, prefix: flavor}]
 strict: true
 `)
-	c.write("one.hcp.yml", "{plugin: lotuscloud.hcp.vms, filter: name = localhost}")
-	c.write("named.hcp.yml", `{plugin: lotuscloud.hcp.vms, labels: {tier: "db,x"}, hostname: "'db-' ~ hcp_zone"}`)
+	c.write("one.hcp.yml", `{plugin: lotuscloud.hcp.vms, filter: NOT labels:tier, groups: {db: hcp_name == 'db'}}`)
+	c.write("named.hcp.yml", `{plugin: lotuscloud.hcp.vms, labels: "{{ wanted }}", hostname: "'db-' ~ hcp_zone ~ '.x'"}`)
+	c.write("taken.hcp.yml", `{plugin: lotuscloud.hcp.vms, filter: name = web, hostname: hcp_name ~ '.other'}`)
+	c.write("braces.hcp.yml", `{plugin: lotuscloud.hcp.vms, hostname: "{{ hcp_name }}"}`)
 	c.write("typo.hcp.yml", "{plugin: lotuscloud.hcp.vms, label: {tier: web}}")
 	c.write("empty.hcp.yml", `{plugin: lotuscloud.hcp.vms, filter: "{{ lookup('env', 'UNSET') }}"}`)
-	stdout, stderr := c.run("ansible-inventory", "--list",
-		"-i", "both.hcp.yml", "-i", "one.hcp.yml", "-i", "named.hcp.yml", "-i", "typo.hcp.yml", "-i", "empty.hcp.yml")
+	stdout, stderr := c.run("ansible-inventory", "--list", "-e", `{"wanted": {"tier": "db,x"}}`,
+		"-i", "both.hcp.yml", "-i", "one.hcp.yml", "-i", "named.hcp.yml", "-i", "typo.hcp.yml", "-i", "empty.hcp.yml",
+		"-i", "taken.hcp.yml", "-i", "braces.hcp.yml")
 	var groups map[string]struct{ Hosts []string }
 	if err := json.Unmarshal(stdout, &groups); err != nil {
 		t.Fatalf("%v: %s", err, stdout)
 	}
-	all := []string{"db-local", string(odd.ID), string(local.ID), "web.demo", "web.other"}
+	all := []string{"db-local.x", string(web.ID), string(odd.ID), string(local.ID), string(group.ID), string(composed.ID),
+		"web.demo", "web.other"}
 	for group, want := range map[string][]string{
 		"hcp":                         all,
 		"hcp_zone_local":              all,
+		"db":                          {string(composed.ID)},
 		"hcp_state_stopped":           {"web.other"},
 		"hcp_project_other":           {"web.other"},
-		"hcp_label_tier_web":          {"web.demo", "web.other"},
-		"hcp_label_a_b_c____6___7___": {"web.demo"},
+		"hcp_label_tier_web":          {string(web.ID), "web.demo", "web.other"},
+		"hcp_label_a_b_c____6___7___": {string(web.ID), "web.demo"},
 		"flavor_" + web.Flavor.Name:   {string(odd.ID), "web.demo", "web.other"},
 	} {
 		if got := slices.Sorted(slices.Values(groups[group].Hosts)); !slices.Equal(got, want) {
 			t.Errorf("group %s has %v, want %v\n%s", group, got, want, stderr)
 		}
 	}
-	for _, text := range []string{"there is no option label", "filter is empty"} {
+	for _, text := range []string{"there is no option label", "filter is empty", "hostname is a template"} {
 		if !strings.Contains(stderr, text) {
 			t.Errorf("the warnings lack %q: %s", text, stderr)
 		}

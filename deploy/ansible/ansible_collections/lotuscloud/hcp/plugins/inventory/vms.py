@@ -18,8 +18,8 @@ DOCUMENTATION = """
 name: vms
 short_description: Use HCP's VMs as the inventory
 description:
-  - The name of the configuration file must end in C(hcp.yml) or C(hcp.yaml). The connection options, I(filter),
-    and the values in I(projects) and I(labels) can be templates.
+  - The name of the configuration file must end in C(hcp.yml) or C(hcp.yaml). The connection options,
+    I(projects), I(labels) and I(filter) can be templates, which can use lookups and extra variables.
   - Every host is in the groups C(hcp), C(hcp_project_PROJECT), C(hcp_zone_ZONE) and C(hcp_state_STATE), and in
     C(hcp_label_KEY_VALUE) for each label. Characters other than ASCII letters and digits become underscores.
   - The host variables are C(hcp_id), C(hcp_lrn), C(hcp_name), C(hcp_hostname), C(hcp_project), C(hcp_zone),
@@ -43,10 +43,10 @@ options:
     elements: str
   hostname:
     description:
-      - A Jinja expression for the host's name, such as C(hcp_hostname).
+      - A Jinja expression for the host's name, without braces, such as C(hcp_name ~ '.example.org').
       - The default is the VM's name with I(project) or C(HCP_PROJECT), and otherwise C(NAME.PROJECT).
-      - The VM's ID replaces a name that an older VM has, that Ansible reserves (such as C(localhost)), or that has
-        characters other than letters, digits, C(_), C(.) and C(-).
+      - The VM's ID replaces a name that another VM or a group in the inventory has, that Ansible reserves (such as
+        C(localhost)), or that has characters other than letters, digits, C(_), C(.) and C(-).
     type: str
 """
 
@@ -69,7 +69,8 @@ groups:
 VARIABLES = ("name", "hostname", "project", "zone", "labels", "description", "image", "flavor", "addresses",
              "placement_group", "owner")
 GENERATED_VARIABLES = ("id", "lrn", "state", "power", "ip_address", "created_at", "expires_at")
-RESERVED_NAMES = ("localhost", "127.0.0.1", "all", "ungrouped")
+TEMPLATED_OPTIONS = (*CONNECTION_SPEC, *SELECTOR_SPEC, "projects")
+RESERVED_NAMES = r"localhost|127\.0\.0\.1|hcp_(project|zone|state|label)_\w*"
 
 
 class InventoryModule(BaseInventoryPlugin, Constructable, Cacheable):  # type: ignore[misc]
@@ -80,8 +81,8 @@ class InventoryModule(BaseInventoryPlugin, Constructable, Cacheable):  # type: i
 
     def parse(self, inventory: Any, loader: Any, path: str, cache: bool = True) -> None:
         super().parse(inventory, loader, path, cache)
-        config = self._read_config_data(path)
         try:
+            config = self._read_config_data(path)
             options = self.read_options(config)
             connection = Connection(options)
             projects = options["projects"] or ([connection.project] if connection.project else [])
@@ -95,10 +96,19 @@ class InventoryModule(BaseInventoryPlugin, Constructable, Cacheable):  # type: i
                     self._cache[key] = vms
         except HcpError as error:
             raise AnsibleParserError(str(error)) from None
-        taken: set[str] = set()
         self.inventory.add_group("hcp")
         for vm in vms:
-            self.add_vm(vm, bool(options["projects"] or not projects), taken)
+            # ansible-core 2.14's get_option would strip the outer quotes of 'a' ~ hcp_name ~ 'b'.
+            self.add_vm(vm, bool(options["projects"] or not projects), config.get("hostname"))
+
+    def set_options(self, task_keys: Any = None, var_options: Any = None, direct: Json | None = None) -> None:
+        """Evaluates the templates first, because Ansible would convert their text to the option's type."""
+        self.templar.available_variables = var_options or {}
+        for name in TEMPLATED_OPTIONS:
+            if direct and name in direct:
+                direct[name] = self.templar.template(direct[name])
+                reject_empty(direct, name)
+        super().set_options(task_keys=task_keys, var_options=var_options, direct=direct)
 
     def read_options(self, config: Json) -> Json:
         # A misspelled or empty selector would put more hosts in the inventory than was meant.
@@ -108,17 +118,24 @@ class InventoryModule(BaseInventoryPlugin, Constructable, Cacheable):  # type: i
                 raise invalid(f"there is no option {name}", "see ansible-doc -t inventory " + self.NAME)
             if value is None:
                 raise invalid(f"{name} is empty", "set a value, or omit the option")
-        # get_option would put the working directory before a path that is a template.
-        options = {name: self.templar.template(config.get(name) if name.endswith("_file") else self.get_option(name))
-                   for name in (*CONNECTION_SPEC, *SELECTOR_SPEC, "projects")}
-        reject_empty(options, "projects", *SELECTOR_SPEC)
+        if "{{" in str(config.get("hostname")):
+            raise invalid("hostname is a template", "use an expression without braces, such as 'db-' ~ hcp_name")
+        options = {name: self.get_option(name) for name in TEMPLATED_OPTIONS}
         for project in options["projects"] or []:
             reject_empty({"an item of projects": project}, "an item of projects")
         if options["project"] and options["projects"]:
             raise invalid("project and projects are mutually exclusive", "set only one of them")
         return options
 
-    def add_vm(self, vm: Json, is_qualified: bool, taken: set[str]) -> None:
+    def is_usable(self, name: str, vm: Json) -> bool:
+        """Ansible merges hosts of one name, even across sources, and confuses a host with a group of its name."""
+        if name in self.inventory.groups or name in map(self._sanitize_group_name, self.get_option("groups")):
+            return False
+        if name in self.inventory.hosts and self.inventory.hosts[name].vars.get("hcp_id", vm["id"]) != vm["id"]:
+            return False
+        return bool(re.fullmatch(r"\w[\w.-]*", name) and not re.fullmatch(RESERVED_NAMES, name))
+
+    def add_vm(self, vm: Json, is_qualified: bool, hostname: str | None) -> None:
         variables = {"hcp_" + name: vm.get(name) for name in VARIABLES}
         variables.update(hcp_networks=vm.get("networks", []), hcp_volumes=vm.get("volumes", []),
                          hcp_fixed_addresses=vm.get("fixed_addresses", {}))
@@ -128,18 +145,18 @@ class InventoryModule(BaseInventoryPlugin, Constructable, Cacheable):  # type: i
             variables["ansible_host"] = vm["ip_address"]
 
         host = f"{vm['name']}.{vm['project']}" if is_qualified else vm["name"]
-        if self.get_option("hostname"):
+        if hostname:
             try:
-                host = str(self._compose(self.get_option("hostname"), variables))
-            except AnsibleError:
+                host = str(self._compose(hostname, variables))
+            except AnsibleError as error:
                 if self.get_option("strict"):
                     raise
+                self.display.warning(f"hostname cannot be evaluated: {error}")
                 host = ""
-        if host in taken or host in RESERVED_NAMES or not re.fullmatch(r"\w[\w.-]*", host):
+        if not self.is_usable(host, vm):
             self.display.warning(f"The VM {vm['id']} is listed by its ID, because its name is taken or not usable.")
             host = vm["id"]
         host = "".join(host)  # This drops the mark, which ansible-inventory would print in place of the name.
-        taken.add(host)
         self.inventory.add_host(host, "hcp")
         for name, value in variables.items():
             self.inventory.set_variable(host, name, value)
