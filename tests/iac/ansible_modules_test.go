@@ -38,6 +38,10 @@ func TestAnsibleModules(t *testing.T) {
 			{module: "vm", args: `name: app, flavor: small, disk_gib: 200, allow_stop: true`, actions: "stop start", fails: true,
 				has: []string{"QUOTA_EXCEEDED"}},
 			failing("vm", `name: app, image: other`, "image cannot be changed from tiny@1 to other"),
+			// A null must not select the project in HCP_PROJECT, or every VM.
+			failing("vm", `name: app, state: absent, project: null`, "project is empty"),
+			failing("vm_info", `labels: null`, "labels is empty"),
+			failing("vm", `name: new, image: tiny, flavor: tiny, user_data: {packages: [nginx]}`, "user_data must be a string"),
 			failing("vm", `name: huge, image: tiny, flavor: tiny, disk_gib: 100`, "QUOTA_EXCEEDED").inCheckMode(),
 		},
 		converging("vm", `name: app, flavor: small, disk_gib: 12, allow_stop: true, labels: {port: 80}, purge_labels: false,

@@ -9,11 +9,11 @@ from collections.abc import Callable
 from contextlib import suppress
 from dataclasses import dataclass, field, replace
 
-from ansible.module_utils.basic import AnsibleModule
+from ansible.module_utils.basic import AnsibleModule, _load_params
 
 from .api import Client
 from .connection import CONNECTION_SPEC, Connection, reject_empty
-from .errors import HcpError, Json
+from .errors import HcpError, Json, invalid
 from .lookup import string_map
 
 WAIT_SPEC: Json = {"wait": {"type": "bool", "default": True}, "wait_timeout": {"type": "int", "default": 600}}
@@ -43,9 +43,21 @@ class Step:
     is_cleanup: bool = False  # The step restores the state that an earlier one changed, so it also runs after an error.
 
 
+def check_raw_options(*selectors: str) -> None:
+    """Checks the task's own values, because Ansible reads null as an omitted option and converts a map to a string."""
+    raw = _load_params()
+    for name in (*CONNECTION_SPEC, *selectors):
+        if name in raw and raw[name] is None:
+            raise invalid(f"{name} is empty", "set a value, or omit the option")
+    if isinstance(raw.get("user_data"), (dict, list)):
+        raise invalid("user_data must be a string, got a map or list",
+                      "use a YAML block (|) that starts with #cloud-config")
+
+
 def run_info(spec: Json, read: Callable[[Client, Json], Json]) -> None:
     module = AnsibleModule({**CONNECTION_SPEC, **spec}, supports_check_mode=True)
     try:
+        check_raw_options(*spec)
         module.exit_json(changed=False, **read(Client(Connection(module.params)), module.params))
     except HcpError as error:
         module.fail_json(msg=str(error), error=error.as_result())
@@ -101,6 +113,7 @@ class Reconciler(ABC):
         module = AnsibleModule({**CONNECTION_SPEC, **spec}, supports_check_mode=True)
         self = None
         try:
+            check_raw_options()
             self = cls(module)
             result = self.reconcile()
         except HcpError as error:
