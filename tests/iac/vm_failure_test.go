@@ -111,6 +111,8 @@ func TestTerraformKilledCreateLeavesOneVM(t *testing.T) {
 	releaseSim(t, w)
 	ws.apply()
 	ws.wantPlan(nil)
+	ws.write(vmBlock("web", `user_data = "#cloud-config"`, `reconcile_power = "revert"`, `wait_for_ip = true`, `user_data_wo_version = 1`))
+	ws.wantPlan(actions{webVM: "update"}) // The import is remembered after an update.
 	vm := w.P.VM(t, id)
 	wantAttributes(t, ws.state(), webVM, map[string]any{"id": id, "ip_address": vm.Addresses[0].IP, "reconcile_power": vm.Reconcile.Power})
 	wantOneVM(t, w, id)

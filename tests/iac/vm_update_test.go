@@ -178,7 +178,9 @@ resource "lotuscloud_volume" "data" {
 data "lotuscloud_vms" "all" { depends_on = [lotuscloud_vm.web] }`)
 	}
 	write(`deletion_protection = true`)
-	output := ws.run("plan", "-out=plan.zip") + ws.run("apply", "plan.zip")
+	traced := *ws
+	traced.env = append(slices.Clone(ws.env), "TF_LOG=trace")
+	output := traced.run("plan", "-out=plan.zip") + traced.run("apply", "plan.zip")
 	first := ws.state()
 	if got := simMachine(t, w, first.id(webVM)).UserData; got != fmt.Sprintf("%x", sha256.Sum256([]byte(secret))) {
 		t.Errorf("the guest has the user data %s", got)
@@ -193,12 +195,13 @@ data "lotuscloud_vms" "all" { depends_on = [lotuscloud_vm.web] }`)
 		stored[file.Name] = string(content)
 	}
 	for name, content := range stored {
-		if strings.Contains(content, secret) {
-			t.Errorf("%s contains the secret", name)
+		if strings.Contains(content, secret) || strings.Contains(content, w.Ready.Token) {
+			t.Errorf("%s contains the secret or the token", name)
 		}
 	}
 
 	ws.fails("destroy -auto-approve", "the VM has deletion protection")
+	ws.fails("apply -auto-approve -replace="+webVM, "Cannot replace VM web", "the VM has deletion protection")
 	write(`user_data_wo_version = 2`)
 	ws.fails("apply -auto-approve", "a change of user_data_wo_version replaces the VM, but the VM has deletion protection")
 	if volumes := w.P.VM(t, "web").Volumes; len(volumes) != 1 {

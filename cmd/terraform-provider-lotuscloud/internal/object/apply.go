@@ -91,8 +91,9 @@ func (r *managed) importAdvice(ctx context.Context, want Values) []string {
 		id += found.String("id")
 	}
 	// The indentation keeps Terraform from wrapping the command.
-	return []string{fmt.Sprintf("This %s exists, but is not in the state of this resource. An apply that was killed may have "+
-		"created it. To manage it here, run this command with the resource's address:\n\n  tofu import ADDRESS %s", r.t.Noun, id)}
+	return []string{fmt.Sprintf("This %s already exists. If this is a replacement with create_before_destroy, give the new one "+
+		"another name, or remove that setting. Otherwise, an apply that was killed may have created it. To manage it here, "+
+		"run this command with the resource's address:\n\n  tofu import ADDRESS %s", r.t.Noun, id)}
 }
 
 func (r *managed) Update(ctx context.Context, req resource.UpdateRequest, resp *resource.UpdateResponse) {
@@ -101,6 +102,11 @@ func (r *managed) Update(ctx context.Context, req resource.UpdateRequest, resp *
 	defer cancel()
 	graceful, release := withGrace(ctx)
 	defer release()
+
+	// A refusal belongs to one plan. In the state, it would block the create that follows a delete outside Terraform.
+	prior := recall(ctx, req.Private)
+	prior.Refusal = ""
+	resp.Diagnostics.Append(remember(ctx, resp.Private, prior)...)
 
 	c := Change{Old: decode(req.State.Raw), New: r.withSecrets(planned, req.Config.Raw)}
 	for _, f := range fields {
@@ -116,11 +122,12 @@ func (r *managed) Update(ctx context.Context, req resource.UpdateRequest, resp *
 	switch {
 	case err == nil && readErr == nil:
 		state, m := applied(fields, planned, read)
+		m.Imported = prior.Imported
 		resp.State.Raw = encode(req.Plan.Raw.Type(), state)
 		resp.Diagnostics.Append(remember(ctx, resp.Private, m)...)
 		return
 	case readErr == nil: // The state records the steps that succeeded.
-		resp.State.Raw = encode(req.Plan.Raw.Type(), refreshed(fields, c.Old, read, recall(ctx, req.Private)))
+		resp.State.Raw = encode(req.Plan.Raw.Type(), refreshed(fields, c.Old, read, prior))
 	}
 	r.report(&resp.Diagnostics, "update", c.Old, cmp.Or(err, readErr))
 }
@@ -129,7 +136,7 @@ func (r *managed) Delete(ctx context.Context, req resource.DeleteRequest, resp *
 	state := decode(req.State.Raw)
 	ctx, cancel := r.limit(ctx, state, "delete")
 	defer cancel()
-	if _, err := r.s.IsGone(ctx, r.t.project(state), r.t.Delete(ctx, r.s, state)); err != nil {
+	if _, err := session.IsGone(r.t.project(state), r.t.Delete(ctx, r.s, state)); err != nil {
 		r.report(&resp.Diagnostics, "delete", state, err)
 	}
 }

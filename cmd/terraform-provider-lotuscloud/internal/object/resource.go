@@ -66,13 +66,24 @@ func (r *managed) ModifyPlan(ctx context.Context, req resource.ModifyPlanRequest
 		}
 		return
 	}
-	config := decode(req.Config.Raw)
+	config, state, m := decode(req.Config.Raw), decode(req.State.Raw), recall(ctx, req.Private)
+	if state == nil && m.Refusal != "" {
+		r.report(&resp.Diagnostics, "replace", config, errors.New(m.Refusal))
+		return
+	}
 	ctx, cancel := r.limit(ctx, config, "read")
 	defer cancel()
-	p, err := r.t.plan(ctx, r.s, config, decode(req.State.Raw), recall(ctx, req.Private).Imported)
+	p, err := r.t.plan(ctx, r.s, config, state, m.Imported)
 	if err != nil {
 		r.report(&resp.Diagnostics, "plan", config, err)
 		return
+	}
+	if state != nil && r.t.PlanDelete != nil {
+		m.Refusal = ""
+		if err := r.t.PlanDelete(state); err != nil {
+			m.Refusal = err.Error()
+		}
+		resp.Diagnostics.Append(remember(ctx, resp.Private, m)...)
 	}
 	resp.Plan.Raw = encode(req.Plan.Raw.Type(), p.New)
 	for _, name := range p.Replace {
@@ -88,7 +99,7 @@ func (r *managed) Read(ctx context.Context, req resource.ReadRequest, resp *reso
 	ctx, cancel := r.limit(ctx, state, "read")
 	defer cancel()
 	read, err := r.t.Read(ctx, r.s, state)
-	switch isGone, err := r.s.IsGone(ctx, r.t.project(state), err); {
+	switch isGone, err := session.IsGone(r.t.project(state), err); {
 	case isGone:
 		resp.State.RemoveResource(ctx)
 	case err != nil:

@@ -7,8 +7,11 @@ import (
 
 // memory is the private state of a resource.
 type memory struct {
-	// Imported is true from an import until the first update.
+	// Imported is true if the object was imported, so a null Unreadable attribute may have a value in HCP.
 	Imported bool `json:"imported,omitempty"`
+	// Refusal is the error of Type.PlanDelete. Terraform plans no destroy for -replace or replace_triggered_by. It plans
+	// an update, and then a create that has no prior state, but receives the private state of the first plan.
+	Refusal string `json:"refusal,omitempty"`
 	// Spellings has the attributes that HCP returned differently from how they were applied.
 	Spellings map[string]spelling `json:"spellings,omitempty"`
 }

@@ -38,7 +38,8 @@ type Type struct {
 
 	// Plan may adjust or refuse a plan. Old is nil for a create, and New can contain Unknown.
 	Plan func(ctx context.Context, s *session.Session, p *Plan) error
-	// PlanDelete may refuse to plan a destroy, before anything that depends on the object is destroyed.
+	// PlanDelete may refuse to plan a destroy or a replacement, before anything that depends on the object is destroyed.
+	// Terraform hides the state of a tainted object, so its replacement is not checked.
 	PlanDelete func(have Values) error
 	// Find returns the object that prevents a create. The default reads the object that has the same name.
 	Find ReadFunc

@@ -64,15 +64,12 @@ func IsNotFound(err error) bool {
 }
 
 // IsGone reports whether err proves that a resource was deleted. Otherwise it returns the error to report.
-// HCP hides a project from callers without a role in it, so only an operator can confirm that a project is gone.
-func (s *Session) IsGone(ctx context.Context, project string, err error) (bool, error) {
+// HCP hides a project from callers without a role in it, so a missing project proves nothing.
+func IsGone(project string, err error) (bool, error) {
 	if !IsNotFound(err) {
 		return false, err
 	}
 	if project == "" || hcp.AsError(err).Message != hcp.NotFound("project").Message {
-		return true, nil
-	}
-	if _, opsErr := s.Ops().GetProject(ctx, project); IsNotFound(opsErr) {
 		return true, nil
 	}
 	return false, fmt.Errorf("%w\nProject %s was deleted, or these credentials have no role in it. If it was deleted, "+
