@@ -26,11 +26,11 @@ func snapshot() object.Type {
 			{Name: "state", Use: object.Computed, Doc: "The current state: `taking`, `ready`, `deleting` or `failed`."},
 		}...),
 		Read: readSnapshot, Create: createSnapshot,
-		Plan: func(_ context.Context, _ *session.Session, p *object.Plan) error {
+		Plan: func(ctx context.Context, s *session.Session, p *object.Plan) error {
 			if p.Old["state"] == string(hcp.SnapshotFailed) && len(p.Replace) == 0 {
 				p.Warnings = append(p.Warnings, "The snapshot has failed and cannot be reverted to. Replace it with tofu apply -replace=ADDRESS.")
 			}
-			return nil
+			return checkParentUnprotected(ctx, s, p)
 		},
 		Delete: func(ctx context.Context, s *session.Session, have object.Values) error {
 			p := s.Project(have.String("project"))

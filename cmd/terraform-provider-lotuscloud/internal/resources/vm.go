@@ -55,8 +55,8 @@ func vmArguments() []object.Field {
 		{Name: "iso", Same: sameISO, Doc: "The name, `NAME@VERSION`, ID or LRN of the ISO image in the VM's drive. Removing it ejects " +
 			"the ISO. A VM that is created from an ISO keeps it in the drive, unless you set this attribute and remove it later."},
 		{Name: "iso_boot", Kind: object.Bool, Doc: "Try to boot from `iso` before the disk."},
-		{Name: "ssh_keys", Kind: object.List, Replace: true, Unreadable: true, AllowEmpty: true,
-			Doc: "OpenSSH public keys, or the names, IDs or LRNs of the project's SSH keys."},
+		{Name: "ssh_keys", Kind: object.List, Replace: true, Unreadable: true, AllowEmpty: true, Same: sameSSHKeys,
+			Doc: "OpenSSH public keys, or the names, IDs or LRNs of the project's SSH keys. Their order does not matter."},
 		{Name: "user_data", Replace: true, Unreadable: true, Sensitive: true, AllowEmpty: true,
 			Doc: "cloud-init user data of at most 64 KiB. It is stored in the state, so use `user_data_wo` for secrets."},
 		{Name: "user_data_base64", Replace: true, Unreadable: true, Sensitive: true, AllowEmpty: true,

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"net/netip"
 	"slices"
+	"time"
 
 	"github.com/lotuscloud/hcp/api/client"
 	v1 "github.com/lotuscloud/hcp/api/v1"
@@ -13,6 +14,9 @@ import (
 	"github.com/lotuscloud/hcp/cmd/terraform-provider-lotuscloud/internal/session"
 	"github.com/lotuscloud/hcp/domain/hcp"
 )
+
+// addressPatience limits refreshAddresses.
+const addressPatience = 10 * time.Second
 
 // nic is an element of the attribute nics. The zero value stands for all NICs that have no network name.
 type nic struct {
@@ -91,6 +95,7 @@ func checkNICs(old, nics []nic) error {
 
 // changeNICs makes one change at a time, and adds before it removes, because a VM must always have a NIC.
 func (w *vmWork) changeNICs(ctx context.Context, nics []nic) error {
+	var stale []hcp.Address
 	for range 4 * hcp.MaxNICs {
 		vm, err := w.p.GetVM(ctx, w.id)
 		if err != nil {
@@ -99,10 +104,12 @@ func (w *vmWork) changeNICs(ctx context.Context, nics []nic) error {
 		add, remove := nextNICChange(vm.NICs, nics)
 		switch {
 		case remove != "":
+			stale = vm.Addresses
 			err = w.run(ctx, func() (client.Accepted, error) { return w.p.RemoveNIC(ctx, w.id, remove) })
 		case add.Network != "":
 			err = w.run(ctx, func() (client.Accepted, error) { return w.p.AddNIC(ctx, w.id, v1.AddNIC(add)) })
 		default:
+			w.refreshAddresses(ctx, stale)
 			return nil
 		}
 		if err != nil {
@@ -110,6 +117,19 @@ func (w *vmWork) changeNICs(ctx context.Context, nics []nic) error {
 		}
 	}
 	return errors.New("another client keeps changing the VM's NICs; apply again when it has finished")
+}
+
+// refreshAddresses waits briefly for HCP to stop reporting the addresses that the VM had before it lost a NIC. It cannot
+// fail, because that NIC may have had none, and because the next inventory scan corrects them too.
+func (w *vmWork) refreshAddresses(ctx context.Context, stale []hcp.Address) {
+	if len(stale) == 0 {
+		return
+	}
+	ctx, cancel := context.WithTimeout(ctx, addressPatience)
+	defer cancel()
+	if runJob(ctx, w.p, func() (client.Accepted, error) { return w.p.RefreshVM(ctx, w.id) }) == nil {
+		_ = pollVM(ctx, w.p, w.id, func(vm hcp.VMView) (bool, error) { return !slices.Equal(vm.Addresses, stale), nil })
+	}
 }
 
 // nextNICChange returns a NIC to add, the MAC address of one to remove, or neither.

@@ -27,7 +27,13 @@ func planVM(ctx context.Context, s *session.Session, p *object.Plan) error {
 		if err := checkUnprotected(p.Old); err != nil {
 			return fmt.Errorf("a change of %s replaces the VM, but %w", strings.Join(p.Replace, ", "), err)
 		}
+		warnOfUnknownReplacement(p)
 		return checkAddressesAreFreed(ctx, s.Project(p.Old.String("project")), p)
+	}
+	// A new order is recorded, although it changes nothing in HCP. Otherwise a later plan that has an unknown value in
+	// nics would show the configured order, and its apply would fail by returning to the order of the state.
+	if p.Config["nics"] != nil && !slices.EqualFunc(nicsIn(p.Config), nicsIn(p.New), nic.sharesNetwork) {
+		p.New["nics"] = p.Config["nics"]
 	}
 	if p.Has("name") {
 		s.Renames.Store("vm/"+p.New.String("name"), p.Old["id"])
@@ -57,6 +63,14 @@ func planVM(ctx context.Context, s *session.Session, p *object.Plan) error {
 		p.Warnings = append(p.Warnings, mayStopWarning)
 	}
 	return planResize(ctx, s.Project(p.Old.String("project")), p, mayStop)
+}
+
+// warnOfUnknownReplacement explains a replacement that only unknown values cause.
+func warnOfUnknownReplacement(p *object.Plan) {
+	if !slices.ContainsFunc(p.Replace, func(name string) bool { return object.IsKnown(p.New[name]) }) {
+		p.Warnings = append(p.Warnings, fmt.Sprintf("The VM will be replaced because %s is unknown until the apply, even if the value "+
+			"turns out to be the same. If you do not intend that, first apply the source of the value with -target.", p.Replace[0]))
+	}
 }
 
 const mayStopWarning = "If the change cannot be applied while the VM runs, the VM will be stopped and started again."

@@ -6,6 +6,7 @@ import (
 	"maps"
 	"net/netip"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/lotuscloud/hcp/api/client"
@@ -141,6 +142,18 @@ func sameExpiry(_ context.Context, _ *session.Session, have object.Values, want 
 	old, _ := time.Parse(time.RFC3339, have.String("expires_at"))
 	next, err := time.Parse(time.RFC3339, want.(string))
 	return err == nil && next.Equal(old), nil
+}
+
+// sameSSHKeys ignores order, duplicates and surrounding white space, such as the newline that ends a key file.
+func sameSSHKeys(_ context.Context, _ *session.Session, have object.Values, want any) (bool, error) {
+	set := func(value any) map[string]bool {
+		keys := map[string]bool{}
+		for _, key := range value.([]any) {
+			keys[strings.TrimSpace(key.(string))] = true
+		}
+		return keys
+	}
+	return maps.Equal(set(have["ssh_keys"]), set(want)), nil
 }
 
 func flavorID(ctx context.Context, s *session.Session, have object.Values, ref string) (string, error) {

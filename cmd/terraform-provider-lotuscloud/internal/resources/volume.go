@@ -22,7 +22,8 @@ func volume() object.Type {
 	return object.Type{
 		Name: "volume", Noun: "volume", Parents: []string{"project", "vm"},
 		Doc: "A data volume of one VM. It cannot move to another VM, so replacing the VM replaces the volume. " +
-			"Destroying or replacing a volume deletes its data permanently, even if the project has a recycle bin.",
+			"Destroying or replacing a volume deletes its data permanently, even if the project has a recycle bin. " +
+			"Do not take `vm` from a data source that is read during the apply, because an unknown `vm` also replaces the volume.",
 		Example: `resource "lotuscloud_volume" "data" {
   vm       = "db-1"
   name     = "data"
@@ -76,6 +77,9 @@ func planVolume(ctx context.Context, s *session.Session, p *object.Plan) error {
 	}
 	if p.Old == nil {
 		return nil
+	}
+	if err := checkParentUnprotected(ctx, s, p); err != nil {
+		return err
 	}
 	isOrphan := p.Old["vm_state"] == string(hcp.StateDeleted)
 	if isOrphan && !p.Has("vm") { // The VM's name may belong to a new VM by now.
@@ -179,6 +183,23 @@ func vmChildFields() []object.Field {
 		{Name: "name", Use: object.Required, Replace: true, Doc: "The name, which is unique within the VM."},
 		{Name: "vm_id", Use: object.Computed, Doc: "The ID of the VM."},
 		{Name: "created_at", Use: object.Computed, Doc: "When it was created."},
+	}
+}
+
+// checkParentUnprotected refuses to replace a volume or snapshot along with a protected VM. The VM's own plan cannot do
+// that if the VM is tainted, because Terraform then plans it like a new one.
+func checkParentUnprotected(ctx context.Context, s *session.Session, p *object.Plan) error {
+	if p.Old == nil || object.IsKnown(p.New["vm"]) {
+		return nil
+	}
+	switch vm, err := liveVM(ctx, s.Project(p.Old.String("project")), parentVM(p.Old)); {
+	case session.IsNotFound(err):
+		return nil
+	case err != nil || !vm.DeletionProtection:
+		return err
+	default:
+		return fmt.Errorf("it would be deleted because vm is unknown until the apply, as when the VM is replaced, but the VM %s has "+
+			"deletion protection; first apply deletion_protection = false, or run hcpctl vm update %s --no-protect", vm.Name, vm.ID)
 	}
 }
 
