@@ -29,7 +29,7 @@ func Settings() []Setting {
 		{Name: "token_file", IsCredential: true, Doc: "A file with a bearer token. It is read again when HCP rejects the token."},
 		{Name: "access_key", IsCredential: true, Sensitive: true,
 			Doc: "The access key of a service account. It is exchanged for a token, which is renewed before it expires."},
-		{Name: "ca_file", Doc: "A file with CA certificates to trust in addition to those of the system."},
+		{Name: "ca_file", Doc: "A file with CA certificates to trust instead of those of the system."},
 	}
 }
 

@@ -3,6 +3,7 @@ package session
 import (
 	"context"
 	"crypto/tls"
+	"crypto/x509"
 	"errors"
 	"fmt"
 	"math"
@@ -38,11 +39,14 @@ type Config struct {
 func Connect(ctx context.Context, cfg Config) (*Session, error) {
 	var trust tls.Config
 	if cfg.CAFile != "" {
-		roots, err := textfile.ReadRoots(expandHome(cfg.CAFile))
+		pem, err := textfile.ReadPEM(expandHome(cfg.CAFile))
 		if err != nil {
 			return nil, fmt.Errorf("cannot read the CA file: %w", err)
 		}
-		trust.RootCAs = roots
+		// As in hcpctl, the file replaces the system's authorities.
+		if trust.RootCAs = x509.NewCertPool(); !trust.RootCAs.AppendCertsFromPEM(pem) {
+			return nil, fmt.Errorf("the CA file %s contains no certificate", cfg.CAFile)
+		}
 	}
 	options := []client.Option{client.WithTLS(&trust), client.WithUserAgent(cfg.UserAgent), client.WithTransport(logRequests)}
 	anonymous, err := client.New(cfg.Server, "", slices.Concat(options, []client.Option{client.WithRetries(0)})...)
