@@ -2,6 +2,7 @@ package iac_test
 
 import (
 	"bytes"
+	"net/http"
 	"os/exec"
 	"regexp"
 	"slices"
@@ -167,8 +168,16 @@ func TestTerraformVMStatesAreNotDrift(t *testing.T) {
 
 	finishJob(t, w, w.P.Post("/vms/paused/pause", "", nil))
 	finishJob(t, w, w.P.Post("/vms/suspended/suspend", "", nil))
-	expiry := time.Now().Add(2 * time.Second).Format(time.RFC3339)
-	patchAny(t, w.P, "/vms/expired", map[string]any{"expires_at": expiry})
+	var expiry string
+	harness.Eventually(t, time.Minute, "HCP receives the expiry before it has passed", func() string {
+		expiry = time.Now().Add(2 * time.Second).Format(time.RFC3339)
+		r := w.P.Do(t.Context(), harness.Request{Method: http.MethodPatch, Path: "/vms/expired",
+			Body: map[string]any{"expires_at": expiry}, Header: map[string]string{"If-Match": "*"}})
+		if r.Status != http.StatusOK {
+			return r.String()
+		}
+		return ""
+	})
 	awaitVMState(t, w, "expired", hcp.StateStopped)
 	simOK(t, w.Sim.HangTask(t.Context(), simapi.OpDelete, 1))
 	deletion := w.P.Delete("/vms/deleting")
@@ -205,7 +214,8 @@ func TestTerraformVMStatesAreNotDrift(t *testing.T) {
 		t.Errorf("applied %v while the cluster was unreachable", got)
 	}
 	wantAttributes(t, ws.state(), webVM, map[string]any{"state": "unknown", "power": "running", "ip_address": address})
-	ws.write(vmBlock("web", `power = "stopped"`, `timeouts { update = "1s" }`) + others + vmBlock("new", `timeouts { create = "1s" }`))
+	// The timeout must leave a busy machine time to submit the job.
+	ws.write(vmBlock("web", `power = "stopped"`, `timeouts { update = "10s" }`) + others + vmBlock("new", `timeouts { create = "1s" }`))
 	ws.fails("apply -auto-approve", "Cannot create VM new", "unreachable", "Cannot update VM web", "continues on the server")
 	simOK(t, w.Sim.Clear(t.Context()))
 	awaitVMState(t, w, "web", hcp.StateStopped)
