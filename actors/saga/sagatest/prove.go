@@ -115,6 +115,11 @@ func (x wrong) String() string {
 // without trouble, or one that Check has nothing against where the provider lied.
 // With -short only the plain stories are told.
 func Prove(t *testing.T, kinds map[hcp.JobKind]saga.Definition, ground func(*testing.T) *Ground) *Seen {
+	return proveWith(t, kinds, ground, func(wrong, told) bool { return true })
+}
+
+// proveWith is Prove with only the faults that selects accepts.
+func proveWith(t *testing.T, kinds map[hcp.JobKind]saga.Definition, ground func(*testing.T) *Ground, selects func(wrong, told) bool) *Seen {
 	seen := newSeen()
 	var mu sync.Mutex
 	ways := Ways()
@@ -122,7 +127,7 @@ func Prove(t *testing.T, kinds map[hcp.JobKind]saga.Definition, ground func(*tes
 		for _, way := range ways {
 			t.Run(way.Name, func(t *testing.T) {
 				t.Parallel()
-				p := &prover{t: t, ground: ground, kinds: kinds, seen: newSeen()}
+				p := &prover{t: t, ground: ground, kinds: kinds, seen: newSeen(), selects: selects}
 				defer func() {
 					mu.Lock()
 					defer mu.Unlock()
@@ -141,6 +146,8 @@ type prover struct {
 	g      *Ground
 	kinds  map[hcp.JobKind]saga.Definition
 	seen   *Seen
+
+	selects func(wrong, told) bool
 }
 
 // prove tells every story of a way.
@@ -175,7 +182,7 @@ func (p *prover) vary(s story) {
 		return
 	}
 	for _, x := range p.troubles(s, base) {
-		if s.isLeftOut(x, base) {
+		if s.isLeftOut(x, base) || !p.selects(x, base) {
 			continue
 		}
 		got := p.tell(s, x)

@@ -11,13 +11,24 @@ import (
 )
 
 func TestEveryStepSurvivesEverything(t *testing.T) {
-	kinds := steps.Definitions()
-	seen := sagatest.Prove(t, kinds, ground)
+	wantEveryStepProved(t, sagatest.Prove(t, steps.Definitions(), ground))
+}
+
+// This is the part of TestEveryStepSurvivesEverything that make test runs.
+func TestEveryStepSurvivesALostResult(t *testing.T) {
+	if testing.Short() {
+		t.Skip("the short form of TestEveryStepSurvivesEverything covers it")
+	}
+	wantEveryStepProved(t, sagatest.ProveLostResults(t, steps.Definitions(), ground))
+}
+
+func wantEveryStepProved(t *testing.T, seen *sagatest.Seen) {
+	t.Helper()
 	t.Logf("%d runs", seen.Runs)
 	if testing.Short() {
 		return // the undos are not in it
 	}
-	for _, m := range seen.Missing(kinds) {
+	for _, m := range seen.Missing(steps.Definitions()) {
 		t.Error(m)
 	}
 }
