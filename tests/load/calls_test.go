@@ -122,8 +122,8 @@ func savedCosts(t testing.TB) costs {
 func (c costs) report(b *bench) {
 	for _, verb := range []string{"create", "stop", "start", "delete"} {
 		was, is := c.saved[verb], c.now[verb]
-		fmt.Printf("%-7s relative to the saved costs: flushes %+.2f, commits %+.2f, objects %+.0f%%, allocated %+.0f%%\n", verb,
-			is.Flushes-was.Flushes, is.Commits-was.Commits, 100*(is.Objects/was.Objects-1), 100*(is.KiB/was.KiB-1))
+		fmt.Printf("%-7s relative to the saved costs: commits %+.2f, objects %+.0f%%, allocated %+.0f%%\n", verb,
+			is.Commits-was.Commits, 100*(is.Objects/was.Objects-1), 100*(is.KiB/was.KiB-1))
 	}
 	if os.Getenv("HCP_BENCH_SAVE") == "" {
 		return
@@ -146,7 +146,7 @@ func TestACallCostsNoMoreThanWasSaved(t *testing.T) {
 	saved := savedCosts(t).saved
 	for verb, f := range leastCosts(t) {
 		was := saved[verb]
-		t.Logf("%-7s %s", verb, f)
+		t.Logf("%-7s %.2f commits, %.0f objects, %.0f KiB", verb, f.Commits, f.Objects, f.KiB)
 		if f.Commits > was.Commits+.1 || f.Objects > allocationTolerance*was.Objects || f.KiB > allocationTolerance*was.KiB {
 			t.Errorf("%s costs %.2f commits, %.0f objects and %.0f KiB; saved are %.2f, %.0f and %.0f. If it must be so: make bench SECTION=calls SAVE=1",
 				verb, f.Commits, f.Objects, f.KiB, was.Commits, was.Objects, was.KiB)

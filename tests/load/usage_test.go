@@ -31,7 +31,7 @@ func (w *world) usage(t testing.TB) usage {
 // cost is a usage per call.
 type cost struct {
 	CPU     float64 `json:"-"` // milliseconds
-	Flushes float64 `json:"flushes"`
+	Flushes float64 `json:"-"`
 	Commits float64 `json:"commits"`
 	Objects float64 `json:"objects"`
 	KiB     float64 `json:"kib"`
