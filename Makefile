@@ -25,7 +25,7 @@ test: ## install the test dependencies, lint, and run the tests that every chang
 test-iac: ## test only the Terraform provider and the Ansible collection, with OpenTofu and ansible-core
 	@deploy/ci/test-iac.sh
 
-test-long: ## run the slow suites (PART=alerts, chaos, cluster, events, libvirt, migration, move, scale, fuzz, package or tutorial)
+test-long: ## run the slow suites (PART=name; docs/testing.md lists the parts)
 	@deploy/ci/test-long.sh
 
 lint: ## lint the Go, shell and Python code in the files added after 99396fb

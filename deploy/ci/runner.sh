@@ -69,6 +69,12 @@ go_test() {
   say "$1: $((SECONDS - start)) s"
 }
 
+# race_test NAME ARGUMENT...: go_test under the race detector. SQLite is translated C whose memory the detector
+# cannot see: instrumenting it finds nothing and makes each statement ten times slower. Its Go driver is instrumented.
+race_test() {
+  CGO_ENABLED=1 go_test "$1" -race -gcflags=modernc.org/{sqlite/lib,libc/...,memory}'=-race=false -d=checkptr=0' "${@:2}"
+}
+
 # system_test NAME ARGUMENT...: go_test as root, for tests that create namespaces.
 system_test() {
   local sudo=()
@@ -101,13 +107,16 @@ iac_tests() {
 # foreground; background jobs would ignore Ctrl-C.
 together() { { "$1" >&3 | "$2"; } 3>&1; }
 
-# long_tests PACKAGE [PART]: a pattern for -run or -skip that matches the tests which
-# long-tests.txt lists for a package, in one part or in all.
+# long_tests PACKAGES [PART]: a pattern for -run or -skip that matches the tests which long-tests.txt
+# lists for the packages that match a regular expression, in one part or in all.
 long_tests() {
-  awk -v package="$1" -v part="${2:-}" '!/^#/ && $2 == package && (part == "" || $1 == part) {
+  awk -v packages="^($1)$" -v part="${2:-}" '!/^#/ && $2 ~ packages && (part == "" || $1 == part) {
     gsub("/", "$/^", $3); printf "%s^%s$", separator, $3; separator = "|"
   }' deploy/ci/long-tests.txt
 }
+
+# long_packages PART: the packages that have tests in a part.
+long_packages() { awk -v part="$1" '$1 == part && !seen[$2]++ {print $2}' deploy/ci/long-tests.txt; }
 
 # report: prints the slowest tests, the skips and the failures, in this order, and exits.
 report() {

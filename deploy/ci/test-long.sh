@@ -31,9 +31,10 @@ for part in "${parts[@]}"; do
   package) script_test package deploy/package/test.sh ;;
   tutorial) script_test tutorial deploy/package/tutorial.sh ;;
   *)
-    mapfile -t part_packages < <(awk -v part="$part" '$1 == part && !seen[$2]++ {print $2}' deploy/ci/long-tests.txt)
-    for package in "${part_packages[@]}"; do
-      system_test "$part-${package##*/}" -run "$(long_tests "$package" "$part")" "./$package"
+    run=system_test
+    [ "$part" != race ] || run=race_test
+    for package in $(long_packages "$part"); do
+      "$run" "$part-${package##*/}" -run "$(long_tests "$package" "$part")" "./$package"
     done
     script_test "$part" listed_tests_passed "$part"
     ;;

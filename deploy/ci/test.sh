@@ -16,13 +16,12 @@ mapfile -t plain_packages < <(printf '%s\n' "${all[@]}" | grep -vxE "./($proof|$
 # Most tests wait more than they compute, so more of them run at once than there are cores.
 parallel=$((2 * $(nproc)))
 
-# SQLite is translated C whose memory the race detector cannot see: instrumenting it finds
-# nothing and makes each statement ten times slower. Its Go driver is instrumented.
-uninstrumented=(-gcflags=modernc.org/{sqlite/lib,libc/...,memory}'=-race=false -d=checkptr=0')
-
 unit_tests() {
+  local sequential
   go_test plain -p 3 -parallel "$parallel" -skip "$(long_tests drivers/hyperv)" "${plain_packages[@]}"
-  CGO_ENABLED=1 go_test race -race "${uninstrumented[@]}" -p 3 -parallel "$parallel" "${race_packages[@]}"
+  race_test race -p 3 -parallel "$parallel" -skip "$(long_tests "$race")" "${race_packages[@]}"
+  mapfile -t sequential < <(long_packages race)
+  go_test sequential -parallel "$parallel" -run "$(long_tests "$race" race)" "${sequential[@]/#/./}"
 }
 
 system_tests() {
@@ -36,23 +35,26 @@ e2e_tests() { system_tests tests/e2e tests/harness; }
 hypervisor_tests() { system_tests drivers/libvirt tests/chaos; }
 all_system_tests() { together e2e_tests hypervisor_tests; }
 
-# These only compute, so they take the CPU time that the system tests leave unused.
+# These mostly compute, but their servers have timeouts, so they yield less than background_tests.
+background_iac_tests() {
+  renice -n 5 -p "$BASHPID" >/dev/null
+  iac_tests
+}
+
+foreground_tests() {
+  unit_tests
+  together all_system_tests background_iac_tests
+}
+
+# These only compute, so they take the CPU time that the other tests leave unused.
 background_tests() {
   renice -n 10 -p "$BASHPID" >/dev/null
-  go_test proof "./$proof"
+  go_test proof -skip "$(long_tests "$proof")" "./$proof"
   go_test compat-api -C tests/compat/api .
   go_test deploy -C deploy/deploytest ./...
   script_test package deploy/package/test.sh build
 }
 
-# These mostly compute too, but their servers have timeouts, so they yield less.
-background_iac_tests() {
-  renice -n 5 -p "$BASHPID" >/dev/null
-  iac_tests
-}
-all_background_tests() { together background_tests background_iac_tests; }
-
 script_test lint deploy/ci/lint.sh
-unit_tests
-together all_system_tests all_background_tests
+together foreground_tests background_tests
 report
