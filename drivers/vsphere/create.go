@@ -155,7 +155,7 @@ func (d *Driver) Create(ctx context.Context, tok drivers.Token, ref hcp.Provider
 	if err != nil {
 		return drivers.Task{}, surelyNot(err)
 	}
-	if err := d.mayClone(ctx, tok, t); err != nil {
+	if err := d.mayClone(ctx, tok, ref, t); err != nil {
 		return drivers.Task{}, surelyNot(err)
 	}
 	clone, err := d.cloneOf(ctx, t, ref, spec)
@@ -191,7 +191,7 @@ func stillMaking() error {
 // mayClone: while the vCenter copies, the new machine is nowhere to be found. A clone of
 // the same template that nobody here began may be the one whose answer was lost, by this
 // driver or by the process before it: then another one has to wait until it is over.
-func (d *Driver) mayClone(ctx context.Context, tok drivers.Token, t *template) error {
+func (d *Driver) mayClone(ctx context.Context, tok drivers.Token, ref hcp.ProviderRef, t *template) error {
 	d.mu.Lock()
 	isLost := d.lost[tok.VM] || tok.Attempt > 1
 	d.mu.Unlock()
@@ -206,16 +206,29 @@ func (d *Driver) mayClone(ctx context.Context, tok drivers.Token, t *template) e
 	if err != nil {
 		return err
 	}
+	mayHaveFinished := isLost
 	for _, info := range tasks {
 		d.mu.Lock()
 		_, isKnown := d.began[info.Key]
 		d.mu.Unlock()
 		isClone := info.Entity != nil && *info.Entity == t.Self && strings.HasSuffix(info.DescriptionId, ".clone")
-		if isClone && !isKnown && isActive(info) && (isLost || info.QueueTime.Before(d.opened)) {
+		if !isClone || isKnown || !isLost && !info.QueueTime.Before(d.opened) {
+			continue
+		}
+		if isActive(info) {
 			return busy.WithCause(errText("a running clone task of the template may be creating this VM: " + info.Key))
 		}
+		mayHaveFinished = true
 	}
-	return nil
+	if !mayHaveFinished {
+		return nil
+	}
+	// The caller searched for the VM before the tasks were read, and the clone may have finished in between.
+	found, err := d.withUUID(ctx, ref.ID)
+	if len(found) > 0 {
+		return busy.WithCause(errText("an earlier clone task has just created this VM"))
+	}
+	return err
 }
 
 // recentTasks returns those of the task manager or of hosts, in one call. One that is forgotten
