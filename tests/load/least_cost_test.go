@@ -19,31 +19,27 @@ const (
 
 // leastCosts measures what each verb costs, in a way that does not depend on the machine's speed.
 //
-// A slow call gets an audit marker, which takes two commits, so the commits are those of the cheapest batch. The
-// allocations are those of callFrames in the last batch. The section events measures the event bus and the meter.
+// It counts the allocations of callFrames and takes the cheapest batch, because a call may happen to reload a cache, or
+// be slow enough for an audit marker, which takes two commits. The section events measures the event bus and the meter.
 func leastCosts(t *testing.T) map[string]cost {
 	t.Helper()
 	t.Setenv("GOGC", "off") // A collection empties hcpd's buffer pools, and refilling them would count as the cost of a call.
 	t.Setenv("GODEBUG", "memprofilerate=1")
 	w := start(t, "--provider.inventory-interval", "1h", "--provider.probe-interval", "1h",
 		"--events.disabled", "--metering.disabled", "--vm-metrics.disabled")
-	least := map[string]cost{}
-	record := func(verb string, f figures) {
-		if before, ok := least[verb]; !ok || f.Commits < before.Commits {
-			least[verb] = f.cost
-		}
+	lives(t, w, 1, 5, nil, func(string, figures) {}) // The first calls have one-time costs.
+	least, before := map[string]cost{}, w.callAllocations(t)
+	for range costBatches {
+		lives(t, w, 1, costCalls, nil, func(verb string, f figures) {
+			after := w.callAllocations(t)
+			c := after.since(before, costCalls)
+			c.Commits, before = f.Commits, after
+			if other, ok := least[verb]; ok {
+				c.Objects, c.KiB, c.Commits = min(c.Objects, other.Objects), min(c.KiB, other.KiB), min(c.Commits, other.Commits)
+			}
+			least[verb] = c
+		})
 	}
-	for range costBatches - 1 { // These also pay the one-time costs.
-		lives(t, w, 1, costCalls, nil, record)
-	}
-	before := w.callAllocations(t)
-	lives(t, w, 1, costCalls, nil, func(verb string, f figures) {
-		record(verb, f)
-		after := w.callAllocations(t)
-		c, allocated := least[verb], after.since(before, costCalls)
-		c.Objects, c.KiB = allocated.Objects, allocated.KiB
-		least[verb], before = c, after
-	})
 	return least
 }
 
