@@ -322,6 +322,7 @@ const (
 	CapSecureBoot             = hcp.CapSecureBoot
 	CapSerialConsole          = hcp.CapSerialConsole
 	CapSnapshot               = hcp.CapSnapshot
+	CapSubnets                = hcp.CapSubnets
 	CapSuspend                = hcp.CapSuspend
 	CapTPM                    = hcp.CapTPM
 	CapUEFI                   = hcp.CapUEFI
@@ -536,6 +537,7 @@ const (
 	KindFreeze                = hcp.KindFreeze
 	KindGPUPool               = hcp.KindGPUPool
 	KindGroup                 = hcp.KindGroup
+	KindIPPool                = hcp.KindIPPool
 	KindImage                 = hcp.KindImage
 	KindJob                   = hcp.KindJob
 	KindKey                   = hcp.KindKey
@@ -544,6 +546,7 @@ const (
 	KindPlacementGroup        = hcp.KindPlacementGroup
 	KindPolicy                = hcp.KindPolicy
 	KindProject               = hcp.KindProject
+	KindProvider              = hcp.KindProvider
 	KindRequest               = hcp.KindRequest
 	KindReservation           = hcp.KindReservation
 	KindRole                  = hcp.KindRole
@@ -585,6 +588,7 @@ const (
 	NoteForcedOff             = hcp.NoteForcedOff
 	OSLinux                   = hcp.OSLinux
 	OSWindows                 = hcp.OSWindows
+	OnOVN                     = hcp.OnOVN
 	PhaseForward              = hcp.PhaseForward
 	PhaseUndo                 = hcp.PhaseUndo
 	PolicyDryRun              = hcp.PolicyDryRun
@@ -886,6 +890,8 @@ func PlaceRefusal(rejected []Rejection) *Error { return hcp.PlaceRefusal(rejecte
 func PolicyActions() []Verb { return hcp.PolicyActions() }
 
 func PolicyModes() []PolicyMode { return hcp.PolicyModes() }
+
+func PortID(vm VMID, mac string) string { return hcp.PortID(vm, mac) }
 
 func PowerAfter(kind JobKind) (Power, bool) { return hcp.PowerAfter(kind) }
 

@@ -102,7 +102,12 @@ func ReferencesOfVM(vm hcp.VM) []Reference {
 		refer(&refs, RecordPlacementGroup, vm.Group.ID)
 	}
 	for _, nic := range vm.NICs {
-		refer(&refs, RecordNetwork, nic.Network)
+		if refer(&refs, RecordNetwork, nic.Network); nic.IsOnSubnet() {
+			refs = append(refs, Reference{RecordResource, string(nic.Network)})
+		}
+	}
+	for _, group := range vm.SecurityGroups {
+		refs = append(refs, Reference{RecordResource, group})
 	}
 	return refs
 }

@@ -63,6 +63,8 @@ type Deps struct {
 	// Kinds are the registered kinds; nil: those of this release. Children admits what their jobs submit.
 	Kinds    kind.Registry
 	Children resource.Submitter
+	// Syncer programs the network and DNS providers. Only resources and VMs that use those need it.
+	Syncer resource.Syncer
 	// Metrics is as in provider.Deps.
 	Metrics *vmmetrics.Recorder
 	// Copier copies the disks of VMs that move to another cluster.

@@ -38,6 +38,7 @@ const (
 	CapSecureBoot     Capability = "secure_boot"     // enforces Secure Boot
 	CapTPM            Capability = "tpm"             // provides a virtual TPM 2.0
 	CapGPU            Capability = "gpu"             // passes GPUs through
+	CapSubnets        Capability = "subnets"         // plugs NICs into OVN
 )
 
 // CapabilityState says that a cluster has a capability, or why not.
@@ -84,6 +85,7 @@ var inTenantsWords = map[Capability]string{
 	CapSecureBoot:     "Secure Boot is not available",
 	CapTPM:            "virtual TPMs are not available",
 	CapGPU:            "GPUs are not available",
+	CapSubnets:        "VMs cannot be attached to subnets with port security",
 }
 
 // Offer is what a tenant sees of several places: what at least one can do, with the number

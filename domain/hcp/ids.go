@@ -48,6 +48,7 @@ var idKinds = map[IDKind]bool{
 	KindVM: true, KindJob: true, KindCluster: true, KindZone: true, KindImage: true, KindFlavor: true,
 	KindOrg: true, KindProject: true, KindEvent: true, KindAudit: true, KindVolume: true, KindSnapshot: true, KindRequest: true, KindCommand: true, KindBinding: true, KindFreeze: true,
 	KindPlacementGroup: true, KindNetwork: true, KindBulk: true, KindReservation: true, KindConsole: true, KindGPUPool: true,
+	KindProvider: true, KindIPPool: true,
 }
 
 // FormatID renders the 16 bytes of a UUIDv7 as an id of the given kind.

@@ -43,6 +43,10 @@ type NIC struct {
 	Gateway string   `json:"gateway,omitempty"`
 	DNS     []string `json:"dns,omitempty"`
 	State   NICState `json:"state,omitempty"` // empty: attached
+	// Address6 is the IPv6 address of a NIC on a dual-stack subnet, with the length of its prefix. Its gateway is the
+	// first address of that prefix.
+	Address6 string `json:"address6,omitempty"`
+	MTU      int    `json:"mtu,omitempty"` // 0: the network's default
 }
 
 // AddressUse is a fixed address that is taken, and the VM that has it.

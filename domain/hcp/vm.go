@@ -98,6 +98,10 @@ type VM struct {
 	SecureBoot bool `json:"secure_boot,omitempty"`
 	TPM        bool `json:"tpm,omitempty"`
 
+	// SecurityGroups are the IDs of the groups that apply to its NICs, each in its own VPC. NoPortSecurity turns off all
+	// filtering on its subnets, and is fixed when the VM is created.
+	SecurityGroups []string `json:"security_groups,omitempty"`
+	NoPortSecurity bool     `json:"no_port_security,omitempty"`
 	// Rebuilds counts how often the boot disk was replaced.
 	Rebuilds int `json:"rebuilds,omitempty"`
 
@@ -290,6 +294,7 @@ func (v VM) Clone() VM {
 	c := v
 	c.SSHKeys = append([]string(nil), v.SSHKeys...)
 	c.Networks = append([]string(nil), v.Networks...)
+	c.SecurityGroups = slices.Clone(v.SecurityGroups)
 	c.NICs = append([]NIC(nil), v.NICs...)
 	c.Conditions = append([]Condition(nil), v.Conditions...)
 	c.SentRefs = append([]string(nil), v.SentRefs...)

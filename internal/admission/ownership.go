@@ -40,7 +40,10 @@ func (s *Service) deletableEdges(ctx context.Context, k kind.Kind, r resource.Re
 // lineage returns an ID followed by those of the resource's owners. A resource's owner never changes.
 func (s *Service) lineage(ctx context.Context, project hcp.ProjectID, id string) (ids []string, err error) {
 	for id != "" {
-		k, _ := s.Kinds.OfID(id)
+		k, isRegistered := s.Kinds.OfID(id)
+		if !isRegistered { // A reference to a VM or a zone cannot block the delete of an owner.
+			break
+		}
 		found, err := s.Find(ctx, project, k.Name, id)
 		if err != nil {
 			return nil, err

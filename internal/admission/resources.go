@@ -23,18 +23,21 @@ func (s *Service) submitResource(ctx context.Context, a *Attempt) (hcp.Answer, e
 	if _, hasVerb := k.Verb(a.Verb); !isKnown || !hasVerb {
 		return hcp.Answer{}, unknownVerb(a.Request)
 	}
-	for {
-		answer, err := s.tryResource(ctx, k, a)
+	for racesLost := 0; ; racesLost++ {
+		answer, err := s.tryResource(ctx, k, a, racesLost)
 		isRace := errors.Is(err, errRace) || err != nil && a.IfGeneration == 0 && hcp.AsError(err).Reason == "generation_moved"
+		if err != nil && (isAddressTaken(err) || hcp.AsError(err).Reason == resource.ReasonClaimTaken) {
+			isRace = racesLost < RaceTries // Prepare now finds another address, or explains the conflict.
+		}
 		if !isRace || ctx.Err() != nil {
 			return answer, err
 		}
 	}
 }
 
-func (s *Service) tryResource(ctx context.Context, k kind.Kind, a *Attempt) (hcp.Answer, error) {
+func (s *Service) tryResource(ctx context.Context, k kind.Kind, a *Attempt, racesLost int) (hcp.Answer, error) {
 	r := a.Request
-	current, next, err := s.resolveResource(ctx, k, r)
+	current, next, err := s.resolveResource(ctx, k, r, racesLost)
 	if current.Resource.ID != "" {
 		a.LRN = current.Resource.LRN()
 	}
@@ -50,7 +53,7 @@ func (s *Service) tryResource(ctx context.Context, k kind.Kind, a *Attempt) (hcp
 	if err := s.refuseResourceByPolicy(ctx, a, k, hcp.Verb(k.Action(r.Verb)), next); err != nil {
 		return hcp.Answer{}, err
 	}
-	if r.Verb == resource.Create && next.RecordOnly {
+	if r.Verb == resource.Create && (next.RecordOnly || k.DefaultLimit > 0) {
 		if err := s.checkCount(ctx, k, r.Project); err != nil {
 			return hcp.Answer{}, err
 		}
@@ -88,7 +91,7 @@ func (s *Service) startOrJoin(ctx context.Context, k kind.Kind, a *Attempt, r re
 	return answer, err
 }
 
-func (s *Service) resolveResource(ctx context.Context, k kind.Kind, r resource.Request) (current persistence.ResourceState, next resource.Resource, err error) {
+func (s *Service) resolveResource(ctx context.Context, k kind.Kind, r resource.Request, racesLost int) (current persistence.ResourceState, next resource.Resource, err error) {
 	if r.Verb == resource.Create {
 		if err := s.checkFormat(ctx, k); err != nil {
 			return current, next, err
@@ -101,9 +104,15 @@ func (s *Service) resolveResource(ctx context.Context, k kind.Kind, r resource.R
 	}
 	if r.Verb == resource.Create || r.Verb == resource.Update {
 		next, err = k.Resolve(next, r.Body, func(kind, ref string) (string, error) {
+			if kind == KindVM {
+				return s.referredVM(ctx, r.Project, current.Resource, ref)
+			}
 			found, err := s.Find(ctx, r.Project, kind, ref)
 			return found.Resource.ID, err
 		})
+		if err == nil {
+			next, err = k.Prepare(ctx, kind.Env{Store: s.Store, RacesLost: racesLost}, current.Resource, next)
+		}
 		if check := s.Checks[k.Name]; err == nil && check != nil {
 			err = check(current.Resource, next)
 		}

@@ -50,7 +50,8 @@ func (k Kind) Apply(w *journal.Writer, current resource.Resource, cmd hcp.Comman
 	case verb == resource.Update:
 		next.Name, next.Description, next.Labels = resolved.Name, resolved.Description, resolved.Labels
 		next.Spec, next.Edges, next.Usage = resolved.Spec, resolved.Edges, resolved.Usage
-		if !k.HasJobs() {
+		next.Claims, next.Addresses = resolved.Claims, resolved.Addresses
+		if !k.HasJobs() || k.prepare != nil {
 			next.Status = resolved.Status
 		}
 		next.Generation++
@@ -63,22 +64,32 @@ func (k Kind) Apply(w *journal.Writer, current resource.Resource, cmd hcp.Comman
 	}
 	for _, e := range next.Edges {
 		if !slices.Contains(current.Edges, e) {
-			w.Commit.Needs = append(w.Commit.Needs, persistence.Reference{Kind: persistence.RecordResource, ID: e.Target})
+			w.Commit.Needs = append(w.Commit.Needs, persistence.NeedsOf(e.Target)...)
+		}
+	}
+	for _, a := range next.Addresses {
+		if !slices.Contains(current.Addresses, a) {
+			w.Commit.Needs = append(w.Commit.Needs, persistence.NeedsOf(string(a.Network))...)
 		}
 	}
 	return next, nil
 }
 
-// Record adds a resource to the commit, with its quota and the event for its change from before.
+// Record adds a resource to the commit, with its quota, its addresses and the event for its change from before.
 func Record(w *journal.Writer, before resource.Resource, after *resource.Resource) {
 	after.UpdatedAt = w.Now
 	w.Commit.Resource = new(*after)
 	if after.Project == "" { // The events of its job describe a resource of an operator-scope kind.
 		return
 	}
-	usage := after.Usage
-	if after.State == hcp.ResourceDeleted {
+	usage, isDeleted := after.Usage, after.State == hcp.ResourceDeleted
+	if isDeleted {
 		usage = nil
+	}
+	for _, a := range after.Addresses {
+		if isDeleted || !slices.Contains(before.Addresses, a) {
+			w.Commit.Addresses = append(w.Commit.Addresses, persistence.AddressChange{Network: a.Network, IP: a.IP, VM: hcp.VMID(after.ID), Release: isDeleted})
+		}
 	}
 	if !maps.Equal(before.Usage, usage) {
 		w.Commit.Holds = append(w.Commit.Holds, persistence.QuotaChange{VM: hcp.VMID(after.ID),
@@ -86,7 +97,7 @@ func Record(w *journal.Writer, before resource.Resource, after *resource.Resourc
 	}
 	add := func(event hcp.EventType) { w.AddEvent(SubjectOf(*after), event, nil, hcp.EventData{Name: after.Name}) }
 	switch {
-	case after.State == hcp.ResourceDeleted:
+	case isDeleted:
 		add(hcp.EventResourceDeleted)
 	case before.ObservedGeneration == 0 && after.ObservedGeneration > 0:
 		add(hcp.EventResourceCreated)

@@ -32,13 +32,16 @@ type Definition[S, T any] struct {
 	// Admit validates a create or an update after its references were resolved. It may normalize the spec. It may
 	// also set the status, except in an update of a kind with jobs. It must have no other effect.
 	Admit func(*Object[S, T]) error
+	// Prepare runs after Admit, for checks and reservations that depend on other resources. It only reads the store,
+	// because dry runs call it too. It may set the status, which the kind's steps must then leave alone.
+	Prepare func(context.Context, *Object[S, T], Env) error
 	// Usage names what a resource counts toward in addition to the number of resources of its kind.
 	Usage map[hcp.Resource]func(S) int64
 	// Meters names what is metered while a resource exists. An amount applies once its create or update has succeeded.
 	Meters map[hcp.Meter]func(S) int64
 
-	// DefaultLimit is how many resources of a kind without jobs a project can have while its quota for them is
-	// unlimited. It defaults to 1,000.
+	// DefaultLimit is how many resources a project can have while its quota for them is unlimited. It defaults to
+	// 1,000 for a kind without jobs, and to no limit for the others.
 	DefaultLimit int64
 
 	// A kind with Create steps has a lifecycle: its resources are actors, and create and delete are jobs. An update is
@@ -52,7 +55,7 @@ type Object[S, T any] struct {
 	resource.Meta
 	Spec   S
 	Status T
-	// Stored is the spec before the update that Admit is called for. It is nil otherwise.
+	// Stored is the spec before the update that Admit or Prepare is called for. It is nil otherwise.
 	Stored *S
 	// Children has the IDs of the children of the running job's steps, by slot.
 	Children map[string]string
@@ -68,6 +71,7 @@ type Job struct {
 	Now       time.Time
 	Store     persistence.Store
 	Submitter resource.Submitter
+	Syncer    resource.Syncer
 	NewID     func(hcp.IDKind) string
 }
 

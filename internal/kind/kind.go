@@ -23,6 +23,7 @@ type Kind struct {
 	Ops                  bool
 
 	admit   func(r *resource.Resource, storedSpec json.RawMessage) error
+	prepare func(ctx context.Context, env Env, storedSpec json.RawMessage) error
 	measure func(spec json.RawMessage) map[hcp.Meter]int64
 	steps   map[hcp.JobKind][]JobStep
 }
@@ -43,6 +44,9 @@ func Define[S, T any](d Definition[S, T]) Kind {
 	k := Kind{SpecType: reflect.TypeFor[S](), StatusType: reflect.TypeFor[T](), admit: d.admit, steps: map[hcp.JobKind][]JobStep{},
 		Kind: v1.Kind{Name: d.Name, Plural: cmp.Or(d.Plural, d.Name+"s"), Noun: noun, Type: typeName(noun), Summary: d.Summary}}
 	k.DefaultLimit, k.Ops = d.DefaultLimit, d.Ops
+	if d.Prepare != nil {
+		k.prepare = d.prepare
+	}
 	k.Meters, k.measure = slices.Sorted(maps.Keys(d.Meters)), d.measure
 	verbs := []Verb[S, T]{{Name: resource.Create, Summary: "Create " + k.Indefinite(), Steps: d.Create}}
 	if !d.Ops {

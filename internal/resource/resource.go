@@ -43,12 +43,15 @@ type Resource struct {
 	Usage  map[hcp.Resource]int64 `json:"usage,omitempty"` // what it counts toward the quota
 	// Meters are the amounts of the spec that last took effect.
 	Meters map[hcp.Meter]int64 `json:"meters,omitempty"`
+	// Claims and Addresses are reserved until the row is removed, or an update drops a claim.
+	Claims    []Claim   `json:"claims,omitempty"`
+	Addresses []Address `json:"addresses,omitempty"`
 	// RecordOnly is true if its kind has no jobs. Nothing outside the store belongs to it, so it is removed with its project.
 	RecordOnly bool `json:"record_only,omitempty"`
 }
 
 // Edge is a stored reference from one resource to another. It prevents the deletion of its target,
-// unless the target owns the source.
+// unless the target owns the source or is a VM.
 type Edge struct {
 	Type   hcp.EdgeType `json:"type"`
 	Target string       `json:"target"`

@@ -6,7 +6,7 @@ import (
 	"github.com/lotuscloud/hcp/domain/hcp"
 )
 
-// VMEdges returns the edges from a VM to its owner and its networks.
+// VMEdges returns the edges from a VM to its owner, its networks and its security groups.
 func VMEdges(v *hcp.VM) (edges []Edge) {
 	if v.Parent != "" {
 		edges = append(edges, Edge{Type: hcp.EdgeBelongsTo, Target: v.Parent, Owned: true})
@@ -15,6 +15,9 @@ func VMEdges(v *hcp.VM) (edges []Edge) {
 		if e := (Edge{Type: hcp.EdgeConnectedTo, Target: string(nic.Network)}); e.Target != "" && !slices.Contains(edges, e) {
 			edges = append(edges, e)
 		}
+	}
+	for _, group := range v.SecurityGroups {
+		edges = append(edges, Edge{Type: hcp.EdgeMemberOf, Target: group})
 	}
 	return edges
 }

@@ -85,7 +85,7 @@ type head struct {
 func (g *Group) check(ctx context.Context, p *Prepared) (*plan, *persistence.Refusal, error) {
 	pl := &plan{}
 	for _, step := range []func(context.Context, *Prepared, *plan) (*persistence.Refusal, error){
-		g.checkFence, g.checkKey, g.checkParent, g.checkNames, g.checkResourceName, g.checkRefill, g.checkRecords, g.checkBooks, g.checkGroups, g.checkAddresses,
+		g.checkFence, g.checkKey, g.checkParent, g.checkNames, g.checkResourceName, g.checkClaims, g.checkRefill, g.checkRecords, g.checkBooks, g.checkGroups, g.checkAddresses,
 		g.checkGPUs, g.checkNeeds, g.checkUnused, g.checkNoChildren, g.checkSuperseded, g.judgeState,
 	} {
 		if refusal, err := step(ctx, p, pl); refusal != nil || err != nil {

@@ -109,7 +109,7 @@ func (g *Group) syncVMEdges(ctx context.Context, v *hcp.VM) error {
 	}
 	for _, e := range wanted {
 		isMissing := !slices.Contains(stored, e)
-		if isMissing && e.Type == hcp.EdgeConnectedTo { // Earlier releases deleted networks that VMs were connected to.
+		if isMissing && hcp.IsID(hcp.KindNetwork, e.Target) { // Earlier releases deleted networks that VMs were connected to.
 			query, args := existenceQuery(persistence.Reference{Kind: persistence.RecordNetwork, ID: e.Target})
 			isMissing, err = g.exists(ctx, query, args...)
 		}

@@ -46,6 +46,9 @@ func (p *Prepared) Locks() Locks {
 	if r := p.Resource; r != nil {
 		key("record", string(persistence.RecordResource), r.ID)
 		key("resource name", string(r.Project), r.Kind, r.Name)
+		for _, c := range r.Claims {
+			key("claim", c.Scope)
+		}
 	}
 	if p.Parent != nil && p.Parent.Resource != "" {
 		l.Shared = append(l.Shared, lockKey("record", string(persistence.RecordResource), p.Parent.Resource))

@@ -88,11 +88,11 @@ func (g *Group) writeResource(ctx context.Context, p *Prepared, pl *plan, epoch,
 	if p.Turn != nil {
 		turn = *p.Turn
 	}
-	labels, edges := r.Labels, r.Edges
+	labels, edges, claims := r.Labels, r.Edges, r.Claims
 	var err error
 	switch {
 	case r.State == hcp.ResourceDeleted:
-		labels, edges = nil, nil
+		labels, edges, claims = nil, nil, nil
 		err = g.put(ctx, errLostRow, `delete from resources where id = $1`, r.ID)
 	case p.Inserts():
 		if err := g.put(ctx, nil, lockOutEarlierReleases); err != nil {
@@ -114,6 +114,9 @@ func (g *Group) writeResource(ctx context.Context, p *Prepared, pl *plan, epoch,
 		if err := g.replaceLabels(ctx, r.ID, r.Project, labels, pl.head.found, false, r.CreatedAt); err != nil {
 			return err
 		}
+	}
+	if err := g.replaceClaims(ctx, r.ID, old.Claims, claims); err != nil {
+		return err
 	}
 	return g.replaceEdges(ctx, r.ID, r.Project, old.Edges, edges)
 }

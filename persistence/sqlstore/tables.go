@@ -36,7 +36,7 @@ func Tables() []Table {
 		{Name: "audit_open"}, {Name: "quota_counters"}, {Name: "quota_holds"}, {Name: "capacity"}, {Name: "capacity_claims"},
 		{Name: "idempotency"}, {Name: "records"}, {Name: "clusters"}, {Name: "reachability"}, {Name: "observed"}, {Name: "secrets"},
 		{Name: "ring_keys"}, {Name: "members", IsPassing: true}, {Name: "policy_hits"}, {Name: "group_members"}, {Name: "network_addresses"},
-		{Name: "resources"}, {Name: "edges"}, {Name: "deliveries"},
+		{Name: "resources"}, {Name: "edges"}, {Name: "claims"}, {Name: "deliveries"},
 		{Name: "usage_open"}, {Name: "usage_intervals", Age: `select end_at from usage_intervals order by end_at limit 1`},
 	}
 }

@@ -22,6 +22,7 @@ type Deps struct {
 	Config      engine.Config
 	Kinds       kind.Registry
 	Children    resource.Submitter
+	Syncer      resource.Syncer
 	Freezes     func() hcp.Freezes
 	CallTimeout time.Duration // of one call of a step's Do or Undo
 }

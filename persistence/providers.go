@@ -1,0 +1,41 @@
+package persistence
+
+import (
+	"context"
+	"encoding/json"
+
+	"github.com/lotuscloud/hcp/domain/hcp"
+)
+
+// The records with which operators set up tenant networking.
+const (
+	RecordProvider   RecordKind = "provider"    // Parent is the service that it provides.
+	RecordIPPool     RecordKind = "ip_pool"     // public IP addresses
+	RecordSubnetVLAN RecordKind = "subnet_vlan" // ID is the subnet, and Name the VLAN ID.
+)
+
+// ReadRecords decodes the records of a kind, in the order of their names. An empty parent selects all.
+func ReadRecords[T any](ctx context.Context, store Catalogue, kind RecordKind, parent string) ([]T, error) {
+	records, err := store.ListRecords(ctx, kind, parent)
+	values := make([]T, len(records))
+	for i := 0; err == nil && i < len(records); i++ {
+		err = json.Unmarshal(records[i].Body, &values[i])
+	}
+	return values, err
+}
+
+// NeedsOf returns what must exist for a new edge to an ID, or a new address on it. An edge to a VM needs nothing,
+// because it does not prevent the VM's deletion.
+func NeedsOf(id string) []Reference {
+	switch kind, _, isBuiltIn := hcp.ParseID(id); {
+	case !isBuiltIn:
+		return []Reference{{RecordResource, id}}
+	case kind == hcp.KindNetwork:
+		return []Reference{{RecordNetwork, id}}
+	case kind == hcp.KindZone:
+		return []Reference{{RecordZone, id}}
+	case kind == hcp.KindIPPool:
+		return []Reference{{RecordIPPool, id}}
+	}
+	return nil
+}
