@@ -13,3 +13,33 @@ func (p *Project) SSHKeys() Resources[v1.SSHKey, v1.CreateSSHKey, v1.UpdateSSHKe
 func (p *Project) Subscriptions() Resources[v1.Subscription, v1.CreateSubscription, v1.UpdateSubscription] {
 	return ResourcesOf[v1.Subscription, v1.CreateSubscription, v1.UpdateSubscription](p, "subscriptions")
 }
+
+// VPCs returns the client for the project's resources of the kind vpc.
+func (p *Project) VPCs() Resources[v1.VPC, v1.CreateVPC, v1.UpdateVPC] {
+	return ResourcesOf[v1.VPC, v1.CreateVPC, v1.UpdateVPC](p, "vpcs")
+}
+
+// Subnets returns the client for the project's resources of the kind subnet.
+func (p *Project) Subnets() Resources[v1.Subnet, v1.CreateSubnet, v1.UpdateSubnet] {
+	return ResourcesOf[v1.Subnet, v1.CreateSubnet, v1.UpdateSubnet](p, "subnets")
+}
+
+// SecurityGroups returns the client for the project's resources of the kind security-group.
+func (p *Project) SecurityGroups() Resources[v1.SecurityGroup, v1.CreateSecurityGroup, v1.UpdateSecurityGroup] {
+	return ResourcesOf[v1.SecurityGroup, v1.CreateSecurityGroup, v1.UpdateSecurityGroup](p, "security-groups")
+}
+
+// SecurityGroupRules returns the client for the project's resources of the kind security-group-rule.
+func (p *Project) SecurityGroupRules() Resources[v1.SecurityGroupRule, v1.CreateSecurityGroupRule, v1.UpdateSecurityGroupRule] {
+	return ResourcesOf[v1.SecurityGroupRule, v1.CreateSecurityGroupRule, v1.UpdateSecurityGroupRule](p, "security-group-rules")
+}
+
+// LoadBalancers returns the client for the project's resources of the kind load-balancer.
+func (p *Project) LoadBalancers() Resources[v1.LoadBalancer, v1.CreateLoadBalancer, v1.UpdateLoadBalancer] {
+	return ResourcesOf[v1.LoadBalancer, v1.CreateLoadBalancer, v1.UpdateLoadBalancer](p, "load-balancers")
+}
+
+// FloatingIPs returns the client for the project's resources of the kind floating-ip.
+func (p *Project) FloatingIPs() Resources[v1.FloatingIP, v1.CreateFloatingIP, v1.UpdateFloatingIP] {
+	return ResourcesOf[v1.FloatingIP, v1.CreateFloatingIP, v1.UpdateFloatingIP](p, "floating-ips")
+}

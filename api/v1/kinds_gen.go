@@ -79,3 +79,281 @@ type UpdateSubscription struct {
 	// Send nothing, and discard the events that are waiting.
 	Disabled *bool `json:"disabled,omitempty"`
 }
+
+// VPC is a VPC. A VPC is a private network of a project, which routes between its subnets and to the public network.
+type VPC struct {
+	hcp.ResourceView
+	// The IPv4 or IPv6 range that contains its subnets, such as 10.0.0.0/16. Other VPCs may use the same range.
+	CIDR string `json:"cidr"`
+	// An IPv6 range in addition to an IPv4 cidr, such as fd00:1::/48.
+	IPv6CIDR string `json:"ipv6_cidr,omitempty"`
+	// Do not connect it to the public network. It then has no outbound NAT and no floating IPs.
+	Isolated bool `json:"isolated,omitempty"`
+	// The public source address of its outbound connections, for each IP version that has an IP pool.
+	NatAddresses []string `json:"nat_addresses,omitempty"`
+}
+
+// CreateVPC is the request to create a VPC.
+type CreateVPC struct {
+	Name        string            `json:"name"`
+	Description string            `json:"description,omitempty"`
+	Labels      map[string]string `json:"labels,omitempty"`
+	// The IPv4 or IPv6 range that contains its subnets, such as 10.0.0.0/16. Other VPCs may use the same range.
+	CIDR string `json:"cidr"`
+	// An IPv6 range in addition to an IPv4 cidr, such as fd00:1::/48.
+	IPv6CIDR string `json:"ipv6_cidr,omitempty"`
+	// Do not connect it to the public network. It then has no outbound NAT and no floating IPs.
+	Isolated bool `json:"isolated,omitempty"`
+}
+
+// UpdateVPC is the request to update a VPC. Each field that is not nil replaces the stored one.
+type UpdateVPC struct {
+	Name        *string            `json:"name,omitempty"`
+	Description *string            `json:"description,omitempty"`
+	Labels      *map[string]string `json:"labels,omitempty"`
+}
+
+// Subnet is a subnet. A subnet is a range of a VPC in one zone, which VMs are attached to.
+type Subnet struct {
+	hcp.ResourceView
+	// The VPC that it is part of.
+	VPC string `json:"vpc"`
+	// A range of the VPC that no other subnet overlaps, such as 10.0.1.0/24. An IPv6 range is a /64.
+	CIDR string `json:"cidr"`
+	// An IPv6 /64 of the VPC in addition to an IPv4 cidr.
+	IPv6CIDR string `json:"ipv6_cidr,omitempty"`
+	// The name or ID of the zone whose VMs can use it.
+	Zone string `json:"zone"`
+	// The DNS servers that DHCP offers. If omitted, the operator's are used.
+	DNSServers []string `json:"dns_servers,omitempty"`
+	// The address of the VPC's router in cidr.
+	Gateway string `json:"gateway,omitempty"`
+	// The ID of the zone.
+	ZoneID string `json:"zone_id,omitempty"`
+}
+
+// CreateSubnet is the request to create a subnet.
+type CreateSubnet struct {
+	Name        string            `json:"name"`
+	Description string            `json:"description,omitempty"`
+	Labels      map[string]string `json:"labels,omitempty"`
+	// The VPC that it is part of.
+	VPC string `json:"vpc"`
+	// A range of the VPC that no other subnet overlaps, such as 10.0.1.0/24. An IPv6 range is a /64.
+	CIDR string `json:"cidr"`
+	// An IPv6 /64 of the VPC in addition to an IPv4 cidr.
+	IPv6CIDR string `json:"ipv6_cidr,omitempty"`
+	// The name or ID of the zone whose VMs can use it.
+	Zone string `json:"zone"`
+	// The DNS servers that DHCP offers. If omitted, the operator's are used.
+	DNSServers []string `json:"dns_servers,omitempty"`
+}
+
+// UpdateSubnet is the request to update a subnet. Each field that is not nil replaces the stored one.
+type UpdateSubnet struct {
+	Name        *string            `json:"name,omitempty"`
+	Description *string            `json:"description,omitempty"`
+	Labels      *map[string]string `json:"labels,omitempty"`
+	// The DNS servers that DHCP offers. If omitted, the operator's are used.
+	DNSServers *[]string `json:"dns_servers,omitempty"`
+}
+
+// SecurityGroup is a security group. A security group is a stateful firewall for VMs in a VPC, which denies the inbound connections that no rule allows.
+type SecurityGroup struct {
+	hcp.ResourceView
+	// The VPC in which it applies.
+	VPC string `json:"vpc"`
+	// Allow only the outbound connections that egress rules name. Otherwise the group allows all.
+	RestrictEgress bool `json:"restrict_egress,omitempty"`
+	// Limit the traffic to each NIC of its VMs, in Mbit/s. The lowest limit of a VM's groups applies.
+	IngressMbps int64 `json:"ingress_mbps,omitempty"`
+	// Limit the traffic from each NIC of its VMs, in Mbit/s. The lowest limit of a VM's groups applies.
+	EgressMbps int64 `json:"egress_mbps,omitempty"`
+}
+
+// CreateSecurityGroup is the request to create a security group.
+type CreateSecurityGroup struct {
+	Name        string            `json:"name"`
+	Description string            `json:"description,omitempty"`
+	Labels      map[string]string `json:"labels,omitempty"`
+	// The VPC in which it applies.
+	VPC string `json:"vpc"`
+	// Allow only the outbound connections that egress rules name. Otherwise the group allows all.
+	RestrictEgress bool `json:"restrict_egress,omitempty"`
+	// Limit the traffic to each NIC of its VMs, in Mbit/s. The lowest limit of a VM's groups applies.
+	IngressMbps int64 `json:"ingress_mbps,omitempty"`
+	// Limit the traffic from each NIC of its VMs, in Mbit/s. The lowest limit of a VM's groups applies.
+	EgressMbps int64 `json:"egress_mbps,omitempty"`
+}
+
+// UpdateSecurityGroup is the request to update a security group. Each field that is not nil replaces the stored one.
+type UpdateSecurityGroup struct {
+	Name        *string            `json:"name,omitempty"`
+	Description *string            `json:"description,omitempty"`
+	Labels      *map[string]string `json:"labels,omitempty"`
+	// Allow only the outbound connections that egress rules name. Otherwise the group allows all.
+	RestrictEgress *bool `json:"restrict_egress,omitempty"`
+	// Limit the traffic to each NIC of its VMs, in Mbit/s. The lowest limit of a VM's groups applies.
+	IngressMbps *int64 `json:"ingress_mbps,omitempty"`
+	// Limit the traffic from each NIC of its VMs, in Mbit/s. The lowest limit of a VM's groups applies.
+	EgressMbps *int64 `json:"egress_mbps,omitempty"`
+}
+
+// SecurityGroupRule is a security group rule. A security group rule allows connections between the VMs of a security group and a CIDR or another group.
+type SecurityGroupRule struct {
+	hcp.ResourceView
+	// The security group that it is part of.
+	SecurityGroup string `json:"security_group"`
+	// Whether it allows connections to or from the group's VMs. Defaults to ingress. It is one of ingress, egress.
+	Direction string `json:"direction,omitempty"`
+	// The protocol to allow. icmp includes ICMPv6. It is one of tcp, udp, icmp, any.
+	Protocol string `json:"protocol"`
+	// The destination port or range, such as 443 or 8000-8080. Required for tcp and udp.
+	Ports string `json:"ports,omitempty"`
+	// The addresses at the other end, such as 0.0.0.0/0 or ::/0. Set either this or remote_group.
+	CIDR string `json:"cidr,omitempty"`
+	// A security group of the same VPC whose VMs are at the other end.
+	RemoteGroup string `json:"remote_group,omitempty"`
+}
+
+// CreateSecurityGroupRule is the request to create a security group rule.
+type CreateSecurityGroupRule struct {
+	Name        string            `json:"name"`
+	Description string            `json:"description,omitempty"`
+	Labels      map[string]string `json:"labels,omitempty"`
+	// The security group that it is part of.
+	SecurityGroup string `json:"security_group"`
+	// Whether it allows connections to or from the group's VMs. Defaults to ingress. It is one of ingress, egress.
+	Direction string `json:"direction,omitempty"`
+	// The protocol to allow. icmp includes ICMPv6. It is one of tcp, udp, icmp, any.
+	Protocol string `json:"protocol"`
+	// The destination port or range, such as 443 or 8000-8080. Required for tcp and udp.
+	Ports string `json:"ports,omitempty"`
+	// The addresses at the other end, such as 0.0.0.0/0 or ::/0. Set either this or remote_group.
+	CIDR string `json:"cidr,omitempty"`
+	// A security group of the same VPC whose VMs are at the other end.
+	RemoteGroup string `json:"remote_group,omitempty"`
+}
+
+// UpdateSecurityGroupRule is the request to update a security group rule. Each field that is not nil replaces the stored one.
+type UpdateSecurityGroupRule struct {
+	Name        *string            `json:"name,omitempty"`
+	Description *string            `json:"description,omitempty"`
+	Labels      *map[string]string `json:"labels,omitempty"`
+	// Whether it allows connections to or from the group's VMs. Defaults to ingress. It is one of ingress, egress.
+	Direction *string `json:"direction,omitempty"`
+	// The protocol to allow. icmp includes ICMPv6. It is one of tcp, udp, icmp, any.
+	Protocol *string `json:"protocol,omitempty"`
+	// The destination port or range, such as 443 or 8000-8080. Required for tcp and udp.
+	Ports *string `json:"ports,omitempty"`
+	// The addresses at the other end, such as 0.0.0.0/0 or ::/0. Set either this or remote_group.
+	CIDR *string `json:"cidr,omitempty"`
+	// A security group of the same VPC whose VMs are at the other end.
+	RemoteGroup *string `json:"remote_group,omitempty"`
+}
+
+// LoadBalancer is a load balancer. A load balancer spreads TCP and UDP connections over the healthy VMs among its members.
+type LoadBalancer struct {
+	hcp.ResourceView
+	// The subnet that its IP address is from. Members can be on any subnet of that VPC.
+	Subnet string `json:"subnet"`
+	// The IP address to use in the subnet's cidr. If omitted, HCP chooses one.
+	Address string `json:"address,omitempty"`
+	// The ports to forward, as PROTOCOL/PORT or PROTOCOL/PORT:MEMBER_PORT, such as tcp/80:8080 or udp/53.
+	Listeners []string `json:"listeners"`
+	// The VMs that are members.
+	VMs []string `json:"vms,omitempty"`
+	// The VMs of the VPC that have all of these labels are members too.
+	Selector map[string]string `json:"selector,omitempty"`
+	// Send connections to every running member without checking it.
+	NoHealthChecks bool `json:"no_health_checks,omitempty"`
+	// The seconds between two health checks of a member. Defaults to 5.
+	HealthIntervalS int64 `json:"health_interval_s,omitempty"`
+	// How many checks in a row must fail before a member gets no new connections. Defaults to 2.
+	HealthFailures int64 `json:"health_failures,omitempty"`
+	// Its IP address in the subnet.
+	IPAddress string `json:"ip_address,omitempty"`
+}
+
+// CreateLoadBalancer is the request to create a load balancer.
+type CreateLoadBalancer struct {
+	Name        string            `json:"name"`
+	Description string            `json:"description,omitempty"`
+	Labels      map[string]string `json:"labels,omitempty"`
+	// The subnet that its IP address is from. Members can be on any subnet of that VPC.
+	Subnet string `json:"subnet"`
+	// The IP address to use in the subnet's cidr. If omitted, HCP chooses one.
+	Address string `json:"address,omitempty"`
+	// The ports to forward, as PROTOCOL/PORT or PROTOCOL/PORT:MEMBER_PORT, such as tcp/80:8080 or udp/53.
+	Listeners []string `json:"listeners"`
+	// The VMs that are members.
+	VMs []string `json:"vms,omitempty"`
+	// The VMs of the VPC that have all of these labels are members too.
+	Selector map[string]string `json:"selector,omitempty"`
+	// Send connections to every running member without checking it.
+	NoHealthChecks bool `json:"no_health_checks,omitempty"`
+	// The seconds between two health checks of a member. Defaults to 5.
+	HealthIntervalS int64 `json:"health_interval_s,omitempty"`
+	// How many checks in a row must fail before a member gets no new connections. Defaults to 2.
+	HealthFailures int64 `json:"health_failures,omitempty"`
+}
+
+// UpdateLoadBalancer is the request to update a load balancer. Each field that is not nil replaces the stored one.
+type UpdateLoadBalancer struct {
+	Name        *string            `json:"name,omitempty"`
+	Description *string            `json:"description,omitempty"`
+	Labels      *map[string]string `json:"labels,omitempty"`
+	// The ports to forward, as PROTOCOL/PORT or PROTOCOL/PORT:MEMBER_PORT, such as tcp/80:8080 or udp/53.
+	Listeners *[]string `json:"listeners,omitempty"`
+	// The VMs that are members.
+	VMs *[]string `json:"vms,omitempty"`
+	// The VMs of the VPC that have all of these labels are members too.
+	Selector *map[string]string `json:"selector,omitempty"`
+	// Send connections to every running member without checking it.
+	NoHealthChecks *bool `json:"no_health_checks,omitempty"`
+	// The seconds between two health checks of a member. Defaults to 5.
+	HealthIntervalS *int64 `json:"health_interval_s,omitempty"`
+	// How many checks in a row must fail before a member gets no new connections. Defaults to 2.
+	HealthFailures *int64 `json:"health_failures,omitempty"`
+}
+
+// FloatingIP is a floating IP. A floating IP is a public IP address that a project keeps, and can move between its VMs and load balancers.
+type FloatingIP struct {
+	hcp.ResourceView
+	// The name or ID of the IP pool to take it from. If omitted, HCP takes an IPv4 address from any pool.
+	Pool string `json:"pool,omitempty"`
+	// The public IP address to use. If omitted, HCP chooses one.
+	Address string `json:"address,omitempty"`
+	// The VM that it forwards to, on its first NIC that is on a subnet.
+	VM string `json:"vm,omitempty"`
+	// The load balancer that it forwards to instead of a VM.
+	LoadBalancer string `json:"load_balancer,omitempty"`
+	// The public IP address.
+	IPAddress string `json:"ip_address,omitempty"`
+}
+
+// CreateFloatingIP is the request to create a floating IP.
+type CreateFloatingIP struct {
+	Name        string            `json:"name"`
+	Description string            `json:"description,omitempty"`
+	Labels      map[string]string `json:"labels,omitempty"`
+	// The name or ID of the IP pool to take it from. If omitted, HCP takes an IPv4 address from any pool.
+	Pool string `json:"pool,omitempty"`
+	// The public IP address to use. If omitted, HCP chooses one.
+	Address string `json:"address,omitempty"`
+	// The VM that it forwards to, on its first NIC that is on a subnet.
+	VM string `json:"vm,omitempty"`
+	// The load balancer that it forwards to instead of a VM.
+	LoadBalancer string `json:"load_balancer,omitempty"`
+}
+
+// UpdateFloatingIP is the request to update a floating IP. Each field that is not nil replaces the stored one.
+type UpdateFloatingIP struct {
+	Name        *string            `json:"name,omitempty"`
+	Description *string            `json:"description,omitempty"`
+	Labels      *map[string]string `json:"labels,omitempty"`
+	// The VM that it forwards to, on its first NIC that is on a subnet.
+	VM *string `json:"vm,omitempty"`
+	// The load balancer that it forwards to instead of a VM.
+	LoadBalancer *string `json:"load_balancer,omitempty"`
+}

@@ -41,6 +41,9 @@ func (p *plane) devWorld(ctx context.Context, ready *readyFile) error {
 	if err := p.devFlavors(ctx); err != nil {
 		return err
 	}
+	if err := p.devNetwork(ctx); err != nil {
+		return err
+	}
 	ready.SimURL = p.simURL
 	id, err := p.ensureCluster(ctx, hcp.Cluster{Name: simCluster, Driver: "sim", Endpoint: ready.SimURL})
 	if err != nil {

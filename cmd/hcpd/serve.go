@@ -29,6 +29,7 @@ import (
 	"github.com/lotuscloud/hcp/drivers/vsphere"
 	files "github.com/lotuscloud/hcp/images"
 	"github.com/lotuscloud/hcp/internal/admission"
+	"github.com/lotuscloud/hcp/internal/backend"
 	"github.com/lotuscloud/hcp/internal/clock"
 	"github.com/lotuscloud/hcp/internal/config"
 	"github.com/lotuscloud/hcp/internal/diskcopy"
@@ -37,6 +38,7 @@ import (
 	"github.com/lotuscloud/hcp/internal/ident"
 	"github.com/lotuscloud/hcp/internal/kind"
 	"github.com/lotuscloud/hcp/internal/metering"
+	"github.com/lotuscloud/hcp/internal/netsync"
 	"github.com/lotuscloud/hcp/internal/notify"
 	"github.com/lotuscloud/hcp/internal/observability"
 	"github.com/lotuscloud/hcp/internal/vmmetrics"
@@ -69,6 +71,8 @@ type plane struct {
 	cert      *certificate          // nil: plain HTTP
 	kinds     kind.Registry
 	admission *admission.Service
+	backends  *backend.Registry
+	syncer    *netsync.Syncer
 	notifier  *notify.Service
 	vmMetrics *vmmetrics.Reader
 	api       *api.Server
@@ -181,7 +185,7 @@ func serve(ctx context.Context, cfg config.Config, registered kind.Registry, std
 	if err != nil {
 		return err
 	}
-	undo = append(undo, stopVMMetrics)
+	undo = append(undo, stopVMMetrics, p.openBackends())
 	if err := p.startNode(); err != nil {
 		return err
 	}
@@ -310,7 +314,7 @@ func (p *plane) startNode() (err error) {
 		Clock:   p.clock, IDs: p.ids, Jitter: jitter, Log: p.log, Observer: p.observer,
 		Jobs: jobs, Cluster: clusters, Idle: p.cfg.ActorIdle, Scan: p.cfg.ActorScan, Keep: p.cfg.HistoryKeep, ReportImageLoss: p.keptImages.ReportLoss,
 		OldestUnread: metering.Backlog, Copier: diskcopy.New(p.cfg.MovesDir()), MaxMoves: p.cfg.Moves.MaxConcurrent, Images: p.keptImages,
-		Installation: p.formats.Installation, Kinds: p.kinds, Children: p.admission, Metrics: p.vmMetrics.Local,
+		Installation: p.formats.Installation, Kinds: p.kinds, Children: p.admission, Syncer: p.syncer, Metrics: p.vmMetrics.Local,
 	})
 	return err
 }

@@ -4,6 +4,7 @@ package kinds
 import (
 	"github.com/lotuscloud/hcp/internal/kind"
 	"github.com/lotuscloud/hcp/internal/kinds/drain"
+	"github.com/lotuscloud/hcp/internal/kinds/networking"
 	"github.com/lotuscloud/hcp/internal/kinds/sshkeys"
 	"github.com/lotuscloud/hcp/internal/kinds/subscriptions"
 )
@@ -13,6 +14,12 @@ func All() kind.Registry {
 	return kind.Registry{
 		sshkeys.Kind(),
 		subscriptions.Kind(),
+		networking.VPCKind(),
+		networking.SubnetKind(),
+		networking.SecurityGroupKind(),
+		networking.RuleKind(),
+		networking.LoadBalancerKind(),
+		networking.FloatingIPKind(),
 		drain.Kind(),
 	}
 }

@@ -1,0 +1,16 @@
+package main
+
+import (
+	"github.com/lotuscloud/hcp/internal/backend"
+	"github.com/lotuscloud/hcp/internal/backend/simulated"
+	"github.com/lotuscloud/hcp/internal/netsync"
+)
+
+// openBackends sets up the network and DNS providers. It does not connect to them.
+func (p *plane) openBackends() (closeAll func()) {
+	p.backends = &backend.Registry{Store: p.store, Sealer: p.sealer, Clock: p.clock, Drivers: map[string]backend.Driver{
+		"sim-network": new(simulated.World).Driver(backend.Network),
+	}}
+	p.syncer = &netsync.Syncer{Store: p.store, Providers: p.backends}
+	return func() { _ = p.backends.Close() }
+}

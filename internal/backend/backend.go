@@ -1,0 +1,86 @@
+// Package backend is the contract of the providers that are not hypervisors, such as OVN and PowerDNS, and their
+// registry. HCP describes the objects that should exist, and a Backend makes it so. Start reading at Backend.
+package backend
+
+import (
+	"context"
+	"time"
+
+	"github.com/lotuscloud/hcp/domain/hcp"
+	"github.com/lotuscloud/hcp/internal/clock"
+)
+
+// Service is what a provider does. An installation has at most one provider of each.
+type Service string
+
+// The services. The packages network and dns define their objects.
+const (
+	Network Service = "network"
+	DNS     Service = "dns"
+)
+
+// Object is the whole desired state of one resource or VM at a provider.
+type Object interface {
+	// ObjectID is the ID of the resource or VM.
+	ObjectID() string
+	// Needs lists the objects that must exist before this one can.
+	Needs() []string
+}
+
+// Want reads an object from the store. It returns nil if the object should not exist.
+type Want func(ctx context.Context) (Object, error)
+
+// Backend is the connection to one provider. It is safe for concurrent use. It marks what it creates with the
+// installation and the object's ID, and changes nothing else.
+//
+// Errors are *hcp.Error, whose message tenants may see, so it names no host or product; the cause has the details.
+// An outage is PROVIDER_UNAVAILABLE.
+type Backend interface {
+	// Check only reads. It returns the provider's version, or the error that keeps it from working, with a remedy
+	// for the operator. warnings are faults that affect only a part of the service.
+	Check(ctx context.Context) (version string, warnings []string, err error)
+	// Sync creates, updates or removes an object, and reports whether it had to. Once it returns, the change is in
+	// force. Of concurrent calls on any node, the one that called want last decides, so Sync may call it repeatedly.
+	// It returns Missing if the provider lacks one of the object's Needs.
+	Sync(ctx context.Context, id string, want Want) (changed bool, err error)
+	// Drifted only reads. Given all objects that should exist, it returns the IDs of those that are absent or
+	// different, and of the installation's other objects.
+	Drifted(ctx context.Context, all []Object) (ids []string, err error)
+	Close() error
+}
+
+// Missing is the error for an object that needs another one, which the caller syncs first.
+type Missing struct{ ID string }
+
+func (m Missing) Error() string { return "the provider does not have " + m.ID }
+
+// Provider is a registration. Its credentials are sealed apart, under CredentialContext.
+type Provider struct {
+	ID        string            `json:"id"`
+	Name      string            `json:"name"`
+	Service   Service           `json:"service"`
+	Driver    string            `json:"driver"`
+	Endpoint  string            `json:"endpoint"`
+	Options   map[string]string `json:"options,omitempty"`
+	CreatedAt time.Time         `json:"created_at"`
+}
+
+// CredentialContext names a provider's secret, which is a JSON object of strings, and binds it to the provider.
+func CredentialContext(id string) string { return "provider/" + id + "/credentials" }
+
+// Config is what a driver opens a Backend with.
+type Config struct {
+	Endpoint     string
+	Options      map[string]string
+	Credentials  map[string]hcp.Secret
+	Installation string
+	Clock        clock.Clock
+}
+
+// Driver is one kind of provider.
+type Driver struct {
+	Service Service
+	// Open does not connect. It returns INVALID_REQUEST for an invalid endpoint, and for an invalid or unknown option
+	// or credential.
+	Open func(Config) (Backend, error)
+}

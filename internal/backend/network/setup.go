@@ -1,0 +1,55 @@
+package network
+
+import (
+	"cmp"
+	"net/netip"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/lotuscloud/hcp/domain/hcp"
+)
+
+// Settings are the options that every network provider has.
+type Settings struct {
+	MTU int          // option mtu
+	DNS []netip.Addr // option dns_servers, for subnets without their own
+}
+
+// SettingsOf validates and returns the shared options of a provider.
+func SettingsOf(options map[string]string) (s Settings, err error) {
+	if s.MTU, err = strconv.Atoi(cmp.Or(options["mtu"], "1400")); err != nil || s.MTU < 1280 || s.MTU > 9000 {
+		return s, hcp.InvalidField("/options/mtu", "invalid_option", "the option mtu must be a number from 1280 to 9000")
+	}
+	for _, server := range strings.FieldsFunc(options["dns_servers"], func(r rune) bool { return r == ',' || r == ' ' }) {
+		ip, err := netip.ParseAddr(server)
+		if err != nil || ip.Zone() != "" {
+			return s, hcp.InvalidField("/options/dns_servers", "invalid_option", "the option dns_servers must be IP addresses, separated by commas")
+		}
+		s.DNS = append(s.DNS, ip.Unmap())
+	}
+	return s, nil
+}
+
+// Pool is a range of the public network, from which VPCs get their NAT addresses and projects their floating IPs.
+type Pool struct {
+	ID        hcp.NetworkID    `json:"id"`
+	Name      string           `json:"name"`
+	CIDR      netip.Prefix     `json:"cidr"`
+	Gateway   netip.Addr       `json:"gateway"`
+	Range     hcp.AddressRange `json:"range"`
+	CreatedAt time.Time        `json:"created_at"`
+}
+
+// Network returns the pool in the form that addresses are allocated from.
+func (p Pool) Network() hcp.Network {
+	return hcp.Network{ID: p.ID, Name: p.Name, CIDR: p.CIDR.String(), Gateway: p.Gateway.String(), AllocationRange: p.Range}
+}
+
+// VLAN bridges a subnet to a VLAN, so that VMs without port security can join it on clusters that do not run OVN.
+type VLAN struct {
+	Subnet  string                   `json:"subnet"`
+	Project hcp.ProjectID            `json:"project"`
+	ID      int                      `json:"vlan"`
+	On      map[hcp.ClusterID]string `json:"on"` // as hcp.Network.On
+}

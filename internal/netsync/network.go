@@ -1,0 +1,67 @@
+package netsync
+
+import (
+	"context"
+	"encoding/json"
+	"net/netip"
+
+	"github.com/lotuscloud/hcp/domain/hcp"
+	"github.com/lotuscloud/hcp/internal/backend"
+	"github.com/lotuscloud/hcp/internal/backend/network"
+	"github.com/lotuscloud/hcp/internal/kinds/networking"
+	"github.com/lotuscloud/hcp/persistence"
+)
+
+func networkSources() []source {
+	return []source{
+		{networking.KindVPC, backend.Network, reader.vpc, nil},
+		{networking.KindSubnet, backend.Network, reader.subnet, nil},
+		{networking.KindSecurityGroup, backend.Network, reader.securityGroup, reader.membersOfGroup},
+		{networking.KindRule, backend.Network, nil, reader.groupOfRule},
+		{"vm", backend.Network, reader.ports, nil},
+		{networking.KindLoadBalancer, backend.Network, reader.loadBalancer, nil},
+		{networking.KindFloatingIP, backend.Network, reader.floatingIP, reader.balancersOfProject},
+	}
+}
+
+func (r reader) vpc(ctx context.Context, id string) (backend.Object, error) {
+	o, isWanted, err := load[networking.VPCSpec, networking.VPCStatus](ctx, r, id)
+	if !isWanted {
+		return nil, err
+	}
+	pools, err := networking.Pools(ctx, r.store)
+	vpc := network.VPC{ID: id, CIDRs: o.Spec.CIDRs()}
+	for _, ip := range addresses(o.Status.NATAddresses) {
+		for _, p := range pools {
+			if p.CIDR.Contains(ip) {
+				vpc.Uplinks = append(vpc.Uplinks, network.Uplink{Address: netip.PrefixFrom(ip, p.CIDR.Bits()), Gateway: p.Gateway})
+				break
+			}
+		}
+	}
+	return vpc, err
+}
+
+func (r reader) subnet(ctx context.Context, id string) (backend.Object, error) {
+	o, isWanted, err := load[networking.SubnetSpec, networking.SubnetStatus](ctx, r, id)
+	if !isWanted {
+		return nil, err
+	}
+	var vlan network.VLAN
+	record, err := r.store.GetRecord(ctx, persistence.RecordSubnetVLAN, id)
+	if err == nil {
+		err = json.Unmarshal(record.Body, &vlan)
+	} else if hcp.IsCode(err, hcp.CodeNotFound) {
+		err = nil
+	}
+	return network.Subnet{ID: id, VPC: o.Spec.VPC, CIDRs: o.Spec.CIDRs(), DNS: addresses(o.Spec.DNSServers), VLAN: vlan.ID}, err
+}
+
+func addresses(validated []string) (ips []netip.Addr) {
+	for _, text := range validated {
+		if ip, err := netip.ParseAddr(text); err == nil {
+			ips = append(ips, ip)
+		}
+	}
+	return ips
+}

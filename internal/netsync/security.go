@@ -1,0 +1,101 @@
+package netsync
+
+import (
+	"context"
+
+	"github.com/lotuscloud/hcp/domain/hcp"
+	"github.com/lotuscloud/hcp/internal/backend"
+	"github.com/lotuscloud/hcp/internal/backend/network"
+	"github.com/lotuscloud/hcp/internal/kinds/networking"
+)
+
+func (r reader) securityGroup(ctx context.Context, id string) (backend.Object, error) {
+	o, isWanted, err := load[networking.SecurityGroupSpec, struct{}](ctx, r, id)
+	if !isWanted {
+		return nil, err
+	}
+	group := network.SecurityGroup{ID: id, RestrictEgress: o.Spec.RestrictEgress}
+	rules, err := referring[networking.RuleSpec, struct{}](ctx, r, o.Project, id, networking.KindRule)
+	for _, stored := range rules {
+		if stored.Spec.Group != id { // It names this group as its remote one.
+			continue
+		}
+		rule, err := stored.Spec.Parse()
+		if err != nil {
+			return nil, err
+		}
+		group.Rules = append(group.Rules, rule)
+	}
+	return group, err
+}
+
+func (r reader) groupOfRule(ctx context.Context, id string) ([]string, error) {
+	o, _, err := load[networking.RuleSpec, struct{}](ctx, r, id)
+	return []string{o.Spec.Group}, err
+}
+
+// membersOfGroup returns the VMs whose ports have the group's rate limits.
+func (r reader) membersOfGroup(ctx context.Context, id string) (ids []string, err error) {
+	o, isWanted, err := load[networking.SecurityGroupSpec, struct{}](ctx, r, id)
+	if !isWanted {
+		return nil, err
+	}
+	members, err := r.referringVMs(ctx, o.Project, id)
+	for _, m := range members {
+		ids = append(ids, string(m.VM.ID))
+	}
+	return ids, err
+}
+
+func (r reader) ports(ctx context.Context, id string) (backend.Object, error) {
+	known, err := r.vm(ctx, id)
+	if err != nil {
+		return nil, err
+	}
+	return r.portsOf(ctx, known.VM)
+}
+
+func (r reader) portsOf(ctx context.Context, vm hcp.VM) (backend.Object, error) {
+	nics, err := networking.NICsOf(ctx, r.store, vm)
+	if err != nil || len(nics) == 0 {
+		return nil, err
+	}
+	groups := make([]networking.SecurityGroup, len(vm.SecurityGroups))
+	for i, id := range vm.SecurityGroups {
+		if groups[i], err = networking.Get[networking.SecurityGroupSpec, struct{}](ctx, r.store, vm.Project, networking.KindSecurityGroup, id); err != nil {
+			return nil, err
+		}
+	}
+	o := network.VM{ID: string(vm.ID)}
+	for _, nic := range nics {
+		if nic.Port != "" {
+			o.Ports = append(o.Ports, portOf(nic, !vm.NoPortSecurity, groups))
+		}
+	}
+	if len(o.Ports) == 0 {
+		return nil, nil
+	}
+	return o, nil
+}
+
+func portOf(nic networking.NIC, isSecured bool, groups []networking.SecurityGroup) network.Port {
+	port := network.Port{ID: nic.Port, Subnet: string(nic.Network), MAC: nic.MAC, Secured: isSecured}
+	for _, a := range nic.Addresses {
+		port.Addresses = append(port.Addresses, a.Addr())
+	}
+	for _, g := range groups {
+		if g.Spec.VPC == nic.VPC {
+			port.Groups = append(port.Groups, g.ID)
+			port.IngressMbps, port.EgressMbps = lowerLimit(port.IngressMbps, g.Spec.IngressMbps), lowerLimit(port.EgressMbps, g.Spec.EgressMbps)
+		}
+	}
+	return port
+}
+
+// lowerLimit treats 0 as unlimited.
+func lowerLimit(a, b int) int {
+	if a == 0 || b == 0 {
+		return a + b
+	}
+	return min(a, b)
+}
