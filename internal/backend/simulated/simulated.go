@@ -1,4 +1,5 @@
-// Package simulated is the network provider of hcpd --dev. It keeps its objects in memory and carries no traffic.
+// Package simulated is the network and DNS providers of hcpd --dev. They keep their objects in memory and carry no
+// traffic. Start reading at World.
 package simulated
 
 import (
@@ -10,6 +11,7 @@ import (
 
 	"github.com/lotuscloud/hcp/domain/hcp"
 	"github.com/lotuscloud/hcp/internal/backend"
+	"github.com/lotuscloud/hcp/internal/backend/network"
 )
 
 // World is one simulated provider, which outlives the connections to it.
@@ -21,8 +23,24 @@ type World struct {
 // Driver returns the driver of a World. The option down=true simulates an outage.
 func (w *World) Driver(s backend.Service) backend.Driver {
 	return backend.Driver{Service: s, Open: func(c backend.Config) (backend.Backend, error) {
+		if err := validate(s, c); err != nil {
+			return nil, err
+		}
 		return connection{w, c.Installation, c.Options["down"] == "true"}, nil
 	}}
+}
+
+func validate(s backend.Service, c backend.Config) error {
+	if down, isSet := c.Options["down"]; isSet && down != "true" && down != "false" {
+		return hcp.InvalidField("/options/down", "invalid_option", "the option down must be true or false")
+	}
+	if s == backend.DNS {
+		return c.RefuseUnknown([]string{"down", "nameservers"}, nil)
+	}
+	if _, err := network.SettingsOf(c.Options); err != nil {
+		return err
+	}
+	return c.RefuseUnknown([]string{"down", "mtu", "dns_servers"}, nil)
 }
 
 // Objects returns what an installation has, by ID.

@@ -1,0 +1,26 @@
+package simulated
+
+import (
+	"testing"
+
+	"github.com/lotuscloud/hcp/domain/hcp"
+	"github.com/lotuscloud/hcp/internal/backend"
+	"github.com/lotuscloud/hcp/internal/backend/backendtest"
+)
+
+func TestNetworkConformance(t *testing.T) {
+	backendtest.Run(t, backendtest.Suite{
+		Driver:      new(World).Driver(backend.Network),
+		Unreachable: backend.Config{Options: map[string]string{"down": "true"}},
+		Fixture:     backendtest.Network,
+	})
+}
+
+func TestInvalidOptionsAreRefused(t *testing.T) {
+	for key, value := range map[string]string{"mtu": "100", "dns_servers": "ns1", "down": "maybe"} {
+		_, err := new(World).Driver(backend.Network).Open(backend.Config{Options: map[string]string{key: value}})
+		if !hcp.IsCode(err, hcp.CodeInvalidRequest) {
+			t.Errorf("%s=%s: %v; want INVALID_REQUEST", key, value, err)
+		}
+	}
+}
