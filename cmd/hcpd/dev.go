@@ -45,7 +45,8 @@ func (p *plane) devWorld(ctx context.Context, ready *readyFile) error {
 		return err
 	}
 	ready.SimURL = p.simURL
-	id, err := p.ensureCluster(ctx, hcp.Cluster{Name: simCluster, Driver: "sim", Endpoint: ready.SimURL})
+	id, err := p.ensureCluster(ctx, hcp.Cluster{Name: simCluster, Driver: "sim", Endpoint: ready.SimURL,
+		Options: map[string]string{"ovn_bridge": "br-int"}})
 	if err != nil {
 		return err
 	}

@@ -222,7 +222,7 @@ func (p *plane) do(ctx context.Context, c hcp.Command) (hcp.Answer, error) {
 	return a, err
 }
 
-// ensureCluster registers a cluster unless it is there with the same endpoint, and
+// ensureCluster registers a cluster unless it is there with the same endpoint and has the options of c, and
 // waits until it was probed.
 func (p *plane) ensureCluster(ctx context.Context, c hcp.Cluster) (hcp.ClusterID, error) {
 	st, err := p.store.LoadCluster(ctx, c.Name)
@@ -234,7 +234,10 @@ func (p *plane) ensureCluster(ctx context.Context, c hcp.Cluster) (hcp.ClusterID
 	default:
 		return "", err
 	}
-	if err != nil || st.Cluster.Endpoint != c.Endpoint {
+	if len(c.Options) > 0 {
+		maps.Copy(c.Options, st.Cluster.Options) // What an operator has set stays.
+	}
+	if err != nil || st.Cluster.Endpoint != c.Endpoint || len(c.Options) > len(st.Cluster.Options) {
 		_, err := p.do(ctx, hcp.Command{Verb: hcp.VerbClusterPut, Cluster: c.ID, Put: &hcp.PutCluster{Cluster: c, Unchecked: true}})
 		if hcp.IsCode(err, hcp.CodeConflict) { // another node that starts was faster
 			st, err = p.store.LoadCluster(ctx, c.Name)

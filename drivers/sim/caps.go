@@ -21,6 +21,9 @@ func (d *Driver) Probe(ctx context.Context) (hcp.ClusterInfo, error) {
 		info.Capabilities[hcp.CapGrowLive] = hcp.CapabilityState{Supported: true}
 		info.Capabilities[hcp.CapResizeLive] = hcp.CapabilityState{Reason: "a running VM can only grow"}
 	}
+	if d.hasOVN {
+		info.Capabilities[hcp.CapSubnets] = hcp.CapabilityState{Supported: true}
+	}
 	if !now.IsZero() {
 		info.ClockSkew = time.UnixMilli(a.Now).Sub(now).Round(time.Millisecond)
 	}
@@ -70,6 +73,7 @@ func capabilities(lacks []hcp.Capability) hcp.Capabilities {
 		hcp.CapTPM:            yes,
 		hcp.CapGPU:            yes,
 		hcp.CapGrowLive:       no("the cluster's hotplug option is not set"),
+		hcp.CapSubnets:        no("the cluster's ovn_bridge option is not set"),
 		hcp.CapPinHost:        yes,
 		hcp.CapAntiAffinity:   yes,
 	}

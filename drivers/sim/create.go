@@ -25,8 +25,11 @@ const (
 	secondNetwork  = "private"
 )
 
-func checkNetworks(names ...string) error {
-	if slices.ContainsFunc(names, func(n string) bool { return n != defaultNetwork && n != secondNetwork }) {
+func (d *Driver) checkNetworks(names ...string) error {
+	if !d.hasOVN && slices.Contains(names, hcp.OnOVN) {
+		return drivers.NoSubnets()
+	}
+	if slices.ContainsFunc(names, func(n string) bool { return n != defaultNetwork && n != secondNetwork && n != hcp.OnOVN }) {
 		return hcp.Errorf(hcp.CodeFeatureNotSupported, "unknown_network", "the cluster has no network with this name").
 			WithHint("omit the network to use the cluster's default")
 	}
@@ -36,7 +39,7 @@ func checkNetworks(names ...string) error {
 // Prepare derives the provider id from the VM's: the same VM gets
 // the same id again, and another one for each id that was taken.
 func (d *Driver) Prepare(ctx context.Context, _ drivers.Token, spec drivers.Spec, taken []string) (hcp.ProviderRef, error) {
-	if err := checkNetworks(spec.Networks...); err != nil {
+	if err := d.checkNetworks(spec.Networks...); err != nil {
 		return hcp.ProviderRef{}, err
 	}
 	host, err := d.chooseHost(ctx, spec)

@@ -49,7 +49,7 @@ func (d *Driver) NICs(ctx context.Context, vm hcp.VMID, ref hcp.ProviderRef) ([]
 
 // AddNIC implements drivers.NICManager.
 func (d *Driver) AddNIC(ctx context.Context, tok drivers.Token, ref hcp.ProviderRef, nic hcp.NIC, _ drivers.Spec) (drivers.Task, error) {
-	if err := checkNetworks(nic.On); err != nil {
+	if err := d.checkNetworks(nic.On); err != nil {
 		return drivers.Task{}, err
 	}
 	req := simapi.NICRequest{Target: ours(tok, ref), NIC: simapi.NIC{MAC: nic.MAC, IP: nic.IP()}}

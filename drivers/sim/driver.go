@@ -22,6 +22,7 @@ type Driver struct {
 	settle  time.Duration
 	lacks   []hcp.Capability
 	hotplug bool
+	hasOVN  bool
 	views   sync.Map // open consoles, as *view
 
 	closing sync.Once
@@ -40,7 +41,7 @@ var (
 // Credentials are {"user","password"}, or nil. Options: settle_time (a duration,
 // "0s" when absent): how long an unknown create may take to show; without: what the
 // cluster is to lack, comma-separated, for example uefi; hotplug (true or false): running VMs can only
-// grow, within limits.
+// grow, within limits; ovn_bridge (any name): NICs can be on subnets.
 func Open(_ context.Context, cfg drivers.Config) (drivers.Driver, error) {
 	cfg = cfg.WithDefaults()
 	var fields []hcp.FieldError
@@ -67,8 +68,14 @@ func Open(_ context.Context, cfg drivers.Config) (drivers.Driver, error) {
 			}
 			continue
 		}
+		if name == "ovn_bridge" {
+			if d.hasOVN = cfg.Options[name] != ""; !d.hasOVN {
+				wrong("/options/ovn_bridge", "invalid", "ovn_bridge must name a bridge, for example br-int")
+			}
+			continue
+		}
 		if name != "settle_time" {
-			wrong("/options/"+name, "unknown", "unknown option; valid options are hotplug, settle_time and without")
+			wrong("/options/"+name, "unknown", "unknown option; valid options are hotplug, ovn_bridge, settle_time and without")
 			continue
 		}
 		d.settle, err = time.ParseDuration(cfg.Options[name])

@@ -13,7 +13,8 @@ import (
 func Of(d drivers.Driver, product string, own hcp.Capabilities, lacked map[hcp.Capability]string) hcp.Capabilities {
 	yes := hcp.CapabilityState{Supported: true}
 	c := hcp.Capabilities{hcp.CapUEFI: yes, hcp.CapGuestAddresses: yes, hcp.CapPinHost: yes, hcp.CapAntiAffinity: yes, hcp.CapCloneVolumes: yes,
-		hcp.CapResizeLive: {Reason: "vCPUs and memory can be changed only while the VM is stopped"}}
+		hcp.CapResizeLive: {Reason: "vCPUs and memory can be changed only while the VM is stopped"},
+		hcp.CapSubnets:    {Reason: "the " + product + " driver cannot plug NICs into OVN; map the subnet to a VLAN instead"}}
 	for name, implemented := range drivers.Optional() {
 		c[name] = yes
 		if !implemented(d) {
