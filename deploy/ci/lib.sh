@@ -50,6 +50,18 @@ apt_install() {
   rm -f "$log"
 }
 
+# install_ovn: installs what deploy/ovn/lab.sh needs. The lab starts its own daemons, so the services of
+# new packages are turned off.
+install_ovn() {
+  local wanted services=()
+  PATH=$PATH:/usr/sbin command -v ovn-northd >/dev/null || services+=(ovn-central)
+  PATH=$PATH:/usr/sbin command -v ovn-controller >/dev/null || services+=(ovn-host)
+  PATH=$PATH:/usr/sbin command -v ovs-vswitchd >/dev/null || services+=(openvswitch-switch)
+  mapfile -t wanted < <(packages deploy/ovn/packages.txt)
+  apt_install "${wanted[@]}"
+  [ ${#services[@]} = 0 ] || [ ! -d /run/systemd/system ] || as_root systemctl disable --quiet --now "${services[@]}"
+}
+
 # conda_install PREFIX PACKAGE VERSION: installs a package from conda-forge. It fails if there is no micromamba.
 conda_install() {
   command -v micromamba >/dev/null || return 1
@@ -92,6 +104,9 @@ drop_scratch() {
   while read -r known; do
     as_root env HCP_HOSTS="${known%/*}" deploy/libvirt/host.sh stop "$(basename "$known" .dir)" >/dev/null 2>&1 || true
   done < <(as_root find "$scratch" -maxdepth 6 -name '*.dir' -type f 2>/dev/null)
+  while read -r known; do
+    as_root env HCP_LAB="${known%/*}" deploy/ovn/lab.sh remove >/dev/null 2>&1 || true
+  done < <(as_root find "$scratch" -maxdepth 6 -name ovn-lab.pid 2>/dev/null)
   while read -r known; do as_root umount -l "$known" || true; done < <(awk -v below="$scratch/" 'index($2, below) == 1 {print $2}' /proc/mounts | tac)
   as_root rm -rf --one-file-system "$scratch" || true
   exit "$rc"

@@ -39,6 +39,7 @@ prepare() {
   for server in prometheus nginx pgbouncer; do
     PATH=$PATH:/usr/sbin command -v "$server" >/dev/null || new_servers+=("$server")
   done
+  install_ovn
   apt_install "${wanted[@]}"
   # The tests start their own servers on loopback. Debian's services would listen on all addresses.
   [ ${#new_servers[@]} = 0 ] || [ ! -d /run/systemd/system ] || as_root systemctl disable --quiet --now "${new_servers[@]}"
@@ -54,7 +55,7 @@ prepare() {
   gotestsum=$(go tool -n gotestsum)
   export HCPTEST_BIN=$PWD/bin
   # These tools were installed above, so a test that cannot find one fails instead of skipping.
-  export HCP_REQUIRE_POSTGRES=1 HCP_REQUIRE_QEMU_IMG=1 HCP_REQUIRE_PROMTOOL=1 HCP_REQUIRE_TMUX=1 HCP_REQUIRE_LIBVIRT=1 HCP_REQUIRE_BROWSER=1
+  export HCP_REQUIRE_POSTGRES=1 HCP_REQUIRE_QEMU_IMG=1 HCP_REQUIRE_PROMTOOL=1 HCP_REQUIRE_TMUX=1 HCP_REQUIRE_LIBVIRT=1 HCP_REQUIRE_BROWSER=1 HCP_REQUIRE_OVN=1
   # Property tests try the same inputs in every run, and save no failure for the next run to replay.
   export RAPID_SEED=${HCPTEST_SEED:-1} RAPID_NOFAILFILE=true
 }
