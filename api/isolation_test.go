@@ -294,7 +294,7 @@ func TestWhatIsForeignTakesAsLongAsWhatIsNot(t *testing.T) {
 func TestEveryActionIsOfARoute(t *testing.T) {
 	t.Parallel()
 	var asked []auth.Action
-	for _, r := range guardedRoutes() {
+	for _, r := range allRoutes() {
 		if r.Action.IsBound() {
 			asked = append(asked, r.Action)
 		}

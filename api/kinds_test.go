@@ -19,10 +19,10 @@ import (
 	"github.com/lotuscloud/hcp/persistence/fault"
 )
 
-// forEachKind runs a test for each of the guardedKinds, in a world that has what the kind's example refers to.
+// forEachKind runs a test for each of the walkedKinds, in a world that has what the kind's example refers to.
 func forEachKind(t *testing.T, test func(t *testing.T, w *world, k kind.Kind, path string)) {
 	t.Parallel()
-	for _, k := range guardedKinds().OfProjects() {
+	for _, k := range walkedKinds().OfProjects() {
 		t.Run(k.Name, func(t *testing.T) {
 			t.Parallel()
 			w := kindWorld(t)

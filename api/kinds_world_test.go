@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/json"
 	"maps"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -51,8 +52,22 @@ func jumpHosts() kind.Kind {
 // guardedKinds are the registered kinds and one that exists only here.
 var guardedKinds = sync.OnceValue(func() kind.Registry { return append(kinds.All(), jumpHosts()) })
 
-// guardedRoutes are the routes of a kindWorld.
-func guardedRoutes() []api.Route { return api.RoutesOf(guardedKinds()) }
+// walkedKinds are the kinds of the tests that send requests to every route. The jump host stands for the project
+// kinds with jobs, whose routes all have the same handlers, so that a new one does not slow these tests.
+func walkedKinds() kind.Registry { return append(plainKinds(), jumpHosts()) }
+
+func plainKinds() kind.Registry {
+	return slices.DeleteFunc(kinds.All(), func(k kind.Kind) bool { return k.HasJobs() && !k.Ops })
+}
+
+// plainRoutes are the guardedRoutes that a world without the jump host has.
+func plainRoutes() []api.Route { return api.RoutesOf(plainKinds()) }
+
+// guardedRoutes are the built-in routes and those of the walkedKinds.
+func guardedRoutes() []api.Route { return api.RoutesOf(walkedKinds()) }
+
+// allRoutes are the routes of a kindWorld.
+func allRoutes() []api.Route { return api.RoutesOf(guardedKinds()) }
 
 // guardedRoles are the roles of a kindWorld.
 func guardedRoles() auth.RoleSet { return auth.NewRoleSet(guardedKinds().Descriptors()) }

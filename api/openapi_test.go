@@ -144,7 +144,7 @@ var theContract = sync.OnceValue(func() *contract {
 	if err := c.schemas.AddResource("openapi.json", tree); err != nil {
 		panic(err)
 	}
-	for _, r := range guardedRoutes() {
+	for _, r := range allRoutes() {
 		p := regexp.MustCompile(`\\\{[^}]+\\\}`).ReplaceAllString(regexp.QuoteMeta(r.Path), `[^/]+`)
 		c.routes = append(c.routes, routePattern{r.Method, r.Path, regexp.MustCompile("^" + p + "$")})
 	}

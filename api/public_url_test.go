@@ -97,7 +97,7 @@ func TestOpenAPIHasServersAndClientErrors(t *testing.T) {
 	if len(doc.Servers) == 0 {
 		t.Error("there are no servers")
 	}
-	for _, r := range api.Routes() {
+	for _, r := range plainRoutes() {
 		if doc.Paths[r.Path][strings.ToLower(r.Method)].Responses["4XX"] == nil {
 			t.Errorf("%s has no 4XX response", r.ID)
 		}

@@ -296,7 +296,7 @@ func (w *world) restore(r api.Route) {
 func TestRouteTableIsSound(t *testing.T) {
 	t.Parallel()
 	ids, paths := map[string]bool{}, map[string]bool{}
-	for _, r := range guardedRoutes() {
+	for _, r := range allRoutes() {
 		if ids[r.ID] || paths[r.Method+" "+r.Path] {
 			t.Errorf("%s %s stands twice", r.ID, r.Path)
 		}

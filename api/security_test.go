@@ -64,7 +64,7 @@ func TestH06_NobodyWithoutABindingReachesAnything(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t)
 	tenant, ops := w.issue("newcomer", hcp.ScopeTenant), w.issue("newcomer", hcp.ScopeOps)
-	for _, r := range api.Routes() {
+	for _, r := range plainRoutes() {
 		if r.Scope == "" {
 			continue // for everybody: who they are, and how they come and go
 		}

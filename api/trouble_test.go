@@ -41,7 +41,7 @@ func TestWithoutTheBusReadsGoOnAndCommandsSayWhenToComeBack(t *testing.T) {
 		return hcp.Answer{}, hcp.Errorf(hcp.CodeUnavailable, "owner_unreachable", "the owner of the cluster did not answer in time").
 			WithHint("repeat the call with the same idempotency key").WithRetryAfter(2 * time.Second), true
 	}
-	for _, r := range api.Routes() {
+	for _, r := range plainRoutes() {
 		asks := r.Audit == api.AuditActor || slices.Contains([]string{"vms.explain", "ops.vms.explain", "jobs.explain", "ops.jobs.explain", "ops.clusters.orphans",
 			"ops.clusters.gpus", "ops.hosts.drain_plan", "vms.boot_log"}, r.ID)
 		if r.Stream || r.Socket || r.Waits || r.Upload || r.Audit == api.AuditOwn {
@@ -101,7 +101,7 @@ func TestWithoutTheStoreNothingIsAccepted(t *testing.T) {
 					t.Errorf("%s answered %d: %s", r.ID, got.status, got.body)
 				}
 			}
-			for _, r := range api.Routes() { // with what is remembered of bindings and of the catalogue
+			for _, r := range plainRoutes() { // with what is remembered of bindings and of the catalogue
 				if r.Mutates() {
 					refused(r, "Idempotency-Key", w.ids.New(hcp.KindCommand))
 					if !r.KeyRequired {
@@ -110,7 +110,7 @@ func TestWithoutTheStoreNothingIsAccepted(t *testing.T) {
 				}
 			}
 			w.clock.move(3 * time.Second) // and without
-			for _, r := range api.Routes() {
+			for _, r := range plainRoutes() {
 				if r.Action != auth.Public && !r.KeyRequired && !r.Socket {
 					refused(r)
 				}

@@ -23,9 +23,18 @@ type Check func([]resource.Resource) error
 //
 // Each verb runs undisturbed, with each step failing, and cancelled at each step. Each of these stories is repeated
 // with every strike at every commit or call, and must always end the same. Afterwards a delete must leave nothing.
-func Prove(t *testing.T, kinds kind.Registry, name string, check Check) {
-	p := proof{World: NewWorld(t, kinds), check: check}
-	p.kind, _ = kinds.Named(name)
+func Prove(t *testing.T, kinds kind.Registry, name string, check Check, options ...Option) {
+	(&proof{World: NewWorld(t, kinds, options...), check: check,
+		strikes: []strike{diesBeforeCommit, diesAfterCommit, diesAfterCall, losesResponse}}).prove(name)
+}
+
+// ProveRollback runs the stories of Prove without strikes, which takes a fraction of the time.
+func ProveRollback(t *testing.T, kinds kind.Registry, name string, check Check, options ...Option) {
+	(&proof{World: NewWorld(t, kinds, options...), check: check}).prove(name)
+}
+
+func (p *proof) prove(name string) {
+	p.kind, _ = p.kinds.Named(name)
 	p.createReferenced(p.kind)
 	p.before = len(p.Settle())
 	for _, verb := range p.kind.Verbs {
@@ -38,15 +47,16 @@ func Prove(t *testing.T, kinds kind.Registry, name string, check Check) {
 			}
 		}
 	}
-	t.Logf("%s: %d runs", name, p.runs)
+	p.t.Logf("%s: %d runs", name, p.runs)
 }
 
 type proof struct {
 	*World
-	kind   kind.Kind
-	check  Check
-	before int // resources that exist between runs
-	runs   int
+	kind    kind.Kind
+	check   Check
+	strikes []strike
+	before  int // resources that exist between runs
+	runs    int
 }
 
 func exampleOf(k kind.Kind, name string) map[string]any {
@@ -79,7 +89,7 @@ func (p *proof) strikeEverywhere(story *faults) {
 	if !strings.HasPrefix(want, string(story.outcome())) {
 		p.t.Fatalf("%s: it ended as %q, want %s", story, want, story.outcome())
 	}
-	for _, s := range []strike{diesBeforeCommit, diesAfterCommit, diesAfterCall, losesResponse} {
+	for _, s := range p.strikes {
 		for nth := int64(1); ; nth++ {
 			f := &faults{operation: story.operation, step: story.step, twist: story.twist, strike: s, nth: nth}
 			if got := p.run(f); got != want {
@@ -162,13 +172,21 @@ func (p *proof) verify(all []resource.Resource) []resource.Resource {
 	}
 	for _, r := range all {
 		for _, e := range r.Edges {
-			if !slices.ContainsFunc(all, func(target resource.Resource) bool { return target.ID == e.Target }) {
+			if !slices.ContainsFunc(all, func(target resource.Resource) bool { return target.ID == e.Target }) && !isBuiltIn(e.Target) {
 				p.must(fmt.Errorf("%s has an edge to %s, which does not exist", r.ID, e.Target))
 			}
 		}
+	}
+	if p.syncer != nil {
+		p.must(p.checkProviders(all))
 	}
 	if p.check != nil {
 		p.must(p.check(all))
 	}
 	return all
+}
+
+func isBuiltIn(id string) bool {
+	_, _, is := hcp.ParseID(id)
+	return is
 }

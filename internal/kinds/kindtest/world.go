@@ -16,6 +16,8 @@ import (
 	"github.com/lotuscloud/hcp/cluster"
 	"github.com/lotuscloud/hcp/domain/hcp"
 	"github.com/lotuscloud/hcp/internal/admission"
+	"github.com/lotuscloud/hcp/internal/backend"
+	"github.com/lotuscloud/hcp/internal/backend/simulated"
 	"github.com/lotuscloud/hcp/internal/clock"
 	"github.com/lotuscloud/hcp/internal/ident"
 	"github.com/lotuscloud/hcp/internal/kind"
@@ -37,7 +39,12 @@ type World struct {
 	bus    transport.Bus
 	proc   *process
 	faults atomic.Pointer[faults]
+
+	providers map[backend.Service]*simulated.World // only WithProviders
+	syncer    resource.Syncer
 }
+
+const installationID = "installation"
 
 // process is one life of hcpd. Once it is dead, none of its commits and step calls has an effect.
 type process struct {
@@ -50,7 +57,7 @@ type process struct {
 }
 
 // NewWorld starts a node that has these kinds, and creates a project.
-func NewWorld(t *testing.T, kinds kind.Registry) *World {
+func NewWorld(t *testing.T, kinds kind.Registry, options ...Option) *World {
 	w := &World{t: t, kinds: kinds, ids: ident.Random()}
 	w.faults.Store(&faults{})
 	var err error
@@ -59,12 +66,15 @@ func NewWorld(t *testing.T, kinds kind.Registry) *World {
 	w.bus, err = transport.OpenEmbedded(slog.New(slog.DiscardHandler))
 	w.must(err)
 	w.Project = hcp.Project{ID: hcp.ProjectID(w.ids.New(hcp.KindProject)), Org: hcp.OrgID(w.ids.New(hcp.KindOrg)), Name: "test"}
-	installation := hcp.Installation{Formats: map[hcp.Format]time.Time{}}
+	installation := hcp.Installation{ID: installationID, Formats: map[hcp.Format]time.Time{}}
 	for _, f := range kinds.Formats() {
 		installation.Formats[f] = clock.Real().Now()
 	}
 	w.Put(persistence.RecordProject, string(w.Project.ID), w.Project)
-	w.Put(persistence.RecordInstallation, "installation", installation)
+	w.Put(persistence.RecordInstallation, installationID, installation)
+	for _, option := range options {
+		option(w)
+	}
 	w.start()
 	t.Cleanup(func() {
 		w.stop()
@@ -83,9 +93,14 @@ func (w *World) must(err error) {
 
 // Put inserts a record.
 func (w *World) Put(kind persistence.RecordKind, id string, value any) {
-	body, err := json.Marshal(value)
+	w.put(persistence.Record{Kind: kind, ID: id}, value)
+}
+
+func (w *World) put(r persistence.Record, value any) {
+	var err error
+	r.Body, err = json.Marshal(value)
 	w.must(err)
-	w.must(w.Store.Commit(w.t.Context(), persistence.Commit{Records: []persistence.RecordChange{{Record: persistence.Record{Kind: kind, ID: id, Body: body}}}}))
+	w.must(w.Store.Commit(w.t.Context(), persistence.Commit{Records: []persistence.RecordChange{{Record: r}}}))
 }
 
 func (w *World) start() {
@@ -106,7 +121,8 @@ func (w *World) start() {
 	jobs := vm.DefaultPolicy()
 	jobs.RetryFirst, jobs.RetryMax = time.Millisecond, time.Millisecond
 	p.node, err = node.Start(node.Deps{Store: store, Bus: w.bus, Wakes: wakes, Members: members, Clock: clk, IDs: w.ids, Jitter: same, Log: log,
-		Observer: unobserved{}, Jobs: jobs, Cluster: provider.DefaultPolicy(), Idle: time.Minute, Scan: 200 * time.Millisecond, Kinds: kinds, Children: p.admission})
+		Observer: unobserved{}, Jobs: jobs, Cluster: provider.DefaultPolicy(), Idle: time.Minute, Scan: 200 * time.Millisecond, Kinds: kinds, Children: p.admission,
+		Syncer: w.syncer})
 	w.must(err)
 	w.proc = p
 }
