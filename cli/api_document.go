@@ -47,6 +47,7 @@ type apiSchema struct {
 	Items       *apiSchema
 	Required    []string
 	OneOf       []*apiSchema
+	AnyOf       []*apiSchema // The job routes respond with a VM, which comes first, or with another resource.
 	// AdditionalProperties is false, or the schema of the values of a map.
 	AdditionalProperties json.RawMessage
 }
@@ -90,6 +91,9 @@ func (op *apiOperation) rank() (n int) {
 
 // resolve follows references; the description beside one goes before its own.
 func (d *apiDocument) resolve(s *apiSchema) *apiSchema {
+	if s != nil && len(s.AnyOf) > 0 {
+		s = s.AnyOf[0]
+	}
 	if s == nil || s.Ref == "" {
 		return s
 	}

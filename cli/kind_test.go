@@ -54,7 +54,7 @@ func newWidgetServer(t *testing.T) *widgetServer {
 	server := httptest.NewServer(s)
 	t.Cleanup(server.Close)
 	s.run = newRun(t).against(server.URL)
-	s.kinds = append(v1.Kinds(), widgetKind())
+	s.kinds = append(walkedKinds(), widgetKind())
 	t.Chdir(t.TempDir())
 	return s
 }

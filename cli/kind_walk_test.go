@@ -1,17 +1,32 @@
 package cli
 
 import (
+	"slices"
 	"strings"
+	"sync"
 
 	v1 "github.com/lotuscloud/hcp/api/v1"
 )
 
 // The tests that walk all commands get those of the registered kinds by rule, so a new kind needs no edit here.
 
+// walkedKinds are the kinds that the tests' runs have. The load balancer stands for the kinds with jobs,
+// whose commands come from the same code, so that a new one does not slow every test.
+var walkedKinds = sync.OnceValue(func() []v1.Kind { return slices.Clip(slices.DeleteFunc(v1.Kinds(), isLeftOut)) })
+
+func isLeftOut(k v1.Kind) bool { return k.HasJobs() && k.Name != "load-balancer" }
+
+// isOfKindLeftOut reports whether a route belongs to a kind that is not one of the walkedKinds.
+func isOfKindLeftOut(path string) bool {
+	return slices.ContainsFunc(v1.Kinds(), func(k v1.Kind) bool {
+		return isLeftOut(k) && strings.HasPrefix(path+"/", "/v1/projects/{project}/"+k.Plural+"/")
+	})
+}
+
 // withKindArgs adds the commands of the registered kinds to commandArgs.
 func withKindArgs(all map[string][]string) map[string][]string {
 	all["kinds"] = nil
-	for _, k := range v1.Kinds() {
+	for _, k := range walkedKinds() {
 		name := "my-" + k.Name
 		for _, verb := range []string{"get", "explain", "history"} {
 			all[k.Name+" "+verb] = []string{name}
@@ -34,7 +49,7 @@ func withKindArgs(all map[string][]string) map[string][]string {
 // addKindEmptyCases classifies the flags of the registered kinds. Every field's flag refuses an empty value.
 func addKindEmptyCases(cases map[string]emptyCase) {
 	quota := cases["quota set"]
-	for _, k := range v1.Kinds() {
+	for _, k := range walkedKinds() {
 		refused := projectFlags + "filter if-match label name unset"
 		for _, f := range k.Fields {
 			refused += " " + kindCLI{Kind: k}.flagOf(f)

@@ -59,7 +59,7 @@ type result struct {
 func newRun(t *testing.T) *run {
 	t.Helper()
 	return &run{env: map[string]string{envConfig: filepath.Join(t.TempDir(), "config.yaml"), "HOME": t.TempDir(), "TERM": "xterm"},
-		ctx: t.Context(), clock: stillClock{clock.Real()}}
+		ctx: t.Context(), clock: stillClock{clock.Real()}, kinds: walkedKinds()}
 }
 
 // against points the run at a stub server, as a tenant of the project demo.

@@ -104,7 +104,7 @@ func TestEverySuccessIsJSON(t *testing.T) {
 	var left []string
 	for _, path := range slices.Sorted(maps.Keys(s.doc.Paths)) {
 		for _, op := range s.doc.Paths[path] {
-			if !s.asked[op.method+" "+op.path] && noRoute[op.ID] == "" {
+			if !s.asked[op.method+" "+op.path] && noRoute[op.ID] == "" && !isOfKindLeftOut(op.path) {
 				left = append(left, op.ID+" "+op.method+" "+op.path)
 			}
 		}

@@ -30,7 +30,7 @@ func leaves(cmd *cobra.Command) []*cobra.Command {
 
 func testRoot(t *testing.T) *cobra.Command {
 	t.Helper()
-	return newApp(program{env: environment{}, io: Stdio{Out: io.Discard, Err: io.Discard}}).root()
+	return newApp(program{env: environment{}, kinds: walkedKinds(), io: Stdio{Out: io.Discard, Err: io.Discard}}).root()
 }
 
 func TestEveryCommandIsDocumented(t *testing.T) {
