@@ -43,3 +43,13 @@ func (p *Project) LoadBalancers() Resources[v1.LoadBalancer, v1.CreateLoadBalanc
 func (p *Project) FloatingIPs() Resources[v1.FloatingIP, v1.CreateFloatingIP, v1.UpdateFloatingIP] {
 	return ResourcesOf[v1.FloatingIP, v1.CreateFloatingIP, v1.UpdateFloatingIP](p, "floating-ips")
 }
+
+// DNSZones returns the client for the project's resources of the kind dns-zone.
+func (p *Project) DNSZones() Resources[v1.DNSZone, v1.CreateDNSZone, v1.UpdateDNSZone] {
+	return ResourcesOf[v1.DNSZone, v1.CreateDNSZone, v1.UpdateDNSZone](p, "dns-zones")
+}
+
+// DNSRecords returns the client for the project's resources of the kind dns-record.
+func (p *Project) DNSRecords() Resources[v1.DNSRecord, v1.CreateDNSRecord, v1.UpdateDNSRecord] {
+	return ResourcesOf[v1.DNSRecord, v1.CreateDNSRecord, v1.UpdateDNSRecord](p, "dns-records")
+}

@@ -357,3 +357,101 @@ type UpdateFloatingIP struct {
 	// The load balancer that it forwards to instead of a VM.
 	LoadBalancer *string `json:"load_balancer,omitempty"`
 }
+
+// DNSZone is a DNS zone. A DNS zone is a domain whose records the cloud's name servers publish.
+type DNSZone struct {
+	hcp.ResourceView
+	// The domain, such as shop.example.com. It is stored in lower case and Punycode, without a trailing dot.
+	Domain string `json:"domain"`
+	// The name servers to delegate the domain to, as of the zone's last update.
+	Nameservers []string `json:"nameservers,omitempty"`
+}
+
+// CreateDNSZone is the request to create a DNS zone.
+type CreateDNSZone struct {
+	Name        string            `json:"name"`
+	Description string            `json:"description,omitempty"`
+	Labels      map[string]string `json:"labels,omitempty"`
+	// The domain, such as shop.example.com. It is stored in lower case and Punycode, without a trailing dot.
+	Domain string `json:"domain"`
+}
+
+// UpdateDNSZone is the request to update a DNS zone. Each field that is not nil replaces the stored one.
+type UpdateDNSZone struct {
+	Name        *string            `json:"name,omitempty"`
+	Description *string            `json:"description,omitempty"`
+	Labels      *map[string]string `json:"labels,omitempty"`
+}
+
+// DNSRecord is a DNS record. A DNS record is the values of one name and type in a DNS zone, which are fixed or follow a VM, a floating IP or a load balancer.
+type DNSRecord struct {
+	hcp.ResourceView
+	// The DNS zone that it is part of.
+	Zone string `json:"zone"`
+	// The name relative to the zone, such as www, * for a wildcard, or @ for the zone's domain.
+	Host string `json:"host"`
+	// The record type. It is one of A, AAAA, CNAME, MX, TXT, SRV, CAA, NS.
+	Type string `json:"type"`
+	// The seconds for which resolvers may cache it. Defaults to 300.
+	TTL int64 `json:"ttl,omitempty"`
+	// The data of each record, such as 192.0.2.10 or 10 mail.example.com. Text needs no quotes. Set one of values, vm, floating_ip and load_balancer.
+	Values []string `json:"values,omitempty"`
+	// The VM whose address an A or AAAA record follows: its floating IP if it has one, or else its own.
+	VM string `json:"vm,omitempty"`
+	// The floating IP whose address an A or AAAA record has.
+	FloatingIP string `json:"floating_ip,omitempty"`
+	// The load balancer whose address an A or AAAA record follows: its floating IPs if it has any, or else its own.
+	LoadBalancer string `json:"load_balancer,omitempty"`
+	// Use the own address of the VM or load balancer even if it has a floating IP.
+	Private bool `json:"private,omitempty"`
+	// The fully qualified name.
+	Fqdn string `json:"fqdn,omitempty"`
+}
+
+// CreateDNSRecord is the request to create a DNS record.
+type CreateDNSRecord struct {
+	Name        string            `json:"name"`
+	Description string            `json:"description,omitempty"`
+	Labels      map[string]string `json:"labels,omitempty"`
+	// The DNS zone that it is part of.
+	Zone string `json:"zone"`
+	// The name relative to the zone, such as www, * for a wildcard, or @ for the zone's domain.
+	Host string `json:"host"`
+	// The record type. It is one of A, AAAA, CNAME, MX, TXT, SRV, CAA, NS.
+	Type string `json:"type"`
+	// The seconds for which resolvers may cache it. Defaults to 300.
+	TTL int64 `json:"ttl,omitempty"`
+	// The data of each record, such as 192.0.2.10 or 10 mail.example.com. Text needs no quotes. Set one of values, vm, floating_ip and load_balancer.
+	Values []string `json:"values,omitempty"`
+	// The VM whose address an A or AAAA record follows: its floating IP if it has one, or else its own.
+	VM string `json:"vm,omitempty"`
+	// The floating IP whose address an A or AAAA record has.
+	FloatingIP string `json:"floating_ip,omitempty"`
+	// The load balancer whose address an A or AAAA record follows: its floating IPs if it has any, or else its own.
+	LoadBalancer string `json:"load_balancer,omitempty"`
+	// Use the own address of the VM or load balancer even if it has a floating IP.
+	Private bool `json:"private,omitempty"`
+}
+
+// UpdateDNSRecord is the request to update a DNS record. Each field that is not nil replaces the stored one.
+type UpdateDNSRecord struct {
+	Name        *string            `json:"name,omitempty"`
+	Description *string            `json:"description,omitempty"`
+	Labels      *map[string]string `json:"labels,omitempty"`
+	// The name relative to the zone, such as www, * for a wildcard, or @ for the zone's domain.
+	Host *string `json:"host,omitempty"`
+	// The record type. It is one of A, AAAA, CNAME, MX, TXT, SRV, CAA, NS.
+	Type *string `json:"type,omitempty"`
+	// The seconds for which resolvers may cache it. Defaults to 300.
+	TTL *int64 `json:"ttl,omitempty"`
+	// The data of each record, such as 192.0.2.10 or 10 mail.example.com. Text needs no quotes. Set one of values, vm, floating_ip and load_balancer.
+	Values *[]string `json:"values,omitempty"`
+	// The VM whose address an A or AAAA record follows: its floating IP if it has one, or else its own.
+	VM *string `json:"vm,omitempty"`
+	// The floating IP whose address an A or AAAA record has.
+	FloatingIP *string `json:"floating_ip,omitempty"`
+	// The load balancer whose address an A or AAAA record follows: its floating IPs if it has any, or else its own.
+	LoadBalancer *string `json:"load_balancer,omitempty"`
+	// Use the own address of the VM or load balancer even if it has a floating IP.
+	Private *bool `json:"private,omitempty"`
+}

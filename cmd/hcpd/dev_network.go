@@ -12,8 +12,10 @@ import (
 
 // devNetwork adds the simulated providers of --dev, and an IP pool of documentation addresses (RFC 5737).
 func (p *plane) devNetwork(ctx context.Context) error {
-	if err := p.devProvider(ctx, backend.Network); err != nil {
-		return err
+	for _, s := range []backend.Service{backend.Network, backend.DNS} {
+		if err := p.devProvider(ctx, s); err != nil {
+			return err
+		}
 	}
 	pool := network.Pool{ID: hcp.NetworkID(p.ids.New(hcp.KindIPPool)), Name: "public", CIDR: netip.MustParsePrefix("203.0.113.0/24"),
 		Gateway: netip.MustParseAddr("203.0.113.1"), Range: "203.0.113.10-203.0.113.250", CreatedAt: p.clock.Now()}

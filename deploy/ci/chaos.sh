@@ -15,8 +15,7 @@
 . "$(dirname "$0")/lib.sh"
 need_go
 need_root "make ${1:-chaos}"
-mapfile -t wanted < <(packages deploy/*/packages.txt)
-apt_install "${wanted[@]}"
+install_test_packages
 use_scratch
 
 say "building"

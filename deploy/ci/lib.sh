@@ -62,6 +62,20 @@ install_ovn() {
   [ ${#services[@]} = 0 ] || [ ! -d /run/systemd/system ] || as_root systemctl disable --quiet --now "${services[@]}"
 }
 
+# install_test_packages: installs all package lists.
+install_test_packages() {
+  local wanted server new_servers=()
+  mapfile -t wanted < <(packages deploy/*/packages.txt)
+  for server in prometheus nginx pgbouncer; do
+    PATH=$PATH:/usr/sbin command -v "$server" >/dev/null || new_servers+=("$server")
+  done
+  PATH=$PATH:/usr/sbin command -v pdns_server >/dev/null || new_servers+=(pdns)
+  install_ovn
+  apt_install "${wanted[@]}"
+  # The tests start their own servers on loopback. Debian's services would listen on all addresses.
+  [ ${#new_servers[@]} = 0 ] || [ ! -d /run/systemd/system ] || as_root systemctl disable --quiet --now "${new_servers[@]}"
+}
+
 # conda_install PREFIX PACKAGE VERSION: installs a package from conda-forge. It fails if there is no micromamba.
 conda_install() {
   command -v micromamba >/dev/null || return 1

@@ -32,17 +32,9 @@ install_tofu() {
 
 # prepare WHAT: installs the test dependencies and builds the programs under test.
 prepare() {
-  local wanted server new_servers=()
   need_go
   need_root "$1"
-  mapfile -t wanted < <(packages deploy/*/packages.txt)
-  for server in prometheus nginx pgbouncer; do
-    PATH=$PATH:/usr/sbin command -v "$server" >/dev/null || new_servers+=("$server")
-  done
-  install_ovn
-  apt_install "${wanted[@]}"
-  # The tests start their own servers on loopback. Debian's services would listen on all addresses.
-  [ ${#new_servers[@]} = 0 ] || [ ! -d /run/systemd/system ] || as_root systemctl disable --quiet --now "${new_servers[@]}"
+  install_test_packages
   install_pwsh
   install_tofu
   use_scratch

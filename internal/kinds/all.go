@@ -3,6 +3,7 @@ package kinds
 
 import (
 	"github.com/lotuscloud/hcp/internal/kind"
+	"github.com/lotuscloud/hcp/internal/kinds/dnszones"
 	"github.com/lotuscloud/hcp/internal/kinds/drain"
 	"github.com/lotuscloud/hcp/internal/kinds/networking"
 	"github.com/lotuscloud/hcp/internal/kinds/sshkeys"
@@ -20,6 +21,8 @@ func All() kind.Registry {
 		networking.RuleKind(),
 		networking.LoadBalancerKind(),
 		networking.FloatingIPKind(),
+		dnszones.ZoneKind(),
+		dnszones.RecordKind(),
 		drain.Kind(),
 	}
 }

@@ -30,7 +30,7 @@ type source struct {
 }
 
 // sources lists each kind after those that it needs.
-func sources() []source { return networkSources() }
+func sources() []source { return append(networkSources(), dnsSources()...) }
 
 func sourceOf(id string) (source, bool) {
 	all := sources()

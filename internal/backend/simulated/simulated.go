@@ -11,6 +11,7 @@ import (
 
 	"github.com/lotuscloud/hcp/domain/hcp"
 	"github.com/lotuscloud/hcp/internal/backend"
+	"github.com/lotuscloud/hcp/internal/backend/dns"
 	"github.com/lotuscloud/hcp/internal/backend/network"
 )
 
@@ -35,7 +36,10 @@ func validate(s backend.Service, c backend.Config) error {
 		return hcp.InvalidField("/options/down", "invalid_option", "the option down must be true or false")
 	}
 	if s == backend.DNS {
-		return c.RefuseUnknown([]string{"down", "nameservers"}, nil)
+		if _, err := dns.ParseOptions(c.Options); err != nil {
+			return err
+		}
+		return c.RefuseUnknown([]string{"down", dns.OptionNameservers, dns.OptionParentDomains, dns.OptionOnlyParentDomains}, nil)
 	}
 	if _, err := network.SettingsOf(c.Options); err != nil {
 		return err

@@ -16,6 +16,14 @@ func TestNetworkConformance(t *testing.T) {
 	})
 }
 
+func TestDNSConformance(t *testing.T) {
+	backendtest.Run(t, backendtest.Suite{
+		Driver:      new(World).Driver(backend.DNS),
+		Unreachable: backend.Config{Options: map[string]string{"down": "true"}},
+		Fixture:     backendtest.DNS,
+	})
+}
+
 func TestInvalidOptionsAreRefused(t *testing.T) {
 	for key, value := range map[string]string{"mtu": "100", "dns_servers": "ns1", "down": "maybe"} {
 		_, err := new(World).Driver(backend.Network).Open(backend.Config{Options: map[string]string{key: value}})
