@@ -186,7 +186,7 @@ host_pid() { cut -d' ' -f1 "$(cat "${HCP_HOSTS:-/var/tmp/hcp-hosts}/$1.dir")/fir
 
 endpoints() {
   printf '%s\n' "endpoint=$nb" "southbound=$sb" public_network=public "gateway_chassis=$(cat "$lab/chassis")" \
-    vlan_network=vlans "vlan_chassis=$(cat "$lab/chassis")"
+    vlan_network=vlans "vlan_chassis=$(cut -d, -f1 "$lab/chassis")"
 }
 
 plug() { # plug NAME CHASSIS MAC BRIDGE OVS-VSCTL-ARGUMENT...
