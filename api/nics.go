@@ -12,7 +12,10 @@ func nicRoutes() []Route {
 		{ID: "nics.add", Method: "POST", Path: vmPath + "/nics", Action: auth.VMAddNIC, Scope: hcp.ScopeTenant, Async: true, Audit: AuditActor, CLI: "vm nic add",
 			Summary: "Add a NIC to a VM", Body: v1.AddNIC{}, Answer: hcp.AcceptedView{}, handle: (*Server).addNIC},
 		{ID: "nics.remove", Method: "DELETE", Path: vmPath + "/nics/{nic}", Action: auth.VMRemoveNIC, Scope: hcp.ScopeTenant, Async: true, Audit: AuditActor, CLI: "vm nic remove",
-			Summary: "Remove a NIC by the name of its network or by its MAC address", Answer: hcp.AcceptedView{}, handle: (*Server).removeNIC},
+			Summary: "Remove a NIC by its subnet, the name of its network, or its MAC address", Answer: hcp.AcceptedView{}, handle: (*Server).removeNIC},
+		{ID: "vms.set_security_groups", Method: "PUT", Path: vmPath + "/security-groups", Action: auth.VMSetSecurityGroups, Scope: hcp.ScopeTenant, Async: true,
+			Audit: AuditActor, CLI: "vm security-groups set", Summary: "Replace the security groups of a VM, on the condition of an optional If-Match header",
+			Body: v1.SetSecurityGroups{}, Answer: hcp.AcceptedView{}, handle: (*Server).setSecurityGroups},
 	}
 }
 
@@ -42,6 +45,29 @@ func (s *Server) changeNIC(c *call, submit func(*admission.Attempt, hcp.Known) (
 	}
 	attempt := c.attempt()
 	a, err := submit(attempt, k)
+	if a = c.noteOutcome(attempt, a); err != nil {
+		return answer{}, err
+	}
+	return c.accepted(a), nil
+}
+
+func (s *Server) setSecurityGroups(c *call) (answer, error) {
+	var in v1.SetSecurityGroups
+	if err := c.decode(&in); err != nil {
+		return answer{}, err
+	}
+	if in.SecurityGroups == nil {
+		return answer{}, badField("/security_groups", "required", "security_groups is required; an empty list removes all groups")
+	}
+	k, err := c.theVM()
+	attempt := c.attempt()
+	if header := c.http.Get("If-Match"); err == nil && header != "" && header != "*" {
+		attempt.IfGeneration, err = c.ifMatch(k.VM.Generation)
+	}
+	if err != nil {
+		return answer{}, err
+	}
+	a, err := s.Admission.SetSecurityGroups(c.ctx, attempt, k, in.SecurityGroups)
 	if a = c.noteOutcome(attempt, a); err != nil {
 		return answer{}, err
 	}

@@ -35,9 +35,10 @@ func (w *world) validBody(r api.Route) any {
 		"bulk.start":  `{"vms":["web"]}`, "bulk.stop": `{"vms":["web"]}`, "bulk.reboot": `{"vms":["web"]}`, "bulk.delete": `{"vms":["web"]}`,
 		"reservations.create":    `{"zone":"local","flavor":"small","count":2,"expires_at":"2099-01-01T00:00:00Z"}`,
 		"event_consumers.create": `{"name":"fresh"}`, "ops.event_consumers.create": `{"name":"fresh"}`,
-		"nics.add":             `{"network":"front"}`,
-		"ops.vms.migrate":      `{}`,
-		"ops.gpu_pools.create": `{"name":"fresh"}`, "ops.gpu_pools.add": gpuDevices, "ops.gpu_pools.remove": gpuDevices,
+		"nics.add":                `{"network":"front"}`,
+		"vms.set_security_groups": `{"security_groups":[]}`,
+		"ops.vms.migrate":         `{}`,
+		"ops.gpu_pools.create":    `{"name":"fresh"}`, "ops.gpu_pools.add": gpuDevices, "ops.gpu_pools.remove": gpuDevices,
 		"placement_groups.create": `{"name":"cache","rule":"affinity"}`,
 	}
 	b, has := bodies[r.ID]

@@ -37,7 +37,7 @@ func (w *world) gives(r api.Route, vm string) {
 		w.do("POST", "/v1/projects/demo/event-consumers", w.token, `{"name":"billing"}`)
 		w.do("POST", "/v1/ops/event-consumers", w.ops, `{"name":"billing"}`)
 	}
-	if strings.HasPrefix(r.ID, "nics.") || r.ID == "vms.boot_log" {
+	if strings.HasPrefix(r.ID, "nics.") || r.ID == "vms.boot_log" || r.ID == "vms.set_security_groups" {
 		w.allowNICs(vm)
 	}
 	if strings.Contains(r.Path, "{volume}") {

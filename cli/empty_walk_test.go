@@ -99,6 +99,7 @@ func emptyCases() map[string]emptyCase {
 	add(emptyCase{refused: pickerFlags + " reason"}, "vm start, vm stop")
 	add(emptyCase{refused: projectFlags}, `bulk cancel, console end, job cancel, job retry, job retry-undo, placement-group delete,
 		reservation delete, vm nic add, vm nic remove, vm pause, vm recover, vm refresh, vm resume, vm snapshot create, vm snapshot delete, vm snapshot revert,
+		vm security-groups add, vm security-groups clear, vm security-groups remove, vm security-groups set,
 		vm suspend, volume attach, volume create, volume delete, volume detach, volume grow`)
 	add(emptyCase{refused: serverFlags + "reason"}, `break-glass open, job abandon, system freeze, system resume,
 		system rotate-data-keys, system rotate-key, user update`)

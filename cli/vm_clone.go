@@ -21,7 +21,9 @@ func (a *app) vmClone() *cobra.Command {
 		ValidArgsFunction: a.completeOne(a.vmNames),
 	}
 	var in v1.CloneVM
-	networks := cmd.Flags().StringArray("network", nil, "network to attach instead of the source's; add =ADDRESS or =auto for a static IP address (repeat for each NIC)")
+	networks := cmd.Flags().StringArray("network", nil, "subnet or network to attach instead of the source's; add =ADDRESS or =auto for a static IP address (repeat for each NIC)")
+	groups := cmd.Flags().StringArray("security-group", nil, "security group to apply instead of the source's (repeatable)")
+	noGroups := cmd.Flags().Bool("no-security-groups", false, "do not apply the source's security groups")
 	labels := cmd.Flags().StringArrayP("label", "l", nil, "label to set, as key=value (repeatable)")
 	expires := cmd.Flags().String("expires", "", "expiry, as a duration from now or a timestamp")
 	stopped := cmd.Flags().Bool("stopped", false, "do not start the clone")
@@ -31,6 +33,11 @@ func (a *app) vmClone() *cobra.Command {
 	cmd.RunE = func(cmd *cobra.Command, args []string) (err error) {
 		in.Name = args[1]
 		in.Networks, in.Addresses = parseNetworks(*networks)
+		if *noGroups && len(*groups) > 0 {
+			return usage("invalid_flag", "--security-group and --no-security-groups cannot be combined")
+		} else if *noGroups || len(*groups) > 0 {
+			in.SecurityGroups = new(append([]string{}, *groups...))
+		}
 		if *stopped {
 			in.Power = hcp.PowerStopped
 		}

@@ -19,9 +19,9 @@ type createFlags struct {
 	image, flavor, zone, description string
 	sshKeys, labels, networks        []string
 	userData, expires, group         string
-	placeLabels                      []string
+	placeLabels, securityGroups      []string
 	stopped, protect, noAutoRestart  bool
-	secureBoot, tpm                  bool
+	secureBoot, tpm, noPortSecurity  bool
 	count, diskGiB                   int
 }
 
@@ -47,7 +47,9 @@ func (a *app) vmCreate() *cobra.Command {
 	cmd.Flags().StringArrayVar(&f.sshKeys, "ssh-key", nil, "SSH public key, path to a public key file, or name of a stored key (repeatable)")
 	cmd.Flags().StringVar(&f.userData, "user-data", "", "cloud-init user data file, passed unmodified; - for standard input")
 	cmd.Flags().StringArrayVarP(&f.labels, "label", "l", nil, "label to set, as key=value (repeatable)")
-	cmd.Flags().StringArrayVar(&f.networks, "network", nil, "network to attach; add =ADDRESS for a static IP address, or =auto for the next free one (repeat for each NIC)")
+	cmd.Flags().StringArrayVar(&f.networks, "network", nil, "subnet or network to attach; add =ADDRESS for a static IP address, or =auto for the next free one (repeat for each NIC)")
+	cmd.Flags().StringArrayVar(&f.securityGroups, "security-group", nil, "security group to apply; all NICs must be on subnets (repeatable)")
+	cmd.Flags().BoolVar(&f.noPortSecurity, "no-port-security", false, "turn off all filtering on the VM's subnets, including anti-spoofing")
 	cmd.Flags().StringVar(&f.group, "placement-group", "", "placement group to join, for affinity or anti-affinity")
 	cmd.Flags().StringArrayVar(&f.placeLabels, "place", nil, "placement constraint, as key=value; zone describe lists the available labels (repeatable)")
 	cmd.Flags().StringVar(&f.description, "description", "", "description of the VM")
@@ -62,6 +64,9 @@ func (a *app) vmCreate() *cobra.Command {
 	a.completeFlag(cmd, "flavor", a.flavorNames)
 	a.completeFlag(cmd, "zone", a.zoneNames)
 	a.completeFlag(cmd, "placement-group", a.placementGroups().words)
+	if groups, isKind := a.kind("security-group"); isKind {
+		a.completeFlag(cmd, "security-group", groups.names)
+	}
 	if keys, isKind := a.kind("ssh-key"); isKind {
 		a.completeFlagOrFile(cmd, "ssh-key", keys.names)
 	}
@@ -97,6 +102,9 @@ func (a *app) createRequest(name string, f *createFlags) (v1.CreateVM, error) {
 	}
 	if f.noAutoRestart {
 		in.AutoRestart = new(false)
+	}
+	if in.SecurityGroups = f.securityGroups; f.noPortSecurity {
+		in.PortSecurity = new(false)
 	}
 	if f.stopped {
 		in.Power = hcp.PowerStopped

@@ -47,11 +47,17 @@ func nicsOf(v hcp.VMView) (nics []hcp.NICView) {
 // nicDetails are the NIC lines of vm describe.
 func nicDetails(v hcp.VMView) (details [][2]string) {
 	for _, n := range nicsOf(v) {
-		text := strings.TrimSpace(n.Network + " " + n.MAC + " " + n.Address)
+		text := strings.TrimSpace(n.Network + " " + n.MAC + " " + n.Address + " " + n.Address6)
+		if n.Subnet != "" {
+			text += " on " + n.Subnet
+		}
 		if n.State != hcp.NICAttached {
 			text += " (" + string(n.State) + ")"
 		}
 		details = append(details, [2]string{"NIC", text})
+	}
+	if v.PortSecurity != nil {
+		details = append(details, [2]string{"Port security", yesNo(*v.PortSecurity)}, [2]string{"Security groups", strings.Join(v.SecurityGroups, ", ")})
 	}
 	return details
 }
@@ -63,7 +69,7 @@ func (a *app) nicCommands() *cobra.Command {
 func (a *app) nicAdd() *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "add VM NETWORK[=ADDRESS|=auto]", Short: "Add a NIC to a VM", Args: a.wantArgs(2, 2, "VM and the network"),
-		Long: "Attach a VM to another network of its zone. The VM must have no snapshots. You may have to configure the new NIC in the guest.",
+		Long: "Attach a VM to another subnet or network of its zone. The VM must have no snapshots. You may have to configure the new NIC in the guest.",
 		Example: examples(
 			example{"Add a NIC that uses DHCP", "vm nic add web-1 back"},
 			example{"Add a NIC with a static IP address", "vm nic add web-1 back=10.7.0.5"},

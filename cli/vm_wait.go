@@ -46,7 +46,7 @@ func parseCondition(s string) (vmCondition, error) {
 func (c vmCondition) holds(v hcp.VMView) bool {
 	switch {
 	case c.address:
-		return len(v.Addresses) > 0
+		return len(v.Addresses) > 0 && v.Power == hcp.PowerRunning // A stopped VM keeps its addresses on subnets.
 	case c.deleted && v.Lifecycle == hcp.LifecycleDeleted:
 		return true
 	}

@@ -195,7 +195,7 @@ var notDone = map[hcp.JobKind]string{
 	hcp.JobInsertISO: "ISO was not inserted", hcp.JobEjectISO: "ISO was not ejected", hcp.JobCapture: "was not captured",
 	v1.JobDrain:           "was not drained",
 	hcp.JobDeleteSnapshot: "snapshot was not deleted", hcp.JobMigrate: "was not migrated",
-	hcp.JobAddNIC: "NIC was not added", hcp.JobRemoveNIC: "NIC was not removed",
+	hcp.JobAddNIC: "NIC was not added", hcp.JobRemoveNIC: "NIC was not removed", hcp.JobSetSecurityGroups: "security groups are not yet in force",
 	hcp.JobPause: "was not paused", hcp.JobSuspend: "was not suspended", hcp.JobResume: "was not resumed",
 }
 

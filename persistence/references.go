@@ -102,12 +102,24 @@ func ReferencesOfVM(vm hcp.VM) []Reference {
 		refer(&refs, RecordPlacementGroup, vm.Group.ID)
 	}
 	for _, nic := range vm.NICs {
-		if refer(&refs, RecordNetwork, nic.Network); nic.IsOnSubnet() {
-			refs = append(refs, Reference{RecordResource, string(nic.Network)})
-		}
+		refs = append(refs, ReferencesOfNIC(nic)...)
 	}
 	for _, group := range vm.SecurityGroups {
 		refs = append(refs, Reference{RecordResource, group})
+	}
+	return refs
+}
+
+// ReferencesOfNIC lists what a new NIC depends on: its network, or its subnet and the VLAN through which it joins that.
+func ReferencesOfNIC(nic hcp.NIC) []Reference {
+	var refs references
+	switch id := string(nic.Network); {
+	case !nic.IsOnSubnet():
+		refer(&refs, RecordNetwork, id)
+	case nic.On == hcp.OnOVN:
+		refs = references{{RecordResource, id}}
+	default:
+		refs = references{{RecordResource, id}, {RecordSubnetVLAN, id}}
 	}
 	return refs
 }

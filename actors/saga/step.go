@@ -108,6 +108,9 @@ type Input struct {
 	Peers Peers
 	// Images is for a capture.
 	Images ImageStore
+	// SyncPorts has the network provider apply what the store says of the VM's ports, once for each attempt of a step.
+	// That goes on in the background, so the step repeats the call until it is done.
+	SyncPorts func(ctx context.Context) (isDone bool, err error)
 }
 
 // Outcome of one action.

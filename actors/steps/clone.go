@@ -21,7 +21,7 @@ func cloneJobs() []saga.Definition {
 			{Name: "configure", Do: configure, Follows: true, Cancellable: true},
 			{Name: "create_volumes", Do: onNewVM(createVolumes), Cancellable: true},
 			{Name: stepCopy, Do: cloneDisks, Undo: awaitClonedDisk, Cancellable: true},
-			{Name: "start", Do: startIfAsked, Undo: forceOff, Cancellable: true},
+			{Name: "start", Do: afterPorts(startIfAsked), Undo: forceOff, Cancellable: true},
 			{Name: "verify", Do: verifyMade, Reads: true, Cancellable: true},
 		}},
 		{Kind: hcp.JobHoldForClone, Steps: []saga.Step{{Name: "hold", Do: holdForClone, Reads: true}}},

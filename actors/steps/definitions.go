@@ -14,7 +14,7 @@ func Definitions() map[hcp.JobKind]saga.Definition {
 			{Name: "prepare", Do: prepare, Reads: true, Cancellable: true},
 			{Name: "create", Do: create, Undo: recordingKeptDisks(remove), Makes: true, Cancellable: true},
 			{Name: "configure", Do: withInstaller(configure), Follows: true, Cancellable: true},
-			{Name: "start", Do: startIfAsked, Undo: forceOff, Cancellable: true},
+			{Name: "start", Do: afterPorts(startIfAsked), Undo: forceOff, Cancellable: true},
 			{Name: "verify", Do: verifyMade, Reads: true, Cancellable: true},
 		}},
 		{Kind: hcp.JobStart, Steps: []saga.Step{
@@ -74,7 +74,7 @@ func Definitions() map[hcp.JobKind]saga.Definition {
 	all = append(all, rebuildJob())
 	all = append(all, cloneJobs()...)
 	all = append(all, isoJobs()...)
-	all = append(all, captureJob())
+	all = append(all, captureJob(), securityGroupJob())
 	all = append(all, volumeJobs()...)
 	all = append(all, nicJobs()...)
 	all = append(all, moveJobs()...)

@@ -30,7 +30,7 @@ func moveJobs() []saga.Definition {
 			{Name: "detach_volumes", Do: other(detachVolumes), Cancellable: true},
 			{Name: "switch", Do: switchTo(target), Undo: switchTo(source), Cancellable: true},
 			{Name: "unretire", Do: unretire, Undo: keepOff, Cancellable: true},
-			{Name: "start", Do: startIfAsked, Undo: undoStart, Cancellable: true},
+			{Name: "start", Do: afterPorts(startIfAsked), Undo: undoStart, Cancellable: true},
 			{Name: "verify", Do: verifyMade, Reads: true, Cancellable: true},
 		}},
 		{Kind: hcp.JobConfirmMove, Steps: []saga.Step{
@@ -44,7 +44,7 @@ func moveJobs() []saga.Definition {
 			{Name: "retire", Do: unlessGone(retire), Undo: unlessGone(unretire), Cancellable: true},
 			{Name: "switch", Do: switchTo(source), Undo: switchTo(target), Cancellable: true},
 			{Name: "unretire", Do: unretire, Undo: keepOff, Cancellable: true},
-			{Name: "start", Do: startIfAsked, Undo: undoStart, Cancellable: true},
+			{Name: "start", Do: afterPorts(startIfAsked), Undo: undoStart, Cancellable: true},
 			{Name: "verify", Do: verifyMade, Reads: true, Cancellable: true},
 			{Name: "delete", Do: other(recordingKeptDisks(remove)), Irreversible: true},
 			{Name: "delete_volumes", Do: discardVolumes, Irreversible: true},

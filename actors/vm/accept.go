@@ -72,6 +72,8 @@ func (c *Core) Accept(st State, cmd hcp.Command, now time.Time) (Decision, error
 		return t.acceptResize(cmd)
 	case hcp.VerbAddNIC, hcp.VerbRemoveNIC:
 		return t.acceptNIC(cmd, hcp.JobKind(cmd.Verb))
+	case hcp.VerbSetSecurityGroups:
+		return t.acceptSecurityGroups(cmd)
 	case hcp.VerbSnapshot:
 		return t.acceptSnapshot(cmd)
 	case hcp.VerbRevert:
@@ -227,6 +229,7 @@ func (t *turn) acceptUpdate(cmd hcp.Command) (Decision, error) {
 // accepted answers a command that made a job.
 func (t *turn) accepted(cmd hcp.Command, job *hcp.Job) (Decision, error) {
 	t.Accepted()
+	t.hurryYield()
 	return t.answered(cmd, job, http.StatusAccepted)
 }
 

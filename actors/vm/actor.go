@@ -12,6 +12,7 @@ import (
 	"github.com/lotuscloud/hcp/actors/saga"
 	"github.com/lotuscloud/hcp/domain/hcp"
 	"github.com/lotuscloud/hcp/internal/clock"
+	"github.com/lotuscloud/hcp/internal/resource"
 	"github.com/lotuscloud/hcp/persistence"
 )
 
@@ -67,6 +68,9 @@ type Deps struct {
 	// Send routes a command of a job to another VM.
 	Send func(context.Context, hcp.Command) (hcp.Answer, error)
 
+	// Syncer programs the network provider. Only VMs on subnets need it.
+	Syncer resource.Syncer
+
 	// OpenRemote opens a driver for the cluster of a VM's counterpart; see provider.OpenRemote.
 	OpenRemote func(context.Context, hcp.ClusterID) (provider.Session, error)
 	Copier     Copier
@@ -116,6 +120,7 @@ func (a *Actor) Crashed(msg any, why error) { a.engine.Crashed(forEngine(msg), w
 func (a *Actor) Stopped() {
 	a.engine.Stopped()
 	a.adapter.closeRemote()
+	a.adapter.cancelPortSync()
 	a.adapter.releaseSlot()
 }
 

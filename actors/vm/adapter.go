@@ -23,6 +23,7 @@ type adapter struct {
 	remote    *remote
 	slot      *slot
 	transfer  atomic.Pointer[transfer] // the last one; it can outlast its remote
+	portSync  atomic.Pointer[portSync] // the last one
 }
 
 func (a *adapter) Load(ctx context.Context) (State, int64, int64, error) {

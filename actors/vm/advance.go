@@ -18,7 +18,7 @@ func (c *Core) Advance(st State, run Run, results []saga.StepResult, now time.Ti
 	for i := range results {
 		r := &results[i]
 		converted[i] = engine.Result{Index: r.Index, StartedAt: r.StartedAt, EndedAt: r.EndedAt, Outcome: engine.Outcome(r.Outcome),
-			After: r.After, Task: r.Task, TaskOver: r.TaskOver, Note: r.Note, Err: r.Err, NoRetry: r.NoRetry, Latest: r.Latest, Progress: r.Progress,
+			After: r.After, Task: r.Task, TaskOver: r.TaskOver, Note: r.Note, Err: r.Err, NoRetry: r.NoRetry || isNetworkOutage(r.Err) && t.mustYield(), Latest: r.Latest, Progress: r.Progress,
 			IsQueued: r.IsQueued, Apply: func(job *hcp.Job) { t.apply(job, r, run.Undo) }}
 	}
 	return t.outcome(t.Advance(engine.Run(run), converted))

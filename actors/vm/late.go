@@ -20,7 +20,8 @@ const lateCallRetention = 30 * 24 * time.Hour
 // covered by the inventory scan and by their own residue.
 func tracksLateCalls(kind hcp.JobKind) bool {
 	return !slices.Contains([]hcp.JobKind{hcp.JobCreate, hcp.JobDelete, hcp.JobCleanup, hcp.JobAdopt, hcp.JobUnmanage,
-		hcp.JobRefresh, hcp.JobDeleteSnapshot, hcp.JobAddNIC, hcp.JobRemoveNIC, hcp.JobClone, hcp.JobHoldForClone, hcp.JobRebuild, hcp.JobCapture}, kind) &&
+		hcp.JobRefresh, hcp.JobDeleteSnapshot, hcp.JobAddNIC, hcp.JobRemoveNIC, hcp.JobClone, hcp.JobHoldForClone, hcp.JobRebuild, hcp.JobCapture,
+		hcp.JobSetSecurityGroups}, kind) &&
 		!isISOJob(kind) // A driver cannot report what is in the drive.
 }
 

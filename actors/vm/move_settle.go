@@ -36,6 +36,9 @@ func (t *turn) switched() {
 	vm.ClearCondition(hcp.ConditionIOError)
 	vm.Generation++
 	t.Commit.DropObserved = append(t.Commit.DropObserved, vm.ID)
+	if vm.IsOnSubnet() { // Its NICs may have changed between OVN and a VLAN.
+		t.effect(hcp.EventResourceUpdated, t.Head(), hcp.EventData{OldState: t.old.State(), NewState: vm.State()})
+	}
 	if vm.Group != nil { // Only a hard rule can refuse a move, and nothing refuses the way back.
 		t.Commit.Groups = append(t.Commit.Groups, persistence.GroupChange{Pin: *vm.Group, Standing: !vm.Group.Hard || !vm.Counterpart.IsSource ||
 			t.Head().Kind != hcp.JobMove, GroupMember: hcp.GroupMember{Group: vm.Group.ID, VM: vm.ID, Cluster: vm.Cluster, Host: cmp.Or(vm.Host, vm.Ref.Host)}})

@@ -24,7 +24,14 @@ func (t *turn) acceptNIC(cmd hcp.Command, kind hcp.JobKind) (Decision, error) {
 		vm.AddNIC(change)
 		vm.Generation++
 		t.address(change.NIC, false)
-		t.Commit.Needs = append(t.Commit.Needs, persistence.Reference{Kind: persistence.RecordNetwork, ID: string(change.NIC.Network)})
+		t.Commit.Needs = append(t.Commit.Needs, persistence.ReferencesOfNIC(change.NIC)...)
+	}
+	after := vm.Clone()
+	if kind == hcp.JobRemoveNIC {
+		after.RemoveNIC(change)
+	}
+	if err := after.CheckSecurityGroups(after.SecurityGroups); err != nil {
+		return Decision{}, err
 	}
 	return t.accepted(cmd, t.enqueue(kind, hcp.JobParams{NIC: &change}))
 }
@@ -41,6 +48,10 @@ func (t *turn) checkNICChange(kind hcp.JobKind, change hcp.NICChange) error {
 	// Jobs that do more than change the power state may read the VM's NICs, and must not see this one early.
 	busy := slices.IndexFunc(t.Jobs, func(j hcp.Job) bool { return verbJobs[hcp.Verb(j.Kind)] == "" })
 	isReplacement := func(n hcp.NIC) bool { return n.MAC != change.NIC.MAC && n.State == "" }
+	// The name that the VM recorded for a subnet may be another network's by now.
+	isDuplicate := func(n hcp.NICView) bool {
+		return n.Subnet == "" && !change.NIC.IsOnSubnet() && n.Network == change.Network || n.Subnet != "" && n.Subnet == string(change.NIC.Network)
+	}
 	switch at := vm.NICAt(change.NIC.MAC); {
 	case busy >= 0:
 		return hcp.Errorf(hcp.CodeConflict, "job_running", "NICs cannot be changed until the VM's %s job has finished", t.Jobs[busy].Kind.Word()).
@@ -48,7 +59,7 @@ func (t *turn) checkNICChange(kind hcp.JobKind, change hcp.NICChange) error {
 	case len(vm.Snapshots) > 0:
 		return hcp.Errorf(hcp.CodeConflict, "has_snapshots", "NICs cannot be changed while the VM has snapshots, because a revert would restore the old NICs and addresses").
 			WithHint("delete the VM's snapshots first")
-	case isAdd && slices.Contains(vm.Networks, change.Network):
+	case isAdd && slices.ContainsFunc(vm.NICViews(), isDuplicate):
 		return hcp.Errorf(hcp.CodeConflict, "nic_exists", "the VM already has a NIC on network %s", change.Network).
 			WithHint("if its state is unknown or it needs another address, remove the NIC and add it again")
 	case isAdd && max(len(vm.NICs), len(change.Existing)) >= hcp.MaxNICs:

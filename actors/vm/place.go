@@ -8,10 +8,13 @@ import (
 )
 
 // join takes the VM's seat in its placement group and its fixed addresses; part gives
-// them back, but for the addresses of a machine that was left and may use them.
+// them back, but for the addresses of a machine that was left and may use them. One on a port of OVN cannot, because
+// the port is removed.
 func (t *turn) join(crowd int) {
 	vm := &t.vm
-	t.addresses(false)
+	for _, nic := range vm.NICs {
+		t.address(nic, false)
+	}
 	if vm.Group == nil {
 		return
 	}
@@ -21,19 +24,15 @@ func (t *turn) join(crowd int) {
 
 func (t *turn) part() {
 	vm := &t.vm
-	if !t.isLeft {
-		t.addresses(true)
+	for _, nic := range vm.NICs {
+		if !t.isLeft || nic.On == hcp.OnOVN {
+			t.address(nic, true)
+		}
 	}
 	if vm.Group == nil {
 		return
 	}
 	t.Commit.Groups = append(t.Commit.Groups, persistence.GroupChange{GroupMember: hcp.GroupMember{Group: vm.Group.ID, VM: vm.ID}})
-}
-
-func (t *turn) addresses(release bool) {
-	for _, nic := range t.vm.NICs {
-		t.address(nic, release)
-	}
 }
 
 // address reserves or releases the static IP address of a NIC, if it has one.

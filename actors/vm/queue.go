@@ -157,6 +157,7 @@ func (t *turn) settleVM(job *hcp.Job) {
 			t.release()
 		}
 	case hcp.JobMove, hcp.JobConfirmMove, hcp.JobRollBackMove, hcp.JobReconcileMove: // Their errors may be about the counterpart.
+	case hcp.JobSetSecurityGroups: // It does not call the hypervisor.
 	default:
 		t.settleMachine(job)
 	}

@@ -108,6 +108,9 @@ func (t *turn) askAgain(cmd hcp.Command, last *hcp.Job) (Decision, error) {
 	case hcp.JobAddNIC, hcp.JobRemoveNIC:
 		cmd.NIC = p.NIC
 		return t.acceptNIC(cmd, last.Kind)
+	case hcp.JobSetSecurityGroups:
+		cmd.SecurityGroups = &hcp.SecurityGroupChange{IDs: t.vm.SecurityGroups, VPCs: t.vm.SecurityGroupVPCs}
+		return t.acceptSecurityGroups(cmd)
 	case hcp.JobSnapshot:
 		cmd.Snapshot = &hcp.SnapshotVM{Name: p.Name, Memory: p.Memory}
 		return t.acceptSnapshot(cmd)

@@ -40,6 +40,8 @@ func beginJob(t *testing.T, c *Core, kind hcp.JobKind) Decision {
 	case hcp.JobAddNIC, hcp.JobRemoveNIC:
 		st.VM.Snapshots, st.VM.NICs = nil, []hcp.NIC{{MAC: "02:00:00:00:00:01"}, {MAC: "02:00:00:00:00:02"}}
 		cmd.NIC = &hcp.NICChange{NIC: st.VM.NICs[1]}
+	case hcp.JobSetSecurityGroups:
+		cmd.SecurityGroups = &hcp.SecurityGroupChange{}
 	case hcp.JobBin:
 		cmd.Verb, cmd.Delete = hcp.VerbDelete, &hcp.DeleteVM{Retention: time.Hour}
 	case hcp.JobAttachVolume, hcp.JobDeleteVolume:

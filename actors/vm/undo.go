@@ -7,6 +7,9 @@ import (
 )
 
 func (t *turn) acceptCancel(cmd hcp.Command) (Decision, error) {
+	if err := t.checkCancel(cmd.Job); err != nil {
+		return Decision{}, err
+	}
 	job, err := t.Cancel(cmd.Job)
 	if err != nil {
 		return Decision{}, err

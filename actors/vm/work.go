@@ -35,8 +35,9 @@ func (a *adapter) Submit(work engine.Work[saga.StepResult]) {
 			if s.Stay != nil && staysOut(*job, last) {
 				s.Stay()
 			}
-			// The error may be another cluster's, so it must not reach the circuit breaker. Probes find an outage too.
-			if last.Err != nil && (remote == nil || last.Err.Reason == hcp.ReasonFenced) {
+			// The error may be another cluster's or the network provider's, so it must not reach the circuit breaker.
+			// Probes find an outage too.
+			if last.Err != nil && !isNetworkOutage(last.Err) && (remote == nil || last.Err.Reason == hcp.ReasonFenced) {
 				return last.Err
 			}
 			return nil
@@ -117,9 +118,10 @@ func (w *worker) input(i int, soFar saga.Change) saga.Input {
 	default:
 		attempt++ // joined to the step before; its begin is stored with its end
 	}
-	return saga.Input{
+	token := drivers.Token{VM: vm.ID, Job: w.job.ID, Step: name, Attempt: max(attempt, 1)}
+	in := saga.Input{
 		VM: vm, Job: w.job, Step: step, Round: round, LostImage: w.a.lostImage(vm), Settle: w.session.Info.SettleTime, Now: w.now,
-		Token:  drivers.Token{VM: vm.ID, Job: w.job.ID, Step: name, Attempt: max(attempt, 1)},
+		Token:  token,
 		Driver: w.driver(step, vm.Cluster, w.session), Mover: mover{w, vm, step}, Peers: peers{w.a.deps}, Images: w.a.deps.Images,
 		Spec: func() (drivers.Spec, error) {
 			spec, err := w.a.spec(vm)
@@ -127,6 +129,10 @@ func (w *worker) input(i int, soFar saga.Change) saga.Input {
 			return spec, err
 		},
 	}
+	if vm.IsOnSubnet() {
+		in.SyncPorts = func(ctx context.Context) (bool, error) { return w.a.syncPorts(ctx, token) }
+	}
+	return in
 }
 
 // driver is a cluster's driver behind the fence of this run, which is always that of the VM's own cluster.

@@ -37,6 +37,8 @@ const (
 	VMAddNIC    Action = "vm.add_nic"
 	VMRemoveNIC Action = "vm.remove_nic"
 
+	VMSetSecurityGroups Action = "vm.set_security_groups"
+
 	VMClone   Action = "vm.clone"
 	VMRebuild Action = "vm.rebuild"
 
@@ -177,6 +179,7 @@ func TenantActions() []Action { return ActionsOf(hcp.ScopeTenant) }
 func fixedTenantActions() []Action {
 	return slices.Concat(tenantReads(), imageActions(), []Action{VMCreate, VMClone, VMRebuild, VMUpdate, VMDelete, VMStart, VMStop, VMReboot, VMRefresh,
 		VMResize, VMPause, VMSuspend, VMResume, VMRecover, VMSnapshot, VMRevert, VMDeleteSnapshot, VMConsole, VMEndConsole, VMAddNIC, VMRemoveNIC,
+		VMSetSecurityGroups,
 		VMRestore, VMCreateVolume, VMAttachVolume, VMDetachVolume, VMGrowVolume, VMDeleteVolume,
 		JobCancel, JobRetry, JobRetryUndo, AuditRead, EventConsumerWrite, PlacementGroupWrite})
 }

@@ -34,7 +34,7 @@ func (r Role) Allows(a Action) bool { return r.actions[a] }
 // A custom role that could grant or revoke the built-in role then must still be able to.
 func (r Role) gainedLater(a Action) bool {
 	if a == UsageRead || a == OpsUsageRead || a == VMMetrics || a == EventConsumerWrite || a == OpsEventConsumerWrite ||
-		a == VMAddNIC || a == VMRemoveNIC || a == VMClone || a == VMRebuild ||
+		a == VMAddNIC || a == VMRemoveNIC || a == VMSetSecurityGroups || a == VMClone || a == VMRebuild ||
 		slices.Contains(hostActions(), a) || slices.Contains(guestActions(), a) || slices.Contains(imageActions(), a) {
 		return slices.ContainsFunc(roles, func(builtIn Role) bool { return builtIn.Name == r.Name })
 	}

@@ -12,7 +12,13 @@ func (p *Project) AddNIC(ctx context.Context, vm string, in v1.AddNIC, opts ...C
 	return p.command(ctx, http.MethodPost, "/vms/"+escape(vm)+"/nics", in, opts)
 }
 
-// RemoveNIC removes the NIC with that network name or MAC address.
+// RemoveNIC removes the NIC with that network name, subnet or MAC address.
 func (p *Project) RemoveNIC(ctx context.Context, vm, nic string, opts ...CallOption) (Accepted, error) {
 	return p.command(ctx, http.MethodDelete, "/vms/"+escape(vm)+"/nics/"+escape(nic), nil, opts)
+}
+
+// SetSecurityGroups replaces the security groups of a VM. No groups remove all.
+func (p *Project) SetSecurityGroups(ctx context.Context, vm string, groups []string, opts ...CallOption) (Accepted, error) {
+	in := v1.SetSecurityGroups{SecurityGroups: append([]string{}, groups...)}
+	return p.command(ctx, http.MethodPut, "/vms/"+escape(vm)+"/security-groups", in, opts)
 }

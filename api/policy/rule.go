@@ -67,6 +67,7 @@ func variables() []cel.EnvOption {
 		cel.Variable("vm.disk_gib", cel.IntType), cel.Variable("vm.networks", cel.ListType(cel.StringType)), cel.Variable("vm.power", cel.StringType),
 		cel.Variable("vm.has_user_data", cel.BoolType), cel.Variable("vm.deletion_protection", cel.BoolType),
 		cel.Variable("vm.secure_boot", cel.BoolType), cel.Variable("vm.tpm", cel.BoolType), cel.Variable("vm.image_captured", cel.BoolType),
+		cel.Variable("vm.security_groups", cel.ListType(cel.StringType)), cel.Variable("vm.port_security", cel.BoolType),
 		cel.Variable("resource.kind", cel.StringType), cel.Variable("resource.name", cel.StringType), cel.Variable("resource.labels", words),
 		cel.Variable("resource.description", cel.StringType), cel.Variable("resource.owner", cel.StringType),
 		cel.Variable("resource.spec", cel.MapType(cel.StringType, cel.DynType)),
@@ -75,12 +76,14 @@ func variables() []cel.EnvOption {
 
 func (in Input) values() map[string]any {
 	v, r := &in.VM, in.Target()
-	labels, networks := v.Labels, v.Networks
+	labels, networks := v.Labels, append([]string{}, v.Networks...)
 	if labels == nil {
 		labels = map[string]string{}
 	}
-	if networks == nil {
-		networks = []string{}
+	for _, nic := range v.NICViews() { // Tenants name their subnets, so a name could pass for an operator's network.
+		if at := slices.Index(networks, nic.Network); at >= 0 && nic.Subnet != "" {
+			networks[at] = nic.Subnet
+		}
 	}
 	return map[string]any{
 		"action": string(in.Action), "subject": in.Subject, "project": in.Project, "now": in.Now,
@@ -89,6 +92,7 @@ func (in Input) values() map[string]any {
 		"vm.flavor": v.Flavor.Name, "vm.vcpus": int64(v.Flavor.VCPUs), "vm.memory_mib": int64(v.Flavor.MemoryMiB), "vm.disk_gib": int64(v.Flavor.DiskGiB),
 		"vm.networks": networks, "vm.power": string(v.Desired.Power), "vm.has_user_data": len(v.UserData) > 0, "vm.deletion_protection": v.DeletionProtection,
 		"vm.secure_boot": v.SecureBoot, "vm.tpm": v.TPM, "vm.image_captured": v.Image.IsCaptured,
+		"vm.security_groups": append([]string{}, v.SecurityGroups...), "vm.port_security": !v.NoPortSecurity,
 		"resource.kind": r.Kind, "resource.name": r.Name, "resource.labels": r.Labels, "resource.description": r.Description, "resource.owner": r.Owner,
 		"resource.spec": r.Spec,
 	}

@@ -26,8 +26,10 @@ type CreateVM struct {
 	Description        string            `json:"description,omitempty" maxLength:"1024"`
 	DeletionProtection bool              `json:"deletion_protection,omitempty" doc:"While true, delete requests are rejected"`
 	ExpiresAt          string            `json:"expires_at,omitempty" doc:"When the VM expires (RFC 3339). It is stopped at this time and deleted 24 hours later. If empty, it never expires"`
-	Networks           []string          `json:"networks,omitempty" maxItems:"8" nullable:"false" doc:"Names of networks in the zone, one per NIC. Defaults to the cluster's default network"`
-	Addresses          map[string]string `json:"addresses,omitempty" doc:"Static IP addresses by network, such as {\"front\":\"10.0.0.5\"}. The value auto takes the next free address of the network's allocation range"`
+	Networks           []string          `json:"networks,omitempty" maxItems:"8" nullable:"false" doc:"One per NIC: the name, ID or LRN of a subnet of the project, or else the name of a network in the zone. Defaults to the cluster's default network"`
+	Addresses          map[string]string `json:"addresses,omitempty" doc:"Static IP addresses by network, such as {\"front\":\"10.0.0.5\"}. The value auto takes the next free address of the network's allocation range, and is the default on a subnet"`
+	SecurityGroups     []string          `json:"security_groups,omitempty" maxItems:"16" nullable:"false" doc:"Names, IDs or LRNs of security groups. All NICs must be on subnets, and each group must be in the VPC of one of them"`
+	PortSecurity       *bool             `json:"port_security,omitempty" doc:"If false, the VM's traffic on subnets is not filtered and it cannot have security groups. Defaults to true, and cannot be changed later"`
 	SecureBoot         bool              `json:"secure_boot,omitempty" doc:"Enforce Secure Boot with Microsoft's keys. Requires a UEFI image, and cannot be changed later"`
 	TPM                bool              `json:"tpm,omitempty" doc:"Give the VM a virtual TPM 2.0. Requires a UEFI image, and cannot be changed later"`
 	Power              hcp.Power         `json:"power,omitempty" enum:"running,stopped" doc:"Desired power state after creation. Defaults to running"`

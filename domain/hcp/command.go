@@ -132,6 +132,8 @@ type Command struct {
 	Migrate *MigrateVM `json:"migrate,omitempty"`
 	Move    *MoveVM    `json:"move,omitempty"`
 	NIC     *NICChange `json:"nic,omitempty"`
+
+	SecurityGroups *SecurityGroupChange `json:"security_groups,omitempty"`
 }
 
 // CreateVM is a resolved create: image pinned, sizes copied, cluster chosen. For an

@@ -62,7 +62,7 @@ func JobKinds() []JobKind {
 	return slices.Concat([]JobKind{JobCreate, JobStart, JobStop, JobReboot, JobDelete, JobRefresh, JobCleanup, JobAdopt, JobUnmanage,
 		JobResize, JobSnapshot, JobRevert, JobDeleteSnapshot, JobPause, JobSuspend, JobResume, JobBin}, VolumeJobs(),
 		[]JobKind{JobMigrate, JobMove, JobConfirmMove, JobRollBackMove, JobReconcileMove}, []JobKind{JobAddNIC, JobRemoveNIC},
-		[]JobKind{JobClone, JobHoldForClone, JobRebuild}, []JobKind{JobInsertISO, JobEjectISO, JobCapture})
+		[]JobKind{JobClone, JobHoldForClone, JobRebuild}, []JobKind{JobInsertISO, JobEjectISO, JobCapture, JobSetSecurityGroups})
 }
 
 // Word is the verb alone: "create".

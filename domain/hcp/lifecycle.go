@@ -147,6 +147,8 @@ var verbRules = map[JobKind]verbRule{
 	JobGrowVolume:     {[]Lifecycle{LifecycleActive}, "", []Power{PowerRunning, PowerStopped, PowerPaused, PowerUnknown}},
 	JobAddNIC:         {[]Lifecycle{LifecycleActive}, "", []Power{PowerRunning, PowerStopped, PowerUnknown}},
 	JobRemoveNIC:      {[]Lifecycle{LifecycleActive}, "", []Power{PowerRunning, PowerStopped, PowerUnknown}},
+	// It does not call the hypervisor, so the power state does not matter.
+	JobSetSecurityGroups: {[]Lifecycle{LifecycleActive}, "", nil},
 	// One that outlived its VM is deleted without a machine.
 	JobDeleteVolume: {[]Lifecycle{LifecycleActive, LifecycleError, LifecycleDeleted}, "", nil},
 }

@@ -47,6 +47,7 @@ type NIC struct {
 	// first address of that prefix.
 	Address6 string `json:"address6,omitempty"`
 	MTU      int    `json:"mtu,omitempty"` // 0: the network's default
+	VPC      string `json:"vpc,omitempty"` // of a NIC on a subnet
 }
 
 // AddressUse is a fixed address that is taken, and the VM that has it.

@@ -43,6 +43,9 @@ type NICView struct {
 	MAC     string   `json:"mac"`
 	Address string   `json:"address,omitempty" doc:"Static IP address. Omitted if the NIC uses DHCP"`
 	State   NICState `json:"state" enum:"attached,adding,unknown" doc:"A NIC whose state is unknown may not exist on the hypervisor. Remove it to free its address"`
+
+	Subnet   string `json:"subnet,omitempty" doc:"ID of the NIC's subnet. Its network is then the name that the subnet had when the NIC was created"`
+	Address6 string `json:"ipv6_address,omitempty" doc:"IPv6 address of a NIC on a dual-stack subnet"`
 }
 
 // NICViews lists the recorded NICs in their order. Networks names those that are on a published network.
@@ -52,6 +55,10 @@ func (v VM) NICViews() (views []NICView) {
 		view := NICView{MAC: nic.MAC, Address: nic.IP(), State: NICAttached}
 		if nic.State != "" {
 			view.State = nic.State
+		}
+		if nic.IsOnSubnet() {
+			view.Subnet = string(nic.Network)
+			view.Address6, _, _ = strings.Cut(nic.Address6, "/")
 		}
 		if nic.Network != "" && len(names) > 0 {
 			view.Network, names = names[0], names[1:]
@@ -74,9 +81,9 @@ func byNetwork(nics []NICView, field func(NICView) string) (values map[string]st
 	return values
 }
 
-// Is reports whether ref is the name of the NIC's network or its MAC address.
+// Is reports whether ref is the name of the NIC's network, the ID of its subnet or its MAC address.
 func (n NICView) Is(ref string) bool {
-	return ref != "" && (n.Network == ref || strings.EqualFold(n.MAC, ref))
+	return ref != "" && (n.Network == ref || n.Subnet == ref || strings.EqualFold(n.MAC, ref))
 }
 
 // NICAt returns the index of the NIC with that network name or MAC address, or -1.
@@ -95,11 +102,20 @@ func (v *VM) AddNIC(c NICChange) {
 			v.NICs = append(v.NICs, NIC{MAC: mac})
 		}
 	}
+	// A subnet can have, or have had, the name of another network. Its ID then stands for it.
+	if at := v.NICAt(c.Network); at >= 0 && v.NICs[at].IsOnSubnet() && slices.Contains(v.Networks, c.Network) {
+		v.Networks[slices.Index(v.Networks, c.Network)] = string(v.NICs[at].Network)
+	} else if at >= 0 && c.NIC.IsOnSubnet() {
+		c.Network = string(c.NIC.Network)
+	}
 	v.NICs, v.Networks = append(v.NICs, c.NIC), append(v.Networks, c.Network)
 }
 
 // RemoveNIC drops the record of a NIC.
 func (v *VM) RemoveNIC(c NICChange) {
+	if at := v.NICAt(c.NIC.MAC); at >= 0 {
+		c.Network = v.NICViews()[at].Network
+	}
 	v.NICs = slices.DeleteFunc(v.NICs, func(n NIC) bool { return n.MAC == c.NIC.MAC })
 	v.Networks = slices.DeleteFunc(v.Networks, func(name string) bool { return name == c.Network })
 }

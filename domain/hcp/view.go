@@ -41,6 +41,8 @@ type VMView struct {
 	SecureBoot         bool              `json:"secure_boot,omitempty" doc:"Whether the VM was created with Secure Boot"`
 	TPM                bool              `json:"tpm,omitempty" doc:"Whether the VM was created with a virtual TPM 2.0"`
 	NICs               []NICView         `json:"nics,omitempty" doc:"The VM's NICs in their order. Omitted for a VM that is adopted or on the default network, until a NIC is added"`
+	SecurityGroups     []string          `json:"security_groups,omitempty" doc:"IDs of the VM's security groups"`
+	PortSecurity       *bool             `json:"port_security,omitempty" doc:"Whether the VM's traffic on subnets is filtered. Omitted if it is true and the VM is on no subnet"`
 	Labels             map[string]string `json:"labels"`
 	Owner              string            `json:"owner"`
 	Parent             string            `json:"parent,omitempty" doc:"ID of the resource that owns the VM and deletes it"`
@@ -263,6 +265,10 @@ func (k Known) View() VMView {
 		if o.Addresses != nil && power == PowerRunning {
 			view.Addresses = o.Addresses
 		}
+	}
+	if v.NoPortSecurity || v.IsOnSubnet() {
+		view.SecurityGroups, view.PortSecurity = v.SecurityGroups, new(!v.NoPortSecurity)
+		view.Addresses = v.withSubnetAddresses(view.Addresses)
 	}
 	return view
 }

@@ -102,6 +102,9 @@ type VM struct {
 	// filtering on its subnets, and is fixed when the VM is created.
 	SecurityGroups []string `json:"security_groups,omitempty"`
 	NoPortSecurity bool     `json:"no_port_security,omitempty"`
+	// SecurityGroupVPCs has the VPC of each security group. It is replaced and never changed.
+	SecurityGroupVPCs []string `json:"security_group_vpcs,omitempty"`
+
 	// Rebuilds counts how often the boot disk was replaced.
 	Rebuilds int `json:"rebuilds,omitempty"`
 

@@ -42,6 +42,14 @@ func (s *Service) nextAddress(ctx context.Context, n hcp.Network, ahead, racesLo
 	return free[len(free)-1], nil
 }
 
+// proposeAddress returns a free address of a network or subnet. The commit decides who gets it.
+func (s *Service) proposeAddress(ctx context.Context, a *Attempt, n hcp.Network, racesLost int) (string, error) {
+	if (hcp.NIC{Network: n.ID}).IsOnSubnet() {
+		return s.nextSubnetAddress(ctx, a, n)
+	}
+	return s.nextAddress(ctx, n, a.Ahead, racesLost)
+}
+
 func isAddressTaken(err error) bool { return hcp.AsError(err).Reason == hcp.AddressTaken().Reason }
 
 // autoNetworks names the networks on which the create asks HCP to choose the address.
@@ -62,7 +70,7 @@ func (s *Service) allocate(ctx context.Context, p *plan) (refusal error) {
 			continue
 		}
 		for _, name := range names {
-			ip, err := s.nextAddress(ctx, networks[name], p.Ahead, p.racesLost)
+			ip, err := s.proposeAddress(ctx, p.Attempt, networks[name], p.racesLost)
 			if err != nil {
 				refusal = err
 				delete(p.networks, zone)

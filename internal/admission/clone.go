@@ -41,6 +41,10 @@ func (s *Service) resolveClone(ctx context.Context, a *Attempt, source hcp.Known
 		return nil, err
 	}
 	p := &plan{Attempt: a, source: &source, in: cloneNetworks(from, in), zones: []hcp.Zone{zone.Value}, requires: []hcp.Capability{hcp.CapClone}}
+	p.keepsNetworks, p.in.SecurityGroups = len(in.Networks) == 0, from.SecurityGroups
+	if in.SecurityGroups != nil {
+		p.in.SecurityGroups = *in.SecurityGroups
+	}
 	if len(from.UserData) > 0 {
 		if p.userData, err = s.Sealer.Open(from.UserData, hcp.UserDataContext(from.ID)); err != nil {
 			return nil, hcp.Errorf(hcp.CodeInternal, "unseal", "the VM's user data could not be decrypted").WithCause(err)
@@ -53,7 +57,7 @@ func (s *Service) resolveClone(ctx context.Context, a *Attempt, source hcp.Known
 		Image: from.Image, Flavor: from.Flavor, SSHKeys: from.SSHKeys, SecureBoot: from.SecureBoot, TPM: from.TPM, AutoRestart: from.AutoRestart,
 		Hostname: hcp.Hostname(name, from.Image.OS), ProviderName: hcp.ProviderName(name, id),
 		Networks: p.in.Networks, Labels: in.Labels, Description: in.Description, DeletionProtection: in.DeletionProtection,
-		ExpiresAt: expires, Generation: 1, CreatedAt: now, UpdatedAt: now,
+		NoPortSecurity: from.NoPortSecurity, ExpiresAt: expires, Generation: 1, CreatedAt: now, UpdatedAt: now,
 	}
 	for _, v := range from.AttachedVolumes() {
 		p.vm.Volumes = append(p.vm.Volumes,
@@ -63,7 +67,10 @@ func (s *Service) resolveClone(ctx context.Context, a *Attempt, source hcp.Known
 	if err != nil && hcp.AsError(err).Reason == "no_allocation_range" {
 		err = hcp.AsError(err).WithHint("give the clone an IP address with --network NAME=ADDRESS, or use DHCP with --network NAME")
 	}
-	return p, err
+	if err != nil {
+		return nil, err
+	}
+	return p, s.joinSecurityGroups(ctx, p)
 }
 
 // cloneNetworks defaults to the networks of the source, with an automatic address wherever that has a static one.
@@ -71,14 +78,16 @@ func cloneNetworks(source hcp.VM, in v1.CloneVM) v1.CreateVM {
 	if len(in.Networks) > 0 {
 		return v1.CreateVM{Networks: in.Networks, Addresses: in.Addresses}
 	}
-	addresses := map[string]string{}
+	networks, addresses := slices.Clone(source.Networks), map[string]string{}
 	for _, nic := range source.NICViews() {
-		if nic.Address != "" {
+		if at := slices.Index(networks, nic.Network); at >= 0 && nic.Subnet != "" {
+			networks[at] = nic.Subnet // It may have been renamed.
+		} else if nic.Address != "" {
 			addresses[nic.Network] = hcp.AutoAddress
 		}
 	}
 	maps.Copy(addresses, in.Addresses)
-	return v1.CreateVM{Networks: slices.Clone(source.Networks), Addresses: addresses}
+	return v1.CreateVM{Networks: networks, Addresses: addresses}
 }
 
 // besideSource keeps the candidate that has the source of a clone, and of its hosts only the source's.

@@ -2,6 +2,7 @@ package admission
 
 import (
 	"context"
+	"slices"
 
 	v1 "github.com/lotuscloud/hcp/api/v1"
 	"github.com/lotuscloud/hcp/domain/hcp"
@@ -26,7 +27,7 @@ func (s *Service) admitCreate(ctx context.Context, p *plan) (answer hcp.Answer, 
 	if p.gpus, err = s.scanGPUs(ctx, p.Attempt, p.vm.Flavor.GPUPool, p.zones); err != nil {
 		return answer, err
 	}
-	leaveNetworks, err := s.awaitNetworks(ctx, p.autoNetworks())
+	leaveNetworks, err := s.awaitNetworks(ctx, slices.DeleteFunc(p.autoNetworks(), func(name string) bool { return p.subnets[name] != nil }))
 	if err != nil {
 		return answer, err
 	}
@@ -64,6 +65,9 @@ type plan struct {
 	mayTake     bool                          // the project had something reserved for such a VM
 	reserved    *catalog.Row[hcp.Reservation] // that the create takes from; nil: none
 	reservedFor int                           // how many such VMs all reservations of the project hold
+
+	subnets       map[string]*subnet // by their names in vm.Networks
+	keepsNetworks bool               // The networks are those of a clone's source, whose subnets are given by ID.
 
 	allocated map[hcp.NetworkID]string // the proposed automatic addresses
 	racesLost int                      // for an automatic address

@@ -54,6 +54,9 @@ func (s *Service) planMove(ctx context.Context, a *Attempt, f moveplan.Facts) (p
 	if err := s.readZone(ctx, &f); err != nil {
 		return plan, err
 	}
+	if err := s.readSubnets(ctx, &f); err != nil {
+		return plan, err
+	}
 	if f.CanAskSource() {
 		f.Source, f.SourceErr = askAbout[moveplan.Source](ctx, s, a, hcp.VerbClusterCheckSource, f.VM.VM)
 	}
@@ -87,6 +90,24 @@ func (s *Service) readZone(ctx context.Context, f *moveplan.Facts) error {
 	if err == nil && vm.Group != nil {
 		f.Members, err = s.seatsOf(ctx, *vm.Group, f.To.ID)
 	}
+	return err
+}
+
+// readSubnets adds the VM's subnets and the names of its security groups.
+func (s *Service) readSubnets(ctx context.Context, f *moveplan.Facts) error {
+	vm := f.VM.VM
+	for _, nic := range vm.NICs {
+		if !nic.IsOnSubnet() {
+			continue
+		}
+		if n, err := s.findSubnet(ctx, vm, string(nic.Network)); err != nil {
+			return err
+		} else if n != nil {
+			f.Subnets = append(f.Subnets, n.Network)
+		}
+	}
+	var err error
+	_, f.SecurityGroups, err = s.resolveSecurityGroups(ctx, vm.Project, vm.SecurityGroups)
 	return err
 }
 

@@ -11,6 +11,7 @@ import (
 	"github.com/lotuscloud/hcp/domain/hcp"
 	"github.com/lotuscloud/hcp/internal/canonical"
 	"github.com/lotuscloud/hcp/internal/catalog"
+	"github.com/lotuscloud/hcp/internal/kinds/networking"
 )
 
 // AddNIC admits a request to attach a VM to a network of its zone. The commit that accepts it reserves the address.
@@ -19,9 +20,16 @@ func (s *Service) AddNIC(ctx context.Context, a *Attempt, k hcp.Known, in v1.Add
 		return answer, err
 	}
 	vm := k.VM
-	network, err := s.networkOf(ctx, vm, norm.NFC.String(in.Network))
+	network, onSubnet, err := s.networkOrSubnetOf(ctx, vm, norm.NFC.String(in.Network))
 	if err != nil {
 		return answer, err
+	}
+	if onSubnet != nil && (in.Address == "" || in.Address == hcp.AutoAddress) {
+		in.Address = hcp.AutoAddress
+	} else if onSubnet != nil {
+		if err := onSubnet.checkAddress("/address", canonical.IPIn(network.CIDR, in.Address)); err != nil {
+			return answer, err
+		}
 	}
 	change := hcp.NICChange{Network: network.Name}
 	if len(vm.NICs) == 0 && vm.Lifecycle == hcp.LifecycleActive {
@@ -34,22 +42,24 @@ func (s *Service) AddNIC(ctx context.Context, a *Attempt, k hcp.Known, in v1.Add
 		if err != nil {
 			return hcp.Answer{}, err
 		}
-		change.NIC = *nic
+		change.NIC = onSubnet.complete(*nic)
 		return s.Send(ctx, a, hcp.Command{Verb: hcp.VerbAddNIC, Cluster: vm.Cluster, VM: vm.ID, NIC: new(change)})
 	}
 	if in.Address != hcp.AutoAddress {
 		return submit(canonical.IPIn(network.CIDR, in.Address))
 	}
-	if at := vm.NICAt(network.Name); at >= 0 && vm.NICs[at].IP() != "" { // The owner joins the job that adds it, or refuses.
-		return submit(vm.NICs[at].IP())
+	if at := slices.IndexFunc(vm.NICs, func(n hcp.NIC) bool { return n.Network == network.ID && n.IP() != "" }); at >= 0 {
+		return submit(vm.NICs[at].IP()) // The owner joins the job that adds it, or refuses.
 	}
-	leave, err := s.awaitNetworks(ctx, []string{network.Name})
-	if err != nil {
-		return answer, err
+	if onSubnet == nil {
+		leave, err := s.awaitNetworks(ctx, []string{network.Name})
+		if err != nil {
+			return answer, err
+		}
+		defer leave()
 	}
-	defer leave()
 	for racesLost := 0; ; racesLost++ {
-		address, err := s.nextAddress(ctx, network, 0, racesLost)
+		address, err := s.proposeAddress(ctx, a, network, racesLost)
 		if err == nil {
 			answer, err = submit(address)
 		}
@@ -57,6 +67,27 @@ func (s *Service) AddNIC(ctx context.Context, a *Attempt, k hcp.Known, in v1.Add
 			return answer, err
 		}
 	}
+}
+
+// networkOrSubnetOf is networkOf, but prefers a subnet of the project, which it returns too.
+func (s *Service) networkOrSubnetOf(ctx context.Context, vm hcp.VM, ref string) (network hcp.Network, n *subnet, err error) {
+	switch n, err = s.findSubnet(ctx, vm, ref); {
+	case err != nil:
+		return network, nil, catalog.InField(err, "/network")
+	case n == nil:
+		network, err = s.networkOf(ctx, vm, ref)
+		return network, nil, err
+	case n.Zone != vm.Zone:
+		return network, nil, n.wrongZone("/network", vm.ZoneName)
+	}
+	st, err := s.Store.LoadCluster(ctx, string(vm.Cluster))
+	if info := st.Cluster.Info; info != nil {
+		network = n.on(vm.Cluster, info.Capabilities)
+	}
+	if err == nil && network.On[vm.Cluster] == "" {
+		err = hcp.Errorf(hcp.CodeConflict, "network_unavailable", "subnet %s is not available where the VM is placed", n.Name).WithHint(n.remedy())
+	}
+	return network, n, err
 }
 
 // networkOf finds a network that the VM can be attached to where it is.
@@ -91,14 +122,16 @@ func (s *Service) unrecordedNICs(ctx context.Context, a *Attempt, k hcp.Known) (
 	return readVM[[]string](ctx, s, a, hcp.VerbClusterReadNICs, k)
 }
 
-// RemoveNIC admits a request to remove the NIC with a network name or MAC address.
+// RemoveNIC admits a request to remove the NIC with a network name, subnet or MAC address.
 func (s *Service) RemoveNIC(ctx context.Context, a *Attempt, k hcp.Known, ref string) (hcp.Answer, error) {
 	if err := s.requireFormat(ctx, hcp.FormatVMDevices, "NICs cannot be removed"); err != nil {
 		return hcp.Answer{}, err
 	}
 	vm := k.VM
-	at := vm.NICAt(norm.NFC.String(ref))
+	at, err := s.findNIC(ctx, vm, norm.NFC.String(ref))
 	switch {
+	case err != nil:
+		return hcp.Answer{}, err
 	case len(vm.NICs) == 0:
 		return hcp.Answer{}, hcp.NotFound("NIC").WithHint("the NICs of a VM that is adopted or on the default network can be removed only after you add one")
 	case at < 0:
@@ -106,6 +139,19 @@ func (s *Service) RemoveNIC(ctx context.Context, a *Attempt, k hcp.Known, ref st
 	}
 	return s.Send(ctx, a, hcp.Command{Verb: hcp.VerbRemoveNIC, Cluster: vm.Cluster, VM: vm.ID,
 		NIC: &hcp.NICChange{Network: vm.NICViews()[at].Network, NIC: vm.NICs[at]}})
+}
+
+// findNIC returns the index of a NIC, or -1. A subnet's present name wins over the one that the VM recorded.
+func (s *Service) findNIC(ctx context.Context, vm hcp.VM, ref string) (int, error) {
+	at := vm.NICAt(ref)
+	if !vm.IsOnSubnet() || at >= 0 && (!vm.NICs[at].IsOnSubnet() || vm.NICViews()[at].Network != ref) {
+		return at, nil
+	}
+	st, err := s.Find(ctx, vm.Project, networking.KindSubnet, ref)
+	if hcp.IsCode(err, hcp.CodeNotFound) {
+		return at, nil
+	}
+	return vm.NICAt(st.Resource.ID), err
 }
 
 // withNICChange gives the VM the networks that it would have after the command.
@@ -125,14 +171,18 @@ func (s *Service) withNICChange(ctx context.Context, cmd hcp.Command, action hcp
 	return nil
 }
 
-// enforceNetworkPolicies applies the policies on the networks of new VMs to a NIC change, which would otherwise
-// bypass them. A VM that already violates such a policy can still lose a NIC.
+// enforceNetworkPolicies applies the policies on the networks or security groups of new VMs to a change of those, which
+// would otherwise bypass them. A VM that already violates such a policy can still lose a NIC.
 func (s *Service) enforceNetworkPolicies(ctx context.Context, a *Attempt, action hcp.Verb, after hcp.VM) error {
 	rules, err := s.rulesFor(ctx, hcp.VerbCreate, after.Org, after.Project)
 	if err != nil {
 		return err
 	}
-	rules = slices.DeleteFunc(rules, func(c compiled) bool { return c.err == nil && !c.rule.ReadsVariable("vm.networks") })
+	variable := "vm.networks"
+	if action == hcp.VerbSetSecurityGroups {
+		variable = "vm.security_groups"
+	}
+	rules = slices.DeleteFunc(rules, func(c compiled) bool { return c.err == nil && !c.rule.ReadsVariable(variable) })
 	if action == hcp.VerbRemoveNIC && len(rules) > 0 {
 		k, err := s.Store.GetVM(ctx, "", string(after.ID))
 		if err != nil {

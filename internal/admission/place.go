@@ -30,7 +30,7 @@ func (s *Service) place(ctx context.Context, p *plan) ([]hcp.Candidate, error) {
 			return ranked, nil
 		}
 		if fresh {
-			return nil, hcp.PlaceRefusal(rejected)
+			return nil, p.explainSubnets(hcp.PlaceRefusal(rejected), candidates)
 		}
 		if p.source != nil {
 			continue
@@ -52,7 +52,7 @@ func (p *plan) candidates(pic *catalog.Picture) []hcp.Candidate {
 		candidates = besideSource(p.source, candidates)
 	}
 	for i := range candidates {
-		candidates[i].Networks = p.networks[candidates[i].Zone.ID]
+		candidates[i].Networks = p.networksOn(candidates[i])
 		if p.isHeld(candidates[i].Cluster) {
 			candidates[i].Claimed = candidates[i].Claimed.Minus(p.reserved.Value.Flavor.Sizes())
 		}
@@ -91,8 +91,8 @@ func (p *plan) site(at hcp.Candidate) hcp.Site {
 		site.Host = p.source.CurrentHost()
 	}
 	for i, name := range p.vm.Networks {
-		if card, err := at.Networks[name].Card(p.vm.ID, i, at.Cluster, p.addressIn(at.Networks[name])); err == nil && card != nil {
-			site.NICs = append(site.NICs, *card)
+		if card, err := at.Networks[name].Card(p.vm.ID, i, at.Cluster, p.addressIn(name, at.Networks[name])); err == nil && card != nil {
+			site.NICs = append(site.NICs, p.subnets[name].complete(*card))
 		}
 	}
 	if p.vm.Image.IsISO && len(site.NICs) == 0 {

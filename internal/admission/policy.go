@@ -82,7 +82,7 @@ func (s *Service) applyPolicies(ctx context.Context, p *plan) error {
 	}
 	var refuse func() error // by the first that forbids a zone
 	var allowed []hcp.Zone
-	in := s.policyInput(ctx, p.Attempt, policy.Input{Action: hcp.VerbCreate, VM: p.vm})
+	in := s.policyInput(ctx, p.Attempt, policy.Input{Action: hcp.VerbCreate, VM: p.unplaced()})
 	in.VM.UserData = p.userData
 zones:
 	for _, z := range p.zones {
@@ -124,7 +124,7 @@ func (s *Service) refuseByPolicy(ctx context.Context, a *Attempt, cmd hcp.Comman
 	if err != nil {
 		return err
 	}
-	if hcp.JobKind(action).ChangesNIC() {
+	if hcp.JobKind(action).ChangesNIC() || cmd.SecurityGroups != nil {
 		if err := s.enforceNetworkPolicies(ctx, a, action, vm); err != nil {
 			return err
 		}
@@ -169,7 +169,7 @@ func (s *Service) effectOf(ctx context.Context, cmd hcp.Command) (hcp.Verb, hcp.
 	if cmd.Verb == hcp.VerbRetry && vm.LastJob != nil {
 		action = map[hcp.JobKind]hcp.Verb{hcp.JobCreate: hcp.VerbCreate, hcp.JobStart: hcp.VerbStart, hcp.JobStop: hcp.VerbStop,
 			hcp.JobReboot: hcp.VerbReboot, hcp.JobDelete: hcp.VerbDelete, hcp.JobResize: hcp.VerbResize, hcp.JobRebuild: hcp.VerbRebuild,
-			hcp.JobAddNIC: hcp.VerbAddNIC, hcp.JobRemoveNIC: hcp.VerbRemoveNIC}[vm.LastJob.Kind]
+			hcp.JobAddNIC: hcp.VerbAddNIC, hcp.JobRemoveNIC: hcp.VerbRemoveNIC, hcp.JobSetSecurityGroups: hcp.VerbSetSecurityGroups}[vm.LastJob.Kind]
 	}
 	switch action {
 	case hcp.VerbResize:
@@ -179,6 +179,10 @@ func (s *Service) effectOf(ctx context.Context, cmd hcp.Command) (hcp.Verb, hcp.
 	case hcp.VerbAddNIC, hcp.VerbRemoveNIC:
 		if err := s.withNICChange(ctx, cmd, action, &vm); err != nil {
 			return "", vm, err
+		}
+	case hcp.VerbSetSecurityGroups:
+		if cmd.SecurityGroups != nil { // A retry has none.
+			vm.SetSecurityGroups(*cmd.SecurityGroups)
 		}
 	case hcp.VerbRebuild:
 		if cmd.Rebuild != nil { // A retry has none.

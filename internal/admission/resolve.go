@@ -76,13 +76,16 @@ func (s *Service) resolve(ctx context.Context, a *Attempt, in v1.CreateVM) (*pla
 		Hostname: hcp.Hostname(name, image.OS), ProviderName: hcp.ProviderName(name, vmID),
 		SSHKeys: keys, Networks: in.Networks, Labels: in.Labels, Description: in.Description,
 		DeletionProtection: in.DeletionProtection, ExpiresAt: expires, Generation: 1, CreatedAt: now, UpdatedAt: now,
-		AutoRestart: in.AutoRestart == nil || *in.AutoRestart,
+		AutoRestart: in.AutoRestart == nil || *in.AutoRestart, NoPortSecurity: in.PortSecurity != nil && !*in.PortSecurity,
 	}
 	if err := s.choosePlatform(ctx, p); err != nil {
 		return nil, err
 	}
 	p.useInstaller()
 	if err := s.checkNetworks(ctx, p); err != nil {
+		return nil, err
+	}
+	if err := s.joinSecurityGroups(ctx, p); err != nil {
 		return nil, err
 	}
 	return p, s.joinGroup(ctx, p)

@@ -57,6 +57,8 @@ type Service struct {
 	rules rules
 	hits  hits
 	turns turns.Turns // See reserve.
+
+	cursors cursors
 }
 
 // New returns a Service. It does not use its dependencies until the first request.

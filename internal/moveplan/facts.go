@@ -20,6 +20,10 @@ type Facts struct {
 	Candidates []hcp.Candidate
 	Networks   []hcp.Network     // of the zone
 	Members    []hcp.GroupMember // of the VM's placement group
+	// Subnets are those of the VM, each on the clusters where it is mapped to a VLAN.
+	Subnets []hcp.Network
+	// SecurityGroups are the names of the VM's groups.
+	SecurityGroups []string
 
 	// Source and Target are nil if the cluster was not asked or did not respond.
 	Source *Source
@@ -108,6 +112,9 @@ func (f Facts) CanAskSource() bool {
 // CanAskTarget is CanAskSource for the target.
 func (f Facts) CanAskTarget() bool {
 	members := f.membersOn(f.To.ID)
+	if vm := f.VM.VM; vm.IsOnSubnet() && !vm.NoPortSecurity && !can(f.To, hcp.CapSubnets) {
+		return false // It would only repeat that blocker.
+	}
 	return f.To.ID != f.From.ID && f.VM.VM.Counterpart == nil && len(members) > 0 && members[0].Reachable && can(f.To, hcp.CapDiskImport)
 }
 

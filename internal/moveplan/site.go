@@ -102,11 +102,14 @@ func (p *planner) mapNICs() []hcp.NIC {
 	if p.vm.HasMixedNICs() {
 		p.block("networks", "a NIC that is on no published network can be moved only if it is the VM's only NIC; remove it with hcpctl vm nic remove")
 	}
+	p.checkPortSecurity()
 	for i, nic := range nics {
 		at := slices.IndexFunc(p.Networks, func(n hcp.Network) bool { return n.ID == nic.Network })
 		switch {
 		case nic.Network == "":
 			p.warn("default_network", "the VM is on no published network, so it is attached to the default network of cluster %s", p.To.Name)
+		case nic.IsOnSubnet():
+			nics[i].On = p.mapSubnet(nic.Network)
 		case at < 0:
 			p.block("networks", "network %s no longer exists", nic.Network)
 		default:
@@ -141,4 +144,30 @@ func (p *planner) mapNetwork(n hcp.Network) string {
 		p.block("networks", "network %s is mapped to %s, which cluster %s does not have", n.Name, on, p.To.Name)
 	}
 	return on
+}
+
+// checkPortSecurity blocks a move to a cluster that would not filter the VM's traffic.
+func (p *planner) checkPortSecurity() {
+	switch {
+	case !p.vm.IsOnSubnet() || p.vm.NoPortSecurity || can(p.To, hcp.CapSubnets):
+	case len(p.SecurityGroups) > 0:
+		p.block("security_groups", "cluster %s cannot enforce the VM's security groups (%s); choose a cluster with the capability subnets",
+			p.To.Name, strings.Join(p.SecurityGroups, ", "))
+	default:
+		p.block("port_security", "cluster %s cannot enforce port security, which only a VM that was created with port_security set to false can do without; "+
+			"choose a cluster with the capability subnets", p.To.Name)
+	}
+}
+
+// mapSubnet returns what a subnet is on the target: a port of OVN, or else a VLAN.
+func (p *planner) mapSubnet(id hcp.NetworkID) string {
+	if can(p.To, hcp.CapSubnets) || !p.vm.NoPortSecurity { // checkPortSecurity has blocked the latter.
+		return hcp.OnOVN
+	}
+	at := slices.IndexFunc(p.Subnets, func(n hcp.Network) bool { return n.ID == id })
+	if at < 0 || p.Subnets[at].On[p.To.ID] == "" {
+		p.block("networks", "subnet %s is not mapped to a VLAN on cluster %s", id, p.To.Name)
+		return ""
+	}
+	return p.mapNetwork(p.Subnets[at])
 }

@@ -40,8 +40,12 @@ func (g *Group) hasNoAddresses(ctx context.Context, network string) (*persistenc
 
 // AddressesOf lists what is taken of a network.
 func (r Reads) AddressesOf(ctx context.Context, network hcp.NetworkID, ip string) ([]hcp.AddressUse, error) {
+	match := `a.address = $2` // An "or" would keep the primary key from being used.
+	if ip == "" {
+		match = `a.address <> $2`
+	}
 	rows, err := r.DB.Query(ctx, `select a.address, a.vm, coalesce(v.name, ''), coalesce(v.project, ''), coalesce(v.gone, 1)
-		from network_addresses a left join vms v on v.id = a.vm where a.network = $1 and (a.address = $2 or $2 = '') order by a.address`, network, ip)
+		from network_addresses a left join vms v on v.id = a.vm where a.network = $1 and `+match+` order by a.address`, network, ip)
 	return collect(rows, err, func(rows Rows) (a hcp.AddressUse, err error) {
 		var gone int
 		err = rows.Scan(&a.IP, (*string)(&a.VM), &a.Name, (*string)(&a.Project), &gone)

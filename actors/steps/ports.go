@@ -1,0 +1,61 @@
+package steps
+
+import (
+	"context"
+	"slices"
+
+	"github.com/lotuscloud/hcp/actors/saga"
+	"github.com/lotuscloud/hcp/domain/hcp"
+)
+
+// securityGroupJob has no undo. The commit that accepts it stores the groups, and whoever syncs the VM next applies them.
+func securityGroupJob() saga.Definition {
+	return saga.Definition{Kind: hcp.JobSetSecurityGroups, Steps: []saga.Step{{Name: "sync", Do: syncSecurityGroups, Cancellable: true}}}
+}
+
+func syncSecurityGroups(ctx context.Context, in saga.Input) saga.Result {
+	res := syncPorts(ctx, in)
+	if res.Err != nil && res.Err.Reason == hcp.ReasonNetworkProvider {
+		res.Err = hcp.Errorf(res.Err.Code, res.Err.Reason, "the security groups are saved but not yet in force, because the network provider is unavailable").
+			WithHint("HCP applies them as soon as the provider responds").WithCause(res.Err.Err)
+	}
+	return res
+}
+
+// afterPorts runs an action once the VM's ports and their rules are in force. It syncs before the action's first
+// provider task only, so that an outage does not delay what is under way.
+func afterPorts(action saga.Action) saga.Action {
+	return func(ctx context.Context, in saga.Input) saga.Result {
+		if in.Step.Task == nil && changesPorts(in) {
+			if res := syncPorts(ctx, in); res.Outcome != saga.Done {
+				return res
+			}
+		}
+		return action(ctx, in)
+	}
+}
+
+// changesPorts reports whether the job creates a port, or removes one because its NIC has moved to a VLAN.
+func changesPorts(in saga.Input) bool {
+	isPort := func(n hcp.NIC) bool { return n.On == hcp.OnOVN }
+	switch {
+	case in.Job.Params.NIC != nil:
+		return isPort(in.Job.Params.NIC.NIC)
+	case in.Job.Kind.IsMove() && in.VM.Counterpart != nil:
+		return slices.ContainsFunc(in.VM.NICs, isPort) != slices.ContainsFunc(in.VM.Counterpart.NICs, isPort)
+	}
+	return slices.ContainsFunc(in.VM.NICs, isPort)
+}
+
+func syncPorts(ctx context.Context, in saga.Input) saga.Result {
+	if !in.VM.IsOnSubnet() {
+		return saga.Finish("")
+	}
+	switch isDone, err := in.SyncPorts(ctx); {
+	case err != nil:
+		return saga.Fail(err)
+	case !isDone:
+		return saga.Repeat(pause(in.Round / 4))
+	}
+	return saga.Finish("")
+}
