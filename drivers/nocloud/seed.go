@@ -52,27 +52,51 @@ func NetworkConfig(spec drivers.Spec) []byte {
 	b.WriteString("version: 2\nethernets:\n")
 	for i, n := range spec.NICs {
 		fmt.Fprintf(&b, "  nic%d:\n    match:\n      macaddress: %s\n", i, quoted(strings.ToLower(n.MAC)))
-		if n.Address == "" {
-			b.WriteString("    dhcp4: true\n")
-			continue
-		}
-		fmt.Fprintf(&b, "    addresses:\n      - %s\n", quoted(n.Address))
-		if hcp.IsWayOut(spec.NICs, i) {
-			// These keys are deprecated, but a default route under "routes" loses the gateway on
-			// common guests. For ifupdown, cloud-init turns it into a call of net-tools' route, which
-			// Debian 12 does not install, and before 23.1 it turns ::/0 into ::/64.
-			key := "gateway4"
-			if n.Is6() {
-				key = "gateway6"
-			}
-			fmt.Fprintf(&b, "    %s: %s\n", key, quoted(n.Gateway))
-		}
-		if len(n.DNS) > 0 {
-			servers, _ := json.Marshal(n.DNS) // strings always marshal
-			fmt.Fprintf(&b, "    nameservers:\n      addresses: %s\n", servers)
-		}
+		writeNIC(&b, spec.NICs, i)
 	}
 	return []byte(b.String())
+}
+
+func writeNIC(b *strings.Builder, nics []hcp.NIC, i int) {
+	n := nics[i]
+	v4, v6 := Addressing(nics, i)
+	if v4.DHCP {
+		b.WriteString("    dhcp4: true\n")
+		if followsSubnet(nics, i) {
+			b.WriteString("    dhcp4-overrides:\n      use-routes: false\n")
+		}
+	}
+	switch {
+	case v6.DHCP: // The route comes from router advertisements, which ifupdown would otherwise ignore.
+		b.WriteString("    dhcp6: true\n    accept-ra: true\n")
+	case v6.Address != "" && n.IsOnSubnet():
+		b.WriteString("    accept-ra: false\n")
+	}
+	if n.MTU > 0 {
+		fmt.Fprintf(b, "    mtu: %d\n", n.MTU)
+	}
+	if v4.Address == "" && v6.Address == "" {
+		return
+	}
+	b.WriteString("    addresses:\n")
+	for _, c := range []IPConfig{v4, v6} {
+		if c.Address != "" {
+			fmt.Fprintf(b, "      - %s\n", quoted(c.Address))
+		}
+	}
+	// These keys are deprecated, but a default route under "routes" loses the gateway on
+	// common guests. For ifupdown, cloud-init turns it into a call of net-tools' route, which
+	// Debian 12 does not install, and before 23.1 it turns ::/0 into ::/64.
+	if v4.Gateway != "" {
+		fmt.Fprintf(b, "    gateway4: %s\n", quoted(v4.Gateway))
+	}
+	if v6.Gateway != "" {
+		fmt.Fprintf(b, "    gateway6: %s\n", quoted(v6.Gateway))
+	}
+	if len(n.DNS) > 0 {
+		servers, _ := json.Marshal(n.DNS) // strings always marshal
+		fmt.Fprintf(b, "    nameservers:\n      addresses: %s\n", servers)
+	}
 }
 
 func cloudConfig(spec drivers.Spec) []byte {

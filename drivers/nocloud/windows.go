@@ -41,18 +41,33 @@ func windowsNetworkConfig(nics []hcp.NIC) []byte {
 			continue
 		}
 		fmt.Fprintf(&b, "  - type: physical\n    name: nic%d\n    mac_address: %s\n", i, quoted(strings.ToLower(n.MAC)))
-		kind := "static"
-		if n.Is6() {
-			kind = "static6"
+		if n.MTU > 0 {
+			fmt.Fprintf(&b, "    mtu: %d\n", n.MTU)
 		}
-		fmt.Fprintf(&b, "    subnets:\n      - type: %s\n        address: %s\n", kind, quoted(n.Address))
-		if hcp.IsWayOut(nics, i) {
-			fmt.Fprintf(&b, "        gateway: %s\n", quoted(n.Gateway))
+		b.WriteString("    subnets:\n")
+		v4, v6 := Addressing(nics, i)
+		writeWindowsSubnet(&b, v4, "dhcp", "static", n.DNS) // cloudbase-init does not know dhcp4.
+		if v4.Address != "" {
+			n.DNS = nil // They are listed once.
 		}
-		if len(n.DNS) > 0 {
-			servers, _ := json.Marshal(n.DNS) // Strings always marshal.
-			fmt.Fprintf(&b, "        dns_nameservers: %s\n", servers)
-		}
+		writeWindowsSubnet(&b, v6, "dhcp6", "static6", n.DNS)
 	}
 	return []byte(b.String())
+}
+
+func writeWindowsSubnet(b *strings.Builder, c IPConfig, dhcpType, staticType string, dns []string) {
+	if c.DHCP {
+		fmt.Fprintf(b, "      - type: %s\n", dhcpType)
+	}
+	if c.Address == "" {
+		return
+	}
+	fmt.Fprintf(b, "      - type: %s\n        address: %s\n", staticType, quoted(c.Address))
+	if c.Gateway != "" {
+		fmt.Fprintf(b, "        gateway: %s\n", quoted(c.Gateway))
+	}
+	if len(dns) > 0 {
+		servers, _ := json.Marshal(dns) // Strings always marshal.
+		fmt.Fprintf(b, "        dns_nameservers: %s\n", servers)
+	}
 }

@@ -22,3 +22,19 @@ func TestAGuestHasOneWayOutOfEachIPVersion(t *testing.T) {
 		}
 	}
 }
+
+func TestANICOnAVLANGetsBothAddressesAndTheMTU(t *testing.T) {
+	nics := []hcp.NIC{{Address: "10.0.1.5/24", Gateway: "10.0.1.1", Address6: "fd00:1::5/64"}}
+	if got := ipconfig(nics, 0); got != "ip=10.0.1.5/24,gw=10.0.1.1,ip6=fd00:1::5/64,gw6=fd00:1::1" {
+		t.Errorf("ipconfig0 is %q", got)
+	}
+	const mac = "02:00:00:00:00:01"
+	for template, want := range map[string]string{
+		"virtio=" + mac + ",bridge=vmbr0,mtu=9000": "virtio=" + mac + ",bridge=vmbr0,mtu=1400,tag=12",
+		"e1000e=" + mac: "e1000e=" + mac + ",bridge=vmbr0,tag=12",
+	} {
+		if got := nic(template, mac, "vmbr0:12", 1400); got != want {
+			t.Errorf("the NIC is %q, want %q", got, want)
+		}
+	}
+}

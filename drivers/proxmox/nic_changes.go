@@ -68,7 +68,7 @@ func (d *Driver) AddNIC(ctx context.Context, tok drivers.Token, ref hcp.Provider
 			if len(slots) > 0 {
 				like = c[nicSlot(slots[0])]
 			}
-			return url.Values{nicSlot(slot): {nic(string(like), strings.ToUpper(added.MAC), d.opts.network(added.On))}}, m.mustBe(tok.VM)
+			return url.Values{nicSlot(slot): {nic(string(like), strings.ToUpper(added.MAC), d.opts.network(added.On), added.MTU)}}, m.mustBe(tok.VM)
 		})
 	})
 }
@@ -124,6 +124,9 @@ func (d *Driver) changeNIC(ctx context.Context, tok drivers.Token, ref hcp.Provi
 
 // requireBridge fails if the node lacks the network's bridge. Proxmox would notice only at the VM's next start.
 func (d *Driver) requireBridge(ctx context.Context, node, network string) error {
+	if err := drivers.RefuseOVN(network); err != nil {
+		return err
+	}
 	network = d.opts.network(network)
 	bridges, err := d.bridges(ctx, node)
 	if bridge, _, _ := strings.Cut(network, ":"); err == nil && (!bridgeName.MatchString(network) || !slices.Contains(bridges, bridge)) {

@@ -3,6 +3,7 @@ package proxmox
 import (
 	"crypto/sha256"
 	"fmt"
+	"strconv"
 	"strings"
 
 	"github.com/lotuscloud/hcp/domain/hcp"
@@ -21,6 +22,14 @@ func macIn(s drivers.Spec, n int) string {
 		return strings.ToUpper(s.NICs[n].MAC)
 	}
 	return macFor(s.VM, n)
+}
+
+// mtuIn is the MTU of the spec's n-th NIC, or 0.
+func mtuIn(s drivers.Spec, n int) int {
+	if n < len(s.NICs) {
+		return s.NICs[n].MTU
+	}
+	return 0
 }
 
 // nicModel returns the model and the MAC address. Proxmox stores them as the pair MODEL=MAC.
@@ -43,15 +52,20 @@ func defaultNIC(isEmulated bool) word {
 
 // nic returns a NIC on the network with the model, firewall flag, MTU and limits of the
 // template's NIC. The template's VLAN tag, trunks and link state belong to its own network.
-func nic(template, mac, network string) string {
+// An MTU other than 0 replaces the template's. Proxmox passes it to the guest, for virtio NICs only.
+func nic(template, mac, network string, mtu int) string {
 	from := parseProperties(template)
 	model, _ := nicModel(from)
 	bridge, tag, _ := strings.Cut(network, ":")
 	s := fmt.Sprintf("%s=%s,bridge=%s", model, mac, bridge)
 	for _, key := range []string{"firewall", "mtu", "queues", "rate"} {
 		value := from.get(key)
+		switch {
+		case key != "mtu":
+		case mtu > 0 && model == "virtio":
+			value = strconv.Itoa(mtu)
 		// A VM does not start if its MTU exceeds the bridge's, which can be below 1500. 1 means the bridge's MTU.
-		if key == "mtu" && value != "1" && from.get("bridge") != bridge {
+		case value != "1" && from.get("bridge") != bridge:
 			continue
 		}
 		if value != "" {

@@ -154,14 +154,14 @@ func isDynamic(ipconfig string) bool {
 
 // ipconfig is the setting of the i-th card, which has a fixed address.
 func ipconfig(cards []hcp.NIC, i int) string {
-	ip, gw := "ip=", ",gw="
-	if cards[i].Is6() {
-		ip, gw = "ip6=", ",gw6="
+	v4, v6 := nocloud.Addressing(cards, i)
+	var parts []string
+	for _, p := range []property{{key: "ip", value: v4.Address}, {key: "gw", value: v4.Gateway}, {key: "ip6", value: v6.Address}, {key: "gw6", value: v6.Gateway}} {
+		if p.value != "" {
+			parts = append(parts, p.key+"="+p.value)
+		}
 	}
-	if !hcp.IsWayOut(cards, i) {
-		return ip + cards[i].Address
-	}
-	return ip + cards[i].Address + gw + cards[i].Gateway
+	return strings.Join(parts, ",")
 }
 
 // encodeKeys: the value itself is percent-encoded, with %20 for a blank, and the form
