@@ -45,8 +45,15 @@ func (p *plane) devWorld(ctx context.Context, ready *readyFile) error {
 		return err
 	}
 	ready.SimURL = p.simURL
-	id, err := p.ensureCluster(ctx, hcp.Cluster{Name: simCluster, Driver: "sim", Endpoint: ready.SimURL,
-		Options: map[string]string{"ovn_bridge": "br-int"}})
+	installation, _, err := persistence.ReadInstallation(ctx, p.store)
+	if err != nil {
+		return err
+	}
+	cluster := hcp.Cluster{Name: simCluster, Driver: "sim", Endpoint: ready.SimURL}
+	if installation.FormatEnabled(hcp.FormatVMDevices) { // A node of the first release rejects the option.
+		cluster.Options = map[string]string{"ovn_bridge": "br-int"}
+	}
+	id, err := p.ensureCluster(ctx, cluster)
 	if err != nil {
 		return err
 	}

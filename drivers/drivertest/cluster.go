@@ -26,6 +26,7 @@ var clusterRules = []rule{
 	{"WrittenDisksAreReadBack", (*suite).disksKeepTheirBytes},
 	{"ClonedDisksOutliveTheirSource", (*suite).cloneDisks},
 	{"NICIsAddedAndRemoved", (*suite).addAndRemoveNIC},
+	{"NICOnOVNIsPluggedOrRefused", (*suite).nicOnOVN},
 	{"ISOIsInsertedAndOutlivesTheVM", (*suite).insertISO},
 	{"GrowthLimitsHold", (*suite).growthLimits},
 	{"BootLogIsOnlyForItsVM", (*suite).bootLog},

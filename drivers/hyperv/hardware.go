@@ -68,7 +68,7 @@ func busOf(firmware hcp.Firmware) drivers.DiskBus {
 func (d *Driver) CheckTarget(ctx context.Context, spec drivers.Spec) (drivers.DiskTarget, error) {
 	target := drivers.DiskTarget{Format: hcp.FormatVHDX, Bus: busOf(spec.Firmware)}
 	_, err := d.suitableHosts(ctx, spec)
-	if !hcp.IsCode(err, hcp.CodeInvalidRequest) && !hcp.IsCode(err, hcp.CodeNoCapacity) {
+	if !hcp.IsCode(err, hcp.CodeInvalidRequest) && !hcp.IsCode(err, hcp.CodeNoCapacity) && !hcp.IsCode(err, hcp.CodeFeatureNotSupported) {
 		return target, err
 	}
 	e := hcp.AsError(err)

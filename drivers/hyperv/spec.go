@@ -29,6 +29,9 @@ type nicSpec struct {
 
 // parseNIC takes a switch with an optional VLAN tag, and a MAC address.
 func parseNIC(network, mac string) (nicSpec, error) {
+	if err := drivers.RefuseOVN(network); err != nil {
+		return nicSpec{}, err
+	}
 	name, vlan, err := parseNetwork(network)
 	if err != nil || name == "" && network != "" {
 		return nicSpec{}, errNoSwitch.WithCause(fmt.Errorf("%q is not a switch with an optional VLAN tag from 1 to 4094", network))

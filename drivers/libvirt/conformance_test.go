@@ -78,7 +78,8 @@ func TestDriverKeepsTheContract(t *testing.T) {
 		Boot:    bootWithin,
 		Poll:    200 * time.Millisecond,
 		Creates: 4,
-		Require: []string{drivertest.All, "AProbeThatReachesNoHostIsANetworkFault", "ADeadHostIsALocalFault", "InstallationIsWrittenBesideTheMarker",
+		Require: []string{drivertest.All, "AProbeThatReachesNoHostIsANetworkFault", "ADeadHostIsALocalFault", "InstallationIsWrittenBesideTheMarker", "NICOnOVNIsPluggedOrRefused",
+
 			"AnUnrelatedOfflineStorageStopsNothing", "AHostRebootChangesItsBoot", "AnIOErrorIsReportedAndResumed",
 			"RetiredVMDoesNotStart", "WrittenDisksAreReadBack", "ClonedDisksOutliveTheirSource",
 			"NICIsAddedAndRemoved", "ISOIsInsertedAndOutlivesTheVM", "GrowthLimitsHold", "BootLogIsOnlyForItsVM",

@@ -51,7 +51,8 @@ func (p *place) changeDevice(ctx context.Context, device interface{ Marshal() (s
 	}
 	defer p.host.facts.drop(p.dom.UUID)
 	err = run(ctx, p.host, func(lv *golibvirt.Libvirt) error { return change(lv, p.dom, raw, uint32(where)) })
-	if e := classify(err, opChange); where&golibvirt.DomainDeviceModifyLive != 0 && libvirtCode(err) != 0 && e.Reason != busy.Reason && e.Reason != noRoom.Reason {
+	if e := classify(err, opChange); where&golibvirt.DomainDeviceModifyLive != 0 && libvirtCode(err) != 0 &&
+		e.Reason != busy.Reason && e.Reason != noRoom.Reason && e.Reason != networkMissing.Reason {
 		return notStopped().WithCause(err) // The bus is full, or does not support hot-plug.
 	}
 	return fail(err, opChange)

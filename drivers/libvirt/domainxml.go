@@ -138,7 +138,7 @@ func devices(b blueprint, uefi bool) *libvirtxml.DomainDeviceList {
 		list.Controllers = append(list.Controllers, libvirtxml.DomainController{Type: "scsi", Model: "virtio-scsi"})
 	}
 	for i, n := range b.networks {
-		list.Interfaces = append(list.Interfaces, n.device(macIn(b.spec, i), nicModel))
+		list.Interfaces = append(list.Interfaces, n.device(b.spec.VM, nicIn(b.spec, i), nicModel))
 	}
 	return list
 }

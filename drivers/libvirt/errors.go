@@ -45,6 +45,7 @@ const (
 	codeNoPool           = 49
 	codeNoVolume         = 50
 	codeOperationInvalid = 55
+	codeNoInterface      = 57
 	codeUnsupported      = 67
 	codeOperationTimeout = 68
 	codeNoSnapshot       = 72
@@ -139,6 +140,8 @@ var knownTexts = []struct {
 	{"cannot allocate memory", noRoom},
 	{"No space left", noRoom},
 	{"Disk quota exceeded", noRoom},
+	{"to OVS bridge", ovsFailed},
+	{"Cannot get interface MTU on", networkMissing}, // The bridge is gone.
 	{"image which has snapshots", hcp.Errorf(hcp.CodeConflict, "has_snapshots", "a disk in this legacy format cannot be grown while it has snapshots").WithHint("delete the snapshots first")},
 }
 

@@ -27,6 +27,8 @@ func cannotMigrate(blockers ...error) error {
 type migrationPlan struct {
 	*machine
 	target *host
+	// ovnBridge is the cluster's option.
+	ovnBridge string
 	// definitions has the persistent definition and, if the VM is on, then the live one.
 	definitions []libvirtxml.Domain
 	route       route
@@ -67,7 +69,7 @@ func (d *Driver) planMigration(ctx context.Context, p *place, host string) (*mig
 	if err != nil {
 		return nil, cannotMigrate(fmt.Errorf("the cluster has no host %q", host))
 	}
-	plan := &migrationPlan{target: target}
+	plan := &migrationPlan{target: target, ovnBridge: d.opts.ovnBridge}
 	if plan.machine, err = d.look(ctx, p); err != nil {
 		return nil, err
 	}
@@ -245,6 +247,13 @@ func (p *migrationPlan) checkNetworks(ctx context.Context) error {
 	}
 	for _, def := range p.definitions {
 		for _, nic := range def.Devices.Interfaces {
+			if s := nic.Source; s != nil && s.Bridge != nil && s.Bridge.Bridge == p.ovnBridge {
+				if has, err := hasDevice(ctx, p.target, p.ovnBridge); err != nil {
+					return err
+				} else if !has {
+					p.block("%w", noOVNBridge(p.target.name, p.ovnBridge))
+				}
+			}
 			name := networkOf(nic)
 			if _, has := available[name]; name != "" && !has {
 				p.block("host %s has no network or bridge %s", p.target.name, name)

@@ -18,12 +18,13 @@ import (
 // bridgeVLANsSince is the first libvirt version that sets VLAN tags on a Linux bridge.
 const bridgeVLANsSince = 11_000_000
 
-// attachment is what a NIC is connected to: a libvirt network or a host bridge.
+// attachment is what a NIC is connected to: a libvirt network, a host bridge or OVN's integration bridge.
 type attachment struct {
 	network, portgroup string
 	bridge             string
 	vlan               uint // 0: untagged
 	takesVLAN          bool
+	isOVN              bool
 }
 
 // hostNetworks are the attachments of one host, by the names that operators use for them.
@@ -71,22 +72,19 @@ func takesVLAN(version uint64, n libvirtxml.Network) bool {
 	return false
 }
 
-// resolve finds the attachment for each name, which may end in a colon and a VLAN tag.
-func (all hostNetworks) resolve(names []string) ([]attachment, error) {
-	nics := make([]attachment, len(names))
-	for i, name := range names {
-		a, ok := all[name]
-		if !ok {
-			base, tag, _ := strings.Cut(name, ":")
-			vlan, err := strconv.ParseUint(tag, 10, 12)
-			if a = all[base]; !a.takesVLAN || err != nil || vlan < 1 || vlan > 4094 {
-				return nil, networkMissing.WithCause(fmt.Errorf("%q is not a network, portgroup, bridge or supported VLAN on the host", name))
-			}
-			a.vlan = uint(vlan)
-		}
-		nics[i] = a
+// resolve finds the attachment for a name, which may end in a colon and a VLAN tag.
+func (all hostNetworks) resolve(name string) (attachment, error) {
+	if a, ok := all[name]; ok {
+		return a, nil
 	}
-	return nics, nil
+	base, tag, _ := strings.Cut(name, ":")
+	vlan, err := strconv.ParseUint(tag, 10, 12)
+	a := all[base]
+	if !a.takesVLAN || err != nil || vlan < 1 || vlan > 4094 {
+		return attachment{}, networkMissing.WithCause(fmt.Errorf("%q is not a network, portgroup, bridge or supported VLAN on the host", name))
+	}
+	a.vlan = uint(vlan)
+	return a, nil
 }
 
 var networkMissing = hcp.Errorf(hcp.CodeConflict, "network_missing", "one of the VM's networks does not exist on the hypervisor")
@@ -103,14 +101,17 @@ func networkNames(hosts []hostNetworks) (names, untagged []string) {
 	return names, slices.DeleteFunc(slices.Clone(names), func(name string) bool { return tagged[name] })
 }
 
-func (a attachment) device(mac, model string) libvirtxml.DomainInterface {
+func (a attachment) device(vm hcp.VMID, of hcp.NIC, model string) libvirtxml.DomainInterface {
 	nic := libvirtxml.DomainInterface{
-		MAC:    &libvirtxml.DomainInterfaceMAC{Address: mac},
+		MAC:    &libvirtxml.DomainInterfaceMAC{Address: of.MAC},
 		Source: &libvirtxml.DomainInterfaceSource{Network: &libvirtxml.DomainInterfaceSourceNetwork{Network: a.network, PortGroup: a.portgroup}},
 		Model:  &libvirtxml.DomainInterfaceModel{Type: model},
 	}
 	if a.bridge != "" {
 		nic.Source = &libvirtxml.DomainInterfaceSource{Bridge: &libvirtxml.DomainInterfaceSourceBridge{Bridge: a.bridge}}
+	}
+	if a.isOVN {
+		plugIntoOVN(&nic, vm, of)
 	}
 	if a.vlan != 0 {
 		nic.VLan = &libvirtxml.DomainInterfaceVLan{Tags: []libvirtxml.DomainInterfaceVLanTag{{ID: a.vlan}}}
@@ -123,23 +124,30 @@ func (d *Driver) attachments(ctx context.Context, h *host, names []string) ([]at
 	if len(names) == 0 {
 		names = []string{d.opts.network}
 	}
-	// Most VMs use plain libvirt networks, which take one call each to confirm.
-	plain := make([]attachment, len(names))
+	attached := make([]attachment, len(names))
 	for i, name := range names {
-		_, err := call(ctx, h, func(lv *golibvirt.Libvirt) (golibvirt.Network, error) { return lv.NetworkLookupByName(name) })
-		if isCode(err, codeNoNetwork) {
-			all, err := networksOf(ctx, h)
-			if err != nil {
-				return nil, err
-			}
-			return all.resolve(names)
-		}
-		if err != nil {
+		var err error
+		if attached[i], err = d.attachment(ctx, h, name); err != nil {
 			return nil, err
 		}
-		plain[i].network = name
 	}
-	return plain, nil
+	return attached, nil
+}
+
+func (d *Driver) attachment(ctx context.Context, h *host, name string) (attachment, error) {
+	if name == hcp.OnOVN {
+		return d.ovnAttachment(ctx, h)
+	}
+	// Most VMs use plain libvirt networks, which take one call each to confirm.
+	_, err := call(ctx, h, func(lv *golibvirt.Libvirt) (golibvirt.Network, error) { return lv.NetworkLookupByName(name) })
+	if !isCode(err, codeNoNetwork) {
+		return attachment{network: name}, err
+	}
+	all, err := networksOf(ctx, h)
+	if err != nil {
+		return attachment{}, err
+	}
+	return all.resolve(name)
 }
 
 // startedAttachments also starts the networks that are inactive.

@@ -42,8 +42,8 @@ func TestNetworkNamesResolveByLibvirtVersion(t *testing.T) {
 		{version: v9, name: "ovs:0"}, {version: v9, name: "ovs:4095"}, {version: v9, name: "ovs:db"},
 		{version: v11, name: "default:12"}, {version: v11, name: "macvtap:12"},
 	} {
-		got, err := on(c.version).resolve([]string{c.name})
-		if (err != nil) != (c.want == attachment{}) || err == nil && got[0] != c.want {
+		got, err := on(c.version).resolve(c.name)
+		if (err != nil) != (c.want == attachment{}) || err == nil && got != c.want {
 			t.Errorf("%s on %s is %+v, %v; want %+v", c.name, dotted(c.version), got, err, c.want)
 		}
 	}

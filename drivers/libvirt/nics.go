@@ -65,7 +65,7 @@ func (d *Driver) attachNIC(ctx context.Context, m *machine, nic hcp.NIC, model s
 			return err
 		}
 	}
-	device := attached[0].device(nic.MAC, model)
+	device := attached[0].device(m.mark.ID, nic, model)
 	err = m.changeDevice(ctx, &device, where, (*golibvirt.Libvirt).DomainAttachDeviceFlags)
 	if libvirtCode(err) != 0 {
 		if err := d.freeNIC(ctx, m, nic); err != nil {
@@ -113,6 +113,9 @@ func (d *Driver) RemoveNIC(ctx context.Context, tok drivers.Token, ref hcp.Provi
 
 // freeNIC ends the DHCP reservation and lease of a NIC, which the definition may no longer or not yet have.
 func (d *Driver) freeNIC(ctx context.Context, m *machine, nic hcp.NIC) error {
+	if nic.On == hcp.OnOVN { // OVN answers its DHCP requests.
+		return nil
+	}
 	network, _, _ := strings.Cut(orDefault(nic.On, d.opts.network), ":")
 	f := facts{macs: []string{strings.ToLower(nic.MAC)}, networks: slices.Concat(m.networks, []string{network})}
 	return d.freeAddressesOf(ctx, m.host, f, m.mark.Adopted != "")

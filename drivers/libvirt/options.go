@@ -29,13 +29,15 @@ type options struct {
 	migration      migrationOptions
 	// hotplug defines new VMs so that vCPUs and memory can be added while they run.
 	hotplug bool
+	// ovnBridge is OVN's integration bridge on the hosts. Without it, the cluster has no NICs on OVN.
+	ovnBridge string
 }
 
 func parseOptions(in map[string]string) (options, error) {
 	o := options{pool: "hcp", poolPath: "/var/lib/libvirt/hcp", network: "default", machineBIOS: "pc", machineUEFI: "q35", domainType: "auto"}
 	known := map[string]*string{"pool": &o.pool, "pool_path": &o.poolPath, "network": &o.network,
 		"machine_bios": &o.machineBIOS, "machine_uefi": &o.machineUEFI, "domain_type": &o.domainType,
-		"cpu_model": &o.cpuModel, "connect_timeout": new(string), "hotplug": new(string),
+		"cpu_model": &o.cpuModel, "connect_timeout": new(string), "hotplug": new(string), "ovn_bridge": &o.ovnBridge,
 		"migration_uri": new(string), "migration_addresses": new(string), "migration_tls": new(string),
 		"machine": &o.machineBIOS, "concurrency": new(string)} // concurrency is the provider actor's
 	for key, value := range in {
@@ -50,6 +52,9 @@ func parseOptions(in map[string]string) (options, error) {
 	}
 	if strings.Contains(o.pool, "/") {
 		return o, badOption("pool", "it contains a slash")
+	}
+	if len(o.ovnBridge) > 15 || strings.ContainsAny(o.ovnBridge, "/: \t") {
+		return o, badOption("ovn_bridge", "it must be the name of a bridge, such as br-int")
 	}
 	if !path.IsAbs(o.poolPath) || path.Clean(o.poolPath) != o.poolPath || o.poolPath == "/" {
 		return o, badOption("pool_path", "it is not a clean absolute path")

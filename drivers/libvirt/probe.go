@@ -66,6 +66,7 @@ type survey struct {
 	host     string
 	kind     hostKind
 	networks hostNetworks
+	hasOVN   bool
 	size     measured
 	poolErr  error // Why the cluster's pool cannot be used.
 	warnings []string
@@ -78,6 +79,11 @@ func (d *Driver) survey(ctx context.Context, h *host) (s survey, err error) {
 	}
 	if s.networks, err = networksOf(ctx, h); err != nil {
 		return s, err
+	}
+	if d.opts.ovnBridge != "" {
+		if s.hasOVN, err = hasDevice(ctx, h, d.opts.ovnBridge); err != nil {
+			return s, err
+		}
 	}
 	if s.size, err = d.measure(ctx, h); err != nil {
 		return s, err
@@ -104,6 +110,9 @@ func (d *Driver) warnings(ctx context.Context, h *host, s survey) (warnings []st
 	const offline = "Storage pool %s is offline on host %s."
 	if s.kind.checkCPU(h.name, d.opts.cpuModel) != nil {
 		warnings = append(warnings, fmt.Sprintf("Host %s cannot run CPU model %s and gets no new VMs.", h.name, d.opts.cpuModel))
+	}
+	if d.opts.ovnBridge != "" && !s.hasOVN {
+		warnings = append(warnings, fmt.Sprintf("Host %s has no Open vSwitch bridge %s and gets no VMs on subnets.", h.name, d.opts.ovnBridge))
 	}
 	switch {
 	case s.poolErr == nil:
@@ -184,6 +193,7 @@ func (d *Driver) Probe(ctx context.Context) (hcp.ClusterInfo, error) {
 	info.Version = strings.Join(sortedKeys(versions), ", ")
 	info.Capabilities = capabilities(uefi, screen, spice)
 	d.addDeviceCapabilities(info.Capabilities, reached)
+	info.Capabilities[hcp.CapSubnets] = d.subnetsCapability(reached)
 	info.Capabilities[hcp.CapMigrate] = hcp.CapabilityState{Supported: true}
 	if len(d.hosts) == 1 {
 		info.Capabilities[hcp.CapMigrate] = hcp.CapabilityState{Reason: "the cluster has only one host"}

@@ -14,12 +14,12 @@ import (
 	"github.com/lotuscloud/hcp/drivers"
 )
 
-// macIn is the address of the spec's n-th card.
-func macIn(s drivers.Spec, n int) string {
+// nicIn is the spec's n-th NIC. It always has a MAC address.
+func nicIn(s drivers.Spec, n int) hcp.NIC {
 	if n < len(s.NICs) && s.NICs[n].MAC != "" {
-		return s.NICs[n].MAC
+		return s.NICs[n]
 	}
-	return macOf(s.VM, n)
+	return hcp.NIC{MAC: macOf(s.VM, n)}
 }
 
 // dhcp is what a network's DHCP server for IPv4 does: none where server is empty.
@@ -54,7 +54,7 @@ func dhcpOf(ctx context.Context, h *host, name string) (golibvirt.Network, dhcp,
 func (d *Driver) reserveAddresses(ctx context.Context, h *host, spec drivers.Spec) error {
 	for i, nic := range spec.NICs {
 		ip, err := netip.ParsePrefix(nic.Address)
-		if err != nil || !ip.Addr().Is4() {
+		if err != nil || !ip.Addr().Is4() || nic.On == hcp.OnOVN {
 			continue
 		}
 		attached, err := d.attachments(ctx, h, spec.Networks[i:i+1])
@@ -68,7 +68,7 @@ func (d *Driver) reserveAddresses(ctx context.Context, h *host, spec drivers.Spe
 		if err != nil {
 			return fail(err, opSetup)
 		}
-		mac, address := macIn(spec, i), ip.Addr().String()
+		mac, address := nicIn(spec, i).MAC, ip.Addr().String()
 		at := slices.IndexFunc(served.hosts, func(x libvirtxml.NetworkDHCPHost) bool { return x.IP == address })
 		switch {
 		case served.server == "" || at >= 0 && strings.EqualFold(served.hosts[at].MAC, mac):

@@ -29,6 +29,9 @@ func (d *Driver) CheckTarget(ctx context.Context, spec drivers.Spec) (drivers.Di
 	} else if err != nil {
 		return drivers.DiskTarget{}, err
 	}
+	if err := drivers.RefuseOVN(spec.Networks...); err != nil {
+		target.Blockers = append(target.Blockers, hcp.AsError(err).Message)
+	}
 	if d.opts.seedStorage == noSeedStorage && len(spec.UserData) > 0 {
 		target.Blockers = append(target.Blockers, "the VM has user data, which requires the cluster option seed_storage")
 	}

@@ -42,6 +42,9 @@ func checkSpec(s drivers.Spec) error {
 	case s.Pool != "" && !poolName.MatchString(s.Pool):
 		return bad("the pool name contains invalid characters")
 	}
+	if err := drivers.RefuseOVN(s.Networks...); err != nil {
+		return err
+	}
 	for _, n := range s.Networks {
 		if !bridgeName.MatchString(n) {
 			return bad("a network must be a bridge name, optionally with :TAG for a VLAN")

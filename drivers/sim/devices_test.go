@@ -8,11 +8,11 @@ import (
 	"github.com/lotuscloud/hcp/drivers/sim"
 )
 
-func TestDriverKeepsTheContractWithHotplug(t *testing.T) {
+func TestDriverKeepsTheContractWithHotplugAndOVN(t *testing.T) {
 	url, ctl := peer(t, sim.ServerConfig{Data: t.TempDir()})
 	env := conformance(url, ctl)
 	env.Open = func(t testing.TB) drivers.Driver {
-		return open(t, url, func(c *drivers.Config) { c.Options = map[string]string{"hotplug": "true"} })
+		return open(t, url, func(c *drivers.Config) { c.Options = map[string]string{"hotplug": "true", "ovn_bridge": "br-int"} })
 	}
 	drivertest.Run(t, env)
 }

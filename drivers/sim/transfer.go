@@ -60,8 +60,12 @@ func (d *Driver) ReadDisk(ctx context.Context, tok drivers.Token, ref hcp.Provid
 }
 
 // CheckTarget implements drivers.DiskWriter.
-func (d *Driver) CheckTarget(context.Context, drivers.Spec) (drivers.DiskTarget, error) {
-	return drivers.DiskTarget{Format: hcp.FormatQCOW2, Bus: drivers.BusVirtio}, nil
+func (d *Driver) CheckTarget(_ context.Context, spec drivers.Spec) (drivers.DiskTarget, error) {
+	target := drivers.DiskTarget{Format: hcp.FormatQCOW2, Bus: drivers.BusVirtio}
+	if err := drivers.RefuseOVN(spec.Networks...); err != nil && !d.hasOVN {
+		target.Blockers = []string{hcp.AsError(err).Message}
+	}
+	return target, nil
 }
 
 // WriteDisk implements drivers.DiskWriter.

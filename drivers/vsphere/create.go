@@ -30,6 +30,8 @@ func checkSpec(s drivers.Spec) error {
 		return hcp.Errorf(hcp.CodeInvalidRequest, "invalid_spec", "the VM cannot be created: %s", why)
 	}
 	switch {
+	case slices.Contains(s.Networks, hcp.OnOVN):
+		return drivers.NoSubnets()
 	case s.VM == "" || s.Name == "":
 		return bad("its ID or name is missing")
 	case len(s.Name) > 80:

@@ -64,6 +64,9 @@ func (s *site) networksIn(at home) (names []string) {
 
 // backing returns the port group of a name in the form that a NIC takes.
 func (d *Driver) backing(ctx context.Context, name string) (types.BaseVirtualDeviceBackingInfo, error) {
+	if err := drivers.RefuseOVN(name); err != nil {
+		return nil, err
+	}
 	s, at, err := d.placeOf(ctx, drivers.Spec{})
 	if err != nil {
 		return nil, err
