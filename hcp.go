@@ -390,6 +390,7 @@ const (
 	EventClusterDown          = hcp.EventClusterDown
 	EventClusterOwnerChanged  = hcp.EventClusterOwnerChanged
 	EventClusterUp            = hcp.EventClusterUp
+	EventDriftRepaired        = hcp.EventDriftRepaired
 	EventHostCordoned         = hcp.EventHostCordoned
 	EventHostUncordoned       = hcp.EventHostUncordoned
 	EventJobAbandoned         = hcp.EventJobAbandoned
@@ -400,6 +401,7 @@ const (
 	EventJobQueued            = hcp.EventJobQueued
 	EventJobStarted           = hcp.EventJobStarted
 	EventJobSucceeded         = hcp.EventJobSucceeded
+	EventOrphansFound         = hcp.EventOrphansFound
 	EventPlacementRestored    = hcp.EventPlacementRestored
 	EventPlacementViolation   = hcp.EventPlacementViolation
 	EventQuotaExceeded        = hcp.EventQuotaExceeded

@@ -15,6 +15,7 @@ func (p *plane) startWorkers(ctx context.Context) error {
 		p.startEventConsumers,
 		p.startMeter,
 		p.startNotifications,
+		p.startNetSync,
 	} {
 		stop, err := start(ctx, node)
 		if err != nil {

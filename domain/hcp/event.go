@@ -46,6 +46,9 @@ const (
 	EventVMMoved          EventType = "vm.moved"
 	EventVMMoveConfirmed  EventType = "vm.move_confirmed"
 	EventVMMoveRolledBack EventType = "vm.move_rolled_back"
+	// Drift repair has changed objects at a network or DNS provider, or has found some that the store has no record of.
+	EventDriftRepaired EventType = "provider.drift_repaired"
+	EventOrphansFound  EventType = "provider.orphans_found"
 	// EventUsageReported reports one closed usage interval; see EventData.Usage.
 	EventUsageReported EventType = "billing.usage.reported"
 	// EventSubscriptionTest is only sent to a subscription that is being tested. It is not stored.

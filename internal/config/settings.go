@@ -64,6 +64,8 @@ type Config struct {
 	ProbeInterval     time.Duration
 	InventoryInterval time.Duration
 	Concurrency       int
+	DriftInterval     time.Duration
+	RemoveOrphans     bool
 
 	ActorIdle time.Duration
 	ActorScan time.Duration
@@ -157,6 +159,8 @@ func Settings() []Setting {
 		period("provider.probe_interval", "interval between cluster health probes", func(c *Config) *time.Duration { return &c.ProbeInterval }),
 		period("provider.inventory_interval", "interval between inventory scans of a cluster; extended if scanning would take more than a tenth of the time", func(c *Config) *time.Duration { return &c.InventoryInterval }),
 		count("provider.concurrency", "maximum concurrent operations per cluster, unless the cluster's concurrency option overrides it", func(c *Config) *int { return &c.Concurrency }),
+		period("provider.drift_interval", "interval between drift repairs of the network and DNS providers", func(c *Config) *time.Duration { return &c.DriftInterval }),
+		onOff("provider.remove_orphans", "let drift repair remove network and DNS objects that have this installation's mark and no record in the database, as after a restore", func(c *Config) *bool { return &c.RemoveOrphans }),
 		period("actors.idle", "how long an idle VM's actor stays in memory", func(c *Config) *time.Duration { return &c.ActorIdle }),
 		period("actors.scan", "interval between scans for due jobs", func(c *Config) *time.Duration { return &c.ActorScan }),
 		keep("history.keep", "retention period for finished jobs and events, or forever", func(c *Config) *time.Duration { return &c.HistoryKeep }),
@@ -208,7 +212,7 @@ func Default(dataHome string) Config {
 		JobStepTimeout: 30 * time.Minute, JobTimeout: 2 * time.Hour, UndoTimeout: time.Hour, UndoTries: 10, JobQueue: 8,
 		Moves:       Moves{MaxConcurrent: 2},
 		CallTimeout: 30 * time.Second, ProbeInterval: 10 * time.Second, InventoryInterval: 10 * time.Second, Concurrency: 8,
-		ActorIdle: 5 * time.Minute, ActorScan: 5 * time.Second,
+		DriftInterval: 5 * time.Minute, ActorIdle: 5 * time.Minute, ActorScan: 5 * time.Second,
 		Fairness: defaultFairness(),
 		APIRate:  5000, APIBurst: 10000, APIStreams: 2000, APIBodyLimit: 1 << 20, ConsoleLimit: 4 * time.Hour,
 		Access: defaultAccess(), Images: defaultImages(), Events: defaultEvents(), Notify: defaultNotify(),

@@ -34,13 +34,19 @@ func (r reader) floatingIP(ctx context.Context, id string) (backend.Object, erro
 	return network.FloatingIP{ID: id, VPC: nic.VPC, Address: o.Status.IP(), Target: target.Addr()}, nil
 }
 
-// balancersOfProject returns all that may have had a floating IP, whose former target is not stored.
-func (r reader) balancersOfProject(ctx context.Context, floatingIP string) ([]string, error) {
-	o, _, err := load[networking.FloatingIPSpec, networking.FloatingIPStatus](ctx, r, floatingIP)
+// holdersOfAddress returns all that may have had a floating IP, whose former target is not stored, and then its new
+// target. In this order, two routers never answer for the address at once.
+func (r reader) holdersOfAddress(ctx context.Context, id string) ([]string, error) {
+	o, _, err := load[networking.FloatingIPSpec, networking.FloatingIPStatus](ctx, r, id)
 	if o.ID == "" {
 		return nil, err
 	}
-	return r.idsOfKind(ctx, o.Project, networking.KindLoadBalancer)
+	ids, err := r.idsOfKind(ctx, o.Project, networking.KindLoadBalancer)
+	ids = append(slices.DeleteFunc(ids, func(other string) bool { return other == o.Spec.LoadBalancer }), id)
+	if o.Spec.LoadBalancer != "" {
+		ids = append(ids, o.Spec.LoadBalancer)
+	}
+	return ids, err
 }
 
 func (r reader) loadBalancer(ctx context.Context, id string) (backend.Object, error) {

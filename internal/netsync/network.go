@@ -12,15 +12,17 @@ import (
 	"github.com/lotuscloud/hcp/persistence"
 )
 
+const kindVM = "vm"
+
 func networkSources() []source {
 	return []source{
 		{networking.KindVPC, backend.Network, reader.vpc, nil},
 		{networking.KindSubnet, backend.Network, reader.subnet, nil},
 		{networking.KindSecurityGroup, backend.Network, reader.securityGroup, reader.membersOfGroup},
 		{networking.KindRule, backend.Network, nil, reader.groupOfRule},
-		{"vm", backend.Network, reader.ports, nil},
+		{kindVM, backend.Network, reader.ports, nil},
 		{networking.KindLoadBalancer, backend.Network, reader.loadBalancer, nil},
-		{networking.KindFloatingIP, backend.Network, reader.floatingIP, reader.balancersOfProject},
+		{networking.KindFloatingIP, backend.Network, reader.floatingIP, reader.holdersOfAddress},
 	}
 }
 

@@ -27,17 +27,11 @@ func load[S, T any](ctx context.Context, r reader, id string) (o kind.Object[S, 
 
 // referring returns the resources of a kind that refer to target and should exist, in the order of their IDs.
 func referring[S, T any](ctx context.Context, r reader, project hcp.ProjectID, target, kindName string) (found []kind.Object[S, T], err error) {
-	graph, err := persistence.GraphOf(r.store)
+	all, err := r.referrers(ctx, project, target)
 	if err != nil {
 		return nil, err
 	}
-	all, err := allPages(resourcePosition, func(p persistence.Page) ([]resource.Resource, error) {
-		return graph.ReferringResources(ctx, project, target, p)
-	})
-	if err != nil {
-		return nil, err
-	}
-	for _, one := range slices.CompactFunc(all, func(a, b resource.Resource) bool { return a.ID == b.ID }) {
+	for _, one := range all {
 		if one.Kind != kindName {
 			continue
 		}
@@ -56,11 +50,28 @@ func referring[S, T any](ctx context.Context, r reader, project hcp.ProjectID, t
 	return found, nil
 }
 
-// idsOfKind returns the IDs of a project's resources of a kind.
-func (r reader) idsOfKind(ctx context.Context, project hcp.ProjectID, kindName string) (ids []string, err error) {
-	all, err := allPages(resourcePosition, func(p persistence.Page) ([]resource.Resource, error) {
+// resourcesOfKind returns a project's resources of a kind.
+func (r reader) resourcesOfKind(ctx context.Context, project hcp.ProjectID, kindName string) ([]resource.Resource, error) {
+	return allPages(resourcePosition, func(p persistence.Page) ([]resource.Resource, error) {
 		return persistence.ResourcesOf(r.store).ListResources(ctx, persistence.ResourceFilter{Project: project, Kind: kindName, Page: p})
 	})
+}
+
+// referrers returns the resources that refer to target, in the order of their IDs.
+func (r reader) referrers(ctx context.Context, project hcp.ProjectID, target string) ([]resource.Resource, error) {
+	graph, err := persistence.GraphOf(r.store)
+	if err != nil {
+		return nil, err
+	}
+	all, err := allPages(resourcePosition, func(p persistence.Page) ([]resource.Resource, error) {
+		return graph.ReferringResources(ctx, project, target, p)
+	})
+	return slices.CompactFunc(all, func(a, b resource.Resource) bool { return a.ID == b.ID }), err
+}
+
+// idsOfKind returns the IDs of a project's resources of a kind.
+func (r reader) idsOfKind(ctx context.Context, project hcp.ProjectID, kindName string) (ids []string, err error) {
+	all, err := r.resourcesOfKind(ctx, project, kindName)
 	for _, one := range all {
 		ids = append(ids, one.ID)
 	}

@@ -20,6 +20,7 @@ type Observer struct {
 	limited   *prometheus.CounterVec
 
 	notifications notificationMetrics
+	sync          syncMetrics
 
 	requests, replays, quotaDenials, placements, auditLost *prometheus.CounterVec
 	jobs, attention, retries, providerErrs, sweeps         *prometheus.CounterVec
@@ -52,6 +53,7 @@ func NewObserver(version string, tracer *Tracer) *Observer {
 	o.sweeps = c.counter("hcp_reconcile_runs_total", "inventory scans of a cluster; result is ok or an error code", "cluster", "result")
 	o.activation = c.histogram("hcp_actor_activation_seconds", "time taken to load an actor's state from the database", seconds, "type")
 	o.notifications = newNotificationMetrics(c)
+	o.sync = newSyncMetrics(c)
 	o.initSeries()
 	build := prometheus.NewGaugeVec(prometheus.GaugeOpts{Name: "hcp_build_info", Help: "the version of hcpd; always 1"}, []string{"version"})
 	build.WithLabelValues(version).Set(1)

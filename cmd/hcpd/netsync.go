@@ -1,0 +1,13 @@
+package main
+
+import (
+	"context"
+
+	"github.com/lotuscloud/hcp/internal/netsync"
+	"github.com/lotuscloud/hcp/internal/outbox"
+)
+
+func (p *plane) startNetSync(_ context.Context, node outbox.Node) (stop func(), err error) {
+	return p.syncer.Follow(node, netsync.Config{DriftInterval: p.cfg.DriftInterval, ProbeInterval: p.cfg.ProbeInterval, RemoveOrphans: p.cfg.RemoveOrphans,
+		NewID: p.ids.New, Publish: p.node.PublishEvents, Metrics: p.observer}), nil
+}

@@ -1,0 +1,186 @@
+package netsync
+
+import (
+	"context"
+	"maps"
+	"slices"
+
+	"github.com/lotuscloud/hcp/domain/hcp"
+	"github.com/lotuscloud/hcp/internal/backend"
+	"github.com/lotuscloud/hcp/internal/kinds/networking"
+	"github.com/lotuscloud/hcp/internal/resource"
+	"github.com/lotuscloud/hcp/persistence"
+)
+
+// scan derives all objects of a service over several steps, and then asks the provider which differ. The store changes
+// meanwhile, so its result only names candidates, which are derived again when they are synced.
+type scan struct {
+	projects []hcp.ProjectID // that are left
+	// While the VMs of the first project are read, resources has its resources, and after is the last VM.
+	resources []resource.Resource
+	after     *persistence.Position
+
+	objects map[string]scanned
+	excused map[string]bool // A job or an event explains why these may differ.
+}
+
+type scanned struct {
+	backend.Object
+	project hcp.ProjectID
+}
+
+func (f *follower) isScanDue() bool { return f.clock.Mono() >= f.scanAt }
+
+// scanNow starts a new scan in the next step, and ends the pauses of the tasks that failed.
+func (f *follower) scanNow() {
+	f.scan, f.scanAt = nil, 0
+	for _, t := range f.queue {
+		t.dueAt = 0
+	}
+}
+
+// excuse notes that a difference in an object is not drift.
+func (f *follower) excuse(id string) {
+	if f.scan != nil {
+		f.scan.excused[id] = true
+	}
+	if t := f.queue[id]; t != nil {
+		t.isDrift = false
+	}
+}
+
+// continueScan works for one slice of time. The comparison has a step of its own.
+func (f *follower) continueScan(ctx context.Context) (err error) {
+	switch began := f.clock.Mono(); {
+	case f.scan == nil:
+		err = f.startScan(ctx)
+	case len(f.scan.projects) == 0:
+		err = f.compare(ctx)
+	default:
+		for err == nil && len(f.scan.projects) > 0 && f.clock.Mono()-began < slice {
+			if f.scan.resources == nil {
+				err = f.scanResources(ctx, f.scan.projects[0])
+			} else {
+				err = f.scanVMs(ctx, f.scan.projects[0])
+			}
+		}
+	}
+	if err != nil {
+		f.failed++
+		f.scan, f.scanAt, f.probeAt = nil, f.clock.Mono()+backoff(f.failed), 0
+	}
+	return err
+}
+
+func (f *follower) startScan(ctx context.Context) error {
+	records, err := f.Store.ListRecords(ctx, persistence.RecordProject, "")
+	f.scan = &scan{objects: map[string]scanned{}, excused: map[string]bool{}}
+	for _, r := range records {
+		f.scan.projects = append(f.scan.projects, hcp.ProjectID(r.ID))
+	}
+	return err
+}
+
+// scanResources derives the objects of a project's resources. A project without any costs one read.
+func (f *follower) scanResources(ctx context.Context, project hcp.ProjectID) error {
+	all, err := reader{f.Store}.resourcesOfKind(ctx, project, "")
+	if err != nil {
+		return err
+	}
+	related := f.relations(all)
+	for _, one := range all {
+		rank := rankOf(f.sources, one.ID)
+		if rank < 0 {
+			continue
+		}
+		if from := f.sources[rank]; from.service == f.service {
+			if f.projects[project] = true; from.want != nil {
+				o, err := from.want(related.reader, ctx, one.ID)
+				f.scan.add(project, o, err)
+			}
+		}
+		if one.Activity != "" {
+			f.excuseJob(ctx, related, change{id: one.ID, project: project, isUnfinished: true})
+		}
+	}
+	if f.service == backend.Network && slices.ContainsFunc(all, func(r resource.Resource) bool { return r.Kind == networking.KindSubnet }) {
+		f.scan.resources = all
+	} else {
+		f.scan.projects = f.scan.projects[1:]
+	}
+	return ctx.Err()
+}
+
+// scanVMs derives the ports of the next page of a project's VMs, in one read.
+func (f *follower) scanVMs(ctx context.Context, project hcp.ProjectID) error {
+	s := f.scan
+	page, err := f.Store.ListVMs(ctx, persistence.VMFilter{Project: project, Page: persistence.Page{After: s.after, Limit: persistence.MaxLimit}})
+	if err != nil {
+		return err
+	}
+	related := f.relations(s.resources)
+	for i := range page {
+		vm := &page[i].VM
+		o, err := related.portsOf(ctx, *vm)
+		if s.add(project, o, err); vm.Activity != "" {
+			f.excuseJob(ctx, related, change{id: string(vm.ID), project: project, labels: vm.Labels})
+		}
+	}
+	if len(page) == persistence.MaxLimit {
+		s.after = new(vmPosition(page[len(page)-1]))
+	} else {
+		s.projects, s.resources, s.after = s.projects[1:], nil, nil
+	}
+	return ctx.Err()
+}
+
+func (f *follower) relations(known []resource.Resource) *relations {
+	return &relations{reader: cachingReader(f.Store, known...), service: f.service, sources: f.sources}
+}
+
+// add leaves out an object that cannot be derived. The provider then names it, and its sync reports the error.
+func (s *scan) add(project hcp.ProjectID, o backend.Object, err error) {
+	if o != nil && err == nil {
+		s.objects[o.ObjectID()] = scanned{o, project}
+	}
+}
+
+// excuseJob excuses what a running job has yet to sync. If a read fails, the worst result is one repair too many in the log.
+func (f *follower) excuseJob(ctx context.Context, related *relations, c change) {
+	ids, _ := related.objects(ctx, c)
+	for _, id := range ids {
+		f.excuse(id)
+	}
+}
+
+// compare ends the scan, and queues the objects that differ. Those with a running job are synced too, because the job
+// may be long past its sync.
+func (f *follower) compare(ctx context.Context) error {
+	provider, err := f.Providers.Use(ctx, f.service)
+	if err != nil {
+		return err
+	}
+	s := f.scan
+	all := make([]backend.Object, 0, len(s.objects))
+	for _, id := range slices.Sorted(maps.Keys(s.objects)) {
+		all = append(all, s.objects[id].Object)
+	}
+	ids, err := provider.Drifted(ctx, all)
+	if err != nil {
+		return err
+	}
+	for _, id := range ids {
+		if f.queue[id] != nil {
+			continue
+		}
+		o, isWanted := s.objects[id]
+		t := &task{id: id, project: o.project, rank: f.orderOf(id, toRestore), scanned: o.Object, isDrift: !s.excused[id] && !f.isExpected}
+		if !isWanted {
+			t.rank = f.orderOf(id, toRemove)
+		}
+		f.queue[id] = t
+	}
+	f.keepOrphans(ids)
+	f.scan, f.scanAt, f.failed, f.hasScanned, f.isExpected = nil, f.clock.Mono()+f.DriftInterval, 0, true, false
+	return nil
+}
