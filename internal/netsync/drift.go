@@ -4,6 +4,7 @@ import (
 	"context"
 	"maps"
 	"slices"
+	"time"
 
 	"github.com/lotuscloud/hcp/domain/hcp"
 	"github.com/lotuscloud/hcp/internal/backend"
@@ -22,7 +23,19 @@ type scan struct {
 
 	objects map[string]scanned
 	excused map[string]bool // A job or an event explains why these may differ.
+
+	// The provider compares in the background, because it may take longer than a step. compared is nil until then.
+	compared chan comparison
+	cancel   context.CancelFunc
 }
+
+type comparison struct {
+	drifted []string
+	err     error
+}
+
+// compareTimeout bounds the call that reads all of a provider's objects.
+const compareTimeout = 5 * time.Minute
 
 type scanned struct {
 	backend.Object
@@ -31,9 +44,17 @@ type scanned struct {
 
 func (f *follower) isScanDue() bool { return f.clock.Mono() >= f.scanAt }
 
+// endScan ends the scan, if one is running, and sets the time of the next.
+func (f *follower) endScan(next time.Duration) {
+	if f.scan != nil && f.scan.cancel != nil {
+		f.scan.cancel()
+	}
+	f.scan, f.scanAt = nil, next
+}
+
 // scanNow starts a new scan in the next step, and ends the pauses of the tasks that failed.
 func (f *follower) scanNow() {
-	f.scan, f.scanAt = nil, 0
+	f.endScan(0)
 	for _, t := range f.queue {
 		t.dueAt = 0
 	}
@@ -49,13 +70,15 @@ func (f *follower) excuse(id string) {
 	}
 }
 
-// continueScan works for one slice of time. The comparison has a step of its own.
+// continueScan works for one slice of time.
 func (f *follower) continueScan(ctx context.Context) (err error) {
 	switch began := f.clock.Mono(); {
 	case f.scan == nil:
 		err = f.startScan(ctx)
+	case f.scan.compared != nil:
+		err = f.awaitComparison(ctx)
 	case len(f.scan.projects) == 0:
-		err = f.compare(ctx)
+		err = f.startComparison(ctx)
 	default:
 		for err == nil && len(f.scan.projects) > 0 && f.clock.Mono()-began < slice {
 			if f.scan.resources == nil {
@@ -66,8 +89,8 @@ func (f *follower) continueScan(ctx context.Context) (err error) {
 		}
 	}
 	if err != nil {
-		f.failed++
-		f.scan, f.scanAt, f.probeAt = nil, f.clock.Mono()+backoff(f.failed), 0
+		f.failed, f.probeAt = f.failed+1, 0
+		f.endScan(f.clock.Mono() + backoff(f.failed))
 	}
 	return err
 }
@@ -153,9 +176,7 @@ func (f *follower) excuseJob(ctx context.Context, related *relations, c change) 
 	}
 }
 
-// compare ends the scan, and queues the objects that differ. Those with a running job are synced too, because the job
-// may be long past its sync.
-func (f *follower) compare(ctx context.Context) error {
+func (f *follower) startComparison(ctx context.Context) error {
 	provider, err := f.Providers.Use(ctx, f.service)
 	if err != nil {
 		return err
@@ -165,22 +186,47 @@ func (f *follower) compare(ctx context.Context) error {
 	for _, id := range slices.Sorted(maps.Keys(s.objects)) {
 		all = append(all, s.objects[id].Object)
 	}
-	ids, err := provider.Drifted(ctx, all)
-	if err != nil {
-		return err
-	}
-	for _, id := range ids {
-		if f.queue[id] != nil {
-			continue
+	s.compared = make(chan comparison, 1)
+	ctx, s.cancel = context.WithTimeout(context.WithoutCancel(ctx), compareTimeout)
+	go func() {
+		drifted, err := provider.Drifted(ctx, all)
+		s.compared <- comparison{drifted, err}
+	}()
+	return nil
+}
+
+// awaitComparison waits only briefly, so that events are served meanwhile.
+func (f *follower) awaitComparison(ctx context.Context) error {
+	ctx, cancel := context.WithTimeout(ctx, gather)
+	defer cancel()
+	select {
+	case c := <-f.scan.compared:
+		if c.err == nil {
+			f.finishScan(c.drifted)
 		}
-		o, isWanted := s.objects[id]
-		t := &task{id: id, project: o.project, rank: f.orderOf(id, toRestore), scanned: o.Object, isDrift: !s.excused[id] && !f.isExpected}
+		return c.err
+	case <-ctx.Done():
+		return nil
+	}
+}
+
+// finishScan queues the objects that differ. Those with a running job are synced too, because the job may be long past
+// its sync.
+func (f *follower) finishScan(drifted []string) {
+	for _, id := range drifted {
+		o, isWanted := f.scan.objects[id]
+		t := &task{id: id, project: o.project, rank: f.orderOf(id, toRestore), scanned: o.Object, isDrift: !f.scan.excused[id] && !f.isExpected}
 		if !isWanted {
 			t.rank = f.orderOf(id, toRemove)
 		}
-		f.queue[id] = t
+		if queued := f.queue[id]; queued == nil {
+			f.queue[id] = t
+		} else if queued.isRecheck {
+			t.rechecks, f.queue[id] = queued.rechecks, t
+		}
 	}
-	f.keepOrphans(ids)
-	f.scan, f.scanAt, f.failed, f.hasScanned, f.isExpected = nil, f.clock.Mono()+f.DriftInterval, 0, true, false
-	return nil
+	f.keepOrphans(drifted)
+	f.Metrics.DriftScanned(string(f.service), len(drifted))
+	f.failed, f.hasScanned, f.isExpected = 0, true, false
+	f.endScan(f.clock.Mono() + f.DriftInterval)
 }

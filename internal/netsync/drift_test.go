@@ -2,6 +2,7 @@ package netsync_test
 
 import (
 	"context"
+	"runtime"
 	"slices"
 	"testing"
 	"time"
@@ -93,6 +94,22 @@ func TestWorkThatIsUnderWayIsNotDrift(t *testing.T) {
 	}
 	w.holdJobs.Store(false)
 	w.await(job, hcp.JobSucceeded)
+}
+
+func TestEventsAreServedWhileTheProviderCompares(t *testing.T) {
+	w := newWorld(t)
+	vm := w.addVM()
+	w.follow()
+	w.net.comparing = func() {
+		w.deleteVM(vm)
+		w.publish()
+		for w.has(string(vm.ID)) && t.Context().Err() == nil {
+			runtime.Gosched()
+		}
+	}
+	if w.pass(driftInterval); w.has(string(vm.ID)) || w.repairs.Load() != 0 {
+		t.Errorf("it counted %d repairs, and the provider has %v", w.repairs.Load(), w.net.world.Objects(""))
+	}
 }
 
 func TestNothingChangesUnderAFreeze(t *testing.T) {

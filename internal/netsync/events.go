@@ -7,6 +7,7 @@ import (
 	"github.com/lotuscloud/hcp/domain/hcp"
 	"github.com/lotuscloud/hcp/internal/backend"
 	"github.com/lotuscloud/hcp/internal/kind"
+	"github.com/lotuscloud/hcp/internal/kinds/dnszones"
 	"github.com/lotuscloud/hcp/internal/kinds/networking"
 	"github.com/lotuscloud/hcp/internal/resource"
 )
@@ -22,6 +23,7 @@ type change struct {
 	isUnfinished bool
 	// isAbandoned is set if a resource may be gone without a sync, so that nothing says what it was part of.
 	isAbandoned bool
+	rechecks    int
 }
 
 // readEvents queues the objects that the next batch of events may have changed.
@@ -46,7 +48,7 @@ func (f *follower) readEvents(ctx context.Context) error {
 			f.log.Warn("failed to find the objects that an event affects", "id", c.id, "err", err)
 		}
 		for _, id := range ids {
-			f.enqueue(id, c.project)
+			f.enqueue(id, c.project, c.rechecks)
 		}
 	}
 	f.pos = events[len(events)-1].Pos
@@ -81,6 +83,11 @@ func (f *follower) note(e *hcp.Event, changes map[string]*change) {
 	}
 	if c.labels = nil; e.Data.Labels != nil {
 		c.labels = *e.Data.Labels
+	}
+	if f.service == backend.DNS && e.Type == hcp.EventVMStarted {
+		c.rechecks = guestRechecks
+	} else if f.service == backend.DNS && from.kind == dnszones.KindRecord { // Its VM may still be booting.
+		c.rechecks, c.isUnfinished = guestRechecks, true
 	}
 	switch e.Type {
 	case hcp.EventResourceUpdated:

@@ -27,6 +27,7 @@ type Config struct {
 
 // Metrics counts by service.
 type Metrics interface {
+	DriftScanned(service string, differing int)
 	DriftRepaired(service string)
 	SyncFailed(service string)
 	SetOrphans(service string, n int)
@@ -34,6 +35,9 @@ type Metrics interface {
 
 // callTimeout bounds a probe and the sync of an object. One of each fits a step of the outbox.
 const callTimeout = 12 * time.Second
+
+// gather is how long events wait for others, with which they share their reads and syncs.
+const gather = 100 * time.Millisecond
 
 // Follow keeps the providers in line with what no job syncs, while this node is the leader. Two leaders at once do no
 // harm, because every sync reads the store.
@@ -49,7 +53,7 @@ func (s *Syncer) Follow(node outbox.Node, c Config) (stop func()) {
 			return isLeader
 		}
 		stops = append(stops, own.Follow(outbox.Worker{Failure: fmt.Sprintf("failed to sync the %s provider", service), Step: f.step,
-			Gather: 100 * time.Millisecond, Every: time.Second}))
+			Gather: gather, Every: time.Second}), f.reset)
 	}
 	return func() {
 		for _, stop := range stops {
@@ -100,6 +104,7 @@ func (s *Syncer) newFollower(node outbox.Node, c Config, service backend.Service
 
 func (f *follower) reset() {
 	if f.term != nil {
+		f.endScan(0)
 		f.term = nil
 		f.Metrics.SetOrphans(string(f.service), 0)
 	}
@@ -147,6 +152,7 @@ func (f *follower) step(ctx context.Context) (more bool, err error) {
 // begin starts a term if there is none, or if the store was replaced. A changed registration only needs a new scan.
 func (f *follower) begin(provider backend.Provider, version, last int64) {
 	if f.term == nil || last < f.pos {
+		f.reset()
 		f.term = &term{provider: provider, version: version, pos: last, queue: map[string]*task{}, projects: map[hcp.ProjectID]bool{}}
 	} else if provider.ID != f.provider.ID || version != f.version {
 		f.provider, f.version, f.isExpected, f.probeAt = provider, version, true, 0

@@ -7,8 +7,10 @@ import (
 	"time"
 
 	"github.com/lotuscloud/hcp/domain/hcp"
+	"github.com/lotuscloud/hcp/internal/backend/dns"
 	"github.com/lotuscloud/hcp/internal/backend/network"
 	"github.com/lotuscloud/hcp/internal/resource"
+	"github.com/lotuscloud/hcp/persistence"
 )
 
 func labeled(vm *hcp.VM) { vm.Labels = map[string]string{"role": "web"} }
@@ -138,6 +140,42 @@ func TestPortsAreRemovedAfterTheirSubnet(t *testing.T) {
 	w.do("vpc", resource.Delete, w.vpc, nil)
 	if w.follow(); len(w.net.world.Objects("")) != 0 {
 		t.Errorf("the provider still has %v", w.net.world.Objects(""))
+	}
+}
+
+func TestAnAddressIsReusedWhileItsOldPortExists(t *testing.T) {
+	w := newWorld(t)
+	old := w.addVM()
+	ip := w.create("floating-ip", fields{"vm": old.ID})
+	w.follow()
+	w.deleteVM(old)
+	heir := w.addVM(func(vm *hcp.VM) { vm.NICs = old.NICs })
+	if w.follow(); w.has(string(old.ID)) || w.has(ip) || !w.has(string(heir.ID)) {
+		t.Errorf("only the new port should have the address, but the provider has %v", w.net.world.Objects(""))
+	}
+}
+
+func TestADNSRecordGetsTheAddressThatAGuestReportsLater(t *testing.T) {
+	w := newWorld(t)
+	cluster := hcp.Cluster{ID: "cls_1", Name: "one"}
+	w.check(w.Store.Commit(t.Context(), persistence.Commit{Actor: persistence.ActorRef{Kind: persistence.ActorCluster, ID: "cls_1"}, Cluster: &cluster}))
+	vm := w.addVM(func(vm *hcp.VM) { vm.NICs = nil })
+	zone := w.create("dns-zone", fields{"domain": "shop.example.com"})
+	w.create("dns-record", fields{"zone": zone, "host": "www", "type": "A", "vm": vm.ID})
+	for _, address := range []string{"192.0.2.7", "192.0.2.8"} { // after the record's create, and after a start
+		w.follow()
+		state, err := w.Store.LoadCluster(t.Context(), "one")
+		w.check(err)
+		w.check(w.Store.PutObserved(t.Context(), persistence.Governor{Cluster: cluster.ID, Epoch: state.Epoch},
+			[]hcp.Observed{{VM: vm.ID, Cluster: cluster.ID, Power: hcp.PowerRunning, Addresses: []hcp.Address{{IP: address}}, At: w.clock.Now()}}))
+		w.pass(time.Second)
+		if sets := w.dns.object(zone).(dns.Zone).Sets; len(sets) != 1 || sets[0].Data[0] != address {
+			t.Errorf("the zone has %v, want %s", sets, address)
+		}
+		for range 10 {
+			w.pass(time.Minute)
+		}
+		w.write(vm, hcp.EventVMStarted)
 	}
 }
 

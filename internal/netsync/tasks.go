@@ -29,7 +29,15 @@ type task struct {
 
 	failures int
 	dueAt    time.Duration
+
+	// rechecks is how often it is still to be synced after a success. isRecheck is set while only that is due.
+	rechecks  int
+	isRecheck bool
 }
+
+// guestRechecks, with the pauses of backoff, cover the first three minutes of a guest. No event tells of the address
+// that its hypervisor then reports, which a DNS record may follow.
+const guestRechecks = 8
 
 // outcome is the result of one attempt at a task.
 type outcome struct {
@@ -38,13 +46,16 @@ type outcome struct {
 }
 
 // enqueue queues an object because of an event. One that has been failing keeps its pause.
-func (f *follower) enqueue(id string, project hcp.ProjectID) {
+func (f *follower) enqueue(id string, project hcp.ProjectID, rechecks int) {
 	t := f.queue[id]
 	if t == nil {
 		t = &task{id: id}
 		f.queue[id] = t
 	}
-	t.project, t.rank = project, f.orderOf(id, byEvent)
+	if t.isRecheck {
+		t.isRecheck, t.dueAt = false, 0
+	}
+	t.project, t.rank, t.rechecks = project, f.orderOf(id, byEvent), max(t.rechecks, rechecks)
 	f.excuse(id)
 }
 
@@ -144,7 +155,7 @@ func (f *follower) settle(t *task, o outcome) {
 	case o.isHeld:
 		return
 	case o.err != nil:
-		t.failures++
+		t.failures, t.isRecheck = t.failures+1, false
 		t.dueAt = f.clock.Mono() + backoff(t.failures)
 		f.Metrics.SyncFailed(string(f.service))
 		if hcp.IsCode(o.err, hcp.CodeProviderUnavailable) {
@@ -156,5 +167,8 @@ func (f *follower) settle(t *task, o outcome) {
 	case o.isRepair:
 		f.repaired(t)
 	}
-	delete(f.queue, t.id)
+	if delete(f.queue, t.id); t.rechecks > 0 {
+		f.queue[t.id] = &task{id: t.id, project: t.project, rank: t.rank, rechecks: t.rechecks - 1, isRecheck: true,
+			dueAt: f.clock.Mono() + backoff(guestRechecks-t.rechecks+1)}
+	}
 }

@@ -56,8 +56,9 @@ type manualClock struct {
 
 func (c *manualClock) Mono() time.Duration { return time.Duration(c.mono.Load()) }
 
-func (w *world) DriftRepaired(string) { w.repairs.Add(1) }
-func (w *world) SyncFailed(string)    { w.failures.Add(1) }
+func (*world) DriftScanned(string, int) {}
+func (w *world) DriftRepaired(string)   { w.repairs.Add(1) }
+func (w *world) SyncFailed(string)      { w.failures.Add(1) }
 
 func (w *world) SetOrphans(service string, n int) {
 	if service == string(backend.Network) {
@@ -259,6 +260,8 @@ type provider struct {
 	backend.Backend
 	service backend.Service
 	world   simulated.World
+	// comparing is called in Drifted, if it is set.
+	comparing func()
 
 	mu      sync.Mutex
 	calls   int
@@ -304,6 +307,9 @@ func (p *provider) Check(context.Context) (string, []string, error) { return "",
 func (p *provider) Drifted(ctx context.Context, all []backend.Object) ([]string, error) {
 	if err := p.call(""); err != nil {
 		return nil, err
+	}
+	if p.comparing != nil {
+		p.comparing()
 	}
 	return p.Backend.Drifted(ctx, all)
 }

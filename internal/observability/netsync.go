@@ -3,26 +3,38 @@ package observability
 import "github.com/prometheus/client_golang/prometheus"
 
 type syncMetrics struct {
-	repairs, failures *prometheus.CounterVec
-	orphans           *prometheus.GaugeVec
+	scans, repairs, failures *prometheus.CounterVec
+	differing, orphans       *prometheus.GaugeVec
 }
 
 func newSyncMetrics(c *catalogue) syncMetrics {
-	orphans := Metric{"hcp_provider_orphans", "gauge",
-		"objects at the network or DNS provider that have this installation's mark and no record in the database; only the leader counts them", []string{"service"}}
-	m := syncMetrics{
-		repairs:  c.counter("hcp_provider_drift_repairs_total", "objects that drift repair restored or removed at the network or DNS provider; initialized to 0", "service"),
-		failures: c.counter("hcp_provider_sync_failures_total", "failed attempts to update an object at the network or DNS provider outside of a job; initialized to 0", "service"),
-		orphans:  prometheus.NewGaugeVec(prometheus.GaugeOpts{Name: orphans.Name, Help: orphans.Help}, orphans.Labels),
+	gauge := func(name, help string) *prometheus.GaugeVec {
+		c.all = append(c.all, Metric{name, "gauge", help, []string{"service"}})
+		v := prometheus.NewGaugeVec(prometheus.GaugeOpts{Name: name, Help: help}, []string{"service"})
+		c.registry.MustRegister(v)
+		return v
 	}
-	c.all = append(c.all, orphans)
-	c.registry.MustRegister(m.orphans)
+	m := syncMetrics{
+		scans:     c.counter("hcp_provider_drift_scans_total", "completed comparisons of the database with the network or DNS provider; initialized to 0", "service"),
+		repairs:   c.counter("hcp_provider_drift_repairs_total", "objects that drift repair restored or removed at the network or DNS provider; initialized to 0", "service"),
+		failures:  c.counter("hcp_provider_sync_failures_total", "failed attempts to update an object at the network or DNS provider outside of a job; initialized to 0", "service"),
+		differing: gauge("hcp_provider_drifted_objects", "objects that differed in this node's last comparison with the network or DNS provider, including orphans and those with a running job"),
+		orphans:   gauge("hcp_provider_orphans", "objects at the network or DNS provider that have this installation's mark and no record in the database; only the leader counts them"),
+	}
 	for _, service := range []string{"network", "dns"} {
+		m.scans.WithLabelValues(service)
 		m.repairs.WithLabelValues(service)
 		m.failures.WithLabelValues(service)
+		m.differing.WithLabelValues(service)
 		m.orphans.WithLabelValues(service)
 	}
 	return m
+}
+
+// DriftScanned counts a comparison of the database with a provider.
+func (o *Observer) DriftScanned(service string, differing int) {
+	o.sync.differing.WithLabelValues(service).Set(float64(differing))
+	o.sync.scans.WithLabelValues(service).Inc()
 }
 
 // DriftRepaired counts an object that drift repair restored or removed.
