@@ -23,6 +23,8 @@ func graphRoutes() []Route {
 				{Name: "from", Type: "string", Doc: "The starting node: an LRN, an ID or KIND/NAME, such as vm/web-1 or user/alice. Defaults to the project"},
 				{Name: "depth", Type: "integer", Doc: "How many edges to follow in a row, from 1 to 10. Defaults to 1"},
 				{Name: "type", Type: "string", Multi: true, Enum: words(hcp.EdgeTypes()), Doc: "Follow only edges of these types"},
+				{Name: "direction", Type: "string", Enum: []string{"in", "out"},
+					Doc: "Follow only edges that lead to a node, which finds what uses or belongs to it, or only those that start at it. Defaults to both"},
 				{Name: "kind", Type: "string", Multi: true, Doc: "Visit only nodes of these kinds, apart from the starting node"},
 				{Name: "page_size", Type: "integer", Doc: "Maximum number of nodes apart from the starting node, from 1 to 1000. Defaults to 500"},
 				{Name: "page_token", Type: "string", Doc: "The next_page_token that the starting node had in an earlier response"}}},
@@ -60,7 +62,7 @@ func (s *Server) getGraph(c *call) (answer, error) {
 		return answer{}, err
 	}
 	scope := func(nodeID string) string { return string(view.Project.ID) + "\x00" + nodeID }
-	q := graph.Query{From: c.query.Get("from"), Kinds: c.query["kind"],
+	q := graph.Query{From: c.query.Get("from"), Kinds: c.query["kind"], Direction: c.query.Get("direction"),
 		Open: func(nodeID string) (*persistence.Position, error) {
 			page, err := c.page(scope(nodeID))
 			return page.After, err

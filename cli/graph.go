@@ -79,6 +79,7 @@ func (a *app) graphCommand() *cobra.Command {
 			"Besides the usual formats, -o takes tree, which is the default, and dot for Graphviz.",
 		Example: examples(example{"Show the VMs of the project", "graph --kind vm"}, example{"Show the disks of a VM", "graph vm/db-1 --kind volume"},
 			example{"Draw the VMs on a network with their disks", "graph network/front --depth 2 --kind vm,volume -o dot"},
+			example{"Show everything in a VPC", "graph vpc/prod --direction in --depth 10"},
 			example{"Show the roles of a user", "graph user/alice"}),
 		ValidArgsFunction: cobra.NoFileCompletions,
 	}
@@ -86,6 +87,8 @@ func (a *app) graphCommand() *cobra.Command {
 	cmd.Flags().IntVar(&q.Depth, "depth", 1, "how many edges to follow in a row, from 1 to 10")
 	cmd.Flags().StringSliceVar(&q.Kinds, "kind", nil, "visit only resources of these kinds, such as vm,volume")
 	types := cmd.Flags().StringSlice("type", nil, "follow only these edges: belongs_to, connected_to, attached_to, member_of, has_permission")
+	cmd.Flags().StringVar(&q.Direction, "direction", "", "follow only edges to a resource (in), which finds what uses it, or only edges from it (out)")
+	a.completeFlag(cmd, "direction", func(context.Context, string) ([]string, error) { return []string{"in", "out"}, nil })
 	all := cmd.Flags().Bool("all", false, "fetch the whole result, even if it has more than 500 resources")
 	a.completeFlag(cmd, "type", func(context.Context, string) (words []string, _ error) {
 		for _, typ := range hcp.EdgeTypes() {

@@ -1,10 +1,14 @@
 package cli
 
 import (
+	"cmp"
+	"context"
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
+	"github.com/lotuscloud/hcp/api/client"
 	v1 "github.com/lotuscloud/hcp/api/v1"
 	"github.com/lotuscloud/hcp/domain/hcp"
 )
@@ -33,10 +37,11 @@ func (k kindCLI) listing() listing[v1.Resource] {
 		{head: "NAME", keep: true, cell: func(_ *app, r v1.Resource) string { return r.Name }},
 		{head: "STATE", state: true, keep: true, isWide: !k.HasJobs(), cell: func(_ *app, r v1.Resource) string { return string(r.State) }},
 	}
+	names := referenceNames{}
 	for _, f := range k.Fields {
 		if f.Column || !f.File {
 			columns = append(columns, col{head: upper(strings.ReplaceAll(f.Name, "_", " ")), isWide: !f.Column, keep: f.Ref != "",
-				right: f.Type == v1.FieldInteger, cell: func(_ *app, r v1.Resource) string { return fieldCell(f, r.Fields[f.Name]) }})
+				right: f.Type == v1.FieldInteger, cell: func(a *app, r v1.Resource) string { return names.cell(a, r, f) }})
 		}
 	}
 	columns = append(columns,
@@ -58,11 +63,40 @@ func resourceRef(r v1.Resource) string {
 	return r.Name
 }
 
-func fieldCell(f v1.KindField, value any) string {
+// referenceNames has the names of the resources that a table refers to, by kind and ID.
+type referenceNames map[string]map[string]string
+
+// cell shows a reference by name in a table. It keeps the ID if the target was deleted or cannot be read.
+func (n referenceNames) cell(a *app, r v1.Resource, f v1.KindField) string {
 	if f.Type == v1.FieldBoolean {
-		return yesNo(value == true)
+		return yesNo(r.Fields[f.Name] == true)
 	}
-	return strings.Join(fieldItems(value), ",")
+	items := fieldItems(r.Fields[f.Name])
+	for i := 0; i < len(items) && f.Ref != "" && a.isForPeople(); i++ {
+		if n[f.Ref] == nil {
+			n[f.Ref] = a.namesOfKind(r.LRN, f.Ref)
+		}
+		items[i] = cmp.Or(n[f.Ref][items[i]], items[i])
+	}
+	return strings.Join(items, ",")
+}
+
+// namesOfKind maps IDs to names with one request, in the project of an LRN.
+func (a *app) namesOfKind(lrn, kind string) map[string]string {
+	names := map[string]string{}
+	p, err := a.projectFor(lrn)
+	if err != nil {
+		return names
+	}
+	ctx, cancel := context.WithTimeout(context.Background(), 5*time.Second)
+	defer cancel()
+	page, _ := p.SearchResources(ctx, client.SearchResources{Kinds: []string{kind}, PageSize: 1000})
+	for _, r := range page.Items {
+		if r.State != string(hcp.StateBinned) { // Its name may belong to another VM.
+			names[r.ID] = r.Name
+		}
+	}
+	return names
 }
 
 // fieldItems returns a decoded JSON value as the values of its flag.

@@ -16,6 +16,8 @@ type GraphQuery struct {
 	Depth int
 	Types []hcp.EdgeType // the edges to follow
 	Kinds []string       // the nodes to visit
+	// Direction is "in" to follow only edges that lead to a node, or "out" for those that start at it.
+	Direction string
 
 	PageSize  int    // the maximum number of nodes, apart from the first
 	PageToken string // the NextPageToken of the node From
@@ -24,6 +26,7 @@ type GraphQuery struct {
 func (g GraphQuery) query() url.Values {
 	q := url.Values{"kind": g.Kinds}
 	set(q, "from", g.From)
+	set(q, "direction", g.Direction)
 	if g.Depth != 0 {
 		q.Set("depth", strconv.Itoa(g.Depth))
 	}
@@ -61,7 +64,8 @@ func WholeGraph(ctx context.Context, read func(context.Context, GraphQuery) (v1.
 	for i := 0; i < len(whole.Nodes); i++ {
 		for whole.Nodes[i].Truncated {
 			n := &whole.Nodes[i]
-			part, err := read(ctx, GraphQuery{From: n.ID, Depth: 1, Types: q.Types, Kinds: q.Kinds, PageSize: q.PageSize, PageToken: n.NextPageToken})
+			part, err := read(ctx, GraphQuery{From: n.ID, Depth: 1, Types: q.Types, Kinds: q.Kinds, Direction: q.Direction,
+				PageSize: q.PageSize, PageToken: n.NextPageToken})
 			if err != nil && !hcp.IsCode(err, hcp.CodeNotFound) { // The node may have been deleted meanwhile.
 				return v1.Graph{}, err
 			}

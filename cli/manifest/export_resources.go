@@ -2,6 +2,7 @@ package manifest
 
 import (
 	"context"
+	"reflect"
 
 	"github.com/lotuscloud/hcp/api/client"
 	"github.com/lotuscloud/hcp/domain/hcp"
@@ -23,9 +24,12 @@ func (r Registry) exportResources(ctx context.Context, p *client.Project) (docs 
 				continue
 			}
 			spec := &Resource{Kind: k, Fields: map[string]any{}, registry: r}
+			if err := in.load(ctx, spec.references(stored.Fields)); err != nil { // Only VMs have not been listed.
+				return nil, nil, err
+			}
 			for _, f := range spec.settable() {
-				if _, isSet := stored.Fields[f.Name]; isSet || f.Required || f.Name == "description" && stored.Description != "" {
-					spec.Fields[f.Name] = in.withNames(spec, f, storedValue(stored, f))
+				if value := in.stored(stored, f); f.Required || !reflect.DeepEqual(value, typed(f, nil)) {
+					spec.Fields[f.Name] = in.withNames(spec, f, value)
 				}
 			}
 			d := documentOf(k.Type, stored.ID, stored.Name, p.Name(), spec)

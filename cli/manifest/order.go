@@ -5,7 +5,8 @@ import (
 	"slices"
 )
 
-// compareKinds orders documents by the creation order of their kinds. Registered kinds come right before VMs.
+// compareKinds orders documents by the creation order of their kinds. Registered kinds come right before VMs, or last
+// if they refer to VMs.
 func compareKinds(a, b Document) int {
 	rankA, withinA := a.rank()
 	rankB, withinB := b.rank()
@@ -13,18 +14,22 @@ func compareKinds(a, b Document) int {
 }
 
 func (d Document) rank() (builtIn, registered int) {
-	if spec, ok := d.Spec.(*Resource); ok {
-		return builtInRank("VM") - 1, 1 + spec.registry.index(spec.Kind.Name)
+	spec, ok := d.Spec.(*Resource)
+	if !ok {
+		return builtInRank(d.Kind), 0
 	}
-	return builtInRank(d.Kind), 0
+	if builtIn = builtInRank("VM") - 1; spec.registry.needsVMs(spec.Kind) {
+		builtIn = len(builtInKinds())
+	}
+	return builtIn, 1 + spec.registry.index(spec.Kind.Name)
 }
 
-// referredKeys returns the keys of the resources of registered kinds that the document refers to by name.
+// referredKeys returns the keys of the VMs and the resources of registered kinds that the document refers to by name.
 func (d Document) referredKeys() (keys []string) {
 	switch spec := d.Spec.(type) {
 	case *VM:
-		for _, ref := range spec.storedKeys() {
-			keys = append(keys, thing(storedKeyKind, d.Meta.Project, ref))
+		for _, r := range spec.references() {
+			keys = append(keys, thing(r.kind.Type, d.Meta.Project, r.ref))
 		}
 	case *Resource:
 		for _, r := range spec.references(spec.Fields) {

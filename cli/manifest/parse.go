@@ -3,6 +3,7 @@ package manifest
 import (
 	"encoding/json"
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -151,12 +152,15 @@ func (r Registry) faultsOf(value any, s *Schema) []fault {
 	}
 	if s == nil {
 		text := fmt.Sprintf("unknown kind %s", show(name))
-		for _, k := range r.Kinds() {
-			if strings.EqualFold(k, name) || spelling.Nearest(name, []string{k}, 2) != "" {
-				return []fault{{path: []string{"kind"}, text: text + "; did you mean " + k + "?"}}
-			}
+		kinds := r.Kinds()
+		near := spelling.Nearest(name, kinds, 2)
+		if i := slices.IndexFunc(kinds, func(k string) bool { return strings.EqualFold(k, name) }); i >= 0 {
+			near = kinds[i]
 		}
-		return []fault{{path: []string{"kind"}, text: text + "; the kinds are " + strings.Join(r.Kinds(), ", ")}}
+		if near != "" {
+			return []fault{{path: []string{"kind"}, text: text + "; did you mean " + near + "?"}}
+		}
+		return []fault{{path: []string{"kind"}, text: text + "; the kinds are " + strings.Join(kinds, ", ")}}
 	}
 	return s.check(nil, value)
 }

@@ -70,10 +70,27 @@ func planResource(w *World, d Document) Change {
 	default:
 		c.update(w.previews[d.key()])
 	}
-	if w.isComing(c.needs...) || w.isComing(thing("Project", "", c.Project)) {
+	if w.isComing(thing("Project", "", c.Project)) {
 		c.Judge = nil
+	} else if w.isComing(c.needs...) {
+		c.validateFieldsOnly()
 	}
 	return c.Change
+}
+
+// validateFieldsOnly limits the dry run of a change that needs an earlier one of the plan. The server validates the
+// fields before it reports that a reference is missing, and never gets as far as checks against other resources.
+func (c *resourceChange) validateFieldsOnly() {
+	dryRun := c.Judge
+	if c.Judge = nil; dryRun == nil || !slices.ContainsFunc(c.spec.declared(), func(f v1.KindField) bool { return c.inventory.isPending(c.spec, f) }) {
+		return
+	}
+	c.Judge = func(ctx context.Context, at Clients) error {
+		if err := dryRun(ctx, at); hcp.IsCode(err, hcp.CodeInvalidRequest) {
+			return err
+		}
+		return nil
+	}
 }
 
 // failedVerb returns the verb whose job left the resource in the error state, or "".
@@ -104,7 +121,7 @@ func (c *resourceChange) create() {
 func (c *resourceChange) update(p preview) {
 	body := map[string]any{}
 	for _, f := range c.inventory.differing(c.spec, *c.now) {
-		old, want := storedValue(*c.now, f), c.spec.Fields[f.Name]
+		old, want := c.inventory.stored(*c.now, f), c.spec.Fields[f.Name]
 		note := ""
 		switch {
 		case f.Ref != "":
@@ -159,7 +176,7 @@ func equalButForSpace(stored, want any) bool {
 func (in *inventory) differing(spec *Resource, now v1.Resource) []v1.KindField {
 	return slices.DeleteFunc(spec.declared(), func(f v1.KindField) bool {
 		return !in.isPending(spec, f) &&
-			reflect.DeepEqual(in.withNames(spec, f, storedValue(now, f)), in.withNames(spec, f, spec.Fields[f.Name]))
+			reflect.DeepEqual(in.withNames(spec, f, in.stored(now, f)), in.withNames(spec, f, spec.Fields[f.Name]))
 	})
 }
 

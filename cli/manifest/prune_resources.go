@@ -57,8 +57,8 @@ func (w *World) mentioned(docs []Document) map[string]bool {
 		var refs []reference
 		switch spec := d.Spec.(type) {
 		case *VM:
-			for _, ref := range spec.storedKeys() {
-				all[idIn(ref)] = true
+			for _, r := range spec.references() {
+				all[idIn(r.ref)] = true
 			}
 		case *Resource:
 			refs = append(spec.references(spec.Fields), reference{spec.Kind, d.Meta.Name})

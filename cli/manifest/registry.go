@@ -21,12 +21,27 @@ func (r Registry) orDefault() Registry {
 // kinds returns the built-in and the registered kinds in creation order.
 func (r Registry) kinds() []kind {
 	r = r.orDefault()
-	registered := make([]kind, len(r))
-	for i, k := range r {
-		registered[i] = Resource{Kind: k, registry: r}.kind()
+	var beforeVMs, afterVMs []kind
+	for _, k := range r {
+		if one := (Resource{Kind: k, registry: r}).kind(); r.needsVMs(k) {
+			afterVMs = append(afterVMs, one)
+		} else {
+			beforeVMs = append(beforeVMs, one)
+		}
 	}
-	return slices.Insert(builtInKinds(), builtInRank("VM"), registered...)
+	return append(slices.Insert(builtInKinds(), builtInRank("VM"), beforeVMs...), afterVMs...)
 }
+
+// needsVMs reports whether a kind can refer to VMs, directly or through an earlier kind.
+func (r Registry) needsVMs(k v1.Kind) bool {
+	return slices.ContainsFunc(k.Fields, func(f v1.KindField) bool {
+		i := r.index(f.Ref)
+		return f.Ref == vmKind().Name || i >= 0 && i < r.index(k.Name) && r.needsVMs(r[i])
+	})
+}
+
+// vmKind describes VMs as the targets of references.
+func vmKind() v1.Kind { return v1.Kind{Name: "vm", Noun: "VM", Type: "VM"} }
 
 // Kinds names every kind in creation order.
 func (r Registry) Kinds() (names []string) {

@@ -114,21 +114,16 @@ func removeVolume(w *World, d Document) Change {
 }
 
 // Prune plans the delete of the VMs that have all these labels and stand in no document.
-// A VM also stays if a Volume document belongs to it, or if another resource owns it.
+// A VM also stays if a document refers to it, as that of a Volume does, or if another resource owns it.
 func Prune(ctx context.Context, c Clients, project string, labels map[string]string, docs []Document) ([]Change, error) {
 	if len(labels) == 0 {
 		return nil, hcp.Errorf(hcp.CodeInvalidRequest, "no_selector", "prune requires at least one label")
 	}
 	declaredIn := map[string][]string{} // projects, by the name or id of the VM
 	for _, d := range docs {
-		ref := d.Meta.Name
-		if volume, ok := d.Spec.(*Volume); ok {
-			ref = volume.VM
-		} else if d.Kind != "VM" {
-			continue
+		for _, ref := range d.vms() {
+			declaredIn[idIn(ref)] = append(declaredIn[idIn(ref)], d.Meta.Project)
 		}
-		ref = idIn(ref)
-		declaredIn[ref] = append(declaredIn[ref], d.Meta.Project)
 	}
 	var changes []Change
 	for v, err := range c.Project(project).AllVMs(ctx, client.ListVMs{Labels: labels}) {
@@ -144,6 +139,23 @@ func Prune(ctx context.Context, c Clients, project string, labels map[string]str
 		changes = append(changes, one.removeVM(v))
 	}
 	return changes, nil
+}
+
+// vms returns the VMs that the document declares or refers to.
+func (d Document) vms() (refs []string) {
+	switch spec := d.Spec.(type) {
+	case *VM:
+		return []string{d.Meta.Name}
+	case *Volume:
+		return []string{spec.VM}
+	case *Resource:
+		for _, r := range spec.references(spec.Fields) {
+			if r.kind.Name == vmKind().Name {
+				refs = append(refs, r.ref)
+			}
+		}
+	}
+	return refs
 }
 
 // mayHold is false only if the server says that the VM is not in the project.

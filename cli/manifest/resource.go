@@ -45,7 +45,7 @@ func (r Resource) target(f v1.KindField) (k v1.Kind, isReference bool) {
 	if i := r.registry.index(f.Ref); i >= 0 {
 		return r.registry[i], true
 	}
-	return k, false
+	return vmKind(), f.Ref == vmKind().Name
 }
 
 // reference is a name, ID or LRN of a resource in the same project.

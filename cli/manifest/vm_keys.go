@@ -10,9 +10,6 @@ import (
 	"github.com/lotuscloud/hcp/internal/sshkey"
 )
 
-// storedKeyKind is the kind of document that a VM's ssh_keys can refer to.
-const storedKeyKind = "SSHKey"
-
 func isStoredKey(entry string) bool {
 	return !sshkey.LooksLikeKey(entry) && (hcp.LooksLikeLRN(entry) || hcp.CheckName(entry) == nil)
 }

@@ -2,6 +2,7 @@ package manifest
 
 import (
 	"context"
+	"iter"
 	"slices"
 
 	"github.com/lotuscloud/hcp/api/client"
@@ -53,7 +54,7 @@ func isUnsupported(err error) bool {
 // list reads all resources of a kind.
 func (in *inventory) list(ctx context.Context, k v1.Kind) error {
 	c := in.of(k)
-	for r, err := range in.project.Resources(k).All(ctx, client.ListResources{OrderBy: "created_at", PageSize: 1000}) {
+	for r, err := range in.all(ctx, k) {
 		if err != nil {
 			return c.fail(err)
 		}
@@ -62,6 +63,53 @@ func (in *inventory) list(ctx context.Context, k v1.Kind) error {
 	}
 	c.isListed = true
 	return nil
+}
+
+// all returns the resources of a kind. Of a VM it has only the ID and the name.
+func (in *inventory) all(ctx context.Context, k v1.Kind) iter.Seq2[v1.Resource, error] {
+	if k.Name != vmKind().Name {
+		return in.project.Resources(k).All(ctx, client.ListResources{OrderBy: "created_at", PageSize: 1000})
+	}
+	return func(yield func(v1.Resource, error) bool) {
+		for vm, err := range in.project.AllVMs(ctx, client.ListVMs{PageSize: 1000}) {
+			if (err != nil || holdsName(vm)) && !yield(asResource(vm), err) {
+				return
+			}
+		}
+	}
+}
+
+// get does not find a VM that is in the recycle bin, because its name may belong to another.
+func (in *inventory) get(ctx context.Context, r reference) (v1.Resource, error) {
+	if r.kind.Name != vmKind().Name {
+		found, _, err := in.project.Resources(r.kind).Get(ctx, r.ref)
+		return found, err
+	}
+	vm, err := in.project.GetVM(ctx, r.ref)
+	if err == nil && !holdsName(vm) {
+		err = hcp.NotFound("VM")
+	}
+	return asResource(vm), err
+}
+
+func asResource(vm hcp.VMView) (r v1.Resource) {
+	r.ID, r.Name = string(vm.ID), vm.Name
+	return r
+}
+
+// stored returns a field of a resource as a spec would have it, without the VMs that have been deleted.
+func (in *inventory) stored(r v1.Resource, f v1.KindField) any {
+	value := storedValue(r, f)
+	if f.Ref != vmKind().Name || in.of(vmKind()).err != nil {
+		return value
+	}
+	isDeleted := func(id string) bool { return in.find(reference{vmKind(), id}) == nil }
+	if ids, isList := value.([]string); isList {
+		return slices.DeleteFunc(ids, isDeleted)
+	} else if isDeleted(value.(string)) {
+		return ""
+	}
+	return value
 }
 
 // load reads the first few resources of a kind one by one, and then lists them all.
@@ -77,7 +125,7 @@ func (in *inventory) load(ctx context.Context, refs []reference) error {
 			}
 			continue
 		}
-		found, _, err := in.project.Resources(r.kind).Get(ctx, r.ref)
+		found, err := in.get(ctx, r)
 		switch {
 		case err == nil:
 			c.add(found)

@@ -127,14 +127,21 @@ func (v *View) withIDs(ctx context.Context, ids ...string) func(persistence.Page
 	})
 }
 
-// neighbors lists the nodes that may share an edge with n: first the targets of its own edges, then the sources.
-func (v *View) neighbors(ctx context.Context, store persistence.Graph, n *node) []list {
-	var targets []string
+// targets lists the nodes that the edges of n lead to.
+func (v *View) targets(ctx context.Context, n *node) list {
+	var ids []string
 	for _, e := range n.edges {
-		targets = append(targets, e.Target)
+		ids = append(ids, e.Target)
 	}
-	slices.Sort(targets)
-	lists := []list{{name: "targets", read: v.withIDs(ctx, slices.Compact(targets)...)}}
+	slices.Sort(ids)
+	return list{name: "targets", read: v.withIDs(ctx, slices.Compact(ids)...)}
+}
+
+// sources lists the nodes that may have an edge to n.
+func (v *View) sources(ctx context.Context, store persistence.Graph, n *node) (lists []list) {
+	resources := list{name: "resources", read: func(p persistence.Page) ([]*node, error) {
+		return resourceNodes(store.ReferringResources(ctx, v.Project.ID, n.ID, p))
+	}}
 	referringVMs := func(edge hcp.EdgeType) list {
 		return list{name: kindVM, kind: kindVM, edge: edge, read: func(p persistence.Page) ([]*node, error) {
 			vms, err := store.ReferringVMs(ctx, v.Project.ID, n.ID, p)
@@ -156,7 +163,7 @@ func (v *View) neighbors(ctx context.Context, store persistence.Graph, n *node) 
 	case kindGroup:
 		return append(lists, v.listOf(ctx, kindUser, nil))
 	case kindZone:
-		return append(lists, list{name: kindNetwork, kind: kindNetwork, edge: hcp.EdgeBelongsTo, read: v.records(ctx, kindNetwork, n.ID)})
+		return append(lists, list{name: kindNetwork, kind: kindNetwork, edge: hcp.EdgeBelongsTo, read: v.records(ctx, kindNetwork, n.ID)}, resources)
 	case kindNetwork:
 		return append(lists, referringVMs(hcp.EdgeConnectedTo))
 	case kindPlacementGroup:
@@ -164,9 +171,7 @@ func (v *View) neighbors(ctx context.Context, store persistence.Graph, n *node) 
 	case kindVM:
 		return append(lists, list{name: kindVolume, kind: kindVolume, read: inMemory(func() ([]*node, error) {
 			return convert(n.vm.VolumeViews(), nil, func(volume hcp.VolumeView) (*node, error) { return volumeNode(*n.vm, volume), nil })
-		})})
+		})}, resources)
 	}
-	return append(lists, referringVMs(hcp.EdgeBelongsTo), list{name: "resources", read: func(p persistence.Page) ([]*node, error) {
-		return resourceNodes(store.ReferringResources(ctx, v.Project.ID, n.ID, p))
-	}})
+	return append(lists, referringVMs(""), resources)
 }

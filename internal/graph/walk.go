@@ -15,7 +15,9 @@ type Query struct {
 	Depth int
 	Types []hcp.EdgeType // the edges to follow; none: all
 	Kinds []string       // the nodes to visit; none: all
-	Limit int            // of nodes, apart from the first
+	// Direction is "in" to follow only edges that lead to a node, "out" for those that start at it, or empty for both.
+	Direction string
+	Limit     int // of nodes, apart from the first
 
 	// Open returns the cursor of the request for the starting node, or nil to begin with its first neighbor.
 	Open func(nodeID string) (*persistence.Position, error)
@@ -33,7 +35,7 @@ type walk struct {
 	edges   map[v1.GraphEdge]bool
 }
 
-// Walk follows edges in both directions. It never passes through a node that the caller may not see. Its work
+// Walk follows edges from one node. It never passes through a node that the caller may not see. Its work
 // depends on the size of the result, and not on the size of the project.
 func (v *View) Walk(ctx context.Context, q Query) (v1.Graph, error) {
 	store, err := persistence.GraphOf(v.Store)
@@ -76,7 +78,13 @@ func (w *walk) add(n *node, depth int) {
 // expand adds the neighbors of a node that follow the cursor, up to the limit. It returns the cursor of the last one.
 func (w *walk) expand(ctx context.Context, from v1.GraphNode, cursor *persistence.Position) (*persistence.Position, error) {
 	n := w.nodes[from.ID]
-	lists := w.neighbors(ctx, w.store, n)
+	var lists []list
+	if w.Direction != "in" {
+		lists = append(lists, w.targets(ctx, n))
+	}
+	if w.Direction != "out" {
+		lists = append(lists, w.sources(ctx, w.store, n)...)
+	}
 	for i, l := range lists {
 		if l.kind != "" && !w.visits(l.kind) || l.edge != "" && !selects(w.Types, l.edge) {
 			lists[i].read = nil
@@ -111,7 +119,7 @@ func (w *walk) visits(kindName string) bool {
 
 func (w *walk) edgesBetween(a, b *node) []v1.GraphEdge {
 	return slices.DeleteFunc(slices.Concat(a.edges, b.edges), func(e v1.GraphEdge) bool {
-		isBetween := e.Source == a.ID && e.Target == b.ID || e.Source == b.ID && e.Target == a.ID
+		isBetween := e.Source == a.ID && e.Target == b.ID && w.Direction != "in" || e.Source == b.ID && e.Target == a.ID && w.Direction != "out"
 		return !isBetween || !selects(w.Types, e.Type)
 	})
 }

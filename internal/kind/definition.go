@@ -16,7 +16,8 @@ import (
 // Each field is a string, an integer, a bool, a []string or a map[string]string, and has the tags json and doc.
 // A field of S without omitempty is required. Schema tags such as enum and maxLength validate API requests.
 // The tag kind:"immutable,column,file,default=VALUE" sets those properties of v1.KindField. The tag ref:"KIND" makes
-// a string or []string a reference, whose edge is belongs_to unless the tag edge names another type.
+// a string or []string a reference, whose edge is belongs_to unless the tag edge names another type. A reference to "vm"
+// is weak: it does not prevent the VM's deletion, and keeps the ID afterwards.
 type Definition[S, T any] struct {
 	Name    string // "ssh-key"
 	Plural  string // Defaults to Name with an s.
@@ -29,8 +30,9 @@ type Definition[S, T any] struct {
 	// request with the same name joins the job. The status is kept as the job's Result.
 	Ops bool
 
-	// Admit validates a create or an update after its references were resolved. It may normalize the spec. It may
-	// also set the status, except in an update of a kind with jobs. It must have no other effect.
+	// Admit validates a create or an update. Its references are IDs, unless one does not exist, which fails the request
+	// afterwards. It may normalize the spec. It may also set the status, except in an update of a kind with jobs. It
+	// must have no other effect.
 	Admit func(*Object[S, T]) error
 	// Prepare runs after Admit, for checks and reservations that depend on other resources. It only reads the store,
 	// because dry runs call it too. It may set the status, which the kind's steps must then leave alone.

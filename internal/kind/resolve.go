@@ -1,6 +1,7 @@
 package kind
 
 import (
+	"cmp"
 	"encoding/json"
 	"maps"
 	"reflect"
@@ -38,6 +39,8 @@ func (k Kind) Resolve(current resource.Resource, body json.RawMessage, lookup Lo
 	if err := k.resolveMeta(&next.Meta, given); err != nil {
 		return next, err
 	}
+	// A missing reference is reported last, so that a dry run also validates a resource whose references come later.
+	var missing error
 	for _, f := range k.Fields {
 		value, isGiven := given[f.Name]
 		if isCreate && f.Required && !isGiven {
@@ -48,7 +51,9 @@ func (k Kind) Resolve(current resource.Resource, body json.RawMessage, lookup Lo
 		}
 		delete(given, f.Name)
 		var err error
-		if spec[f.Name], err = resolveField(f, value, lookup); err != nil {
+		if spec[f.Name], err = resolveField(f, value, lookup); hcp.IsCode(err, hcp.CodeNotFound) {
+			spec[f.Name], missing = value, cmp.Or(missing, err)
+		} else if err != nil {
 			return next, err
 		}
 	}
@@ -57,7 +62,7 @@ func (k Kind) Resolve(current resource.Resource, body json.RawMessage, lookup Lo
 	}
 	k.applyDefaults(spec)
 	next.Spec, _ = json.Marshal(spec) // Its values were just decoded.
-	if err := k.admit(&next, current.Spec); err != nil {
+	if err := cmp.Or(k.admit(&next, current.Spec), missing); err != nil {
 		return next, err
 	}
 	if len(next.Spec) > maxSpec {

@@ -83,12 +83,6 @@ func jobDependent(j hcp.Job) persistence.Dependent {
 	return persistence.Dependent{Kind: "job", ID: string(j.ID), LRN: hcp.LRNOfJob(j.Region, j.Project, j.ID), Name: string(j.Kind), Project: j.Project}
 }
 
-func findReferringResources() finder {
-	f := findRows(`resources where id in (select source from edges where target = $1 and owned = 0)`, resourceDependent)
-	f.count = countRows(`select count(distinct source) from edges where target = $1 and owned = 0`)
-	return f
-}
-
 func findReferringVMs() finder {
 	return finder{func(ctx context.Context, q Querier, ref persistence.Reference) (n int64, err error) {
 		var w where

@@ -17,6 +17,9 @@ type dependents struct {
 	finder
 }
 
+// refersTo selects the rows that have an edge to $1, other than what it owns.
+const refersTo = `id in (select source from edges where target = $1 and owned = 0)`
+
 // dependentsOf lists what prevents the deletion of a kind of resource.
 func dependentsOf(kind persistence.RecordKind) []dependents {
 	vms := func(column string) dependents {
@@ -36,9 +39,12 @@ func dependentsOf(kind persistence.RecordKind) []dependents {
 			findRows(`resources where project = $1 and record_only = 0`, resourceDependent)},
 			{"captured image", "images", "delete the project's images", findRecords(persistence.RecordImage)}}
 	case persistence.RecordResource:
-		return []dependents{{"resource", "resources", "delete those resources, or change them to refer to another", findReferringResources()}}
+		return []dependents{{"VM", "vms", "detach or delete the VMs, including those in the recycle bin",
+			findRows(`vms where gone = 0 and `+refersTo, persistence.VMDependent)},
+			{"resource", "resources", "delete those resources, or change them to refer to another", findRows(`resources where `+refersTo, resourceDependent)}}
 	case persistence.RecordZone:
-		return []dependents{vms("zone"), {"network", "networks", "delete the networks", findRecords(persistence.RecordNetwork)}, reservations}
+		return []dependents{vms("zone"), {"network", "networks", "delete the networks", findRecords(persistence.RecordNetwork)}, reservations,
+			{"subnet", "subnets", "have the tenants delete their subnets", findRows(`resources where `+refersTo, resourceDependent)}}
 	case persistence.RecordCluster:
 		return []dependents{vms("cluster"), volumes("cluster"), {"unfinished job", "jobs", "wait for the jobs or abandon them",
 			findRows(`jobs where final = 0 and cluster = $1`, jobDependent)}, reservations,

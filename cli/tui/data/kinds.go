@@ -108,6 +108,14 @@ func (k *Kind) load(ctx context.Context, s *Source, q Query, token string) (Page
 // of a resource that this misses.
 func (k *Kind) referredNames(ctx context.Context, s *Source) map[string]string {
 	names := map[string]string{}
+	if slices.ContainsFunc(k.Fields, func(f v1.KindField) bool { return f.Ref == "vm" }) {
+		p, _ := s.project.ListVMs(ctx, client.ListVMs{PageSize: 1000})
+		for _, vm := range p.Items {
+			if vm.Lifecycle != hcp.LifecycleBinned { // Its name may belong to another VM.
+				names[string(vm.ID)] = vm.Name
+			}
+		}
+	}
 	for _, target := range s.Kinds.orDefault() {
 		if slices.ContainsFunc(k.Fields, func(f v1.KindField) bool { return f.Ref == target.Name }) {
 			p, _ := s.project.Resources(target).List(ctx, client.ListResources{PageSize: 1000})

@@ -1,6 +1,7 @@
 package networking
 
 import (
+	"cmp"
 	"context"
 	"net/netip"
 	"slices"
@@ -22,7 +23,7 @@ type FloatingIPSpec struct {
 
 // FloatingIPStatus is what HCP sets.
 type FloatingIPStatus struct {
-	IPAddress string `json:"ip_address,omitempty" kind:"column" doc:"The public IP address"`
+	IPAddress string `json:"ip_address,omitempty" kind:"immutable,column" doc:"The public IP address"`
 }
 
 // FloatingIP is a resource of its kind.
@@ -53,9 +54,14 @@ func FloatingIPKind() kind.Kind {
 }
 
 func admitFloatingIP(o *FloatingIP) error {
-	if o.Spec.VM != "" && o.Spec.LoadBalancer != "" {
-		return hcp.AsError(hcp.InvalidField("/load_balancer", "not_both", "a floating IP forwards to either a VM or a load balancer")).
-			WithHint("clear the other field in the same request")
+	switch { // A new target replaces the old one.
+	case o.Spec.VM == "" || o.Spec.LoadBalancer == "":
+	case o.Stored != nil && o.Stored.VM == o.Spec.VM:
+		o.Spec.VM = ""
+	case o.Stored != nil && o.Stored.LoadBalancer == o.Spec.LoadBalancer:
+		o.Spec.LoadBalancer = ""
+	default:
+		return hcp.InvalidField("/load_balancer", "not_both", "a floating IP forwards to either a VM or a load balancer")
 	}
 	if o.Spec.Address == "" {
 		return nil
@@ -99,7 +105,8 @@ func attach(ctx context.Context, o *FloatingIP, env kind.Env) error {
 		if holder, err := env.Claim(ctx, resource.Claim{Scope: "floating-ip/" + o.Spec.VM, First: version, Last: version}); err != nil {
 			return err
 		} else if holder != "" {
-			return conflict(pointer, "already_attached", "the VM already has the floating IP "+holder, "detach that one first")
+			other, _ := Get[FloatingIPSpec, FloatingIPStatus](ctx, env.Store, o.Project, KindFloatingIP, holder) // It only adds to the message.
+			return conflict(pointer, "already_attached", "the VM already has the floating IP "+cmp.Or(other.Name, holder), "detach that one first")
 		}
 	}
 	if o.Spec.VM == "" && o.Spec.LoadBalancer == "" || o.Stored != nil && *o.Stored == o.Spec {

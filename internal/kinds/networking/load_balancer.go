@@ -26,7 +26,7 @@ type LoadBalancerSpec struct {
 
 // LoadBalancerStatus is what HCP sets.
 type LoadBalancerStatus struct {
-	IPAddress string `json:"ip_address,omitempty" kind:"column" doc:"Its IP address in the subnet"`
+	IPAddress string `json:"ip_address,omitempty" kind:"immutable,column" doc:"Its IP address in the subnet"`
 }
 
 // LoadBalancer is a resource of its kind.

@@ -24,8 +24,8 @@ type SubnetSpec struct {
 
 // SubnetStatus is what HCP sets.
 type SubnetStatus struct {
-	Gateway string `json:"gateway,omitempty" doc:"The address of the VPC's router in cidr"`
-	ZoneID  string `json:"zone_id,omitempty" doc:"The ID of the zone"`
+	Gateway string `json:"gateway,omitempty" kind:"immutable" doc:"The address of the VPC's router in cidr"`
+	ZoneID  string `json:"zone_id,omitempty" kind:"immutable" doc:"The ID of the zone"`
 }
 
 // Subnet is a resource of its kind.

@@ -2,6 +2,7 @@ package resources
 
 import (
 	"context"
+	"fmt"
 	"maps"
 	"strings"
 
@@ -11,6 +12,9 @@ import (
 	"github.com/lotuscloud/hcp/cmd/terraform-provider-lotuscloud/internal/session"
 	"github.com/lotuscloud/hcp/domain/hcp"
 )
+
+// refVM is the KindField.Ref of a reference to a VM.
+const refVM = "vm"
 
 // registeredKind derives a resource from the descriptor of a kind. No code may depend on which kind it is.
 type registeredKind struct {
@@ -50,7 +54,37 @@ func (k registeredKind) get(ctx context.Context, s *session.Session, key object.
 }
 
 func (k registeredKind) read(ctx context.Context, s *session.Session, key object.Values) (object.Values, error) {
-	return object.From(k.get(ctx, s, key))
+	r, err := k.get(ctx, s, key)
+	if err == nil {
+		r.Fields, err = k.withoutDeletedVMs(ctx, s, r)
+	}
+	return object.From(r, err)
+}
+
+// withoutDeletedVMs returns the fields of a resource as they take effect. A stored reference outlives its VM, and would
+// hide that a new VM of the same name is not attached.
+func (k registeredKind) withoutDeletedVMs(ctx context.Context, s *session.Session, r v1.Resource) (map[string]any, error) {
+	fields := maps.Clone(r.Fields)
+	for _, f := range k.Fields {
+		if f.Ref != refVM || fields[f.Name] == nil {
+			continue
+		}
+		var live []any
+		for _, id := range asList(fields[f.Name]) {
+			switch _, err := liveVM(ctx, s.Project(string(r.Project)), fmt.Sprint(id)); {
+			case err == nil, hcp.IsCode(err, hcp.CodeForbidden):
+				live = append(live, id)
+			case !hcp.IsCode(err, hcp.CodeNotFound):
+				return nil, err
+			}
+		}
+		if len(live) == 0 {
+			delete(fields, f.Name)
+		} else if f.Type == v1.FieldStrings {
+			fields[f.Name] = live
+		}
+	}
+	return fields, nil
 }
 
 // settable returns the names of the fields that a request can have.
@@ -84,11 +118,22 @@ func (k registeredKind) update(ctx context.Context, s *session.Session, c object
 	if err != nil {
 		return err
 	}
-	result, err := k.patch(ctx, s, current, c.Only(k.settable()...))
+	result, err := k.patch(ctx, s, current, k.changes(c, current))
 	if err != nil {
 		return err
 	}
 	return awaitResult(ctx, s, c.Old, result)
+}
+
+// changes returns the fields of an update. It also clears references to deleted VMs, which the state does not have.
+func (k registeredKind) changes(c object.Change, current v1.Resource) object.Values {
+	fields := c.Only(k.settable()...)
+	for _, f := range k.Fields {
+		if f.Ref == refVM && c.New[f.Name] == nil && current.Fields[f.Name] != nil {
+			fields[f.Name] = nil
+		}
+	}
+	return fields
 }
 
 // patch replaces fields. A merge patch is the only way to clear one, but it keeps the entries of a map unless it names them.

@@ -48,7 +48,7 @@ func (k registeredKind) plan(ctx context.Context, s *session.Session, p *object.
 	if !isKnown || len(p.Replace) > 0 {
 		return nil
 	}
-	return certainRefusal(k.patch(ctx, s, current, changed, client.DryRun()))
+	return certainRefusal(k.patch(ctx, s, current, k.changes(p.Change, current), client.DryRun()))
 }
 
 // planRepair repeats a failed update. The only request that HCP accepts in the other cases is a delete.
@@ -77,28 +77,41 @@ func renameKey(kind string, r v1.Resource, name any) string {
 // sameReferences compares one reference, or a list of them, with the stored IDs. Renaming a target changes neither.
 func (k registeredKind) sameReferences(f v1.KindField) object.SameFunc {
 	return func(ctx context.Context, s *session.Session, have object.Values, want any) (bool, error) {
-		i := slices.IndexFunc(k.all, func(other v1.Kind) bool { return other.Name == f.Ref })
-		if i < 0 {
-			return false, fmt.Errorf("%s refers to the unknown kind %s", f.Name, f.Ref)
-		}
 		current, err := k.get(ctx, s, have)
 		if err != nil {
 			return false, err
 		}
 		var ids []any
 		for _, ref := range asList(want) {
-			id, isRenamed := s.Renames.Load(renameKey(f.Ref, current, ref))
-			if !isRenamed {
-				target, err := registeredKind{Kind: k.all[i]}.get(ctx, s, have.With("id", ref))
-				if err != nil {
-					return false, err
-				}
-				id = target.ID
+			id, err := k.idOf(ctx, s, f.Ref, current, ref.(string))
+			if err != nil {
+				return false, err
 			}
 			ids = append(ids, id)
 		}
 		return slices.Equal(ids, asList(current.Fields[f.Name])), nil
 	}
+}
+
+// idOf resolves a reference of a resource, and follows the renames of this plan.
+func (k registeredKind) idOf(ctx context.Context, s *session.Session, kind string, from v1.Resource, ref string) (any, error) {
+	key, project := renameKey(kind, from, ref), s.Project(string(from.Project))
+	if kind == refVM {
+		key = "vm/" + ref
+	}
+	if id, isRenamed := s.Renames.Load(key); isRenamed {
+		return id, nil
+	}
+	if kind == refVM {
+		vm, err := liveVM(ctx, project, ref)
+		return string(vm.ID), err
+	}
+	i := slices.IndexFunc(k.all, func(other v1.Kind) bool { return other.Name == kind })
+	if i < 0 {
+		return nil, fmt.Errorf("a %s refers to the unknown kind %s", k.Noun, kind)
+	}
+	target, _, err := project.Resources(k.all[i]).Get(ctx, ref)
+	return target.ID, err
 }
 
 func asList(value any) []any {

@@ -37,6 +37,8 @@ func (k registeredKind) attribute(f v1.KindField) object.Field {
 		a.Use = object.Required
 	}
 	switch {
+	case f.ReadOnly && f.Immutable:
+		a.Use = object.Computed
 	case f.ReadOnly:
 		a.Use, a.Follows = object.Computed, k.statusInputs()
 	case f.Ref != "":
