@@ -54,7 +54,7 @@ func watchingCommands(t *testing.T) [][]string {
 			walk(child)
 		}
 	}
-	walk(newApp(program{clock: clock.Real(), env: environment{}}).root())
+	walk(newApp(program{clock: clock.Real(), env: environment{}, kinds: walkedKinds()}).root())
 	return commands
 }
 

@@ -17,6 +17,9 @@ func (d *Document) canonicalize() error {
 		for i := range spec.Networks {
 			names = append(names, &spec.Networks[i])
 		}
+		for i := range spec.SecurityGroups {
+			names = append(names, &spec.SecurityGroups[i])
+		}
 		for i := range spec.Volumes {
 			names = append(names, &spec.Volumes[i].Name)
 		}

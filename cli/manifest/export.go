@@ -45,11 +45,12 @@ func ExportProject(ctx context.Context, p *client.Project) ([]Document, error) {
 // ExportProject returns a project's resources in creation order, except those that another resource owns. Data
 // volumes are in the documents of their VMs. forbidden names the registered kinds that the caller may not read.
 func (r Registry) ExportProject(ctx context.Context, p *client.Project) (docs []Document, forbidden []string, err error) {
-	if docs, err = exportBuiltIn(ctx, p); err != nil {
+	in := newInventory(p)
+	resources, forbidden, err := r.orDefault().exportResources(ctx, in)
+	if err != nil {
 		return nil, nil, err
 	}
-	resources, forbidden, err := r.orDefault().exportResources(ctx, p)
-	if err != nil {
+	if docs, err = exportBuiltIn(ctx, in); err != nil {
 		return nil, nil, err
 	}
 	docs = append(docs, resources...)
@@ -57,8 +58,8 @@ func (r Registry) ExportProject(ctx context.Context, p *client.Project) (docs []
 	return docs, forbidden, nil
 }
 
-func exportBuiltIn(ctx context.Context, p *client.Project) ([]Document, error) {
-	s := &projectState{}
+func exportBuiltIn(ctx context.Context, in *inventory) ([]Document, error) {
+	p, s := in.project, &projectState{resources: in}
 	groups, err := p.ListPlacementGroups(ctx)
 	if err != nil {
 		return nil, err
@@ -123,6 +124,7 @@ func (s *projectState) specOf(v hcp.VMView) *VM {
 	if v.Reconcile.OfPower() != hcp.DriftReport {
 		out.Reconcile = &v.Reconcile
 	}
+	s.resources.exportSubnets(v, out)
 	for _, one := range v.Volumes {
 		out.Volumes = append(out.Volumes, VMVolume{one.Name, VolumeSpec{SizeGiB: one.SizeGiB, Detached: one.State == hcp.VolumeDetached}})
 	}

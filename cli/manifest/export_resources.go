@@ -4,14 +4,12 @@ import (
 	"context"
 	"reflect"
 
-	"github.com/lotuscloud/hcp/api/client"
 	"github.com/lotuscloud/hcp/domain/hcp"
 )
 
 // exportResources returns a project's resources of the registered kinds. It skips the kinds that the server does
 // not have, and names those that the caller may not read.
-func (r Registry) exportResources(ctx context.Context, p *client.Project) (docs []Document, forbidden []string, err error) {
-	in := newInventory(p)
+func (r Registry) exportResources(ctx context.Context, in *inventory) (docs []Document, forbidden []string, err error) {
 	for _, k := range r {
 		if err := in.list(ctx, k); err != nil {
 			return nil, nil, err
@@ -32,7 +30,7 @@ func (r Registry) exportResources(ctx context.Context, p *client.Project) (docs 
 					spec.Fields[f.Name] = in.withNames(spec, f, value)
 				}
 			}
-			d := documentOf(k.Type, stored.ID, stored.Name, p.Name(), spec)
+			d := documentOf(k.Type, stored.ID, stored.Name, in.project.Name(), spec)
 			if len(stored.Labels) > 0 {
 				d.Meta.Labels = stored.Labels
 			}

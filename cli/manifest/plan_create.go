@@ -121,7 +121,7 @@ func (w *World) has(project string, want *VM) bool {
 func (v *VM) request(name string, labels map[string]string) v1.CreateVM {
 	in := v1.CreateVM{Name: name, Image: v.Image, Flavor: v.Flavor, Zone: v.Zone, SSHKeys: v.SSHKeys, UserData: v.UserData, Labels: labels,
 		Networks: v.Networks, Addresses: v.Addresses, Power: v.Power, PlacementGroup: v.PlacementGroup, PlaceLabels: v.PlaceLabels,
-		AutoRestart: v.AutoRestart}
+		AutoRestart: v.AutoRestart, SecurityGroups: v.SecurityGroups, PortSecurity: v.PortSecurity}
 	in.SecureBoot, in.TPM = v.SecureBoot != nil && *v.SecureBoot, v.TPM != nil && *v.TPM
 	if v.Description != nil {
 		in.Description = *v.Description

@@ -36,6 +36,8 @@ func planVM(w *World, d Document) Change {
 	} else if now.Lifecycle == hcp.LifecycleError {
 		return makeAnew(w, p, c, now, want)
 	}
+	networks, addresses := p.resources.wantedNICs(now, want)
+	hasPortSecurity := now.PortSecurity == nil || *now.PortSecurity
 	switch {
 	case !refers(want.Image, now.Image.ID, now.Image.Name) && want.Image != now.Image.Name+"@"+now.Image.Version:
 		return c.fixed("image", now.Image.Name, want.Image)
@@ -45,14 +47,17 @@ func planVM(w *World, d Document) Change {
 		return c.fixed("secure_boot", strconv.FormatBool(now.SecureBoot), strconv.FormatBool(*want.SecureBoot))
 	case want.TPM != nil && *want.TPM != now.TPM:
 		return c.fixed("tpm", strconv.FormatBool(now.TPM), strconv.FormatBool(*want.TPM))
+	case want.PortSecurity != nil && *want.PortSecurity != hasPortSecurity:
+		return c.fixed("port_security", strconv.FormatBool(hasPortSecurity), strconv.FormatBool(*want.PortSecurity))
 	case want.PlacementGroup != "" && !refers(want.PlacementGroup, p.groups[now.PlacementGroup].ID, now.PlacementGroup):
 		return c.fixed("placement_group", cmp.Or(now.PlacementGroup, "none"), want.PlacementGroup)
-	case len(want.Networks) > 0 && !slices.Equal(want.Networks, now.Networks):
+	case len(networks) > 0 && !slices.Equal(networks, now.Networks):
 		return c.fixedNICs("networks", cmp.Or(strings.Join(now.Networks, ", "), "the cluster's default"), strings.Join(want.Networks, ", "))
-	case len(want.Addresses) > 0 && !maps.EqualFunc(want.Addresses, now.FixedAddresses, isAddress):
+	case len(addresses) > 0 && !maps.EqualFunc(addresses, now.FixedAddresses, isAddress):
 		return c.fixedNICs("addresses", cmp.Or(brief("", asLoose(now.FixedAddresses)), "none"), brief("", asLoose(want.Addresses)))
 	}
 	c.updateVM(now, d.Meta.Labels, want)
+	c.setSecurityGroups(p.resources, now, want)
 	return c.workOnVM(w, p, now, want)
 }
 

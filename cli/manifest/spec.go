@@ -33,8 +33,10 @@ type VM struct {
 	SecureBoot         *bool             `json:"secure_boot,omitempty" doc:"Enforce Secure Boot. Requires a UEFI image. Cannot be changed later"`
 	TPM                *bool             `json:"tpm,omitempty" doc:"Give the VM a virtual TPM 2.0. Requires a UEFI image. Cannot be changed later"`
 	Volumes            []VMVolume        `json:"volumes,omitzero" maxItems:"14" doc:"Complete list of data volumes. Unlisted volumes are detached, which requires --allow-destructive. If omitted, existing volumes are kept"`
-	Networks           []string          `json:"networks,omitempty" maxItems:"8" doc:"Names of networks in the zone, one per NIC. Change them later with hcpctl vm nic"`
+	Networks           []string          `json:"networks,omitempty" maxItems:"8" doc:"Subnets of the project or networks of the zone, one per NIC. Change them later with hcpctl vm nic"`
 	Addresses          map[string]string `json:"addresses,omitempty" doc:"Static IP addresses, keyed by network; auto takes the next free one. Change them later with hcpctl vm nic"`
+	SecurityGroups     []string          `json:"security_groups,omitzero" maxItems:"16" doc:"Complete list of security groups, by name, ID or LRN. If omitted, existing groups are kept"`
+	PortSecurity       *bool             `json:"port_security,omitempty" doc:"If false, the VM's traffic on subnets is not filtered. Defaults to true. Cannot be changed later"`
 	PlaceLabels        map[string]string `json:"place_labels,omitempty" doc:"Placement constraints: labels that the cluster or pool must have. Used only at creation"`
 	SSHKeys            []string          `json:"ssh_keys,omitempty" maxItems:"32" doc:"OpenSSH public keys, or the names, IDs or LRNs of stored SSH keys. Used only at creation"`
 	UserData           string            `json:"user_data,omitempty" doc:"User data for cloud-init, at most 64 KiB. Used only at creation"`

@@ -174,12 +174,20 @@ func (in *inventory) withNames(spec *Resource, f v1.KindField, value any) any {
 // readResources reads the resources of the documents, and those that they refer to now or afterwards.
 func (w *World) readResources(ctx context.Context, docs []Document) error {
 	for _, d := range docs {
-		spec, ok := d.Spec.(*Resource)
 		p := w.projects[d.Meta.Project]
-		if !ok || p == nil || p.err != nil {
+		if p == nil || p.err != nil {
 			continue
 		}
 		in := p.resources
+		if vm, ok := d.Spec.(*VM); ok {
+			if err := in.loadOfVM(ctx, p.vms[d.Meta.Name], vm); err != nil {
+				return err
+			}
+		}
+		spec, ok := d.Spec.(*Resource)
+		if !ok {
+			continue
+		}
 		if err := in.load(ctx, append(spec.references(spec.Fields), reference{spec.Kind, d.Meta.Name})); err != nil {
 			return err
 		}

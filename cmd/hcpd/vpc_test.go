@@ -8,12 +8,14 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
+	"time"
 
 	"github.com/lotuscloud/hcp/api/client"
 	"github.com/lotuscloud/hcp/domain/hcp"
 	"github.com/lotuscloud/hcp/internal/kind"
 	"github.com/lotuscloud/hcp/internal/kinds"
 	"github.com/lotuscloud/hcp/internal/resource"
+	"github.com/lotuscloud/hcp/tests/harness"
 )
 
 func TestInvalidNetworkResourcesAreRefused(t *testing.T) {
@@ -24,7 +26,7 @@ func TestInvalidNetworkResourcesAreRefused(t *testing.T) {
 	const subnet, rule, balancer = "subnet x vpc=a zone=local ", "security-group-rule x security_group=a ", "load-balancer x subnet=a "
 	before := n.ok("search -o name") + n.ok("quota get -o json")
 	for line, want := range map[string]string{
-		"vpc x cidr=10.0.0.0":                                     "invalid_cidr /cidr: cidr must be a CIDR",
+		"vpc x cidr=10.0.0.0":                                     "invalid_cidr /cidr: .*cidr must be a CIDR",
 		"vpc x cidr=10.0.0.5/16":                                  "invalid_cidr /cidr: .*host bits.*use 10.0.0.0/16",
 		"vpc x cidr=0.0.0.0/0":                                    "invalid_cidr /cidr: .*/8 to /29",
 		"vpc x cidr=169.254.0.0/16":                               "invalid_cidr /cidr: .*link-local",
@@ -56,7 +58,7 @@ func TestInvalidNetworkResourcesAreRefused(t *testing.T) {
 		balancer + "listeners=tcp/80,TCP/80:81":                   "repeated",
 		balancer + "listeners=tcp/80 address=10.0.1.1":            "invalid_address /address: .*10.0.1.2-10.0.1.253",
 		balancer + "listeners=tcp/80 vms=nobody":                  "not_found /vms",
-		balancer + `listeners=tcp/80 selector={"no/such/key":""}`: "invalid_selector",
+		balancer + `listeners=tcp/80 selector={"-not-a-key":""}`: "invalid_selector",
 		"floating-ip x address=203.0.113.1":                       "invalid_address /address",
 		"floating-ip x pool=nowhere":                              "not_found /pool",
 	} {
@@ -83,7 +85,7 @@ func TestSubnetsOverlapOnlyAcrossVPCs(t *testing.T) {
 		t.Fatalf("%d subnets were created, and the others refused with %v", len(created), reasons)
 	}
 	n.do("delete", "subnet "+created[0].Name)
-	_, err := n.try("create", "subnet tried vpc=a zone=local cidr=10.0.64.0/18", client.DryRun())
+	_, err := n.send("create", "subnet tried vpc=a zone=local cidr=10.0.64.0/18", client.DryRun())
 	n.must(err)
 	n.do("create", "subnet again vpc=a zone=local cidr=10.0.64.0/18")
 
@@ -102,7 +104,7 @@ func TestAnIPPoolGivesEachAddressOnce(t *testing.T) {
 	n.addPool("small", "198.51.100.0/24", "198.51.100.1", "198.51.100.10-198.51.100.17")
 	n.addPool("six", "2001:db8::/64", "2001:db8::1", "2001:db8::10-2001:db8::11")
 
-	tried, err := n.try("create", "floating-ip first pool=small", client.DryRun())
+	tried, err := n.send("create", "floating-ip first pool=small", client.DryRun())
 	n.must(err)
 	n.has(tried.Resource, "ip_address=198.51.100.10")
 	for range 2 { // The second request is a replay.
@@ -195,7 +197,14 @@ func TestNetworkResourcesHaveQuotaMetersAndEvents(t *testing.T) {
 		"load-balancer a subnet=a listeners=tcp/80", "floating-ip a")
 	n.do("update", "floating-ip a load_balancer=a")
 	n.ok("floating-ip history a", `resource\.created`, `resource\.updated`, `job\.succeeded`)
-	n.ok("usage -o json", `"vpcs"`, `"subnets"`, `"security_groups"`, `"load_balancers"`, `"floating_ips"`)
+	harness.Eventually(t, time.Minute, "the meter has seen the last resource", func() string {
+		if intervals := n.ok("usage intervals -o json"); !strings.Contains(intervals, `"floating_ips"`) {
+			return intervals
+		}
+		return ""
+	})
+	n.ok("usage intervals -o json", `"vpcs"`, `"subnets"`, `"security_groups"`, `"load_balancers"`)
+	n.ok("usage -o json", `vpcs`, `subnets`, `security_groups`, `load_balancers`)
 
 	n.ok("ops quota set project demo --floating-ips 1")
 	n.fails("create", "floating-ip b", "QUOTA_EXCEEDED .*floating_ips")

@@ -63,8 +63,8 @@ func (n vpcTenant) parse(line string) (resources client.UntypedResources, name s
 	return n.project.Resources(k.Kind), words[1], fields
 }
 
-// try sends a create, an update or a delete, and waits for its job unless it is a dry run.
-func (n vpcTenant) try(verb, line string, opts ...client.CallOption) (result client.Result[v1.Resource], err error) {
+// send sends a create, an update or a delete.
+func (n vpcTenant) send(verb, line string, opts ...client.CallOption) (result client.Result[v1.Resource], err error) {
 	ctx := n.t.Context()
 	switch resources, name, fields := n.parse(line); verb {
 	case "create":
@@ -75,10 +75,16 @@ func (n vpcTenant) try(verb, line string, opts ...client.CallOption) (result cli
 	case "delete":
 		result, err = resources.Delete(ctx, name, opts...)
 	}
-	if err != nil || result.Job == nil || result.Job.ID == "" {
+	return result, err
+}
+
+// try also waits for the job.
+func (n vpcTenant) try(verb, line string, opts ...client.CallOption) (client.Result[v1.Resource], error) {
+	result, err := n.send(verb, line, opts...)
+	if err != nil {
 		return result, err
 	}
-	job, err := n.project.WaitJob(ctx, string(result.Job.ID), nil)
+	job, err := n.project.WaitJob(n.t.Context(), string(result.Job.ID), nil)
 	if err == nil && job.State != hcp.JobSucceeded {
 		err = fmt.Errorf("the job is %s: %+v", job.State, job.Error)
 	}
@@ -101,7 +107,7 @@ func (n vpcTenant) do(verb string, lines ...string) (last v1.Resource) {
 func (n vpcTenant) fails(verb, line string, patterns ...string) {
 	n.t.Helper()
 	for _, opts := range [][]client.CallOption{{client.DryRun()}, nil} {
-		_, err := n.try(verb, line, opts...)
+		_, err := n.send(verb, line, opts...)
 		if err == nil {
 			n.t.Fatalf("%s %s was accepted", verb, line)
 		}

@@ -93,7 +93,7 @@ script_test() {
 # iac_tests: tests the Terraform provider's module, and then the packaged provider and Ansible collection.
 iac_tests() {
   go_test provider -C cmd/terraform-provider-lotuscloud ./...
-  go_test iac -parallel $((2 * $(nproc))) ./tests/iac
+  go_test iac -parallel $((2 * $(nproc))) -skip "$(long_tests tests/iac)" ./tests/iac
 }
 
 # together FIRST SECOND: runs two functions at the same time. A pipeline keeps both in the

@@ -48,10 +48,15 @@ func vmArguments() []object.Field {
 			Doc: "One to eight NICs, at most one on each network. Their order matters only when the VM is created. " +
 				"If this is omitted, a new VM uses the cluster's default network, and an existing VM keeps its NICs.",
 			Fields: []object.Field{
-				{Name: "network", Doc: "The name of a network in the zone. An element without it stands for the NICs " +
+				{Name: "network", Doc: "The name, ID or LRN of a subnet, or the name of a network in the zone. An element without it stands for the NICs " +
 					"that are on the cluster's default network, or were adopted with the VM."},
-				{Name: "address", Doc: "A static IP address, or `auto` for the next free one. If it is omitted, the NIC uses DHCP."},
+				{Name: "address", Doc: "A static IP address, or `auto` for the next free one. If it is omitted, " +
+					"a NIC on a subnet gets a free address, and any other uses DHCP."},
 			}},
+		{Name: "security_groups", Kind: object.Set, AllowEmpty: true, Same: sameSecurityGroups,
+			Doc: "The names, IDs or LRNs of the VM's security groups. All its NICs must be on subnets."},
+		{Name: "port_security", Kind: object.Bool, Default: true,
+			Doc: "Filter the VM's traffic on subnets. Without it, the VM cannot have security groups. A change forces a replacement."},
 		{Name: "iso", Same: sameISO, Doc: "The name, `NAME@VERSION`, ID or LRN of the ISO image in the VM's drive. Removing it ejects " +
 			"the ISO. A VM that is created from an ISO keeps it in the drive, unless you set this attribute and remove it later."},
 		{Name: "iso_boot", Kind: object.Bool, Doc: "Try to boot from `iso` before the disk."},
@@ -94,6 +99,7 @@ func vmOutputs() []object.Field {
 		{Name: "memory_mib", Kind: object.Int, Follows: resized, Doc: "The memory in MiB."},
 		{Name: "mac_addresses", Kind: object.Map, Follows: []string{"nics"}, Doc: "The MAC addresses of the NICs, by network."},
 		{Name: "fixed_addresses", Kind: object.Map, Follows: []string{"nics"}, Doc: "The static IP addresses of the NICs, by network."},
+		{Name: "subnet_ids", Kind: object.Map, Follows: []string{"nics"}, Doc: "The IDs of the subnets of the NICs, by network."},
 		{Name: "addresses", Kind: object.List, Follows: restarted, Doc: "The static and the reported IP addresses, without " +
 			"link-local and loopback addresses. The last known ones are kept while the VM is unreachable, paused or suspended."},
 		{Name: "ip_address", Follows: restarted, Doc: "The first of `addresses`. HCP prefers the first NIC's static address, then IPv4."},

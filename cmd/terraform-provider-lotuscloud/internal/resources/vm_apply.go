@@ -19,6 +19,9 @@ func createVM(ctx context.Context, s *session.Session, want object.Values) (stri
 	if err := want.Into(&in); err != nil {
 		return "", nil, err
 	}
+	if want["port_security"] != false { // An earlier server would refuse the field.
+		in.PortSecurity = nil
+	}
 	in.UserData += want.String("user_data_wo")
 	rest := object.Change{New: want}
 	if nics := nicsIn(want); len(nics) > 1 && slices.Contains(nics, nic{}) {
@@ -67,7 +70,7 @@ func updateVM(ctx context.Context, s *session.Session, c object.Change) error {
 	if c.Has("expires_at") && hasExpired(c.Old) { // The state says "running" although the expiry has stopped the VM.
 		c.Fields = append(c.Fields, "power")
 	}
-	if c.Has("power") || c.Has(hardwareAttributes()...) {
+	if c.Has("power", "security_groups") || c.Has(hardwareAttributes()...) {
 		err := workOnVM(ctx, s, p, id, c.New.Bool("allow_stopping_for_update"), func(w *vmWork) error { return w.change(ctx, c) })
 		if err != nil {
 			return err
@@ -112,6 +115,7 @@ func (w *vmWork) change(ctx context.Context, c object.Change) (err error) {
 	step(c.Has("power") && isStopping, func() error { return w.stop(ctx) })
 	step(c.Has("flavor", "disk_gib"), func() error { return w.resize(ctx, c) })
 	step(c.Has("nics"), func() error { return w.changeNICs(ctx, nicsIn(c.New)) })
+	step(c.Has("security_groups"), func() error { return w.setSecurityGroups(ctx, c.New) })
 	job(c.Has("iso") && c.New["iso"] == nil, func() (client.Accepted, error) { return w.p.EjectISO(ctx, w.id) })
 	job(c.Has("iso", "iso_boot") && c.New["iso"] != nil, func() (client.Accepted, error) {
 		return w.p.InsertISO(ctx, w.id, v1.InsertISO{Image: c.New.String("iso"), Boot: c.New.Bool("iso_boot")})

@@ -45,7 +45,7 @@ func nicsOf(vm hcp.VMView) (nics []nic) {
 
 // assignedNICs returns the NICs of a state, with the assigned addresses in place of "auto".
 func assignedNICs(state object.Values) []nic {
-	nics := nicsIn(state)
+	nics := onSubnets(nicsIn(state), state["subnet_ids"])
 	fixed, _ := state["fixed_addresses"].(map[string]any)
 	for i := range nics {
 		nics[i].Address = object.Values(fixed).String(nics[i].Network)
@@ -63,7 +63,7 @@ func (n nic) isMetBy(have nic) bool {
 func (n nic) sharesNetwork(other nic) bool { return n.Network == other.Network }
 
 func sameNICs(_ context.Context, _ *session.Session, have object.Values, want any) (bool, error) {
-	old, nics := assignedNICs(have), nicsIn(object.Values{"nics": want})
+	old, nics := assignedNICs(have), onSubnets(nicsIn(object.Values{"nics": want}), have["subnet_ids"])
 	return len(old) == len(nics) && !slices.ContainsFunc(old, func(o nic) bool {
 		return !slices.ContainsFunc(nics, func(n nic) bool { return n.isMetBy(o) })
 	}), nil
@@ -101,7 +101,11 @@ func (w *vmWork) changeNICs(ctx context.Context, nics []nic) error {
 		if err != nil {
 			return err
 		}
-		add, remove := nextNICChange(vm.NICs, nics)
+		wanted, err := followRenames(ctx, w.p, vm, nics)
+		if err != nil {
+			return err
+		}
+		add, remove := nextNICChange(vm.NICs, wanted)
 		switch {
 		case remove != "":
 			stale = vm.Addresses

@@ -23,6 +23,9 @@ func planVM(ctx context.Context, s *session.Session, p *object.Plan) error {
 	if err := checkVM(p); err != nil || p.Old == nil {
 		return err
 	}
+	if p.Has("port_security") && p.Old["port_security"] != nil { // The state of an earlier release lacks it until a refresh.
+		p.Replace = append(p.Replace, "port_security")
+	}
 	if len(p.Replace) > 0 {
 		if err := checkUnprotected(p.Old); err != nil {
 			return fmt.Errorf("a change of %s replaces the VM, but %w", strings.Join(p.Replace, ", "), err)
@@ -49,7 +52,7 @@ func planVM(ctx context.Context, s *session.Session, p *object.Plan) error {
 			state, p.Old.String("id"))
 	}
 	if p.Has("nics") && object.IsKnown(p.New["nics"]) {
-		if err := checkNICs(assignedNICs(p.Old), nicsIn(p.New)); err != nil {
+		if err := checkNICs(assignedNICs(p.Old), onSubnets(nicsIn(p.New), p.Old["subnet_ids"])); err != nil {
 			return err
 		}
 	}
@@ -90,6 +93,8 @@ func checkVM(p *object.Plan) error {
 	switch {
 	case len(userData) > 1:
 		return fmt.Errorf("set only one of %s", strings.Join(userData, " and "))
+	case c["port_security"] == false && c["security_groups"] != nil && len(asList(c["security_groups"])) > 0 && object.IsKnown(c["security_groups"]):
+		return errors.New("a VM with port_security = false cannot have security_groups")
 	case c.Bool("iso_boot") && c["iso"] == nil:
 		return errors.New("iso_boot requires iso")
 	case c.String("wait_for_ip_timeout") != "" && timeout <= 0:
@@ -117,7 +122,7 @@ func checkUnprotected(have object.Values) error {
 
 // checkAddressesAreFreed refuses a replacement that would destroy the VM and then fail to create the new one.
 func checkAddressesAreFreed(ctx context.Context, project *client.Project, p *object.Plan) error {
-	for _, n := range nicsIn(p.Config) {
+	for _, n := range onSubnets(nicsIn(p.Config), p.Old["subnet_ids"]) {
 		if n.Address == "" || n.Address == hcp.AutoAddress || p.Old.Bool("skip_recycle_bin") || !slices.ContainsFunc(assignedNICs(p.Old), n.isMetBy) {
 			continue
 		}

@@ -67,6 +67,7 @@ class Reconciler(ABC):
     """A module implements find, summary, create, update and delete. Only find and dry runs may send requests."""
 
     result_key: str
+    validates_fields_first = False  # The server reports a missing reference only if the other fields are valid.
 
     def __init__(self, module: AnsibleModule) -> None:
         self.module = module
@@ -215,6 +216,8 @@ class Reconciler(ABC):
                 if not self.is_pending(step, error):
                     raise
                 self.assume_created(f"{' or '.join(sorted(fields))} names something that does not exist")
+                if self.validates_fields_first:
+                    return
                 omitted |= fields
 
     def is_pending(self, step: Step, error: HcpError) -> bool:

@@ -43,7 +43,7 @@ class VM(Reconciler):
         return given({
             **{name: current.get(name) for name in (
                 "name", "zone", "power", "description", "labels", "deletion_protection", "auto_restart", "expires_at",
-                "placement_group", "reconcile")},
+                "placement_group", "reconcile", "security_groups")},
             "image": current["image"]["name"],
             "flavor": current["flavor"]["name"],
             "disk_gib": current["flavor"]["disk_gib"],
@@ -66,7 +66,8 @@ class VM(Reconciler):
             raise HcpError("NOT_FOUND", "not_found", missing, "set image and flavor to create it")
         body = given({
             **{name: options[name] for name in (
-                "name", "image", "flavor", "zone", "networks", "placement_group", "secure_boot", "tpm", "ssh_keys")},
+                "name", "image", "flavor", "zone", "networks", "placement_group", "secure_boot", "tpm", "ssh_keys",
+                "security_groups", "port_security")},
             **{name: options[name] and string_map(name, options[name]) for name in ("addresses", "place_labels")},
             **self.settings(None),
             "power": self.power or "running",
@@ -74,7 +75,7 @@ class VM(Reconciler):
         if options["disk_gib"] is not None and options["disk_gib"] > self.flavor()["disk_gib"]:
             body["disk_gib"] = options["disk_gib"]
         steps = [Step("create", "POST", self.project + "/vms", given({**body, "user_data": options["user_data"]}), body,
-                      references=("placement_group", "ssh_keys"))]
+                      references=("placement_group", "ssh_keys", "networks", "security_groups"))]
         if options["reconcile_power"]:
             policy = {"reconcile": {"power": options["reconcile_power"]}}
             steps.append(Step("update", "PATCH", f"{self.project}/vms/{escape(options['name'])}", policy, policy,
@@ -92,7 +93,7 @@ class VM(Reconciler):
         self.check_immutable(current)
         policy = self.options["reconcile_power"]
         wanted = {**self.settings(current), "reconcile": policy and {"power": policy}}
-        work = self.resize(current) + self.change_nics(current)
+        work = self.resize(current) + self.change_nics(current) + self.change_security_groups(current)
         return self.patch(self.path(current), current, wanted) + self.with_power(current, work)
 
     def recreate(self, current: Json) -> list[Step]:
@@ -116,9 +117,9 @@ class VM(Reconciler):
                     wanted = self.client.get(f"{self.project}/{collection}/{escape(wanted)}")["name"]
                 if wanted != vm.get(option):
                     raise immutable(option, vm.get(option, "none"), wanted)
-        for option in ("secure_boot", "tpm"):
-            if self.options[option] not in (None, vm.get(option, False)):
-                raise immutable(option, vm.get(option, False), self.options[option])
+        for option, default in (("secure_boot", False), ("tpm", False), ("port_security", True)):
+            if self.options[option] not in (None, vm.get(option, default)):
+                raise immutable(option, vm.get(option, default), self.options[option])
 
     def resize(self, vm: Json) -> list[Step]:
         old = new = vm["flavor"]
@@ -140,8 +141,14 @@ class VM(Reconciler):
     def change_nics(self, vm: Json) -> list[Step]:
         """Adds NICs before it removes any, because a VM must always have one."""
         nics = {nic["network"]: nic for nic in nics_of(vm) if nic.get("network")}
-        networks = list(dict.fromkeys(self.options["networks"] or nics))
-        addresses = string_map("addresses", self.options["addresses"] or {})
+        subnets = {nic["subnet"]: name for name, nic in nics.items() if nic.get("subnet")}
+
+        def name_of(ref: str) -> str:
+            """A NIC keeps the name that its subnet had when the NIC was created."""
+            return subnets.get(self.id_of("subnets", ref), ref) if subnets and ref not in nics else ref
+
+        networks = list(dict.fromkeys(map(name_of, self.options["networks"] or nics)))
+        addresses = {name_of(ref): ip for ref, ip in string_map("addresses", self.options["addresses"] or {}).items()}
         for network, address in addresses.items():
             if network not in networks:
                 raise invalid(f"addresses.{network} is set, but the VM has no NIC there", "add it to networks")
@@ -158,6 +165,21 @@ class VM(Reconciler):
                      resolves=("last_nic",)) for name in added] + [
             Step("remove_nic", "DELETE", f"{path}/{escape(nic['mac'] or name)}", None, changes)
             for name, nic in nics.items() if name not in networks]
+
+    def change_security_groups(self, vm: Json) -> list[Step]:
+        if self.options["security_groups"] is None:
+            return []
+        ids = [self.id_of("security-groups", ref) for ref in self.options["security_groups"]]
+        if set(ids) == set(vm.get("security_groups", [])):
+            return []
+        body = {"security_groups": ids}
+        return [Step("set_security_groups", "PUT", self.path(vm) + "/security-groups", body, body,
+                     references=("security_groups",))]
+
+    def id_of(self, collection: str, ref: str) -> str:
+        """Returns the ID of a resource, or the reference itself if there is no such resource."""
+        found = self.client.search(f"{self.project}/{collection}", ref)
+        return str(found[0]["id"]) if found else ref
 
     def with_power(self, vm: Json, work: list[Step]) -> list[Step]:
         """Puts power operations around the work, with at most one stop."""

@@ -54,6 +54,12 @@ EXAMPLES = """
     fields:
       target: https://hooks.example.org/hcp
       event_types: [job.failed]
+
+- name: Allow HTTPS to the VMs of a security group
+  lotuscloud.hcp.resource:
+    kind: security-group-rule
+    name: web-https
+    fields: {security_group: web, protocol: tcp, ports: 443, cidr: 0.0.0.0/0}
 """
 
 RETURN = """
@@ -102,6 +108,7 @@ def convert(name: str, field_type: str, value: object) -> object:
 
 class Resource(Reconciler):
     result_key = "resource"
+    validates_fields_first = True
 
     def __init__(self, module: AnsibleModule) -> None:
         super().__init__(module)

@@ -39,7 +39,8 @@ options:
     type: str
   networks:
     description:
-      - The names of the networks, one per NIC. By default, a new VM is on its cluster's default network.
+      - One per NIC, the name, ID or LRN of a subnet or the name of a network. By default, a new VM is on its cluster's
+        default network.
       - For an existing VM, the module adds and removes NICs to match the list. It ignores the order, and never removes
         a NIC that is on the default network or was adopted with the VM.
     type: list
@@ -47,6 +48,13 @@ options:
   addresses:
     description: Static IP addresses by network name. C(auto) takes a free address. A NIC's address cannot be changed.
     type: dict
+  security_groups:
+    description: The names, IDs or LRNs of all security groups that the VM should have. An empty list removes them.
+    type: list
+    elements: str
+  port_security:
+    description: Whether the VM's traffic on subnets is filtered. It is on by default, and cannot be changed.
+    type: bool
   placement_group:
     description: The placement group's name, ID or LRN. Cannot be changed.
     type: str
@@ -158,6 +166,8 @@ ARGUMENT_SPEC = {
     "zone": {"type": "str"},
     "networks": {"type": "list", "elements": "str"},
     "addresses": {"type": "dict"},
+    "security_groups": {"type": "list", "elements": "str"},
+    "port_security": {"type": "bool"},
     "placement_group": {"type": "str"},
     "place_labels": {"type": "dict"},
     "ssh_keys": {"type": "list", "elements": "str", "no_log": False},
