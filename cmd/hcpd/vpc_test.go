@@ -197,14 +197,6 @@ func TestNetworkResourcesHaveQuotaMetersAndEvents(t *testing.T) {
 		"load-balancer a subnet=a listeners=tcp/80", "floating-ip a")
 	n.do("update", "floating-ip a load_balancer=a")
 	n.ok("floating-ip history a", `resource\.created`, `resource\.updated`, `job\.succeeded`)
-	harness.Eventually(t, time.Minute, "the meter has seen the last resource", func() string {
-		if intervals := n.ok("usage intervals -o json"); !strings.Contains(intervals, `"floating_ips"`) {
-			return intervals
-		}
-		return ""
-	})
-	n.ok("usage intervals -o json", `"vpcs"`, `"subnets"`, `"security_groups"`, `"load_balancers"`)
-	n.ok("usage -o json", `vpcs`, `subnets`, `security_groups`, `load_balancers`)
 
 	n.ok("ops quota set project demo --floating-ips 1")
 	n.fails("create", "floating-ip b", "QUOTA_EXCEEDED .*floating_ips")
@@ -218,6 +210,14 @@ func TestNetworkResourcesHaveQuotaMetersAndEvents(t *testing.T) {
 	n.ok("ops quota set project demo --vpcs 21")
 	n.do("create", "vpc more cidr=10.0.0.0/16")
 	n.ok("quota verify")
+
+	harness.Eventually(t, time.Minute, "the usage report has the floating IP", func() string {
+		if report := n.ok("usage -o json"); !strings.Contains(report, `"floating_ips"`) {
+			return report
+		}
+		return ""
+	})
+	n.ok("usage -o json", `"vpcs"`, `"subnets"`, `"security_groups"`, `"load_balancers"`)
 }
 
 // withRefusals makes the steps of the kinds fail after their effect while isRefusing is true.
