@@ -73,6 +73,8 @@ func watchBatches(t *testing.T, s *sampleServer, args []string) string {
 				cancel()
 			}
 			body = strings.Repeat(body, 3)
+		} else if strings.HasSuffix(r.URL.Path, "/resources") { // A table looks up the names of references, which is no batch.
+			body = `{"items": []}`
 		} else if n := lists.Add(1); n > 3 && !strings.Contains(r.URL.Path, "/vms") {
 			cancel()
 		} else { // Each response describes other objects.

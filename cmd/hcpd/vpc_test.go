@@ -26,41 +26,41 @@ func TestInvalidNetworkResourcesAreRefused(t *testing.T) {
 	const subnet, rule, balancer = "subnet x vpc=a zone=local ", "security-group-rule x security_group=a ", "load-balancer x subnet=a "
 	before := n.ok("search -o name") + n.ok("quota get -o json")
 	for line, want := range map[string]string{
-		"vpc x cidr=10.0.0.0":                                     "invalid_cidr /cidr: .*cidr must be a CIDR",
-		"vpc x cidr=10.0.0.5/16":                                  "invalid_cidr /cidr: .*host bits.*use 10.0.0.0/16",
-		"vpc x cidr=0.0.0.0/0":                                    "invalid_cidr /cidr: .*/8 to /29",
-		"vpc x cidr=169.254.0.0/16":                               "invalid_cidr /cidr: .*link-local",
-		"vpc x cidr=::ffff:10.0.0.0/112":                          "invalid_cidr /cidr",
-		"vpc x cidr=10.0.0.0/16 ipv6_cidr=10.1.0.0/16":            "invalid_cidr /ipv6_cidr",
-		"vpc x cidr=203.0.0.0/16":                                 "cidr_overlaps /cidr: .*public network",
-		subnet + "cidr=10.0.1.128/25":                             `CONFLICT cidr_overlaps /cidr: 10.0.1.128/25 overlaps subnet a, which has \[10.0.1.0/24\]`,
-		subnet + "cidr=10.0.0.0/20":                               "cidr_overlaps",
-		subnet + "cidr=10.1.0.0/24":                               "outside_vpc /cidr",
-		subnet + "cidr=10.0.0.0/15":                               "outside_vpc /cidr",
-		subnet + "cidr=10.0.2.0/30":                               "invalid_cidr /cidr",
-		subnet + "cidr=fd00:1::/56":                               "invalid_cidr /cidr: .*/64",
-		subnet + "cidr=10.0.2.0/24 ipv6_cidr=fd00:2::/64":         "outside_vpc /ipv6_cidr",
-		subnet + "cidr=10.0.2.0/24 dns_servers=dns.example":       "invalid_address /dns_servers",
-		subnet + "cidr=10.0.2.0/24 zone=nowhere":                  "NOT_FOUND not_found /zone",
-		subnet + "cidr=10.0.2.0/24 vpc=" + theirs.ID:              "NOT_FOUND not_found /vpc",
-		subnet + "cidr=10.0.2.1/24 vpc=later":                     "invalid_cidr /cidr",
-		rule + "protocol=tcp cidr=0.0.0.0/0":                      "invalid_ports /ports: .*use 1-65535",
-		rule + "protocol=tcp cidr=0.0.0.0/0 ports=0":              "invalid_ports",
-		rule + "protocol=tcp cidr=0.0.0.0/0 ports=1-65536":        "invalid_ports",
-		rule + "protocol=udp cidr=0.0.0.0/0 ports=90-80":          "invalid_ports",
-		rule + "protocol=icmp cidr=0.0.0.0/0 ports=8":             "invalid_ports",
-		rule + "protocol=any":                                     "one_of",
-		rule + "protocol=any cidr=::/0 remote_group=a":            "one_of",
-		rule + "protocol=any cidr=10.0.0.1/8":                     "invalid_cidr",
-		rule + "protocol=any remote_group=b":                      "other_vpc /remote_group",
-		balancer + "listeners=http/80":                            "invalid_listener",
-		balancer + "listeners=tcp/80:0":                           "invalid_listener",
-		balancer + "listeners=tcp/80,TCP/80:81":                   "repeated",
-		balancer + "listeners=tcp/80 address=10.0.1.1":            "invalid_address /address: .*10.0.1.2-10.0.1.253",
-		balancer + "listeners=tcp/80 vms=nobody":                  "not_found /vms",
+		"vpc x cidr=10.0.0.0":                                    "invalid_cidr /cidr: .*cidr must be a CIDR",
+		"vpc x cidr=10.0.0.5/16":                                 "invalid_cidr /cidr: .*host bits.*use 10.0.0.0/16",
+		"vpc x cidr=0.0.0.0/0":                                   "invalid_cidr /cidr: .*/8 to /29",
+		"vpc x cidr=169.254.0.0/16":                              "invalid_cidr /cidr: .*link-local",
+		"vpc x cidr=::ffff:10.0.0.0/112":                         "invalid_cidr /cidr",
+		"vpc x cidr=10.0.0.0/16 ipv6_cidr=10.1.0.0/16":           "invalid_cidr /ipv6_cidr",
+		"vpc x cidr=203.0.0.0/16":                                "cidr_overlaps /cidr: .*public network",
+		subnet + "cidr=10.0.1.128/25":                            `CONFLICT cidr_overlaps /cidr: 10.0.1.128/25 overlaps subnet a, which has \[10.0.1.0/24\]`,
+		subnet + "cidr=10.0.0.0/20":                              "cidr_overlaps",
+		subnet + "cidr=10.1.0.0/24":                              "outside_vpc /cidr",
+		subnet + "cidr=10.0.0.0/15":                              "outside_vpc /cidr",
+		subnet + "cidr=10.0.2.0/30":                              "invalid_cidr /cidr",
+		subnet + "cidr=fd00:1::/56":                              "invalid_cidr /cidr: .*/64",
+		subnet + "cidr=10.0.2.0/24 ipv6_cidr=fd00:2::/64":        "outside_vpc /ipv6_cidr",
+		subnet + "cidr=10.0.2.0/24 dns_servers=dns.example":      "invalid_address /dns_servers",
+		subnet + "cidr=10.0.2.0/24 zone=nowhere":                 "NOT_FOUND not_found /zone",
+		subnet + "cidr=10.0.2.0/24 vpc=" + theirs.ID:             "NOT_FOUND not_found /vpc",
+		subnet + "cidr=10.0.2.1/24 vpc=later":                    "invalid_cidr /cidr",
+		rule + "protocol=tcp cidr=0.0.0.0/0":                     "invalid_ports /ports: .*use 1-65535",
+		rule + "protocol=tcp cidr=0.0.0.0/0 ports=0":             "invalid_ports",
+		rule + "protocol=tcp cidr=0.0.0.0/0 ports=1-65536":       "invalid_ports",
+		rule + "protocol=udp cidr=0.0.0.0/0 ports=90-80":         "invalid_ports",
+		rule + "protocol=icmp cidr=0.0.0.0/0 ports=8":            "invalid_ports",
+		rule + "protocol=any":                                    "one_of",
+		rule + "protocol=any cidr=::/0 remote_group=a":           "one_of",
+		rule + "protocol=any cidr=10.0.0.1/8":                    "invalid_cidr",
+		rule + "protocol=any remote_group=b":                     "other_vpc /remote_group",
+		balancer + "listeners=http/80":                           "invalid_listener",
+		balancer + "listeners=tcp/80:0":                          "invalid_listener",
+		balancer + "listeners=tcp/80,TCP/80:81":                  "repeated",
+		balancer + "listeners=tcp/80 address=10.0.1.1":           "invalid_address /address: .*10.0.1.2-10.0.1.253",
+		balancer + "listeners=tcp/80 vms=nobody":                 "not_found /vms",
 		balancer + `listeners=tcp/80 selector={"-not-a-key":""}`: "invalid_selector",
-		"floating-ip x address=203.0.113.1":                       "invalid_address /address",
-		"floating-ip x pool=nowhere":                              "not_found /pool",
+		"floating-ip x address=203.0.113.1":                      "invalid_address /address",
+		"floating-ip x pool=nowhere":                             "not_found /pool",
 	} {
 		n.fails("create", line, want)
 	}
@@ -101,8 +101,7 @@ func TestSubnetsOverlapOnlyAcrossVPCs(t *testing.T) {
 func TestAnIPPoolGivesEachAddressOnce(t *testing.T) {
 	n := newVPCTenant(t)
 	n.do("create", "vpc old cidr=fd00:1::/48", "subnet six vpc=old zone=local cidr=fd00:1::/64", "load-balancer six subnet=six listeners=tcp/80")
-	n.addPool("small", "198.51.100.0/24", "198.51.100.1", "198.51.100.10-198.51.100.17")
-	n.addPool("six", "2001:db8::/64", "2001:db8::1", "2001:db8::10-2001:db8::11")
+	n = n.withPools("small 198.51.100.0/24 198.51.100.10-198.51.100.17", "six 2001:db8::/64 2001:db8::10-2001:db8::11")
 
 	tried, err := n.send("create", "floating-ip first pool=small", client.DryRun())
 	n.must(err)

@@ -3,6 +3,7 @@ package main
 import (
 	"encoding/json"
 	"fmt"
+	"net/netip"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -12,14 +13,19 @@ import (
 	"github.com/lotuscloud/hcp/api/client"
 	v1 "github.com/lotuscloud/hcp/api/v1"
 	"github.com/lotuscloud/hcp/domain/hcp"
+	"github.com/lotuscloud/hcp/internal/backend/network"
+	"github.com/lotuscloud/hcp/internal/ident"
 	"github.com/lotuscloud/hcp/internal/kind"
 	"github.com/lotuscloud/hcp/internal/kinds"
+	"github.com/lotuscloud/hcp/persistence"
+	"github.com/lotuscloud/hcp/persistence/sqlite"
 )
 
 // vpcTenant uses the network kinds of hcpd --dev through the API. It names a resource as "KIND NAME", and gives
 // its fields as words of the form FIELD=VALUE, with commas in lists.
 type vpcTenant struct {
 	kindsNode
+	data    string
 	project *client.Project
 }
 
@@ -27,8 +33,9 @@ func newVPCTenant(t *testing.T) vpcTenant { return startVPCTenant(t, kinds.All()
 
 func startVPCTenant(t *testing.T, all kind.Registry) vpcTenant {
 	t.Parallel()
-	n := startWithKinds(t, all, filepath.Join(t.TempDir(), "data"))
-	return vpcTenant{kindsNode: n}.as(n.Token, n.Project)
+	data := filepath.Join(t.TempDir(), "data")
+	n := startWithKinds(t, all, data)
+	return vpcTenant{kindsNode: n, data: data}.as(n.Token, n.Project)
 }
 
 func (n vpcTenant) as(token, project string) vpcTenant {
@@ -172,8 +179,21 @@ func (n vpcTenant) graphIs(q client.GraphQuery, want string) {
 	}
 }
 
-func (n vpcTenant) addPool(name, cidr, gateway, addresses string) {
-	n.t.Helper()
-	n.request(201, "POST", "/v1/ops/ip-pools", fmt.Sprintf(`{"name": %q, "cidr": %q, "gateway": %q, "range": %q}`, name, cidr, gateway, addresses),
-		"Authorization", "Bearer "+n.OpsToken)
+// withPools restarts the server with more IP pools, each given as "NAME CIDR RANGE".
+func (n vpcTenant) withPools(lines ...string) vpcTenant {
+	n.must(n.stop())
+	store, err := sqlite.Open(n.t.Context(), sqlite.Config{Path: filepath.Join(n.data, "hcp.db")})
+	n.must(err)
+	for _, line := range lines {
+		words := strings.Fields(line)
+		cidr := netip.MustParsePrefix(words[1])
+		pool := network.Pool{ID: hcp.NetworkID(ident.Random().New(hcp.KindIPPool)), Name: words[0], CIDR: cidr, Gateway: network.Gateway(cidr),
+			Range: hcp.AddressRange(words[2])}
+		r, err := record(persistence.RecordIPPool, string(pool.ID), pool.Name, "", pool)
+		n.must(err)
+		n.must(store.Commit(n.t.Context(), persistence.Commit{Records: []persistence.RecordChange{{Record: r}}}))
+	}
+	n.must(store.Close())
+	n.kindsNode = startWithKinds(n.t, n.kinds, n.data)
+	return n.as(n.Token, n.Project)
 }
