@@ -166,10 +166,10 @@ func (in *installation) idempotence() {
 		in.expectDrift(in.Objects, in.Objects[i:]...)
 		in.change(o.ObjectID(), o)
 	}
-	in.backend = in.open(in.suite.Config)
+	other := in.open(in.suite.Config)
 	for _, o := range in.Objects {
-		if in.sync(o.ObjectID(), o) {
-			in.Errorf("a new connection changed %s again", o.ObjectID())
+		if changed, err := other.Sync(in.Context(), o.ObjectID(), Want(o)); changed || err != nil {
+			in.Errorf("Sync(%s) on a new connection = %t, %v; want no change", o.ObjectID(), changed, err)
 		}
 	}
 	in.expectDrift(in.Objects)

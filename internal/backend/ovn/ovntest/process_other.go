@@ -1,0 +1,7 @@
+//go:build !linux
+
+package ovntest
+
+import "syscall"
+
+func dieWithTest() *syscall.SysProcAttr { return nil }
