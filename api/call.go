@@ -11,6 +11,7 @@ import (
 
 	"github.com/lotuscloud/hcp/api/auth"
 	"github.com/lotuscloud/hcp/domain/hcp"
+	"github.com/lotuscloud/hcp/persistence"
 )
 
 // call is one request on its way through serve. Handlers read it and return an
@@ -46,6 +47,8 @@ type call struct {
 	stream *endingReader
 	key    *hcp.IdempotencyKey
 	slot   func() // Frees the slot that takeSlot took; nil without one.
+
+	setupLock *persistence.RecordChange // see lockSetup
 
 	target  string // LRN of what the call is about, once known
 	reason  string // the caller's word why, see because

@@ -13,6 +13,7 @@ import (
 	"github.com/lotuscloud/hcp/internal/clock"
 	"github.com/lotuscloud/hcp/internal/ident"
 	"github.com/lotuscloud/hcp/internal/kind"
+	"github.com/lotuscloud/hcp/internal/netsetup"
 	"github.com/lotuscloud/hcp/internal/notify"
 	"github.com/lotuscloud/hcp/internal/vmmetrics"
 	"github.com/lotuscloud/hcp/persistence"
@@ -41,6 +42,8 @@ type Deps struct {
 	VMMetrics *vmmetrics.Reader
 	// Notifier serves the deliveries of subscriptions; nil: New builds one that cannot send.
 	Notifier *notify.Service
+	// Setup manages network and DNS providers; nil: New builds one that has no drivers.
+	Setup *netsetup.Service
 	// Nodes is asked for `system status` and `system nodes`; nil: no owner is shown.
 	Nodes Nodes
 	// Engine of the store, "sqlite" or "postgresql": other nodes can share the second.

@@ -22,6 +22,7 @@ type change struct {
 	claims  []persistence.CapacityChange
 	// addresses that are given back
 	addresses  []persistence.AddressChange
+	secrets    []persistence.SecretChange
 	deliveries *persistence.DeliveryChange
 	event      hcp.EventType // empty: none
 	subject    string        // LRN
@@ -33,6 +34,8 @@ type change struct {
 	data  hcp.EventData
 	// project receives the event if an operator changes it. A tenant's change always goes to the tenant's project.
 	project hcp.Project
+	// also are further events for operators, without ID, actor and time.
+	also []hcp.Event
 	// needs are what the change depends on, in addition to the references of its new records.
 	needs []persistence.Reference
 	// refused are rows of single items of the call that were refused.
@@ -79,7 +82,10 @@ func (s *Server) commit(c *call, ch change) (answer, error) {
 	}
 	now := c.now()
 	commit := persistence.Commit{DryRun: c.isDryRun, Records: ch.records, Limits: ch.limits, Holds: ch.holds, Claims: ch.claims, Addresses: ch.addresses, Audit: append(ch.refused, c.auditRow("ok", ch.status))}
-	commit.Needs, commit.Deliveries = ch.needs, ch.deliveries
+	commit.Needs, commit.Deliveries, commit.Secrets = ch.needs, ch.deliveries, ch.secrets
+	if c.setupLock != nil {
+		commit.Records = append([]persistence.RecordChange{*c.setupLock}, commit.Records...)
+	}
 	if err := addReferences(&commit); err != nil {
 		return answer{}, err
 	}
@@ -87,6 +93,10 @@ func (s *Server) commit(c *call, ch change) (answer, error) {
 		project := cmp.Or(ch.project, c.project)
 		commit.Events = []hcp.Event{{ID: id[hcp.EventID](s, hcp.KindEvent), Type: ch.event, Subject: ch.subject, Actor: c.identity.Subject,
 			Time: now, TraceID: c.traceID, Org: project.Org, Project: project.ID, Data: ch.data}}
+	}
+	for _, e := range ch.also {
+		e.ID, e.Actor, e.Time, e.TraceID = id[hcp.EventID](s, hcp.KindEvent), c.identity.Subject, now, c.traceID
+		commit.Events = append(commit.Events, e)
 	}
 	if !c.isDryRun {
 		key := c.key

@@ -16,6 +16,9 @@ func (s *Server) updateNetwork(c *call) (answer, error) {
 	if err := c.decodeUpdate(&in, v1.UpdateNetwork{}); err != nil {
 		return answer{}, err
 	}
+	if err := s.lockSetup(c); err != nil {
+		return answer{}, err
+	}
 	r, err := s.theNetwork(c)
 	if err != nil {
 		return answer{}, err
@@ -33,6 +36,9 @@ func (s *Server) updateNetwork(c *call) (answer, error) {
 		n.DNS = append(n.DNS, canonical.IP(server))
 	}
 	if err := n.Check(); err != nil {
+		return answer{}, err
+	}
+	if err := s.Setup.CheckNetwork(c.ctx, n); err != nil {
 		return answer{}, err
 	}
 	rec, err := record(persistence.RecordNetwork, r.ID, r.Name, string(n.Zone), r.Version, n)

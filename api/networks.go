@@ -70,26 +70,25 @@ func (s *Server) createNetwork(c *call) (answer, error) {
 		return answer{}, err
 	}
 	n := hcp.Network{ID: id[hcp.NetworkID](s, hcp.KindNetwork), Name: name, Zone: z.ID, CreatedAt: c.now(),
-		CIDR: canonical.IP(in.CIDR), Gateway: canonical.IP(in.Gateway), On: map[hcp.ClusterID]string{}, AllocationRange: in.AllocationRange.Canonical()}
+		CIDR: canonical.IP(in.CIDR), Gateway: canonical.IP(in.Gateway), AllocationRange: in.AllocationRange.Canonical()}
 	for _, server := range in.DNS {
 		n.DNS = append(n.DNS, canonical.IP(server))
 	}
-	clusters := map[hcp.ClusterID]hcp.Cluster{}
-	for cluster, there := range in.Clusters {
-		cl, err := c.clusterNamed(cluster)
-		if err != nil {
-			return answer{}, err
-		}
-		if other, repeated := n.On[cl.ID]; repeated && other != there {
-			return answer{}, badField("/clusters", "repeated", "cluster "+cl.Name+" is listed twice with different networks; list it once")
-		}
-		n.On[cl.ID], clusters[cl.ID] = there, cl
+	var clusters map[hcp.ClusterID]hcp.Cluster
+	if n.On, clusters, err = c.providerNetworks(in.Clusters); err != nil {
+		return answer{}, err
 	}
 	if err := n.Check(); err != nil {
 		return answer{}, err
 	}
 	unchecked, err := s.checkWires(c, n, clusters)
 	if err != nil {
+		return answer{}, err
+	}
+	if err := s.lockSetup(c); err != nil {
+		return answer{}, err
+	}
+	if err := s.Setup.CheckNetwork(c.ctx, n); err != nil {
 		return answer{}, err
 	}
 	s.networks.Forget() // another node may have published one a moment ago
@@ -113,6 +112,22 @@ func (s *Server) createNetwork(c *call) (answer, error) {
 	defer s.networks.Forget()
 	return s.commit(c, change{records: []persistence.RecordChange{rec}, event: hcp.EventResourceCreated, subject: hcp.LRNOf("network", string(n.ID)),
 		status: http.StatusCreated, body: view})
+}
+
+// providerNetworks resolves the clusters of a request that names a provider network for each.
+func (c *call) providerNetworks(named map[string]string) (map[hcp.ClusterID]string, map[hcp.ClusterID]hcp.Cluster, error) {
+	on, clusters := map[hcp.ClusterID]string{}, map[hcp.ClusterID]hcp.Cluster{}
+	for cluster, there := range named {
+		cl, err := c.clusterNamed(cluster)
+		if err != nil {
+			return nil, nil, err
+		}
+		if other, repeated := on[cl.ID]; repeated && other != there {
+			return nil, nil, badField("/clusters", "repeated", "cluster "+cl.Name+" is listed twice with different networks; list it once")
+		}
+		on[cl.ID], clusters[cl.ID] = there, cl
+	}
+	return on, clusters, nil
 }
 
 // theNetwork is that of the path. A name is unique in its zone alone: it will do while one

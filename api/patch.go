@@ -61,7 +61,7 @@ func (c *call) lostRace(err error) bool {
 	case "cluster_changed":
 		return true
 	case "generation_moved", errChanged.Reason:
-		return c.isMergePatch || c.route.Method == http.MethodPatch && c.http.Get("If-Match") == "*"
+		return c.setupLock != nil || c.isMergePatch || c.route.Method == http.MethodPatch && c.http.Get("If-Match") == "*"
 	}
 	return false
 }

@@ -58,7 +58,7 @@ func (r Route) Mutates() bool { return r.Method != "GET" }
 
 // SlashIn reports whether that path parameter may contain a percent-encoded slash.
 func (r Route) SlashIn(param string) bool {
-	return strings.HasPrefix(r.ID, "ops.quotas.") && param == "id" || r.ID == "ops.users.get" || param == "host"
+	return strings.HasPrefix(r.ID, "ops.quotas.") && param == "id" || r.ID == "ops.users.get" || param == "host" || strings.HasPrefix(r.ID, "ops.vlans.")
 }
 
 // Routes is the whole table, in the order of the documentation.
@@ -70,6 +70,7 @@ func routesOf(registry kind.Registry) []Route {
 	routes = append(routes, cloneRoutes()...)
 	routes = append(routes, hostRoutes()...)
 	routes = append(routes, gpuRoutes()...)
+	routes = slices.Concat(routes, providerRoutes(), ipPoolRoutes(), vlanRoutes())
 	routes = append(routes, hostDrainRoutes()...)
 	routes = append(routes, opsPowerRoutes()...)
 	routes = append(routes, moveRoutes()...)

@@ -106,6 +106,7 @@ func New(ctx context.Context, deps Deps) (*Server, error) {
 		return nil, err
 	}
 	s.useNotifier()
+	s.useSetup()
 	s.tickets = catalog.NewTable[consoleRecord](s.Store, s.Clock, persistence.RecordConsole, "console")
 	s.tickets.Adjust = func(r consoleRecord) consoleRecord { return r.onClock(s.Clock) }
 	if s.books, err = openBooks(ctx, s); err != nil {

@@ -93,7 +93,11 @@ func (s *Server) readStatus(c *call) (none v1.SystemStatus, err error) {
 	if err != nil {
 		return none, err
 	}
-	sys.infra = append(sys.infra, notifications...)
+	providers, err := s.providerTrouble(c.ctx)
+	if err != nil {
+		return none, err
+	}
+	sys.infra = slices.Concat(providers, sys.infra, notifications)
 	if sys.installation, _, err = persistence.ReadInstallation(c.ctx, s.Store); err != nil {
 		return none, err
 	}

@@ -12,7 +12,21 @@ const (
 	RecordProvider   RecordKind = "provider"    // Parent is the service that it provides.
 	RecordIPPool     RecordKind = "ip_pool"     // public IP addresses
 	RecordSubnetVLAN RecordKind = "subnet_vlan" // ID is the subnet, and Name the VLAN ID.
+	// RecordVLANRelease is a former RecordSubnetVLAN, which the provider may still bridge. Parent is the subnet.
+	RecordVLANRelease RecordKind = "vlan_release"
+	// RecordSetupLock is one record that is written with every change of providers, IP pools, VLAN mappings and
+	// operator networks. Their rules span several records, so only one of two concurrent changes may commit.
+	RecordSetupLock RecordKind = "setup_lock"
 )
+
+// ReadSetupLock returns the change to commit with one that is validated afterwards; see RecordSetupLock.
+func ReadSetupLock(ctx context.Context, store Catalogue) (RecordChange, error) {
+	r, err := store.GetRecord(ctx, RecordSetupLock, "setup")
+	if hcp.IsCode(err, hcp.CodeNotFound) {
+		r, err = Record{Kind: RecordSetupLock, ID: "setup", Body: []byte("{}")}, nil
+	}
+	return RecordChange{Record: r}, err
+}
 
 // ReadRecords decodes the records of a kind, in the order of their names. An empty parent selects all.
 func ReadRecords[T any](ctx context.Context, store Catalogue, kind RecordKind, parent string) ([]T, error) {

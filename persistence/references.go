@@ -63,6 +63,10 @@ func ReferencesOf(r Record) ([]Reference, error) {
 		err = json.Unmarshal(r.Body, &n)
 		refer(&refs, RecordZone, n.Zone)
 		refer(&refs, RecordCluster, slices.Sorted(maps.Keys(n.On))...)
+	case RecordSubnetVLAN:
+		var v struct{ On map[hcp.ClusterID]string }
+		err = json.Unmarshal(r.Body, &v)
+		refer(&refs, RecordCluster, slices.Sorted(maps.Keys(v.On))...)
 	case RecordFlavor:
 		var f hcp.Flavor
 		err = json.Unmarshal(r.Body, &f)

@@ -93,6 +93,10 @@ const (
 	OpsVMMove  Action = "ops.vm.move" // and confirm and roll back
 	OpsVMStop  Action = "ops.vm.stop"
 
+	ProviderRead  Action = "ops.provider.read" // network and DNS providers
+	ProviderCheck Action = "ops.provider.check"
+	ProviderWrite Action = "ops.provider.write" // and their credentials
+
 	OpsZoneRead    Action = "ops.zone.read"
 	ZoneWrite      Action = "ops.zone.write"
 	OpsImageRead   Action = "ops.image.read"
@@ -169,7 +173,7 @@ func tenantReads() []Action {
 
 func opsReads() []Action {
 	return []Action{ClusterRead, OpsZoneRead, OpsImageRead, OpsFlavorRead, OrgRead, ProjectRead, OpsQuotaRead, OpsUsageRead, RoleRead,
-		OpsVMRead, OpsConsoles, OpsJobRead, OpsEventRead, SystemRead, PolicyRead, OpsNetworkRead}
+		OpsVMRead, OpsConsoles, OpsJobRead, OpsEventRead, SystemRead, PolicyRead, OpsNetworkRead, ProviderRead}
 }
 
 // TenantActions and OpsActions list every action of their scope.
@@ -188,7 +192,7 @@ func OpsActions() []Action {
 	return slices.Concat(opsReads(), []Action{PolicyWrite, NetworkWrite, SystemKey, ClusterRegister, ClusterUpdate, ClusterDelete, ClusterProbe, ClusterMaintenance,
 		ClusterCredentials, ClusterOrphans, ZoneWrite, ImageWrite, FlavorWrite, OrgWrite, ProjectWrite, QuotaWrite,
 		BindingRead, BindingWrite, OpsAuditRead, OpsEndConsole, OpsRDPConsole, SystemResume, FreezeWrite, OpsJobRepair,
-		ClusterAdopt, OpsVMUnmanage, UserRead, UserWrite, GroupWrite, RoleWrite, AccountWrite, OpsEventConsumerWrite, GlassBreak},
+		ClusterAdopt, OpsVMUnmanage, UserRead, UserWrite, GroupWrite, RoleWrite, AccountWrite, OpsEventConsumerWrite, GlassBreak, ProviderCheck, ProviderWrite},
 		hostActions(), guestActions())
 }
 

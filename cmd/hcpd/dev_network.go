@@ -17,6 +17,13 @@ func (p *plane) devNetwork(ctx context.Context) error {
 			return err
 		}
 	}
+	provider, _, err := backend.Find(ctx, p.store, backend.Network)
+	if err != nil || !provider.IsSimulated() {
+		return err
+	}
+	if pools, err := p.setup().Pools(ctx); err != nil || len(pools) > 0 {
+		return err
+	}
 	pool := network.Pool{ID: hcp.NetworkID(p.ids.New(hcp.KindIPPool)), Name: "public", CIDR: netip.MustParsePrefix("203.0.113.0/24"),
 		Gateway: netip.MustParseAddr("203.0.113.1"), Range: "203.0.113.10-203.0.113.250", CreatedAt: p.clock.Now()}
 	r, err := record(persistence.RecordIPPool, string(pool.ID), pool.Name, "", pool)
@@ -33,6 +40,7 @@ func (p *plane) devProvider(ctx context.Context, s backend.Service) error {
 	}
 	name := "sim-" + string(s)
 	provider := backend.Provider{ID: p.ids.New(hcp.KindProvider), Name: name, Service: s, Driver: name, CreatedAt: p.clock.Now()}
+	provider.Health = backend.Health{State: backend.Healthy, Since: provider.CreatedAt, Version: "simulated"}
 	r, err := record(persistence.RecordProvider, provider.ID, name, string(s), provider)
 	if err == nil {
 		_, err = p.put(ctx, r)

@@ -14,6 +14,7 @@ func (p *plane) startWorkers(ctx context.Context) error {
 		p.startEventBus,
 		p.startEventConsumers,
 		p.startMeter,
+		p.startProviderChecks,
 		p.startNotifications,
 		p.startNetSync,
 	} {

@@ -49,6 +49,8 @@ const (
 	// Drift repair has changed objects at a network or DNS provider, or has found some that the store has no record of.
 	EventDriftRepaired EventType = "provider.drift_repaired"
 	EventOrphansFound  EventType = "provider.orphans_found"
+	// EventProviderHealth has a network or DNS provider as its subject, and its new state as the reason.
+	EventProviderHealth EventType = "provider.health_changed"
 	// EventUsageReported reports one closed usage interval; see EventData.Usage.
 	EventUsageReported EventType = "billing.usage.reported"
 	// EventSubscriptionTest is only sent to a subscription that is being tested. It is not stored.

@@ -34,6 +34,7 @@ var lrnTypes = map[string]IDKind{
 	"cluster": KindCluster, "org": KindOrg, "project": KindProject,
 	"placement-group": KindPlacementGroup, "network": KindNetwork, "bulk": KindBulk, "reservation": KindReservation,
 	"policy": KindPolicy, "freeze": KindFreeze, "volume": KindVolume, "gpu-pool": KindGPUPool,
+	"provider": KindProvider, "ip-pool": KindIPPool,
 }
 
 // LooksLikeLRN reports whether s means to be an LRN, well-formed or not.

@@ -4,6 +4,7 @@ package backend
 
 import (
 	"context"
+	"strings"
 	"time"
 
 	"github.com/lotuscloud/hcp/domain/hcp"
@@ -18,6 +19,14 @@ const (
 	Network Service = "network"
 	DNS     Service = "dns"
 )
+
+// Kinds returns the kinds of resources that cannot exist without the service's provider.
+func (s Service) Kinds() []string {
+	return map[Service][]string{
+		Network: {"vpc", "subnet", "security-group", "security-group-rule", "load-balancer", "floating-ip"},
+		DNS:     {"dns-zone", "dns-record"},
+	}[s]
+}
 
 // Object is the whole desired state of one resource or VM at a provider.
 type Object interface {
@@ -63,7 +72,14 @@ type Provider struct {
 	Endpoint  string            `json:"endpoint"`
 	Options   map[string]string `json:"options,omitempty"`
 	CreatedAt time.Time         `json:"created_at"`
+	// Credentials are the sorted names of its credentials, and CredentialsAt is when those last changed.
+	Credentials   []string  `json:"credentials,omitempty"`
+	CredentialsAt time.Time `json:"credentials_at,omitzero"`
+	Health        Health    `json:"health,omitzero"`
 }
+
+// IsSimulated reports whether the provider holds nothing outside hcpd, so that it can be removed at any time.
+func (p Provider) IsSimulated() bool { return strings.HasPrefix(p.Driver, "sim-") }
 
 // CredentialContext names a provider's secret, which is a JSON object of strings, and binds it to the provider.
 func CredentialContext(id string) string { return "provider/" + id + "/credentials" }

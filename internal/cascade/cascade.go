@@ -1,6 +1,6 @@
 // Package cascade removes what belonged to a deleted organization, project, zone, flavor or cluster: reservations,
 // placement groups, resources of kinds without jobs, event consumers, role bindings, policies and freezes, and a
-// cluster's entries in zones and networks. It never touches a VM or a hypervisor. Start at Cleaner.Run.
+// cluster's entries in zones, networks and VLAN mappings. It never touches a VM or a hypervisor. Start at Cleaner.Run.
 //
 // The API runs it after each delete. One node also runs it periodically, which covers a crash between the two steps
 // and the deletes of earlier releases.
@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/lotuscloud/hcp/domain/hcp"
+	"github.com/lotuscloud/hcp/internal/backend/network"
 	"github.com/lotuscloud/hcp/internal/eventconsumer"
 	"github.com/lotuscloud/hcp/persistence"
 )
@@ -34,7 +35,7 @@ func (c Cleaner) Run(ctx context.Context) error {
 	var records []persistence.Record
 	for _, kind := range []persistence.RecordKind{persistence.RecordReservation, persistence.RecordPlacementGroup, persistence.RecordBinding,
 		persistence.RecordPolicy, persistence.RecordFreeze, persistence.RecordZone, persistence.RecordNetwork, persistence.RecordEventConsumers,
-		persistence.RecordGPU} {
+		persistence.RecordGPU, persistence.RecordSubnetVLAN} {
 		list, err := c.Store.ListRecords(ctx, kind, "")
 		if err != nil {
 			return err
@@ -111,6 +112,11 @@ func plan(r persistence.Record, deleted []persistence.Reference) (persistence.Co
 		err = json.Unmarshal(r.Body, &g)
 		event.Subject = hcp.LRN{Service: hcp.ServiceCompute, Project: g.Project, Type: "placement-group", ID: r.ID}.String()
 		event.Org, event.Project, event.Data.Name = g.Org, g.Project, g.Name
+	case persistence.RecordSubnetVLAN: // The subnet stays bridged to its VLAN.
+		err = edit(&r, func(v *network.VLAN) {
+			maps.DeleteFunc(v.On, func(id hcp.ClusterID, _ string) bool { return isDeleted(id) })
+		})
+		return persistence.Commit{Records: []persistence.RecordChange{{Record: r}}}, err
 	case persistence.RecordBinding:
 		event.Subject = "role-binding/" + r.ID
 	case persistence.RecordZone:

@@ -72,6 +72,7 @@ func Types() []Type {
 		operator(hcp.EventHostUncordoned, "A host was uncordoned.", "host"),
 		operator(hcp.EventDriftRepaired, "Objects at the network or DNS provider differed from the database and were repaired. The log names them."),
 		operator(hcp.EventOrphansFound, "The network or DNS provider has objects of this installation that the database has no record of. The log names them."),
+		operator(hcp.EventProviderHealth, "The health of a network or DNS provider changed. The reason is healthy, degraded or failing.", "reason"),
 		operator(hcp.EventSecurityAlert, "Break-glass access was activated, or the audit log was truncated.", "reason"),
 	}
 }

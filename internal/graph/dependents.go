@@ -32,7 +32,7 @@ func (v *View) Dependents(ctx context.Context, target string) ([]persistence.Dep
 		ref.Kind = map[hcp.IDKind]persistence.RecordKind{hcp.KindOrg: persistence.RecordOrg, hcp.KindProject: persistence.RecordProject,
 			hcp.KindZone: persistence.RecordZone, hcp.KindCluster: persistence.RecordCluster, hcp.KindImage: persistence.RecordImage,
 			hcp.KindPlacementGroup: persistence.RecordPlacementGroup, hcp.KindNetwork: persistence.RecordNetwork, hcp.KindRole: persistence.RecordRole,
-			hcp.KindGPUPool: persistence.RecordGPUPool}[prefix]
+			hcp.KindGPUPool: persistence.RecordGPUPool, hcp.KindProvider: persistence.RecordProvider, hcp.KindIPPool: persistence.RecordIPPool}[prefix]
 	}
 	all, err := store.Dependents(ctx, ref, maxDependents)
 	return v.Visible(all...), err

@@ -8,6 +8,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/lotuscloud/hcp/domain/hcp"
+	"github.com/lotuscloud/hcp/internal/backend"
 	"github.com/lotuscloud/hcp/internal/clock"
 	"github.com/lotuscloud/hcp/persistence"
 )
@@ -66,6 +67,7 @@ func figures() []Metric {
 		{"hcp_provider_queue", "gauge", "operations queued for a cluster", []string{"cluster"}},
 		{"hcp_provider_at_work", "gauge", "operations in progress on a cluster", []string{"cluster"}},
 		{"hcp_provider_inventory_age_seconds", "gauge", "time since the start of the cluster's last complete inventory scan, or since the node took the cluster if none is known", []string{"cluster"}},
+		{"hcp_service_provider_health", "gauge", "health of a network or DNS provider: 0 is healthy, 1 is degraded and 2 is failing", []string{"service", "provider"}},
 		{"hcp_reconcile_drift", "gauge", "VMs that differ from their desired state, by field", []string{"cluster", "field"}},
 		{"hcp_actors", "gauge", "actors in memory", []string{"type"}},
 		{"hcp_actors_quarantined", "gauge", "actors quarantined after repeated panics", []string{"type"}},
@@ -133,8 +135,9 @@ func (r *reader) Collect(ch chan<- prometheus.Metric) {
 	wg.Go(func() { r.readiness(ctx, say) })
 	wg.Go(func() { hasStatus = r.systemStatus(say) })
 	hasJobs, hasClusters := r.stored(ctx, say), r.clusters(ctx, say)
+	hasProviders := r.providers(ctx, say)
 	wg.Wait()
-	say("hcp_status_up", one(hasStatus && hasJobs && hasClusters))
+	say("hcp_status_up", one(hasStatus && hasJobs && hasClusters && hasProviders))
 	for typ, a := range r.Actors() {
 		say("hcp_actors", float64(a.Active), typ)
 		say("hcp_actors_quarantined", float64(a.Quarantined), typ)
@@ -211,6 +214,19 @@ func (r *reader) clusters(ctx context.Context, say say) bool {
 		}
 	}
 	return err == nil && listErr == nil
+}
+
+// providers reports whether the read succeeded.
+func (r *reader) providers(ctx context.Context, say say) bool {
+	providers, err := backend.List(ctx, r.Store)
+	if err != nil {
+		return false
+	}
+	for _, p := range providers {
+		level := map[backend.State]float64{backend.Degraded: 1, backend.Failing: 2}[p.Health.State]
+		say("hcp_service_provider_health", level, string(p.Service), p.Name)
+	}
+	return true
 }
 
 // age is 0 for what is not there.

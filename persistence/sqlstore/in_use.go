@@ -62,6 +62,11 @@ func dependentsOf(kind persistence.RecordKind) []dependents {
 			{"VM", "vms", "delete the connected VMs, including those in the recycle bin", findReferringVMs()}}
 	case persistence.RecordGPUPool:
 		return []dependents{{"flavor", "flavors", "delete the flavors", findRecords(persistence.RecordFlavor)}}
+	case persistence.RecordProvider:
+		return []dependents{{"resource", "resources", "have the tenants delete them, or point the provider elsewhere with hcpctl provider update", findResourcesOfProvider()}}
+	case persistence.RecordIPPool:
+		return []dependents{{"resource", "resources", "list them with hcpctl ip-pool addresses, and have the tenants delete them",
+			findRows(`resources where id in (select vm from network_addresses where network = $1)`, resourceDependent)}}
 	case persistence.RecordRole:
 		return []dependents{{"role binding", "role_bindings", "delete the role bindings", findAll(listBindings)}}
 	}

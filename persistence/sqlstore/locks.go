@@ -104,6 +104,9 @@ func (p *Prepared) Locks() Locks {
 	}
 	for _, r := range p.Records {
 		key("record", string(r.Kind), r.ID)
+		if r.Kind == persistence.RecordSubnetVLAN { // A VM that joins the subnet holds this key as a shared one.
+			key("record", string(persistence.RecordResource), r.ID)
+		}
 		if r.Name != "" {
 			key("record name", string(r.Kind), r.Name)
 		}

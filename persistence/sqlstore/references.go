@@ -54,5 +54,5 @@ func (g *Group) noteExistence(p *Prepared) {
 }
 
 func kindName(kind persistence.RecordKind) string {
-	return strings.NewReplacer("_", " ", "gpu", "GPU").Replace(string(kind))
+	return strings.NewReplacer("_", " ", "gpu", "GPU", "ip_", "IP ", "vlan", "VLAN").Replace(string(kind))
 }

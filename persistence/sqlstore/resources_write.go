@@ -115,6 +115,9 @@ func (g *Group) writeResource(ctx context.Context, p *Prepared, pl *plan, epoch,
 			return err
 		}
 	}
+	if err := g.releaseVLAN(ctx, r.ID, r.State); err != nil {
+		return err
+	}
 	if err := g.replaceClaims(ctx, r.ID, old.Claims, claims); err != nil {
 		return err
 	}
