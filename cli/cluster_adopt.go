@@ -113,7 +113,7 @@ func (a *app) vmUnmanage() *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "unmanage VM", Short: "Stop managing a VM without deleting it (operators)", Args: a.wantArgs(1, 1, "VM"),
 		Long: "Stop managing a VM. HCP removes its ownership marker and its record of the VM. The VM stays on the hypervisor in its current power state, with all " +
-			"its disks, and is listed by cluster orphans. Its quota is released. To manage it again, use cluster adopt.",
+			"its disks, and is listed by cluster orphans. Its quota is released, and its ports on subnets are removed. To manage it again, use cluster adopt.",
 		Example: examples(example{"Release a VM after a confirmation prompt", "vm unmanage web-1 --project demo --reason moved"},
 			example{"Skip the confirmation prompt", "vm unmanage vm_0193a5b2c4d87e0f9a1b2c3d4e5f6071 --reason moves --yes"}),
 		ValidArgsFunction: a.completeOne(a.vmNames),
@@ -136,7 +136,7 @@ func (a *app) vmUnmanage() *cobra.Command {
 		if err != nil {
 			return err
 		}
-		if err := a.confirm(*yes, "vm unmanage", args, "VM", where+"The VM stays on the hypervisor, but HCP no longer manages it."); err != nil {
+		if err := a.confirm(*yes, "vm unmanage", args, "VM", where+"The VM stays on the hypervisor, but HCP no longer manages it. If it has ports on subnets, it loses them."); err != nil {
 			return err
 		}
 		return a.opsMutate(cmd.Context(), o, "vm", args[0], "unmanage", w, func(ctx context.Context, opts ...client.CallOption) (client.Accepted, error) {

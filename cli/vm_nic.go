@@ -26,6 +26,12 @@ func nicAfter(ref string) listing[mutation] {
 		if i := slices.IndexFunc(all, func(n hcp.NICView) bool { return n.Is(norm.NFC.String(ref)) }); i >= 0 {
 			nic = all[i]
 		}
+		for _, was := range m.before.NICs { // ref may be the LRN or the new name of a subnet.
+			isKept := slices.ContainsFunc(m.Resource.NICs, func(n hcp.NICView) bool { return n.MAC == was.MAC })
+			if was.Subnet != "" && (was.State == hcp.NICAdding || !isKept) {
+				nic = all[slices.IndexFunc(all, func(n hcp.NICView) bool { return n.MAC == was.MAC })]
+			}
+		}
 		if m.Job.Kind == hcp.JobRemoveNIC {
 			nic.State = "removed"
 		}

@@ -128,7 +128,7 @@ func Start(deps Deps) (*Node, error) {
 		Store: deps.Store, Workers: n, Sealer: deps.Sealer, Clock: deps.Clock, Log: deps.Log,
 		Owns: n.Owns, MayAct: n.MayAct, Committed: n.committed, Called: deps.Observer.ProviderCalled, Activated: deps.Observer.Activated, LostImage: deps.LostImage,
 		ReportImageLoss: deps.ReportImageLoss, Installation: deps.Installation, Copier: deps.Copier, MaxMoves: deps.MaxMoves, Images: deps.Images,
-		Syncer: deps.Syncer,
+		Syncer: deps.Syncer, Freezes: n.Freezes,
 	}
 	n.vms = actors.NewRegistry(n.system, clock.WithoutSteps(deps.Clock), limits, func(_ string, self *actors.Self) actors.Behaviour { return vm.New(vmDeps, self) })
 	n.resources = n.newResourceRegistry(limits)

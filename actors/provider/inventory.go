@@ -162,8 +162,11 @@ func (a *Actor) onReported(m reported) {
 		return
 	}
 	a.note(hcp.VM{}, m.obs, a.deps.Clock.Now())
-	if old, isStored := a.stored[m.obs.VM]; isStored && old.Host != m.obs.Ref.Host {
-		a.flush() // Lists of a host's VMs read the stored host.
+	isGone := func(address hcp.Address) bool {
+		return m.obs.Power == hcp.PowerRunning && !slices.Contains(m.obs.Addresses, address)
+	}
+	if old, isStored := a.stored[m.obs.VM]; isStored && (old.Host != m.obs.Ref.Host || slices.ContainsFunc(old.Addresses, isGone)) {
+		a.flush() // Lists of a host's VMs read the stored host, and another VM may get the address of a removed NIC.
 	}
 	if m.obs.Power == hcp.PowerRunning && len(m.obs.Addresses) == 0 {
 		// The guest is coming up: look for its address before the next sweep.

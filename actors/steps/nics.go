@@ -12,7 +12,7 @@ import (
 func nicJobs() []saga.Definition {
 	return []saga.Definition{
 		{Kind: hcp.JobAddNIC, Steps: []saga.Step{{Name: "add", Do: afterPorts(addNIC), Undo: undoAddNIC, Cancellable: true}}},
-		{Kind: hcp.JobRemoveNIC, Steps: []saga.Step{{Name: "remove", Do: removeNIC}}},
+		{Kind: hcp.JobRemoveNIC, Steps: []saga.Step{{Name: "remove", Do: sequence(removeNIC, forgetAddresses)}}},
 	}
 }
 
@@ -38,6 +38,26 @@ func removeNIC(ctx context.Context, in saga.Input) saga.Result {
 			return m.RemoveNIC(ctx, in.Token, *in.VM.Ref, nic, spec)
 		}, hcp.Errorf(hcp.CodeVerificationFailed, "unchanged", "the hypervisor reported success, but the VM still has the NIC"))
 	})
+}
+
+// forgetAddresses reads the VM again, and waits briefly until the store has dropped the addresses that it no longer
+// has. It never fails, because the NIC is gone and the next inventory scan does the same.
+func forgetAddresses(ctx context.Context, in saga.Input) saga.Result {
+	stored, err := in.Stored(ctx)
+	if err != nil || stored.Observed == nil || len(stored.Observed.Addresses) == 0 {
+		return saga.Finish("")
+	}
+	obs, err := in.Driver.Get(ctx, *in.VM.Ref)
+	if err != nil || !obs.Marked(in.VM.ID) || obs.Power != hcp.PowerRunning {
+		return saga.Finish("")
+	}
+	const patienceRounds = 6
+	res := saga.Finish("")
+	isGone := func(a hcp.Address) bool { return !slices.Contains(obs.Addresses, a) }
+	if slices.ContainsFunc(stored.Observed.Addresses, isGone) && in.Round < patienceRounds {
+		res = saga.Repeat(pause(in.Round))
+	}
+	return res.With(saga.Change{Observed: &obs})
 }
 
 func changeNIC(in saga.Input, done string, change func(drivers.NICManager, hcp.NIC, drivers.Spec) saga.Result) saga.Result {

@@ -70,6 +70,8 @@ type Deps struct {
 
 	// Syncer programs the network provider. Only VMs on subnets need it.
 	Syncer resource.Syncer
+	// Freezes returns those in effect. If it is nil, all jobs go to Workers.
+	Freezes func() hcp.Freezes
 
 	// OpenRemote opens a driver for the cluster of a VM's counterpart; see provider.OpenRemote.
 	OpenRemote func(context.Context, hcp.ClusterID) (provider.Session, error)
@@ -77,7 +79,7 @@ type Deps struct {
 	MaxMoves   int // at once; 0: no limit
 	// Images keeps the files of captured images.
 	Images saga.ImageStore
-	// CopiesInline makes a step wait for its copy, for tests that do one thing at a time.
+	// CopiesInline makes a step wait for its copy or the sync of its ports, for tests that do one thing at a time.
 	CopiesInline bool
 
 	stepped sync.Map // see engine.Deps

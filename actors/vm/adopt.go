@@ -2,6 +2,7 @@ package vm
 
 import (
 	"github.com/lotuscloud/hcp/domain/hcp"
+	"slices"
 )
 
 // begins reports whether the verb brings the VM's record into being.
@@ -58,6 +59,9 @@ func (t *turn) acceptUnmanage(cmd hcp.Command) (Decision, error) {
 	t.CancelAll("released")
 	job := t.enqueue(hcp.JobUnmanage, hcp.JobParams{Reason: cmd.Reason})
 	t.Trail(job, "released by %s: %s", t.Call.Actor, cmd.Reason)
+	if slices.ContainsFunc(vm.NICs, func(n hcp.NIC) bool { return n.On == hcp.OnOVN }) {
+		t.Trail(job, "the release removes the VM's ports, which disconnects it from its subnets")
+	}
 	return t.accepted(cmd, job)
 }
 

@@ -22,6 +22,8 @@ type Sight struct {
 	RateSince time.Time
 	NeedsSlot bool // A move waits for others to finish.
 	Outlook   provider.Outlook
+
+	IsSyncing bool // The network provider has not yet responded.
 }
 
 // Explain answers why the VM is where it is, from memory and from its governor's:
@@ -29,6 +31,7 @@ type Sight struct {
 // API takes them out for tenants.
 func (a *adapter) Explain(m engine.Ask, now time.Time) {
 	s := Sight{State: a.State.clone(), Now: now, RateSince: a.calls.Waiting(), NeedsSlot: a.deps.moves.isWaiting(a.slot)}
+	s.IsSyncing = a.portSync.Load().isRunning()
 	s.InFlight, s.Last = a.calls.Snapshot()
 	id, moved := a.State.VM.ID, a.Moved()
 	a.deps.Workers.Inquire(a.State.VM.Cluster, provider.Inquire{VM: id, Reply: func(o provider.Outlook) {
@@ -84,6 +87,8 @@ func (s Sight) held(job *hcp.Job, step *hcp.Step) (*hcp.HeldBy, string) {
 	switch {
 	case !job.NextAttemptAt.IsZero() && step.Error != nil:
 		return s.heldByFailure(job, step)
+	case s.IsSyncing:
+		return nil, "it is waiting for the network provider to apply the VM's ports and security groups"
 	case job.Kind == hcp.JobMove && job.Phase == hcp.PhaseForward && step.Name == "copy" && o.HeldBy == nil:
 		return nil, fmt.Sprintf("the VM's disks are being copied (%d%%)", step.Progress)
 	case job.Kind == hcp.JobHoldForClone && o.HeldBy == nil:
@@ -123,7 +128,7 @@ func (s Sight) held(job *hcp.Job, step *hcp.Step) (*hcp.HeldBy, string) {
 func (s Sight) heldByFailure(job *hcp.Job, step *hcp.Step) (*hcp.HeldBy, string) {
 	o, e := s.Outlook, step.Error
 	in := engine.Rounded(max(job.NextAttemptAt.Sub(s.Now), 0))
-	if e.Code != hcp.CodeProviderUnavailable || o.IsGoverned && o.Reach.Reachable && !o.BreakerOpen && o.LostHost == "" {
+	if e.Code != hcp.CodeProviderUnavailable || e.Reason == hcp.ReasonNetworkProvider || o.IsGoverned && o.Reach.Reachable && !o.BreakerOpen && o.LostHost == "" {
 		return engine.HeldByRetry(job, s.Now)
 	}
 	h := s.away()
@@ -164,7 +169,7 @@ func mayDo(job *hcp.Job, h *hcp.HeldBy, isProtected bool) []string {
 		}
 	}
 	switch {
-	case !engine.IsCancellable(job):
+	case !engine.IsCancellable(job), job.Kind == hcp.JobSetSecurityGroups:
 	case job.Kind.IsForOperators():
 		may = append(may, hcp.AsOperator+"cancel the job")
 	default:

@@ -50,7 +50,10 @@ func (t *turn) checkNICChange(kind hcp.JobKind, change hcp.NICChange) error {
 	isReplacement := func(n hcp.NIC) bool { return n.MAC != change.NIC.MAC && n.State == "" }
 	// The name that the VM recorded for a subnet may be another network's by now.
 	isDuplicate := func(n hcp.NICView) bool {
-		return n.Subnet == "" && !change.NIC.IsOnSubnet() && n.Network == change.Network || n.Subnet != "" && n.Subnet == string(change.NIC.Network)
+		if change.NIC.IsOnSubnet() {
+			return n.Subnet == string(change.NIC.Network)
+		}
+		return n.Subnet == "" && n.Network != "" && n.Network == change.Network
 	}
 	switch at := vm.NICAt(change.NIC.MAC); {
 	case busy >= 0:

@@ -25,6 +25,9 @@ type portSync struct {
 
 // syncPorts implements saga.Input.SyncPorts.
 func (a *adapter) syncPorts(ctx context.Context, token drivers.Token) (isDone bool, err error) {
+	if a.deps.CopiesInline {
+		return true, a.syncNow(ctx, token.VM)
+	}
 	s := a.portSync.Load()
 	if s == nil || s.token != token {
 		s = a.startPortSync(ctx, token)
@@ -35,11 +38,22 @@ func (a *adapter) syncPorts(ctx context.Context, token drivers.Token) (isDone bo
 		case <-brief.Done():
 		}
 	}
+	if s.isRunning() {
+		return false, nil
+	}
+	return true, s.err
+}
+
+// isRunning is false for nil.
+func (s *portSync) isRunning() bool {
+	if s == nil {
+		return false
+	}
 	select {
 	case <-s.done:
-		return true, s.err
+		return false
 	default:
-		return false, nil
+		return true
 	}
 }
 
@@ -51,13 +65,25 @@ func (a *adapter) startPortSync(ctx context.Context, token drivers.Token) *portS
 	go func() {
 		defer close(s.done)
 		defer cancel()
-		s.err = a.deps.Syncer.Sync(ctx, string(token.VM))
-		if s.err != nil && (ctx.Err() != nil || hcp.AsError(s.err).Code.Entry().Retryable) {
-			s.err = hcp.Errorf(hcp.CodeProviderUnavailable, hcp.ReasonNetworkProvider, "the VM's ports cannot be set up, because the network provider is unavailable").
-				WithCause(s.err)
-		}
+		s.err = a.syncNow(ctx, token.VM)
 	}()
 	return s
+}
+
+// syncNow gives each error that may pass one reason, which tells it from the errors of the hypervisor.
+func (a *adapter) syncNow(ctx context.Context, vm hcp.VMID) error {
+	err := a.deps.Syncer.Sync(ctx, string(vm))
+	if err != nil && (ctx.Err() != nil || hcp.AsError(err).Code.Entry().Retryable) {
+		return hcp.Errorf(hcp.CodeProviderUnavailable, hcp.ReasonNetworkProvider, "the VM's ports cannot be set up, because the network provider is unavailable").
+			WithHint("HCP retries automatically; the operator can see the cause with hcpctl provider list").WithCause(err)
+	}
+	return err
+}
+
+// skipsWorkers reports whether a job runs without the cluster's workers, so that an outage of the hypervisor does not
+// delay it. Under a freeze it goes to them, because they hold it.
+func (a *adapter) skipsWorkers(job *hcp.Job) bool {
+	return job.Kind == hcp.JobSetSecurityGroups && a.deps.Freezes != nil && a.deps.Freezes().Of(job.Cluster, job.Project, job.Kind) == nil
 }
 
 func (a *adapter) cancelPortSync() {

@@ -22,7 +22,7 @@ func (a *adapter) Submit(work engine.Work[saga.StepResult]) {
 	if remote != nil {
 		other = remote.cluster
 	}
-	a.deps.Workers.Submit(vm.Cluster, provider.Work{
+	w := provider.Work{
 		VM: vm.ID, Job: job.ID, Project: vm.Project, Kind: job.Kind, Mutates: run.Undo || !def.Steps[run.Step].Reads,
 		SourceHost: sourceHost(job), Begun: hasBegun(*job, run), Deadline: work.Deadline, Remote: other,
 		Do: func(ctx context.Context, s provider.Session) error {
@@ -51,7 +51,12 @@ func (a *adapter) Submit(work engine.Work[saga.StepResult]) {
 			r := saga.StepResult{Index: run.Step, StartedAt: now(), EndedAt: now(), Result: saga.Fail(err)}
 			work.Report(run, []saga.StepResult{r})
 		},
-	})
+	}
+	if a.skipsWorkers(job) {
+		go func() { _ = w.Do(context.Background(), provider.Session{}) }() // The error is only for the circuit breaker.
+		return
+	}
+	a.deps.Workers.Submit(vm.Cluster, w)
 }
 
 // staysOut reports whether a task of the job goes on at the hypervisor when the run
@@ -131,6 +136,9 @@ func (w *worker) input(i int, soFar saga.Change) saga.Input {
 	}
 	if vm.IsOnSubnet() {
 		in.SyncPorts = func(ctx context.Context) (bool, error) { return w.a.syncPorts(ctx, token) }
+	}
+	if w.job.Kind == hcp.JobRemoveNIC {
+		in.Stored = func(ctx context.Context) (hcp.Known, error) { return w.a.deps.Store.GetVM(ctx, "", string(vm.ID)) }
 	}
 	return in
 }

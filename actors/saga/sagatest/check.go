@@ -77,6 +77,7 @@ func (w *World) Check() []string {
 		wrong = append(wrong, w.checkJournal(id)...)
 		wrong = append(wrong, w.checkVolumes(st.VM)...)
 		wrong = append(wrong, w.checkNICs(st.VM)...)
+		wrong = append(wrong, w.checkSecurityGroups(st.VM)...)
 		wrong = append(wrong, w.checkHost(st.VM)...)
 		wrong = append(wrong, w.checkCopies(st.VM)...)
 		counted := st.VM.KeptHolds()

@@ -164,7 +164,9 @@ func (p *prover) prove(way Way) {
 	for _, s := range p.kinds[way.Kind].Steps {
 		p.vary(story{way, fails, s.Name})
 		if way.Kind != hcp.JobDelete && way.Kind != hcp.JobCleanup {
-			p.vary(story{way, cancels, s.Name})
+			if way.Kind != hcp.JobSetSecurityGroups { // Only a delete cancels it.
+				p.vary(story{way, cancels, s.Name})
+			}
 			p.vary(story{way, deleted, s.Name})
 		}
 	}

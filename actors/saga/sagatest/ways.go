@@ -29,7 +29,7 @@ func Ways() []Way {
 		}
 	}
 	return slices.Concat(moveWays(), cloneWays(), isoWays(), []Way{
-		captureWay(),
+		captureWay(), securityGroupWay(),
 		{hcp.JobCreate, "create", func(w *World) hcp.VMID { return w.NewVM("web").ID }, func(w *World, id hcp.VMID) {
 			w.expect(w.Command(CreateOf(w.asked[id], true)))
 		}, false},

@@ -131,6 +131,7 @@ type World struct {
 	second    *secondCluster // nil until a move is asked for
 	cloned    []string       // the VM and volume ID of each disk that a clone has got
 	captured  []hcp.ImageID  // whose files were stored
+	enforced  *[]string      // the security groups of the last sync
 	wasLate   bool           // A call has arrived late.
 
 	mu         sync.Mutex
