@@ -312,7 +312,7 @@ func moveOnSubnets(w subnetWorld) {
 	w.AddSim("plain", "far")
 	w.create("subnets", jsonMap{"name": "far", "vpc": "prod", "cidr": "10.0.9.0/24", "zone": "far"})
 	w.refuses(w.postVM("apart", jsonMap{"networks": refList("www", "far")}), "wrong_zone", "subnet far")
-	w.refuses(w.postVM("far", jsonMap{"networks": refList("far")}), "network", "port_security")
+	w.refuses(w.postVM("far", jsonMap{"zone": "", "networks": refList("far")}), "network", "port_security")
 	open := hcp.VMID(w.succeeds(w.postVM("open-2", jsonMap{"networks": refList("db"), "port_security": false})))
 	shareZone(t, w.Ops, "plain")
 	asOperator(t, w.World, "vm move late --to-cluster plain --dry-run", hcp.ExitConflict, "security groups (web)")
@@ -321,7 +321,7 @@ func moveOnSubnets(w subnetWorld) {
 		on := map[string]string{"db": "private", "far": "default"}[name]
 		done(t, w.Ops.Put("/v1/ops/subnets/"+w.ids["subnets/"+name]+"/vlan", jsonMap{"vlan": vlan, "clusters": jsonMap{"plain": on}}))
 	}
-	w.succeeds(w.postVM("far-2", jsonMap{"networks": refList("far"), "port_security": false}))
+	w.succeeds(w.postVM("far-2", jsonMap{"zone": "", "networks": refList("far"), "port_security": false}))
 	w.succeeds(w.P.Delete("/vms/far-2?now=true"))
 
 	// Each direction changes the port, so it waits for the provider before it starts the VM.
