@@ -8,7 +8,7 @@ prepare "make test"
 # Every package belongs to the first of these groups that matches it, or else to plain.
 # The crash proof runs one goroutine at a time, so the race detector would find nothing.
 proof='actors/saga/sagatest'
-system='drivers/libvirt|tests/(e2e|chaos|harness|iac)' # run by name below
+system='drivers/libvirt|tests/(e2e|chaos|harness|iac|network)' # run by name below
 race='(actors|cluster|transport|api|drivers/sim|persistence/(postgres|secrets|sqlite|sqlstore))(/.*)?'
 mapfile -t all < <(go list -f '{{if or .TestGoFiles .XTestGoFiles}}{{.ImportPath}}{{end}}' ./... | sed "s|^$(go list -m)|.|")
 mapfile -t race_packages < <(printf '%s\n' "${all[@]}" | grep -xE "./($race)" | grep -vxE "./$proof")
@@ -32,7 +32,7 @@ system_tests() {
 }
 
 e2e_tests() { system_tests tests/e2e tests/harness; }
-hypervisor_tests() { system_tests drivers/libvirt tests/chaos; }
+hypervisor_tests() { system_tests drivers/libvirt tests/network tests/chaos; }
 all_system_tests() { together e2e_tests hypervisor_tests; }
 
 # These mostly compute, but their servers have timeouts, so they yield less than background_tests.
