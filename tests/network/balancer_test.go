@@ -1,9 +1,12 @@
 package network_test
 
 import (
+	"errors"
 	"fmt"
 	"maps"
 	"net/netip"
+	"strings"
+	"syscall"
 	"testing"
 
 	"github.com/lotuscloud/hcp/internal/backend/network"
@@ -105,4 +108,74 @@ func (c *cloud) healthChecks(t *testing.T) {
 		b.startServers(t)
 		client.isSpreadOver(t, private, a, b)
 	})
+}
+
+func (c *cloud) balancerEdges(t *testing.T) {
+	vpc, open := c.publicVPC(t), c.openGroup(t)
+	s := c.subnet(t, vpc, 1)
+	locked := c.group(t)
+	member, client := c.boot(t, s, 10, "chassis3", open), c.boot(t, s, 11, "chassis2", locked)
+	foreign := c.boot(t, c.subnet(t, c.publicVPC(t), 1), 10, "chassis1")
+	eachVersion(t, func(t *testing.T, v int) {
+		private, public, floating := addressesIn(s, 100)[v], c.publicAddresses()[v], c.publicAddresses()[v]
+		inside, outside := netip.AddrPortFrom(private, balancedPort), netip.AddrPortFrom(public, balancedPort)
+		lb := c.newBalancer(vpc, v, []netip.Addr{private, public}, member)
+		c.sync(t, lb)
+		t.Run("FromAnotherVPC", func(t *testing.T) { foreign.reaches(t, member.host, outside) })
+		t.Run("MemberWithFloatingIP", func(t *testing.T) {
+			c.sync(t, network.FloatingIP{ID: c.newID("fip"), VPC: vpc.ID, Address: floating, Target: member.ip[v]})
+			c.outside.reaches(t, member.host, netip.AddrPortFrom(floating, webPort))
+			c.outside.reaches(t, member.host, outside)
+			wantClient(t, member.reaches(t, c.outside, c.outside.at(v, webPort)), floating)
+		})
+		t.Run("EgressRuleNamesTheMembers", func(t *testing.T) {
+			locked.RestrictEgress, locked.Rules = true, allow(webPort, network.Rule{Egress: true, Group: open.ID})
+			c.sync(t, locked)
+			client.stopsReaching(t, member.host, member.at(v, otherPort))
+			client.reaches(t, member.host, inside)
+			locked.Rules = nil
+			c.sync(t, locked)
+			client.stopsReaching(t, member.host, inside)
+			locked.RestrictEgress = false
+			c.sync(t, locked)
+		})
+		t.Run("NoMembers", func(t *testing.T) {
+			lb.Members = nil
+			c.sync(t, lb)
+			for h, to := range map[*host]netip.AddrPort{client.host: inside, c.outside: outside} {
+				harness.Eventually(t, patience, h.Name+" is refused", func() string {
+					if _, err := h.try("tcp", to, "hello"); !errors.Is(err, syscall.ECONNREFUSED) {
+						return fmt.Sprint(err)
+					}
+					return ""
+				})
+			}
+		})
+	})
+}
+
+// A floating IP that moved to a load balancer was not announced, so the public network kept the MAC address of its last
+// VPC. No traffic is sent meanwhile, because Linux would then ask for the address again.
+func (c *cloud) announcedBalancer(t *testing.T) {
+	open, from, to := c.openGroup(t), c.publicVPC(t), c.publicVPC(t)
+	old, member := c.boot(t, c.subnet(t, from, 1), 10, "chassis3", open), c.boot(t, c.subnet(t, to, 1), 10, "chassis3", open)
+	ip := network.FloatingIP{ID: c.newID("fip"), VPC: from.ID, Address: c.publicAddresses()[v4], Target: old.ip[v4]}
+	c.sync(t, ip)
+	c.outside.reaches(t, old.host, netip.AddrPortFrom(ip.Address, webPort))
+	member.reaches(t, c.outside, c.outside.at(v4, webPort))
+	macOf := func(ip netip.Addr) string {
+		_, mac, _ := strings.Cut(c.Exec(t, "outside", "ip", "neighbor", "show", ip.String()), "lladdr ")
+		mac, _, _ = strings.Cut(mac, " ")
+		return mac
+	}
+	c.remove(t, ip)
+	c.sync(t, c.newBalancer(to, v4, []netip.Addr{addressesIn(member.subnet, 100)[v4], ip.Address}, member))
+	harness.Eventually(t, patience, "the public network learns the new MAC address", func() string {
+		if got, want := macOf(ip.Address), macOf(to.Uplinks[v4].Address.Addr()); got != want || want == "" {
+			return fmt.Sprintf("it has %q, want %q", got, want)
+		}
+		return ""
+	})
+	c.outside.reaches(t, member.host, netip.AddrPortFrom(ip.Address, balancedPort))
+	c.outside.cannotReach(t, member.host, netip.AddrPortFrom(ip.Address, webPort))
 }

@@ -43,6 +43,8 @@ func startCloud(t *testing.T, chassis ...string) *cloud {
 	c.Exec(t, "outside", "sh", "-ec", fmt.Sprintf(`echo 2 >/proc/sys/net/ipv4/conf/public/arp_announce
 		ip route replace %s dev public src %s
 		ip route add %s dev public src %s metric 1`, harness.PublicCIDR, harness.Internet, harness.PublicCIDR6, harness.Internet6))
+	// OVN does not announce an IPv6 address that has moved, so the gateway has to ask again soon.
+	c.Exec(t, "outside", "sh", "-ec", "cd /proc/sys/net/ipv6/neigh/public; echo 1000 >base_reachable_time_ms; echo 1 >delay_first_probe_time")
 	return c
 }
 

@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/lotuscloud/hcp/internal/backend/network"
+	"github.com/lotuscloud/hcp/tests/harness"
 )
 
 func (c *cloud) outboundNAT(t *testing.T) {
@@ -80,5 +81,25 @@ func (c *cloud) privateAddresses(t *testing.T) {
 		c.outside.cannotReach(t, floating.host, floating.at(v, webPort))
 		c.outside.cannotReach(t, plain.host, netip.AddrPortFrom(vip, balancedPort))
 		c.outside.cannotReach(t, plain.host, netip.AddrPortFrom(vpc.Uplinks[v].Address.Addr(), webPort))
+	})
+}
+
+// A packet of the public network's MTU does not fit in a tunnel, and was dropped without an ICMP error.
+func (c *cloud) largeDatagrams(t *testing.T) {
+	vpc := c.publicVPC(t)
+	server := c.boot(t, c.subnet(t, vpc, 1), 10, "chassis3", c.openGroup(t))
+	eachVersion(t, func(t *testing.T, v int) {
+		public := netip.AddrPortFrom(c.publicAddresses()[v], webPort)
+		c.sync(t, network.FloatingIP{ID: c.newID("fip"), VPC: vpc.ID, Address: public.Addr(), Target: server.ip[v]})
+		c.outside.reaches(t, server.host, public)
+		harness.Eventually(t, patience, "the sender learns the path's MTU", func() string {
+			_, _ = c.outside.try("udp", public, strings.Repeat("x", 1440))
+			if route := c.Exec(t, "outside", "ip", "route", "get", public.Addr().String()); !strings.Contains(route, "mtu 1400") {
+				return route
+			}
+			return ""
+		})
+		_, err := exchange(c.outside.connect(t, public), strings.Repeat("x", 50_000), patience)
+		must(t, err)
 	})
 }

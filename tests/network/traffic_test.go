@@ -39,11 +39,21 @@ func TestTraffic(t *testing.T) {
 			"IsolatedLoadBalancer": c.isolatedLoadBalancer,
 			"HealthChecks":         c.healthChecks,
 			"VLAN":                 c.vlan,
+			"HealthCheckAddress":   c.healthCheckAddress,
+			"ForeignSources":       c.foreignSources,
+			"AnnouncedBalancer":    c.announcedBalancer,
+			"Broadcasts":           c.broadcasts,
+			"LargeDatagrams":       c.largeDatagrams,
+			"BalancerEdges":        c.balancerEdges,
 		} {
 			t.Run(name, func(t *testing.T) { t.Parallel(); scenario(t) })
 		}
 	})
 	t.Run("GatewayFailover", c.gatewayFailover)
+	// ovn-controller skips a flow that it cannot parse, and a skipped drop would leave a port open.
+	if errors := c.Exec(t, "outside", "sh", "-c", `grep -h 'error parsing' "$OVN_LOGDIR"/../*/ovn-controller.log; [ $? -le 1 ]`); errors != "" {
+		t.Error(errors)
+	}
 }
 
 func (c *cloud) overlappingVPCs(t *testing.T) {

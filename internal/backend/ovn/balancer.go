@@ -27,6 +27,9 @@ func (t *translation) loadBalancer(o network.LoadBalancer) {
 		options := dict{"reject": "true"}
 		if i > 0 {
 			options["neighbor_responder"] = "all" // A floating IP may come from another pool than the uplink's address.
+			// OVN announces only the addresses of NAT rules. Without one, routers would keep sending to a floating IP's
+			// last VPC. The listeners take precedence, and nothing answers on the other ports.
+			t.add(t.ref(tableNAT, o.ID, ip.String()), ovsdb.Row{"type": "dnat", "external_ip": ip.String(), "logical_ip": o.Addresses[0].String()}, t.ref(tableRouter, o.VPC))
 		}
 		for _, l := range o.Listeners {
 			balancer := t.add(t.ref(tableBalancer, o.ID, ip.String(), l.Protocol), ovsdb.Row{"name": name(o.ID, ip.String(), l.Protocol),

@@ -96,12 +96,14 @@ func relink(child ref, have, want []ref) (ops []ovsdb.Op) {
 	return ops
 }
 
-// dropUnusedPublicSwitch matches the public switch only if its localnet port is all that it has left.
+// dropUnusedPublicSwitch matches the public switch only if it has nothing left but its own rows.
 func (s settings) dropUnusedPublicSwitch() ovsdb.Op {
 	where := []ovsdb.Condition{ovsdb.Is(s.publicSwitch().uuid)}
 	for _, l := range links {
 		if l.parent == tableSwitch && l.child == tableSwitchPort {
 			where = append(where, ovsdb.Condition{l.column, "==", s.publicPort().uuid})
+		} else if l.parent == tableSwitch && l.child == tableACL {
+			where = append(where, ovsdb.Condition{l.column, "==", s.monitorACL(s.publicSwitch()).uuid})
 		} else if l.parent == tableSwitch {
 			where = append(where, ovsdb.Condition{l.column, "==", set{}})
 		}

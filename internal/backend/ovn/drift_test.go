@@ -20,6 +20,9 @@ func TestDriftIsFoundAndRepaired(t *testing.T) {
 		{"clear Logical_Switch_Port " + secured + " port_security", "vm_t"},
 		{"clear NAT " + nat + " external_ids", "fip_t"},
 		{"acl-del hcp_sg_web_t", "sg_web_t"},
+		{"lr-policy-del hcp_vpc_t", "vpc_t"},
+		{"meter-del hcp_vpc_t_control", "vpc_t"},
+		{"copp-del hcp_vpc_t", "vpc_t subnet_front_t subnet_back_t"},
 		{"qos-del hcp_subnet_front_t", "vm_t"},
 		{"destroy DHCP_Options " + dhcp, "subnet_back_t vm_t"},
 		{"clear Logical_Router_Port hcp_vpc_t_lrp gateway_chassis", "vpc_t"},
@@ -31,7 +34,7 @@ func TestDriftIsFoundAndRepaired(t *testing.T) {
 		{"pg-del hcp_sg_web_t", "sg_web_t vm_t"},
 		{"lsp-set-options hcp_public_t_localnet network_name=other", "vpc_t"},
 		{"ls-del hcp_public_t", "vpc_t"},
-		{"lr-del hcp_vpc_t", "vpc_t subnet_front_t subnet_back_t fip_t"},
+		{"lr-del hcp_vpc_t", "vpc_t subnet_front_t subnet_back_t fip_t lb_t"},
 		// These belong to ovn-northd or to the operator.
 		{"set Logical_Switch_Port " + secured + " up=true external_ids:note=mine", ""},
 		{"pg-add operators " + secured, ""},

@@ -1,6 +1,7 @@
 package ovn
 
 import (
+	"cmp"
 	"crypto/tls"
 	"crypto/x509"
 	"fmt"
@@ -24,6 +25,7 @@ type settings struct {
 	installation             string
 	publicNetwork            string
 	publicVLAN               int // 0: untagged
+	publicMTU                int
 	gatewayChassis           []string
 	vlanNetwork, vlanChassis string
 }
@@ -36,8 +38,8 @@ func invalidOption(name, problem string) error {
 }
 
 func settingsOf(c backend.Config) (s settings, err error) {
-	known := []string{"southbound", "mtu", "dns_servers", "public_network", "public_vlan", "gateway_chassis", "vlan_network",
-		"vlan_chassis", "tls_server_name", insecureOption}
+	known := []string{"southbound", "mtu", "dns_servers", "public_network", "public_vlan", "public_mtu", "gateway_chassis",
+		"vlan_network", "vlan_chassis", "tls_server_name", insecureOption}
 	if err = c.RefuseUnknown(known, []string{"ca", "cert", "key"}); err != nil {
 		return s, err
 	}
@@ -60,6 +62,9 @@ func settingsOf(c backend.Config) (s settings, err error) {
 		if s.publicVLAN, err = strconv.Atoi(o["public_vlan"]); err != nil || s.publicVLAN < 1 || s.publicVLAN > 4094 {
 			return s, invalidOption("public_vlan", "must be a number from 1 to 4094")
 		}
+	}
+	if s.publicMTU, err = strconv.Atoi(cmp.Or(o["public_mtu"], "1500")); err != nil || s.publicMTU < 1280 || s.publicMTU > 9000 {
+		return s, invalidOption("public_mtu", "must be a number from 1280 to 9000")
 	}
 	s.Settings, err = network.SettingsOf(o)
 	return s, err

@@ -30,6 +30,7 @@ func TestOpenValidates(t *testing.T) {
 		{"unix:/nb.sock", "public_vlan=4095", "from 1 to 4094"},
 		{"unix:/nb.sock", "gateway_chassis=a,a", "different chassis"},
 		{"unix:/nb.sock", "vlan_chassis=a,b", "one name"},
+		{"unix:/nb.sock", "public_mtu=jumbo", "public_mtu must be a number"},
 		{"unix:/nb.sock", "mtu=100", "mtu"},
 	} {
 		t.Run(test.endpoint+" "+test.option, func(t *testing.T) {

@@ -21,6 +21,10 @@ const (
 	tableRouterPort    = "Logical_Router_Port"
 	tableGateway       = "Gateway_Chassis"
 	tableRoute         = "Logical_Router_Static_Route"
+	tablePolicy        = "Logical_Router_Policy"
+	tableCoPP          = "Copp"
+	tableMeter         = "Meter"
+	tableMeterBand     = "Meter_Band"
 	tableNAT           = "NAT"
 	tableBalancer      = "Load_Balancer"
 	tableBalancerGroup = "Load_Balancer_Group"
@@ -35,18 +39,22 @@ type (
 // managed has the columns that HCP keeps, with the value that each has unless the translation sets it. It leaves out the
 // columns that only ovn-northd writes (such as up), those that operators may use for logging and mirroring, and links.
 var managed = map[string]ovsdb.Row{
-	tableSwitch: {"name": "", "other_config": dict{}, "load_balancer_group": set{}},
+	tableSwitch: {"name": "", "other_config": dict{}, "load_balancer_group": set{}, "copp": set{}},
 	tableSwitchPort: {"name": "", "type": "", "options": dict{}, "addresses": set{}, "port_security": set{}, "enabled": set{},
 		"parent_name": set{}, "tag_request": set{}, "tag": set{}, "dhcpv4_options": set{}, "dhcpv6_options": set{}},
 	tablePortGroup: {"name": ""},
 	tableACL:       {"priority": 0, "direction": "", "match": "", "action": "", "options": dict{}},
 	tableQoS:       {"priority": 0, "direction": "", "match": "", "action": dict{}, "bandwidth": dict{}},
 	tableDHCP:      {"cidr": "", "options": dict{}},
-	tableRouter:    {"name": "", "enabled": set{}, "options": dict{}, "load_balancer_group": set{}},
+	tableRouter:    {"name": "", "enabled": set{}, "options": dict{}, "load_balancer_group": set{}, "copp": set{}},
 	tableRouterPort: {"name": "", "mac": "", "networks": set{}, "enabled": set{}, "peer": set{}, "options": dict{},
 		"ipv6_ra_configs": dict{}, "ha_chassis_group": set{}},
-	tableGateway: {"name": "", "chassis_name": "", "priority": 0},
-	tableRoute:   {"ip_prefix": "", "nexthop": "", "output_port": set{}, "policy": set{}, "route_table": "", "options": dict{}},
+	tableGateway:   {"name": "", "chassis_name": "", "priority": 0},
+	tableRoute:     {"ip_prefix": "", "nexthop": "", "output_port": set{}, "policy": set{}, "route_table": "", "options": dict{}},
+	tablePolicy:    {"priority": 0, "match": "", "action": "", "options": dict{}},
+	tableCoPP:      {"name": "", "meters": dict{}},
+	tableMeter:     {"name": "", "unit": "", "bands": set{}},
+	tableMeterBand: {"action": "", "rate": 0, "burst_size": 0},
 	tableNAT: {"type": "", "external_ip": "", "logical_ip": "", "external_mac": set{}, "logical_port": set{},
 		"external_port_range": "", "allowed_ext_ips": set{}, "exempted_ext_ips": set{}, "options": dict{}},
 	tableBalancer:      {"name": "", "protocol": set{}, "vips": dict{}, "ip_port_mappings": dict{}, "selection_fields": set{}, "options": dict{}},
@@ -83,7 +91,7 @@ var links = []link{
 	{tableRouter, "ports", tableRouterPort, false},
 	{tableRouter, "static_routes", tableRoute, false},
 	{tableRouter, "nat", tableNAT, false},
-	{tableRouter, "policies", "Logical_Router_Policy", false},
+	{tableRouter, "policies", tablePolicy, false},
 	{tableRouterPort, "gateway_chassis", tableGateway, false},
 	{tableBalancerGroup, "load_balancer", tableBalancer, true},
 	{tableBalancer, "health_check", tableHealthCheck, false},

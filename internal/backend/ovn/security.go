@@ -59,27 +59,38 @@ func (t *translation) portGroup(owner string, role ...string) func(d direction, 
 }
 
 // baseline adds what holds for a subnet's secured ports, whatever their security groups. The explicit drops also end
-// the established connections of a removed rule. OVN itself admits its DHCP replies and health checks.
+// the established connections of a removed rule. OVN itself admits its DHCP replies and health checks. It also admits
+// all neighbor discovery and MLD, so no ACL can stop a VM's router advertisements.
 func (t *translation) baseline(o network.Subnet) {
-	const discovery = "arp || nd || mldv1 || mldv2"
 	acl := t.portGroup(o.ID, roleSecured)
 	acl(inbound, priorityDeny, "drop", "")
 	acl(outbound, priorityDeny, "drop", "")
-	acl(inbound, priorityBaseline, "allow", discovery+" || nd_ra")
-	acl(outbound, priorityBaseline, "allow", discovery+" || nd_rs || rarp") // QEMU sends RARP after a live migration.
-	acl(outbound, priorityBaseline, "allow", "eth.dst == $svc_monitor_mac") // replies to health checks
+	acl(inbound, priorityBaseline, "allow", "arp")
+	acl(outbound, priorityBaseline, "allow", "arp || rarp") // QEMU sends RARP after a live migration.
+	// These are the replies to health checks. OVN would flood other protocols to the ports without port security.
+	acl(outbound, priorityBaseline, "allow", "eth.dst == $svc_monitor_mac && (tcp || icmp)")
 	for _, cidr := range o.CIDRs {
-		// A VM may be a client of DHCP, but may not pose as the subnet's server or router.
+		// A VM may be a client of DHCP, but may not pose as the subnet's server.
 		if cidr.Addr().Is4() {
 			acl(outbound, priorityBaseline, "allow", fmt.Sprintf("ip4.dst == {255.255.255.255, %s} && udp.src == 68 && udp.dst == 67", network.Gateway(cidr)))
 			acl(outbound, priorityBaseline, "drop", "ip4 && udp.src == 67 && udp.dst == 68")
 		} else {
 			acl(outbound, priorityBaseline, "allow", "ip6.dst == ff02::1:2 && udp.src == 546 && udp.dst == 547")
-			acl(outbound, priorityBaseline, "drop", "nd_ra || (ip6 && udp.src == 547 && udp.dst == 546)")
+			acl(outbound, priorityBaseline, "drop", "ip6 && udp.src == 547 && udp.dst == 546")
 		}
 	}
+	t.reserveMonitorMAC(t.ref(tableSwitch, o.ID))
 	t.portGroup(o.ID, roleUngrouped)(outbound, priorityRule, "allow-related", "ip")
 }
+
+// reserveMonitorMAC keeps all ports of a switch from sending with the MAC address of OVN's health checks, which is
+// exempt from inbound ACLs. The checks themselves skip the stage that has this ACL.
+func (t *translation) reserveMonitorMAC(sw ref) {
+	t.add(t.monitorACL(sw), ovsdb.Row{"direction": string(outbound), "priority": priorityBaseline, "action": "drop",
+		"match": "eth.src == $svc_monitor_mac"}, sw)
+}
+
+func (s settings) monitorACL(sw ref) ref { return s.ref(tableACL, sw.owner, "monitor") }
 
 func (t *translation) securityGroup(o network.SecurityGroup) error {
 	acl := t.portGroup(o.ID)

@@ -13,8 +13,8 @@ import (
 const leaseSeconds = "3600"
 
 func (t *translation) subnet(o network.Subnet) error {
-	sw, balancers := t.ref(tableSwitch, o.ID), t.ref(tableBalancerGroup, o.VPC)
-	t.add(sw, ovsdb.Row{"name": name(o.ID), "load_balancer_group": balancers.uuid}).needs = []ref{balancers}
+	sw, balancers, copp := t.ref(tableSwitch, o.ID), t.ref(tableBalancerGroup, o.VPC), t.ref(tableCoPP, o.VPC)
+	t.add(sw, ovsdb.Row{"name": name(o.ID), "load_balancer_group": balancers.uuid, "copp": copp.uuid}).needs = []ref{balancers, copp}
 	var networks set
 	advertisements := dict{}
 	for _, cidr := range o.CIDRs {

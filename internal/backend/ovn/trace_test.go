@@ -22,6 +22,7 @@ func TestPacketsFollowTheObjects(t *testing.T) {
 	c.put(network.VM{ID: "vm_more", Ports: []network.Port{
 		{ID: "admin", Subnet: "subnet_front_t", MAC: "52:54:00:00:00:0a", Addresses: []netip.Addr{ip("10.0.1.10"), ip("fd00:0:0:1::a")}, Secured: true, Groups: []string{"sg_admin_t"}},
 		{ID: "plain", Subnet: "subnet_front_t", MAC: "52:54:00:00:00:0b", Addresses: []netip.Addr{ip("10.0.1.11"), ip("fd00:0:0:1::b")}, Secured: true},
+		{ID: "open", Subnet: "subnet_front_t", MAC: "52:54:00:00:00:0c", Addresses: []netip.Addr{ip("10.0.1.12")}},
 	}})
 	c.put(network.SecurityGroup{ID: "sg_admin_t", RestrictEgress: true, Rules: []network.Rule{
 		{Egress: true, Protocol: "tcp", FirstPort: 22, LastPort: 23, Group: "sg_web_t"},
@@ -42,6 +43,9 @@ func TestPacketsFollowTheObjects(t *testing.T) {
 			t.Errorf("%s: want %q, or no output if that is empty; got\n%s", what, want, got)
 		}
 	}
+	monitor := strings.Trim(c.NBCtl("get", tableGlobal, ".", "options:svc_monitor_mac"), `"`)
+	unsecured := fmt.Sprintf("inport == %q && eth.src == 52:54:00:00:00:02 && eth.dst == %s && ip.ttl == 64 && ",
+		c.object("vm_t").(network.VM).Ports[1].ID, c.routerMAC("subnet_back_t"))
 	for _, test := range [][3]string{
 		{"an open port", plain + toWeb + "ip4.src == 10.0.1.11 && ip4.dst == 10.0.1.5 && tcp.dst == 80", web},
 		{"a closed port", plain + toWeb + "ip4.src == 10.0.1.11 && ip4.dst == 10.0.1.5 && tcp.dst == 22", ""},
@@ -55,12 +59,24 @@ func TestPacketsFollowTheObjects(t *testing.T) {
 		{"DHCPv6", admin + "eth.dst == 33:33:00:01:00:02 && ip6.src == fe80::5054:ff:fe00:a && ip6.dst == ff02::1:2 && udp.src == 546 && udp.dst == 547",
 			"ia_addr = fd00:0:0:1::a, dns_server = {2001:db8::53}"},
 		{"outbound NAT", plain + toRouter + "ip4.src == 10.0.1.11 && ip4.dst == 198.51.100.1 && tcp.dst == 443", "arp.tpa = 0xc0000201"},
+		{"NAT without port security", unsecured + "ip4.src == 10.0.2.5 && ip4.dst == 198.51.100.1 && udp.dst == 53", "arp.tpa = 0xc0000201"},
+		{"a foreign source without port security", unsecured + "ip4.src == 203.0.113.9 && ip4.dst == 198.51.100.1 && udp.dst == 53", ""},
+		{"UDP to the health checks' MAC", admin + "eth.dst == " + monitor + " && ip4.src == 10.0.1.10 && ip4.dst == 10.0.1.12 && udp.dst == 53", ""},
+		{"the health checks' MAC from outside", `inport == "hcp_public_t_localnet" && ip.ttl == 64 && eth.src == ` + monitor + " && " + toUplink +
+			"ip4.src == 192.0.2.99 && ip4.dst == 10.0.1.5 && tcp.dst == 80", ""},
 		{"a floating IP", outside + toUplink + "ip4.src == 198.51.100.1 && ip4.dst == 192.0.2.20 && tcp.dst == 80", web},
 		{"a floating IP from inside", plain + toRouter + "ip4.src == 10.0.1.11 && ip4.dst == 192.0.2.20 && tcp.dst == 80", web},
 		{"the uplink as next hop", outside + toUplink + "ip4.src == 192.0.2.99 && ip4.dst == 10.0.1.5 && tcp.dst == 80", ""},
 		{"a private source from outside", outside + toUplink + "ip4.src == 10.0.1.10 && ip4.dst == 192.0.2.20 && tcp.dst == 80", ""},
 	} {
 		expect(test[0], test[1], test[2])
+	}
+
+	// Nothing limited the packets that a tenant sends to ovn-controller.
+	for meter, action := range map[string]string{"hcp_vpc_t_control": "put_dhcp_opts", "hcp_vpc_t_health": "handle_svc_check"} {
+		if !strings.Contains(c.SBCtl("--columns=actions", "find", "Logical_Flow", "controller_meter="+meter), action) {
+			t.Errorf("%s does not use the meter %s", action, meter)
+		}
 	}
 
 	balancer := c.object("lb_t").(network.LoadBalancer)

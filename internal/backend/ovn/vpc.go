@@ -5,14 +5,15 @@ import (
 	"fmt"
 	"net/netip"
 	"slices"
+	"strconv"
 
 	"github.com/lotuscloud/hcp/domain/hcp"
 	"github.com/lotuscloud/hcp/internal/backend/network"
 	"github.com/lotuscloud/hcp/internal/backend/ovn/ovsdb"
 )
 
-// publicOwner marks the public switch and its localnet port. They are part of every VPC with an uplink, and are removed
-// with the last one.
+// publicOwner marks the public switch, its localnet port and its own ACL. They are part of every VPC with an uplink, and
+// are removed with the last one.
 const publicOwner = "public"
 
 // maxGateways limits the chassis of one uplink, because all chassis keep BFD sessions with them.
@@ -24,7 +25,7 @@ func (s settings) publicPort() ref   { return s.ref(tableSwitchPort, publicOwner
 func (t *translation) vpc(o network.VPC) error {
 	router, balancers := t.ref(tableRouter, o.ID), t.ref(tableBalancerGroup, o.ID)
 	t.add(balancers, ovsdb.Row{"name": t.markedName(o.ID)})
-	t.add(router, ovsdb.Row{"name": name(o.ID), "load_balancer_group": balancers.uuid, "options": dict{
+	t.add(router, ovsdb.Row{"name": name(o.ID), "load_balancer_group": balancers.uuid, "copp": t.protectController(o.ID), "options": dict{
 		// By default, every router has flows and MAC bindings for every other router on the public switch.
 		"dynamic_neigh_routers": "true", "always_learn_from_arp_request": "false",
 		// Public addresses move between VPCs, and not every move is announced.
@@ -49,11 +50,16 @@ func (t *translation) vpc(o network.VPC) error {
 	public := t.publicSwitch()
 	t.add(public, ovsdb.Row{"name": name(publicOwner, t.installation)})
 	t.add(t.publicPort(), physicalPort(name(publicOwner, t.installation, "localnet"), "localnet", t.publicVLAN, dict{"network_name": t.publicNetwork}), public)
+	t.reserveMonitorMAC(public)
+	// With gateway_mtu, the sender of a packet that is too large for either side gets an ICMP error instead of silence.
+	port := ovsdb.Row{"networks": networks, "options": dict{"gateway_mtu": strconv.Itoa(min(t.MTU, t.publicMTU))}}
 	// OVN would announce the private addresses of load balancers along with the public ones.
-	uplink := t.connect(o.ID, router, public, ovsdb.Row{"networks": networks}, dict{"nat-addresses": "router", "exclude-lb-vips-from-garp": "true"})
+	uplink := t.connect(o.ID, router, public, port, dict{"nat-addresses": "router", "exclude-lb-vips-from-garp": "true"})
 	for i, chassis := range t.gatewaysOf(o.ID) {
 		t.add(t.ref(tableGateway, o.ID, chassis), ovsdb.Row{"name": name(o.ID) + "_" + chassis, "chassis_name": chassis, "priority": maxGateways - i}, uplink)
 	}
+	// OVN translates only the VPC's own addresses. It would route out any other source that an unsecured port makes up.
+	t.policy(o.ID, priorityDeny, "drop", "ip")
 	for _, cidr := range o.CIDRs {
 		t.hide(o.ID, cidr)
 	}
@@ -66,19 +72,26 @@ func (t *translation) outbound(o network.VPC, u network.Uplink, router ref) {
 	t.add(t.ref(tableRoute, o.ID, family(ip)), ovsdb.Row{"ip_prefix": netip.PrefixFrom(ip, 0).Masked().String(), "nexthop": u.Gateway.String()}, router)
 	for _, cidr := range o.CIDRs {
 		if cidr.Addr().Is4() == ip.Is4() {
+			t.policy(o.ID, priorityRule, "allow", fmt.Sprintf("%s.src == {%s, %s}", family(ip), cidr, ip))
 			t.add(t.ref(tableNAT, o.ID, family(ip)), ovsdb.Row{"type": "snat", "external_ip": ip.String(), "logical_ip": cidr.String()}, router)
 		}
 	}
 }
 
+// policy filters what a VPC routes to the public network, before source NAT.
+func (t *translation) policy(vpc string, priority int, action, match string) {
+	match = fmt.Sprintf("outport == %q && %s", name(vpc, "lrp"), match)
+	t.add(t.ref(tablePolicy, vpc, match), ovsdb.Row{"priority": priority, "action": action, "match": match}, t.ref(tableRouter, vpc))
+}
+
 // hide drops what the public network sends to or from a VPC's private addresses. It must be an ACL of the public switch,
 // because the router's policies see packets only after NAT, when legitimate ones have private destinations too.
 func (t *translation) hide(vpc string, cidr netip.Prefix) {
-	neighbor := "arp.tpa"
-	if cidr.Addr().Is6() {
-		neighbor = "nd.target"
+	match := fmt.Sprintf("%[1]s.dst == %[2]s || %[1]s.src == %[2]s", family(cidr.Addr()), cidr)
+	if cidr.Addr().Is4() { // No ACL can drop the neighbor solicitations of IPv6.
+		match += " || arp.tpa == " + cidr.String()
 	}
-	match := fmt.Sprintf("outport == %q && (%[2]s.dst == %[3]s || %[2]s.src == %[3]s || %[4]s == %[3]s)", name(vpc, "router"), family(cidr.Addr()), cidr, neighbor)
+	match = fmt.Sprintf("outport == %q && (%s)", name(vpc, "router"), match)
 	t.acl(vpc, t.publicSwitch(), inbound, priorityDeny, "drop", match)
 }
 
