@@ -16,6 +16,7 @@ import (
 
 // zone is a zone of the API. Names end with a dot.
 type zone struct {
+	ID         string  `json:"id,omitempty"`
 	Name       string  `json:"name,omitempty"`
 	Kind       string  `json:"kind,omitempty"`
 	Account    string  `json:"account,omitempty"`
@@ -34,6 +35,21 @@ type rrset struct {
 type record struct {
 	Content  string `json:"content"`
 	Disabled bool   `json:"disabled"`
+}
+
+// maxBatchBytes keeps a request below the smallest webserver-max-bodysize, which is 1 MiB.
+const maxBatchBytes = 1000 << 10
+
+// firstBatch returns as many record sets as fit one request, and at least one.
+func firstBatch(sets []rrset) []rrset {
+	size := 0
+	for i, s := range sets {
+		encoded, _ := json.Marshal(s) // It has only strings and numbers.
+		if size += len(encoded) + len(","); size > maxBatchBytes && i > 0 {
+			return sets[:i]
+		}
+	}
+	return sets
 }
 
 // bare returns a name of the API in the form of package dns.
@@ -94,9 +110,13 @@ func (a api) list(ctx context.Context) (zones []zone, err error) {
 	return zones, err
 }
 
-// get returns nil if the server has no such zone.
-func (a api) get(ctx context.Context, domain string) (z *zone, err error) {
-	if err = a.call(ctx, http.MethodGet, pathOf(domain), nil, &z); statusOf(err) == http.StatusNotFound {
+func (a api) get(ctx context.Context, domain string) (*zone, error) {
+	return a.read(ctx, pathOf(domain))
+}
+
+// read returns nil if the server has no such zone.
+func (a api) read(ctx context.Context, path string) (z *zone, err error) {
+	if err = a.call(ctx, http.MethodGet, path, nil, &z); statusOf(err) == http.StatusNotFound {
 		return nil, nil
 	}
 	return z, err

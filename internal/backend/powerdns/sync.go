@@ -7,7 +7,9 @@ import (
 	"hash/crc32"
 	"maps"
 	"net/http"
+	"net/url"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/lotuscloud/hcp/domain/hcp"
@@ -96,12 +98,15 @@ func (p *provider) update(ctx context.Context, account string, z dns.Zone) (wrot
 	case !p.hasSettings(have):
 		return true, p.call(ctx, http.MethodPut, pathOf(z.Domain), zone{Kind: p.kind, SerialRule: serialRule}, nil)
 	}
-	if patch := p.changes(have, z); len(patch) > 0 {
-		return true, p.call(ctx, http.MethodPatch, pathOf(z.Domain), zone{Sets: patch}, nil)
+	patch := p.changes(have, z)
+	for rest := patch; len(rest) > 0 && err == nil; {
+		batch := firstBatch(rest)
+		rest, err = rest[len(batch):], p.call(ctx, http.MethodPatch, pathOf(z.Domain), zone{Sets: batch}, nil)
 	}
-	return false, nil
+	return len(patch) > 0, err
 }
 
+// create leaves the record sets that do not fit its request to the next round.
 func (p *provider) create(ctx context.Context, account string, z dns.Zone) error {
 	zones, err := p.list(ctx)
 	if err != nil {
@@ -109,26 +114,28 @@ func (p *provider) create(ctx context.Context, account string, z dns.Zone) error
 	}
 	for _, other := range zones {
 		if p.marker.owner(other.Account) == "" {
-			if err := p.checkOverlap(ctx, z.Domain, bare(other.Name)); err != nil {
+			if err := p.checkOverlap(ctx, z.Domain, other); err != nil {
 				return err
 			}
 		}
 	}
-	body := zone{Name: z.Domain + ".", Kind: p.kind, Account: account, SerialRule: serialRule, Sets: p.sets(z, p.serial(nil))}
+	body := zone{Name: z.Domain + ".", Kind: p.kind, Account: account, SerialRule: serialRule, Sets: firstBatch(p.sets(z, p.serial(nil)))}
 	return p.call(ctx, http.MethodPost, "/zones?rrsets=false", body, nil)
 }
 
 // checkOverlap refuses a domain that overlaps a zone that is not the installation's. A domain may be below such a zone
 // if the operator shares out a parent in it, and no record there would be hidden.
-func (p *provider) checkOverlap(ctx context.Context, domain, foreign string) error {
+func (p *provider) checkOverlap(ctx context.Context, domain string, other zone) error {
+	foreign, _, _ := strings.Cut(other.Name, "..") // A zone of a view has a name such as example.com..internal.
+	foreign = bare(foreign)
 	if !dns.IsWithin(foreign, domain) && !dns.IsBelow(domain, foreign) {
 		return nil
 	}
-	taken := hcp.AsError(dns.DomainTaken()).WithCause(fmt.Errorf("%s overlaps the zone %s, which this installation did not create", domain, foreign))
+	taken := hcp.AsError(dns.DomainTaken()).WithCause(fmt.Errorf("%s overlaps the zone %s, which this installation did not create", domain, other.Name))
 	if !slices.ContainsFunc(p.Parents, func(parent string) bool { return dns.IsBelow(domain, parent) && dns.IsWithin(parent, foreign) }) {
 		return taken
 	}
-	above, err := p.get(ctx, foreign)
+	above, err := p.read(ctx, "/zones/"+url.PathEscape(other.ID))
 	if above == nil {
 		return err
 	}

@@ -203,3 +203,39 @@ func TestOtherZonesAreNeverTouchedOrHidden(t *testing.T) {
 		t.Errorf("a zone whose predecessor is left over: %v; want that one to be synced first", err)
 	}
 }
+
+// A zone went in one request, so one that had grown past webserver-max-bodysize could not be restored.
+func TestAZoneLargerThanARequestIsCreated(t *testing.T) {
+	s := powerdnstest.Start(t, "webserver-max-bodysize=1")
+	z, text := backendtest.Zone("example.com"), strings.Repeat("<", 15000) // JSON has six bytes for each.
+	data, err := dns.ParseValues("TXT", []string{text})
+	if err != nil {
+		t.Fatal(err)
+	}
+	for i := range 30 {
+		z.Sets = append(z.Sets, dns.RecordSet{Name: fmt.Sprintf("_%d.example.com", i), Type: "TXT", TTL: 1, Data: data})
+	}
+	apply(t, open(t, s.Config("one")), z)
+	expect(t, s, "_29.example.com", "TXT", text)
+}
+
+// A tenant could take a domain that the operator had only in a view. Views need PowerDNS 5.0, so this server is a fake.
+func TestZonesOfViewsAreNeverHidden(t *testing.T) {
+	const variant = `{"id": "corp.example.com..internal", "name": "corp.example.com..internal",
+		"rrsets": [{"name": "api.cloud.corp.example.com.", "type": "A", "records": [{"content": "192.0.2.1"}]}]}`
+	mux := http.NewServeMux()
+	for path, body := range map[string]string{"/zones": "[" + variant + "]", "/zones/corp.example.com..internal": variant} {
+		mux.HandleFunc("GET /api/v1/servers/localhost"+path, func(w http.ResponseWriter, _ *http.Request) { _, _ = fmt.Fprint(w, body) })
+	}
+	server := httptest.NewServer(mux)
+	defer server.Close()
+	c := (&powerdnstest.Server{URL: server.URL, APIKey: "key"}).Config("one")
+	c.Options["parent_domains"] = "cloud.corp.example.com"
+	b := open(t, c)
+	for _, domain := range []string{"example.com", "corp.example.com", "shop.corp.example.com", "api.cloud.corp.example.com"} {
+		z := backendtest.Zone(domain)
+		if _, err := b.Sync(t.Context(), z.ID, backendtest.Want(z)); err == nil || hcp.AsError(err).Message != hcp.AsError(dns.DomainTaken()).Message {
+			t.Errorf("%s: %v; want domain_taken", domain, err)
+		}
+	}
+}
