@@ -32,7 +32,7 @@ type Central struct {
 // New starts nothing, for tests that run their own servers with Serve. It skips the test if OVN is not installed.
 func New(t testing.TB) *Central {
 	t.Helper()
-	testenv.NeedTools(t, "ovsdb-tool", "ovsdb-server", "ovn-northd", "ovn-nbctl", "ovn-sbctl")
+	testenv.NeedTools(t, "ovsdb-tool", "ovsdb-server", "ovs-appctl", "ovn-northd", "ovn-nbctl", "ovn-sbctl")
 	dir, err := os.MkdirTemp("", "ovn") // The path of t.TempDir can be too long for a socket.
 	if err != nil {
 		t.Fatal(err)
@@ -64,14 +64,16 @@ func Start(t testing.TB) *Central {
 // Endpoint returns where the server of a name listens.
 func (c *Central) Endpoint(name string) string { return "unix:" + filepath.Join(c.Dir, name+".sock") }
 
-// Serve starts ovsdb-server on the file NAME.db, and returns when it accepts connections.
+// Serve starts ovsdb-server on the file NAME.db, and returns when it serves the database.
 func (c *Central) Serve(name string, args ...string) {
 	c.t.Helper()
 	c.start(name, "ovsdb-server", append(args, "--remote=p"+c.Endpoint(name), name+".db")...)
+	control := filepath.Join(c.Dir, name+".ctl") // It is opened after the endpoints.
 	c.Await(name+" to listen", func() bool {
-		conn, err := net.Dial("unix", filepath.Join(c.Dir, name+".sock"))
+		conn, err := net.Dial("unix", control)
 		return err == nil && conn.Close() == nil
 	})
+	c.Run("ovs-appctl", "-t", control, "version") // The server lists its databases only after one pass of its main loop.
 }
 
 // StartNorthd starts ovn-northd, and returns when it has processed the northbound database.
