@@ -404,6 +404,7 @@ const (
 	EventOrphansFound         = hcp.EventOrphansFound
 	EventPlacementRestored    = hcp.EventPlacementRestored
 	EventPlacementViolation   = hcp.EventPlacementViolation
+	EventProviderHealth       = hcp.EventProviderHealth
 	EventQuotaExceeded        = hcp.EventQuotaExceeded
 	EventResourceCreated      = hcp.EventResourceCreated
 	EventResourceDeleted      = hcp.EventResourceDeleted

@@ -140,7 +140,9 @@ func TestEveryOptionalBodyFieldIsClassified(t *testing.T) {
 		CreateVM.user_data CreateVM.user_data_base64 CreateVM.zone OpenConsole.type PutZone.members RegisterCluster.credentials
 		RegisterCluster.options ResizeVM.flavor RestoreVM.name UpdateCluster.endpoint UpdateCluster.name UpdateCluster.options
 		UpdateImage.orgs UpdatePolicy.actions UpdatePolicy.message UpdateVM.description UpdateVM.expires_at UpdateVM.labels
-		UpdateVM.name ZoneMember.labels CreateImage.checksum CreateImage.file_name CreateImage.sha256 AdoptMachine.take_over`)
+		UpdateVM.name ZoneMember.labels CreateImage.checksum CreateImage.file_name CreateImage.sha256 AdoptMachine.take_over
+		CloneVM.security_groups CreateVM.security_groups AddProvider.credentials AddProvider.endpoint AddProvider.options
+		UpdateProvider.credentials UpdateProvider.endpoint UpdateProvider.options UpdateIPPool.range`)
 	seen := map[string]bool{}
 	var walk func(reflect.Type)
 	walk = func(typ reflect.Type) {

@@ -1,10 +1,13 @@
 package api
 
 import (
+	"cmp"
+
 	"github.com/lotuscloud/hcp/api/auth"
 	v1 "github.com/lotuscloud/hcp/api/v1"
 	"github.com/lotuscloud/hcp/domain/hcp"
 	"github.com/lotuscloud/hcp/internal/backend/network"
+	"github.com/lotuscloud/hcp/internal/canonical"
 	"github.com/lotuscloud/hcp/internal/netsetup"
 	"github.com/lotuscloud/hcp/persistence"
 )
@@ -22,6 +25,8 @@ func ipPoolRoutes() []Route {
 		opsRoute("ops.ip_pools.update", "PATCH", one, auth.NetworkWrite, "ip-pool update", "Change an IP pool's range", v1.UpdateIPPool{}, view, (*Server).updateIPPool),
 		opsRoute("ops.ip_pools.addresses", "GET", one+"/addresses", auth.OpsNetworkRead, "ip-pool addresses", "List the addresses in use and their holders",
 			nil, v1.Page[v1.IPPoolAddress]{}, (*Server).listIPPoolAddresses),
+		opsRoute("ops.ip_pools.address", "GET", one+"/addresses/{address}", auth.OpsNetworkRead, "ip-pool addresses", "Show the holder of a public IP address",
+			nil, v1.IPPoolAddress{}, (*Server).getIPPoolAddress),
 		opsRoute("ops.ip_pools.delete", "DELETE", one, auth.NetworkWrite, "ip-pool delete", "Delete an IP pool that has no address in use", nil, nil, (*Server).deleteIPPool),
 	}
 }
@@ -60,8 +65,20 @@ func (s *Server) listIPPoolAddresses(c *call) (answer, error) {
 	if err != nil {
 		return answer{}, err
 	}
-	addresses, err := s.Setup.PoolAddresses(c.ctx, r.Value)
+	addresses, err := s.Setup.PoolAddresses(c.ctx, r.Value, "")
 	return okOr(v1.Page[v1.IPPoolAddress]{Items: addresses}, err)
+}
+
+func (s *Server) getIPPoolAddress(c *call) (answer, error) {
+	r, err := c.theIPPool()
+	if err != nil {
+		return answer{}, err
+	}
+	addresses, err := s.Setup.PoolAddresses(c.ctx, r.Value, canonical.IPIn(r.Value.CIDR.String(), c.params["address"]))
+	if err != nil || len(addresses) == 0 {
+		return answer{}, cmp.Or(err, error(hcp.NotFound("address")))
+	}
+	return ok(addresses[0])
 }
 
 func (s *Server) createIPPool(c *call) (answer, error) {

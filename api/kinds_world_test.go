@@ -8,7 +8,6 @@ import (
 	"strings"
 	"sync"
 	"testing"
-	"time"
 
 	"github.com/lotuscloud/hcp/api"
 	"github.com/lotuscloud/hcp/api/auth"
@@ -76,15 +75,7 @@ func guardedRoles() auth.RoleSet { return auth.NewRoleSet(guardedKinds().Descrip
 func kindWorld(t testing.TB, opts ...option) *world {
 	t.Helper()
 	w := newWorld(t, append(opts, func(d *api.Deps) { d.Kinds = guardedKinds() })...)
-	installation, rec, err := persistence.ReadInstallation(t.Context(), w.store)
-	must(t, err)
-	installation.Formats = map[hcp.Format]time.Time{}
-	for _, f := range guardedKinds().Formats() {
-		installation.Formats[f] = w.clock.Now()
-	}
-	rec.Body, err = json.Marshal(installation)
-	must(t, err)
-	w.commit(persistence.Commit{Records: []persistence.RecordChange{{Record: rec}}})
+	w.enableFormats(guardedKinds().Formats()...)
 	return w
 }
 

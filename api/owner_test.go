@@ -80,7 +80,7 @@ func (o *owner) Do(ctx context.Context, c hcp.Command) (hcp.Answer, error) {
 		body, err := json.Marshal(m)
 		return hcp.Answer{Status: 200, Body: body}, err
 	case hcp.VerbClusterLook:
-		body, err := json.Marshal(hcp.ClusterInfo{Networks: []string{"default", "secret-bridge"}})
+		body, err := json.Marshal(hcp.ClusterInfo{Networks: []string{"default", "secret-bridge", "vmbr0", "vmbr1"}})
 		return hcp.Answer{Status: 200, Body: body}, err
 	case hcp.VerbClusterGPUs:
 		body, err := json.Marshal([]hcp.GPU{{GPUAddress: hcp.GPUAddress{Cluster: c.Cluster, Host: "secret-host", Device: "secret-gpu"}}})

@@ -42,6 +42,9 @@ func mergeSchema(s *wire.Schemas, r Route) *huma.Schema {
 	for name, field := range plain.Properties {
 		if _, canReset := r.resets[name]; !canReset {
 			required := *field
+			if _, isMap := field.AdditionalProperties.(*huma.Schema); isMap { // Its members can still be removed.
+				required = *patch.Properties[name]
+			}
 			required.Nullable = false
 			patch.Properties[name] = &required
 		}

@@ -39,6 +39,10 @@ func (w *world) validBody(r api.Route) any {
 		"vms.set_security_groups": `{"security_groups":[]}`,
 		"ops.vms.migrate":         `{}`,
 		"ops.gpu_pools.create":    `{"name":"fresh"}`, "ops.gpu_pools.add": gpuDevices, "ops.gpu_pools.remove": gpuDevices,
+		"ops.providers.add": `{"name":"fresh","driver":"sim-dns"}`, "ops.providers.update": `{"options":{"mtu":"1400"}}`,
+		"ops.providers.credentials": `{"credentials":{}}`, "ops.vlans.set": vlanBody(121, "vmbr0:121"),
+		"ops.ip_pools.create":     `{"name":"fresh","cidr":"198.51.100.0/24","gateway":"198.51.100.1","range":"198.51.100.5-198.51.100.9"}`,
+		"ops.ip_pools.update":     `{"range":"203.0.113.10-203.0.113.99"}`,
 		"placement_groups.create": `{"name":"cache","rule":"affinity"}`,
 	}
 	b, has := bodies[r.ID]

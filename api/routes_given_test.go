@@ -27,6 +27,9 @@ func (w *world) gives(r api.Route, vm string) {
 	if strings.HasSuffix(r.ID, "_iso") || r.ID == "vms.capture" || r.ID == "images.delete" {
 		w.allowImages()
 	}
+	if isNetworkSetup(r) || r.ID == "vms.set_security_groups" {
+		w.allowSubnets()
+	}
 	if r.Action == "ops.vm.move" {
 		w.allowMove(vm)
 	}

@@ -35,6 +35,10 @@ func (w *world) concrete(r api.Route, project, vm, job string) string {
 	values["delivery"], values["host"], values["nic"], values["gpu_pool"] = "dlv_1", "target-1", defaultMAC, "l40s"
 	values["network"], values["event_consumer"] = frontID, "billing"
 	values["address"], values["user"], values["node"] = "10.7.0.5", "sa:ci", "n1"
+	values["provider"], values["ip_pool"], values["subnet"] = "net", "public", "demo/www"
+	if r.ID == "ops.ip_pools.address" {
+		values["address"] = "203.0.113.10"
+	}
 	if r.ID == "images.delete" {
 		values["image"] = "captured"
 	}

@@ -34,6 +34,7 @@ func TestWithoutTheBusReadsGoOnAndCommandsSayWhenToComeBack(t *testing.T) {
 	w.allowNICs("web")
 	w.allowMove("web")
 	w.allowGPUs()
+	w.allowSubnets()
 	w.allowCopies("web")
 	plain := w.created("plain").ResourceID
 	w.allowCopies("plain")

@@ -12,7 +12,7 @@ import (
 )
 
 func vlanRoutes() []Route {
-	const one = "/subnets/{subnet}/vlan"
+	const one = "/vlans/{subnet}"
 	return []Route{
 		opsRoute("ops.vlans.list", "GET", "/vlans", auth.OpsNetworkRead, "vlan list", "List the VLAN mappings of subnets", nil, v1.Page[v1.VLANMapping]{}, (*Server).listVLANs),
 		opsRoute("ops.vlans.get", "GET", one, auth.OpsNetworkRead, "vlan get", "Show a subnet's VLAN mapping", nil, v1.VLANMapping{}, (*Server).getVLAN),

@@ -18,6 +18,7 @@ import (
 	"github.com/lotuscloud/hcp/api/auth"
 	v1 "github.com/lotuscloud/hcp/api/v1"
 	"github.com/lotuscloud/hcp/domain/hcp"
+	"github.com/lotuscloud/hcp/internal/backend/simulated"
 	"github.com/lotuscloud/hcp/internal/clock"
 	"github.com/lotuscloud/hcp/internal/ident"
 	"github.com/lotuscloud/hcp/internal/sqlitetest"
@@ -50,6 +51,8 @@ type world struct {
 	image                 hcp.Image
 	flavor                hcp.Flavor
 
+	providers *simulated.World
+
 	token, ops, other string
 	accessKey, keyID  string // of the service account ci
 
@@ -72,7 +75,7 @@ func newWorld(t testing.TB, opts ...option) *world {
 	must(t, err)
 	deps := api.Deps{Store: store, Commander: w.owner, Wakes: w.wakes, Images: w.images, Consoles: w.consoles, Issuer: w.issuer, Sealer: plainSealer{}, Keyring: keyring{},
 		Clock: w.clock, IDs: w.ids, Log: slog.New(slog.NewTextHandler(w.logs, &slog.HandlerOptions{Level: slog.LevelDebug})),
-		Metrics: func(api.Observation) {}, Version: "test", Limits: api.Limits{Refusals: 100000}}
+		Metrics: func(api.Observation) {}, Version: "test", Limits: api.Limits{Refusals: 100000}, Setup: w.simulatedSetup()}
 	for _, o := range opts {
 		o(&deps)
 	}

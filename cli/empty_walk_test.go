@@ -72,10 +72,10 @@ func emptyCases() map[string]emptyCase {
 		"sim lose-task":          {refused: simFlags, harmless: "when", args: "clone"},
 		"sim oob":                {refused: simFlags, harmless: "host id image installation marker name power", args: "create"},
 		"ui":                     {refused: projectFlags + "theme", harmless: "replay"},
-		"vm clone":               {refused: projectFlags + "label network", harmless: "description expires"},
+		"vm clone":               {refused: projectFlags + "label network security-group", harmless: "description expires"},
 		"vm rebuild":             {refused: projectFlags + "image"},
 		"vm console":             {refused: projectFlags, harmless: "type viewer"},
-		"vm create":              {refused: projectFlags + "flavor image label network place ssh-key", harmless: "description expires placement-group user-data zone"},
+		"vm create":              {refused: projectFlags + "flavor image label network place security-group ssh-key", harmless: "description expires placement-group user-data zone"},
 		"vm edit":                {refused: projectFlags, harmless: "editor", args: "web-1 --yes"},
 		"vm move":                {refused: projectFlags + "to-cluster"},
 		"vm resize":              {refused: projectFlags, harmless: "flavor", args: "web-1 --disk-gib 9"},
@@ -92,6 +92,13 @@ func emptyCases() map[string]emptyCase {
 		}
 	}
 	add(emptyCase{refused: serverFlags + "cluster host"}, "gpu-pool add, gpu-pool remove")
+	const providerFlags = serverFlags + "credentials-file tls-ca tls-cert tls-key "
+	add(emptyCase{refused: providerFlags + "driver endpoint option"}, "provider add")
+	add(emptyCase{refused: providerFlags + "endpoint option remove-option"}, "provider update")
+	add(emptyCase{refused: providerFlags}, "provider credentials")
+	add(emptyCase{refused: serverFlags + "cidr gateway range"}, "ip-pool create, ip-pool update")
+	add(emptyCase{refused: serverFlags + "cluster"}, "vlan set")
+	add(emptyCase{refused: serverFlags}, "ip-pool delete, provider check, provider delete, vlan delete")
 	add(emptyCase{refused: serverFlags + "gpu-pool"}, "flavor create")
 	add(emptyCase{refused: projectFlags}, "image delete, vm capture, vm iso insert")
 	add(emptyCase{refused: projectFlags + "reason"}, "vm iso eject")
@@ -130,7 +137,7 @@ const relabeledVM = "{apiVersion: hcp/v1, kind: VM, metadata: {name: web-1, labe
 // readOnlyCommands are the commands that change nothing, besides every list, get, describe, explain and history.
 const readOnlyCommands = `audit export, audit verify, auth can-i, bulk wait, cluster gpus, gpu-pool devices, cluster orphans, completion, config check, config path,
 	config view, context show, context test, diff, doctor, event watch, explain, export, graph, host drain-status, job explain, job timeline, job wait,
-	network addresses, policy report, quota verify, schema, search, service-account get-key, sim count, sim sessions, sim status, support-bundle, system data-keys,
+	ip-pool addresses, network addresses, policy report, quota verify, schema, search, service-account get-key, sim count, sim sessions, sim status, support-bundle, system data-keys,
 	subscription deliveries, subscription delivery, subscription secret, subscription status,
 	system freezes, system nodes, system status, system store, token print, version, vm explain, vm history, vm wait, wait, watch,
 	top, usage, usage intervals, vm logs, vm metrics, vm ssh, whoami, zone capabilities, zone capacity,`

@@ -110,12 +110,16 @@ func (a *app) ipPoolUpdate(names wordsFunc) *cobra.Command {
 
 func (a *app) ipPoolAddresses(names wordsFunc) *cobra.Command {
 	return &cobra.Command{
-		Use: "addresses POOL", Short: "List the addresses in use and their holders (operators)", Args: a.wantArgs(1, 1, "IP pool"), ValidArgsFunction: a.completeOne(names),
-		Example: examples(example{"Show which resource has which address", "ip-pool addresses public"}, example{"Include IDs", "ip-pool addresses public -o wide"}),
+		Use: "addresses POOL [ADDRESS]", Short: "List the addresses in use and their holders (operators)", Args: a.wantArgs(1, 2, "IP pool"), ValidArgsFunction: a.completeOne(names),
+		Example: examples(example{"Show which resource has which address", "ip-pool addresses public"}, example{"Look up one address", "ip-pool addresses public 203.0.113.10"}),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			o, err := a.ops()
 			if err != nil {
 				return err
+			}
+			if len(args) == 2 {
+				address, err := o.GetIPPoolAddress(cmd.Context(), args[0], args[1])
+				return showItem(a, "ip-pool", args[0], ipPoolAddressListing, address, err)
 			}
 			page, err := o.IPPoolAddresses(cmd.Context(), args[0])
 			if err != nil {

@@ -54,11 +54,11 @@ func (a *app) providerCommands() *cobra.Command {
 
 // warnAboutProvider prints in full what a table may cut short.
 func (a *app) warnAboutProvider(p v1.Provider) {
-	if p.Health.Cause != "" {
-		a.warn("provider " + p.Name + " is failing: " + p.Health.Cause + "; " + p.Health.Hint)
-	}
-	for _, warning := range p.Health.Warnings {
-		a.warn("provider " + p.Name + " is degraded: " + warning)
+	switch h := p.Health; h.State {
+	case "failing":
+		a.warn("provider " + p.Name + " is failing: " + h.Cause + "; " + h.Hint)
+	case "degraded":
+		a.warn("provider " + p.Name + " is degraded: " + strings.Join(h.Warnings, "; "))
 	}
 }
 

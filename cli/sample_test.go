@@ -124,7 +124,7 @@ func (s *sampleServer) find(method, path string) (best *apiOperation) {
 var absent = []string{"next_page_token", "error", "failure", "denied", "unreached", "unchecked", "drift", "blockers", "move", "version_ref"}
 
 // endings are words that let a command end well.
-var endings = []string{"succeeded", "ready", "copied", "present", "active", "running", "ok", "tenant"}
+var endings = []string{"succeeded", "ready", "copied", "present", "active", "running", "ok", "healthy", "tenant"}
 
 func (s *sampleServer) value(field string, schema *apiSchema, depth int) any {
 	schema = s.doc.resolve(schema)
@@ -147,6 +147,8 @@ func (s *sampleServer) value(field string, schema *apiSchema, depth int) any {
 		return []any{s.value(field, schema.Items, depth+1)}
 	case kind == "time":
 		return "2026-12-01T11:00:00Z"
+	case field == "fixed_addresses": // Its keys are the networks of the VM's NICs.
+		return map[string]any{s.word("network"): s.word("address")}
 	case strings.HasPrefix(kind, "map of"):
 		return map[string]any{"key": s.value(field, schema.mapValue(), depth+1)}
 	case kind == "integer" || kind == "number":
@@ -167,7 +169,7 @@ func (s *sampleServer) value(field string, schema *apiSchema, depth int) any {
 
 func (s *sampleServer) word(field string) string {
 	switch field {
-	case "id":
+	case "id", "subnet":
 		return cmp.Or(s.id, s.name)
 	case "name", "subject":
 		return s.name

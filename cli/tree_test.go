@@ -113,6 +113,12 @@ var commandArgs = withKindArgs(map[string][]string{
 	"cluster gpus":             {"lab"}, "gpu-pool list": {}, "gpu-pool get": {"l40s"}, "gpu-pool describe": {"l40s"}, "gpu-pool devices": {"l40s"},
 	"gpu-pool create": {"l40s"}, "gpu-pool delete": {"l40s", "--yes"},
 	"gpu-pool add": {"l40s", "gpu0", "--cluster", "lab", "--host", "kvm1"}, "gpu-pool remove": {"l40s", "gpu0", "--cluster", "lab", "--host", "kvm1"},
+	"provider list": {}, "provider get": {"ovn"}, "provider describe": {"ovn"}, "provider add": {"ovn", "--driver", "ovn"}, "provider check": {"ovn"},
+	"provider update": {"ovn", "--option", "mtu=1400"}, "provider credentials": {"ovn", "--credentials-stdin"}, "provider delete": {"ovn", "--yes"},
+	"ip-pool list": {}, "ip-pool get": {"public"}, "ip-pool describe": {"public"}, "ip-pool addresses": {"public"}, "ip-pool delete": {"public", "--yes"},
+	"ip-pool create": {"public", "--cidr", "203.0.113.0/24", "--gateway", "203.0.113.1", "--range", "203.0.113.10-203.0.113.99"},
+	"ip-pool update": {"public", "--range", "203.0.113.10-203.0.113.99"},
+	"vlan list":      {}, "vlan get": {"demo/web"}, "vlan describe": {"demo/web"}, "vlan set": {"demo/web", "--vlan", "120", "--cluster", "lab=vmbr0:120"}, "vlan delete": {"demo/web", "--yes"},
 	"host list": {}, "host get": {"kvm1"}, "host describe": {"kvm1"}, "host cordon": {"kvm1"}, "host uncordon": {"kvm1"},
 	"user list": {}, "user update": {"corp:alice", "--sign-out", "--reason", "lost"}, "group list": {}, "group set": {"staff", "corp:alice"}, "group delete": {"staff", "--yes"},
 	"role set": {"starter", "vm.start"}, "role delete": {"starter", "--yes"}, "service-account list": {}, "service-account create": {"nightly"},
@@ -241,7 +247,7 @@ func argsOf(path string) ([]string, bool) {
 
 // stdinOf is what a command that reads standard input gets.
 func stdinOf(path string) string {
-	if path == "cluster credentials" {
+	if strings.HasSuffix(path, " credentials") {
 		return `{"user":"root"}`
 	}
 	return "token"

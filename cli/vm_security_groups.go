@@ -30,7 +30,8 @@ func (a *app) vmSecurityGroups() *cobra.Command {
 			return p.SetSecurityGroups(ctx, vm, nil, opts...)
 		})
 	clearAll.Use, clearAll.Args, clearAll.ValidArgsFunction = "clear VM", a.wantArgs(1, 1, "VM"), a.completeOne(a.vmNames)
-	clearAll.Example = examples(example{"Deny all inbound connections, and allow all outbound ones", "vm security-groups clear web-1"})
+	clearAll.Example = examples(example{"Deny all inbound connections, and allow all outbound ones", "vm security-groups clear web-1"},
+		example{"Check whether the change is allowed", "vm security-groups clear web-1 --dry-run"})
 	return a.group("security-groups", "Change the security groups of a VM", set, add, remove, clearAll)
 }
 
@@ -41,7 +42,8 @@ func (a *app) groupCommand(verb, summary string, send sendGroups) *cobra.Command
 	cmd := &cobra.Command{
 		Use: verb + " VM GROUP...", Short: summary, Args: a.wantArgs(2, -1, "VM and at least one security group"),
 		Long:    summary + ", and wait until the change is in force. The VM can keep running.",
-		Example: examples(example{summary, "vm security-groups " + verb + " web-1 web ssh"}),
+		Example: examples(example{summary, "vm security-groups " + verb + " web-1 web ssh"},
+			example{"Check whether the change is allowed", "vm security-groups " + verb + " web-1 web --dry-run"}),
 		ValidArgsFunction: func(cmd *cobra.Command, args []string, prefix string) ([]string, cobra.ShellCompDirective) {
 			if groups, isKind := a.kind("security-group"); isKind && len(args) > 0 {
 				return a.completeOne(groups.names)(cmd, nil, prefix)

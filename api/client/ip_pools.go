@@ -42,6 +42,11 @@ func (o *Ops) IPPoolAddresses(ctx context.Context, pool string) (v1.Page[v1.IPPo
 	return get[v1.Page[v1.IPPoolAddress]](ctx, o.c, ipPoolPath(pool)+"/addresses", nil)
 }
 
+// GetIPPoolAddress returns the holder of an address that is in use.
+func (o *Ops) GetIPPoolAddress(ctx context.Context, pool, address string) (v1.IPPoolAddress, error) {
+	return get[v1.IPPoolAddress](ctx, o.c, ipPoolPath(pool)+"/addresses/"+escape(address), nil)
+}
+
 // DeleteIPPool deletes a pool that has no address in use.
 func (o *Ops) DeleteIPPool(ctx context.Context, pool string, opts ...CallOption) error {
 	return remove(ctx, o.c, ipPoolPath(pool), opts)

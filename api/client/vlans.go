@@ -27,4 +27,4 @@ func (o *Ops) DeleteVLANMapping(ctx context.Context, subnet string, opts ...Call
 	return remove(ctx, o.c, vlanPath(subnet), opts)
 }
 
-func vlanPath(subnet string) string { return ops + "/subnets/" + escape(subnet) + "/vlan" }
+func vlanPath(subnet string) string { return ops + "/vlans/" + escape(subnet) }

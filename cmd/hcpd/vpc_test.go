@@ -33,6 +33,8 @@ func TestInvalidNetworkResourcesAreRefused(t *testing.T) {
 		"vpc x cidr=::ffff:10.0.0.0/112":                         "invalid_cidr /cidr",
 		"vpc x cidr=10.0.0.0/16 ipv6_cidr=10.1.0.0/16":           "invalid_cidr /ipv6_cidr",
 		"vpc x cidr=203.0.0.0/16":                                "cidr_overlaps /cidr: .*public network",
+		"vpc x cidr=10.0.0.0/16 ipv6_cidr=2001:db8::/48":         "invalid_cidr /ipv6_cidr: .*fc00::/7",
+		"vpc x cidr=2001:db8::/48":                               "invalid_cidr /cidr: .*fc00::/7",
 		subnet + "cidr=10.0.1.128/25":                            `CONFLICT cidr_overlaps /cidr: 10.0.1.128/25 overlaps subnet a, which has \[10.0.1.0/24\]`,
 		subnet + "cidr=10.0.0.0/20":                              "cidr_overlaps",
 		subnet + "cidr=10.1.0.0/24":                              "outside_vpc /cidr",

@@ -74,7 +74,12 @@ func TestNICsOnSubnetsShareOneDefaultRoutePerIPVersion(t *testing.T) {
 
 func TestWindowsGetsBothAddressesAndTheMTU(t *testing.T) {
 	for on, want := range map[string]string{
-		hcp.OnOVN: "      - type: dhcp\n      - type: dhcp6\n",
+		hcp.OnOVN: `      - type: dhcp
+      - type: static6
+        address: "fd00:1::5/64"
+        gateway: "fd00:1::1"
+        dns_nameservers: ["10.0.0.53"]
+`,
 		"br0:12": `      - type: static
         address: "10.0.1.5/24"
         gateway: "10.0.1.1"

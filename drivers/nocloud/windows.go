@@ -50,6 +50,9 @@ func windowsNetworkConfig(nics []hcp.NIC) []byte {
 		if v4.Address != "" {
 			n.DNS = nil // They are listed once.
 		}
+		if v6.DHCP { // Windows would send DHCPv6 from a random link-local address, which port security drops.
+			_, v6 = offered(n)
+		}
 		writeWindowsSubnet(&b, v6, "dhcp6", "static6", n.DNS)
 	}
 	return []byte(b.String())

@@ -123,9 +123,10 @@ func (s *Service) OpsPoolView(ctx context.Context, p network.Pool) (v1.OpsIPPool
 	return v1.OpsIPPool{IPPool: PoolView(p), CIDR: p.CIDR.String(), Gateway: p.Gateway.String(), Range: p.Range, Used: len(used), CreatedAt: p.CreatedAt}, err
 }
 
-// PoolAddresses returns the addresses of a pool that are in use, in ascending order, with their holders.
-func (s *Service) PoolAddresses(ctx context.Context, p network.Pool) ([]v1.IPPoolAddress, error) {
-	used, err := s.Store.AddressesOf(ctx, p.ID, "")
+// PoolAddresses returns the addresses of a pool that are in use, in ascending order, with their holders. A
+// non-empty only selects that address.
+func (s *Service) PoolAddresses(ctx context.Context, p network.Pool, only string) ([]v1.IPPoolAddress, error) {
+	used, err := s.Store.AddressesOf(ctx, p.ID, only)
 	addresses := make([]v1.IPPoolAddress, 0, len(used))
 	for _, a := range used {
 		st, err := persistence.ResourcesOf(s.Store).LoadResource(ctx, string(a.VM))

@@ -54,7 +54,7 @@ func TestABackupOfSchema21IsRestoredAndMigrated(t *testing.T) {
 		s := from.open(t)
 		fill(t, s, 2)
 		closed(t, s)
-		from.exec(t, `drop table resources; drop table edges; drop table usage_intervals; drop table usage_open; drop table deliveries;
+		from.exec(t, `drop table resources; drop table edges; drop table usage_intervals; drop table usage_open; drop table deliveries; drop table claims;
 			delete from goose_db_version where version_id > 21`)
 		path, m := create(t, from)
 		if _, has := m.Rows["resources"]; has || m.Schema > 21 {

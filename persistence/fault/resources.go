@@ -42,3 +42,12 @@ func (f *Store) StrandedResources(ctx context.Context, limit int) ([]persistence
 		return persistence.ResourcesOf(f.Store).StrandedResources(ctx, limit)
 	})
 }
+
+// ClaimHolder implements persistence.Claims.
+func (f *Store) ClaimHolder(ctx context.Context, c resource.Claim, claimant string) (string, error) {
+	claims, err := persistence.ClaimsOf(f.Store)
+	if err != nil {
+		return "", err
+	}
+	return around(ctx, f, "ClaimHolder", func() (string, error) { return claims.ClaimHolder(ctx, c, claimant) })
+}

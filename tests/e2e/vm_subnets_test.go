@@ -319,7 +319,7 @@ func moveOnSubnets(w subnetWorld) {
 	asOperator(t, w.World, "vm move open-2 --to-cluster plain --dry-run", hcp.ExitConflict, "not mapped to a VLAN")
 	for name, vlan := range map[string]int{"db": 12, "far": 13} {
 		on := map[string]string{"db": "private", "far": "default"}[name]
-		done(t, w.Ops.Put("/v1/ops/subnets/"+w.ids["subnets/"+name]+"/vlan", jsonMap{"vlan": vlan, "clusters": jsonMap{"plain": on}}))
+		done(t, w.Ops.Put("/v1/ops/vlans/"+w.ids["subnets/"+name], jsonMap{"vlan": vlan, "clusters": jsonMap{"plain": on}}))
 	}
 	w.succeeds(w.postVM("far-2", jsonMap{"zone": "", "networks": refList("far"), "port_security": false}))
 	w.succeeds(w.P.Delete("/vms/far-2?now=true"))

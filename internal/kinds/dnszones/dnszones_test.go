@@ -34,24 +34,23 @@ func newWorld(t *testing.T) *world {
 }
 
 // expect submits a request, and checks that it is refused for a reason or, without one, that its job succeeds.
-func (w *world) expect(reason, kind, verb, target string, b body) *hcp.Error {
+func (w *world) expect(reason, kind, verb, target string, b body) {
 	w.t.Helper()
 	answer, err := w.Submit(kind, verb, target, b)
 	switch {
 	case err != nil && hcp.AsError(err).Reason == reason:
-		return hcp.AsError(err)
+		return
 	case err != nil || reason != "":
 		w.t.Fatalf("%s %s %.200v: %v; want the reason %q", verb, kind, b, err, reason)
 	}
 	if w.Settle(); w.Job(answer.Job).State != hcp.JobSucceeded {
 		w.t.Fatalf("%s %s %v: %+v", verb, kind, b, w.Job(answer.Job))
 	}
-	return nil
 }
 
-func (w *world) zone(reason, name, domain string) *hcp.Error {
+func (w *world) zone(reason, name, domain string) {
 	w.t.Helper()
-	return w.expect(reason, dnszones.KindZone, resource.Create, "", body{"name": name, "domain": domain})
+	w.expect(reason, dnszones.KindZone, resource.Create, "", body{"name": name, "domain": domain})
 }
 
 // record creates a record in the zone shop from its values, or from other fields. The nth that succeeds is named rN.
@@ -63,7 +62,7 @@ func (w *world) record(reason, host, recordType string, values ...any) {
 	} else {
 		b["values"] = values
 	}
-	if w.expect(reason, dnszones.KindRecord, resource.Create, "", b) == nil {
+	if w.expect(reason, dnszones.KindRecord, resource.Create, "", b); reason == "" {
 		w.created++
 	}
 }
@@ -92,7 +91,8 @@ func TestProjectsCannotOverlap(t *testing.T) {
 	w.Project.ID = hcp.ProjectID(ident.Random().New(hcp.KindProject))
 	w.Put(persistence.RecordProject, string(w.Project.ID), w.Project)
 	for _, domain := range []string{"BÜCHER.example.com", "a.b.bücher.example.com", "example.com"} {
-		if err := w.zone("domain_taken", "mine", domain); !reflect.DeepEqual(err, hcp.AsError(dns.DomainTaken())) {
+		_, err := w.Submit(dnszones.KindZone, resource.Create, "", body{"name": "mine", "domain": domain})
+		if err == nil || !reflect.DeepEqual(hcp.AsError(err), hcp.AsError(dns.DomainTaken())) {
 			t.Errorf("the error for %s says more than that it is taken: %+v", domain, err)
 		}
 	}

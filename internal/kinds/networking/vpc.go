@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"net/netip"
 
+	"github.com/lotuscloud/hcp/domain/hcp"
 	"github.com/lotuscloud/hcp/internal/kind"
 )
 
@@ -42,9 +43,24 @@ func VPCKind() kind.Kind {
 		Name: KindVPC, Noun: "VPC", DefaultLimit: 20,
 		Summary: "A VPC is a private network of a project, which routes between its subnets and to the public network",
 		Example: VPCSpec{CIDR: "10.0.0.0/16"},
-		Admit:   func(o *VPC) error { return admitCIDRs(&o.Spec.CIDR, &o.Spec.IPv6CIDR, 32) },
+		Admit:   admitVPC,
 		Prepare: connectVPC,
 	})
+}
+
+// admitVPC keeps global IPv6 addresses away from the public network. OVN cannot filter neighbor discovery, so a router
+// would claim the address of a load balancer there, even if another machine has it.
+func admitVPC(o *VPC) error {
+	if err := admitCIDRs(&o.Spec.CIDR, &o.Spec.IPv6CIDR, 32); err != nil || o.Spec.Isolated {
+		return err
+	}
+	for i, cidr := range o.Spec.CIDRs() {
+		if cidr.Addr().Is6() && !cidr.Addr().IsPrivate() {
+			return hcp.InvalidField([]string{"/cidr", "/ipv6_cidr"}[i], "invalid_cidr",
+				"the IPv6 range must be within fc00::/7, such as fd00:1::/48, unless the VPC is isolated")
+		}
+	}
+	return nil
 }
 
 // connectVPC also runs in an update, which therefore connects a VPC that is older than the IP pool.
