@@ -117,23 +117,30 @@ func (a *app) completeMany(words wordsFunc) cobra.CompletionFunc {
 // completeFlag registers completion of a flag's value. It fails only for a flag
 // that does not exist, which every test of the tree would show.
 func (a *app) completeFlag(cmd *cobra.Command, flag string, words wordsFunc) {
-	err := cmd.RegisterFlagCompletionFunc(flag, func(cmd *cobra.Command, _ []string, prefix string) ([]string, cobra.ShellCompDirective) {
+	a.onCompleteFlag(cmd, flag, func(cmd *cobra.Command, _ []string, prefix string) ([]string, cobra.ShellCompDirective) {
 		return a.complete(cmd, words, nil, prefix)
 	})
-	if err != nil {
-		panic(err)
+}
+
+// onCompleteFlag registers fn only when a shell asks for completions. Cobra keeps it in a global map, which would keep
+// the whole command tree of every run in a program that embeds hcpctl.
+func (a *app) onCompleteFlag(cmd *cobra.Command, flag string, fn cobra.CompletionFunc) {
+	if cmd.Flag(flag) == nil {
+		panic("no flag " + flag + " to complete")
+	}
+	if slices.Contains(a.args, cobra.ShellCompRequestCmd) || slices.Contains(a.args, cobra.ShellCompNoDescRequestCmd) {
+		if err := cmd.RegisterFlagCompletionFunc(flag, fn); err != nil {
+			panic(err)
+		}
 	}
 }
 
 // completeFlagOrFile is completeFlag for a flag that also takes a file, which the shell offers if no word matches.
 func (a *app) completeFlagOrFile(cmd *cobra.Command, flag string, words wordsFunc) {
-	err := cmd.RegisterFlagCompletionFunc(flag, func(cmd *cobra.Command, _ []string, prefix string) ([]string, cobra.ShellCompDirective) {
+	a.onCompleteFlag(cmd, flag, func(cmd *cobra.Command, _ []string, prefix string) ([]string, cobra.ShellCompDirective) {
 		found, _ := a.complete(cmd, words, nil, prefix)
 		return found, cobra.ShellCompDirectiveDefault
 	})
-	if err != nil {
-		panic(err)
-	}
 }
 
 func (a *app) completeGlobalFlags(root *cobra.Command) {

@@ -42,7 +42,7 @@ func (a *app) uiCommand() *cobra.Command {
 	readOnly := f.Bool("read-only", false, "disable all actions that make changes")
 	plain := f.Bool("plain", false, "use line-by-line output, for screen readers and pipes")
 	replay := f.String("replay", "", "replay a recording saved with ctrl+r")
-	_ = cmd.RegisterFlagCompletionFunc("theme", cobra.FixedCompletions(model.Themes(), cobra.ShellCompDirectiveNoFileComp))
+	a.onCompleteFlag(cmd, "theme", cobra.FixedCompletions(model.Themes(), cobra.ShellCompDirectiveNoFileComp))
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		if !slices.Contains(model.Themes(), opt.Theme) {
 			return usage("invalid_flag", "unknown theme %q; valid themes are %s", opt.Theme, strings.Join(model.Themes(), ", "))
