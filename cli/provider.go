@@ -32,7 +32,8 @@ var providerListing = listing[v1.Provider]{
 
 func (a *app) providerCommands() *cobra.Command {
 	provider := reads[v1.Provider]{a, "provider", providerListing, ofOps(a, (*client.Ops).ListProviders), oneOfOps(a, (*client.Ops).GetProvider)}
-	remove := a.deleteCommand("provider", "Unregister providers that no resource needs", "HCP removes its record and its credentials. Nothing is deleted at the provider.",
+	remove := a.deleteCommand("provider", "Unregister providers that no resource needs", "HCP removes its record and its credentials. Nothing is deleted at the provider. "+
+		"A simulated provider can be removed at any time.",
 		provider.words, func(ctx context.Context, o *client.Ops, name string, key client.CallOption) error {
 			return o.DeleteProvider(ctx, name, key)
 		},

@@ -43,6 +43,8 @@ func TestInvalidNetworkResourcesAreRefused(t *testing.T) {
 		subnet + "cidr=fd00:1::/56":                              "invalid_cidr /cidr: .*/64",
 		subnet + "cidr=10.0.2.0/24 ipv6_cidr=fd00:2::/64":        "outside_vpc /ipv6_cidr",
 		subnet + "cidr=10.0.2.0/24 dns_servers=dns.example":      "invalid_address /dns_servers",
+		subnet + "cidr=10.0.2.0/24 dns_servers=224.0.0.1":        "invalid_address /dns_servers",
+		subnet + "cidr=10.0.2.0/24 dns_servers=2001:db8::53":     "invalid_address /dns_servers: .*IP version",
 		subnet + "cidr=10.0.2.0/24 zone=nowhere":                 "NOT_FOUND not_found /zone",
 		subnet + "cidr=10.0.2.0/24 vpc=" + theirs.ID:             "NOT_FOUND not_found /vpc",
 		subnet + "cidr=10.0.2.1/24 vpc=later":                    "invalid_cidr /cidr",
@@ -52,7 +54,7 @@ func TestInvalidNetworkResourcesAreRefused(t *testing.T) {
 		rule + "protocol=udp cidr=0.0.0.0/0 ports=90-80":         "invalid_ports",
 		rule + "protocol=icmp cidr=0.0.0.0/0 ports=8":            "invalid_ports",
 		rule + "protocol=any":                                    "one_of",
-		rule + "protocol=any cidr=::/0 remote_group=a":           "one_of",
+		rule + "protocol=any cidr=::/0 remote_group=a":           "one_of.*clear the old field",
 		rule + "protocol=any cidr=10.0.0.1/8":                    "invalid_cidr",
 		rule + "protocol=any remote_group=b":                     "other_vpc /remote_group",
 		balancer + "listeners=http/80":                           "invalid_listener",
@@ -134,6 +136,14 @@ func TestAnIPPoolGivesEachAddressOnce(t *testing.T) {
 	n.has(n.do("create", "floating-ip six load_balancer=six pool=six"), "ip_address=2001:db8::11")
 	n.fails("create", "vpc x cidr=10.0.0.0/16 ipv6_cidr=fd00:2::/48", "NO_CAPACITY .*create an isolated VPC")
 	n.has(n.do("create", "vpc four cidr=10.0.0.0/16"), "nat_addresses=[203.0.113.10]")
+}
+
+func TestAFloatingIPAvoidsANewPoolThatItsVPCOverlaps(t *testing.T) {
+	n := newVPCTenant(t)
+	n.do("create", "vpc a cidr=10.0.0.0/16", "subnet a vpc=a zone=local cidr=10.0.1.0/24", "load-balancer a subnet=a listeners=tcp/80")
+	n.ok("ops ip-pool create newer --cidr 10.0.200.0/24 --gateway 10.0.200.1 --range 10.0.200.10-10.0.200.20")
+	n.fails("create", "floating-ip x load_balancer=a pool=newer", "cidr_overlaps /load_balancer")
+	n.has(n.do("create", "floating-ip a load_balancer=a"), "ip_address=203.0.113.11")
 }
 
 func TestNetworkResourcesInUseAndTheirGraph(t *testing.T) {

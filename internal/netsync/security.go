@@ -2,6 +2,7 @@ package netsync
 
 import (
 	"context"
+	"slices"
 
 	"github.com/lotuscloud/hcp/domain/hcp"
 	"github.com/lotuscloud/hcp/internal/backend"
@@ -34,7 +35,7 @@ func (r reader) groupOfRule(ctx context.Context, id string) ([]string, error) {
 	return []string{o.Spec.Group}, err
 }
 
-// membersOfGroup returns the VMs whose ports have the group's rate limits.
+// membersOfGroup returns the VMs whose ports depend on the group's settings.
 func (r reader) membersOfGroup(ctx context.Context, id string) (ids []string, err error) {
 	o, isWanted, err := load[networking.SecurityGroupSpec, struct{}](ctx, r, id)
 	if !isWanted {
@@ -86,9 +87,12 @@ func portOf(nic networking.NIC, isSecured bool, groups []networking.SecurityGrou
 	for _, g := range groups {
 		if g.Spec.VPC == nic.VPC {
 			port.Groups = append(port.Groups, g.ID)
-			port.IngressMbps, port.EgressMbps = lowerLimit(port.IngressMbps, g.Spec.IngressMbps), lowerLimit(port.EgressMbps, g.Spec.EgressMbps)
 		}
+		port.IngressMbps, port.EgressMbps = lowerLimit(port.IngressMbps, g.Spec.IngressMbps), lowerLimit(port.EgressMbps, g.Spec.EgressMbps)
 	}
+	// A NIC in another VPC must not be a way around the VM's groups.
+	port.RestrictEgress = len(port.Groups) == 0 && len(groups) > 0 &&
+		!slices.ContainsFunc(groups, func(g networking.SecurityGroup) bool { return !g.Spec.RestrictEgress })
 	return port
 }
 

@@ -32,7 +32,7 @@ func ParseValues(recordType string, values []string) (data []string, err error) 
 	case recordType == "CNAME" && len(data) > 1:
 		return nil, errors.New("a CNAME record has exactly one value")
 	case size > maxSetBytes:
-		return nil, fmt.Errorf("the values can have at most %d bytes in total", maxSetBytes)
+		return nil, fmt.Errorf("the values can have at most %d bytes in total in zone file syntax, where a non-ASCII byte takes four", maxSetBytes)
 	}
 	slices.Sort(data)
 	return data, nil

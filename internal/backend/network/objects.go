@@ -53,8 +53,8 @@ type Port struct {
 	Subnet, MAC string
 	Addresses   []netip.Addr // which DHCP offers
 	// Secured ports send only from their own addresses, and pass only DHCP, ARP, neighbor discovery and what one of their
-	// groups allows. Without groups, they allow all outbound connections and no inbound ones.
-	Secured                 bool
+	// groups allows. Without groups, they allow no inbound connections, and all outbound ones unless RestrictEgress.
+	Secured, RestrictEgress bool
 	Groups                  []string
 	IngressMbps, EgressMbps int // as the VM sees it; 0: unlimited
 }

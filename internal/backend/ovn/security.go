@@ -33,7 +33,7 @@ const (
 // The port groups of a subnet. A change of members makes OVN recompute a group, so there is no global one.
 const (
 	roleSecured   = "secured"   // all ports with port security
-	roleUngrouped = "ungrouped" // those of them without a security group
+	roleUngrouped = "ungrouped" // those of them without a security group or restricted egress
 )
 
 func (t *translation) acl(owner string, parent ref, d direction, priority int, action, match string) {

@@ -64,7 +64,7 @@ func (t *translation) vm(o network.VM) {
 		if p.Secured {
 			port.columns["addresses"], port.columns["port_security"] = address, address
 			port.parents = append(port.parents, t.ref(tablePortGroup, p.Subnet, roleSecured))
-			if len(p.Groups) == 0 {
+			if len(p.Groups) == 0 && !p.RestrictEgress {
 				port.parents = append(port.parents, t.ref(tablePortGroup, p.Subnet, roleUngrouped))
 			}
 		}

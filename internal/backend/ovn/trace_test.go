@@ -22,6 +22,7 @@ func TestPacketsFollowTheObjects(t *testing.T) {
 	c.put(network.VM{ID: "vm_more", Ports: []network.Port{
 		{ID: "admin", Subnet: "subnet_front_t", MAC: "52:54:00:00:00:0a", Addresses: []netip.Addr{ip("10.0.1.10"), ip("fd00:0:0:1::a")}, Secured: true, Groups: []string{"sg_admin_t"}},
 		{ID: "plain", Subnet: "subnet_front_t", MAC: "52:54:00:00:00:0b", Addresses: []netip.Addr{ip("10.0.1.11"), ip("fd00:0:0:1::b")}, Secured: true},
+		{ID: "closed", Subnet: "subnet_front_t", MAC: "52:54:00:00:00:0d", Addresses: []netip.Addr{ip("10.0.1.13")}, Secured: true, RestrictEgress: true},
 		{ID: "open", Subnet: "subnet_front_t", MAC: "52:54:00:00:00:0c", Addresses: []netip.Addr{ip("10.0.1.12")}},
 	}})
 	c.put(network.SecurityGroup{ID: "sg_admin_t", RestrictEgress: true, Rules: []network.Rule{
@@ -52,6 +53,7 @@ func TestPacketsFollowTheObjects(t *testing.T) {
 		{"a spoofed source", plain + toWeb + "ip4.src == 10.0.1.10 && ip4.dst == 10.0.1.5 && tcp.dst == 80", ""},
 		{"a rule by group", admin + toWeb + "ip6.src == fd00:0:0:1::a && ip6.dst == fd00:0:0:1::5 && tcp.dst == 23", web},
 		{"restricted egress", admin + toWeb + "ip4.src == 10.0.1.10 && ip4.dst == 10.0.1.5 && tcp.dst == 80", ""},
+		{"restricted egress without a group", `inport == "closed" && eth.src == 52:54:00:00:00:0d && ` + toWeb + "ip4.src == 10.0.1.13 && ip4.dst == 10.0.1.5 && tcp.dst == 80", ""},
 		{"ICMPv6", plain + toAdmin + "ip6.src == fd00:0:0:1::b && ip6.dst == fd00:0:0:1::a && icmp6.type == 128", `output("admin")`},
 		{"another EtherType", plain + "eth.dst == 52:54:00:00:00:01 && eth.type == 0x88b5", ""},
 		{"DHCP", admin + "eth.dst == ff:ff:ff:ff:ff:ff && ip4.src == 0.0.0.0 && ip4.dst == 255.255.255.255 && udp.src == 68 && udp.dst == 67",

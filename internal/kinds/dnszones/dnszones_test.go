@@ -118,7 +118,7 @@ func TestWhichDomainsAreAllowed(t *testing.T) {
 	w.zone("", "old", "shop.internal")
 
 	p, version, err := backend.Find(t.Context(), w.Store, backend.DNS)
-	p.Options = map[string]string{"parent_domains": "cloud.example.com", "only_parent_domains": "true"}
+	p.Options = map[string]string{"parent_domains": "cloud.example.com", "only_parent_domains": "true", "nameservers": "ns1.dns.cloud.example.com"}
 	r := persistence.Record{Kind: persistence.RecordProvider, ID: p.ID, Name: p.Name, Parent: string(backend.DNS), Version: version}
 	if r.Body, _ = json.Marshal(p); err == nil {
 		err = w.Store.Commit(t.Context(), persistence.Commit{Records: []persistence.RecordChange{{Record: r}}})
@@ -129,6 +129,7 @@ func TestWhichDomainsAreAllowed(t *testing.T) {
 	for _, domain := range []string{"example.org", "cloud.example.com", "xcloud.example.com"} {
 		w.zone("domain_not_allowed", "shop", domain)
 	}
+	w.zone("domain_taken", "shop", "dns.cloud.example.com") // It contains the name server.
 	w.zone("", "shop", "shop.cloud.example.com")
 	w.expect("", dnszones.KindZone, resource.Update, "old", body{"description": "still allowed", "domain": "Shop.internal."})
 }
@@ -157,6 +158,7 @@ func TestRecordsAreValidatedAndExclusive(t *testing.T) {
 		w.record("invalid_host", host, "A", "192.0.2.1")
 	}
 	w.record("invalid_host", "@", "CNAME", "example.org")
+	w.record("invalid_value", "loop", "CNAME", "Loop.example.com")
 	w.record("invalid_host", "example.com.", "CNAME", "example.org")
 	w.record("invalid_host", "@", "NS", "ns.example.org")
 	w.record("invalid_host", "*", "NS", "ns.example.org")

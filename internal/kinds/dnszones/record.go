@@ -97,10 +97,10 @@ func qualify(host, domain string) (string, error) {
 		return domain, nil
 	case isAbsolute && dns.IsBelow(name, domain):
 		return name, nil
-	case isAbsolute:
-		return "", invalid("host", "invalid_host", "a host with a trailing dot must be below "+domain, "omit the dot, or use @ for the zone's domain")
 	case name == domain:
 		return "", invalid("host", "invalid_host", "host is relative to the zone, and must not repeat its domain", "use @")
+	case isAbsolute:
+		return "", invalid("host", "invalid_host", "a host with a trailing dot must be below "+domain, "omit the dot for a name relative to the zone")
 	case dns.IsBelow(name, domain):
 		return "", invalid("host", "invalid_host", "host is relative to the zone, and must not repeat its domain", "use "+strings.TrimSuffix(name, "."+domain))
 	case len(name)+1+len(domain) > dns.MaxName:
@@ -130,6 +130,11 @@ func prepareRecord(ctx context.Context, o *Record, env kind.Env) error {
 func checkTarget(ctx context.Context, o *Record, env kind.Env) error {
 	var is4 bool
 	switch s := o.Spec; {
+	case s.Type == "CNAME":
+		if target, _ := dns.ParseValues(s.Type, s.Values); slices.Contains(target, o.Status.FQDN+".") {
+			return hcp.InvalidField("/values", "invalid_value", "a CNAME cannot point to its own name")
+		}
+		return nil
 	case s.Type == "NS":
 		servers, err := dns.ParseValues(s.Type, s.Values)
 		if slices.ContainsFunc(servers, func(server string) bool { return dns.IsWithin(server, o.Status.FQDN+".") }) {

@@ -74,7 +74,7 @@ func checkDomain(domain string, options dns.Options) error {
 	case options.OnlyParents && !slices.ContainsFunc(options.Parents, func(parent string) bool { return dns.IsBelow(domain, parent) }):
 		return invalid("domain", "domain_not_allowed", "this cloud allows only zones below "+strings.Join(options.Parents, ", "),
 			"use a domain such as shop."+options.Parents[0])
-	case slices.ContainsFunc(options.Parents, func(parent string) bool { return dns.IsWithin(parent, domain) }):
+	case slices.ContainsFunc(slices.Concat(options.Parents, options.Nameservers), func(name string) bool { return dns.IsWithin(name, domain) }):
 		return dns.DomainTaken()
 	}
 	return nil

@@ -77,7 +77,9 @@ func takeFromPool(ctx context.Context, o *FloatingIP, env kind.Env) error {
 	if name := o.Spec.Pool; name != "" {
 		pools = slices.DeleteFunc(pools, func(p network.Pool) bool { return p.Name != name && string(p.ID) != name })
 	} else if o.Spec.Address == "" {
-		pools = ofVersion(pools, true)
+		if pools, err = ownNetworkFirst(ctx, o, env, ofVersion(pools, true)); err != nil {
+			return err
+		}
 	}
 	if len(pools) == 0 {
 		e := *hcp.NotFound("IP pool").WithHint("list the pools with hcpctl ip-pool list, or ask the operator to create one")
@@ -96,6 +98,20 @@ func takeFromPool(ctx context.Context, o *FloatingIP, env kind.Env) error {
 	return reserve(ctx, env, pools[at].Network(), o.Spec.Address)
 }
 
+// ownNetworkFirst prefers the pools on the network of the target's NAT address, which its VPC cannot overlap.
+func ownNetworkFirst(ctx context.Context, o *FloatingIP, env kind.Env, pools []network.Pool) ([]network.Pool, error) {
+	vpc, err := vpcOfTarget(ctx, o, env, true)
+	var own, others []network.Pool
+	for _, p := range pools {
+		if p.CIDR.Contains(vpc.Status.NATAddress(true)) {
+			own = append(own, p)
+		} else {
+			others = append(others, p)
+		}
+	}
+	return append(own, others...), err
+}
+
 // attach checks that traffic can reach a new target.
 func attach(ctx context.Context, o *FloatingIP, env kind.Env) error {
 	ip, pointer := o.Status.IP(), "/load_balancer"
@@ -112,33 +128,43 @@ func attach(ctx context.Context, o *FloatingIP, env kind.Env) error {
 	if o.Spec.VM == "" && o.Spec.LoadBalancer == "" || o.Stored != nil && *o.Stored == o.Spec {
 		return nil
 	}
-	id, err := vpcOfTarget(ctx, o, env)
-	if err != nil {
+	switch vpc, err := vpcOfTarget(ctx, o, env, ip.Is4()); {
+	case err != nil:
 		return err
-	}
-	if id == "" {
+	case vpc.ID == "":
 		return conflict(pointer, "not_on_subnet", "the target has no address of the floating IP's version on a subnet", "attach it to a subnet, or use a floating IP of the other version")
-	}
-	vpc, err := Get[VPCSpec, VPCStatus](ctx, env.Store, o.Project, KindVPC, id)
-	if err == nil && !vpc.Status.IsPublic(ip.Is4()) {
-		return conflict(pointer, "vpc_isolated", "VPC "+vpc.Name+" is not connected to the public network",
+	case !vpc.Status.IsPublic(ip.Is4()):
+		return conflict(pointer, "vpc_isolated", "VPC "+vpc.Name+" has no public address of the floating IP's version",
 			"use a VPC that is not isolated; if it is older than the IP pool, any update connects it")
+	case slices.ContainsFunc(vpc.Spec.CIDRs(), func(cidr netip.Prefix) bool { return cidr.Contains(ip) }):
+		return conflict(pointer, "cidr_overlaps", "the floating IP "+ip.String()+" is within the range of VPC "+vpc.Name, "use a floating IP of another pool")
 	}
-	return err
+	return nil
 }
 
-// vpcOfTarget returns an empty ID if the target has no address of the floating IP's version.
-func vpcOfTarget(ctx context.Context, o *FloatingIP, env kind.Env) (string, error) {
-	is4 := o.Status.IP().Is4()
+// vpcOfTarget returns a VPC without an ID if there is no target, or it has no address of that IP version.
+func vpcOfTarget(ctx context.Context, o *FloatingIP, env kind.Env, is4 bool) (none VPC, err error) {
+	var id string
 	if o.Spec.VM != "" {
 		_, nics, err := nicsOf(ctx, env.Store, o.Project, o.Spec.VM)
+		if err != nil {
+			return none, err
+		}
 		nic, _, _ := nics.First("", is4)
-		return nic.VPC, err
+		id = nic.VPC
+	} else if o.Spec.LoadBalancer != "" {
+		balancer, err := Get[LoadBalancerSpec, LoadBalancerStatus](ctx, env.Store, o.Project, KindLoadBalancer, o.Spec.LoadBalancer)
+		if err != nil || balancer.Status.IP().Is4() != is4 {
+			return none, err
+		}
+		subnet, err := Get[SubnetSpec, SubnetStatus](ctx, env.Store, o.Project, KindSubnet, balancer.Spec.Subnet)
+		if err != nil {
+			return none, err
+		}
+		id = subnet.Spec.VPC
 	}
-	balancer, err := Get[LoadBalancerSpec, LoadBalancerStatus](ctx, env.Store, o.Project, KindLoadBalancer, o.Spec.LoadBalancer)
-	if err != nil || balancer.Status.IP().Is4() != is4 {
-		return "", err
+	if id == "" {
+		return none, nil
 	}
-	subnet, err := Get[SubnetSpec, SubnetStatus](ctx, env.Store, o.Project, KindSubnet, balancer.Spec.Subnet)
-	return subnet.Spec.VPC, err
+	return Get[VPCSpec, VPCStatus](ctx, env.Store, o.Project, KindVPC, id)
 }

@@ -67,10 +67,14 @@ func (s RuleSpec) Parse() (r network.Rule, err error) {
 				WithHint("use 1-65535 for all ports")
 		}
 	} else if s.Ports != "" {
-		return r, hcp.InvalidField("/ports", "invalid_ports", "only a rule for tcp or udp has ports")
+		return r, hcp.AsError(hcp.InvalidField("/ports", "invalid_ports", "only a rule for tcp or udp has ports")).WithHint("omit ports, or clear it in an update")
 	}
 	if (s.CIDR == "") == (s.RemoteGroup == "") {
-		return r, hcp.AsError(hcp.InvalidField("/cidr", "one_of", "a rule needs either cidr or remote_group")).WithHint("use 0.0.0.0/0 for all IPv4 addresses")
+		hint := "use 0.0.0.0/0 for all IPv4 addresses"
+		if s.CIDR != "" {
+			hint = "to switch, clear the old field in the same request"
+		}
+		return r, hcp.AsError(hcp.InvalidField("/cidr", "one_of", "a rule needs either cidr or remote_group")).WithHint(hint)
 	}
 	if s.CIDR != "" {
 		r.CIDR, err = parseCIDR("cidr", s.CIDR)

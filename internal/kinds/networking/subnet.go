@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"net/netip"
 	"slices"
+	"strings"
 
 	"github.com/lotuscloud/hcp/domain/hcp"
 	"github.com/lotuscloud/hcp/internal/backend/network"
@@ -53,12 +54,17 @@ func SubnetKind() kind.Kind {
 }
 
 func admitSubnet(o *Subnet) error {
-	for i := range o.Spec.DNSServers {
-		if admitAddress("dns_servers", &o.Spec.DNSServers[i]) != nil {
-			return hcp.InvalidField("/dns_servers", "invalid_address", "dns_servers must be a list of IP addresses")
+	if err := admitCIDRs(&o.Spec.CIDR, &o.Spec.IPv6CIDR, 64); err != nil {
+		return err
+	}
+	for i, text := range o.Spec.DNSServers {
+		ip, _ := netip.ParseAddr(strings.TrimSpace(text))
+		isOffered := func(cidr netip.Prefix) bool { return cidr.Addr().Is4() == ip.Unmap().Is4() }
+		if admitAddress("dns_servers", &o.Spec.DNSServers[i]) != nil || ip.IsUnspecified() || ip.IsMulticast() || !slices.ContainsFunc(o.Spec.CIDRs(), isOffered) {
+			return hcp.InvalidField("/dns_servers", "invalid_address", "dns_servers must be unicast addresses of an IP version that the subnet has")
 		}
 	}
-	return admitCIDRs(&o.Spec.CIDR, &o.Spec.IPv6CIDR, 64)
+	return nil
 }
 
 func placeSubnet(ctx context.Context, o *Subnet, env kind.Env) error {

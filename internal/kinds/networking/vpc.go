@@ -28,13 +28,16 @@ type VPC = kind.Object[VPCSpec, VPCStatus]
 func (s VPCSpec) CIDRs() []netip.Prefix { return prefixes(s.CIDR, s.IPv6CIDR) }
 
 // IsPublic reports whether the VPC reaches the public network with an IP version.
-func (s VPCStatus) IsPublic(is4 bool) bool {
+func (s VPCStatus) IsPublic(is4 bool) bool { return s.NATAddress(is4).IsValid() }
+
+// NATAddress returns the VPC's public address of an IP version, which is invalid if it has none.
+func (s VPCStatus) NATAddress(is4 bool) netip.Addr {
 	for _, address := range s.NATAddresses {
 		if ip, _ := netip.ParseAddr(address); ip.Is4() == is4 {
-			return true
+			return ip
 		}
 	}
-	return false
+	return netip.Addr{}
 }
 
 // VPCKind returns the kind.
