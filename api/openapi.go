@@ -158,7 +158,7 @@ func dryRun(s *wire.Schemas, r *Route, op *huma.Operation) {
 	case r.ID == "ops.clusters.adopt":
 		op.Responses["200"] = jsonResponse("Preview of the adoption (dry_run=true)", s.Of(v1.AdoptPlan{}))
 	case r.Status == http.StatusCreated || r.Status == http.StatusAccepted:
-		op.Responses["200"] = jsonResponse("Preview of the response (dry_run=true). Its IDs do not refer to real resources", answerSchema(s, r))
+		op.Responses["200"] = answerResponse("Preview of the response (dry_run=true). Its IDs do not refer to real resources", s, r)
 	}
 }
 
@@ -202,20 +202,24 @@ func success(s *wire.Schemas, r *Route) *huma.Response {
 	case r.ID == "openapi":
 		return jsonResponse("The OpenAPI document", &huma.Schema{Type: huma.TypeObject, AdditionalProperties: true})
 	case r.Async:
-		return jsonResponse("Accepted. The response contains the resource's current state and the job that applies the change", answerSchema(s, r))
+		return answerResponse("Accepted. The response contains the resource's current state and the job that applies the change", s, r)
 	}
-	return jsonResponse(http.StatusText(r.Status), answerSchema(s, r))
+	return answerResponse(http.StatusText(r.Status), s, r)
 }
 
-func answerSchema(s *wire.Schemas, r *Route) *huma.Schema {
-	schemas := []*huma.Schema{s.Of(r.Answer)}
-	for _, sample := range r.kindAnswers {
-		schemas = append(schemas, s.Of(sample))
+// answerResponse describes the route's own response. That about a job of a registered kind is in an extension, because a
+// union would change the type that clients have generated from the released document.
+func answerResponse(description string, s *wire.Schemas, r *Route) *huma.Response {
+	response := jsonResponse(description, s.Of(r.Answer))
+	if len(r.kindAnswers) > 0 {
+		union := &huma.Schema{}
+		for _, sample := range r.kindAnswers {
+			union.AnyOf = append(union.AnyOf, s.Of(sample))
+		}
+		response.Description += ". If the job is not a VM's, x-kind-schema describes the response instead"
+		response.Content["application/json"].Extensions = map[string]any{"x-kind-schema": union}
 	}
-	if len(schemas) == 1 {
-		return schemas[0]
-	}
-	return &huma.Schema{AnyOf: schemas}
+	return response
 }
 
 func jsonResponse(description string, schema *huma.Schema) *huma.Response {

@@ -195,8 +195,12 @@ func (c *contract) check(t testing.TB, method, path string, r reply) {
 			return
 		}
 		escape := strings.NewReplacer("~", "~0", "/", "~1")
-		pointer := "openapi.json#/paths/" + escape.Replace(rt.path) + "/" + strings.ToLower(method) + "/responses/" + status + "/content/" + escape.Replace(mt) + "/schema"
-		c.validate(t, pointer, r.body)
+		pointer := "openapi.json#/paths/" + escape.Replace(rt.path) + "/" + strings.ToLower(method) + "/responses/" + status + "/content/" + escape.Replace(mt)
+		if content[mt].(map[string]any)["x-kind-schema"] != nil && !bytes.Contains(r.body, []byte(`"resource_id":"vm_`)) {
+			c.validate(t, pointer+"/x-kind-schema", r.body)
+		} else {
+			c.validate(t, pointer+"/schema", r.body)
+		}
 		return
 	}
 }

@@ -33,6 +33,7 @@ func TestAnOperatorRegistersPowerDNS(t *testing.T) {
 
 	// The stored key is usable after a rotation of the master key and a restart.
 	asOperator(t, w.World, "system rotate-key --reason yearly", 0)
+	w.Kill()
 	w.Restart()
 	w.create("dns-zones", jsonMap{"name": "shop", "domain": "shop.example.com"})
 	w.create("dns-records", jsonMap{"name": "www", "zone": "shop", "host": "www", "type": "A", "values": refList("192.0.2.7")})
