@@ -35,13 +35,19 @@ type migrationLab struct {
 	conn           net.Conn
 }
 
-func newMigrationLab(t *testing.T) *migrationLab {
-	one, two := harness.LibvirtPair(t)
+// startMigrationCluster returns a lab that has no guest yet.
+func startMigrationCluster(t *testing.T, one, two *harness.Host) *migrationLab {
 	l := &migrationLab{w: harness.Start(t, harness.Options{Libvirt: one}), source: one, target: two}
 	l.operator(t, "cluster", "update", "local-libvirt", "--option", "migration_tls=true",
 		"--option", "migration_uri=qemu+tls://{address}/system?pkipath=/etc/libvirt/tls",
 		"--option", "migration_addresses="+one.Name+"=192.0.2.1,"+two.Name+"=192.0.2.2")
 	l.w.ImportImage("guest", hcp.FirmwareBIOS, harness.GuestImage(t))
+	return l
+}
+
+func newMigrationLab(t *testing.T) *migrationLab {
+	one, two := harness.LibvirtPair(t)
+	l := startMigrationCluster(t, one, two)
 	publish(t, l.w, "libvirt", "guests", "guests", "")
 	l.vm = l.w.P.Made(t, "web", harness.With("zone", "libvirt"), harness.With("image", "guest"),
 		harness.With("networks", []string{"guests"}), harness.With("user_data", echoGuest)).ID
