@@ -2,7 +2,7 @@
 .DEFAULT_GOAL := help
 SHELL := /usr/bin/env bash
 
-.PHONY: help demo demo-clean build package test test-iac test-long lint check bench chaos failover cluster-test model gen isolation-report fuzz clean
+.PHONY: help demo demo-cloud demo-clean build package test test-iac test-long lint check bench chaos failover cluster-test model gen isolation-report fuzz clean
 
 help: ## list the targets
 	@awk -F':.*## ' '/^[a-z-]+:.*## /{printf "  make %-16s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
@@ -10,7 +10,11 @@ help: ## list the targets
 demo: ## start HCP and create one real VM on this computer (installs libvirt and QEMU)
 	@deploy/demo/demo.sh
 
-demo-clean: ## remove everything that make demo started or created
+demo-cloud: ## run two real VMs in a VPC, behind a load balancer and a DNS name (also installs OVN and PowerDNS)
+	@deploy/demo/cloud.sh
+
+demo-clean: ## remove everything that make demo and make demo-cloud started or created
+	@deploy/demo/cloud-clean.sh
 	@deploy/demo/clean.sh
 
 build: ## build bin/hcpd and bin/hcpctl

@@ -3,7 +3,7 @@
 # libvirt host, removes .cache/demo, and then looks whether anything is left. The
 # built guest image stays in ~/.cache/hcp, the packages stay installed.
 . "$(dirname "$0")/lib.sh"
-[ -d "$D" ] || { say "there is no demo to remove"; exit 0; }
+[ -d "$D" ] || { say "make demo has left nothing to remove"; exit 0; }
 need_root "make demo-clean"
 
 # What HCP does not delete in time is removed with libvirt below.

@@ -1,8 +1,11 @@
-# Sourced by demo.sh and clean.sh: where the demo keeps what, and how to ask it.
+# Sourced by the scripts of this folder: where a demo keeps what, and how to ask it.
 # shellcheck shell=bash
+# shellcheck source=deploy/ci/lib.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../ci/lib.sh"
 
-D=$PWD/.cache/demo
+DEMO=demo # the make target
+case ${0##*/} in cloud.sh | cloud-clean.sh | outside.sh) DEMO=demo-cloud ;; esac
+D=$PWD/.cache/$DEMO
 HCP_HOSTS=$D/hosts
 VM=web-1
 LISTEN=${DEMO_LISTEN:-127.0.0.1:8080}
@@ -42,8 +45,18 @@ field() { sed -n "s/^.*\"$1\": *\"\([^\"]*\)\".*$/\1/p" | head -n1; }
 # the private host.
 is_private() { [ -e "$D/private" ]; }
 host() { as_root env HCP_HOSTS="$HCP_HOSTS" HCP_KVM="${HCP_KVM:-}" deploy/libvirt/host.sh "$@"; }
+lab() { as_root env HCP_HOSTS="$HCP_HOSTS" HCP_LAB="$D/ovn" deploy/ovn/lab.sh "$@"; }
 on_host() { if is_private; then host exec demo "$@"; else as_root "$@"; fi; }
 virsh_host() { on_host timeout 30 virsh -q -c qemu:///system "$@" </dev/null; }
+
+# remove_cloud ends everything that make demo-cloud started, and deletes its data.
+remove_cloud() {
+  stop_hcpd
+  lab remove
+  host remove kvm1
+  host remove kvm2
+  as_root rm -rf --one-file-system "$D"
+}
 
 # farewell prints the commands to try next. LIBVIRT is the URI that hcpd uses, and
 # DOMAIN_TYPE is the VM's libvirt domain type.

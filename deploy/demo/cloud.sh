@@ -1,0 +1,143 @@
+#!/usr/bin/env bash
+# make demo-cloud: starts two libvirt hosts, OVN and PowerDNS in private namespaces, and applies cloud.yaml.
+# A second run reuses what is running. make demo-clean removes everything. docs/demo-cloud.md describes it.
+#
+#   DEMO_LISTEN, DEMO_ADMIN_LISTEN   hcpd's addresses, instead of 127.0.0.1:8090 and :8091
+#   DEMO_DNS_API_PORT                the loopback port of the PowerDNS API, instead of 8092
+#   HCP_KVM=1                        let the hosts use /dev/kvm
+DEMO_LISTEN=${DEMO_LISTEN:-127.0.0.1:8090} DEMO_ADMIN_LISTEN=${DEMO_ADMIN_LISTEN:-127.0.0.1:8091}
+# shellcheck source=deploy/demo/steps.sh
+. "$(dirname "$0")/steps.sh"
+LIBVIRT='' # hcpctl registers the hosts.
+DNS_API_PORT=${DEMO_DNS_API_PORT:-8092}
+NAMESERVER=203.0.113.1 # the gateway of the lab's public network
+URL=http://www.shop.example
+
+install_engines() {
+  local wanted has_pdns=yes
+  PATH=$PATH:/usr/sbin command -v pdns_server >/dev/null || has_pdns=no
+  install_ovn
+  mapfile -t wanted < <(packages deploy/powerdns/packages.txt deploy/demo/packages.txt)
+  apt_install "${wanted[@]}"
+  [ $has_pdns = yes ] || [ ! -d /run/systemd/system ] || as_root systemctl disable --quiet --now pdns
+}
+
+# in_background COMMAND... starts a process on the public network. It ends with the lab.
+in_background() { lab exec outside setsid --fork "$@" </dev/null >>"$D/dns/log" 2>&1; }
+
+# powerdns serves DNS on the public network. A relay brings its API to the loopback, where hcpd is.
+powerdns() {
+  local key dir=$D/dns
+  key=$(openssl rand -hex 16)
+  mkdir -m 700 "$dir"
+  sqlite3 "$dir/pdns.db" <"/usr/share/pdns-backend-sqlite3/schema/schema.sqlite3.sql"
+  printf '%s\n' launch=gsqlite3 "gsqlite3-database=$dir/pdns.db" "socket-dir=$dir" "local-address=$NAMESERVER" \
+    security-poll-suffix= disable-syslog=yes api=yes "api-key=$key" webserver-address=127.0.0.1 webserver-port=8081 >"$dir/pdns.conf"
+  printf '{"api_key": "%s"}\n' "$key" >"$dir/credentials.json"
+  echo "nameserver $NAMESERVER" >"$dir/resolv.conf"
+  echo 'hosts: dns' >"$dir/nsswitch.conf"
+  in_background pdns_server --config-dir="$dir"
+  in_background socat "UNIX-LISTEN:$dir/api.sock,fork" TCP:127.0.0.1:8081
+  in_background nsenter --net="/proc/$$/ns/net" socat "TCP-LISTEN:$DNS_API_PORT,bind=127.0.0.1,reuseaddr,fork" "UNIX:$dir/api.sock"
+  curl --silent --fail --noproxy '*' --retry 30 --retry-delay 1 --retry-all-errors --max-time 5 --output /dev/null \
+    --header @- "http://127.0.0.1:$DNS_API_PORT/api/v1/servers/localhost" <<<"X-API-Key: $key" ||
+    die "the PowerDNS API does not respond on 127.0.0.1:$DNS_API_PORT" "see $dir/log; if the port is in use, set DEMO_DNS_API_PORT"
+}
+
+# The engines keep no state across a reboot, so HCP's data goes with them.
+engines() {
+  if [ -e "$D/started" ] && lab endpoints >/dev/null 2>&1 && host exec kvm1 true 2>/dev/null && host exec kvm2 true 2>/dev/null; then
+    say "libvirt, OVN and PowerDNS are already running"
+    return
+  fi
+  remove_cloud
+  mkdir -m 711 "$D"
+  say "starting two libvirt hosts, OVN and PowerDNS"
+  host pair kvm1 kvm2
+  lab start-on kvm1 kvm2 >/dev/null
+  powerdns
+  : >"$D/started"
+}
+
+# provider NAME SIMULATED ARGUMENT... replaces a simulated provider of hcpd --dev.
+provider() {
+  ! operator provider get "$1" >/dev/null 2>&1 || return 0
+  ! operator provider get "$2" >/dev/null 2>&1 || show operator provider delete "$2" --yes
+  show operator provider add "$1" "${@:3}"
+}
+
+register() {
+  local key value ovn=()
+  while IFS='=' read -r key value; do
+    if [ "$key" = endpoint ]; then ovn+=(--endpoint "$value"); else ovn+=(--option "$key=$value"); fi
+  done < <(lab endpoints)
+  provider ovn sim-network --driver ovn "${ovn[@]}" --option "dns_servers=$NAMESERVER"
+  provider powerdns sim-dns --driver powerdns --endpoint "http://127.0.0.1:$DNS_API_PORT" \
+    --option nameservers=ns.cloud.example --credentials-file "${D#"$PWD"/}/dns/credentials.json"
+  operator cluster get kvm >/dev/null 2>&1 ||
+    show operator cluster register kvm --driver libvirt --endpoint "$(host uri kvm1)&name=kvm1,$(host uri kvm2)&name=kvm2" \
+      --option ovn_bridge=br-int --option migration_addresses=kvm1=192.0.2.1,kvm2=192.0.2.2 \
+      --option 'migration_uri=qemu+tls://{address}/system?pkipath=/etc/libvirt/tls'
+  operator zone get kvm >/dev/null 2>&1 || show operator zone create kvm --region local --cluster kvm --cpu-ratio 16
+}
+
+apply() {
+  local vm
+  [ "$IMAGE" = tiny-linux ] || die "the guest image has changed since the demo was started" "run make demo-clean && make demo-cloud"
+  show tenant apply -f deploy/demo/cloud.yaml --wait-timeout 5m
+  for vm in web-1 web-2; do
+    [ "$(tenant vm get "$vm" -o json | field state)" != stopped ] || show tenant vm start "$vm"
+  done
+}
+
+proof() {
+  local until=$((SECONDS + 300)) replies=''
+  say "waiting for the guests to boot and pass their health checks"
+  until [ "$(sort -u <<<"$replies" | xargs)" = "web-1 web-2" ]; do
+    [ $SECONDS -lt $until ] || die "web-1 and web-2 did not both respond at $URL within five minutes" "run hcpctl vm logs web-1, and see the logs in $D"
+    sleep 1
+    replies=$(deploy/demo/outside.sh curl --silent --fail --fail-early --max-time 2 "$URL/?[1-8]") || replies=''
+  done
+  printf "\n\033[1m$ deploy/demo/outside.sh curl -s '%s/?[1-8]'\033[0m\n%s\n" "$URL" "$replies"
+}
+
+next_steps() {
+  local dir=${D#"$PWD"/}
+  cat <<TEXT
+
+web-1 and web-2 respond at $URL, which is $(deploy/demo/outside.sh getent hosts "${URL#*//}" | cut -d' ' -f1); make demo-cloud took $SECONDS s.
+The public network is private to the demo. deploy/demo/outside.sh runs a command there.
+
+To work as a tenant:
+  export HCP_SERVER=$(ready url) HCP_PROJECT=$(ready project) PATH=\$PWD/bin:\$PATH
+  export HCP_TOKEN=\$(sed -n 's/^ *"token": "\(.*\)",/\1/p' $dir/ready.json)
+  hcpctl load-balancer list
+  hcpctl graph vpc/shop
+
+To stop a member, and see that only the other responds:
+  hcpctl vm stop web-1
+  deploy/demo/outside.sh curl -s '$URL/?[1-8]'
+
+To close port 80, and open it again:
+  hcpctl security-group-rule delete http --yes
+  deploy/demo/outside.sh curl -sS --max-time 3 $URL
+  hcpctl apply -f deploy/demo/cloud.yaml
+
+To work as the operator, in another terminal:
+  export HCP_SERVER=$(ready url) HCP_TOKEN=\$(cat $dir/data/admin.token) PATH=\$PWD/bin:\$PATH
+  hcpctl provider list
+  deploy/demo/outside.sh ovn-nbctl --db "unix:\$PWD/$dir/ovn/nb.sock" show
+
+The hcpd log is $dir/hcpd.log. make demo-clean removes everything.
+TEXT
+}
+
+prepare
+install_engines
+engines
+hcpd
+register
+image kvm kvm
+apply
+proof
+next_steps
