@@ -99,11 +99,12 @@ func (f *follower) note(e *hcp.Event, changes map[string]*change) {
 }
 
 // isLeftToJob reports whether a job is still running, and has an event to come. The start of a VM's delete counts at
-// once, so that its ports are normally gone before its addresses are free.
+// once, so that its ports are normally gone before its addresses are free. So does the start of a migration, whose
+// hosts the ports must name.
 func isLeftToJob(e *hcp.Event) bool {
 	switch e.Type {
 	case hcp.EventJobQueued, hcp.EventJobStarted, hcp.EventJobProgress, hcp.EventResourceCreated:
-		return e.Data.NewState != hcp.StateDeleting
+		return e.Data.NewState != hcp.StateDeleting && e.Data.JobKind != hcp.JobMigrate
 	}
 	return false
 }

@@ -113,3 +113,7 @@ func resourcePosition(r resource.Resource) persistence.Position {
 func vmPosition(k hcp.Known) persistence.Position {
 	return persistence.Position{CreatedAt: k.VM.CreatedAt, ID: string(k.VM.ID)}
 }
+
+func jobPosition(j hcp.Job) persistence.Position {
+	return persistence.Position{CreatedAt: j.CreatedAt, ID: string(j.ID)}
+}

@@ -8,6 +8,7 @@ import (
 	"github.com/lotuscloud/hcp/internal/backend"
 	"github.com/lotuscloud/hcp/internal/backend/network"
 	"github.com/lotuscloud/hcp/internal/kinds/networking"
+	"github.com/lotuscloud/hcp/persistence"
 )
 
 func (r reader) securityGroup(ctx context.Context, id string) (backend.Object, error) {
@@ -76,7 +77,26 @@ func (r reader) portsOf(ctx context.Context, vm hcp.VM) (backend.Object, error) 
 	if len(o.Ports) == 0 {
 		return nil, nil
 	}
+	if o.Migration, err = r.migrationOf(ctx, vm); err != nil {
+		return nil, err
+	}
 	return o, nil
+}
+
+// migrationOf returns the source and the target host of a VM's running migration.
+func (r reader) migrationOf(ctx context.Context, vm hcp.VM) ([]string, error) {
+	if vm.Activity != hcp.JobMigrate {
+		return nil, nil
+	}
+	jobs, err := allPages(jobPosition, func(p persistence.Page) ([]hcp.Job, error) {
+		return r.store.ListJobs(ctx, persistence.JobFilter{Project: vm.Project, VM: vm.ID, Kind: hcp.JobMigrate, Page: p})
+	})
+	for _, j := range jobs {
+		if plan := j.Params.Migrate; plan != nil && !j.StartedAt.IsZero() && !j.State.Final() {
+			return []string{plan.From, plan.To.Host}, nil
+		}
+	}
+	return nil, err
 }
 
 func portOf(nic networking.NIC, isSecured bool, groups []networking.SecurityGroup) network.Port {

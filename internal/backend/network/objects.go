@@ -45,6 +45,8 @@ type Rule struct {
 type VM struct {
 	ID    string
 	Ports []Port
+	// Migration names the source and the target host while the VM migrates. Both then have its ports plugged in.
+	Migration []string
 }
 
 // Port is a NIC that is plugged into a subnet.

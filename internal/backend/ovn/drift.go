@@ -17,7 +17,7 @@ func (p *provider) Drifted(ctx context.Context, all []backend.Object) (ids []str
 	}
 	for _, o := range all {
 		id := o.ObjectID()
-		if rows, err := translate(p.settings, o); err != nil || len(p.diff(id, rows, have)) > 0 {
+		if rows, err := translate(p.settings, p.withChassis(ctx, o)); err != nil || len(p.diff(id, rows, have)) > 0 {
 			ids = append(ids, id)
 		}
 		delete(have.byOwner, id)

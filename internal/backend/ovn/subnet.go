@@ -61,6 +61,11 @@ func (t *translation) vm(o network.VM) {
 		sw := t.ref(tableSwitch, p.Subnet)
 		address := strings.TrimSpace(strings.ToLower(p.MAC) + " " + join(p.Addresses, " "))
 		port := t.add(t.ref(tableSwitchPort, o.ID, p.ID), ovsdb.Row{"name": p.ID, "addresses": set{address, "unknown"}}, sw)
+		if len(o.Migration) > 0 {
+			// Otherwise the two chassis take the port from each other until the migration ends. The target stays
+			// closed until QEMU announces the VM there, so that it does not queue copies of old packets.
+			port.columns["options"] = dict{"requested-chassis": strings.Join(o.Migration, ","), "activation-strategy": "rarp"}
+		}
 		if p.Secured {
 			port.columns["addresses"], port.columns["port_security"] = address, address
 			port.parents = append(port.parents, t.ref(tablePortGroup, p.Subnet, roleSecured))

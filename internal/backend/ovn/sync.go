@@ -52,7 +52,7 @@ func (p *provider) Sync(ctx context.Context, id string, want backend.Want) (chan
 }
 
 func (v *view) plan(ctx context.Context, id string, o backend.Object) ([]ovsdb.Op, error) {
-	rows, err := translate(v.settings, o)
+	rows, err := translate(v.settings, v.withChassis(ctx, o))
 	if err != nil {
 		return nil, err
 	}
