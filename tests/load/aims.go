@@ -40,6 +40,7 @@ const (
 	aimGraph       = "graph query at 100,000 resources, relative to 1,000"
 	aimUsage       = "usage report of a month for 10,000 VMs, relative to 1,000"
 	aimTerraform   = "OpenTofu plan of 1,000 VMs, relative to 100"
+	aimPorts       = "CPU time per added port beside 5,000 ports, relative to 500"
 	aimClientStart = "hcpctl --help"
 )
 
@@ -51,7 +52,7 @@ func aims() []aim {
 		{aimScale, 1.2, false, "x"}, {aimRestart, 5, false, "s"}, {aimIdle, 4, false, "KiB"}, {aimMillion, 100, false, "actors"},
 		{aimEvents, 1.15, false, "x"}, {aimMoveTime, 2, false, "x"}, {aimMoveMemory, 1.2, false, "x"},
 		{aimFairness, 3, false, "x"}, {aimGraph, 1.5, false, "x"}, {aimClientStart, 50, false, "ms"},
-		{aimUsage, 12, false, "x"}, {aimTerraform, 12, false, "x"},
+		{aimUsage, 12, false, "x"}, {aimTerraform, 12, false, "x"}, {aimPorts, 1.5, false, "x"},
 	}
 }
 
