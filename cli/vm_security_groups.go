@@ -41,7 +41,7 @@ type sendGroups func(ctx context.Context, p *client.Project, vm string, groups [
 func (a *app) groupCommand(verb, summary string, send sendGroups) *cobra.Command {
 	cmd := &cobra.Command{
 		Use: verb + " VM GROUP...", Short: summary, Args: a.wantArgs(2, -1, "VM and at least one security group"),
-		Long:    summary + ", and wait until the change is in force. The VM can keep running.",
+		Long: summary + ", and wait until the change is in force. The VM can keep running.",
 		Example: examples(example{summary, "vm security-groups " + verb + " web-1 web ssh"},
 			example{"Check whether the change is allowed", "vm security-groups " + verb + " web-1 web --dry-run"}),
 		ValidArgsFunction: func(cmd *cobra.Command, args []string, prefix string) ([]string, cobra.ShellCompDirective) {

@@ -53,25 +53,25 @@ apt_install() {
 # install_ovn: installs what deploy/ovn/lab.sh needs. The lab starts its own daemons, so the services of
 # new packages are turned off.
 install_ovn() {
-  local wanted services=()
+  local listed services=()
   PATH=$PATH:/usr/sbin command -v ovn-northd >/dev/null || services+=(ovn-central)
   PATH=$PATH:/usr/sbin command -v ovn-controller >/dev/null || services+=(ovn-host)
   PATH=$PATH:/usr/sbin command -v ovs-vswitchd >/dev/null || services+=(openvswitch-switch)
-  mapfile -t wanted < <(packages deploy/ovn/packages.txt)
-  apt_install "${wanted[@]}"
+  mapfile -t listed < <(packages deploy/ovn/packages.txt)
+  apt_install "${listed[@]}"
   [ ${#services[@]} = 0 ] || [ ! -d /run/systemd/system ] || as_root systemctl disable --quiet --now "${services[@]}"
 }
 
 # install_test_packages: installs all package lists.
 install_test_packages() {
-  local wanted server new_servers=()
-  mapfile -t wanted < <(packages deploy/*/packages.txt)
+  local listed server new_servers=()
+  mapfile -t listed < <(packages deploy/*/packages.txt)
   for server in prometheus nginx pgbouncer; do
     PATH=$PATH:/usr/sbin command -v "$server" >/dev/null || new_servers+=("$server")
   done
   PATH=$PATH:/usr/sbin command -v pdns_server >/dev/null || new_servers+=(pdns)
   install_ovn
-  apt_install "${wanted[@]}"
+  apt_install "${listed[@]}"
   # The tests start their own servers on loopback. Debian's services would listen on all addresses.
   [ ${#new_servers[@]} = 0 ] || [ ! -d /run/systemd/system ] || as_root systemctl disable --quiet --now "${new_servers[@]}"
 }
