@@ -3,11 +3,11 @@ package cluster
 import (
 	"bytes"
 	"compress/gzip"
-	"encoding/json"
 	"errors"
 	"io"
 
 	"github.com/lotuscloud/hcp/domain/hcp"
+	"github.com/lotuscloud/hcp/internal/fastjson"
 	"github.com/lotuscloud/hcp/transport"
 )
 
@@ -18,7 +18,7 @@ var gzipped = []byte{0x1f, 0x8b}
 // something. Only what does not fit into a message is compressed: the release before reads
 // nothing but JSON.
 func pack(a hcp.Answer) []byte {
-	data, err := json.Marshal(a)
+	data, err := fastjson.Marshal(a)
 	if err == nil && transport.CheckSize(data) != nil {
 		data, err = compress(data)
 	}
@@ -26,7 +26,7 @@ func pack(a hcp.Answer) []byte {
 		err = transport.CheckSize(data)
 	}
 	if err != nil {
-		data, _ = json.Marshal(hcp.Answer{Fault: hcp.AsError(err).Wire()})
+		data, _ = fastjson.Marshal(hcp.Answer{Fault: hcp.AsError(err).Wire()})
 	}
 	return data
 }
@@ -42,7 +42,7 @@ func unpack(data []byte) (a hcp.Answer, err error) {
 			return a, err
 		}
 	}
-	return a, json.Unmarshal(data, &a)
+	return a, fastjson.Unmarshal(data, &a)
 }
 
 func compress(data []byte) ([]byte, error) {

@@ -2,7 +2,6 @@ package cluster
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"log/slog"
 	"strconv"
@@ -12,6 +11,7 @@ import (
 
 	"github.com/lotuscloud/hcp/domain/hcp"
 	"github.com/lotuscloud/hcp/internal/clock"
+	"github.com/lotuscloud/hcp/internal/fastjson"
 	"github.com/lotuscloud/hcp/transport"
 )
 
@@ -71,7 +71,7 @@ func (r *Router) Do(ctx context.Context, c hcp.Command) (hcp.Answer, error) {
 	if c.DryRun {
 		c.Verb = c.Verb.Tried()
 	}
-	body, err := json.Marshal(c)
+	body, err := fastjson.Marshal(c)
 	if err != nil {
 		return hcp.Answer{}, hcp.AsError(err)
 	}
@@ -85,7 +85,7 @@ func (r *Router) Do(ctx context.Context, c hcp.Command) (hcp.Answer, error) {
 		answer, err := r.once(ctx, c.Cluster, changed, envelope(patience-spent, body))
 		if to, isMoved := errors.AsType[movedTo](err); isMoved && hcp.ClusterID(to) != c.Cluster {
 			c.Cluster = hcp.ClusterID(to)
-			body, _ = json.Marshal(c) // It was encoded before.
+			body, _ = fastjson.Marshal(c) // It was encoded before.
 		}
 		if err == nil && c.DryRun && !answer.DryRun {
 			return otherRelease(), nil

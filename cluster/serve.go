@@ -2,12 +2,12 @@ package cluster
 
 import (
 	"encoding/binary"
-	"encoding/json"
 	"sync/atomic"
 	"time"
 
 	"github.com/lotuscloud/hcp/domain/hcp"
 	"github.com/lotuscloud/hcp/internal/clock"
+	"github.com/lotuscloud/hcp/internal/fastjson"
 	"github.com/lotuscloud/hcp/transport"
 )
 
@@ -23,7 +23,7 @@ func unwrap(b []byte, now time.Time) (c hcp.Command, err error) {
 	if len(b) < 8 {
 		return c, hcp.Errorf(hcp.CodeInternal, "malformed_command", "received a truncated command")
 	}
-	if err := json.Unmarshal(b[8:], &c); err != nil {
+	if err := fastjson.Unmarshal(b[8:], &c); err != nil {
 		return c, err
 	}
 	c.Verb, c.DryRun = c.Verb.Untried()

@@ -1,10 +1,10 @@
 package transport
 
 import (
-	"encoding/json"
 	"sync"
 
 	"github.com/lotuscloud/hcp/domain/hcp"
+	"github.com/lotuscloud/hcp/internal/fastjson"
 )
 
 // SubjectWake carries hints that something was committed.
@@ -40,7 +40,7 @@ func NewWakes(bus Bus) (*Wakes, error) {
 
 // Send tells every node, this one included.
 func (w *Wakes) Send(wake Wake) {
-	payload, err := json.Marshal(wake)
+	payload, err := fastjson.Marshal(wake)
 	if err == nil {
 		_ = w.bus.Publish(SubjectWake, payload) // a hint: waiters also re-read
 	}
@@ -83,7 +83,7 @@ func (w *Wakes) WaitEvents() (<-chan struct{}, func()) {
 
 func (w *Wakes) receive(payload []byte) {
 	var wake Wake
-	if json.Unmarshal(payload, &wake) != nil {
+	if fastjson.Unmarshal(payload, &wake) != nil {
 		return
 	}
 	w.mu.Lock()

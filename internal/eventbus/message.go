@@ -1,11 +1,11 @@
 package eventbus
 
 import (
-	"encoding/json"
 	"strings"
 
 	v1 "github.com/lotuscloud/hcp/api/v1"
 	"github.com/lotuscloud/hcp/domain/hcp"
+	"github.com/lotuscloud/hcp/internal/fastjson"
 	"github.com/lotuscloud/hcp/transport"
 )
 
@@ -15,11 +15,11 @@ const headerSize = 256
 // message encodes an event. An oversized event loses its details, so that it neither blocks the stream nor leaves a gap.
 func message(e hcp.Event, maxSize int) (m transport.StreamMessage, err error) {
 	m = transport.StreamMessage{Subject: subject(e), ID: string(e.ID)}
-	if m.Data, err = json.Marshal(v1.CloudEventOf(e)); err != nil || len(m.Data)+headerSize <= maxSize {
+	if m.Data, err = fastjson.Marshal(v1.CloudEventOf(e)); err != nil || len(m.Data)+headerSize <= maxSize {
 		return m, err
 	}
 	e.Data, m.IsTruncated = hcp.EventData{}, true
-	m.Data, err = json.Marshal(v1.CloudEventOf(e))
+	m.Data, err = fastjson.Marshal(v1.CloudEventOf(e))
 	return m, err
 }
 
