@@ -23,6 +23,7 @@ type Behaviour interface {
 // System owns the runtime. One per process.
 type System struct {
 	runtime *actor.ActorSystem
+	workers *dispatcher
 	log     *slog.Logger
 }
 
@@ -31,7 +32,7 @@ func NewSystem(log *slog.Logger) *System {
 	quiet := actor.WithLoggerFactory(func(*actor.ActorSystem) *slog.Logger {
 		return slog.New(warnings{log.Handler()}).With("part", "actors")
 	})
-	return &System{runtime: actor.NewActorSystem(quiet), log: log}
+	return &System{runtime: actor.NewActorSystem(quiet), workers: &dispatcher{}, log: log}
 }
 
 // warnings passes what the runtime says from warnings on: that it started, and
@@ -49,7 +50,10 @@ func (w warnings) WithAttrs(attrs []slog.Attr) slog.Handler {
 func (w warnings) WithGroup(name string) slog.Handler { return warnings{w.Handler.WithGroup(name)} }
 
 // Shutdown ends the runtime; actors have been retired before.
-func (s *System) Shutdown() { s.runtime.Shutdown() }
+func (s *System) Shutdown() {
+	s.runtime.Shutdown()
+	s.workers.close()
+}
 
 // ref is one running actor.
 type ref struct {
@@ -73,7 +77,7 @@ func (r *ref) retire() { r.system.runtime.Root.Poison(r.pid) }
 func (s *System) spawn(b Behaviour, crashed func()) *ref {
 	r := &ref{system: s, done: make(chan struct{}), queued: &atomic.Int64{}}
 	shell := &shell{behaviour: b, log: s.log, crashed: crashed, done: r.done, queued: r.queued}
-	r.pid = s.runtime.Root.Spawn(actor.PropsFromProducer(func() actor.Actor { return shell }))
+	r.pid = s.runtime.Root.Spawn(actor.PropsFromProducer(func() actor.Actor { return shell }, actor.WithDispatcher(s.workers)))
 	return r
 }
 
