@@ -4,7 +4,6 @@ package outbox
 import (
 	"context"
 	"slices"
-	"sync"
 
 	"github.com/lotuscloud/hcp/domain/hcp"
 	"github.com/lotuscloud/hcp/persistence"
@@ -25,14 +24,15 @@ const cached = 2 * Batch
 // Tail reads the event log for all workers of a node, and decodes each recent event only once.
 type Tail struct {
 	log Log
+	// reading admits one worker at a time. A hint wakes them all, and each would otherwise read the same events.
+	reading chan struct{}
 
-	mu         sync.Mutex
 	generation string
 	recent     []hcp.Event // have consecutive positions
 }
 
 // NewTail returns a Tail.
-func NewTail(log Log) *Tail { return &Tail{log: log} }
+func NewTail(log Log) *Tail { return &Tail{log: log, reading: make(chan struct{}, 1)} }
 
 // After returns the next events after a position, and none at the end of the log. Callers must not change them.
 // The error is CURSOR_EXPIRED if the next event has been purged.
@@ -41,19 +41,23 @@ func (t *Tail) After(ctx context.Context, pos int64) ([]hcp.Event, error) {
 	if err != nil {
 		return nil, err
 	}
+	select {
+	case t.reading <- struct{}{}:
+		defer func() { <-t.reading }()
+	case <-ctx.Done():
+		return nil, ctx.Err()
+	}
 	if events := t.lookUp(generation, pos); len(events) > 0 {
 		return events, nil
 	}
 	events, _, err := t.log.EventsAfter(ctx, persistence.EventFilter{}, pos, Batch)
 	if err == nil && len(events) > 0 {
-		t.remember(generation, events)
+		t.remember(events)
 	}
 	return events, err
 }
 
 func (t *Tail) lookUp(generation string, pos int64) []hcp.Event {
-	t.mu.Lock()
-	defer t.mu.Unlock()
 	if generation != t.generation { // A restored store gives the same positions to other events.
 		t.generation, t.recent = generation, nil
 	}
@@ -65,10 +69,8 @@ func (t *Tail) lookUp(generation string, pos int64) []hcp.Event {
 }
 
 // remember keeps the newest events, so that a worker that is far behind does not displace those of the others.
-func (t *Tail) remember(generation string, events []hcp.Event) {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	if generation != t.generation || events[len(events)-1].Pos-events[0].Pos != int64(len(events)-1) {
+func (t *Tail) remember(events []hcp.Event) {
+	if events[len(events)-1].Pos-events[0].Pos != int64(len(events)-1) {
 		return
 	}
 	if n := len(t.recent); n == 0 || events[0].Pos > t.recent[n-1].Pos+1 {
