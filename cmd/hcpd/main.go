@@ -26,6 +26,7 @@ import (
 var version = "dev"
 
 func main() {
+	tuneGC()
 	var stdout, stderr io.Writer = os.Stdout, os.Stderr
 	flush := func() {}
 	if isDaemon(os.Args[1:]) {
