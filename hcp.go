@@ -469,6 +469,7 @@ const (
 	FormatHostMaintenance     = hcp.FormatHostMaintenance
 	FormatISO                 = hcp.FormatISO
 	FormatInstallationID      = hcp.FormatInstallationID
+	FormatCompactRows         = hcp.FormatCompactRows
 	FormatMetering            = hcp.FormatMetering
 	FormatOwnerOverride       = hcp.FormatOwnerOverride
 	FormatQCOW2               = hcp.FormatQCOW2

@@ -104,7 +104,15 @@ func (s *FormatSwitch) Sync(ctx context.Context, incarnation int64) error {
 			s.deps.Log.Info("all nodes support a new format; it is now enabled", "format", string(f))
 		}
 	}
+	if store, ok := s.deps.Store.(formatUser); ok {
+		return store.UseFormats(ctx, s.Installation())
+	}
 	return nil
+}
+
+// formatUser is a store whose rows depend on the enabled formats.
+type formatUser interface {
+	UseFormats(context.Context, hcp.Installation) error
 }
 
 func (s *FormatSwitch) enable(ctx context.Context, inst *hcp.Installation) error {

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"time"
 
 	"github.com/lotuscloud/hcp/api/auth"
 	"github.com/lotuscloud/hcp/domain/hcp"
@@ -44,7 +45,7 @@ func (p *plane) openStore(ctx context.Context) error {
 				WithHint("give this user write permission on the data directory").WithCause(err)
 		}
 	}
-	store, err := sqlite.Open(ctx, sqlite.Config{Path: database, Now: p.clock.Now, Log: p.log})
+	store, err := sqlite.Open(ctx, sqlite.Config{Path: database, Now: p.clock.Now, Log: p.log, CommitDelay: commitDelay, PublishAtCommit: true})
 	if err != nil {
 		return err
 	}
@@ -74,7 +75,7 @@ func (p *plane) engine() string {
 // openShared opens the store of several nodes. Each must have the key that the
 // first one made: what one seals every other opens.
 func (p *plane) openShared(ctx context.Context) (err error) {
-	store, err := postgres.Open(ctx, postgres.Config{URL: p.cfg.Store, Now: p.clock.Now, Log: p.log})
+	store, err := postgres.Open(ctx, postgres.Config{URL: p.cfg.Store, Now: p.clock.Now, Log: p.log, CommitDelay: commitDelay, PublishAtCommit: true})
 	if err != nil {
 		return err
 	}
@@ -121,3 +122,6 @@ func (p *plane) take(ctx context.Context, store persistence.Store) error {
 // canary is the purpose of a ring key of former releases, whose key file sealed
 // everything itself.
 const canary = "ring/canary"
+
+// commitDelay is the most that a commit waits for others to share its transaction.
+const commitDelay = 10 * time.Millisecond

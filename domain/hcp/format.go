@@ -34,9 +34,13 @@ const FormatVMCopies Format = "vm-copies"
 // they write the VM, the image or the flavor.
 const FormatVMDevices Format = "vm-devices"
 
+// FormatCompactRows allows compressed bodies, and one row for all quota holds of a resource. Earlier releases cannot read them.
+const FormatCompactRows Format = "compact-rows"
+
 // Formats lists the formats that this release supports. A format is never removed from the list.
 func Formats() []Format {
 	return []Format{
+		FormatCompactRows,
 		FormatHostMaintenance,
 		FormatInstallationID,
 		FormatMetering,

@@ -29,7 +29,8 @@ const (
 	dialLimit      = time.Second
 	startLimit     = 10 * time.Second // of the first connection, at Open
 	memberLimit    = time.Second
-	peerLimit      = 5 * time.Second // a silent peer is a dead one
+	lookupLimit    = 500 * time.Millisecond // of reads that share a round trip; then each runs alone
+	peerLimit      = 5 * time.Second        // a silent peer is a dead one
 )
 
 // parse reads the URL. Its error never shows the password.
@@ -96,7 +97,16 @@ func withLimits(cfg *pgx.ConnConfig, statement time.Duration) *pgx.ConnConfig {
 	set["tcp_keepalives_interval"] = "1"
 	set["tcp_keepalives_count"] = "3"
 	set["tcp_user_timeout"] = millis(peerLimit)
+	// A prepared statement keeps the plan that was made while its table was small, until the table is analyzed.
+	set["enable_seqscan"] = "off"
+	set["jit"] = "off" // The cost of a disabled scan would trigger it.
 	return setAfterConnect(c)
+}
+
+func withSetting(cfg *pgx.ConnConfig, name, value string) *pgx.ConnConfig {
+	c := cfg.Copy()
+	c.RuntimeParams[name] = value
+	return c
 }
 
 // place names server and database for a message, without user or password.

@@ -23,6 +23,8 @@ type lane struct {
 	notary *sqlstore.Notary
 	// onConnect looks whether this is still the same database.
 	onConnect func(context.Context, *pgx.Conn) error
+	// onPublish is told the last position that a commit has given out. If it is nil, commits give out none.
+	onPublish func(last int64)
 
 	conn     *pgx.Conn
 	refused  error // of the last dial
@@ -136,7 +138,7 @@ func (l *lane) attempt(group []*member, extra []int64) error {
 	if err := l.connect(ctx); err != nil {
 		return err
 	}
-	err := l.apply(ctx, group, extra)
+	published, err := l.apply(ctx, group, extra)
 	if err != nil {
 		rollback(ctx, l.conn)
 	} else {
@@ -150,6 +152,10 @@ func (l *lane) attempt(group []*member, extra []int64) error {
 	}
 	if err == nil {
 		l.lanes.groups.Add(1)
+	}
+	if err == nil && published.Events > 0 {
+		l.onPublish(published.Last)
+		l.lanes.published.Add(int64(published.Events))
 	}
 	return err
 }
@@ -176,9 +182,11 @@ const (
 	lockVMs      = `select 1 from vms where id = any($1::text[]) order by id for no key update`
 	lockClusters = `select 1 from clusters where id = any($1::text[]) order by id for no key update`
 	takeRows     = `select nextval('event_rows') from generate_series(1, $1)`
+	// A group never waits for another publisher. It leaves its events to Publish instead.
+	tryLockPosition = sqlstore.PositionQuery + ` for update skip locked`
 )
 
-func (l *lane) apply(ctx context.Context, group []*member, extra []int64) error {
+func (l *lane) apply(ctx context.Context, group []*member, extra []int64) (none sqlstore.Published, err error) {
 	locks := sqlstore.Locks{Keys: slices.Clone(extra)}
 	events := 0
 	for _, m := range group {
@@ -193,18 +201,27 @@ func (l *lane) apply(ctx context.Context, group []*member, extra []int64) error 
 		}
 	}
 	locks = locks.Sorted()
-	var rows []int64
-	p := &pipeline{conn: l.conn, ahead: map[string]*answer{}}
-	p.begin(locks, events, &rows)
+	p := newPipeline(l.conn)
+	numbers, position := p.begin(locks, events), &answer{}
 	stale := p.lookAhead(group)
+	if l.onPublish != nil && events > 0 {
+		position = p.ask(tryLockPosition)
+	}
 	if err := p.send(ctx); err != nil {
-		return err
+		return none, err
+	}
+	rows, err := numbers.integers()
+	if err != nil {
+		return none, err
 	}
 	g := sqlstore.NewGroup(p, l.notary, func() int64 {
 		n := rows[0]
 		rows = rows[1:]
 		return n
 	})
+	if err := g.PublishAtCommit(ctx, oneRow{rows: position.read()}); err != nil {
+		return none, err
+	}
 	g.UseClock(sqlstore.PostgresNow)
 	g.Locked(func(key int64) bool { _, held := slices.BinarySearch(locks.Keys, key); return held })
 	for i, m := range group {
@@ -213,37 +230,35 @@ func (l *lane) apply(ctx context.Context, group []*member, extra []int64) error 
 		if _, refused := persistence.RefusalOf(err); refused {
 			m.err = err
 		} else if err != nil {
-			return err
+			return none, err
 		}
 	}
 	if err := g.Flush(ctx); err != nil {
-		return err
+		return none, err
 	}
-	return p.send(ctx)
+	return g.Published(), p.send(ctx)
 }
 
 // begin opens the transaction, takes the locks, and only then the numbers of the
 // event rows: a number taken before the lock could be lower than that of the
 // actor's commit before.
-func (p *pipeline) begin(locks sqlstore.Locks, events int, rows *[]int64) {
-	p.pending.Queue("begin")
+func (p *pipeline) begin(locks sqlstore.Locks, events int) (rows *answer) {
+	p.add("begin")
 	shared := slices.DeleteFunc(slices.Clone(locks.Shared), func(k int64) bool { return slices.Contains(locks.Keys, k) })
 	if keys := slices.Concat(locks.Keys, shared); len(keys) > 0 {
 		slices.Sort(keys)
-		p.pending.Queue(lockKeys, keys, shared)
+		p.add(lockKeys, keys, shared)
 	}
 	if len(locks.VMs) > 0 {
-		p.pending.Queue(lockVMs, locks.VMs)
+		p.add(lockVMs, locks.VMs)
 	}
 	if len(locks.Clusters) > 0 {
-		p.pending.Queue(lockClusters, locks.Clusters)
+		p.add(lockClusters, locks.Clusters)
 	}
-	if events > 0 {
-		p.pending.Queue(takeRows, events).Query(func(r pgx.Rows) (err error) {
-			*rows, err = pgx.CollectRows(r, pgx.RowTo[int64])
-			return err
-		})
+	if events == 0 {
+		return &answer{}
 	}
+	return p.ask(takeRows, events)
 }
 
 // lookAhead reads what the members will be judged by. A member that shares a row
@@ -254,7 +269,7 @@ func (p *pipeline) lookAhead(group []*member) (stale []bool) {
 	for i, m := range group {
 		rows := m.locks.Rows()
 		if stale[i] = anyIn(rows, earlier); !stale[i] {
-			m.commit.Foresee(p.foresee)
+			m.commit.Foresee(p.Foresee)
 		}
 		for _, k := range rows {
 			earlier[k] = true

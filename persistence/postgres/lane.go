@@ -5,7 +5,9 @@ import (
 	"slices"
 	"sync"
 	"sync/atomic"
+	"time"
 
+	"github.com/lotuscloud/hcp/internal/clock"
 	"github.com/lotuscloud/hcp/persistence"
 	"github.com/lotuscloud/hcp/persistence/sqlstore"
 )
@@ -43,7 +45,7 @@ func newMember(p *sqlstore.Prepared, bad error, done func(error)) *member {
 }
 
 // lanes are the writers. What queues up while a group is being flushed becomes the
-// next one; there is no timer. A member waits while a group in flight, or an
+// next one. A member waits while a group in flight, or an
 // earlier member, touches what it touches: so commits of one actor keep their order,
 // and what depends on one counter shares a transaction instead of waiting for a lock.
 type lanes struct {
@@ -55,14 +57,22 @@ type lanes struct {
 	busy   map[int64]bool // what the groups in flight touch
 	closed bool
 
+	delay    time.Duration
+	after    func(time.Duration, func()) (stop func() bool)
+	awaited  int // the length of the queue at which the next group starts
+	stopWait func() bool
+	waits    int
+
 	running sync.WaitGroup
 	monitor sqlstore.WriteMonitor
 
 	commits, groups, refusals, fenced, others atomic.Int64
+	// published counts the events that got their position in their commit, until Publish reports them.
+	published atomic.Int64
 }
 
-func startLanes(log *slog.Logger, open func() *lane) *lanes {
-	l := &lanes{log: log, busy: map[int64]bool{}}
+func startLanes(cfg Config, open func() *lane) *lanes {
+	l := &lanes{log: cfg.Log, busy: map[int64]bool{}, delay: cfg.CommitDelay, after: clock.Real().AfterFunc}
 	l.moved = sync.NewCond(&l.mu)
 	for range laneCount {
 		lane := open()
@@ -86,7 +96,9 @@ func (l *lanes) submit(m *member) {
 		return
 	}
 	l.queue = append(l.queue, m)
-	l.moved.Signal()
+	if !l.isGathering() {
+		l.moved.Signal()
+	}
 }
 
 // drain lets the lanes finish what is queued, and ends them.
@@ -116,6 +128,9 @@ func (l *lanes) next() []*member {
 // take picks the members of the next group, in the order of the queue. Whoever is
 // passed over keeps those behind it from what it waits for.
 func (l *lanes) take() []*member {
+	if l.isGathering() {
+		return nil
+	}
 	var group, rest []*member
 	passed := map[int64]bool{}
 	locks := map[int64]bool{}
@@ -139,6 +154,7 @@ func (l *lanes) take() []*member {
 		return nil
 	}
 	l.queue = append(rest, l.queue[scanned:]...)
+	l.gather(maxGroup, overtakeAfter*l.delay)
 	for _, m := range group {
 		for _, k := range m.touches {
 			l.busy[k] = true
@@ -160,7 +176,10 @@ func (l *lanes) end(group []*member) {
 			delete(l.busy, k)
 		}
 	}
-	l.moved.Broadcast()
+	l.gather(sqlstore.GroupToAwait(len(group), len(l.queue), maxGroup), l.delay)
+	if !l.isGathering() {
+		l.moved.Broadcast()
+	}
 }
 
 // refuseQueue answers everything that waits while there is no way to PostgreSQL:

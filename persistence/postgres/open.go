@@ -21,12 +21,17 @@ type Config struct {
 	URL string           // postgres://user:password@host:port/database?sslmode=...
 	Now func() time.Time // tells how long a flush took, for the log; nil: the machine's clock
 	Log *slog.Logger     // nil: silent
+	// CommitDelay is how long a writer waits for further commits while they arrive concurrently, so that they share a transaction.
+	CommitDelay time.Duration
+	// PublishAtCommit lets events get their positions in their own commit. Publish still counts them.
+	PublishAtCommit bool
 }
 
 // Store is an open database. It implements persistence.Store; any number of
 // processes may have one on the same database.
 type Store struct {
 	sqlstore.Reads
+	encoder sqlstore.Encoder
 	*members
 	pool  *pool
 	lanes *lanes
@@ -67,9 +72,13 @@ func Open(ctx context.Context, cfg Config) (*Store, error) {
 	}
 	s.Reads = sqlstore.Reads{DB: s.pool, Now: sqlstore.PostgresNow, Notes: &sqlstore.Notary{}}
 	s.members = newMembers(withLimits(conn, memberLimit))
-	writing := withLimits(conn, statementLimit)
-	s.lanes = startLanes(cfg.Log, func() *lane {
-		return &lane{cfg: writing, now: cfg.Now, log: cfg.Log, notary: s.Notes, onConnect: s.resettle}
+	writing := withLimits(withSetting(conn, "plan_cache_mode", "force_generic_plan"), statementLimit)
+	s.lanes = startLanes(cfg, func() *lane {
+		l := &lane{cfg: writing, now: cfg.Now, log: cfg.Log, notary: s.Notes, onConnect: s.resettle}
+		if cfg.PublishAtCommit {
+			l.onPublish = s.seen
+		}
+		return l
 	})
 	return s, nil
 }

@@ -4,11 +4,8 @@ import (
 	"context"
 	"fmt"
 	"strconv"
-	"strings"
 
 	"github.com/jackc/pgx/v5"
-	"github.com/jackc/pgx/v5/pgconn"
-	"github.com/jackc/pgx/v5/pgtype"
 
 	"github.com/lotuscloud/hcp/persistence/sqlstore"
 )
@@ -18,147 +15,150 @@ import (
 // a group takes three round trips, however large it is.
 type pipeline struct {
 	conn    *pgx.Conn
-	ahead   map[string]*answer
+	ahead   map[question]*answer
 	useful  bool // what was read ahead holds for the member that is judged now
-	pending pgx.Batch
+	pending []*batch
 	missed  error // of a statement that changed another number of rows than one
+
+	// These are indexes into pending.
+	open    map[string]int   // by query, the batch that may take further uses
+	written map[tableRow]int // the last write of a row
 }
 
-var _ sqlstore.Pipeline = (*pipeline)(nil)
+// tableRow names a row. Without a key it stands for any row of the table.
+type tableRow struct{ table, key string }
 
-// answer is a result set that was read whole.
-type answer struct {
-	fields []pgconn.FieldDescription
-	rows   [][][]byte
-}
+var _ sqlstore.Batcher = (*pipeline)(nil)
 
-func (a *answer) fill(rows pgx.Rows) error {
-	if err := rows.Err(); err != nil {
-		return err // of the connection, or of a statement before: there is no result to look at
-	}
-	a.fields = append(a.fields[:0], rows.FieldDescriptions()...)
-	for rows.Next() {
-		raw := rows.RawValues()
-		row := make([][]byte, len(raw))
-		for i, v := range raw {
-			if v != nil {
-				row[i] = append([]byte{}, v...)
-			}
-		}
-		a.rows = append(a.rows, row)
-	}
-	return rows.Err()
+func newPipeline(conn *pgx.Conn) *pipeline {
+	return &pipeline{conn: conn, ahead: map[question]*answer{}, useful: true, open: map[string]int{}, written: map[tableRow]int{}}
 }
 
 // question names a read by its words and arguments.
-func question(query string, args []any) string {
-	var b strings.Builder
-	b.WriteString(query)
+type question struct{ query, args string }
+
+func questionOf(query string, args []any) question {
+	b := make([]byte, 0, 256)
 	for _, a := range args {
-		b.WriteByte(0)
 		switch v := a.(type) {
 		case string:
-			b.WriteString(strconv.Quote(v))
+			b = append(b, v...) // plain has removed every NUL.
 		case int64:
-			b.WriteString(strconv.FormatInt(v, 10))
+			b = strconv.AppendInt(b, v, 10)
 		default:
-			fmt.Fprintf(&b, "%T %v", v, v)
+			b = append(b, fmt.Sprint(v)...)
 		}
+		b = append(b, 0)
 	}
-	return b.String()
+	return question{query, string(b)}
 }
 
-// foresee queues a read; it is sent with the locks.
-func (p *pipeline) foresee(query string, args ...any) {
-	args = plain(args)
-	key := question(query, args)
-	if p.ahead[key] != nil {
-		return
-	}
+// add queues a statement behind all others.
+func (p *pipeline) add(query string, args ...any) *batch {
+	b := &batch{query: query, uses: [][]any{args}}
+	p.pending = append(p.pending, b)
+	return b
+}
+
+// ask queues a read behind all other statements.
+func (p *pipeline) ask(query string, args ...any) *answer {
 	a := &answer{}
-	p.ahead[key] = a
-	p.pending.Queue(query, args...).Query(a.fill)
+	p.add(query, args...).answers = []*answer{a}
+	return a
+}
+
+// merge adds a use to the open batch of its statement, or opens one.
+func (p *pipeline) merge(query string, args []any) *batch {
+	i, isOpen := p.open[query]
+	if !isOpen {
+		p.open[query] = len(p.pending)
+		return p.add(query, args...)
+	}
+	p.pending[i].uses = append(p.pending[i].uses, args)
+	return p.pending[i]
+}
+
+func (p *pipeline) Foresee(query string, args ...any) { p.foresee(query, args) }
+
+// foresee queues a read; it is sent with the locks.
+func (p *pipeline) foresee(query string, args []any) *answer {
+	args = plain(args)
+	key := questionOf(query, args)
+	a := p.ahead[key]
+	if a == nil {
+		b := p.merge(query, args)
+		a = &answer{}
+		p.ahead[key], b.answers = a, append(b.answers, a)
+	}
+	return a
 }
 
 // send sends what is pending, in its order.
 func (p *pipeline) send(ctx context.Context) error {
-	if p.pending.Len() == 0 {
+	if len(p.pending) == 0 {
 		return nil
 	}
-	batch := p.pending
-	p.pending = pgx.Batch{}
-	if err := p.conn.SendBatch(ctx, &batch).Close(); err != nil {
+	var statements pgx.Batch
+	for _, b := range p.pending {
+		b.queue(&statements)
+	}
+	p.pending = nil
+	clear(p.open)
+	clear(p.written)
+	if err := p.conn.SendBatch(ctx, &statements).Close(); err != nil {
 		return engineError(err)
 	}
 	return p.missed
 }
 
 func (p *pipeline) Later(miss error, query string, args ...any) {
-	q := p.pending.Queue(query, plain(args)...)
-	if miss != nil {
-		q.Exec(func(tag pgconn.CommandTag) error {
-			if tag.RowsAffected() != 1 && p.missed == nil {
-				p.missed = miss
-			}
-			return nil
-		})
+	p.written[tableRow{table: tableOf(query)}] = len(p.pending)
+	p.expectOneRowEach(p.add(query, plain(args)...), miss)
+}
+
+func (p *pipeline) Insert(key string, miss error, query string, args ...any) {
+	row := tableRow{tableOf(query), key}
+	for _, earlier := range []tableRow{row, {table: row.table}} {
+		if i, ok := p.written[earlier]; ok && i >= p.open[query] {
+			delete(p.open, query)
+		}
+	}
+	p.expectOneRowEach(p.merge(query, plain(args)), miss)
+	if key != "" {
+		p.written[row] = p.open[query]
+	}
+}
+
+func (p *pipeline) expectOneRowEach(b *batch, miss error) {
+	if miss == nil || b.changed != nil {
+		return
+	}
+	b.changed = func(rows int64) {
+		if rows != int64(len(b.uses)) && p.missed == nil {
+			p.missed = miss
+		}
 	}
 }
 
 func (p *pipeline) Exec(ctx context.Context, query string, args ...any) (n int64, err error) {
-	p.pending.Queue(query, plain(args)...).Exec(func(tag pgconn.CommandTag) error {
-		n = tag.RowsAffected()
-		return nil
-	})
+	p.add(query, plain(args)...).changed = func(rows int64) { n = rows }
 	err = p.send(ctx)
 	return n, err
 }
 
 func (p *pipeline) Query(ctx context.Context, query string, args ...any) (sqlstore.Rows, error) {
 	args = plain(args)
-	if p.useful {
-		if a := p.ahead[question(query, args)]; a != nil {
-			return &readRows{answer: a, types: p.conn.TypeMap(), at: -1}, nil
+	a := p.ahead[questionOf(query, args)]
+	if a == nil || !p.useful {
+		a = p.ask(query, args...)
+		if err := p.send(ctx); err != nil {
+			return nil, err
 		}
 	}
-	a := &answer{}
-	p.pending.Queue(query, args...).Query(a.fill)
-	if err := p.send(ctx); err != nil {
-		return nil, err
-	}
-	return &readRows{answer: a, types: p.conn.TypeMap(), at: -1}, nil
+	return a.read(), nil
 }
 
 func (p *pipeline) QueryRow(ctx context.Context, query string, args ...any) sqlstore.Row {
 	rows, err := p.Query(ctx, query, args...)
 	return oneRow{rows, err}
-}
-
-// readRows goes over an answer.
-type readRows struct {
-	*answer
-	types *pgtype.Map
-	at    int
-}
-
-func (r *readRows) Next() bool   { r.at++; return r.at < len(r.rows) }
-func (r *readRows) Err() error   { return nil }
-func (r *readRows) Close() error { return nil }
-
-func (r *readRows) Scan(dest ...any) error {
-	for i, d := range dest {
-		f := r.fields[i]
-		var n int64
-		b, isBool := d.(*bool)
-		if isBool {
-			d = &n
-		}
-		if err := r.types.Scan(f.DataTypeOID, f.Format, r.rows[r.at][i], d); err != nil {
-			return engineError(err)
-		}
-		if isBool {
-			*b = n != 0
-		}
-	}
-	return nil
 }

@@ -25,6 +25,8 @@ const (
 type pool struct {
 	p      *pgxpool.Pool
 	closed atomic.Bool
+
+	lookups lookups
 }
 
 var _ sqlstore.Snapshotter = (*pool)(nil)
@@ -43,7 +45,9 @@ func newPool(cfg *pgx.ConnConfig) (*pool, error) {
 	if err != nil {
 		return nil, unavailable("store_unavailable", "the connection pool cannot be created", err)
 	}
-	return &pool{p: p}, nil
+	made := &pool{p: p}
+	made.lookups.pool = made
+	return made, nil
 }
 
 // close waits for the reads that are under way.

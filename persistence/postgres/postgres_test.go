@@ -44,7 +44,7 @@ func TestMain(m *testing.M) {
 }
 
 func TestContract(t *testing.T) {
-	storetest.Run(t, func(t *testing.T) persistence.Store { return open(t, shared.Database(t)) })
+	storetest.Run(t, func(t *testing.T) persistence.Store { return withCompactRows(t, open(t, shared.Database(t))) })
 }
 
 func open(t testing.TB, url string) *postgres.Store {
@@ -64,6 +64,6 @@ func open(t testing.TB, url string) *postgres.Store {
 func TestTwoProcessesOnOneDatabase(t *testing.T) {
 	storetest.RunTogether(t, func(t *testing.T) [2]persistence.Store {
 		url := shared.Database(t)
-		return [2]persistence.Store{open(t, url), open(t, url)}
+		return [2]persistence.Store{open(t, url), openTuned(t, url)}
 	})
 }

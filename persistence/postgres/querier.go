@@ -110,7 +110,9 @@ func plain(args []any) []any {
 		case nil, int64, int, []byte, []int64, []string, sql.Null[int64]:
 			continue
 		case string:
-			out[i] = storable(v)
+			if s := storable(v); len(s) != len(v) {
+				out[i] = s
+			}
 			continue
 		}
 		v := reflect.ValueOf(a)

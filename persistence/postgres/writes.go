@@ -16,7 +16,7 @@ import (
 
 // Commit renders on the caller's time and waits for its lane.
 func (s *Store) Commit(ctx context.Context, c persistence.Commit) error {
-	p, err := sqlstore.Prepare(c)
+	p, err := s.encoder.Prepare(c)
 	if err != nil {
 		return err
 	}
@@ -35,7 +35,7 @@ func (s *Store) Commit(ctx context.Context, c persistence.Commit) error {
 
 // Submit renders on the caller's time; done is called from a lane.
 func (s *Store) Submit(c persistence.Commit, done func(error)) {
-	p, err := sqlstore.Prepare(c)
+	p, err := s.encoder.Prepare(c)
 	s.lanes.submit(newMember(p, err, done))
 }
 
@@ -51,7 +51,13 @@ func (s *Store) write(ctx context.Context, fn func(context.Context, sqlstore.Que
 		if takeErr != nil {
 			return takeErr
 		}
-		err = inTx(ctx, c.Conn(), func(q sqlstore.Querier) error { return fn(ctx, q) })
+		err = inTx(ctx, c.Conn(), func(sqlstore.Querier) error {
+			p := newPipeline(c.Conn())
+			if err := fn(ctx, p); err != nil {
+				return err
+			}
+			return p.send(ctx)
+		})
 		s.pool.give(c)
 		if err == nil {
 			s.lanes.others.Add(1)
@@ -127,8 +133,9 @@ func written[T any](ctx context.Context, s *Store, fn func(context.Context, sqls
 // Publish is called by several nodes at once: the row of the last position is
 // locked before anything is read, so that positions appear in their order.
 func (s *Store) Publish(ctx context.Context, limit int) (int, error) {
+	atCommit := int(s.lanes.published.Swap(0))
 	if some, err := s.Unpublished(ctx); err != nil || !some {
-		return 0, err
+		return atCommit, err
 	}
 	p, err := written(ctx, s, func(ctx context.Context, q sqlstore.Querier) (sqlstore.Published, error) {
 		if err := lockMeta(ctx, q, "last_position"); err != nil {
@@ -139,7 +146,7 @@ func (s *Store) Publish(ctx context.Context, limit int) (int, error) {
 	if p.Events > 0 {
 		s.seen(p.Last)
 	}
-	return p.Events, err
+	return atCommit + p.Events, err
 }
 
 // lockMeta locks a row that schema.go has made.
@@ -271,4 +278,9 @@ func (s *Store) ReplaceSealed(ctx context.Context, old persistence.SealedValue, 
 	return s.write(ctx, func(ctx context.Context, q sqlstore.Querier) error {
 		return sqlstore.ReplaceSealed(ctx, q, old, next)
 	})
+}
+
+// UseFormats lets the store write the formats that the installation has enabled.
+func (s *Store) UseFormats(ctx context.Context, inst hcp.Installation) error {
+	return s.encoder.UseFormats(ctx, s.DB, inst)
 }

@@ -72,7 +72,7 @@ func (c *conn) stmt(ctx context.Context, query string) (driver.Stmt, error) {
 	if s, ok := c.stmts[query]; ok {
 		return s, nil
 	}
-	s, err := c.raw.(driver.ConnPrepareContext).PrepareContext(ctx, query)
+	s, err := c.raw.(driver.ConnPrepareContext).PrepareContext(ctx, withoutNames(query))
 	if err != nil {
 		return nil, err
 	}

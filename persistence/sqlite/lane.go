@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/lotuscloud/hcp/domain/hcp"
+	"github.com/lotuscloud/hcp/internal/clock"
 	"github.com/lotuscloud/hcp/persistence"
 	"github.com/lotuscloud/hcp/persistence/sqlstore"
 )
@@ -28,7 +29,7 @@ type member struct {
 }
 
 // lane is the one writer. What queues up while a transaction is being flushed
-// becomes the next one; there is no timer.
+// becomes the next one.
 type lane struct {
 	conn       *conn
 	log        *slog.Logger
@@ -36,6 +37,10 @@ type lane struct {
 	nextEvent  int64
 	auditOrder sqlstore.AuditOrder
 	notary     *sqlstore.Notary
+	delay      time.Duration
+	after      func(time.Duration, func()) (stop func() bool)
+	// onPublish is told the last position that a commit has given out. If it is nil, commits give out none.
+	onPublish func(last int64)
 
 	mu     sync.Mutex
 	queue  []*member
@@ -43,16 +48,21 @@ type lane struct {
 	wake   chan struct{} // capacity 1: there is something to look at
 	ended  chan struct{}
 
+	awaited int // A shorter queue does not wake the lane.
+
 	// broken is set when a flush failed: what the kernel then holds of the file
 	// is anybody's guess, so that nothing more is acknowledged until a restart.
 	broken  atomic.Pointer[hcp.Error]
 	monitor sqlstore.WriteMonitor
 
 	commits, groups, refusals, fenced, others atomic.Int64
+	// published counts the events that got their position in their commit, until Publish reports them.
+	published atomic.Int64
 }
 
 func startLane(c *conn, notary *sqlstore.Notary, nextEvent int64, cfg Config) *lane {
-	l := &lane{conn: c, notary: notary, log: cfg.Log, now: cfg.Now, nextEvent: nextEvent, wake: make(chan struct{}, 1), ended: make(chan struct{})}
+	l := &lane{conn: c, notary: notary, log: cfg.Log, now: cfg.Now, nextEvent: nextEvent, wake: make(chan struct{}, 1), ended: make(chan struct{}),
+		delay: cfg.CommitDelay, after: clock.Real().AfterFunc}
 	go l.run()
 	return l
 }
@@ -69,14 +79,12 @@ func (l *lane) submit(m *member) {
 	if !closed {
 		l.queue = append(l.queue, m)
 	}
+	if len(l.queue) >= l.awaited {
+		l.signal()
+	}
 	l.mu.Unlock()
 	if closed {
 		go m.done(persistence.ErrClosed) // there is no lane any more
-		return
-	}
-	select {
-	case l.wake <- struct{}{}:
-	default:
 	}
 }
 
@@ -85,10 +93,7 @@ func (l *lane) drain() {
 	l.mu.Lock()
 	l.closed = true
 	l.mu.Unlock()
-	select {
-	case l.wake <- struct{}{}:
-	default:
-	}
+	l.signal()
 	<-l.ended
 }
 
@@ -104,12 +109,14 @@ func (l *lane) run() {
 			continue
 		}
 		l.serve(group)
+		l.gather(len(group))
 	}
 }
 
 func (l *lane) next() ([]*member, bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
+	l.awaited = 0
 	n := min(len(l.queue), maxGroup)
 	group := l.queue[:n:n]
 	l.queue = l.queue[n:]
@@ -192,6 +199,10 @@ func (l *lane) transact(group []*member) error {
 		return persistence.ErrUnknownOutcome
 	}
 	l.nextEvent, l.auditOrder = nextEvent, auditOrder
+	if p := g.Published(); p.Events > 0 {
+		l.onPublish(p.Last)
+		l.published.Add(int64(p.Events))
+	}
 	if hasCommit {
 		l.groups.Add(1)
 	} else {
@@ -216,6 +227,11 @@ func (l *lane) flush(ctx context.Context, members int) error {
 }
 
 func (l *lane) apply(ctx context.Context, g *sqlstore.Group, group []*member, order *sqlstore.AuditOrder) (hasCommit bool, err error) {
+	if l.onPublish != nil {
+		if err := g.PublishAtCommit(ctx, l.conn.QueryRow(ctx, sqlstore.PositionQuery)); err != nil {
+			return false, err
+		}
+	}
 	for _, m := range group {
 		m.err = nil
 		if m.commit != nil {

@@ -33,14 +33,19 @@ type Config struct {
 	// NoSync skips flushing to disk. For tests of logic only: a crash of the machine
 	// loses what was acknowledged.
 	NoSync bool
+	// CommitDelay is how long a writer waits for further commits while they arrive concurrently, so that they share a transaction.
+	CommitDelay time.Duration
+	// PublishAtCommit lets events get their positions in their own commit. Publish still counts them.
+	PublishAtCommit bool
 }
 
 // Store is an open database. It implements persistence.Store.
 type Store struct {
 	sqlstore.Reads
-	lane *lane
-	pool *pool
-	lock *fileLock
+	encoder sqlstore.Encoder
+	lane    *lane
+	pool    *pool
+	lock    *fileLock
 
 	closing  sync.Once
 	closeErr error
@@ -99,6 +104,9 @@ func open(ctx context.Context, path string, cfg Config, lock *fileLock) (*Store,
 	p := newPool(dsn(path, true, cfg.NoSync))
 	s := &Store{Reads: sqlstore.Reads{DB: p, Now: sqlstore.SQLiteNow, Notes: &sqlstore.Notary{}}, pool: p, lock: lock}
 	s.lane = startLane(w, s.Notes, nextEvent, cfg)
+	if cfg.PublishAtCommit {
+		s.lane.onPublish = lock.advance
+	}
 	return s, nil
 }
 

@@ -18,7 +18,11 @@ func readers() int { return min(max(2*runtime.GOMAXPROCS(0), 4), 8) }
 // connection is out of the pool for as long as its rows are open.
 type pool struct {
 	dsn  string
-	idle chan *conn // nil stands for one that is not open yet
+	busy chan struct{} // has an element for each connection that is in use
+
+	mu sync.Mutex
+	// idle is a stack. Every commit empties the page cache of all readers, so only the last one used has a warm cache.
+	idle []*conn
 
 	closing sync.Once
 	closed  chan struct{}
@@ -27,11 +31,7 @@ type pool struct {
 var _ sqlstore.Snapshotter = (*pool)(nil)
 
 func newPool(dsn string) *pool {
-	p := &pool{dsn: dsn, idle: make(chan *conn, readers()), closed: make(chan struct{})}
-	for range cap(p.idle) {
-		p.idle <- nil
-	}
-	return p
+	return &pool{dsn: dsn, busy: make(chan struct{}, readers()), closed: make(chan struct{})}
 }
 
 // close waits for the reads that are under way.
@@ -39,10 +39,11 @@ func (p *pool) close() error {
 	var errs []error
 	p.closing.Do(func() {
 		close(p.closed)
-		for range cap(p.idle) {
-			if c := <-p.idle; c != nil {
-				errs = append(errs, c.Close())
-			}
+		for range cap(p.busy) {
+			p.busy <- struct{}{}
+		}
+		for c := p.pop(); c != nil; c = p.pop() {
+			errs = append(errs, c.Close())
 		}
 	})
 	return errors.Join(errs...)
@@ -59,13 +60,13 @@ func (p *pool) take(ctx context.Context) (*conn, error) {
 		return nil, persistence.ErrClosed
 	case <-ctx.Done():
 		return nil, engineError(ctx.Err())
-	case c := <-p.idle:
-		if c != nil {
+	case p.busy <- struct{}{}:
+		if c := p.pop(); c != nil {
 			return c, nil
 		}
 		c, err := connect(ctx, p.dsn)
 		if err != nil {
-			p.idle <- nil
+			<-p.busy
 		}
 		return c, err
 	}
@@ -73,7 +74,19 @@ func (p *pool) take(ctx context.Context) (*conn, error) {
 
 func (p *pool) give(c *conn) {
 	c.trim()
-	p.idle <- c
+	p.mu.Lock()
+	p.idle = append(p.idle, c)
+	p.mu.Unlock()
+	<-p.busy
+}
+
+func (p *pool) pop() (c *conn) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if last := len(p.idle) - 1; last >= 0 {
+		c, p.idle = p.idle[last], p.idle[:last]
+	}
+	return c
 }
 
 func (p *pool) Exec(context.Context, string, ...any) (int64, error) {
@@ -81,7 +94,12 @@ func (p *pool) Exec(context.Context, string, ...any) (int64, error) {
 }
 
 func (p *pool) Query(ctx context.Context, query string, args ...any) (sqlstore.Rows, error) {
-	c, err := p.take(ctx)
+	return p.query(ctx, ctx, query, args)
+}
+
+// query has one context for the wait for a connection, and one for the statement.
+func (p *pool) query(wait, ctx context.Context, query string, args []any) (sqlstore.Rows, error) {
+	c, err := p.take(wait)
 	if err != nil {
 		return nil, err
 	}

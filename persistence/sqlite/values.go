@@ -11,16 +11,10 @@ import (
 // plain turns an argument into what the driver takes.
 func plain(a any) driver.Value {
 	switch v := a.(type) {
-	case nil:
-		return nil
-	case string:
-		return v
-	case int64:
-		return v
+	case nil, string, int64, []byte:
+		return a
 	case int:
 		return int64(v)
-	case []byte:
-		return v
 	}
 	v := reflect.ValueOf(a)
 	switch v.Kind() {

@@ -11,7 +11,7 @@ import (
 
 // Commit renders on the caller's time and waits for the lane.
 func (s *Store) Commit(ctx context.Context, c persistence.Commit) error {
-	p, err := sqlstore.Prepare(c)
+	p, err := s.encoder.Prepare(c)
 	if err != nil {
 		return err
 	}
@@ -20,14 +20,15 @@ func (s *Store) Commit(ctx context.Context, c persistence.Commit) error {
 
 // Submit renders on the caller's time; done is called from the lane.
 func (s *Store) Submit(c persistence.Commit, done func(error)) {
-	p, err := sqlstore.Prepare(c)
+	p, err := s.encoder.Prepare(c)
 	s.lane.submit(&member{commit: p, bad: err, done: done})
 }
 
 // Publish costs one index entry read while there is nothing new.
 func (s *Store) Publish(ctx context.Context, limit int) (int, error) {
+	atCommit := int(s.lane.published.Swap(0))
 	if some, err := s.Unpublished(ctx); err != nil || !some {
-		return 0, err
+		return atCommit, err
 	}
 	p, err := write(ctx, s.lane, func(ctx context.Context, q sqlstore.Querier) (sqlstore.Published, error) {
 		return sqlstore.Publish(ctx, q, limit)
@@ -35,7 +36,7 @@ func (s *Store) Publish(ctx context.Context, limit int) (int, error) {
 	if p.Events > 0 {
 		s.lock.advance(p.Last)
 	}
-	return p.Events, err
+	return atCommit + p.Events, err
 }
 
 // purgeChunk is how many rows one transaction of a purge drops: the lane is shared, and
@@ -144,4 +145,9 @@ func (s *Store) ReplaceSealed(ctx context.Context, old persistence.SealedValue, 
 	return s.lane.exec(ctx, func(ctx context.Context, q sqlstore.Querier) error {
 		return sqlstore.ReplaceSealed(ctx, q, old, next)
 	})
+}
+
+// UseFormats lets the store write the formats that the installation has enabled.
+func (s *Store) UseFormats(ctx context.Context, inst hcp.Installation) error {
+	return s.encoder.UseFormats(ctx, s.DB, inst)
 }

@@ -23,6 +23,9 @@ type Group struct {
 	notary   *Notary
 	existing map[persistence.Reference]bool // what checkNeeds has read or the group has written
 	now      Now
+
+	published    Published
+	isPublishing bool // Its own events get positions.
 }
 
 // NewGroup starts a group in an open transaction. eventRow gives the number of the
@@ -264,23 +267,11 @@ func contains(ids []hcp.VMID, id hcp.VMID) bool {
 	return false
 }
 
-// insertRows builds an insert of n rows of width columns each.
-func insertRows(table, columns string, width, n int) string {
-	var b strings.Builder
-	b.WriteString("insert into " + table + " (" + columns + ") values ")
-	for i := range n {
-		if i > 0 {
-			b.WriteString(", ")
-		}
-		b.WriteByte('(')
-		for j := range width {
-			if j > 0 {
-				b.WriteString(", ")
-			}
-			b.WriteByte('$')
-			b.WriteString(strconv.Itoa(i*width + j + 1))
-		}
-		b.WriteByte(')')
+// insertRow builds an insert with a parameter for each column.
+func insertRow(table, columns string) string {
+	parameters := make([]string, strings.Count(columns, ",")+1)
+	for i := range parameters {
+		parameters[i] = "$" + strconv.Itoa(i+1)
 	}
-	return b.String()
+	return "insert into " + table + " (" + columns + ") values (" + strings.Join(parameters, ", ") + ")"
 }

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/lotuscloud/hcp/domain/hcp"
+	"github.com/lotuscloud/hcp/internal/packjson"
 	"github.com/lotuscloud/hcp/persistence"
 )
 
@@ -110,6 +111,9 @@ func auditRows(ctx context.Context, q Querier, marks []hcp.AuditMark) ([]hcp.Aud
 		_, err = collect(rows, nil, func(rows Rows) (struct{}, error) {
 			var a auditRow
 			err := rows.Scan(&a.time, (*string)(&a.id), (*string)(&a.kind), &a.actor, &a.action, (*string)(&a.project), (*string)(&a.requestID), &a.body)
+			if text, err := packjson.Unpack([]byte(a.body)); err == nil { // A damaged row does not match its hash.
+				a.body = string(text)
+			}
 			found[a.id] = hcp.AuditRow{Text: a.body, IsTwisted: !a.isTrue()}
 			return struct{}{}, err
 		})
@@ -151,12 +155,10 @@ func SealAudit(ctx context.Context, q Querier, s hcp.AuditSeal, batches []string
 	if n == 0 {
 		return tooLate()
 	}
+	g, lost := NewGroup(q, nil, nil), hcp.Errorf(hcp.CodeInternal, "lost_row", "a record of unsealed audit rows disappeared")
 	for _, id := range batches {
-		if n, err = q.Exec(ctx, `delete from audit_unsealed where id = $1`, id); err != nil {
+		if err := g.put(ctx, lost, `delete from audit_unsealed where id = $1`, id); err != nil {
 			return err
-		}
-		if n != 1 {
-			return hcp.Errorf(hcp.CodeInternal, "lost_row", "a record of unsealed audit rows disappeared")
 		}
 	}
 	return nil

@@ -1,24 +1,42 @@
 package sqlstore
 
 import (
-	"encoding/json"
-
-	quick "github.com/go-json-experiment/json"
-	legacy "github.com/go-json-experiment/json/v1"
+	"github.com/lotuscloud/hcp/domain/hcp"
+	"github.com/lotuscloud/hcp/internal/fastjson"
+	"github.com/lotuscloud/hcp/internal/packjson"
 )
 
 // render makes the body of a row.
-func render(v any) (string, error) {
-	b, err := json.Marshal(v)
+func render(v any) (string, error) { return plainRows.render(v) }
+
+// encoding is how rows are written. Both encodings are always read.
+type encoding bool
+
+const plainRows, compactRows encoding = false, true
+
+func (e encoding) render(v any) (string, error) {
+	b, err := fastjson.Marshal(v)
 	if err != nil {
 		return "", malformed("a row of the commit cannot be encoded").WithCause(err)
 	}
-	return string(b), nil
+	if _, isVM := v.(*hcp.VM); isVM {
+		return e.packVM(b), nil
+	}
+	return e.pack(b), nil
 }
 
-// parse reads the body of a row. Every read does it, so that it is not encoding/json but
-// what shall replace it in the standard library: the same outcome for half the time and a
-// seventh of the allocations. Errors need not be the old ones, which take a pass of their own.
+func (e encoding) pack(doc []byte) string {
+	if e == compactRows {
+		return packjson.Pack(doc)
+	}
+	return string(doc)
+}
+
+// parse reads the body of a row.
 func parse(body []byte, into any) error {
-	return quick.Unmarshal(body, into, legacy.DefaultOptionsV1(), legacy.ReportErrorsWithLegacySemantics(false))
+	body, err := packjson.Unpack(body)
+	if err != nil {
+		return err
+	}
+	return fastjson.Unmarshal(body, into)
 }

@@ -92,27 +92,6 @@ func (g *Group) loadBooks(ctx context.Context, p *Prepared, d *draft) error {
 	return nil
 }
 
-func loadHold(ctx context.Context, q Querier, vm hcp.VMID) (hold, error) {
-	rows, err := q.Query(ctx, holdOfVM, vm)
-	if err != nil {
-		return hold{}, err
-	}
-	defer rows.Close()
-	var h hold
-	for rows.Next() {
-		var resource string
-		var n int64
-		if err := rows.Scan(&resource, &n, &h.subjects[0], &h.subjects[1], &h.subjects[2]); err != nil {
-			return hold{}, err
-		}
-		if h.amounts == nil {
-			h.amounts = map[hcp.Resource]int64{}
-		}
-		h.amounts[hcp.Resource(resource)] = n
-	}
-	return h, rows.Err()
-}
-
 func (g *Group) loadCounters(ctx context.Context, s hcp.QuotaSubject) error {
 	if s.ID == "" || g.seen[s] {
 		return nil
@@ -179,9 +158,9 @@ func (g *Group) loadClaim(ctx context.Context, k claimKey, d *draft) error {
 
 // writeDraft writes the rows of one member's holds and claims; the counters are
 // written once for the group, by Flush.
-func (g *Group) writeDraft(ctx context.Context, d *draft) error {
+func (g *Group) writeDraft(ctx context.Context, e encoding, d *draft) error {
 	for _, vm := range slices.Sorted(maps.Keys(d.holds)) {
-		if err := g.writeHold(ctx, vm, d.oldHolds[vm], d.holds[vm]); err != nil {
+		if err := g.writeHold(ctx, e, vm, d.oldHolds[vm], d.holds[vm]); err != nil {
 			return err
 		}
 	}
@@ -193,7 +172,7 @@ func (g *Group) writeDraft(ctx context.Context, d *draft) error {
 		if c == (claim{}) {
 			err = g.put(ctx, nil, `delete from capacity_claims where cluster = $1 and vm = $2`, k.cluster, k.vm)
 		} else {
-			err = g.put(ctx, nil, `insert into capacity_claims (cluster, vm, host, vcpus, memory_mib, disk_gib) values ($1, $2, $3, $4, $5, $6)
+			err = g.insert(ctx, string(k.vm), nil, `insert into capacity_claims (cluster, vm, host, vcpus, memory_mib, disk_gib) values ($1, $2, $3, $4, $5, $6)
 				on conflict (cluster, vm) do update set host = excluded.host, vcpus = excluded.vcpus, memory_mib = excluded.memory_mib, disk_gib = excluded.disk_gib`,
 				k.cluster, k.vm, c.host, c.sizes.VCPUs, c.sizes.MemoryMiB, c.sizes.DiskGiB)
 		}
@@ -205,62 +184,24 @@ func (g *Group) writeDraft(ctx context.Context, d *draft) error {
 	return nil
 }
 
-// writeHold writes what differs: a VM that starts or stops changes one row of several.
-func (g *Group) writeHold(ctx context.Context, vm hcp.VMID, old, h hold) error {
-	if h.equal(old) {
-		return nil
-	}
-	if old.subjects != h.subjects && len(old.amounts) > 0 {
-		if err := g.put(ctx, nil, `delete from quota_holds where vm = $1`, vm); err != nil {
-			return err
-		}
-		old = hold{}
-	}
-	var args []any
-	for _, r := range quotaOrder(old.amounts, h.amounts) {
-		n, was := h.amounts[r], old.amounts[r]
-		switch {
-		case n == was:
-		case n == 0:
-			if err := g.put(ctx, nil, `delete from quota_holds where vm = $1 and resource = $2`, vm, r); err != nil {
-				return err
-			}
-		case was != 0:
-			if err := g.put(ctx, nil, `update quota_holds set amount = $1 where vm = $2 and resource = $3`, n, vm, r); err != nil {
-				return err
-			}
-		default:
-			args = append(args, vm, r, n, h.subjects[0], h.subjects[1], h.subjects[2])
-		}
-	}
-	if len(args) == 0 {
-		return nil
-	}
-	return g.put(ctx, nil, insertRows("quota_holds", "vm, resource, amount, org, project, holder", 6, len(args)/6), args...)
-}
-
-// counterRows is how many counters one statement writes: a VM moves twelve or fifteen,
-// and every number of rows is a statement of its own.
-const counterRows = 6
-
 // Flush writes the counters that the group's members moved, and which audit rows
 // they appended. It comes last in the group's transaction.
 func (g *Group) Flush(ctx context.Context) error {
 	if err := g.noteAudit(ctx); err != nil {
 		return err
 	}
-	var args []any
+	if err := g.writePosition(ctx); err != nil {
+		return err
+	}
 	for k := range g.ledger.dirty {
 		c := g.ledger.counters[k]
 		var limit any
 		if !c.limit.Unlimited {
 			limit = c.limit.Max
 		}
-		args = append(args, k.subject.Scope, k.subject.ID, k.resource, limit, c.used)
-	}
-	for some := range slices.Chunk(args, 5*counterRows) {
-		if err := g.put(ctx, nil, insertRows("quota_counters", "scope, id, resource, cap, used", 5, len(some)/5)+
-			` on conflict (scope, id, resource) do update set cap = excluded.cap, used = excluded.used`, some...); err != nil {
+		if err := g.insert(ctx, k.subject.ID+string(k.resource), nil, `insert into quota_counters (scope, id, resource, cap, used) values ($1, $2, $3, $4, $5)
+			on conflict (scope, id, resource) do update set cap = excluded.cap, used = excluded.used`,
+			k.subject.Scope, k.subject.ID, k.resource, limit, c.used); err != nil {
 			return err
 		}
 	}

@@ -70,7 +70,7 @@ func (r Reads) CheckFence(ctx context.Context, f persistence.Fence) error {
 		return fenced("no job step is recorded for this provider call")
 	}
 	var member, cluster, epoch, turn bool
-	err := r.DB.QueryRow(ctx, `select
+	err := r.lookups().QueryRow(ctx, `select
 		case when exists (select 1 from members where node = $1 and incarnation = $2 and gone = 0) then 1 else 0 end,
 		case when exists (select 1 from clusters where id = $3 and epoch = $4) then 1 else 0 end,
 		case when v.epoch = $5 then 1 else 0 end,

@@ -31,7 +31,7 @@ func (g *Group) replaceEdges(ctx context.Context, source string, project hcp.Pro
 }
 
 func (g *Group) insertEdge(ctx context.Context, source string, project hcp.ProjectID, e resource.Edge) error {
-	return g.put(ctx, nil, `insert into edges (source, type, target, project, owned) values ($1, $2, $3, $4, $5)`,
+	return g.insert(ctx, "", nil, `insert into edges (source, type, target, project, owned) values ($1, $2, $3, $4, $5)`,
 		source, e.Type, e.Target, project, flag(e.Owned))
 }
 

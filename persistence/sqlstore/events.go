@@ -36,7 +36,7 @@ func Publish(ctx context.Context, q Querier, limit int) (Published, error) {
 	}
 	n, err := q.Exec(ctx, `update events set pos = u.pos from
 		(select n, row_number() over (order by n) + $1 as pos from events where pos is null order by n limit $2) as u
-		where events.n = u.n`, p.Last, limit)
+		where events.n = u.n and events.pos is null`, p.Last, limit)
 	if err != nil || n == 0 {
 		return p, err
 	}
@@ -159,7 +159,7 @@ func (r Reads) FirstPosition(ctx context.Context) (int64, error) {
 
 // LastPosition is the newest position that was given.
 func (r Reads) LastPosition(ctx context.Context) (int64, error) {
-	return metaInt(ctx, r.DB, metaLastPos)
+	return metaInt(ctx, r.lookups(), metaLastPos)
 }
 
 // VMHistory merges the journal of one VM with what others told of it, backwards.

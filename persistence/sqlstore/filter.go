@@ -165,6 +165,7 @@ func hostIs(host string) condition {
 }
 
 // hasText is a case-sensitive substring test that both engines support. Its arguments are SQL expressions.
+// In the body of a VM, it finds only what searchedInVMs covers.
 func hasText(text, part string) string {
 	return "(replace(" + text + ", " + part + ", '') <> " + text + ")"
 }

@@ -19,6 +19,7 @@ func hasAllEdges(ctx context.Context, q Querier) (bool, error) {
 }
 
 // bodyHas restricts w to the VMs v whose JSON contains text, which has no % and no backslash.
+// searchedInVMs must cover the text.
 func (w *where) bodyHas(anyOf ...string) {
 	var tests []string
 	var patterns []any

@@ -95,35 +95,6 @@ func PutReachability(ctx context.Context, q Querier, g persistence.Governor, rea
 	return err
 }
 
-// putObserved keeps no row of a VM that is gone: what was read before its delete may
-// be stored after it, and nobody would drop the row any more. Nor does it keep what a VM's former cluster saw.
-const putObserved = `insert into observed (vm, cluster, power, missing, at, body)
-	select id, $2, $3, $4, $5, $6 from vms where id = $1 and gone = 0 and cluster = $2
-	on conflict (vm) do update set cluster = excluded.cluster, power = excluded.power, missing = excluded.missing, at = excluded.at, body = excluded.body`
-
-// PutObserved writes rows and derives the states that follow from them. Deletes of
-// these VMs are kept out meanwhile.
-func PutObserved(ctx context.Context, q Querier, g persistence.Governor, rows []hcp.Observed) error {
-	if err := mayWrite(ctx, q, g); err != nil {
-		return err
-	}
-	for i := range rows {
-		o := &rows[i]
-		body, err := render(o)
-		if err != nil {
-			return err
-		}
-		stored, err := q.Exec(ctx, putObserved, o.VM, o.Cluster, o.Power, flag(o.Missing), micros(o.At), body)
-		if err == nil && stored > 0 {
-			err = refreshState(ctx, q, o.VM, o)
-		}
-		if err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
 func (r Reads) ListObserved(ctx context.Context, cluster hcp.ClusterID) ([]hcp.Observed, error) {
 	rows, err := r.DB.Query(ctx, `select body from observed where cluster = $1 order by vm`, cluster)
 	return collect(rows, err, func(rows Rows) (hcp.Observed, error) {

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/lotuscloud/hcp/domain/hcp"
+	"github.com/lotuscloud/hcp/internal/packjson"
 	"github.com/lotuscloud/hcp/persistence"
 )
 
@@ -13,10 +14,12 @@ import (
 // row's created_at is both the time of the refusal, by the database's clock, and its version.
 const refusalPrefix = "refused "
 
-// keyRows reads the record of a key and its last refusal in one statement.
+// keyRows reads the record of a key and its last refusal in one statement. With "key in (...)", a plan that
+// PostgreSQL made for a small table would read all keys of the caller.
 func keyRows(now Now) string {
-	return `select case when key = $5 then 0 else 1 end, fingerprint, status, vm, job, created_at, expires_at, body, ` + string(now) + `
-	from idempotency where principal = $1 and project = $2 and method = $3 and path = $4 and key in ($5, $6)`
+	row := `fingerprint, status, vm, job, created_at, expires_at, body, ` + string(now) + `
+	from idempotency where principal = $1 and project = $2 and method = $3 and path = $4 and key = `
+	return `select 0, ` + row + `$5 union all select 1, ` + row + `$6`
 }
 
 // noClock is the Now of a read that does not need the age of a refusal.
@@ -38,6 +41,12 @@ func readKey(ctx context.Context, q Querier, now Now, k hcp.IdempotencyKey) (sta
 		r := persistence.IdempotencyRecord{IdempotencyKey: k}
 		var isRefusal, created, expires, readAt int64
 		err := rows.Scan(&isRefusal, &r.Fingerprint, &r.Status, (*string)(&r.VM), (*string)(&r.Job), &created, &expires, &r.Body, &readAt)
+		if err != nil {
+			return struct{}{}, err
+		}
+		if r.Body, err = packjson.Unpack(r.Body); err != nil {
+			return struct{}{}, damaged("idempotent response", err)
+		}
 		if isRefusal == 0 {
 			r.CreatedAt, r.ExpiresAt = fromMicros(created), fromMicros(expires)
 			state.accepted = &r

@@ -11,7 +11,7 @@ import (
 // FindKey finds the record of an accepted command; the fingerprint is the
 // record's, for the caller to compare.
 func (r Reads) FindKey(ctx context.Context, k hcp.IdempotencyKey) (persistence.IdempotencyRecord, error) {
-	state, err := readKey(ctx, r.DB, r.Now, k)
+	state, err := readKey(ctx, r.lookups(), r.Now, k)
 	switch {
 	case err != nil:
 		return persistence.IdempotencyRecord{}, err
@@ -71,7 +71,7 @@ func (r Reads) FindRingKey(ctx context.Context, purpose string) (hcp.Sealed, err
 // GetRecord finds by id, or by name, in one statement: how long it takes does not
 // tell whether an id or a name was given, nor whether there is such a thing.
 func (r Reads) GetRecord(ctx context.Context, kind persistence.RecordKind, idOrName string) (persistence.Record, error) {
-	rec, err := scanRecord(r.DB.QueryRow(ctx, `select id, name, parent, version, body from (
+	rec, err := scanRecord(r.lookups().QueryRow(ctx, `select id, name, parent, version, body from (
 		select id, name, parent, version, body, 0 as turn from records where kind = $1 and id = $2
 		union all select id, name, parent, version, body, 1 as turn from records where kind = $1 and name = $2 and name <> '') as found
 		order by turn limit 1`, kind, idOrName), kind)

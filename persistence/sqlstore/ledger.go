@@ -22,6 +22,8 @@ type counter struct {
 type hold struct {
 	subjects [3]string // ids by scope, in the order of holdScopes; "" is none
 	amounts  map[hcp.Resource]int64
+
+	isBundled bool // It is stored as one row.
 }
 
 var holdScopes = [3]hcp.QuotaScope{hcp.QuotaOrg, hcp.QuotaProject, hcp.QuotaUser}

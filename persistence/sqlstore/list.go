@@ -171,7 +171,7 @@ func (w *where) equal(column, value string) {
 func (r Reads) GetJob(ctx context.Context, project hcp.ProjectID, id hcp.JobID) (hcp.Job, error) {
 	var body []byte
 	var owner string
-	err := r.DB.QueryRow(ctx, `select project, body from jobs where id = $1`, id).Scan(&owner, &body)
+	err := r.lookups().QueryRow(ctx, `select project, body from jobs where id = $1`, id).Scan(&owner, &body)
 	if err == nil && project != "" && owner != string(project) {
 		err = ErrNoRows
 	}

@@ -45,7 +45,7 @@ func putMeta(ctx context.Context, q Querier, name, value string) error {
 
 // Generation identifies this database's history.
 func (r Reads) Generation(ctx context.Context) (string, error) {
-	return meta(ctx, r.DB, metaGeneration)
+	return meta(ctx, r.lookups(), metaGeneration)
 }
 
 // Schema reads what goose keeps.

@@ -54,6 +54,8 @@ func (p *Prepared) Foresee(read func(query string, args ...any)) {
 	}
 	if p.Inserts() {
 		p.foreseeNames(read)
+	} else if v := &p.vm; v.CreateIntent && v.Ref != nil { // This is the turn in which a VM gets its provider ID.
+		read(refTaken, v.Cluster, v.Ref.ID, v.ID)
 	}
 	for _, ref := range p.Needs {
 		query, args := existenceQuery(ref)

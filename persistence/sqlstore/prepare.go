@@ -23,6 +23,7 @@ type Prepared struct {
 	audit        []auditRow
 	opened       []openRow
 	spawn        *Prepared
+	encoding     encoding
 
 	holds, claimed int // of the caller's own, before a refill
 }
@@ -57,6 +58,7 @@ type auditRow struct {
 	project   hcp.ProjectID
 	requestID hcp.RequestID
 	body      string
+	stored    string // the body in the commit's encoding
 }
 
 // Inserts reports whether the commit brings its actor's row into being.
@@ -71,15 +73,17 @@ func (p *Prepared) claims() bool {
 
 // Prepare checks the shape of a commit and renders it. An error means that the
 // commit can never be applied.
-func Prepare(c persistence.Commit) (*Prepared, error) {
-	p := &Prepared{Commit: c}
+func Prepare(c persistence.Commit) (*Prepared, error) { return plainRows.prepare(c) }
+
+func (enc encoding) prepare(c persistence.Commit) (*Prepared, error) {
+	p := &Prepared{Commit: c, encoding: enc}
 	if err := p.checkShape(); err != nil {
 		return nil, err
 	}
 	var err error
 	if c.VM != nil {
 		p.vm = *c.VM
-		if p.vmBody, err = render(c.VM); err != nil {
+		if p.vmBody, err = enc.render(c.VM); err != nil {
 			return nil, err
 		}
 	}
@@ -96,13 +100,13 @@ func Prepare(c persistence.Commit) (*Prepared, error) {
 		}
 	}
 	if c.Spawn != nil {
-		if p.spawn, err = Prepare(*c.Spawn); err != nil {
+		if p.spawn, err = enc.prepare(*c.Spawn); err != nil {
 			return nil, err
 		}
 	}
 	for i := range c.Jobs {
 		row := jobRow{Job: c.Jobs[i]}
-		if row.body, err = render(&c.Jobs[i]); err != nil {
+		if row.body, err = enc.render(&c.Jobs[i]); err != nil {
 			return nil, err
 		}
 		if at, ok := c.Wake[row.ID]; ok {
@@ -117,17 +121,18 @@ func Prepare(c persistence.Commit) (*Prepared, error) {
 		if c.Resource != nil {
 			row.vm = hcp.VMID(c.Resource.ID)
 		}
-		if row.body, err = render(&e); err != nil {
+		if row.body, err = enc.render(&e); err != nil {
 			return nil, err
 		}
 		p.events = append(p.events, row)
 	}
 	for i := range c.Audit {
 		a := &c.Audit[i]
-		row := auditRow{micros(a.Time), a.ID, a.Kind, a.Actor, a.Action, a.Project, a.RequestID, ""}
+		row := auditRow{micros(a.Time), a.ID, a.Kind, a.Actor, a.Action, a.Project, a.RequestID, "", ""}
 		if row.body, err = render(a); err != nil {
 			return nil, err
 		}
+		row.stored = enc.pack([]byte(row.body))
 		p.audit = append(p.audit, row)
 	}
 	for _, o := range c.Opened {
@@ -145,6 +150,9 @@ func Prepare(c persistence.Commit) (*Prepared, error) {
 	p.GPUs = slices.Clone(c.GPUs)
 	if c.Key != nil {
 		key := *c.Key
+		if len(key.Body) > 0 {
+			key.Body = []byte(enc.pack(key.Body))
+		}
 		p.Key = &key
 	}
 	return p, nil

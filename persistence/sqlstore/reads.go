@@ -191,11 +191,11 @@ func (r Reads) GetVM(ctx context.Context, project hcp.ProjectID, idOrName string
 	var row Row
 	switch {
 	case project == "":
-		row = r.DB.QueryRow(ctx, query+` where v.id = $1`, idOrName)
+		row = r.lookups().QueryRow(ctx, query+` where v.id = $1`, idOrName)
 	case hcp.IsID(hcp.KindVM, idOrName):
-		row = r.DB.QueryRow(ctx, query+` where v.id = $1 and v.project = $2`, idOrName, project)
+		row = r.lookups().QueryRow(ctx, query+` where v.id = $1 and v.project = $2`, idOrName, project)
 	default:
-		row = r.DB.QueryRow(ctx, query+` where v.name = $1 and v.project = $2 and v.holds_name = 1`, idOrName, project)
+		row = r.lookups().QueryRow(ctx, query+` where v.name = $1 and v.project = $2 and v.holds_name = 1`, idOrName, project)
 	}
 	k, err := scanKnown(row)
 	return one(k, err, "VM")

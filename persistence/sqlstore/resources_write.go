@@ -17,7 +17,8 @@ const (
 	// A release without the table resources would delete their projects and omit them from backups.
 	// It starts on a newer schema only while this row names its own; see migrations.Serves.
 	// That schema is 18 on SQLite and 21 on PostgreSQL.
-	lockOutEarlierReleases = `delete from meta where name = 'former_schema' and value in ('18', '21')`
+	firstReleaseAdmission  = `meta where name = 'former_schema' and value in ('18', '21')`
+	lockOutEarlierReleases = `delete from ` + firstReleaseAdmission
 )
 
 func (p *Prepared) checkResourceShape() error {
@@ -98,8 +99,8 @@ func (g *Group) writeResource(ctx context.Context, p *Prepared, pl *plan, epoch,
 		if err := g.put(ctx, nil, lockOutEarlierReleases); err != nil {
 			return err
 		}
-		err = g.put(ctx, errLostRow, insertRows("resources",
-			"id, epoch, seq, event_seq, kind, project, owner, name, state, turn_job, turn_step, turn_attempt, created_at, body, record_only", 15, 1),
+		err = g.put(ctx, errLostRow, insertRow("resources",
+			"id, epoch, seq, event_seq, kind, project, owner, name, state, turn_job, turn_step, turn_attempt, created_at, body, record_only"),
 			r.ID, epoch, seq, eventSeq, r.Kind, r.Project, r.Owner, r.Name, r.State, turn.Job, turn.Step, turn.Attempt, micros(r.CreatedAt), p.resourceBody,
 			flag(r.RecordOnly))
 	default:

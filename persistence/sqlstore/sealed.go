@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/lotuscloud/hcp/domain/hcp"
+	"github.com/lotuscloud/hcp/internal/packjson"
 	"github.com/lotuscloud/hcp/persistence"
 )
 
@@ -88,8 +89,12 @@ func ReplaceSealed(ctx context.Context, q Querier, old persistence.SealedValue, 
 		} else if err != nil {
 			return err
 		}
+		var doc []byte
+		if doc, err = packjson.Unpack([]byte(body)); err != nil {
+			return damaged("VM", err)
+		}
 		inBody := func(s hcp.Sealed) string { return `"user_data":"` + base64.StdEncoding.EncodeToString(s) + `"` }
-		if changed := strings.Replace(body, inBody(old.Sealed), inBody(next), 1); changed != body {
+		if changed := strings.Replace(string(doc), inBody(old.Sealed), inBody(next), 1); changed != string(doc) {
 			n, err = q.Exec(ctx, `update vms set body = $1 where id = $2 and body = $3`, changed, old.ID, body)
 		}
 	default:

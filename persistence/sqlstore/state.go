@@ -31,30 +31,43 @@ func shownPower(ctx context.Context, q Querier, vm hcp.VMID) (*hcp.Observed, err
 	return &obs, err
 }
 
-// refreshState derives a VM's words again after what the provider shows has changed.
-func refreshState(ctx context.Context, q Querier, id hcp.VMID, obs *hcp.Observed) error {
-	var v hcp.VM
+const stateOfVM = `select lifecycle, activity, power, power_at, has_ref, state, state_cut, gone, cluster from vms where id = $1`
+
+// stateRow is the stored state of a VM, and the fields from which it is derived.
+type stateRow struct {
+	vm         hcp.VM
+	state, cut string
+	isGone     bool
+}
+
+// readState returns nil if the VM has no row.
+func readState(ctx context.Context, q Querier, id hcp.VMID) (*stateRow, error) {
+	r := &stateRow{vm: hcp.VM{ID: id}}
+	v := &r.vm
 	var at int64
 	var hasRef bool
-	var state, cut string
-	err := q.QueryRow(ctx, `select lifecycle, activity, power, power_at, has_ref, state, state_cut from vms where id = $1`, id).
-		Scan((*string)(&v.Lifecycle), (*string)(&v.Activity), (*string)(&v.Power), &at, &hasRef, &state, &cut)
+	err := q.QueryRow(ctx, stateOfVM, id).
+		Scan((*string)(&v.Lifecycle), (*string)(&v.Activity), (*string)(&v.Power), &at, &hasRef, &r.state, &r.cut, &r.isGone, (*string)(&v.Cluster))
 	if err == ErrNoRows {
-		return nil
+		return nil, nil
 	}
 	if err != nil {
-		return err
+		return nil, err
 	}
 	v.PowerAt = fromMicros(at)
 	if hasRef {
 		v.Ref = &hcp.ProviderRef{}
 	}
-	reached, unreached := statesOf(v, obs)
-	if string(reached) == state && string(unreached) == cut {
+	return r, nil
+}
+
+// refreshState derives a VM's words again after what the provider shows has changed.
+func (g *Group) refreshState(ctx context.Context, r *stateRow, obs *hcp.Observed) error {
+	reached, unreached := statesOf(r.vm, obs)
+	if string(reached) == r.state && string(unreached) == r.cut {
 		return nil
 	}
-	_, err = q.Exec(ctx, `update vms set state = $1, state_cut = $2 where id = $3`, reached, unreached, id)
-	return err
+	return g.put(ctx, nil, `update vms set state = $1, state_cut = $2 where id = $3`, reached, unreached, r.vm.ID)
 }
 
 // The quota classes of a VM row, for verification.

@@ -16,9 +16,9 @@ func (g *Group) writeUsage(ctx context.Context, p *Prepared, _ *plan) error {
 	}
 	for i := range p.Usage.Closed {
 		u := &p.Usage.Closed[i]
-		body, err := render(u)
+		body, err := p.encoding.render(u)
 		if err == nil {
-			err = g.put(ctx, nil, `insert into usage_intervals (resource, start_at, end_at, bucket, org, project, body)
+			err = g.insert(ctx, "", nil, `insert into usage_intervals (resource, start_at, end_at, bucket, org, project, body)
 				values ($1, $2, $3, $4, $5, $6, $7)`, u.Resource, micros(u.Start), micros(u.End), micros(u.End)/usageBucket, u.Org, u.Project, body)
 		}
 		if err != nil {
@@ -27,9 +27,9 @@ func (g *Group) writeUsage(ctx context.Context, p *Prepared, _ *plan) error {
 	}
 	for i := range p.Usage.Open {
 		o := &p.Usage.Open[i]
-		body, err := render(o)
+		body, err := p.encoding.render(o)
 		if err == nil {
-			err = g.put(ctx, nil, `insert into usage_open (resource, org, project, body) values ($1, $2, $3, $4)
+			err = g.insert(ctx, o.Interval.Resource, nil, `insert into usage_open (resource, org, project, body) values ($1, $2, $3, $4)
 				on conflict (resource) do update set body = excluded.body`, o.Interval.Resource, o.Interval.Org, o.Interval.Project, body)
 		}
 		if err != nil {

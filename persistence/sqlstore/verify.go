@@ -112,8 +112,14 @@ func sumHolds(ctx context.Context, q Querier, project hcp.ProjectID) (sums, erro
 		var resource string
 		var n int64
 		err := rows.Scan(&ids[0], &ids[1], &ids[2], &resource, &n)
+		var h hold
+		if err == nil {
+			err = h.addRow(resource, n)
+		}
 		for i, id := range ids {
-			out.add(hcp.QuotaSubject{Scope: holdScopes[i], ID: id}, hcp.Resource(resource), n)
+			for resource, n := range h.amounts {
+				out.add(hcp.QuotaSubject{Scope: holdScopes[i], ID: id}, resource, n)
+			}
 		}
 		return struct{}{}, err
 	})

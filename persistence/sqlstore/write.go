@@ -2,7 +2,6 @@ package sqlstore
 
 import (
 	"context"
-	"slices"
 	"time"
 
 	"github.com/lotuscloud/hcp/domain/hcp"
@@ -37,8 +36,6 @@ func (g *Group) writeHead(ctx context.Context, p *Prepared, pl *plan) error {
 		return g.writeCluster(ctx, p, epoch, seq, eventSeq)
 	case p.Actor.Kind == persistence.ActorResource:
 		return g.writeResource(ctx, p, pl, epoch, seq, eventSeq)
-	case p.Inserts():
-		return g.insertVM(ctx, p, pl, eventSeq)
 	}
 	turn := pl.head.turn
 	if p.Turn != nil {
@@ -48,54 +45,7 @@ func (g *Group) writeHead(ctx context.Context, p *Prepared, pl *plan) error {
 		return g.put(ctx, errLostRow, `update vms set epoch = $1, seq = $2, event_seq = $3, turn_job = $4, turn_step = $5, turn_attempt = $6 where id = $7`,
 			epoch, seq, eventSeq, turn.Job, turn.Step, turn.Attempt, p.Actor.ID)
 	}
-	return g.updateVM(ctx, p, pl, []any{epoch, seq, eventSeq, turn.Job, turn.Step, turn.Attempt})
-}
-
-func (g *Group) insertVM(ctx context.Context, p *Prepared, pl *plan, eventSeq int64) error {
-	v := &p.vm
-	var turn persistence.Turn
-	if p.Turn != nil {
-		turn = *p.Turn
-	}
-	held := v.Held()
-	return g.put(ctx, errLostRow, `insert into vms (id, epoch, seq, event_seq, org, project, owner, zone, cluster, name, holds_name, lifecycle, activity,
-		power, power_at, state, state_cut, gone, has_ref, ref_id, quota_class, vcpus, memory_mib, disk_gib, turn_job, turn_step, turn_attempt,
-		labels, created_at, body, runs, snapshots, volume_gib, due_at)
-		values ($1, 1, 1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11, $12, $13, $14, $15, $16, $17, $18, $19, $20, $21, $22, $23, $24, $25, $26, $27, $28, $29, $30, $31, $32)`,
-		v.ID, eventSeq, v.Org, v.Project, v.Owner, v.Zone, v.Cluster, v.Name, flag(v.HoldsName()), v.Lifecycle, v.Activity,
-		v.Power, micros(v.PowerAt), pl.state, pl.stateCut, flag(isGone(v)), flag(v.Ref != nil), refID(v), quotaClass(v),
-		held.VCPUs, held.MemoryMiB, held.DiskGiB, turn.Job, turn.Step, turn.Attempt,
-		labelsText(v.Labels), micros(v.CreatedAt), p.vmBody, flag(v.Runs), len(v.Snapshots), v.VolumeGiB(), micros(v.DueAt()))
-}
-
-func isGone(v *hcp.VM) bool { return v.Lifecycle == hcp.LifecycleDeleted }
-
-// Three updates of one row: the fewer indexed columns a statement names, the
-// fewer indexes the engine touches, and most turns change none of them.
-const (
-	setVM = `update vms set epoch = $1, seq = $2, event_seq = $3, turn_job = $4, turn_step = $5, turn_attempt = $6, owner = $7, zone = $8,
-		lifecycle = $9, activity = $10, power = $11, power_at = $12, state_cut = $13, has_ref = $14, quota_class = $15, vcpus = $16,
-		memory_mib = $17, disk_gib = $18, labels = $19, body = $20, runs = $21, snapshots = $22`
-	updateVMPlain   = setVM + ` where id = $23`
-	updateVMState   = setVM + `, state = $23 where id = $24`
-	updateVMIndexed = setVM + `, state = $23, name = $24, holds_name = $25, cluster = $26, ref_id = $27, gone = $28,
-		volume_gib = $29, due_at = $30 where id = $31`
-)
-
-func (g *Group) updateVM(ctx context.Context, p *Prepared, pl *plan, args []any) error {
-	v, h := &p.vm, &pl.head
-	held := v.Held()
-	args = append(args, v.Owner, v.Zone, v.Lifecycle, v.Activity, v.Power, micros(v.PowerAt), pl.stateCut, flag(v.Ref != nil), quotaClass(v),
-		held.VCPUs, held.MemoryMiB, held.DiskGiB, labelsText(v.Labels), p.vmBody, flag(v.Runs), len(v.Snapshots))
-	switch {
-	case h.name != v.Name || h.holdsName != v.HoldsName() || h.cluster != string(v.Cluster) || h.refID != refID(v) || h.gone != isGone(v),
-		h.volumeGiB != v.VolumeGiB() || h.dueAt != micros(v.DueAt()):
-		return g.put(ctx, errLostRow, updateVMIndexed, append(args, pl.state, v.Name, flag(v.HoldsName()), v.Cluster, refID(v), flag(isGone(v)),
-			v.VolumeGiB(), micros(v.DueAt()), v.ID)...)
-	case h.state != string(pl.state):
-		return g.put(ctx, errLostRow, updateVMState, append(args, pl.state, v.ID)...)
-	}
-	return g.put(ctx, errLostRow, updateVMPlain, append(args, v.ID)...)
+	return g.writeVM(ctx, p, pl, &head{epoch: epoch, seq: seq, eventSeq: eventSeq, turn: turn})
 }
 
 func (g *Group) writeCluster(ctx context.Context, p *Prepared, epoch, seq, eventSeq int64) error {
@@ -137,7 +87,7 @@ func (g *Group) replaceLabels(ctx context.Context, id string, project hcp.Projec
 		}
 	}
 	for k, value := range labels {
-		if err := g.put(ctx, nil, `insert into vm_labels (vm, label, value, project, gone, created_at) values ($1, $2, $3, $4, $5, $6)`,
+		if err := g.insert(ctx, "", nil, `insert into vm_labels (vm, label, value, project, gone, created_at) values ($1, $2, $3, $4, $5, $6)`,
 			id, k, value, project, flag(gone), micros(created)); err != nil {
 			return err
 		}
@@ -175,7 +125,7 @@ func (g *Group) writeJob(ctx context.Context, j *jobRow, isNew bool) error {
 	if !isNew && !j.State.Final() && !j.hasWake {
 		upsert = upsertLiveJob
 	}
-	return g.put(ctx, errForeignJob, upsert,
+	return g.insert(ctx, string(j.ID), errForeignJob, upsert,
 		j.ID, j.VM, j.Cluster, j.Org, j.Project, j.Kind, j.State, flag(j.State.Final()), j.Queue, j.wakeOf(j.CreatedAt), micros(j.CreatedAt),
 		micros(j.FinishedAt), j.body)
 }
@@ -191,33 +141,26 @@ const (
 		finished_at = excluded.finished_at, body = excluded.body, wake_at = `
 )
 
-// eventRows is how many events one statement inserts: engines bound the number of
-// parameters, and every number of rows is a statement of its own.
-const eventRows = 8
-
 func (g *Group) writeEvents(ctx context.Context, p *Prepared, pl *plan) error {
 	seq := pl.head.eventSeq
-	for rows := range slices.Chunk(p.events, eventRows) {
-		args := make([]any, 0, 8*len(rows))
-		for i := range rows {
-			e, n := &rows[i], g.eventRow()
-			if seq++; p.Actor.Kind == persistence.ActorNone {
-				seq = n
-			}
-			args = append(args, n, p.Actor.ID, seq, e.kind, e.time, e.project, e.vm, e.body)
+	for i := range p.events {
+		e, n := &p.events[i], g.eventRow()
+		if seq++; p.Actor.Kind == persistence.ActorNone {
+			seq = n
 		}
-		if err := g.put(ctx, nil, insertRows("events", "n, actor, seq, type, time, project, vm, body", 8, len(rows)), args...); err != nil {
+		if err := g.insert(ctx, "", nil, `insert into events (n, actor, seq, pos, type, time, project, vm, body) values ($1, $2, $3, $4, $5, $6, $7, $8, $9)`,
+			n, p.Actor.ID, seq, g.nextPosition(), e.kind, e.time, e.project, e.vm, e.body); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-func (g *Group) writeBooks(ctx context.Context, _ *Prepared, pl *plan) error {
+func (g *Group) writeBooks(ctx context.Context, p *Prepared, pl *plan) error {
 	if pl.draft == nil {
 		return nil
 	}
-	return g.writeDraft(ctx, pl.draft)
+	return g.writeDraft(ctx, p.encoding, pl.draft)
 }
 
 func (g *Group) writeKey(ctx context.Context, p *Prepared, _ *plan) error {
@@ -225,7 +168,7 @@ func (g *Group) writeKey(ctx context.Context, p *Prepared, _ *plan) error {
 		return nil
 	}
 	k := p.Key
-	err := g.put(ctx, nil, `insert into idempotency (principal, project, method, path, key, fingerprint, status, vm, job, created_at, expires_at, body)
+	err := g.insert(ctx, "", nil, `insert into idempotency (principal, project, method, path, key, fingerprint, status, vm, job, created_at, expires_at, body)
 		values ($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11, $12)`,
 		k.Principal, k.Project, k.Method, k.Path, k.Key, k.Fingerprint, k.Status, k.VM, k.Job, micros(k.CreatedAt), micros(k.ExpiresAt), k.Body)
 	return err
@@ -234,8 +177,8 @@ func (g *Group) writeKey(ctx context.Context, p *Prepared, _ *plan) error {
 func (g *Group) writeAudit(ctx context.Context, p *Prepared, _ *plan) error {
 	for i := range p.audit {
 		a := &p.audit[i]
-		if err := g.put(ctx, nil, `insert into audit (time, id, kind, actor, action, project, request_id, body) values ($1, $2, $3, $4, $5, $6, $7, $8)`,
-			a.time, a.id, a.kind, a.actor, a.action, a.project, a.requestID, a.body); err != nil {
+		if err := g.insert(ctx, "", nil, `insert into audit (time, id, kind, actor, action, project, request_id, body) values ($1, $2, $3, $4, $5, $6, $7, $8)`,
+			a.time, a.id, a.kind, a.actor, a.action, a.project, a.requestID, a.stored); err != nil {
 			return err
 		}
 		g.appended = append(g.appended, a)
@@ -266,7 +209,11 @@ func (g *Group) dropObserved(ctx context.Context, p *Prepared, _ *plan) error {
 		if p.VM != nil && vm == p.vm.ID {
 			continue // judged with this turn already
 		}
-		if err := refreshState(ctx, g.q, vm, nil); err != nil {
+		row, err := readState(ctx, g.q, vm)
+		if row != nil {
+			err = g.refreshState(ctx, row, nil)
+		}
+		if err != nil {
 			return err
 		}
 	}

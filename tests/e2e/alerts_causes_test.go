@@ -291,6 +291,7 @@ func corruptRunningJob(m *monitored) func() {
 	for _, n := range m.Nodes {
 		m.stop(n)
 	}
+	ok(m.t, m.UnpackJobs())
 	m.sql(`update jobs set wake_at = 1, body = regexp_replace(body, '"step":(\d),', '"step":9\1,') where final = 0`)
 	for _, n := range m.Nodes {
 		m.start(n)

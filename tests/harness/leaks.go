@@ -17,11 +17,6 @@ func (p *ControlPlane) Leaks() (leaks []string, err error) {
 		`select 'VM ' || v.id || ' (' || v.state || ') must hold ' || case v.quota_class when 1 then 'its sizes' else 'nothing' end || ' and has ' || count(h.vm) || ' quota holds'
 		from vms v left join quota_holds h on h.vm = v.id
 		group by v.id, v.state, v.quota_class having (v.quota_class = 1) <> (count(h.vm) > 0)`,
-		`select 'the ' || c.scope || ' ' || c.id || ' counts ' || c.used || ' ' || c.resource || ', its holds add up to ' || coalesce(sum(h.amount), 0)
-		from quota_counters c left join quota_holds h
-			on h.resource = c.resource and c.id = case c.scope when 'org' then h.org when 'project' then h.project else h.holder end
-		where c.scope in ('org', 'project')
-		group by c.scope, c.id, c.resource, c.used having c.used <> coalesce(sum(h.amount), 0)`,
 		`select 'VM ' || v.id || ' (' || v.state || ') still has the turn of job ' || v.turn_job || ', which is ' || coalesce(j.state, 'not there')
 		from vms v left join jobs j on j.id = v.turn_job where v.turn_job <> '' and (j.id is null or j.final = 1)`,
 		`select 'VM ' || v.id || ' (' || v.state || ') is still in ' || v.activity
@@ -31,6 +26,9 @@ func (p *ControlPlane) Leaks() (leaks []string, err error) {
 		from clusters c left join members m on m.node = c.holder and m.incarnation = c.holder_incarnation and m.gone = 0
 		where c.deleted = 0 and c.holder <> '' and m.node is null`,
 		`select 'the node ' || node || ' has a lease and is none of ours' from members where gone = 0 and node not in (` + p.memberNames() + `)`,
+	}
+	if leaks, err = p.wrongCounters(); err != nil {
+		return nil, err
 	}
 	ofVMs, err := p.tablesOfVMs()
 	if err != nil {

@@ -103,11 +103,7 @@ func (p *ControlPlane) anyNode() *Node {
 
 // Events reads the event log. The meter writes at any time, even at rest, so its events count only once they are published.
 func (p *ControlPlane) Events() ([]history.Event, error) {
-	id := "body::json->>'id'"
-	if p.opt.Embedded {
-		id = "json_extract(body, '$.id')"
-	}
-	rows, err := p.rows("select " + id + ", actor, seq, coalesce(pos, 0), project from events where pos is not null or type <> '" +
+	rows, err := p.rows("select " + p.hexBody() + ", actor, seq, coalesce(pos, 0), project from events where pos is not null or type <> '" +
 		string(hcp.EventUsageReported) + "' order by n")
 	if err != nil {
 		return nil, err
@@ -122,7 +118,15 @@ func (p *ControlPlane) Events() ([]history.Event, error) {
 		if err != nil {
 			return nil, err
 		}
-		events = append(events, history.Event{ID: hcp.EventID(r[0]), Actor: r[1], Seq: seq, Pos: pos, Project: hcp.ProjectID(r[4])})
+		var event struct{ ID hcp.EventID }
+		body, err := decodeBody(r[0])
+		if err == nil {
+			err = json.Unmarshal(body, &event)
+		}
+		if err != nil {
+			return nil, err
+		}
+		events = append(events, history.Event{ID: event.ID, Actor: r[1], Seq: seq, Pos: pos, Project: hcp.ProjectID(r[4])})
 	}
 	return events, nil
 }
