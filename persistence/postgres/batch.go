@@ -1,9 +1,9 @@
 package postgres
 
 import (
-	"encoding/binary"
 	"fmt"
 	"regexp"
+	"strconv"
 	"strings"
 	"sync"
 
@@ -36,14 +36,19 @@ func (b *batch) queue(to *pgx.Batch) {
 	}
 }
 
-// fill gives each use its rows. The last column of a merged read is the index of the use.
+// fill gives each use its rows. The last column of a merged read is the index of the use. Its type is text, which
+// looks the same in the binary and the text protocol.
 func (b *batch) fill(rows pgx.Rows) error {
 	var all answer
 	err := all.fill(rows)
 	for _, row := range all.rows {
 		a := b.answers[0]
 		if len(b.answers) > 1 {
-			a = b.answers[binary.BigEndian.Uint32(row[len(row)-1])]
+			use, err := strconv.Atoi(string(row[len(row)-1]))
+			if err != nil {
+				return err
+			}
+			a = b.answers[use]
 		}
 		a.fields, a.rows = all.fields, append(a.rows, row)
 	}
@@ -108,7 +113,8 @@ func mergeQuery(query string, types []string) string {
 	}
 	// The subqueries hide the length of the arrays, for each of which PostgreSQL would otherwise plan again.
 	// The offset keeps it from turning the lookups into a join, which might scan the table.
-	return "select one.*, uses.i from (" + uses("(select $%d::%s[])") + ", generate_series(0, (select cardinality($1) - 1)) as i) as uses, " +
+	return "select one.*, uses.i::text from (" + uses("(select $%d::%s[])") +
+		", generate_series(0, (select cardinality($1::" + types[0] + "[]) - 1)) as i) as uses, " +
 		"lateral (" + query + " offset 0) as one"
 }
 
