@@ -155,7 +155,9 @@ func settle(ctx context.Context, c *pgx.Conn, seen int64, now time.Time) (last i
 		if _, err := q.Exec(ctx, `select pg_advisory_xact_lock($1)`, settleLock); err != nil {
 			return err
 		}
-		if _, err := q.Exec(ctx, `insert into meta (name, value) values ('last_position', '0') on conflict (name) do nothing`); err != nil {
+		// "On conflict" would wait for any transaction that has updated the row.
+		if _, err := q.Exec(ctx, `insert into meta (name, value) select 'last_position', '0'
+			where not exists (select 1 from meta where name = 'last_position')`); err != nil {
 			return err
 		}
 		if last, err = sqlstore.LastPositionOf(ctx, q); err != nil {

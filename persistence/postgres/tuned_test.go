@@ -129,3 +129,12 @@ func TestACommitDoesNotWaitForAnotherPublisher(t *testing.T) {
 		}
 	}
 }
+
+// Nearly every transaction updates the last position, so a frozen node is likely to hold that row.
+func TestANewConnectionDoesNotWaitForAnotherPublisher(t *testing.T) {
+	url := shared.Database(t)
+	s := openTuned(t, url) // Its writers connect at their first commit.
+	_, err := connectTo(t, url).Exec(t.Context(), `begin; update meta set value = value where name = 'last_position'`)
+	must(t, err)
+	must(t, s.Commit(t.Context(), storetest.LoadRoom()))
+}
