@@ -8,6 +8,7 @@ import (
 	"os"
 	"strconv"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"syscall"
 
@@ -25,6 +26,8 @@ type fileLock struct {
 	mark atomic.Int64
 	// link is the lock beside a symbolic link to the database, if it was opened through one.
 	link *fileLock
+
+	raising sync.Mutex
 }
 
 const (
@@ -106,6 +109,15 @@ func readMark(f *os.File) int64 {
 
 // watermark is the last position that this folder's database was known to have.
 func (l *fileLock) watermark() int64 { return l.mark.Load() }
+
+// raise advances the mark unless it is higher already. Publish can report its position after a later commit has.
+func (l *fileLock) raise(pos int64) {
+	l.raising.Lock()
+	defer l.raising.Unlock()
+	if pos > l.watermark() {
+		l.advance(pos)
+	}
+}
 
 // advance notes a position whose commit is on disk; it may be lost, never early.
 func (l *fileLock) advance(pos int64) {

@@ -105,7 +105,7 @@ func open(ctx context.Context, path string, cfg Config, lock *fileLock) (*Store,
 	s := &Store{Reads: sqlstore.Reads{DB: p, Now: sqlstore.SQLiteNow, Notes: &sqlstore.Notary{}}, pool: p, lock: lock}
 	s.lane = startLane(w, s.Notes, nextEvent, cfg)
 	if cfg.PublishAtCommit {
-		s.lane.onPublish = lock.advance
+		s.lane.onPublish = lock.raise
 	}
 	return s, nil
 }

@@ -26,17 +26,16 @@ func (s *Store) Submit(c persistence.Commit, done func(error)) {
 
 // Publish costs one index entry read while there is nothing new.
 func (s *Store) Publish(ctx context.Context, limit int) (int, error) {
-	atCommit := int(s.lane.published.Swap(0))
 	if some, err := s.Unpublished(ctx); err != nil || !some {
-		return atCommit, err
+		return int(s.lane.published.Swap(0)), err
 	}
 	p, err := write(ctx, s.lane, func(ctx context.Context, q sqlstore.Querier) (sqlstore.Published, error) {
 		return sqlstore.Publish(ctx, q, limit)
 	})
 	if p.Events > 0 {
-		s.lock.advance(p.Last)
+		s.lock.raise(p.Last)
 	}
-	return atCommit + p.Events, err
+	return int(s.lane.published.Swap(0)) + p.Events, err
 }
 
 // purgeChunk is how many rows one transaction of a purge drops: the lane is shared, and

@@ -34,9 +34,7 @@ func Publish(ctx context.Context, q Querier, limit int) (Published, error) {
 	if p.Last, err = metaInt(ctx, q, metaLastPos); err != nil {
 		return Published{}, err
 	}
-	n, err := q.Exec(ctx, `update events set pos = u.pos from
-		(select n, row_number() over (order by n) + $1 as pos from events where pos is null order by n limit $2) as u
-		where events.n = u.n and events.pos is null`, p.Last, limit)
+	n, err := assignPositions(ctx, q, p.Last, limit)
 	if err != nil || n == 0 {
 		return p, err
 	}

@@ -41,9 +41,37 @@ func (g *Group) nextPosition() any {
 	return g.published.Last
 }
 
+// writePosition stores the last position. Behind a long backlog it must not, because another call of Publish in the
+// same transaction may have stored a higher one.
 func (g *Group) writePosition(ctx context.Context) error {
-	if p := g.Published(); p.Events > 0 {
+	if p := g.Published(); g.isPublishing && p.Events > 0 {
 		return g.put(ctx, errLostRow, `update meta set value = $1 where name = $2`, strconv.FormatInt(p.Last, 10), metaLastPos)
 	}
 	return nil
+}
+
+// assignPositions gives the oldest waiting events the positions after last, and returns their number. It updates each
+// run of consecutive rows by its range. A join would take quadratic time on PostgreSQL, whose statistics usually say
+// that no event is waiting.
+func assignPositions(ctx context.Context, q Querier, last int64, limit int) (int64, error) {
+	rows, err := q.Query(ctx, `select n from events where pos is null order by n limit $1`, limit)
+	waiting, err := collect(rows, err, func(rows Rows) (n int64, err error) {
+		err = rows.Scan(&n)
+		return n, err
+	})
+	if err != nil {
+		return 0, err
+	}
+	g, start := NewGroup(q, nil, nil), 0
+	for i, n := range waiting {
+		if i+1 < len(waiting) && waiting[i+1] == n+1 {
+			continue
+		}
+		offset := last + int64(i+1) - n
+		if err := g.put(ctx, nil, `update events set pos = n + $1 where n between $2 and $3`, offset, waiting[start], n); err != nil {
+			return 0, err
+		}
+		start = i + 1
+	}
+	return int64(len(waiting)), nil
 }
