@@ -32,11 +32,16 @@ func (c *call) unlessKnown(body any) (answer, error) {
 		return answer{}, err
 	}
 	sum := sha256.Sum256(b)
+	return c.conditional(b, sum[:]), nil
+}
+
+// conditional responds with a body and an ETag made of its digest, or with 304 if the client has that ETag.
+func (c *call) conditional(b, sum []byte) answer {
 	tag := `"` + base64.RawURLEncoding.EncodeToString(sum[:12]) + `"`
 	if none := c.http.Get("If-None-Match"); none != "" && matches(none, tag) {
-		return answer{status: 304, etag: tag}, nil
+		return answer{status: 304, etag: tag}
 	}
-	return answer{status: 200, raw: b, etag: tag}, nil
+	return answer{status: 200, raw: b, etag: tag}
 }
 
 // all is a list that is one page.

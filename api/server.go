@@ -16,6 +16,7 @@ import (
 	"github.com/lotuscloud/hcp/internal/clock"
 	"github.com/lotuscloud/hcp/internal/kinds"
 	"github.com/lotuscloud/hcp/internal/turns"
+	"github.com/lotuscloud/hcp/internal/vmviews"
 	"github.com/lotuscloud/hcp/persistence"
 )
 
@@ -38,6 +39,7 @@ type Server struct {
 	access      *auth.Access
 	limiter     *limiter
 	left        leftovers
+	vmViews     vmviews.Cache
 
 	catalog      *catalog.Catalog
 	infra        *catalog.Infra

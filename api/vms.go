@@ -1,6 +1,7 @@
 package api
 
 import (
+	"errors"
 	"hash/fnv"
 	"net/http"
 	"strconv"
@@ -104,6 +105,9 @@ func (s *Server) listVMs(c *call) (answer, error) {
 	f, filter, err := s.vmFilter(c)
 	if err != nil {
 		return answer{}, err
+	}
+	if a, err := s.cachedVMPage(c, f, filter); !errors.Is(err, errors.ErrUnsupported) {
+		return a, err
 	}
 	rows, err := s.Store.ListVMs(c.ctx, f)
 	if err != nil {

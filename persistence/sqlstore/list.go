@@ -95,21 +95,21 @@ func (r Reads) ListVMs(ctx context.Context, f persistence.VMFilter) ([]hcp.Known
 	if f.State != "" && !slices.Contains(hcp.States(), f.State) {
 		return nil, nil
 	}
-	lost, err := r.lost(ctx, f.State != "" || filter.Any(f.Where, func(t filter.Test) bool { return t.Field == "state" }))
+	lost, err := r.lost(ctx, filtersByState(f))
 	if err != nil {
 		return nil, err
 	}
 	wantsDeleted := f.State == hcp.StateDeleted || f.Lifecycle == hcp.LifecycleDeleted
 	var out []hcp.Known
 	if !wantsDeleted {
-		if out, err = r.walkVMs(ctx, f, false, lost); err != nil {
+		if out, err = collectKnown(r.queryVMs(ctx, knownColumns, f, false, lost)); err != nil {
 			return nil, err
 		}
 	}
 	if !f.WithDeleted && !wantsDeleted {
 		return out, nil
 	}
-	deleted, err := r.walkVMs(ctx, f, true, lost)
+	deleted, err := collectKnown(r.queryVMs(ctx, knownColumns, f, true, lost))
 	if err != nil {
 		return nil, err
 	}
@@ -119,7 +119,11 @@ func (r Reads) ListVMs(ctx context.Context, f persistence.VMFilter) ([]hcp.Known
 	return out[:min(len(out), f.Page.Limit)], nil
 }
 
-func (r Reads) walkVMs(ctx context.Context, f persistence.VMFilter, gone bool, lost lost) ([]hcp.Known, error) {
+func filtersByState(f persistence.VMFilter) bool {
+	return f.State != "" || filter.Any(f.Where, func(t filter.Test) bool { return t.Field == "state" })
+}
+
+func (r Reads) queryVMs(ctx context.Context, columns string, f persistence.VMFilter, gone bool, lost lost) (Rows, error) {
 	var w where
 	from, order := `vms v`, sortingOf(f.Order, `v.created_at`, `v.name`, `v.id`)
 	labels := slices.Sorted(maps.Keys(f.Labels))
@@ -157,8 +161,7 @@ func (r Reads) walkVMs(ctx context.Context, f persistence.VMFilter, gone bool, l
 	}
 	w.expr(mergeLabelTests(f.Where), vmTest(lost))
 	rest := order.page(&w, f.Page)
-	rows, err := r.DB.Query(ctx, `select `+knownColumns+` from `+from+knownJoins+rest, w.args...)
-	return collectKnown(rows, err)
+	return r.DB.Query(ctx, `select `+columns+` from `+from+knownJoins+rest, w.args...)
 }
 
 func (w *where) equal(column, value string) {

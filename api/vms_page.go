@@ -1,0 +1,54 @@
+package api
+
+import (
+	"bytes"
+	"crypto/sha256"
+	"encoding/json"
+	"errors"
+
+	v1 "github.com/lotuscloud/hcp/api/v1"
+	"github.com/lotuscloud/hcp/domain/hcp"
+	"github.com/lotuscloud/hcp/persistence"
+)
+
+// cachedVMPage builds the same body as paged from cached views, or returns errors.ErrUnsupported.
+func (s *Server) cachedVMPage(c *call, f persistence.VMFilter, filter string) (answer, error) {
+	store, has := s.Store.(persistence.StoredVMs)
+	if !has {
+		return answer{}, errors.ErrUnsupported
+	}
+	rows, err := store.ListStoredVMs(c.ctx, f)
+	if err != nil {
+		return answer{}, err
+	}
+	page := v1.Page[hcp.VMView]{Items: []hcp.VMView{}}
+	if len(rows) == f.Page.Limit {
+		rows = rows[:len(rows)-1]
+		last, err := store.DecodeVM(rows[len(rows)-1])
+		if err != nil {
+			return answer{}, err
+		}
+		page.NextPageToken = s.pages.Seal(positionIn(f.Order)(last), c.pageScope(filter))
+	}
+	envelope, err := json.Marshal(page)
+	if err != nil {
+		return answer{}, err
+	}
+	// The ETag is computed from the digests, because hashing the body would cost as much as reading the rows.
+	digest := sha256.New()
+	digest.Write(envelope)
+	items, comma := bytes.IndexByte(envelope, ']'), []byte(",")
+	parts := append(make([][]byte, 0, 2*len(rows)+2), envelope[:items])
+	for i, row := range rows {
+		view, err := s.vmViews.View(row, store.DecodeVM)
+		if err != nil {
+			return answer{}, err
+		}
+		if i > 0 {
+			parts = append(parts, comma)
+		}
+		parts = append(parts, view.JSON)
+		digest.Write(view.Digest[:])
+	}
+	return c.conditional(bytes.Join(append(parts, envelope[items:]), nil), digest.Sum(nil)), nil
+}
