@@ -1,8 +1,8 @@
 #!/usr/bin/env bash
 # make bench: measures HCP beside the machine's own limits of the same run, and writes what
 # came out into docs/performance.md.
-#   SECTION  names of sections (sections() in tests/load/load_test.go); default: all but the longest
-#   BASE     a commit, or the path of an hcpd, to compare with; default: the release before
+#   SECTION  names of sections (sections() in tests/load/load_test.go); default: all but million and compare
+#   BASE     a commit, or the path of an hcpd, for the section compare; default: the release before
 #   SAVE=1   takes the costs of a call as those that later runs and tests compare with
 . "$(dirname "$0")/runner.sh"
 need_go
@@ -10,9 +10,14 @@ scratch=$(mktemp -d)
 trap 'rm -rf "$scratch"' EXIT
 say "building"
 build_bin
-export HCPTEST_BIN="$PWD/bin" HCP_BENCH="${SECTION:-all}" HCP_BENCH_PAGE="$PWD/docs/performance.md" HCP_BENCH_SAVE="${SAVE:-}"
+export HCPTEST_BIN="$PWD/bin" HCP_BENCH="${SECTION:-all}" HCP_BENCH_DOCS="$PWD/docs" HCP_BENCH_SAVE="${SAVE:-}"
 export HCP_BENCH_BASE="" HCP_BENCH_BASE_NAME=""
-if [[ " $HCP_BENCH " =~ \ (all|compare)\  ]]; then
+if [[ " $HCP_BENCH " =~ \ (all|release|fleet|million)\  ]]; then
+  # The targets are ratios to this commit. Its sections are skipped if the history lacks it (status 3).
+  export HCP_BENCH_RELEASE=$scratch/hcpd-release
+  deploy/ci/previous.sh "$HCP_BENCH_RELEASE" 99396fb45746d63f9bc536cf278ce817f7c5b75e || [ $? = 3 ]
+fi
+if [[ " $HCP_BENCH " =~ \ compare\  ]]; then
   HCP_BENCH_BASE=$scratch/hcpd HCP_BENCH_BASE_NAME=${BASE:-the release before}
   if [ -f "${BASE:-}" ]; then
     cp "$BASE" "$HCP_BENCH_BASE"

@@ -46,6 +46,21 @@ const (
 	aimBackupTime   = "backup, relative to restic alone"
 	aimBackupShare  = "data stored after a change of 1 % of the disk, relative to the first backup"
 	aimBackupMemory = "memory after a backup of 10 GiB, relative to 1 GiB"
+
+	aimCreateSQLite   = "CPU time per create on SQLite, relative to 99396fb"
+	aimStopSQLite     = "CPU time per stop on SQLite, relative to 99396fb"
+	aimListSQLite     = "CPU time per repeated list of 1,000 on SQLite, relative to 99396fb"
+	aimBytesSQLite    = "database bytes per create on SQLite, relative to 99396fb"
+	aimCreatePostgres = "CPU time per create on PostgreSQL, relative to 99396fb"
+	aimStopPostgres   = "CPU time per stop on PostgreSQL, relative to 99396fb"
+	aimListPostgres   = "CPU time per repeated list of 1,000 on PostgreSQL, relative to 99396fb"
+	aimBytesPostgres  = "database bytes per create on PostgreSQL, relative to 99396fb"
+	aimIdleCPU        = "idle CPU at 100,000 VMs, relative to 99396fb"
+	aimDrift          = "time to notice a power-off at 100,000 VMs, relative to 99396fb"
+	aimPeakMemory     = "peak memory at 1,000,000 VMs, relative to 99396fb"
+	aimGrowth         = "CPU time of the last 1,000 of 10,000 creates on PostgreSQL, relative to the first"
+	aimNodes          = "CPU time per operation with three nodes, relative to one"
+	aimLibvirt        = "time to create 20 VMs on libvirt, relative to virsh"
 )
 
 func aims() []aim {
@@ -58,6 +73,11 @@ func aims() []aim {
 		{aimFairness, 3, false, "x"}, {aimGraph, 1.5, false, "x"}, {aimClientStart, 50, false, "ms"},
 		{aimUsage, 12, false, "x"}, {aimTerraform, 12, false, "x"}, {aimPorts, 1.5, false, "x"},
 		{aimBackupTime, 1.5, false, "x"}, {aimBackupShare, 5, false, "%"}, {aimBackupMemory, 1.2, false, "x"},
+		{aimCreateSQLite, 0.6, false, "x"}, {aimStopSQLite, 0.6, false, "x"}, {aimListSQLite, 0.35, false, "x"},
+		{aimBytesSQLite, 0.5, false, "x"}, {aimCreatePostgres, 0.5, false, "x"}, {aimStopPostgres, 0.5, false, "x"},
+		{aimListPostgres, 0.35, false, "x"}, {aimBytesPostgres, 0.5, false, "x"}, {aimIdleCPU, 0.1, false, "x"},
+		{aimDrift, 1, false, "x"}, {aimPeakMemory, 0.5, false, "x"}, {aimGrowth, 1.2, false, "x"},
+		{aimNodes, 1.3, false, "x"}, {aimLibvirt, 1.2, false, "x"},
 	}
 }
 

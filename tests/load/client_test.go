@@ -109,8 +109,10 @@ func (c *caller) create(name string) (id string, accept, done time.Duration, err
 	return c.verb(http.MethodPost, "/vms", name, newVM(name))
 }
 
-func newVM(name string) string {
-	return `{"name":"` + name + `","image":"tiny","flavor":"tiny","zone":"local"}`
+func newVM(name string) string { return newVMIn("local", name) }
+
+func newVMIn(zone, name string) string {
+	return `{"name":"` + name + `","image":"tiny","flavor":"tiny","zone":"` + zone + `"}`
 }
 
 // verbs are what is done to a VM that was made, in this order.
@@ -129,14 +131,26 @@ type figures struct {
 // measure runs do n times, shared out among that many clients.
 func measure(t testing.TB, w *world, clients, n int, do func(c *caller, i int) (accept, done time.Duration, err error)) figures {
 	t.Helper()
+	before := w.usage(t)
+	f := drive(t, []*world{w}, clients, n, do)
+	f.cost = w.usage(t).since(before, len(f.done))
+	return f
+}
+
+// operation is request i of a batch.
+type operation func(c *caller, i int) (accept, done time.Duration, err error)
+
+// drive is measure without the costs, with the clients spread over nodes.
+func drive(t testing.TB, nodes []*world, clients, n int, do operation) figures {
+	t.Helper()
 	var f figures
 	var mu sync.Mutex
 	var next atomic.Int64
 	var wg sync.WaitGroup
-	before, began := w.usage(t), now()
-	for range clients {
+	began := now()
+	for client := range clients {
 		wg.Go(func() {
-			c := newCaller(w)
+			c := newCaller(nodes[client%len(nodes)])
 			defer c.http.CloseIdleConnections()
 			for i := int(next.Add(1)) - 1; i < n && !t.Failed(); i = int(next.Add(1)) - 1 {
 				accept, done, err := do(c, i)
@@ -155,7 +169,6 @@ func measure(t testing.TB, w *world, clients, n int, do func(c *caller, i int) (
 		t.FailNow()
 	}
 	f.rate = float64(len(f.done)) / now().Sub(began).Seconds()
-	f.cost = w.usage(t).since(before, len(f.done))
 	return f
 }
 

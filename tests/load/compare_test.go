@@ -2,62 +2,96 @@ package load
 
 import (
 	"os"
+	"slices"
 	"time"
 )
 
-// compareWith runs another hcpd beside this one, turn by turn, so that what else the machine
-// does falls on both. HCP_BENCH_BASE is the other: the last release, or what one asks for.
-func compareWith(b *bench) {
-	base := os.Getenv("HCP_BENCH_BASE")
-	if base == "" {
-		b.say("not measured: there is no other hcpd to compare with")
-		return
+// compareWithRelease measures the targets that are ratios to commit 99396fb.
+func compareWithRelease(b *bench) {
+	for _, e := range []struct{ engine, create, stop, list, stored string }{
+		{onSQLite, aimCreateSQLite, aimStopSQLite, aimListSQLite, aimBytesSQLite},
+		{onPostgres, aimCreatePostgres, aimStopPostgres, aimListPostgres, aimBytesPostgres},
+	} {
+		b.sayHeading(e.engine, versionName(0), versionName(1))
+		ratios := b.compareOn(e.engine, releaseBin(b), "stop")
+		b.aim(e.create, ratios["create"])
+		b.aim(e.stop, ratios["stop"])
+		b.aim(e.list, ratios["list"])
+		b.aim(e.stored, ratios["stored"])
 	}
-	const rounds, clients, n = 12, 16, 150
-	planes := []*world{startOf(b, base), start(b)}
-	for _, w := range planes {
-		lives(b, w, clients, n, nil, func(string, figures) {}) // what happens only once is over
+}
+
+// compareWithBase does the same for any other hcpd, with more operations and without targets.
+func compareWithBase(b *bench) {
+	b.say("the base is %s", os.Getenv("HCP_BENCH_BASE_NAME"))
+	for _, engine := range []string{onSQLite, onPostgres} {
+		b.sayHeading(engine, "base", "current")
+		b.compareOn(engine, otherBin(b, "HCP_BENCH_BASE"), "stop", "start", "delete")
 	}
-	took := map[string]*[2][]figures{}
-	note := func(plane int, what string, f figures) {
-		if took[what] == nil {
-			took[what] = &[2][]figures{}
+}
+
+const onSQLite, onPostgres = "SQLite", "PostgreSQL"
+
+// compareOn lets base and this version take turns at creates, lists and the changes. It returns the ratios of CPU time
+// by operation, and that of the database's growth as "stored".
+func (b *bench) compareOn(engine, base string, changes ...string) map[string]float64 {
+	const warmUp, rounds, n = 200, 7, 400
+	var planes [2]*plane
+	var before [2]float64
+	cpu := []metric{totalCPU}
+	for i, bin := range []string{base, currentBin(b)} {
+		var db *database
+		if engine == onPostgres {
+			db, cpu = startDatabase(b, "on"), []metric{totalCPU, databaseCPU}
 		}
-		took[what][plane] = append(took[what][plane], f)
+		planes[i] = startPlane(b, bin, db, 1)
+		planes[i].create(b, warmUp)
+		before[i] = planes[i].storedKiB(b)
 	}
-	for round := range rounds {
-		for turn := range planes {
-			at := (round + turn) % 2 // who begins changes: the first finds the machine warmer or colder
-			w := planes[at]
-			lives(b, w, clients, n, func([]string) {
-				note(at, "list of 100", measure(b, w, 4, 200, func(c *caller, _ int) (accept, done time.Duration, err error) {
-					began := now()
-					_, err = c.read("/vms?page_size=100")
-					return 0, now().Sub(began), err
-				}))
-			}, func(verb string, f figures) { note(at, verb, f) })
+	all := slices.Concat(cpu, []metric{elapsed, flushes, objects})
+	creates := inTurns(planes, rounds, func(p *plane, _ int) sample { return p.create(b, n) })
+	ratios := map[string]float64{"create": b.sayRatios("create", creates, all...)}
+
+	var growth paired
+	for i, p := range planes {
+		newCaller(p.nodes[0]).awaitAddress(b, p.vms[len(p.vms)-1])
+		growth[i] = []sample{{stored: (p.storedKiB(b) - before[i]) / (rounds * n)}}
+	}
+	ratios["stored"] = b.sayRatios("", growth, stored)
+
+	tokens := map[*plane]string{}
+	b.sayRatios("first list", inTurns(planes, (warmUp+rounds*n)/1000, func(p *plane, _ int) (s sample) {
+		s, tokens[p] = b.listPage(p, tokens[p], 1)
+		return s
+	}), cpu...)
+	ratios["list"] = b.sayRatios("repeated list", inTurns(planes, rounds, func(p *plane, _ int) sample {
+		s, _ := b.listPage(p, "", 25)
+		return s
+	}), cpu...)
+
+	for _, v := range verbs() {
+		if slices.Contains(changes, v.name) {
+			ratios[v.name] = b.sayRatios(v.name, inTurns(planes, rounds, func(p *plane, round int) sample {
+				return p.change(b, v.method, v.suffix, p.vms[round*n:][:n])
+			}), all...)
 		}
 	}
-	b.say("this hcpd relative to %s, %d alternating rounds; median ratio and quartiles, below 1 is better", os.Getenv("HCP_BENCH_BASE_NAME"), rounds)
-	for _, what := range []string{"create", "stop", "start", "delete", "list of 100"} {
-		for _, of := range []struct {
-			name string
-			get  func(f figures) float64
-		}{
-			{"CPU", func(f figures) float64 { return f.CPU }}, {"time", func(f figures) float64 { return 1 / f.rate }},
-			{"flushes", func(f figures) float64 { return f.Flushes }}, {"objects", func(f figures) float64 { return f.Objects }},
-		} {
-			if what == "list of 100" && of.name == "flushes" {
-				continue // it has none of its own
-			}
-			var each [2][]float64
-			for plane, all := range took[what] {
-				for _, f := range all {
-					each[plane] = append(each[plane], of.get(f))
-				}
-			}
-			s, _ := compare(each[0], each[1])
-			b.say("%-12s %-8s %.2f (%.2f to %.2f)  %s", what, of.name, s.median, s.low, s.high, s.verdict())
-		}
+	for _, p := range planes {
+		stop(b, p.nodes[0].hcpd)
 	}
+	return ratios
+}
+
+// listPage reads the same page of 1,000 VMs n times. next is the token of the page after it.
+func (b *bench) listPage(p *plane, token string, n int) (s sample, next string) {
+	path := "/vms?page_size=1000"
+	if token != "" {
+		path += "&page_token=" + token
+	}
+	var body []byte
+	s = p.batch(b, 1, n, 0, func(c *caller, _ int) (_, _ time.Duration, err error) {
+		body, err = c.read(path)
+		return 0, 0, err
+	})
+	return s, field(body, "next_page_token")
 }

@@ -29,6 +29,16 @@ type model struct {
 	copies  int
 }
 
+func (c *caller) awaitAddress(t testing.TB, vm string) {
+	t.Helper()
+	harness.Eventually(t, time.Minute, "the VM's address is known", func() string {
+		if body, err := c.read("/vms/" + vm); err != nil || field(body, "ip") == "" {
+			return fmt.Sprint(string(body), err)
+		}
+		return ""
+	})
+}
+
 func newModel(t testing.TB, w *world) *model {
 	t.Helper()
 	c := newCaller(w)
@@ -36,12 +46,7 @@ func newModel(t testing.TB, w *world) *model {
 	if err != nil {
 		t.Fatal(err)
 	}
-	harness.Eventually(t, time.Minute, "the model's address is known", func() string {
-		if body, err := c.read("/vms/" + id); err != nil || field(body, "ip") == "" {
-			return string(body)
-		}
-		return ""
-	})
+	c.awaitAddress(t, id)
 	sim := simctl.NewClient(w.sims[0].url)
 	defer sim.Close()
 	list, err := sim.List(t.Context())
@@ -115,15 +120,23 @@ func (m *model) copyOf(k hcp.Known, ids ident.Source) (v hcp.VM, at any, o hcp.O
 	v.ProviderName, v.Runs = v.Name+"-"+v.ID.Short(), v.Power == hcp.PowerRunning
 	v.Ref = &hcp.ProviderRef{ID: fmt.Sprint(10_000_000 + i), Host: k.VM.Ref.Host}
 	v.SentRefs = nil
-	machine := m.machine
-	machine.ID, machine.Name, machine.Marker, machine.Hostname, machine.Addresses = v.Ref.ID, v.ProviderName, string(v.ID), v.Hostname, nil
-	ip := fmt.Sprintf("10.%d.%d.%d", 100+i>>16, i>>8&255, i&255)
+	machine := m.machineOf(i, v.ID)
 	o = *k.Observed
-	o.VM, o.Addresses = v.ID, []hcp.Address{{IP: ip, Source: k.Observed.Addresses[0].Source}}
-	return v, struct {
-		simapi.Machine
-		IP string `json:"ip"`
-	}{machine, ip}, o
+	o.VM, o.Addresses = v.ID, []hcp.Address{{IP: machine.IP, Source: k.Observed.Addresses[0].Source}}
+	return v, machine, o
+}
+
+// journalMachine is a machine in the simulator's journal.
+type journalMachine struct {
+	simapi.Machine
+	IP string `json:"ip"`
+}
+
+// machineOf returns the machine of copy i.
+func (m *model) machineOf(i int, id hcp.VMID) journalMachine {
+	c, name := m.machine, fmt.Sprint("vm-", i)
+	c.ID, c.Name, c.Marker, c.Hostname, c.Addresses = fmt.Sprint(10_000_000+i), name+"-"+id.Short(), string(id), name, nil
+	return journalMachine{c, fmt.Sprintf("10.%d.%d.%d", 100+i>>16, i>>8&255, i&255)}
 }
 
 // journal makes the machines known to the hypervisor's next start.

@@ -3,6 +3,7 @@ package load
 import (
 	"fmt"
 	"os"
+	"path/filepath"
 	"runtime"
 	"slices"
 	"strings"
@@ -13,6 +14,13 @@ import (
 )
 
 func now() time.Time { return clock.Real().Now() }
+
+func check(t testing.TB, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}
 
 // section is a part of the benchmark that can be run alone.
 type section struct {
@@ -29,7 +37,8 @@ func sections() []section {
 	return []section{{"calls", calls, false}, {"sizes", sizes, false}, {"watch", watch, false}, {"bulkhead", bulkhead, false}, {"notify", notifications, false},
 		{"fairness", fairness, false}, {"graph", graphQueries, false}, {"usage", usageReports, false}, {"hcpctl", clientStart, false},
 		{"events", eventCosts, false}, {"move", moves, false}, {"backup", backups, false}, {"terraform", terraformPlans, false}, {"ports", portCosts, false},
-		{comparison, compareWith, false}, {"million", million, true}}
+		{"release", compareWithRelease, false}, {"fleet", fleetCosts, false}, {"growth", postgresGrowth, false}, {"nodes", nodeCosts, false},
+		{"libvirt", libvirtCreates, false}, {comparison, compareWithBase, true}, {"million", million, true}}
 }
 
 // bench is one section at work.
@@ -93,41 +102,37 @@ func TestBench(t *testing.T) {
 }
 
 // publish prints the aims that the section measured, and writes them and what it said to
-// the page that HCP_BENCH_PAGE names.
+// the performance page.
 func (b *bench) publish(name string) {
 	for _, a := range aims() {
 		if value, ok := b.measured[a.what]; ok {
 			fmt.Println(a.row(value))
 		}
 	}
-	path := os.Getenv("HCP_BENCH_PAGE")
-	if path == "" || name == comparison {
+	if name == comparison {
 		return
 	}
+	b.rewrite(performancePage, "aims", func(table string) string { return judge(b.measured, table) })
+	b.rewrite(performancePage, "baseline", func(table string) string { return withBaseline(table, name, b.machine.cells()) })
+	b.rewrite(performancePage, name, func(string) string { return fmt.Sprintf("```text\n%s```\n", b.text) })
+}
+
+const performancePage, sizingPage = "performance.md", "operators/sizing.md"
+
+// rewrite changes a generated block of a page in the folder HCP_BENCH_DOCS, if that is set.
+func (b *bench) rewrite(page, block string, change func(old string) string) {
+	docs := os.Getenv("HCP_BENCH_DOCS")
+	if docs == "" {
+		return
+	}
+	path := filepath.Join(docs, page)
 	raw, err := os.ReadFile(path)
-	if err != nil {
-		b.Fatal(err)
-	}
-	page := string(raw)
-	table, err := place(page, "aims")
-	if err != nil {
-		b.Fatal(err)
-	}
-	if page, err = replace(page, "aims", judge(b.measured, table)); err != nil {
-		b.Fatal(err)
-	}
-	if table, err = place(page, "baseline"); err != nil {
-		b.Fatal(err)
-	}
-	if page, err = replace(page, "baseline", withBaseline(table, name, b.machine.cells())); err != nil {
-		b.Fatal(err)
-	}
-	if page, err = replace(page, name, fmt.Sprintf("```text\n%s```\n", b.text)); err != nil {
-		b.Fatal(err)
-	}
-	if err := os.WriteFile(path, []byte(page), 0o644); err != nil {
-		b.Fatal(err)
-	}
+	check(b, err)
+	old, err := place(string(raw), block)
+	check(b, err)
+	text, err := replace(string(raw), block, change(old))
+	check(b, err)
+	check(b, os.WriteFile(path, []byte(text), 0o644))
 }
 
 func system() string {

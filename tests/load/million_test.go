@@ -2,38 +2,38 @@ package load
 
 import (
 	"fmt"
-	"net/http"
 	"time"
 )
 
-// million measures a node that knows 1,000,000 VMs on 50 hypervisors. The hypervisors are
-// looked at each five minutes: at 100,000 machines a second there would be time for nothing
-// else.
+// million runs the release and then this version on the same 1,000,000 VMs.
 func million(b *bench) {
 	const n = 1_000_000
-	w := start(b)
-	m := newModel(b, w)
 	began := now()
-	ready := w.grow(b, m, n, "--provider.inventory-interval", "5m")
-	b.say("%d VMs on %d hypervisors, filled in %.0f s; hcpd was ready %.1f s after its start", n, len(w.sims), (now().Sub(began) - ready).Seconds(), ready.Seconds())
-	began = now()
-	id, _, _, err := newCaller(w).create("first")
-	if err != nil {
-		b.Fatal(err)
+	w := fillRelease(b, n)
+	b.say("%d VMs on %d hypervisors, filled in %.0f s", n, len(w.sims), now().Sub(began).Seconds())
+	var peaks [2]float64
+	for version, bin := range []string{releaseBin(b), currentBin(b)} {
+		if version > 0 {
+			w.kill(b)
+		}
+		ready := w.resume(b, bin)
+		began = now()
+		w.awaitFirstLooks(b)
+		b.say("%s: ready after %.1f s; all clusters were scanned %.0f s later", versionName(version), ready.Seconds(), now().Sub(began).Seconds())
+		if version > 0 && !w.awaitMetering(b) {
+			b.say("  metering was still reading the existing VMs during the following measurements")
+		}
+		rest := b.rest(w, time.Minute)
+		present, peak := w.resident(b)
+		b.say("  idle CPU %.0f %% of a core; resident %.0f MiB, %.0f MiB at peak", 100*rest, present, peak)
+		peaks[version] = peak
 	}
-	b.say("the first create was done %.1f s later", now().Sub(began).Seconds())
-	actors := w.metrics(b)["hcp_actors"]
-	b.aim(aimMillion, actors)
-	rest := b.rest(w, time.Minute)
-	present, most := w.resident(b)
-	b.say("in the next minute hcpd used %.0f %% of a core; resident %.0f MiB, %.0f MiB at peak, %.0f actors in memory", 100*rest, present, most, actors)
+	b.aim(aimPeakMemory, peaks[1]/peaks[0])
+	b.aim(aimMillion, w.metrics(b)["hcp_actors"])
 	get, no := paced(b, w, 100, 1000, func(i int) string { return fmt.Sprint("/vms/vm-", i*(n/1000)) })
 	list, none := paced(b, w, 100, 1000, func(int) string { return "/vms?page_size=100" })
 	b.say("at 100 requests/s: get p50 %s, p95 %s, CPU %.2f ms; list of 100 p50 %s, p95 %s, CPU %.2f ms; %d refused",
 		ms(get.done, .5), ms(get.done, .95), get.CPU, ms(list.done, .5), ms(list.done, .95), list.CPU, no+none)
-	if _, _, _, err := newCaller(w).verb(http.MethodDelete, "/vms/"+id, "", ""); err != nil {
-		b.Fatal(err)
-	}
 	lives(b, w, 16, 500, nil, func(verb string, f figures) {
 		b.say("%-7s by 16 clients: %.0f/s, CPU %.2f ms, %.2f flushes, %.0f objects", verb, f.rate, f.CPU, f.Flushes, f.Objects)
 	})

@@ -45,20 +45,16 @@ type hypervisor struct {
 // start starts both; they end with the section. HCPTEST_BIN may name the folder of a build.
 func start(t testing.TB, flags ...string) *world {
 	t.Helper()
-	dir, err := harness.Bin()
-	if err != nil {
-		t.Fatal(err)
-	}
-	w := &world{bin: filepath.Join(dir, "hcpd"), dir: t.TempDir(), canTell: true}
+	w := &world{bin: currentBin(t), dir: t.TempDir(), canTell: true}
 	w.begin(t, flags...)
 	return w
 }
 
 // startOf starts another hcpd.
-func startOf(t testing.TB, bin string) *world {
+func startOf(t testing.TB, bin string, flags ...string) *world {
 	t.Helper()
 	w := &world{bin: bin, dir: t.TempDir()}
-	w.begin(t)
+	w.begin(t, flags...)
 	return w
 }
 
@@ -94,32 +90,36 @@ func (w *world) register(t testing.TB) {
 	h := &hypervisor{cluster: name, dir: filepath.Join(w.dir, name)}
 	w.simulate(t, h)
 	w.sims = append(w.sims, h)
-	for _, c := range []struct {
-		path string
-		body any
-	}{
-		{"/v1/ops/clusters", v1.RegisterCluster{Name: name, Driver: "sim", Endpoint: h.url}},
-		{"/v1/ops/zones", v1.PutZone{Name: name, Region: "local", Members: []v1.ZoneMember{{Cluster: name, CPURatio: 16, MemoryRatio: 1}}}},
-	} {
-		body, err := json.Marshal(c.body)
-		if err != nil {
-			t.Fatal(err)
-		}
-		req, err := http.NewRequest(http.MethodPost, w.URL+c.path, bytes.NewReader(body))
-		if err != nil {
-			t.Fatal(err)
-		}
-		req.Header.Set("Authorization", "Bearer "+w.OpsToken)
-		req.Header.Set("Content-Type", "application/json")
-		res, err := http.DefaultClient.Do(req)
-		if err != nil {
-			t.Fatal(err)
-		}
-		defer res.Body.Close()
-		if answer, _ := io.ReadAll(res.Body); res.StatusCode >= 300 {
-			t.Fatalf("POST %s: %s %s", c.path, res.Status, answer)
-		}
+	w.addZone(t, h)
+}
+
+// addZone registers a hypervisor as a cluster and as a zone of the same name.
+func (w *world) addZone(t testing.TB, h *hypervisor) {
+	t.Helper()
+	w.ops(t, http.MethodPost, "/clusters", v1.RegisterCluster{Name: h.cluster, Driver: "sim", Endpoint: h.url})
+	w.ops(t, http.MethodPost, "/zones", v1.PutZone{Name: h.cluster, Region: "local",
+		Members: []v1.ZoneMember{{Cluster: h.cluster, CPURatio: 16, MemoryRatio: 1}}})
+}
+
+// ops sends an operator's request that must succeed, and returns the response.
+func (w *world) ops(t testing.TB, method, path string, in any) []byte {
+	t.Helper()
+	var body bytes.Buffer
+	if in != nil {
+		check(t, json.NewEncoder(&body).Encode(in))
 	}
+	req, err := http.NewRequest(method, w.URL+"/v1/ops"+path, &body)
+	check(t, err)
+	req.Header.Set("Authorization", "Bearer "+w.OpsToken)
+	req.Header.Set("Content-Type", "application/json")
+	res, err := http.DefaultClient.Do(req)
+	check(t, err)
+	defer res.Body.Close()
+	answer, err := io.ReadAll(res.Body)
+	if err != nil || res.StatusCode >= 300 {
+		t.Fatalf("%s %s: %s %s %v", method, path, res.Status, answer, err)
+	}
+	return answer
 }
 
 // serve starts hcpd on the data that there is, and tells how long it took to be ready.
@@ -157,6 +157,13 @@ func stop(t testing.TB, cmd *exec.Cmd) {
 	if err := cmd.Wait(); err != nil {
 		t.Fatal(err)
 	}
+}
+
+// kill ends hcpd without waiting for its work or for a handover.
+func (w *world) kill(t testing.TB) {
+	t.Helper()
+	check(t, w.hcpd.Process.Kill())
+	_ = w.hcpd.Wait() // It reports the signal.
 }
 
 func run(t testing.TB, bin string, args ...string) *exec.Cmd {

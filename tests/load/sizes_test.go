@@ -37,6 +37,15 @@ func sizes(b *bench) {
 // grow stops both, adds VMs until there are so many, and starts them again.
 func (w *world) grow(t testing.TB, m *model, total int, flags ...string) (ready time.Duration) {
 	t.Helper()
+	w.stopForFill(t, total)
+	m.fill(t, w, total)
+	w.simulate(t, w.sims...)
+	return w.serve(t, flags...)
+}
+
+// stopForFill registers enough hypervisors for total VMs, and stops all processes.
+func (w *world) stopForFill(t testing.TB, total int) {
+	t.Helper()
 	for len(w.sims)*perCluster < total {
 		w.register(t)
 	}
@@ -44,9 +53,6 @@ func (w *world) grow(t testing.TB, m *model, total int, flags ...string) (ready 
 	for _, h := range w.sims {
 		stop(t, h.process)
 	}
-	m.fill(t, w, total)
-	w.simulate(t, w.sims...)
-	return w.serve(t, flags...)
 }
 
 // standing measures a node that has just started, as it is configured by itself: what it
@@ -90,6 +96,7 @@ func (w *world) awaitFirstLooks(t testing.TB) {
 	t.Helper()
 	harness.Eventually(t, 5*time.Minute, "every hypervisor was looked at", func() string {
 		if n := bytes.Count(w.admin(t, "/metrics"), []byte("\nhcp_reconcile_runs_total{")); n < len(w.sims) {
+			harness.Pause(time.Second) // Frequent scrapes would slow the scans down.
 			return fmt.Sprint(n, " were")
 		}
 		return ""

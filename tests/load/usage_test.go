@@ -50,17 +50,9 @@ func (c cost) String() string {
 // cpu is what hcpd has used so far, user and system.
 func (w *world) cpu(t testing.TB) time.Duration {
 	t.Helper()
-	raw, err := os.ReadFile(fmt.Sprintf("/proc/%d/stat", w.hcpd.Process.Pid))
-	if err != nil {
-		t.Fatal(err)
-	}
-	fields := strings.Fields(string(raw[bytes.LastIndexByte(raw, ')')+1:]))
-	var ticks int64
-	for _, f := range fields[11:13] {
-		n, _ := strconv.ParseInt(f, 10, 64)
-		ticks += n
-	}
-	return time.Duration(ticks) * 10 * time.Millisecond // USER_HZ is 100 on every Linux we run on
+	used, err := processCPU(w.hcpd.Process.Pid)
+	check(t, err)
+	return used
 }
 
 // resident is hcpd's memory in MiB; most is what it has had at its worst.
