@@ -32,16 +32,17 @@ func (c *call) unlessKnown(body any) (answer, error) {
 		return answer{}, err
 	}
 	sum := sha256.Sum256(b)
-	return c.conditional(b, sum[:]), nil
+	return c.conditional(answer{raw: b}, sum[:]), nil
 }
 
 // conditional responds with a body and an ETag made of its digest, or with 304 if the client has that ETag.
-func (c *call) conditional(b, sum []byte) answer {
+func (c *call) conditional(a answer, sum []byte) answer {
 	tag := `"` + base64.RawURLEncoding.EncodeToString(sum[:12]) + `"`
 	if none := c.http.Get("If-None-Match"); none != "" && matches(none, tag) {
 		return answer{status: 304, etag: tag}
 	}
-	return answer{status: 200, raw: b, etag: tag}
+	a.status, a.etag = 200, tag
+	return a
 }
 
 // all is a list that is one page.

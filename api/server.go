@@ -40,6 +40,7 @@ type Server struct {
 	limiter     *limiter
 	left        leftovers
 	vmViews     vmviews.Cache
+	bodies      sync.Pool // It holds the buffers of sendJoined.
 
 	catalog      *catalog.Catalog
 	infra        *catalog.Infra

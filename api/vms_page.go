@@ -50,5 +50,6 @@ func (s *Server) cachedVMPage(c *call, f persistence.VMFilter, filter string) (a
 		parts = append(parts, view.JSON)
 		digest.Write(view.Digest[:])
 	}
-	return c.conditional(bytes.Join(append(parts, envelope[items:]), nil), digest.Sum(nil)), nil
+	parts = append(parts, envelope[items:])
+	return c.conditional(answer{stream: func() error { return c.sendJoined(parts) }}, digest.Sum(nil)), nil
 }

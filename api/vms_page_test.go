@@ -2,6 +2,7 @@ package api_test
 
 import (
 	"net/url"
+	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -66,7 +67,15 @@ func TestCachedListFollowsChangesByOtherNodes(t *testing.T) {
 	must(t, w.store.PutReachability(ctx, owner, hcp.Reachability{Reason: "unreachable", ChangedAt: later}))
 	expect("cluster down", 2)
 
-	if other := w.do("GET", "/v1/projects/other/vms", w.other, nil); string(other.body) != `{"items":[]}` {
-		t.Errorf("another project got %s", other.body)
+	// Projects share the cache and the response buffers.
+	var readers sync.WaitGroup
+	for range 8 {
+		readers.Go(func() {
+			own, other := w.do("GET", path, w.token, nil), w.do("GET", "/v1/projects/other/vms", w.other, nil)
+			if string(own.body) != string(previous.body) || string(other.body) != `{"items":[]}` {
+				t.Errorf("the project got %s, and another project got %s", own.body, other.body)
+			}
+		})
 	}
+	readers.Wait()
 }

@@ -24,6 +24,7 @@ func (w *world) readAll(f persistence.VMFilter, size int) []hcp.Known {
 		if len(items) > size {
 			w.t.Fatalf("a page of %d has %d rows", size, len(items))
 		}
+		w.checkStoredVMs(f, items)
 		all = append(all, items...)
 		if len(items) < size {
 			return all

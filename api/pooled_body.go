@@ -1,0 +1,42 @@
+package api
+
+import (
+	"bytes"
+	"sync"
+
+	"github.com/gofiber/fiber/v2"
+)
+
+// pooledBody is a response body that returns its buffer to the pool when the server has sent it.
+type pooledBody struct {
+	*bytes.Buffer
+	pool *sync.Pool
+}
+
+func (b *pooledBody) Close() error {
+	if b.Buffer != nil {
+		b.Reset()
+		b.pool.Put(b.Buffer)
+		b.Buffer = nil
+	}
+	return nil
+}
+
+// sendJoined responds with the concatenated parts of a JSON document. Reusing the buffers of large responses saves
+// garbage collections.
+func (c *call) sendJoined(parts [][]byte) error {
+	buffer, has := c.s.bodies.Get().(*bytes.Buffer)
+	if !has {
+		buffer = new(bytes.Buffer)
+	}
+	size := 0
+	for _, part := range parts {
+		size += len(part)
+	}
+	buffer.Grow(size)
+	for _, part := range parts {
+		buffer.Write(part)
+	}
+	c.http.Set(fiber.HeaderContentType, fiber.MIMEApplicationJSON)
+	return c.http.SendStream(&pooledBody{buffer, &c.s.bodies}, size)
+}
