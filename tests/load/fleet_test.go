@@ -13,8 +13,8 @@ import (
 	"github.com/lotuscloud/hcp/tests/harness"
 )
 
-// idleWindow is long enough to include the periodic full inventory scan.
-const idleWindow = 5 * time.Minute
+// idleWindow is one period of the full inventory listing, which follows 30 scans without a change.
+const idleWindow = 310 * time.Second
 
 // fleet is one version of hcpd with a number of VMs, and what was measured on it.
 type fleet struct {

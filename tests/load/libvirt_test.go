@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"net/http"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"regexp"
 	"strings"
@@ -21,7 +22,7 @@ func libvirtCreates(b *bench) {
 	w := harness.Start(b, harness.Options{Libvirt: host, Env: map[string]string{ // These undo the harness's short intervals.
 		"HCP_LOG__LEVEL": "warn", "HCP_PROVIDER__PROBE_INTERVAL": "10s", "HCP_PROVIDER__INVENTORY_INTERVAL": "10s",
 		"HCP_ACTORS__SCAN": "5s", "HCP_VM_METRICS__INTERVAL": "30s"}})
-	w.ImportImage("guest", hcp.FirmwareBIOS, harness.GuestImage(b))
+	w.ImportImage("guest", hcp.FirmwareBIOS, emptyImage(b))
 	model := w.P.Made(b, "model", harness.With("zone", "libvirt"), harness.With("image", "guest"), harness.With("flavor", "tiny"),
 		harness.With("power", "stopped"))
 	scripts := virshScripts(b, host, model.ID, n)
@@ -67,6 +68,15 @@ func libvirtCreates(b *bench) {
 	times := inTurns([2]func(int) sample{withVirsh, withHCP}, rounds, func(run func(int) sample, round int) sample { return run(round) })
 	b.sayHeading("", "virsh", "HCP")
 	b.aim(aimLibvirt, b.sayRatios(fmt.Sprint(n, " VMs"), times, elapsed))
+}
+
+// emptyImage has no operating system, because booting emulated guests would take most of the measured time.
+func emptyImage(b *bench) []byte {
+	file := filepath.Join(b.TempDir(), "empty.qcow2")
+	check(b, exec.Command("qemu-img", "create", "-f", "qcow2", file, "64M").Run())
+	content, err := os.ReadFile(file)
+	check(b, err)
+	return content
 }
 
 // virshScripts returns the virsh commands that create and start each of n VMs like the model.
