@@ -72,7 +72,7 @@ func TestCachedListFollowsChangesByOtherNodes(t *testing.T) {
 	for range 8 {
 		readers.Go(func() {
 			own, other := w.do("GET", path, w.token, nil), w.do("GET", "/v1/projects/other/vms", w.other, nil)
-			if string(own.body) != string(previous.body) || string(other.body) != `{"items":[]}` {
+			if string(own.body) != string(previous.body) || string(other.body) != `{"items":[],"next_page_token":""}` {
 				t.Errorf("the project got %s, and another project got %s", own.body, other.body)
 			}
 		})
