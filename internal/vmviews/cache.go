@@ -5,10 +5,10 @@ package vmviews
 
 import (
 	"crypto/sha256"
-	"encoding/json"
 	"sync"
 
 	"github.com/lotuscloud/hcp/domain/hcp"
+	"github.com/lotuscloud/hcp/internal/fastjson"
 	"github.com/lotuscloud/hcp/persistence"
 )
 
@@ -51,7 +51,7 @@ func (c *Cache) View(row persistence.StoredVM, decode func(persistence.StoredVM)
 	if err != nil {
 		return nil, err
 	}
-	encoded, err := json.Marshal(new(known.View()))
+	encoded, err := fastjson.Marshal(new(known.View()))
 	if err != nil {
 		return nil, err
 	}

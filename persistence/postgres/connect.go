@@ -99,7 +99,8 @@ func withLimits(cfg *pgx.ConnConfig, statement time.Duration) *pgx.ConnConfig {
 	set["tcp_user_timeout"] = millis(peerLimit)
 	// A prepared statement keeps the plan that was made while its table was small, until the table is analyzed.
 	set["enable_seqscan"] = "off"
-	set["jit"] = "off" // The cost of a disabled scan would trigger it.
+	set["random_page_cost"] = "1.1" // With the default, a page of a list may be sorted instead of read in index order.
+	set["jit"] = "off"              // The cost of a disabled scan would trigger it.
 	return setAfterConnect(c)
 }
 
