@@ -48,7 +48,7 @@ type lane struct {
 	broken  atomic.Pointer[hcp.Error]
 	monitor sqlstore.WriteMonitor
 
-	commits, groups, refusals, fenced, others atomic.Int64
+	commits, groups, refusals, fenced, others, vmCommits atomic.Int64
 }
 
 func startLane(c *conn, notary *sqlstore.Notary, nextEvent int64, cfg Config) *lane {
@@ -159,6 +159,7 @@ func (l *lane) answer(group []*member, err error) {
 		case m.commit != nil && !m.commit.DryRun:
 			l.commits.Add(1)
 		}
+		l.countVMCommit(m)
 		m.done(m.err)
 	}
 }
