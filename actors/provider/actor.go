@@ -15,6 +15,7 @@ import (
 	"github.com/lotuscloud/hcp/drivers"
 	"github.com/lotuscloud/hcp/internal/backend/backuptarget"
 	"github.com/lotuscloud/hcp/internal/clock"
+	"github.com/lotuscloud/hcp/internal/inventory"
 	"github.com/lotuscloud/hcp/internal/vmmetrics"
 	"github.com/lotuscloud/hcp/persistence"
 )
@@ -45,7 +46,7 @@ type (
 type (
 	loaded struct {
 		state persistence.ClusterState
-		seen  []hcp.Observed
+		seen  map[hcp.VMID]summary
 		err   error
 	}
 	committed struct{ err error }
@@ -115,6 +116,8 @@ type Deps struct {
 	// Copier and Backups are needed only to back up and restore detached volumes.
 	Copier  Copier
 	Backups *backuptarget.Vault
+
+	fullScans inventory.Limiter
 }
 
 // Actor governs one cluster.
@@ -186,7 +189,7 @@ type Actor struct {
 	moment    int64
 	mutating  map[hcp.VMID]int
 	mutated   map[hcp.VMID]mutation
-	stored    map[hcp.VMID]hcp.Observed // as in the store
+	stored    map[hcp.VMID]summary      // as in the store
 	fresh     map[hcp.VMID]hcp.Observed // to be stored
 	isStoring bool
 	isTicking bool
@@ -196,7 +199,8 @@ type Actor struct {
 	drift     map[string]int
 	isTelling bool // the VMs' events of an outage, or of its end, are being written
 
-	stats collector
+	stats   collector
+	settled settledVMs
 
 	// triesLostHost is the VM whose work is running although its host is unreachable.
 	triesLostHost hcp.VMID
@@ -211,7 +215,7 @@ func New(deps *Deps, self *actors.Self) *Actor {
 	return &Actor{uploads: uploads, interruptUploads: interrupt, takeover: takeover.New(deps.Policy.TakeoverDelay, deps.Policy.TakeoverHoldDown),
 		deps: deps, self: self, id: hcp.ClusterID(self.ID()), log: deps.Log.With("cluster", self.ID()),
 		breaker: newBreaker(), pace: newPace(deps.Clock), atWork: map[hcp.JobKind]int{}, seats: map[hcp.VMID]seat{}, sources: map[hcp.VMID]string{}, mutating: map[hcp.VMID]int{}, mutated: map[hcp.VMID]mutation{},
-		stored: map[hcp.VMID]hcp.Observed{}, fresh: map[hcp.VMID]hcp.Observed{}, pending: map[*pendingAsk]struct{}{},
+		stored: map[hcp.VMID]summary{}, fresh: map[hcp.VMID]hcp.Observed{}, pending: map[*pendingAsk]struct{}{},
 		stats: newCollector(deps.Metrics.Interval())}
 }
 

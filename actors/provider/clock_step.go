@@ -36,6 +36,7 @@ func (a *Actor) followClock() {
 			}
 		}
 	}
+	a.settled.index = nil
 	a.sweepSoon() // Observations need the new time.
 	if by < 0 && a.driver != nil && !a.isMoving && !a.isDraining {
 		a.reopen() // The driver's backoffs and caches would last for as long as the step.

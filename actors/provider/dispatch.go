@@ -171,6 +171,7 @@ func (a *Actor) openDriver() {
 	}
 	a.driver, a.openErr, a.tenure = driver, nil, &tenure{driver: driver}
 	a.pace.set(a.cluster.Options)
+	a.settled.mustList = true
 	a.watch()
 }
 

@@ -1,9 +1,9 @@
 package provider
 
 import (
+	"cmp"
 	"context"
 	"maps"
-	"reflect"
 	"slices"
 	"time"
 
@@ -21,6 +21,7 @@ func (a *Actor) onSwept(s sweep) {
 	a.sweepAgain(s, now)
 	faultlog.Warn(a.log, s.err, "inventory scan failed")
 	if s.err != nil {
+		s.index.DiscardListing()
 		if !a.first.isOver { // work waits for it
 			a.first.retryAfter = min(a.deps.Policy.InventoryInterval, max(2*a.first.retryAfter, time.Second))
 			a.nextSweep = now.Add(a.first.retryAfter)
@@ -59,7 +60,7 @@ func (a *Actor) onSwept(s sweep) {
 		if a.stale(id, s.moment) {
 			continue
 		}
-		if o, ok := a.stored[id]; !ok || !o.Missing {
+		if o := *cmp.Or(s.known[id].Observed, &hcp.Observed{}); !o.Missing {
 			o.VM, o.Cluster, o.Missing, o.At = id, a.id, true, s.began
 			a.fresh[id] = o
 		}
@@ -71,6 +72,7 @@ func (a *Actor) onSwept(s sweep) {
 			a.deps.VMs.Notice(id, instead, true, false, s.began)
 		}
 	}
+	a.settle(s, at)
 	a.forget(s)
 	a.flush()
 }
@@ -89,11 +91,11 @@ type mutation struct {
 // before any read that may still be out began.
 func (a *Actor) forget(s sweep) {
 	for id := range a.stored {
-		if s.known[id].Observed == nil { // A move drops the row too.
+		if !s.index.IsSettled(id) && s.known[id].Observed == nil { // A move drops the row too.
 			delete(a.stored, id) // of a VM made meanwhile one row is written once more
 		}
 	}
-	maps.DeleteFunc(a.stats.own, func(id hcp.VMID, _ ownVM) bool { return s.known[id].VM.ID == "" })
+	maps.DeleteFunc(a.stats.own, func(id hcp.VMID, _ ownVM) bool { return !s.index.IsSettled(id) && s.known[id].VM.ID == "" })
 	oldest := a.deps.Clock.Now().Add(-2 * a.deps.Policy.CallTimeout)
 	for id, m := range a.mutated {
 		if m.moment <= s.moment && m.at.Before(oldest) {
@@ -117,12 +119,20 @@ func (a *Actor) judge(vm hcp.VM, o *drivers.Observation, at time.Time) {
 			a.deps.VMs.Notice(vm.ID, o, false, true, at)
 		}
 	case vm.Lifecycle != hcp.LifecycleActive:
-	case vm.WantsAutoRestart() && NextRun(vm.LastRun, *o).Interrupted && a.mayRestart(vm, o.Ref.Host):
+	case needsRestart(vm, *o) && a.mayRestart(vm, o.Ref.Host):
 		a.deps.Restart(vm.ID, o, at)
-	case o.Power != vm.Power || o.IOError || len(vm.Conditions) > 0 || wantsReconcile(vm),
-		vm.AutoRestart && NextRun(vm.LastRun, *o) != vm.LastRun, vm.HasDriftToReport(new(ObservedOf(*o, at))):
+	case needsNotice(vm, *o, at):
 		a.deps.VMs.Notice(vm.ID, o, false, false, at)
 	}
+}
+
+func needsRestart(vm hcp.VM, o drivers.Observation) bool {
+	return vm.WantsAutoRestart() && NextRun(vm.LastRun, o).Interrupted
+}
+
+func needsNotice(vm hcp.VM, o drivers.Observation, at time.Time) bool {
+	return o.Power != vm.Power || o.IOError || len(vm.Conditions) > 0 || wantsReconcile(vm) ||
+		vm.AutoRestart && NextRun(vm.LastRun, o) != vm.LastRun || vm.HasDriftToReport(new(ObservedOf(o, at)))
 }
 
 // wantsReconcile reports whether the VM's actor may do something about its power.
@@ -142,17 +152,15 @@ func (a *Actor) note(vm hcp.VM, o drivers.Observation, at time.Time) {
 	a.trackForStats(o)
 	row := ObservedOf(o, at)
 	row.Cluster = a.id
-	old, ok := a.fresh[o.VM]
-	if !ok {
-		old, ok = a.stored[o.VM]
-	}
-	same := old
-	same.At = row.At
-	if ok && !clock.IsFuture(old.At, at) && reflect.DeepEqual(same, row) &&
+	last, ok := a.lastObserved(o.VM)
+	old := row
+	old.At = time.Unix(0, last.at)
+	if ok && !clock.IsFuture(old.At, at) && last.digest == summarize(row).digest &&
 		slices.Equal(hcp.Known{VM: vm, Observed: &old}.Drift(), hcp.Known{VM: vm, Observed: &row}.Drift()) {
 		return
 	}
 	a.fresh[o.VM] = row
+	a.settled.unsettle(o.VM)
 }
 
 // onReported takes what a job of ours has just read.
@@ -162,10 +170,10 @@ func (a *Actor) onReported(m reported) {
 		return
 	}
 	a.note(hcp.VM{}, m.obs, a.deps.Clock.Now())
-	isGone := func(address hcp.Address) bool {
-		return m.obs.Power == hcp.PowerRunning && !slices.Contains(m.obs.Addresses, address)
-	}
-	if old, isStored := a.stored[m.obs.VM]; isStored && (old.Host != m.obs.Ref.Host || slices.ContainsFunc(old.Addresses, isGone)) {
+	old, isStored := a.stored[m.obs.VM]
+	current, _ := a.lastObserved(m.obs.VM)
+	mayHaveLostAddress := m.obs.Power == hcp.PowerRunning && old.addresses != 0 && old.addresses != current.addresses
+	if isStored && (old.host != current.host || mayHaveLostAddress) {
 		a.flush() // Lists of a host's VMs read the stored host, and another VM may get the address of a removed NIC.
 	}
 	if m.obs.Power == hcp.PowerRunning && len(m.obs.Addresses) == 0 {
@@ -240,13 +248,16 @@ func (a *Actor) flush() {
 
 func (a *Actor) onStored(m storedRows) {
 	a.isStoring = false
+	for _, o := range m.rows {
+		a.settled.unsettle(o.VM) // A scan may have read the row just before this write.
+	}
 	faultlog.Error(a.log, m.err, "failed to save inventory results")
 	if m.err != nil {
 		a.leaveIfFenced(m.err)
 		return // the next sweep sees them again
 	}
 	for _, o := range m.rows {
-		a.stored[o.VM] = o
+		a.stored[o.VM] = summarize(o)
 	}
 }
 

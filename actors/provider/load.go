@@ -23,8 +23,12 @@ func (a *Actor) load() {
 		if err == nil {
 			seen, err = a.deps.Store.ListObserved(ctx, a.id)
 		}
+		stored := make(map[hcp.VMID]summary, len(seen))
+		for _, o := range seen {
+			stored[o.VM] = summarize(o)
+		}
 		a.deps.Activated("cluster", a.deps.Clock.Mono()-began)
-		a.self.Tell(loaded{st, seen, err})
+		a.self.Tell(loaded{st, stored, err})
 	}()
 }
 
@@ -55,9 +59,7 @@ func (a *Actor) onLoaded(m loaded) {
 	default:
 		a.isLoaded = true
 		a.cluster, a.epoch, a.seq = m.state.Cluster, m.state.Epoch, m.state.Seq
-		for _, o := range m.seen {
-			a.stored[o.VM] = o
-		}
+		a.stored = m.seen
 		if !a.cluster.Deleted {
 			// The claim fences every older activation before the first provider call.
 			a.isClaiming = true

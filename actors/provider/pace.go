@@ -26,4 +26,5 @@ func (a *Actor) sweepAgain(s sweep, now time.Time) {
 // sweepSoon makes a sweep begin that sees all that is so by now.
 func (a *Actor) sweepSoon() {
 	a.nextSweep, a.isSweptOld = a.deps.Clock.Now(), a.isSweeping
+	a.settled.mustList = true
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
+	"iter"
 	"slices"
 	"time"
 
@@ -23,7 +24,7 @@ func (a *Actor) installation() hcp.Installation {
 // aheadOf finds the markers of this installation that the store has never heard of and that are
 // newer than any VM it knows. IDs grow with time, and a VM is stored before its machine is created, so
 // such a marker means that the store was restored. Markers that operators have reviewed are left out.
-func aheadOf(ctx context.Context, store persistence.Store, inst hcp.Installation, seen []drivers.Observation,
+func aheadOf(ctx context.Context, store persistence.Store, inst hcp.Installation, seen iter.Seq[drivers.Observation],
 	now time.Time) ([]hcp.VMID, error) {
 	newest, err := newestVM(ctx, store, nil)
 	// A VM that was created by a node with a fast clock must not hide restores until its date. This
@@ -36,7 +37,7 @@ func aheadOf(ctx context.Context, store persistence.Store, inst hcp.Installation
 		return nil, err
 	}
 	var newer, ahead []hcp.VMID
-	for _, o := range seen {
+	for o := range seen {
 		isNewer := o.VM > newest || o.Installation != "" && o.VM > newestPast
 		if isNewer && hcp.IsID(hcp.KindVM, string(o.VM)) && inst.MayOwn(o.VM, o.Installation) {
 			newer = append(newer, o.VM)

@@ -7,6 +7,7 @@ import (
 	"github.com/lotuscloud/hcp/domain/hcp"
 	"github.com/lotuscloud/hcp/drivers"
 	"github.com/lotuscloud/hcp/internal/faultlog"
+	"github.com/lotuscloud/hcp/internal/inventory"
 	"github.com/lotuscloud/hcp/internal/vmmetrics"
 )
 
@@ -40,7 +41,7 @@ func newCollector(interval time.Duration) collector {
 }
 
 type ownVM struct {
-	ref   hcp.ProviderRef
+	ref   uint64 // its digest
 	vcpus int
 }
 
@@ -94,7 +95,7 @@ func (a *Actor) onCollected(m collected) {
 	faultlog.Warn(a.log, m.Err, "failed to collect VM metrics")
 	accepted := m.Samples[:0]
 	for _, s := range m.Samples {
-		if vm, ok := a.stats.own[s.VM]; ok && vm.ref == s.Ref {
+		if vm, ok := a.stats.own[s.VM]; ok && vm.ref == inventory.Hash(s.Ref) {
 			s.VCPUs = vm.vcpus
 			accepted = append(accepted, s)
 		}
@@ -106,7 +107,7 @@ func (a *Actor) onCollected(m collected) {
 // trackForStats takes an observation that is known to be of the VM itself.
 func (a *Actor) trackForStats(o drivers.Observation) {
 	if a.stats.own != nil {
-		a.stats.own[o.VM] = ownVM{o.Ref, o.VCPUs}
+		a.stats.own[o.VM] = ownVM{inventory.Hash(o.Ref), o.VCPUs}
 	}
 }
 

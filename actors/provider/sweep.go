@@ -3,17 +3,19 @@ package provider
 import (
 	"context"
 	"encoding/json"
+	"iter"
 	"slices"
 	"time"
 
 	"github.com/lotuscloud/hcp/domain/hcp"
 	"github.com/lotuscloud/hcp/drivers"
 	"github.com/lotuscloud/hcp/internal/clock"
+	"github.com/lotuscloud/hcp/internal/inventory"
 	"github.com/lotuscloud/hcp/persistence"
 )
 
 // sweep is one look at every machine of the cluster, beside the VM rows as they
-// were read after it.
+// were read after it. Both leave out the settled VMs.
 type sweep struct {
 	began     time.Time
 	waited    time.Duration // for the turn to read
@@ -31,6 +33,9 @@ type sweep struct {
 
 	counterparts []counterpart // They are not in seen.
 	isListFailed bool          // err comes from the hypervisor, not from the store
+
+	index *inventory.Index
+	slot  *inventory.Slot
 }
 
 // sweep looks at the whole cluster in a worker.
@@ -38,28 +43,48 @@ func (a *Actor) sweep() {
 	a.isSweeping = true
 	d, info := a.driver, a.cluster.Info
 	s := sweep{began: a.deps.Clock.Now(), moment: a.moment, confirmed: map[hcp.VMID]*drivers.Observation{}}
+	s.index = a.settled.forScan()
+	needsSlot := !a.settled.isWarm && len(a.stored) >= largeCluster
 	go func() {
-		if s.err = a.list(&s, d); s.err == nil {
-			s.err = a.compare(&s, d, info)
-		}
+		s.err = a.scan(&s, d, info, needsSlot)
 		a.self.Tell(swept(s))
 	}()
+}
+
+func (a *Actor) scan(s *sweep, d drivers.Driver, info *hcp.ClusterInfo, needsSlot bool) error {
+	if needsSlot {
+		if err := a.acquireSlot(s, d); err != nil {
+			return err
+		}
+		defer s.slot.Release()
+	}
+	if err := a.refreshIndex(s); err != nil {
+		return err
+	}
+	if err := a.list(s, d); err != nil {
+		return err
+	}
+	return a.compare(s, d, info)
 }
 
 // list reads the machines of the cluster.
 func (a *Actor) list(s *sweep, d drivers.Driver) (err error) {
 	ctx, cancel := context.WithTimeout(context.Background(), 2*a.deps.Policy.CallTimeout)
 	defer cancel()
-	s.unreached, err = d.Inventory(ctx, func(o drivers.Observation) error {
-		s.seen = append(s.seen, o)
-		return nil
-	})
-	a.called("inventory", s.began, err)
+	began, stop := a.deps.Clock.Now(), s.slot.ReleaseIfSlow(a.deps.Clock)
+	s.seen, s.unreached, err = s.index.List(ctx, d)
+	stop()
+	a.called("inventory", began, err)
 	if err != nil {
 		s.isListFailed = true
 		return err
 	}
-	ahead, err := aheadOf(ctx, a.deps.Store, a.installation(), s.seen, a.deps.Clock.Now())
+	return a.reportAhead(ctx, slices.Values(s.seen))
+}
+
+// reportAhead tells the actor which markers are ahead of the store.
+func (a *Actor) reportAhead(ctx context.Context, seen iter.Seq[drivers.Observation]) error {
+	ahead, err := aheadOf(ctx, a.deps.Store, a.installation(), seen, a.deps.Clock.Now())
 	if err == nil {
 		a.self.Tell(weighed{ahead}) // work may wait for it
 	}
@@ -70,13 +95,10 @@ func (a *Actor) list(s *sweep, d drivers.Driver) (err error) {
 // node, and asks directly for those that are missing.
 func (a *Actor) compare(s *sweep, d drivers.Driver, info *hcp.ClusterInfo) (err error) {
 	store := a.deps.Store
-	// Without an end: each turn has one, and a cluster is not at fault for the others'.
-	asked := a.deps.Clock.Now()
-	_ = a.deps.Reading.Acquire(context.Background(), 1)
-	s.waited = a.deps.Clock.Now().Sub(asked)
+	a.awaitReading(s)
 	ctx, cancel := context.WithTimeout(context.Background(), 2*a.deps.Policy.CallTimeout)
 	defer cancel()
-	s.known, err = rowsOf(ctx, store, a.id, s.seen)
+	s.known, err = a.unsettledRows(ctx, s)
 	s.takeCounterparts(a.id)
 	if err == nil && info != nil {
 		s.limit, err = limitOf(ctx, store, info.Capacity, s, a.id)
@@ -85,6 +107,7 @@ func (a *Actor) compare(s *sweep, d drivers.Driver, info *hcp.ClusterInfo) (err 
 		s.readGroups(ctx, store, a.id)
 	}
 	a.deps.Reading.Release(1)
+	s.slot.Release() // The hypervisor may hang in confirm.
 	if err != nil {
 		return err
 	}
@@ -93,9 +116,15 @@ func (a *Actor) compare(s *sweep, d drivers.Driver, info *hcp.ClusterInfo) (err 
 	return nil
 }
 
+// awaitReading acquires Deps.Reading. It needs no timeout, because every holder has one.
+func (a *Actor) awaitReading(s *sweep) {
+	asked := a.deps.Clock.Now()
+	_ = a.deps.Reading.Acquire(context.Background(), 1)
+	s.waited += a.deps.Clock.Now().Sub(asked)
+}
+
 // rowsOf reads the cluster's VM rows, and those of machines with our marker that
-// the list does not have: deleted VMs. Of records that a restore brought back the
-// machines are nobody's residue.
+// the list does not have: deleted VMs.
 func rowsOf(ctx context.Context, store persistence.Store, id hcp.ClusterID, seen []drivers.Observation) (map[hcp.VMID]hcp.Known, error) {
 	known := map[hcp.VMID]hcp.Known{}
 	page := persistence.Page{Limit: 1000}
@@ -126,9 +155,14 @@ func rowsOf(ctx context.Context, store persistence.Store, id hcp.ClusterID, seen
 			known[o.VM] = k
 		}
 	}
+	return known, clearRestoredIntents(ctx, store, known)
+}
+
+// clearRestoredIntents keeps the machines of records that a restore brought back from counting as residue.
+func clearRestoredIntents(ctx context.Context, store persistence.Catalogue, known map[hcp.VMID]hcp.Known) error {
 	judged, err := judgedOf(ctx, store)
 	if err != nil {
-		return nil, err
+		return err
 	}
 	for id, k := range known {
 		if k.VM.UpdatedAt.Before(judged.At) {
@@ -136,7 +170,7 @@ func rowsOf(ctx context.Context, store persistence.Store, id hcp.ClusterID, seen
 			known[id] = k
 		}
 	}
-	return known, nil
+	return nil
 }
 
 // limitOf is how much may be claimed: capacity x ratio of the most generous zone

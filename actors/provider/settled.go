@@ -1,0 +1,93 @@
+package provider
+
+import (
+	"context"
+	"time"
+
+	"github.com/lotuscloud/hcp/domain/hcp"
+	"github.com/lotuscloud/hcp/drivers"
+	"github.com/lotuscloud/hcp/internal/inventory"
+)
+
+// settledVMs has the index of the VMs that scans skip. A running scan owns the index, so the actor collects its
+// changes here until the next scan starts.
+type settledVMs struct {
+	index    *inventory.Index // nil makes the next scan compare every VM
+	changed  map[hcp.VMID]bool
+	mustList bool // The next scan must not reuse the last listing.
+	isWarm   bool // A scan with this index has succeeded.
+}
+
+func (v *settledVMs) unsettle(id hcp.VMID) {
+	if v.changed == nil {
+		v.changed = map[hcp.VMID]bool{}
+	}
+	v.changed[id] = true
+}
+
+// forScan applies the collected changes and returns the index.
+func (v *settledVMs) forScan() *inventory.Index {
+	if v.index == nil {
+		v.index, v.isWarm = &inventory.Index{}, false
+	}
+	for id := range v.changed {
+		v.index.Unsettle(id)
+	}
+	if v.mustList {
+		v.index.DiscardListing()
+	}
+	v.changed, v.mustList = nil, false
+	return v.index
+}
+
+// refreshIndex finds the rows that have changed. With a store that cannot tell, no VM ever settles.
+func (a *Actor) refreshIndex(s *sweep) error {
+	store, ok := a.deps.Store.(inventory.Store)
+	if !ok || s.index.IsCurrent(store) {
+		return nil
+	}
+	a.awaitReading(s)
+	defer a.deps.Reading.Release(1)
+	ctx, cancel := context.WithTimeout(context.Background(), 2*a.deps.Policy.CallTimeout)
+	defer cancel()
+	return s.index.Refresh(ctx, store, a.id)
+}
+
+// unsettledRows is rowsOf without the settled VMs.
+func (a *Actor) unsettledRows(ctx context.Context, s *sweep) (map[hcp.VMID]hcp.Known, error) {
+	store, ok := a.deps.Store.(inventory.Store)
+	if !ok {
+		return rowsOf(ctx, a.deps.Store, a.id, s.seen)
+	}
+	known, err := s.index.Read(ctx, store, s.seen)
+	if err != nil {
+		return nil, err
+	}
+	return known, clearRestoredIntents(ctx, a.deps.Store, known)
+}
+
+// settle lets later scans skip the VMs for which this scan found nothing to do.
+func (a *Actor) settle(s sweep, at layout) {
+	a.settled.isWarm = true
+	s.index.Settle(s.seen, func(o drivers.Observation) bool {
+		k := s.known[o.VM]
+		stored, isStored := a.stored[o.VM]
+		if !isStored || !at.isOwn(k.VM, o.Ref) || a.stale(o.VM, s.moment) || !isSettled(k, o, s.began) {
+			return false
+		}
+		a.stored[o.VM] = stored // The key now shares its memory with that of the index.
+		return true
+	})
+}
+
+// isSettled reports whether no part of a scan acts on the VM or counts it, for as long as neither argument changes.
+// Whatever onSwept learns to do for a VM needs a condition here.
+func isSettled(k hcp.Known, o drivers.Observation, now time.Time) bool {
+	vm := k.VM
+	if vm.Lifecycle != hcp.LifecycleActive || vm.Activity != "" || vm.Group != nil || vm.Counterpart != nil || k.Observed == nil {
+		return false
+	}
+	eventually := now.AddDate(100, 0, 0) // Size drift is not reported until some time after a resize.
+	return len(vm.ReportedDrift) == 0 && !needsNotice(vm, o, eventually) && !needsRestart(vm, o) &&
+		summarize(*k.Observed).digest == summarize(ObservedOf(o, now)).digest
+}

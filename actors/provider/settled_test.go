@@ -1,0 +1,37 @@
+package provider
+
+import (
+	"testing"
+	"time"
+
+	"github.com/lotuscloud/hcp/domain/hcp"
+	"github.com/lotuscloud/hcp/drivers"
+)
+
+func TestOnlyAVMThatNeedsNothingNowOrLaterIsSettled(t *testing.T) {
+	now := time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC)
+	o := drivers.Observation{Power: hcp.PowerRunning, VCPUs: 1, HostBoot: hcp.HostBoot{ID: "1"}}
+	for name, change := range map[string]func(*hcp.Known){
+		"":                  func(*hcp.Known) {},
+		"job":               func(k *hcp.Known) { k.VM.Activity = hcp.JobStop },
+		"error":             func(k *hcp.Known) { k.VM.Lifecycle = hcp.LifecycleError },
+		"group":             func(k *hcp.Known) { k.VM.Group = &hcp.GroupPin{} },
+		"moved":             func(k *hcp.Known) { k.VM.Counterpart = &hcp.Counterpart{} },
+		"condition":         func(k *hcp.Known) { k.VM.Conditions = []hcp.Condition{{}} },
+		"other power":       func(k *hcp.Known) { k.VM.Power = hcp.PowerStopped },
+		"boot not recorded": func(k *hcp.Known) { k.VM.AutoRestart = true },
+		"not stored":        func(k *hcp.Known) { k.Observed = nil },
+		"stored as missing": func(k *hcp.Known) { k.Observed.Missing = true },
+		"new drift":         func(k *hcp.Known) { k.VM.Desired.Power = hcp.PowerStopped },
+		"reported drift":    func(k *hcp.Known) { k.VM.Flavor.VCPUs, k.VM.ReportedDrift = 2, []hcp.Drift{{Field: "vcpus"}} },
+		"future drift": func(k *hcp.Known) {
+			k.VM.Flavor.VCPUs, k.VM.Was = 2, &hcp.WasShaped{Shape: hcp.Shape{VCPUs: 1}, Until: now}
+		},
+	} {
+		k := hcp.Known{VM: hcp.VM{Lifecycle: hcp.LifecycleActive, Power: o.Power, Flavor: hcp.FlavorPin{VCPUs: 1}}, Observed: new(ObservedOf(o, now))}
+		change(&k)
+		if got := isSettled(k, o, now); got != (name == "") {
+			t.Errorf("%q: settled is %t", name, got)
+		}
+	}
+}

@@ -1,0 +1,40 @@
+package provider
+
+import (
+	"unique"
+
+	"github.com/lotuscloud/hcp/domain/hcp"
+	"github.com/lotuscloud/hcp/internal/inventory"
+)
+
+// summary is what the actor keeps of a stored observation. There is one for every VM, so it must stay small.
+type summary struct {
+	digest    uint64 // of the observed values
+	addresses uint64 // their digest, or 0 if there are none
+	at        int64  // Unix nanoseconds
+	host      unique.Handle[string]
+}
+
+func summarize(o hcp.Observed) summary {
+	s := summary{at: o.At.UnixNano(), host: unique.Make(o.Host)}
+	if len(o.Addresses) > 0 {
+		s.addresses = inventory.Hash(len(o.Addresses), o.Addresses...)
+	}
+	s.digest = inventory.Hash(struct {
+		power     hcp.Power
+		host      string
+		sizes     [4]int
+		addresses uint64
+		isMissing bool
+	}{o.Power, o.Host, [...]int{o.VCPUs, o.MemoryMiB, o.DiskGiB, o.Disks}, s.addresses, o.Missing})
+	return s
+}
+
+// lastObserved returns the VM's latest observation, which may not be stored yet.
+func (a *Actor) lastObserved(vm hcp.VMID) (summary, bool) {
+	if o, ok := a.fresh[vm]; ok {
+		return summarize(o), true
+	}
+	s, ok := a.stored[vm]
+	return s, ok
+}
