@@ -6,6 +6,7 @@ import (
 
 	"github.com/lotuscloud/hcp/domain/hcp"
 	"github.com/lotuscloud/hcp/drivers"
+	"github.com/lotuscloud/hcp/internal/inventory"
 )
 
 // optional runs one call of an optional interface between its two faults. Only a
@@ -26,6 +27,16 @@ func (d driver) Reboot(ctx context.Context, tok drivers.Token, ref hcp.ProviderR
 func (d driver) Watch(ctx context.Context, hint func(hcp.VMID)) error {
 	_, err := optional(d, "Watch", func(w drivers.Watcher) (struct{}, error) { return struct{}{}, w.Watch(ctx, hint) })
 	return err
+}
+
+// InventorySince has the faults of Inventory.
+func (d driver) InventorySince(ctx context.Context, since string,
+	yield func(drivers.Observation) error) (version string, unreached []string, err error) {
+	version, err = optional(d, "Inventory", func(l inventory.ConditionalLister) (version string, err error) {
+		version, unreached, err = l.InventorySince(ctx, since, yield)
+		return version, err
+	})
+	return version, unreached, err
 }
 
 func (d driver) ImportImage(ctx context.Context, name, sha256 string, size int64, content io.Reader) (string, error) {

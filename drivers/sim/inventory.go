@@ -1,12 +1,14 @@
 package sim
 
 import (
+	"cmp"
 	"context"
 	"slices"
 
 	"github.com/lotuscloud/hcp/domain/hcp"
 	"github.com/lotuscloud/hcp/drivers"
 	"github.com/lotuscloud/hcp/drivers/sim/simapi"
+	"github.com/lotuscloud/hcp/internal/inventory"
 )
 
 // Poll asks after a task. A deletion counts as done only when the machine is gone.
@@ -80,12 +82,22 @@ func (d *Driver) Find(ctx context.Context, vm hcp.VMID) ([]hcp.ProviderRef, erro
 
 // Inventory yields every machine, a page at a time.
 func (d *Driver) Inventory(ctx context.Context, yield func(drivers.Observation) error) (unreached []string, err error) {
-	var req simapi.ListRequest
+	_, unreached, err = d.InventorySince(ctx, "", yield)
+	return unreached, err
+}
+
+var _ inventory.ConditionalLister = (*Driver)(nil)
+
+// InventorySince is Inventory, but yields nothing if the inventory still has the version since.
+func (d *Driver) InventorySince(ctx context.Context, since string,
+	yield func(drivers.Observation) error) (version string, unreached []string, err error) {
+	req := simapi.ListRequest{Since: since}
 	for {
 		var a simapi.MachinesAnswer
 		if err := d.api.call(ctx, simapi.OpList, req, &a); err != nil {
-			return unreached, classify(simapi.OpList, err)
+			return "", unreached, classify(simapi.OpList, err)
 		}
+		version = cmp.Or(version, a.Version)
 		for _, host := range a.Unreached { // away during one page is away
 			if !slices.Contains(unreached, host) {
 				unreached = append(unreached, host)
@@ -93,11 +105,11 @@ func (d *Driver) Inventory(ctx context.Context, yield func(drivers.Observation) 
 		}
 		for _, m := range a.Machines {
 			if err := yield(d.observe(m)); err != nil {
-				return unreached, err
+				return "", unreached, err
 			}
 		}
 		if a.Next == "" {
-			return unreached, nil
+			return version, unreached, nil
 		}
 		req.After = a.Next
 	}

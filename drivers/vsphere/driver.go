@@ -58,6 +58,8 @@ type Driver struct {
 	facts *facts
 	sites *sites
 
+	changes changes
+
 	counters   atomic.Pointer[perfCounters]
 	isoImports sync.Map // When ImportISO last returned, by checksum.
 

@@ -165,13 +165,16 @@ func (d *Driver) loads(ctx context.Context) (map[types.ManagedObjectReference]fa
 	return seen, err
 }
 
+func inventoryProperties() []string {
+	return []string{"name", "runtime.host", "runtime.powerState", "runtime.connectionState", "runtime.question", "runtime.dasVmProtection",
+		"config.instanceUuid", "config.changeVersion", "config.template", "config.hardware.numCPU", "config.hardware.memoryMB", "guest.net"}
+}
+
 // sightings are all machines of the vCenter but the templates, with what is known of each.
 // One whose files cannot be reached shows no configuration, for months if need be.
 func (d *Driver) sightings(ctx context.Context) (list []mo.VirtualMachine, seen map[types.ManagedObjectReference]fact, err error) {
 	began := d.now()
-	err = d.sweep(ctx, []types.PropertySpec{{Type: "VirtualMachine", PathSet: []string{"name", "runtime.host", "runtime.powerState", "runtime.connectionState",
-		"runtime.question", "runtime.dasVmProtection",
-		"config.instanceUuid", "config.changeVersion", "config.template", "config.hardware.numCPU", "config.hardware.memoryMB", "guest.net"}}}, func(page []types.ObjectContent) error {
+	err = d.sweep(ctx, []types.PropertySpec{{Type: "VirtualMachine", PathSet: inventoryProperties()}}, func(page []types.ObjectContent) error {
 		var machines []mo.VirtualMachine
 		if err := mo.LoadObjectContent(page, &machines); err != nil {
 			return fail(err, opRead)
@@ -292,22 +295,28 @@ func (f fact) mayBe(vm hcp.VMID, name string) bool {
 	return f.vm == vm || f.vm == "" && strings.Contains(name, vm.Short())
 }
 
+// inventoryHosts returns the hosts of the cluster and their current state.
+func (d *Driver) inventoryHosts(ctx context.Context) (members []types.ManagedObjectReference, hosts []mo.HostSystem, err error) {
+	s, err := d.site(ctx)
+	if err != nil {
+		return nil, nil, err
+	}
+	at, err := s.home(d.opts)
+	if err != nil {
+		return nil, nil, err
+	}
+	err = d.read(ctx, at.compute.Host, "HostSystem", hostBootProperties(), &hosts)
+	return at.compute.Host, hosts, err
+}
+
 // Inventory is one sweep of light properties, and the configurations that changed since
 // the last one. It shows the machines of our cluster's hosts.
 func (d *Driver) Inventory(ctx context.Context, yield func(drivers.Observation) error) (unreached []string, err error) {
 	ctx, cancel := d.bounded(ctx)
 	defer cancel()
 	began := d.now()
-	s, err := d.site(ctx)
+	members, hosts, err := d.inventoryHosts(ctx)
 	if err != nil {
-		return nil, err
-	}
-	at, err := s.home(d.opts)
-	if err != nil {
-		return nil, err
-	}
-	var hosts []mo.HostSystem // whether they answer is of this moment
-	if err := d.read(ctx, at.compute.Host, "HostSystem", hostBootProperties(), &hosts); err != nil {
 		return nil, err
 	}
 	byRef := map[types.ManagedObjectReference]mo.HostSystem{}
@@ -321,7 +330,7 @@ func (d *Driver) Inventory(ctx context.Context, yield func(drivers.Observation) 
 		return nil, err
 	}
 	for _, m := range list {
-		if m.Config == nil || m.Runtime.Host != nil && !slices.Contains(at.compute.Host, *m.Runtime.Host) {
+		if m.Config == nil || m.Runtime.Host != nil && !slices.Contains(members, *m.Runtime.Host) {
 			continue
 		}
 		f := seen[m.Self]

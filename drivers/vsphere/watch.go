@@ -42,36 +42,15 @@ func (d *Driver) Watch(ctx context.Context, hint func(hcp.VMID)) error {
 // listen has a collector of its own in the vCenter. The first answers are what there is, in
 // pages; each object may come again at any time.
 func (d *Driver) listen(ctx context.Context, box *mailbox) error {
-	content, err := d.content(ctx)
+	s, err := d.subscribe(ctx, []string{"runtime.powerState", "runtime.connectionState", "runtime.host", "runtime.question", "config.changeVersion", "guest.ipAddress"})
 	if err != nil {
 		return err
 	}
-	collector, err := methods.CreatePropertyCollector(ctx, d.api.reads, &types.CreatePropertyCollector{This: content.PropertyCollector})
-	if err != nil {
-		return err
-	}
-	pc := collector.Returnval
-	defer func() {
-		_, _ = methods.DestroyPropertyCollector(context.WithoutCancel(ctx), d.api.reads, &types.DestroyPropertyCollector{This: pc}) // else it ends with the session
-	}()
-	view, err := methods.CreateContainerView(ctx, d.api.reads, &types.CreateContainerView{This: *content.ViewManager, Container: content.RootFolder, Type: []string{"VirtualMachine"}, Recursive: true})
-	if err != nil {
-		return err
-	}
-	defer func() {
-		_, _ = methods.DestroyView(context.WithoutCancel(ctx), d.api.reads, &types.DestroyView{This: view.Returnval})
-	}()
-	skip := true
-	_, err = methods.CreateFilter(ctx, d.api.reads, &types.CreateFilter{This: pc, Spec: types.PropertyFilterSpec{
-		PropSet:   []types.PropertySpec{{Type: "VirtualMachine", PathSet: []string{"runtime.powerState", "runtime.connectionState", "runtime.host", "runtime.question", "config.changeVersion", "guest.ipAddress"}}},
-		ObjectSet: []types.ObjectSpec{{Obj: view.Returnval, Skip: &skip, SelectSet: []types.BaseSelectionSpec{&types.TraversalSpec{Type: "ContainerView", Path: "view"}}}}}})
-	if err != nil {
-		return err
-	}
+	defer d.unsubscribe(s)
 	limit := int32(waitSeconds)
 	isSynced := false
 	for version := ""; ; {
-		res, err := methods.WaitForUpdatesEx(ctx, d.api.reads, &types.WaitForUpdatesEx{This: pc, Version: version, Options: &types.WaitOptions{MaxWaitSeconds: &limit}})
+		res, err := methods.WaitForUpdatesEx(ctx, d.api.reads, &types.WaitForUpdatesEx{This: s.collector, Version: version, Options: &types.WaitOptions{MaxWaitSeconds: &limit}})
 		if err != nil {
 			return err
 		}

@@ -130,6 +130,8 @@ type FindRequest struct {
 type ListRequest struct {
 	After string `json:"after,omitempty"`
 	Limit int    `json:"limit,omitempty"` // 1..1000, 1000 when absent
+	// Since is the Version of an earlier response. If it is still current, the response has no VMs.
+	Since string `json:"since,omitempty"`
 }
 
 type TaskRequest struct {
@@ -154,6 +156,7 @@ type (
 		Machines  []Machine `json:"machines"`
 		Next      string    `json:"next,omitempty"` // the After of the next page; empty: that was all
 		Unreached []string  `json:"unreached,omitempty"`
+		Version   string    `json:"version,omitempty"` // of the inventory; only on the first page of a list
 	}
 	VolumesAnswer struct {
 		Volumes []Volume `json:"volumes"`

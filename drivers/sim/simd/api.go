@@ -111,7 +111,7 @@ func (s *Server) read(rw http.ResponseWriter, r *http.Request, op simapi.Op, bod
 		case simapi.OpGet:
 			a, err = with(body, w.Get)
 		case simapi.OpList:
-			a, err = with(body, w.List)
+			a, err = with(body, s.list)
 		case simapi.OpStats:
 			a, err = with(body, w.Stats)
 		case simapi.OpCheckMigration:
@@ -154,6 +154,20 @@ func (s *Server) read(rw http.ResponseWriter, r *http.Request, op simapi.Op, bod
 	default:
 		answer(rw, http.StatusOK, a)
 	}
+}
+
+// list returns a page of VMs, unless the caller has the current version. The caller holds the lock.
+func (s *Server) list(req simapi.ListRequest) (simapi.MachinesAnswer, *simapi.Error) {
+	if req.After != "" {
+		return s.world.List(req)
+	}
+	version := s.instance + " " + s.world.ListVersion()
+	if version == req.Since {
+		return simapi.MachinesAnswer{Version: version}, nil
+	}
+	a, err := s.world.List(req)
+	a.Version = version
+	return a, err
 }
 
 // login opens a session. Sessions live until logout, expire_sessions or a restart.

@@ -1,6 +1,7 @@
 package simd
 
 import (
+	"crypto/rand"
 	"encoding/json"
 	"errors"
 	"io"
@@ -35,6 +36,8 @@ type Server struct {
 	clock clock.Clock
 	log   *slog.Logger
 
+	instance string // differs after a restart
+
 	mu       sync.Mutex // guards all below
 	world    *world.World
 	journal  *journal // nil: memory only
@@ -58,6 +61,7 @@ func NewServer(cfg Config) (*Server, error) {
 		cfg.Log = slog.New(slog.DiscardHandler)
 	}
 	s := &Server{clock: cfg.Clock, log: cfg.Log, waiting: map[string]chan struct{}{}, sessions: map[string]bool{}, consoles: map[string]*session{}, closed: make(chan struct{})}
+	s.instance = rand.Text()
 	if cfg.Data == "" {
 		s.world = world.New(cfg.World)
 		return s, nil

@@ -1,6 +1,7 @@
 package world
 
 import (
+	"fmt"
 	"slices"
 
 	"github.com/lotuscloud/hcp/drivers/sim/simapi"
@@ -56,6 +57,17 @@ func (w *World) List(req simapi.ListRequest) (simapi.MachinesAnswer, *simapi.Err
 		}
 	}
 	return a, nil
+}
+
+// ListVersion changes whenever the result of List may have changed. It starts again in a restored world.
+func (w *World) ListVersion() string {
+	booting := 0 // An address appears without a record.
+	for _, m := range w.machines {
+		if m.AddressAt > w.now {
+			booting++
+		}
+	}
+	return fmt.Sprint(w.revision, w.changed.any, booting)
 }
 
 // omitted uses up one hit of omit.

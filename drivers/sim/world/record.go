@@ -77,6 +77,7 @@ func (w *World) Drain() *Record {
 	if !c.any {
 		return nil
 	}
+	w.revision++
 	r := &Record{Tasks: c.tasks, Contents: map[string][]byte{}}
 	for id := range c.machines {
 		if m := w.machines[id]; m != nil {

@@ -75,7 +75,8 @@ type World struct {
 	seq      sequence
 	counts   map[simapi.Op]simapi.Count
 
-	changed changes
+	changed  changes
+	revision int64 // counts the records of Drain
 }
 
 // settings is everything that controls set and that is neither host nor machine.

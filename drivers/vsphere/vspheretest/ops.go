@@ -56,7 +56,12 @@ func opsOf(m *simulator.Method) []simapi.Op {
 		return readOps(m.Body.(*types.RetrievePropertiesEx))
 	case "FindAllByUuid": // whoever reads a machine looks for it first
 		return []simapi.Op{simapi.OpGet}
-	case "WaitForUpdatesEx", "CreateContainerView", "DestroyView", "ContinueRetrievePropertiesEx", "CurrentTime":
+	case "WaitForUpdatesEx":
+		if o := m.Body.(*types.WaitForUpdatesEx).Options; o != nil && o.MaxWaitSeconds != nil && *o.MaxWaitSeconds == 0 {
+			return []simapi.Op{simapi.OpList} // A poll takes the place of a listing.
+		}
+		return nil
+	case "CreateContainerView", "DestroyView", "ContinueRetrievePropertiesEx", "CurrentTime":
 		return nil
 	}
 	return []simapi.Op{simapi.OpCluster}

@@ -56,7 +56,7 @@ func (l *launcher) WaitForUpdatesEx(ctx *simulator.Context, r *types.WaitForUpda
 	pause := newsTick
 	for waited := time.Duration(0); ; waited += pause {
 		if len(w.pending) == 0 {
-			w.pending = w.news(s.machines())
+			w.pending = w.news(s.machines(), s.listFaults)
 		}
 		if n := min(len(w.pending), newsPage); n > 0 || r.Version == "" {
 			w.version++
@@ -78,15 +78,26 @@ func (l *launcher) WaitForUpdatesEx(ctx *simulator.Context, r *types.WaitForUpda
 	}
 }
 
+// listFaults describes the faults that change how a machine is listed.
+func (s *Server) listFaults(id string) string {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return fmt.Sprint(s.omit[id], s.dark[id])
+}
+
 // news compares all machines with what was told of them.
-func (w *watch) news(all []simulator.VirtualMachine) (list []types.ObjectUpdate) {
+func (w *watch) news(all []simulator.VirtualMachine, faults func(id string) string) (list []types.ObjectUpdate) {
 	there := map[types.ManagedObjectReference]bool{}
 	for _, m := range all {
 		ip := ""
 		if m.Guest != nil {
 			ip = m.Guest.IpAddress
+			for _, nic := range m.Guest.Net {
+				ip += fmt.Sprint(nic.IpAddress)
+			}
 		}
-		is := fmt.Sprint(m.Runtime.PowerState, m.Runtime.ConnectionState, m.Runtime.Host, m.Config.ChangeVersion, ip)
+		is := fmt.Sprint(m.Runtime.PowerState, m.Runtime.ConnectionState, m.Runtime.Host, m.Config.ChangeVersion, ip,
+			m.Name, m.Config.Template, m.Runtime.Question != nil, m.Runtime.DasVmProtection, faults(m.Self.Value))
 		was, isKnown := w.known[m.Self]
 		there[m.Self], w.known[m.Self] = true, is
 		switch {
