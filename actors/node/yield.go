@@ -8,6 +8,7 @@ import (
 	"github.com/lotuscloud/hcp/actors"
 	"github.com/lotuscloud/hcp/actors/internal/engine"
 	"github.com/lotuscloud/hcp/actors/provider"
+	"github.com/lotuscloud/hcp/cluster"
 	"github.com/lotuscloud/hcp/domain/hcp"
 )
 
@@ -21,6 +22,9 @@ func (n *Node) yield() {
 		if isLost || !n.Owns(hcp.ClusterID(id)) {
 			n.clusters.TellActive(id, provider.Yield{Lost: isLost})
 		}
+	}
+	if nodes := n.deps.Members.Nodes(); !isLost && len(nodes) == 1 && cluster.Owns(n.deps.Members, nodes[0]) {
+		return // The only node owns everything.
 	}
 	for _, registry := range []*actors.Registry{n.vms, n.resources} {
 		for _, id := range registry.Active() {
