@@ -46,7 +46,7 @@ type (
 type (
 	loaded struct {
 		state persistence.ClusterState
-		seen  map[hcp.VMID]summary
+		seen  map[vmKey]summary
 		err   error
 	}
 	committed struct{ err error }
@@ -189,7 +189,7 @@ type Actor struct {
 	moment    int64
 	mutating  map[hcp.VMID]int
 	mutated   map[hcp.VMID]mutation
-	stored    map[hcp.VMID]summary      // as in the store
+	stored    map[vmKey]summary         // as in the store
 	fresh     map[hcp.VMID]hcp.Observed // to be stored
 	isStoring bool
 	isTicking bool
@@ -215,7 +215,7 @@ func New(deps *Deps, self *actors.Self) *Actor {
 	return &Actor{uploads: uploads, interruptUploads: interrupt, takeover: takeover.New(deps.Policy.TakeoverDelay, deps.Policy.TakeoverHoldDown),
 		deps: deps, self: self, id: hcp.ClusterID(self.ID()), log: deps.Log.With("cluster", self.ID()),
 		breaker: newBreaker(), pace: newPace(deps.Clock), atWork: map[hcp.JobKind]int{}, seats: map[hcp.VMID]seat{}, sources: map[hcp.VMID]string{}, mutating: map[hcp.VMID]int{}, mutated: map[hcp.VMID]mutation{},
-		stored: map[hcp.VMID]summary{}, fresh: map[hcp.VMID]hcp.Observed{}, pending: map[*pendingAsk]struct{}{},
+		stored: map[vmKey]summary{}, fresh: map[hcp.VMID]hcp.Observed{}, pending: map[*pendingAsk]struct{}{},
 		stats: newCollector(deps.Metrics.Interval())}
 }
 
@@ -267,6 +267,8 @@ func (a *Actor) Receive(msg any) {
 		a.onInquire(m)
 	case Look:
 		a.look(m.VM)
+	case addressDue:
+		a.onAddressDue(m)
 	case tick:
 		a.onTick()
 	case probed:

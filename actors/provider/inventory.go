@@ -3,7 +3,6 @@ package provider
 import (
 	"cmp"
 	"context"
-	"maps"
 	"slices"
 	"time"
 
@@ -17,6 +16,7 @@ import (
 func (a *Actor) onSwept(s sweep) {
 	a.isSweeping = false
 	a.noteSweep(s)
+	a.noteSettled(s)
 	now := a.deps.Clock.Now()
 	a.sweepAgain(s, now)
 	faultlog.Warn(a.log, s.err, "inventory scan failed")
@@ -72,7 +72,6 @@ func (a *Actor) onSwept(s sweep) {
 			a.deps.VMs.Notice(id, instead, true, false, s.began)
 		}
 	}
-	a.settle(s, at)
 	a.forget(s)
 	a.flush()
 }
@@ -90,12 +89,13 @@ type mutation struct {
 // forget drops what is remembered of VMs that are gone, and of calls that ended
 // before any read that may still be out began.
 func (a *Actor) forget(s sweep) {
-	for id := range a.stored {
-		if !s.index.IsSettled(id) && s.known[id].Observed == nil { // A move drops the row too.
-			delete(a.stored, id) // of a VM made meanwhile one row is written once more
+	for id, k := range s.known {
+		if k.Observed == nil { // A move drops the row too.
+			delete(a.stored, keyOf(id)) // of a VM made meanwhile one row is written once more
 		}
 	}
-	maps.DeleteFunc(a.stats.own, func(id hcp.VMID, _ ownVM) bool { return !s.index.IsSettled(id) && s.known[id].VM.ID == "" })
+	dropGone(a.stored, s)
+	dropGone(a.stats.own, s)
 	oldest := a.deps.Clock.Now().Add(-2 * a.deps.Policy.CallTimeout)
 	for id, m := range a.mutated {
 		if m.moment <= s.moment && m.at.Before(oldest) {
@@ -170,18 +170,14 @@ func (a *Actor) onReported(m reported) {
 		return
 	}
 	a.note(hcp.VM{}, m.obs, a.deps.Clock.Now())
-	old, isStored := a.stored[m.obs.VM]
+	old, isStored := a.stored[keyOf(m.obs.VM)]
 	current, _ := a.lastObserved(m.obs.VM)
 	mayHaveLostAddress := m.obs.Power == hcp.PowerRunning && old.addresses != 0 && old.addresses != current.addresses
 	if isStored && (old.host != current.host || mayHaveLostAddress) {
 		a.flush() // Lists of a host's VMs read the stored host, and another VM may get the address of a removed NIC.
 	}
 	if m.obs.Power == hcp.PowerRunning && len(m.obs.Addresses) == 0 {
-		// The guest is coming up: look for its address before the next sweep.
-		vm := m.obs.VM
-		for _, after := range []time.Duration{2 * time.Second, 5 * time.Second} {
-			a.deps.Clock.AfterFunc(after, func() { a.self.Tell(Look{vm}) })
-		}
+		a.awaitAddress(m.obs.VM)
 	}
 }
 
@@ -257,7 +253,7 @@ func (a *Actor) onStored(m storedRows) {
 		return // the next sweep sees them again
 	}
 	for _, o := range m.rows {
-		a.stored[o.VM] = summarize(o)
+		a.stored[keyOf(o.VM)] = summarize(o)
 	}
 }
 

@@ -16,7 +16,7 @@ func TestUnchangedObservationIsStoredAgainOnceItIsDrift(t *testing.T) {
 	vm := hcp.VM{ID: "vm_1", Lifecycle: hcp.LifecycleActive, Flavor: hcp.FlavorPin{VCPUs: 2},
 		Was: &hcp.WasShaped{Shape: hcp.Shape{VCPUs: 1}, Until: resized}}
 	a := &Actor{fresh: map[hcp.VMID]hcp.Observed{},
-		stored: map[hcp.VMID]summary{vm.ID: summarize(hcp.Observed{VCPUs: 1, At: resized.Add(-time.Hour)})}}
+		stored: map[vmKey]summary{keyOf(vm.ID): summarize(hcp.Observed{VCPUs: 1, At: resized.Add(-time.Hour)})}}
 	for _, after := range []time.Duration{time.Second, time.Minute, time.Hour} {
 		a.note(vm, drivers.Observation{VM: vm.ID, VCPUs: 1}, resized.Add(after))
 	}

@@ -23,9 +23,9 @@ func (a *Actor) load() {
 		if err == nil {
 			seen, err = a.deps.Store.ListObserved(ctx, a.id)
 		}
-		stored := make(map[hcp.VMID]summary, len(seen))
+		stored := make(map[vmKey]summary, len(seen))
 		for _, o := range seen {
-			stored[o.VM] = summarize(o)
+			stored[keyOf(o.VM)] = summarize(o)
 		}
 		a.deps.Activated("cluster", a.deps.Clock.Mono()-began)
 		a.self.Tell(loaded{st, stored, err})

@@ -53,31 +53,37 @@ func (a *Actor) refreshIndex(s *sweep) error {
 	return s.index.Refresh(ctx, store, a.id)
 }
 
-// unsettledRows is rowsOf without the settled VMs.
-func (a *Actor) unsettledRows(ctx context.Context, s *sweep) (map[hcp.VMID]hcp.Known, error) {
+// readRows reads the rows of the VMs that are not settled, and takes those that are settled now out of s.seen.
+func (a *Actor) readRows(ctx context.Context, s *sweep) (err error) {
 	store, ok := a.deps.Store.(inventory.Store)
 	if !ok {
-		return rowsOf(ctx, a.deps.Store, a.id, s.seen)
+		if s.known, err = rowsOf(ctx, a.deps.Store, a.id, s.seen); err == nil {
+			s.index.DiscardListing()
+		}
+		return err
 	}
-	known, err := s.index.Read(ctx, store, s.seen)
+	at := layoutOf(a.id, s.seen)
+	c, err := s.index.Compare(ctx, store, func(k hcp.Known, o drivers.Observation) bool {
+		return at.isOwn(k.VM, o.Ref) && isSettled(k, o, s.began)
+	})
 	if err != nil {
-		return nil, err
+		return err
 	}
-	return known, clearRestoredIntents(ctx, a.deps.Store, known)
+	s.seen, s.known, s.justSettled, s.settled = c.Seen, c.Known, c.JustSettled, c.Settled
+	return clearRestoredIntents(ctx, a.deps.Store, s.known)
 }
 
-// settle lets later scans skip the VMs for which this scan found nothing to do.
-func (a *Actor) settle(s sweep, at layout) {
-	a.settled.isWarm = true
-	s.index.Settle(s.seen, func(o drivers.Observation) bool {
-		k := s.known[o.VM]
-		stored, isStored := a.stored[o.VM]
-		if !isStored || !at.isOwn(k.VM, o.Ref) || a.stale(o.VM, s.moment) || !isSettled(k, o, s.began) {
-			return false
+// noteSettled takes the observations of the VMs that a scan has settled. It unsettles them if that scan failed later, or
+// if one of HCP's own calls overlapped with it.
+func (a *Actor) noteSettled(s sweep) {
+	a.settled.isWarm = a.settled.isWarm || s.err == nil
+	for _, o := range s.justSettled {
+		if s.err != nil || a.stale(o.VM, s.moment) {
+			a.settled.unsettle(o.VM)
+		} else {
+			a.note(hcp.VM{}, o, s.began)
 		}
-		a.stored[o.VM] = stored // The key now shares its memory with that of the index.
-		return true
-	})
+	}
 }
 
 // isSettled reports whether no part of a scan acts on the VM or counts it, for as long as neither argument changes.

@@ -1,11 +1,16 @@
 package provider
 
 import (
+	"context"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/lotuscloud/hcp/domain/hcp"
 	"github.com/lotuscloud/hcp/drivers"
+	"github.com/lotuscloud/hcp/internal/clock"
+	"github.com/lotuscloud/hcp/internal/inventory"
+	"github.com/lotuscloud/hcp/persistence"
 )
 
 func TestOnlyAVMThatNeedsNothingNowOrLaterIsSettled(t *testing.T) {
@@ -34,4 +39,37 @@ func TestOnlyAVMThatNeedsNothingNowOrLaterIsSettled(t *testing.T) {
 			t.Errorf("%q: settled is %t", name, got)
 		}
 	}
+}
+
+func TestAScanForgetsOnlyTheVMsThatAreGone(t *testing.T) {
+	vms := map[vmKey]bool{keyOf("gone"): true, keyOf("read"): true}
+	dropGone(vms, sweep{index: &inventory.Index{}, known: map[hcp.VMID]hcp.Known{"read": {}, "new": {}}})
+	if len(vms) != 1 || !vms[keyOf("read")] {
+		t.Errorf("%v are left", vms)
+	}
+}
+
+// countedReads counts the reads of single VMs.
+type countedReads struct {
+	persistence.Store
+	reads int
+}
+
+func (s *countedReads) GetVM(context.Context, hcp.ProjectID, string) (hcp.Known, error) {
+	s.reads++
+	return hcp.Known{}, hcp.NotFound("VM")
+}
+
+func TestAStartedVMIsReadOnlyUntilItHasAnAddress(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		store := &countedReads{}
+		a := &Actor{deps: &Deps{Store: store, Clock: clock.Real()}, driver: &Fenced{}, reach: hcp.Reachability{Reachable: true}}
+		for _, addresses := range [][]hcp.Address{nil, {{IP: "192.0.2.1"}}} {
+			a.fresh = map[hcp.VMID]hcp.Observed{"vm": {Addresses: addresses}}
+			a.onAddressDue(addressDue{"vm"})
+			if synctest.Wait(); store.reads != 1 {
+				t.Errorf("%d reads with the addresses %v, want 1", store.reads, addresses)
+			}
+		}
+	})
 }

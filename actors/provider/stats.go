@@ -26,18 +26,19 @@ func (f *Fenced) Stats(ctx context.Context, yield func(drivers.Stats) error) err
 // collector is the state of a cluster's metrics collection. It uses no job slot, and its results affect neither the
 // circuit breaker nor the reachability.
 type collector struct {
-	next   time.Duration      // on the monotonic clock
-	cancel context.CancelFunc // of the collection in progress, if any
+	samples int                // in the last collection
+	next    time.Duration      // on the monotonic clock
+	cancel  context.CancelFunc // of the collection in progress, if any
 	// own has where each VM was last observed. A clone carries the same marker under another reference.
 	// It is nil if the collection is off.
-	own map[hcp.VMID]ownVM
+	own map[vmKey]ownVM
 }
 
 func newCollector(interval time.Duration) collector {
 	if interval == 0 {
 		return collector{}
 	}
-	return collector{own: map[hcp.VMID]ownVM{}}
+	return collector{own: map[vmKey]ownVM{}}
 }
 
 type ownVM struct {
@@ -77,6 +78,7 @@ func (a *Actor) collectStats() {
 		},
 		Observe: func(_ context.Context, op string, began, _ time.Time, err error) { a.called(op, began, err) }}
 	t := a.tenure
+	c.Samples = make([]vmmetrics.Sample, 0, a.stats.samples)
 	go func() {
 		defer cancel()
 		c.Err = driver.Stats(ctx, func(s drivers.Stats) error {
@@ -93,9 +95,10 @@ func (a *Actor) onCollected(m collected) {
 		return // The cluster has new settings, or was deleted.
 	}
 	faultlog.Warn(a.log, m.Err, "failed to collect VM metrics")
+	a.stats.samples = len(m.Samples)
 	accepted := m.Samples[:0]
 	for _, s := range m.Samples {
-		if vm, ok := a.stats.own[s.VM]; ok && vm.ref == inventory.Hash(s.Ref) {
+		if vm, ok := a.stats.own[keyOf(s.VM)]; ok && vm.ref == inventory.Hash(s.Ref) {
 			s.VCPUs = vm.vcpus
 			accepted = append(accepted, s)
 		}
@@ -107,7 +110,7 @@ func (a *Actor) onCollected(m collected) {
 // trackForStats takes an observation that is known to be of the VM itself.
 func (a *Actor) trackForStats(o drivers.Observation) {
 	if a.stats.own != nil {
-		a.stats.own[o.VM] = ownVM{inventory.Hash(o.Ref), o.VCPUs}
+		a.stats.own[keyOf(o.VM)] = ownVM{inventory.Hash(o.Ref), o.VCPUs}
 	}
 }
 

@@ -34,8 +34,10 @@ type sweep struct {
 	counterparts []counterpart // They are not in seen.
 	isListFailed bool          // err comes from the hypervisor, not from the store
 
-	index *inventory.Index
-	slot  *inventory.Slot
+	index       *inventory.Index
+	slot        *inventory.Slot
+	justSettled []drivers.Observation
+	settled     int // including those
 }
 
 // sweep looks at the whole cluster in a worker.
@@ -98,7 +100,7 @@ func (a *Actor) compare(s *sweep, d drivers.Driver, info *hcp.ClusterInfo) (err 
 	a.awaitReading(s)
 	ctx, cancel := context.WithTimeout(context.Background(), 2*a.deps.Policy.CallTimeout)
 	defer cancel()
-	s.known, err = a.unsettledRows(ctx, s)
+	err = a.readRows(ctx, s)
 	s.takeCounterparts(a.id)
 	if err == nil && info != nil {
 		s.limit, err = limitOf(ctx, store, info.Capacity, s, a.id)

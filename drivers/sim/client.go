@@ -12,6 +12,8 @@ import (
 	"sync/atomic"
 	"time"
 
+	quick "github.com/go-json-experiment/json"
+
 	"github.com/lotuscloud/hcp/drivers"
 	"github.com/lotuscloud/hcp/drivers/sim/simapi"
 )
@@ -172,7 +174,7 @@ func (c *client) post(ctx context.Context, op simapi.Op, token string, body []by
 		}
 		return e
 	}
-	if err := json.Unmarshal(b, answer); err != nil {
+	if err := quick.Unmarshal(b, answer); err != nil {
 		return &callError{op: op, sent: true, err: err}
 	}
 	return nil

@@ -10,7 +10,7 @@ import (
 
 func TestInventorySinceListsOnlyAfterAChangeOrALostSubscription(t *testing.T) {
 	l := newLab(t, vspheretest.Options{}, nil)
-	spec, ref := l.made()
+	spec, _ := l.made()
 	var version string
 	wantListed := func(when string, want ...bool) {
 		t.Helper()
@@ -26,7 +26,7 @@ func TestInventorySinceListsOnlyAfterAChangeOrALostSubscription(t *testing.T) {
 	_, err := l.ctl.OOB(t.Context(), simapi.OOBRequest{Verb: "set_cpu", VM: string(spec.VM), VCPUs: 3})
 	ok(t, err)
 	wantListed("after a resize", true, false)
-	ok(t, l.ctl.Host(t.Context(), simapi.HostRequest{Name: ref.Host, Reboot: true}))
+	ok(t, l.ctl.Host(t.Context(), simapi.HostRequest{Name: l.peer.Hosts[0], Reboot: true}))
 	wantListed("after a host reboot", true, false)
 	ok(t, l.ctl.Fail(t.Context(), simapi.OpList, "500", 1))
 	wantListed("after a failed poll", true, true, false)

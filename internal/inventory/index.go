@@ -2,11 +2,9 @@ package inventory
 
 import (
 	"context"
-	"maps"
-	"slices"
+	"iter"
 
 	"github.com/lotuscloud/hcp/domain/hcp"
-	"github.com/lotuscloud/hcp/drivers"
 	"github.com/lotuscloud/hcp/persistence"
 )
 
@@ -16,7 +14,7 @@ type Store interface {
 	Generation(ctx context.Context) (string, error)
 }
 
-// Index knows which VMs of one cluster are settled. A scan calls Refresh, List, Read and Settle, in that order.
+// Index knows which VMs of one cluster are settled. A scan calls Refresh, List and Compare, in that order.
 // The zero value has no settled VMs. It is not safe for concurrent use.
 type Index struct {
 	vms        map[hcp.VMID]*entry
@@ -28,7 +26,7 @@ type Index struct {
 }
 
 type entry struct {
-	version     persistence.VMVersion
+	version     uint64 // a digest of the row's version
 	fingerprint uint64 // of the observation; 0 unless the VM is settled
 	pass        uint64 // the last one that found the VM
 }
@@ -53,8 +51,8 @@ func (x *Index) Refresh(ctx context.Context, store Store, cluster hcp.ClusterID)
 		commits = counter.VMCommits()
 	}
 	x.pass++
-	err = store.ScanVMVersions(ctx, cluster, func(id hcp.VMID, version persistence.VMVersion) {
-		e := x.vms[id]
+	err = store.ScanVMVersions(ctx, cluster, func(id hcp.VMID, v persistence.VMVersion) {
+		e, version := x.vms[id], Hash(v)
 		if e == nil {
 			e = &entry{}
 			x.vms[id] = e
@@ -77,58 +75,18 @@ func (x *Index) Refresh(ctx context.Context, store Store, cluster hcp.ClusterID)
 	return nil
 }
 
-// readBatch bounds how many rows are in memory twice.
-const readBatch = 512
-
-// Read returns the rows of the unsettled VMs, and of any other VM whose marker is in seen.
-func (x *Index) Read(ctx context.Context, store Store, seen []drivers.Observation) (map[hcp.VMID]hcp.Known, error) {
-	wanted := map[hcp.VMID]bool{}
-	for id, e := range x.vms {
-		if e.fingerprint == 0 {
-			wanted[id] = true
+// Settled yields the VMs that scans skip.
+func (x *Index) Settled() iter.Seq[hcp.VMID] {
+	return func(yield func(hcp.VMID) bool) {
+		for id, e := range x.vms {
+			if e.fingerprint != 0 && !yield(id) {
+				return
+			}
 		}
 	}
-	for _, o := range seen {
-		wanted[o.VM] = true
-	}
-	delete(wanted, "")
-	known := make(map[hcp.VMID]hcp.Known, len(wanted))
-	for ids := range slices.Chunk(slices.Sorted(maps.Keys(wanted)), readBatch) {
-		rows, err := store.VMsByID(ctx, ids)
-		if err != nil {
-			return nil, err
-		}
-		for _, k := range rows {
-			known[k.VM.ID] = k
-		}
-	}
-	return known, nil
 }
 
-// Settle settles the VMs in seen that isSettled accepts, unless their marker was listed more than once.
-// A row that changed after Refresh still has its older version here, so the next Refresh unsettles it.
-func (x *Index) Settle(seen []drivers.Observation, isSettled func(drivers.Observation) bool) {
-	carriers := make(map[hcp.VMID]int, len(x.last.seen))
-	for _, o := range x.last.seen {
-		carriers[o.VM]++
-	}
-	for _, o := range seen {
-		if e := x.vms[o.VM]; e != nil && carriers[o.VM] == 1 && isSettled(o) {
-			e.fingerprint = fingerprint(o)
-			x.vms[o.VM] = e // The key now shares its memory with the caller's keys.
-		}
-	}
-	var rest []drivers.Observation
-	for _, o := range x.last.seen {
-		if x.last.version != "" && !x.IsSettled(o.VM) {
-			rest = append(rest, o)
-		}
-	}
-	x.last.seen = rest
-}
-
-// IsSettled reports whether scans skip the VM.
-func (x *Index) IsSettled(id hcp.VMID) bool {
+func (x *Index) isSettled(id hcp.VMID) bool {
 	e := x.vms[id]
 	return e != nil && e.fingerprint != 0
 }

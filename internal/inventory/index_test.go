@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"maps"
 	"reflect"
 	"slices"
 	"testing"
@@ -25,6 +24,7 @@ type world struct {
 	machines   []drivers.Observation
 	unreached  []string
 	listErr    error
+	read       []hcp.VMID
 	lists      int
 }
 
@@ -47,6 +47,7 @@ func (w *world) ScanVMVersions(_ context.Context, _ hcp.ClusterID, visit func(hc
 }
 
 func (w *world) VMsByID(_ context.Context, ids []hcp.VMID) (rows []hcp.Known, _ error) {
+	w.read = append(w.read, ids...)
 	for _, id := range ids {
 		rows = append(rows, hcp.Known{VM: hcp.VM{ID: id}})
 	}
@@ -66,12 +67,11 @@ func (w *world) InventorySince(_ context.Context, since string, yield func(drive
 
 func (w *world) wantScan(want string) {
 	w.t.Helper()
-	w.lists = 0
+	w.lists, w.read = 0, nil
 	refreshErr := w.index.Refresh(w.t.Context(), w, "")
 	seen, _, listErr := w.index.List(w.t.Context(), w)
-	known, readErr := w.index.Read(w.t.Context(), w, seen)
-	w.index.Settle(seen, func(drivers.Observation) bool { return true })
-	got := fmt.Sprintf("seen %d, read %v, lists %d", len(seen), slices.Sorted(maps.Keys(known)), w.lists)
+	_, readErr := w.index.Compare(w.t.Context(), w, func(hcp.Known, drivers.Observation) bool { return true })
+	got := fmt.Sprintf("seen %d, read %v, lists %d", len(seen), w.read, w.lists)
 	if err := errors.Join(refreshErr, listErr, readErr); err != nil || got != want {
 		w.t.Fatalf("got %q (%v), want %q", got, err, want)
 	}

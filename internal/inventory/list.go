@@ -2,7 +2,6 @@ package inventory
 
 import (
 	"context"
-	"slices"
 
 	"github.com/lotuscloud/hcp/drivers"
 )
@@ -29,14 +28,14 @@ type listing struct {
 func (x *Index) DiscardListing() { x.last = listing{} }
 
 // List returns the hypervisor's inventory without the settled VMs. It unsettles those that have changed, are absent or
-// have a copy.
+// have a copy. The index keeps using the result until Compare or DiscardListing.
 func (x *Index) List(ctx context.Context, d drivers.Driver) (seen []drivers.Observation, unreached []string, err error) {
 	for isComplete := false; !isComplete; { // Each repetition has fewer settled VMs.
 		if unreached, isComplete, err = x.listOnce(ctx, d); err != nil {
 			return nil, nil, err
 		}
 	}
-	return slices.Clone(x.last.seen), unreached, nil
+	return x.last.seen, unreached, nil
 }
 
 // listOnce sets x.last. It is incomplete if it skipped a VM and then found a copy of it.
