@@ -81,7 +81,7 @@ func (a *Actor) list(s *sweep, d drivers.Driver) (err error) {
 		s.isListFailed = true
 		return err
 	}
-	return a.reportAhead(ctx, slices.Values(s.seen))
+	return a.reportAhead(ctx, s.index.WithoutRow(s.seen))
 }
 
 // reportAhead tells the actor which markers are ahead of the store.

@@ -2,6 +2,7 @@ package inventory
 
 import (
 	"context"
+	"iter"
 
 	"github.com/lotuscloud/hcp/drivers"
 )
@@ -36,6 +37,17 @@ func (x *Index) List(ctx context.Context, d drivers.Driver) (seen []drivers.Obse
 		}
 	}
 	return x.last.seen, unreached, nil
+}
+
+// WithoutRow yields the observations for which Refresh found no row in the cluster.
+func (x *Index) WithoutRow(seen []drivers.Observation) iter.Seq[drivers.Observation] {
+	return func(yield func(drivers.Observation) bool) {
+		for _, o := range seen {
+			if x.vms[o.VM] == nil && !yield(o) {
+				return
+			}
+		}
+	}
 }
 
 // listOnce sets x.last. It is incomplete if it skipped a VM and then found a copy of it.
