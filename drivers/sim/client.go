@@ -12,10 +12,9 @@ import (
 	"sync/atomic"
 	"time"
 
-	quick "github.com/go-json-experiment/json"
-
 	"github.com/lotuscloud/hcp/drivers"
 	"github.com/lotuscloud/hcp/drivers/sim/simapi"
+	"github.com/lotuscloud/hcp/internal/fastjson"
 )
 
 // client is the HTTP of the driver: one session, kept connections, a deadline
@@ -174,7 +173,7 @@ func (c *client) post(ctx context.Context, op simapi.Op, token string, body []by
 		}
 		return e
 	}
-	if err := quick.Unmarshal(b, answer); err != nil {
+	if err := fastjson.Unmarshal(b, answer); err != nil {
 		return &callError{op: op, sent: true, err: err}
 	}
 	return nil
