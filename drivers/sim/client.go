@@ -14,6 +14,7 @@ import (
 
 	"github.com/lotuscloud/hcp/drivers"
 	"github.com/lotuscloud/hcp/drivers/sim/simapi"
+	"github.com/lotuscloud/hcp/internal/fastjson"
 )
 
 // client is the HTTP of the driver: one session, kept connections, a deadline
@@ -172,7 +173,7 @@ func (c *client) post(ctx context.Context, op simapi.Op, token string, body []by
 		}
 		return e
 	}
-	if err := json.Unmarshal(b, answer); err != nil {
+	if err := fastjson.Unmarshal(b, answer); err != nil {
 		return &callError{op: op, sent: true, err: err}
 	}
 	return nil

@@ -55,7 +55,7 @@ type lane struct {
 	broken  atomic.Pointer[hcp.Error]
 	monitor sqlstore.WriteMonitor
 
-	commits, groups, refusals, fenced, others atomic.Int64
+	commits, groups, refusals, fenced, others, vmCommits atomic.Int64
 	// published counts the events that got their position in their commit, until Publish reports them.
 	published atomic.Int64
 }
@@ -166,6 +166,7 @@ func (l *lane) answer(group []*member, err error) {
 		case m.commit != nil && !m.commit.DryRun:
 			l.commits.Add(1)
 		}
+		l.countVMCommit(m)
 		m.done(m.err)
 	}
 }
