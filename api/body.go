@@ -165,6 +165,9 @@ func (c *call) dropBody() {
 	}
 	resp := fasthttp.AcquireResponse()
 	c.http.Response().CopyTo(resp)
+	if body, isPooled := c.http.Response().BodyStream().(*pooledBody); isPooled {
+		resp.SetBody(body.Bytes()) // CopyTo leaves out a stream.
+	}
 	resp.SetConnectionClose()
 	until := clock.SocketDeadline(context.Background(), lingerTime)
 	// fasthttp closes at once what it has answered with Connection: close; so the

@@ -2,6 +2,7 @@ package api_test
 
 import (
 	"net/url"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -78,4 +79,15 @@ func TestCachedListFollowsChangesByOtherNodes(t *testing.T) {
 		})
 	}
 	readers.Wait()
+}
+
+func TestListIsCompleteWhenAnUnreadRequestBodyClosesTheConnection(t *testing.T) {
+	t.Parallel()
+	w := newWorld(t)
+	w.created("web")
+	const path = "/v1/projects/demo/vms"
+	want, got := w.do("GET", path, w.token, nil), w.do("GET", path, w.token, strings.Repeat(" ", 1<<20+1))
+	if got.status != 200 || string(got.body) != string(want.body) {
+		t.Errorf("got %d %q, want %s", got.status, got.body, want.body)
+	}
 }
