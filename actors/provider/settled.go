@@ -46,8 +46,10 @@ func (a *Actor) refreshIndex(s *sweep) error {
 	if !ok || s.index.IsCurrent(store) {
 		return nil
 	}
-	a.awaitReading(s)
-	defer a.deps.Reading.Release(1)
+	if s.isWarm { // Jobs and the detection of a restore wait for the first listing, so it does not queue here.
+		a.awaitReading(s)
+		defer a.deps.Reading.Release(1)
+	}
 	ctx, cancel := context.WithTimeout(context.Background(), 2*a.deps.Policy.CallTimeout)
 	defer cancel()
 	return s.index.Refresh(ctx, store, a.id)

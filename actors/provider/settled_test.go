@@ -6,6 +6,8 @@ import (
 	"testing/synctest"
 	"time"
 
+	"golang.org/x/sync/semaphore"
+
 	"github.com/lotuscloud/hcp/domain/hcp"
 	"github.com/lotuscloud/hcp/drivers"
 	"github.com/lotuscloud/hcp/internal/clock"
@@ -70,6 +72,31 @@ func TestAStartedVMIsReadOnlyUntilItHasAnAddress(t *testing.T) {
 			if synctest.Wait(); store.reads != 1 {
 				t.Errorf("%d reads with the addresses %v, want 1", store.reads, addresses)
 			}
+		}
+	})
+}
+
+// noVersions is a store without VMs.
+type noVersions struct {
+	persistence.Store
+	persistence.VMVersions
+}
+
+func (noVersions) Generation(context.Context) (string, error) { return "", nil }
+
+func (noVersions) ScanVMVersions(context.Context, hcp.ClusterID, func(hcp.VMID, persistence.VMVersion)) error {
+	return nil
+}
+
+func TestTheFirstListingDoesNotWaitForTheComparisonsOfOtherClusters(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		a := &Actor{deps: &Deps{Store: noVersions{}, Clock: clock.Real(), Reading: semaphore.NewWeighted(1)}}
+		a.deps.Reading.TryAcquire(1)
+		defer a.deps.Reading.Release(1)
+		done := make(chan error, 1)
+		go func() { done <- a.refreshIndex(&sweep{index: a.settled.forScan()}) }()
+		if synctest.Wait(); len(done) == 0 {
+			t.Error("the scan is waiting before it has listed")
 		}
 	})
 }

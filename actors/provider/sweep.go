@@ -35,6 +35,7 @@ type sweep struct {
 	isListFailed bool          // err comes from the hypervisor, not from the store
 
 	index       *inventory.Index
+	isWarm      bool // A scan with this index has succeeded.
 	slot        *inventory.Slot
 	justSettled []drivers.Observation
 	settled     int // including those
@@ -46,7 +47,8 @@ func (a *Actor) sweep() {
 	d, info := a.driver, a.cluster.Info
 	s := sweep{began: a.deps.Clock.Now(), moment: a.moment, confirmed: map[hcp.VMID]*drivers.Observation{}}
 	s.index = a.settled.forScan()
-	needsSlot := !a.settled.isWarm && len(a.stored) >= largeCluster
+	s.isWarm = a.settled.isWarm
+	needsSlot := !s.isWarm && len(a.stored) >= largeCluster
 	go func() {
 		s.err = a.scan(&s, d, info, needsSlot)
 		a.self.Tell(swept(s))
