@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"time"
 
 	"github.com/vmware/govmomi/vim25/methods"
 	"github.com/vmware/govmomi/vim25/types"
@@ -20,12 +21,16 @@ var _ inventory.ConditionalLister = (*Driver)(nil)
 // pagesPerPoll spreads the initial updates of a large vCenter over several scans, which list every VM meanwhile.
 const pagesPerPoll = 10
 
+// pauseAfterTimeout is how long scans list without polling after a poll has timed out.
+const pauseAfterTimeout = 10 * time.Minute
+
 // changes is a subscription to the properties that Inventory reads. It is polled, so it cannot break unnoticed.
 type changes struct {
 	mu           sync.Mutex
 	subscription *subscription
 	cursor       string
 	updates      int // received over all subscriptions
+	pausedUntil  time.Time
 }
 
 // InventorySince is Inventory, but yields nothing if no VM and no host has changed since that version.
@@ -70,6 +75,14 @@ func (d *Driver) pollChanges(ctx context.Context) (updates int, isCurrent bool, 
 	c := &d.changes
 	c.mu.Lock()
 	defer c.mu.Unlock()
+	if d.now().Before(c.pausedUntil) {
+		return 0, false, nil
+	}
+	defer func() {
+		if err != nil && ctx.Err() != nil {
+			c.pausedUntil = d.now().Add(pauseAfterTimeout)
+		}
+	}()
 	if c.subscription == nil {
 		if c.subscription, err = d.subscribe(ctx, inventoryProperties()); err != nil {
 			return 0, false, err
@@ -78,7 +91,7 @@ func (d *Driver) pollChanges(ctx context.Context) (updates int, isCurrent bool, 
 	}
 	for range pagesPerPoll {
 		res, err := methods.WaitForUpdatesEx(ctx, d.api.reads, &types.WaitForUpdatesEx{This: c.subscription.collector, Version: c.cursor,
-			Options: &types.WaitOptions{MaxWaitSeconds: new(int32(0))}})
+			Options: &types.WaitOptions{MaxWaitSeconds: new(int32(0)), MaxObjectUpdates: pageOf}})
 		if err != nil {
 			go d.unsubscribe(c.subscription)
 			c.subscription = nil

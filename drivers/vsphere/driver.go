@@ -58,7 +58,8 @@ type Driver struct {
 	facts *facts
 	sites *sites
 
-	changes changes
+	changes   changes
+	abandoned sync.Map // Its keys are the subscriptions that could not be destroyed.
 
 	counters   atomic.Pointer[perfCounters]
 	isoImports sync.Map // When ImportISO last returned, by checksum.

@@ -2,6 +2,7 @@ package vsphere
 
 import (
 	"context"
+	"errors"
 
 	"github.com/vmware/govmomi/vim25/methods"
 	"github.com/vmware/govmomi/vim25/types"
@@ -19,6 +20,7 @@ func (d *Driver) subscribe(ctx context.Context, properties []string) (*subscript
 	if err != nil {
 		return nil, err
 	}
+	go d.destroyAbandoned()
 	s := &subscription{collector: collector.Returnval}
 	view, err := methods.CreateContainerView(ctx, d.api.reads, &types.CreateContainerView{This: *content.ViewManager,
 		Container: content.RootFolder, Type: []string{"VirtualMachine"}, Recursive: true})
@@ -36,12 +38,25 @@ func (d *Driver) subscribe(ctx context.Context, properties []string) (*subscript
 	return s, nil
 }
 
-// unsubscribe ignores errors, because the end of the session removes what is left.
+// unsubscribe leaves s to the next subscribe if vCenter does not respond, because the session may outlive the outage.
+// It ignores faults, such as that for an object whose session has ended.
 func (d *Driver) unsubscribe(s *subscription) {
 	ctx, cancel := context.WithTimeout(context.Background(), d.timeout/4)
 	defer cancel()
+	var viewErr error
 	if s.view.Value != "" {
-		_, _ = methods.DestroyView(ctx, d.api.reads, &types.DestroyView{This: s.view})
+		_, viewErr = methods.DestroyView(ctx, d.api.reads, &types.DestroyView{This: s.view})
 	}
-	_, _ = methods.DestroyPropertyCollector(ctx, d.api.reads, &types.DestroyPropertyCollector{This: s.collector})
+	_, err := methods.DestroyPropertyCollector(ctx, d.api.reads, &types.DestroyPropertyCollector{This: s.collector})
+	if _, isBroken := errors.AsType[*linkError](errors.Join(viewErr, err)); isBroken {
+		d.abandoned.Store(s, nil)
+	}
+}
+
+func (d *Driver) destroyAbandoned() {
+	for s := range d.abandoned.Range {
+		if _, isMine := d.abandoned.LoadAndDelete(s); isMine {
+			d.unsubscribe(s.(*subscription))
+		}
+	}
 }
