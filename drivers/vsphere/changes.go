@@ -44,10 +44,17 @@ func (d *Driver) InventorySince(ctx context.Context, since string,
 		d.facts.at = began
 		return version, nil, nil
 	}
-	if unreached, err = d.Inventory(ctx, yield); err == nil {
-		faultlog.Warn(d.log, pollErr, "failed to poll for inventory changes; listing all VMs instead")
+	if unreached, err = d.Inventory(ctx, yield); err != nil {
+		return "", unreached, err
 	}
-	return version, unreached, err
+	if version != "" { // The listing may show a change that is undone before the next scan polls.
+		var after string
+		if after, pollErr = d.inventoryVersion(ctx); after != version {
+			version = ""
+		}
+	}
+	faultlog.Warn(d.log, pollErr, "failed to poll for inventory changes; listing all VMs instead")
+	return version, unreached, nil
 }
 
 // inventoryVersion returns an empty version while updates are outstanding.

@@ -1,6 +1,7 @@
 package vsphere_test
 
 import (
+	"sync"
 	"testing"
 
 	"github.com/lotuscloud/hcp/drivers"
@@ -32,4 +33,21 @@ func TestInventorySinceListsOnlyAfterAChangeOrALostSubscription(t *testing.T) {
 	wantListed("after a failed poll", true, true, false)
 	ok(t, l.ctl.ExpireSessions(t.Context()))
 	wantListed("in a new session", true, true, false)
+}
+
+func TestAListingIsNotConfirmedAfterAChangeDuringItWasUndone(t *testing.T) {
+	l := newLab(t, vspheretest.Options{}, nil)
+	spec, _ := l.made()
+	for _, verb := range []string{"start", "stop"} { // The first boot changes the guest properties for good.
+		l.oob(simapi.OOBRequest{Verb: verb, VM: string(spec.VM)})
+	}
+	start := sync.OnceFunc(func() { l.oob(simapi.OOBRequest{Verb: "start", VM: string(spec.VM)}) })
+	version, _, err := l.InventorySince(t.Context(), "", func(drivers.Observation) error { start(); return nil })
+	ok(t, err)
+	l.oob(simapi.OOBRequest{Verb: "stop", VM: string(spec.VM)})
+	isListed := false
+	_, _, err = l.InventorySince(t.Context(), version, func(drivers.Observation) error { isListed = true; return nil })
+	if err != nil || !isListed {
+		t.Errorf("a listing that may show the VM as running was confirmed (%v)", err)
+	}
 }
