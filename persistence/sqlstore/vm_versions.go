@@ -17,7 +17,7 @@ func (r Reads) ScanVMVersions(ctx context.Context, cluster hcp.ClusterID, visit 
 	if err != nil {
 		return err
 	}
-	defer rows.Close()
+	defer func() { _ = rows.Close() }()
 	var id string
 	var version persistence.VMVersion
 	columns := []any{&id, &version.Epoch, &version.Seq}
