@@ -466,10 +466,10 @@ const (
 	ExpiryWarning             = hcp.ExpiryWarning
 	FirmwareBIOS              = hcp.FirmwareBIOS
 	FirmwareUEFI              = hcp.FirmwareUEFI
+	FormatCompactRows         = hcp.FormatCompactRows
 	FormatHostMaintenance     = hcp.FormatHostMaintenance
 	FormatISO                 = hcp.FormatISO
 	FormatInstallationID      = hcp.FormatInstallationID
-	FormatCompactRows         = hcp.FormatCompactRows
 	FormatMetering            = hcp.FormatMetering
 	FormatOwnerOverride       = hcp.FormatOwnerOverride
 	FormatQCOW2               = hcp.FormatQCOW2
