@@ -35,6 +35,8 @@ var errNoLiveExport = hcp.Errorf(hcp.CodeConflict, "not_stopped", "the storage o
 // BeginExport implements drivers.LiveReader with a snapshot of the whole VM, for which Proxmox freezes the guest.
 func (d *Driver) BeginExport(ctx context.Context, tok drivers.Token, ref hcp.ProviderRef, e drivers.Export) (result drivers.ExportTask, err error) {
 	result.Task, err = d.switching(ctx, tok, ref, func(ctx context.Context, m *machine, s state) (drivers.Task, error) {
+		// The tasks come first. Otherwise a task that ends between the two reads would appear in neither.
+		task, runs := d.underWay(ctx, m, opTaskSnapshot, "qmsnapshot")
 		list, err := d.snapshots(ctx, m)
 		if err != nil {
 			return drivers.Task{}, surelyNot(err)
@@ -49,7 +51,7 @@ func (d *Driver) BeginExport(ctx context.Context, tok drivers.Token, ref hcp.Pro
 			result.IsQuiesced, err = d.checkFreeze(ctx, m, *t)
 			return drivers.Finished(drivers.NoteAlreadyThere), err
 		}
-		if task, runs := d.underWay(ctx, m, opTaskSnapshot, "qmsnapshot"); runs {
+		if runs {
 			return task, nil
 		}
 		if err := d.checkExport(ctx, m, tok.VM, e); err != nil {
