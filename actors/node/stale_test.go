@@ -71,10 +71,17 @@ func TestAnOvertakenClusterIsLetGoAtTheFirstCallThatIsFenced(t *testing.T) {
 	a := b.create("web")
 	b.final(a.Job)
 	ctx := context.Background()
-	st, err := b.store.LoadCluster(ctx, string(b.id))
+	var st persistence.ClusterState
+	var err error
+	for isOutdated := true; isOutdated; { // The owner may store a probe between the read and the claim.
+		st, err = b.store.LoadCluster(ctx, string(b.id))
+		b.must(err)
+		err = b.store.Commit(ctx, persistence.Commit{Actor: persistence.ActorRef{Kind: persistence.ActorCluster, ID: string(b.id)},
+			Epoch: st.Epoch, Seq: st.Seq, Claim: true, Holder: st.Holder})
+		now, readErr := b.store.LoadCluster(ctx, string(b.id))
+		isOutdated = err != nil && readErr == nil && now.Seq != st.Seq
+	}
 	b.must(err)
-	b.must(b.store.Commit(ctx, persistence.Commit{Actor: persistence.ActorRef{Kind: persistence.ActorCluster, ID: string(b.id)},
-		Epoch: st.Epoch, Seq: st.Seq, Claim: true, Holder: st.Holder}))
 	if job := b.final(b.do(hcp.Command{Verb: hcp.VerbStop, VM: a.VM}).Job); job.State != hcp.JobSucceeded {
 		t.Errorf("%s ended %s: %v", job.Kind, job.State, job.Error)
 	}
