@@ -47,7 +47,7 @@ func (s *collectorServer) driver(t *testing.T) *Driver {
 	if err != nil {
 		t.Fatal(err)
 	}
-	l.reads.client.Client.Transport = s
+	l.reads.client.Transport = s
 	l.session.number, l.session.content.ViewManager = 1, &types.ManagedObjectReference{}
 	return &Driver{api: l, timeout: 30 * time.Second, now: time.Now}
 }
