@@ -44,7 +44,7 @@ func TestMain(m *testing.M) {
 }
 
 func TestContract(t *testing.T) {
-	storetest.Run(t, func(t *testing.T) persistence.Store { return withCompactRows(t, open(t, shared.Database(t))) })
+	storetest.Run(t, func(t *testing.T) persistence.Store { return open(t, shared.Database(t)) })
 }
 
 func open(t testing.TB, url string) *postgres.Store {

@@ -30,6 +30,10 @@ func withCompactRows(t *testing.T, s *postgres.Store) *postgres.Store {
 	return s
 }
 
+func TestContractWithCompactRows(t *testing.T) {
+	storetest.Run(t, func(t *testing.T) persistence.Store { return withCompactRows(t, open(t, shared.Database(t))) })
+}
+
 // live runs the statements of a VM's create, and checks that each read returns this VM's latest commit.
 func live(t *testing.T, s *postgres.Store) error {
 	ctx, c := t.Context(), storetest.CreateCommit(ident.Random())
