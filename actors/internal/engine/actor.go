@@ -104,7 +104,8 @@ func (a *Actor[S, R]) Receive(msg any) {
 		a.load()
 		return
 	case stale:
-		if a.phase != left && m.epoch == a.epoch && m.seq == a.seq {
+		// The newer row may be that of the commit under way. If it is another's, that commit is fenced.
+		if a.phase == ready && m.epoch == a.epoch && m.seq == a.seq {
 			a.deps.Log.InfoContext(a.About(), "stopping the "+a.deps.Noun+" actor: its state is stale", "seq", a.seq)
 			a.giveUp(a.Moved())
 		}
@@ -270,7 +271,11 @@ func (a *Actor[S, R]) forget() {
 
 // onMoved ends an activation whose cluster has another owner. That owner's first commit would fence it anyway.
 func (a *Actor[S, R]) onMoved(m Moved) {
-	switch o := a.overview(); {
+	o := a.overview()
+	if !o.Exists && a.pending != nil { // Only the commit that is under way names the cluster of a new resource.
+		o.Cluster = a.adapter.Overview(a.pending.State).Cluster
+	}
+	switch {
 	case a.phase == left || a.phase == loading || a.phase == cold: // It decides nothing before it has read the row.
 	case m.Cluster != "" && m.Cluster != o.Cluster:
 	case m.Now, !a.deps.Owns(o.Cluster) && o.Running == nil:
