@@ -153,7 +153,7 @@ func (t *Turn) Close() *persistence.Commit {
 			continue
 		}
 		c.Jobs = append(c.Jobs, j.Clone())
-		c.Wake[j.ID] = t.Now
+		c.Wake[j.ID] = t.Now.Truncate(time.Second) // Quick steps then keep the time, and PostgreSQL adds no index entries.
 		if j.State == hcp.JobWaiting && i == 0 {
 			c.Wake[j.ID] = j.NextAttemptAt
 		}
