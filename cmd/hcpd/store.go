@@ -75,7 +75,7 @@ func (p *plane) engine() string {
 // openShared opens the store of several nodes. Each must have the key that the
 // first one made: what one seals every other opens.
 func (p *plane) openShared(ctx context.Context) (err error) {
-	store, err := postgres.Open(ctx, postgres.Config{URL: p.cfg.Store, Now: p.clock.Now, Log: p.log, CommitDelay: commitDelay, PublishAtCommit: true})
+	store, err := postgres.Open(ctx, postgres.Config{URL: p.cfg.Store, Now: p.clock.Now, Log: p.log, CommitDelay: sharedCommitDelay, PublishAtCommit: true})
 	if err != nil {
 		return err
 	}
@@ -123,5 +123,5 @@ func (p *plane) take(ctx context.Context, store persistence.Store) error {
 // everything itself.
 const canary = "ring/canary"
 
-// commitDelay is the most that a commit waits for others to share its transaction.
-const commitDelay = 10 * time.Millisecond
+// These are the most that a commit waits for others to share its transaction, which costs more on PostgreSQL.
+const commitDelay, sharedCommitDelay = 10 * time.Millisecond, 25 * time.Millisecond

@@ -27,3 +27,8 @@ func (l *lanes) gather(n int, d time.Duration) {
 }
 
 func (l *lanes) isGathering() bool { return len(l.queue) < l.awaited && !l.closed }
+
+// expectedCommits estimates how many commits are concurrent, from the last estimate and those seen in and behind a
+// group. A node that has only a share of the load often sees a small group by chance. If it then stopped waiting, all
+// later groups would be small too. The estimate therefore falls gradually, but delays a lone client at most five times.
+func expectedCommits(last, seen int) int { return max(seen, min(last, 8)-1) }

@@ -62,6 +62,8 @@ type lanes struct {
 	awaited  int // the length of the queue at which the next group starts
 	stopWait func() bool
 	waits    int
+	// concurrent is the last result of expectedCommits.
+	concurrent int
 
 	running sync.WaitGroup
 	monitor sqlstore.WriteMonitor
@@ -176,7 +178,8 @@ func (l *lanes) end(group []*member) {
 			delete(l.busy, k)
 		}
 	}
-	l.gather(sqlstore.GroupToAwait(len(group), len(l.queue), maxGroup), l.delay)
+	l.concurrent = expectedCommits(l.concurrent, len(group)+len(l.queue))
+	l.gather(sqlstore.GroupToAwait(l.concurrent, 0, maxGroup), l.delay)
 	if !l.isGathering() {
 		l.moved.Broadcast()
 	}
