@@ -111,6 +111,20 @@ func (p *pipeline) send(ctx context.Context) error {
 	return p.missed
 }
 
+// transact is inTx without a round trip for BEGIN.
+func (p *pipeline) transact(ctx context.Context, fn func(context.Context, sqlstore.Querier) error) error {
+	p.add("begin")
+	err := fn(ctx, p)
+	if err == nil {
+		err = p.send(ctx)
+	}
+	if err != nil {
+		rollback(ctx, p.conn)
+		return err
+	}
+	return commit(ctx, p.conn)
+}
+
 func (p *pipeline) Later(miss error, query string, args ...any) {
 	p.written[tableRow{table: tableOf(query)}] = len(p.pending)
 	p.expectOneRowEach(p.add(query, plain(args)...), miss)

@@ -51,13 +51,7 @@ func (s *Store) write(ctx context.Context, fn func(context.Context, sqlstore.Que
 		if takeErr != nil {
 			return takeErr
 		}
-		err = inTx(ctx, c.Conn(), func(sqlstore.Querier) error {
-			p := newPipeline(c.Conn())
-			if err := fn(ctx, p); err != nil {
-				return err
-			}
-			return p.send(ctx)
-		})
+		err = newPipeline(c.Conn()).transact(ctx, fn)
 		s.pool.give(c)
 		if err == nil {
 			s.lanes.others.Add(1)
@@ -138,9 +132,7 @@ func (s *Store) Publish(ctx context.Context, limit int) (int, error) {
 		return atCommit, err
 	}
 	p, err := written(ctx, s, func(ctx context.Context, q sqlstore.Querier) (sqlstore.Published, error) {
-		if err := lockMeta(ctx, q, "last_position"); err != nil {
-			return sqlstore.Published{}, err
-		}
+		lock(q, `select 1 from meta where name = 'last_position' for update`)
 		return sqlstore.Publish(ctx, q, limit)
 	})
 	if p.Events > 0 {
@@ -149,11 +141,8 @@ func (s *Store) Publish(ctx context.Context, limit int) (int, error) {
 	return atCommit + p.Events, err
 }
 
-// lockMeta locks a row that schema.go has made.
-func lockMeta(ctx context.Context, q sqlstore.Querier, name string) error {
-	var value string
-	return q.QueryRow(ctx, `select value from meta where name = $1 for update`, name).Scan(&value)
-}
+// lock sends a locking statement of a write in the round trip of the next statement, and before it.
+func lock(q sqlstore.Querier, query string, args ...any) { q.(*pipeline).add(query, plain(args)...) }
 
 // purgeChunk is how many rows one transaction of a purge drops.
 const purgeChunk = 500
@@ -187,16 +176,13 @@ func (s *Store) PurgeKeys(ctx context.Context, now time.Time) (int64, error) {
 }
 
 // governs keeps a claim of the cluster out until what its owner saw is stored.
-func governs(ctx context.Context, q sqlstore.Querier, g persistence.Governor) error {
-	_, err := q.Exec(ctx, `select 1 from clusters where id = $1 for share`, g.Cluster)
-	return err
+func governs(q sqlstore.Querier, g persistence.Governor) {
+	lock(q, `select 1 from clusters where id = $1 for share`, g.Cluster)
 }
 
 func (s *Store) PutReachability(ctx context.Context, g persistence.Governor, r hcp.Reachability) error {
 	return s.write(ctx, func(ctx context.Context, q sqlstore.Querier) error {
-		if err := governs(ctx, q, g); err != nil {
-			return err
-		}
+		governs(q, g)
 		return sqlstore.PutReachability(ctx, q, g, r)
 	})
 }
@@ -214,12 +200,8 @@ func (s *Store) PutObserved(ctx context.Context, g persistence.Governor, rows []
 		ids[i] = string(rows[i].VM)
 	}
 	return s.write(ctx, func(ctx context.Context, q sqlstore.Querier) error {
-		if _, err := q.Exec(ctx, lockVMs, ids); err != nil {
-			return err
-		}
-		if err := governs(ctx, q, g); err != nil {
-			return err
-		}
+		lock(q, lockVMs, ids)
+		governs(q, g)
 		return sqlstore.PutObserved(ctx, q, g, rows)
 	})
 }

@@ -31,6 +31,9 @@ func scanEvent(rows Rows) (hcp.Event, error) {
 func Publish(ctx context.Context, q Querier, limit int) (Published, error) {
 	var p Published
 	var err error
+	if b, ok := q.(Batcher); ok {
+		b.Foresee(waitingEvents, limit)
+	}
 	if p.Last, err = metaInt(ctx, q, metaLastPos); err != nil {
 		return Published{}, err
 	}
@@ -39,6 +42,9 @@ func Publish(ctx context.Context, q Querier, limit int) (Published, error) {
 		return p, err
 	}
 	p.Events, p.Last = int(n), p.Last+n
+	if err := NewGroup(q, nil, nil).put(ctx, nil, upsertMeta, metaLastPos, strconv.FormatInt(p.Last, 10)); err != nil {
+		return Published{}, err
+	}
 	var highest int64
 	if err := q.QueryRow(ctx, `select pos from events where pos is not null order by pos desc limit 1`).Scan(&highest); err != nil {
 		return Published{}, err
@@ -46,7 +52,7 @@ func Publish(ctx context.Context, q Querier, limit int) (Published, error) {
 	if highest != p.Last {
 		return Published{}, hcp.Errorf(hcp.CodeInternal, "position_gap", "the positions of %d events would leave a gap", n)
 	}
-	return p, putMeta(ctx, q, metaLastPos, strconv.FormatInt(p.Last, 10))
+	return p, nil
 }
 
 // Published is what one round has numbered.

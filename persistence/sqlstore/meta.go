@@ -38,8 +38,10 @@ func metaInt(ctx context.Context, q Querier, name string) (int64, error) {
 	return n, nil
 }
 
+const upsertMeta = `insert into meta (name, value) values ($1, $2) on conflict (name) do update set value = excluded.value`
+
 func putMeta(ctx context.Context, q Querier, name, value string) error {
-	_, err := q.Exec(ctx, `insert into meta (name, value) values ($1, $2) on conflict (name) do update set value = excluded.value`, name, value)
+	_, err := q.Exec(ctx, upsertMeta, name, value)
 	return err
 }
 

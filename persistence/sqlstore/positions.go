@@ -50,11 +50,13 @@ func (g *Group) writePosition(ctx context.Context) error {
 	return nil
 }
 
+const waitingEvents = `select n from events where pos is null order by n limit $1`
+
 // assignPositions gives the oldest waiting events the positions after last, and returns their number. It updates each
 // run of consecutive rows by its range. A join would take quadratic time on PostgreSQL, whose statistics usually say
 // that no event is waiting.
 func assignPositions(ctx context.Context, q Querier, last int64, limit int) (int64, error) {
-	rows, err := q.Query(ctx, `select n from events where pos is null order by n limit $1`, limit)
+	rows, err := q.Query(ctx, waitingEvents, limit)
 	waiting, err := collect(rows, err, func(rows Rows) (n int64, err error) {
 		err = rows.Scan(&n)
 		return n, err
