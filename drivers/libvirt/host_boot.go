@@ -44,6 +44,15 @@ func readBootCounter(ctx context.Context, h *host, flags golibvirt.NetworkXMLFla
 	return c, xml.Unmarshal([]byte(raw), &c)
 }
 
+// readBootCounters returns the live counter, and whether the persistent one differs from it.
+func readBootCounters(ctx context.Context, h *host) (current bootCounter, isArmed bool, err error) {
+	if current, err = readBootCounter(ctx, h, 0); err != nil {
+		return current, false, err
+	}
+	next, err := readBootCounter(ctx, h, golibvirt.NetworkXMLInactive)
+	return current, next != current, err
+}
+
 // hostBoot returns the host's current boot, or the zero value if the host has no counter.
 func hostBoot(ctx context.Context, h *host) (hcp.HostBoot, error) {
 	c, err := readBootCounter(ctx, h, 0)
@@ -59,6 +68,9 @@ func hostBoot(ctx context.Context, h *host) (hcp.HostBoot, error) {
 // armBootCounter makes sure that the next reboot of the host is detected. A host that refuses the counter
 // still runs VMs, so a failure is logged and fails no call.
 func (d *Driver) armBootCounter(ctx context.Context, h *host) error {
+	if _, isArmed, err := readBootCounters(ctx, h); err == nil && isArmed {
+		return nil // Concurrent starts need not take turns.
+	}
 	release, err := d.turn(ctx, "boot counter "+h.name)
 	if err == nil {
 		defer release()
@@ -102,12 +114,8 @@ func advanceBootCounter(ctx context.Context, h *host) error {
 	if _, err := ensureNetwork(ctx, h, bootNetwork); err != nil {
 		return err
 	}
-	current, err := readBootCounter(ctx, h, 0)
-	if err != nil {
-		return err
-	}
-	next, err := readBootCounter(ctx, h, golibvirt.NetworkXMLInactive)
-	if err != nil || next != current {
+	current, isArmed, err := readBootCounters(ctx, h)
+	if err != nil || isArmed {
 		return err
 	}
 	return define("<uuid>"+current.UUID+"</uuid>", current.Boot.Number+1)
