@@ -11,16 +11,20 @@ import (
 // heap, with which a small installation collects several times a second under load.
 const minHeadroom = 64 << 20
 
-// gcPercent returns the GOGC that gives a live heap that headroom.
-func gcPercent(live uint64) int { return int(min(max(100*minHeadroom/max(live, 1), 100), 400)) }
+// gcPercent returns the GOGC for a live heap, of which the collector must scan a part. The rest has no pointers and
+// costs little to mark, so it earns no headroom. The VM metrics of a large fleet are mostly of that kind.
+func gcPercent(live, scannable uint64) int {
+	headroom := max(minHeadroom, min(2*scannable, live)) // About half of an ordinary heap is scanned.
+	return int(min(max(100*headroom/max(live, 1), 33), 400))
+}
 
 // tuneGC adjusts GOGC after every collection, unless the operator has set it. GOMEMLIMIT still applies.
 func tuneGC() {
 	if os.Getenv("GOGC") != "" {
 		return
 	}
-	live := []metrics.Sample{{Name: "/gc/heap/live:bytes"}}
-	metrics.Read(live)
-	debug.SetGCPercent(gcPercent(live[0].Value.Uint64()))
+	heap := []metrics.Sample{{Name: "/gc/heap/live:bytes"}, {Name: "/gc/scan/heap:bytes"}}
+	metrics.Read(heap)
+	debug.SetGCPercent(gcPercent(heap[0].Value.Uint64(), heap[1].Value.Uint64()))
 	runtime.AddCleanup(new(*byte), func(struct{}) { tuneGC() }, struct{}{})
 }

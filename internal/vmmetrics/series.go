@@ -43,10 +43,10 @@ func emptyPoint() (p point) {
 
 // series is the history of one VM. Collections are numbered per cluster, and number n is at points[n%historyLength].
 type series struct {
+	run    string // It comes first, because the garbage collector scans up to the last pointer.
 	points [historyLength]point
 	first  int // the first collection that had the VM
 	last   int // the last one, from which run and totals are
-	run    string
 	totals counters
 	tally  [memory]tally
 }
