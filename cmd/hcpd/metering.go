@@ -22,10 +22,9 @@ func (p *plane) startMeter(_ context.Context, node outbox.Node) (stop func(), er
 	return node.Follow(meter.Worker()), nil
 }
 
-func (p *plane) readTraffic(ctx context.Context, yield func(metering.Reading)) error {
-	return p.vmMetrics.Totals(ctx, func(t vmmetrics.Total) error {
+func (p *plane) readTraffic(ctx context.Context, after hcp.ClusterID, yield func(metering.Reading)) (hcp.ClusterID, error) {
+	return p.vmMetrics.Totals(ctx, after, func(t vmmetrics.Total) {
 		yield(metering.Reading{VM: t.VM, Run: t.Run, At: t.At,
 			Totals: map[hcp.Meter]int64{hcp.MeterNetworkReceivedBytes: t.ReceivedBytes, hcp.MeterNetworkSentBytes: t.SentBytes}})
-		return nil
 	})
 }

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/lotuscloud/hcp/domain/hcp"
+	"github.com/lotuscloud/hcp/internal/fastjson"
 	"github.com/lotuscloud/hcp/persistence"
 )
 
@@ -45,7 +46,7 @@ func newLedger(period time.Duration, open []persistence.OpenUsage) (*ledger, err
 	l := &ledger{period: period, accounts: map[string]*account{}}
 	for _, o := range open {
 		a := &account{open: o.Interval, wasOpen: true}
-		if err := json.Unmarshal(o.State, &a.state); err != nil {
+		if err := fastjson.Unmarshal(o.State, &a.state); err != nil {
 			return nil, err
 		}
 		a.wasUnreachable = a.Unreachable
@@ -132,7 +133,7 @@ func (l *ledger) settle(c *cursor) persistence.UsageChange {
 		c.Unreachable += count(a.Unreachable) - count(a.wasUnreachable)
 		switch {
 		case a.isChanged && a.open.IsMetered():
-			encoded, _ := json.Marshal(a.state) // Strings, numbers and times always encode.
+			encoded, _ := fastjson.Marshal(&a.state) // Strings, numbers and times always encode.
 			change.Open = append(change.Open, persistence.OpenUsage{Interval: a.open, State: encoded})
 		case a.isChanged && a.wasOpen:
 			change.Ended = append(change.Ended, id)

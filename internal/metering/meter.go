@@ -35,8 +35,9 @@ type Config struct {
 	NewID func(hcp.IDKind) string
 	// Publish is called after a commit with events, so that they get their positions promptly.
 	Publish func()
-	// Traffic yields the counters of all running VMs. It may be nil.
-	Traffic func(ctx context.Context, yield func(Reading)) error
+	// Traffic yields the counters of the running VMs of the cluster that follows after, and returns its ID, or none
+	// after the last. It may be nil.
+	Traffic func(ctx context.Context, after hcp.ClusterID, yield func(Reading)) (hcp.ClusterID, error)
 
 	Period   time.Duration // divides a day
 	Keep     time.Duration // 0: forever
@@ -54,8 +55,9 @@ type Meter struct {
 	stored, cursor cursor
 
 	trafficSlot  time.Time
-	readings     []Reading // not yet counted
-	rechecked    time.Time // the minute of the last complete recheck
+	trafficAfter hcp.ClusterID // the last cluster read in that slot, while others follow
+	readings     []Reading     // not yet counted
+	rechecked    time.Time     // the minute of the last complete recheck
 	recheckAfter string
 }
 
@@ -125,7 +127,7 @@ func (m *Meter) run(ctx context.Context) (more bool, err error) {
 		return true, m.seed(ctx)
 	}
 	now := m.Clock.Now()
-	if m.readTraffic(ctx, now); len(m.readings) > 0 {
+	if m.readTraffic(ctx, now); len(m.readings) > 0 || m.trafficAfter != "" {
 		return true, m.countTraffic(ctx)
 	}
 	if c.Unreachable > 0 && !m.rechecked.Equal(now.Truncate(time.Minute)) {

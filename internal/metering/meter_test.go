@@ -178,11 +178,11 @@ func TestLargeLabelsAreSpreadOverSeveralCommits(t *testing.T) {
 		vms = append(vms, w.create(func(vm *hcp.VM) { vm.Labels = labels }))
 	}
 	w.pass(time.Minute)
-	w.meter.Traffic = func(_ context.Context, yield func(Reading)) error {
+	w.meter.Traffic = func(_ context.Context, _ hcp.ClusterID, yield func(Reading)) (hcp.ClusterID, error) {
 		for _, vm := range vms {
 			yield(Reading{VM: vm.ID, At: w.clock.now, Totals: map[hcp.Meter]int64{hcp.MeterNetworkReceivedBytes: 7}})
 		}
-		return nil
+		return "", nil
 	}
 	before := w.faulty.Calls("Commit")
 	w.pass(grace)
@@ -289,11 +289,17 @@ func TestTrafficIsAddedToTheIntervalBeforeItsPeriodEnds(t *testing.T) {
 	created, uncounted := w.create(), w.create()
 	adopted := w.create(func(vm *hcp.VM) { vm.Flavor.Name = hcp.AdoptedWord })
 	w.config.Period = 10 * time.Minute
-	w.config.Traffic = func(_ context.Context, yield func(Reading)) error {
+	w.config.Traffic = func(_ context.Context, after hcp.ClusterID, yield func(Reading)) (hcp.ClusterID, error) {
+		switch after {
+		case "":
+			return "cl_1", errors.New("the first cluster does not respond")
+		case "cl_2":
+			return "", nil
+		}
 		for _, id := range []hcp.VMID{created.ID, adopted.ID, "vm_unmetered"} {
 			yield(Reading{VM: id, At: w.clock.now, Totals: map[hcp.Meter]int64{hcp.MeterNetworkReceivedBytes: int64(w.clock.now.Sub(noon).Minutes())}})
 		}
-		return errors.New("another cluster does not respond")
+		return "cl_2", nil
 	}
 	w.restart()
 	w.pass(12 * time.Minute)

@@ -63,17 +63,25 @@ func (a *account) count(r Reading) {
 }
 
 // readTraffic fetches the readings if they are due. One is due at the end of each period, whose intervals are then
-// still open for the time of grace.
+// still open for the time of grace. It reads one cluster at a time, so that neither its memory nor its duration grows
+// with the fleet.
 func (m *Meter) readTraffic(ctx context.Context, now time.Time) {
-	slot := later(now.Truncate(trafficInterval), now.Truncate(m.Period))
-	if m.Traffic == nil || m.cursor.Open == 0 || len(m.readings) > 0 || slot.Equal(m.trafficSlot) {
+	if m.Traffic == nil || len(m.readings) > 0 {
 		return
 	}
-	m.trafficSlot = slot
+	if m.trafficAfter == "" {
+		slot := later(now.Truncate(trafficInterval), now.Truncate(m.Period))
+		if m.cursor.Open == 0 || slot.Equal(m.trafficSlot) {
+			return
+		}
+		m.trafficSlot = slot
+	}
 	ctx, cancel := context.WithTimeout(ctx, trafficTimeout)
 	defer cancel()
-	err := m.Traffic(ctx, func(r Reading) { m.readings = append(m.readings, r) })
-	faultlog.Warn(m.Log, err, "failed to read the traffic counters of some VMs; the next reading includes their traffic")
+	var err error
+	m.readings = nil
+	m.trafficAfter, err = m.Traffic(ctx, m.trafficAfter, func(r Reading) { m.readings = append(m.readings, r) })
+	faultlog.Warn(m.Log, err, "failed to read the traffic counters of some VMs; the next reading includes their traffic", "cluster", m.trafficAfter)
 }
 
 // countTraffic applies the next page of readings.

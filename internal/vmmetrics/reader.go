@@ -60,37 +60,33 @@ type Total struct {
 	At                       time.Time
 }
 
-// ErrPartial is in the error of Totals if the only problem is that some owners did not respond.
-var ErrPartial = errors.New("the VM metrics of some clusters are unavailable")
-
-// Totals yields the last sample of each VM whose hypervisor counts its traffic. That of a VM that has stopped is
-// repeated for 30 intervals. If an owner does not respond, Totals still yields the other clusters.
-func (r *Reader) Totals(ctx context.Context, yield func(Total) error) error {
+// Totals reads the cluster that follows after in the order of IDs, and returns its ID even if its owner does not
+// respond. It returns no ID after the last cluster. It yields the last sample of each VM whose hypervisor counts its
+// traffic. That of a VM that has stopped is repeated for 30 intervals.
+func (r *Reader) Totals(ctx context.Context, after hcp.ClusterID, yield func(Total)) (hcp.ClusterID, error) {
 	clusters, err := r.Store.ListClusters(ctx)
-	if err != nil {
-		return err
-	}
-	var partial error
+	var next hcp.Cluster
 	for _, c := range clusters {
-		for q := (query{Cluster: c.Cluster.ID, All: true}); ; {
-			page, err := r.ask(ctx, q)
-			if err != nil {
-				partial = fmt.Errorf("%w: cluster %s: %w", ErrPartial, c.Cluster.Name, err)
-			}
-			for _, vm := range page.VMs {
-				q.After = vm.VM
-				received, sent := vm.ReceivedBytes, vm.SentBytes
-				if received == nil || sent == nil {
-					continue
-				}
-				if err := yield(Total{vm.VM, vm.Run, int64(math.Round(*received)), int64(math.Round(*sent)), vm.Latest.Time}); err != nil {
-					return err
-				}
-			}
-			if err != nil || len(page.VMs) < q.pageSize() {
-				break
-			}
+		if id := c.Cluster.ID; id > after && (next.ID == "" || id < next.ID) {
+			next = c.Cluster
 		}
 	}
-	return partial
+	if err != nil || next.ID == "" {
+		return "", err
+	}
+	for q := (query{Cluster: next.ID, All: true}); ; {
+		page, err := r.ask(ctx, q)
+		if err != nil {
+			return next.ID, fmt.Errorf("the VM metrics of cluster %s are unavailable: %w", next.Name, err)
+		}
+		for _, vm := range page.VMs {
+			q.After = vm.VM
+			if received, sent := vm.ReceivedBytes, vm.SentBytes; received != nil && sent != nil {
+				yield(Total{vm.VM, vm.Run, int64(math.Round(*received)), int64(math.Round(*sent)), vm.Latest.Time})
+			}
+		}
+		if len(page.VMs) < q.pageSize() {
+			return next.ID, nil
+		}
+	}
 }

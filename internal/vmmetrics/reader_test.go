@@ -3,7 +3,6 @@ package vmmetrics
 import (
 	"bytes"
 	"context"
-	"errors"
 	"log/slog"
 	"strings"
 	"testing"
@@ -53,16 +52,23 @@ func TestTotalsPagesAndSurvivesAMissingOwner(t *testing.T) {
 	}
 	f.collect(samples...)
 	f.collect() // The last totals of a stopped VM still have to be metered.
-	var count int
-	err := remoteReader(t, f).Totals(t.Context(), func(got Total) error {
-		if got.VM != vmID(count) || got.Run != "run" || got.SentBytes != int64(count) || got.At.Unix() != 10 {
-			t.Fatalf("total %d is %+v", count, got)
+	var count, failures int
+	for reader, after := remoteReader(t, f), hcp.ClusterID(""); ; {
+		read, err := reader.Totals(t.Context(), after, func(got Total) {
+			if got.VM != vmID(count) || got.Run != "run" || got.SentBytes != int64(count) || got.At.Unix() != 10 {
+				t.Fatalf("total %d is %+v", count, got)
+			}
+			count++
+		})
+		if err != nil {
+			failures++
 		}
-		count++
-		return nil
-	})
-	if count != 2100 || !errors.Is(err, ErrPartial) {
-		t.Errorf("got %d totals, %v", count, err)
+		if after = read; read == "" {
+			break
+		}
+	}
+	if count != 2100 || failures != 1 {
+		t.Errorf("got %d totals and %d failures", count, failures)
 	}
 }
 

@@ -1,8 +1,8 @@
 package vmmetrics
 
 import (
-	"maps"
 	"slices"
+	"sort"
 	"sync"
 	"time"
 
@@ -51,6 +51,7 @@ type history struct {
 	mono  time.Duration
 	times [historyLength]time.Time
 	vms   map[hcp.VMID]*series
+	ids   []hcp.VMID // the keys of vms, in order
 
 	failures int // in a row
 	failure  Failure
@@ -68,11 +69,17 @@ func (r *Recorder) Record(cluster hcp.ClusterID, c Collection) {
 	h.last++
 	n, elapsed := h.last, c.Mono-h.mono
 	h.mono, h.times[n%historyLength] = c.Mono, c.At
+	known := len(h.ids)
 	for _, sample := range c.Samples {
-		if h.vms[sample.VM] == nil {
-			h.vms[sample.VM] = &series{first: n}
+		s := h.vms[sample.VM]
+		if s == nil {
+			s = &series{first: n}
+			h.vms[sample.VM], h.ids = s, append(h.ids, sample.VM)
 		}
-		h.vms[sample.VM].add(n, sample, elapsed)
+		s.add(n, sample, elapsed)
+	}
+	if len(h.ids) > known {
+		slices.Sort(h.ids)
 	}
 	for id, s := range h.vms {
 		if n-s.last >= historyLength {
@@ -80,6 +87,9 @@ func (r *Recorder) Record(cluster hcp.ClusterID, c Collection) {
 		} else if s.last != n {
 			s.points[n%historyLength] = emptyPoint()
 		}
+	}
+	if len(h.ids) > len(h.vms) {
+		h.ids = slices.DeleteFunc(h.ids, func(id hcp.VMID) bool { return h.vms[id] == nil })
 	}
 	h.recordResult(c)
 }
@@ -119,8 +129,7 @@ func (r *Recorder) answer(q query) reply {
 		out.Failure = new(h.failure)
 	}
 	if q.All {
-		ids := slices.DeleteFunc(slices.Collect(maps.Keys(h.vms)), func(id hcp.VMID) bool { return id <= q.After })
-		slices.Sort(ids)
+		ids := h.ids[sort.Search(len(h.ids), func(i int) bool { return h.ids[i] > q.After }):]
 		q.VMs = ids[:min(len(ids), q.pageSize())]
 	}
 	isFresh := r.clock.Mono()-h.mono <= r.maxAge
