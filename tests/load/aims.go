@@ -59,6 +59,7 @@ const (
 	aimDrift          = "time to notice a power-off at 100,000 VMs, relative to 99396fb"
 	aimPeakMemory     = "peak memory at 1,000,000 VMs, relative to 99396fb"
 	aimGrowth         = "CPU time of the last 1,000 of 10,000 creates on PostgreSQL, relative to the first"
+	aimPeakNoMetrics  = "peak memory at 1,000,000 VMs without VM metrics, relative to 99396fb"
 	aimNodes          = "CPU time per operation with three nodes, relative to one"
 	aimLibvirt        = "time to create 20 VMs on libvirt, relative to virsh"
 )
@@ -76,7 +77,7 @@ func aims() []aim {
 		{aimCreateSQLite, 0.6, false, "x"}, {aimStopSQLite, 0.6, false, "x"}, {aimListSQLite, 0.35, false, "x"},
 		{aimBytesSQLite, 0.5, false, "x"}, {aimCreatePostgres, 0.5, false, "x"}, {aimStopPostgres, 0.5, false, "x"},
 		{aimListPostgres, 0.35, false, "x"}, {aimBytesPostgres, 0.5, false, "x"}, {aimIdleCPU, 0.1, false, "x"},
-		{aimDrift, 1, false, "x"}, {aimPeakMemory, 0.5, false, "x"}, {aimGrowth, 1.2, false, "x"},
+		{aimDrift, 1, false, "x"}, {aimPeakMemory, 0.5, false, "x"}, {aimPeakNoMetrics, 0.5, false, "x"}, {aimGrowth, 1.2, false, "x"},
 		{aimNodes, 1.3, false, "x"}, {aimLibvirt, 1.2, false, "x"},
 	}
 }

@@ -71,7 +71,7 @@ func (p *plane) create(t testing.TB, n int) sample {
 	t.Helper()
 	first := len(p.vms)
 	p.vms = append(p.vms, make([]string, n)...)
-	return p.batch(t, batchClients, n, deferredWork, func(c *caller, i int) (accept, done time.Duration, err error) {
+	return p.batch(t, p.clients, n, deferredWork, func(c *caller, i int) (accept, done time.Duration, err error) {
 		name := fmt.Sprint("batch-", first+i)
 		p.vms[first+i], accept, done, err = c.verb(http.MethodPost, "/vms", name, newVMIn(p.zones[i%len(p.zones)], name))
 		return accept, done, err
@@ -81,7 +81,7 @@ func (p *plane) create(t testing.TB, n int) sample {
 // change sends the same request about each of the VMs and waits for the jobs.
 func (p *plane) change(t testing.TB, method, suffix string, vms []string) sample {
 	t.Helper()
-	return p.batch(t, batchClients, len(vms), deferredWork, func(c *caller, i int) (accept, done time.Duration, err error) {
+	return p.batch(t, p.clients, len(vms), deferredWork, func(c *caller, i int) (accept, done time.Duration, err error) {
 		_, accept, done, err = c.verb(method, "/vms/"+vms[i]+suffix, "", "")
 		return accept, done, err
 	})

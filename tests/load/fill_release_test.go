@@ -33,17 +33,12 @@ func fillRelease(t testing.TB, total int) *world {
 	return w
 }
 
-// resume starts the simulators and hcpd from bin, and returns how long hcpd took to be ready.
-func (w *world) resume(t testing.TB, bin string) time.Duration {
+// resume starts the simulators and hcpd from bin.
+func (w *world) resume(t testing.TB, bin string) {
 	t.Helper()
-	for _, h := range w.sims {
-		if h.process.ProcessState == nil {
-			stop(t, h.process)
-		}
-	}
 	w.bin = bin
 	w.simulate(t, w.sims...)
-	return w.serve(t)
+	w.serve(t)
 }
 
 // awaitMetering reports whether the meter has read all existing VMs in time. It does that once, after an upgrade.

@@ -130,13 +130,16 @@ func (m *model) copyOf(k hcp.Known, ids ident.Source) (v hcp.VM, at any, o hcp.O
 type journalMachine struct {
 	simapi.Machine
 	IP string `json:"ip"`
+	// Without a run, the machine would report no statistics.
+	Run map[string]int64 `json:"run"`
 }
 
 // machineOf returns the machine of copy i.
 func (m *model) machineOf(i int, id hcp.VMID) journalMachine {
 	c, name := m.machine, fmt.Sprint("vm-", i)
 	c.ID, c.Name, c.Marker, c.Hostname, c.Addresses = fmt.Sprint(10_000_000+i), name+"-"+id.Short(), string(id), name, nil
-	return journalMachine{c, fmt.Sprintf("10.%d.%d.%d", 100+i>>16, i>>8&255, i&255)}
+	booted := now().UnixMilli()
+	return journalMachine{c, fmt.Sprintf("10.%d.%d.%d", 100+i>>16, i>>8&255, i&255), map[string]int64{"began": booted, "changed": booted}}
 }
 
 // journal makes the machines known to the hypervisor's next start.

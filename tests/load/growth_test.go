@@ -2,14 +2,20 @@ package load
 
 // postgresGrowth finds statements whose cost grows with tables that were never analyzed.
 func postgresGrowth(b *bench) {
-	const batches, n = 10, 1000
-	p := startPlane(b, currentBin(b), startDatabase(b, "off"), 1)
-	b.say("%-16s %9s %13s %9s", "creates", "hcpd CPU", "database CPU", "together")
-	var cpu []float64
-	for i := range batches {
-		s := p.create(b, n)
-		b.say("%5d to %-7d %6.2f ms %10.2f ms %6.2f ms", i*n+1, (i+1)*n, s[nodeCPU], s[databaseCPU], s[totalCPU])
-		cpu = append(cpu, s[totalCPU])
+	const total, rounds, n = 10_000, 4, 250
+	start := func() *plane { return startPlane(b, currentBin(b), startDatabase(b, "off"), 1) }
+	grown := start()
+	grown.create(b, total-rounds*n)
+	creates := inTurns([2]*plane{start(), grown}, rounds, func(p *plane, _ int) sample { return p.create(b, n) })
+	// The median would hide the periodic work, which falls into only some of the batches.
+	means := paired{{sample{}}, {sample{}}}
+	for side, batches := range creates {
+		for _, s := range batches {
+			for m, value := range s {
+				means[side][0][m] += value / rounds
+			}
+		}
 	}
-	b.aim(aimGrowth, cpu[batches-1]/cpu[0])
+	b.sayHeading("1,000 of 10,000", "first", "last")
+	b.aim(aimGrowth, b.sayRatios("create", means, totalCPU, nodeCPU, databaseCPU))
 }

@@ -11,24 +11,13 @@ func million(b *bench) {
 	began := now()
 	w := fillRelease(b, n)
 	b.say("%d VMs on %d hypervisors, filled in %.0f s", n, len(w.sims), now().Sub(began).Seconds())
-	var peaks [2]float64
-	for version, bin := range []string{releaseBin(b), currentBin(b)} {
-		if version > 0 {
-			w.kill(b)
-		}
-		ready := w.resume(b, bin)
-		began = now()
-		w.awaitFirstLooks(b)
-		b.say("%s: ready after %.1f s; all clusters were scanned %.0f s later", versionName(version), ready.Seconds(), now().Sub(began).Seconds())
-		if version > 0 && !w.awaitMetering(b) {
-			b.say("  metering was still reading the existing VMs during the following measurements")
-		}
-		rest := b.rest(w, time.Minute)
-		present, peak := w.resident(b)
-		b.say("  idle CPU %.0f %% of a core; resident %.0f MiB, %.0f MiB at peak", 100*rest, present, peak)
-		peaks[version] = peak
-	}
-	b.aim(aimPeakMemory, peaks[1]/peaks[0])
+	w.bin = currentBin(b) // The release's simulator would drop the data from which it derives statistics.
+	w.simulate(b, w.sims...)
+	release := b.peakAtRest(w, versionName(0), releaseBin(b))
+	w.kill(b)
+	b.aim(aimPeakNoMetrics, b.peakAtRest(w, "current without VM metrics", currentBin(b), "--vm-metrics.disabled")/release)
+	w.kill(b)
+	b.aim(aimPeakMemory, b.peakAtRest(w, versionName(1), currentBin(b))/release)
 	b.aim(aimMillion, w.metrics(b)["hcp_actors"])
 	get, no := paced(b, w, 100, 1000, func(i int) string { return fmt.Sprint("/vms/vm-", i*(n/1000)) })
 	list, none := paced(b, w, 100, 1000, func(int) string { return "/vms?page_size=100" })
@@ -38,4 +27,19 @@ func million(b *bench) {
 		b.say("%-7s by 16 clients: %.0f/s, CPU %.2f ms, %.2f flushes, %.0f objects", verb, f.rate, f.CPU, f.Flushes, f.Objects)
 	})
 	b.page(w, "newest first", "", n)
+}
+
+// peakAtRest starts hcpd, and returns its peak memory in MiB a minute after the first scans.
+func (b *bench) peakAtRest(w *world, name, bin string, flags ...string) float64 {
+	w.bin = bin
+	ready, began := w.serve(b, flags...), now()
+	w.awaitFirstLooks(b)
+	b.say("%s: ready after %.1f s; all clusters were scanned %.0f s later", name, ready.Seconds(), now().Sub(began).Seconds())
+	if bin == currentBin(b) && !w.awaitMetering(b) {
+		b.say("  metering was still reading the existing VMs during the following measurements")
+	}
+	rest := b.rest(w, time.Minute)
+	present, peak := w.resident(b)
+	b.say("  idle CPU %.0f %% of a core; resident %.0f MiB, %.0f MiB at peak", 100*rest, present, peak)
+	return peak
 }

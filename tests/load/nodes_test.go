@@ -30,6 +30,10 @@ func nodeCosts(b *bench) {
 	metrics := []metric{totalCPU, nodeCPU, databaseCPU, statements, roundTrips, flushes}
 	b.aim(aimNodes, max(b.sayRatios("create", creates, metrics...), b.sayRatios("stop", stops, metrics...)))
 
+	planes[1].clients = batchClients * len(planes[1].nodes)
+	b.sayHeading(fmt.Sprint(batchClients, " clients per node"), "1 node", "3 nodes")
+	b.sayRatios("create", inTurns(planes, 3, func(p *plane, _ int) sample { return p.create(b, n) }), totalCPU, roundTrips, flushes)
+
 	for _, w := range slices.Concat(planes[0].nodes, planes[1].nodes) {
 		w.kill(b)
 	}

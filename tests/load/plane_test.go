@@ -13,10 +13,11 @@ import (
 
 // plane is a control plane with default settings.
 type plane struct {
-	nodes []*world
-	db    *database // It is nil with SQLite.
-	zones []string
-	vms   []string // These are the IDs of the VMs that create has added.
+	nodes   []*world
+	db      *database // It is nil with SQLite.
+	zones   []string
+	clients int
+	vms     []string // These are the IDs of the VMs that create has added.
 }
 
 func currentBin(t testing.TB) string {
@@ -40,7 +41,9 @@ func releaseBin(t testing.TB) string { return otherBin(t, "HCP_BENCH_RELEASE") }
 // versionName names one side of a comparison with the release.
 func versionName(side int) string { return []string{"99396fb", "current"}[side] }
 
-func planeOf(w *world) *plane { return &plane{nodes: []*world{w}, zones: []string{"local"}} }
+func planeOf(w *world) *plane {
+	return &plane{nodes: []*world{w}, zones: []string{"local"}, clients: batchClients}
+}
 
 // startPlane creates the sample data with --dev, and then starts the nodes without it, because it changes defaults.
 func startPlane(t testing.TB, bin string, db *database, nodes int) *plane {
