@@ -48,7 +48,8 @@ func alertGroups() map[string]alertGroup {
 			{"HCPNodesDisagree", addNodeWithOwnDatabase, disruptions{restartLastNode}, nil},
 		}},
 		"database": {false, []alertScenario{
-			{"HCPEventsDelayed", rejectPublishing, disruptions{restartLastNode}, nil},
+			// A node that stops waits some seconds for the lock, to publish its last events.
+			{"HCPEventsDelayed", blockPublishing, disruptions{restartLastNode}, []string{"HCPNodeNotReady"}},
 			{"HCPSystemCritical", rejectSeals, disruptions{restartLastNode}, nil},
 			{"HCPStatusUnknown", corruptFinishedJob, disruptions{restartLastNode}, nil},
 		}},
@@ -239,8 +240,8 @@ func (m *monitored) rejectRows(table, check string) (end func()) {
 	return func() { m.sql("alter table " + table + " drop constraint injected") }
 }
 
-func rejectPublishing(m *monitored) func() {
-	end := m.rejectRows("events", "pos is null")
+func blockPublishing(m *monitored) func() {
+	end := m.HoldLocks(m.t, "select from meta where name = 'last_position' for update")
 	m.Nodes[0].P.Create(m.t, "unpublished")
 	return end
 }

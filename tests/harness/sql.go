@@ -8,7 +8,10 @@ import (
 	"path/filepath"
 	"strconv"
 	"strings"
+	"testing"
 	"time"
+
+	"github.com/lotuscloud/hcp/persistence/postgres/pgtest"
 )
 
 // sqlBound is how long one question to the database may take, its restart included.
@@ -50,6 +53,11 @@ func (p *ControlPlane) rows(query string) ([][]string, error) {
 func (p *ControlPlane) Exec(statement string) error {
 	_, err := p.rows(statement)
 	return err
+}
+
+// HoldLocks is Exec in a transaction that stays open until release is called.
+func (p *ControlPlane) HoldLocks(t testing.TB, statement string) (release func()) {
+	return pgtest.HoldLocks(t, p.store, statement)
 }
 
 // sqlite3 is the program that reads the store of an embedded node.
