@@ -38,7 +38,7 @@ lint: ## lint the Go, shell and Python code in the files added after 99396fb
 check: ## run gofmt, vet, staticcheck, the architecture rules and the short tests; installs nothing
 	@deploy/ci/check.sh
 
-bench: ## run the benchmarks and update docs/performance.md (15 minutes; SECTION=, BASE=)
+bench: ## run the benchmarks and update docs/performance.md (about an hour; SECTION=, BASE=)
 	@deploy/ci/bench.sh
 
 chaos: ## kill hcpd 1,020 times under load, then check consistency (40 minutes)
