@@ -130,12 +130,14 @@ func TestAnUndoWithACopyBesideItEndsAndLeavesTheCopy(t *testing.T) {
 	// person with both. Which is the VM's own, its provider id says.
 	t.Parallel()
 	b := newBundle(t)
-	b.faults.Set(fault.Rule{Op: "Start", When: fault.Before, Err: refusedByProvider})
-	b.must(b.sim.Delay(context.Background(), "clone", 50*time.Millisecond))
-	v := b.newVM("web")
-	copied, err := b.sim.OOB(context.Background(), simapi.OOBRequest{Verb: "create", Name: "copy", Marker: string(v.ID)})
+	isCopied := make(chan struct{})
+	b.faults.Set(fault.Rule{Op: "Start", When: fault.Before, Err: refusedByProvider, Gate: isCopied})
+	// The VM is stored first, because a scan takes the marker of an unknown VM for a restored store and holds all jobs.
+	a := b.create("web")
+	copied, err := b.sim.OOB(context.Background(), simapi.OOBRequest{Verb: "create", Name: "copy", Marker: string(a.VM)})
 	b.must(err)
-	a := b.do(hcp.Command{Verb: hcp.VerbCreate, VM: v.ID, Create: &hcp.CreateVM{VM: v, Claim: v.Flavor.Sizes(), Start: true}})
+	b.swept()
+	close(isCopied)
 	job := b.final(a.Job)
 	if job.State != hcp.JobFailed || len(job.Residue) > 0 {
 		t.Fatalf("%s; residue %v", stepsOf(job), job.Residue)
