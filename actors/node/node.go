@@ -107,7 +107,8 @@ type Node struct {
 	freezes     atomic.Pointer[hcp.Freezes] // nil: not read yet
 	freezesDone chan struct{}
 
-	incarnation int64 // under which what runs was started; of the scan alone
+	incarnation int64       // under which what runs was started; of the scan alone
+	ownerChecks ownerChecks // used only by the scan
 	service     *cluster.Service
 	stopPeers   func()
 	rescan      chan struct{}

@@ -33,7 +33,7 @@ func (n *Node) scan() {
 	}
 	for {
 		changed := n.deps.Members.Changed() // taken before: a change in between is not missed
-		n.yield()
+		n.yield(n.ownerChecks.isDue(changed))
 		n.govern()
 		if now, total := clock.Read(n.deps.Clock); total == stepped {
 			n.wakeDue(now, scanLimit)

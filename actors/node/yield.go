@@ -8,13 +8,12 @@ import (
 	"github.com/lotuscloud/hcp/actors"
 	"github.com/lotuscloud/hcp/actors/internal/engine"
 	"github.com/lotuscloud/hcp/actors/provider"
-	"github.com/lotuscloud/hcp/cluster"
 	"github.com/lotuscloud/hcp/domain/hcp"
 )
 
 // yield lets go what this node runs and does not own any more. A new incarnation
 // owns nothing of the one before: it was lost, not handed over.
-func (n *Node) yield() {
+func (n *Node) yield(checksAll bool) {
 	incarnation := n.deps.Members.Self().Incarnation
 	isLost := n.incarnation != 0 && incarnation != n.incarnation
 	n.incarnation = incarnation
@@ -23,8 +22,8 @@ func (n *Node) yield() {
 			n.clusters.TellActive(id, provider.Yield{Lost: isLost})
 		}
 	}
-	if nodes := n.deps.Members.Nodes(); !isLost && len(nodes) == 1 && cluster.Owns(n.deps.Members, nodes[0]) {
-		return // The only node owns everything.
+	if !isLost && !checksAll {
+		return
 	}
 	for _, registry := range []*actors.Registry{n.vms, n.resources} {
 		for _, id := range registry.Active() {
