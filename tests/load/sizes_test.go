@@ -113,7 +113,7 @@ func (b *bench) rest(w *world, d time.Duration) float64 {
 // alone measures calls without what the node does at all times, so that the costs of few
 // and many VMs can be compared: its looks at all machines are told apart by standing.
 func (b *bench) alone(w *world, m *model, n int) map[string]cost {
-	w.grow(b, m, n, "--provider.inventory-interval", "1h")
+	w.grow(b, m, n, "--provider.inventory-interval", "1h", "--vm-metrics.disabled")
 	w.awaitFirstLooks(b)
 	costs := map[string]cost{}
 	lives(b, w, 16, 100, nil, func(string, figures) {}) // what happens only once is over
