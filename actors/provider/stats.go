@@ -58,7 +58,7 @@ func (a *Actor) collectStats() {
 	if interval == 0 || a.stats.cancel != nil || clk.Mono() < a.stats.next {
 		return
 	}
-	a.stats.next = clk.Mono() + interval
+	a.stats.next = a.deps.Metrics.Schedule(len(a.stored))
 	c := vmmetrics.Collection{At: clk.Now(), Mono: clk.Mono()}
 	if _, ok := drivers.As[drivers.StatsReader](a.driver); !ok || !a.reach.Reachable || len(a.stats.own) == 0 || a.isMoving || a.isDraining {
 		a.deps.Metrics.Record(a.id, c)

@@ -8,7 +8,7 @@ func (p *plane) openVMMetrics() (stop func(), err error) {
 	if p.cfg.VMMetrics.Disabled {
 		interval = 0
 	}
-	recorder := vmmetrics.NewRecorder(p.clock, interval, p.cfg.CallTimeout)
+	recorder := vmmetrics.NewRecorder(p.clock, interval, p.cfg.CallTimeout, p.cfg.VMMetrics.MaxSamples)
 	p.vmMetrics = &vmmetrics.Reader{Store: p.store, Bus: p.bus, Node: p.cfg.Node, Local: recorder, Owner: owners{p.members}.Owner}
 	return recorder.Serve(p.bus, p.cfg.Node)
 }

@@ -13,8 +13,9 @@ var _ drivers.StatsReader = (*Driver)(nil)
 // Stats yields the simulated load of each running VM, a page at a time.
 func (d *Driver) Stats(ctx context.Context, yield func(drivers.Stats) error) error {
 	var req simapi.StatsRequest
+	var a simapi.StatsAnswer
 	for {
-		var a simapi.StatsAnswer
+		a = simapi.StatsAnswer{Machines: a.Machines[:0]} // Each sample points into its own copy.
 		if err := d.api.call(ctx, simapi.OpStats, req, &a); err != nil {
 			return classify(simapi.OpStats, err)
 		}

@@ -98,7 +98,7 @@ func TestFillSaysWhyAVMHasNoSample(t *testing.T) {
 		}
 	}
 	off := NewVM(known("x", "c", hcp.PowerRunning))
-	if remoteReader(t, &fixture{Recorder: NewRecorder(f, 0, interval)}).Fill(t.Context(), []*VM{off}, false); off.Status != v1.MetricsDisabled {
+	if remoteReader(t, &fixture{Recorder: NewRecorder(f, 0, interval, 1)}).Fill(t.Context(), []*VM{off}, false); off.Status != v1.MetricsDisabled {
 		t.Errorf("without collection, the status is %s", off.Status)
 	}
 }

@@ -1,6 +1,8 @@
 package vmmetrics
 
 import (
+	"cmp"
+	"maps"
 	"slices"
 	"sort"
 	"sync"
@@ -14,19 +16,26 @@ import (
 // persistentAfter is how many collections in a row must fail before operators are warned.
 const persistentAfter = 3
 
+// perThousandVMs is how long after the start of a collection the node's next one may start.
+const perThousandVMs = 20 * time.Millisecond
+
 // Recorder holds the samples of the clusters that this node owns. It is safe for concurrent use.
 type Recorder struct {
-	clock    clock.Clock
-	interval time.Duration
-	maxAge   time.Duration
+	clock      clock.Clock
+	interval   time.Duration
+	maxAge     time.Duration
+	maxSamples int
 
 	mu       sync.RWMutex
 	clusters map[hcp.ClusterID]*history
+	booked   time.Duration // the end of the scheduled collections, on the monotonic clock
 }
 
 // NewRecorder returns a recorder for collections that take up to timeout. An interval of 0 turns them off.
-func NewRecorder(c clock.Clock, interval, timeout time.Duration) *Recorder {
-	return &Recorder{clock: c, interval: interval, maxAge: 2 * (interval + timeout), clusters: map[hcp.ClusterID]*history{}}
+// The histories of all VMs together have at most maxSamples, but each keeps its latest sample.
+func NewRecorder(c clock.Clock, interval, timeout time.Duration, maxSamples int) *Recorder {
+	return &Recorder{clock: c, interval: interval, maxAge: 2 * (interval + timeout), maxSamples: maxSamples,
+		clusters: map[hcp.ClusterID]*history{}}
 }
 
 // Interval is the time between the collections of a cluster. It is 0 if they are off, or if r is nil.
@@ -35,6 +44,17 @@ func (r *Recorder) Interval() time.Duration {
 		return 0
 	}
 	return r.interval
+}
+
+// Schedule returns when the next collection of a cluster with that many VMs is due, on the monotonic clock. It spreads
+// large clusters over the interval, because a collection buffers all its samples. Unlike a limit on concurrent
+// collections, this does not let a hypervisor that hangs delay the others.
+func (r *Recorder) Schedule(vms int) time.Duration {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	due := max(r.clock.Mono()+r.interval, r.booked)
+	r.booked = due + time.Duration(vms/1000)*perThousandVMs
+	return due
 }
 
 // Collection is the result of one interval. One that was skipped has neither samples nor an error.
@@ -50,8 +70,7 @@ type history struct {
 	last  int // the number of the latest collection
 	mono  time.Duration
 	times [historyLength]time.Time
-	vms   map[hcp.VMID]*series
-	ids   []hcp.VMID // the keys of vms, in order
+	vms   []*series // in the order of IDs
 
 	failures int // in a row
 	failure  Failure
@@ -63,35 +82,51 @@ func (r *Recorder) Record(cluster hcp.ClusterID, c Collection) {
 	defer r.mu.Unlock()
 	h := r.clusters[cluster]
 	if h == nil {
-		h = &history{vms: map[hcp.VMID]*series{}}
+		h = &history{}
 		r.clusters[cluster] = h
 	}
+	vms := 0
+	for _, other := range r.clusters {
+		vms += len(other.vms)
+	}
+	h.add(c, min(max(r.maxSamples/max(vms, 1), 1), historyLength))
+	h.recordResult(c)
+}
+
+// add records a collection, and keeps that many samples of each VM.
+func (h *history) add(c Collection, length int) {
 	h.last++
 	n, elapsed := h.last, c.Mono-h.mono
 	h.mono, h.times[n%historyLength] = c.Mono, c.At
-	known := len(h.ids)
+	for _, s := range h.vms {
+		s.advance(n, length)
+	}
+	added := map[hcp.VMID]*series{}
 	for _, sample := range c.Samples {
-		s := h.vms[sample.VM]
+		s := h.find(sample.VM)
 		if s == nil {
-			s = &series{first: n}
-			h.vms[sample.VM], h.ids = s, append(h.ids, sample.VM)
+			s = newSeries(sample.VM, n)
+			added[sample.VM] = s
 		}
 		s.add(n, sample, elapsed)
 	}
-	if len(h.ids) > known {
-		slices.Sort(h.ids)
+	if len(added) > 0 {
+		h.vms = slices.AppendSeq(h.vms, maps.Values(added))
+		slices.SortFunc(h.vms, func(a, b *series) int { return cmp.Compare(a.vm, b.vm) })
 	}
-	for id, s := range h.vms {
-		if n-s.last >= historyLength {
-			delete(h.vms, id)
-		} else if s.last != n {
-			s.points[n%historyLength] = emptyPoint()
-		}
+	h.vms = slices.DeleteFunc(h.vms, func(s *series) bool { return n-s.last >= historyLength })
+}
+
+// after returns the index of the first VM with a higher ID.
+func (h *history) after(vm hcp.VMID) int {
+	return sort.Search(len(h.vms), func(i int) bool { return h.vms[i].vm > vm })
+}
+
+func (h *history) find(vm hcp.VMID) *series {
+	if i := h.after(vm) - 1; i >= 0 && h.vms[i].vm == vm {
+		return h.vms[i]
 	}
-	if len(h.ids) > len(h.vms) {
-		h.ids = slices.DeleteFunc(h.ids, func(id hcp.VMID) bool { return h.vms[id] == nil })
-	}
-	h.recordResult(c)
+	return nil
 }
 
 func (h *history) recordResult(c Collection) {
@@ -128,27 +163,40 @@ func (r *Recorder) answer(q query) reply {
 	if h.failures >= persistentAfter {
 		out.Failure = new(h.failure)
 	}
-	if q.All {
-		ids := h.ids[sort.Search(len(h.ids), func(i int) bool { return h.ids[i] > q.After }):]
-		q.VMs = ids[:min(len(ids), q.pageSize())]
-	}
 	isFresh := r.clock.Mono()-h.mono <= r.maxAge
-	for _, id := range q.VMs {
-		if s := h.vms[id]; s != nil {
-			out.VMs = append(out.VMs, reading{VM: id, IsCurrent: isFresh && s.last == h.last, Latest: h.sample(s, s.last),
-				Run: s.run, Counters: s.accrued().view(), History: h.samples(s, q.History),
-				ReceivedBytes: orNil(s.totals[networkReceived]), SentBytes: orNil(s.totals[networkSent])})
-		}
+	for _, s := range h.selected(q) {
+		totals := s.onlyReported(s.known)
+		out.VMs = append(out.VMs, reading{VM: s.vm, IsCurrent: isFresh && s.last == h.last, Latest: h.sample(s, s.last),
+			Run: s.run, Counters: s.onlyReported(s.sums).view(), History: h.samples(s, q.History),
+			ReceivedBytes: orNil(totals[networkReceived]), SentBytes: orNil(totals[networkSent])})
 	}
 	return out
 }
 
+func (h *history) selected(q query) (vms []*series) {
+	if q.All {
+		vms = h.vms[h.after(q.After):]
+		return vms[:min(len(vms), q.pageSize())]
+	}
+	for _, id := range q.VMs {
+		if s := h.find(id); s != nil {
+			vms = append(vms, s)
+		}
+	}
+	return vms
+}
+
+// sample has only the time of a collection that the VM's history no longer covers.
 func (h *history) sample(s *series, n int) v1.VMSample {
-	return s.points[n%historyLength].view(h.times[n%historyLength])
+	at := h.times[n%historyLength]
+	if n < s.first {
+		return v1.VMSample{Time: at}
+	}
+	return s.at(n).view(at)
 }
 
 func (h *history) samples(s *series, wanted bool) (samples []v1.VMSample) {
-	for n := max(s.first, h.last-historyLength+1); wanted && n <= h.last; n++ {
+	for n := s.first; wanted && n <= h.last; n++ {
 		samples = append(samples, h.sample(s, n))
 	}
 	return samples

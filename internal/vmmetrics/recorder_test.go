@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"runtime"
+	"slices"
 	"testing"
 	"time"
 
@@ -27,7 +28,7 @@ func (f *fixture) Mono() time.Duration { return f.now }
 
 func newFixture() *fixture {
 	f := &fixture{}
-	f.Recorder = NewRecorder(f, interval, interval)
+	f.Recorder = NewRecorder(f, interval, interval, 1_000_000)
 	return f
 }
 
@@ -130,6 +131,68 @@ func TestHistoryIsBoundedAndShowsGaps(t *testing.T) {
 	}
 	if got := f.read("a"); got.VM != "" {
 		t.Errorf("a VM without samples is kept: %+v", got)
+	}
+}
+
+func TestHistoriesShareTheSampleLimit(t *testing.T) {
+	f, n := newFixture(), 0.0
+	f.maxSamples = 6
+	expect := func(collections int, want ...float64) {
+		t.Helper()
+		for range collections {
+			n++
+			f.collect(counted("a", "1", 0, 5*n*(n+1))) // The rate is n.
+		}
+		var got []float64
+		for _, s := range f.read("a").History {
+			got = append(got, *s.NetworkSentBytesPerSecond)
+		}
+		if !slices.Equal(got, want) {
+			t.Errorf("got the rates %v, want %v", got, want)
+		}
+	}
+	addElsewhere := func(vms int) {
+		for i := range vms {
+			f.Record("d", Collection{Samples: []Sample{counted(vmID(i), "1", 0, 0)}})
+		}
+	}
+	expect(8, 3, 4, 5, 6, 7, 8)
+	addElsewhere(1)
+	expect(1, 7, 8, 9)
+	addElsewhere(10)
+	expect(2, 11)
+	f.Forget("d")
+	expect(2, 11, 12, 13)
+}
+
+// The meter reads the totals only at every tenth collection.
+func TestTotalsOutlastAShortHistory(t *testing.T) {
+	f := newFixture()
+	f.maxSamples = 1
+	f.collect(counted("a", "1", 0, 700))
+	for range historyLength - 1 {
+		f.collect()
+	}
+	got := f.read("a")
+	if got.SentBytes == nil || *got.SentBytes != 700 || !got.Latest.Time.Equal(time.Unix(10, 0)) || got.IsCurrent {
+		t.Errorf("got %+v", got)
+	}
+}
+
+func TestOnlyLargeClustersAreSpreadOverTheInterval(t *testing.T) {
+	const gap = 400 * time.Millisecond
+	f := newFixture()
+	for i, c := range []struct {
+		now, want time.Duration
+		vms       int
+	}{
+		{0, interval, 999}, {0, interval, 20_000}, {0, interval + gap, 20_000}, {0, interval + 2*gap, 1},
+		{interval, 2 * interval, 20_000}, {interval + gap, 2*interval + gap, 20_000},
+	} {
+		f.now = c.now
+		if got := f.Schedule(c.vms); got != c.want {
+			t.Errorf("collection %d is due at %s, want %s", i, got, c.want)
+		}
 	}
 }
 

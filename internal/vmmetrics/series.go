@@ -5,10 +5,12 @@ import (
 	"time"
 
 	v1 "github.com/lotuscloud/hcp/api/v1"
+	"github.com/lotuscloud/hcp/domain/hcp"
 	"github.com/lotuscloud/hcp/drivers"
 )
 
-// historyLength is the number of collections that are kept.
+// historyLength is the most collections that are kept. A VM's last totals are kept that long even if its history is
+// shorter, so that the meter still reads them after the VM has stopped.
 const historyLength = 30
 
 // The quantities of a point. Those before memory accrue.
@@ -41,46 +43,69 @@ func emptyPoint() (p point) {
 	return p
 }
 
-// series is the history of one VM. Collections are numbered per cluster, and number n is at points[n%historyLength].
+// series is the history of one VM. Collections are numbered per cluster. The fields with pointers come first, because
+// the garbage collector scans up to the last one.
 type series struct {
-	run    string // It comes first, because the garbage collector scans up to the last pointer.
-	points [historyLength]point
-	first  int // the first collection that had the VM
-	last   int // the last one, from which run and totals are
-	totals counters
-	tally  [memory]tally
+	vm     hcp.VMID
+	run    string
+	points []point // a ring; see at
+	first  int     // no point is from a collection before this one
+	last   int     // the last collection that had the VM
+
+	known    counters     // the hypervisor's last known totals in run
+	reported [memory]bool // which of them the last sample had
+	// sums count what has accrued since the series began. Unlike the hypervisor's totals, they do not fall when a
+	// device is detached, which Prometheus would take for a restart from zero and show as a spike.
+	sums counters
 }
 
-// A tally counts what has accrued since the series began. Unlike the hypervisor's total, it does not fall when a
-// device is detached, which Prometheus would take for a restart from zero and show as a spike.
-type tally struct {
-	sum     float64
-	last    float64 // the hypervisor's last known total
-	hasLast bool
+// newSeries has room for collection n only. After a start, the size of the fleet is not known before the next one.
+func newSeries(vm hcp.VMID, n int) *series {
+	s := &series{vm: vm, points: make([]point, 1), first: n}
+	for i := range s.known {
+		s.known[i] = math.NaN()
+	}
+	return s
 }
 
-func (t *tally) add(total float64, hasRestarted bool) {
-	if hasRestarted {
-		t.last = 0
+func (s *series) at(n int) *point { return &s.points[n%len(s.points)] }
+
+// advance appends an empty point for collection n, and keeps the latest length points.
+func (s *series) advance(n, length int) {
+	s.first = max(s.first, n-length+1)
+	if len(s.points) != length {
+		resized := make([]point, length)
+		for i := s.first; i < n; i++ {
+			resized[i%length] = *s.at(i)
+		}
+		s.points = resized
 	}
-	if math.IsNaN(total) {
-		return
-	}
-	if t.hasLast {
-		t.sum += max(total-t.last, 0)
-	}
-	t.last, t.hasLast = total, true
+	*s.at(n) = emptyPoint()
 }
 
-// accrued returns the tallies of the totals that the last sample had.
-func (s *series) accrued() counters {
-	c := s.totals
-	for i, total := range c {
-		if !math.IsNaN(total) {
-			c[i] = s.tally[i].sum
+// onlyReported returns c without the quantities for which the last sample had no total.
+func (s *series) onlyReported(c counters) counters {
+	for i, isReported := range s.reported {
+		if !isReported {
+			c[i] = math.NaN()
 		}
 	}
 	return c
+}
+
+// count takes the next total of quantity i.
+func (s *series) count(i int, total float64, hasRestarted bool) {
+	isKnown := !math.IsNaN(s.known[i])
+	if hasRestarted && isKnown {
+		s.known[i] = 0
+	}
+	if s.reported[i] = !math.IsNaN(total); !s.reported[i] {
+		return
+	}
+	if isKnown {
+		s.sums[i] += max(total-s.known[i], 0)
+	}
+	s.known[i] = total
 }
 
 // add records the sample of collection n, which began elapsed after the one before.
@@ -88,18 +113,19 @@ func (s *series) add(n int, sample Sample, elapsed time.Duration) {
 	flows := [...]drivers.Flow{cpu: sample.CPUSeconds, diskRead: sample.DiskReadBytes, diskWritten: sample.DiskWrittenBytes,
 		networkReceived: sample.NetworkReceivedBytes, networkSent: sample.NetworkSentBytes}
 	var totals counters
+	before, hasRestarted := s.onlyReported(s.known), s.run != sample.Run
 	for i, f := range flows {
 		totals[i] = orNaN(f.Total)
-		s.tally[i].add(totals[i], s.run != sample.Run)
+		s.count(i, totals[i], hasRestarted)
 	}
-	continues := s.last == n-1 && n > s.first && s.run == sample.Run && elapsed > 0 && !hasFallen(s.totals, totals)
+	continues := s.last == n-1 && !hasRestarted && elapsed > 0 && !hasFallen(before, totals)
 
 	p := emptyPoint()
 	for i, f := range flows {
 		if f.PerSecond != nil {
 			p[i] = float32(orNaN(f.PerSecond))
 		} else if continues {
-			p[i] = float32((totals[i] - s.totals[i]) / elapsed.Seconds())
+			p[i] = float32((totals[i] - before[i]) / elapsed.Seconds())
 		}
 	}
 	if sample.VCPUs > 0 {
@@ -110,7 +136,7 @@ func (s *series) add(n int, sample Sample, elapsed time.Duration) {
 	if sample.MemoryBytes != nil {
 		p[memory] = float32(*sample.MemoryBytes)
 	}
-	s.points[n%historyLength], s.last, s.run, s.totals = p, n, sample.Run, totals
+	*s.at(n), s.last, s.run = p, n, sample.Run
 }
 
 // hasFallen reports a restart, which resets all counters even if some have already passed their old values.
