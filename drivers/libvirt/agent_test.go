@@ -81,6 +81,9 @@ func TestGuestAgentIsBestEffort(t *testing.T) {
 		}
 		_, err := d.Snapshots(t.Context(), ref)
 		l.must(err, "list the snapshots")
+		if names := one.virsh(t, "snapshot-list", "--name", ref.ID); strings.Contains(names, "crashed") {
+			t.Errorf("the closed driver took its snapshot: %s", names)
+		}
 		eventually(t, time.Minute, "the note of the freeze is removed", func() bool { return !strings.Contains(one.virsh(t, "dumpxml", ref.ID), "frozen") })
 		if isFrozen() {
 			t.Error("the guest is still frozen")

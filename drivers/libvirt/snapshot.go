@@ -208,6 +208,9 @@ func (d *Driver) TakeSnapshot(ctx context.Context, tok drivers.Token, ref hcp.Pr
 			if x.Description == disksOnly { // A revert discards the memory, and with it all unwritten data.
 				thaw, _ := d.freeze(ctx, m)
 				defer thaw()
+				if err := d.done.Err(); err != nil { // Close interrupts the freeze before it closes this connection.
+					return &errLink{err: err}
+				}
 				if err := drivers.MaySend(ctx); err != nil {
 					return err
 				}
