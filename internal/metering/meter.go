@@ -127,7 +127,7 @@ func (m *Meter) run(ctx context.Context) (more bool, err error) {
 		return true, m.seed(ctx)
 	}
 	now := m.Clock.Now()
-	if m.readTraffic(ctx, now); len(m.readings) > 0 || m.trafficAfter != "" {
+	if m.readTraffic(ctx, now); m.isReadingTraffic() {
 		return true, m.countTraffic(ctx)
 	}
 	if c.Unreachable > 0 && !m.rechecked.Equal(now.Truncate(time.Minute)) {
@@ -139,6 +139,10 @@ func (m *Meter) run(ctx context.Context) (more bool, err error) {
 // sweep handles the next page of the cursor's sweep.
 func (m *Meter) sweep(ctx context.Context) error {
 	c := m.cursor
+	if now := m.Clock.Now(); m.isReadingTraffic() && c.Sweep.awaitsTraffic(now, m.Period) {
+		m.readTraffic(ctx, now)
+		return m.countTraffic(ctx)
+	}
 	l, next, err := m.ledgerAfter(ctx, c.Sweep.After)
 	if err != nil {
 		return err

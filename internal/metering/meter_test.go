@@ -310,6 +310,33 @@ func TestTrafficIsAddedToTheIntervalBeforeItsPeriodEnds(t *testing.T) {
 	w.expect(uncounted, "0s-10m0s running", "10m0s- running")
 }
 
+func TestTheEndOfAPeriodWaitsForSlowClustersUpToALimit(t *testing.T) {
+	t.Parallel()
+	for slowClusters, want := range map[int][]string{
+		10: {"0s-10m0s running 10B", "10m0s- running 5B"},
+		50: {"0s-10m0s running 5B", "10m0s- running 10B"},
+	} {
+		w := newWorld(t)
+		vm := w.create()
+		w.config.Period = 10 * time.Minute
+		var minute int64 // in which the reading began
+		w.config.Traffic = func(_ context.Context, after hcp.ClusterID, yield func(Reading)) (hcp.ClusterID, error) {
+			if after == "" {
+				minute = int64(w.clock.now.Sub(noon).Minutes())
+			}
+			if minute == 10 && len(after) < slowClusters {
+				w.skip(3 * time.Second)
+				return after + "x", context.DeadlineExceeded
+			}
+			yield(Reading{VM: vm.ID, At: w.clock.now, Totals: map[hcp.Meter]int64{hcp.MeterNetworkReceivedBytes: minute}})
+			return "", nil
+		}
+		w.restart()
+		w.pass(16 * time.Minute)
+		w.expect(vm, want...)
+	}
+}
+
 func TestACounterResetIsNeitherNegativeNorCountedTwice(t *testing.T) {
 	t.Parallel()
 	a := account{state: state{Power: hcp.PowerRunning, Traffic: counters{At: noon}}}

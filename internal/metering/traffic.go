@@ -12,6 +12,9 @@ import (
 const (
 	trafficInterval = 5 * time.Minute
 	trafficTimeout  = 10 * time.Second
+	// trafficGrace is how long the end of a period waits for a reading in progress. It is below maxSilence, so that
+	// the wait is not taken for an outage.
+	trafficGrace = 2 * time.Minute
 )
 
 // Reading is one sample of a VM's traffic counters.
@@ -62,9 +65,15 @@ func (a *account) count(r Reading) {
 	}
 }
 
-// readTraffic fetches the readings if they are due. One is due at the end of each period, whose intervals are then
-// still open for the time of grace. It reads one cluster at a time, so that neither its memory nor its duration grows
-// with the fleet.
+func (m *Meter) isReadingTraffic() bool { return len(m.readings) > 0 || m.trafficAfter != "" }
+
+// awaitsTraffic reports whether a sweep has not begun and may still wait for the traffic of its intervals.
+func (s sweep) awaitsTraffic(now time.Time, period time.Duration) bool {
+	return !s.End && s.After == "" && now.Sub(s.At) < min(trafficGrace, period/2)
+}
+
+// readTraffic fetches the readings if they are due. One is due at the end of each period, before its intervals are
+// closed. It reads one cluster at a time, so that neither its memory nor its duration grows with the fleet.
 func (m *Meter) readTraffic(ctx context.Context, now time.Time) {
 	if m.Traffic == nil || len(m.readings) > 0 {
 		return
