@@ -15,6 +15,7 @@ func (d *Driver) Stats(ctx context.Context, yield func(drivers.Stats) error) err
 	var req simapi.StatsRequest
 	var a simapi.StatsAnswer
 	for {
+		clear(a.Machines)
 		a = simapi.StatsAnswer{Machines: a.Machines[:0]} // Each sample points into its own copy.
 		if err := d.api.call(ctx, simapi.OpStats, req, &a); err != nil {
 			return classify(simapi.OpStats, err)

@@ -16,8 +16,8 @@ import (
 // persistentAfter is how many collections in a row must fail before operators are warned.
 const persistentAfter = 3
 
-// perThousandVMs is how long after the start of a collection the node's next one may start.
-const perThousandVMs = 20 * time.Millisecond
+// gapPerVM is how long each VM of a collection delays the start of the node's next one.
+const gapPerVM = 20 * time.Microsecond
 
 // Recorder holds the samples of the clusters that this node owns. It is safe for concurrent use.
 type Recorder struct {
@@ -47,13 +47,13 @@ func (r *Recorder) Interval() time.Duration {
 }
 
 // Schedule returns when the next collection of a cluster with that many VMs is due, on the monotonic clock. It spreads
-// large clusters over the interval, because a collection buffers all its samples. Unlike a limit on concurrent
+// the clusters over the interval, because a collection buffers all its samples. Unlike a limit on concurrent
 // collections, this does not let a hypervisor that hangs delay the others.
 func (r *Recorder) Schedule(vms int) time.Duration {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	due := max(r.clock.Mono()+r.interval, r.booked)
-	r.booked = due + time.Duration(vms/1000)*perThousandVMs
+	r.booked = due + time.Duration(vms)*gapPerVM
 	return due
 }
 
@@ -163,7 +163,9 @@ func (r *Recorder) answer(q query) reply {
 	if h.failures >= persistentAfter {
 		out.Failure = new(h.failure)
 	}
-	isFresh := r.clock.Mono()-h.mono <= r.maxAge
+	now := r.clock.Mono()
+	backlog := max(r.booked-now-r.interval, 0) // It lengthens the interval.
+	isFresh := now-h.mono <= r.maxAge+2*backlog
 	for _, s := range h.selected(q) {
 		totals := s.onlyReported(s.known)
 		out.VMs = append(out.VMs, reading{VM: s.vm, IsCurrent: isFresh && s.last == h.last, Latest: h.sample(s, s.last),

@@ -179,19 +179,34 @@ func TestTotalsOutlastAShortHistory(t *testing.T) {
 	}
 }
 
-func TestOnlyLargeClustersAreSpreadOverTheInterval(t *testing.T) {
+func TestClustersAreSpreadOverTheIntervalBySize(t *testing.T) {
 	const gap = 400 * time.Millisecond
 	f := newFixture()
 	for i, c := range []struct {
 		now, want time.Duration
 		vms       int
 	}{
-		{0, interval, 999}, {0, interval, 20_000}, {0, interval + gap, 20_000}, {0, interval + 2*gap, 1},
+		{0, interval, 0}, {0, interval, 20_000}, {0, interval + gap, 20_000}, {0, interval + 2*gap, 500},
+		{0, interval + 2*gap + gap/40, 1},
 		{interval, 2 * interval, 20_000}, {interval + gap, 2*interval + gap, 20_000},
 	} {
 		f.now = c.now
 		if got := f.Schedule(c.vms); got != c.want {
 			t.Errorf("collection %d is due at %s, want %s", i, got, c.want)
+		}
+	}
+}
+
+func TestSampleStaysCurrentWhileItsClusterWaitsItsTurn(t *testing.T) {
+	f := newFixture()
+	f.collect(counted("a", "1", 0, 0))
+	for range 6 {
+		f.Schedule(int(interval / gapPerVM))
+	}
+	for i := range 6 {
+		f.now += interval
+		if f.Schedule(int(interval / gapPerVM)); !f.read("a").IsCurrent {
+			t.Fatalf("the sample expired after %d of 6 intervals", i+1)
 		}
 	}
 }

@@ -44,7 +44,7 @@ func emptyPoint() (p point) {
 }
 
 // series is the history of one VM. Collections are numbered per cluster. The fields with pointers come first, because
-// the garbage collector scans up to the last one.
+// the garbage collector can stop after the last one.
 type series struct {
 	vm     hcp.VMID
 	run    string
