@@ -64,7 +64,10 @@ func TestHcpdCommands(t *testing.T) {
 		// The help of hcpd shows no types, so the check is that each flag still accepts its old default.
 		var args strings.Builder
 		for _, m := range matches("^\\| \\S+ \\| `(--\\S+)` \\| \\S+ \\| `([^$`]+)` \\|", readFile(t, *recordFrom, "docs/operators/configuration.md")) {
-			args.WriteString(m[1] + strings.TrimSuffix("="+m[2], "=false") + "\n")
+			if m[2] == "false" { // A switch also works without a value, and the default then turns it off again.
+				args.WriteString(m[1] + "\n")
+			}
+			args.WriteString(m[1] + "=" + m[2] + "\n")
 		}
 		writeFile(t, args.String(), dir, "hcpd-args.txt")
 	}, func(t *testing.T, dir string) {

@@ -10,12 +10,12 @@ import (
 )
 
 // growingList matches the lists that may gain items, either when hcpd starts or in a later release.
-var growingList = regexp.MustCompile(`(/(audit|history|roles|role-bindings)(\?.*)?\.items|(/roles|/whoami).*\.actions|\.lines)$`)
+var growingList = regexp.MustCompile(`(/(audit|history|roles|role-bindings|intervals)(\?.*)?\.items|(/roles|/whoami).*\.actions|\.lines)$`)
 
 // ignoredFields returns the fields of a recorded object that are not compared, because they are
 // prose or because opening the store changes them.
 func ignoredFields(object map[string]any) []string {
-	ignored := []string{"text", "hint", "observed_at", "last_seen"}
+	ignored := []string{"text", "hint", "observed_at", "last_seen", "metered_through"}
 	switch {
 	case object["driver"] != nil: // The check connects the cluster to a new hypervisor process.
 		return append(ignored, "endpoint", "info", "reachability", "updated_at")

@@ -8,7 +8,7 @@ import (
 	"testing"
 )
 
-// names maps a command, setting, error code, metric or alert to the properties it must keep.
+// names maps a command, setting, error code, metric, alert, event or argument to the properties it must keep.
 // A baseline stores one "name: property property" line for each.
 type names map[string][]string
 
@@ -81,5 +81,7 @@ func documentedNames(t *testing.T, source string) names {
 			n[page.kind+" "+row[1]] = strings.Fields(pattern.ReplaceAllString(row[0], page.properties))
 		}
 	}
+	addEventNames(t, n, source)
+	addInterfaceNames(t, n, source)
 	return n
 }

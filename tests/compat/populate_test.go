@@ -23,11 +23,17 @@ func newVM(name string) string {
 	return fmt.Sprintf(`{"name": %q, "image": "tiny", "flavor": "small", "user_data": "#cloud-config\n"}`, name)
 }
 
-// populate stores at least one record of every kind. Extend it when a release adds a kind, and
-// add the routes that show the new kind to readAll.
+// populate stores at least one record of every kind. Extend it when a release adds a kind;
+// checkCoverage reports those that are missing.
 func (s *site) populate(r *recording) {
 	s.populateInfrastructure()
 	s.populateTenancy(r)
+	s.populateHosts()
+	s.populateProviders()
+	s.populateNetworking()
+	s.populateStorage()
+	s.populateBackups()
+	s.populateEvents()
 	s.populateVMs(r)
 
 	// This job has cloned its VM and cannot power it on. The freeze holds it until a check lifts it.
@@ -41,7 +47,7 @@ func (s *site) populate(r *recording) {
 
 func (s *site) populateInfrastructure() {
 	s.call("POST /v1/ops/clusters", fmt.Sprintf(`{"name": "lab", "driver": "sim", "endpoint": %q,
-		"options": {"settle_time": "1ms"}, "credentials": {"user": "hcp", "password": %q}}`, s.simURL, simPassword))
+		"options": {"settle_time": "1ms", "ovn_bridge": "br-int"}, "credentials": {"user": "hcp", "password": %q}}`, s.simURL, simPassword))
 	s.call("POST /v1/ops/zones", `{"name": "a", "region": "eu", "members": [{"cluster": "lab", "cpu_ratio": 8, "labels": {"disk": "ssd"}}]}`)
 	s.call("POST /v1/ops/networks", `{"name": "back", "zone": "a", "cidr": "10.7.0.0/24", "gateway": "10.7.0.1",
 		"dns": ["10.7.0.2"], "clusters": {"lab": "private"}}`)

@@ -1,12 +1,12 @@
 #!/usr/bin/env bash
 # record.sh COMMIT: builds the release at COMMIT and records its compatibility baseline in
-# tests/compat/testdata. It needs the git history, PostgreSQL and pg_dump.
+# tests/compat/testdata. It needs the git history, PostgreSQL, pg_dump, restic, qemu-img and OpenTofu.
 # shellcheck source=deploy/ci/lib.sh
 . "$(dirname "$0")/../../deploy/ci/lib.sh"
 [ $# = 1 ] || die "usage: tests/compat/record.sh COMMIT"
 need_go
 commit=$(git rev-parse --verify "$1^{commit}")
-target=$PWD/tests/compat/testdata/${commit:0:7}
+target=$PWD/tests/compat/testdata/${commit:0:8}
 [ ! -e "$target" ] || die "the baseline $target exists" "delete it first to record it again"
 
 work=$(mktemp -d)
@@ -19,14 +19,11 @@ go build -C "$work/source" -buildvcs=false -o "$work/bin/" \
 ln "$work/bin/hcpd" "$work/bin/hcpd-clock"
 
 flags=(-record-from "$work/source" -record-to "$work/baseline")
-HCPTEST_BIN=$work/bin HCP_REQUIRE_POSTGRES=1 go test -count 1 ./tests/compat "${flags[@]}"
-if [ ! -d "$work/source/domain/hcp" ]; then
-  # apidiff reports a moved type despite its alias, so a release with the domain at the root is recorded after the same move.
-  mkdir -p "$work/source/domain/hcp"
-  mv "$work"/source/*.go "$work/source/domain/hcp"
-  find "$work/source" -name '*.go' -exec sed -i 's#"github.com/lotuscloud/hcp"#"github.com/lotuscloud/hcp/domain/hcp"#' {} +
-fi
+export HCPTEST_BIN=$work/bin HCP_REQUIRE_POSTGRES=1 HCP_REQUIRE_TOOLS=1
+# Each step reads what the one before it wrote: the routes, and then the names of the Terraform resources.
 go test -C tests/compat/api -count 1 . "${flags[@]}"
+go test -count 1 -skip TestProgramsReportTheirModuleVersion ./tests/compat "${flags[@]}"
+go test -count 1 -run TestTerraformStatesOfReleasesHaveAnEmptyPlan ./tests/iac "${flags[@]}"
 mkdir -p "${target%/*}"
 mv "$work/baseline" "$target"
 say "recorded $target"

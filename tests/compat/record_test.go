@@ -20,10 +20,11 @@ type recording struct {
 	Freeze              string         // ID of the freeze that holds the unfinished job
 	Replay              any            // response to a repeated createWeb
 	Responses           map[string]any // by API path
+	Kinds               []string       // collections of the kinds in GET /v1/kinds
 }
 
 // recordStore populates a store and writes it to ENGINE.zip with its backup, its key, the state of
-// the simulated hypervisor and the recording.
+// the simulated hypervisor, the repository of its VM backups and the recording.
 func recordStore(t *testing.T, program, engine, target string) {
 	s := newSite(t, program, t.TempDir(), engine, recordedAt)
 	stopSim := s.startSim()
@@ -38,7 +39,8 @@ func recordStore(t *testing.T, program, engine, target string) {
 	s.populate(&r)
 	s.await("/v1/ops/policies/count-stops/report", "items.0.count", "1")
 	s.await("/v1/ops/audit/chain", "unsealed", "<nil>")
-	r.Responses = s.readAll(&r)
+	r.Kinds = s.kinds()
+	r.Responses = s.readAll(&r, collections(t, target))
 	// Nothing can listen on port 0, so whoever opens the store connects to no other process.
 	s.call("PATCH "+cluster, `{"endpoint": "http://127.0.0.1:0", "unchecked": true}`)
 	stopServer()
@@ -76,7 +78,7 @@ func extractStore(t *testing.T, baseline, engine string) (dir string, r recordin
 }
 
 // readAll returns the responses of the routes that show stored records, by path.
-func (s *site) readAll(r *recording) map[string]any {
+func (s *site) readAll(r *recording, collections []string) map[string]any {
 	responses := map[string]any{}
 	read := func(path string) any {
 		responses[path] = s.call("GET "+path, "")
@@ -93,7 +95,10 @@ func (s *site) readAll(r *recording) map[string]any {
 		"/v1/ops/networks":         {"/v1/ops/networks/*/addresses"},
 		"/v1/ops/vms":              {"/v1/ops/vms/*"},
 		"/v1/ops/vms?deleted=true": {"/v1/ops/vms/*"},
-		"/v1/ops/jobs":             {"/v1/ops/jobs/*"},
+		"/v1/ops/jobs" + fullPage:  {"/v1/ops/jobs/*"},
+		"/v1/ops/gpu-pools":        {"/v1/ops/gpu-pools/*"},
+		"/v1/ops/ip-pools":         {"/v1/ops/ip-pools/*/addresses"},
+		project + "/subscriptions": {project + "/subscriptions/*/secret", project + "/subscriptions/*/deliveries"},
 		project + "/vms":           {project + "/vms/*/snapshots", project + "/vms/*/volumes"},
 	} {
 		for _, item := range items(read(list)) {
@@ -102,11 +107,16 @@ func (s *site) readAll(r *recording) map[string]any {
 			}
 		}
 	}
-	for _, path := range []string{"clusters", "zones", "flavors", "images", "roles", "role-bindings", "groups", "users",
-		"service-accounts", "freezes", "system/data-keys", "history" + fullPage, "audit" + fullPage} {
+	for _, path := range collections {
+		if strings.HasSuffix(path, "/jobs") {
+			path += fullPage
+		}
+		read(path)
+	}
+	for _, path := range []string{"system/data-keys", "hosts", "usage/intervals" + fullPage, "history" + fullPage, "audit" + fullPage} {
 		read("/v1/ops/" + path)
 	}
-	for _, path := range []string{"quota", "volumes", "reservations", "placement-groups"} {
+	for _, path := range []string{"quota", "graph", "backup-key"} {
 		read(project + "/" + path)
 	}
 	read("/v1/whoami")

@@ -72,7 +72,8 @@ func (s *site) hcpd(args ...string) *exec.Cmd {
 	if s.store != "" {
 		cmd.Args = append(cmd.Args, "--store", s.store)
 	}
-	cmd.Env = append(harness.CleanEnv(), "CLOCK_ERROR="+s.clock)
+	cmd.Dir = s.dir // See targetFolder.
+	cmd.Env = append(harness.CleanEnv(), "CLOCK_ERROR="+s.clock, "HCP_NOTIFY__ALLOWED_NETWORKS=127.0.0.1")
 	return cmd
 }
 

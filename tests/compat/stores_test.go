@@ -6,6 +6,7 @@ import (
 	"net/http"
 	"net/url"
 	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
@@ -21,12 +22,14 @@ func TestStores(t *testing.T) {
 		for _, c := range []struct {
 			name, from, to string
 			backup         bool
+			// repository restores a VM backup, which takes seconds. It is set once for each recorded repository.
+			repository bool
 		}{
-			{"SQLite store", "sqlite", "sqlite", false},
-			{"PostgreSQL store", "postgres", "postgres", false},
-			{"SQLite backup", "sqlite", "sqlite", true},
-			{"PostgreSQL backup", "postgres", "postgres", true},
-			{"SQLite backup into PostgreSQL", "sqlite", "postgres", true},
+			{"SQLite store", "sqlite", "sqlite", false, true},
+			{"PostgreSQL store", "postgres", "postgres", false, false},
+			{"SQLite backup", "sqlite", "sqlite", true, false},
+			{"PostgreSQL backup", "postgres", "postgres", true, true},
+			{"SQLite backup into PostgreSQL", "sqlite", "postgres", true, false},
 		} {
 			t.Run(c.name, func(t *testing.T) {
 				t.Parallel()
@@ -41,6 +44,15 @@ func TestStores(t *testing.T) {
 				s.checkResponses(r)
 				s.checkAccess(r)
 				s.checkWrites(r)
+				if filepath.Base(baseline) != firstRelease {
+					checkCoverage(t, baseline, r)
+					s.checkKinds(r)
+					s.checkResourceWrites()
+					if c.repository {
+						s.checkRepository()
+					}
+				}
+				s.checkQuota()
 				s.checkAuditChain()
 			})
 		}
@@ -106,6 +118,9 @@ func (s *site) checkWrites(r recording) {
 	s.runJob("POST "+vms+"/stopped/start", "")
 	s.runJob("POST "+vms+"/web/snapshots/before-upgrade/revert", "")
 	s.runJob("DELETE "+vms+"/paused?now=true", "")
+}
+
+func (s *site) checkQuota() {
 	if drift := s.call("GET "+project+"/quota/verify", ""); text(drift, "drift") != "0" {
 		s.t.Errorf("quota counters do not match the VMs: %v", drift)
 	}
