@@ -7,13 +7,13 @@ import (
 	"errors"
 	"maps"
 	"net/http"
-	"runtime/debug"
 	"slices"
 	"strings"
 	"time"
 
 	"github.com/lotuscloud/hcp/api/client"
 	"github.com/lotuscloud/hcp/domain/hcp"
+	"github.com/lotuscloud/hcp/internal/buildinfo"
 	"github.com/lotuscloud/hcp/internal/textfile"
 )
 
@@ -21,15 +21,7 @@ import (
 var buildVersion = ""
 
 // Version is the version of this program.
-func Version() string {
-	if buildVersion != "" {
-		return buildVersion
-	}
-	if info, ok := debug.ReadBuildInfo(); ok && info.Main.Version != "" && info.Main.Version != "(devel)" {
-		return info.Main.Version
-	}
-	return "dev"
-}
+func Version() string { return buildinfo.Version(buildVersion) }
 
 // connect makes the client of a target. Nothing is sent before the first call.
 func (a *app) connect(t target) (*client.Client, error) {

@@ -104,7 +104,7 @@ func (b *backups) create(file string) (err error) {
 		return err
 	}
 	defer func() { err = errors.Join(err, from.Close()) }()
-	m, err := backup.Create(b.ctx, from, file, version, now)
+	m, err := backup.Create(b.ctx, from, file, programVersion(), now)
 	if err != nil {
 		return err
 	}

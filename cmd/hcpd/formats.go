@@ -16,7 +16,7 @@ func (p *plane) admitFormats(ctx context.Context) error {
 	}
 	p.formats, err = cluster.AdmitFormats(ctx, cluster.FormatSwitchDeps{
 		Store: p.store, Clock: p.clock, NewID: p.ids.New, Log: p.log, InstallationID: id,
-		Node: p.cfg.Node, Version: version, Formats: p.kinds.Formats(), Hold: p.cfg.HoldFormats, IsAlone: !p.cfg.IsShared(),
+		Node: p.cfg.Node, Version: programVersion(), Formats: p.kinds.Formats(), Hold: p.cfg.HoldFormats, IsAlone: !p.cfg.IsShared(),
 	})
 	return err
 }

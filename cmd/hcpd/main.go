@@ -22,9 +22,6 @@ import (
 	"github.com/lotuscloud/hcp/internal/kinds"
 )
 
-// version is set by the linker.
-var version = "dev"
-
 func main() {
 	tuneGC()
 	var stdout, stderr io.Writer = os.Stdout, os.Stderr
@@ -55,7 +52,7 @@ func run(ctx context.Context, args, environ []string, stdout, stderr io.Writer) 
 		case "sim":
 			return runSim(ctx, args[1:], stdout, stderr)
 		case "version", "--version":
-			_, err := fmt.Fprintln(stdout, "hcpd", version)
+			_, err := fmt.Fprintln(stdout, "hcpd", programVersion())
 			return err
 		case "help":
 			args = []string{"--help"}

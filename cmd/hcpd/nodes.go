@@ -47,7 +47,7 @@ func (alone) Ready() error { return nil }
 // enroll prepares the node's membership; join makes it a member once it can answer.
 func (p *plane) enroll(ctx context.Context) (join func(context.Context) error, err error) {
 	if !p.cfg.IsShared() {
-		solo, err := cluster.JoinSolo(ctx, p.store, p.cfg.Node, version)
+		solo, err := cluster.JoinSolo(ctx, p.store, p.cfg.Node, programVersion())
 		if err != nil {
 			return nil, err
 		}
@@ -59,7 +59,7 @@ func (p *plane) enroll(ctx context.Context) (join func(context.Context) error, e
 	}
 	register, err := cluster.NewRegister(cluster.RegisterDeps{
 		Store: p.store, Bus: p.bus, Clock: p.clock, HearTime: p.steady.Hear, Jitter: jitter, Log: p.log,
-		Node: p.cfg.Node, Version: version, PeerAddr: p.peers.address, Policy: cluster.DefaultPolicy(),
+		Node: p.cfg.Node, Version: programVersion(), PeerAddr: p.peers.address, Policy: cluster.DefaultPolicy(),
 	})
 	if err != nil {
 		return nil, err

@@ -15,11 +15,13 @@ import (
 // openObserver makes what counts and traces. Traces go nowhere unless the configuration or
 // the standard OTEL_ variables name a place.
 func (p *plane) openObserver(ctx context.Context) (err error) {
-	p.tracer, err = observability.OpenTracer(ctx, observability.TraceConfig{File: p.cfg.TraceFile, Node: p.cfg.Node, Version: version, Getenv: os.Getenv, Log: p.log})
+	p.tracer, err = observability.OpenTracer(ctx, observability.TraceConfig{
+		File: p.cfg.TraceFile, Node: p.cfg.Node, Version: programVersion(), Getenv: os.Getenv, Log: p.log,
+	})
 	if err != nil {
 		return err
 	}
-	p.observer = observability.NewObserver(version, p.tracer)
+	p.observer = observability.NewObserver(programVersion(), p.tracer)
 	for _, k := range p.kinds {
 		p.observer.InitJobKinds(k.JobKinds())
 	}

@@ -221,7 +221,7 @@ func serve(ctx context.Context, cfg config.Config, registered kind.Registry, std
 	if err := p.firstRun(ctx, stdout, stderr, admin); err != nil {
 		return errors.Join(err, p.stop(admin))
 	}
-	p.log.Info("hcpd started", "url", p.apiURL, "admin", p.adminURL, "data", cfg.Data, "version", version)
+	p.log.Info("hcpd started", "url", p.apiURL, "admin", p.adminURL, "data", cfg.Data, "version", programVersion())
 	p.notify("READY=1")
 	go p.watchdog(ctx)
 	select {
@@ -332,7 +332,7 @@ func (p *plane) startAPI(ctx context.Context) (err error) {
 	access := p.cfg.Access
 	p.api, err = api.New(ctx, api.Deps{
 		Store: p.store, Commander: p.router, Wakes: p.wakes, Images: p.images(), Consoles: consoles{p}, Nodes: owners{p.members}, Engine: p.engine(), Keep: api.Keep{History: p.cfg.HistoryKeep, Audit: p.cfg.AuditKeep}, Issuer: p.issuer, Sealer: p.sealer, Keyring: p.envelope,
-		Clock: p.clock, IDs: p.ids, Log: p.log, Version: version, Kinds: p.kinds, Admission: p.admission,
+		Clock: p.clock, IDs: p.ids, Log: p.log, Version: programVersion(), Kinds: p.kinds, Admission: p.admission,
 		VMMetrics: p.vmMetrics, Notifier: p.notifier, Setup: p.setup(),
 		EventConsumers: p.eventConsumers(), SubscriberURL: p.subscriberURL(),
 		Metrics: func(o api.Observation) { p.observer.Answered(observability.Request(o)) },

@@ -11,16 +11,17 @@ import (
 
 	v1 "github.com/lotuscloud/hcp/api/v1"
 	"github.com/lotuscloud/hcp/cmd/terraform-provider-lotuscloud/internal/provider"
+	"github.com/lotuscloud/hcp/internal/buildinfo"
 )
 
 // version is set by the linker.
-var version = "dev"
+var version = ""
 
 func main() {
 	debug := flag.Bool("debug", false, "run under a debugger, and print the setting that attaches Terraform")
 	flag.Parse()
 	options := providerserver.ServeOpts{Address: provider.Address, Debug: *debug}
-	if err := providerserver.Serve(context.Background(), provider.New(version, v1.Kinds()), options); err != nil {
+	if err := providerserver.Serve(context.Background(), provider.New(buildinfo.Version(version), v1.Kinds()), options); err != nil {
 		log.Fatal(err)
 	}
 }

@@ -1,0 +1,8 @@
+package main
+
+import "github.com/lotuscloud/hcp/internal/buildinfo"
+
+// version is set by the linker. Read it through programVersion.
+var version = ""
+
+func programVersion() string { return buildinfo.Version(version) }
