@@ -16,7 +16,11 @@ import (
 )
 
 func TestTheReplicatedStreamSurvivesAnUpgradeAndTheLossOfEachNode(t *testing.T) {
-	p := harness.StartPlane(t, harness.PlaneOptions{Nodes: 3, NATS: harness.NATSByRoutes, Previous: true})
+	fromEachRelease(t, upgradeTheReplicatedStream)
+}
+
+func upgradeTheReplicatedStream(t *testing.T, opt harness.PlaneOptions) {
+	p := harness.StartPlane(t, opt)
 	stop := togglePower(t, p, 1)
 	addresses := []string{harness.FreeAddress(t), harness.FreeAddress(t), harness.FreeAddress(t)}
 	for i, n := range p.Nodes {

@@ -9,8 +9,8 @@ import (
 
 // CP12: a cluster that was taken over must keep one owner when its nodes freeze, die or are downgraded.
 func TestTakenOverClusterKeepsOneOwner(t *testing.T) {
-	p := harness.StartPlane(t, harness.PlaneOptions{Nodes: 3, NATS: harness.NATSByRoutes, Apart: true, Previous: true, Env: map[string]string{
-		"HCP_TAKEOVER__DELAY": "1s", "HCP_TAKEOVER__HOLD_DOWN": "1h", "HCP_PROVIDER__CALL_TIMEOUT": "3s"}})
+	p := harness.StartPlane(t, harness.PlaneOptions{Nodes: 3, NATS: harness.NATSByRoutes, Apart: true, FirstRelease: true,
+		Env: map[string]string{"HCP_TAKEOVER__DELAY": "1s", "HCP_TAKEOVER__HOLD_DOWN": "1h", "HCP_PROVIDER__CALL_TIMEOUT": "3s"}})
 	restart := func(n *harness.Node) {
 		must(t, n.Terminate(takeoverBound))
 		must(t, n.Start())
@@ -46,7 +46,7 @@ func TestTakenOverClusterKeepsOneOwner(t *testing.T) {
 	p.AwaitMembers(3)
 	second.P.Made(t, "after-kill")
 
-	t.Log("A node of the previous release joins. It sends requests to the default owner, so the override must end.")
+	t.Log("A node of the first release joins. It sends requests to the default owner, so the override must end.")
 	sim.Host.Mend(home.Host)
 	second.Downgrade()
 	restart(second)

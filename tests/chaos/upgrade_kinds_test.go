@@ -11,17 +11,21 @@ import (
 
 const publicKey = "ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIL/jJTw3QbABpdweXKOcmTq/eknzF47gImZ9xtpWNoDv alice@example.org"
 
-func createSSHKey(n *harness.Node) harness.Response {
-	return n.P.Post("/ssh-keys", "", map[string]any{"name": "via-" + n.Name, "public_key": publicKey})
+func createSSHKey(n *harness.Node, phase string) harness.Response {
+	return n.P.Post("/ssh-keys", "", map[string]any{"name": phase + "-" + n.Name, "public_key": publicKey})
 }
 
 // checkMixedReleases checks the API while only some nodes are upgraded. phase makes the names of its VMs unique.
-func checkMixedReleases(t *testing.T, p *harness.ControlPlane, phase string, upgraded ...*harness.Node) {
+func checkMixedReleases(t *testing.T, p *harness.ControlPlane, opt harness.PlaneOptions, phase string, upgraded ...*harness.Node) {
 	t.Helper()
-	for _, n := range upgraded {
-		if r := createSSHKey(n); r.Reason() != "upgrade_incomplete" {
-			t.Errorf("%s: an SSH key at %s: %s", phase, n.Name, r)
+	if opt.FirstRelease {
+		for _, n := range upgraded {
+			if r := createSSHKey(n, phase); r.Reason() != "upgrade_incomplete" {
+				t.Errorf("%s: an SSH key at %s: %s", phase, n.Name, r)
+			}
 		}
+	} else {
+		checkKindsAreOn(t, p, phase)
 	}
 	// Each node submits bulk operations for a cluster of every node, and the next node reads their results.
 	for i, n := range p.Nodes {
@@ -62,11 +66,11 @@ func awaitBulk(t *testing.T, n *harness.Node, id hcp.BulkID) (bulk v1.Bulk) {
 }
 
 // checkKindsAreOn creates an SSH key at each node and reads it at the next one.
-func checkKindsAreOn(t *testing.T, p *harness.ControlPlane) {
+func checkKindsAreOn(t *testing.T, p *harness.ControlPlane, phase string) {
 	t.Helper()
 	for i, n := range p.Nodes {
 		harness.Eventually(t, jobBound, n.Name+" accepts SSH keys", func() string {
-			r := createSSHKey(n)
+			r := createSSHKey(n, phase)
 			if r.Reason() == "upgrade_incomplete" {
 				return r.String()
 			}
@@ -75,7 +79,7 @@ func checkKindsAreOn(t *testing.T, p *harness.ControlPlane) {
 			}
 			return ""
 		})
-		if r := p.Nodes[(i+1)%len(p.Nodes)].P.Get("/ssh-keys/via-" + n.Name); r.Status != http.StatusOK {
+		if r := p.Nodes[(i+1)%len(p.Nodes)].P.Get("/ssh-keys/" + phase + "-" + n.Name); r.Status != http.StatusOK {
 			t.Errorf("the SSH key that %s stored: %s", n.Name, r)
 		}
 	}

@@ -16,15 +16,31 @@ import (
 // under load. The first new one changes the schema below the old ones; from then on clusters
 // and their VMs go from old to new nodes and back, and callers talk to both. No job is lost or
 // fails, and callers hear nothing worse than 503 with the time to come back. An old node that
-// is restarted meanwhile comes back. Bulk operations work on every node throughout. SSH keys are
-// refused until the last node is upgraded, and once one is stored an old node can no longer start.
+// is restarted meanwhile comes back. Bulk operations work on every node throughout. Beside the
+// first release, SSH keys are refused until the last node is upgraded, and once one is stored an old
+// node can no longer start. Beside a later release, they work throughout.
 func TestI10_NodesOfTwoReleasesServeTogether(t *testing.T) {
 	if testing.Short() {
 		t.Skip("a minute of load")
 	}
+	fromEachRelease(t, upgradeUnderLoad)
+}
+
+// fromEachRelease runs a test with the options of three nodes of the first release, and then of the previous one.
+func fromEachRelease(t *testing.T, test func(*testing.T, harness.PlaneOptions)) {
+	t.Run("first", func(t *testing.T) {
+		test(t, harness.PlaneOptions{Nodes: 3, NATS: harness.NATSByRoutes, FirstRelease: true})
+	})
+	t.Run("previous", func(t *testing.T) {
+		test(t, harness.PlaneOptions{Nodes: 3, NATS: harness.NATSByRoutes, Previous: true})
+	})
+}
+
+func upgradeUnderLoad(t *testing.T, opt harness.PlaneOptions) {
 	rounds, _ := clusterRounds(t)
 	from := seed(t)
-	p := harness.StartPlane(t, harness.PlaneOptions{Nodes: 3, NATS: harness.NATSByRoutes, Sims: 4, Previous: true})
+	opt.Sims = 4
+	p := harness.StartPlane(t, opt)
 	p.Spread()
 	tr := startTraffic(t, p, 12, from)
 	turn := func(n *harness.Node, what string) {
@@ -46,7 +62,7 @@ func TestI10_NodesOfTwoReleasesServeTogether(t *testing.T) {
 	first, second, third := p.Nodes[0], p.Nodes[1], p.Nodes[2]
 	first.Upgrade()
 	turn(first, "is new, the others are old")
-	checkMixedReleases(t, p, "one-new", first)
+	checkMixedReleases(t, p, opt, "one-new", first)
 
 	second.Kill()
 	must(t, second.Start())
@@ -66,10 +82,17 @@ func TestI10_NodesOfTwoReleasesServeTogether(t *testing.T) {
 		}
 		return status.Formats
 	}
-	if f := formats()[0]; f.Enabled || !slices.Equal(f.WaitingFor, []string{third.Name}) {
+	// The first release has no formats, and a later one has enabled those that it knows.
+	if f := formats()[0]; f.Enabled == opt.FirstRelease {
 		t.Errorf("beside an old node the format is %+v", f)
 	}
-	checkMixedReleases(t, p, "one-old", first, second)
+	newFormats := slices.DeleteFunc(formats(), func(f v1.FormatStatus) bool { return f.Enabled })
+	for _, f := range newFormats {
+		if !slices.Equal(f.WaitingFor, []string{third.Name}) {
+			t.Errorf("beside an old node the format is %+v", f)
+		}
+	}
+	checkMixedReleases(t, p, opt, "one-old", first, second)
 	third.Upgrade()
 	turn(third, "is new, as all are")
 	harness.Eventually(t, time.Minute, "the formats are enabled", func() string {
@@ -78,11 +101,22 @@ func TestI10_NodesOfTwoReleasesServeTogether(t *testing.T) {
 		}
 		return ""
 	})
-	checkKindsAreOn(t, p)
+	checkKindsAreOn(t, p, "all-new")
 	third.Kill()
 	third.Downgrade()
-	if err := third.Start(); err == nil || !strings.Contains(err.Error(), "newer release of HCP") {
-		t.Fatalf("an old node starts although SSH keys are stored: %v", err)
+	switch err := third.Start(); {
+	case opt.FirstRelease:
+		if err == nil || !strings.Contains(err.Error(), "newer release of HCP") {
+			t.Fatalf("an old node starts although SSH keys are stored: %v", err)
+		}
+	case len(newFormats) > 0:
+		if err == nil || !strings.Contains(err.Error(), "format") {
+			t.Fatalf("an old node starts although %d new formats are enabled: %v", len(newFormats), err)
+		}
+	default:
+		must(t, err)
+		checkKindsAreOn(t, p, "downgraded")
+		must(t, third.Terminate(30*time.Second))
 	}
 	third.Upgrade()
 	must(t, third.Start())

@@ -9,9 +9,9 @@ import (
 	"github.com/lotuscloud/hcp/tests/harness"
 )
 
-// The previous release ignores the table of resources, so it may run on this schema only until one is stored.
+// The first release ignores the table of resources, so it may run on this schema only until one is stored.
 func TestADowngradeIsPossibleUntilAResourceIsStored(t *testing.T) {
-	p := harness.StartPlane(t, harness.PlaneOptions{Embedded: true, Previous: true})
+	p := harness.StartPlane(t, harness.PlaneOptions{Embedded: true, FirstRelease: true})
 	n, file := p.Nodes[0], filepath.Join(t.TempDir(), "downgraded.backup")
 	createKey := func() harness.Response {
 		return n.P.Post("/ssh-keys", "", map[string]any{"name": "alice",
@@ -39,7 +39,7 @@ func TestADowngradeIsPossibleUntilAResourceIsStored(t *testing.T) {
 	_, err := p.Backup("create", file)
 	ok(t, err)
 	_, err = p.Backup("verify", file)
-	wantRefusal("the previous release verifies its backup of the new schema", err)
+	wantRefusal("the first release verifies its backup of the new schema", err)
 	n.Upgrade()
 	p.MoveStore()
 	_, err = p.Backup("restore", file)
@@ -55,7 +55,7 @@ func TestADowngradeIsPossibleUntilAResourceIsStored(t *testing.T) {
 	}
 	n.Kill()
 	n.Downgrade()
-	wantRefusal("the previous release starts", n.Start())
+	wantRefusal("the first release starts", n.Start())
 	n.Upgrade()
 	ok(t, n.Start())
 }

@@ -57,7 +57,7 @@ func TestAnUnknownMarkerIsAdoptedOnlyWithThisInstallationsID(t *testing.T) {
 
 // P1: a backup from before installation IDs must give the ID that the markers have by now.
 func TestABackupOfThePreviousReleaseRestoresTheInstallationID(t *testing.T) {
-	p := harness.StartPlane(t, harness.PlaneOptions{Embedded: true, Previous: true})
+	p := harness.StartPlane(t, harness.PlaneOptions{Embedded: true, FirstRelease: true})
 	n, file := p.Nodes[0], filepath.Join(t.TempDir(), "old.backup")
 	_, err := p.Backup("create", file)
 	ok(t, err)

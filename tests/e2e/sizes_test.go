@@ -58,7 +58,7 @@ func writeVMManifest(t *testing.T, name, spec string) string {
 
 func TestApplySetsTheBootDiskOnThePreviousRelease(t *testing.T) {
 	t.Parallel()
-	p := harness.StartPlane(t, harness.PlaneOptions{Embedded: true, Previous: true})
+	p := harness.StartPlane(t, harness.PlaneOptions{Embedded: true, FirstRelease: true})
 	w := &harness.World{Dir: p.Dir, Ready: p.Ready}
 	expectCommand(t, w, "apply -f "+writeVMManifest(t, "web", "flavor: small, disk_gib: 7"), hcp.ExitOK, "created")
 	n := p.Nodes[0]

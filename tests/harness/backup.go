@@ -18,8 +18,8 @@ func (p *ControlPlane) Backup(verb, file string, more ...string) (said string, e
 		args = append(args, "--store", p.store, "--key-file", filepath.Join(p.Dir, "hcp.key"))
 	}
 	program := "hcpd"
-	if p.Nodes[0].program == previousProgram {
-		program = previousProgram
+	if n := p.Nodes[0]; n.program == n.old {
+		program = n.old
 	}
 	cmd := exec.Command(filepath.Join(dir, program), append(args, more...)...)
 	cmd.Env = CleanEnv()

@@ -29,6 +29,7 @@ type Node struct {
 	Host *Machine
 
 	program string
+	old     string // the program that Downgrade chooses
 	dir     string
 	args    []string
 	env     []string

@@ -49,6 +49,8 @@ type PlaneOptions struct {
 	// Previous starts each node as the release before this one, see Node.Upgrade. A test skips
 	// where that cannot be built.
 	Previous bool
+	// FirstRelease is like Previous, with commit 99396fb as the old release.
+	FirstRelease bool
 	// TLS makes the nodes serve their API with this certificate.
 	TLS *Certificate
 }
@@ -88,8 +90,8 @@ func StartPlane(t testing.TB, opt PlaneOptions) *ControlPlane {
 			t.Skip(err)
 		}
 	}
-	if opt.Previous {
-		needPrevious(t)
+	if opt.Previous || opt.FirstRelease {
+		needPrevious(t, opt)
 	}
 	if p.opt = opt; opt.Apart {
 		p.Net = NewNetwork(t)
@@ -191,7 +193,8 @@ func (p *ControlPlane) makeNodes() {
 			}
 			node.program, node.env = "hcpd-clock", append(node.env, "CLOCK_ERROR="+node.clockFile())
 		}
-		if p.opt.Previous {
+		node.old = p.opt.oldProgram()
+		if p.opt.Previous || p.opt.FirstRelease {
 			node.Downgrade()
 		}
 		for k, v := range p.opt.Env {

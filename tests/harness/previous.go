@@ -9,9 +9,22 @@ import (
 // previousProgram is hcpd of the release before this one.
 const previousProgram = "hcpd-previous"
 
-// needPrevious builds it, or takes the one that is there. Without the git history there is
+// firstProgram is hcpd of the first release, which predates formats, resources and installation IDs.
+const (
+	firstProgram = "hcpd-first"
+	firstCommit  = "99396fb45746d63f9bc536cf278ce817f7c5b75e"
+)
+
+func (opt PlaneOptions) oldProgram() string {
+	if opt.FirstRelease {
+		return firstProgram
+	}
+	return previousProgram
+}
+
+// needPrevious builds the old release, or takes the one that is there. Without the git history there is
 // none, and the test fails with the command that fetches it.
-func needPrevious(t testing.TB) {
+func needPrevious(t testing.TB, opt PlaneOptions) {
 	t.Helper()
 	dir, err := Bin()
 	if err != nil {
@@ -20,7 +33,11 @@ func needPrevious(t testing.TB) {
 	built.more.Lock()
 	defer built.more.Unlock()
 	script := filepath.Join(repository, "deploy", "ci", "previous.sh")
-	if out, err := exec.Command(script, filepath.Join(dir, previousProgram)).CombinedOutput(); err != nil {
+	args := []string{filepath.Join(dir, opt.oldProgram())}
+	if opt.FirstRelease {
+		args = append(args, firstCommit)
+	}
+	if out, err := exec.Command(script, args...).CombinedOutput(); err != nil {
 		t.Fatalf("%s: %v\n%s", script, err, out)
 	}
 }
@@ -28,5 +45,5 @@ func needPrevious(t testing.TB) {
 // Upgrade makes the next start one of this release; see PlaneOptions.Previous.
 func (n *Node) Upgrade() { n.program = "hcpd" }
 
-// Downgrade makes the next start one of the release before.
-func (n *Node) Downgrade() { n.program = previousProgram }
+// Downgrade makes the next start one of the old release that PlaneOptions names.
+func (n *Node) Downgrade() { n.program = n.old }
