@@ -90,7 +90,8 @@ func (s *site) checkResourceWrites() {
 		}
 	}
 	s.runJob("POST "+project+"/volumes/shared/detach", "")
-	for _, resource := range []string{"dns-records/www", "floating-ips/www", "load-balancers/www", "volume-snapshots/empty", "buckets/assets"} {
+	resources := []string{"dns-records/www", "floating-ips/www", "load-balancers/www", "volume-snapshots/empty", "buckets/assets"}
+	for _, resource := range resources {
 		s.runJob("DELETE "+project+"/"+resource, "")
 	}
 }
