@@ -10,6 +10,7 @@ import (
 	"os"
 	"path/filepath"
 	"reflect"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -17,6 +18,10 @@ import (
 
 // file is what the release before wrote: a value of each type, no field of it empty.
 const file = "testdata/previous.json"
+
+// allFiles also matches the files of the releases before that, such as previous-99396fb.json.
+// A store can hold their rows for ever.
+const allFiles = "testdata/previous*.json"
 
 // Check reads the values that the release before wrote of these types, given by name as
 // their zero values, and wants each field back when it is written again: a field that was
@@ -29,16 +34,16 @@ func Check(t *testing.T, types map[string]any) {
 		write(t, full(types))
 		return
 	}
-	var before map[string]json.RawMessage
-	read(t, &before)
-	for name, old := range before {
-		zero, ok := types[name]
-		if !ok {
-			t.Errorf("%s: the release before writes it, and this one does not read it", name)
-			continue
-		}
-		for _, lost := range Lost(old, zero) {
-			t.Errorf("%s: %s", name, lost)
+	for path, before := range readAll[map[string]json.RawMessage](t) {
+		for name, old := range before {
+			zero, ok := types[name]
+			if !ok {
+				t.Errorf("%s: %s: the release before writes it, and this one does not read it", path, name)
+				continue
+			}
+			for _, lost := range Lost(old, zero) {
+				t.Errorf("%s: %s: %s", path, name, lost)
+			}
 		}
 	}
 }
@@ -50,22 +55,38 @@ func Keep(t *testing.T, now any) {
 		write(t, now)
 		return
 	}
-	var before json.RawMessage
-	read(t, &before)
 	again, err := json.Marshal(now)
 	if err != nil {
 		t.Fatal(err)
 	}
-	for _, lost := range compare(before, again) {
-		t.Error(lost)
+	for path, before := range readAll[json.RawMessage](t) {
+		for _, lost := range compare(before, again) {
+			t.Errorf("%s: %s", path, lost)
+		}
 	}
 }
 
 func isRelease() bool { return os.Getenv("HCP_RELEASE") == "1" }
 
-func read(t *testing.T, into any) {
+// readAll returns what each release wrote, by the path of its file.
+func readAll[T any](t *testing.T) map[string]T {
 	t.Helper()
-	raw, err := os.ReadFile(file)
+	paths, err := filepath.Glob(allFiles)
+	if err != nil || !slices.Contains(paths, filepath.FromSlash(file)) {
+		t.Fatalf("%s is missing: %v", file, err)
+	}
+	all := map[string]T{}
+	for _, path := range paths {
+		var written T
+		read(t, path, &written)
+		all[path] = written
+	}
+	return all
+}
+
+func read(t *testing.T, path string, into any) {
+	t.Helper()
+	raw, err := os.ReadFile(path)
 	if err == nil {
 		err = json.Unmarshal(raw, into)
 	}
