@@ -9,10 +9,7 @@ import (
 	"strings"
 	"time"
 
-	"go.opentelemetry.io/otel/exporters/otlp/otlptrace/otlptracehttp"
 	sdk "go.opentelemetry.io/otel/sdk/trace"
-
-	"github.com/lotuscloud/hcp/domain/hcp"
 )
 
 // environment reads the standard OTEL_ variables as the OpenTelemetry specification demands:
@@ -23,8 +20,12 @@ type environment struct {
 	log    *slog.Logger
 }
 
+func (e environment) text(name string) string {
+	return strings.TrimSpace(e.getenv(name))
+}
+
 func (e environment) enum(name string) string {
-	return strings.ToLower(strings.TrimSpace(e.getenv(name)))
+	return strings.ToLower(e.text(name))
 }
 
 func (e environment) ignore(name, expected string) {
@@ -33,10 +34,10 @@ func (e environment) ignore(name, expected string) {
 
 // otlp returns the name of the exporter variable that applies: the one for traces, if it is set.
 func (e environment) otlp(suffix string) string {
-	if name := "OTEL_EXPORTER_OTLP_TRACES_" + suffix; e.enum(name) != "" {
+	if name := tracesPrefix + suffix; e.enum(name) != "" {
 		return name
 	}
-	return "OTEL_EXPORTER_OTLP_" + suffix
+	return generalPrefix + suffix
 }
 
 // choice returns the value of an enumerated variable, or "" if it is unset or invalid.
@@ -47,42 +48,6 @@ func (e environment) choice(name string, values ...string) string {
 		return ""
 	}
 	return value
-}
-
-// collector returns the options of the OTLP exporter, or nil if no collector is configured.
-// The exporter reads the remaining variables itself.
-func (e environment) collector() ([]otlptracehttp.Option, error) {
-	isDisabled, exporter := e.choice("OTEL_SDK_DISABLED", "true", "false") == "true", e.choice("OTEL_TRACES_EXPORTER", "otlp", "none")
-	endpoint := strings.TrimSpace(e.getenv(e.otlp("ENDPOINT")))
-	if isDisabled || exporter == "none" || endpoint == "" && exporter == "" {
-		return nil, nil
-	}
-	encoding, compression := otlptracehttp.EncodingProtobuf, otlptracehttp.NoCompression
-	switch e.choice(e.otlp("PROTOCOL"), "http/protobuf", "http/json", "grpc") {
-	case "grpc":
-		return nil, hcp.Errorf(hcp.CodeInvalidRequest, "trace_protocol", "hcpd exports traces over http/protobuf or http/json, not grpc").
-			WithHint("use the collector's HTTP port (usually 4318) and unset " + e.otlp("PROTOCOL"))
-	case "http/json":
-		encoding = otlptracehttp.EncodingJSON
-	}
-	if e.choice(e.otlp("COMPRESSION"), "gzip", "none") == "gzip" {
-		compression = otlptracehttp.GzipCompression
-	}
-	options := []otlptracehttp.Option{otlptracehttp.WithEncoding(encoding), otlptracehttp.WithCompression(compression)}
-	if strings.HasPrefix(e.enum(e.otlp("TIMEOUT")), "-") { // The exporter reports the other invalid values.
-		e.ignore(e.otlp("TIMEOUT"), "a number of milliseconds")
-		options = append(options, otlptracehttp.WithTimeout(10*time.Second)) // the specification's default
-	}
-	switch u, err := url.Parse(endpoint); {
-	case endpoint == "": // The specification's default; the exporter's own would use TLS.
-		options = append(options, otlptracehttp.WithEndpointURL("http://localhost:4318/v1/traces"))
-	case err != nil || u.Host == "" || u.Scheme != "http" && u.Scheme != "https":
-		e.ignore(e.otlp("ENDPOINT"), "a URL such as http://collector:4318; no traces are sent")
-		return nil, nil
-	case u.User != nil:
-		e.ignore(e.otlp("ENDPOINT"), "a URL without credentials, which are not sent; put them in OTEL_EXPORTER_OTLP_HEADERS")
-	}
-	return options, nil
 }
 
 // number returns the value of an integer variable, or fallback if it is unset or invalid.

@@ -10,7 +10,6 @@ import (
 
 	"go.opentelemetry.io/otel/attribute"
 	"go.opentelemetry.io/otel/exporters/otlp/otlptrace"
-	"go.opentelemetry.io/otel/exporters/otlp/otlptrace/otlptracehttp"
 	"go.opentelemetry.io/otel/sdk/resource"
 	sdk "go.opentelemetry.io/otel/sdk/trace"
 	"google.golang.org/protobuf/encoding/protojson"
@@ -48,7 +47,7 @@ func OpenTracer(ctx context.Context, cfg TraceConfig) (*Tracer, error) {
 		clients = append(clients, loggedClient{&lines{file: file}, env, "trace.file"})
 	}
 	if collector != nil {
-		clients = append(clients, loggedClient{otlptracehttp.NewClient(collector...), env, "collector"})
+		clients = append(clients, loggedClient{newCollectorClient(*collector), env, "collector"})
 	}
 	about, err := resource.New(ctx, resource.WithTelemetrySDK(), resource.WithAttributes(attribute.String("service.name", "hcpd"),
 		attribute.String("service.version", cfg.Version), attribute.String("service.instance.id", cfg.Node)), resource.WithFromEnv())

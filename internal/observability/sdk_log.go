@@ -3,7 +3,6 @@ package observability
 import (
 	"context"
 	"errors"
-	"io/fs"
 	"log/slog"
 
 	"github.com/go-logr/logr"
@@ -31,25 +30,8 @@ func (sdkLog) Info(int, string, ...any)         {}
 func (l sdkLog) WithValues(...any) logr.LogSink { return l }
 func (l sdkLog) WithName(string) logr.LogSink   { return l }
 
-func (l sdkLog) Error(err error, message string, _ ...any) {
-	cause := ""
-	if unreadable, ok := errors.AsType[*fs.PathError](err); ok {
-		cause = "; " + unreadable.Err.Error()
-	}
-	switch message {
-	case "parse headers", "escape header value":
-		l.env.ignore(l.env.otlp("HEADERS"), "comma-separated name=value pairs with percent-encoded values")
-	case "parse duration":
-		l.env.ignore(l.env.otlp("TIMEOUT"), "a number of milliseconds")
-	case "read tls ca cert file", "create tls cert pool":
-		l.env.ignore(l.env.otlp("CERTIFICATE"), "the path of a PEM file"+cause)
-	case "read tls client cert", "create tls client key pair":
-		l.env.ignore(l.env.otlp("CLIENT_CERTIFICATE"), "the path of a PEM file that matches the client key"+cause)
-	case "read tls client key":
-		l.env.ignore(l.env.otlp("CLIENT_KEY"), "the path of a PEM file"+cause)
-	default:
-		l.env.log.Warn("the OpenTelemetry SDK reported an error", slog.String("operation", message))
-	}
+func (l sdkLog) Error(_ error, message string, _ ...any) {
+	l.env.log.Warn("the OpenTelemetry SDK reported an error", slog.String("operation", message))
 }
 
 // loggedClient logs when exports to a destination begin and cease to fail.
