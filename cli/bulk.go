@@ -82,19 +82,23 @@ func sameExit(items []itemFailure) bool {
 // showPartial prints what went well before the failure of the rest is told. In
 // machine-readable forms a failed command leaves stdout empty.
 func showPartial[T any](a *app, l listing[T], done []T, names int, err error) error {
+	return showUntypedPartial(a, untypedListing(l), untypedItems(done), names, err)
+}
+
+func showUntypedPartial(a *app, l listing[any], done []any, names int, err error) error {
 	if err != nil && (a.isDocument() || a.global.output == formatJSONLines) {
 		if f, ok := errors.AsType[*failure](err); ok && len(done) > 0 {
 			f.Details = map[string]any{"succeeded": namesOf(l, done)}
 		}
 		return err
 	}
-	if showErr := showResults(a, l, done, names); showErr != nil {
+	if showErr := showUntypedResults(a, l, done, names); showErr != nil {
 		return showErr
 	}
 	return err
 }
 
-func namesOf[T any](l listing[T], items []T) []string {
+func namesOf(l listing[any], items []any) []string {
 	var names []string
 	for _, it := range items {
 		names = append(names, l.name(it))

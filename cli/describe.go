@@ -8,7 +8,7 @@ import (
 )
 
 // describeItems tells every field of things, in the API's order and words.
-func describeItems[T any](a *app, items []T) error {
+func describeItems(a *app, items []any) error {
 	for i, it := range items {
 		b, err := encodeJSON(it, "")
 		if err != nil {

@@ -76,15 +76,16 @@ type list[T any] struct {
 
 // showMany prints a list.
 func showMany[T any](a *app, l listing[T], items []T) error {
-	if items == nil {
-		items = []T{}
-	}
+	return showUntypedList(a, untypedListing(l), untypedItems(items))
+}
+
+func showUntypedList(a *app, l listing[any], items []any) error {
 	l, items, err := choose(a, l, items)
 	switch {
 	case err != nil:
 		return err
 	case a.isDocument():
-		return a.printDocument(list[T]{items})
+		return a.printDocument(list[any]{items})
 	case len(items) == 0 && a.isForPeople():
 		a.note("No %s found.", l.noun)
 		return nil
@@ -94,10 +95,14 @@ func showMany[T any](a *app, l listing[T], items []T) error {
 
 // showOne prints one thing; a table of one line for people.
 func showOne[T any](a *app, l listing[T], item T) error {
+	return showUntypedItem(a, untypedListing(l), item)
+}
+
+func showUntypedItem(a *app, l listing[any], item any) error {
 	if a.isDocument() {
 		return a.printDocument(item)
 	}
-	l, items, err := choose(a, l, []T{item})
+	l, items, err := choose(a, l, []any{item})
 	if err != nil {
 		return err
 	}
@@ -105,7 +110,7 @@ func showOne[T any](a *app, l listing[T], item T) error {
 }
 
 // printItems prints what has a line, or a few words, for each thing.
-func printItems[T any](a *app, l listing[T], items []T) error {
+func printItems(a *app, l listing[any], items []any) error {
 	switch a.global.output {
 	case formatJSONLines:
 		return printLines(a, items)
@@ -119,19 +124,23 @@ func printItems[T any](a *app, l listing[T], items []T) error {
 	if a.isDescribing {
 		return describeItems(a, items)
 	}
-	return printTable(a, l, items)
+	return newTable(a, l, false).print(items)
 }
 
 // showResults prints one thing as itself and several as a list: what a command
 // with one or more names answers.
 func showResults[T any](a *app, l listing[T], items []T, names int) error {
+	return showUntypedResults(a, untypedListing(l), untypedItems(items), names)
+}
+
+func showUntypedResults(a *app, l listing[any], items []any, names int) error {
 	if names == 1 && len(items) == 1 {
-		return showOne(a, l, items[0])
+		return showUntypedItem(a, l, items[0])
 	}
 	if len(items) == 0 {
 		return nil
 	}
-	return showMany(a, l, items)
+	return showUntypedList(a, l, items)
 }
 
 // printDocument prints one answer of the API in the form that was asked for.
@@ -199,7 +208,7 @@ func (a *app) printValues(v any, indent string) error {
 	return a.write(a.onScreen(all.Bytes()))
 }
 
-func printLines[T any](a *app, items []T) error {
+func printLines(a *app, items []any) error {
 	for _, it := range items {
 		if err := a.printValues(it, ""); err != nil {
 			return err
@@ -244,7 +253,7 @@ func (a *app) yamlText(v any) ([]byte, error) {
 	return yamltext.Join(texts), nil
 }
 
-func printNames[T any](a *app, l listing[T], items []T) error {
+func printNames(a *app, l listing[any], items []any) error {
 	var b bytes.Buffer
 	for _, it := range items {
 		b.WriteString(l.name(it) + "\n")

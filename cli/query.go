@@ -182,5 +182,5 @@ func (a *app) printRaw(body []byte) error {
 	if json.Unmarshal(body, &page) != nil || page.Items == nil {
 		page.Items = []json.RawMessage{body}
 	}
-	return printItems(a, listing[json.RawMessage]{}, page.Items)
+	return printItems(a, listing[any]{}, untypedItems(page.Items))
 }

@@ -41,7 +41,7 @@ func showQuota(a *app, document any, subjects []v1.QuotaSubject) error {
 	case a.isDocument():
 		return a.printDocument(document)
 	case a.global.output == formatJSONLines:
-		return printLines(a, subjects)
+		return printLines(a, untypedItems(subjects))
 	}
 	var rows []quotaRow
 	for _, s := range subjects {

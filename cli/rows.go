@@ -12,7 +12,7 @@ import (
 )
 
 // choose applies --columns and --sort to a list: the same for every kind of thing.
-func choose[T any](a *app, l listing[T], items []T) (listing[T], []T, error) {
+func choose(a *app, l listing[any], items []any) (listing[any], []any, error) {
 	if len(a.global.columns) > 0 {
 		chosen, err := chooseColumns(a, l)
 		if err != nil {
@@ -32,22 +32,22 @@ func heading(s string) string {
 	return strings.NewReplacer(" ", "-", "_", "-").Replace(strings.ToLower(strings.TrimSpace(s)))
 }
 
-func findColumn[T any](l listing[T], name string) int {
-	return slices.IndexFunc(l.columns, func(c column[T]) bool { return heading(c.head) == heading(name) })
+func findColumn(l listing[any], name string) int {
+	return slices.IndexFunc(l.columns, func(c column[any]) bool { return heading(c.head) == heading(name) })
 }
 
-func headings[T any](l listing[T]) (names []string) {
+func headings(l listing[any]) (names []string) {
 	for _, c := range l.columns {
 		names = append(names, heading(c.head))
 	}
 	return names
 }
 
-func chooseColumns[T any](a *app, l listing[T]) (listing[T], error) {
+func chooseColumns(a *app, l listing[any]) (listing[any], error) {
 	if !a.isForPeople() && !a.isCSV() {
 		return l, usage("invalid_flag", "--columns works only with -o table, wide or csv, not with -o %s", a.global.output)
 	}
-	var chosen []column[T]
+	var chosen []column[any]
 	for _, name := range a.global.columns {
 		i := findColumn(l, name)
 		if i < 0 {
@@ -63,10 +63,10 @@ func chooseColumns[T any](a *app, l listing[T]) (listing[T], error) {
 
 // sortItems orders by a field of the API (created_at, flavor.vcpus) or by a column;
 // a minus before the name turns the order round. What has no value comes last.
-func sortItems[T any](a *app, l listing[T], items []T) ([]T, error) {
+func sortItems(a *app, l listing[any], items []any) ([]any, error) {
 	name, isDown := strings.CutPrefix(a.global.sort, "-")
 	type keyed struct {
-		item T
+		item any
 		key  any
 	}
 	rows := make([]keyed, len(items))
@@ -106,7 +106,7 @@ func sortItems[T any](a *app, l listing[T], items []T) ([]T, error) {
 		}
 		return gojq.Compare(x.key, y.key)
 	})
-	sorted := make([]T, len(rows))
+	sorted := make([]any, len(rows))
 	for i, r := range rows {
 		sorted[i] = r.item
 	}
@@ -117,7 +117,7 @@ func sortItems[T any](a *app, l listing[T], items []T) ([]T, error) {
 func (a *app) inFull() *app { return &app{clock: a.clock, global: globalFlags{output: formatCSV}} }
 
 // printCSV prints every column, also those of -o wide.
-func printCSV[T any](a *app, l listing[T], items []T, withHeadings bool) error {
+func printCSV(a *app, l listing[any], items []any, withHeadings bool) error {
 	var b bytes.Buffer
 	w := csv.NewWriter(&b)
 	if withHeadings {
@@ -138,7 +138,7 @@ func printCSV[T any](a *app, l listing[T], items []T, withHeadings bool) error {
 	return a.write(b.Bytes())
 }
 
-func printShapedColumns[T any](a *app, items []T) error {
+func printShapedColumns(a *app, items []any) error {
 	documents, err := genericItems(items)
 	if err != nil {
 		return err
@@ -146,7 +146,7 @@ func printShapedColumns[T any](a *app, items []T) error {
 	return printTable(a, shapedListing(a.shape.columns), documents)
 }
 
-func genericItems[T any](items []T) ([]any, error) {
+func genericItems(items []any) ([]any, error) {
 	documents := make([]any, len(items))
 	for i, it := range items {
 		var err error

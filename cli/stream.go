@@ -3,6 +3,14 @@ package cli
 // newStream returns a function that prints batches of items as one stream in the chosen output format. Every
 // command that keeps printing uses it, so that headings appear once and YAML documents are separated.
 func newStream[T any](a *app, l listing[T]) (func(items ...T) error, error) {
+	stream, err := newUntypedStream(a, untypedListing(l))
+	if err != nil {
+		return nil, err
+	}
+	return func(items ...T) error { return stream(untypedItems(items)) }, nil
+}
+
+func newUntypedStream(a *app, l listing[any]) (func(items []any) error, error) {
 	if len(a.global.columns) > 0 && (a.isForPeople() || a.isCSV()) {
 		var err error
 		if l, err = chooseColumns(a, l); err != nil {
@@ -11,7 +19,7 @@ func newStream[T any](a *app, l listing[T]) (func(items ...T) error, error) {
 	}
 	rows, customRows := newTable(a, l, true), newTable(a, shapedListing(a.shape.columns), true)
 	headings := !a.global.noHeaders
-	return func(items ...T) error {
+	return func(items []any) error {
 		switch a.global.output {
 		case formatTable, formatWide:
 			return rows.print(items)

@@ -178,7 +178,7 @@ func (k kindCLI) showSecret(s v1.SubscriptionSecret) error {
 	case k.a.isDocument():
 		return k.a.printDocument(s)
 	case k.a.global.output == formatJSONLines:
-		return printLines(k.a, []v1.SubscriptionSecret{s})
+		return printLines(k.a, []any{s})
 	case s.Secret == "":
 		return nil
 	}

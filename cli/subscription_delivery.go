@@ -70,7 +70,7 @@ func (k kindCLI) deliveryCommand() *cobra.Command {
 		case err != nil:
 			return err
 		case k.a.isForPeople():
-			return describeItems(k.a, []v1.Delivery{d})
+			return describeItems(k.a, []any{d})
 		}
 		return showOne(k.a, deliveryListing, d)
 	}

@@ -17,21 +17,21 @@ const (
 // printTable prints without borders. On a terminal it is fitted to the width by
 // shortening in the middle what nobody pastes; in a pipe every value is whole.
 func printTable[T any](a *app, l listing[T], items []T) error {
-	return newTable(a, l, false).print(items)
+	return newTable(a, untypedListing(l), false).print(untypedItems(items))
 }
 
 // table is printed at once, or goes on: rows that come later line up with those
 // that stand already.
-type table[T any] struct {
+type table struct {
 	a       *app
-	columns []column[T]
+	columns []column[any]
 	widths  []int // of the widest value so far
 	goesOn  bool  // rows come later
 	isBegun bool
 }
 
-func newTable[T any](a *app, l listing[T], goesOn bool) *table[T] {
-	t := &table[T]{a: a, goesOn: goesOn}
+func newTable(a *app, l listing[any], goesOn bool) *table {
+	t := &table{a: a, goesOn: goesOn}
 	for _, c := range l.columns {
 		if !c.isWide || a.global.output == formatWide {
 			t.columns = append(t.columns, c)
@@ -41,7 +41,7 @@ func newTable[T any](a *app, l listing[T], goesOn bool) *table[T] {
 }
 
 // print adds rows, the head before the first.
-func (t *table[T]) print(items []T) error {
+func (t *table) print(items []any) error {
 	isFitted := t.a.term.out && t.a.global.output != formatWide
 	cells := t.cells(items)
 	if !t.isBegun {
@@ -72,7 +72,7 @@ func (t *table[T]) print(items []T) error {
 	return t.a.write(b.Bytes())
 }
 
-func (t *table[T]) begin(cells [][]string) {
+func (t *table) begin(cells [][]string) {
 	t.widths = columnWidths(cells, len(t.columns))
 	for i, c := range t.columns {
 		if t.goesOn {
@@ -81,7 +81,7 @@ func (t *table[T]) begin(cells [][]string) {
 	}
 }
 
-func (t *table[T]) cells(items []T) [][]string {
+func (t *table) cells(items []any) [][]string {
 	cells := make([][]string, 0, len(items)+1)
 	if !t.isBegun && !t.a.global.noHeaders {
 		head := make([]string, len(t.columns))
@@ -105,7 +105,7 @@ func (t *table[T]) cells(items []T) [][]string {
 
 // dropSpare leaves out the last column that may be, if the line does not fit
 // however much is shortened.
-func (t *table[T]) dropSpare() bool {
+func (t *table) dropSpare() bool {
 	least := slices.Clone(t.widths)
 	fit(least, t.kept(), 0)
 	if lineWidth(least) <= t.a.term.width {
@@ -121,7 +121,7 @@ func (t *table[T]) dropSpare() bool {
 }
 
 // kept says which columns are never shortened: the first is pasted.
-func (t *table[T]) kept() []bool {
+func (t *table) kept() []bool {
 	keep := make([]bool, len(t.columns))
 	for i, c := range t.columns {
 		keep[i] = c.keep || i == 0

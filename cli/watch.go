@@ -29,22 +29,34 @@ type watched[T any] struct {
 
 // watchedRows prints things as they come: in a table that goes on, or one by one.
 func watchedRows[T any](a *app, l listing[T]) (func(kind string, items ...T) error, error) {
-	stream, err := newStream(a, l)
-	return func(kind string, items ...T) error {
+	show, err := watchedUntypedRows(a, untypedListing(l))
+	return func(kind string, items ...T) error { return show(kind, untypedItems(items)) }, err
+}
+
+func watchedUntypedRows(a *app, l listing[any]) (func(kind string, items []any) error, error) {
+	stream, err := newUntypedStream(a, l)
+	return func(kind string, items []any) error {
 		switch a.global.output {
 		case formatJSON, formatJSONLines, formatJQ:
-			lines := make([]watched[T], 0, len(items))
+			lines := make([]any, 0, len(items))
 			for _, v := range items {
-				lines = append(lines, watched[T]{kind, v})
+				lines = append(lines, watched[any]{kind, v})
 			}
 			return printLines(a, lines)
 		}
-		return stream(items...)
+		return stream(items)
 	}, err
 }
 
 // watchList shows a list, then what becomes different in it, until Ctrl-C.
 func watchList[T any](ctx context.Context, a *app, noun string, l listing[T], read func(context.Context) (v1.Page[T], error)) error {
+	return watchUntypedList(ctx, a, noun, untypedListing(l), func() ([]any, error) {
+		page, err := read(ctx)
+		return untypedItems(page.Items), err
+	})
+}
+
+func watchUntypedList(ctx context.Context, a *app, noun string, l listing[any], read func() ([]any, error)) error {
 	if len(a.global.columns) > 0 {
 		chosen, err := chooseColumns(a, l)
 		if err != nil {
@@ -52,13 +64,13 @@ func watchList[T any](ctx context.Context, a *app, noun string, l listing[T], re
 		}
 		l = chosen
 	}
-	show, err := watchedRows(a, l)
+	show, err := watchedUntypedRows(a, l)
 	if err != nil {
 		return err
 	}
-	seen := map[string]sight[T]{}
+	seen := map[string]sight{}
 	for kind := "initial"; ; kind = "changed" {
-		page, err := read(ctx)
+		items, err := read()
 		switch {
 		case ctx.Err() != nil:
 			return a.streamEnded(ctx, ctx.Err())
@@ -67,14 +79,14 @@ func watchList[T any](ctx context.Context, a *app, noun string, l listing[T], re
 		case err != nil:
 			a.awaitRetryAfter(ctx, err)
 		default:
-			changed, gone := differences(a, l, seen, page.Items)
-			if err := show(kind, changed...); err != nil {
+			changed, gone := differences(a, l, seen, items)
+			if err := show(kind, changed); err != nil {
 				return err
 			}
 			if len(gone) > 0 {
 				a.note("Removed: %s", strings.Join(namesOf(l, gone), ", "))
 				if !a.isForPeople() {
-					if err := show("deleted", gone...); err != nil {
+					if err := show("deleted", gone); err != nil {
 						return err
 					}
 				}
@@ -87,19 +99,19 @@ func watchList[T any](ctx context.Context, a *app, noun string, l listing[T], re
 }
 
 // sight is a thing as it was last shown.
-type sight[T any] struct {
-	item T
+type sight struct {
+	item any
 	text string
 }
 
 // differences brings seen up to date with what is there now.
-func differences[T any](a *app, l listing[T], seen map[string]sight[T], now []T) (changed, gone []T) {
+func differences(a *app, l listing[any], seen map[string]sight, now []any) (changed, gone []any) {
 	there := make(map[string]bool, len(now))
 	for _, it := range now {
 		key, text := sightOf(a, l, it)
 		there[key] = true
 		if seen[key].text != text {
-			seen[key] = sight[T]{it, text}
+			seen[key] = sight{it, text}
 			changed = append(changed, it)
 		}
 	}
@@ -114,7 +126,7 @@ func differences[T any](a *app, l listing[T], seen map[string]sight[T], now []T)
 
 // sightOf is what tells a thing from others, and all that is shown of it. People
 // are not told of a change that stands in no column.
-func sightOf[T any](a *app, l listing[T], item T) (key, text string) {
+func sightOf(a *app, l listing[any], item any) (key, text string) {
 	b, err := json.Marshal(item)
 	if err != nil {
 		return "", ""
