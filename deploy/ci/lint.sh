@@ -1,10 +1,11 @@
 #!/usr/bin/env bash
 # make lint: runs golangci-lint, shellcheck, flake8 and mypy on the files added after the baseline commit.
-# Older files are exempt from everything except type errors.
+# Older files are exempt from everything except type errors and the length of their new lines.
 # shellcheck source=deploy/ci/lib.sh
 . "$(dirname "$0")/lib.sh"
 
 baseline=99396fb45746d63f9bc536cf278ce817f7c5b75e
+line_baseline=48b4a5add9fc8f3e2c58f8f7bea6e61027fb6ad6 # Its lines may be longer than the limit.
 golangci_version=2.12.2
 cache=${XDG_CACHE_HOME:-$HOME/.cache}/hcp
 
@@ -92,6 +93,7 @@ done <<<"$new_files"
 
 say "lint: ${#go_files[@]} new Go files, ${#scripts[@]} new shell scripts, ${#python_files[@]} new Python files"
 failed=0
+deploy/ci/long-lines.sh "$line_baseline" || failed=1
 if [ ${#scripts[@]} -gt 0 ]; then
   command -v shellcheck >/dev/null || apt_install shellcheck
   shellcheck --external-sources --source-path=SCRIPTDIR --format=gcc -- "${scripts[@]}" || failed=1
