@@ -15,9 +15,28 @@ need_go() {
   have=$(go env GOVERSION) && have=${have#go}
   [ "$(printf '%s\n' "$want" "$have" | sort -V | head -n1)" = "$want" ] ||
     die "Go $have is too old: this repository needs $want" "install Go $want or newer from https://go.dev/dl/"
-  # Programs and tests are built one way, so that a package is compiled once, in whichever folder.
-  export CGO_ENABLED=0 GOFLAGS="$(go env GOFLAGS) -trimpath"
+  # Programs and tests are built one way, so that a package is compiled once, in whichever folder. Only debuggers
+  # read DWARF; stack traces and profiles work without it.
+  local flags='-trimpath -gcflags=all=-dwarf=false -ldflags=-w'
+  GOFLAGS=$(go env GOFLAGS)
+  [[ $GOFLAGS == *"$flags"* ]] || GOFLAGS+=" $flags"
+  export CGO_ENABLED=0 GOFLAGS
 }
+
+# with_progress TITLE LOG COMMAND...: runs a command with its output in LOG, and shows the last line every 15 seconds.
+with_progress() {
+  local title=$1 log=$2 began=$SECONDS
+  shift 2
+  # The pipe stays empty, and closes when the command ends.
+  { "$@" >"$log" 2>&1 </dev/null; exit; } |
+    while read -rt 15 || [ $? -gt 128 ]; do
+      say "$title ($((SECONDS - began)) s): $(tail -n 1 "$log" | tr -d '\r' | cut -c 1-80)"
+    done
+}
+
+# together FIRST SECOND: runs two functions at the same time. A pipeline keeps both in the
+# foreground; background jobs would ignore Ctrl-C.
+together() { { "$1" >&3 | "$2"; } 3>&1; }
 
 # as_root COMMAND...: directly as root, else through sudo.
 as_root() {
@@ -33,6 +52,23 @@ need_root() {
 # packages FILE...: the names in package lists; # begins a comment.
 packages() { local f; for f in "$@"; do [ ! -e "$f" ] || sed 's/#.*//' "$f"; done | tr -s ' \t' '\n' | sed '/^$/d' | sort -u; }
 
+# apt_get ARGUMENT...: apt-get, repeated for up to APT_WAIT seconds while another process holds one of its locks.
+# The option DPkg::Lock::Timeout does not cover the locks of the package lists and the downloads.
+apt_get() {
+  local until=$((SECONDS + ${APT_WAIT:-900})) errors status
+  errors=$(mktemp)
+  while :; do
+    status=0
+    as_root env LC_ALL=C DEBIAN_FRONTEND=noninteractive apt-get -q "$@" 2>"$errors" || status=$?
+    if [ "$status" = 0 ] || ((SECONDS >= until)) || ! grep -q 'Could not get lock' "$errors"; then break; fi
+    echo "waiting for another package manager. $(grep -m 1 -o 'It is held by.*' "$errors")"
+    sleep 2
+  done
+  cat "$errors" >&2
+  rm -f "$errors"
+  return "$status"
+}
+
 # apt_install NAME...: installs what is missing; does nothing, and asks for nothing, when all is there.
 apt_install() {
   local missing=() p
@@ -44,10 +80,18 @@ apt_install() {
   need_root "installing packages"
   say "installing ${#missing[@]} packages: ${missing[*]}"
   local log; log=$(mktemp)
-  { as_root env DEBIAN_FRONTEND=noninteractive apt-get -qq update &&
-    as_root env DEBIAN_FRONTEND=noninteractive apt-get -qq install -y --no-install-recommends "${missing[@]}"; } >"$log" 2>&1 </dev/null ||
+  { with_progress "reading the package lists" "$log" apt_get update &&
+    with_progress installing "$log" apt_get install -y --no-install-recommends "${missing[@]}"; } ||
     { tail -n 15 "$log" >&2; rm -f "$log"; die "apt-get could not install: ${missing[*]}" "run: apt-get update && apt-get install -y --no-install-recommends ${missing[*]}"; }
   rm -f "$log"
+}
+
+# install_libvirt [PACKAGE...]: installs these and what deploy/libvirt/host.sh needs, and builds the guest image.
+install_libvirt() {
+  local listed
+  mapfile -t listed < <(packages deploy/libvirt/packages.txt deploy/guest/packages.txt)
+  apt_install "${listed[@]}" "$@"
+  deploy/guest/build.sh >/dev/null || die "the guest image could not be built" "fix the error above, then run the same command again"
 }
 
 # install_ovn: installs what deploy/ovn/lab.sh needs. The lab starts its own daemons, so the services of
@@ -69,18 +113,27 @@ install_ceph() {
   apt_install "${listed[@]}"
 }
 
-# install_test_packages: installs all package lists but Ceph's.
-install_test_packages() {
-  local listed server new_servers=()
-  mapfile -t listed < <(GLOBIGNORE=deploy/ceph/packages.txt && packages deploy/*/packages.txt)
-  for server in prometheus nginx pgbouncer; do
-    PATH=$PATH:/usr/sbin command -v "$server" >/dev/null || new_servers+=("$server")
+# test_packages: the names in all package lists but Ceph's.
+test_packages() { (GLOBIGNORE=deploy/ceph/packages.txt && packages deploy/*/*packages.txt); }
+
+# without_services SERVER... -- COMMAND...: runs an installation, and turns off the services of the servers that are new.
+# The tests start their own on loopback. Debian's services would listen on all addresses.
+without_services() {
+  local new=()
+  while [ "$1" != -- ]; do
+    PATH=$PATH:/usr/sbin command -v "$1" >/dev/null || new+=("${1%_server}")
+    shift
   done
-  PATH=$PATH:/usr/sbin command -v pdns_server >/dev/null || new_servers+=(pdns)
+  "${@:2}"
+  [ ${#new[@]} = 0 ] || [ ! -d /run/systemd/system ] || as_root systemctl disable --quiet --now "${new[@]}"
+}
+
+# install_test_packages: installs test_packages.
+install_test_packages() {
+  local listed
+  mapfile -t listed < <(test_packages)
   install_ovn
-  apt_install "${listed[@]}"
-  # The tests start their own servers on loopback. Debian's services would listen on all addresses.
-  [ ${#new_servers[@]} = 0 ] || [ ! -d /run/systemd/system ] || as_root systemctl disable --quiet --now "${new_servers[@]}"
+  without_services prometheus nginx pgbouncer pdns_server -- apt_install "${listed[@]}"
 }
 
 # conda_install PREFIX PACKAGE VERSION: installs a package from conda-forge. It fails if there is no micromamba.
@@ -92,20 +145,27 @@ conda_install() {
     die "micromamba could not install $2 $3"
 }
 
+# go_build ARGUMENT...: go build with progress. Collecting less garbage makes the compiler faster.
+go_build() {
+  local log status=0
+  log=$(mktemp)
+  with_progress compiling "$log" env GOGC=400 go build -v "$@" || status=$?
+  # Lines without a space name the packages that were compiled.
+  [ "$status" = 0 ] || grep ' ' "$log" | grep -v '^go: downloading' >&2 || true
+  rm -f "$log"
+  return "$status"
+}
+
 # build_bin: bin/hcpd and bin/hcpctl.
 build_bin() {
   mkdir -p bin
-  go build -o bin/ ./cmd/hcpd ./cmd/hcpctl
+  go_build -o bin/ ./cmd/hcpd ./cmd/hcpctl
 }
 
-# build_test_bin: those, and the peers that run as processes of their own.
+# build_test_bin: those, and the other programs that tests start.
 build_test_bin() {
   build_bin
-  go build -o bin/ ./drivers/proxmox/proxmoxtest/cmd/fakepve ./drivers/vsphere/vspheretest/cmd/fakevc \
-    ./drivers/hyperv/hypervtest/cmd/fakehv github.com/nats-io/nats-server/v2
-  # an hcpd whose clock a test can make wrong
-  go build -ldflags '-X github.com/lotuscloud/hcp/internal/clock.wrongBy=CLOCK_ERROR' -o bin/hcpd-clock ./cmd/hcpd
-  deploy/ci/previous.sh
+  go run ./internal/gate build
 }
 
 # use_scratch: everything temporary goes below one folder, so that an aborted run can

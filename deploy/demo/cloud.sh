@@ -174,7 +174,7 @@ To work as a tenant:
   export HCP_SERVER=$(ready url) HCP_PROJECT=$(ready project) PATH=\$PWD/bin:\$PATH
   export HCP_TOKEN=\$(sed -n 's/^ *"token": "\(.*\)",/\1/p' $dir/ready.json)
   hcpctl load-balancer list
-  hcpctl graph vpc/shop
+  hcpctl graph vpc/shop --direction in --depth 10
 
 To stop a member, and see that only the other responds:
   hcpctl vm stop web-1

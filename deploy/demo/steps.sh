@@ -2,8 +2,21 @@
 # shellcheck shell=bash
 # shellcheck source=deploy/demo/lib.sh
 . "$(dirname "${BASH_SOURCE[0]}")/lib.sh"
-building='' rc=0
-trap 'rc=$?; [ -z "$building" ] || kill "$building" 2>/dev/null || true; [ $rc = 0 ] || printf "The demo failed. The hcpd log is %s. To start over, run: make demo-clean && make %s\n" "${D#"$PWD"/}/hcpd.log" "$DEMO" >&2' EXIT
+
+explain_failure() {
+  local log=${D#"$PWD"/}/hcpd.log
+  if [ -e "$log" ]; then
+    echo "The demo failed. The hcpd log is $log. To start over, run: make demo-clean && make $DEMO" >&2
+  else
+    echo "The demo failed before hcpd was started. Fix the error above, then run: make $DEMO" >&2
+  fi
+}
+trap '[ $? = 0 ] || explain_failure' EXIT
+
+build_programs() {
+  say "building hcpd and hcpctl (the first build takes minutes)"
+  build_bin || die "building hcpd and hcpctl failed" "see the errors above, or run make build"
+}
 
 prepare() {
   [ "$(uname -m)" = x86_64 ] || die "the demo needs x86_64, and this computer is $(uname -m)"
@@ -11,15 +24,8 @@ prepare() {
   need_root "make $DEMO"
   mkdir -p "$D"
   chmod 711 "$D" # hcpd's log and the ready file have tokens; QEMU may have to pass
-  say "building hcpd and hcpctl"
-  build_bin >"$D/build.log" 2>&1 & # beside the next steps, which wait for the network
-  building=$!
-  mapfile -t wanted < <(packages deploy/libvirt/packages.txt deploy/guest/packages.txt)
-  apt_install "${wanted[@]}"
-  say "building the guest image from Debian packages (first run only)"
-  IMAGE_FILE=$(deploy/guest/build.sh) || die "the guest image could not be built" "fix the error above, then run make $DEMO"
-  wait "$building" || { tail -n 15 "$D/build.log" >&2; die "building hcpd and hcpctl failed" "see the errors above, or run make build"; }
-  building=
+  together build_programs install_libvirt # which mostly waits for the network
+  IMAGE_FILE=$(deploy/guest/build.sh)
 }
 
 # hcpd is started again when it was built anew since; its data stay.

@@ -12,9 +12,9 @@
 # installed; without loop devices and without mounts. Needs packages.txt.
 set -Eeuo pipefail
 here=$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)
-export LC_ALL=C.UTF-8
-say() { printf '\033[1m==>\033[0m %s\n' "$*" >&2; }
-die() { printf 'error: %s\n' "$1" >&2; [ $# -lt 2 ] || printf 'remedy: %s\n' "$2" >&2; exit 1; }
+# shellcheck source=deploy/ci/lib.sh
+. "$here/../ci/lib.sh"
+cd "$OLDPWD" # DIR may be relative.
 
 stamp=$(cat "$here"/{build.sh,init,udhcpc.script} | sha256sum | cut -c1-16)
 W=${1:-${HCP_GUEST_DIR:-${XDG_CACHE_HOME:-$HOME/.cache}/hcp/guest-$stamp}}
@@ -45,7 +45,7 @@ depends() {
 }
 
 fetch() {
-  known busybox-static || { say "reading the package lists"; apt-get -qq update >&2; }
+  known busybox-static || { say "reading the package lists"; apt_get -q update >&2; }
   local kernel wanted
   kernel=linux-image-cloud-amd64
   known "$kernel" || kernel=linux-image-virtual
@@ -62,7 +62,7 @@ fetch() {
   say "fetching ${#wanted[@]} packages for the guest"
   rm -f "$W"/debs/*.deb
   (cd "$W/debs" && apt-get -qq -o APT::Sandbox::User=root download "${wanted[@]}" >&2) ||
-    { apt-get -qq update >&2 && (cd "$W/debs" && apt-get -qq -o APT::Sandbox::User=root download "${wanted[@]}" >&2); } ||
+    { apt_get -q update >&2 && (cd "$W/debs" && apt-get -qq -o APT::Sandbox::User=root download "${wanted[@]}" >&2); } ||
     die "apt-get could not download the guest's packages" "check the network and run apt-get update"
   local deb
   for deb in "$W"/debs/*.deb; do dpkg -x "$deb" "$X"; done
@@ -195,6 +195,7 @@ build_iso() {
 }
 
 began=$SECONDS
+say "building the guest image from Debian packages (first run only)"
 fetch
 build_root
 build_disk

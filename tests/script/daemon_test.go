@@ -21,6 +21,9 @@ type binaries struct{ dir string }
 
 func build(t *testing.T) binaries {
 	t.Helper()
+	if dir := os.Getenv("HCPTEST_BIN"); dir != "" {
+		return binaries{dir}
+	}
 	dir := t.TempDir()
 	cmd := exec.Command("go", "build", "-o", dir+string(filepath.Separator), "./cmd/hcpd", "./cmd/hcpctl")
 	cmd.Dir = filepath.Join("..", "..")
