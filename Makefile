@@ -2,7 +2,8 @@
 .DEFAULT_GOAL := help
 SHELL := /usr/bin/env bash
 
-.PHONY: help demo demo-cloud demo-clean build package test test-iac test-long lint check bench chaos failover cluster-test model gen isolation-report fuzz clean
+.PHONY: help demo demo-cloud demo-clean build package test test-changed test-iac test-long lint check
+.PHONY: bench chaos failover cluster-test model gen isolation-report fuzz clean
 
 help: ## list the targets
 	@awk -F':.*## ' '/^[a-z-]+:.*## /{printf "  make %-16s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
@@ -23,8 +24,11 @@ build: ## build bin/hcpd and bin/hcpctl
 package: ## build a Debian package, a container image, static binaries, the Terraform provider and the Ansible collection in dist/ (VERSION=1.2.3)
 	@deploy/package/package.sh
 
-test: ## install the test dependencies, lint, and run the tests that every change must pass
+test: ## install the test dependencies, lint, and run the tests that every change must pass (SUITE=name)
 	@deploy/ci/test.sh
+
+test-changed: ## run the race detector and the system suites whose inputs changed since they last passed (SUITE=name)
+	@deploy/ci/test-changed.sh
 
 test-iac: ## test only the Terraform provider and the Ansible collection, with OpenTofu and ansible-core
 	@deploy/ci/test-iac.sh
@@ -32,7 +36,7 @@ test-iac: ## test only the Terraform provider and the Ansible collection, with O
 test-long: ## run the slow suites (PART=name; docs/testing.md lists the parts)
 	@deploy/ci/test-long.sh
 
-lint: ## lint the Go, shell and Python code in the files added after 99396fb
+lint: ## lint the Go, shell and Python files added after 99396fb, and the length of new lines
 	@deploy/ci/lint.sh
 
 check: ## run gofmt, vet, staticcheck, the architecture rules and the short tests; installs nothing
@@ -51,15 +55,15 @@ cluster-test: ## inject network, database, clock and disk faults, then test a ro
 	@deploy/ci/chaos.sh cluster
 
 model: ## check 100,000 random job steps with crashes and lost responses against a model (STEPS=n)
-	@HCP_MODEL_STEPS=$${STEPS:-100000} go test -count 1 -timeout 2h -v -run AnySequence ./actors/saga/sagatest
+	@HCP_MODEL_STEPS=$${STEPS:-100000} deploy/ci/go.sh test -count 1 -timeout 2h -v -run AnySequence ./actors/saga/sagatest
 
 gen: ## regenerate the OpenAPI document, the CLI reference and the other generated files
-	@go run ./internal/hcpgen
-	@go run -C cmd/terraform-provider-lotuscloud ./internal/docgen
+	@deploy/ci/go.sh run ./internal/hcpgen
+	@deploy/ci/go.sh run -C cmd/terraform-provider-lotuscloud ./internal/docgen
 	@deploy/ansible/gen.sh
 
 isolation-report: ## request every route as every role, and update docs/isolation.md
-	@go test -count 1 ./api -run IsolationReport -update && echo docs/isolation.md
+	@deploy/ci/go.sh test -count 1 ./api -run IsolationReport -update && echo docs/isolation.md
 
 fuzz: ## fuzz the parsers of client input (FUZZTIME=20s per target)
 	@deploy/ci/fuzz.sh

@@ -2,7 +2,7 @@
 # make chaos: kills and freezes hcpd at random moments under clients that make, change,
 # cancel and delete VMs, on one node, on three and over libvirt, as often as
 # HCP_CHAOS_KILLS says (500,500,20), and prints what is in the books afterwards.
-# HCPTEST_SEED=N repeats the moments of a run. make test does the same with few kills.
+# HCPTEST_SEED=N repeats the moments of a run. make test-changed does the same with few kills.
 #
 # make failover (chaos.sh failover): strikes each role of three nodes HCP_CHAOS_ROUNDS
 # times (20) in both ways and prints how long each fail-over took. Half an hour.

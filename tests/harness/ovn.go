@@ -72,7 +72,7 @@ func requireLab(t testing.TB) {
 	if _, err := exec.LookPath("ovn-controller"); err == nil && os.Geteuid() == 0 {
 		return
 	}
-	const reason = "an OVN lab needs root and the packages in deploy/ovn/packages.txt; make test installs them"
+	const reason = "an OVN lab needs root and the packages in deploy/ovn/packages.txt; make test-changed installs them"
 	if os.Getenv("HCP_REQUIRE_OVN") != "" {
 		t.Fatal(reason)
 	}

@@ -28,7 +28,7 @@ type Engine struct {
 	wait    func() error
 }
 
-// Locate returns the path of pwsh: the one on PATH, or else the one that make test installed.
+// Locate returns the path of pwsh: the one on PATH, or else the one that make test-changed installed.
 func Locate() (string, error) {
 	if path, err := exec.LookPath("pwsh"); err == nil {
 		return path, nil
@@ -40,7 +40,7 @@ func Locate() (string, error) {
 	if path, err := exec.LookPath(filepath.Join(cache, "hcp", "powershell", "bin", "pwsh")); err == nil {
 		return path, nil
 	}
-	return "", errors.New("PowerShell 7 is not installed: put pwsh on PATH, or install micromamba and run make test")
+	return "", errors.New("PowerShell 7 is not installed: put pwsh on PATH, or install micromamba and run make test-changed")
 }
 
 // Find returns the path of pwsh. Without one it skips the test, or fails it if HCP_REQUIRE_TOOLS is 1.
