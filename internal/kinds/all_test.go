@@ -1,3 +1,4 @@
+// The tests that run a kind on the engine share this package, because each test binary with the engine is slow to link.
 package kinds_test
 
 import (
@@ -8,6 +9,8 @@ import (
 	"github.com/lotuscloud/hcp/internal/kinds"
 	"github.com/lotuscloud/hcp/internal/kinds/kindtest"
 )
+
+type body = map[string]any
 
 func TestKindsComeAfterThoseThatTheyReferTo(t *testing.T) {
 	all := kinds.All()
@@ -23,7 +26,7 @@ func TestKindsComeAfterThoseThatTheyReferTo(t *testing.T) {
 	}
 }
 
-// A kind with jobs runs the proof in its own package, with a fake of its back end.
+// Kinds with jobs are listed in proveJobs.
 func TestKindsWithoutJobsSurviveCrashes(t *testing.T) {
 	for _, k := range kinds.All() {
 		if !k.HasJobs() && k.Example["vm"] == nil { // The proof has no hypervisor.

@@ -1,4 +1,4 @@
-package buckets_test
+package kinds_test
 
 import (
 	"context"
@@ -34,7 +34,7 @@ func beforeDelete() (kind.Registry, *atomic.Pointer[func() error]) {
 
 func TestAnUploadAfterTheCheckIsKeptAlsoAfterAFailedForcedDelete(t *testing.T) {
 	all, hook := beforeDelete()
-	w, name := newWorld(t, all)
+	w, name := newBucketWorld(t, all)
 	hook.Store(new(func() error { return hcp.Errorf(hcp.CodeConflict, "broken", "the step failed") }))
 	answer, err := w.ForceDelete(buckets.KindBucket, "photos")
 	w.expectAnswer("job: broken", answer, err)
@@ -52,7 +52,7 @@ func TestAnUploadAfterTheCheckIsKeptAlsoAfterAFailedForcedDelete(t *testing.T) {
 
 func TestForceSurvivesARetry(t *testing.T) {
 	all, hook := beforeDelete()
-	w, name := newWorld(t, all)
+	w, name := newBucketWorld(t, all)
 	w.Provider(backend.ObjectStorage).Fill(name, objectstore.Usage{Bytes: 4096, Objects: 1})
 	hook.Store(new(func() error { return hcp.Errorf(hcp.CodeConflict, "broken", "the step failed") }))
 	answer, err := w.ForceDelete(buckets.KindBucket, "photos")

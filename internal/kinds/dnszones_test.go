@@ -1,4 +1,4 @@
-package dnszones_test
+package kinds_test
 
 import (
 	"encoding/json"
@@ -20,21 +20,19 @@ import (
 	"github.com/lotuscloud/hcp/persistence"
 )
 
-type body = map[string]any
-
-type world struct {
+type zoneWorld struct {
 	*kindtest.World
 	t       *testing.T
 	created int
 }
 
-func newWorld(t *testing.T) *world {
+func newZoneWorld(t *testing.T) *zoneWorld {
 	t.Parallel()
-	return &world{World: kindtest.NewWorld(t, kinds.All(), kindtest.WithProviders), t: t}
+	return &zoneWorld{World: kindtest.NewWorld(t, kinds.All(), kindtest.WithProviders), t: t}
 }
 
 // expect submits a request, and checks that it is refused for a reason or, without one, that its job succeeds.
-func (w *world) expect(reason, kind, verb, target string, b body) {
+func (w *zoneWorld) expect(reason, kind, verb, target string, b body) {
 	w.t.Helper()
 	answer, err := w.Submit(kind, verb, target, b)
 	switch {
@@ -48,13 +46,13 @@ func (w *world) expect(reason, kind, verb, target string, b body) {
 	}
 }
 
-func (w *world) zone(reason, name, domain string) {
+func (w *zoneWorld) zone(reason, name, domain string) {
 	w.t.Helper()
 	w.expect(reason, dnszones.KindZone, resource.Create, "", body{"name": name, "domain": domain})
 }
 
 // record creates a record in the zone shop from its values, or from other fields. The nth that succeeds is named rN.
-func (w *world) record(reason, host, recordType string, values ...any) {
+func (w *zoneWorld) record(reason, host, recordType string, values ...any) {
 	w.t.Helper()
 	b := body{"name": fmt.Sprint("r", w.created+1), "zone": "shop", "host": host, "type": recordType}
 	if fields, areFields := values[0].(body); areFields {
@@ -68,7 +66,7 @@ func (w *world) record(reason, host, recordType string, values ...any) {
 }
 
 // published checks the zones, delegations and record sets of the provider.
-func (w *world) published(want ...string) {
+func (w *zoneWorld) published(want ...string) {
 	w.t.Helper()
 	var got []string
 	for _, o := range w.Objects(backend.DNS) {
@@ -84,7 +82,7 @@ func (w *world) published(want ...string) {
 }
 
 func TestProjectsCannotOverlap(t *testing.T) {
-	w := newWorld(t)
+	w := newZoneWorld(t)
 	w.zone("", "shop", "Bücher.Example.com.")
 	w.zone("domain_exists", "again", "xn--bcher-kva.example.com")
 	first := w.Project
@@ -105,7 +103,7 @@ func TestProjectsCannotOverlap(t *testing.T) {
 }
 
 func TestWhichDomainsAreAllowed(t *testing.T) {
-	w := newWorld(t)
+	w := newZoneWorld(t)
 	for reason, domains := range map[string][]string{
 		"invalid_domain": {"", ".", "com", "a..com", "*.example.com", "192.0.2.1", "a b.com", "-a.com", "https://example.com", strings.Repeat("a.", 16) + "com"},
 		"public_suffix":  {"co.uk", "github.io"},
@@ -135,7 +133,7 @@ func TestWhichDomainsAreAllowed(t *testing.T) {
 }
 
 func TestChildZonesAreDelegatedAndHideNothing(t *testing.T) {
-	w := newWorld(t)
+	w := newZoneWorld(t)
 	w.zone("", "deep", "a.dev.example.com")
 	w.zone("", "shop", "example.com")
 	w.published("example.com > a.dev.example.com", "a.dev.example.com")
@@ -152,7 +150,7 @@ func TestChildZonesAreDelegatedAndHideNothing(t *testing.T) {
 }
 
 func TestRecordsAreValidatedAndExclusive(t *testing.T) {
-	w := newWorld(t)
+	w := newZoneWorld(t)
 	w.zone("", "shop", "example.com")
 	for _, host := range []string{"", "a.*", "*a", "a b", "www.example.com", "example.com", "www.example.org.", "www.", strings.Repeat("a.", 121) + "a"} {
 		w.record("invalid_host", host, "A", "192.0.2.1")
@@ -187,7 +185,7 @@ func TestRecordsAreValidatedAndExclusive(t *testing.T) {
 }
 
 func TestRecordsOfLoadBalancersAndFloatingIPs(t *testing.T) {
-	w := newWorld(t)
+	w := newZoneWorld(t)
 	w.zone("", "shop", "example.com")
 	w.expect("", "vpc", resource.Create, "", body{"name": "prod", "cidr": "10.0.0.0/16"})
 	w.expect("", "subnet", resource.Create, "", body{"name": "web", "vpc": "prod", "cidr": "10.0.1.0/24", "zone": "local"})

@@ -1,4 +1,4 @@
-package buckets_test
+package kinds_test
 
 import (
 	"regexp"
@@ -15,35 +15,21 @@ import (
 	"github.com/lotuscloud/hcp/internal/resource"
 )
 
-func prove(t *testing.T, proof func(*testing.T, kind.Registry, string, kindtest.Check, ...kindtest.Option)) {
-	for _, name := range []string{buckets.KindBucket, buckets.KindKey} {
-		t.Run(name, func(t *testing.T) {
-			t.Parallel()
-			proof(t, kinds.All(), name, nil, kindtest.WithProviders)
-		})
-	}
-}
-
-func TestJobsRollBack(t *testing.T)       { prove(t, kindtest.ProveRollback) }
-func TestJobsSurviveCrashes(t *testing.T) { prove(t, kindtest.Prove) }
-
-type body = map[string]any
-
-type world struct {
+type bucketWorld struct {
 	*kindtest.World
 	t *testing.T
 }
 
-// newWorld has the bucket photos, and returns its name at the provider.
-func newWorld(t *testing.T, all kind.Registry) (world, string) {
+// newBucketWorld has the bucket photos, and returns its name at the provider.
+func newBucketWorld(t *testing.T, all kind.Registry) (bucketWorld, string) {
 	t.Parallel()
-	w := world{kindtest.NewWorld(t, all, kindtest.WithProviders), t}
+	w := bucketWorld{kindtest.NewWorld(t, all, kindtest.WithProviders), t}
 	w.expect("", resource.Create, body{"name": "photos"})
 	return w, w.bucket().Name
 }
 
 // bucket returns the provider's only bucket, or zero.
-func (w world) bucket() (b objectstore.Bucket) {
+func (w bucketWorld) bucket() (b objectstore.Bucket) {
 	for _, o := range w.Objects(backend.ObjectStorage) {
 		b = o.(objectstore.Bucket)
 	}
@@ -51,13 +37,13 @@ func (w world) bucket() (b objectstore.Bucket) {
 }
 
 // expect checks the reason of a refusal, or "job: " and that of a failed job, or that the job succeeds.
-func (w world) expect(want, verb string, b body) hcp.Job {
+func (w bucketWorld) expect(want, verb string, b body) hcp.Job {
 	w.t.Helper()
 	answer, err := w.Submit(buckets.KindBucket, verb, "photos", b)
 	return w.expectAnswer(want, answer, err)
 }
 
-func (w world) expectAnswer(want string, answer hcp.Answer, err error) (job hcp.Job) {
+func (w bucketWorld) expectAnswer(want string, answer hcp.Answer, err error) (job hcp.Job) {
 	w.t.Helper()
 	var got string
 	if err != nil {
@@ -73,7 +59,7 @@ func (w world) expectAnswer(want string, answer hcp.Answer, err error) (job hcp.
 }
 
 func TestAQuotaCannotShrinkBelowTheUsage(t *testing.T) {
-	w, name := newWorld(t, kinds.All())
+	w, name := newBucketWorld(t, kinds.All())
 	w.Provider(backend.ObjectStorage).Fill(name, objectstore.Usage{Bytes: 3<<30 + 1, Objects: 1})
 	w.expect("quota_below_usage", resource.Update, body{"quota_gib": 3})
 	w.expect("out_of_range", resource.Update, body{"quota_gib": -1})
@@ -85,7 +71,7 @@ func TestAQuotaCannotShrinkBelowTheUsage(t *testing.T) {
 }
 
 func TestOnlyAForcedDeleteRemovesData(t *testing.T) {
-	w, name := newWorld(t, kinds.All())
+	w, name := newBucketWorld(t, kinds.All())
 	w.Provider(backend.ObjectStorage).Fill(name, objectstore.Usage{}) // such as an upload without parts
 	w.expect(objectstore.ReasonNotEmpty, resource.Delete, nil)
 	w.expect("", resource.Update, body{"versioning": true})
@@ -96,7 +82,7 @@ func TestOnlyAForcedDeleteRemovesData(t *testing.T) {
 }
 
 func TestALostBucketCanOnlyBeDeleted(t *testing.T) {
-	w, name := newWorld(t, kinds.All())
+	w, name := newBucketWorld(t, kinds.All())
 	w.Provider(backend.ObjectStorage).Lose(name)
 	w.expect("job: "+objectstore.ReasonLost, resource.Update, body{"access": "public-read"})
 	w.expect("", resource.Delete, nil)
