@@ -37,8 +37,11 @@ func TestNoKeyChangesAnythingByItself(t *testing.T) {
 				}
 				l.keys("enter")
 				if n := len(s.seen) - s.asked("GET"); n > 0 {
-					t.Fatalf("%s in %s changed something: %v", key, v.Name, s.seen[len(s.seen)-3:])
+					t.Fatalf("%s in %s changed something: %v", key, v.Name, s.seen)
 				}
+				s.mu.Lock()
+				s.seen = nil // Otherwise each key would search the requests of all earlier ones.
+				s.mu.Unlock()
 			}
 		}
 		if dialogs < 4 {

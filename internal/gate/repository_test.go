@@ -16,8 +16,11 @@ func repository(t *testing.T) *layout {
 	return l
 }
 
+// compiled keeps the expressions of starts, which meets each of them thousands of times.
+type compiled map[string]*regexp.Regexp
+
 // starts reports whether a test binary with these flags runs a test, by the rules of package testing.
-func starts(flags []string, test string) bool {
+func (c compiled) starts(flags []string, test string) bool {
 	levels := strings.Split(test, "/")
 	match := func(pattern string, partly bool) bool {
 		return slices.ContainsFunc(strings.Split(pattern, "|"), func(alternative string) bool {
@@ -25,7 +28,10 @@ func starts(flags []string, test string) bool {
 				if i == len(levels) {
 					return partly
 				}
-				if !regexp.MustCompile(expression).MatchString(levels[i]) {
+				if c[expression] == nil {
+					c[expression] = regexp.MustCompile(expression)
+				}
+				if !c[expression].MatchString(levels[i]) {
 					return false
 				}
 			}
@@ -59,6 +65,7 @@ func TestEveryTestBelongsToACommand(t *testing.T) {
 			t.Errorf("no suite runs the package of %s", file)
 		}
 	}
+	expressions := compiled{}
 	for _, p := range l.packages {
 		var names []string
 		for test, subtests := range p.tests {
@@ -73,7 +80,7 @@ func TestEveryTestBelongsToACommand(t *testing.T) {
 			}
 		}
 		for _, name := range names {
-			if !slices.ContainsFunc(flags[p.dir], func(f []string) bool { return starts(f, name) }) {
+			if !slices.ContainsFunc(flags[p.dir], func(f []string) bool { return expressions.starts(f, name) }) {
 				t.Errorf("no suite runs %s of %s", name, p.dir)
 			}
 		}

@@ -204,13 +204,13 @@ func TestGoTestsAreSelectedByPackageAndDependOnTheirImports(t *testing.T) {
 
 func TestASuiteFailsIfItsDefinitionIsIncomplete(t *testing.T) {
 	p := newProject(t, map[string]string{
-		suitesFile:     "system a\nsystem b TestB/renamed\n",
-		"docs/page.md": "text",
+		suitesFile:       "system a\nsystem b TestB/renamed\n",
+		"notes/page.txt": "text",
 		"a/a_test.go": goTest("a", `"os"`, `func TestA(t *testing.T) {
-			os.ReadFile("../docs/page.md")
+			os.ReadFile("../notes/page.txt")
 			os.WriteFile(os.Getenv("HCPTEST_BIN")+"/fake", nil, 0o600)
 		}`),
 		"b/b_test.go": goTest("b", "", "func TestB(*testing.T) {}"),
 	})
-	p.expect(suite{Name: "system"}, "FAILED", "its tests read docs/page.md", "a test started fake", "TestB/renamed of b is assigned")
+	p.expect(suite{Name: "system"}, "FAILED", "its tests read notes/page.txt", "a test started fake", "TestB/renamed of b is assigned")
 }

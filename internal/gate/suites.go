@@ -36,7 +36,7 @@ type suite struct {
 	Race     bool
 	Repeats  []string // packages of which it runs all tests, whichever suite they belong to
 	Root     bool
-	GOGC     string
+	GOGC     string // A higher value than the default saves CPU time, where the tests do not measure memory.
 	Programs []program
 
 	// The other fields complete the inputs of a suite of make test-changed.
@@ -60,11 +60,11 @@ func suites(l *layout) []suite {
 
 func quickSuites() []suite {
 	return []suite{
-		{Name: defaultSuite, Programs: []program{hcpd, hcpctl}},
+		{Name: defaultSuite, GOGC: "400", Programs: []program{hcpd, hcpctl}},
 		{Name: "e2e", Lane: second, Root: true, Programs: []program{hcpd, hcpctl, hcpdClock, natsServer}},
-		{Name: "compat", Lane: second, Programs: []program{hcpd, hcpctl, hcpdClock}},
+		{Name: "compat", Lane: second, GOGC: "400", Programs: []program{hcpd, hcpctl, hcpdClock}},
 		{Name: "lint", Lane: background, Nice: 10, Script: []string{"deploy/ci/lint.sh"}},
-		{Name: "proof", Lane: background, Nice: 10, GOGC: "400"},
+		{Name: "proof", Lane: background, Nice: 10},
 	}
 }
 
@@ -77,6 +77,7 @@ func changedSuites() []suite {
 		{
 			Name: "race",
 			Race: true,
+			GOGC: "200",
 			Repeats: []string{
 				"actors", "actors/internal/...", "actors/node", "actors/provider/...", "actors/steps", "actors/vm",
 				"api/...", "cluster/...", "transport/...", "drivers/sim/...",
