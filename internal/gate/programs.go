@@ -25,6 +25,8 @@ var (
 	fakepve = program{Name: "fakepve", Package: "drivers/proxmox/proxmoxtest/cmd/fakepve"}
 	fakevc  = program{Name: "fakevc", Package: "drivers/vsphere/vspheretest/cmd/fakevc"}
 	fakehv  = program{Name: "fakehv", Package: "drivers/hyperv/hypervtest/cmd/fakehv"}
+	// consumer is the example of an event consumer in the manual.
+	consumer = program{Name: "consumer", Package: "docs/examples/consumer"}
 	// hcpdClock is an hcpd whose clock a test can set.
 	hcpdClock = program{
 		Name:    "hcpd-clock",
@@ -49,7 +51,7 @@ var (
 		Inputs: []string{"deploy/ci/previous.sh"},
 	}
 
-	programs = []program{hcpd, hcpctl, fakepve, fakevc, fakehv, hcpdClock, natsServer, hcpdPrevious, hcpdFirst}
+	programs = []program{hcpd, hcpctl, fakepve, fakevc, fakehv, consumer, hcpdClock, natsServer, hcpdPrevious, hcpdFirst}
 )
 
 // buildPrograms brings the programs up to date. The go command links only those that changed.

@@ -61,7 +61,7 @@ func suites(l *layout) []suite {
 func quickSuites() []suite {
 	return []suite{
 		{Name: defaultSuite, GOGC: "400", Programs: []program{hcpd, hcpctl}},
-		{Name: "e2e", Lane: second, Root: true, Programs: []program{hcpd, hcpctl, hcpdClock, natsServer}},
+		{Name: "e2e", Lane: second, Root: true, Programs: []program{hcpd, hcpctl, hcpdClock, natsServer, consumer}},
 		{Name: "compat", Lane: second, GOGC: "400", Programs: []program{hcpd, hcpctl, hcpdClock}},
 		{Name: "lint", Lane: background, Nice: 10, Script: []string{"deploy/ci/lint.sh"}},
 		{Name: "proof", Lane: background, Nice: 10},
@@ -87,7 +87,7 @@ func changedSuites() []suite {
 		{
 			Name:     "chaos",
 			Root:     true,
-			Programs: []program{hcpd, hcpctl, hcpdClock, natsServer, hcpdPrevious, hcpdFirst},
+			Programs: []program{hcpd, hcpctl, hcpdClock, natsServer, consumer, hcpdPrevious, hcpdFirst},
 		},
 		{
 			Name:     "libvirt",
