@@ -177,7 +177,8 @@ func (c *collectorClient) result(response *http.Response) error {
 		return checkPartialSuccess(response.Header.Get("Content-Type"), body)
 	}
 	text := cmp.Or(strings.TrimSpace(string(body)), "(empty)")
-	err = fmt.Errorf("failed to send to %s: %s (body: %s)", c.settings.url, response.Status, text)
+	// The URL is left out, because its path may contain a token.
+	err = fmt.Errorf("failed to send to the collector: %s (body: %s)", response.Status, text)
 	switch response.StatusCode {
 	case http.StatusTooManyRequests, http.StatusBadGateway, http.StatusServiceUnavailable, http.StatusGatewayTimeout:
 		return temporaryError{error: err, retryAfter: c.retryAfter(response.Header.Get("Retry-After"))}

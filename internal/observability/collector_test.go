@@ -68,6 +68,24 @@ func TestAnExportIsProtobufWithTheConfiguredPathAndHeaders(t *testing.T) {
 	}
 }
 
+// A resource attribute that was not UTF-8 made every export fail.
+func TestAnAttributeThatIsNotUTF8IsExported(t *testing.T) {
+	bodies := make(chan []byte, 1)
+	server := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
+		body, _ := io.ReadAll(r.Body)
+		bodies <- body
+	}))
+	defer server.Close()
+	for _, protocol := range []string{"http/json", "http/protobuf"} {
+		env := otlpEnv("ENDPOINT", server.URL, "PROTOCOL", protocol)
+		env["OTEL_RESOURCE_ATTRIBUTES"] = "site=Z%FCrich"
+		log := exportWith(t, "", env, oneRequest)
+		if len(bodies) != 1 || !strings.Contains(string(<-bodies), "Z\uFFFDrich") {
+			t.Errorf("%s: the attribute was not exported; log: %s", protocol, log)
+		}
+	}
+}
+
 func writePEM(t *testing.T, kind string, content []byte) string {
 	t.Helper()
 	file := filepath.Join(t.TempDir(), "file.pem")

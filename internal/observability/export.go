@@ -7,6 +7,7 @@ import (
 	"encoding/json"
 	"log/slog"
 	"net/url"
+	"strings"
 
 	"go.opentelemetry.io/otel/attribute"
 	"go.opentelemetry.io/otel/exporters/otlp/otlptrace"
@@ -54,7 +55,7 @@ func OpenTracer(ctx context.Context, cfg TraceConfig) (*Tracer, error) {
 	if _, badEscape := url.PathUnescape(cfg.Getenv("OTEL_RESOURCE_ATTRIBUTES")); err != nil || badEscape != nil { // The valid pairs remain.
 		env.ignore("OTEL_RESOURCE_ATTRIBUTES", "comma-separated key=value pairs with percent-encoded values")
 	}
-	options, batching := []sdk.TracerProviderOption{sdk.WithResource(about)}, env.batching()
+	options, batching := []sdk.TracerProviderOption{sdk.WithResource(withValidUTF8(about))}, env.batching()
 	for _, client := range clients {
 		exporter, err := otlptrace.New(ctx, client)
 		if err != nil {
@@ -122,4 +123,15 @@ func withHexIDs(v any) any {
 		}
 	}
 	return v
+}
+
+// withValidUTF8 replaces the bytes that would make every batch fail to encode, as in site=Z%FCrich.
+func withValidUTF8(about *resource.Resource) *resource.Resource {
+	attributes := about.Attributes()
+	for i, a := range attributes {
+		if a.Value.Type() == attribute.STRING {
+			attributes[i].Value = attribute.StringValue(strings.ToValidUTF8(a.Value.AsString(), "\uFFFD"))
+		}
+	}
+	return resource.NewWithAttributes(about.SchemaURL(), attributes...)
 }
