@@ -86,11 +86,11 @@ apt_install() {
   rm -f "$log"
 }
 
-# install_libvirt [PACKAGE...]: installs these and what deploy/libvirt/host.sh needs, and builds the guest image.
+# install_libvirt: installs what deploy/libvirt/host.sh needs, and builds the guest image.
 install_libvirt() {
   local listed
   mapfile -t listed < <(packages deploy/libvirt/packages.txt deploy/guest/packages.txt)
-  apt_install "${listed[@]}" "$@"
+  apt_install "${listed[@]}"
   deploy/guest/build.sh >/dev/null || die "the guest image could not be built" "fix the error above, then run the same command again"
 }
 
@@ -182,6 +182,11 @@ use_scratch() {
 drop_scratch() {
   local rc=$? known
   trap - EXIT INT TERM
+  # A user who owns everything in it has started nothing as root, and needs no sudo.
+  if [ "$(id -u)" != 0 ] && [ -z "$(find "$scratch" ! -user "$(id -u)" -print -quit 2>&1)" ]; then
+    rm -rf "$scratch"
+    exit "$rc"
+  fi
   while read -r known; do
     as_root env HCP_HOSTS="${known%/*}" deploy/libvirt/host.sh stop "$(basename "$known" .dir)" >/dev/null 2>&1 || true
   done < <(as_root find "$scratch" -maxdepth 6 -name '*.dir' -type f 2>/dev/null)

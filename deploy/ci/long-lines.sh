@@ -22,6 +22,7 @@ while IFS= read -r line; do
 done < <(search -h --no-line-number "${long[@]}" "$base" -- "${exempt[@]}")
 
 found=0
+# shellcheck disable=SC2016 # The backticks are Go's.
 tagged='^(.*[^[:space:]])[[:space:]]+`[a-z_]+:"[^`]*"`(.*)$'
 while IFS= read -rd '' file && IFS= read -rd '' number && IFS= read -r line; do
   line=${line%$'\r'}

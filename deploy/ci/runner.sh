@@ -48,7 +48,7 @@ choose_suites() {
 
 # run_suites: runs the chosen suites, and prints the slowest tests, the skips, the failures and the time of each stage.
 run_suites() {
-  local status=0 events=bin/test-events.json
+  local status=0 listed events=bin/test-events.json
   use_scratch
   mkdir "$scratch/results"
   # The tools were installed, so a test that cannot find one fails instead of skipping.
@@ -56,6 +56,10 @@ run_suites() {
   export HCP_REQUIRE_LIBVIRT=1 HCP_REQUIRE_BROWSER=1 HCP_REQUIRE_OVN=1
   # Property tests try the same inputs in every run, and save no failure for the next run to replay.
   export RAPID_SEED=${HCPTEST_SEED:-1} RAPID_NOFAILFILE=true
+  # The gate counts this variable among the inputs of each suite.
+  mapfile -t listed < <(test_packages)
+  HCPTEST_PACKAGES=$({ dpkg-query --show "${listed[@]}" 'postgresql-[0-9]*' libc6 2>/dev/null || true; } | sha256sum)
+  export HCPTEST_PACKAGES
   bin/gate run "$scratch/results" "${chosen[@]}" || status=$?
 
   find "$scratch/results" -maxdepth 1 -name '*.json' -exec cat {} + >"$events"

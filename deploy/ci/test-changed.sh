@@ -8,8 +8,4 @@ read -ra names <<<"${SUITE:-}"
 choose_suites test-changed "${names[@]}"
 need_root "make test-changed"
 install_all_tools
-# The gate counts this variable among the inputs of each suite.
-mapfile -t listed < <(test_packages)
-HCPTEST_PACKAGES=$(dpkg-query --show "${listed[@]}" 'postgresql-[0-9]*' libc6 | sha256sum)
-export HCPTEST_PACKAGES
 run_suites

@@ -6,8 +6,9 @@
 
 install_tools() {
   local listed
-  mapfile -t listed < <(packages deploy/ci/packages.txt deploy/ansible/packages.txt)
-  without_services pgbouncer -- install_libvirt "${listed[@]}"
+  mapfile -t listed < <(packages deploy/{ci,ansible,libvirt,guest}/packages.txt)
+  without_services pgbouncer -- apt_install "${listed[@]}"
+  install_libvirt
 }
 
 read -ra names <<<"${SUITE:-}"

@@ -22,7 +22,7 @@ const compilerGC = "GOGC=400"
 func (r *runner) execute(ctx context.Context, j *job, selections []selection) (err error) {
 	dir := filepath.Join(r.results, j.Name)
 	bin := filepath.Join(dir, "bin")
-	if err := linkPrograms(r.layout.root, bin, j.Programs); err != nil {
+	if err := linkPrograms(r.programs(), bin, j.Programs); err != nil {
 		return err
 	}
 	file, err := os.Create(dir + ".json")
@@ -117,7 +117,7 @@ func readLog(dir string, selected selection) string {
 }
 
 // checkReads fails if a test opened a file of the repository that is no input of its suite, because a change to
-// that file would leave a recorded pass in place. It cannot see what child processes open.
+// that file would leave a recorded pass in place. It cannot see what is opened by child processes, or before m.Run.
 func (r *runner) checkReads(ctx context.Context, j *job, selections []selection, dir string) error {
 	if j.Command != testChanged {
 		return nil
@@ -160,7 +160,7 @@ func openedFiles(log, dir string) []string {
 		switch operation {
 		case "chdir":
 			dir = name
-		case "open":
+		case "open", "stat":
 			opened = append(opened, filepath.Clean(name))
 		}
 	}

@@ -19,48 +19,51 @@ import (
 // hypervisors are the drivers that hcpd links, but runs only for a cluster of their kind.
 var hypervisors = []string{"hyperv", "libvirt", "proxmox", "vsphere"}
 
+// commonInputs are those of every suite: the modules, and the code that starts and judges tests. What suites.go says
+// about a suite is hashed separately.
+var commonInputs = []string{
+	"go.mod", "go.sum", "deploy/ci/lib.sh", "deploy/ci/runner.sh",
+	"internal/gate/events.go", "internal/gate/execute.go", "internal/gate/programs.go", "internal/gate/runner.go",
+}
+
 // fingerprint identifies everything that a suite's result depends on.
 type fingerprint struct {
 	hash     string
-	files    []string  // sorted, relative to the repository
-	modified time.Time // of the newest file, which reveals an edit that was undone
-	missing  []string  // optional tools that are not installed
+	files    []string // whose content is hashed; sorted, and relative to the repository
+	modified string   // the times of the files and of the last checkout, which reveal a change that was undone
+	missing  []string // optional tools that are not installed
 }
 
 // fingerprint hashes the files as they are on disk, so a recorded pass never matches an uncommitted change.
 func (l *layout) fingerprint(ctx context.Context, s suite) (fingerprint, error) {
-	var f fingerprint
-	sum := sha256.New()
-	definition, err := json.Marshal([]any{s, s.goTestFlags(), l.selections(s)})
-	if err != nil {
-		return f, err
+	files, pages, filesErr := l.inputFiles(ctx, s)
+	versions, missing, versionsErr := toolVersions(ctx, l.root, s.Tools)
+	head, headErr := output(ctx, l.root, "git", "rev-parse", "--path-format=absolute", "--git-path", "HEAD")
+	checkout, checkoutErr := os.Stat(strings.TrimSuffix(head, "\n"))
+	definition, definitionErr := json.Marshal([]any{s, s.goTestFlags(), l.selections(s), versions})
+	if err := errors.Join(filesErr, versionsErr, headErr, checkoutErr, definitionErr); err != nil {
+		return fingerprint{}, err
 	}
-	versions, missing, err := toolVersions(ctx, l.root, s.Tools)
-	if err != nil {
-		return f, err
-	}
-	f.missing = missing
-	sum.Write(append(definition, versions...))
 
-	if f.files, err = l.inputFiles(ctx, s); err != nil {
-		return f, err
-	}
-	for _, file := range f.files {
+	sum := sha256.New()
+	sum.Write(definition)
+	times := []time.Time{checkout.ModTime()}
+	for i, file := range slices.Concat(files, pages) {
 		info, err := os.Stat(filepath.Join(l.root, file))
 		if errors.Is(err, fs.ErrNotExist) {
 			continue
 		}
-		content, readErr := os.ReadFile(filepath.Join(l.root, file))
-		if err := errors.Join(err, readErr); err != nil {
-			return f, err
+		var content []byte
+		if err == nil && i < len(files) {
+			content, err = os.ReadFile(filepath.Join(l.root, file))
+			times = append(times, info.ModTime())
+		}
+		if err != nil {
+			return fingerprint{}, err
 		}
 		sum.Write(fmt.Appendf(nil, "%q %t %x\n", file, info.Mode()&0o100 != 0, sha256.Sum256(content)))
-		if info.ModTime().After(f.modified) {
-			f.modified = info.ModTime()
-		}
 	}
-	f.hash = fmt.Sprintf("%x", sum.Sum(nil))
-	return f, nil
+	return fingerprint{hash: fmt.Sprintf("%x", sum.Sum(nil)), files: files, modified: fmt.Sprint(times), missing: missing}, nil
 }
 
 // toolVersions describes the machine. HCPTEST_PACKAGES, one of the settings, has the versions of the Debian packages.
@@ -95,7 +98,8 @@ func isSetting(variable string) bool {
 }
 
 // inputFiles lists the sources of a suite's tests and programs, their test data, and the files that the suite names.
-func (l *layout) inputFiles(ctx context.Context, s suite) ([]string, error) {
+// Of pages, only the names count.
+func (l *layout) inputFiles(ctx context.Context, s suite) (files, pages []string, err error) {
 	var tested []string
 	built, paths := slices.Clone(s.Builds), slices.Clone(s.Inputs)
 	for _, selected := range l.selections(s) {
@@ -110,16 +114,32 @@ func (l *layout) inputFiles(ctx context.Context, s suite) ([]string, error) {
 	}
 	testSources, testErr := goSources(ctx, l.root, tested, "-test")
 	programSources, programErr := goSources(ctx, l.root, built)
-	named, namedErr := gitFiles(ctx, l.root, append(paths, "go.mod", "go.sum")...)
-	named = slices.DeleteFunc(named, func(file string) bool { return path.Ext(file) == ".md" && !within(file, "docs") })
+	named, namedErr := gitFiles(ctx, l.root, append(paths, commonInputs...)...)
+	files = slices.Concat(testSources, programSources)
+	for _, file := range named {
+		if isCopiedPage(file) {
+			pages = append(pages, file)
+		} else {
+			files = append(files, file)
+		}
+	}
+	return s.withoutOtherDrivers(files), s.withoutOtherDrivers(pages), errors.Join(testErr, programErr, namedErr)
+}
 
-	files := slices.DeleteFunc(slices.Concat(testSources, programSources, named), func(file string) bool {
+// isCopiedPage reports whether a file is documentation that packages copy without reading it.
+func isCopiedPage(file string) bool {
+	return within(file, "docs/man") || path.Ext(file) == ".md" && !within(file, "docs") && !strings.Contains(file, "/testdata/")
+}
+
+// withoutOtherDrivers removes the files of the hypervisors that the suite does not use, and sorts the rest.
+func (s suite) withoutOtherDrivers(files []string) []string {
+	files = slices.DeleteFunc(files, func(file string) bool {
 		return slices.ContainsFunc(hypervisors, func(driver string) bool {
 			return within(file, "drivers/"+driver) && !slices.Contains(s.Drivers, driver)
 		})
 	})
 	slices.Sort(files)
-	return slices.Compact(files), errors.Join(testErr, programErr, namedErr)
+	return slices.Compact(files)
 }
 
 // goSources lists the files of the repository that are compiled for the packages in dirs. Other modules are

@@ -75,13 +75,27 @@ func buildPrograms(ctx context.Context, root string, wanted []program) error {
 	return nil
 }
 
+// copyPrograms keeps the programs of a run in dir, where a later build cannot replace them.
+func copyPrograms(ctx context.Context, root, dir string, wanted []program) error {
+	if err := os.Mkdir(dir, 0o755); err != nil {
+		return err
+	}
+	var files []string
+	for _, p := range wanted {
+		files = append(files, "bin/"+p.Name)
+	}
+	slices.Sort(files)
+	_, err := output(ctx, root, slices.Concat([]string{"cp"}, slices.Compact(files), []string{dir})...)
+	return err
+}
+
 // linkPrograms gives a suite a directory with only its own programs, so that it cannot use a stale one.
-func linkPrograms(root, dir string, wanted []program) error {
+func linkPrograms(from, dir string, wanted []program) error {
 	if err := os.MkdirAll(dir, 0o755); err != nil {
 		return err
 	}
 	for _, p := range wanted {
-		if err := os.Symlink(filepath.Join(root, "bin", p.Name), filepath.Join(dir, p.Name)); err != nil {
+		if err := os.Symlink(filepath.Join(from, p.Name), filepath.Join(dir, p.Name)); err != nil {
 			return err
 		}
 	}

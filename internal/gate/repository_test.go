@@ -115,7 +115,7 @@ func TestOnlyTheExamplesDependOnTheManual(t *testing.T) {
 	t.Parallel()
 	l := repository(t)
 	for _, s := range changedSuites() {
-		for _, input := range s.Inputs {
+		for _, input := range slices.Concat(s.Inputs, commonInputs) {
 			files, err := gitFiles(t.Context(), l.root, input)
 			if err != nil || len(files) == 0 {
 				t.Errorf("the input %s of %s matches no file: %v", input, s.Name, err)
@@ -136,7 +136,7 @@ func TestAHypervisorsSuiteDependsOnItsDriverAndTheCore(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, s := range chosen {
-		files, err := l.inputFiles(t.Context(), s)
+		files, _, err := l.inputFiles(t.Context(), s)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -146,6 +146,7 @@ func TestAHypervisorsSuiteDependsOnItsDriverAndTheCore(t *testing.T) {
 			"drivers/vsphere/vspheretest/contents.go": s.Name == "vsphere",
 			"cmd/hcpd/serve.go":                       true,
 			"tests/harness/world.go":                  true,
+			"deploy/hyperv/Enable-HCP.ps1":            s.Name == "hyperv",
 			"go.sum":                                  true,
 			"cmd/hcpd/linked_test.go":                 false,
 			"docs/operators/hyperv.md":                false,

@@ -41,6 +41,9 @@ func (r *runner) run(ctx context.Context, chosen []suite) error {
 	if len(wanted) > 0 {
 		build := r.progress.begin("build", 0)
 		err := buildPrograms(ctx, r.layout.root, wanted)
+		if err == nil {
+			err = copyPrograms(ctx, r.layout.root, r.programs(), wanted)
+		}
 		r.progress.end(build, err)
 		if err != nil {
 			return err
@@ -67,6 +70,9 @@ func (r *runner) run(ctx context.Context, chosen []suite) error {
 	}
 	return nil
 }
+
+// programs is the directory with the programs of this run.
+func (r *runner) programs() string { return filepath.Join(r.results, "bin") }
 
 // plan takes the fingerprints before anything is built, and reports the suites that need not run.
 func (r *runner) plan(ctx context.Context, chosen []suite) ([]*job, error) {
@@ -139,7 +145,7 @@ func (r *runner) recordPass(ctx context.Context, j *job) error {
 		j.stage.note = "not recorded: " + strings.Join(j.inputs.missing, " and ") + " is not installed"
 	case j.commit == "" || commit == "":
 		j.stage.note = "not recorded: there are uncommitted files"
-	case now.hash != j.inputs.hash || !now.modified.Equal(j.inputs.modified):
+	case now.hash != j.inputs.hash || now.modified != j.inputs.modified:
 		j.stage.note = "not recorded: its inputs changed during the run"
 	default:
 		return r.passes.record(j.suite, j.inputs, j.commit)

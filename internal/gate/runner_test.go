@@ -158,10 +158,23 @@ func TestAnInterruptedRunRecordsNoPass(t *testing.T) {
 
 func TestAChangeDuringTheRunRecordsNoPass(t *testing.T) {
 	p, s := scripted(t)
-	p.shell("touch -t 200001010000 input go.mod")
-	p.write("step", "echo 2 >input; git checkout input")
-	p.expect(s, "passed", "changed during the run")
+	p.shell("git checkout -b other && touch input-2 && " + commitAll + " && git checkout -")
+	for _, undone := range []string{"echo 2 >input; git checkout input", "git checkout other; git checkout -"} {
+		p.shell("touch -t 200001010000 input .git/HEAD")
+		p.write("step", undone)
+		p.expect(s, "passed", "changed during the run")
+	}
 	p.write("step", "true")
+	p.expect(s, "passed")
+}
+
+func TestOnlyTheNameOfACopiedPageIsAnInput(t *testing.T) {
+	p, s := scripted(t)
+	p.shell("echo 1 >input.md && " + commitAll)
+	p.expect(s, "passed")
+	p.shell("echo 2 >input.md && " + commitAll)
+	p.expect(s, "skipped")
+	p.shell("git rm input.md && " + commitAll)
 	p.expect(s, "passed")
 }
 

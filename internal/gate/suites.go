@@ -70,17 +70,13 @@ func quickSuites() []suite {
 
 func changedSuites() []suite {
 	const provider = "cmd/terraform-provider-lotuscloud"
-	hypervisor := func(name string, l lane, fake program, tools ...string) suite {
-		return suite{Name: name, Lane: l, Programs: []program{hcpd, hcpctl, fake}, Drivers: []string{name}, Tools: tools}
-	}
 	return []suite{
 		{
 			Name: "race",
 			Race: true,
 			GOGC: "200",
 			Repeats: []string{
-				"actors", "actors/internal/...", "actors/node", "actors/provider/...", "actors/steps", "actors/vm",
-				"api/...", "cluster/...", "transport/...", "drivers/sim/...",
+				"actors/...", "api/...", "cluster/...", "transport/...", "drivers/sim/...",
 				"persistence/postgres/...", "persistence/secrets/...", "persistence/sqlite/...", "persistence/sqlstore/...",
 			},
 		},
@@ -94,7 +90,7 @@ func changedSuites() []suite {
 			Root:     true,
 			Programs: []program{hcpd, hcpctl},
 			Drivers:  []string{"libvirt"},
-			Inputs:   []string{"deploy/libvirt", "deploy/guest", "deploy/ci/lib.sh"},
+			Inputs:   []string{"deploy/libvirt", "deploy/guest"},
 		},
 		{
 			Name:     "network",
@@ -108,16 +104,23 @@ func changedSuites() []suite {
 			Programs: []program{hcpd, hcpctl, natsServer},
 			Inputs:   []string{"deploy/nginx", "deploy/observability"},
 		},
-		hypervisor("hyperv", second, fakehv, "pwsh"),
-		hypervisor("vsphere", second, fakevc),
-		hypervisor("proxmox", second, fakepve),
+		{
+			Name:     "hyperv",
+			Lane:     second,
+			Programs: []program{hcpd, hcpctl, fakehv},
+			Drivers:  []string{"hyperv"},
+			Inputs:   []string{"deploy/*.ps1"},
+			Tools:    []string{"pwsh"},
+		},
+		{Name: "vsphere", Lane: second, Programs: []program{hcpd, hcpctl, fakevc}, Drivers: []string{"vsphere"}},
+		{Name: "proxmox", Lane: second, Programs: []program{hcpd, hcpctl, fakepve}, Drivers: []string{"proxmox"}},
 		{
 			Name:     "iac",
 			Lane:     second,
 			Nice:     5,
 			Programs: []program{hcpd, hcpctl, hcpdClock},
 			Builds:   []string{provider},
-			Inputs:   []string{"deploy/ansible", "deploy/examples", "deploy/package", "deploy/ci/lib.sh", "tests/compat/testdata"},
+			Inputs:   []string{"deploy/ansible", "deploy/examples", "deploy/package", "LICENSE", "tests/compat/testdata"},
 			Tools:    []string{"tofu"},
 		},
 		{
@@ -128,7 +131,7 @@ func changedSuites() []suite {
 			Builds:   []string{provider},
 			Inputs: []string{
 				"docs/terraform", "docs/ansible", "docs/users/vm-metrics.md", "docs/operators/kubernetes.md",
-				"deploy/ansible", "deploy/helm", "deploy/observability", "deploy/package", "deploy/ci/lib.sh",
+				"deploy/ansible", "deploy/helm", "deploy/observability", "deploy/package", "LICENSE",
 			},
 			Tools: []string{"tofu"},
 		},
@@ -154,7 +157,7 @@ func changedSuites() []suite {
 			Script:  []string{"deploy/package/test.sh", "build"},
 			Drivers: hypervisors,
 			Builds:  []string{hcpd.Package, hcpctl.Package, provider},
-			Inputs:  []string{"deploy/package", "deploy/ansible", "deploy/nginx", "deploy/observability", "deploy/ci/lib.sh"},
+			Inputs:  []string{"deploy/package", "deploy/ansible", "deploy/nginx", "deploy/observability", "LICENSE", "CHANGELOG.md", "docs/man"},
 		},
 	}
 }
@@ -200,7 +203,8 @@ func choose(all []suite, command string, names []string) ([]suite, error) {
 }
 
 func (s suite) repeats(dir string) bool {
-	return slices.ContainsFunc(s.Repeats, func(pattern string) bool { return matches(pattern, dir) })
+	// The crash proof runs one goroutine at a time, so the race detector would find nothing.
+	return dir != "actors/saga/sagatest" && slices.ContainsFunc(s.Repeats, func(pattern string) bool { return matches(pattern, dir) })
 }
 
 // goTestFlags leaves vet to its own suite, because go test would analyze every dependency for each set of flags.
