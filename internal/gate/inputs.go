@@ -55,7 +55,7 @@ func (l *layout) fingerprint(ctx context.Context, s suite) (fingerprint, error) 
 		}
 		var content []byte
 		if err == nil && i < len(files) {
-			content, err = os.ReadFile(filepath.Join(l.root, file))
+			content, err = readInput(filepath.Join(l.root, file), info)
 			times = append(times, info.ModTime())
 		}
 		if err != nil {
@@ -64,6 +64,15 @@ func (l *layout) fingerprint(ctx context.Context, s suite) (fingerprint, error) 
 		sum.Write(fmt.Appendf(nil, "%q %t %x\n", file, info.Mode()&0o100 != 0, sha256.Sum256(content)))
 	}
 	return fingerprint{hash: fmt.Sprintf("%x", sum.Sum(nil)), files: files, modified: fmt.Sprint(times), missing: missing}, nil
+}
+
+// readInput returns the content of a file, or the target of a link to a directory, whose files are inputs of their own.
+func readInput(file string, info fs.FileInfo) ([]byte, error) {
+	if !info.IsDir() {
+		return os.ReadFile(file)
+	}
+	target, err := os.Readlink(file)
+	return []byte(target), err
 }
 
 // toolVersions describes the machine. HCPTEST_PACKAGES, one of the settings, has the versions of the Debian packages.

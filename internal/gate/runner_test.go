@@ -101,7 +101,9 @@ func TestASuiteRunsAgainOnlyAfterAnInputChanged(t *testing.T) {
 	p.expect(s, "skipped", "passed with the same inputs at commit")
 	p.shell("echo 2 >other && " + commitAll)
 	p.expect(s, "skipped")
-	for _, change := range []string{"echo 2 >input", "chmod +x input", "touch input-2", "git mv input-2 input-3", "echo >>go.mod"} {
+	for _, change := range []string{
+		"echo 2 >input", "chmod +x input", "touch input-2", "git mv input-2 input-3", "ln -s deploy input-4", "echo >>go.mod",
+	} {
 		p.shell(change + " && " + commitAll)
 		p.expect(s, "passed")
 	}
