@@ -14,8 +14,7 @@ import (
 	"testing"
 
 	"github.com/pb33f/jsonschema/v6"
-	"github.com/pb33f/libopenapi"
-	validator "github.com/pb33f/libopenapi-validator"
+	"github.com/pb33f/libopenapi/datamodel"
 
 	"github.com/lotuscloud/hcp/api"
 )
@@ -45,17 +44,27 @@ func TestOpenAPIDocumentIsTheGoldenFile(t *testing.T) {
 
 func TestOpenAPIDocumentIsValid(t *testing.T) {
 	t.Parallel()
-	doc, err := api.OpenAPIOf(guardedKinds())
-	must(t, err)
-	d, err := libopenapi.NewDocument(doc)
-	must(t, err)
-	v, errs := validator.NewValidator(d)
-	if len(errs) > 0 {
-		t.Fatal(errs)
+	read := func(text string) any {
+		tree, err := jsonschema.UnmarshalJSON(strings.NewReader(text))
+		must(t, err)
+		return tree
 	}
-	if valid, problems := v.ValidateDocument(); !valid {
-		for _, p := range problems {
-			t.Errorf("%s: %s", p.Message, p.Reason)
+	raw, err := api.OpenAPIOf(guardedKinds())
+	must(t, err)
+	doc, compiler := read(string(raw)), jsonschema.NewCompiler()
+	must(t, compiler.AddResource("specification.json", read(datamodel.OpenAPI31SchemaData)))
+	must(t, compiler.AddResource("openapi.json", doc))
+	specification, err := compiler.Compile("specification.json")
+	must(t, err)
+	must(t, specification.Validate(doc))
+
+	references := regexp.MustCompile(`"\$ref": "([^"]*)"`).FindAllSubmatch(raw, -1)
+	if len(references) == 0 {
+		t.Fatal("the document has no references")
+	}
+	for _, reference := range references {
+		if _, err := compiler.Compile("openapi.json" + string(reference[1])); err != nil {
+			t.Errorf("%s is no valid schema: %v", reference[1], err)
 		}
 	}
 }
