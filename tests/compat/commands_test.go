@@ -9,15 +9,19 @@ import (
 
 func TestHcpctlCommands(t *testing.T) {
 	t.Parallel()
+	current := names{} // The baselines share most commands, and each is looked up once.
 	forEachBaseline(t, func(t *testing.T, dir string) {
 		all := names{}
 		addHcpctlCommands(t, all, nil)
 		writeFile(t, all.String(), dir, "hcpctl.txt")
 	}, func(t *testing.T, dir string) {
 		// Each recorded spelling is looked up, so a renamed command passes if its old name is an alias.
-		baseline, current := parseNames(t, readFile(t, dir, "hcpctl.txt")), names{}
+		baseline := parseNames(t, readFile(t, dir, "hcpctl.txt"))
 		output(t, command(t, "hcpctl", "help")) // A program that cannot run is one failure, not one per command.
 		for name := range baseline {
+			if _, found := current[name]; found {
+				continue
+			}
 			args := append([]string{"help"}, strings.Fields(name)[1:]...)
 			if help, err := command(t, "hcpctl", args...).Output(); err == nil {
 				current[name] = hcpctlFlags(string(help))
