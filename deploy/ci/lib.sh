@@ -17,7 +17,9 @@ need_go() {
     die "Go $have is too old: this repository needs $want" "install Go $want or newer from https://go.dev/dl/"
   # Programs and tests are built one way, so that a package is compiled once, in whichever folder. Only debuggers
   # read DWARF; stack traces and profiles work without it.
-  local flags='-trimpath -gcflags=all=-dwarf=false -ldflags=-w'
+  local compiler='-dwarf=false' flags pattern
+  flags="-trimpath -ldflags=-w '-gcflags=all=$compiler'"
+  for pattern in $(packages deploy/ci/no-inlining.txt); do flags+=" '-gcflags=$pattern=$compiler -l'"; done
   GOFLAGS=$(go env GOFLAGS)
   [[ $GOFLAGS == *"$flags"* ]] || GOFLAGS+=" $flags"
   export CGO_ENABLED=0 GOFLAGS
@@ -145,11 +147,12 @@ conda_install() {
     die "micromamba could not install $2 $3"
 }
 
-# go_build ARGUMENT...: go build with progress. Collecting less garbage makes the compiler faster.
+# go_build ARGUMENT...: go build with progress. The compilers collect less garbage, and each uses only half of the
+# cores, because it would spend idle threads on the collector while the others need them.
 go_build() {
-  local log status=0
-  log=$(mktemp)
-  with_progress compiling "$log" env GOGC=400 go build -v "$@" || status=$?
+  local log status=0 cores
+  log=$(mktemp) cores=$(nproc)
+  with_progress compiling "$log" env GOGC=400 GOMAXPROCS=$(((cores + 1) / 2)) go build -p "$cores" -v "$@" || status=$?
   # Lines without a space name the packages that were compiled.
   [ "$status" = 0 ] || grep ' ' "$log" | grep -v '^go: downloading' >&2 || true
   rm -f "$log"

@@ -9,14 +9,18 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"runtime"
 	"slices"
 	"strconv"
 	"strings"
 	"syscall"
 )
 
-// compilerGC trades memory for time in the compiler and the linker. It does not change what they produce.
-const compilerGC = "GOGC=400"
+// compilerEnv saves CPU time in the compiler and the linker, like go_build in deploy/ci/lib.sh. It does not change what
+// they produce.
+func compilerEnv() []string {
+	return []string{"GOGC=400", "GOMAXPROCS=" + strconv.Itoa((runtime.NumCPU()+1)/2)}
+}
 
 // execute runs the script or the Go tests of a job, and writes their events to the results.
 func (r *runner) execute(ctx context.Context, j *job, selections []selection) (err error) {
@@ -85,7 +89,7 @@ func (r *runner) goTest(ctx context.Context, j *job, selections []selection, dir
 		args := slices.Concat([]string{"go", "test", "-json", "-exec", launcher}, j.goTestFlags(), modules[module])
 		cmd := j.process(ctx, filepath.Join(r.layout.root, module), filepath.Join(dir, "bin"), args...)
 		var stderr strings.Builder
-		cmd.Env, cmd.Stdout, cmd.Stderr = append(cmd.Env, compilerGC), events, &stderr
+		cmd.Env, cmd.Stdout, cmd.Stderr = append(cmd.Env, compilerEnv()...), events, &stderr
 		if err := cmd.Run(); err != nil {
 			failures = append(failures, fmt.Errorf("go test: %w\n%s", err, &stderr))
 		}
@@ -105,7 +109,7 @@ func execTests(planFile string, args []string) error {
 	if plan.Flags[dir] == nil {
 		return fmt.Errorf("%s selects no tests of %s", planFile, dir)
 	}
-	env := slices.DeleteFunc(os.Environ(), func(variable string) bool { return variable == compilerGC })
+	env := slices.DeleteFunc(os.Environ(), func(variable string) bool { return slices.Contains(compilerEnv(), variable) })
 	if plan.GOGC != "" {
 		env = append(env, "GOGC="+plan.GOGC)
 	}

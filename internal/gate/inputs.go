@@ -19,8 +19,8 @@ import (
 // hypervisors are the drivers that hcpd links, but runs only for a cluster of their kind.
 var hypervisors = []string{"hyperv", "libvirt", "proxmox", "vsphere"}
 
-// commonInputs are those of every suite: the modules, and the code that starts and judges tests. What suites.go says
-// about a suite is hashed separately.
+// commonInputs are those of every suite: the modules, and the code that starts tests and reads their results. What
+// suites.go says about a suite is hashed separately.
 var commonInputs = []string{
 	"go.mod", "go.sum", "deploy/ci/lib.sh", "deploy/ci/runner.sh",
 	"internal/gate/events.go", "internal/gate/execute.go", "internal/gate/programs.go", "internal/gate/runner.go",

@@ -67,7 +67,7 @@ func buildPrograms(ctx context.Context, root string, wanted []program) error {
 			build = []string{"go", "build", "-o", "bin/" + p.Name, "./" + p.Package}
 		}
 		cmd := command(ctx, root, build...)
-		cmd.Env = append(cmd.Environ(), compilerGC)
+		cmd.Env = append(cmd.Environ(), "GOGC=400") // The compiler trades memory for time.
 		if out, err := cmd.CombinedOutput(); err != nil {
 			return fmt.Errorf("build %s: %w\n%s", p.Name, err, out)
 		}
