@@ -11,8 +11,18 @@ install_tools() {
   install_libvirt
 }
 
+# prefer_memory: keeps temporary files in memory if there is room for them. The tests create thousands of databases.
+prefer_memory() {
+  local shm=/dev/shm needed_kib=$((6 << 20))
+  [ -z "${TMPDIR:-}" ] && [ -w $shm ] && [[ $(findmnt --noheadings --output OPTIONS $shm) != *noexec* ]] || return 0
+  (($(df --output=avail -k $shm | tail -n 1) >= needed_kib)) || return 0
+  (($(awk '$1 == "MemAvailable:" {print $2}' /proc/meminfo) >= 2 * needed_kib)) || return 0
+  export TMPDIR=$shm
+}
+
 read -ra names <<<"${SUITE:-}"
 choose_suites test "${names[@]}"
 need_root "make test"
 together build_bin install_tools
+prefer_memory
 run_suites
