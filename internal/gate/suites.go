@@ -114,6 +114,7 @@ func changedSuites() []suite {
 		},
 		{Name: "vsphere", Lane: second, Programs: []program{hcpd, hcpctl, fakevc}, Drivers: []string{"vsphere"}},
 		{Name: "proxmox", Lane: second, Programs: []program{hcpd, hcpctl, fakepve}, Drivers: []string{"proxmox"}},
+		{Name: "nodes", Lane: second, Root: true, Programs: []program{hcpd, hcpctl, hcpdClock, natsServer, consumer}},
 		{
 			Name:     "iac",
 			Lane:     second,
@@ -143,6 +144,7 @@ func changedSuites() []suite {
 			Drivers: hypervisors,
 			Inputs:  []string{"*.go", "*go.mod", "*go.sum", "deploy/ci/vet.sh"},
 		},
+		{Name: "costs", Lane: background, Programs: []program{hcpd, hcpctl}},
 		{
 			Name:     "deploy",
 			Lane:     background,
