@@ -48,7 +48,7 @@ choose_suites() {
 
 # run_suites: runs the chosen suites, and prints the slowest tests, the skips, the failures and the time of each stage.
 run_suites() {
-  local status=0 listed events=bin/test-events.json
+  local status=0 listed events=bin/${chosen[0]}-events.json
   use_scratch
   mkdir "$scratch/results"
   # The tools were installed, so a test that cannot find one fails instead of skipping.
@@ -65,8 +65,9 @@ run_suites() {
   find "$scratch/results" -maxdepth 1 -name '*.json' -exec cat {} + >"$events"
   if [ -s "$events" ]; then
     printf '\n=== Slowest\n'
-    go tool gotestsum tool slowest --num 10 --jsonfile "$events" | sed 's|^github.com/lotuscloud/hcp/||'
-    go tool gotestsum --format none --raw-command -- cat "$events" || true
+    # go tool would compile the standard library again, without the flags of need_go.
+    go run gotest.tools/gotestsum tool slowest --num 10 --jsonfile "$events" | sed 's|^github.com/lotuscloud/hcp/||'
+    go run gotest.tools/gotestsum --format none --raw-command -- cat "$events" || true
   fi
   [ ! -e "$scratch/results/summary" ] || cat "$scratch/results/summary"
   [ "$status" = 0 ] ||
