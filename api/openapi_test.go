@@ -8,6 +8,7 @@ import (
 	"net/http"
 	"os"
 	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 	"sync"
@@ -63,10 +64,29 @@ func TestOpenAPIDocumentIsValid(t *testing.T) {
 		t.Fatal("the document has no references")
 	}
 	for _, reference := range references {
-		if _, err := compiler.Compile("openapi.json" + string(reference[1])); err != nil {
+		schema, err := compiler.Compile("openapi.json" + string(reference[1]))
+		if err != nil {
 			t.Errorf("%s is no valid schema: %v", reference[1], err)
+		} else if requiresItself(schema, nil) {
+			t.Errorf("%s has a cycle of required properties", reference[1])
 		}
 	}
+}
+
+// requiresItself reports whether the required properties of a schema lead to one of the schemas around them.
+func requiresItself(schema *jsonschema.Schema, around []*jsonschema.Schema) bool {
+	if schema == nil {
+		return false
+	}
+	if slices.Contains(around, schema) {
+		return true
+	}
+	inner := []*jsonschema.Schema{schema.Ref, schema.Items2020}
+	for _, name := range schema.Required {
+		inner = append(inner, schema.Properties[name])
+	}
+	around = append(around, schema)
+	return slices.ContainsFunc(inner, func(s *jsonschema.Schema) bool { return requiresItself(s, around) })
 }
 
 // A generated client must not forget what is answered with 428 or 400 without.
