@@ -13,8 +13,9 @@ install_tools() {
 
 # prefer_memory: keeps temporary files in memory if there is room for them. The tests create thousands of databases.
 prefer_memory() {
-  local shm=/dev/shm needed_kib=$((6 << 20))
-  [ -z "${TMPDIR:-}" ] && [ -w $shm ] && [[ $(findmnt --noheadings --output OPTIONS $shm) != *noexec* ]] || return 0
+  local shm=/dev/shm needed_kib=$((6 << 20)) options
+  [ -z "${TMPDIR:-}" ] && [ -w $shm ] || return 0
+  options=$(findmnt --noheadings --output OPTIONS $shm 2>/dev/null) && [[ $options != *noexec* ]] || return 0
   (($(df --output=avail -k $shm | tail -n 1) >= needed_kib)) || return 0
   (($(awk '$1 == "MemAvailable:" {print $2}' /proc/meminfo) >= 2 * needed_kib)) || return 0
   export TMPDIR=$shm
