@@ -114,7 +114,7 @@ func changedSuites() []suite {
 		},
 		{Name: "vsphere", Lane: second, Programs: []program{hcpd, hcpctl, fakevc}, Drivers: []string{"vsphere"}},
 		{Name: "proxmox", Lane: second, Programs: []program{hcpd, hcpctl, fakepve}, Drivers: []string{"proxmox"}},
-		{Name: "nodes", Lane: second, Root: true, Programs: []program{hcpd, hcpctl, hcpdClock, natsServer, consumer}},
+		{Name: "extended", Lane: second, Root: true, Programs: []program{hcpd, hcpctl, hcpdClock, natsServer, consumer}},
 		{
 			Name:     "iac",
 			Lane:     second,
