@@ -16,7 +16,7 @@ func (k *Keeper) copies(ctx context.Context, i hcp.Image, now time.Time) {
 		what := string(i.ID) + " to " + string(cluster)
 		switch c.State {
 		case hcp.CopyPending, hcp.CopyCopying: // copying, and nobody does: the node was restarted
-			if isDue := !now.Before(c.NextAt) || clock.IsFuture(c.UpdatedAt, now); isDue && k.sends() < atOnce && k.deps.MaySend(cluster) {
+			if isCopyDue(i, cluster, now) && k.sends() < atOnce && k.deps.MaySend(cluster) {
 				k.begin("copy "+what, func() { k.copy(ctx, i.ID, cluster) })
 			}
 		case hcp.CopyReady:
@@ -31,6 +31,13 @@ func (k *Keeper) copies(ctx context.Context, i hcp.Image, now time.Time) {
 			}
 		}
 	}
+}
+
+// isCopyDue reports whether a cluster waits for the image, and the pause after a failed copy is over.
+func isCopyDue(i hcp.Image, cluster hcp.ClusterID, now time.Time) bool {
+	c := i.Copies[cluster]
+	isWanted := c.State == hcp.CopyPending || c.State == hcp.CopyCopying
+	return isWanted && (!now.Before(c.NextAt) || clock.IsFuture(c.UpdatedAt, now))
 }
 
 // chooseClusters asks for a copy on every cluster that can take the image, if its file is whole and asks for that.
@@ -62,8 +69,8 @@ func (k *Keeper) sends() (n int) {
 
 // copy brings the file to one cluster and notes how far it is.
 func (k *Keeper) copy(ctx context.Context, id hcp.ImageID, cluster hcp.ClusterID) {
-	i, err := k.get(ctx, id)
-	if err != nil || i.Copies[cluster].State == hcp.CopyReady || !i.File.IsWhole() {
+	i, err := k.get(ctx, id) // Another copy may have ended since the image was listed.
+	if err != nil || !isCopyDue(i, cluster, k.deps.Clock.Now()) || !i.File.IsWhole() {
 		return
 	}
 	ref, err := k.send(ctx, i, cluster)

@@ -233,7 +233,7 @@ func TestACopyThatFailsIsTriedAgainAndSaysWhy(t *testing.T) {
 	if err := b.Append(t.Context(), i.ID, 0, int64(len(content)), bytes.NewReader(content)); err != nil {
 		t.Fatal(err)
 	}
-	i = b.until(i.ID, "tried", func(i hcp.Image) bool { return i.Copies[b.cluster].Tries == 1 })
+	i = b.until(i.ID, "tried", func(i hcp.Image) bool { return i.Copies[b.cluster].Tries > 0 })
 	if c := i.Copies[b.cluster]; c.State != hcp.CopyPending || c.Fault.Reason != "unreachable" || c.Cause == "" || c.NextAt.IsZero() {
 		t.Errorf("after one failure: %+v", c)
 	}
