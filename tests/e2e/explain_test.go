@@ -67,6 +67,18 @@ func calls(t *testing.T, w *harness.World, name, op string) {
 	})
 }
 
+// queues waits until the VM's job is in the hypervisor's queue. Jobs of different VMs can get there in any order.
+func queues(t *testing.T, w *harness.World, name string) {
+	t.Helper()
+	harness.Eventually(t, 20*time.Second, name+" is in the queue", func() string {
+		_, out, errOut := hcpctl(t, w, "vm", "explain", name)
+		if strings.Contains(out, "in the hypervisor's queue") {
+			return ""
+		}
+		return out + errOut
+	})
+}
+
 var situations = []stuck{
 	{name: "the hypervisor is away during a create", cause: "the hypervisor is unreachable", make: func(t *testing.T, w *harness.World) {
 		ok(t, w.Sim.HangTask(t.Context(), simapi.OpClone, 1))
@@ -83,6 +95,7 @@ var situations = []stuck{
 		ok(t, w.Sim.Hang(t.Context(), simapi.OpClone, 0))
 		hangs(t, w, "first")
 		w.P.Create(t, "second")
+		queues(t, w, "second")
 		w.P.Create(t, "web")
 	}},
 	{name: "as many of the kind run as may", cause: "concurrency limit of 1 for this kind of job", make: func(t *testing.T, w *harness.World) {
