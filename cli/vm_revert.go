@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"slices"
 	"context"
 	"strings"
 
@@ -35,20 +36,43 @@ func (a *app) snapshotRevert() *cobra.Command {
 		send := func(ctx context.Context, p *client.Project, name string, opts ...client.CallOption) (client.Accepted, error) {
 			return p.RevertSnapshotWith(ctx, name, args[1], in, opts...)
 		}
-		consequence := "The VM's current state, including changes to its disk, is lost."
-		if a.willPrompt(*yes) {
-			plan, err := send(cmd.Context(), p, args[0], client.DryRun())
+		plan := func() (hcp.JobView, error) {
+			planned, err := send(cmd.Context(), p, args[0], client.DryRun())
 			if err != nil {
-				return a.about("vm", args[0], "revert").failed(err)
+				err = a.about("vm", args[0], "revert").failed(err)
 			}
-			consequence = strings.Join(append([]string{consequence}, volumeEffects(plan.Job)...), "\n")
+			return planned.Job, err
 		}
-		if err := a.confirm(*yes, "vm snapshot revert", args, "VM", consequence); err != nil {
+		if err := a.confirmRevert(*yes, args, plan); err != nil {
 			return err
 		}
 		return a.mutateAndShow(cmd.Context(), "vm", "revert", w, args[:1], waitedListing, send)
 	}
 	return cmd
+}
+
+// confirmRevert plans again after the prompt, because volumes may have been attached while it was open.
+func (a *app) confirmRevert(yes bool, args []string, plan func() (hcp.JobView, error)) error {
+	confirm := func(effects ...string) error {
+		sentences := append([]string{"The VM's current state, including changes to its disk, is lost."}, effects...)
+		return a.confirm(yes, "vm snapshot revert", args, "VM", strings.Join(sentences, "\n"))
+	}
+	if !a.willPrompt(yes) {
+		return confirm()
+	}
+	shown, err := plan()
+	if err != nil {
+		return err
+	}
+	if err := confirm(volumeEffects(shown)...); err != nil {
+		return err
+	}
+	current, err := plan()
+	if err != nil || slices.Equal(current.Volumes, shown.Volumes) {
+		return err
+	}
+	return &failure{Code: hcp.CodeConflict, Reason: "volumes_changed", Hint: "run the command again to see what it changes now",
+		Message: "the VM's volumes changed while the prompt was open; nothing was done"}
 }
 
 // willPrompt reports whether confirm is going to ask at the terminal.
