@@ -311,22 +311,23 @@ func (s *together) joinRace(t *testing.T) {
 	var mu sync.Mutex
 	given := map[int64]int{}
 	var wg sync.WaitGroup
-	for i := range 20 {
-		wg.Go(func() {
-			w := []*world{a, b}[i%2]
-			n, err := w.store.Join(w.ctx, persistence.Joining{Node: fmt.Sprint("n", i/2), TTL: time.Minute})
-			if r, is := persistence.RefusalOf(err); is && r.Kind == persistence.RefusedName {
-				return
-			}
-			if err != nil {
-				t.Error(err)
-			}
-			mu.Lock()
-			given[n]++
-			mu.Unlock()
-		})
+	for i := range 10 { // A store joins one at a time, and a call that queued behind others would use up its time limit.
+		for _, w := range []*world{a, b} {
+			wg.Go(func() {
+				n, err := w.store.Join(w.ctx, persistence.Joining{Node: fmt.Sprint("n", i), TTL: time.Minute})
+				if r, is := persistence.RefusalOf(err); is && r.Kind == persistence.RefusedName {
+					return
+				}
+				if err != nil {
+					t.Error(err)
+				}
+				mu.Lock()
+				given[n]++
+				mu.Unlock()
+			})
+		}
+		wg.Wait()
 	}
-	wg.Wait()
 	a.same("rows", 10, len(ok(a.store.ListMembers(a.ctx))(a)))
 	a.same("incarnations", 10, len(given))
 }

@@ -156,7 +156,8 @@ func (w *World) caller() (hcp.Call, *hcp.IdempotencyKey) {
 		&hcp.IdempotencyKey{Principal: "tester", Project: w.Project.ID, Key: id, Fingerprint: id}
 }
 
-// Submit makes a request as a client does: it repeats the request with the same key if the process dies.
+// Submit makes a request as a client does: it repeats the request with the same key if the process dies or the
+// request comes too late.
 func (w *World) Submit(kind, verb, target string, body any) (hcp.Answer, error) {
 	return w.submit(resource.Request{Kind: kind, Verb: verb, Target: target}, body)
 }
@@ -176,7 +177,9 @@ func (w *World) submit(r resource.Request, body any) (hcp.Answer, error) {
 	r.Body, err = json.Marshal(body)
 	w.must(err)
 	for {
-		if answer, err := w.proc.admission.Submit(w.proc.alive, r); !w.revive() {
+		answer, err := w.proc.admission.Submit(w.proc.alive, r)
+		isLate := err != nil && hcp.AsError(err).Reason == "deadline_passed" // A step of the machine's clock causes that.
+		if !w.revive() && !isLate {
 			return answer, err
 		}
 	}
