@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"net/http"
 	"path/filepath"
+	"slices"
 	"testing"
 	"time"
 
@@ -48,8 +49,11 @@ func TestKillsLeaveNoStrayExport(t *testing.T) {
 	if all, _ := json.Marshal(list); err != nil || len(list.Machines) != 1 || len(list.Volumes) > 0 || bytes.Contains(all, []byte(`"backup_`)) {
 		t.Errorf("the hypervisor has %s, %v", all, err)
 	}
-	repository := w.Dir + "/data/sim-backups/*" // Its folder hcp stays, without any manifest.
-	wantNoFiles(t, repository+"/[^h]*", repository+"/hcp/*", w.Dir+"/data/moves/*")
+	wantNoFiles(t, w.Dir+"/data/sim-backups/*/*/*", w.Dir+"/data/moves/*")
+	left, err := filepath.Glob(w.Dir + "/data/sim-backups/*/*")
+	if left = slices.DeleteFunc(left, func(path string) bool { return filepath.Base(path) == "hcp" }); err != nil || len(left) > 0 {
+		t.Errorf("besides its empty folder for manifests, the repository has %v, %v", left, err)
+	}
 }
 
 func TestKillsLeaveNoStrayBackupOnLibvirt(t *testing.T) {
