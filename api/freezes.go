@@ -1,12 +1,12 @@
 package api
 
 import (
-	"encoding/json"
 	"net/http"
 	"slices"
 
 	v1 "github.com/lotuscloud/hcp/api/v1"
 	"github.com/lotuscloud/hcp/domain/hcp"
+	"github.com/lotuscloud/hcp/internal/catalog"
 	"github.com/lotuscloud/hcp/persistence"
 )
 
@@ -150,18 +150,6 @@ func (s *Server) judge(c *call, ended []hcp.Freeze) ([]persistence.RecordChange,
 	for _, f := range ended {
 		now.Marker = max(now.Marker, f.Marker)
 	}
-	rows, err := s.Store.ListRecords(c.ctx, persistence.RecordJudged, "")
-	if err != nil {
-		return nil, err
-	}
-	var version int64
-	for _, r := range rows {
-		var j hcp.Judged
-		if err := json.Unmarshal(r.Body, &j); err != nil {
-			return nil, err
-		}
-		now.Marker, version = max(now.Marker, j.Marker), r.Version
-	}
-	rec, err := record(persistence.RecordJudged, hcp.JudgedID, "", "", version, now)
+	rec, err := catalog.NextResume(c.ctx, s.Store, now)
 	return []persistence.RecordChange{rec}, err
 }

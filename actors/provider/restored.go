@@ -3,13 +3,13 @@ package provider
 import (
 	"context"
 	"encoding/json"
-	"errors"
 	"iter"
 	"slices"
 	"time"
 
 	"github.com/lotuscloud/hcp/domain/hcp"
 	"github.com/lotuscloud/hcp/drivers"
+	"github.com/lotuscloud/hcp/internal/catalog"
 	"github.com/lotuscloud/hcp/persistence"
 )
 
@@ -46,11 +46,11 @@ func aheadOf(ctx context.Context, store persistence.Store, inst hcp.Installation
 	if len(newer) == 0 {
 		return nil, nil
 	}
-	judged, err := judgedOf(ctx, store)
+	resume, err := catalog.LastResume(ctx, store)
 	if err != nil {
 		return nil, err
 	}
-	for _, id := range slices.DeleteFunc(newer, judged.Covers) {
+	for _, id := range slices.DeleteFunc(newer, resume.Covers) {
 		// Ids are made by many nodes' clocks: the newest row may not have the newest id.
 		switch _, err := store.GetVM(ctx, "", string(id)); {
 		case hcp.IsCode(err, hcp.CodeNotFound):
@@ -69,15 +69,6 @@ func newestVM(ctx context.Context, store persistence.Store, before *persistence.
 		return "", err
 	}
 	return rows[0].VM.ID, nil
-}
-
-// judgedOf is what operators have seen when they last ended observe mode.
-func judgedOf(ctx context.Context, store persistence.Catalogue) (judged hcp.Judged, err error) {
-	rows, err := store.ListRecords(ctx, persistence.RecordJudged, "")
-	for _, r := range rows {
-		err = errors.Join(err, json.Unmarshal(r.Body, &judged))
-	}
-	return judged, err
 }
 
 // observeOnly puts HCP into observe mode for markers that are ahead of the store, and returns the newest

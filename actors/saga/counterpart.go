@@ -50,7 +50,7 @@ func AtCounterpart(action Action) Action {
 			return Fail(err)
 		}
 		in.VM, in.Driver, in.Spec, in.Settle, in.LostImage = in.VM.Switched(), remote.Driver, remote.Spec, remote.Settle, nil
-		res := action(WithVolumesOf(ctx, in), in)
+		res := action(withVolumesOf(ctx, in), in)
 		learned := res.Change
 		res.Change = Change{Residue: learned.Residue, Edit: func(vm *hcp.VM) { vm.ChangeCounterpart(learned.Apply) }}
 		return res

@@ -29,7 +29,7 @@ func Run(ctx context.Context, d Definition, from int, input func(i int, soFar Ch
 		}
 		in := input(i, change)
 		r := StepResult{Index: i, StartedAt: in.Now()}
-		r.Result = d.Steps[i].Do(correlate.AtStep(WithVolumesOf(ctx, in), d.Steps[i].Name), in)
+		r.Result = d.Steps[i].Do(correlate.AtStep(withVolumesOf(ctx, in), d.Steps[i].Name), in)
 		r.EndedAt = in.Now()
 		results = append(results, r)
 		change = change.Merge(r.Change)
@@ -44,7 +44,7 @@ func Run(ctx context.Context, d Definition, from int, input func(i int, soFar Ch
 func RunUndo(ctx context.Context, d Definition, i int, input func(i int, soFar Change) Input) StepResult {
 	in := input(i, Change{})
 	r := StepResult{Index: i, StartedAt: in.Now()}
-	r.Result = d.Steps[i].Undo(correlate.AtStep(WithVolumesOf(ctx, in), hcp.UndoOf(d.Steps[i].Name)), in)
+	r.Result = d.Steps[i].Undo(correlate.AtStep(withVolumesOf(ctx, in), hcp.UndoOf(d.Steps[i].Name)), in)
 	r.EndedAt = in.Now()
 	return r
 }

@@ -50,8 +50,8 @@ func shownAs(v drivers.Volume) hcp.VolumeState {
 	return hcp.VolumeDetached
 }
 
-// WithVolumesOf tells the driver where the VM's volumes are, so that it asks no other storage.
-func WithVolumesOf(ctx context.Context, in Input) context.Context {
+// withVolumesOf tells the driver where the VM's volumes are, so that it asks no other storage.
+func withVolumesOf(ctx context.Context, in Input) context.Context {
 	vm := in.VM
 	records := make([]drivers.VolumeRecord, len(vm.Volumes))
 	for i, v := range vm.Volumes {

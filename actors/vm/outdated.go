@@ -42,6 +42,9 @@ func (w *worker) stepNamed(name string) int {
 
 // checkCurrent returns a result with an error if the run must not take place, and with what has become of the VM.
 func (w *worker) checkCurrent(ctx context.Context) saga.Result {
+	if engine.BeginsRetriedCreate(w.job, w.run) {
+		return w.checkNotCreated(ctx)
+	}
 	if !w.mayDiscardData() {
 		return saga.Result{}
 	}
@@ -61,6 +64,10 @@ func (w *worker) checkCurrent(ctx context.Context) saga.Result {
 	if err != nil {
 		return saga.Fail(err)
 	}
+	return outdated(found)
+}
+
+func outdated(found saga.Change) saga.Result {
 	const hint = "refresh the VM and check its data; repeat the request only if it has not taken effect"
 	return saga.Fail(engine.Outdated().WithHint(hint)).With(found)
 }
@@ -70,7 +77,7 @@ func (w *worker) isFromRestoredStore(ctx context.Context) (bool, error) {
 	if w.a.deps.Freezes != nil {
 		freezes = w.a.deps.Freezes()
 	}
-	return engine.IsFromRestoredStore(ctx, w.a.deps.Store, freezes, w.job.CreatedAt, w.now())
+	return engine.IsFromRestoredStore(ctx, w.a.deps.Store, freezes, w.job, w.now())
 }
 
 // endOutdated ends the job without a rollback if checkCurrent has refused its run.

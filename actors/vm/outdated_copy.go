@@ -4,29 +4,54 @@ import (
 	"context"
 	"slices"
 
+	"github.com/lotuscloud/hcp/actors/internal/engine"
 	"github.com/lotuscloud/hcp/actors/saga"
 	"github.com/lotuscloud/hcp/domain/hcp"
 	"github.com/lotuscloud/hcp/drivers"
 )
 
-// findCreatedVM is the end of an outdated job that creates a VM. What exists on the hypervisor is kept. A copy that does
-// not run may be unfinished, unless the store has seen the end of that step.
+// checkNotCreated ends the retry of a create if a retry that the restored store does not know has created the VM.
+func (w *worker) checkNotCreated(ctx context.Context) saga.Result {
+	isRestored, err := engine.PredatesRestore(ctx, w.a.deps.Store, w.vm.CreatedAt)
+	var found saga.Change
+	if err == nil && isRestored {
+		found, err = findCreatedVM(ctx, w.input(w.run.Step, saga.Change{}))
+	}
+	switch {
+	case err != nil:
+		return saga.Fail(err)
+	case found.Ref != nil:
+		return outdated(found)
+	}
+	return saga.Result{}
+}
+
+// findCreatedVM is the end of an outdated job that creates a VM. What exists on the hypervisor is kept.
 func findCreatedVM(ctx context.Context, in saga.Input) (saga.Change, error) {
 	obs, err := vmCopy{in.Driver, in.VM.ID, in.VM.Ref}.find(ctx)
 	if err != nil || obs == nil {
 		return saga.Change{Gone: true}, err
 	}
-	isUncopied := func(s hcp.Step) bool { return s.Name == "copy" && s.State != hcp.StepSucceeded }
 	return saga.Change{Ref: &obs.Ref, Power: obs.Power, PowerAt: in.Now(), CreateIntent: new(false), Edit: func(vm *hcp.VM) {
-		disks := []hcp.VolumeID{drivers.BootDisk}
-		for i, v := range vm.Volumes {
-			disks, vm.Volumes[i].State = append(disks, v.ID), hcp.VolumeUnknown
+		for i := range vm.Volumes {
+			vm.Volumes[i].State = hcp.VolumeUnknown
 		}
-		if obs.Power == hcp.PowerStopped && slices.ContainsFunc(in.Job.Steps, isUncopied) {
-			markPartlyRestored(vm, disks, hcp.Condition{Reason: string(in.Job.ID), Since: in.Now(),
-				Message: "HCP's database was restored to a time when the VM's disks were being copied, so they may be incomplete"})
-		}
+		markIfUncopied(vm, in, *obs)
 	}}, nil
+}
+
+// markIfUncopied keeps a copy off that does not run. It may be unfinished, unless the store has seen the end of that step.
+func markIfUncopied(vm *hcp.VM, in saga.Input, obs drivers.Observation) {
+	isUncopied := func(s hcp.Step) bool { return s.Name == "copy" && s.State != hcp.StepSucceeded }
+	if obs.Power != hcp.PowerStopped || !slices.ContainsFunc(in.Job.Steps, isUncopied) {
+		return
+	}
+	disks := []hcp.VolumeID{drivers.BootDisk}
+	for _, v := range vm.Volumes {
+		disks = append(disks, v.ID)
+	}
+	markPartlyRestored(vm, disks, hcp.Condition{Reason: string(in.Job.ID), Since: in.Now(),
+		Message: "HCP's database was restored to a time when the VM's disks were being copied, so they may be incomplete"})
 }
 
 // findInterruptedRestore marks the disks as partly restored if the VM is off and the job has left a volume for an old
@@ -37,7 +62,7 @@ func findInterruptedRestore(ctx context.Context, in saga.Input) (found saga.Chan
 	if err != nil || obs == nil || obs.Power != hcp.PowerStopped || !canList {
 		return found, err
 	}
-	seen, err := manager.Volumes(saga.WithVolumesOf(ctx, in), in.VM.ID, obs.Ref)
+	seen, err := manager.Volumes(drivers.WithVolumesOf(ctx, in.VM), in.VM.ID, obs.Ref)
 	r := in.Job.Params.Restore
 	if err != nil || !slices.ContainsFunc(seen, func(v drivers.Volume) bool { return slices.Contains(r.OldDisks, hcp.VolumeID(v.Name)) }) {
 		return found, err

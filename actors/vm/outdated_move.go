@@ -51,6 +51,9 @@ func findFinishedMove(ctx context.Context, in saga.Input) (finished *saga.Change
 			*vm = vm.Switched()
 		}
 		vm.Ref = &moved.Ref
+		if original == nil { // It may have been lost before the copy was complete.
+			markIfUncopied(vm, in, *moved)
+		}
 	}}, nil
 }
 

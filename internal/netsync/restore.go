@@ -12,6 +12,7 @@ import (
 
 	"github.com/lotuscloud/hcp/domain/hcp"
 	"github.com/lotuscloud/hcp/internal/backend"
+	"github.com/lotuscloud/hcp/internal/catalog"
 	"github.com/lotuscloud/hcp/persistence"
 )
 
@@ -50,9 +51,8 @@ func (r reader) readRecord(ctx context.Context, kind persistence.RecordKind, id 
 
 // lastResume returns when observe mode last ended. It is zero if the store has never been restored.
 func (r reader) lastResume(ctx context.Context) (time.Time, error) {
-	var judged hcp.Judged
-	_, err := r.readRecord(ctx, persistence.RecordJudged, hcp.JudgedID, &judged)
-	return judged.At, err
+	resume, err := catalog.LastResume(ctx, r.store)
+	return resume.At, err
 }
 
 func (r reader) review(ctx context.Context, project hcp.ProjectID, service backend.Service) (v review, err error) {

@@ -1,6 +1,7 @@
 package e2e
 
 import (
+	"net/http"
 	"strings"
 	"testing"
 	"time"
@@ -103,17 +104,34 @@ func TestARestoredStoreKeepsTheTargetOfAFinishedMove(t *testing.T) {
 func TestARestoredStoreFindsATargetWhoseIDItNeverKnew(t *testing.T) {
 	t.Parallel()
 	m := startMoveWorld(t)
-	ok(t, m.source.Delay(t.Context(), simapi.OpVolumes, 2*time.Second)) // The job's first step lists them.
+	ok(t, m.target.Hang(t.Context(), simapi.OpCluster, 0)) // The job asks for the hosts before it chooses an ID.
 	id := harness.Accepted(t, m.w.Ops.Post("/v1/ops/vms/"+m.vm+"/move", "", v1.MoveRequest{ToCluster: "second"})).JobID
 	m.shell.backUpStore()
-	ok(t, m.source.Clear(t.Context()))
+	_, err := m.target.Release(t.Context(), simapi.OpCluster)
+	ok(t, err)
 	m.Succeeds(t, id, time.Minute)
 	m.onTarget().write(m.vm, m.pg, []byte("newer"))
 	m.resumeRestoredStore()
-	m.Ends(t, id, time.Minute) // It has succeeded if the save came late.
+	m.endsOutdated(id)
 	m.onTarget().holds(m.vm, m.pg, []byte("newer"))
 	m.backUp("b", fields{"vm": "web"})
 	asOperator(t, m.w, "vm move web --confirm --yes", hcp.ExitOK)
+	m.deleteVM()
+}
+
+// A move whose original was lost during the copy ended on its half-copied target, which looked healthy.
+func TestARestoredStoreKeepsAHalfCopiedTargetOff(t *testing.T) {
+	t.Parallel()
+	m := startMoveWorld(t)
+	id := m.saveDuring(simapi.OpWriteDisk, "/move", v1.MoveRequest{ToCluster: "second"})
+	m.shell.restoreStore()
+	_, err := m.target.Release(t.Context(), simapi.OpWriteDisk)
+	ok(t, err)
+	_, err = m.source.OOB(t.Context(), simapi.OOBRequest{Verb: "delete", VM: m.vm})
+	ok(t, err)
+	m.shell.prints("ops system resume --reason compared --yes", "")
+	m.endsOutdated(id)
+	m.refused(m.post("/vms/web/start", nil), http.StatusConflict, "restore_incomplete", "")
 	m.deleteVM()
 }
 

@@ -190,3 +190,29 @@ func TestARestoredStoreDeletesNoBackup(t *testing.T) {
 	u.does(u.post("/backups/b/verify", nil))
 	u.does(u.restore("b", "again"))
 }
+
+// The retry of a create that a restored store lists as failed overwrote the volume that an earlier retry had created.
+func TestARestoredStoreRetriesNoCreateOfAVolumeInUse(t *testing.T) {
+	t.Parallel()
+	u := startBackupWorld(t, harness.Options{}, "web")
+	s, vm := newShell(t, u.w), string(u.VM(t, "web").ID)
+	u.backUp("b", fields{"vm": "web"})
+	var creates []hcp.AcceptedView
+	for _, name := range []string{"d", "unused"} {
+		ok(t, u.w.Sim.Fail(t.Context(), simapi.OpWriteVolume, "400", 1))
+		creates = append(creates, harness.Accepted(t, u.post("/volumes", fields{"name": name, "from_backup": "b"})))
+		u.Ends(t, creates[len(creates)-1].JobID, time.Minute)
+	}
+	used, unused := creates[0], creates[1]
+	s.backUpStore()
+	s.prints("hcpctl job retry "+string(used.JobID)+" && hcpctl volume attach web d", "")
+	u.write(vm, string(used.ResourceID), []byte("newer"))
+	s.prints("hcpctl volume detach d", "")
+
+	s.restoreStore()
+	s.prints("ops system resume --reason compared --yes", "")
+	u.fails(u.post("/jobs/"+string(used.JobID)+"/retry", nil), "database_restored")
+	u.does(u.attach("d", "web"))
+	u.holds(vm, string(used.ResourceID), []byte("newer"))
+	u.does(u.post("/jobs/"+string(unused.JobID)+"/retry", nil))
+}

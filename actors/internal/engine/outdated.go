@@ -22,13 +22,25 @@ func Outdated() *hcp.Error {
 // IsOutdated reports whether a job has ended with Outdated, given its error.
 func IsOutdated(f *hcp.Fault) bool { return f != nil && f.Reason == DatabaseRestored }
 
-// IsFromRestoredStore compares a job's age with the end of observe mode. Steps that only read run before that end.
-func IsFromRestoredStore(ctx context.Context, store persistence.Store, freezes hcp.Freezes, createdAt, now time.Time) (bool, error) {
-	if mode := freezes.Observing(); mode != nil && createdAt.Before(mode.Since) {
+// IsFromRestoredStore reports whether a job began before the store was restored. Steps that only read run in observe mode.
+func IsFromRestoredStore(ctx context.Context, store persistence.Store, freezes hcp.Freezes, job hcp.Job, now time.Time) (bool, error) {
+	if mode := freezes.Observing(); mode != nil && job.CreatedAt.Before(mode.Since) {
 		return true, nil
 	}
-	at, err := catalog.RestoredAt(ctx, store, now)
-	return !at.IsZero() && !createdAt.After(at), err
+	resume, err := catalog.LastResume(ctx, store)
+	return resume.Found(job, now), err
+}
+
+// BeginsRetriedCreate reports whether a run is the first step of a create that has failed before.
+func BeginsRetriedCreate(job hcp.Job, run Run) bool {
+	return job.Kind.Word() == hcp.JobCreate.Word() && job.RetryOf != nil && run.Step == 0 && !run.Undo
+}
+
+// PredatesRestore reports whether a resource was in a restored store. A create that had failed by the time of the
+// backup may then have been retried with success.
+func PredatesRestore(ctx context.Context, store persistence.Store, createdAt time.Time) (bool, error) {
+	resume, err := catalog.LastResume(ctx, store)
+	return createdAt.Before(resume.At), err
 }
 
 // EndOutdated ends the running job without a rollback.

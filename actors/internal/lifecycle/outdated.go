@@ -15,7 +15,10 @@ func (w *worker) checkCurrent(ctx context.Context, job *kind.Job, r *result) err
 	if !k.Discards(w.Job.Kind, w.Run.Step, w.Run.Undo, w.res) {
 		return nil
 	}
-	isRestored, err := engine.IsFromRestoredStore(ctx, deps.Engine.Store, deps.Freezes(), w.Job.CreatedAt, w.Now())
+	isRestored, err := engine.IsFromRestoredStore(ctx, deps.Engine.Store, deps.Freezes(), w.Job, w.Now())
+	if err == nil && !isRestored && engine.BeginsRetriedCreate(w.Job, w.Run) {
+		isRestored, err = engine.PredatesRestore(ctx, deps.Engine.Store, w.res.CreatedAt)
+	}
 	if err != nil || !isRestored {
 		return err
 	}
