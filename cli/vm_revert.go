@@ -1,8 +1,8 @@
 package cli
 
 import (
-	"slices"
 	"context"
+	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
