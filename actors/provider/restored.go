@@ -71,6 +71,27 @@ func newestVM(ctx context.Context, store persistence.Store, before *persistence.
 	return rows[0].VM.ID, nil
 }
 
+// clearRestoredIntents keeps the machines of records that a restore brought back from counting as residue. A create that
+// had failed by the time of the backup may have been retried with success.
+func clearRestoredIntents(ctx context.Context, store persistence.Store, known map[hcp.VMID]hcp.Known) error {
+	freezes, err := persistence.ReadRecords[hcp.Freeze](ctx, store, persistence.RecordFreeze, "")
+	if err != nil {
+		return err
+	}
+	resume, err := catalog.LastResume(ctx, store)
+	if err != nil {
+		return err
+	}
+	isObserving := hcp.Freezes(freezes).Observing() != nil
+	for id, k := range known {
+		if isObserving || k.VM.CreatedAt.Before(resume.At) {
+			k.VM.CreateIntent, k.VM.LateUntil = false, time.Time{}
+			known[id] = k
+		}
+	}
+	return nil
+}
+
 // observeOnly puts HCP into observe mode for markers that are ahead of the store, and returns the newest
 // of them. Leaving observe mode settles only markers from the past, so those that are dated in the
 // future go into the cluster's record and do not count again.

@@ -9,7 +9,6 @@ import (
 
 	"github.com/lotuscloud/hcp/domain/hcp"
 	"github.com/lotuscloud/hcp/drivers"
-	"github.com/lotuscloud/hcp/internal/catalog"
 	"github.com/lotuscloud/hcp/internal/clock"
 	"github.com/lotuscloud/hcp/internal/inventory"
 	"github.com/lotuscloud/hcp/persistence"
@@ -161,21 +160,6 @@ func rowsOf(ctx context.Context, store persistence.Store, id hcp.ClusterID, seen
 		}
 	}
 	return known, clearRestoredIntents(ctx, store, known)
-}
-
-// clearRestoredIntents keeps the machines of records that a restore brought back from counting as residue.
-func clearRestoredIntents(ctx context.Context, store persistence.Catalogue, known map[hcp.VMID]hcp.Known) error {
-	resume, err := catalog.LastResume(ctx, store)
-	if err != nil {
-		return err
-	}
-	for id, k := range known {
-		if k.VM.UpdatedAt.Before(resume.At) {
-			k.VM.CreateIntent, k.VM.LateUntil = false, time.Time{}
-			known[id] = k
-		}
-	}
-	return nil
 }
 
 // limitOf is how much may be claimed: capacity x ratio of the most generous zone

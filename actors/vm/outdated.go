@@ -25,7 +25,7 @@ func isKeptByOutdated(job *hcp.Job, vm *hcp.VM) bool {
 // mayDiscardData reports whether the run could overwrite or delete what has come into use since the job began.
 func (w *worker) mayDiscardData() bool {
 	switch kind := w.job.Kind; {
-	case kind == hcp.JobMove:
+	case kind == hcp.JobMove, kind == hcp.JobCleanup:
 		return true
 	case kind.Creates():
 		isCopying := kind.CreatesCopy() && w.run.Step <= w.stepNamed("copy")
@@ -42,7 +42,7 @@ func (w *worker) stepNamed(name string) int {
 
 // checkCurrent returns a result with an error if the run must not take place, and with what has become of the VM.
 func (w *worker) checkCurrent(ctx context.Context) saga.Result {
-	if engine.BeginsRetriedCreate(w.job, w.run) {
+	if engine.BeginsRetriedCreate(w.job) {
 		return w.checkNotCreated(ctx)
 	}
 	if !w.mayDiscardData() {

@@ -36,14 +36,16 @@ func findCreatedVM(ctx context.Context, in saga.Input) (saga.Change, error) {
 		for i := range vm.Volumes {
 			vm.Volumes[i].State = hcp.VolumeUnknown
 		}
-		markIfUncopied(vm, in, *obs)
+		markIfUnfinished(vm, in, *obs)
 	}}, nil
 }
 
-// markIfUncopied keeps a copy off that does not run. It may be unfinished, unless the store has seen the end of that step.
-func markIfUncopied(vm *hcp.VM, in saga.Input, obs drivers.Observation) {
-	isUncopied := func(s hcp.Step) bool { return s.Name == "copy" && s.State != hcp.StepSucceeded }
-	if obs.Power != hcp.PowerStopped || !slices.ContainsFunc(in.Job.Steps, isUncopied) {
+// markIfUnfinished keeps a new VM off that does not run, unless the store has seen it configured and its disks copied.
+func markIfUnfinished(vm *hcp.VM, in saga.Input, obs drivers.Observation) {
+	isOpen := func(s hcp.Step) bool {
+		return (s.Name == "configure" || s.Name == "copy") && s.State != hcp.StepSucceeded
+	}
+	if obs.Power != hcp.PowerStopped || !slices.ContainsFunc(in.Job.Steps, isOpen) {
 		return
 	}
 	disks := []hcp.VolumeID{drivers.BootDisk}
@@ -51,7 +53,7 @@ func markIfUncopied(vm *hcp.VM, in saga.Input, obs drivers.Observation) {
 		disks = append(disks, v.ID)
 	}
 	markPartlyRestored(vm, disks, hcp.Condition{Reason: string(in.Job.ID), Since: in.Now(),
-		Message: "HCP's database was restored to a time when the VM's disks were being copied, so they may be incomplete"})
+		Message: "HCP's database was restored to a time when the VM was being created or copied, so it may be incomplete"})
 }
 
 // findInterruptedRestore marks the disks as partly restored if the VM is off and the job has left a volume for an old

@@ -52,7 +52,7 @@ func findFinishedMove(ctx context.Context, in saga.Input) (finished *saga.Change
 		}
 		vm.Ref = &moved.Ref
 		if original == nil { // It may have been lost before the copy was complete.
-			markIfUncopied(vm, in, *moved)
+			markIfUnfinished(vm, in, *moved)
 		}
 	}}, nil
 }

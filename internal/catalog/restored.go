@@ -15,8 +15,9 @@ import (
 // Resume records when an operator last ended observe mode. It is zero if that has never happened.
 type Resume struct {
 	hcp.Judged
-	// Jobs could still run then. They are listed because a wrong clock makes their age meaningless.
-	Jobs []hcp.JobID `json:"jobs,omitempty"`
+	// Jobs could still run then. They are listed because a wrong clock makes their age meaningless. It is nil in the
+	// record of an earlier release.
+	Jobs []hcp.JobID `json:"jobs,omitzero"`
 	// NoticedAt stands in for At while that lies in the future.
 	NoticedAt time.Time `json:"noticed_at,omitzero"`
 
@@ -36,19 +37,28 @@ func LastResume(ctx context.Context, store persistence.Catalogue) (r Resume, _ e
 	return r, err
 }
 
-// NextResume returns the change that records a new resume.
-func NextResume(ctx context.Context, store persistence.Store, judged hcp.Judged) (persistence.RecordChange, error) {
+// NextResume returns the change that records a new resume. A clock that is behind cannot date it before the newest job,
+// so whatever the store has was created before At.
+func NextResume(ctx context.Context, store persistence.Store, judged hcp.Judged) (none persistence.RecordChange, _ error) {
 	last, err := LastResume(ctx, store)
 	if err != nil {
-		return persistence.RecordChange{}, err
+		return none, err
 	}
 	judged.Marker = max(judged.Marker, last.Marker)
+	newest, err := store.ListJobs(ctx, persistence.JobFilter{Page: persistence.Page{Limit: 1}})
+	if err != nil {
+		return none, err
+	}
+	if len(newest) > 0 && !newest[0].CreatedAt.Before(judged.At) {
+		judged.At = newest[0].CreatedAt.Add(time.Millisecond)
+	}
 	jobs, err := openJobs(ctx, store)
 	return Resume{Judged: judged, Jobs: jobs, version: last.version}.change(), err
 }
 
 // openJobs lists the jobs that have not ended, and those whose rollback can be retried.
-func openJobs(ctx context.Context, store persistence.JobReader) (ids []hcp.JobID, _ error) {
+func openJobs(ctx context.Context, store persistence.JobReader) ([]hcp.JobID, error) {
+	ids := []hcp.JobID{}
 	var isOpen filter.Or
 	for _, state := range hcp.JobStates() {
 		if !state.Final() || state == hcp.JobNeedsAttention {
@@ -73,9 +83,12 @@ func (r Resume) change() persistence.RecordChange {
 	}
 }
 
-// Found reports whether the job was in the restored store. An earlier release lists no jobs, which leaves only their age.
+// Found reports whether the job was in the restored store.
 func (r Resume) Found(job hcp.Job, now time.Time) bool {
-	return slices.Contains(r.Jobs, job.ID) || !r.At.IsZero() && !clock.IsFuture(r.At, now) && !job.CreatedAt.After(r.At)
+	if r.Jobs != nil {
+		return slices.Contains(r.Jobs, job.ID)
+	}
+	return !r.At.IsZero() && !clock.IsFuture(r.At, now) && !job.CreatedAt.After(r.At)
 }
 
 // RestoredAt returns the time of the last resume, for deadlines that count from it. If a clock that was ahead has dated

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"os/exec"
 	"path/filepath"
+	"strings"
 	"testing"
 	"time"
 
@@ -92,4 +93,16 @@ func TestARestoredStoreKnowsItsJobsDespiteASlowClock(t *testing.T) {
 	_, err := sim.Release(t.Context(), simapi.OpRevert)
 	ok(t, err)
 	l.does(l.Post("/vms/web/snapshots/s/revert", "again", nil))
+}
+
+// A key that looked younger than the resume, because the clock was behind, escaped the review of permissions.
+func TestARestoredStoreWithholdsAKeyDespiteASlowClock(t *testing.T) {
+	t.Parallel()
+	l := startScheduleLab(t)
+	l.does(l.post("/storage-keys", fields{"name": "deleted"})) // The simulated provider forgets it when hcpd restarts.
+	l.resumeAfter(-2 * time.Hour)
+	l.until("the key is withheld", func() string {
+		key := l.Get("/storage-keys/deleted").String()
+		return map[bool]string{false: key}[strings.Contains(key, "withheld")]
+	})
 }

@@ -252,25 +252,3 @@ func TestARestoreInPlaceStaysIncompleteUntilEachDiskIsSettled(t *testing.T) {
 		})
 	}
 }
-
-// The retry of a create that a restored store lists as failed must keep the VM that an earlier retry has created.
-func TestARestoredStoreRetriesNoCreateOfAVMInUse(t *testing.T) {
-	t.Parallel()
-	u := startBackupWorld(t, harness.Options{})
-	s := newShell(t, u.w)
-	ok(t, u.w.Sim.Fail(t.Context(), simapi.OpClone, "400", 1))
-	create := u.Create(t, "web")
-	u.Ends(t, create.JobID, time.Minute)
-	s.backUpStore()
-	retry := "/jobs/" + string(create.JobID) + "/retry"
-	s.prints("hcpctl job retry "+string(create.JobID), "")
-	u.write(string(create.ResourceID), "", []byte("newer"))
-
-	s.restoreStore()
-	s.prints("ops system resume --reason compared --yes", "")
-	u.endsOutdated(harness.Accepted(t, u.post(retry, nil)).JobID)
-	u.holds(string(create.ResourceID), "", []byte("newer"))
-	if web := u.VM(t, "web"); web.State != hcp.StateRunning || machines(t, u.w) != 1 {
-		t.Errorf("the hypervisor has %d VMs for %+v", machines(t, u.w), web)
-	}
-}

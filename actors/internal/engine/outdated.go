@@ -31,9 +31,9 @@ func IsFromRestoredStore(ctx context.Context, store persistence.Store, freezes h
 	return resume.Found(job, now), err
 }
 
-// BeginsRetriedCreate reports whether a run is the first step of a create that has failed before.
-func BeginsRetriedCreate(job hcp.Job, run Run) bool {
-	return job.Kind.Word() == hcp.JobCreate.Word() && job.RetryOf != nil && run.Step == 0 && !run.Undo
+// BeginsRetriedCreate reports whether a job repeats a create, and has not got past its first step.
+func BeginsRetriedCreate(job hcp.Job) bool {
+	return job.Kind.Word() == hcp.JobCreate.Word() && job.RetryOf != nil && job.Steps[0].State != hcp.StepSucceeded
 }
 
 // PredatesRestore reports whether a resource was in a restored store. A create that had failed by the time of the

@@ -16,7 +16,7 @@ func (w *worker) checkCurrent(ctx context.Context, job *kind.Job, r *result) err
 		return nil
 	}
 	isRestored, err := engine.IsFromRestoredStore(ctx, deps.Engine.Store, deps.Freezes(), w.Job, w.Now())
-	if err == nil && !isRestored && engine.BeginsRetriedCreate(w.Job, w.Run) {
+	if err == nil && !isRestored && engine.BeginsRetriedCreate(w.Job) {
 		isRestored, err = engine.PredatesRestore(ctx, deps.Engine.Store, w.res.CreatedAt)
 	}
 	if err != nil || !isRestored {
