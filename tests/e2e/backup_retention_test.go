@@ -30,7 +30,9 @@ type scheduleLab struct {
 }
 
 func startScheduleLab(t *testing.T) *scheduleLab {
-	plane, node := startWithClock(t, eagerLeader())
+	env := eagerLeader()
+	env["HCP_ACTORS__SCAN"] = "1s" // A scan finds the expiries.
+	plane, node := startWithClock(t, env)
 	return &scheduleLab{backupUser: backupUser{volumeUser: volumeUser{node.P, t}}, plane: plane, node: node, offset: 3 * time.Hour}
 }
 
