@@ -30,15 +30,13 @@ func isKept(o buckets.Bucket) bool { return o.State == hcp.ResourceError && o.Ob
 
 func (r reader) bucket(ctx context.Context, id string) (backend.Object, error) {
 	o, isWanted, err := load[buckets.Spec, buckets.Status](ctx, r, id)
-	isFirst, origin := o.ObservedGeneration == 0, o.Status.Private
-	switch {
-	case err != nil:
+	if err != nil {
 		return nil, err
-	case !isWanted && isFirst && origin.IsAdopted && o.State != hcp.ResourceDeleting: // Its adoption has failed.
-		return nil, errLeftAlone
-	case !isWanted && !isKept(o):
-		return nil, nil
 	}
+	if !isWanted && !isKept(o) {
+		return nil, r.checkRemovable(ctx, o)
+	}
+	isFirst, origin := o.ObservedGeneration == 0, o.Status.Private
 	b := objectstore.Bucket{ID: o.ID, Name: o.Status.BucketName, Project: o.Project, QuotaBytes: o.Spec.QuotaBytes(),
 		IsPublic: o.Spec.Access == buckets.PublicRead, Versioning: o.Spec.Versioning,
 		IsNew: isFirst && !origin.IsAdopted, IsLeaving: !isWanted, TakesOver: isFirst && origin.TakesOver}
@@ -56,6 +54,19 @@ func (r reader) bucket(ctx context.Context, id string) (backend.Object, error) {
 		}
 	}
 	return b, nil
+}
+
+// checkRemovable returns errLeftAlone for a failed create whose bucket may be in use: that of an adoption, and one that
+// may have been retried after the backup that the store was restored from.
+func (r reader) checkRemovable(ctx context.Context, o buckets.Bucket) error {
+	if !isUncreated(o.Meta) {
+		return nil
+	}
+	resumed, err := r.lastResume(ctx)
+	if err == nil && (o.Status.Private.IsAdopted || !o.CreatedAt.After(resumed)) {
+		return errLeftAlone
+	}
+	return err
 }
 
 func keyOf(o kind.Object[buckets.KeySpec, buckets.KeyStatus]) objectstore.Key {

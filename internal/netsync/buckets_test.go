@@ -78,6 +78,13 @@ func (w storageWorld) adopt(a buckets.Adoption) (hcp.Answer, error) {
 	return w.SubmitRequest(r)
 }
 
+func (w storageWorld) mustAdopt(a buckets.Adoption) hcp.Answer {
+	w.t.Helper()
+	answer, err := w.adopt(a)
+	w.check(err)
+	return answer
+}
+
 func (w storageWorld) expectOrphans(want ...string) {
 	w.t.Helper()
 	got, err := netsync.OrphanBuckets(w.t.Context(), w.Store, backend.Provider{ID: "prov_object-storage"}, 10)
@@ -111,9 +118,7 @@ func TestOrphanedBucketsAreFoundAndAdopted(t *testing.T) {
 		w.expectRefusal(reason, answer, err)
 	}
 	for _, a := range []buckets.Adoption{{BucketName: own.Name, Name: "renamed"}, {BucketName: foreign.Name, TakeOver: true}} {
-		answer, err := w.adopt(a)
-		w.check(err)
-		w.await(answer.Job, hcp.JobSucceeded)
+		w.await(w.mustAdopt(a).Job, hcp.JobSucceeded)
 	}
 	w.expectOrphans()
 	if b := w.bucket(own.ID); b.Name != own.Name || b.Project != w.Project.ID || !b.Versioning || b.IsPublic || b.QuotaBytes != 5<<30 {
@@ -129,14 +134,7 @@ func TestACancelledAdoptionLeavesTheBucket(t *testing.T) {
 	w := newStorageWorld(t)
 	id := w.ids.New(hcp.IDKindOf(buckets.KindBucket))
 	w.tamper(id, objectstore.Bucket{ID: id, Name: objectstore.BucketName("later", id), Project: "prj_gone"})
-	w.holdJobs.Store(true)
-	answer, err := w.adopt(buckets.Adoption{BucketName: w.bucket(id).Name})
-	w.check(err)
-	_, err = w.Command(hcp.VerbCancel, w.Job(answer.Job))
-	w.check(err)
-	w.Await("the job rolls back", func() bool { job := w.Job(answer.Job); return job.Phase == hcp.PhaseUndo || job.State.Final() })
-	w.holdJobs.Store(false)
-	w.await(answer.Job, hcp.JobCancelled)
+	w.cancelled(func() hcp.Answer { return w.mustAdopt(buckets.Adoption{BucketName: w.bucket(id).Name}) })
 	if w.lead(); w.objects()[id] == nil || w.bucket(id).Project != "prj_gone" {
 		t.Errorf("the provider has %+v", w.objects())
 	}

@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"github.com/lotuscloud/hcp/domain/hcp"
+	"github.com/lotuscloud/hcp/internal/kind"
 	"github.com/lotuscloud/hcp/internal/resource"
 	"github.com/lotuscloud/hcp/persistence"
 )
@@ -15,6 +16,8 @@ type cache struct {
 	persistence.Resources
 	persistence.Graph
 	rows map[string]resource.Resource
+	// assumesRetries makes a resource whose create has failed count as wanted.
+	assumesRetries bool
 }
 
 // cachingReader returns a reader that has already read the given resources.
@@ -23,11 +26,31 @@ func cachingReader(store persistence.Store, known ...resource.Resource) reader {
 	if err != nil { // The read that needs the graph reports it.
 		return reader{store}
 	}
-	c := cache{store, persistence.ResourcesOf(store), graph, make(map[string]resource.Resource, len(known))}
+	c := cache{store, persistence.ResourcesOf(store), graph, make(map[string]resource.Resource, len(known)), false}
 	for _, r := range known {
 		c.rows[r.ID] = r
 	}
 	return reader{c}
+}
+
+// assumingRetries returns a caching reader that derives objects as if each failed create had been retried.
+func (r reader) assumingRetries() reader {
+	if c, isCache := r.store.(cache); isCache {
+		c.assumesRetries = true
+		return reader{c}
+	}
+	return r
+}
+
+// isWanted reports whether a resource should exist at the providers.
+func (r reader) isWanted(st persistence.ResourceState) bool {
+	c, _ := r.store.(cache)
+	return kind.IsWanted(st) || c.assumesRetries && isUncreated(st.Resource.Meta)
+}
+
+// isUncreated reports whether a resource's create is running or has failed.
+func isUncreated(m resource.Meta) bool {
+	return m.ObservedGeneration == 0 && (m.State == hcp.ResourceCreating || m.State == hcp.ResourceError)
 }
 
 func (c cache) GetResource(ctx context.Context, project hcp.ProjectID, kindName, ref string) (persistence.ResourceState, error) {

@@ -22,7 +22,7 @@ func load[S, T any](ctx context.Context, r reader, id string) (o kind.Object[S, 
 	if err == nil {
 		o, err = kind.Decode[S, T](st.Resource)
 	}
-	return o, err == nil && kind.IsWanted(st), err
+	return o, err == nil && r.isWanted(st), err
 }
 
 // decode is load for a resource from a list.
@@ -31,7 +31,7 @@ func decode[S, T any](ctx context.Context, r reader, one resource.Resource) (o k
 		return load[S, T](ctx, r, one.ID)
 	}
 	o, err = kind.Decode[S, T](one)
-	return o, kind.IsWanted(persistence.ResourceState{Resource: one}), err
+	return o, r.isWanted(persistence.ResourceState{Resource: one}), err
 }
 
 // referring returns the resources of a kind that refer to target and should exist, in the order of their IDs.

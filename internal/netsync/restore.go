@@ -3,7 +3,6 @@ package netsync
 import (
 	"context"
 	"encoding/json"
-	"errors"
 	"maps"
 	"slices"
 	"time"
@@ -13,6 +12,7 @@ import (
 	"github.com/lotuscloud/hcp/domain/hcp"
 	"github.com/lotuscloud/hcp/internal/backend"
 	"github.com/lotuscloud/hcp/internal/catalog"
+	"github.com/lotuscloud/hcp/internal/resource"
 	"github.com/lotuscloud/hcp/persistence"
 )
 
@@ -76,16 +76,21 @@ func (v review) apply(o backend.Object) backend.Object {
 	return o
 }
 
-// requestedPermissions returns all that the resource of an object asks for, now or once its VMs run.
-func (s *Syncer) requestedPermissions(ctx context.Context, from source, o backend.Object) (dormant []string, err error) {
+// requestedPermissions returns all that the resource of an object asks for: now, once its VMs run, or once a failed create
+// is retried. Such a create may have succeeded after the backup, and its permissions may have been revoked since.
+func (s *Syncer) requestedPermissions(ctx context.Context, from source, id string, known ...resource.Resource) (
+	p backend.Permitting, requested []string, err error,
+) {
+	newReader := func() reader { return cachingReader(s.Store, known...).assumingRetries() }
+	o, err := derive(ctx, newReader, from, id)
 	p, isPermitting := o.(backend.Permitting)
-	if !isPermitting {
-		return nil, nil
+	if err != nil || !isPermitting {
+		return nil, nil, err
 	}
 	if from.dormant != nil {
-		dormant, err = from.dormant(cachingReader(s.Store), ctx, o.ObjectID())
+		requested, err = from.dormant(newReader(), ctx, id)
 	}
-	return append(p.Permissions(), dormant...), err
+	return p, append(p.Permissions(), requested...), err
 }
 
 // reviewObject completes the review that covers an object, and returns its project. That is empty if there is none.
@@ -185,14 +190,11 @@ func (s *Syncer) continueReview(ctx context.Context, v review) error {
 // lackingPermissions returns those that the store has for an object, and its provider does not.
 func (s *Syncer) lackingPermissions(ctx context.Context, id string) ([]string, error) {
 	from, _ := sourceOf(id)
-	o, err := s.deriveKept(ctx, from, id)
-	if errors.Is(err, errLeftAlone) {
-		return nil, nil
-	}
+	kept, err := s.asKept(ctx, from, id)
 	if err != nil {
 		return nil, err
 	}
-	wanted, err := s.requestedPermissions(ctx, from, o)
+	o, wanted, err := s.requestedPermissions(ctx, from, id, kept...)
 	if err != nil || len(wanted) == 0 {
 		return nil, err
 	}
@@ -200,24 +202,25 @@ func (s *Syncer) lackingPermissions(ctx context.Context, id string) ([]string, e
 	if err != nil {
 		return nil, err
 	}
-	permitted, err := provider.(backend.Enforcer).Permitted(ctx, o.(backend.Permitting))
+	permitted, err := provider.(backend.Enforcer).Permitted(ctx, o)
 	slices.Sort(wanted)
 	return slices.DeleteFunc(slices.Compact(wanted), func(p string) bool { return slices.Contains(permitted, p) }), err
 }
 
-// deriveKept is derive, but treats a resource that holds data as if its delete had failed, because the restore may stop that job.
-func (s *Syncer) deriveKept(ctx context.Context, from source, id string) (backend.Object, error) {
-	if from.holdsData {
-		st, err := persistence.ResourcesOf(s.Store).LoadResource(ctx, id)
-		if err != nil && !hcp.IsCode(err, hcp.CodeNotFound) {
-			return nil, err
-		}
-		if st.Resource.State == hcp.ResourceDeleting {
-			st.Resource.State = hcp.ResourceError
-			return from.want(cachingReader(s.Store, st.Resource), ctx, id)
-		}
+// asKept returns a resource that holds data as if its running delete had failed, because the restore may stop that job.
+// It returns nothing for any other.
+func (s *Syncer) asKept(ctx context.Context, from source, id string) ([]resource.Resource, error) {
+	if !from.holdsData {
+		return nil, nil
 	}
-	return s.derive(ctx, from, id)
+	st, err := persistence.ResourcesOf(s.Store).LoadResource(ctx, id)
+	if err != nil && !hcp.IsCode(err, hcp.CodeNotFound) {
+		return nil, err
+	} else if st.Resource.State != hcp.ResourceDeleting {
+		return nil, nil
+	}
+	st.Resource.State = hcp.ResourceError
+	return []resource.Resource{st.Resource}, nil
 }
 
 // forgetSettled stops withholding what a synced object no longer asks for, so that its owner can grant it again.

@@ -179,9 +179,9 @@ func (s *Syncer) syncObject(ctx context.Context, id string) (o backend.Object, c
 				return nil, err
 			}
 		}
-		o, err = s.derive(ctx, from, id)
+		o, err = derive(ctx, func() reader { return cachingReader(s.Store) }, from, id)
 		if err == nil && len(v.Withheld[id]) > 0 {
-			wanted, err = s.requestedPermissions(ctx, from, o)
+			_, wanted, err = s.requestedPermissions(ctx, from, id)
 		}
 		o = v.apply(o)
 		return o, err
@@ -210,10 +210,10 @@ func (s *Syncer) syncObject(ctx context.Context, id string) (o backend.Object, c
 }
 
 // derive reads an object from the store.
-func (s *Syncer) derive(ctx context.Context, from source, id string) (backend.Object, error) {
-	o, err := from.want(cachingReader(s.Store), ctx, id)
+func derive(ctx context.Context, newReader func() reader, from source, id string) (backend.Object, error) {
+	o, err := from.want(newReader(), ctx, id)
 	if hcp.IsCode(err, hcp.CodeNotFound) { // The reads are not one snapshot, so a VM and then its subnet can be deleted between two.
-		return from.want(cachingReader(s.Store), ctx, id)
+		return from.want(newReader(), ctx, id)
 	}
 	return o, err
 }
