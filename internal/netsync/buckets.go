@@ -39,7 +39,7 @@ func (r reader) bucket(ctx context.Context, id string) (backend.Object, error) {
 	isFirst, origin := o.ObservedGeneration == 0, o.Status.Private
 	b := objectstore.Bucket{ID: o.ID, Name: o.Status.BucketName, Project: o.Project, QuotaBytes: o.Spec.QuotaBytes(),
 		IsPublic: o.Spec.Access == buckets.PublicRead, Versioning: o.Spec.Versioning,
-		IsNew: isFirst && !origin.IsAdopted, IsLeaving: !isWanted, TakesOver: isFirst && origin.TakesOver}
+		IsNew: isFirst && !origin.IsAdopted, IsLeaving: !isWanted, IsAdopted: isFirst && origin.IsAdopted, TakesOver: isFirst && origin.TakesOver}
 	keys, err := r.resourcesOfKind(ctx, o.Project, buckets.KindKey)
 	if err != nil {
 		return nil, err

@@ -3,6 +3,8 @@ package e2e
 import (
 	"encoding/json"
 	"net/http"
+	"net/url"
+	"regexp"
 	"strings"
 	"testing"
 
@@ -18,15 +20,27 @@ func (w bucketWorld) scopedKey(flags string) cephtest.Gateway {
 	return cephtest.Gateway{Endpoint: k.Endpoint, AccessKey: k.AccessKeyID, SecretKey: k.SecretAccessKey}
 }
 
+// expectCopy copies an object into a new multipart upload in a bucket.
+func (w bucketWorld) expectCopy(want int, as cephtest.Gateway, source, bucket string) {
+	w.t.Helper()
+	upload := regexp.MustCompile(`<UploadId>(.*?)<`).FindStringSubmatch(w.expect(http.StatusOK, as, "POST", bucket+"/copy?uploads", ""))[1]
+	status, text := as.Do("PUT", bucket+"/copy?partNumber=1&uploadId="+url.QueryEscape(upload), "", "X-Amz-Copy-Source: "+source)
+	if status != want {
+		w.t.Errorf("a copy of %s has the status %d, want %d: %.300s", source, status, want, text)
+	}
+}
+
 // ST3: a restored or a new installation could neither list nor adopt the buckets that its store did not know.
 func TestOrphanedBucketsAreAdoptedOnCeph(t *testing.T) {
 	admin := cephtest.Start(t).Gateway(t)
 	w := bucketWorld{newShell(t, system(t, harness.Options{}))}
 	w.w.UseGateway(admin)
 	key, stranger := w.key(w.w.P, "first"), w.key(w.w.Q, "first")
+	mine := w.create("mine")
 	w.backUpStore()
 	logs := w.create("logs --versioning --quota-gib 3")
 	w.expect(http.StatusOK, key, "PUT", logs+"/today", "data")
+	moved, unknown := w.create("moved"), w.key(w.w.P, "unknown")
 
 	w.restoreStore()
 	w.eventuallyPrints("ops system status -o json", "buckets_orphaned")
@@ -41,6 +55,14 @@ func TestOrphanedBucketsAreAdoptedOnCeph(t *testing.T) {
 	w.prints("hcpctl bucket get logs -o json", `"quota_gib": 3`)
 	w.expect(http.StatusOK, key, "GET", logs+"/today", "")
 	w.expect(http.StatusForbidden, stranger, "GET", logs+"/today", "")
+
+	// A key that the restored store does not know could copy parts from a bucket that another project had adopted.
+	var theirs v1.StorageKey
+	ok(t, w.w.Q.Get("/storage-keys/first").Into(&theirs))
+	w.prints("ops bucket adopt "+moved[1:]+" --yes --project "+string(theirs.Project), "succeeded")
+	w.expect(http.StatusOK, stranger, "PUT", moved+"/new", "data")
+	w.expectCopy(http.StatusForbidden, unknown, moved+"/new", mine)
+	w.expectCopy(http.StatusOK, unknown, logs+"/today", mine)
 	if status := w.prints("ops system status -o json", "health"); strings.Contains(status, "buckets_orphaned") {
 		t.Errorf("after the adoption, the status is %s", status)
 	}
@@ -56,5 +78,7 @@ func TestOrphanedBucketsAreAdoptedOnCeph(t *testing.T) {
 	next.expect(http.StatusOK, reader, "GET", logs+"/today", "")
 	next.expect(http.StatusForbidden, reader, "DELETE", logs+"/today", "")
 	next.expect(http.StatusForbidden, key, "GET", logs+"/today", "")
+	next.expect(http.StatusOK, next.key(next.w.P, "writer"), "PUT", logs+"/new", "data")
+	next.expectCopy(http.StatusForbidden, unknown, logs+"/new", mine)
 	next.prints("hcpctl storage-key delete reader --yes && hcpctl bucket delete archive --force --yes", "")
 }

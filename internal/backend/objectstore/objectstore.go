@@ -64,6 +64,8 @@ type Bucket struct {
 	Versioning bool
 	// These say what to do if the bucket is absent. A new one is created. One whose delete has begun stays absent.
 	IsNew, IsLeaving bool
+	// IsAdopted is set until its adoption has succeeded. The keys of its former project then lose their access.
+	IsAdopted bool
 	// TakesOver makes it this installation's if another one has it.
 	TakesOver bool
 	// Keys are those that have access, without their Buckets.

@@ -5,6 +5,9 @@ import (
 	"net/http"
 	"net/url"
 	"regexp"
+	"slices"
+
+	"golang.org/x/sync/errgroup"
 
 	"github.com/lotuscloud/hcp/domain/hcp"
 	"github.com/lotuscloud/hcp/internal/backend/objectstore"
@@ -13,6 +16,8 @@ import (
 var (
 	anyOwner        = regexp.MustCompile(`^hcp-[0-9a-f]{12}$`)
 	projectInPolicy = regexp.MustCompile(`"hcp-[0-9a-f]{12}-(prj_[0-9a-z]+)-\*"`)
+	anyKeyUser      = regexp.MustCompile(`^(hcp-[0-9a-f]{12})(-scoped)?-(prj_[0-9a-z]+)-`)
+	bucketInPolicy  = regexp.MustCompile(`"arn:aws:s3:::([^"/]+)"`)
 )
 
 // Names implements objectstore.Gateway.
@@ -52,11 +57,16 @@ func (g *gateway) Inspect(ctx context.Context, name string) (objectstore.Found, 
 		return found, err
 	}
 	isVersioned, policy, err := bucket{g, name, owner.Keys[0]}.readSettings(ctx)
-	found.Versioning, found.IsPublic = isVersioned, isPublic(policy)
-	if match := projectInPolicy.FindSubmatch(policy); match != nil {
-		found.Project = hcp.ProjectID(match[1])
-	}
+	found.Versioning, found.IsPublic, found.Project = isVersioned, isPublic(policy), projectOf(policy)
 	return found, err
+}
+
+// projectOf returns the project whose keys a bucket's policy admits, or nothing.
+func projectOf(policy []byte) hcp.ProjectID {
+	if match := projectInPolicy.FindSubmatch(policy); match != nil {
+		return hcp.ProjectID(match[1])
+	}
+	return ""
 }
 
 // takeOver makes the installation the owner of another one's bucket.
@@ -68,4 +78,43 @@ func (g *gateway) takeOver(ctx context.Context, name string) error {
 		return err
 	}
 	return g.callAdmin(ctx, http.MethodPut, "bucket", url.Values{"bucket": {name}, "uid": {g.owner}}, nil, nil)
+}
+
+// revokeFormerKeys removes a bucket from the user policies of its former project's keys, which could otherwise still
+// copy parts from it. No sync reaches those that the store does not know. If former is empty, it checks all other projects.
+func (g *gateway) revokeFormerKeys(ctx context.Context, b objectstore.Bucket, former hcp.ProjectID) error {
+	var users []string
+	if err := g.callAdmin(ctx, http.MethodGet, "metadata/user", nil, nil, &users); err != nil {
+		return err
+	}
+	group, ctx := errgroup.WithContext(ctx)
+	group.SetLimit(parallel)
+	for _, uid := range users {
+		match := anyKeyUser.FindStringSubmatch(uid)
+		if match == nil {
+			continue
+		}
+		owner, isScoped, project := match[1], match[2] != "", hcp.ProjectID(match[3])
+		if (former == "" || project == former) && (owner != g.owner || project != b.Project) {
+			group.Go(func() error { return g.revokeCopying(ctx, uid, isScoped, b.Name) })
+		}
+	}
+	return group.Wait()
+}
+
+// revokeCopying removes a bucket from a user's policy.
+func (g *gateway) revokeCopying(ctx context.Context, uid string, isScoped bool, bucket string) error {
+	u, err := g.readMetadata(ctx, uid)
+	var names []string
+	for _, match := range bucketInPolicy.FindAllSubmatch(u.policies(), -1) {
+		if name := string(match[1]); !slices.Contains(names, name) {
+			names = append(names, name)
+		}
+	}
+	i := slices.Index(names, bucket)
+	if err != nil || i < 0 {
+		return err
+	}
+	u.setPolicy(userPolicy(slices.Delete(names, i, i+1), isScoped))
+	return g.writeUser(ctx, u)
 }

@@ -89,6 +89,9 @@ func (g *gateway) compareBucket(ctx context.Context, want objectstore.Bucket) (w
 		})
 	}
 	if !bytes.Equal(policy, g.policy(want)) {
+		if want.IsAdopted { // The old policy names the former project, so it stays until this has succeeded.
+			writes = append(writes, func() error { return g.revokeFormerKeys(ctx, want, projectOf(policy)) })
+		}
 		writes = append(writes, func() error { return b.call(ctx, http.MethodPut, subresource("policy"), g.policy(want), nil) })
 	}
 	return writes, nil

@@ -117,12 +117,12 @@ func closedPolicy(bucket string) []byte {
 // userPolicy says which buckets a key can copy parts from, or is nil if it can copy none. For UploadPartCopy, Ceph 16
 // ignores the source's bucket policy. It consults only the object's ACL and those statements of the user's policy that
 // have a principal.
-func userPolicy(k objectstore.Key) []byte {
-	if len(k.Buckets) == 0 {
+func userPolicy(buckets []string, isScoped bool) []byte {
+	if len(buckets) == 0 {
 		return nil
 	}
-	allow := newStatement("Allow", "GetObject GetObjectVersion", k.Buckets...)
-	if !k.IsScoped() {
+	allow := newStatement("Allow", "GetObject GetObjectVersion", buckets...)
+	if !isScoped {
 		return policyOf(allow)
 	}
 	deny := allow

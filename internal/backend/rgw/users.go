@@ -36,6 +36,14 @@ func (u user) policies() []byte {
 	return nil
 }
 
+// setPolicy replaces the user's policies. A nil policy removes them.
+func (u *user) setPolicy(policy []byte) {
+	u.Attributes = slices.DeleteFunc(u.Attributes, func(a attribute) bool { return a.Key == userPolicyAttribute })
+	if policy != nil {
+		u.Attributes = append(u.Attributes, attribute{userPolicyAttribute, encodePolicy(policy)})
+	}
+}
+
 type keyPair struct {
 	User   string `json:"user"`
 	Access string `json:"access_key"`
@@ -75,6 +83,13 @@ func (g *gateway) userOf(k objectstore.Key) string {
 func (g *gateway) readUser(ctx context.Context, uid string) (u user, err error) {
 	err = g.callAdmin(ctx, http.MethodGet, "user", url.Values{"uid": {uid}}, nil, &u)
 	return u, ignoreAbsent(err)
+}
+
+// readMetadata is readUser with the attributes.
+func (g *gateway) readMetadata(ctx context.Context, uid string) (user, error) {
+	var metadata struct{ Data user }
+	err := g.callAdmin(ctx, http.MethodGet, "metadata/user", url.Values{"key": {uid}}, nil, &metadata)
+	return metadata.Data, ignoreAbsent(err)
 }
 
 // writeUser creates or replaces a user in one step. The admin API for users would need the secret in the query.
@@ -131,15 +146,11 @@ func (g *gateway) compareKey(ctx context.Context, k objectstore.Key) (want user,
 	if k.IsReadOnly {
 		want.OpMask = "read"
 	}
-	if policy := userPolicy(k); policy != nil {
-		want.Attributes = []attribute{{userPolicyAttribute, encodePolicy(policy)}}
-	}
-	var metadata struct{ Data user } // Only the metadata has the attributes.
-	err = g.callAdmin(ctx, http.MethodGet, "metadata/user", url.Values{"key": {want.ID}}, nil, &metadata)
-	have := metadata.Data
+	want.setPolicy(userPolicy(k.Buckets, k.IsScoped()))
+	have, err := g.readMetadata(ctx, want.ID)
 	isSame = slices.Equal(have.Keys, want.Keys) && have.MaxBuckets == noBuckets && have.Suspended == 0 && len(have.Caps) == 0 &&
 		have.OpMask == want.OpMask && slices.Equal(have.policies(), want.policies())
-	return want, isSame, ignoreAbsent(err)
+	return want, isSame, err
 }
 
 func (g *gateway) putKey(ctx context.Context, k objectstore.Key) (changed bool, err error) {

@@ -42,7 +42,7 @@ type gateway struct{ connection }
 
 func stateOf(o backend.Object) backend.Object {
 	if b, isBucket := o.(objectstore.Bucket); isBucket {
-		b.IsNew, b.IsLeaving, b.TakesOver = false, false, false
+		b.IsNew, b.IsLeaving, b.IsAdopted, b.TakesOver = false, false, false, false
 		return b
 	}
 	return o
