@@ -108,6 +108,9 @@ func (k collection) explain(s *Server, c *call) (answer, error) {
 		return answer{}, err
 	}
 	explainWithheld(&x, withheld[r.ID], k.Noun)
+	if err := s.explainLost(c.ctx, &x, r.ID); err != nil {
+		return answer{}, err
+	}
 	return s.explained(c, x, resource.Shard(r.ID), r.Project)
 }
 

@@ -105,7 +105,11 @@ func (s *Server) readStatus(c *call) (none v1.SystemStatus, err error) {
 	if err != nil {
 		return none, err
 	}
-	providers = slices.Concat(providers, withheld, orphanBuckets)
+	lostBuckets, err := s.lostBucketTrouble(c.ctx)
+	if err != nil {
+		return none, err
+	}
+	providers = slices.Concat(providers, withheld, orphanBuckets, lostBuckets)
 	sys.infra = slices.Concat(providers, sys.infra, notifications)
 	backups, err := s.backups(c).Attention(c.ctx)
 	if err != nil {

@@ -154,3 +154,31 @@ func TestTheBucketOfAnAbandonedDeleteIsListedButNotAdopted(t *testing.T) {
 	answer, err := w.adopt(buckets.Adoption{BucketName: name})
 	w.expectRefusal("bucket_deleted", answer, err)
 }
+
+// Only the log told of a bucket that was deleted after the backup, or outside HCP.
+func TestALostBucketIsListedUntilItIsBackOrDeleted(t *testing.T) {
+	w := newStorageWorld(t)
+	expect := func(want int) []netsync.Lost {
+		t.Helper()
+		lost, err := netsync.ListLost(t.Context(), w.Store, 10)
+		if err != nil || len(lost) != want {
+			t.Fatalf("the lost buckets are %+v, %v; want %d", lost, err, want)
+		}
+		return lost
+	}
+	back, deleted := w.bucket(w.create("bucket", fields{})), w.bucket(w.create("bucket", fields{}))
+	w.create("bucket", fields{})
+	w.storage.Lose(back.Name)
+	w.storage.Lose(deleted.Name)
+	w.lead()
+	first := expect(2)
+	if w.lead(); !slices.Equal(expect(2), first) {
+		t.Error("a new leader has changed the times")
+	}
+	w.do("bucket", resource.Delete, deleted.ID, nil)
+	expect(1)
+	back.IsNew = true
+	w.tamper(back.ID, back)
+	w.pass(driftInterval)
+	expect(0)
+}

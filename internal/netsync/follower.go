@@ -154,6 +154,9 @@ func (f *follower) step(ctx context.Context) (more bool, err error) {
 	if f.runTasks(ctx, freezes) || f.pos < last {
 		return true, nil
 	}
+	if err := f.recordLost(ctx); err != nil {
+		return false, err
+	}
 	return f.isScanDue(), f.report(ctx)
 }
 

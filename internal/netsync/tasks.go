@@ -30,6 +30,7 @@ type task struct {
 
 	failures int
 	dueAt    time.Duration
+	isLost   bool // An attempt has found that the provider no longer has the bucket.
 
 	// rechecks is how often it is still to be synced after a success. isRecheck is set while only that is due.
 	rechecks  int
@@ -161,6 +162,7 @@ func (f *follower) settle(t *task, o outcome) {
 		return
 	case o.err != nil:
 		t.failures, t.isRecheck = t.failures+1, false
+		t.isLost = t.isLost || objectstore.Is(o.err, objectstore.ReasonLost)
 		t.dueAt = f.clock.Mono() + backoff(t.failures)
 		f.Metrics.SyncFailed(string(f.service))
 		if hcp.IsCode(o.err, hcp.CodeProviderUnavailable) {

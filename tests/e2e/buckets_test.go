@@ -151,12 +151,8 @@ func TestBucketsOnCeph(t *testing.T) {
 	users := lab.Exec(t, "radosgw-admin", "user", "info", "--access-key", next.AccessKey)
 	lab.Exec(t, "radosgw-admin", "user", "rm", "--uid", regexp.MustCompile(`"user_id": "(.*)"`).FindStringSubmatch(users)[1])
 	w.awaitStatus(200, next, photos)
-	harness.Eventually(t, time.Minute, "the log names the lost bucket", func() string {
-		if !strings.Contains(w.w.Log(), "bucket_lost") {
-			return "it does not"
-		}
-		return ""
-	})
+	w.eventuallyPrints("ops system status -o json", "buckets_lost")
+	w.prints("hcpctl bucket explain lost -o json", "bucket_lost")
 	w.awaitStatus(404, next, lost)
 	w.refuses("hcpctl bucket usage lost", "no longer exists")
 	w.prints("hcpctl bucket delete lost --yes", "")

@@ -1,0 +1,37 @@
+package api
+
+import (
+	"context"
+	"fmt"
+
+	v1 "github.com/lotuscloud/hcp/api/v1"
+	"github.com/lotuscloud/hcp/domain/hcp"
+	"github.com/lotuscloud/hcp/internal/backend/objectstore"
+	"github.com/lotuscloud/hcp/internal/netsync"
+)
+
+func (s *Server) lostBucketTrouble(ctx context.Context) ([]v1.Attention, error) {
+	found, err := netsync.ListLost(ctx, s.Store, mostLooks)
+	if err != nil || len(found) == 0 {
+		return nil, err
+	}
+	first := found[0]
+	return []v1.Attention{{
+		Severity: v1.HealthWarning, Reason: "buckets_lost", Subject: first.ID, Since: &first.Since, Count: len(found),
+		Message: fmt.Sprintf("%s in the object storage, such as %s in project %s",
+			several(len(found), "bucket no longer exists", "buckets no longer exist"), first.Name, first.Project),
+		Hint: "restore the bucket in the object storage, or have its owner delete it with hcpctl bucket delete",
+	}}, nil
+}
+
+// explainLost adds a condition to the explanation of a resource if it is a lost bucket.
+func (s *Server) explainLost(ctx context.Context, x *hcp.Explanation, id string) error {
+	lost, err := netsync.LostSince(ctx, s.Store)
+	if since, isLost := lost[id]; isLost {
+		cause := hcp.AsError(objectstore.Lost())
+		x.Summary += "; it no longer exists in the object storage"
+		x.Conditions = append(x.Conditions, hcp.Condition{Type: "missing", Reason: cause.Reason, Message: cause.Message, Since: since})
+		x.MayDo = append(x.MayDo, cause.Hint)
+	}
+	return err
+}
