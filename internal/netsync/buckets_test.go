@@ -140,8 +140,24 @@ func TestACancelledAdoptionLeavesTheBucket(t *testing.T) {
 	}
 }
 
-// Its adoption failed with a violated database constraint.
-func TestTheBucketOfAnAbandonedDeleteIsListedButNotAdopted(t *testing.T) {
+// The events of the deleted record prevented another adoption.
+func TestACancelledTakeOverCanBeRepeated(t *testing.T) {
+	w := newStorageWorld(t)
+	id := w.ids.New(hcp.IDKindOf(buckets.KindBucket))
+	a := buckets.Adoption{BucketName: objectstore.BucketName("theirs", id), TakeOver: true}
+	lost, err := w.storage.Driver(backend.ObjectStorage).Open(backend.Config{Installation: "lost"})
+	w.check(err)
+	_, err = lost.Sync(t.Context(), id, backendtest.Want(objectstore.Bucket{ID: id, Name: a.BucketName}))
+	w.check(err)
+	w.cancelled(func() hcp.Answer { return w.mustAdopt(a) })
+	w.do("bucket", resource.Delete, id, nil)
+	w.await(w.mustAdopt(a).Job, hcp.JobSucceeded)
+	if w.lead(); w.bucket(id).Project != w.Project.ID {
+		t.Errorf("the provider has %+v", w.objects())
+	}
+}
+
+func TestTheBucketOfAnAbandonedDeleteCanBeAdopted(t *testing.T) {
 	w := newStorageWorld(t)
 	id := w.create("bucket", fields{})
 	name := w.bucket(id).Name
@@ -151,8 +167,8 @@ func TestTheBucketOfAnAbandonedDeleteIsListedButNotAdopted(t *testing.T) {
 	w.abandon(job)
 	w.lead()
 	w.expectOrphans(name)
-	answer, err := w.adopt(buckets.Adoption{BucketName: name})
-	w.expectRefusal("bucket_deleted", answer, err)
+	w.await(w.mustAdopt(buckets.Adoption{BucketName: name}).Job, hcp.JobSucceeded)
+	w.expectOrphans()
 }
 
 // Only the log told of a bucket that was deleted after the backup, or outside HCP.

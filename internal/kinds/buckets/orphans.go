@@ -111,13 +111,6 @@ func (o Orphans) Adopt(ctx context.Context, a Adoption, r *resource.Request) err
 	} else if !isOrphan {
 		return hcp.Errorf(hcp.CodeConflict, "not_an_orphan", "the bucket is already in a project, or HCP did not create it").WithHint(hint)
 	}
-	id := objectstore.BucketID(a.BucketName)
-	if history, err := o.Store.VMHistory(ctx, hcp.VMID(id), 0, 1); err != nil {
-		return err
-	} else if len(history) > 0 { // The events of a new resource would have the same sequence numbers.
-		return hcp.Errorf(hcp.CodeConflict, "bucket_deleted", "the bucket was deleted in this installation, and its history still has its ID").
-			WithHint("remove it with radosgw-admin bucket rm, or adopt it once its events are older than history.keep")
-	}
 	found, err := o.inspect(ctx, a.BucketName)
 	switch {
 	case objectstore.Is(err, objectstore.ReasonLost):
@@ -128,7 +121,7 @@ func (o Orphans) Adopt(ctx context.Context, a Adoption, r *resource.Request) err
 		return hcp.Errorf(hcp.CodeConflict, "other_installation", "the bucket belongs to another installation of HCP").
 			WithHint("if that installation is lost, adopt the bucket with --take-over, or take_over=true in the API")
 	}
-	r.Kind, r.Verb, r.ID, r.Origin = KindBucket, resource.Create, id, a
+	r.Kind, r.Verb, r.ID, r.Origin = KindBucket, resource.Create, objectstore.BucketID(a.BucketName), a
 	r.Body, err = json.Marshal(struct {
 		Spec
 		Name   string            `json:"name"`
