@@ -32,7 +32,8 @@ func (w bucketWorld) expectCopy(want int, as cephtest.Gateway, source, bucket st
 
 // ST3: a restored or a new installation could neither list nor adopt the buckets that its store did not know.
 func TestOrphanedBucketsAreAdoptedOnCeph(t *testing.T) {
-	admin := cephtest.Start(t).Gateway(t)
+	lab := cephtest.Start(t)
+	admin := lab.Gateway(t)
 	w := bucketWorld{newShell(t, system(t, harness.Options{}))}
 	w.w.UseGateway(admin)
 	key, stranger := w.key(w.w.P, "first"), w.key(w.w.Q, "first")
@@ -73,6 +74,13 @@ func TestOrphanedBucketsAreAdoptedOnCeph(t *testing.T) {
 	next.prints("ops provider update rgw --option shared=true", "")
 	next.eventuallyPrints("ops system status -o json | grep -c buckets_orphaned", "0")
 	next.refuses(adopt, "--take-over")
+
+	// The bucket of a suspended owner stayed suspended, so its take-over never ended.
+	owner := regexp.MustCompile(`"owner": "(.*?)"`).FindStringSubmatch(lab.Exec(t, "radosgw-admin", "bucket", "stats", "--bucket", logs[1:]))[1]
+	lab.Exec(t, "radosgw-admin", "user", "suspend", "--uid", owner)
+	next.refuses(adopt+" --take-over --no-wait", "user enable --uid "+owner)
+	lab.Exec(t, "radosgw-admin", "user", "enable", "--uid", owner)
+
 	next.prints(adopt+" --take-over --name archive", "archive")
 	reader := next.scopedKey("reader --read-only --bucket archive")
 	next.expect(http.StatusOK, reader, "GET", logs+"/today", "")

@@ -41,9 +41,20 @@ type Found struct {
 	Name      string
 	Project   hcp.ProjectID // whose keys it admits; may be empty
 	IsForeign bool          // It belongs to another installation.
+	// SuspendedOwner is the name of its owner at the provider, if that is suspended.
+	SuspendedOwner string
 
 	IsPublic, Versioning       bool
 	Bytes, Objects, QuotaBytes int64 // A quota of 0 is none.
+}
+
+// CheckOwner refuses the bucket of a suspended owner, which would stay inaccessible under a new one.
+func (f Found) CheckOwner() error {
+	if f.SuspendedOwner == "" {
+		return nil
+	}
+	return hcp.Errorf(hcp.CodeConflict, "owner_suspended", "the bucket cannot be adopted while the user that owns it is suspended").
+		WithHint("run radosgw-admin user enable --uid " + f.SuspendedOwner + ", and try again")
 }
 
 // Use returns the gateway of the registered provider.

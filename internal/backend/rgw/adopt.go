@@ -1,6 +1,7 @@
 package rgw
 
 import (
+	"cmp"
 	"context"
 	"net/http"
 	"net/url"
@@ -52,6 +53,9 @@ func (g *gateway) Inspect(ctx context.Context, name string) (objectstore.Found, 
 		found.QuotaBytes = max(s.Quota.MaxSize, 0)
 	}
 	owner, err := g.readUser(ctx, s.Owner)
+	if owner.Suspended != 0 {
+		found.SuspendedOwner = s.Owner
+	}
 	if err != nil || len(owner.Keys) == 0 || owner.Suspended != 0 {
 		found.Versioning = true // The settings cannot be read, so it reports those that lose and expose nothing.
 		return found, err
@@ -71,7 +75,8 @@ func projectOf(policy []byte) hcp.ProjectID {
 
 // takeOver makes the installation the owner of another one's bucket.
 func (g *gateway) takeOver(ctx context.Context, name string) error {
-	if _, err := g.Inspect(ctx, name); err != nil {
+	found, err := g.Inspect(ctx, name)
+	if err := cmp.Or(err, found.CheckOwner()); err != nil {
 		return err
 	}
 	if _, err := g.ownerKey(ctx, true); err != nil {

@@ -117,6 +117,8 @@ func (o Orphans) Adopt(ctx context.Context, a Adoption, r *resource.Request) err
 		return hcp.AsError(hcp.InvalidField("/bucket_name", "not_found", "the object storage has no such bucket of HCP")).WithHint(hint)
 	case err != nil:
 		return err
+	case found.SuspendedOwner != "":
+		return found.CheckOwner()
 	case found.IsForeign && !a.TakeOver:
 		return hcp.Errorf(hcp.CodeConflict, "other_installation", "the bucket belongs to another installation of HCP").
 			WithHint("if that installation is lost, adopt the bucket with --take-over, or take_over=true in the API")
