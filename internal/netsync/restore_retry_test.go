@@ -68,7 +68,8 @@ func TestARestoredFailedCreateOpensNoPort(t *testing.T) {
 	w := newWorld(t)
 	group, retryGroup := w.failedCreate("security-group", fields{"vpc": w.vpc})
 	other := w.create("security-group", fields{"vpc": w.vpc})
-	rule, retryRule := w.failedCreate("security-group-rule", fields{"security_group": other, "protocol": "tcp", "ports": "22", "cidr": "0.0.0.0/0"})
+	rule, retryRule := w.failedCreate("security-group-rule",
+		fields{"security_group": other, "protocol": "tcp", "ports": "22", "cidr": "0.0.0.0/0"})
 	ip, retryIP := w.failedCreate("floating-ip", fields{"vm": w.addVM().ID})
 	w.tamper(group, network.SecurityGroup{ID: group, RestrictEgress: true})
 	w.resume()

@@ -76,7 +76,8 @@ func TestOrphanedBucketsAreAdoptedOnCeph(t *testing.T) {
 	next.refuses(adopt, "--take-over")
 
 	// The bucket of a suspended owner stayed suspended, so its take-over never ended.
-	owner := regexp.MustCompile(`"owner": "(.*?)"`).FindStringSubmatch(lab.Exec(t, "radosgw-admin", "bucket", "stats", "--bucket", logs[1:]))[1]
+	stats := lab.Exec(t, "radosgw-admin", "bucket", "stats", "--bucket", logs[1:])
+	owner := regexp.MustCompile(`"owner": "(.*?)"`).FindStringSubmatch(stats)[1]
 	lab.Exec(t, "radosgw-admin", "user", "suspend", "--uid", owner)
 	next.refuses(adopt+" --take-over --no-wait", "user enable --uid "+owner)
 	lab.Exec(t, "radosgw-admin", "user", "enable", "--uid", owner)
