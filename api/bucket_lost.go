@@ -31,7 +31,7 @@ func (s *Server) explainLost(ctx context.Context, x *hcp.Explanation, id string)
 		cause := hcp.AsError(objectstore.Lost())
 		x.Summary += "; it no longer exists in the object storage"
 		x.Conditions = append(x.Conditions, hcp.Condition{Type: "missing", Reason: cause.Reason, Message: cause.Message, Since: since})
-		x.MayDo = append(x.MayDo, cause.Hint)
+		x.MayDo = append(x.MayDo, "ask the operator whether its data can be restored")
 	}
 	return err
 }

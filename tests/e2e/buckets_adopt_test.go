@@ -41,7 +41,7 @@ func TestOrphanedBucketsAreAdoptedOnCeph(t *testing.T) {
 	w.backUpStore()
 	logs := w.create("logs --versioning --quota-gib 3")
 	w.expect(http.StatusOK, key, "PUT", logs+"/today", "data")
-	moved, unknown := w.create("moved"), w.key(w.w.P, "unknown")
+	moved, unknown := w.create("moved"), w.scopedKey("unknown") // Without flags it is a full key.
 
 	w.restoreStore()
 	w.eventuallyPrints("ops system status -o json", "buckets_orphaned")
