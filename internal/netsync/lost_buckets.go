@@ -13,10 +13,9 @@ import (
 )
 
 // recordLostBuckets has one record, with the times since which drift repair has missed buckets, by their IDs.
-const (
-	recordLostBuckets persistence.RecordKind = "lost_buckets"
-	lostBucketsID                            = "all"
-)
+const recordLostBuckets persistence.RecordKind = "lost_buckets"
+
+const lostBucketsID = "all"
 
 // recordLost stores which buckets the provider no longer has. Their tasks stay queued until they are back or deleted.
 func (f *follower) recordLost(ctx context.Context) error {
