@@ -53,6 +53,16 @@ func (m moveWorld) resumeRestoredStore() {
 	m.shell.prints("ops system resume --reason compared --yes", "")
 }
 
+// postWhenIdle waits for the job that each scan starts for a running counterpart until the VM is known to be missing.
+func (m moveWorld) postWhenIdle(path string) (r harness.Response) {
+	m.t.Helper()
+	m.until("the VM has no job", func() string {
+		r = m.w.Ops.Post("/v1/ops/vms/"+m.vm+path, "", nil)
+		return map[bool]string{true: r.String()}[r.Reason() == "job_running"]
+	})
+	return r
+}
+
 // deleteVM requires that neither cluster has a copy left.
 func (m moveWorld) deleteVM() {
 	m.t.Helper()
@@ -177,9 +187,9 @@ func TestARestoredStoreRepeatsNoConfirmationOfAMove(t *testing.T) {
 
 	m.resumeRestoredStore()
 	m.endsOutdated(id)
-	asOperator(t, m.w, "vm move web --confirm --yes", hcp.ExitJobFailed, "last_copy")
+	m.fails(m.postWhenIdle("/confirm-move"), "last_copy")
 	m.holds(m.vm, m.pg, []byte("newer"))
-	asOperator(t, m.w, "vm move web --roll-back --yes", hcp.ExitOK)
+	m.does(m.postWhenIdle("/roll-back-move"))
 	m.holds(m.vm, m.pg, []byte("newer"))
 }
 

@@ -51,9 +51,13 @@ func TestARestoredStoreOverwritesNoVolume(t *testing.T) {
 			}
 
 			u.restoreAndStop(s, create.JobID)
-			u.is("d", "error 1") // Nothing tells it from a volume that is half-written.
 			u.refused(u.post("/jobs/"+string(create.JobID)+"/retry", nil), http.StatusConflict, "not_retryable", "check its data")
-			u.does(u.attach("d", "web"))
+			if c.isAttached {
+				u.becomes("d", "attached web") // A scan finds that.
+			} else {
+				u.is("d", "error 1") // Nothing tells it from a volume that is half-written.
+				u.does(u.attach("d", "web"))
+			}
 			u.holds(vm, string(create.ResourceID), []byte("newer"))
 			u.detach("d")
 			u.is("d", "error 1")
