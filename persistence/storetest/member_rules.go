@@ -1,6 +1,8 @@
 package storetest
 
 import (
+	"fmt"
+	"sync"
 	"testing"
 	"time"
 
@@ -202,4 +204,30 @@ func (s *suite) TestWhatAnOldOwnerSawIsNotStored(t *testing.T) {
 	if !ok(w.store.Reachability(w.ctx))(w)[clusterC].Reachable || len(ok(w.store.ListObserved(w.ctx, clusterC))(w)) != 0 {
 		t.Error("an old owner's sight was stored")
 	}
+}
+
+func (s *together) joinRace(t *testing.T) {
+	a, b := s.worlds(t)
+	var mu sync.Mutex
+	given := map[int64]int{}
+	var wg sync.WaitGroup
+	for i := range 10 { // A store joins one at a time, and a call that queued behind others would use up its time limit.
+		for _, w := range []*world{a, b} {
+			wg.Go(func() {
+				n, err := w.store.Join(w.ctx, persistence.Joining{Node: fmt.Sprint("n", i), TTL: time.Minute})
+				if r, is := persistence.RefusalOf(err); is && r.Kind == persistence.RefusedName {
+					return
+				}
+				if err != nil {
+					t.Error(err)
+				}
+				mu.Lock()
+				given[n]++
+				mu.Unlock()
+			})
+		}
+		wg.Wait()
+	}
+	a.same("rows", 10, len(ok(a.store.ListMembers(a.ctx))(a)))
+	a.same("incarnations", 10, len(given))
 }

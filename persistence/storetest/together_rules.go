@@ -306,32 +306,6 @@ func (s *together) ringRace(t *testing.T) {
 	a.same("generation", ok(a.store.Generation(a.ctx))(a), ok(b.store.Generation(b.ctx))(b))
 }
 
-func (s *together) joinRace(t *testing.T) {
-	a, b := s.worlds(t)
-	var mu sync.Mutex
-	given := map[int64]int{}
-	var wg sync.WaitGroup
-	for i := range 10 { // A store joins one at a time, and a call that queued behind others would use up its time limit.
-		for _, w := range []*world{a, b} {
-			wg.Go(func() {
-				n, err := w.store.Join(w.ctx, persistence.Joining{Node: fmt.Sprint("n", i), TTL: time.Minute})
-				if r, is := persistence.RefusalOf(err); is && r.Kind == persistence.RefusedName {
-					return
-				}
-				if err != nil {
-					t.Error(err)
-				}
-				mu.Lock()
-				given[n]++
-				mu.Unlock()
-			})
-		}
-		wg.Wait()
-	}
-	a.same("rows", 10, len(ok(a.store.ListMembers(a.ctx))(a)))
-	a.same("incarnations", 10, len(given))
-}
-
 func (s *together) observedRace(t *testing.T) {
 	// Observations lock VMs too: in another order than group commits they deadlock.
 	a, b := s.worlds(t)
