@@ -45,6 +45,9 @@ type VolumePlacement struct {
 	// not among Cordoned.
 	Near     hcp.ProviderRef
 	Cordoned []string
+	// From is the storage that CopyVolumeTo will copy the volume from. One host must then be able to access both, or the
+	// answer is CONFLICT ReasonCannotMigrate. If From is in Pool, PlaceVolume returns it, however full it is.
+	From string
 }
 
 // VolumeCopier copies volumes on the hypervisor. Its driver is also a VolumeKeeper.

@@ -158,5 +158,8 @@ func Optional() map[hcp.Capability]func(Driver) bool {
 		hcp.CapCopyVolumes:        implements[VolumeCopier],
 		hcp.CapLiveExport:         implements[LiveReader],
 		hcp.CapVolumeTransfer:     implements[VolumeTransferrer],
+		hcp.CapMigrateDisk:        implements[DiskMigrator],
+		hcp.CapMigrateVolumes:     implements[VolumeMigrator],
+		hcp.CapHA:                 implements[HASetter],
 	}
 }

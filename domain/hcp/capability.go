@@ -47,6 +47,10 @@ const (
 
 	CapLiveExport     Capability = "live_export"     // reads the disks of a running VM
 	CapVolumeTransfer Capability = "volume_transfer" // reads and writes a detached volume
+
+	CapMigrateDisk    Capability = "migrate_disk"    // puts a VM's boot disk into another pool
+	CapMigrateVolumes Capability = "migrate_volumes" // copies a detached volume to another pool
+	CapHA             Capability = "ha"              // turns the hypervisor's high availability on for a VM
 )
 
 // CapabilityState says that a cluster has a capability, or why not.
@@ -102,6 +106,10 @@ var inTenantsWords = map[Capability]string{
 
 	CapLiveExport:     "a VM must be stopped for a backup",
 	CapVolumeTransfer: "detached volumes cannot be backed up or restored",
+
+	CapMigrateDisk:    "boot disks cannot be migrated to another storage class",
+	CapMigrateVolumes: "volumes cannot be migrated to another storage class",
+	CapHA:             "the hypervisor's high availability cannot be set through HCP",
 }
 
 // Offer is what a tenant sees of several places: what at least one can do, with the number

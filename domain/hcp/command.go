@@ -139,6 +139,7 @@ type Command struct {
 	NIC     *NICChange `json:"nic,omitempty"`
 
 	SecurityGroups *SecurityGroupChange `json:"security_groups,omitempty"`
+	Storage        *StorageMigration    `json:"storage,omitempty"`
 
 	Verify     *VerifyCall    `json:"verify,omitempty"`
 	VolumeCall *VolumeCall    `json:"volume_call,omitempty"`

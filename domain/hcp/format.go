@@ -52,6 +52,10 @@ const FormatScopedKeys Format = "scoped-storage-keys"
 // FormatCopyIDs allows VM.CopyID and Volume.CopyID. Earlier releases would not find the files of a moved VM.
 const FormatCopyIDs Format = "copy-ids"
 
+// FormatStorageMigration allows the jobs that migrate a disk or set high availability. Earlier releases cannot run them,
+// and would drop a migrated volume's storage class.
+const FormatStorageMigration Format = "storage-migration"
+
 // Formats lists the formats that this release supports. A format is never removed from the list.
 func Formats() []Format {
 	return []Format{
@@ -65,6 +69,7 @@ func Formats() []Format {
 		FormatResources,
 		FormatScopedKeys,
 		FormatShortVolumeNames,
+		FormatStorageMigration,
 		FormatVMCopies,
 		FormatVMDevices,
 		FormatVMMoves,

@@ -214,6 +214,9 @@ type JobParams struct {
 	Migrate *MigrateVM `json:"migrate,omitempty"`
 	Move    *MoveVM    `json:"move,omitempty"`
 	NIC     *NICChange `json:"nic,omitempty"`
+
+	Storage *StorageMigration `json:"storage,omitempty"` // migrate_disk, migrate_volume
+	HA      bool              `json:"ha,omitempty"`      // set_ha
 }
 
 // StopMode is how a machine is stopped.

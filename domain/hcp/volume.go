@@ -46,6 +46,10 @@ type Volume struct {
 	// then. Only operators see Pool.
 	Class string `json:"class,omitempty"`
 	Pool  string `json:"pool,omitempty"`
+	// MigratedTo is the storage class to which an operator has migrated the volume. Pool then refers to that.
+	MigratedTo string `json:"migrated_to,omitempty"`
+	// Copies is set while a migration may have the volume in two storages. It is replaced and never changed.
+	Copies *VolumeCopies `json:"copies,omitempty"`
 	// Home is set if the volume is an independent one that the VM has borrowed. It is the ID under which the hypervisor
 	// stores the volume.
 	Home       VMID      `json:"home,omitempty"`
@@ -78,7 +82,7 @@ func (v VM) VolumeGiB() (sum int) {
 // ClaimedVolumeGiB is the part of VolumeGiB that is in the cluster's default storage, whose capacity VMs share.
 func (v VM) ClaimedVolumeGiB() (sum int) {
 	for _, one := range v.Volumes {
-		if !one.IsBorrowed() && one.Class == "" {
+		if !one.IsBorrowed() && one.CurrentClass() == "" {
 			sum += one.Counts()
 		}
 	}
@@ -149,6 +153,9 @@ type VolumeView struct {
 	Labels       *map[string]string `json:"labels,omitempty"` // It is a pointer so that VolumeView stays comparable.
 	Activity     JobKind            `json:"activity,omitempty" doc:"The kind of the volume's running job"`
 	LastJob      *LastJob           `json:"last_job,omitempty"`
+
+	// MigratedTo leaves StorageClass as it was, because a client that declares a class would replace the volume.
+	MigratedTo string `json:"migrated_to,omitempty" doc:"The storage class to which an operator has migrated the volume"`
 }
 
 // VolumeViews shows the volumes of a VM, the oldest first.
@@ -158,7 +165,7 @@ func (k Known) VolumeViews() []VolumeView {
 	for _, v := range k.VM.Volumes {
 		views = append(views, VolumeView{ID: v.ID, Name: v.Name, SizeGiB: v.SizeGiB, State: v.State, Serial: VolumeSerial(string(v.ID)),
 			VM: k.VM.ID, VMName: k.VM.Name, VMState: state, CreatedAt: v.CreatedAt, Zone: k.VM.ZoneName, Independent: v.IsBorrowed(),
-			StorageClass: v.Class})
+			StorageClass: v.Class, MigratedTo: v.MigratedTo})
 	}
 	return views
 }

@@ -53,6 +53,8 @@ type Env struct {
 	Pool     string
 	SSHKeys  []string
 	UserData []byte
+	// OtherPool is a second drivers.VolumePlacement.Pool, which the rules about storage migration need.
+	OtherPool string
 
 	// Wait bounds a provider task, Boot the time until a started machine has an
 	// address or obeys a graceful stop; 10 s each when zero. Poll is the pause between

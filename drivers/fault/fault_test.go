@@ -171,6 +171,18 @@ func optional(s spy) map[hcp.Capability]struct {
 			spy
 			drivers.VolumeTransferrer
 		}{spy: s}},
+		hcp.CapMigrateDisk: {reflect.TypeFor[drivers.DiskMigrator](), struct {
+			spy
+			drivers.DiskMigrator
+		}{spy: s}},
+		hcp.CapMigrateVolumes: {reflect.TypeFor[drivers.VolumeMigrator](), struct {
+			spy
+			drivers.VolumeMigrator
+		}{spy: s}},
+		hcp.CapHA: {reflect.TypeFor[drivers.HASetter](), struct {
+			spy
+			drivers.HASetter
+		}{spy: s}},
 	}
 }
 

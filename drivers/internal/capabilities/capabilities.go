@@ -49,5 +49,6 @@ func LimitVolumes(c hcp.Capabilities) {
 	}
 	if !c.Has(hcp.CapIndependentVolumes) {
 		c[hcp.CapVolumeTransfer] = c[hcp.CapIndependentVolumes]
+		c[hcp.CapMigrateVolumes] = c[hcp.CapIndependentVolumes]
 	}
 }
