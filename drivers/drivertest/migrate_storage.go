@@ -47,9 +47,10 @@ func (s *suite) migrateDiskLive() {
 	s.refuse(err, hcp.CodeUnavailable, "no_lease", "a migration without a permit")
 	s.must(m.CheckDiskMigration(s.Context(), v.id, v.ref, s.OtherPool), "check the migration")
 
+	before := s.get(v).DiskGiB // It includes the volume.
 	s.migrateDisks(m, v)
 	s.onlyOn(v, hcp.PowerRunning)
-	s.sizes(v, v.spec.VCPUs, v.spec.MemoryMiB, v.spec.DiskGiB)
+	s.sizes(v, v.spec.VCPUs, v.spec.MemoryMiB, before)
 	if all := s.volumes(disks, v); len(all) != 1 || !all[firstName].IsAttached || all[firstName].Storage != storage {
 		s.Errorf("the VM has the volumes %+v, want only its own, attached and in %s", all, storage)
 	}
