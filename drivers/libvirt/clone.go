@@ -86,6 +86,7 @@ type clonedDisk struct {
 	disk     block
 	vol      golibvirt.StorageVol
 	capacity uint64
+	modified string
 }
 
 func (d *Driver) cloneSource(ctx context.Context, h *host, from drivers.DiskSource) (source clonedDisk, err error) {
@@ -112,6 +113,11 @@ func (d *Driver) cloneSource(ctx context.Context, h *host, from drivers.DiskSour
 	if isRBD(source.disk.file) {
 		return source, nil
 	}
+	return d.copyableDisk(ctx, h, source.disk)
+}
+
+func (d *Driver) copyableDisk(ctx context.Context, h *host, disk block) (clonedDisk, error) {
+	source := clonedDisk{disk: disk}
 	layers, err := d.layersOf(ctx, h, source.disk)
 	if err != nil {
 		return source, err
@@ -135,7 +141,7 @@ func (d *Driver) cloneSource(ctx context.Context, h *host, from drivers.DiskSour
 	if v.Target == nil || v.Target.Format == nil || v.Target.Format.Type != source.disk.format {
 		return source, errUnreadableDisk.WithCause(fmt.Errorf("the storage pool does not list %s as %s", source.disk.name, source.disk.format))
 	}
-	source.capacity = asImage(v).capacity
+	source.capacity, source.modified = asImage(v).capacity, modifiedAt(v)
 	return source, nil
 }
 
@@ -156,6 +162,14 @@ func (source clonedDisk) replace(ctx context.Context, lv *golibvirt.Libvirt, poo
 	if err := drivers.MaySend(ctx); err != nil {
 		return err
 	}
-	_, err = lv.StorageVolCreateXMLFrom(pool, definition, source.vol, 0)
-	return err
+	vol, err := lv.StorageVolCreateXMLFrom(pool, definition, source.vol, 0)
+	if err != nil {
+		return err
+	}
+	// qemu-img convert leaves the copy in the page cache, and its source may be deleted next. A resize to the same size
+	// syncs the file. libvirt refuses it if the file is larger than the disk in it.
+	if err := lv.StorageVolResize(vol, source.capacity, 0); !isCode(err, codeInvalidArg) {
+		return err
+	}
+	return nil
 }

@@ -23,6 +23,12 @@ func TestDriverKeepsTheContract(t *testing.T) {
 	one, two := hosts(t)
 	list := []peer{one, two}
 	env := conformanceEnv(t, image(t), nil)
+	env.OtherPool = "other"
+	env.Require = append(env.Require, "BootDiskOfARunningVMMigratesToAnotherPool", "BootDiskKeepsItsContentInAnotherPool",
+		"VolumeKeepsItsContentInAnotherPool")
+	for _, p := range list {
+		p.addPool(t, env.OtherPool)
+	}
 	// The rule that cuts a delete after the domain is gone leaves its volumes; as a
 	// job does, ask again: the delete goes on where it stopped.
 	t.Cleanup(func() {

@@ -34,6 +34,9 @@ func (d *Driver) Delete(ctx context.Context, tok drivers.Token, ref hcp.Provider
 		if err := d.finishMigration(ctx, tok.VM, p); err != nil {
 			return drivers.Task{}, err
 		}
+		if err := d.finishDiskCopy(ctx, p); err != nil {
+			return drivers.Task{}, err
+		}
 		mark, err := readMarker(ctx, p.host, p.dom)
 		if err != nil {
 			return drivers.Task{}, surelyNot(fail(err, opRead))

@@ -52,6 +52,7 @@ type Driver struct {
 	turns      drivers.Turns // one mutating call per VM
 	errands    errands
 	migrations migrationRuns
+	diskCopies migrationRuns // The latest copy of a disk of each stopped domain.
 	traces     traces
 	imageUsers imageUsers
 	rbdSizes   rbdSizes

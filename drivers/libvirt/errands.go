@@ -92,6 +92,9 @@ func (d *Driver) Poll(ctx context.Context, task hcp.TaskRef) (drivers.TaskStatus
 	if task.Op == opMigrate || task.Op == opAbortMigration {
 		return d.pollMigration(ctx, task)
 	}
+	if task.Op == opMigrateDisk || task.Op == opAbortDiskMigration {
+		return d.pollDiskCopy(ctx, task)
+	}
 	d.errands.mu.Lock()
 	defer d.errands.mu.Unlock()
 	one, known := d.errands.byID[task.ID]

@@ -18,6 +18,7 @@ import (
 type facts struct {
 	mark      marker
 	migration *migrationRecord // nil unless a migration is in progress or has not been cleaned up
+	diskCopy  *diskCopy        // The same for a storage migration.
 	vcpus     int
 	maxVCPUs  int // what the definition has room for
 	memoryMiB int
@@ -268,6 +269,11 @@ func (f *facts) readMetadata(inner string) {
 		case xml.Name{Space: migrationNS, Local: "migration"}:
 			if r := (migrationRecord{}); dec.DecodeElement(&r, &start) == nil {
 				f.migration = &r
+			}
+		case xml.Name{Space: diskCopyNS, Local: "diskcopy"}:
+			if r := (diskCopy{}); dec.DecodeElement(&r, &start) == nil {
+				r.XMLName = xml.Name{}
+				f.diskCopy = &r
 			}
 		case xml.Name{Space: bootNS, Local: "boot"}:
 			f.leaseUntil, _ = strconv.ParseInt(attr("lease-until"), 10, 64) // rubbish reads as 0

@@ -24,6 +24,7 @@ func (d *Driver) PlaceVolume(ctx context.Context, want drivers.VolumePlacement) 
 	ctx, cancel := d.bounded(ctx)
 	defer cancel()
 	hosts := slices.DeleteFunc(slices.Clone(d.hosts), func(h *host) bool { return slices.Contains(want.Cordoned, h.name) })
+	var near *host
 	if want.Near != (hcp.ProviderRef{}) {
 		p, err := d.locate(ctx, want.Near)
 		if err != nil {
@@ -32,12 +33,22 @@ func (d *Driver) PlaceVolume(ctx context.Context, want drivers.VolumePlacement) 
 		if p == nil {
 			return "", hcp.NotFound("VM on the hypervisor")
 		}
-		hosts = []*host{p.host}
+		near, hosts = p.host, []*host{p.host}
+	}
+	pool := orDefault(want.Pool, d.opts.pool)
+	if want.From != "" {
+		if _, current := splitStorage(want.From); current == pool || want.From == rbdPrefix+pool {
+			return want.From, nil
+		}
+		h, err := d.copyingHost(ctx, near, want.From, pool)
+		if err != nil {
+			return "", err
+		}
+		hosts = []*host{h}
 	}
 	if len(hosts) == 0 {
 		return "", hcp.Errorf(hcp.CodeNoCapacity, "no_host", "no host accepts new volumes").WithCause(errors.New("every host is cordoned"))
 	}
-	pool := orDefault(want.Pool, d.opts.pool)
 	if d.isRBDPool(pool) {
 		return d.placeRBDVolume(ctx, hosts, pool, want.SizeGiB)
 	}
@@ -124,11 +135,11 @@ func (d *Driver) CopyVolume(ctx context.Context, tok drivers.Token, name string,
 		return drivers.Finished(""), source.rbd.Copy(ctx, rbdName(volumeFile(tok.VM, name)), rbdName(source.path), false)
 	}
 	source.host.owners.add(tok.VM)
-	return d.copyFileVolume(ctx, source, volumeFile(tok.VM, name))
+	return d.copyFileVolume(ctx, source, source.pool, volumeFile(tok.VM, name))
 }
 
 // copyFileVolume makes a full copy. A volume cannot be renamed, so a mark beside it says that it is not complete yet.
-func (d *Driver) copyFileVolume(ctx context.Context, source *stored, file string) (drivers.Task, error) {
+func (d *Driver) copyFileVolume(ctx context.Context, source *stored, pool golibvirt.StoragePool, file string) (drivers.Task, error) {
 	if err := d.mustBeDetached(ctx, source, golibvirt.UUID{}); err != nil {
 		return drivers.Task{}, err
 	}
@@ -136,14 +147,14 @@ func (d *Driver) copyFileVolume(ctx context.Context, source *stored, file string
 	if err != nil {
 		return drivers.Task{}, surelyNot(fail(err, opRead))
 	}
-	if err := d.markImage(ctx, source.host, source.pool, []string{file + partialMark}); err != nil {
+	if err := d.markImage(ctx, source.host, pool, []string{file + partialMark}); err != nil {
 		return drivers.Task{}, fail(err, opVolume)
 	}
 	task, err := d.send(ctx, &place{host: source.host}, "copy_volume", func(ctx context.Context, lv *golibvirt.Libvirt) error {
-		if err := (clonedDisk{vol: source.vol, capacity: asImage(v).capacity}).replace(ctx, lv, source.pool, file); err != nil {
+		if err := (clonedDisk{vol: source.vol, capacity: asImage(v).capacity}).replace(ctx, lv, pool, file); err != nil {
 			return err
 		}
-		mark, err := lv.StorageVolLookupByName(source.pool, file+partialMark)
+		mark, err := lv.StorageVolLookupByName(pool, file+partialMark)
 		if err == nil {
 			err = drivers.MaySend(ctx)
 		}

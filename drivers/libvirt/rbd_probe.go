@@ -82,6 +82,8 @@ func (d *Driver) describeRBD(info *hcp.ClusterInfo) {
 		return
 	}
 	info.ImageFormats = []hcp.ImageFormat{hcp.FormatRaw}
+	info.Capabilities[hcp.CapMigrateDisk] = hcp.CapabilityState{
+		Reason: "boot disks are on Ceph RBD, and HCP migrates disks only between file pools"}
 	info.Capabilities[hcp.CapSnapshot] = hcp.CapabilityState{Reason: "libvirt cannot snapshot a VM whose disks are on Ceph RBD; snapshot its volumes instead"}
 	info.Capacity.DiskGiB = 0 // All hosts show the same pool.
 	for _, h := range info.Hosts {

@@ -126,16 +126,7 @@ func (d *Driver) findVolumes(ctx context.Context, vm hcp.VMID, ref hcp.ProviderR
 			return nil, err
 		}
 	}
-	// Other hosts list the same volume if the pool is shared, or until a migration has been cleaned up.
-	listedBy := map[string]*host{}
-	for _, v := range s.found {
-		if listedBy[v.name] == nil || m != nil && v.host == m.host || m == nil && v.storage() == recordOf(ctx, v.name).Storage {
-			listedBy[v.name] = v.host
-		}
-	}
-	return slices.DeleteFunc(s.found, func(v stored) bool {
-		return v.host != listedBy[v.name] || v.isPartial && !recordOf(ctx, v.name).IsUnwanted
-	}), nil
+	return chooseCopies(ctx, s.found, m), nil
 }
 
 // recordOf returns HCP's record of the volume, or one that has only the name.
@@ -296,7 +287,7 @@ func scanPool(ctx context.Context, h *host, pool golibvirt.StoragePool, vm hcp.V
 	}
 	records, _ := drivers.VolumeRecords(ctx)
 	if !slices.ContainsFunc(records, func(r drivers.VolumeRecord) bool {
-		isFound := slices.ContainsFunc(scan.found, func(v stored) bool { return v.name == r.Name })
+		isFound := slices.ContainsFunc(scan.found, func(v stored) bool { return v.name == r.Name && v.pool.Name == pool.Name })
 		return r.IsUnwanted && r.Storage == h.name+"/"+pool.Name && !isFound
 	}) {
 		return nil
