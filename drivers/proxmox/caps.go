@@ -40,6 +40,12 @@ func (d *Driver) lackedVerbs(r rights) map[hcp.Capability]string {
 			lacked[name] = "the account lacks " + need.privilege + " on " + need.path
 		}
 	}
+	if why, isLacked := lacked[hcp.CapDisks]; isLacked { // It is needed to remove the copy of a killed task.
+		lacked[hcp.CapMigrateDisk] = why
+	}
+	if !r.may("/", "Sys.Console") || !r.may("/", "Sys.Audit") {
+		lacked[hcp.CapHA] = "the account needs Sys.Audit and Sys.Console on / to change HA resources"
+	}
 	switch path := "/storage/" + d.opts.isoStorage; {
 	case d.opts.isoStorage == noSeedStorage:
 		lacked[hcp.CapISO] = "the cluster has no storage for ISO images; set the cluster option iso_storage"

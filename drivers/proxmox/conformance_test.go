@@ -4,6 +4,7 @@ import (
 	"context"
 	"slices"
 	"strconv"
+	"strings"
 	"testing"
 
 	"github.com/lotuscloud/hcp/domain/hcp"
@@ -22,6 +23,9 @@ var opOf = map[drivertest.Call]simapi.Op{drivertest.CallCreate: simapi.OpClone, 
 
 // slowRule sends 2 GiB of raw disks over SSH.
 const slowRule = "ExportHasTheContentOfItsInstant"
+
+// haRule needs a VM whose seed is on shared storage too.
+const haRule = "HAIsSetWithoutChangingThePower"
 
 func TestDriverKeepsTheContract(t *testing.T) {
 	runContract(t, append(slices.DeleteFunc(drivertest.ClusterRules(), func(r string) bool { return r == slowRule }), drivertest.All))
@@ -59,13 +63,23 @@ func runContract(t *testing.T, required []string) {
 		ok(t, peer.GuestWrite(ref.ID, drive, pattern, drivertest.GuestWriteBytes))
 	}
 	control(t, "add_pci", object{"node": "pve2", "address": "0000:01:00.0", "mapping": "gpu0", "grant": true})
+	control(t, "allow_ha", object{})
+	control(t, "add_storage", object{"name": "other", "type": "nfs", "shared": true})
 	addStorageHooks(t, &hooks, ctl)
 	hooks.Secrets = []string{peer.URL, "127.0.0.1", "pve1", "pve2", "pve3"}
 	drivertest.Run(t, drivertest.Env{
-		Open:    func(t testing.TB) drivers.Driver { return open(t, peer, withSSH(t, peer, nil)) },
+		Open: func(t testing.TB) drivers.Driver {
+			return open(t, peer, func(cfg *drivers.Config) {
+				withSSH(t, peer, nil)(cfg)
+				if strings.Contains(t.Name(), haRule) {
+					cfg.Options["seed_storage"] = peer.Storage
+				}
+			})
+		},
 		Image:   func(hcp.Firmware) string { return strconv.Itoa(peer.Template) },
 		SSHKeys: []string{"ssh-ed25519 AAAA+/= me@home"}, UserData: []byte("#cloud-config\n"),
-		Require: required,
-		Hooks:   hooks,
+		OtherPool: "other",
+		Require:   required,
+		Hooks:     hooks,
 	})
 }

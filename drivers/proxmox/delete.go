@@ -56,6 +56,9 @@ func (d *Driver) Delete(ctx context.Context, tok drivers.Token, ref hcp.Provider
 	if err := d.abandonClone(ctx, m, tok.VM); err != nil {
 		return drivers.Task{}, err
 	}
+	if err := d.abandonDriveMove(ctx, m, tok.VM); err != nil {
+		return drivers.Task{}, err
+	}
 	if _, isImporting := m.conf.note(noteReplaced); isImporting || isRetired(m.conf.tags()) {
 		if err := d.cleanUpImport(ctx, m, tok.VM); err != nil {
 			return drivers.Task{}, err

@@ -65,6 +65,8 @@ var knownTexts = []struct {
 	{"shrinking disks is not supported", shrink},
 	{"hotplug problem", notStopped},
 	{"cannot be removed while the VM is running", notStopped},
+	{"cannot move TPM state while", notStopped},
+	{"known to cause issues with aio=io_uring", notStopped},
 	{"due to passed-through PCI device", unsupported},
 	{"PCI device mapping ", errNoGPU},
 	{"' already in use by VMID", errNoGPU},

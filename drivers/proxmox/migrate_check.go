@@ -115,7 +115,7 @@ func (p precondition) blockers(host string) (found []string) {
 func (d *Driver) storageBlockers(ctx context.Context, m *machine, host string, list []resource) (found []string, err error) {
 	needed := map[string]bool{}
 	for key, value := range m.conf {
-		isDrive := diskKey.MatchString(key) || unusedKey.MatchString(key) || key == "efidisk0" || key == "tpmstate0"
+		isDrive := diskKey.MatchString(key) || unusedKey.MatchString(key) || isFirmwareState(key)
 		if volume := volumeOf(parseProperties(string(value))); isDrive && strings.Contains(volume, ":") {
 			needed[storageOf(volume)] = true
 		}
@@ -154,7 +154,8 @@ func (d *Driver) volumeBlockers(ctx context.Context, m *machine, host string, li
 			return nil, err
 		}
 		for _, v := range withoutLent(ctx, volumes) {
-			found = append(found, fmt.Sprintf("the data volume %s (%s) is on storage that node %s does not share (%s)", v.name, v.volume, host, relocateVolume))
+			found = append(found, fmt.Sprintf("the data volume %s (%s) is on storage that node %s does not share (%s)",
+				v.name, v.volume, host, migrateVolumeRemedy))
 		}
 	}
 	return found, nil

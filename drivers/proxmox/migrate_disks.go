@@ -11,8 +11,10 @@ import (
 	"github.com/lotuscloud/hcp/domain/hcp"
 )
 
-// relocateVolume warns against qm disk move, which would rename the volume and give it to the VM.
-const relocateVolume = "copy it to suitable storage under the same name, as described in proxmox-migration.md, and do not use qm disk move"
+const (
+	migrateDiskRemedy   = "move it to shared storage with `hcpctl vm migrate VM --storage-class CLASS`"
+	migrateVolumeRemedy = "move it to shared storage with `hcpctl volume migrate VOLUME --storage-class CLASS`"
+)
 
 // localDisk is a volume on local storage that the configuration or a snapshot refers to.
 type localDisk struct {
@@ -47,9 +49,9 @@ func (d *Driver) diskBlockers(ctx context.Context, m *machine, host string, list
 		isChain := slices.Contains(chains, r.Storage) && formatOf(one.Volume) == hcp.FormatQCOW2
 		switch {
 		case isCloudInitDrive(one.Volume), one.IsMemory.isSet():
-		case isInUse(ctx, recordedName(ctx, one.Volume, m.conf.marker())): // See volumeBlockers.
 		case isDataVolume(one.Volume) && one.IsUnused.isSet():
 			add("the VM has an unused disk entry for the local data volume %s (remove the entry, which keeps the volume)", one.Volume)
+		case isInUse(ctx, recordedName(ctx, one.Volume, m.conf.marker())): // See volumeBlockers.
 		case seedForm.MatchString(one.Volume) && len(snapshots) > 0:
 			add("the snapshots %s refer to the local cloud-init ISO (delete them)", joinNames(snapshots))
 		case seedForm.MatchString(one.Volume):
@@ -60,14 +62,14 @@ func (d *Driver) diskBlockers(ctx context.Context, m *machine, host string, list
 		case strings.HasPrefix(one.Volume, "/") || !isNamedAfter(one.Volume, m.id):
 			add("the local disk %s does not belong to the VM (detach it)", one.Volume)
 		case strings.Contains(name, "base-") && strings.Contains(name, "/vm-"):
-			add("the local disk %s is a linked clone (make it a full copy with `qm disk move %s %s OTHER_STORAGE --delete 1`)",
-				one.Volume, m.id, cmp.Or(one.Drive, "DISK"))
+			add("the local disk %s is a linked clone (%s)", one.Volume, migrateDiskRemedy)
 		case len(snapshots) > 0 && (isChain || strings.HasPrefix(r.Plugin, "lvm")):
 			add("the local disk %s has snapshots (delete them)", one.Volume)
 		case len(snapshots) > 0 && isLive && (r.Plugin != "zfspool" || len(targets) == 0):
 			add("the local disk %s has snapshots (delete them, or stop the VM)", one.Volume)
 		case isChain && one.Drive == "tpmstate0": // It is always copied offline.
-			add("the local TPM state %s is on storage with snapshot-as-volume-chain, and cannot migrate", one.Volume)
+			add("the local TPM state %s is on storage with snapshot-as-volume-chain, and cannot migrate (stop the VM, and %s)",
+				one.Volume, migrateDiskRemedy)
 		case isChain && (!isLive || one.IsUnused.isSet()): // An offline copy is an export with snapshots, which the storage refuses.
 			add("the local disk %s is on storage with snapshot-as-volume-chain, and can migrate only while it is attached to the running VM", one.Volume)
 		}

@@ -67,13 +67,13 @@ func TestSavedMemoryAndMappedDevicesDoNotBlockAnOfflineMigration(t *testing.T) {
 	ok(t, l.CheckMigration(t.Context(), vm, ref, "pve2"))
 }
 
-// This is the remedy that the docs give for a local data volume.
+// An administrator may have moved a volume by hand.
 func TestAVolumeThatWasCopiedToSharedStorageNoLongerBlocks(t *testing.T) {
 	l := newSSHLab(t)
 	vm, ref := l.localVM()
 	l.oob("start", ref)
 	l.finish(l.CreateVolume(t.Context(), tok(vm), ref, "data", 1))
-	l.expectCause(l.CheckMigration(t.Context(), vm, ref, "pve2"), "under the same name")
+	l.expectCause(l.CheckMigration(t.Context(), vm, ref, "pve2"), "hcpctl volume migrate")
 
 	old, w := l.extraVolumes()[0], l.wire(t)
 	w.do("POST", "/nodes/pve1/storage/shared/content", "vmid=999999999", "size=1G", "filename="+strings.TrimPrefix(old, "local-lvm:")+".raw")

@@ -207,7 +207,7 @@ func TestMigrationIsRefusedBeforeAnythingChanges(t *testing.T) {
 			v.control("add_storage", object{"name": "only1", "type": "dir", "nodes": []string{"pve1"}})
 			v.setConfig(t, vmid(t, v.ref), "scsi1=only1:1")
 		},
-		"scsi0 OTHER_STORAGE --delete 1": func(_ *testing.T, v *vm) { v.id, v.ref = v.cloneOn("zfspool") },
+		"hcpctl vm migrate VM --storage-class CLASS": func(_ *testing.T, v *vm) { v.id, v.ref = v.cloneOn("zfspool") },
 	} {
 		t.Run(cause, func(t *testing.T) {
 			v := &vm{lab: newSSHLab(t)}

@@ -18,6 +18,7 @@ const (
 	noteReplaced note = "hcp-replaced-disk" // the volume that an import replaces, or nothingReplaced
 	noteSeed     note = "hcp-ejected-seed"  // the seed that is out of its drive for a migration, as DRIVE NODE VOLUME
 	noteCopying  note = "hcp-copying-disk"  // the drive that a clone replaces, as DRIVE BLANK_VOLUME EXISTING_VOLUME...
+	noteMoving   note = "hcp-moving-disk"   // the drive that changes storage, as DRIVE SOURCE NODE STORAGE EXISTING_VOLUME...
 	noteCloned   note = "hcp-cloned-disks"  // the drives that have their copy
 )
 

@@ -40,7 +40,7 @@ func (c config) diskRecord(form string) (value string, ok bool) {
 func (c config) recordedDisks() (ids []diskID, ok bool) {
 	value, ok := c.diskRecord("volumes")
 	for entry := range strings.FieldsFuncSeq(value, func(r rune) bool { return r == ',' }) {
-		ids = append(ids, parseDiskID(entry))
+		ids = append(ids, c.followMove(parseDiskID(entry)))
 	}
 	return ids, ok
 }

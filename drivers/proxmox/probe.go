@@ -75,11 +75,13 @@ func (d *Driver) Probe(ctx context.Context) (hcp.ClusterInfo, error) {
 	}
 	if len(nodes) == 1 {
 		absent[hcp.CapMigrate] = "the cluster has only one node"
+		absent[hcp.CapHA] = absent[hcp.CapMigrate]
 	}
 	if d.ssh == nil {
 		absent[hcp.CapDiskExport] = "the Proxmox VE API cannot export disks; " + enableSSH
 		absent[hcp.CapCloneVolumes] = "the Proxmox VE API cannot write data volumes; " + enableSSH
 		absent[hcp.CapCopyVolumes] = absent[hcp.CapCloneVolumes]
+		absent[hcp.CapMigrateVolumes] = absent[hcp.CapCloneVolumes]
 	}
 	if why := cmp.Or(absent[hcp.CapDiskExport], absent[hcp.CapSnapshot]); why != "" {
 		absent[hcp.CapLiveExport] = why

@@ -102,6 +102,10 @@ func (d *Driver) Poll(ctx context.Context, ref hcp.TaskRef) (drivers.TaskStatus,
 	if err != nil {
 		return drivers.TaskStatus{}, err
 	}
+	isAborting := ref.Op == opTaskAwaitDriveMove || ref.Op == opTaskStopDriveMove
+	if isAborting && s.isOver() || ref.Op == opTaskAwaitDriveMove && d.isSafeToStop(ctx, t) {
+		return drivers.TaskStatus{State: drivers.TaskDone, Progress: 100}, nil
+	}
 	if !s.isOver() {
 		return drivers.TaskStatus{State: drivers.TaskRunning, Progress: d.progress(ctx, t)}, nil
 	}
@@ -251,7 +255,7 @@ type logLine struct {
 
 func (d *Driver) taskLog(ctx context.Context, t taskID) (text []string, err error) {
 	limit := "500"
-	if t.kind == "qmigrate" { // It logs a line every second, and only the last ones show its progress.
+	if t.kind == "qmigrate" || t.kind == "qmmove" { // They log a line every second, and only the last ones show the progress.
 		limit = "0"
 	}
 	var lines []logLine
@@ -277,14 +281,19 @@ var percent = regexp.MustCompile(`\((\d{1,3})(?:\.\d+)?%\)`)
 
 // progress reads the last percentage that a long copy wrote into its log.
 func (d *Driver) progress(ctx context.Context, t taskID) int {
-	if t.kind != "qmclone" && t.kind != "qmcreate" && t.kind != "qmconfig" {
+	if !slices.Contains([]string{"qmclone", "qmcreate", "qmconfig", "qmmove"}, t.kind) {
 		return 0
 	}
-	for _, line := range slices.Backward(d.tail(ctx, t)) {
+	n, _ := lastPercentage(d.tail(ctx, t))
+	return min(n, 99)
+}
+
+func lastPercentage(log []string) (n int, ok bool) {
+	for _, line := range slices.Backward(log) {
 		if m := percent.FindStringSubmatch(line); m != nil {
-			n, _ := strconv.Atoi(m[1])
-			return min(n, 99)
+			n, _ = strconv.Atoi(m[1])
+			return n, true
 		}
 	}
-	return 0
+	return 0, false
 }

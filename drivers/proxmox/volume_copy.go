@@ -28,45 +28,64 @@ func copyKey(home hcp.VMID, name string) hcp.VMID { return home + hcp.VMID("/"+n
 // CopyVolume implements drivers.VolumeCopier. It works over SSH, because the API's copy call is experimental and
 // reserved to root@pam, and every other way to copy a disk gives the result to a VM.
 func (d *Driver) CopyVolume(ctx context.Context, tok drivers.Token, name string, from drivers.VolumeRecord) (drivers.Task, error) {
+	target := drivers.VolumeRecord{Name: name, Storage: from.Storage, IsNew: true}
+	return d.copyVolume(ctx, tok.VM, target, func(ctx context.Context) (copyPlan, error) {
+		source, err := d.findVolume(drivers.WithVolumeRecords(ctx, []drivers.VolumeRecord{from}), from.Home, nil, from.Name)
+		if source == nil {
+			return copyPlan{}, cmp.Or(err, error(hcp.NotFound("volume")))
+		}
+		return copyPlan{
+			source:    *source,
+			storage:   source.at.storage,
+			file:      volumeFile(tok.VM, name, d.formatEnabled(hcp.FormatShortVolumeNames)),
+			extension: path.Ext(volumeForm.FindString(source.volume)),
+		}, d.checkCopy(ctx, *source)
+	})
+}
+
+// copyPlan says where the source's node puts a copy.
+type copyPlan struct {
+	source                   stored
+	storage, file, extension string
+}
+
+// copyVolume starts the copy that plan describes, unless it is running or the target exists.
+func (d *Driver) copyVolume(ctx context.Context, home hcp.VMID, target drivers.VolumeRecord,
+	plan func(context.Context) (copyPlan, error)) (drivers.Task, error) {
 	if d.ssh == nil {
 		return drivers.Task{}, errNoSSH
 	}
-	if err := checkName(name); err != nil {
+	if err := checkName(target.Name); err != nil {
 		return drivers.Task{}, err
 	}
 	ctx, cancel := d.bounded(ctx)
 	defer cancel()
-	release, err := d.turn(ctx, string(tok.VM))
+	release, err := d.turn(ctx, string(home))
 	if err != nil {
 		return drivers.Task{}, err
 	}
 	defer release()
-	key := copyKey(tok.VM, name)
+	key := copyKey(home, target.Name)
 	task := drivers.Task{Ref: hcp.TaskRef{ID: string(key), Op: opTaskCloneVolume}}
 	if d.copies.get(key).status.State == drivers.TaskRunning {
 		return task, nil
 	}
 	d.copies.cancel(key)
-	target := drivers.WithVolumeRecords(ctx, []drivers.VolumeRecord{{Name: name, Storage: from.Storage, IsNew: true}})
-	if v, _, err := d.removePartialCopies(target, tok.VM, nil, name); v != nil || err != nil {
+	atTarget := drivers.WithVolumeRecords(ctx, []drivers.VolumeRecord{target})
+	if v, _, err := d.removePartialCopies(atTarget, home, nil, target.Name); v != nil || err != nil {
 		return drivers.Finished(drivers.NoteAlreadyThere), err
 	}
-	source, err := d.findVolume(drivers.WithVolumeRecords(ctx, []drivers.VolumeRecord{from}), from.Home, nil, from.Name)
-	if source == nil {
-		return drivers.Task{}, cmp.Or(err, error(hcp.NotFound("volume")))
-	}
-	if err := d.checkCopy(ctx, *source); err != nil {
-		return drivers.Task{}, err
-	}
-	extension := path.Ext(volumeForm.FindString(source.volume))
-	partial, err := d.allocate(ctx, source.node, source.at.storage, partialFile(tok.VM, name)+extension, gibOf(source.bytes))
+	p, err := plan(ctx)
 	if err != nil {
 		return drivers.Task{}, err
 	}
-	file := volumeFile(tok.VM, name, d.formatEnabled(hcp.FormatShortVolumeNames)) + extension
+	partial, err := d.allocate(ctx, p.source.node, p.storage, partialFile(home, target.Name)+p.extension, gibOf(p.source.bytes))
+	if err != nil {
+		return drivers.Task{}, err
+	}
 	// Like a task of the hypervisor, a copy that has begun needs no further permit.
 	d.copies.start(drivers.WithPermit(ctx, func() error { return nil }), key, partial, func(ctx context.Context) error {
-		return d.finishCopy(ctx, *source, partial, file)
+		return d.finishCopy(ctx, p.source, partial, p.file+p.extension)
 	})
 	return task, nil
 }

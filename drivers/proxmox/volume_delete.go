@@ -23,7 +23,7 @@ func (d *Driver) DeleteVolume(ctx context.Context, tok drivers.Token, ref hcp.Pr
 	}
 	defer release()
 	m, err := d.mustBeIdle(ctx, tok.VM, ref, name)
-	if err != nil {
+	if err != nil && (!hcp.IsCode(err, hcp.CodeConflict) || !d.isAbsentWhereRecorded(ctx, tok.VM, name)) {
 		return drivers.Task{}, surelyNot(err)
 	}
 	d.copies.cancel(copyKey(tok.VM, name))
@@ -46,6 +46,17 @@ func (d *Driver) DeleteVolume(ctx context.Context, tok drivers.Token, ref hcp.Pr
 		d.dropUnusedEntries(ctx, m, tok.VM, v.volume)
 	}
 	return d.task(ctx, http.MethodDelete, apiPath("nodes", v.node, "storage", storageOf(v.volume), "content", v.volume), nil, opTaskDeleteVolume)
+}
+
+// isAbsentWhereRecorded reports whether the recorded storage of an unwanted volume has no complete copy of it. A volume
+// that a machine uses under that name is then another one, such as the source of a migration that is rolled back.
+func (d *Driver) isAbsentWhereRecorded(ctx context.Context, vm hcp.VMID, name string) bool {
+	records, _ := drivers.VolumeRecords(ctx)
+	if !slices.ContainsFunc(records, func(r drivers.VolumeRecord) bool { return r.Name == name && r.IsUnwanted && r.Storage != "" }) {
+		return false
+	}
+	v, err := d.findVolume(ctx, vm, nil, name)
+	return v == nil && err == nil
 }
 
 // mustBeIdle looks at the machine under the ref, and at every other one that carries

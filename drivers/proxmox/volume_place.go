@@ -23,11 +23,8 @@ func (d *Driver) PlaceVolume(ctx context.Context, want drivers.VolumePlacement) 
 	if err != nil {
 		return "", fail(err, opRead)
 	}
-	isPool := func(r resource) bool { return r.Storage == want.Pool && (store{Content: r.Content}).holds("images") }
-	if want.Pool != "" && !slices.ContainsFunc(list, isPool) {
-		return "", hcp.Errorf(hcp.CodeInvalidRequest, "unknown_pool", "the storage for the volume does not exist on the cluster").
-			WithHint("ask the operator to correct the storage class").
-			WithCause(fmt.Errorf("the account sees no enabled storage %q with the content type images", want.Pool))
+	if err := checkPool(list, want.Pool); err != nil {
+		return "", err
 	}
 	named := cmp.Or(want.Pool, d.opts.storage)
 	var nodes []string
@@ -49,7 +46,21 @@ func (d *Driver) PlaceVolume(ctx context.Context, want drivers.VolumePlacement) 
 	if named != "" {
 		nodes = slices.DeleteFunc(nodes, func(node string) bool { _, isThere := storageOn(list, named, node); return !isThere })
 	}
+	if want.From != "" {
+		return d.placeCopy(ctx, list, nodes, named, want)
+	}
 	return d.bestStorage(ctx, nodes, named, want.SizeGiB)
+}
+
+// checkPool fails if a pool is given, and no node has a storage of that name for disks.
+func checkPool(list []resource, pool string) error {
+	isPool := func(r resource) bool { return r.Storage == pool && (store{Content: r.Content}).holds("images") }
+	if pool == "" || slices.ContainsFunc(list, isPool) {
+		return nil
+	}
+	return hcp.Errorf(hcp.CodeInvalidRequest, "unknown_pool", "the storage for the volume does not exist on the cluster").
+		WithHint("ask the operator to correct the storage class").
+		WithCause(fmt.Errorf("the account sees no enabled storage %q with the content type images", pool))
 }
 
 // bestStorage chooses among the storages of the nodes, or among those with the given name.

@@ -139,9 +139,12 @@ func (s *volumeSearch) recorded(r drivers.VolumeRecord) location {
 
 // isElsewhere is drivers.IsElsewhere, and allows for a storage that was declared shared after the volume was recorded.
 func (s *volumeSearch) isElsewhere(ctx context.Context, v stored) bool {
+	return drivers.IsElsewhere(ctx, v.name, v.at.String()) && !s.isAsRecorded(ctx, v)
+}
+
+func (s *volumeSearch) isAsRecorded(ctx context.Context, v stored) bool {
 	records, _ := drivers.VolumeRecords(ctx)
-	return drivers.IsElsewhere(ctx, v.name, v.at.String()) &&
-		!slices.ContainsFunc(records, func(r drivers.VolumeRecord) bool { return r.Name == v.name && s.recorded(r) == v.at })
+	return slices.ContainsFunc(records, func(r drivers.VolumeRecord) bool { return r.Name == v.name && s.recorded(r) == v.at })
 }
 
 // isOnline trusts the resource list, which lags. It is good enough to choose what to read first.
@@ -171,8 +174,12 @@ func (s *volumeSearch) read(ctx context.Context, locations []location) error {
 	for i, at := range todo {
 		s.results[at] = errs[i]
 		for _, v := range parts[i] {
-			if (v.isPartial || !s.has(v.name)) && !s.isElsewhere(ctx, v) {
+			switch other := wholeVolume(s.found, v.name); {
+			case s.isElsewhere(ctx, v):
+			case v.isPartial || other == nil:
 				s.found = append(s.found, v)
+			case s.isAsRecorded(ctx, v) && other.at != v.at: // During a storage migration, two storages have the volume.
+				*other = v
 			}
 		}
 	}

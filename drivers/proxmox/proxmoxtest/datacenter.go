@@ -75,6 +75,7 @@ func datacenterControls() map[string]control {
 			return simapi.OK{}, nil
 		}),
 		"add_pci":    on((*Server).addPCI),
+		"allow_ha":   plain(func(s *Server, _ simapi.OK) { s.allowHA() }),
 		"tag_access": plain(func(s *Server, r tagAccessRequest) { s.userTags = r.UserAllow }),
 		"replicate":  plain(func(s *Server, r replicateRequest) { s.replicated = append(s.replicated, r.VMID) }),
 		// An interrupted qemu-img convert goes on writing to each data volume, or has ended.

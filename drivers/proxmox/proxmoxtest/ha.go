@@ -12,7 +12,36 @@ func addHA(c *call) (any, error) {
 	if m == nil {
 		return nil, died("cannot add resource '%s': no such VM", c.args["sid"])
 	}
+	if m.hasHAResource() {
+		return nil, died("create resource failed: resource ID '%s' already defined", c.args["sid"])
+	}
 	return nil, c.configureHA(m)
+}
+
+// deleteHA leaves the VM's power as it is. The fake lacks the parameter purge, like Proxmox VE 8.
+func deleteHA(c *call) (any, error) {
+	if err := c.only("sid"); err != nil {
+		return nil, err
+	}
+	m, err := c.theHAResource()
+	if err != nil {
+		return nil, died("cannot delete service '%s', not HA managed!", c.args["sid"])
+	}
+	m.isHA, m.haResource = false, nil
+	return nil, nil
+}
+
+// allowHA gives the user and its token the privilege that changes HA resources.
+func (s *Server) allowHA() {
+	s.roles["HCPHA"] = []string{"Sys.Console"}
+	s.acl = append(s.acl, grant{"/", s.User, "HCPHA", false}, grant{"/", s.User + "!hcp", "HCPHA", false})
+}
+
+// requestHA records the state that a start or a stop asks the HA manager for.
+func (m *machine) requestHA(state string) {
+	if m.haResource != nil {
+		m.haResource["state"] = state
+	}
 }
 
 func updateHA(c *call) (any, error) {
@@ -33,6 +62,12 @@ func (c *call) configureHA(m *machine) error {
 	}
 	maps.Copy(m.haResource, c.args)
 	m.isHA = m.haState() != "ignored"
+	switch state := c.args["state"]; { // The HA manager enforces the requested state.
+	case state == "started" && !m.isRunning:
+		c.boot(m)
+	case state == "stopped" && m.isRunning:
+		c.halt(m)
+	}
 	return nil
 }
 

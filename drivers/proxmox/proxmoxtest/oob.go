@@ -93,6 +93,8 @@ func oobVerbs() map[string]func(*Server, simapi.OOBRequest, *machine) *simapi.Er
 		"ha_holds":       set(func(m *machine) { m.haHolds = true }),
 		"kill_migration": killTask("qmigrate"),
 		"leave_copies":   set(func(m *machine) { m.leavesCopies = true }),
+		"kill_move":      killTask("qmmove"),
+		"switch_drive":   set(func(m *machine) { m.switchesDrive = true }),
 		"kill_import":    killTask("qmconfig"),
 		"protect":        set(func(m *machine) { m.config["protection"] = "1" }),
 		"deafen":         set(func(m *machine) { m.isDeaf = true }),

@@ -36,7 +36,7 @@ func (c *call) opsOf() []simapi.Op {
 			return []simapi.Op{simapi.OpRevert}
 		case "/snapshot/{snapname}":
 			return []simapi.Op{simapi.OpDeleteSnapshot}
-		case "/migrate":
+		case "/migrate", "/move_disk":
 			return []simapi.Op{simapi.OpMigrate}
 		case "/vncproxy":
 			return []simapi.Op{simapi.OpOpenConsole}

@@ -39,6 +39,7 @@ func startVM(c *call) (any, error) {
 	kind := "qmstart"
 	if m := c.machines[c.vmid()]; m != nil && m.isHA {
 		kind = "hastart"
+		m.requestHA("started")
 	}
 	return c.fork(kind, c.args["vmid"], c.vmid(), func(t *task) error {
 		return c.withLock(c.vmid(), func() error {
@@ -102,6 +103,7 @@ func stopVM(c *call) (any, error) {
 		if kind = "hastop"; c.args["overrule-shutdown"] == "1" {
 			return nil, invalid("overrule-shutdown", "Not applicable for HA resources.")
 		}
+		m.requestHA("stopped")
 	}
 	return c.fork(kind, c.args["vmid"], c.vmid(), func(t *task) error {
 		if c.args["overrule-shutdown"] == "1" {
@@ -149,6 +151,7 @@ func shutdownVM(c *call) (any, error) {
 		return nil, died("VM is paused - cannot shutdown")
 	}
 	if m := c.machines[c.vmid()]; m != nil && m.isHA {
+		m.requestHA("stopped")
 		// The HA manager makes the request again as root, always with forceStop (PVE/HA/Resources/PVEVM.pm).
 		manager := c.asRoot(m.node, map[string]string{"vmid": c.args["vmid"], "timeout": c.args["timeout"], "forceStop": "1"})
 		return c.fork("hastop", c.args["vmid"], m.id, func(t *task) error {

@@ -28,6 +28,8 @@ func routes() map[string]handler {
 		"GET /cluster/ha/resources":                                   listHA,
 		"GET /cluster/ha/resources/{sid}":                             readHA,
 		"PUT /cluster/ha/resources/{sid}":                             updateHA,
+		"DELETE /cluster/ha/resources/{sid}":                          deleteHA,
+		"POST /nodes/{node}/qemu/{vmid}/move_disk":                    moveDisk,
 		"POST /cluster/ha/resources":                                  addHA,
 		"GET /nodes/{node}/qemu/{vmid}/migrate":                       migratable,
 		"POST /nodes/{node}/qemu/{vmid}/migrate":                      migrate,

@@ -110,8 +110,10 @@ type machine struct {
 
 	snapshots []*snapshot
 	unplugged []string // the disks of config that the running QEMU no longer has
-	// leavesCopies makes a migration that is stopped leave its disks on the target.
+	// leavesCopies makes a migration that is stopped leave its disks on the target, and move_disk leave its source.
 	leavesCopies bool
+	// switchesDrive makes a move_disk task that is held up wait just after QEMU has switched to the copy.
+	switchesDrive bool
 
 	isRunning, isPaused    bool
 	isDeaf                 bool // the guest does not go down when asked
