@@ -77,7 +77,7 @@ func (d *Driver) deleteVM(ctx context.Context, v *vm) error {
 	}
 	// The role goes first. The cluster would report it as failed for good once its VM is missing.
 	if v.IsClustered {
-		if err := d.change(ctx, v.host, "remove-cluster-role", v.target(nil), nil); err != nil {
+		if err := d.removeRole(ctx, v); err != nil {
 			return err
 		}
 	}

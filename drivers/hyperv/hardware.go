@@ -16,6 +16,8 @@ const sectorBytes = 512
 type hardware struct {
 	SecureBoot, TPM, Shielded          bool
 	PCIDevices, GPUPartitions, FCPorts int
+	// Folders hold the configuration, the checkpoints and the smart paging file.
+	Folders []string
 }
 
 // Hardware describes the VM for a move.

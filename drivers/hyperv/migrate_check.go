@@ -37,10 +37,14 @@ func (s survey) lacked() map[hcp.Capability]string {
 	able := slices.DeleteFunc(slices.Clone(s), func(r result[hostFacts]) bool {
 		return r.err == nil && r.value.isServing() && r.value.migrationProblem() != ""
 	})
+	lacked := map[hcp.Capability]string{}
 	if len(able) < 2 {
-		return map[hcp.Capability]string{hcp.CapMigrate: "it needs a failover cluster, or two hosts with live migration and Kerberos authentication enabled"}
+		lacked[hcp.CapMigrate] = "it needs a failover cluster, or two hosts with live migration and Kerberos authentication enabled"
 	}
-	return nil
+	if !slices.ContainsFunc(s, func(r result[hostFacts]) bool { return r.err == nil && r.value.IsClusterNode }) {
+		lacked[hcp.CapHA] = noFailoverCluster
+	}
+	return lacked
 }
 
 // CheckMigration cannot see whether the hosts may delegate to each other. Only the migration shows that.
@@ -104,7 +108,7 @@ func (v *vm) migrationObstacle(to hostFacts) string {
 	case to.isPaused():
 		return "the cluster node is paused, or has not joined its cluster"
 	case to.IsClusterNode && !v.IsClustered:
-		return "the VM has no cluster role; add one in Failover Cluster Manager"
+		return "the VM has no cluster role; add one with hcpctl vm ha enable"
 	case int64(v.VCPUs) > to.VCPUs || v.MemoryBytes > to.MemoryBytes:
 		return fmt.Sprintf("the host has only %d logical processors and %d MiB", to.VCPUs, to.MemoryBytes>>20)
 	}

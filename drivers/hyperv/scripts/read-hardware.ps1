@@ -1,4 +1,4 @@
-# Reads the security settings of the VM, and counts the devices of the host that it uses.
+# Reads the security settings of the VM, and which devices and folders of the host it uses.
 function Get-Setting([string]$Class) {
     Get-Msvm -Class $Class -Filter "InstanceID LIKE 'Microsoft:$([guid]$P.id)%'"
 }
@@ -9,6 +9,7 @@ $hardware = @{
     pciDevices    = @(Get-Setting -Class 'Msvm_PciExpressSettingData').Count
     gpuPartitions = @(Get-Setting -Class 'Msvm_GpuPartitionSettingData').Count
     fcPorts       = @(Get-Setting -Class 'Msvm_SyntheticFcPortSettingData').Count
+    folders       = @([string]$vm.ConfigurationLocation, [string]$vm.SnapshotFileLocation, [string]$vm.SmartPagingFilePath)
 }
 foreach ($security in @(Get-Setting -Class 'Msvm_SecuritySettingData')) {
     $hardware.tpm = [bool]$security.TpmEnabled

@@ -112,6 +112,7 @@ func (w *World) vmObject(v *VM) pwsh.Object {
 		"Id": pwsh.GUID(v.ID), "VMId": pwsh.GUID(v.ID), "Name": v.Name, "Notes": v.Notes, "Path": v.Path,
 		"State": pwsh.Enum{Name: names[v.State], Value: v.State}, "Generation": v.Generation,
 		"ProcessorCount": v.Processors, "MemoryStartup": v.MemoryBytes, "IsClustered": v.IsClustered,
+		"ConfigurationLocation": v.Path, "SnapshotFileLocation": v.Path, "SmartPagingFilePath": v.Path,
 		"MemoryAssigned": v.assignedBytes(), "MemoryDemand": v.Usage.MemoryDemand,
 		"CheckpointType": cmp.Or(v.CheckpointType, "Production"), "ParentSnapshotId": v.currentCheckpointID(),
 		"HardDrives": driveObjects(v, "HardDiskDrive", v.Disks), "DVDDrives": driveObjects(v, "DvdDrive", v.DVDs),
