@@ -54,7 +54,7 @@ func (d *Driver) OpenConsole(ctx context.Context, vm hcp.VMID, ref hcp.ProviderR
 
 // screen dials the host that runs the machine, and takes no other than the ticket names.
 func (d *Driver) screen(ctx context.Context, t types.VirtualMachineTicket) (*websocket.Conn, error) {
-	check, err := vouched(hostThumbprint(t.SslCertificate, t.CertThumbprintList, t.SslThumbprint))
+	check, err := pinThumbprint(hostThumbprint(t.SslCertificate, t.CertThumbprintList, t.SslThumbprint))
 	if err != nil {
 		return nil, &linkError{what: "console", err: err}
 	}

@@ -26,15 +26,15 @@ func hostThumbprint(certificate string, list []types.VirtualMachineCertThumbprin
 		if _, err := line.ParseFingerprint(one.Thumbprint); err == nil {
 			return one.Thumbprint
 		}
-		if _, err := vouched(one.Thumbprint); err == nil {
+		if _, err := pinThumbprint(one.Thumbprint); err == nil {
 			best = one.Thumbprint
 		}
 	}
 	return best
 }
 
-// vouched trusts only the certificate with a SHA-256 or SHA-1 thumbprint.
-func vouched(thumbprint string) (line.Judge, error) {
+// pinThumbprint trusts only the certificate with a SHA-256 or SHA-1 thumbprint.
+func pinThumbprint(thumbprint string) (line.Judge, error) {
 	if sum, err := line.ParseFingerprint(thumbprint); err == nil {
 		return line.Pinned(sum), nil
 	}

@@ -122,7 +122,7 @@ func (d *Driver) transfer(req *http.Request, thumbprint string, use func(*http.R
 	defer cancel()
 	defer context.AfterFunc(d.api.done, cancel)()
 	client := d.api.reads.client.Client
-	if check, err := vouched(thumbprint); err == nil {
+	if check, err := pinThumbprint(thumbprint); err == nil {
 		client.Transport = line.Transport(check, connections(true))
 	}
 	res, err := client.Do(req.WithContext(ctx))
