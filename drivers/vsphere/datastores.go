@@ -15,6 +15,15 @@ func (s *site) datastoresOf(c mo.ComputeResource) (list []mo.Datastore) {
 	return list
 }
 
+func (s *site) datastoreNamed(at home, name string) (mo.Datastore, bool) {
+	for _, ds := range s.datastoresOf(at.compute) {
+		if ds.Name == name {
+			return ds, true
+		}
+	}
+	return mo.Datastore{}, false
+}
+
 // isIn reports whether name is the datastore or its datastore cluster.
 func (s *site) isIn(ds mo.Datastore, name string) bool {
 	return ds.Name == name || ds.Parent != nil && s.parents[*ds.Parent].name == name

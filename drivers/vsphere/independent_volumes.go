@@ -13,7 +13,7 @@ import (
 )
 
 var (
-	errUnknownPool = hcp.Errorf(hcp.CodeInvalidRequest, "unknown_pool", "the storage for the volume does not exist on the hypervisor").
+	errUnknownPool = hcp.Errorf(hcp.CodeInvalidRequest, "unknown_pool", "the storage for the disk does not exist on the hypervisor").
 			WithHint("ask the operator to check the pool of the storage class")
 	errAttachedElsewhere = hcp.Errorf(hcp.CodeConflict, "attached", "the volume is attached to a different VM on the hypervisor").
 				WithHint("ask the operator to detach it from that VM")
@@ -27,8 +27,12 @@ func (d *Driver) PlaceVolume(ctx context.Context, want drivers.VolumePlacement) 
 	if err != nil {
 		return "", err
 	}
-	if want.Pool != "" && !slices.ContainsFunc(s.datastoresOf(at.compute), func(ds mo.Datastore) bool { return s.isIn(ds, want.Pool) }) {
-		return "", errUnknownPool.WithCause(errText("the cluster has no datastore or datastore cluster named " + want.Pool))
+	if err := s.checkPool(at, want.Pool); err != nil {
+		return "", err
+	}
+	pool := cmp.Or(want.Pool, d.opts.volumes, d.opts.datastore)
+	if from, isKnown := s.datastoreNamed(at, want.From); isKnown && pool != "" && s.isIn(from, pool) {
+		return from.Name, nil
 	}
 	isSuitable := func(h mo.HostSystem) bool { return s.takesVMs(h) && !slices.Contains(want.Cordoned, h.Name) }
 	if want.Near.ID != "" {
@@ -48,8 +52,13 @@ func (d *Driver) PlaceVolume(ctx context.Context, want drivers.VolumePlacement) 
 	for _, h := range slices.DeleteFunc(s.hostsOf(at.compute), func(h mo.HostSystem) bool { return !isSuitable(h) }) {
 		at.host = &h
 		ds, dsErr := d.volumeDatastore(s, at, want.Pool, want.SizeGiB)
+		if dsErr == nil && want.From != "" {
+			dsErr = s.checkCopyHost(at, want.From, ds)
+		}
 		if dsErr != nil {
-			err = dsErr
+			if !hcp.IsCode(err, hcp.CodeConflict) { // A host that has room says more than one that has none.
+				err = dsErr
+			}
 		} else if best.Name == "" || s.left(ds) > s.left(best) {
 			best = ds
 		}
@@ -57,7 +66,20 @@ func (d *Driver) PlaceVolume(ctx context.Context, want drivers.VolumePlacement) 
 	if best.Name == "" {
 		return "", err
 	}
+	if want.From != "" && want.From != best.Name {
+		if err := d.checkCopyPrivileges(ctx, s, at, want.From, best); err != nil {
+			return "", err
+		}
+	}
 	return best.Name, nil
+}
+
+// checkPool fails unless the pool is empty, or is a datastore or a datastore cluster of the cluster.
+func (s *site) checkPool(at home, pool string) error {
+	if pool != "" && len(s.datastoresNamed(at, pool)) == 0 {
+		return errUnknownPool.WithCause(errText("the cluster has no datastore or datastore cluster named " + pool))
+	}
+	return nil
 }
 
 // surveyHome is placeOf with the present state of the hosts and datastores.
@@ -89,14 +111,9 @@ func (d *Driver) CreateVolumeIn(ctx context.Context, tok drivers.Token, storage,
 	if err != nil {
 		return drivers.Task{}, surelyNot(err)
 	}
-	all := s.datastoresOf(at.compute)
-	i := slices.IndexFunc(all, func(ds mo.Datastore) bool { return ds.Name == storage })
-	if i < 0 {
-		return drivers.Task{}, errUnknownPool.WithCause(errText("the cluster has no datastore named " + storage))
-	}
-	q := newVolumeSearch(tok.VM)
-	if err := d.searchHome(ctx, q, all[i], tok.VM); err != nil {
-		return drivers.Task{}, surelyNot(err)
+	q, err := d.searchDatastore(ctx, s, at, storage, tok.VM)
+	if err != nil {
+		return drivers.Task{}, err
 	}
 	if volumeNamed(q.found, name).name != "" {
 		return drivers.Finished(drivers.NoteAlreadyThere), nil
@@ -105,6 +122,16 @@ func (d *Driver) CreateVolumeIn(ctx context.Context, tok drivers.Token, storage,
 		return drivers.Task{}, err
 	}
 	return d.createDisk(ctx, at, volumePath(storage, tok.VM, name), gib)
+}
+
+// searchDatastore returns what one datastore has in the directory of a home.
+func (d *Driver) searchDatastore(ctx context.Context, s *site, at home, name string, id hcp.VMID) (*volumeSearch, error) {
+	ds, isKnown := s.datastoreNamed(at, name)
+	if !isKnown {
+		return nil, errUnknownPool.WithCause(errText("the cluster has no datastore named " + name))
+	}
+	q := newVolumeSearch(id)
+	return q, surelyNot(d.searchHome(ctx, q, ds, id))
 }
 
 // checkReach fails unless the VM's host can open a detached volume.

@@ -49,6 +49,17 @@ func (d *Driver) CopyVolume(ctx context.Context, tok drivers.Token, name string,
 	if err != nil {
 		return drivers.Task{}, err
 	}
+	if task, isSettled, err := d.continueCopy(ctx, at, targets, name); err != nil || isSettled {
+		return task, err
+	}
+	if err := d.checkCopy(ctx, s, at, source, source.datastore.Name); err != nil {
+		return drivers.Task{}, err
+	}
+	return d.startCopy(ctx, at, source, volume{file: volumePath(source.datastore.Name, tok.VM, name)})
+}
+
+// continueCopy follows, completes or removes what earlier calls have left. Unless isSettled, the copy must be started.
+func (d *Driver) continueCopy(ctx context.Context, at home, targets *volumeSearch, name string) (_ drivers.Task, isSettled bool, _ error) {
 	isThere := volumeNamed(targets.found, name).name != ""
 	for _, partial := range targets.copies {
 		if partial.name != name {
@@ -56,38 +67,41 @@ func (d *Driver) CopyVolume(ctx context.Context, tok drivers.Token, name string,
 		}
 		switch task, hasFile, err := d.readCopy(ctx, partial); {
 		case err != nil:
-			return drivers.Task{}, err
+			return drivers.Task{}, false, err
 		case isActive(task):
-			return promised(taskRef(task.Key), nil, opTaskOther)
+			return drivers.Task{Ref: hcp.TaskRef{ID: task.Key, Op: opTaskOther}}, true, nil
 		case task.State == types.TaskInfoStateSuccess && hasFile && !isThere:
 			move, err := d.moveDisk(ctx, at, partial.copyFile(), partial.file)
 			if err == nil {
 				err = d.settled(ctx, move)
 			}
 			if err != nil {
-				return drivers.Task{}, err
+				return drivers.Task{}, false, err
 			}
 			isThere = true
 		}
 		if err := d.removeCopy(ctx, at, partial); err != nil {
-			return drivers.Task{}, err
+			return drivers.Task{}, false, err
 		}
 	}
-	switch {
-	case isThere:
-		return drivers.Finished(drivers.NoteAlreadyThere), nil
-	case source.name == "":
-		return drivers.Task{}, hcp.NotFound("volume")
+	if isThere {
+		return drivers.Finished(drivers.NoteAlreadyThere), true, nil
+	}
+	return drivers.Task{}, false, nil
+}
+
+// checkCopy fails unless the source exists, is detached and fits on the datastore.
+func (d *Driver) checkCopy(ctx context.Context, s *site, at home, source volume, datastore string) error {
+	if source.name == "" {
+		return hcp.NotFound("volume")
 	}
 	if err := d.checkDetached(ctx, source); hcp.IsCode(err, hcp.CodeConflict) {
-		return drivers.Task{}, drivers.VolumeAttached()
+		return drivers.VolumeAttached()
 	} else if err != nil {
-		return drivers.Task{}, err
+		return err
 	}
-	if _, err := s.store(at, "volume_datastore", source.datastore.Name, gibOf(source.bytes)); err != nil {
-		return drivers.Task{}, err
-	}
-	return d.startCopy(ctx, at, source, volume{file: volumePath(source.datastore.Name, tok.VM, name)})
+	_, err := s.store(at, "volume_datastore", datastore, gibOf(source.bytes))
+	return err
 }
 
 func (d *Driver) startCopy(ctx context.Context, at home, source, target volume) (drivers.Task, error) {

@@ -89,6 +89,15 @@ func (q *volumeSearch) has(r drivers.VolumeRecord) bool {
 	return slices.ContainsFunc(q.found, func(v volume) bool { return v.name == r.Name })
 }
 
+// preferRecorded drops the detached files with a volume's name outside its recorded datastore, if that has the volume.
+// During a migration to another storage class, they are the other copy.
+func (q *volumeSearch) preferRecorded(r drivers.VolumeRecord) {
+	isRecorded := func(v volume) bool { return v.name == r.Name && datastoreIn(v.file) == r.Storage }
+	if slices.ContainsFunc(q.found, isRecorded) {
+		q.found = slices.DeleteFunc(q.found, func(v volume) bool { return v.name == r.Name && v.disk == nil && !isRecorded(v) })
+	}
+}
+
 // anyOffline returns the error of one of these datastores, or nil if none of them is offline.
 func (q *volumeSearch) anyOffline(names []string) error {
 	for _, name := range slices.Sorted(slices.Values(names)) {
@@ -138,6 +147,7 @@ func (d *Driver) volumes(ctx context.Context, vm hcp.VMID, m *machine) (*volumeS
 		}
 	}
 	for _, r := range records {
+		q.preferRecorded(r)
 		switch {
 		case q.has(r):
 		case slices.Contains(all, r.Storage):
@@ -175,7 +185,7 @@ func (d *Driver) search(ctx context.Context, q *volumeSearch, names []string) er
 		delete(q.pending, name)
 		err := d.searchHome(ctx, q, ds, q.vm)
 		for _, r := range records {
-			if err == nil && r.Home != "" && r.Home != q.vm && !q.has(r) {
+			if err == nil && r.Home != "" && r.Home != q.vm && (r.Storage == name || !q.has(r)) {
 				err = d.searchHome(ctx, q, ds, r.Home)
 			}
 		}

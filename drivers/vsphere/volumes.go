@@ -19,6 +19,9 @@ const volumesIn = "hcp-volumes"
 
 var errNotAttached = hcp.Errorf(hcp.CodeConflict, "not_attached", "the volume is not attached").WithHint("attach it first")
 
+var errInSnapshot = hcp.Errorf(hcp.CodeConflict, "in_snapshot", "the volume is used by a snapshot of the VM").
+	WithHint("delete the snapshot first")
+
 // A volume is whose its path says: [datastore] hcp-volumes/<vm>/<name>.vmdk. It is attached
 // as an independent disk: snapshots of the machine neither hold its data nor grow a
 // chain of files that would have to come along when it is detached.
@@ -316,7 +319,7 @@ func (d *Driver) DeleteVolume(ctx context.Context, tok drivers.Token, ref hcp.Pr
 		}
 		for _, s := range shots {
 			if slices.ContainsFunc(disksOf(s.config.Hardware.Device), v.isOn) {
-				return drivers.Task{}, hcp.Errorf(hcp.CodeConflict, "in_snapshot", "the volume is used by a snapshot of the VM").WithHint("delete the snapshot first")
+				return drivers.Task{}, errInSnapshot
 			}
 		}
 	}
