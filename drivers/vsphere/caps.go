@@ -14,6 +14,7 @@ func (d *Driver) capabilities(absent map[hcp.Capability]string) hcp.Capabilities
 		hcp.CapSecureBoot:    {Supported: true},
 		hcp.CapTPM:           {Supported: true},
 		hcp.CapSerialConsole: {Reason: "the vSphere driver supports only the graphical console"},
+		hcp.CapHA:            {Reason: "vSphere HA is a setting of the whole cluster; turn it on in vCenter"},
 		hcp.CapSPICEConsole:  {Reason: "vSphere does not support SPICE"},
 	}, absent)
 }

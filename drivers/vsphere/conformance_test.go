@@ -3,6 +3,7 @@ package vsphere_test
 import (
 	"context"
 	"slices"
+	"strings"
 	"testing"
 
 	"github.com/lotuscloud/hcp/domain/hcp"
@@ -56,7 +57,14 @@ func runContract(t *testing.T, required []string) {
 	}
 	hooks.Secrets = append([]string{peer.URL, "127.0.0.1", peer.User}, peer.Hosts...)
 	drivertest.Run(t, drivertest.Env{
-		Open: func(t testing.TB) drivers.Driver { return open(t, peer, withDevices) },
+		Open: func(t testing.TB) drivers.Driver {
+			return open(t, peer, func(c *drivers.Config) {
+				withDevices(c)
+				if strings.HasSuffix(t.Name(), "/VolumeKeepsItsContentInAnotherPool") { // Its source must be outside OtherPool.
+					c.Options["volume_datastore"] = peer.Datastore
+				}
+			})
+		},
 		Image: func(f hcp.Firmware) string {
 			if f == hcp.FirmwareUEFI {
 				return peer.TemplateUEFI
@@ -64,8 +72,9 @@ func runContract(t *testing.T, required []string) {
 			return peer.Template
 		},
 		SSHKeys: []string{"ssh-ed25519 AAAA+/= me@home"}, UserData: []byte("#cloud-config\n"),
-		Require: required,
-		Hooks:   hooks,
-		Differs: map[string]string{"ExportHasTheContentOfItsInstant": noLiveVolumes, "ExportIsInvisibleAndTemporary": noLiveVolumes},
+		OtherPool: peer.Pod,
+		Require:   required,
+		Hooks:     hooks,
+		Differs:   map[string]string{"ExportHasTheContentOfItsInstant": noLiveVolumes, "ExportIsInvisibleAndTemporary": noLiveVolumes},
 	})
 }

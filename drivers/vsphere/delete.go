@@ -56,15 +56,15 @@ func (d *Driver) Delete(ctx context.Context, tok drivers.Token, ref hcp.Provider
 	return promised(res.Returnval, nil, opTaskDelete)
 }
 
-// reportLeftovers reports the disks that a finished destroy did not remove. vCenter skips a
-// file that is locked or on an offline datastore, and the task still succeeds.
+// reportLeftovers reports the disks that a finished destroy or relocation did not remove. vCenter
+// skips a file that is locked or on an offline datastore, and the task still succeeds.
 func (d *Driver) reportLeftovers(ctx context.Context, files []string) {
 	if len(files) == 0 {
 		return
 	}
 	s, at, err := d.placeOf(ctx, drivers.Spec{})
 	if err != nil {
-		d.log.WarnContext(ctx, "could not check that the disks of a deleted VM are gone", "disks", files, "error", err)
+		d.log.WarnContext(ctx, "could not check that vCenter has deleted the disks", "disks", files, "error", err)
 		return
 	}
 	var left []string
@@ -77,11 +77,11 @@ func (d *Driver) reportLeftovers(ctx context.Context, files []string) {
 			if _, isThere := found[file]; isThere || drivers.IsLocal(err) {
 				left = append(left, file)
 			} else if err != nil {
-				d.log.WarnContext(ctx, "could not check that the disks of a deleted VM are gone", "disks", file, "error", err)
+				d.log.WarnContext(ctx, "could not check that vCenter has deleted the disks", "disks", file, "error", err)
 			}
 		}
 	}
-	_ = drivers.ReportKeptDisks(ctx, left) // The VM is gone, so there is nothing left to hold back.
+	_ = drivers.ReportKeptDisks(ctx, left) // The task has ended, so there is nothing left to hold back.
 }
 
 // spare takes off what must outlive the machine, and first the snapshots that need it.

@@ -66,11 +66,8 @@ func (d *Driver) Migrate(ctx context.Context, tok drivers.Token, ref hcp.Provide
 	if err != nil {
 		return drivers.Task{}, surelyNot(err)
 	}
-	if port := r.blockingPort(); port != nil { // reattach adds it again, in the VM's new directory.
-		d.deleteBootLog(ctx, m)
-		var change types.VirtualMachineConfigSpec
-		changeDevices(&change, removeDevice, port)
-		return d.edit(ctx, m, change, opTaskOther)
+	if port := r.blockingPort(); port != nil {
+		return d.removeBootLog(ctx, m, port)
 	}
 	if blocking := r.blockingVolumes(); len(blocking) > 0 {
 		change := m.without(blocking[0].isOn)
@@ -95,7 +92,12 @@ func (d *Driver) AbortMigration(ctx context.Context, tok drivers.Token, ref hcp.
 	if m.migration == "" {
 		return d.finishMigration(ctx, m, ref.Host, drivers.NoteAlreadyAbsent)
 	}
-	_, err = methods.CancelTask(ctx, d.api.changes, &types.CancelTask{This: taskRef(m.migration)})
+	return d.cancelMigration(ctx, m)
+}
+
+// cancelMigration asks vCenter to cancel the VM's relocation, and returns its task.
+func (d *Driver) cancelMigration(ctx context.Context, m *machine) (drivers.Task, error) {
+	_, err := methods.CancelTask(ctx, d.api.changes, &types.CancelTask{This: taskRef(m.migration)})
 	if f := faultIn(err); f != nil && isA(f, "InvalidState", "NotSupported", "NoPermission", "ManagedObjectNotFound") {
 		err = nil // It is too late to cancel, or not permitted, so the task runs to its end.
 	}
@@ -104,12 +106,8 @@ func (d *Driver) AbortMigration(ctx context.Context, tok drivers.Token, ref hcp.
 
 // finishMigration starts the next step that follows a relocation, and returns the note if none is left.
 func (d *Driver) finishMigration(ctx context.Context, m *machine, source, note string) (drivers.Task, error) {
-	// A relocation changes the paths of the disks that it moves.
-	if record, ok := m.record(); ok {
-		if owned := m.ownedDisks(); len(owned) == len(record.Disks) && !slices.Equal(owned, record.Disks) {
-			record.Disks = owned
-			return d.edit(ctx, m, types.VirtualMachineConfigSpec{ExtraConfig: []types.BaseOptionValue{record.option()}}, opTaskOther)
-		}
+	if record, moved := m.currentRecord(); len(moved) > 0 {
+		return d.editRecord(ctx, m, record.option())
 	}
 	if source == m.host {
 		return d.reattach(ctx, m, note)
@@ -142,6 +140,29 @@ func (d *Driver) finishMigration(ctx context.Context, m *machine, source, note s
 	}
 	task, err := d.moveDisk(ctx, r.at, v.file, file)
 	return promised(task, err, opTaskOther)
+}
+
+// currentRecord returns the record with the paths that a relocation has given the disks, and their earlier paths.
+func (m *machine) currentRecord() (record diskRecord, moved []string) {
+	record, _ = m.record()
+	for i, recorded := range record.Disks {
+		if id, isAttached := m.findRecorded(recorded); isAttached && id != recorded {
+			record.Disks[i], moved = id, append(moved, recorded.File)
+		}
+	}
+	return record, moved
+}
+
+func (d *Driver) editRecord(ctx context.Context, m *machine, record types.BaseOptionValue) (drivers.Task, error) {
+	return d.edit(ctx, m, types.VirtualMachineConfigSpec{ExtraConfig: []types.BaseOptionValue{record}}, opTaskOther)
+}
+
+// removeBootLog removes the log of a stopped VM with its port. reattach adds it again, in the VM's new directory.
+func (d *Driver) removeBootLog(ctx context.Context, m *machine, port *types.VirtualSerialPort) (drivers.Task, error) {
+	d.deleteBootLog(ctx, m)
+	var change types.VirtualMachineConfigSpec
+	changeDevices(&change, removeDevice, port)
+	return d.edit(ctx, m, change, opTaskOther)
 }
 
 // runningDiskMove returns the ID of a running MoveVirtualDisk task of HCP's account, or "". A task does not name
@@ -182,11 +203,8 @@ func (d *Driver) reattach(ctx context.Context, m *machine, note string) (drivers
 
 // checkedSpec returns the request that migrates the VM, unless HCP or vCenter sees an obstacle.
 func (r relocation) checkedSpec(ctx context.Context) (spec types.VirtualMachineRelocateSpec, err error) {
-	d, host := r.d, r.at.host.Name
-	checker := d.api.session.about().VmProvisioningChecker
+	host := r.at.host.Name
 	switch target := *r.at.host; {
-	case checker == nil:
-		return spec, cannotMigrate("vMotion requires vCenter")
 	case !isUp(target):
 		return spec, cannotMigrate("host %s has the connection state %s", host, target.Runtime.ConnectionState)
 	case !r.site.takesVMs(target):
@@ -206,13 +224,23 @@ func (r relocation) checkedSpec(ctx context.Context) (spec types.VirtualMachineR
 			return spec, err
 		}
 	}
+	return spec, r.checkCompatibility(ctx, spec)
+}
+
+// checkCompatibility has vCenter test a relocation.
+func (r relocation) checkCompatibility(ctx context.Context, spec types.VirtualMachineRelocateSpec) error {
+	d := r.d
+	checker := d.api.session.about().VmProvisioningChecker
+	if checker == nil {
+		return cannotMigrate("vMotion requires vCenter")
+	}
 	res, err := methods.CheckRelocate_Task(ctx, d.api.reads, &types.CheckRelocate_Task{This: *checker, Vm: r.m.Self, Spec: spec})
 	if err != nil {
-		return spec, fail(err, opRead)
+		return fail(err, opRead)
 	}
 	result, err := d.result(ctx, res.Returnval, opTaskSearch)
 	if err != nil {
-		return spec, surelyNot(err)
+		return surelyNot(err)
 	}
 	var problems []string
 	checks, _ := result.(types.ArrayOfCheckResult)
@@ -225,7 +253,7 @@ func (r relocation) checkedSpec(ctx context.Context) (spec types.VirtualMachineR
 		}
 	}
 	if len(problems) > 0 {
-		return spec, cannotMigrate("vCenter's compatibility check failed: %s", strings.Join(problems, "; "))
+		return cannotMigrate("vCenter's compatibility check failed: %s", strings.Join(problems, "; "))
 	}
-	return spec, nil
+	return nil
 }

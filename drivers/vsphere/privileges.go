@@ -93,7 +93,7 @@ func (d *Driver) optionalNeeds(s *site, at home) []need {
 		on(folder, vm("Interact.Suspend"), hcp.CapSuspend),
 		on(folder, vm("Interact.DeviceConnection"), hcp.CapNICs, hcp.CapISO),
 		on(folder, vm("Interact.SetCDMedia", "Interact.AnswerQuestion"), hcp.CapISO),
-		on(folder, prefixed("Resource", "HotMigrate", "ColdMigrate", "QueryVMotion"), hcp.CapMigrate),
+		on(folder, prefixed("Resource", "HotMigrate", "ColdMigrate", "QueryVMotion"), hcp.CapMigrate, hcp.CapMigrateDisk),
 		on(folder, vm("Config.UpgradeVirtualHardware"), hcp.CapSecureBoot, hcp.CapTPM),
 		on(folder, prefixed("Cryptographer", "Access", "AddDisk", "Clone", "Decrypt", "Encrypt", "EncryptNew", "Migrate"), hcp.CapTPM),
 		on(folder, vm("Config.Resource"), hcp.CapGPU),
@@ -113,7 +113,8 @@ func (d *Driver) datastoreNeeds(s *site, at home) []need {
 		return s.datastoresNamed(at, option)
 	}
 	files := []string{"Datastore.AllocateSpace", "Datastore.Browse", fileManagement}
-	volumes := need{on: or(d.opts.volumes), privileges: files, capabilities: []hcp.Capability{hcp.CapDisks, hcp.CapVolumeTransfer}}
+	volumes := need{on: or(d.opts.volumes), privileges: files,
+		capabilities: []hcp.Capability{hcp.CapDisks, hcp.CapVolumeTransfer, hcp.CapMigrateVolumes}}
 	logs := need{on: disks, privileges: files[1:], capabilities: []hcp.Capability{hcp.CapBootLog}}
 	// Without an option, these files go beside their VM, which is on the datastore of its template.
 	if cmp.Or(d.opts.volumes, d.opts.datastore) == "" {

@@ -148,6 +148,7 @@ func (d *Driver) addAbsent(out map[hcp.Capability]string, about types.ServiceCon
 		out[hcp.CapClone] = "a standalone ESXi host cannot clone VMs; register its vCenter"
 		out[hcp.CapImageImport] = "a standalone ESXi host does not support templates"
 		out[hcp.CapMigrate] = "a standalone ESXi host cannot migrate VMs; vMotion requires vCenter"
+		out[hcp.CapMigrateDisk] = "a standalone ESXi host cannot migrate disks; Storage vMotion requires vCenter"
 	}
 }
 

@@ -71,8 +71,7 @@ func (r relocation) spec(ctx context.Context) (types.VirtualMachineRelocateSpec,
 		case err != nil:
 			return spec, err
 		case !moves:
-			spec.Disk = append(spec.Disk, types.VirtualMachineRelocateSpecDiskLocator{DiskId: disk.Key, Datastore: ds.Self,
-				DiskMoveType: string(types.VirtualMachineRelocateDiskMoveOptionsMoveAllDiskBackingsAndAllowSharing)})
+			spec.Disk = append(spec.Disk, pinDisk(disk, ds))
 		case isExternal(disk), isVolume && !v.belongsTo(ctx, r.m.marker()):
 			return spec, cannotMigrate("host %s cannot access %s, which other VMs may use", r.at.host.Name, fileOf(disk))
 		case isVolume && power(r.m.Runtime) != hcp.PowerStopped:
@@ -91,11 +90,22 @@ func (r relocation) spec(ctx context.Context) (types.VirtualMachineRelocateSpec,
 		}
 	}
 	spec.Datastore = &home.Self
-	for _, disk := range moving { // A linked clone gets its own copy of its base disk.
-		spec.Disk = append(spec.Disk, types.VirtualMachineRelocateSpecDiskLocator{DiskId: disk.Key, Datastore: home.Self,
-			DiskMoveType: string(types.VirtualMachineRelocateDiskMoveOptionsMoveAllDiskBackingsAndDisallowSharing)})
+	for _, disk := range moving {
+		spec.Disk = append(spec.Disk, relocateDisk(disk, home))
 	}
 	return spec, nil
+}
+
+// pinDisk returns the locator that keeps a disk on its datastore.
+func pinDisk(disk *types.VirtualDisk, ds mo.Datastore) types.VirtualMachineRelocateSpecDiskLocator {
+	return types.VirtualMachineRelocateSpecDiskLocator{DiskId: disk.Key, Datastore: ds.Self,
+		DiskMoveType: string(types.VirtualMachineRelocateDiskMoveOptionsMoveAllDiskBackingsAndAllowSharing)}
+}
+
+// relocateDisk returns the locator that moves a disk. A linked clone gets its own copy of its base disk.
+func relocateDisk(disk *types.VirtualDisk, to mo.Datastore) types.VirtualMachineRelocateSpecDiskLocator {
+	return types.VirtualMachineRelocateSpecDiskLocator{DiskId: disk.Key, Datastore: to.Self,
+		DiskMoveType: string(types.VirtualMachineRelocateDiskMoveOptionsMoveAllDiskBackingsAndDisallowSharing)}
 }
 
 // diskDatastore is datastoreOf for a disk, which must move if any link of its chain must.

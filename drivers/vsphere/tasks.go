@@ -27,6 +27,8 @@ const (
 	opTaskSearch    = "search"
 	opTaskOther     = "other"
 
+	opTaskMigrateDisks = "migrate_disks"
+
 	opTaskTryQuiesce = "try_quiesce" // A guest that cannot quiesce is no failure, because the caller repeats the call.
 )
 
@@ -122,6 +124,8 @@ func (d *Driver) judge(ctx context.Context, info *types.TaskInfo, op string) dri
 		why = nameTaken.WithCause(failed)
 	case op == opTaskMigrate && why.Code == hcp.CodeInvalidRequest:
 		why = errCannotMigrate.WithCause(failed)
+	case op == opTaskMigrateDisks && why.Code == hcp.CodeInvalidRequest:
+		why = drivers.CannotMigrate(failed)
 	case op == opTaskHotplug && isA(f, "GenericVmConfigFault", "InvalidPowerState"): // The guest did not cooperate.
 		why = notStopped.WithCause(failed)
 	case op == opTaskGrow && isDevice:

@@ -1,6 +1,7 @@
 package vspheretest
 
 import (
+	"cmp"
 	"fmt"
 	"os"
 	"path"
@@ -73,9 +74,10 @@ func (s *Server) destinationOf(spec types.VirtualMachineRelocateSpec, device int
 
 // refuseRelocation returns the fault that the checker reports and that the relocation fails with.
 func (s *Server) refuseRelocation(m simulator.VirtualMachine, spec types.VirtualMachineRelocateSpec) types.BaseMethodFault {
-	if spec.Host == nil || m.Config == nil {
-		return &types.InvalidArgument{InvalidProperty: "spec.host"}
+	if m.Config == nil {
+		return &types.InvalidState{}
 	}
+	spec.Host = cmp.Or(spec.Host, m.Runtime.Host)
 	s.mu.Lock()
 	isDown, isUnlicensed := s.hosts[s.hostName(spec.Host)] || s.hosts[s.hostName(m.Runtime.Host)], s.vmotion.Unlicensed
 	s.mu.Unlock()
@@ -148,6 +150,11 @@ func (s *Server) relocate(m simulator.VirtualMachine, spec types.VirtualMachineR
 	}
 	oldHome := m.Config.Files.VmPathName
 	home := s.destinationOf(spec, 0, oldHome)
+	spec.Host = cmp.Or(spec.Host, m.Runtime.Host)
+	directory := path.Dir(oldHome)
+	if home != s.datastoreOf(oldHome) {
+		directory = s.freeDirectory(home.Name, m.Name)
+	}
 	used := []types.ManagedObjectReference{home.Self}
 	for i, disk := range disksOf(m.Config) {
 		backing, ok := disk.Backing.(*types.VirtualDiskFlatVer2BackingInfo)
@@ -158,9 +165,13 @@ func (s *Server) relocate(m simulator.VirtualMachine, spec types.VirtualMachineR
 		if !ok || to == s.datastoreOf(backing.FileName) {
 			continue
 		}
-		file := fmt.Sprintf("[%s] %s/%[2]s.vmdk", to.Name, m.Name)
+		stem := directory + "/" + m.Name
+		if to != home {
+			stem = s.freeDirectory(to.Name, m.Name) + "/" + m.Name
+		}
+		file := stem + ".vmdk"
 		if i > 0 {
-			file = fmt.Sprintf("[%s] %s/%[2]s_%d.vmdk", to.Name, m.Name, i)
+			file = fmt.Sprintf("%s_%d.vmdk", stem, i)
 		}
 		_ = os.MkdirAll(filepath.Dir(s.localPath(file)), 0o700) // Without it, the move fails.
 		if f := s.moveDisk(backing.FileName, file, false); f != nil {
@@ -171,7 +182,6 @@ func (s *Server) relocate(m simulator.VirtualMachine, spec types.VirtualMachineR
 		})
 	}
 	if home != s.datastoreOf(oldHome) {
-		directory := "[" + home.Name + "] " + m.Name
 		if err := s.moveHome(path.Dir(oldHome), directory); err != nil {
 			return &types.CannotAccessFile{FileFault: types.FileFault{File: oldHome}}
 		}
@@ -184,6 +194,17 @@ func (s *Server) relocate(m simulator.VirtualMachine, spec types.VirtualMachineR
 	s.update(m.Self, types.PropertyChange{Name: "runtime.host", Val: spec.Host}, types.PropertyChange{Name: "summary.runtime.host", Val: spec.Host},
 		types.PropertyChange{Name: "datastore", Val: used})
 	return nil
+}
+
+// freeDirectory returns the directory for a VM that arrives on a datastore. vSphere adds a number to a name that is taken.
+func (s *Server) freeDirectory(datastore, name string) string {
+	directory := "[" + datastore + "] " + name
+	for n := 1; ; n++ {
+		if _, err := os.Stat(s.localPath(directory)); err != nil {
+			return directory
+		}
+		directory = fmt.Sprintf("[%s] %s_%d", datastore, name, n)
+	}
 }
 
 // moveHome moves all files of a VM's directory except disks. The simulator keeps writing to the old log file.
