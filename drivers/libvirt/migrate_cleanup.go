@@ -137,6 +137,11 @@ func (d *Driver) removeStaleCopy(ctx context.Context, m *migration, f facts) err
 		if err := d.deleteStaleFile(ctx, &dirs, file); err != nil {
 			return err
 		}
+		if home, _ := ourVolume(file); home != "" && m.phase == phaseStayed {
+			if err := d.deleteStaleFile(ctx, &dirs, file+partialMark); err != nil {
+				return err
+			}
+		}
 	}
 	if m.phase == phaseStayed {
 		for _, file := range m.Images {

@@ -28,6 +28,8 @@ func (d *Driver) prepareTarget(ctx context.Context, p *migrationPlan, copied *at
 			err = d.copyImage(ctx, p, f, copied)
 		case f.mirror != "":
 			err = d.createMirror(ctx, p, f)
+		case !slices.Contains(p.paths, f.path) && isVolumeOf(ctx, p.mark.ID, f.path):
+			err = d.copyDetachedVolume(ctx, p, f, copied)
 		default:
 			err = d.copyFile(ctx, p, f, copied)
 		}
@@ -137,6 +139,21 @@ func (d *Driver) copyImage(ctx context.Context, p *migrationPlan, f *migratedFil
 		marks = slices.Insert(marks, 0, d.reference(name))
 	}
 	return d.markImage(ctx, p.target, f.targetPool, marks)
+}
+
+// copyDetachedVolume marks the copy until it is complete. An administrator can migrate the domain after an interrupted
+// copy, and libvirt knows nothing of a detached volume.
+func (d *Driver) copyDetachedVolume(ctx context.Context, p *migrationPlan, f *migratedFile, copied *atomic.Uint64) error {
+	mark := []string{f.vol.Name + partialMark}
+	if err := d.markImage(ctx, p.target, f.targetPool, mark); err != nil {
+		return err
+	}
+	if err := d.copyFile(ctx, p, f, copied); err != nil {
+		return err
+	}
+	ctx, cancel := d.bounded(ctx)
+	defer cancel()
+	return deleteNamed(ctx, p.target, f.targetPool, mark)
 }
 
 // copyFile streams a file that nobody writes to through this process. It does not lock the target's pool, which would

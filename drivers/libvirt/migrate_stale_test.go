@@ -5,7 +5,9 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
+	"github.com/lotuscloud/hcp/domain/hcp"
 	"github.com/lotuscloud/hcp/drivers"
 )
 
@@ -40,4 +42,40 @@ func TestMigrationKeepsASourceWhoseCopyIsNotKnownToBeComplete(t *testing.T) {
 			m.source.virsh(t, "vol-delete", file)
 		})
 	}
+}
+
+// HV1: after an administrator had finished an interrupted migration, the partial copy of a volume could be attached.
+func TestAPartialVolumeOfAMigrationIsNeverAttached(t *testing.T) {
+	const procUpload = 208 // REMOTE_PROC_STORAGE_VOL_UPLOAD
+	m := newMigrant(t, func(s *drivers.Spec) { s.BlankDisk, s.Image = true, "" })
+	file := poolDir + m.addVolume("data", false)
+	g := newGate(t, m.target.socket())
+	interrupt := func() { // The volume is the first file to be copied.
+		g.set(func() { g.cutBefore = procUpload })
+		direct := m.Driver
+		m.Driver = openAt(t, time.Minute, m.source.uri()+","+socketURI(m.target.name, g.path), nil)
+		task, err := m.migrate()
+		m.must(err, "migrate")
+		eventually(t, time.Minute, "the copy is interrupted", func() bool {
+			status, err := m.Poll(t.Context(), task.Ref)
+			return err == nil && status.State != drivers.TaskRunning
+		})
+		m.Driver = direct
+		m.target.sh(t, "test", "-f", file)
+	}
+	interrupt()
+	m.repeat(m.abort, drivers.NoteAlreadyAbsent)
+	m.requireOnlyOn(m.source, m.target, hcp.PowerStopped)
+
+	interrupt()
+	definition := m.source.virsh(t, "dumpxml", "--security-info", m.ref.ID)
+	m.target.sh(t, "sh", "-c", `echo "$0" | virsh define /dev/stdin`, definition)
+	m.source.virsh(t, "undefine", m.ref.ID)
+	_, err := m.Driver.(drivers.DiskManager).AttachVolume(t.Context(), tok(m.spec.VM, "attach"), m.ref, "data")
+	if !hcp.IsCode(err, hcp.CodeNotFound) || !strings.Contains(fmt.Sprint(hcp.AsError(err).Err), file+".partial") {
+		t.Errorf("attaching the partial copy gave %v", err)
+	}
+	m.target.virsh(t, "undefine", m.ref.ID)
+	m.source.sh(t, "sh", "-c", `echo "$0" | virsh define /dev/stdin`, definition)
+	m.repeat(m.abort, drivers.NoteAlreadyAbsent)
 }

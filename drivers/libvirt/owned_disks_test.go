@@ -121,3 +121,23 @@ func TestDeleteDestroysOnlyRecordedDisks(t *testing.T) {
 		})
 	}
 }
+
+// PX1: the delete of a VM took an attached disk of its other copy for its own, because both are named after the VM.
+func TestDeleteKeepsAnAttachedDiskOfTheOtherCopy(t *testing.T) {
+	one, _ := hosts(t)
+	l := newLab(t, time.Minute, one)
+	spec := l.spec(hcp.FirmwareBIOS)
+	ref := l.create(spec)
+	other := poolDir + string(spec.VM) + drivers.Copy{ID: newVM()}.Suffix() + ".qcow2"
+	one.virsh(t, "vol-create-as", "hcp", path.Base(other), "1M", "--format", "qcow2")
+	one.virsh(t, "attach-disk", ref.ID, other, "vdb", "--subdriver", "qcow2", "--config")
+
+	var kept []string
+	ctx := drivers.WithKeptDisks(drivers.WithCopy(t.Context(), drivers.Copy{}), func(files []string) error { kept = files; return nil })
+	_, err := l.Delete(ctx, tok(spec.VM, "delete"), ref)
+	l.must(err, "delete")
+	if left := one.sh(t, "find", poolDir, "-name", string(spec.VM)+"*"); left != other || !slices.Equal(kept, []string{other}) {
+		t.Fatalf("the delete left %q and reported %q, want %s", left, kept, other)
+	}
+	one.virsh(t, "vol-delete", other)
+}

@@ -2,7 +2,10 @@ package libvirt
 
 import (
 	"context"
+	"fmt"
 	"slices"
+
+	"github.com/lotuscloud/hcp/domain/hcp"
 )
 
 // chooseCopies drops the files that a call is not about. m is nil if the machine is gone.
@@ -28,4 +31,17 @@ func chooseCopies(ctx context.Context, found []stored, m *machine) []stored {
 	return slices.DeleteFunc(found, func(v stored) bool {
 		return v.host != listedBy[v.name] || v.isPartial && !recordOf(ctx, v.name).IsUnwanted
 	})
+}
+
+// whyMissing is the error for a volume of which the search found no complete copy.
+func (d *Driver) whyMissing(ctx context.Context, vm hcp.VMID, name string, ref hcp.ProviderRef, m *machine) error {
+	r := recordOf(ctx, name)
+	r.IsUnwanted = true // The search then includes partial copies.
+	v, _ := d.volume(withRecord(ctx, r), vm, name, ref, m)
+	if v == nil || !v.isPartial || v.rbd != nil {
+		return hcp.NotFound("volume")
+	}
+	return hcp.NotFound("volume").WithHint("a copy of the volume was interrupted; ask the operator to restore the original").
+		WithCause(fmt.Errorf("%s on host %s is incomplete; replace it with the original, and then delete %[1]s%[3]s",
+			v.path, v.host.name, partialMark))
 }

@@ -183,7 +183,7 @@ func (d *Driver) AttachVolume(ctx context.Context, tok drivers.Token, ref hcp.Pr
 	case err != nil:
 		return drivers.Task{}, err
 	case v == nil:
-		return drivers.Task{}, hcp.NotFound("volume")
+		return drivers.Task{}, d.whyMissing(ctx, tok.VM, name, ref, m)
 	}
 	release, err := d.turn(ctx, v.path)
 	if err != nil {
