@@ -58,6 +58,19 @@ func (m *diskMigrant) finish() {
 	m.repeat(func() (drivers.Task, error) { m.restart(); return m.step() }, drivers.NoteAlreadyThere)
 }
 
+// beginLongCopy stops the VM, and returns once the copy of its disk has made progress.
+func (m *diskMigrant) beginLongCopy() {
+	m.Helper()
+	m.stop(m.spec, m.ref)
+	m.source.sh(m.TB, "qemu-io", "-t", "unsafe", "-c", "write -P 1 0 256M", m.from)
+	task, err := m.step()
+	m.must(err, "start the copy")
+	eventually(m.TB, time.Minute, "the copy makes progress", func() bool {
+		status, err := m.Poll(m.Context(), task.Ref)
+		return err == nil && status.Progress > 0
+	})
+}
+
 func (m *diskMigrant) restartLibvirtd() { exporter{migrant: m.migrant}.restartLibvirtd() }
 
 // expectOnly requires that the VM has only this file, with the pattern, and that a delete leaves nothing.
@@ -174,6 +187,23 @@ func TestDiskMigrationSurvivesInterruptions(t *testing.T) {
 			m.stop(m.spec, m.ref)
 			m.finish()
 			m.expectOnly(m.to, 2)
+		},
+		"hcpd is killed while a stopped VM's disk is copied": func(m *diskMigrant) {
+			m.beginLongCopy()
+			m.must(m.Close(), "close the driver")
+			m.finish()
+			m.expectOnly(m.to, 1)
+		},
+		"libvirtd restarts while a stopped VM's disk is copied": func(m *diskMigrant) {
+			m.beginLongCopy()
+			m.restartLibvirtd()
+			m.finish()
+			m.expectOnly(m.to, 1)
+		},
+		"an abort while a stopped VM's disk is copied": func(m *diskMigrant) {
+			m.beginLongCopy()
+			m.repeat(m.cancel, drivers.NoteAlreadyAbsent)
+			m.expectOnly(m.from, 1)
 		},
 		"the VM is deleted with two copies": func(m *diskMigrant) {
 			m.await(m.step())
