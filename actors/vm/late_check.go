@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/lotuscloud/hcp/actors/internal/engine"
 	"github.com/lotuscloud/hcp/actors/provider"
 	"github.com/lotuscloud/hcp/domain/hcp"
 	"github.com/lotuscloud/hcp/drivers"
@@ -37,6 +38,9 @@ func (a *adapter) checkLateCalls() {
 			report := lateReport{seq: seq}
 			for _, call := range vm.LateCalls {
 				f, err := findLateEffect(ctx, d, vm, call)
+				if err == nil && !call.WasUsable && createsResource(call.Kind) {
+					f.call.WasUsable, err = a.predatesRestore(ctx, call)
+				}
 				if err == nil {
 					f.job, err = a.readJob(ctx, call.Job)
 				}
@@ -50,6 +54,16 @@ func (a *adapter) checkLateCalls() {
 			return nil
 		},
 	})
+}
+
+// predatesRestore reports whether a call was in a restored store. What it created may have come into use since.
+func (a *adapter) predatesRestore(ctx context.Context, call hcp.LateCall) (bool, error) {
+	if a.deps.Freezes != nil {
+		if mode := a.deps.Freezes().Observing(); mode != nil && call.Since.Before(mode.Since) {
+			return true, nil
+		}
+	}
+	return engine.PredatesRestore(ctx, a.deps.Store, call.Since)
 }
 
 func (a *adapter) readJob(ctx context.Context, id hcp.JobID) (*hcp.Job, error) {
