@@ -46,7 +46,6 @@ var imports = map[string][]string{
 	"persistence":                       {"persistence/..."},
 	"transport":                         {"transport/..."},
 	"drivers":                           {"drivers", "drivers/internal/...", "drivers/line", "drivers/nocloud", "drivers/sim/simapi", "transport/rfb"},
-	"drivers/drivertest":                {"actors/...", "drivers", "drivers/nocloud", "drivers/sim/simapi", "drivers/sim/simctl"},
 	"drivers/hyperv/hypervtest":         {"drivers", "drivers/internal/...", "drivers/sim/simapi", "drivers/sim/simctl"},
 	"cluster":                           {"transport", "persistence"},
 	"audit":                             {"persistence"},
@@ -66,6 +65,9 @@ var imports = map[string][]string{
 	"tests":                             {"tests/...", "api/v1", "api/client", "drivers/sim/simctl", "drivers/sim/simapi", "drivers/hyperv/hypervtest", "drivers/proxmox/proxmoxtest", "persistence/postgres/pgtest"},
 	"tests/load":                        {"persistence", "persistence/sqlite", "persistence/flushrate"},
 	"tests/script":                      {"api", "cli"},
+
+	// It runs the steps of a move on each driver.
+	"drivers/drivertest": {"actors/saga", "actors/steps", "drivers", "drivers/nocloud", "drivers/sim/simapi", "drivers/sim/simctl"},
 }
 
 // siblings are folders whose children are strangers to each other: one driver
