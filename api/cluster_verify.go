@@ -46,7 +46,8 @@ func (s *Server) verifyCluster(c *call) (answer, error) {
 		return answer{}, err
 	}
 	a, err := s.Admission.Admit(c.ctx, attempt)
-	if a = c.noteOutcome(attempt, a); err != nil {
+	a = c.noteOutcome(attempt, a)
+	if err != nil {
 		return answer{}, err
 	}
 	return c.accepted(a), nil

@@ -40,7 +40,7 @@ func checkRevertPlan(ctx context.Context, in saga.Input) saga.Result {
 	return saga.Finish("")
 }
 
-// aimRegrown is followed by a volume's ID, so that no volume is judged by the task of another.
+// aimRegrown is followed by a volume's ID, so that the task of one volume never counts for another.
 const aimRegrown = hcp.AimGrown + ":"
 
 // isRegrowing reports whether the revert itself is done, and regrowBorrowed has replaced its task.

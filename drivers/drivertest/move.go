@@ -171,7 +171,8 @@ func (l *moveLab) write(one hcp.VM, text string) {
 func (l *moveLab) setPower(power hcp.Power) {
 	l.Helper()
 	v := l.on(l.vm)
-	if l.vm.Power = power; power == hcp.PowerRunning {
+	l.vm.Power = power
+	if power == hcp.PowerRunning {
 		l.start(v)
 	} else {
 		l.stop(v)
@@ -205,7 +206,8 @@ func (l *moveLab) finish(j *moveJob) {
 func (l *moveLab) expectOn(cluster hcp.ClusterID) {
 	l.Helper()
 	other := l.vm.Switched()
-	if l.vm.Counterpart = nil; l.vm.Cluster != cluster {
+	l.vm.Counterpart = nil
+	if l.vm.Cluster != cluster {
 		l.Fatalf("the VM is on the cluster %s, want %s", l.vm.Cluster, cluster)
 	}
 	if refs, err := l.drivers[other.Cluster].Find(l.T.Context(), other.ID); err != nil || len(refs) > 0 {

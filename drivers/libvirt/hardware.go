@@ -27,7 +27,8 @@ func (d *Driver) Hardware(ctx context.Context, vm hcp.VMID, ref hcp.ProviderRef)
 	if err != nil {
 		return drivers.Hardware{}, fail(err, opRead)
 	}
-	if h.Storage = m.host.name + "/" + pool; d.isRBDPool(pool) {
+	h.Storage = m.host.name + "/" + pool
+	if d.isRBDPool(pool) {
 		h.Storage = rbdPrefix + pool
 	}
 	if boot, hasBoot := m.bootDisk(); !hasBoot || !m.owns(boot.file) {

@@ -74,7 +74,8 @@ func (l *lab) expect(ctx context.Context, m *machine, what string, isSo func(dri
 		if err != nil {
 			return err
 		}
-		if m.ref = o.Ref; !o.Marked(m.id) || o.Locked || !isSo(o) {
+		m.ref = o.Ref
+		if !o.Marked(m.id) || o.Locked || !isSo(o) {
 			return notYet("the VM should be %s, but is %s on host %s with %d vCPUs, %d MiB and %d GiB",
 				what, o.Power, o.Ref.Host, o.VCPUs, o.MemoryMiB, o.DiskGiB)
 		}
@@ -143,7 +144,8 @@ func (l *lab) expectVolume(ctx context.Context, m *machine, isAttached bool, gib
 		if i < 0 {
 			return notYet("the volume is missing")
 		}
-		if m.volume.storage = all[i].Storage; all[i].IsAttached != isAttached || all[i].SizeGiB != gib {
+		m.volume.storage = all[i].Storage
+		if all[i].IsAttached != isAttached || all[i].SizeGiB != gib {
 			return notYet("the volume should have %d GiB and be attached (%t), but is %+v", gib, isAttached, all[i])
 		}
 		return nil

@@ -108,7 +108,8 @@ func follow(ctx context.Context, o *object) error {
 		return err
 	}
 	hasAdvanced := len(p.Checks) != len(o.Status.Report.Checks)
-	if o.Status.Report = p.VerificationReport; !p.IsDone {
+	o.Status.Report = p.VerificationReport
+	if !p.IsDone {
 		return kind.Pending{After: pollEvery, Progress: p.Percent, Renew: hasAdvanced}
 	}
 	var failed []string
@@ -117,7 +118,8 @@ func follow(ctx context.Context, o *object) error {
 			failed = append(failed, c.Name)
 		}
 	}
-	if o.Status.IsClean = !slices.Contains(failed, verify.CheckCleanUp); len(failed) > 0 {
+	o.Status.IsClean = !slices.Contains(failed, verify.CheckCleanUp)
+	if len(failed) > 0 {
 		return hcp.Errorf(hcp.CodeConflict, "checks_failed", "these checks failed: %s", strings.Join(failed, ", "))
 	}
 	return nil
@@ -140,7 +142,8 @@ func cleanUp(ctx context.Context, o *object) error {
 		s.Report.Checks = s.Report.Checks[:len(s.Report.Checks)-1]
 	}
 	s.Report.Checks, s.Report.Left = append(s.Report.Checks, p.Checks...), p.Left
-	if s.IsClean = len(p.Left) == 0; s.IsClean {
+	s.IsClean = len(p.Left) == 0
+	if s.IsClean {
 		return nil
 	}
 	s.FailedCleanUps++
