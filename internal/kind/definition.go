@@ -131,6 +131,8 @@ type Step[S, T any] struct {
 	// deletes it. Both are optional; see Definition.HasData.
 	Overwrites  func(Object[S, T]) bool
 	UndoDeletes bool
+	// Irreversible marks a step that cannot be cancelled, and whose failure ends the job without undoing the steps before it.
+	Irreversible bool
 
 	// Children returns requests that are submitted on behalf of the requester. The step ends when their jobs have.
 	// Children are owned: they are creates, they are deleted if the job fails, and later only with their parent.

@@ -39,6 +39,7 @@ type JobStep struct {
 	Independent bool
 	// DeletesChildren marks the first step of a delete job, which the engine implements.
 	DeletesChildren bool
+	Irreversible    bool
 
 	overwrites  func(resource.Resource) bool
 	undoDeletes bool
@@ -118,7 +119,8 @@ func (d Definition[S, T]) admit(r *resource.Resource, storedSpec json.RawMessage
 }
 
 func (s Step[S, T]) erase() JobStep {
-	step := JobStep{Name: s.Name, Do: eraseAction(s.Do), Undo: eraseAction(s.Undo), Independent: s.Independent, undoDeletes: s.UndoDeletes}
+	step := JobStep{Name: s.Name, Do: eraseAction(s.Do), Undo: eraseAction(s.Undo), Independent: s.Independent, undoDeletes: s.UndoDeletes,
+		Irreversible: s.Irreversible}
 	if s.Overwrites != nil {
 		step.overwrites = func(r resource.Resource) bool {
 			o, err := decode[S, T](r, nil)

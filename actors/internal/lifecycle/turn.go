@@ -60,7 +60,7 @@ func definitionOf(k kind.Kind, job hcp.JobKind) steps {
 func (s steps) Initial() []hcp.Step {
 	initial := make([]hcp.Step, len(s.all))
 	for i, step := range s.all {
-		initial[i] = hcp.Step{Name: step.Name, State: hcp.StepPending, Cancellable: s.isCancellable}
+		initial[i] = hcp.Step{Name: step.Name, State: hcp.StepPending, Cancellable: s.isCancellable && !step.Irreversible}
 	}
 	return initial
 }
@@ -71,7 +71,7 @@ func (s steps) Knows(job hcp.Job) bool {
 
 func (steps) IntentOf(i int) int { return i }
 
-func (steps) IsIrreversible(int) bool { return false }
+func (s steps) IsIrreversible(i int) bool { return s.all[i].Irreversible }
 
 func (s steps) HasUndo(i int) bool {
 	return s.all[i].Undo != nil || s.all[i].Children != nil && !s.all[i].Independent
