@@ -6,9 +6,9 @@ import (
 	"github.com/lotuscloud/hcp/domain/hcp"
 )
 
-// DiskMigrator puts the disks that are deleted with a VM into another pool that its host can access, together with its
-// firmware state. Data volumes and other people's disks stay where they are. A running VM keeps running, and a linked
-// clone becomes a full copy. The pool is as in VolumePlacement.
+// DiskMigrator puts the disks that are deleted with a VM into another pool that its host can access, with any
+// firmware state that is stored beside them. Data volumes and other people's disks stay where they are. A running VM keeps
+// running, and a linked clone becomes a full copy. The pool is as in VolumePlacement.
 //
 // Whenever a call, HCP or the host fails, the VM uses exactly one complete copy of each disk, which Delete removes. The
 // other copy is deleted only at the location that the driver recorded, and is otherwise passed to ReportKeptDisks.

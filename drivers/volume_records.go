@@ -22,6 +22,8 @@ type VolumeRecord struct {
 	IsSpared bool
 	// Home is set if the volume is stored under another ID than the VM's. See VolumeKeeper.
 	Home hcp.VMID
+	// Leftover is a storage whose file with this name is not the volume. See IsElsewhere.
+	Leftover string
 }
 
 type volumeRecordsKey struct{}
@@ -51,17 +53,18 @@ func VolumeRecords(ctx context.Context) (records []VolumeRecord, ok bool) {
 func WithVolumesOf(ctx context.Context, vm hcp.VM) context.Context {
 	records := make([]VolumeRecord, len(vm.Volumes))
 	for i, v := range vm.Volumes {
-		records[i] = VolumeRecord{Name: string(v.ID), Storage: v.Storage, Home: v.StoredUnder()}
+		records[i] = VolumeRecord{Name: string(v.ID), Storage: v.Storage, Home: v.StoredUnder(), Leftover: v.Leftover}
 	}
 	return WithVolumeRecords(WithCopy(ctx, Copy{ID: vm.CopyID, Pool: vm.Pool}), records)
 }
 
 // IsElsewhere reports whether a file with a volume's name must be ignored, because the volume is to be deleted and is
 // recorded in another storage. Such a file may be an administrator's copy, or belong to a VM of another cluster.
+// The file in the record's Leftover is always ignored.
 func IsElsewhere(ctx context.Context, name, storage string) bool {
 	records, _ := VolumeRecords(ctx)
 	return slices.ContainsFunc(records, func(r VolumeRecord) bool {
-		return r.Name == name && r.IsUnwanted && r.Storage != "" && r.Storage != storage
+		return r.Name == name && (r.IsUnwanted && r.Storage != "" && r.Storage != storage || r.Leftover != "" && r.Leftover == storage)
 	})
 }
 

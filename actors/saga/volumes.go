@@ -56,7 +56,8 @@ func withVolumesOf(ctx context.Context, in Input) context.Context {
 	records := make([]drivers.VolumeRecord, len(vm.Volumes))
 	for i, v := range vm.Volumes {
 		records[i] = drivers.VolumeRecord{Name: string(v.ID), Storage: v.Storage, Home: v.StoredUnder(), IsSpared: keepsData(in.Job, v),
-			IsNew: v.State == hcp.VolumeCreating && vm.Ref != nil && v.Storage == "" && !v.IsBorrowed(),
+			Leftover: v.Leftover,
+			IsNew:    v.State == hcp.VolumeCreating && vm.Ref != nil && v.Storage == "" && !v.IsBorrowed(),
 			IsUnwanted: in.Job.Kind == hcp.JobDeleteVolume && in.Job.Params.Volume == v.ID || isDiscarded(in.Job, v) ||
 				isDropped(in, v) || vm.Cloning && (!in.Job.Kind.CreatesCopy() || in.Job.Phase == hcp.PhaseUndo)}
 	}

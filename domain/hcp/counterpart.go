@@ -71,7 +71,8 @@ func CopyIDFor(vm VMID, cluster ClusterID) VMID {
 // that returns to its origin gets its first name again. id is empty for a move that an earlier release has accepted.
 func (v VM) CopyOn(cluster ClusterID, id VMID) VM {
 	place := func(origin ClusterID) (ClusterID, VMID) {
-		if origin = cmp.Or(origin, v.Cluster); id == "" || origin == cluster {
+		origin = cmp.Or(origin, v.Cluster)
+		if id == "" || origin == cluster {
 			return "", ""
 		}
 		return origin, id
@@ -81,6 +82,7 @@ func (v VM) CopyOn(cluster ClusterID, id VMID) VM {
 	for i := range v.Volumes {
 		one := &v.Volumes[i]
 		one.State, one.Storage, one.Class, one.Pool = VolumeCreating, "", "", ""
+		one.MigratedTo, one.Leftover = "", ""
 		one.Origin, one.CopyID = place(one.Origin)
 	}
 	return v

@@ -46,10 +46,10 @@ type Volume struct {
 	// then. Only operators see Pool.
 	Class string `json:"class,omitempty"`
 	Pool  string `json:"pool,omitempty"`
-	// MigratedTo is the storage class to which an operator has migrated the volume. Pool then refers to that.
+	// MigratedTo is the storage class to which an operator has migrated the volume.
 	MigratedTo string `json:"migrated_to,omitempty"`
-	// Copies is set while a migration may have the volume in two storages. It is replaced and never changed.
-	Copies *VolumeCopies `json:"copies,omitempty"`
+	// Leftover is as in StoredVolume. Operators only.
+	Leftover string `json:"leftover,omitempty"`
 	// Home is set if the volume is an independent one that the VM has borrowed. It is the ID under which the hypervisor
 	// stores the volume.
 	Home       VMID      `json:"home,omitempty"`
@@ -82,7 +82,7 @@ func (v VM) VolumeGiB() (sum int) {
 // ClaimedVolumeGiB is the part of VolumeGiB that is in the cluster's default storage, whose capacity VMs share.
 func (v VM) ClaimedVolumeGiB() (sum int) {
 	for _, one := range v.Volumes {
-		if !one.IsBorrowed() && one.CurrentClass() == "" {
+		if !one.IsBorrowed() && one.Class == "" {
 			sum += one.Counts()
 		}
 	}

@@ -39,6 +39,7 @@ type VolumeLoan struct {
 	Home       VMID      `json:"home"`
 	Generation int64     `json:"generation"` // of the volume as it was read
 	CreatedAt  time.Time `json:"created_at"`
+	Leftover   string    `json:"leftover,omitempty"` // as in StoredVolume
 }
 
 // ShownResource replaces the resource in a 202 response, for a request whose job runs on another one.
@@ -62,6 +63,8 @@ type StoredVolume struct {
 	Name    string `json:"name"`
 	Home    VMID   `json:"home"`
 	Storage string `json:"storage,omitempty"` // empty if it may be anywhere
+	// Leftover is a storage in which a migration may have another copy. That is never the volume, although it has its name.
+	Leftover string `json:"leftover,omitempty"`
 }
 
 // VolumeOp is what a VolumeCall works toward.
@@ -75,6 +78,12 @@ const (
 	VolumeSave   VolumeOp = "save"   // stores it as the disk of Backup
 	VolumeLoad   VolumeOp = "load"   // fills it with the disk of Backup
 	VolumeStop   VolumeOp = "stop"   // ends the save or the load of Resource
+
+	// The operations of a migration to another storage class.
+	VolumePlanCopy       VolumeOp = "plan_copy"       // chooses the Leftover in Pool, and only reads
+	VolumeCopyTo         VolumeOp = "copy_to"         // copies the volume to its Leftover
+	VolumeRemoveLeftover VolumeOp = "remove_leftover" // deletes that
+	VolumeRecover        VolumeOp = "recover"         // finds out which of the two copies is left, and only reads
 )
 
 // VolumeCall is work on a volume that no VM has, for a step of the job of a resource.
@@ -98,13 +107,14 @@ type VolumeCall struct {
 
 // VolumeProgress is the result of one round of a VolumeCall.
 type VolumeProgress struct {
-	IsDone  bool       `json:"is_done,omitempty"`
-	Storage string     `json:"storage,omitempty"` // where the volume is, or is to be
-	Task    *TaskRef   `json:"task,omitempty"`
-	Percent int        `json:"percent,omitempty"`
-	Wait    string     `json:"wait,omitempty"`    // as in Step
-	Failure *WireError `json:"failure,omitempty"` // of the task, which is then over
-	Saved   BackupDisk `json:"saved,omitzero"`
+	IsDone   bool       `json:"is_done,omitempty"`
+	Storage  string     `json:"storage,omitempty"` // where the volume is, or is to be
+	Leftover string     `json:"leftover,omitempty"`
+	Task     *TaskRef   `json:"task,omitempty"`
+	Percent  int        `json:"percent,omitempty"`
+	Wait     string     `json:"wait,omitempty"`    // as in Step
+	Failure  *WireError `json:"failure,omitempty"` // of the task, which is then over
+	Saved    BackupDisk `json:"saved,omitzero"`
 	// Settle is how long a call with an unknown outcome may take to show.
 	Settle time.Duration `json:"settle,omitempty"`
 }

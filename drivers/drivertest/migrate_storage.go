@@ -40,7 +40,11 @@ func (s *suite) migrateDiskLive() {
 	v := s.withVolume(disks)
 	storage := s.volumes(disks, v)[firstName].Storage
 	s.start(v)
-	s.refuse(m.CheckDiskMigration(s.Context(), v.id, v.ref, "no-such-pool"), hcp.CodeInvalidRequest, "unknown_pool", "an unknown pool")
+	keeper, _ := s.keeper()
+	unknown := drivers.VolumePlacement{Pool: "no-such-pool", SizeGiB: 1}
+	if _, err := keeper.PlaceVolume(s.Context(), unknown); err != nil { // The simulator has every pool.
+		s.refuse(m.CheckDiskMigration(s.Context(), v.id, v.ref, unknown.Pool), hcp.CodeInvalidRequest, "unknown_pool", "an unknown pool")
+	}
 	_, err := m.MigrateDisks(s.Context(), s.tok(s.think().id, "migrate-disks"), v.ref, s.OtherPool)
 	s.refuse(err, hcp.CodeConflict, "foreign_object", "a migration with another VM's token")
 	_, err = m.MigrateDisks(s.unpermitted(), s.tok(v.id, "migrate-disks"), v.ref, s.OtherPool)
@@ -126,6 +130,8 @@ func (s *suite) migrateVolume() {
 	s.giveBack(m, v, source, 1)
 	expect(target, before)
 	expect(source, after)
+	expect(drivers.VolumeRecord{Name: source.Name, Home: source.Home, Leftover: source.Storage}, before)
+	expect(drivers.VolumeRecord{Name: source.Name, Home: source.Home, Leftover: target.Storage}, after)
 
 	s.discard(m, source)
 	if got := s.atHome(m, source, 1); got != target.Storage {

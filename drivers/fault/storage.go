@@ -22,7 +22,9 @@ func (d driver) AbortDiskMigration(ctx context.Context, tok drivers.Token, ref h
 }
 
 func (d driver) CopyVolumeTo(ctx context.Context, tok drivers.Token, name, from, to string) (drivers.Task, error) {
-	return optional(d, "CopyVolumeTo", func(m drivers.VolumeMigrator) (drivers.Task, error) { return m.CopyVolumeTo(ctx, tok, name, from, to) })
+	return optional(d, "CopyVolumeTo", func(m drivers.VolumeMigrator) (drivers.Task, error) {
+		return m.CopyVolumeTo(ctx, tok, name, from, to)
+	})
 }
 
 func (d driver) SetHA(ctx context.Context, tok drivers.Token, ref hcp.ProviderRef, isOn bool) (drivers.Task, error) {

@@ -84,6 +84,9 @@ func capabilities(lacks []hcp.Capability) hcp.Capabilities {
 		hcp.CapRevertSparesVolumes: yes,
 		hcp.CapLiveExport:          yes,
 		hcp.CapVolumeTransfer:      yes,
+		hcp.CapMigrateDisk:         yes,
+		hcp.CapMigrateVolumes:      yes,
+		hcp.CapHA:                  yes,
 	}
 	for _, c := range lacks {
 		all[c] = no("disabled by the cluster's without option")

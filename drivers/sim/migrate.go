@@ -22,7 +22,10 @@ func (d *Driver) CheckMigration(ctx context.Context, vm hcp.VMID, ref hcp.Provid
 
 // Migrate implements drivers.Migrator.
 func (d *Driver) Migrate(ctx context.Context, tok drivers.Token, ref hcp.ProviderRef, host string) (drivers.Task, error) {
-	req := simapi.MigrateRequest{Target: ours(tok, ref), Host: host}
+	return d.migrate(ctx, ref, simapi.MigrateRequest{Target: ours(tok, ref), Host: host})
+}
+
+func (d *Driver) migrate(ctx context.Context, ref hcp.ProviderRef, req simapi.MigrateRequest) (drivers.Task, error) {
 	task, err := d.verb(ctx, simapi.OpMigrate, req, simapi.CodeAlreadySo, drivers.NoteAlreadyThere)
 	if said(err, simapi.CodeLocked) {
 		if m, _ := d.get(ctx, ref); m.Lock != nil && m.Lock.Op == simapi.OpMigrate {

@@ -118,6 +118,8 @@ func conformance(url string, ctl *sim.Client) drivertest.Env {
 		Image:   func(f hcp.Firmware) string { return "tiny-" + string(f) },
 		Require: append(rules, drivertest.All),
 		Hooks:   hooks,
+
+		OtherPool: "bulk",
 	}
 }
 

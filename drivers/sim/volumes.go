@@ -1,7 +1,6 @@
 package sim
 
 import (
-	"cmp"
 	"context"
 	"strings"
 
@@ -13,7 +12,7 @@ import (
 var _ drivers.DiskManager = (*Driver)(nil)
 
 // storageName is the storage of the volumes that are in no named pool.
-const storageName = "sim"
+const storageName = simapi.DefaultPool
 
 // volumeID is the sim's id of a VM's volume: ids are one set for the whole cluster.
 func volumeID(ctx context.Context, vm hcp.VMID, name string) string {
@@ -39,8 +38,11 @@ func (d *Driver) Volumes(ctx context.Context, vm hcp.VMID, ref hcp.ProviderRef) 
 	ours := map[string]bool{}
 	for _, v := range all {
 		ours[v.ID] = true
-		out = append(out, drivers.Volume{Name: strings.TrimPrefix(v.ID, v.Owner+"."), SizeGiB: v.GiB, IsOurs: true,
-			IsAttached: v.Machine != "" && v.Machine == ref.ID, Storage: cmp.Or(v.Pool, storageName)})
+		name := strings.TrimPrefix(v.ID, v.Owner+".")
+		if storage := storageOf(ctx, name, v); storage != "" {
+			out = append(out, drivers.Volume{Name: name, SizeGiB: v.GiB, IsOurs: true,
+				IsAttached: v.Machine != "" && v.Machine == ref.ID, Storage: storage})
+		}
 	}
 	if m.Marker != string(vm) {
 		return out, nil
@@ -61,8 +63,9 @@ func (d *Driver) CreateVolume(ctx context.Context, tok drivers.Token, ref hcp.Pr
 
 // AttachVolume puts it on the machine.
 func (d *Driver) AttachVolume(ctx context.Context, tok drivers.Token, ref hcp.ProviderRef, name string) (drivers.Task, error) {
-	return d.volume(ctx, simapi.OpAttach, simapi.VolumeRequest{Target: ours(tok, ref), Volume: volumeID(ctx, tok.VM, name)},
-		simapi.CodeExists, drivers.NoteAlreadyThere)
+	r := recordOf(ctx, name)
+	req := simapi.VolumeRequest{Target: ours(tok, ref), Volume: volumeID(ctx, tok.VM, name), Pool: r.Storage, NotPool: r.Leftover}
+	return d.volume(ctx, simapi.OpAttach, req, simapi.CodeExists, drivers.NoteAlreadyThere)
 }
 
 // DetachVolume takes it off.
@@ -90,8 +93,11 @@ func (d *Driver) DeleteVolume(ctx context.Context, tok drivers.Token, ref hcp.Pr
 			return drivers.Task{}, err
 		}
 	}
-	return d.volume(ctx, simapi.OpDeleteVolume, simapi.DeleteVolumeRequest{Volume: volumeID(ctx, tok.VM, name)},
-		simapi.CodeNoVolume, drivers.NoteAlreadyAbsent)
+	req := simapi.DeleteVolumeRequest{Volume: volumeID(ctx, tok.VM, name)}
+	if r := recordOf(ctx, name); r.IsUnwanted {
+		req.Pool = r.Storage
+	}
+	return d.volume(ctx, simapi.OpDeleteVolume, req, simapi.CodeNoVolume, drivers.NoteAlreadyAbsent)
 }
 
 // mustBeOurs refuses the name of a disk that somebody else put on the machine: the

@@ -60,7 +60,8 @@ var (
 	mutating = []Op{OpClone, OpConfigure, OpPowerOn, OpPowerOff, OpShutdown, OpReset, OpDelete, OpResize, OpSnapshot,
 		OpRevert, OpDeleteSnapshot, OpAttach, OpDetach, OpCreateVolume, OpDeleteVolume, OpGrowVolume, OpOpenConsole, OpCloseConsole,
 		OpImportImage, OpMark, OpUnmark, OpPause, OpSuspend, OpResume, OpMigrate, OpAbortMigration,
-		OpRetire, OpWriteDisk, OpCloneDisk, OpAddNIC, OpRemoveNIC, OpSetISO, OpCopyVolume, OpBeginExport, OpEndExport, OpWriteVolume}
+		OpRetire, OpWriteDisk, OpCloneDisk, OpAddNIC, OpRemoveNIC, OpSetISO, OpCopyVolume, OpBeginExport, OpEndExport, OpWriteVolume,
+		OpCopyToPool, OpSetHA}
 	reading = []Op{OpGet, OpList, OpFind, OpVolumes, OpTask, OpCluster, OpStats, OpLogin, OpLogout, OpViewConsole, OpCheckMigration, OpReadDisk, OpGPUs,
 		OpPlaceVolume, OpReadExport, OpReadVolume, OpAllVolumes}
 )

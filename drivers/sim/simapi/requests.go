@@ -55,6 +55,7 @@ type SizeRequest struct {
 type MigrateRequest struct {
 	Target
 	Host string `json:"host"`
+	Pool string `json:"pool,omitempty"` // If it is set, the boot disk goes there, and the machine stays on its host.
 }
 
 // SnapshotRequest is the body of snapshot, revert and delete_snapshot.
@@ -70,6 +71,9 @@ type SnapshotRequest struct {
 type VolumeRequest struct {
 	Target
 	Volume string `json:"volume"`
+	// Of a volume with two copies, attach takes the one in Pool, or the one that is not in NotPool.
+	Pool    string `json:"pool,omitempty"`
+	NotPool string `json:"not_pool,omitempty"`
 }
 
 // CreateVolumeRequest makes a volume where the machine can reach it, if one is named.
@@ -85,6 +89,7 @@ type CreateVolumeRequest struct {
 // DeleteVolumeRequest removes a volume that is not attached and that no snapshot needs.
 type DeleteVolumeRequest struct {
 	Volume string `json:"volume"`
+	Pool   string `json:"pool,omitempty"` // If it is set, only the copy in that pool is deleted.
 }
 
 // GrowVolumeRequest makes an attached volume larger.

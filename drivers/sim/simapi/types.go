@@ -39,6 +39,8 @@ type Machine struct {
 	HAManaged     bool   `json:"ha_managed,omitempty"`      // under the hypervisor's high availability
 	StoppedByHost bool   `json:"stopped_by_host,omitempty"` // shut down by its host before a reboot
 
+	Pool string `json:"pool,omitempty"` // of the boot disk, once it has been migrated
+
 	Retired bool     `json:"retired,omitempty"` // power_on is refused
 	MACs    []string `json:"macs,omitempty"`
 	Export  Export   `json:"export,omitzero"`
@@ -78,6 +80,8 @@ type Volume struct {
 	Serial string `json:"serial,omitempty"` // as the guest sees it
 	// Pool is empty for the default storage. Every host can access every pool.
 	Pool string `json:"pool,omitempty"`
+	// CopyPool has a second copy of the volume.
+	CopyPool string `json:"copy_pool,omitempty"`
 	// Lost hides it from the lists of volumes, as if its file had been moved away. A machine keeps it attached.
 	Lost bool `json:"lost,omitempty"`
 }

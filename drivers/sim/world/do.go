@@ -136,6 +136,10 @@ func decode(op simapi.Op, body []byte) (action, *simapi.Error) {
 		act = &deleteVolume{}
 	case simapi.OpCopyVolume:
 		act = &copyVolume{}
+	case simapi.OpCopyToPool:
+		act = &copyToPool{}
+	case simapi.OpSetHA:
+		act = &setHA{}
 	case simapi.OpGrowVolume:
 		act = &growVolume{}
 	case simapi.OpOpenConsole, simapi.OpCloseConsole:

@@ -1,6 +1,10 @@
 package world
 
-import "github.com/lotuscloud/hcp/drivers/sim/simapi"
+import (
+	"cmp"
+
+	"github.com/lotuscloud/hcp/drivers/sim/simapi"
+)
 
 // migrate relocates a machine. It stays on its source host until the task ends.
 type migrate struct {
@@ -18,6 +22,11 @@ func (g *migrate) begin(w *World) *simapi.Error {
 		return err
 	}
 	switch h := w.host(g.Host); {
+	case g.Pool != "" && g.Pool == cmp.Or(m.Pool, simapi.DefaultPool):
+		return simapi.Errorf(simapi.CodeAlreadySo, "the disk of VM %s is already in pool %s", m.ID, g.Pool)
+	case g.Pool != "" && len(m.Snapshots) > 0:
+		return simapi.Errorf(simapi.CodeCannotMigrate, "VM %s has snapshots; delete them first", m.ID)
+	case g.Pool != "":
 	case h == nil:
 		return simapi.Errorf(simapi.CodeCannotMigrate, "there is no host %q", g.Host)
 	case m.Host == h.Name:
@@ -44,6 +53,11 @@ func (g *migrate) effect(w *World) *simapi.Error {
 		return err
 	}
 	m := w.machines[g.ID]
+	if g.Pool != "" {
+		m.Pool = g.Pool
+		w.touch(m.ID)
+		return nil
+	}
 	w.account(m, -1)
 	m.Host = g.Host
 	w.account(m, 1)

@@ -89,8 +89,10 @@ func (w *World) Drain() *Record {
 	for id := range c.volumes {
 		if v, ok := w.volumes[id]; ok {
 			r.Volumes = append(r.Volumes, v)
-			if content, isWritten := w.contents[id]; isWritten {
-				r.Contents[id] = content
+			for _, key := range []string{id, copyKey(id)} {
+				if content, isWritten := w.contents[key]; isWritten {
+					r.Contents[key] = content
+				}
 			}
 		} else {
 			r.NoVolume = append(r.NoVolume, id)
@@ -192,6 +194,10 @@ func (w *World) Apply(r *Record) error {
 		}
 	}
 	for _, v := range r.Volumes {
+		if w.volumes[v.ID].CopyPool != "" { // The copies may have changed places, and the record has the content of both.
+			delete(w.contents, v.ID)
+			delete(w.contents, copyKey(v.ID))
+		}
 		w.volumes[v.ID] = v
 	}
 	maps.Copy(w.contents, r.Contents)

@@ -40,6 +40,9 @@ func (a *attach) effect(w *World) *simapi.Error {
 	if err := a.begin(w); err != nil {
 		return err
 	}
+	if v := w.volumes[a.Volume]; a.op == simapi.OpAttach && (a.Pool == v.CopyPool || a.NotPool == cmp.Or(v.Pool, simapi.DefaultPool)) {
+		w.useCopyIn(v.ID, v.CopyPool)
+	}
 	m, v := w.machines[a.ID], w.volumes[a.Volume]
 	if a.op == simapi.OpAttach {
 		v.Machine = m.ID
@@ -92,9 +95,17 @@ func (d *deleteVolume) abort(*World)          {}
 
 func (d *deleteVolume) begin(w *World) *simapi.Error {
 	v, ok := w.volumes[d.Volume]
-	if !ok {
+	switch {
+	case ok && d.Pool != "" && d.Pool == v.CopyPool:
+		return nil
+	case !ok, d.Pool != "" && d.Pool != cmp.Or(v.Pool, simapi.DefaultPool):
 		return simapi.Errorf(simapi.CodeNoVolume, "there is no volume %q", d.Volume)
 	}
+	return w.checkUnused(v)
+}
+
+// checkUnused refuses a volume that a machine or a snapshot has.
+func (w *World) checkUnused(v simapi.Volume) *simapi.Error {
 	if v.Machine != "" {
 		return simapi.Errorf(simapi.CodeInUse, "volume %s is attached to VM %s", v.ID, v.Machine)
 	}
@@ -111,6 +122,10 @@ func (d *deleteVolume) begin(w *World) *simapi.Error {
 func (d *deleteVolume) effect(w *World) *simapi.Error {
 	if err := d.begin(w); err != nil {
 		return err
+	}
+	if d.Pool != "" && w.volumes[d.Volume].CopyPool != "" {
+		w.dropCopyIn(d.Volume, d.Pool)
+		return nil
 	}
 	delete(w.volumes, d.Volume)
 	w.touchVolume(d.Volume)

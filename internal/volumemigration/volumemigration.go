@@ -1,0 +1,126 @@
+// Package volumemigration has the driver calls that put a detached volume into another storage. The jobs of a VM and of
+// an independent volume both make them, in this order:
+//
+//  1. Plan chooses the target, which the job stores as the volume's Leftover.
+//  2. Copy fills it.
+//  3. The job exchanges Storage and Leftover, in one commit.
+//  4. RemoveLeftover deletes the source. Before step 3, the same call is the rollback.
+package volumemigration
+
+import (
+	"context"
+	"fmt"
+	"slices"
+
+	"github.com/lotuscloud/hcp/domain/hcp"
+	"github.com/lotuscloud/hcp/drivers"
+)
+
+// Driver is what a migration needs of a cluster.
+type Driver interface {
+	drivers.DiskManager
+	drivers.VolumeKeeper
+	drivers.VolumeMigrator
+}
+
+// Plan only reads. It returns the volume with its present storage, and with the target as its Leftover. That is empty if
+// the volume is already in the pool.
+func Plan(ctx context.Context, d Driver, v hcp.StoredVolume, want drivers.VolumePlacement) (hcp.StoredVolume, error) {
+	source, err := find(ctx, d, v)
+	if err != nil {
+		return v, err
+	}
+	if source == nil {
+		return v, errMissing
+	}
+	v.Storage, want.From, want.SizeGiB = source.Storage, source.Storage, source.SizeGiB
+	target, err := d.PlaceVolume(ctx, want)
+	if err != nil || target == v.Storage {
+		return v, err
+	}
+	switch isTaken, err := hasFileIn(ctx, d, v, target); {
+	case err != nil:
+		return v, err
+	case isTaken:
+		return v, drivers.CannotMigrate(fmt.Errorf("%s already has a file with the name of %s; "+
+			"if that storage is not %s under another name, move the file away", target, v.Name, v.Storage))
+	}
+	v.Leftover = target
+	return v, nil
+}
+
+// Copy copies the volume to its Leftover. The caller repeats it until the note is drivers.NoteAlreadyThere.
+func Copy(ctx context.Context, d Driver, tok drivers.Token, v hcp.StoredVolume) (drivers.Task, error) {
+	tok.VM = v.Home
+	ctx = drivers.WithVolumeRecords(ctx, []drivers.VolumeRecord{{Name: v.Name, Storage: v.Storage}})
+	task, err := d.CopyVolumeTo(ctx, tok, v.Name, v.Storage, v.Leftover)
+	if hcp.IsCode(err, hcp.CodeNotFound) {
+		err = errMissing
+	}
+	return task, err
+}
+
+// RemoveLeftover deletes the other copy, but only while the volume itself exists. The caller repeats it until the note is
+// drivers.NoteAlreadyAbsent.
+func RemoveLeftover(ctx context.Context, d Driver, tok drivers.Token, v hcp.StoredVolume) (drivers.Task, error) {
+	if hasFile, err := hasFileIn(ctx, d, v, v.Leftover); err != nil || !hasFile {
+		return drivers.Finished(drivers.NoteAlreadyAbsent), err
+	}
+	switch exists, err := isAsRecorded(ctx, d, v); {
+	case err != nil:
+		return drivers.Task{}, err
+	case !exists:
+		return drivers.Task{}, hcp.Errorf(hcp.CodeConflict, "only_copy", "the volume is missing, so HCP keeps its other copy").
+			WithCause(fmt.Errorf("%s is not in %s, but %s has a copy", v.Name, v.Storage, v.Leftover))
+	}
+	tok.VM = v.Home
+	task, err := d.DeleteVolume(onlyIn(ctx, v, v.Leftover), tok, hcp.ProviderRef{}, v.Name)
+	task.Note = "" // The next call looks.
+	return task, err
+}
+
+// Recover is for a migration that a restored store lists as unfinished. It may have deleted its source long ago, and the
+// Leftover is then the volume.
+func Recover(ctx context.Context, d Driver, v hcp.StoredVolume) (hcp.StoredVolume, error) {
+	if v.Leftover == "" {
+		return v, nil
+	}
+	exists, err := isAsRecorded(ctx, d, v)
+	if err == nil && !exists {
+		v.Storage, v.Leftover = v.Leftover, ""
+	}
+	return v, err
+}
+
+var errMissing = hcp.Errorf(hcp.CodeNotFound, "volume_missing", "the volume no longer exists on the hypervisor")
+
+func isAsRecorded(ctx context.Context, d Driver, v hcp.StoredVolume) (bool, error) {
+	if found, err := find(ctx, d, v); found == nil {
+		return false, err
+	}
+	return hasFileIn(ctx, d, v, v.Storage) // A host may know the Leftover's storage under a name of its own.
+}
+
+func find(ctx context.Context, d Driver, v hcp.StoredVolume) (*drivers.Volume, error) {
+	record := drivers.VolumeRecord{Name: v.Name, Storage: v.Storage, Leftover: v.Leftover}
+	return listed(drivers.WithVolumeRecords(ctx, []drivers.VolumeRecord{record}), d, v)
+}
+
+// hasFileIn also counts an incomplete copy.
+func hasFileIn(ctx context.Context, d Driver, v hcp.StoredVolume, storage string) (bool, error) {
+	found, err := listed(onlyIn(ctx, v, storage), d, v)
+	return found != nil, err
+}
+
+func onlyIn(ctx context.Context, v hcp.StoredVolume, storage string) context.Context {
+	return drivers.WithVolumeRecords(ctx, []drivers.VolumeRecord{{Name: v.Name, Storage: storage, IsUnwanted: true}})
+}
+
+func listed(ctx context.Context, d Driver, v hcp.StoredVolume) (*drivers.Volume, error) {
+	all, err := d.Volumes(ctx, v.Home, hcp.ProviderRef{})
+	i := slices.IndexFunc(all, func(one drivers.Volume) bool { return one.IsOurs && one.Name == v.Name })
+	if err != nil || i < 0 {
+		return nil, err
+	}
+	return &all[i], nil
+}
