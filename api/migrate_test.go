@@ -47,6 +47,27 @@ func (w *world) allowMigration(vm string) {
 	w.commit(persistence.Commit{Actor: persistence.ActorRef{Kind: persistence.ActorVM, ID: string(k.VM.ID)}, Epoch: st.Epoch, Seq: st.Seq, VM: &st.VM})
 }
 
+// allowStorageMigration gives the cluster HA and the storage class bulk.
+func (w *world) allowStorageMigration(vm string) {
+	w.enableFormats(hcp.FormatStorageMigration)
+	for _, c := range []hcp.Capability{hcp.CapMigrateDisk, hcp.CapMigrateVolumes, hcp.CapHA} {
+		w.cluster.Info.Capabilities[c] = hcp.CapabilityState{Supported: true}
+	}
+	w.cluster.Options = map[string]string{hcp.OptionStorageClass + "bulk": "nfs"}
+	w.allowMigration(vm)
+}
+
+// Without its storage class, the request would migrate the VM to another host.
+func TestAnEmptyStorageClassIsRefused(t *testing.T) {
+	t.Parallel()
+	w := newWorld(t)
+	path := "/v1/ops/vms/" + string(w.created("web").ResourceID) + "/migrate"
+	w.allowStorageMigration("web")
+	if r := w.do("POST", path, w.ops, `{"storage_class":""}`); r.status != 400 {
+		t.Errorf("got %d %s", r.status, r.body)
+	}
+}
+
 func TestMigrationIsCheckedBeforeAJobExists(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t)

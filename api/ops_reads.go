@@ -8,6 +8,7 @@ import (
 func opsVMView(k hcp.Known) v1.OpsVM {
 	v := v1.OpsVM{VMView: k.View(), Org: k.VM.Org, Cluster: k.VM.Cluster, Pool: k.VM.Pool, ProviderName: k.VM.ProviderName, ProviderRef: k.VM.Ref}
 	v.Host, v.Move = k.CurrentHost(), pendingMove(k.VM)
+	v.HA = k.Observed != nil && k.Observed.HAManaged
 	if !k.VM.DeletedAt.IsZero() {
 		at := k.VM.DeletedAt
 		v.DeletedAt = &at

@@ -40,6 +40,8 @@ func (w *world) validBody(r api.Route) any {
 		"project_volumes.attach": `{"vm":"` + cmp.Or(string(w.volume.VM), "web") + `"}`, "project_volumes.grow": `{"size_gib":2}`,
 		"nics.add":                `{"network":"front"}`,
 		"vms.set_security_groups": `{"security_groups":[]}`,
+		"ops.vms.set_ha":          `{"enabled":true}`,
+		"ops.volumes.migrate":     `{"storage_class":"bulk"}`,
 		"ops.vms.migrate":         `{}`,
 		"ops.gpu_pools.create":    `{"name":"fresh"}`, "ops.gpu_pools.add": gpuDevices, "ops.gpu_pools.remove": gpuDevices,
 		"ops.providers.add": `{"name":"fresh","driver":"sim-dns"}`, "ops.providers.update": `{"options":{"mtu":"1400"}}`,

@@ -25,6 +25,9 @@ func (w *world) gives(r api.Route, vm string) {
 	if r.ID == "ops.vms.migrate" || strings.HasPrefix(r.ID, "ops.hosts.") {
 		w.allowMigration(vm)
 	}
+	if r.ID == "ops.vms.set_ha" || r.ID == "ops.volumes.migrate" {
+		w.allowStorageMigration(vm)
+	}
 	if strings.HasPrefix(r.ID, "ops.backups.") {
 		w.allowRepository()
 	}

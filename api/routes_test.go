@@ -45,6 +45,9 @@ func (w *world) concrete(r api.Route, project, vm, job string) string {
 	if strings.HasPrefix(r.Path, "/v1/projects/{project}/volumes/") && w.volume.ID != "" { // Many VMs have a volume "data".
 		values["volume"] = string(w.volume.ID)
 	}
+	if r.ID == "ops.volumes.migrate" && w.volume.ID != "" {
+		values["volume"] = string(w.volume.ID)
+	}
 	if r.ID == "project_volumes.update" {
 		values["volume"] = "independent"
 	}

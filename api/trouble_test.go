@@ -32,6 +32,7 @@ func TestWithoutTheBusReadsGoOnAndCommandsSayWhenToComeBack(t *testing.T) {
 	w.allowImages()
 	w.gives(api.Route{Path: "{snapshot}{volume}"}, "web")
 	w.allowNICs("web")
+	w.allowStorageMigration("web")
 	w.allowMove("web")
 	w.allowGPUs()
 	w.allowSubnets()

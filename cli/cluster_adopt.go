@@ -191,6 +191,9 @@ func (a *app) opsMutateOne(ctx context.Context, o *client.Ops, subject about, w 
 	if f := a.jobFailure(m.Job); f != nil {
 		return m, f
 	}
+	if !hcp.IsID(hcp.KindVM, string(m.ResourceID)) {
+		return m, nil
+	}
 	if v, err := o.GetVM(ctx, string(m.ResourceID)); err == nil {
 		m.Resource = v.VMView
 	} else {

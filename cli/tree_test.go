@@ -161,7 +161,12 @@ var commandArgs = withKindArgs(map[string][]string{
 	"cluster adopt-volume": {"lab", "vol_0193a5b2c4d87e0f9a1b2c3d4e5f6071", "--project", "demo", "--name", "data", "--zone", "local", "--yes"},
 
 	"cluster maintenance": {"lab", "on"}, "cluster orphans": {"lab"}, "cluster adopt": {"lab", "104", "--project", "demo", "--name", "web-1", "--zone", "local", "--yes"},
-	"vm migrate":  {"web-1"},
+	"vm migrate": {"web-1"},
+
+	"vm ha enable":   {"web-1"},
+	"vm ha disable":  {"web-1"},
+	"volume migrate": {"data", "--project", "demo", "--storage-class", "bulk"},
+
 	"vm unmanage": {"web-1", "--reason", "moves", "--yes"}, "cluster delete": {"lab", "--yes"},
 	"org list": {}, "org get": {"acme"}, "org create": {"acme"}, "org delete": {"acme", "--yes"},
 	"project list": {}, "project get": {"demo"}, "project create": {"demo", "--org", "acme"}, "project delete": {"demo", "--yes"},

@@ -18,6 +18,7 @@ func (a *app) vmCommands() *cobra.Command {
 		a.vmCreate(), a.vmClone(), a.vmRebuild(), a.vmList(), a.vmGet(), a.vmDescribe(), a.vmUpdate(), a.vmEdit(), a.vmDelete(), a.vmRestore(),
 		a.vmRestoreInPlace(),
 		a.isoCommands(), a.vmCapture(),
+		a.vmHA(),
 		a.vmStart(), a.vmStop(), a.vmReboot(), a.vmConsole(), a.vmSSH(), a.vmLogs(), a.nicCommands(), a.vmSecurityGroups(), a.vmPause(), a.vmSuspend(), a.vmResume(), a.vmResize(), a.vmMigrate(), a.snapshotCommands(), a.vmRecover(), a.vmRefresh(), a.vmWait(), a.vmExplain(), a.vmHistory(), a.vmMetrics(), a.vmMove(), a.vmUnmanage())
 }
 
@@ -226,6 +227,9 @@ func opsVMDetails(a *app, v v1.OpsVM) [][2]string {
 	d := [][2]string{{"Org", a.nameAndID(string(v.Org))}, {"Cluster", a.nameAndID(string(v.Cluster))}, {"Pool", v.Pool}, {"Provider name", v.ProviderName}}
 	if v.ProviderRef != nil {
 		d = append(d, [2]string{"Provider ID", v.ProviderRef.ID}, [2]string{"Host", v.Host})
+	}
+	if v.HA {
+		d = append(d, [2]string{"High availability", "on"})
 	}
 	return append(d, moveDetails(a, v.Move)...)
 }

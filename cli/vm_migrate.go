@@ -12,15 +12,19 @@ import (
 
 func (a *app) vmMigrate() *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "migrate VM", Short: "Migrate a VM to another host of its cluster (operators)", Args: a.wantArgs(1, 1, "VM"),
+		Use: "migrate VM", Short: "Migrate a VM to another host or storage class (operators)", Args: a.wantArgs(1, 1, "VM"),
 		Long: "Migrate a VM with its local disks to another host of its cluster. A running VM keeps running, and a stopped one stays stopped. " +
-			"HCP chooses a host that has enough capacity, is not cordoned and satisfies the VM's placement group. Open consoles are disconnected.",
+			"HCP chooses a host that has enough capacity, is not cordoned and satisfies the VM's placement group. Open consoles are disconnected.\n\n" +
+			"With --storage-class, the VM stays on its host, and its boot disk goes to the pool of that class. " +
+			"A linked clone becomes a full copy. Data volumes stay where they are; see hcpctl volume migrate.",
 		Example: examples(example{"Let HCP choose the host", "vm migrate web-1 --project demo"},
+			example{"Put the boot disk on shared storage", "vm migrate web-1 --project demo --storage-class shared"},
 			example{"Check whether a host can take the VM", "vm migrate vm_0193a5b2c4d87e0f9a1b2c3d4e5f6071 --to-host host-2 --dry-run"}),
 		ValidArgsFunction: a.completeOne(a.vmNames),
 	}
 	var in v1.MigrateVM
 	cmd.Flags().StringVar(&in.ToHost, "to-host", "", "name of the target host (default: the best one)")
+	cmd.Flags().StringVar(&in.StorageClass, "storage-class", "", "migrate the boot disk to this storage class instead")
 	w := a.addWaitFlags(cmd)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		if err := w.check(); err != nil {
@@ -54,6 +58,9 @@ func (a *app) showMigration(plan hcp.MigrationPlan) error {
 		mode = "live"
 	}
 	details := [][2]string{{"VM", string(plan.VM)}, {"From host", plan.From}, {"To host", plan.To}, {"Mode", mode}}
+	if plan.StorageClass != "" {
+		details = [][2]string{{"VM", string(plan.VM)}, {"Host", plan.From}, {"To storage class", plan.StorageClass}, {"Mode", mode}}
+	}
 	for _, r := range plan.Rejected {
 		details = append(details, [2]string{"Rejected", r.Host + ": " + r.Message})
 	}

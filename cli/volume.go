@@ -22,7 +22,7 @@ var volumeListing = listing[hcp.VolumeView]{
 		{head: "AGE", cell: func(a *app, v hcp.VolumeView) string { return a.when(v.CreatedAt) }},
 		{head: "INDEPENDENT", isWide: true, cell: func(_ *app, v hcp.VolumeView) string { return yesNo(v.Independent) }},
 		{head: "ZONE", isWide: true, cell: func(_ *app, v hcp.VolumeView) string { return v.Zone }},
-		{head: "CLASS", isWide: true, cell: func(_ *app, v hcp.VolumeView) string { return v.StorageClass }},
+		{head: "CLASS", isWide: true, cell: func(_ *app, v hcp.VolumeView) string { return v.CurrentClass() }},
 		{head: "ID", isWide: true, keep: true, cell: func(_ *app, v hcp.VolumeView) string { return string(v.ID) }},
 	},
 }
@@ -70,7 +70,8 @@ func volumeText(all []hcp.VolumeView) string {
 
 func (a *app) volumeCommands() *cobra.Command {
 	return a.group("volume", "Manage data volumes",
-		a.volumeCreate(), a.volumeList(), a.volumeGet(), a.volumeUpdate(), a.volumeAttach(), a.volumeDetach(), a.volumeGrow(), a.volumeDelete())
+		a.volumeCreate(), a.volumeList(), a.volumeGet(), a.volumeUpdate(), a.volumeAttach(), a.volumeDetach(), a.volumeGrow(), a.volumeDelete(),
+		a.volumeMigrate())
 }
 
 func (a *app) volumeList() *cobra.Command {

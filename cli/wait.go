@@ -198,7 +198,9 @@ var notDone = map[hcp.JobKind]string{
 	v1.JobDrain:           "was not drained",
 	hcp.JobDeleteSnapshot: "snapshot was not deleted", hcp.JobMigrate: "was not migrated",
 	hcp.JobAddNIC: "NIC was not added", hcp.JobRemoveNIC: "NIC was not removed", hcp.JobSetSecurityGroups: "security groups are not yet in force",
-	hcp.JobPause: "was not paused", hcp.JobSuspend: "was not suspended", hcp.JobResume: "was not resumed",
+	hcp.JobMigrateDisk: "disk was not migrated", hcp.JobMigrateVolume: "volume was not migrated", hcp.JobSetHA: "HA setting was not changed",
+	hcp.JobMigrateIndependentVolume: "was not migrated",
+	hcp.JobPause:                    "was not paused", hcp.JobSuspend: "was not suspended", hcp.JobResume: "was not resumed",
 }
 
 func residueText(residue []hcp.ResidueView) string {

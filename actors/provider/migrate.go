@@ -15,7 +15,8 @@ import (
 // migrationsPerHost is how many migrations may leave one host at a time. They share its network link.
 const migrationsPerHost = 2
 
-// checkMigration asks the driver whether the VM can migrate to a host. A refusal says in its message what prevents that.
+// checkMigration asks the driver whether the VM can migrate to a host, or its disks to a pool. The refusal of a host
+// says in its message what prevents that.
 func (a *Actor) checkMigration(m Ask) {
 	if a.driver == nil {
 		m.Reply(refuse(a.notOpen()))
@@ -31,9 +32,17 @@ func (a *Actor) checkMigration(m Ask) {
 			m.Reply(refuse(err))
 			return
 		}
-		switch err := d.CheckMigration(drivers.WithVolumesOf(ctx, k.VM), cmd.VM, *cmd.Machine, cmd.Migrate.To.Host); {
+		ctx = drivers.WithVolumesOf(ctx, k.VM)
+		if cmd.Storage != nil {
+			err = d.CheckDiskMigration(ctx, cmd.VM, *cmd.Machine, cmd.Storage.Pool)
+		} else {
+			err = d.CheckMigration(ctx, cmd.VM, *cmd.Machine, cmd.Migrate.To.Host)
+		}
+		switch {
 		case err == nil:
 			m.Reply(hcp.Answer{Status: http.StatusOK, Body: []byte("{}")})
+		case cmd.Storage != nil:
+			m.Reply(refuse(err))
 		case hcp.AsError(err).Reason == drivers.ReasonCannotMigrate, drivers.IsLocal(err), hcp.IsCode(err, hcp.CodeNoCapacity):
 			e := hcp.AsError(err)
 			m.Reply(refuse(hcp.Errorf(hcp.CodeConflict, drivers.ReasonCannotMigrate, "%v", cmp.Or(e.Err, errors.New(e.Message)))))

@@ -1,6 +1,9 @@
 package provider
 
 import (
+	"maps"
+	"slices"
+
 	"github.com/lotuscloud/hcp/drivers"
 	"github.com/lotuscloud/hcp/internal/verify"
 )
@@ -29,6 +32,7 @@ func (a *Actor) verify(m Ask) {
 			Job:        m.Command.Job,
 			Driver:     s.Driver,
 			Cordoned:   s.Cordoned,
+			ClassPools: slices.Sorted(maps.Values(a.cluster.StorageClasses())),
 			Settle:     s.Info.SettleTime,
 			Copy:       deps.Copier.Copy,
 			Clock:      deps.Clock,

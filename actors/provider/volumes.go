@@ -8,6 +8,7 @@ import (
 
 	"github.com/lotuscloud/hcp/domain/hcp"
 	"github.com/lotuscloud/hcp/drivers"
+	"github.com/lotuscloud/hcp/internal/volumemigration"
 	"github.com/lotuscloud/hcp/persistence"
 )
 
@@ -92,6 +93,17 @@ func (r volumeRound) run(ctx context.Context) (p hcp.VolumeProgress, err error) 
 		return p, err
 	case hcp.VolumeSave, hcp.VolumeLoad:
 		return r.transfer()
+	case hcp.VolumePlanCopy:
+		want := drivers.VolumePlacement{Pool: r.Pool, Near: r.Near}
+		return locatedAt(volumemigration.Plan(ctx, r.f, r.Volume, want))
+	case hcp.VolumeRecover:
+		return locatedAt(volumemigration.Recover(ctx, r.f, r.Volume))
+	case hcp.VolumeCopyTo:
+		task, err = volumemigration.Copy(ctx, r.f, r.token, r.Volume)
+		p.IsDone = task.Note == drivers.NoteAlreadyThere
+	case hcp.VolumeRemoveLeftover:
+		task, err = volumemigration.RemoveLeftover(ctx, r.f, r.token, r.Volume)
+		p.IsDone = task.Note == drivers.NoteAlreadyAbsent
 	case hcp.VolumeMake:
 		task, err = r.make(ctx)
 		p.IsDone = task.Note == drivers.NoteAlreadyThere
@@ -108,6 +120,10 @@ func (r volumeRound) run(ctx context.Context) (p hcp.VolumeProgress, err error) 
 		p.Task = &task.Ref
 	}
 	return p, err
+}
+
+func locatedAt(v hcp.StoredVolume, err error) (hcp.VolumeProgress, error) {
+	return hcp.VolumeProgress{IsDone: true, Storage: v.Storage, Leftover: v.Leftover}, err
 }
 
 func (r volumeRound) place(ctx context.Context) (string, error) {
@@ -142,5 +158,6 @@ func (r volumeRound) find(ctx context.Context, v hcp.StoredVolume, isUnwanted bo
 }
 
 func withRecord(ctx context.Context, v hcp.StoredVolume, isUnwanted bool) context.Context {
-	return drivers.WithVolumeRecords(ctx, []drivers.VolumeRecord{{Name: v.Name, Storage: v.Storage, IsUnwanted: isUnwanted}})
+	record := drivers.VolumeRecord{Name: v.Name, Storage: v.Storage, Leftover: v.Leftover, IsUnwanted: isUnwanted}
+	return drivers.WithVolumeRecords(ctx, []drivers.VolumeRecord{record})
 }

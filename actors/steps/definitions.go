@@ -77,6 +77,7 @@ func Definitions() map[hcp.JobKind]saga.Definition {
 	all = append(all, isoJobs()...)
 	all = append(all, captureJob(), securityGroupJob(), backupJob(), restoreBackupJob(), restoreInPlaceJob())
 	all = append(all, volumeJobs()...)
+	all = append(all, migrateDiskJob(), migrateVolumeJob(), setHAJob())
 	all = append(all, nicJobs()...)
 	all = append(all, moveJobs()...)
 	byKind := make(map[hcp.JobKind]saga.Definition, len(all))

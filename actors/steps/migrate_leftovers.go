@@ -2,6 +2,7 @@ package steps
 
 import (
 	"context"
+	"slices"
 
 	"github.com/lotuscloud/hcp/actors/saga"
 	"github.com/lotuscloud/hcp/domain/hcp"
@@ -24,4 +25,30 @@ func namingLeftovers(action saga.Action) saga.Action {
 		}
 		return res
 	}
+}
+
+// addingLeftovers wraps an action whose driver reports each file once, and adds the files to the job's residue.
+func addingLeftovers(action saga.Action) saga.Action {
+	return func(ctx context.Context, in saga.Input) saga.Result {
+		var left []string
+		res := action(drivers.WithKeptDisks(ctx, func(files []string) error {
+			left = append(left, files...)
+			return nil
+		}), in)
+		res.Change.Residue = unreported(in, left)
+		if res.Outcome == saga.Again && len(res.Change.Residue) > 0 {
+			res.Outcome, res.Task = saga.Journal, in.Step.Task
+		}
+		return res
+	}
+}
+
+// unreported returns the residue for those files that the job does not name yet.
+func unreported(in saga.Input, files []string) (added []hcp.Residue) {
+	for _, file := range files {
+		if r := diskResidue(in.VM, file); !slices.Contains(in.Job.Residue, r) && !slices.Contains(added, r) {
+			added = append(added, r)
+		}
+	}
+	return added
 }

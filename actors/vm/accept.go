@@ -34,7 +34,7 @@ func (c *Core) Accept(st State, cmd hcp.Command, now time.Time) (Decision, error
 		(st.VM.Counterpart == nil || cmd.Verb != hcp.VerbConfirmMove && cmd.Verb != hcp.VerbReconcileMove) {
 		return Decision{}, hcp.NotFound("VM")
 	}
-	if err := t.checkOperatorJob(cmd); err != nil {
+	if err := t.CheckOperatorJob(cmd); err != nil {
 		return Decision{}, err
 	}
 	if err := t.checkUnmoved(cmd.Verb); err != nil {
@@ -48,6 +48,10 @@ func (c *Core) Accept(st State, cmd hcp.Command, now time.Time) (Decision, error
 		return t.acceptMoveJob(cmd, hcp.JobKind(cmd.Verb))
 	case hcp.VerbMigrate:
 		return t.acceptMigrate(cmd)
+	case hcp.VerbMigrateDisk, hcp.VerbMigrateVolume:
+		return t.acceptStorageMigration(cmd)
+	case hcp.VerbSetHA:
+		return t.acceptSetHA(cmd)
 	case hcp.VerbDelete:
 		return t.acceptDelete(cmd)
 	case hcp.VerbHoldForClone:

@@ -50,6 +50,7 @@ func (t *turn) apply(job *hcp.Job, r *saga.StepResult, isUndo bool) {
 	}
 	if o := r.Change.Observed; o != nil && o.Marked(job.VM) {
 		t.noteObservation(*o)
+		t.isSeenUnderHA = o.HAManaged
 	}
 	if r.Trail != "" {
 		t.Trail(job, "%s", r.Trail)

@@ -91,6 +91,9 @@ type turn struct {
 	isLeft   bool            // a machine may go on that is nobody's VM any more
 	foundOn  string          // the host on which a migration has just seen the VM
 
+	isDiskMigrated bool // a rollback has just found the disks in the pool of its migration
+	isSeenUnderHA  bool // a step has just seen the VM under the hypervisor's high availability
+
 	oldHead       *hcp.Job // the job that was running when the turn began
 	isUnreachable bool     // the VM's power state is only the last known one
 }

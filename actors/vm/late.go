@@ -21,7 +21,8 @@ const lateCallRetention = 30 * 24 * time.Hour
 func tracksLateCalls(kind hcp.JobKind) bool {
 	return !slices.Contains([]hcp.JobKind{hcp.JobCreate, hcp.JobDelete, hcp.JobCleanup, hcp.JobAdopt, hcp.JobUnmanage,
 		hcp.JobRefresh, hcp.JobDeleteSnapshot, hcp.JobAddNIC, hcp.JobRemoveNIC, hcp.JobClone, hcp.JobHoldForClone, hcp.JobRebuild, hcp.JobCapture,
-		hcp.JobSetSecurityGroups, hcp.JobBackup, hcp.JobRestoreBackup, hcp.JobRestoreInPlace}, kind) &&
+		hcp.JobSetSecurityGroups, hcp.JobBackup, hcp.JobRestoreBackup, hcp.JobRestoreInPlace,
+		hcp.JobMigrateDisk, hcp.JobMigrateVolume, hcp.JobSetHA}, kind) &&
 		!isISOJob(kind) // A driver cannot report what is in the drive.
 }
 

@@ -5,6 +5,7 @@ import (
 
 	"github.com/lotuscloud/hcp/actors/saga"
 	"github.com/lotuscloud/hcp/domain/hcp"
+	"github.com/lotuscloud/hcp/drivers"
 	"github.com/lotuscloud/hcp/persistence"
 )
 
@@ -13,11 +14,10 @@ func (t *turn) acceptMigrate(cmd hcp.Command) (Decision, error) {
 	vm, plan := &t.vm, cmd.Migrate
 	if i := slices.IndexFunc(t.Jobs, func(j hcp.Job) bool { return j.Kind.IsForOperators() }); i >= 0 {
 		job := &t.Jobs[i]
-		if job.Kind == hcp.JobMigrate && job.Cancel == nil && job.Phase == hcp.PhaseForward && job.Params.Migrate.To.Host == plan.To.Host {
+		if job.Kind == hcp.JobMigrate && goesOn(job) && job.Params.Migrate.To.Host == plan.To.Host {
 			return t.joined(cmd, job)
 		}
-		return Decision{}, hcp.Errorf(hcp.CodeConflict, "job_running", "the VM already has an active %s job", job.Kind.Word()).
-			WithHint("wait for the job, or cancel it").WithDetail("job_id", string(job.ID))
+		return Decision{}, hasActiveJob(job)
 	}
 	if err := vm.CheckMigratable(); err != nil {
 		return Decision{}, err
@@ -32,31 +32,15 @@ func (t *turn) acceptMigrate(cmd hcp.Command) (Decision, error) {
 	return t.accepted(cmd, t.enqueue(hcp.JobMigrate, hcp.JobParams{Migrate: plan}))
 }
 
-// checkOperatorJob refuses a tenant's request that would end or repeat an operator's job.
-func (t *turn) checkOperatorJob(cmd hcp.Command) error {
-	job := t.Last
-	switch cmd.Verb {
-	case hcp.VerbCancel:
-		job = t.Find(cmd.Job)
-	case hcp.VerbRecover:
-		job = t.Head()
-	case hcp.VerbRetry, hcp.VerbRetryUndo:
-		if job != nil && job.ID != cmd.Job {
-			return nil
-		}
-	default:
-		return nil
-	}
-	if job == nil || !job.Kind.IsForOperators() || cmd.Call.Scope != hcp.ScopeTenant {
-		return nil
-	}
-	return hcp.Errorf(hcp.CodeConflict, "operator_job", "only an operator can cancel or retry a %s job", job.Kind.Word()).
-		WithHint("wait for the job, or ask the operator")
+func hasActiveJob(job *hcp.Job) error {
+	return hcp.Errorf(hcp.CodeConflict, "job_running", "the VM already has an active %s job", job.Kind.Word()).
+		WithHint("wait for the job, or cancel it").WithDetail("job_id", string(job.ID))
 }
 
 // applyMigration records what a migration's step or rollback found out about the VM's host.
 func (t *turn) applyMigration(job *hcp.Job, r *saga.StepResult, isUndo bool) {
 	ref, vm := r.Change.Ref, &t.vm
+	t.isDiskMigrated = job.Kind == hcp.JobMigrateDisk && isUndo && r.Note == drivers.NoteAlreadyThere
 	if job.Kind != hcp.JobMigrate {
 		return
 	}
@@ -87,9 +71,9 @@ func (t *turn) isOnTarget(job *hcp.Job) bool {
 	return job.Kind == hcp.JobMigrate && t.foundOn == job.Params.Migrate.To.Host
 }
 
-// finishMigrated lets a migration succeed whose rollback found the VM unharmed on the target.
+// finishMigrated lets a migration succeed whose rollback found the VM unharmed on the target, or its disks there.
 func (t *turn) finishMigrated(job *hcp.Job) (isFinished bool) {
-	if !t.isOnTarget(job) || t.old.Power == hcp.PowerRunning && t.vm.Power != hcp.PowerRunning {
+	if !t.isOnTarget(job) && !t.isDiskMigrated || t.old.Power == hcp.PowerRunning && t.vm.Power != hcp.PowerRunning {
 		return false
 	}
 	step := job.Current()

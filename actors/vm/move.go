@@ -121,6 +121,7 @@ func (t *turn) checkUnmoved(verb hcp.Verb) error {
 	_, isVolumeVerb := volumeJobs[verb]
 	isLost := isVolumeVerb || verb == hcp.VerbResize || verb == hcp.VerbSnapshot || verb == hcp.VerbRevert || hcp.JobKind(verb).ChangesNIC()
 	isLost = isLost || verb == hcp.VerbInsertISO || verb == hcp.VerbCapture
+	isLost = isLost || verb == hcp.VerbMigrateDisk || verb == hcp.VerbMigrateVolume || verb == hcp.VerbSetHA
 	isMoving := slices.ContainsFunc(t.Jobs, func(j hcp.Job) bool { return j.Kind == hcp.JobMove || j.Kind == hcp.JobRollBackMove })
 	if isLost && (c.IsSource || isMoving) || verb == hcp.VerbBackup && isMoving || verb == hcp.VerbUnmanage {
 		return hcp.Errorf(hcp.CodeConflict, "move_unconfirmed", "this operation is not available until the operator has finished moving the VM").

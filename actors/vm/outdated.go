@@ -13,6 +13,7 @@ import (
 var lastDiscardingStep = map[hcp.JobKind]string{
 	hcp.JobRestoreInPlace: "verify", hcp.JobRevert: "revert", hcp.JobRebuild: "delete", hcp.JobRollBackMove: "delete_volumes",
 	hcp.JobConfirmMove: "delete_volumes", hcp.JobDeleteVolume: "delete", hcp.JobDeleteSnapshot: "delete",
+	hcp.JobMigrateVolume: "delete_source",
 }
 
 func isOutdated(job *hcp.Job) bool { return engine.IsOutdated(job.Error) }
@@ -58,6 +59,8 @@ func (w *worker) checkCurrent(ctx context.Context) saga.Result {
 		return w.checkMoveUnfinished(ctx)
 	case w.job.Kind == hcp.JobRestoreInPlace:
 		found, err = findInterruptedRestore(ctx, w.input(w.run.Step, saga.Change{}))
+	case w.job.Kind == hcp.JobMigrateVolume:
+		found, err = findMigratedVolume(ctx, w.input(w.run.Step, saga.Change{}))
 	case w.job.Kind.Creates():
 		found, err = findCreatedVM(ctx, w.input(w.run.Step, saga.Change{}))
 	}
@@ -88,7 +91,7 @@ func (t *turn) endOutdated(run Run, results []saga.StepResult) (isEnded bool) {
 	}
 	t.apply(job, &results[0], run.Undo)
 	t.Running, job.Error = nil, results[0].Err.Fault()
-	if job.Kind == hcp.JobMove || isKeptByOutdated(job, &t.vm) {
+	if job.Kind == hcp.JobMove || job.Kind == hcp.JobMigrateVolume && t.vm.Ref != nil || isKeptByOutdated(job, &t.vm) {
 		t.enqueue(hcp.JobRefresh, hcp.JobParams{})
 	}
 	t.EndOutdated(results[0].Err)

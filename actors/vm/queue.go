@@ -55,6 +55,7 @@ func (t *turn) isMade() {
 func (t *turn) Skip(job *hcp.Job) (reason string) {
 	switch {
 	case job.Kind == hcp.JobDeleteVolume, job.Kind == hcp.JobConfirmMove, t.isLeftBehind(job.Kind, job.Params.Volume):
+	case job.Kind == hcp.JobMigrateVolume && !job.Params.AttachVolume && t.vm.VolumeAt(job.Params.Volume) >= 0:
 	case t.vm.Lifecycle == hcp.LifecycleDeleted:
 		return "deleted"
 	case t.vm.Lifecycle == hcp.LifecycleError && job.Kind != hcp.JobDelete && job.Kind != hcp.JobUnmanage:
@@ -79,6 +80,7 @@ func (t *turn) Ending(job *hcp.Job) {
 	t.settleNIC(job)
 	t.settleBin(job)
 	t.settleMigration(job)
+	t.settleStorageMigration(job)
 	if !isOutdated(job) {
 		t.settleLateCalls(job)
 	}
@@ -91,6 +93,7 @@ func (t *turn) Ran(job *hcp.Job) {
 	t.noteJobShapes(job)
 	t.vm.LastJob = engine.Summary(job)
 	t.resolve(job)
+	t.restoreHA(job)
 	if job.Kind == hcp.JobDelete && t.vm.Lifecycle == hcp.LifecycleDeleted && t.vm.Counterpart != nil {
 		t.deleteCounterpart(hcp.JobTriggerDeleted)
 	}

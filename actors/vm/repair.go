@@ -93,6 +93,11 @@ func (t *turn) askAgain(cmd hcp.Command, last *hcp.Job) (Decision, error) {
 	case hcp.JobAdopt:
 		return Decision{}, hcp.Errorf(hcp.CodeConflict, "not_retryable", "an adoption cannot be retried").
 			WithHint("retry its rollback, then adopt the VM again")
+	case hcp.JobSetHA:
+		cmd.Enable = last.Params.HA
+		return t.acceptSetHA(cmd)
+	case hcp.JobMigrateDisk, hcp.JobMigrateVolume:
+		return Decision{}, hcp.Errorf(hcp.CodeConflict, "not_retryable", "a migration cannot be retried").WithHint("migrate the disk again")
 	case hcp.JobMigrate:
 		return Decision{}, hcp.Errorf(hcp.CodeConflict, "not_retryable", "a migration cannot be retried").WithHint("migrate the VM again")
 	case hcp.JobCleanup:

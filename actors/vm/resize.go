@@ -162,7 +162,7 @@ func isOpen(job *hcp.Job) bool {
 // given up: no person is needed, its tenant can ask anew.
 func leavesAVM(kind hcp.JobKind) bool {
 	return kind == hcp.JobResize || kind == hcp.JobRebuild || kind == hcp.JobSnapshot || isVolumeJob(kind) || kind.ChangesNIC() ||
-		isISOJob(kind) || kind == hcp.JobCapture || kind == hcp.JobBackup
+		isISOJob(kind) || kind == hcp.JobCapture || kind == hcp.JobBackup || kind == hcp.JobMigrateDisk || kind == hcp.JobMigrateVolume
 }
 
 // shaped notes how the machine was before a job that changes its sizes: what was seen of

@@ -100,7 +100,7 @@ func (t *turn) acceptRestore(cmd hcp.Command) (Decision, error) {
 	switch {
 	case vm.Lifecycle != hcp.LifecycleBinned:
 		return Decision{}, hcp.Errorf(hcp.CodeConflict, "not_binned", "the VM is not in the recycle bin").WithHint("no action is needed")
-	case len(t.Jobs) == 1 && t.Jobs[0].Kind == hcp.JobMigrate:
+	case len(t.Jobs) == 1 && (t.Jobs[0].Kind.IsMigration() || t.Jobs[0].Kind == hcp.JobSetHA):
 		t.KeepRunning()
 	case len(t.Jobs) > 0:
 		return Decision{}, hcp.Errorf(hcp.CodeConflict, "job_running", "the VM is still being moved to the recycle bin").WithHint("wait for the job, or cancel it")

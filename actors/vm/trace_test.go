@@ -53,6 +53,8 @@ func beginJob(t *testing.T, c *Core, kind hcp.JobKind) Decision {
 		cmd.Verb, cmd.Delete = hcp.VerbDelete, &hcp.DeleteVM{Retention: time.Hour}
 	case hcp.JobAttachVolume, hcp.JobDeleteVolume:
 		st.VM.Volumes[0].State = hcp.VolumeDetached
+	case hcp.JobMigrateDisk, hcp.JobMigrateVolume:
+		st.VM.Power, st.VM.Snapshots, cmd.Storage = hcp.PowerStopped, nil, &hcp.StorageMigration{Class: "bulk", Pool: "nfs"}
 	case hcp.JobMigrate:
 		cmd.Migrate = &hcp.MigrateVM{From: "a", To: hcp.Seat{Host: "b"}}
 	case hcp.JobMove:

@@ -33,7 +33,7 @@ func (t *turn) borrow(job hcp.JobKind, change *hcp.VolumeWish) error {
 			return err
 		}
 		vm.Volumes = append(vm.Volumes, hcp.Volume{ID: change.ID, Name: change.Name, SizeGiB: change.SizeGiB, State: hcp.VolumeDetached,
-			CreatedAt: change.Loan.CreatedAt, Home: change.Loan.Home, BorrowedAt: t.Now})
+			CreatedAt: change.Loan.CreatedAt, Home: change.Loan.Home, BorrowedAt: t.Now, Leftover: change.Loan.Leftover})
 		slices.SortFunc(vm.Volumes, func(a, b hcp.Volume) int { return cmp.Compare(a.ID, b.ID) })
 	}
 	loan := persistence.Loan{Volume: change.ID}
@@ -78,7 +78,8 @@ func (t *turn) isLeftBehind(job hcp.JobKind, id hcp.VolumeID) bool {
 
 // isForKeptVolume reports whether a deleted VM takes the command, because it is about a volume that the VM left.
 func (t *turn) isForKeptVolume(cmd hcp.Command) bool {
-	return slices.Contains([]hcp.Verb{hcp.VerbDeleteVolume, hcp.VerbReleaseVolume, hcp.VerbDisownVolume}, cmd.Verb) ||
+	return slices.Contains([]hcp.Verb{hcp.VerbDeleteVolume, hcp.VerbReleaseVolume, hcp.VerbDisownVolume, hcp.VerbMigrateVolume}, cmd.Verb) ||
+		cmd.Verb == hcp.VerbCancel && t.Find(cmd.Job) != nil && t.Find(cmd.Job).Kind == hcp.JobMigrateVolume ||
 		cmd.Volume != nil && t.isLeftBehind(hcp.JobKind(cmd.Verb), cmd.Volume.ID)
 }
 

@@ -29,6 +29,9 @@ func (t *turn) acceptVolume(cmd hcp.Command, kind hcp.JobKind) (Decision, error)
 	if _, err := t.admit(kind); err != nil && !t.isLeftBehind(kind, wish.ID) {
 		return Decision{}, err
 	}
+	if err := t.checkNotMigrating(wish.ID); err != nil {
+		return Decision{}, err
+	}
 	if err := t.borrow(kind, wish); err != nil {
 		return Decision{}, err
 	}

@@ -127,6 +127,7 @@ const (
 	OpsEndConsole  Action = "ops.console.end"
 	OpsRDPConsole  Action = "ops.console.rdp"
 	OpsVMMigrate   Action = "ops.vm.migrate"
+	OpsVMHA        Action = "ops.vm.ha"
 	OpsJobRead     Action = "ops.job.read"
 	OpsAuditRead   Action = "ops.audit.read"
 	OpsEventRead   Action = "ops.event.read"
@@ -201,7 +202,7 @@ func OpsActions() []Action {
 }
 
 // hostActions service hosts without interrupting a guest.
-func hostActions() []Action { return []Action{HostCordon, HostDrain, OpsVMMigrate} }
+func hostActions() []Action { return []Action{HostCordon, HostDrain, OpsVMMigrate, OpsVMHA} }
 
 // guestActions are what operators can do to the guests of tenants.
 func guestActions() []Action { return []Action{OpsVMStart, OpsVMStop, OpsVMMove, OpsVMEjectISO} }

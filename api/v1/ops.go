@@ -137,6 +137,7 @@ type OpsVM struct {
 	Host         string           `json:"host,omitempty"`
 	DeletedAt    *time.Time       `json:"deleted_at,omitempty"`
 	Move         *PendingMove     `json:"move,omitempty" doc:"Present until a move to another cluster is confirmed or rolled back"`
+	HA           bool             `json:"ha,omitempty" doc:"The VM was last seen under the hypervisor's own high availability"`
 }
 
 // OpsJob is an operator's sight of a job.

@@ -63,7 +63,7 @@ func JobKinds() []JobKind {
 		JobResize, JobSnapshot, JobRevert, JobDeleteSnapshot, JobPause, JobSuspend, JobResume, JobBin}, VolumeJobs(),
 		[]JobKind{JobMigrate, JobMove, JobConfirmMove, JobRollBackMove, JobReconcileMove}, []JobKind{JobAddNIC, JobRemoveNIC},
 		[]JobKind{JobClone, JobHoldForClone, JobRebuild}, []JobKind{JobInsertISO, JobEjectISO, JobCapture, JobSetSecurityGroups},
-		[]JobKind{JobBackup, JobRestoreBackup, JobRestoreInPlace})
+		[]JobKind{JobBackup, JobRestoreBackup, JobRestoreInPlace}, []JobKind{JobMigrateDisk, JobMigrateVolume, JobSetHA})
 }
 
 // Word is the verb alone: "create".

@@ -30,6 +30,8 @@ type MigrationPlan struct {
 	Sizes    Sizes            `json:"sizes"`
 	Group    PlacementGroupID `json:"placement_group_id,omitempty"`
 	Rejected []RejectedHost   `json:"rejected_hosts,omitempty" doc:"The hosts that cannot take the VM"`
+
+	StorageClass string `json:"storage_class,omitempty" doc:"Set if the boot disk would be migrated, and the VM would stay on its host"`
 }
 
 // RejectedHost says why a VM cannot migrate to a host.
@@ -145,5 +147,5 @@ func (v VM) CheckMigratable() error {
 
 // IsForOperators reports whether only operators may request, cancel or retry a job of this kind.
 func (k JobKind) IsForOperators() bool {
-	return k == JobMigrate || k.IsMove()
+	return k.IsMigration() || k.IsMove() || k == JobSetHA
 }

@@ -13,12 +13,18 @@ type RebuildVM struct {
 	Image ImagePin `json:"image"`
 	// HAManaged is set if the hypervisor's high availability protected the VM when the rebuild was requested.
 	HAManaged bool `json:"ha_managed,omitempty"`
+	// RestoresHA says that a JobSetHA follows the rebuild if the new VM differs from HAManaged.
+	RestoresHA bool `json:"restores_ha,omitempty"`
 }
 
 // warnings returns what the rebuild changes besides the boot disk.
 func (r *RebuildVM) warnings() []string {
 	if r == nil || !r.HAManaged {
 		return nil
+	}
+	if r.RestoresHA {
+		return []string{"the rebuild replaces the VM on its hypervisor, which ends its high availability (HA) there; " +
+			"a job of the VM then turns that on again, with the hypervisor's default settings"}
 	}
 	return []string{"the rebuild replaces the VM on its hypervisor, which can end its high availability (HA) there; " +
 		"ask the operator to check its HA settings afterwards"}

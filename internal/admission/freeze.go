@@ -66,6 +66,8 @@ func freezable(v hcp.Verb) (kind hcp.JobKind, is bool) {
 		return hcp.JobKind(v), true
 	case hcp.VerbMigrate, hcp.VerbSetSecurityGroups, hcp.VerbBackup, hcp.VerbRestoreInPlace:
 		return hcp.JobKind(v), true
+	case hcp.VerbMigrateDisk, hcp.VerbMigrateVolume, hcp.VerbSetHA:
+		return hcp.JobKind(v), true
 	case hcp.VerbMove, hcp.VerbConfirmMove, hcp.VerbRollBackMove:
 		return hcp.JobKind(v), true
 	case hcp.VerbRetry, hcp.VerbRetryUndo:

@@ -38,6 +38,7 @@ func (s *Service) RebuildVM(ctx context.Context, a *Attempt, k hcp.Known, in v1.
 		return answer, err
 	}
 	rebuild := hcp.RebuildVM{Image: vm.Image, HAManaged: k.Observed != nil && k.Observed.HAManaged}
+	rebuild.RestoresHA = k.Observed != nil && s.canSetHA(ctx, vm.Cluster)
 	return s.Send(ctx, a, hcp.Command{Verb: hcp.VerbRebuild, Cluster: vm.Cluster, VM: vm.ID, Rebuild: &rebuild})
 }
 

@@ -88,8 +88,9 @@ type Attempt struct {
 	Unknown bool   // The request may have been accepted.
 }
 
-// Submit implements resource.Submitter. The verbs of KindVM are create, start, stop, reboot, grow_volume, backup and delete.
-// The body of its delete can have the fields now and delete_volumes. Operators also have migrate; see hcp.MigrationOptions.
+// Submit implements resource.Submitter. The verbs of KindVM are create, start, stop, reboot, grow_volume,
+// migrate_volume, backup and delete. The body of its delete can have the fields now and delete_volumes.
+// Operators also have migrate; see hcp.MigrationOptions.
 func (s *Service) Submit(ctx context.Context, r resource.Request) (hcp.Answer, error) {
 	if r.Command != nil {
 		return s.Send(ctx, &Attempt{Request: r}, *r.Command)

@@ -10,6 +10,7 @@ import (
 	v1 "github.com/lotuscloud/hcp/api/v1"
 	"github.com/lotuscloud/hcp/domain/hcp"
 	"github.com/lotuscloud/hcp/internal/catalog"
+	"github.com/lotuscloud/hcp/internal/kinds/volumes"
 	"github.com/lotuscloud/hcp/internal/resource"
 )
 
@@ -73,6 +74,10 @@ func commandOf(a *Attempt) (cmd hcp.Command, err error) {
 	case hcp.VerbGrowVolume:
 		cmd.Volume = &hcp.VolumeWish{}
 		err = decode(a.Body, cmd.Volume)
+	case hcp.VerbMigrateVolume:
+		var in volumes.VMMigration
+		err = decode(a.Body, &in)
+		cmd.Volume, cmd.Storage = &hcp.VolumeWish{ID: in.Volume}, &in.To
 	case hcp.VerbBackup:
 		err = decode(a.Body, &cmd.Backup)
 	case hcp.VerbDelete:

@@ -50,7 +50,7 @@ func (s *Service) AttachVolume(ctx context.Context, a *Attempt, f volumes.Found,
 func (s *Service) lend(ctx context.Context, a *Attempt, f volumes.Found, to hcp.Known, generation int64) (hcp.Answer, error) {
 	r := f.Resource
 	cmd := hcp.Command{Verb: hcp.VerbAttachVolume, Cluster: to.VM.Cluster, VM: to.VM.ID, Volume: &hcp.VolumeWish{ID: f.ID, Name: r.Name, SizeGiB: f.SizeGiB(),
-		Loan: &hcp.VolumeLoan{Home: f.Disk.Home, Generation: generation, CreatedAt: r.CreatedAt}}}
+		Loan: f.Loan(generation)}}
 	a.Found, cmd.Shown = &to, cmp.Or(a.Shown, f.Shown())
 	return s.sendOrReplay(ctx, a, cmd)
 }

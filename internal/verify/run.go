@@ -30,6 +30,8 @@ type Config struct {
 	Job      hcp.JobID
 	Driver   drivers.Driver
 	Cordoned []string
+	// ClassPools are the pools of the cluster's storage classes.
+	ClassPools []string
 	// Settle is how long a create whose response was lost may take to show.
 	Settle time.Duration
 	Copy   func(ctx context.Context, r diskcopy.Request, progress func(percent int)) (string, error)

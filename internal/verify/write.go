@@ -31,7 +31,11 @@ func writeChecks() []check {
 		capability(hcp.CapCopyVolumes, (*lab).copyDetached, hcp.CapDisks),
 		capability(hcp.CapCopyAttachedVolumes, (*lab).copyAttached, hcp.CapDisks),
 		capability(hcp.CapPinHost, (*lab).pinHost),
+		// A class may be on shared storage, which lets the next two run.
+		capability(hcp.CapMigrateVolumes, (*lab).migrateVolume, hcp.CapDisks),
+		capability(hcp.CapMigrateDisk, (*lab).migrateDisk),
 		capability(hcp.CapMigrate, (*lab).migrate),
+		capability(hcp.CapHA, (*lab).setHA),
 		capability(hcp.CapNICs, (*lab).changeNICs),
 		capability(hcp.CapPause, (*lab).pause),
 		capability(hcp.CapSuspend, (*lab).suspend),
@@ -131,7 +135,8 @@ func (l *lab) createMain(ctx context.Context) error {
 	if err == nil {
 		err = l.readAllOf(ctx, l.main.id, l.main.ref)
 	}
-	if l.isReady = err == nil; err != nil {
+	l.isReady = err == nil
+	if err != nil {
 		l.broken = "the VM could not be created"
 	}
 	return err
@@ -163,7 +168,8 @@ func (l *lab) writePatterns(ctx context.Context) error {
 		return err
 	}
 	names := []string{drivers.BootDisk}
-	if l.note = target.VolumeBlocker; l.has(hcp.CapDisks) && target.VolumeBlocker == "" {
+	l.note = target.VolumeBlocker
+	if l.has(hcp.CapDisks) && target.VolumeBlocker == "" {
 		names = append(names, m.volume.name)
 	}
 	for _, name := range names {

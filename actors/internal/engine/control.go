@@ -158,3 +158,30 @@ func (t *Turn) Resolve(why func(*hcp.Job) string) {
 	}
 	t.Attention = remaining
 }
+
+// CheckOperatorJob refuses a tenant's request that would end or repeat an operator's job.
+func (t *Turn) CheckOperatorJob(cmd hcp.Command) error {
+	job := t.Last
+	switch cmd.Verb {
+	case hcp.VerbCancel:
+		job = t.Find(cmd.Job)
+	case hcp.VerbRecover:
+		job = t.Head()
+	case hcp.VerbRetry, hcp.VerbRetryUndo:
+		if job != nil && job.ID != cmd.Job {
+			return nil
+		}
+	default:
+		return nil
+	}
+	if job == nil || !job.Kind.IsForOperators() || cmd.Call.Scope != hcp.ScopeTenant || isFromParent(cmd, job) {
+		return nil
+	}
+	return hcp.Errorf(hcp.CodeConflict, "operator_job", "only an operator can cancel or retry a %s job", job.Kind.Word()).
+		WithHint("wait for the job, or ask the operator")
+}
+
+// isFromParent reports whether a command comes from the job that requested this one.
+func isFromParent(cmd hcp.Command, job *hcp.Job) bool {
+	return cmd.Call.Parent != nil && job.Parent != nil && cmd.Call.Parent.ID == job.Parent.ID
+}

@@ -3,6 +3,7 @@ package lifecycle
 import (
 	"cmp"
 	"net/http"
+	"reflect"
 	"slices"
 
 	"github.com/lotuscloud/hcp/domain/hcp"
@@ -13,6 +14,9 @@ import (
 // accept decides about a command and renders its response. An error refuses it.
 func (t *turn) accept(cmd hcp.Command) error {
 	t.Call = cmd.Call
+	if err := t.CheckOperatorJob(cmd); err != nil {
+		return err
+	}
 	job, err := t.dispatch(cmd)
 	if err != nil {
 		return err
@@ -71,7 +75,8 @@ func (t *turn) change(cmd hcp.Command, retryOf *hcp.EarlierJob) (*hcp.Job, error
 		return nil, err
 	}
 	t.res = next
-	if job := t.Joinable(jobKind); job != nil {
+	params := hcp.JobParams{Storage: cmd.Storage}
+	if job := t.Joinable(jobKind); job != nil && reflect.DeepEqual(job.Params, params) {
 		t.Join(job)
 		return job, nil
 	}
@@ -88,7 +93,7 @@ func (t *turn) change(cmd hcp.Command, retryOf *hcp.EarlierJob) (*hcp.Job, error
 		}
 		t.res.State = hcp.ResourceUpdating
 	}
-	return t.enqueue(jobKind, retryOf), nil
+	return t.enqueue(jobKind, params, retryOf), nil
 }
 
 // checkState refuses a verb that the resource's state or its jobs do not allow. A delete is always allowed.
@@ -115,10 +120,10 @@ func (t *turn) checkState(job hcp.JobKind) error {
 	return t.CheckQueue(noun)
 }
 
-func (t *turn) enqueue(jobKind hcp.JobKind, retryOf *hcp.EarlierJob) *hcp.Job {
+func (t *turn) enqueue(jobKind hcp.JobKind, params hcp.JobParams, retryOf *hcp.EarlierJob) *hcp.Job {
 	r := &t.res
 	job := t.Enqueue(hcp.Job{Kind: jobKind, RetryOf: retryOf, VM: hcp.VMID(r.ID), VMName: r.Name, Cluster: resource.Shard(r.ID),
-		Org: r.Org, Project: r.Project, Owner: r.Owner})
+		Org: r.Org, Project: r.Project, Owner: r.Owner, Params: params})
 	if retryOf != nil { // Independent children are never undone, so only those that failed are submitted again.
 		job.Children = slices.DeleteFunc(slices.Clone(t.Last.Children), func(c hcp.Child) bool {
 			step, _ := stepOf(t.kind, t.Last, c)
@@ -150,10 +155,10 @@ func (t *turn) retry(cmd hcp.Command) (*hcp.Job, error) {
 	case resource.Update:
 		t.res.State = hcp.ResourceUpdating
 	default:
-		cmd.Verb, cmd.Force = hcp.Verb(jobKind), t.res.Forced
+		cmd.Verb, cmd.Force, cmd.Storage = hcp.Verb(jobKind), t.res.Forced, t.Last.Params.Storage
 		return t.change(cmd, retryOf)
 	}
-	return t.enqueue(jobKind, retryOf), nil
+	return t.enqueue(jobKind, t.Last.Params, retryOf), nil
 }
 
 // stepOf returns the step that submitted a child, and its state. They are zero for the deletes of a rollback.

@@ -80,7 +80,7 @@ func (w *World) checkVolumes(vm hcp.VM) (wrong []string) {
 	if len(all) > 0 {
 		wrong = append(wrong, fmt.Sprintf("%s: nobody knows of the volumes %+v", vm.ID.Short(), all))
 	}
-	return wrong
+	return append(wrong, w.checkMigratedVolumes(vm)...)
 }
 
 // isStoredFor reports whether a volume was created for the VM, or for its copy on the second cluster.

@@ -28,7 +28,7 @@ func Ways() []Way {
 			w.expect(w.Command(hcp.Command{Verb: v, VM: id, Stop: &hcp.StopVM{Mode: mode}}))
 		}
 	}
-	return slices.Concat(moveWays(), cloneWays(), backupWays(), isoWays(), []Way{
+	return slices.Concat(moveWays(), cloneWays(), backupWays(), isoWays(), storageWays(), []Way{
 		captureWay(), securityGroupWay(),
 		{hcp.JobCreate, "create", func(w *World) hcp.VMID { return w.NewVM("web").ID }, func(w *World, id hcp.VMID) {
 			w.expect(w.Command(CreateOf(w.asked[id], true)))

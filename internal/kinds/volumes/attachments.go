@@ -68,7 +68,7 @@ func unlistedVolumes(ctx context.Context, store persistence.Store, disks drivers
 	}
 	records := make([]drivers.VolumeRecord, len(free))
 	for i, f := range free {
-		records[i] = drivers.VolumeRecord{Name: string(f.ID), Home: f.Disk.Home, Storage: f.Disk.Storage}
+		records[i] = drivers.VolumeRecord{Name: string(f.ID), Home: f.Disk.Home, Storage: f.Disk.Storage, Leftover: f.Disk.Leftover}
 	}
 	seen, err := disks.Volumes(drivers.WithVolumeRecords(ctx, records), vm.ID, *vm.Ref)
 	if err != nil {
@@ -77,7 +77,7 @@ func unlistedVolumes(ctx context.Context, store persistence.Store, disks drivers
 	for _, f := range free {
 		if one, _ := named(seen, f.ID); one.IsAttached {
 			all = append(all, hcp.VolumeWish{ID: f.ID, Name: f.Resource.Name, SizeGiB: one.SizeGiB,
-				Loan: &hcp.VolumeLoan{Home: f.Disk.Home, Generation: f.Resource.Generation, CreatedAt: f.Resource.CreatedAt}})
+				Loan: f.Loan(f.Resource.Generation)})
 		}
 	}
 	return all, nil

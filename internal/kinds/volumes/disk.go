@@ -21,6 +21,8 @@ type Disk struct {
 	ZoneName string        `json:"zone_name"`
 	Class    string        `json:"class,omitempty"`
 	SizeGiB  int           `json:"size_gib"`
+	// MigratedTo is as in hcp.Volume. The volume takes capacity by Class, as before.
+	MigratedTo string `json:"migrated_to,omitempty"`
 
 	// These are for the create.
 	Pool string            `json:"pool,omitempty"`
@@ -109,8 +111,11 @@ func (w work) create(ctx context.Context) error {
 	return err
 }
 
-func (w work) discard(ctx context.Context) error {
-	p, err := w.call(ctx, hcp.VolumeRemove, w.Storage)
+func (w work) discard(ctx context.Context) error { return w.removeSettled(ctx, hcp.VolumeRemove) }
+
+// removeSettled repeats a removal until no earlier call can still create the file.
+func (w work) removeSettled(ctx context.Context, op hcp.VolumeOp) error {
+	p, err := w.call(ctx, op, w.Storage)
 	if err != nil || w.IsSettled {
 		return err
 	}
@@ -148,7 +153,8 @@ func (w work) remove(ctx context.Context) error {
 // exists looks for the disk as for the source of a copy: in its storage, and then wherever it may have migrated.
 func (w work) exists(ctx context.Context) (bool, error) {
 	for _, storage := range slices.Compact([]string{w.Storage, ""}) {
-		probe := Disk{StoredVolume: w.StoredVolume, Cluster: w.Cluster, From: &hcp.StoredVolume{Name: w.Name, Home: w.Home, Storage: storage}}
+		sought := hcp.StoredVolume{Name: w.Name, Home: w.Home, Storage: storage, Leftover: w.Leftover}
+		probe := Disk{StoredVolume: w.StoredVolume, Cluster: w.Cluster, From: &sought}
 		p, err := work{&probe, w.meta, w.job}.call(ctx, hcp.VolumePlace, "")
 		if err == nil {
 			w.Storage, w.Task = p.Storage, nil

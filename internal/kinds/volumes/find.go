@@ -52,6 +52,19 @@ func (f Found) Cluster() hcp.ClusterID {
 	return f.VM.VM.Cluster
 }
 
+// Stored locates the volume on its cluster.
+func (f Found) Stored() hcp.StoredVolume {
+	if f.VM != nil {
+		return f.VM.VM.Stored(f.entry())
+	}
+	return f.Disk.StoredVolume
+}
+
+// Loan describes an independent volume to the VM that borrows it.
+func (f Found) Loan(generation int64) *hcp.VolumeLoan {
+	return &hcp.VolumeLoan{Home: f.Disk.Home, Generation: generation, CreatedAt: f.Resource.CreatedAt, Leftover: f.Disk.Leftover}
+}
+
 // View returns the volume as the API shows it.
 func (f Found) View() (v hcp.VolumeView) {
 	if f.VM != nil {
@@ -65,6 +78,7 @@ func (f Found) View() (v hcp.VolumeView) {
 	}
 	v.Name, v.CreatedAt, v.Description, v.Activity, v.LastJob = r.Name, r.CreatedAt, r.Description, r.Activity, r.LastJob
 	v.Independent, v.Zone, v.StorageClass = true, f.Disk.ZoneName, f.Disk.Class
+	v.MigratedTo = f.Disk.MigratedTo
 	if len(r.Labels) > 0 {
 		v.Labels = &r.Labels
 	}

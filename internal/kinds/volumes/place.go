@@ -111,10 +111,11 @@ func placeClone(ctx context.Context, o *Volume, env kind.Env) (err error) {
 		return hcp.InvalidField("/size_gib", "shrink", "a copy cannot be smaller than its source; omit size_gib")
 	case o.Spec.Zone != "" && zone != source.ZoneName && zone != string(source.Zone):
 		return hcp.InvalidField("/zone", "other_zone", "a copy stays in the zone of its source, which is "+source.ZoneName)
-	case o.Spec.StorageClass != "" && o.Spec.StorageClass != source.Class:
+	case o.Spec.StorageClass != "" && o.Spec.StorageClass != source.Class && o.Spec.StorageClass != source.MigratedTo:
 		return hcp.InvalidField("/storage_class", "other_storage_class", "a copy has the storage class of its source; omit storage_class")
 	}
 	o.Status.Private = source.copyAs(o.ID)
+	o.Status.Private.Class = cmp.Or(o.Spec.StorageClass, source.Class)
 	env.ConnectUntilCreated(id)
 	return nil
 }
@@ -122,7 +123,7 @@ func placeClone(ctx context.Context, o *Volume, env kind.Env) (err error) {
 // copyAs returns the disk of a new resource that is a copy of this one.
 func (d Disk) copyAs(id string) Disk {
 	return Disk{StoredVolume: storedAs(id), Cluster: d.Cluster, Zone: d.Zone, ZoneName: d.ZoneName, Class: d.Class, SizeGiB: d.SizeGiB,
-		From: &hcp.StoredVolume{Name: d.Name, Home: d.Home}}
+		MigratedTo: d.MigratedTo, From: &hcp.StoredVolume{Name: d.Name, Home: d.Home, Leftover: d.Leftover}}
 }
 
 func copyableVolume(ctx context.Context, store persistence.Store, project hcp.ProjectID, ref string) (d Disk, id string, err error) {

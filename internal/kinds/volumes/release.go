@@ -1,8 +1,6 @@
 package volumes
 
 import (
-	"cmp"
-
 	"github.com/lotuscloud/hcp/domain/hcp"
 	"github.com/lotuscloud/hcp/internal/resource"
 )
@@ -13,6 +11,6 @@ func (f Found) Released(name string, to hcp.VM) resource.Resource {
 	vm, v := f.VM.VM, f.entry()
 	return existing(
 		resource.Meta{ID: string(v.ID), Name: name, Org: vm.Org, Project: vm.Project, Owner: vm.Owner, CreatedAt: v.CreatedAt},
-		Disk{StoredVolume: hcp.StoredVolume{Name: string(v.ID), Home: cmp.Or(v.CopyID, vm.ID), Storage: v.Storage},
+		Disk{StoredVolume: vm.Stored(v), MigratedTo: v.MigratedTo,
 			Cluster: vm.Cluster, Zone: to.Zone, ZoneName: to.ZoneName, Class: v.Class, SizeGiB: v.SizeGiB})
 }

@@ -3,6 +3,7 @@
 package volumes
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"slices"
@@ -52,8 +53,13 @@ func Kind() kind.Kind {
 		Create:  append(create, kind.Step[Spec, Status]{Name: "restore", Do: restore, Undo: stopRestore, Overwrites: isFromBackup}),
 		Update:  []kind.Step[Spec, Status]{{Name: "grow", Do: grow}},
 		Delete:  remove,
+		Verbs:   []kind.Verb[Spec, Status]{migrateVerb()},
 		HasData: func(ctx context.Context, o *Volume) (bool, error) {
-			return work{&o.Status.Private, o.Meta, o.Job}.exists(ctx)
+			w := work{&o.Status.Private, o.Meta, o.Job}
+			if o.Job.Kind == hcp.JobMigrateIndependentVolume {
+				return true, w.recoverMigration(ctx)
+			}
+			return w.exists(ctx)
 		},
 	})
 }
@@ -146,14 +152,15 @@ func grow(ctx context.Context, o *Volume) error {
 // bounds the other volumes. The attach checks again, so a pool that cannot be read does not fail the job.
 func checkRoom(ctx context.Context, o *Volume, moreGiB int) error {
 	d := o.Status.Private
-	if d.Class == "" || moreGiB <= 0 {
+	class := cmp.Or(d.MigratedTo, d.Class)
+	if class == "" || moreGiB <= 0 {
 		return nil
 	}
 	st, err := o.Job.Store.LoadCluster(ctx, string(d.Cluster))
 	if err != nil {
 		return err
 	}
-	more := Disk{StoredVolume: d.StoredVolume, Cluster: d.Cluster, SizeGiB: moreGiB, Pool: st.Cluster.StorageClasses()[d.Class]}
+	more := Disk{StoredVolume: d.StoredVolume, Cluster: d.Cluster, SizeGiB: moreGiB, Pool: st.Cluster.StorageClasses()[class]}
 	_, err = work{&more, o.Meta, o.Job}.call(ctx, hcp.VolumePlace, "")
 	if hcp.IsCode(err, hcp.CodeNoCapacity) && hcp.AsError(err).Reason != "no_host" {
 		return err
