@@ -23,6 +23,9 @@ func (r *repeating) Do(ctx context.Context, c hcp.Command) (hcp.Answer, error) {
 		return hcp.Answer{}, err
 	}
 	a, err := r.owner.Do(ctx, c)
+	if c.Verb == hcp.VerbClusterVolume { // It only checks a migration.
+		return a, err
+	}
 	if r.lost && c.Verb != hcp.VerbClusterInspect && c.Verb != hcp.VerbClusterArtefact && !strings.HasPrefix(string(c.Verb), "cluster.check_") { // a look before the command that counts
 		return hcp.Answer{}, hcp.Errorf(hcp.CodeUnavailable, "owner_unreachable", "the owner did not answer in time")
 	}

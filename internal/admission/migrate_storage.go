@@ -23,7 +23,7 @@ func (s *Service) MigrateDisk(ctx context.Context, a *Attempt, k hcp.Known, clas
 	}
 	cmd := hcp.Command{Verb: hcp.VerbMigrateDisk, Cluster: vm.Cluster, VM: vm.ID, Storage: &to}
 	check := hcp.Command{Verb: hcp.VerbClusterCheckMigration, Cluster: vm.Cluster, VM: vm.ID, Machine: vm.Ref, Storage: &to}
-	answer, err := s.sendChecked(ctx, a, cmd, vm.Activity == hcp.JobMigrateDisk, func() error {
+	answer, err := s.sendChecked(ctx, a, cmd, vm.Ref == nil || vm.Activity == hcp.JobMigrateDisk, func() error {
 		_, err := s.Send(ctx, a, check)
 		return err
 	})
@@ -93,11 +93,11 @@ func (s *Service) SetHA(ctx context.Context, a *Attempt, k hcp.Known, isOn bool)
 	return s.sendOrReplay(ctx, a, hcp.Command{Verb: hcp.VerbSetHA, Cluster: k.VM.Cluster, VM: k.VM.ID, Enable: isOn})
 }
 
-// sendChecked sends a command that its owner and then the hypervisor's check accept. The check is skipped while an earlier
-// job is at work, because it would find that job's files.
+// sendChecked sends a command once the hypervisor's check has passed. The check is skipped while an earlier job is at
+// work, because it would find that job's files.
 func (s *Service) sendChecked(ctx context.Context, a *Attempt, cmd hcp.Command, skipsCheck bool, check func() error) (hcp.Answer, error) {
-	err := s.try(ctx, a, cmd)
-	if err == nil && !skipsCheck {
+	var err error
+	if !skipsCheck {
 		err = check()
 	}
 	if err == nil {
