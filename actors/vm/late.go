@@ -76,6 +76,9 @@ func (t *turn) settleLateCalls(job *hcp.Job) {
 		vm.LateCalls = append(vm.LateCalls, hcp.LateCall{Job: job.ID, Kind: job.Kind, Params: job.Params, Power: power,
 			WasUsable: isDone, Since: t.Now})
 	}
+	if mayDetachLate(job) {
+		vm.LateCalls = append(vm.LateCalls, hcp.LateCall{Job: job.ID, Kind: hcp.JobDetachVolume, Params: job.Params, Since: t.Now})
+	}
 	vm.LateCheckAt = zeroTime
 	if len(vm.LateCalls) > 0 {
 		vm.LateCheckAt = t.Now.Add(minLateCheckPause)

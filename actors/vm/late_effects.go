@@ -63,6 +63,9 @@ func (t *turn) recordLateVolumeChange(f lateFinding) (residue hcp.Residue, isFou
 	case kind == hcp.JobAttachVolume && seen.IsAttached && v.State != hcp.VolumeAttached:
 		return t.updateVolume(f, "attachment"), true
 	case kind == hcp.JobDetachVolume && !seen.IsAttached && v.State != hcp.VolumeDetached:
+		if f.call.Params.Storage != nil && t.vm.Lifecycle == hcp.LifecycleActive { // Nobody has asked for the detach of a migration.
+			t.enqueue(hcp.JobAttachVolume, hcp.JobParams{Volume: v.ID, VolumeName: v.Name, Trigger: hcp.JobTriggerLateEffect})
+		}
 		return t.updateVolume(f, ""), true
 	case kind == hcp.JobGrowVolume && seen.SizeGiB >= f.call.Params.VolumeGiB && (v.State == hcp.VolumeUnknown || v.SizeGiB < seen.SizeGiB):
 		return t.updateVolume(f, "size"), true

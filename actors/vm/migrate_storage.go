@@ -114,6 +114,11 @@ func (t *turn) settleStorageMigration(job *hcp.Job) {
 	}
 }
 
+// mayDetachLate reports whether a call of a migration may still detach the volume that the job has attached again.
+func mayDetachLate(job *hcp.Job) bool {
+	return job.Kind == hcp.JobMigrateVolume && job.Params.AttachVolume && (job.Steps[0].Attempts > 1 || job.Steps[0].Unknown)
+}
+
 // findMigratedVolume finds out which copy of a volume is left after a migration from a restored store.
 func findMigratedVolume(ctx context.Context, in saga.Input) (saga.Change, error) {
 	d, can := drivers.As[volumemigration.Driver](in.Driver)

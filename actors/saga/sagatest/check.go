@@ -194,7 +194,7 @@ func (w *World) CheckGoal(j hcp.Job) (wrong []string) {
 	switch j.Kind {
 	case hcp.JobDelete, hcp.JobCleanup, hcp.JobUnmanage:
 		want = 0
-	case hcp.JobDeleteVolume, hcp.JobConfirmMove:
+	case hcp.JobDeleteVolume, hcp.JobMigrateVolume, hcp.JobConfirmMove:
 		if st, _ := w.VM(j.VM); st.VM.Lifecycle == hcp.LifecycleDeleted { // it outlived its VM
 			want = 0
 		}

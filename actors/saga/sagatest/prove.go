@@ -332,7 +332,8 @@ func (p *prover) tell(s story, x wrong) (got told) {
 	if isUndisturbed := s.step == "" && x == (wrong{}); isUndisturbed && asked.State != hcp.JobSucceeded {
 		got.wrong = append(got.wrong, "nothing went wrong, and the job did not succeed: "+Steps(asked))
 	}
-	if late := w.Deliver(); len(late) > 0 && asked.Kind == hcp.JobRestoreInPlace { // A temporary volume may have come back.
+	// A temporary volume may have come back, or a migrated one may have been detached.
+	if late := w.Deliver(); len(late) > 0 && (asked.Kind == hcp.JobRestoreInPlace || asked.Kind == hcp.JobMigrateVolume) {
 		w.Pass(time.Minute)
 		w.Tend()
 	}
