@@ -99,7 +99,6 @@ func (d *Driver) createBlank(ctx context.Context, ref hcp.ProviderRef, spec driv
 	if err != nil {
 		return drivers.Task{}, surelyNot(err)
 	}
-	directory := "[" + to.datastore.Name + "]"
 	config := newConfig(ref, spec, 1)
 	config.Name, config.NumCPUs, config.Firmware = spec.Name, int32(spec.VCPUs), firmwareName(spec.Firmware)
 	config.Version, config.GuestId = max(leastVersion, neededVersion(spec)).String(), linuxGuest
@@ -110,14 +109,14 @@ func (d *Driver) createBlank(ctx context.Context, ref hcp.ProviderRef, spec driv
 		}
 		useOneSocket(config, spec.VCPUs)
 	}
-	config.Files = &types.VirtualMachineFileInfo{VmPathName: directory}
+	config.Files = &types.VirtualMachineFileInfo{VmPathName: "[" + to.datastore.Name + "]"}
 	config.ExtraConfig = slices.Concat(config.ExtraConfig, reservedMACOptions(spec.NICs), []types.BaseOptionValue{option(blankKey, "yes")})
 
 	controller := blankController(spec.OS)
 	disk := &types.VirtualDisk{CapacityInKB: int64(spec.DiskGiB) << 20, VirtualDevice: types.VirtualDevice{
 		Key: -2, ControllerKey: controller.GetVirtualDevice().Key, UnitNumber: new(int32(0)),
-		Backing: &types.VirtualDiskFlatVer2BackingInfo{DiskMode: string(types.VirtualDiskModePersistent), ThinProvisioned: new(true),
-			VirtualDeviceFileBackingInfo: types.VirtualDeviceFileBackingInfo{FileName: directory}}}}
+		// Without a file name, the disk goes into the VM's directory, even if another VM has the directory with the VM's name.
+		Backing: &types.VirtualDiskFlatVer2BackingInfo{DiskMode: string(types.VirtualDiskModePersistent), ThinProvisioned: new(true)}}}
 	if config.DeviceChange, err = append(object.VirtualDeviceList{controller, disk}, nics...).ConfigSpec(types.VirtualDeviceConfigSpecOperationAdd); err != nil {
 		return drivers.Task{}, surelyNot(err)
 	}

@@ -141,7 +141,6 @@ func (s *Server) create(r *types.CreateVM_Task) (any, types.BaseMethodFault) {
 	if f := s.refuseHost(*r.Host, home); f != nil {
 		return nil, f
 	}
-	keepDisksAtHome(r.Config)
 	res, err := methods.CreateVM_Task(context.Background(), s.inside, r)
 	if err != nil {
 		return nil, said(err)
