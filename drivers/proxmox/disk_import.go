@@ -91,7 +91,7 @@ func (d *Driver) WriteDisk(ctx context.Context, tok drivers.Token, ref hcp.Provi
 	case name == drivers.BootDisk:
 		return d.replaceBootDisk(ctx, now, tok.VM, one, source)
 	}
-	return d.overwriteVolume(ctx, m.node, one.volume, source)
+	return d.overwriteVolume(ctx, m.node, one.volume, source, drivers.ReportingProgress(ctx, io.Discard))
 }
 
 func (d *Driver) beginImport(ctx context.Context, m *machine, vm hcp.VMID) error {
@@ -193,7 +193,8 @@ func (c config) deleteUnused(params url.Values, volume string) {
 
 // overwriteVolume writes into a data volume over SSH. An import through the API always creates a
 // volume that belongs to the VM and is destroyed with it, and the API cannot rename one.
-func (d *Driver) overwriteVolume(ctx context.Context, node, volume, source string) error {
+// The output of qemu-img goes to progress.
+func (d *Driver) overwriteVolume(ctx context.Context, node, volume, source string, progress io.Writer) error {
 	brief, cancel := d.bounded(ctx)
 	list, err := d.resources(brief, "storage")
 	if cancel(); err != nil {
@@ -216,7 +217,9 @@ func (d *Driver) overwriteVolume(ctx context.Context, node, volume, source strin
 		if err := drivers.MaySend(ctx); err != nil {
 			return err
 		}
-		convert := []string{"qemu-img", "convert", "-n", "-t", "writeback", "-f", string(formatOf(source)), "-O", string(formatOf(volume))}
+		// With a write cache, qemu-img succeeds even if the storage is full or fails when that cache is flushed.
+		convert := []string{"qemu-img", "convert", "-n", "-p", "-t", "writethrough",
+			"-f", string(formatOf(source)), "-O", string(formatOf(volume))}
 		// Writing zeros would allocate the whole of a thin volume.
 		if r, _ := storageOn(list, storageOf(volume), node); r.Plugin == "lvmthin" && sh.run("blkdiscard", "--force", to.Path) == nil {
 			convert = append(convert, "--target-is-zero")
@@ -225,7 +228,10 @@ func (d *Driver) overwriteVolume(ctx context.Context, node, volume, source strin
 		if formatOf(volume) == hcp.FormatQCOW2 {
 			convert = append([]string{"flock", "--verbose", "--nonblock", "/run/hcp-" + path.Base(to.Path) + ".lock"}, convert...)
 		}
-		return sh.run(append(convert, from.Path, to.Path)...)
+		return sh.stream(func(out io.Reader) error {
+			_, err := io.Copy(progress, out)
+			return err
+		}, append(convert, from.Path, to.Path)...)
 	}
 	return sh.withActive(source, func() error { return sh.withActive(volume, write) })
 }

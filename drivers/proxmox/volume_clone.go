@@ -2,7 +2,10 @@ package proxmox
 
 import (
 	"context"
+	"io"
 	"net/url"
+	"regexp"
+	"strconv"
 	"sync"
 
 	"github.com/lotuscloud/hcp/domain/hcp"
@@ -26,6 +29,24 @@ type volumeCopy struct {
 	status drivers.TaskStatus
 }
 
+var convertProgress = regexp.MustCompile(`\((\d{1,3})\.\d+/100%\)`)
+
+// copyProgress reads the output of qemu-img convert -p. It skips a percentage that is split between two writes.
+type copyProgress struct {
+	all *volumeCopies
+	one *volumeCopy
+}
+
+func (p copyProgress) Write(out []byte) (int, error) {
+	p.all.mu.Lock()
+	defer p.all.mu.Unlock()
+	for _, m := range convertProgress.FindAllSubmatch(out, -1) {
+		n, _ := strconv.Atoi(string(m[1]))
+		p.one.status.Progress = min(n, 99)
+	}
+	return len(out), nil
+}
+
 // cloneVolume starts the copy, or records that it has finished.
 func (d *Driver) cloneVolume(ctx context.Context, m *machine, vm hcp.VMID, source, target disk) (drivers.Task, error) {
 	if d.ssh == nil {
@@ -45,14 +66,14 @@ func (d *Driver) cloneVolume(ctx context.Context, m *machine, vm hcp.VMID, sourc
 	if err := drivers.MaySend(ctx); err != nil {
 		return drivers.Task{}, err
 	}
-	d.copies.start(ctx, vm, target.volume, func(ctx context.Context) error {
-		return d.overwriteVolume(ctx, m.node, target.volume, source.volume)
+	d.copies.start(ctx, vm, target.volume, func(ctx context.Context, progress io.Writer) error {
+		return d.overwriteVolume(ctx, m.node, target.volume, source.volume, progress)
 	})
 	return task, nil
 }
 
 // start runs a copy beyond the end of ctx.
-func (c *volumeCopies) start(ctx context.Context, vm hcp.VMID, target string, run func(context.Context) error) {
+func (c *volumeCopies) start(ctx context.Context, vm hcp.VMID, target string, run func(ctx context.Context, progress io.Writer) error) {
 	ctx, cancel := context.WithCancel(context.WithoutCancel(ctx))
 	one := &volumeCopy{target: target, cancel: cancel, status: drivers.TaskStatus{State: drivers.TaskRunning}}
 	c.mu.Lock()
@@ -64,7 +85,7 @@ func (c *volumeCopies) start(ctx context.Context, vm hcp.VMID, target string, ru
 	c.workers.Go(func() {
 		defer cancel()
 		status := drivers.TaskStatus{State: drivers.TaskDone, Progress: 100}
-		if err := run(ctx); err != nil {
+		if err := run(ctx, copyProgress{c, one}); err != nil {
 			status = drivers.TaskStatus{State: drivers.TaskFailed, Err: classify(err, opChange)}
 		}
 		c.mu.Lock()

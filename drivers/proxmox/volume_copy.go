@@ -5,6 +5,7 @@ import (
 	"context"
 	"crypto/rand"
 	"fmt"
+	"io"
 	"path"
 	"regexp"
 	"slices"
@@ -84,8 +85,8 @@ func (d *Driver) copyVolume(ctx context.Context, home hcp.VMID, target drivers.V
 		return drivers.Task{}, err
 	}
 	// Like a task of the hypervisor, a copy that has begun needs no further permit.
-	d.copies.start(drivers.WithPermit(ctx, func() error { return nil }), key, partial, func(ctx context.Context) error {
-		return d.finishCopy(ctx, p.source, partial, p.file+p.extension)
+	d.copies.start(drivers.WithPermit(ctx, func() error { return nil }), key, partial, func(ctx context.Context, progress io.Writer) error {
+		return d.finishCopy(ctx, p.source, partial, p.file+p.extension, progress)
 	})
 	return task, nil
 }
@@ -114,8 +115,8 @@ func (d *Driver) requireDetached(ctx context.Context, v stored) error {
 }
 
 // finishCopy fills the partial volume, and then renames it to file.
-func (d *Driver) finishCopy(ctx context.Context, source stored, partial, file string) error {
-	if err := d.overwriteVolume(ctx, source.node, partial, source.volume); err != nil {
+func (d *Driver) finishCopy(ctx context.Context, source stored, partial, file string, progress io.Writer) error {
+	if err := d.overwriteVolume(ctx, source.node, partial, source.volume, progress); err != nil {
 		return err
 	}
 	if err := d.requireDetached(ctx, source); err != nil { // A VM that got it meanwhile may have written to it.

@@ -71,3 +71,27 @@ func TestAVolumeInASnapshotIsNotCopiedAndTheRollbackSucceeds(t *testing.T) {
 		t.Errorf("the volumes are %q, want only the source", got)
 	}
 }
+
+// qemu-img exits with 0 if only its last flush fails. The incomplete copy was published, and its source was then deleted.
+func TestACopyThatTheStorageCannotFlushFails(t *testing.T) {
+	l := newSSHLab(t)
+	r := l.volumeIn("pve1/local-lvm")
+	l.control("storage", object{"name": "shared", "fails_flush": true})
+	task, err := l.CopyVolumeTo(t.Context(), tok(r.Home), r.Name, r.Storage, "shared")
+	l.refuse(l.over(l.Driver, task, err), hcp.CodeNoCapacity, "no_room")
+}
+
+// A copy reported no progress, so the step timeout ended a large one that was advancing.
+func TestAVolumeCopyReportsItsProgress(t *testing.T) {
+	l := newSSHLab(t)
+	r := l.volumeIn("pve1/local-lvm")
+	l.control("hold_copies", object{"held": true})
+	task, err := l.CopyVolumeTo(t.Context(), tok(r.Home), r.Name, r.Storage, "shared")
+	ok(t, err)
+	l.until(func() bool {
+		status, err := l.Poll(t.Context(), task.Ref)
+		return err == nil && status.State == drivers.TaskRunning && status.Progress == 50
+	})
+	l.control("hold_copies", object{})
+	l.finish(task, nil)
+}

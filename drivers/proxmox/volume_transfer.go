@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"io"
 	"strings"
 
 	"github.com/lotuscloud/hcp/domain/hcp"
@@ -71,7 +72,7 @@ func (d *Driver) WriteVolume(ctx context.Context, _ drivers.Token, r drivers.Vol
 	if err := d.requireDetached(ctx, v); err != nil { // The upload may have taken hours.
 		return err
 	}
-	return d.overwriteVolume(ctx, v.node, v.volume, source)
+	return d.overwriteVolume(ctx, v.node, v.volume, source, drivers.ReportingProgress(ctx, io.Discard))
 }
 
 // volumeUploadName is the file that WriteVolume uploads to. A VM's own volumes share their home with each other and

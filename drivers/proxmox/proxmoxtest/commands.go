@@ -65,7 +65,7 @@ func (s *Server) execute(node, line string, out io.Writer) error {
 		}
 		return err
 	case strings.HasPrefix(text, "qemu-img convert -n "), lockedConvert.MatchString(text):
-		return s.convert(node, args)
+		return s.convert(out, node, args)
 	}
 	s.violate("ssh: the fake lacks the command %s", line)
 	return died("command not found")
@@ -160,7 +160,7 @@ func (s *Server) sendUnlocked(out io.Writer, v volume, hasHeader bool) error {
 }
 
 // convert writes an uploaded image or another volume into a volume that exists.
-func (s *Server) convert(node string, args []string) error {
+func (s *Server) convert(out io.Writer, node string, args []string) error {
 	from, err := s.volumeAt(node, args[len(args)-2])
 	if err != nil {
 		return err
@@ -182,6 +182,28 @@ func (s *Server) convert(node string, args []string) error {
 	case args[slices.Index(args, "-O")+1] != to.format, slices.Contains(args, "--target-is-zero") && to.data.qcow2 != "":
 		s.violate("ssh: %v corrupts %s", args, to.id())
 	}
-	to.data = from.data
+	if slices.Contains(args, "-p") {
+		_, _ = io.WriteString(out, "    (0.00/100%)\r    (50.00/100%)\r") // qemu-img ignores a closed connection.
+	}
+	s.awaitCopyRelease()
+	if !s.storages[to.storage].failsFlush {
+		to.data = from.data
+	} else if slices.Contains(args, "writethrough") { // Otherwise the flush is part of the close, whose result qemu-img ignores.
+		return died("qemu-img: error while writing at byte 0: No space left on device")
+	}
 	return nil
+}
+
+// awaitCopyRelease unlocks the server while the control hold_copies is in effect.
+func (s *Server) awaitCopyRelease() {
+	released := s.copiesReleased
+	if released == nil {
+		return
+	}
+	s.mu.Unlock()
+	defer s.mu.Lock()
+	select {
+	case <-released:
+	case <-s.closed:
+	}
 }

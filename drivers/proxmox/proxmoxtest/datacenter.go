@@ -25,6 +25,8 @@ type (
 		Node    string `json:"node"` // all if empty
 		Offline bool   `json:"offline"`
 		Hangs   bool   `json:"hangs"` // On every node, calls that activate the storage get no response.
+		// FailsFlush loses what is in the page cache, as a thin pool or an NFS export does when it is full.
+		FailsFlush bool `json:"fails_flush"`
 	}
 	nodeModeRequest struct {
 		Name        string `json:"name"`
@@ -55,7 +57,7 @@ func datacenterControls() map[string]control {
 			if st == nil || r.Node != "" && s.nodes[r.Node] == nil {
 				return simapi.OK{}, bad("name must be a storage, and node a node or empty")
 			}
-			st.hangs = r.Hangs
+			st.hangs, st.failsFlush = r.Hangs, r.FailsFlush
 			if st.offline == nil {
 				st.offline = map[string]bool{}
 			}
@@ -82,6 +84,16 @@ func datacenterControls() map[string]control {
 		"stray_writer": plain(func(s *Server, r struct{ Running bool }) {
 			for _, v := range s.owned[999999999] {
 				v.isBeingWritten = r.Running
+			}
+		}),
+		// Each qemu-img convert waits halfway, or goes on.
+		"hold_copies": plain(func(s *Server, r struct{ Held bool }) {
+			if s.copiesReleased != nil {
+				close(s.copiesReleased)
+			}
+			s.copiesReleased = nil
+			if r.Held {
+				s.copiesReleased = make(chan struct{})
 			}
 		}),
 		"volume_snapshots": on(func(s *Server, _ simapi.OK) (map[string][]string, *simapi.Error) {

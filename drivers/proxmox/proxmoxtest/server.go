@@ -118,7 +118,8 @@ type Server struct {
 	world
 	faults
 
-	isVersion8 bool // see ReportVersion8
+	isVersion8     bool          // see ReportVersion8
+	copiesReleased chan struct{} // nil unless copies are held
 }
 
 // Start runs a cluster for a test, which fails when a request was one that the

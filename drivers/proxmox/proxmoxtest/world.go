@@ -78,6 +78,7 @@ type storage struct {
 	isChain    bool     // snapshot-as-volume-chain
 	isKRBD     bool     // RBD with the options krbd and monhost: an external Ceph cluster that the kernel maps
 	hangs      bool
+	failsFlush bool
 	offline    map[string]bool // by node
 }
 
