@@ -98,7 +98,7 @@ func (d *Driver) finishDriveMove(ctx context.Context, m *machine, vm hcp.VMID) (
 	switch now := m.conf.volumeIn(v.key); {
 	case isCloudInitDrive(now) && now != v.source: // The new volume is empty, and a running VM still has the old one inserted.
 		err = fail(d.api.change(ctx, http.MethodPut, m.path("cloudinit"), nil, nil), opChange)
-	case now == v.source && len(left) > 0:
+	case now == v.source:
 		doubt, err = d.doubtAboutSwitch(ctx, m, v, left)
 	}
 	if err != nil {
@@ -154,11 +154,19 @@ func (d *Driver) unreferenced(ctx context.Context, m *machine, volumes []string)
 }
 
 // doubtAboutSwitch returns a doubt if the task ended between QEMU's switch to the copy and the update of the
-// configuration. The guest's latest writes are then in the copy, and the API cannot tell.
+// configuration. The guest's latest writes are then in the copy, and the API cannot tell. A task that was stopped at that
+// point has deleted the copy, which file storage allows while QEMU has it open.
 func (d *Driver) doubtAboutSwitch(ctx context.Context, m *machine, v driveMove, copies []string) (doubt, err error) {
 	tasks, err := d.api.tasks(ctx, m.node, url.Values{"source": {"all"}, "vmid": {m.id}, "typefilter": {"qmmove"}})
 	if err != nil || len(tasks) == 0 {
 		return nil, surelyNot(err)
+	}
+	target := joinNames(copies)
+	if len(copies) == 0 {
+		target = "a copy that it has deleted"
+		if s, err := d.taskStatus(ctx, tasks[0].taskID); err != nil || s.isGood() { // A good one has moved an earlier drive.
+			return nil, surelyNot(err)
+		}
 	}
 	lines, err := d.taskLog(ctx, tasks[0].taskID)
 	if err != nil || !containsAny(lines, "Completing block job") {
@@ -166,7 +174,7 @@ func (d *Driver) doubtAboutSwitch(ctx context.Context, m *machine, v driveMove, 
 	}
 	return drivers.CannotMigrate(fmt.Errorf("task %s ended while it switched the drive %s of VM %s from %s to %s, so the guest "+
 		"may be writing to the copy; see proxmox-migration.md before you stop the VM",
-		tasks[0].upid, v.key, m.id, v.source, joinNames(copies))), nil
+		tasks[0].upid, v.key, m.id, v.source, target)), nil
 }
 
 // removeOrReport reports the volumes that must be kept, or that their storage refuses to delete because QEMU has them open.

@@ -185,6 +185,20 @@ func TestACopyThatTheGuestMayUseIsKept(t *testing.T) {
 	}
 }
 
+// A stop can reach the task just after the switch. The task then deletes the file that QEMU writes, which went unnoticed.
+func TestACopyThatWasDeletedUnderTheGuestIsReported(t *testing.T) {
+	l := newLab(t, proxmoxtest.Options{ExpectViolations: true}, nil)
+	vm, ref := l.localVM()
+	l.oob("start", ref)
+	l.oob("switch_drive", ref)
+	task := l.heldDiskMigration(vm, ref, 99)
+	l.wire(t).do("DELETE", "/nodes/pve1/tasks/"+task.Ref.ID)
+	l.refuse(l.over(l, task, nil), hcp.CodeOutcomeUnknown, "interrupted")
+	_, err := l.AbortDiskMigration(t.Context(), tok(vm), ref, "shared")
+	l.expectCause(err, "a copy that it has deleted")
+	l.abortDiskMigration(vm, ref)
+}
+
 func TestADiskMigrationIsRefusedBeforeAnyChange(t *testing.T) {
 	for cause, prepare := range map[string]func(*testing.T, *lab, hcp.ProviderRef){
 		"snapshot before": func(t *testing.T, l *lab, ref hcp.ProviderRef) {
