@@ -232,6 +232,11 @@ func (p *prover) troubles(s story, base told) (all []wrong) {
 		commits = append(commits, CommitFails, CommitUnknown, CommitUnknownNot)
 	case cancels, deleted:
 		onMutating = nil
+	case runTwice:
+		// A migration expects a late detach after a second attempt. This story repeats a step without counting one.
+		if s.way.Kind == hcp.JobMigrateVolume {
+			onMutating = slices.DeleteFunc(onMutating, func(strike Strike) bool { return strike == Late })
+		}
 	}
 	for i, c := range base.calls {
 		if s.twist == fails && !c.Undo {
