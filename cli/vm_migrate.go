@@ -14,7 +14,8 @@ func (a *app) vmMigrate() *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "migrate VM", Short: "Migrate a VM to another host or storage class (operators)", Args: a.wantArgs(1, 1, "VM"),
 		Long: "Migrate a VM with its local disks to another host of its cluster. A running VM keeps running, and a stopped one stays stopped. " +
-			"HCP chooses a host that has enough capacity, is not cordoned and satisfies the VM's placement group. Open consoles are disconnected.\n\n" +
+			"HCP chooses a host that has enough capacity, is not cordoned and satisfies the VM's placement group. " +
+			"Open consoles are disconnected.\n\n" +
 			"With --storage-class, the VM stays on its host, and its boot disk goes to the pool of that class. " +
 			"A linked clone becomes a full copy. Data volumes stay where they are; see hcpctl volume migrate.",
 		Example: examples(example{"Let HCP choose the host", "vm migrate web-1 --project demo"},

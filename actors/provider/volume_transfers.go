@@ -36,7 +36,8 @@ func (r volumeRound) transfer() (p hcp.VolumeProgress, err error) {
 }
 
 func (r volumeRound) copyRequest(ctx context.Context) (diskcopy.Request, error) {
-	b, volume := *r.Backup, drivers.VolumeRecord{Name: r.Volume.Name, Home: r.Volume.Home, Storage: r.Volume.Storage, Leftover: r.Volume.Leftover}
+	b := *r.Backup
+	volume := drivers.VolumeRecord{Name: r.Volume.Name, Home: r.Volume.Home, Storage: r.Volume.Storage, Leftover: r.Volume.Leftover}
 	repository, err := r.deps.Backups.Repository(ctx, b.Target, b.Project)
 	if err != nil {
 		return diskcopy.Request{}, err
