@@ -126,8 +126,7 @@ func (s *suite) receiveLayers(read func(receive func(drivers.DiskLayer) error) e
 	s.must(read(func(layer drivers.DiskLayer) error {
 		f, err := os.Create(filepath.Join(s.TempDir(), "layer"))
 		s.must(err, "create a layer")
-		_, err = io.Copy(f, layer.Content)
-		s.must(err, "receive a layer")
+		s.must(copySparse(f, layer.Content), "receive a layer")
 		s.must(f.Close(), "close a layer")
 		if top != "" {
 			s.qemuImg("rebase", "-u", "-f", string(layer.Format), "-b", top, "-F", string(below), f.Name())
