@@ -221,6 +221,7 @@ func capabilities(noUEFI, noScreen, noSPICE string) hcp.Capabilities {
 		hcp.CapSPICEConsole: {Supported: noSPICE == "", Reason: noSPICE},
 		hcp.CapUEFI:         {Supported: noUEFI == "", Reason: noUEFI},
 		hcp.CapReboot:       {Reason: "a reboot is performed as a stop followed by a start, so that it can be verified"},
+		hcp.CapHA:           {Reason: "libvirt has no high availability"},
 		hcp.CapResizeLive:   {Reason: "vCPUs and memory can be removed only while the VM is stopped"},
 		hcp.CapPinHost:      yes, hcp.CapAntiAffinity: yes, hcp.CapCloneVolumes: yes,
 		hcp.CapIndependentVolumes: yes, hcp.CapCopyVolumes: yes, hcp.CapVolumeTransfer: yes, hcp.CapRevertSparesVolumes: yes,
