@@ -57,6 +57,23 @@ func writingChecks() []string {
 	return []string{"create", "disk_import", "disk_export", "detach", "snapshot", "live_export", "clone", "volume_transfer", "clean_up"}
 }
 
+// enableStorageChecks defines a storage class, and returns the checks of storage migration and HA that must then pass.
+func enableStorageChecks(t *testing.T, w *harness.World) []string {
+	t.Helper()
+	switch {
+	case w.HV != nil:
+		return []string{"ha"}
+	case w.VC != nil:
+		asOperator(t, w, "cluster update vcenter --option storage_class.a=LocalDS_0 --option storage_class.b=LocalDS_1", hcp.ExitOK)
+		return []string{"migrate_disk", "migrate_volumes"}
+	case w.PVE != nil:
+		useLocalProxmoxStorage(t, w)
+	default:
+		asOperator(t, w, "cluster update local-sim --option storage_class.fast=ssd", hcp.ExitOK)
+	}
+	return []string{"migrate_disk", "migrate_volumes", "ha"}
+}
+
 // HV7
 func TestAClusterIsVerifiedOnEveryHypervisor(t *testing.T) {
 	t.Parallel()
@@ -73,7 +90,7 @@ func TestAClusterIsVerifiedOnEveryHypervisor(t *testing.T) {
 				t.Errorf("a check that only reads has made the call %s: %+v (%v)", op, count, err)
 			}
 		}
-		verified(t, w, w.Cluster()+" --write", append(writingChecks(), "migrate")...)
+		verified(t, w, w.Cluster()+" --write", slices.Concat(writingChecks(), []string{"migrate"}, enableStorageChecks(t, w))...)
 		wantNothingUnmanaged(t, w, w.Cluster())
 		if state := w.P.VM(t, "web").State; state != hcp.StateRunning {
 			t.Errorf("the tenant's VM is %s", state)
@@ -85,10 +102,11 @@ func TestAClusterIsVerifiedOnEveryHypervisor(t *testing.T) {
 func TestARealLibvirtHostIsVerified(t *testing.T) {
 	host := harness.LibvirtHost(t)
 	w := harness.Start(t, harness.Options{Libvirt: host})
-	t.Logf("%+v", verified(t, w, "local-libvirt --write", writingChecks()...))
+	addLibvirtClass(t, w, host)
+	t.Logf("%+v", verified(t, w, "local-libvirt --write", append(writingChecks(), "migrate_disk", "migrate_volumes")...))
 	wantNothingUnmanaged(t, w, "local-libvirt")
-	if files := host.Virsh(t, "vol-list", "hcp"); strings.Contains(files, "vm_") {
-		t.Errorf("the pool still has:\n%s", files)
+	if files := host.Virsh(t, "vol-list hcp; vol-list fast"); strings.Contains(files, "vm_") {
+		t.Errorf("the pools still have:\n%s", files)
 	}
 }
 
