@@ -97,7 +97,7 @@ func (r volumeRound) run(ctx context.Context) (p hcp.VolumeProgress, err error) 
 		want := drivers.VolumePlacement{Pool: r.Pool, Near: r.Near}
 		return locatedAt(volumemigration.Plan(ctx, r.f, r.Volume, want))
 	case hcp.VolumeRecover:
-		return locatedAt(volumemigration.Recover(ctx, r.f, r.Volume))
+		return locatedAt(volumemigration.Recover(ctx, r.f, r.Volume, "", hcp.ProviderRef{}))
 	case hcp.VolumeCopyTo:
 		task, err = volumemigration.Copy(ctx, r.f, r.token, r.Volume)
 		p.IsDone = task.Note == drivers.NoteAlreadyThere
@@ -123,7 +123,7 @@ func (r volumeRound) run(ctx context.Context) (p hcp.VolumeProgress, err error) 
 }
 
 func locatedAt(v hcp.StoredVolume, err error) (hcp.VolumeProgress, error) {
-	return hcp.VolumeProgress{IsDone: true, Storage: v.Storage, Leftover: v.Leftover}, err
+	return hcp.VolumeProgress{IsDone: true, Storage: v.Storage, Leftover: v.Leftover, IsInDoubt: v.IsInDoubt}, err
 }
 
 func (r volumeRound) place(ctx context.Context) (string, error) {

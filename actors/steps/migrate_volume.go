@@ -51,6 +51,16 @@ func onStoredVolume(action volumeAction) saga.Action {
 	}
 }
 
+// checkCertain keeps a VM from attaching what may be the older copy of a volume.
+func checkCertain(ctx context.Context, in saga.Input) error {
+	d, can := drivers.As[volumemigration.Driver](in.Driver)
+	i := in.VM.VolumeAt(in.Job.Params.Volume)
+	if !can || i < 0 {
+		return nil
+	}
+	return volumemigration.CheckCertain(ctx, d, in.VM.Stored(in.VM.Volumes[i]))
+}
+
 func editingVolume(in saga.Input, edit func(*hcp.Volume)) saga.Change {
 	return saga.Change{Edit: func(vm *hcp.VM) { edit(&vm.Volumes[vm.VolumeAt(in.Job.Params.Volume)]) }}
 }
@@ -140,7 +150,7 @@ func removeLeftover(ctx context.Context, in saga.Input, d volumemigration.Driver
 	case in.Job.Phase == hcp.PhaseUndo && left > 0: // A call that got no response may still start the copy.
 		return saga.Repeat(min(time.Second, left))
 	}
-	return res.With(editingVolume(in, func(v *hcp.Volume) { v.Leftover = "" }))
+	return res.With(editingVolume(in, func(v *hcp.Volume) { v.Leftover, v.IsInDoubt = "", false }))
 }
 
 // removeOrKeepLeftover gives up soon, and reports the copy, because the VM must get its volume back.

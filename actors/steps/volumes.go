@@ -151,6 +151,9 @@ func attachVolume(ctx context.Context, in saga.Input) saga.Result {
 	case s.one.IsAttached:
 		return reached(ctx, in, s, noteAt(in, drivers.NoteAlreadyThere))
 	}
+	if err := checkCertain(ctx, in); err != nil {
+		return saga.Fail(err)
+	}
 	return toMachine(ctx, in, s, hcp.AimAttached, func() (drivers.Task, error) {
 		return s.disks.AttachVolume(ctx, in.Token, s.ref, s.name)
 	}, "is not attached")

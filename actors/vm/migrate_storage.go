@@ -1,6 +1,7 @@
 package vm
 
 import (
+	"cmp"
 	"context"
 	"slices"
 
@@ -98,6 +99,16 @@ func (t *turn) checkNotMigrating(id hcp.VolumeID) error {
 	return nil
 }
 
+// isBehindUnattachedVolume reports whether a job has waited for a migration that could not attach its volume again.
+func (t *turn) isBehindUnattachedVolume(job *hcp.Job) bool {
+	last := t.Last
+	if last == nil || last.Kind != hcp.JobMigrateVolume || !last.Params.AttachVolume || job.CreatedAt.After(last.FinishedAt) {
+		return false
+	}
+	i := t.vm.VolumeAt(last.Params.Volume)
+	return i < 0 || t.vm.Volumes[i].State != hcp.VolumeAttached
+}
+
 // settleStorageMigration tells the job's parent, and the VM's watchers, what has become of a volume.
 func (t *turn) settleStorageMigration(job *hcp.Job) {
 	vm := &t.vm
@@ -127,12 +138,15 @@ func findMigratedVolume(ctx context.Context, in saga.Input) (saga.Change, error)
 		return saga.Change{}, nil
 	}
 	was := in.VM.Stored(in.VM.Volumes[i])
-	now, err := volumemigration.Recover(ctx, d, was)
+	now, err := volumemigration.Recover(ctx, d, was, in.VM.ID, *cmp.Or(in.VM.Ref, &hcp.ProviderRef{}))
 	if err != nil || now == was {
 		return saga.Change{}, err
 	}
 	return saga.Change{Edit: func(vm *hcp.VM) {
 		v := &vm.Volumes[i]
-		v.Storage, v.Leftover, v.MigratedTo = now.Storage, now.Leftover, in.Job.Params.Storage.Class
+		v.Storage, v.Leftover, v.IsInDoubt = now.Storage, now.Leftover, now.IsInDoubt
+		if now.Storage != was.Storage {
+			v.MigratedTo = in.Job.Params.Storage.Class
+		}
 	}}, nil
 }

@@ -51,7 +51,7 @@ func (t *turn) isMade() {
 	t.vm.LateUntil, t.vm.SentRefs, t.vm.Took = zeroTime, nil, nil
 }
 
-// Skip cancels the jobs that need a VM which was deleted or never created.
+// Skip cancels the jobs that need a VM which was deleted or never created, and a start that would lack a volume.
 func (t *turn) Skip(job *hcp.Job) (reason string) {
 	switch {
 	case job.Kind == hcp.JobDeleteVolume, job.Kind == hcp.JobConfirmMove, t.isLeftBehind(job.Kind, job.Params.Volume):
@@ -60,6 +60,8 @@ func (t *turn) Skip(job *hcp.Job) (reason string) {
 		return "deleted"
 	case t.vm.Lifecycle == hcp.LifecycleError && job.Kind != hcp.JobDelete && job.Kind != hcp.JobUnmanage:
 		return "create_failed"
+	case job.Kind == hcp.JobStart && t.isBehindUnattachedVolume(job):
+		return "volume_not_attached"
 	}
 	return ""
 }

@@ -33,7 +33,8 @@ func (t *turn) borrow(job hcp.JobKind, change *hcp.VolumeWish) error {
 			return err
 		}
 		vm.Volumes = append(vm.Volumes, hcp.Volume{ID: change.ID, Name: change.Name, SizeGiB: change.SizeGiB, State: hcp.VolumeDetached,
-			CreatedAt: change.Loan.CreatedAt, Home: change.Loan.Home, BorrowedAt: t.Now, Leftover: change.Loan.Leftover})
+			CreatedAt: change.Loan.CreatedAt, Home: change.Loan.Home, BorrowedAt: t.Now,
+			Leftover: change.Loan.Leftover, IsInDoubt: change.Loan.IsInDoubt})
 		slices.SortFunc(vm.Volumes, func(a, b hcp.Volume) int { return cmp.Compare(a.ID, b.ID) })
 	}
 	loan := persistence.Loan{Volume: change.ID}

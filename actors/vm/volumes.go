@@ -152,6 +152,9 @@ func (t *turn) settleVolume(job *hcp.Job) {
 	}
 	switch {
 	case job.Kind == hcp.JobDeleteVolume && isDone, job.Kind == hcp.JobCreateVolume && !isDone && (job.StartedAt.IsZero() || !isOpen(job)):
+		if v.Leftover != "" { // That copy is an orphan now, and no refresh may take it in.
+			vm.ReleasedVolumes = append(vm.ReleasedVolumes, v.ID)
+		}
 		vm.Volumes = slices.Delete(vm.Volumes, i, i+1)
 	case job.Kind == hcp.JobCreateVolume && v.State == hcp.VolumeCreating, isUnsure:
 		v.State = hcp.VolumeUnknown

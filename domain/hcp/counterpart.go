@@ -82,7 +82,7 @@ func (v VM) CopyOn(cluster ClusterID, id VMID) VM {
 	for i := range v.Volumes {
 		one := &v.Volumes[i]
 		one.State, one.Storage, one.Class, one.Pool = VolumeCreating, "", "", ""
-		one.MigratedTo, one.Leftover = "", ""
+		one.MigratedTo, one.Leftover, one.IsInDoubt = "", "", false
 		one.Origin, one.CopyID = place(one.Origin)
 	}
 	return v

@@ -31,7 +31,8 @@ func (v VolumeView) CurrentClass() string { return cmp.Or(v.MigratedTo, v.Storag
 
 // Stored locates one of the VM's volumes on its cluster.
 func (v VM) Stored(one Volume) StoredVolume {
-	return StoredVolume{Name: string(one.ID), Home: cmp.Or(one.StoredUnder(), v.ID), Storage: one.Storage, Leftover: one.Leftover}
+	return StoredVolume{Name: string(one.ID), Home: cmp.Or(one.StoredUnder(), v.ID), Storage: one.Storage,
+		Leftover: one.Leftover, IsInDoubt: one.IsInDoubt}
 }
 
 // IsMigration reports whether a kind of job relocates a VM or one of its disks within the cluster.

@@ -48,8 +48,9 @@ type Volume struct {
 	Pool  string `json:"pool,omitempty"`
 	// MigratedTo is the storage class to which an operator has migrated the volume.
 	MigratedTo string `json:"migrated_to,omitempty"`
-	// Leftover is as in StoredVolume. Operators only.
-	Leftover string `json:"leftover,omitempty"`
+	// Leftover and IsInDoubt are as in StoredVolume. Operators only.
+	Leftover  string `json:"leftover,omitempty"`
+	IsInDoubt bool   `json:"is_in_doubt,omitempty"`
 	// Home is set if the volume is an independent one that the VM has borrowed. It is the ID under which the hypervisor
 	// stores the volume.
 	Home       VMID      `json:"home,omitempty"`

@@ -40,6 +40,7 @@ type VolumeLoan struct {
 	Generation int64     `json:"generation"` // of the volume as it was read
 	CreatedAt  time.Time `json:"created_at"`
 	Leftover   string    `json:"leftover,omitempty"` // as in StoredVolume
+	IsInDoubt  bool      `json:"is_in_doubt,omitempty"`
 }
 
 // ShownResource replaces the resource in a 202 response, for a request whose job runs on another one.
@@ -65,6 +66,8 @@ type StoredVolume struct {
 	Storage string `json:"storage,omitempty"` // empty if it may be anywhere
 	// Leftover is a storage in which a migration may have another copy. That is never the volume, although it has its name.
 	Leftover string `json:"leftover,omitempty"`
+	// IsInDoubt is set if a restored store has found both copies complete, so that the Leftover may be the newer one.
+	IsInDoubt bool `json:"is_in_doubt,omitempty"`
 }
 
 // VolumeOp is what a VolumeCall works toward.
@@ -107,14 +110,15 @@ type VolumeCall struct {
 
 // VolumeProgress is the result of one round of a VolumeCall.
 type VolumeProgress struct {
-	IsDone   bool       `json:"is_done,omitempty"`
-	Storage  string     `json:"storage,omitempty"` // where the volume is, or is to be
-	Leftover string     `json:"leftover,omitempty"`
-	Task     *TaskRef   `json:"task,omitempty"`
-	Percent  int        `json:"percent,omitempty"`
-	Wait     string     `json:"wait,omitempty"`    // as in Step
-	Failure  *WireError `json:"failure,omitempty"` // of the task, which is then over
-	Saved    BackupDisk `json:"saved,omitzero"`
+	IsDone    bool       `json:"is_done,omitempty"`
+	Storage   string     `json:"storage,omitempty"` // where the volume is, or is to be
+	Leftover  string     `json:"leftover,omitempty"`
+	IsInDoubt bool       `json:"is_in_doubt,omitempty"`
+	Task      *TaskRef   `json:"task,omitempty"`
+	Percent   int        `json:"percent,omitempty"`
+	Wait      string     `json:"wait,omitempty"`    // as in Step
+	Failure   *WireError `json:"failure,omitempty"` // of the task, which is then over
+	Saved     BackupDisk `json:"saved,omitzero"`
 	// Settle is how long a call with an unknown outcome may take to show.
 	Settle time.Duration `json:"settle,omitempty"`
 }

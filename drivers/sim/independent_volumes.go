@@ -35,7 +35,7 @@ func (d *Driver) CreateVolumeIn(ctx context.Context, tok drivers.Token, storage,
 // CopyVolume implements drivers.VolumeCopier.
 func (d *Driver) CopyVolume(ctx context.Context, tok drivers.Token, name string, from drivers.VolumeRecord) (drivers.Task, error) {
 	req := simapi.CopyVolumeRequest{Volume: storedID(tok.VM, name), From: storedID(from.Home, from.Name), Owner: string(tok.VM),
-		Serial: hcp.VolumeSerial(name), OnlyDetached: slices.Contains(d.lacks, hcp.CapCopyAttachedVolumes)}
+		FromPool: from.Storage, Serial: hcp.VolumeSerial(name), OnlyDetached: slices.Contains(d.lacks, hcp.CapCopyAttachedVolumes)}
 	return d.volume(ctx, simapi.OpCopyVolume, req, simapi.CodeExists, drivers.NoteAlreadyThere)
 }
 

@@ -41,7 +41,7 @@ func (d *Driver) Volumes(ctx context.Context, vm hcp.VMID, ref hcp.ProviderRef) 
 		name := strings.TrimPrefix(v.ID, v.Owner+".")
 		if storage := storageOf(ctx, name, v); storage != "" {
 			out = append(out, drivers.Volume{Name: name, SizeGiB: v.GiB, IsOurs: true,
-				IsAttached: v.Machine != "" && v.Machine == ref.ID, Storage: storage})
+				IsAttached: v.Machine != "" && v.Machine == ref.ID && storage != v.CopyPool, Storage: storage})
 		}
 	}
 	if m.Marker != string(vm) {

@@ -85,6 +85,26 @@ func (s *Service) checkVolumeCopy(ctx context.Context, a *Attempt, f volumes.Fou
 	return err
 }
 
+// refuseAbandonedParent keeps a volume's job until its VM's job has ended, because only it records which copy is the volume.
+func (s *Service) refuseAbandonedParent(ctx context.Context, cmd hcp.Command) error {
+	if cmd.Verb != hcp.VerbAbandon || !hcp.IsID(hcp.KindVolume, string(cmd.VM)) {
+		return nil
+	}
+	job, err := s.Store.GetJob(ctx, "", cmd.Job)
+	if err != nil || job.Kind != hcp.JobMigrateIndependentVolume || len(job.Children) == 0 || job.Children[0].Job == "" {
+		return err
+	}
+	child, err := s.Store.GetJob(ctx, "", job.Children[0].Job)
+	switch {
+	case hcp.IsCode(err, hcp.CodeNotFound):
+		return nil
+	case err != nil || child.State.Final():
+		return err
+	}
+	return hcp.Errorf(hcp.CodeConflict, "job_running", "VM %s is migrating the volume in job %s", child.VMName, child.ID).
+		WithHint("abandon that job instead; this one then records where the volume is, and ends").WithDetail("job_id", string(child.ID))
+}
+
 // SetHA asks for the job that turns the hypervisor's high availability on or off for a VM.
 func (s *Service) SetHA(ctx context.Context, a *Attempt, k hcp.Known, isOn bool) (hcp.Answer, error) {
 	if _, err := s.capableCluster(ctx, k.VM.Cluster, hcp.CapHA); err != nil {
@@ -140,7 +160,7 @@ func (s *Service) capableCluster(ctx context.Context, id hcp.ClusterID, need hcp
 	case c.Info == nil || !c.Info.Capabilities.Has(need):
 		why := "it has not been probed yet; run hcpctl cluster probe"
 		if c.Info != nil {
-			why = cmp.Or(c.Info.Capabilities[need].Reason, why)
+			why = cmp.Or(c.Info.Capabilities[need].Reason, "its last probe did not report it")
 		}
 		return c, hcp.Errorf(hcp.CodeFeatureNotSupported, "capability", "cluster %q does not support %s: %s", c.Name, need, why).
 			WithDetail("capability", need)

@@ -69,6 +69,8 @@ func RemoveLeftover(ctx context.Context, d Driver, tok drivers.Token, v hcp.Stor
 	switch exists, err := isAsRecorded(ctx, d, v); {
 	case err != nil:
 		return drivers.Task{}, err
+	case exists && v.IsInDoubt:
+		return drivers.Task{}, twoCopies(v)
 	case !exists:
 		return drivers.Task{}, hcp.Errorf(hcp.CodeConflict, "only_copy", "the volume is missing, so HCP keeps its other copy").
 			WithCause(fmt.Errorf("%s is not in %s, but %s has a copy", v.Name, v.Storage, v.Leftover))
@@ -79,17 +81,65 @@ func RemoveLeftover(ctx context.Context, d Driver, tok drivers.Token, v hcp.Stor
 	return task, err
 }
 
-// Recover is for a migration that a restored store lists as unfinished. It may have deleted its source long ago, and the
-// Leftover is then the volume.
-func Recover(ctx context.Context, d Driver, v hcp.StoredVolume) (hcp.StoredVolume, error) {
+// Recover is for a migration that a restored store lists as unfinished. It may have ended long ago, and the Leftover may
+// then be the volume. If both copies are complete, only the VM that has one attached can tell. ref is zero without a VM.
+func Recover(ctx context.Context, d Driver, v hcp.StoredVolume, vm hcp.VMID, ref hcp.ProviderRef) (hcp.StoredVolume, error) {
 	if v.Leftover == "" {
 		return v, nil
 	}
-	exists, err := isAsRecorded(ctx, d, v)
-	if err == nil && !exists {
-		v.Storage, v.Leftover = v.Leftover, ""
+	switched := hcp.StoredVolume{Name: v.Name, Home: v.Home, Storage: v.Leftover}
+	switch exists, err := isAsRecorded(ctx, d, v); {
+	case err != nil:
+		return v, err
+	case !exists:
+		return switched, nil
 	}
+	switched.Leftover = v.Storage
+	if isComplete, err := isAsRecorded(ctx, d, switched); err != nil || !isComplete {
+		return v, err
+	}
+	usesRecorded, err := isAttached(ctx, d, v, vm, ref)
+	if err != nil {
+		return v, err
+	}
+	usesOther, err := isAttached(ctx, d, switched, vm, ref)
+	if usesOther && !usesRecorded {
+		return switched, err
+	}
+	v.IsInDoubt = usesRecorded == usesOther
 	return v, err
+}
+
+// CheckCertain refuses a volume that is in doubt, until an operator has removed the other copy.
+func CheckCertain(ctx context.Context, d Driver, v hcp.StoredVolume) error {
+	if !v.IsInDoubt {
+		return nil
+	}
+	if hasFile, err := hasFileIn(ctx, d, v, v.Leftover); err != nil || !hasFile {
+		return err
+	}
+	return twoCopies(v)
+}
+
+// ReasonTwoCopies is the CONFLICT of a volume that is in doubt.
+const ReasonTwoCopies = "two_copies"
+
+func twoCopies(v hcp.StoredVolume) error {
+	return hcp.Errorf(hcp.CodeConflict, ReasonTwoCopies, "the volume has two copies, and HCP's restored database does not say which is newer").
+		WithHint("ask the operator to compare the copies and to remove the older one").
+		WithCause(fmt.Errorf("%s is in %s and in %s; keep the newer file in %[2]s, and none in %[3]s", v.Name, v.Storage, v.Leftover))
+}
+
+func isAttached(ctx context.Context, d Driver, v hcp.StoredVolume, vm hcp.VMID, ref hcp.ProviderRef) (bool, error) {
+	if ref.ID == "" {
+		return false, nil
+	}
+	record := drivers.VolumeRecord{Name: v.Name, Storage: v.Storage, Leftover: v.Leftover}
+	if v.Home != vm {
+		record.Home = v.Home
+	}
+	all, err := d.Volumes(drivers.WithVolumeRecords(ctx, []drivers.VolumeRecord{record}), vm, ref)
+	return slices.ContainsFunc(all, func(one drivers.Volume) bool { return one.IsOurs && one.IsAttached && one.Name == v.Name }), err
 }
 
 var errMissing = hcp.Errorf(hcp.CodeNotFound, "volume_missing", "the volume no longer exists on the hypervisor")

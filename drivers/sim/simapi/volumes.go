@@ -23,4 +23,6 @@ type CopyVolumeRequest struct {
 	Owner        string `json:"owner,omitempty"`
 	Serial       string `json:"serial,omitempty"`
 	OnlyDetached bool   `json:"only_detached,omitempty"`
+	// FromPool chooses between the two copies of a volume that is migrating.
+	FromPool string `json:"from_pool,omitempty"`
 }

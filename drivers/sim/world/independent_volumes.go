@@ -50,9 +50,12 @@ func (c *copyVolume) effect(w *World) *simapi.Error {
 	if err := c.begin(w); err != nil {
 		return err
 	}
-	from := w.volumes[c.From]
+	from, key := w.volumes[c.From], c.From
+	if from.CopyPool != "" && from.CopyPool == c.FromPool {
+		from.Pool, key = from.CopyPool, copyKey(c.From)
+	}
 	w.volumes[c.Volume] = simapi.Volume{ID: c.Volume, GiB: from.GiB, Owner: c.Owner, Serial: c.Serial, Pool: from.Pool}
-	if content, isWritten := w.contents[c.From]; isWritten {
+	if content, isWritten := w.contents[key]; isWritten {
 		w.contents[c.Volume] = content
 	}
 	w.touchVolume(c.Volume)

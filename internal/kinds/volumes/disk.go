@@ -99,6 +99,7 @@ func (w work) checkSource(ctx context.Context) error {
 	} else if err != nil {
 		return err
 	}
+	w.From.Leftover = source.Stored().Leftover // The source may have migrated before a retry.
 	return checkCopy(ctx, w.job.Store, source)
 }
 

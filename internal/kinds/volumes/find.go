@@ -62,7 +62,8 @@ func (f Found) Stored() hcp.StoredVolume {
 
 // Loan describes an independent volume to the VM that borrows it.
 func (f Found) Loan(generation int64) *hcp.VolumeLoan {
-	return &hcp.VolumeLoan{Home: f.Disk.Home, Generation: generation, CreatedAt: f.Resource.CreatedAt, Leftover: f.Disk.Leftover}
+	return &hcp.VolumeLoan{Home: f.Disk.Home, Generation: generation, CreatedAt: f.Resource.CreatedAt,
+		Leftover: f.Disk.Leftover, IsInDoubt: f.Disk.IsInDoubt}
 }
 
 // View returns the volume as the API shows it.

@@ -10,6 +10,7 @@ import (
 	"github.com/lotuscloud/hcp/domain/hcp"
 	"github.com/lotuscloud/hcp/internal/children"
 	"github.com/lotuscloud/hcp/internal/kind"
+	"github.com/lotuscloud/hcp/internal/volumemigration"
 )
 
 const (
@@ -93,6 +94,7 @@ func recordDelegated(ctx context.Context, o *Volume) error {
 	}
 	d, v := &o.Status.Private, child.Params.Storage.Volume
 	d.Storage, d.Leftover, d.MigratedTo = cmp.Or(v.Storage, d.Storage), v.Leftover, cmp.Or(v.MigratedTo, d.MigratedTo)
+	d.IsInDoubt = v.IsInDoubt
 	return nil
 }
 
@@ -131,9 +133,10 @@ func (w work) removeLeftover(ctx context.Context) error {
 	}
 	err := w.removeSettled(ctx, hcp.VolumeRemoveLeftover)
 	if err == nil {
-		w.Leftover = ""
+		w.Leftover, w.IsInDoubt = "", false
 	}
-	if e, isFailure := errors.AsType[*hcp.Error](err); isFailure && (w.job.Intent.Attempt >= leftoverTries || !e.Code.Entry().Retryable) {
+	e, isFailure := errors.AsType[*hcp.Error](err)
+	if isFailure && e.Reason != volumemigration.ReasonTwoCopies && (w.job.Intent.Attempt >= leftoverTries || !e.Code.Entry().Retryable) {
 		return hcp.Errorf(hcp.CodeConflict, "copy_kept", "a second copy of the volume could not be deleted: %s", e.Message).
 			WithHint("the volume is usable; an operator can delete the copy by repeating the migration").
 			WithCause(fmt.Errorf("%s in %s: %w", w.Name, w.Leftover, e))
@@ -144,8 +147,12 @@ func (w work) removeLeftover(ctx context.Context) error {
 // recoverMigration finds out which copy is left after a migration from a restored store.
 func (w work) recoverMigration(ctx context.Context) error {
 	p, err := w.call(ctx, hcp.VolumeRecover, w.Storage)
-	if err == nil && p.Leftover != w.Leftover {
-		w.Storage, w.Leftover, w.MigratedTo = p.Storage, p.Leftover, w.job.Params.Storage.Class
+	if err != nil {
+		return err
 	}
-	return err
+	if p.Storage != w.Storage {
+		w.MigratedTo = w.job.Params.Storage.Class
+	}
+	w.Storage, w.Leftover, w.IsInDoubt = p.Storage, p.Leftover, p.IsInDoubt
+	return nil
 }
