@@ -24,7 +24,7 @@ func (r *RebuildVM) warnings() []string {
 	}
 	if r.RestoresHA {
 		return []string{"the rebuild replaces the VM on its hypervisor, which ends its high availability (HA) there; " +
-			"a job of the VM then turns that on again, with the hypervisor's default settings"}
+			"a job of the VM then turns that on again with default settings, and fails if the new boot disk is on local storage"}
 	}
 	return []string{"the rebuild replaces the VM on its hypervisor, which can end its high availability (HA) there; " +
 		"ask the operator to check its HA settings afterwards"}
