@@ -27,7 +27,7 @@ func migrateVolumeJob() saga.Definition {
 		{Name: "clean_up", Do: onStoredVolume(removeLeftover), Cancellable: true},
 		{Name: "plan", Do: onStoredVolume(planVolumeCopy), Undo: discard, Cancellable: true},
 		{Name: "copy", Do: onStoredVolume(copyVolumeToTarget), Undo: discard, Cancellable: true},
-		{Name: "switch", Do: switchVolume, Irreversible: true},
+		{Name: "switch", Do: onStoredVolume(switchVolume)},
 		{Name: "delete_source", Do: discard, Irreversible: true},
 		{Name: "attach", Do: attachAgain, Irreversible: true},
 	}}
@@ -124,13 +124,19 @@ func copyVolumeToTarget(ctx context.Context, in saga.Input, d volumemigration.Dr
 	}
 }
 
-func switchVolume(_ context.Context, in saga.Input) saga.Result {
-	was := in.VM.Volumes[in.VM.VolumeAt(in.Job.Params.Volume)]
-	return saga.Finish("").With(editingVolume(in, func(v *hcp.Volume) {
-		v.MigratedTo = in.Job.Params.Storage.Class
-		if was.Leftover != "" {
-			v.Storage, v.Leftover = was.Leftover, was.Storage
+// switchVolume makes the copy the volume, once the hypervisor lists it as the calls that follow will look for it.
+func switchVolume(ctx context.Context, in saga.Input, d volumemigration.Driver, v hcp.StoredVolume) saga.Result {
+	if v.Leftover != "" {
+		v.Storage, v.Leftover = v.Leftover, v.Storage
+		switch exists, err := volumemigration.Exists(ctx, d, v); {
+		case err != nil:
+			return saga.Fail(err)
+		case !exists:
+			return never(hcp.CodeVerificationFailed, "not_migrated", "the hypervisor reported the copy as complete, but does not list it")
 		}
+	}
+	return saga.Finish("").With(editingVolume(in, func(one *hcp.Volume) {
+		one.Storage, one.Leftover, one.MigratedTo = v.Storage, v.Leftover, in.Job.Params.Storage.Class
 	}))
 }
 
@@ -145,6 +151,8 @@ func removeLeftover(ctx context.Context, in saga.Input, d volumemigration.Driver
 		return volumemigration.RemoveLeftover(ctx, d, in.Token, v)
 	}, notSo("still has a second copy")(0))
 	switch left := in.Step.LookUntil.Sub(in.Now()); {
+	case res.TaskOver && hcp.IsCode(res.Err, hcp.CodeNotFound): // A lost call has deleted it.
+		return saga.Result{Outcome: saga.Journal}
 	case res.Outcome != saga.Done:
 		return res
 	case in.Job.Phase == hcp.PhaseUndo && left > 0: // A call that got no response may still start the copy.

@@ -66,7 +66,7 @@ func RemoveLeftover(ctx context.Context, d Driver, tok drivers.Token, v hcp.Stor
 	if hasFile, err := hasFileIn(ctx, d, v, v.Leftover); err != nil || !hasFile {
 		return drivers.Finished(drivers.NoteAlreadyAbsent), err
 	}
-	switch exists, err := isAsRecorded(ctx, d, v); {
+	switch exists, err := Exists(ctx, d, v); {
 	case err != nil:
 		return drivers.Task{}, err
 	case exists && v.IsInDoubt:
@@ -88,14 +88,14 @@ func Recover(ctx context.Context, d Driver, v hcp.StoredVolume, vm hcp.VMID, ref
 		return v, nil
 	}
 	switched := hcp.StoredVolume{Name: v.Name, Home: v.Home, Storage: v.Leftover}
-	switch exists, err := isAsRecorded(ctx, d, v); {
+	switch exists, err := Exists(ctx, d, v); {
 	case err != nil:
 		return v, err
 	case !exists:
 		return switched, nil
 	}
 	switched.Leftover = v.Storage
-	if isComplete, err := isAsRecorded(ctx, d, switched); err != nil || !isComplete {
+	if isComplete, err := Exists(ctx, d, switched); err != nil || !isComplete {
 		return v, err
 	}
 	usesRecorded, err := isAttached(ctx, d, v, vm, ref)
@@ -144,7 +144,8 @@ func isAttached(ctx context.Context, d Driver, v hcp.StoredVolume, vm hcp.VMID, 
 
 var errMissing = hcp.Errorf(hcp.CodeNotFound, "volume_missing", "the volume no longer exists on the hypervisor")
 
-func isAsRecorded(ctx context.Context, d Driver, v hcp.StoredVolume) (bool, error) {
+// Exists reports whether the volume's Storage has a complete copy.
+func Exists(ctx context.Context, d Driver, v hcp.StoredVolume) (bool, error) {
 	if found, err := find(ctx, d, v); found == nil {
 		return false, err
 	}

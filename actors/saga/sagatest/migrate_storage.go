@@ -24,6 +24,22 @@ func storageWays() []Way {
 		st, _ := w.VM(id)
 		w.expect(w.Command(hcp.Command{Verb: hcp.VerbMigrateVolume, VM: id, Storage: to, Volume: &hcp.VolumeWish{ID: st.VM.Volumes[0].ID}}))
 	}
+	withOldCopy := func(w *World) hcp.VMID {
+		id := outlived(w)
+		w.OnCall = func(c Call) Strike {
+			if c.Op == "DeleteVolume" {
+				return Refused
+			}
+			return Pass
+		}
+		migrateVolume(w, id)
+		w.Settle()
+		w.OnCall = nil
+		if st, _ := w.VM(id); st.VM.Volumes[0].Leftover == "" {
+			w.fatalf("the source of the migration was not kept")
+		}
+		return id
+	}
 	setHA := func(w *World, id hcp.VMID) {
 		w.expect(w.Command(hcp.Command{Verb: hcp.VerbSetHA, VM: id, Enable: true}))
 	}
@@ -31,6 +47,7 @@ func storageWays() []Way {
 		{hcp.JobMigrateDisk, "migrate the disk", running, migrateDisk, false},
 		{hcp.JobMigrateVolume, "migrate an attached volume", stopped, migrateVolume, false},
 		{hcp.JobMigrateVolume, "migrate a volume that outlived its VM", outlived, migrateVolume, true},
+		{hcp.JobMigrateVolume, "migrate a volume whose old copy was kept", withOldCopy, migrateVolume, true},
 		{hcp.JobSetHA, "turn HA on", running, setHA, false},
 	}
 }

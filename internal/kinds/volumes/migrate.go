@@ -132,6 +132,9 @@ func (w work) removeLeftover(ctx context.Context) error {
 		return nil
 	}
 	err := w.removeSettled(ctx, hcp.VolumeRemoveLeftover)
+	if hcp.IsCode(err, hcp.CodeNotFound) { // A lost call has deleted it.
+		return kind.Pending{}
+	}
 	if err == nil {
 		w.Leftover, w.IsInDoubt = "", false
 	}
