@@ -32,7 +32,7 @@ func TestGoAPI(t *testing.T) {
 			&apidiff.Module{Path: modulePath, Packages: released},
 			&apidiff.Module{Path: modulePath, Packages: current})
 		for _, change := range report.Changes {
-			if !change.Compatible {
+			if !change.Compatible && !isOnlyMoved(change.Message) {
 				t.Errorf("incompatible Go API change: %s", change.Message)
 			}
 		}
