@@ -58,7 +58,7 @@ model: ## check 100,000 random job steps with crashes and lost responses against
 	@HCP_MODEL_STEPS=$${STEPS:-100000} deploy/ci/go.sh test -count 1 -timeout 2h -v -run AnySequence ./actors/saga/sagatest
 
 gen: ## regenerate the OpenAPI document, the CLI reference and the other generated files
-	@deploy/ci/go.sh run ./internal/hcpgen
+	@deploy/ci/go.sh run ./internal/dev/hcpgen
 	@deploy/ci/go.sh run -C cmd/terraform-provider-lotuscloud ./internal/docgen
 	@deploy/ansible/gen.sh
 

@@ -7,7 +7,7 @@ import (
 	v1 "github.com/lotuscloud/hcp/api/v1"
 	"github.com/lotuscloud/hcp/domain/hcp"
 	"github.com/lotuscloud/hcp/internal/clock"
-	"github.com/lotuscloud/hcp/internal/metering"
+	"github.com/lotuscloud/hcp/internal/services/metering"
 )
 
 // maxMeteringLag is how far the meter may be behind or ahead.

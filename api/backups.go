@@ -4,9 +4,9 @@ import (
 	"github.com/lotuscloud/hcp/api/auth"
 	v1 "github.com/lotuscloud/hcp/api/v1"
 	"github.com/lotuscloud/hcp/domain/hcp"
-	"github.com/lotuscloud/hcp/internal/backend/backuptarget"
-	"github.com/lotuscloud/hcp/internal/kind"
-	"github.com/lotuscloud/hcp/internal/kinds/backups"
+	"github.com/lotuscloud/hcp/internal/engine/kind"
+	"github.com/lotuscloud/hcp/internal/services/backups"
+	"github.com/lotuscloud/hcp/internal/services/backups/backuptarget"
 )
 
 // backupRoutes returns the routes that backups have in addition to those of every kind.

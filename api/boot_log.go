@@ -4,7 +4,7 @@ import (
 	"github.com/lotuscloud/hcp/api/auth"
 	v1 "github.com/lotuscloud/hcp/api/v1"
 	"github.com/lotuscloud/hcp/domain/hcp"
-	"github.com/lotuscloud/hcp/internal/guesttext"
+	"github.com/lotuscloud/hcp/internal/text/guesttext"
 )
 
 // bootLogRoutes need the console permission, because a guest can print secrets to its serial port.

@@ -6,8 +6,8 @@ import (
 
 	v1 "github.com/lotuscloud/hcp/api/v1"
 	"github.com/lotuscloud/hcp/domain/hcp"
-	"github.com/lotuscloud/hcp/internal/backend/objectstore"
-	"github.com/lotuscloud/hcp/internal/netsync"
+	"github.com/lotuscloud/hcp/internal/engine/netsync"
+	"github.com/lotuscloud/hcp/internal/services/buckets/objectstore"
 )
 
 func (s *Server) lostBucketTrouble(ctx context.Context) ([]v1.Attention, error) {

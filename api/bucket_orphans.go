@@ -8,10 +8,10 @@ import (
 	"github.com/lotuscloud/hcp/api/auth"
 	v1 "github.com/lotuscloud/hcp/api/v1"
 	"github.com/lotuscloud/hcp/domain/hcp"
-	"github.com/lotuscloud/hcp/internal/backend"
-	"github.com/lotuscloud/hcp/internal/backend/objectstore"
-	bucketkinds "github.com/lotuscloud/hcp/internal/kinds/buckets"
-	"github.com/lotuscloud/hcp/internal/netsync"
+	"github.com/lotuscloud/hcp/internal/engine/netsync"
+	"github.com/lotuscloud/hcp/internal/providers/backend"
+	bucketkinds "github.com/lotuscloud/hcp/internal/services/buckets"
+	"github.com/lotuscloud/hcp/internal/services/buckets/objectstore"
 )
 
 func (k collection) bucketOrphanRoutes() []Route {

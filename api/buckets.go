@@ -6,9 +6,9 @@ import (
 	"github.com/lotuscloud/hcp/api/auth"
 	v1 "github.com/lotuscloud/hcp/api/v1"
 	"github.com/lotuscloud/hcp/domain/hcp"
-	"github.com/lotuscloud/hcp/internal/backend/objectstore"
-	"github.com/lotuscloud/hcp/internal/kind"
-	bucketkinds "github.com/lotuscloud/hcp/internal/kinds/buckets"
+	"github.com/lotuscloud/hcp/internal/engine/kind"
+	bucketkinds "github.com/lotuscloud/hcp/internal/services/buckets"
+	"github.com/lotuscloud/hcp/internal/services/buckets/objectstore"
 )
 
 // withBucketRoutes adds what buckets and storage keys have in addition to the routes of every kind.

@@ -9,10 +9,10 @@ import (
 	"github.com/lotuscloud/hcp/api/auth"
 	v1 "github.com/lotuscloud/hcp/api/v1"
 	"github.com/lotuscloud/hcp/domain/hcp"
-	"github.com/lotuscloud/hcp/internal/admission"
-	"github.com/lotuscloud/hcp/internal/bulk"
-	"github.com/lotuscloud/hcp/internal/catalog"
-	"github.com/lotuscloud/hcp/internal/resource"
+	"github.com/lotuscloud/hcp/internal/engine/admission"
+	"github.com/lotuscloud/hcp/internal/engine/bulk"
+	"github.com/lotuscloud/hcp/internal/engine/catalog"
+	"github.com/lotuscloud/hcp/internal/engine/resource"
 	"github.com/lotuscloud/hcp/persistence"
 )
 

@@ -6,8 +6,8 @@ import (
 	"sync"
 
 	"github.com/lotuscloud/hcp/domain/hcp"
-	"github.com/lotuscloud/hcp/internal/admission"
-	"github.com/lotuscloud/hcp/internal/resource"
+	"github.com/lotuscloud/hcp/internal/engine/admission"
+	"github.com/lotuscloud/hcp/internal/engine/resource"
 	"github.com/lotuscloud/hcp/persistence"
 )
 

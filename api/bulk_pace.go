@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"github.com/lotuscloud/hcp/domain/hcp"
-	"github.com/lotuscloud/hcp/internal/bulk"
+	"github.com/lotuscloud/hcp/internal/engine/bulk"
 )
 
 // activeFor is how long a project counts as active after its last request.

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/lotuscloud/hcp/domain/hcp"
-	"github.com/lotuscloud/hcp/internal/vmconnect"
+	"github.com/lotuscloud/hcp/internal/compute/vmconnect"
 )
 
 // blobTimeout is how long an RDP client may take to send its preconnection blob.

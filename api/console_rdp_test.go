@@ -17,7 +17,7 @@ import (
 	v1 "github.com/lotuscloud/hcp/api/v1"
 	"github.com/lotuscloud/hcp/domain/hcp"
 	"github.com/lotuscloud/hcp/internal/clock"
-	"github.com/lotuscloud/hcp/internal/vmconnect"
+	"github.com/lotuscloud/hcp/internal/compute/vmconnect"
 	"github.com/lotuscloud/hcp/persistence"
 )
 

@@ -2,7 +2,7 @@ package api
 
 import (
 	v1 "github.com/lotuscloud/hcp/api/v1"
-	"github.com/lotuscloud/hcp/internal/admission"
+	"github.com/lotuscloud/hcp/internal/engine/admission"
 )
 
 // MaxUserData is the most user data a VM takes, in bytes.

@@ -9,13 +9,13 @@ import (
 	"github.com/lotuscloud/hcp/api/auth"
 	v1 "github.com/lotuscloud/hcp/api/v1"
 	"github.com/lotuscloud/hcp/domain/hcp"
-	"github.com/lotuscloud/hcp/internal/admission"
 	"github.com/lotuscloud/hcp/internal/clock"
+	"github.com/lotuscloud/hcp/internal/compute/vmmetrics"
+	"github.com/lotuscloud/hcp/internal/engine/admission"
+	"github.com/lotuscloud/hcp/internal/engine/kind"
 	"github.com/lotuscloud/hcp/internal/ident"
-	"github.com/lotuscloud/hcp/internal/kind"
-	"github.com/lotuscloud/hcp/internal/netsetup"
-	"github.com/lotuscloud/hcp/internal/notify"
-	"github.com/lotuscloud/hcp/internal/vmmetrics"
+	"github.com/lotuscloud/hcp/internal/services/networking/netsetup"
+	"github.com/lotuscloud/hcp/internal/services/subscriptions/notify"
 	"github.com/lotuscloud/hcp/persistence"
 )
 

@@ -1,6 +1,6 @@
 // Package api is HCP's REST API: stateless, one route table, one way through for
 // every request. It reads the store, and changes VMs and clusters only by
-// commands to their owners, which internal/admission checks and sends.
+// commands to their owners, which internal/engine/admission checks and sends.
 // It imports neither actors nor drivers nor
 // a store's implementation. Fiber and huma stay in here: Fiber carries requests,
 // huma makes schemas, validates bodies by them and renders the OpenAPI document.

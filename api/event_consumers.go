@@ -7,7 +7,7 @@ import (
 	"github.com/lotuscloud/hcp/api/auth"
 	v1 "github.com/lotuscloud/hcp/api/v1"
 	"github.com/lotuscloud/hcp/domain/hcp"
-	"github.com/lotuscloud/hcp/internal/eventconsumer"
+	"github.com/lotuscloud/hcp/internal/events/eventconsumer"
 )
 
 // EventConsumers applies the stored event consumers to the event bus.

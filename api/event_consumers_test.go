@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	v1 "github.com/lotuscloud/hcp/api/v1"
-	"github.com/lotuscloud/hcp/internal/eventconsumer"
+	"github.com/lotuscloud/hcp/internal/events/eventconsumer"
 	"github.com/lotuscloud/hcp/persistence"
 )
 

@@ -6,9 +6,9 @@ import (
 
 	"github.com/lotuscloud/hcp/api/auth"
 	"github.com/lotuscloud/hcp/domain/hcp"
-	"github.com/lotuscloud/hcp/internal/admission"
-	"github.com/lotuscloud/hcp/internal/children"
-	"github.com/lotuscloud/hcp/internal/netsync"
+	"github.com/lotuscloud/hcp/internal/engine/admission"
+	"github.com/lotuscloud/hcp/internal/engine/children"
+	"github.com/lotuscloud/hcp/internal/engine/netsync"
 	"github.com/lotuscloud/hcp/persistence"
 )
 

@@ -7,7 +7,7 @@ import (
 	"github.com/lotuscloud/hcp/api/auth"
 	v1 "github.com/lotuscloud/hcp/api/v1"
 	"github.com/lotuscloud/hcp/domain/hcp"
-	"github.com/lotuscloud/hcp/internal/graph"
+	"github.com/lotuscloud/hcp/internal/engine/graph"
 	"github.com/lotuscloud/hcp/persistence"
 )
 

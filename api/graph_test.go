@@ -12,7 +12,7 @@ import (
 	"github.com/lotuscloud/hcp/api/client"
 	v1 "github.com/lotuscloud/hcp/api/v1"
 	"github.com/lotuscloud/hcp/domain/hcp"
-	"github.com/lotuscloud/hcp/internal/edgeindex"
+	"github.com/lotuscloud/hcp/internal/engine/edgeindex"
 	"github.com/lotuscloud/hcp/persistence"
 )
 

@@ -4,7 +4,7 @@ import (
 	"github.com/lotuscloud/hcp/api/auth"
 	v1 "github.com/lotuscloud/hcp/api/v1"
 	"github.com/lotuscloud/hcp/domain/hcp"
-	hostdrain "github.com/lotuscloud/hcp/internal/kinds/drain"
+	hostdrain "github.com/lotuscloud/hcp/internal/compute/drain"
 )
 
 func hostDrainRoutes() []Route {

@@ -11,9 +11,9 @@ import (
 	"github.com/lotuscloud/hcp/api/auth"
 	v1 "github.com/lotuscloud/hcp/api/v1"
 	"github.com/lotuscloud/hcp/domain/hcp"
-	"github.com/lotuscloud/hcp/internal/admission"
+	hostdrain "github.com/lotuscloud/hcp/internal/compute/drain"
+	"github.com/lotuscloud/hcp/internal/engine/admission"
 	"github.com/lotuscloud/hcp/internal/filter"
-	hostdrain "github.com/lotuscloud/hcp/internal/kinds/drain"
 	"github.com/lotuscloud/hcp/persistence"
 )
 

@@ -8,7 +8,7 @@ import (
 
 	v1 "github.com/lotuscloud/hcp/api/v1"
 	"github.com/lotuscloud/hcp/domain/hcp"
-	"github.com/lotuscloud/hcp/internal/catalog"
+	"github.com/lotuscloud/hcp/internal/engine/catalog"
 )
 
 func imageView(r row[hcp.Image], zones []row[hcp.Zone]) v1.Image {

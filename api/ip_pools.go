@@ -6,9 +6,9 @@ import (
 	"github.com/lotuscloud/hcp/api/auth"
 	v1 "github.com/lotuscloud/hcp/api/v1"
 	"github.com/lotuscloud/hcp/domain/hcp"
-	"github.com/lotuscloud/hcp/internal/backend/network"
-	"github.com/lotuscloud/hcp/internal/canonical"
-	"github.com/lotuscloud/hcp/internal/netsetup"
+	"github.com/lotuscloud/hcp/internal/services/networking/netsetup"
+	"github.com/lotuscloud/hcp/internal/services/networking/network"
+	"github.com/lotuscloud/hcp/internal/text/canonical"
 	"github.com/lotuscloud/hcp/persistence"
 )
 

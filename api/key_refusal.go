@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/lotuscloud/hcp/domain/hcp"
-	"github.com/lotuscloud/hcp/internal/bulk"
+	"github.com/lotuscloud/hcp/internal/engine/bulk"
 	"github.com/lotuscloud/hcp/persistence"
 )
 

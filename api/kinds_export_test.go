@@ -1,6 +1,6 @@
 package api
 
-import "github.com/lotuscloud/hcp/internal/kind"
+import "github.com/lotuscloud/hcp/internal/engine/kind"
 
 // RoutesOf is Routes for a server with these kinds.
 func RoutesOf(kinds kind.Registry) []Route { return routesOf(kinds) }

@@ -5,8 +5,8 @@ import (
 	"slices"
 
 	"github.com/lotuscloud/hcp/domain/hcp"
+	"github.com/lotuscloud/hcp/internal/engine/kind"
 	"github.com/lotuscloud/hcp/internal/filter"
-	"github.com/lotuscloud/hcp/internal/kind"
 	"github.com/lotuscloud/hcp/persistence"
 )
 

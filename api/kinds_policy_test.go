@@ -7,7 +7,7 @@ import (
 
 	v1 "github.com/lotuscloud/hcp/api/v1"
 	"github.com/lotuscloud/hcp/domain/hcp"
-	"github.com/lotuscloud/hcp/internal/kinds/sshkeys"
+	"github.com/lotuscloud/hcp/internal/compute/sshkeys"
 	"github.com/lotuscloud/hcp/persistence"
 )
 

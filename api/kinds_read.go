@@ -7,10 +7,10 @@ import (
 	"net/http"
 
 	"github.com/lotuscloud/hcp/domain/hcp"
+	"github.com/lotuscloud/hcp/internal/engine/netsync"
+	"github.com/lotuscloud/hcp/internal/engine/resource"
 	"github.com/lotuscloud/hcp/internal/filter"
-	"github.com/lotuscloud/hcp/internal/kinds/subscriptions"
-	"github.com/lotuscloud/hcp/internal/netsync"
-	"github.com/lotuscloud/hcp/internal/resource"
+	"github.com/lotuscloud/hcp/internal/services/subscriptions"
 	"github.com/lotuscloud/hcp/persistence"
 )
 

@@ -8,7 +8,7 @@ import (
 	v1 "github.com/lotuscloud/hcp/api/v1"
 	"github.com/lotuscloud/hcp/api/wire"
 	"github.com/lotuscloud/hcp/domain/hcp"
-	"github.com/lotuscloud/hcp/internal/kind"
+	"github.com/lotuscloud/hcp/internal/engine/kind"
 )
 
 // kindBodies has samples of a kind's request and response bodies. Their types are built at run time, so that the

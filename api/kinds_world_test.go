@@ -13,10 +13,10 @@ import (
 	"github.com/lotuscloud/hcp/api"
 	"github.com/lotuscloud/hcp/api/auth"
 	"github.com/lotuscloud/hcp/domain/hcp"
-	"github.com/lotuscloud/hcp/internal/journal"
-	"github.com/lotuscloud/hcp/internal/kind"
-	"github.com/lotuscloud/hcp/internal/kinds"
-	"github.com/lotuscloud/hcp/internal/resource"
+	"github.com/lotuscloud/hcp/internal/engine/journal"
+	"github.com/lotuscloud/hcp/internal/engine/kind"
+	"github.com/lotuscloud/hcp/internal/engine/resource"
+	"github.com/lotuscloud/hcp/internal/services"
 	"github.com/lotuscloud/hcp/persistence"
 )
 
@@ -50,14 +50,14 @@ func jumpHosts() kind.Kind {
 }
 
 // guardedKinds are the registered kinds and one that exists only here.
-var guardedKinds = sync.OnceValue(func() kind.Registry { return append(kinds.All(), jumpHosts()) })
+var guardedKinds = sync.OnceValue(func() kind.Registry { return append(services.All(), jumpHosts()) })
 
 // walkedKinds are the kinds of the tests that send requests to every route. The jump host stands for the project
 // kinds with jobs, whose routes all have the same handlers, so that a new one does not slow these tests.
 func walkedKinds() kind.Registry { return append(plainKinds(), jumpHosts()) }
 
 func plainKinds() kind.Registry {
-	return slices.DeleteFunc(kinds.All(), func(k kind.Kind) bool { return k.HasJobs() && !k.Ops })
+	return slices.DeleteFunc(services.All(), func(k kind.Kind) bool { return k.HasJobs() && !k.Ops })
 }
 
 // plainRoutes are the guardedRoutes that a world without the jump host has.

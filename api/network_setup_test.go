@@ -12,12 +12,12 @@ import (
 	"github.com/lotuscloud/hcp/api"
 	v1 "github.com/lotuscloud/hcp/api/v1"
 	"github.com/lotuscloud/hcp/domain/hcp"
-	"github.com/lotuscloud/hcp/internal/backend"
-	"github.com/lotuscloud/hcp/internal/backend/backuptarget"
-	"github.com/lotuscloud/hcp/internal/backend/network"
-	"github.com/lotuscloud/hcp/internal/backend/simulated"
-	"github.com/lotuscloud/hcp/internal/netsetup"
-	"github.com/lotuscloud/hcp/internal/netsync"
+	"github.com/lotuscloud/hcp/internal/engine/netsync"
+	"github.com/lotuscloud/hcp/internal/providers/backend"
+	"github.com/lotuscloud/hcp/internal/providers/simulated"
+	"github.com/lotuscloud/hcp/internal/services/backups/backuptarget"
+	"github.com/lotuscloud/hcp/internal/services/networking/netsetup"
+	"github.com/lotuscloud/hcp/internal/services/networking/network"
 	"github.com/lotuscloud/hcp/persistence"
 )
 

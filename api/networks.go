@@ -10,7 +10,7 @@ import (
 	"github.com/lotuscloud/hcp/api/auth"
 	v1 "github.com/lotuscloud/hcp/api/v1"
 	"github.com/lotuscloud/hcp/domain/hcp"
-	"github.com/lotuscloud/hcp/internal/canonical"
+	"github.com/lotuscloud/hcp/internal/text/canonical"
 	"github.com/lotuscloud/hcp/persistence"
 )
 

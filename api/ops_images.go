@@ -12,8 +12,8 @@ import (
 
 	v1 "github.com/lotuscloud/hcp/api/v1"
 	"github.com/lotuscloud/hcp/domain/hcp"
-	"github.com/lotuscloud/hcp/internal/catalog"
-	"github.com/lotuscloud/hcp/internal/checksum"
+	"github.com/lotuscloud/hcp/internal/engine/catalog"
+	"github.com/lotuscloud/hcp/internal/text/checksum"
 	"github.com/lotuscloud/hcp/persistence"
 )
 

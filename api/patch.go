@@ -8,9 +8,9 @@ import (
 	"slices"
 	"time"
 
+	"github.com/lotuscloud/hcp/api/internal/mergepatch"
 	"github.com/lotuscloud/hcp/api/wire"
 	"github.com/lotuscloud/hcp/domain/hcp"
-	"github.com/lotuscloud/hcp/internal/mergepatch"
 )
 
 // A merge patch (RFC 7396) is translated here into the plain JSON update with the same effect, so

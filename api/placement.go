@@ -3,7 +3,7 @@ package api
 import (
 	v1 "github.com/lotuscloud/hcp/api/v1"
 	"github.com/lotuscloud/hcp/domain/hcp"
-	"github.com/lotuscloud/hcp/internal/catalog"
+	"github.com/lotuscloud/hcp/internal/engine/catalog"
 )
 
 // clusterView renders a cluster for operators.

@@ -11,7 +11,7 @@ import (
 	"golang.org/x/text/unicode/norm"
 
 	"github.com/lotuscloud/hcp/api/wire"
-	"github.com/lotuscloud/hcp/internal/scalar"
+	"github.com/lotuscloud/hcp/internal/text/scalar"
 	"github.com/lotuscloud/hcp/persistence"
 )
 

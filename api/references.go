@@ -4,7 +4,7 @@ import (
 	"context"
 	"time"
 
-	"github.com/lotuscloud/hcp/internal/cascade"
+	"github.com/lotuscloud/hcp/internal/engine/cascade"
 	"github.com/lotuscloud/hcp/persistence"
 )
 

@@ -7,8 +7,8 @@ import (
 	"github.com/lotuscloud/hcp/api/auth"
 	v1 "github.com/lotuscloud/hcp/api/v1"
 	"github.com/lotuscloud/hcp/domain/hcp"
-	"github.com/lotuscloud/hcp/internal/kind"
-	"github.com/lotuscloud/hcp/internal/kinds"
+	"github.com/lotuscloud/hcp/internal/engine/kind"
+	"github.com/lotuscloud/hcp/internal/services"
 	"github.com/lotuscloud/hcp/persistence"
 )
 
@@ -62,7 +62,7 @@ func (r Route) SlashIn(param string) bool {
 }
 
 // Routes is the whole table, in the order of the documentation.
-func Routes() []Route { return routesOf(kinds.All()) }
+func Routes() []Route { return routesOf(services.All()) }
 
 // routesOf returns the table of a server that has these kinds.
 func routesOf(registry kind.Registry) []Route {

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	v1 "github.com/lotuscloud/hcp/api/v1"
-	"github.com/lotuscloud/hcp/internal/faultlog"
+	"github.com/lotuscloud/hcp/internal/platform/faultlog"
 )
 
 const (

@@ -16,8 +16,8 @@ import (
 	"github.com/valyala/fasthttp"
 
 	"github.com/lotuscloud/hcp/domain/hcp"
-	"github.com/lotuscloud/hcp/internal/correlate"
-	"github.com/lotuscloud/hcp/internal/notify/send"
+	"github.com/lotuscloud/hcp/internal/platform/correlate"
+	"github.com/lotuscloud/hcp/internal/services/subscriptions/notify/send"
 	"github.com/lotuscloud/hcp/persistence"
 )
 

@@ -9,14 +9,14 @@ import (
 	"github.com/gofiber/fiber/v2"
 
 	"github.com/lotuscloud/hcp/api/auth"
+	"github.com/lotuscloud/hcp/api/internal/vmviews"
 	"github.com/lotuscloud/hcp/api/reference"
 	"github.com/lotuscloud/hcp/api/wire"
 	"github.com/lotuscloud/hcp/domain/hcp"
-	"github.com/lotuscloud/hcp/internal/catalog"
 	"github.com/lotuscloud/hcp/internal/clock"
-	"github.com/lotuscloud/hcp/internal/kinds"
-	"github.com/lotuscloud/hcp/internal/turns"
-	"github.com/lotuscloud/hcp/internal/vmviews"
+	"github.com/lotuscloud/hcp/internal/engine/catalog"
+	"github.com/lotuscloud/hcp/internal/platform/turns"
+	"github.com/lotuscloud/hcp/internal/services"
 	"github.com/lotuscloud/hcp/persistence"
 )
 
@@ -80,7 +80,7 @@ func New(ctx context.Context, deps Deps) (*Server, error) {
 	}
 	deps.Limits = deps.Limits.withDefaults()
 	if deps.Kinds == nil {
-		deps.Kinds = kinds.All()
+		deps.Kinds = services.All()
 	}
 	pageKey, err := auth.RingKey(ctx, deps.Store, deps.Sealer, "page/hmac", "ring/page/hmac", 32)
 	if err != nil {

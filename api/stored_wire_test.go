@@ -3,8 +3,8 @@ package api
 import (
 	"testing"
 
-	"github.com/lotuscloud/hcp/internal/eventconsumer"
-	"github.com/lotuscloud/hcp/internal/wiretest"
+	"github.com/lotuscloud/hcp/internal/dev/wiretest"
+	"github.com/lotuscloud/hcp/internal/events/eventconsumer"
 )
 
 // Console records were missing from the compatibility check, although a node of one release

@@ -7,10 +7,10 @@ import (
 	"github.com/lotuscloud/hcp/api/auth"
 	v1 "github.com/lotuscloud/hcp/api/v1"
 	"github.com/lotuscloud/hcp/domain/hcp"
-	"github.com/lotuscloud/hcp/internal/kind"
-	"github.com/lotuscloud/hcp/internal/kinds/subscriptions"
-	"github.com/lotuscloud/hcp/internal/notify"
-	"github.com/lotuscloud/hcp/internal/resource"
+	"github.com/lotuscloud/hcp/internal/engine/kind"
+	"github.com/lotuscloud/hcp/internal/engine/resource"
+	"github.com/lotuscloud/hcp/internal/services/subscriptions"
+	"github.com/lotuscloud/hcp/internal/services/subscriptions/notify"
 	"github.com/lotuscloud/hcp/persistence"
 )
 

@@ -12,10 +12,10 @@ import (
 	"github.com/lotuscloud/hcp/api/auth"
 	v1 "github.com/lotuscloud/hcp/api/v1"
 	"github.com/lotuscloud/hcp/domain/hcp"
-	"github.com/lotuscloud/hcp/internal/catalog"
-	"github.com/lotuscloud/hcp/internal/metering"
-	"github.com/lotuscloud/hcp/internal/scalar"
-	"github.com/lotuscloud/hcp/internal/usage"
+	"github.com/lotuscloud/hcp/internal/engine/catalog"
+	"github.com/lotuscloud/hcp/internal/services/metering"
+	"github.com/lotuscloud/hcp/internal/services/metering/usage"
+	"github.com/lotuscloud/hcp/internal/text/scalar"
 	"github.com/lotuscloud/hcp/persistence"
 )
 

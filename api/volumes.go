@@ -8,8 +8,8 @@ import (
 	"github.com/lotuscloud/hcp/api/auth"
 	v1 "github.com/lotuscloud/hcp/api/v1"
 	"github.com/lotuscloud/hcp/domain/hcp"
-	"github.com/lotuscloud/hcp/internal/admission"
-	"github.com/lotuscloud/hcp/internal/kinds/volumes"
+	"github.com/lotuscloud/hcp/internal/engine/admission"
+	"github.com/lotuscloud/hcp/internal/services/volumes"
 )
 
 // volumeRoutes are about the data volumes of a VM. One that outlived its VM is reached

@@ -18,10 +18,10 @@ import (
 	"github.com/lotuscloud/hcp/api/auth"
 	v1 "github.com/lotuscloud/hcp/api/v1"
 	"github.com/lotuscloud/hcp/domain/hcp"
-	"github.com/lotuscloud/hcp/internal/backend/simulated"
 	"github.com/lotuscloud/hcp/internal/clock"
+	"github.com/lotuscloud/hcp/internal/dev/sqlitetest"
 	"github.com/lotuscloud/hcp/internal/ident"
-	"github.com/lotuscloud/hcp/internal/sqlitetest"
+	"github.com/lotuscloud/hcp/internal/providers/simulated"
 	"github.com/lotuscloud/hcp/persistence"
 	"github.com/lotuscloud/hcp/persistence/sqlite"
 )

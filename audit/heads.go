@@ -11,7 +11,7 @@ import (
 	"os"
 
 	"github.com/lotuscloud/hcp/domain/hcp"
-	"github.com/lotuscloud/hcp/internal/atomicfile"
+	"github.com/lotuscloud/hcp/internal/platform/atomicfile"
 	"github.com/lotuscloud/hcp/persistence"
 )
 

@@ -5,7 +5,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/lotuscloud/hcp/internal/textfile"
+	"github.com/lotuscloud/hcp/internal/text/textfile"
 )
 
 const credentialFieldsHelp = "For libvirt, pass --ssh-key and --known-hosts for qemu+ssh hosts, and --tls-ca, --tls-cert and --tls-key for qemu+tls hosts. " +

@@ -7,7 +7,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/lotuscloud/hcp/internal/spelling"
+	"github.com/lotuscloud/hcp/internal/text/spelling"
 )
 
 // example is one line of a command's examples: what it is for, and the words

@@ -12,7 +12,7 @@ import (
 	"runtime"
 	"time"
 
-	"github.com/lotuscloud/hcp/internal/atomicfile"
+	"github.com/lotuscloud/hcp/internal/platform/atomicfile"
 )
 
 // completionFresh is how long an answer serves the next press of Tab.

@@ -11,9 +11,9 @@ import (
 	"slices"
 
 	"github.com/lotuscloud/hcp/domain/hcp"
-	"github.com/lotuscloud/hcp/internal/textfile"
-	"github.com/lotuscloud/hcp/internal/yamlfile"
-	"github.com/lotuscloud/hcp/internal/yamltext"
+	"github.com/lotuscloud/hcp/internal/text/textfile"
+	"github.com/lotuscloud/hcp/internal/text/yamlfile"
+	"github.com/lotuscloud/hcp/internal/text/yamltext"
 )
 
 // configFile is hcpctl's only state: the contexts and which one is in use.

@@ -5,7 +5,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/lotuscloud/hcp/internal/yamltext"
+	"github.com/lotuscloud/hcp/internal/text/yamltext"
 )
 
 // configCommands are about the file; what stands in it is changed by context and login.

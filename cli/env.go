@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/lotuscloud/hcp/internal/spelling"
+	"github.com/lotuscloud/hcp/internal/text/spelling"
 )
 
 // environment is the process's variables, as handed to Main.

@@ -8,7 +8,7 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
-	"github.com/lotuscloud/hcp/internal/scalar"
+	"github.com/lotuscloud/hcp/internal/text/scalar"
 )
 
 // respelled is a flag whose value is translated before pflag parses it. By itself, pflag reads 010 as octal and knows

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/lotuscloud/hcp/domain/hcp"
-	"github.com/lotuscloud/hcp/internal/checksum"
+	"github.com/lotuscloud/hcp/internal/text/checksum"
 )
 
 // findChecksum resolves the value of --checksum or --sha256 for the image file of that name.

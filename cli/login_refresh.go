@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/lotuscloud/hcp/domain/hcp"
-	"github.com/lotuscloud/hcp/internal/atomicfile"
+	"github.com/lotuscloud/hcp/internal/platform/atomicfile"
 )
 
 const (

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/lotuscloud/hcp/internal/clock"
-	"github.com/lotuscloud/hcp/internal/yamltext"
+	"github.com/lotuscloud/hcp/internal/text/yamltext"
 )
 
 const (

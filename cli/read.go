@@ -7,7 +7,7 @@ import (
 	"io/fs"
 	"os"
 
-	"github.com/lotuscloud/hcp/internal/textfile"
+	"github.com/lotuscloud/hcp/internal/text/textfile"
 )
 
 // maxFile is far above any file that hcpctl takes whole.

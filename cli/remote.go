@@ -13,8 +13,8 @@ import (
 
 	"github.com/lotuscloud/hcp/api/client"
 	"github.com/lotuscloud/hcp/domain/hcp"
-	"github.com/lotuscloud/hcp/internal/buildinfo"
-	"github.com/lotuscloud/hcp/internal/textfile"
+	"github.com/lotuscloud/hcp/internal/platform/buildinfo"
+	"github.com/lotuscloud/hcp/internal/text/textfile"
 )
 
 // buildVersion is set by the linker; without it the module's version is used.

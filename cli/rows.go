@@ -8,7 +8,7 @@ import (
 
 	"github.com/itchyny/gojq"
 
-	"github.com/lotuscloud/hcp/internal/csvcell"
+	"github.com/lotuscloud/hcp/cli/internal/csvcell"
 )
 
 // choose applies --columns and --sort to a list: the same for every kind of thing.

@@ -10,7 +10,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/lotuscloud/hcp/internal/atomicfile"
+	"github.com/lotuscloud/hcp/internal/platform/atomicfile"
 )
 
 // savedLogin is the state of one browser login. It has a file of its own beside the configuration file, because

@@ -13,7 +13,7 @@ import (
 	"github.com/lotuscloud/hcp/domain/hcp"
 	"github.com/lotuscloud/hcp/drivers/sim/simapi"
 	"github.com/lotuscloud/hcp/drivers/sim/simctl"
-	"github.com/lotuscloud/hcp/internal/scalar"
+	"github.com/lotuscloud/hcp/internal/text/scalar"
 )
 
 // simCommands drive the simulated hypervisor. They speak to it, not to HCP, and

@@ -6,7 +6,7 @@ import (
 	"io/fs"
 
 	"github.com/lotuscloud/hcp/domain/hcp"
-	"github.com/lotuscloud/hcp/internal/sshkey"
+	"github.com/lotuscloud/hcp/internal/text/sshkey"
 )
 
 // readSSHKeys reads the values of --ssh-key, each of which is a key, a file of keys, or a stored key,

@@ -9,8 +9,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/lotuscloud/hcp/internal/sshkey"
-	"github.com/lotuscloud/hcp/internal/textfile"
+	"github.com/lotuscloud/hcp/internal/text/sshkey"
+	"github.com/lotuscloud/hcp/internal/text/textfile"
 )
 
 // pathLike matches a line that starts like a path, is one word with a separator, or has the extension of a key or text file.

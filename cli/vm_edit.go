@@ -14,7 +14,7 @@ import (
 
 	"github.com/lotuscloud/hcp/cli/manifest"
 	"github.com/lotuscloud/hcp/domain/hcp"
-	"github.com/lotuscloud/hcp/internal/atomicfile"
+	"github.com/lotuscloud/hcp/internal/platform/atomicfile"
 )
 
 const editLong = `Edit a VM's name, labels, description, deletion protection, expiry, flavor, disks and power

@@ -9,7 +9,7 @@ import (
 	"github.com/spf13/cobra"
 
 	v1 "github.com/lotuscloud/hcp/api/v1"
-	"github.com/lotuscloud/hcp/internal/guesttext"
+	"github.com/lotuscloud/hcp/internal/text/guesttext"
 )
 
 const bootLogPollInterval = 2 * time.Second

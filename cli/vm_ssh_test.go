@@ -14,7 +14,7 @@ import (
 	"testing"
 
 	"github.com/lotuscloud/hcp/domain/hcp"
-	"github.com/lotuscloud/hcp/internal/testenv"
+	"github.com/lotuscloud/hcp/internal/dev/testenv"
 )
 
 const sshdPath = "/usr/sbin/sshd"

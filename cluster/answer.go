@@ -7,7 +7,7 @@ import (
 	"io"
 
 	"github.com/lotuscloud/hcp/domain/hcp"
-	"github.com/lotuscloud/hcp/internal/fastjson"
+	"github.com/lotuscloud/hcp/internal/text/fastjson"
 	"github.com/lotuscloud/hcp/transport"
 )
 

@@ -11,7 +11,7 @@ import (
 
 	"github.com/lotuscloud/hcp/domain/hcp"
 	"github.com/lotuscloud/hcp/internal/clock"
-	"github.com/lotuscloud/hcp/internal/fastjson"
+	"github.com/lotuscloud/hcp/internal/text/fastjson"
 	"github.com/lotuscloud/hcp/transport"
 )
 

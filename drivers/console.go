@@ -22,7 +22,7 @@ type ConsoleOpener interface {
 // first one on; the driver says nothing and hides nothing.
 //
 // The type rdp is an exception: the driver checks the client's preconnection blob and
-// reports the result before the host's first byte (see internal/vmconnect).
+// reports the result before the host's first byte (see internal/compute/vmconnect).
 type Console struct {
 	// ReadWriteCloser ends with Close, with the session's ctx, and when the machine goes off.
 	io.ReadWriteCloser

@@ -13,8 +13,8 @@ import (
 	"strings"
 
 	"github.com/lotuscloud/hcp/domain/hcp"
-	"github.com/lotuscloud/hcp/internal/checksum"
-	"github.com/lotuscloud/hcp/internal/textfile"
+	"github.com/lotuscloud/hcp/internal/text/checksum"
+	"github.com/lotuscloud/hcp/internal/text/textfile"
 )
 
 const (

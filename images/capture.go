@@ -7,7 +7,7 @@ import (
 	"slices"
 
 	"github.com/lotuscloud/hcp/domain/hcp"
-	"github.com/lotuscloud/hcp/internal/diskfile"
+	"github.com/lotuscloud/hcp/internal/compute/diskfile"
 )
 
 // StoreCapture keeps a qcow2 file that HCP wrote for an image that is being captured. It leaves the record to the job,

@@ -18,7 +18,7 @@ import (
 	"time"
 
 	"github.com/lotuscloud/hcp/domain/hcp"
-	"github.com/lotuscloud/hcp/internal/diskfile"
+	"github.com/lotuscloud/hcp/internal/compute/diskfile"
 )
 
 // judge looks at a whole file. What QEMU must read later it reads once here: it says what

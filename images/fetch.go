@@ -15,7 +15,7 @@ import (
 	"time"
 
 	"github.com/lotuscloud/hcp/domain/hcp"
-	"github.com/lotuscloud/hcp/internal/checksum"
+	"github.com/lotuscloud/hcp/internal/text/checksum"
 )
 
 // Expect is what the record of a new image says of its file: size bytes that somebody

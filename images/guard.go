@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"github.com/lotuscloud/hcp/domain/hcp"
-	"github.com/lotuscloud/hcp/internal/egress"
+	"github.com/lotuscloud/hcp/internal/platform/egress"
 )
 
 // guard keeps fetches out of the networks that only HCP's node reaches.

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/lotuscloud/hcp/domain/hcp"
-	"github.com/lotuscloud/hcp/internal/correlate"
+	"github.com/lotuscloud/hcp/internal/platform/correlate"
 	"github.com/lotuscloud/hcp/persistence"
 )
 

@@ -10,7 +10,7 @@ import (
 	"testing"
 
 	"github.com/lotuscloud/hcp/domain/hcp"
-	"github.com/lotuscloud/hcp/internal/testenv"
+	"github.com/lotuscloud/hcp/internal/dev/testenv"
 )
 
 // sourceDisk has an MBR, data at both ends and a hole between. No CHS geometry has its size.

@@ -9,7 +9,7 @@ import (
 	"strings"
 
 	"github.com/lotuscloud/hcp/domain/hcp"
-	"github.com/lotuscloud/hcp/internal/faultlog"
+	"github.com/lotuscloud/hcp/internal/platform/faultlog"
 )
 
 // tempSuffix ends the name of a file that is still being written.

@@ -7,7 +7,7 @@ import (
 	"os"
 
 	"github.com/lotuscloud/hcp/domain/hcp"
-	"github.com/lotuscloud/hcp/internal/diskfile"
+	"github.com/lotuscloud/hcp/internal/compute/diskfile"
 )
 
 // unpackedDisk is the file that HCP keeps in place of the published one.

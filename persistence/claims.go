@@ -4,7 +4,7 @@ import (
 	"context"
 
 	"github.com/lotuscloud/hcp/domain/hcp"
-	"github.com/lotuscloud/hcp/internal/resource"
+	"github.com/lotuscloud/hcp/internal/engine/resource"
 )
 
 // Claims reads the claims of resources. They are written through Commit.Resource.

@@ -4,7 +4,7 @@ import (
 	"context"
 
 	"github.com/lotuscloud/hcp/domain/hcp"
-	"github.com/lotuscloud/hcp/internal/resource"
+	"github.com/lotuscloud/hcp/internal/engine/resource"
 )
 
 // Graph finds what refers to a resource. The opposite direction needs no query, because each row has its references.

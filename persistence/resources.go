@@ -4,8 +4,8 @@ import (
 	"context"
 
 	"github.com/lotuscloud/hcp/domain/hcp"
+	"github.com/lotuscloud/hcp/internal/engine/resource"
 	"github.com/lotuscloud/hcp/internal/filter"
-	"github.com/lotuscloud/hcp/internal/resource"
 )
 
 // ActorResource owns the row of a resource of a registered kind.

@@ -15,7 +15,7 @@ import (
 	"github.com/nats-io/nats-server/v2/server"
 	"github.com/nats-io/nkeys"
 
-	"github.com/lotuscloud/hcp/internal/textfile/textfiletest"
+	"github.com/lotuscloud/hcp/internal/text/textfile/textfiletest"
 )
 
 func value[T any](v T, err error) T {

@@ -21,7 +21,7 @@ import (
 	"go.uber.org/goleak"
 
 	"github.com/lotuscloud/hcp/domain/hcp"
-	"github.com/lotuscloud/hcp/internal/testenv"
+	"github.com/lotuscloud/hcp/internal/dev/testenv"
 )
 
 var quiet = slog.New(slog.DiscardHandler)

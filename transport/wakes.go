@@ -4,7 +4,7 @@ import (
 	"sync"
 
 	"github.com/lotuscloud/hcp/domain/hcp"
-	"github.com/lotuscloud/hcp/internal/fastjson"
+	"github.com/lotuscloud/hcp/internal/text/fastjson"
 )
 
 // SubjectWake carries hints that something was committed.

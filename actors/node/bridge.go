@@ -10,8 +10,8 @@ import (
 	"github.com/lotuscloud/hcp/cluster"
 	"github.com/lotuscloud/hcp/domain/hcp"
 	"github.com/lotuscloud/hcp/drivers"
-	"github.com/lotuscloud/hcp/internal/correlate"
-	"github.com/lotuscloud/hcp/internal/kinds/volumes"
+	"github.com/lotuscloud/hcp/internal/platform/correlate"
+	"github.com/lotuscloud/hcp/internal/services/volumes"
 	"github.com/lotuscloud/hcp/persistence"
 	"github.com/lotuscloud/hcp/transport"
 )

@@ -4,7 +4,7 @@ import (
 	"context"
 	"time"
 
-	"github.com/lotuscloud/hcp/internal/cascade"
+	"github.com/lotuscloud/hcp/internal/engine/cascade"
 )
 
 // cascadeDeletes removes the records that deleted resources have left behind. One node does it for all.

@@ -4,8 +4,8 @@ import (
 	"context"
 	"time"
 
-	"github.com/lotuscloud/hcp/internal/edgeindex"
-	"github.com/lotuscloud/hcp/internal/faultlog"
+	"github.com/lotuscloud/hcp/internal/engine/edgeindex"
+	"github.com/lotuscloud/hcp/internal/platform/faultlog"
 )
 
 // edgeBatchesPerScan keeps the rebuild from delaying the jobs that the scan wakes.

@@ -10,7 +10,7 @@ import (
 
 	"github.com/lotuscloud/hcp/domain/hcp"
 	"github.com/lotuscloud/hcp/drivers/fault"
-	"github.com/lotuscloud/hcp/internal/correlate"
+	"github.com/lotuscloud/hcp/internal/platform/correlate"
 )
 
 // lines gathers what is logged from all goroutines.

@@ -7,7 +7,7 @@ import (
 
 	"github.com/lotuscloud/hcp/domain/hcp"
 	"github.com/lotuscloud/hcp/drivers/sim/simapi"
-	"github.com/lotuscloud/hcp/internal/diskcopy"
+	"github.com/lotuscloud/hcp/internal/compute/diskcopy"
 )
 
 func TestAMoveWaitsForASlotWhileItsVMRuns(t *testing.T) {

@@ -4,7 +4,7 @@ import (
 	"context"
 
 	"github.com/lotuscloud/hcp/domain/hcp"
-	"github.com/lotuscloud/hcp/internal/journal"
+	"github.com/lotuscloud/hcp/internal/engine/journal"
 )
 
 // reconcileMove sends a command and not a notice, because the VM and its counterpart may belong to different nodes.

@@ -21,13 +21,13 @@ import (
 	"github.com/lotuscloud/hcp/cluster"
 	"github.com/lotuscloud/hcp/domain/hcp"
 	"github.com/lotuscloud/hcp/drivers"
-	"github.com/lotuscloud/hcp/internal/backend/backuptarget"
 	"github.com/lotuscloud/hcp/internal/clock"
+	"github.com/lotuscloud/hcp/internal/compute/vmmetrics"
+	"github.com/lotuscloud/hcp/internal/engine/kind"
+	"github.com/lotuscloud/hcp/internal/engine/resource"
 	"github.com/lotuscloud/hcp/internal/ident"
-	"github.com/lotuscloud/hcp/internal/kind"
-	"github.com/lotuscloud/hcp/internal/kinds"
-	"github.com/lotuscloud/hcp/internal/resource"
-	"github.com/lotuscloud/hcp/internal/vmmetrics"
+	"github.com/lotuscloud/hcp/internal/services"
+	"github.com/lotuscloud/hcp/internal/services/backups/backuptarget"
 	"github.com/lotuscloud/hcp/persistence"
 	"github.com/lotuscloud/hcp/transport"
 )
@@ -120,7 +120,7 @@ type Node struct {
 // owns by then.
 func Start(deps Deps) (*Node, error) {
 	if deps.Kinds == nil {
-		deps.Kinds = kinds.All()
+		deps.Kinds = services.All()
 	}
 	n := &Node{deps: deps, system: actors.NewSystem(deps.Log), settle: map[hcp.ClusterID]time.Duration{}, figures: map[hcp.ClusterID]provider.Figures{},
 		rescan: make(chan struct{}, 1), stopScan: make(chan struct{}), scanDone: make(chan struct{}), freezesDone: make(chan struct{})}

@@ -11,7 +11,7 @@ import (
 	"github.com/lotuscloud/hcp/domain/hcp"
 	"github.com/lotuscloud/hcp/drivers/fault"
 	"github.com/lotuscloud/hcp/drivers/sim/simapi"
-	"github.com/lotuscloud/hcp/internal/testenv"
+	"github.com/lotuscloud/hcp/internal/dev/testenv"
 )
 
 func TestARestartAtAnyMomentEndsTheSame(t *testing.T) {

@@ -13,12 +13,12 @@ import (
 	"github.com/lotuscloud/hcp/actors/provider/internal/takeover"
 	"github.com/lotuscloud/hcp/domain/hcp"
 	"github.com/lotuscloud/hcp/drivers"
-	"github.com/lotuscloud/hcp/internal/backend/backuptarget"
 	"github.com/lotuscloud/hcp/internal/clock"
-	"github.com/lotuscloud/hcp/internal/inventory"
-	"github.com/lotuscloud/hcp/internal/kinds/volumes"
-	"github.com/lotuscloud/hcp/internal/verify"
-	"github.com/lotuscloud/hcp/internal/vmmetrics"
+	"github.com/lotuscloud/hcp/internal/compute/inventory"
+	"github.com/lotuscloud/hcp/internal/compute/verify"
+	"github.com/lotuscloud/hcp/internal/compute/vmmetrics"
+	"github.com/lotuscloud/hcp/internal/services/backups/backuptarget"
+	"github.com/lotuscloud/hcp/internal/services/volumes"
 	"github.com/lotuscloud/hcp/persistence"
 )
 

@@ -7,7 +7,7 @@ import (
 
 	"github.com/lotuscloud/hcp/domain/hcp"
 	"github.com/lotuscloud/hcp/drivers"
-	"github.com/lotuscloud/hcp/internal/kinds/volumes"
+	"github.com/lotuscloud/hcp/internal/services/volumes"
 )
 
 // attachmentChecks paces the reads of which volumes VMs have attached. An inventory scan shows only their total size.

@@ -4,8 +4,8 @@ import (
 	"context"
 
 	"github.com/lotuscloud/hcp/drivers"
-	"github.com/lotuscloud/hcp/internal/diskcopy"
-	"github.com/lotuscloud/hcp/internal/moveplan"
+	"github.com/lotuscloud/hcp/internal/compute/diskcopy"
+	"github.com/lotuscloud/hcp/internal/compute/moveplan"
 )
 
 // checkSource describes a VM of this cluster that an operator wants to move away.

@@ -6,7 +6,7 @@ import (
 
 	"github.com/lotuscloud/hcp/domain/hcp"
 	"github.com/lotuscloud/hcp/drivers"
-	"github.com/lotuscloud/hcp/internal/inventory"
+	"github.com/lotuscloud/hcp/internal/compute/inventory"
 )
 
 // settledVMs has the index of the VMs that scans skip. A running scan owns the index, so the actor collects its

@@ -11,7 +11,7 @@ import (
 	"github.com/lotuscloud/hcp/domain/hcp"
 	"github.com/lotuscloud/hcp/drivers"
 	"github.com/lotuscloud/hcp/internal/clock"
-	"github.com/lotuscloud/hcp/internal/inventory"
+	"github.com/lotuscloud/hcp/internal/compute/inventory"
 	"github.com/lotuscloud/hcp/persistence"
 )
 

@@ -6,9 +6,9 @@ import (
 
 	"github.com/lotuscloud/hcp/domain/hcp"
 	"github.com/lotuscloud/hcp/drivers"
-	"github.com/lotuscloud/hcp/internal/faultlog"
-	"github.com/lotuscloud/hcp/internal/inventory"
-	"github.com/lotuscloud/hcp/internal/vmmetrics"
+	"github.com/lotuscloud/hcp/internal/compute/inventory"
+	"github.com/lotuscloud/hcp/internal/compute/vmmetrics"
+	"github.com/lotuscloud/hcp/internal/platform/faultlog"
 )
 
 var _ drivers.StatsReader = (*Fenced)(nil)

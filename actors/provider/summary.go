@@ -5,7 +5,7 @@ import (
 	"unique"
 
 	"github.com/lotuscloud/hcp/domain/hcp"
-	"github.com/lotuscloud/hcp/internal/inventory"
+	"github.com/lotuscloud/hcp/internal/compute/inventory"
 )
 
 // vmKey is a random 64-bit digest of a VM's ID. It replaces the ID in maps that have an entry for every VM.

@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"github.com/lotuscloud/hcp/domain/hcp"
-	"github.com/lotuscloud/hcp/internal/faultlog"
+	"github.com/lotuscloud/hcp/internal/platform/faultlog"
 	"github.com/lotuscloud/hcp/persistence"
 )
 

@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"github.com/lotuscloud/hcp/drivers"
-	"github.com/lotuscloud/hcp/internal/verify"
+	"github.com/lotuscloud/hcp/internal/compute/verify"
 )
 
 // verify starts the work of a verification's job, unless it has started, and responds with its progress.

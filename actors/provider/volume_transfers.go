@@ -6,9 +6,9 @@ import (
 
 	"github.com/lotuscloud/hcp/domain/hcp"
 	"github.com/lotuscloud/hcp/drivers"
-	"github.com/lotuscloud/hcp/internal/backend/backuptarget"
-	"github.com/lotuscloud/hcp/internal/diskcopy"
-	"github.com/lotuscloud/hcp/internal/volumemigration"
+	"github.com/lotuscloud/hcp/internal/compute/diskcopy"
+	"github.com/lotuscloud/hcp/internal/compute/volumemigration"
+	"github.com/lotuscloud/hcp/internal/services/backups/backuptarget"
 )
 
 // Copier copies one disk, as diskcopy.Copier does.

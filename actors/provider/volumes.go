@@ -8,7 +8,7 @@ import (
 
 	"github.com/lotuscloud/hcp/domain/hcp"
 	"github.com/lotuscloud/hcp/drivers"
-	"github.com/lotuscloud/hcp/internal/volumemigration"
+	"github.com/lotuscloud/hcp/internal/compute/volumemigration"
 	"github.com/lotuscloud/hcp/persistence"
 )
 

@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"github.com/lotuscloud/hcp/domain/hcp"
-	"github.com/lotuscloud/hcp/internal/correlate"
+	"github.com/lotuscloud/hcp/internal/platform/correlate"
 )
 
 // StepResult is the result of one step of a run.

@@ -8,7 +8,7 @@ import (
 	"github.com/lotuscloud/hcp/actors/internal/engine"
 	"github.com/lotuscloud/hcp/domain/hcp"
 	"github.com/lotuscloud/hcp/drivers"
-	"github.com/lotuscloud/hcp/internal/backend/backuptarget"
+	"github.com/lotuscloud/hcp/internal/services/backups/backuptarget"
 )
 
 // Action is one try of a step. It is idempotent: the process may die after any

@@ -7,7 +7,7 @@ import (
 	"github.com/lotuscloud/hcp/actors/saga"
 	"github.com/lotuscloud/hcp/domain/hcp"
 	"github.com/lotuscloud/hcp/drivers"
-	"github.com/lotuscloud/hcp/internal/diskcopy"
+	"github.com/lotuscloud/hcp/internal/compute/diskcopy"
 )
 
 func captureJob() saga.Definition {

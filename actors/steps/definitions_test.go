@@ -4,7 +4,7 @@ import (
 	"testing"
 
 	"github.com/lotuscloud/hcp/domain/hcp"
-	"github.com/lotuscloud/hcp/internal/wiretest"
+	"github.com/lotuscloud/hcp/internal/dev/wiretest"
 )
 
 // A job goes on by the place of its step: a node that declares other steps for its kind

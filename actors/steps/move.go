@@ -9,7 +9,7 @@ import (
 	"github.com/lotuscloud/hcp/actors/saga"
 	"github.com/lotuscloud/hcp/domain/hcp"
 	"github.com/lotuscloud/hcp/drivers"
-	"github.com/lotuscloud/hcp/internal/moveplan"
+	"github.com/lotuscloud/hcp/internal/compute/moveplan"
 )
 
 // moveJobs declares the jobs that work on two clusters. A move builds the target before it stops the source. That

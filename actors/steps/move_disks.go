@@ -8,7 +8,7 @@ import (
 	"github.com/lotuscloud/hcp/actors/saga"
 	"github.com/lotuscloud/hcp/domain/hcp"
 	"github.com/lotuscloud/hcp/drivers"
-	"github.com/lotuscloud/hcp/internal/diskcopy"
+	"github.com/lotuscloud/hcp/internal/compute/diskcopy"
 )
 
 // createVolumes gives the target an attached blank volume for each of the source's.

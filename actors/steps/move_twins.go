@@ -10,7 +10,7 @@ import (
 	"github.com/lotuscloud/hcp/actors/saga"
 	"github.com/lotuscloud/hcp/domain/hcp"
 	"github.com/lotuscloud/hcp/drivers"
-	"github.com/lotuscloud/hcp/internal/moveplan"
+	"github.com/lotuscloud/hcp/internal/compute/moveplan"
 )
 
 // A move without a copy ID, which an earlier release has accepted, gives the files of both copies the same names. If both

@@ -11,8 +11,8 @@ import (
 	"github.com/lotuscloud/hcp/actors/saga"
 	"github.com/lotuscloud/hcp/domain/hcp"
 	"github.com/lotuscloud/hcp/drivers"
-	"github.com/lotuscloud/hcp/internal/diskcopy"
-	"github.com/lotuscloud/hcp/internal/inplace"
+	"github.com/lotuscloud/hcp/internal/compute/diskcopy"
+	"github.com/lotuscloud/hcp/internal/compute/inplace"
 )
 
 // probeTimeout bounds the wait for the first byte of a volume, because the driver's transfers have no timeout.

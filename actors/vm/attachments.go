@@ -4,7 +4,7 @@ import (
 	"time"
 
 	"github.com/lotuscloud/hcp/domain/hcp"
-	"github.com/lotuscloud/hcp/internal/kinds/volumes"
+	"github.com/lotuscloud/hcp/internal/services/volumes"
 )
 
 // recordAttachments corrects the VM's records of its volumes. It needs no job, because it changes nothing on the

@@ -4,7 +4,7 @@ import (
 	"cmp"
 
 	"github.com/lotuscloud/hcp/domain/hcp"
-	"github.com/lotuscloud/hcp/internal/journal"
+	"github.com/lotuscloud/hcp/internal/engine/journal"
 )
 
 // acceptCapture inserts the image's record, which takes its name and its quota in the commit that accepts the job.

@@ -6,7 +6,7 @@ import (
 	"slices"
 
 	"github.com/lotuscloud/hcp/domain/hcp"
-	"github.com/lotuscloud/hcp/internal/journal"
+	"github.com/lotuscloud/hcp/internal/engine/journal"
 )
 
 // enqueueClone makes the new VM a clone of source.

@@ -2,7 +2,7 @@ package vm
 
 import (
 	"github.com/lotuscloud/hcp/domain/hcp"
-	"github.com/lotuscloud/hcp/internal/journal"
+	"github.com/lotuscloud/hcp/internal/engine/journal"
 )
 
 // meteredEvent lets the meter follow the VM from its events alone.

@@ -8,7 +8,7 @@ import (
 	"github.com/lotuscloud/hcp/actors/saga"
 	"github.com/lotuscloud/hcp/domain/hcp"
 	"github.com/lotuscloud/hcp/drivers"
-	"github.com/lotuscloud/hcp/internal/volumemigration"
+	"github.com/lotuscloud/hcp/internal/compute/volumemigration"
 )
 
 // acceptStorageMigration queues the migration of the boot disk or of a volume to another storage class.

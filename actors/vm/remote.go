@@ -8,8 +8,8 @@ import (
 	"github.com/lotuscloud/hcp/actors/saga"
 	"github.com/lotuscloud/hcp/domain/hcp"
 	"github.com/lotuscloud/hcp/drivers"
-	"github.com/lotuscloud/hcp/internal/diskcopy"
-	"github.com/lotuscloud/hcp/internal/liveness"
+	"github.com/lotuscloud/hcp/internal/compute/diskcopy"
+	"github.com/lotuscloud/hcp/internal/platform/liveness"
 )
 
 // Copier copies one disk, as diskcopy.Copier does.

@@ -9,7 +9,7 @@ import (
 	"github.com/lotuscloud/hcp/actors/saga"
 	"github.com/lotuscloud/hcp/domain/hcp"
 	"github.com/lotuscloud/hcp/drivers"
-	"github.com/lotuscloud/hcp/internal/correlate"
+	"github.com/lotuscloud/hcp/internal/platform/correlate"
 	"github.com/lotuscloud/hcp/persistence"
 )
 

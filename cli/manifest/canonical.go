@@ -4,7 +4,7 @@ import (
 	"golang.org/x/text/unicode/norm"
 
 	"github.com/lotuscloud/hcp/domain/hcp"
-	"github.com/lotuscloud/hcp/internal/canonical"
+	"github.com/lotuscloud/hcp/internal/text/canonical"
 )
 
 // canonicalize rewrites the document's names and IP addresses in the form that the server stores,

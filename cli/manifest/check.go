@@ -9,8 +9,8 @@ import (
 	"strings"
 	"unicode/utf8"
 
-	"github.com/lotuscloud/hcp/internal/scalar"
-	"github.com/lotuscloud/hcp/internal/spelling"
+	"github.com/lotuscloud/hcp/internal/text/scalar"
+	"github.com/lotuscloud/hcp/internal/text/spelling"
 )
 
 // fault is what is wrong at one place of a document.

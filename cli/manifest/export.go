@@ -8,7 +8,7 @@ import (
 
 	"github.com/lotuscloud/hcp/api/client"
 	"github.com/lotuscloud/hcp/domain/hcp"
-	"github.com/lotuscloud/hcp/internal/yamltext"
+	"github.com/lotuscloud/hcp/internal/text/yamltext"
 )
 
 // MarshalJSON is the document as a file has it.

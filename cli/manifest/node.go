@@ -5,8 +5,8 @@ import (
 	"regexp"
 	"strconv"
 
-	"github.com/lotuscloud/hcp/internal/scalar"
-	"github.com/lotuscloud/hcp/internal/yamlfile"
+	"github.com/lotuscloud/hcp/internal/text/scalar"
+	"github.com/lotuscloud/hcp/internal/text/yamlfile"
 )
 
 // locate returns the value at a path and its line, or nil and the line of the nearest enclosing value.

@@ -10,8 +10,8 @@ import (
 	"golang.org/x/text/unicode/norm"
 
 	"github.com/lotuscloud/hcp/domain/hcp"
-	"github.com/lotuscloud/hcp/internal/spelling"
-	"github.com/lotuscloud/hcp/internal/yamlfile"
+	"github.com/lotuscloud/hcp/internal/text/spelling"
+	"github.com/lotuscloud/hcp/internal/text/yamlfile"
 )
 
 // Document is one document of a file.

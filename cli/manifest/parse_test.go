@@ -9,7 +9,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"github.com/lotuscloud/hcp/internal/textfile/textfiletest"
+	"github.com/lotuscloud/hcp/internal/text/textfile/textfiletest"
 )
 
 func textOf(problems []Problem) string {

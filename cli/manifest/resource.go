@@ -12,7 +12,7 @@ import (
 	"golang.org/x/text/unicode/norm"
 
 	v1 "github.com/lotuscloud/hcp/api/v1"
-	"github.com/lotuscloud/hcp/internal/sshkey"
+	"github.com/lotuscloud/hcp/internal/text/sshkey"
 )
 
 // Resource is the spec of a document of a registered kind.

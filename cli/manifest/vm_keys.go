@@ -7,7 +7,7 @@ import (
 	"golang.org/x/text/unicode/norm"
 
 	"github.com/lotuscloud/hcp/domain/hcp"
-	"github.com/lotuscloud/hcp/internal/sshkey"
+	"github.com/lotuscloud/hcp/internal/text/sshkey"
 )
 
 func isStoredKey(entry string) bool {

@@ -6,7 +6,7 @@ import (
 
 	v1 "github.com/lotuscloud/hcp/api/v1"
 	"github.com/lotuscloud/hcp/domain/hcp"
-	"github.com/lotuscloud/hcp/internal/namedref"
+	"github.com/lotuscloud/hcp/internal/clients/namedref"
 )
 
 // comingVolume stands for the ID of a volume that the plan creates.

@@ -8,7 +8,7 @@ import (
 	"github.com/lotuscloud/hcp/api/client"
 	v1 "github.com/lotuscloud/hcp/api/v1"
 	"github.com/lotuscloud/hcp/domain/hcp"
-	"github.com/lotuscloud/hcp/internal/namedref"
+	"github.com/lotuscloud/hcp/internal/clients/namedref"
 )
 
 // inventory caches the resources of registered kinds in one project.

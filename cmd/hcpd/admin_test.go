@@ -9,7 +9,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/lotuscloud/hcp/internal/observability"
+	"github.com/lotuscloud/hcp/internal/platform/observability"
 )
 
 var sample = regexp.MustCompile(`^(hcp_[a-z_]+)(?:\{(.*)\})? `)

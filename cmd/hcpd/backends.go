@@ -4,16 +4,16 @@ import (
 	"path/filepath"
 
 	"github.com/lotuscloud/hcp/api/auth"
-	"github.com/lotuscloud/hcp/internal/admission"
-	"github.com/lotuscloud/hcp/internal/backend"
-	"github.com/lotuscloud/hcp/internal/backend/backuptarget"
-	"github.com/lotuscloud/hcp/internal/backend/ovn"
-	"github.com/lotuscloud/hcp/internal/backend/powerdns"
-	"github.com/lotuscloud/hcp/internal/backend/rgw"
-	"github.com/lotuscloud/hcp/internal/backend/simulated"
-	vmbackups "github.com/lotuscloud/hcp/internal/kinds/backups"
-	"github.com/lotuscloud/hcp/internal/kinds/buckets"
-	"github.com/lotuscloud/hcp/internal/netsync"
+	"github.com/lotuscloud/hcp/internal/engine/admission"
+	"github.com/lotuscloud/hcp/internal/engine/netsync"
+	"github.com/lotuscloud/hcp/internal/providers/backend"
+	"github.com/lotuscloud/hcp/internal/providers/simulated"
+	vmbackups "github.com/lotuscloud/hcp/internal/services/backups"
+	"github.com/lotuscloud/hcp/internal/services/backups/backuptarget"
+	"github.com/lotuscloud/hcp/internal/services/buckets"
+	"github.com/lotuscloud/hcp/internal/services/buckets/rgw"
+	"github.com/lotuscloud/hcp/internal/services/dnszones/powerdns"
+	"github.com/lotuscloud/hcp/internal/services/networking/ovn"
 )
 
 // openBackends sets up the providers that are not hypervisors. It does not connect to them.

@@ -3,12 +3,12 @@ package main
 import (
 	"context"
 
-	"github.com/lotuscloud/hcp/internal/backend/backuptarget"
-	"github.com/lotuscloud/hcp/internal/background"
-	"github.com/lotuscloud/hcp/internal/catalog"
-	"github.com/lotuscloud/hcp/internal/faultlog"
-	vmbackups "github.com/lotuscloud/hcp/internal/kinds/backups"
-	"github.com/lotuscloud/hcp/internal/outbox"
+	"github.com/lotuscloud/hcp/internal/engine/background"
+	"github.com/lotuscloud/hcp/internal/engine/catalog"
+	"github.com/lotuscloud/hcp/internal/events/outbox"
+	"github.com/lotuscloud/hcp/internal/platform/faultlog"
+	vmbackups "github.com/lotuscloud/hcp/internal/services/backups"
+	"github.com/lotuscloud/hcp/internal/services/backups/backuptarget"
 )
 
 // openVault needs the providers.

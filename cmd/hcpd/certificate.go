@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/lotuscloud/hcp/internal/clock"
-	"github.com/lotuscloud/hcp/internal/textfile"
+	"github.com/lotuscloud/hcp/internal/text/textfile"
 )
 
 // certificate is the API's, read again when its files change: whoever renews it

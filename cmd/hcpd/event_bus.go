@@ -6,9 +6,9 @@ import (
 	"slices"
 
 	v1 "github.com/lotuscloud/hcp/api/v1"
-	"github.com/lotuscloud/hcp/internal/eventbus"
-	"github.com/lotuscloud/hcp/internal/observability"
-	"github.com/lotuscloud/hcp/internal/outbox"
+	"github.com/lotuscloud/hcp/internal/events/eventbus"
+	"github.com/lotuscloud/hcp/internal/events/outbox"
+	"github.com/lotuscloud/hcp/internal/platform/observability"
 	"github.com/lotuscloud/hcp/persistence"
 	"github.com/lotuscloud/hcp/transport"
 )

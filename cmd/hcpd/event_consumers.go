@@ -6,8 +6,8 @@ import (
 	"net/netip"
 
 	"github.com/lotuscloud/hcp/api"
-	"github.com/lotuscloud/hcp/internal/eventconsumer"
-	"github.com/lotuscloud/hcp/internal/outbox"
+	"github.com/lotuscloud/hcp/internal/events/eventconsumer"
+	"github.com/lotuscloud/hcp/internal/events/outbox"
 )
 
 func (p *plane) startEventConsumers(context.Context, outbox.Node) (stop func(), err error) {

@@ -7,10 +7,10 @@ import (
 	"testing"
 
 	"github.com/lotuscloud/hcp/domain/hcp"
-	"github.com/lotuscloud/hcp/internal/kind"
-	"github.com/lotuscloud/hcp/internal/kinds"
-	"github.com/lotuscloud/hcp/internal/kinds/kindtest"
-	"github.com/lotuscloud/hcp/internal/resource"
+	"github.com/lotuscloud/hcp/internal/engine/kind"
+	"github.com/lotuscloud/hcp/internal/engine/kindtest"
+	"github.com/lotuscloud/hcp/internal/engine/resource"
+	"github.com/lotuscloud/hcp/internal/services"
 )
 
 // This file is the example of docs/how-to/add-a-kind.md. A site has jobs, a reference, its own verb and owned
@@ -82,7 +82,7 @@ func pageKind(server *webServer) kind.Kind {
 
 // exampleKinds stands for the registration lines in kinds.All.
 func exampleKinds(server *webServer) kind.Registry {
-	return append(kinds.All(), pageKind(server), siteKind(server))
+	return append(services.All(), pageKind(server), siteKind(server))
 }
 
 // webServer is the fake back end. It stores each object under the ID of its resource, so every call is idempotent.

@@ -4,7 +4,7 @@ import (
 	"cmp"
 
 	"github.com/lotuscloud/hcp/api"
-	"github.com/lotuscloud/hcp/internal/config"
+	"github.com/lotuscloud/hcp/internal/platform/config"
 )
 
 func apiFairness(f config.Fairness) api.Fairness {

@@ -4,7 +4,7 @@ import (
 	"context"
 	"io"
 
-	"github.com/lotuscloud/hcp/internal/observability"
+	"github.com/lotuscloud/hcp/internal/platform/observability"
 )
 
 // checkResults runs the checks of /readyz for the metrics.

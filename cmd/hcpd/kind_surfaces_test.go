@@ -13,9 +13,9 @@ import (
 
 	"github.com/lotuscloud/hcp/cli"
 	"github.com/lotuscloud/hcp/domain/hcp"
-	"github.com/lotuscloud/hcp/internal/kind"
-	"github.com/lotuscloud/hcp/internal/kinds/sshkeys"
-	"github.com/lotuscloud/hcp/internal/sdkgen"
+	"github.com/lotuscloud/hcp/internal/compute/sshkeys"
+	"github.com/lotuscloud/hcp/internal/dev/sdkgen"
+	"github.com/lotuscloud/hcp/internal/engine/kind"
 )
 
 // kindsNode is hcpd --dev and hcpctl, both with additional kinds.

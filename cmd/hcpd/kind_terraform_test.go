@@ -13,11 +13,11 @@ import (
 	"time"
 
 	"github.com/lotuscloud/hcp/domain/hcp"
-	"github.com/lotuscloud/hcp/internal/kind"
-	"github.com/lotuscloud/hcp/internal/kinds"
-	"github.com/lotuscloud/hcp/internal/kinds/sshkeys"
-	"github.com/lotuscloud/hcp/internal/resource"
-	"github.com/lotuscloud/hcp/internal/testenv"
+	"github.com/lotuscloud/hcp/internal/compute/sshkeys"
+	"github.com/lotuscloud/hcp/internal/dev/testenv"
+	"github.com/lotuscloud/hcp/internal/engine/kind"
+	"github.com/lotuscloud/hcp/internal/engine/resource"
+	"github.com/lotuscloud/hcp/internal/services"
 )
 
 // tofuDir is an OpenTofu working directory whose provider was built with other descriptors in api/v1/kinds.json.
@@ -141,7 +141,7 @@ output "url" { value = lotuscloud_site.blog.url }`, keyName, sshkeys.Kind().Exam
 	d.run(n, true, "apply plan", "1 added")
 
 	// A server without the kind has no route for it, which says nothing about the site.
-	older := startWithKinds(t, kinds.All(), filepath.Join(t.TempDir(), "data"))
+	older := startWithKinds(t, services.All(), filepath.Join(t.TempDir(), "data"))
 	d.run(older, false, apply+" -target=lotuscloud_site.blog", "the server does not support sites", "provider is newer than the server")
 
 	d.run(n, true, "destroy -auto-approve", "2 destroyed")

@@ -5,9 +5,9 @@ import (
 	"log/slog"
 
 	"github.com/lotuscloud/hcp/internal/clock"
-	"github.com/lotuscloud/hcp/internal/config"
-	"github.com/lotuscloud/hcp/internal/correlate"
-	"github.com/lotuscloud/hcp/internal/faultlog"
+	"github.com/lotuscloud/hcp/internal/platform/config"
+	"github.com/lotuscloud/hcp/internal/platform/correlate"
+	"github.com/lotuscloud/hcp/internal/platform/faultlog"
 )
 
 // logger writes JSON, or text where a person looks on; each line has the ids of the

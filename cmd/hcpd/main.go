@@ -18,8 +18,8 @@ import (
 	_ "golang.org/x/crypto/x509roots/fallback" // where the system has no authorities, as in an image with nothing but hcpd
 
 	"github.com/lotuscloud/hcp/domain/hcp"
-	"github.com/lotuscloud/hcp/internal/config"
-	"github.com/lotuscloud/hcp/internal/kinds"
+	"github.com/lotuscloud/hcp/internal/platform/config"
+	"github.com/lotuscloud/hcp/internal/services"
 )
 
 func main() {
@@ -86,7 +86,7 @@ func run(ctx context.Context, args, environ []string, stdout, stderr io.Writer) 
 	if err != nil {
 		return err
 	}
-	return serve(ctx, cfg, kinds.All(), stdout, stderr)
+	return serve(ctx, cfg, services.All(), stdout, stderr)
 }
 
 func load(args, environ []string, stderr io.Writer, nonEmpty ...string) (config.Config, error) {

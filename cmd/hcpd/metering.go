@@ -5,9 +5,9 @@ import (
 	"fmt"
 
 	"github.com/lotuscloud/hcp/domain/hcp"
-	"github.com/lotuscloud/hcp/internal/metering"
-	"github.com/lotuscloud/hcp/internal/outbox"
-	"github.com/lotuscloud/hcp/internal/vmmetrics"
+	"github.com/lotuscloud/hcp/internal/compute/vmmetrics"
+	"github.com/lotuscloud/hcp/internal/events/outbox"
+	"github.com/lotuscloud/hcp/internal/services/metering"
 )
 
 // startMeter also runs a disabled meter, which closes the open intervals and then does nothing.

@@ -3,8 +3,8 @@ package main
 import (
 	"context"
 
-	"github.com/lotuscloud/hcp/internal/netsync"
-	"github.com/lotuscloud/hcp/internal/outbox"
+	"github.com/lotuscloud/hcp/internal/engine/netsync"
+	"github.com/lotuscloud/hcp/internal/events/outbox"
 )
 
 func (p *plane) startNetSync(_ context.Context, node outbox.Node) (stop func(), err error) {

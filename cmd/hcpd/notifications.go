@@ -4,11 +4,11 @@ import (
 	"context"
 
 	"github.com/lotuscloud/hcp/api/auth"
-	"github.com/lotuscloud/hcp/internal/admission"
-	"github.com/lotuscloud/hcp/internal/kinds/subscriptions"
-	"github.com/lotuscloud/hcp/internal/notify"
-	"github.com/lotuscloud/hcp/internal/notify/send"
-	"github.com/lotuscloud/hcp/internal/outbox"
+	"github.com/lotuscloud/hcp/internal/engine/admission"
+	"github.com/lotuscloud/hcp/internal/events/outbox"
+	"github.com/lotuscloud/hcp/internal/services/subscriptions"
+	"github.com/lotuscloud/hcp/internal/services/subscriptions/notify"
+	"github.com/lotuscloud/hcp/internal/services/subscriptions/notify/send"
 )
 
 func (p *plane) openNotifier() error {

@@ -8,8 +8,8 @@ import (
 
 	"github.com/lotuscloud/hcp/actors"
 	"github.com/lotuscloud/hcp/domain/hcp"
-	"github.com/lotuscloud/hcp/internal/config"
-	"github.com/lotuscloud/hcp/internal/observability"
+	"github.com/lotuscloud/hcp/internal/platform/config"
+	"github.com/lotuscloud/hcp/internal/platform/observability"
 )
 
 // openObserver makes what counts and traces. Traces go nowhere unless the configuration or

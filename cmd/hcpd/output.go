@@ -14,7 +14,7 @@ import (
 
 	"golang.org/x/term"
 
-	"github.com/lotuscloud/hcp/internal/logio"
+	"github.com/lotuscloud/hcp/internal/platform/logio"
 )
 
 // flushTimeout bounds how long a stalled log collector can delay the exit.

@@ -9,7 +9,7 @@ import (
 	"testing"
 
 	"github.com/lotuscloud/hcp/drivers/sim/simctl"
-	"github.com/lotuscloud/hcp/internal/kind"
+	"github.com/lotuscloud/hcp/internal/engine/kind"
 )
 
 // startWithAppliances has a kind that owns one VM. check is the step after the VM's create.

@@ -4,8 +4,8 @@ import (
 	"context"
 	"errors"
 
-	"github.com/lotuscloud/hcp/internal/netsetup"
-	"github.com/lotuscloud/hcp/internal/outbox"
+	"github.com/lotuscloud/hcp/internal/events/outbox"
+	"github.com/lotuscloud/hcp/internal/services/networking/netsetup"
 )
 
 func (p *plane) setup() *netsetup.Service {

@@ -8,8 +8,8 @@ import (
 	"slices"
 
 	"github.com/lotuscloud/hcp/api/auth"
-	"github.com/lotuscloud/hcp/internal/config"
-	"github.com/lotuscloud/hcp/internal/textfile"
+	"github.com/lotuscloud/hcp/internal/platform/config"
+	"github.com/lotuscloud/hcp/internal/text/textfile"
 )
 
 // providers are the identity providers of the configuration. None is asked yet:

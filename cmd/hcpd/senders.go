@@ -2,9 +2,9 @@ package main
 
 import (
 	"github.com/lotuscloud/hcp/internal/clock"
-	"github.com/lotuscloud/hcp/internal/config"
-	"github.com/lotuscloud/hcp/internal/egress"
-	"github.com/lotuscloud/hcp/internal/notify/send"
+	"github.com/lotuscloud/hcp/internal/platform/config"
+	"github.com/lotuscloud/hcp/internal/platform/egress"
+	"github.com/lotuscloud/hcp/internal/services/subscriptions/notify/send"
 )
 
 // newSenders returns the senders of notifications. It validates their settings, and connects to nothing.

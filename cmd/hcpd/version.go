@@ -1,6 +1,6 @@
 package main
 
-import "github.com/lotuscloud/hcp/internal/buildinfo"
+import "github.com/lotuscloud/hcp/internal/platform/buildinfo"
 
 // version is set by the linker. Read it through programVersion.
 var version = ""

@@ -1,6 +1,6 @@
 package main
 
-import "github.com/lotuscloud/hcp/internal/vmmetrics"
+import "github.com/lotuscloud/hcp/internal/compute/vmmetrics"
 
 // openVMMetrics creates the node's recorder and lets the other nodes read it.
 func (p *plane) openVMMetrics() (stop func(), err error) {

@@ -12,9 +12,9 @@ import (
 
 	"github.com/lotuscloud/hcp/api/client"
 	"github.com/lotuscloud/hcp/domain/hcp"
-	"github.com/lotuscloud/hcp/internal/kind"
-	"github.com/lotuscloud/hcp/internal/kinds"
-	"github.com/lotuscloud/hcp/internal/resource"
+	"github.com/lotuscloud/hcp/internal/engine/kind"
+	"github.com/lotuscloud/hcp/internal/engine/resource"
+	"github.com/lotuscloud/hcp/internal/services"
 	"github.com/lotuscloud/hcp/tests/harness"
 )
 
@@ -233,7 +233,7 @@ func TestNetworkResourcesHaveQuotaMetersAndEvents(t *testing.T) {
 
 // withRefusals makes the steps of the kinds fail after their effect while isRefusing is true.
 func withRefusals(isRefusing *atomic.Bool) (all kind.Registry) {
-	for _, k := range kinds.All() {
+	for _, k := range services.All() {
 		all = append(all, k.WithSteps(func(_ hcp.JobKind, step kind.JobStep) kind.JobStep {
 			if do := step.Do; do != nil {
 				step.Do = func(ctx context.Context, r resource.Resource, job *kind.Job) (json.RawMessage, error) {

@@ -13,10 +13,10 @@ import (
 	"github.com/lotuscloud/hcp/api/client"
 	v1 "github.com/lotuscloud/hcp/api/v1"
 	"github.com/lotuscloud/hcp/domain/hcp"
-	"github.com/lotuscloud/hcp/internal/backend/network"
+	"github.com/lotuscloud/hcp/internal/engine/kind"
 	"github.com/lotuscloud/hcp/internal/ident"
-	"github.com/lotuscloud/hcp/internal/kind"
-	"github.com/lotuscloud/hcp/internal/kinds"
+	"github.com/lotuscloud/hcp/internal/services"
+	"github.com/lotuscloud/hcp/internal/services/networking/network"
 	"github.com/lotuscloud/hcp/persistence"
 	"github.com/lotuscloud/hcp/persistence/sqlite"
 )
@@ -29,7 +29,7 @@ type vpcTenant struct {
 	project *client.Project
 }
 
-func newVPCTenant(t *testing.T) vpcTenant { return startVPCTenant(t, kinds.All()) }
+func newVPCTenant(t *testing.T) vpcTenant { return startVPCTenant(t, services.All()) }
 
 func startVPCTenant(t *testing.T, all kind.Registry) vpcTenant {
 	t.Parallel()

@@ -3,7 +3,7 @@ package main
 import (
 	"testing"
 
-	"github.com/lotuscloud/hcp/internal/wiretest"
+	"github.com/lotuscloud/hcp/internal/dev/wiretest"
 	"github.com/lotuscloud/hcp/persistence"
 	"github.com/lotuscloud/hcp/transport"
 )

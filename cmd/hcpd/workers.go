@@ -4,7 +4,7 @@ import (
 	"context"
 	"slices"
 
-	"github.com/lotuscloud/hcp/internal/outbox"
+	"github.com/lotuscloud/hcp/internal/events/outbox"
 )
 
 // startWorkers starts what follows the event log. It runs before the API starts, which may use the workers.

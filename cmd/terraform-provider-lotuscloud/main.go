@@ -11,7 +11,7 @@ import (
 
 	v1 "github.com/lotuscloud/hcp/api/v1"
 	"github.com/lotuscloud/hcp/cmd/terraform-provider-lotuscloud/internal/provider"
-	"github.com/lotuscloud/hcp/internal/buildinfo"
+	"github.com/lotuscloud/hcp/internal/platform/buildinfo"
 )
 
 // version is set by the linker.

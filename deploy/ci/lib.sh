@@ -168,7 +168,7 @@ build_bin() {
 # build_test_bin: those, and the other programs that tests start.
 build_test_bin() {
   build_bin
-  go run ./internal/gate build
+  go run ./internal/dev/gate build
 }
 
 # use_scratch: everything temporary goes below one folder, so that an aborted run can

@@ -1,4 +1,4 @@
-# Sourced by the test and benchmark scripts: prepares the machine, runs suites with internal/gate,
+# Sourced by the test and benchmark scripts: prepares the machine, runs suites with internal/dev/gate,
 # and prints one report of all of them.
 # shellcheck shell=bash
 # shellcheck source=deploy/ci/lib.sh
@@ -42,7 +42,7 @@ install_all_tools() {
 choose_suites() {
   chosen=("$@")
   need_go
-  go_build -o bin/gate ./internal/gate
+  go_build -o bin/gate ./internal/dev/gate
   bin/gate check "${chosen[@]}"
 }
 

@@ -4,7 +4,7 @@ import (
 	"testing"
 
 	"github.com/lotuscloud/hcp/domain/hcp"
-	"github.com/lotuscloud/hcp/internal/wiretest"
+	"github.com/lotuscloud/hcp/internal/dev/wiretest"
 )
 
 // Commands and answers go between nodes; the rest stands in the bodies of rows.

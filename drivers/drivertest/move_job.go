@@ -10,7 +10,7 @@ import (
 	"github.com/lotuscloud/hcp/domain/hcp"
 	"github.com/lotuscloud/hcp/drivers"
 	"github.com/lotuscloud/hcp/internal/clock"
-	"github.com/lotuscloud/hcp/internal/diskcopy"
+	"github.com/lotuscloud/hcp/internal/compute/diskcopy"
 	"github.com/lotuscloud/hcp/internal/ident"
 )
 

@@ -6,7 +6,7 @@ import (
 
 	"github.com/lotuscloud/hcp/domain/hcp"
 	"github.com/lotuscloud/hcp/drivers"
-	"github.com/lotuscloud/hcp/internal/inventory"
+	"github.com/lotuscloud/hcp/internal/compute/inventory"
 )
 
 // optional runs one call of an optional interface between its two faults. Only a

@@ -11,7 +11,7 @@ import (
 
 	"github.com/lotuscloud/hcp/domain/hcp"
 	"github.com/lotuscloud/hcp/internal/clock"
-	"github.com/lotuscloud/hcp/internal/vmconnect"
+	"github.com/lotuscloud/hcp/internal/compute/vmconnect"
 )
 
 // rdpCheckInterval is how often a tunnel checks that its VM still runs on the host and has its marker.

@@ -21,7 +21,7 @@ import (
 	"github.com/lotuscloud/hcp/drivers/hyperv/hypervtest"
 	"github.com/lotuscloud/hcp/drivers/hyperv/internal/console"
 	"github.com/lotuscloud/hcp/drivers/internal/rfbserver/rfbtest"
-	"github.com/lotuscloud/hcp/internal/vmconnect"
+	"github.com/lotuscloud/hcp/internal/compute/vmconnect"
 )
 
 const controlKey, altKey, deleteKey = 0xffe3, 0xffe9, 0xffff

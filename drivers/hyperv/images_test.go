@@ -22,7 +22,7 @@ import (
 	"github.com/lotuscloud/hcp/drivers/hyperv"
 	"github.com/lotuscloud/hcp/drivers/hyperv/hypervtest"
 	"github.com/lotuscloud/hcp/drivers/sim/simapi"
-	"github.com/lotuscloud/hcp/internal/testenv"
+	"github.com/lotuscloud/hcp/internal/dev/testenv"
 )
 
 const mib = 1 << 20

@@ -14,7 +14,7 @@ import (
 	"github.com/lotuscloud/hcp/drivers"
 	"github.com/lotuscloud/hcp/drivers/hyperv/internal/winrs"
 	"github.com/lotuscloud/hcp/drivers/internal/hoststats"
-	"github.com/lotuscloud/hcp/internal/faultlog"
+	"github.com/lotuscloud/hcp/internal/platform/faultlog"
 )
 
 var _ drivers.StatsReader = (*Driver)(nil)

@@ -15,7 +15,7 @@ import (
 
 	"github.com/lotuscloud/hcp/domain/hcp"
 	"github.com/lotuscloud/hcp/drivers"
-	"github.com/lotuscloud/hcp/internal/cephtest"
+	"github.com/lotuscloud/hcp/internal/dev/cephtest"
 )
 
 // cephLab is a Ceph cluster whose pool "vms" is the libvirt pool "ceph" on both hosts.

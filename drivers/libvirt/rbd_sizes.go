@@ -6,7 +6,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/lotuscloud/hcp/internal/faultlog"
+	"github.com/lotuscloud/hcp/internal/platform/faultlog"
 )
 
 const (

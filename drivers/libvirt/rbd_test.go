@@ -11,7 +11,7 @@ import (
 	"github.com/lotuscloud/hcp/domain/hcp"
 	"github.com/lotuscloud/hcp/drivers"
 	"github.com/lotuscloud/hcp/drivers/libvirt"
-	"github.com/lotuscloud/hcp/internal/cephtest"
+	"github.com/lotuscloud/hcp/internal/dev/cephtest"
 )
 
 func TestRBDPools(t *testing.T) {

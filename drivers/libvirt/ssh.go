@@ -14,7 +14,7 @@ import (
 
 	"github.com/lotuscloud/hcp/domain/hcp"
 	"github.com/lotuscloud/hcp/drivers/internal/sshauth"
-	"github.com/lotuscloud/hcp/internal/textfile"
+	"github.com/lotuscloud/hcp/internal/text/textfile"
 )
 
 // credentials of a cluster, as JSON. Only hosts over SSH or TLS need any.

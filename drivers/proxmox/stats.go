@@ -10,7 +10,7 @@ import (
 	"github.com/lotuscloud/hcp/domain/hcp"
 	"github.com/lotuscloud/hcp/drivers"
 	"github.com/lotuscloud/hcp/drivers/internal/hoststats"
-	"github.com/lotuscloud/hcp/internal/faultlog"
+	"github.com/lotuscloud/hcp/internal/platform/faultlog"
 )
 
 var _ drivers.StatsReader = (*Driver)(nil)

@@ -19,7 +19,7 @@ import (
 	"github.com/lotuscloud/hcp/drivers/proxmox"
 	"github.com/lotuscloud/hcp/drivers/proxmox/proxmoxtest"
 	"github.com/lotuscloud/hcp/drivers/sim/simapi"
-	"github.com/lotuscloud/hcp/internal/testenv"
+	"github.com/lotuscloud/hcp/internal/dev/testenv"
 )
 
 func qemuImg(t testing.TB, args ...string) {

@@ -14,7 +14,7 @@ import (
 
 	"github.com/lotuscloud/hcp/drivers"
 	"github.com/lotuscloud/hcp/drivers/sim/simapi"
-	"github.com/lotuscloud/hcp/internal/fastjson"
+	"github.com/lotuscloud/hcp/internal/text/fastjson"
 )
 
 // client is the HTTP of the driver: one session, kept connections, a deadline

@@ -8,7 +8,7 @@ import (
 	"github.com/lotuscloud/hcp/domain/hcp"
 	"github.com/lotuscloud/hcp/drivers"
 	"github.com/lotuscloud/hcp/drivers/sim/simapi"
-	"github.com/lotuscloud/hcp/internal/inventory"
+	"github.com/lotuscloud/hcp/internal/compute/inventory"
 )
 
 // Poll asks after a task. A deletion counts as done only when the machine is gone.

@@ -12,8 +12,8 @@ import (
 	"github.com/vmware/govmomi/vim25/types"
 
 	"github.com/lotuscloud/hcp/drivers"
-	"github.com/lotuscloud/hcp/internal/faultlog"
-	"github.com/lotuscloud/hcp/internal/inventory"
+	"github.com/lotuscloud/hcp/internal/compute/inventory"
+	"github.com/lotuscloud/hcp/internal/platform/faultlog"
 )
 
 var _ inventory.ConditionalLister = (*Driver)(nil)

@@ -9,7 +9,7 @@ import (
 
 	"github.com/lotuscloud/hcp/drivers/internal/settings"
 	"github.com/lotuscloud/hcp/drivers/line"
-	"github.com/lotuscloud/hcp/internal/textfile"
+	"github.com/lotuscloud/hcp/internal/text/textfile"
 )
 
 // credentials of a vCenter or an ESXi host.

@@ -7,8 +7,8 @@ import (
 	"unicode"
 	"unicode/utf8"
 
-	"github.com/lotuscloud/hcp/internal/scalar"
-	"github.com/lotuscloud/hcp/internal/spelling"
+	"github.com/lotuscloud/hcp/internal/text/scalar"
+	"github.com/lotuscloud/hcp/internal/text/spelling"
 )
 
 const (

@@ -13,8 +13,8 @@ import (
 	"time"
 
 	"github.com/lotuscloud/hcp/domain/hcp"
+	"github.com/lotuscloud/hcp/internal/dev/testenv"
 	"github.com/lotuscloud/hcp/internal/ident"
-	"github.com/lotuscloud/hcp/internal/testenv"
 	"github.com/lotuscloud/hcp/persistence/postgres"
 	"github.com/lotuscloud/hcp/persistence/storetest"
 )

@@ -16,7 +16,7 @@ import (
 	"testing"
 
 	"github.com/lotuscloud/hcp/domain/hcp"
-	"github.com/lotuscloud/hcp/internal/sqlitetest"
+	"github.com/lotuscloud/hcp/internal/dev/sqlitetest"
 	"github.com/lotuscloud/hcp/persistence/fault"
 	"github.com/lotuscloud/hcp/persistence/secrets"
 	"github.com/lotuscloud/hcp/persistence/sqlite"

@@ -19,8 +19,8 @@ import (
 	"github.com/tink-crypto/tink-go/v2/tink"
 
 	"github.com/lotuscloud/hcp/domain/hcp"
-	"github.com/lotuscloud/hcp/internal/atomicfile"
-	"github.com/lotuscloud/hcp/internal/textfile"
+	"github.com/lotuscloud/hcp/internal/platform/atomicfile"
+	"github.com/lotuscloud/hcp/internal/text/textfile"
 	"github.com/lotuscloud/hcp/persistence"
 )
 

@@ -12,7 +12,7 @@ import (
 
 	"github.com/lotuscloud/hcp/domain/hcp"
 	"github.com/lotuscloud/hcp/internal/clock"
-	"github.com/lotuscloud/hcp/internal/faultlog"
+	"github.com/lotuscloud/hcp/internal/platform/faultlog"
 	"github.com/lotuscloud/hcp/persistence"
 )
 

@@ -12,7 +12,7 @@ import (
 	"github.com/tink-crypto/tink-go/v2/keyset"
 
 	"github.com/lotuscloud/hcp/domain/hcp"
-	"github.com/lotuscloud/hcp/internal/atomicfile"
+	"github.com/lotuscloud/hcp/internal/platform/atomicfile"
 )
 
 // ID names the key that the file seals with now.

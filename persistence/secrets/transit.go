@@ -16,7 +16,7 @@ import (
 	"time"
 
 	"github.com/lotuscloud/hcp/domain/hcp"
-	"github.com/lotuscloud/hcp/internal/textfile"
+	"github.com/lotuscloud/hcp/internal/text/textfile"
 )
 
 // TransitConfig says where a key lies in the transit engine of a Vault or OpenBao.

@@ -3,7 +3,7 @@ package sqlite_test
 import (
 	"testing"
 
-	"github.com/lotuscloud/hcp/internal/sqlitetest"
+	"github.com/lotuscloud/hcp/internal/dev/sqlitetest"
 	"github.com/lotuscloud/hcp/persistence"
 	"github.com/lotuscloud/hcp/persistence/sqlstore"
 	"github.com/lotuscloud/hcp/persistence/storetest"

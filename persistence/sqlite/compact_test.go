@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"github.com/lotuscloud/hcp/domain/hcp"
+	"github.com/lotuscloud/hcp/internal/dev/sqlitetest"
 	"github.com/lotuscloud/hcp/internal/ident"
-	"github.com/lotuscloud/hcp/internal/sqlitetest"
 	"github.com/lotuscloud/hcp/persistence"
 	"github.com/lotuscloud/hcp/persistence/sqlite"
 	"github.com/lotuscloud/hcp/persistence/storetest"

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/lotuscloud/hcp/domain/hcp"
-	"github.com/lotuscloud/hcp/internal/packjson"
+	"github.com/lotuscloud/hcp/internal/text/packjson"
 	"github.com/lotuscloud/hcp/persistence"
 )
 

@@ -2,8 +2,8 @@ package sqlstore
 
 import (
 	"github.com/lotuscloud/hcp/domain/hcp"
-	"github.com/lotuscloud/hcp/internal/fastjson"
-	"github.com/lotuscloud/hcp/internal/packjson"
+	"github.com/lotuscloud/hcp/internal/text/fastjson"
+	"github.com/lotuscloud/hcp/internal/text/packjson"
 )
 
 // render makes the body of a row.

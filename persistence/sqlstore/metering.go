@@ -7,7 +7,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/lotuscloud/hcp/internal/resource"
+	"github.com/lotuscloud/hcp/internal/engine/resource"
 	"github.com/lotuscloud/hcp/persistence"
 )
 

@@ -3,7 +3,7 @@ package sqlstore
 import (
 	"bytes"
 
-	"github.com/lotuscloud/hcp/internal/packjson"
+	"github.com/lotuscloud/hcp/internal/text/packjson"
 )
 
 // searchedInVMs lists everything that queries search the bodies of VMs for: a prefix, and the number of quotation

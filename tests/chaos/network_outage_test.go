@@ -9,7 +9,7 @@ import (
 	"testing"
 
 	"github.com/lotuscloud/hcp/domain/hcp"
-	"github.com/lotuscloud/hcp/internal/backend/ovn/ovntest"
+	"github.com/lotuscloud/hcp/internal/services/networking/ovn/ovntest"
 	"github.com/lotuscloud/hcp/tests/harness"
 )
 

@@ -13,8 +13,8 @@ import (
 	"time"
 
 	"github.com/lotuscloud/hcp/domain/hcp"
-	"github.com/lotuscloud/hcp/internal/backend/ovn/ovntest"
-	"github.com/lotuscloud/hcp/internal/backend/powerdns/powerdnstest"
+	"github.com/lotuscloud/hcp/internal/services/dnszones/powerdns/powerdnstest"
+	"github.com/lotuscloud/hcp/internal/services/networking/ovn/ovntest"
 	"github.com/lotuscloud/hcp/tests/harness"
 )
 

@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/lotuscloud/hcp/internal/testenv"
+	"github.com/lotuscloud/hcp/internal/dev/testenv"
 	"github.com/lotuscloud/hcp/tests/harness"
 	"github.com/lotuscloud/hcp/tests/harness/history"
 )

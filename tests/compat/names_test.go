@@ -53,7 +53,7 @@ func matches(pattern, text string) [][]string {
 	return regexp.MustCompile("(?m)"+pattern).FindAllStringSubmatch(text, -1)
 }
 
-// TestDocumentedNames reads generated pages, which the tests of internal/hcpgen compare with the code.
+// TestDocumentedNames reads generated pages, which the tests of internal/dev/hcpgen compare with the code.
 func TestDocumentedNames(t *testing.T) {
 	t.Parallel()
 	forEachBaseline(t, func(t *testing.T, dir string) {

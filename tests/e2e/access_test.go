@@ -21,7 +21,7 @@ import (
 	"github.com/lotuscloud/hcp/api/auth/authtest"
 	v1 "github.com/lotuscloud/hcp/api/v1"
 	"github.com/lotuscloud/hcp/domain/hcp"
-	"github.com/lotuscloud/hcp/internal/testenv"
+	"github.com/lotuscloud/hcp/internal/dev/testenv"
 	"github.com/lotuscloud/hcp/tests/harness"
 )
 

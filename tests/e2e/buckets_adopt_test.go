@@ -9,7 +9,7 @@ import (
 	"testing"
 
 	v1 "github.com/lotuscloud/hcp/api/v1"
-	"github.com/lotuscloud/hcp/internal/cephtest"
+	"github.com/lotuscloud/hcp/internal/dev/cephtest"
 	"github.com/lotuscloud/hcp/tests/harness"
 )
 

@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/lotuscloud/hcp/internal/cephtest"
+	"github.com/lotuscloud/hcp/internal/dev/cephtest"
 	"github.com/lotuscloud/hcp/tests/harness"
 )
 

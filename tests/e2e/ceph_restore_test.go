@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/lotuscloud/hcp/domain/hcp"
-	"github.com/lotuscloud/hcp/internal/cephtest"
+	"github.com/lotuscloud/hcp/internal/dev/cephtest"
 	"github.com/lotuscloud/hcp/tests/harness"
 )
 

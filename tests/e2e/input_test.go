@@ -13,7 +13,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/lotuscloud/hcp/internal/textfile/textfiletest"
+	"github.com/lotuscloud/hcp/internal/text/textfile/textfiletest"
 	"github.com/lotuscloud/hcp/tests/harness"
 )
 

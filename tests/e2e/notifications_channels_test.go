@@ -11,7 +11,7 @@ import (
 	"time"
 
 	v1 "github.com/lotuscloud/hcp/api/v1"
-	"github.com/lotuscloud/hcp/internal/notify/smtptest"
+	"github.com/lotuscloud/hcp/internal/services/subscriptions/notify/smtptest"
 	"github.com/lotuscloud/hcp/tests/harness"
 )
 

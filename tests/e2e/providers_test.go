@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"github.com/lotuscloud/hcp/domain/hcp"
-	"github.com/lotuscloud/hcp/internal/backend/powerdns/powerdnstest"
+	"github.com/lotuscloud/hcp/internal/services/dnszones/powerdns/powerdnstest"
 	"github.com/lotuscloud/hcp/tests/harness"
 )
 

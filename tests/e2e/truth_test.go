@@ -11,7 +11,7 @@ import (
 	v1 "github.com/lotuscloud/hcp/api/v1"
 	"github.com/lotuscloud/hcp/domain/hcp"
 	"github.com/lotuscloud/hcp/drivers/sim/simapi"
-	"github.com/lotuscloud/hcp/internal/testenv"
+	"github.com/lotuscloud/hcp/internal/dev/testenv"
 	"github.com/lotuscloud/hcp/tests/harness"
 )
 

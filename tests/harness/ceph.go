@@ -6,7 +6,7 @@ import (
 	"path/filepath"
 	"testing"
 
-	"github.com/lotuscloud/hcp/internal/cephtest"
+	"github.com/lotuscloud/hcp/internal/dev/cephtest"
 )
 
 // JoinCeph lets the host reach a Ceph lab. Call it again after the host has rebooted.

@@ -14,8 +14,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/lotuscloud/hcp/internal/atomicfile"
-	"github.com/lotuscloud/hcp/internal/testenv"
+	"github.com/lotuscloud/hcp/internal/dev/testenv"
+	"github.com/lotuscloud/hcp/internal/platform/atomicfile"
 )
 
 // Prometheus is a real Prometheus server on loopback.

@@ -6,7 +6,7 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/lotuscloud/hcp/internal/packjson"
+	"github.com/lotuscloud/hcp/internal/text/packjson"
 )
 
 // hexBody is an expression for the column body that survives the SQL clients' CSV output.

@@ -8,7 +8,7 @@ import (
 	"net/http"
 	"time"
 
-	"github.com/lotuscloud/hcp/internal/backend/ovn/ovntest"
+	"github.com/lotuscloud/hcp/internal/services/networking/ovn/ovntest"
 	"github.com/lotuscloud/hcp/tests/harness"
 )
 

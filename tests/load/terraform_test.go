@@ -11,7 +11,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/lotuscloud/hcp/internal/config"
+	"github.com/lotuscloud/hcp/internal/platform/config"
 	"github.com/lotuscloud/hcp/tests/harness"
 )
 

@@ -8,10 +8,10 @@ import (
 	"testing"
 
 	"github.com/lotuscloud/hcp/domain/hcp"
-	"github.com/lotuscloud/hcp/internal/backend"
-	"github.com/lotuscloud/hcp/internal/backend/network"
-	"github.com/lotuscloud/hcp/internal/backend/ovn"
 	"github.com/lotuscloud/hcp/internal/clock"
+	"github.com/lotuscloud/hcp/internal/providers/backend"
+	"github.com/lotuscloud/hcp/internal/services/networking/network"
+	"github.com/lotuscloud/hcp/internal/services/networking/ovn"
 	"github.com/lotuscloud/hcp/tests/harness"
 )
 

@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/lotuscloud/hcp/internal/backend/network"
+	"github.com/lotuscloud/hcp/internal/services/networking/network"
 	"github.com/lotuscloud/hcp/tests/harness"
 )
 

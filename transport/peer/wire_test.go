@@ -3,7 +3,7 @@ package peer
 import (
 	"testing"
 
-	"github.com/lotuscloud/hcp/internal/wiretest"
+	"github.com/lotuscloud/hcp/internal/dev/wiretest"
 )
 
 // The first frame of a stream may come from a node of the release before.

@@ -8,7 +8,7 @@ import (
 	"github.com/lotuscloud/hcp/actors"
 	"github.com/lotuscloud/hcp/domain/hcp"
 	"github.com/lotuscloud/hcp/internal/clock"
-	"github.com/lotuscloud/hcp/internal/correlate"
+	"github.com/lotuscloud/hcp/internal/platform/correlate"
 )
 
 // Messages that the actor sends itself.

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/lotuscloud/hcp/domain/hcp"
-	"github.com/lotuscloud/hcp/internal/journal"
+	"github.com/lotuscloud/hcp/internal/engine/journal"
 )
 
 // CheckQueue refuses another job if the queue is full.

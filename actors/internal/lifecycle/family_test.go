@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"github.com/lotuscloud/hcp/domain/hcp"
-	"github.com/lotuscloud/hcp/internal/children"
+	"github.com/lotuscloud/hcp/internal/engine/children"
 )
 
 // The child cannot be deleted separately, so its reference would keep both forever.

@@ -5,8 +5,8 @@ import (
 
 	"github.com/lotuscloud/hcp/actors/internal/engine"
 	"github.com/lotuscloud/hcp/domain/hcp"
-	"github.com/lotuscloud/hcp/internal/kind"
-	"github.com/lotuscloud/hcp/internal/resource"
+	"github.com/lotuscloud/hcp/internal/engine/kind"
+	"github.com/lotuscloud/hcp/internal/engine/resource"
 )
 
 // checkCurrent refuses a call that could discard data if its job comes from a restored store; see kind.Definition.HasData.

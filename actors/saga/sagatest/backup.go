@@ -8,8 +8,8 @@ import (
 
 	"github.com/lotuscloud/hcp/domain/hcp"
 	"github.com/lotuscloud/hcp/drivers"
-	"github.com/lotuscloud/hcp/internal/backend/backuptarget"
-	"github.com/lotuscloud/hcp/internal/diskcopy"
+	"github.com/lotuscloud/hcp/internal/compute/diskcopy"
+	"github.com/lotuscloud/hcp/internal/services/backups/backuptarget"
 )
 
 func backupWays() []Way {

@@ -13,7 +13,7 @@ import (
 	"github.com/lotuscloud/hcp/drivers"
 	"github.com/lotuscloud/hcp/drivers/sim"
 	"github.com/lotuscloud/hcp/drivers/sim/simapi"
-	"github.com/lotuscloud/hcp/internal/sqlitetest"
+	"github.com/lotuscloud/hcp/internal/dev/sqlitetest"
 	"github.com/lotuscloud/hcp/persistence/sqlite"
 )
 

@@ -9,7 +9,7 @@ import (
 	"github.com/lotuscloud/hcp/actors/provider"
 	"github.com/lotuscloud/hcp/domain/hcp"
 	"github.com/lotuscloud/hcp/drivers"
-	"github.com/lotuscloud/hcp/internal/diskcopy"
+	"github.com/lotuscloud/hcp/internal/compute/diskcopy"
 )
 
 // secondCluster is the target of a world's moves. Such a world has one VM.

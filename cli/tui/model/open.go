@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"github.com/lotuscloud/hcp/cli/tui/data"
-	"github.com/lotuscloud/hcp/internal/yamltext"
+	"github.com/lotuscloud/hcp/internal/text/yamltext"
 )
 
 // helpView and yamlView are texts that are made here.

@@ -15,7 +15,7 @@ import (
 	"sync"
 
 	"github.com/lotuscloud/hcp/drivers/sim/simapi"
-	"github.com/lotuscloud/hcp/internal/atomicfile"
+	"github.com/lotuscloud/hcp/internal/platform/atomicfile"
 )
 
 // Control applies the body of a request to the fake S and returns the response.

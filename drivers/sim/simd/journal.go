@@ -12,7 +12,7 @@ import (
 	"syscall"
 
 	"github.com/lotuscloud/hcp/drivers/sim/world"
-	"github.com/lotuscloud/hcp/internal/atomicfile"
+	"github.com/lotuscloud/hcp/internal/platform/atomicfile"
 )
 
 // compactAt is how large a journal may grow beside a smaller snapshot.

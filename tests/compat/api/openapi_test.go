@@ -13,7 +13,7 @@ import (
 	"github.com/oasdiff/oasdiff/load"
 )
 
-// TestOpenAPI reads the committed document, which the tests of internal/hcpgen compare with the code.
+// TestOpenAPI reads the committed document, which the tests of internal/dev/hcpgen compare with the code.
 func TestOpenAPI(t *testing.T) {
 	t.Parallel()
 	forEachBaseline(t, func(t *testing.T, baseline fs.FS) {

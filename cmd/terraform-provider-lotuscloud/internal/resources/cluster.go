@@ -12,7 +12,7 @@ import (
 	"github.com/lotuscloud/hcp/cmd/terraform-provider-lotuscloud/internal/object"
 	"github.com/lotuscloud/hcp/cmd/terraform-provider-lotuscloud/internal/session"
 	"github.com/lotuscloud/hcp/domain/hcp"
-	"github.com/lotuscloud/hcp/internal/canonical"
+	"github.com/lotuscloud/hcp/internal/text/canonical"
 )
 
 func clusterType() object.Type {

@@ -12,7 +12,7 @@ import (
 	"github.com/lotuscloud/hcp/cmd/terraform-provider-lotuscloud/internal/object"
 	"github.com/lotuscloud/hcp/cmd/terraform-provider-lotuscloud/internal/session"
 	"github.com/lotuscloud/hcp/domain/hcp"
-	"github.com/lotuscloud/hcp/internal/checksum"
+	"github.com/lotuscloud/hcp/internal/text/checksum"
 )
 
 // planImage replaces an image if its content changes, and not if the same file has only moved.

@@ -12,7 +12,7 @@ import (
 	"github.com/lotuscloud/hcp/cmd/terraform-provider-lotuscloud/internal/object"
 	"github.com/lotuscloud/hcp/cmd/terraform-provider-lotuscloud/internal/session"
 	"github.com/lotuscloud/hcp/domain/hcp"
-	"github.com/lotuscloud/hcp/internal/namedref"
+	"github.com/lotuscloud/hcp/internal/clients/namedref"
 )
 
 // refVM is the KindField.Ref of a reference to a VM.

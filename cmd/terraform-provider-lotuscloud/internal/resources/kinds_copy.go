@@ -11,7 +11,7 @@ import (
 	"github.com/lotuscloud/hcp/cmd/terraform-provider-lotuscloud/internal/object"
 	"github.com/lotuscloud/hcp/cmd/terraform-provider-lotuscloud/internal/session"
 	"github.com/lotuscloud/hcp/domain/hcp"
-	"github.com/lotuscloud/hcp/internal/namedref"
+	"github.com/lotuscloud/hcp/internal/clients/namedref"
 )
 
 // planCopy keeps a backup or a snapshot whose source is gone or is another one by now, because its replacement would not

@@ -7,7 +7,7 @@ import (
 	"github.com/lotuscloud/hcp/cmd/terraform-provider-lotuscloud/internal/object"
 	"github.com/lotuscloud/hcp/cmd/terraform-provider-lotuscloud/internal/session"
 	"github.com/lotuscloud/hcp/domain/hcp"
-	"github.com/lotuscloud/hcp/internal/namedref"
+	"github.com/lotuscloud/hcp/internal/clients/namedref"
 )
 
 // sameNamed compares what the text of a field with KindField.Names means now with the ID that HCP resolved it to.

@@ -8,7 +8,7 @@ import (
 	"github.com/lotuscloud/hcp/cmd/terraform-provider-lotuscloud/internal/object"
 	"github.com/lotuscloud/hcp/cmd/terraform-provider-lotuscloud/internal/session"
 	"github.com/lotuscloud/hcp/domain/hcp"
-	"github.com/lotuscloud/hcp/internal/canonical"
+	"github.com/lotuscloud/hcp/internal/text/canonical"
 )
 
 func networkType() object.Type {

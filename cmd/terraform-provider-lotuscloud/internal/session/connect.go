@@ -19,7 +19,7 @@ import (
 	"github.com/lotuscloud/hcp/api/client"
 	"github.com/lotuscloud/hcp/domain/hcp"
 	"github.com/lotuscloud/hcp/internal/clock"
-	"github.com/lotuscloud/hcp/internal/textfile"
+	"github.com/lotuscloud/hcp/internal/text/textfile"
 )
 
 // The first request gives up soon, because a wrong URL looks like a server that is down.

@@ -12,7 +12,7 @@ import (
 	"unicode"
 
 	"github.com/lotuscloud/hcp/drivers/line"
-	"github.com/lotuscloud/hcp/internal/textfile"
+	"github.com/lotuscloud/hcp/internal/text/textfile"
 )
 
 const (

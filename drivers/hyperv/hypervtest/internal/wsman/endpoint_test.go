@@ -18,7 +18,7 @@ import (
 
 	"github.com/lotuscloud/hcp/drivers/hyperv/hypervtest/internal/wsman"
 	"github.com/lotuscloud/hcp/drivers/line"
-	"github.com/lotuscloud/hcp/internal/testenv"
+	"github.com/lotuscloud/hcp/internal/dev/testenv"
 )
 
 // pywinrm is proven against Windows, so it shows that the endpoint and our client do not merely

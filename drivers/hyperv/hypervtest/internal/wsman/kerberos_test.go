@@ -13,7 +13,7 @@ import (
 
 	"github.com/lotuscloud/hcp/drivers/hyperv/hypervtest/internal/wsman"
 	"github.com/lotuscloud/hcp/drivers/hyperv/internal/winrs"
-	"github.com/lotuscloud/hcp/internal/testenv"
+	"github.com/lotuscloud/hcp/internal/dev/testenv"
 )
 
 const realm = "LAB.EXAMPLE"

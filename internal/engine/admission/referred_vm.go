@@ -1,0 +1,26 @@
+package admission
+
+import (
+	"context"
+	"slices"
+
+	"golang.org/x/text/unicode/norm"
+
+	"github.com/lotuscloud/hcp/domain/hcp"
+	"github.com/lotuscloud/hcp/internal/engine/catalog"
+	"github.com/lotuscloud/hcp/internal/engine/resource"
+)
+
+// referredVM returns the ID of the VM that a field of a resource names. The resource can keep the ID of a VM that has
+// been deleted since, so that a request can repeat the stored value.
+func (s *Service) referredVM(ctx context.Context, project hcp.ProjectID, current resource.Resource, ref string) (string, error) {
+	ref, err := catalog.Ref(project, norm.NFC.String(ref), KindVM)
+	if err != nil || hcp.IsID(hcp.KindVM, ref) && slices.ContainsFunc(current.Edges, func(e resource.Edge) bool { return e.Target == ref }) {
+		return ref, err
+	}
+	k, err := s.Store.GetVM(ctx, project, ref)
+	if hcp.IsCode(err, hcp.CodeNotFound) || err == nil && !k.VM.HoldsName() {
+		return "", hcp.NotFound("VM")
+	}
+	return string(k.VM.ID), err
+}

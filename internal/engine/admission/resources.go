@@ -1,0 +1,223 @@
+package admission
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"time"
+
+	"golang.org/x/text/unicode/norm"
+
+	"github.com/lotuscloud/hcp/domain/hcp"
+	"github.com/lotuscloud/hcp/internal/engine/catalog"
+	"github.com/lotuscloud/hcp/internal/engine/journal"
+	"github.com/lotuscloud/hcp/internal/engine/kind"
+	"github.com/lotuscloud/hcp/internal/engine/resource"
+	"github.com/lotuscloud/hcp/internal/services/volumes"
+	"github.com/lotuscloud/hcp/persistence"
+)
+
+var errRace = hcp.Errorf(hcp.CodeUnavailable, "changed_meanwhile", "the resource was modified by another request at the same time")
+
+// submitResource admits a request about a registered kind, and starts over if it loses a race with another change.
+func (s *Service) submitResource(ctx context.Context, a *Attempt) (hcp.Answer, error) {
+	k, isKnown := s.Kinds.Named(a.Kind)
+	if _, hasVerb := k.Verb(a.Verb); !isKnown || !hasVerb {
+		return hcp.Answer{}, unknownVerb(a.Request)
+	}
+	for racesLost := 0; ; racesLost++ {
+		answer, err := s.tryResource(ctx, k, a, racesLost)
+		isRace := errors.Is(err, errRace) || err != nil && a.IfGeneration == 0 && hcp.AsError(err).Reason == "generation_moved"
+		if err != nil && (isAddressTaken(err) || hcp.AsError(err).Reason == resource.ReasonClaimTaken) {
+			isRace = racesLost < RaceTries // Prepare now finds another address, or explains the conflict.
+		}
+		if !isRace || ctx.Err() != nil {
+			return answer, err
+		}
+	}
+}
+
+func (s *Service) tryResource(ctx context.Context, k kind.Kind, a *Attempt, racesLost int) (hcp.Answer, error) {
+	r := a.Request
+	current, next, err := s.resolveResource(ctx, k, r, racesLost)
+	if current.Resource.ID != "" {
+		a.LRN = current.Resource.LRN()
+	}
+	if err != nil {
+		return hcp.Answer{}, err
+	}
+	if err := s.refuseResourceFrozen(ctx, r.Project, k.JobKind(r.Verb)); err != nil {
+		return hcp.Answer{}, err
+	}
+	if k.Ops {
+		return s.startOrJoin(ctx, k, a, next)
+	}
+	if err := s.refuseResourceByPolicy(ctx, a, k, hcp.Verb(k.Action(r.Verb)), next); err != nil {
+		return hcp.Answer{}, err
+	}
+	if r.Verb == resource.Create && (next.RecordOnly || k.DefaultLimit > 0) {
+		if err := s.checkCount(ctx, k, r.Project); err != nil {
+			return hcp.Answer{}, err
+		}
+	}
+	if guard := s.Guards[k.Name]; guard != nil && r.Verb != resource.Create {
+		if err := guard(ctx, r, current.Resource, next); err != nil {
+			return hcp.Answer{}, err
+		}
+	}
+	ifGeneration := r.IfGeneration
+	if ifGeneration == 0 && r.Verb == resource.Update {
+		ifGeneration = current.Resource.Generation // The update was merged into this generation.
+	}
+	cmd, err := k.Command(r.Verb, next, ifGeneration)
+	if cmd.Force = r.Force; err != nil {
+		return hcp.Answer{}, err
+	}
+	if cmd.Shown = r.Shown; k.Name == volumes.KindVolume && r.Shown == nil {
+		if cmd.Shown, err = s.shownVolume(ctx, r.Verb, next); err != nil {
+			return hcp.Answer{}, err
+		}
+	}
+	if k.HasJobs() {
+		return s.Send(ctx, a, cmd)
+	}
+	cmd.Call, cmd.Key, cmd.DryRun = r.Call, r.Key, r.DryRun
+	return s.commit(ctx, k, a, current, cmd)
+}
+
+// startOrJoin creates a resource of an operator-scope kind, or joins the job of the one that has its name.
+func (s *Service) startOrJoin(ctx context.Context, k kind.Kind, a *Attempt, r resource.Resource) (hcp.Answer, error) {
+	cmd, err := k.Command(resource.Create, r, 0)
+	if err != nil {
+		return hcp.Answer{}, err
+	}
+	if running, err := s.Find(ctx, "", k.Name, r.Name); err == nil {
+		cmd.Cluster, cmd.VM, cmd.Resource = resource.Shard(running.Resource.ID), hcp.VMID(running.Resource.ID), nil
+	} else if !hcp.IsCode(err, hcp.CodeNotFound) {
+		return hcp.Answer{}, err
+	}
+	answer, err := s.Send(ctx, a, cmd)
+	if f := answer.Fault; f != nil && (f.Reason == "name_taken" || f.Reason == "job_over") {
+		return answer, errRace
+	}
+	return answer, err
+}
+
+func (s *Service) resolveResource(ctx context.Context, k kind.Kind, r resource.Request, racesLost int) (current persistence.ResourceState, next resource.Resource, err error) {
+	if r.Verb == resource.Create {
+		if err := s.checkFormat(ctx, k); err != nil {
+			return current, next, err
+		}
+		next.Meta = resource.Meta{ID: r.ID, Org: r.Org, Project: r.Project, Owner: r.Call.Actor, Parent: r.Call.Parent.Owner()}
+		if next.ID == "" {
+			next.ID = s.IDs.New(k.IDKind())
+		}
+	} else if current, err = s.Find(ctx, r.Project, k.Name, r.Target); err != nil {
+		return current, next, err
+	} else {
+		next = current.Resource
+	}
+	if r.Verb == resource.Create || r.Verb == resource.Update {
+		next, err = k.Resolve(next, r.Body, func(kind, ref string) (string, error) {
+			if kind == KindVM {
+				return s.referredVM(ctx, r.Project, current.Resource, ref)
+			}
+			found, err := s.Find(ctx, r.Project, kind, ref)
+			return found.Resource.ID, err
+		})
+		if err == nil {
+			next, err = k.Prepare(ctx, kind.Env{Store: s.Store, Now: s.Clock.Now(), RacesLost: racesLost, Request: r}, current.Resource, next)
+		}
+		if check := s.Checks[k.Name]; err == nil && check != nil {
+			err = check(current.Resource, next)
+		}
+		if err == nil {
+			next.Edges, err = s.deletableEdges(ctx, k, next)
+		}
+	}
+	return current, next, err
+}
+
+// checkFormat refuses to create a resource while a node would mishandle it.
+func (s *Service) checkFormat(ctx context.Context, k kind.Kind) error {
+	installation, _, err := persistence.ReadInstallation(ctx, s.Store)
+	if err != nil || installation.FormatEnabled(hcp.FormatResources) && installation.FormatEnabled(k.Format()) {
+		return err
+	}
+	return catalog.UpgradeIncomplete(k.Indefinite() + " cannot be created")
+}
+
+// MaxWithoutQuota is how many resources of a kind without jobs a project can have unless its quota has a number for them.
+// Unlike VMs, they use no capacity that would bound them. Concurrent creates may exceed it slightly.
+const MaxWithoutQuota = 1000
+
+func (s *Service) checkCount(ctx context.Context, k kind.Kind, project hcp.ProjectID) error {
+	subject := hcp.QuotaSubject{Scope: hcp.QuotaProject, ID: string(project)}
+	use, err := s.Store.Quota(ctx, []hcp.QuotaSubject{subject})
+	if err != nil {
+		return err
+	}
+	limit := cmp.Or(k.DefaultLimit, MaxWithoutQuota)
+	for _, line := range use[0].Lines {
+		if line.Resource == k.Quota[0] && line.Limit.Unlimited && line.Used >= limit {
+			return hcp.QuotaRefusal(subject, line.Resource, hcp.LimitOf(limit), line.Used, 1).
+				WithHint("this limit applies while the project's quota is unlimited; delete unused " + k.PluralNoun() + ", or ask the operator to set a higher number")
+		}
+	}
+	return nil
+}
+
+// Find returns a project's resource of a kind, given its name, ID or LRN.
+func (s *Service) Find(ctx context.Context, project hcp.ProjectID, kindName, ref string) (persistence.ResourceState, error) {
+	k, isKnown := s.Kinds.Named(kindName)
+	if !isKnown {
+		return persistence.ResourceState{}, hcp.Errorf(hcp.CodeInternal, "unknown_kind", "the kind %s is not registered", kindName)
+	}
+	if ref = norm.NFC.String(ref); hcp.LooksLikeLRN(ref) {
+		l, err := hcp.ParseLRN(ref)
+		if err != nil {
+			return persistence.ResourceState{}, err
+		}
+		if l.Service != hcp.ServiceCompute || l.Type != k.Name || l.Project != "" && l.Project != project {
+			return persistence.ResourceState{}, hcp.NotFound(k.Noun)
+		}
+		ref = l.ID
+	}
+	found, err := persistence.ResourcesOf(s.Store).GetResource(ctx, project, k.Name, ref)
+	if hcp.IsCode(err, hcp.CodeNotFound) {
+		err = hcp.NotFound(k.Noun)
+	}
+	return found, err
+}
+
+// commit stores a change of a kind without jobs. It needs no actor, because the row's sequence number orders its writers.
+func (s *Service) commit(ctx context.Context, k kind.Kind, a *Attempt, current persistence.ResourceState, cmd hcp.Command) (hcp.Answer, error) {
+	w := journal.Writer{Call: cmd.Call, Now: s.Clock.Now(), NewID: s.IDs.New, KeyTTL: s.KeyTTL}
+	answer, err := k.Decide(&w, current.Resource, cmd)
+	if err != nil {
+		return hcp.Answer{}, err
+	}
+	c := w.Commit
+	c.Actor = persistence.ActorRef{Kind: persistence.ActorResource, ID: string(cmd.VM)}
+	c.Epoch, c.Seq, c.DryRun = current.Epoch, current.Seq, cmd.DryRun
+	return s.finish(ctx, a, c, answer)
+}
+
+// finish stores the commit of a request that no actor handles, and returns its response.
+func (s *Service) finish(ctx context.Context, a *Attempt, c persistence.Commit, answer *hcp.Answer) (hcp.Answer, error) {
+	err := s.Store.Commit(ctx, c)
+	refusal, isRefused := persistence.RefusalOf(err)
+	switch {
+	case err == nil:
+		return *answer, nil
+	case !isRefused:
+		a.Unknown = !a.DryRun
+		return hcp.Answer{}, hcp.Errorf(hcp.CodeUnavailable, "outcome_unknown", "the request could not be saved, and its outcome is unknown").
+			WithHint(RepeatHint).WithRetryAfter(time.Second).WithCause(err)
+	case refusal.Kind == persistence.RefusedFenced:
+		return hcp.Answer{}, errRace
+	case refusal.Kind == persistence.RefusedKey:
+		return unpack(journal.Replay(refusal.Record, a.Key))
+	}
+	return hcp.Answer{}, refusal.Err
+}

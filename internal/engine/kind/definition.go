@@ -1,0 +1,164 @@
+// Package kind turns the typed definition of a resource kind into the untyped Kind that the rest of HCP works with.
+// docs/how-to/add-a-kind.md shows how to write one. Start reading at Definition.
+package kind
+
+import (
+	"context"
+	"time"
+
+	"github.com/lotuscloud/hcp/domain/hcp"
+	"github.com/lotuscloud/hcp/internal/engine/resource"
+	"github.com/lotuscloud/hcp/internal/services/backups/backuptarget"
+	"github.com/lotuscloud/hcp/persistence"
+)
+
+// Definition declares a kind. The struct S has the fields that users set, and T those that HCP sets.
+//
+// Each field is a string, an integer, a bool, a []string or a map[string]string, and has the tags json and doc.
+// A field of S without omitempty is required. Schema tags such as enum and maxLength validate API requests.
+// The tag kind:"immutable,column,file,sticky,default=VALUE" sets those properties of v1.KindField. The tag ref:"KIND" makes
+// a string or []string a reference, whose edge is belongs_to unless the tag edge names another type. A reference to "vm"
+// is weak: it does not prevent the VM's deletion, and keeps the ID afterwards. The last field of T may be a struct with
+// the tag json:"private", which is stored but never shown.
+//
+// The tag names:"KIND,FIELD" marks a string of S that names a volume or a zone, whose ID is in that field of T. The tag
+// follows:"FIELD,..." on a field of T lists the fields of S whose update changes it.
+type Definition[S, T any] struct {
+	Name    string // "ssh-key"
+	Plural  string // Defaults to Name with an s.
+	Noun    string // "SSH key"; defaults to Name with spaces.
+	Summary string
+	Example S // is shown in help texts, and used by tests.
+
+	// Ops makes this a kind of operation that only operators see. Its resources have no project, quota or generated
+	// routes, and T can be any struct. It has only Create steps, and a resource exists only while that job runs. A
+	// request with the same name joins the job. The status is kept as the job's Result.
+	Ops bool
+	// Custom makes this a kind of projects whose routes, actions and commands are written by hand.
+	Custom bool
+
+	// CopyOf has the fields that name the source, if a resource keeps data from one instant, as a backup does. Such a
+	// resource cannot be made again, so Terraform, manifests and Ansible keep it whatever becomes of its source.
+	CopyOf []string
+	// ReservedLabel marks the resources that HCP creates and deletes by itself. They are not desired state.
+	ReservedLabel string
+
+	// Admit validates a create or an update. Its references are IDs, unless one does not exist, which fails the request
+	// afterwards. It may normalize the spec. It may also set the status, except in an update of a kind with jobs. It
+	// must have no other effect.
+	Admit func(*Object[S, T]) error
+	// Prepare runs after Admit, for checks and reservations that depend on other resources. It only reads the store,
+	// because dry runs call it too. It may set the status, which the kind's steps must then leave alone.
+	Prepare func(context.Context, *Object[S, T], Env) error
+	// Usage names what a resource counts toward in addition to the number of resources of its kind. A nil function
+	// leaves the amount to Env.Count.
+	Usage map[hcp.Resource]func(S) int64
+	// Meters names what is metered while a resource exists. An amount applies once its create or update has succeeded.
+	// A nil function meters the usage of the same name.
+	Meters map[hcp.Meter]func(S) int64
+
+	// DefaultLimit is how many resources a project can have while its quota for them is unlimited. It defaults to
+	// 1,000 for a kind without jobs, and to no limit for the others.
+	DefaultLimit int64
+
+	// A kind with Create steps has a lifecycle: its resources are actors, and create and delete are jobs. An update is
+	// a job if there are Update steps. A delete first deletes the owned children, newest first.
+	Create, Update, Delete []Step[S, T]
+	Verbs                  []Verb[S, T]
+
+	// HasData marks a kind that holds data, and reports whether a resource may have some now. A job that a restored store
+	// lists as unfinished may have ended long ago. If HasData returns true, such a job ends with the reason
+	// database_restored before it deletes the resource or reaches a step with Overwrites or UndoDeletes, and the changes
+	// to the status are stored. It must have no other effect.
+	HasData func(context.Context, *Object[S, T]) (bool, error)
+
+	// Completed is an event for each create that succeeds, and Failed one for each job but a delete that fails. Both are optional.
+	Completed, Failed hcp.EventType
+}
+
+// Object is a resource with its spec and status decoded.
+type Object[S, T any] struct {
+	resource.Meta
+	Spec   S
+	Status T
+	// Stored is the spec before the update that Admit or Prepare is called for. It is nil otherwise.
+	Stored *S
+	// Children has the IDs of the children of the running job's steps, by slot.
+	Children map[string]string
+	// Job is set in Do and Undo.
+	Job *Job
+}
+
+// Job is the running job, for a step that decides about its children as it goes. The step lists those that it waits
+// for in Children, which is stored like the status.
+type Job struct {
+	hcp.Job
+	Intent    persistence.Turn
+	IDs       map[string]string // as Object.Children
+	Now       time.Time
+	Store     persistence.Store
+	Submitter resource.Submitter
+	Syncer    resource.Syncer
+	Backups   *backuptarget.Vault
+	NewID     func(hcp.IDKind) string
+}
+
+// Running is the result of a step whose background work goes on. That has its own time limit, so only the attempts
+// after the first few count toward the step's.
+func (j *Job) Running(percent int) Pending {
+	return Pending{Progress: percent, Renew: j.Intent.Attempt <= 5}
+}
+
+// Verb is an operation in addition to create, update and delete. It needs an active resource.
+type Verb[S, T any] struct {
+	Name     string
+	Summary  string
+	Operator bool // The role project-operator allows it.
+	// Revives allows the verb after a delete has failed. Its success proves the resource whole, and makes it active again.
+	Revives bool
+	Steps   []Step[S, T]
+}
+
+// Step is one step of a job. It has either Do or Children.
+type Step[S, T any] struct {
+	Name string
+	// Do may run more than once, also after it took effect, so it must be idempotent. Changes to the status are
+	// stored, even after an error. An *hcp.Error with a retryable code is retried, and any other error fails the job.
+	Do func(context.Context, *Object[S, T]) error
+	// Undo reverts Do, however far that got. It is optional.
+	Undo func(context.Context, *Object[S, T]) error
+	// Overwrites reports whether Do would replace the data of a resource that is in use, and UndoDeletes says that Undo
+	// deletes it. Both are optional; see Definition.HasData.
+	Overwrites  func(Object[S, T]) bool
+	UndoDeletes bool
+	// Irreversible marks a step that cannot be cancelled, and whose failure ends the job without undoing the steps before it.
+	Irreversible bool
+
+	// Children returns requests that are submitted on behalf of the requester. The step ends when their jobs have.
+	// Children are owned: they are creates, they are deleted if the job fails, and later only with their parent.
+	Children func(Object[S, T]) []Child
+	// Independent children can have any verb. They all run to their end, are never undone, and are ordinary
+	// resources afterwards. The step fails if one of them does.
+	Independent bool
+}
+
+// Child is a request that a step submits.
+type Child struct {
+	Slot   string // unique in the job
+	Kind   string // "vm" or a registered kind
+	Verb   string // Defaults to create.
+	Target string // for the other verbs
+	Body   any    // the body of the equivalent API request
+}
+
+// Pending is what Do or Undo returns to be called again after a pause, until the step's deadline.
+type Pending struct {
+	After    time.Duration
+	Progress int // in percent
+	// Renew extends the deadline for as long as the step repeats it. What the step waits for must have its own.
+	Renew bool
+	// Wait is a clause that names the lock for which the step is waiting. The job's explanation shows it.
+	Wait string
+}
+
+func (Pending) Error() string { return "the step has not finished" }

@@ -1,0 +1,249 @@
+package kind
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"fmt"
+	"maps"
+	"reflect"
+	"slices"
+	"strings"
+
+	v1 "github.com/lotuscloud/hcp/api/v1"
+	"github.com/lotuscloud/hcp/domain/hcp"
+	"github.com/lotuscloud/hcp/internal/engine/resource"
+)
+
+// Kind is a Definition without its type parameters.
+type Kind struct {
+	v1.Kind
+	SpecType, StatusType reflect.Type
+	DefaultLimit         int64
+	Ops, Custom          bool
+	Completed, Failed    hcp.EventType
+
+	admit   func(r *resource.Resource, storedSpec json.RawMessage) error
+	prepare func(ctx context.Context, env Env, storedSpec json.RawMessage) error
+	measure func(resource.Resource) map[hcp.Meter]int64
+	hasData func(context.Context, resource.Resource, *Job) (bool, json.RawMessage, error)
+	steps   map[hcp.JobKind][]JobStep
+	reviver hcp.JobKind
+}
+
+// JobStep is a Step without its type parameters. children is Object.Children.
+type JobStep struct {
+	Name        string
+	Do, Undo    func(ctx context.Context, r resource.Resource, job *Job) (status json.RawMessage, err error)
+	Children    func(r resource.Resource, children map[string]string) ([]Child, error)
+	Independent bool
+	// DeletesChildren marks the first step of a delete job, which the engine implements.
+	DeletesChildren bool
+	Irreversible    bool
+
+	overwrites  func(resource.Resource) bool
+	undoDeletes bool
+}
+
+// Define returns the kind of a definition. It panics if the definition is invalid, which any test reveals.
+func Define[S, T any](d Definition[S, T]) Kind {
+	noun := cmp.Or(d.Noun, strings.ReplaceAll(d.Name, "-", " "))
+	k := Kind{SpecType: reflect.TypeFor[S](), StatusType: reflect.TypeFor[T](), admit: d.admit, steps: map[hcp.JobKind][]JobStep{},
+		Kind: v1.Kind{Name: d.Name, Plural: cmp.Or(d.Plural, d.Name+"s"), Noun: noun, Type: typeName(noun), Summary: d.Summary}}
+	k.DefaultLimit, k.Ops, k.Custom, k.Completed, k.Failed = d.DefaultLimit, d.Ops, d.Custom, d.Completed, d.Failed
+	k.CopyOf, k.ReservedLabel = d.CopyOf, d.ReservedLabel
+	if d.Prepare != nil {
+		k.prepare = d.prepare
+	}
+	if d.HasData != nil {
+		k.hasData = d.hasData
+	}
+	k.Meters, k.measure = slices.Sorted(maps.Keys(d.Meters)), d.measure
+	verbs := []Verb[S, T]{{Name: resource.Create, Summary: "Create " + k.Indefinite(), Steps: d.Create}}
+	if !d.Ops {
+		k.Quota = append([]hcp.Resource{d.countedAs()}, slices.Sorted(maps.Keys(d.Usage))...)
+		verbs = append(verbs, Verb[S, T]{Name: resource.Update, Summary: "Update " + k.Indefinite(), Steps: d.Update},
+			Verb[S, T]{Name: resource.Delete, Summary: "Delete " + k.Indefinite(), Steps: d.Delete})
+		if len(d.Create) > 0 {
+			k.steps[k.JobKind(resource.Delete)] = []JobStep{{Name: "delete_children", DeletesChildren: true}}
+		}
+	}
+	for _, v := range append(verbs, d.Verbs...) {
+		job := k.JobKind(v.Name)
+		if v.Revives {
+			k.reviver = job
+		}
+		for _, step := range v.Steps {
+			k.steps[job] = append(k.steps[job], step.erase())
+		}
+		k.Verbs = append(k.Verbs, v1.KindVerb{Name: v.Name, Summary: v.Summary, Async: len(k.steps[job]) > 0, Operator: v.Operator})
+	}
+	if err := cmp.Or(k.describeFields(), convert(d.Example, &k.Example), k.validate()); err != nil {
+		panic(fmt.Sprintf("the definition of kind %q is invalid: %v", d.Name, err))
+	}
+	return k
+}
+
+func (d Definition[S, T]) countedAs() hcp.Resource {
+	return hcp.Resource(strings.ReplaceAll(cmp.Or(d.Plural, d.Name+"s"), "-", "_"))
+}
+
+func (d Definition[S, T]) admit(r *resource.Resource, storedSpec json.RawMessage) error {
+	o, err := decode[S, T](*r, nil)
+	if err != nil {
+		return hcp.Errorf(hcp.CodeInvalidRequest, "invalid_body", "a field of the body has the wrong type").WithCause(err)
+	}
+	if storedSpec != nil {
+		if err := json.Unmarshal(storedSpec, &o.Stored); err != nil {
+			return err
+		}
+	}
+	if d.Admit != nil {
+		if err := d.Admit(&o); err != nil {
+			return err
+		}
+	}
+	if !d.Ops {
+		r.Usage = map[hcp.Resource]int64{d.countedAs(): 1}
+	}
+	for name, amount := range d.Usage {
+		if amount != nil && amount(o.Spec) > 0 {
+			r.Usage[name] = amount(o.Spec)
+		}
+	}
+	if r.Spec, err = json.Marshal(o.Spec); err != nil {
+		return err
+	}
+	r.Status, err = json.Marshal(o.Status)
+	return err
+}
+
+func (s Step[S, T]) erase() JobStep {
+	step := JobStep{Name: s.Name, Do: eraseAction(s.Do), Undo: eraseAction(s.Undo), Independent: s.Independent, undoDeletes: s.UndoDeletes,
+		Irreversible: s.Irreversible}
+	if s.Overwrites != nil {
+		step.overwrites = func(r resource.Resource) bool {
+			o, err := decode[S, T](r, nil)
+			return err == nil && s.Overwrites(o) // Do reports the error.
+		}
+	}
+	if s.Children != nil {
+		step.Children = func(r resource.Resource, children map[string]string) ([]Child, error) {
+			o, err := decode[S, T](r, children)
+			if err != nil {
+				return nil, err
+			}
+			return s.Children(o), nil
+		}
+	}
+	return step
+}
+
+func eraseAction[S, T any](action func(context.Context, *Object[S, T]) error) func(context.Context, resource.Resource, *Job) (json.RawMessage, error) {
+	if action == nil {
+		return nil
+	}
+	return func(ctx context.Context, r resource.Resource, job *Job) (json.RawMessage, error) {
+		o, err := decode[S, T](r, job.IDs)
+		if err != nil {
+			return r.Status, err
+		}
+		o.Job = job
+		err = action(ctx, &o)
+		status, _ := json.Marshal(o.Status) // The types that a field can have always encode.
+		return status, err
+	}
+}
+
+func decode[S, T any](r resource.Resource, children map[string]string) (Object[S, T], error) {
+	o := Object[S, T]{Meta: r.Meta, Children: children}
+	o.Labels = maps.Clone(o.Labels)
+	return o, cmp.Or(json.Unmarshal(r.Spec, &o.Spec), json.Unmarshal(r.Status, &o.Status))
+}
+
+func convert(from, to any) error {
+	raw, err := json.Marshal(from)
+	if err != nil {
+		return err
+	}
+	return json.Unmarshal(raw, to)
+}
+
+// IDKind is the prefix of the kind's IDs.
+func (k Kind) IDKind() hcp.IDKind { return hcp.IDKindOf(k.Name) }
+
+// JobKind returns the kind of the job of a verb. It is also the verb of the command.
+func (k Kind) JobKind(verb string) hcp.JobKind { return hcp.JobKind(k.Action(verb)) }
+
+// Steps returns the steps of a kind of job, or none if its verb takes effect at once.
+func (k Kind) Steps(job hcp.JobKind) []JobStep { return k.steps[job] }
+
+// Revives reports whether a kind of job can make a resource active again that once was; see Verb.Revives.
+func (k Kind) Revives(job hcp.JobKind, r resource.Meta) bool {
+	return job == k.reviver && r.State == hcp.ResourceError && r.ObservedGeneration > 0 && r.ObservedGeneration == r.Generation
+}
+
+// WithSteps returns a copy of the kind in which wrap has changed each step.
+func (k Kind) WithSteps(wrap func(hcp.JobKind, JobStep) JobStep) Kind {
+	original := k.steps
+	k.steps = map[hcp.JobKind][]JobStep{}
+	for job, steps := range original {
+		for _, step := range steps {
+			k.steps[job] = append(k.steps[job], wrap(job, step))
+		}
+	}
+	return k
+}
+
+// Registry is the registered kinds, each after those that it refers to.
+type Registry []Kind
+
+// Named finds a kind by name.
+func (r Registry) Named(name string) (Kind, bool) {
+	return r.find(func(k Kind) bool { return k.Name == name })
+}
+
+// OfID finds the kind of a resource by its ID.
+func (r Registry) OfID(id string) (Kind, bool) {
+	return r.find(func(k Kind) bool { return hcp.IsID(k.IDKind(), id) })
+}
+
+func (r Registry) find(matches func(Kind) bool) (Kind, bool) {
+	if i := slices.IndexFunc(r, matches); i >= 0 {
+		return r[i], true
+	}
+	return Kind{}, false
+}
+
+// OfProjects returns the kinds that tenants see.
+func (r Registry) OfProjects() Registry {
+	return slices.DeleteFunc(slices.Clone(r), func(k Kind) bool { return k.Ops })
+}
+
+// Generic returns the kinds whose routes, actions and commands derive from their definitions.
+func (r Registry) Generic() Registry {
+	return slices.DeleteFunc(slices.Clone(r), func(k Kind) bool { return k.Ops || k.Custom })
+}
+
+// Descriptors returns what GET /v1/kinds lists, which are the generic kinds.
+func (r Registry) Descriptors() []v1.Kind {
+	r = r.Generic()
+	all := make([]v1.Kind, len(r))
+	for i, k := range r {
+		all[i] = k.Kind
+	}
+	return all
+}
+
+// Format is enabled once all nodes have the kind.
+func (k Kind) Format() hcp.Format { return hcp.Format("kind-" + k.Name) }
+
+// Formats returns the formats of the release and of these kinds.
+func (r Registry) Formats() []hcp.Format {
+	formats := hcp.Formats()
+	for _, k := range r {
+		formats = append(formats, k.Format())
+	}
+	slices.Sort(formats)
+	return formats
+}

@@ -1,0 +1,179 @@
+package kind
+
+import (
+	"cmp"
+	"encoding/json"
+	"maps"
+	"reflect"
+	"slices"
+	"strings"
+
+	"golang.org/x/text/unicode/norm"
+
+	v1 "github.com/lotuscloud/hcp/api/v1"
+	"github.com/lotuscloud/hcp/domain/hcp"
+	"github.com/lotuscloud/hcp/internal/engine/resource"
+)
+
+// maxSpec bounds a spec, which merge patches could otherwise grow without end.
+const maxSpec = 128 << 10
+
+// Lookup returns the ID of a resource of the request's project, given its name, ID or LRN.
+type Lookup func(kind, ref string) (id string, err error)
+
+// Resolve returns the resource as a create or an update would leave it. For a create, current has only the ID,
+// the project and the owners.
+func (k Kind) Resolve(current resource.Resource, body json.RawMessage, lookup Lookup) (resource.Resource, error) {
+	next, isCreate := current, current.Generation == 0
+	if isCreate {
+		next.Kind, next.Spec, next.Status = k.Name, json.RawMessage("{}"), json.RawMessage("{}")
+		next.RecordOnly = !k.HasJobs()
+	}
+	var given, spec map[string]json.RawMessage
+	if json.Unmarshal(body, &given) != nil {
+		return next, hcp.Errorf(hcp.CodeInvalidRequest, "invalid_body", "the body must be a JSON object")
+	}
+	if err := json.Unmarshal(next.Spec, &spec); err != nil {
+		return next, err
+	}
+	if err := k.resolveMeta(&next.Meta, given); err != nil {
+		return next, err
+	}
+	// A missing reference is reported last, so that a dry run also validates a resource whose references come later.
+	var missing error
+	for _, f := range k.Fields {
+		value, isGiven := given[f.Name]
+		if isCreate && f.Required && !isGiven {
+			return next, hcp.InvalidField("/"+f.Name, "required", f.Name+" is required")
+		}
+		if !isGiven || f.ReadOnly {
+			continue
+		}
+		delete(given, f.Name)
+		var err error
+		if spec[f.Name], err = resolveField(f, value, lookup); hcp.IsCode(err, hcp.CodeNotFound) {
+			spec[f.Name], missing = value, cmp.Or(missing, err)
+		} else if err != nil {
+			return next, err
+		}
+	}
+	for _, name := range slices.Sorted(maps.Keys(given)) {
+		return next, hcp.InvalidField("/"+name, "unknown_field", k.Indefinite()+" has no such field that can be set")
+	}
+	k.applyDefaults(spec)
+	next.Spec, _ = json.Marshal(spec) // Its values were just decoded.
+	if err := cmp.Or(k.admit(&next, current.Spec), missing); err != nil {
+		return next, err
+	}
+	if len(next.Spec) > maxSpec {
+		return next, hcp.Errorf(hcp.CodeInvalidRequest, "too_large", "the fields of %s can have at most %d bytes in total", k.Indefinite(), maxSpec)
+	}
+	next.Edges = k.edges(next)
+	if isCreate {
+		return next, nil
+	}
+	return next, k.checkImmutable(current, next)
+}
+
+// applyDefaults treats a zero value like an omitted one, because a stored spec does not tell them apart.
+func (k Kind) applyDefaults(spec map[string]json.RawMessage) {
+	for _, f := range k.Fields {
+		if f.Default != nil && slices.Contains([]string{"", "null", `""`, "0"}, string(spec[f.Name])) {
+			spec[f.Name], _ = json.Marshal(f.Default) // It is a string or an integer.
+		}
+	}
+}
+
+// resolveMeta moves the shared fields from a body to m.
+func (k Kind) resolveMeta(m *resource.Meta, given map[string]json.RawMessage) error {
+	if _, replaces := given["labels"]; replaces {
+		m.Labels = nil
+	}
+	for name, field := range map[string]any{"name": &m.Name, "description": &m.Description, "labels": &m.Labels} {
+		if value, isGiven := given[name]; isGiven && json.Unmarshal(value, field) != nil {
+			return hcp.InvalidField("/"+name, "wrong_type", name+" has the wrong type")
+		}
+		delete(given, name)
+	}
+	m.Name = norm.NFC.String(m.Name)
+	if err := hcp.CheckName(m.Name); err != nil {
+		return err
+	}
+	if hcp.IsID(k.IDKind(), strings.ToLower(m.Name)) {
+		return hcp.InvalidField("/name", "invalid_name", "the name must not look like an ID")
+	}
+	return hcp.CheckLabels(m.Labels)
+}
+
+// resolveField replaces the references in a value with IDs.
+func resolveField(f v1.KindField, value json.RawMessage, lookup Lookup) (json.RawMessage, error) {
+	refs := referencesIn(f, value)
+	for i, ref := range refs {
+		id, err := lookup(f.Ref, ref)
+		if e := hcp.AsError(err); err != nil && (e.Code == hcp.CodeNotFound || e.Code == hcp.CodeInvalidRequest) {
+			named := *e
+			named.Fields = []hcp.FieldError{{Pointer: "/" + f.Name, Reason: e.Reason, Detail: e.Message}}
+			return nil, &named
+		} else if err != nil {
+			return nil, err
+		}
+		if slices.Contains(refs[:i], id) {
+			return nil, hcp.InvalidField("/"+f.Name, "repeated", f.Name+" names the same resource twice")
+		}
+		refs[i] = id
+	}
+	switch {
+	case len(refs) == 0 && f.Ref != "" && f.Required:
+		return nil, hcp.InvalidField("/"+f.Name, "required", f.Name+" must not be empty")
+	case len(refs) == 0:
+		return value, nil
+	case f.Type == v1.FieldString:
+		return json.Marshal(refs[0])
+	}
+	return json.Marshal(refs)
+}
+
+// referencesIn returns none for a value of the wrong type, which admit rejects.
+func referencesIn(f v1.KindField, value json.RawMessage) (refs []string) {
+	var one string
+	switch {
+	case f.Ref == "":
+	case f.Type == v1.FieldStrings && json.Unmarshal(value, &refs) == nil:
+		return refs
+	case f.Type == v1.FieldString && json.Unmarshal(value, &one) == nil && one != "":
+		return []string{one}
+	}
+	return nil
+}
+
+func specOf(r resource.Resource) (spec map[string]json.RawMessage) {
+	_ = json.Unmarshal(r.Spec, &spec) // admit encoded it from a struct.
+	return spec
+}
+
+func (k Kind) edges(r resource.Resource) (edges []resource.Edge) {
+	add := func(typ hcp.EdgeType, target string) {
+		if e := (resource.Edge{Type: typ, Target: target, Owned: target == r.Parent}); target != "" && !slices.Contains(edges, e) {
+			edges = append(edges, e)
+		}
+	}
+	add(hcp.EdgeBelongsTo, r.Parent)
+	spec := specOf(r)
+	for _, f := range k.Fields {
+		for _, target := range referencesIn(f, spec[f.Name]) {
+			add(f.Edge, target)
+		}
+	}
+	return edges
+}
+
+func (k Kind) checkImmutable(current, next resource.Resource) error {
+	before, after := specOf(current), specOf(next)
+	for _, f := range k.Fields {
+		if f.Immutable && !reflect.DeepEqual(before[f.Name], after[f.Name]) {
+			return hcp.AsError(hcp.InvalidField("/"+f.Name, "immutable", f.Name+" cannot be changed")).
+				WithHint("create a new " + k.Noun + " instead")
+		}
+	}
+	return nil
+}

@@ -1,0 +1,192 @@
+// Package kindtest is the crash proof of the registered kinds. It runs each verb of a kind on a real node and store,
+// and repeats it with the process dying at each commit and step call. Start reading at Prove.
+package kindtest
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/lotuscloud/hcp/domain/hcp"
+	"github.com/lotuscloud/hcp/internal/engine/kind"
+	"github.com/lotuscloud/hcp/internal/engine/resource"
+	"github.com/lotuscloud/hcp/persistence"
+)
+
+// Check compares a fake back end with the resources, while no job is running.
+type Check func([]resource.Resource) error
+
+// Prove proves one of the kinds. Its children must be of registered kinds, which need their own proofs: a parent's
+// rollback deletes them, and so hides a fault of their own rollback. check may be nil.
+//
+// Each verb runs undisturbed, with each step failing, and cancelled at each step. Each of these stories is repeated
+// with every strike at every commit or call, and must always end the same. Afterwards a delete must leave nothing.
+func Prove(t *testing.T, kinds kind.Registry, name string, check Check, options ...Option) {
+	(&proof{World: NewWorld(t, kinds, options...), check: check,
+		strikes: []strike{diesBeforeCommit, diesAfterCommit, diesAfterCall, losesResponse}}).prove(name)
+}
+
+// ProveRollback runs the stories of Prove without strikes, which takes a fraction of the time.
+func ProveRollback(t *testing.T, kinds kind.Registry, name string, check Check, options ...Option) {
+	(&proof{World: NewWorld(t, kinds, options...), check: check}).prove(name)
+}
+
+func (p *proof) prove(name string) {
+	p.kind, _ = p.kinds.Named(name)
+	p.createReferenced(p.kind)
+	p.before = len(p.Settle())
+	for _, verb := range p.kind.Verbs {
+		plain := &faults{operation: verb.Name}
+		p.strikeEverywhere(plain)
+		for step := range plain.steps.Range {
+			p.strikeEverywhere(&faults{operation: verb.Name, step: step.(string), twist: fails})
+			if verb.Name != resource.Delete {
+				p.strikeEverywhere(&faults{operation: verb.Name, step: step.(string), twist: isCancelled})
+			}
+		}
+	}
+	p.t.Logf("%s: %d runs", name, p.runs)
+}
+
+type proof struct {
+	*World
+	kind    kind.Kind
+	check   Check
+	strikes []strike
+	before  int // resources that exist between runs
+	runs    int
+}
+
+func exampleOf(k kind.Kind, name string) map[string]any {
+	body := map[string]any{"name": name}
+	maps.Copy(body, k.Example)
+	return body
+}
+
+// createReferenced creates the resources that a kind's example refers to.
+func (p *proof) createReferenced(k kind.Kind) {
+	for _, f := range k.Fields {
+		names, isList := k.Example[f.Name].([]any)
+		if name, isSet := k.Example[f.Name].(string); isSet && !isList && name != "" {
+			names = []any{name}
+		}
+		for _, name := range names {
+			if target, isRef := p.kinds.Named(f.Ref); isRef {
+				p.createReferenced(target)
+				if _, err := p.Submit(target.Name, resource.Create, "", exampleOf(target, name.(string))); !hcp.IsCode(err, hcp.CodeConflict) {
+					p.must(err)
+				}
+			}
+		}
+	}
+}
+
+// strikeEverywhere runs a story undisturbed, and then with each strike wherever it can happen.
+func (p *proof) strikeEverywhere(story *faults) {
+	want := p.run(story)
+	if !strings.HasPrefix(want, string(story.outcome())) {
+		p.t.Fatalf("%s: it ended as %q, want %s", story, want, story.outcome())
+	}
+	for _, s := range p.strikes {
+		for nth := int64(1); ; nth++ {
+			f := &faults{operation: story.operation, step: story.step, twist: story.twist, strike: s, nth: nth}
+			if got := p.run(f); got != want {
+				p.t.Fatalf("%s: it ended as %q, want %q", f, got, want)
+			}
+			if f.count.Load() < nth {
+				break
+			}
+		}
+	}
+}
+
+// run performs one operation under the faults, describes how it ended, and deletes what it left.
+func (p *proof) run(f *faults) (ending string) {
+	p.runs++
+	const name = "example"
+	target, body := name, map[string]any{}
+	switch f.operation {
+	case resource.Create:
+		target, body = "", exampleOf(p.kind, name)
+	case resource.Update:
+		body["description"] = "changed"
+		fallthrough
+	default:
+		_, err := p.Submit(p.kind.Name, resource.Create, "", exampleOf(p.kind, name))
+		p.must(err)
+		p.Settle()
+	}
+
+	p.faults.Store(f)
+	answer, err := p.Submit(p.kind.Name, f.operation, target, body)
+	p.must(err)
+	if f.twist == isCancelled {
+		p.Await("the step waits", f.twisted.Load)
+		_, err := p.Command(hcp.VerbCancel, p.Job(answer.Job))
+		p.must(err)
+		p.Await("the job has finished", func() bool { return p.Job(answer.Job).State.Final() })
+		f.released.Store(true) // An independent child goes on.
+	}
+	ending = p.describe(answer, p.Settle())
+
+	p.faults.Store(&faults{operation: "the cleanup after " + f.String()})
+	p.revive()
+	left := p.Settle()
+	for _, r := range left[:len(left)-p.before] {
+		if r.Parent == "" {
+			_, err := p.Submit(r.Kind, resource.Delete, r.ID, nil)
+			p.must(err)
+			p.Settle()
+		}
+	}
+	if left = p.verify(p.Settle()); len(left) != p.before {
+		p.t.Fatalf("%s: after the delete there are %d resources, want %d", f, len(left), p.before)
+	}
+	return ending
+}
+
+// describe says how an operation ended, without IDs and times.
+func (p *proof) describe(answer hcp.Answer, all []resource.Resource) string {
+	state := hcp.JobSucceeded
+	if answer.Job != "" {
+		state = p.Job(answer.Job).State
+	}
+	jobs, err := p.Store.ListJobs(p.t.Context(), persistence.JobFilter{VM: answer.VM, Page: persistence.Page{Limit: persistence.MaxLimit}})
+	p.must(err)
+	var resources []string
+	for _, r := range p.verify(all) {
+		resources = append(resources, fmt.Sprintf("%s %s at generation %d", r.Kind, r.State, r.Generation))
+	}
+	slices.Sort(resources)
+	return fmt.Sprintf("%s, %d jobs, %s", state, len(jobs), strings.Join(resources, ", "))
+}
+
+// verify checks what must hold whenever no job is running.
+func (p *proof) verify(all []resource.Resource) []resource.Resource {
+	drift, err := p.Store.VerifyQuota(p.t.Context(), "")
+	p.must(err)
+	if len(drift) > 0 {
+		p.must(fmt.Errorf("the quota has drifted: %v", drift))
+	}
+	for _, r := range all {
+		for _, e := range r.Edges {
+			if !slices.ContainsFunc(all, func(target resource.Resource) bool { return target.ID == e.Target }) && !isBuiltIn(e.Target) {
+				p.must(fmt.Errorf("%s has an edge to %s, which does not exist", r.ID, e.Target))
+			}
+		}
+	}
+	if p.syncer != nil {
+		p.must(p.checkProviders(all))
+	}
+	if p.check != nil {
+		p.must(p.check(all))
+	}
+	return all
+}
+
+func isBuiltIn(id string) bool {
+	_, _, is := hcp.ParseID(id)
+	return is
+}

@@ -1,0 +1,83 @@
+package kindtest
+
+import (
+	"fmt"
+	"maps"
+	"net/netip"
+	"reflect"
+
+	"github.com/lotuscloud/hcp/domain/hcp"
+	"github.com/lotuscloud/hcp/internal/clock"
+	"github.com/lotuscloud/hcp/internal/engine/admission"
+	"github.com/lotuscloud/hcp/internal/engine/netsync"
+	"github.com/lotuscloud/hcp/internal/engine/resource"
+	"github.com/lotuscloud/hcp/internal/providers/backend"
+	"github.com/lotuscloud/hcp/internal/providers/simulated"
+	"github.com/lotuscloud/hcp/internal/services/buckets"
+	"github.com/lotuscloud/hcp/internal/services/networking/network"
+	"github.com/lotuscloud/hcp/persistence"
+)
+
+// An Option prepares a World before its node starts.
+type Option func(*World)
+
+// WithProviders sets up what kinds with kind.Synced steps need: the zone "local", the IP pool "public" with the
+// addresses 203.0.113.10 to 203.0.113.250, a simulated provider of each service, and a Syncer. Prove then also compares
+// the providers with the store.
+func WithProviders(w *World) {
+	zone := hcp.Zone{ID: hcp.ZoneID(w.ids.New(hcp.KindZone)), Name: "local"}
+	w.put(persistence.Record{Kind: persistence.RecordZone, ID: string(zone.ID), Name: zone.Name}, zone)
+	w.AddPool("public", "203.0.113.0/24", "203.0.113.10-203.0.113.250")
+	registry := &backend.Registry{Store: w.Store, Clock: clock.Real(), Drivers: map[string]backend.Driver{}}
+	w.providers = map[backend.Service]*simulated.World{backend.Network: {}, backend.DNS: {}, backend.ObjectStorage: {}}
+	for service, provider := range w.providers {
+		p := backend.Provider{ID: w.ids.New(hcp.KindProvider), Name: "sim-" + string(service), Service: service, Driver: "sim-" + string(service)}
+		registry.Drivers[p.Driver] = provider.Driver(service)
+		w.put(persistence.Record{Kind: persistence.RecordProvider, ID: p.ID, Name: p.Name, Parent: string(service)}, p)
+	}
+	w.guards = map[string]admission.Guard{buckets.KindBucket: buckets.Contents{Providers: registry}.Guard}
+	w.syncer = &netsync.Syncer{Store: w.Store, Providers: registry}
+}
+
+// WithSyncer is for a test that has providers of its own.
+func WithSyncer(s resource.Syncer) Option { return func(w *World) { w.syncer = s } }
+
+// AddPool adds an IP pool whose gateway is the first address of cidr.
+func (w *World) AddPool(name, cidr string, addresses hcp.AddressRange) {
+	pool := network.Pool{ID: hcp.NetworkID(w.ids.New(hcp.KindIPPool)), Name: name, CIDR: netip.MustParsePrefix(cidr), Range: addresses}
+	pool.Gateway = network.Gateway(pool.CIDR)
+	w.put(persistence.Record{Kind: persistence.RecordIPPool, ID: string(pool.ID), Name: name}, pool)
+}
+
+// Provider returns the simulated provider of a service.
+func (w *World) Provider(s backend.Service) *simulated.World { return w.providers[s] }
+
+// Objects returns what the simulated provider of a service has, by ID.
+func (w *World) Objects(s backend.Service) map[string]backend.Object {
+	return w.providers[s].Objects(installationID)
+}
+
+// checkProviders fails if a provider has an object without a resource, or if a sync still has something to change.
+func (w *World) checkProviders(all []resource.Resource) error {
+	objects := func() map[string]backend.Object {
+		both := map[string]backend.Object{}
+		for service := range w.providers {
+			maps.Copy(both, w.Objects(service))
+		}
+		return both
+	}
+	before, orphans := objects(), objects()
+	for _, r := range all {
+		delete(orphans, r.ID)
+		if err := w.syncer.Sync(w.t.Context(), r.ID); err != nil {
+			return err
+		}
+	}
+	if len(orphans) > 0 {
+		return fmt.Errorf("the providers have objects without a resource: %+v", orphans)
+	}
+	if want := objects(); !reflect.DeepEqual(before, want) {
+		return fmt.Errorf("the providers have %+v, want %+v", before, want)
+	}
+	return nil
+}

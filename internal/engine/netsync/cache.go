@@ -1,0 +1,73 @@
+package netsync
+
+import (
+	"context"
+
+	"github.com/lotuscloud/hcp/domain/hcp"
+	"github.com/lotuscloud/hcp/internal/engine/kind"
+	"github.com/lotuscloud/hcp/internal/engine/resource"
+	"github.com/lotuscloud/hcp/persistence"
+)
+
+// cache is a store that reads each resource once, because many NICs share few subnets and security groups. It serves
+// one goroutine for a short time.
+type cache struct {
+	persistence.Store
+	persistence.Resources
+	persistence.Graph
+	rows map[string]resource.Resource
+	// assumesRetries makes a resource whose create has failed count as wanted.
+	assumesRetries bool
+}
+
+// cachingReader returns a reader that has already read the given resources.
+func cachingReader(store persistence.Store, known ...resource.Resource) reader {
+	graph, err := persistence.GraphOf(store)
+	if err != nil { // The read that needs the graph reports it.
+		return reader{store}
+	}
+	c := cache{store, persistence.ResourcesOf(store), graph, make(map[string]resource.Resource, len(known)), false}
+	for _, r := range known {
+		c.rows[r.ID] = r
+	}
+	return reader{c}
+}
+
+// assumingRetries returns a caching reader that derives objects as if each failed create had been retried.
+func (r reader) assumingRetries() reader {
+	if c, isCache := r.store.(cache); isCache {
+		c.assumesRetries = true
+		return reader{c}
+	}
+	return r
+}
+
+// isWanted reports whether a resource should exist at the providers.
+func (r reader) isWanted(st persistence.ResourceState) bool {
+	c, _ := r.store.(cache)
+	return kind.IsWanted(st) || c.assumesRetries && isUncreated(st.Resource.Meta)
+}
+
+// isUncreated reports whether a resource's create is running or has failed.
+func isUncreated(m resource.Meta) bool {
+	return m.ObservedGeneration == 0 && (m.State == hcp.ResourceCreating || m.State == hcp.ResourceError)
+}
+
+func (c cache) GetResource(ctx context.Context, project hcp.ProjectID, kindName, ref string) (persistence.ResourceState, error) {
+	if r, has := c.rows[ref]; has && r.Project == project && r.Kind == kindName {
+		return persistence.ResourceState{Resource: r}, nil
+	}
+	st, err := c.Resources.GetResource(ctx, project, kindName, ref)
+	if err == nil {
+		c.rows[st.Resource.ID] = st.Resource
+	}
+	return st, err
+}
+
+// LoadResource reads the row of a resource that is being created, because only its turn shows a rollback.
+func (c cache) LoadResource(ctx context.Context, id string) (persistence.ResourceState, error) {
+	if r, has := c.rows[id]; has && r.State != hcp.ResourceCreating {
+		return persistence.ResourceState{Resource: r}, nil
+	}
+	return c.Resources.LoadResource(ctx, id)
+}

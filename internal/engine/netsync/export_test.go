@@ -1,0 +1,13 @@
+package netsync
+
+import (
+	"context"
+
+	"github.com/lotuscloud/hcp/internal/events/outbox"
+	"github.com/lotuscloud/hcp/internal/providers/backend"
+)
+
+// NewStepper returns the step of a follower, so that a test decides when it runs.
+func (s *Syncer) NewStepper(node outbox.Node, c Config, service backend.Service) func(context.Context) (more bool, err error) {
+	return s.newFollower(node, c, service).step
+}

@@ -1,0 +1,124 @@
+package netsync
+
+import (
+	"context"
+	"slices"
+
+	"github.com/lotuscloud/hcp/domain/hcp"
+	"github.com/lotuscloud/hcp/internal/engine/kind"
+	"github.com/lotuscloud/hcp/internal/engine/resource"
+	"github.com/lotuscloud/hcp/persistence"
+)
+
+// reader reads what objects are derived from.
+type reader struct{ store persistence.Store }
+
+// load returns a resource, and whether it should exist at the providers. A resource that is gone is zero.
+func load[S, T any](ctx context.Context, r reader, id string) (o kind.Object[S, T], isWanted bool, err error) {
+	st, err := persistence.ResourcesOf(r.store).LoadResource(ctx, id)
+	if hcp.IsCode(err, hcp.CodeNotFound) {
+		return o, false, nil
+	}
+	if err == nil {
+		o, err = kind.Decode[S, T](st.Resource)
+	}
+	return o, err == nil && r.isWanted(st), err
+}
+
+// decode is load for a resource from a list.
+func decode[S, T any](ctx context.Context, r reader, one resource.Resource) (o kind.Object[S, T], isWanted bool, err error) {
+	if one.State == hcp.ResourceCreating { // Only its own row shows a rollback.
+		return load[S, T](ctx, r, one.ID)
+	}
+	o, err = kind.Decode[S, T](one)
+	return o, r.isWanted(persistence.ResourceState{Resource: one}), err
+}
+
+// referring returns the resources of a kind that refer to target and should exist, in the order of their IDs.
+func referring[S, T any](ctx context.Context, r reader, project hcp.ProjectID, target, kindName string) (found []kind.Object[S, T], err error) {
+	all, err := r.referrers(ctx, project, target)
+	if err != nil {
+		return nil, err
+	}
+	for _, one := range all {
+		if one.Kind != kindName {
+			continue
+		}
+		o, isWanted, err := decode[S, T](ctx, r, one)
+		if err != nil {
+			return nil, err
+		}
+		if isWanted {
+			found = append(found, o)
+		}
+	}
+	return found, nil
+}
+
+// resourcesOfKind returns a project's resources of a kind.
+func (r reader) resourcesOfKind(ctx context.Context, project hcp.ProjectID, kindName string) ([]resource.Resource, error) {
+	return allPages(resourcePosition, func(p persistence.Page) ([]resource.Resource, error) {
+		return persistence.ResourcesOf(r.store).ListResources(ctx, persistence.ResourceFilter{Project: project, Kind: kindName, Page: p})
+	})
+}
+
+// referrers returns the resources that refer to target, in the order of their IDs.
+func (r reader) referrers(ctx context.Context, project hcp.ProjectID, target string) ([]resource.Resource, error) {
+	graph, err := persistence.GraphOf(r.store)
+	if err != nil {
+		return nil, err
+	}
+	all, err := allPages(resourcePosition, func(p persistence.Page) ([]resource.Resource, error) {
+		return graph.ReferringResources(ctx, project, target, p)
+	})
+	return slices.CompactFunc(all, func(a, b resource.Resource) bool { return a.ID == b.ID }), err
+}
+
+// idsOfKind returns the IDs of a project's resources of a kind.
+func (r reader) idsOfKind(ctx context.Context, project hcp.ProjectID, kindName string) (ids []string, err error) {
+	all, err := r.resourcesOfKind(ctx, project, kindName)
+	for _, one := range all {
+		ids = append(ids, one.ID)
+	}
+	return ids, err
+}
+
+// referringVMs returns the VMs on a subnet or in a security group.
+func (r reader) referringVMs(ctx context.Context, project hcp.ProjectID, target string) ([]hcp.Known, error) {
+	graph, err := persistence.GraphOf(r.store)
+	if err != nil {
+		return nil, err
+	}
+	return allPages(vmPosition, func(p persistence.Page) ([]hcp.Known, error) { return graph.ReferringVMs(ctx, project, target, p) })
+}
+
+// vm returns a VM, which is zero if it is gone.
+func (r reader) vm(ctx context.Context, id string) (hcp.Known, error) {
+	known, err := r.store.GetVM(ctx, "", id)
+	if hcp.IsCode(err, hcp.CodeNotFound) {
+		return hcp.Known{}, nil
+	}
+	return known, err
+}
+
+func allPages[T any](position func(T) persistence.Position, list func(persistence.Page) ([]T, error)) (all []T, err error) {
+	for page := (persistence.Page{Limit: persistence.MaxLimit}); ; {
+		rows, err := list(page)
+		if all = append(all, rows...); err != nil || len(rows) < page.Limit {
+			return all, err
+		}
+		page.After = new(position(rows[len(rows)-1]))
+	}
+}
+
+func resourcePosition(r resource.Resource) persistence.Position {
+	return persistence.Position{CreatedAt: r.CreatedAt, ID: r.ID}
+}
+
+func vmPosition(k hcp.Known) persistence.Position {
+	return persistence.Position{CreatedAt: k.VM.CreatedAt, ID: string(k.VM.ID)}
+}
+
+func jobPosition(j hcp.Job) persistence.Position {
+	return persistence.Position{CreatedAt: j.CreatedAt, ID: string(j.ID)}
+}

@@ -1,0 +1,36 @@
+// The tests that run a kind on the engine share this package, because each test binary with the engine is slow to link.
+package services_test
+
+import (
+	"slices"
+	"testing"
+
+	"github.com/lotuscloud/hcp/internal/engine/kind"
+	"github.com/lotuscloud/hcp/internal/engine/kindtest"
+	"github.com/lotuscloud/hcp/internal/services"
+)
+
+type body = map[string]any
+
+func TestKindsComeAfterThoseThatTheyReferTo(t *testing.T) {
+	all := services.All()
+	for i, k := range all {
+		if slices.ContainsFunc(all[:i], func(other kind.Kind) bool { return other.IDKind() == k.IDKind() || other.Plural == k.Plural }) {
+			t.Errorf("%s shares its ID prefix or its plural with another kind", k.Name)
+		}
+		for _, f := range k.Fields {
+			if _, isEarlier := all[:i+1].Named(f.Ref); f.Ref != "" && f.Ref != "vm" && !isEarlier {
+				t.Errorf("%s refers to %s, which is not registered before it", k.Name, f.Ref)
+			}
+		}
+	}
+}
+
+// Kinds with jobs are listed in proveJobs.
+func TestKindsWithoutJobsSurviveCrashes(t *testing.T) {
+	for _, k := range services.All() {
+		if !k.HasJobs() && k.Example["vm"] == nil { // The proof has no hypervisor.
+			t.Run(k.Name, func(t *testing.T) { kindtest.Prove(t, services.All(), k.Name, nil) })
+		}
+	}
+}

@@ -1,0 +1,96 @@
+package backups
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"net/http"
+	"slices"
+
+	"github.com/lotuscloud/hcp/domain/hcp"
+	"github.com/lotuscloud/hcp/internal/clock"
+	"github.com/lotuscloud/hcp/internal/engine/kind"
+	"github.com/lotuscloud/hcp/internal/engine/resource"
+	"github.com/lotuscloud/hcp/internal/services/backups/backuptarget"
+	"github.com/lotuscloud/hcp/persistence"
+)
+
+// Service does the work on backups that belongs to no single job. It keeps nothing in memory.
+type Service struct {
+	Store     persistence.Store
+	Submitter resource.Submitter
+	Vault     *backuptarget.Vault
+	Clock     clock.Clock
+	NewID     func(hcp.IDKind) string
+	// Call is the API request that the work belongs to, if there is one.
+	Call hcp.Call
+}
+
+// submit makes a request about a backup in the name of actor. Requests with the same verb and occasion take effect once.
+func (s Service) submit(ctx context.Context, actor, occasion string, r resource.Request) (hcp.Answer, error) {
+	r.Kind, r.Call = KindBackup, s.Call
+	r.Call.RequestID, r.Call.Within = hcp.RequestID(s.NewID(hcp.KindRequest)), s.Call.RequestID
+	r.Call.Actor, r.Call.Scope, r.Call.Action = actor, cmp.Or(s.Call.Scope, hcp.ScopeTenant), KindBackup+"."+r.Verb
+	key := r.Verb + " " + occasion // The key of a client has no spaces.
+	if !r.DryRun {
+		r.Key = &hcp.IdempotencyKey{Principal: actor, Project: r.Project, Method: http.MethodPost,
+			Path: "/v1/projects/" + string(r.Project) + "/backups", Key: key, Fingerprint: key}
+	}
+	return s.Submitter.Submit(ctx, r)
+}
+
+// mayPass reports whether a request has no result yet.
+func mayPass(ctx context.Context, err error) bool {
+	return err != nil && (ctx.Err() != nil || hcp.IsCode(err, hcp.CodeUnavailable) || isHeld(err))
+}
+
+func isHeld(err error) bool {
+	return backuptarget.HasReason(err, "frozen") || backuptarget.HasReason(err, "observe_mode")
+}
+
+func allBackups(ctx context.Context, store persistence.Store) ([]Backup, error) {
+	return list[Spec, Status](ctx, store, persistence.ResourceFilter{AllProjects: true, Kind: KindBackup})
+}
+
+func allSchedules(ctx context.Context, store persistence.Store) ([]Schedule, error) {
+	return list[ScheduleSpec, ScheduleStatus](ctx, store, persistence.ResourceFilter{AllProjects: true, Kind: KindSchedule})
+}
+
+// backupsIn returns a project's backups in one repository.
+func backupsIn(ctx context.Context, store persistence.Store, project hcp.ProjectID, target string, name hcp.ProjectID) ([]Backup, error) {
+	all, err := list[Spec, Status](ctx, store, persistence.ResourceFilter{Project: project, Kind: KindBackup})
+	return slices.DeleteFunc(all, func(b Backup) bool { return b.Status.Private.Target != target || b.Status.Private.Project != name }), err
+}
+
+// listVMs returns the VMs that match a filter and can have backups, now or once a fault is repaired.
+func listVMs(ctx context.Context, store persistence.Store, f persistence.VMFilter) (all []hcp.VM, err error) {
+	for f.Page.Limit = persistence.MaxLimit; ; {
+		rows, err := store.ListVMs(ctx, f)
+		for _, k := range rows {
+			if k.VM.HoldsName() && k.VM.Lifecycle != hcp.LifecycleCreating {
+				all = append(all, k.VM)
+			}
+		}
+		if err != nil || len(rows) < f.Page.Limit {
+			return all, err
+		}
+		last := rows[len(rows)-1].VM
+		f.Page.After = &persistence.Position{CreatedAt: last.CreatedAt, ID: string(last.ID)}
+	}
+}
+
+// list returns all resources that match a filter, newest first.
+func list[S, T any](ctx context.Context, store persistence.Store, f persistence.ResourceFilter) (all []kind.Object[S, T], err error) {
+	for f.Page.Limit = persistence.MaxLimit; ; {
+		rows, err := persistence.ResourcesOf(store).ListResources(ctx, f)
+		for _, row := range rows {
+			o, decodeErr := kind.Decode[S, T](row)
+			all, err = append(all, o), errors.Join(err, decodeErr)
+		}
+		if err != nil || len(rows) < f.Page.Limit {
+			return all, err
+		}
+		last := rows[len(rows)-1]
+		f.Page.After = &persistence.Position{CreatedAt: last.CreatedAt, ID: last.ID}
+	}
+}

@@ -1,0 +1,133 @@
+// Package buckets is the kinds bucket and storage-key. It validates them; package netsync programs the provider.
+// Start reading at Kind.
+package buckets
+
+import (
+	"context"
+
+	"github.com/lotuscloud/hcp/domain/hcp"
+	"github.com/lotuscloud/hcp/internal/engine/catalog"
+	"github.com/lotuscloud/hcp/internal/engine/kind"
+	"github.com/lotuscloud/hcp/internal/engine/resource"
+	"github.com/lotuscloud/hcp/internal/providers/backend"
+	"github.com/lotuscloud/hcp/internal/services/buckets/objectstore"
+)
+
+// The names of the kinds.
+const (
+	KindBucket = "bucket"
+	KindKey    = "storage-key"
+)
+
+// PublicRead is the access of a bucket whose objects anyone may read.
+const PublicRead = "public-read"
+
+// maxQuotaGiB is 1 PiB, as the schema has it.
+const maxQuotaGiB = 1 << 20
+
+// Spec is what users set for a bucket.
+type Spec struct {
+	QuotaGiB   int64  `json:"quota_gib,omitempty" kind:"column,default=10" minimum:"0" maximum:"1048576" doc:"How much the bucket can hold, in GiB, with old versions and unfinished uploads. Defaults to 10"`
+	Access     string `json:"access,omitempty" kind:"column,default=private" enum:"private,public-read" doc:"With public-read, anyone can download an object, but not list or change objects. Defaults to private"`
+	Versioning bool   `json:"versioning,omitempty" kind:"column" doc:"Keep the old version when an object is overwritten or deleted. Turning it off keeps the existing versions"`
+}
+
+// QuotaBytes returns the bucket's quota.
+func (s Spec) QuotaBytes() int64 { return s.QuotaGiB << 30 }
+
+// Status is what HCP sets for a bucket.
+type Status struct {
+	BucketName string `json:"bucket_name,omitempty" kind:"immutable,column" doc:"The name to use in S3 requests. It does not change when the bucket is renamed"`
+	Endpoint   string `json:"endpoint,omitempty" doc:"The URL for path-style S3 requests, as of the bucket's last update"`
+
+	Private origin `json:"private"`
+}
+
+// origin says how the bucket's create gets it at the provider. It has no meaning afterwards.
+type origin struct {
+	IsAdopted bool `json:"adopted,omitempty"`
+	TakesOver bool `json:"takes_over,omitempty"`
+}
+
+// Bucket is a resource of its kind.
+type Bucket = kind.Object[Spec, Status]
+
+// Kind returns the kind bucket.
+func Kind() kind.Kind {
+	quota := func(s Spec) int64 { return s.QuotaGiB }
+	return define(kind.Definition[Spec, Status]{
+		Name: KindBucket, DefaultLimit: 100,
+		Summary: "A bucket stores objects, which S3 clients read and write with a storage key of the project",
+		Example: Spec{QuotaGiB: 50},
+		Usage:   map[hcp.Resource]func(Spec) int64{"bucket_gib": quota},
+		Meters:  map[hcp.Meter]func(Spec) int64{"bucket_gib": quota, "buckets": func(Spec) int64 { return 1 }},
+		HasData: hasObjects,
+		Admit: func(o *Bucket) error {
+			if o.Spec.QuotaGiB < 1 || o.Spec.QuotaGiB > maxQuotaGiB {
+				return hcp.InvalidField("/quota_gib", "out_of_range", "quota_gib must be between 1 and 1048576")
+			}
+			return nil
+		},
+		Prepare: func(ctx context.Context, o *Bucket, env kind.Env) (err error) {
+			if adoption, isAdopted := env.Request.Origin.(Adoption); isAdopted {
+				if err := catalog.RequireFormat(ctx, env.Store, hcp.FormatBackupRecovery, "buckets cannot be adopted"); err != nil {
+					return err
+				}
+				o.Status.BucketName, o.Status.Private = adoption.BucketName, origin{IsAdopted: true, TakesOver: adoption.TakeOver}
+			} else if o.Stored == nil {
+				o.Status.BucketName = objectstore.BucketName(o.Name, o.ID)
+			}
+			o.Status.Endpoint, err = endpoint(ctx, env)
+			return err
+		},
+	})
+}
+
+// KeySpec is a key's scope. It is immutable, so whoever holds a key never gains access, not even by a restore of the store.
+type KeySpec struct {
+	Bucket   string `json:"bucket,omitempty" ref:"bucket" kind:"immutable,column" doc:"The only bucket that it can use. Defaults to all"`
+	ReadOnly bool   `json:"read_only,omitempty" kind:"immutable,column" doc:"It can list and download objects, but change nothing"`
+}
+
+// KeyStatus is what HCP sets for a key. Only the API's response to a create has SecretAccessKey.
+type KeyStatus struct {
+	AccessKeyID     string `json:"access_key_id,omitempty" kind:"immutable,column" doc:"The S3 access key ID"`
+	SecretAccessKey string `json:"secret_access_key,omitempty" kind:"immutable" doc:"The S3 secret access key. Only the first response to the create request has it, so Terraform and manifests cannot get it"`
+	Endpoint        string `json:"endpoint,omitempty" kind:"column" doc:"The URL for path-style S3 requests, as of the key's last update"`
+}
+
+// KeyKind returns the kind storage-key.
+func KeyKind() kind.Kind {
+	return define(kind.Definition[KeySpec, KeyStatus]{
+		Name: KindKey, DefaultLimit: 20,
+		Summary: "A storage key is an S3 access key for the objects in one or all buckets of the project. Its secret is shown only once",
+		Prepare: func(ctx context.Context, o *kind.Object[KeySpec, KeyStatus], env kind.Env) (err error) {
+			if o.Stored == nil && o.Spec.Bucket == "" && env.Sets("bucket") {
+				return hcp.InvalidField("/bucket", "empty_value", "bucket is empty; name a bucket, or omit the field for access to all buckets")
+			}
+			if o.Spec != (KeySpec{}) {
+				const what = "storage keys cannot be read-only or limited to a bucket"
+				if err := catalog.RequireFormat(ctx, env.Store, hcp.FormatScopedKeys, what); err != nil {
+					return err
+				}
+			}
+			o.Status.AccessKeyID = objectstore.AccessKeyID(o.ID)
+			o.Status.Endpoint, err = endpoint(ctx, env)
+			return err
+		},
+	})
+}
+
+func define[S, T any](d kind.Definition[S, T]) kind.Kind {
+	d.Create, d.Update, d.Delete = kind.Synced[S, T](resource.Create), kind.Synced[S, T](resource.Update), kind.Synced[S, T](resource.Delete)
+	return kind.Define(d)
+}
+
+// endpoint fails if the cloud has no object storage.
+func endpoint(ctx context.Context, env kind.Env) (string, error) {
+	provider, _, err := backend.Find(ctx, env.Store, backend.ObjectStorage)
+	if err != nil {
+		return "", err
+	}
+	return objectstore.PublicEndpoint(provider.Endpoint, provider.Options)
+}

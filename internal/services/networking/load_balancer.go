@@ -1,0 +1,120 @@
+package networking
+
+import (
+	"context"
+	"fmt"
+	"net/netip"
+	"slices"
+	"strings"
+
+	"github.com/lotuscloud/hcp/domain/hcp"
+	"github.com/lotuscloud/hcp/internal/engine/kind"
+	"github.com/lotuscloud/hcp/internal/services/networking/network"
+)
+
+// LoadBalancerSpec is what users set.
+type LoadBalancerSpec struct {
+	Subnet         string            `json:"subnet" ref:"subnet" edge:"connected_to" kind:"immutable" doc:"The subnet that its IP address is from. Members can be on any subnet of that VPC"`
+	Address        string            `json:"address,omitempty" kind:"immutable" maxLength:"64" doc:"The IP address to use in the subnet's cidr. If omitted, HCP chooses one"`
+	Listeners      []string          `json:"listeners" kind:"column" minItems:"1" maxItems:"32" doc:"The ports to forward, as PROTOCOL/PORT or PROTOCOL/PORT:MEMBER_PORT, such as tcp/80:8080 or udp/53"`
+	VMs            []string          `json:"vms,omitempty" ref:"vm" edge:"connected_to" maxItems:"256" doc:"The VMs that are members"`
+	Selector       map[string]string `json:"selector,omitempty" doc:"The VMs of the VPC that have all of these labels are members too"`
+	NoHealthChecks bool              `json:"no_health_checks,omitempty" doc:"Send connections to every running member without checking it"`
+	HealthInterval int               `json:"health_interval_s,omitempty" kind:"default=5" minimum:"0" maximum:"3600" doc:"The seconds between two health checks of a member. Defaults to 5"`
+	HealthFailures int               `json:"health_failures,omitempty" kind:"default=2" minimum:"0" maximum:"100" doc:"How many checks in a row must fail before a member gets no new connections. Defaults to 2"`
+}
+
+// LoadBalancerStatus is what HCP sets.
+type LoadBalancerStatus struct {
+	IPAddress string `json:"ip_address,omitempty" kind:"immutable,column" doc:"Its IP address in the subnet"`
+}
+
+// LoadBalancer is a resource of its kind.
+type LoadBalancer = kind.Object[LoadBalancerSpec, LoadBalancerStatus]
+
+// LoadBalancerKind returns the kind.
+func LoadBalancerKind() kind.Kind {
+	return define("load_balancers", kind.Definition[LoadBalancerSpec, LoadBalancerStatus]{
+		Name: KindLoadBalancer, DefaultLimit: 50,
+		Summary: "A load balancer spreads TCP and UDP connections over the healthy VMs among its members",
+		Example: LoadBalancerSpec{Subnet: "web", Listeners: []string{"tcp/80"}, Selector: map[string]string{"role": "web"}},
+		Admit:   admitLoadBalancer,
+		Prepare: placeLoadBalancer,
+	})
+}
+
+// ParseListeners returns the listeners as a provider takes them.
+func (s LoadBalancerSpec) ParseListeners() (listeners []network.Listener, err error) {
+	for _, text := range s.Listeners {
+		protocol, ports, _ := strings.Cut(strings.ToLower(text), "/")
+		port, memberPort, isMapped := strings.Cut(ports, ":")
+		if !isMapped {
+			memberPort = port
+		}
+		l := network.Listener{Protocol: protocol, Port: parsePort(port), MemberPort: parsePort(memberPort)}
+		if protocol != "tcp" && protocol != "udp" || l.Port == 0 || l.MemberPort == 0 {
+			return nil, hcp.InvalidField("/listeners", "invalid_listener", "each listener must have a form such as tcp/80, udp/53 or tcp/80:8080, with ports from 1 to 65535")
+		}
+		if slices.ContainsFunc(listeners, func(other network.Listener) bool { return other.Protocol == l.Protocol && other.Port == l.Port }) {
+			return nil, hcp.InvalidField("/listeners", "repeated", fmt.Sprintf("there are two listeners for %s/%d", l.Protocol, l.Port))
+		}
+		listeners = append(listeners, l)
+	}
+	if len(listeners) == 0 {
+		return nil, hcp.InvalidField("/listeners", "required", "a load balancer needs a listener, such as tcp/80")
+	}
+	return listeners, nil
+}
+
+func admitLoadBalancer(o *LoadBalancer) error {
+	if err := hcp.CheckLabels(o.Spec.Selector); err != nil {
+		return hcp.InvalidField("/selector", "invalid_selector", "selector: "+hcp.AsError(err).Message)
+	}
+	if _, err := o.Spec.ParseListeners(); err != nil || o.Spec.Address == "" {
+		return err
+	}
+	return admitAddress("address", &o.Spec.Address)
+}
+
+func placeLoadBalancer(ctx context.Context, o *LoadBalancer, env kind.Env) error {
+	subnet, err := Get[SubnetSpec, SubnetStatus](ctx, env.Store, o.Project, KindSubnet, o.Spec.Subnet)
+	if err != nil {
+		return err
+	}
+	for _, id := range o.Spec.VMs {
+		if o.Stored != nil && slices.Contains(o.Stored.VMs, id) {
+			continue
+		}
+		vm, nics, err := nicsOf(ctx, env.Store, o.Project, id)
+		if err != nil {
+			return err
+		}
+		if _, isMember := nics.Member(subnet.Spec.VPC, subnet.Spec.CIDRs()[0].Addr().Is4()); !isMember {
+			return conflict("/vms", "not_in_vpc", "VM "+vm.Name+" has no IP address of the load balancer's version in its VPC", "add a NIC on a subnet of the VPC")
+		}
+	}
+	switch n := NetworkOf(subnet); {
+	case o.Stored != nil:
+	case o.Spec.Address == "":
+		if o.Status.IPAddress, err = allocate(ctx, env, n, o.ID); err == nil && o.Status.IPAddress == "" {
+			return SubnetFull(n.Name)
+		}
+	case !isAssignable(n, o.Spec.Address):
+		return hcp.InvalidField("/address", "invalid_address", fmt.Sprintf("address must be in the range %s of subnet %s", n.AllocationRange, n.Name))
+	default:
+		o.Status.IPAddress, err = o.Spec.Address, reserve(ctx, env, n, o.Spec.Address)
+	}
+	return err
+}
+
+// IP returns the load balancer's address.
+func (s LoadBalancerStatus) IP() netip.Addr {
+	ip, _ := netip.ParseAddr(s.IPAddress) // HCP wrote it.
+	return ip
+}
+
+// SubnetFull is the error for a subnet without a free address.
+func SubnetFull(name string) error {
+	return hcp.Errorf(hcp.CodeNoCapacity, hcp.ReasonAddressesExhausted, "subnet %s has no free IP address", name).
+		WithHint("use another subnet, or delete VMs that are no longer needed, including those in the recycle bin")
+}

@@ -1,0 +1,142 @@
+package ovn
+
+import (
+	"context"
+	"fmt"
+	"slices"
+
+	"github.com/lotuscloud/hcp/internal/providers/backend"
+	"github.com/lotuscloud/hcp/internal/services/networking/ovn/ovsdb"
+)
+
+// view is what one attempt of Sync has read. Each query leaves a guard, which fails the write if the result has changed.
+// No result depends on how many other objects there are.
+type view struct {
+	*provider
+	state
+	queued []query
+	guards []ovsdb.Op
+}
+
+type query struct {
+	op   ovsdb.Op
+	then func([]ovsdb.Row) error // may queue more queries
+}
+
+func (v *view) queue(op ovsdb.Op, then func([]ovsdb.Row) error) {
+	v.queued = append(v.queued, query{op, then})
+}
+
+// flush runs the queued queries in one transaction, and then those that follow from them.
+func (v *view) flush(ctx context.Context) error {
+	for len(v.queued) > 0 {
+		batch, ops := v.queued, make([]ovsdb.Op, len(v.queued))
+		v.queued = nil
+		for i, q := range batch {
+			ops[i] = q.op
+		}
+		results, err := v.north.Transact(ctx, ops...)
+		if err != nil {
+			return failure(err)
+		}
+		for i, q := range batch {
+			v.guards = append(v.guards, ovsdb.Unchanged(q.op, results[i].Rows))
+			if err := q.then(results[i].Rows); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+// readOwned finds an object's rows by their mark, because the UUIDs of those that it no longer wants cannot be derived.
+func (v *view) readOwned(ctx context.Context, id string) error {
+	for _, table := range managedTables() {
+		v.queueRows(table, v.ownedBy(table, id))
+	}
+	return v.flush(ctx)
+}
+
+// readRelated reads what else the write depends on. It fails if a needed row is absent or a delete is blocked.
+func (v *view) readRelated(ctx context.Context, id string, want []*row) error {
+	isQueued := map[ovsdb.UUID]bool{}
+	for _, r := range want {
+		if isQueued[r.uuid] = true; v.rows[r.uuid] == nil { // It is new, is shared, or has lost its mark.
+			v.queueRows(r.table, ovsdb.Is(r.uuid))
+		}
+	}
+	for _, r := range want {
+		for _, needed := range slices.Concat(r.parents, r.needs) {
+			if !isQueued[needed.uuid] {
+				isQueued[needed.uuid] = true
+				v.queueNeeded(needed)
+			}
+		}
+	}
+	for _, old := range v.obsolete(id, want) {
+		v.queueChildren(old.ref)
+	}
+	return v.flush(ctx)
+}
+
+func (v *view) queueRows(table string, where ovsdb.Condition) {
+	v.queue(ovsdb.Select(table, columnsOf(table), where), func(rows []ovsdb.Row) error {
+		for _, r := range rows {
+			v.queueParents(v.add(ref{table, v.ownerOf(table, r), r.UUID()}, r))
+		}
+		return nil
+	})
+}
+
+func (v *view) queueParents(child *stored) {
+	for _, l := range links {
+		if l.child != child.table {
+			continue
+		}
+		holdsChild := ovsdb.Condition{l.column, "includes", child.uuid}
+		v.queue(ovsdb.Select(l.parent, []string{"_uuid", markColumn(l.parent)}, holdsChild), func(rows []ovsdb.Row) error {
+			for _, r := range rows {
+				child.parents = append(child.parents, ref{l.parent, v.ownerOf(l.parent, r), r.UUID()})
+			}
+			return nil
+		})
+	}
+}
+
+func (v *view) queueNeeded(needed ref) {
+	v.queue(ovsdb.Select(needed.table, []string{"_uuid"}, ovsdb.Is(needed.uuid)), func(rows []ovsdb.Row) error {
+		if len(rows) == 0 {
+			return backend.Missing{ID: needed.owner}
+		}
+		return nil
+	})
+}
+
+// queueChildren checks what the database would delete along with a row. The installation's own rows may go, because
+// their objects cannot exist without this one.
+func (v *view) queueChildren(parent ref) {
+	for _, l := range links {
+		if l.parent != parent.table || l.isWeak {
+			continue
+		}
+		v.queue(ovsdb.Select(l.parent, []string{l.column}, ovsdb.Is(parent.uuid)), func(rows []ovsdb.Row) error {
+			for _, r := range rows {
+				for _, child := range r.UUIDs(l.column) {
+					if v.rows[child] == nil {
+						v.queueOwnership(l, parent, child)
+					}
+				}
+			}
+			return nil
+		})
+	}
+}
+
+func (v *view) queueOwnership(l link, parent ref, child ovsdb.UUID) {
+	v.queue(ovsdb.Select(l.child, []string{"external_ids"}, ovsdb.Is(child)), func(rows []ovsdb.Row) error {
+		if len(rows) > 0 && v.ownerOf(l.child, rows[0]) == "" {
+			return blocked(fmt.Errorf("%s %s has the %s %s, which HCP did not create and will not delete", l.parent, parent.uuid, l.child, child))
+		}
+		return nil
+	})
+}

@@ -1,0 +1,41 @@
+package subscriptions_test
+
+import (
+	"encoding/json"
+	"slices"
+	"testing"
+
+	"github.com/lotuscloud/hcp/domain/hcp"
+	"github.com/lotuscloud/hcp/internal/engine/resource"
+	"github.com/lotuscloud/hcp/internal/services/subscriptions"
+)
+
+func TestTheFilterIsValidated(t *testing.T) {
+	for fields, want := range map[string]string{
+		`"event_types":["*"]`: "",
+		`"event_types":["vm.*","billing.usage.*","job.failed"]`: "",
+		`"event_types":["vm.*"],"channel":"sms"`:                "",
+		`"event_types":[]`:                                      "required",
+		`"event_types":null`:                                    "required",
+		`"event_types":["*"],"channel":"email"`:                 "too_broad",
+		`"event_types":[""]`:                                    "unknown_event_type",
+		`"event_types":[".*"]`:                                  "unknown_event_type",
+		`"event_types":["vm*"]`:                                 "unknown_event_type",
+		`"event_types":["vm.started","vm.startd"]`:              "unknown_event_type",
+		`"event_types":["cluster.*"]`:                           "unknown_event_type",
+		`"event_types":["subscription.test"]`:                   "unknown_event_type",
+		`"event_types":["vm.*"],"selector":{"":"x"}`:            "invalid_selector",
+	} {
+		_, err := subscriptions.Kind().Resolve(resource.Resource{}, json.RawMessage(`{"name":"a","target":"t",`+fields+`}`), nil)
+		if (err == nil) != (want == "") || err != nil && hcp.AsError(err).Reason != want {
+			t.Errorf("%s: got %v, want the reason %q", fields, err, want)
+		}
+	}
+}
+
+func TestAllTypesExcludeThoseOfOperators(t *testing.T) {
+	all := subscriptions.Spec{EventTypes: []string{"*"}}.Types()
+	if !slices.Contains(all, hcp.EventVMStarted) || slices.Contains(all, hcp.EventSecurityAlert) || slices.Contains(all, hcp.EventClusterDown) {
+		t.Errorf("* selects %v", all)
+	}
+}
