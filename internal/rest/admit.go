@@ -1,4 +1,4 @@
-package api
+package rest
 
 import (
 	"strings"
@@ -18,11 +18,11 @@ func wrongScope(needed hcp.Scope) error {
 }
 
 // admit authenticates and authorises.
-func (s *Server) admit(c *call) error {
-	if c.route.Action == auth.TokenIssue { // its key is in the body: see issueToken
-		c.limited = s.limiter.takeStranger(c)
+func (s *Server) admit(c *Call) error {
+	if c.Route.Action == auth.TokenIssue { // its key is in the body: see issueToken
+		c.Limited = s.Limiter.TakeStranger(c)
 	}
-	if !c.route.Action.NeedsToken() {
+	if !c.Route.Action.NeedsToken() {
 		return c.readParams()
 	}
 	if err := s.authenticate(c); err != nil {
@@ -31,77 +31,77 @@ func (s *Server) admit(c *call) error {
 	if err := c.applyLoginTime(); err != nil {
 		return err
 	}
-	if err := s.limiter.takePrincipal(c); err != nil {
+	if err := s.Limiter.TakePrincipal(c); err != nil {
 		return err
 	}
-	if c.route.Scope != "" && c.identity.Scope != c.route.Scope {
-		return wrongScope(c.route.Scope)
+	if c.Route.Scope != "" && c.Identity.Scope != c.Route.Scope {
+		return wrongScope(c.Route.Scope)
 	}
-	grants, err := s.access.Of(c.ctx, c.identity)
+	grants, err := s.Access.Of(c.Ctx, c.Identity)
 	if err != nil {
 		return err
 	}
 	if err := c.readParams(); err != nil {
 		return err
 	}
-	switch c.route.Scope {
+	switch c.Route.Scope {
 	case hcp.ScopeTenant:
 		if err := s.enterProject(c, grants); err != nil {
 			return c.withGroupsWarning(err)
 		}
-		if err := s.limiter.takeProject(c); err != nil {
+		if err := s.Limiter.takeProject(c); err != nil {
 			return err
 		}
 	case hcp.ScopeOps:
-		c.grants = grants.Ops()
+		c.Grants = grants.Ops()
 	default:
-		c.grants = grants
+		c.Grants = grants
 		return nil
 	}
-	if !c.grants.Allow(c.route.Action) {
-		return c.withGroupsWarning(hcp.Errorf(hcp.CodeForbidden, "missing_role", "none of your roles allows %s", c.route.Action))
+	if !c.Grants.Allow(c.Route.Action) {
+		return c.withGroupsWarning(hcp.Errorf(hcp.CodeForbidden, "missing_role", "none of your roles allows %s", c.Route.Action))
 	}
-	c.reason = c.grants.Emergency(c.route.Action)
-	c.isEmergency = c.reason != ""
+	c.Reason = c.Grants.Emergency(c.Route.Action)
+	c.isEmergency = c.Reason != ""
 	return nil
 }
 
 // enterProject finds the project that the caller has a role in. One that does not exist and
 // one where the caller has none are the same answer after the same work: both ask
 // the store once, as for a project that is new.
-func (s *Server) enterProject(c *call, grants auth.Grants) error {
-	ref, err := c.paramRef("project", "project")
+func (s *Server) enterProject(c *Call, grants auth.Grants) error {
+	ref, err := c.ParamRef("project", "project")
 	if err != nil {
 		return err
 	}
-	into := func(r row[hcp.Project]) bool {
+	into := func(r Row[hcp.Project]) bool {
 		in := grants.In(r.Value)
 		if len(in) > 0 {
-			c.project, c.grants = r.Value, in
+			c.Project, c.Grants = r.Value, in
 		}
 		return len(in) > 0
 	}
-	known, has, err := s.projects.Known(c.ctx, ref)
+	known, has, err := s.Catalog.Projects.Known(c.Ctx, ref)
 	if err != nil {
 		return err
 	}
 	if has && into(known) {
 		return nil
 	}
-	fresh, err := s.projects.Fresh(c.ctx, ref)
+	fresh, err := s.Catalog.Projects.Fresh(c.Ctx, ref)
 	if err == nil && !into(fresh) {
 		return hcp.NotFound("project")
 	}
 	return err
 }
 
-func (s *Server) authenticate(c *call) error {
-	header := c.http.Get(fiber.HeaderAuthorization)
+func (s *Server) authenticate(c *Call) error {
+	header := c.HTTP.Get(fiber.HeaderAuthorization)
 	if header == "" {
 		return hcp.Errorf(hcp.CodeUnauthorized, "no_token", "the request has no token").
 			WithHint("send the header Authorization: Bearer TOKEN")
 	}
-	if len(c.http.Request().Header.PeekAll(fiber.HeaderAuthorization)) > 1 { // a gateway may have judged the other one
+	if len(c.HTTP.Request().Header.PeekAll(fiber.HeaderAuthorization)) > 1 { // a gateway may have judged the other one
 		return hcp.Errorf(hcp.CodeUnauthorized, "bad_token", "the request has more than one Authorization header")
 	}
 	scheme, token, _ := strings.Cut(header, " ")
@@ -109,20 +109,46 @@ func (s *Server) authenticate(c *call) error {
 		return hcp.Errorf(hcp.CodeUnauthorized, "bad_token", "the Authorization header is not a bearer token")
 	}
 	if known, is := s.Issuer.Known(token); is {
-		c.identity = known
+		c.Identity = known
 		return nil
 	}
-	identity, isProviders, err := s.Providers.Verify(c.ctx, token)
+	identity, isProviders, err := s.Providers.Verify(c.Ctx, token)
 	if !isProviders {
 		identity, err = s.Issuer.Verify(token)
 	}
 	if err != nil {
-		c.claimed = auth.Claimed(token)
-		if limited := s.limiter.takeStranger(c); limited != nil {
+		c.Claimed = auth.Claimed(token)
+		if limited := s.Limiter.TakeStranger(c); limited != nil {
 			return limited
 		}
 		return err
 	}
-	c.identity = identity
+	c.Identity = identity
+	return nil
+}
+
+// AlsoNeeds refuses a caller who lacks an action besides that of the route.
+func (c *Call) AlsoNeeds(what string, actions ...auth.Action) error {
+	for _, action := range actions {
+		if !c.Grants.Allow(action) {
+			return hcp.Errorf(hcp.CodeForbidden, "missing_role", "none of your roles allows %s, which %s also requires", action, what)
+		}
+	}
+	return nil
+}
+
+// refuseObserving refuses every mutation in observe mode but those that an
+// operator needs to judge what happened and to end it.
+func (s *Server) refuseObserving(c *Call) error {
+	if !c.Route.Mutates() || c.Route.Observing {
+		return nil
+	}
+	standing, err := s.Catalog.StandingFreezes(c.Ctx)
+	if err != nil {
+		return err
+	}
+	if f := standing.Observing(); f != nil {
+		return f.Refusal()
+	}
 	return nil
 }

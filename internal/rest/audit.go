@@ -1,4 +1,4 @@
-package api
+package rest
 
 import (
 	"context"
@@ -7,7 +7,10 @@ import (
 	"strconv"
 	"time"
 
+	"github.com/gofiber/fiber/v2"
+
 	"github.com/lotuscloud/hcp/domain/hcp"
+	"github.com/lotuscloud/hcp/internal/text/scalar"
 	"github.com/lotuscloud/hcp/persistence"
 )
 
@@ -22,18 +25,34 @@ const (
 	AuditActor Audit = "actor" // the row is in the commit of the actor that took the command
 )
 
-// auditRow describes the call with that result.
-func (c *call) auditRow(result string, status int) hcp.AuditRecord {
+// AuditRow describes the call with that result.
+func (c *Call) AuditRow(result string, status int) hcp.AuditRecord {
 	r := hcp.AuditRecord{
-		ID: id[hcp.AuditID](c.s, hcp.KindAudit), Kind: hcp.AuditCall, Time: c.now(), Actor: c.identity.Subject, Claimed: c.claimed,
-		Scope: c.identity.Scope, Action: string(c.route.Action), Target: c.target, Org: c.project.Org, Project: c.project.ID,
-		Result: result, Status: status, RequestID: c.requestID, TraceID: c.traceID, Source: c.source, Auth: c.proof(), Reason: c.reason, Method: c.method, Path: c.path,
+		ID:        NewID[hcp.AuditID](c.Server, hcp.KindAudit),
+		Kind:      hcp.AuditCall,
+		Time:      c.Now(),
+		Actor:     c.Identity.Subject,
+		Claimed:   c.Claimed,
+		Scope:     c.Identity.Scope,
+		Action:    string(c.Route.Action),
+		Target:    c.Target,
+		Org:       c.Project.Org,
+		Project:   c.Project.ID,
+		Result:    result,
+		Status:    status,
+		RequestID: c.RequestID,
+		TraceID:   c.TraceID,
+		Source:    c.Source,
+		Auth:      c.proof(),
+		Reason:    c.Reason,
+		Method:    c.method,
+		Path:      c.Path,
 	}
 	if r.Actor == "" {
 		r.Actor = "anonymous"
 	}
 	if r.Target == "" {
-		r.Target = c.path
+		r.Target = c.Path
 	}
 	if len(r.Path) > maxAuditPath {
 		r.Path = r.Path[:maxAuditPath]
@@ -48,37 +67,37 @@ const maxAuditPath = 1024
 
 // audit writes the row that nobody else has written. The answer waits for it: a
 // refusal that was seen is on disk.
-func (s *Server) audit(c *call, a answer, e *hcp.Error) {
-	if c.audited || c.route.Action == "" {
+func (s *Server) audit(c *Call, a Answer, e *hcp.Error) {
+	if c.Audited || c.Route.Action == "" {
 		return
 	}
 	result := "ok"
 	switch {
 	case e != nil:
 		result = string(e.Code)
-	case a.replayed:
+	case a.Replayed:
 		result = "replayed"
-	case c.route.Audit == AuditRead:
+	case c.Route.Audit == AuditRead:
 	default:
 		return
 	}
-	status := a.status
-	ctx, cancel := context.WithTimeout(s.calls, s.auditTime(e))
+	status := a.Status
+	ctx, cancel := context.WithTimeout(s.Calls, s.auditTime(e))
 	defer cancel()
 	if c.unknown { // accepted all the same, it has its row
 		if has, err := s.leftRow(ctx, c); has && err == nil {
 			return
 		}
 	}
-	row := c.auditRow(result, status)
+	row := c.AuditRow(result, status)
 	if foldable(e) && s.floods.fold(row) {
 		return
 	}
 	err := s.Store.Commit(ctx, persistence.Commit{Audit: []hcp.AuditRecord{row}, Events: c.refusalEvents(e)})
 	if err != nil && !errors.Is(err, persistence.ErrUnknownOutcome) {
 		c.isUnnoted = true
-		s.Log.Error("failed to write an audit row", slog.String("request_id", string(c.requestID)), slog.String("result", result),
-			slog.String("actor", c.identity.Subject), slog.String("status", strconv.Itoa(status)), slog.String("cause", err.Error()))
+		s.Log.Error("failed to write an audit row", slog.String("request_id", string(c.RequestID)), slog.String("result", result),
+			slog.String("actor", c.Identity.Subject), slog.String("status", strconv.Itoa(status)), slog.String("cause", err.Error()))
 	}
 }
 
@@ -89,4 +108,51 @@ func (s *Server) auditTime(e *hcp.Error) time.Duration {
 		return min(s.Limits.Command, 2*time.Second)
 	}
 	return s.Limits.Command
+}
+
+// proof says how the caller proved who it is, or tried to: see hcp.AuditRecord.
+func (c *Call) proof() string {
+	switch {
+	case c.Identity.Method != "" && c.isEmergency:
+		return c.Identity.Method + "+break_glass"
+	case c.Identity.Method != "":
+		return c.Identity.Method
+	case c.HTTP.Get(fiber.HeaderAuthorization) == "":
+		return "none"
+	}
+	return "token"
+}
+
+// Instant reads a time in RFC 3339; absent it is zero.
+func (c *Call) Instant(name string) (time.Time, error) {
+	v := c.Query.Get(name)
+	if v == "" {
+		return time.Time{}, nil
+	}
+	t, err := scalar.Time(v)
+	if err != nil {
+		return t, BadQuery(name, "malformed", err.Error())
+	}
+	return t.UTC(), nil
+}
+
+// refusalEvents are what a refusal tells more people than its caller: that a quota
+// is used up.
+func (c *Call) refusalEvents(e *hcp.Error) []hcp.Event {
+	q := hcp.ShortfallOf(e)
+	if q == nil || c.Project.ID == "" || c.IsDryRun {
+		return nil
+	}
+	return []hcp.Event{{
+		ID:      NewID[hcp.EventID](c.Server, hcp.KindEvent),
+		Type:    hcp.EventQuotaExceeded,
+		Subject: hcp.LRNOf("project", string(c.Project.ID)),
+		Actor:   c.Identity.Subject,
+		Time:    c.Now(),
+		TraceID: c.TraceID,
+		Org:     c.Project.Org,
+		Project: c.Project.ID,
+		Owner:   c.Identity.Subject,
+		Data:    hcp.EventData{Name: c.Project.Name, Code: e.Code, Quota: q},
+	}}
 }

@@ -1,4 +1,4 @@
-package api
+package rest
 
 import (
 	"bufio"
@@ -9,6 +9,7 @@ import (
 	"io"
 	"mime"
 	"net"
+	"net/url"
 	"strings"
 	"time"
 
@@ -26,12 +27,12 @@ const maxStrangersBody = 4 << 10
 
 // readBody reads, checks and decodes the body as the route declares it. It comes
 // after authentication: nobody makes us read who may not speak.
-func (c *call) readBody() error {
-	if !c.route.Mutates() || c.route.Upload && c.isUpload() {
+func (c *Call) readBody() error {
+	if !c.Route.Mutates() || c.Route.Upload && c.IsUpload() {
 		return nil
 	}
-	limit := c.s.Limits.Body
-	if !c.route.Action.NeedsToken() {
+	limit := c.Server.Limits.Body
+	if !c.Route.Action.NeedsToken() {
 		limit = min(limit, maxStrangersBody)
 	}
 	raw, err := c.bytes(limit)
@@ -43,7 +44,7 @@ func (c *call) readBody() error {
 	}
 	c.raw = raw
 	if len(raw) == 0 {
-		if c.route.Body != nil && !c.route.BodyOptional {
+		if c.Route.Body != nil && !c.Route.BodyOptional {
 			return hcp.Errorf(hcp.CodeInvalidRequest, "no_body", "the request requires a JSON body")
 		}
 		return nil
@@ -54,48 +55,48 @@ func (c *call) readBody() error {
 	if err := c.checkMedia(); err != nil {
 		return err
 	}
-	if c.body, err = wire.Parse(raw, c.s.Limits.Nesting); err != nil {
+	if c.Body, err = wire.Parse(raw, c.Server.Limits.Nesting); err != nil {
 		return err
 	}
-	if c.isMergePatch {
+	if c.IsMergePatch {
 		return c.checkMergePatch()
 	}
-	return c.s.schemas.Check(c.route.ID, c.body)
+	return c.Server.schemas.Check(c.Route.ID, c.Body)
 }
 
-// isUpload reports whether the body is a file and not JSON.
-func (c *call) isUpload() bool {
-	mt, _, _ := mime.ParseMediaType(c.http.Get(fiber.HeaderContentType))
+// IsUpload reports whether the body is a file and not JSON.
+func (c *Call) IsUpload() bool {
+	mt, _, _ := mime.ParseMediaType(c.HTTP.Get(fiber.HeaderContentType))
 	return mt == fiber.MIMEOctetStream
 }
 
-func (c *call) checkMedia() error {
-	mt, params, err := mime.ParseMediaType(c.http.Get(fiber.HeaderContentType))
+func (c *Call) checkMedia() error {
+	mt, params, err := mime.ParseMediaType(c.HTTP.Get(fiber.HeaderContentType))
 	charset := strings.ToLower(params["charset"])
-	c.isMergePatch = mt == mergePatchType && c.method == fiber.MethodPatch
-	if err != nil || mt != fiber.MIMEApplicationJSON && !c.isMergePatch || charset != "" && charset != "utf-8" {
+	c.IsMergePatch = mt == mergePatchType && c.method == fiber.MethodPatch
+	if err != nil || mt != fiber.MIMEApplicationJSON && !c.IsMergePatch || charset != "" && charset != "utf-8" {
 		accepted := fiber.MIMEApplicationJSON
 		if c.method == fiber.MethodPatch {
 			accepted += " or " + mergePatchType
 		}
 		return hcp.Errorf(hcp.CodeUnsupportedMediaType, "media_type", "the body must be %s", accepted)
 	}
-	if enc := c.http.Get(fiber.HeaderContentEncoding); enc != "" && enc != "identity" {
+	if enc := c.HTTP.Get(fiber.HeaderContentEncoding); enc != "" && enc != "identity" {
 		return hcp.Errorf(hcp.CodeUnsupportedMediaType, "content_encoding", "compressed request bodies are not supported")
 	}
 	return nil
 }
 
 // bytes reads the whole body, at most limit bytes.
-func (c *call) bytes(limit int) ([]byte, error) {
+func (c *Call) bytes(limit int) ([]byte, error) {
 	tooLarge := func() error {
 		return hcp.Errorf(hcp.CodePayloadTooLarge, "body_too_large", "the body is larger than %d bytes", limit).WithDetail("limit", limit)
 	}
-	length := c.http.Request().Header.ContentLength()
+	length := c.HTTP.Request().Header.ContentLength()
 	if length > limit {
 		return nil, tooLarge()
 	}
-	stream := c.bodyStream()
+	stream := c.BodyStream()
 	if stream == nil {
 		return nil, nil
 	}
@@ -117,11 +118,11 @@ func (c *call) bytes(limit int) ([]byte, error) {
 	}
 }
 
-// bodyStream is the request's body, or nil. It remembers its end: reading a
+// BodyStream is the request's body, or nil. It remembers its end: reading a
 // chunked body of fasthttp once more behind it waits for the next request.
-func (c *call) bodyStream() io.Reader {
+func (c *Call) BodyStream() io.Reader {
 	if c.stream == nil {
-		r := c.http.Context().RequestBodyStream()
+		r := c.HTTP.Context().RequestBodyStream()
 		if r == nil {
 			return nil
 		}
@@ -151,12 +152,12 @@ const maxDrain = 1 << 20
 // dropBody leaves nothing of the body for the next request of the connection. A
 // large rest ends the connection, after the answer: a connection that is closed
 // with unread bytes is reset, and the client never reads why it was refused.
-func (c *call) dropBody() {
-	stream := c.bodyStream()
+func (c *Call) dropBody() {
+	stream := c.BodyStream()
 	if stream == nil {
 		return
 	}
-	if c.http.Request().Header.ContentLength() <= maxDrain {
+	if c.HTTP.Request().Header.ContentLength() <= maxDrain {
 		if n, err := io.Copy(io.Discard, io.LimitReader(stream, maxDrain)); err == nil && n < maxDrain {
 			return
 		}
@@ -164,24 +165,24 @@ func (c *call) dropBody() {
 		return
 	}
 	resp := fasthttp.AcquireResponse()
-	c.http.Response().CopyTo(resp)
-	if body, isPooled := c.http.Response().BodyStream().(*pooledBody); isPooled {
+	c.HTTP.Response().CopyTo(resp)
+	if body, isPooled := c.HTTP.Response().BodyStream().(*pooledBody); isPooled {
 		resp.SetBody(body.Bytes()) // CopyTo leaves out a stream.
 	}
 	resp.SetConnectionClose()
 	until := clock.SocketDeadline(context.Background(), lingerTime)
 	// fasthttp closes at once what it has answered with Connection: close; so the
 	// answer is written here.
-	c.http.Context().HijackSetNoResponse(true)
-	c.http.Context().Hijack(func(conn net.Conn) {
+	c.HTTP.Context().HijackSetNoResponse(true)
+	c.HTTP.Context().Hijack(func(conn net.Conn) {
 		defer fasthttp.ReleaseResponse(resp)
 		writeAndLinger(conn, resp, until)
 	})
 }
 
 // respondAndClose is dropBody for a request that could not be parsed, whose connection cannot be hijacked.
-func (c *call) respondAndClose() {
-	conn, resp := c.http.Context().Conn(), c.http.Response()
+func (c *Call) respondAndClose() {
+	conn, resp := c.HTTP.Context().Conn(), c.HTTP.Response()
 	defer conn.Close()
 	resp.SetConnectionClose()
 	writeAndLinger(conn, resp, clock.SocketDeadline(context.Background(), lingerTime))
@@ -205,20 +206,37 @@ const (
 	maxLinger  = 256 << 20
 )
 
-// decode fills v from the validated body.
-func (c *call) decode(v any) error { return c.decodeUpdate(v, nil) }
+// Decode fills v from the validated body.
+func (c *Call) Decode(v any) error { return c.DecodeUpdate(v, nil) }
 
 // fingerprint is of the call's meaning: method, resolved path and the body in
 // canonical form, so that order of keys and white space do not count.
-func (c *call) fingerprint(resolved string) (string, error) {
+func (c *Call) fingerprint(resolved string) (string, error) {
 	h := sha256.New()
-	io.WriteString(h, c.method+"\n"+resolved+"\n"+c.query.Encode()+"\n")
-	if c.body != nil {
-		canonical, err := json.Marshal(c.body)
+	io.WriteString(h, c.method+"\n"+resolved+"\n"+c.Query.Encode()+"\n")
+	if c.Body != nil {
+		canonical, err := json.Marshal(c.Body)
 		if err != nil {
 			return "", err
 		}
 		h.Write(canonical)
 	}
 	return hex.EncodeToString(h.Sum(nil)), nil
+}
+
+// CheckEndpoint refuses credentials in an address: it is shown and logged.
+func CheckEndpoint(endpoint string) error {
+	if len(endpoint) > 4096 {
+		return BadField("/endpoint", "too_long", "the endpoint is too long")
+	}
+	for part := range strings.SplitSeq(endpoint, ",") {
+		u, err := url.Parse(strings.TrimSpace(part))
+		if err != nil {
+			continue // the driver says what it takes
+		}
+		if _, has := u.User.Password(); u.User != nil && has {
+			return BadField("/endpoint", "credentials_in_endpoint", "the endpoint must not contain a password; use credentials")
+		}
+	}
+	return nil
 }

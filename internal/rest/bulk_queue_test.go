@@ -1,4 +1,4 @@
-package api
+package rest
 
 import (
 	"context"
@@ -14,9 +14,10 @@ import (
 
 // busyBulkQueue returns a server whose only bulk slot for the caller is taken until release is called.
 func busyBulkQueue(t *testing.T) (s *Server, release func()) {
-	s = &Server{Deps: Deps{Clock: clock.Real(), Limits: Limits{}.withDefaults()}, drain: drain{begun: make(chan struct{})}}
-	s.shares = newShares(s.Limits, s.Clock)
-	s.calls, s.giveUp = context.WithCancel(t.Context())
+	limits := Limits{Command: 10 * time.Second, Fairness: Fairness{}.WithDefaults()}
+	s = &Server{Deps: Deps{Clock: clock.Real(), Limits: limits}, drain: drain{begun: make(chan struct{})}}
+	s.Shares = newShares(s.Limits, s.Clock)
+	s.Calls, s.giveUp = context.WithCancel(t.Context())
 	first := bulkCall(t, s, "bulk.create")
 	if err := s.takeSlot(first); err != nil {
 		t.Fatal(err)
@@ -26,11 +27,11 @@ func busyBulkQueue(t *testing.T) (s *Server, release func()) {
 	return s, release
 }
 
-func bulkCall(t *testing.T, s *Server, routeID string) *call {
+func bulkCall(t *testing.T, s *Server, routeID string) *Call {
 	route := &Route{ID: routeID, Method: http.MethodPost, Scope: hcp.ScopeTenant}
-	ctx, cancel := context.WithTimeout(s.calls, s.timeout(route))
+	ctx, cancel := context.WithTimeout(s.Calls, s.timeout(route))
 	t.Cleanup(cancel)
-	return &call{s: s, route: route, ctx: ctx}
+	return &Call{Server: s, Route: route, Ctx: ctx}
 }
 
 // CP11: a bulk request behind a slow one began with only the rest of its timeout, and stopped halfway.
@@ -43,12 +44,12 @@ func TestAQueuedBulkRequestGetsItsWholeTimeout(t *testing.T) {
 			t.Fatal(err)
 		}
 		defer c.releaseSlot()
-		if end, _ := c.ctx.Deadline(); time.Until(end) != s.Limits.Command {
+		if end, _ := c.Ctx.Deadline(); time.Until(end) != s.Limits.Command {
 			t.Errorf("the request has %v left, want %v", time.Until(end), s.Limits.Command)
 		}
 		s.giveUp()
 		synctest.Wait()
-		if c.ctx.Err() == nil {
+		if c.Ctx.Err() == nil {
 			t.Error("the request outlives the server")
 		}
 	})
@@ -71,7 +72,7 @@ func TestAQueuedBulkRequestIsRefusedDuringShutdown(t *testing.T) {
 		time.AfterFunc(time.Second, func() { close(s.drain.begun); release() })
 		for range 2 { // The second request shows that the first one freed its slot.
 			c := bulkCall(t, s, "bulk.create")
-			if err := s.takeSlot(c); err == nil || hcp.AsError(err).Reason != hcp.AsError(refuseDraining()).Reason {
+			if err := s.takeSlot(c); err == nil || hcp.AsError(err).Reason != hcp.AsError(RefuseDraining()).Reason {
 				t.Errorf("got %v, want the refusal of a node that shuts down", err)
 			}
 		}

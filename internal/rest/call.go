@@ -1,4 +1,4 @@
-package api
+package rest
 
 import (
 	"context"
@@ -14,80 +14,93 @@ import (
 	"github.com/lotuscloud/hcp/persistence"
 )
 
-// call is one request on its way through serve. Handlers read it and return an
+// Call is one request on its way through serve. Handlers read it and return an
 // answer; they never touch Fiber.
-type call struct {
-	s       *Server
-	http    *fiber.Ctx
-	route   *Route
-	ctx     context.Context
+type Call struct {
+	Server  *Server
+	HTTP    *fiber.Ctx
+	Route   *Route
+	Ctx     context.Context
 	started time.Time
 	arrived time.Duration // started, on the monotonic clock
 
-	requestID hcp.RequestID
-	within    hcp.RequestID // see hcp.Call
-	traceID   string
+	RequestID hcp.RequestID
+	Within    hcp.RequestID // see hcp.Call
+	TraceID   string
 	parent    string // the caller's span; empty: it has none
 	sampling  hcp.TraceSampling
 	scheme    string
 	method    string
-	path      string // as it was sent, for the audit row and the problem's instance
-	source    string // client address
+	Path      string // as it was sent, for the audit row and the problem's instance
+	Source    string // client address
 
-	identity auth.Identity // zero before authentication
-	claimed  string        // subject that a refused token named
-	grants   auth.Grants
-	project  hcp.Project // zero outside of the tenant's scope
-	foundVM  *hcp.Known  // the VM that findVM read last
+	Identity auth.Identity // zero before authentication
+	Claimed  string        // subject that a refused token named
+	Grants   auth.Grants
+	Project  hcp.Project // zero outside of the tenant's scope
+	foundVM  *hcp.Known  // the VM that FindVM read last
 
-	params map[string]string // decoded once, NFC
-	query  url.Values
-	body   any    // decoded JSON as it was validated; nil without one
+	Params map[string]string // decoded once, NFC
+	Query  url.Values
+	Body   any    // decoded JSON as it was validated; nil without one
 	raw    []byte // the bytes of it
 	stream *endingReader
-	key    *hcp.IdempotencyKey
+	Key    *hcp.IdempotencyKey
 	slot   func() // Frees the slot that takeSlot took; nil without one.
 
-	setupLock *persistence.RecordChange // see lockSetup
+	SetupLock *persistence.RecordChange // see lockSetup
 
-	target  string // LRN of what the call is about, once known
-	reason  string // the caller's word why, see because
-	limited error  // the address has used up what strangers may call; who proves itself is heard all the same
+	Target  string // LRN of what the call is about, once known
+	Reason  string // the caller's word why, see because
+	Limited error  // the address has used up what strangers may call; who proves itself is heard all the same
 
-	isMergePatch bool // the body is a JSON merge patch
-	isOAuth      bool // the body was an OAuth 2.0 token request
+	IsMergePatch bool // the body is a JSON merge patch
+	IsOAuth      bool // the body was an OAuth 2.0 token request
 
-	isDryRun bool // nothing may come of the call
+	IsDryRun bool // nothing may come of the call
 	ahead    int  // of a dry run about many VMs to make: those before this one
 
 	isEmergency bool // only a broken glass allows the call
-	audited     bool // the row of kind call is in a commit already
+	Audited     bool // the row of kind call is in a commit already
 	opened      *openCall
 	isUnnoted   bool // its audit row could not be written
 	unknown     bool // a command was sent and no answer came: it may have been accepted
 }
 
-// answer is what a handler returns.
-type answer struct {
-	status   int
-	body     any    // marshalled, or
-	raw      []byte // sent as it is
-	etag     string
+// Answer is what a handler returns.
+type Answer struct {
+	Status   int
+	Body     any    // marshalled, or
+	Raw      []byte // sent as it is
+	ETag     string
 	location string
-	replayed bool
-	stream   func() error // takes over the response
+	Replayed bool
+	Stream   func() error // takes over the response
 
-	generation int64 // what If-Match is compared with; set by the GET handler of a conditional route
+	Generation int64 // what If-Match is compared with; set by the GET handler of a conditional route
 }
 
-func ok(body any) (answer, error) { return answer{status: 200, body: body}, nil }
+// OK responds with status 200 and the body.
+func OK(body any) (Answer, error) { return Answer{Status: 200, Body: body}, nil }
 
-func (c *call) now() time.Time { return c.s.Clock.Now() }
+func (c *Call) Now() time.Time { return c.Server.Clock.Now() }
 
-// hcpCall is who called, for commands and audit rows.
-func (c *call) hcpCall() hcp.Call {
-	return hcp.Call{RequestID: c.requestID, Within: c.within, TraceID: c.traceID, Sampling: c.sampling, Actor: c.identity.Subject, Scope: c.identity.Scope,
-		Source: c.source, Auth: c.proof(), Action: string(c.route.Action), Reason: c.reason, Method: c.method, Path: c.path}
+// HCPCall is who called, for commands and audit rows.
+func (c *Call) HCPCall() hcp.Call {
+	return hcp.Call{
+		RequestID: c.RequestID,
+		Within:    c.Within,
+		TraceID:   c.TraceID,
+		Sampling:  c.sampling,
+		Actor:     c.Identity.Subject,
+		Scope:     c.Identity.Scope,
+		Source:    c.Source,
+		Auth:      c.proof(),
+		Action:    string(c.Route.Action),
+		Reason:    c.Reason,
+		Method:    c.method,
+		Path:      c.Path,
+	}
 }
 
 // maxPathValue bounds one decoded path element: an LRN or a name of 128 characters.
@@ -96,59 +109,61 @@ const maxPathValue = 1024
 // readParams decodes the path's parameters, each exactly once. A slash that was
 // percent-encoded can only be in an LRN or a user's subject: elsewhere it is
 // refused here, so that it never reads as another path.
-func (c *call) readParams() error {
-	names := c.route.params
+func (c *Call) readParams() error {
+	names := c.Route.params
 	if len(names) == 0 {
 		return nil
 	}
-	c.params = make(map[string]string, len(names))
+	c.Params = make(map[string]string, len(names))
 	for _, name := range names {
-		v, err := url.PathUnescape(c.http.Params(name))
+		v, err := url.PathUnescape(c.HTTP.Params(name))
 		switch {
 		case err != nil:
-			return badPath(name, "its percent-encoding is malformed")
+			return BadPath(name, "its percent-encoding is malformed")
 		case v == "":
-			return badPath(name, "it is empty")
+			return BadPath(name, "it is empty")
 		case len(v) > maxPathValue:
-			return badPath(name, "it is too long")
+			return BadPath(name, "it is too long")
 		}
 		v = norm.NFC.String(v)
-		if strings.Contains(v, "/") && !hcp.LooksLikeLRN(v) && !c.route.SlashIn(name) {
-			return badPath(name, "a name or ID cannot contain a slash")
+		if strings.Contains(v, "/") && !hcp.LooksLikeLRN(v) && !c.Route.SlashIn(name) {
+			return BadPath(name, "a name or ID cannot contain a slash")
 		}
 		for _, r := range v {
 			if r < ' ' || r == 0x7f || r == '\uFFFD' {
-				return badPath(name, "it contains a character that is not allowed in names")
+				return BadPath(name, "it contains a character that is not allowed in names")
 			}
 		}
-		c.params[name] = v
+		c.Params[name] = v
 	}
 	return nil
 }
 
-func badPath(name, why string) error {
+// BadPath is the error for an invalid path parameter.
+func BadPath(name, why string) error {
 	e := hcp.Errorf(hcp.CodeInvalidRequest, "invalid_path", "the %s in the path is not valid: %s", name, why)
 	e.Fields = []hcp.FieldError{{Pointer: "{" + name + "}", Reason: "invalid_path", Detail: why}}
 	return e
 }
 
-func (c *call) paramRef(name, typ string) (string, error) { return c.ref(c.params[name], typ) }
+// ParamRef is Ref for the path parameter of that name.
+func (c *Call) ParamRef(name, typ string) (string, error) { return c.Ref(c.Params[name], typ) }
 
 // resolvedPath is the path with ids for LRNs and the project's id: the same call
 // has the same one however its references were written. VM names stay names: a
 // retry must find its record although the name may be free or taken again by now.
-func (c *call) resolvedPath() string {
+func (c *Call) resolvedPath() string {
 	var b strings.Builder
-	for part := range strings.SplitSeq(c.route.Path[1:], "/") {
+	for part := range strings.SplitSeq(c.Route.Path[1:], "/") {
 		b.WriteByte('/')
 		if !strings.HasPrefix(part, "{") {
 			b.WriteString(part)
 			continue
 		}
 		name := strings.Trim(part, "{}")
-		v := c.params[name]
-		if name == "project" && c.project.ID != "" {
-			v = string(c.project.ID)
+		v := c.Params[name]
+		if name == "project" && c.Project.ID != "" {
+			v = string(c.Project.ID)
 		} else if l, err := hcp.ParseLRN(v); err == nil {
 			v = l.ID
 		}

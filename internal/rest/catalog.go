@@ -1,4 +1,4 @@
-package api
+package rest
 
 import (
 	"github.com/lotuscloud/hcp/internal/engine/admission"
@@ -6,9 +6,9 @@ import (
 )
 
 type (
-	row[T any]   = catalog.Row[T]
-	table[T any] = catalog.Table[T]
-	picture      = catalog.Picture
+	Row[T any]   = catalog.Row[T]
+	Table[T any] = catalog.Table[T]
+	Picture      = catalog.Picture
 )
 
 // useAdmission builds the admission service unless one was given, and shares its caches.
@@ -20,16 +20,14 @@ func (s *Server) useAdmission() (err error) {
 			return err
 		}
 	}
-	c := s.Admission.Catalog
-	s.catalog, s.infra, s.orgs, s.projects, s.zones, s.images, s.flavors = c, c.Infra, c.Orgs, c.Projects, c.Zones, c.Images, c.Flavors
-	s.freezes, s.policies, s.groups, s.networks, s.reservations = c.Freezes, c.Policies, c.Groups, c.Networks, c.Reservations
+	s.Catalog = s.Admission.Catalog
 	return nil
 }
 
-// ref returns the ID in an LRN of that type and the call's project. A name or ID stays as it is.
-func (c *call) ref(value, typ string) (string, error) { return catalog.Ref(c.project.ID, value, typ) }
+// Ref returns the ID in an LRN of that type and the call's project. A name or ID stays as it is.
+func (c *Call) Ref(value, typ string) (string, error) { return catalog.Ref(c.Project.ID, value, typ) }
 
-// findIn resolves a reference in a body; the error names the field.
-func findIn[T any](c *call, t *table[T], value, typ, pointer string) (T, error) {
-	return t.Resolve(c.ctx, c.project.ID, value, typ, pointer)
+// FindIn resolves a reference in a body; the error names the field.
+func FindIn[T any](c *Call, t *Table[T], value, typ, pointer string) (T, error) {
+	return t.Resolve(c.Ctx, c.Project.ID, value, typ, pointer)
 }

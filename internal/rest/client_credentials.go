@@ -1,4 +1,4 @@
-package api
+package rest
 
 import (
 	"encoding/json"
@@ -27,16 +27,16 @@ type oauthToken struct {
 	ExpiresIn   int    `json:"expires_in" doc:"Lifetime in seconds"`
 }
 
-func newOAuthToken(token string, ttl time.Duration) oauthToken {
+func NewOAuthToken(token string, ttl time.Duration) oauthToken {
 	return oauthToken{token, "Bearer", max(int(ttl.Seconds()), 1)} // Clients take 0 for a token that never expires.
 }
 
 // oauthForm returns the request's form, or nil if it is not an OAuth token request.
-func (c *call) oauthForm(body []byte) url.Values {
-	if c.route.Action != auth.TokenIssue {
+func (c *Call) oauthForm(body []byte) url.Values {
+	if c.Route.Action != auth.TokenIssue {
 		return nil
 	}
-	media, _, _ := mime.ParseMediaType(c.http.Get(fiber.HeaderContentType))
+	media, _, _ := mime.ParseMediaType(c.HTTP.Get(fiber.HeaderContentType))
 	form, err := url.ParseQuery(string(body))
 	if media != fiber.MIMEApplicationForm || err != nil || !form.Has("grant_type") {
 		return nil
@@ -45,7 +45,7 @@ func (c *call) oauthForm(body []byte) url.Values {
 }
 
 // readClientCredentials gives the call the body of the equivalent JSON request.
-func (c *call) readClientCredentials(form url.Values) (err error) {
+func (c *Call) readClientCredentials(form url.Values) (err error) {
 	if form.Get("grant_type") != "client_credentials" {
 		return hcp.Errorf(hcp.CodeInvalidRequest, "unsupported_grant_type", "grant_type must be client_credentials")
 	}
@@ -54,15 +54,15 @@ func (c *call) readClientCredentials(form url.Values) (err error) {
 			WithHint("omit scope; the token has the roles of the service account")
 	}
 	key := form.Get("client_secret")
-	basic := http.Request{Header: http.Header{fiber.HeaderAuthorization: {c.http.Get(fiber.HeaderAuthorization)}}}
+	basic := http.Request{Header: http.Header{fiber.HeaderAuthorization: {c.HTTP.Get(fiber.HeaderAuthorization)}}}
 	if _, password, ok := basic.BasicAuth(); ok && key == "" {
 		key, _ = url.QueryUnescape(password) // A malformed key becomes an empty one, which is not valid.
 	}
-	c.isOAuth = true
+	c.IsOAuth = true
 	if c.raw, err = json.Marshal(v1.ExchangeKey{AccessKey: key}); err != nil {
 		return err
 	}
-	c.body, err = wire.Parse(c.raw, c.s.Limits.Nesting)
+	c.Body, err = wire.Parse(c.raw, c.Server.Limits.Nesting)
 	return err
 }
 

@@ -1,4 +1,4 @@
-package api
+package rest
 
 import (
 	"github.com/gofiber/fiber/v2"
@@ -11,16 +11,16 @@ func (s *Server) docs(f *fiber.Ctx) error {
 	if err != nil {
 		return err
 	}
-	return s.sendPage(f, fiber.MIMETextHTMLCharsetUTF8, page.ETag, page.Policy, page.HTML)
+	return s.SendPage(f, fiber.MIMETextHTMLCharsetUTF8, page.ETag, page.Policy, page.HTML)
 }
 
-// sendPage answers with what is the same for everybody until the program changes.
-func (s *Server) sendPage(f *fiber.Ctx, kind, etag, policy string, content []byte) error {
+// SendPage answers with what is the same for everybody until the program changes.
+func (s *Server) SendPage(f *fiber.Ctx, kind, etag, policy string, content []byte) error {
 	s.begin(f, &Route{}).headers()
 	f.Set(fiber.HeaderContentSecurityPolicy, policy)
 	f.Set(fiber.HeaderCacheControl, "no-cache") // kept, but asked for each time
 	f.Set(fiber.HeaderETag, etag)
-	if matches(f.Get(fiber.HeaderIfNoneMatch), etag) {
+	if Matches(f.Get(fiber.HeaderIfNoneMatch), etag) {
 		return f.SendStatus(fiber.StatusNotModified)
 	}
 	f.Set(fiber.HeaderContentType, kind)

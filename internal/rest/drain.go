@@ -1,4 +1,4 @@
-package api
+package rest
 
 import (
 	"context"
@@ -21,10 +21,10 @@ type drain struct {
 }
 
 // hurried outlives the handler of its request, and is told when the server drains.
-type hurried interface{ hurry() }
+type hurried interface{ Hurry() }
 
-// drainWrite is how long the reader of a stream may stall once the server drains.
-const drainWrite = 2 * time.Second
+// DrainWrite is how long the reader of a stream may stall once the server drains.
+const DrainWrite = 2 * time.Second
 
 // Drain takes the server out of service while it goes on answering: mutations and
 // what would wait are refused with reason "draining", reads go on, waits and event
@@ -35,12 +35,12 @@ func (s *Server) Drain() {
 	d := &s.drain
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	if s.isDraining() {
+	if s.IsDraining() {
 		return
 	}
 	close(d.begun)
 	for st := range d.streams {
-		st.hurry()
+		st.Hurry()
 	}
 }
 
@@ -86,7 +86,10 @@ func (s *Server) Shutdown(ctx context.Context) error {
 	return nil
 }
 
-func (s *Server) isDraining() bool {
+// Draining returns a channel that Drain closes.
+func (s *Server) Draining() <-chan struct{} { return s.drain.begun }
+
+func (s *Server) IsDraining() bool {
 	select {
 	case <-s.drain.begun:
 		return true
@@ -95,20 +98,20 @@ func (s *Server) isDraining() bool {
 	}
 }
 
-// refuseDraining is the answer to what should be asked of another node. It had no
+// RefuseDraining is the answer to what should be asked of another node. It had no
 // effect, so that repeating it is safe.
-func refuseDraining() error {
+func RefuseDraining() error {
 	return hcp.Errorf(hcp.CodeUnavailable, "draining", "this node is shutting down and is not accepting new requests").
 		WithHint("retry after the delay given in Retry-After; another node will handle the request").WithRetryAfter(time.Second)
 }
 
-// openStream counts a stream in, or refuses it; each needs one closeStream.
-func (s *Server) openStream(c *call, st hurried) error {
+// OpenStream counts a stream in, or refuses it; each needs one CloseStream.
+func (s *Server) OpenStream(c *Call, st hurried) error {
 	d := &s.drain
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	if s.isDraining() {
-		return refuseDraining()
+	if s.IsDraining() {
+		return RefuseDraining()
 	}
 	release, err := s.takeStreamSlot(c)
 	if err != nil {
@@ -119,7 +122,8 @@ func (s *Server) openStream(c *call, st hurried) error {
 	return nil
 }
 
-func (s *Server) closeStream(st hurried) {
+// CloseStream ends what OpenStream began.
+func (s *Server) CloseStream(st hurried) {
 	d := &s.drain
 	d.mu.Lock()
 	defer d.mu.Unlock()

@@ -1,4 +1,4 @@
-package api
+package rest
 
 import (
 	"net/http"
@@ -37,25 +37,25 @@ func untried(routeID string) string {
 }
 
 // wantDryRun notes that the call is one, or says why it has none.
-func (c *call) wantDryRun() error {
-	why := c.route.NoDryRun
-	if why == "" && c.isUpload() {
+func (c *Call) wantDryRun() error {
+	why := c.Route.NoDryRun
+	if why == "" && c.IsUpload() {
 		why = "it would require uploading the whole file"
 	}
 	if why != "" {
 		return hcp.Errorf(hcp.CodeFeatureNotSupported, "no_dry_run", "this request does not support dry run: %s; nothing was changed", why).
 			WithHint("send the request without dry_run to apply it")
 	}
-	c.isDryRun = true
+	c.IsDryRun = true
 	return nil
 }
 
 // tried is the answer to a dry run: nothing was accepted or made, so there is nothing to go
 // on with.
-func (a answer) tried() answer {
-	if a.status == http.StatusCreated || a.status == http.StatusAccepted {
-		a.status = http.StatusOK
+func (a Answer) tried() Answer {
+	if a.Status == http.StatusCreated || a.Status == http.StatusAccepted {
+		a.Status = http.StatusOK
 	}
-	a.location, a.etag = "", ""
+	a.location, a.ETag = "", ""
 	return a
 }

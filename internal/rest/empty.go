@@ -1,4 +1,4 @@
-package api
+package rest
 
 import (
 	"fmt"
@@ -17,19 +17,19 @@ var pickFields = []string{"failed_of", "filter", "labels", "vms"}
 
 // refuseEmpty rejects a change that has an empty query parameter, selector or scope. It reads
 // the parsed JSON because a decoded struct cannot tell an empty field from an omitted one.
-func (c *call) refuseEmpty() error {
-	if !c.route.Mutates() {
+func (c *Call) refuseEmpty() error {
+	if !c.Route.Mutates() {
 		return nil
 	}
-	for _, name := range slices.Sorted(maps.Keys(c.query)) {
-		if slices.ContainsFunc(c.query[name], func(v string) bool { return isEmpty(v) }) {
+	for _, name := range slices.Sorted(maps.Keys(c.Query)) {
+		if slices.ContainsFunc(c.Query[name], func(v string) bool { return isEmpty(v) }) {
 			return emptyValue("?" + name)
 		}
 	}
-	body, _ := c.body.(map[string]any)
+	body, _ := c.Body.(map[string]any)
 	fields := scopeFields
 	// Next to a list of VMs or a bulk id, an empty selector cannot add a VM.
-	if strings.HasPrefix(c.route.ID, "bulk.") && !has(body, "vms") && !has(body, "failed_of") && (has(body, "labels") || has(body, "filter")) {
+	if strings.HasPrefix(c.Route.ID, "bulk.") && !has(body, "vms") && !has(body, "failed_of") && (has(body, "labels") || has(body, "filter")) {
 		fields = slices.Concat(fields, pickFields)
 	}
 	return c.refuseEmptyFields("", body, fields)
@@ -37,7 +37,7 @@ func (c *call) refuseEmpty() error {
 
 // refuseEmptyFields checks the named fields of an object and of the objects in its lists.
 // It does not descend into other objects, whose keys may be user data such as labels.
-func (c *call) refuseEmptyFields(pointer string, object map[string]any, fields []string) error {
+func (c *Call) refuseEmptyFields(pointer string, object map[string]any, fields []string) error {
 	for _, name := range slices.Sorted(maps.Keys(object)) {
 		at, isChecked := pointer+"/"+name, slices.Contains(fields, name)
 		if isChecked && isEmpty(object[name]) && !c.allowsEmpty(name, object) {
@@ -58,8 +58,8 @@ func (c *call) refuseEmptyFields(pointer string, object map[string]any, fields [
 }
 
 // allowsEmpty reports whether the empty field is documented or cannot widen the change.
-func (c *call) allowsEmpty(field string, object map[string]any) bool {
-	switch c.route.ID + " " + field {
+func (c *Call) allowsEmpty(field string, object map[string]any) bool {
+	switch c.Route.ID + " " + field {
 	case "ops.images.update orgs": // The documented way to share an image with all organisations.
 		return true
 	case "ops.policies.update actions": // The actions stay as they are.
@@ -95,5 +95,5 @@ func isEmpty(value any) bool {
 }
 
 func emptyValue(pointer string) error {
-	return badField(pointer, "empty_value", pointer[1:]+" is empty, so nothing was changed; set a value or omit the field")
+	return BadField(pointer, "empty_value", pointer[1:]+" is empty, so nothing was changed; set a value or omit the field")
 }

@@ -1,8 +1,9 @@
-package api
+package rest
 
 import (
 	"cmp"
 	"fmt"
+	"strings"
 
 	"github.com/lotuscloud/hcp/api/auth"
 	"github.com/lotuscloud/hcp/domain/hcp"
@@ -12,58 +13,17 @@ import (
 	"github.com/lotuscloud/hcp/persistence"
 )
 
-// maxExplainDepth is how many levels of children an explanation includes.
-const maxExplainDepth = 4
+// MaxExplainDepth is how many levels of children an explanation includes.
+const MaxExplainDepth = 4
 
-func (s *Server) explainVM(c *call) (answer, error) {
-	k, err := c.theVM()
-	if err != nil {
-		return answer{}, err
-	}
-	x, err := s.askExplain(c, k.VM.Cluster, k.VM.ID)
-	if err != nil {
-		return answer{}, err
-	}
-	withheld, err := netsync.WithheldOf(c.ctx, s.Store, k.VM.Project, "vm")
-	if err != nil {
-		return answer{}, err
-	}
-	explainWithheld(&x, withheld[string(k.VM.ID)], "VM")
-	return s.explained(c, x, k.VM.Cluster, k.VM.Project)
-}
-
-func (s *Server) explainJob(c *call) (answer, error) {
-	j, err := c.theJob()
-	if err != nil {
-		return answer{}, err
-	}
-	x, err := s.jobExplanation(c, j)
-	if err != nil {
-		return answer{}, err
-	}
-	return s.explained(c, x, j.Cluster, j.Project)
-}
-
-func (s *Server) explainBulk(c *call) (answer, error) {
-	progress, err := s.bulkProgress(c)
-	if err != nil {
-		return answer{}, err
-	}
-	x, item := progress.Explain()
-	if err := s.descend(c, &x, item, maxExplainDepth); err != nil {
-		return answer{}, err
-	}
-	return ok(c.sight(x))
-}
-
-// jobExplanation asks the owner about a job that is active. How a job ended is in its row.
-func (s *Server) jobExplanation(c *call, j hcp.Job) (hcp.Explanation, error) {
+// JobExplanation asks the owner about a job that is active. How a job ended is in its row.
+func (s *Server) JobExplanation(c *Call, j hcp.Job) (hcp.Explanation, error) {
 	if !j.State.Final() {
-		x, err := s.askExplain(c, j.Cluster, j.VM)
+		x, err := s.AskExplain(c, j.Cluster, j.VM)
 		if err != nil || x.Job != nil && x.Job.ID == j.ID {
 			return x, err
 		}
-		if j, err = s.Store.GetJob(c.ctx, j.Project, j.ID); err != nil { // It may have ended meanwhile.
+		if j, err = s.Store.GetJob(c.Ctx, j.Project, j.ID); err != nil { // It may have ended meanwhile.
 			return x, err
 		}
 		if !j.State.Final() {
@@ -71,10 +31,10 @@ func (s *Server) jobExplanation(c *call, j hcp.Job) (hcp.Explanation, error) {
 		}
 	}
 	if j.Kind == "" || j.Kind.TargetKind() == admission.KindVM {
-		known, err := s.Store.GetVM(c.ctx, "", string(j.VM))
+		known, err := s.Store.GetVM(c.Ctx, "", string(j.VM))
 		return hcp.ExplainEnded(j, known), unlessNotFound(err)
 	}
-	found, err := persistence.ResourcesOf(s.Store).GetResource(c.ctx, j.Project, j.Kind.TargetKind(), string(j.VM))
+	found, err := persistence.ResourcesOf(s.Store).GetResource(c.Ctx, j.Project, j.Kind.TargetKind(), string(j.VM))
 	// The last job and the activity decide which remedies apply, as they do for a VM.
 	x := hcp.ExplainEnded(j, hcp.Known{VM: hcp.VM{LastJob: found.Resource.LastJob, Activity: found.Resource.Activity}})
 	x.State = hcp.State(cmp.Or(found.Resource.State, hcp.ResourceDeleted))
@@ -88,43 +48,43 @@ func unlessNotFound(err error) error {
 	return err
 }
 
-// explained responds with the explanation of a VM, resource or job, and of the children that block it.
-func (s *Server) explained(c *call, x hcp.Explanation, cluster hcp.ClusterID, project hcp.ProjectID) (answer, error) {
-	if err := s.completeExplanation(c, &x, cluster, project, maxExplainDepth); err != nil {
-		return answer{}, err
+// Explained responds with the explanation of a VM, resource or job, and of the children that block it.
+func (s *Server) Explained(c *Call, x hcp.Explanation, cluster hcp.ClusterID, project hcp.ProjectID) (Answer, error) {
+	if err := s.completeExplanation(c, &x, cluster, project, MaxExplainDepth); err != nil {
+		return Answer{}, err
 	}
-	return ok(c.sight(x))
+	return OK(c.Sight(x))
 }
 
 // completeExplanation removes the remedies that a freeze refuses, and adds up to depth levels of children.
-func (s *Server) completeExplanation(c *call, x *hcp.Explanation, cluster hcp.ClusterID, project hcp.ProjectID, depth int) error {
-	standing, err := s.catalog.StandingFreezes(c.ctx)
+func (s *Server) completeExplanation(c *Call, x *hcp.Explanation, cluster hcp.ClusterID, project hcp.ProjectID, depth int) error {
+	standing, err := s.Catalog.StandingFreezes(c.Ctx)
 	if err != nil {
 		return err
 	}
 	x.Withhold(standing, cluster, project)
-	if x.Job == nil || depth == 0 || !c.grants.Allow(auth.JobGet) && !c.grants.Allow(auth.OpsJobRead) {
+	if x.Job == nil || depth == 0 || !c.Grants.Allow(auth.JobGet) && !c.Grants.Allow(auth.OpsJobRead) {
 		return nil
 	}
-	child, err := children.Blocking(c.ctx, s.Store, *x.Job, x.Step)
+	child, err := children.Blocking(c.Ctx, s.Store, *x.Job, x.Step)
 	if err != nil {
 		return unlessNotFound(err) // The job was purged from the history.
 	}
-	return s.descend(c, x, child, depth)
+	return s.Descend(c, x, child, depth)
 }
 
-// descend nests the explanation of a child in that of its parent, whose summary then ends with the child's. child may be nil.
-func (s *Server) descend(c *call, parent *hcp.Explanation, child *children.Status, depth int) error {
+// Descend nests the explanation of a child in that of its parent, whose summary then ends with the child's. child may be nil.
+func (s *Server) Descend(c *Call, parent *hcp.Explanation, child *children.Status, depth int) error {
 	if child == nil {
 		return nil
 	}
 	x := child.Explain()
 	if child.Job != "" {
-		j, err := s.Store.GetJob(c.ctx, c.project.ID, child.Job)
+		j, err := s.Store.GetJob(c.Ctx, c.Project.ID, child.Job)
 		if err != nil {
 			return unlessNotFound(err)
 		}
-		if x, err = s.jobExplanation(c, j); err == nil {
+		if x, err = s.JobExplanation(c, j); err == nil {
 			err = s.completeExplanation(c, &x, j.Cluster, j.Project, depth-1)
 		}
 		if hcp.IsCode(err, hcp.CodeUnavailable) { // The parent's explanation is still useful.
@@ -138,30 +98,36 @@ func (s *Server) descend(c *call, parent *hcp.Explanation, child *children.Statu
 	return nil
 }
 
-func (s *Server) askExplain(c *call, cluster hcp.ClusterID, vm hcp.VMID) (x hcp.Explanation, err error) {
-	a, err := s.do(c, hcp.Command{Verb: hcp.VerbExplain, Cluster: cluster, VM: vm})
+// AskExplain asks the owner of a VM or resource for its explanation.
+func (s *Server) AskExplain(c *Call, cluster hcp.ClusterID, vm hcp.VMID) (x hcp.Explanation, err error) {
+	a, err := s.Do(c, hcp.Command{Verb: hcp.VerbExplain, Cluster: cluster, VM: vm})
 	if err != nil {
 		return x, err
 	}
-	return x, unmarshalAnswer(a, &x)
+	return x, UnmarshalAnswer(a, &x)
 }
 
-// sight is the explanation as the caller may see it. It is cut here, at the edge:
+// Sight is the explanation as the caller may see it. It is cut here, at the edge:
 // what a tenant must not see depends on nobody else.
-func (c *call) sight(x hcp.Explanation) hcp.Explanation {
-	if c.identity.Scope != hcp.ScopeOps {
-		x.ForTenant(c.project.ID)
+func (c *Call) Sight(x hcp.Explanation) hcp.Explanation {
+	if c.Identity.Scope != hcp.ScopeOps {
+		x.ForTenant(c.Project.ID)
 	}
 	for level := &x; level != nil; level = level.Child {
-		level.Queue, level.MayDo = emptyIfNil(level.Queue), emptyIfNil(level.MayDo)
-		level.Timeline, level.Conditions = emptyIfNil(level.Timeline), emptyIfNil(level.Conditions)
+		level.Queue, level.MayDo = EmptyIfNil(level.Queue), EmptyIfNil(level.MayDo)
+		level.Timeline, level.Conditions = EmptyIfNil(level.Timeline), EmptyIfNil(level.Conditions)
 	}
 	return x
 }
 
-func emptyIfNil[T any](list []T) []T {
-	if list == nil {
-		return []T{}
+// ExplainWithheld adds a resource's withheld permissions to its explanation.
+func ExplainWithheld(x *hcp.Explanation, w netsync.Withheld, noun string) {
+	if len(w.Permissions) == 0 {
+		return
 	}
-	return list
+	x.Summary += "; some of its permissions are withheld"
+	x.Conditions = append(x.Conditions, hcp.Condition{Type: "permissions_withheld", Reason: "database_restored", Since: w.Since,
+		Message: "HCP's database was restored from a backup, and these may have been revoked since: " + strings.Join(w.Permissions, "; ")})
+	x.MayDo = append(x.MayDo, "remove the permissions from the "+noun+", and add those again that you still want",
+		hcp.AsOperator+"apply the withheld permissions")
 }

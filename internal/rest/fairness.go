@@ -1,4 +1,4 @@
-package api
+package rest
 
 import (
 	"cmp"
@@ -10,9 +10,9 @@ import (
 	"sync"
 	"time"
 
-	"github.com/lotuscloud/hcp/api/internal/fairqueue"
 	"github.com/lotuscloud/hcp/domain/hcp"
 	"github.com/lotuscloud/hcp/internal/clock"
+	"github.com/lotuscloud/hcp/internal/rest/fairqueue"
 )
 
 // Fairness sets how callers share one node; see docs/operators/limits.md. Zero fields have defaults.
@@ -28,7 +28,8 @@ type Fairness struct {
 	Consoles       int // Console sessions and unused tokens per project, on all nodes together; 500.
 }
 
-func (f Fairness) withDefaults() Fairness {
+// WithDefaults fills in the fields that are zero.
+func (f Fairness) WithDefaults() Fairness {
 	cores := runtime.GOMAXPROCS(0)
 	return Fairness{ReservePercent: max(cmp.Or(f.ReservePercent, 10), 0), Waits: cmp.Or(f.Waits, 2000),
 		Reads: cmp.Or(f.Reads, min(max(2*cores, 4), 8)), ReadQueue: cmp.Or(f.ReadQueue, 4000),
@@ -39,7 +40,7 @@ func (f Fairness) withDefaults() Fairness {
 // shares are the pools and queues of one node.
 type shares struct {
 	streams, waits         *fairqueue.Pool
-	reads, searches, bulks *fairqueue.Queue
+	reads, Searches, bulks *fairqueue.Queue
 	reports                *fairqueue.Queue // Bounds the memory of usage reports, which take a search slot for each batch.
 }
 
@@ -53,7 +54,7 @@ func newShares(l Limits, clk clock.Clock) shares {
 		streams:  fairqueue.NewPool(l.Streams, f.ReservePercent),
 		waits:    fairqueue.NewPool(f.Waits, f.ReservePercent),
 		reads:    queue(f.Reads, 2*f.Reads, 4*f.Reads, f.ReadQueue),
-		searches: queue(f.Searches, f.Searches+1, f.Searches+2, f.SearchQueue), // The store has more connections than this.
+		Searches: queue(f.Searches, f.Searches+1, f.Searches+2, f.SearchQueue), // The store has more connections than this.
 		reports:  queue(f.Searches, 2*f.Searches, 8*f.Searches, f.SearchQueue),
 		bulks:    queue(f.Bulks, 2*f.Bulks, 8*f.Bulks, f.BulkQueue),
 	}
@@ -62,26 +63,26 @@ func newShares(l Limits, clk clock.Clock) shares {
 // queueWait is how long a request may wait in a queue.
 func (l Limits) queueWait() time.Duration { return l.Command / 2 }
 
-// caller is who the call is charged to. The project is set only once the caller has a role in it.
-func (c *call) caller() fairqueue.Caller {
-	if c.identity.Scope == hcp.ScopeOps {
-		return fairqueue.Caller{Principal: c.identity.Subject, IsOperator: true}
+// Caller is who the call is charged to. The project is set only once the caller has a role in it.
+func (c *Call) Caller() fairqueue.Caller {
+	if c.Identity.Scope == hcp.ScopeOps {
+		return fairqueue.Caller{Principal: c.Identity.Subject, IsOperator: true}
 	}
-	return fairqueue.Caller{Org: string(c.project.Org), Project: string(c.project.ID), Principal: c.identity.Subject}
+	return fairqueue.Caller{Org: string(c.Project.Org), Project: string(c.Project.ID), Principal: c.Identity.Subject}
 }
 
 // largePage is the largest page that counts as a plain read.
 const largePage = 250
 
 // isSearch reports whether a read may examine far more rows than a default page has.
-func (c *call) isSearch() bool {
-	switch strings.TrimPrefix(c.route.ID, "ops.") {
-	case scrapeRoute, "quota.verify", "audit.list", "events.list", "graph.get", "resources.search", "usage.intervals", "subscriptions.status":
+func (c *Call) isSearch() bool {
+	switch strings.TrimPrefix(c.Route.ID, "ops.") {
+	case ScrapeRoute, "quota.verify", "audit.list", "events.list", "graph.get", "resources.search", "usage.intervals", "subscriptions.status":
 		return true
 	}
-	size, _ := strconv.Atoi(c.query.Get("page_size")) // The handler rejects a malformed size.
-	labels := len(c.query["label"])
-	return size > largePage || c.query.Get("filter") != "" || labels > 1 || labels == 1 && c.query.Has("order_by")
+	size, _ := strconv.Atoi(c.Query.Get("page_size")) // The handler rejects a malformed size.
+	labels := len(c.Query["label"])
+	return size > largePage || c.Query.Get("filter") != "" || labels > 1 || labels == 1 && c.Query.Has("order_by")
 }
 
 // isBulk reports whether the route submits a bulk operation. Cancelling one must not wait for those.
@@ -91,32 +92,32 @@ func (r *Route) isBulk() bool {
 
 // takeSlot queues a read or a bulk request until it may run. Other requests take no slot, and neither
 // do those that an operator needs in order to diagnose an overload.
-func (s *Server) takeSlot(c *call) (err error) {
-	if c.project.ID != "" {
-		s.activity.note(c.project.ID, s.Clock.Mono())
+func (s *Server) takeSlot(c *Call) (err error) {
+	if c.Project.ID != "" {
+		s.Activity.Note(c.Project.ID, s.Clock.Mono())
 	}
 	switch {
-	case c.route.isBulk():
+	case c.Route.isBulk():
 		return s.takeBulkSlot(c)
-	case c.route.Mutates(), c.route.Scope == "", strings.HasPrefix(c.route.ID, "ops.system."):
+	case c.Route.Mutates(), c.Route.Scope == "", strings.HasPrefix(c.Route.ID, "ops.system."):
 		return nil
-	case c.route.isReport():
-		c.slot, err = s.shares.reports.Acquire(c.ctx, c.caller())
+	case c.Route.isReport():
+		c.slot, err = s.Shares.reports.Acquire(c.Ctx, c.Caller())
 		return overLimit(err, "reports", "concurrent usage reports", 2*time.Second)
 	case c.isSearch():
-		c.slot, err = s.takeSearchSlot(c)
+		c.slot, err = s.TakeSearchSlot(c)
 		return err
 	}
-	c.slot, err = s.shares.reads.Acquire(c.ctx, c.caller())
+	c.slot, err = s.Shares.reads.Acquire(c.Ctx, c.Caller())
 	return overLimit(err, "reads", "concurrent reads", time.Second)
 }
 
-// takeSearchSlot drops a search whose client has given up while it was queued.
-func (s *Server) takeSearchSlot(c *call) (release func(), err error) {
-	if release, err = s.shares.searches.Acquire(c.ctx, c.caller()); err != nil {
+// TakeSearchSlot drops a search whose client has given up while it was queued.
+func (s *Server) TakeSearchSlot(c *Call) (release func(), err error) {
+	if release, err = s.Shares.Searches.Acquire(c.Ctx, c.Caller()); err != nil {
 		return nil, overLimit(err, "searches", "concurrent searches", time.Second)
 	}
-	if c.now().Sub(c.started) > hangUpInterval && hasHungUp(c.http.Context().Conn()) {
+	if c.Now().Sub(c.started) > hangUpInterval && hasHungUp(c.HTTP.Context().Conn()) {
 		release()
 		return nil, callerGone()
 	}
@@ -124,59 +125,59 @@ func (s *Server) takeSearchSlot(c *call) (release func(), err error) {
 }
 
 // takeBulkSlot starts the request's timeout anew, so that queuing does not cut a bulk operation short.
-func (s *Server) takeBulkSlot(c *call) error {
-	release, err := s.shares.bulks.Acquire(c.ctx, c.caller())
+func (s *Server) takeBulkSlot(c *Call) error {
+	release, err := s.Shares.bulks.Acquire(c.Ctx, c.Caller())
 	if err != nil {
 		return overLimit(err, "bulks", "concurrent bulk requests", 2*time.Second)
 	}
-	if s.isDraining() {
+	if s.IsDraining() {
 		release()
-		return refuseDraining()
+		return RefuseDraining()
 	}
-	outer := c.ctx
+	outer := c.Ctx
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(outer), s.Limits.Command)
-	stop := context.AfterFunc(s.calls, cancel)
-	c.ctx, c.slot = ctx, func() { stop(); cancel(); release(); c.ctx = outer }
+	stop := context.AfterFunc(s.Calls, cancel)
+	c.Ctx, c.slot = ctx, func() { stop(); cancel(); release(); c.Ctx = outer }
 	return nil
 }
 
 // releaseSlot gives up the call's slot, if it has one.
-func (c *call) releaseSlot() {
+func (c *Call) releaseSlot() {
 	if c.slot != nil {
 		c.slot()
 	}
 }
 
-// suspendRead frees the slot of a read that is about to wait for something other than the store.
-func (c *call) suspendRead() {
-	if !c.route.Mutates() {
+// SuspendRead frees the slot of a read that is about to wait for something other than the store.
+func (c *Call) SuspendRead() {
+	if !c.Route.Mutates() {
 		c.releaseSlot()
 	}
 }
 
-// resumeRead takes a slot again after suspendRead.
-func (c *call) resumeRead() (err error) {
-	c.slot, err = c.s.shares.reads.Resume(c.ctx, c.caller())
+// ResumeRead takes a slot again after SuspendRead.
+func (c *Call) ResumeRead() (err error) {
+	c.slot, err = c.Server.Shares.reads.Resume(c.Ctx, c.Caller())
 	return err
 }
 
-// beginWait counts a call that waits for a job. over is closed at the timeout, or when the client
+// BeginWait counts a call that waits for a job. over is closed at the timeout, or when the client
 // disconnects. The caller must call end.
-func (s *Server) beginWait(c *call, timeout time.Duration) (over <-chan struct{}, end func(), err error) {
-	release, err := s.shares.waits.Acquire(c.caller())
+func (s *Server) BeginWait(c *Call, timeout time.Duration) (over <-chan struct{}, end func(), err error) {
+	release, err := s.Shares.waits.Acquire(c.Caller())
 	if err != nil {
 		return nil, nil, overLimit(err, "waits", "open waits", 2*time.Second)
 	}
 	done := make(chan struct{})
 	finish := sync.OnceFunc(func() { close(done) })
-	stopTimer, stopWatch := s.Clock.AfterFunc(min(timeout, maxHold), finish), s.hangUps.watch(c.http.Context().Conn(), finish)
+	stopTimer, stopWatch := s.Clock.AfterFunc(min(timeout, maxHold), finish), s.HangUps.Watch(c.HTTP.Context().Conn(), finish)
 	return done, func() { stopTimer(); stopWatch(); release() }, nil
 }
 
 // takeStreamSlot counts an event stream or a console connection.
-func (s *Server) takeStreamSlot(c *call) (release func(), err error) {
+func (s *Server) takeStreamSlot(c *Call) (release func(), err error) {
 	const retryAfter = 5 * time.Second
-	release, err = s.shares.streams.Acquire(c.caller())
+	release, err = s.Shares.streams.Acquire(c.Caller())
 	if full, is := errors.AsType[*fairqueue.LimitError](err); is && full.Scope == fairqueue.Node {
 		return nil, hcp.Errorf(hcp.CodeUnavailable, "too_many_streams", "the server has reached its limit of open streams").
 			WithDetail("limit", "streams").WithDetail("scope", string(full.Scope)).WithRetryAfter(retryAfter)

@@ -1,4 +1,4 @@
-package api
+package rest
 
 import (
 	"maps"
@@ -13,7 +13,7 @@ import (
 // hangUpInterval is how often the connections of waits and event streams are checked.
 const hangUpInterval = 500 * time.Millisecond
 
-// hangUps detects clients that have disconnected. fasthttp does not read from a connection while its
+// HangUps detects clients that have disconnected. fasthttp does not read from a connection while its
 // request is being handled, so it never notices.
 type hangUps struct {
 	clock clock.Clock
@@ -23,8 +23,8 @@ type hangUps struct {
 	isScheduled bool
 }
 
-// watch calls gone at each check that finds conn closed by the client, until stop is called.
-func (h *hangUps) watch(conn net.Conn, gone func()) (stop func()) {
+// Watch calls gone at each check that finds conn closed by the client, until stop is called.
+func (h *hangUps) Watch(conn net.Conn, gone func()) (stop func()) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	if h.watched == nil {

@@ -1,4 +1,4 @@
-package api
+package rest
 
 import (
 	"net/http"
@@ -10,10 +10,10 @@ import (
 
 // replay reads the idempotency key and, when a command with it was accepted,
 // answers as then.
-func (s *Server) replay(c *call) (a answer, replayed bool, err error) {
-	header := c.http.Get("Idempotency-Key")
+func (s *Server) replay(c *Call) (a Answer, replayed bool, err error) {
+	header := c.HTTP.Get("Idempotency-Key")
 	if header == "" {
-		if c.route.KeyRequired {
+		if c.Route.KeyRequired {
 			return a, false, hcp.Errorf(hcp.CodeInvalidRequest, "missing_idempotency_key", "the Idempotency-Key header is required").
 				WithHint("send a new random key, and reuse it when you retry the request")
 		}
@@ -24,7 +24,7 @@ func (s *Server) replay(c *call) (a answer, replayed bool, err error) {
 		return a, false, hcp.Errorf(hcp.CodeInvalidRequest, "bad_idempotency_key", "the Idempotency-Key header is not valid").
 			WithHint("use 1 to 255 printable ASCII characters, quoted or unquoted")
 	}
-	if c.isDryRun {
+	if c.IsDryRun {
 		return a, false, nil // nothing happens, nothing is remembered
 	}
 	path := c.resolvedPath()
@@ -32,8 +32,15 @@ func (s *Server) replay(c *call) (a answer, replayed bool, err error) {
 	if err != nil {
 		return a, false, err
 	}
-	c.key = &hcp.IdempotencyKey{Principal: c.identity.Subject, Project: c.project.ID, Method: c.method, Path: path, Key: key, Fingerprint: print}
-	rec, err := s.findKey(c, c.key)
+	c.Key = &hcp.IdempotencyKey{
+		Principal:   c.Identity.Subject,
+		Project:     c.Project.ID,
+		Method:      c.method,
+		Path:        path,
+		Key:         key,
+		Fingerprint: print,
+	}
+	rec, err := s.FindKey(c, c.Key)
 	switch {
 	case hcp.IsCode(err, hcp.CodeNotFound):
 		return a, false, nil
@@ -46,22 +53,23 @@ func (s *Server) replay(c *call) (a answer, replayed bool, err error) {
 
 // answerFrom is the stored answer, or the refusal of a key that was used for
 // something else.
-func (c *call) answerFrom(rec persistence.IdempotencyRecord) (answer, error) {
-	if rec.Fingerprint != c.key.Fingerprint {
-		return answer{}, hcp.Errorf(hcp.CodeIdempotencyKeyReused, "idempotency_key_reused", "the idempotency key was already used for a different request")
+func (c *Call) answerFrom(rec persistence.IdempotencyRecord) (Answer, error) {
+	if rec.Fingerprint != c.Key.Fingerprint {
+		return Answer{}, hcp.Errorf(hcp.CodeIdempotencyKeyReused, "idempotency_key_reused",
+			"the idempotency key was already used for a different request")
 	}
-	a := answer{status: rec.Status, raw: rec.Body, replayed: true}
+	a := Answer{Status: rec.Status, Raw: rec.Body, Replayed: true}
 	if rec.Status == http.StatusAccepted && rec.Job != "" {
 		a.location = c.jobPath(rec.Job)
 	}
 	return a, nil
 }
 
-func (c *call) jobPath(job hcp.JobID) string {
-	if job == "" || c.project.ID == "" {
+func (c *Call) jobPath(job hcp.JobID) string {
+	if job == "" || c.Project.ID == "" {
 		return ""
 	}
-	return "/v1/projects/" + url.PathEscape(string(c.project.ID)) + "/jobs/" + string(job)
+	return "/v1/projects/" + url.PathEscape(string(c.Project.ID)) + "/jobs/" + string(job)
 }
 
 // parseKey takes a structured-field string ("...") or the bare key.

@@ -1,4 +1,4 @@
-package api
+package rest
 
 import (
 	"context"
@@ -11,18 +11,18 @@ import (
 	"github.com/lotuscloud/hcp/persistence"
 )
 
-// keyReads bounds how often findKey reads a key to find out whether its refusal predates the request.
+// keyReads bounds how often FindKey reads a key to find out whether its refusal predates the request.
 const keyReads = 3
 
-// findKey returns the record of an accepted key. Otherwise it returns NOT_FOUND and sets
+// FindKey returns the record of an accepted key. Otherwise it returns NOT_FOUND and sets
 // key.RefusalSeen, which the commit checks. Only a refusal from before the request arrived counts
 // as seen: the node may have been suspended since. That is decided by comparing two durations,
 // the age of the refusal in the database and the age of the request on this node.
-func (s *Server) findKey(c *call, key *hcp.IdempotencyKey) (rec persistence.IdempotencyRecord, err error) {
+func (s *Server) FindKey(c *Call, key *hcp.IdempotencyKey) (rec persistence.IdempotencyRecord, err error) {
 	for range keyReads {
 		key.RefusalSeen = hcp.NoRefusalSeen
 		before := s.Clock.Mono() - c.arrived
-		rec, err = s.Store.FindKey(c.ctx, *key)
+		rec, err = s.Store.FindKey(c.Ctx, *key)
 		last, wasRefused := errors.AsType[*persistence.LastRefusal](err)
 		if !wasRefused {
 			break
@@ -43,9 +43,9 @@ func (s *Server) findKey(c *call, key *hcp.IdempotencyKey) (rec persistence.Idem
 // databaseTick is the resolution of the coarsest database clock, which is SQLite's.
 const databaseTick = time.Millisecond
 
-// isFinalRefusal reports whether e tells the client that its request was not applied. After a
+// IsFinalRefusal reports whether e tells the client that its request was not applied. After a
 // failure of HCP itself the client must retry, and an earlier copy of the request may still win.
-func isFinalRefusal(e *hcp.Error) bool {
+func IsFinalRefusal(e *hcp.Error) bool {
 	switch {
 	case e.Reason == hcp.ReasonSuperseded, e.Code == hcp.CodeIdempotencyKeyReused, foldable(e):
 		return false
@@ -55,10 +55,10 @@ func isFinalRefusal(e *hcp.Error) bool {
 	return e.Code.Entry().Status < http.StatusInternalServerError
 }
 
-// refuseKey adds the refusal of key to the commit and applies it, so that no copy of the request
+// RefuseKey adds the refusal of key to the commit and applies it, so that no copy of the request
 // that arrived earlier can commit afterwards. If such a copy has already committed, nothing is
 // applied and its record is returned.
-func (s *Server) refuseKey(ctx context.Context, key hcp.IdempotencyKey, commit persistence.Commit) (*persistence.IdempotencyRecord, error) {
+func (s *Server) RefuseKey(ctx context.Context, key hcp.IdempotencyKey, commit persistence.Commit) (*persistence.IdempotencyRecord, error) {
 	commit.KeyRefusal = &persistence.KeyRefusal{IdempotencyKey: key, ExpiresAt: s.Clock.Now().Add(s.Limits.IdempotencyTTL)}
 	err := s.Store.Commit(ctx, commit)
 	if r, refused := persistence.RefusalOf(err); refused && r.Record != nil {
@@ -73,42 +73,42 @@ const maxKeyPath = 1500
 
 // settleRefusal stores the refusal of a keyed request together with its audit row, and returns
 // the response. A refusal that could not be stored is not final, so the client gets a 503.
-func (s *Server) settleRefusal(c *call, refusal error) (answer, error) {
-	e, key := publicError(c, refusal), c.key
+func (s *Server) settleRefusal(c *Call, refusal error) (Answer, error) {
+	e, key := PublicError(c, refusal), c.Key
 	if key == nil && e.Code == hcp.CodeForbidden { // The permission may have been revoked after an earlier copy arrived.
 		key = c.sentKey()
 	}
-	if key == nil || c.audited || c.unknown || len(key.Path) > maxKeyPath || !isFinalRefusal(e) {
-		return answer{}, refusal
+	if key == nil || c.Audited || c.unknown || len(key.Path) > maxKeyPath || !IsFinalRefusal(e) {
+		return Answer{}, refusal
 	}
-	ctx, cancel := context.WithTimeout(s.calls, s.Limits.Command)
+	ctx, cancel := context.WithTimeout(s.Calls, s.Limits.Command)
 	defer cancel()
-	row := c.auditRow(string(e.Code), e.Code.Entry().Status)
-	accepted, err := s.refuseKey(ctx, *key, persistence.Commit{Audit: []hcp.AuditRecord{row}, Events: c.refusalEvents(e)})
-	c.audited = accepted == nil && (err == nil || errors.Is(err, persistence.ErrUnknownOutcome))
-	if err == nil && accepted == nil && c.route.isBulk() {
+	row := c.AuditRow(string(e.Code), e.Code.Entry().Status)
+	accepted, err := s.RefuseKey(ctx, *key, persistence.Commit{Audit: []hcp.AuditRecord{row}, Events: c.refusalEvents(e)})
+	c.Audited = accepted == nil && (err == nil || errors.Is(err, persistence.ErrUnknownOutcome))
+	if err == nil && accepted == nil && c.Route.isBulk() {
 		err = s.refuseBulkItems(ctx, *key)
 	}
 	switch {
 	case err != nil:
-		return answer{}, err
-	case accepted != nil && c.key != nil:
+		return Answer{}, err
+	case accepted != nil && c.Key != nil:
 		return c.answerFrom(*accepted)
 	}
-	return answer{}, refusal
+	return Answer{}, refusal
 }
 
 // sentKey is the idempotency key of a mutating request without its fingerprint, or nil.
-func (c *call) sentKey() *hcp.IdempotencyKey {
-	header := c.http.Get("Idempotency-Key")
-	if header == "" || !c.route.Mutates() || c.route.Scope == "" {
+func (c *Call) sentKey() *hcp.IdempotencyKey {
+	header := c.HTTP.Get("Idempotency-Key")
+	if header == "" || !c.Route.Mutates() || c.Route.Scope == "" {
 		return nil
 	}
 	key, valid := parseKey(header)
 	if !valid {
 		return nil
 	}
-	return &hcp.IdempotencyKey{Principal: c.identity.Subject, Project: c.project.ID, Method: c.method, Path: c.resolvedPath(), Key: key}
+	return &hcp.IdempotencyKey{Principal: c.Identity.Subject, Project: c.Project.ID, Method: c.method, Path: c.resolvedPath(), Key: key}
 }
 
 // refuseBulkItems refuses the items of a bulk operation that an earlier copy of the request began
@@ -116,7 +116,7 @@ func (c *call) sentKey() *hcp.IdempotencyKey {
 func (s *Server) refuseBulkItems(ctx context.Context, key hcp.IdempotencyKey) error {
 	keys, err := bulk.Reader{Store: s.Store}.OpenKeys(ctx, key)
 	for i := 0; err == nil && i < len(keys); i++ {
-		_, err = s.refuseKey(ctx, keys[i], persistence.Commit{})
+		_, err = s.RefuseKey(ctx, keys[i], persistence.Commit{})
 	}
 	return err
 }

@@ -1,4 +1,4 @@
-package api
+package rest
 
 import (
 	"math"
@@ -25,18 +25,18 @@ func newLimiter(l Limits, now func() time.Time) *limiter {
 	}
 }
 
-func (l *limiter) takePrincipal(c *call) error {
-	return l.principals.take(c, string(c.identity.Scope)+"/"+c.identity.Subject, "the rate limit for this user was exceeded")
+func (l *limiter) TakePrincipal(c *Call) error {
+	return l.principals.take(c, string(c.Identity.Scope)+"/"+c.Identity.Subject, "the rate limit for this user was exceeded")
 }
 
 // takeProject counts only whoever may enter: nobody spends what another project has.
-func (l *limiter) takeProject(c *call) error {
-	return l.projects.take(c, string(c.project.ID), "the rate limit for this project was exceeded")
+func (l *limiter) takeProject(c *Call) error {
+	return l.projects.take(c, string(c.Project.ID), "the rate limit for this project was exceeded")
 }
 
-// takeStranger counts a call that has not proved who it is.
-func (l *limiter) takeStranger(c *call) error {
-	return l.strangers.take(c, c.source, "too many unauthenticated requests from this IP address")
+// TakeStranger counts a call that has not proved who it is.
+func (l *limiter) TakeStranger(c *Call) error {
+	return l.strangers.take(c, c.Source, "too many unauthenticated requests from this IP address")
 }
 
 // buckets are of one kind, under one name of the RateLimit headers.
@@ -60,7 +60,7 @@ func newBuckets(name string, perSecond float64, burst int, now func() time.Time)
 }
 
 // take counts the call and tells the caller what is left.
-func (l *buckets) take(c *call, key, refusal string) error {
+func (l *buckets) take(c *Call, key, refusal string) error {
 	now := l.now()
 	b := l.bucket(key, now)
 	allowed := b.AllowN(now, 1)
@@ -76,8 +76,8 @@ func (l *buckets) take(c *call, key, refusal string) error {
 }
 
 // addHeader adds an item to a list of the answer.
-func (c *call) addHeader(name, item string) {
-	h := &c.http.Response().Header
+func (c *Call) addHeader(name, item string) {
+	h := &c.HTTP.Response().Header
 	if before := h.Peek(name); len(before) > 0 {
 		item = string(before) + ", " + item
 	}

@@ -1,4 +1,4 @@
-package api
+package rest
 
 import (
 	"encoding/json"
@@ -15,11 +15,8 @@ import (
 	"github.com/lotuscloud/hcp/domain/hcp"
 )
 
-// OpenAPI is the document of the whole API, the same bytes each time.
-func OpenAPI() ([]byte, error) { return openAPIAt(Routes(), "/") }
-
-// openAPIAt returns the document with the given server URL, which may be relative to the document's own.
-func openAPIAt(routes []Route, server string) ([]byte, error) {
+// OpenAPIAt returns the document with the given server URL, which may be relative to the document's own.
+func OpenAPIAt(routes []Route, server string) ([]byte, error) {
 	return document(newSchemas(routes), routes, server)
 }
 
@@ -194,7 +191,7 @@ func success(s *wire.Schemas, r *Route) *huma.Response {
 	case r.Stream:
 		return &huma.Response{Description: "Server-sent events. Each data field is an Event", Content: map[string]*huma.MediaType{
 			"text/event-stream": {Schema: &huma.Schema{Type: huma.TypeString}, Extensions: map[string]any{"x-event": s.Of(v1.Event{})}}}}
-	case r.ID == scrapeRoute:
+	case r.ID == ScrapeRoute:
 		return &huma.Response{Description: "Metrics in the Prometheus text format", Content: map[string]*huma.MediaType{
 			"text/plain": {Schema: &huma.Schema{Type: huma.TypeString}}}}
 	case r.Socket:
@@ -234,8 +231,8 @@ func queryParam(q Param) *huma.Param {
 		schema.Enum = append(schema.Enum, e)
 	}
 	if q.Name == "page_size" {
-		least, most := 1.0, float64(maxPageSize)
-		schema.Minimum, schema.Maximum, schema.Default = &least, &most, pageSize
+		least, most := 1.0, float64(MaxPageSize)
+		schema.Minimum, schema.Maximum, schema.Default = &least, &most, PageSize
 	}
 	p := &huma.Param{Name: q.Name, In: "query", Description: q.Doc, Schema: schema}
 	if q.Multi {
@@ -252,3 +249,24 @@ func tag(r *Route) string {
 	}
 	return slices.Concat(parts, []string{""})[0]
 }
+
+// allowKindActions adds the actions that change a resource of a registered kind to those that a policy can name.
+func allowKindActions(s *wire.Schemas, routes []Route) {
+	for _, body := range []any{v1.CreatePolicy{}, v1.UpdatePolicy{}} {
+		action := objectSchema(s, s.Of(body)).Properties["actions"].Items
+		for _, r := range routes {
+			if r.Noun != "" && r.Mutates() {
+				action.Enum = append(action.Enum, string(r.Action))
+			}
+		}
+		for _, r := range routes {
+			for _, job := range r.JobKinds {
+				action.Enum = append(action.Enum, string(job))
+			}
+		}
+		action.PrecomputeMessages()
+	}
+}
+
+// ScrapeRoute is the only route that responds in the Prometheus text format.
+const ScrapeRoute = "vm_metrics.scrape"

@@ -1,4 +1,4 @@
-package api
+package rest
 
 import (
 	"bytes"
@@ -22,10 +22,10 @@ func (b *pooledBody) Close() error {
 	return nil
 }
 
-// sendJoined responds with the concatenated parts of a JSON document. Reusing the buffers of large responses saves
+// SendJoined responds with the concatenated parts of a JSON document. Reusing the buffers of large responses saves
 // garbage collections.
-func (c *call) sendJoined(parts [][]byte) error {
-	buffer, has := c.s.bodies.Get().(*bytes.Buffer)
+func (c *Call) SendJoined(parts [][]byte) error {
+	buffer, has := c.Server.bodies.Get().(*bytes.Buffer)
 	if !has {
 		buffer = new(bytes.Buffer)
 	}
@@ -37,6 +37,6 @@ func (c *call) sendJoined(parts [][]byte) error {
 	for _, part := range parts {
 		buffer.Write(part)
 	}
-	c.http.Set(fiber.HeaderContentType, fiber.MIMEApplicationJSON)
-	return c.http.SendStream(&pooledBody{buffer, &c.s.bodies}, size)
+	c.HTTP.Set(fiber.HeaderContentType, fiber.MIMEApplicationJSON)
+	return c.HTTP.SendStream(&pooledBody{buffer, &c.Server.bodies}, size)
 }

@@ -1,10 +1,11 @@
-package api
+package rest
 
 import (
 	"context"
 	"io"
 	"time"
 
+	v1 "github.com/lotuscloud/hcp/api/v1"
 	"github.com/lotuscloud/hcp/domain/hcp"
 	"github.com/lotuscloud/hcp/persistence"
 )
@@ -87,3 +88,14 @@ type Keyring interface {
 	// DataKeys tells how far that is.
 	DataKeys(ctx context.Context) (persistence.KeyMove, error)
 }
+
+// EventConsumers applies the stored event consumers to the event bus.
+type EventConsumers interface {
+	// Changed is called after a commit that may have added or removed a consumer.
+	Changed(ctx context.Context)
+	// Backlog returns nil if the bus does not report the consumer's backlog.
+	Backlog(ctx context.Context, id string) *v1.EventBacklog
+}
+
+// Keep is how long history is kept; 0: for ever.
+type Keep struct{ History, Audit time.Duration }

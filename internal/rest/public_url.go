@@ -1,4 +1,4 @@
-package api
+package rest
 
 import (
 	"bytes"
@@ -11,7 +11,7 @@ import (
 
 // publicURL is Edge.PublicURL in parts. The zero value means that none is configured.
 type publicURL struct {
-	origin string // "https://cloud.example.org"
+	Origin string // "https://cloud.example.org"
 	host   string
 	prefix string // "/compute", or empty
 }
@@ -24,7 +24,7 @@ func parsePublicURL(text string) (publicURL, error) {
 	if err != nil || u.Host == "" {
 		return publicURL{}, fmt.Errorf("api: Edge.PublicURL %q is not an absolute URL", text)
 	}
-	return publicURL{origin: u.Scheme + "://" + u.Host, host: u.Host, prefix: strings.TrimRight(u.EscapedPath(), "/")}, nil
+	return publicURL{Origin: u.Scheme + "://" + u.Host, host: u.Host, prefix: strings.TrimRight(u.EscapedPath(), "/")}, nil
 }
 
 // hadPrefix is the key of a user value that marks a request whose prefix was stripped.
@@ -46,32 +46,32 @@ func (p publicURL) stripPrefix(next fasthttp.RequestHandler) fasthttp.RequestHan
 	}
 }
 
-// usesPublicURL reports whether the response refers to the public URL. A gateway can forward a request
+// UsesPublicURL reports whether the response refers to the public URL. A gateway can forward a request
 // without leaving a trace, so only a list of trusted proxies can show that a caller bypassed it.
-func (c *call) usesPublicURL() bool {
-	public, edge := c.s.public, c.s.Edge
-	if public.origin == "" {
+func (c *Call) UsesPublicURL() bool {
+	public, edge := c.Server.Public, c.Server.Edge
+	if public.Origin == "" {
 		return false
 	}
-	return len(edge.Proxies) == 0 || edge.isFromProxy(c.http) ||
-		c.http.Context().UserValue(hadPrefix{}) != nil || strings.EqualFold(c.http.Hostname(), public.host)
+	return len(edge.Proxies) == 0 || edge.isFromProxy(c.HTTP) ||
+		c.HTTP.Context().UserValue(hadPrefix{}) != nil || strings.EqualFold(c.HTTP.Hostname(), public.host)
 }
 
 // link returns a path of the API as the caller must request it.
-func (c *call) link(path string) string {
-	if c.usesPublicURL() {
-		return c.s.public.prefix + path
+func (c *Call) link(path string) string {
+	if c.UsesPublicURL() {
+		return c.Server.Public.prefix + path
 	}
 	return path
 }
 
-// base returns the URL at which the caller reaches the API, without a trailing slash.
-func (c *call) base() string {
+// Base returns the URL at which the caller reaches the API, without a trailing slash.
+func (c *Call) Base() string {
 	switch {
-	case c.usesPublicURL():
-		return c.s.public.origin + c.s.public.prefix
-	case c.http.Protocol() == "https":
-		return "https://" + c.http.Hostname()
+	case c.UsesPublicURL():
+		return c.Server.Public.Origin + c.Server.Public.prefix
+	case c.HTTP.Protocol() == "https":
+		return "https://" + c.HTTP.Hostname()
 	}
-	return "http://" + c.http.Hostname()
+	return "http://" + c.HTTP.Hostname()
 }

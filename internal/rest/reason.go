@@ -1,4 +1,4 @@
-package api
+package rest
 
 import (
 	"strings"
@@ -6,9 +6,9 @@ import (
 	"github.com/lotuscloud/hcp/domain/hcp"
 )
 
-// because takes the caller's word why for the record: the audit row of this call
+// Because takes the caller's word why for the record: the audit row of this call
 // has it, whatever becomes of the call. Blanks are no reason.
-func (c *call) because(reason *string) error {
+func (c *Call) Because(reason *string) error {
 	*reason = strings.TrimSpace(strings.Map(func(r rune) rune {
 		if hcp.IsHidden(r) {
 			return ' '
@@ -16,8 +16,8 @@ func (c *call) because(reason *string) error {
 		return r
 	}, *reason))
 	if *reason == "" {
-		return badField("/reason", "missing", "a reason is required; it is recorded in the audit log")
+		return BadField("/reason", "missing", "a reason is required; it is recorded in the audit log")
 	}
-	c.reason = *reason
+	c.Reason = *reason
 	return nil
 }

@@ -1,11 +1,10 @@
-package api
+package rest
 
 import (
 	"context"
 	"sync"
 	"time"
 
-	v1 "github.com/lotuscloud/hcp/api/v1"
 	"github.com/lotuscloud/hcp/internal/platform/faultlog"
 )
 
@@ -61,8 +60,8 @@ func (l *sealing) look(s *Server) {
 	l.seal = tail.Last.N
 }
 
-// stuck is since when rows wait, if that is too long.
-func (l *sealing) stuck() *time.Time {
+// Stuck is since when rows wait, if that is too long.
+func (l *sealing) Stuck() *time.Time {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.idle < mostIdle {
@@ -70,14 +69,4 @@ func (l *sealing) stuck() *time.Time {
 	}
 	since := l.since
 	return &since
-}
-
-// auditTrouble says that rows are without the protection of a seal.
-func (sys *system) auditTrouble() []v1.Attention {
-	if sys.unsealed == nil {
-		return nil
-	}
-	return []v1.Attention{{Severity: v1.HealthCritical, Reason: "audit_unsealed", Subject: "audit", Since: sys.unsealed,
-		Message: "audit log rows are not being sealed, so tampering with them cannot be detected",
-		Hint:    `search the hcpd log for "the audit log could not be sealed"`}}
 }

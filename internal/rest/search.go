@@ -1,4 +1,4 @@
-package api
+package rest
 
 import (
 	"errors"
@@ -14,39 +14,39 @@ import (
 	"github.com/lotuscloud/hcp/persistence"
 )
 
-// searchParams are the parameters of a list that can be searched and sorted.
-func searchParams(orders ...persistence.Order) []Param {
+// SearchParams are the parameters of a list that can be searched and sorted.
+func SearchParams(orders ...persistence.Order) []Param {
 	return []Param{{Name: "filter", Type: "string", Doc: `Filter expression, such as state = "running" AND (labels.tier = web OR created_at > 2026-12-01). Compare fields with = != < <= > >=, or with : for a partial match. Values can be in single or double quotes`},
-		{Name: "order_by", Type: "string", Enum: words(orders), Doc: "Sort order. Defaults to " + string(persistence.NewestFirst)}}
+		{Name: "order_by", Type: "string", Enum: Words(orders), Doc: "Sort order. Defaults to " + string(persistence.NewestFirst)}}
 }
 
-func labelParam() Param {
+func LabelParam() Param {
 	return Param{Name: "label", Type: "string", Multi: true, Doc: "Label selector as key=value. All labels must match"}
 }
 
-// labelSelector reads the label parameters.
-func (c *call) labelSelector() (labels map[string]string, err error) {
-	for _, l := range c.query["label"] {
+// LabelSelector reads the label parameters.
+func (c *Call) LabelSelector() (labels map[string]string, err error) {
+	for _, l := range c.Query["label"] {
 		k, v, found := strings.Cut(l, "=")
 		if !found || k == "" {
-			return nil, badQuery("label", "malformed", "a label filter must have the form key=value")
+			return nil, BadQuery("label", "malformed", "a label filter must have the form key=value")
 		}
 		if why := filter.CheckSelector(k, v); why != "" {
-			return nil, badQuery("label", "malformed", why)
+			return nil, BadQuery("label", "malformed", why)
 		}
 		if labels == nil {
 			labels = map[string]string{}
 		}
 		if old, twice := labels[k]; twice && old != v {
-			return nil, badQuery("label", "repeated", "the same label is given with two different values")
+			return nil, BadQuery("label", "repeated", "the same label is given with two different values")
 		}
 		labels[k] = v
 	}
 	return labels, nil
 }
 
-// positionOf is the place of an item in a list of that order.
-func positionOf(order persistence.Order, createdAt time.Time, id, name string) persistence.Position {
+// PositionOf is the place of an item in a list of that order.
+func PositionOf(order persistence.Order, createdAt time.Time, id, name string) persistence.Position {
 	at := persistence.Position{CreatedAt: createdAt, ID: id}
 	if order == persistence.ByName || order == persistence.ByNameDown {
 		at.Name = name
@@ -54,16 +54,16 @@ func positionOf(order persistence.Order, createdAt time.Time, id, name string) p
 	return at
 }
 
-// search reads filter and order_by.
-func (c *call) search(fields []filter.Field) (filter.Expr, persistence.Order, error) {
-	e, err := c.parseFilter(c.query.Get("filter"), fields, "?filter")
-	return e, persistence.Order(c.query.Get("order_by")), err
+// Search reads filter and order_by.
+func (c *Call) Search(fields []filter.Field) (filter.Expr, persistence.Order, error) {
+	e, err := c.ParseFilter(c.Query.Get("filter"), fields, "?filter")
+	return e, persistence.Order(c.Query.Get("order_by")), err
 }
 
-// parseFilter reads the filter at pointer, of the query or the body. Only operators may ask
+// ParseFilter reads the filter at pointer, of the query or the body. Only operators may ask
 // across projects.
-func (c *call) parseFilter(text string, fields []filter.Field, pointer string) (filter.Expr, error) {
-	if c.route.Scope == hcp.ScopeTenant {
+func (c *Call) ParseFilter(text string, fields []filter.Field, pointer string) (filter.Expr, error) {
+	if c.Route.Scope == hcp.ScopeTenant {
 		fields = slices.DeleteFunc(fields, func(f filter.Field) bool {
 			return slices.Contains([]string{"project", "org", "cluster", "host", "move"}, f.Name)
 		})
@@ -71,20 +71,20 @@ func (c *call) parseFilter(text string, fields []filter.Field, pointer string) (
 	e, err := filter.Parse(norm.NFC.String(text), fields)
 	if wrong, is := errors.AsType[*filter.Error](err); is {
 		if pointer[0] == '?' {
-			return nil, badQuery(pointer[1:], "malformed", wrong.Error())
+			return nil, BadQuery(pointer[1:], "malformed", wrong.Error())
 		}
-		return nil, badField(pointer, "malformed", wrong.Error())
+		return nil, BadField(pointer, "malformed", wrong.Error())
 	}
 	for _, t := range filter.ExcludesBlank(e) {
 		if t.Field != "activity" || t.Text != "" { // An idle VM has an empty activity.
-			return nil, badField(pointer, "malformed", "excluding an empty value of "+t.Field+
+			return nil, BadField(pointer, "malformed", "excluding an empty value of "+t.Field+
 				" would select almost everything; give a value (is a shell variable unset?), or use labels:KEY to test for a label")
 		}
 	}
 	return filter.Rewrite(e, func(t filter.Test) (filter.Test, error) {
 		var err error
 		if t.Kind == filter.Name {
-			t.Text, err = c.idOf(t.Field, t.Text, pointer)
+			t.Text, err = c.IDOf(t.Field, t.Text, pointer)
 		} else if t.Field == "id" && hcp.LooksLikeLRN(t.Text) {
 			var lrn hcp.LRN
 			lrn, err = hcp.ParseLRN(t.Text)
@@ -94,44 +94,44 @@ func (c *call) parseFilter(text string, fields []filter.Field, pointer string) (
 	})
 }
 
-// idOf is the id of a thing that a list is asked for; "" stays. The error names the pointer.
-func (c *call) idOf(kind, value, pointer string) (id string, err error) {
+// IDOf is the id of a thing that a list is asked for; "" stays. The error names the pointer.
+func (c *Call) IDOf(kind, value, pointer string) (id string, err error) {
 	if value == "" {
 		return "", nil
 	}
 	switch kind {
 	case "zone":
 		var z hcp.Zone
-		z, err = findIn(c, c.s.zones, value, kind, pointer)
+		z, err = FindIn(c, c.Server.Catalog.Zones, value, kind, pointer)
 		id = string(z.ID)
 	case "project":
 		var p hcp.Project
-		p, err = findIn(c, c.s.projects, value, kind, pointer)
+		p, err = FindIn(c, c.Server.Catalog.Projects, value, kind, pointer)
 		id = string(p.ID)
 	case "org":
 		var o hcp.Org
-		o, err = findIn(c, c.s.orgs, value, kind, pointer)
+		o, err = FindIn(c, c.Server.Catalog.Orgs, value, kind, pointer)
 		id = string(o.ID)
 	case "cluster":
 		var cl hcp.Cluster
-		cl, err = c.clusterNamed(value)
+		cl, err = c.ClusterNamed(value)
 		id = string(cl.ID)
 	case "host":
 		id = value
 	case "vm":
-		if value, err = c.ref(value, kind); err == nil {
+		if value, err = c.Ref(value, kind); err == nil {
 			var k hcp.Known
-			k, err = c.findVM(value)
+			k, err = c.FindVM(value)
 			id = string(k.VM.ID)
 		}
 	}
 	return id, catalog.InField(err, pointer)
 }
 
-// idsOf puts the ids of what parameters name into the fields of a list's filter.
-func (c *call) idsOf(into map[string]*string) error {
+// IDsOf puts the ids of what parameters name into the fields of a list's filter.
+func (c *Call) IDsOf(into map[string]*string) error {
 	for kind, field := range into {
-		id, err := c.idOf(kind, c.query.Get(kind), "?"+kind)
+		id, err := c.IDOf(kind, c.Query.Get(kind), "?"+kind)
 		if err != nil {
 			return err
 		}

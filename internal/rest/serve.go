@@ -1,4 +1,4 @@
-package api
+package rest
 
 import (
 	"bytes"
@@ -17,7 +17,6 @@ import (
 
 	"github.com/lotuscloud/hcp/domain/hcp"
 	"github.com/lotuscloud/hcp/internal/platform/correlate"
-	"github.com/lotuscloud/hcp/internal/services/subscriptions/notify/send"
 	"github.com/lotuscloud/hcp/persistence"
 )
 
@@ -27,9 +26,9 @@ import (
 func (s *Server) serve(route *Route) fiber.Handler {
 	return func(f *fiber.Ctx) error {
 		c := s.begin(f, route)
-		ctx, cancel := context.WithTimeout(s.calls, s.timeout(route))
+		ctx, cancel := context.WithTimeout(s.Calls, s.timeout(route))
 		defer cancel()
-		c.ctx = correlate.With(ctx, correlate.IDs{Request: c.requestID, Trace: c.traceID})
+		c.Ctx = correlate.With(ctx, correlate.IDs{Request: c.RequestID, Trace: c.TraceID})
 		a, err := s.run(c)
 		if err != nil {
 			a, err = s.settleRefusal(c, err)
@@ -40,17 +39,30 @@ func (s *Server) serve(route *Route) fiber.Handler {
 }
 
 // begin makes the call's identity; an inbound request id is not believed.
-func (s *Server) begin(f *fiber.Ctx, route *Route) *call {
+func (s *Server) begin(f *fiber.Ctx, route *Route) *Call {
 	if f.Context().ConnRequestNum() == 1 {
 		s.silent.spoke(f.Context().Conn())
 	}
-	if s.isDraining() {
+	if s.IsDraining() {
 		s.drain.isCalled.Store(true)
 	}
 	path, _, _ := strings.Cut(f.OriginalURL(), "?")
 	trace, parent, sampling := correlate.Continue(f.Get("Traceparent"), string(bytes.Join(f.Request().Header.PeekAll("Tracestate"), []byte(","))))
-	return &call{s: s, http: f, route: route, started: s.Clock.Now(), arrived: s.Clock.Mono(), requestID: id[hcp.RequestID](s, hcp.KindRequest),
-		traceID: trace, parent: parent, sampling: sampling, method: f.Method(), scheme: scheme(f), path: path, source: s.Edge.source(f)}
+	return &Call{
+		Server:    s,
+		HTTP:      f,
+		Route:     route,
+		started:   s.Clock.Now(),
+		arrived:   s.Clock.Mono(),
+		RequestID: NewID[hcp.RequestID](s, hcp.KindRequest),
+		TraceID:   trace,
+		parent:    parent,
+		sampling:  sampling,
+		method:    f.Method(),
+		scheme:    scheme(f),
+		Path:      path,
+		Source:    s.Edge.source(f),
+	}
 }
 
 // scheme is how the caller connected, to this node or to a trusted proxy.
@@ -70,13 +82,11 @@ func (s *Server) timeout(r *Route) time.Duration {
 	case r.isReport():
 		return reportTimeouts * s.Limits.Command
 	case r.Waits:
-		return maxWait + s.Limits.Command
-	case sendsNotification(r.ID):
-		return send.Timeout + s.Limits.Command
+		return MaxWait + s.Limits.Command
 	case waitsForProvider(r.ID):
 		return s.Limits.ProviderCall + s.Limits.Command
 	}
-	return s.Limits.Command
+	return r.ExtraTime + s.Limits.Command
 }
 
 // waitsForProvider names the routes that call a hypervisor before they respond.
@@ -90,66 +100,66 @@ func waitsForProvider(routeID string) bool {
 	return false
 }
 
-func (s *Server) run(c *call) (a answer, err error) {
+func (s *Server) run(c *Call) (a Answer, err error) {
 	defer func() {
 		if p := recover(); p != nil {
-			s.Log.Error("request handler panicked", slog.Any("panic", p), slog.String("route", c.route.ID),
-				slog.String("request_id", string(c.requestID)), slog.String("stack", string(debug.Stack())))
+			s.Log.Error("request handler panicked", slog.Any("panic", p), slog.String("route", c.Route.ID),
+				slog.String("request_id", string(c.RequestID)), slog.String("stack", string(debug.Stack())))
 			err = hcp.Errorf(hcp.CodeInternal, "panic", "an unexpected internal error occurred").WithCause(fmt.Errorf("panic: %v", p))
 		}
 	}()
 	if err := s.admit(c); err != nil {
-		return answer{}, err
+		return Answer{}, err
 	}
-	if c.route.Mutates() && s.isDraining() {
-		return answer{}, refuseDraining()
+	if c.Route.Mutates() && s.IsDraining() {
+		return Answer{}, RefuseDraining()
 	}
 	if err := c.readQuery(); err != nil {
-		return answer{}, cmp.Or(c.limited, err)
+		return Answer{}, cmp.Or(c.Limited, err)
 	}
 	s.noteCall(c)
 	if err := c.readBody(); err != nil {
-		return answer{}, cmp.Or(c.limited, err)
+		return Answer{}, cmp.Or(c.Limited, err)
 	}
 	if err := c.refuseEmpty(); err != nil {
-		return answer{}, cmp.Or(c.limited, err)
+		return Answer{}, cmp.Or(c.Limited, err)
 	}
 	// Without a scope the call is about its token or key, and not about who it is of:
 	// what was answered to another one is no answer.
-	if c.route.Mutates() && c.route.Scope != "" {
+	if c.Route.Mutates() && c.Route.Scope != "" {
 		a, replayed, err := s.replay(c)
 		if err != nil || replayed {
 			return a, err
 		}
 		if err := s.refuseObserving(c); err != nil {
-			return answer{}, err
+			return Answer{}, err
 		}
 	}
 	defer c.releaseSlot()
 	if err := s.takeSlot(c); err != nil {
-		return answer{}, err
+		return Answer{}, err
 	}
 	// A request that waited in the socket may be older than a refusal of its key.
-	if c.route.Mutates() && c.route.Scope != "" && !c.route.Upload && hasHungUp(c.http.Context().Conn()) {
-		return answer{}, callerGone()
+	if c.Route.Mutates() && c.Route.Scope != "" && !c.Route.Upload && hasHungUp(c.HTTP.Context().Conn()) {
+		return Answer{}, callerGone()
 	}
 	a, err = s.dispatch(c)
-	if c.isDryRun {
+	if c.IsDryRun {
 		a = a.tried()
 	}
 	return a, s.withDependents(c, err)
 }
 
 // finish writes the audit row that the call owes, then the answer.
-func (s *Server) finish(c *call, a answer, err error) {
+func (s *Server) finish(c *Call, a Answer, err error) {
 	var e *hcp.Error
 	if err != nil {
-		e = s.withRestartHint(c, publicError(c, err))
-		a = answer{status: e.Code.Entry().Status}
+		e = s.withRestartHint(c, PublicError(c, err))
+		a = Answer{Status: e.Code.Entry().Status}
 	}
 	s.audit(c, a, e)
 	s.forgetCall(c)
-	if e != nil && e.Code == hcp.CodeNotFound && c.route.Scope == hcp.ScopeTenant {
+	if e != nil && e.Code == hcp.CodeNotFound && c.Route.Scope == hcp.ScopeTenant {
 		s.awaitBeat(c)
 	}
 	c.headers()
@@ -168,14 +178,14 @@ const beat = 5 * time.Millisecond
 
 // awaitBeat makes what is somebody else's take as long as what does not exist: the store
 // finds the one and not the other, and a patient caller could measure that.
-func (s *Server) awaitBeat(c *call) {
+func (s *Server) awaitBeat(c *Call) {
 	took := max(s.Clock.Now().Sub(c.started), 0)
-	s.pause(c.ctx, beat-took%beat)
+	s.Pause(c.Ctx, beat-took%beat)
 }
 
-// publicError is what of an error may be told: trouble of the context is that
+// PublicError is what of an error may be told: trouble of the context is that
 // HCP did not answer in time, trouble of the store that it is away.
-func publicError(c *call, err error) *hcp.Error {
+func PublicError(c *Call, err error) *hcp.Error {
 	if _, is := errors.AsType[*hcp.Error](err); !is && (errors.Is(err, context.DeadlineExceeded) || errors.Is(err, context.Canceled)) {
 		return hcp.Errorf(hcp.CodeUnavailable, "timeout", "the request timed out").WithCause(err)
 	}
@@ -189,9 +199,9 @@ func publicError(c *call, err error) *hcp.Error {
 	return e
 }
 
-func (s *Server) observe(c *call, a answer, e *hcp.Error) {
+func (s *Server) observe(c *Call, a Answer, e *hcp.Error) {
 	took := s.Clock.Mono() - c.arrived
-	status := a.status
+	status := a.Status
 	level := slog.LevelDebug
 	if e != nil {
 		level = slog.LevelInfo
@@ -199,15 +209,30 @@ func (s *Server) observe(c *call, a answer, e *hcp.Error) {
 			level = slog.LevelError
 		}
 	}
-	s.Metrics(Observation{ID: c.requestID, TraceID: c.traceID, ParentSpan: c.parent, Route: c.route.ID, Method: c.method, Status: status, Err: e,
-		Replayed: a.replayed, IsUnnoted: c.isUnnoted, Began: c.started, Duration: took,
-		Sampling: c.sampling, Scheme: c.scheme, Path: c.path, PathTemplate: c.route.Path, Source: c.source})
+	s.Metrics(Observation{
+		ID:           c.RequestID,
+		TraceID:      c.TraceID,
+		ParentSpan:   c.parent,
+		Route:        c.Route.ID,
+		Method:       c.method,
+		Status:       status,
+		Err:          e,
+		Replayed:     a.Replayed,
+		IsUnnoted:    c.isUnnoted,
+		Began:        c.started,
+		Duration:     took,
+		Sampling:     c.sampling,
+		Scheme:       c.scheme,
+		Path:         c.Path,
+		PathTemplate: c.Route.Path,
+		Source:       c.Source,
+	})
 	if !s.Log.Enabled(context.Background(), level) {
 		return
 	}
-	attrs := []slog.Attr{slog.String("route", c.route.ID), slog.String("method", c.method), slog.Int("status", status),
-		slog.Duration("took", took), slog.String("actor", c.identity.Subject), slog.String("source", c.source),
-		slog.String("request_id", string(c.requestID)), slog.String("trace_id", c.traceID)}
+	attrs := []slog.Attr{slog.String("route", c.Route.ID), slog.String("method", c.method), slog.Int("status", status),
+		slog.Duration("took", took), slog.String("actor", c.Identity.Subject), slog.String("source", c.Source),
+		slog.String("request_id", string(c.RequestID)), slog.String("trace_id", c.TraceID)}
 	if e != nil {
 		attrs = append(attrs, slog.String("code", string(e.Code)), slog.String("reason", e.Reason))
 		if e.Err != nil {
@@ -267,12 +292,12 @@ func (s *Server) fiberError(f *fiber.Ctx, err error) error {
 			e = hcp.Errorf(hcp.CodeInvalidRequest, "bad_http", "the request is not valid HTTP")
 		}
 	}
-	ctx, cancel := context.WithTimeout(s.calls, s.Limits.Command)
+	ctx, cancel := context.WithTimeout(s.Calls, s.Limits.Command)
 	defer cancel()
-	c.ctx = ctx
+	c.Ctx = ctx
 	c.headers()
 	c.writeProblem(e)
-	s.observe(c, answer{status: e.Code.Entry().Status}, e)
+	s.observe(c, Answer{Status: e.Code.Entry().Status}, e)
 	if isMalformed {
 		c.respondAndClose()
 	} else {
@@ -280,3 +305,22 @@ func (s *Server) fiberError(f *fiber.Ctx, err error) error {
 	}
 	return nil
 }
+
+// withRestartHint replaces the advice to retry when only a restart makes the store accept writes.
+func (s *Server) withRestartHint(c *Call, e *hcp.Error) *hcp.Error {
+	if e.Code != hcp.CodeUnavailable || !c.Route.Mutates() || persistence.NeedsRestart(s.Store) == nil {
+		return e
+	}
+	return hcp.Errorf(hcp.CodeUnavailable, "store_broken", "the database had a disk error and rejects writes until hcpd is restarted").
+		WithHint("ask the operator to restart hcpd, then retry with the same Idempotency-Key").WithCause(e)
+}
+
+const (
+	// MaxWait is the longest timeout that /wait accepts.
+	MaxWait = 60 * time.Second
+	// maxHold is the longest that /wait holds a request. Gateways commonly time out after 60 seconds.
+	maxHold = 55 * time.Second
+)
+
+// reportTimeouts is the timeout of a usage report, as a multiple of that of other requests.
+const reportTimeouts = 6

@@ -1,4 +1,4 @@
-package api
+package rest
 
 import (
 	"net/netip"
@@ -93,14 +93,14 @@ func hopAddress(s string) (netip.Addr, bool) {
 
 // crossOrigin tells a browser that a script of a permitted origin may read the
 // answer. No cookie is ever taken, so that there is nothing to forge with.
-func (c *call) crossOrigin() {
-	origins := c.s.Edge.Origins
+func (c *Call) crossOrigin() {
+	origins := c.Server.Edge.Origins
 	if len(origins) == 0 {
 		return
 	}
-	h := &c.http.Response().Header
+	h := &c.HTTP.Response().Header
 	h.Add(fiber.HeaderVary, fiber.HeaderOrigin)
-	if origin := c.http.Get(fiber.HeaderOrigin); slices.Contains(origins, origin) {
+	if origin := c.HTTP.Get(fiber.HeaderOrigin); slices.Contains(origins, origin) {
 		h.Set(fiber.HeaderAccessControlAllowOrigin, origin)
 		h.Set(fiber.HeaderAccessControlExposeHeaders, "ETag, Location, Request-Id, Trace-Id, Retry-After, RateLimit, RateLimit-Policy, Idempotent-Replayed, Accept-Patch")
 	}

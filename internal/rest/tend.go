@@ -1,4 +1,4 @@
-package api
+package rest
 
 import (
 	"context"
@@ -26,8 +26,8 @@ const (
 type books struct {
 	open     *openCalls
 	floods   *floods
-	sealing  *sealing
-	auditKey ed25519.PublicKey
+	Sealing  *sealing
+	AuditKey ed25519.PublicKey
 	tended   chan struct{} // closed when tend has ended
 }
 
@@ -36,8 +36,13 @@ func openBooks(ctx context.Context, s *Server) (b books, err error) {
 	if err != nil {
 		return b, err
 	}
-	return books{open: &openCalls{},
-		floods: &floods{most: s.Limits.Refusals}, sealing: &sealing{looked: s.Clock.Mono()}, auditKey: key.Public().(ed25519.PublicKey), tended: make(chan struct{})}, nil
+	return books{
+		open:     &openCalls{},
+		floods:   &floods{most: s.Limits.Refusals},
+		Sealing:  &sealing{looked: s.Clock.Mono()},
+		AuditKey: key.Public().(ed25519.PublicKey),
+		tended:   make(chan struct{}),
+	}, nil
 }
 
 // tend writes, behind the calls, what they must not wait for: markers of calls that
@@ -52,9 +57,13 @@ func (s *Server) tend() {
 		case <-ticks:
 			ended := s.open.over() // before the new markers: none of these is among them
 			s.write(persistence.Commit{Closed: ended, Opened: s.open.late(s.Clock.Now()), Audit: s.floods.over(s.Clock.Now())})
-			s.sealing.look(s)
-			s.views.sweep(s)
-		case <-s.calls.Done():
+			s.Sealing.look(s)
+			for _, area := range s.Areas {
+				if area.Tend != nil {
+					area.Tend()
+				}
+			}
+		case <-s.Calls.Done():
 			s.write(persistence.Commit{Closed: s.open.over(), Audit: s.floods.over(time.Time{})})
 			return
 		}
@@ -73,29 +82,36 @@ func (s *Server) write(c persistence.Commit) {
 
 // noteCall notes that the call may change something and is being served. forgetCall is
 // called when its row has been written.
-func (s *Server) noteCall(c *call) {
-	if !c.route.Mutates() || c.route.Action == "" || c.isDryRun {
+func (s *Server) noteCall(c *Call) {
+	if !c.Route.Mutates() || c.Route.Action == "" || c.IsDryRun {
 		return
 	}
-	until := c.now().Add(openMargin)
-	if end, has := clock.EndOf(c.ctx, s.Clock); has {
+	until := c.Now().Add(openMargin)
+	if end, has := clock.EndOf(c.Ctx, s.Clock); has {
 		until = end.Add(openMargin)
 	}
-	c.opened = &openCall{call: c.hcpCall(), org: c.project.Org, project: c.project.ID, id: id[hcp.AuditID](s, hcp.KindAudit), started: c.started, until: until}
+	c.opened = &openCall{
+		call:    c.HCPCall(),
+		org:     c.Project.Org,
+		project: c.Project.ID,
+		id:      NewID[hcp.AuditID](s, hcp.KindAudit),
+		started: c.started,
+		until:   until,
+	}
 	s.open.put(c.opened)
 }
 
-// markCall writes the marker of a call that is about to change something outside the
+// MarkCall writes the marker of a call that is about to change something outside the
 // store: no commit has both that and the row.
-func (s *Server) markCall(c *call) error {
+func (s *Server) MarkCall(c *Call) error {
 	marker, isNew := s.open.markNow(c.opened)
 	if !isNew {
 		return nil
 	}
-	return s.Store.Commit(c.ctx, persistence.Commit{Opened: []hcp.OpenCall{marker}})
+	return s.Store.Commit(c.Ctx, persistence.Commit{Opened: []hcp.OpenCall{marker}})
 }
 
-func (s *Server) forgetCall(c *call) {
+func (s *Server) forgetCall(c *Call) {
 	if c.opened != nil {
 		s.open.drop(c.opened)
 	}

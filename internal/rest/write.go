@@ -1,4 +1,4 @@
-package api
+package rest
 
 import (
 	"encoding/json"
@@ -16,51 +16,51 @@ import (
 // defaultRetryAfter is sent with retryable errors that say nothing better.
 const defaultRetryAfter = time.Second
 
-func (c *call) headers() {
-	h := &c.http.Response().Header
-	h.Set("Request-Id", string(c.requestID))
-	h.Set("Trace-Id", c.traceID)
+func (c *Call) headers() {
+	h := &c.HTTP.Response().Header
+	h.Set("Request-Id", string(c.RequestID))
+	h.Set("Trace-Id", c.TraceID)
 	h.Set("X-Content-Type-Options", "nosniff")
 	h.Set("X-Frame-Options", "DENY")
 	h.Set("Referrer-Policy", "no-referrer")
 	h.Set("Content-Security-Policy", "default-src 'none'; frame-ancestors 'none'")
 	h.Set("Cache-Control", "no-store")
 	h.Set("Cross-Origin-Resource-Policy", "same-origin")
-	if c.http.Context().IsTLS() {
+	if c.HTTP.Context().IsTLS() {
 		h.Set("Strict-Transport-Security", "max-age=31536000")
 	}
-	if c.route.patchable {
+	if c.Route.patchable {
 		h.Set(fiber.HeaderAcceptPatch, acceptPatch)
 	}
 	c.crossOrigin()
-	if c.s.isDraining() { // the next call goes to another node
+	if c.Server.IsDraining() { // the next call goes to another node
 		h.SetConnectionClose()
 	}
 }
 
-func (c *call) write(a answer) error {
-	h := c.http
-	body := a.raw
-	if body == nil && a.body != nil {
-		b, err := json.Marshal(a.body)
+func (c *Call) write(a Answer) error {
+	h := c.HTTP
+	body := a.Raw
+	if body == nil && a.Body != nil {
+		b, err := json.Marshal(a.Body)
 		if err != nil {
 			return err
 		}
 		body = b
 	}
-	if a.etag != "" {
-		h.Set(fiber.HeaderETag, a.etag)
+	if a.ETag != "" {
+		h.Set(fiber.HeaderETag, a.ETag)
 		h.Set(fiber.HeaderCacheControl, "private, no-cache") // kept, but asked for each time
 	}
 	if a.location != "" {
 		h.Set(fiber.HeaderLocation, c.link(a.location))
 	}
-	if a.replayed {
+	if a.Replayed {
 		h.Set("Idempotent-Replayed", "true")
 	}
-	h.Status(a.status)
-	if a.stream != nil {
-		return a.stream()
+	h.Status(a.Status)
+	if a.Stream != nil {
+		return a.Stream()
 	}
 	if body != nil {
 		h.Set(fiber.HeaderContentType, fiber.MIMEApplicationJSON)
@@ -69,12 +69,12 @@ func (c *call) write(a answer) error {
 	return nil
 }
 
-func (c *call) writeProblem(e *hcp.Error) {
+func (c *Call) writeProblem(e *hcp.Error) {
 	entry := e.Code.Entry()
 	p := v1.Problem{
 		Type: "urn:hcp:problem:" + strings.ToLower(string(e.Code)), Title: entry.Title, Status: entry.Status, Detail: e.Message,
-		Instance: c.link(c.path), Code: e.Code, Reason: e.Reason, Hint: e.Hint, Retryable: entry.Retryable, TraceID: c.traceID,
-		RequestID: c.requestID, Details: e.Details, Errors: e.Fields,
+		Instance: c.link(c.Path), Code: e.Code, Reason: e.Reason, Hint: e.Hint, Retryable: entry.Retryable, TraceID: c.TraceID,
+		RequestID: c.RequestID, Details: e.Details, Errors: e.Fields,
 	}
 	if p.Detail == "" {
 		p.Detail = entry.Title
@@ -90,7 +90,7 @@ func (c *call) writeProblem(e *hcp.Error) {
 		p.Details = nil
 		body, _ = json.Marshal(p)
 	}
-	h := c.http
+	h := c.HTTP
 	if entry.Retryable {
 		after := e.RetryAfter
 		if after <= 0 {

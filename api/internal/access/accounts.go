@@ -1,4 +1,4 @@
-package api
+package access
 
 import (
 	"encoding/json"
@@ -10,6 +10,7 @@ import (
 	"github.com/lotuscloud/hcp/api/auth"
 	v1 "github.com/lotuscloud/hcp/api/v1"
 	"github.com/lotuscloud/hcp/domain/hcp"
+	"github.com/lotuscloud/hcp/internal/rest"
 	"github.com/lotuscloud/hcp/persistence"
 )
 
@@ -26,57 +27,63 @@ func keyView(k hcp.AccessKey) v1.AccessKey {
 	return v1.AccessKey{ID: k.ID, CreatedAt: k.CreatedAt, ExpiresAt: when(k.ExpiresAt)}
 }
 
-func (s *Server) listAccounts(c *call) (answer, error) {
-	records, err := s.Store.ListRecords(c.ctx, persistence.RecordSubject, "")
+func listAccounts(s *rest.Server, c *rest.Call) (rest.Answer, error) {
+	records, err := s.Store.ListRecords(c.Ctx, persistence.RecordSubject, "")
 	if err != nil {
-		return answer{}, err
+		return rest.Answer{}, err
 	}
 	var accounts []hcp.Subject
 	for _, r := range records {
-		sub, err := decoded[hcp.Subject](r)
+		sub, err := rest.Decoded[hcp.Subject](r)
 		if err != nil {
-			return answer{}, err
+			return rest.Answer{}, err
 		}
 		if sub.Kind == hcp.SubjectServiceAccount {
 			accounts = append(accounts, sub)
 		}
 	}
-	return all(accounts, accountView)
+	return rest.All(accounts, accountView)
 }
 
-func (s *Server) createAccount(c *call) (answer, error) {
+func createAccount(s *rest.Server, c *rest.Call) (rest.Answer, error) {
 	var in v1.CreateServiceAccount
-	if err := c.decode(&in); err != nil {
-		return answer{}, err
+	if err := c.Decode(&in); err != nil {
+		return rest.Answer{}, err
 	}
 	if err := hcp.CheckHandle(in.Name); err != nil {
-		return answer{}, err
+		return rest.Answer{}, err
 	}
 	if in.Scope == "" {
 		in.Scope = hcp.ScopeTenant
 	}
-	sub := hcp.Subject{ID: s.IDs.New(hcp.KindSubject), Name: hcp.ServiceAccountPrefix + in.Name, Kind: hcp.SubjectServiceAccount, Scope: in.Scope, CreatedAt: c.now()}
-	rec, err := record(persistence.RecordSubject, sub.ID, sub.Name, "", 0, sub)
-	if err != nil {
-		return answer{}, err
+	sub := hcp.Subject{
+		ID:        s.IDs.New(hcp.KindSubject),
+		Name:      hcp.ServiceAccountPrefix + in.Name,
+		Kind:      hcp.SubjectServiceAccount,
+		Scope:     in.Scope,
+		CreatedAt: c.Now(),
 	}
-	defer s.access.Forget()
-	return s.commit(c, change{records: []persistence.RecordChange{rec}, event: hcp.EventResourceCreated, subject: "subject/" + sub.ID,
-		status: http.StatusCreated, body: accountView(sub)})
+	rec, err := rest.Record(persistence.RecordSubject, sub.ID, sub.Name, "", 0, sub)
+	if err != nil {
+		return rest.Answer{}, err
+	}
+	defer s.Access.Forget()
+	return s.Commit(c, rest.Change{Records: []persistence.RecordChange{rec}, Event: hcp.EventResourceCreated, Subject: "subject/" + sub.ID,
+		Status: http.StatusCreated, Body: accountView(sub)})
 }
 
 // account finds a service account by name, subject or id.
-func (s *Server) account(c *call) (hcp.Subject, persistence.Record, error) {
-	ref := c.params["account"]
+func account(s *rest.Server, c *rest.Call) (hcp.Subject, persistence.Record, error) {
+	ref := c.Params["account"]
 	if !hcp.IsID(hcp.KindSubject, ref) {
 		ref = hcp.ServiceAccountPrefix + strings.TrimPrefix(ref, hcp.ServiceAccountPrefix)
 	}
-	rec, err := s.Store.GetRecord(c.ctx, persistence.RecordSubject, ref)
+	rec, err := s.Store.GetRecord(c.Ctx, persistence.RecordSubject, ref)
 	if err != nil && !hcp.IsCode(err, hcp.CodeNotFound) {
 		return hcp.Subject{}, rec, err
 	}
 	if err == nil {
-		sub, err := decoded[hcp.Subject](rec)
+		sub, err := rest.Decoded[hcp.Subject](rec)
 		if err != nil || sub.Kind == hcp.SubjectServiceAccount {
 			return sub, rec, err
 		}
@@ -84,33 +91,37 @@ func (s *Server) account(c *call) (hcp.Subject, persistence.Record, error) {
 	return hcp.Subject{}, rec, hcp.NotFound("service account")
 }
 
-func (s *Server) deleteAccount(c *call) (answer, error) {
-	sub, rec, err := s.account(c)
+func deleteAccount(s *rest.Server, c *rest.Call) (rest.Answer, error) {
+	sub, rec, err := account(s, c)
 	if err != nil {
-		return answer{}, err
+		return rest.Answer{}, err
 	}
-	drops, err := s.dropBindings(c, sub.Name)
+	drops, err := dropBindings(s, c, sub.Name)
 	if err != nil {
-		return answer{}, err
+		return rest.Answer{}, err
 	}
-	left, err := s.leaveGroups(c, sub.Name)
+	left, err := leaveGroups(s, c, sub.Name)
 	if err != nil {
-		return answer{}, err
+		return rest.Answer{}, err
 	}
-	defer s.access.Forget()
-	return s.commit(c, change{records: slices.Concat(drops, left, []persistence.RecordChange{{Record: rec, Delete: true}}), event: hcp.EventResourceDeleted,
-		subject: "subject/" + sub.ID, status: http.StatusNoContent})
+	defer s.Access.Forget()
+	return s.Commit(c, rest.Change{
+		Records: slices.Concat(drops, left, []persistence.RecordChange{{Record: rec, Delete: true}}),
+		Event:   hcp.EventResourceDeleted,
+		Subject: "subject/" + sub.ID,
+		Status:  http.StatusNoContent,
+	})
 }
 
 // leaveGroups takes the subject out of every group: see dropBindings.
-func (s *Server) leaveGroups(c *call, name string) ([]persistence.RecordChange, error) {
-	records, err := s.Store.ListRecords(c.ctx, persistence.RecordGroup, "")
+func leaveGroups(s *rest.Server, c *rest.Call, name string) ([]persistence.RecordChange, error) {
+	records, err := s.Store.ListRecords(c.Ctx, persistence.RecordGroup, "")
 	if err != nil {
 		return nil, err
 	}
 	var out []persistence.RecordChange
 	for _, r := range records {
-		g, err := decoded[hcp.Group](r)
+		g, err := rest.Decoded[hcp.Group](r)
 		if err != nil {
 			return nil, err
 		}
@@ -118,7 +129,7 @@ func (s *Server) leaveGroups(c *call, name string) ([]persistence.RecordChange, 
 			continue
 		}
 		g.Members = slices.DeleteFunc(g.Members, func(m string) bool { return m == name })
-		ch, err := record(r.Kind, r.ID, r.Name, r.Parent, r.Version, g)
+		ch, err := rest.Record(r.Kind, r.ID, r.Name, r.Parent, r.Version, g)
 		if err != nil {
 			return nil, err
 		}
@@ -132,30 +143,31 @@ const maxKeys = 20
 
 // createKey shows the secret once. A key speaks for the account: whoever makes one
 // must be able to give what the account has, and it ends when they no longer are.
-func (s *Server) createKey(c *call) (answer, error) {
+func createKey(s *rest.Server, c *rest.Call) (rest.Answer, error) {
 	var in v1.CreateKey
-	if err := c.decode(&in); err != nil {
-		return answer{}, err
+	if err := c.Decode(&in); err != nil {
+		return rest.Answer{}, err
 	}
-	account, _, err := s.account(c)
+	account, _, err := account(s, c)
 	if err != nil {
-		return answer{}, err
+		return rest.Answer{}, err
 	}
-	ends, err := s.maySpeakFor(c, account.Name, account.Scope)
+	ends, err := s.MaySpeakFor(c, account.Name, account.Scope)
 	if err != nil {
-		return answer{}, err
+		return rest.Answer{}, err
 	}
-	return s.changeSubject(c, account.Name, func(sub *hcp.Subject) (change, error) {
+	return changeSubject(s, c, account.Name, func(sub *hcp.Subject) (rest.Change, error) {
 		if sub.ID != account.ID {
-			return change{}, hcp.NotFound("service account")
+			return rest.Change{}, hcp.NotFound("service account")
 		}
-		sub.Keys = slices.DeleteFunc(sub.Keys, func(k hcp.AccessKey) bool { return k.IsOver(c.now()) })
+		sub.Keys = slices.DeleteFunc(sub.Keys, func(k hcp.AccessKey) bool { return k.IsOver(c.Now()) })
 		if len(sub.Keys) >= maxKeys {
-			return change{}, hcp.Errorf(hcp.CodeConflict, "too_many_keys", "a service account can have at most %d access keys", maxKeys).WithHint("delete an unused key")
+			return rest.Change{}, hcp.Errorf(hcp.CodeConflict, "too_many_keys", "a service account can have at most %d access keys",
+				maxKeys).WithHint("delete an unused key")
 		}
-		key := hcp.AccessKey{ID: s.IDs.New(hcp.KindKey), CreatedAt: c.now()}
+		key := hcp.AccessKey{ID: s.IDs.New(hcp.KindKey), CreatedAt: c.Now()}
 		if in.Days > 0 {
-			key.ExpiresAt = c.now().Add(time.Duration(in.Days) * 24 * time.Hour)
+			key.ExpiresAt = c.Now().Add(time.Duration(in.Days) * 24 * time.Hour)
 		}
 		key.ExpiresAt = auth.Sooner(key.ExpiresAt, ends)
 		var secret string
@@ -163,100 +175,92 @@ func (s *Server) createKey(c *call) (answer, error) {
 		sub.Keys = append(sub.Keys, key)
 		shown := keyView(key)
 		shown.AccessKey = secret
-		return change{event: hcp.EventResourceCreated, subject: "access-key/" + key.ID, status: http.StatusCreated, body: keyView(key), shown: shown}, nil
+		return rest.Change{
+			Event:   hcp.EventResourceCreated,
+			Subject: "access-key/" + key.ID,
+			Status:  http.StatusCreated,
+			Body:    keyView(key),
+			Shown:   shown,
+		}, nil
 	})
 }
 
-// maySpeakFor refuses a caller who would get more than they may give through the
-// subject's own roles of the scope or those of its groups; until is as in mayGive.
-func (s *Server) maySpeakFor(c *call, name string, scope hcp.Scope) (until time.Time, err error) {
-	if until, err = s.mayGiveAll(c, name, scope); err != nil {
-		return until, err
-	}
-	records, err := s.Store.ListRecords(c.ctx, persistence.RecordGroup, "")
+func deleteKey(s *rest.Server, c *rest.Call) (rest.Answer, error) {
+	account, _, err := account(s, c)
 	if err != nil {
-		return until, err
+		return rest.Answer{}, err
 	}
-	for _, r := range records {
-		g, err := decoded[hcp.Group](r)
-		if err != nil {
-			return until, err
-		}
-		if !slices.Contains(g.Members, name) {
-			continue
-		}
-		ends, err := s.mayGiveAll(c, hcp.GroupPrefix+g.Name, scope)
-		if err != nil {
-			return until, err
-		}
-		until = auth.Sooner(until, ends)
-	}
-	return until, nil
-}
-
-func (s *Server) deleteKey(c *call) (answer, error) {
-	account, _, err := s.account(c)
-	if err != nil {
-		return answer{}, err
-	}
-	return s.changeSubject(c, account.Name, func(sub *hcp.Subject) (change, error) {
+	return changeSubject(s, c, account.Name, func(sub *hcp.Subject) (rest.Change, error) {
 		before := len(sub.Keys)
-		sub.Keys = slices.DeleteFunc(sub.Keys, func(k hcp.AccessKey) bool { return k.ID == c.params["key"] })
+		sub.Keys = slices.DeleteFunc(sub.Keys, func(k hcp.AccessKey) bool { return k.ID == c.Params["key"] })
 		if sub.ID != account.ID || len(sub.Keys) == before {
-			return change{}, hcp.NotFound("access key")
+			return rest.Change{}, hcp.NotFound("access key")
 		}
-		return change{event: hcp.EventResourceDeleted, subject: "access-key/" + c.params["key"], status: http.StatusNoContent}, nil
+		return rest.Change{Event: hcp.EventResourceDeleted, Subject: "access-key/" + c.Params["key"], Status: http.StatusNoContent}, nil
 	})
 }
 
 // issueToken exchanges an access key. Neither key nor token is kept anywhere.
-func (s *Server) issueToken(c *call) (answer, error) {
+func issueToken(s *rest.Server, c *rest.Call) (rest.Answer, error) {
 	var in v1.ExchangeKey
-	if err := c.decode(&in); err != nil {
-		return answer{}, err
+	if err := c.Decode(&in); err != nil {
+		return rest.Answer{}, err
 	}
-	if c.limited != nil { // whoever guesses from there must not shut out who has a key
-		if isGood, err := s.access.IsKey(c.ctx, in.AccessKey); err != nil || !isGood {
-			return answer{}, c.limited
+	if c.Limited != nil { // whoever guesses from there must not shut out who has a key
+		if isGood, err := s.Access.IsKey(c.Ctx, in.AccessKey); err != nil || !isGood {
+			return rest.Answer{}, c.Limited
 		}
 	}
 	bad := hcp.Errorf(hcp.CodeUnauthorized, "bad_access_key", "the access key is not valid")
 	id, isKey := auth.KeyOwner(in.AccessKey)
 	if !isKey {
-		return answer{}, bad
+		return rest.Answer{}, bad
 	}
-	rec, err := s.Store.GetRecord(c.ctx, persistence.RecordSubject, id)
+	rec, err := s.Store.GetRecord(c.Ctx, persistence.RecordSubject, id)
 	if hcp.IsCode(err, hcp.CodeNotFound) {
-		return answer{}, bad
+		return rest.Answer{}, bad
 	}
 	if err != nil {
-		return answer{}, err
+		return rest.Answer{}, err
 	}
-	sub, err := decoded[hcp.Subject](rec)
+	sub, err := rest.Decoded[hcp.Subject](rec)
 	if err != nil {
-		return answer{}, err
+		return rest.Answer{}, err
 	}
-	key, good := auth.CheckKey(sub, in.AccessKey, c.now())
+	key, good := auth.CheckKey(sub, in.AccessKey, c.Now())
 	if !good {
-		c.claimed = sub.Name
-		return answer{}, bad
+		c.Claimed = sub.Name
+		return rest.Answer{}, bad
 	}
-	c.identity = auth.Identity{Subject: sub.Name, Scope: sub.Scope, Key: key.ID, Method: "access_key"}
-	if err := s.limiter.takePrincipal(c); err != nil {
-		return answer{}, err
+	c.Identity = auth.Identity{Subject: sub.Name, Scope: sub.Scope, Key: key.ID, Method: "access_key"}
+	if err := s.Limiter.TakePrincipal(c); err != nil {
+		return rest.Answer{}, err
 	}
 	ttl := auth.KeyTokenTTL
 	if !key.ExpiresAt.IsZero() {
-		ttl = min(ttl, key.ExpiresAt.Sub(c.now()))
+		ttl = min(ttl, key.ExpiresAt.Sub(c.Now()))
 	}
 	token, err := s.Issuer.IssueFor(key.ID, sub.Name, sub.Scope, ttl)
 	if err != nil {
-		return answer{}, err
+		return rest.Answer{}, err
 	}
-	issued := change{subject: "access-key/" + key.ID, status: http.StatusCreated, body: json.RawMessage(`{}`),
-		shown: v1.Token{Token: token, ExpiresAt: c.now().Add(ttl).UTC()}}
-	if c.isOAuth {
-		issued.status, issued.shown = http.StatusOK, newOAuthToken(token, ttl)
+	issued := rest.Change{Subject: "access-key/" + key.ID, Status: http.StatusCreated, Body: json.RawMessage(`{}`),
+		Shown: v1.Token{Token: token, ExpiresAt: c.Now().Add(ttl).UTC()}}
+	if c.IsOAuth {
+		issued.Status, issued.Shown = http.StatusOK, rest.NewOAuthToken(token, ttl)
 	}
-	return s.commit(c, issued)
+	return s.Commit(c, issued)
+}
+
+func getAccount(s *rest.Server, c *rest.Call) (rest.Answer, error) {
+	account, _, err := account(s, c)
+	return rest.OKOr(accountView(account), err)
+}
+
+func getAccessKey(s *rest.Server, c *rest.Call) (rest.Answer, error) {
+	account, _, err := account(s, c)
+	if err != nil {
+		return rest.Answer{}, err
+	}
+	return rest.First(accountView(account).Keys, "access key", func(k v1.AccessKey) bool { return k.ID == c.Params["key"] })
 }

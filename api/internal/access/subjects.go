@@ -1,4 +1,4 @@
-package api
+package access
 
 import (
 	"net/http"
@@ -9,6 +9,7 @@ import (
 	"github.com/lotuscloud/hcp/api/auth"
 	v1 "github.com/lotuscloud/hcp/api/v1"
 	"github.com/lotuscloud/hcp/domain/hcp"
+	"github.com/lotuscloud/hcp/internal/rest"
 	"github.com/lotuscloud/hcp/persistence"
 )
 
@@ -24,60 +25,60 @@ func when(t time.Time) *time.Time {
 }
 
 // subject reads what is kept of somebody; of whom nothing is, a new record begins.
-func (s *Server) subject(c *call, name string) (hcp.Subject, int64, error) {
-	rec, err := s.Store.GetRecord(c.ctx, persistence.RecordSubject, name)
+func subject(s *rest.Server, c *rest.Call, name string) (hcp.Subject, int64, error) {
+	rec, err := s.Store.GetRecord(c.Ctx, persistence.RecordSubject, name)
 	if hcp.IsCode(err, hcp.CodeNotFound) {
 		// A service account is made as one, and a group has no access of its own.
 		if strings.HasPrefix(name, hcp.ServiceAccountPrefix) || strings.HasPrefix(name, hcp.GroupPrefix) {
 			return hcp.Subject{}, 0, hcp.NotFound("subject")
 		}
-		return hcp.Subject{ID: s.IDs.New(hcp.KindSubject), Name: name, Kind: hcp.SubjectUser, CreatedAt: c.now()}, 0, nil
+		return hcp.Subject{ID: s.IDs.New(hcp.KindSubject), Name: name, Kind: hcp.SubjectUser, CreatedAt: c.Now()}, 0, nil
 	}
 	if err != nil {
 		return hcp.Subject{}, 0, err
 	}
-	sub, err := decoded[hcp.Subject](rec)
+	sub, err := rest.Decoded[hcp.Subject](rec)
 	return sub, rec.Version, err
 }
 
 // changeSubject reads, changes and commits, again when somebody else was faster: a
 // revocation is no matter of luck.
-func (s *Server) changeSubject(c *call, name string, alter func(*hcp.Subject) (change, error)) (answer, error) {
-	defer s.access.Forget()
+func changeSubject(s *rest.Server, c *rest.Call, name string, alter func(*hcp.Subject) (rest.Change, error)) (rest.Answer, error) {
+	defer s.Access.Forget()
 	for try := 1; ; try++ {
-		sub, version, err := s.subject(c, name)
+		sub, version, err := subject(s, c, name)
 		if err != nil {
-			return answer{}, err
+			return rest.Answer{}, err
 		}
 		ch, err := alter(&sub)
 		if err != nil {
-			return answer{}, err
+			return rest.Answer{}, err
 		}
-		rec, err := record(persistence.RecordSubject, sub.ID, sub.Name, "", version, sub)
+		rec, err := rest.Record(persistence.RecordSubject, sub.ID, sub.Name, "", version, sub)
 		if err != nil {
-			return answer{}, err
+			return rest.Answer{}, err
 		}
-		ch.records = append(ch.records, rec)
-		if ch.subject == "" {
-			ch.subject = "subject/" + sub.ID
+		ch.Records = append(ch.Records, rec)
+		if ch.Subject == "" {
+			ch.Subject = "subject/" + sub.ID
 		}
-		a, err := s.commit(c, ch)
-		lost := err == errChanged || version == 0 && hcp.IsCode(err, hcp.CodeConflict)
+		a, err := s.Commit(c, ch)
+		lost := err == rest.ErrChanged || version == 0 && hcp.IsCode(err, hcp.CodeConflict)
 		if !lost || try == 5 {
 			return a, err
 		}
 	}
 }
 
-func (s *Server) listUsers(c *call) (answer, error) {
-	filter := c.filter()
-	page, err := c.page(filter)
+func listUsers(s *rest.Server, c *rest.Call) (rest.Answer, error) {
+	filter := c.Filter()
+	page, err := c.Page(filter)
 	if err != nil {
-		return answer{}, err
+		return rest.Answer{}, err
 	}
-	records, err := s.Store.ListRecords(c.ctx, persistence.RecordSubject, "")
+	records, err := s.Store.ListRecords(c.Ctx, persistence.RecordSubject, "")
 	if err != nil {
-		return answer{}, err
+		return rest.Answer{}, err
 	}
 	// Pages go by this order; a database's collation may have another.
 	slices.SortFunc(records, func(a, b persistence.Record) int { return strings.Compare(a.ID, b.ID) })
@@ -86,107 +87,119 @@ func (s *Server) listUsers(c *call) (answer, error) {
 	}
 	subjects := make([]hcp.Subject, min(len(records), page.Limit))
 	for i := range subjects {
-		if subjects[i], err = decoded[hcp.Subject](records[i]); err != nil {
-			return answer{}, err
+		if subjects[i], err = rest.Decoded[hcp.Subject](records[i]); err != nil {
+			return rest.Answer{}, err
 		}
 	}
-	return paged(c, filter, subjects, page.Limit, func(s hcp.Subject) persistence.Position { return persistence.Position{ID: s.ID} }, userView)
+	return rest.Paged(c, filter, subjects, page.Limit, func(s hcp.Subject) persistence.Position { return persistence.Position{ID: s.ID} },
+		userView)
 }
 
 // updateUser takes effect here at once, and on every node within auth.AccessTTL.
-func (s *Server) updateUser(c *call) (answer, error) {
+func updateUser(s *rest.Server, c *rest.Call) (rest.Answer, error) {
 	var in v1.UpdateUser
-	if err := c.decode(&in); err != nil {
-		return answer{}, err
+	if err := c.Decode(&in); err != nil {
+		return rest.Answer{}, err
 	}
 	name := in.Subject
 	if err := hcp.CheckSubject(name); err != nil {
-		return answer{}, err
+		return rest.Answer{}, err
 	}
-	if err := c.because(&in.Reason); err != nil {
-		return answer{}, err
+	if err := c.Because(&in.Reason); err != nil {
+		return rest.Answer{}, err
 	}
-	if in.Disabled != nil && *in.Disabled && name == c.identity.Subject {
-		return answer{}, hcp.Errorf(hcp.CodeConflict, "own_access", "you cannot disable your own account").WithHint("log out, or ask another operator")
+	if in.Disabled != nil && *in.Disabled && name == c.Identity.Subject {
+		return rest.Answer{}, hcp.Errorf(hcp.CodeConflict, "own_access",
+			"you cannot disable your own account").WithHint("log out, or ask another operator")
 	}
-	return s.changeSubject(c, name, func(sub *hcp.Subject) (change, error) {
+	return changeSubject(s, c, name, func(sub *hcp.Subject) (rest.Change, error) {
 		if in.Disabled != nil {
 			sub.Disabled = *in.Disabled
 		}
 		if in.SignOut {
-			sub.TokensFrom = c.now()
+			sub.TokensFrom = c.Now()
 		}
 		sub.Reason = in.Reason
-		return change{event: hcp.EventResourceUpdated, status: http.StatusOK, body: userView(*sub)}, nil
+		return rest.Change{Event: hcp.EventResourceUpdated, Status: http.StatusOK, Body: userView(*sub)}, nil
 	})
 }
 
 // maxRevoked bounds a subject's list of single tokens.
 const maxRevoked = 500
 
-func (s *Server) signOut(c *call) (answer, error) {
-	return s.changeSubject(c, c.identity.Subject, func(sub *hcp.Subject) (change, error) {
-		now := c.now()
+func signOut(s *rest.Server, c *rest.Call) (rest.Answer, error) {
+	return changeSubject(s, c, c.Identity.Subject, func(sub *hcp.Subject) (rest.Change, error) {
+		now := c.Now()
 		sub.Revoked = slices.DeleteFunc(sub.Revoked, func(r hcp.RevokedToken) bool { return now.After(r.Until) })
-		sub.Revoked = append(sub.Revoked, hcp.RevokedToken{Sum: c.identity.Sum, Until: c.identity.ExpiresAt.Add(auth.MaxLeeway)})
+		sub.Revoked = append(sub.Revoked, hcp.RevokedToken{Sum: c.Identity.Sum, Until: c.Identity.ExpiresAt.Add(auth.MaxLeeway)})
 		if len(sub.Revoked) > maxRevoked { // whoever signs out that often is signed out wholly
 			sub.Revoked, sub.TokensFrom = nil, now
 		}
-		return change{status: http.StatusNoContent}, nil
+		return rest.Change{Status: http.StatusNoContent}, nil
 	})
 }
 
 // defaultEmergency is how long a broken glass counts.
 const defaultEmergency = time.Hour
 
-func (s *Server) breakGlass(c *call) (answer, error) {
+func breakGlass(s *rest.Server, c *rest.Call) (rest.Answer, error) {
 	var in v1.OpenGlass
-	if err := c.decode(&in); err != nil {
-		return answer{}, err
+	if err := c.Decode(&in); err != nil {
+		return rest.Answer{}, err
 	}
-	if err := c.because(&in.Reason); err != nil {
-		return answer{}, err
+	if err := c.Because(&in.Reason); err != nil {
+		return rest.Answer{}, err
 	}
 	lasts := defaultEmergency
 	if in.Minutes > 0 {
 		lasts = time.Duration(in.Minutes) * time.Minute
 	}
-	return s.changeSubject(c, c.identity.Subject, func(sub *hcp.Subject) (change, error) {
-		now := c.now()
+	return changeSubject(s, c, c.Identity.Subject, func(sub *hcp.Subject) (rest.Change, error) {
+		now := c.Now()
 		sub.Glass = &hcp.BreakGlass{Reason: in.Reason, Since: now, Until: now.Add(lasts)}
-		return change{event: hcp.EventSecurityAlert, data: hcp.EventData{Name: sub.Name, Reason: in.Reason}, status: http.StatusCreated, body: *sub.Glass}, nil
+		return rest.Change{
+			Event:  hcp.EventSecurityAlert,
+			Data:   hcp.EventData{Name: sub.Name, Reason: in.Reason},
+			Status: http.StatusCreated,
+			Body:   *sub.Glass,
+		}, nil
 	})
 }
 
-func (s *Server) closeGlass(c *call) (answer, error) {
-	return s.changeSubject(c, c.identity.Subject, func(sub *hcp.Subject) (change, error) {
-		if sub.Glass == nil || !c.now().Before(sub.Glass.Until) {
-			return change{}, hcp.Errorf(hcp.CodeConflict, "no_emergency", "you have no active break-glass access")
+func closeGlass(s *rest.Server, c *rest.Call) (rest.Answer, error) {
+	return changeSubject(s, c, c.Identity.Subject, func(sub *hcp.Subject) (rest.Change, error) {
+		if sub.Glass == nil || !c.Now().Before(sub.Glass.Until) {
+			return rest.Change{}, hcp.Errorf(hcp.CodeConflict, "no_emergency", "you have no active break-glass access")
 		}
 		sub.Glass = nil
-		return change{event: hcp.EventResourceUpdated, data: hcp.EventData{Name: sub.Name}, status: http.StatusNoContent}, nil
+		return rest.Change{Event: hcp.EventResourceUpdated, Data: hcp.EventData{Name: sub.Name}, Status: http.StatusNoContent}, nil
 	})
 }
 
-func (s *Server) testPermissions(c *call) (answer, error) {
-	asked := c.query["action"]
+func testPermissions(s *rest.Server, c *rest.Call) (rest.Answer, error) {
+	asked := c.Query["action"]
 	if len(asked) == 0 {
-		asked = words(s.access.Roles.Actions(c.route.Scope))
+		asked = rest.Words(s.Access.Roles.Actions(c.Route.Scope))
 	}
 	out := v1.Permissions{Allowed: []string{}, Denied: []string{}}
 	for _, a := range asked {
-		if c.grants.Allow(auth.Action(a)) {
+		if c.Grants.Allow(auth.Action(a)) {
 			out.Allowed = append(out.Allowed, a)
 		} else {
 			out.Denied = append(out.Denied, a)
 		}
 	}
-	return ok(out)
+	return rest.OK(out)
 }
 
-func (s *Server) listProviders(*call) (answer, error) {
-	return all(s.Providers.List(), func(p auth.Provider) v1.IdentityProvider {
+func listProviders(s *rest.Server, _ *rest.Call) (rest.Answer, error) {
+	return rest.All(s.Providers.List(), func(p auth.Provider) v1.IdentityProvider {
 		return v1.IdentityProvider{Name: p.Name, URL: p.URL, ClientID: p.ClientID, OpsClientID: p.OpsClientID, Scopes: p.Scopes,
 			ClientSecret: p.PublishedClientSecret, OpsClientSecret: p.PublishedOpsClientSecret}
 	})
+}
+
+func getUser(s *rest.Server, c *rest.Call) (rest.Answer, error) {
+	user, err := rest.RecordNamed[hcp.Subject](c, persistence.RecordSubject, c.Params["user"], "user")
+	return rest.OKOr(userView(user), err)
 }

@@ -1,4 +1,4 @@
-package api
+package bulk
 
 import (
 	"fmt"
@@ -13,51 +13,78 @@ import (
 	"github.com/lotuscloud/hcp/internal/engine/bulk"
 	"github.com/lotuscloud/hcp/internal/engine/catalog"
 	"github.com/lotuscloud/hcp/internal/engine/resource"
+	"github.com/lotuscloud/hcp/internal/rest"
 	"github.com/lotuscloud/hcp/persistence"
 )
 
-const bulkPath = tenantPath + "/bulk"
+const bulkPath = rest.TenantPath + "/bulk"
 
-func bulkRoutes() []Route {
+func bulkRoutes() []rest.Route {
 	one := bulkPath + "/{bulk}"
-	ask := func(verb string, action auth.Action, summary string, body any, h func(*Server, *call) (answer, error)) Route {
-		return Route{ID: "bulk." + verb, Method: "POST", Path: bulkPath + "/" + verb, Action: action, Scope: hcp.ScopeTenant, Audit: AuditOwn, CLI: "vm " + verb,
-			Summary: summary, KeyRequired: true, Status: http.StatusAccepted, Body: body, Answer: v1.Bulk{}, handle: h}
+	ask := func(verb string, action auth.Action, summary string, body any, h rest.Handler) rest.Route {
+		return rest.Route{
+			ID:          "bulk." + verb,
+			Method:      "POST",
+			Path:        bulkPath + "/" + verb,
+			Action:      action,
+			Scope:       hcp.ScopeTenant,
+			Audit:       rest.AuditOwn,
+			CLI:         "vm " + verb,
+			Summary:     summary,
+			KeyRequired: true,
+			Status:      http.StatusAccepted,
+			Body:        body,
+			Answer:      v1.Bulk{},
+			Handle:      h,
+		}
 	}
-	look := func(id, method, path string, action auth.Action, cli, summary string, h func(*Server, *call) (answer, error)) Route {
-		return Route{ID: id, Method: method, Path: path, Action: action, Scope: hcp.ScopeTenant, CLI: cli, Summary: summary, Answer: v1.Bulk{}, handle: h}
+	look := func(id, method, path string, action auth.Action, cli, summary string, h rest.Handler) rest.Route {
+		return rest.Route{
+			ID:      id,
+			Method:  method,
+			Path:    path,
+			Action:  action,
+			Scope:   hcp.ScopeTenant,
+			CLI:     cli,
+			Summary: summary,
+			Answer:  v1.Bulk{},
+			Handle:  h,
+		}
 	}
-	wait := look("bulk.wait", "GET", one+"/wait", auth.JobGet, "bulk wait", "Wait for all jobs of a bulk operation to finish", (*Server).waitBulk)
-	wait.Waits, wait.Query = true, []Param{{Name: "timeout", Type: "string", Doc: "How long to wait, from 0s to 60s. Defaults to 30s"}}
-	cancel := look("bulk.cancel", "POST", one+"/cancel", auth.JobCancel, "bulk cancel", "Cancel all cancellable jobs of a bulk operation", (*Server).cancelBulk)
-	cancel.Audit, cancel.Status = AuditOwn, http.StatusAccepted
-	explain := look("bulk.explain", "GET", one+"/explain", auth.JobGet, "bulk explain", "Explain which VM a bulk operation is waiting for, or why one failed", (*Server).explainBulk)
+	wait := look("bulk.wait", "GET", one+"/wait", auth.JobGet, "bulk wait", "Wait for all jobs of a bulk operation to finish", waitBulk)
+	wait.Waits, wait.Query = true, []rest.Param{{Name: "timeout", Type: "string", Doc: "How long to wait, from 0s to 60s. Defaults to 30s"}}
+	cancel := look("bulk.cancel", "POST", one+"/cancel", auth.JobCancel, "bulk cancel", "Cancel all cancellable jobs of a bulk operation",
+		cancelBulk)
+	cancel.Audit, cancel.Status = rest.AuditOwn, http.StatusAccepted
+	explain := look("bulk.explain", "GET", one+"/explain", auth.JobGet, "bulk explain",
+		"Explain which VM a bulk operation is waiting for, or why one failed", explainBulk)
 	explain.Answer = hcp.Explanation{}
-	return []Route{
-		ask("create", auth.VMCreate, "Create multiple VMs", v1.CreateVMs{}, (*Server).createVMs),
+	return []rest.Route{
+		ask("create", auth.VMCreate, "Create multiple VMs", v1.CreateVMs{}, createVMs),
 		ask("start", auth.VMStart, "Start multiple VMs", v1.PickVMs{}, bulkVerb("start")),
-		ask("stop", auth.VMStop, "Stop multiple VMs", v1.StopVMs{}, (*Server).stopVMs),
+		ask("stop", auth.VMStop, "Stop multiple VMs", v1.StopVMs{}, stopVMs),
 		ask("reboot", auth.VMReboot, "Reboot multiple VMs", v1.PickVMs{}, bulkVerb("reboot")),
-		ask("delete", auth.VMDelete, "Delete multiple VMs", v1.DeleteVMs{}, (*Server).deleteVMs),
-		look("bulk.get", "GET", one, auth.JobGet, "bulk get", "Show a bulk operation and the result for each VM", (*Server).getBulk),
+		ask("delete", auth.VMDelete, "Delete multiple VMs", v1.DeleteVMs{}, deleteVMs),
+		look("bulk.get", "GET", one, auth.JobGet, "bulk get", "Show a bulk operation and the result for each VM", getBulk),
 		wait, explain, cancel,
 	}
 }
 
 // createVMs makes VMs that differ in their names alone.
-func (s *Server) createVMs(c *call) (answer, error) {
+func createVMs(s *rest.Server, c *rest.Call) (rest.Answer, error) {
 	var in v1.CreateVMs
-	if err := c.decode(&in); err != nil {
-		return answer{}, err
+	if err := c.Decode(&in); err != nil {
+		return rest.Answer{}, err
 	}
 	if in.Count > 1 && slices.ContainsFunc(slices.Collect(maps.Values(in.VM.Addresses)), func(ip string) bool { return ip != hcp.AutoAddress }) {
-		return answer{}, badField("/vm/addresses", "repeated", "a static IP address can be assigned to only one VM; create the VMs individually, use auto, or omit the address")
+		return rest.Answer{}, rest.BadField("/vm/addresses", "repeated",
+			"a static IP address can be assigned to only one VM; create the VMs individually, use auto, or omit the address")
 	}
 	items := make([]hcp.BulkItem, in.Count)
 	for i := range items {
 		items[i].Name = fmt.Sprintf("%s-%d", in.VM.Name, i+1)
 	}
-	return s.runBulk(c, resource.Create, items, func(item hcp.BulkItem) any {
+	return runBulk(s, c, resource.Create, items, func(item hcp.BulkItem) any {
 		vm := in.VM
 		vm.Name = item.Name
 		return vm
@@ -65,43 +92,43 @@ func (s *Server) createVMs(c *call) (answer, error) {
 }
 
 // bulkVerb is the handler of a verb without options.
-func bulkVerb(verb string) func(*Server, *call) (answer, error) {
-	return func(s *Server, c *call) (answer, error) {
+func bulkVerb(verb string) rest.Handler {
+	return func(s *rest.Server, c *rest.Call) (rest.Answer, error) {
 		var in v1.PickVMs
-		if err := c.decode(&in); err != nil {
-			return answer{}, err
+		if err := c.Decode(&in); err != nil {
+			return rest.Answer{}, err
 		}
-		return s.bulkOf(c, in, verb, struct{}{})
+		return bulkOf(s, c, in, verb, struct{}{})
 	}
 }
 
-func (s *Server) stopVMs(c *call) (answer, error) {
+func stopVMs(s *rest.Server, c *rest.Call) (rest.Answer, error) {
 	var in v1.StopVMs
-	if err := c.decode(&in); err != nil {
-		return answer{}, err
+	if err := c.Decode(&in); err != nil {
+		return rest.Answer{}, err
 	}
-	return s.bulkOf(c, in.PickVMs, "stop", in.StopVM)
+	return bulkOf(s, c, in.PickVMs, "stop", in.StopVM)
 }
 
-func (s *Server) deleteVMs(c *call) (answer, error) {
+func deleteVMs(s *rest.Server, c *rest.Call) (rest.Answer, error) {
 	var in v1.DeleteVMs
-	if err := c.decode(&in); err != nil {
-		return answer{}, err
+	if err := c.Decode(&in); err != nil {
+		return rest.Answer{}, err
 	}
-	return s.bulkOf(c, in.PickVMs, resource.Delete, map[string]bool{"now": in.Now, "delete_volumes": in.DeleteVolumes})
+	return bulkOf(s, c, in.PickVMs, resource.Delete, map[string]bool{"now": in.Now, "delete_volumes": in.DeleteVolumes})
 }
 
 // bulkOf applies a verb to the selected VMs. All items have the same body.
-func (s *Server) bulkOf(c *call, pick v1.PickVMs, verb string, body any) (answer, error) {
-	items, err := s.picked(c, pick)
+func bulkOf(s *rest.Server, c *rest.Call, pick v1.PickVMs, verb string, body any) (rest.Answer, error) {
+	items, err := picked(s, c, pick)
 	if err != nil {
-		return answer{}, err
+		return rest.Answer{}, err
 	}
-	return s.runBulk(c, verb, items, func(hcp.BulkItem) any { return body })
+	return runBulk(s, c, verb, items, func(hcp.BulkItem) any { return body })
 }
 
 // picked are the VMs that are meant. A name without a VM is an item that is refused.
-func (s *Server) picked(c *call, in v1.PickVMs) ([]hcp.BulkItem, error) {
+func picked(s *rest.Server, c *rest.Call, in v1.PickVMs) ([]hcp.BulkItem, error) {
 	ways, isSearch := 0, len(in.Labels) > 0 || in.Filter != ""
 	for _, given := range []bool{len(in.VMs) > 0, isSearch, in.FailedOf != ""} {
 		if given {
@@ -109,19 +136,24 @@ func (s *Server) picked(c *call, in v1.PickVMs) ([]hcp.BulkItem, error) {
 		}
 	}
 	if ways != 1 {
-		return nil, badField("/vms", "one_way", "select VMs in exactly one way: with vms, with labels and filter, or with failed_of")
+		return nil, rest.BadField("/vms", "one_way", "select VMs in exactly one way: with vms, with labels and filter, or with failed_of")
 	}
 	var items []hcp.BulkItem
 	switch {
 	case isSearch:
-		where, err := c.parseFilter(in.Filter, persistence.VMFields(), "/filter")
+		where, err := c.ParseFilter(in.Filter, persistence.VMFields(), "/filter")
 		if err != nil {
 			return nil, err
 		}
 		if where == nil && in.Filter != "" { // blanks, as of a variable that was empty, would mean all
-			return nil, badField("/filter", "malformed", "the filter has no condition")
+			return nil, rest.BadField("/filter", "malformed", "the filter has no condition")
 		}
-		all, err := s.searchVMs(c, persistence.VMFilter{Project: c.project.ID, Labels: in.Labels, Where: where, Page: persistence.Page{Limit: bulk.MaxItems + 1}})
+		all, err := searchVMs(s, c, persistence.VMFilter{
+			Project: c.Project.ID,
+			Labels:  in.Labels,
+			Where:   where,
+			Page:    persistence.Page{Limit: bulk.MaxItems + 1},
+		})
 		if err != nil {
 			return nil, err
 		}
@@ -134,11 +166,11 @@ func (s *Server) picked(c *call, in v1.PickVMs) ([]hcp.BulkItem, error) {
 			}
 		}
 	case in.FailedOf != "":
-		b, err := s.bulkNamed(c, in.FailedOf)
+		b, err := bulkNamed(s, c, in.FailedOf)
 		if err != nil {
 			return nil, catalog.InField(err, "/failed_of")
 		}
-		progress, err := s.bulkReader(c).Read(c.ctx, b)
+		progress, err := bulkReader(s, c).Read(c.Ctx, b)
 		if err != nil {
 			return nil, err
 		}
@@ -146,10 +178,10 @@ func (s *Server) picked(c *call, in v1.PickVMs) ([]hcp.BulkItem, error) {
 	}
 	seen := map[hcp.VMID]bool{}
 	for _, name := range in.VMs {
-		ref, err := c.ref(name, "vm")
+		ref, err := c.Ref(name, "vm")
 		var k hcp.Known
 		if err == nil {
-			k, err = c.findVM(ref)
+			k, err = c.FindVM(ref)
 		}
 		switch {
 		case hcp.IsCode(err, hcp.CodeNotFound), hcp.IsCode(err, hcp.CodeInvalidRequest):
@@ -174,13 +206,13 @@ func (s *Server) picked(c *call, in v1.PickVMs) ([]hcp.BulkItem, error) {
 	return items, nil
 }
 
-func (s *Server) searchVMs(c *call, f persistence.VMFilter) ([]hcp.Known, error) {
-	release, err := s.takeSearchSlot(c)
+func searchVMs(s *rest.Server, c *rest.Call, f persistence.VMFilter) ([]hcp.Known, error) {
+	release, err := s.TakeSearchSlot(c)
 	if err != nil {
 		return nil, err
 	}
 	defer release()
-	return s.Store.ListVMs(c.ctx, f)
+	return s.Store.ListVMs(c.Ctx, f)
 }
 
 func tooMany(most int) error {
@@ -188,30 +220,38 @@ func tooMany(most int) error {
 		WithHint("narrow the selection, or raise max (up to 200)")
 }
 
-func (s *Server) runBulk(c *call, verb string, items []hcp.BulkItem, bodyOf func(hcp.BulkItem) any) (answer, error) {
+func runBulk(s *rest.Server, c *rest.Call, verb string, items []hcp.BulkItem, bodyOf func(hcp.BulkItem) any) (rest.Answer, error) {
 	submitter := &bulkItems{c: c}
-	runner := bulk.Runner{Reader: s.bulkReader(c), VMs: submitter, IDs: s.IDs, Log: s.Log, Pace: newBulkPace(c).next, Commit: s.commitOnce}
+	runner := bulk.Runner{Reader: bulkReader(s, c), VMs: submitter, IDs: s.IDs, Log: s.Log, Pace: newBulkPace(c).next, Commit: s.CommitOnce}
 	op := bulk.Operation{Items: items, BodyOf: bodyOf,
-		Request: resource.Request{Call: c.hcpCall(), Org: c.project.Org, Project: c.project.ID, Key: c.key, DryRun: c.isDryRun, Kind: admission.KindVM, Verb: verb}}
-	if c.isDryRun {
-		b, err := runner.DryRun(c.ctx, op)
-		return answer{status: http.StatusOK, body: bulk.Accepted(b)}, err
+		Request: resource.Request{
+			Call:    c.HCPCall(),
+			Org:     c.Project.Org,
+			Project: c.Project.ID,
+			Key:     c.Key,
+			DryRun:  c.IsDryRun,
+			Kind:    admission.KindVM,
+			Verb:    verb,
+		}}
+	if c.IsDryRun {
+		b, err := runner.DryRun(c.Ctx, op)
+		return rest.Answer{Status: http.StatusOK, Body: bulk.Accepted(b)}, err
 	}
-	b, err := runner.Run(c.ctx, op)
+	b, err := runner.Run(c.Ctx, op)
 	if b.ID != "" {
-		c.target = bulk.LRN(b)
+		c.Target = bulk.LRN(b)
 	}
 	if err != nil {
-		return answer{}, err
+		return rest.Answer{}, err
 	}
 	if !b.AskedAt.IsZero() {
-		progress, err := runner.Read(c.ctx, b)
-		return answer{status: http.StatusAccepted, body: progress.View, replayed: true}, err
+		progress, err := runner.Read(c.Ctx, b)
+		return rest.Answer{Status: http.StatusAccepted, Body: progress.View, Replayed: true}, err
 	}
-	finished, err := bulk.Finished(b, *c.key, c.now())
+	finished, err := bulk.Finished(b, *c.Key, c.Now())
 	if err != nil {
-		return answer{}, err
+		return rest.Answer{}, err
 	}
-	return s.commit(c, change{records: []persistence.RecordChange{finished}, event: hcp.EventResourceCreated, subject: c.target,
-		status: http.StatusAccepted, body: bulk.Accepted(b), refused: submitter.refused})
+	return s.Commit(c, rest.Change{Records: []persistence.RecordChange{finished}, Event: hcp.EventResourceCreated, Subject: c.Target,
+		Status: http.StatusAccepted, Body: bulk.Accepted(b), Refused: submitter.refused})
 }

@@ -1,4 +1,4 @@
-package api
+package bulk
 
 import (
 	"cmp"
@@ -8,30 +8,31 @@ import (
 	"github.com/lotuscloud/hcp/domain/hcp"
 	"github.com/lotuscloud/hcp/internal/engine/admission"
 	"github.com/lotuscloud/hcp/internal/engine/resource"
+	"github.com/lotuscloud/hcp/internal/rest"
 	"github.com/lotuscloud/hcp/persistence"
 )
 
 // bulkItems admits the items of a bulk request. It treats a refusal as serve does for a whole request:
 // the refusal is stored under the idempotency key and gets an audit row.
 type bulkItems struct {
-	c       *call
+	c       *rest.Call
 	mu      sync.Mutex
 	refused []hcp.AuditRecord
 }
 
 func (b *bulkItems) Submit(ctx context.Context, r resource.Request) (hcp.Answer, error) {
-	s, attempt := b.c.s, &admission.Attempt{Request: r, In: b.c.project}
+	s, attempt := b.c.Server, &admission.Attempt{Request: r, In: b.c.Project}
 	result := hcp.CodeInternal // It remains if admission panics.
 	defer func() { b.auditRefusal(attempt, result) }()
 	a, err := s.Admission.Admit(ctx, attempt)
-	if err != nil && r.Key != nil && isFinalRefusal(publicError(b.c, err)) {
-		accepted, storeErr := s.refuseKey(ctx, *r.Key, persistence.Commit{})
+	if err != nil && r.Key != nil && rest.IsFinalRefusal(rest.PublicError(b.c, err)) {
+		accepted, storeErr := s.RefuseKey(ctx, *r.Key, persistence.Commit{})
 		if err = cmp.Or(storeErr, err); accepted != nil {
 			a, err = hcp.Answer{VM: accepted.VM, Job: accepted.Job}, nil
 		}
 	}
 	if err != nil {
-		err = publicError(b.c, err)
+		err = rest.PublicError(b.c, err)
 	}
 	result = hcp.CodeOf(err)
 	return a, err
@@ -41,16 +42,16 @@ func (b *bulkItems) auditRefusal(attempt *admission.Attempt, code hcp.Code) {
 	if code == "" {
 		return
 	}
-	item := b.c.item(attempt.Call.RequestID)
-	item.target = attempt.LRN
+	item := item(b.c, attempt.Call.RequestID)
+	item.Target = attempt.LRN
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	b.refused = append(b.refused, item.auditRow(string(code), code.Entry().Status))
+	b.refused = append(b.refused, item.AuditRow(string(code), code.Entry().Status))
 }
 
 // item returns a call about one VM of a bulk operation. It has its own request ID and audit row, but shares the trace.
-func (c *call) item(request hcp.RequestID) *call {
+func item(c *rest.Call, request hcp.RequestID) *rest.Call {
 	one := *c
-	one.requestID, one.within, one.key, one.target = request, c.requestID, nil, ""
+	one.RequestID, one.Within, one.Key, one.Target = request, c.RequestID, nil, ""
 	return &one
 }

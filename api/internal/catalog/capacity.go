@@ -1,4 +1,4 @@
-package api
+package catalog
 
 import (
 	"slices"
@@ -7,40 +7,41 @@ import (
 	v1 "github.com/lotuscloud/hcp/api/v1"
 	"github.com/lotuscloud/hcp/domain/hcp"
 	"github.com/lotuscloud/hcp/internal/engine/catalog"
+	"github.com/lotuscloud/hcp/internal/rest"
 )
 
 // mostForeseen bounds a forecast.
 const mostForeseen = 10000
 
 // zoneCapacity foresees what creates would come to, by the function that places them.
-func (s *Server) zoneCapacity(c *call) (answer, error) {
-	z, err := the(c, s.zones, "zone", "zone")
+func zoneCapacity(s *rest.Server, c *rest.Call) (rest.Answer, error) {
+	z, err := rest.Find(c, s.Catalog.Zones, "zone", "zone")
 	if err != nil {
-		return answer{}, err
+		return rest.Answer{}, err
 	}
-	flavor, err := the(c, s.flavors, "flavor", "flavor")
+	flavor, err := rest.Find(c, s.Catalog.Flavors, "flavor", "flavor")
 	if err != nil {
-		return answer{}, err
+		return rest.Answer{}, err
 	}
 	count := 1000
-	if n := c.query.Get("count"); n != "" {
+	if n := c.Query.Get("count"); n != "" {
 		if count, err = strconv.Atoi(n); err != nil || count < 1 || count > mostForeseen {
-			return answer{}, badQuery("count", "out_of_range", "the value must be an integer from 1 to 10000")
+			return rest.Answer{}, rest.BadQuery("count", "out_of_range", "the value must be an integer from 1 to 10000")
 		}
 	}
-	req := hcp.PlaceRequest{Zone: z.Value.ID, Sizes: flavor.Value.Pin().Sizes(), GPUs: flavor.Value.GPUs, AnyImage: c.query.Get("image") == ""}
-	if n := c.word("image"); n != "" {
-		if req.Image, err = findIn(c, s.images, n, "image", "?image"); err != nil {
-			return answer{}, err
+	req := hcp.PlaceRequest{Zone: z.Value.ID, Sizes: flavor.Value.Pin().Sizes(), GPUs: flavor.Value.GPUs, AnyImage: c.Query.Get("image") == ""}
+	if n := c.Word("image"); n != "" {
+		if req.Image, err = rest.FindIn(c, s.Catalog.Images, n, "image", "?image"); err != nil {
+			return rest.Answer{}, err
 		}
 		req.Requires = catalog.NeedsOf(req.Image)
 	}
 	if req.GPUs > 0 {
-		c.suspendRead() // The hypervisors are asked, and must not hold up other reads.
+		c.SuspendRead() // The hypervisors are asked, and must not hold up other reads.
 	}
-	candidates, err := s.Admission.Candidates(c.ctx, c.attempt(), z.Value, flavor.Value)
+	candidates, err := s.Admission.Candidates(c.Ctx, c.Attempt(), z.Value, flavor.Value)
 	if err != nil {
-		return answer{}, err
+		return rest.Answer{}, err
 	}
 	f := hcp.Foresee(req, candidates, count)
 	out := v1.ZoneCapacity{Zone: z.Value.Name, Flavor: flavor.Value.Name, Fits: f.Fits, Clusters: []v1.ClusterRoom{}}
@@ -55,7 +56,7 @@ func (s *Server) zoneCapacity(c *call) (answer, error) {
 			out.Clusters = append(out.Clusters, v1.ClusterRoom{ID: at.Cluster, Name: at.Name, Limit: at.Limit, Claimed: at.Claimed, Fits: f.On[at.Cluster], Reason: why[at.Cluster]})
 		}
 	}
-	return ok(out)
+	return rest.OK(out)
 }
 
 // placeLabels are what the places of a zone are like.

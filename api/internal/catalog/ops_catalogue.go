@@ -1,28 +1,17 @@
-package api
+package catalog
 
 import (
 	"context"
 	"net/http"
 	"time"
 
+	"github.com/lotuscloud/hcp/api/internal/clusters"
 	v1 "github.com/lotuscloud/hcp/api/v1"
 	"github.com/lotuscloud/hcp/domain/hcp"
 	"github.com/lotuscloud/hcp/internal/clock"
+	"github.com/lotuscloud/hcp/internal/rest"
 	"github.com/lotuscloud/hcp/persistence"
 )
-
-// theFresh resolves a path parameter on a fresh read, for whoever changes the row.
-func theFresh[T any](c *call, t *table[T], param, typ string) (row[T], error) {
-	ref, err := c.paramRef(param, typ)
-	if err != nil {
-		return row[T]{}, err
-	}
-	r, err := t.Fresh(c.ctx, ref)
-	if err == nil {
-		c.target = hcp.LRNOf(typ, r.ID)
-	}
-	return r, err
-}
 
 // --- zones ---
 
@@ -34,81 +23,81 @@ func opsZoneView(z hcp.Zone) v1.OpsZone {
 	return v
 }
 
-func (s *Server) opsListZones(c *call) (answer, error) {
-	rows, err := s.zones.List(c.ctx)
+func opsListZones(s *rest.Server, c *rest.Call) (rest.Answer, error) {
+	rows, err := s.Catalog.Zones.List(c.Ctx)
 	if err != nil {
-		return answer{}, err
+		return rest.Answer{}, err
 	}
-	return all(rows, func(r row[hcp.Zone]) v1.OpsZone { return opsZoneView(r.Value) })
+	return rest.All(rows, func(r rest.Row[hcp.Zone]) v1.OpsZone { return opsZoneView(r.Value) })
 }
 
-func (s *Server) opsGetZone(c *call) (answer, error) {
-	r, err := the(c, s.zones, "zone", "zone")
+func opsGetZone(s *rest.Server, c *rest.Call) (rest.Answer, error) {
+	r, err := rest.Find(c, s.Catalog.Zones, "zone", "zone")
 	if err != nil {
-		return answer{}, err
+		return rest.Answer{}, err
 	}
-	return ok(opsZoneView(r.Value))
+	return rest.OK(opsZoneView(r.Value))
 }
 
-func (s *Server) createZone(c *call) (answer, error) {
-	z := hcp.Zone{ID: id[hcp.ZoneID](s, hcp.KindZone), CreatedAt: c.now()}
-	return s.writeZone(c, z, 0, hcp.EventResourceCreated, http.StatusCreated)
+func createZone(s *rest.Server, c *rest.Call) (rest.Answer, error) {
+	z := hcp.Zone{ID: rest.NewID[hcp.ZoneID](s, hcp.KindZone), CreatedAt: c.Now()}
+	return writeZone(s, c, z, 0, hcp.EventResourceCreated, http.StatusCreated)
 }
 
-func (s *Server) putZone(c *call) (answer, error) {
-	r, err := theFresh(c, s.zones, "zone", "zone")
+func putZone(s *rest.Server, c *rest.Call) (rest.Answer, error) {
+	r, err := rest.FindFresh(c, s.Catalog.Zones, "zone", "zone")
 	if err != nil {
-		return answer{}, err
+		return rest.Answer{}, err
 	}
-	return s.writeZone(c, r.Value, r.Version, hcp.EventResourceUpdated, http.StatusOK)
+	return writeZone(s, c, r.Value, r.Version, hcp.EventResourceUpdated, http.StatusOK)
 }
 
-func (s *Server) writeZone(c *call, z hcp.Zone, version int64, event hcp.EventType, status int) (answer, error) {
+func writeZone(s *rest.Server, c *rest.Call, z hcp.Zone, version int64, event hcp.EventType, status int) (rest.Answer, error) {
 	var in v1.PutZone
-	if err := c.decode(&in); err != nil {
-		return answer{}, err
+	if err := c.Decode(&in); err != nil {
+		return rest.Answer{}, err
 	}
 	var err error
-	if z.Name, err = cleanName(in.Name); err != nil {
-		return answer{}, err
+	if z.Name, err = rest.CleanName(in.Name); err != nil {
+		return rest.Answer{}, err
 	}
 	members := z.Members
 	z.Region, z.Members = in.Region, make([]hcp.ZoneCluster, 0, len(in.Members))
-	target := c.target
+	target := c.Target
 	for _, m := range in.Members {
 		if err := hcp.CheckLabels(m.Labels); err != nil {
-			return answer{}, err
+			return rest.Answer{}, err
 		}
-		cl, err := c.clusterNamed(m.Cluster)
+		cl, err := c.ClusterNamed(m.Cluster)
 		if err != nil {
-			return answer{}, err
+			return rest.Answer{}, err
 		}
 		z.Members = append(z.Members, hcp.ZoneCluster{Cluster: cl.ID, Pool: m.Pool, Weight: m.Weight, CPURatio: m.CPURatio, MemoryRatio: m.MemoryRatio, Labels: m.Labels})
 	}
-	c.target = target
-	if err := s.checkNoCounterparts(c, z, members); err != nil {
-		return answer{}, err
+	c.Target = target
+	if err := checkNoCounterparts(s, c, z, members); err != nil {
+		return rest.Answer{}, err
 	}
-	rec, err := record(persistence.RecordZone, string(z.ID), z.Name, "", version, z)
+	rec, err := rest.Record(persistence.RecordZone, string(z.ID), z.Name, "", version, z)
 	if err != nil {
-		return answer{}, err
+		return rest.Answer{}, err
 	}
-	defer s.zones.Forget()
-	a, err := s.commit(c, change{records: []persistence.RecordChange{rec}, event: event, subject: hcp.LRNOf("zone", string(z.ID)),
-		status: status, body: opsZoneView(z)})
+	defer s.Catalog.Zones.Forget()
+	a, err := s.Commit(c, rest.Change{Records: []persistence.RecordChange{rec}, Event: event, Subject: hcp.LRNOf("zone", string(z.ID)),
+		Status: status, Body: opsZoneView(z)})
 	if err == nil {
-		s.judgeRoom(c, append(members, z.Members...))
+		judgeRoom(s, c, append(members, z.Members...))
 	}
 	return a, err
 }
 
 // judgeRoom makes the clusters' owners judge their room anew, as zones say how much of it
 // may be given out. It is a hint: the next sweep would do so as well.
-func (s *Server) judgeRoom(c *call, members []hcp.ZoneCluster) {
-	if c.isDryRun {
+func judgeRoom(s *rest.Server, c *rest.Call, members []hcp.ZoneCluster) {
+	if c.IsDryRun {
 		return
 	}
-	ctx, cancel := context.WithTimeout(c.ctx, 2*time.Second)
+	ctx, cancel := context.WithTimeout(c.Ctx, 2*time.Second)
 	defer cancel()
 	until, _ := clock.EndOf(ctx, s.Clock)
 	told := map[hcp.ClusterID]bool{}
@@ -117,80 +106,82 @@ func (s *Server) judgeRoom(c *call, members []hcp.ZoneCluster) {
 			continue
 		}
 		told[m.Cluster] = true
-		_, _ = s.Commander.Do(ctx, hcp.Command{ID: id[hcp.CommandID](s, hcp.KindCommand), Verb: hcp.VerbClusterSweep, Cluster: m.Cluster,
-			Deadline: until, Call: c.hcpCall()})
+		_, _ = s.Commander.Do(ctx, hcp.Command{ID: rest.NewID[hcp.CommandID](s, hcp.KindCommand), Verb: hcp.VerbClusterSweep, Cluster: m.Cluster,
+			Deadline: until, Call: c.HCPCall()})
 	}
 }
 
-func (s *Server) deleteZone(c *call) (answer, error) {
-	r, err := theFresh(c, s.zones, "zone", "zone")
+func deleteZone(s *rest.Server, c *rest.Call) (rest.Answer, error) {
+	r, err := rest.FindFresh(c, s.Catalog.Zones, "zone", "zone")
 	if err != nil {
-		return answer{}, err
+		return rest.Answer{}, err
 	}
-	defer s.zones.Forget()
-	a, err := s.drop(c, persistence.RecordZone, r.ID, r.Name, r.Version, "zone")
+	defer s.Catalog.Zones.Forget()
+	a, err := s.Drop(c, persistence.RecordZone, r.ID, r.Name, r.Version, "zone")
 	if err == nil {
-		s.judgeRoom(c, r.Value.Members)
+		judgeRoom(s, c, r.Value.Members)
 	}
 	return a, err
 }
 
-func (s *Server) drop(c *call, kind persistence.RecordKind, rid, name string, version int64, typ string) (answer, error) {
-	return s.commit(c, change{records: []persistence.RecordChange{dropRecord(kind, rid, name, version)}, event: hcp.EventResourceDeleted,
-		subject: hcp.LRNOf(typ, rid), status: http.StatusNoContent})
-}
-
 // --- flavors ---
 
-func (s *Server) opsListFlavors(c *call) (answer, error) { return s.listFlavors(c) }
+func opsListFlavors(s *rest.Server, c *rest.Call) (rest.Answer, error) { return listFlavors(s, c) }
 
-func (s *Server) createFlavor(c *call) (answer, error) {
+func createFlavor(s *rest.Server, c *rest.Call) (rest.Answer, error) {
 	var in v1.CreateFlavor
-	if err := c.decode(&in); err != nil {
-		return answer{}, err
+	if err := c.Decode(&in); err != nil {
+		return rest.Answer{}, err
 	}
-	name, err := cleanName(in.Name)
+	name, err := rest.CleanName(in.Name)
 	if err != nil {
-		return answer{}, err
+		return rest.Answer{}, err
 	}
-	f := hcp.Flavor{ID: id[hcp.FlavorID](s, hcp.KindFlavor), Name: name, VCPUs: in.VCPUs, MemoryMiB: in.MemoryMiB, DiskGiB: in.DiskGiB, CreatedAt: c.now()}
-	if err := s.resolveFlavorGPUs(c, in, &f); err != nil {
-		return answer{}, err
+	f := hcp.Flavor{
+		ID:        rest.NewID[hcp.FlavorID](s, hcp.KindFlavor),
+		Name:      name,
+		VCPUs:     in.VCPUs,
+		MemoryMiB: in.MemoryMiB,
+		DiskGiB:   in.DiskGiB,
+		CreatedAt: c.Now(),
 	}
-	return s.writeFlavor(c, f, 0, hcp.EventResourceCreated, http.StatusCreated)
+	if err := clusters.ResolveFlavorGPUs(s, c, in, &f); err != nil {
+		return rest.Answer{}, err
+	}
+	return writeFlavor(s, c, f, 0, hcp.EventResourceCreated, http.StatusCreated)
 }
 
-func (s *Server) updateFlavor(c *call) (answer, error) {
+func updateFlavor(s *rest.Server, c *rest.Call) (rest.Answer, error) {
 	var in v1.UpdateFlavor
-	if err := c.decode(&in); err != nil {
-		return answer{}, err
+	if err := c.Decode(&in); err != nil {
+		return rest.Answer{}, err
 	}
-	r, err := theFresh(c, s.flavors, "flavor", "flavor")
+	r, err := rest.FindFresh(c, s.Catalog.Flavors, "flavor", "flavor")
 	if err != nil {
-		return answer{}, err
+		return rest.Answer{}, err
 	}
 	if in.Retired != nil {
 		r.Value.Retired = *in.Retired
 	}
-	return s.writeFlavor(c, r.Value, r.Version, hcp.EventResourceUpdated, http.StatusOK)
+	return writeFlavor(s, c, r.Value, r.Version, hcp.EventResourceUpdated, http.StatusOK)
 }
 
-func (s *Server) writeFlavor(c *call, f hcp.Flavor, version int64, event hcp.EventType, status int) (answer, error) {
-	rec, err := record(persistence.RecordFlavor, string(f.ID), f.Name, "", version, f)
+func writeFlavor(s *rest.Server, c *rest.Call, f hcp.Flavor, version int64, event hcp.EventType, status int) (rest.Answer, error) {
+	rec, err := rest.Record(persistence.RecordFlavor, string(f.ID), f.Name, "", version, f)
 	if err != nil {
-		return answer{}, err
+		return rest.Answer{}, err
 	}
-	defer s.flavors.Forget()
-	return s.commit(c, change{records: []persistence.RecordChange{rec}, event: event, subject: hcp.LRNOf("flavor", string(f.ID)),
-		status: status, body: flavorView(row[hcp.Flavor]{Value: f})})
+	defer s.Catalog.Flavors.Forget()
+	return s.Commit(c, rest.Change{Records: []persistence.RecordChange{rec}, Event: event, Subject: hcp.LRNOf("flavor", string(f.ID)),
+		Status: status, Body: flavorView(rest.Row[hcp.Flavor]{Value: f})})
 }
 
 // deleteFlavor takes nothing from VMs: they have its sizes copied. Its reservations end, as no VM can use them.
-func (s *Server) deleteFlavor(c *call) (answer, error) {
-	r, err := theFresh(c, s.flavors, "flavor", "flavor")
+func deleteFlavor(s *rest.Server, c *rest.Call) (rest.Answer, error) {
+	r, err := rest.FindFresh(c, s.Catalog.Flavors, "flavor", "flavor")
 	if err != nil {
-		return answer{}, err
+		return rest.Answer{}, err
 	}
-	defer s.flavors.Forget()
-	return s.dropOwner(c, persistence.RecordFlavor, r.ID, r.Name, r.Version)
+	defer s.Catalog.Flavors.Forget()
+	return s.DropOwner(c, persistence.RecordFlavor, r.ID, r.Name, r.Version)
 }

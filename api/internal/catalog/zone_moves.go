@@ -1,9 +1,10 @@
-package api
+package catalog
 
 import (
 	"slices"
 
 	"github.com/lotuscloud/hcp/domain/hcp"
+	"github.com/lotuscloud/hcp/internal/rest"
 	"github.com/lotuscloud/hcp/persistence"
 )
 
@@ -11,7 +12,7 @@ import (
 const maxMovesChecked = 10_000
 
 // checkNoCounterparts refuses to remove a cluster from a zone while a VM of the zone could still switch to it.
-func (s *Server) checkNoCounterparts(c *call, z hcp.Zone, before []hcp.ZoneCluster) error {
+func checkNoCounterparts(s *rest.Server, c *rest.Call, z hcp.Zone, before []hcp.ZoneCluster) error {
 	for _, old := range before {
 		if slices.ContainsFunc(z.Members, func(m hcp.ZoneCluster) bool { return m.Cluster == old.Cluster }) {
 			continue
@@ -20,7 +21,8 @@ func (s *Server) checkNoCounterparts(c *call, z hcp.Zone, before []hcp.ZoneClust
 		if err != nil {
 			return err
 		}
-		dependents, err := graph.Dependents(c.ctx, persistence.Reference{Kind: persistence.RecordCluster, ID: string(old.Cluster)}, maxMovesChecked)
+		dependents, err := graph.Dependents(c.Ctx, persistence.Reference{Kind: persistence.RecordCluster, ID: string(old.Cluster)},
+			maxMovesChecked)
 		if err != nil {
 			return err
 		}
@@ -28,7 +30,7 @@ func (s *Server) checkNoCounterparts(c *call, z hcp.Zone, before []hcp.ZoneClust
 			if d.Kind != persistence.DependentMove {
 				continue
 			}
-			k, err := s.Store.GetVM(c.ctx, "", d.ID)
+			k, err := s.Store.GetVM(c.Ctx, "", d.ID)
 			if err != nil {
 				return err
 			}

@@ -1,70 +1,71 @@
-package api
+package clusters
 
 import (
 	"github.com/lotuscloud/hcp/api/auth"
 	v1 "github.com/lotuscloud/hcp/api/v1"
 	"github.com/lotuscloud/hcp/domain/hcp"
 	"github.com/lotuscloud/hcp/internal/compute/verification"
+	"github.com/lotuscloud/hcp/internal/rest"
 )
 
-func verificationRoutes() []Route {
-	start := opsRoute("ops.clusters.verify", "POST", "/clusters/{cluster}/verify", auth.ClusterVerify, "cluster verify",
+func verificationRoutes() []rest.Route {
+	start := rest.OpsRoute("ops.clusters.verify", "POST", "/clusters/{cluster}/verify", auth.ClusterVerify, "cluster verify",
 		"Test the driver on a cluster, or join the test of the same mode that is running",
-		v1.VerifyCluster{}, v1.VerificationAccepted{}, (*Server).verifyCluster)
-	start.Async, start.Audit, start.Status, start.BodyOptional = true, AuditActor, 0, true
-	return []Route{start,
-		opsRoute("ops.jobs.verification", "GET", "/jobs/{job}/verification", auth.OpsJobRead, "cluster verify-status",
-			"Show the result of each check in a cluster's verification", nil, v1.Verification{}, (*Server).getVerification),
+		v1.VerifyCluster{}, v1.VerificationAccepted{}, verifyCluster)
+	start.Async, start.Audit, start.Status, start.BodyOptional = true, rest.AuditActor, 0, true
+	return []rest.Route{start,
+		rest.OpsRoute("ops.jobs.verification", "GET", "/jobs/{job}/verification", auth.OpsJobRead, "cluster verify-status",
+			"Show the result of each check in a cluster's verification", nil, v1.Verification{}, getVerification),
 	}
 }
 
-func (s *Server) verifyCluster(c *call) (answer, error) {
+func verifyCluster(s *rest.Server, c *rest.Call) (rest.Answer, error) {
 	var in v1.VerifyCluster
-	if err := c.decode(&in); err != nil {
-		return answer{}, err
+	if err := c.Decode(&in); err != nil {
+		return rest.Answer{}, err
 	}
-	cl, err := c.theCluster()
+	cl, err := c.TheCluster()
 	if err != nil {
-		return answer{}, err
+		return rest.Answer{}, err
 	}
 	if in.Write {
-		freezes, err := s.catalog.StandingFreezes(c.ctx)
+		freezes, err := s.Catalog.StandingFreezes(c.Ctx)
 		if err != nil {
-			return answer{}, err
+			return rest.Answer{}, err
 		}
 		if f := freezes.Of(cl.ID, "", v1.JobVerifyCluster); f != nil {
-			return answer{}, f.Refusal()
+			return rest.Answer{}, f.Refusal()
 		}
 	}
-	attempt := c.attempt()
+	attempt := c.Attempt()
 	attempt.Kind, attempt.Verb = verification.Name, "create"
 	spec := verification.Spec{Cluster: cl.ID, Write: in.Write, Pool: in.Pool, Network: in.Network}
-	if err := spec.CheckJoin(c.ctx, s.Store); err != nil {
-		return answer{}, err
+	if err := spec.CheckJoin(c.Ctx, s.Store); err != nil {
+		return rest.Answer{}, err
 	}
 	if attempt.Body, err = spec.Body(); err != nil {
-		return answer{}, err
+		return rest.Answer{}, err
 	}
-	a, err := s.Admission.Admit(c.ctx, attempt)
-	a = c.noteOutcome(attempt, a)
+	a, err := s.Admission.Admit(c.Ctx, attempt)
+	a = c.NoteOutcome(attempt, a)
 	if err != nil {
-		return answer{}, err
+		return rest.Answer{}, err
 	}
-	return c.accepted(a), nil
+	return c.Accepted(a), nil
 }
 
-func (s *Server) getVerification(c *call) (answer, error) {
-	j, err := c.theJob()
+func getVerification(s *rest.Server, c *rest.Call) (rest.Answer, error) {
+	j, err := c.TheJob()
 	if err != nil {
-		return answer{}, err
+		return rest.Answer{}, err
 	}
 	if j.Kind != v1.JobVerifyCluster {
-		return answer{}, hcp.NotFound("verification").WithHint("hcpctl job list --target-kind cluster-verification lists them")
+		return rest.Answer{}, hcp.NotFound("verification").WithHint("hcpctl job list --target-kind cluster-verification lists them")
 	}
 	report, err := verification.Report(j)
 	if err != nil {
-		return answer{}, err
+		return rest.Answer{}, err
 	}
-	report.Release, report.Checks = s.Version, emptyIfNil(report.Checks)
-	return ok(v1.Verification{Job: j.View(), VerificationReport: report})
+	report.Release, report.Checks = s.Version, rest.EmptyIfNil(report.Checks)
+	return rest.OK(v1.Verification{Job: j.View(), VerificationReport: report})
 }

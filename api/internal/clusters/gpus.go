@@ -1,4 +1,4 @@
-package api
+package clusters
 
 import (
 	"context"
@@ -9,34 +9,38 @@ import (
 	"github.com/lotuscloud/hcp/api/auth"
 	v1 "github.com/lotuscloud/hcp/api/v1"
 	"github.com/lotuscloud/hcp/domain/hcp"
+	"github.com/lotuscloud/hcp/internal/rest"
 	"github.com/lotuscloud/hcp/persistence"
 )
 
 const gpuPoolType = "gpu-pool"
 
-func gpuRoutes() []Route {
+func gpuRoutes() []rest.Route {
 	const all, one = "/gpu-pools", "/gpu-pools/{gpu_pool}"
-	add := opsRoute("ops.gpu_pools.add", "POST", one+"/add", auth.ClusterUpdate, "gpu-pool add", "Add devices to a GPU pool",
-		v1.GPUDevices{}, v1.GPUPool{}, (*Server).addGPUs)
-	remove := opsRoute("ops.gpu_pools.remove", "POST", one+"/remove", auth.ClusterUpdate, "gpu-pool remove", "Remove unused devices from a GPU pool",
-		v1.GPUDevices{}, v1.GPUPool{}, (*Server).removeGPUs)
+	add := rest.OpsRoute("ops.gpu_pools.add", "POST", one+"/add", auth.ClusterUpdate, "gpu-pool add", "Add devices to a GPU pool",
+		v1.GPUDevices{}, v1.GPUPool{}, addGPUs)
+	remove := rest.OpsRoute("ops.gpu_pools.remove", "POST", one+"/remove", auth.ClusterUpdate, "gpu-pool remove",
+		"Remove unused devices from a GPU pool",
+		v1.GPUDevices{}, v1.GPUPool{}, removeGPUs)
 	add.Status, remove.Status = http.StatusOK, http.StatusOK
-	return []Route{
-		opsRoute("ops.clusters.gpus", "GET", "/clusters/{cluster}/gpus", auth.ClusterRead, "cluster gpus", "List the passthrough GPUs of a cluster",
-			nil, v1.Page[v1.GPU]{}, (*Server).listClusterGPUs),
-		opsRoute("ops.gpu_pools.list", "GET", all, auth.ClusterRead, "gpu-pool list", "List GPU pools", nil, v1.Page[v1.GPUPool]{}, (*Server).listGPUPools),
-		opsRoute("ops.gpu_pools.create", "POST", all, auth.ClusterUpdate, "gpu-pool create", "Create an empty GPU pool",
-			v1.CreateGPUPool{}, v1.GPUPool{}, (*Server).createGPUPool),
-		opsRoute("ops.gpu_pools.get", "GET", one, auth.ClusterRead, "gpu-pool get", "Show a GPU pool and which VM has each device",
-			nil, v1.GPUPool{}, (*Server).getGPUPool),
+	return []rest.Route{
+		rest.OpsRoute("ops.clusters.gpus", "GET", "/clusters/{cluster}/gpus", auth.ClusterRead, "cluster gpus",
+			"List the passthrough GPUs of a cluster",
+			nil, v1.Page[v1.GPU]{}, listClusterGPUs),
+		rest.OpsRoute("ops.gpu_pools.list", "GET", all, auth.ClusterRead, "gpu-pool list", "List GPU pools", nil,
+			v1.Page[v1.GPUPool]{}, listGPUPools),
+		rest.OpsRoute("ops.gpu_pools.create", "POST", all, auth.ClusterUpdate, "gpu-pool create", "Create an empty GPU pool",
+			v1.CreateGPUPool{}, v1.GPUPool{}, createGPUPool),
+		rest.OpsRoute("ops.gpu_pools.get", "GET", one, auth.ClusterRead, "gpu-pool get", "Show a GPU pool and which VM has each device",
+			nil, v1.GPUPool{}, getGPUPool),
 		add, remove,
-		opsRoute("ops.gpu_pools.delete", "DELETE", one, auth.ClusterUpdate, "gpu-pool delete", "Delete a GPU pool that no flavor or VM uses",
-			nil, nil, (*Server).deleteGPUPool),
+		rest.OpsRoute("ops.gpu_pools.delete", "DELETE", one, auth.ClusterUpdate, "gpu-pool delete", "Delete a GPU pool that no flavor or VM uses",
+			nil, nil, deleteGPUPool),
 	}
 }
 
-func (s *Server) gpuViews(ctx context.Context, gpus []hcp.GPU) ([]v1.GPU, error) {
-	pic, err := s.infra.Get(ctx, false)
+func gpuViews(s *rest.Server, ctx context.Context, gpus []hcp.GPU) ([]v1.GPU, error) {
+	pic, err := s.Catalog.Infra.Get(ctx, false)
 	if err != nil {
 		return nil, err
 	}
@@ -54,7 +58,7 @@ func (s *Server) gpuViews(ctx context.Context, gpus []hcp.GPU) ([]v1.GPU, error)
 	return views, nil
 }
 
-func (s *Server) gpuPoolView(ctx context.Context, p hcp.GPUPool, devices []persistence.PooledGPU) (v1.GPUPool, error) {
+func gpuPoolView(s *rest.Server, ctx context.Context, p hcp.GPUPool, devices []persistence.PooledGPU) (v1.GPUPool, error) {
 	var gpus []hcp.GPU
 	for _, d := range devices {
 		if d.Pool == p.Name {
@@ -62,108 +66,110 @@ func (s *Server) gpuPoolView(ctx context.Context, p hcp.GPUPool, devices []persi
 		}
 	}
 	slices.SortFunc(gpus, func(a, b hcp.GPU) int { return strings.Compare(a.Key(), b.Key()) })
-	views, err := s.gpuViews(ctx, gpus)
+	views, err := gpuViews(s, ctx, gpus)
 	return v1.GPUPool{ID: p.ID, LRN: hcp.LRNOf(gpuPoolType, string(p.ID)), Name: p.Name, Devices: views, CreatedAt: p.CreatedAt}, err
 }
 
 // clusterGPUs asks the hypervisor.
-func (s *Server) clusterGPUs(c *call, cl hcp.Cluster) ([]hcp.GPU, error) {
-	c.suspendRead() // An unreachable node or hypervisor must not hold up other reads.
-	return s.Admission.ClusterGPUs(c.ctx, c.attempt(), cl)
+func clusterGPUs(s *rest.Server, c *rest.Call, cl hcp.Cluster) ([]hcp.GPU, error) {
+	c.SuspendRead() // An unreachable node or hypervisor must not hold up other reads.
+	return s.Admission.ClusterGPUs(c.Ctx, c.Attempt(), cl)
 }
 
-func (s *Server) listClusterGPUs(c *call) (answer, error) {
-	cl, err := c.theCluster()
+func listClusterGPUs(s *rest.Server, c *rest.Call) (rest.Answer, error) {
+	cl, err := c.TheCluster()
 	if err != nil {
-		return answer{}, err
+		return rest.Answer{}, err
 	}
-	gpus, err := s.clusterGPUs(c, cl)
+	gpus, err := clusterGPUs(s, c, cl)
 	if err != nil {
-		return answer{}, err
+		return rest.Answer{}, err
 	}
-	views, err := s.gpuViews(c.ctx, gpus)
+	views, err := gpuViews(s, c.Ctx, gpus)
 	if err != nil {
-		return answer{}, err
+		return rest.Answer{}, err
 	}
-	return ok(v1.Page[v1.GPU]{Items: views})
+	return rest.OK(v1.Page[v1.GPU]{Items: views})
 }
 
-func (s *Server) listGPUPools(c *call) (answer, error) {
-	s.catalog.GPUPools.Forget() // Pools are seldom read, so no change invalidates their cache.
-	rows, err := s.catalog.GPUPools.List(c.ctx)
+func listGPUPools(s *rest.Server, c *rest.Call) (rest.Answer, error) {
+	s.Catalog.GPUPools.Forget() // Pools are seldom read, so no change invalidates their cache.
+	rows, err := s.Catalog.GPUPools.List(c.Ctx)
 	if err != nil {
-		return answer{}, err
+		return rest.Answer{}, err
 	}
-	devices, err := persistence.ListGPUs(c.ctx, s.Store, "")
+	devices, err := persistence.ListGPUs(c.Ctx, s.Store, "")
 	if err != nil {
-		return answer{}, err
+		return rest.Answer{}, err
 	}
 	views := make([]v1.GPUPool, len(rows))
 	for i, r := range rows {
-		if views[i], err = s.gpuPoolView(c.ctx, r.Value, devices); err != nil {
-			return answer{}, err
+		if views[i], err = gpuPoolView(s, c.Ctx, r.Value, devices); err != nil {
+			return rest.Answer{}, err
 		}
 	}
-	return ok(v1.Page[v1.GPUPool]{Items: views})
+	return rest.OK(v1.Page[v1.GPUPool]{Items: views})
 }
 
 // theGPUPool reads the pool of the path, and then its devices.
-func (s *Server) theGPUPool(c *call) (row[hcp.GPUPool], []persistence.PooledGPU, error) {
-	pool, err := theFresh(c, s.catalog.GPUPools, "gpu_pool", gpuPoolType)
+func theGPUPool(s *rest.Server, c *rest.Call) (rest.Row[hcp.GPUPool], []persistence.PooledGPU, error) {
+	pool, err := rest.FindFresh(c, s.Catalog.GPUPools, "gpu_pool", gpuPoolType)
 	if err != nil {
 		return pool, nil, err
 	}
-	devices, err := persistence.ListGPUs(c.ctx, s.Store, pool.Name)
+	devices, err := persistence.ListGPUs(c.Ctx, s.Store, pool.Name)
 	return pool, devices, err
 }
 
-func (s *Server) getGPUPool(c *call) (answer, error) {
-	pool, devices, err := s.theGPUPool(c)
+func getGPUPool(s *rest.Server, c *rest.Call) (rest.Answer, error) {
+	pool, devices, err := theGPUPool(s, c)
 	if err != nil {
-		return answer{}, err
+		return rest.Answer{}, err
 	}
-	view, err := s.gpuPoolView(c.ctx, pool.Value, devices)
+	view, err := gpuPoolView(s, c.Ctx, pool.Value, devices)
 	if err != nil {
-		return answer{}, err
+		return rest.Answer{}, err
 	}
-	return ok(view)
+	return rest.OK(view)
 }
 
-func (s *Server) createGPUPool(c *call) (answer, error) {
+func createGPUPool(s *rest.Server, c *rest.Call) (rest.Answer, error) {
 	var in v1.CreateGPUPool
-	if err := c.decode(&in); err != nil {
-		return answer{}, err
+	if err := c.Decode(&in); err != nil {
+		return rest.Answer{}, err
 	}
-	name, err := cleanName(in.Name)
+	name, err := rest.CleanName(in.Name)
 	if err != nil {
-		return answer{}, err
+		return rest.Answer{}, err
 	}
-	if err := s.Admission.RequireGPUFormat(c.ctx); err != nil {
-		return answer{}, err
+	if err := s.Admission.RequireGPUFormat(c.Ctx); err != nil {
+		return rest.Answer{}, err
 	}
-	pool := hcp.GPUPool{ID: id[hcp.GPUPoolID](s, hcp.KindGPUPool), Name: name, CreatedAt: c.now()}
-	return s.writeGPUPool(c, row[hcp.GPUPool]{Value: pool}, nil, change{event: hcp.EventResourceCreated, status: http.StatusCreated})
+	pool := hcp.GPUPool{ID: rest.NewID[hcp.GPUPoolID](s, hcp.KindGPUPool), Name: name, CreatedAt: c.Now()}
+	return writeGPUPool(s, c, rest.Row[hcp.GPUPool]{Value: pool}, nil,
+		rest.Change{Event: hcp.EventResourceCreated, Status: http.StatusCreated})
 }
 
 // writeGPUPool commits ch together with the pool. devices are those that the pool has afterwards.
-func (s *Server) writeGPUPool(c *call, pool row[hcp.GPUPool], devices []persistence.PooledGPU, ch change) (answer, error) {
-	view, err := s.gpuPoolView(c.ctx, pool.Value, devices)
+func writeGPUPool(s *rest.Server, c *rest.Call, pool rest.Row[hcp.GPUPool], devices []persistence.PooledGPU,
+	ch rest.Change) (rest.Answer, error) {
+	view, err := gpuPoolView(s, c.Ctx, pool.Value, devices)
 	if err != nil {
-		return answer{}, err
+		return rest.Answer{}, err
 	}
-	rec, err := record(persistence.RecordGPUPool, string(view.ID), view.Name, "", pool.Version, pool.Value)
+	rec, err := rest.Record(persistence.RecordGPUPool, string(view.ID), view.Name, "", pool.Version, pool.Value)
 	if err != nil {
-		return answer{}, err
+		return rest.Answer{}, err
 	}
-	ch.records, ch.subject, ch.body = append(ch.records, rec), view.LRN, view
-	return s.commit(c, ch)
+	ch.Records, ch.Subject, ch.Body = append(ch.Records, rec), view.LRN, view
+	return s.Commit(c, ch)
 }
 
 // namedGPUs decodes a v1.GPUDevices.
-func (c *call) namedGPUs() (cl hcp.Cluster, named []hcp.GPUAddress, err error) {
+func namedGPUs(c *rest.Call) (cl hcp.Cluster, named []hcp.GPUAddress, err error) {
 	var in v1.GPUDevices
-	if err = c.decode(&in); err == nil {
-		cl, err = c.clusterNamed(in.Cluster)
+	if err = c.Decode(&in); err == nil {
+		cl, err = c.ClusterNamed(in.Cluster)
 	}
 	for _, device := range slices.Compact(slices.Sorted(slices.Values(in.Devices))) {
 		named = append(named, hcp.GPUAddress{Cluster: cl.ID, Host: in.Host, Device: device})
@@ -171,95 +177,95 @@ func (c *call) namedGPUs() (cl hcp.Cluster, named []hcp.GPUAddress, err error) {
 	return cl, named, err
 }
 
-func (s *Server) addGPUs(c *call) (answer, error) {
-	cl, named, err := c.namedGPUs()
+func addGPUs(s *rest.Server, c *rest.Call) (rest.Answer, error) {
+	cl, named, err := namedGPUs(c)
 	if err != nil {
-		return answer{}, err
+		return rest.Answer{}, err
 	}
-	pool, devices, err := s.theGPUPool(c)
+	pool, devices, err := theGPUPool(s, c)
 	if err != nil {
-		return answer{}, err
+		return rest.Answer{}, err
 	}
-	listed, err := s.clusterGPUs(c, cl)
+	listed, err := clusterGPUs(s, c, cl)
 	if err != nil {
-		return answer{}, err
+		return rest.Answer{}, err
 	}
 	added, err := pool.Value.Admit(named, listed)
 	if err != nil {
-		return answer{}, err
+		return rest.Answer{}, err
 	}
-	ch := change{event: hcp.EventResourceUpdated, status: http.StatusOK}
+	ch := rest.Change{Event: hcp.EventResourceUpdated, Status: http.StatusOK}
 	for _, gpu := range added {
-		rec, err := record(persistence.RecordGPU, gpu.Key(), "", pool.Name, 0, gpu)
+		rec, err := rest.Record(persistence.RecordGPU, gpu.Key(), "", pool.Name, 0, gpu)
 		if err != nil {
-			return answer{}, err
+			return rest.Answer{}, err
 		}
-		ch.records, devices = append(ch.records, rec), append(devices, persistence.PooledGPU{GPU: gpu})
+		ch.Records, devices = append(ch.Records, rec), append(devices, persistence.PooledGPU{GPU: gpu})
 	}
-	return s.writeGPUPool(c, pool, devices, ch)
+	return writeGPUPool(s, c, pool, devices, ch)
 }
 
 // removeGPUs does not ask the hypervisor, so it also removes a device that no longer exists.
-func (s *Server) removeGPUs(c *call) (answer, error) {
-	_, named, err := c.namedGPUs()
+func removeGPUs(s *rest.Server, c *rest.Call) (rest.Answer, error) {
+	_, named, err := namedGPUs(c)
 	if err != nil {
-		return answer{}, err
+		return rest.Answer{}, err
 	}
-	pool, devices, err := s.theGPUPool(c)
+	pool, devices, err := theGPUPool(s, c)
 	if err != nil {
-		return answer{}, err
+		return rest.Answer{}, err
 	}
-	ch := change{event: hcp.EventResourceUpdated, status: http.StatusOK}
+	ch := rest.Change{Event: hcp.EventResourceUpdated, Status: http.StatusOK}
 	for _, at := range named {
 		i := slices.IndexFunc(devices, func(d persistence.PooledGPU) bool { return d.GPUAddress == at })
 		if i < 0 {
-			return answer{}, hcp.Errorf(hcp.CodeNotFound, "unknown_gpu", "the pool has no device %q on host %q", at.Device, at.Host).
+			return rest.Answer{}, hcp.Errorf(hcp.CodeNotFound, "unknown_gpu", "the pool has no device %q on host %q", at.Device, at.Host).
 				WithHint("see hcpctl gpu-pool devices")
 		}
-		if err := ch.dropGPUs(devices[i]); err != nil {
-			return answer{}, err
+		if err := dropGPUs(&ch, devices[i]); err != nil {
+			return rest.Answer{}, err
 		}
 		devices = slices.Delete(devices, i, i+1)
 	}
-	return s.writeGPUPool(c, pool, devices, ch)
+	return writeGPUPool(s, c, pool, devices, ch)
 }
 
-func (s *Server) deleteGPUPool(c *call) (answer, error) {
-	pool, devices, err := s.theGPUPool(c)
+func deleteGPUPool(s *rest.Server, c *rest.Call) (rest.Answer, error) {
+	pool, devices, err := theGPUPool(s, c)
 	if err != nil {
-		return answer{}, err
+		return rest.Answer{}, err
 	}
-	ch := change{event: hcp.EventResourceDeleted, subject: hcp.LRNOf(gpuPoolType, pool.ID), status: http.StatusNoContent,
-		records: []persistence.RecordChange{dropRecord(persistence.RecordGPUPool, pool.ID, pool.Name, pool.Version)}}
-	if err := ch.dropGPUs(devices...); err != nil {
-		return answer{}, err
+	ch := rest.Change{Event: hcp.EventResourceDeleted, Subject: hcp.LRNOf(gpuPoolType, pool.ID), Status: http.StatusNoContent,
+		Records: []persistence.RecordChange{rest.DropRecord(persistence.RecordGPUPool, pool.ID, pool.Name, pool.Version)}}
+	if err := dropGPUs(&ch, devices...); err != nil {
+		return rest.Answer{}, err
 	}
-	return s.commit(c, ch)
+	return s.Commit(c, ch)
 }
 
 // dropGPUs takes free devices out of their pool. The commit is refused if a VM claims one of them first.
-func (ch *change) dropGPUs(devices ...persistence.PooledGPU) error {
+func dropGPUs(ch *rest.Change, devices ...persistence.PooledGPU) error {
 	for _, d := range devices {
 		if err := d.CheckFree(); err != nil {
 			return err
 		}
-		ch.records = append(ch.records, persistence.RecordChange{Record: d.Record, Delete: true})
+		ch.Records = append(ch.Records, persistence.RecordChange{Record: d.Record, Delete: true})
 	}
 	return nil
 }
 
-// resolveFlavorGPUs copies the GPUs of a request into a new flavor.
-func (s *Server) resolveFlavorGPUs(c *call, in v1.CreateFlavor, f *hcp.Flavor) error {
+// ResolveFlavorGPUs copies the GPUs of a request into a new flavor.
+func ResolveFlavorGPUs(s *rest.Server, c *rest.Call, in v1.CreateFlavor, f *hcp.Flavor) error {
 	switch {
 	case in.GPUs == 0 && in.GPUPool == "":
 		return nil
 	case in.GPUs == 0:
-		return badField("/gpus", "required", "a flavor with a GPU pool needs at least one GPU")
+		return rest.BadField("/gpus", "required", "a flavor with a GPU pool needs at least one GPU")
 	case in.GPUPool == "":
-		return badField("/gpu_pool", "required", "a flavor with GPUs needs a GPU pool")
+		return rest.BadField("/gpu_pool", "required", "a flavor with GPUs needs a GPU pool")
 	}
-	s.catalog.GPUPools.Forget()
-	pool, err := findIn(c, s.catalog.GPUPools, in.GPUPool, gpuPoolType, "/gpu_pool") // Pools exist only once their format is enabled.
+	s.Catalog.GPUPools.Forget()
+	pool, err := rest.FindIn(c, s.Catalog.GPUPools, in.GPUPool, gpuPoolType, "/gpu_pool") // Pools exist only once their format is enabled.
 	f.GPUs, f.GPUPool, f.GPUPoolID = in.GPUs, pool.Name, pool.ID
 	return err
 }

@@ -1,88 +1,89 @@
-package api
+package clusters
 
 import (
 	"github.com/lotuscloud/hcp/api/auth"
 	v1 "github.com/lotuscloud/hcp/api/v1"
 	"github.com/lotuscloud/hcp/domain/hcp"
 	hostdrain "github.com/lotuscloud/hcp/internal/compute/drain"
+	"github.com/lotuscloud/hcp/internal/rest"
 )
 
-func hostDrainRoutes() []Route {
+func hostDrainRoutes() []rest.Route {
 	const host = "/clusters/{cluster}/hosts/{host}"
-	start := opsRoute("ops.hosts.drain", "POST", host+"/drain", auth.HostDrain, "host drain",
-		"Cordon a host and migrate its VMs, or join the drain that is running", v1.DrainHost{}, v1.DrainAccepted{}, (*Server).drainHost)
-	start.Async, start.Audit, start.Status, start.BodyOptional = true, AuditActor, 0, true
-	return []Route{start,
-		opsRoute("ops.hosts.drain_plan", "GET", host+"/drain-plan", auth.HostDrain, "host drain",
-			"Show where a drain would migrate each VM of a host", nil, v1.Drain{}, (*Server).planDrain),
-		opsRoute("ops.jobs.drain", "GET", "/jobs/{job}/drain", auth.OpsJobRead, "host drain-status",
-			"Show the result of each VM in a drain", nil, v1.Drain{}, (*Server).getDrain),
+	start := rest.OpsRoute("ops.hosts.drain", "POST", host+"/drain", auth.HostDrain, "host drain",
+		"Cordon a host and migrate its VMs, or join the drain that is running", v1.DrainHost{}, v1.DrainAccepted{}, drainHost)
+	start.Async, start.Audit, start.Status, start.BodyOptional = true, rest.AuditActor, 0, true
+	return []rest.Route{start,
+		rest.OpsRoute("ops.hosts.drain_plan", "GET", host+"/drain-plan", auth.HostDrain, "host drain",
+			"Show where a drain would migrate each VM of a host", nil, v1.Drain{}, planDrain),
+		rest.OpsRoute("ops.jobs.drain", "GET", "/jobs/{job}/drain", auth.OpsJobRead, "host drain-status",
+			"Show the result of each VM in a drain", nil, v1.Drain{}, getDrain),
 	}
 }
 
 // drainSpec returns the host in the path, if it can be drained now.
-func (c *call) drainSpec() (hostdrain.Spec, error) {
-	cl, err := c.theCluster()
+func drainSpec(c *rest.Call) (hostdrain.Spec, error) {
+	cl, err := c.TheCluster()
 	if err != nil {
 		return hostdrain.Spec{}, err
 	}
-	spec := hostdrain.Spec{Cluster: cl.ID, Host: c.params["host"]}
-	p, err := c.s.infra.Get(c.ctx, true)
+	spec := hostdrain.Spec{Cluster: cl.ID, Host: c.Params["host"]}
+	p, err := c.Server.Catalog.Infra.Get(c.Ctx, true)
 	if err != nil {
 		return spec, err
 	}
-	freezes, err := c.s.catalog.StandingFreezes(c.ctx)
+	freezes, err := c.Server.Catalog.StandingFreezes(c.Ctx)
 	if err != nil {
 		return spec, err
 	}
 	return spec, hostdrain.Check(cl, p.Reach[cl.ID], freezes, spec.Host)
 }
 
-func (s *Server) drainHost(c *call) (answer, error) {
+func drainHost(s *rest.Server, c *rest.Call) (rest.Answer, error) {
 	var in v1.DrainHost
-	if err := c.decode(&in); err != nil {
-		return answer{}, err
+	if err := c.Decode(&in); err != nil {
+		return rest.Answer{}, err
 	}
-	spec, err := c.drainSpec()
+	spec, err := drainSpec(c)
 	if err != nil {
-		return answer{}, err
+		return rest.Answer{}, err
 	}
-	attempt := c.attempt()
+	attempt := c.Attempt()
 	attempt.Kind, attempt.Verb, spec.Parallel = hostdrain.Name, "create", in.Parallel
 	if attempt.Body, err = spec.Body(); err != nil {
-		return answer{}, err
+		return rest.Answer{}, err
 	}
-	a, err := s.Admission.Admit(c.ctx, attempt)
-	if a = c.noteOutcome(attempt, a); err != nil {
-		return answer{}, err
+	a, err := s.Admission.Admit(c.Ctx, attempt)
+	if a = c.NoteOutcome(attempt, a); err != nil {
+		return rest.Answer{}, err
 	}
-	return c.accepted(a), nil
+	return c.Accepted(a), nil
 }
 
-func (s *Server) planDrain(c *call) (answer, error) {
-	spec, err := c.drainSpec()
+func planDrain(s *rest.Server, c *rest.Call) (rest.Answer, error) {
+	spec, err := drainSpec(c)
 	if err != nil {
-		return answer{}, err
+		return rest.Answer{}, err
 	}
-	c.suspendRead() // The hypervisor is asked about each VM.
-	vms, err := hostdrain.Env{Store: s.Store, Submitter: s.Admission, Call: c.hcpCall()}.Plan(c.ctx, spec)
+	c.SuspendRead() // The hypervisor is asked about each VM.
+	vms, err := hostdrain.Env{Store: s.Store, Submitter: s.Admission, Call: c.HCPCall()}.Plan(c.Ctx, spec)
 	if err != nil {
-		return answer{}, err
+		return rest.Answer{}, err
 	}
-	return ok(v1.Drain{VMs: emptyIfNil(vms)})
+	return rest.OK(v1.Drain{VMs: rest.EmptyIfNil(vms)})
 }
 
-func (s *Server) getDrain(c *call) (answer, error) {
-	j, err := c.theJob()
+func getDrain(s *rest.Server, c *rest.Call) (rest.Answer, error) {
+	j, err := c.TheJob()
 	if err != nil {
-		return answer{}, err
+		return rest.Answer{}, err
 	}
 	if j.Kind != v1.JobDrain {
-		return answer{}, hcp.NotFound("drain").WithHint("hcpctl job list --target-kind host-drain lists the drains")
+		return rest.Answer{}, hcp.NotFound("drain").WithHint("hcpctl job list --target-kind host-drain lists the drains")
 	}
 	vms, err := hostdrain.Result(j)
 	if err != nil {
-		return answer{}, err
+		return rest.Answer{}, err
 	}
-	return ok(v1.Drain{Job: new(j.View()), VMs: emptyIfNil(vms)})
+	return rest.OK(v1.Drain{Job: new(j.View()), VMs: rest.EmptyIfNil(vms)})
 }

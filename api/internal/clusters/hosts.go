@@ -1,4 +1,4 @@
-package api
+package clusters
 
 import (
 	"cmp"
@@ -14,56 +14,58 @@ import (
 	hostdrain "github.com/lotuscloud/hcp/internal/compute/drain"
 	"github.com/lotuscloud/hcp/internal/engine/admission"
 	"github.com/lotuscloud/hcp/internal/filter"
+	"github.com/lotuscloud/hcp/internal/rest"
 	"github.com/lotuscloud/hcp/persistence"
 )
 
-func hostRoutes() []Route {
+func hostRoutes() []rest.Route {
 	const one = "/clusters/{cluster}/hosts/{host}"
-	list := opsRoute("ops.hosts.list", "GET", "/hosts", auth.ClusterRead, "host list", "List the hosts of all clusters",
-		nil, v1.Page[v1.OpsHost]{}, (*Server).listHosts)
-	list.Query = []Param{{Name: "cluster", Type: "string", Doc: "Name, ID or LRN"}, {Name: "name", Type: "string", Doc: "Exact name of the host"}}
-	get := opsRoute("ops.hosts.get", "GET", one, auth.ClusterRead, "host get", "Show a host", nil, v1.OpsHost{}, (*Server).getHost)
-	cordon := opsRoute("ops.hosts.cordon", "POST", one+"/cordon", auth.HostCordon, "host cordon", "Place no new VMs on a host",
-		v1.CordonHost{}, hcp.ClusterView{}, (*Server).cordonHost)
+	list := rest.OpsRoute("ops.hosts.list", "GET", "/hosts", auth.ClusterRead, "host list", "List the hosts of all clusters",
+		nil, v1.Page[v1.OpsHost]{}, listHosts)
+	list.Query = []rest.Param{{Name: "cluster", Type: "string", Doc: "Name, ID or LRN"},
+		{Name: "name", Type: "string", Doc: "Exact name of the host"}}
+	get := rest.OpsRoute("ops.hosts.get", "GET", one, auth.ClusterRead, "host get", "Show a host", nil, v1.OpsHost{}, getHost)
+	cordon := rest.OpsRoute("ops.hosts.cordon", "POST", one+"/cordon", auth.HostCordon, "host cordon", "Place no new VMs on a host",
+		v1.CordonHost{}, hcp.ClusterView{}, cordonHost)
 	cordon.BodyOptional = true
-	uncordon := opsRoute("ops.hosts.uncordon", "POST", one+"/uncordon", auth.HostCordon, "host uncordon", "Allow new VMs on a host again",
-		nil, hcp.ClusterView{}, (*Server).uncordonHost)
-	for _, r := range []*Route{&cordon, &uncordon} {
-		r.Audit, r.Status, r.Observing = AuditActor, http.StatusOK, true
+	uncordon := rest.OpsRoute("ops.hosts.uncordon", "POST", one+"/uncordon", auth.HostCordon, "host uncordon", "Allow new VMs on a host again",
+		nil, hcp.ClusterView{}, uncordonHost)
+	for _, r := range []*rest.Route{&cordon, &uncordon} {
+		r.Audit, r.Status, r.Observing = rest.AuditActor, http.StatusOK, true
 	}
-	return []Route{list, get, cordon, uncordon}
+	return []rest.Route{list, get, cordon, uncordon}
 }
 
-func (s *Server) listHosts(c *call) (answer, error) {
-	cluster, err := c.idOf("cluster", c.query.Get("cluster"), "?cluster")
+func listHosts(s *rest.Server, c *rest.Call) (rest.Answer, error) {
+	cluster, err := c.IDOf("cluster", c.Query.Get("cluster"), "?cluster")
 	if err != nil {
-		return answer{}, err
+		return rest.Answer{}, err
 	}
-	hosts, err := s.findHosts(c.ctx, hcp.ClusterID(cluster), c.word("name"))
+	hosts, err := findHosts(s, c.Ctx, hcp.ClusterID(cluster), c.Word("name"))
 	if err != nil {
-		return answer{}, err
+		return rest.Answer{}, err
 	}
-	return all(hosts, func(h v1.OpsHost) v1.OpsHost { return h })
+	return rest.All(hosts, func(h v1.OpsHost) v1.OpsHost { return h })
 }
 
-func (s *Server) getHost(c *call) (answer, error) {
-	cl, err := c.theCluster()
+func getHost(s *rest.Server, c *rest.Call) (rest.Answer, error) {
+	cl, err := c.TheCluster()
 	if err != nil {
-		return answer{}, err
+		return rest.Answer{}, err
 	}
-	hosts, err := s.findHosts(c.ctx, cl.ID, c.params["host"])
+	hosts, err := findHosts(s, c.Ctx, cl.ID, c.Params["host"])
 	switch {
 	case err != nil:
-		return answer{}, err
+		return rest.Answer{}, err
 	case len(hosts) == 0:
-		return answer{}, hcp.UnknownHost(cl.Name, c.params["host"])
+		return rest.Answer{}, hcp.UnknownHost(cl.Name, c.Params["host"])
 	}
-	return ok(hosts[0])
+	return rest.OK(hosts[0])
 }
 
 // findHosts returns hosts sorted by cluster and name. An empty argument does not filter.
-func (s *Server) findHosts(ctx context.Context, cluster hcp.ClusterID, name string) (hosts []v1.OpsHost, err error) {
-	p, err := s.infra.Get(ctx, true)
+func findHosts(s *rest.Server, ctx context.Context, cluster hcp.ClusterID, name string) (hosts []v1.OpsHost, err error) {
+	p, err := s.Catalog.Infra.Get(ctx, true)
 	if err != nil {
 		return nil, err
 	}
@@ -76,7 +78,7 @@ func (s *Server) findHosts(ctx context.Context, cluster hcp.ClusterID, name stri
 		if len(names) == 0 || cl.Deleted || cluster != "" && cl.ID != cluster {
 			continue
 		}
-		counts, err := s.countByHost(ctx, persistence.VMFilter{Cluster: cl.ID, Where: onHost(nil, name)})
+		counts, err := countByHost(s, ctx, persistence.VMFilter{Cluster: cl.ID, Where: OnHost(nil, name)})
 		if err != nil {
 			return nil, err
 		}
@@ -89,9 +91,9 @@ func (s *Server) findHosts(ctx context.Context, cluster hcp.ClusterID, name stri
 	return hosts, nil
 }
 
-func (s *Server) countByHost(ctx context.Context, f persistence.VMFilter) (map[string]int, error) {
+func countByHost(s *rest.Server, ctx context.Context, f persistence.VMFilter) (map[string]int, error) {
 	counts := map[string]int{}
-	for f.Page.Limit = maxPageSize; ; {
+	for f.Page.Limit = rest.MaxPageSize; ; {
 		rows, err := s.Store.ListVMs(ctx, f)
 		for _, k := range rows {
 			counts[k.CurrentHost()]++
@@ -99,13 +101,13 @@ func (s *Server) countByHost(ctx context.Context, f persistence.VMFilter) (map[s
 		if err != nil || len(rows) < f.Page.Limit {
 			return counts, err
 		}
-		last := positionIn(f.Order)(rows[len(rows)-1])
+		last := rest.PositionIn(f.Order)(rows[len(rows)-1])
 		f.Page.After = &last
 	}
 }
 
-// onHost narrows a VM filter to one host, unless host is empty.
-func onHost(e filter.Expr, host string) filter.Expr {
+// OnHost narrows a VM filter to one host, unless host is empty.
+func OnHost(e filter.Expr, host string) filter.Expr {
 	if host == "" {
 		return e
 	}
@@ -144,32 +146,35 @@ func hostView(cl hcp.Cluster, reach hcp.Reachability, name string, vms int) v1.O
 	return v
 }
 
-func (s *Server) cordonHost(c *call) (answer, error) {
+func cordonHost(s *rest.Server, c *rest.Call) (rest.Answer, error) {
 	var in v1.CordonHost
-	if err := c.decode(&in); err != nil {
-		return answer{}, err
+	if err := c.Decode(&in); err != nil {
+		return rest.Answer{}, err
 	}
 	if strings.TrimSpace(in.Reason) != "" {
-		if err := c.because(&in.Reason); err != nil {
-			return answer{}, err
+		if err := c.Because(&in.Reason); err != nil {
+			return rest.Answer{}, err
 		}
 	}
-	return s.changeHost(c, func(ctx context.Context, a *admission.Attempt, cluster hcp.ClusterID, host string) (hcp.Answer, error) {
-		return s.Admission.Cordon(ctx, a, cluster, host, c.reason)
+	return changeHost(s, c, func(ctx context.Context, a *admission.Attempt, cluster hcp.ClusterID, host string) (hcp.Answer, error) {
+		return s.Admission.Cordon(ctx, a, cluster, host, c.Reason)
 	})
 }
 
-func (s *Server) uncordonHost(c *call) (answer, error) { return s.changeHost(c, s.Admission.Uncordon) }
+func uncordonHost(s *rest.Server, c *rest.Call) (rest.Answer, error) {
+	return changeHost(s, c, s.Admission.Uncordon)
+}
 
-func (s *Server) changeHost(c *call, send func(context.Context, *admission.Attempt, hcp.ClusterID, string) (hcp.Answer, error)) (answer, error) {
-	cl, err := c.theCluster()
+func changeHost(s *rest.Server, c *rest.Call, send func(context.Context, *admission.Attempt, hcp.ClusterID, string) (hcp.Answer,
+	error)) (rest.Answer, error) {
+	cl, err := c.TheCluster()
 	if err != nil {
-		return answer{}, err
+		return rest.Answer{}, err
 	}
-	attempt := c.attempt()
-	a, err := send(c.ctx, attempt, cl.ID, c.params["host"])
-	if a = c.noteOutcome(attempt, a); err != nil {
-		return answer{}, err
+	attempt := c.Attempt()
+	a, err := send(c.Ctx, attempt, cl.ID, c.Params["host"])
+	if a = c.NoteOutcome(attempt, a); err != nil {
+		return rest.Answer{}, err
 	}
-	return c.accepted(a), nil
+	return c.Accepted(a), nil
 }

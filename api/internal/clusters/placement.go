@@ -1,13 +1,14 @@
-package api
+package clusters
 
 import (
 	v1 "github.com/lotuscloud/hcp/api/v1"
 	"github.com/lotuscloud/hcp/domain/hcp"
 	"github.com/lotuscloud/hcp/internal/engine/catalog"
+	"github.com/lotuscloud/hcp/internal/rest"
 )
 
-// clusterView renders a cluster for operators.
-func clusterView(p *picture, cl hcp.Cluster) hcp.ClusterView {
+// ClusterView renders a cluster for operators.
+func ClusterView(p *rest.Picture, cl hcp.Cluster) hcp.ClusterView {
 	var reach *hcp.Reachability
 	if r, known := p.Reach[cl.ID]; known {
 		reach = &r
@@ -19,9 +20,9 @@ func clusterView(p *picture, cl hcp.Cluster) hcp.ClusterView {
 	return cl.View(reach, limit, claimed)
 }
 
-// zoneCapabilities is what tenants see of the places of the zone, and whether one takes
+// ZoneCapabilities is what tenants see of the places of the zone, and whether one takes
 // new VMs now.
-func zoneCapabilities(p *picture, z hcp.Zone) (caps hcp.Capabilities, available bool) {
+func ZoneCapabilities(p *rest.Picture, z hcp.Zone) (caps hcp.Capabilities, available bool) {
 	var places []hcp.Capabilities
 	for _, c := range p.Candidates([]hcp.Zone{z}) {
 		available = available || c.IsAvailable()
@@ -30,14 +31,14 @@ func zoneCapabilities(p *picture, z hcp.Zone) (caps hcp.Capabilities, available 
 	return hcp.Offer(places...), available
 }
 
-// imageInZones says of each zone whether a VM of the image would find a place there, by the
+// ImageInZones says of each zone whether a VM of the image would find a place there, by the
 // function that places it, and what such a VM could do.
-func (s *Server) imageInZones(c *call, i hcp.Image) ([]v1.ImageZone, error) {
-	zones, err := s.zones.List(c.ctx)
+func ImageInZones(s *rest.Server, c *rest.Call, i hcp.Image) ([]v1.ImageZone, error) {
+	zones, err := s.Catalog.Zones.List(c.Ctx)
 	if err != nil {
 		return nil, err
 	}
-	p, err := s.infra.Get(c.ctx, false)
+	p, err := s.Catalog.Infra.Get(c.Ctx, false)
 	if err != nil {
 		return nil, err
 	}

@@ -1,4 +1,4 @@
-package api
+package consoles
 
 import (
 	"context"

@@ -1,6 +1,8 @@
-package api
+package consoles
 
-import "github.com/lotuscloud/hcp/internal/clock"
+import (
+	"github.com/lotuscloud/hcp/internal/clock"
+)
 
 // onClock returns the record with its times moved by the steps that the clock has made since they were set.
 func (r consoleRecord) onClock(c clock.Clock) consoleRecord {

@@ -1,4 +1,4 @@
-package api
+package consoles
 
 import (
 	"bufio"
@@ -17,6 +17,7 @@ import (
 
 	"github.com/lotuscloud/hcp/api/auth"
 	"github.com/lotuscloud/hcp/domain/hcp"
+	"github.com/lotuscloud/hcp/internal/rest"
 	"github.com/lotuscloud/hcp/persistence"
 )
 
@@ -36,78 +37,79 @@ func badConsoleToken() error {
 }
 
 // connectConsole takes the token and hands the connection over to a view.
-func (s *Server) connectConsole(c *call) (answer, error) {
-	token, next, err := c.handshake()
+func (s *Handlers) connectConsole(c *rest.Call) (rest.Answer, error) {
+	token, next, err := handshake(c)
 	if err != nil {
-		return answer{}, err
+		return rest.Answer{}, err
 	}
-	r, err := s.tickets.Fresh(c.ctx, c.params["console"])
-	now, rec := c.now(), r.Value
+	r, err := s.tickets.Fresh(c.Ctx, c.Params["console"])
+	now, rec := c.Now(), r.Value
 	isGood := err == nil && subtle.ConstantTimeCompare(rec.Hash, hashToken(token)) == 1 && now.Before(rec.EndsAt) && !rec.isOver(now)
 	switch {
 	case err != nil && !hcp.IsCode(err, hcp.CodeNotFound):
-		return answer{}, err
+		return rest.Answer{}, err
 	case !isGood:
-		return answer{}, cmp.Or(s.limiter.takeStranger(c), badConsoleToken())
+		return rest.Answer{}, cmp.Or(s.Limiter.TakeStranger(c), badConsoleToken())
 	}
-	c.identity, c.project, c.target = rec.Caller, hcp.Project{ID: rec.Project, Org: rec.Org}, rec.lrn()
+	c.Identity, c.Project, c.Target = rec.Caller, hcp.Project{ID: rec.Project, Org: rec.Org}, rec.lrn()
 	action, scope := auth.VMConsole, hcp.ScopeTenant
 	if rec.Type == hcp.ConsoleRDP {
 		action, scope, next = auth.OpsRDPConsole, hcp.ScopeOps, nil // An RDP session cannot be resumed.
 	}
-	v := &view{s: s, record: rec, nudged: make(chan struct{}, 1), mayGo: s.permissionOf(rec.Caller, action, c.project, scope),
-		log: s.Log.With(slog.String("console", string(rec.ID)), slog.String("request_id", string(c.requestID)))}
-	if err := v.mayGo(c.ctx); err != nil {
-		return answer{}, err
+	v := &view{s: s, record: rec, nudged: make(chan struct{}, 1), mayGo: s.PermissionOf(rec.Caller, action, c.Project, scope),
+		log: s.Log.With(slog.String("console", string(rec.ID)), slog.String("request_id", string(c.RequestID)))}
+	if err := v.mayGo(c.Ctx); err != nil {
+		return rest.Answer{}, err
 	}
-	v.record.Hash, v.record.Node, v.record.Source, v.record.ConnectedAt = next, s.self(), c.source, now
-	v.record.Request, v.record.Trace, v.version = c.requestID, c.traceID, r.Version+1
-	if err := s.openStream(c, v); err != nil {
-		return answer{}, err
+	v.record.Hash, v.record.Node, v.record.Source, v.record.ConnectedAt = next, s.Self(), c.Source, now
+	v.record.Request, v.record.Trace, v.version = c.RequestID, c.TraceID, r.Version+1
+	if err := s.OpenStream(c, v); err != nil {
+		return rest.Answer{}, err
 	}
 	s.views.add(v)
-	put, err := record(persistence.RecordConsole, r.ID, rec.Slot, string(rec.Project), r.Version, v.record)
-	rows := []hcp.AuditRecord{c.auditRow("ok", http.StatusSwitchingProtocols)}
+	put, err := rest.Record(persistence.RecordConsole, r.ID, rec.Slot, string(rec.Project), r.Version, v.record)
+	rows := []hcp.AuditRecord{c.AuditRow("ok", http.StatusSwitchingProtocols)}
 	if !rec.ConnectedAt.IsZero() { // the view before may be a dead node's, which tells nothing
-		rows = append(rows, s.endRow(rec, hcp.ConsoleReplaced, "the same client reconnected"))
+		rows = append(rows, endRow(s.Server, rec, hcp.ConsoleReplaced, "the same client reconnected"))
 	}
 	if err == nil {
-		err = s.Store.Commit(c.ctx, persistence.Commit{Records: []persistence.RecordChange{put}, Audit: rows})
+		err = s.Store.Commit(c.Ctx, persistence.Commit{Records: []persistence.RecordChange{put}, Audit: rows})
 	}
 	if err != nil {
 		s.views.drop(v)
-		s.closeStream(v)
+		s.CloseStream(v)
 		if refusal, is := persistence.RefusalOf(err); is && refusal.Kind == persistence.RefusedVersion { // somebody was faster with the same token
 			err = badConsoleToken()
 		}
-		return answer{}, err
+		return rest.Answer{}, err
 	}
-	c.audited = true
-	boundReader(c.http.Context().Conn())
-	shake := c.webRequest()
-	return answer{status: http.StatusSwitchingProtocols, stream: func() error {
-		c.http.Context().HijackSetNoResponse(true)
-		c.http.Context().Hijack(func(conn net.Conn) { v.run(conn, shake) })
+	c.Audited = true
+	rest.BoundReader(c.HTTP.Context().Conn())
+	shake := webRequest(c)
+	return rest.Answer{Status: http.StatusSwitchingProtocols, Stream: func() error {
+		c.HTTP.Context().HijackSetNoResponse(true)
+		c.HTTP.Context().Hijack(func(conn net.Conn) { v.run(conn, shake) })
 		return nil
 	}}, nil
 }
 
 // handshake judges what comes before a WebSocket, so that a refusal is an answer like
 // all others.
-func (c *call) handshake() (token string, next []byte, err error) {
-	key, _ := base64.StdEncoding.DecodeString(c.http.Get("Sec-WebSocket-Key"))
-	if !strings.EqualFold(c.http.Get(fiber.HeaderUpgrade), "websocket") || c.http.Get("Sec-WebSocket-Version") != "13" || len(key) != 16 {
+func handshake(c *rest.Call) (token string, next []byte, err error) {
+	key, _ := base64.StdEncoding.DecodeString(c.HTTP.Get("Sec-WebSocket-Key"))
+	if !strings.EqualFold(c.HTTP.Get(fiber.HeaderUpgrade), "websocket") || c.HTTP.Get("Sec-WebSocket-Version") != "13" || len(key) != 16 {
 		return "", nil, hcp.Errorf(hcp.CodeInvalidRequest, "no_websocket", "a console connection requires a WebSocket (version 13) handshake").
 			WithHint("use a WebSocket client; a gateway in front of HCP must forward the Upgrade and Connection headers")
 	}
-	if origin := c.http.Get(fiber.HeaderOrigin); origin != "" && origin != c.s.public.origin && !slices.Contains(c.s.Edge.Origins, origin) {
+	if origin := c.HTTP.Get(fiber.HeaderOrigin); origin != "" && origin != c.Server.Public.Origin &&
+		!slices.Contains(c.Server.Edge.Origins, origin) {
 		// A page cannot change what its browser says here, a gateway tells what it was asked for.
-		if u, err := url.Parse(origin); err != nil || !strings.EqualFold(u.Host, c.http.Hostname()) {
+		if u, err := url.Parse(origin); err != nil || !strings.EqualFold(u.Host, c.HTTP.Hostname()) {
 			return "", nil, hcp.Errorf(hcp.CodeForbidden, "foreign_origin", "the origin %q is not allowed to open consoles", origin).
 				WithHint("ask an operator to add the origin to api.origins, or to set api.public_url if it is the gateway's")
 		}
 	}
-	for p := range strings.SplitSeq(c.http.Get("Sec-WebSocket-Protocol"), ",") {
+	for p := range strings.SplitSeq(c.HTTP.Get("Sec-WebSocket-Protocol"), ",") {
 		p = strings.TrimSpace(p)
 		if t, is := strings.CutPrefix(p, tokenProtocol); is {
 			token = t
@@ -122,9 +124,9 @@ func (c *call) handshake() (token string, next []byte, err error) {
 }
 
 // webRequest is the request as the WebSocket's library wants it; it outlives the call.
-func (c *call) webRequest() *http.Request {
+func webRequest(c *rest.Call) *http.Request {
 	r := &http.Request{Method: http.MethodGet, Proto: "HTTP/1.1", ProtoMajor: 1, ProtoMinor: 1, Header: http.Header{}}
-	for name, values := range c.http.GetReqHeaders() {
+	for name, values := range c.HTTP.GetReqHeaders() {
 		if strings.HasPrefix(http.CanonicalHeaderKey(name), "Sec-Websocket-") {
 			r.Header[http.CanonicalHeaderKey(name)] = slices.Clone(values)
 		}

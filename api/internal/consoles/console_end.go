@@ -1,4 +1,4 @@
-package api
+package consoles
 
 import (
 	"context"
@@ -12,6 +12,7 @@ import (
 	"github.com/lotuscloud/hcp/api/auth"
 	"github.com/lotuscloud/hcp/domain/hcp"
 	"github.com/lotuscloud/hcp/internal/platform/faultlog"
+	"github.com/lotuscloud/hcp/internal/rest"
 	"github.com/lotuscloud/hcp/persistence"
 )
 
@@ -28,10 +29,10 @@ func (v *view) lookBehind(e *ending) *ending {
 	if e.why != hcp.ConsoleCut {
 		return e
 	}
-	if v.s.isDraining() {
+	if v.s.IsDraining() {
 		return nodeStops
 	}
-	ctx, cancel := context.WithTimeout(v.s.calls, v.s.Limits.Reread)
+	ctx, cancel := context.WithTimeout(v.s.Calls, v.s.Limits.Reread)
 	defer cancel()
 	k, err := v.s.Store.GetVM(ctx, v.record.Project, string(v.record.VM))
 	if err == nil {
@@ -115,27 +116,42 @@ func (s *views) has(id hcp.ConsoleID) bool {
 }
 
 // OpenConsoles counts the viewers that are connected to this server, for metrics.
-func (s *Server) OpenConsoles() int {
+func (s *Handlers) OpenConsoles() int {
 	s.views.mu.Lock()
 	defer s.views.mu.Unlock()
 	return len(s.views.open)
 }
 
 // endRow is what the audit log says of a view that ended.
-func (s *Server) endRow(r consoleRecord, why hcp.ConsoleEnd, detail string) hcp.AuditRecord {
-	return hcp.AuditRecord{ID: id[hcp.AuditID](s, hcp.KindAudit), Kind: hcp.AuditConsoleEnded, Time: s.Clock.Now(), Actor: r.Caller.Subject, Scope: r.Caller.Scope,
-		Action: string(auth.ConsoleConnect), Target: r.lrn(), Org: r.Org, Project: r.Project, Result: string(why), Reason: detail, RequestID: r.Request, TraceID: r.Trace,
-		Source: r.Source, Auth: r.Caller.Method}
+func endRow(s *rest.Server, r consoleRecord, why hcp.ConsoleEnd, detail string) hcp.AuditRecord {
+	return hcp.AuditRecord{
+		ID:        rest.NewID[hcp.AuditID](s, hcp.KindAudit),
+		Kind:      hcp.AuditConsoleEnded,
+		Time:      s.Clock.Now(),
+		Actor:     r.Caller.Subject,
+		Scope:     r.Caller.Scope,
+		Action:    string(auth.ConsoleConnect),
+		Target:    r.lrn(),
+		Org:       r.Org,
+		Project:   r.Project,
+		Result:    string(why),
+		Reason:    detail,
+		RequestID: r.Request,
+		TraceID:   r.Trace,
+		Source:    r.Source,
+		Auth:      r.Caller.Method,
+	}
 }
 
 // close writes down how the view ended, and whether its viewer may come back.
 func (v *view) close(e *ending) {
 	took := v.s.Clock.Now().Sub(v.record.onClock(v.s.Clock).ConnectedAt).Round(time.Second)
-	row := v.s.endRow(v.record, e.why, fmt.Sprintf("after %v, with %d bytes of output and %d bytes of input", took, v.shown.Load(), v.typed.Load()))
+	row := endRow(v.s.Server, v.record, e.why, fmt.Sprintf("after %v, with %d bytes of output and %d bytes of input", took,
+		v.shown.Load(), v.typed.Load()))
 	if e.why == hcp.ConsoleRefused || e.why == hcp.ConsoleNotOpened {
 		row.Reason += ": " + e.detail
 	}
-	err := v.s.leaveConsole(v.record, v.version, e.why, row)
+	err := leaveConsole(v.s.Server, v.record, v.version, e.why, row)
 	if _, isRefused := persistence.RefusalOf(err); isRefused {
 		err = v.s.writeLostRow(row, v.record.ID)
 	}
@@ -147,7 +163,7 @@ func (v *view) close(e *ending) {
 
 // writeLostRow stores the row of a view whose record is gone. A record that is another
 // view's has the row already: see connectConsole.
-func (s *Server) writeLostRow(row hcp.AuditRecord, id hcp.ConsoleID) error {
+func (s *Handlers) writeLostRow(row hcp.AuditRecord, id hcp.ConsoleID) error {
 	ctx, cancel := context.WithTimeout(context.Background(), s.Limits.Command)
 	defer cancel()
 	if _, err := s.tickets.Fresh(ctx, string(id)); !hcp.IsCode(err, hcp.CodeNotFound) {
@@ -158,15 +174,15 @@ func (s *Server) writeLostRow(row hcp.AuditRecord, id hcp.ConsoleID) error {
 
 // leaveConsole stores the row, and the record without its viewer; the record goes when
 // nobody may come back. It is refused when the record has changed since that version.
-func (s *Server) leaveConsole(r consoleRecord, version int64, why hcp.ConsoleEnd, row hcp.AuditRecord) error {
+func leaveConsole(s *rest.Server, r consoleRecord, version int64, why hcp.ConsoleEnd, row hcp.AuditRecord) error {
 	ctx, cancel := context.WithTimeout(context.Background(), s.Limits.Command)
 	defer cancel()
-	change := dropRecord(persistence.RecordConsole, string(r.ID), "", version)
+	change := rest.DropRecord(persistence.RecordConsole, string(r.ID), "", version)
 	if why.MayResume() && r.Hash != nil {
 		r = r.onClock(s.Clock)
 		r.Node, r.Source, r.ConnectedAt, r.ExpiresAt = "", "", time.Time{}, s.Clock.Now().Add(tokenTTL)
 		var err error
-		if change, err = record(persistence.RecordConsole, string(r.ID), r.Slot, string(r.Project), version, r); err != nil {
+		if change, err = rest.Record(persistence.RecordConsole, string(r.ID), r.Slot, string(r.Project), version, r); err != nil {
 			return err
 		}
 	}
@@ -177,14 +193,14 @@ func (s *Server) leaveConsole(r consoleRecord, version int64, why hcp.ConsoleEnd
 const sweepEvery = 15 * time.Second
 
 // sweep removes what is over, and ends the consoles whose node died with them.
-func (s *views) sweep(server *Server) {
+func (s *views) sweep(server *Handlers) {
 	if now := server.Clock.Mono(); now-s.looked >= sweepEvery { // only tend comes here
 		s.looked = now
 		faultlog.Warn(server.Log, server.sweepConsoles(), "failed to clean up console sessions")
 	}
 }
 
-func (s *Server) sweepConsoles() error {
+func (s *Handlers) sweepConsoles() error {
 	ctx, cancel := context.WithTimeout(context.Background(), s.Limits.Command)
 	defer cancel()
 	records, err := s.Store.ListRecords(ctx, persistence.RecordConsole, "")
@@ -205,9 +221,11 @@ func (s *Server) sweepConsoles() error {
 		switch {
 		case err != nil:
 		case rec.isOver(s.Clock.Now()):
-			err = s.Store.Commit(ctx, persistence.Commit{Records: []persistence.RecordChange{dropRecord(persistence.RecordConsole, r.ID, "", r.Version)}})
-		case !rec.ConnectedAt.IsZero() && (rec.Node == s.self() && !s.views.has(rec.ID) || isGone(rec.Node)):
-			err = s.leaveConsole(rec, r.Version, hcp.ConsoleNodeLost, s.endRow(rec, hcp.ConsoleNodeLost, "the node serving the session failed"))
+			err = s.Store.Commit(ctx,
+				persistence.Commit{Records: []persistence.RecordChange{rest.DropRecord(persistence.RecordConsole, r.ID, "", r.Version)}})
+		case !rec.ConnectedAt.IsZero() && (rec.Node == s.Self() && !s.views.has(rec.ID) || isGone(rec.Node)):
+			err = leaveConsole(s.Server, rec, r.Version, hcp.ConsoleNodeLost,
+				endRow(s.Server, rec, hcp.ConsoleNodeLost, "the node serving the session failed"))
 		}
 		if _, isRefused := persistence.RefusalOf(err); !isRefused { // else another server did it, or somebody came back
 			errs = append(errs, err)

@@ -1,17 +1,18 @@
-package api
+package consoles
 
 import (
 	"github.com/gofiber/fiber/v2"
 
 	"github.com/lotuscloud/hcp/api/console"
+	"github.com/lotuscloud/hcp/internal/rest"
 )
 
 // consolePage serves the page for browsers. It is the same for everybody and knows
 // nothing: what it shows comes by a console's token.
-func (s *Server) consolePage(f *fiber.Ctx) error {
+func consolePage(s *rest.Server, f *fiber.Ctx) error {
 	page, there := console.File(f.Params("*"))
 	if !there {
 		return fiber.ErrNotFound
 	}
-	return s.sendPage(f, page.Type, page.ETag, page.Policy, page.Content)
+	return s.SendPage(f, page.Type, page.ETag, page.Policy, page.Content)
 }

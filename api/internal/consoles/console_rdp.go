@@ -1,4 +1,4 @@
-package api
+package consoles
 
 import (
 	"context"
@@ -8,19 +8,20 @@ import (
 
 	"github.com/lotuscloud/hcp/domain/hcp"
 	"github.com/lotuscloud/hcp/internal/compute/vmconnect"
+	"github.com/lotuscloud/hcp/internal/rest"
 )
 
 // blobTimeout is how long an RDP client may take to send its preconnection blob.
 const blobTimeout = 15 * time.Second
 
 // createRDPConsole is for operators only, because the tunnel reaches the host's Windows sign-in.
-func (s *Server) createRDPConsole(c *call) (answer, error) {
-	k, err := c.theVM()
+func (s *Handlers) createRDPConsole(c *rest.Call) (rest.Answer, error) {
+	k, err := c.TheVM()
 	if err != nil {
-		return answer{}, err
+		return rest.Answer{}, err
 	}
-	if _, err := s.needs(c, k, hcp.CapRDPConsole); err != nil {
-		return answer{}, err
+	if _, err := s.Needs(c, k, hcp.CapRDPConsole); err != nil {
+		return rest.Answer{}, err
 	}
 	return s.issueConsole(c, k, hcp.ConsoleRDP)
 }

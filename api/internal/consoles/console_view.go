@@ -1,4 +1,4 @@
-package api
+package consoles
 
 import (
 	"context"
@@ -28,7 +28,7 @@ const maxReason = 123
 // view is one viewer at one console, from the takeover of its connection on. It holds
 // nothing of the request.
 type view struct {
-	s       *Server
+	s       *Handlers
 	record  consoleRecord // as this view has stored it
 	version int64
 	mayGo   func(context.Context) error // still allowed?
@@ -38,12 +38,12 @@ type view struct {
 	shown, typed atomic.Int64 // bytes
 }
 
-// hurry is told when the server drains: the view sees it by itself.
-func (v *view) hurry() {}
+// Hurry is told when the server drains: the view sees it by itself.
+func (v *view) Hurry() {}
 
 // run serves the connection to its end, and closes it.
 func (v *view) run(conn net.Conn, shake *http.Request) {
-	defer v.s.closeStream(v)
+	defer v.s.CloseStream(v)
 	defer v.s.views.drop(v)
 	defer conn.Close()
 	defer func() {
@@ -77,7 +77,7 @@ func (v *view) run(conn net.Conn, shake *http.Request) {
 // show carries the console until one end is gone or the viewer may not look any more.
 // The hypervisor's side is closed when it returns; carriers end with the viewer's.
 func (v *view) show(near *viewer, carriers *sync.WaitGroup) *ending {
-	ctx, end := context.WithCancelCause(v.s.calls)
+	ctx, end := context.WithCancelCause(v.s.Calls)
 	defer end(nil)
 	begin := func(carry func() error) {
 		carriers.Go(func() {
@@ -183,7 +183,7 @@ func (v *view) watch(ctx context.Context) error {
 		select {
 		case <-reread:
 		case <-v.nudged:
-		case <-v.s.drain.begun:
+		case <-v.s.Draining():
 			return nodeStops
 		case <-ctx.Done():
 			return nil

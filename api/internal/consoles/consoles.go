@@ -1,4 +1,4 @@
-package api
+package consoles
 
 import (
 	"crypto/rand"
@@ -15,6 +15,7 @@ import (
 	"github.com/lotuscloud/hcp/domain/hcp"
 	"github.com/lotuscloud/hcp/internal/clock"
 	"github.com/lotuscloud/hcp/internal/engine/catalog"
+	"github.com/lotuscloud/hcp/internal/rest"
 	"github.com/lotuscloud/hcp/persistence"
 )
 
@@ -52,24 +53,67 @@ type consoleRecord struct {
 	Trace       string        `json:"trace,omitempty"`
 }
 
-func consoleRoutes() []Route {
+func (s *Handlers) consoleRoutes() []rest.Route {
 	tenant := hcp.ScopeTenant
 	list, end := v1.Page[v1.ConsoleSession]{}, "End any user's console session"
-	return []Route{
-		{ID: "vms.console", Method: "POST", Path: vmPath + "/console", Action: auth.VMConsole, Scope: tenant, Audit: AuditOwn, CLI: "vm console",
-			Summary: "Open the graphical or serial console of a running VM", Body: v1.OpenConsole{}, BodyOptional: true, Answer: v1.Console{}, Status: 201, handle: (*Server).createConsole},
-		{ID: "consoles.list", Method: "GET", Path: tenantPath + "/consoles", Action: auth.VMConsoles, Scope: tenant, CLI: "console list",
-			Summary: "List the project's console sessions, oldest first", Answer: list, handle: (*Server).listConsoles},
-		itemRoute("consoles.get", tenantPath+"/consoles/{console}", auth.VMConsoles, "console get", "Show a console session", v1.ConsoleSession{}, (*Server).getConsole),
-		{ID: "consoles.end", Method: "DELETE", Path: tenantPath + "/consoles/{console}", Action: auth.VMEndConsole, Scope: tenant, Audit: AuditOwn, CLI: "console end",
-			Summary: end, handle: (*Server).endConsole},
-		{ID: "consoles.connect", Method: "GET", Path: "/v1/consoles/{console}", Action: auth.ConsoleConnect, CLI: "vm console", Socket: true,
-			Summary: "Connect to a console with its token", handle: (*Server).connectConsole},
-		opsRoute("ops.vms.rdp_console", "POST", "/vms/{vm}/rdp-console", auth.OpsRDPConsole, "vm console",
-			"Open an RDP tunnel to the console of a running Hyper-V VM", nil, v1.Console{}, (*Server).createRDPConsole),
-		opsRoute("ops.consoles.list", "GET", "/consoles", auth.OpsConsoles, "console list", "List the console sessions of all projects, oldest first", nil, list, (*Server).listConsoles),
-		opsRoute("ops.consoles.get", "GET", "/consoles/{console}", auth.OpsConsoles, "console get", "Show a console session of any project", nil, v1.ConsoleSession{}, (*Server).getConsole),
-		opsRoute("ops.consoles.end", "DELETE", "/consoles/{console}", auth.OpsEndConsole, "console end", end, nil, nil, (*Server).endConsole),
+	return []rest.Route{
+		{
+			ID:           "vms.console",
+			Method:       "POST",
+			Path:         rest.VMPath + "/console",
+			Action:       auth.VMConsole,
+			Scope:        tenant,
+			Audit:        rest.AuditOwn,
+			CLI:          "vm console",
+			Summary:      "Open the graphical or serial console of a running VM",
+			Body:         v1.OpenConsole{},
+			BodyOptional: true,
+			Answer:       v1.Console{},
+			Status:       201,
+			Handle:       rest.Bound(s.createConsole),
+		},
+		{
+			ID:      "consoles.list",
+			Method:  "GET",
+			Path:    rest.TenantPath + "/consoles",
+			Action:  auth.VMConsoles,
+			Scope:   tenant,
+			CLI:     "console list",
+			Summary: "List the project's console sessions, oldest first",
+			Answer:  list,
+			Handle:  rest.Bound(s.listConsoles),
+		},
+		rest.ItemRoute("consoles.get", rest.TenantPath+"/consoles/{console}", auth.VMConsoles, "console get", "Show a console session",
+			v1.ConsoleSession{}, rest.Bound(s.getConsole)),
+		{
+			ID:      "consoles.end",
+			Method:  "DELETE",
+			Path:    rest.TenantPath + "/consoles/{console}",
+			Action:  auth.VMEndConsole,
+			Scope:   tenant,
+			Audit:   rest.AuditOwn,
+			CLI:     "console end",
+			Summary: end,
+			Handle:  rest.Bound(s.endConsole),
+		},
+		{
+			ID:      "consoles.connect",
+			Method:  "GET",
+			Path:    "/v1/consoles/{console}",
+			Action:  auth.ConsoleConnect,
+			CLI:     "vm console",
+			Socket:  true,
+			Summary: "Connect to a console with its token",
+			Handle:  rest.Bound(s.connectConsole),
+		},
+		rest.OpsRoute("ops.vms.rdp_console", "POST", "/vms/{vm}/rdp-console", auth.OpsRDPConsole, "vm console",
+			"Open an RDP tunnel to the console of a running Hyper-V VM", nil, v1.Console{}, rest.Bound(s.createRDPConsole)),
+		rest.OpsRoute("ops.consoles.list", "GET", "/consoles", auth.OpsConsoles, "console list",
+			"List the console sessions of all projects, oldest first", nil, list, rest.Bound(s.listConsoles)),
+		rest.OpsRoute("ops.consoles.get", "GET", "/consoles/{console}", auth.OpsConsoles, "console get", "Show a console session of any project",
+			nil, v1.ConsoleSession{}, rest.Bound(s.getConsole)),
+		rest.OpsRoute("ops.consoles.end", "DELETE", "/consoles/{console}", auth.OpsEndConsole, "console end", end, nil, nil,
+			rest.Bound(s.endConsole)),
 	}
 }
 
@@ -87,56 +131,56 @@ func hashToken(token string) []byte {
 	return sum[:]
 }
 
-func (s *Server) createConsole(c *call) (answer, error) {
+func (s *Handlers) createConsole(c *rest.Call) (rest.Answer, error) {
 	in := v1.OpenConsole{Type: hcp.ConsoleVNC}
-	if err := c.decode(&in); err != nil {
-		return answer{}, err
+	if err := c.Decode(&in); err != nil {
+		return rest.Answer{}, err
 	}
-	k, err := c.theVM()
+	k, err := c.TheVM()
 	if err != nil {
-		return answer{}, err
+		return rest.Answer{}, err
 	}
 	if in.Type == hcp.ConsoleWebMKS {
 		in.Type = hcp.ConsoleVNC
 	}
 	needs, known := in.Type.Needs()
 	if !known {
-		return answer{}, hcp.Errorf(hcp.CodeFeatureNotSupported, "console_type", "the console type %q is not supported", in.Type).
+		return rest.Answer{}, hcp.Errorf(hcp.CodeFeatureNotSupported, "console_type", "the console type %q is not supported", in.Type).
 			WithHint("use vnc, spice or serial; hcpctl zone capabilities shows which are available")
 	}
-	if _, err := s.needs(c, k, needs); err != nil {
-		return answer{}, err
+	if _, err := s.Needs(c, k, needs); err != nil {
+		return rest.Answer{}, err
 	}
 	if in.Type == hcp.ConsoleRDP {
-		return answer{}, hcp.Errorf(hcp.CodeFeatureNotSupported, "console_type", "the RDP console is available only to operators").
+		return rest.Answer{}, hcp.Errorf(hcp.CodeFeatureNotSupported, "console_type", "the RDP console is available only to operators").
 			WithHint("use the console type vnc, which opens in a browser")
 	}
 	return s.issueConsole(c, k, in.Type)
 }
 
 // issueConsole stores a console and responds with its token.
-func (s *Server) issueConsole(c *call, k hcp.Known, typ hcp.ConsoleType) (answer, error) {
+func (s *Handlers) issueConsole(c *rest.Call, k hcp.Known, typ hcp.ConsoleType) (rest.Answer, error) {
 	if err := hasConsole(k); err != nil {
-		return answer{}, err
+		return rest.Answer{}, err
 	}
 	if typ == hcp.ConsoleSPICE { // machines that are older than the cluster's SPICE have none: better said now than to a viewer
-		far, err := s.Consoles.OpenConsole(c.ctx, k.VM.Cluster, k.VM.ID, *k.VM.Ref, typ)
+		far, err := s.Consoles.OpenConsole(c.Ctx, k.VM.Cluster, k.VM.ID, *k.VM.Ref, typ)
 		if err != nil {
-			return answer{}, err
+			return rest.Answer{}, err
 		}
 		_ = far.Close()
 	}
-	release, err := s.consoleTurns.Take(c.ctx, string(k.VM.Project))
+	release, err := s.consoleTurns.Take(c.Ctx, string(k.VM.Project))
 	if err != nil {
-		return answer{}, err
+		return rest.Answer{}, err
 	}
 	defer release()
 	for {
-		slot, err := s.freeConsoleSlot(c, k.VM.Project)
+		slot, err := freeConsoleSlot(s.Server, c, k.VM.Project)
 		if err != nil {
-			return answer{}, err
+			return rest.Answer{}, err
 		}
-		if a, err := s.storeConsole(c, k, typ, slot); err == nil || hcp.AsError(err).Reason != "name_taken" {
+		if a, err := storeConsole(s.Server, c, k, typ, slot); err == nil || hcp.AsError(err).Reason != "name_taken" {
 			return a, err
 		}
 	}
@@ -144,8 +188,8 @@ func (s *Server) issueConsole(c *call, k hcp.Known, typ hcp.ConsoleType) (answer
 
 // freeConsoleSlot returns the lowest slot that no console of the project has. A slot is the unique name
 // of a console's record, so the store enforces the limit even if several nodes issue consoles at once.
-func (s *Server) freeConsoleSlot(c *call, project hcp.ProjectID) (string, error) {
-	have, err := s.Store.ListRecords(c.ctx, persistence.RecordConsole, string(project))
+func freeConsoleSlot(s *rest.Server, c *rest.Call, project hcp.ProjectID) (string, error) {
+	have, err := s.Store.ListRecords(c.Ctx, persistence.RecordConsole, string(project))
 	if err != nil {
 		return "", err
 	}
@@ -165,18 +209,30 @@ func (s *Server) freeConsoleSlot(c *call, project hcp.ProjectID) (string, error)
 	}
 }
 
-func (s *Server) storeConsole(c *call, k hcp.Known, typ hcp.ConsoleType, slot string) (answer, error) {
-	now := c.now()
-	rec := consoleRecord{ID: id[hcp.ConsoleID](s, hcp.KindConsole), Type: typ, VM: k.VM.ID, Name: k.VM.Name, Region: k.VM.Region, Org: k.VM.Org, Project: k.VM.Project,
-		Slot: slot, Caller: c.identity, CreatedAt: now, EndsAt: now.Add(s.Limits.Console), ExpiresAt: now.Add(tokenTTL)}
+func storeConsole(s *rest.Server, c *rest.Call, k hcp.Known, typ hcp.ConsoleType, slot string) (rest.Answer, error) {
+	now := c.Now()
+	rec := consoleRecord{
+		ID:        rest.NewID[hcp.ConsoleID](s, hcp.KindConsole),
+		Type:      typ,
+		VM:        k.VM.ID,
+		Name:      k.VM.Name,
+		Region:    k.VM.Region,
+		Org:       k.VM.Org,
+		Project:   k.VM.Project,
+		Slot:      slot,
+		Caller:    c.Identity,
+		CreatedAt: now,
+		EndsAt:    now.Add(s.Limits.Console),
+		ExpiresAt: now.Add(tokenTTL),
+	}
 	_, rec.Clock = clock.StepsSince(s.Clock, rec.Clock)
 	var token string
 	token, rec.Hash = newToken()
-	put, err := record(persistence.RecordConsole, string(rec.ID), slot, string(rec.Project), 0, rec)
+	put, err := rest.Record(persistence.RecordConsole, string(rec.ID), slot, string(rec.Project), 0, rec)
 	if err != nil {
-		return answer{}, err
+		return rest.Answer{}, err
 	}
-	base := c.base()
+	base := c.Base()
 	out := v1.Console{ID: rec.ID, Type: rec.Type, ExpiresAt: rec.ExpiresAt, EndsAt: rec.EndsAt,
 		Socket: "ws" + strings.TrimPrefix(base, "http") + "/v1/consoles/" + string(rec.ID)}
 	if rec.Type == hcp.ConsoleRDP {
@@ -189,7 +245,13 @@ func (s *Server) storeConsole(c *call, k hcp.Known, typ hcp.ConsoleType, slot st
 	if out.URL != "" {
 		shown.URL += url.Values{"id": {string(rec.ID)}, "vm": {rec.Name}, "token": {token}, "ends": {rec.EndsAt.UTC().Format(time.RFC3339)}}.Encode()
 	}
-	return s.commit(c, change{records: []persistence.RecordChange{put}, subject: rec.lrn(), status: http.StatusCreated, body: out, shown: shown})
+	return s.Commit(c, rest.Change{
+		Records: []persistence.RecordChange{put},
+		Subject: rec.lrn(),
+		Status:  http.StatusCreated,
+		Body:    out,
+		Shown:   shown,
+	})
 }
 
 // hasConsole refuses a VM whose machine has nothing to show.
@@ -219,44 +281,54 @@ func (r consoleRecord) isOver(now time.Time) bool {
 }
 
 // listConsoles serves both scopes.
-func (s *Server) listConsoles(c *call) (answer, error) {
-	records, err := s.Store.ListRecords(c.ctx, persistence.RecordConsole, string(c.project.ID))
+func (s *Handlers) listConsoles(c *rest.Call) (rest.Answer, error) {
+	records, err := s.Store.ListRecords(c.Ctx, persistence.RecordConsole, string(c.Project.ID))
 	if err != nil {
-		return answer{}, err
+		return rest.Answer{}, err
 	}
 	out := v1.Page[v1.ConsoleSession]{Items: []v1.ConsoleSession{}}
 	for _, r := range records {
 		row, err := s.tickets.Decode(r)
 		if err != nil {
-			return answer{}, err
+			return rest.Answer{}, err
 		}
-		if !row.Value.isOver(c.now()) {
+		if !row.Value.isOver(c.Now()) {
 			out.Items = append(out.Items, row.Value.view())
 		}
 	}
-	return ok(out)
+	return rest.OK(out)
 }
 
 // endConsole serves both scopes. Whoever carries the console notices that its record
 // is gone.
-func (s *Server) endConsole(c *call) (answer, error) {
+func (s *Handlers) endConsole(c *rest.Call) (rest.Answer, error) {
 	r, err := s.theConsole(c)
 	if err != nil {
-		return answer{}, err
+		return rest.Answer{}, err
 	}
 	defer s.views.look(r.Value.ID)
-	return s.commit(c, change{records: []persistence.RecordChange{dropRecord(persistence.RecordConsole, r.ID, "", r.Version)}, subject: r.Value.lrn(), status: http.StatusNoContent})
+	return s.Commit(c, rest.Change{Records: []persistence.RecordChange{rest.DropRecord(persistence.RecordConsole, r.ID, "", r.Version)},
+		Subject: r.Value.lrn(), Status: http.StatusNoContent})
 }
 
 // theConsole reads the console in the path. A tenant finds only those of the project.
-func (s *Server) theConsole(c *call) (r row[consoleRecord], err error) {
-	ref, err := c.paramRef("console", "console")
+func (s *Handlers) theConsole(c *rest.Call) (r rest.Row[consoleRecord], err error) {
+	ref, err := c.ParamRef("console", "console")
 	if err != nil {
 		return r, err
 	}
-	r, err = s.tickets.Fresh(c.ctx, ref)
-	if err == nil && c.project.ID != "" && r.Value.Project != c.project.ID {
+	r, err = s.tickets.Fresh(c.Ctx, ref)
+	if err == nil && c.Project.ID != "" && r.Value.Project != c.Project.ID {
 		err = hcp.NotFound("console")
 	}
 	return r, err
+}
+
+// getConsole serves both scopes.
+func (s *Handlers) getConsole(c *rest.Call) (rest.Answer, error) {
+	r, err := s.theConsole(c)
+	if err == nil && r.Value.isOver(c.Now()) {
+		err = hcp.NotFound("console")
+	}
+	return rest.OKOr(r.Value.view(), err)
 }

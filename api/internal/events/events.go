@@ -1,4 +1,4 @@
-package api
+package events
 
 import (
 	"bufio"
@@ -8,10 +8,11 @@ import (
 	"net/http"
 	"time"
 
-	"github.com/lotuscloud/hcp/api/auth"
-	"github.com/lotuscloud/hcp/api/internal/fairqueue"
+	"github.com/lotuscloud/hcp/api/internal/jobs"
 	"github.com/lotuscloud/hcp/domain/hcp"
 	"github.com/lotuscloud/hcp/internal/clock"
+	"github.com/lotuscloud/hcp/internal/rest"
+	"github.com/lotuscloud/hcp/internal/rest/fairqueue"
 	"github.com/lotuscloud/hcp/persistence"
 )
 
@@ -25,7 +26,7 @@ const bookmarkEvery = 1000
 // stream is one reader of events, alive after its request's handler has returned.
 // It holds nothing of the request.
 type stream struct {
-	s      *Server
+	s      *handlers
 	caller fairqueue.Caller
 	filter persistence.EventFilter
 	pos    int64
@@ -35,93 +36,73 @@ type stream struct {
 }
 
 // streamEvents answers with server-sent events behind the cursor, or from now on.
-func (s *Server) streamEvents(c *call) (answer, error) {
-	st := &stream{s: s, caller: c.caller(), filter: persistence.EventFilter{Project: c.project.ID}, conn: c.http.Context().Conn(),
-		log: s.Log.With(slog.String("request_id", string(c.requestID)), slog.String("actor", c.identity.Subject))}
+func (s *handlers) streamEvents(c *rest.Call) (rest.Answer, error) {
+	st := &stream{s: s, caller: c.Caller(), filter: persistence.EventFilter{Project: c.Project.ID}, conn: c.HTTP.Context().Conn(),
+		log: s.Log.With(slog.String("request_id", string(c.RequestID)), slog.String("actor", c.Identity.Subject))}
 	var err error
-	if st.filter.Types, err = c.eventTypes(); err != nil {
-		return answer{}, err
+	if st.filter.Types, err = eventTypes(c); err != nil {
+		return rest.Answer{}, err
 	}
-	if v := c.query.Get("vm"); v != "" {
-		ref, err := c.ref(v, "vm")
+	if v := c.Query.Get("vm"); v != "" {
+		ref, err := c.Ref(v, "vm")
 		if err != nil {
-			return answer{}, err
+			return rest.Answer{}, err
 		}
-		k, err := c.findVM(ref)
+		k, err := c.FindVM(ref)
 		if err != nil {
-			return answer{}, err
+			return rest.Answer{}, err
 		}
 		st.filter.VM = k.VM.ID
 	}
-	if st.filter.VM, err = c.targetOr(st.filter.VM); err != nil {
-		return answer{}, err
+	if st.filter.VM, err = jobs.TargetOr(c, st.filter.VM); err != nil {
+		return rest.Answer{}, err
 	}
 	if err := st.begin(c); err != nil {
-		return answer{}, err
+		return rest.Answer{}, err
 	}
-	st.mayGo = s.permission(c)
-	if err := s.openStream(c, st); err != nil {
-		return answer{}, err
+	st.mayGo = s.Permission(c)
+	if err := s.OpenStream(c, st); err != nil {
+		return rest.Answer{}, err
 	}
-	boundReader(st.conn)
-	remaining := c.identity.ExpiresAt.Sub(c.now())
-	response := c.http.Context()
-	return answer{status: http.StatusOK, stream: func() error {
+	rest.BoundReader(st.conn)
+	remaining := c.Identity.ExpiresAt.Sub(c.Now())
+	response := c.HTTP.Context()
+	return rest.Answer{Status: http.StatusOK, Stream: func() error {
 		h := &response.Response.Header
 		h.Set("Content-Type", "text/event-stream")
 		h.Set("Cache-Control", "no-store")
 		h.Set("X-Accel-Buffering", "no")
 		h.SetConnectionClose() // nothing comes after a stream
 		response.SetBodyStreamWriter(func(w *bufio.Writer) {
-			defer s.closeStream(st)
+			defer s.CloseStream(st)
 			st.run(w, remaining)
 		})
 		return nil
 	}}, nil
 }
 
-// streamBuffer is what the kernel may keep for a reader that does not read. Left to
-// itself it takes megabytes, and the reader is noticed that much later.
-const streamBuffer = 64 << 10
-
-// boundReader also makes a close drop what the reader has not taken: the kernel would
-// go on offering it for minutes. A stream that ends well takes that back.
-func boundReader(conn net.Conn) {
-	if tcp := tcpOf(conn); tcp != nil {
-		_, _ = tcp.SetWriteBuffer(streamBuffer), tcp.SetLinger(0) // without them the reader is only found later
-	}
-}
-
 func endWell(conn net.Conn) {
-	if tcp := tcpOf(conn); tcp != nil {
+	if tcp := rest.TCPOf(conn); tcp != nil {
 		_ = tcp.SetLinger(-1)
 	}
 }
 
-func tcpOf(conn net.Conn) *net.TCPConn {
-	if over, is := conn.(interface{ NetConn() net.Conn }); is { // TLS
-		conn = over.NetConn()
-	}
-	tcp, _ := conn.(*net.TCPConn)
-	return tcp
-}
-
 // begin finds where to start: the cursor, or the end of the log.
-func (st *stream) begin(c *call) error {
-	cursor := c.query.Get("cursor")
-	if last := c.http.Get("Last-Event-ID"); last != "" {
+func (st *stream) begin(c *rest.Call) error {
+	cursor := c.Query.Get("cursor")
+	if last := c.HTTP.Get("Last-Event-ID"); last != "" {
 		cursor = last
 	}
 	if cursor == "" {
-		last, err := st.s.Store.LastPosition(c.ctx)
+		last, err := st.s.Store.LastPosition(c.Ctx)
 		st.pos = last
 		return err
 	}
-	pos, err := st.s.cursors.Open(cursor)
+	pos, err := st.s.Cursors.Open(cursor)
 	if err != nil {
 		return err
 	}
-	first, err := st.s.Store.FirstPosition(c.ctx)
+	first, err := st.s.Store.FirstPosition(c.Ctx)
 	if err != nil {
 		return err
 	}
@@ -132,47 +113,20 @@ func (st *stream) begin(c *call) error {
 	return nil
 }
 
-// permission asks again what the request was allowed to: a role, a key or a token
-// that is taken away ends the stream, and a wait.
-func (s *Server) permission(c *call) func(context.Context) error {
-	return s.permissionOf(c.identity, c.route.Action, c.project, c.route.Scope)
-}
-
-func (s *Server) permissionOf(identity auth.Identity, action auth.Action, project hcp.Project, scope hcp.Scope) func(context.Context) error {
-	return func(ctx context.Context) error {
-		grants, err := s.access.Of(ctx, identity)
-		if hcp.IsCode(err, hcp.CodeUnauthorized) {
-			return err
-		}
-		if err != nil {
-			return nil // trouble of the store is no verdict
-		}
-		if scope == hcp.ScopeOps {
-			grants = grants.Ops()
-		} else {
-			grants = grants.In(project)
-		}
-		if !grants.Allow(action) {
-			return hcp.Errorf(hcp.CodeForbidden, "missing_role", "the required role was revoked")
-		}
-		return nil
-	}
-}
-
 // run writes until the token expires, the server stops, the role is gone or the
 // reader is. Each flush has a deadline: a reader that does not read is cut off.
 func (st *stream) run(w *bufio.Writer, remaining time.Duration) {
 	s := st.s
-	ctx, cancel := context.WithTimeout(s.calls, max(remaining, 0))
+	ctx, cancel := context.WithTimeout(s.Calls, max(remaining, 0))
 	defer cancel()
-	defer s.hangUps.watch(st.conn, cancel)()
+	defer s.HangUps.Watch(st.conn, cancel)()
 	isCut := false
 	defer func() {
 		if !isCut {
 			endWell(st.conn)
 		}
 	}()
-	woken, stop := s.streamWakes.subscribe(s.calls, st.filter.Project)
+	woken, stop := s.streamWakes.subscribe(s.Calls, st.filter.Project)
 	defer stop()
 	reread, stopReread := s.Clock.NewTicker(s.Limits.Reread)
 	defer stopReread()
@@ -204,7 +158,7 @@ func (st *stream) run(w *bufio.Writer, remaining time.Duration) {
 				isCut = true
 				return
 			}
-		case <-s.drain.begun:
+		case <-s.Draining():
 			_ = st.farewell(w) // whoever does not hear it has the cursor of the last event
 			return
 		case <-ctx.Done():
@@ -217,7 +171,7 @@ func (st *stream) run(w *bufio.Writer, remaining time.Duration) {
 // wake or tick tries again.
 func (st *stream) catchUp(ctx context.Context, w *bufio.Writer) error {
 	marked := st.pos
-	for !st.s.isDraining() {
+	for !st.s.IsDraining() {
 		events, searched, err := st.read(ctx)
 		if err != nil {
 			if hcp.IsCode(err, hcp.CodeUnavailable) {
@@ -254,7 +208,7 @@ func (st *stream) catchUp(ctx context.Context, w *bufio.Writer) error {
 // read returns the next events. A stream that is behind the feed reads the store, which is a search.
 func (st *stream) read(ctx context.Context) (events []frame, searched int64, err error) {
 	if start, _ := st.s.feed.window(); st.pos < start {
-		release, err := st.s.shares.searches.Resume(ctx, st.caller)
+		release, err := st.s.Shares.Searches.Resume(ctx, st.caller)
 		if err != nil {
 			return nil, st.pos, err
 		}
@@ -265,7 +219,7 @@ func (st *stream) read(ctx context.Context) (events []frame, searched int64, err
 
 // bookmark tells the reader its place without an event.
 func (st *stream) bookmark(w *bufio.Writer) error {
-	return st.write(w, "id: "+st.s.cursors.Seal(st.pos)+"\nevent: bookmark\ndata: {}\n\n")
+	return st.write(w, "id: "+st.s.Cursors.Seal(st.pos)+"\nevent: bookmark\ndata: {}\n\n")
 }
 
 // farewell ends the stream of a node that stops: the place to go on from, and how
@@ -288,13 +242,13 @@ func (st *stream) flush(w *bufio.Writer) error {
 	if err := st.conn.SetWriteDeadline(clock.SocketDeadline(context.Background(), st.s.Limits.StreamWrite)); err != nil {
 		return err
 	}
-	if st.s.isDraining() {
-		st.hurry()
+	if st.s.IsDraining() {
+		st.Hurry()
 	}
 	return w.Flush()
 }
 
-// hurry cuts short what the reader may take for a write that is under way.
-func (st *stream) hurry() {
-	_ = st.conn.SetWriteDeadline(clock.SocketDeadline(context.Background(), drainWrite)) // a connection that takes none is closed already
+// Hurry cuts short what the reader may take for a write that is under way.
+func (st *stream) Hurry() {
+	_ = st.conn.SetWriteDeadline(clock.SocketDeadline(context.Background(), rest.DrainWrite)) // a connection that takes none is closed already
 }

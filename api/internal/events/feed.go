@@ -1,4 +1,4 @@
-package api
+package events
 
 import (
 	"context"
@@ -7,6 +7,7 @@ import (
 	"sync"
 	"sync/atomic"
 
+	"github.com/lotuscloud/hcp/api/internal/jobs"
 	v1 "github.com/lotuscloud/hcp/api/v1"
 	"github.com/lotuscloud/hcp/domain/hcp"
 	"github.com/lotuscloud/hcp/persistence"
@@ -150,7 +151,7 @@ func (f *feed) write(events []hcp.Event) ([]frame, error) {
 		if err != nil {
 			return nil, err
 		}
-		frames[i] = frame{pos: e.Pos, project: e.Project, vm: targetOf(e), kind: e.Type,
+		frames[i] = frame{pos: e.Pos, project: e.Project, vm: jobs.TargetOf(e), kind: e.Type,
 			text: "id: " + f.seal(e.Pos) + "\nevent: " + string(e.Type) + "\ndata: " + string(data) + "\n\n"}
 	}
 	return frames, nil

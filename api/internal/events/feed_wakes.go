@@ -1,10 +1,11 @@
-package api
+package events
 
 import (
 	"context"
 	"sync"
 
 	"github.com/lotuscloud/hcp/domain/hcp"
+	"github.com/lotuscloud/hcp/internal/rest"
 )
 
 // wakeAllEvery is the number of events after which every stream is woken, so that the streams of quiet
@@ -15,7 +16,7 @@ const wakeAllEvery = feedKeeps / 2
 // each event of one project would cost CPU time for every open stream of all the others.
 type streamWakes struct {
 	feed  *feed
-	hints Wakes
+	hints rest.Wakes
 
 	mu      sync.Mutex
 	streams map[hcp.ProjectID]map[chan struct{}]struct{} // Operators' streams have the empty ID.

@@ -1,4 +1,4 @@
-package api
+package events
 
 import (
 	"context"
@@ -7,13 +7,14 @@ import (
 	"testing/synctest"
 
 	"github.com/lotuscloud/hcp/domain/hcp"
+	"github.com/lotuscloud/hcp/internal/rest"
 	"github.com/lotuscloud/hcp/persistence"
 )
 
 // announcedLog is an event log together with its announcements.
 type announcedLog struct {
 	persistence.EventLog
-	Wakes
+	rest.Wakes
 	events []hcp.Event
 	hints  chan struct{}
 }

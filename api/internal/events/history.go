@@ -1,13 +1,15 @@
-package api
+package events
 
 import (
 	"slices"
 	"strings"
 	"time"
 
+	"github.com/lotuscloud/hcp/api/internal/jobs"
 	v1 "github.com/lotuscloud/hcp/api/v1"
 	"github.com/lotuscloud/hcp/domain/hcp"
 	"github.com/lotuscloud/hcp/internal/events/eventcatalog"
+	"github.com/lotuscloud/hcp/internal/rest"
 	"github.com/lotuscloud/hcp/persistence"
 )
 
@@ -22,43 +24,43 @@ const (
 )
 
 // eventHistory lists published events, newest first.
-func (s *Server) eventHistory(c *call) (answer, error) {
-	filter := c.filter()
-	page, err := c.page(filter)
+func eventHistory(s *rest.Server, c *rest.Call) (rest.Answer, error) {
+	filter := c.Filter()
+	page, err := c.Page(filter)
 	if err != nil {
-		return answer{}, err
+		return rest.Answer{}, err
 	}
-	f := persistence.EventFilter{Project: c.project.ID}
-	if f.Types, err = c.eventTypes(); err != nil {
-		return answer{}, err
+	f := persistence.EventFilter{Project: c.Project.ID}
+	if f.Types, err = eventTypes(c); err != nil {
+		return rest.Answer{}, err
 	}
-	if err := c.idsOf(map[string]*string{"vm": (*string)(&f.VM)}); err != nil {
-		return answer{}, err
+	if err := c.IDsOf(map[string]*string{"vm": (*string)(&f.VM)}); err != nil {
+		return rest.Answer{}, err
 	}
-	if f.VM, err = c.targetOr(f.VM); err != nil {
-		return answer{}, err
+	if f.VM, err = jobs.TargetOr(c, f.VM); err != nil {
+		return rest.Answer{}, err
 	}
-	first, err := s.Store.FirstPosition(c.ctx)
+	first, err := s.Store.FirstPosition(c.Ctx)
 	if err != nil {
-		return answer{}, err
+		return rest.Answer{}, err
 	}
 	var end int64 // what is at most there
 	if page.After != nil {
 		end = page.After.CreatedAt.UnixMicro() - 1
-	} else if end, err = s.Store.LastPosition(c.ctx); err != nil {
-		return answer{}, err
+	} else if end, err = s.Store.LastPosition(c.Ctx); err != nil {
+		return rest.Answer{}, err
 	}
 	out := v1.Page[v1.Event]{Items: []v1.Event{}}
 	want := page.Limit - 1
 	window, searched := int64(leastWindow), int64(0)
 	for end >= first && len(out.Items) < want && searched < mostSearched {
 		begin := max(first-1, end-window)
-		events, _, err := s.Store.EventsAfter(c.ctx, f, begin, int(end-begin))
+		events, _, err := s.Store.EventsAfter(c.Ctx, f, begin, int(end-begin))
 		if hcp.IsCode(err, hcp.CodeCursorExpired) { // purged meanwhile: the rest is not kept any more
-			return ok(out)
+			return rest.OK(out)
 		}
 		if err != nil {
-			return answer{}, err
+			return rest.Answer{}, err
 		}
 		searched += end - begin
 		next := begin
@@ -78,17 +80,18 @@ func (s *Server) eventHistory(c *call) (answer, error) {
 		end = next
 	}
 	if end >= first {
-		out.NextPageToken = s.pages.Seal(persistence.Position{CreatedAt: time.UnixMicro(end + 1)}, c.pageScope(filter)) // the position is all of it
+		// the position is all of it
+		out.NextPageToken = s.Pages.Seal(persistence.Position{CreatedAt: time.UnixMicro(end + 1)}, c.PageScope(filter))
 	}
-	return ok(out)
+	return rest.OK(out)
 }
 
 // eventTypes are those of the query, several by comma or repetition.
-func (c *call) eventTypes() (types []hcp.EventType, err error) {
-	for _, v := range c.query["types"] {
+func eventTypes(c *rest.Call) (types []hcp.EventType, err error) {
+	for _, v := range c.Query["types"] {
 		for t := range strings.SplitSeq(v, ",") {
 			if _, known := eventcatalog.Find(hcp.EventType(t)); !known {
-				return nil, badQuery("types", "not_allowed", "unknown event type")
+				return nil, rest.BadQuery("types", "not_allowed", "unknown event type")
 			}
 			types = append(types, hcp.EventType(t))
 		}

@@ -1,4 +1,4 @@
-package api
+package images
 
 import (
 	"errors"
@@ -13,58 +13,59 @@ import (
 	"github.com/lotuscloud/hcp/domain/hcp"
 	"github.com/lotuscloud/hcp/internal/clock"
 	"github.com/lotuscloud/hcp/internal/engine/catalog"
+	"github.com/lotuscloud/hcp/internal/rest"
 )
 
-func imageFileRoute() Route {
-	r := opsRoute("ops.images.file", "PUT", "/images/{image}/file", auth.ImageWrite, "image import",
-		"Upload the image file (application/octet-stream), or one chunk of it from offset on", nil, v1.OpsImage{}, (*Server).putImageFile)
+func imageFileRoute() rest.Route {
+	r := rest.OpsRoute("ops.images.file", "PUT", "/images/{image}/file", auth.ImageWrite, "image import",
+		"Upload the image file (application/octet-stream), or one chunk of it from offset on", nil, v1.OpsImage{}, putImageFile)
 	r.Upload = true
-	r.Query = []Param{{Name: "offset", Type: "integer", Doc: "Where to resume: the image's file.offset, or 0 to restart"}}
+	r.Query = []rest.Param{{Name: "offset", Type: "integer", Doc: "Where to resume: the image's file.offset, or 0 to restart"}}
 	return r
 }
 
-func distributeRoute() Route {
-	r := opsRoute("ops.images.distribute", "POST", "/images/{image}/distribute", auth.ImageWrite, "image distribute",
-		"Copy the image to clusters that do not have it", v1.DistributeImage{}, v1.OpsImage{}, (*Server).distributeImage)
+func distributeRoute() rest.Route {
+	r := rest.OpsRoute("ops.images.distribute", "POST", "/images/{image}/distribute", auth.ImageWrite, "image distribute",
+		"Copy the image to clusters that do not have it", v1.DistributeImage{}, v1.OpsImage{}, distributeImage)
 	r.BodyOptional, r.Status = true, http.StatusOK
 	return r
 }
 
 // expectFile says in a new image where its file comes from, if HCP is to have one.
-func (s *Server) expectFile(c *call, i *hcp.Image, in v1.CreateImage) error {
+func expectFile(s *rest.Server, c *rest.Call, i *hcp.Image, in v1.CreateImage) error {
 	switch {
 	case in.SizeBytes > 0 && in.URL != "":
-		return badField("/url", "not_both", "size_bytes and url are mutually exclusive")
+		return rest.BadField("/url", "not_both", "size_bytes and url are mutually exclusive")
 	case in.SizeBytes == 0 && in.URL == "":
 		if len(in.Clusters) > 0 {
-			return badField("/clusters", "no_file", "clusters requires size_bytes or url")
+			return rest.BadField("/clusters", "no_file", "clusters requires size_bytes or url")
 		}
 		return nil
 	}
-	f, err := s.Images.Expect(c.ctx, in.SizeBytes, in.URL)
+	f, err := s.Images.Expect(c.Ctx, in.SizeBytes, in.URL)
 	if err != nil {
 		return catalog.InField(err, "/url")
 	}
 	f.Format, f.DetectFirmware, f.ToAllClusters = in.Format, in.Firmware == "", len(in.Clusters) == 0
 	i.State, i.File = hcp.ImageImporting, &f
-	return c.askFor(i, in.Clusters, false)
+	return askFor(c, i, in.Clusters, false)
 }
 
 // askFor wants the image on the clusters, or on all that take image files.
-func (c *call) askFor(i *hcp.Image, named []string, resend bool) error {
-	target := c.target
-	defer func() { c.target = target }()
+func askFor(c *rest.Call, i *hcp.Image, named []string, resend bool) error {
+	target := c.Target
+	defer func() { c.Target = target }()
 	need, what := i.CopyCapability(), "image import"
 	if i.IsISO() {
 		what = "ISO images"
 	}
 	ask := func(cluster hcp.ClusterID) {
-		if !i.Ask(cluster, c.now()) && resend {
-			i.Resend(cluster, c.now())
+		if !i.Ask(cluster, c.Now()) && resend {
+			i.Resend(cluster, c.Now())
 		}
 	}
 	for _, name := range named {
-		cl, err := c.clusterNamed(name)
+		cl, err := c.ClusterNamed(name)
 		if err != nil {
 			return catalog.InField(err, "/clusters")
 		}
@@ -78,7 +79,7 @@ func (c *call) askFor(i *hcp.Image, named []string, resend bool) error {
 	if len(named) > 0 {
 		return nil
 	}
-	p, err := c.s.infra.Get(c.ctx, true)
+	p, err := c.Server.Catalog.Infra.Get(c.Ctx, true)
 	if err != nil {
 		return err
 	}
@@ -90,10 +91,10 @@ func (c *call) askFor(i *hcp.Image, named []string, resend bool) error {
 	return nil
 }
 
-func (c *call) orgsNamed(names []string) ([]hcp.OrgID, error) {
+func orgsNamed(c *rest.Call, names []string) ([]hcp.OrgID, error) {
 	var orgs []hcp.OrgID
 	for _, name := range names {
-		o, err := findIn(c, c.s.orgs, name, "org", "/orgs")
+		o, err := rest.FindIn(c, c.Server.Catalog.Orgs, name, "org", "/orgs")
 		if err != nil {
 			return nil, err
 		}
@@ -112,63 +113,63 @@ func notUsable(i hcp.Image) error {
 }
 
 // putImageFile takes a part of the file. Parts may come through any node.
-func (s *Server) putImageFile(c *call) (answer, error) {
-	if !c.isUpload() {
-		return answer{}, hcp.Errorf(hcp.CodeUnsupportedMediaType, "media_type", "the file must be sent as application/octet-stream")
+func putImageFile(s *rest.Server, c *rest.Call) (rest.Answer, error) {
+	if !c.IsUpload() {
+		return rest.Answer{}, hcp.Errorf(hcp.CodeUnsupportedMediaType, "media_type", "the file must be sent as application/octet-stream")
 	}
-	r, err := theFresh(c, s.images, "image", "image")
+	r, err := rest.FindFresh(c, s.Catalog.Images, "image", "image")
 	if err != nil {
-		return answer{}, err
+		return rest.Answer{}, err
 	}
 	offset := int64(0)
-	if v := c.query.Get("offset"); v != "" {
+	if v := c.Query.Get("offset"); v != "" {
 		if offset, err = strconv.ParseInt(v, 10, 64); err != nil || offset < 0 {
-			return answer{}, badField("?offset", "wrong_format", "offset must be a non-negative integer")
+			return rest.Answer{}, rest.BadField("?offset", "wrong_format", "offset must be a non-negative integer")
 		}
 	}
-	stream, size, err := c.file()
+	stream, size, err := file(c)
 	if err != nil {
-		return answer{}, err
+		return rest.Answer{}, err
 	}
-	defer s.images.Forget()
-	if err := s.Images.Append(c.ctx, r.Value, offset, size, stream); err != nil {
-		return answer{}, err
+	defer s.Catalog.Images.Forget()
+	if err := s.Images.Append(c.Ctx, r.Value, offset, size, stream); err != nil {
+		return rest.Answer{}, err
 	}
-	if r, err = s.images.Fresh(c.ctx, r.ID); err != nil {
-		return answer{}, err
+	if r, err = s.Catalog.Images.Fresh(c.Ctx, r.ID); err != nil {
+		return rest.Answer{}, err
 	}
-	view, err := s.opsImageView(c, r)
+	view, err := opsImageView(s, c, r)
 	if err != nil {
-		return answer{}, err
+		return rest.Answer{}, err
 	}
 	// The record is written already; this is the call's own row and answer.
-	return s.commit(c, change{subject: hcp.LRNOf("image", r.ID), status: http.StatusOK, body: view})
+	return s.Commit(c, rest.Change{Subject: hcp.LRNOf("image", r.ID), Status: http.StatusOK, Body: view})
 }
 
 // distributeImage asks for copies. One that failed is tried anew.
-func (s *Server) distributeImage(c *call) (answer, error) {
+func distributeImage(s *rest.Server, c *rest.Call) (rest.Answer, error) {
 	var in v1.DistributeImage
-	if err := c.decode(&in); err != nil {
-		return answer{}, err
+	if err := c.Decode(&in); err != nil {
+		return rest.Answer{}, err
 	}
 	defer s.Images.Wake()
 	for try := 0; ; try++ { // the progress of other copies changes the record, too
-		r, err := theFresh(c, s.images, "image", "image")
+		r, err := rest.FindFresh(c, s.Catalog.Images, "image", "image")
 		if err != nil {
-			return answer{}, err
+			return rest.Answer{}, err
 		}
 		switch {
 		case !r.Value.State.IsUsable():
-			return answer{}, notUsable(r.Value)
+			return rest.Answer{}, notUsable(r.Value)
 		case r.Value.File == nil:
-			return answer{}, hcp.Errorf(hcp.CodeConflict, "no_file", "HCP does not store a file for this image").
+			return rest.Answer{}, hcp.Errorf(hcp.CodeConflict, "no_file", "HCP does not store a file for this image").
 				WithHint("import the file with hcpctl image import, or register the cluster's copy with hcpctl image artefact")
 		}
-		if err := c.askFor(&r.Value, in.Clusters, in.Resend); err != nil {
-			return answer{}, err
+		if err := askFor(c, &r.Value, in.Clusters, in.Resend); err != nil {
+			return rest.Answer{}, err
 		}
-		a, err := s.writeImage(c, r, hcp.EventResourceUpdated, http.StatusOK)
-		if errors.Is(err, errChanged) && try < 5 {
+		a, err := writeImage(s, c, r, hcp.EventResourceUpdated, http.StatusOK)
+		if errors.Is(err, rest.ErrChanged) && try < 5 {
 			continue
 		}
 		return a, err
@@ -176,12 +177,12 @@ func (s *Server) distributeImage(c *call) (answer, error) {
 }
 
 // file is the body of an upload, and its length.
-func (c *call) file() (io.Reader, int64, error) {
-	size := int64(c.http.Request().Header.ContentLength())
+func file(c *rest.Call) (io.Reader, int64, error) {
+	size := int64(c.HTTP.Request().Header.ContentLength())
 	if size <= 0 {
 		return nil, 0, hcp.Errorf(hcp.CodeInvalidRequest, "no_length", "an upload requires a Content-Length header")
 	}
-	stream := c.bodyStream()
+	stream := c.BodyStream()
 	if stream == nil {
 		return nil, 0, hcp.Errorf(hcp.CodeInvalidRequest, "no_body", "the request body is empty")
 	}
@@ -192,11 +193,11 @@ func (c *call) file() (io.Reader, int64, error) {
 // longer, and a client that is gone must not hold the call until the upload's own end.
 type steadyReader struct {
 	r io.Reader
-	c *call
+	c *rest.Call
 }
 
 func (s *steadyReader) Read(p []byte) (int, error) {
-	if err := s.c.http.Context().Conn().SetReadDeadline(clock.SocketDeadline(s.c.ctx, s.c.s.Limits.Read)); err != nil {
+	if err := s.c.HTTP.Context().Conn().SetReadDeadline(clock.SocketDeadline(s.c.Ctx, s.c.Server.Limits.Read)); err != nil {
 		return 0, err
 	}
 	return s.r.Read(p)

@@ -1,4 +1,4 @@
-package api
+package images
 
 import (
 	"maps"
@@ -8,44 +8,45 @@ import (
 	"github.com/lotuscloud/hcp/api/auth"
 	v1 "github.com/lotuscloud/hcp/api/v1"
 	"github.com/lotuscloud/hcp/domain/hcp"
+	"github.com/lotuscloud/hcp/internal/rest"
 )
 
-func pruneImagesRoute() Route {
-	r := opsRoute("ops.clusters.prune_images", "POST", "/clusters/{cluster}/prune-images", auth.ImageWrite, "cluster prune-images",
-		"Delete the image copies on a cluster that no image and no disk uses", nil, v1.Page[hcp.UnusedArtefact]{}, (*Server).pruneImages)
+func pruneImagesRoute() rest.Route {
+	r := rest.OpsRoute("ops.clusters.prune_images", "POST", "/clusters/{cluster}/prune-images", auth.ImageWrite, "cluster prune-images",
+		"Delete the image copies on a cluster that no image and no disk uses", nil, v1.Page[hcp.UnusedArtefact]{}, pruneImages)
 	r.Status = http.StatusOK
 	return r
 }
 
-func (s *Server) pruneImages(c *call) (answer, error) {
-	cl, err := c.theCluster()
+func pruneImages(s *rest.Server, c *rest.Call) (rest.Answer, error) {
+	cl, err := c.TheCluster()
 	if err != nil {
-		return answer{}, err
+		return rest.Answer{}, err
 	}
-	freezes, err := s.catalog.StandingFreezes(c.ctx)
+	freezes, err := s.Catalog.StandingFreezes(c.Ctx)
 	if err != nil {
-		return answer{}, err
+		return rest.Answer{}, err
 	}
 	if f := freezes.Of(cl.ID, "", ""); f != nil {
-		return answer{}, f.Refusal()
+		return rest.Answer{}, f.Refusal()
 	}
-	s.images.Forget() // Another node may have changed an image a moment ago.
-	images, err := s.images.List(c.ctx)
+	s.Catalog.Images.Forget() // Another node may have changed an image a moment ago.
+	images, err := s.Catalog.Images.List(c.Ctx)
 	if err != nil {
-		return answer{}, err
+		return rest.Answer{}, err
 	}
-	prune := hcp.PruneImages{DryRun: c.isDryRun}
+	prune := hcp.PruneImages{DryRun: c.IsDryRun}
 	for _, i := range images { // Clusters can share storage, so the artifacts of all of them are kept.
 		prune.Keep = slices.AppendSeq(prune.Keep, maps.Values(i.Value.Artefacts))
 	}
 	prune.Keep = slices.Compact(slices.Sorted(slices.Values(prune.Keep)))
-	a, err := s.do(c, hcp.Command{Verb: hcp.VerbClusterPruneImages, Cluster: cl.ID, Prune: &prune})
+	a, err := s.Do(c, hcp.Command{Verb: hcp.VerbClusterPruneImages, Cluster: cl.ID, Prune: &prune})
 	if err != nil {
-		return answer{}, err
+		return rest.Answer{}, err
 	}
 	var unused []hcp.UnusedArtefact
-	if err := unmarshalAnswer(a, &unused); err != nil {
-		return answer{}, err
+	if err := rest.UnmarshalAnswer(a, &unused); err != nil {
+		return rest.Answer{}, err
 	}
-	return s.commit(c, change{status: http.StatusOK, body: v1.Page[hcp.UnusedArtefact]{Items: append([]hcp.UnusedArtefact{}, unused...)}})
+	return s.Commit(c, rest.Change{Status: http.StatusOK, Body: v1.Page[hcp.UnusedArtefact]{Items: append([]hcp.UnusedArtefact{}, unused...)}})
 }

@@ -1,10 +1,11 @@
-package api
+package images
 
 import (
 	"cmp"
 	"context"
 
 	"github.com/lotuscloud/hcp/domain/hcp"
+	"github.com/lotuscloud/hcp/internal/rest"
 	"github.com/lotuscloud/hcp/persistence"
 )
 
@@ -13,7 +14,7 @@ import (
 // NAME@VERSION. The keeper swaps the two when a new version is ready.
 
 // imageRef addresses a version that its name does not refer to. It is empty for the current one.
-func imageRef(r row[hcp.Image]) string {
+func imageRef(r rest.Row[hcp.Image]) string {
 	switch {
 	case r.Name == r.Value.Name:
 		return ""
@@ -24,24 +25,25 @@ func imageRef(r row[hcp.Image]) string {
 }
 
 // storedImage returns the record with exactly that name, or a zero row.
-func (s *Server) storedImage(ctx context.Context, name string) (row[hcp.Image], error) {
+func storedImage(s *rest.Server, ctx context.Context, name string) (rest.Row[hcp.Image], error) {
 	r, err := s.Store.GetRecord(ctx, persistence.RecordImage, name)
 	if hcp.IsCode(err, hcp.CodeNotFound) {
-		return row[hcp.Image]{}, nil
+		return rest.Row[hcp.Image]{}, nil
 	}
 	if err != nil {
-		return row[hcp.Image]{}, err
+		return rest.Row[hcp.Image]{}, err
 	}
-	return s.images.Decode(r)
+	return s.Catalog.Images.Decode(r)
 }
 
 // nameImage reads what planImage needs.
-func (s *Server) nameImage(ctx context.Context, i hcp.Image, isNewVersion bool) (row[hcp.Image], []persistence.RecordChange, error) {
-	current, err := s.storedImage(ctx, i.Name)
+func nameImage(s *rest.Server, ctx context.Context, i hcp.Image, isNewVersion bool) (rest.Row[hcp.Image],
+	[]persistence.RecordChange, error) {
+	current, err := storedImage(s, ctx, i.Name)
 	if err != nil {
 		return current, nil, err
 	}
-	sameVersion, err := s.storedImage(ctx, i.VersionedName())
+	sameVersion, err := storedImage(s, ctx, i.VersionedName())
 	if err != nil {
 		return current, nil, err
 	}
@@ -50,17 +52,18 @@ func (s *Server) nameImage(ctx context.Context, i hcp.Image, isNewVersion bool) 
 
 // planImage decides how a new image is stored, given the records that have its name and its
 // versioned name. It also returns the deletions of failed imports that are in the way.
-func planImage(i hcp.Image, isNewVersion bool, current, sameVersion row[hcp.Image]) (r row[hcp.Image], drops []persistence.RecordChange, err error) {
-	for _, other := range []*row[hcp.Image]{&current, &sameVersion} {
+func planImage(i hcp.Image, isNewVersion bool, current, sameVersion rest.Row[hcp.Image]) (r rest.Row[hcp.Image],
+	drops []persistence.RecordChange, err error) {
+	for _, other := range []*rest.Row[hcp.Image]{&current, &sameVersion} {
 		if other.Value.State == hcp.ImageFailed && other.Value.Name == i.Name {
-			drops = append(drops, dropRecord(persistence.RecordImage, other.ID, other.Name, other.Version))
-			*other = row[hcp.Image]{}
+			drops = append(drops, rest.DropRecord(persistence.RecordImage, other.ID, other.Name, other.Version))
+			*other = rest.Row[hcp.Image]{}
 		}
 	}
 	name, old := i.Name, current.Value
 	switch {
 	case isNewVersion && i.File == nil:
-		return r, nil, badField("/new_version", "no_file", "new_version requires size_bytes or url")
+		return r, nil, rest.BadField("/new_version", "no_file", "new_version requires size_bytes or url")
 	case current.ID != "" && (!isNewVersion || old.Name != i.Name):
 		return r, nil, hcp.Errorf(hcp.CodeConflict, "name_taken", "an image named %q already exists", i.Name).
 			WithHint("choose another name, or import the file as a new version (--new-version, or new_version in the API)")
@@ -76,5 +79,5 @@ func planImage(i hcp.Image, isNewVersion bool, current, sameVersion row[hcp.Imag
 	}
 	i.DetectFirmware = i.Firmware == "" && i.File == nil
 	i.Firmware = cmp.Or(i.Firmware, hcp.FirmwareBIOS)
-	return row[hcp.Image]{Value: i, ID: string(i.ID), Name: name}, drops, nil
+	return rest.Row[hcp.Image]{Value: i, ID: string(i.ID), Name: name}, drops, nil
 }

@@ -1,4 +1,4 @@
-package api
+package images
 
 import (
 	"cmp"
@@ -6,12 +6,14 @@ import (
 	"net/url"
 	"slices"
 
+	"github.com/lotuscloud/hcp/api/internal/clusters"
 	v1 "github.com/lotuscloud/hcp/api/v1"
 	"github.com/lotuscloud/hcp/domain/hcp"
 	"github.com/lotuscloud/hcp/internal/engine/catalog"
+	"github.com/lotuscloud/hcp/internal/rest"
 )
 
-func imageView(r row[hcp.Image], zones []row[hcp.Zone]) v1.Image {
+func imageView(r rest.Row[hcp.Image], zones []rest.Row[hcp.Zone]) v1.Image {
 	i := r.Value
 	v := v1.Image{ID: i.ID, LRN: hcp.LRNOf("image", string(i.ID)), Name: i.Name, Version: i.Version, SHA256: i.SHA256, Firmware: i.Firmware, OS: i.OS,
 		ISO:        i.IsISO(),
@@ -28,58 +30,58 @@ func imageView(r row[hcp.Image], zones []row[hcp.Zone]) v1.Image {
 }
 
 // listImages shows what a new VM can be made from; a retired one is found by its name.
-func (s *Server) listImages(c *call) (answer, error) {
-	images, err := s.images.List(c.ctx)
+func listImages(s *rest.Server, c *rest.Call) (rest.Answer, error) {
+	images, err := s.Catalog.Images.List(c.Ctx)
 	if err != nil {
-		return answer{}, err
+		return rest.Answer{}, err
 	}
-	zones, err := s.zones.List(c.ctx)
+	zones, err := s.Catalog.Zones.List(c.Ctx)
 	if err != nil {
-		return answer{}, err
+		return rest.Answer{}, err
 	}
-	images = slices.DeleteFunc(slices.Clone(images), func(r row[hcp.Image]) bool {
-		return !catalog.IsPublished(r.Value, c.project) || r.Value.State == hcp.ImageRetired || imageRef(r) != ""
+	images = slices.DeleteFunc(slices.Clone(images), func(r rest.Row[hcp.Image]) bool {
+		return !catalog.IsPublished(r.Value, c.Project) || r.Value.State == hcp.ImageRetired || imageRef(r) != ""
 	})
-	own, err := s.catalog.OwnImages(c.ctx, c.project.ID)
+	own, err := s.Catalog.OwnImages(c.Ctx, c.Project.ID)
 	if err != nil {
-		return answer{}, err
+		return rest.Answer{}, err
 	}
 	for _, r := range own {
-		if r, err = s.nameOwnImage(c, r); err != nil {
-			return answer{}, err
+		if r, err = nameOwnImage(s, c, r); err != nil {
+			return rest.Answer{}, err
 		}
 		images = append(images, r)
 	}
-	return all(images, func(r row[hcp.Image]) v1.Image { return imageView(r, zones) })
+	return rest.All(images, func(r rest.Row[hcp.Image]) v1.Image { return imageView(r, zones) })
 }
 
-func (s *Server) getImage(c *call) (answer, error) {
-	r, err := s.catalog.VisibleImage(c.ctx, c.project, c.params["image"])
+func getImage(s *rest.Server, c *rest.Call) (rest.Answer, error) {
+	r, err := s.Catalog.VisibleImage(c.Ctx, c.Project, c.Params["image"])
 	if err == nil && r.Value.Owner != nil {
-		r, err = s.nameOwnImage(c, r)
+		r, err = nameOwnImage(s, c, r)
 	}
 	if err != nil {
-		return answer{}, err
+		return rest.Answer{}, err
 	}
-	c.target = hcp.LRNOf("image", r.ID)
-	zones, err := s.zones.List(c.ctx)
+	c.Target = hcp.LRNOf("image", r.ID)
+	zones, err := s.Catalog.Zones.List(c.Ctx)
 	if err != nil {
-		return answer{}, err
+		return rest.Answer{}, err
 	}
 	v := imageView(r, zones)
-	if v.InZones, err = s.imageInZones(c, r.Value); err != nil {
-		return answer{}, err
+	if v.InZones, err = clusters.ImageInZones(s, c, r.Value); err != nil {
+		return rest.Answer{}, err
 	}
-	return ok(v)
+	return rest.OK(v)
 }
 
-func (s *Server) opsImageView(c *call, r row[hcp.Image]) (v1.OpsImage, error) {
+func opsImageView(s *rest.Server, c *rest.Call, r rest.Row[hcp.Image]) (v1.OpsImage, error) {
 	i := r.Value
-	zones, err := s.zones.List(c.ctx)
+	zones, err := s.Catalog.Zones.List(c.Ctx)
 	if err != nil {
 		return v1.OpsImage{}, err
 	}
-	p, err := s.infra.Get(c.ctx, false)
+	p, err := s.Catalog.Infra.Get(c.Ctx, false)
 	if err != nil {
 		return v1.OpsImage{}, err
 	}
@@ -104,7 +106,7 @@ func (s *Server) opsImageView(c *call, r row[hcp.Image]) (v1.OpsImage, error) {
 }
 
 // copyViews are the copies, and what clusters had before HCP copied anything.
-func copyViews(i hcp.Image, p *picture) []v1.ImageCopy {
+func copyViews(i hcp.Image, p *rest.Picture) []v1.ImageCopy {
 	views := []v1.ImageCopy{}
 	for cluster := range i.Artefacts {
 		if _, copied := i.Copies[cluster]; !copied {

@@ -1,4 +1,4 @@
-package api
+package images
 
 import (
 	"crypto/sha256"
@@ -10,96 +10,108 @@ import (
 	"maps"
 	"net/http"
 
+	"github.com/lotuscloud/hcp/api/internal/clusters"
 	v1 "github.com/lotuscloud/hcp/api/v1"
 	"github.com/lotuscloud/hcp/domain/hcp"
 	"github.com/lotuscloud/hcp/internal/engine/catalog"
+	"github.com/lotuscloud/hcp/internal/rest"
 	"github.com/lotuscloud/hcp/internal/text/checksum"
 	"github.com/lotuscloud/hcp/persistence"
 )
 
-func (s *Server) opsListImages(c *call) (answer, error) {
-	rows, err := s.images.List(c.ctx)
+func opsListImages(s *rest.Server, c *rest.Call) (rest.Answer, error) {
+	rows, err := s.Catalog.Images.List(c.Ctx)
 	if err != nil {
-		return answer{}, err
+		return rest.Answer{}, err
 	}
 	views := make([]v1.OpsImage, 0, len(rows))
 	for _, r := range rows {
-		v, err := s.opsImageView(c, r)
+		v, err := opsImageView(s, c, r)
 		if err != nil {
-			return answer{}, err
+			return rest.Answer{}, err
 		}
 		views = append(views, v)
 	}
-	return ok(v1.Page[v1.OpsImage]{Items: views})
+	return rest.OK(v1.Page[v1.OpsImage]{Items: views})
 }
 
 // opsGetImage reads the store: whoever looks at an import wants to see how far it is.
-func (s *Server) opsGetImage(c *call) (answer, error) {
-	r, err := theFresh(c, s.images, "image", "image")
+func opsGetImage(s *rest.Server, c *rest.Call) (rest.Answer, error) {
+	r, err := rest.FindFresh(c, s.Catalog.Images, "image", "image")
 	if err != nil {
-		return answer{}, err
+		return rest.Answer{}, err
 	}
-	s.images.Forget() // A create that follows must see the image, and its name, as this response does.
-	v, err := s.opsImageView(c, r)
+	s.Catalog.Images.Forget() // A create that follows must see the image, and its name, as this response does.
+	v, err := opsImageView(s, c, r)
 	if err != nil {
-		return answer{}, err
+		return rest.Answer{}, err
 	}
-	if v.InZones, err = s.imageInZones(c, r.Value); err != nil {
-		return answer{}, err
+	if v.InZones, err = clusters.ImageInZones(s, c, r.Value); err != nil {
+		return rest.Answer{}, err
 	}
-	return ok(v)
+	return rest.OK(v)
 }
 
-func (s *Server) createImage(c *call) (answer, error) {
+func createImage(s *rest.Server, c *rest.Call) (rest.Answer, error) {
 	var in v1.CreateImage
-	if err := c.decode(&in); err != nil {
-		return answer{}, err
+	if err := c.Decode(&in); err != nil {
+		return rest.Answer{}, err
 	}
-	name, err := cleanName(in.Name)
+	name, err := rest.CleanName(in.Name)
 	if err != nil {
-		return answer{}, err
+		return rest.Answer{}, err
 	}
-	sum, err := s.imageChecksum(c.ctx, in)
+	sum, err := imageChecksum(s, c.Ctx, in)
 	if err != nil {
-		return answer{}, err
+		return rest.Answer{}, err
 	}
-	i := hcp.Image{ID: id[hcp.ImageID](s, hcp.KindImage), Name: name, Version: in.Version, SHA256: sum.Hex, Firmware: in.Firmware, OS: in.OS,
-		State: hcp.ImageActive, MinDisk: in.MinDiskGiB, MinMemory: in.MinMemoryMiB, CreatedAt: c.now()}
+	i := hcp.Image{
+		ID:        rest.NewID[hcp.ImageID](s, hcp.KindImage),
+		Name:      name,
+		Version:   in.Version,
+		SHA256:    sum.Hex,
+		Firmware:  in.Firmware,
+		OS:        in.OS,
+		State:     hcp.ImageActive,
+		MinDisk:   in.MinDiskGiB,
+		MinMemory: in.MinMemoryMiB,
+		CreatedAt: c.Now(),
+	}
 	if sum.Algorithm == checksum.SHA512 {
 		i.SHA256, i.SHA512 = "", sum.Hex
 	}
-	if i.Orgs, err = c.orgsNamed(in.Orgs); err != nil {
-		return answer{}, err
+	if i.Orgs, err = orgsNamed(c, in.Orgs); err != nil {
+		return rest.Answer{}, err
 	}
-	if err := s.expectFile(c, &i, in); err != nil {
-		return answer{}, err
+	if err := expectFile(s, c, &i, in); err != nil {
+		return rest.Answer{}, err
 	}
-	r, drops, err := s.nameImage(c.ctx, i, in.NewVersion)
+	r, drops, err := nameImage(s, c.Ctx, i, in.NewVersion)
 	if err != nil {
-		return answer{}, err
+		return rest.Answer{}, err
 	}
 	defer s.Images.Wake()
-	return s.writeImage(c, r, hcp.EventResourceCreated, http.StatusCreated, drops...)
+	return writeImage(s, c, r, hcp.EventResourceCreated, http.StatusCreated, drops...)
 }
 
-func (s *Server) updateImage(c *call) (answer, error) {
+func updateImage(s *rest.Server, c *rest.Call) (rest.Answer, error) {
 	var in v1.UpdateImage
-	if err := c.decode(&in); err != nil {
-		return answer{}, err
+	if err := c.Decode(&in); err != nil {
+		return rest.Answer{}, err
 	}
-	r, err := theFresh(c, s.images, "image", "image")
+	r, err := rest.FindFresh(c, s.Catalog.Images, "image", "image")
 	if err != nil {
-		return answer{}, err
+		return rest.Answer{}, err
 	}
 	switch {
 	case r.Value.IsCapturing():
-		return answer{}, catalog.StillCapturing()
+		return rest.Answer{}, catalog.StillCapturing()
 	case r.Value.Owner != nil && in.Orgs != nil && len(*in.Orgs) > 0:
-		return answer{}, badField("/orgs", "project_image", "a captured image is visible only to its project")
+		return rest.Answer{}, rest.BadField("/orgs", "project_image", "a captured image is visible only to its project")
 	}
 	if in.State != nil {
 		if !r.Value.State.IsUsable() {
-			return answer{}, notUsable(r.Value)
+			return rest.Answer{}, notUsable(r.Value)
 		}
 		r.Value.State = *in.State
 	}
@@ -113,100 +125,102 @@ func (s *Server) updateImage(c *call) (answer, error) {
 		r.Value.MinMemory = *in.MinMemoryMiB
 	}
 	if in.Orgs != nil {
-		if r.Value.Orgs, err = c.orgsNamed(*in.Orgs); err != nil {
-			return answer{}, err
+		if r.Value.Orgs, err = orgsNamed(c, *in.Orgs); err != nil {
+			return rest.Answer{}, err
 		}
 	}
-	return s.writeImage(c, r, hcp.EventResourceUpdated, http.StatusOK)
+	return writeImage(s, c, r, hcp.EventResourceUpdated, http.StatusOK)
 }
 
-func (s *Server) writeImage(c *call, r row[hcp.Image], event hcp.EventType, status int, before ...persistence.RecordChange) (answer, error) {
-	rec, err := record(persistence.RecordImage, r.ID, r.Name, r.Parent, r.Version, r.Value)
+func writeImage(s *rest.Server, c *rest.Call, r rest.Row[hcp.Image], event hcp.EventType, status int,
+	before ...persistence.RecordChange) (rest.Answer, error) {
+	rec, err := rest.Record(persistence.RecordImage, r.ID, r.Name, r.Parent, r.Version, r.Value)
 	if err != nil {
-		return answer{}, err
+		return rest.Answer{}, err
 	}
-	view, err := s.opsImageView(c, r)
+	view, err := opsImageView(s, c, r)
 	if err != nil {
-		return answer{}, err
+		return rest.Answer{}, err
 	}
-	defer s.images.Forget()
-	return s.commit(c, change{records: append(before, rec), event: event, subject: hcp.LRNOf("image", r.ID),
-		status: status, body: view})
+	defer s.Catalog.Images.Forget()
+	return s.Commit(c, rest.Change{Records: append(before, rec), Event: event, Subject: hcp.LRNOf("image", r.ID),
+		Status: status, Body: view})
 }
 
 // deleteImage forgets an image that no VM was made from: a disk may stand on its artefact.
-func (s *Server) deleteImage(c *call) (answer, error) {
-	r, err := theFresh(c, s.images, "image", "image")
+func deleteImage(s *rest.Server, c *rest.Call) (rest.Answer, error) {
+	r, err := rest.FindFresh(c, s.Catalog.Images, "image", "image")
 	if err != nil {
-		return answer{}, err
+		return rest.Answer{}, err
 	}
 	if r.Value.Owner != nil {
-		return s.deleteProjectImage(c, r)
+		return deleteProjectImage(s, c, r)
 	}
 	// The commit counts again. This count keeps the usual refusal from reading all VMs inside a write transaction.
-	n, err := s.Store.CountVMs(c.ctx, r.Value.ID)
+	n, err := s.Store.CountVMs(c.Ctx, r.Value.ID)
 	if err != nil {
-		return answer{}, err
+		return rest.Answer{}, err
 	}
 	if n > 0 && r.Value.IsISO() {
-		return answer{}, hcp.Errorf(hcp.CodeConflict, "in_use", "the image is in use; VMs that have it inserted or were created from it: %d", n).
+		return rest.Answer{}, hcp.Errorf(hcp.CodeConflict, "in_use", "the image is in use; VMs that have it inserted or were created from it: %d",
+			n).
 			WithDetail("vms", n).WithHint("retire the image instead, so that no new VM uses it")
 	}
 	if n > 0 {
-		return answer{}, hcp.Errorf(hcp.CodeConflict, "in_use", "the image is in use; VMs created from it: %d", n).WithDetail("vms", n).
+		return rest.Answer{}, hcp.Errorf(hcp.CodeConflict, "in_use", "the image is in use; VMs created from it: %d", n).WithDetail("vms", n).
 			WithHint("retire the image instead, so that no new VM uses it")
 	}
 	defer s.Images.Wake() // its file goes, too
-	defer s.images.Forget()
-	return s.drop(c, persistence.RecordImage, r.ID, r.Name, r.Version, "image")
+	defer s.Catalog.Images.Forget()
+	return s.Drop(c, persistence.RecordImage, r.ID, r.Name, r.Version, "image")
 }
 
 // putArtefact adds what one cluster has of the image: a file that passes through
 // here, or a reference that the operator knows.
-func (s *Server) putArtefact(c *call) (answer, error) {
-	r, err := theFresh(c, s.images, "image", "image")
+func putArtefact(s *rest.Server, c *rest.Call) (rest.Answer, error) {
+	r, err := rest.FindFresh(c, s.Catalog.Images, "image", "image")
 	if err != nil {
-		return answer{}, err
+		return rest.Answer{}, err
 	}
 	if !r.Value.State.IsUsable() {
-		return answer{}, notUsable(r.Value)
+		return rest.Answer{}, notUsable(r.Value)
 	}
 	if r.Value.IsISO() { // Another reference would let a prune delete the copy that is inserted.
-		return answer{}, hcp.Errorf(hcp.CodeConflict, "is_iso", "an ISO image reaches clusters only from HCP's own file").
+		return rest.Answer{}, hcp.Errorf(hcp.CodeConflict, "is_iso", "an ISO image reaches clusters only from HCP's own file").
 			WithHint("use hcpctl image distribute, with --resend for a host that lacks the image")
 	}
-	target := c.target
-	cl, err := c.theCluster()
+	target := c.Target
+	cl, err := c.TheCluster()
 	if err != nil {
-		return answer{}, err
+		return rest.Answer{}, err
 	}
-	c.target = target
+	c.Target = target
 	var artefact string
 	var firmware hcp.Firmware
-	if c.isUpload() {
-		artefact, err = s.upload(c, r.Value, cl)
+	if c.IsUpload() {
+		artefact, err = upload(s, c, r.Value, cl)
 	} else {
 		var in v1.SetArtefact
-		if err = c.decode(&in); err == nil {
-			firmware, err = s.judgeArtefact(c, cl.ID, in.Artefact)
+		if err = c.Decode(&in); err == nil {
+			firmware, err = judgeArtefact(s, c, cl.ID, in.Artefact)
 		}
 		artefact = in.Artefact
 	}
 	if err != nil {
-		return answer{}, err
+		return rest.Answer{}, err
 	}
 	for try := 0; ; try++ { // an upload takes long: others may have changed the record
-		if r, err = s.images.Fresh(c.ctx, r.ID); err != nil {
-			return answer{}, err
+		if r, err = s.Catalog.Images.Fresh(c.Ctx, r.ID); err != nil {
+			return rest.Answer{}, err
 		}
 		if err := r.Value.MatchFirmware(firmware); err != nil {
-			return answer{}, err
+			return rest.Answer{}, err
 		}
 		r.Value.SetArtefact(cl.ID, artefact)
 		r.Value.Copies = maps.Clone(r.Value.Copies)
 		delete(r.Value.Copies, cl.ID) // the operator's word stands, not what HCP has copied
-		a, err := s.writeImage(c, r, hcp.EventResourceUpdated, http.StatusOK)
-		if errors.Is(err, errChanged) && try < 5 {
+		a, err := writeImage(s, c, r, hcp.EventResourceUpdated, http.StatusOK)
+		if errors.Is(err, rest.ErrChanged) && try < 5 {
 			continue
 		}
 		return a, err
@@ -215,8 +229,8 @@ func (s *Server) putArtefact(c *call) (answer, error) {
 
 // judgeArtefact refuses what the cluster says is no image of its. One that is away
 // cannot say so, and the operator may know better. It returns the template's firmware, if known.
-func (s *Server) judgeArtefact(c *call, cluster hcp.ClusterID, artefact string) (hcp.Firmware, error) {
-	a, err := s.do(c, hcp.Command{Verb: hcp.VerbClusterArtefact, Cluster: cluster, Ref: artefact})
+func judgeArtefact(s *rest.Server, c *rest.Call, cluster hcp.ClusterID, artefact string) (hcp.Firmware, error) {
+	a, err := s.Do(c, hcp.Command{Verb: hcp.VerbClusterArtefact, Cluster: cluster, Ref: artefact})
 	switch {
 	case hcp.IsCode(err, hcp.CodeInvalidRequest):
 		return "", err
@@ -226,12 +240,12 @@ func (s *Server) judgeArtefact(c *call, cluster hcp.ClusterID, artefact string) 
 	var template struct {
 		Firmware hcp.Firmware `json:"firmware"`
 	}
-	err = unmarshalAnswer(a, &template)
+	err = rest.UnmarshalAnswer(a, &template)
 	return template.Firmware, err
 }
 
-func (s *Server) upload(c *call, i hcp.Image, cl hcp.Cluster) (string, error) {
-	stream, size, err := c.file()
+func upload(s *rest.Server, c *rest.Call, i hcp.Image, cl hcp.Cluster) (string, error) {
+	stream, size, err := file(c)
 	if err != nil {
 		return "", err
 	}
@@ -240,7 +254,7 @@ func (s *Server) upload(c *call, i hcp.Image, cl hcp.Cluster) (string, error) {
 		want = i.File.SHA256
 	}
 	checked := &checkedReader{r: stream, sum: sha256.New(), want: want}
-	artefact, err := s.Images.ImportImage(c.ctx, cl.ID, i.NameOnClusters(), want, size, checked)
+	artefact, err := s.Images.ImportImage(c.Ctx, cl.ID, i.NameOnClusters(), want, size, checked)
 	if checked.err != nil { // whatever the importer made of it
 		return "", checked.err
 	}

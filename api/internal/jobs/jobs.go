@@ -1,74 +1,54 @@
-package api
+package jobs
 
 import (
 	"time"
 
 	"github.com/lotuscloud/hcp/api/auth"
+	v1 "github.com/lotuscloud/hcp/api/v1"
 	"github.com/lotuscloud/hcp/domain/hcp"
+	"github.com/lotuscloud/hcp/internal/rest"
 	"github.com/lotuscloud/hcp/persistence"
 )
 
-const (
-	// maxWait is the longest timeout that /wait accepts.
-	maxWait = 60 * time.Second
-	// maxHold is the longest that /wait holds a request. Gateways commonly time out after 60 seconds.
-	maxHold = 55 * time.Second
-)
-
-func (c *call) theJob() (hcp.Job, error) {
-	ref, err := c.paramRef("job", "job")
+func getJob(s *rest.Server, c *rest.Call) (rest.Answer, error) {
+	j, err := c.TheJob()
 	if err != nil {
-		return hcp.Job{}, err
+		return rest.Answer{}, err
 	}
-	j, err := c.s.Store.GetJob(c.ctx, c.project.ID, hcp.JobID(ref))
-	switch {
-	case hcp.IsCode(err, hcp.CodeNotFound):
-		return j, hcp.NotFound("job")
-	case err != nil:
-		return j, err
-	}
-	c.target = hcp.LRNOfJob(j.Region, j.Project, j.ID)
-	return j, nil
+	return rest.OK(j.View())
 }
 
-func (s *Server) getJob(c *call) (answer, error) {
-	j, err := c.theJob()
+func listJobs(s *rest.Server, c *rest.Call) (rest.Answer, error) {
+	f, filter, err := jobFilter(s, c)
 	if err != nil {
-		return answer{}, err
+		return rest.Answer{}, err
 	}
-	return ok(j.View())
-}
-
-func (s *Server) listJobs(c *call) (answer, error) {
-	f, filter, err := s.jobFilter(c)
+	rows, err := s.Store.ListJobs(c.Ctx, f)
 	if err != nil {
-		return answer{}, err
+		return rest.Answer{}, err
 	}
-	rows, err := s.Store.ListJobs(c.ctx, f)
-	if err != nil {
-		return answer{}, err
-	}
-	return paged(c, filter, rows, f.Page.Limit, jobPosition, hcp.Job.View)
+	return rest.Paged(c, filter, rows, f.Page.Limit, jobPosition, hcp.Job.View)
 }
 
 // jobFilter is what the caller asks for; filter is the same in canonical form.
-func (s *Server) jobFilter(c *call) (f persistence.JobFilter, filter string, err error) {
-	filter = c.filter()
-	f = persistence.JobFilter{Kind: hcp.JobKind(c.query.Get("kind")), State: hcp.JobState(c.query.Get("state"))}
-	if err := c.idsOf(map[string]*string{"vm": (*string)(&f.VM), "project": (*string)(&f.Project), "cluster": (*string)(&f.Cluster)}); err != nil {
+func jobFilter(s *rest.Server, c *rest.Call) (f persistence.JobFilter, filter string, err error) {
+	filter = c.Filter()
+	f = persistence.JobFilter{Kind: hcp.JobKind(c.Query.Get("kind")), State: hcp.JobState(c.Query.Get("state"))}
+	if err := c.IDsOf(map[string]*string{"vm": (*string)(&f.VM), "project": (*string)(&f.Project),
+		"cluster": (*string)(&f.Cluster)}); err != nil {
 		return f, "", err
 	}
-	if c.project.ID != "" {
-		f.Project = c.project.ID
+	if c.Project.ID != "" {
+		f.Project = c.Project.ID
 	}
-	fields, err := c.selectJobTargets(&f)
+	fields, err := selectJobTargets(c, &f)
 	if err != nil {
 		return f, "", err
 	}
-	if f.Where, f.Order, err = c.search(fields); err != nil {
+	if f.Where, f.Order, err = c.Search(fields); err != nil {
 		return f, "", err
 	}
-	f.Page, err = c.page(filter)
+	f.Page, err = c.Page(filter)
 	return f, filter, err
 }
 
@@ -76,16 +56,17 @@ func jobPosition(j hcp.Job) persistence.Position {
 	return persistence.Position{CreatedAt: j.CreatedAt, ID: string(j.ID)}
 }
 
-func jobVerb(v hcp.Verb) func(*Server, *call) (answer, error) {
-	return func(s *Server, c *call) (answer, error) {
-		j, err := c.theJob()
+func jobVerb(v hcp.Verb) rest.Handler {
+	return func(s *rest.Server, c *rest.Call) (rest.Answer, error) {
+		j, err := c.TheJob()
 		if err != nil {
-			return answer{}, err
+			return rest.Answer{}, err
 		}
-		if action, has := actionOfRetry(j.Kind); has && v == hcp.VerbRetry && !c.grants.Allow(action) {
-			return answer{}, hcp.Errorf(hcp.CodeForbidden, "missing_role", "none of your roles allows %s, which a retry of this job also requires", action)
+		if action, has := actionOfRetry(j.Kind); has && v == hcp.VerbRetry && !c.Grants.Allow(action) {
+			return rest.Answer{}, hcp.Errorf(hcp.CodeForbidden, "missing_role",
+				"none of your roles allows %s, which a retry of this job also requires", action)
 		}
-		return s.accept(c, hcp.Command{Verb: v, Cluster: j.Cluster, VM: j.VM, Job: j.ID})
+		return s.Accept(c, hcp.Command{Verb: v, Cluster: j.Cluster, VM: j.VM, Job: j.ID})
 	}
 }
 
@@ -97,61 +78,95 @@ func actionOfRetry(kind hcp.JobKind) (action auth.Action, has bool) {
 
 // waitJob costs nothing while it waits: it reads when it is woken, and every
 // Reread in case the hint was lost.
-func (s *Server) waitJob(c *call) (answer, error) {
-	timeout, err := c.duration("timeout", 30*time.Second, 0, maxWait)
+func waitJob(s *rest.Server, c *rest.Call) (rest.Answer, error) {
+	timeout, err := c.Duration("timeout", 30*time.Second, 0, rest.MaxWait)
 	if err != nil {
-		return answer{}, err
+		return rest.Answer{}, err
 	}
-	id, err := c.paramRef("job", "job")
+	id, err := c.ParamRef("job", "job")
 	if err != nil {
-		return answer{}, err
+		return rest.Answer{}, err
 	}
-	inTime := !s.isDraining()
+	inTime := !s.IsDraining()
 	woken, stop := s.Wakes.WaitJob(hcp.JobID(id))
 	defer stop()
 	// Read after WaitJob: what was committed before it has no hint any more.
-	j, err := c.theJob()
+	j, err := c.TheJob()
 	if err != nil || j.State.Final() || timeout == 0 {
 		return jobAnswer(j, err)
 	}
 	if !inTime { // the caller would come back at once, and here
-		return answer{}, refuseDraining()
+		return rest.Answer{}, rest.RefuseDraining()
 	}
-	over, end, err := s.beginWait(c, timeout)
+	over, end, err := s.BeginWait(c, timeout)
 	if err != nil {
-		return answer{}, err
+		return rest.Answer{}, err
 	}
 	defer end()
 	ticks, stopTicks := s.Clock.NewTicker(s.Limits.Reread)
 	defer stopTicks()
-	mayGo := s.permission(c)
+	mayGo := s.Permission(c)
 	for {
-		c.suspendRead()
+		c.SuspendRead()
 		select {
 		case <-woken:
 		case <-ticks:
 		case <-over:
 			return jobAnswer(j, nil)
-		case <-s.drain.begun:
+		case <-s.Draining():
 			return jobAnswer(j, nil)
-		case <-c.ctx.Done():
-			return answer{}, c.ctx.Err()
+		case <-c.Ctx.Done():
+			return rest.Answer{}, c.Ctx.Err()
 		}
-		if err := c.resumeRead(); err != nil {
-			return answer{}, err
+		if err := c.ResumeRead(); err != nil {
+			return rest.Answer{}, err
 		}
-		if err := mayGo(c.ctx); err != nil {
-			return answer{}, err
+		if err := mayGo(c.Ctx); err != nil {
+			return rest.Answer{}, err
 		}
-		if j, err = c.theJob(); err != nil || j.State.Final() {
+		if j, err = c.TheJob(); err != nil || j.State.Final() {
 			return jobAnswer(j, err)
 		}
 	}
 }
 
-func jobAnswer(j hcp.Job, err error) (answer, error) {
+func jobAnswer(j hcp.Job, err error) (rest.Answer, error) {
 	if err != nil {
-		return answer{}, err
+		return rest.Answer{}, err
 	}
-	return ok(j.View())
+	return rest.OK(j.View())
+}
+
+func opsJobView(j hcp.Job) v1.OpsJob {
+	v := v1.OpsJob{JobView: j.View(), Org: j.Org, Project: j.Project, Cluster: j.Cluster, Cause: j.Cause, Trail: j.Trail, Tasks: j.ProviderTasks()}
+	if j.Parent != nil {
+		v.ParentID = j.Parent.ID
+	}
+	if m := j.Params.Migrate; m != nil {
+		v.FromHost, v.ToHost = m.From, m.To.Host
+	}
+	if v.Trail == nil {
+		v.Trail = []hcp.TrailEntry{}
+	}
+	return v
+}
+
+func opsListJobs(s *rest.Server, c *rest.Call) (rest.Answer, error) {
+	f, filter, err := jobFilter(s, c)
+	if err != nil {
+		return rest.Answer{}, err
+	}
+	rows, err := s.Store.ListJobs(c.Ctx, f)
+	if err != nil {
+		return rest.Answer{}, err
+	}
+	return rest.Paged(c, filter, rows, f.Page.Limit, jobPosition, opsJobView)
+}
+
+func opsGetJob(s *rest.Server, c *rest.Call) (rest.Answer, error) {
+	j, err := c.TheJob()
+	if err != nil {
+		return rest.Answer{}, err
+	}
+	return rest.OK(opsJobView(j))
 }

@@ -1,4 +1,4 @@
-package api
+package jobs
 
 import (
 	"cmp"
@@ -7,26 +7,28 @@ import (
 	"github.com/lotuscloud/hcp/domain/hcp"
 	"github.com/lotuscloud/hcp/internal/engine/kind"
 	"github.com/lotuscloud/hcp/internal/filter"
+	"github.com/lotuscloud/hcp/internal/rest"
 	"github.com/lotuscloud/hcp/persistence"
 )
 
 // The values of target_kind other than the names of the registered kinds.
 const (
-	targetVMs = "vm"
+	TargetVMs = "vm"
 	targetAll = "all"
 )
 
-func targetParam() Param {
-	return Param{Name: "target", Type: "string", Doc: "ID or LRN of a VM or of a resource of a kind that GET /v1/kinds lists"}
+// TargetParam is the query parameter that selects one VM or resource.
+func TargetParam() rest.Param {
+	return rest.Param{Name: "target", Type: "string", Doc: "ID or LRN of a VM or of a resource of a kind that GET /v1/kinds lists"}
 }
 
 // jobTargetParams are the parameters by which a list of jobs includes those of the registered kinds.
-func jobTargetParams(kinds kind.Registry) []Param {
-	names := []string{targetVMs, targetAll}
+func jobTargetParams(kinds kind.Registry) []rest.Param {
+	names := []string{TargetVMs, targetAll}
 	for _, k := range kinds {
 		names = append(names, k.Name)
 	}
-	return []Param{{Name: "kind", Type: "string", Enum: words(jobKinds(kinds))}, targetParam(),
+	return []rest.Param{{Name: "kind", Type: "string", Enum: rest.Words(jobKinds(kinds))}, TargetParam(),
 		{Name: "target_kind", Type: "string", Enum: names, Doc: "The kind of resource that the jobs change. Defaults to vm, unless target or kind is given"}}
 }
 
@@ -41,48 +43,49 @@ func jobKinds(kinds kind.Registry) []hcp.JobKind {
 
 // selectJobTargets limits f to the jobs of VMs, which is all that earlier clients expect, unless the query asks for
 // others. It returns the fields that a filter expression may then test.
-func (c *call) selectJobTargets(f *persistence.JobFilter) (fields []filter.Field, err error) {
-	if f.VM, err = c.targetOr(f.VM); err != nil {
+func selectJobTargets(c *rest.Call, f *persistence.JobFilter) (fields []filter.Field, err error) {
+	if f.VM, err = TargetOr(c, f.VM); err != nil {
 		return nil, err
 	}
-	f.TargetKind = c.query.Get("target_kind")
+	f.TargetKind = c.Query.Get("target_kind")
 	if f.VM == "" && f.Kind == "" {
-		f.TargetKind = cmp.Or(f.TargetKind, targetVMs)
+		f.TargetKind = cmp.Or(f.TargetKind, TargetVMs)
 	}
 	if f.TargetKind == targetAll {
 		f.TargetKind = ""
 	}
 	fields = persistence.JobFields()
-	if f.TargetKind != targetVMs {
-		kinds := c.s.Kinds
-		if c.route.Scope != hcp.ScopeOps {
+	if f.TargetKind != TargetVMs {
+		kinds := c.Server.Kinds
+		if c.Route.Scope != hcp.ScopeOps {
 			kinds = kinds.OfProjects()
 		}
-		fields[slices.IndexFunc(fields, func(f filter.Field) bool { return f.Name == "kind" })].Words = words(jobKinds(kinds))
+		fields[slices.IndexFunc(fields, func(f filter.Field) bool { return f.Name == "kind" })].Words = rest.Words(jobKinds(kinds))
 	}
 	return fields, nil
 }
 
-// targetOr returns the ID in the parameter target, or else vm. The target need not exist: jobs and events outlive it.
-func (c *call) targetOr(vm hcp.VMID) (hcp.VMID, error) {
-	id := c.query.Get("target")
+// TargetOr returns the ID in the parameter target, or else vm. The target need not exist: jobs and events outlive it.
+func TargetOr(c *rest.Call, vm hcp.VMID) (hcp.VMID, error) {
+	id := c.Query.Get("target")
 	if id == "" {
 		return vm, nil
 	}
 	if vm != "" {
-		return "", badQuery("target", "not_allowed", "target and vm cannot be combined")
+		return "", rest.BadQuery("target", "not_allowed", "target and vm cannot be combined")
 	}
 	if lrn, err := hcp.ParseLRN(id); err == nil {
 		id = lrn.ID
 	}
-	if _, isResource := c.s.Kinds.OfID(id); !isResource && !hcp.IsID(hcp.KindVM, id) {
-		return "", badQuery("target", "malformed", "target must be the ID or LRN of a VM or of a resource of a registered kind; names are not accepted")
+	if _, isResource := c.Server.Kinds.OfID(id); !isResource && !hcp.IsID(hcp.KindVM, id) {
+		return "", rest.BadQuery("target", "malformed",
+			"target must be the ID or LRN of a VM or of a resource of a registered kind; names are not accepted")
 	}
 	return hcp.VMID(id), nil
 }
 
-// targetOf returns the VM or the resource that recorded an event, as the store's event filter sees it.
-func targetOf(e hcp.Event) hcp.VMID {
+// TargetOf returns the VM or the resource that recorded an event, as the store's event filter sees it.
+func TargetOf(e hcp.Event) hcp.VMID {
 	if e.VM == "" && e.Seq > 0 {
 		if lrn, err := hcp.ParseLRN(e.Subject); err == nil {
 			return hcp.VMID(lrn.ID)

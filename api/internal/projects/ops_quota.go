@@ -1,4 +1,4 @@
-package api
+package projects
 
 import (
 	"net/http"
@@ -7,19 +7,20 @@ import (
 
 	v1 "github.com/lotuscloud/hcp/api/v1"
 	"github.com/lotuscloud/hcp/domain/hcp"
+	"github.com/lotuscloud/hcp/internal/rest"
 	"github.com/lotuscloud/hcp/persistence"
 )
 
 // quotaSubject reads {scope}/{id}: an org or project by name, id or LRN, or a
 // user as project/subject.
-func (s *Server) quotaSubject(c *call) (hcp.QuotaSubject, error) {
-	scope, value := hcp.QuotaScope(c.params["scope"]), c.params["id"]
+func quotaSubject(s *rest.Server, c *rest.Call) (hcp.QuotaSubject, error) {
+	scope, value := hcp.QuotaScope(c.Params["scope"]), c.Params["id"]
 	switch scope {
 	case hcp.QuotaOrg:
-		org, err := findIn(c, s.orgs, value, "org", "{id}")
+		org, err := rest.FindIn(c, s.Catalog.Orgs, value, "org", "{id}")
 		return hcp.QuotaSubject{Scope: scope, ID: string(org.ID)}, err
 	case hcp.QuotaProject:
-		p, err := findIn(c, s.projects, value, "project", "{id}")
+		p, err := rest.FindIn(c, s.Catalog.Projects, value, "project", "{id}")
 		return hcp.QuotaSubject{Scope: scope, ID: string(p.ID)}, err
 	case hcp.QuotaUser:
 		project, user, found := strings.Cut(value, "/")
@@ -29,64 +30,65 @@ func (s *Server) quotaSubject(c *call) (hcp.QuotaSubject, error) {
 			project += "/" + id
 		}
 		if !found || user == "" {
-			return hcp.QuotaSubject{}, badPath("id", "a user must be given as project/subject, percent-encoded")
+			return hcp.QuotaSubject{}, rest.BadPath("id", "a user must be given as project/subject, percent-encoded")
 		}
-		p, err := findIn(c, s.projects, project, "project", "{id}")
+		p, err := rest.FindIn(c, s.Catalog.Projects, project, "project", "{id}")
 		return hcp.QuotaSubject{Scope: scope, ID: string(p.ID) + "/" + user}, err
 	}
-	return hcp.QuotaSubject{}, badPath("scope", "it must be org, project or user")
+	return hcp.QuotaSubject{}, rest.BadPath("scope", "it must be org, project or user")
 }
 
-func (s *Server) readQuota(c *call, subject hcp.QuotaSubject) (v1.QuotaSubject, error) {
-	uses, err := s.Store.Quota(c.ctx, []hcp.QuotaSubject{subject})
+func readQuota(s *rest.Server, c *rest.Call, subject hcp.QuotaSubject) (v1.QuotaSubject, error) {
+	uses, err := s.Store.Quota(c.Ctx, []hcp.QuotaSubject{subject})
 	if err != nil {
 		return v1.QuotaSubject{}, err
 	}
 	for _, u := range uses {
 		if u.Subject == subject {
-			return s.quotaView(u), nil
+			return quotaView(s, u), nil
 		}
 	}
 	return v1.QuotaSubject{}, hcp.NotFound("quota")
 }
 
-func (s *Server) opsGetQuota(c *call) (answer, error) {
-	subject, err := s.quotaSubject(c)
+func opsGetQuota(s *rest.Server, c *rest.Call) (rest.Answer, error) {
+	subject, err := quotaSubject(s, c)
 	if err != nil {
-		return answer{}, err
+		return rest.Answer{}, err
 	}
-	view, err := s.readQuota(c, subject)
+	view, err := readQuota(s, c, subject)
 	if err != nil {
-		return answer{}, err
+		return rest.Answer{}, err
 	}
-	return ok(view)
+	return rest.OK(view)
 }
 
-func (s *Server) setQuota(c *call) (answer, error) {
+func setQuota(s *rest.Server, c *rest.Call) (rest.Answer, error) {
 	var in v1.SetQuota
-	if err := c.decode(&in); err != nil {
-		return answer{}, err
+	if err := c.Decode(&in); err != nil {
+		return rest.Answer{}, err
 	}
-	subject, err := s.quotaSubject(c)
+	subject, err := quotaSubject(s, c)
 	if err != nil {
-		return answer{}, err
+		return rest.Answer{}, err
 	}
 	if len(in.Limits) == 0 {
-		return answer{}, badField("/limits", "required", "at least one limit is required")
+		return rest.Answer{}, rest.BadField("/limits", "required", "at least one limit is required")
 	}
 	if _, limitsGPUs := in.Limits[hcp.ResourceGPUs]; limitsGPUs {
-		if err := s.Admission.RequireGPUFormat(c.ctx); err != nil {
-			return answer{}, err
+		if err := s.Admission.RequireGPUFormat(c.Ctx); err != nil {
+			return rest.Answer{}, err
 		}
 	}
-	view, err := s.readQuota(c, subject)
+	view, err := readQuota(s, c, subject)
 	if err != nil {
-		return answer{}, err
+		return rest.Answer{}, err
 	}
 	var limits []persistence.LimitChange
 	for r, l := range in.Limits {
-		if !slices.Contains(s.quotaResources(), r) {
-			return answer{}, badField("/limits", "unknown_field", "unknown quota resource; valid resources are "+strings.Join(words(s.quotaResources()), ", "))
+		if !slices.Contains(quotaResources(s), r) {
+			return rest.Answer{}, rest.BadField("/limits", "unknown_field",
+				"unknown quota resource; valid resources are "+strings.Join(rest.Words(quotaResources(s)), ", "))
 		}
 		limits = append(limits, persistence.LimitChange{Subject: subject, Resource: r, Limit: l})
 		for i := range view.Lines {
@@ -95,9 +97,34 @@ func (s *Server) setQuota(c *call) (answer, error) {
 			}
 		}
 	}
-	lrn := c.path
+	lrn := c.Path
 	if subject.Scope != hcp.QuotaUser {
 		lrn = hcp.LRNOf(string(subject.Scope), subject.ID)
 	}
-	return s.commit(c, change{limits: limits, subject: lrn, status: http.StatusOK, body: view})
+	return s.Commit(c, rest.Change{Limits: limits, Subject: lrn, Status: http.StatusOK, Body: view})
+}
+
+func quota(s *rest.Server, c *rest.Call) (rest.Answer, error) {
+	uses, err := s.Store.Quota(c.Ctx, hcp.SubjectsOf(c.Project.Org, c.Project.ID, c.Identity.Subject))
+	if err != nil {
+		return rest.Answer{}, err
+	}
+	out := v1.Quota{Subjects: make([]v1.QuotaSubject, 0, len(uses))}
+	for _, u := range uses {
+		out.Subjects = append(out.Subjects, quotaView(s, u))
+	}
+	return rest.OK(out)
+}
+
+func verifyQuota(s *rest.Server, c *rest.Call) (rest.Answer, error) {
+	drifts, err := s.Store.VerifyQuota(c.Ctx, c.Project.ID)
+	if err != nil {
+		return rest.Answer{}, err
+	}
+	out := v1.QuotaVerify{Drift: len(drifts), Differences: make([]v1.QuotaDifference, 0, len(drifts))}
+	for _, d := range drifts {
+		out.Differences = append(out.Differences, v1.QuotaDifference{Scope: d.Subject.Scope, ID: d.Subject.ID, Resource: d.Resource,
+			Counter: d.Counter, Derived: d.Derived})
+	}
+	return rest.OK(out)
 }

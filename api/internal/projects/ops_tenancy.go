@@ -1,10 +1,11 @@
-package api
+package projects
 
 import (
 	"net/http"
 
 	v1 "github.com/lotuscloud/hcp/api/v1"
 	"github.com/lotuscloud/hcp/domain/hcp"
+	"github.com/lotuscloud/hcp/internal/rest"
 	"github.com/lotuscloud/hcp/persistence"
 )
 
@@ -16,61 +17,61 @@ func projectView(p hcp.Project) v1.Project {
 	return v1.Project{ID: p.ID, LRN: hcp.LRNOf("project", string(p.ID)), Org: p.Org, Name: p.Name, BinHours: p.BinHours, CreatedAt: p.CreatedAt}
 }
 
-func (s *Server) listOrgs(c *call) (answer, error) {
-	rows, err := s.orgs.List(c.ctx)
+func listOrgs(s *rest.Server, c *rest.Call) (rest.Answer, error) {
+	rows, err := s.Catalog.Orgs.List(c.Ctx)
 	if err != nil {
-		return answer{}, err
+		return rest.Answer{}, err
 	}
-	return all(rows, func(r row[hcp.Org]) v1.Org { return orgView(r.Value) })
+	return rest.All(rows, func(r rest.Row[hcp.Org]) v1.Org { return orgView(r.Value) })
 }
 
-func (s *Server) getOrg(c *call) (answer, error) {
-	r, err := the(c, s.orgs, "org", "org")
+func getOrg(s *rest.Server, c *rest.Call) (rest.Answer, error) {
+	r, err := rest.Find(c, s.Catalog.Orgs, "org", "org")
 	if err != nil {
-		return answer{}, err
+		return rest.Answer{}, err
 	}
-	return ok(orgView(r.Value))
+	return rest.OK(orgView(r.Value))
 }
 
-func (s *Server) createOrg(c *call) (answer, error) {
+func createOrg(s *rest.Server, c *rest.Call) (rest.Answer, error) {
 	var in v1.CreateOrg
-	if err := c.decode(&in); err != nil {
-		return answer{}, err
+	if err := c.Decode(&in); err != nil {
+		return rest.Answer{}, err
 	}
-	name, err := cleanName(in.Name)
+	name, err := rest.CleanName(in.Name)
 	if err != nil {
-		return answer{}, err
+		return rest.Answer{}, err
 	}
-	o := hcp.Org{ID: id[hcp.OrgID](s, hcp.KindOrg), Name: name, CreatedAt: c.now()}
-	rec, err := record(persistence.RecordOrg, string(o.ID), o.Name, "", 0, o)
+	o := hcp.Org{ID: rest.NewID[hcp.OrgID](s, hcp.KindOrg), Name: name, CreatedAt: c.Now()}
+	rec, err := rest.Record(persistence.RecordOrg, string(o.ID), o.Name, "", 0, o)
 	if err != nil {
-		return answer{}, err
+		return rest.Answer{}, err
 	}
-	defer s.orgs.Forget()
-	return s.commit(c, change{records: []persistence.RecordChange{rec}, event: hcp.EventResourceCreated,
-		subject: hcp.LRNOf("org", string(o.ID)), status: http.StatusCreated, body: orgView(o)})
+	defer s.Catalog.Orgs.Forget()
+	return s.Commit(c, rest.Change{Records: []persistence.RecordChange{rec}, Event: hcp.EventResourceCreated,
+		Subject: hcp.LRNOf("org", string(o.ID)), Status: http.StatusCreated, Body: orgView(o)})
 }
 
-func (s *Server) deleteOrg(c *call) (answer, error) {
-	r, err := theFresh(c, s.orgs, "org", "org")
+func deleteOrg(s *rest.Server, c *rest.Call) (rest.Answer, error) {
+	r, err := rest.FindFresh(c, s.Catalog.Orgs, "org", "org")
 	if err != nil {
-		return answer{}, err
+		return rest.Answer{}, err
 	}
-	defer s.orgs.Forget()
-	return s.dropOwner(c, persistence.RecordOrg, r.ID, r.Name, r.Version)
+	defer s.Catalog.Orgs.Forget()
+	return s.DropOwner(c, persistence.RecordOrg, r.ID, r.Name, r.Version)
 }
 
-func (s *Server) listProjects(c *call) (answer, error) {
-	rows, err := s.projects.List(c.ctx)
+func listProjects(s *rest.Server, c *rest.Call) (rest.Answer, error) {
+	rows, err := s.Catalog.Projects.List(c.Ctx)
 	if err != nil {
-		return answer{}, err
+		return rest.Answer{}, err
 	}
-	if v := c.query.Get("org"); v != "" {
-		org, err := findIn(c, s.orgs, v, "org", "?org")
+	if v := c.Query.Get("org"); v != "" {
+		org, err := rest.FindIn(c, s.Catalog.Orgs, v, "org", "?org")
 		if err != nil {
-			return answer{}, err
+			return rest.Answer{}, err
 		}
-		var of []row[hcp.Project]
+		var of []rest.Row[hcp.Project]
 		for _, r := range rows {
 			if r.Value.Org == org.ID {
 				of = append(of, r)
@@ -78,55 +79,84 @@ func (s *Server) listProjects(c *call) (answer, error) {
 		}
 		rows = of
 	}
-	return all(rows, func(r row[hcp.Project]) v1.Project { return projectView(r.Value) })
+	return rest.All(rows, func(r rest.Row[hcp.Project]) v1.Project { return projectView(r.Value) })
 }
 
-func (s *Server) getProject(c *call) (answer, error) {
-	r, err := the(c, s.projects, "id", "project")
+func getProject(s *rest.Server, c *rest.Call) (rest.Answer, error) {
+	r, err := rest.Find(c, s.Catalog.Projects, "id", "project")
 	if err != nil {
-		return answer{}, err
+		return rest.Answer{}, err
 	}
-	return ok(projectView(r.Value))
+	return rest.OK(projectView(r.Value))
 }
 
 // createProject also takes the org's record along unchanged, so that an org that
 // is deleted at the same moment refuses it.
-func (s *Server) createProject(c *call) (answer, error) {
+func createProject(s *rest.Server, c *rest.Call) (rest.Answer, error) {
 	var in v1.CreateProject
-	if err := c.decode(&in); err != nil {
-		return answer{}, err
+	if err := c.Decode(&in); err != nil {
+		return rest.Answer{}, err
 	}
-	name, err := cleanName(in.Name)
+	name, err := rest.CleanName(in.Name)
 	if err != nil {
-		return answer{}, err
+		return rest.Answer{}, err
 	}
-	org, err := findIn(c, s.orgs, in.Org, "org", "/org")
+	org, err := rest.FindIn(c, s.Catalog.Orgs, in.Org, "org", "/org")
 	if err != nil {
-		return answer{}, err
+		return rest.Answer{}, err
 	}
-	fresh, err := s.orgs.Fresh(c.ctx, string(org.ID))
+	fresh, err := s.Catalog.Orgs.Fresh(c.Ctx, string(org.ID))
 	if err != nil {
-		return answer{}, err
+		return rest.Answer{}, err
 	}
-	p := hcp.Project{ID: id[hcp.ProjectID](s, hcp.KindProject), Org: org.ID, Name: name, CreatedAt: c.now()}
-	rec, err := record(persistence.RecordProject, string(p.ID), p.Name, string(p.Org), 0, p)
+	p := hcp.Project{ID: rest.NewID[hcp.ProjectID](s, hcp.KindProject), Org: org.ID, Name: name, CreatedAt: c.Now()}
+	rec, err := rest.Record(persistence.RecordProject, string(p.ID), p.Name, string(p.Org), 0, p)
 	if err != nil {
-		return answer{}, err
+		return rest.Answer{}, err
 	}
-	orgRec, err := record(persistence.RecordOrg, fresh.ID, fresh.Name, fresh.Parent, fresh.Version, fresh.Value)
+	orgRec, err := rest.Record(persistence.RecordOrg, fresh.ID, fresh.Name, fresh.Parent, fresh.Version, fresh.Value)
 	if err != nil {
-		return answer{}, err
+		return rest.Answer{}, err
 	}
-	defer s.projects.Forget()
-	return s.commit(c, change{records: []persistence.RecordChange{orgRec, rec}, event: hcp.EventResourceCreated,
-		subject: hcp.LRNOf("project", string(p.ID)), status: http.StatusCreated, body: projectView(p), project: p, data: hcp.EventData{Name: p.Name}})
+	defer s.Catalog.Projects.Forget()
+	return s.Commit(c, rest.Change{
+		Records: []persistence.RecordChange{orgRec, rec},
+		Event:   hcp.EventResourceCreated,
+		Subject: hcp.LRNOf("project", string(p.ID)),
+		Status:  http.StatusCreated,
+		Body:    projectView(p),
+		Project: p,
+		Data:    hcp.EventData{Name: p.Name},
+	})
 }
 
-func (s *Server) deleteProject(c *call) (answer, error) {
-	r, err := theFresh(c, s.projects, "id", "project")
+func deleteProject(s *rest.Server, c *rest.Call) (rest.Answer, error) {
+	r, err := rest.FindFresh(c, s.Catalog.Projects, "id", "project")
 	if err != nil {
-		return answer{}, err
+		return rest.Answer{}, err
 	}
-	defer s.projects.Forget()
-	return s.dropOwner(c, persistence.RecordProject, r.ID, r.Name, r.Version)
+	defer s.Catalog.Projects.Forget()
+	return s.DropOwner(c, persistence.RecordProject, r.ID, r.Name, r.Version)
+}
+
+func updateProject(s *rest.Server, c *rest.Call) (rest.Answer, error) {
+	var in v1.UpdateProject
+	if err := c.Decode(&in); err != nil {
+		return rest.Answer{}, err
+	}
+	r, err := rest.FindFresh(c, s.Catalog.Projects, "id", "project")
+	if err != nil {
+		return rest.Answer{}, err
+	}
+	p := r.Value
+	if in.BinHours != nil {
+		p.BinHours = *in.BinHours
+	}
+	rec, err := rest.Record(persistence.RecordProject, r.ID, r.Name, r.Parent, r.Version, p)
+	if err != nil {
+		return rest.Answer{}, err
+	}
+	defer s.Catalog.Projects.Forget()
+	return s.Commit(c, rest.Change{Records: []persistence.RecordChange{rec}, Event: hcp.EventResourceUpdated,
+		Subject: hcp.LRNOf("project", r.ID), Status: http.StatusOK, Body: projectView(p), Project: p, Data: hcp.EventData{Name: p.Name}})
 }

@@ -1,4 +1,4 @@
-package api
+package projects
 
 import (
 	"errors"
@@ -9,19 +9,51 @@ import (
 	"github.com/lotuscloud/hcp/domain/hcp"
 	"github.com/lotuscloud/hcp/internal/engine/admission"
 	"github.com/lotuscloud/hcp/internal/engine/catalog"
+	"github.com/lotuscloud/hcp/internal/rest"
 	"github.com/lotuscloud/hcp/persistence"
 )
 
-func reservationRoutes() []Route {
-	path := tenantPath + "/reservations"
-	return []Route{
-		{ID: "reservations.list", Method: "GET", Path: path, Action: auth.QuotaRead, Scope: hcp.ScopeTenant, CLI: "reservation list",
-			Summary: "List the project's reservations", Answer: v1.Page[v1.Reservation]{}, handle: (*Server).listReservations},
-		{ID: "reservations.create", Method: "POST", Path: path, Action: auth.VMCreate, Scope: hcp.ScopeTenant, Audit: AuditOwn, CLI: "reservation create",
-			Summary: "Reserve capacity and quota for future VMs", Status: 201, Body: v1.CreateReservation{}, Answer: v1.Reservation{}, handle: (*Server).createReservation},
-		itemRoute("reservations.get", path+"/{reservation}", auth.QuotaRead, "reservation get", "Show a reservation", v1.Reservation{}, (*Server).getReservation),
-		{ID: "reservations.delete", Method: "DELETE", Path: path + "/{reservation}", Action: auth.VMCreate, Scope: hcp.ScopeTenant, Audit: AuditOwn, CLI: "reservation delete",
-			Summary: "Delete a reservation and release its unused capacity and quota", handle: (*Server).deleteReservation},
+func reservationRoutes() []rest.Route {
+	path := rest.TenantPath + "/reservations"
+	return []rest.Route{
+		{
+			ID:      "reservations.list",
+			Method:  "GET",
+			Path:    path,
+			Action:  auth.QuotaRead,
+			Scope:   hcp.ScopeTenant,
+			CLI:     "reservation list",
+			Summary: "List the project's reservations",
+			Answer:  v1.Page[v1.Reservation]{},
+			Handle:  listReservations,
+		},
+		{
+			ID:      "reservations.create",
+			Method:  "POST",
+			Path:    path,
+			Action:  auth.VMCreate,
+			Scope:   hcp.ScopeTenant,
+			Audit:   rest.AuditOwn,
+			CLI:     "reservation create",
+			Summary: "Reserve capacity and quota for future VMs",
+			Status:  201,
+			Body:    v1.CreateReservation{},
+			Answer:  v1.Reservation{},
+			Handle:  createReservation,
+		},
+		rest.ItemRoute("reservations.get", path+"/{reservation}", auth.QuotaRead, "reservation get", "Show a reservation",
+			v1.Reservation{}, getReservation),
+		{
+			ID:      "reservations.delete",
+			Method:  "DELETE",
+			Path:    path + "/{reservation}",
+			Action:  auth.VMCreate,
+			Scope:   hcp.ScopeTenant,
+			Audit:   rest.AuditOwn,
+			CLI:     "reservation delete",
+			Summary: "Delete a reservation and release its unused capacity and quota",
+			Handle:  deleteReservation,
+		},
 	}
 }
 
@@ -30,92 +62,130 @@ func reservationView(r hcp.Reservation) v1.Reservation {
 		ExpiresAt: r.ExpiresAt, CreatedAt: r.CreatedAt}
 }
 
-func (s *Server) listReservations(c *call) (answer, error) {
-	rows, err := s.catalog.ReservationsOf(c.ctx, c.project.ID, c.now())
+func listReservations(s *rest.Server, c *rest.Call) (rest.Answer, error) {
+	rows, err := s.Catalog.ReservationsOf(c.Ctx, c.Project.ID, c.Now())
 	if err != nil {
-		return answer{}, err
+		return rest.Answer{}, err
 	}
-	return all(rows, func(r row[hcp.Reservation]) v1.Reservation { return reservationView(r.Value) })
+	return rest.All(rows, func(r rest.Row[hcp.Reservation]) v1.Reservation { return reservationView(r.Value) })
 }
 
 // createReservation looks for room by the function that places VMs, and claims it as they do.
-func (s *Server) createReservation(c *call) (answer, error) {
+func createReservation(s *rest.Server, c *rest.Call) (rest.Answer, error) {
 	var in v1.CreateReservation
-	if err := c.decode(&in); err != nil {
-		return answer{}, err
+	if err := c.Decode(&in); err != nil {
+		return rest.Answer{}, err
 	}
-	flavor, err := findIn(c, s.flavors, in.Flavor, "flavor", "/flavor")
+	flavor, err := rest.FindIn(c, s.Catalog.Flavors, in.Flavor, "flavor", "/flavor")
 	if err != nil {
-		return answer{}, err
+		return rest.Answer{}, err
 	}
 	if flavor.Retired {
-		return answer{}, hcp.Errorf(hcp.CodeConflict, "flavor_retired", "the flavor is retired and cannot be used for new VMs").WithHint("choose another flavor")
+		return rest.Answer{}, hcp.Errorf(hcp.CodeConflict, "flavor_retired",
+			"the flavor is retired and cannot be used for new VMs").WithHint("choose another flavor")
 	}
 	if flavor.GPUs > 0 {
-		return answer{}, hcp.Errorf(hcp.CodeFeatureNotSupported, hcp.ReasonHasGPU, "a flavor with GPUs cannot be reserved").
+		return rest.Answer{}, hcp.Errorf(hcp.CodeFeatureNotSupported, hcp.ReasonHasGPU, "a flavor with GPUs cannot be reserved").
 			WithHint("create the VMs stopped instead; a stopped VM keeps its GPUs")
 	}
-	z, err := findIn(c, s.zones, in.Zone, "zone", "/zone")
+	z, err := rest.FindIn(c, s.Catalog.Zones, in.Zone, "zone", "/zone")
 	if err != nil {
-		return answer{}, err
+		return rest.Answer{}, err
 	}
-	until, err := admission.Expiry(in.ExpiresAt, c.now())
+	until, err := admission.Expiry(in.ExpiresAt, c.Now())
 	if err != nil {
-		return answer{}, err
+		return rest.Answer{}, err
 	}
 	req := hcp.PlaceRequest{Zone: z.ID, Sizes: flavor.Pin().Sizes(), AnyImage: in.Image == ""}
 	if in.Image != "" {
-		image, err := s.catalog.Image(c.ctx, c.project, in.Image)
+		image, err := s.Catalog.Image(c.Ctx, c.Project, in.Image)
 		if err != nil {
-			return answer{}, catalog.InField(err, "/image")
+			return rest.Answer{}, catalog.InField(err, "/image")
 		}
 		req.Image, req.Requires = image.Value, catalog.NeedsOf(image.Value)
 	}
-	r := hcp.Reservation{ID: id[hcp.ReservationID](s, hcp.KindReservation), Org: c.project.Org, Project: c.project.ID, Owner: c.identity.Subject,
-		Zone: z.ID, ZoneName: z.Name, Flavor: flavor.Pin(), Count: in.Count, ExpiresAt: until, CreatedAt: c.now()}
-	defer s.reservations.Forget()
+	r := hcp.Reservation{
+		ID:        rest.NewID[hcp.ReservationID](s, hcp.KindReservation),
+		Org:       c.Project.Org,
+		Project:   c.Project.ID,
+		Owner:     c.Identity.Subject,
+		Zone:      z.ID,
+		ZoneName:  z.Name,
+		Flavor:    flavor.Pin(),
+		Count:     in.Count,
+		ExpiresAt: until,
+		CreatedAt: c.Now(),
+	}
+	defer s.Catalog.Reservations.Forget()
 	for try := 1; ; try++ {
-		pic, err := s.infra.Get(c.ctx, true)
+		pic, err := s.Catalog.Infra.Get(c.Ctx, true)
 		if err != nil {
-			return answer{}, err
+			return rest.Answer{}, err
 		}
 		f := hcp.Foresee(req, pic.Candidates([]hcp.Zone{z}), in.Count)
 		if f.Fits < in.Count {
-			return answer{}, hcp.PlaceRefusal(f.Rejected).WithDetail("fits", f.Fits)
+			return rest.Answer{}, hcp.PlaceRefusal(f.Rejected).WithDetail("fits", f.Fits)
 		}
 		r.Left = f.On
 		var books persistence.Commit
 		if err := books.Reserve(r, 0); err != nil {
-			return answer{}, err
+			return rest.Answer{}, err
 		}
-		a, err := s.commit(c, change{records: books.Records, holds: books.Holds, claims: books.Claims, event: hcp.EventResourceCreated, subject: r.LRN(),
-			status: http.StatusCreated, body: reservationView(r), data: hcp.EventData{Zone: r.ZoneName}})
+		a, err := s.Commit(c, rest.Change{
+			Records: books.Records,
+			Holds:   books.Holds,
+			Claims:  books.Claims,
+			Event:   hcp.EventResourceCreated,
+			Subject: r.LRN(),
+			Status:  http.StatusCreated,
+			Body:    reservationView(r),
+			Data:    hcp.EventData{Zone: r.ZoneName},
+		})
 		if !hcp.IsCode(err, hcp.CodeNoCapacity) || try == admission.PlaceTries {
 			return a, err
 		}
 	}
 }
 
-func (s *Server) deleteReservation(c *call) (answer, error) {
-	ref, err := c.ref(c.params["reservation"], "reservation")
+func deleteReservation(s *rest.Server, c *rest.Call) (rest.Answer, error) {
+	ref, err := c.Ref(c.Params["reservation"], "reservation")
 	if err != nil {
-		return answer{}, err
+		return rest.Answer{}, err
 	}
-	defer s.reservations.Forget()
+	defer s.Catalog.Reservations.Forget()
 	for try := 1; ; try++ { // creates may take from it meanwhile
-		r, err := s.reservations.Fresh(c.ctx, ref)
-		if err == nil && r.Value.Project != c.project.ID {
+		r, err := s.Catalog.Reservations.Fresh(c.Ctx, ref)
+		if err == nil && r.Value.Project != c.Project.ID {
 			err = hcp.NotFound("reservation")
 		}
 		if err != nil {
-			return answer{}, err
+			return rest.Answer{}, err
 		}
 		var books persistence.Commit
 		books.EndReservation(r.Value, r.Version)
-		a, err := s.commit(c, change{records: books.Records, holds: books.Holds, claims: books.Claims, event: hcp.EventResourceDeleted, subject: r.Value.LRN(),
-			status: http.StatusNoContent, data: hcp.EventData{Zone: r.Value.ZoneName}})
-		if !errors.Is(err, errChanged) || try == admission.RaceTries {
+		a, err := s.Commit(c, rest.Change{
+			Records: books.Records,
+			Holds:   books.Holds,
+			Claims:  books.Claims,
+			Event:   hcp.EventResourceDeleted,
+			Subject: r.Value.LRN(),
+			Status:  http.StatusNoContent,
+			Data:    hcp.EventData{Zone: r.Value.ZoneName},
+		})
+		if !errors.Is(err, rest.ErrChanged) || try == admission.RaceTries {
 			return a, err
 		}
 	}
+}
+
+func getReservation(s *rest.Server, c *rest.Call) (rest.Answer, error) {
+	ref, err := c.ParamRef("reservation", "reservation")
+	if err != nil {
+		return rest.Answer{}, err
+	}
+	r, err := s.Catalog.Reservations.Fresh(c.Ctx, ref)
+	if err == nil && (r.Value.Project != c.Project.ID || !c.Now().Before(r.Value.ExpiresAt)) {
+		err = hcp.NotFound("reservation")
+	}
+	return rest.OKOr(reservationView(r.Value), err)
 }

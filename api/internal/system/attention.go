@@ -1,4 +1,4 @@
-package api
+package system
 
 import (
 	"cmp"
@@ -7,8 +7,10 @@ import (
 	"strings"
 	"time"
 
+	"github.com/lotuscloud/hcp/api/internal/jobs"
 	v1 "github.com/lotuscloud/hcp/api/v1"
 	"github.com/lotuscloud/hcp/domain/hcp"
+	"github.com/lotuscloud/hcp/internal/rest"
 	"github.com/lotuscloud/hcp/persistence"
 )
 
@@ -127,7 +129,8 @@ func (sys *system) clusterTrouble() (list []v1.Attention) {
 func (sys *system) copyTrouble() (list []v1.Attention) {
 	for _, c := range sys.copied {
 		list = append(list, v1.Attention{Severity: v1.HealthWarning, Reason: "machines_copied", Subject: c.Name, Count: len(c.Copied),
-			Message: fmt.Sprintf("cluster %s has copies of %s: unmanaged VMs carry the ownership marker of %s", c.Name, several(len(c.Copied), "VM", "VMs"), c.Copied[0]),
+			Message: fmt.Sprintf("cluster %s has copies of %s: unmanaged VMs carry the ownership marker of %s", c.Name,
+				rest.Several(len(c.Copied), "VM", "VMs"), c.Copied[0]),
 			Hint: "HCP does not change the copies; list the cluster's orphans, then adopt each one or delete it on the hypervisor; " +
 				"after a restore of the database, a copy may be the moved VM itself"})
 	}
@@ -152,18 +155,19 @@ func (sys *system) jobTrouble() (list []v1.Attention) {
 			since = j.Deadline
 		}
 		list = append(list, v1.Attention{Severity: v1.HealthCritical, Reason: "jobs_overdue", Subject: string(j.ID), Since: &since, Count: n,
-			Message: fmt.Sprintf("%s but not running; the oldest is %s on %s", several(n, "job is due", "jobs are due"), j.Kind, j.VMName),
+			Message: fmt.Sprintf("%s but not running; the oldest is %s on %s", rest.Several(n, "job is due", "jobs are due"), j.Kind, j.VMName),
 			Hint:    "check that a node owns the job's cluster, then check what the job is waiting for"})
 	}
 	if n := len(sys.left); n > 0 {
 		j, where := sys.left[0].job, ""
-		if j.Kind.TargetKind() == targetVMs {
+		if j.Kind.TargetKind() == jobs.TargetVMs {
 			where = " on the hypervisor"
 		}
 		since := j.FinishedAt
 		list = append(list, v1.Attention{Severity: v1.HealthWarning, Reason: "jobs_need_attention", Subject: string(j.VM), Since: &since, Count: n,
-			Message: fmt.Sprintf("%s resources%s that HCP could not remove; the most recent is on %s", several(n, "job has left", "jobs have left"), where, sys.left[0].name),
-			Hint:    "review the leftover resources and the available actions"})
+			Message: fmt.Sprintf("%s resources%s that HCP could not remove; the most recent is on %s",
+				rest.Several(n, "job has left", "jobs have left"), where, sys.left[0].name),
+			Hint: "review the leftover resources and the available actions"})
 	}
 	return list
 }
@@ -185,14 +189,4 @@ func (sys *system) freezeTrouble() (list []v1.Attention) {
 		list = append(list, about)
 	}
 	return list
-}
-
-func several(n int, one, many string) string {
-	switch {
-	case n == 1:
-		return "1 " + one
-	case n >= mostLooks:
-		return fmt.Sprintf("%d or more %s", n, many)
-	}
-	return fmt.Sprintf("%d %s", n, many)
 }

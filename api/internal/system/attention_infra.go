@@ -1,4 +1,4 @@
-package api
+package system
 
 import (
 	"context"
@@ -7,26 +7,28 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/lotuscloud/hcp/api/internal/clusters"
 	v1 "github.com/lotuscloud/hcp/api/v1"
 	"github.com/lotuscloud/hcp/domain/hcp"
+	"github.com/lotuscloud/hcp/internal/rest"
 )
 
 // infraTrouble reports what keeps reachable clusters from hosting VMs well: faults that their
 // drivers found, full zones and images that did not reach them.
-func (s *Server) infraTrouble(ctx context.Context) ([]v1.Attention, error) {
-	p, err := s.infra.Get(ctx, true)
+func infraTrouble(s *rest.Server, ctx context.Context) ([]v1.Attention, error) {
+	p, err := s.Catalog.Infra.Get(ctx, true)
 	if err != nil {
 		return nil, err
 	}
-	zones, err := s.zones.List(ctx)
+	zones, err := s.Catalog.Zones.List(ctx)
 	if err != nil {
 		return nil, err
 	}
-	flavors, err := s.flavors.List(ctx)
+	flavors, err := s.Catalog.Flavors.List(ctx)
 	if err != nil {
 		return nil, err
 	}
-	images, err := s.images.List(ctx)
+	images, err := s.Catalog.Images.List(ctx)
 	if err != nil {
 		return nil, err
 	}
@@ -40,9 +42,9 @@ func (s *Server) infraTrouble(ctx context.Context) ([]v1.Attention, error) {
 	return list, nil
 }
 
-func degradedClusters(p *picture) (list []v1.Attention) {
+func degradedClusters(p *rest.Picture) (list []v1.Attention) {
 	for _, id := range slices.Sorted(maps.Keys(p.Clusters)) {
-		c := clusterView(p, p.Clusters[id])
+		c := clusters.ClusterView(p, p.Clusters[id])
 		if c.Info == nil || len(c.Info.Warnings) == 0 || !p.Reach[id].Reachable {
 			continue
 		}
@@ -54,7 +56,7 @@ func degradedClusters(p *picture) (list []v1.Attention) {
 }
 
 // cordonedHosts warns of cordons, because a forgotten one withholds capacity.
-func cordonedHosts(p *picture) (list []v1.Attention) {
+func cordonedHosts(p *rest.Picture) (list []v1.Attention) {
 	for _, id := range slices.Sorted(maps.Keys(p.Clusters)) {
 		if c := p.Clusters[id]; len(c.Cordons) > 0 {
 			oldest := slices.MinFunc(c.Cordons, func(a, b hcp.Cordon) int { return a.Since.Compare(b.Since) })
@@ -67,7 +69,7 @@ func cordonedHosts(p *picture) (list []v1.Attention) {
 }
 
 // fullZone warns of a zone that has no capacity for any flavor.
-func fullZone(p *picture, z hcp.Zone, flavors []row[hcp.Flavor]) (list []v1.Attention) {
+func fullZone(p *rest.Picture, z hcp.Zone, flavors []rest.Row[hcp.Flavor]) (list []v1.Attention) {
 	candidates := p.Candidates([]hcp.Zone{z})
 	for _, f := range flavors {
 		if f.Value.Retired {
@@ -87,7 +89,7 @@ func fullZone(p *picture, z hcp.Zone, flavors []row[hcp.Flavor]) (list []v1.Atte
 }
 
 // undistributed warns of an imported image that a cluster refused, or that no cluster has.
-func undistributed(p *picture, i hcp.Image) []v1.Attention {
+func undistributed(p *rest.Picture, i hcp.Image) []v1.Attention {
 	if i.State != hcp.ImageActive || i.File == nil || i.File.ToAllClusters {
 		return nil
 	}
@@ -112,7 +114,7 @@ func undistributed(p *picture, i hcp.Image) []v1.Attention {
 }
 
 // unavailableImage warns of the clusters in which only unreachable hosts have an image.
-func unavailableImage(p *picture, i hcp.Image) (list []v1.Attention) {
+func unavailableImage(p *rest.Picture, i hcp.Image) (list []v1.Attention) {
 	for _, id := range slices.Sorted(maps.Keys(i.Artefacts)) {
 		c := p.Clusters[id]
 		if !i.State.IsUsable() || c.Info == nil || !p.Reach[id].Reachable {

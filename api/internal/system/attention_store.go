@@ -1,15 +1,16 @@
-package api
+package system
 
 import (
 	"context"
 
 	v1 "github.com/lotuscloud/hcp/api/v1"
 	"github.com/lotuscloud/hcp/domain/hcp"
+	"github.com/lotuscloud/hcp/internal/rest"
 	"github.com/lotuscloud/hcp/persistence"
 )
 
 // storeTrouble reports a database that rejects writes, with the cause.
-func (s *Server) storeTrouble(ctx context.Context) []v1.Attention {
+func storeTrouble(s *rest.Server, ctx context.Context) []v1.Attention {
 	err := persistence.CheckWritable(ctx, s.Store)
 	if err == nil {
 		return nil
@@ -26,11 +27,12 @@ func (s *Server) storeTrouble(ctx context.Context) []v1.Attention {
 	return []v1.Attention{about}
 }
 
-// withRestartHint replaces the advice to retry when only a restart makes the store accept writes.
-func (s *Server) withRestartHint(c *call, e *hcp.Error) *hcp.Error {
-	if e.Code != hcp.CodeUnavailable || !c.route.Mutates() || persistence.NeedsRestart(s.Store) == nil {
-		return e
+// auditTrouble says that rows are without the protection of a seal.
+func (sys *system) auditTrouble() []v1.Attention {
+	if sys.unsealed == nil {
+		return nil
 	}
-	return hcp.Errorf(hcp.CodeUnavailable, "store_broken", "the database had a disk error and rejects writes until hcpd is restarted").
-		WithHint("ask the operator to restart hcpd, then retry with the same Idempotency-Key").WithCause(e)
+	return []v1.Attention{{Severity: v1.HealthCritical, Reason: "audit_unsealed", Subject: "audit", Since: sys.unsealed,
+		Message: "audit log rows are not being sealed, so tampering with them cannot be detected",
+		Hint:    `search the hcpd log for "the audit log could not be sealed"`}}
 }

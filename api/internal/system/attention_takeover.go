@@ -1,4 +1,4 @@
-package api
+package system
 
 import (
 	"fmt"

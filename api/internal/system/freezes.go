@@ -1,4 +1,4 @@
-package api
+package system
 
 import (
 	"net/http"
@@ -7,76 +7,68 @@ import (
 	v1 "github.com/lotuscloud/hcp/api/v1"
 	"github.com/lotuscloud/hcp/domain/hcp"
 	"github.com/lotuscloud/hcp/internal/engine/catalog"
+	"github.com/lotuscloud/hcp/internal/rest"
 	"github.com/lotuscloud/hcp/persistence"
 )
 
-// refuseObserving refuses every mutation in observe mode but those that an
-// operator needs to judge what happened and to end it.
-func (s *Server) refuseObserving(c *call) error {
-	if !c.route.Mutates() || c.route.Observing {
-		return nil
-	}
-	standing, err := s.catalog.StandingFreezes(c.ctx)
+func listFreezes(s *rest.Server, c *rest.Call) (rest.Answer, error) {
+	rows, err := s.Catalog.Freezes.List(c.Ctx)
 	if err != nil {
-		return err
+		return rest.Answer{}, err
 	}
-	if f := standing.Observing(); f != nil {
-		return f.Refusal()
-	}
-	return nil
+	return rest.All(rows, func(r rest.Row[hcp.Freeze]) hcp.Freeze { return r.Value })
 }
 
-func (s *Server) listFreezes(c *call) (answer, error) {
-	rows, err := s.freezes.List(c.ctx)
-	if err != nil {
-		return answer{}, err
-	}
-	return all(rows, func(r row[hcp.Freeze]) hcp.Freeze { return r.Value })
-}
-
-func (s *Server) createFreeze(c *call) (answer, error) {
+func createFreeze(s *rest.Server, c *rest.Call) (rest.Answer, error) {
 	var in v1.CreateFreeze
-	if err := c.decode(&in); err != nil {
-		return answer{}, err
+	if err := c.Decode(&in); err != nil {
+		return rest.Answer{}, err
 	}
-	if err := c.because(&in.Reason); err != nil {
-		return answer{}, err
+	if err := c.Because(&in.Reason); err != nil {
+		return rest.Answer{}, err
 	}
-	f := hcp.Freeze{ID: id[hcp.FreezeID](s, hcp.KindFreeze), Scope: in.Scope, Reason: in.Reason, By: c.identity.Subject, Since: c.now()}
-	if err := s.aimFreeze(c, &f, in.Target); err != nil {
-		return answer{}, err
+	f := hcp.Freeze{
+		ID:     rest.NewID[hcp.FreezeID](s, hcp.KindFreeze),
+		Scope:  in.Scope,
+		Reason: in.Reason,
+		By:     c.Identity.Subject,
+		Since:  c.Now(),
 	}
-	standing, err := s.Store.ListRecords(c.ctx, persistence.RecordFreeze, "")
+	if err := aimFreeze(s, c, &f, in.Target); err != nil {
+		return rest.Answer{}, err
+	}
+	standing, err := s.Store.ListRecords(c.Ctx, persistence.RecordFreeze, "")
 	if err != nil {
-		return answer{}, err
+		return rest.Answer{}, err
 	}
 	if slices.ContainsFunc(standing, func(r persistence.Record) bool { return r.Name == f.Key() }) {
-		return answer{}, hcp.Errorf(hcp.CodeConflict, "already_frozen", "the target is already frozen").WithHint("lift the existing freeze first")
+		return rest.Answer{}, hcp.Errorf(hcp.CodeConflict, "already_frozen",
+			"the target is already frozen").WithHint("lift the existing freeze first")
 	}
-	rec, err := record(persistence.RecordFreeze, string(f.ID), f.Key(), "", 0, f)
+	rec, err := rest.Record(persistence.RecordFreeze, string(f.ID), f.Key(), "", 0, f)
 	if err != nil {
-		return answer{}, err
+		return rest.Answer{}, err
 	}
-	defer s.freezes.Forget()
-	defer s.infra.Forget()
-	return s.commit(c, change{records: []persistence.RecordChange{rec}, event: hcp.EventResourceCreated,
-		subject: hcp.LRNOf("freeze", string(f.ID)), status: http.StatusCreated, body: f})
+	defer s.Catalog.Freezes.Forget()
+	defer s.Catalog.Infra.Forget()
+	return s.Commit(c, rest.Change{Records: []persistence.RecordChange{rec}, Event: hcp.EventResourceCreated,
+		Subject: hcp.LRNOf("freeze", string(f.ID)), Status: http.StatusCreated, Body: f})
 }
 
 // aimFreeze resolves what is to be frozen.
-func (s *Server) aimFreeze(c *call, f *hcp.Freeze, target string) error {
+func aimFreeze(s *rest.Server, c *rest.Call, f *hcp.Freeze, target string) error {
 	if (f.Scope == hcp.FreezeAll) != (target == "") {
-		return badField("/target", "invalid_target", "target must be omitted for scope all and is required for every other scope")
+		return rest.BadField("/target", "invalid_target", "target must be omitted for scope all and is required for every other scope")
 	}
 	switch f.Scope {
 	case hcp.FreezeCluster:
-		cl, err := c.clusterNamed(target)
+		cl, err := c.ClusterNamed(target)
 		if err != nil {
 			return err
 		}
 		f.Target, f.Name = string(cl.ID), cl.Name
 	case hcp.FreezeProject:
-		p, err := findIn(c, s.projects, target, "project", "/target")
+		p, err := rest.FindIn(c, s.Catalog.Projects, target, "project", "/target")
 		if err != nil {
 			return err
 		}
@@ -84,72 +76,83 @@ func (s *Server) aimFreeze(c *call, f *hcp.Freeze, target string) error {
 	case hcp.FreezeVerb:
 		i := slices.IndexFunc(hcp.JobKinds(), func(k hcp.JobKind) bool { return string(k) == target || k.Word() == target })
 		if i < 0 {
-			return badField("/target", "unknown_verb", "unknown operation; valid examples are create, start, stop and delete")
+			return rest.BadField("/target", "unknown_verb", "unknown operation; valid examples are create, start, stop and delete")
 		}
 		f.Target, f.Name = string(hcp.JobKinds()[i]), hcp.JobKinds()[i].Word()
 	}
 	return nil
 }
 
-func (s *Server) deleteFreeze(c *call) (answer, error) {
-	r, err := theFresh(c, s.freezes, "freeze", "freeze")
+func deleteFreeze(s *rest.Server, c *rest.Call) (rest.Answer, error) {
+	r, err := rest.FindFresh(c, s.Catalog.Freezes, "freeze", "freeze")
 	if err != nil {
-		return answer{}, err
+		return rest.Answer{}, err
 	}
 	if r.Value.Observe {
-		return answer{}, hcp.Errorf(hcp.CodeConflict, "observe_mode", "observe mode cannot be lifted like a freeze").
+		return rest.Answer{}, hcp.Errorf(hcp.CodeConflict, "observe_mode", "observe mode cannot be lifted like a freeze").
 			WithHint("review the differences, then run hcpctl system resume")
 	}
-	defer s.freezes.Forget()
-	defer s.infra.Forget()
-	return s.commit(c, change{records: []persistence.RecordChange{dropRecord(persistence.RecordFreeze, r.ID, r.Name, r.Version)},
-		event: hcp.EventResourceDeleted, subject: hcp.LRNOf("freeze", r.ID), status: http.StatusNoContent})
+	defer s.Catalog.Freezes.Forget()
+	defer s.Catalog.Infra.Forget()
+	return s.Commit(c, rest.Change{Records: []persistence.RecordChange{rest.DropRecord(persistence.RecordFreeze, r.ID, r.Name, r.Version)},
+		Event: hcp.EventResourceDeleted, Subject: hcp.LRNOf("freeze", r.ID), Status: http.StatusNoContent})
 }
 
 // resumeSystem ends observe mode: from now on HCP makes true what its store says.
-func (s *Server) resumeSystem(c *call) (answer, error) {
+func resumeSystem(s *rest.Server, c *rest.Call) (rest.Answer, error) {
 	var in v1.Resume
-	if err := c.decode(&in); err != nil {
-		return answer{}, err
+	if err := c.Decode(&in); err != nil {
+		return rest.Answer{}, err
 	}
-	if err := c.because(&in.Reason); err != nil {
-		return answer{}, err
+	if err := c.Because(&in.Reason); err != nil {
+		return rest.Answer{}, err
 	}
-	records, err := s.Store.ListRecords(c.ctx, persistence.RecordFreeze, "")
+	records, err := s.Store.ListRecords(c.Ctx, persistence.RecordFreeze, "")
 	if err != nil {
-		return answer{}, err
+		return rest.Answer{}, err
 	}
 	var drops []persistence.RecordChange
 	out := v1.Resumed{Freezes: []hcp.Freeze{}}
 	for _, r := range records {
-		f, err := s.freezes.Decode(r)
+		f, err := s.Catalog.Freezes.Decode(r)
 		if err != nil {
-			return answer{}, err
+			return rest.Answer{}, err
 		}
 		if f.Value.Observe {
-			drops = append(drops, dropRecord(persistence.RecordFreeze, r.ID, r.Name, r.Version))
+			drops = append(drops, rest.DropRecord(persistence.RecordFreeze, r.ID, r.Name, r.Version))
 			out.Freezes = append(out.Freezes, f.Value)
 		}
 	}
 	if len(drops) == 0 {
-		return answer{}, hcp.Errorf(hcp.CodeConflict, "not_observing", "the system is not in observe mode")
+		return rest.Answer{}, hcp.Errorf(hcp.CodeConflict, "not_observing", "the system is not in observe mode")
 	}
-	judged, err := s.judge(c, out.Freezes)
+	judged, err := judge(s, c, out.Freezes)
 	if err != nil {
-		return answer{}, err
+		return rest.Answer{}, err
 	}
-	defer s.freezes.Forget()
-	defer s.infra.Forget()
-	return s.commit(c, change{records: append(drops, judged...), event: hcp.EventResourceUpdated, subject: hcp.LRNOf("system", "mode"), status: http.StatusOK, body: out})
+	defer s.Catalog.Freezes.Forget()
+	defer s.Catalog.Infra.Forget()
+	return s.Commit(c, rest.Change{
+		Records: append(drops, judged...),
+		Event:   hcp.EventResourceUpdated,
+		Subject: hcp.LRNOf("system", "mode"),
+		Status:  http.StatusOK,
+		Body:    out,
+	})
 }
 
 // judge remembers that operators have compared the records with the hypervisors, and
 // that what was made until now is an orphan and no sign of a restore: ids grow with time.
-func (s *Server) judge(c *call, ended []hcp.Freeze) ([]persistence.RecordChange, error) {
-	now := hcp.Judged{At: c.now(), Marker: id[hcp.VMID](s, hcp.KindVM)}
+func judge(s *rest.Server, c *rest.Call, ended []hcp.Freeze) ([]persistence.RecordChange, error) {
+	now := hcp.Judged{At: c.Now(), Marker: rest.NewID[hcp.VMID](s, hcp.KindVM)}
 	for _, f := range ended {
 		now.Marker = max(now.Marker, f.Marker)
 	}
-	rec, err := catalog.NextResume(c.ctx, s.Store, now)
+	rec, err := catalog.NextResume(c.Ctx, s.Store, now)
 	return []persistence.RecordChange{rec}, err
+}
+
+func getFreeze(s *rest.Server, c *rest.Call) (rest.Answer, error) {
+	r, err := rest.FindFresh(c, s.Catalog.Freezes, "freeze", "freeze")
+	return rest.OKOr(r.Value, err)
 }

@@ -1,4 +1,4 @@
-package api
+package system
 
 import (
 	"net/http"
@@ -6,41 +6,42 @@ import (
 	"github.com/lotuscloud/hcp/api/auth"
 	v1 "github.com/lotuscloud/hcp/api/v1"
 	"github.com/lotuscloud/hcp/domain/hcp"
+	"github.com/lotuscloud/hcp/internal/rest"
 	"github.com/lotuscloud/hcp/persistence"
 )
 
-func keyRoutes() []Route {
-	rotate := opsRoute("ops.system.rotate_key", "POST", "/system/rotate-key", auth.SystemKey, "system rotate-key",
-		"Rotate the master encryption key", v1.RotateKey{}, v1.KeyRotated{}, (*Server).rotateKey)
+func keyRoutes() []rest.Route {
+	rotate := rest.OpsRoute("ops.system.rotate_key", "POST", "/system/rotate-key", auth.SystemKey, "system rotate-key",
+		"Rotate the master encryption key", v1.RotateKey{}, v1.KeyRotated{}, rotateKey)
 	rotate.Status = 200
-	data := opsRoute("ops.system.rotate_data_keys", "POST", "/system/data-keys", auth.SystemKey, "system rotate-data-keys",
-		"Rotate the data encryption keys", v1.RotateDataKeys{}, v1.DataKeys{}, (*Server).rotateDataKeys)
+	data := rest.OpsRoute("ops.system.rotate_data_keys", "POST", "/system/data-keys", auth.SystemKey, "system rotate-data-keys",
+		"Rotate the data encryption keys", v1.RotateDataKeys{}, v1.DataKeys{}, rotateDataKeys)
 	data.Status = 202
-	return []Route{rotate, data, opsRoute("ops.system.data_keys", "GET", "/system/data-keys", auth.SystemRead, "system data-keys",
-		"Show the progress of a data key rotation", nil, v1.DataKeys{}, (*Server).dataKeys)}
+	return []rest.Route{rotate, data, rest.OpsRoute("ops.system.data_keys", "GET", "/system/data-keys", auth.SystemRead, "system data-keys",
+		"Show the progress of a data key rotation", nil, v1.DataKeys{}, dataKeys)}
 }
 
 func errNoKeyring() error {
 	return hcp.Errorf(hcp.CodeFeatureNotSupported, "no_keyring", "this node's master key cannot be rotated while it is running")
 }
 
-func (s *Server) dataKeys(c *call) (answer, error) {
+func dataKeys(s *rest.Server, c *rest.Call) (rest.Answer, error) {
 	if s.Keyring == nil {
-		return answer{}, errNoKeyring()
+		return rest.Answer{}, errNoKeyring()
 	}
-	move, err := s.Keyring.DataKeys(c.ctx)
+	move, err := s.Keyring.DataKeys(c.Ctx)
 	if err != nil {
-		return answer{}, err
+		return rest.Answer{}, err
 	}
-	out, err := s.dataKeysView(c, move)
+	out, err := dataKeysView(s, c, move)
 	if err != nil {
-		return answer{}, err
+		return rest.Answer{}, err
 	}
-	return ok(out)
+	return rest.OK(out)
 }
 
-func (s *Server) dataKeysView(c *call, move persistence.KeyMove) (v1.DataKeys, error) {
-	members, err := s.Store.ListMembers(c.ctx)
+func dataKeysView(s *rest.Server, c *rest.Call, move persistence.KeyMove) (v1.DataKeys, error) {
+	members, err := s.Store.ListMembers(c.Ctx)
 	if err != nil {
 		return v1.DataKeys{}, err
 	}
@@ -61,53 +62,63 @@ func (s *Server) dataKeysView(c *call, move persistence.KeyMove) (v1.DataKeys, e
 }
 
 // rotateDataKeys only begins: the nodes do the work, whatever becomes of this one.
-func (s *Server) rotateDataKeys(c *call) (answer, error) {
+func rotateDataKeys(s *rest.Server, c *rest.Call) (rest.Answer, error) {
 	var in v1.RotateDataKeys
-	if err := c.decode(&in); err != nil {
-		return answer{}, err
+	if err := c.Decode(&in); err != nil {
+		return rest.Answer{}, err
 	}
-	if err := c.because(&in.Reason); err != nil {
-		return answer{}, err
+	if err := c.Because(&in.Reason); err != nil {
+		return rest.Answer{}, err
 	}
 	if s.Keyring == nil {
-		return answer{}, errNoKeyring()
+		return rest.Answer{}, errNoKeyring()
 	}
-	if err := s.markCall(c); err != nil {
-		return answer{}, err
+	if err := s.MarkCall(c); err != nil {
+		return rest.Answer{}, err
 	}
-	move, err := s.Keyring.ChangeDataKeys(c.ctx, c.now())
+	move, err := s.Keyring.ChangeDataKeys(c.Ctx, c.Now())
 	if err != nil {
-		return answer{}, err
+		return rest.Answer{}, err
 	}
-	out, err := s.dataKeysView(c, move)
+	out, err := dataKeysView(s, c, move)
 	if err != nil {
-		return answer{}, err
+		return rest.Answer{}, err
 	}
-	return s.commit(c, change{event: hcp.EventResourceUpdated, subject: hcp.LRNOf("system", "data-keys"), status: http.StatusAccepted, body: out})
+	return s.Commit(c, rest.Change{
+		Event:   hcp.EventResourceUpdated,
+		Subject: hcp.LRNOf("system", "data-keys"),
+		Status:  http.StatusAccepted,
+		Body:    out,
+	})
 }
 
 // rotateKey needs no pause: secrets stay sealed with the data keys, which are wrapped anew.
-func (s *Server) rotateKey(c *call) (answer, error) {
+func rotateKey(s *rest.Server, c *rest.Call) (rest.Answer, error) {
 	var in v1.RotateKey
-	if err := c.decode(&in); err != nil {
-		return answer{}, err
+	if err := c.Decode(&in); err != nil {
+		return rest.Answer{}, err
 	}
-	if err := c.because(&in.Reason); err != nil {
-		return answer{}, err
+	if err := c.Because(&in.Reason); err != nil {
+		return rest.Answer{}, err
 	}
 	if s.Keyring == nil {
-		return answer{}, errNoKeyring()
+		return rest.Answer{}, errNoKeyring()
 	}
-	if err := s.markCall(c); err != nil {
-		return answer{}, err
+	if err := s.MarkCall(c); err != nil {
+		return rest.Answer{}, err
 	}
 	work := s.Keyring.Rotate
 	if in.Forget {
 		work = s.Keyring.Forget
 	}
-	id, err := work(c.ctx)
+	id, err := work(c.Ctx)
 	if err != nil {
-		return answer{}, err
+		return rest.Answer{}, err
 	}
-	return s.commit(c, change{event: hcp.EventResourceUpdated, subject: hcp.LRNOf("system", "key"), status: http.StatusOK, body: v1.KeyRotated{Key: id}})
+	return s.Commit(c, rest.Change{
+		Event:   hcp.EventResourceUpdated,
+		Subject: hcp.LRNOf("system", "key"),
+		Status:  http.StatusOK,
+		Body:    v1.KeyRotated{Key: id},
+	})
 }

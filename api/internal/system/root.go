@@ -1,45 +1,46 @@
-package api
+package system
 
 import (
 	"slices"
 
 	v1 "github.com/lotuscloud/hcp/api/v1"
 	"github.com/lotuscloud/hcp/domain/hcp"
+	"github.com/lotuscloud/hcp/internal/rest"
 )
 
-func (s *Server) version(*call) (answer, error) {
-	return ok(v1.Version{Version: s.Version, API: "v1"})
+func version(s *rest.Server, _ *rest.Call) (rest.Answer, error) {
+	return rest.OK(v1.Version{Version: s.Version, API: "v1"})
 }
 
-func (s *Server) document(c *call) (answer, error) {
-	build := s.openapi
-	if c.usesPublicURL() {
-		build = s.publicOpenAPI
+func document(s *rest.Server, c *rest.Call) (rest.Answer, error) {
+	build := s.OpenAPI
+	if c.UsesPublicURL() {
+		build = s.PublicOpenAPI
 	}
 	doc, err := build()
-	return answer{status: 200, raw: doc}, err
+	return rest.Answer{Status: 200, Raw: doc}, err
 }
 
 // whoami lists the projects that the caller has a role in, and what it may do there.
-func (s *Server) whoami(c *call) (answer, error) {
-	out := v1.WhoAmI{Subject: c.identity.Subject, Scope: c.identity.Scope, ExpiresAt: c.identity.ExpiresAt,
+func whoami(s *rest.Server, c *rest.Call) (rest.Answer, error) {
+	out := v1.WhoAmI{Subject: c.Identity.Subject, Scope: c.Identity.Scope, ExpiresAt: c.Identity.ExpiresAt,
 		Roles: []string{}, Projects: []v1.ProjectAccess{}}
-	if c.identity.GroupsWarning != "" {
-		out.Warnings = []string{c.identity.GroupsWarning}
+	if c.Identity.GroupsWarning != "" {
+		out.Warnings = []string{c.Identity.GroupsWarning}
 	}
-	if c.identity.Scope == hcp.ScopeOps {
-		out.Roles = c.grants.Ops().Names()
-		return ok(out)
+	if c.Identity.Scope == hcp.ScopeOps {
+		out.Roles = c.Grants.Ops().Names()
+		return rest.OK(out)
 	}
-	projects, err := s.projects.List(c.ctx)
+	projects, err := s.Catalog.Projects.List(c.Ctx)
 	if err != nil {
-		return answer{}, err
+		return rest.Answer{}, err
 	}
 	for _, p := range projects {
-		if in := c.grants.In(p.Value); len(in) > 0 {
+		if in := c.Grants.In(p.Value); len(in) > 0 {
 			out.Projects = append(out.Projects, v1.ProjectAccess{ID: p.Value.ID, Name: p.Value.Name, Org: p.Value.Org,
 				Roles: in.Names(), Actions: slices.Clip(in.Actions())})
 		}
 	}
-	return ok(out)
+	return rest.OK(out)
 }

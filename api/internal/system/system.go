@@ -1,4 +1,4 @@
-package api
+package system
 
 import (
 	"context"
@@ -7,9 +7,12 @@ import (
 	"sync"
 	"time"
 
+	"github.com/lotuscloud/hcp/api/internal/jobs"
+	"github.com/lotuscloud/hcp/api/internal/vms"
 	v1 "github.com/lotuscloud/hcp/api/v1"
 	"github.com/lotuscloud/hcp/domain/hcp"
 	"github.com/lotuscloud/hcp/internal/clock"
+	"github.com/lotuscloud/hcp/internal/rest"
 	"github.com/lotuscloud/hcp/persistence"
 )
 
@@ -35,22 +38,22 @@ type system struct {
 	installation hcp.Installation
 }
 
-func (s *Server) systemStatus(c *call) (answer, error) {
+func (s *Handlers) systemStatus(c *rest.Call) (rest.Answer, error) {
 	status, err := s.readStatus(c)
 	if err != nil {
-		return answer{}, err
+		return rest.Answer{}, err
 	}
-	return ok(status)
+	return rest.OK(status)
 }
 
 // Status returns what GET /v1/ops/system reports, for the metrics. It also returns the number of
 // jobs of each kind behind the reason jobs_need_attention.
-func (s *Server) Status(ctx context.Context) (v1.SystemStatus, map[hcp.JobKind]int, error) {
-	status, err := s.readStatus(&call{ctx: ctx})
+func (s *Handlers) Status(ctx context.Context) (v1.SystemStatus, map[hcp.JobKind]int, error) {
+	status, err := s.readStatus(&rest.Call{Ctx: ctx})
 	if err != nil {
 		return status, nil, err
 	}
-	left, err := s.left.get(ctx, s)
+	left, err := s.left.get(ctx, s.Server)
 	kinds := map[hcp.JobKind]int{}
 	for _, k := range s.Kinds {
 		for _, job := range k.JobKinds() {
@@ -64,71 +67,53 @@ func (s *Server) Status(ctx context.Context) (v1.SystemStatus, map[hcp.JobKind]i
 }
 
 // readStatus uses only the context of the call.
-func (s *Server) readStatus(c *call) (none v1.SystemStatus, err error) {
-	generation, err := s.Store.Generation(c.ctx)
+func (s *Handlers) readStatus(c *rest.Call) (none v1.SystemStatus, err error) {
+	generation, err := s.Store.Generation(c.Ctx)
 	if err != nil {
 		return none, err
 	}
-	sys, err := s.readSystem(c.ctx)
+	sys, err := readSystem(s.Server, c.Ctx)
 	if err != nil {
 		return none, err
 	}
-	jobs, err := s.Store.CountJobs(c.ctx)
+	jobs, err := s.Store.CountJobs(c.Ctx)
 	if err != nil {
 		return none, err
 	}
-	if sys.left, err = s.left.get(c.ctx, s); err != nil {
+	if sys.left, err = s.left.get(c.Ctx, s.Server); err != nil {
 		return none, err
 	}
-	if sys.overdue, err = s.overdueJobs(c.ctx); err != nil {
+	if sys.overdue, err = overdueJobs(s.Server, c.Ctx); err != nil {
 		return none, err
 	}
-	if sys.freezes, err = s.catalog.StandingFreezes(c.ctx); err != nil {
+	if sys.freezes, err = s.Catalog.StandingFreezes(c.Ctx); err != nil {
 		return none, err
 	}
-	if sys.infra, err = s.infraTrouble(c.ctx); err != nil {
+	if sys.infra, err = infraTrouble(s.Server, c.Ctx); err != nil {
 		return none, err
 	}
-	notifications, err := s.Notifier.Attention(c.ctx)
+	providers, err := s.Attention(c.Ctx, rest.RankProvider)
 	if err != nil {
 		return none, err
 	}
-	providers, err := s.providerTrouble(c.ctx)
+	services, err := s.Attention(c.Ctx, rest.RankService)
 	if err != nil {
 		return none, err
 	}
-	withheld, err := s.withheldTrouble(c.ctx)
-	if err != nil {
+	sys.infra = slices.Concat(providers, sys.infra, services)
+	if sys.installation, _, err = persistence.ReadInstallation(c.Ctx, s.Store); err != nil {
 		return none, err
 	}
-	orphanBuckets, err := s.orphanBucketTrouble(c.ctx)
-	if err != nil {
+	sys.infra = slices.Concat(sys.infra, vms.MetricsTrouble(s.Server, c.Ctx, sys.clusters))
+	if sys.metering, err = s.Attention(c.Ctx, rest.RankAccounting); err != nil {
 		return none, err
 	}
-	lostBuckets, err := s.lostBucketTrouble(c.ctx)
-	if err != nil {
-		return none, err
-	}
-	providers = slices.Concat(providers, withheld, orphanBuckets, lostBuckets)
-	sys.infra = slices.Concat(providers, sys.infra, notifications)
-	backups, err := s.backups(c).Attention(c.ctx)
-	if err != nil {
-		return none, err
-	}
-	sys.infra = append(sys.infra, backups...)
-	if sys.installation, _, err = persistence.ReadInstallation(c.ctx, s.Store); err != nil {
-		return none, err
-	}
-	sys.infra = slices.Concat(sys.infra, s.vmMetricsTrouble(c.ctx, sys.clusters))
-	if sys.metering, err = s.meteringTrouble(c.ctx, sys.freezes); err != nil {
-		return none, err
-	}
-	sys.unsealed = s.sealing.stuck()
-	sys.store = s.storeTrouble(c.ctx)
+	sys.unsealed = s.Sealing.Stuck()
+	sys.store = storeTrouble(s.Server, c.Ctx)
 	if s.EventBusAttention != nil {
 		sys.infra = slices.Concat(sys.infra, s.EventBusAttention())
 	}
-	out := v1.SystemStatus{Health: v1.HealthOK, Version: s.Version, Node: s.self(), Mode: v1.ModeSingle, Engine: s.engine(),
+	out := v1.SystemStatus{Health: v1.HealthOK, Version: s.Version, Node: s.Self(), Mode: v1.ModeSingle, Engine: engine(s.Server),
 		Generation: generation, Clusters: sys.clusters, Jobs: jobs, Attention: sys.attention()}
 	if out.Engine == engineShared {
 		out.Mode = v1.ModeShared
@@ -154,15 +139,15 @@ func (s *Server) readStatus(c *call) (none v1.SystemStatus, err error) {
 }
 
 // listNodes lists by name, page by page as every list that can grow.
-func (s *Server) listNodes(c *call) (answer, error) {
-	filter := c.filter()
-	page, err := c.page(filter)
+func listNodes(s *rest.Server, c *rest.Call) (rest.Answer, error) {
+	filter := c.Filter()
+	page, err := c.Page(filter)
 	if err != nil {
-		return answer{}, err
+		return rest.Answer{}, err
 	}
-	sys, err := s.readSystem(c.ctx)
+	sys, err := readSystem(s, c.Ctx)
 	if err != nil {
-		return answer{}, err
+		return rest.Answer{}, err
 	}
 	rows := sys.nodes
 	if page.After != nil {
@@ -173,26 +158,19 @@ func (s *Server) listNodes(c *call) (answer, error) {
 		rows = rows[after:]
 	}
 	rows = rows[:min(len(rows), page.Limit)]
-	return paged(c, filter, rows, page.Limit, func(n v1.Node) persistence.Position { return persistence.Position{ID: n.Name} },
+	return rest.Paged(c, filter, rows, page.Limit, func(n v1.Node) persistence.Position { return persistence.Position{ID: n.Name} },
 		func(n v1.Node) v1.Node { return n })
 }
 
-func (s *Server) engine() string {
+func engine(s *rest.Server) string {
 	if s.Engine == "" {
 		return "sqlite"
 	}
 	return s.Engine
 }
 
-func (s *Server) self() string {
-	if s.Nodes == nil {
-		return ""
-	}
-	return s.Nodes.Self()
-}
-
 // readSystem reads nodes and clusters, and who owns what.
-func (s *Server) readSystem(ctx context.Context) (*system, error) {
+func readSystem(s *rest.Server, ctx context.Context) (*system, error) {
 	members, err := s.Store.ListMembers(ctx)
 	if err != nil {
 		return nil, err
@@ -219,7 +197,11 @@ func (s *Server) readSystem(ctx context.Context) (*system, error) {
 		if reach[cl.ID].Reachable {
 			sys.halted = append(sys.halted, staleInventory(st.Cluster, s.Clock.Now())...)
 		}
-		sys.halted = append(sys.halted, orphanVolumeTrouble(st.Cluster)...)
+		for _, area := range s.Areas {
+			if area.CheckCluster != nil {
+				sys.halted = append(sys.halted, area.CheckCluster(st.Cluster)...)
+			}
+		}
 		if len(st.Cluster.Copied) > 0 {
 			sys.copied = append(sys.copied, st.Cluster)
 		}
@@ -230,7 +212,7 @@ func (s *Server) readSystem(ctx context.Context) (*system, error) {
 	}
 	for _, m := range members {
 		n := nodeView(m)
-		n.IsThis = !m.Gone && m.Node == s.self()
+		n.IsThis = !m.Gone && m.Node == s.Self()
 		if !m.Gone && len(owned[m.Node]) > 0 {
 			n.Clusters = owned[m.Node]
 		}
@@ -275,9 +257,6 @@ type leftover struct {
 	name string // of its VM or resource
 }
 
-// mostLooks bounds how many rows the status looks at one by one.
-const mostLooks = 50
-
 // maxLeftoverJobs bounds the search for leftovers. A job keeps its state after its leftovers are
 // removed, so the bound must be high enough that such jobs do not hide an older one.
 const maxLeftoverJobs = 1000
@@ -293,14 +272,14 @@ type leftovers struct {
 	last  []leftover
 }
 
-func (l *leftovers) get(ctx context.Context, s *Server) ([]leftover, error) {
+func (l *leftovers) get(ctx context.Context, s *rest.Server) ([]leftover, error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	now := clock.WithoutSteps(s.Clock).Now()
 	if now.Before(l.until) {
 		return l.last, nil
 	}
-	list, err := s.findLeftovers(ctx)
+	list, err := findLeftovers(s, ctx)
 	if err != nil {
 		return nil, err
 	}
@@ -310,22 +289,22 @@ func (l *leftovers) get(ctx context.Context, s *Server) ([]leftover, error) {
 
 // findLeftovers finds jobs that need attention. It counts while its VM carries the
 // condition: one of a VM that is gone keeps nobody busy.
-func (s *Server) findLeftovers(ctx context.Context) ([]leftover, error) {
-	jobs, err := s.Store.ListJobs(ctx, persistence.JobFilter{State: hcp.JobNeedsAttention, Page: persistence.Page{Limit: maxLeftoverJobs}})
+func findLeftovers(s *rest.Server, ctx context.Context) ([]leftover, error) {
+	stuck, err := s.Store.ListJobs(ctx, persistence.JobFilter{State: hcp.JobNeedsAttention, Page: persistence.Page{Limit: maxLeftoverJobs}})
 	if err != nil {
 		return nil, err
 	}
 	var out []leftover
 	seen := map[hcp.VMID]bool{}
-	for _, j := range jobs {
+	for _, j := range stuck {
 		if seen[j.VM] {
 			continue
 		}
-		name, isLeft, err := s.hasLeftovers(ctx, j)
+		name, isLeft, err := hasLeftovers(s, ctx, j)
 		if err != nil && !hcp.IsCode(err, hcp.CodeNotFound) {
 			return nil, err
 		}
-		if seen[j.VM] = isLeft || j.Kind.TargetKind() == targetVMs; isLeft { // A VM's conditions cover all of its jobs.
+		if seen[j.VM] = isLeft || j.Kind.TargetKind() == jobs.TargetVMs; isLeft { // A VM's conditions cover all of its jobs.
 			out = append(out, leftover{j, name})
 		}
 	}
@@ -333,7 +312,7 @@ func (s *Server) findLeftovers(ctx context.Context) ([]leftover, error) {
 }
 
 // hasLeftovers reports whether a job that needed attention still does, and the current name of its target.
-func (s *Server) hasLeftovers(ctx context.Context, j hcp.Job) (name string, isLeft bool, err error) {
+func hasLeftovers(s *rest.Server, ctx context.Context, j hcp.Job) (name string, isLeft bool, err error) {
 	if k, isResource := s.Kinds.OfID(string(j.VM)); isResource {
 		found, err := persistence.ResourcesOf(s.Store).GetResource(ctx, j.Project, k.Name, string(j.VM))
 		return found.Resource.Name, err == nil && j.Abandoned == nil, err
@@ -348,9 +327,9 @@ const patience = 30 * time.Second
 
 // overdueJobs finds jobs that should have gone on: their pause is over, or their
 // deadline, and nobody has taken them up.
-func (s *Server) overdueJobs(ctx context.Context) ([]hcp.Job, error) {
+func overdueJobs(s *rest.Server, ctx context.Context) ([]hcp.Job, error) {
 	before := s.Clock.Now().Add(-patience)
-	due, err := s.Store.DueJobs(ctx, before, persistence.DueJob{}, mostLooks)
+	due, err := s.Store.DueJobs(ctx, before, persistence.DueJob{}, rest.MostLooks)
 	if err != nil {
 		return nil, err
 	}
@@ -370,4 +349,12 @@ func (s *Server) overdueJobs(ctx context.Context) ([]hcp.Job, error) {
 		}
 	}
 	return out, nil
+}
+
+func getNode(s *rest.Server, c *rest.Call) (rest.Answer, error) {
+	sys, err := readSystem(s, c.Ctx)
+	if err != nil {
+		return rest.Answer{}, err
+	}
+	return rest.First(sys.nodes, "node", func(n v1.Node) bool { return n.Name == c.Params["node"] })
 }

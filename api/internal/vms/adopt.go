@@ -1,4 +1,4 @@
-package api
+package vms
 
 import (
 	"cmp"
@@ -7,63 +7,64 @@ import (
 	"github.com/lotuscloud/hcp/api/auth"
 	v1 "github.com/lotuscloud/hcp/api/v1"
 	"github.com/lotuscloud/hcp/domain/hcp"
+	"github.com/lotuscloud/hcp/internal/rest"
 	"github.com/lotuscloud/hcp/persistence"
 )
 
 // adoptRoutes take machines that HCP did not make, and let machines go.
-func adoptRoutes() []Route {
+func adoptRoutes() []rest.Route {
 	accepted := hcp.AcceptedView{}
-	adopt := opsRoute("ops.clusters.adopt", "POST", "/clusters/{cluster}/adopt", auth.ClusterAdopt, "cluster adopt",
-		"Adopt an unmanaged VM into a project", v1.AdoptMachine{}, accepted, (*Server).adoptMachine)
-	unmanage := opsRoute("ops.vms.unmanage", "POST", "/vms/{vm}/unmanage", auth.OpsVMUnmanage, "vm unmanage",
-		"Stop managing a VM without deleting it", v1.UnmanageVM{}, accepted, (*Server).unmanageVM)
-	routes := []Route{adopt, unmanage}
+	adopt := rest.OpsRoute("ops.clusters.adopt", "POST", "/clusters/{cluster}/adopt", auth.ClusterAdopt, "cluster adopt",
+		"Adopt an unmanaged VM into a project", v1.AdoptMachine{}, accepted, adoptMachine)
+	unmanage := rest.OpsRoute("ops.vms.unmanage", "POST", "/vms/{vm}/unmanage", auth.OpsVMUnmanage, "vm unmanage",
+		"Stop managing a VM without deleting it", v1.UnmanageVM{}, accepted, unmanageVM)
+	routes := []rest.Route{adopt, unmanage}
 	for i := range routes {
-		routes[i].Async, routes[i].Audit, routes[i].Status = true, AuditActor, 0
+		routes[i].Async, routes[i].Audit, routes[i].Status = true, rest.AuditActor, 0
 	}
-	return append(routes, adoptVolumeRoute())
+	return routes
 }
 
 // adoptMachine looks at the machine, judges whether it may be taken, and hands a
 // record of it to the VM's owner, who accepts or refuses it in one commit.
-func (s *Server) adoptMachine(c *call) (answer, error) {
+func adoptMachine(s *rest.Server, c *rest.Call) (rest.Answer, error) {
 	var in v1.AdoptMachine
-	if err := c.decode(&in); err != nil {
-		return answer{}, err
+	if err := c.Decode(&in); err != nil {
+		return rest.Answer{}, err
 	}
-	if !in.Consent && !c.isDryRun {
-		return answer{}, badField("/consent", "consent_needed", "adopting a VM requires its owner's consent; set consent to true")
+	if !in.Consent && !c.IsDryRun {
+		return rest.Answer{}, rest.BadField("/consent", "consent_needed", "adopting a VM requires its owner's consent; set consent to true")
 	}
-	vm, err := s.adoptedVM(c, in)
+	vm, err := adoptedVM(s, c, in)
 	if err != nil {
-		return answer{}, err
+		return rest.Answer{}, err
 	}
-	a, err := s.do(c, hcp.Command{Verb: hcp.VerbClusterInspect, Cluster: vm.Cluster, Ref: in.ProviderRef})
+	a, err := s.Do(c, hcp.Command{Verb: hcp.VerbClusterInspect, Cluster: vm.Cluster, Ref: in.ProviderRef})
 	if hcp.IsCode(err, hcp.CodeNotFound) {
-		return answer{}, badField("/provider_ref", "not_found", "the cluster has no VM with this provider ID")
+		return rest.Answer{}, rest.BadField("/provider_ref", "not_found", "the cluster has no VM with this provider ID")
 	}
 	if err != nil {
-		return answer{}, err
+		return rest.Answer{}, err
 	}
 	var m hcp.Machine
-	if err := unmarshalAnswer(a, &m); err != nil {
-		return answer{}, err
+	if err := rest.UnmarshalAnswer(a, &m); err != nil {
+		return rest.Answer{}, err
 	}
 	if in.Rebind {
-		return s.rebindVM(c, in, vm, m)
+		return rebindVM(s, c, in, vm, m)
 	}
-	if vm.Adoption.Was, err = s.judgeMarker(c, vm.Cluster, m, hcp.VMID(in.TakeOver)); err != nil {
-		return answer{}, err
+	if vm.Adoption.Was, err = judgeMarker(s, c, vm.Cluster, m, hcp.VMID(in.TakeOver)); err != nil {
+		return rest.Answer{}, err
 	}
-	fillAdopted(&vm, m, c.now())
-	c.target = hcp.LRNOfVM(vm.Region, vm.Project, vm.ID)
-	out, err := s.accept(c, hcp.Command{Verb: hcp.VerbAdopt, Cluster: vm.Cluster, VM: vm.ID,
+	fillAdopted(&vm, m, c.Now())
+	c.Target = hcp.LRNOfVM(vm.Region, vm.Project, vm.ID)
+	out, err := s.Accept(c, hcp.Command{Verb: hcp.VerbAdopt, Cluster: vm.Cluster, VM: vm.ID,
 		Create: &hcp.CreateVM{VM: vm, Claim: m.Sizes()}})
 	if err != nil && hcp.AsError(err).Reason == "ref_taken" {
 		err = alreadyManaged()
 	}
-	if err == nil && c.isDryRun {
-		return s.adoptPlan(c, vm, m)
+	if err == nil && c.IsDryRun {
+		return adoptPlan(s, c, vm, m)
 	}
 	return out, err
 }
@@ -74,8 +75,8 @@ func alreadyManaged() *hcp.Error {
 
 // judgeMarker says whether a machine that bears this marker may be adopted, and as
 // whose. Who is not known here is a VM of another HCP.
-func (s *Server) judgeMarker(c *call, cluster hcp.ClusterID, m hcp.Machine, takeOver hcp.VMID) (was hcp.VMID, err error) {
-	if holder, err := s.Store.VMByRef(c.ctx, cluster, m.Ref.ID); err == nil {
+func judgeMarker(s *rest.Server, c *rest.Call, cluster hcp.ClusterID, m hcp.Machine, takeOver hcp.VMID) (was hcp.VMID, err error) {
+	if holder, err := s.Store.VMByRef(c.Ctx, cluster, m.Ref.ID); err == nil {
 		return "", alreadyManaged().WithDetail("vm", string(holder.VM.ID))
 	} else if !hcp.IsCode(err, hcp.CodeNotFound) {
 		return "", err
@@ -87,15 +88,15 @@ func (s *Server) judgeMarker(c *call, cluster hcp.ClusterID, m hcp.Machine, take
 	if m.Marker == "" {
 		return "", nil
 	}
-	k, err := s.Store.GetVM(c.ctx, "", string(m.Marker))
+	k, err := s.Store.GetVM(c.Ctx, "", string(m.Marker))
 	switch {
 	case hcp.IsCode(err, hcp.CodeNotFound):
-		return m.Marker, s.checkUnknownMarker(c, m, takeOver != "")
+		return m.Marker, checkUnknownMarker(s, c, m, takeOver != "")
 	case err != nil:
 		return "", err
 	case k.VM.HasCounterpartAt(cluster, m.Ref.ID):
 		return "", alreadyManaged().WithDetail("vm", string(k.VM.ID)).WithHint("it is the retired copy of a VM; confirm the move or roll it back")
-	case k.VM.IsLate(m.Ref.ID, c.now()):
+	case k.VM.IsLate(m.Ref.ID, c.Now()):
 		return "", hcp.Errorf(hcp.CodeConflict, "cleanup_pending", "the VM carries the ownership marker of a deleted VM, and cleanup is pending").
 			WithDetail("vm", string(k.VM.ID))
 	case k.VM.Lifecycle != hcp.LifecycleDeleted && k.VM.Ref == nil: // it may be just what the VM waits for
@@ -105,12 +106,12 @@ func (s *Server) judgeMarker(c *call, cluster hcp.ClusterID, m hcp.Machine, take
 }
 
 // checkUnknownMarker refuses a marker that may be another installation's, unless the request takes it over.
-func (s *Server) checkUnknownMarker(c *call, m hcp.Machine, isTakeover bool) error {
+func checkUnknownMarker(s *rest.Server, c *rest.Call, m hcp.Machine, isTakeover bool) error {
 	if isTakeover {
-		c.reason = fmt.Sprintf("takeover of the ownership marker %s of installation %s", m.Marker, cmp.Or(m.Installation, "unknown"))
+		c.Reason = fmt.Sprintf("takeover of the ownership marker %s of installation %s", m.Marker, cmp.Or(m.Installation, "unknown"))
 		return nil
 	}
-	inst, _, err := persistence.ReadInstallation(c.ctx, s.Store)
+	inst, _, err := persistence.ReadInstallation(c.Ctx, s.Store)
 	if err != nil || m.Installation != "" && m.Installation == inst.ID { // The VM is newer than a restored backup.
 		return err
 	}

@@ -1,4 +1,4 @@
-package api
+package vms
 
 import (
 	"slices"
@@ -6,12 +6,13 @@ import (
 
 	v1 "github.com/lotuscloud/hcp/api/v1"
 	"github.com/lotuscloud/hcp/domain/hcp"
+	"github.com/lotuscloud/hcp/internal/rest"
 )
 
 // adoptedVM is the record of an adoption, without what only the machine tells.
-func (s *Server) adoptedVM(c *call, in v1.AdoptMachine) (hcp.VM, error) {
+func adoptedVM(s *rest.Server, c *rest.Call, in v1.AdoptMachine) (hcp.VM, error) {
 	var none hcp.VM
-	cl, err := c.theCluster()
+	cl, err := c.TheCluster()
 	if err != nil {
 		return none, err
 	}
@@ -21,36 +22,36 @@ func (s *Server) adoptedVM(c *call, in v1.AdoptMachine) (hcp.VM, error) {
 	if cl.Maintenance {
 		return none, hcp.Errorf(hcp.CodeConflict, "maintenance", "the cluster is in maintenance mode").WithHint("take the cluster out of maintenance mode first")
 	}
-	name, err := cleanName(in.Name)
+	name, err := rest.CleanName(in.Name)
 	if err != nil {
 		return none, err
 	}
 	if err := hcp.CheckLabels(in.Labels); err != nil {
 		return none, err
 	}
-	project, err := findIn(c, s.projects, in.Project, "project", "/project")
+	project, err := rest.FindIn(c, s.Catalog.Projects, in.Project, "project", "/project")
 	if err != nil {
 		return none, err
 	}
-	zone, err := findIn(c, s.zones, in.Zone, "zone", "/zone")
+	zone, err := rest.FindIn(c, s.Catalog.Zones, in.Zone, "zone", "/zone")
 	if err != nil {
 		return none, err
 	}
 	if !slices.ContainsFunc(zone.Members, func(m hcp.ZoneCluster) bool { return m.Cluster == cl.ID }) {
-		return none, badField("/zone", "cluster_not_in_zone", "the cluster is not in this zone")
+		return none, rest.BadField("/zone", "cluster_not_in_zone", "the cluster is not in this zone")
 	}
 	owner := in.Owner
 	if owner == "" {
-		owner = c.identity.Subject
+		owner = c.Identity.Subject
 	}
-	now := c.now()
+	now := c.Now()
 	return hcp.VM{
-		ID: id[hcp.VMID](s, hcp.KindVM), Name: name, Org: project.Org, Project: project.ID, Owner: owner,
+		ID: rest.NewID[hcp.VMID](s, hcp.KindVM), Name: name, Org: project.Org, Project: project.ID, Owner: owner,
 		Region: zone.Region, Zone: zone.ID, ZoneName: zone.Name, Cluster: cl.ID, Lifecycle: hcp.LifecycleCreating,
 		Image: hcp.ImagePin{Name: hcp.AdoptedWord}, Labels: in.Labels, Description: in.Description,
 		// What others made is not lost by a slip: whoever means it switches this off.
 		DeletionProtection: true,
-		Adoption:           &hcp.Adoption{By: c.identity.Subject, At: now},
+		Adoption:           &hcp.Adoption{By: c.Identity.Subject, At: now},
 		Generation:         1, CreatedAt: now, UpdatedAt: now,
 	}, nil
 }
@@ -77,33 +78,40 @@ func fillAdopted(vm *hcp.VM, m hcp.Machine, now time.Time) {
 }
 
 // adoptPlan says what the adoption would do, once its owner has judged it.
-func (s *Server) adoptPlan(c *call, vm hcp.VM, m hcp.Machine) (answer, error) {
-	quota, err := s.Admission.QuotaWith(c.ctx, vm)
+func adoptPlan(s *rest.Server, c *rest.Call, vm hcp.VM, m hcp.Machine) (rest.Answer, error) {
+	quota, err := s.Admission.QuotaWith(c.Ctx, vm)
 	if err != nil {
-		return answer{}, err
+		return rest.Answer{}, err
 	}
-	return ok(v1.AdoptPlan{Machine: m, Project: vm.Project, Zone: vm.ZoneName, Region: vm.Region, Flavor: hcp.FlavorView(vm.Flavor), Quota: quota})
+	return rest.OK(v1.AdoptPlan{
+		Machine: m,
+		Project: vm.Project,
+		Zone:    vm.ZoneName,
+		Region:  vm.Region,
+		Flavor:  hcp.FlavorView(vm.Flavor),
+		Quota:   quota,
+	})
 }
 
 // unmanageVM lets a VM's machine go.
-func (s *Server) unmanageVM(c *call) (answer, error) {
+func unmanageVM(s *rest.Server, c *rest.Call) (rest.Answer, error) {
 	var in v1.UnmanageVM
-	if err := c.decode(&in); err != nil {
-		return answer{}, err
+	if err := c.Decode(&in); err != nil {
+		return rest.Answer{}, err
 	}
-	if err := c.because(&in.Reason); err != nil {
-		return answer{}, err
+	if err := c.Because(&in.Reason); err != nil {
+		return rest.Answer{}, err
 	}
-	k, err := c.theVM()
+	k, err := c.TheVM()
 	if err != nil {
-		return answer{}, err
+		return rest.Answer{}, err
 	}
-	st, err := s.Store.LoadCluster(c.ctx, string(k.VM.Cluster))
+	st, err := s.Store.LoadCluster(c.Ctx, string(k.VM.Cluster))
 	if err != nil {
-		return answer{}, err
+		return rest.Answer{}, err
 	}
 	if err := canAdopt(st.Cluster); err != nil {
-		return answer{}, err
+		return rest.Answer{}, err
 	}
-	return s.accept(c, hcp.Command{Verb: hcp.VerbUnmanage, Cluster: k.VM.Cluster, VM: k.VM.ID, Reason: in.Reason})
+	return s.Accept(c, hcp.Command{Verb: hcp.VerbUnmanage, Cluster: k.VM.Cluster, VM: k.VM.ID, Reason: in.Reason})
 }

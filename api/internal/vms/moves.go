@@ -1,15 +1,16 @@
-package api
+package vms
 
 import (
 	"github.com/lotuscloud/hcp/api/auth"
 	v1 "github.com/lotuscloud/hcp/api/v1"
 	"github.com/lotuscloud/hcp/domain/hcp"
 	"github.com/lotuscloud/hcp/internal/engine/catalog"
+	"github.com/lotuscloud/hcp/internal/rest"
 )
 
-func moveRoutes() []Route {
-	return []Route{
-		opsVMJobRoute("ops.vms.move", "/move", auth.OpsVMMove, "vm move", "Move a VM to another cluster of its zone", v1.MoveRequest{}, (*Server).moveVM),
+func moveRoutes() []rest.Route {
+	return []rest.Route{
+		opsVMJobRoute("ops.vms.move", "/move", auth.OpsVMMove, "vm move", "Move a VM to another cluster of its zone", v1.MoveRequest{}, moveVM),
 		opsVMJobRoute("ops.vms.confirm_move", "/confirm-move", auth.OpsVMMove, "vm move", "Confirm a move, and delete the VM's retired copy",
 			nil, endMove(hcp.VerbConfirmMove)),
 		opsVMJobRoute("ops.vms.roll_back_move", "/roll-back-move", auth.OpsVMMove, "vm move", "Roll back a move, and discard the changes made since",
@@ -17,39 +18,39 @@ func moveRoutes() []Route {
 	}
 }
 
-func (s *Server) moveVM(c *call) (answer, error) {
+func moveVM(s *rest.Server, c *rest.Call) (rest.Answer, error) {
 	var in v1.MoveRequest
-	if err := c.decode(&in); err != nil {
-		return answer{}, err
+	if err := c.Decode(&in); err != nil {
+		return rest.Answer{}, err
 	}
-	to, err := c.clusterNamed(in.ToCluster)
+	to, err := c.ClusterNamed(in.ToCluster)
 	if err != nil {
-		return answer{}, catalog.InField(err, "/to_cluster")
+		return rest.Answer{}, catalog.InField(err, "/to_cluster")
 	}
-	k, err := c.theVM()
+	k, err := c.TheVM()
 	if err != nil {
-		return answer{}, err
+		return rest.Answer{}, err
 	}
-	attempt := c.attempt()
-	a, err := s.Admission.MoveVM(c.ctx, attempt, k, to, in)
-	if a = c.noteOutcome(attempt, a); err != nil {
-		return answer{}, err
+	attempt := c.Attempt()
+	a, err := s.Admission.MoveVM(c.Ctx, attempt, k, to, in)
+	if a = c.NoteOutcome(attempt, a); err != nil {
+		return rest.Answer{}, err
 	}
-	return c.accepted(a), nil
+	return c.Accepted(a), nil
 }
 
-func endMove(verb hcp.Verb) func(*Server, *call) (answer, error) {
-	return func(s *Server, c *call) (answer, error) {
-		k, err := c.anyVM()
+func endMove(verb hcp.Verb) rest.Handler {
+	return func(s *rest.Server, c *rest.Call) (rest.Answer, error) {
+		k, err := c.AnyVM()
 		if err != nil {
-			return answer{}, err
+			return rest.Answer{}, err
 		}
-		attempt := c.attempt()
-		a, err := s.Admission.EndMove(c.ctx, attempt, k, verb)
-		if a = c.noteOutcome(attempt, a); err != nil {
-			return answer{}, err
+		attempt := c.Attempt()
+		a, err := s.Admission.EndMove(c.Ctx, attempt, k, verb)
+		if a = c.NoteOutcome(attempt, a); err != nil {
+			return rest.Answer{}, err
 		}
-		return c.accepted(a), nil
+		return c.Accepted(a), nil
 	}
 }
 

@@ -1,8 +1,10 @@
-package api
+package vms
 
 import (
+	"github.com/lotuscloud/hcp/api/internal/clusters"
 	v1 "github.com/lotuscloud/hcp/api/v1"
 	"github.com/lotuscloud/hcp/domain/hcp"
+	"github.com/lotuscloud/hcp/internal/rest"
 )
 
 func opsVMView(k hcp.Known) v1.OpsVM {
@@ -16,57 +18,23 @@ func opsVMView(k hcp.Known) v1.OpsVM {
 	return v
 }
 
-func (s *Server) opsListVMs(c *call) (answer, error) {
-	f, filter, err := s.vmFilter(c)
+func opsListVMs(s *rest.Server, c *rest.Call) (rest.Answer, error) {
+	f, filter, err := vmFilter(s, c)
 	if err != nil {
-		return answer{}, err
+		return rest.Answer{}, err
 	}
-	f.Where = onHost(f.Where, c.word("host"))
-	rows, err := s.Store.ListVMs(c.ctx, f)
+	f.Where = clusters.OnHost(f.Where, c.Word("host"))
+	rows, err := s.Store.ListVMs(c.Ctx, f)
 	if err != nil {
-		return answer{}, err
+		return rest.Answer{}, err
 	}
-	return paged(c, filter, rows, f.Page.Limit, positionIn(f.Order), opsVMView)
+	return rest.Paged(c, filter, rows, f.Page.Limit, rest.PositionIn(f.Order), opsVMView)
 }
 
-func (s *Server) opsGetVM(c *call) (answer, error) {
-	k, err := c.anyVM()
+func opsGetVM(s *rest.Server, c *rest.Call) (rest.Answer, error) {
+	k, err := c.AnyVM()
 	if err != nil {
-		return answer{}, err
+		return rest.Answer{}, err
 	}
-	return ok(opsVMView(k))
-}
-
-func opsJobView(j hcp.Job) v1.OpsJob {
-	v := v1.OpsJob{JobView: j.View(), Org: j.Org, Project: j.Project, Cluster: j.Cluster, Cause: j.Cause, Trail: j.Trail, Tasks: j.ProviderTasks()}
-	if j.Parent != nil {
-		v.ParentID = j.Parent.ID
-	}
-	if m := j.Params.Migrate; m != nil {
-		v.FromHost, v.ToHost = m.From, m.To.Host
-	}
-	if v.Trail == nil {
-		v.Trail = []hcp.TrailEntry{}
-	}
-	return v
-}
-
-func (s *Server) opsListJobs(c *call) (answer, error) {
-	f, filter, err := s.jobFilter(c)
-	if err != nil {
-		return answer{}, err
-	}
-	rows, err := s.Store.ListJobs(c.ctx, f)
-	if err != nil {
-		return answer{}, err
-	}
-	return paged(c, filter, rows, f.Page.Limit, jobPosition, opsJobView)
-}
-
-func (s *Server) opsGetJob(c *call) (answer, error) {
-	j, err := c.theJob()
-	if err != nil {
-		return answer{}, err
-	}
-	return ok(opsJobView(j))
+	return rest.OK(opsVMView(k))
 }

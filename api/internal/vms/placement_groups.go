@@ -1,4 +1,4 @@
-package api
+package vms
 
 import (
 	"net/http"
@@ -8,53 +8,89 @@ import (
 	v1 "github.com/lotuscloud/hcp/api/v1"
 	"github.com/lotuscloud/hcp/domain/hcp"
 	"github.com/lotuscloud/hcp/internal/engine/catalog"
+	"github.com/lotuscloud/hcp/internal/rest"
 	"github.com/lotuscloud/hcp/persistence"
 )
 
-const groupsPath = tenantPath + "/placement-groups"
+const groupsPath = rest.TenantPath + "/placement-groups"
 
-func placementRoutes() []Route {
+func placementRoutes() []rest.Route {
 	tenant, view := hcp.ScopeTenant, v1.PlacementGroup{}
 	one := groupsPath + "/{placement_group}"
-	capacity := opsRoute("ops.zones.capacity", "GET", "/zones/{zone}/capacity/{flavor}", auth.OpsZoneRead, "zone capacity", "Show how many more VMs of a flavor fit in a zone", nil, v1.ZoneCapacity{}, (*Server).zoneCapacity)
-	capacity.Query = []Param{{Name: "image", Type: "string", Doc: "Name or ID of an image. Only clusters that have the image are counted"},
-		{Name: "count", Type: "integer", Doc: "Number of VMs to check for, from 1 to 10000. Defaults to 1000"}}
-	return []Route{
-		{ID: "placement_groups.list", Method: "GET", Path: groupsPath, Action: auth.PlacementGroupRead, Scope: tenant, CLI: "placement-group list",
-			Summary: "List placement groups", Answer: v1.Page[v1.PlacementGroup]{}, handle: (*Server).listPlacementGroups},
-		{ID: "placement_groups.create", Method: "POST", Path: groupsPath, Action: auth.PlacementGroupWrite, Scope: tenant, Audit: AuditOwn, CLI: "placement-group create",
-			Summary: "Create an affinity or anti-affinity placement group", Status: 201, Body: v1.CreatePlacementGroup{}, Answer: view, handle: (*Server).createPlacementGroup},
-		{ID: "placement_groups.get", Method: "GET", Path: one, Action: auth.PlacementGroupRead, Scope: tenant, CLI: "placement-group get",
-			Summary: "Show a placement group and whether its rule is satisfied", Answer: view, handle: (*Server).getPlacementGroup},
-		{ID: "placement_groups.delete", Method: "DELETE", Path: one, Action: auth.PlacementGroupWrite, Scope: tenant, Audit: AuditOwn, CLI: "placement-group delete",
-			Summary: "Delete an empty placement group", handle: (*Server).deletePlacementGroup},
-		capacity,
+	return []rest.Route{
+		{
+			ID:      "placement_groups.list",
+			Method:  "GET",
+			Path:    groupsPath,
+			Action:  auth.PlacementGroupRead,
+			Scope:   tenant,
+			CLI:     "placement-group list",
+			Summary: "List placement groups",
+			Answer:  v1.Page[v1.PlacementGroup]{},
+			Handle:  listPlacementGroups,
+		},
+		{
+			ID:      "placement_groups.create",
+			Method:  "POST",
+			Path:    groupsPath,
+			Action:  auth.PlacementGroupWrite,
+			Scope:   tenant,
+			Audit:   rest.AuditOwn,
+			CLI:     "placement-group create",
+			Summary: "Create an affinity or anti-affinity placement group",
+			Status:  201,
+			Body:    v1.CreatePlacementGroup{},
+			Answer:  view,
+			Handle:  createPlacementGroup,
+		},
+		{
+			ID:      "placement_groups.get",
+			Method:  "GET",
+			Path:    one,
+			Action:  auth.PlacementGroupRead,
+			Scope:   tenant,
+			CLI:     "placement-group get",
+			Summary: "Show a placement group and whether its rule is satisfied",
+			Answer:  view,
+			Handle:  getPlacementGroup,
+		},
+		{
+			ID:      "placement_groups.delete",
+			Method:  "DELETE",
+			Path:    one,
+			Action:  auth.PlacementGroupWrite,
+			Scope:   tenant,
+			Audit:   rest.AuditOwn,
+			CLI:     "placement-group delete",
+			Summary: "Delete an empty placement group",
+			Handle:  deletePlacementGroup,
+		},
 	}
 }
 
-func (s *Server) listPlacementGroups(c *call) (answer, error) {
-	records, err := s.Store.ListRecords(c.ctx, persistence.RecordPlacementGroup, string(c.project.ID))
+func listPlacementGroups(s *rest.Server, c *rest.Call) (rest.Answer, error) {
+	records, err := s.Store.ListRecords(c.Ctx, persistence.RecordPlacementGroup, string(c.Project.ID))
 	if err != nil {
-		return answer{}, err
+		return rest.Answer{}, err
 	}
 	page := v1.Page[v1.PlacementGroup]{Items: make([]v1.PlacementGroup, 0, len(records))}
 	for _, rec := range records {
-		g, err := decoded[hcp.PlacementGroup](rec)
+		g, err := rest.Decoded[hcp.PlacementGroup](rec)
 		if err != nil {
-			return answer{}, err
+			return rest.Answer{}, err
 		}
-		v, err := s.groupView(c, g)
+		v, err := groupView(s, c, g)
 		if err != nil {
-			return answer{}, err
+			return rest.Answer{}, err
 		}
 		page.Items = append(page.Items, v)
 	}
-	return ok(page)
+	return rest.OK(page)
 }
 
-func (s *Server) groupView(c *call, g hcp.PlacementGroup) (v1.PlacementGroup, error) {
+func groupView(s *rest.Server, c *rest.Call, g hcp.PlacementGroup) (v1.PlacementGroup, error) {
 	v := v1.PlacementGroup{ID: g.ID, LRN: lrnOfGroup(g), Name: g.Name, Rule: g.Rule, Soft: !g.Hard, Members: []v1.GroupMember{}, CreatedAt: g.CreatedAt}
-	members, err := s.Store.GroupMembers(c.ctx, g.ID, "")
+	members, err := s.Store.GroupMembers(c.Ctx, g.ID, "")
 	if err != nil {
 		return v, err
 	}
@@ -71,55 +107,69 @@ func lrnOfGroup(g hcp.PlacementGroup) string {
 	return hcp.LRN{Service: hcp.ServiceCompute, Project: g.Project, Type: "placement-group", ID: string(g.ID)}.String()
 }
 
-func (s *Server) getPlacementGroup(c *call) (answer, error) {
-	r, err := s.catalog.Group(c.ctx, c.project.ID, c.params["placement_group"])
+func getPlacementGroup(s *rest.Server, c *rest.Call) (rest.Answer, error) {
+	r, err := s.Catalog.Group(c.Ctx, c.Project.ID, c.Params["placement_group"])
 	if err != nil {
-		return answer{}, err
+		return rest.Answer{}, err
 	}
-	v, err := s.groupView(c, r.Value)
+	v, err := groupView(s, c, r.Value)
 	if err != nil {
-		return answer{}, err
+		return rest.Answer{}, err
 	}
 	for i := range v.Members {
-		k, err := s.Store.GetVM(c.ctx, c.project.ID, string(v.Members[i].VM))
+		k, err := s.Store.GetVM(c.Ctx, c.Project.ID, string(v.Members[i].VM))
 		if err != nil && !hcp.IsCode(err, hcp.CodeNotFound) {
-			return answer{}, err
+			return rest.Answer{}, err
 		}
 		v.Members[i].Name = k.VM.Name
 	}
-	return ok(v)
+	return rest.OK(v)
 }
 
-func (s *Server) createPlacementGroup(c *call) (answer, error) {
+func createPlacementGroup(s *rest.Server, c *rest.Call) (rest.Answer, error) {
 	var in v1.CreatePlacementGroup
-	if err := c.decode(&in); err != nil {
-		return answer{}, err
+	if err := c.Decode(&in); err != nil {
+		return rest.Answer{}, err
 	}
-	name, err := cleanName(in.Name)
+	name, err := rest.CleanName(in.Name)
 	if err != nil {
-		return answer{}, err
+		return rest.Answer{}, err
 	}
-	g := hcp.PlacementGroup{ID: id[hcp.PlacementGroupID](s, hcp.KindPlacementGroup), Name: name, Org: c.project.Org, Project: c.project.ID,
-		Rule: in.Rule, Hard: !in.Soft, CreatedAt: c.now()}
-	rec, err := record(persistence.RecordPlacementGroup, string(g.ID), catalog.NameInProject(g.Project, name), string(g.Project), 0, g)
+	g := hcp.PlacementGroup{
+		ID:        rest.NewID[hcp.PlacementGroupID](s, hcp.KindPlacementGroup),
+		Name:      name,
+		Org:       c.Project.Org,
+		Project:   c.Project.ID,
+		Rule:      in.Rule,
+		Hard:      !in.Soft,
+		CreatedAt: c.Now(),
+	}
+	rec, err := rest.Record(persistence.RecordPlacementGroup, string(g.ID), catalog.NameInProject(g.Project, name), string(g.Project), 0, g)
 	if err != nil {
-		return answer{}, err
+		return rest.Answer{}, err
 	}
-	v, err := s.groupView(c, g)
+	v, err := groupView(s, c, g)
 	if err != nil {
-		return answer{}, err
+		return rest.Answer{}, err
 	}
-	defer s.groups.Forget()
-	return s.commit(c, change{records: []persistence.RecordChange{rec}, event: hcp.EventResourceCreated, subject: v.LRN, status: http.StatusCreated, body: v,
-		data: hcp.EventData{Name: g.Name}})
+	defer s.Catalog.Groups.Forget()
+	return s.Commit(c, rest.Change{
+		Records: []persistence.RecordChange{rec},
+		Event:   hcp.EventResourceCreated,
+		Subject: v.LRN,
+		Status:  http.StatusCreated,
+		Body:    v,
+		Data:    hcp.EventData{Name: g.Name},
+	})
 }
 
-func (s *Server) deletePlacementGroup(c *call) (answer, error) {
-	r, err := s.catalog.Group(c.ctx, c.project.ID, c.params["placement_group"])
+func deletePlacementGroup(s *rest.Server, c *rest.Call) (rest.Answer, error) {
+	r, err := s.Catalog.Group(c.Ctx, c.Project.ID, c.Params["placement_group"])
 	if err != nil {
-		return answer{}, err
+		return rest.Answer{}, err
 	}
-	defer s.groups.Forget()
-	return s.commit(c, change{records: []persistence.RecordChange{dropRecord(persistence.RecordPlacementGroup, r.ID, r.Name, r.Version)},
-		event: hcp.EventResourceDeleted, subject: lrnOfGroup(r.Value), status: http.StatusNoContent, data: hcp.EventData{Name: r.Value.Name}})
+	defer s.Catalog.Groups.Forget()
+	return s.Commit(c, rest.Change{Records: []persistence.RecordChange{rest.DropRecord(persistence.RecordPlacementGroup,
+		r.ID, r.Name, r.Version)},
+		Event: hcp.EventResourceDeleted, Subject: lrnOfGroup(r.Value), Status: http.StatusNoContent, Data: hcp.EventData{Name: r.Value.Name}})
 }

@@ -1,47 +1,53 @@
-package api
+package vms
 
 import (
 	"golang.org/x/text/unicode/norm"
 
 	v1 "github.com/lotuscloud/hcp/api/v1"
 	"github.com/lotuscloud/hcp/domain/hcp"
+	"github.com/lotuscloud/hcp/internal/rest"
 	"github.com/lotuscloud/hcp/persistence"
 )
 
-func (s *Server) listSnapshots(c *call) (answer, error) {
-	k, err := c.theVM()
+func listSnapshots(s *rest.Server, c *rest.Call) (rest.Answer, error) {
+	k, err := c.TheVM()
 	if err != nil {
-		return answer{}, err
+		return rest.Answer{}, err
 	}
-	return answer{status: 200, body: v1.Page[hcp.SnapshotView]{Items: k.VM.SnapshotViews()}}, nil
+	return rest.Answer{Status: 200, Body: v1.Page[hcp.SnapshotView]{Items: k.VM.SnapshotViews()}}, nil
 }
 
-func (s *Server) createSnapshot(c *call) (answer, error) {
+func createSnapshot(s *rest.Server, c *rest.Call) (rest.Answer, error) {
 	var in v1.CreateSnapshot
-	if err := c.decode(&in); err != nil {
-		return answer{}, err
+	if err := c.Decode(&in); err != nil {
+		return rest.Answer{}, err
 	}
 	name := norm.NFC.String(in.Name)
 	if err := hcp.CheckName(name); err != nil {
-		return answer{}, err
+		return rest.Answer{}, err
 	}
-	k, err := c.theVM()
+	k, err := c.TheVM()
 	if err == nil {
-		_, err = s.needs(c, k, hcp.CapSnapshot)
+		_, err = s.Needs(c, k, hcp.CapSnapshot)
 	}
 	if err != nil {
-		return answer{}, err
+		return rest.Answer{}, err
 	}
-	return s.accept(c, hcp.Command{Verb: hcp.VerbSnapshot, Cluster: k.VM.Cluster, VM: k.VM.ID, Snapshot: &hcp.SnapshotVM{Name: name, Memory: in.Memory}})
+	return s.Accept(c, hcp.Command{
+		Verb:     hcp.VerbSnapshot,
+		Cluster:  k.VM.Cluster,
+		VM:       k.VM.ID,
+		Snapshot: &hcp.SnapshotVM{Name: name, Memory: in.Memory},
+	})
 }
 
 // snapshotCommand returns the command for the snapshot in the path, and the capabilities of its cluster.
-func (s *Server) snapshotCommand(c *call, verb hcp.Verb) (cmd hcp.Command, caps hcp.Capabilities, err error) {
-	k, err := c.theVM()
+func snapshotCommand(s *rest.Server, c *rest.Call, verb hcp.Verb) (cmd hcp.Command, caps hcp.Capabilities, err error) {
+	k, err := c.TheVM()
 	if err != nil {
 		return cmd, nil, err
 	}
-	ref, err := c.paramRef("snapshot", "snapshot")
+	ref, err := c.ParamRef("snapshot", "snapshot")
 	if err != nil {
 		return cmd, nil, err
 	}
@@ -49,33 +55,46 @@ func (s *Server) snapshotCommand(c *call, verb hcp.Verb) (cmd hcp.Command, caps 
 	if snapshot == nil {
 		return cmd, nil, hcp.NotFound("snapshot of this VM")
 	}
-	caps, err = s.needs(c, k, hcp.CapSnapshot)
+	caps, err = s.Needs(c, k, hcp.CapSnapshot)
 	return hcp.Command{Verb: verb, Cluster: k.VM.Cluster, VM: k.VM.ID, Snapshot: &hcp.SnapshotVM{ID: snapshot.ID}}, caps, err
 }
 
-func (s *Server) deleteSnapshot(c *call) (answer, error) {
-	cmd, _, err := s.snapshotCommand(c, hcp.VerbDeleteSnapshot)
+func deleteSnapshot(s *rest.Server, c *rest.Call) (rest.Answer, error) {
+	cmd, _, err := snapshotCommand(s, c, hcp.VerbDeleteSnapshot)
 	if err != nil {
-		return answer{}, err
+		return rest.Answer{}, err
 	}
-	return s.accept(c, cmd)
+	return s.Accept(c, cmd)
 }
 
-func (s *Server) revertSnapshot(c *call) (answer, error) {
+func revertSnapshot(s *rest.Server, c *rest.Call) (rest.Answer, error) {
 	var in v1.RevertSnapshot
-	if err := c.decode(&in); err != nil {
-		return answer{}, err
+	if err := c.Decode(&in); err != nil {
+		return rest.Answer{}, err
 	}
-	cmd, caps, err := s.snapshotCommand(c, hcp.VerbRevert)
+	cmd, caps, err := snapshotCommand(s, c, hcp.VerbRevert)
 	if err != nil {
-		return answer{}, err
+		return rest.Answer{}, err
 	}
-	installation, _, err := persistence.ReadInstallation(c.ctx, s.Store)
+	installation, _, err := persistence.ReadInstallation(c.Ctx, s.Store)
 	if err != nil {
-		return answer{}, err
+		return rest.Answer{}, err
 	}
 	// A node of an earlier release that took over the job would revert every volume.
 	canSpare := caps.Has(hcp.CapRevertSparesVolumes) && installation.FormatEnabled(hcp.FormatVMRestores)
 	cmd.Snapshot.Revert = hcp.RevertOptions{CanSpare: canSpare, Overwrite: in.OverwriteDetachedVolumes}
-	return s.accept(c, cmd)
+	return s.Accept(c, cmd)
+}
+
+func getSnapshot(s *rest.Server, c *rest.Call) (rest.Answer, error) {
+	k, err := c.TheVM()
+	if err != nil {
+		return rest.Answer{}, err
+	}
+	ref, err := c.ParamRef("snapshot", "snapshot")
+	if err != nil {
+		return rest.Answer{}, err
+	}
+	return rest.First(k.VM.SnapshotViews(), "snapshot of this VM",
+		func(v hcp.SnapshotView) bool { return string(v.ID) == ref || v.Name == ref })
 }

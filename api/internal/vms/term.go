@@ -1,36 +1,35 @@
-package api
+package vms
 
 import (
-	"net/http"
-
 	"golang.org/x/text/unicode/norm"
 
 	v1 "github.com/lotuscloud/hcp/api/v1"
 	"github.com/lotuscloud/hcp/domain/hcp"
+	"github.com/lotuscloud/hcp/internal/rest"
 	"github.com/lotuscloud/hcp/persistence"
 )
 
 // deleteVM deletes a VM, through the recycle bin where its project has one.
-func (s *Server) deleteVM(c *call) (answer, error) {
-	isNow := c.query.Get("now") == "true"
-	k, err := c.anyOrBinnedVM()
+func deleteVM(s *rest.Server, c *rest.Call) (rest.Answer, error) {
+	isNow := c.Query.Get("now") == "true"
+	k, err := anyOrBinnedVM(c)
 	if err != nil {
-		return answer{}, err
+		return rest.Answer{}, err
 	}
-	way := hcp.DeleteVM{Retention: c.project.Retention(), DropVolumes: c.query.Get("volumes") == "delete"}
+	way := hcp.DeleteVM{Retention: c.Project.Retention(), DropVolumes: c.Query.Get("volumes") == "delete"}
 	if isNow {
 		way.Retention = 0
 	}
-	return s.accept(c, hcp.Command{Verb: hcp.VerbDelete, Cluster: k.VM.Cluster, VM: k.VM.ID, Delete: &way})
+	return s.Accept(c, hcp.Command{Verb: hcp.VerbDelete, Cluster: k.VM.Cluster, VM: k.VM.ID, Delete: &way})
 }
 
-// anyOrBinnedVM is anyVM that also finds a VM in the recycle bin by the name it had.
-func (c *call) anyOrBinnedVM() (hcp.Known, error) {
-	k, err := c.anyVM()
+// anyOrBinnedVM is AnyVM that also finds a VM in the recycle bin by the name it had.
+func anyOrBinnedVM(c *rest.Call) (hcp.Known, error) {
+	k, err := c.AnyVM()
 	if !hcp.IsCode(err, hcp.CodeNotFound) {
 		return k, err
 	}
-	if binned, found, berr := c.binnedVM(); found || berr != nil {
+	if binned, found, berr := binnedVM(c); found || berr != nil {
 		return binned, berr
 	}
 	return k, err
@@ -38,12 +37,17 @@ func (c *call) anyOrBinnedVM() (hcp.Known, error) {
 
 // binnedVM looks for a name in the recycle bin: it was free from the delete on, and
 // somebody may have taken it.
-func (c *call) binnedVM() (k hcp.Known, found bool, err error) {
-	ref := c.params["vm"]
+func binnedVM(c *rest.Call) (k hcp.Known, found bool, err error) {
+	ref := c.Params["vm"]
 	if hcp.IsID(hcp.KindVM, ref) || hcp.LooksLikeLRN(ref) {
 		return k, false, nil
 	}
-	all, err := c.s.Store.ListVMs(c.ctx, persistence.VMFilter{Project: c.project.ID, Name: ref, Lifecycle: hcp.LifecycleBinned, Page: persistence.Page{Limit: 2}})
+	all, err := c.Server.Store.ListVMs(c.Ctx, persistence.VMFilter{
+		Project:   c.Project.ID,
+		Name:      ref,
+		Lifecycle: hcp.LifecycleBinned,
+		Page:      persistence.Page{Limit: 2},
+	})
 	switch {
 	case err != nil || len(all) == 0:
 		return k, false, err
@@ -51,51 +55,29 @@ func (c *call) binnedVM() (k hcp.Known, found bool, err error) {
 		return k, false, hcp.Errorf(hcp.CodeConflict, "ambiguous", "the recycle bin has more than one VM with this name").
 			WithHint("use the VM's ID; see hcpctl vm list --state binned -o wide")
 	}
-	c.target = hcp.LRNOfVM(all[0].VM.Region, all[0].VM.Project, all[0].VM.ID)
+	c.Target = hcp.LRNOfVM(all[0].VM.Region, all[0].VM.Project, all[0].VM.ID)
 	return all[0], true, nil
 }
 
-func (s *Server) restoreVM(c *call) (answer, error) {
+func restoreVM(s *rest.Server, c *rest.Call) (rest.Answer, error) {
 	var in v1.RestoreVM
-	if err := c.decode(&in); err != nil {
-		return answer{}, err
+	if err := c.Decode(&in); err != nil {
+		return rest.Answer{}, err
 	}
 	up := hcp.UpdateVM{}
 	if in.Name != "" {
 		name := norm.NFC.String(in.Name)
 		if err := hcp.CheckName(name); err != nil {
-			return answer{}, err
+			return rest.Answer{}, err
 		}
 		up.Name = &name
 	}
-	k, found, err := c.binnedVM()
+	k, found, err := binnedVM(c)
 	if err == nil && !found {
-		k, err = c.anyVM()
+		k, err = c.AnyVM()
 	}
 	if err != nil {
-		return answer{}, err
+		return rest.Answer{}, err
 	}
-	return s.accept(c, hcp.Command{Verb: hcp.VerbRestore, Cluster: k.VM.Cluster, VM: k.VM.ID, Update: &up})
-}
-
-func (s *Server) updateProject(c *call) (answer, error) {
-	var in v1.UpdateProject
-	if err := c.decode(&in); err != nil {
-		return answer{}, err
-	}
-	r, err := theFresh(c, s.projects, "id", "project")
-	if err != nil {
-		return answer{}, err
-	}
-	p := r.Value
-	if in.BinHours != nil {
-		p.BinHours = *in.BinHours
-	}
-	rec, err := record(persistence.RecordProject, r.ID, r.Name, r.Parent, r.Version, p)
-	if err != nil {
-		return answer{}, err
-	}
-	defer s.projects.Forget()
-	return s.commit(c, change{records: []persistence.RecordChange{rec}, event: hcp.EventResourceUpdated,
-		subject: hcp.LRNOf("project", r.ID), status: http.StatusOK, body: projectView(p), project: p, data: hcp.EventData{Name: p.Name}})
+	return s.Accept(c, hcp.Command{Verb: hcp.VerbRestore, Cluster: k.VM.Cluster, VM: k.VM.ID, Update: &up})
 }

@@ -1,4 +1,4 @@
-package api
+package vms
 
 import (
 	"bytes"
@@ -8,31 +8,32 @@ import (
 
 	v1 "github.com/lotuscloud/hcp/api/v1"
 	"github.com/lotuscloud/hcp/domain/hcp"
+	"github.com/lotuscloud/hcp/internal/rest"
 	"github.com/lotuscloud/hcp/persistence"
 )
 
 // cachedVMPage builds the same body as paged from cached views, or returns errors.ErrUnsupported.
-func (s *Server) cachedVMPage(c *call, f persistence.VMFilter, filter string) (answer, error) {
+func (s *handlers) cachedVMPage(c *rest.Call, f persistence.VMFilter, filter string) (rest.Answer, error) {
 	store, has := s.Store.(persistence.StoredVMs)
 	if !has {
-		return answer{}, errors.ErrUnsupported
+		return rest.Answer{}, errors.ErrUnsupported
 	}
-	rows, err := store.ListStoredVMs(c.ctx, f)
+	rows, err := store.ListStoredVMs(c.Ctx, f)
 	if err != nil {
-		return answer{}, err
+		return rest.Answer{}, err
 	}
 	page := v1.Page[hcp.VMView]{Items: []hcp.VMView{}}
 	if len(rows) == f.Page.Limit {
 		rows = rows[:len(rows)-1]
 		last, err := store.DecodeVM(rows[len(rows)-1])
 		if err != nil {
-			return answer{}, err
+			return rest.Answer{}, err
 		}
-		page.NextPageToken = s.pages.Seal(positionIn(f.Order)(last), c.pageScope(filter))
+		page.NextPageToken = s.Pages.Seal(rest.PositionIn(f.Order)(last), c.PageScope(filter))
 	}
 	envelope, err := json.Marshal(page)
 	if err != nil {
-		return answer{}, err
+		return rest.Answer{}, err
 	}
 	// The ETag is computed from the digests, because hashing the body would cost as much as reading the rows.
 	digest := sha256.New()
@@ -42,7 +43,7 @@ func (s *Server) cachedVMPage(c *call, f persistence.VMFilter, filter string) (a
 	for i, row := range rows {
 		view, err := s.vmViews.View(row, store.DecodeVM)
 		if err != nil {
-			return answer{}, err
+			return rest.Answer{}, err
 		}
 		if i > 0 {
 			parts = append(parts, comma)
@@ -51,5 +52,5 @@ func (s *Server) cachedVMPage(c *call, f persistence.VMFilter, filter string) (a
 		digest.Write(view.Digest[:])
 	}
 	parts = append(parts, envelope[items:])
-	return c.conditional(answer{stream: func() error { return c.sendJoined(parts) }}, digest.Sum(nil)), nil
+	return c.Conditional(rest.Answer{Stream: func() error { return c.SendJoined(parts) }}, digest.Sum(nil)), nil
 }

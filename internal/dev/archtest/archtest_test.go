@@ -31,6 +31,7 @@ func TestEachRuleCatchesItsViolation(t *testing.T) {
 		{name: "actors import the API", rule: "imports", path: "actors/vm/a.go", code: `package vm; import _ ` + hcp + `/api"`},
 		{name: "actors import a contract", right: true, path: "actors/vm/a.go", code: `package vm; import _ ` + hcp + `/persistence"`},
 		{name: "actors import an implementation", rule: "imports", path: "actors/vm/a.go", code: `package vm; import _ ` + hcp + `/persistence/sqlite"`},
+		{name: "the CLI imports the API server", rule: "imports", path: "cli/a.go", code: `package cli; import _ ` + hcp + `/internal/rest"`},
 		{name: "the API imports actors", rule: "imports", path: "api/a.go", code: `package api; import _ ` + hcp + `/actors/vm"`},
 		{name: "a test of the API imports actors", rule: "imports", path: "api/a_test.go", code: `package api; import _ ` + hcp + `/actors/vm"`},
 		{name: "one driver imports another", rule: "imports", path: "drivers/libvirt/a.go", code: `package libvirt; import _ ` + hcp + `/drivers/sim"`},

@@ -143,6 +143,9 @@ func mayImport(s source, target string) bool {
 	if target == "." || s.dir == domain && !isTestCode(s.path) {
 		return false
 	}
+	if isRESTCode(target) && !isRESTCode(s.dir) && s.dir != "api" {
+		return false
+	}
 	if target == domain || within(target, "internal") || target == s.dir {
 		return true
 	}

@@ -38,6 +38,13 @@ var imports = map[string][]string{
 	"internal/services/subscriptions/notify": {"persistence", "api/v1"},
 	"internal/compute/vmmetrics":             {"persistence", "transport", "drivers", "api/v1"},
 	"internal/services/metering/usage":       {"persistence", "api/v1"},
+	"internal/rest":                          {"persistence", "api/v1", "api/auth", "api/wire", "api/reference"},
+	"internal/services/backups/routes":       serviceRoutes,
+	"internal/services/buckets/routes":       serviceRoutes,
+	"internal/services/metering/routes":      serviceRoutes,
+	"internal/services/networking/routes":    serviceRoutes,
+	"internal/services/subscriptions/routes": serviceRoutes,
+	"internal/services/volumes/routes":       serviceRoutes,
 	"internal/engine/resource":               {},
 	"internal/clock":                         {},
 	"internal/dev/archtest":                  {},
@@ -46,15 +53,16 @@ var imports = map[string][]string{
 	"internal/dev/sqlitetest":                {"persistence/sqlite"},
 	"persistence":                            {"persistence/..."},
 	"transport":                              {"transport/..."},
-	"drivers":                                {"drivers", "drivers/internal/...", "drivers/line", "drivers/nocloud", "drivers/sim/simapi", "transport/rfb"},
-	"drivers/hyperv/hypervtest":              {"drivers", "drivers/internal/...", "drivers/sim/simapi", "drivers/sim/simctl"},
-	"cluster":                                {"transport", "persistence"},
-	"audit":                                  {"persistence"},
-	"images":                                 {"persistence"},
-	"actors":                                 {"actors/...", "persistence", "drivers", "transport", "cluster"},
-	"api":                                    {"api/...", "persistence", "transport", "transport/rfb", "transport/spice/..."},
-	"api/client":                             {"api/v1"},
-	"api/v1":                                 {},
+	"drivers": {"drivers", "drivers/internal/...", "drivers/line", "drivers/nocloud",
+		"drivers/sim/simapi", "transport/rfb"},
+	"drivers/hyperv/hypervtest": {"drivers", "drivers/internal/...", "drivers/sim/simapi", "drivers/sim/simctl"},
+	"cluster":                   {"transport", "persistence"},
+	"audit":                     {"persistence"},
+	"images":                    {"persistence"},
+	"actors":                    {"actors/...", "persistence", "drivers", "transport", "cluster"},
+	"api":                       {"api/...", "persistence", "transport", "transport/rfb", "transport/spice/..."},
+	"api/client":                {"api/v1"},
+	"api/v1":                    {},
 	"cli": {"cli/internal/...", "cli/manifest", "transport/rfb", "transport/spice", "api/client", "api/v1",
 		"drivers/sim/simctl", "drivers/sim/simapi", "cli/tui/..."},
 	"cli/manifest":                      {"api/client", "api/v1"}, // knows no command line
@@ -64,26 +72,32 @@ var imports = map[string][]string{
 	"cli/tui/views":                     {"cli/tui/data", "cli/tui/model"},
 	"cmd":                               {"..."},
 	"cmd/terraform-provider-lotuscloud": {"cmd/terraform-provider-lotuscloud/...", "api/client", "api/v1"},
-	"tests":                             {"tests/...", "api/v1", "api/client", "drivers/sim/simctl", "drivers/sim/simapi", "drivers/hyperv/hypervtest", "drivers/proxmox/proxmoxtest", "persistence/postgres/pgtest"},
-	"tests/load":                        {"persistence", "persistence/sqlite", "persistence/flushrate"},
-	"tests/script":                      {"api", "cli"},
+	"tests": {"tests/...", "api/v1", "api/client", "drivers/sim/simctl", "drivers/sim/simapi",
+		"drivers/hyperv/hypervtest", "drivers/proxmox/proxmoxtest", "persistence/postgres/pgtest"},
+	"tests/load":   {"persistence", "persistence/sqlite", "persistence/flushrate"},
+	"tests/script": {"api", "cli"},
 
 	// It runs the steps of a move on each driver.
 	"drivers/drivertest": {"actors/saga", "actors/steps", "drivers", "drivers/nocloud", "drivers/sim/simapi", "drivers/sim/simctl"},
 }
+
+// serviceRoutes is what the routes of a service may import.
+var serviceRoutes = []string{"persistence", "api/v1", "api/auth"}
 
 // siblings are folders whose children are strangers to each other: one driver
 // never imports another. A child may import its own sub-folders.
 var siblings = []string{"drivers"}
 
 // sharedBySiblings are those among them that others may import, as far as imports says so.
-var sharedBySiblings = []string{"drivers/internal/rfbserver", "drivers/internal/faultctl", "drivers/internal/capabilities", "drivers/internal/providerid", "drivers/internal/imagestream", "drivers/internal/hoststats", "drivers/internal/settings", "drivers/internal/sshauth", "drivers/line", "drivers/nocloud", "drivers/sim/simapi", "drivers/sim/simctl"}
+var sharedBySiblings = []string{"drivers/internal/rfbserver", "drivers/internal/faultctl", "drivers/internal/capabilities",
+	"drivers/internal/providerid", "drivers/internal/imagestream", "drivers/internal/hoststats", "drivers/internal/settings",
+	"drivers/internal/sshauth", "drivers/line", "drivers/nocloud", "drivers/sim/simapi", "drivers/sim/simctl"}
 
 // vendors says in which folders a module may be imported. Absent: anywhere.
 var vendors = map[string][]string{
-	"github.com/gofiber/":                {"api"},
-	"github.com/valyala/":                {"api"},
-	"github.com/danielgtaylor/huma/":     {"api"},
+	"github.com/gofiber/":                {"api", "internal/rest"},
+	"github.com/valyala/":                {"api", "internal/rest"},
+	"github.com/danielgtaylor/huma/":     {"api", "internal/rest"},
 	"github.com/golang-jwt/":             {"api"},
 	"github.com/MicahParks/":             {"api"},
 	"github.com/coreos/":                 {"api", "cli"},
@@ -125,6 +139,11 @@ var passesDescriptors = []string{"DomainOpenGraphics", "DomainOpenGraphicsFd", "
 
 // vagueNames say nothing about what is inside.
 var vagueNames = []string{"util", "utils", "common", "helper", "helpers", "misc", "shared"}
+
+// isRESTCode reports whether the folder has a part of the API server, which only package api may assemble.
+func isRESTCode(dir string) bool {
+	return within(dir, "api/internal") || within(dir, "internal/rest") || within(dir, "internal/services") && strings.HasSuffix(dir, "/routes")
+}
 
 // isTestCode: files of tests, and packages that exist for tests only.
 func isTestCode(path string) bool {

@@ -1,4 +1,4 @@
-package api
+package kinds
 
 import (
 	"context"
@@ -9,11 +9,12 @@ import (
 
 	v1 "github.com/lotuscloud/hcp/api/v1"
 	"github.com/lotuscloud/hcp/internal/engine/resource"
+	"github.com/lotuscloud/hcp/internal/rest"
 	"github.com/lotuscloud/hcp/persistence"
 )
 
-func fieldParam() Param {
-	return Param{Name: "field", Type: "string", Multi: true, Doc: "A text, number or boolean field as name=value. All must match"}
+func fieldParam() rest.Param {
+	return rest.Param{Name: "field", Type: "string", Multi: true, Doc: "A text, number or boolean field as name=value. All must match"}
 }
 
 // fieldTest is one value of the parameter field.
@@ -22,21 +23,21 @@ type fieldTest struct {
 	want  string
 }
 
-func (k collection) fieldTests(c *call) (tests []fieldTest, _ error) {
+func (k Collection) fieldTests(c *rest.Call) (tests []fieldTest, _ error) {
 	isScalar := map[v1.FieldType]bool{v1.FieldString: true, v1.FieldInteger: true, v1.FieldBoolean: true}
 	fields := slices.DeleteFunc(slices.Clone(k.Fields), func(f v1.KindField) bool { return !isScalar[f.Type] })
 	var names []string
 	for _, f := range fields {
 		names = append(names, f.Name)
 	}
-	for _, given := range c.query["field"] {
+	for _, given := range c.Query["field"] {
 		name, want, hasValue := strings.Cut(given, "=")
 		i := slices.Index(names, name)
 		switch {
 		case !hasValue || i < 0:
-			return nil, badQuery("field", "malformed", "a field filter must be name=value, with one of the names "+strings.Join(names, ", "))
+			return nil, rest.BadQuery("field", "malformed", "a field filter must be name=value, with one of the names "+strings.Join(names, ", "))
 		case fields[i].Type == v1.FieldBoolean && want != "true" && want != "false":
-			return nil, badQuery("field", "malformed", name+" must be true or false")
+			return nil, rest.BadQuery("field", "malformed", name+" must be true or false")
 		}
 		tests = append(tests, fieldTest{fields[i], want})
 	}
@@ -57,7 +58,7 @@ func (t fieldTest) matches(view map[string]json.RawMessage) bool {
 }
 
 // listMatching fills a page with the resources that pass the tests, which the store cannot apply to a row's body.
-func (s *Server) listMatching(ctx context.Context, f persistence.ResourceFilter, tests []fieldTest) ([]resource.Resource, error) {
+func listMatching(s *rest.Server, ctx context.Context, f persistence.ResourceFilter, tests []fieldTest) ([]resource.Resource, error) {
 	if len(tests) == 0 {
 		return persistence.ResourcesOf(s.Store).ListResources(ctx, f)
 	}
@@ -76,6 +77,6 @@ func (s *Server) listMatching(ctx context.Context, f persistence.ResourceFilter,
 			return page[:min(len(page), limit)], err
 		}
 		last := rows[len(rows)-1]
-		f.Page.After = new(positionOf(f.Order, last.CreatedAt, last.ID, last.Name))
+		f.Page.After = new(rest.PositionOf(f.Order, last.CreatedAt, last.ID, last.Name))
 	}
 }

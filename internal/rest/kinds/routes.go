@@ -1,4 +1,4 @@
-package api
+package kinds
 
 import (
 	"net/http"
@@ -9,66 +9,87 @@ import (
 	"github.com/lotuscloud/hcp/domain/hcp"
 	"github.com/lotuscloud/hcp/internal/engine/kind"
 	"github.com/lotuscloud/hcp/internal/engine/resource"
+	"github.com/lotuscloud/hcp/internal/rest"
 	"github.com/lotuscloud/hcp/persistence"
 )
 
 // kindRoutes returns the route that lists the kinds, and the routes of each kind.
-func kindRoutes(kinds kind.Registry) []Route {
-	routes := []Route{{ID: "kinds.list", Method: "GET", Path: "/v1/kinds", Action: auth.WhoAmI, CLI: "kinds",
-		Summary: "List the kinds of resources that share the generic routes", Answer: v1.Page[v1.Kind]{}, handle: (*Server).listKinds}}
+func kindRoutes(kinds kind.Registry) []rest.Route {
+	routes := []rest.Route{{
+		ID:      "kinds.list",
+		Method:  "GET",
+		Path:    "/v1/kinds",
+		Action:  auth.WhoAmI,
+		CLI:     "kinds",
+		Summary: "List the kinds of resources that share the generic routes",
+		Answer:  v1.Page[v1.Kind]{},
+		Handle:  listKinds,
+	}}
 	for _, k := range kinds {
-		routes = append(routes, collection{k}.routes()...)
+		routes = append(routes, Collection{Kind: k}.routes()...)
 	}
 	return routes
 }
 
-func (s *Server) listKinds(*call) (answer, error) {
-	return ok(v1.Page[v1.Kind]{Items: s.Kinds.Descriptors()})
+func listKinds(s *rest.Server, _ *rest.Call) (rest.Answer, error) {
+	return rest.OK(v1.Page[v1.Kind]{Items: s.Kinds.Descriptors()})
 }
 
-// collection has the routes and handlers of one kind.
-type collection struct{ kind.Kind }
+// Collection has the routes and handlers of one kind.
+type Collection struct{ kind.Kind }
 
 // param is the name of the path parameter that identifies a resource.
-func (k collection) param() string { return strings.ReplaceAll(k.Name, "-", "_") }
+func (k Collection) param() string { return strings.ReplaceAll(k.Name, "-", "_") }
 
-func (k collection) routes() []Route {
-	bodies := k.bodies()
-	many := tenantPath + "/" + k.Plural
+func (k Collection) routes() []rest.Route {
+	bodies := k.Bodies()
+	many := rest.TenantPath + "/" + k.Plural
 	one := many + "/{" + k.param() + "}"
-	route := func(verb, method, path, summary string, answer any, handle func(*Server, *call) (answer, error)) Route {
-		return Route{ID: strings.ReplaceAll(k.Plural+"."+verb, "-", "_"), Method: method, Path: path, Action: auth.Action(k.Action("read")),
-			Scope: hcp.ScopeTenant, CLI: k.Name + " " + verb, Summary: summary, Answer: answer, handle: handle, noun: k.Noun}
+	route := func(verb, method, path, summary string, answer any, handle rest.Handler) rest.Route {
+		return rest.Route{
+			ID:      strings.ReplaceAll(k.Plural+"."+verb, "-", "_"),
+			Method:  method,
+			Path:    path,
+			Action:  auth.Action(k.Action("read")),
+			Scope:   hcp.ScopeTenant,
+			CLI:     k.Name + " " + verb,
+			Summary: summary,
+			Answer:  answer,
+			Handle:  handle,
+			Noun:    k.Noun,
+		}
 	}
 
 	list := route("list", "GET", many, "List "+k.PluralNoun()+", newest first", bodies.page, k.list)
 	list.Conditional = true
-	list.Query = pageParams(append(searchParams(persistence.NewestFirst, persistence.OldestFirst, persistence.ByName, persistence.ByNameDown),
-		Param{Name: "name", Type: "string", Doc: "Exact name"}, Param{Name: "state", Type: "string", Enum: words(hcp.ResourceStates())}, labelParam())...)
+	list.Query = rest.PageParams(append(rest.SearchParams(persistence.NewestFirst, persistence.OldestFirst, persistence.ByName,
+		persistence.ByNameDown),
+		rest.Param{Name: "name", Type: "string", Doc: "Exact name"},
+		rest.Param{Name: "state", Type: "string", Enum: rest.Words(hcp.ResourceStates())}, rest.LabelParam())...)
 	list.Query = append(list.Query, fieldParam())
 	get := route("get", "GET", one, "Show "+k.Indefinite(), bodies.view, k.get)
 	get.Conditional = true
 	explain := route("explain", "GET", one+"/explain", "Explain the current state of "+k.Indefinite(), hcp.Explanation{}, k.explain)
 	history := route("history", "GET", one+"/history", "List the events of "+k.Indefinite()+", newest first", v1.Page[v1.Event]{}, k.history)
-	history.Query = pageParams()
+	history.Query = rest.PageParams()
 
-	routes := []Route{list, get, explain, history}
+	routes := []rest.Route{list, get, explain, history}
 	for _, verb := range k.Verbs {
 		r := route(verb.Name, "POST", one+"/"+verb.Name, verb.Summary, bodies.view, k.run(verb.Name))
-		r.Action, r.Audit = auth.Action(k.Action(verb.Name)), AuditOwn
+		r.Action, r.Audit = auth.Action(k.Action(verb.Name)), rest.AuditOwn
 		switch verb.Name {
 		case resource.Create:
-			r.Path, r.Body, r.Status, r.KeyRequired, r.handle = many, bodies.create, http.StatusCreated, verb.Async, k.create
+			r.Path, r.Body, r.Status, r.KeyRequired, r.Handle = many, bodies.create, http.StatusCreated, verb.Async, k.Create
 		case resource.Update:
-			r.Method, r.Path, r.Body, r.Conditional, r.handle = "PATCH", one, bodies.update, true, k.update
+			r.Method, r.Path, r.Body, r.Conditional, r.Handle = "PATCH", one, bodies.update, true, k.update
 		case resource.Delete:
 			r.Method, r.Path, r.Answer = "DELETE", one, nil
 		}
 		if k.HasJobs() {
-			r.Audit = AuditActor
+			r.Audit = rest.AuditActor
 		}
 		if verb.Async {
-			r.Async, r.Status, r.Answer = true, http.StatusAccepted, bodies.accepted
+			r.Async, r.Status, r.Answer = true, http.StatusAccepted, bodies.Accepted
 		}
 		routes = append(routes, r)
 	}

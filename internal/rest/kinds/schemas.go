@@ -1,4 +1,4 @@
-package api
+package kinds
 
 import (
 	"fmt"
@@ -13,7 +13,7 @@ import (
 
 // kindBodies has samples of a kind's request and response bodies. Their types are built at run time, so that the
 // route table, request validation and the OpenAPI document treat them like those in api/v1.
-type kindBodies struct{ create, update, view, page, accepted any }
+type kindBodies struct{ create, update, view, page, Accepted any }
 
 // createFields are the fields that the creates of all kinds share.
 type createFields struct {
@@ -29,7 +29,8 @@ type updateFields struct {
 	Labels      *map[string]string `json:"labels,omitempty" reset:"{}"`
 }
 
-func (k collection) bodies() kindBodies {
+// Bodies returns samples of the kind's request and response bodies.
+func (k Collection) Bodies() kindBodies {
 	create, update, view := fieldsOf[createFields](), fieldsOf[updateFields](), fieldsOf[hcp.ResourceView]()
 	for i, f := range slices.Concat(slices.Collect(k.SpecType.Fields()), slices.Collect(k.StatusType.Fields()))[:len(k.Fields)] {
 		field, name := k.Fields[i], fmt.Sprint("Field", i)
@@ -61,14 +62,14 @@ func (k collection) bodies() kindBodies {
 		return reflect.Zero(wire.NamedStruct(name+k.Type, fields)).Interface()
 	}
 	return kindBodies{create: sample("Create", create), update: sample("Update", update), view: sample("", view),
-		page: sample("Page", page), accepted: sample("Accepted", accepted)}
+		page: sample("Page", page), Accepted: sample("Accepted", accepted)}
 }
 
 // acceptedBodies returns a sample of the 202 response of each kind with jobs.
 func acceptedBodies(kinds kind.Registry) (samples []any) {
 	for _, k := range kinds {
 		if k.HasJobs() {
-			samples = append(samples, collection{k}.bodies().accepted)
+			samples = append(samples, Collection{Kind: k}.Bodies().Accepted)
 		}
 	}
 	return samples

@@ -1,27 +1,28 @@
-package api
+package kinds
 
 import (
 	"encoding/json"
-	"maps"
 	"net/http"
 
 	v1 "github.com/lotuscloud/hcp/api/v1"
 	"github.com/lotuscloud/hcp/domain/hcp"
 	"github.com/lotuscloud/hcp/internal/engine/resource"
+	"github.com/lotuscloud/hcp/internal/rest"
 )
 
-func (k collection) create(s *Server, c *call) (answer, error) {
-	body, err := c.givenFields(nil)
+// Create is the handler that creates a resource of the kind.
+func (k Collection) Create(s *rest.Server, c *rest.Call) (rest.Answer, error) {
+	body, err := c.GivenFields(nil)
 	if err != nil {
-		return answer{}, err
+		return rest.Answer{}, err
 	}
 	return k.submit(s, c, resource.Request{Verb: resource.Create, Body: body})
 }
 
-func (k collection) update(s *Server, c *call) (answer, error) {
-	r, err := k.find(s, c)
+func (k Collection) update(s *rest.Server, c *rest.Call) (rest.Answer, error) {
+	r, err := k.Find(s, c)
 	if err != nil {
-		return answer{}, err
+		return rest.Answer{}, err
 	}
 	current := map[string]any{}
 	for _, f := range k.Fields {
@@ -30,65 +31,52 @@ func (k collection) update(s *Server, c *call) (answer, error) {
 		}
 	}
 	if err := json.Unmarshal(r.View(), &current); err != nil {
-		return answer{}, err
+		return rest.Answer{}, err
 	}
-	body, err := c.givenFields(current)
+	body, err := c.GivenFields(current)
 	if err != nil {
-		return answer{}, err
+		return rest.Answer{}, err
 	}
-	generation, err := c.ifMatch(r.Generation)
+	generation, err := c.IfMatch(r.Generation)
 	if err != nil {
-		return answer{}, err
+		return rest.Answer{}, err
 	}
 	a, err := k.submit(s, c, resource.Request{Verb: resource.Update, Target: r.ID, Body: body, IfGeneration: generation})
 	var updated hcp.ResourceView
-	if a.status == http.StatusOK && !a.replayed && json.Unmarshal(a.raw, &updated) == nil {
-		a.etag = resourceETag(updated.Generation, a.raw)
+	if a.Status == http.StatusOK && !a.Replayed && json.Unmarshal(a.Raw, &updated) == nil {
+		a.ETag = resourceETag(updated.Generation, a.Raw)
 	}
 	return a, err
 }
 
 // run returns the handler of a verb that has no body.
-func (k collection) run(verb string) func(*Server, *call) (answer, error) {
-	return func(s *Server, c *call) (answer, error) {
-		r, err := k.find(s, c)
+func (k Collection) run(verb string) rest.Handler {
+	return func(s *rest.Server, c *rest.Call) (rest.Answer, error) {
+		r, err := k.Find(s, c)
 		if err != nil {
-			return answer{}, err
+			return rest.Answer{}, err
 		}
 		var generation int64
-		if c.http.Get("If-Match") != "" && c.http.Get("If-Match") != "*" {
-			if generation, err = c.ifMatch(r.Generation); err != nil {
-				return answer{}, err
+		if c.HTTP.Get("If-Match") != "" && c.HTTP.Get("If-Match") != "*" {
+			if generation, err = c.IfMatch(r.Generation); err != nil {
+				return rest.Answer{}, err
 			}
 		}
 		return k.submit(s, c, resource.Request{Verb: verb, Target: r.ID, IfGeneration: generation})
 	}
 }
 
-// givenFields returns the fields that the request sets, as resource.Request.Body has them. Null resets a field
-// in a merge patch, which is applied to current. In plain JSON it means that the field is not given.
-func (c *call) givenFields(current map[string]any) (json.RawMessage, error) {
-	var fields map[string]json.RawMessage
-	if err := c.decodeUpdate(&fields, current); err != nil {
-		return nil, err
-	}
-	if !c.isMergePatch {
-		maps.DeleteFunc(fields, func(_ string, value json.RawMessage) bool { return string(value) == "null" })
-	}
-	return json.Marshal(fields)
-}
-
 // submit passes the verb, target, body and precondition of r to admission. An accepted request has its audit row in
 // its own commit.
-func (k collection) submit(s *Server, c *call, r resource.Request) (answer, error) {
-	attempt := c.attempt()
+func (k Collection) submit(s *rest.Server, c *rest.Call, r resource.Request) (rest.Answer, error) {
+	attempt := c.Attempt()
 	attempt.Kind, attempt.Verb, attempt.Target, attempt.Body, attempt.IfGeneration = k.Name, r.Verb, r.Target, r.Body, r.IfGeneration
-	attempt.Force = c.word("force") == "true" // Only the routes that declare it have it.
-	a, err := s.Admission.Admit(c.ctx, attempt)
-	if a = c.noteOutcome(attempt, a); err != nil {
-		return answer{}, err
+	attempt.Force = c.Word("force") == "true" // Only the routes that declare it have it.
+	a, err := s.Admission.Admit(c.Ctx, attempt)
+	if a = c.NoteOutcome(attempt, a); err != nil {
+		return rest.Answer{}, err
 	}
-	out := c.accepted(a)
-	c.audited = !a.Replayed
+	out := c.Accepted(a)
+	c.Audited = !a.Replayed
 	return out, nil
 }

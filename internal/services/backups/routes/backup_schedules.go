@@ -1,4 +1,4 @@
-package api
+package routes
 
 import (
 	"net/http"
@@ -7,47 +7,51 @@ import (
 	v1 "github.com/lotuscloud/hcp/api/v1"
 	"github.com/lotuscloud/hcp/domain/hcp"
 	"github.com/lotuscloud/hcp/internal/engine/kind"
+	"github.com/lotuscloud/hcp/internal/rest"
+	"github.com/lotuscloud/hcp/internal/rest/kinds"
 	"github.com/lotuscloud/hcp/internal/services/backups"
 	"github.com/lotuscloud/hcp/internal/services/backups/backuptarget"
 )
 
 // backupScheduleRoutes returns the route that runs a schedule, and the one that lists its possible targets.
-func backupScheduleRoutes(registry kind.Registry) []Route {
+func backupScheduleRoutes(registry kind.Registry) []rest.Route {
 	k, isRegistered := registry.Named(backups.KindSchedule)
 	if !isRegistered {
 		return nil
 	}
-	return []Route{{
-		ID: "backup_schedules.run", Method: "POST", Path: tenantPath + "/backup-schedules/{backup_schedule}/run",
-		Action: auth.BackupScheduleRun, Scope: hcp.ScopeTenant, Audit: AuditOwn, Status: http.StatusOK,
+	return []rest.Route{{
+		ID: "backup_schedules.run", Method: "POST", Path: rest.TenantPath + "/backup-schedules/{backup_schedule}/run",
+		Action: auth.BackupScheduleRun, Scope: hcp.ScopeTenant, Audit: rest.AuditOwn, Status: http.StatusOK,
 		CLI: "backup-schedule run", Summary: "Start a schedule's backups now",
-		Answer: v1.ScheduleRun{}, noun: k.Noun, handle: collection{k}.runSchedule,
+		Answer: v1.ScheduleRun{}, Noun: k.Noun, Handle: runSchedule(kinds.Collection{Kind: k}),
 	}, {
-		ID: "backups.targets", Method: "GET", Path: tenantPath + "/backup-targets",
+		ID: "backups.targets", Method: "GET", Path: rest.TenantPath + "/backup-targets",
 		Action: backups.KindBackup + ".read", Scope: hcp.ScopeTenant,
 		CLI: "backup targets", Summary: "List the backup targets, the default first",
-		Answer: v1.Page[v1.BackupTarget]{}, handle: (*Server).listBackupTargets,
+		Answer: v1.Page[v1.BackupTarget]{}, Handle: listBackupTargets,
 	}}
 }
 
-func (k collection) runSchedule(s *Server, c *call) (answer, error) {
-	schedule, err := k.find(s, c)
-	if err != nil {
-		return answer{}, err
+func runSchedule(k kinds.Collection) rest.Handler {
+	return func(s *rest.Server, c *rest.Call) (rest.Answer, error) {
+		schedule, err := k.Find(s, c)
+		if err != nil {
+			return rest.Answer{}, err
+		}
+		key := string(c.RequestID)
+		if c.Key != nil {
+			key = c.Identity.Subject + " " + c.Key.Key
+		}
+		result, err := backupService(s, c).RunNow(c.Ctx, schedule.ID, key, c.IsDryRun)
+		if err != nil {
+			return rest.Answer{}, err
+		}
+		return s.Commit(c, rest.Change{Subject: schedule.LRN(), Status: http.StatusOK, Body: result})
 	}
-	key := string(c.requestID)
-	if c.key != nil {
-		key = c.identity.Subject + " " + c.key.Key
-	}
-	result, err := s.backups(c).RunNow(c.ctx, schedule.ID, key, c.isDryRun)
-	if err != nil {
-		return answer{}, err
-	}
-	return s.commit(c, change{subject: schedule.LRN(), status: http.StatusOK, body: result})
 }
 
-func (s *Server) listBackupTargets(c *call) (answer, error) {
-	targets, err := backuptarget.List(c.ctx, s.Store)
+func listBackupTargets(s *rest.Server, c *rest.Call) (rest.Answer, error) {
+	targets, err := backuptarget.List(c.Ctx, s.Store)
 	var views []v1.BackupTarget
 	for i, t := range targets {
 		views = append(views, v1.BackupTarget{Name: t.Name, Default: i == 0 && !t.IsClosed(), Closed: t.IsClosed(), MaxLockDays: t.MaxLockDays()})

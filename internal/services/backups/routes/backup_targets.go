@@ -1,4 +1,4 @@
-package api
+package routes
 
 import (
 	"cmp"
@@ -14,52 +14,54 @@ import (
 	"github.com/lotuscloud/hcp/internal/engine/catalog"
 	"github.com/lotuscloud/hcp/internal/engine/resource"
 	"github.com/lotuscloud/hcp/internal/providers/backend"
+	"github.com/lotuscloud/hcp/internal/rest"
 	"github.com/lotuscloud/hcp/internal/services/backups"
 	"github.com/lotuscloud/hcp/internal/services/backups/backuptarget"
 	"github.com/lotuscloud/hcp/persistence"
 )
 
 // backupTargetRoutes returns the operators' routes about backups.
-func backupTargetRoutes() []Route {
+func backupTargetRoutes() []rest.Route {
 	const target = "/providers/{provider}"
-	batch := func(verb, summary string, do importFunc) Route {
-		r := opsRoute("ops.backups."+verb, "POST", target+"/"+verb+"-backups", auth.OpsBackupImport, "backup-target "+verb, summary,
+	batch := func(verb, summary string, do importFunc) rest.Route {
+		r := rest.OpsRoute("ops.backups."+verb, "POST", target+"/"+verb+"-backups", auth.OpsBackupImport, "backup-target "+verb, summary,
 			v1.ImportBackups{}, v1.BackupImport{}, do.handle)
 		r.Status = http.StatusOK
 		return r
 	}
-	check := opsRoute("ops.backups.check", "POST", target+"/repositories/{repository}/check", auth.ProviderCheck, "backup-target check",
-		"Read all data of a backup repository", nil, v1.RepositoryCheck{}, (*Server).checkRepository)
-	check.Async, check.Audit, check.Status = true, AuditActor, 0
-	unprotected := opsRoute("ops.backups.unprotected", "GET", "/unprotected-vms", auth.OpsVMRead, "backup-target unprotected-vms",
-		"List the VMs without a recent good backup", nil, v1.Page[v1.UnprotectedVM]{}, (*Server).listUnprotected)
-	unprotected.Query = []Param{{Name: "max_age", Type: "string", Doc: "How old a backup may be, such as 48h, whatever the VM's schedule"}}
-	return []Route{
-		opsRoute("ops.backups.repositories", "GET", target+"/repositories", auth.ProviderRead, "backup-target repositories",
-			"List the repositories on a backup target", nil, v1.Page[v1.BackupRepository]{}, (*Server).listRepositories),
+	check := rest.OpsRoute("ops.backups.check", "POST", target+"/repositories/{repository}/check", auth.ProviderCheck, "backup-target check",
+		"Read all data of a backup repository", nil, v1.RepositoryCheck{}, checkRepository)
+	check.Async, check.Audit, check.Status = true, rest.AuditActor, 0
+	unprotected := rest.OpsRoute("ops.backups.unprotected", "GET", "/unprotected-vms", auth.OpsVMRead, "backup-target unprotected-vms",
+		"List the VMs without a recent good backup", nil, v1.Page[v1.UnprotectedVM]{}, listUnprotected)
+	unprotected.Query = []rest.Param{{Name: "max_age", Type: "string",
+		Doc: "How old a backup may be, such as 48h, whatever the VM's schedule"}}
+	return []rest.Route{
+		rest.OpsRoute("ops.backups.repositories", "GET", target+"/repositories", auth.ProviderRead, "backup-target repositories",
+			"List the repositories on a backup target", nil, v1.Page[v1.BackupRepository]{}, listRepositories),
 		check,
 		batch("import", "Add a repository's backups to a project, read-only", backups.Service.Import),
 		batch("adopt", "Make a project's imported backups writable", backups.Service.Adopt),
 		batch("release", "Remove a project's read-only backups from the database", backups.Service.Release),
 		unprotected,
-		opsRoute("ops.backups.failing_schedules", "GET", "/failing-backup-schedules", auth.OpsVMRead, "backup-target failing-schedules",
-			"List the backup schedules whose last run had an error", nil, v1.Page[v1.FailingSchedule]{}, (*Server).listFailingSchedules),
+		rest.OpsRoute("ops.backups.failing_schedules", "GET", "/failing-backup-schedules", auth.OpsVMRead, "backup-target failing-schedules",
+			"List the backup schedules whose last run had an error", nil, v1.Page[v1.FailingSchedule]{}, listFailingSchedules),
 	}
 }
 
-func (s *Server) backups(c *call) backups.Service {
-	vault := &backuptarget.Vault{Providers: s.Setup.Registry}
+func backupService(s *rest.Server, c *rest.Call) backups.Service {
+	vault := &backuptarget.Vault{Providers: s.Backends}
 	service := backups.Service{Store: s.Store, Submitter: s.Admission, Vault: vault, Clock: s.Clock, NewID: s.IDs.New}
-	if c.route != nil && c.route.Mutates() {
-		service.Call = c.hcpCall()
+	if c.Route != nil && c.Route.Mutates() {
+		service.Call = c.HCPCall()
 	}
 	return service
 }
 
 // theBackupTarget takes no setup lock, because its callers change no provider.
-func (c *call) theBackupTarget() (backuptarget.Target, error) {
-	table := catalog.NewTable[backend.Provider](c.s.Store, c.s.Clock, persistence.RecordProvider, "provider")
-	r, err := theFresh(c, table, string(persistence.RecordProvider), "provider")
+func theBackupTarget(c *rest.Call) (backuptarget.Target, error) {
+	table := catalog.NewTable[backend.Provider](c.Server.Store, c.Server.Clock, persistence.RecordProvider, "provider")
+	r, err := rest.FindFresh(c, table, string(persistence.RecordProvider), "provider")
 	if err == nil && r.Value.Service != backend.Backup {
 		err = hcp.Errorf(hcp.CodeConflict, "not_a_backup_target", "the provider %s is not a backup target", r.Name).
 			WithHint("hcpctl provider list shows the service of each provider")
@@ -74,93 +76,93 @@ func repositoryName(name string) (hcp.ProjectID, error) {
 	return hcp.ProjectID(name), nil
 }
 
-func listed[T any](items []T, err error) (answer, error) {
-	return okOrError(v1.Page[T]{Items: emptyIfNil(items)}, err)
+func listed[T any](items []T, err error) (rest.Answer, error) {
+	return rest.OKOr(v1.Page[T]{Items: rest.EmptyIfNil(items)}, err)
 }
 
-func (s *Server) listRepositories(c *call) (answer, error) {
-	t, err := c.theBackupTarget()
+func listRepositories(s *rest.Server, c *rest.Call) (rest.Answer, error) {
+	t, err := theBackupTarget(c)
 	if err != nil {
-		return answer{}, err
+		return rest.Answer{}, err
 	}
-	c.suspendRead() // The target is asked.
-	return listed(s.backups(c).Repositories(c.ctx, t.ID))
+	c.SuspendRead() // The target is asked.
+	return listed(backupService(s, c).Repositories(c.Ctx, t.ID))
 }
 
-func (s *Server) checkRepository(c *call) (answer, error) {
-	t, err := c.theBackupTarget()
-	name, nameErr := repositoryName(c.params["repository"])
+func checkRepository(s *rest.Server, c *rest.Call) (rest.Answer, error) {
+	t, err := theBackupTarget(c)
+	name, nameErr := repositoryName(c.Params["repository"])
 	if err := cmp.Or(err, nameErr); err != nil {
-		return answer{}, err
+		return rest.Answer{}, err
 	}
-	all, err := s.backups(c).Repositories(c.ctx, t.ID)
+	all, err := backupService(s, c).Repositories(c.Ctx, t.ID)
 	if err != nil {
-		return answer{}, err
+		return rest.Answer{}, err
 	} else if !slices.ContainsFunc(all, func(r v1.BackupRepository) bool { return r.Name == string(name) }) {
-		return answer{}, hcp.NotFound("repository").WithHint("hcpctl backup-target repositories lists them")
+		return rest.Answer{}, hcp.NotFound("repository").WithHint("hcpctl backup-target repositories lists them")
 	}
-	attempt := c.attempt()
+	attempt := c.Attempt()
 	attempt.Kind, attempt.Verb = backups.KindCheck, resource.Create
 	attempt.Body, err = json.Marshal(map[string]string{"name": t.ID + "-" + string(name), "target": t.ID, "repository": string(name)})
 	if err != nil {
-		return answer{}, err
+		return rest.Answer{}, err
 	}
-	a, err := s.Admission.Admit(c.ctx, attempt)
-	if a = c.noteOutcome(attempt, a); err != nil {
-		return answer{}, err
+	a, err := s.Admission.Admit(c.Ctx, attempt)
+	if a = c.NoteOutcome(attempt, a); err != nil {
+		return rest.Answer{}, err
 	}
-	return c.accepted(a), nil
+	return c.Accepted(a), nil
 }
 
 type importFunc func(backups.Service, context.Context, backups.Import) (v1.BackupImport, error)
 
-func (do importFunc) handle(s *Server, c *call) (answer, error) {
+func (do importFunc) handle(s *rest.Server, c *rest.Call) (rest.Answer, error) {
 	var in v1.ImportBackups
-	if err := c.decode(&in); err != nil {
-		return answer{}, err
+	if err := c.Decode(&in); err != nil {
+		return rest.Answer{}, err
 	}
-	t, err := c.theBackupTarget()
+	t, err := theBackupTarget(c)
 	name, nameErr := repositoryName(in.Repository)
 	ref, refErr := catalog.Ref("", in.Project, "project")
 	if err := cmp.Or(err, nameErr, refErr); err != nil {
-		return answer{}, err
+		return rest.Answer{}, err
 	}
-	project, err := s.catalog.Projects.Fresh(c.ctx, ref)
+	project, err := s.Catalog.Projects.Fresh(c.Ctx, ref)
 	if err != nil {
-		return answer{}, catalog.InField(err, "/project")
+		return rest.Answer{}, catalog.InField(err, "/project")
 	}
-	result, err := do(s.backups(c), c.ctx, backups.Import{
+	result, err := do(backupService(s, c), c.Ctx, backups.Import{
 		Target: t, Repository: name, Project: project.Value, Password: in.Password, After: in.After,
-		Actor: c.identity.Subject, DryRun: c.isDryRun,
+		Actor: c.Identity.Subject, DryRun: c.IsDryRun,
 	})
 	if err != nil {
-		return answer{}, err
+		return rest.Answer{}, err
 	}
-	return s.commit(c, change{subject: t.LRN(), status: http.StatusOK, body: result})
+	return s.Commit(c, rest.Change{Subject: t.LRN(), Status: http.StatusOK, Body: result})
 }
 
-func (s *Server) listUnprotected(c *call) (answer, error) {
-	maxAge, err := c.duration("max_age", 0, time.Minute, 87600*time.Hour)
+func listUnprotected(s *rest.Server, c *rest.Call) (rest.Answer, error) {
+	maxAge, err := c.Duration("max_age", 0, time.Minute, 87600*time.Hour)
 	if err != nil {
-		return answer{}, err
+		return rest.Answer{}, err
 	}
-	vms, err := s.backups(c).Unprotected(c.ctx, maxAge)
+	vms, err := backupService(s, c).Unprotected(c.Ctx, maxAge)
 	for i := range vms {
-		vms[i].ProjectName = s.nameOfProject(c.ctx, vms[i].Project)
+		vms[i].ProjectName = nameOfProject(s, c.Ctx, vms[i].Project)
 	}
 	return listed(vms, err)
 }
 
-func (s *Server) listFailingSchedules(c *call) (answer, error) {
-	schedules, err := s.backups(c).FailingSchedules(c.ctx)
+func listFailingSchedules(s *rest.Server, c *rest.Call) (rest.Answer, error) {
+	schedules, err := backupService(s, c).FailingSchedules(c.Ctx)
 	for i := range schedules {
-		schedules[i].ProjectName = s.nameOfProject(c.ctx, schedules[i].Project)
+		schedules[i].ProjectName = nameOfProject(s, c.Ctx, schedules[i].Project)
 	}
 	return listed(schedules, err)
 }
 
 // nameOfProject returns the ID if the project cannot be read.
-func (s *Server) nameOfProject(ctx context.Context, id hcp.ProjectID) string {
-	project, _ := s.catalog.Projects.Find(ctx, string(id))
+func nameOfProject(s *rest.Server, ctx context.Context, id hcp.ProjectID) string {
+	project, _ := s.Catalog.Projects.Find(ctx, string(id))
 	return cmp.Or(project.Value.Name, string(id))
 }

@@ -1,29 +1,30 @@
-package api
+package routes
 
 import (
 	"github.com/lotuscloud/hcp/api/auth"
 	v1 "github.com/lotuscloud/hcp/api/v1"
+	"github.com/lotuscloud/hcp/internal/rest"
 )
 
-func (s *Server) restoreInPlace(c *call) (answer, error) {
-	if err := c.alsoNeeds("a restore in place", auth.BackupRestore); err != nil {
-		return answer{}, err
+func restoreInPlace(s *rest.Server, c *rest.Call) (rest.Answer, error) {
+	if err := c.AlsoNeeds("a restore in place", auth.BackupRestore); err != nil {
+		return rest.Answer{}, err
 	}
 	var in v1.RestoreInPlace
-	if err := c.decode(&in); err != nil {
-		return answer{}, err
+	if err := c.Decode(&in); err != nil {
+		return rest.Answer{}, err
 	}
-	k, err := c.theVM()
+	k, err := c.TheVM()
 	if err != nil {
-		return answer{}, err
+		return rest.Answer{}, err
 	}
-	attempt := c.attempt()
-	a, err := s.Admission.RestoreInPlace(c.ctx, attempt, k.VM, in)
-	if a = c.noteOutcome(attempt, a); err != nil {
-		return answer{}, err
+	attempt := c.Attempt()
+	a, err := s.Admission.RestoreInPlace(c.Ctx, attempt, k.VM, in)
+	if a = c.NoteOutcome(attempt, a); err != nil {
+		return rest.Answer{}, err
 	}
-	if c.isDryRun {
-		return answer{status: a.Status, raw: a.Body}, nil
+	if c.IsDryRun {
+		return rest.Answer{Status: a.Status, Raw: a.Body}, nil
 	}
-	return c.accepted(a), nil
+	return c.Accepted(a), nil
 }

@@ -1,4 +1,4 @@
-package api
+package routes
 
 import (
 	"context"
@@ -7,11 +7,12 @@ import (
 	v1 "github.com/lotuscloud/hcp/api/v1"
 	"github.com/lotuscloud/hcp/domain/hcp"
 	"github.com/lotuscloud/hcp/internal/engine/netsync"
+	"github.com/lotuscloud/hcp/internal/rest"
 	"github.com/lotuscloud/hcp/internal/services/buckets/objectstore"
 )
 
-func (s *Server) lostBucketTrouble(ctx context.Context) ([]v1.Attention, error) {
-	found, err := netsync.ListLost(ctx, s.Store, mostLooks)
+func lostBucketTrouble(s *rest.Server, ctx context.Context) ([]v1.Attention, error) {
+	found, err := netsync.ListLost(ctx, s.Store, rest.MostLooks)
 	if err != nil || len(found) == 0 {
 		return nil, err
 	}
@@ -19,13 +20,13 @@ func (s *Server) lostBucketTrouble(ctx context.Context) ([]v1.Attention, error) 
 	return []v1.Attention{{
 		Severity: v1.HealthWarning, Reason: "buckets_lost", Subject: first.ID, Since: &first.Since, Count: len(found),
 		Message: fmt.Sprintf("%s in the object storage, such as %s in project %s",
-			several(len(found), "bucket no longer exists", "buckets no longer exist"), first.Name, first.Project),
+			rest.Several(len(found), "bucket no longer exists", "buckets no longer exist"), first.Name, first.Project),
 		Hint: "restore the bucket in the object storage, or have its owner delete it with hcpctl bucket delete",
 	}}, nil
 }
 
-// explainLost adds a condition to the explanation of a resource if it is a lost bucket.
-func (s *Server) explainLost(ctx context.Context, x *hcp.Explanation, id string) error {
+// explainLost adds a condition to the explanation of a bucket that is lost.
+func explainLost(s *rest.Server, ctx context.Context, x *hcp.Explanation, id string) error {
 	lost, err := netsync.LostSince(ctx, s.Store)
 	if since, isLost := lost[id]; isLost {
 		cause := hcp.AsError(objectstore.Lost())

@@ -1,4 +1,4 @@
-package api
+package routes
 
 import (
 	"context"
@@ -10,30 +10,32 @@ import (
 	"github.com/lotuscloud/hcp/domain/hcp"
 	"github.com/lotuscloud/hcp/internal/engine/netsync"
 	"github.com/lotuscloud/hcp/internal/providers/backend"
+	"github.com/lotuscloud/hcp/internal/rest"
+	"github.com/lotuscloud/hcp/internal/rest/kinds"
 	bucketkinds "github.com/lotuscloud/hcp/internal/services/buckets"
 	"github.com/lotuscloud/hcp/internal/services/buckets/objectstore"
 )
 
-func (k collection) bucketOrphanRoutes() []Route {
-	list := opsRoute("ops.buckets.orphans", "GET", "/buckets/orphans", auth.ProviderRead, "bucket orphans",
-		"List the buckets in the object storage that the database has no record of", nil, v1.Page[v1.OrphanBucket]{}, (*Server).listOrphanBuckets)
-	adopt := opsRoute("ops.buckets.adopt", "POST", "/buckets/adopt", auth.BucketAdopt, "bucket adopt",
-		"Adopt an orphaned bucket into a project", v1.AdoptBucket{}, k.bodies().accepted, (*Server).adoptBucket)
-	adopt.Async, adopt.Audit, adopt.Status = true, AuditActor, http.StatusAccepted
+func bucketOrphanRoutes(k kinds.Collection) []rest.Route {
+	list := rest.OpsRoute("ops.buckets.orphans", "GET", "/buckets/orphans", auth.ProviderRead, "bucket orphans",
+		"List the buckets in the object storage that the database has no record of", nil, v1.Page[v1.OrphanBucket]{}, listOrphanBuckets)
+	adopt := rest.OpsRoute("ops.buckets.adopt", "POST", "/buckets/adopt", auth.BucketAdopt, "bucket adopt",
+		"Adopt an orphaned bucket into a project", v1.AdoptBucket{}, k.Bodies().Accepted, adoptBucket)
+	adopt.Async, adopt.Audit, adopt.Status = true, rest.AuditActor, http.StatusAccepted
 	adopt.KeyRequired = true
-	return []Route{list, adopt}
+	return []rest.Route{list, adopt}
 }
 
-func (s *Server) orphanBuckets() bucketkinds.Orphans {
-	return bucketkinds.Orphans{Store: s.Store, Providers: s.Setup.Registry}
+func orphanBuckets(s *rest.Server) bucketkinds.Orphans {
+	return bucketkinds.Orphans{Store: s.Store, Providers: s.Backends}
 }
 
-func (s *Server) listOrphanBuckets(c *call) (answer, error) {
-	found, err := s.orphanBuckets().List(c.ctx)
+func listOrphanBuckets(s *rest.Server, c *rest.Call) (rest.Answer, error) {
+	found, err := orphanBuckets(s).List(c.Ctx)
 	if err != nil {
-		return answer{}, err
+		return rest.Answer{}, err
 	}
-	return all(found, func(f objectstore.Found) v1.OrphanBucket {
+	return rest.All(found, func(f objectstore.Found) v1.OrphanBucket {
 		return v1.OrphanBucket{
 			BucketName: f.Name, Project: f.Project, OtherInstallation: f.IsForeign,
 			Public: f.IsPublic, Versioning: f.Versioning,
@@ -42,44 +44,44 @@ func (s *Server) listOrphanBuckets(c *call) (answer, error) {
 	})
 }
 
-func (s *Server) adoptBucket(c *call) (answer, error) {
+func adoptBucket(s *rest.Server, c *rest.Call) (rest.Answer, error) {
 	var in v1.AdoptBucket
-	if err := c.decode(&in); err != nil {
-		return answer{}, err
+	if err := c.Decode(&in); err != nil {
+		return rest.Answer{}, err
 	}
-	project, err := findIn(c, s.projects, in.Project, "project", "/project")
+	project, err := rest.FindIn(c, s.Catalog.Projects, in.Project, "project", "/project")
 	if err != nil {
-		return answer{}, err
+		return rest.Answer{}, err
 	}
-	attempt := c.attempt()
+	attempt := c.Attempt()
 	attempt.In = project
 	adoption := bucketkinds.Adoption{BucketName: in.BucketName, Name: in.Name, Labels: in.Labels, TakeOver: in.TakeOver}
-	if err := s.orphanBuckets().Adopt(c.ctx, adoption, &attempt.Request); err != nil {
-		return answer{}, err
+	if err := orphanBuckets(s).Adopt(c.Ctx, adoption, &attempt.Request); err != nil {
+		return rest.Answer{}, err
 	}
 	attempt.LRN = hcp.LRNOfResource(attempt.Kind, project.ID, attempt.ID)
-	a, err := s.Admission.Admit(c.ctx, attempt)
-	if a = c.noteOutcome(attempt, a); err != nil {
-		return answer{}, err
+	a, err := s.Admission.Admit(c.Ctx, attempt)
+	if a = c.NoteOutcome(attempt, a); err != nil {
+		return rest.Answer{}, err
 	}
-	return c.accepted(a), nil
+	return c.Accepted(a), nil
 }
 
-func (s *Server) orphanBucketTrouble(ctx context.Context) ([]v1.Attention, error) {
+func orphanBucketTrouble(s *rest.Server, ctx context.Context) ([]v1.Attention, error) {
 	provider, _, err := backend.Find(ctx, s.Store, backend.ObjectStorage)
 	if hcp.IsCode(err, hcp.CodeFeatureNotSupported) {
 		return nil, nil
 	} else if err != nil {
 		return nil, err
 	}
-	names, err := netsync.OrphanBuckets(ctx, s.Store, provider, mostLooks)
+	names, err := netsync.OrphanBuckets(ctx, s.Store, provider, rest.MostLooks)
 	if len(names) == 0 {
 		return nil, err
 	}
 	return []v1.Attention{{
 		Severity: v1.HealthWarning, Reason: "buckets_orphaned", Subject: provider.Name, Count: len(names),
 		Message: fmt.Sprintf("provider %s has %s that the database has no record of, such as %s",
-			provider.Name, several(len(names), "bucket", "buckets"), names[0]),
+			provider.Name, rest.Several(len(names), "bucket", "buckets"), names[0]),
 		Hint: "list them with hcpctl bucket orphans and adopt them; if another installation uses them, set the provider's option shared=true",
 	}}, nil
 }

@@ -1,12 +1,12 @@
-package api
+package routes
 
 import (
 	"context"
 	"time"
 
 	v1 "github.com/lotuscloud/hcp/api/v1"
-	"github.com/lotuscloud/hcp/domain/hcp"
 	"github.com/lotuscloud/hcp/internal/clock"
+	"github.com/lotuscloud/hcp/internal/rest"
 	"github.com/lotuscloud/hcp/internal/services/metering"
 )
 
@@ -14,9 +14,10 @@ import (
 const maxMeteringLag = 10 * time.Minute
 
 // meteringTrouble reports a meter that is behind, or ahead of the clock. In observe mode, the meter is paused.
-func (s *Server) meteringTrouble(ctx context.Context, freezes hcp.Freezes) ([]v1.Attention, error) {
-	if freezes.Observing() != nil {
-		return nil, nil
+func meteringTrouble(s *rest.Server, ctx context.Context) ([]v1.Attention, error) {
+	freezes, err := s.Catalog.StandingFreezes(ctx)
+	if err != nil || freezes.Observing() != nil {
+		return nil, err
 	}
 	metered, err := metering.Progress(ctx, s.Store, s.Clock.Now())
 	if err != nil {

@@ -1,4 +1,4 @@
-package api
+package routes
 
 import (
 	"maps"
@@ -7,71 +7,77 @@ import (
 
 	v1 "github.com/lotuscloud/hcp/api/v1"
 	"github.com/lotuscloud/hcp/domain/hcp"
+	"github.com/lotuscloud/hcp/internal/rest"
 	"github.com/lotuscloud/hcp/internal/text/canonical"
 	"github.com/lotuscloud/hcp/persistence"
 )
 
 // updateNetwork changes the allocation range and the provider networks. Addresses that are in use stay with their VMs,
 // and the store refuses to change a mapping that a VM uses.
-func (s *Server) updateNetwork(c *call) (answer, error) {
-	if err := s.lockSetup(c); err != nil {
-		return answer{}, err
+func (s *handlers) updateNetwork(c *rest.Call) (rest.Answer, error) {
+	if err := lockSetup(s.Server, c); err != nil {
+		return rest.Answer{}, err
 	}
-	r, err := s.theNetwork(c)
+	r, err := theNetwork(s.Server, c)
 	if err != nil {
-		return answer{}, err
+		return rest.Answer{}, err
 	}
-	in, err := c.decodeNetworkUpdate(r.Value)
+	in, err := decodeNetworkUpdate(c, r.Value)
 	if err != nil {
-		return answer{}, err
+		return rest.Answer{}, err
 	}
 	n, err := withAllocationRange(r.Value, in.AllocationRange)
 	if err != nil {
-		return answer{}, err
+		return rest.Answer{}, err
 	}
 	var unchecked []string
 	if in.Clusters != nil {
-		if n.On, unchecked, err = s.remap(c, n, *in.Clusters); err != nil {
-			return answer{}, err
+		if n.On, unchecked, err = remap(s.Server, c, n, *in.Clusters); err != nil {
+			return rest.Answer{}, err
 		}
 	}
 	if err := n.Check(); err != nil {
-		return answer{}, err
+		return rest.Answer{}, err
 	}
-	if err := s.Setup.CheckNetwork(c.ctx, n); err != nil {
-		return answer{}, err
+	if err := s.Setup.CheckNetwork(c.Ctx, n); err != nil {
+		return rest.Answer{}, err
 	}
-	rec, err := record(persistence.RecordNetwork, r.ID, r.Name, string(n.Zone), r.Version, n)
+	rec, err := rest.Record(persistence.RecordNetwork, r.ID, r.Name, string(n.Zone), r.Version, n)
 	if err != nil {
-		return answer{}, err
+		return rest.Answer{}, err
 	}
-	view := s.networkView(c, n)
+	view := networkView(s.Server, c, n)
 	view.Unchecked = unchecked
-	defer s.networks.Forget()
-	return s.commit(c, change{records: []persistence.RecordChange{rec}, event: hcp.EventResourceUpdated, subject: hcp.LRNOf("network", r.ID),
-		status: http.StatusOK, body: view})
+	defer s.Catalog.Networks.Forget()
+	return s.Commit(c, rest.Change{
+		Records: []persistence.RecordChange{rec},
+		Event:   hcp.EventResourceUpdated,
+		Subject: hcp.LRNOf("network", r.ID),
+		Status:  http.StatusOK,
+		Body:    view,
+	})
 }
 
 // decodeNetworkUpdate reads the request. A merge patch is applied to mappings that have the patch's own spelling of each cluster.
-func (c *call) decodeNetworkUpdate(n hcp.Network) (in v1.UpdateNetwork, _ error) {
-	defer func(target string) { c.target = target }(c.target) // Looking up a cluster changes it.
+func decodeNetworkUpdate(c *rest.Call, n hcp.Network) (in v1.UpdateNetwork, _ error) {
+	defer func(target string) { c.Target = target }(c.Target) // Looking up a cluster changes it.
 	current := map[string]string{}
 	for id, on := range n.On {
 		current[string(id)] = on
 	}
-	body, _ := c.body.(map[string]any)
+	body, _ := c.Body.(map[string]any)
 	named, _ := body["clusters"].(map[string]any)
 	for ref, on := range named {
 		if n.On[hcp.ClusterID(ref)] != "" { // The cluster may have been deleted.
 			continue
 		}
-		cl, err := c.clusterNamed(ref)
+		cl, err := c.ClusterNamed(ref)
 		if err != nil && (on != nil || !hcp.IsCode(err, hcp.CodeNotFound)) { // A merge patch may remove what is absent.
 			return in, err
 		}
 		delete(current, string(cl.ID))
 	}
-	err := c.decodeUpdate(&in, v1.UpdateNetwork{Clusters: &current})
+	err := c.DecodeUpdate(&in, v1.UpdateNetwork{Clusters: &current})
 	return in, err
 }
 
@@ -97,8 +103,9 @@ func withAllocationRange(n hcp.Network, addresses *hcp.AddressRange) (hcp.Networ
 
 // remap returns the mappings that a request names. It checks only the new and changed ones, so that a cluster which has
 // lost its provider network or was deleted does not block the update.
-func (s *Server) remap(c *call, n hcp.Network, named map[string]string) (on map[hcp.ClusterID]string, unchecked []string, err error) {
-	defer func(target string) { c.target = target }(c.target)
+func remap(s *rest.Server, c *rest.Call, n hcp.Network, named map[string]string) (on map[hcp.ClusterID]string,
+	unchecked []string, err error) {
+	defer func(target string) { c.Target = target }(c.Target)
 	old, kept := n.On, map[hcp.ClusterID]string{}
 	for id, there := range old {
 		if named[string(id)] == there {
@@ -107,7 +114,7 @@ func (s *Server) remap(c *call, n hcp.Network, named map[string]string) (on map[
 		}
 	}
 	var clusters map[hcp.ClusterID]hcp.Cluster
-	if n.On, clusters, err = c.providerNetworks(named); err != nil {
+	if n.On, clusters, err = providerNetworks(c, named); err != nil {
 		return nil, nil, err
 	}
 	for id, cl := range clusters {
@@ -122,9 +129,9 @@ func (s *Server) remap(c *call, n hcp.Network, named map[string]string) (on map[
 	if err := n.Check(); err != nil {
 		return nil, nil, err
 	}
-	if unchecked, err = s.checkWires(c, n, clusters); err != nil {
+	if unchecked, err = checkWires(s, c, n, clusters); err != nil {
 		return nil, nil, err
 	}
 	maps.Copy(kept, n.On)
-	return kept, unchecked, s.checkNoOverlap(c, n)
+	return kept, unchecked, checkNoOverlap(s, c, n)
 }

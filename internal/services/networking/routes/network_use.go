@@ -1,4 +1,4 @@
-package api
+package routes
 
 import (
 	"maps"
@@ -8,6 +8,7 @@ import (
 
 	v1 "github.com/lotuscloud/hcp/api/v1"
 	"github.com/lotuscloud/hcp/domain/hcp"
+	"github.com/lotuscloud/hcp/internal/rest"
 	"github.com/lotuscloud/hcp/internal/text/canonical"
 	"github.com/lotuscloud/hcp/persistence"
 )
@@ -15,13 +16,13 @@ import (
 // checkWires asks each cluster of a network whether it has what the network is to be
 // there. It looks now: the operator may have made it a moment ago. A cluster that cannot
 // tell is named.
-func (s *Server) checkWires(c *call, n hcp.Network, clusters map[hcp.ClusterID]hcp.Cluster) (unchecked []string, err error) {
+func checkWires(s *rest.Server, c *rest.Call, n hcp.Network, clusters map[hcp.ClusterID]hcp.Cluster) (unchecked []string, err error) {
 	for _, id := range slices.Sorted(maps.Keys(clusters)) {
 		name := clusters[id].Name
 		var info hcp.ClusterInfo
-		a, err := s.do(c, hcp.Command{Verb: hcp.VerbClusterLook, Cluster: id})
+		a, err := s.Do(c, hcp.Command{Verb: hcp.VerbClusterLook, Cluster: id})
 		if err == nil {
-			err = unmarshalAnswer(a, &info)
+			err = rest.UnmarshalAnswer(a, &info)
 		}
 		plain, _, _ := strings.Cut(n.On[id], ":")
 		switch {
@@ -47,23 +48,23 @@ func unknownNetwork(cl hcp.Cluster, name string, info hcp.ClusterInfo) error {
 		text += ", and a VLAN tag must be a number from 1 to 4094"
 		hint = "use NETWORK:TAG or NETWORK:PORTGROUP"
 	}
-	e := hcp.AsError(badField("/clusters/"+cl.Name, "unknown_wire", text+"; available networks: "+strings.Join(info.Networks, ", ")))
+	e := hcp.AsError(rest.BadField("/clusters/"+cl.Name, "unknown_wire", text+"; available networks: "+strings.Join(info.Networks, ", ")))
 	if cl.Driver == "libvirt" {
 		return e.WithHint(hint)
 	}
 	return e
 }
 
-func (s *Server) listAddresses(c *call) (answer, error) {
-	r, err := s.theNetwork(c)
+func listAddresses(s *rest.Server, c *rest.Call) (rest.Answer, error) {
+	r, err := theNetwork(s, c)
 	if err != nil {
-		return answer{}, err
+		return rest.Answer{}, err
 	}
-	taken, err := s.Store.AddressesOf(c.ctx, r.Value.ID, "")
+	taken, err := s.Store.AddressesOf(c.Ctx, r.Value.ID, "")
 	if err != nil {
-		return answer{}, err
+		return rest.Answer{}, err
 	}
-	return all(taken, addressView)
+	return rest.All(taken, addressView)
 }
 
 func addressView(a hcp.AddressUse) v1.NetworkAddress {
@@ -72,25 +73,41 @@ func addressView(a hcp.AddressUse) v1.NetworkAddress {
 
 // freeAddress gives back what a machine that was let go has kept. A VM that is no more
 // never comes back, so that the row cannot have become another's meanwhile.
-func (s *Server) freeAddress(c *call) (answer, error) {
-	r, err := s.theNetwork(c)
+func freeAddress(s *rest.Server, c *rest.Call) (rest.Answer, error) {
+	r, err := theNetwork(s, c)
 	if err != nil {
-		return answer{}, err
+		return rest.Answer{}, err
 	}
-	taken, err := s.Store.AddressesOf(c.ctx, r.Value.ID, canonical.IPIn(r.Value.CIDR, c.params["address"]))
+	taken, err := s.Store.AddressesOf(c.Ctx, r.Value.ID, canonical.IPIn(r.Value.CIDR, c.Params["address"]))
 	switch {
 	case err != nil:
-		return answer{}, err
-	case len(taken) == 0 || c.params["address"] == "":
-		return answer{}, hcp.NotFound("address")
+		return rest.Answer{}, err
+	case len(taken) == 0 || c.Params["address"] == "":
+		return rest.Answer{}, hcp.NotFound("address")
 	case !taken[0].Left:
-		k, err := s.Store.GetVM(c.ctx, "", string(taken[0].VM))
+		k, err := s.Store.GetVM(c.Ctx, "", string(taken[0].VM))
 		if err != nil {
-			return answer{}, err
+			return rest.Answer{}, err
 		}
-		return answer{}, hcp.Errorf(hcp.CodeConflict, "in_use", "the IP address is in use by VM %s", taken[0].Name).WithDetail("vms", 1).
-			WithDetail("dependents", s.graphView(c, c.project).Visible(persistence.VMDependent(k.VM))).WithHint("delete the VM to release the address")
+		return rest.Answer{}, hcp.Errorf(hcp.CodeConflict, "in_use", "the IP address is in use by VM %s", taken[0].Name).WithDetail("vms", 1).
+			WithDetail("dependents", s.GraphView(c,
+				c.Project).Visible(persistence.VMDependent(k.VM))).WithHint("delete the VM to release the address")
 	}
-	return s.commit(c, change{event: hcp.EventResourceUpdated, subject: hcp.LRNOf("network", r.ID), status: http.StatusNoContent,
-		addresses: []persistence.AddressChange{{Network: r.Value.ID, IP: taken[0].IP, VM: taken[0].VM, Release: true}}})
+	return s.Commit(c, rest.Change{Event: hcp.EventResourceUpdated, Subject: hcp.LRNOf("network", r.ID), Status: http.StatusNoContent,
+		Addresses: []persistence.AddressChange{{Network: r.Value.ID, IP: taken[0].IP, VM: taken[0].VM, Release: true}}})
+}
+
+func getAddress(s *rest.Server, c *rest.Call) (rest.Answer, error) {
+	r, err := theNetwork(s, c)
+	if err != nil {
+		return rest.Answer{}, err
+	}
+	taken, err := s.Store.AddressesOf(c.Ctx, r.Value.ID, canonical.IPIn(r.Value.CIDR, c.Params["address"]))
+	if err != nil {
+		return rest.Answer{}, err
+	}
+	if len(taken) == 0 {
+		return rest.Answer{}, hcp.NotFound("address")
+	}
+	return rest.OK(addressView(taken[0]))
 }

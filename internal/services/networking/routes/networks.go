@@ -1,4 +1,4 @@
-package api
+package routes
 
 import (
 	"net/http"
@@ -10,106 +10,128 @@ import (
 	"github.com/lotuscloud/hcp/api/auth"
 	v1 "github.com/lotuscloud/hcp/api/v1"
 	"github.com/lotuscloud/hcp/domain/hcp"
+	"github.com/lotuscloud/hcp/internal/rest"
 	"github.com/lotuscloud/hcp/internal/text/canonical"
 	"github.com/lotuscloud/hcp/persistence"
 )
 
-func networkRoutes() []Route {
+func (s *handlers) networkRoutes() []rest.Route {
 	one := "/networks/{network}"
-	return []Route{
-		{ID: "networks.list", Method: "GET", Path: tenantPath + "/networks", Action: auth.NetworkRead, Scope: hcp.ScopeTenant, CLI: "network list",
-			Summary: "List the networks of all zones", Answer: v1.Page[v1.Network]{}, handle: (*Server).listNetworks},
-		itemRoute("networks.get", tenantPath+one, auth.NetworkRead, "network get", "Show a network", v1.Network{}, (*Server).getNetwork),
-		opsRoute("ops.networks.list", "GET", "/networks", auth.OpsNetworkRead, "network list", "List networks and their provider networks on each cluster", nil, v1.Page[v1.OpsNetwork]{}, (*Server).opsListNetworks),
-		opsRoute("ops.networks.create", "POST", "/networks", auth.NetworkWrite, "network create", "Publish a network in a zone", v1.CreateNetwork{}, v1.OpsNetwork{}, (*Server).createNetwork),
-		opsRoute("ops.networks.get", "GET", one, auth.OpsNetworkRead, "network get", "Show a network and its provider networks", nil, v1.OpsNetwork{}, (*Server).getNetwork),
-		opsRoute("ops.networks.update", "PATCH", one, auth.NetworkWrite, "network update",
-			"Change a network's clusters or allocation range", v1.UpdateNetwork{}, v1.OpsNetwork{}, (*Server).updateNetwork),
-		opsRoute("ops.networks.addresses", "GET", one+"/addresses", auth.OpsNetworkRead, "network addresses", "List the static IP addresses allocated in a network", nil, v1.Page[v1.NetworkAddress]{}, (*Server).listAddresses),
-		opsRoute("ops.networks.address", "GET", one+"/addresses/{address}", auth.OpsNetworkRead, "network addresses", "Show the allocation of a static IP address", nil, v1.NetworkAddress{}, (*Server).getAddress),
-		opsRoute("ops.networks.free", "DELETE", one+"/addresses/{address}", auth.NetworkWrite, "network free", "Release an IP address still held for a VM that is no longer managed", nil, nil, (*Server).freeAddress),
-		opsRoute("ops.networks.delete", "DELETE", one, auth.NetworkWrite, "network delete", "Delete a network that no VM is connected to", nil, nil, (*Server).deleteNetwork),
+	return []rest.Route{
+		{
+			ID:      "networks.list",
+			Method:  "GET",
+			Path:    rest.TenantPath + "/networks",
+			Action:  auth.NetworkRead,
+			Scope:   hcp.ScopeTenant,
+			CLI:     "network list",
+			Summary: "List the networks of all zones",
+			Answer:  v1.Page[v1.Network]{},
+			Handle:  listNetworks,
+		},
+		rest.ItemRoute("networks.get", rest.TenantPath+one, auth.NetworkRead, "network get", "Show a network", v1.Network{}, getNetwork),
+		rest.OpsRoute("ops.networks.list", "GET", "/networks", auth.OpsNetworkRead, "network list",
+			"List networks and their provider networks on each cluster", nil, v1.Page[v1.OpsNetwork]{}, opsListNetworks),
+		rest.OpsRoute("ops.networks.create", "POST", "/networks", auth.NetworkWrite, "network create", "Publish a network in a zone",
+			v1.CreateNetwork{}, v1.OpsNetwork{}, rest.Bound(s.createNetwork)),
+		rest.OpsRoute("ops.networks.get", "GET", one, auth.OpsNetworkRead, "network get", "Show a network and its provider networks", nil,
+			v1.OpsNetwork{}, getNetwork),
+		rest.OpsRoute("ops.networks.update", "PATCH", one, auth.NetworkWrite, "network update",
+			"Change a network's clusters or allocation range", v1.UpdateNetwork{}, v1.OpsNetwork{}, rest.Bound(s.updateNetwork)),
+		rest.OpsRoute("ops.networks.addresses", "GET", one+"/addresses", auth.OpsNetworkRead, "network addresses",
+			"List the static IP addresses allocated in a network", nil, v1.Page[v1.NetworkAddress]{}, listAddresses),
+		rest.OpsRoute("ops.networks.address", "GET", one+"/addresses/{address}", auth.OpsNetworkRead, "network addresses",
+			"Show the allocation of a static IP address", nil, v1.NetworkAddress{}, getAddress),
+		rest.OpsRoute("ops.networks.free", "DELETE", one+"/addresses/{address}", auth.NetworkWrite, "network free",
+			"Release an IP address still held for a VM that is no longer managed", nil, nil, freeAddress),
+		rest.OpsRoute("ops.networks.delete", "DELETE", one, auth.NetworkWrite, "network delete", "Delete a network that no VM is connected to",
+			nil, nil, deleteNetwork),
 	}
 }
 
-func (s *Server) networkView(c *call, n hcp.Network) v1.OpsNetwork {
+func networkView(s *rest.Server, c *rest.Call, n hcp.Network) v1.OpsNetwork {
 	v := v1.OpsNetwork{On: n.On, Network: v1.Network{ID: n.ID, LRN: hcp.LRNOf("network", string(n.ID)), Name: n.Name, CIDR: n.CIDR, Gateway: n.Gateway,
 		DNS: append([]string{}, n.DNS...), CreatedAt: n.CreatedAt, AllocationRange: n.AllocationRange}}
-	if z, err := s.zones.Find(c.ctx, string(n.Zone)); err == nil {
+	if z, err := s.Catalog.Zones.Find(c.Ctx, string(n.Zone)); err == nil {
 		v.Zone = z.Value.Name
 	}
 	return v
 }
 
-func (s *Server) listNetworks(c *call) (answer, error) {
-	rows, err := s.networks.List(c.ctx)
+func listNetworks(s *rest.Server, c *rest.Call) (rest.Answer, error) {
+	rows, err := s.Catalog.Networks.List(c.Ctx)
 	if err != nil {
-		return answer{}, err
+		return rest.Answer{}, err
 	}
-	return all(rows, func(r row[hcp.Network]) v1.Network { return s.networkView(c, r.Value).Network })
+	return rest.All(rows, func(r rest.Row[hcp.Network]) v1.Network { return networkView(s, c, r.Value).Network })
 }
 
-func (s *Server) opsListNetworks(c *call) (answer, error) {
-	rows, err := s.networks.List(c.ctx)
+func opsListNetworks(s *rest.Server, c *rest.Call) (rest.Answer, error) {
+	rows, err := s.Catalog.Networks.List(c.Ctx)
 	if err != nil {
-		return answer{}, err
+		return rest.Answer{}, err
 	}
-	return all(rows, func(r row[hcp.Network]) v1.OpsNetwork { return s.networkView(c, r.Value) })
+	return rest.All(rows, func(r rest.Row[hcp.Network]) v1.OpsNetwork { return networkView(s, c, r.Value) })
 }
 
-func (s *Server) createNetwork(c *call) (answer, error) {
+func (s *handlers) createNetwork(c *rest.Call) (rest.Answer, error) {
 	var in v1.CreateNetwork
-	if err := c.decode(&in); err != nil {
-		return answer{}, err
+	if err := c.Decode(&in); err != nil {
+		return rest.Answer{}, err
 	}
-	name, err := cleanName(in.Name)
+	name, err := rest.CleanName(in.Name)
 	if err != nil {
-		return answer{}, err
+		return rest.Answer{}, err
 	}
-	z, err := findIn(c, s.zones, in.Zone, "zone", "/zone")
+	z, err := rest.FindIn(c, s.Catalog.Zones, in.Zone, "zone", "/zone")
 	if err != nil {
-		return answer{}, err
+		return rest.Answer{}, err
 	}
-	n := hcp.Network{ID: id[hcp.NetworkID](s, hcp.KindNetwork), Name: name, Zone: z.ID, CreatedAt: c.now(),
+	n := hcp.Network{ID: rest.NewID[hcp.NetworkID](s.Server, hcp.KindNetwork), Name: name, Zone: z.ID, CreatedAt: c.Now(),
 		CIDR: canonical.IP(in.CIDR), Gateway: canonical.IP(in.Gateway), AllocationRange: in.AllocationRange.Canonical()}
 	for _, server := range in.DNS {
 		n.DNS = append(n.DNS, canonical.IP(server))
 	}
 	var clusters map[hcp.ClusterID]hcp.Cluster
-	if n.On, clusters, err = c.providerNetworks(in.Clusters); err != nil {
-		return answer{}, err
+	if n.On, clusters, err = providerNetworks(c, in.Clusters); err != nil {
+		return rest.Answer{}, err
 	}
 	if err := n.Check(); err != nil {
-		return answer{}, err
+		return rest.Answer{}, err
 	}
-	unchecked, err := s.checkWires(c, n, clusters)
+	unchecked, err := checkWires(s.Server, c, n, clusters)
 	if err != nil {
-		return answer{}, err
+		return rest.Answer{}, err
 	}
-	if err := s.lockSetup(c); err != nil {
-		return answer{}, err
+	if err := lockSetup(s.Server, c); err != nil {
+		return rest.Answer{}, err
 	}
-	if err := s.Setup.CheckNetwork(c.ctx, n); err != nil {
-		return answer{}, err
+	if err := s.Setup.CheckNetwork(c.Ctx, n); err != nil {
+		return rest.Answer{}, err
 	}
-	if err := s.checkNoOverlap(c, n); err != nil {
-		return answer{}, err
+	if err := checkNoOverlap(s.Server, c, n); err != nil {
+		return rest.Answer{}, err
 	}
-	rec, err := record(persistence.RecordNetwork, string(n.ID), string(n.Zone)+"/"+n.Name, string(n.Zone), 0, n)
+	rec, err := rest.Record(persistence.RecordNetwork, string(n.ID), string(n.Zone)+"/"+n.Name, string(n.Zone), 0, n)
 	if err != nil {
-		return answer{}, err
+		return rest.Answer{}, err
 	}
-	view := s.networkView(c, n)
+	view := networkView(s.Server, c, n)
 	view.Unchecked = unchecked
-	defer s.networks.Forget()
-	return s.commit(c, change{records: []persistence.RecordChange{rec}, event: hcp.EventResourceCreated, subject: hcp.LRNOf("network", string(n.ID)),
-		status: http.StatusCreated, body: view})
+	defer s.Catalog.Networks.Forget()
+	return s.Commit(c, rest.Change{
+		Records: []persistence.RecordChange{rec},
+		Event:   hcp.EventResourceCreated,
+		Subject: hcp.LRNOf("network", string(n.ID)),
+		Status:  http.StatusCreated,
+		Body:    view,
+	})
 }
 
 // checkNoOverlap refuses a network that would hand out the addresses of another one on the same provider network.
-func (s *Server) checkNoOverlap(c *call, n hcp.Network) error {
-	s.networks.Forget() // another node may have published one a moment ago
-	there, err := s.networks.List(c.ctx)
+func checkNoOverlap(s *rest.Server, c *rest.Call, n hcp.Network) error {
+	s.Catalog.Networks.Forget() // another node may have published one a moment ago
+	there, err := s.Catalog.Networks.List(c.Ctx)
 	if err != nil {
 		return err
 	}
@@ -125,10 +147,10 @@ func (s *Server) checkNoOverlap(c *call, n hcp.Network) error {
 }
 
 // providerNetworks resolves the clusters of a request that names a provider network for each.
-func (c *call) providerNetworks(named map[string]string) (map[hcp.ClusterID]string, map[hcp.ClusterID]hcp.Cluster, error) {
+func providerNetworks(c *rest.Call, named map[string]string) (map[hcp.ClusterID]string, map[hcp.ClusterID]hcp.Cluster, error) {
 	on, clusters := map[hcp.ClusterID]string{}, map[hcp.ClusterID]hcp.Cluster{}
 	for cluster, there := range named {
-		cl, err := c.clusterNamed(cluster)
+		cl, err := c.ClusterNamed(cluster)
 		if err != nil {
 			return nil, nil, err
 		}
@@ -141,19 +163,20 @@ func (c *call) providerNetworks(named map[string]string) (map[hcp.ClusterID]stri
 }
 
 func repeatedCluster(cl hcp.Cluster) error {
-	return badField("/clusters", "repeated", "cluster "+cl.Name+" is listed twice with different networks; list it once")
+	return rest.BadField("/clusters", "repeated", "cluster "+cl.Name+" is listed twice with different networks; list it once")
 }
 
 // theNetwork is that of the path. A name is unique in its zone alone: it will do while one
 // zone has it.
-func (s *Server) theNetwork(c *call) (row[hcp.Network], error) {
-	r, absent := theFresh(c, s.networks, "network", "network")
+func theNetwork(s *rest.Server, c *rest.Call) (rest.Row[hcp.Network], error) {
+	r, absent := rest.FindFresh(c, s.Catalog.Networks, "network", "network")
 	if !hcp.IsCode(absent, hcp.CodeNotFound) {
 		return r, absent
 	}
-	s.networks.Forget()
-	rows, err := s.networks.List(c.ctx)
-	named := slices.DeleteFunc(slices.Clone(rows), func(r row[hcp.Network]) bool { return r.Value.Name != norm.NFC.String(c.params["network"]) })
+	s.Catalog.Networks.Forget()
+	rows, err := s.Catalog.Networks.List(c.Ctx)
+	named := slices.DeleteFunc(slices.Clone(rows),
+		func(r rest.Row[hcp.Network]) bool { return r.Value.Name != norm.NFC.String(c.Params["network"]) })
 	switch {
 	case err != nil:
 		return r, err
@@ -167,15 +190,28 @@ func (s *Server) theNetwork(c *call) (row[hcp.Network], error) {
 		return r, hcp.Errorf(hcp.CodeConflict, "ambiguous", "%d zones have a network with this name: %s", len(named), strings.Join(ids, ", ")).
 			WithHint("use the network's ID; see hcpctl network list -o wide")
 	}
-	c.target = hcp.LRNOf("network", named[0].ID)
+	c.Target = hcp.LRNOf("network", named[0].ID)
 	return named[0], nil
 }
 
-func (s *Server) deleteNetwork(c *call) (answer, error) {
-	r, err := s.theNetwork(c)
+func deleteNetwork(s *rest.Server, c *rest.Call) (rest.Answer, error) {
+	r, err := theNetwork(s, c)
 	if err != nil {
-		return answer{}, err
+		return rest.Answer{}, err
 	}
-	defer s.networks.Forget()
-	return s.drop(c, persistence.RecordNetwork, r.ID, r.Name, r.Version, "network")
+	defer s.Catalog.Networks.Forget()
+	return s.Drop(c, persistence.RecordNetwork, r.ID, r.Name, r.Version, "network")
+}
+
+// getNetwork serves both scopes.
+func getNetwork(s *rest.Server, c *rest.Call) (rest.Answer, error) {
+	r, err := theNetwork(s, c)
+	if err != nil {
+		return rest.Answer{}, err
+	}
+	view := networkView(s, c, r.Value)
+	if c.Route.Scope == hcp.ScopeOps {
+		return rest.OK(view)
+	}
+	return rest.OK(view.Network)
 }

@@ -1,4 +1,4 @@
-package api
+package routes
 
 import (
 	"net/http"
@@ -7,28 +7,33 @@ import (
 	v1 "github.com/lotuscloud/hcp/api/v1"
 	"github.com/lotuscloud/hcp/domain/hcp"
 	"github.com/lotuscloud/hcp/internal/engine/resource"
+	"github.com/lotuscloud/hcp/internal/rest"
 	"github.com/lotuscloud/hcp/internal/services/networking/network"
 	"github.com/lotuscloud/hcp/persistence"
 )
 
-func vlanRoutes() []Route {
+func (s *handlers) vlanRoutes() []rest.Route {
 	const one = "/vlans/{subnet}"
-	return []Route{
-		opsRoute("ops.vlans.list", "GET", "/vlans", auth.OpsNetworkRead, "vlan list", "List the VLAN mappings of subnets", nil, v1.Page[v1.VLANMapping]{}, (*Server).listVLANs),
-		opsRoute("ops.vlans.get", "GET", one, auth.OpsNetworkRead, "vlan get", "Show a subnet's VLAN mapping", nil, v1.VLANMapping{}, (*Server).getVLAN),
-		opsRoute("ops.vlans.set", "PUT", one, auth.NetworkWrite, "vlan set", "Map a subnet to a VLAN", v1.SetVLANMapping{}, v1.VLANMapping{}, (*Server).setVLAN),
-		opsRoute("ops.vlans.delete", "DELETE", one, auth.NetworkWrite, "vlan delete", "Remove a VLAN mapping that no VM uses", nil, nil, (*Server).deleteVLAN),
+	return []rest.Route{
+		rest.OpsRoute("ops.vlans.list", "GET", "/vlans", auth.OpsNetworkRead, "vlan list", "List the VLAN mappings of subnets", nil,
+			v1.Page[v1.VLANMapping]{}, rest.Bound(s.listVLANs)),
+		rest.OpsRoute("ops.vlans.get", "GET", one, auth.OpsNetworkRead, "vlan get", "Show a subnet's VLAN mapping", nil,
+			v1.VLANMapping{}, rest.Bound(s.getVLAN)),
+		rest.OpsRoute("ops.vlans.set", "PUT", one, auth.NetworkWrite, "vlan set", "Map a subnet to a VLAN", v1.SetVLANMapping{},
+			v1.VLANMapping{}, rest.Bound(s.setVLAN)),
+		rest.OpsRoute("ops.vlans.delete", "DELETE", one, auth.NetworkWrite, "vlan delete", "Remove a VLAN mapping that no VM uses", nil, nil,
+			rest.Bound(s.deleteVLAN)),
 	}
 }
 
-func (c *call) theSubnet() (resource.Resource, error) {
-	ref, err := c.paramRef("subnet", "subnet")
+func (s *handlers) theSubnet(c *rest.Call) (resource.Resource, error) {
+	ref, err := c.ParamRef("subnet", "subnet")
 	if err != nil {
 		return resource.Resource{}, err
 	}
-	subnet, err := c.s.Setup.Subnet(c.ctx, ref)
+	subnet, err := s.Setup.Subnet(c.Ctx, ref)
 	if err == nil {
-		c.target = subnet.LRN()
+		c.Target = subnet.LRN()
 	}
 	return subnet, err
 }
@@ -43,85 +48,86 @@ func vlanView(v network.VLAN, subnet resource.Resource, clusters map[hcp.Cluster
 	return view
 }
 
-func (s *Server) listVLANs(c *call) (answer, error) {
-	vlans, err := s.Setup.VLANs(c.ctx)
+func (s *handlers) listVLANs(c *rest.Call) (rest.Answer, error) {
+	vlans, err := s.Setup.VLANs(c.Ctx)
 	if err != nil {
-		return answer{}, err
+		return rest.Answer{}, err
 	}
-	pic, err := s.infra.Get(c.ctx, true)
+	pic, err := s.Catalog.Infra.Get(c.Ctx, true)
 	if err != nil {
-		return answer{}, err
+		return rest.Answer{}, err
 	}
 	views := make([]v1.VLANMapping, 0, len(vlans))
 	for _, v := range vlans {
-		if subnet, err := s.Setup.Subnet(c.ctx, v.Subnet); err == nil {
+		if subnet, err := s.Setup.Subnet(c.Ctx, v.Subnet); err == nil {
 			views = append(views, vlanView(v, subnet, pic.Clusters))
 		} else if !hcp.IsCode(err, hcp.CodeNotFound) {
-			return answer{}, err
+			return rest.Answer{}, err
 		}
 	}
-	return ok(v1.Page[v1.VLANMapping]{Items: views})
+	return rest.OK(v1.Page[v1.VLANMapping]{Items: views})
 }
 
-func (s *Server) getVLAN(c *call) (answer, error) {
-	subnet, err := c.theSubnet()
+func (s *handlers) getVLAN(c *rest.Call) (rest.Answer, error) {
+	subnet, err := s.theSubnet(c)
 	if err != nil {
-		return answer{}, err
+		return rest.Answer{}, err
 	}
-	pic, err := s.infra.Get(c.ctx, true)
+	pic, err := s.Catalog.Infra.Get(c.Ctx, true)
 	if err != nil {
-		return answer{}, err
+		return rest.Answer{}, err
 	}
-	v, _, err := s.Setup.VLANOf(c.ctx, subnet.ID)
-	return okOr(vlanView(v, subnet, pic.Clusters), err)
+	v, _, err := s.Setup.VLANOf(c.Ctx, subnet.ID)
+	return rest.OKOr(vlanView(v, subnet, pic.Clusters), err)
 }
 
-func (s *Server) setVLAN(c *call) (answer, error) {
+func (s *handlers) setVLAN(c *rest.Call) (rest.Answer, error) {
 	var in v1.SetVLANMapping
-	if err := s.beginSetup(c, &in); err != nil {
-		return answer{}, err
+	if err := beginSetup(s.Server, c, &in); err != nil {
+		return rest.Answer{}, err
 	}
-	on, clusters, err := c.providerNetworks(in.Clusters)
+	on, clusters, err := providerNetworks(c, in.Clusters)
 	if err != nil {
-		return answer{}, err
+		return rest.Answer{}, err
 	}
-	subnet, err := c.theSubnet()
+	subnet, err := s.theSubnet(c)
 	if err != nil {
-		return answer{}, err
+		return rest.Answer{}, err
 	}
 	v := network.VLAN{Subnet: subnet.ID, Project: subnet.Project, ID: in.VLAN, On: on}
-	commit, err := s.Setup.PutVLAN(c.ctx, subnet, v, clusters, c.isDryRun)
+	commit, err := s.Setup.PutVLAN(c.Ctx, subnet, v, clusters, c.IsDryRun)
 	if err != nil {
-		return answer{}, err
+		return rest.Answer{}, err
 	}
 	view := vlanView(v, subnet, clusters)
-	if view.Unchecked, err = s.checkWires(c, hcp.Network{On: on}, clusters); err != nil {
-		return answer{}, err
+	if view.Unchecked, err = checkWires(s.Server, c, hcp.Network{On: on}, clusters); err != nil {
+		return rest.Answer{}, err
 	}
 	return s.commitVLAN(c, subnet, commit, http.StatusOK, view)
 }
 
-func (s *Server) deleteVLAN(c *call) (answer, error) {
-	if err := s.lockSetup(c); err != nil {
-		return answer{}, err
+func (s *handlers) deleteVLAN(c *rest.Call) (rest.Answer, error) {
+	if err := lockSetup(s.Server, c); err != nil {
+		return rest.Answer{}, err
 	}
-	subnet, err := c.theSubnet()
+	subnet, err := s.theSubnet(c)
 	if err != nil {
-		return answer{}, err
+		return rest.Answer{}, err
 	}
-	commit, err := s.Setup.DeleteVLAN(c.ctx, subnet.ID)
+	commit, err := s.Setup.DeleteVLAN(c.Ctx, subnet.ID)
 	if err != nil {
-		return answer{}, err
+		return rest.Answer{}, err
 	}
 	return s.commitVLAN(c, subnet, commit, http.StatusNoContent, nil)
 }
 
 // commitVLAN stores a change of a mapping, and then applies it at the provider. Only operators get its event.
-func (s *Server) commitVLAN(c *call, subnet resource.Resource, commit persistence.Commit, status int, body any) (answer, error) {
-	a, err := s.commit(c, change{records: commit.Records, needs: commit.Needs, event: hcp.EventResourceUpdated, subject: subnet.LRN(),
-		data: hcp.EventData{Name: subnet.Name, Reason: "vlan_mapping"}, status: status, body: body})
-	if err == nil && !c.isDryRun {
-		err = s.Setup.Apply(c.ctx, subnet.ID)
+func (s *handlers) commitVLAN(c *rest.Call, subnet resource.Resource, commit persistence.Commit, status int,
+	body any) (rest.Answer, error) {
+	a, err := s.Commit(c, rest.Change{Records: commit.Records, Needs: commit.Needs, Event: hcp.EventResourceUpdated, Subject: subnet.LRN(),
+		Data: hcp.EventData{Name: subnet.Name, Reason: "vlan_mapping"}, Status: status, Body: body})
+	if err == nil && !c.IsDryRun {
+		err = s.Setup.Apply(c.Ctx, subnet.ID)
 	}
 	return a, err
 }

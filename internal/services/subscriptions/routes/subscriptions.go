@@ -1,4 +1,4 @@
-package api
+package routes
 
 import (
 	"context"
@@ -7,160 +7,163 @@ import (
 	"github.com/lotuscloud/hcp/api/auth"
 	v1 "github.com/lotuscloud/hcp/api/v1"
 	"github.com/lotuscloud/hcp/domain/hcp"
-	"github.com/lotuscloud/hcp/internal/engine/kind"
 	"github.com/lotuscloud/hcp/internal/engine/resource"
+	"github.com/lotuscloud/hcp/internal/rest"
+	"github.com/lotuscloud/hcp/internal/rest/kinds"
 	"github.com/lotuscloud/hcp/internal/services/subscriptions"
 	"github.com/lotuscloud/hcp/internal/services/subscriptions/notify"
+	"github.com/lotuscloud/hcp/internal/services/subscriptions/notify/send"
 	"github.com/lotuscloud/hcp/persistence"
 )
 
 // subscriptionRoutes returns the routes that subscriptions have in addition to those of every kind.
-func subscriptionRoutes(registry kind.Registry) []Route {
-	k, isRegistered := registry.Named(subscriptions.Name)
+func (s *handlers) subscriptionRoutes() []rest.Route {
+	k, isRegistered := s.Kinds.Named(subscriptions.Name)
 	if !isRegistered {
 		return nil
 	}
-	route := func(id, method, path string, action auth.Action, cli, summary string, out any, handle func(*Server, *call, resource.Resource) (answer, error)) Route {
-		r := Route{ID: "subscriptions." + id, Method: method, Path: tenantPath + "/subscriptions/{subscription}" + path, Action: action,
-			Scope: hcp.ScopeTenant, CLI: "subscription " + cli, Summary: summary, Answer: out, noun: k.Noun,
-			handle: func(s *Server, c *call) (answer, error) {
-				found, err := collection{k}.find(s, c)
+	route := func(id, method, path string, action auth.Action, cli, summary string, out any,
+		handle func(*rest.Call, resource.Resource) (rest.Answer, error)) rest.Route {
+		r := rest.Route{
+			ID:      "subscriptions." + id,
+			Method:  method,
+			Path:    rest.TenantPath + "/subscriptions/{subscription}" + path,
+			Action:  action,
+			Scope:   hcp.ScopeTenant,
+			CLI:     "subscription " + cli,
+			Summary: summary,
+			Answer:  out,
+			Noun:    k.Noun,
+			Handle: func(_ *rest.Server, c *rest.Call) (rest.Answer, error) {
+				found, err := kinds.Collection{Kind: k}.Find(s.Server, c)
 				if err != nil {
-					return answer{}, err
+					return rest.Answer{}, err
 				}
-				return handle(s, c, found)
-			}}
+				return handle(c, found)
+			},
+		}
 		if r.Mutates() {
-			r.Audit = AuditOwn
+			r.Audit = rest.AuditOwn
 		}
 		return r
 	}
 	list := route("deliveries", "GET", "/deliveries", auth.SubscriptionReadDeliveries, "deliveries",
-		"List the deliveries of a subscription, newest first", v1.Page[v1.Delivery]{}, (*Server).listDeliveries)
-	list.Query = pageParams(Param{Name: "state", Type: "string", Enum: words(v1.DeliveryStates())})
+		"List the deliveries of a subscription, newest first", v1.Page[v1.Delivery]{}, s.listDeliveries)
+	list.Query = rest.PageParams(rest.Param{Name: "state", Type: "string", Enum: rest.Words(v1.DeliveryStates())})
 	secret := route("secret", "GET", "/secret", auth.SubscriptionReadSecret, "secret",
-		"Show the secret that signs a subscription's webhooks", v1.SubscriptionSecret{}, (*Server).subscriptionSecret)
-	secret.Audit = AuditRead
+		"Show the secret that signs a subscription's webhooks", v1.SubscriptionSecret{}, s.subscriptionSecret)
+	secret.Audit = rest.AuditRead
 	rotate := route("rotate_secret", "POST", "/rotate-secret", auth.SubscriptionRotateSecret, "rotate-secret",
-		"Replace the secret that signs a subscription's webhooks", v1.SubscriptionSecret{}, (*Server).rotateSubscriptionSecret)
+		"Replace the secret that signs a subscription's webhooks", v1.SubscriptionSecret{}, s.rotateSubscriptionSecret)
 	rotate.Body, rotate.BodyOptional = v1.RotateSubscriptionSecret{}, true
-	return []Route{
+	test := route("test", "POST", "/test", auth.SubscriptionTest, "test",
+		"Send a test notification and respond with the result", v1.Delivery{}, s.testSubscription)
+	redeliver := route("redeliver", "POST", "/deliveries/{delivery}/redeliver", auth.SubscriptionRedeliver, "redeliver",
+		"Send a notification again and respond with the result", v1.Delivery{}, s.redeliver)
+	test.ExtraTime, redeliver.ExtraTime = send.Timeout, send.Timeout
+	return []rest.Route{
 		route("status", "GET", "/status", auth.Action(k.Action("read")), "status",
-			"Show whether a subscription's notifications are being delivered", v1.SubscriptionStatus{}, (*Server).subscriptionStatus),
+			"Show whether a subscription's notifications are being delivered", v1.SubscriptionStatus{}, s.subscriptionStatus),
 		route("resume", "POST", "/resume", auth.SubscriptionResume, "resume",
-			"Resume a suspended or failing subscription now", v1.SubscriptionStatus{}, (*Server).resumeSubscription),
-		route("test", "POST", "/test", auth.SubscriptionTest, "test",
-			"Send a test notification and respond with the result", v1.Delivery{}, (*Server).testSubscription),
+			"Resume a suspended or failing subscription now", v1.SubscriptionStatus{}, s.resumeSubscription),
+		test,
 		list,
 		route("delivery", "GET", "/deliveries/{delivery}", auth.SubscriptionReadDeliveries, "delivery",
-			"Show a delivery with its attempts and its event", v1.Delivery{}, (*Server).getDelivery),
-		route("redeliver", "POST", "/deliveries/{delivery}/redeliver", auth.SubscriptionRedeliver, "redeliver",
-			"Send a notification again and respond with the result", v1.Delivery{}, (*Server).redeliver),
+			"Show a delivery with its attempts and its event", v1.Delivery{}, s.getDelivery),
+		redeliver,
 		secret, rotate,
 	}
 }
 
-// sendsNotification names the routes that wait for a receiver before they respond.
-func sendsNotification(routeID string) bool {
-	return routeID == "subscriptions.test" || routeID == "subscriptions.redeliver"
+func (s *handlers) subscriptionStatus(c *rest.Call, r resource.Resource) (rest.Answer, error) {
+	return rest.OKOr(s.Notifier.Status(c.Ctx, r))
 }
 
-func (s *Server) useNotifier() {
-	if s.Notifier == nil {
-		s.Notifier = notify.New(notify.Deps{Store: s.Store, Key: auth.WebhookKey(s.Store, s.Sealer), Clock: s.Clock, IDs: s.IDs, Log: s.Log})
-	}
+func (s *handlers) subscriptionSecret(c *rest.Call, r resource.Resource) (rest.Answer, error) {
+	return rest.OKOr(s.Notifier.Secret(c.Ctx, r))
 }
 
-func okOrError[T any](body T, err error) (answer, error) {
+func (s *handlers) getDelivery(c *rest.Call, r resource.Resource) (rest.Answer, error) {
+	return rest.OKOr(s.Notifier.Delivery(c.Ctx, r.ID, c.Params["delivery"]))
+}
+
+func (s *handlers) listDeliveries(c *rest.Call, r resource.Resource) (rest.Answer, error) {
+	filter := r.ID + c.Filter()
+	page, err := c.Page(filter)
 	if err != nil {
-		return answer{}, err
+		return rest.Answer{}, err
 	}
-	return ok(body)
-}
-
-func (s *Server) subscriptionStatus(c *call, r resource.Resource) (answer, error) {
-	return okOrError(s.Notifier.Status(c.ctx, r))
-}
-
-func (s *Server) subscriptionSecret(c *call, r resource.Resource) (answer, error) {
-	return okOrError(s.Notifier.Secret(c.ctx, r))
-}
-
-func (s *Server) getDelivery(c *call, r resource.Resource) (answer, error) {
-	return okOrError(s.Notifier.Delivery(c.ctx, r.ID, c.params["delivery"]))
-}
-
-func (s *Server) listDeliveries(c *call, r resource.Resource) (answer, error) {
-	filter := r.ID + c.filter()
-	page, err := c.page(filter)
+	rows, err := s.Notifier.Deliveries(c.Ctx, r.ID, v1.DeliveryState(c.Word("state")), page)
 	if err != nil {
-		return answer{}, err
+		return rest.Answer{}, err
 	}
-	rows, err := s.Notifier.Deliveries(c.ctx, r.ID, v1.DeliveryState(c.word("state")), page)
-	if err != nil {
-		return answer{}, err
-	}
-	return paged(c, filter, rows, page.Limit, func(d v1.Delivery) persistence.Position {
+	return rest.Paged(c, filter, rows, page.Limit, func(d v1.Delivery) persistence.Position {
 		return persistence.Position{CreatedAt: d.CreatedAt, ID: d.ID}
 	}, func(d v1.Delivery) v1.Delivery { return d })
 }
 
 // subscriptionChange is refused if the subscription is deleted first, so that it leaves nothing behind.
-func subscriptionChange(r resource.Resource, body any) change {
-	return change{subject: r.LRN(), status: http.StatusOK, body: body,
-		needs: []persistence.Reference{{Kind: persistence.RecordResource, ID: r.ID}}}
+func subscriptionChange(r resource.Resource, body any) rest.Change {
+	return rest.Change{Subject: r.LRN(), Status: http.StatusOK, Body: body,
+		Needs: []persistence.Reference{{Kind: persistence.RecordResource, ID: r.ID}}}
 }
 
 // withRecords also announces the change, unless there is none.
-func (ch change) withRecords(r resource.Resource, records []persistence.RecordChange, reason string) change {
-	if ch.records = records; len(records) > 0 {
-		ch.event, ch.data = hcp.EventResourceUpdated, hcp.EventData{Name: r.Name, Reason: reason}.WithLabels(r.Labels)
+func withRecords(ch rest.Change, r resource.Resource, records []persistence.RecordChange, reason string) rest.Change {
+	if ch.Records = records; len(records) > 0 {
+		ch.Event, ch.Data = hcp.EventResourceUpdated, hcp.EventData{Name: r.Name, Reason: reason}.WithLabels(r.Labels)
 	}
 	return ch
 }
 
-func (s *Server) resumeSubscription(c *call, r resource.Resource) (answer, error) {
-	status, records, err := s.Notifier.Resume(c.ctx, r)
+func (s *handlers) resumeSubscription(c *rest.Call, r resource.Resource) (rest.Answer, error) {
+	status, records, err := s.Notifier.Resume(c.Ctx, r)
 	if err != nil {
-		return answer{}, err
+		return rest.Answer{}, err
 	}
-	return s.commit(c, subscriptionChange(r, status).withRecords(r, records, "resumed"))
+	return s.Commit(c, withRecords(subscriptionChange(r, status), r, records, "resumed"))
 }
 
-func (s *Server) rotateSubscriptionSecret(c *call, r resource.Resource) (answer, error) {
+func (s *handlers) rotateSubscriptionSecret(c *rest.Call, r resource.Resource) (rest.Answer, error) {
 	var in v1.RotateSubscriptionSecret
-	if c.body != nil {
-		if err := c.decode(&in); err != nil {
-			return answer{}, err
+	if c.Body != nil {
+		if err := c.Decode(&in); err != nil {
+			return rest.Answer{}, err
 		}
 	}
-	secret, records, err := s.Notifier.RotateSecret(c.ctx, r, in)
+	secret, records, err := s.Notifier.RotateSecret(c.Ctx, r, in)
 	if err != nil {
-		return answer{}, err
+		return rest.Answer{}, err
 	}
 	ch := subscriptionChange(r, v1.SubscriptionSecret{PreviousExpiresAt: secret.PreviousExpiresAt})
-	ch.shown = secret
-	return s.commit(c, ch.withRecords(r, records, "secret_rotated"))
+	ch.Shown = secret
+	return s.Commit(c, withRecords(ch, r, records, "secret_rotated"))
 }
 
-func (s *Server) testSubscription(c *call, r resource.Resource) (answer, error) {
-	return s.sendNotification(c, r, func(ctx context.Context) (notify.Sent, error) {
-		return s.Notifier.Test(ctx, r, c.hcpCall(), c.isDryRun)
+func (s *handlers) testSubscription(c *rest.Call, r resource.Resource) (rest.Answer, error) {
+	return sendNotification(s.Server, c, r, func(ctx context.Context) (notify.Sent, error) {
+		return s.Notifier.Test(ctx, r, c.HCPCall(), c.IsDryRun)
 	})
 }
 
-func (s *Server) redeliver(c *call, r resource.Resource) (answer, error) {
-	return s.sendNotification(c, r, func(ctx context.Context) (notify.Sent, error) {
-		return s.Notifier.Redeliver(ctx, r, c.params["delivery"], c.isDryRun)
+func (s *handlers) redeliver(c *rest.Call, r resource.Resource) (rest.Answer, error) {
+	return sendNotification(s.Server, c, r, func(ctx context.Context) (notify.Sent, error) {
+		return s.Notifier.Redeliver(ctx, r, c.Params["delivery"], c.IsDryRun)
 	})
 }
 
-func (s *Server) sendNotification(c *call, r resource.Resource, send func(context.Context) (notify.Sent, error)) (answer, error) {
-	sent, err := send(c.ctx)
+func sendNotification(s *rest.Server, c *rest.Call, r resource.Resource, send func(context.Context) (notify.Sent, error)) (rest.Answer,
+	error) {
+	sent, err := send(c.Ctx)
 	if err != nil {
-		return answer{}, err
+		return rest.Answer{}, err
 	}
 	ch := subscriptionChange(r, sent.Delivery)
-	ch.deliveries = sent.Change
-	return s.commit(c, ch)
+	ch.Deliveries = sent.Change
+	return s.Commit(c, ch)
+}
+
+func (s *handlers) explainSubscription(ctx context.Context, r resource.Resource, x *hcp.Explanation) (err error) {
+	x.Summary, err = s.Notifier.Explain(ctx, r)
+	return err
 }

@@ -1,118 +1,147 @@
-package api
+package routes
 
 import (
 	"github.com/lotuscloud/hcp/api/auth"
 	v1 "github.com/lotuscloud/hcp/api/v1"
 	"github.com/lotuscloud/hcp/domain/hcp"
 	"github.com/lotuscloud/hcp/internal/engine/admission"
+	"github.com/lotuscloud/hcp/internal/rest"
+	"github.com/lotuscloud/hcp/internal/rest/kinds"
 	"github.com/lotuscloud/hcp/internal/services/volumes"
 )
 
 // projectVolumeRoutes address a volume without its VM. They serve independent volumes and those of a VM alike, which is
 // why the kind has no generated routes.
-func projectVolumeRoutes() []Route {
-	const many, one = tenantPath + "/volumes", tenantPath + "/volumes/{volume}"
-	change := func(id, method, path string, action auth.Action, cli, summary string, body any, handle func(*Server, *call) (answer, error)) Route {
-		return Route{ID: "project_volumes." + id, Method: method, Path: path, Action: action, Scope: hcp.ScopeTenant, Async: true, Audit: AuditActor, KeyRequired: path == many,
-			CLI: "volume " + cli, Summary: summary, Body: body, Answer: v1.AcceptedVolume{}, handle: handle}
+func projectVolumeRoutes() []rest.Route {
+	const many, one = rest.TenantPath + "/volumes", rest.TenantPath + "/volumes/{volume}"
+	change := func(id, method, path string, action auth.Action, cli, summary string, body any, handle rest.Handler) rest.Route {
+		return rest.Route{
+			ID:          "project_volumes." + id,
+			Method:      method,
+			Path:        path,
+			Action:      action,
+			Scope:       hcp.ScopeTenant,
+			Async:       true,
+			Audit:       rest.AuditActor,
+			KeyRequired: path == many,
+			CLI:         "volume " + cli,
+			Summary:     summary,
+			Body:        body,
+			Answer:      v1.AcceptedVolume{},
+			Handle:      handle,
+		}
 	}
-	return []Route{
-		{ID: "volumes.list", Method: "GET", Path: many, Action: auth.VMVolumes, Scope: hcp.ScopeTenant, CLI: "volume list",
-			Summary: "List a project's data volumes, including those of deleted VMs", Query: pageParams(), Answer: v1.Page[v1.Volume]{}, handle: (*Server).listVolumes},
-		itemRoute("volumes.get", one, auth.VMVolumes, "volume get", "Show a data volume", v1.Volume{}, (*Server).getVolume),
-		change("create", "POST", many, auth.VMCreateVolume, "create", "Create an independent volume, empty or as a copy", v1.CreateIndependentVolume{}, (*Server).createIndependentVolume),
-		change("update", "PATCH", one, auth.VMCreateVolume, "update", "Change the name, description or labels of an independent volume", v1.UpdateVolume{}, (*Server).updateVolume),
-		change("attach", "POST", one+"/attach", auth.VMAttachVolume, "attach", "Attach a volume to a VM of its cluster", v1.AttachVolume{}, (*Server).attachVolume),
-		change("detach", "POST", one+"/detach", auth.VMDetachVolume, "detach", "Detach a volume from the VM that has it", nil, (*Server).detachVolume),
-		change("grow", "POST", one+"/grow", auth.VMGrowVolume, "grow", "Grow a volume", v1.GrowVolume{}, (*Server).growVolume),
-		change("delete", "DELETE", one, auth.VMDeleteVolume, "delete", "Delete a detached volume and its data", nil, (*Server).deleteVolume),
+	return []rest.Route{
+		{
+			ID:      "volumes.list",
+			Method:  "GET",
+			Path:    many,
+			Action:  auth.VMVolumes,
+			Scope:   hcp.ScopeTenant,
+			CLI:     "volume list",
+			Summary: "List a project's data volumes, including those of deleted VMs",
+			Query:   rest.PageParams(),
+			Answer:  v1.Page[v1.Volume]{},
+			Handle:  listVolumes,
+		},
+		rest.ItemRoute("volumes.get", one, auth.VMVolumes, "volume get", "Show a data volume", v1.Volume{}, getVolume),
+		change("create", "POST", many, auth.VMCreateVolume, "create", "Create an independent volume, empty or as a copy",
+			v1.CreateIndependentVolume{}, createIndependentVolume),
+		change("update", "PATCH", one, auth.VMCreateVolume, "update", "Change the name, description or labels of an independent volume",
+			v1.UpdateVolume{}, updateVolume),
+		change("attach", "POST", one+"/attach", auth.VMAttachVolume, "attach", "Attach a volume to a VM of its cluster",
+			v1.AttachVolume{}, attachVolume),
+		change("detach", "POST", one+"/detach", auth.VMDetachVolume, "detach", "Detach a volume from the VM that has it", nil, detachVolume),
+		change("grow", "POST", one+"/grow", auth.VMGrowVolume, "grow", "Grow a volume", v1.GrowVolume{}, growVolume),
+		change("delete", "DELETE", one, auth.VMDeleteVolume, "delete", "Delete a detached volume and its data", nil, deleteVolume),
 	}
 }
 
-func (s *Server) listVolumes(c *call) (answer, error) {
-	filter := c.filter()
-	page, err := c.page(filter)
+func listVolumes(s *rest.Server, c *rest.Call) (rest.Answer, error) {
+	filter := c.Filter()
+	page, err := c.Page(filter)
 	if err != nil {
-		return answer{}, err
+		return rest.Answer{}, err
 	}
-	rows, err := volumes.List(c.ctx, s.Store, c.project.ID, page)
+	rows, err := volumes.List(c.Ctx, s.Store, c.Project.ID, page)
 	if err != nil {
-		return answer{}, err
+		return rest.Answer{}, err
 	}
-	return paged(c, filter, rows, page.Limit, volumes.Found.Position, volumes.Found.View)
+	return rest.Paged(c, filter, rows, page.Limit, volumes.Found.Position, volumes.Found.View)
 }
 
-func (s *Server) getVolume(c *call) (answer, error) {
-	f, err := volumes.Find(c.ctx, s.Store, c.project.ID, c.params["volume"])
+func getVolume(s *rest.Server, c *rest.Call) (rest.Answer, error) {
+	f, err := volumes.Find(c.Ctx, s.Store, c.Project.ID, c.Params["volume"])
 	if err != nil {
-		return answer{}, err
+		return rest.Answer{}, err
 	}
-	return ok(f.View())
+	return rest.OK(f.View())
 }
 
-func (s *Server) createIndependentVolume(c *call) (answer, error) {
+func createIndependentVolume(s *rest.Server, c *rest.Call) (rest.Answer, error) {
 	var in v1.CreateIndependentVolume
-	if err := c.decode(&in); err != nil {
-		return answer{}, err
+	if err := c.Decode(&in); err != nil {
+		return rest.Answer{}, err
 	}
-	if err := c.alsoNeeds("a volume from a backup", auth.BackupRestore); in.FromBackup != "" && err != nil {
-		return answer{}, err
+	if err := c.AlsoNeeds("a volume from a backup", auth.BackupRestore); in.FromBackup != "" && err != nil {
+		return rest.Answer{}, err
 	}
-	return collection{volumes.Kind()}.create(s, c)
+	return kinds.Collection{volumes.Kind()}.Create(s, c)
 }
 
-func (s *Server) updateVolume(c *call) (answer, error) {
-	return s.changeVolume(c, c.params["volume"], func(a *admission.Attempt, f volumes.Found) (hcp.Answer, error) {
-		body, err := c.givenFields(map[string]any{"labels": f.View().Labels})
+func updateVolume(s *rest.Server, c *rest.Call) (rest.Answer, error) {
+	return changeVolume(s, c, c.Params["volume"], func(a *admission.Attempt, f volumes.Found) (hcp.Answer, error) {
+		body, err := c.GivenFields(map[string]any{"labels": f.View().Labels})
 		if err != nil {
 			return hcp.Answer{}, err
 		}
-		return s.Admission.UpdateVolume(c.ctx, a, f, body)
+		return s.Admission.UpdateVolume(c.Ctx, a, f, body)
 	})
 }
 
-func (s *Server) attachVolume(c *call) (answer, error) {
+func attachVolume(s *rest.Server, c *rest.Call) (rest.Answer, error) {
 	var in v1.AttachVolume
-	if err := c.decode(&in); err != nil {
-		return answer{}, err
+	if err := c.Decode(&in); err != nil {
+		return rest.Answer{}, err
 	}
-	return s.changeVolume(c, c.params["volume"], func(a *admission.Attempt, f volumes.Found) (hcp.Answer, error) {
-		return s.Admission.AttachVolume(c.ctx, a, f, in.VM)
+	return changeVolume(s, c, c.Params["volume"], func(a *admission.Attempt, f volumes.Found) (hcp.Answer, error) {
+		return s.Admission.AttachVolume(c.Ctx, a, f, in.VM)
 	})
 }
 
-func (s *Server) detachVolume(c *call) (answer, error) {
-	return s.changeVolume(c, c.params["volume"], func(a *admission.Attempt, f volumes.Found) (hcp.Answer, error) {
-		return s.Admission.DetachVolume(c.ctx, a, f)
+func detachVolume(s *rest.Server, c *rest.Call) (rest.Answer, error) {
+	return changeVolume(s, c, c.Params["volume"], func(a *admission.Attempt, f volumes.Found) (hcp.Answer, error) {
+		return s.Admission.DetachVolume(c.Ctx, a, f)
 	})
 }
 
-func (s *Server) growVolume(c *call) (answer, error) {
+func growVolume(s *rest.Server, c *rest.Call) (rest.Answer, error) {
 	var in v1.GrowVolume
-	if err := c.decode(&in); err != nil {
-		return answer{}, err
+	if err := c.Decode(&in); err != nil {
+		return rest.Answer{}, err
 	}
-	return s.changeVolume(c, c.params["volume"], func(a *admission.Attempt, f volumes.Found) (hcp.Answer, error) {
-		return s.Admission.GrowVolume(c.ctx, a, f, in.SizeGiB)
+	return changeVolume(s, c, c.Params["volume"], func(a *admission.Attempt, f volumes.Found) (hcp.Answer, error) {
+		return s.Admission.GrowVolume(c.Ctx, a, f, in.SizeGiB)
 	})
 }
 
-func (s *Server) deleteVolume(c *call) (answer, error) {
-	return s.changeVolume(c, c.params["volume"], func(a *admission.Attempt, f volumes.Found) (hcp.Answer, error) {
-		return s.Admission.DeleteVolume(c.ctx, a, f)
+func deleteVolume(s *rest.Server, c *rest.Call) (rest.Answer, error) {
+	return changeVolume(s, c, c.Params["volume"], func(a *admission.Attempt, f volumes.Found) (hcp.Answer, error) {
+		return s.Admission.DeleteVolume(c.Ctx, a, f)
 	})
 }
 
 // changeVolume finds a volume and submits a request about it.
-func (s *Server) changeVolume(c *call, ref string, submit func(*admission.Attempt, volumes.Found) (hcp.Answer, error)) (answer, error) {
+func changeVolume(s *rest.Server, c *rest.Call, ref string, submit func(*admission.Attempt, volumes.Found) (hcp.Answer,
+	error)) (rest.Answer, error) {
 	var a hcp.Answer
-	attempt := c.attempt()
-	f, err := s.Admission.FindVolume(c.ctx, attempt, ref)
+	attempt := c.Attempt()
+	f, err := s.Admission.FindVolume(c.Ctx, attempt, ref)
 	if err == nil {
 		a, err = submit(attempt, f)
 	}
-	if a = c.noteOutcome(attempt, a); err != nil {
-		return answer{}, err
+	if a = c.NoteOutcome(attempt, a); err != nil {
+		return rest.Answer{}, err
 	}
-	return c.accepted(a), nil
+	return c.Accepted(a), nil
 }

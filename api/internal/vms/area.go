@@ -1,0 +1,34 @@
+// Package vms serves virtual machines: their lifecycle, snapshots, NICs, moves, adoption, metrics and placement groups.
+package vms
+
+import (
+	"slices"
+
+	"github.com/lotuscloud/hcp/api/internal/vmviews"
+	"github.com/lotuscloud/hcp/internal/rest"
+)
+
+type handlers struct {
+	*rest.Server
+	vmViews vmviews.Cache
+}
+
+// Area returns the routes of this package.
+func Area(server *rest.Server) rest.Area {
+	s := &handlers{Server: server}
+	return rest.Area{Routes: slices.Concat(
+		s.vmRoutes(),
+		capabilityRoutes(),
+		bootLogRoutes(),
+		nicRoutes(),
+		s.opsVMRoutes(),
+		adoptRoutes(),
+		placementRoutes(),
+		cloneRoutes(),
+		opsPowerRoutes(),
+		moveRoutes(),
+		isoRoutes(),
+		vmMetricsRoutes(),
+		migrateRoutes(),
+	)}
+}

@@ -1,0 +1,67 @@
+package api
+
+import (
+	"context"
+	"net"
+
+	"github.com/lotuscloud/hcp/api/internal/consoles"
+	"github.com/lotuscloud/hcp/api/internal/system"
+	v1 "github.com/lotuscloud/hcp/api/v1"
+	"github.com/lotuscloud/hcp/domain/hcp"
+	"github.com/lotuscloud/hcp/internal/rest"
+)
+
+// Server serves the API. It holds no state that another node would miss.
+type Server struct {
+	// Deps are those that New was given, with the defaults filled in. Changing them has no effect.
+	Deps
+	rest     *rest.Server
+	consoles *consoles.Handlers
+	system   *system.Handlers
+}
+
+// New builds the server. A field of deps that is not set is an error that names it.
+func New(ctx context.Context, deps Deps) (*Server, error) {
+	if err := deps.check(); err != nil {
+		return nil, err
+	}
+	deps.Limits = deps.Limits.withDefaults()
+	deps = deps.withDefaultServices()
+	shared, err := rest.New(ctx, deps.toRest())
+	if err != nil {
+		return nil, err
+	}
+	deps.Admission = shared.Admission
+	s := &Server{Deps: deps, rest: shared}
+	areas := s.buildAreas()
+	shared.Mount(areas, rest.BuildTable(areas, routeOrder))
+	return s, nil
+}
+
+// Listen serves until Shutdown; it closes ln.
+func (s *Server) Listen(ln net.Listener) error { return s.rest.Listen(ln) }
+
+// Drain takes the server out of service while it goes on answering: mutations and
+// what would wait are refused with reason "draining", reads go on, waits and event
+// streams end with what they have, and each answer ends its connection, so that a
+// load balancer moves on. Calls under way finish. It returns at once; Shutdown
+// comes after.
+func (s *Server) Drain() { s.rest.Drain() }
+
+// Linger goes on sending callers elsewhere until none has come for a second, three at most.
+// A listener that closes resets whoever arrives at that moment.
+func (s *Server) Linger(ctx context.Context) { s.rest.Linger(ctx) }
+
+// Shutdown drains and then ends: it closes the listener, lets calls under way
+// finish until ctx ends, and cancels those that are left. Nothing uses the store
+// or the Commander when it has returned nil.
+func (s *Server) Shutdown(ctx context.Context) error { return s.rest.Shutdown(ctx) }
+
+// OpenConsoles counts the viewers that are connected to this server, for metrics.
+func (s *Server) OpenConsoles() int { return s.consoles.OpenConsoles() }
+
+// Status returns what GET /v1/ops/system reports, for the metrics. It also returns the number of
+// jobs of each kind behind the reason jobs_need_attention.
+func (s *Server) Status(ctx context.Context) (v1.SystemStatus, map[hcp.JobKind]int, error) {
+	return s.system.Status(ctx)
+}

@@ -1,0 +1,100 @@
+package rest
+
+import (
+	"cmp"
+	"context"
+	"slices"
+
+	"github.com/gofiber/fiber/v2"
+
+	v1 "github.com/lotuscloud/hcp/api/v1"
+	"github.com/lotuscloud/hcp/domain/hcp"
+	"github.com/lotuscloud/hcp/internal/engine/resource"
+)
+
+// Area is what one part of the API, such as VMs or a service, adds to the server. Every field is optional.
+//
+// Areas are also built for a server that has only Kinds, to list the routes. Building one must not use the store.
+type Area struct {
+	Routes []Route
+	// Amend changes the routes of other areas, by route ID. A service uses it for the generic routes of its kinds.
+	Amend map[string]func(*Route)
+	// Explain completes the explanation of a resource, by the name of its kind.
+	Explain map[string]Explainer
+	// JobAnswers are samples of the responses that cancelling or retrying one of the area's jobs can have.
+	JobAnswers []any
+	// Checks find the area's items for `system status`.
+	Checks []Check
+	// CheckCluster finds the items for `system status` that a cluster's record shows.
+	CheckCluster func(hcp.Cluster) []v1.Attention
+	// Pages serve browsers without authentication, by Fiber path. They are not in the OpenAPI document.
+	Pages map[string]fiber.Handler
+	// Tend is called several times a second, always from the same goroutine.
+	Tend func()
+}
+
+// Explainer adds what a service knows about a resource to its explanation.
+type Explainer func(context.Context, resource.Resource, *hcp.Explanation) error
+
+// Check finds problems that need an operator's attention.
+type Check struct {
+	Rank Rank
+	Find func(*Server, context.Context) ([]v1.Attention, error)
+}
+
+// Rank orders the items of one severity in `system status`, so that a cause comes before its effects.
+type Rank int
+
+const (
+	RankService    Rank = iota // A service does not do its work.
+	RankProvider               // A provider fails or differs from the store.
+	RankAccounting             // No workload is affected.
+)
+
+// Attention runs the checks of that rank, in the order of the areas.
+func (s *Server) Attention(ctx context.Context, rank Rank) (all []v1.Attention, err error) {
+	for _, area := range s.Areas {
+		for _, check := range area.Checks {
+			if check.Rank != rank {
+				continue
+			}
+			found, err := check.Find(s, ctx)
+			if err != nil {
+				return nil, err
+			}
+			all = append(all, found...)
+		}
+	}
+	return all, nil
+}
+
+// Handler does the work of a route, after the call has been authorized and its body validated.
+type Handler = func(*Server, *Call) (Answer, error)
+
+// Bound adapts a method of an area that has its own state, and so already has the server.
+func Bound(handle func(*Call) (Answer, error)) Handler {
+	return func(_ *Server, c *Call) (Answer, error) { return handle(c) }
+}
+
+// inSections returns the routes of all areas. A section begins at an area's first route and at each route whose
+// ID is in order. The sections are sorted by order, and those that it does not list come last.
+func inSections(areas []Area, order []string) []Route {
+	var sections [][]Route
+	for _, area := range areas {
+		for i, r := range area.Routes {
+			if i == 0 || slices.Contains(order, r.ID) {
+				sections = append(sections, nil)
+			}
+			last := len(sections) - 1
+			sections[last] = append(sections[last], r)
+		}
+	}
+	position := func(section []Route) int {
+		if i := slices.Index(order, section[0].ID); i >= 0 {
+			return i
+		}
+		return len(order)
+	}
+	slices.SortStableFunc(sections, func(a, b []Route) int { return cmp.Compare(position(a), position(b)) })
+	return slices.Concat(sections...)
+}

@@ -1,0 +1,22 @@
+// Package routes serves restores, the backup key, runs of a schedule and the repositories of backup targets.
+package routes
+
+import (
+	"context"
+	"slices"
+
+	v1 "github.com/lotuscloud/hcp/api/v1"
+	"github.com/lotuscloud/hcp/internal/rest"
+)
+
+// Area returns what the service adds to the API.
+func Area(s *rest.Server) rest.Area {
+	return rest.Area{
+		Routes: slices.Concat(backupRoutes(s.Kinds), backupScheduleRoutes(s.Kinds), backupTargetRoutes()),
+		Checks: []rest.Check{{Find: backupTrouble}},
+	}
+}
+
+func backupTrouble(s *rest.Server, ctx context.Context) ([]v1.Attention, error) {
+	return backupService(s, &rest.Call{}).Attention(ctx)
+}

@@ -1,0 +1,29 @@
+// Package routes serves the usage of buckets, orphaned buckets and the secret of a new storage key.
+package routes
+
+import (
+	"context"
+
+	"github.com/lotuscloud/hcp/domain/hcp"
+	"github.com/lotuscloud/hcp/internal/engine/resource"
+	"github.com/lotuscloud/hcp/internal/rest"
+	"github.com/lotuscloud/hcp/internal/services/buckets"
+)
+
+// Area returns what the service adds to the API.
+func Area(s *rest.Server) rest.Area {
+	force := rest.Param{Name: "force", Type: "boolean", Doc: "Also delete all objects, old versions and unfinished uploads"}
+	return rest.Area{
+		Routes: bucketRoutes(s.Kinds),
+		Amend: map[string]func(*rest.Route){
+			"buckets.delete":      func(r *rest.Route) { r.Query = append(r.Query, force) },
+			"storage_keys.create": func(r *rest.Route) { r.Handle = withSecretAccessKey(r.Handle) },
+		},
+		Explain: map[string]rest.Explainer{
+			buckets.KindBucket: func(ctx context.Context, r resource.Resource, x *hcp.Explanation) error {
+				return explainLost(s, ctx, x, r.ID)
+			},
+		},
+		Checks: []rest.Check{{Rank: rest.RankProvider, Find: orphanBucketTrouble}, {Rank: rest.RankProvider, Find: lostBucketTrouble}},
+	}
+}

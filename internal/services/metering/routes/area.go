@@ -1,0 +1,11 @@
+// Package routes serves usage reports.
+package routes
+
+import (
+	"github.com/lotuscloud/hcp/internal/rest"
+)
+
+// Area returns what the service adds to the API.
+func Area() rest.Area {
+	return rest.Area{Routes: usageRoutes(), Checks: []rest.Check{{Rank: rest.RankAccounting, Find: meteringTrouble}}}
+}

@@ -1,0 +1,27 @@
+// Package routes serves the status, secret and deliveries of subscriptions.
+package routes
+
+import (
+	"context"
+
+	v1 "github.com/lotuscloud/hcp/api/v1"
+	"github.com/lotuscloud/hcp/internal/rest"
+	"github.com/lotuscloud/hcp/internal/services/subscriptions"
+	"github.com/lotuscloud/hcp/internal/services/subscriptions/notify"
+)
+
+type handlers struct {
+	*rest.Server
+	Notifier *notify.Service
+}
+
+// Area returns what the service adds to the API.
+func Area(server *rest.Server, notifier *notify.Service) rest.Area {
+	s := &handlers{Server: server, Notifier: notifier}
+	failing := func(_ *rest.Server, ctx context.Context) ([]v1.Attention, error) { return notifier.Attention(ctx) }
+	return rest.Area{
+		Routes:  s.subscriptionRoutes(),
+		Explain: map[string]rest.Explainer{subscriptions.Name: s.explainSubscription},
+		Checks:  []rest.Check{{Find: failing}},
+	}
+}

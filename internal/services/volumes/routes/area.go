@@ -1,0 +1,23 @@
+// Package routes serves the data volumes of a VM, the independent volumes of a project and orphaned volumes.
+package routes
+
+import (
+	"slices"
+
+	v1 "github.com/lotuscloud/hcp/api/v1"
+	"github.com/lotuscloud/hcp/internal/rest"
+	"github.com/lotuscloud/hcp/internal/services/volumes"
+)
+
+// Area returns what the service adds to the API.
+func Area() rest.Area {
+	return rest.Area{
+		Routes: append(slices.Concat(volumeRoutes(), projectVolumeRoutes()), adoptVolumeRoute()),
+		Amend: map[string]func(*rest.Route){
+			"volumes.create":       func(r *rest.Route) { r.JobKinds = volumes.Kind().JobKinds() },
+			"ops.clusters.orphans": func(r *rest.Route) { r.Handle = withOrphanVolumes(r.Handle) },
+		},
+		JobAnswers:   []any{v1.AcceptedVolume{}},
+		CheckCluster: orphanVolumeTrouble,
+	}
+}
