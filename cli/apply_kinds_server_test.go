@@ -13,6 +13,7 @@ import (
 
 	v1 "github.com/lotuscloud/hcp/api/v1"
 	"github.com/lotuscloud/hcp/domain/hcp"
+	"github.com/lotuscloud/hcp/internal/clients/command"
 	"github.com/lotuscloud/hcp/internal/engine/kind"
 	"github.com/lotuscloud/hcp/internal/engine/resource"
 )
@@ -209,11 +210,16 @@ func (s *manifestServer) hcpctl(command string, docs ...string) result {
 	return s.pipe(text, command)
 }
 
-func (s *manifestServer) pipe(text, command string) result {
+func (s *manifestServer) pipe(text, line string) result {
 	var out, errOut bytes.Buffer
 	r := newRun(s.t).against(s.url)
-	p := program{clock: r.clock, env: environment(r.env), kinds: manifestKinds().Descriptors(), io: Stdio{In: strings.NewReader(text), Out: &out, Err: &errOut}}
-	code := p.run(r.ctx, strings.Fields(command))
+	p := command.Program{
+		Clock: r.clock,
+		Env:   command.Environment(r.env),
+		Kinds: manifestKinds().Descriptors(),
+		IO:    command.Streams{In: strings.NewReader(text), Out: &out, Err: &errOut},
+	}
+	code := execute(r.ctx, p, strings.Fields(line))
 	return result{code, out.String(), errOut.String()}
 }
 

@@ -15,6 +15,7 @@ import (
 	"time"
 
 	v1 "github.com/lotuscloud/hcp/api/v1"
+	"github.com/lotuscloud/hcp/cli/internal/event"
 	"github.com/lotuscloud/hcp/domain/hcp"
 )
 
@@ -30,7 +31,9 @@ func anExport(t *testing.T) (lines []string, heads string) {
 		return string(b)
 	}
 	key := ed25519.NewKeyFromSeed(make([]byte, ed25519.SeedSize))
-	lines = append(lines, encode(exportLine{Chain: &v1.AuditChain{PublicKey: base64.StdEncoding.EncodeToString(key.Public().(ed25519.PublicKey)), Items: []hcp.SealedAudit{}}}))
+	lines = append(lines,
+		encode(event.ExportLine{Chain: &v1.AuditChain{PublicKey: base64.StdEncoding.EncodeToString(key.Public().(ed25519.PublicKey)),
+			Items: []hcp.SealedAudit{}}}))
 	var last hcp.AuditHead
 	for seal := range 2 {
 		var marks []hcp.AuditMark
@@ -42,7 +45,7 @@ func anExport(t *testing.T) (lines []string, heads string) {
 		}
 		s := hcp.SealAudit(last, marks, testNow, key)
 		last = s.AuditHead
-		lines = append(lines, encode(exportLine{Seal: &s}))
+		lines = append(lines, encode(event.ExportLine{Seal: &s}))
 		heads += encode(last) + "\n"
 	}
 	return lines, heads
@@ -76,7 +79,7 @@ func TestAnExportWithALineThatNoSealCoversIsBad(t *testing.T) {
 	forged := func(text string) string { return strings.Replace(text, "mallory", "innocent", 1) }
 	other := strings.Replace(forged(good[2]), "aud_01", "aud_99", 1)
 	wrapped := func(text, id string) string {
-		b, err := json.Marshal(exportLine{Row: &exportedRow{ID: hcp.AuditID(id), AuditRow: hcp.AuditRow{Text: text}}})
+		b, err := json.Marshal(event.ExportLine{Row: &event.ExportedRow{ID: hcp.AuditID(id), AuditRow: hcp.AuditRow{Text: text}}})
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/lotuscloud/hcp/domain/hcp"
+	"github.com/lotuscloud/hcp/internal/clients/command"
 )
 
 // pipeWith returns the path of a pipe that holds the text, as the shell's <(...) does.
@@ -31,8 +32,8 @@ func pipeWith(t *testing.T, text string) string {
 func TestAPipedConfigurationIsReadOnce(t *testing.T) {
 	t.Parallel()
 	c := newChangeRecorder(t)
-	c.env[envContext] = ""
-	config := "current: ro\ncontexts:\n- {name: ro, read_only: true, token: ops, server: '" + c.env[envServer] + "'}\n"
+	c.env[command.EnvContext] = ""
+	config := "current: ro\ncontexts:\n- {name: ro, read_only: true, token: ops, server: '" + c.env[command.EnvServer] + "'}\n"
 	c.hcpctl("--config", pipeWith(t, config), "vm", "stop", "web-1").expect(t, hcp.ExitNotAllowed, "", "is read-only")
 	c.wantRefusal("is not valid", "--config", pipeWith(t, config+"typo: true\n"), "vm", "stop", "web-1")
 	c.stdin = relabeledVM

@@ -14,6 +14,7 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/lotuscloud/hcp/domain/hcp"
+	"github.com/lotuscloud/hcp/internal/clients/command"
 )
 
 func writeTestFile(t *testing.T, path, content string) {
@@ -28,7 +29,7 @@ func TestConfigIsSavedThroughALink(t *testing.T) {
 	t.Parallel()
 	r, target := newRun(t), filepath.Join(t.TempDir(), "real.yaml")
 	r.hcpctl("--config", target, "context", "add", "one").expect(t, 0, "one", "")
-	if err := errors.Join(os.Symlink(target, r.env[envConfig]), os.Chmod(target, 0o644)); err != nil {
+	if err := errors.Join(os.Symlink(target, r.env[command.EnvConfig]), os.Chmod(target, 0o644)); err != nil {
 		t.Fatal(err)
 	}
 	r.hcpctl("context", "add", "two").expect(t, 0, "two", "")
@@ -85,8 +86,13 @@ func TestChangesMadeDuringAPromptAreKept(t *testing.T) {
 		r := newRun(t)
 		r.hcpctl("context", "add", "a", "--server", "https://hcp.invalid").expect(t, 0, "", "")
 		in := interleavedInput{sync.OnceFunc(func() { r.hcpctl(strings.Fields(c.meanwhile)...) }), strings.NewReader("yes\n")}
-		p := program{clock: r.clock, term: terminal{in: true}, env: r.env, io: Stdio{In: in, Out: io.Discard, Err: io.Discard}}
-		if code := p.run(t.Context(), strings.Fields(c.command)); code != c.code {
+		p := command.Program{
+			Clock: r.clock,
+			Term:  command.Terminal{In: true},
+			Env:   r.env,
+			IO:    command.Streams{In: in, Out: io.Discard, Err: io.Discard},
+		}
+		if code := execute(t.Context(), p, strings.Fields(c.command)); code != c.code {
 			t.Errorf("%s exited with %d, want %d", c.command, code, c.code)
 		}
 		r.hcpctl("context", "list", "--jq", "[.items[]|[.name,.read_only,.has_token]]").expect(t, 0, c.want, "")
@@ -116,7 +122,7 @@ contexts:
 // S2: saving a context dropped the file's comments and reordered its keys.
 func TestSavingKeepsCommentsAndKeyOrder(t *testing.T) {
 	t.Parallel()
-	for command, edits := range map[string][]string{
+	for line, edits := range map[string][]string{
 		"context rename prod live":                     {"current: prod", "current: live", "name: prod", "name: live"},
 		"context use lab":                              {"current: prod # Be careful.\n", "current: lab # Be careful.\nprevious: prod\n"},
 		"context add prod --read-only --colour red":    {"read_only: false\n", "read_only: true\n    colour: red\n"},
@@ -125,12 +131,12 @@ func TestSavingKeepsCommentsAndKeyOrder(t *testing.T) {
 	} {
 		for _, newline := range []string{"\n", "\r\n"} {
 			r := newRun(t)
-			writeTestFile(t, r.env[envConfig], strings.ReplaceAll(commentedConfig, "\n", newline))
-			r.hcpctl(strings.Fields(command)...).expect(t, 0, "", "")
-			got, _ := os.ReadFile(r.env[envConfig])
+			writeTestFile(t, r.env[command.EnvConfig], strings.ReplaceAll(commentedConfig, "\n", newline))
+			r.hcpctl(strings.Fields(line)...).expect(t, 0, "", "")
+			got, _ := os.ReadFile(r.env[command.EnvConfig])
 			want := strings.ReplaceAll(strings.NewReplacer(edits...).Replace(commentedConfig), "\n", newline)
 			if diff := cmp.Diff(want, string(got)); diff != "" {
-				t.Errorf("%s:\n%s", command, diff)
+				t.Errorf("%s:\n%s", line, diff)
 			}
 		}
 	}
@@ -160,17 +166,17 @@ func TestCommentsSurviveRandomChanges(t *testing.T) {
 				text += rapid.SampledFrom([]string{"\n", "\n", "\n\n"}).Draw(rt, "end of line")
 			}
 		}
-		writeTestFile(t, r.env[envConfig], text)
+		writeTestFile(t, r.env[command.EnvConfig], text)
 		commands := []string{"add b", "add d", "use a", "rename c z", "delete a --yes", "delete c --yes", "add a --server http://x.invalid", "add c --server http://x.invalid"}
 		deleted := map[string]bool{}
-		for _, command := range rapid.SliceOfN(rapid.SampledFrom(commands), 1, 3).Draw(rt, "commands") {
-			words := strings.Fields(command)
+		for _, line := range rapid.SliceOfN(rapid.SampledFrom(commands), 1, 3).Draw(rt, "commands") {
+			words := strings.Fields(line)
 			got := r.hcpctl(append([]string{"context"}, words...)...)
 			deleted[words[1]] = deleted[words[1]] || words[0] == "delete"
-			saved, _ := os.ReadFile(r.env[envConfig])
+			saved, _ := os.ReadFile(r.env[command.EnvConfig])
 			for comment, owner := range owners {
 				if n := strings.Count(string(saved), comment); n > 1 || n == 0 && !deleted[owner] || strings.Contains(got.err, "reformatted") {
-					rt.Fatalf("after %s, %q occurs %d times. %s\nBefore:\n%s\nAfter:\n%s", command, comment, n, got.err, text, saved)
+					rt.Fatalf("after %s, %q occurs %d times. %s\nBefore:\n%s\nAfter:\n%s", line, comment, n, got.err, text, saved)
 				}
 			}
 			text = string(saved)
@@ -188,10 +194,10 @@ func TestUnusualConfigFilesAreSaved(t *testing.T) {
 		"contexts:\n- name: a # Keep me.\n  project: &p shop\n- name: b\n  project: *p\n",
 	} {
 		r := newRun(t)
-		writeTestFile(t, r.env[envConfig], text)
+		writeTestFile(t, r.env[command.EnvConfig], text)
 		r.hcpctl("context", "add", "a", "--project", "new").expect(t, 0, "", "")
 		r.hcpctl("context", "show", "--jq", ".project").expect(t, 0, "new", "")
-		if saved, _ := os.ReadFile(r.env[envConfig]); !strings.Contains(string(saved), "# Keep me.") {
+		if saved, _ := os.ReadFile(r.env[command.EnvConfig]); !strings.Contains(string(saved), "# Keep me.") {
 			t.Errorf("%q became %q", text, saved)
 		}
 	}

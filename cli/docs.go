@@ -9,6 +9,8 @@ import (
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/cobra/doc"
+
+	"github.com/lotuscloud/hcp/internal/clients/command"
 )
 
 // docDate stands in every generated page, so that the same code gives the same bytes.
@@ -16,7 +18,7 @@ var docDate = time.Date(2026, time.January, 1, 0, 0, 0, 0, time.UTC)
 
 // docRoot is the command tree for documentation: no server, no environment.
 func docRoot() *cobra.Command {
-	root := newApp(program{env: environment{}, io: Stdio{Out: io.Discard, Err: io.Discard}}).root()
+	root := newRoot(command.NewApp(command.Program{Env: command.Environment{}, IO: command.Streams{Out: io.Discard, Err: io.Discard}}))
 	root.DisableAutoGenTag = true
 	return root
 }

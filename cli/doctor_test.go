@@ -17,6 +17,7 @@ import (
 
 	v1 "github.com/lotuscloud/hcp/api/v1"
 	"github.com/lotuscloud/hcp/domain/hcp"
+	"github.com/lotuscloud/hcp/internal/clients/command"
 )
 
 // healthy is a server whose whoami a test makes; its clock is that of the run.
@@ -47,14 +48,34 @@ func TestDoctorNamesTheRemedy(t *testing.T) {
 		exit   int
 		want   []string
 	}{
-		"well":       {exit: 0, want: []string{"ok       server", "ok       clock", "project-owner in project demo"}},
-		"clock":      {at: testNow.Add(5 * time.Minute), exit: 0, want: []string{"warning  clock", "differs from the server's by -5m0s", "Try: synchronize the local clock"}},
-		"token":      {change: func(r *run) { r.env[envToken] = "old" }, exit: 1, want: []string{"failed   token", "the token is not valid", "Try: hcpctl login"}},
-		"no token":   {change: func(r *run) { delete(r.env, envToken) }, exit: 1, want: []string{"failed   token", "you are not logged in"}},
-		"unreached":  {change: func(r *run) { r.env[envServer] = "http://127.0.0.1:1" }, exit: 1, want: []string{"failed   server", "is unreachable", "Try: "}},
-		"project":    {change: func(r *run) { r.env[envProject] = "shop" }, exit: 1, want: []string{"failed   rights", "no role in project shop; available projects: demo"}},
-		"variable":   {change: func(r *run) { r.env["HCP_SERVR"] = "x" }, exit: 0, want: []string{"warning  configuration", "did you mean HCP_SERVER?"}},
-		"config":     {change: func(r *run) { os.WriteFile(r.env[envConfig], []byte("contexts: 5"), 0o600) }, exit: 1, want: []string{"failed   configuration", "is not valid"}},
+		"well":  {exit: 0, want: []string{"ok       server", "ok       clock", "project-owner in project demo"}},
+		"clock": {at: testNow.Add(5 * time.Minute), exit: 0, want: []string{"warning  clock", "differs from the server's by -5m0s", "Try: synchronize the local clock"}},
+		"token": {
+			change: func(r *run) { r.env[command.EnvToken] = "old" },
+			exit:   1,
+			want:   []string{"failed   token", "the token is not valid", "Try: hcpctl login"},
+		},
+		"no token": {
+			change: func(r *run) { delete(r.env, command.EnvToken) },
+			exit:   1,
+			want:   []string{"failed   token", "you are not logged in"},
+		},
+		"unreached": {
+			change: func(r *run) { r.env[command.EnvServer] = "http://127.0.0.1:1" },
+			exit:   1,
+			want:   []string{"failed   server", "is unreachable", "Try: "},
+		},
+		"project": {
+			change: func(r *run) { r.env[command.EnvProject] = "shop" },
+			exit:   1,
+			want:   []string{"failed   rights", "no role in project shop; available projects: demo"},
+		},
+		"variable": {change: func(r *run) { r.env["HCP_SERVR"] = "x" }, exit: 0, want: []string{"warning  configuration", "did you mean HCP_SERVER?"}},
+		"config": {
+			change: func(r *run) { os.WriteFile(r.env[command.EnvConfig], []byte("contexts: 5"), 0o600) },
+			exit:   1,
+			want:   []string{"failed   configuration", "is not valid"},
+		},
 		"expires":    {me: func(m v1.WhoAmI) v1.WhoAmI { m.ExpiresAt = testNow.Add(time.Minute); return m }, exit: 0, want: []string{"warning  token", "expires in 60s"}},
 		"without it": {me: func(m v1.WhoAmI) v1.WhoAmI { m.Projects = nil; return m }, exit: 1, want: []string{"has no role in any project"}},
 	} {
@@ -99,12 +120,12 @@ func TestAnAuthorityOfOnesOwn(t *testing.T) {
 	r.stdin = "tenant-token"
 	r.hcpctl("login", "--token-stdin", "--context", "fresh", "--server", server.URL, "--no-check").expect(t, 0, "fresh", "")
 	r.hcpctl("whoami", "--context", "fresh").expect(t, hcp.ExitUnavailable, "", "--ca-file FILE or HCP_CA_FILE")
-	r.env[envCAFile] = ca
+	r.env[command.EnvCAFile] = ca
 	r.stdin = "tenant-token"
 	r.hcpctl("login", "--token-stdin", "--context", "signed", "--server", server.URL).expect(t, 0, "signed", "")
-	delete(r.env, envCAFile)
+	delete(r.env, command.EnvCAFile)
 	r.hcpctl("whoami", "--context", "signed").expect(t, 0, "alice", "")
-	r.hcpctl("version", "--ca-file", r.env[envConfig]).expect(t, hcp.ExitUsage, "", "no PEM certificate")
+	r.hcpctl("version", "--ca-file", r.env[command.EnvConfig]).expect(t, hcp.ExitUsage, "", "no PEM certificate")
 }
 
 // A bundle goes to strangers: of every secret that was planted none may be in it.
@@ -128,8 +149,10 @@ func TestASupportBundleHoldsNoSecret(t *testing.T) {
 	r := newRun(t).against(server.URL)
 	token := filepath.Join(t.TempDir(), "token")
 	os.WriteFile(token, []byte(planted["file"]+"\n"), 0o600)
-	os.WriteFile(r.env[envConfig], []byte("contexts:\n- name: a\n  server: http://a\n  token: "+planted["context"]+"\n- name: b\n  server: http://b\n  token_file: "+token+"\n"), 0o600)
-	r.env[envToken], r.env["HTTPS_PROXY"] = planted["env"], "http://me:"+planted["proxy"]+"@proxy:3128"
+	os.WriteFile(r.env[command.EnvConfig],
+		[]byte("contexts:\n- name: a\n  server: http://a\n  token: "+planted["context"]+"\n- name: b\n  server: http://b\n  token_file: "+token+
+			"\n"), 0o600)
+	r.env[command.EnvToken], r.env["HTTPS_PROXY"] = planted["env"], "http://me:"+planted["proxy"]+"@proxy:3128"
 	file := filepath.Join(t.TempDir(), "b.tar.gz")
 	r.hcpctl("support-bundle", "--file", file, "--vm", "web-1", "--job", "job_1").expect(t, 0, "server/vm.json", "")
 	all := unpacked(t, file)

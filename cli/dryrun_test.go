@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/lotuscloud/hcp/domain/hcp"
+	"github.com/lotuscloud/hcp/internal/clients/command"
 )
 
 // judged are commands whose dry run is a plan of files: the server is asked about each part.
@@ -37,7 +38,7 @@ func TestEveryCommandThatChangesSomethingCanBeTried(t *testing.T) {
 			}
 			s.mu.Unlock()
 			r := newRun(t).against(s.url)
-			r.env[envToken], r.stdin = token, stdinOf(line.path)
+			r.env[command.EnvToken], r.stdin = token, stdinOf(line.path)
 			args := slices.DeleteFunc(slices.Clone(line.args), func(a string) bool { return a == "--yes" })
 			got := r.hcpctl(slices.Concat(strings.Fields(line.path), args, operatorArgs(line.path, token), []string{"--dry-run", "-o", output})...)
 			what := line.path + " " + strings.Join(args, " ") + " -o " + output
@@ -65,7 +66,7 @@ func TestACommandWithoutADryRunSaysWhy(t *testing.T) {
 	s := newSampleServer(t)
 	for path, why := range map[string]string{"vm console": "token", "image import": "file", "logout": "token", "cluster probe": "only reads from the cluster", "system rotate-key": "key"} {
 		r := newRun(t).against(s.url)
-		r.env[envToken] = opsToken
+		r.env[command.EnvToken] = opsToken
 		args, _ := argsOf(path)
 		r.hcpctl(slices.Concat(strings.Fields(path), args, []string{"--dry-run"})...).expect(t, hcp.CodeFeatureNotSupported.Entry().Exit, "", why)
 	}
@@ -79,7 +80,7 @@ func TestADryRunSaysWhatWouldHappenToEach(t *testing.T) {
 	r := newRun(t).against(s.url)
 	r.hcpctl("vm", "stop", "web-1", "web-2", "--dry-run").expect(t, 0, "WOULD", "Dry run: no changes were made.")
 	r.hcpctl("vm", "stop", "web-1", "--dry-run", "-o", "json").expect(t, 0, `"dry_run": true`, "")
-	r.env[envToken] = opsToken
+	r.env[command.EnvToken] = opsToken
 	r.hcpctl("flavor", "delete", "small", "large", "--dry-run").expect(t, 0, "would be deleted", "no changes were made.")
 	r.hcpctl("flavor", "delete", "small", "--dry-run", "-o", "json").expect(t, 0, `"deleted": false`, "")
 }

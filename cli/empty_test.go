@@ -7,6 +7,8 @@ import (
 	"testing"
 
 	"github.com/spf13/cobra"
+
+	"github.com/lotuscloud/hcp/internal/clients/command"
 )
 
 // S3: vm delete -l app=x --filter "" deleted every VM with the label.
@@ -40,10 +42,10 @@ func TestEmptyPoolDoesNotWidenAZone(t *testing.T) {
 // S3: HCP_PROJECT=$UNSET sent a change to the project of the current context.
 func TestEmptyVariableDoesNotRedirectAChange(t *testing.T) {
 	t.Parallel()
-	for _, name := range []string{envProject, envServer, envContext, envConfig} {
+	for _, name := range []string{command.EnvProject, command.EnvServer, command.EnvContext, command.EnvConfig} {
 		c := newChangeRecorder(t)
-		delete(c.env, envServer)
-		delete(c.env, envProject)
+		delete(c.env, command.EnvServer)
+		delete(c.env, command.EnvProject)
 		c.env[name] = ""
 		c.wantRefusal(name+" is set but empty", "vm", "delete", "a", "--yes")
 		c.wantChange("vm", "delete", "a", "--yes", "--context", "prod")
@@ -55,14 +57,14 @@ func TestEmptyVariableDoesNotRedirectAChange(t *testing.T) {
 func TestEmptyVariableMeansUnsetWhereItRedirectsNothing(t *testing.T) {
 	t.Parallel()
 	c := newChangeRecorder(t)
-	c.env[envContext], c.env[envConfig], c.env[envTokenFile] = "", "", ""
+	c.env[command.EnvContext], c.env[command.EnvConfig], c.env[command.EnvTokenFile] = "", "", ""
 	c.wantChange("vm", "start", "a")
-	c.env[envProject] = ""
+	c.env[command.EnvProject] = ""
 	c.wantChange("vm", "start", "a", "--project", "demo")
 	c.wantChange("org", "create", "acme")
 	c.stdin = "token"
 	c.hcpctl("login", "--token-stdin", "--context", "prod").expect(t, 0, "prod", "")
-	c.env[envServer], c.env[envToken] = "", ""
+	c.env[command.EnvServer], c.env[command.EnvToken] = "", ""
 	if changes := c.wantChange("vm", "start", "a"); !slices.Contains(changes, "POST /v1/projects/demo/vms/a/start") {
 		t.Errorf("changes with a cleared environment: %q", changes)
 	}
@@ -78,7 +80,7 @@ func TestEmptyValuesThatNameNoOtherTargetStillWork(t *testing.T) {
 	c.hcpctl("query", "/v1/projects/{project}/vms", "-X", "", "--project", "").expect(t, 0, "web-1", "")
 	c.stdin = "q\n"
 	c.hcpctl("ui", "--plain", "--read-only", "--project", "").expect(t, 0, "", "")
-	delete(c.env, envProject)
+	delete(c.env, command.EnvProject)
 	c.wantChange("context", "add", "new", "--project", "", "--token-file", "")
 	c.stdin = "token"
 	c.wantChange("login", "--token-stdin", "--context", "new", "--project", "")
@@ -95,11 +97,11 @@ func TestReadsAcceptEmptyValues(t *testing.T) {
 		if cmd.Flags().Lookup("idempotency-key") != nil {
 			t.Errorf("%s takes an idempotency key, so it is not a read", cmd.CommandPath())
 		}
-		a := newApp(program{env: environment{}})
+		a := command.NewApp(command.Program{Env: command.Environment{}})
 		for _, f := range textFlags(cmd) {
-			a.args = append(a.args, "--"+f.Name, "")
+			a.Args = append(a.Args, "--"+f.Name, "")
 		}
-		if err := a.checkEmpty(invocation{command: commandName(cmd), flags: cmd.Flags()}); err != nil {
+		if err := a.CheckEmpty(command.Invocation{Command: commandName(cmd), Flags: cmd.Flags()}); err != nil {
 			t.Errorf("%s: %v", cmd.CommandPath(), err)
 		}
 	}
@@ -107,14 +109,14 @@ func TestReadsAcceptEmptyValues(t *testing.T) {
 
 func TestANewCommandRefusesEmptyValuesByDefault(t *testing.T) {
 	t.Parallel()
-	a := newApp(program{env: environment{}, io: Stdio{Out: io.Discard, Err: io.Discard}})
+	a := command.NewApp(command.Program{Env: command.Environment{}, IO: command.Streams{Out: io.Discard, Err: io.Discard}})
 	cmd := &cobra.Command{Use: "evacuate", Run: func(*cobra.Command, []string) { t.Error("the command ran") }}
 	cmd.Flags().String("host", "", "")
-	a.addEmptyCheck(cmd)
-	root := a.root()
+	a.AddEmptyCheck(cmd)
+	root := newRoot(a)
 	root.AddCommand(cmd)
-	a.args = []string{"evacuate", "--host", ""}
-	root.SetArgs(a.args)
+	a.Args = []string{"evacuate", "--host", ""}
+	root.SetArgs(a.Args)
 	if err := root.Execute(); err == nil || !strings.Contains(err.Error(), "--host is empty") {
 		t.Errorf("got %v", err)
 	}

@@ -15,6 +15,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/lotuscloud/hcp/domain/hcp"
+	"github.com/lotuscloud/hcp/internal/clients/command"
 )
 
 // emptyCase classifies the flags of a command that changes something. It is independent of
@@ -208,7 +209,7 @@ func newChangeRecorder(t *testing.T) *changeRecorder {
 	t.Cleanup(server.Close)
 	c.run = newRun(t).against(server.URL)
 	c.path = filepath.Join(c.env["HOME"], ".config", "hcp", "config.yaml")
-	c.env[envConfig], c.env[envSim] = c.path, server.URL
+	c.env[command.EnvConfig], c.env[command.EnvSim] = c.path, server.URL
 	c.hcpctl("context", "add", "other").expect(t, 0, "other", "")
 	c.hcpctl("context", "add", "prod").expect(t, 0, "prod", "")
 	var err error

@@ -8,6 +8,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/lotuscloud/hcp/domain/hcp"
+	"github.com/lotuscloud/hcp/internal/clients/command"
 )
 
 // Complaint 7: a global flag was not taken before an alias. Each command takes them
@@ -25,7 +26,7 @@ func TestGlobalFlagsWorkAnywhere(t *testing.T) {
 		var ends []string
 		for _, line := range [][]string{slices.Concat(where, words), slices.Concat(path[:1], where, words[1:]), slices.Concat(words, where)} {
 			r := newRun(t)
-			r.env[envToken], r.stdin = "t", stdinOf(strings.Join(path, " "))
+			r.env[command.EnvToken], r.stdin = "t", stdinOf(strings.Join(path, " "))
 			got := r.hcpctl(line...)
 			ends = append(ends, string(got.oneProblem(t).Code))
 		}
@@ -63,7 +64,7 @@ func TestWhatIsNotThereIsExit3(t *testing.T) {
 			}
 			for _, token := range []string{"tenant-token", opsToken} {
 				r := newRun(t).against(s.url)
-				r.env[envToken] = token
+				r.env[command.EnvToken] = token
 				got := r.hcpctl(args...)
 				if got.code != hcp.ExitNotFound || got.out != "" || !strings.Contains(got.err, "nope") || !strings.Contains(got.err, "server "+s.url) {
 					t.Errorf("%s: exit %d %s\n%s", args, got.code, got.out, got.err)
@@ -85,7 +86,7 @@ func TestTheFirstColumnOfEveryListAnswersToGet(t *testing.T) {
 		}
 		for _, token := range []string{"tenant-token", opsToken} {
 			r := newRun(t).against(s.url)
-			r.env[envToken] = token
+			r.env[command.EnvToken] = token
 			listed := r.hcpctl(noun, "list", "-o", "csv", "--no-headers")
 			first, _, _ := strings.Cut(strings.TrimSpace(listed.out), ",")
 			if listed.code != 0 || first == "" {

@@ -13,6 +13,8 @@ import (
 	"time"
 
 	"github.com/lotuscloud/hcp/domain/hcp"
+	"github.com/lotuscloud/hcp/internal/clients/command"
+	"github.com/lotuscloud/hcp/internal/clients/failure"
 )
 
 func TestCreateWaitsAndShowsTheMachine(t *testing.T) {
@@ -106,7 +108,7 @@ func TestWaitTimesOutWith7AndTheJobGoesOn(t *testing.T) {
 	got := newRun(t).against(s.url).hcpctl("vm", "start", "web-1", "--wait-timeout", "50ms")
 	got.expect(t, hcp.ExitWaitTimeout, "", "Try:   hcpctl job wait job_")
 	p := newRun(t).against(s.url).hcpctl("vm", "start", "web-1", "--wait-timeout", "50ms", "-o", "json").oneProblem(t)
-	if p.Code != codeWaitTimeout || p.JobID == "" {
+	if p.Code != failure.CodeWaitTimeout || p.JobID == "" {
 		t.Errorf("%+v", p)
 	}
 }
@@ -161,7 +163,7 @@ func TestSeveralNames(t *testing.T) {
 	got.expect(t, hcp.ExitPartial, "b     running", "Error: nope was not started: no such vm (project demo, server ")
 	r.hcpctl("vm", "start", "x", "y").expect(t, hcp.ExitNotFound, "", "all 2 failed")
 	p := r.hcpctl("vm", "get", "a", "nope", "-o", "json").oneProblem(t)
-	if p.Code != codePartial || len(p.Items) != 1 || p.Items[0].Name != "nope" || p.Items[0].Error.ExitCode != hcp.ExitNotFound {
+	if p.Code != failure.CodePartial || len(p.Items) != 1 || p.Items[0].Name != "nope" || p.Items[0].Error.ExitCode != hcp.ExitNotFound {
 		t.Errorf("%+v", p)
 	}
 	r.hcpctl("vm", "get", "a", "b", "-o", "name").expect(t, 0, "a\nb\n", "")
@@ -174,7 +176,7 @@ func TestDestructiveVerbsAsk(t *testing.T) {
 		newRun(t).against(s.url).hcpctl(args...).expect(t, hcp.ExitUsage, "", "nothing was done")
 		for _, answer := range []string{"", "\n", "no\n", "yess\n"} {
 			r := newRun(t).against(s.url)
-			r.term, r.stdin = terminal{in: true, err: true, width: 80}, answer
+			r.term, r.stdin = command.Terminal{In: true, Err: true, Width: 80}, answer
 			r.hcpctl(args...).expect(t, hcp.ExitUsage, "", "in project demo on "+s.url)
 		}
 	}
@@ -184,7 +186,7 @@ func TestDestructiveVerbsAsk(t *testing.T) {
 		}
 	}
 	r := newRun(t).against(s.url)
-	r.term, r.stdin = terminal{in: true, err: true, width: 80}, "yes\n"
+	r.term, r.stdin = command.Terminal{In: true, Err: true, Width: 80}, "yes\n"
 	r.hcpctl("vm", "delete", "web-1").expect(t, 0, "deleted", "All disks except data volumes are also deleted")
 }
 
@@ -262,9 +264,9 @@ func TestServerThatIsNotOne(t *testing.T) {
 func TestWhatIsMissingIsNamedWithTheRemedy(t *testing.T) {
 	r := newRun(t)
 	r.hcpctl("vm", "list").expect(t, hcp.ExitNotAllowed, "", "Try:   hcpctl login --token-stdin")
-	r.env[envToken] = "x"
+	r.env[command.EnvToken] = "x"
 	r.hcpctl("vm", "list").expect(t, hcp.ExitUsage, "", "pass --project, set HCP_PROJECT")
-	r.env[envTokenFile+"S"] = "x"
+	r.env[command.EnvTokenFile+"S"] = "x"
 	r.hcpctl("version", "--client").expect(t, 0, "Client:", "unknown environment variable HCP_TOKEN_FILES was ignored; did you mean HCP_TOKEN_FILE?")
 	r.hcpctl("vm", "list", "--token-file", "/nope").expect(t, hcp.ExitUsage, "", "cannot read the token file from --token-file")
 }
@@ -276,11 +278,11 @@ func TestFlagBeforeEnvironmentBeforeContext(t *testing.T) {
 	token := filepath.Join(t.TempDir(), "token")
 	os.WriteFile(token, []byte("t\n"), 0o600)
 	r.hcpctl("vm", "list", "--token-file", token).expect(t, 0, "", "No VMs found.")
-	r.env[envProject] = "other"
+	r.env[command.EnvProject] = "other"
 	r.hcpctl("vm", "list", "--token-file", token).expect(t, hcp.ExitNotFound, "", "project other")
 	r.hcpctl("--project", "demo", "vm", "list", "--token-file", token).expect(t, 0, "", "")
 	r.hcpctl("vm", "--context", "stub", "list", "--token-file", token).expect(t, 0, "", "")
-	r.env[envContext] = "nope"
+	r.env[command.EnvContext] = "nope"
 	r.hcpctl("vm", "list").expect(t, hcp.ExitNotFound, "", "context nope not found (set by HCP_CONTEXT)")
 }
 
@@ -293,7 +295,8 @@ func TestTokenOfAContextGoesToItsServerOnly(t *testing.T) {
 	}))
 	defer other.Close()
 	r := newRun(t)
-	os.WriteFile(r.env[envConfig], []byte("current: a\ncontexts:\n- name: a\n  server: http://127.0.0.1:1\n  token: hush\n  project: demo\n"), 0o600)
+	os.WriteFile(r.env[command.EnvConfig],
+		[]byte("current: a\ncontexts:\n- name: a\n  server: http://127.0.0.1:1\n  token: hush\n  project: demo\n"), 0o600)
 	r.hcpctl("vm", "list", "--server", other.URL).expect(t, hcp.ExitNotAllowed, "", "no token found")
 	r.hcpctl("version", "--server", other.URL)
 	close(seen)

@@ -12,6 +12,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/lotuscloud/hcp/domain/hcp"
+	"github.com/lotuscloud/hcp/internal/clients/command"
 )
 
 var update = flag.Bool("update", false, "write the golden files")
@@ -58,23 +59,26 @@ func aWorld(t *testing.T) *stub {
 func TestTablesAreGolden(t *testing.T) {
 	s := aWorld(t)
 	for name, c := range map[string]struct {
-		term terminal
+		term command.Terminal
 		args []string
 	}{
-		"vm-list-pipe.txt":     {terminal{}, []string{"vm", "list"}},
-		"vm-list-80.txt":       {terminal{out: true, width: 80, noColor: true}, []string{"vm", "list"}},
-		"vm-list-200.txt":      {terminal{out: true, width: 200, noColor: true}, []string{"vm", "list"}},
-		"vm-list-colour.txt":   {terminal{out: true, width: 200}, []string{"vm", "list"}},
-		"vm-list-wide.txt":     {terminal{}, []string{"vm", "list", "-o", "wide"}},
-		"vm-list-name.txt":     {terminal{}, []string{"vm", "list", "-o", "name"}},
-		"vm-list-nohead.txt":   {terminal{}, []string{"vm", "list", "--no-headers"}},
-		"vm-get.json":          {terminal{}, []string{"vm", "get", "broken", "-o", "json"}},
-		"vm-get.yaml":          {terminal{}, []string{"vm", "get", "broken", "-o", "yaml"}},
-		"vm-describe.txt":      {terminal{}, []string{"vm", "describe", "broken"}},
-		"explain-error.txt":    {terminal{out: true, width: 80, noColor: true}, []string{"explain", "error"}},
-		"help-exit-codes.txt":  {terminal{}, []string{"help", "exit-codes"}},
-		"vm-create-help.txt":   {terminal{}, []string{"vm", "create", "--help"}},
-		"context-list-dev.txt": {terminal{out: true, width: 80}, []string{"context", "add", "dev", "--server", "http://127.0.0.1:8080", "--project", "demo"}},
+		"vm-list-pipe.txt":    {command.Terminal{}, []string{"vm", "list"}},
+		"vm-list-80.txt":      {command.Terminal{Out: true, Width: 80, NoColor: true}, []string{"vm", "list"}},
+		"vm-list-200.txt":     {command.Terminal{Out: true, Width: 200, NoColor: true}, []string{"vm", "list"}},
+		"vm-list-colour.txt":  {command.Terminal{Out: true, Width: 200}, []string{"vm", "list"}},
+		"vm-list-wide.txt":    {command.Terminal{}, []string{"vm", "list", "-o", "wide"}},
+		"vm-list-name.txt":    {command.Terminal{}, []string{"vm", "list", "-o", "name"}},
+		"vm-list-nohead.txt":  {command.Terminal{}, []string{"vm", "list", "--no-headers"}},
+		"vm-get.json":         {command.Terminal{}, []string{"vm", "get", "broken", "-o", "json"}},
+		"vm-get.yaml":         {command.Terminal{}, []string{"vm", "get", "broken", "-o", "yaml"}},
+		"vm-describe.txt":     {command.Terminal{}, []string{"vm", "describe", "broken"}},
+		"explain-error.txt":   {command.Terminal{Out: true, Width: 80, NoColor: true}, []string{"explain", "error"}},
+		"help-exit-codes.txt": {command.Terminal{}, []string{"help", "exit-codes"}},
+		"vm-create-help.txt":  {command.Terminal{}, []string{"vm", "create", "--help"}},
+		"context-list-dev.txt": {
+			command.Terminal{Out: true, Width: 80},
+			[]string{"context", "add", "dev", "--server", "http://127.0.0.1:8080", "--project", "demo"},
+		},
 	} {
 		t.Run(name, func(t *testing.T) {
 			r := newRun(t).against(s.url)
@@ -107,7 +111,7 @@ func TestJSONLinesAndYAMLParse(t *testing.T) {
 			t.Errorf("%v: %s", err, l)
 		}
 	}
-	var all list[hcp.VMView]
+	var all command.List[hcp.VMView]
 	if err := json.Unmarshal([]byte(r.hcpctl("vm", "list", "-o", "json").out), &all); err != nil {
 		t.Fatal(err)
 	}
@@ -121,12 +125,12 @@ func TestLiveProgressKeepsOneLinePerJob(t *testing.T) {
 	s.addVM("a")
 	s.addVM("b")
 	r := newRun(t).against(s.url)
-	r.term = terminal{err: true, width: 60}
+	r.term = command.Terminal{Err: true, Width: 60}
 	got := r.hcpctl("vm", "start", "a", "b").expect(t, 0, "running", "\x1b[2K")
 	if strings.Contains(got.out, "\x1b") {
 		t.Errorf("stdout has escapes: %q", got.out)
 	}
-	r.term.dumb = true
+	r.term.Dumb = true
 	if got := r.hcpctl("vm", "stop", "a"); strings.Contains(got.err, "\x1b") {
 		t.Errorf("a dumb terminal got escapes: %q", got.err)
 	}

@@ -6,13 +6,14 @@ import (
 	"testing"
 
 	"github.com/lotuscloud/hcp/domain/hcp"
+	"github.com/lotuscloud/hcp/internal/clients/command"
 )
 
 // inContext is a run with a context for the server, made with these flags.
 func inContext(t *testing.T, url string, flags ...string) *run {
 	t.Helper()
 	r := newRun(t)
-	r.env[envToken] = "tenant-token"
+	r.env[command.EnvToken] = "tenant-token"
 	r.hcpctl(append([]string{"context", "add", "prod", "--server", url, "--project", "demo"}, flags...)...).expect(t, 0, "prod", "")
 	return r
 }
@@ -53,7 +54,7 @@ func TestAProtectedContextWantsTheName(t *testing.T) {
 	r.hcpctl("vm", "delete", "web-1", "--yes").expect(t, hcp.ExitUsage, "", "Try:   hcpctl vm delete web-1 --yes --context prod\n")
 	// A raw request deleted without a word.
 	r.hcpctl("query", "-X", "DELETE", "/v1/projects/demo/vms/web-1").expect(t, hcp.ExitUsage, "", "context prod is protected")
-	r.term = terminal{in: true, err: true, width: 80}
+	r.term = command.Terminal{In: true, Err: true, Width: 80}
 	for _, answer := range []string{"yes\n", "y\n", "\n", "web\n"} {
 		r.stdin = answer
 		r.hcpctl("vm", "delete", "web-1").expect(t, hcp.ExitUsage, "", "(context \x1b[31mprod\x1b[0m)?")
@@ -64,7 +65,7 @@ func TestAProtectedContextWantsTheName(t *testing.T) {
 	r.stdin = "web-1\n"
 	r.hcpctl("vm", "delete", "web-1").expect(t, 0, "deleted", "Type web-1 to continue")
 	s.addVM("web-2")
-	r.term = terminal{}
+	r.term = command.Terminal{}
 	r.hcpctl("vm", "delete", "web-2", "--yes", "--context", "prod").expect(t, 0, "deleted", "")
 }
 

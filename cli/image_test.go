@@ -30,18 +30,6 @@ func TestAnImageTakesWhatAnotherClusterHas(t *testing.T) {
 	}
 }
 
-// Files that the previous release imported got another default name.
-func TestTheDefaultImageName(t *testing.T) {
-	for file, want := range map[string]string{
-		"os.qcow2": "os", "os.qcow2.xz": "os", "os.raw.tar.gz": "os", "os-1.2.ova": "os-1.2",
-		"os.vhd": "os.vhd", "os.vhd.xz": "os.vhd", "os.qcow2.img": "os.qcow2", "OS.IMG": "OS.IMG",
-	} {
-		if got := nameOfFile(file); got != want {
-			t.Errorf("%s is named %q, want %q", file, got, want)
-		}
-	}
-}
-
 // A server of the previous release refused the import of a file with an unusual extension.
 func TestAnImportNamesTheFirmwareIfTheServerRequiresIt(t *testing.T) {
 	s := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {

@@ -136,18 +136,6 @@ func TestAnUploadAdaptsToTheGateway(t *testing.T) {
 	}
 }
 
-func TestTheChunkSizeRecoversUpToTheGatewayLimit(t *testing.T) {
-	c := chunkSize{bytes: 1 << 20, limit: 1 << 20}
-	for c.shrink(c.bytes) {
-	}
-	for range 100 {
-		c.succeeded()
-	}
-	if c.bytes != 1<<20 {
-		t.Errorf("the size is %d", c.bytes)
-	}
-}
-
 // GW3: an image could not come from a pipe.
 func TestAnImportFromAPipeNeedsANameAndContent(t *testing.T) {
 	newRun(t).hcpctl("image", "import", "-").expect(t, hcp.ExitUsage, "", "requires --name")

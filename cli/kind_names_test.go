@@ -8,11 +8,12 @@ import (
 	v1 "github.com/lotuscloud/hcp/api/v1"
 	"github.com/lotuscloud/hcp/cli/manifest"
 	"github.com/lotuscloud/hcp/cli/tui/data"
+	"github.com/lotuscloud/hcp/internal/clients/command"
 )
 
 func TestNoKindCollidesWithABuiltInName(t *testing.T) {
 	commands := []string{"help", "all"} // The second is a value of --target-kind.
-	for _, cmd := range newApp(program{kinds: []v1.Kind{}}).root().Commands() {
+	for _, cmd := range newRoot(command.NewApp(command.Program{Kinds: []v1.Kind{}})).Commands() {
 		commands = append(append(commands, cmd.Name()), cmd.Aliases...)
 	}
 	collision := func(k v1.Kind) string {

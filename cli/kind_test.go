@@ -5,7 +5,6 @@ import (
 	"io"
 	"net/http"
 	"net/http/httptest"
-	"os"
 	"slices"
 	"strings"
 	"sync"
@@ -206,23 +205,4 @@ func TestAKindIsListedExplainedAndCompleted(t *testing.T) {
 		s.expect(t, line, 0, want, "")
 	}
 	s.expect(t, "widget get nope", hcp.ExitNotFound, "", "(project demo, server")
-}
-
-func TestVMCreateTellsStoredKeysFromFiles(t *testing.T) {
-	t.Chdir(t.TempDir())
-	writeTestFile(t, "laptop", publicKey+"\n")
-	if err := os.Mkdir("alice", 0o700); err != nil {
-		t.Fatal(err)
-	}
-	a := newApp(program{env: environment{}})
-	const lrn = "lrn:lotuscloud:compute::" + string(stubProject) + ":ssh-key/sshkey_0193a5b2c4d87e0f9a1b2c3d4e5f6071"
-	keys, err := a.readSSHKeys([]string{"laptop", publicKey, "alice", "bob@example.org", lrn})
-	if want := []string{publicKey, publicKey, "alice", "bob@example.org", lrn}; err != nil || !slices.Equal(keys, want) {
-		t.Errorf("got %q, %v; want %q", keys, err, want)
-	}
-	for _, path := range []string{"nope.pub", "keys/nope", "~/nope", `C:\keys\nope`} {
-		if _, err := a.readSSHKeys([]string{path}); err == nil || !strings.Contains(err.Error(), "neither a public key nor an existing file") {
-			t.Errorf("%s: %v", path, err)
-		}
-	}
 }

@@ -6,6 +6,8 @@ import (
 	"sync"
 
 	v1 "github.com/lotuscloud/hcp/api/v1"
+	"github.com/lotuscloud/hcp/internal/clients/command"
+	subscriptions "github.com/lotuscloud/hcp/internal/services/subscriptions/commands"
 )
 
 // The tests that walk all commands get those of the registered kinds by rule, so a new kind needs no edit here.
@@ -36,14 +38,15 @@ func withKindArgs(all map[string][]string) map[string][]string {
 			all[k.Name+" "+verb.Name] = []string{name}
 		}
 		all[k.Name+" list"] = nil
-		all[k.Name+" create"] = append([]string{name}, shellWords(strings.Join(kindCLI{Kind: k}.exampleFlags(false), " "))...)
+		all[k.Name+" create"] = append([]string{name}, shellWords(strings.Join(command.Kind{Kind: k}.ExampleFlags(false), " "))...)
 		all[k.Name+" update"] = []string{name, "--label", "a=b"}
 		all[k.Name+" delete"] = []string{name, "--yes"}
 	}
 	for _, verb := range strings.Fields("status resume test deliveries secret rotate-secret") {
 		all["subscription "+verb] = []string{"hook"}
 	}
-	all["subscription delivery"], all["subscription redeliver"] = []string{"hook", exampleDelivery}, []string{"hook", exampleDelivery}
+	all["subscription delivery"], all["subscription redeliver"] = []string{"hook", subscriptions.ExampleDelivery},
+		[]string{"hook", subscriptions.ExampleDelivery}
 	return all
 }
 
@@ -53,7 +56,7 @@ func addKindEmptyCases(cases map[string]emptyCase) {
 	for _, k := range walkedKinds() {
 		refused := projectFlags + "filter if-match label name unset"
 		for _, f := range k.Fields {
-			refused += " " + kindCLI{Kind: k}.flagOf(f)
+			refused += " " + command.Kind{Kind: k}.FlagOf(f)
 		}
 		for _, verb := range k.Verbs {
 			cases[k.Name+" "+verb.Name] = emptyCase{refused: refused, harmless: "description remove-label"}

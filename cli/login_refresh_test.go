@@ -18,6 +18,7 @@ import (
 	"github.com/lotuscloud/hcp/api/auth/authtest"
 	v1 "github.com/lotuscloud/hcp/api/v1"
 	"github.com/lotuscloud/hcp/domain/hcp"
+	"github.com/lotuscloud/hcp/internal/clients/command"
 	"github.com/lotuscloud/hcp/internal/clock"
 )
 
@@ -50,7 +51,7 @@ func newLoginWorld(t *testing.T, product authtest.Product, o authtest.Options) *
 	if o.TLS {
 		ca := filepath.Join(w.env["HOME"], "ca.pem")
 		writeTestFile(t, ca, string(w.idp.CA))
-		web, _ = (&app{}).identityProviderHTTP(ca)
+		web, _ = (&command.App{}).IdentityProviderHTTP(ca)
 	}
 	verifier := auth.NewProviders(t.Context(), []auth.Provider{{Name: "corp", URL: w.idp.URL, ClientID: "hcp", OpsClientID: "hcp-ops"}},
 		web, slog.New(slog.DiscardHandler), w.serverTime.Now, 0)
@@ -61,7 +62,7 @@ func newLoginWorld(t *testing.T, product authtest.Product, o authtest.Options) *
 		}
 		id, _, err := verifier.Verify(r.Context(), strings.TrimPrefix(r.Header.Get("Authorization"), "Bearer "))
 		if err == nil && w.revoked.Load() {
-			err = hcp.Errorf(hcp.CodeUnauthorized, reasonTokenRevoked, "the token was revoked")
+			err = hcp.Errorf(hcp.CodeUnauthorized, command.ReasonTokenRevoked, "the token was revoked")
 		}
 		if e := hcp.AsError(err); e != nil {
 			w.rejections.Add(1)
@@ -75,7 +76,7 @@ func newLoginWorld(t *testing.T, product authtest.Product, o authtest.Options) *
 		answer(rw, 200, v1.WhoAmI{Subject: id.Subject, Scope: id.Scope, ExpiresAt: id.ExpiresAt})
 	}))
 	t.Cleanup(server.Close)
-	w.env[envServer] = server.URL
+	w.env[command.EnvServer] = server.URL
 	return w
 }
 
@@ -100,7 +101,7 @@ func (w *loginWorld) works(wantRefreshes int) {
 }
 
 func (w *loginWorld) loginFiles() []string {
-	files, _ := filepath.Glob(w.env[envConfig] + loginInfix + "*")
+	files, _ := filepath.Glob(w.env[command.EnvConfig] + command.LoginInfix + "*")
 	return files
 }
 
@@ -123,7 +124,7 @@ func TestRefreshKeepsTheLoginAlive(t *testing.T) {
 		t.Run(string(product), func(t *testing.T) {
 			t.Parallel()
 			w := loggedIn(t, product)
-			config, _ := os.ReadFile(w.env[envConfig])
+			config, _ := os.ReadFile(w.env[command.EnvConfig])
 			w.works(0)
 			w.advance(270 * time.Second)
 			w.works(1)
@@ -139,7 +140,7 @@ func TestRefreshKeepsTheLoginAlive(t *testing.T) {
 			w.works(4)
 			w.works(4)
 			// Earlier releases reject unknown keys in the configuration file.
-			if now, _ := os.ReadFile(w.env[envConfig]); string(now) != string(config) || strings.Count(string(now), "\n") != 6 {
+			if now, _ := os.ReadFile(w.env[command.EnvConfig]); string(now) != string(config) || strings.Count(string(now), "\n") != 6 {
 				t.Errorf("the configuration file has changed or has new keys:\n%s", now)
 			}
 			w.hcpctl("context", "rename", "default", "work").expect(t, 0, "work", "")
@@ -206,7 +207,7 @@ func TestRefreshFailures(t *testing.T) {
 			return nil
 		}, hcp.ExitNotAllowed, "returned no ID token", true},
 		"unwritable": {func(w *loginWorld) func() { // Unlike a mode, a directory in the lock's place stops root too.
-			lock := filepath.Join(filepath.Dir(w.env[envConfig]), "."+filepath.Base(w.loginFiles()[0])+".lock")
+			lock := filepath.Join(filepath.Dir(w.env[command.EnvConfig]), "."+filepath.Base(w.loginFiles()[0])+".lock")
 			_ = os.Mkdir(lock, 0o700)
 			return func() { _ = os.Remove(lock) }
 		}, hcp.ExitNotAllowed, "a refreshed one cannot be saved", true},
@@ -246,7 +247,7 @@ func TestRefreshTokenBelongsToItsLogin(t *testing.T) {
 	if info, err := os.Stat(w.loginFiles()[0]); err != nil || info.Mode().Perm() != 0o600 {
 		t.Errorf("the login file is not private: %v, %v", info, err)
 	}
-	if err := os.Chmod(w.env[envConfig], 0o400); err != nil {
+	if err := os.Chmod(w.env[command.EnvConfig], 0o400); err != nil {
 		t.Fatal(err)
 	}
 	w.advance(time.Hour)
@@ -278,7 +279,7 @@ func TestRefreshTokenBelongsToItsLogin(t *testing.T) {
 func TestRefreshInALongCommand(t *testing.T) {
 	t.Parallel()
 	w := loggedIn(t, authtest.Keycloak, "--ops")
-	ops, err := newApp(program{clock: w.clock, env: w.env}).ops()
+	ops, err := command.NewApp(command.Program{Clock: w.clock, Env: w.env}).Ops()
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -291,16 +292,16 @@ func TestRefreshInALongCommand(t *testing.T) {
 		t.Fatalf("got %v after %d rejections", err, w.rejections.Load())
 	}
 	w.serverTime.offset.Add(int64(time.Hour))
-	if err := upload(); !isPassing(err) || upload() != nil {
+	if err := upload(); !command.IsPassing(err) || upload() != nil {
 		t.Fatalf("an upload cannot resume after %v", err)
 	}
 	w.failTokenRequests(503, "")
 	w.advance(time.Hour)
-	if err := upload(); !isPassing(err) {
+	if err := upload(); !command.IsPassing(err) {
 		t.Fatalf("a wait would end with %v", err)
 	}
 	w.idp.Intercept(nil)
-	w.advance(refreshBackoff)
+	w.advance(command.RefreshBackoff)
 	if err := upload(); err != nil || w.uploadBytes.Load() != 12 {
 		t.Fatalf("got %v after %d bytes", err, w.uploadBytes.Load())
 	}

@@ -13,6 +13,7 @@ import (
 	"github.com/lotuscloud/hcp/api/auth/authtest"
 	v1 "github.com/lotuscloud/hcp/api/v1"
 	"github.com/lotuscloud/hcp/domain/hcp"
+	"github.com/lotuscloud/hcp/internal/clients/command"
 )
 
 // An operator signs in with a browser; the context knows from then on that the
@@ -43,7 +44,7 @@ func TestLoginWithABrowserElsewhere(t *testing.T) {
 	if !strings.Contains(got.err, idp.Code()) || !strings.Contains(got.err, idp.URL+"/activate") {
 		t.Errorf("the person saw no code: %s", got.err)
 	}
-	kept, err := os.ReadFile(r.env[envConfig])
+	kept, err := os.ReadFile(r.env[command.EnvConfig])
 	if err != nil || strings.Count(string(kept), ".") < 2 {
 		t.Fatalf("no token was kept: %v", err)
 	}

@@ -5,7 +5,9 @@ import (
 	"io"
 
 	v1 "github.com/lotuscloud/hcp/api/v1"
+	"github.com/lotuscloud/hcp/internal/clients/command"
 	"github.com/lotuscloud/hcp/internal/clock"
+	"github.com/lotuscloud/hcp/internal/platform/buildinfo"
 )
 
 // Stdio are the three streams of the process.
@@ -24,35 +26,37 @@ func Main(ctx context.Context, args, env []string, stdio Stdio) int {
 
 // MainWithKinds is Main with commands for these kinds of resources. If kinds is nil, they are v1.Kinds.
 func MainWithKinds(ctx context.Context, kinds []v1.Kind, args, env []string, stdio Stdio) int {
-	environ := newEnvironment(env)
-	p := program{clock: clock.Real(), term: detectTerminal(stdio, environ), env: environ, io: stdio, kinds: kinds}
-	return p.run(ctx, args)
+	environ := command.NewEnvironment(env)
+	p := command.Program{
+		Clock: clock.Real(),
+		Term:  command.DetectTerminal(command.Streams(stdio), environ),
+		Env:   environ,
+		IO:    command.Streams(stdio),
+		Kinds: kinds,
+	}
+	return execute(ctx, p, args)
 }
 
-// program is what a run gets from its process; tests make their own.
-type program struct {
-	clock clock.Clock
-	term  terminal
-	env   environment
-	io    Stdio
-	kinds []v1.Kind // nil: v1.Kinds()
-}
-
-func (p program) run(ctx context.Context, args []string) int {
-	p.io.In = interruptible{ctx, p.io.In}
-	a := newApp(p)
-	a.prescan(args)
-	root := a.root()
-	a.tree = root
+func execute(ctx context.Context, p command.Program, args []string) int {
+	p.IO.In = command.Interruptible{Context: ctx, Reader: p.IO.In}
+	a := command.NewApp(p)
+	a.Prescan(args)
+	root := newRoot(a)
 	root.SetArgs(args)
-	root.SetIn(p.io.In)
-	root.SetOut(p.io.Out)
-	root.SetErr(p.io.Err)
-	if err := a.refusePrivateKeys(root); err != nil {
-		return a.finish(ctx, err)
+	root.SetIn(p.IO.In)
+	root.SetOut(p.IO.Out)
+	root.SetErr(p.IO.Err)
+	if err := a.RefusePrivateKeys(root); err != nil {
+		return a.Finish(ctx, err)
 	}
-	if path, ok := a.plugin(root, args); ok {
-		return a.finish(ctx, a.runPlugin(ctx, path, args[1:]))
+	if path, ok := plugin(a, root, args); ok {
+		return a.Finish(ctx, runPlugin(ctx, a, path, args[1:]))
 	}
-	return a.finish(ctx, root.ExecuteContext(ctx))
+	return a.Finish(ctx, root.ExecuteContext(ctx))
 }
+
+// buildVersion is set by the linker; without it the module's version is used.
+var buildVersion = ""
+
+// Version is the version of this program.
+func Version() string { return buildinfo.Version(buildVersion) }

@@ -8,7 +8,6 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"os"
-	"reflect"
 	"slices"
 	"strings"
 	"sync"
@@ -18,6 +17,7 @@ import (
 
 	v1 "github.com/lotuscloud/hcp/api/v1"
 	"github.com/lotuscloud/hcp/domain/hcp"
+	"github.com/lotuscloud/hcp/internal/clients/command"
 )
 
 // Complaint 7: the suggested command lacked the project and failed, and later one was
@@ -52,7 +52,7 @@ func TestEveryTryCanBePasted(t *testing.T) {
 				err = at.Args(at, at.Flags().Args())
 			}
 			// What is no command is found too: as words that are left for the one above it.
-			if err != nil || !at.Runnable() || isGroup(at) && !help {
+			if err != nil || !at.Runnable() || command.IsGroup(at) && !help {
 				t.Errorf("%s %s suggests %q: %v", code, path, try, err)
 			}
 			for _, w := range where {
@@ -64,7 +64,7 @@ func TestEveryTryCanBePasted(t *testing.T) {
 	}
 }
 
-// shellWords splits as a POSIX shell does, as far as shellQuote goes.
+// shellWords splits as a POSIX shell does, as far as ShellQuote goes.
 func shellWords(line string) (words []string) {
 	var word strings.Builder
 	quoted, any := false, false
@@ -116,7 +116,7 @@ func TestCompletionIsSilentWithoutServer(t *testing.T) {
 
 func TestConfigurationFile(t *testing.T) {
 	r := newRun(t)
-	file := r.env[envConfig]
+	file := r.env[command.EnvConfig]
 	r.hcpctl("context", "list").expect(t, 0, "", "No contexts found.")
 	if _, err := os.Stat(file); err == nil {
 		t.Error("a read made the file")
@@ -159,7 +159,7 @@ func TestLoginKeepsTheTokenWithItsServer(t *testing.T) {
 	r := newRun(t)
 	r.stdin = "bad\n"
 	r.hcpctl("login", "--token-stdin", "--server", good.URL).expect(t, hcp.ExitNotAllowed, "", "UNAUTHORIZED")
-	if _, err := os.Stat(r.env[envConfig]); err == nil {
+	if _, err := os.Stat(r.env[command.EnvConfig]); err == nil {
 		t.Error("a bad token was kept")
 	}
 	r.stdin = "good\n"
@@ -170,41 +170,6 @@ func TestLoginKeepsTheTokenWithItsServer(t *testing.T) {
 		r.hcpctl("login", "--token-stdin", "--server", good.URL).expect(t, hcp.ExitUsage, "", "no token")
 	}
 	r.hcpctl("login").expect(t, hcp.ExitUsage, "", "hcpctl login --token-stdin")
-}
-
-func TestCreateRequest(t *testing.T) {
-	a := newApp(program{env: environment{"HOME": t.TempDir()}, io: Stdio{In: strings.NewReader("\xff\x00binary")}})
-	keys := a.env["HOME"] + "/id.pub"
-	const key = "ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIHaSw601QLuAPAILOu5mzYiHEjI06gxucUPArdc/9DHt"
-	os.WriteFile(keys, []byte("# mine\n"+key+" one\n\n"+key+" two\n"), 0o600)
-	in, err := a.createRequest("web", &createFlags{image: "i", flavor: "f", sshKeys: []string{"~/id.pub", key + " three"}, userData: "-"})
-	if err != nil || len(in.SSHKeys) != 3 || in.UserData != "" || in.UserDataBase64 != "/wBiaW5hcnk=" {
-		t.Errorf("%v %+v", err, in)
-	}
-	private := a.env["HOME"] + "/id"
-	os.WriteFile(private, []byte("-----BEGIN OPENSSH PRIVATE KEY-----\nsecret\n-----END"), 0o600)
-	for _, bad := range []string{private, "/nope", "nonsense.pub"} {
-		_, err := a.createRequest("web", &createFlags{image: "i", flavor: "f", sshKeys: []string{bad}})
-		if err == nil || strings.Contains(err.Error(), "secret") {
-			t.Errorf("%s: %v", bad, err)
-		}
-	}
-}
-
-func TestZoneMembers(t *testing.T) {
-	for in, want := range map[string]v1.ZoneMember{
-		"pve": {Cluster: "pve"}, "pve:fast": {Cluster: "pve", Pool: "fast"}, "pve=3": {Cluster: "pve", Weight: 3}, "pve:fast=3": {Cluster: "pve", Pool: "fast", Weight: 3},
-		"lrn:lotuscloud:compute:::cluster/cl_1=2": {Cluster: "lrn:lotuscloud:compute:::cluster/cl_1", Weight: 2},
-	} {
-		if got, err := parseMember(in); err != nil || !reflect.DeepEqual(got, want) {
-			t.Errorf("%s: %+v %v", in, got, err)
-		}
-	}
-	for _, bad := range []string{"", ":p", "a=0", "a=x", "a="} {
-		if m, err := parseMember(bad); err == nil {
-			t.Errorf("%q gives %+v", bad, m)
-		}
-	}
 }
 
 // A server that goes away while a job is waited for: the wait goes on, and the
@@ -246,9 +211,14 @@ func TestInterruptAtTheQuestion(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
 	var out, errOut syncedBuffer
 	r := newRun(t).against(s.url)
-	p := program{clock: r.clock, term: terminal{in: true, err: true, width: 80}, env: environment(r.env), io: Stdio{In: in, Out: &out, Err: &errOut}}
+	p := command.Program{
+		Clock: r.clock,
+		Term:  command.Terminal{In: true, Err: true, Width: 80},
+		Env:   command.Environment(r.env),
+		IO:    command.Streams{In: in, Out: &out, Err: &errOut},
+	}
 	code := make(chan int)
-	go func() { code <- p.run(ctx, []string{"vm", "delete", "web-1"}) }()
+	go func() { code <- execute(ctx, p, []string{"vm", "delete", "web-1"}) }()
 	eventually(t, func() bool { return strings.Contains(errOut.String(), "Type yes") })
 	cancel()
 	if got := <-code; got != hcp.ExitInterrupted || !strings.Contains(errOut.String(), "nothing was done") {
@@ -276,7 +246,7 @@ func (s *syncedBuffer) String() string {
 func TestWithoutAHome(t *testing.T) {
 	s := newStub(t)
 	r := newRun(t).against(s.url)
-	delete(r.env, envConfig)
+	delete(r.env, command.EnvConfig)
 	delete(r.env, "HOME")
 	r.hcpctl("vm", "list").expect(t, 0, "", "No VMs found.")
 	r.hcpctl("context", "add", "a").expect(t, hcp.ExitUsage, "", "set HCP_CONFIG")

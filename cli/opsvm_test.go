@@ -11,6 +11,7 @@ import (
 
 	v1 "github.com/lotuscloud/hcp/api/v1"
 	"github.com/lotuscloud/hcp/domain/hcp"
+	"github.com/lotuscloud/hcp/internal/clients/command"
 )
 
 const (
@@ -48,7 +49,7 @@ func operatorRun(t *testing.T) (*run, func() string) {
 	}))
 	t.Cleanup(server.Close)
 	r := newRun(t).against(server.URL)
-	r.env[envToken] = "x." + base64.RawURLEncoding.EncodeToString([]byte(`{"hcp_scope":"ops"}`)) + ".x"
+	r.env[command.EnvToken] = "x." + base64.RawURLEncoding.EncodeToString([]byte(`{"hcp_scope":"ops"}`)) + ".x"
 	return r, func() string {
 		mu.Lock()
 		defer mu.Unlock()
@@ -60,23 +61,23 @@ func operatorRun(t *testing.T) (*run, func() string) {
 // N5: with an operator token, a VM's name was sent as an ID, and the VM was reported as not found.
 func TestAnOperatorRefersToAVMByName(t *testing.T) {
 	r, last := operatorRun(t)
-	for _, command := range []string{"vm get", "vm describe", "vm explain", "vm history", "vm metrics", "job list --vm", "event list --vm",
+	for _, line := range []string{"vm get", "vm describe", "vm explain", "vm history", "vm metrics", "job list --vm", "event list --vm",
 		"event watch --vm", "vm unmanage --yes --reason test"} {
 		for _, c := range []struct{ project, name, id string }{{"demo", "web", demoWeb}, {"other", "web", otherWeb}, {"", "db", otherDB}} {
-			if r.env[envProject] = c.project; c.project == "" {
-				delete(r.env, envProject)
+			if r.env[command.EnvProject] = c.project; c.project == "" {
+				delete(r.env, command.EnvProject)
 			}
-			r.hcpctl(append(strings.Fields(command), c.name, "-o", "json")...)
+			r.hcpctl(append(strings.Fields(line), c.name, "-o", "json")...)
 			if got := last(); !strings.Contains(got, "/v1/ops/") || !strings.Contains(got, c.id) {
-				t.Errorf("%s %s in project %q sent %q, want %s", command, c.name, c.project, got, c.id)
+				t.Errorf("%s %s in project %q sent %q, want %s", line, c.name, c.project, got, c.id)
 			}
 		}
 		for _, candidate := range []string{demoWeb + " in project demo", otherWeb + " in project other"} {
-			r.hcpctl(append(strings.Fields(command), "web")...).expect(t, hcp.ExitUsage, "", candidate)
+			r.hcpctl(append(strings.Fields(line), "web")...).expect(t, hcp.ExitUsage, "", candidate)
 		}
-		r.hcpctl(append(strings.Fields(command), "db", "-p", "demo")...).expect(t, hcp.ExitNotFound, "", "db")
+		r.hcpctl(append(strings.Fields(line), "db", "-p", "demo")...).expect(t, hcp.ExitNotFound, "", "db")
 		if got := last(); got != "" {
-			t.Errorf("%s sent %q for a name that is ambiguous or unknown", command, got)
+			t.Errorf("%s sent %q for a name that is ambiguous or unknown", line, got)
 		}
 	}
 	r.hcpctl("vm", "wait", "db", "-o", "json").expect(t, 0, otherDB, "")

@@ -2,36 +2,31 @@ package cli
 
 import (
 	"context"
-	"errors"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"runtime"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/spf13/cobra"
 
-	"github.com/lotuscloud/hcp/domain/hcp"
+	"github.com/lotuscloud/hcp/internal/clients/command"
 )
 
 // pluginPrefix: the program hcpctl-foo on the PATH is the command hcpctl foo.
 const pluginPrefix = "hcpctl-"
 
-// pluginPatience is how long a plugin may take to end after an interrupt.
-const pluginPatience = 10 * time.Second
-
 // plugin finds the program behind a first word that is no command of ours: a
 // plugin can add, never replace.
-func (a *app) plugin(root *cobra.Command, args []string) (path string, ok bool) {
+func plugin(a *command.App, root *cobra.Command, args []string) (path string, ok bool) {
 	if len(args) == 0 || strings.HasPrefix(args[0], "-") || strings.ContainsAny(args[0], `/\.`) || strings.HasPrefix(args[0], "__") {
 		return "", false
 	}
 	if at, _, err := root.Find(args[:1]); err == nil && at != root {
 		return "", false
 	}
-	for _, p := range a.plugins() {
+	for _, p := range plugins(a) {
 		if p.Name == args[0] {
 			return p.Path, true
 		}
@@ -41,33 +36,15 @@ func (a *app) plugin(root *cobra.Command, args []string) (path string, ok bool) 
 
 // runPlugin gives it the streams and tells it where to work. The token is not in its
 // arguments nor its environment, unless it stood there: hcpctl token print has it.
-func (a *app) runPlugin(ctx context.Context, path string, args []string) error {
-	t, err := a.target()
+func runPlugin(ctx context.Context, a *command.App, path string, args []string) error {
+	t, err := a.Target()
 	if err != nil {
 		return err
 	}
-	env := a.env.with(map[string]string{envServer: t.server, envProject: t.project, envContext: t.context})
+	env := a.Env.With(map[string]string{command.EnvServer: t.Server, command.EnvProject: t.Project, command.EnvContext: t.Context})
 	cmd := exec.CommandContext(ctx, path, args...)
 	cmd.Cancel = func() error { return nil } // the terminal tells it, too; one that stays is ended
-	return a.runProgram("plugin", cmd, env)
-}
-
-// runProgram gives a program the streams of hcpctl and passes its exit status on. kind names it in errors.
-func (a *app) runProgram(kind string, cmd *exec.Cmd, env environment) error {
-	cmd.Stdin, cmd.Stdout, cmd.Stderr = a.io.In, a.io.Out, a.io.Err
-	if in, ok := a.io.In.(interruptible); ok {
-		cmd.Stdin = in.r // the terminal itself, not a pipe from it
-	}
-	cmd.WaitDelay = pluginPatience
-	cmd.Env = env.list()
-	err := cmd.Run()
-	if exit, ok := errors.AsType[*exec.ExitError](err); ok && exit.ExitCode() >= 0 {
-		return verdict(exit.ExitCode())
-	}
-	if err != nil {
-		return &failure{Code: hcp.CodeInternal, Reason: kind + "_failed", Message: kind + " " + cmd.Path + " failed to run: " + err.Error(), Cause: err}
-	}
-	return nil
+	return a.RunProgram("plugin", cmd, env)
 }
 
 // pluginView is one plugin on the PATH.
@@ -76,37 +53,38 @@ type pluginView struct {
 	Path string `json:"path"`
 }
 
-var pluginListing = listing[pluginView]{
-	noun: "plugins", name: func(p pluginView) string { return p.Name },
-	columns: []column[pluginView]{
-		{head: "NAME", keep: true, cell: func(_ *app, p pluginView) string { return p.Name }},
-		{head: "PATH", keep: true, cell: func(_ *app, p pluginView) string { return p.Path }},
+var pluginListing = command.Listing[pluginView]{
+	Noun: "plugins", Name: func(p pluginView) string { return p.Name },
+	Columns: []command.Column[pluginView]{
+		{Head: "NAME", Keep: true, Cell: func(_ *command.App, p pluginView) string { return p.Name }},
+		{Head: "PATH", Keep: true, Cell: func(_ *command.App, p pluginView) string { return p.Path }},
 	},
 }
 
-func (a *app) pluginCommands() *cobra.Command {
-	return a.group("plugin", "Inspect hcpctl plugins", &cobra.Command{
-		Use: "list", Aliases: []string{"ls"}, Short: "List the plugins on the PATH", Args: a.wantArgs(0, 0, ""),
+func pluginCommands(a *command.App) *cobra.Command {
+	return a.Group("plugin", "Inspect hcpctl plugins", &cobra.Command{
+		Use: "list", Aliases: []string{"ls"}, Short: "List the plugins on the PATH", Args: a.WantArgs(0, 0, ""),
 		Long: "List plugins. An executable named hcpctl-foo on the PATH becomes the command hcpctl foo. It receives the server, project and context in " +
 			"HCP_SERVER, HCP_PROJECT and HCP_CONTEXT, and can get a token by running hcpctl token print. A plugin cannot override a built-in command.",
-		Example: examples(example{"List all plugins", "plugin list"}, example{"Print names and paths as JSON", "plugin list -o json"}),
+		Example: command.Examples(command.Example("List all plugins", "plugin list"),
+			command.Example("Print names and paths as JSON", "plugin list -o json")),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			var list []pluginView
-			for _, p := range a.plugins() {
+			for _, p := range plugins(a) {
 				if at, _, err := cmd.Root().Find([]string{p.Name}); err == nil && at != cmd.Root() {
-					a.warn(p.Path + " is ignored: " + p.Name + " is a built-in command")
+					a.Warn(p.Path + " is ignored: " + p.Name + " is a built-in command")
 					continue
 				}
 				list = append(list, p)
 			}
-			return showMany(a, pluginListing, list)
+			return command.ShowMany(a, pluginListing, list)
 		},
 	})
 }
 
 // plugins are what the PATH has; of two with one name the first counts.
-func (a *app) plugins() (found []pluginView) {
-	for _, dir := range filepath.SplitList(a.env["PATH"]) {
+func plugins(a *command.App) (found []pluginView) {
+	for _, dir := range filepath.SplitList(a.Env["PATH"]) {
 		entries, err := os.ReadDir(dir)
 		if err != nil || !filepath.IsAbs(dir) { // never from the folder one happens to be in
 			continue
@@ -127,24 +105,24 @@ func (a *app) plugins() (found []pluginView) {
 	return found
 }
 
-func (a *app) tokenCommands() *cobra.Command {
-	return a.group("token", "Access the current token", &cobra.Command{
-		Use: "print", Short: "Print the current token for use by other API clients", Args: a.wantArgs(0, 0, ""),
+func tokenCommands(a *command.App) *cobra.Command {
+	return a.Group("token", "Access the current token", &cobra.Command{
+		Use: "print", Short: "Print the current token for use by other API clients", Args: a.WantArgs(0, 0, ""),
 		Long: "Print the token that hcpctl would use, and nothing else. Keep it secret: anyone who has it can act as you until it expires or you log out.",
-		Example: examples(example{"Pass the token to another program", "token print | my-report --token-stdin"},
-			example{"Print the token of another context", "token print --context prod"}),
+		Example: command.Examples(command.Example("Pass the token to another program", "token print | my-report --token-stdin"),
+			command.Example("Print the token of another context", "token print --context prod")),
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			t, err := a.signedIn()
+			t, err := a.SignedIn()
 			if err == nil {
-				t.token, err = a.usableToken(cmd.Context(), t)
+				t.Token, err = a.UsableToken(cmd.Context(), t)
 			}
 			if err != nil {
 				return err
 			}
-			if a.isForPeople() {
-				return a.write([]byte(t.token.reveal() + "\n"))
+			if a.IsForPeople() {
+				return a.Write([]byte(t.Token.Reveal() + "\n"))
 			}
-			return a.printDocument(map[string]string{"token": t.token.reveal()})
+			return a.PrintDocument(map[string]string{"token": t.Token.Reveal()})
 		},
 	})
 }

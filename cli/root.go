@@ -5,7 +5,23 @@ import (
 	"strings"
 
 	"github.com/spf13/cobra"
-	"github.com/spf13/pflag"
+
+	"github.com/lotuscloud/hcp/cli/internal/access"
+	"github.com/lotuscloud/hcp/cli/internal/apply"
+	"github.com/lotuscloud/hcp/cli/internal/catalog"
+	"github.com/lotuscloud/hcp/cli/internal/cluster"
+	"github.com/lotuscloud/hcp/cli/internal/console"
+	"github.com/lotuscloud/hcp/cli/internal/doctor"
+	"github.com/lotuscloud/hcp/cli/internal/event"
+	"github.com/lotuscloud/hcp/cli/internal/image"
+	"github.com/lotuscloud/hcp/cli/internal/inspect"
+	"github.com/lotuscloud/hcp/cli/internal/job"
+	"github.com/lotuscloud/hcp/cli/internal/kinds"
+	"github.com/lotuscloud/hcp/cli/internal/login"
+	"github.com/lotuscloud/hcp/cli/internal/sim"
+	"github.com/lotuscloud/hcp/cli/internal/system"
+	"github.com/lotuscloud/hcp/cli/internal/vm"
+	"github.com/lotuscloud/hcp/internal/clients/command"
 )
 
 const rootLong = `hcpctl is the command-line client for HCP, the LotusCloud compute control plane.
@@ -17,29 +33,31 @@ Set the server, project and token with --server, --project and --token-file, wit
 HCP_SERVER, HCP_PROJECT and HCP_TOKEN, or with a context (hcpctl context add).
 Flags override environment variables, which override the context.`
 
-// root is the whole command tree.
-func (a *app) root() *cobra.Command {
+// newRoot is the whole command tree.
+func newRoot(a *command.App) *cobra.Command {
 	root := &cobra.Command{
 		Use: "hcpctl", Short: "Manage VMs on any hypervisor", Long: rootLong,
-		Example: examples(
-			example{"Create a VM and wait until it is running", "vm create web-1 --image tiny --flavor small --ssh-key ~/.ssh/id_ed25519.pub"},
-			example{"List VMs", "vm list -o wide"}),
+		Example: command.Examples(
+			command.Example("Create a VM and wait until it is running",
+				"vm create web-1 --image tiny --flavor small --ssh-key ~/.ssh/id_ed25519.pub"),
+			command.Example("List VMs", "vm list -o wide")),
 		SilenceUsage: true, SilenceErrors: true, Version: Version(),
-		PersistentPreRunE: func(cmd *cobra.Command, _ []string) error { return a.prepare(cmd) },
+		PersistentPreRunE: func(cmd *cobra.Command, _ []string) error { return a.Prepare(cmd) },
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if len(args) > 0 {
-				return a.unknownCommand(cmd, args)
+				return a.UnknownCommand(cmd, args)
 			}
 			return cmd.Help()
 		},
 		Args: cobra.ArbitraryArgs,
 	}
+	a.Tree, a.Version, a.Services, a.AllCommands = root, Version(), services(), Commands
 	root.CompletionOptions.DisableDefaultCmd = true
-	root.SetFlagErrorFunc(a.flagError)
+	root.SetFlagErrorFunc(a.FlagError)
 	root.SetUsageTemplate(usageTemplate)
 	root.SetVersionTemplate("{{.Version}}\n")
-	a.addGlobalFlags(root.PersistentFlags())
-	a.completeGlobalFlags(root)
+	a.AddGlobalFlags(root.PersistentFlags())
+	a.CompleteGlobalFlags(root)
 	root.AddGroup(&cobra.Group{ID: "work", Title: "Compute:"}, &cobra.Group{ID: "offer", Title: "Infrastructure and access:"},
 		&cobra.Group{ID: "watch", Title: "Monitoring and operations:"}, &cobra.Group{ID: "client", Title: "Client and tools:"})
 	add := func(group string, cmds ...*cobra.Command) {
@@ -48,35 +66,43 @@ func (a *app) root() *cobra.Command {
 		}
 		root.AddCommand(cmds...)
 	}
-	add("offer", a.userCommands(), a.groupCommands(), a.accountCommands(), a.glassCommands())
-	add("work", a.vmCommands(), a.volumeCommands(), a.consoleCommands(), a.jobCommands(), a.bulkCommands())
-	add("work", a.kindCommands()...)
-	add("client", a.kindsCommand())
-	add("work", a.applyCommand(), a.diffCommand(), a.deleteFilesCommand(), a.exportCommand())
-	add("work", a.graphCommand(), a.searchCommand())
-	add("client", a.schemaCommand())
-	add("offer", a.imageCommands(), a.flavorCommands(), a.zoneCommands(), a.clusterCommands(), a.hostCommands(), a.gpuPoolCommands(), a.providerCommands(), a.ipPoolCommands(), a.vlanCommands(), a.orgCommands(), a.projectCommands(), a.quotaCommands(), a.roleCommands(), a.bindingCommands())
-	add("offer", a.backupTargetCommands())
-	add("watch", a.uiCommand(), a.eventCommands(), a.auditCommands(), a.systemCommands(), a.simCommands())
-	add("client", a.contextCommands(), a.loginCommand(), a.logoutCommand(), a.whoamiCommand(), a.authCommands(), a.versionCommand(), a.explainCommand(), a.queryCommand(), a.completionCommand(root),
-		a.doctorCommand(), a.supportBundle(), a.configCommands(), a.pluginCommands(), a.tokenCommands())
-	add("watch", a.topCommand())
-	add("watch", a.waitCommand(), a.watchCommand())
-	root.AddCommand(a.exitCodesTopic())
-	add("offer", a.policyCommands(), a.usageCommand())
-	add("offer", a.placementGroupCommands(), a.reservationCommands(), a.networkCommands())
-	root.SetHelpCommand(a.helpCommand(root))
-	a.addDryRun(root)
-	a.addEmptyCheck(root)
-	addSpellings(root)
+	add("offer", access.UserCommands(a), access.GroupCommands(a), access.ServiceAccountCommands(a), access.BreakGlassCommands(a))
+	add("work", vm.Commands(a), console.Commands(a), job.Commands(a), vm.BulkCommands(a))
+	add("work", kinds.Commands(a)...)
+	add("client", kinds.ListCommand(a))
+	add("work", apply.Command(a), apply.DiffCommand(a), apply.DeleteFilesCommand(a), apply.ExportCommand(a))
+	add("work", inspect.GraphCommand(a), inspect.SearchCommand(a))
+	add("client", apply.SchemaCommand(a))
+	add("offer", image.Commands(a), catalog.FlavorCommands(a), catalog.ZoneCommands(a), cluster.Commands(a), cluster.HostCommands(a),
+		cluster.GPUPoolCommands(a), cluster.ProviderCommands(a), access.OrgCommands(a), access.ProjectCommands(a), access.QuotaCommands(a),
+		access.RoleCommands(a), access.BindingCommands(a))
+	add("watch", uiCommand(a), event.Commands(a), event.AuditCommands(a), system.Commands(a), sim.Commands(a))
+	add("client", login.ContextCommands(a), login.Command(a), login.LogoutCommand(a), login.WhoamiCommand(a), access.AuthCommands(a),
+		login.VersionCommand(a), inspect.ExplainCommand(a), inspect.QueryCommand(a), a.CompletionCommand(root),
+		doctor.Command(a), doctor.SupportBundleCommand(a), login.ConfigCommands(a), pluginCommands(a), tokenCommands(a))
+	add("watch", vm.TopCommand(a))
+	add("watch", inspect.WaitCommand(a), inspect.WatchCommand(a))
+	root.AddCommand(a.ExitCodesTopic())
+	add("offer", access.PolicyCommands(a))
+	add("offer", catalog.PlacementGroupCommands(a), catalog.ReservationCommands(a))
+	for _, s := range a.Services {
+		if s.Commands != nil {
+			add(s.HelpGroup, s.Commands(a)...)
+		}
+	}
+	root.SetHelpCommand(helpCommand(a, root))
+	a.AddDryRun(root)
+	a.AddEmptyCheck(root)
+	command.AddSpellings(root)
 	return root
 }
 
 // helpCommand is cobra's, but a topic that does not exist is an error.
-func (a *app) helpCommand(root *cobra.Command) *cobra.Command {
+func helpCommand(a *command.App, root *cobra.Command) *cobra.Command {
 	return &cobra.Command{
 		Use: "help [COMMAND]", Short: "Show help for a command or topic", Hidden: true,
-		Example: examples(example{"Show help for a command", "help vm create"}, example{"List the exit codes", "help exit-codes"}),
+		Example: command.Examples(command.Example("Show help for a command", "help vm create"),
+			command.Example("List the exit codes", "help exit-codes")),
 		ValidArgsFunction: func(_ *cobra.Command, args []string, _ string) ([]string, cobra.ShellCompDirective) {
 			at, _, err := root.Find(args)
 			if err != nil {
@@ -98,7 +124,7 @@ func (a *app) helpCommand(root *cobra.Command) *cobra.Command {
 				if at == nil {
 					at = root
 				}
-				return a.unknownCommand(at, []string{word})
+				return a.UnknownCommand(at, []string{word})
 			}
 			at.InitDefaultHelpFlag()
 			return at.Help()
@@ -118,7 +144,7 @@ func Commands() []string {
 				if c.HasSubCommands() {
 					walk(c, at)
 				}
-				if c.Runnable() && !isGroup(c) {
+				if c.Runnable() && !command.IsGroup(c) {
 					paths = append(paths, at)
 				}
 			}
@@ -127,19 +153,6 @@ func Commands() []string {
 	walk(docRoot(), "")
 	slices.Sort(paths)
 	return paths
-}
-
-// isGroup reports whether a command does nothing but hold its subcommands.
-func isGroup(cmd *cobra.Command) bool { return cmd.HasSubCommands() && cmd.Args == nil }
-
-func flagNames(cmd *cobra.Command) (names []string) {
-	cmd.Flags().VisitAll(func(f *pflag.Flag) {
-		if !f.Hidden {
-			names = append(names, f.Name)
-		}
-	})
-	slices.Sort(names)
-	return names
 }
 
 // usageTemplate leaves out what a noun cannot do: run by itself.

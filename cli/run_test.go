@@ -12,6 +12,8 @@ import (
 	"time"
 
 	v1 "github.com/lotuscloud/hcp/api/v1"
+	"github.com/lotuscloud/hcp/internal/clients/command"
+	"github.com/lotuscloud/hcp/internal/clients/failure"
 	"github.com/lotuscloud/hcp/internal/clock"
 )
 
@@ -44,7 +46,7 @@ func (c *timeoutAtPause) AfterFunc(d time.Duration, f func()) func() bool {
 type run struct {
 	env   map[string]string
 	stdin string
-	term  terminal
+	term  command.Terminal
 	ctx   context.Context
 	clock clock.Clock
 	kinds []v1.Kind
@@ -58,21 +60,21 @@ type result struct {
 
 func newRun(t *testing.T) *run {
 	t.Helper()
-	return &run{env: map[string]string{envConfig: filepath.Join(t.TempDir(), "config.yaml"), "HOME": t.TempDir(), "TERM": "xterm"},
+	return &run{env: map[string]string{command.EnvConfig: filepath.Join(t.TempDir(), "config.yaml"), "HOME": t.TempDir(), "TERM": "xterm"},
 		ctx: t.Context(), clock: stillClock{clock.Real()}, kinds: walkedKinds()}
 }
 
 // against points the run at a stub server, as a tenant of the project demo.
 func (r *run) against(url string) *run {
-	r.env[envServer], r.env[envToken], r.env[envProject] = url, "tenant-token", "demo"
+	r.env[command.EnvServer], r.env[command.EnvToken], r.env[command.EnvProject] = url, "tenant-token", "demo"
 	return r
 }
 
 func (r *run) hcpctl(args ...string) result {
 	var out, errOut bytes.Buffer
-	p := program{clock: r.clock, term: r.term, env: environment(r.env), kinds: r.kinds,
-		io: Stdio{In: strings.NewReader(r.stdin), Out: &out, Err: &errOut}}
-	code := p.run(r.ctx, args)
+	p := command.Program{Clock: r.clock, Term: r.term, Env: command.Environment(r.env), Kinds: r.kinds,
+		IO: command.Streams{In: strings.NewReader(r.stdin), Out: &out, Err: &errOut}}
+	code := execute(r.ctx, p, args)
 	return result{code, out.String(), errOut.String()}
 }
 
@@ -86,7 +88,7 @@ func (r result) expect(t *testing.T, code int, inOut, inErr string) result {
 }
 
 // oneProblem checks that stderr is exactly one line of problem JSON and stdout is empty.
-func (r result) oneProblem(t *testing.T) problem {
+func (r result) oneProblem(t *testing.T) failure.Problem {
 	t.Helper()
 	if r.out != "" {
 		t.Fatalf("stdout is not empty: %q", r.out)
@@ -94,7 +96,7 @@ func (r result) oneProblem(t *testing.T) problem {
 	if strings.Count(r.err, "\n") != 1 || !strings.HasSuffix(r.err, "\n") {
 		t.Fatalf("stderr is not one line: %q", r.err)
 	}
-	var p problem
+	var p failure.Problem
 	if err := json.Unmarshal([]byte(r.err), &p); err != nil {
 		t.Fatalf("stderr is not JSON: %v: %q", err, r.err)
 	}

@@ -13,13 +13,14 @@ import (
 	"testing"
 
 	"github.com/lotuscloud/hcp/domain/hcp"
+	"github.com/lotuscloud/hcp/internal/clients/command"
 )
 
 // sampleServer answers every route of the API's description with an answer made of
 // its schema, so that each command can be run to its end.
 type sampleServer struct {
 	t   *testing.T
-	doc *apiDocument
+	doc *command.APIDocument
 	url string
 
 	mu    sync.Mutex
@@ -32,7 +33,7 @@ type sampleServer struct {
 
 func newSampleServer(t *testing.T) *sampleServer {
 	t.Helper()
-	doc, err := readAPIDocument()
+	doc, err := command.ReadAPIDocument()
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -54,9 +55,9 @@ func (s *sampleServer) serve(w http.ResponseWriter, r *http.Request) {
 	}
 	isDryRun := r.URL.Query().Get("dry_run") == "true"
 	if !isDryRun {
-		s.asked[op.method+" "+op.path] = true
+		s.asked[op.Method+" "+op.Path] = true
 		if r.Method != http.MethodGet {
-			s.real = append(s.real, op.method+" "+op.path)
+			s.real = append(s.real, op.Method+" "+op.Path)
 		}
 	}
 	w.Header().Set("Trace-Id", stubTrace)
@@ -64,7 +65,8 @@ func (s *sampleServer) serve(w http.ResponseWriter, r *http.Request) {
 		refuse(w, hcp.Errorf(hcp.CodeFeatureNotSupported, "no_dry_run", "%s; nothing was done", op.NoDryRun), r.URL.Path)
 		return
 	}
-	if last := r.URL.Path[strings.LastIndexByte(r.URL.Path, '/')+1:]; s.only && strings.HasSuffix(op.path, "}") && last != s.name && last != s.id {
+	if last := r.URL.Path[strings.LastIndexByte(r.URL.Path, '/')+1:]; s.only && strings.HasSuffix(op.Path, "}") && last != s.name &&
+		last != s.id {
 		refuse(w, hcp.NotFound("thing"), r.URL.Path)
 		return
 	}
@@ -88,7 +90,7 @@ func (s *sampleServer) serve(w http.ResponseWriter, r *http.Request) {
 	if query := r.URL.Query(); s.only && query.Has("name") && query.Get("name") != s.name {
 		answer = map[string]any{"items": []any{}}
 	}
-	if op.path == "/openapi.json" {
+	if op.Path == "/openapi.json" {
 		answer = map[string]string{"openapi": "3.1.0"}
 	}
 	w.Header().Set("Content-Type", "application/json")
@@ -99,7 +101,7 @@ func (s *sampleServer) serve(w http.ResponseWriter, r *http.Request) {
 }
 
 // find is the route of a path: the one that has the most of it in words of its own.
-func (s *sampleServer) find(method, path string) (best *apiOperation) {
+func (s *sampleServer) find(method, path string) (best *command.APIOperation) {
 	parts, fixed := strings.Split(path, "/"), -1
 	for template, methods := range s.doc.Paths {
 		op, n := methods[strings.ToLower(method)], 0
@@ -126,8 +128,8 @@ var absent = []string{"next_page_token", "error", "failure", "denied", "unreache
 // endings are words that let a command end well.
 var endings = []string{"succeeded", "ready", "copied", "present", "active", "running", "ok", "healthy", "tenant"}
 
-func (s *sampleServer) value(field string, schema *apiSchema, depth int) any {
-	schema = s.doc.resolve(schema)
+func (s *sampleServer) value(field string, schema *command.APISchema, depth int) any {
+	schema = s.doc.Resolve(schema)
 	if schema == nil || depth > 8 {
 		return nil
 	}
@@ -142,7 +144,7 @@ func (s *sampleServer) value(field string, schema *apiSchema, depth int) any {
 	if len(schema.Enum) > 0 {
 		return schema.Enum[0]
 	}
-	switch kind := s.doc.kind(schema); {
+	switch kind := s.doc.Kind(schema); {
 	case strings.HasPrefix(kind, "list of"):
 		return []any{s.value(field, schema.Items, depth+1)}
 	case kind == "time":
@@ -150,7 +152,7 @@ func (s *sampleServer) value(field string, schema *apiSchema, depth int) any {
 	case field == "fixed_addresses": // Its keys are the networks of the VM's NICs.
 		return map[string]any{s.word("network"): s.word("address")}
 	case strings.HasPrefix(kind, "map of"):
-		return map[string]any{"key": s.value(field, schema.mapValue(), depth+1)}
+		return map[string]any{"key": s.value(field, schema.MapValue(), depth+1)}
 	case kind == "integer" || kind == "number":
 		return 1
 	case kind == "boolean":

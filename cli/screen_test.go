@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/lotuscloud/hcp/domain/hcp"
+	"github.com/lotuscloud/hcp/internal/clients/command"
 )
 
 // The description of a VM steered the terminal of whoever asked for it by --jq or a
@@ -14,7 +15,7 @@ func TestNoTextOfOthersSteersTheTerminal(t *testing.T) {
 	s.addVM("web-1", func(v *hcp.VMView) { v.Description = "a\x1b]0;b\x07\u009b31m\u202ec\rd" })
 	for _, form := range []string{"table", "wide", "json", "jsonl", "yaml", "csv", "jsonpath={.description}", "go-template={{.description}}", "custom-columns=D:.description", "--jq=.description"} {
 		r := newRun(t).against(s.url)
-		r.term = terminal{in: true, out: true, err: true, width: 80}
+		r.term = command.Terminal{In: true, Out: true, Err: true, Width: 80}
 		args := []string{"vm", "get", "web-1", "--color=never", "-o", form}
 		if strings.HasPrefix(form, "--") {
 			args = []string{"vm", "get", "web-1", "--color=never", form}

@@ -4,7 +4,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/lotuscloud/hcp/api/client"
 	"github.com/lotuscloud/hcp/domain/hcp"
 )
 
@@ -21,13 +20,4 @@ func TestListsAreSearchedAndSortedByTheServer(t *testing.T) {
 	}
 	r.hcpctl("vm", "list", "--sort", "owner", "--limit", "3").expect(t, hcp.ExitUsage, "", "--sort must be name or created_at")
 	r.hcpctl("job", "list", "--sort", "name").expect(t, hcp.ExitUsage, "", "--sort must be created_at")
-}
-
-// A watched list showed VMs that its filter had not selected.
-func TestAWatchAsksTheServerWhatIsSelected(t *testing.T) {
-	for filter, want := range map[string]string{"": "id = vm_1", "state = running OR vcpus > 1": "id = vm_1 AND (state = running OR vcpus > 1)"} {
-		if got := only(client.ListVMs{Filter: filter}, "vm_1").Filter; got != want {
-			t.Errorf("%q becomes %q", filter, got)
-		}
-	}
 }

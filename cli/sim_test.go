@@ -9,6 +9,7 @@ import (
 	"github.com/lotuscloud/hcp/domain/hcp"
 	"github.com/lotuscloud/hcp/drivers/sim/simapi"
 	"github.com/lotuscloud/hcp/drivers/sim/simd"
+	"github.com/lotuscloud/hcp/internal/clients/command"
 )
 
 // simRun points a run at a real simulated hypervisor, with a machine of nobody in it.
@@ -21,7 +22,7 @@ func simRun(t *testing.T) *run {
 	server := httptest.NewServer(s)
 	t.Cleanup(func() { server.Close(); s.Close() })
 	r := newRun(t)
-	r.env[envSim] = server.URL
+	r.env[command.EnvSim] = server.URL
 	r.hcpctl("sim", "oob", "create", "--name", "stranger", "--count", "2").expect(t, 0, "Provider IDs:", "")
 	return r
 }
@@ -80,6 +81,6 @@ func TestSimErrors(t *testing.T) {
 	r.hcpctl("sim", "fail", "clone", "nonsense").expect(t, hcp.ExitUsage, "", "nonsense")
 	r.hcpctl("sim", "list", "--sim", "http://127.0.0.1:1").expect(t, hcp.ExitUnavailable, "", "is unreachable")
 	r.hcpctl("sim", "list", "--sim", "nope", "-o", "json").oneProblem(t)
-	delete(r.env, envSim)
+	delete(r.env, command.EnvSim)
 	r.hcpctl("sim", "list").expect(t, hcp.ExitUsage, "", "pass --sim or set HCP_SIM")
 }

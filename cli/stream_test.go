@@ -22,6 +22,7 @@ import (
 
 	v1 "github.com/lotuscloud/hcp/api/v1"
 	"github.com/lotuscloud/hcp/domain/hcp"
+	"github.com/lotuscloud/hcp/internal/clients/command"
 	"github.com/lotuscloud/hcp/internal/clock"
 )
 
@@ -32,7 +33,7 @@ type noWaitClock struct {
 }
 
 func (c noWaitClock) AfterFunc(d time.Duration, f func()) func() bool {
-	if d > watchEvery {
+	if d > command.WatchEvery {
 		return c.Clock.AfterFunc(d, f)
 	}
 	if c.onPause != nil {
@@ -54,7 +55,7 @@ func watchingCommands(t *testing.T) [][]string {
 			walk(child)
 		}
 	}
-	walk(newApp(program{clock: clock.Real(), env: environment{}, kinds: walkedKinds()}).root())
+	walk(newRoot(command.NewApp(command.Program{Clock: clock.Real(), Env: command.Environment{}, Kinds: walkedKinds()})))
 	return commands
 }
 
@@ -135,7 +136,7 @@ func TestEveryWatchPrintsOneValidStream(t *testing.T) {
 		"csv": csvRows, "csv-raw": csvRows,
 		"yaml": yamlDocuments, "yaml --jq {a:1},{b:2}": yamlDocuments, "name": lines, "jsonpath=x{.id}": lines, "go-template=x{{.id}}": lines,
 	}
-	for _, format := range formats {
+	for _, format := range command.Formats {
 		if !slices.ContainsFunc(slices.Collect(maps.Keys(parsers)), func(k string) bool { return strings.HasPrefix(k, format) }) {
 			t.Errorf("the output format %s has no parser in this test", format)
 		}

@@ -7,6 +7,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/lotuscloud/hcp/internal/clients/command"
 )
 
 // successArgs replace commandArgs where a command needs more to end.
@@ -90,7 +92,7 @@ func TestEverySuccessIsJSON(t *testing.T) {
 			}
 			for _, token := range tokens {
 				r := newRun(t).against(s.url)
-				r.env[envToken], r.stdin = token, stdinOf(path)
+				r.env[command.EnvToken], r.stdin = token, stdinOf(path)
 				if strings.HasPrefix(path, "context ") && path != "context add" {
 					r.hcpctl("context", "add", "dev", "--server", s.url).expect(t, 0, "dev", "")
 				}
@@ -107,8 +109,8 @@ func TestEverySuccessIsJSON(t *testing.T) {
 	var left []string
 	for _, path := range slices.Sorted(maps.Keys(s.doc.Paths)) {
 		for _, op := range s.doc.Paths[path] {
-			if !s.asked[op.method+" "+op.path] && noRoute[op.ID] == "" && !isOfKindLeftOut(op.path) {
-				left = append(left, op.ID+" "+op.method+" "+op.path)
+			if !s.asked[op.Method+" "+op.Path] && noRoute[op.ID] == "" && !isOfKindLeftOut(op.Path) {
+				left = append(left, op.ID+" "+op.Method+" "+op.Path)
 			}
 		}
 	}

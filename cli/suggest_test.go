@@ -7,6 +7,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/lotuscloud/hcp/domain/hcp"
+	"github.com/lotuscloud/hcp/internal/clients/command"
+	"github.com/lotuscloud/hcp/internal/clients/display"
 )
 
 // N18: vm rename suggested "resume", and vm logs suggested "ls".
@@ -38,7 +40,7 @@ func TestUnknownCommandSuggestions(t *testing.T) {
 	} {
 		t.Run(line, func(t *testing.T) {
 			got := newRun(t).hcpctl(strings.Fields(line)...).expect(t, hcp.ExitUsage, "", "has no command")
-			_, meant, _ := strings.Cut(firstLine(got.err), `; did you mean "`)
+			_, meant, _ := strings.Cut(display.FirstLine(got.err), `; did you mean "`)
 			if meant = strings.TrimSuffix(meant, `"?`); meant != want {
 				t.Errorf("suggested %q, want %q", meant, want)
 			}
@@ -55,13 +57,13 @@ func TestEverySynonymNamesACommand(t *testing.T) {
 				return true
 			}
 		}
-		return accepts(cmd, line)
+		return command.Accepts(cmd, line)
 	}
 	root := docRoot()
-	for _, s := range synonyms {
-		for line := range strings.SplitSeq(s.replacements, ", ") {
+	for _, s := range command.Synonyms {
+		for line := range strings.SplitSeq(s.Replacements, ", ") {
 			if line != "" && !exists(root, line) {
-				t.Errorf("%s: no command accepts %q", s.words, line)
+				t.Errorf("%s: no command accepts %q", s.Words, line)
 			}
 		}
 	}

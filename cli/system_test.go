@@ -10,6 +10,8 @@ import (
 
 	v1 "github.com/lotuscloud/hcp/api/v1"
 	"github.com/lotuscloud/hcp/domain/hcp"
+	"github.com/lotuscloud/hcp/internal/clients/command"
+	"github.com/lotuscloud/hcp/internal/clients/display"
 )
 
 // aPlane serves the status and the nodes of a control plane in trouble, or of one
@@ -57,15 +59,15 @@ func TestTheSystemsScreensAreGolden(t *testing.T) {
 	trouble, well := aPlane(t, false), aPlane(t, true)
 	for name, c := range map[string]struct {
 		url  string
-		term terminal
+		term command.Terminal
 		args []string
 	}{
-		"system-status-trouble.txt": {trouble, terminal{out: true, width: 80, noColor: true}, []string{"system", "status"}},
-		"system-status-well.txt":    {well, terminal{out: true, width: 80, noColor: true}, []string{"system", "status"}},
-		"system-nodes-80.txt":       {trouble, terminal{out: true, width: 80, noColor: true}, []string{"system", "nodes"}},
-		"system-nodes-wide.txt":     {trouble, terminal{}, []string{"system", "nodes", "-o", "wide"}},
-		"system-store.txt":          {trouble, terminal{out: true, width: 80, noColor: true}, []string{"system", "store"}},
-		"system-nodes.yaml":         {trouble, terminal{}, []string{"system", "nodes", "-o", "yaml"}},
+		"system-status-trouble.txt": {trouble, command.Terminal{Out: true, Width: 80, NoColor: true}, []string{"system", "status"}},
+		"system-status-well.txt":    {well, command.Terminal{Out: true, Width: 80, NoColor: true}, []string{"system", "status"}},
+		"system-nodes-80.txt":       {trouble, command.Terminal{Out: true, Width: 80, NoColor: true}, []string{"system", "nodes"}},
+		"system-nodes-wide.txt":     {trouble, command.Terminal{}, []string{"system", "nodes", "-o", "wide"}},
+		"system-store.txt":          {trouble, command.Terminal{Out: true, Width: 80, NoColor: true}, []string{"system", "store"}},
+		"system-nodes.yaml":         {trouble, command.Terminal{}, []string{"system", "nodes", "-o", "yaml"}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			r := newRun(t).against(c.url)
@@ -76,7 +78,7 @@ func TestTheSystemsScreensAreGolden(t *testing.T) {
 				return
 			}
 			for line := range strings.Lines(got.out) {
-				if displayWidth(strings.TrimRight(line, "\n")) > c.term.width {
+				if display.Width(strings.TrimRight(line, "\n")) > c.term.Width {
 					t.Errorf("a line is wider than the screen: %q", line)
 				}
 			}
@@ -105,7 +107,7 @@ func TestCheckAnswersAScriptByItsExitCode(t *testing.T) {
 // context, and a name with a space stays one word.
 func TestWhatIsWrongComesWithACommandThatCanBePasted(t *testing.T) {
 	r := newRun(t)
-	r.env[envToken] = "ops"
+	r.env[command.EnvToken] = "ops"
 	url := aPlane(t, false)
 	r.hcpctl("system", "status", "--server", url).expect(t, 0, "hcpctl cluster credentials 'pve a' --credentials-stdin --server "+url+"\n", "")
 }

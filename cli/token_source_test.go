@@ -16,6 +16,7 @@ import (
 
 	v1 "github.com/lotuscloud/hcp/api/v1"
 	"github.com/lotuscloud/hcp/domain/hcp"
+	"github.com/lotuscloud/hcp/internal/clients/command"
 )
 
 // revokingServer accepts the token "old" for a number of requests, and after them only the token "new".
@@ -55,7 +56,7 @@ func newRevokingServer(t *testing.T, accepted int, next http.HandlerFunc) *revok
 func runWithTokenFile(t *testing.T, s *revokingServer) (r *run, file string) {
 	t.Helper()
 	r, file = newRun(t), filepath.Join(t.TempDir(), "token")
-	r.env[envServer], r.env[envProject], r.env[envTokenFile] = s.url, "demo", file
+	r.env[command.EnvServer], r.env[command.EnvProject], r.env[command.EnvTokenFile] = s.url, "demo", file
 	r.clock = noWaitClock{Clock: r.clock}
 	writeTestFile(t, file, "old\n")
 	s.onRevoke = func() { writeTestFile(t, file, "new\n") }
@@ -92,7 +93,7 @@ func TestEveryTokenSourceIsReadAgain(t *testing.T) {
 			s.onRevoke = func() { login("new") }
 		}
 		if source != "environment" {
-			delete(r.env, envTokenFile)
+			delete(r.env, command.EnvTokenFile)
 		}
 		if got := r.hcpctl(args...); got.code != 0 || !slices.Equal(s.requests, []string{"old", "old", "new", "new"}) {
 			t.Errorf("%s: exit %d after %q: %s", source, got.code, s.requests, got.err)
@@ -159,8 +160,8 @@ func TestRenewalNeverMisusesAToken(t *testing.T) {
 	r = newRun(t)
 	r.clock = noWaitClock{Clock: r.clock}
 	const config = "current: a\ncontexts:\n- {name: a, server: %q, token: %s}\n"
-	writeTestFile(t, r.env[envConfig], fmt.Sprintf(config, moved.url, "old"))
-	moved.onRevoke = func() { writeTestFile(t, r.env[envConfig], fmt.Sprintf(config, s.url, "new")) }
+	writeTestFile(t, r.env[command.EnvConfig], fmt.Sprintf(config, moved.url, "old"))
+	moved.onRevoke = func() { writeTestFile(t, r.env[command.EnvConfig], fmt.Sprintf(config, s.url, "new")) }
 	r.hcpctl("whoami").expect(t, hcp.ExitNotAllowed, "", "revoked")
 	if len(s.requests) != 1 || len(moved.requests) != 1 {
 		t.Errorf("requests: %q and %q", s.requests, moved.requests)

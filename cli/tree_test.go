@@ -9,6 +9,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/lotuscloud/hcp/domain/hcp"
+	"github.com/lotuscloud/hcp/internal/clients/command"
 )
 
 // leaves are the commands that do something.
@@ -17,7 +18,7 @@ func leaves(cmd *cobra.Command) []*cobra.Command {
 		return []*cobra.Command{cmd}
 	}
 	var all []*cobra.Command
-	if cmd.HasParent() && !isGroup(cmd) {
+	if cmd.HasParent() && !command.IsGroup(cmd) {
 		all = append(all, cmd)
 	}
 	for _, c := range cmd.Commands() {
@@ -30,7 +31,8 @@ func leaves(cmd *cobra.Command) []*cobra.Command {
 
 func testRoot(t *testing.T) *cobra.Command {
 	t.Helper()
-	return newApp(program{env: environment{}, kinds: walkedKinds(), io: Stdio{Out: io.Discard, Err: io.Discard}}).root()
+	return newRoot(command.NewApp(command.Program{Env: command.Environment{}, Kinds: walkedKinds(),
+		IO: command.Streams{Out: io.Discard, Err: io.Discard}}))
 }
 
 func TestEveryCommandIsDocumented(t *testing.T) {

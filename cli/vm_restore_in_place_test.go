@@ -9,6 +9,7 @@ import (
 
 	v1 "github.com/lotuscloud/hcp/api/v1"
 	"github.com/lotuscloud/hcp/domain/hcp"
+	"github.com/lotuscloud/hcp/internal/clients/command"
 )
 
 func TestARestoreInPlaceOverwritesOnlyWhatItsPromptNamed(t *testing.T) {
@@ -34,7 +35,7 @@ func TestARestoreInPlaceOverwritesOnlyWhatItsPromptNamed(t *testing.T) {
 
 	for reply, code := range map[string]int{"no\n": hcp.ExitUsage, "yes\n": hcp.ExitOK} {
 		r := newRun(t).against(server.URL)
-		r.term, r.stdin = terminal{in: true, err: true, width: 80}, reply
+		r.term, r.stdin = command.Terminal{In: true, Err: true, Width: 80}, reply
 		r.hcpctl("vm", "restore-in-place", "web", "--backup", "nightly", "--no-wait").
 			expect(t, code, "", "is lost on: boot disk, volume renamed.\nLeft as it is: volume logs")
 	}

@@ -10,6 +10,7 @@ import (
 
 	"github.com/lotuscloud/hcp/api/client"
 	"github.com/lotuscloud/hcp/domain/hcp"
+	"github.com/lotuscloud/hcp/internal/clients/command"
 )
 
 // ST2: the prompt of a revert named no volume.
@@ -33,7 +34,7 @@ func TestTheRevertPromptNamesEveryVolume(t *testing.T) {
 	t.Cleanup(server.Close)
 	revert := func(reply string, flags ...string) result {
 		r := newRun(t).against(server.URL)
-		r.term, r.stdin = terminal{in: true, err: true, width: 200}, reply
+		r.term, r.stdin = command.Terminal{In: true, Err: true, Width: 200}, reply
 		return r.hcpctl(slices.Concat(strings.Fields("vm snapshot revert db before --no-wait"), flags)...)
 	}
 
@@ -69,6 +70,6 @@ func TestAVolumeAttachedDuringTheRevertPromptIsNotReverted(t *testing.T) {
 	}))
 	t.Cleanup(server.Close)
 	r := newRun(t).against(server.URL)
-	r.term, r.stdin = terminal{in: true, err: true, width: 200}, "yes\n"
+	r.term, r.stdin = command.Terminal{In: true, Err: true, Width: 200}, "yes\n"
 	r.hcpctl(strings.Fields("vm snapshot revert db before --no-wait")...).expect(t, hcp.ExitConflict, "", "changed while the prompt was open")
 }

@@ -10,7 +10,9 @@ import (
 	"testing"
 
 	v1 "github.com/lotuscloud/hcp/api/v1"
+	"github.com/lotuscloud/hcp/cli/internal/inspect"
 	"github.com/lotuscloud/hcp/domain/hcp"
+	"github.com/lotuscloud/hcp/internal/clients/command"
 )
 
 // watching starts hcpctl and returns what it writes, and a way to end it as Ctrl-C does.
@@ -18,9 +20,13 @@ func watching(t *testing.T, r *run, args ...string) (out *syncedBuffer, stop fun
 	t.Helper()
 	ctx, cancel := context.WithCancel(t.Context())
 	out = &syncedBuffer{}
-	p := program{clock: r.clock, env: environment(r.env), io: Stdio{In: strings.NewReader(""), Out: out, Err: &syncedBuffer{}}}
+	p := command.Program{
+		Clock: r.clock,
+		Env:   command.Environment(r.env),
+		IO:    command.Streams{In: strings.NewReader(""), Out: out, Err: &syncedBuffer{}},
+	}
 	code := make(chan int, 1)
-	go func() { code <- p.run(ctx, args) }()
+	go func() { code <- execute(ctx, p, args) }()
 	return out, func() int { cancel(); return <-code }
 }
 
@@ -44,7 +50,7 @@ func TestAListIsWatched(t *testing.T) {
 	}
 	var got []string
 	for line := range strings.Lines(out.String()) {
-		var w watched[v1.Zone]
+		var w command.Watched[v1.Zone]
 		if err := json.Unmarshal([]byte(line), &w); err != nil {
 			t.Fatal(err)
 		}
@@ -85,11 +91,11 @@ func TestExplain(t *testing.T) {
 	r.hcpctl("explain", "vm", "create", "--jq", ".items[0].body[]|select(.required).name").expect(t, 0, "flavor\nimage\nname\n", "")
 	r.hcpctl("explain", "context", "use").expect(t, hcp.ExitNotFound, "", "no API request of its own")
 	r.hcpctl("explain", "error", "no-capacity").expect(t, 0, "NO_CAPACITY", "")
-	d, err := readAPIDocument()
+	d, err := command.ReadAPIDocument()
 	if err != nil {
 		t.Fatal(err)
 	}
-	for _, noun := range d.nouns() {
+	for _, noun := range inspect.Nouns(d) {
 		r.hcpctl("explain", noun).expect(t, 0, noun+".", "")
 	}
 }
@@ -119,7 +125,7 @@ func TestCompletionAsksOnce(t *testing.T) {
 	if len(s.log) != 1 {
 		t.Errorf("asked %d times", len(s.log))
 	}
-	r.env[envToken] = "another"
+	r.env[command.EnvToken] = "another"
 	r.hcpctl("__complete", "vm", "stop", "").expect(t, 0, "web-1", "")
 	if len(s.log) != 2 {
 		t.Error("the answer of one token served another")

@@ -1,4 +1,4 @@
-package cli
+package access
 
 import (
 	"slices"
@@ -8,10 +8,12 @@ import (
 
 	v1 "github.com/lotuscloud/hcp/api/v1"
 	"github.com/lotuscloud/hcp/domain/hcp"
+	"github.com/lotuscloud/hcp/internal/clients/command"
+	"github.com/lotuscloud/hcp/internal/clients/display"
 )
 
-func (a *app) authCommands() *cobra.Command {
-	return a.group("auth", "Check your permissions", a.canI())
+func AuthCommands(a *command.App) *cobra.Command {
+	return a.Group("auth", "Check your permissions", canI(a))
 }
 
 // permission is one line of can-i.
@@ -20,22 +22,24 @@ type permission struct {
 	Allowed bool   `json:"allowed"`
 }
 
-var permissionListing = listing[permission]{noun: "actions", name: func(p permission) string { return p.Action }, columns: []column[permission]{
-	{head: "ACTION", keep: true, cell: func(_ *app, p permission) string { return p.Action }},
-	{head: "ALLOWED", cell: func(_ *app, p permission) string { return yesNo(p.Allowed) }},
-}}
+var permissionListing = command.Listing[permission]{Noun: "actions", Name: func(p permission) string { return p.Action },
+	Columns: []command.Column[permission]{
+		{Head: "ACTION", Keep: true, Cell: func(_ *command.App, p permission) string { return p.Action }},
+		{Head: "ALLOWED", Cell: func(_ *command.App, p permission) string { return display.YesNo(p.Allowed) }},
+	}}
 
-func (a *app) canI() *cobra.Command {
+func canI(a *command.App) *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "can-i [ACTION...]", Short: "Check whether you are allowed to perform an action", Args: a.wantArgs(0, -1, "action"),
+		Use: "can-i [ACTION...]", Short: "Check whether you are allowed to perform an action", Args: a.WantArgs(0, -1, "action"),
 		Long: "Check whether the current token allows the given actions, in the project or as an operator. With no arguments, list all actions. " +
 			"Exits with code 4 if any of the given actions is denied.",
-		Example: examples(example{"Check one action", "auth can-i vm.create"}, example{"List all actions in another project", "auth can-i --project shop"},
-			example{"Print JSON for a script", "auth can-i vm.delete -o json"}),
+		Example: command.Examples(command.Example("Check one action", "auth can-i vm.create"),
+			command.Example("List all actions in another project", "auth can-i --project shop"),
+			command.Example("Print JSON for a script", "auth can-i vm.delete -o json")),
 		ValidArgsFunction: cobra.NoFileCompletions,
 	}
 	cmd.RunE = func(cmd *cobra.Command, actions []string) error {
-		isOps, err := a.isOps()
+		isOps, err := a.IsOps()
 		if err != nil {
 			return err
 		}
@@ -44,22 +48,22 @@ func (a *app) canI() *cobra.Command {
 		}
 		var answer v1.Permissions
 		if isOps {
-			o, err := a.ops()
+			o, err := a.Ops()
 			if err != nil {
 				return err
 			}
 			answer, err = o.TestPermissions(cmd.Context(), actions...)
 			if err != nil {
-				return a.about("", "", "").failed(err)
+				return a.About("", "", "").Failed(err)
 			}
 		} else {
-			p, err := a.project()
+			p, err := a.Project()
 			if err != nil {
 				return err
 			}
 			answer, err = p.TestPermissions(cmd.Context(), actions...)
 			if err != nil {
-				return a.about("", "", "").failed(err)
+				return a.About("", "", "").Failed(err)
 			}
 		}
 		var list []permission
@@ -69,12 +73,12 @@ func (a *app) canI() *cobra.Command {
 		for _, action := range answer.Denied {
 			list = append(list, permission{action, false})
 		}
-		slices.SortFunc(list, func(x, y permission) int { return compareStrings(x.Action, y.Action) })
-		if err := showMany(a, permissionListing, list); err != nil {
+		slices.SortFunc(list, func(x, y permission) int { return display.CompareStrings(x.Action, y.Action) })
+		if err := command.ShowMany(a, permissionListing, list); err != nil {
 			return err
 		}
 		if len(actions) > 0 && len(answer.Denied) > 0 {
-			return verdict(hcp.ExitNotAllowed)
+			return command.Verdict(hcp.ExitNotAllowed)
 		}
 		return nil
 	}

@@ -1,4 +1,4 @@
-package cli
+package access
 
 import (
 	"context"
@@ -12,55 +12,71 @@ import (
 	"github.com/lotuscloud/hcp/api/client"
 	v1 "github.com/lotuscloud/hcp/api/v1"
 	"github.com/lotuscloud/hcp/domain/hcp"
+	"github.com/lotuscloud/hcp/internal/clients/command"
+	"github.com/lotuscloud/hcp/internal/clients/display"
+	"github.com/lotuscloud/hcp/internal/clients/failure"
 )
 
-var policyListing = listing[v1.Policy]{
-	noun: "policies", name: func(p v1.Policy) string { return p.Name },
-	columns: []column[v1.Policy]{
-		{head: "NAME", keep: true, cell: func(_ *app, p v1.Policy) string { return p.Name }},
-		{head: "MODE", state: true, cell: func(_ *app, p v1.Policy) string { return string(p.Mode) }},
-		{head: "ACTIONS", cell: func(_ *app, p v1.Policy) string { return joinWords(p.Actions) }},
-		{head: "DENIES", cell: func(_ *app, p v1.Policy) string { return p.Deny }},
-		{head: "IN", isWide: true, keep: true, cell: func(a *app, p v1.Policy) string { return a.nameOf(string(p.Org) + string(p.Project)) }},
-		{head: "MESSAGE", isWide: true, cell: func(_ *app, p v1.Policy) string { return p.Message }},
-		{head: "ID", isWide: true, keep: true, cell: func(_ *app, p v1.Policy) string { return string(p.ID) }},
+var policyListing = command.Listing[v1.Policy]{
+	Noun: "policies", Name: func(p v1.Policy) string { return p.Name },
+	Columns: []command.Column[v1.Policy]{
+		{Head: "NAME", Keep: true, Cell: func(_ *command.App, p v1.Policy) string { return p.Name }},
+		{Head: "MODE", State: true, Cell: func(_ *command.App, p v1.Policy) string { return string(p.Mode) }},
+		{Head: "ACTIONS", Cell: func(_ *command.App, p v1.Policy) string { return display.JoinWords(p.Actions) }},
+		{Head: "DENIES", Cell: func(_ *command.App, p v1.Policy) string { return p.Deny }},
+		{Head: "IN", IsWide: true, Keep: true, Cell: func(a *command.App, p v1.Policy) string {
+			return a.NameOf(string(p.Org) + string(p.Project))
+		}},
+		{Head: "MESSAGE", IsWide: true, Cell: func(_ *command.App, p v1.Policy) string { return p.Message }},
+		{Head: "ID", IsWide: true, Keep: true, Cell: func(_ *command.App, p v1.Policy) string { return string(p.ID) }},
 	},
 }
 
-var hitsListing = listing[v1.PolicyHits]{
-	noun: "denials", name: func(h v1.PolicyHits) string { return string(h.Project) },
-	columns: []column[v1.PolicyHits]{
-		{head: "PROJECT", keep: true, cell: func(_ *app, h v1.PolicyHits) string {
+var hitsListing = command.Listing[v1.PolicyHits]{
+	Noun: "denials", Name: func(h v1.PolicyHits) string { return string(h.Project) },
+	Columns: []command.Column[v1.PolicyHits]{
+		{Head: "PROJECT", Keep: true, Cell: func(_ *command.App, h v1.PolicyHits) string {
 			if h.ProjectName == "" {
 				return string(h.Project)
 			}
 			return h.ProjectName
 		}},
-		{head: "ACTION", cell: func(_ *app, h v1.PolicyHits) string { return string(h.Action) }},
-		{head: "MODE", state: true, cell: func(_ *app, h v1.PolicyHits) string { return string(h.Mode) }},
-		{head: "COUNT", right: true, cell: func(_ *app, h v1.PolicyHits) string { return strconv.FormatInt(h.Count, 10) }},
-		{head: "LAST", cell: func(a *app, h v1.PolicyHits) string { return a.when(h.LastAt) }},
-		{head: "BY", cell: func(_ *app, h v1.PolicyHits) string { return h.Actor }},
-		{head: "VM", cell: func(_ *app, h v1.PolicyHits) string { return h.Target }},
-		{head: "NOTE", isWide: true, cell: func(_ *app, h v1.PolicyHits) string { return h.Note }},
+		{Head: "ACTION", Cell: func(_ *command.App, h v1.PolicyHits) string { return string(h.Action) }},
+		{Head: "MODE", State: true, Cell: func(_ *command.App, h v1.PolicyHits) string { return string(h.Mode) }},
+		{Head: "COUNT", Right: true, Cell: func(_ *command.App, h v1.PolicyHits) string { return strconv.FormatInt(h.Count, 10) }},
+		{Head: "LAST", Cell: func(a *command.App, h v1.PolicyHits) string { return a.When(h.LastAt) }},
+		{Head: "BY", Cell: func(_ *command.App, h v1.PolicyHits) string { return h.Actor }},
+		{Head: "VM", Cell: func(_ *command.App, h v1.PolicyHits) string { return h.Target }},
+		{Head: "NOTE", IsWide: true, Cell: func(_ *command.App, h v1.PolicyHits) string { return h.Note }},
 	},
 }
 
-func (a *app) policyCommands() *cobra.Command {
-	policy := reads[v1.Policy]{a, "policy", policyListing, ofOps(a, (*client.Ops).ListPolicies), oneOfOps(a, (*client.Ops).GetPolicy)}
-	return a.group("policy", "Manage admission policies",
-		a.listCommand("List policies (operators)", policy, nil, example{"List all policies", "policy list"}, example{"Include their messages", "policy list -o wide"}),
-		a.getCommand("policy", "Show policies (operators)", policy, nil, example{"Look up by name", "policy get no-giants"}, example{"Print the result as JSON", "policy get no-giants -o json"}),
-		a.policyCreate(), a.policyUpdate(), a.policyReport(),
-		a.deleteCommand("policy", "Delete policies (operators)", "Requests that they deny are allowed immediately.", a.policyNames,
+func PolicyCommands(a *command.App) *cobra.Command {
+	policy := command.Reads[v1.Policy]{
+		App:     a,
+		Noun:    "policy",
+		Listing: policyListing,
+		List:    command.OfOps(a, (*client.Ops).ListPolicies),
+		Get:     command.OneOfOps(a, (*client.Ops).GetPolicy),
+	}
+	return a.Group("policy", "Manage admission policies",
+		a.ListCommand("List policies (operators)", policy, nil, command.Example("List all policies", "policy list"),
+			command.Example("Include their messages", "policy list -o wide")),
+		a.GetCommand("policy", "Show policies (operators)", policy, nil, command.Example("Look up by name", "policy get no-giants"),
+			command.Example("Print the result as JSON", "policy get no-giants -o json")),
+		policyCreate(a), policyUpdate(a), policyReport(a),
+		a.DeleteCommand("policy", "Delete policies (operators)", "Requests that they deny are allowed immediately.", policyNames(a),
 			func(ctx context.Context, o *client.Ops, name string, key client.CallOption) error {
 				return o.DeletePolicy(ctx, name, key)
 			},
-			example{"Delete after a confirmation prompt", "policy delete no-giants"}, example{"Skip the confirmation prompt", "policy delete no-giants --yes"}))
+			command.Example("Delete after a confirmation prompt", "policy delete no-giants"),
+			command.Example("Skip the confirmation prompt", "policy delete no-giants --yes")))
 }
 
-func (a *app) policyNames(ctx context.Context, _ string) ([]string, error) {
-	return opsWords(ctx, a, (*client.Ops).ListPolicies, policyListing)
+func policyNames(a *command.App) command.WordsFunc {
+	return func(ctx context.Context, _ string) ([]string, error) {
+		return command.OpsWords(ctx, a, (*client.Ops).ListPolicies, policyListing)
+	}
 }
 
 // guardrail makes an expression of the flags for what is asked most.
@@ -124,61 +140,66 @@ func policyVerbs(words []string) (verbs []hcp.Verb) {
 	return verbs
 }
 
-func (a *app) policyCreate() *cobra.Command {
+func policyCreate(a *command.App) *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "create NAME", Short: "Create a policy (operators)", Args: a.wantArgs(1, 1, "policy name"),
+		Use: "create NAME", Short: "Create a policy (operators)", Args: a.WantArgs(1, 1, "policy name"),
 		Long: "Create a policy that denies requests from all tenants, or from one organization or project. Define it with a CEL expression or with the flags for common " +
 			"rules; a request is denied if any rule matches. With --mode dry_run nothing is denied, and policy report shows what would have been.",
-		Example: examples(example{"Require a cost-center label on every VM", "policy create cost-center --require-label cost-center --message 'label your VMs with cost-center'"},
-			example{"Test a policy without enforcing it", "policy create no-giants --max-vcpus 16 --mode dry_run"},
-			example{"Use a CEL expression", "policy create quiet-hours --action vm.delete --deny 'now.getHours() >= 18'"}),
+		Example: command.Examples(
+			command.Example("Require a cost-center label on every VM",
+				"policy create cost-center --require-label cost-center --message 'label your VMs with cost-center'"),
+			command.Example("Test a policy without enforcing it", "policy create no-giants --max-vcpus 16 --mode dry_run"),
+			command.Example("Use a CEL expression", "policy create quiet-hours --action vm.delete --deny 'now.getHours() >= 18'")),
 		ValidArgsFunction: cobra.NoFileCompletions,
 	}
 	in, g := v1.CreatePolicy{}, &guardrail{}
 	g.flags(cmd)
-	actions := cmd.Flags().StringSlice("action", nil, "actions that the policy applies to: "+joinWords(hcp.PolicyActions())+", or KIND.VERB for other kinds (default vm.create)")
-	mode := cmd.Flags().String("mode", "", "policy mode: "+joinWords(hcp.PolicyModes())+" (default enforce)")
+	actions := cmd.Flags().StringSlice("action", nil,
+		"actions that the policy applies to: "+display.JoinWords(hcp.PolicyActions())+", or KIND.VERB for other kinds (default vm.create)")
+	mode := cmd.Flags().String("mode", "", "policy mode: "+display.JoinWords(hcp.PolicyModes())+" (default enforce)")
 	cmd.Flags().StringVar(&in.Message, "message", "", "message shown to the tenant when a request is denied")
 	cmd.Flags().StringVar(&in.Org, "in-org", "", "apply the policy only to this organization")
 	cmd.Flags().StringVar(&in.Project, "in-project", "", "apply the policy only to this project")
-	a.completeFlag(cmd, "in-org", a.orgNames)
-	a.completeFlag(cmd, "in-project", a.projectNames)
-	flag := keyFlag(cmd)
+	a.CompleteFlag(cmd, "in-org", a.OrgNames)
+	a.CompleteFlag(cmd, "in-project", a.ProjectNames)
+	flag := command.KeyFlag(cmd)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		in.Name, in.Deny, in.Actions, in.Mode = args[0], g.expression(*actions), policyVerbs(*actions), hcp.PolicyMode(*mode)
 		if in.Deny == "" {
-			return usage("missing_flag", "hcpctl policy create requires --deny or a rule flag such as --require-label")
+			return failure.Usage("missing_flag", "hcpctl policy create requires --deny or a rule flag such as --require-label")
 		}
-		o, err := a.ops()
+		o, err := a.Ops()
 		if err != nil {
 			return err
 		}
-		a.warnIfProjectIsNoScope(in.Project, in.Org)
-		key := a.key(flag)
+		a.WarnIfProjectIsNoScope(in.Project, in.Org)
+		key := a.Key(flag)
 		v, err := o.CreatePolicy(cmd.Context(), in, client.WithKey(key))
-		return changed(a, "policy", in.Name, "create", key, policyListing, v, err)
+		return command.Changed(a, "policy", in.Name, "create", key, policyListing, v, err)
 	}
 	return cmd
 }
 
-func (a *app) policyUpdate() *cobra.Command {
+func policyUpdate(a *command.App) *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "update POLICY", Short: "Update a policy's mode, rule, actions or message (operators)", Args: a.wantArgs(1, 1, "policy"),
-		Example:           examples(example{"Enforce a policy", "policy update no-giants --mode enforce"}, example{"Disable a policy", "policy update no-giants --mode off"}),
-		ValidArgsFunction: a.completeOne(a.policyNames),
+		Use: "update POLICY", Short: "Update a policy's mode, rule, actions or message (operators)", Args: a.WantArgs(1, 1, "policy"),
+		Example: command.Examples(command.Example("Enforce a policy", "policy update no-giants --mode enforce"),
+			command.Example("Disable a policy", "policy update no-giants --mode off")),
+		ValidArgsFunction: a.CompleteOne(policyNames(a)),
 	}
 	g := &guardrail{}
 	g.flags(cmd)
-	actions := cmd.Flags().StringSlice("action", nil, "actions that the policy applies to: "+joinWords(hcp.PolicyActions())+", or KIND.VERB for other kinds")
-	mode := cmd.Flags().String("mode", "", "policy mode: "+joinWords(hcp.PolicyModes()))
+	actions := cmd.Flags().StringSlice("action", nil,
+		"actions that the policy applies to: "+display.JoinWords(hcp.PolicyActions())+", or KIND.VERB for other kinds")
+	mode := cmd.Flags().String("mode", "", "policy mode: "+display.JoinWords(hcp.PolicyModes()))
 	message := cmd.Flags().String("message", "", "message shown to the tenant when a request is denied")
-	flag := keyFlag(cmd)
+	flag := command.KeyFlag(cmd)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		in := v1.UpdatePolicy{Actions: policyVerbs(*actions)}
 		if deny := g.expression(*actions); deny != "" {
 			in.Deny = &deny
 		}
-		if a.given("message") {
+		if a.Given("message") {
 			in.Message = message
 		}
 		if *mode != "" {
@@ -186,34 +207,35 @@ func (a *app) policyUpdate() *cobra.Command {
 			in.Mode = &m
 		}
 		if in.Deny == nil && in.Message == nil && in.Mode == nil && len(in.Actions) == 0 {
-			return usage("nothing_to_change", "nothing to change: specify --mode, --message, --action, --deny or a rule flag")
+			return failure.Usage("nothing_to_change", "nothing to change: specify --mode, --message, --action, --deny or a rule flag")
 		}
-		o, err := a.ops()
+		o, err := a.Ops()
 		if err != nil {
 			return err
 		}
-		key := a.key(flag)
+		key := a.Key(flag)
 		v, err := o.UpdatePolicy(cmd.Context(), args[0], in, client.WithKey(key))
-		return changed(a, "policy", args[0], "update", key, policyListing, v, err)
+		return command.Changed(a, "policy", args[0], "update", key, policyListing, v, err)
 	}
 	return cmd
 }
 
-func (a *app) policyReport() *cobra.Command {
+func policyReport(a *command.App) *cobra.Command {
 	return &cobra.Command{
-		Use: "report POLICY", Short: "Show the requests that a policy denied, or would have denied (operators)", Args: a.wantArgs(1, 1, "policy"),
-		Example:           examples(example{"Show denials by project", "policy report no-giants"}, example{"Print the result as JSON", "policy report no-giants -o json"}),
-		ValidArgsFunction: a.completeOne(a.policyNames),
+		Use: "report POLICY", Short: "Show the requests that a policy denied, or would have denied (operators)", Args: a.WantArgs(1, 1, "policy"),
+		Example: command.Examples(command.Example("Show denials by project", "policy report no-giants"),
+			command.Example("Print the result as JSON", "policy report no-giants -o json")),
+		ValidArgsFunction: a.CompleteOne(policyNames(a)),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			o, err := a.ops()
+			o, err := a.Ops()
 			if err != nil {
 				return err
 			}
 			page, err := o.ReportPolicy(cmd.Context(), args[0])
 			if err != nil {
-				return a.about("policy", args[0], "report").failed(err)
+				return a.About("policy", args[0], "report").Failed(err)
 			}
-			return showMany(a, hitsListing, page.Items)
+			return command.ShowMany(a, hitsListing, page.Items)
 		},
 	}
 }

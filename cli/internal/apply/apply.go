@@ -1,4 +1,4 @@
-package cli
+package apply
 
 import (
 	"cmp"
@@ -7,8 +7,10 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/lotuscloud/hcp/cli/internal/userdata"
 	"github.com/lotuscloud/hcp/cli/manifest"
 	"github.com/lotuscloud/hcp/domain/hcp"
+	"github.com/lotuscloud/hcp/internal/clients/command"
 )
 
 // fileFlags say which files a command is about, and who acts for operators' kinds.
@@ -17,17 +19,17 @@ type fileFlags struct {
 	operator string
 }
 
-func (a *app) addFileFlags(cmd *cobra.Command) *fileFlags {
+func addFileFlags(a *command.App, cmd *cobra.Command) *fileFlags {
 	f := &fileFlags{}
 	cmd.Flags().StringArrayVarP(&f.files, "file", "f", nil, "manifest file, directory (read recursively), or - for standard input (required; repeatable)")
 	_ = cmd.MarkFlagFilename("file", "yaml", "yml", "json") // the flag is there
-	a.addOperatorFlag(cmd, f)
+	addOperatorFlag(a, cmd, f)
 	return f
 }
 
-func (a *app) addOperatorFlag(cmd *cobra.Command, f *fileFlags) {
+func addOperatorFlag(a *command.App, cmd *cobra.Command, f *fileFlags) {
 	cmd.Flags().StringVar(&f.operator, "operator-context", "", "context whose token is used for operator resources such as projects, quotas and networks")
-	a.completeFlag(cmd, "operator-context", a.contextNames)
+	a.CompleteFlag(cmd, "operator-context", a.ContextNames)
 }
 
 // consent is what the caller allows a plan to cost.
@@ -41,30 +43,30 @@ Resources that are in no manifest are left alone unless you pass --prune, which 
 confirmation. Detaching a disk requires --allow-destructive, and stopping a VM to resize it
 requires --allow-stop. Applying the same manifests again changes nothing.`
 
-func (a *app) applyCommand() *cobra.Command {
+func Command(a *command.App) *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "apply -f FILE...", Short: "Create or update resources from manifests", Long: applyLong, Args: a.wantArgs(0, 0, ""),
-		Example: examples(example{"Apply all manifests in a directory", "apply -f deploy/"},
-			example{"Validate on the server and show the plan without applying it", "apply -f web.yaml --dry-run"},
-			example{"Also delete labeled VMs that are no longer in any manifest", "apply -f deploy/ --prune -l app=shop"}),
+		Use: "apply -f FILE...", Short: "Create or update resources from manifests", Long: applyLong, Args: a.WantArgs(0, 0, ""),
+		Example: command.Examples(command.Example("Apply all manifests in a directory", "apply -f deploy/"),
+			command.Example("Validate on the server and show the plan without applying it", "apply -f web.yaml --dry-run"),
+			command.Example("Also delete labeled VMs that are no longer in any manifest", "apply -f deploy/ --prune -l app=shop")),
 	}
-	f, allow := a.addFileFlags(cmd), consent{}
+	f, allow := addFileFlags(a, cmd), consent{}
 	dryRun := cmd.Flags().Bool("dry-run", false, "show the plan and validate it on the server without applying it")
 	cmd.Flags().BoolVar(&allow.destructive, "allow-destructive", false, "allow changes that detach disks")
 	cmd.Flags().BoolVar(&allow.stop, "allow-stop", false, "allow stopping VMs that cannot be resized while running")
 	pruneBy := addPruneFlags(cmd, "delete resources that match --selector and are not in any manifest: VMs, and kinds such as SSHKey if a manifest has that kind")
-	yes := confirmFlag(cmd)
-	w := &waitFlags{}
-	a.addWatchFlags(cmd, w)
+	yes := command.ConfirmFlag(cmd)
+	w := &command.WaitFlags{}
+	a.AddWatchFlags(cmd, w)
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
-		if err := w.check(); err != nil {
+		if err := w.Check(); err != nil {
 			return err
 		}
 		labels, err := pruneBy()
 		if err != nil {
 			return err
 		}
-		p, err := a.readPlan(cmd.Context(), f, false)
+		p, err := readPlan(cmd.Context(), a, f, false)
 		if err != nil {
 			return err
 		}
@@ -77,28 +79,28 @@ func (a *app) applyCommand() *cobra.Command {
 		tooMuch := p.judge(cmd.Context())
 		if *dryRun {
 			err := cmp.Or(p.refusal(allow), tooMuch)
-			if err != nil && !a.isForPeople() { // stdout stays empty
+			if err != nil && !a.IsForPeople() { // stdout stays empty
 				return err
 			}
 			return cmp.Or(p.show(), err)
 		}
-		a.tellPlan(p.changes)
+		tellPlan(a, p.changes)
 		allow.partial = true
 		if err := cmp.Or(p.refusal(allow), tooMuch); err != nil {
 			return err
 		}
 		if gone := p.toDelete(); len(gone) > 0 {
-			if err := a.confirm(*yes, "apply --prune", gone, "deletes", "The data volumes of VMs are kept."); err != nil {
+			if err := a.Confirm(*yes, "apply --prune", gone, "deletes", "The data volumes of VMs are kept."); err != nil {
 				return err
 			}
 		}
 		if given := p.titles(manifest.Change.GivesOperatorRole); len(given) > 0 { // the file may be somebody else's
-			if err := a.confirm(*yes, "apply", given, "grants an operator role:", "An operator role applies to every project."); err != nil {
+			if err := a.Confirm(*yes, "apply", given, "grants an operator role:", "An operator role applies to every project."); err != nil {
 				return err
 			}
 		}
 		if costly := p.costly(); len(costly) > 0 {
-			if err := a.guard(*yes, "apply", costly, "changes", "These changes stop VMs or detach disks."); err != nil {
+			if err := a.Guard(*yes, "apply", costly, "changes", "These changes stop VMs or detach disks."); err != nil {
 				return err
 			}
 		}
@@ -107,14 +109,14 @@ func (a *app) applyCommand() *cobra.Command {
 	return cmd
 }
 
-func (a *app) diffCommand() *cobra.Command {
+func DiffCommand(a *command.App) *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "diff -f FILE...", Short: "Show what apply would change", Args: a.wantArgs(0, 0, ""),
+		Use: "diff -f FILE...", Short: "Show what apply would change", Args: a.WantArgs(0, 0, ""),
 		Long: "Show what apply would change, field by field. This command changes nothing.",
-		Example: examples(example{"Compare a directory of manifests with the current state", "diff -f deploy/"},
-			example{"Exit with code 20 if there are changes", "diff -f deploy/ --detailed-exitcode"}),
+		Example: command.Examples(command.Example("Compare a directory of manifests with the current state", "diff -f deploy/"),
+			command.Example("Exit with code 20 if there are changes", "diff -f deploy/ --detailed-exitcode")),
 	}
-	f := a.addFileFlags(cmd)
+	f := addFileFlags(a, cmd)
 	detailed := cmd.Flags().Bool("detailed-exitcode", false, "exit with code 20 if there are changes and 0 if there are none")
 	pruneBy := addPruneFlags(cmd, "also show the resources that apply --prune would delete")
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
@@ -122,7 +124,7 @@ func (a *app) diffCommand() *cobra.Command {
 		if err != nil {
 			return err
 		}
-		p, err := a.readPlan(cmd.Context(), f, false)
+		p, err := readPlan(cmd.Context(), a, f, false)
 		if err != nil {
 			return err
 		}
@@ -136,30 +138,31 @@ func (a *app) diffCommand() *cobra.Command {
 			return err
 		}
 		if *detailed && slices.ContainsFunc(p.changes, func(c manifest.Change) bool { return c.Verb != manifest.Keep }) {
-			return verdict(hcp.ExitChanges)
+			return command.Verdict(hcp.ExitChanges)
 		}
 		return nil
 	}
 	return cmd
 }
 
-func (a *app) deleteFilesCommand() *cobra.Command {
+func DeleteFilesCommand(a *command.App) *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "delete -f FILE...", Short: "Delete the resources listed in manifests", Args: a.wantArgs(0, 0, ""),
+		Use: "delete -f FILE...", Short: "Delete the resources listed in manifests", Args: a.WantArgs(0, 0, ""),
 		Long: "Delete the resources listed in manifests, in reverse order of creation. VMs go to the project's recycle bin, if it has one, and their data volumes are kept; " +
 			"a Volume that has its own document is permanently deleted with its data.",
-		Example: examples(example{"Delete after a confirmation prompt", "delete -f web.yaml"}, example{"Skip the confirmation prompt", "delete -f deploy/ --yes"}),
+		Example: command.Examples(command.Example("Delete after a confirmation prompt", "delete -f web.yaml"),
+			command.Example("Skip the confirmation prompt", "delete -f deploy/ --yes")),
 	}
-	f := a.addFileFlags(cmd)
+	f := addFileFlags(a, cmd)
 	dryRun := cmd.Flags().Bool("dry-run", false, "show what would be deleted without deleting it")
-	yes := confirmFlag(cmd)
-	w := &waitFlags{}
-	a.addWatchFlags(cmd, w)
+	yes := command.ConfirmFlag(cmd)
+	w := &command.WaitFlags{}
+	a.AddWatchFlags(cmd, w)
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
-		if err := w.check(); err != nil {
+		if err := w.Check(); err != nil {
 			return err
 		}
-		p, err := a.readPlan(cmd.Context(), f, true)
+		p, err := readPlan(cmd.Context(), a, f, true)
 		if err != nil {
 			return err
 		}
@@ -173,12 +176,12 @@ func (a *app) deleteFilesCommand() *cobra.Command {
 		if *dryRun {
 			return cmp.Or(p.refusal(all), p.show())
 		}
-		a.tellPlan(p.changes)
+		tellPlan(a, p.changes)
 		if err := p.refusal(all); err != nil {
 			return err
 		}
 		if gone := p.toDelete(); len(gone) > 0 {
-			if err := a.confirm(*yes, "delete -f", gone, "deletes", ""); err != nil {
+			if err := a.Confirm(*yes, "delete -f", gone, "deletes", ""); err != nil {
 				return err
 			}
 		}
@@ -189,7 +192,7 @@ func (a *app) deleteFilesCommand() *cobra.Command {
 
 // plan is what a command does about files.
 type plan struct {
-	a       *app
+	a       *command.App
 	docs    []manifest.Document
 	skipped []string // why each link that may lead to more manifests was not followed
 	world   *manifest.World
@@ -197,13 +200,13 @@ type plan struct {
 	changes []manifest.Change
 }
 
-func (a *app) readPlan(ctx context.Context, f *fileFlags, gone bool) (*plan, error) {
+func readPlan(ctx context.Context, a *command.App, f *fileFlags, gone bool) (*plan, error) {
 	p := &plan{a: a}
 	err := p.readDocuments(f.files)
 	if err != nil {
 		return nil, err
 	}
-	if p.clients, err = a.clientsFor(f); err != nil {
+	if p.clients, err = clientsFor(a, f); err != nil {
 		return nil, err
 	}
 	if err := p.place(ctx); err != nil {
@@ -211,7 +214,7 @@ func (a *app) readPlan(ctx context.Context, f *fileFlags, gone bool) (*plan, err
 	}
 	manifest.Sort(p.docs)
 	if p.world, err = manifest.Read(ctx, p.clients, p.docs); err != nil {
-		return nil, a.about("", "", "").failed(err)
+		return nil, a.About("", "", "").Failed(err)
 	}
 	if gone {
 		p.changes = manifest.PlanDelete(p.world, p.docs)
@@ -220,14 +223,24 @@ func (a *app) readPlan(ctx context.Context, f *fileFlags, gone bool) (*plan, err
 	}
 	for _, c := range p.changes {
 		if c.Warning != "" {
-			a.warn(c.At + ": " + c.Warning)
+			a.Warn(c.At + ": " + c.Warning)
 		}
-		if c.Skipped != "" && !a.isForPeople() { // People see it in the plan.
-			a.warn(c.At + ": " + c.Title() + " is skipped: " + c.Skipped)
+		if c.Skipped != "" && !a.IsForPeople() { // People see it in the plan.
+			a.Warn(c.At + ": " + c.Title() + " is skipped: " + c.Skipped)
 		}
 		if vm, ok := c.Document.Spec.(*manifest.VM); ok && !gone {
-			a.warnAboutUserData(c.Document.At(), []byte(vm.UserData))
+			WarnAboutUserData(a, c.Document.At(), []byte(vm.UserData))
 		}
 	}
 	return p, nil
+}
+
+// WarnAboutUserData warns at once, so that a person can stop before the VM is created.
+func WarnAboutUserData(a *command.App, source string, data []byte) {
+	if why := userdata.Warning(data); why != "" {
+		a.Warn("check the user data in " + source + ": " + why)
+		if a.IsForPeople() {
+			a.FlushWarnings()
+		}
+	}
 }

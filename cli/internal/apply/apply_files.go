@@ -1,4 +1,4 @@
-package cli
+package apply
 
 import (
 	"context"
@@ -6,35 +6,38 @@ import (
 
 	"github.com/lotuscloud/hcp/cli/manifest"
 	"github.com/lotuscloud/hcp/domain/hcp"
+	"github.com/lotuscloud/hcp/internal/clients/command"
+	"github.com/lotuscloud/hcp/internal/clients/config"
+	"github.com/lotuscloud/hcp/internal/clients/failure"
 )
 
 // readDocuments reads all files before anything is asked, and tells all that is wrong in them.
 func (p *plan) readDocuments(paths []string) error {
 	a := p.a
 	if len(paths) == 0 {
-		return usage("missing_flag", "hcpctl %s requires --file", strings.Join(a.path, " "))
+		return failure.Usage("missing_flag", "hcpctl %s requires --file", strings.Join(a.Path, " "))
 	}
 	var found manifestFiles
 	for _, path := range paths {
-		if err := found.add(a.expandHome(path)); err != nil {
+		if err := found.add(a.ExpandHome(path)); err != nil {
 			return err
 		}
 	}
 	p.skipped = found.skipped()
 	for _, why := range p.skipped {
-		a.warn(why)
+		a.Warn(why)
 	}
 	var problems []manifest.Problem
 	for _, name := range found.files {
-		text, err := a.readFile(name)
+		text, err := a.ReadFile(name)
 		if err != nil {
-			return usage("unreadable", "cannot read %s: %v", name, err)
+			return failure.Usage("unreadable", "cannot read %s: %v", name, err)
 		}
-		docs, wrong := a.manifests().Parse(name, text)
+		docs, wrong := manifests(a).Parse(name, text)
 		p.docs, problems = append(p.docs, docs...), append(problems, wrong...)
 	}
 	if len(problems) == 0 && len(p.docs) == 0 {
-		return usage("no_documents", "no documents found in %s", strings.Join(paths, ", "))
+		return failure.Usage("no_documents", "no documents found in %s", strings.Join(paths, ", "))
 	}
 	return inFiles(problems)
 }
@@ -44,7 +47,7 @@ func inFiles(problems []manifest.Problem) error {
 	if len(problems) == 0 {
 		return nil
 	}
-	f := usage("invalid_file", "%s", problems[0])
+	f := failure.Usage("invalid_file", "%s", problems[0])
 	if len(problems) > 1 {
 		f.Message = "the manifests are invalid; nothing was done"
 		for _, p := range problems {
@@ -58,16 +61,16 @@ func inFiles(problems []manifest.Problem) error {
 
 // clientsFor makes the ways to the server: with the token of this run, and where it is a
 // tenant's, with another one for what is an operator's.
-func (a *app) clientsFor(f *fileFlags) (c manifest.Clients, err error) {
-	t, err := a.signedIn()
+func clientsFor(a *command.App, f *fileFlags) (c manifest.Clients, err error) {
+	t, err := a.SignedIn()
 	if err != nil {
 		return c, err
 	}
-	at, err := a.connect(t)
+	at, err := a.Connect(t)
 	if err != nil {
 		return c, err
 	}
-	if t.isOps() {
+	if t.IsOps() {
 		c.Ops = at.Ops()
 	} else {
 		c.Project = at.Project
@@ -75,24 +78,24 @@ func (a *app) clientsFor(f *fileFlags) (c manifest.Clients, err error) {
 	if f.operator == "" {
 		return c, nil
 	}
-	known, err := a.loadConfig()
+	known, err := a.LoadConfig()
 	if err != nil {
 		return c, err
 	}
-	if known.find(f.operator) == nil {
-		return c, noContext(a, known, f.operator, "set by --operator-context")
+	if known.Find(f.operator) == nil {
+		return c, command.NoContext(a, known, f.operator, "set by --operator-context")
 	}
 	other := *a
-	other.known, other.global.context, other.global.tokenFile = nil, f.operator, ""
-	ops, err := other.signedIn()
+	other.Known, other.Global.Context, other.Global.TokenFile = nil, f.operator, ""
+	ops, err := other.SignedIn()
 	if err != nil {
 		return c, err
 	}
-	if !sameServer(ops.server, t.server) {
-		return c, usage("other_server", "context %s points to server %s, not %s", f.operator, ops.server, t.server)
+	if !config.SameServer(ops.Server, t.Server) {
+		return c, failure.Usage("other_server", "context %s points to server %s, not %s", f.operator, ops.Server, t.Server)
 	}
-	ops.isReadOnly = ops.isReadOnly || t.isReadOnly // who looks at a place changes nothing there by another way
-	if at, err = a.connect(ops); err != nil {
+	ops.IsReadOnly = ops.IsReadOnly || t.IsReadOnly // who looks at a place changes nothing there by another way
+	if at, err = a.Connect(ops); err != nil {
 		return c, err
 	}
 	c.Ops = at.Ops()
@@ -103,7 +106,7 @@ func (a *app) clientsFor(f *fileFlags) (c manifest.Clients, err error) {
 // for another server or project than this run, and those that declare a resource twice.
 func (p *plan) place(ctx context.Context) error {
 	a := p.a
-	api, err := a.connect(*a.known)
+	api, err := a.Connect(*a.Known)
 	if err != nil {
 		return err
 	}
@@ -114,24 +117,24 @@ func (p *plan) place(ctx context.Context) error {
 	}
 	for i := range p.docs {
 		d := &p.docs[i]
-		if s := d.Meta.Server; s != "" && !sameServer(s, a.known.server) {
-			wrong(*d, "is for server "+s+", but the current server is "+a.known.server)
+		if s := d.Meta.Server; s != "" && !config.SameServer(s, a.Known.Server) {
+			wrong(*d, "is for server "+s+", but the current server is "+a.Known.Server)
 			continue
 		}
 		if d.InProject() && d.Meta.Project == "" {
-			t, err := a.inProject()
+			t, err := a.InProject()
 			if err != nil {
 				return err
 			}
-			d.Meta.Project = t.project
+			d.Meta.Project = t.Project
 		}
 		names.document(ctx, d)
-		if asked := a.global.project; asked != "" && d.Meta.Project != "" && d.Meta.Project != names.project(ctx, asked) {
+		if asked := a.Global.Project; asked != "" && d.Meta.Project != "" && d.Meta.Project != names.project(ctx, asked) {
 			wrong(*d, "is for project "+d.Meta.Project+", but --project is "+asked)
 		}
 	}
 	if names.err != nil {
-		return a.about("", "", "").failed(names.err)
+		return a.About("", "", "").Failed(names.err)
 	}
 	return inFiles(append(problems, manifest.Duplicates(p.docs)...))
 }

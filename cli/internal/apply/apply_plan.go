@@ -1,4 +1,4 @@
-package cli
+package apply
 
 import (
 	"cmp"
@@ -10,6 +10,9 @@ import (
 	"github.com/lotuscloud/hcp/api/client"
 	"github.com/lotuscloud/hcp/cli/manifest"
 	"github.com/lotuscloud/hcp/domain/hcp"
+	"github.com/lotuscloud/hcp/internal/clients/command"
+	"github.com/lotuscloud/hcp/internal/clients/display"
+	"github.com/lotuscloud/hcp/internal/clients/failure"
 )
 
 // judgeParallel is how many changes the server judges at a time.
@@ -19,10 +22,10 @@ const judgeParallel = 16
 // each create. Its error is of the plan as a whole.
 func (p *plan) judge(ctx context.Context) error {
 	if err := manifest.Rights(ctx, p.clients, p.changes); err != nil {
-		return p.a.about("", "", "").failed(err)
+		return p.a.About("", "", "").Failed(err)
 	}
 	names := make([]string, len(p.changes))
-	_, _ = forIndex(ctx, p.a, judgeParallel, names, func(ctx context.Context, i int) (struct{}, error) {
+	_, _ = command.ForIndex(ctx, p.a, judgeParallel, names, func(ctx context.Context, i int) (struct{}, error) {
 		c := p.changes[i]
 		if c.Judge != nil {
 			if err := c.Judge(ctx, p.clients); err != nil {
@@ -32,7 +35,7 @@ func (p *plan) judge(ctx context.Context) error {
 		return struct{}{}, nil
 	})
 	if err := manifest.Room(ctx, p.clients, p.changes); err != nil {
-		f := p.a.about("quota", "", "").failed(err)
+		f := p.a.About("quota", "", "").Failed(err)
 		f.Message = "the manifests exceed the quota, so nothing was done: " + f.Message
 		return f
 	}
@@ -83,7 +86,7 @@ func (p *plan) refusal(allow consent) error {
 		return err
 	}
 	for _, c := range p.changes {
-		if err := p.a.tooMuch(c, allow); err != nil {
+		if err := tooMuch(p.a, c, allow); err != nil {
 			return err
 		}
 	}
@@ -91,10 +94,10 @@ func (p *plan) refusal(allow consent) error {
 }
 
 func (p *plan) refusedIf(is func(manifest.Change) bool) error {
-	var items []itemFailure
+	var items []failure.ItemFailure
 	for _, c := range p.changes {
 		if is(c) {
-			items = append(items, itemFailure{c.Title(), p.a.refused(c)})
+			items = append(items, failure.ItemFailure{Name: c.Title(), Err: refused(p.a, c)})
 		}
 	}
 	switch {
@@ -104,24 +107,25 @@ func (p *plan) refusedIf(is func(manifest.Change) bool) error {
 		items[0].Err.Message += "; nothing was done"
 		return items[0].Err
 	}
-	f := &failure{Code: hcp.CodeConflict, Reason: "impossible", answered: true, Message: fmt.Sprintf("%d of %d changes cannot be applied; nothing was done", len(items), len(p.changes)),
-		Hint: "the plan shows each reason; for the first one: " + items[0].Err.hint()}
-	if sameExit(items) {
-		f.Code, f.Exit = items[0].Err.Code, items[0].Err.exitCode()
+	f := &failure.Error{Code: hcp.CodeConflict, Reason: "impossible", Answered: true,
+		Message: fmt.Sprintf("%d of %d changes cannot be applied; nothing was done", len(items), len(p.changes)),
+		Hint:    "the plan shows each reason; for the first one: " + items[0].Err.HintText()}
+	if command.SameExit(items) {
+		f.Code, f.Exit = items[0].Err.Code, items[0].Err.ExitCode()
 	}
-	if !p.a.isForPeople() { // they have seen the plan
+	if !p.a.IsForPeople() { // they have seen the plan
 		f.Items = items
 	}
 	return f
 }
 
 // refused is the failure of a change that cannot be.
-func (a *app) refused(c manifest.Change) *failure {
-	about := a.about("", "", "")
+func refused(a *command.App, c manifest.Change) *failure.Error {
+	about := a.About("", "", "")
 	if _, answered := errors.AsType[*client.Problem](c.Refused); answered {
-		about = a.at(c).about(c.Noun(), c.Name, "create")
+		about = at(a, c).About(c.Noun(), c.Name, "create")
 	}
-	f := *about.failed(c.Refused)
+	f := *about.Failed(c.Refused)
 	if c.At != "" {
 		f.Message = c.At + ": " + f.Message
 	}
@@ -129,15 +133,15 @@ func (a *app) refused(c manifest.Change) *failure {
 }
 
 // at is the run as if the project of the change were the chosen one: commands to paste go there.
-func (a *app) at(c manifest.Change) *app {
-	there, known := *a, *a.known
-	known.project = c.Project
-	there.known = &known
+func at(a *command.App, c manifest.Change) *command.App {
+	there, known := *a, *a.Known
+	known.Project = c.Project
+	there.Known = &known
 	return &there
 }
 
 // tooMuch refuses a change that costs what was not allowed.
-func (a *app) tooMuch(c manifest.Change, allow consent) error {
+func tooMuch(a *command.App, c manifest.Change, allow consent) error {
 	for _, r := range []struct {
 		risk    manifest.Risk
 		allowed bool
@@ -152,16 +156,18 @@ func (a *app) tooMuch(c manifest.Change, allow consent) error {
 				notes = append(notes, f.Note)
 			}
 		}
-		return &failure{Code: hcp.CodeConflict, Reason: string(r.risk), Message: c.Title() + ": " + strings.Join(notes, "; ") + ". Nothing was done",
-			Hint: "correct the manifest, or allow the change with " + r.flag, Try: about{a: a}.again() + " " + r.flag}
+		return &failure.Error{Code: hcp.CodeConflict, Reason: string(r.risk),
+			Message: c.Title() + ": " + strings.Join(notes, "; ") + ". Nothing was done",
+			Hint:    "correct the manifest, or allow the change with " + r.flag, Try: command.About{App: a}.Again() + " " + r.flag}
 	}
 	return nil
 }
 
 var changeSigns = map[manifest.Verb]struct {
 	sign  string
-	paint colour
-}{manifest.Create: {"+", green}, manifest.Update: {"~", yellow}, manifest.Delete: {"-", red}, manifest.Never: {"!", red}}
+	paint display.Colour
+}{manifest.Create: {"+", display.Green}, manifest.Update: {"~", display.Yellow}, manifest.Delete: {"-", display.Red},
+	manifest.Never: {"!", display.Red}}
 
 // skipped is the result of a document that is ignored.
 const skipped = "skipped"
@@ -173,7 +179,7 @@ func planText(changes []manifest.Change, paint bool) string {
 	for _, c := range changes {
 		if c.Skipped != "" {
 			count[skipped]++
-			b.WriteString(printable("Skipped "+c.Title()+" ("+c.At+"): "+c.Skipped) + "\n")
+			b.WriteString(display.Printable("Skipped "+c.Title()+" ("+c.At+"): "+c.Skipped) + "\n")
 			continue
 		}
 		count[c.Verb]++
@@ -191,12 +197,12 @@ func planText(changes []manifest.Change, paint bool) string {
 			head += "  (" + c.At + ")"
 		}
 		s := changeSigns[c.Verb]
-		b.WriteString(s.paint.paint(s.sign+" "+printable(head), paint) + "\n")
+		b.WriteString(s.paint.Paint(s.sign+" "+display.Printable(head), paint) + "\n")
 		for _, f := range c.Fields {
-			b.WriteString("    " + printable(fieldText(f)) + "\n")
+			b.WriteString("    " + display.Printable(fieldText(f)) + "\n")
 		}
 		if c.Why != "" {
-			b.WriteString("    " + printable("impossible: "+c.Why) + "\n")
+			b.WriteString("    " + display.Printable("impossible: "+c.Why) + "\n")
 		}
 	}
 	atWork := ""
@@ -237,17 +243,17 @@ func fieldText(f manifest.Field) string {
 }
 
 // tellPlan shows it before it is done, beside the result.
-func (a *app) tellPlan(changes []manifest.Change) {
-	if a.isForPeople() {
-		fmt.Fprint(a.io.Err, planText(changes, a.paints(a.term.err)))
+func tellPlan(a *command.App, changes []manifest.Change) {
+	if a.IsForPeople() {
+		fmt.Fprint(a.IO.Err, planText(changes, a.Paints(a.Term.Err)))
 	}
 }
 
 // show prints the plan as the result.
 func (p *plan) show() error {
 	a := p.a
-	if a.isForPeople() {
-		return a.write([]byte(planText(p.changes, a.paints(a.term.out))))
+	if a.IsForPeople() {
+		return a.Write([]byte(planText(p.changes, a.Paints(a.Term.Out))))
 	}
-	return showMany(a, changeListing, results(p.changes))
+	return command.ShowMany(a, changeListing, results(p.changes))
 }

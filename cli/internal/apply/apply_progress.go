@@ -1,4 +1,4 @@
-package cli
+package apply
 
 import (
 	"fmt"
@@ -7,23 +7,25 @@ import (
 
 	"github.com/lotuscloud/hcp/cli/manifest"
 	"github.com/lotuscloud/hcp/domain/hcp"
+	"github.com/lotuscloud/hcp/internal/clients/command"
+	"github.com/lotuscloud/hcp/internal/clients/display"
 )
 
 // manyChanges is from how many on their jobs are counted, and not shown one by one: more
 // lines than a screen has cannot be painted anew.
 const manyChanges = 12
 
-func (a *app) newApplyProgress(mode string, changes []manifest.Change) progress {
+func newApplyProgress(a *command.App, mode string, changes []manifest.Change) command.Progress {
 	working := 0
 	for _, c := range changes {
 		if c.Busy != "" || len(c.Steps) > 0 {
 			working++
 		}
 	}
-	if mode != progressAuto || working < manyChanges || !a.isForPeople() {
-		return a.newProgress(mode)
+	if mode != command.ProgressAuto || working < manyChanges || !a.IsForPeople() {
+		return a.NewProgress(mode)
 	}
-	return &countProgress{w: a.io.Err, live: a.term.err && !a.term.dumb, ended: map[hcp.JobID]bool{}}
+	return &countProgress{w: a.IO.Err, live: a.Term.Err && !a.Term.Dumb, ended: map[hcp.JobID]bool{}}
 }
 
 // countProgress counts jobs on one line; where that cannot be painted anew it writes one
@@ -38,7 +40,7 @@ type countProgress struct {
 	told, noticing string
 }
 
-func (p *countProgress) update(j hcp.JobView) {
+func (p *countProgress) Update(j hcp.JobView) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if p.ended[j.ID] {
@@ -63,15 +65,15 @@ func (p *countProgress) tell() {
 	switch {
 	case text == p.told:
 	case p.live:
-		fmt.Fprintf(p.w, "\r\x1b[2K%s", printable(text))
+		fmt.Fprintf(p.w, "\r\x1b[2K%s", display.Printable(text))
 	case p.done >= p.lined+50 || p.noticing != "":
 		p.lined = p.done
-		fmt.Fprintln(p.w, printable(text))
+		fmt.Fprintln(p.w, display.Printable(text))
 	}
 	p.told = text
 }
 
-func (p *countProgress) notice(text string) {
+func (p *countProgress) Notice(text string) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.noticing = "; " + text
@@ -79,7 +81,7 @@ func (p *countProgress) notice(text string) {
 	p.noticing = ""
 }
 
-func (p *countProgress) close() {
+func (p *countProgress) Close() {
 	if p.live && p.told != "" {
 		fmt.Fprintln(p.w)
 	}

@@ -1,4 +1,4 @@
-package cli
+package apply
 
 import (
 	"context"
@@ -9,6 +9,8 @@ import (
 
 	"github.com/lotuscloud/hcp/cli/manifest"
 	"github.com/lotuscloud/hcp/domain/hcp"
+	"github.com/lotuscloud/hcp/internal/clients/command"
+	"github.com/lotuscloud/hcp/internal/clients/failure"
 )
 
 // addPruneFlags adds --prune and --selector. The returned function gives the labels to prune by,
@@ -17,9 +19,9 @@ func addPruneFlags(cmd *cobra.Command, help string) func() (map[string]string, e
 	prune := cmd.Flags().Bool("prune", false, help)
 	selector := cmd.Flags().StringArrayP("selector", "l", nil, "label selector for --prune, as key=value (repeatable)")
 	return func() (map[string]string, error) {
-		labels, err := parseSelector("selector", *selector)
+		labels, err := command.ParseSelector("selector", *selector)
 		if err == nil && *prune != (len(labels) > 0) {
-			err = usage("missing_flag", "--prune and --selector must be used together: the selector limits which resources are deleted")
+			err = failure.Usage("missing_flag", "--prune and --selector must be used together: the selector limits which resources are deleted")
 		}
 		return labels, err
 	}
@@ -32,9 +34,9 @@ func (p *plan) prune(ctx context.Context, labels map[string]string) error {
 	case len(labels) == 0:
 		return nil
 	case p.clients.Project == nil:
-		return usage("wrong_token", "--prune deletes VMs and requires a project token, not an operator token")
+		return failure.Usage("wrong_token", "--prune deletes VMs and requires a project token, not an operator token")
 	case len(p.skipped) > 0:
-		f := usage("unreadable", "--prune must read every manifest, but %s; nothing was done", strings.Join(p.skipped, ", and "))
+		f := failure.Usage("unreadable", "--prune must read every manifest, but %s; nothing was done", strings.Join(p.skipped, ", and "))
 		f.Hint = "repair, rename or remove the link, or start its name with a dot to have it ignored"
 		return f
 	}
@@ -51,13 +53,13 @@ func (p *plan) prune(ctx context.Context, labels map[string]string) error {
 		done[d.Meta.Project] = true
 		deletes, err := manifest.Prune(ctx, p.clients, d.Meta.Project, labels, p.docs)
 		if err != nil {
-			return p.a.about("vm", "", "list").failed(err)
+			return p.a.About("vm", "", "list").Failed(err)
 		}
 		p.changes = appendUnplanned(p.changes, deletes)
 	}
 	deletes, err := p.world.PruneResources(ctx, labels, p.docs)
 	if err != nil {
-		return p.a.about("", "", "").failed(err)
+		return p.a.About("", "", "").Failed(err)
 	}
 	p.changes = append(p.changes, deletes...)
 	return nil

@@ -1,4 +1,4 @@
-package cli
+package apply
 
 import (
 	"context"
@@ -9,6 +9,7 @@ import (
 	"github.com/lotuscloud/hcp/api/client"
 	"github.com/lotuscloud/hcp/cli/manifest"
 	"github.com/lotuscloud/hcp/domain/hcp"
+	"github.com/lotuscloud/hcp/internal/clients/command"
 )
 
 // resolver replaces the ids and LRNs by which documents identify their resources with names, so
@@ -58,7 +59,7 @@ func (r *resolver) project(ctx context.Context, ref string) string {
 	return r.name("project", ref, func() (string, error) {
 		me, err := r.api.WhoAmI(ctx)
 		for _, p := range me.Projects {
-			if refersTo(ref, p.ID, p.Name) {
+			if command.RefersTo(ref, p.ID, p.Name) {
 				return p.Name, nil
 			}
 		}

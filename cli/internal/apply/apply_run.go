@@ -1,4 +1,4 @@
-package cli
+package apply
 
 import (
 	"context"
@@ -10,6 +10,9 @@ import (
 	"github.com/lotuscloud/hcp/api/client"
 	"github.com/lotuscloud/hcp/cli/manifest"
 	"github.com/lotuscloud/hcp/domain/hcp"
+	"github.com/lotuscloud/hcp/internal/clients/command"
+	"github.com/lotuscloud/hcp/internal/clients/display"
+	"github.com/lotuscloud/hcp/internal/clients/failure"
 )
 
 const (
@@ -25,14 +28,14 @@ type applied struct {
 	Result string `json:"result,omitempty"` // empty: it is only planned
 }
 
-var changeListing = listing[applied]{
-	noun: "changes", name: func(c applied) string { return strings.ToLower(c.Kind) + "/" + c.Name },
-	columns: []column[applied]{
-		{head: "KIND", keep: true, cell: func(_ *app, c applied) string { return c.Kind }},
-		{head: "NAME", keep: true, cell: func(_ *app, c applied) string { return c.Name }},
-		{head: "PROJECT", cell: func(_ *app, c applied) string { return c.Project }},
-		{head: "RESULT", state: true, cell: func(_ *app, c applied) string { return c.Result }},
-		{head: "FILE", isWide: true, cell: func(_ *app, c applied) string { return c.At }},
+var changeListing = command.Listing[applied]{
+	Noun: "changes", Name: func(c applied) string { return strings.ToLower(c.Kind) + "/" + c.Name },
+	Columns: []command.Column[applied]{
+		{Head: "KIND", Keep: true, Cell: func(_ *command.App, c applied) string { return c.Kind }},
+		{Head: "NAME", Keep: true, Cell: func(_ *command.App, c applied) string { return c.Name }},
+		{Head: "PROJECT", Cell: func(_ *command.App, c applied) string { return c.Project }},
+		{Head: "RESULT", State: true, Cell: func(_ *command.App, c applied) string { return c.Result }},
+		{Head: "FILE", IsWide: true, Cell: func(_ *command.App, c applied) string { return c.At }},
 	},
 }
 
@@ -47,16 +50,16 @@ func results(changes []manifest.Change) []applied {
 // applying is a plan that is carried out.
 type applying struct {
 	*plan
-	w     *waitFlags
+	w     *command.WaitFlags
 	allow consent
-	show  progress
+	show  command.Progress
 }
 
 // run does what the plan says, kind after kind. What does not need a thing that failed
 // goes on.
-func (p *plan) run(ctx context.Context, w *waitFlags, allow consent) error {
-	r := &applying{p, w, allow, p.a.newApplyProgress(w.progress, p.changes)}
-	titles, failures := make([]string, len(p.changes)), make([]*failure, len(p.changes))
+func (p *plan) run(ctx context.Context, w *command.WaitFlags, allow consent) error {
+	r := &applying{p, w, allow, newApplyProgress(p.a, w.Progress, p.changes)}
+	titles, failures := make([]string, len(p.changes)), make([]*failure.Error, len(p.changes))
 	var done []applied
 	for begin := 0; begin < len(p.changes); {
 		end := begin
@@ -64,7 +67,7 @@ func (p *plan) run(ctx context.Context, w *waitFlags, allow consent) error {
 			titles[end] = p.changes[end].Title()
 			end++
 		}
-		made, _ := forIndex(ctx, p.a, applyParallel, titles[begin:end], func(ctx context.Context, i int) (applied, error) {
+		made, _ := command.ForIndex(ctx, p.a, applyParallel, titles[begin:end], func(ctx context.Context, i int) (applied, error) {
 			c := p.changes[begin+i]
 			if err := p.needed(c, failures[:begin]); err != nil {
 				failures[begin+i] = err
@@ -72,29 +75,34 @@ func (p *plan) run(ctx context.Context, w *waitFlags, allow consent) error {
 			}
 			verb, err := r.one(ctx, &c)
 			if err != nil {
-				failures[begin+i] = p.a.explainFailure(ctx, err)
+				failures[begin+i] = p.a.ExplainFailure(ctx, err)
 			}
 			return applied{c, verb}, err
 		})
 		done, begin = append(done, made...), end
 	}
-	r.show.close()
-	err := joinFailures(titles, failures)
+	r.show.Close()
+	err := command.JoinFailures(titles, failures)
 	if err != nil && ctx.Err() != nil {
-		return &failure{Code: codeInterrupted, Message: "interrupted; jobs that have started keep running. Run the same command again to continue", Try: about{a: p.a}.again()}
+		return &failure.Error{
+			Code:    failure.CodeInterrupted,
+			Message: "interrupted; jobs that have started keep running. Run the same command again to continue",
+			Try:     command.About{App: p.a}.Again(),
+		}
 	}
-	if p.a.isForPeople() {
+	if p.a.IsForPeople() {
 		done = slices.DeleteFunc(done, func(c applied) bool { return c.Result == changeResults[manifest.Keep] })
 	}
-	return showPartial(p.a, changeListing, done, 0, err)
+	return command.ShowPartial(p.a, changeListing, done, 0, err)
 }
 
 // needed is the failure of a change that needs something that failed before.
-func (p *plan) needed(c manifest.Change, before []*failure) *failure {
+func (p *plan) needed(c manifest.Change, before []*failure.Error) *failure.Error {
 	for i, f := range before {
 		if f != nil && c.Verb != manifest.Delete && c.Needs(p.changes[i]) {
-			return &failure{Code: f.Code, Reason: "not_begun", Exit: f.exitCode(), Message: c.Title() + " was skipped: it depends on " + p.changes[i].Title() + ", which failed",
-				Hint: "fix that error and apply again"}
+			return &failure.Error{Code: f.Code, Reason: "not_begun", Exit: f.ExitCode(),
+				Message: c.Title() + " was skipped: it depends on " + p.changes[i].Title() + ", which failed",
+				Hint:    "fix that error and apply again"}
 		}
 	}
 	return nil
@@ -114,9 +122,9 @@ func (r *applying) one(ctx context.Context, shown *manifest.Change) (result stri
 			return "", err
 		}
 		if c.Verb == manifest.Never {
-			return "", r.a.refused(c)
+			return "", refused(r.a, c)
 		}
-		if err := r.a.tooMuch(c, r.allow); err != nil { // it may have come up meanwhile
+		if err := tooMuch(r.a, c, r.allow); err != nil { // it may have come up meanwhile
 			return "", err
 		}
 		r.amend(shown, c)
@@ -152,7 +160,7 @@ func (r *applying) amend(shown *manifest.Change, now manifest.Change) {
 		}
 	}
 	if len(lines) > 0 {
-		r.show.notice(printable(now.Title() + " changed after the plan was computed; the plan now includes " + strings.Join(lines, "; ")))
+		r.show.Notice(display.Printable(now.Title() + " changed after the plan was computed; the plan now includes " + strings.Join(lines, "; ")))
 	}
 }
 
@@ -173,7 +181,7 @@ func (r *applying) quiet(ctx context.Context, c manifest.Change) (manifest.Chang
 func (r *applying) again(ctx context.Context, c manifest.Change) (manifest.Change, error) {
 	now, err := manifest.Read(ctx, r.clients, []manifest.Document{c.Document})
 	if err != nil {
-		return c, r.a.at(c).about(c.Noun(), c.Name, "get").failed(err)
+		return c, at(r.a, c).About(c.Noun(), c.Name, "get").Failed(err)
 	}
 	return now.Again(c, r.world), nil
 }
@@ -182,12 +190,12 @@ func (r *applying) steps(ctx context.Context, c manifest.Change) error {
 	for _, s := range c.Steps {
 		accepted, err := r.send(ctx, s)
 		if err != nil {
-			return r.a.at(c).about(c.Noun(), c.Name, s.Verb).failed(err)
+			return at(r.a, c).About(c.Noun(), c.Name, s.Verb).Failed(err)
 		}
 		if accepted.JobID == "" {
 			continue
 		}
-		r.show.update(accepted.Job)
+		r.show.Update(accepted.Job)
 		if err := r.follow(ctx, c, accepted.JobID); err != nil {
 			return err
 		}
@@ -199,17 +207,18 @@ func (r *applying) steps(ctx context.Context, c manifest.Change) error {
 // starts again leaves no hole in what was applied. A call that was taken without an answer is
 // in conflict with its repeat, and the change is then planned anew.
 func (r *applying) send(ctx context.Context, s manifest.Step) (client.Accepted, error) {
-	for began := r.a.clock.Now(); ; r.a.pause(ctx, time.Second) {
+	for began := r.a.Clock.Now(); ; r.a.Pause(ctx, time.Second) {
 		accepted, err := s.Send(ctx, r.clients)
-		if !isPassing(err) || hcp.AsError(err).Reason == hcp.ReasonZoneAway || ctx.Err() != nil || r.a.clock.Now().Sub(began) > patience {
+		if !command.IsPassing(err) || hcp.AsError(err).
+			Reason == hcp.ReasonZoneAway || ctx.Err() != nil || r.a.Clock.Now().Sub(began) > command.Patience {
 			return accepted, err
 		}
-		if isLimited(err) {
-			r.show.notice(limitedNotice(err))
-			r.a.awaitRetryAfter(ctx, err)
+		if command.IsLimited(err) {
+			r.show.Notice(command.LimitedNotice(err))
+			r.a.AwaitRetryAfter(ctx, err)
 			continue
 		}
-		r.show.notice("the server is unreachable, retrying: " + r.a.about("", "", "").failed(err).Message)
+		r.show.Notice("the server is unreachable, retrying: " + r.a.About("", "", "").Failed(err).Message)
 	}
 }
 
@@ -221,7 +230,7 @@ func (r *applying) settle(ctx context.Context, c manifest.Change) error {
 	}
 	jobs, err := r.clients.Project(c.Project).ListJobs(ctx, list)
 	if err != nil {
-		return r.a.about(noun, string(c.Busy), "").failed(err)
+		return r.a.About(noun, string(c.Busy), "").Failed(err)
 	}
 	for _, j := range jobs.Items {
 		if j.State.Final() {
@@ -236,26 +245,26 @@ func (r *applying) settle(ctx context.Context, c manifest.Change) error {
 }
 
 func isUnfinished(err error) bool {
-	f, ok := errors.AsType[*failure](err)
-	return ok && f.Code == codeWaitTimeout
+	f, ok := errors.AsType[*failure.Error](err)
+	return ok && f.Code == failure.CodeWaitTimeout
 }
 
 func (r *applying) follow(ctx context.Context, c manifest.Change, job hcp.JobID) error {
-	p, a := r.clients.Project(c.Project), r.a.at(c)
-	j, err := a.follow(ctx, r.w, r.show, job, func(ctx context.Context, d time.Duration) (hcp.JobView, error) {
+	p, a := r.clients.Project(c.Project), at(r.a, c)
+	j, err := a.Follow(ctx, r.w, r.show, job, func(ctx context.Context, d time.Duration) (hcp.JobView, error) {
 		return p.WaitJobOnce(ctx, string(job), d)
 	})
 	if err != nil {
-		return a.about("job", string(job), "").failed(err)
+		return a.About("job", string(job), "").Failed(err)
 	}
-	if f := a.jobFailure(j); f != nil {
+	if f := a.JobFailure(j); f != nil {
 		return f
 	}
 	return nil
 }
 
 // manifests returns the registered kinds of this run.
-func (a *app) manifests() manifest.Registry { return a.kinds }
+func manifests(a *command.App) manifest.Registry { return a.Kinds }
 
 // kindsText lists the kinds for help and messages.
-func (a *app) kindsText() string { return strings.Join(a.manifests().Kinds(), ", ") }
+func kindsText(a *command.App) string { return strings.Join(manifests(a).Kinds(), ", ") }

@@ -1,4 +1,4 @@
-package cli
+package apply
 
 import (
 	"bytes"
@@ -10,6 +10,7 @@ import (
 	"github.com/lotuscloud/hcp/api/client"
 	"github.com/lotuscloud/hcp/cli/manifest"
 	"github.com/lotuscloud/hcp/domain/hcp"
+	"github.com/lotuscloud/hcp/internal/clients/command"
 	"github.com/lotuscloud/hcp/internal/clock"
 )
 
@@ -27,10 +28,10 @@ func TestManyJobsAreCountedOnOneLine(t *testing.T) {
 				if state.Final() && i == 0 {
 					j.State = hcp.JobFailed
 				}
-				p.update(j)
+				p.Update(j)
 			}
 		}
-		p.close()
+		p.Close()
 		if got := out.String(); !bytes.HasSuffix([]byte(got), []byte(want)) || !live && got != want {
 			t.Errorf("live %v: %q", live, got)
 		}
@@ -39,18 +40,18 @@ func TestManyJobsAreCountedOnOneLine(t *testing.T) {
 
 // Few changes keep the line that each job has elsewhere.
 func TestFewJobsAreShownOneByOne(t *testing.T) {
-	a := newApp(program{clock: clock.Real(), env: environment{}})
-	a.global.output = formatTable
+	a := command.NewApp(command.Program{Clock: clock.Real(), Env: command.Environment{}})
+	a.Global.Output = command.FormatTable
 	working := manifest.Change{Steps: []manifest.Step{{}}}
 	few, many := make([]manifest.Change, 100), make([]manifest.Change, manyChanges)
 	few[0] = working
 	for i := range many {
 		many[i] = working
 	}
-	if _, counts := a.newApplyProgress(progressAuto, few).(*countProgress); counts {
+	if _, counts := newApplyProgress(a, command.ProgressAuto, few).(*countProgress); counts {
 		t.Error("one change among many that are as they should be is counted")
 	}
-	if _, counts := a.newApplyProgress(progressAuto, many).(*countProgress); !counts {
+	if _, counts := newApplyProgress(a, command.ProgressAuto, many).(*countProgress); !counts {
 		t.Error("many changes are shown one by one")
 	}
 }
@@ -58,7 +59,7 @@ func TestFewJobsAreShownOneByOne(t *testing.T) {
 // Changes whose turn came while hcpd started again were given up after a second and a half:
 // of 400 machines three were missing.
 func TestAnApplyOutlastsARestartOfTheServer(t *testing.T) {
-	down := hcp.Errorf(hcp.CodeUnavailable, reasonUnreachable, "the server is unreachable")
+	down := hcp.Errorf(hcp.CodeUnavailable, command.ReasonUnreachable, "the server is unreachable")
 	for name, c := range map[string]struct {
 		err   error
 		downs int
@@ -73,7 +74,10 @@ func TestAnApplyOutlastsARestartOfTheServer(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				tries := 0
-				r := &applying{plan: &plan{a: newApp(program{clock: clock.Real(), env: environment{}})}, show: silentProgress{}}
+				r := &applying{
+					plan: &plan{a: command.NewApp(command.Program{Clock: clock.Real(), Env: command.Environment{}})},
+					show: command.SilentProgress{},
+				}
 				_, err := r.send(t.Context(), manifest.Step{Send: func(context.Context, manifest.Clients) (client.Accepted, error) {
 					if tries++; tries <= c.downs {
 						return client.Accepted{}, c.err

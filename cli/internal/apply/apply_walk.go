@@ -1,4 +1,4 @@
-package cli
+package apply
 
 import (
 	"bytes"
@@ -11,6 +11,8 @@ import (
 	"strings"
 
 	"github.com/lotuscloud/hcp/cli/manifest"
+	"github.com/lotuscloud/hcp/internal/clients/command"
+	"github.com/lotuscloud/hcp/internal/clients/failure"
 )
 
 // manifestFiles collects the manifests below the paths of --file. A symbolic link stands for its
@@ -36,9 +38,9 @@ func (m *manifestFiles) add(path string) error {
 	}
 	info, err := os.Stat(path)
 	if errors.Is(err, fs.ErrNotExist) {
-		return usage("unreadable", "file %s does not exist", path)
+		return failure.Usage("unreadable", "file %s does not exist", path)
 	} else if err != nil {
-		return usage("unreadable", "cannot read %s: %v", path, err)
+		return failure.Usage("unreadable", "cannot read %s: %v", path, err)
 	}
 	if m.has(info) {
 		return nil
@@ -50,7 +52,7 @@ func (m *manifestFiles) add(path string) error {
 	}
 	entries, err := os.ReadDir(path)
 	if err != nil {
-		return usage("unreadable", "cannot read %s: %v", path, err)
+		return failure.Usage("unreadable", "cannot read %s: %v", path, err)
 	}
 	m.open = append(m.open, path)
 	defer func() { m.open = m.open[:len(m.open)-1] }()
@@ -131,7 +133,7 @@ func isManifest(path string) bool {
 	if suffix == strings.ToLower(suffix) {
 		return true
 	}
-	text, err := readText(path)
+	text, err := command.ReadText(path)
 	return err != nil || bytes.Contains(text, []byte(manifest.Version))
 }
 

@@ -1,4 +1,4 @@
-package cli
+package apply
 
 import (
 	"errors"
@@ -49,5 +49,12 @@ func TestALinkToAParentFolderAddsNoManifests(t *testing.T) {
 		if diff := cmp.Diff(strings.Fields(c.files), names); diff != "" || len(found.skipped()) != c.skipped {
 			t.Errorf("%s with the links %s: skipped %q, files (-want +got):\n%s", c.named, c.links, found.skipped(), diff)
 		}
+	}
+}
+
+func writeTestFile(t *testing.T, path, content string) {
+	t.Helper()
+	if err := os.WriteFile(path, []byte(content), 0o600); err != nil {
+		t.Error(err)
 	}
 }

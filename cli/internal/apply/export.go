@@ -1,4 +1,4 @@
-package cli
+package apply
 
 import (
 	"context"
@@ -8,77 +8,80 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/lotuscloud/hcp/cli/manifest"
+	"github.com/lotuscloud/hcp/internal/clients/command"
+	"github.com/lotuscloud/hcp/internal/clients/failure"
 )
 
-func (a *app) exportCommand() *cobra.Command {
+func ExportCommand(a *command.App) *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "export [KIND[/NAME]...]", Short: "Export resources as manifests", Args: a.wantArgs(0, -1, "kind"),
+		Use: "export [KIND[/NAME]...]", Short: "Export resources as manifests", Args: a.WantArgs(0, -1, "kind"),
 		Long: "Export resources as manifests for hcpctl apply. By default the current project is exported; --all exports every project that you belong to, and an operator token exports " +
 			"the operator resources. Applying a fresh export changes nothing. Resources that another resource owns are not exported. A VM's user data, SSH keys and placement constraints are write-only and are not exported.\n\n" +
 			"Backups that a schedule made are not exported. The document of any other backup or volume snapshot has its ID, " +
 			"so that applying it never takes a new one.\n\n" +
-			"Kinds: " + a.kindsText() + ".",
-		Example: examples(example{"Export the current project", "export > project.yaml"}, example{"Export one VM", "export vm/web-1"},
-			example{"Export every project that you belong to", "export --all"}),
+			"Kinds: " + kindsText(a) + ".",
+		Example: command.Examples(command.Example("Export the current project", "export > project.yaml"),
+			command.Example("Export one VM", "export vm/web-1"),
+			command.Example("Export every project that you belong to", "export --all")),
 		ValidArgsFunction: func(*cobra.Command, []string, string) ([]string, cobra.ShellCompDirective) {
-			return wordsBelow(a.manifests().Kinds()), cobra.ShellCompDirectiveNoFileComp
+			return wordsBelow(manifests(a).Kinds()), cobra.ShellCompDirectiveNoFileComp
 		},
 	}
 	f := &fileFlags{}
-	a.addOperatorFlag(cmd, f)
+	addOperatorFlag(a, cmd, f)
 	all := cmd.Flags().Bool("all", false, "export every project that you belong to")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		if err := a.checkKinds(args); err != nil {
+		if err := checkKinds(a, args); err != nil {
 			return err
 		}
-		docs, err := a.export(cmd.Context(), f, *all)
+		docs, err := export(cmd.Context(), a, f, *all)
 		if err != nil {
 			return err
 		}
 		if docs = chosen(docs, args); len(args) > 0 && len(docs) == 0 {
-			return a.about("", "", "").failed(notThere(args))
+			return a.About("", "", "").Failed(notThere(args))
 		}
 		for _, d := range docs {
 			if d.Warning != "" {
-				a.warn(d.Warning)
+				a.Warn(d.Warning)
 			}
 		}
-		if a.global.output == formatJSON || a.global.output == formatJSONLines {
-			return showMany(a, listing[manifest.Document]{noun: "documents", name: manifest.Document.String}, docs)
+		if a.Global.Output == command.FormatJSON || a.Global.Output == command.FormatJSONLines {
+			return command.ShowMany(a, command.Listing[manifest.Document]{Noun: "documents", Name: manifest.Document.String}, docs)
 		}
 		text, err := manifest.Write(docs)
 		if err != nil {
 			return err
 		}
-		return a.write(text)
+		return a.Write(text)
 	}
 	return cmd
 }
 
-func (a *app) export(ctx context.Context, f *fileFlags, all bool) (docs []manifest.Document, err error) {
-	clients, err := a.clientsFor(f)
+func export(ctx context.Context, a *command.App, f *fileFlags, all bool) (docs []manifest.Document, err error) {
+	clients, err := clientsFor(a, f)
 	if err != nil {
 		return nil, err
 	}
 	if clients.Ops != nil {
 		if docs, err = manifest.ExportOps(ctx, clients.Ops); err != nil {
-			return nil, a.about("", "", "").failed(err)
+			return nil, a.About("", "", "").Failed(err)
 		}
 	}
 	if clients.Project == nil {
 		return docs, nil
 	}
-	projects, err := a.projectsOf(ctx, all)
+	projects, err := projectsOf(ctx, a, all)
 	if err != nil {
 		return nil, err
 	}
 	for _, project := range projects {
-		found, forbidden, err := a.manifests().ExportProject(ctx, clients.Project(project))
+		found, forbidden, err := manifests(a).ExportProject(ctx, clients.Project(project))
 		if err != nil {
-			return nil, a.about("project", project, "").failed(err)
+			return nil, a.About("project", project, "").Failed(err)
 		}
 		for _, kind := range forbidden {
-			a.warn("the kind " + kind + " is not exported from project " + project + ", because you do not have permission to read it")
+			a.Warn("the kind " + kind + " is not exported from project " + project + ", because you do not have permission to read it")
 		}
 		docs = append(docs, found...)
 	}
@@ -86,22 +89,22 @@ func (a *app) export(ctx context.Context, f *fileFlags, all bool) (docs []manife
 }
 
 // projectsOf is the chosen project, or all that the caller is in.
-func (a *app) projectsOf(ctx context.Context, all bool) (names []string, err error) {
+func projectsOf(ctx context.Context, a *command.App, all bool) (names []string, err error) {
 	if !all {
-		t, err := a.inProject()
-		return []string{t.project}, err
+		t, err := a.InProject()
+		return []string{t.Project}, err
 	}
-	t, err := a.signedIn()
+	t, err := a.SignedIn()
 	if err != nil {
 		return nil, err
 	}
-	c, err := a.connect(t)
+	c, err := a.Connect(t)
 	if err != nil {
 		return nil, err
 	}
 	me, err := c.WhoAmI(ctx)
 	if err != nil {
-		return nil, a.about("", "", "").failed(err)
+		return nil, a.About("", "", "").Failed(err)
 	}
 	for _, p := range me.Projects {
 		names = append(names, p.Name)
@@ -120,13 +123,13 @@ func wordsBelow(kinds []string) []string {
 	return words
 }
 
-func (a *app) checkKinds(args []string) error {
-	words := wordsBelow(a.manifests().Kinds())
+func checkKinds(a *command.App, args []string) error {
+	words := wordsBelow(manifests(a).Kinds())
 	for _, arg := range args {
 		kind, _, _ := strings.Cut(arg, "/")
 		if !slices.Contains(words, kindWord(kind)) {
-			f := usage("invalid_argument", "unknown kind %q; valid kinds are %s", kind, a.kindsText())
-			if near := suggestWord(kindWord(kind), words); near != "" {
+			f := failure.Usage("invalid_argument", "unknown kind %q; valid kinds are %s", kind, kindsText(a))
+			if near := command.SuggestWord(kindWord(kind), words); near != "" {
 				f.Message += "; did you mean " + near + "?"
 			}
 			return f

@@ -1,4 +1,4 @@
-package cli
+package apply
 
 import (
 	"maps"
@@ -9,50 +9,52 @@ import (
 
 	"github.com/lotuscloud/hcp/cli/manifest"
 	"github.com/lotuscloud/hcp/domain/hcp"
+	"github.com/lotuscloud/hcp/internal/clients/command"
 )
 
 func notThere(args []string) error {
 	return hcp.Errorf(hcp.CodeNotFound, "not_found", "%s not found", strings.Join(args, ", "))
 }
 
-func (a *app) schemaCommand() *cobra.Command {
+func SchemaCommand(a *command.App) *cobra.Command {
 	return &cobra.Command{
-		Use: "schema [KIND[.FIELD]]", Short: "Show the manifest schema (works offline)", Args: a.wantArgs(0, 1, "kind"),
+		Use: "schema [KIND[.FIELD]]", Short: "Show the manifest schema (works offline)", Args: a.WantArgs(0, 1, "kind"),
 		Long: "Show the manifest schema for a kind or for one of its fields. With no kind, or with -o json, print a JSON Schema for use in editors.\n\n" +
-			"Kinds: " + a.kindsText() + ".",
-		Example: examples(example{"List the fields of a VM manifest", "schema vm.spec"}, example{"Save the JSON Schema for an editor", "schema > hcp.schema.json"}),
+			"Kinds: " + kindsText(a) + ".",
+		Example: command.Examples(command.Example("List the fields of a VM manifest", "schema vm.spec"),
+			command.Example("Save the JSON Schema for an editor", "schema > hcp.schema.json")),
 		ValidArgsFunction: func(*cobra.Command, []string, string) ([]string, cobra.ShellCompDirective) {
-			return wordsBelow(a.manifests().Kinds()), cobra.ShellCompDirectiveNoFileComp
+			return wordsBelow(manifests(a).Kinds()), cobra.ShellCompDirectiveNoFileComp
 		},
 		RunE: func(_ *cobra.Command, args []string) error {
 			if len(args) == 0 {
-				return a.printJSON(a.manifests().FileSchema())
+				return a.PrintJSON(manifests(a).FileSchema())
 			}
-			return a.showSchema(args[0])
+			return ShowSchema(a, args[0])
 		},
 	}
 }
 
-// showSchema shows a kind of document, or a field of one.
-func (a *app) showSchema(path string) error {
-	s, err := a.schemaNamed(path)
+// ShowSchema shows a kind of document, or a field of one.
+func ShowSchema(a *command.App, path string) error {
+	s, err := schemaNamed(a, path)
 	if err != nil {
 		return err
 	}
-	if a.isForPeople() {
-		return a.write([]byte(schemaText(path, s)))
+	if a.IsForPeople() {
+		return a.Write([]byte(schemaText(path, s)))
 	}
-	return showOne(a, listing[*manifest.Schema]{noun: "schemas", name: func(*manifest.Schema) string { return path }}, s)
+	return command.ShowOne(a, command.Listing[*manifest.Schema]{Noun: "schemas", Name: func(*manifest.Schema) string { return path }}, s)
 }
 
 // schemaNamed finds what vm.spec.volumes names: a kind in any spelling, and fields below it.
-func (a *app) schemaNamed(path string) (*manifest.Schema, error) {
+func schemaNamed(a *command.App, path string) (*manifest.Schema, error) {
 	word, field, _ := strings.Cut(path, ".")
-	if err := a.checkKinds([]string{word}); err != nil {
+	if err := checkKinds(a, []string{word}); err != nil {
 		return nil, err
 	}
-	i := slices.IndexFunc(a.manifests().Kinds(), func(k string) bool { return kindWord(k) == kindWord(word) })
-	s, known := a.manifests().SchemaAt(a.manifests().Kinds()[i], field)
+	i := slices.IndexFunc(manifests(a).Kinds(), func(k string) bool { return kindWord(k) == kindWord(word) })
+	s, known := manifests(a).SchemaAt(manifests(a).Kinds()[i], field)
 	if !known {
 		return nil, notThere([]string{path})
 	}

@@ -1,4 +1,4 @@
-package cli
+package apply
 
 import (
 	"bytes"
@@ -14,6 +14,9 @@ import (
 
 	"github.com/lotuscloud/hcp/cli/manifest"
 	"github.com/lotuscloud/hcp/domain/hcp"
+	"github.com/lotuscloud/hcp/internal/clients/command"
+	"github.com/lotuscloud/hcp/internal/clients/display"
+	"github.com/lotuscloud/hcp/internal/clients/failure"
 	"github.com/lotuscloud/hcp/internal/platform/atomicfile"
 )
 
@@ -28,80 +31,81 @@ const editHead = `# Current state of %s. Save and exit to review and confirm you
 # Image, zone, networks and placement group cannot be changed.
 `
 
-func (a *app) vmEdit() *cobra.Command {
+func VMEditCommand(a *command.App) *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "edit VM", Short: "Edit a VM in your editor", Long: editLong, Args: a.wantArgs(1, 1, "VM"),
-		Example:           examples(example{"Change labels, size, deletion protection and more in one step", "vm edit web-1"}, example{"Use another editor", "vm edit web-1 --editor nano"}),
-		ValidArgsFunction: a.completeOne(a.vmNames),
+		Use: "edit VM", Short: "Edit a VM in your editor", Long: editLong, Args: a.WantArgs(1, 1, "VM"),
+		Example: command.Examples(command.Example("Change labels, size, deletion protection and more in one step", "vm edit web-1"),
+			command.Example("Use another editor", "vm edit web-1 --editor nano")),
+		ValidArgsFunction: a.CompleteOne(a.VMNames),
 	}
 	editor := cmd.Flags().String("editor", "", "editor command (default: VISUAL, EDITOR or vi)")
-	yes := confirmFlag(cmd)
-	w := &waitFlags{}
-	a.addWatchFlags(cmd, w)
+	yes := command.ConfirmFlag(cmd)
+	w := &command.WaitFlags{}
+	a.AddWatchFlags(cmd, w)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		if err := w.check(); err != nil {
+		if err := w.Check(); err != nil {
 			return err
 		}
-		return a.editVM(cmd.Context(), args[0], *editor, *yes, w)
+		return editVM(cmd.Context(), a, args[0], *editor, *yes, w)
 	}
 	return cmd
 }
 
-func (a *app) editVM(ctx context.Context, name, editor string, yes bool, w *waitFlags) error {
-	p, err := a.projectFor(name)
+func editVM(ctx context.Context, a *command.App, name, editor string, yes bool, w *command.WaitFlags) error {
+	p, err := a.ProjectFor(name)
 	if err != nil {
 		return err
 	}
 	now, err := p.GetVM(ctx, name)
 	if err != nil {
-		return a.about("vm", name, "get").failed(err)
+		return a.About("vm", name, "get").Failed(err)
 	}
 	before, err := manifest.EditableVM(ctx, p, now)
 	if err != nil {
-		return a.about("vm", name, "get").failed(err)
+		return a.About("vm", name, "get").Failed(err)
 	}
 	text, err := manifest.Write([]manifest.Document{before})
 	if err != nil {
 		return err
 	}
 	draft := &draft{a: a, editor: editor}
-	edited, err := draft.edit(fmt.Sprintf(editHead, printable(now.Name)), text, before)
+	edited, err := draft.edit(fmt.Sprintf(editHead, display.Printable(now.Name)), text, before)
 	switch {
 	case err != nil:
 		return err
-	case edited == nil && a.isForPeople():
-		a.note("%s is unchanged", now.Name)
+	case edited == nil && a.IsForPeople():
+		a.Note("%s is unchanged", now.Name)
 		return nil
 	case edited == nil:
-		return showMany(a, changeListing, []applied{})
+		return command.ShowMany(a, changeListing, []applied{})
 	}
-	if err := a.sendEdited(ctx, *edited, now, yes, w); err != nil {
+	if err := sendEdited(ctx, a, *edited, now, yes, w); err != nil {
 		return draft.keep(err)
 	}
 	return draft.remove()
 }
 
 // sendEdited shows what the text changes, asks, and does it.
-func (a *app) sendEdited(ctx context.Context, d manifest.Document, before hcp.VMView, yes bool, w *waitFlags) error {
-	clients, err := a.clientsFor(&fileFlags{})
+func sendEdited(ctx context.Context, a *command.App, d manifest.Document, before hcp.VMView, yes bool, w *command.WaitFlags) error {
+	clients, err := clientsFor(a, &fileFlags{})
 	if err != nil {
 		return err
 	}
 	p := &plan{a: a, docs: []manifest.Document{d}, clients: clients}
 	if p.world, err = manifest.Read(ctx, clients, p.docs); err != nil {
-		return a.about("vm", before.Name, "get").failed(err)
+		return a.About("vm", before.Name, "get").Failed(err)
 	}
 	p.changes = manifest.Plan(p.world, p.docs)
 	if err := p.judge(ctx); err != nil {
 		return err
 	}
-	a.tellPlan(p.changes)
+	tellPlan(a, p.changes)
 	meant := consent{destructive: true, stop: true} // the question is about it
 	if err := p.refusal(meant); err != nil {
 		return err
 	}
 	if p.changes[0].Verb != manifest.Keep {
-		if err := a.confirm(yes, "vm edit", []string{before.Name}, "changes", ""); err != nil {
+		if err := a.Confirm(yes, "vm edit", []string{before.Name}, "changes", ""); err != nil {
 			return err
 		}
 	}
@@ -110,7 +114,7 @@ func (a *app) sendEdited(ctx context.Context, d manifest.Document, before hcp.VM
 
 // draft is the text that is edited, in a file of its own.
 type draft struct {
-	a            *app
+	a            *command.App
 	editor, path string
 }
 
@@ -118,7 +122,7 @@ type draft struct {
 func (d *draft) edit(head string, text []byte, before manifest.Document) (*manifest.Document, error) {
 	f, err := os.CreateTemp("", "hcp-*.yaml")
 	if err != nil {
-		return nil, usage("unwritable", "cannot create a temporary file: %v", err)
+		return nil, failure.Usage("unwritable", "cannot create a temporary file: %v", err)
 	}
 	d.path = f.Name()
 	if err := f.Close(); err != nil {
@@ -127,7 +131,7 @@ func (d *draft) edit(head string, text []byte, before manifest.Document) (*manif
 	for wrong := ""; ; {
 		shown := append([]byte(head+wrong), text...)
 		if err := atomicfile.WriteFile(d.path, shown, atomicfile.OwnerOnly); err != nil {
-			return nil, usage("unwritable", "cannot write %s: %v", d.path, err)
+			return nil, failure.Usage("unwritable", "cannot write %s: %v", d.path, err)
 		}
 		if err := d.open(); err != nil {
 			return nil, d.keep(err)
@@ -135,9 +139,9 @@ func (d *draft) edit(head string, text []byte, before manifest.Document) (*manif
 		after, err := os.ReadFile(d.path)
 		switch {
 		case err != nil:
-			return nil, usage("unreadable", "cannot read %s: %v", d.path, err)
+			return nil, failure.Usage("unreadable", "cannot read %s: %v", d.path, err)
 		case bytes.Equal(after, shown) && wrong != "":
-			return nil, d.keep(usage("invalid_file", "the edited file is still invalid; nothing was done"))
+			return nil, d.keep(failure.Usage("invalid_file", "the edited file is still invalid; nothing was done"))
 		case bytes.Equal(after, shown):
 			return nil, d.remove()
 		}
@@ -158,14 +162,15 @@ func withoutHead(text []byte) []byte {
 }
 
 func (d *draft) open() error {
-	words := append(strings.Fields(cmp.Or(strings.TrimSpace(d.editor), strings.TrimSpace(d.a.env["VISUAL"]), strings.TrimSpace(d.a.env["EDITOR"]), "vi")), d.path)
+	words := append(strings.Fields(cmp.Or(strings.TrimSpace(d.editor), strings.TrimSpace(d.a.Env["VISUAL"]),
+		strings.TrimSpace(d.a.Env["EDITOR"]), "vi")), d.path)
 	cmd := exec.Command(words[0], words[1:]...) // an interrupt is the editor's: it may hold unsaved text
-	cmd.Stdin, cmd.Stdout, cmd.Stderr = d.a.io.In, d.a.io.Out, d.a.io.Err
-	if in, is := d.a.io.In.(interruptible); is { // the terminal itself
-		cmd.Stdin = in.r
+	cmd.Stdin, cmd.Stdout, cmd.Stderr = d.a.IO.In, d.a.IO.Out, d.a.IO.Err
+	if in, is := d.a.IO.In.(command.Interruptible); is { // the terminal itself
+		cmd.Stdin = in.Reader
 	}
 	if err := cmd.Run(); err != nil {
-		f := usage("no_editor", "editor %s failed: %v; nothing was done", words[0], err)
+		f := failure.Usage("no_editor", "editor %s failed: %v; nothing was done", words[0], err)
 		f.Hint = "choose another editor with --editor or EDITOR"
 		return f
 	}
@@ -174,14 +179,14 @@ func (d *draft) open() error {
 
 // keep says where the text is of an edit that did not come to its end.
 func (d *draft) keep(err error) error {
-	f := *d.a.explainFailure(context.Background(), err)
+	f := *d.a.ExplainFailure(context.Background(), err)
 	f.Message = strings.TrimSuffix(f.Message, ".") + ". Your changes are saved in " + d.path
 	return &f
 }
 
 func (d *draft) remove() error {
 	if err := os.Remove(d.path); err != nil && !errors.Is(err, os.ErrNotExist) {
-		return usage("unwritable", "cannot remove %s: %v", d.path, err)
+		return failure.Usage("unwritable", "cannot remove %s: %v", d.path, err)
 	}
 	return nil
 }

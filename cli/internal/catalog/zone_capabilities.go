@@ -1,4 +1,4 @@
-package cli
+package catalog
 
 import (
 	"maps"
@@ -8,6 +8,8 @@ import (
 
 	v1 "github.com/lotuscloud/hcp/api/v1"
 	"github.com/lotuscloud/hcp/domain/hcp"
+	"github.com/lotuscloud/hcp/internal/clients/command"
+	"github.com/lotuscloud/hcp/internal/clients/display"
 )
 
 // offered is one capability as a line of a table.
@@ -16,44 +18,44 @@ type offered struct {
 	hcp.CapabilityState
 }
 
-var offeredListing = listing[offered]{
-	noun: "capabilities", name: func(o offered) string { return string(o.Capability) },
-	columns: []column[offered]{
-		{head: "CAPABILITY", keep: true, cell: func(_ *app, o offered) string { return string(o.Capability) }},
-		{head: "SUPPORTED", state: true, cell: func(_ *app, o offered) string { return yesNo(o.Supported) }},
-		{head: "REASON", cell: func(_ *app, o offered) string { return o.Reason }},
+var offeredListing = command.Listing[offered]{
+	Noun: "capabilities", Name: func(o offered) string { return string(o.Capability) },
+	Columns: []command.Column[offered]{
+		{Head: "CAPABILITY", Keep: true, Cell: func(_ *command.App, o offered) string { return string(o.Capability) }},
+		{Head: "SUPPORTED", State: true, Cell: func(_ *command.App, o offered) string { return display.YesNo(o.Supported) }},
+		{Head: "REASON", Cell: func(_ *command.App, o offered) string { return o.Reason }},
 	},
 }
 
-func (a *app) zoneCapabilities() *cobra.Command {
+func zoneCapabilities(a *command.App) *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "capabilities ZONE", Short: "Show which VM features a zone supports, and why others are unavailable", Args: a.wantArgs(1, 1, "zone"),
-		Example: examples(example{"Show the capabilities of a zone", "zone capabilities local"},
-			example{"Show the capabilities for VMs of one image", "zone capabilities local --image debian"}),
-		ValidArgsFunction: a.completeOne(a.zoneNames),
+		Use: "capabilities ZONE", Short: "Show which VM features a zone supports, and why others are unavailable", Args: a.WantArgs(1, 1, "zone"),
+		Example: command.Examples(command.Example("Show the capabilities of a zone", "zone capabilities local"),
+			command.Example("Show the capabilities for VMs of one image", "zone capabilities local --image debian")),
+		ValidArgsFunction: a.CompleteOne(a.ZoneNames),
 	}
 	image := cmd.Flags().String("image", "", "consider only clusters that can run this image")
-	a.completeFlag(cmd, "image", a.imageNames)
+	a.CompleteFlag(cmd, "image", a.ImageNames)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		p, err := a.project()
+		p, err := a.Project()
 		if err != nil {
 			return err
 		}
 		zone, err := p.GetZone(cmd.Context(), args[0])
 		if err != nil {
-			return a.about("zone", args[0], "capabilities").failed(err)
+			return a.About("zone", args[0], "capabilities").Failed(err)
 		}
 		caps := zone.Capabilities
 		if *image != "" {
 			i, err := p.GetImage(cmd.Context(), *image)
 			if err != nil {
-				return a.about("image", *image, "get").failed(err)
+				return a.About("image", *image, "get").Failed(err)
 			}
 			at := slices.IndexFunc(i.InZones, func(z v1.ImageZone) bool { return z.Zone == zone.Name })
 			if at >= 0 {
 				caps = i.InZones[at].Capabilities
 				if in := i.InZones[at]; !in.Available {
-					a.note("Zone %s cannot currently run VMs from image %s: %s.", zone.Name, i.Name, in.Detail)
+					a.Note("Zone %s cannot currently run VMs from image %s: %s.", zone.Name, i.Name, in.Detail)
 				}
 			}
 		}
@@ -61,7 +63,7 @@ func (a *app) zoneCapabilities() *cobra.Command {
 		for _, k := range slices.Sorted(maps.Keys(caps)) {
 			lines = append(lines, offered{k, caps[k]})
 		}
-		return showMany(a, offeredListing, lines)
+		return command.ShowMany(a, offeredListing, lines)
 	}
 	return cmd
 }

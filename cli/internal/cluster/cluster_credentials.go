@@ -1,10 +1,12 @@
-package cli
+package cluster
 
 import (
 	"encoding/json"
 
 	"github.com/spf13/cobra"
 
+	"github.com/lotuscloud/hcp/internal/clients/command"
+	"github.com/lotuscloud/hcp/internal/clients/failure"
 	"github.com/lotuscloud/hcp/internal/text/textfile"
 )
 
@@ -39,7 +41,7 @@ func keyFileFlags(cmd *cobra.Command) keyFiles {
 }
 
 // credentialsFrom reads the credentials from key files or from JSON. It returns nil if neither is given.
-func (a *app) credentialsFrom(groups keyFiles, file string, stdin bool) (json.RawMessage, error) {
+func credentialsFrom(a *command.App, groups keyFiles, file string, stdin bool) (json.RawMessage, error) {
 	fields := map[string]string{}
 	for _, group := range groups {
 		for i, f := range group {
@@ -47,24 +49,24 @@ func (a *app) credentialsFrom(groups keyFiles, file string, stdin bool) (json.Ra
 				continue
 			}
 			if file != "" || stdin {
-				return nil, usage("invalid_flag", "--%s cannot be combined with --credentials-file or --credentials-stdin", f.flag)
+				return nil, failure.Usage("invalid_flag", "--%s cannot be combined with --credentials-file or --credentials-stdin", f.flag)
 			}
 			if next := group[(i+1)%len(group)]; next.path == "" {
-				return nil, usage("missing_flag", "--%s requires --%s, because the credentials are stored as a whole", f.flag, next.flag)
+				return nil, failure.Usage("missing_flag", "--%s requires --%s, because the credentials are stored as a whole", f.flag, next.flag)
 			}
-			text, err := textfile.ReadPEM(a.expandHome(f.path))
+			text, err := textfile.ReadPEM(a.ExpandHome(f.path))
 			if err != nil {
-				return nil, usage("unreadable", "cannot read --%s: %v", f.flag, err)
+				return nil, failure.Usage("unreadable", "cannot read --%s: %v", f.flag, err)
 			}
 			fields[f.field] = string(text)
 		}
 	}
 	if len(fields) == 0 {
-		return a.readCredentials(file, stdin)
+		return readCredentials(a, file, stdin)
 	}
 	raw, err := json.Marshal(fields)
 	if len(raw) > maxCredentials {
-		return nil, usage("too_large", "the credentials are larger than %d bytes", maxCredentials)
+		return nil, failure.Usage("too_large", "the credentials are larger than %d bytes", maxCredentials)
 	}
 	return raw, err
 }

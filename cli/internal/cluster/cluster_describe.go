@@ -1,4 +1,4 @@
-package cli
+package cluster
 
 import (
 	"context"
@@ -12,34 +12,37 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/lotuscloud/hcp/domain/hcp"
+	"github.com/lotuscloud/hcp/internal/clients/command"
+	"github.com/lotuscloud/hcp/internal/clients/display"
 	"github.com/lotuscloud/hcp/internal/clock"
 )
 
-func (a *app) clusterDescribe() *cobra.Command {
+func clusterDescribe(a *command.App) *cobra.Command {
 	return &cobra.Command{
-		Use: "describe CLUSTER", Short: "Show a cluster's health, hosts, capacity and capabilities", Args: a.wantArgs(1, 1, "cluster"),
-		Example:           examples(example{"Troubleshoot a cluster", "cluster describe lab"}, example{"Print the result as YAML", "cluster describe lab -o yaml"}),
-		ValidArgsFunction: a.completeOne(a.clusterNames),
+		Use: "describe CLUSTER", Short: "Show a cluster's health, hosts, capacity and capabilities", Args: a.WantArgs(1, 1, "cluster"),
+		Example: command.Examples(command.Example("Troubleshoot a cluster", "cluster describe lab"),
+			command.Example("Print the result as YAML", "cluster describe lab -o yaml")),
+		ValidArgsFunction: a.CompleteOne(a.ClusterNames),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			c, err := a.getCluster(cmd.Context(), args[0])
+			c, err := getCluster(a)(cmd.Context(), args[0])
 			if err != nil {
-				return a.about("cluster", args[0], "get").failed(err)
+				return a.About("cluster", args[0], "get").Failed(err)
 			}
-			return showDetails(a, clusterListing, c, clusterDetails(a, c))
+			return command.ShowDetails(a, clusterListing, c, clusterDetails(a, c))
 		},
 	}
 }
 
-func clusterDetails(a *app, c hcp.ClusterView) [][2]string {
-	d := [][2]string{{"Name", c.Name}, {"ID", string(c.ID)}, {"Driver", c.Driver}, {"Endpoint", c.Endpoint}, {"State", clusterState(c)}}
+func clusterDetails(a *command.App, c hcp.ClusterView) [][2]string {
+	d := [][2]string{{"Name", c.Name}, {"ID", string(c.ID)}, {"Driver", c.Driver}, {"Endpoint", c.Endpoint}, {"State", StateText(c)}}
 	if r := c.Reachability; r != nil {
 		if c.Maintenance {
-			d = append(d, [2]string{"Hypervisor", reachText(*r)})
+			d = append(d, [2]string{"Hypervisor", command.ReachText(*r)})
 		}
 		if !r.Reachable {
 			d = append(d, [2]string{"Last contact", agoText(a, r.LastGoodAt)})
 		}
-		d = append(d, [2]string{"Since", rfc3339(r.ChangedAt)}, [2]string{"Unreachable", strings.Join(r.Unreached, ", ")})
+		d = append(d, [2]string{"Since", display.RFC3339(r.ChangedAt)}, [2]string{"Unreachable", strings.Join(r.Unreached, ", ")})
 	}
 	for _, k := range slices.Sorted(maps.Keys(c.Options)) {
 		d = append(d, [2]string{"Option", k + "=" + c.Options[k]})
@@ -68,15 +71,15 @@ func clusterDetails(a *app, c hcp.ClusterView) [][2]string {
 		}
 		d = append(d, capabilityDetails(i.Capabilities)...)
 	}
-	return append(d, [2]string{"Created", rfc3339(c.CreatedAt)})
+	return append(d, [2]string{"Created", display.RFC3339(c.CreatedAt)})
 }
 
 // agoText is a time with its age; a person reads both.
-func agoText(a *app, t time.Time) string {
+func agoText(a *command.App, t time.Time) string {
 	if t.IsZero() {
 		return "never"
 	}
-	return rfc3339(t) + " (" + clock.Coarse(a.clock.Now().Sub(t)) + " ago)"
+	return display.RFC3339(t) + " (" + clock.Coarse(a.Clock.Now().Sub(t)) + " ago)"
 }
 
 func roomText(claimed, limit int64) string {
@@ -131,13 +134,13 @@ func capabilityDetails(caps hcp.Capabilities) (d [][2]string) {
 
 // warnAboutCluster shows what the first probe of a new cluster found. The response to a registration
 // predates that probe.
-func (a *app) warnAboutCluster(ctx context.Context, id hcp.ClusterID) {
-	if a.isDryRun || !a.isForPeople() {
+func warnAboutCluster(ctx context.Context, a *command.App, id hcp.ClusterID) {
+	if a.IsDryRun || !a.IsForPeople() {
 		return
 	}
-	if c, err := a.getCluster(ctx, string(id)); err == nil && c.Info != nil {
+	if c, err := getCluster(a)(ctx, string(id)); err == nil && c.Info != nil {
 		for _, w := range c.Info.Warnings {
-			a.warn(w)
+			a.Warn(w)
 		}
 	}
 }

@@ -1,4 +1,4 @@
-package cli
+package cluster
 
 import (
 	"strconv"
@@ -7,48 +7,52 @@ import (
 
 	"github.com/lotuscloud/hcp/api/client"
 	"github.com/lotuscloud/hcp/domain/hcp"
+	"github.com/lotuscloud/hcp/internal/clients/command"
+	"github.com/lotuscloud/hcp/internal/clients/display"
 )
 
-func (a *app) clusterPruneImages() *cobra.Command {
+func clusterPruneImages(a *command.App) *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "prune-images CLUSTER", Short: "Delete unused image copies from a cluster", Args: a.wantArgs(1, 1, "cluster"),
+		Use: "prune-images CLUSTER", Short: "Delete unused image copies from a cluster", Args: a.WantArgs(1, 1, "cluster"),
 		Long: "Delete the image copies that no image refers to and no disk depends on. HCP keeps copies that another cluster or " +
 			"installation may use, and lists them with the reason. On Proxmox VE and vSphere, it deletes only ISOs, and lists unused templates.",
-		Example: examples(example{"Show what would be deleted", "cluster prune-images lab --dry-run"},
-			example{"Delete without a confirmation prompt", "cluster prune-images lab --yes"}),
-		ValidArgsFunction: a.completeOne(a.clusterNames),
+		Example: command.Examples(command.Example("Show what would be deleted", "cluster prune-images lab --dry-run"),
+			command.Example("Delete without a confirmation prompt", "cluster prune-images lab --yes")),
+		ValidArgsFunction: a.CompleteOne(a.ClusterNames),
 	}
-	yes := confirmFlag(cmd)
-	flag := keyFlag(cmd)
+	yes := command.ConfirmFlag(cmd)
+	flag := command.KeyFlag(cmd)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		o, err := a.ops()
+		o, err := a.Ops()
 		if err != nil {
 			return err
 		}
-		if err := a.confirm(*yes, "prune-images", args, "cluster", "HCP deletes the unused image copies from the hosts."); err != nil {
+		if err := a.Confirm(*yes, "prune-images", args, "cluster", "HCP deletes the unused image copies from the hosts."); err != nil {
 			return err
 		}
-		key := a.key(flag)
+		key := a.Key(flag)
 		page, err := o.PruneImages(cmd.Context(), args[0], client.WithKey(key))
 		if err != nil {
-			return a.about("cluster", args[0], "prune-images").withKey(key).failed(err)
+			return a.About("cluster", args[0], "prune-images").WithKey(key).Failed(err)
 		}
-		return showMany(a, unusedArtefactListing, page.Items)
+		return command.ShowMany(a, unusedArtefactListing, page.Items)
 	}
 	return cmd
 }
 
-var unusedArtefactListing = listing[hcp.UnusedArtefact]{
-	noun: "unused image copies", name: func(u hcp.UnusedArtefact) string { return u.Artefact },
-	columns: []column[hcp.UnusedArtefact]{
-		{head: "ARTEFACT", keep: true, cell: func(_ *app, u hcp.UnusedArtefact) string { return u.Artefact }},
-		{head: "HOST", cell: func(_ *app, u hcp.UnusedArtefact) string { return u.Host }},
-		{head: "SIZE MIB", right: true, cell: func(_ *app, u hcp.UnusedArtefact) string { return strconv.FormatInt(mebibytes(u.SizeBytes), 10) }},
-		{head: "RESULT", keep: true, cell: func(a *app, u hcp.UnusedArtefact) string {
+var unusedArtefactListing = command.Listing[hcp.UnusedArtefact]{
+	Noun: "unused image copies", Name: func(u hcp.UnusedArtefact) string { return u.Artefact },
+	Columns: []command.Column[hcp.UnusedArtefact]{
+		{Head: "ARTEFACT", Keep: true, Cell: func(_ *command.App, u hcp.UnusedArtefact) string { return u.Artefact }},
+		{Head: "HOST", Cell: func(_ *command.App, u hcp.UnusedArtefact) string { return u.Host }},
+		{Head: "SIZE MIB", Right: true, Cell: func(_ *command.App, u hcp.UnusedArtefact) string {
+			return strconv.FormatInt(display.Mebibytes(u.SizeBytes), 10)
+		}},
+		{Head: "RESULT", Keep: true, Cell: func(a *command.App, u hcp.UnusedArtefact) string {
 			switch {
 			case u.KeptBecause != "":
 				return "kept: " + u.KeptBecause
-			case a.isDryRun:
+			case a.IsDryRun:
 				return "would be deleted"
 			}
 			return "deleted"

@@ -1,4 +1,4 @@
-package cli
+package cluster
 
 import (
 	"context"
@@ -10,61 +10,76 @@ import (
 
 	"github.com/lotuscloud/hcp/api/client"
 	v1 "github.com/lotuscloud/hcp/api/v1"
+	"github.com/lotuscloud/hcp/internal/clients/command"
+	"github.com/lotuscloud/hcp/internal/clients/failure"
 )
 
 const providerCredentialsHelp = "Credentials are a JSON object of strings that is read from a file or standard input: ca, cert and key for ovn, and api_key " +
 	"and ca for powerdns. --tls-ca, --tls-cert and --tls-key read the first three from PEM files. The server encrypts credentials and never shows them again."
 
-var providerListing = listing[v1.Provider]{
-	noun: "providers", name: func(p v1.Provider) string { return p.Name },
-	columns: []column[v1.Provider]{
-		{head: "NAME", keep: true, cell: func(_ *app, p v1.Provider) string { return p.Name }},
-		{head: "SERVICE", cell: func(_ *app, p v1.Provider) string { return p.Service }},
-		{head: "DRIVER", cell: func(_ *app, p v1.Provider) string { return p.Driver }},
-		{head: "STATE", state: true, cell: func(_ *app, p v1.Provider) string { return p.Health.State }},
-		{head: "SINCE", keep: true, cell: func(a *app, p v1.Provider) string { return a.when(p.Health.Since) }},
-		{head: "CAUSE", cell: func(_ *app, p v1.Provider) string { return p.Health.Cause + strings.Join(p.Health.Warnings, "; ") }},
-		{head: "ENDPOINT", isWide: true, cell: func(_ *app, p v1.Provider) string { return p.Endpoint }},
-		{head: "VERSION", isWide: true, cell: func(_ *app, p v1.Provider) string { return p.Health.Version }},
-		{head: "ID", isWide: true, keep: true, cell: func(_ *app, p v1.Provider) string { return p.ID }},
+var providerListing = command.Listing[v1.Provider]{
+	Noun: "providers", Name: func(p v1.Provider) string { return p.Name },
+	Columns: []command.Column[v1.Provider]{
+		{Head: "NAME", Keep: true, Cell: func(_ *command.App, p v1.Provider) string { return p.Name }},
+		{Head: "SERVICE", Cell: func(_ *command.App, p v1.Provider) string { return p.Service }},
+		{Head: "DRIVER", Cell: func(_ *command.App, p v1.Provider) string { return p.Driver }},
+		{Head: "STATE", State: true, Cell: func(_ *command.App, p v1.Provider) string { return p.Health.State }},
+		{Head: "SINCE", Keep: true, Cell: func(a *command.App, p v1.Provider) string { return a.When(p.Health.Since) }},
+		{Head: "CAUSE", Cell: func(_ *command.App, p v1.Provider) string {
+			return p.Health.Cause + strings.Join(p.Health.Warnings, "; ")
+		}},
+		{Head: "ENDPOINT", IsWide: true, Cell: func(_ *command.App, p v1.Provider) string { return p.Endpoint }},
+		{Head: "VERSION", IsWide: true, Cell: func(_ *command.App, p v1.Provider) string { return p.Health.Version }},
+		{Head: "ID", IsWide: true, Keep: true, Cell: func(_ *command.App, p v1.Provider) string { return p.ID }},
 	},
 }
 
-func (a *app) providerCommands() *cobra.Command {
-	provider := reads[v1.Provider]{a, "provider", providerListing, ofOps(a, (*client.Ops).ListProviders), oneOfOps(a, (*client.Ops).GetProvider)}
-	remove := a.deleteCommand("provider", "Unregister providers that no resource needs", "HCP removes its record and its credentials. Nothing is deleted at the provider. "+
-		"A simulated provider can be removed at any time.",
-		provider.words, func(ctx context.Context, o *client.Ops, name string, key client.CallOption) error {
+func ProviderCommands(a *command.App) *cobra.Command {
+	provider := command.Reads[v1.Provider]{
+		App:     a,
+		Noun:    "provider",
+		Listing: providerListing,
+		List:    command.OfOps(a, (*client.Ops).ListProviders),
+		Get:     command.OneOfOps(a, (*client.Ops).GetProvider),
+	}
+	remove := a.DeleteCommand("provider", "Unregister providers that no resource needs",
+		"HCP removes its record and its credentials. Nothing is deleted at the provider. "+
+			"A simulated provider can be removed at any time.",
+		provider.Words, func(ctx context.Context, o *client.Ops, name string, key client.CallOption) error {
 			return o.DeleteProvider(ctx, name, key)
 		},
-		example{"Delete after a confirmation prompt", "provider delete ovn"}, example{"Remove a simulated provider to add a real one", "provider delete sim-network --yes"})
+		command.Example("Delete after a confirmation prompt", "provider delete ovn"),
+		command.Example("Remove a simulated provider to add a real one", "provider delete sim-network --yes"))
 	remove.Aliases = append(remove.Aliases, "remove")
-	return a.group("provider", "Manage network, DNS, object storage and backup providers (operators)",
-		a.listCommand("List providers with their health", provider, nil, example{"List all providers", "provider list"}, example{"Include endpoints and versions", "provider list -o wide"}),
-		a.getCommand("provider", "Show providers", provider, nil, example{"Look up by name", "provider get ovn"}, example{"Include the options", "provider get ovn -o yaml"}),
-		a.providerAdd(), a.providerUpdate(provider.words), a.providerCredentials(provider.words),
-		changeCommand(a, "provider", "check", "Check providers now", providerListing, provider.words,
+	return a.Group("provider", "Manage network, DNS, object storage and backup providers (operators)",
+		a.ListCommand("List providers with their health", provider, nil, command.Example("List all providers", "provider list"),
+			command.Example("Include endpoints and versions", "provider list -o wide")),
+		a.GetCommand("provider", "Show providers", provider, nil, command.Example("Look up by name", "provider get ovn"),
+			command.Example("Include the options", "provider get ovn -o yaml")),
+		providerAdd(a), providerUpdate(a, provider.Words), providerCredentials(a, provider.Words),
+		command.ChangeCommand(a, "provider", "check", "Check providers now", providerListing, provider.Words,
 			func(ctx context.Context, o *client.Ops, name string, key client.CallOption) (v1.Provider, error) {
 				p, err := o.CheckProvider(ctx, name, key)
-				a.warnAboutProvider(p)
+				warnAboutProvider(a, p)
 				return p, err
 			},
-			example{"Check whether a provider works again", "provider check ovn"}, example{"Show the full result", "provider check ovn -o yaml"}),
+			command.Example("Check whether a provider works again", "provider check ovn"),
+			command.Example("Show the full result", "provider check ovn -o yaml")),
 		remove)
 }
 
 // warnAboutProvider prints in full what a table may cut short.
-func (a *app) warnAboutProvider(p v1.Provider) {
+func warnAboutProvider(a *command.App, p v1.Provider) {
 	switch h := p.Health; h.State {
 	case "failing":
-		a.warn("provider " + p.Name + " is failing: " + h.Cause + "; " + h.Hint)
+		a.Warn("provider " + p.Name + " is failing: " + h.Cause + "; " + h.Hint)
 	case "degraded":
-		a.warn("provider " + p.Name + " is degraded: " + strings.Join(h.Warnings, "; "))
+		a.Warn("provider " + p.Name + " is degraded: " + strings.Join(h.Warnings, "; "))
 	}
 }
 
 // providerFlags adds the flags of the commands that save a provider. read returns nil if no credentials are given.
-func (a *app) providerFlags(cmd *cobra.Command, unchecked *bool) (read func() (map[string]string, error)) {
+func providerFlags(a *command.App, cmd *cobra.Command, unchecked *bool) (read func() (map[string]string, error)) {
 	file := cmd.Flags().String("credentials-file", "", "read the credentials from this JSON file")
 	stdin := cmd.Flags().Bool("credentials-stdin", false, "read the credentials from standard input")
 	cmd.Flags().BoolVar(unchecked, "unchecked", false, "save even if the provider fails its check")
@@ -76,68 +91,74 @@ func (a *app) providerFlags(cmd *cobra.Command, unchecked *bool) (read func() (m
 		}
 	}
 	return func() (credentials map[string]string, err error) {
-		raw, err := a.credentialsFrom(keys, *file, *stdin)
+		raw, err := credentialsFrom(a, keys, *file, *stdin)
 		if err == nil && raw != nil && json.Unmarshal(raw, &credentials) != nil {
-			err = usage("invalid_credentials", "the credentials are not a JSON object of strings")
+			err = failure.Usage("invalid_credentials", "the credentials are not a JSON object of strings")
 		}
 		return credentials, err
 	}
 }
 
-func (a *app) providerAdd() *cobra.Command {
+func providerAdd(a *command.App) *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "add NAME", Short: "Register a network, DNS, object storage or backup provider", Args: a.wantArgs(1, 1, "provider name"), ValidArgsFunction: cobra.NoFileCompletions,
-		Long: "Register a provider. Only backup targets can be more than one. HCP checks it first, and saves nothing if the check fails.\n\n" + providerCredentialsHelp,
-		Example: examples(
-			example{"Register OVN", "provider add ovn --driver ovn --endpoint ssl:ovn1.example.com:6641 --option southbound=ssl:ovn1.example.com:6642 --tls-ca ca.pem --tls-cert hcp.pem --tls-key hcp.key"},
-			example{"Register PowerDNS", "provider add pdns --driver powerdns --endpoint https://dns.example.com:8081 --option nameservers=ns1.example.com --credentials-file pdns.json"},
-			example{"Register a backup target", "provider add nas --driver backup-folder --endpoint /mnt/backups/hcp"}),
+		Use: "add NAME", Short: "Register a network, DNS, object storage or backup provider", Args: a.WantArgs(1, 1, "provider name"),
+		ValidArgsFunction: cobra.NoFileCompletions,
+		Long:              "Register a provider. Only backup targets can be more than one. HCP checks it first, and saves nothing if the check fails.\n\n" + providerCredentialsHelp,
+		Example: command.Examples(
+			command.Example("Register OVN",
+				"provider add ovn --driver ovn --endpoint ssl:ovn1.example.com:6641 --option southbound=ssl:ovn1.example.com:6642 --tls-ca ca.pem "+
+					"--tls-cert hcp.pem --tls-key hcp.key"),
+			command.Example("Register PowerDNS",
+				"provider add pdns --driver powerdns --endpoint https://dns.example.com:8081 --option nameservers=ns1.example.com "+
+					"--credentials-file pdns.json"),
+			command.Example("Register a backup target", "provider add nas --driver backup-folder --endpoint /mnt/backups/hcp")),
 	}
 	var in v1.AddProvider
 	cmd.Flags().StringVar(&in.Driver, "driver", "", "provider driver: ovn, powerdns, rgw, backup-folder, backup-s3, sim-network, sim-dns, sim-object-storage or sim-backup (required)")
 	cmd.Flags().StringVar(&in.Endpoint, "endpoint", "", "address of the provider, without credentials")
 	options := cmd.Flags().StringArray("option", nil, "driver option, as key=value (repeatable)")
-	a.completeFlag(cmd, "driver", func(context.Context, string) ([]string, error) {
+	a.CompleteFlag(cmd, "driver", func(context.Context, string) ([]string, error) {
 		return []string{"ovn", "powerdns", "rgw", "backup-folder", "backup-s3", "sim-network", "sim-dns", "sim-object-storage", "sim-backup"}, nil
 	})
-	readCredentials, flag := a.providerFlags(cmd, &in.Unchecked), keyFlag(cmd)
+	readCredentials, flag := providerFlags(a, cmd, &in.Unchecked), command.KeyFlag(cmd)
 	cmd.RunE = func(cmd *cobra.Command, args []string) (err error) {
 		if in.Name = args[0]; in.Driver == "" {
-			return usage("missing_flag", "hcpctl provider add requires --driver")
+			return failure.Usage("missing_flag", "hcpctl provider add requires --driver")
 		}
-		if in.Options, err = parsePairs("option", *options); err != nil {
+		if in.Options, err = command.ParsePairs("option", *options); err != nil {
 			return err
 		}
 		if in.Credentials, err = readCredentials(); err != nil {
 			return err
 		}
-		o, err := a.ops()
+		o, err := a.Ops()
 		if err != nil {
 			return err
 		}
-		key := a.key(flag)
+		key := a.Key(flag)
 		p, err := o.AddProvider(cmd.Context(), in, client.WithKey(key))
-		a.warnAboutProvider(p)
-		return changed(a, "provider", in.Name, "add", key, providerListing, p, err)
+		warnAboutProvider(a, p)
+		return command.Changed(a, "provider", in.Name, "add", key, providerListing, p, err)
 	}
 	return cmd
 }
 
-func (a *app) providerUpdate(names wordsFunc) *cobra.Command {
+func providerUpdate(a *command.App, names command.WordsFunc) *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "update PROVIDER", Short: "Update a provider's endpoint, options or credentials", Args: a.wantArgs(1, 1, "provider"), ValidArgsFunction: a.completeOne(names),
+		Use: "update PROVIDER", Short: "Update a provider's endpoint, options or credentials", Args: a.WantArgs(1, 1, "provider"),
+		ValidArgsFunction: a.CompleteOne(names),
 		Long: "Update a provider, and keep the options and credentials that are not named. A credential with an empty value is removed. " +
 			"HCP checks the new settings first, and saves nothing if the check fails.\n\n" + providerCredentialsHelp,
-		Example: examples(example{"Set one option", "provider update ovn --option public_network=public"},
-			example{"Renew the client certificate and keep the CA", "provider update ovn --tls-cert hcp.pem --tls-key hcp.key"}),
+		Example: command.Examples(command.Example("Set one option", "provider update ovn --option public_network=public"),
+			command.Example("Renew the client certificate and keep the CA", "provider update ovn --tls-cert hcp.pem --tls-key hcp.key")),
 	}
 	var in v1.UpdateProvider
 	endpoint := cmd.Flags().String("endpoint", "", "new endpoint")
 	options := cmd.Flags().StringArray("option", nil, "set an option, as key=value (repeatable)")
 	drop := cmd.Flags().StringArray("remove-option", nil, "remove the option with this key (repeatable)")
-	readCredentials, flag := a.providerFlags(cmd, &in.Unchecked), keyFlag(cmd)
+	readCredentials, flag := providerFlags(a, cmd, &in.Unchecked), command.KeyFlag(cmd)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		set, err := parsePairs("option", *options)
+		set, err := command.ParsePairs("option", *options)
 		if err != nil {
 			return err
 		}
@@ -148,20 +169,20 @@ func (a *app) providerUpdate(names wordsFunc) *cobra.Command {
 		if len(credentials) > 0 {
 			in.Credentials = &credentials
 		}
-		if a.given("endpoint") {
+		if a.Given("endpoint") {
 			in.Endpoint = endpoint
 		}
 		if in.Endpoint == nil && len(set)+len(*drop)+len(credentials) == 0 {
-			return usage("nothing_to_change", "nothing to change: specify --endpoint, --option, --remove-option or credentials")
+			return failure.Usage("nothing_to_change", "nothing to change: specify --endpoint, --option, --remove-option or credentials")
 		}
-		o, err := a.ops()
+		o, err := a.Ops()
 		if err != nil {
 			return err
 		}
 		if len(set)+len(*drop) > 0 {
 			now, err := o.GetProvider(cmd.Context(), args[0])
 			if err != nil {
-				return a.about("provider", args[0], "update").failed(err)
+				return a.About("provider", args[0], "update").Failed(err)
 			}
 			merged := map[string]string{}
 			maps.Copy(merged, now.Options)
@@ -171,38 +192,40 @@ func (a *app) providerUpdate(names wordsFunc) *cobra.Command {
 			}
 			in.Options = &merged
 		}
-		key := a.key(flag)
+		key := a.Key(flag)
 		p, err := o.UpdateProvider(cmd.Context(), args[0], in, client.WithKey(key))
-		a.warnAboutProvider(p)
-		return changed(a, "provider", args[0], "update", key, providerListing, p, err)
+		warnAboutProvider(a, p)
+		return command.Changed(a, "provider", args[0], "update", key, providerListing, p, err)
 	}
 	return cmd
 }
 
-func (a *app) providerCredentials(names wordsFunc) *cobra.Command {
+func providerCredentials(a *command.App, names command.WordsFunc) *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "credentials PROVIDER", Short: "Replace the credentials of a provider", Args: a.wantArgs(1, 1, "provider"), ValidArgsFunction: a.completeOne(names),
-		Long: "Replace all credentials of a provider. HCP checks the new ones first, and keeps the old ones if the check fails.\n\n" + providerCredentialsHelp,
-		Example: examples(example{"Read the credentials from standard input", "provider credentials pdns --credentials-stdin < pdns.json"},
-			example{"Read the credentials from PEM files", "provider credentials ovn --tls-ca ca.pem --tls-cert hcp.pem --tls-key hcp.key"}),
+		Use: "credentials PROVIDER", Short: "Replace the credentials of a provider", Args: a.WantArgs(1, 1, "provider"),
+		ValidArgsFunction: a.CompleteOne(names),
+		Long:              "Replace all credentials of a provider. HCP checks the new ones first, and keeps the old ones if the check fails.\n\n" + providerCredentialsHelp,
+		Example: command.Examples(
+			command.Example("Read the credentials from standard input", "provider credentials pdns --credentials-stdin < pdns.json"),
+			command.Example("Read the credentials from PEM files", "provider credentials ovn --tls-ca ca.pem --tls-cert hcp.pem --tls-key hcp.key")),
 	}
 	var in v1.SetProviderCredentials
-	readCredentials, flag := a.providerFlags(cmd, &in.Unchecked), keyFlag(cmd)
+	readCredentials, flag := providerFlags(a, cmd, &in.Unchecked), command.KeyFlag(cmd)
 	cmd.RunE = func(cmd *cobra.Command, args []string) (err error) {
 		if in.Credentials, err = readCredentials(); err != nil {
 			return err
 		}
 		if in.Credentials == nil {
-			return usage("missing_flag", "hcpctl provider credentials requires --credentials-file or --credentials-stdin, or key files")
+			return failure.Usage("missing_flag", "hcpctl provider credentials requires --credentials-file or --credentials-stdin, or key files")
 		}
-		o, err := a.ops()
+		o, err := a.Ops()
 		if err != nil {
 			return err
 		}
-		key := a.key(flag)
+		key := a.Key(flag)
 		p, err := o.SetProviderCredentials(cmd.Context(), args[0], in, client.WithKey(key))
-		a.warnAboutProvider(p)
-		return changed(a, "provider", args[0], "credentials", key, providerListing, p, err)
+		warnAboutProvider(a, p)
+		return command.Changed(a, "provider", args[0], "credentials", key, providerListing, p, err)
 	}
 	return cmd
 }

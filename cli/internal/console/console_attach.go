@@ -1,4 +1,4 @@
-package cli
+package console
 
 import (
 	"bytes"
@@ -17,6 +17,9 @@ import (
 	"github.com/lotuscloud/hcp/api/client"
 	v1 "github.com/lotuscloud/hcp/api/v1"
 	"github.com/lotuscloud/hcp/domain/hcp"
+	"github.com/lotuscloud/hcp/internal/clients/command"
+	"github.com/lotuscloud/hcp/internal/clients/display"
+	"github.com/lotuscloud/hcp/internal/clients/failure"
 	"github.com/lotuscloud/hcp/internal/clock"
 	"github.com/lotuscloud/hcp/transport/rfb"
 )
@@ -26,18 +29,18 @@ const leaveKey = 0x1d
 
 // attach joins this terminal and a serial line, until one of them ends. What comes from no
 // terminal is sent as it is, and its end does not end the line: a script reads on.
-func (a *app) attach(ctx context.Context, p *client.Project, con v1.Console, vm string) error {
+func attach(ctx context.Context, a *command.App, p *client.Project, con v1.Console, vm string) error {
 	ctx, leave := context.WithCancel(ctx)
 	defer leave()
-	line, err := a.dialSerial(ctx, p, con, vm)
+	line, err := dialSerial(ctx, a, p, con, vm)
 	if err != nil {
 		return err
 	}
 	defer line.Close()
 	defer context.AfterFunc(ctx, func() { _ = line.Close() })()
-	if a.term.in {
-		a.note("Connected. Press Ctrl-] to exit.")
-		restore, err := a.rawTerminal()
+	if a.Term.In {
+		a.Note("Connected. Press Ctrl-] to exit.")
+		restore, err := rawTerminal(a)
 		if err != nil {
 			return err
 		}
@@ -46,9 +49,9 @@ func (a *app) attach(ctx context.Context, p *client.Project, con v1.Console, vm 
 	go func() {
 		b := make([]byte, 4096)
 		for {
-			n, err := a.io.In.Read(b)
+			n, err := a.IO.In.Read(b)
 			at := -1
-			if a.term.in {
+			if a.Term.In {
 				at = bytes.IndexByte(b[:n], leaveKey)
 			}
 			if at >= 0 {
@@ -63,7 +66,7 @@ func (a *app) attach(ctx context.Context, p *client.Project, con v1.Console, vm 
 			}
 		}
 	}()
-	_, err = io.Copy(a.io.Out, line)
+	_, err = io.Copy(a.IO.Out, line)
 	if ctx.Err() != nil { // by the key, or by a signal: either is how one leaves
 		return nil
 	}
@@ -72,9 +75,9 @@ func (a *app) attach(ctx context.Context, p *client.Project, con v1.Console, vm 
 
 // rawTerminal lets every key through to the guest. Whatever ends the command, restore
 // must run: it is deferred, and signals end the context and not the process.
-func (a *app) rawTerminal() (restore func(), err error) {
-	stream, is := a.io.In.(interruptible)
-	file, isFile := stream.r.(*os.File)
+func rawTerminal(a *command.App) (restore func(), err error) {
+	stream, is := a.IO.In.(command.Interruptible)
+	file, isFile := stream.Reader.(*os.File)
 	if !is || !isFile {
 		return func() {}, nil
 	}
@@ -84,7 +87,7 @@ func (a *app) rawTerminal() (restore func(), err error) {
 	}
 	return func() {
 		_ = term.Restore(int(file.Fd()), before)
-		fmt.Fprintln(a.io.Err)
+		fmt.Fprintln(a.IO.Err)
 	}, nil
 }
 
@@ -94,10 +97,10 @@ const greetWithin = 10 * time.Second
 // writeViewerFile tells virt-viewer where to look, and what to say there.
 func writeViewerFile(file string, typ hcp.ConsoleType, ln net.Listener, password, vm string) error {
 	content := fmt.Sprintf("[virt-viewer]\ntype=%s\nhost=127.0.0.1\nport=%d\npassword=%s\ntitle=%s\ndelete-this-file=1\n",
-		typ, ln.Addr().(*net.TCPAddr).Port, password, printable(vm))
+		typ, ln.Addr().(*net.TCPAddr).Port, password, display.Printable(vm))
 	f, err := os.OpenFile(file, os.O_CREATE|os.O_EXCL|os.O_WRONLY, 0o600) // the viewer deletes it: never somebody's own
 	if errors.Is(err, fs.ErrExist) {
-		return usage("file_exists", "file %s already exists, and the viewer would delete it", file)
+		return failure.Usage("file_exists", "file %s already exists, and the viewer would delete it", file)
 	}
 	if err != nil {
 		return err
@@ -108,7 +111,7 @@ func writeViewerFile(file string, typ hcp.ConsoleType, ln net.Listener, password
 
 // forViewer writes the file that tells virt-viewer where to look, which is here, and
 // carries the screen for the first who knows the password in it.
-func (a *app) forViewer(ctx context.Context, p *client.Project, con v1.Console, vm, file string) error {
+func forViewer(ctx context.Context, a *command.App, p *client.Project, con v1.Console, vm, file string) error {
 	ln, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		return err
@@ -119,7 +122,7 @@ func (a *app) forViewer(ctx context.Context, p *client.Project, con v1.Console, 
 	if err := writeViewerFile(file, con.Type, ln, password, vm); err != nil {
 		return err
 	}
-	a.note("Run within one minute: remote-viewer %s", shellQuote(file))
+	a.Note("Run within one minute: remote-viewer %s", display.ShellQuote(file))
 	var viewer net.Conn
 	for {
 		if viewer, err = ln.Accept(); err != nil {

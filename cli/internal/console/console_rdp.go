@@ -1,4 +1,4 @@
-package cli
+package console
 
 import (
 	"context"
@@ -10,6 +10,8 @@ import (
 	"github.com/lotuscloud/hcp/api/client"
 	v1 "github.com/lotuscloud/hcp/api/v1"
 	"github.com/lotuscloud/hcp/domain/hcp"
+	"github.com/lotuscloud/hcp/internal/clients/command"
+	"github.com/lotuscloud/hcp/internal/clients/failure"
 )
 
 // rdpInstructions takes the port and the preconnection blob. FreeRDP needs /port, because /vmconnect
@@ -27,37 +29,37 @@ For Remote Desktop Connection (mstsc), save these lines as an .rdp file and open
 `
 
 // rdpConsole is vm console --type rdp with an operator token.
-func (a *app) rdpConsole(ctx context.Context, ref string) error {
-	o, err := a.ops()
+func rdpConsole(ctx context.Context, a *command.App, ref string) error {
+	o, err := a.Ops()
 	if err != nil {
 		return err
 	}
-	vm, err := a.opsVM(ctx, o, ref)
+	vm, err := a.OpsVM(ctx, o, ref)
 	if err != nil {
 		return err
 	}
-	subject := a.about("vm", ref, "console")
+	subject := a.About("vm", ref, "console")
 	con, err := o.OpenRDPConsole(ctx, vm)
 	switch {
 	case err != nil:
-		return subject.failed(err)
-	case a.global.output != formatTable:
-		return showOne(a, consolePage, con)
+		return subject.Failed(err)
+	case a.Global.Output != command.FormatTable:
+		return command.ShowOne(a, consolePage, con)
 	}
-	err = a.serveRDP(ctx, o, vm, con)
+	err = serveRDP(ctx, a, o, vm, con)
 	if why, text, ended := client.ConsoleEnded(err); ended && (why == hcp.ConsoleRefused || why == hcp.ConsoleNotOpened) {
-		f := &failure{Code: hcp.CodeUnavailable, Reason: string(why), Message: "the RDP console was not opened: " + text, Cause: err}
+		f := &failure.Error{Code: hcp.CodeUnavailable, Reason: string(why), Message: "the RDP console was not opened: " + text, Cause: err}
 		if why == hcp.ConsoleRefused {
 			f.Code, f.Hint = hcp.CodeForbidden, "open a new tunnel, and connect with the command or the .rdp lines that it prints"
 		}
 		return f
 	}
-	return subject.ended(err)
+	return ended(subject, err)
 }
 
 // serveRDP tunnels local connections until ctx ends or one of them fails. Each connection takes its own
 // token, because RDP clients reconnect after they have prompted for a certificate or a password.
-func (a *app) serveRDP(ctx context.Context, o *client.Ops, vm string, first v1.Console) error {
+func serveRDP(ctx context.Context, a *command.App, o *client.Ops, vm string, first v1.Console) error {
 	ln, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		return err
@@ -67,10 +69,10 @@ func (a *app) serveRDP(ctx context.Context, o *client.Ops, vm string, first v1.C
 	defer tunnels.Wait()
 	defer stop(nil)
 	context.AfterFunc(serving, func() { _ = ln.Close() })
-	if _, err := fmt.Fprintf(a.io.Out, rdpInstructions, ln.Addr().(*net.TCPAddr).Port, first.PreconnectionBlob); err != nil {
+	if _, err := fmt.Fprintf(a.IO.Out, rdpInstructions, ln.Addr().(*net.TCPAddr).Port, first.PreconnectionBlob); err != nil {
 		return err
 	}
-	a.note("Sign in with your Windows account for the Hyper-V host. Press Ctrl-C to close the tunnel.")
+	a.Note("Sign in with your Windows account for the Hyper-V host. Press Ctrl-C to close the tunnel.")
 	for con := first; ; con = (v1.Console{}) {
 		local, err := ln.Accept()
 		if err != nil {

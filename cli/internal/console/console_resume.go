@@ -1,4 +1,4 @@
-package cli
+package console
 
 import (
 	"context"
@@ -9,6 +9,7 @@ import (
 	"github.com/lotuscloud/hcp/api/client"
 	v1 "github.com/lotuscloud/hcp/api/v1"
 	"github.com/lotuscloud/hcp/domain/hcp"
+	"github.com/lotuscloud/hcp/internal/clients/command"
 )
 
 // serialConsole is a serial console that reconnects when the server ends it because its token was revoked, if the
@@ -22,19 +23,19 @@ type serialConsole struct {
 	closed bool
 }
 
-func (a *app) dialSerial(ctx context.Context, p *client.Project, con v1.Console, vm string) (io.ReadWriteCloser, error) {
+func dialSerial(ctx context.Context, a *command.App, p *client.Project, con v1.Console, vm string) (io.ReadWriteCloser, error) {
 	// The connection outlives ctx, so that Close can tell the server why it ends.
 	conn, err := p.DialConsole(context.WithoutCancel(ctx), con)
-	source := a.known.source
+	source := a.Known.Source
 	if err != nil || source == nil {
 		return conn, err
 	}
-	token := source.current()
+	token := source.Current()
 	return &serialConsole{conn: conn, reopen: func() net.Conn {
-		if !source.renew(ctx, token) {
+		if !source.Renew(ctx, token) {
 			return nil
 		}
-		token = source.current()
+		token = source.Current()
 		con, err := p.OpenConsole(ctx, vm, hcp.ConsoleSerial)
 		if err != nil {
 			return nil

@@ -1,4 +1,4 @@
-package cli
+package console
 
 import (
 	"context"
@@ -17,13 +17,15 @@ import (
 
 	"github.com/lotuscloud/hcp/api/client"
 	v1 "github.com/lotuscloud/hcp/api/v1"
+	"github.com/lotuscloud/hcp/internal/clients/command"
+	"github.com/lotuscloud/hcp/internal/clients/display"
 	"github.com/lotuscloud/hcp/internal/clock"
 	"github.com/lotuscloud/hcp/transport/spice"
 )
 
 // forSPICE carries a console for a SPICE viewer on this machine, until either has enough.
 // Without a file that the caller names, the viewer is started here if there is one.
-func (a *app) forSPICE(ctx context.Context, p *client.Project, con v1.Console, vm, file string) error {
+func forSPICE(ctx context.Context, a *command.App, p *client.Project, con v1.Console, vm, file string) error {
 	ctx, leave := context.WithCancel(ctx)
 	defer leave()
 	ln, err := net.Listen("tcp", "127.0.0.1:0")
@@ -63,8 +65,8 @@ func (a *app) forSPICE(ctx context.Context, p *client.Project, con v1.Console, v
 			}()
 		}
 	}()
-	if !starts || !a.startViewer(ctx, file, leave) {
-		a.note("To connect, run: remote-viewer %s", shellQuote(file))
+	if !starts || !startViewer(ctx, a, file, leave) {
+		a.Note("To connect, run: remote-viewer %s", display.ShellQuote(file))
 	}
 	ended := make(chan error, 1)
 	go func() { ended <- d.screen.Wait() }()
@@ -78,8 +80,8 @@ func (a *app) forSPICE(ctx context.Context, p *client.Project, con v1.Console, v
 
 // startViewer reports whether there is a viewer and a screen for it. left is called when
 // it has ended.
-func (a *app) startViewer(ctx context.Context, file string, left func()) bool {
-	if runtime.GOOS == "linux" && a.env["DISPLAY"] == "" && a.env["WAYLAND_DISPLAY"] == "" {
+func startViewer(ctx context.Context, a *command.App, file string, left func()) bool {
+	if runtime.GOOS == "linux" && a.Env["DISPLAY"] == "" && a.Env["WAYLAND_DISPLAY"] == "" {
 		return false
 	}
 	path, err := exec.LookPath("remote-viewer")
@@ -99,7 +101,7 @@ func (a *app) startViewer(ctx context.Context, file string, left func()) bool {
 
 // spiceDoor lets in the viewer that knows the password.
 type spiceDoor struct {
-	app      *app
+	app      *command.App
 	screen   *client.Channels
 	key      *rsa.PrivateKey
 	password string

@@ -1,4 +1,4 @@
-package cli
+package doctor
 
 import (
 	"archive/tar"
@@ -16,6 +16,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/lotuscloud/hcp/api/client"
+	"github.com/lotuscloud/hcp/internal/clients/command"
+	"github.com/lotuscloud/hcp/internal/clients/failure"
 )
 
 const bundleReadme = `Diagnostic data for HCP support, collected by hcpctl support-bundle.
@@ -38,40 +40,41 @@ var (
 	}
 )
 
-func (a *app) supportBundle() *cobra.Command {
+func SupportBundleCommand(a *command.App) *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "support-bundle", Short: "Collect diagnostics for support, with secrets redacted", Args: a.wantArgs(0, 0, ""),
+		Use: "support-bundle", Short: "Collect diagnostics for support, with secrets redacted", Args: a.WantArgs(0, 0, ""),
 		Long: "Collect the hcpctl doctor results, the configuration, recent jobs and events, and (with an operator token) the state of nodes and " +
 			"clusters into a .tar.gz file. Tokens, keys, passwords and user data are redacted; VM names and IP addresses are not. Nothing is uploaded.",
-		Example: examples(example{"Collect diagnostics for the current project", "support-bundle"},
-			example{"Include the details of one VM and one job", "support-bundle --vm web-1 --job job_0193a5b2c4d87e0f9a1b2c3d4e5f6071 --file trouble.tar.gz"}),
+		Example: command.Examples(command.Example("Collect diagnostics for the current project", "support-bundle"),
+			command.Example("Include the details of one VM and one job",
+				"support-bundle --vm web-1 --job job_0193a5b2c4d87e0f9a1b2c3d4e5f6071 --file trouble.tar.gz")),
 	}
 	file := cmd.Flags().String("file", "", "output file, or - for standard output (default hcp-support-TIME.tar.gz)")
 	vm := cmd.Flags().String("vm", "", "include the details of this VM")
 	job := cmd.Flags().String("job", "", "include the details of this job")
-	a.completeFlag(cmd, "vm", a.vmNames)
-	a.completeFlag(cmd, "job", a.jobIDs)
+	a.CompleteFlag(cmd, "vm", a.VMNames)
+	a.CompleteFlag(cmd, "job", a.JobIDs)
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
-		b := &bundle{a: a, secrets: a.knownSecrets()}
-		b.client(a.examine(cmd.Context()))
+		b := &bundle{a: a, secrets: a.KnownSecrets()}
+		b.client(examine(cmd.Context(), a))
 		b.server(cmd.Context(), *vm, *job)
 		packed, err := b.pack()
 		if err != nil {
 			return err
 		}
 		if *file == "-" {
-			return a.write(packed)
+			return a.Write(packed)
 		}
-		name := a.expandHome(*file)
+		name := a.ExpandHome(*file)
 		if name == "" {
-			name = "hcp-support-" + a.clock.Now().UTC().Format("20060102-150405") + ".tar.gz"
+			name = "hcp-support-" + a.Clock.Now().UTC().Format("20060102-150405") + ".tar.gz"
 		}
 		if err := writeNew(name, packed); err != nil {
-			return usage("unwritable", "cannot write the bundle: %v", err)
+			return failure.Usage("unwritable", "cannot write the bundle: %v", err)
 		}
 		v := bundleView{File: name, Bytes: len(packed), Holds: b.names}
-		l := listing[bundleView]{noun: "bundles", name: func(v bundleView) string { return v.File }}
-		return showDetails(a, l, v, [][2]string{{"File", v.File}, {"Contents", strings.Join(v.Holds, ", ")}})
+		l := command.Listing[bundleView]{Noun: "bundles", Name: func(v bundleView) string { return v.File }}
+		return command.ShowDetails(a, l, v, [][2]string{{"File", v.File}, {"Contents", strings.Join(v.Holds, ", ")}})
 	}
 	return cmd
 }
@@ -95,18 +98,18 @@ func writeNew(name string, content []byte) error {
 
 // bundle gathers files; each is redacted as it comes in.
 type bundle struct {
-	a       *app
-	secrets redactor
+	a       *command.App
+	secrets command.Redactor
 	names   []string
 	files   [][]byte
 }
 
 func (b *bundle) add(name string, content []byte) {
-	b.names, b.files = append(b.names, name), append(b.files, b.secrets.redact(content))
+	b.names, b.files = append(b.names, name), append(b.files, b.secrets.Redact(content))
 }
 
 func (b *bundle) addJSON(name string, v any) {
-	content, err := encodeJSON(v, "  ")
+	content, err := command.EncodeJSON(v, "  ")
 	if err != nil {
 		content = []byte(err.Error())
 	}
@@ -118,29 +121,30 @@ func (b *bundle) client(checks []check) {
 	b.add("README.txt", []byte(bundleReadme))
 	b.addJSON("doctor.json", checks)
 	variables := map[string]string{}
-	for k, v := range b.a.env {
+	for k, v := range b.a.Env {
 		if strings.HasPrefix(k, "HCP_") || strings.HasSuffix(strings.ToUpper(k), "_PROXY") {
 			variables[k] = v
 		}
 	}
-	b.addJSON("client.json", map[string]any{"version": Version(), "go": runtime.Version(), "os": runtime.GOOS, "arch": runtime.GOARCH, "variables": variables})
-	if c, err := b.a.loadConfig(); err == nil {
+	b.addJSON("client.json",
+		map[string]any{"version": b.a.Version, "go": runtime.Version(), "os": runtime.GOOS, "arch": runtime.GOARCH, "variables": variables})
+	if c, err := b.a.LoadConfig(); err == nil {
 		b.addJSON("config.json", c)
 	}
 }
 
 // server reads what the API tells. A read that fails is told by its error: that, too, is of use.
 func (b *bundle) server(ctx context.Context, vm, job string) {
-	t, err := b.a.signedIn()
+	t, err := b.a.SignedIn()
 	if err != nil {
 		return // doctor.json says why
 	}
-	c, err := b.a.connect(t)
+	c, err := b.a.Connect(t)
 	if err != nil {
 		return
 	}
 	scope, reads := "/v1/projects/{project}", tenantReads
-	if t.isOps() {
+	if t.IsOps() {
 		scope, reads = "/v1/ops", opsReads
 	}
 	for name, path := range reads {
@@ -150,7 +154,7 @@ func (b *bundle) server(ctx context.Context, vm, job string) {
 		at := scope + "/vms/" + url.PathEscape(vm)
 		b.read(ctx, c, t, "vm", at)
 		b.read(ctx, c, t, "vm-explain", at+"/explain")
-		if !t.isOps() {
+		if !t.IsOps() {
 			b.read(ctx, c, t, "vm-history", at+"/history?page_size=500")
 		}
 	}
@@ -161,16 +165,16 @@ func (b *bundle) server(ctx context.Context, vm, job string) {
 	}
 }
 
-func (b *bundle) read(ctx context.Context, c *client.Client, t target, name, path string) {
+func (b *bundle) read(ctx context.Context, c *client.Client, t command.Target, name, path string) {
 	if strings.Contains(path, "{project}") {
-		if t.project == "" {
+		if t.Project == "" {
 			return
 		}
-		path = strings.ReplaceAll(path, "{project}", url.PathEscape(t.project))
+		path = strings.ReplaceAll(path, "{project}", url.PathEscape(t.Project))
 	}
 	body, _, err := c.Raw(ctx, path)
 	if err != nil {
-		b.addJSON("server/"+name+".error.json", b.a.about("", "", "").failed(err).problem())
+		b.addJSON("server/"+name+".error.json", b.a.About("", "", "").Failed(err).Problem())
 		return
 	}
 	var indented bytes.Buffer
@@ -185,7 +189,7 @@ func (b *bundle) pack() ([]byte, error) {
 	zip := gzip.NewWriter(&out)
 	archive := tar.NewWriter(zip)
 	for i, name := range b.names {
-		h := &tar.Header{Name: "hcp-support/" + name, Mode: 0o600, Size: int64(len(b.files[i])), ModTime: b.a.clock.Now()}
+		h := &tar.Header{Name: "hcp-support/" + name, Mode: 0o600, Size: int64(len(b.files[i])), ModTime: b.a.Clock.Now()}
 		if err := archive.WriteHeader(h); err != nil {
 			return nil, err
 		}

@@ -1,4 +1,4 @@
-package cli
+package event
 
 import (
 	"bufio"
@@ -17,18 +17,20 @@ import (
 	"github.com/lotuscloud/hcp/api/client"
 	v1 "github.com/lotuscloud/hcp/api/v1"
 	"github.com/lotuscloud/hcp/domain/hcp"
+	"github.com/lotuscloud/hcp/internal/clients/command"
+	"github.com/lotuscloud/hcp/internal/clients/failure"
 )
 
 // An export is lines of JSON: first the chain's key, then the rows as they are
 // stored, and behind those that it covers each seal.
-type exportLine struct {
+type ExportLine struct {
 	Chain *v1.AuditChain `json:"chain,omitempty"`
 	Seal  *hcp.AuditSeal `json:"seal,omitempty"`
 	// Row is one that cannot stand as it is: its text is no line of JSON any more.
-	Row *exportedRow `json:"row,omitempty"`
+	Row *ExportedRow `json:"row,omitempty"`
 }
 
-type exportedRow struct {
+type ExportedRow struct {
 	ID hcp.AuditID `json:"id"`
 	hcp.AuditRow
 }
@@ -78,7 +80,7 @@ type fileChain struct {
 	line  int
 }
 
-func (f *fileChain) read() (text []byte, parsed exportLine, err error) {
+func (f *fileChain) read() (text []byte, parsed ExportLine, err error) {
 	for len(text) == 0 {
 		if text, err = f.lines.ReadBytes('\n'); err != nil && (!errors.Is(err, io.EOF) || len(text) == 0) {
 			return nil, parsed, err
@@ -87,7 +89,7 @@ func (f *fileChain) read() (text []byte, parsed exportLine, err error) {
 		text = bytes.TrimRight(text, "\r\n")
 	}
 	if json.Unmarshal(text, &parsed) != nil { // a row that was changed may be no JSON any more
-		parsed = exportLine{}
+		parsed = ExportLine{}
 	}
 	return text, parsed, nil
 }
@@ -95,9 +97,9 @@ func (f *fileChain) read() (text []byte, parsed exportLine, err error) {
 func (f *fileChain) first(context.Context) (v1.AuditChain, error) {
 	text, l, err := f.read()
 	if err != nil || l.Chain == nil {
-		return v1.AuditChain{}, usage("no_export", "the file is not an audit log export: the first line is not an export header")
+		return v1.AuditChain{}, failure.Usage("no_export", "the file is not an audit log export: the first line is not an export header")
 	}
-	if !isExported(text, exportLine{Chain: l.Chain}) {
+	if !isExported(text, ExportLine{Chain: l.Chain}) {
 		return v1.AuditChain{}, f.uncovered(f.line, "has unexpected data in the export header")
 	}
 	return *l.Chain, nil
@@ -118,14 +120,14 @@ func (f *fileChain) next(context.Context) (hcp.SealedAudit, error) {
 		text, l, err := f.read()
 		switch {
 		case errors.Is(err, io.EOF) && len(rows) > 0:
-			return hcp.SealedAudit{}, &failure{Code: hcp.CodeVerificationFailed, Reason: "tail_cut", Exit: hcp.ExitFailed,
+			return hcp.SealedAudit{}, &failure.Error{Code: hcp.CodeVerificationFailed, Reason: "tail_cut", Exit: hcp.ExitFailed,
 				Message: "the export ends at line " + strconv.Itoa(f.line) + " with rows that are not covered by a seal", Hint: "export the audit log again"}
 		case err != nil:
 			return hcp.SealedAudit{}, err
 		case l.Row != nil:
 			rows = append(rows, fileRow{line: f.line, id: l.Row.ID, row: l.Row.AuditRow, isWrapped: true})
 		case l.Seal != nil:
-			if !isExported(text, exportLine{Seal: l.Seal}) {
+			if !isExported(text, ExportLine{Seal: l.Seal}) {
 				return hcp.SealedAudit{}, f.uncovered(f.line, "has unexpected data in its seal")
 			}
 			return f.matched(*l.Seal, rows)
@@ -141,7 +143,7 @@ func (f *fileChain) next(context.Context) (hcp.SealedAudit, error) {
 
 // isExported reports whether a line says what was read from it and nothing else: who
 // searches the file would find the rest.
-func isExported(text []byte, l exportLine) bool {
+func isExported(text []byte, l ExportLine) bool {
 	want, err := json.Marshal(l)
 	return err == nil && bytes.Equal(text, want)
 }
@@ -190,7 +192,7 @@ func exportChain(ctx context.Context, w io.Writer, from chainReader) (rows int64
 	chain.Items = []hcp.SealedAudit{}
 	out := bufio.NewWriter(w)
 	lines := json.NewEncoder(out)
-	if err := lines.Encode(exportLine{Chain: &chain}); err != nil {
+	if err := lines.Encode(ExportLine{Chain: &chain}); err != nil {
 		return 0, err
 	}
 	for {
@@ -204,7 +206,7 @@ func exportChain(ctx context.Context, w io.Writer, from chainReader) (rows int64
 		for i, row := range s.Rows {
 			rows++
 			if row.IsMissing || row.IsTwisted || !isLine(row.Text) {
-				err = lines.Encode(exportLine{Row: &exportedRow{ID: s.Seal.Marks[i].ID, AuditRow: row}})
+				err = lines.Encode(ExportLine{Row: &ExportedRow{ID: s.Seal.Marks[i].ID, AuditRow: row}})
 			} else {
 				_, err = fmt.Fprintln(out, row.Text)
 			}
@@ -212,7 +214,7 @@ func exportChain(ctx context.Context, w io.Writer, from chainReader) (rows int64
 				return rows, err
 			}
 		}
-		if err := lines.Encode(exportLine{Seal: &s.Seal}); err != nil {
+		if err := lines.Encode(ExportLine{Seal: &s.Seal}); err != nil {
 			return rows, err
 		}
 	}
@@ -223,35 +225,35 @@ func isLine(text string) bool {
 	return json.Valid([]byte(text)) && !bytes.ContainsAny([]byte(text), "\r\n") && text != ""
 }
 
-func (a *app) auditExport() *cobra.Command {
+func auditExport(a *command.App) *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "export", Short: "Export the audit log and its seals as JSON Lines (operators)", Args: a.wantArgs(0, 0, ""),
+		Use: "export", Short: "Export the audit log and its seals as JSON Lines (operators)", Args: a.WantArgs(0, 0, ""),
 		Long: "Export the whole audit log as JSON Lines: the rows exactly as stored, and the seals that cover them. Use audit verify --file to verify an export offline.",
-		Example: examples(example{"Export to a file", "audit export --file audit.jsonl"},
-			example{"Find VM deletions with jq", "audit export | jq -c 'select(.action == \"vm.delete\")'"}),
+		Example: command.Examples(command.Example("Export to a file", "audit export --file audit.jsonl"),
+			command.Example("Find VM deletions with jq", "audit export | jq -c 'select(.action == \"vm.delete\")'")),
 	}
 	file := cmd.Flags().String("file", "", "write to this file, readable only by its owner (default: standard output)")
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
-		o, err := a.ops()
+		o, err := a.Ops()
 		if err != nil {
 			return err
 		}
 		from := &serverChain{ops: o}
 		if *file == "" {
-			if _, err := exportChain(cmd.Context(), a.io.Out, from); err != nil {
-				return a.about("audit", "", "export").failed(err)
+			if _, err := exportChain(cmd.Context(), a.IO.Out, from); err != nil {
+				return a.About("audit", "", "export").Failed(err)
 			}
 			return nil
 		}
-		f, err := os.OpenFile(a.expandHome(*file), os.O_CREATE|os.O_EXCL|os.O_WRONLY, 0o600)
+		f, err := os.OpenFile(a.ExpandHome(*file), os.O_CREATE|os.O_EXCL|os.O_WRONLY, 0o600)
 		if err != nil {
-			return usage("unwritable", "cannot write the export: %v", err)
+			return failure.Usage("unwritable", "cannot write the export: %v", err)
 		}
 		rows, err := exportChain(cmd.Context(), f, from)
 		if err = errors.Join(err, f.Close()); err != nil {
-			return a.about("audit", "", "export").failed(errors.Join(err, os.Remove(f.Name())))
+			return a.About("audit", "", "export").Failed(errors.Join(err, os.Remove(f.Name())))
 		}
-		a.note("Exported %d rows to %s.", rows, *file)
+		a.Note("Exported %d rows to %s.", rows, *file)
 		return nil
 	}
 	return cmd

@@ -1,4 +1,4 @@
-package cli
+package event
 
 import (
 	"bufio"
@@ -11,6 +11,9 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/lotuscloud/hcp/domain/hcp"
+	"github.com/lotuscloud/hcp/internal/clients/command"
+	"github.com/lotuscloud/hcp/internal/clients/display"
+	"github.com/lotuscloud/hcp/internal/clients/failure"
 	"github.com/lotuscloud/hcp/internal/text/textfile"
 )
 
@@ -24,52 +27,54 @@ type chainVerdict struct {
 	Cut       *hcp.AuditCut `json:"cut,omitempty"`
 }
 
-func (a *app) auditVerify() *cobra.Command {
+func auditVerify(a *command.App) *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "verify", Short: "Check the audit log for tampering", Args: a.wantArgs(0, 0, ""),
+		Use: "verify", Short: "Check the audit log for tampering", Args: a.WantArgs(0, 0, ""),
 		Long: "Verify the audit log's hash chain and compare every row with its seal. Verification runs in hcpctl, not on the server. If it fails, the command reports the first bad row and exits with code 1.\n\nChain heads that " +
 			"are stored separately (audit-heads.jsonl in each node's data directory, or copies of it) also reveal a log that was truncated or rewritten. Pass them with --heads.",
-		Example: examples(example{"Verify the server's audit log (operators)", "audit verify"}, example{"Verify an export offline", "audit verify --file audit.jsonl --heads audit-heads.jsonl"}),
+		Example: command.Examples(command.Example("Verify the server's audit log (operators)", "audit verify"),
+			command.Example("Verify an export offline", "audit verify --file audit.jsonl --heads audit-heads.jsonl")),
 	}
 	file := cmd.Flags().String("file", "", "verify this export instead of the server's log")
 	headFiles := cmd.Flags().StringArray("heads", nil, "file of chain heads stored separately from the log (repeatable)")
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
-		heads, err := a.readHeads(*headFiles)
+		heads, err := readHeads(a, *headFiles)
 		if err != nil {
 			return err
 		}
 		if *file != "" {
-			f, err := openFile(a.expandHome(*file))
+			f, err := command.OpenFile(a.ExpandHome(*file))
 			if err != nil {
-				return usage("unreadable", "cannot read the export: %v", err)
+				return failure.Usage("unreadable", "cannot read the export: %v", err)
 			}
 			defer f.Close()
-			if err := a.verifyChain(cmd.Context(), &fileChain{lines: bufio.NewReaderSize(textfile.NewReader(f), 1<<20)}, heads); err != nil {
+			if err := verifyChain(cmd.Context(), a, &fileChain{lines: bufio.NewReaderSize(textfile.NewReader(f), 1<<20)}, heads); err != nil {
 				return err
 			}
 			if len(heads) == 0 {
-				a.note("This only proves that the rows match the key named in the file, up to its last seal. Pass --heads to also prove that the key belongs to your log and that the log was not truncated.")
+				a.Note("This only proves that the rows match the key named in the file, up to its last seal. Pass --heads to also prove that the " +
+					"key belongs to your log and that the log was not truncated.")
 			}
 			return nil
 		}
-		o, err := a.ops()
+		o, err := a.Ops()
 		if err != nil {
 			return err
 		}
-		return a.verifyChain(cmd.Context(), &serverChain{ops: o}, heads)
+		return verifyChain(cmd.Context(), a, &serverChain{ops: o}, heads)
 	}
 	return cmd
 }
 
 // readHeads keeps the newest of each file: it vouches for all before it.
-func (a *app) readHeads(files []string) (heads []hcp.AuditHead, err error) {
+func readHeads(a *command.App, files []string) (heads []hcp.AuditHead, err error) {
 	for _, name := range files {
-		last, err := a.lastHead(name)
+		last, err := lastHead(a, name)
 		if err != nil {
-			return nil, usage("unreadable", "cannot read the heads file: %v", err)
+			return nil, failure.Usage("unreadable", "cannot read the heads file: %v", err)
 		}
 		if last.N == 0 {
-			return nil, usage("no_heads", "%s contains no audit log head", name)
+			return nil, failure.Usage("no_heads", "%s contains no audit log head", name)
 		}
 		heads = append(heads, last)
 	}
@@ -77,10 +82,10 @@ func (a *app) readHeads(files []string) (heads []hcp.AuditHead, err error) {
 }
 
 // lastHead reads line by line: such a file grows for years.
-func (a *app) lastHead(name string) (last hcp.AuditHead, err error) {
-	from := a.io.In
+func lastHead(a *command.App, name string) (last hcp.AuditHead, err error) {
+	from := a.IO.In
 	if name != "-" {
-		f, err := openFile(a.expandHome(name))
+		f, err := command.OpenFile(a.ExpandHome(name))
 		if err != nil {
 			return last, err
 		}
@@ -97,10 +102,10 @@ func (a *app) lastHead(name string) (last hcp.AuditHead, err error) {
 	return last, lines.Err()
 }
 
-func (a *app) verifyChain(ctx context.Context, from chainReader, heads []hcp.AuditHead) error {
+func verifyChain(ctx context.Context, a *command.App, from chainReader, heads []hcp.AuditHead) error {
 	chain, err := from.first(ctx)
 	if err != nil {
-		return a.about("audit", "", "verify").failed(err)
+		return a.About("audit", "", "verify").Failed(err)
 	}
 	v, bad := hcp.NewAuditVerifier(chain.PublicKey, chain.Cut, heads)
 	for bad == nil {
@@ -110,7 +115,7 @@ func (a *app) verifyChain(ctx context.Context, from chainReader, heads []hcp.Aud
 			break
 		}
 		if err != nil {
-			return a.about("audit", "", "verify").failed(err)
+			return a.About("audit", "", "verify").Failed(err)
 		}
 		bad = v.Next(s)
 	}
@@ -121,30 +126,34 @@ func (a *app) verifyChain(ctx context.Context, from chainReader, heads []hcp.Aud
 		bad = &hcp.AuditFault{Kind: "note_changed", Text: fmt.Sprintf("%d records of rows waiting to be sealed were modified outside HCP", chain.Spoiled)}
 	}
 	if bad == nil && chain.WaitingSince != nil {
-		bad = &hcp.AuditFault{Kind: "not_sealed", Text: fmt.Sprintf("%d rows are waiting to be sealed, and no seal has been created since %s", chain.Unsealed, rfc3339(*chain.WaitingSince))}
+		bad = &hcp.AuditFault{
+			Kind: "not_sealed",
+			Text: fmt.Sprintf("%d rows are waiting to be sealed, and no seal has been created since %s", chain.Unsealed,
+				display.RFC3339(*chain.WaitingSince)),
+		}
 	}
 	if bad != nil {
 		return tampered(*bad)
 	}
 	out := chainVerdict{OK: true, Rows: v.Rows, Unsealed: chain.Unsealed, PublicKey: chain.PublicKey, Last: v.Last(), Cut: chain.Cut}
-	if !a.isForPeople() {
-		return a.printDocument(out)
+	if !a.IsForPeople() {
+		return a.PrintDocument(out)
 	}
 	text := fmt.Sprintf("%d rows verified", out.Rows)
 	if out.Last.N > 0 {
-		text += fmt.Sprintf("; the last seal is number %d, created %s", out.Last.N, rfc3339(out.Last.Time))
+		text += fmt.Sprintf("; the last seal is number %d, created %s", out.Last.N, display.RFC3339(out.Last.Time))
 	}
 	if out.Cut != nil {
-		text += fmt.Sprintf("; rows before %s were removed by the retention policy", rfc3339(out.Cut.Before))
+		text += fmt.Sprintf("; rows before %s were removed by the retention policy", display.RFC3339(out.Cut.Before))
 	}
-	return a.write([]byte(text + "\n"))
+	return a.Write([]byte(text + "\n"))
 }
 
-func tampered(bad hcp.AuditFault) *failure {
+func tampered(bad hcp.AuditFault) *failure.Error {
 	details := map[string]any{"kind": bad.Kind, "seal": bad.Seal}
 	if bad.Row != "" {
 		details["row"], details["time"] = bad.Row, bad.Time
 	}
-	return &failure{Code: hcp.CodeVerificationFailed, Reason: bad.Kind, Exit: hcp.ExitFailed, Details: details,
+	return &failure.Error{Code: hcp.CodeVerificationFailed, Reason: bad.Kind, Exit: hcp.ExitFailed, Details: details,
 		Message: "the audit log has been modified: " + bad.Text, Hint: "compare it with a backup or an earlier export"}
 }

@@ -1,4 +1,4 @@
-package cli
+package image
 
 import (
 	"context"
@@ -10,12 +10,14 @@ import (
 	"time"
 
 	"github.com/lotuscloud/hcp/domain/hcp"
+	"github.com/lotuscloud/hcp/internal/clients/command"
+	"github.com/lotuscloud/hcp/internal/clients/failure"
 	"github.com/lotuscloud/hcp/internal/text/checksum"
 )
 
 // findChecksum resolves the value of --checksum or --sha256 for the image file of that name.
-func (a *app) findChecksum(ctx context.Context, value, file string, want checksum.Algorithm) (checksum.Sum, error) {
-	text, err := a.checksumText(ctx, value)
+func findChecksum(ctx context.Context, a *command.App, value, file string, want checksum.Algorithm) (checksum.Sum, error) {
+	text, err := checksumText(ctx, a, value)
 	if err != nil {
 		return checksum.Sum{}, err
 	}
@@ -23,21 +25,22 @@ func (a *app) findChecksum(ctx context.Context, value, file string, want checksu
 }
 
 // checksumText returns value itself, or the checksum file that it names.
-func (a *app) checksumText(ctx context.Context, value string) (string, error) {
+func checksumText(ctx context.Context, a *command.App, value string) (string, error) {
 	if checksum.IsURL(value) {
 		return downloadChecksums(ctx, value)
 	}
 	if len(checksum.Parse(value)) > 0 {
 		return value, nil
 	}
-	f, err := openFile(a.expandHome(value))
+	f, err := command.OpenFile(a.ExpandHome(value))
 	if err != nil {
-		return "", usage("invalid_checksum", "the checksum is not a SHA-256 (64 hexadecimal digits), a SHA-512 (128) or a readable file: %v", err)
+		return "", failure.Usage("invalid_checksum",
+			"the checksum is not a SHA-256 (64 hexadecimal digits), a SHA-512 (128) or a readable file: %v", err)
 	}
 	defer func() { _ = f.Close() }()
 	text, err := checksum.Read(f)
 	if err != nil && !hcp.IsCode(err, hcp.CodeInvalidRequest) {
-		return "", usage("unreadable", "cannot read the checksum file: %v", err)
+		return "", failure.Usage("unreadable", "cannot read the checksum file: %v", err)
 	}
 	return text, err
 }
@@ -45,7 +48,7 @@ func (a *app) checksumText(ctx context.Context, value string) (string, error) {
 func downloadChecksums(ctx context.Context, address string) (string, error) {
 	req, err := http.NewRequestWithContext(ctx, http.MethodGet, address, nil)
 	if err != nil {
-		return "", usage("invalid_url", "the URL of the checksum file is not valid")
+		return "", failure.Usage("invalid_url", "the URL of the checksum file is not valid")
 	}
 	client := &http.Client{Timeout: time.Minute, CheckRedirect: func(next *http.Request, via []*http.Request) error {
 		if len(via) > 5 || via[len(via)-1].URL.Scheme == "https" && next.URL.Scheme != "https" {
@@ -67,9 +70,9 @@ func downloadChecksums(ctx context.Context, address string) (string, error) {
 
 // sumOfFile returns the SHA-256 of a file, after it has verified want unless that is zero.
 func sumOfFile(name string, want checksum.Sum) (string, error) {
-	f, err := openFile(name)
+	f, err := command.OpenFile(name)
 	if err != nil {
-		return "", usage("unreadable", "cannot read the image file: %v", err)
+		return "", failure.Usage("unreadable", "cannot read the image file: %v", err)
 	}
 	defer func() { _ = f.Close() }()
 	return sumOf(f, want)
@@ -84,10 +87,10 @@ func sumOf(f io.Reader, want checksum.Sum) (string, error) {
 		out = io.MultiWriter(sha256, verified)
 	}
 	if _, err := io.Copy(out, f); err != nil {
-		return "", usage("unreadable", "cannot read the image file: %v", err)
+		return "", failure.Usage("unreadable", "cannot read the image file: %v", err)
 	}
 	if got := hex.EncodeToString(verified.Sum(nil)); want.Hex != "" && got != want.Hex {
-		return "", usage("checksum_mismatch", "checksum mismatch: the file has %s %s, expected %s", want.Algorithm, got, want.Hex)
+		return "", failure.Usage("checksum_mismatch", "checksum mismatch: the file has %s %s, expected %s", want.Algorithm, got, want.Hex)
 	}
 	return hex.EncodeToString(sha256.Sum(nil)), nil
 }

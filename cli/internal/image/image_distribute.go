@@ -1,4 +1,4 @@
-package cli
+package image
 
 import (
 	"cmp"
@@ -7,50 +7,53 @@ import (
 	"io"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/spf13/cobra"
 
 	"github.com/lotuscloud/hcp/api/client"
 	v1 "github.com/lotuscloud/hcp/api/v1"
 	"github.com/lotuscloud/hcp/domain/hcp"
+	"github.com/lotuscloud/hcp/internal/clients/command"
+	"github.com/lotuscloud/hcp/internal/clients/display"
 )
 
-func (a *app) imageDistribute() *cobra.Command {
+func imageDistribute(a *command.App) *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "distribute IMAGE", Short: "Copy an image to clusters that do not have it (operators)", Args: a.wantArgs(1, 1, "image"),
+		Use: "distribute IMAGE", Short: "Copy an image to clusters that do not have it (operators)", Args: a.WantArgs(1, 1, "image"),
 		Long: "Copy an imported image to clusters that do not have it, and retry copies that failed.",
-		Example: examples(example{"copy to all clusters that support image import", "image distribute debian-13"},
-			example{"copy to one cluster", "image distribute debian-13 --cluster lab"}),
-		ValidArgsFunction: a.completeOne(a.imageNames),
+		Example: command.Examples(command.Example("copy to all clusters that support image import", "image distribute debian-13"),
+			command.Example("copy to one cluster", "image distribute debian-13 --cluster lab")),
+		ValidArgsFunction: a.CompleteOne(a.ImageNames),
 	}
 	clusters := cmd.Flags().StringArray("cluster", nil, "cluster name, ID or LRN, repeatable (default: all that support image import)")
-	a.completeFlag(cmd, "cluster", a.clusterNames)
+	a.CompleteFlag(cmd, "cluster", a.ClusterNames)
 	resend := cmd.Flags().Bool("resend", false, "also copy to clusters that have the image, for hosts that were down or were added later")
 	noWait := cmd.Flags().Bool("no-wait", false, "do not wait for the copies to finish")
-	flag := keyFlag(cmd)
+	flag := command.KeyFlag(cmd)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		o, err := a.ops()
+		o, err := a.Ops()
 		if err != nil {
 			return err
 		}
-		key, distribute := a.key(flag), o.DistributeImage
+		key, distribute := a.Key(flag), o.DistributeImage
 		if *resend {
 			distribute = o.ResendImage
 		}
 		image, err := distribute(cmd.Context(), args[0], *clusters, client.WithKey(key))
-		if err == nil && !*noWait && !a.isDryRun {
-			line := a.transferLine()
-			image, err = a.followImage(cmd.Context(), o, line, image, *clusters)
+		if err == nil && !*noWait && !a.IsDryRun {
+			line := newTransferLine(a)
+			image, err = followImage(cmd.Context(), a, o, line, image, *clusters)
 			line.end()
 		}
-		return changed(a, "image", args[0], "distribute", key, opsImageListing, image, err)
+		return command.Changed(a, "image", args[0], "distribute", key, opsImageListing, image, err)
 	}
 	return cmd
 }
 
 // followImage waits until the image is whole and each copy has ended.
-func (a *app) followImage(ctx context.Context, o *client.Ops, line *transferLine, image v1.OpsImage, clusters []string) (v1.OpsImage, error) {
+func followImage(
+	ctx context.Context, a *command.App, o *client.Ops, line *transferLine, image v1.OpsImage, clusters []string,
+) (v1.OpsImage, error) {
 	for {
 		var open, failed []string
 		for _, c := range image.Copies {
@@ -77,13 +80,13 @@ func (a *app) followImage(ctx context.Context, o *client.Ops, line *transferLine
 			line.say(strings.Join(open, ", "))
 		case len(failed) > 0:
 			return image, hcp.Errorf(hcp.CodeProviderUnavailable, "not_copied", "the image could not be copied to %s", strings.Join(failed, ", ")).
-				WithHint("see the cause with hcpctl image get -o yaml, then run hcpctl image distribute " + imageRef(image.Image))
+				WithHint("see the cause with hcpctl image get -o yaml, then run hcpctl image distribute " + command.ImageRef(image.Image))
 		case len(image.Artefacts) == 0:
-			return image, a.noClusterTakes(ctx, o, image)
+			return image, noClusterTakes(ctx, a, o, image)
 		default:
 			return image, nil
 		}
-		next, err := a.pollImage(ctx, o, image)
+		next, err := pollImage(ctx, a, o, image)
 		if err != nil {
 			return image, err
 		}
@@ -93,8 +96,8 @@ func (a *app) followImage(ctx context.Context, o *client.Ops, line *transferLine
 
 // noClusterTakes explains an image that HCP has stored but that no cluster accepts. Without any
 // cluster that is only a warning, because operators may import images first.
-func (a *app) noClusterTakes(ctx context.Context, o *client.Ops, image v1.OpsImage) error {
-	distribute := "hcpctl image distribute " + imageRef(image.Image)
+func noClusterTakes(ctx context.Context, a *command.App, o *client.Ops, image v1.OpsImage) error {
+	distribute := "hcpctl image distribute " + command.ImageRef(image.Image)
 	var why []string
 	clusters, _ := o.ListClusters(ctx) // The caller may be allowed to manage images but not to read clusters.
 	for _, c := range clusters.Items {
@@ -105,17 +108,14 @@ func (a *app) noClusterTakes(ctx context.Context, o *client.Ops, image v1.OpsIma
 		why = append(why, c.Name+": "+reason)
 	}
 	if len(why) == 0 {
-		a.warn("no cluster has the image yet; when one supports image import, run " + distribute)
+		a.Warn("no cluster has the image yet; when one supports image import, run " + distribute)
 		return nil
 	}
 	return hcp.Errorf(hcp.CodeFeatureNotSupported, "image_import", "HCP has stored the image, but no cluster accepts it (%s)", strings.Join(why, "; ")).
 		WithHint("correct the cause, then run hcpctl cluster probe and " + distribute)
 }
 
-// retryPause is between two looks at a transfer.
-func (a *app) retryPause() time.Duration { return 300 * time.Millisecond }
-
-// transferLine shows how far bytes are: one line that changes on a terminal, a line for
+// newTransferLine shows how far bytes are: one line that changes on a terminal, a line for
 // each tenth elsewhere, nothing where a program reads.
 type transferLine struct {
 	w      io.Writer // nil: silent
@@ -124,11 +124,11 @@ type transferLine struct {
 	tenth  int64
 }
 
-func (a *app) transferLine() *transferLine {
-	if !a.isForPeople() {
+func newTransferLine(a *command.App) *transferLine {
+	if !a.IsForPeople() {
 		return &transferLine{}
 	}
-	return &transferLine{w: a.io.Err, isLive: a.term.err && !a.term.dumb, tenth: -1}
+	return &transferLine{w: a.IO.Err, isLive: a.Term.Err && !a.Term.Dumb, tenth: -1}
 }
 
 func (t *transferLine) bytes(doing string, n, of int64) {
@@ -138,12 +138,12 @@ func (t *transferLine) bytes(doing string, n, of int64) {
 	}
 	if tenth := 10 * n / of; t.isLive || tenth != t.tenth {
 		t.tenth = tenth
-		t.say(fmt.Sprintf("%s %d %% of %d MiB", doing, 100*n/of, mebibytes(of)))
+		t.say(fmt.Sprintf("%s %d %% of %d MiB", doing, 100*n/of, display.Mebibytes(of)))
 	}
 }
 
 func (t *transferLine) say(text string) {
-	text = printable(text)
+	text = display.Printable(text)
 	if t.w == nil || text == t.last {
 		return
 	}

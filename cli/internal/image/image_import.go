@@ -1,4 +1,4 @@
-package cli
+package image
 
 import (
 	"cmp"
@@ -11,20 +11,24 @@ import (
 	"github.com/lotuscloud/hcp/api/client"
 	v1 "github.com/lotuscloud/hcp/api/v1"
 	"github.com/lotuscloud/hcp/domain/hcp"
+	"github.com/lotuscloud/hcp/internal/clients/command"
+	"github.com/lotuscloud/hcp/internal/clients/failure"
 	"github.com/lotuscloud/hcp/internal/text/checksum"
 )
 
-func (a *app) imageImport() *cobra.Command {
+func imageImport(a *command.App) *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "import FILE|URL", Aliases: []string{"upload"}, Short: "Import an image and copy it to the clusters (operators)", Args: a.wantArgs(1, 1, "image file or URL"),
+		Use: "import FILE|URL", Aliases: []string{"upload"}, Short: "Import an image and copy it to the clusters (operators)",
+		Args: a.WantArgs(1, 1, "image file or URL"),
 		Long: "Import an image from a file or a URL and copy it to the clusters. The disk can be qcow2, raw, VMDK, VHDX, VHD or VDI, on its own or " +
 			"in an OVA or tar archive, and compressed with xz, gzip, bzip2 or zstd. An ISO 9660 or UDF file becomes an ISO image. The checksum applies to the file as published. " +
 			"If FILE is - or a pipe, hcpctl first copies it to a temporary file. To resume an interrupted import, run the same command again.",
-		Example: examples(example{"upload a file", "image import debian-13.qcow2.xz"},
-			example{"set the name, version and clusters", "image import erp.ova --name erp --version 7 --cluster lab --cluster pve-a"},
-			example{"read from standard input", "image import - --name erp < erp.qcow2"},
-			example{"download from a URL", "image import https://images.example.org/debian-13.qcow2 --checksum https://images.example.org/SHA512SUMS"},
-			example{"publish a new version under an existing name", "image import debian-13.qcow2 --new-version"}),
+		Example: command.Examples(command.Example("upload a file", "image import debian-13.qcow2.xz"),
+			command.Example("set the name, version and clusters", "image import erp.ova --name erp --version 7 --cluster lab --cluster pve-a"),
+			command.Example("read from standard input", "image import - --name erp < erp.qcow2"),
+			command.Example("download from a URL",
+				"image import https://images.example.org/debian-13.qcow2 --checksum https://images.example.org/SHA512SUMS"),
+			command.Example("publish a new version under an existing name", "image import debian-13.qcow2 --new-version")),
 	}
 	in := v1.CreateImage{}
 	cmd.Flags().StringVar(&in.Name, "name", "", "image name (default: the file name without its extensions)")
@@ -39,7 +43,7 @@ func (a *app) imageImport() *cobra.Command {
 	cmd.Flags().StringArrayVar(&in.Orgs, "org", nil, "organization that can use the image, repeatable (default: all, or those of the current version)")
 	cmd.Flags().StringVar((*string)(&in.Format), "format", "", "raw: accept a disk without a partition table (default: detect the format)")
 	cmd.Flags().StringArrayVar(&in.Clusters, "cluster", nil, "cluster to copy the image to, repeatable (default: all that support image import)")
-	a.completeFlag(cmd, "cluster", a.clusterNames)
+	a.CompleteFlag(cmd, "cluster", a.ClusterNames)
 	noWait := cmd.Flags().Bool("no-wait", false, "do not wait for a download or for the copies to the clusters")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		file := filepath.Base(args[0])
@@ -47,7 +51,7 @@ func (a *app) imageImport() *cobra.Command {
 			in.URL, file = args[0], checksum.FileOfURL(args[0])
 		}
 		if in.Name == "" && isUnnamedPipe(args[0]) {
-			return usage("missing_flag", "an import from a pipe requires --name")
+			return failure.Usage("missing_flag", "an import from a pipe requires --name")
 		}
 		name := nameOfFile(file)
 		if in.Format == "" { // A hybrid ISO that is imported as a raw disk keeps the name that earlier releases gave it.
@@ -57,14 +61,14 @@ func (a *app) imageImport() *cobra.Command {
 		if !cmd.Flags().Changed("firmware") { // The server takes it from an OVA or the current version.
 			in.Firmware = ""
 		}
-		want, err := a.wantedChecksum(cmd.Context(), in, file)
+		want, err := wantedChecksum(cmd.Context(), a, in, file)
 		if err != nil {
 			return err
 		}
-		i := importing{a: a, line: a.transferLine(), in: in, hasVersion: cmd.Flags().Changed("version")}
+		i := importing{a: a, line: newTransferLine(a), in: in, hasVersion: cmd.Flags().Changed("version")}
 		i.in.SHA256, i.in.Checksum = want.Hex, ""
 		if in.URL == "" {
-			if i.file, err = a.openImage(cmd.Context(), args[0]); err != nil {
+			if i.file, err = openImage(cmd.Context(), a, args[0]); err != nil {
 				return err
 			}
 			defer i.file.Close()
@@ -75,34 +79,34 @@ func (a *app) imageImport() *cobra.Command {
 		} else if want.Algorithm == checksum.SHA512 {
 			i.in.SHA256, i.in.Checksum = "", want.Hex
 		}
-		if i.ops, err = a.ops(); err != nil {
+		if i.ops, err = a.Ops(); err != nil {
 			return err
 		}
 		image, err := i.run(cmd.Context(), !*noWait)
 		i.line.end()
 		if err != nil {
-			return a.about("image", in.Name, "import").failed(err)
+			return a.About("image", in.Name, "import").Failed(err)
 		}
-		return showOne(a, opsImageListing, image)
+		return command.ShowOne(a, opsImageListing, image)
 	}
 	return cmd
 }
 
 // wantedChecksum resolves the checksum flags. The result is zero for an upload without one.
-func (a *app) wantedChecksum(ctx context.Context, in v1.CreateImage, file string) (checksum.Sum, error) {
+func wantedChecksum(ctx context.Context, a *command.App, in v1.CreateImage, file string) (checksum.Sum, error) {
 	switch {
 	case in.SHA256 != "" && in.Checksum != "":
-		return checksum.Sum{}, usage("not_both", "--checksum and --sha256 are mutually exclusive")
+		return checksum.Sum{}, failure.Usage("not_both", "--checksum and --sha256 are mutually exclusive")
 	case in.Checksum != "":
-		return a.findChecksum(ctx, in.Checksum, file, checksum.Any)
+		return findChecksum(ctx, a, in.Checksum, file, checksum.Any)
 	case in.SHA256 != "":
-		sum, err := a.findChecksum(ctx, in.SHA256, file, checksum.SHA256)
+		sum, err := findChecksum(ctx, a, in.SHA256, file, checksum.SHA256)
 		if e := hcp.AsError(err); err != nil && e.Reason == checksum.ReasonSHA512 {
 			err = e.WithHint("pass it with --checksum instead of --sha256")
 		}
 		return sum, err
 	case in.URL != "":
-		return checksum.Sum{}, usage("missing_flag", "an import from a URL requires --checksum or --sha256")
+		return checksum.Sum{}, failure.Usage("missing_flag", "an import from a URL requires --checksum or --sha256")
 	}
 	return checksum.Sum{}, nil
 }
@@ -118,7 +122,7 @@ func nameOfFile(file string) string {
 
 // importing is one run of image import.
 type importing struct {
-	a    *app
+	a    *command.App
 	ops  *client.Ops
 	line *transferLine
 	in   v1.CreateImage
@@ -148,14 +152,14 @@ func (i importing) run(ctx context.Context, wait bool) (v1.OpsImage, error) {
 			return image, err
 		}
 	}
-	return i.a.followImage(ctx, i.ops, i.line, image, i.in.Clusters)
+	return followImage(ctx, i.a, i.ops, i.line, image, i.in.Clusters)
 }
 
 // begin makes the image, or finds the one that an earlier run has begun.
 func (i importing) begin(ctx context.Context) (image v1.OpsImage, was bool, err error) {
 	image, err = i.ops.GetImage(ctx, i.in.Name)
 	switch {
-	case isMissing(err), err == nil && (image.State == hcp.ImageFailed || image.Name+"@"+image.Version == i.in.Name):
+	case command.IsMissing(err), err == nil && (image.State == hcp.ImageFailed || image.Name+"@"+image.Version == i.in.Name):
 		image, err = createImage(ctx, i.ops, i.in) // It replaces a failed import.
 		return image, false, err
 	case err != nil:
@@ -169,9 +173,9 @@ func (i importing) begin(ctx context.Context) (image v1.OpsImage, was bool, err 
 		return image, true, hcp.Errorf(hcp.CodeConflict, "name_taken", "an image named %q already exists, and HCP does not store its file", i.in.Name).
 			WithHint("use --name or --new-version, or upload the file to one cluster with hcpctl image artefact")
 	case image.State == hcp.ImageImporting:
-		i.a.note("Resuming the import.")
+		i.a.Note("Resuming the import.")
 	default:
-		i.a.note("The image already has this file.")
+		i.a.Note("The image already has this file.")
 	}
 	return image, true, nil
 }
@@ -194,7 +198,7 @@ func isUnpacking(image v1.OpsImage) bool {
 func (i importing) awaitUnpacking(ctx context.Context, image v1.OpsImage) (_ v1.OpsImage, err error) {
 	for isUnpacking(image) {
 		i.line.say("unpacking")
-		if image, err = i.a.pollImage(ctx, i.ops, image); err != nil {
+		if image, err = pollImage(ctx, i.a, i.ops, image); err != nil {
 			return image, err
 		}
 	}

@@ -1,4 +1,4 @@
-package cli
+package image
 
 import (
 	"context"
@@ -10,6 +10,7 @@ import (
 	"github.com/lotuscloud/hcp/api/client"
 	v1 "github.com/lotuscloud/hcp/api/v1"
 	"github.com/lotuscloud/hcp/domain/hcp"
+	"github.com/lotuscloud/hcp/internal/clients/command"
 )
 
 const (
@@ -64,7 +65,7 @@ func (i importing) send(ctx context.Context, image v1.OpsImage) (v1.OpsImage, er
 			return image, err
 		}
 		i.line.say("upload interrupted, resuming")
-		now, pollErr := i.a.pollImage(ctx, i.ops, image)
+		now, pollErr := pollImage(ctx, i.a, i.ops, image)
 		switch {
 		case pollErr != nil:
 			return image, pollErr
@@ -79,42 +80,42 @@ func (i importing) send(ctx context.Context, image v1.OpsImage) (v1.OpsImage, er
 			offset = 0
 		case offset > start:
 			failingSince = time.Time{}
-		case e.Code == hcp.CodeUnavailable && (e.Reason == reasonUnreachable || e.Reason == reasonNotHCP):
+		case e.Code == hcp.CodeUnavailable && (e.Reason == command.ReasonUnreachable || e.Reason == command.ReasonNotHCP):
 			chunk.shrink(size) // Some gateways reset or time out a large request instead of responding 413.
 		}
 		if failingSince.IsZero() {
-			failingSince = i.a.clock.Now()
-		} else if i.a.clock.Now().Sub(failingSince) > patience {
+			failingSince = i.a.Clock.Now()
+		} else if i.a.Clock.Now().Sub(failingSince) > command.Patience {
 			return image, err
 		}
 		if wait := hcp.AsError(err).RetryAfter; wait > 0 {
-			i.a.pause(ctx, min(wait, patience))
+			i.a.Pause(ctx, min(wait, command.Patience))
 		}
 	}
 	return image, nil
 }
 
 func isGatewayBodyLimit(err error) bool {
-	return hcp.IsCode(err, hcp.CodePayloadTooLarge) && hcp.AsError(err).Reason == reasonNotHCP
+	return hcp.IsCode(err, hcp.CodePayloadTooLarge) && hcp.AsError(err).Reason == command.ReasonNotHCP
 }
 
 // isResumable reports whether an upload can continue after the error. That includes an expired token,
 // because the request for the offset renews the token or fails.
 func isResumable(err error) bool {
 	e := hcp.AsError(err)
-	return isPassing(err) || e.Code == hcp.CodeUnauthorized && e.Reason != reasonNotHCP ||
+	return command.IsPassing(err) || e.Code == hcp.CodeUnauthorized && e.Reason != command.ReasonNotHCP ||
 		slices.Contains([]string{"wrong_offset", "body_cut", "not_importing"}, e.Reason)
 }
 
 // pollImage reads the image again after a pause, and keeps trying while the server restarts.
-func (a *app) pollImage(ctx context.Context, o *client.Ops, image v1.OpsImage) (v1.OpsImage, error) {
-	for began := a.clock.Now(); ; {
-		a.pause(ctx, a.retryPause())
+func pollImage(ctx context.Context, a *command.App, o *client.Ops, image v1.OpsImage) (v1.OpsImage, error) {
+	for began := a.Clock.Now(); ; {
+		a.Pause(ctx, a.RetryPause())
 		next, err := o.GetImage(ctx, string(image.ID))
 		switch {
 		case err == nil:
 			return next, nil
-		case ctx.Err() != nil || !isPassing(err) || a.clock.Now().Sub(began) > patience:
+		case ctx.Err() != nil || !command.IsPassing(err) || a.Clock.Now().Sub(began) > command.Patience:
 			return image, err
 		}
 	}

@@ -1,7 +1,6 @@
-package cli
+package image
 
 import (
-	"cmp"
 	"context"
 	"slices"
 	"strconv"
@@ -9,9 +8,6 @@ import (
 	v1 "github.com/lotuscloud/hcp/api/v1"
 	"github.com/lotuscloud/hcp/domain/hcp"
 )
-
-// imageRef addresses exactly this version of an image.
-func imageRef(i v1.Image) string { return cmp.Or(i.VersionRef, i.Name) }
 
 // hasFile reports whether the image was imported from the file of this run, or unpacks to it.
 func (i importing) hasFile(image v1.OpsImage) bool {
@@ -34,7 +30,7 @@ func (i importing) beginVersion(ctx context.Context, current v1.OpsImage) (image
 		// The file of an earlier version is imported again: that is how to roll back.
 		isWanted := v.Version == i.in.Version && i.hasVersion || !i.hasVersion && !v.CreatedAt.Before(current.CreatedAt)
 		if isWanted && v.File != nil && i.hasFile(v) {
-			i.a.note("Version %s already has this file.", v.Version)
+			i.a.Note("Version %s already has this file.", v.Version)
 			image, err = i.ops.GetImage(ctx, string(v.ID))
 			return image, true, err
 		}

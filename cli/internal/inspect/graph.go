@@ -1,4 +1,4 @@
-package cli
+package inspect
 
 import (
 	"context"
@@ -9,31 +9,20 @@ import (
 	"github.com/lotuscloud/hcp/api/client"
 	v1 "github.com/lotuscloud/hcp/api/v1"
 	"github.com/lotuscloud/hcp/domain/hcp"
+	"github.com/lotuscloud/hcp/internal/clients/command"
+	"github.com/lotuscloud/hcp/internal/clients/failure"
 )
 
-// These output formats exist only for hcpctl graph.
-const (
-	formatTree = "tree"
-	formatDOT  = "dot"
-)
-
-// formatsOf returns the values that -o takes on a command.
-func formatsOf(cmd *cobra.Command) []string {
-	if cmd.CommandPath() == "hcpctl graph" {
-		return append([]string{formatTree, formatDOT}, formats...)
-	}
-	return formats
-}
-
-func summaryListing() listing[v1.ResourceSummary] {
-	return listing[v1.ResourceSummary]{noun: "resources", name: func(r v1.ResourceSummary) string { return r.ID }, columns: []column[v1.ResourceSummary]{
-		{head: "KIND", keep: true, cell: func(_ *app, r v1.ResourceSummary) string { return r.Kind }},
-		{head: "NAME", keep: true, cell: func(_ *app, r v1.ResourceSummary) string { return r.Name }},
-		{head: "STATE", state: true, cell: func(_ *app, r v1.ResourceSummary) string { return r.State }},
-		{head: "AGE", cell: func(a *app, r v1.ResourceSummary) string { return a.when(r.CreatedAt) }},
-		{head: "ID", keep: true, cell: func(_ *app, r v1.ResourceSummary) string { return r.ID }},
-		{head: "OWNER", isWide: true, cell: func(_ *app, r v1.ResourceSummary) string { return r.Owner }},
-	}}
+func summaryListing() command.Listing[v1.ResourceSummary] {
+	return command.Listing[v1.ResourceSummary]{Noun: "resources", Name: func(r v1.ResourceSummary) string { return r.ID },
+		Columns: []command.Column[v1.ResourceSummary]{
+			{Head: "KIND", Keep: true, Cell: func(_ *command.App, r v1.ResourceSummary) string { return r.Kind }},
+			{Head: "NAME", Keep: true, Cell: func(_ *command.App, r v1.ResourceSummary) string { return r.Name }},
+			{Head: "STATE", State: true, Cell: func(_ *command.App, r v1.ResourceSummary) string { return r.State }},
+			{Head: "AGE", Cell: func(a *command.App, r v1.ResourceSummary) string { return a.When(r.CreatedAt) }},
+			{Head: "ID", Keep: true, Cell: func(_ *command.App, r v1.ResourceSummary) string { return r.ID }},
+			{Head: "OWNER", IsWide: true, Cell: func(_ *command.App, r v1.ResourceSummary) string { return r.Owner }},
+		}}
 }
 
 // projectReader reads across the kinds of one project, through the routes of tenants or of operators.
@@ -43,24 +32,24 @@ type projectReader struct {
 }
 
 // readerFor returns the reader of the project that ref lies in.
-func (a *app) readerFor(ref string) (projectReader, error) {
-	t, err := a.signedIn()
+func readerFor(a *command.App, ref string) (projectReader, error) {
+	t, err := a.SignedIn()
 	if err != nil {
 		return projectReader{}, err
 	}
-	project := a.projectOf(t, ref)
-	if l, err := hcp.ParseLRN(ref); err == nil && l.Type == "project" && a.global.project == "" {
+	project := a.ProjectOf(t, ref)
+	if l, err := hcp.ParseLRN(ref); err == nil && l.Type == "project" && a.Global.Project == "" {
 		project = l.ID
 	}
 	if project == "" {
-		_, err := a.inProject()
+		_, err := a.InProject()
 		return projectReader{}, err
 	}
-	c, err := a.connect(t)
+	c, err := a.Connect(t)
 	if err != nil {
 		return projectReader{}, err
 	}
-	if !t.isOps() {
+	if !t.IsOps() {
 		return projectReader{c.Project(project).Graph, c.Project(project).SearchResources}, nil
 	}
 	return projectReader{
@@ -72,15 +61,16 @@ func (a *app) readerFor(ref string) (projectReader, error) {
 		}}, nil
 }
 
-func (a *app) graphCommand() *cobra.Command {
+func GraphCommand(a *command.App) *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "graph [LRN | KIND/NAME]", Short: "Show how resources are related", Args: a.wantArgs(0, 1, "starting resource"),
+		Use: "graph [LRN | KIND/NAME]", Short: "Show how resources are related", Args: a.WantArgs(0, 1, "starting resource"),
 		Long: "Show the resources that are related to one resource, or to the project. Name a user as user/SUBJECT and a group of users as group/NAME. " +
 			"Besides the usual formats, -o takes tree, which is the default, and dot for Graphviz.",
-		Example: examples(example{"Show the VMs of the project", "graph --kind vm"}, example{"Show the disks of a VM", "graph vm/db-1 --kind volume"},
-			example{"Draw the VMs on a network with their disks", "graph network/front --depth 2 --kind vm,volume -o dot"},
-			example{"Show everything in a VPC", "graph vpc/prod --direction in --depth 10"},
-			example{"Show the roles of a user", "graph user/alice"}),
+		Example: command.Examples(command.Example("Show the VMs of the project", "graph --kind vm"),
+			command.Example("Show the disks of a VM", "graph vm/db-1 --kind volume"),
+			command.Example("Draw the VMs on a network with their disks", "graph network/front --depth 2 --kind vm,volume -o dot"),
+			command.Example("Show everything in a VPC", "graph vpc/prod --direction in --depth 10"),
+			command.Example("Show the roles of a user", "graph user/alice")),
 		ValidArgsFunction: cobra.NoFileCompletions,
 	}
 	var q client.GraphQuery
@@ -88,9 +78,9 @@ func (a *app) graphCommand() *cobra.Command {
 	cmd.Flags().StringSliceVar(&q.Kinds, "kind", nil, "visit only resources of these kinds, such as vm,volume")
 	types := cmd.Flags().StringSlice("type", nil, "follow only these edges: belongs_to, connected_to, attached_to, member_of, has_permission")
 	cmd.Flags().StringVar(&q.Direction, "direction", "", "follow only edges to a resource (in), which finds what uses it, or only edges from it (out)")
-	a.completeFlag(cmd, "direction", func(context.Context, string) ([]string, error) { return []string{"in", "out"}, nil })
+	a.CompleteFlag(cmd, "direction", func(context.Context, string) ([]string, error) { return []string{"in", "out"}, nil })
 	all := cmd.Flags().Bool("all", false, "fetch the whole result, even if it has more than 500 resources")
-	a.completeFlag(cmd, "type", func(context.Context, string) (words []string, _ error) {
+	a.CompleteFlag(cmd, "type", func(context.Context, string) (words []string, _ error) {
 		for _, typ := range hcp.EdgeTypes() {
 			words = append(words, string(typ))
 		}
@@ -98,7 +88,7 @@ func (a *app) graphCommand() *cobra.Command {
 	})
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		if q.Depth < 1 {
-			return usage("invalid_flag", "--depth must be from 1 to 10")
+			return failure.Usage("invalid_flag", "--depth must be from 1 to 10")
 		}
 		if len(args) > 0 {
 			q.From = args[0]
@@ -106,7 +96,7 @@ func (a *app) graphCommand() *cobra.Command {
 		for _, typ := range *types {
 			q.Types = append(q.Types, hcp.EdgeType(typ))
 		}
-		reader, err := a.readerFor(q.From)
+		reader, err := readerFor(a, q.From)
 		if err != nil {
 			return err
 		}
@@ -117,34 +107,36 @@ func (a *app) graphCommand() *cobra.Command {
 			g, err = reader.graph(cmd.Context(), q)
 		}
 		if err != nil {
-			return a.about("", "", "").failed(err)
+			return a.About("", "", "").Failed(err)
 		}
 		if g.Truncated {
-			a.warn(fmt.Sprintf("the graph was truncated at %d resources; use --all, or narrow it with --kind, --type or --depth", len(g.Nodes)))
+			a.Warn(fmt.Sprintf("the graph was truncated at %d resources; use --all, or narrow it with --kind, --type or --depth", len(g.Nodes)))
 		}
-		return a.showGraph(g)
+		return showGraph(a, g)
 	}
 	return cmd
 }
 
-func (a *app) showGraph(g v1.Graph) error {
+func showGraph(a *command.App, g v1.Graph) error {
 	switch {
-	case a.isDocument():
-		return a.printDocument(g)
-	case a.global.output == formatDOT:
-		return a.write([]byte(graphAsDOT(g)))
-	case a.global.output == formatTree || a.global.output == formatTable && len(a.global.columns) == 0:
-		return a.write([]byte(graphAsTree(g)))
+	case a.IsDocument():
+		return a.PrintDocument(g)
+	case a.Global.Output == command.FormatDOT:
+		return a.Write([]byte(graphAsDOT(g)))
+	case a.Global.Output == command.FormatTree || a.Global.Output == command.FormatTable && len(a.Global.Columns) == 0:
+		return a.Write([]byte(graphAsTree(g)))
 	}
-	return showMany(a, mapListing(summaryListing(), func(n v1.GraphNode) v1.ResourceSummary { return n.ResourceSummary }), g.Nodes)
+	return command.ShowMany(a, command.MapListing(summaryListing(), func(n v1.GraphNode) v1.ResourceSummary { return n.ResourceSummary }),
+		g.Nodes)
 }
 
-func (a *app) searchCommand() *cobra.Command {
+func SearchCommand(a *command.App) *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "search [NAME]", Short: "Search the project's resources of all kinds", Args: a.wantArgs(0, 1, "name"),
+		Use: "search [NAME]", Short: "Search the project's resources of all kinds", Args: a.WantArgs(0, 1, "name"),
 		Long: "List the resources of all kinds that you may read. NAME must match exactly; for a part of a name, use --filter name:TEXT.",
-		Example: examples(example{"List everything in the project", "search"}, example{"Find resources with a label", "search -l app=shop"},
-			example{"Find VMs and volumes by a part of their name", "search --kind vm,volume --filter name:db"}),
+		Example: command.Examples(command.Example("List everything in the project", "search"),
+			command.Example("Find resources with a label", "search -l app=shop"),
+			command.Example("Find VMs and volumes by a part of their name", "search --kind vm,volume --filter name:db")),
 		ValidArgsFunction: cobra.NoFileCompletions,
 	}
 	var s client.SearchResources
@@ -156,21 +148,21 @@ func (a *app) searchCommand() *cobra.Command {
 		if len(args) > 0 {
 			s.Name = args[0]
 		}
-		if s.Labels, err = parseSelector("label", *labels); err != nil {
+		if s.Labels, err = command.ParseSelector("label", *labels); err != nil {
 			return err
 		}
-		reader, err := a.readerFor("")
+		reader, err := readerFor(a, "")
 		if err != nil {
 			return err
 		}
-		items, err := collect(client.All(func(token string) (v1.Page[v1.ResourceSummary], error) {
-			s.PageSize, s.PageToken = pageSize(*limit), token
+		items, err := command.Collect(client.All(func(token string) (v1.Page[v1.ResourceSummary], error) {
+			s.PageSize, s.PageToken = command.PageSize(*limit), token
 			return reader.search(cmd.Context(), s)
 		}), *limit)
 		if err != nil {
-			return a.about("", "", "").failed(err)
+			return a.About("", "", "").Failed(err)
 		}
-		return showMany(a, summaryListing(), items)
+		return command.ShowMany(a, summaryListing(), items)
 	}
 	return cmd
 }

@@ -1,13 +1,13 @@
-package cli
+package inspect
 
 import (
 	"cmp"
 	"fmt"
-	"io"
 	"strings"
 	"time"
 
 	v1 "github.com/lotuscloud/hcp/api/v1"
+	"github.com/lotuscloud/hcp/internal/clients/display"
 )
 
 // nodeLabels names each node as the argument of hcpctl graph does, and adds the ID to a name that several nodes have.
@@ -74,7 +74,7 @@ func graphAsTree(g v1.Graph) string {
 		if n.Truncated {
 			line += " [truncated]"
 		}
-		out.WriteString(lead + printable(line) + "\n")
+		out.WriteString(lead + display.Printable(line) + "\n")
 		for i, child := range branches[b.node] {
 			switch {
 			case !b.isFirst:
@@ -109,21 +109,5 @@ func graphAsDOT(g v1.Graph) string {
 // quoteDOT returns a quoted string that Graphviz displays as text. The grammar escapes only the quote, but a label
 // also expands backslash sequences such as \N, and HTML entities.
 func quoteDOT(text string) string {
-	return `"` + strings.NewReplacer(`\`, `\\`, `"`, `\"`, `&`, `&amp;`).Replace(printable(text)) + `"`
-}
-
-// printDependents lists what uses a resource, from the details of an in_use error.
-func printDependents(w io.Writer, details map[string]any) {
-	dependents, _ := details["dependents"].([]any)
-	for _, entry := range dependents {
-		d, _ := entry.(map[string]any)
-		text := fmt.Sprintf("%v/%v", d["kind"], d["id"])
-		if name, hasName := d["name"].(string); hasName {
-			text = fmt.Sprintf("%v/%s (%v)", d["kind"], name, d["id"])
-		}
-		if project, hasProject := d["project"].(string); hasProject {
-			text += " in project " + project
-		}
-		_, _ = fmt.Fprintf(w, "       used by %s\n", printable(text))
-	}
+	return `"` + strings.NewReplacer(`\`, `\\`, `"`, `\"`, `&`, `&amp;`).Replace(display.Printable(text)) + `"`
 }

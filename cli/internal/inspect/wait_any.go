@@ -1,4 +1,4 @@
-package cli
+package inspect
 
 import (
 	"context"
@@ -13,16 +13,20 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/lotuscloud/hcp/api/client"
+	"github.com/lotuscloud/hcp/cli/internal/vm"
 	"github.com/lotuscloud/hcp/domain/hcp"
+	"github.com/lotuscloud/hcp/internal/clients/command"
+	"github.com/lotuscloud/hcp/internal/clients/display"
+	"github.com/lotuscloud/hcp/internal/clients/failure"
 )
 
 // thingListing shows things of any kind by what they have in common.
-var thingListing = listing[thing]{
-	noun: "resources", name: func(t thing) string { return t.name() },
-	columns: []column[thing]{
-		{head: "NAME", keep: true, cell: func(_ *app, t thing) string { return t.name() }},
-		{head: "STATE", state: true, keep: true, cell: func(_ *app, t thing) string { return t.field("state") }},
-		{head: "ID", isWide: true, keep: true, cell: func(_ *app, t thing) string { return t.field("id") }},
+var thingListing = command.Listing[thing]{
+	Noun: "resources", Name: func(t thing) string { return t.name() },
+	Columns: []command.Column[thing]{
+		{Head: "NAME", Keep: true, Cell: func(_ *command.App, t thing) string { return t.name() }},
+		{Head: "STATE", State: true, Keep: true, Cell: func(_ *command.App, t thing) string { return t.field("state") }},
+		{Head: "ID", IsWide: true, Keep: true, Cell: func(_ *command.App, t thing) string { return t.field("id") }},
 	},
 }
 
@@ -52,48 +56,51 @@ func (t thing) name() string {
 	return t.field("id")
 }
 
-func (a *app) waitCommand() *cobra.Command {
+func WaitCommand(a *command.App) *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "wait KIND/NAME...", Short: "Wait for resources to meet a condition", Args: a.wantArgs(1, -1, "resource, as kind/name"),
+		Use: "wait KIND/NAME...", Short: "Wait for resources to meet a condition", Args: a.WantArgs(1, -1, "resource, as kind/name"),
 		Long: "Wait until each resource is in one of the given states, has a given field value (--for maintenance=false), or is deleted (--for deleted). The command fails " +
 			"immediately if the condition can no longer be met, for example because a job failed or a VM is in the error state.",
-		Example: examples(example{"Wait until a VM is running or stopped", "wait vm/web-1 --for state=running,stopped"},
-			example{"Wait for a VM that has not been created yet", "wait vm/web-1 --for state=running --allow-missing --wait-timeout 5m"},
-			example{"Wait until a job has succeeded and an image is active", "wait job/job_0193a5b2c4d87e0f9a1b2c3d4e5f6071 image/debian-13 --for state=succeeded,active"}),
-		ValidArgsFunction: a.completeThings,
+		Example: command.Examples(command.Example("Wait until a VM is running or stopped", "wait vm/web-1 --for state=running,stopped"),
+			command.Example("Wait for a VM that has not been created yet", "wait vm/web-1 --for state=running --allow-missing --wait-timeout 5m"),
+			command.Example("Wait until a job has succeeded and an image is active",
+				"wait job/job_0193a5b2c4d87e0f9a1b2c3d4e5f6071 image/debian-13 --for state=succeeded,active")),
+		ValidArgsFunction: completeThings(a),
 	}
 	want := cmd.Flags().String("for", "", "condition: state=STATE[,STATE], FIELD=VALUE[,VALUE], deleted, or address for a VM (default: running for a VM, succeeded for a job, active for a registered kind)")
 	timeout := cmd.Flags().Duration("wait-timeout", 10*time.Minute, "maximum time to wait")
 	allowMissing := cmd.Flags().Bool("allow-missing", false, "wait for resources that do not exist yet")
-	a.completeFlag(cmd, "for", waitWords)
+	a.CompleteFlag(cmd, "for", command.WaitWords)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		if *timeout <= 0 {
-			return usage("invalid_flag", "--wait-timeout must be greater than 0")
+			return failure.Usage("invalid_flag", "--wait-timeout must be greater than 0")
 		}
-		d, err := a.apiDocument()
+		d, err := a.APIDocument()
 		if err != nil {
 			return err
 		}
-		if _, err := a.signedIn(); err != nil {
+		if _, err := a.SignedIn(); err != nil {
 			return err
 		}
-		items, err := forEach(cmd.Context(), a, unique(args), func(ctx context.Context, ref string) (thing, error) {
-			return a.waitThing(ctx, d, ref, *want, *timeout, *allowMissing)
+		items, err := command.ForEach(cmd.Context(), a, command.Unique(args), func(ctx context.Context, ref string) (thing, error) {
+			return waitThing(ctx, a, d, ref, *want, *timeout, *allowMissing)
 		})
-		return showPartial(a, thingListing, items, len(args), err)
+		return command.ShowPartial(a, thingListing, items, len(args), err)
 	}
 	return cmd
 }
 
-func (a *app) waitThing(ctx context.Context, d *apiDocument, ref, want string, timeout time.Duration, allowMissing bool) (thing, error) {
+func waitThing(
+	ctx context.Context, a *command.App, d *command.APIDocument, ref, want string, timeout time.Duration, allowMissing bool,
+) (thing, error) {
 	kind, name, ok := strings.Cut(ref, "/")
-	if k, isKind := a.kindOfRef(ref); isKind {
+	if k, isKind := a.KindOfRef(ref); isKind {
 		kind, name, ok = k.Name, ref, true
 	}
 	if !ok || name == "" {
-		return thing{}, usage("invalid_argument", "the resource must be kind/name, for example vm/web-1, not %q", ref)
+		return thing{}, failure.Usage("invalid_argument", "the resource must be kind/name, for example vm/web-1, not %q", ref)
 	}
-	_, isKind := a.kind(kind)
+	_, isKind := a.Kind(kind)
 	if want == "" && isKind {
 		want = "state=active"
 	} else if want == "" {
@@ -102,18 +109,18 @@ func (a *app) waitThing(ctx context.Context, d *apiDocument, ref, want string, t
 		}
 	}
 	if kind == "vm" { // of a VM more is known: what it can still become
-		condition, err := parseCondition(want)
+		condition, err := vm.ParseCondition(want)
 		if err != nil {
 			return thing{}, err
 		}
-		v, err := a.waitVM(ctx, name, condition, timeout, allowMissing)
+		v, err := vm.Wait(ctx, a, name, condition, timeout, allowMissing)
 		if err != nil {
 			return thing{}, err
 		}
 		b, err := json.Marshal(v)
 		return thing{b}, err
 	}
-	path, err := a.pathOf(d, kind, name)
+	path, err := pathOf(a, d, kind, name)
 	if err != nil {
 		return thing{}, err
 	}
@@ -122,25 +129,25 @@ func (a *app) waitThing(ctx context.Context, d *apiDocument, ref, want string, t
 }
 
 // pathOf is where one thing of the kind is read.
-func (a *app) pathOf(d *apiDocument, kind, name string) (string, error) {
-	t, err := a.signedIn()
+func pathOf(a *command.App, d *command.APIDocument, kind, name string) (string, error) {
+	t, err := a.SignedIn()
 	if err != nil {
 		return "", err
 	}
-	ops := d.operations(kind + " get")
+	ops := d.Operations(kind + " get")
 	if len(ops) == 0 {
-		return "", a.nothingToExplain(kind, d.nouns())
+		return "", nothingToExplain(a, kind, Nouns(d))
 	}
 	op := ops[0]
-	if t.isOps() {
+	if t.IsOps() {
 		op = ops[len(ops)-1]
 	}
-	path := op.path
+	path := op.Path
 	if strings.Contains(path, "{project}") {
-		if t, err = a.inProject(); err != nil {
+		if t, err = a.InProject(); err != nil {
 			return "", err
 		}
-		path = strings.Replace(path, "{project}", url.PathEscape(a.projectOf(t, name)), 1)
+		path = strings.Replace(path, "{project}", url.PathEscape(a.ProjectOf(t, name)), 1)
 	}
 	before, _, _ := strings.Cut(path, "{")
 	return before + url.PathEscape(name), nil
@@ -148,7 +155,7 @@ func (a *app) pathOf(d *apiDocument, kind, name string) (string, error) {
 
 // thingWaiter looks at one thing again and again.
 type thingWaiter struct {
-	a                      *app
+	a                      *command.App
 	kind, name, path, want string
 	allowMissing           bool
 	isRegistered           bool // The kind is a registered one.
@@ -158,31 +165,33 @@ type thingWaiter struct {
 func (w *thingWaiter) wait(ctx context.Context, timeout time.Duration) (thing, error) {
 	field, values, _ := strings.Cut(w.want, "=")
 	if values == "" && w.want != "deleted" {
-		return thing{}, usage("invalid_flag", "--for must be state=STATE[,STATE], FIELD=VALUE or deleted, not %q", w.want)
+		return thing{}, failure.Usage("invalid_flag", "--for must be state=STATE[,STATE], FIELD=VALUE or deleted, not %q", w.want)
 	}
-	t, err := w.a.signedIn()
+	t, err := w.a.SignedIn()
 	if err != nil {
 		return thing{}, err
 	}
-	c, err := w.a.connect(t)
+	c, err := w.a.Connect(t)
 	if err != nil {
 		return thing{}, err
 	}
 	timed, cancel := context.WithCancelCause(ctx)
-	stop := w.a.clock.AfterFunc(timeout, func() { cancel(errWaitTimedOut) })
+	stop := w.a.Clock.AfterFunc(timeout, func() { cancel(command.ErrWaitTimedOut) })
 	defer func() { stop(); cancel(nil) }()
 	for {
 		done, err := w.look(timed, c, field, strings.Split(values, ","))
 		switch {
 		case ctx.Err() != nil:
-			return w.last, &failure{Code: codeInterrupted, Message: "interrupted while waiting for " + w.name}
-		case errors.Is(context.Cause(timed), errWaitTimedOut):
-			return w.last, &failure{Code: codeWaitTimeout, Message: fmt.Sprintf("timed out after %s waiting for %s %s to meet the condition %s; %s", timeout, w.kind, w.name, w.want, w.present(field)),
+			return w.last, &failure.Error{Code: failure.CodeInterrupted, Message: "interrupted while waiting for " + w.name}
+		case errors.Is(context.Cause(timed), command.ErrWaitTimedOut):
+			return w.last, &failure.Error{Code: failure.CodeWaitTimeout,
+				Message: fmt.Sprintf("timed out after %s waiting for %s %s to meet the condition %s; %s", timeout, w.kind, w.name, w.want,
+					w.present(field)),
 				Hint: "increase --wait-timeout"}
 		case err != nil || done:
 			return w.last, err
 		}
-		w.a.pause(timed, vmLookEvery)
+		w.a.Pause(timed, vm.LookEvery)
 	}
 }
 
@@ -190,7 +199,7 @@ func (w *thingWaiter) present(field string) string {
 	if w.last.RawMessage == nil {
 		return "it does not exist"
 	}
-	return "its " + field + " is " + orDash(w.last.field(field))
+	return "its " + field + " is " + display.OrDash(w.last.field(field))
 }
 
 // ended are states that nothing leaves by itself.
@@ -201,14 +210,14 @@ func (w *thingWaiter) look(ctx context.Context, c *client.Client, field string, 
 	switch {
 	case err == nil:
 		w.last = thing{body}
-	case isMissing(err) && w.want == "deleted" && (w.allowMissing || w.last.RawMessage != nil):
+	case command.IsMissing(err) && w.want == "deleted" && (w.allowMissing || w.last.RawMessage != nil):
 		return true, nil
-	case isMissing(err) && w.allowMissing && w.last.RawMessage == nil, isPassing(err):
-		w.a.awaitRetryAfter(ctx, err)
+	case command.IsMissing(err) && w.allowMissing && w.last.RawMessage == nil, command.IsPassing(err):
+		w.a.AwaitRetryAfter(ctx, err)
 		return false, nil
 	default:
-		f := w.a.about(w.kind, w.name, "").failed(err)
-		if isMissing(err) {
+		f := w.a.About(w.kind, w.name, "").Failed(err)
+		if command.IsMissing(err) {
 			f.Message += "; use --allow-missing to wait for it to be created, or to treat it as deleted"
 		}
 		return false, f
@@ -218,65 +227,72 @@ func (w *thingWaiter) look(ctx context.Context, c *client.Client, field string, 
 		return true, nil
 	}
 	if (w.kind == "job" || w.kind == "bulk") && field == "state" && slices.Contains(ended, now) {
-		return false, &failure{Code: hcp.CodeConflict, Reason: "ended_otherwise", Exit: hcp.ExitJobFailed, Details: map[string]any{"state": now},
-			Message: fmt.Sprintf("%s %s ended in state %s, so the condition %s cannot be met", w.kind, w.name, now, w.want), Try: w.a.look(w.kind, w.name)}
+		return false, &failure.Error{Code: hcp.CodeConflict, Reason: "ended_otherwise", Exit: hcp.ExitJobFailed,
+			Details: map[string]any{"state": now},
+			Message: fmt.Sprintf("%s %s ended in state %s, so the condition %s cannot be met", w.kind, w.name, now, w.want),
+			Try:     look(w.a, w.kind, w.name)}
 	}
 	isStuck := w.isRegistered && w.last.field("state") == string(hcp.ResourceError) && w.last.field("activity") == ""
 	if isStuck && (w.want != "deleted" || strings.HasSuffix(w.last.field("last_job.kind"), ".delete")) {
-		return false, &failure{Code: hcp.CodeConflict, Reason: "wrong_lifecycle", Exit: hcp.ExitJobFailed, Details: map[string]any{"state": hcp.ResourceError},
-			Message: fmt.Sprintf("%s is in the error state, so the condition %s cannot be met", w.name, w.want), Try: w.a.commandLine(w.kind, "explain", w.name)}
+		return false, &failure.Error{Code: hcp.CodeConflict, Reason: "wrong_lifecycle", Exit: hcp.ExitJobFailed,
+			Details: map[string]any{"state": hcp.ResourceError},
+			Message: fmt.Sprintf("%s is in the error state, so the condition %s cannot be met", w.name, w.want),
+			Try:     w.a.CommandLine(w.kind, "explain", w.name)}
 	}
 	return false, nil
 }
 
 // look is the command that shows most of a thing.
-func (a *app) look(kind, name string) string {
-	if a.isCommand(kind, "describe") {
-		return a.commandLine(kind, "describe", name)
+func look(a *command.App, kind, name string) string {
+	if a.IsCommand(kind, "describe") {
+		return a.CommandLine(kind, "describe", name)
 	}
-	return a.commandLine(kind, "get", name)
+	return a.CommandLine(kind, "get", name)
 }
 
 // completeThings offers kinds, then the names of one, which its get completes.
-func (a *app) completeThings(cmd *cobra.Command, args []string, prefix string) ([]string, cobra.ShellCompDirective) {
-	kind, start, hasKind := strings.Cut(prefix, "/")
-	if !hasKind {
-		d, err := a.apiDocument()
-		if err != nil {
+func completeThings(a *command.App) cobra.CompletionFunc {
+	return func(cmd *cobra.Command, args []string, prefix string) ([]string, cobra.ShellCompDirective) {
+		kind, start, hasKind := strings.Cut(prefix, "/")
+		if !hasKind {
+			d, err := a.APIDocument()
+			if err != nil {
+				return nil, cobra.ShellCompDirectiveNoFileComp
+			}
+			var kinds []string
+			for _, noun := range Nouns(d) {
+				if strings.HasPrefix(noun, prefix) && len(d.Operations(noun+" get")) > 0 {
+					kinds = append(kinds, noun+"/")
+				}
+			}
+			return kinds, cobra.ShellCompDirectiveNoFileComp | cobra.ShellCompDirectiveNoSpace
+		}
+		get, rest, err := cmd.Root().Find([]string{kind, "get"})
+		if err != nil || len(rest) > 0 || get.ValidArgsFunction == nil {
 			return nil, cobra.ShellCompDirectiveNoFileComp
 		}
-		var kinds []string
-		for _, noun := range d.nouns() {
-			if strings.HasPrefix(noun, prefix) && len(d.operations(noun+" get")) > 0 {
-				kinds = append(kinds, noun+"/")
-			}
+		get.SetContext(cmd.Context())
+		words, directive := get.ValidArgsFunction(get, nil, start)
+		for i, w := range words {
+			words[i] = kind + "/" + w
 		}
-		return kinds, cobra.ShellCompDirectiveNoFileComp | cobra.ShellCompDirectiveNoSpace
+		return words, directive
 	}
-	get, rest, err := cmd.Root().Find([]string{kind, "get"})
-	if err != nil || len(rest) > 0 || get.ValidArgsFunction == nil {
-		return nil, cobra.ShellCompDirectiveNoFileComp
-	}
-	get.SetContext(cmd.Context())
-	words, directive := get.ValidArgsFunction(get, nil, start)
-	for i, w := range words {
-		words[i] = kind + "/" + w
-	}
-	return words, directive
 }
 
-// watchCommand is `KIND list --watch`, for who thinks of the verb first.
-func (a *app) watchCommand() *cobra.Command {
+// WatchCommand is `KIND list --watch`, for who thinks of the verb first.
+func WatchCommand(a *command.App) *cobra.Command {
 	return &cobra.Command{
-		Use: "watch KIND", Short: "List resources of a kind and watch for changes", Args: a.wantArgs(1, 1, "kind"),
-		Long:    "List resources of a kind, then stream changes until interrupted. This is the same as KIND list --watch, which also accepts filters.",
-		Example: examples(example{"Watch VMs", "watch vm"}, example{"Watch clusters, printing one JSON line per change", "watch cluster -o jsonl"}),
-		ValidArgsFunction: a.completeOne(func(context.Context, string) ([]string, error) {
-			d, err := a.apiDocument()
+		Use: "watch KIND", Short: "List resources of a kind and watch for changes", Args: a.WantArgs(1, 1, "kind"),
+		Long: "List resources of a kind, then stream changes until interrupted. This is the same as KIND list --watch, which also accepts filters.",
+		Example: command.Examples(command.Example("Watch VMs", "watch vm"),
+			command.Example("Watch clusters, printing one JSON line per change", "watch cluster -o jsonl")),
+		ValidArgsFunction: a.CompleteOne(func(context.Context, string) ([]string, error) {
+			d, err := a.APIDocument()
 			if err != nil {
 				return nil, err
 			}
-			return d.nouns(), nil
+			return Nouns(d), nil
 		}),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			verb := "list"
@@ -285,7 +301,7 @@ func (a *app) watchCommand() *cobra.Command {
 			}
 			list, rest, err := cmd.Root().Find([]string{args[0], verb})
 			if err != nil || len(rest) > 0 || verb == "list" && list.Flags().Lookup("watch") == nil {
-				return usage("unknown_kind", "unknown or unwatchable kind %q", args[0]).withTry("hcpctl watch --help")
+				return failure.Usage("unknown_kind", "unknown or unwatchable kind %q", args[0]).WithTry("hcpctl watch --help")
 			}
 			if verb == "list" {
 				if err := list.Flags().Set("watch", "true"); err != nil {

@@ -1,4 +1,4 @@
-package cli
+package kinds
 
 import (
 	"context"
@@ -7,103 +7,110 @@ import (
 
 	"github.com/lotuscloud/hcp/api/client"
 	v1 "github.com/lotuscloud/hcp/api/v1"
+	"github.com/lotuscloud/hcp/internal/clients/command"
+	"github.com/lotuscloud/hcp/internal/clients/display"
+	"github.com/lotuscloud/hcp/internal/clients/failure"
 )
 
-func (k kindCLI) listCommand() *cobra.Command {
-	a := k.a
+func listCommand(k command.Kind) *cobra.Command {
+	a := k.App
 	cmd := &cobra.Command{
-		Use: "list", Aliases: []string{"ls"}, Short: "List " + k.PluralNoun() + ", newest first", Args: a.wantArgs(0, 0, ""),
-		Example: examples(example{"List all " + k.PluralNoun() + " in the project", k.Name + " list"},
-			example{"List those with a label, by name", k.Name + " list -l team=web --sort name"},
-			example{"List those without a team label", k.Name + " list --filter 'NOT labels:team'"}),
+		Use: "list", Aliases: []string{"ls"}, Short: "List " + k.PluralNoun() + ", newest first", Args: a.WantArgs(0, 0, ""),
+		Example: command.Examples(command.Example("List all "+k.PluralNoun()+" in the project", k.Name+" list"),
+			command.Example("List those with a label, by name", k.Name+" list -l team=web --sort name"),
+			command.Example("List those without a team label", k.Name+" list --filter 'NOT labels:team'")),
 	}
-	search, isWatched := a.addSearchFlags(cmd, "name", "created_at"), watchFlag(cmd)
+	search, isWatched := a.AddSearchFlags(cmd, "name", "created_at"), command.WatchFlag(cmd)
 	cmd.Flag("filter").Usage = "filter by an expression, such as 'labels.team = web AND created_at > 2026-01-01'"
 	labels := cmd.Flags().StringArrayP("label", "l", nil, "filter by label, as key=value (repeatable)")
 	fields := cmd.Flags().StringArray("field", nil, "filter by a field of -o json, as name=value (repeatable)")
 	limit := cmd.Flags().Int("limit", 0, "maximum number of results (0 for no limit)")
 	cmd.RunE = func(cmd *cobra.Command, _ []string) (err error) {
 		if *limit < 0 {
-			return usage("invalid_flag", "--limit must be 0 (no limit) or greater")
+			return failure.Usage("invalid_flag", "--limit must be 0 (no limit) or greater")
 		}
-		l := client.ListResources{Filter: search.filter}
-		if l.Labels, err = parseSelector("label", *labels); err != nil {
+		l := client.ListResources{Filter: search.Filter}
+		if l.Labels, err = command.ParseSelector("label", *labels); err != nil {
 			return err
 		}
-		if l.Fields, err = parsePairs("field", *fields); err != nil {
+		if l.Fields, err = command.ParsePairs("field", *fields); err != nil {
 			return err
 		}
-		if l.OrderBy, err = search.order(a, *limit); err != nil {
+		if l.OrderBy, err = search.Order(a, *limit); err != nil {
 			return err
 		}
 		read := func(ctx context.Context) (v1.Page[v1.Resource], error) {
-			items, err := k.list(ctx, l, *limit)
+			items, err := k.List(ctx, l, *limit)
 			return v1.Page[v1.Resource]{Items: items}, err
 		}
 		if *isWatched {
-			return watchList(cmd.Context(), a, k.Name, k.listing(), read)
+			return command.WatchList(cmd.Context(), a, k.Name, listing(k), read)
 		}
 		page, err := read(cmd.Context())
-		return listPage(a, k.Name, k.listing(), page, err)
+		return command.ListPage(a, k.Name, listing(k), page, err)
 	}
 	return cmd
 }
 
-func (k kindCLI) getCommand() *cobra.Command {
+func getCommand(k command.Kind) *cobra.Command {
 	return &cobra.Command{
-		Use: "get " + upper(k.Name) + "...", Short: "Show " + k.PluralNoun(), Args: k.a.wantArgs(1, -1, k.Noun),
-		Example:           examples(k.example("Look up by name", "get"), k.example("Print the full record", "get", "-o json")),
-		ValidArgsFunction: k.a.completeMany(k.names),
+		Use: "get " + display.Upper(k.Name) + "...", Short: "Show " + k.PluralNoun(), Args: k.App.WantArgs(1, -1, k.Noun),
+		Example:           command.Examples(k.ExampleFor("Look up by name", "get"), k.ExampleFor("Print the full record", "get", "-o json")),
+		ValidArgsFunction: k.App.CompleteMany(k.Names),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			if _, err := k.resources(args[0]); err != nil {
+			if _, err := k.Resources(args[0]); err != nil {
 				return err
 			}
-			return getAll(cmd.Context(), k.a, k.Name, k.listing(), args, k.get)
+			return command.GetAll(cmd.Context(), k.App, k.Name, listing(k), args, k.Get)
 		},
 	}
 }
 
-func (k kindCLI) explainCommand() *cobra.Command {
+func explainCommand(k command.Kind) *cobra.Command {
 	return &cobra.Command{
-		Use: "explain " + upper(k.Name), Short: "Explain the state of " + k.Indefinite() + " and suggest next steps", Args: k.a.wantArgs(1, 1, k.Noun),
-		Example:           examples(k.example("Explain its state", "explain"), k.example("Print the result as JSON", "explain", "-o json")),
-		ValidArgsFunction: k.a.completeOne(k.names),
+		Use: "explain " + display.Upper(k.Name), Short: "Explain the state of " + k.Indefinite() + " and suggest next steps",
+		Args: k.App.WantArgs(1, 1, k.Noun),
+		Example: command.Examples(k.ExampleFor("Explain its state", "explain"),
+			k.ExampleFor("Print the result as JSON", "explain", "-o json")),
+		ValidArgsFunction: k.App.CompleteOne(k.Names),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			resources, err := k.resources(args[0])
+			resources, err := k.Resources(args[0])
 			if err != nil {
 				return err
 			}
 			e, err := resources.Explain(cmd.Context(), args[0])
 			if err != nil {
-				return k.a.explainFailed(k.Name, args[0], err)
+				return k.App.ExplainFailed(k.Name, args[0], err)
 			}
-			return showExplanation(k.a, e)
+			return command.ShowExplanation(k.App, e)
 		},
 	}
 }
 
-func (k kindCLI) historyCommand() *cobra.Command {
+func historyCommand(k command.Kind) *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "history " + upper(k.Name), Short: "List the events of " + k.Indefinite() + ", newest first", Args: k.a.wantArgs(1, 1, k.Noun),
-		Example:           examples(k.example("List the last 50 events", "history"), k.example("List all events as JSON Lines", "history", "--limit 0 -o jsonl")),
-		ValidArgsFunction: k.a.completeOne(k.names),
+		Use: "history " + display.Upper(k.Name), Short: "List the events of " + k.Indefinite() + ", newest first",
+		Args: k.App.WantArgs(1, 1, k.Noun),
+		Example: command.Examples(k.ExampleFor("List the last 50 events", "history"),
+			k.ExampleFor("List all events as JSON Lines", "history", "--limit 0 -o jsonl")),
+		ValidArgsFunction: k.App.CompleteOne(k.Names),
 	}
 	limit := cmd.Flags().Int("limit", 50, "maximum number of results (0 for no limit)")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		if *limit < 0 {
-			return usage("invalid_flag", "--limit must be 0 (no limit) or greater")
+			return failure.Usage("invalid_flag", "--limit must be 0 (no limit) or greater")
 		}
-		resources, err := k.resources(args[0])
+		resources, err := k.Resources(args[0])
 		if err != nil {
 			return err
 		}
-		events, err := collect(client.All(func(token string) (v1.Page[v1.Event], error) {
-			return resources.History(cmd.Context(), args[0], pageSize(*limit), token)
+		events, err := command.Collect(client.All(func(token string) (v1.Page[v1.Event], error) {
+			return resources.History(cmd.Context(), args[0], command.PageSize(*limit), token)
 		}), *limit)
 		if err != nil {
-			return k.a.about(k.Name, args[0], "").failed(err)
+			return k.App.About(k.Name, args[0], "").Failed(err)
 		}
-		return showMany(k.a, eventListing, events)
+		return command.ShowMany(k.App, command.EventListing, events)
 	}
 	return cmd
 }

@@ -1,59 +1,64 @@
-package cli
+package login
 
 import (
 	"encoding/json"
 
 	"github.com/spf13/cobra"
 
+	"github.com/lotuscloud/hcp/internal/clients/command"
+	"github.com/lotuscloud/hcp/internal/clients/config"
+	"github.com/lotuscloud/hcp/internal/clients/display"
 	"github.com/lotuscloud/hcp/internal/text/yamltext"
 )
 
-// configCommands are about the file; what stands in it is changed by context and login.
-func (a *app) configCommands() *cobra.Command {
-	return a.group("config", "Inspect the hcpctl configuration file", a.configPathCommand(), a.configView(), a.configCheck())
+// ConfigCommands are about the file; what stands in it is changed by context and login.
+func ConfigCommands(a *command.App) *cobra.Command {
+	return a.Group("config", "Inspect the hcpctl configuration file", configPathCommand(a), configView(a), configCheck(a))
 }
 
-// configPlace is where the file is.
+// findConfig is where the file is.
 type configPlace struct {
 	Path     string `json:"path"`
 	Contexts int    `json:"contexts"`
 }
 
-func (a *app) configPlace() (configPlace, *configFile, error) {
-	path, err := a.configPath()
+func findConfig(a *command.App) (configPlace, *config.File, error) {
+	path, err := a.ConfigPath()
 	if err != nil {
 		return configPlace{}, nil, err
 	}
-	c, err := a.loadConfig()
+	c, err := a.LoadConfig()
 	if err != nil {
 		return configPlace{}, nil, err
 	}
 	return configPlace{path, len(c.Contexts)}, c, nil
 }
 
-func (a *app) configPathCommand() *cobra.Command {
+func configPathCommand(a *command.App) *cobra.Command {
 	return &cobra.Command{
-		Use: "path", Short: "Print the path of the configuration file", Args: a.wantArgs(0, 0, ""),
-		Example: examples(example{"Print the path", "config path"}, example{"Print the result as JSON", "config path -o json"}),
+		Use: "path", Short: "Print the path of the configuration file", Args: a.WantArgs(0, 0, ""),
+		Example: command.Examples(command.Example("Print the path", "config path"),
+			command.Example("Print the result as JSON", "config path -o json")),
 		RunE: func(*cobra.Command, []string) error {
-			path, err := a.configPath()
+			path, err := a.ConfigPath()
 			if err != nil {
 				return err
 			}
-			if a.isForPeople() {
-				return a.write([]byte(path + "\n"))
+			if a.IsForPeople() {
+				return a.Write([]byte(path + "\n"))
 			}
-			return a.printDocument(map[string]string{"path": path})
+			return a.PrintDocument(map[string]string{"path": path})
 		},
 	}
 }
 
-func (a *app) configView() *cobra.Command {
+func configView(a *command.App) *cobra.Command {
 	return &cobra.Command{
-		Use: "view", Short: "Print the configuration with tokens redacted", Args: a.wantArgs(0, 0, ""),
-		Example: examples(example{"Print the configuration", "config view"}, example{"Print the result as JSON", "config view -o json"}),
+		Use: "view", Short: "Print the configuration with tokens redacted", Args: a.WantArgs(0, 0, ""),
+		Example: command.Examples(command.Example("Print the configuration", "config view"),
+			command.Example("Print the result as JSON", "config view -o json")),
 		RunE: func(*cobra.Command, []string) error {
-			_, c, err := a.configPlace()
+			_, c, err := findConfig(a)
 			if err != nil {
 				return err
 			}
@@ -61,36 +66,38 @@ func (a *app) configView() *cobra.Command {
 			if err != nil {
 				return err
 			}
-			if !a.isForPeople() {
-				return a.printRaw(b)
+			if !a.IsForPeople() {
+				return a.PrintRaw(b)
 			}
 			if b, err = yamltext.FromJSON(b); err != nil {
 				return err
 			}
-			return a.write(b)
+			return a.Write(b)
 		},
 	}
 }
 
-func (a *app) configCheck() *cobra.Command {
+func configCheck(a *command.App) *cobra.Command {
 	return &cobra.Command{
-		Use: "check", Short: "Validate the configuration file without contacting a server", Args: a.wantArgs(0, 0, ""),
-		Example: examples(example{"Validate the default file", "config check"}, example{"Validate another file", "config check --config ./team.yaml"}),
+		Use: "check", Short: "Validate the configuration file without contacting a server", Args: a.WantArgs(0, 0, ""),
+		Example: command.Examples(command.Example("Validate the default file", "config check"),
+			command.Example("Validate another file", "config check --config ./team.yaml")),
 		RunE: func(*cobra.Command, []string) error {
-			place, c, err := a.configPlace()
+			place, c, err := findConfig(a)
 			if err != nil {
 				return err
 			}
 			for _, x := range c.Contexts {
-				if err := checkServer(x.Server, "the context "+x.Name, a); err != nil {
+				if err := command.CheckServer(x.Server, "the context "+x.Name, a); err != nil {
 					return err
 				}
 			}
-			if c.Current != "" && c.find(c.Current) == nil {
-				return noContext(a, c, c.Current, "set as the current context in the file")
+			if c.Current != "" && c.Find(c.Current) == nil {
+				return command.NoContext(a, c, c.Current, "set as the current context in the file")
 			}
-			l := listing[configPlace]{noun: "files", name: func(p configPlace) string { return p.Path }}
-			return showDetails(a, l, place, [][2]string{{"File", place.Path}, {"Contexts", joinWords(c.names())}, {"State", "valid"}})
+			l := command.Listing[configPlace]{Noun: "files", Name: func(p configPlace) string { return p.Path }}
+			return command.ShowDetails(a, l, place,
+				[][2]string{{"File", place.Path}, {"Contexts", display.JoinWords(c.Names())}, {"State", "valid"}})
 		},
 	}
 }

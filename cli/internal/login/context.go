@@ -1,4 +1,4 @@
-package cli
+package login
 
 import (
 	"context"
@@ -8,12 +8,18 @@ import (
 	"strings"
 
 	"github.com/spf13/cobra"
+
+	"github.com/lotuscloud/hcp/cli/internal/doctor"
+	"github.com/lotuscloud/hcp/internal/clients/command"
+	"github.com/lotuscloud/hcp/internal/clients/config"
+	"github.com/lotuscloud/hcp/internal/clients/display"
+	"github.com/lotuscloud/hcp/internal/clients/failure"
 )
 
-// contextCommands work on the configuration file only.
-func (a *app) contextCommands() *cobra.Command {
-	return a.group("context", "Manage contexts (saved server, project and token settings)",
-		a.contextAdd(), a.contextList(), a.contextUse(), a.contextShow(), a.contextTest(), a.contextRename(), a.contextDelete())
+// ContextCommands work on the configuration file only.
+func ContextCommands(a *command.App) *cobra.Command {
+	return a.Group("context", "Manage contexts (saved server, project and token settings)",
+		contextAdd(a), contextList(a), contextUse(a), contextShow(a), doctor.ContextTestCommand(a), contextRename(a), contextDelete(a))
 }
 
 // contextView is a context without its token.
@@ -30,7 +36,7 @@ type contextView struct {
 	Colour    string `json:"colour,omitempty"`
 }
 
-func viewOfContext(c *configFile, x contextConfig) contextView {
+func viewOfContext(c *config.File, x config.Context) contextView {
 	return contextView{Name: x.Name, Current: c.Current == x.Name, Server: x.Server, Project: x.Project, HasToken: x.Token != "" || x.TokenFile != "",
 		Sim: x.Sim, CAFile: x.CAFile, ReadOnly: x.ReadOnly, Protected: x.Protected, Colour: x.Colour}
 }
@@ -46,32 +52,33 @@ func (v contextView) guardText() string {
 	return ""
 }
 
-var contextListing = listing[contextView]{
-	noun: "contexts",
-	name: func(v contextView) string { return v.Name },
-	columns: []column[contextView]{
-		{head: "NAME", keep: true, cell: func(_ *app, v contextView) string { return v.Name }},
-		{head: "CURRENT", cell: func(_ *app, v contextView) string { return yesNo(v.Current) }},
-		{head: "SERVER", cell: func(_ *app, v contextView) string { return v.Server }},
-		{head: "PROJECT", cell: func(_ *app, v contextView) string { return v.Project }},
-		{head: "TOKEN", cell: func(_ *app, v contextView) string { return yesNo(v.HasToken) }},
-		{head: "GUARD", cell: func(_ *app, v contextView) string { return v.guardText() }},
-		{head: "CA FILE", isWide: true, cell: func(_ *app, v contextView) string { return v.CAFile }},
-		{head: "COLOUR", isWide: true, cell: func(_ *app, v contextView) string { return v.Colour }},
-		{head: "SIM", isWide: true, cell: func(_ *app, v contextView) string { return v.Sim }},
+var contextListing = command.Listing[contextView]{
+	Noun: "contexts",
+	Name: func(v contextView) string { return v.Name },
+	Columns: []command.Column[contextView]{
+		{Head: "NAME", Keep: true, Cell: func(_ *command.App, v contextView) string { return v.Name }},
+		{Head: "CURRENT", Cell: func(_ *command.App, v contextView) string { return display.YesNo(v.Current) }},
+		{Head: "SERVER", Cell: func(_ *command.App, v contextView) string { return v.Server }},
+		{Head: "PROJECT", Cell: func(_ *command.App, v contextView) string { return v.Project }},
+		{Head: "TOKEN", Cell: func(_ *command.App, v contextView) string { return display.YesNo(v.HasToken) }},
+		{Head: "GUARD", Cell: func(_ *command.App, v contextView) string { return v.guardText() }},
+		{Head: "CA FILE", IsWide: true, Cell: func(_ *command.App, v contextView) string { return v.CAFile }},
+		{Head: "COLOUR", IsWide: true, Cell: func(_ *command.App, v contextView) string { return v.Colour }},
+		{Head: "SIM", IsWide: true, Cell: func(_ *command.App, v contextView) string { return v.Sim }},
 	},
 }
 
-func (a *app) contextAdd() *cobra.Command {
+func contextAdd(a *command.App) *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "add NAME", Short: "Add or update a context and switch to it",
 		Long: "Add or update a context using --server, --project, --ca-file and --token-file, or their environment variables. To store a token in the context, run hcpctl login. " +
 			"In a --read-only context, hcpctl sends no request that could change anything. In a --protected context, destructive commands require you to type the name, and scripts must pass --context as well as --yes.",
-		Args: a.wantArgs(1, 1, "context name"),
-		Example: examples(
-			example{"Save a server and a project", "context add dev --server http://127.0.0.1:8080 --project demo"},
-			example{"Read the token from your own file", "context add prod --server https://hcp.example.com --project shop --token-file ~/.hcp-token"},
-			example{"Protect a production context from mistakes", "context add prod --protected --colour red"}),
+		Args: a.WantArgs(1, 1, "context name"),
+		Example: command.Examples(
+			command.Example("Save a server and a project", "context add dev --server http://127.0.0.1:8080 --project demo"),
+			command.Example("Read the token from your own file",
+				"context add prod --server https://hcp.example.com --project shop --token-file ~/.hcp-token"),
+			command.Example("Protect a production context from mistakes", "context add prod --protected --colour red")),
 		ValidArgsFunction: cobra.NoFileCompletions,
 	}
 	noUse := cmd.Flags().Bool("no-use", false, "do not switch to the context")
@@ -79,55 +86,69 @@ func (a *app) contextAdd() *cobra.Command {
 	readOnly := cmd.Flags().Bool("read-only", false, "reject all commands that make changes")
 	protected := cmd.Flags().Bool("protected", false, "require typing the name to confirm destructive commands")
 	colour := cmd.Flags().String("colour", "", "color of the context name in prompts: "+strings.Join(colourNames(), ", "))
-	a.completeFlag(cmd, "colour", func(context.Context, string) ([]string, error) { return colourNames(), nil })
+	a.CompleteFlag(cmd, "colour", func(context.Context, string) ([]string, error) { return colourNames(), nil })
 	cmd.RunE = func(_ *cobra.Command, args []string) error {
-		if *colour != "" && tagColours[*colour] == plain {
-			return usage("invalid_flag", "--colour must be one of %s, not %q", strings.Join(colourNames(), ", "), *colour)
+		if *colour != "" && config.TagColours[*colour] == display.Plain {
+			return failure.Usage("invalid_flag", "--colour must be one of %s, not %q", strings.Join(colourNames(), ", "), *colour)
 		}
-		x := contextConfig{Name: args[0], Server: a.global.server, Project: a.global.project, TokenFile: absolute(a.global.tokenFile), Sim: *sim, CAFile: absolute(a.global.caFile)}
-		c, err := a.updateConfig(func(c *configFile) error {
-			if old := c.find(x.Name); old != nil {
+		x := config.Context{
+			Name:      args[0],
+			Server:    a.Global.Server,
+			Project:   a.Global.Project,
+			TokenFile: absolute(a.Global.TokenFile),
+			Sim:       *sim,
+			CAFile:    absolute(a.Global.CAFile),
+		}
+		c, err := a.UpdateConfig(func(c *config.File) error {
+			if old := c.Find(x.Name); old != nil {
 				x = mergeContext(*old, x)
 			}
-			if a.given("read-only") {
+			if a.Given("read-only") {
 				x.ReadOnly = *readOnly
 			}
-			if a.given("protected") {
+			if a.Given("protected") {
 				x.Protected = *protected
 			}
-			if a.given("colour") {
+			if a.Given("colour") {
 				x.Colour = *colour
 			}
 			if x.Server == "" {
-				x.Server = a.pick("", a.env[envServer], defaultServer)
+				x.Server = a.Pick("", a.Env[command.EnvServer], command.DefaultServer)
 			}
 			if x.Project == "" {
-				x.Project = a.env[envProject]
+				x.Project = a.Env[command.EnvProject]
 			}
-			x.Server = canonicalServer(x.Server)
-			if err := checkServer(x.Server, "the context", a); err != nil {
+			x.Server = config.CanonicalServer(x.Server)
+			if err := command.CheckServer(x.Server, "the context", a); err != nil {
 				return err
 			}
-			c.put(x)
+			c.Put(x)
 			if !*noUse {
-				c.use(x.Name)
+				c.Use(x.Name)
 			}
 			return nil
 		})
 		if err != nil {
 			return err
 		}
-		return showOne(a, contextListing, viewOfContext(c, x))
+		return command.ShowOne(a, contextListing, viewOfContext(c, x))
 	}
 	return cmd
 }
 
 // mergeContext keeps what was not given. A token belongs to its server: another
 // server drops it.
-func mergeContext(old, changed contextConfig) contextConfig {
+func mergeContext(old, changed config.Context) config.Context {
 	merged := old
-	if changed.Server != "" && !sameServer(changed.Server, old.Server) {
-		merged = contextConfig{Name: old.Name, Server: changed.Server, Project: old.Project, ReadOnly: old.ReadOnly, Protected: old.Protected, Colour: old.Colour}
+	if changed.Server != "" && !config.SameServer(changed.Server, old.Server) {
+		merged = config.Context{
+			Name:      old.Name,
+			Server:    changed.Server,
+			Project:   old.Project,
+			ReadOnly:  old.ReadOnly,
+			Protected: old.Protected,
+			Colour:    old.Colour,
+		}
 	}
 	if changed.Project != "" {
 		merged.Project = changed.Project
@@ -146,7 +167,7 @@ func mergeContext(old, changed contextConfig) contextConfig {
 
 // absolute is the name of a file that a context keeps: it must be found from every folder.
 func absolute(file string) string {
-	if file == "" || strings.HasPrefix(file, "~") { // expandHome reads that
+	if file == "" || strings.HasPrefix(file, "~") { // ExpandHome reads that
 		return file
 	}
 	if whole, err := filepath.Abs(file); err == nil {
@@ -155,14 +176,15 @@ func absolute(file string) string {
 	return file
 }
 
-func colourNames() []string { return slices.Sorted(maps.Keys(tagColours)) }
+func colourNames() []string { return slices.Sorted(maps.Keys(config.TagColours)) }
 
-func (a *app) contextList() *cobra.Command {
+func contextList(a *command.App) *cobra.Command {
 	return &cobra.Command{
-		Use: "list", Aliases: []string{"ls"}, Short: "List contexts", Args: a.wantArgs(0, 0, ""),
-		Example: examples(example{"List all contexts", "context list"}, example{"Print only the names", "context list -o name"}),
+		Use: "list", Aliases: []string{"ls"}, Short: "List contexts", Args: a.WantArgs(0, 0, ""),
+		Example: command.Examples(command.Example("List all contexts", "context list"),
+			command.Example("Print only the names", "context list -o name")),
 		RunE: func(*cobra.Command, []string) error {
-			c, err := a.loadConfig()
+			c, err := a.LoadConfig()
 			if err != nil {
 				return err
 			}
@@ -170,50 +192,52 @@ func (a *app) contextList() *cobra.Command {
 			for _, x := range c.Contexts {
 				views = append(views, viewOfContext(c, x))
 			}
-			return showMany(a, contextListing, views)
+			return command.ShowMany(a, contextListing, views)
 		},
 	}
 }
 
-func (a *app) contextUse() *cobra.Command {
+func contextUse(a *command.App) *cobra.Command {
 	return &cobra.Command{
-		Use: "use NAME", Short: "Switch to a context (- for the previous one)", Args: a.wantArgs(1, 1, "context name"),
-		Example:           examples(example{"Switch to a context", "context use prod"}, example{"Switch back to the previous context", "context use -"}),
-		ValidArgsFunction: a.completeContexts,
+		Use: "use NAME", Short: "Switch to a context (- for the previous one)", Args: a.WantArgs(1, 1, "context name"),
+		Example: command.Examples(command.Example("Switch to a context", "context use prod"),
+			command.Example("Switch back to the previous context", "context use -")),
+		ValidArgsFunction: a.CompleteContexts,
 		RunE: func(_ *cobra.Command, args []string) error {
 			name := args[0]
-			c, err := a.updateConfig(func(c *configFile) error {
+			c, err := a.UpdateConfig(func(c *config.File) error {
 				if name == "-" {
 					if name = c.Previous; name == "" {
-						return usage("no_previous_context", "there is no previous context").withTry(a.commandLine("context", "list"))
+						return failure.Usage("no_previous_context", "there is no previous context").WithTry(a.CommandLine("context", "list"))
 					}
 				}
-				if c.find(name) == nil {
-					return noContext(a, c, name, "")
+				if c.Find(name) == nil {
+					return command.NoContext(a, c, name, "")
 				}
-				c.use(name)
+				c.Use(name)
 				return nil
 			})
 			if err != nil {
 				return err
 			}
-			return showOne(a, contextListing, viewOfContext(c, *c.find(name)))
+			return command.ShowOne(a, contextListing, viewOfContext(c, *c.Find(name)))
 		},
 	}
 }
 
-func (a *app) contextShow() *cobra.Command {
+func contextShow(a *command.App) *cobra.Command {
 	return &cobra.Command{
-		Use: "show [NAME]", Short: "Show a context (default: the current one)", Args: a.wantArgs(0, 1, "context name"),
-		Example:           examples(example{"Show the current context", "context show"}, example{"Print as JSON; the token is never shown", "context show prod -o json"}),
-		ValidArgsFunction: a.completeContexts,
+		Use: "show [NAME]", Short: "Show a context (default: the current one)", Args: a.WantArgs(0, 1, "context name"),
+		Example: command.Examples(command.Example("Show the current context", "context show"),
+			command.Example("Print as JSON; the token is never shown", "context show prod -o json")),
+		ValidArgsFunction: a.CompleteContexts,
 		RunE: func(_ *cobra.Command, args []string) error {
-			c, err := a.loadConfig()
+			c, err := a.LoadConfig()
 			if err != nil {
 				return err
 			}
 			name := c.Current
-			for _, n := range []string{a.env[envContext], a.global.context} {
+			for _, n := range []string{a.Env[command.EnvContext], a.Global.Context} {
 				if n != "" {
 					name = n
 				}
@@ -222,83 +246,73 @@ func (a *app) contextShow() *cobra.Command {
 				name = args[0]
 			}
 			if name == "" {
-				return usage("no_context", "no current context is set").withTry(a.commandLine("context", "list"))
+				return failure.Usage("no_context", "no current context is set").WithTry(a.CommandLine("context", "list"))
 			}
-			x := c.find(name)
+			x := c.Find(name)
 			if x == nil {
-				return noContext(a, c, name, "")
+				return command.NoContext(a, c, name, "")
 			}
-			return showOne(a, contextListing, viewOfContext(c, *x))
+			return command.ShowOne(a, contextListing, viewOfContext(c, *x))
 		},
 	}
 }
 
-func (a *app) contextRename() *cobra.Command {
+func contextRename(a *command.App) *cobra.Command {
 	return &cobra.Command{
-		Use: "rename NAME NEW-NAME", Short: "Rename a context", Args: a.wantArgs(2, 2, "current name and the new name"),
-		Example:           examples(example{"Rename a context", "context rename dev laptop"}, example{"Print the result as JSON", "context rename dev laptop -o json"}),
-		ValidArgsFunction: a.completeContexts,
+		Use: "rename NAME NEW-NAME", Short: "Rename a context", Args: a.WantArgs(2, 2, "current name and the new name"),
+		Example: command.Examples(command.Example("Rename a context", "context rename dev laptop"),
+			command.Example("Print the result as JSON", "context rename dev laptop -o json")),
+		ValidArgsFunction: a.CompleteContexts,
 		RunE: func(_ *cobra.Command, args []string) error {
-			c, err := a.updateConfig(func(c *configFile) error {
+			c, err := a.UpdateConfig(func(c *config.File) error {
 				switch {
-				case c.find(args[0]) == nil:
-					return noContext(a, c, args[0], "")
-				case c.find(args[1]) != nil:
-					f := usage("name_taken", "context %q already exists; nothing was done", args[1])
+				case c.Find(args[0]) == nil:
+					return command.NoContext(a, c, args[0], "")
+				case c.Find(args[1]) != nil:
+					f := failure.Usage("name_taken", "context %q already exists; nothing was done", args[1])
 					f.Code, f.Exit = "CONFLICT", 0
-					return f.withTry(a.commandLine("context", "list"))
+					return f.WithTry(a.CommandLine("context", "list"))
 				}
-				c.rename(args[0], args[1])
+				c.Rename(args[0], args[1])
 				return nil
 			})
 			if err != nil {
 				return err
 			}
-			return showOne(a, contextListing, viewOfContext(c, *c.find(args[1])))
+			return command.ShowOne(a, contextListing, viewOfContext(c, *c.Find(args[1])))
 		},
 	}
 }
 
-func (a *app) contextDelete() *cobra.Command {
+func contextDelete(a *command.App) *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "delete NAME", Aliases: []string{"rm"}, Short: "Delete a context and its stored token", Args: a.wantArgs(1, 1, "context name"),
-		Example:           examples(example{"Delete after a confirmation prompt", "context delete dev"}, example{"Skip the confirmation prompt", "context delete dev --yes"}),
-		ValidArgsFunction: a.completeContexts,
+		Use: "delete NAME", Aliases: []string{"rm"}, Short: "Delete a context and its stored token", Args: a.WantArgs(1, 1, "context name"),
+		Example: command.Examples(command.Example("Delete after a confirmation prompt", "context delete dev"),
+			command.Example("Skip the confirmation prompt", "context delete dev --yes")),
+		ValidArgsFunction: a.CompleteContexts,
 	}
-	yes := confirmFlag(cmd)
+	yes := command.ConfirmFlag(cmd)
 	cmd.RunE = func(_ *cobra.Command, args []string) error {
-		c, err := a.loadConfig()
+		c, err := a.LoadConfig()
 		if err != nil {
 			return err
 		}
-		x := c.find(args[0])
+		x := c.Find(args[0])
 		if x == nil {
-			return noContext(a, c, args[0], "")
+			return command.NoContext(a, c, args[0], "")
 		}
 		view := viewOfContext(c, *x)
-		if err := a.confirm(*yes, "context delete", args, "context", "Its stored token is also deleted."); err != nil {
+		if err := a.Confirm(*yes, "context delete", args, "context", "Its stored token is also deleted."); err != nil {
 			return err
 		}
-		_, err = a.updateConfig(func(c *configFile) error {
-			c.remove(args[0])
+		_, err = a.UpdateConfig(func(c *config.File) error {
+			c.Remove(args[0])
 			return nil
 		})
 		if err != nil {
 			return err
 		}
-		return showOne(a, contextListing, view)
+		return command.ShowOne(a, contextListing, view)
 	}
 	return cmd
-}
-
-func noContext(a *app, c *configFile, name, asked string) error {
-	f := &failure{Code: "NOT_FOUND", Reason: "no_context", Message: "context " + shellQuote(name) + " not found"}
-	if asked != "" {
-		f.Message += " (" + asked + ")"
-	}
-	if near := suggestWord(name, c.names()); near != "" {
-		f.Message += "; did you mean " + shellQuote(near) + "?"
-	}
-	f.Try = "hcpctl context list"
-	return f
 }

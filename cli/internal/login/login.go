@@ -1,4 +1,4 @@
-package cli
+package login
 
 import (
 	"cmp"
@@ -9,21 +9,23 @@ import (
 
 	v1 "github.com/lotuscloud/hcp/api/v1"
 	"github.com/lotuscloud/hcp/domain/hcp"
+	"github.com/lotuscloud/hcp/internal/clients/command"
+	"github.com/lotuscloud/hcp/internal/clients/config"
+	"github.com/lotuscloud/hcp/internal/clients/display"
+	"github.com/lotuscloud/hcp/internal/clients/failure"
 )
 
-// maxToken is far above any real token.
-const maxToken = 64 << 10
-
-func (a *app) loginCommand() *cobra.Command {
+func Command(a *command.App) *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "login", Short: "Log in and save the token in a context", Args: a.wantArgs(0, 0, ""),
+		Use: "login", Short: "Log in and save the token in a context", Args: a.WantArgs(0, 0, ""),
 		Long: "Log in with a browser through the server's identity provider, or read a token or access key from standard input. The token is saved in the current context " +
 			"or in the one given by --context, which is created if needed. After a browser login, hcpctl refreshes the token automatically. " +
 			"The authorities in --ca-file are also trusted for the identity provider. Only you can read the configuration file. Secrets are never passed on the command line.",
-		Example: examples(example{"Log in with a browser on this or another device", "login"}, example{"Log in as an operator", "login --ops --context ops"},
-			example{"Log in at a provider that requires a client secret", "login --client-secret-stdin < secret"},
-			example{"Log in with a token", "login --token-stdin < token"},
-			example{"Log in as a service account", "login --access-key-stdin --context ci --server https://hcp.example.com < key"}),
+		Example: command.Examples(command.Example("Log in with a browser on this or another device", "login"),
+			command.Example("Log in as an operator", "login --ops --context ops"),
+			command.Example("Log in at a provider that requires a client secret", "login --client-secret-stdin < secret"),
+			command.Example("Log in with a token", "login --token-stdin < token"),
+			command.Example("Log in as a service account", "login --access-key-stdin --context ci --server https://hcp.example.com < key")),
 	}
 	tokenStdin := cmd.Flags().Bool("token-stdin", false, "read the token from standard input")
 	keyStdin := cmd.Flags().Bool("access-key-stdin", false, "read a service account access key from standard input and exchange it for a token")
@@ -33,178 +35,183 @@ func (a *app) loginCommand() *cobra.Command {
 	noCheck := cmd.Flags().Bool("no-check", false, "save the token without validating it on the server")
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		if *tokenStdin && *keyStdin {
-			return usage("invalid_flag", "--token-stdin and --access-key-stdin are mutually exclusive")
+			return failure.Usage("invalid_flag", "--token-stdin and --access-key-stdin are mutually exclusive")
 		}
 		if *secretStdin && (*tokenStdin || *keyStdin) {
-			return usage("invalid_flag", "--client-secret-stdin is for a browser login; it cannot be combined with --token-stdin or --access-key-stdin")
+			return failure.Usage("invalid_flag",
+				"--client-secret-stdin is for a browser login; it cannot be combined with --token-stdin or --access-key-stdin")
 		}
-		c, err := a.loadConfig()
+		c, err := a.LoadConfig()
 		if err != nil {
 			return err
 		}
-		x, err := a.loginContext(c, cmp.Or(a.global.context, a.env[envContext], c.Current, "default"))
+		x, err := loginContext(a, c, cmp.Or(a.Global.Context, a.Env[command.EnvContext], c.Current, "default"))
 		if err != nil {
 			return err
 		}
-		a.known = &target{server: x.Server, serverVia: "the context " + x.Name, project: x.Project, context: x.Name, caFile: x.CAFile}
-		var token, clientSecret secret
+		a.Known = &command.Target{Server: x.Server, ServerVia: "the context " + x.Name, Project: x.Project, Context: x.Name, CAFile: x.CAFile}
+		var token, clientSecret config.Secret
 		if *secretStdin {
-			if clientSecret, err = a.readSecret("client secret"); err != nil {
+			if clientSecret, err = readSecret(a, "client secret"); err != nil {
 				return err
 			}
 		}
-		var browser *savedLogin
+		var browser *command.SavedLogin
 		switch {
 		case *tokenStdin:
-			token, err = a.readSecret("token")
+			token, err = readSecret(a, "token")
 		case *keyStdin:
-			token, err = a.exchangeKey(cmd.Context())
+			token, err = exchangeKey(cmd.Context(), a)
 		default:
-			if browser, err = a.signIn(cmd.Context(), x, *provider, *isOps, clientSecret); err == nil {
-				token = secret(browser.IDToken)
+			if browser, err = a.SignIn(cmd.Context(), x, *provider, *isOps, clientSecret); err == nil {
+				token = config.Secret(browser.IDToken)
 			}
 		}
 		if err != nil {
 			return err
 		}
-		return a.login(cmd.Context(), x, token, browser, *noCheck)
+		return login(cmd.Context(), a, x, token, browser, *noCheck)
 	}
 	return cmd
 }
 
 // readSecret reads one line from standard input.
-func (a *app) readSecret(what string) (secret, error) {
-	if a.term.in {
-		a.note("Paste the %s, then press Ctrl-D.", what)
+func readSecret(a *command.App, what string) (config.Secret, error) {
+	if a.Term.In {
+		a.Note("Paste the %s, then press Ctrl-D.", what)
 	}
-	b, err := readLimited(a.io.In, maxToken, what)
+	b, err := command.ReadLimited(a.IO.In, command.MaxToken, what)
 	if err != nil {
 		return "", err
 	}
 	s := strings.TrimSpace(string(b))
-	if s == "" || strings.ContainsFunc(s, isControl) {
-		return "", usage("invalid_token", "no %s found on standard input; expected a single line", what)
+	if s == "" || strings.ContainsFunc(s, display.IsControl) {
+		return "", failure.Usage("invalid_token", "no %s found on standard input; expected a single line", what)
 	}
-	return secret(s), nil
+	return config.Secret(s), nil
 }
 
-func (a *app) exchangeKey(ctx context.Context) (secret, error) {
-	key, err := a.readSecret("access key")
+func exchangeKey(ctx context.Context, a *command.App) (config.Secret, error) {
+	key, err := readSecret(a, "access key")
 	if err != nil {
 		return "", err
 	}
-	c, err := a.connect(*a.known)
+	c, err := a.Connect(*a.Known)
 	if err != nil {
 		return "", err
 	}
-	t, err := c.ExchangeKey(ctx, key.reveal())
+	t, err := c.ExchangeKey(ctx, key.Reveal())
 	if err != nil {
-		return "", a.about("", "", "").failed(err)
+		return "", a.About("", "", "").Failed(err)
 	}
-	return secret(t.Token), nil
+	return config.Secret(t.Token), nil
 }
 
 // loginContext is the context that a token is kept in.
-func (a *app) loginContext(c *configFile, name string) (contextConfig, error) {
-	x := contextConfig{Name: name}
-	if old := c.find(name); old != nil {
+func loginContext(a *command.App, c *config.File, name string) (config.Context, error) {
+	x := config.Context{Name: name}
+	if old := c.Find(name); old != nil {
 		x = *old
 	}
-	x = mergeContext(x, contextConfig{Server: a.pick(a.global.server, a.env[envServer], x.Server), Project: a.pick(a.global.project, a.env[envProject], x.Project),
-		CAFile: absolute(a.pick(a.global.caFile, a.env[envCAFile], x.CAFile))})
+	x = mergeContext(x, config.Context{Server: a.Pick(a.Global.Server, a.Env[command.EnvServer], x.Server),
+		Project: a.Pick(a.Global.Project, a.Env[command.EnvProject], x.Project),
+		CAFile:  absolute(a.Pick(a.Global.CAFile, a.Env[command.EnvCAFile], x.CAFile))})
 	if x.Server == "" {
-		x.Server = defaultServer
+		x.Server = command.DefaultServer
 	}
-	x.Name, x.Server = name, canonicalServer(x.Server)
-	return x, checkServer(x.Server, "the context "+name, a)
+	x.Name, x.Server = name, config.CanonicalServer(x.Server)
+	return x, command.CheckServer(x.Server, "the context "+name, a)
 }
 
 // login saves a token in a context. browser is nil unless the token comes from a browser login.
-func (a *app) login(ctx context.Context, x contextConfig, token secret, browser *savedLogin, noCheck bool) error {
-	a.known.token = token
+func login(ctx context.Context, a *command.App, x config.Context, token config.Secret, browser *command.SavedLogin, noCheck bool) error {
+	a.Known.Token = token
 	var me v1.WhoAmI
 	if !noCheck {
 		var err error
-		if me, err = a.me(ctx); err != nil {
-			f := a.about("", "", "").failed(err)
+		if me, err = a.Me(ctx); err != nil {
+			f := a.About("", "", "").Failed(err)
 			if browser != nil && f.Reason == "bad_token" {
 				f.Try, f.Hint = "", "ask your operator to check the settings of identity provider "+browser.Client.Provider
 			}
 			return f
 		}
 	}
-	c, err := a.updateConfig(func(c *configFile) (err error) {
+	c, err := a.UpdateConfig(func(c *config.File) (err error) {
 		// Another command may have changed the context while the user signed in.
-		if x, err = a.loginContext(c, x.Name); err != nil {
+		if x, err = loginContext(a, c, x.Name); err != nil {
 			return err
 		}
-		if !sameServer(x.Server, a.known.server) {
-			return &failure{Code: hcp.CodeConflict, Reason: "context_changed", Hint: "check the context, then log in again", Try: a.commandLine("context", "list"),
+		if !config.SameServer(x.Server, a.Known.Server) {
+			return &failure.Error{Code: hcp.CodeConflict, Reason: "context_changed", Hint: "check the context, then log in again",
+				Try:     a.CommandLine("context", "list"),
 				Message: "the context " + x.Name + " was removed or pointed to another server during login; the token was not saved"}
 		}
 		x.Token, x.TokenFile, x.Scope = token, "", me.Scope
 		if x.Project == "" && len(me.Projects) == 1 {
 			x.Project = me.Projects[0].Name
 		}
-		c.put(x)
-		c.use(x.Name)
+		c.Put(x)
+		c.Use(x.Name)
 		if browser == nil {
 			return nil
 		}
-		return a.saveNewLogin(*browser)
+		return a.SaveNewLogin(*browser)
 	})
 	if err != nil {
 		return err
 	}
-	a.warnAboutToken(me)
-	a.note("Logged in to %s (context %s).", x.Server, x.Name)
-	return showOne(a, contextListing, viewOfContext(c, x))
+	warnAboutToken(a, me)
+	a.Note("Logged in to %s (context %s).", x.Server, x.Name)
+	return command.ShowOne(a, contextListing, viewOfContext(c, x))
 }
 
-func (a *app) logoutCommand() *cobra.Command {
+func LogoutCommand(a *command.App) *cobra.Command {
 	return &cobra.Command{
-		Use: "logout", Short: "Revoke the token and remove it from the context", Args: a.wantArgs(0, 0, ""),
-		Long:    "Revoke the current token on all nodes and remove it from the context. After a browser login, the refresh token is deleted, and revoked if the identity provider supports that. You can also use this command to revoke a leaked token.",
-		Example: examples(example{"Log out of the current context", "logout"}, example{"Revoke a leaked token", "logout --token-file leaked-token"}),
+		Use: "logout", Short: "Revoke the token and remove it from the context", Args: a.WantArgs(0, 0, ""),
+		Long: "Revoke the current token on all nodes and remove it from the context. After a browser login, the refresh token is deleted, and revoked if the identity provider supports that. You can also use this command to revoke a leaked token.",
+		Example: command.Examples(command.Example("Log out of the current context", "logout"),
+			command.Example("Revoke a leaked token", "logout --token-file leaked-token")),
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			t, err := a.signedIn()
+			t, err := a.SignedIn()
 			if err != nil {
 				return err
 			}
-			t.source = nil // If this token is no longer valid, its replacement must not be revoked instead.
-			client, err := a.connect(t)
+			t.Source = nil // If this token is no longer valid, its replacement must not be revoked instead.
+			client, err := a.Connect(t)
 			if err != nil {
 				return err
 			}
-			if err := client.SignOut(cmd.Context()); err != nil && (!hcp.IsCode(err, hcp.CodeUnauthorized) || hcp.AsError(err).Reason == reasonNotHCP) {
-				return a.about("", "", "").failed(err)
+			if err := client.SignOut(cmd.Context()); err != nil &&
+				(!hcp.IsCode(err, hcp.CodeUnauthorized) || hcp.AsError(err).Reason == command.ReasonNotHCP) {
+				return a.About("", "", "").Failed(err)
 			}
-			if err := a.forgetToken(cmd.Context(), t); err != nil {
+			if err := forgetToken(cmd.Context(), a, t); err != nil {
 				return err
 			}
-			if a.isForPeople() {
-				a.note("Logged out of %s.", t.server)
+			if a.IsForPeople() {
+				a.Note("Logged out of %s.", t.Server)
 				return nil
 			}
-			return a.printDocument(map[string]any{"server": t.server, "signed_out": true})
+			return a.PrintDocument(map[string]any{"server": t.Server, "signed_out": true})
 		},
 	}
 }
 
 // forgetToken removes the target's token from its context. If the context does not hold that token, the
 // configuration file need not be writable.
-func (a *app) forgetToken(ctx context.Context, t target) error {
-	holds := func(c *configFile) bool {
-		x := c.find(t.context)
-		return x != nil && x.Token != "" && (x.Token == t.token || x.Token == t.storedToken || a.latestToken(*x) == t.token)
+func forgetToken(ctx context.Context, a *command.App, t command.Target) error {
+	holds := func(c *config.File) bool {
+		x := c.Find(t.Context)
+		return x != nil && x.Token != "" && (x.Token == t.Token || x.Token == t.StoredToken || a.LatestToken(*x) == t.Token)
 	}
-	c, err := a.loadConfig()
+	c, err := a.LoadConfig()
 	if err != nil || !holds(c) {
 		return err
 	}
-	a.revokeLogin(ctx, *c.find(t.context), t.caFile)
-	_, err = a.updateConfig(func(c *configFile) error {
-		if x := c.find(t.context); holds(c) {
+	a.RevokeLogin(ctx, *c.Find(t.Context), t.CAFile)
+	_, err = a.UpdateConfig(func(c *config.File) error {
+		if x := c.Find(t.Context); holds(c) {
 			x.Token, x.Scope = "", ""
 		}
 		return nil
@@ -212,46 +219,35 @@ func (a *app) forgetToken(ctx context.Context, t target) error {
 	return err
 }
 
-// me asks the server who the token is.
-func (a *app) me(ctx context.Context) (v1.WhoAmI, error) {
-	t, err := a.signedIn()
-	if err != nil {
-		return v1.WhoAmI{}, err
-	}
-	c, err := a.connect(t)
-	if err != nil {
-		return v1.WhoAmI{}, err
-	}
-	return c.WhoAmI(ctx)
-}
-
-func (a *app) warnAboutToken(me v1.WhoAmI) {
-	if a.isForPeople() {
+func warnAboutToken(a *command.App, me v1.WhoAmI) {
+	if a.IsForPeople() {
 		for _, warning := range me.Warnings {
-			a.warn(warning)
+			a.Warn(warning)
 		}
 	}
 }
 
-func (a *app) whoamiCommand() *cobra.Command {
+func WhoamiCommand(a *command.App) *cobra.Command {
 	return &cobra.Command{
-		Use: "whoami", Short: "Show your identity and permissions", Args: a.wantArgs(0, 0, ""),
-		Example: examples(example{"Show your subject, projects and roles", "whoami"}, example{"Include every allowed action, as JSON", "whoami -o json"}),
+		Use: "whoami", Short: "Show your identity and permissions", Args: a.WantArgs(0, 0, ""),
+		Example: command.Examples(command.Example("Show your subject, projects and roles", "whoami"),
+			command.Example("Include every allowed action, as JSON", "whoami -o json")),
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			me, err := a.me(cmd.Context())
+			me, err := a.Me(cmd.Context())
 			if err != nil {
-				return a.about("", "", "").failed(err)
+				return a.About("", "", "").Failed(err)
 			}
-			a.warnAboutToken(me)
-			t := a.known
+			warnAboutToken(a, me)
+			t := a.Known
 			details := [][2]string{{"Subject", me.Subject}, {"Scope", string(me.Scope)}, {"Roles", strings.Join(me.Roles, ", ")},
-				{"Server", t.server + " (" + t.serverVia + ")"}, {"Token", "from " + t.tokenVia + ", expires " + orDash(rfc3339(me.ExpiresAt))},
-				{"Project", t.project}, {"Context", t.context}}
+				{"Server", t.Server + " (" + t.ServerVia + ")"},
+				{"Token", "from " + t.TokenVia + ", expires " + display.OrDash(display.RFC3339(me.ExpiresAt))},
+				{"Project", t.Project}, {"Context", t.Context}}
 			for _, p := range me.Projects {
 				details = append(details, [2]string{"Member of", p.Name + " (" + strings.Join(p.Roles, ", ") + ")"})
 			}
-			l := listing[v1.WhoAmI]{noun: "subjects", name: func(w v1.WhoAmI) string { return w.Subject }}
-			return showDetails(a, l, me, details)
+			l := command.Listing[v1.WhoAmI]{Noun: "subjects", Name: func(w v1.WhoAmI) string { return w.Subject }}
+			return command.ShowDetails(a, l, me, details)
 		},
 	}
 }
@@ -262,44 +258,28 @@ type versions struct {
 	Server *v1.Version `json:"server,omitempty"`
 }
 
-func (a *app) versionCommand() *cobra.Command {
+func VersionCommand(a *command.App) *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "version", Short: "Show the client and server versions", Args: a.wantArgs(0, 0, ""),
-		Example: examples(example{"Show both versions", "version"}, example{"Show the client version without contacting the server", "version --client"}),
+		Use: "version", Short: "Show the client and server versions", Args: a.WantArgs(0, 0, ""),
+		Example: command.Examples(command.Example("Show both versions", "version"),
+			command.Example("Show the client version without contacting the server", "version --client")),
 	}
 	clientOnly := cmd.Flags().Bool("client", false, "show only the client version")
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
-		v := versions{Client: Version()}
+		v := versions{Client: a.Version}
 		if !*clientOnly {
-			server, err := a.serverVersion(cmd.Context())
+			server, err := a.ServerVersion(cmd.Context())
 			if err != nil {
-				return a.about("", "", "").failed(err)
+				return a.About("", "", "").Failed(err)
 			}
 			v.Server = &server
 		}
 		details := [][2]string{{"Client", v.Client}}
 		if v.Server != nil {
-			details = append(details, [2]string{"Server", v.Server.Version + " (" + a.known.server + ")"}, [2]string{"API", v.Server.API})
+			details = append(details, [2]string{"Server", v.Server.Version + " (" + a.Known.Server + ")"}, [2]string{"API", v.Server.API})
 		}
-		l := listing[versions]{noun: "versions", name: func(v versions) string { return v.Client }}
-		return showDetails(a, l, v, details)
+		l := command.Listing[versions]{Noun: "versions", Name: func(v versions) string { return v.Client }}
+		return command.ShowDetails(a, l, v, details)
 	}
 	return cmd
-}
-
-func (a *app) serverVersion(ctx context.Context) (v1.Version, error) {
-	t, err := a.target()
-	if err != nil {
-		return v1.Version{}, err
-	}
-	t.token = "" // none is needed, so none is sent
-	c, err := a.connect(t)
-	if err != nil {
-		return v1.Version{}, err
-	}
-	v, err := c.Version(ctx)
-	if err == nil && v.Version == "" {
-		return v, hcp.Errorf(hcp.CodeInternal, reasonBadAnswer, "the response is not from an HCP server")
-	}
-	return v, err
 }

@@ -1,4 +1,4 @@
-package cli
+package sim
 
 import (
 	"context"
@@ -13,25 +13,30 @@ import (
 	"github.com/lotuscloud/hcp/domain/hcp"
 	"github.com/lotuscloud/hcp/drivers/sim/simapi"
 	"github.com/lotuscloud/hcp/drivers/sim/simctl"
+	"github.com/lotuscloud/hcp/internal/clients/command"
+	"github.com/lotuscloud/hcp/internal/clients/display"
+	"github.com/lotuscloud/hcp/internal/clients/failure"
 	"github.com/lotuscloud/hcp/internal/text/scalar"
 )
 
-// simCommands drive the simulated hypervisor. They speak to it, not to HCP, and
+// Commands drive the simulated hypervisor. They speak to it, not to HCP, and
 // need no token.
-func (a *app) simCommands() *cobra.Command {
-	sim := a.group("sim", "Inject faults into the simulated hypervisor",
-		a.simDelay(), a.simFail(), a.simHang(), a.simLoseTask(),
-		a.simOpFault("drop", "Drop the next calls before they take effect", (*simctl.Client).Drop,
-			example{"Simulate a lost request", "sim drop power_on"}, example{"Drop three calls", "sim drop power_on --count 3"}),
-		a.simOpFault("commit-then-drop", "Apply the next calls, then drop the connection without responding", (*simctl.Client).CommitThenDrop,
-			example{"Simulate a lost response", "sim commit-then-drop clone"}, example{"Affect two calls", "sim commit-then-drop clone --count 2"}),
-		a.simOpFault("commit-noop", "Report success for the next calls without applying them", (*simctl.Client).CommitNoop,
-			example{"Simulate a delete that has no effect", "sim commit-noop delete"}, example{"Affect every call until sim clear", "sim commit-noop delete --count -1"}),
-		a.simRelease(), a.simClear(), a.simDown(), a.simUp(), a.simHost(), a.simBoot(), a.simPassword(), a.simExpire(), a.simOmit(),
-		a.simOOB(), a.simList(), a.simCount(), a.simResetCounts(), a.simSessions(), a.simStatus())
+func Commands(a *command.App) *cobra.Command {
+	sim := a.Group("sim", "Inject faults into the simulated hypervisor",
+		simDelay(a), simFail(a), simHang(a), simLoseTask(a),
+		simOpFault(a, "drop", "Drop the next calls before they take effect", (*simctl.Client).Drop,
+			command.Example("Simulate a lost request", "sim drop power_on"), command.Example("Drop three calls", "sim drop power_on --count 3")),
+		simOpFault(a, "commit-then-drop", "Apply the next calls, then drop the connection without responding", (*simctl.Client).CommitThenDrop,
+			command.Example("Simulate a lost response", "sim commit-then-drop clone"),
+			command.Example("Affect two calls", "sim commit-then-drop clone --count 2")),
+		simOpFault(a, "commit-noop", "Report success for the next calls without applying them", (*simctl.Client).CommitNoop,
+			command.Example("Simulate a delete that has no effect", "sim commit-noop delete"),
+			command.Example("Affect every call until sim clear", "sim commit-noop delete --count -1")),
+		simRelease(a), simClear(a), simDown(a), simUp(a), simHost(a), simBoot(a), simPassword(a), simExpire(a), simOmit(a),
+		simOOB(a), simList(a), simCount(a), simResetCounts(a), simSessions(a), simStatus(a))
 	sim.Long = "Inject faults into the simulated hypervisor to rehearse an outage. These commands connect directly to the simulator: set --sim or HCP_SIM to the URL that hcpd sim " +
-		"or hcpd --dev printed.\n\nOperations: " + joinWords(simapi.Ops()) + ", or * for all."
-	sim.PersistentFlags().StringVar(&a.sim, "sim", "", "URL of the simulated hypervisor (env HCP_SIM)")
+		"or hcpd --dev printed.\n\nOperations: " + display.JoinWords(simapi.Ops()) + ", or * for all."
+	sim.PersistentFlags().StringVar(&a.Sim, "sim", "", "URL of the simulated hypervisor (env HCP_SIM)")
 	return sim
 }
 
@@ -41,73 +46,74 @@ type simDone struct {
 	Target  string `json:"target,omitempty"`
 }
 
-var simDoneListing = listing[simDone]{
-	noun: "controls", name: func(d simDone) string { return d.Control },
-	columns: []column[simDone]{
-		{head: "CONTROL", keep: true, cell: func(_ *app, d simDone) string { return d.Control }},
-		{head: "TARGET", cell: func(_ *app, d simDone) string { return d.Target }},
+var simDoneListing = command.Listing[simDone]{
+	Noun: "controls", Name: func(d simDone) string { return d.Control },
+	Columns: []command.Column[simDone]{
+		{Head: "CONTROL", Keep: true, Cell: func(_ *command.App, d simDone) string { return d.Control }},
+		{Head: "TARGET", Cell: func(_ *command.App, d simDone) string { return d.Target }},
 	},
 }
 
 // simClient finds the simulated hypervisor: flag, environment, context.
-func (a *app) simClient() (*simctl.Client, error) {
-	raw := a.sim
+func simClient(a *command.App) (*simctl.Client, error) {
+	raw := a.Sim
 	if raw == "" {
-		raw = a.env[envSim]
+		raw = a.Env[command.EnvSim]
 	}
 	if raw == "" {
-		x, err := a.chosenContext()
+		x, err := a.ChosenContext()
 		if err != nil {
 			return nil, err
 		}
 		raw = x.Sim
 	}
 	if raw == "" {
-		return nil, usage("no_sim", "no simulator URL is set: pass --sim or set %s to the URL that hcpd printed", envSim).
-			withTry(a.commandLine("sim", "status", "--sim", "http://127.0.0.1:8090"))
+		return nil, failure.Usage("no_sim", "no simulator URL is set: pass --sim or set %s to the URL that hcpd printed", command.EnvSim).
+			WithTry(a.CommandLine("sim", "status", "--sim", "http://127.0.0.1:8090"))
 	}
 	u, err := url.Parse(raw)
 	if err != nil || u.Host == "" || u.Scheme != "http" && u.Scheme != "https" {
-		return nil, usage("invalid_sim", "invalid simulator URL %q", raw)
+		return nil, failure.Usage("invalid_sim", "invalid simulator URL %q", raw)
 	}
-	a.simURL = strings.TrimRight(raw, "/")
-	return simctl.NewClient(a.simURL), nil
+	a.SimURL = strings.TrimRight(raw, "/")
+	return simctl.NewClient(a.SimURL), nil
 }
 
 // simFailed makes the failure of a control's error.
-func (a *app) simFailed(err error) error {
+func simFailed(a *command.App, err error) error {
 	if err == nil {
 		return nil
 	}
-	if isCancelled(err) {
-		return a.about("", "", "").failed(err)
+	if command.IsCancelled(err) {
+		return a.About("", "", "").Failed(err)
 	}
-	f := &failure{Code: hcp.CodeUnavailable, Reason: reasonUnreachable, Cause: err,
-		Message: "the simulated hypervisor at " + a.simURL + " is unreachable (" + firstLine(err.Error()) + ")", Hint: "check --sim and that hcpd sim is running"}
+	f := &failure.Error{Code: hcp.CodeUnavailable, Reason: command.ReasonUnreachable, Cause: err,
+		Message: "the simulated hypervisor at " + a.SimURL + " is unreachable (" + display.FirstLine(err.Error()) + ")",
+		Hint:    "check --sim and that hcpd sim is running"}
 	if e, ok := errors.AsType[*simapi.Error](err); ok {
 		f.Reason, f.Message, f.Hint = e.Code, e.Message, ""
 		switch {
 		case e.Status == 404:
-			f.Code, f.Try = hcp.CodeNotFound, a.commandLine("sim", "list")
+			f.Code, f.Try = hcp.CodeNotFound, a.CommandLine("sim", "list")
 		case e.Status < 500:
-			f.Code, f.Try = hcp.CodeInvalidRequest, a.commandLine("sim", "status")
+			f.Code, f.Try = hcp.CodeInvalidRequest, a.CommandLine("sim", "status")
 		default:
-			f.Code, f.Try = hcp.CodeInternal, a.commandLine("sim", "status")
+			f.Code, f.Try = hcp.CodeInternal, a.CommandLine("sim", "status")
 		}
 	}
 	return f
 }
 
 // simControl runs a control that has no result but that it was done.
-func (a *app) simControl(ctx context.Context, name, target string, do func(context.Context, *simctl.Client) error) error {
-	c, err := a.simClient()
+func simControl(ctx context.Context, a *command.App, name, target string, do func(context.Context, *simctl.Client) error) error {
+	c, err := simClient(a)
 	if err != nil {
 		return err
 	}
 	if err := do(ctx, c); err != nil {
-		return a.simFailed(err)
+		return simFailed(a, err)
 	}
-	return showOne(a, simDoneListing, simDone{name, target})
+	return command.ShowOne(a, simDoneListing, simDone{name, target})
 }
 
 func parseOp(s string) (simapi.Op, error) {
@@ -119,8 +125,8 @@ func parseOp(s string) (simapi.Op, error) {
 	for _, o := range simapi.Ops() {
 		names = append(names, string(o))
 	}
-	f := usage("unknown_operation", "unknown simulator operation %q", s)
-	if near := suggestWord(string(op), names); near != "" {
+	f := failure.Usage("unknown_operation", "unknown simulator operation %q", s)
+	if near := command.SuggestWord(string(op), names); near != "" {
 		f.Message += "; did you mean " + near + "?"
 	}
 	f.Hint = "valid operations are " + strings.Join(names, ", ")
@@ -128,28 +134,33 @@ func parseOp(s string) (simapi.Op, error) {
 }
 
 func opWords(context.Context, string) ([]string, error) {
-	return strings.Split(joinWords(simapi.Ops()), ", "), nil
+	return strings.Split(display.JoinWords(simapi.Ops()), ", "), nil
 }
 
-func (a *app) simOpFault(name, short string, set func(*simctl.Client, context.Context, simapi.Op, int) error, list ...example) *cobra.Command {
-	cmd := &cobra.Command{Use: name + " OP", Short: short, Args: a.wantArgs(1, 1, "operation"), Example: examples(list...),
-		ValidArgsFunction: a.completeOne(opWords)}
+func simOpFault(
+	a *command.App, name, short string, set func(*simctl.Client, context.Context, simapi.Op, int) error, list ...command.ExampleLine,
+) *cobra.Command {
+	cmd := &cobra.Command{Use: name + " OP", Short: short, Args: a.WantArgs(1, 1, "operation"), Example: command.Examples(list...),
+		ValidArgsFunction: a.CompleteOne(opWords)}
 	count := cmd.Flags().Int("count", 1, "number of calls to affect (-1 for all until sim clear)")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		op, err := parseOp(args[0])
 		if err != nil {
 			return err
 		}
-		return a.simControl(cmd.Context(), name, string(op), func(ctx context.Context, c *simctl.Client) error { return set(c, ctx, op, *count) })
+		return simControl(cmd.Context(), a, name, string(op), func(ctx context.Context, c *simctl.Client) error {
+			return set(c, ctx, op, *count)
+		})
 	}
 	return cmd
 }
 
-func (a *app) simDelay() *cobra.Command {
+func simDelay(a *command.App) *cobra.Command {
 	return &cobra.Command{
-		Use: "delay OP DURATION", Short: "Add latency to an operation (0s removes it)", Args: a.wantArgs(2, 2, "operation and the duration"),
-		Example:           examples(example{"Delay every clone by 20 seconds", "sim delay clone 20s"}, example{"Remove the delay", "sim delay clone 0s"}),
-		ValidArgsFunction: a.completeOne(opWords),
+		Use: "delay OP DURATION", Short: "Add latency to an operation (0s removes it)", Args: a.WantArgs(2, 2, "operation and the duration"),
+		Example: command.Examples(command.Example("Delay every clone by 20 seconds", "sim delay clone 20s"),
+			command.Example("Remove the delay", "sim delay clone 0s")),
+		ValidArgsFunction: a.CompleteOne(opWords),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			op, err := parseOp(args[0])
 			if err != nil {
@@ -159,7 +170,9 @@ func (a *app) simDelay() *cobra.Command {
 			if err != nil {
 				return err
 			}
-			return a.simControl(cmd.Context(), "delay", string(op), func(ctx context.Context, c *simctl.Client) error { return c.Delay(ctx, op, d) })
+			return simControl(cmd.Context(), a, "delay", string(op), func(ctx context.Context, c *simctl.Client) error {
+				return c.Delay(ctx, op, d)
+			})
 		},
 	}
 }
@@ -167,18 +180,19 @@ func (a *app) simDelay() *cobra.Command {
 func parseDelay(s string) (time.Duration, error) {
 	d, err := scalar.Duration(s)
 	if err != nil || d < 0 {
-		return 0, usage("invalid_argument", "invalid duration %q; use a value such as 20s or 1500ms", s)
+		return 0, failure.Usage("invalid_argument", "invalid duration %q; use a value such as 20s or 1500ms", s)
 	}
 	return d, nil
 }
 
-func (a *app) simFail() *cobra.Command {
+func simFail(a *command.App) *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "fail OP CODE", Short: "Fail the next calls without applying them", Args: a.wantArgs(2, 2, "operation and the code"),
+		Use: "fail OP CODE", Short: "Fail the next calls without applying them", Args: a.WantArgs(2, 2, "operation and the code"),
 		Long: "Fail the next calls of an operation without applying them. CODE is an HTTP status (500) or a simulator error code (such as locked, no_capacity or " +
 			"unauthorized). The code ok removes the fault.",
-		Example:           examples(example{"Fail the next power-on", "sim fail power_on 500"}, example{"Fail the task of every clone until sim clear", "sim fail clone no_capacity --count -1 --in-task"}),
-		ValidArgsFunction: a.completeOne(opWords),
+		Example: command.Examples(command.Example("Fail the next power-on", "sim fail power_on 500"),
+			command.Example("Fail the task of every clone until sim clear", "sim fail clone no_capacity --count -1 --in-task")),
+		ValidArgsFunction: a.CompleteOne(opWords),
 	}
 	count := cmd.Flags().Int("count", 1, "number of calls to affect (-1 for all until sim clear)")
 	inTask := cmd.Flags().Bool("in-task", false, "accept the call and fail its task instead")
@@ -190,7 +204,7 @@ func (a *app) simFail() *cobra.Command {
 		if err := checkFailCode(args[1]); err != nil {
 			return err
 		}
-		return a.simControl(cmd.Context(), "fail", string(op), func(ctx context.Context, c *simctl.Client) error {
+		return simControl(cmd.Context(), a, "fail", string(op), func(ctx context.Context, c *simctl.Client) error {
 			set := c.Fail
 			if *inTask {
 				set = c.FailInTask
@@ -207,14 +221,15 @@ func checkFailCode(code string) error {
 	if parsed.UnmarshalJSON([]byte(code)) == nil || parsed.UnmarshalJSON([]byte(strconv.Quote(code))) == nil {
 		return nil
 	}
-	return usage("invalid_argument", "%q is not an HTTP error status or a simulator error code", code)
+	return failure.Usage("invalid_argument", "%q is not an HTTP error status or a simulator error code", code)
 }
 
-func (a *app) simHang() *cobra.Command {
+func simHang(a *command.App) *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "hang OP", Short: "Block calls until sim release, then apply them late", Args: a.wantArgs(1, 1, "operation"),
-		Example:           examples(example{"Block every clone", "sim hang clone"}, example{"Respond to one clone with a task that never finishes", "sim hang clone --count 1 --answer"}),
-		ValidArgsFunction: a.completeOne(opWords),
+		Use: "hang OP", Short: "Block calls until sim release, then apply them late", Args: a.WantArgs(1, 1, "operation"),
+		Example: command.Examples(command.Example("Block every clone", "sim hang clone"),
+			command.Example("Respond to one clone with a task that never finishes", "sim hang clone --count 1 --answer")),
+		ValidArgsFunction: a.CompleteOne(opWords),
 	}
 	count := cmd.Flags().Int("count", 0, "number of calls to affect (0 for all until sim release)")
 	answered := cmd.Flags().Bool("answer", false, "respond with a task that never finishes")
@@ -223,7 +238,7 @@ func (a *app) simHang() *cobra.Command {
 		if err != nil {
 			return err
 		}
-		return a.simControl(cmd.Context(), "hang", string(op), func(ctx context.Context, c *simctl.Client) error {
+		return simControl(cmd.Context(), a, "hang", string(op), func(ctx context.Context, c *simctl.Client) error {
 			if *answered {
 				return c.HangTask(ctx, op, *count)
 			}
@@ -233,11 +248,12 @@ func (a *app) simHang() *cobra.Command {
 	return cmd
 }
 
-func (a *app) simLoseTask() *cobra.Command {
+func simLoseTask(a *command.App) *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "lose-task OP", Short: "Respond to the next calls with a task that is then lost", Args: a.wantArgs(1, 1, "operation"),
-		Example:           examples(example{"Lose the task after it takes effect", "sim lose-task clone"}, example{"Lose the task before it takes effect", "sim lose-task clone --when before"}),
-		ValidArgsFunction: a.completeOne(opWords),
+		Use: "lose-task OP", Short: "Respond to the next calls with a task that is then lost", Args: a.WantArgs(1, 1, "operation"),
+		Example: command.Examples(command.Example("Lose the task after it takes effect", "sim lose-task clone"),
+			command.Example("Lose the task before it takes effect", "sim lose-task clone --when before")),
+		ValidArgsFunction: a.CompleteOne(opWords),
 	}
 	count := cmd.Flags().Int("count", 1, "number of calls to affect (-1 for all until sim clear)")
 	when := cmd.Flags().String("when", "after", "when to lose the task: before or after it takes effect")
@@ -246,7 +262,7 @@ func (a *app) simLoseTask() *cobra.Command {
 		if err != nil {
 			return err
 		}
-		return a.simControl(cmd.Context(), "lose-task", string(op), func(ctx context.Context, c *simctl.Client) error {
+		return simControl(cmd.Context(), a, "lose-task", string(op), func(ctx context.Context, c *simctl.Client) error {
 			return c.LoseTask(ctx, op, *when, *count)
 		})
 	}

@@ -1,4 +1,4 @@
-package cli
+package sim
 
 import (
 	"encoding/json"
@@ -9,23 +9,25 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/lotuscloud/hcp/drivers/sim/simapi"
+	"github.com/lotuscloud/hcp/internal/clients/command"
 )
 
-func (a *app) simStatus() *cobra.Command {
+func simStatus(a *command.App) *cobra.Command {
 	return &cobra.Command{
-		Use: "status", Short: "Show active faults and running tasks", Args: a.wantArgs(0, 0, ""),
-		Example: examples(example{"List the active faults", "sim status"}, example{"Print the result as JSON", "sim status -o json"}),
+		Use: "status", Short: "Show active faults and running tasks", Args: a.WantArgs(0, 0, ""),
+		Example: command.Examples(command.Example("List the active faults", "sim status"),
+			command.Example("Print the result as JSON", "sim status -o json")),
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			c, err := a.simClient()
+			c, err := simClient(a)
 			if err != nil {
 				return err
 			}
 			s, err := c.Status(cmd.Context())
 			if err != nil {
-				return a.simFailed(err)
+				return simFailed(a, err)
 			}
-			l := listing[simapi.StatusAnswer]{noun: "states", name: func(s simapi.StatusAnswer) string { return simState(s) }}
-			return showDetails(a, l, s, simDetails(s))
+			l := command.Listing[simapi.StatusAnswer]{Noun: "states", Name: func(s simapi.StatusAnswer) string { return simState(s) }}
+			return command.ShowDetails(a, l, s, simDetails(s))
 		},
 	}
 }

@@ -1,4 +1,4 @@
-package cli
+package sim
 
 import (
 	"context"
@@ -11,39 +11,48 @@ import (
 
 	"github.com/lotuscloud/hcp/drivers/sim/simapi"
 	"github.com/lotuscloud/hcp/drivers/sim/simctl"
+	"github.com/lotuscloud/hcp/internal/clients/command"
+	"github.com/lotuscloud/hcp/internal/clients/failure"
 )
 
 // simPlain is a control without arguments and without a result.
-func (a *app) simPlain(name, short string, do func(*simctl.Client, context.Context) error, list ...example) *cobra.Command {
-	return &cobra.Command{Use: name, Short: short, Args: a.wantArgs(0, 0, ""), Example: examples(list...),
+func simPlain(
+	a *command.App, name, short string, do func(*simctl.Client, context.Context) error, list ...command.ExampleLine,
+) *cobra.Command {
+	return &cobra.Command{Use: name, Short: short, Args: a.WantArgs(0, 0, ""), Example: command.Examples(list...),
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			return a.simControl(cmd.Context(), name, "", func(ctx context.Context, c *simctl.Client) error { return do(c, ctx) })
+			return simControl(cmd.Context(), a, name, "", func(ctx context.Context, c *simctl.Client) error { return do(c, ctx) })
 		}}
 }
 
-func (a *app) simClear() *cobra.Command {
-	return a.simPlain("clear", "Clear all faults and bring the hosts and API back up", (*simctl.Client).Clear,
-		example{"Clear all faults; blocked calls still need sim release", "sim clear"}, example{"Print the result as JSON", "sim clear -o json"})
+func simClear(a *command.App) *cobra.Command {
+	return simPlain(a, "clear", "Clear all faults and bring the hosts and API back up", (*simctl.Client).Clear,
+		command.Example("Clear all faults; blocked calls still need sim release", "sim clear"),
+		command.Example("Print the result as JSON", "sim clear -o json"))
 }
 
-func (a *app) simUp() *cobra.Command {
-	return a.simPlain("up", "Bring the hypervisor API back up", (*simctl.Client).Up, example{"End a simulated outage", "sim up"}, example{"Print the result as JSON", "sim up -o json"})
+func simUp(a *command.App) *cobra.Command {
+	return simPlain(a, "up", "Bring the hypervisor API back up", (*simctl.Client).Up, command.Example("End a simulated outage", "sim up"),
+		command.Example("Print the result as JSON", "sim up -o json"))
 }
 
-func (a *app) simExpire() *cobra.Command {
-	return a.simPlain("expire-sessions", "Expire all hypervisor sessions immediately", (*simctl.Client).ExpireSessions,
-		example{"Force HCP to log in again", "sim expire-sessions"}, example{"Print the result as JSON", "sim expire-sessions -o json"})
+func simExpire(a *command.App) *cobra.Command {
+	return simPlain(a, "expire-sessions", "Expire all hypervisor sessions immediately", (*simctl.Client).ExpireSessions,
+		command.Example("Force HCP to log in again", "sim expire-sessions"),
+		command.Example("Print the result as JSON", "sim expire-sessions -o json"))
 }
 
-func (a *app) simResetCounts() *cobra.Command {
-	return a.simPlain("reset-counts", "Reset all call counters", (*simctl.Client).ResetCounts,
-		example{"Reset the counters before a measurement", "sim reset-counts"}, example{"Print the result as JSON", "sim reset-counts -o json"})
+func simResetCounts(a *command.App) *cobra.Command {
+	return simPlain(a, "reset-counts", "Reset all call counters", (*simctl.Client).ResetCounts,
+		command.Example("Reset the counters before a measurement", "sim reset-counts"),
+		command.Example("Print the result as JSON", "sim reset-counts -o json"))
 }
 
-func (a *app) simDown() *cobra.Command {
+func simDown(a *command.App) *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "down", Short: "Take the hypervisor API down; its VMs keep running", Args: a.wantArgs(0, 0, ""),
-		Example: examples(example{"Simulate an outage", "sim down"}, example{"Drop connections instead of returning 503", "sim down --cut"}),
+		Use: "down", Short: "Take the hypervisor API down; its VMs keep running", Args: a.WantArgs(0, 0, ""),
+		Example: command.Examples(command.Example("Simulate an outage", "sim down"),
+			command.Example("Drop connections instead of returning 503", "sim down --cut")),
 	}
 	cutting := cmd.Flags().Bool("cut", false, "drop the connection of each call")
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
@@ -51,15 +60,16 @@ func (a *app) simDown() *cobra.Command {
 		if *cutting {
 			mode = "cut"
 		}
-		return a.simControl(cmd.Context(), "down", mode, func(ctx context.Context, c *simctl.Client) error { return c.Down(ctx, mode) })
+		return simControl(cmd.Context(), a, "down", mode, func(ctx context.Context, c *simctl.Client) error { return c.Down(ctx, mode) })
 	}
 	return cmd
 }
 
-func (a *app) simHost() *cobra.Command {
+func simHost(a *command.App) *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "host NAME", Short: "Disconnect, reconnect, reboot, resize or add a host", Args: a.wantArgs(1, 1, "host"),
-		Example:           examples(example{"Simulate an unreachable host", "sim host host-1 --down"}, example{"Add a small host", "sim host host-9 --vcpus 2 --memory-mib 2048 --disk-gib 20"}),
+		Use: "host NAME", Short: "Disconnect, reconnect, reboot, resize or add a host", Args: a.WantArgs(1, 1, "host"),
+		Example: command.Examples(command.Example("Simulate an unreachable host", "sim host host-1 --down"),
+			command.Example("Add a small host", "sim host host-9 --vcpus 2 --memory-mib 2048 --disk-gib 20")),
 		ValidArgsFunction: cobra.NoFileCompletions,
 	}
 	var r simapi.HostRequest
@@ -72,69 +82,77 @@ func (a *app) simHost() *cobra.Command {
 	cmd.Flags().Int64Var(&r.DiskGiB, "disk-gib", 0, "disk size in GiB")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		r.Name = args[0]
-		if a.given("maintenance") {
+		if a.Given("maintenance") {
 			r.Maintenance = maintenance
 		}
 		switch {
 		case *down && *up:
-			return usage("invalid_flag", "--down and --up are mutually exclusive")
+			return failure.Usage("invalid_flag", "--down and --up are mutually exclusive")
 		case *down || *up:
 			r.Down = down
 		}
-		return a.simControl(cmd.Context(), "host", r.Name, func(ctx context.Context, c *simctl.Client) error { return c.Host(ctx, r) })
+		return simControl(cmd.Context(), a, "host", r.Name, func(ctx context.Context, c *simctl.Client) error { return c.Host(ctx, r) })
 	}
 	return cmd
 }
 
-func (a *app) simBoot() *cobra.Command {
+func simBoot(a *command.App) *cobra.Command {
 	return &cobra.Command{
-		Use: "boot DURATION", Short: "Set how long a VM takes to get an IP address after power-on", Args: a.wantArgs(1, 1, "duration"),
-		Example:           examples(example{"Simulate a realistic boot time", "sim boot 20s"}, example{"Boot instantly", "sim boot 0s"}),
+		Use: "boot DURATION", Short: "Set how long a VM takes to get an IP address after power-on", Args: a.WantArgs(1, 1, "duration"),
+		Example: command.Examples(command.Example("Simulate a realistic boot time", "sim boot 20s"),
+			command.Example("Boot instantly", "sim boot 0s")),
 		ValidArgsFunction: cobra.NoFileCompletions,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			d, err := parseDelay(args[0])
 			if err != nil {
 				return err
 			}
-			return a.simControl(cmd.Context(), "boot", d.String(), func(ctx context.Context, c *simctl.Client) error { return c.Boot(ctx, d) })
+			return simControl(cmd.Context(), a, "boot", d.String(), func(ctx context.Context, c *simctl.Client) error { return c.Boot(ctx, d) })
 		},
 	}
 }
 
-func (a *app) simPassword() *cobra.Command {
+func simPassword(a *command.App) *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "password", Short: "Set the hypervisor password from standard input (empty accepts any)", Args: a.wantArgs(0, 0, ""),
-		Example: examples(example{"Invalidate the credentials that HCP has stored", "sim password < new-password"}, example{"Accept any password", "sim password < /dev/null"}),
+		Use: "password", Short: "Set the hypervisor password from standard input (empty accepts any)", Args: a.WantArgs(0, 0, ""),
+		Example: command.Examples(command.Example("Invalidate the credentials that HCP has stored", "sim password < new-password"),
+			command.Example("Accept any password", "sim password < /dev/null")),
 	}
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
-		b, err := readLimited(a.io.In, maxToken, "password")
+		b, err := command.ReadLimited(a.IO.In, command.MaxToken, "password")
 		if err != nil {
 			return err
 		}
 		password := strings.TrimRight(string(b), "\r\n")
-		return a.simControl(cmd.Context(), "password", "", func(ctx context.Context, c *simctl.Client) error { return c.Password(ctx, password) })
+		return simControl(cmd.Context(), a, "password", "", func(ctx context.Context, c *simctl.Client) error {
+			return c.Password(ctx, password)
+		})
 	}
 	return cmd
 }
 
-func (a *app) simOmit() *cobra.Command {
+func simOmit(a *command.App) *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "omit VM", Short: "Omit a VM from the next listings to simulate a stale inventory", Args: a.wantArgs(1, 1, "VM ID or provider ID"),
-		Example:           examples(example{"Omit a VM from the next listing", "sim omit 1042"}, example{"Omit a VM from all listings until sim clear", "sim omit vm_0193a5b2c4d87e0f9a1b2c3d4e5f6071 --count -1"}),
-		ValidArgsFunction: a.completeOne(a.simMachines),
+		Use: "omit VM", Short: "Omit a VM from the next listings to simulate a stale inventory", Args: a.WantArgs(1, 1, "VM ID or provider ID"),
+		Example: command.Examples(command.Example("Omit a VM from the next listing", "sim omit 1042"),
+			command.Example("Omit a VM from all listings until sim clear", "sim omit vm_0193a5b2c4d87e0f9a1b2c3d4e5f6071 --count -1")),
+		ValidArgsFunction: a.CompleteOne(simMachines(a)),
 	}
 	count := cmd.Flags().Int("count", 1, "number of listings to affect (-1 for all)")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		return a.simControl(cmd.Context(), "omit", args[0], func(ctx context.Context, c *simctl.Client) error { return c.Omit(ctx, args[0], *count) })
+		return simControl(cmd.Context(), a, "omit", args[0], func(ctx context.Context, c *simctl.Client) error {
+			return c.Omit(ctx, args[0], *count)
+		})
 	}
 	return cmd
 }
 
-func (a *app) simRelease() *cobra.Command {
+func simRelease(a *command.App) *cobra.Command {
 	return &cobra.Command{
-		Use: "release [OP]", Short: "Release blocked calls", Args: a.wantArgs(0, 1, "operation"),
-		Example:           examples(example{"Release all blocked calls", "sim release"}, example{"Release the calls of one operation", "sim release clone"}),
-		ValidArgsFunction: a.completeOne(opWords),
+		Use: "release [OP]", Short: "Release blocked calls", Args: a.WantArgs(0, 1, "operation"),
+		Example: command.Examples(command.Example("Release all blocked calls", "sim release"),
+			command.Example("Release the calls of one operation", "sim release clone")),
+		ValidArgsFunction: a.CompleteOne(opWords),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			var op simapi.Op
 			if len(args) == 1 {
@@ -143,35 +161,36 @@ func (a *app) simRelease() *cobra.Command {
 					return err
 				}
 			}
-			c, err := a.simClient()
+			c, err := simClient(a)
 			if err != nil {
 				return err
 			}
 			n, err := c.Release(cmd.Context(), op)
 			if err != nil {
-				return a.simFailed(err)
+				return simFailed(a, err)
 			}
-			l := listing[simapi.ReleaseAnswer]{noun: "calls", name: func(r simapi.ReleaseAnswer) string { return strconv.Itoa(r.Released) }}
-			return showDetails(a, l, simapi.ReleaseAnswer{Released: n}, [][2]string{{"Released", strconv.Itoa(n)}})
+			l := command.Listing[simapi.ReleaseAnswer]{Noun: "calls", Name: func(r simapi.ReleaseAnswer) string { return strconv.Itoa(r.Released) }}
+			return command.ShowDetails(a, l, simapi.ReleaseAnswer{Released: n}, [][2]string{{"Released", strconv.Itoa(n)}})
 		},
 	}
 }
 
-func (a *app) simOOB() *cobra.Command {
+func simOOB(a *command.App) *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "oob VERB [VM]", Short: "Make an out-of-band change, as another administrator might", Args: a.wantArgs(1, 2, "verb and, for most verbs, a VM"),
+		Use: "oob VERB [VM]", Short: "Make an out-of-band change, as another administrator might",
+		Args: a.WantArgs(1, 2, "verb and, for most verbs, a VM"),
 		Long: "Change the hypervisor directly, bypassing HCP. VERB is create, delete, start, stop, unmark, set_cpu, add_disk, migrate, " +
 			"io_error (pause the VM as after a failed write), enable_ha, host_stop (shut the VM down as its host does before a reboot), " +
 			"recycle (delete the VM and give an unmanaged VM its " +
 			"provider ID) or lose_image (takes --image instead of a VM). VM is an HCP VM ID or a provider ID. Prints the affected provider IDs.",
-		Example: examples(example{"Delete a VM directly on the hypervisor", "sim oob delete vm_0193a5b2c4d87e0f9a1b2c3d4e5f6071"},
-			example{"Create ten unmanaged VMs", "sim oob create --name stranger --count 10"}),
+		Example: command.Examples(command.Example("Delete a VM directly on the hypervisor", "sim oob delete vm_0193a5b2c4d87e0f9a1b2c3d4e5f6071"),
+			command.Example("Create ten unmanaged VMs", "sim oob create --name stranger --count 10")),
 		ValidArgsFunction: func(cmd *cobra.Command, args []string, prefix string) ([]string, cobra.ShellCompDirective) {
 			if len(args) == 0 {
 				return []string{"create", "delete", "start", "stop", "unmark", "set_cpu", "add_disk", "migrate", "recycle", "lose_image",
 					"io_error", "enable_ha", "host_stop"}, cobra.ShellCompDirectiveNoFileComp
 			}
-			return a.complete(cmd, a.simMachines, args, prefix)
+			return a.Complete(cmd, simMachines(a), args, prefix)
 		},
 	}
 	var r simapi.OOBRequest
@@ -193,30 +212,30 @@ func (a *app) simOOB() *cobra.Command {
 		if len(args) == 2 {
 			r.VM = args[1]
 		}
-		c, err := a.simClient()
+		c, err := simClient(a)
 		if err != nil {
 			return err
 		}
 		ids, err := c.OOB(cmd.Context(), r)
 		if err != nil {
-			return a.simFailed(err)
+			return simFailed(a, err)
 		}
-		l := listing[simapi.OOBAnswer]{noun: "VMs", name: func(o simapi.OOBAnswer) string { return strings.Join(o.IDs, "\n") }}
-		return showDetails(a, l, simapi.OOBAnswer{IDs: ids}, [][2]string{{"Provider IDs", strings.Join(ids, " ")}})
+		l := command.Listing[simapi.OOBAnswer]{Noun: "VMs", Name: func(o simapi.OOBAnswer) string { return strings.Join(o.IDs, "\n") }}
+		return command.ShowDetails(a, l, simapi.OOBAnswer{IDs: ids}, [][2]string{{"Provider IDs", strings.Join(ids, " ")}})
 	}
 	return cmd
 }
 
-var machineListing = listing[simapi.ListedEntry]{
-	noun: "VMs", name: func(m simapi.ListedEntry) string { return m.ID },
-	columns: []column[simapi.ListedEntry]{
-		{head: "ID", keep: true, cell: func(_ *app, m simapi.ListedEntry) string { return m.ID }},
-		{head: "NAME", cell: func(_ *app, m simapi.ListedEntry) string { return m.Name }},
-		{head: "POWER", state: true, cell: func(_ *app, m simapi.ListedEntry) string { return m.Power }},
-		{head: "HOST", cell: func(_ *app, m simapi.ListedEntry) string { return m.Host }},
-		{head: "MARKER", keep: true, cell: func(_ *app, m simapi.ListedEntry) string { return m.Marker }},
-		{head: "ADDRESS", isWide: true, cell: func(_ *app, m simapi.ListedEntry) string { return strings.Join(m.Addresses, ",") }},
-		{head: "LOCK", isWide: true, cell: func(_ *app, m simapi.ListedEntry) string {
+var machineListing = command.Listing[simapi.ListedEntry]{
+	Noun: "VMs", Name: func(m simapi.ListedEntry) string { return m.ID },
+	Columns: []command.Column[simapi.ListedEntry]{
+		{Head: "ID", Keep: true, Cell: func(_ *command.App, m simapi.ListedEntry) string { return m.ID }},
+		{Head: "NAME", Cell: func(_ *command.App, m simapi.ListedEntry) string { return m.Name }},
+		{Head: "POWER", State: true, Cell: func(_ *command.App, m simapi.ListedEntry) string { return m.Power }},
+		{Head: "HOST", Cell: func(_ *command.App, m simapi.ListedEntry) string { return m.Host }},
+		{Head: "MARKER", Keep: true, Cell: func(_ *command.App, m simapi.ListedEntry) string { return m.Marker }},
+		{Head: "ADDRESS", IsWide: true, Cell: func(_ *command.App, m simapi.ListedEntry) string { return strings.Join(m.Addresses, ",") }},
+		{Head: "LOCK", IsWide: true, Cell: func(_ *command.App, m simapi.ListedEntry) string {
 			if m.Lock == nil {
 				return ""
 			}
@@ -225,32 +244,35 @@ var machineListing = listing[simapi.ListedEntry]{
 	},
 }
 
-func (a *app) simMachines(ctx context.Context, _ string) ([]string, error) {
-	c, err := a.simClient()
-	if err != nil {
-		return nil, err
+func simMachines(a *command.App) command.WordsFunc {
+	return func(ctx context.Context, _ string) ([]string, error) {
+		c, err := simClient(a)
+		if err != nil {
+			return nil, err
+		}
+		all, err := c.List(ctx)
+		return command.WordsOf(all.Machines, err, func(m simapi.ListedEntry) (string, string) { return m.ID, m.Name + " " + m.Power })
 	}
-	all, err := c.List(ctx)
-	return wordsOf(all.Machines, err, func(m simapi.ListedEntry) (string, string) { return m.ID, m.Name + " " + m.Power })
 }
 
-func (a *app) simList() *cobra.Command {
+func simList(a *command.App) *cobra.Command {
 	return &cobra.Command{
-		Use: "list", Aliases: []string{"ls"}, Short: "List the actual VMs on the simulated hypervisor", Args: a.wantArgs(0, 0, ""),
-		Example: examples(example{"List VMs regardless of active faults", "sim list"}, example{"Include volumes", "sim list -o json"}),
+		Use: "list", Aliases: []string{"ls"}, Short: "List the actual VMs on the simulated hypervisor", Args: a.WantArgs(0, 0, ""),
+		Example: command.Examples(command.Example("List VMs regardless of active faults", "sim list"),
+			command.Example("Include volumes", "sim list -o json")),
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			c, err := a.simClient()
+			c, err := simClient(a)
 			if err != nil {
 				return err
 			}
 			all, err := c.List(cmd.Context())
 			if err != nil {
-				return a.simFailed(err)
+				return simFailed(a, err)
 			}
-			if a.isDocument() {
-				return a.printDocument(all)
+			if a.IsDocument() {
+				return a.PrintDocument(all)
 			}
-			return showMany(a, machineListing, all.Machines)
+			return command.ShowMany(a, machineListing, all.Machines)
 		},
 	}
 }
@@ -260,22 +282,23 @@ type countRow struct {
 	simapi.Count
 }
 
-var countListing = listing[countRow]{
-	noun: "calls", name: func(c countRow) string { return string(c.Op) },
-	columns: []column[countRow]{
-		{head: "OP", keep: true, cell: func(_ *app, c countRow) string { return string(c.Op) }},
-		{head: "CALLS", right: true, cell: func(_ *app, c countRow) string { return strconv.FormatInt(c.Calls, 10) }},
-		{head: "EFFECTS", right: true, cell: func(_ *app, c countRow) string { return strconv.FormatInt(c.Effects, 10) }},
+var countListing = command.Listing[countRow]{
+	Noun: "calls", Name: func(c countRow) string { return string(c.Op) },
+	Columns: []command.Column[countRow]{
+		{Head: "OP", Keep: true, Cell: func(_ *command.App, c countRow) string { return string(c.Op) }},
+		{Head: "CALLS", Right: true, Cell: func(_ *command.App, c countRow) string { return strconv.FormatInt(c.Calls, 10) }},
+		{Head: "EFFECTS", Right: true, Cell: func(_ *command.App, c countRow) string { return strconv.FormatInt(c.Effects, 10) }},
 	},
 }
 
-func (a *app) simCount() *cobra.Command {
+func simCount(a *command.App) *cobra.Command {
 	return &cobra.Command{
-		Use: "count [OP]", Short: "Show call and effect counts for each operation", Args: a.wantArgs(0, 1, "operation"),
-		Example:           examples(example{"Show the counts of all operations", "sim count"}, example{"Count power-on calls", "sim count power_on -o json"}),
-		ValidArgsFunction: a.completeOne(opWords),
+		Use: "count [OP]", Short: "Show call and effect counts for each operation", Args: a.WantArgs(0, 1, "operation"),
+		Example: command.Examples(command.Example("Show the counts of all operations", "sim count"),
+			command.Example("Count power-on calls", "sim count power_on -o json")),
+		ValidArgsFunction: a.CompleteOne(opWords),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			c, err := a.simClient()
+			c, err := simClient(a)
 			if err != nil {
 				return err
 			}
@@ -286,38 +309,41 @@ func (a *app) simCount() *cobra.Command {
 				}
 				n, err := c.Count(cmd.Context(), op)
 				if err != nil {
-					return a.simFailed(err)
+					return simFailed(a, err)
 				}
-				return showOne(a, countListing, countRow{op, n})
+				return command.ShowOne(a, countListing, countRow{op, n})
 			}
 			all, err := c.Counts(cmd.Context())
 			if err != nil {
-				return a.simFailed(err)
+				return simFailed(a, err)
 			}
 			var rows []countRow
 			for _, op := range slices.Sorted(maps.Keys(all.Ops)) {
 				rows = append(rows, countRow{op, all.Ops[op]})
 			}
-			return showMany(a, countListing, rows)
+			return command.ShowMany(a, countListing, rows)
 		},
 	}
 }
 
-func (a *app) simSessions() *cobra.Command {
+func simSessions(a *command.App) *cobra.Command {
 	return &cobra.Command{
-		Use: "sessions", Short: "Show the number of open sessions and logins", Args: a.wantArgs(0, 0, ""),
-		Example: examples(example{"Check whether HCP reuses its session", "sim sessions"}, example{"Print the result as JSON", "sim sessions -o json"}),
+		Use: "sessions", Short: "Show the number of open sessions and logins", Args: a.WantArgs(0, 0, ""),
+		Example: command.Examples(command.Example("Check whether HCP reuses its session", "sim sessions"),
+			command.Example("Print the result as JSON", "sim sessions -o json")),
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			c, err := a.simClient()
+			c, err := simClient(a)
 			if err != nil {
 				return err
 			}
 			s, err := c.Sessions(cmd.Context())
 			if err != nil {
-				return a.simFailed(err)
+				return simFailed(a, err)
 			}
-			l := listing[simapi.SessionsAnswer]{noun: "sessions", name: func(s simapi.SessionsAnswer) string { return strconv.Itoa(s.Sessions) }}
-			return showDetails(a, l, s, [][2]string{{"Sessions", strconv.Itoa(s.Sessions)}, {"Logins", strconv.FormatInt(s.Logins, 10)}})
+			l := command.Listing[simapi.SessionsAnswer]{Noun: "sessions", Name: func(s simapi.SessionsAnswer) string {
+				return strconv.Itoa(s.Sessions)
+			}}
+			return command.ShowDetails(a, l, s, [][2]string{{"Sessions", strconv.Itoa(s.Sessions)}, {"Logins", strconv.FormatInt(s.Logins, 10)}})
 		},
 	}
 }

@@ -1,24 +1,10 @@
-package cli
+package system
 
 import (
 	"strings"
 
 	v1 "github.com/lotuscloud/hcp/api/v1"
-	"github.com/lotuscloud/hcp/domain/hcp"
 )
-
-// installationText says whose marker an unmanaged VM has.
-func installationText(o hcp.Orphan) string {
-	switch {
-	case o.ForeignMarker && o.Installation != "":
-		return "other (" + o.Installation + ")"
-	case o.ForeignMarker:
-		return "other"
-	case o.Installation != "":
-		return "this"
-	}
-	return ""
-}
 
 // installationDetails are empty for a server that has no installation ID.
 func installationDetails(s v1.SystemStatus) [][2]string {

@@ -1,4 +1,4 @@
-package cli
+package system
 
 import (
 	"bytes"
@@ -11,75 +11,72 @@ import (
 	"github.com/spf13/cobra"
 
 	v1 "github.com/lotuscloud/hcp/api/v1"
+	"github.com/lotuscloud/hcp/cli/internal/cluster"
 	"github.com/lotuscloud/hcp/domain/hcp"
+	"github.com/lotuscloud/hcp/internal/clients/command"
+	"github.com/lotuscloud/hcp/internal/clients/display"
 )
 
-func (a *app) systemCommands() *cobra.Command {
-	return a.group("system", "Manage the control plane (operators)", a.systemStatus(), a.systemNodes(), a.systemStore(), a.systemFreezes(),
-		a.systemFreeze(), a.systemUnfreeze(), a.systemResume(), a.systemRotateKey(), a.systemRotateDataKeys(), a.systemDataKeys(),
-		a.systemWithheld(), a.systemApplyWithheld())
+func Commands(a *command.App) *cobra.Command {
+	return a.Group("system", "Manage the control plane (operators)", systemStatus(a), systemNodes(a), systemStore(a), systemFreezes(a),
+		systemFreeze(a), systemUnfreeze(a), systemResume(a), systemRotateKey(a), systemRotateDataKeys(a), systemDataKeys(a),
+		systemWithheld(a), systemApplyWithheld(a))
 }
 
-func (a *app) systemStatus() *cobra.Command {
+func systemStatus(a *command.App) *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "status", Short: "Show control plane health, problems and next steps", Args: a.wantArgs(0, 0, ""),
+		Use: "status", Short: "Show control plane health, problems and next steps", Args: a.WantArgs(0, 0, ""),
 		Long: "Show control plane health: problems and suggested next steps, followed by clusters with their owner nodes and unfinished jobs. " +
 			"Exits with code 0 regardless of health; with --check, exits with code " + strconv.Itoa(hcp.ExitNeedsAttention) + " if something needs attention.",
-		Example: examples(example{"Check control plane health", "system status"}, example{"Run a health check from a script", "system status --check -o json"}),
+		Example: command.Examples(command.Example("Check control plane health", "system status"),
+			command.Example("Run a health check from a script", "system status --check -o json")),
 	}
 	check := cmd.Flags().Bool("check", false, fmt.Sprintf("exit with code %d if something needs attention", hcp.ExitNeedsAttention))
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
-		o, err := a.ops()
+		o, err := a.Ops()
 		if err != nil {
 			return err
 		}
 		s, err := o.Status(cmd.Context())
 		if err != nil {
-			return a.about("", "", "").failed(err)
+			return a.About("", "", "").Failed(err)
 		}
-		if err := a.showStatus(s); err != nil {
+		if err := showStatus(a, s); err != nil {
 			return err
 		}
 		if *check && s.Health != v1.HealthOK {
-			return verdict(hcp.ExitNeedsAttention)
+			return command.Verdict(hcp.ExitNeedsAttention)
 		}
 		return nil
 	}
 	return cmd
 }
 
-func (a *app) showStatus(s v1.SystemStatus) error {
-	if !a.isForPeople() {
-		return showOne(a, listing[v1.SystemStatus]{noun: "systems", name: func(s v1.SystemStatus) string { return string(s.Health) }}, s)
+func showStatus(a *command.App, s v1.SystemStatus) error {
+	if !a.IsForPeople() {
+		return command.ShowOne(a,
+			command.Listing[v1.SystemStatus]{Noun: "systems", Name: func(s v1.SystemStatus) string { return string(s.Health) }}, s)
 	}
-	if err := a.describe(a.io.Out, a.statusDetails(s)); err != nil {
+	if err := a.Describe(a.IO.Out, statusDetails(a, s)); err != nil {
 		return err
 	}
 	if len(s.Attention) > 0 {
-		if err := a.write(a.attentionText(s.Attention)); err != nil {
+		if err := a.Write(attentionText(a, s.Attention)); err != nil {
 			return err
 		}
 	}
 	if len(s.Clusters) > 0 {
-		if err := a.tableBelow(func() error { return printTable(a, clusterHealth, s.Clusters) }); err != nil {
+		if err := a.TableBelow(func() error { return command.PrintTable(a, clusterHealth, s.Clusters) }); err != nil {
 			return err
 		}
 	}
 	if rows := openJobs(s.Jobs); len(rows) > 0 {
-		return a.tableBelow(func() error { return printTable(a, jobCounts, rows) })
+		return a.TableBelow(func() error { return command.PrintTable(a, jobCounts, rows) })
 	}
 	return nil
 }
 
-// tableBelow leaves a line free above a table.
-func (a *app) tableBelow(print func() error) error {
-	if err := a.write([]byte("\n")); err != nil {
-		return err
-	}
-	return print()
-}
-
-func (a *app) statusDetails(s v1.SystemStatus) [][2]string {
+func statusDetails(a *command.App, s v1.SystemStatus) [][2]string {
 	health := string(s.Health)
 	switch n := len(s.Attention); {
 	case n == 1:
@@ -102,7 +99,7 @@ func (a *app) statusDetails(s v1.SystemStatus) [][2]string {
 		{"Jobs", strconv.Itoa(open) + " open"}, {"Served by", strings.TrimSpace(s.Node + " " + s.Version)},
 	}
 	d = append(d, installationDetails(s)...)
-	if a.global.output == formatWide {
+	if a.Global.Output == command.FormatWide {
 		d = append(d, [2]string{"Generation", s.Generation})
 	}
 	return d
@@ -122,21 +119,22 @@ func nodeCounts(n v1.NodeCounts) string {
 
 // attentionText gives each thing its lines: what is wrong since when, what to do,
 // and the command to begin with.
-func (a *app) attentionText(list []v1.Attention) []byte {
+func attentionText(a *command.App, list []v1.Attention) []byte {
 	var b bytes.Buffer
 	for _, t := range list {
 		word := string(t.Severity)
 		since := ""
 		switch {
-		case t.Since != nil && a.global.output == formatWide:
-			since = ", since " + rfc3339(*t.Since)
+		case t.Since != nil && a.Global.Output == command.FormatWide:
+			since = ", since " + display.RFC3339(*t.Since)
 		case t.Since != nil:
-			since = ", for " + a.when(*t.Since)
+			since = ", for " + a.When(*t.Since)
 		}
-		fmt.Fprintf(&b, "\n%s  %s%s\n", wordColour(word).paint(fmt.Sprintf("%-8s", word), a.paints(a.term.out)), printable(t.Message), since)
-		fmt.Fprintf(&b, "          %s\n", printable(t.Hint))
+		fmt.Fprintf(&b, "\n%s  %s%s\n", display.WordColour(word).Paint(fmt.Sprintf("%-8s", word), a.Paints(a.Term.Out)),
+			display.Printable(t.Message), since)
+		fmt.Fprintf(&b, "          %s\n", display.Printable(t.Hint))
 		if words := firstLook(t); words != nil {
-			fmt.Fprintf(&b, "          %s\n", printable(a.commandLine(words...)))
+			fmt.Fprintf(&b, "          %s\n", display.Printable(a.CommandLine(words...)))
 		}
 	}
 	return b.Bytes()
@@ -180,28 +178,18 @@ func firstLook(t v1.Attention) []string {
 	return nil
 }
 
-var clusterHealth = listing[v1.ClusterStatus]{
-	noun: "clusters", name: func(c v1.ClusterStatus) string { return c.Name },
-	columns: []column[v1.ClusterStatus]{
-		{head: "CLUSTER", keep: true, cell: func(_ *app, c v1.ClusterStatus) string { return c.Name }},
-		{head: "DRIVER", cell: func(_ *app, c v1.ClusterStatus) string { return c.Driver }},
-		{head: "STATE", state: true, keep: true, cell: func(_ *app, c v1.ClusterStatus) string {
-			return clusterState(hcp.ClusterView{Maintenance: c.Maintenance, Reachability: c.Reachability})
+var clusterHealth = command.Listing[v1.ClusterStatus]{
+	Noun: "clusters", Name: func(c v1.ClusterStatus) string { return c.Name },
+	Columns: []command.Column[v1.ClusterStatus]{
+		{Head: "CLUSTER", Keep: true, Cell: func(_ *command.App, c v1.ClusterStatus) string { return c.Name }},
+		{Head: "DRIVER", Cell: func(_ *command.App, c v1.ClusterStatus) string { return c.Driver }},
+		{Head: "STATE", State: true, Keep: true, Cell: func(_ *command.App, c v1.ClusterStatus) string {
+			return cluster.StateText(hcp.ClusterView{Maintenance: c.Maintenance, Reachability: c.Reachability})
 		}},
-		{head: "LAST GOOD", cell: func(a *app, c v1.ClusterStatus) string { return lastGood(a, c.Reachability) }},
-		{head: "OWNER", keep: true, cell: func(_ *app, c v1.ClusterStatus) string { return ownerText(c) }},
-		{head: "ID", isWide: true, keep: true, cell: func(_ *app, c v1.ClusterStatus) string { return string(c.ID) }},
+		{Head: "LAST GOOD", Cell: func(a *command.App, c v1.ClusterStatus) string { return cluster.LastGood(a, c.Reachability) }},
+		{Head: "OWNER", Keep: true, Cell: func(_ *command.App, c v1.ClusterStatus) string { return ownerText(c) }},
+		{Head: "ID", IsWide: true, Keep: true, Cell: func(_ *command.App, c v1.ClusterStatus) string { return string(c.ID) }},
 	},
-}
-
-func lastGood(a *app, r *hcp.Reachability) string {
-	switch {
-	case r == nil:
-		return ""
-	case r.Reachable: // what is stored is when that began
-		return "now"
-	}
-	return a.when(r.LastGoodAt)
 }
 
 // ownerText shows a hand-over while it lasts.
@@ -230,12 +218,12 @@ func openJobs(jobs map[hcp.JobKind]map[hcp.JobState]int) (rows []jobCount) {
 	return rows
 }
 
-var jobCounts = func() listing[jobCount] {
-	l := listing[jobCount]{noun: "jobs", name: func(c jobCount) string { return string(c.kind) },
-		columns: []column[jobCount]{{head: "JOBS", keep: true, cell: func(_ *app, c jobCount) string { return string(c.kind) }}}}
+var jobCounts = func() command.Listing[jobCount] {
+	l := command.Listing[jobCount]{Noun: "jobs", Name: func(c jobCount) string { return string(c.kind) },
+		Columns: []command.Column[jobCount]{{Head: "JOBS", Keep: true, Cell: func(_ *command.App, c jobCount) string { return string(c.kind) }}}}
 	for _, state := range []hcp.JobState{hcp.JobQueued, hcp.JobRunning, hcp.JobWaiting, hcp.JobCancelling} {
-		l.columns = append(l.columns, column[jobCount]{head: strings.ToUpper(string(state)), right: true,
-			cell: func(_ *app, c jobCount) string { return strconv.Itoa(c.states[state]) }})
+		l.Columns = append(l.Columns, command.Column[jobCount]{Head: strings.ToUpper(string(state)), Right: true,
+			Cell: func(_ *command.App, c jobCount) string { return strconv.Itoa(c.states[state]) }})
 	}
 	return l
 }()

@@ -1,4 +1,4 @@
-package cli
+package system
 
 import (
 	"strconv"
@@ -9,64 +9,70 @@ import (
 
 	"github.com/lotuscloud/hcp/api/client"
 	v1 "github.com/lotuscloud/hcp/api/v1"
+	"github.com/lotuscloud/hcp/internal/clients/command"
+	"github.com/lotuscloud/hcp/internal/clients/display"
 )
 
-func (a *app) systemNodes() *cobra.Command {
+func systemNodes(a *command.App) *cobra.Command {
 	return &cobra.Command{
-		Use: "nodes [NODE]", Short: "List control plane nodes and the clusters that each one owns", Args: a.wantArgs(0, 1, "node"), ValidArgsFunction: cobra.NoFileCompletions,
+		Use: "nodes [NODE]", Short: "List control plane nodes and the clusters that each one owns", Args: a.WantArgs(0, 1, "node"),
+		ValidArgsFunction: cobra.NoFileCompletions,
 		Long: "List control plane nodes. A node is active, late (it has not renewed its membership for half of its lease) or gone (it left, " +
 			"its lease expired, it was evicted as unreachable, or it stepped down because it received no messages from the other nodes). The node that served the request is marked with *.",
-		Example: examples(example{"List nodes and their clusters", "system nodes"}, example{"Include peer addresses and incarnations", "system nodes -o wide"},
-			example{"Print the version of one node", "system nodes hcp-1 --jq .version"}),
+		Example: command.Examples(command.Example("List nodes and their clusters", "system nodes"),
+			command.Example("Include peer addresses and incarnations", "system nodes -o wide"),
+			command.Example("Print the version of one node", "system nodes hcp-1 --jq .version")),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			o, err := a.ops()
+			o, err := a.Ops()
 			if err != nil {
 				return err
 			}
 			if len(args) == 1 {
 				node, err := o.GetNode(cmd.Context(), args[0])
-				return showItem(a, "node", args[0], nodeListing, node, err)
+				return command.ShowItem(a, "node", args[0], nodeListing, node, err)
 			}
-			nodes, err := collect(client.All(func(token string) (v1.Page[v1.Node], error) {
+			nodes, err := command.Collect(client.All(func(token string) (v1.Page[v1.Node], error) {
 				return o.ListNodes(cmd.Context(), 0, token)
 			}), 0)
 			if err != nil {
-				return a.about("", "", "list").failed(err)
+				return a.About("", "", "list").Failed(err)
 			}
-			return showMany(a, nodeListing, nodes)
+			return command.ShowMany(a, nodeListing, nodes)
 		},
 	}
 }
 
-var nodeListing = listing[v1.Node]{
-	noun: "nodes", name: func(n v1.Node) string { return n.Name },
-	columns: []column[v1.Node]{
-		{head: "NAME", keep: true, cell: func(_ *app, n v1.Node) string { return n.Name }},
-		{head: "THIS", cell: func(_ *app, n v1.Node) string {
+var nodeListing = command.Listing[v1.Node]{
+	Noun: "nodes", Name: func(n v1.Node) string { return n.Name },
+	Columns: []command.Column[v1.Node]{
+		{Head: "NAME", Keep: true, Cell: func(_ *command.App, n v1.Node) string { return n.Name }},
+		{Head: "THIS", Cell: func(_ *command.App, n v1.Node) string {
 			if n.IsThis {
 				return "*"
 			}
 			return ""
 		}},
-		{head: "STATE", state: true, keep: true, cell: func(_ *app, n v1.Node) string { return nodeState(n) }},
-		{head: "HEARS", state: true, cell: func(_ *app, n v1.Node) string {
+		{Head: "STATE", State: true, Keep: true, Cell: func(_ *command.App, n v1.Node) string { return nodeState(n) }},
+		{Head: "HEARS", State: true, Cell: func(_ *command.App, n v1.Node) string {
 			if n.State == v1.NodeGone {
 				return ""
 			}
-			return yesNo(n.Hears)
+			return display.YesNo(n.Hears)
 		}},
-		{head: "RENEWED", right: true, cell: func(a *app, n v1.Node) string { return renewedText(a, n) }},
-		{head: "LEASE", right: true, cell: func(_ *app, n v1.Node) string { return leaseText(n) }},
-		{head: "UP", cell: func(a *app, n v1.Node) string {
+		{Head: "RENEWED", Right: true, Cell: func(a *command.App, n v1.Node) string { return renewedText(a, n) }},
+		{Head: "LEASE", Right: true, Cell: func(_ *command.App, n v1.Node) string { return leaseText(n) }},
+		{Head: "UP", Cell: func(a *command.App, n v1.Node) string {
 			if n.State == v1.NodeGone {
 				return ""
 			}
-			return a.when(n.JoinedAt)
+			return a.When(n.JoinedAt)
 		}},
-		{head: "VERSION", cell: func(_ *app, n v1.Node) string { return n.Version }},
-		{head: "CLUSTERS", cell: func(_ *app, n v1.Node) string { return clustersText(n) }},
-		{head: "INCARNATION", isWide: true, right: true, cell: func(_ *app, n v1.Node) string { return strconv.FormatInt(n.Incarnation, 10) }},
-		{head: "PEER ADDRESS", isWide: true, keep: true, cell: func(_ *app, n v1.Node) string { return n.PeerAddress }},
+		{Head: "VERSION", Cell: func(_ *command.App, n v1.Node) string { return n.Version }},
+		{Head: "CLUSTERS", Cell: func(_ *command.App, n v1.Node) string { return clustersText(n) }},
+		{Head: "INCARNATION", IsWide: true, Right: true, Cell: func(_ *command.App, n v1.Node) string {
+			return strconv.FormatInt(n.Incarnation, 10)
+		}},
+		{Head: "PEER ADDRESS", IsWide: true, Keep: true, Cell: func(_ *command.App, n v1.Node) string { return n.PeerAddress }},
 	},
 }
 
@@ -87,10 +93,10 @@ func nodeState(n v1.Node) string {
 
 // renewedText is how long ago the node was heard of last, by the database's clock
 // while it counts.
-func renewedText(a *app, n v1.Node) string {
+func renewedText(a *command.App, n v1.Node) string {
 	switch {
 	case n.State == v1.NodeGone:
-		return a.when(n.RenewedAt)
+		return a.When(n.RenewedAt)
 	case n.SinceRenewalMS == nil:
 		return ""
 	}

@@ -1,4 +1,4 @@
-package cli
+package system
 
 import (
 	"fmt"
@@ -8,53 +8,57 @@ import (
 	"github.com/spf13/cobra"
 
 	v1 "github.com/lotuscloud/hcp/api/v1"
+	"github.com/lotuscloud/hcp/internal/clients/command"
 )
 
-func (a *app) systemStore() *cobra.Command {
+func systemStore(a *command.App) *cobra.Command {
 	return &cobra.Command{
-		Use: "store", Short: "Show database size and retention by table", Args: a.wantArgs(0, 0, ""),
+		Use: "store", Short: "Show database size and retention by table", Args: a.WantArgs(0, 0, ""),
 		Long: "Show database size by table. KEPT is the retention period (history.keep, history.keep_audit). DUE is the number of older rows, which " +
 			"the next purge deletes unless they are still referenced. DEAD rows are waiting for PostgreSQL's vacuum. Free space is reused for new rows.",
-		Example: examples(example{"Find the largest tables", "system store"}, example{"Print JSON for a script", "system store -o json"}),
+		Example: command.Examples(command.Example("Find the largest tables", "system store"),
+			command.Example("Print JSON for a script", "system store -o json")),
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			o, err := a.ops()
+			o, err := a.Ops()
 			if err != nil {
 				return err
 			}
 			s, err := o.StoreSize(cmd.Context())
 			if err != nil {
-				return a.about("", "", "").failed(err)
+				return a.About("", "", "").Failed(err)
 			}
-			if a.global.output != formatTable && a.global.output != formatWide {
-				return showOne(a, listing[v1.StoreSize]{noun: "stores", name: func(s v1.StoreSize) string { return s.Engine }}, s)
+			if a.Global.Output != command.FormatTable && a.Global.Output != command.FormatWide {
+				return command.ShowOne(a, command.Listing[v1.StoreSize]{Noun: "stores", Name: func(s v1.StoreSize) string { return s.Engine }}, s)
 			}
-			if err := a.describe(a.io.Out, [][2]string{{"Database", s.Engine}, {"Size", megabytes(s.Bytes)}, {"Free", megabytes(s.FreeBytes)}}); err != nil {
+			if err := a.Describe(a.IO.Out,
+				[][2]string{{"Database", s.Engine}, {"Size", megabytes(s.Bytes)}, {"Free", megabytes(s.FreeBytes)}}); err != nil {
 				return err
 			}
-			return a.tableBelow(func() error { return printTable(a, tableSizes, s.Tables) })
+			return a.TableBelow(func() error { return command.PrintTable(a, tableSizes, s.Tables) })
 		},
 	}
 }
 
-var tableSizes = listing[v1.TableSize]{noun: "tables", name: func(t v1.TableSize) string { return t.Name }, columns: []column[v1.TableSize]{
-	{head: "TABLE", keep: true, cell: func(_ *app, t v1.TableSize) string { return t.Name }},
-	{head: "ROWS", right: true, keep: true, cell: func(_ *app, t v1.TableSize) string { return strconv.FormatInt(t.Rows, 10) }},
-	{head: "SIZE", right: true, keep: true, cell: func(_ *app, t v1.TableSize) string { return megabytes(t.Bytes) }},
-	{head: "OLDEST", cell: func(a *app, t v1.TableSize) string {
-		if t.Oldest == nil {
-			return ""
-		}
-		return a.when(*t.Oldest)
-	}},
-	{head: "KEPT", cell: func(_ *app, t v1.TableSize) string {
-		if keep, err := time.ParseDuration(t.KeepFor); err == nil && keep%(24*time.Hour) == 0 {
-			return strconv.Itoa(int(keep/(24*time.Hour))) + "d"
-		}
-		return t.KeepFor
-	}},
-	{head: "DUE", right: true, cell: func(_ *app, t v1.TableSize) string { return strconv.FormatInt(t.Due, 10) }},
-	{head: "DEAD", right: true, cell: func(_ *app, t v1.TableSize) string { return strconv.FormatInt(t.Dead, 10) }},
-}}
+var tableSizes = command.Listing[v1.TableSize]{Noun: "tables", Name: func(t v1.TableSize) string { return t.Name },
+	Columns: []command.Column[v1.TableSize]{
+		{Head: "TABLE", Keep: true, Cell: func(_ *command.App, t v1.TableSize) string { return t.Name }},
+		{Head: "ROWS", Right: true, Keep: true, Cell: func(_ *command.App, t v1.TableSize) string { return strconv.FormatInt(t.Rows, 10) }},
+		{Head: "SIZE", Right: true, Keep: true, Cell: func(_ *command.App, t v1.TableSize) string { return megabytes(t.Bytes) }},
+		{Head: "OLDEST", Cell: func(a *command.App, t v1.TableSize) string {
+			if t.Oldest == nil {
+				return ""
+			}
+			return a.When(*t.Oldest)
+		}},
+		{Head: "KEPT", Cell: func(_ *command.App, t v1.TableSize) string {
+			if keep, err := time.ParseDuration(t.KeepFor); err == nil && keep%(24*time.Hour) == 0 {
+				return strconv.Itoa(int(keep/(24*time.Hour))) + "d"
+			}
+			return t.KeepFor
+		}},
+		{Head: "DUE", Right: true, Cell: func(_ *command.App, t v1.TableSize) string { return strconv.FormatInt(t.Due, 10) }},
+		{Head: "DEAD", Right: true, Cell: func(_ *command.App, t v1.TableSize) string { return strconv.FormatInt(t.Dead, 10) }},
+	}}
 
 func megabytes(n int64) string {
 	if n == 0 {

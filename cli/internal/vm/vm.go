@@ -1,4 +1,4 @@
-package cli
+package vm
 
 import (
 	"context"
@@ -7,49 +7,72 @@ import (
 
 	"github.com/spf13/cobra"
 
-	v1 "github.com/lotuscloud/hcp/api/v1"
-	"github.com/lotuscloud/hcp/domain/hcp"
-
 	"github.com/lotuscloud/hcp/api/client"
+	v1 "github.com/lotuscloud/hcp/api/v1"
+	"github.com/lotuscloud/hcp/cli/internal/apply"
+	"github.com/lotuscloud/hcp/cli/internal/cluster"
+	"github.com/lotuscloud/hcp/cli/internal/console"
+	"github.com/lotuscloud/hcp/cli/internal/event"
+	"github.com/lotuscloud/hcp/cli/internal/image"
+	"github.com/lotuscloud/hcp/domain/hcp"
+	"github.com/lotuscloud/hcp/internal/clients/command"
+	"github.com/lotuscloud/hcp/internal/clients/display"
+	"github.com/lotuscloud/hcp/internal/clients/failure"
 )
 
-func (a *app) vmCommands() *cobra.Command {
-	return a.group("vm", "Manage virtual machines",
-		a.vmCreate(), a.vmClone(), a.vmRebuild(), a.vmList(), a.vmGet(), a.vmDescribe(), a.vmUpdate(), a.vmEdit(), a.vmDelete(), a.vmRestore(),
-		a.vmRestoreInPlace(),
-		a.isoCommands(), a.vmCapture(),
-		a.vmHA(),
-		a.vmStart(), a.vmStop(), a.vmReboot(), a.vmConsole(), a.vmSSH(), a.vmLogs(), a.nicCommands(), a.vmSecurityGroups(), a.vmPause(), a.vmSuspend(), a.vmResume(), a.vmResize(), a.vmMigrate(), a.snapshotCommands(), a.vmRecover(), a.vmRefresh(), a.vmWait(), a.vmExplain(), a.vmHistory(), a.vmMetrics(), a.vmMove(), a.vmUnmanage())
+func Commands(a *command.App) *cobra.Command {
+	verbs := []*cobra.Command{
+		vmCreate(a), vmClone(a), vmRebuild(a), vmList(a), vmGet(a), vmDescribe(a), vmUpdate(a), apply.VMEditCommand(a), vmDelete(a), vmRestore(a),
+		vmRestoreInPlace(a),
+		isoCommands(a), image.VMCaptureCommand(a),
+		vmHA(a),
+		vmStart(a), vmStop(a), vmReboot(a), console.VMCommand(a), vmSSH(a), vmLogs(a), nicCommands(a), vmPause(a), vmSuspend(a), vmResume(a),
+		vmResize(a), vmMigrate(a), snapshotCommands(a), vmRecover(a), vmRefresh(a), vmWait(a), vmExplain(a), vmHistory(a), vmMetrics(a),
+		vmMove(a), vmUnmanage(a),
+	}
+	for _, s := range a.Services {
+		if s.VMCommands != nil {
+			verbs = append(verbs, s.VMCommands(a)...)
+		}
+	}
+	return a.Group("vm", "Manage virtual machines", verbs...)
 }
 
 // opsVMListing adds what only operators see.
-var opsVMListing = func() listing[v1.OpsVM] {
-	l := mapListing(vmListing, func(v v1.OpsVM) hcp.VMView { return v.VMView })
-	at := slices.IndexFunc(l.columns, func(c column[v1.OpsVM]) bool { return c.isWide })
-	l.columns = slices.Insert(l.columns, at,
-		column[v1.OpsVM]{head: "PROJECT", cell: func(a *app, v v1.OpsVM) string { return a.nameOf(string(v.Project)) }},
-		column[v1.OpsVM]{head: "PROVIDER NAME", isWide: true, keep: true, cell: func(_ *app, v v1.OpsVM) string { return v.ProviderName }},
-		column[v1.OpsVM]{head: "HOST", isWide: true, cell: func(_ *app, v v1.OpsVM) string { return v.Host }},
-		column[v1.OpsVM]{head: "CLUSTER", isWide: true, cell: func(a *app, v v1.OpsVM) string { return a.nameOf(string(v.Cluster)) }})
+var opsVMListing = func() command.Listing[v1.OpsVM] {
+	l := command.MapListing(command.VMListing, func(v v1.OpsVM) hcp.VMView { return v.VMView })
+	at := slices.IndexFunc(l.Columns, func(c command.Column[v1.OpsVM]) bool { return c.IsWide })
+	l.Columns = slices.Insert(l.Columns, at,
+		command.Column[v1.OpsVM]{Head: "PROJECT", Cell: func(a *command.App, v v1.OpsVM) string { return a.NameOf(string(v.Project)) }},
+		command.Column[v1.OpsVM]{Head: "PROVIDER NAME", IsWide: true, Keep: true, Cell: func(_ *command.App, v v1.OpsVM) string {
+			return v.ProviderName
+		}},
+		command.Column[v1.OpsVM]{Head: "HOST", IsWide: true, Cell: func(_ *command.App, v v1.OpsVM) string { return v.Host }},
+		command.Column[v1.OpsVM]{Head: "CLUSTER", IsWide: true, Cell: func(a *command.App, v v1.OpsVM) string {
+			return a.NameOf(string(v.Cluster))
+		}})
 	// A name is a project's: operators paste the id.
-	l.columns[0] = column[v1.OpsVM]{head: "ID", keep: true, cell: func(_ *app, v v1.OpsVM) string { return string(v.ID) }}
-	l.columns = slices.Insert(l.columns, 1, column[v1.OpsVM]{head: "NAME", cell: func(_ *app, v v1.OpsVM) string { return v.Name }})
-	l.columns = slices.DeleteFunc(l.columns, func(c column[v1.OpsVM]) bool { return c.isWide && c.head == "ID" })
-	l.name = func(v v1.OpsVM) string { return string(v.ID) }
+	l.Columns[0] = command.Column[v1.OpsVM]{Head: "ID", Keep: true, Cell: func(_ *command.App, v v1.OpsVM) string { return string(v.ID) }}
+	l.Columns = slices.Insert(l.Columns, 1, command.Column[v1.OpsVM]{Head: "NAME", Cell: func(_ *command.App, v v1.OpsVM) string {
+		return v.Name
+	}})
+	l.Columns = slices.DeleteFunc(l.Columns, func(c command.Column[v1.OpsVM]) bool { return c.IsWide && c.Head == "ID" })
+	l.Name = func(v v1.OpsVM) string { return string(v.ID) }
 	return l
 }()
 
-func (a *app) vmList() *cobra.Command {
+func vmList(a *command.App) *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "list", Aliases: []string{"ls"}, Short: "List VMs, newest first", Args: a.wantArgs(0, 0, ""),
+		Use: "list", Aliases: []string{"ls"}, Short: "List VMs, newest first", Args: a.WantArgs(0, 0, ""),
 		Long: "List the VMs in a project, newest first. With an operator token, list the VMs in all projects, or in the one given by --project.",
-		Example: examples(
-			example{"List all VMs in the project", "vm list"},
-			example{"List running VMs in one zone that have a label", "vm list --state running --zone local -l tier=web"},
-			example{"List the ten newest VMs that are large or have no tier label", "vm list --filter 'vcpus >= 8 OR NOT labels:tier' --limit 10"},
-			example{"Start all stopped VMs", "vm list --state stopped -o name | xargs -d '\\n' hcpctl vm start"}),
+		Example: command.Examples(
+			command.Example("List all VMs in the project", "vm list"),
+			command.Example("List running VMs in one zone that have a label", "vm list --state running --zone local -l tier=web"),
+			command.Example("List the ten newest VMs that are large or have no tier label",
+				"vm list --filter 'vcpus >= 8 OR NOT labels:tier' --limit 10"),
+			command.Example("Start all stopped VMs", "vm list --state stopped -o name | xargs -d '\\n' hcpctl vm start")),
 	}
-	f := &listVMFlags{search: a.addSearchFlags(cmd, "name", "created_at")}
+	f := &listVMFlags{search: a.AddSearchFlags(cmd, "name", "created_at")}
 	cmd.Flags().StringVar(&f.state, "state", "", "filter by state")
 	cmd.Flags().StringVar(&f.zone, "zone", "", "filter by zone")
 	cmd.Flags().StringVar(&f.name, "name", "", "filter by exact name")
@@ -59,35 +82,35 @@ func (a *app) vmList() *cobra.Command {
 	cmd.Flags().IntVar(&f.limit, "limit", 0, "maximum number of results (0 for no limit)")
 	cmd.Flags().BoolVar(&f.deleted, "deleted", false, "include deleted VMs; -o wide shows their IDs")
 	cmd.Flags().BoolVarP(&f.watch, "watch", "w", false, "after listing, watch for changes")
-	a.completeFlag(cmd, "state", stateWords)
-	a.completeFlag(cmd, "zone", a.zoneNames)
-	a.completeFlag(cmd, "cluster", a.clusterNames)
-	a.completeFlag(cmd, "host", a.hostNames)
+	a.CompleteFlag(cmd, "state", command.StateWords)
+	a.CompleteFlag(cmd, "zone", a.ZoneNames)
+	a.CompleteFlag(cmd, "cluster", a.ClusterNames)
+	a.CompleteFlag(cmd, "host", cluster.HostNames(a))
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		selection, err := f.selection(a)
 		if err != nil {
 			return err
 		}
-		isOps, err := a.isOps()
+		isOps, err := a.IsOps()
 		switch {
 		case err != nil:
 			return err
 		case !isOps && f.cluster+f.host != "":
-			return usage("wrong_scope", "--cluster and --host require an operator token")
+			return failure.Usage("wrong_scope", "--cluster and --host require an operator token")
 		case f.watch:
-			return a.watchVMs(cmd.Context(), selection, f.limit)
+			return event.WatchVMs(cmd.Context(), a, selection, f.limit)
 		case isOps:
-			return a.listOpsVMs(cmd.Context(), selection, f.limit)
+			return listOpsVMs(cmd.Context(), a, selection, f.limit)
 		}
-		p, err := a.project()
+		p, err := a.Project()
 		if err != nil {
 			return err
 		}
-		items, err := collect(p.AllVMs(cmd.Context(), selection), f.limit)
+		items, err := command.Collect(p.AllVMs(cmd.Context(), selection), f.limit)
 		if err != nil {
-			return a.about("vm", "", "list").failed(err)
+			return a.About("vm", "", "list").Failed(err)
 		}
-		return showMany(a, vmListing, items)
+		return command.ShowMany(a, command.VMListing, items)
 	}
 	return cmd
 }
@@ -98,11 +121,11 @@ type listVMFlags struct {
 	labels            []string
 	limit             int
 	deleted, watch    bool
-	search            *searchFlags
+	search            *command.SearchFlags
 }
 
-func (f *listVMFlags) selection(a *app) (client.ListVMs, error) {
-	labels, err := parseSelector("label", f.labels)
+func (f *listVMFlags) selection(a *command.App) (client.ListVMs, error) {
+	labels, err := command.ParseSelector("label", f.labels)
 	if err != nil {
 		return client.ListVMs{}, err
 	}
@@ -110,121 +133,118 @@ func (f *listVMFlags) selection(a *app) (client.ListVMs, error) {
 		return client.ListVMs{}, unknownState(f.state)
 	}
 	if f.limit < 0 {
-		return client.ListVMs{}, usage("invalid_flag", "--limit must be 0 (no limit) or greater")
+		return client.ListVMs{}, failure.Usage("invalid_flag", "--limit must be 0 (no limit) or greater")
 	}
-	order, err := f.search.order(a, f.limit)
+	order, err := f.search.Order(a, f.limit)
 	return client.ListVMs{Name: f.name, State: hcp.State(f.state), Zone: f.zone, Cluster: f.cluster, Host: f.host, Labels: labels,
-		Deleted: f.deleted, Filter: f.search.filter, OrderBy: order, PageSize: pageSize(f.limit)}, err
+		Deleted: f.deleted, Filter: f.search.Filter, OrderBy: order, PageSize: command.PageSize(f.limit)}, err
 }
 
-func unknownState(word string) *failure {
-	states := strings.Split(joinWords(hcp.States()), ", ")
-	f := usage("unknown_state", "unknown state %q", word)
-	if near := suggestWord(word, states); near != "" {
+func unknownState(word string) *failure.Error {
+	states := strings.Split(display.JoinWords(hcp.States()), ", ")
+	f := failure.Usage("unknown_state", "unknown state %q", word)
+	if near := command.SuggestWord(word, states); near != "" {
 		f.Message += "; did you mean " + near + "?"
 	}
 	return f
 }
 
-func (a *app) listOpsVMs(ctx context.Context, selection client.ListVMs, limit int) error {
-	o, err := a.ops()
+func listOpsVMs(ctx context.Context, a *command.App, selection client.ListVMs, limit int) error {
+	o, err := a.Ops()
 	if err != nil {
 		return err
 	}
-	selection.Project = a.known.project
+	selection.Project = a.Known.Project
 	if selection.Host != "" {
-		h, err := a.findHost(ctx, o, selection.Cluster, selection.Host)
+		h, err := cluster.FindHost(ctx, a, o, selection.Cluster, selection.Host)
 		if err != nil {
-			return a.about("host", selection.Host, "").failed(err)
+			return a.About("host", selection.Host, "").Failed(err)
 		}
 		selection.Cluster = string(h.Cluster)
 	}
-	items, err := collect(o.AllVMs(ctx, selection), limit)
+	items, err := command.Collect(o.AllVMs(ctx, selection), limit)
 	if err != nil {
-		return a.about("vm", "", "list").failed(err)
+		return a.About("vm", "", "list").Failed(err)
 	}
-	return showMany(a, opsVMListingFor(items), items)
+	return command.ShowMany(a, opsVMListingFor(items), items)
 }
 
-func (a *app) vmGet() *cobra.Command {
+func vmGet(a *command.App) *cobra.Command {
 	return &cobra.Command{
-		Use: "get VM...", Short: "Show VMs, one line each", Args: a.wantArgs(1, -1, "VM"),
-		Example:           examples(example{"Look up by name", "vm get web-1"}, example{"Print the full records of two VMs", "vm get web-1 web-2 -o json"}),
-		ValidArgsFunction: a.completeMany(a.vmNames),
+		Use: "get VM...", Short: "Show VMs, one line each", Args: a.WantArgs(1, -1, "VM"),
+		Example: command.Examples(command.Example("Look up by name", "vm get web-1"),
+			command.Example("Print the full records of two VMs", "vm get web-1 web-2 -o json")),
+		ValidArgsFunction: a.CompleteMany(a.VMNames),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			isOps, err := a.isOps()
+			isOps, err := a.IsOps()
 			switch {
 			case err != nil:
 				return err
 			case isOps:
-				items, err := forEach(cmd.Context(), a, unique(args), a.getOpsVM)
-				return showPartial(a, opsVMListingFor(items), items, len(args), err)
+				items, err := command.ForEach(cmd.Context(), a, command.Unique(args), getOpsVM(a))
+				return command.ShowPartial(a, opsVMListingFor(items), items, len(args), err)
 			}
-			if _, err := a.projectFor(args[0]); err != nil {
+			if _, err := a.ProjectFor(args[0]); err != nil {
 				return err
 			}
-			items, err := forEach(cmd.Context(), a, unique(args), a.getVM)
-			return showPartial(a, vmListing, items, len(args), err)
+			items, err := command.ForEach(cmd.Context(), a, command.Unique(args), a.GetVM)
+			return command.ShowPartial(a, command.VMListing, items, len(args), err)
 		},
 	}
 }
 
-func (a *app) getVM(ctx context.Context, name string) (hcp.VMView, error) {
-	p, err := a.projectFor(name)
-	if err != nil {
-		return hcp.VMView{}, err
+func getOpsVM(a *command.App) func(ctx context.Context, name string) (v1.OpsVM, error) {
+	return func(ctx context.Context, name string) (v1.OpsVM, error) {
+		o, err := a.Ops()
+		if err != nil {
+			return v1.OpsVM{}, err
+		}
+		id, err := a.OpsVM(ctx, o, name)
+		if err != nil {
+			return v1.OpsVM{}, err
+		}
+		v, err := o.GetVM(ctx, id)
+		if err != nil {
+			return v, a.About("vm", name, "get").Failed(err)
+		}
+		return v, nil
 	}
-	v, err := p.GetVM(ctx, name)
-	if err != nil {
-		return v, a.about("vm", name, "get").failed(err)
-	}
-	return v, nil
 }
 
-func (a *app) getOpsVM(ctx context.Context, name string) (v1.OpsVM, error) {
-	o, err := a.ops()
-	if err != nil {
-		return v1.OpsVM{}, err
-	}
-	id, err := a.opsVM(ctx, o, name)
-	if err != nil {
-		return v1.OpsVM{}, err
-	}
-	v, err := o.GetVM(ctx, id)
-	if err != nil {
-		return v, a.about("vm", name, "get").failed(err)
-	}
-	return v, nil
-}
-
-func (a *app) vmDescribe() *cobra.Command {
+func vmDescribe(a *command.App) *cobra.Command {
 	return &cobra.Command{
-		Use: "describe VM", Aliases: []string{"show"}, Short: "Show the details of a VM", Args: a.wantArgs(1, 1, "VM"),
-		Example:           examples(example{"Show details, including the last job and its error", "vm describe web-1"}, example{"Print the result as YAML", "vm describe web-1 -o yaml"}),
-		ValidArgsFunction: a.completeOne(a.vmNames),
+		Use: "describe VM", Aliases: []string{"show"}, Short: "Show the details of a VM", Args: a.WantArgs(1, 1, "VM"),
+		Example: command.Examples(command.Example("Show details, including the last job and its error", "vm describe web-1"),
+			command.Example("Print the result as YAML", "vm describe web-1 -o yaml")),
+		ValidArgsFunction: a.CompleteOne(a.VMNames),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			isOps, err := a.isOps()
+			isOps, err := a.IsOps()
 			switch {
 			case err != nil:
 				return err
 			case isOps:
-				v, err := a.getOpsVM(cmd.Context(), args[0])
+				v, err := getOpsVM(a)(cmd.Context(), args[0])
 				if err != nil {
 					return err
 				}
-				return showDetails(a, opsVMListing, v, append(vmDetails(a, v.VMView), opsVMDetails(a, v)...))
+				return command.ShowDetails(a, opsVMListing, v, append(vmDetails(a, v.VMView), opsVMDetails(a, v)...))
 			}
-			v, err := a.getVM(cmd.Context(), args[0])
+			v, err := a.GetVM(cmd.Context(), args[0])
 			if err != nil {
 				return err
 			}
-			return showDetails(a, vmListing, v, vmDetails(a, v))
+			return command.ShowDetails(a, command.VMListing, v, vmDetails(a, v))
 		},
 	}
 }
 
-func opsVMDetails(a *app, v v1.OpsVM) [][2]string {
-	d := [][2]string{{"Org", a.nameAndID(string(v.Org))}, {"Cluster", a.nameAndID(string(v.Cluster))}, {"Pool", v.Pool}, {"Provider name", v.ProviderName}}
+func opsVMDetails(a *command.App, v v1.OpsVM) [][2]string {
+	d := [][2]string{
+		{"Org", a.NameAndID(string(v.Org))},
+		{"Cluster", a.NameAndID(string(v.Cluster))},
+		{"Pool", v.Pool},
+		{"Provider name", v.ProviderName},
+	}
 	if v.ProviderRef != nil {
 		d = append(d, [2]string{"Provider ID", v.ProviderRef.ID}, [2]string{"Host", v.Host})
 	}
@@ -232,12 +252,4 @@ func opsVMDetails(a *app, v v1.OpsVM) [][2]string {
 		d = append(d, [2]string{"High availability", "on"})
 	}
 	return append(d, moveDetails(a, v.Move)...)
-}
-
-// showDetails prints name and value lines for people, the whole record otherwise.
-func showDetails[T any](a *app, l listing[T], item T, details [][2]string) error {
-	if a.isForPeople() {
-		return a.describe(a.io.Out, details)
-	}
-	return showOne(a, l, item)
 }

@@ -1,9 +1,8 @@
-package cli
+package vm
 
 import (
 	"context"
 	"encoding/base64"
-	"path/filepath"
 	"strings"
 	"unicode/utf8"
 
@@ -11,8 +10,11 @@ import (
 
 	"github.com/lotuscloud/hcp/api/client"
 	v1 "github.com/lotuscloud/hcp/api/v1"
-	"github.com/lotuscloud/hcp/cli/internal/userdata"
+	"github.com/lotuscloud/hcp/cli/internal/apply"
+	"github.com/lotuscloud/hcp/cli/internal/catalog"
 	"github.com/lotuscloud/hcp/domain/hcp"
+	"github.com/lotuscloud/hcp/internal/clients/command"
+	"github.com/lotuscloud/hcp/internal/clients/failure"
 )
 
 type createFlags struct {
@@ -25,16 +27,18 @@ type createFlags struct {
 	count, diskGiB                   int
 }
 
-func (a *app) vmCreate() *cobra.Command {
+func vmCreate(a *command.App) *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "create NAME", Short: "Create a VM", Args: a.wantArgs(1, 1, "VM name"),
+		Use: "create NAME", Short: "Create a VM", Args: a.WantArgs(1, 1, "VM name"),
 		Long: "Create a VM and wait until it is running. Repeating the command with the same --idempotency-key does not create a second VM.",
-		Example: examples(
-			example{"Create a VM and wait until it is running", "vm create web-1 --image tiny --flavor small --ssh-key ~/.ssh/id_ed25519.pub"},
-			example{"Validate the request without creating anything", "vm create web-1 --image tiny --flavor small --dry-run"},
-			example{"Create a stopped VM with cloud-init user data and a label", "vm create db-1 --image tiny --flavor small --user-data init.yaml -l tier=db --stopped"},
-			example{"Print the job ID and return without waiting", "vm create web-2 --image tiny --flavor small --no-wait -o name"},
-			example{"Create ten VMs, web-1 to web-10", "vm create web --image tiny --flavor small --count 10"}),
+		Example: command.Examples(
+			command.Example("Create a VM and wait until it is running",
+				"vm create web-1 --image tiny --flavor small --ssh-key ~/.ssh/id_ed25519.pub"),
+			command.Example("Validate the request without creating anything", "vm create web-1 --image tiny --flavor small --dry-run"),
+			command.Example("Create a stopped VM with cloud-init user data and a label",
+				"vm create db-1 --image tiny --flavor small --user-data init.yaml -l tier=db --stopped"),
+			command.Example("Print the job ID and return without waiting", "vm create web-2 --image tiny --flavor small --no-wait -o name"),
+			command.Example("Create ten VMs, web-1 to web-10", "vm create web --image tiny --flavor small --count 10")),
 		ValidArgsFunction: cobra.NoFileCompletions,
 	}
 	f := &createFlags{}
@@ -60,45 +64,46 @@ func (a *app) vmCreate() *cobra.Command {
 	cmd.Flags().BoolVar(&f.tpm, "tpm", false, "add a virtual TPM 2.0 (requires a UEFI image)")
 	cmd.Flags().StringVar(&f.expires, "expires", "", "expiry, as a duration from now or a timestamp")
 	cmd.Flags().IntVar(&f.count, "count", 0, "number of VMs to create, up to 200, named NAME-1, NAME-2 and so on")
-	a.completeFlag(cmd, "image", a.imageNames)
-	a.completeFlag(cmd, "flavor", a.flavorNames)
-	a.completeFlag(cmd, "zone", a.zoneNames)
-	a.completeFlag(cmd, "placement-group", a.placementGroups().words)
-	if groups, isKind := a.kind("security-group"); isKind {
-		a.completeFlag(cmd, "security-group", groups.names)
+	a.CompleteFlag(cmd, "image", a.ImageNames)
+	a.CompleteFlag(cmd, "flavor", a.FlavorNames)
+	a.CompleteFlag(cmd, "zone", a.ZoneNames)
+	a.CompleteFlag(cmd, "placement-group", catalog.PlacementGroups(a).Words)
+	if groups, isKind := a.Kind("security-group"); isKind {
+		a.CompleteFlag(cmd, "security-group", groups.Names)
 	}
-	if keys, isKind := a.kind("ssh-key"); isKind {
-		a.completeFlagOrFile(cmd, "ssh-key", keys.names)
+	if keys, isKind := a.Kind("ssh-key"); isKind {
+		a.CompleteFlagOrFile(cmd, "ssh-key", keys.Names)
 	}
-	w := a.addWaitFlags(cmd)
+	w := a.AddWaitFlags(cmd)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		in, err := a.createRequest(args[0], f)
+		in, err := createRequest(a, args[0], f)
 		if err != nil {
 			return err
 		}
-		if a.isDryRun && !a.given("count") {
-			return a.planVM(cmd.Context(), in)
+		if a.IsDryRun && !a.Given("count") {
+			return planVM(cmd.Context(), a, in)
 		}
-		if a.given("count") {
+		if a.Given("count") {
 			if f.count < 1 || f.count > 200 {
-				return usage("invalid_flag", "--count must be between 1 and 200")
+				return failure.Usage("invalid_flag", "--count must be between 1 and 200")
 			}
-			return a.mutateBulk(cmd.Context(), "create", w, func(ctx context.Context, p *client.Project, key client.CallOption) (v1.Bulk, error) {
+			return mutateBulk(cmd.Context(), a, "create", w, func(ctx context.Context, p *client.Project, key client.CallOption) (v1.Bulk, error) {
 				return p.CreateVMs(ctx, v1.CreateVMs{Count: f.count, VM: in}, key)
 			})
 		}
-		return a.mutateAll(cmd.Context(), "vm", "create", w, args, func(ctx context.Context, p *client.Project, _ string, opts ...client.CallOption) (client.Accepted, error) {
-			return p.CreateVM(ctx, in, opts...)
-		})
+		return a.MutateAll(cmd.Context(), "vm", "create", w, args,
+			func(ctx context.Context, p *client.Project, _ string, opts ...client.CallOption) (client.Accepted, error) {
+				return p.CreateVM(ctx, in, opts...)
+			})
 	}
 	return cmd
 }
 
-func (a *app) createRequest(name string, f *createFlags) (v1.CreateVM, error) {
+func createRequest(a *command.App, name string, f *createFlags) (v1.CreateVM, error) {
 	in := v1.CreateVM{Name: name, Image: f.image, Flavor: f.flavor, Zone: f.zone, Networks: f.networks, Description: f.description,
 		DeletionProtection: f.protect, Power: hcp.PowerRunning, PlacementGroup: f.group, SecureBoot: f.secureBoot, TPM: f.tpm, DiskGiB: f.diskGiB}
-	if (a.given("disk") || a.given("disk-gib")) && f.diskGiB < 1 {
-		return in, usage("invalid_flag", "--disk must be at least 1 GiB")
+	if (a.Given("disk") || a.Given("disk-gib")) && f.diskGiB < 1 {
+		return in, failure.Usage("invalid_flag", "--disk must be at least 1 GiB")
 	}
 	if f.noAutoRestart {
 		in.AutoRestart = new(false)
@@ -111,31 +116,31 @@ func (a *app) createRequest(name string, f *createFlags) (v1.CreateVM, error) {
 	}
 	for _, need := range []struct{ flag, value string }{{"image", f.image}, {"flavor", f.flavor}} {
 		if need.value == "" {
-			return in, usage("missing_flag", "hcpctl vm create requires --%s", need.flag).withTry(a.commandLine(need.flag, "list"))
+			return in, failure.Usage("missing_flag", "hcpctl vm create requires --%s", need.flag).WithTry(a.CommandLine(need.flag, "list"))
 		}
 	}
-	in.Networks, in.Addresses = parseNetworks(f.networks)
+	in.Networks, in.Addresses = command.ParseNetworks(f.networks)
 	var err error
-	if in.ExpiresAt, err = a.expiryText(f.expires); err != nil {
+	if in.ExpiresAt, err = a.ExpiryText(f.expires); err != nil {
 		return in, err
 	}
-	if in.Labels, err = parseLabels("label", f.labels); err != nil {
+	if in.Labels, err = command.ParseLabels("label", f.labels); err != nil {
 		return in, err
 	}
-	if in.PlaceLabels, err = parseLabels("place", f.placeLabels); err != nil {
+	if in.PlaceLabels, err = command.ParseLabels("place", f.placeLabels); err != nil {
 		return in, err
 	}
-	if in.SSHKeys, err = a.readSSHKeys(f.sshKeys); err != nil {
+	if in.SSHKeys, err = readSSHKeys(a, f.sshKeys); err != nil {
 		return in, err
 	}
 	if f.userData == "" {
 		return in, nil
 	}
-	data, err := a.readFile(a.expandHome(f.userData))
+	data, err := a.ReadFile(a.ExpandHome(f.userData))
 	if err != nil {
-		return in, usage("unreadable", "cannot read the user data: %v", err)
+		return in, failure.Usage("unreadable", "cannot read the user data: %v", err)
 	}
-	a.warnAboutUserData(f.userData, data)
+	apply.WarnAboutUserData(a, f.userData, data)
 	if utf8.Valid(data) {
 		in.UserData = string(data)
 	} else {
@@ -144,53 +149,23 @@ func (a *app) createRequest(name string, f *createFlags) (v1.CreateVM, error) {
 	return in, nil
 }
 
-// parseNetworks reads the values of --network, each NAME or NAME=ADDRESS.
-func parseNetworks(values []string) (names []string, addresses map[string]string) {
-	addresses = map[string]string{}
-	for _, value := range values {
-		name, address, isFixed := strings.Cut(value, "=")
-		if names = append(names, name); isFixed {
-			addresses[name] = address
-		}
-	}
-	return names, addresses
-}
-
-// warnAboutUserData warns at once, so that a person can stop before the VM is created.
-func (a *app) warnAboutUserData(source string, data []byte) {
-	if why := userdata.Warning(data); why != "" {
-		a.warn("check the user data in " + source + ": " + why)
-		if a.isForPeople() {
-			a.flushWarnings()
-		}
-	}
-}
-
-// expandHome does what the shell leaves undone in --flag=~/file.
-func (a *app) expandHome(name string) string {
-	if rest, ok := strings.CutPrefix(name, "~/"); ok && a.env["HOME"] != "" {
-		return filepath.Join(a.env["HOME"], rest)
-	}
-	return name
-}
-
 // planVM shows what the create would come to.
-func (a *app) planVM(ctx context.Context, in v1.CreateVM) error {
-	p, err := a.project()
+func planVM(ctx context.Context, a *command.App, in v1.CreateVM) error {
+	p, err := a.Project()
 	if err != nil {
 		return err
 	}
 	plan, err := p.DryRunVM(ctx, in)
 	if err != nil {
-		return a.about("vm", in.Name, "create").failed(err)
+		return a.About("vm", in.Name, "create").Failed(err)
 	}
-	l := listing[v1.DryRun]{noun: "plans", name: func(d v1.DryRun) string { return d.Hostname }}
+	l := command.Listing[v1.DryRun]{Noun: "plans", Name: func(d v1.DryRun) string { return d.Hostname }}
 	details := [][2]string{
 		{"Name", in.Name}, {"Hostname", plan.Hostname}, {"Zone", plan.Zone}, {"Region", plan.Region},
 		{"Image", strings.TrimSpace(plan.Image.Name + " " + plan.Image.Version)},
-		{"Flavor", plan.Flavor.Name + " (" + sizeText(plan.Flavor.VCPUs, plan.Flavor.MemoryMiB, plan.Flavor.DiskGiB) + ")"},
+		{"Flavor", plan.Flavor.Name + " (" + command.SizeText(plan.Flavor.VCPUs, plan.Flavor.MemoryMiB, plan.Flavor.DiskGiB) + ")"},
 		{"Power", string(in.Power)}, {"Placement", plan.Placement.String()},
 	}
-	details = append(details, quotaDetails(plan.Quota)...)
-	return showDetails(a, l, plan, details)
+	details = append(details, command.QuotaDetails(plan.Quota)...)
+	return command.ShowDetails(a, l, plan, details)
 }

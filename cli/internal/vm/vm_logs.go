@@ -1,4 +1,4 @@
-package cli
+package vm
 
 import (
 	"context"
@@ -9,80 +9,82 @@ import (
 	"github.com/spf13/cobra"
 
 	v1 "github.com/lotuscloud/hcp/api/v1"
+	"github.com/lotuscloud/hcp/internal/clients/command"
+	"github.com/lotuscloud/hcp/internal/clients/failure"
 	"github.com/lotuscloud/hcp/internal/text/guesttext"
 )
 
 const bootLogPollInterval = 2 * time.Second
 
-func (a *app) vmLogs() *cobra.Command {
+func vmLogs(a *command.App) *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "logs VM", Short: "Show the boot log of a VM", Args: a.wantArgs(1, 1, "VM"),
+		Use: "logs VM", Short: "Show the boot log of a VM", Args: a.WantArgs(1, 1, "VM"),
 		Long: "Show the last 256 KiB that the guest wrote to its first serial port, without escape sequences. You need the permission to open its console.",
-		Example: examples(
-			example{"Show the boot log", "vm logs web-1"},
-			example{"Show the last 20 lines, then print new output until interrupted", "vm logs web-1 --tail 20 --follow"}),
-		ValidArgsFunction: a.completeOne(a.vmNames),
+		Example: command.Examples(
+			command.Example("Show the boot log", "vm logs web-1"),
+			command.Example("Show the last 20 lines, then print new output until interrupted", "vm logs web-1 --tail 20 --follow")),
+		ValidArgsFunction: a.CompleteOne(a.VMNames),
 	}
 	tail := cmd.Flags().Int("tail", 0, "show only this many lines from the end (default: all)")
 	follow := cmd.Flags().BoolP("follow", "f", false, "keep printing new output until interrupted")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		switch {
 		case *tail < 0:
-			return usage("invalid_flag", "--tail must be 0 or greater")
-		case *follow && !a.isForPeople():
-			return usage("invalid_flag", "--follow prints plain text, so it cannot be combined with -o %s", a.global.output)
+			return failure.Usage("invalid_flag", "--tail must be 0 or greater")
+		case *follow && !a.IsForPeople():
+			return failure.Usage("invalid_flag", "--follow prints plain text, so it cannot be combined with -o %s", a.Global.Output)
 		}
 		ctx := cmd.Context()
-		read, err := a.bootLogReader(ctx, args[0])
+		read, err := bootLogReader(ctx, a, args[0])
 		if err != nil {
 			return err
 		}
 		log, err := read()
 		if err != nil {
-			return a.about("vm", args[0], "get").failed(err)
+			return a.About("vm", args[0], "get").Failed(err)
 		}
 		shown := log
-		if a.given("tail") {
+		if a.Given("tail") {
 			lines := slices.Collect(strings.Lines(log))
 			shown = strings.Join(lines[max(len(lines)-*tail, 0):], "")
 		}
-		if a.isDocument() || a.global.output == formatJSONLines {
-			return a.printDocument(v1.BootLog{Text: shown})
+		if a.IsDocument() || a.Global.Output == command.FormatJSONLines {
+			return a.PrintDocument(v1.BootLog{Text: shown})
 		}
-		if err := a.write([]byte(shown)); err != nil || !*follow {
+		if err := a.Write([]byte(shown)); err != nil || !*follow {
 			return err
 		}
-		return a.followBootLog(ctx, args[0], log, read)
+		return followBootLog(ctx, a, args[0], log, read)
 	}
 	return cmd
 }
 
 // bootLogReader reads the log by the VM's ID, so that it never continues with another VM of the same name.
-func (a *app) bootLogReader(ctx context.Context, name string) (func() (string, error), error) {
-	vm, err := a.getVM(ctx, name)
+func bootLogReader(ctx context.Context, a *command.App, name string) (func() (string, error), error) {
+	vm, err := a.GetVM(ctx, name)
 	if err != nil {
 		return nil, err
 	}
-	p, err := a.projectFor(name)
+	p, err := a.ProjectFor(name)
 	return func() (string, error) {
 		log, err := p.BootLog(ctx, string(vm.ID))
 		return guesttext.Clean(log.Text), err
 	}, err
 }
 
-func (a *app) followBootLog(ctx context.Context, name, seen string, read func() (string, error)) error {
+func followBootLog(ctx context.Context, a *command.App, name, seen string, read func() (string, error)) error {
 	for {
-		a.pause(ctx, bootLogPollInterval)
+		a.Pause(ctx, bootLogPollInterval)
 		log, err := read()
 		switch {
 		case ctx.Err() != nil:
 			return nil
-		case err != nil && isPassing(err):
+		case err != nil && command.IsPassing(err):
 			continue
 		case err != nil:
-			return a.about("vm", name, "get").failed(err)
+			return a.About("vm", name, "get").Failed(err)
 		}
-		if _, err := a.io.Out.Write([]byte(newOutput(seen, log))); isBrokenPipe(err) {
+		if _, err := a.IO.Out.Write([]byte(newOutput(seen, log))); command.IsBrokenPipe(err) {
 			return nil
 		} else if err != nil {
 			return err

@@ -1,4 +1,4 @@
-package cli
+package vm
 
 import (
 	"context"
@@ -11,22 +11,25 @@ import (
 	"github.com/lotuscloud/hcp/api/client"
 	v1 "github.com/lotuscloud/hcp/api/v1"
 	"github.com/lotuscloud/hcp/domain/hcp"
+	"github.com/lotuscloud/hcp/internal/clients/command"
+	"github.com/lotuscloud/hcp/internal/clients/display"
+	"github.com/lotuscloud/hcp/internal/clients/failure"
 )
 
 // nicAfter shows the NIC that a command added or removed.
-func nicAfter(ref string) listing[mutation] {
-	l := listing[hcp.NICView]{noun: "NICs", name: func(n hcp.NICView) string { return n.MAC }, columns: []column[hcp.NICView]{
-		{head: "NETWORK", keep: true, cell: func(_ *app, n hcp.NICView) string { return n.Network }},
-		{head: "MAC", keep: true, cell: func(_ *app, n hcp.NICView) string { return n.MAC }},
-		{head: "ADDRESS", keep: true, cell: func(_ *app, n hcp.NICView) string { return n.Address }},
-		{head: "STATE", state: true, keep: true, cell: func(_ *app, n hcp.NICView) string { return string(n.State) }},
+func nicAfter(ref string) command.Listing[command.Mutation] {
+	l := command.Listing[hcp.NICView]{Noun: "NICs", Name: func(n hcp.NICView) string { return n.MAC }, Columns: []command.Column[hcp.NICView]{
+		{Head: "NETWORK", Keep: true, Cell: func(_ *command.App, n hcp.NICView) string { return n.Network }},
+		{Head: "MAC", Keep: true, Cell: func(_ *command.App, n hcp.NICView) string { return n.MAC }},
+		{Head: "ADDRESS", Keep: true, Cell: func(_ *command.App, n hcp.NICView) string { return n.Address }},
+		{Head: "STATE", State: true, Keep: true, Cell: func(_ *command.App, n hcp.NICView) string { return string(n.State) }},
 	}}
-	return mapListing(l, func(m mutation) (nic hcp.NICView) {
-		all := slices.Concat(m.Resource.NICs, m.before.NICs)
+	return command.MapListing(l, func(m command.Mutation) (nic hcp.NICView) {
+		all := slices.Concat(m.Resource.NICs, m.Before.NICs)
 		if i := slices.IndexFunc(all, func(n hcp.NICView) bool { return n.Is(norm.NFC.String(ref)) }); i >= 0 {
 			nic = all[i]
 		}
-		for _, was := range m.before.NICs { // ref may be the LRN or the new name of a subnet.
+		for _, was := range m.Before.NICs { // ref may be the LRN or the new name of a subnet.
 			isKept := slices.ContainsFunc(m.Resource.NICs, func(n hcp.NICView) bool { return n.MAC == was.MAC })
 			if was.Subnet != "" && (was.State == hcp.NICAdding || !isKept) {
 				nic = all[slices.IndexFunc(all, func(n hcp.NICView) bool { return n.MAC == was.MAC })]
@@ -63,32 +66,33 @@ func nicDetails(v hcp.VMView) (details [][2]string) {
 		details = append(details, [2]string{"NIC", text})
 	}
 	if v.PortSecurity != nil {
-		details = append(details, [2]string{"Port security", yesNo(*v.PortSecurity)}, [2]string{"Security groups", strings.Join(v.SecurityGroups, ", ")})
+		details = append(details, [2]string{"Port security", display.YesNo(*v.PortSecurity)},
+			[2]string{"Security groups", strings.Join(v.SecurityGroups, ", ")})
 	}
 	return details
 }
 
-func (a *app) nicCommands() *cobra.Command {
-	return a.group("nic", "Add or remove the NICs of a VM", a.nicAdd(), a.nicRemove())
+func nicCommands(a *command.App) *cobra.Command {
+	return a.Group("nic", "Add or remove the NICs of a VM", nicAdd(a), nicRemove(a))
 }
 
-func (a *app) nicAdd() *cobra.Command {
+func nicAdd(a *command.App) *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "add VM NETWORK[=ADDRESS|=auto]", Short: "Add a NIC to a VM", Args: a.wantArgs(2, 2, "VM and the network"),
+		Use: "add VM NETWORK[=ADDRESS|=auto]", Short: "Add a NIC to a VM", Args: a.WantArgs(2, 2, "VM and the network"),
 		Long: "Attach a VM to another subnet or network of its zone. The VM must have no snapshots. You may have to configure the new NIC in the guest.",
-		Example: examples(
-			example{"Add a NIC that uses DHCP", "vm nic add web-1 back"},
-			example{"Add a NIC with a static IP address", "vm nic add web-1 back=10.7.0.5"},
-			example{"Take the next free address of the network's allocation range", "vm nic add web-1 back=auto"}),
-		ValidArgsFunction: a.completeOne(a.vmNames),
+		Example: command.Examples(
+			command.Example("Add a NIC that uses DHCP", "vm nic add web-1 back"),
+			command.Example("Add a NIC with a static IP address", "vm nic add web-1 back=10.7.0.5"),
+			command.Example("Take the next free address of the network's allocation range", "vm nic add web-1 back=auto")),
+		ValidArgsFunction: a.CompleteOne(a.VMNames),
 	}
-	w := a.addWaitFlags(cmd)
+	w := a.AddWaitFlags(cmd)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		network, address, hasAddress := strings.Cut(args[1], "=")
-		if isBlank(network) || hasAddress && isBlank(address) {
-			return usage("invalid_argument", "%q is not NETWORK, NETWORK=ADDRESS or NETWORK=auto (is a shell variable unset?)", args[1])
+		if command.IsBlank(network) || hasAddress && command.IsBlank(address) {
+			return failure.Usage("invalid_argument", "%q is not NETWORK, NETWORK=ADDRESS or NETWORK=auto (is a shell variable unset?)", args[1])
 		}
-		return a.mutateAndShow(cmd.Context(), "vm", "add", w, args[:1], nicAfter(network),
+		return a.MutateAndShow(cmd.Context(), "vm", "add", w, args[:1], nicAfter(network),
 			func(ctx context.Context, p *client.Project, name string, opts ...client.CallOption) (client.Accepted, error) {
 				return p.AddNIC(ctx, name, v1.AddNIC{Network: network, Address: address}, opts...)
 			})
@@ -96,18 +100,18 @@ func (a *app) nicAdd() *cobra.Command {
 	return cmd
 }
 
-func (a *app) nicRemove() *cobra.Command {
+func nicRemove(a *command.App) *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "remove VM NETWORK|MAC", Short: "Remove a NIC from a VM", Args: a.wantArgs(2, 2, "VM and the network or MAC address"),
+		Use: "remove VM NETWORK|MAC", Short: "Remove a NIC from a VM", Args: a.WantArgs(2, 2, "VM and the network or MAC address"),
 		Long: "Remove a NIC and free its static IP address. The VM must have no snapshots, and must keep at least one NIC.",
-		Example: examples(
-			example{"Remove the NIC on a network", "vm nic remove web-1 back"},
-			example{"Remove a NIC by the MAC address that vm describe shows", "vm nic remove web-1 02:5e:10:a4:07:c1"}),
-		ValidArgsFunction: a.completeOne(a.vmNames),
+		Example: command.Examples(
+			command.Example("Remove the NIC on a network", "vm nic remove web-1 back"),
+			command.Example("Remove a NIC by the MAC address that vm describe shows", "vm nic remove web-1 02:5e:10:a4:07:c1")),
+		ValidArgsFunction: a.CompleteOne(a.VMNames),
 	}
-	w := a.addWaitFlags(cmd)
+	w := a.AddWaitFlags(cmd)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		return a.mutateAndShow(cmd.Context(), "vm", "remove", w, args[:1], nicAfter(args[1]),
+		return a.MutateAndShow(cmd.Context(), "vm", "remove", w, args[:1], nicAfter(args[1]),
 			func(ctx context.Context, p *client.Project, name string, opts ...client.CallOption) (client.Accepted, error) {
 				return p.RemoveNIC(ctx, name, args[1], opts...)
 			})

@@ -1,4 +1,4 @@
-package cli
+package vm
 
 import (
 	"context"
@@ -8,6 +8,8 @@ import (
 
 	"github.com/lotuscloud/hcp/api/client"
 	v1 "github.com/lotuscloud/hcp/api/v1"
+	"github.com/lotuscloud/hcp/internal/clients/command"
+	"github.com/lotuscloud/hcp/internal/clients/failure"
 )
 
 func operatorReasonFlag(cmd *cobra.Command) *string {
@@ -16,46 +18,49 @@ func operatorReasonFlag(cmd *cobra.Command) *string {
 
 // isOperatorPower reports whether a start or stop uses the operators' routes, which have no selectors. A tenant's
 // --reason counts too, so that it is refused and not ignored.
-func (a *app) isOperatorPower(picked *pickFlags) bool {
-	isOps, _ := a.isOps() // Either path reports the error.
-	return isOps && !picked.isGiven() || !isOps && a.given("reason")
+func isOperatorPower(a *command.App, picked *command.PickFlags) bool {
+	isOps, _ := a.IsOps() // Either path reports the error.
+	return isOps && !picked.IsGiven() || !isOps && a.Given("reason")
 }
 
-func (a *app) opsStart(ctx context.Context, w *waitFlags, refs []string, reason string) error {
-	return a.opsPower(ctx, "start", w, refs, reason, func(string) error { return nil },
+func opsStart(ctx context.Context, a *command.App, w *command.WaitFlags, refs []string, reason string) error {
+	return opsPower(ctx, a, "start", w, refs, reason, func(string) error { return nil },
 		func(ctx context.Context, o *client.Ops, vm string, opts ...client.CallOption) (client.Accepted, error) {
 			return o.StartVM(ctx, vm, reason, opts...)
 		})
 }
 
-func (a *app) opsStop(ctx context.Context, w *waitFlags, refs []string, in v1.OpsStopVM, confirm func(identity string) error) error {
-	return a.opsPower(ctx, "stop", w, refs, in.Reason, confirm,
+func opsStop(
+	ctx context.Context, a *command.App, w *command.WaitFlags, refs []string, in v1.OpsStopVM, confirm func(identity string) error,
+) error {
+	return opsPower(ctx, a, "stop", w, refs, in.Reason, confirm,
 		func(ctx context.Context, o *client.Ops, vm string, opts ...client.CallOption) (client.Accepted, error) {
 			return o.StopVM(ctx, vm, in, opts...)
 		})
 }
 
 // opsPower resolves all VMs before it changes any, so that the confirmation can say which ones are meant.
-func (a *app) opsPower(ctx context.Context, verb string, w *waitFlags, refs []string, reason string, confirm func(identity string) error,
+func opsPower(ctx context.Context, a *command.App, verb string, w *command.WaitFlags, refs []string, reason string,
+	confirm func(identity string) error,
 	send func(ctx context.Context, o *client.Ops, vm string, opts ...client.CallOption) (client.Accepted, error)) error {
-	if err := w.check(); err != nil {
+	if err := w.Check(); err != nil {
 		return err
 	}
-	if isOps, err := a.isOps(); err == nil && !isOps {
-		return usage("invalid_flag", "--reason applies only to an operator token; omit it")
+	if isOps, err := a.IsOps(); err == nil && !isOps {
+		return failure.Usage("invalid_flag", "--reason applies only to an operator token; omit it")
 	}
-	o, err := a.ops()
+	o, err := a.Ops()
 	if err != nil {
 		return err
 	}
-	if err := wantReason(reason); err != nil {
+	if err := command.WantReason(reason); err != nil {
 		return err
 	}
-	refs = unique(refs)
+	refs = command.Unique(refs)
 	ids := map[string]string{}
 	var identities strings.Builder
 	for _, ref := range refs {
-		id, identity, err := a.opsVMToChange(ctx, o, ref)
+		id, identity, err := a.OpsVMToChange(ctx, o, ref)
 		if err != nil {
 			return err
 		}
@@ -65,12 +70,13 @@ func (a *app) opsPower(ctx context.Context, verb string, w *waitFlags, refs []st
 	if err := confirm(identities.String()); err != nil {
 		return err
 	}
-	show := a.newProgress(w.progress)
-	results, err := forEach(ctx, a, refs, func(ctx context.Context, ref string) (mutation, error) {
-		return a.opsMutateOne(ctx, o, a.about("vm", ref, verb), w, show, func(ctx context.Context, opts ...client.CallOption) (client.Accepted, error) {
-			return send(ctx, o, ids[ref], opts...)
-		})
+	show := a.NewProgress(w.Progress)
+	results, err := command.ForEach(ctx, a, refs, func(ctx context.Context, ref string) (command.Mutation, error) {
+		return a.OpsMutateOne(ctx, o, a.About("vm", ref, verb), w, show,
+			func(ctx context.Context, opts ...client.CallOption) (client.Accepted, error) {
+				return send(ctx, o, ids[ref], opts...)
+			})
 	})
-	show.close()
-	return showPartial(a, a.mutationListing(w), results, len(refs), err)
+	show.Close()
+	return command.ShowPartial(a, a.MutationListing(w), results, len(refs), err)
 }

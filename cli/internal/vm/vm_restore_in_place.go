@@ -1,4 +1,4 @@
-package cli
+package vm
 
 import (
 	"cmp"
@@ -11,49 +11,52 @@ import (
 
 	"github.com/lotuscloud/hcp/api/client"
 	v1 "github.com/lotuscloud/hcp/api/v1"
+	"github.com/lotuscloud/hcp/internal/clients/command"
+	"github.com/lotuscloud/hcp/internal/clients/display"
+	"github.com/lotuscloud/hcp/internal/clients/failure"
 )
 
-func (a *app) vmRestoreInPlace() *cobra.Command {
+func vmRestoreInPlace(a *command.App) *cobra.Command {
 	const verb = "restore-in-place"
 	cmd := &cobra.Command{
-		Use: verb + " VM --backup BACKUP", Short: "Overwrite a VM's disks with those of a backup", Args: a.wantArgs(1, 1, "VM"),
+		Use: verb + " VM --backup BACKUP", Short: "Overwrite a VM's disks with those of a backup", Args: a.WantArgs(1, 1, "VM"),
 		Long: "Stop a VM, overwrite its boot disk and its attached volumes with those of one of its backups, and start it again if it\n" +
 			"was running. It keeps its ID, addresses and volumes. If the restore fails or is cancelled, the disks are put back.",
-		Example: examples(
-			example{"List the disks that would be overwritten", "vm restore-in-place web-1 --backup nightly --dry-run"},
-			example{"Restore only the boot disk, without a prompt", "vm restore-in-place web-1 --backup nightly --disk boot --yes"}),
-		ValidArgsFunction: a.completeOne(a.vmNames),
+		Example: command.Examples(
+			command.Example("List the disks that would be overwritten", "vm restore-in-place web-1 --backup nightly --dry-run"),
+			command.Example("Restore only the boot disk, without a prompt", "vm restore-in-place web-1 --backup nightly --disk boot --yes")),
+		ValidArgsFunction: a.CompleteOne(a.VMNames),
 	}
 	var in v1.RestoreInPlace
 	cmd.Flags().StringVar(&in.Backup, "backup", "", "name, ID or LRN of a backup of the VM, or of one of its volumes (required)")
 	cmd.Flags().StringArrayVar(&in.Disks, "disk", nil, "disk of the backup to restore (repeatable; default: all that are attached)")
-	w, yes := a.addWaitFlags(cmd), confirmFlag(cmd)
+	w, yes := a.AddWaitFlags(cmd), command.ConfirmFlag(cmd)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		if in.Backup == "" {
-			return usage("missing_flag", "--backup is required; hcpctl backup list shows the project's backups")
+			return failure.Usage("missing_flag", "--backup is required; hcpctl backup list shows the project's backups")
 		}
-		p, err := a.projectFor(args[0])
-		if err = cmp.Or(w.check(), err); err != nil {
+		p, err := a.ProjectFor(args[0])
+		if err = cmp.Or(w.Check(), err); err != nil {
 			return err
 		}
 		var consequence string
-		if a.isDryRun || a.willPrompt(*yes) {
+		if a.IsDryRun || willPrompt(a, *yes) {
 			plan, err := p.PlanRestoreInPlace(cmd.Context(), args[0], in)
 			if err != nil {
-				return a.about("vm", args[0], verb).failed(err)
+				return a.About("vm", args[0], verb).Failed(err)
 			}
-			if a.isDryRun {
-				return showOne(a, restorePlanListing, plan)
+			if a.IsDryRun {
+				return command.ShowOne(a, restorePlanListing, plan)
 			}
 			in, consequence = confirmedRestore(plan), describeRestore(plan)
 		}
-		if err := a.confirm(*yes, "vm "+verb, args, "VM", consequence); err != nil {
+		if err := a.Confirm(*yes, "vm "+verb, args, "VM", consequence); err != nil {
 			return err
 		}
 		send := func(ctx context.Context, p *client.Project, name string, opts ...client.CallOption) (client.Accepted, error) {
 			return p.RestoreInPlace(ctx, name, in, opts...)
 		}
-		return a.mutateAll(cmd.Context(), "vm", verb, w, args, send)
+		return a.MutateAll(cmd.Context(), "vm", verb, w, args, send)
 	}
 	return cmd
 }
@@ -80,7 +83,7 @@ func describeRestore(plan v1.RestorePlan) string {
 func printableLines(text string) string {
 	lines := strings.Split(text, "\n")
 	for i, line := range lines {
-		lines[i] = printable(line)
+		lines[i] = display.Printable(line)
 	}
 	return strings.Join(lines, "\n")
 }
@@ -104,24 +107,11 @@ func plannedDisks(plan v1.RestorePlan, isOverwritten bool) string {
 	return strings.Join(names, ", ")
 }
 
-var restorePlanListing = listing[v1.RestorePlan]{
-	noun: "plans", name: func(p v1.RestorePlan) string { return string(p.VM) },
-	columns: []column[v1.RestorePlan]{
-		{head: "WOULD OVERWRITE", keep: true, cell: func(_ *app, p v1.RestorePlan) string { return plannedDisks(p, true) }},
-		{head: "WOULD LEAVE", keep: true, cell: func(_ *app, p v1.RestorePlan) string { return plannedDisks(p, false) }},
-		{head: "TAKEN AT", cell: func(_ *app, p v1.RestorePlan) string { return p.TakenAt.UTC().Format(time.RFC3339) }},
+var restorePlanListing = command.Listing[v1.RestorePlan]{
+	Noun: "plans", Name: func(p v1.RestorePlan) string { return string(p.VM) },
+	Columns: []command.Column[v1.RestorePlan]{
+		{Head: "WOULD OVERWRITE", Keep: true, Cell: func(_ *command.App, p v1.RestorePlan) string { return plannedDisks(p, true) }},
+		{Head: "WOULD LEAVE", Keep: true, Cell: func(_ *command.App, p v1.RestorePlan) string { return plannedDisks(p, false) }},
+		{Head: "TAKEN AT", Cell: func(_ *command.App, p v1.RestorePlan) string { return p.TakenAt.UTC().Format(time.RFC3339) }},
 	},
-}
-
-// parseDiskClasses reads the values of --storage-class DISK=CLASS.
-func parseDiskClasses(values []string) (map[string]string, error) {
-	classes := map[string]string{}
-	for _, value := range values {
-		disk, class, _ := strings.Cut(value, "=")
-		if _, isRepeated := classes[disk]; disk == "" || class == "" || isRepeated {
-			return nil, usage("invalid_flag", "--storage-class takes DISK=CLASS once for each disk, but got %q", value)
-		}
-		classes[disk] = class
-	}
-	return classes, nil
 }

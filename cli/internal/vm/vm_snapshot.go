@@ -1,4 +1,4 @@
-package cli
+package vm
 
 import (
 	"context"
@@ -10,32 +10,34 @@ import (
 	"github.com/lotuscloud/hcp/api/client"
 	v1 "github.com/lotuscloud/hcp/api/v1"
 	"github.com/lotuscloud/hcp/domain/hcp"
+	"github.com/lotuscloud/hcp/internal/clients/command"
+	"github.com/lotuscloud/hcp/internal/clients/display"
 )
 
-var snapshotListing = listing[hcp.SnapshotView]{
-	noun: "snapshots",
-	name: func(s hcp.SnapshotView) string { return s.Name },
-	columns: []column[hcp.SnapshotView]{
-		{head: "NAME", keep: true, cell: func(_ *app, s hcp.SnapshotView) string { return s.Name }},
-		{head: "STATE", state: true, keep: true, cell: func(_ *app, s hcp.SnapshotView) string { return string(s.State) }},
-		{head: "MEMORY", cell: func(_ *app, s hcp.SnapshotView) string { return yesNo(s.HasMemory) }},
-		{head: "SIZES", cell: func(_ *app, s hcp.SnapshotView) string {
-			return sizeText(s.Flavor.VCPUs, s.Flavor.MemoryMiB, s.Flavor.DiskGiB)
+var snapshotListing = command.Listing[hcp.SnapshotView]{
+	Noun: "snapshots",
+	Name: func(s hcp.SnapshotView) string { return s.Name },
+	Columns: []command.Column[hcp.SnapshotView]{
+		{Head: "NAME", Keep: true, Cell: func(_ *command.App, s hcp.SnapshotView) string { return s.Name }},
+		{Head: "STATE", State: true, Keep: true, Cell: func(_ *command.App, s hcp.SnapshotView) string { return string(s.State) }},
+		{Head: "MEMORY", Cell: func(_ *command.App, s hcp.SnapshotView) string { return display.YesNo(s.HasMemory) }},
+		{Head: "SIZES", Cell: func(_ *command.App, s hcp.SnapshotView) string {
+			return command.SizeText(s.Flavor.VCPUs, s.Flavor.MemoryMiB, s.Flavor.DiskGiB)
 		}},
-		{head: "AGE", keep: true, cell: func(a *app, s hcp.SnapshotView) string { return a.when(s.CreatedAt) }},
-		{head: "ID", isWide: true, keep: true, cell: func(_ *app, s hcp.SnapshotView) string { return string(s.ID) }},
+		{Head: "AGE", Keep: true, Cell: func(a *command.App, s hcp.SnapshotView) string { return a.When(s.CreatedAt) }},
+		{Head: "ID", IsWide: true, Keep: true, Cell: func(_ *command.App, s hcp.SnapshotView) string { return string(s.ID) }},
 	},
 }
 
 // snapshotAfter shows the snapshot of that name as the command left it.
-func snapshotAfter(name string) listing[mutation] {
-	return mapListing(snapshotListing, func(m mutation) hcp.SnapshotView {
+func snapshotAfter(name string) command.Listing[command.Mutation] {
+	return command.MapListing(snapshotListing, func(m command.Mutation) hcp.SnapshotView {
 		among := m.Resource.Snapshots
 		if m.Job.Kind == hcp.JobDeleteSnapshot {
-			among = m.before.Snapshots
+			among = m.Before.Snapshots
 		}
 		s := hcp.SnapshotView{Name: name}
-		if i := slices.IndexFunc(among, func(s hcp.SnapshotView) bool { return refersTo(name, s.ID, s.Name) }); i >= 0 {
+		if i := slices.IndexFunc(among, func(s hcp.SnapshotView) bool { return command.RefersTo(name, s.ID, s.Name) }); i >= 0 {
 			s = among[i]
 		}
 		if m.Job.Kind == hcp.JobDeleteSnapshot {
@@ -53,70 +55,89 @@ func snapshotText(all []hcp.SnapshotView) string {
 	return strings.Join(names, ", ")
 }
 
-func (a *app) snapshotCommands() *cobra.Command {
-	return a.group("snapshot", "Manage VM snapshots",
-		a.snapshotCreate(), a.snapshotList(), a.snapshotGet(), a.snapshotRevert(), a.snapshotDelete())
+func snapshotCommands(a *command.App) *cobra.Command {
+	return a.Group("snapshot", "Manage VM snapshots",
+		snapshotCreate(a), snapshotList(a), snapshotGet(a), snapshotRevert(a), snapshotDelete(a))
 }
 
-func (a *app) snapshotCreate() *cobra.Command {
+func snapshotCreate(a *command.App) *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "create VM SNAPSHOT", Short: "Create a snapshot of a VM", Args: a.wantArgs(2, 2, "VM and the snapshot name"),
+		Use: "create VM SNAPSHOT", Short: "Create a snapshot of a VM", Args: a.WantArgs(2, 2, "VM and the snapshot name"),
 		Long: "Create a snapshot of a VM's disk and size settings. Data that the guest has not written to disk is included only with --memory.",
-		Example: examples(
-			example{"Create a snapshot before an upgrade", "vm snapshot create web-1 before-upgrade"},
-			example{"Include memory, so that a revert resumes the running VM", "vm snapshot create web-1 warm --memory"}),
-		ValidArgsFunction: a.completeOne(a.vmNames),
+		Example: command.Examples(
+			command.Example("Create a snapshot before an upgrade", "vm snapshot create web-1 before-upgrade"),
+			command.Example("Include memory, so that a revert resumes the running VM", "vm snapshot create web-1 warm --memory")),
+		ValidArgsFunction: a.CompleteOne(a.VMNames),
 	}
-	w := a.addWaitFlags(cmd)
+	w := a.AddWaitFlags(cmd)
 	memory := cmd.Flags().Bool("memory", false, "include the memory of the running VM")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		return a.mutateAndShow(cmd.Context(), "vm", "snapshot", w, args[:1], snapshotAfter(args[1]), func(ctx context.Context, p *client.Project, name string, opts ...client.CallOption) (client.Accepted, error) {
-			return p.CreateSnapshot(ctx, name, v1.CreateSnapshot{Name: args[1], Memory: *memory}, opts...)
-		})
+		return a.MutateAndShow(cmd.Context(), "vm", "snapshot", w, args[:1], snapshotAfter(args[1]),
+			func(ctx context.Context, p *client.Project, name string, opts ...client.CallOption) (client.Accepted, error) {
+				return p.CreateSnapshot(ctx, name, v1.CreateSnapshot{Name: args[1], Memory: *memory}, opts...)
+			})
 	}
 	return cmd
 }
 
-func (a *app) snapshotList() *cobra.Command {
+func snapshotList(a *command.App) *cobra.Command {
 	return &cobra.Command{
-		Use: "list VM", Aliases: []string{"ls"}, Short: "List the snapshots of a VM, oldest first", Args: a.wantArgs(1, 1, "VM"),
-		Example:           examples(example{"List snapshots with their sizes", "vm snapshot list web-1"}, example{"Print only the names", "vm snapshot list web-1 -o name"}),
-		ValidArgsFunction: a.completeOne(a.vmNames),
+		Use: "list VM", Aliases: []string{"ls"}, Short: "List the snapshots of a VM, oldest first", Args: a.WantArgs(1, 1, "VM"),
+		Example: command.Examples(command.Example("List snapshots with their sizes", "vm snapshot list web-1"),
+			command.Example("Print only the names", "vm snapshot list web-1 -o name")),
+		ValidArgsFunction: a.CompleteOne(a.VMNames),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			p, err := a.projectFor(args[0])
+			p, err := a.ProjectFor(args[0])
 			if err != nil {
 				return err
 			}
 			items, err := p.SnapshotsVM(cmd.Context(), args[0])
 			if err != nil {
-				return a.about("vm", args[0], "get").failed(err)
+				return a.About("vm", args[0], "get").Failed(err)
 			}
-			return showMany(a, snapshotListing, items)
+			return command.ShowMany(a, snapshotListing, items)
 		},
 	}
 }
 
-func (a *app) snapshotDelete() *cobra.Command {
+func snapshotDelete(a *command.App) *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "delete VM SNAPSHOT", Short: "Delete a snapshot without changing the VM", Args: a.wantArgs(2, 2, "VM and the snapshot name"),
-		Example: examples(
-			example{"Delete after a confirmation prompt", "vm snapshot delete web-1 before-upgrade"},
-			example{"Skip the confirmation prompt", "vm snapshot delete web-1 before-upgrade --yes"}),
-		ValidArgsFunction: a.completeOne(a.vmNames),
+		Use: "delete VM SNAPSHOT", Short: "Delete a snapshot without changing the VM", Args: a.WantArgs(2, 2, "VM and the snapshot name"),
+		Example: command.Examples(
+			command.Example("Delete after a confirmation prompt", "vm snapshot delete web-1 before-upgrade"),
+			command.Example("Skip the confirmation prompt", "vm snapshot delete web-1 before-upgrade --yes")),
+		ValidArgsFunction: a.CompleteOne(a.VMNames),
 	}
-	w := a.addWaitFlags(cmd)
-	yes := confirmFlag(cmd)
+	w := a.AddWaitFlags(cmd)
+	yes := command.ConfirmFlag(cmd)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		if _, err := a.projectFor(args[0]); err != nil {
+		if _, err := a.ProjectFor(args[0]); err != nil {
 			return err
 		}
-		if err := a.confirm(*yes, "vm snapshot delete", args, "VM", "You can no longer revert to this snapshot."); err != nil {
+		if err := a.Confirm(*yes, "vm snapshot delete", args, "VM", "You can no longer revert to this snapshot."); err != nil {
 			return err
 		}
 		send := func(ctx context.Context, p *client.Project, name string, opts ...client.CallOption) (client.Accepted, error) {
 			return p.DeleteSnapshot(ctx, name, args[1], opts...)
 		}
-		return a.mutateAndShow(cmd.Context(), "vm", "delete", w, args[:1], snapshotAfter(args[1]), send)
+		return a.MutateAndShow(cmd.Context(), "vm", "delete", w, args[:1], snapshotAfter(args[1]), send)
 	}
 	return cmd
+}
+
+func snapshotGet(a *command.App) *cobra.Command {
+	return &cobra.Command{
+		Use: "get VM SNAPSHOT", Aliases: []string{"show"}, Short: "Show a snapshot of a VM", Args: a.WantArgs(2, 2, "VM and the snapshot name"),
+		Example: command.Examples(command.Example("Look up by name", "vm snapshot get web-1 before-upgrade"),
+			command.Example("Print its ID", "vm snapshot get web-1 before-upgrade --jq .id")),
+		ValidArgsFunction: a.CompleteOne(a.VMNames),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			p, err := a.ProjectFor(args[0])
+			if err != nil {
+				return err
+			}
+			snapshot, err := p.GetSnapshot(cmd.Context(), args[0], args[1])
+			return command.ShowItem(a, "vm", args[0], snapshotListing, snapshot, err)
+		},
+	}
 }

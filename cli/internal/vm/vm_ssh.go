@@ -1,4 +1,4 @@
-package cli
+package vm
 
 import (
 	"cmp"
@@ -11,42 +11,50 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/lotuscloud/hcp/domain/hcp"
+	"github.com/lotuscloud/hcp/internal/clients/command"
+	"github.com/lotuscloud/hcp/internal/clients/failure"
 )
 
-func (a *app) vmSSH() *cobra.Command {
+func vmSSH(a *command.App) *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "ssh VM [-- SSH_ARGUMENT...]", Short: "Connect to a VM with ssh",
 		Long: "Run your ssh client with the IP address of a running VM, and exit with its status. Arguments after -- are ssh options, followed by a remote command.\n" +
 			"The host key is recorded under the VM's ID instead of its address, so a reused address does not cause a host key warning.",
-		Example: examples(
-			example{"Log in as the user debian", "vm ssh web-1 -l debian"},
-			example{"Run a command through a jump host", "vm ssh web-1 -l debian -- -J bastion.example.com uptime"}),
-		ValidArgsFunction: a.completeOne(a.vmNames),
+		Example: command.Examples(
+			command.Example("Log in as the user debian", "vm ssh web-1 -l debian"),
+			command.Example("Run a command through a jump host", "vm ssh web-1 -l debian -- -J bastion.example.com uptime")),
+		ValidArgsFunction: a.CompleteOne(a.VMNames),
 		Args: func(cmd *cobra.Command, args []string) error {
 			if dash := cmd.ArgsLenAtDash(); dash >= 0 {
 				args = args[:dash]
 			}
-			return a.wantArgs(1, 1, "VM")(cmd, args)
+			return a.WantArgs(1, 1, "VM")(cmd, args)
 		},
 	}
 	user := cmd.Flags().StringP("user", "l", "", "user to log in as (default: as in your ssh configuration)")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		vm, err := a.getVM(cmd.Context(), args[0])
+		vm, err := a.GetVM(cmd.Context(), args[0])
 		if err != nil {
 			return err
 		}
 		sshArgs, err := sshArguments(vm, *user)
 		if err != nil {
-			return a.about("vm", args[0], "ssh").failed(err)
+			return a.About("vm", args[0], "ssh").Failed(err)
 		}
 		path, err := exec.LookPath("ssh")
 		if err != nil {
-			return &failure{Code: hcp.CodeInternal, Reason: "no_ssh", Message: "the program ssh was not found", Hint: "install the OpenSSH client", Cause: err}
+			return &failure.Error{
+				Code:    hcp.CodeInternal,
+				Reason:  "no_ssh",
+				Message: "the program ssh was not found",
+				Hint:    "install the OpenSSH client",
+				Cause:   err,
+			}
 		}
 		ssh := exec.CommandContext(cmd.Context(), path, append(sshArgs, args[1:]...)...)
 		ssh.Cancel = func() error { return ssh.Process.Signal(syscall.SIGTERM) } // Unlike SIGKILL, it lets ssh restore the terminal.
-		if err = a.runProgram("ssh", ssh, a.env); cmd.Context().Err() != nil {
-			return verdict(hcp.ExitInterrupted)
+		if err = a.RunProgram("ssh", ssh, a.Env); cmd.Context().Err() != nil {
+			return command.Verdict(hcp.ExitInterrupted)
 		}
 		return err
 	}

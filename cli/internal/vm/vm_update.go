@@ -1,11 +1,9 @@
-package cli
+package vm
 
 import (
 	"context"
 	"maps"
 	"slices"
-	"strconv"
-	"strings"
 
 	"github.com/google/uuid"
 	"github.com/spf13/cobra"
@@ -13,6 +11,9 @@ import (
 	"github.com/lotuscloud/hcp/api/client"
 	v1 "github.com/lotuscloud/hcp/api/v1"
 	"github.com/lotuscloud/hcp/domain/hcp"
+	"github.com/lotuscloud/hcp/internal/clients/command"
+	"github.com/lotuscloud/hcp/internal/clients/display"
+	"github.com/lotuscloud/hcp/internal/clients/failure"
 )
 
 type updateFlags struct {
@@ -26,17 +27,17 @@ type updateFlags struct {
 	autoRestart, noAutoRestart bool
 }
 
-func (a *app) vmUpdate() *cobra.Command {
+func vmUpdate(a *command.App) *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "update VM", Short: "Update a VM's name, description, labels, protection, expiry or drift policy", Args: a.wantArgs(1, 1, "VM"),
+		Use: "update VM", Short: "Update a VM's name, description, labels, protection, expiry or drift policy", Args: a.WantArgs(1, 1, "VM"),
 		Long: "Update a VM's name, description, labels, deletion protection, automatic restart, expiry or drift policy. The update applies only to the version that hcpctl has just read, so concurrent " +
 			"changes are not overwritten. Use --if-match to require a specific generation.",
-		Example: examples(
-			example{"Add one label and remove another", "vm update web-1 --label tier=web --remove-label old"},
-			example{"Enable deletion protection", "vm update web-1 --protect"},
-			example{"Restart the VM whenever it is stopped outside HCP", "vm update web-1 --on-power-drift revert"},
-			example{"Rename the VM only if it is still at generation 7", "vm update web-1 --name www-1 --if-match 7"}),
-		ValidArgsFunction: a.completeOne(a.vmNames),
+		Example: command.Examples(
+			command.Example("Add one label and remove another", "vm update web-1 --label tier=web --remove-label old"),
+			command.Example("Enable deletion protection", "vm update web-1 --protect"),
+			command.Example("Restart the VM whenever it is stopped outside HCP", "vm update web-1 --on-power-drift revert"),
+			command.Example("Rename the VM only if it is still at generation 7", "vm update web-1 --name www-1 --if-match 7")),
+		ValidArgsFunction: a.CompleteOne(a.VMNames),
 	}
 	f := &updateFlags{}
 	cmd.Flags().StringVar(&f.name, "name", "", "new name")
@@ -48,49 +49,51 @@ func (a *app) vmUpdate() *cobra.Command {
 	cmd.Flags().BoolVar(&f.autoRestart, "auto-restart", false, "restart the VM after a reboot of its host")
 	cmd.Flags().BoolVar(&f.noAutoRestart, "no-auto-restart", false, "do not restart the VM after a reboot of its host")
 	cmd.Flags().StringVar(&f.onPowerDrift, "on-power-drift", "", "what to do when the power state changes outside HCP: report, revert or accept")
-	a.completeFlag(cmd, "on-power-drift", driftPolicyWords)
+	a.CompleteFlag(cmd, "on-power-drift", command.DriftPolicyWords)
 	cmd.Flags().StringVar(&f.expires, "expires", "", "expiry, as a duration from now, a timestamp, or never")
 	cmd.Flags().StringVar(&f.ifMatch, "if-match", "", "update only if the VM is at this generation (default: the generation just read)")
 	cmd.Flags().StringVar(&f.key, "idempotency-key", "", "key that makes it safe to repeat this request (default: random)")
-	cmd.RunE = func(cmd *cobra.Command, args []string) error { return a.updateVM(cmd.Context(), args[0], f) }
+	cmd.RunE = func(cmd *cobra.Command, args []string) error { return updateVM(cmd.Context(), a, args[0], f) }
 	return cmd
 }
 
-func (a *app) updateVM(ctx context.Context, name string, f *updateFlags) error {
+func updateVM(ctx context.Context, a *command.App, name string, f *updateFlags) error {
 	changesLabels := len(f.labels) > 0 || len(f.dropLabels) > 0
 	switch {
 	case f.protect && f.noProtect:
-		return usage("invalid_flag", "--protect and --no-protect are mutually exclusive")
+		return failure.Usage("invalid_flag", "--protect and --no-protect are mutually exclusive")
 	case f.autoRestart && f.noAutoRestart:
-		return usage("invalid_flag", "--auto-restart and --no-auto-restart are mutually exclusive")
+		return failure.Usage("invalid_flag", "--auto-restart and --no-auto-restart are mutually exclusive")
 	case !f.autoRestart && !f.noAutoRestart &&
-		!a.given("name") && !a.given("description") && !changesLabels && !f.protect && !f.noProtect && !a.given("on-power-drift") && !a.given("expires"):
-		return usage("nothing_to_change", "nothing to change: specify --name, --description, --label, --remove-label, --protect, --no-protect, "+
-			"--auto-restart, --no-auto-restart, --expires or --on-power-drift").
-			withTry(a.commandLine("vm", "update", "--help"))
+		!a.Given("name") && !a.Given("description") && !changesLabels && !f.protect && !f.noProtect && !a.Given("on-power-drift") &&
+		!a.Given("expires"):
+		return failure.Usage("nothing_to_change",
+			"nothing to change: specify --name, --description, --label, --remove-label, --protect, --no-protect, "+
+				"--auto-restart, --no-auto-restart, --expires or --on-power-drift").
+			WithTry(a.CommandLine("vm", "update", "--help"))
 	}
-	if a.given("on-power-drift") && !slices.Contains(hcp.DriftPolicies(), hcp.DriftPolicy(f.onPowerDrift)) {
-		return usage("invalid_flag", "--on-power-drift must be one of %s, not %q", joinWords(hcp.DriftPolicies()), f.onPowerDrift)
+	if a.Given("on-power-drift") && !slices.Contains(hcp.DriftPolicies(), hcp.DriftPolicy(f.onPowerDrift)) {
+		return failure.Usage("invalid_flag", "--on-power-drift must be one of %s, not %q", display.JoinWords(hcp.DriftPolicies()), f.onPowerDrift)
 	}
-	labels, err := parseLabels("label", f.labels)
+	labels, err := command.ParseLabels("label", f.labels)
 	if err != nil {
 		return err
 	}
-	if f.expires, err = a.expiryText(f.expires); err != nil {
+	if f.expires, err = a.ExpiryText(f.expires); err != nil {
 		return err
 	}
-	p, err := a.projectFor(name)
+	p, err := a.ProjectFor(name)
 	if err != nil {
 		return err
 	}
 	// The read gives the generation, and the labels that the change keeps.
 	now, err := p.GetVM(ctx, name)
 	if err != nil {
-		return a.about("vm", name, "update").failed(err)
+		return a.About("vm", name, "update").Failed(err)
 	}
 	condition := client.IfGeneration(now.Generation)
 	if f.ifMatch != "" {
-		if condition, err = parseGeneration("vm", f.ifMatch); err != nil {
+		if condition, err = command.ParseGeneration("vm", f.ifMatch); err != nil {
 			return err
 		}
 	}
@@ -100,26 +103,26 @@ func (a *app) updateVM(ctx context.Context, name string, f *updateFlags) error {
 	}
 	changed, _, err := p.UpdateVM(ctx, string(now.ID), f.change(a, now, labels, changesLabels), condition, client.WithKey(key))
 	if err != nil {
-		return a.about("vm", name, "update").withKey(key).failed(err)
+		return a.About("vm", name, "update").WithKey(key).Failed(err)
 	}
-	if a.isForPeople() { // The response lacks what the inventory scan observed, and an update does not change that.
+	if a.IsForPeople() { // The response lacks what the inventory scan observed, and an update does not change that.
 		changed.State, changed.Addresses, changed.LastSeen = now.State, now.Addresses, now.LastSeen
 	}
-	return showOne(a, vmListing, changed)
+	return command.ShowOne(a, command.VMListing, changed)
 }
 
-func (f *updateFlags) change(a *app, now hcp.VMView, labels map[string]string, changesLabels bool) v1.UpdateVM {
+func (f *updateFlags) change(a *command.App, now hcp.VMView, labels map[string]string, changesLabels bool) v1.UpdateVM {
 	var in v1.UpdateVM
-	if a.given("name") {
+	if a.Given("name") {
 		in.Name = &f.name
 	}
-	if a.given("description") {
+	if a.Given("description") {
 		in.Description = &f.description
 	}
-	if a.given("expires") {
+	if a.Given("expires") {
 		in.ExpiresAt = &f.expires
 	}
-	if a.given("on-power-drift") {
+	if a.Given("on-power-drift") {
 		in.Reconcile = &hcp.Reconcile{Power: hcp.DriftPolicy(f.onPowerDrift)}
 	}
 	if f.protect || f.noProtect {
@@ -140,16 +143,4 @@ func (f *updateFlags) change(a *app, now hcp.VMView, labels map[string]string, c
 		in.Labels = &merged
 	}
 	return in
-}
-
-// parseGeneration takes the generation as a number or as the ETag has it.
-func parseGeneration(noun, s string) (client.CallOption, error) {
-	if s == "*" {
-		return client.IfAny(), nil
-	}
-	n, err := strconv.ParseInt(strings.Trim(s, `"`), 10, 64)
-	if err != nil || n < 0 {
-		return nil, usage("invalid_flag", "--if-match must be * or the generation shown by `%s get -o json`, not %q", noun, s)
-	}
-	return client.IfGeneration(n), nil
 }

@@ -5,8 +5,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/lotuscloud/hcp/cli/internal/csvcell"
 	"github.com/lotuscloud/hcp/cli/tui/data"
+	"github.com/lotuscloud/hcp/internal/clients/csvcell"
 )
 
 // console opens the machine's screen, in a browser or by an address that is told; serial

@@ -1,4 +1,4 @@
-package cli
+package command
 
 import (
 	"bufio"
@@ -21,29 +21,29 @@ const completionFresh = 30 * time.Second
 // completionCache keeps answers between presses of Tab, each of which is a process of
 // its own. What is asked for, and with which token, is in the name of the file only as a hash.
 type completionCache struct {
-	a    *app
+	a    *App
 	dir  string
 	next http.RoundTripper
 }
 
 // cacheCompletion lets the words of this run come from the last answers. Without a
 // folder for it nothing is kept.
-func (a *app) cacheCompletion() {
+func (a *App) cacheCompletion() {
 	dir := a.cacheFolder()
 	if dir == "" {
 		return
 	}
-	a.around = func(next http.RoundTripper) http.RoundTripper {
+	a.Around = func(next http.RoundTripper) http.RoundTripper {
 		return &completionCache{a, filepath.Join(dir, "hcp", "completion"), next}
 	}
 }
 
-func (a *app) cacheFolder() string {
-	switch dir, home := a.env["XDG_CACHE_HOME"], a.env["HOME"]; {
+func (a *App) cacheFolder() string {
+	switch dir, home := a.Env["XDG_CACHE_HOME"], a.Env["HOME"]; {
 	case filepath.IsAbs(dir):
 		return dir
-	case runtime.GOOS == "windows" && a.env["LOCALAPPDATA"] != "":
-		return a.env["LOCALAPPDATA"]
+	case runtime.GOOS == "windows" && a.Env["LOCALAPPDATA"] != "":
+		return a.Env["LOCALAPPDATA"]
 	case runtime.GOOS == "darwin" && home != "":
 		return filepath.Join(home, "Library", "Caches")
 	case home != "":
@@ -52,6 +52,7 @@ func (a *app) cacheFolder() string {
 	return ""
 }
 
+// RoundTrip makes an http.RoundTripper of a function.
 func (c *completionCache) RoundTrip(r *http.Request) (*http.Response, error) {
 	hash := sha256.Sum256([]byte(r.URL.String() + "\x00" + r.Header.Get("Authorization")))
 	file := filepath.Join(c.dir, hex.EncodeToString(hash[:]))
@@ -71,7 +72,7 @@ func (c *completionCache) RoundTrip(r *http.Request) (*http.Response, error) {
 
 func (c *completionCache) kept(file string, r *http.Request) *http.Response {
 	info, err := os.Stat(file)
-	if err != nil || c.a.clock.Now().Sub(info.ModTime()) > completionFresh {
+	if err != nil || c.a.Clock.Now().Sub(info.ModTime()) > completionFresh {
 		return nil
 	}
 	whole, err := readWhole(file)
@@ -93,12 +94,12 @@ func (c *completionCache) keep(file string, whole []byte) {
 	}
 	entries, _ := os.ReadDir(c.dir)
 	for _, e := range entries {
-		if info, err := e.Info(); err == nil && c.a.clock.Now().Sub(info.ModTime()) > completionFresh {
+		if info, err := e.Info(); err == nil && c.a.Clock.Now().Sub(info.ModTime()) > completionFresh {
 			os.Remove(filepath.Join(c.dir, e.Name()))
 		}
 	}
 	if atomicfile.WriteFile(file, whole, atomicfile.OwnerOnly) == nil {
-		now := c.a.clock.Now() // the clock that its age is told by
+		now := c.a.Clock.Now() // the clock that its age is told by
 		_ = os.Chtimes(file, now, now)
 	}
 }

@@ -1,4 +1,4 @@
-package cli
+package command
 
 import (
 	"context"
@@ -7,8 +7,8 @@ import (
 	v1 "github.com/lotuscloud/hcp/api/v1"
 )
 
-// wordsOf makes completion words of items: a word and its remark each.
-func wordsOf[T any](items []T, err error, of func(T) (word, remark string)) ([]string, error) {
+// WordsOf makes completion words of items: a word and its remark each.
+func WordsOf[T any](items []T, err error, of func(T) (word, remark string)) ([]string, error) {
 	if err != nil {
 		return nil, err
 	}
@@ -23,15 +23,28 @@ func wordsOf[T any](items []T, err error, of func(T) (word, remark string)) ([]s
 	return words, nil
 }
 
-func listingWords[T any](items []T, err error, l listing[T]) ([]string, error) {
-	return wordsOf(items, err, func(v T) (string, string) { return l.name(v), "" })
+func listingWords[T any](items []T, err error, l Listing[T]) ([]string, error) {
+	return nameWords(items, err, l.Name)
 }
 
-func opsWords[T any](ctx context.Context, a *app, list func(*client.Ops, context.Context) (v1.Page[T], error), l listing[T]) ([]string, error) {
-	o, err := a.ops()
+func nameWords[T any](items []T, err error, name func(T) string) ([]string, error) {
+	return WordsOf(items, err, func(v T) (string, string) { return name(v), "" })
+}
+
+// OpsWords returns the names in an operator's list, for completion.
+func OpsWords[T any](
+	ctx context.Context, a *App, list func(*client.Ops, context.Context) (v1.Page[T], error), l Listing[T],
+) ([]string, error) {
+	return opsNameWords(ctx, a, list, l.Name)
+}
+
+func opsNameWords[T any](
+	ctx context.Context, a *App, list func(*client.Ops, context.Context) (v1.Page[T], error), name func(T) string,
+) ([]string, error) {
+	o, err := a.Ops()
 	if err != nil {
 		return nil, err
 	}
 	page, err := list(o, ctx)
-	return listingWords(page.Items, err, l)
+	return nameWords(page.Items, err, name)
 }

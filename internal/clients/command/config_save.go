@@ -1,17 +1,18 @@
-package cli
+package command
 
 import (
 	"os"
 	"path/filepath"
 	"slices"
 
+	"github.com/lotuscloud/hcp/internal/clients/config"
 	"github.com/lotuscloud/hcp/internal/platform/atomicfile"
 )
 
-// updateConfig is the only way to change the configuration file. It loads the file, applies change and saves the
+// UpdateConfig is the only way to change the configuration file. It loads the file, applies change and saves the
 // result under one lock, so change must not prompt or use the network. It returns the saved configuration.
-func (a *app) updateConfig(change func(*configFile) error) (*configFile, error) {
-	path, err := a.configPath()
+func (a *App) UpdateConfig(change func(*config.File) error) (*config.File, error) {
+	path, err := a.ConfigPath()
 	if err != nil {
 		return nil, err
 	}
@@ -34,19 +35,20 @@ func (a *app) updateConfig(change func(*configFile) error) (*configFile, error) 
 	a.warnIfReadableByOthers(path, before)
 	after := *before
 	after.Contexts = slices.Clone(before.Contexts)
-	if err := change(&after); err != nil || after.equal(before) {
+	if err := change(&after); err != nil || after.Equal(before) {
 		return &after, err
 	}
-	edited, ok := editConfigText(text, before, &after)
+	edited, ok := config.EditText(text, before, &after)
 	if !ok {
-		if edited, err = after.text(); err != nil {
+		if edited, err = after.Text(); err != nil {
 			return nil, err
 		}
-		edited = append(commentsOf(text), edited...)
-		a.warn(path + " uses YAML that hcpctl cannot edit in place, such as an anchor on a changed value; it was reformatted, with its comments at the top")
+		edited = append(config.CommentsOf(text), edited...)
+		a.Warn(path +
+			" uses YAML that hcpctl cannot edit in place, such as an anchor on a changed value; it was reformatted, with its comments at the top")
 	}
 	privacy := atomicfile.AnyMode
-	if after.holdsToken() {
+	if after.HoldsToken() {
 		privacy = atomicfile.NotWorldReadable
 	}
 	if err := file.Write(edited, privacy); err != nil {
@@ -54,12 +56,4 @@ func (a *app) updateConfig(change func(*configFile) error) (*configFile, error) 
 	}
 	a.removeUnusedLogins(file.Path(), &after)
 	return &after, nil
-}
-
-func (c *configFile) equal(other *configFile) bool {
-	return c.Current == other.Current && c.Previous == other.Previous && slices.Equal(c.Contexts, other.Contexts)
-}
-
-func (c *configFile) holdsToken() bool {
-	return slices.ContainsFunc(c.Contexts, func(x contextConfig) bool { return x.Token != "" })
 }

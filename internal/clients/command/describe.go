@@ -1,4 +1,4 @@
-package cli
+package command
 
 import (
 	"bytes"
@@ -7,10 +7,10 @@ import (
 	"strings"
 )
 
-// describeItems tells every field of things, in the API's order and words.
-func describeItems(a *app, items []any) error {
+// DescribeItems tells every field of things, in the API's order and words.
+func DescribeItems(a *App, items []any) error {
 	for i, it := range items {
-		b, err := encodeJSON(it, "")
+		b, err := EncodeJSON(it, "")
 		if err != nil {
 			return err
 		}
@@ -22,11 +22,11 @@ func describeItems(a *app, items []any) error {
 		}
 		fields, _ := value.([]member)
 		if i > 0 {
-			if err := a.write([]byte("\n")); err != nil {
+			if err := a.Write([]byte("\n")); err != nil {
 				return err
 			}
 		}
-		if err := a.describe(a.io.Out, fieldLines("", fields)); err != nil {
+		if err := a.Describe(a.IO.Out, fieldLines("", fields)); err != nil {
 			return err
 		}
 	}

@@ -1,4 +1,4 @@
-package cli
+package command
 
 import (
 	"cmp"
@@ -8,11 +8,13 @@ import (
 
 	v1 "github.com/lotuscloud/hcp/api/v1"
 	"github.com/lotuscloud/hcp/domain/hcp"
+	"github.com/lotuscloud/hcp/internal/clients/config"
+	"github.com/lotuscloud/hcp/internal/clients/failure"
 )
 
-// signIn lets a person sign in with a browser, on this machine or another: the
+// SignIn lets a person sign in with a browser, on this machine or another: the
 // provider shows a code here that is typed there (RFC 8628).
-func (a *app) signIn(ctx context.Context, x contextConfig, name string, isOps bool, clientSecret secret) (*savedLogin, error) {
+func (a *App) SignIn(ctx context.Context, x config.Context, name string, isOps bool, clientSecret config.Secret) (*SavedLogin, error) {
 	p, id, err := a.provider(ctx, name, isOps)
 	if err != nil {
 		return nil, err
@@ -21,7 +23,7 @@ func (a *app) signIn(ctx context.Context, x contextConfig, name string, isOps bo
 	if isOps {
 		published, scope = p.OpsClientSecret, hcp.ScopeOps
 	}
-	client := oidcClient{Provider: p.Name, Issuer: p.URL, ID: id, Scopes: p.Scopes, Secret: cmp.Or(clientSecret.reveal(), published)}
+	client := OIDCClient{Provider: p.Name, Issuer: p.URL, ID: id, Scopes: p.Scopes, Secret: cmp.Or(clientSecret.Reveal(), published)}
 	if last, _ := a.loginOf(x); last.Client.Issuer == client.Issuer && last.Client.ID == client.ID {
 		client.Secret = cmp.Or(client.Secret, last.Client.Secret)
 	}
@@ -29,7 +31,7 @@ func (a *app) signIn(ctx context.Context, x contextConfig, name string, isOps bo
 		if ctx.Err() != nil {
 			return ctx.Err()
 		}
-		f := &failure{Code: hcp.CodeUnauthorized, Reason: "sign_in", Hint: identityProviderHint(err),
+		f := &failure.Error{Code: hcp.CodeUnauthorized, Reason: "sign_in", Hint: identityProviderHint(err),
 			Message: "login failed: identity provider " + p.Name + " " + what + " (" + client.explain(err, "") + ")"}
 		if f.Hint == "" {
 			f.Try = a.browserLoginCommand(scope)
@@ -39,7 +41,7 @@ func (a *app) signIn(ctx context.Context, x contextConfig, name string, isOps bo
 		}
 		return f
 	}
-	web, err := a.identityProviderHTTP(x.CAFile)
+	web, err := a.IdentityProviderHTTP(x.CAFile)
 	if err != nil {
 		return nil, err
 	}
@@ -57,7 +59,7 @@ func (a *app) signIn(ctx context.Context, x contextConfig, name string, isOps bo
 	}
 	a.prompt("Open %s and confirm the code %s", cmp.Or(device.VerificationURIComplete, device.VerificationURI), device.UserCode)
 	token, err := flow.awaitToken(ctx, device)
-	if errors.Is(err, context.DeadlineExceeded) && !a.clock.Now().Before(device.Expiry) {
+	if errors.Is(err, context.DeadlineExceeded) && !a.Clock.Now().Before(device.Expiry) {
 		err = errorText("the code was not confirmed in time")
 	}
 	if err != nil {
@@ -66,9 +68,9 @@ func (a *app) signIn(ctx context.Context, x contextConfig, name string, isOps bo
 	if idTokenOf(token) == "" {
 		return nil, failed("returned no id_token", errorText("the client requires the openid scope"))
 	}
-	issued, _ := target{token: secret(idTokenOf(token))}.claims()
-	l := &savedLogin{Server: x.Server, Client: client, LoginTime: int64(issued.IssuedAt), RefreshToken: token.RefreshToken}
-	l.setIDToken(idTokenOf(token), a.clock.Now())
+	issued, _ := Target{Token: config.Secret(idTokenOf(token))}.claims()
+	l := &SavedLogin{Server: x.Server, Client: client, LoginTime: int64(issued.IssuedAt), RefreshToken: token.RefreshToken}
+	l.setIDToken(idTokenOf(token), a.Clock.Now())
 	if l.RefreshToken == "" {
 		l.EndedBecause = "identity provider " + p.Name + " issued no refresh token; your operator may need to add the scope offline_access"
 	}
@@ -80,14 +82,14 @@ type errorText string
 func (e errorText) Error() string { return string(e) }
 
 // provider asks the server where to sign in, and as which client.
-func (a *app) provider(ctx context.Context, name string, isOps bool) (p v1.IdentityProvider, client string, err error) {
-	c, err := a.connect(*a.known)
+func (a *App) provider(ctx context.Context, name string, isOps bool) (p v1.IdentityProvider, client string, err error) {
+	c, err := a.Connect(*a.Known)
 	if err != nil {
 		return p, "", err
 	}
 	page, err := c.IdentityProviders(ctx)
 	if err != nil {
-		return p, "", a.about("", "", "").failed(err)
+		return p, "", a.About("", "", "").Failed(err)
 	}
 	var names []string
 	for _, candidate := range page.Items {
@@ -103,11 +105,13 @@ func (a *app) provider(ctx context.Context, name string, isOps bool) (p v1.Ident
 	}
 	switch {
 	case len(names) == 0 && name != "":
-		return p, "", usage("no_provider", "the server has no identity provider %q for this type of login", name)
+		return p, "", failure.Usage("no_provider", "the server has no identity provider %q for this type of login", name)
 	case len(names) == 0:
-		return p, "", usage("no_provider", "the server has no identity provider configured; log in with a token").withTry(a.commandLine("login", "--token-stdin"))
+		return p, "", failure.Usage("no_provider", "the server has no identity provider configured; log in with a token").
+			WithTry(a.CommandLine("login", "--token-stdin"))
 	case len(names) > 1:
-		return p, "", usage("which_provider", "the server has several identity providers; set --provider to one of %s", strings.Join(names, ", "))
+		return p, "", failure.Usage("which_provider", "the server has several identity providers; set --provider to one of %s",
+			strings.Join(names, ", "))
 	}
 	return p, client, nil
 }

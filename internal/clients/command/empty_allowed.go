@@ -1,4 +1,4 @@
-package cli
+package command
 
 import (
 	"slices"
@@ -7,7 +7,7 @@ import (
 	"github.com/lotuscloud/hcp/domain/hcp"
 )
 
-// This file lists the exemptions from checkEmpty. A command or flag that is not listed
+// This file lists the exemptions from CheckEmpty. A command or flag that is not listed
 // rejects empty values.
 
 // readVerbs are read-only under every noun.
@@ -95,49 +95,49 @@ var projectlessVerbs = map[string][]string{
 
 // isRead reports whether the command line cannot change anything. A dry run counts as a
 // change, so that it fails wherever the real command would.
-func (in invocation) isRead() bool {
-	switch in.command {
+func (in Invocation) isRead() bool {
+	switch in.Command {
 	case "query":
 		method := strings.ToUpper(in.value("method"))
 		return method == "GET" || method == "" && in.value("data") == ""
 	case "ui":
 		return in.value("read-only") == "true" || in.value("replay") != "" && in.value("plain") != "true"
 	}
-	verb := in.command[strings.LastIndex(in.command, " ")+1:]
-	isChange := in.flags.Lookup("idempotency-key") != nil // A kind's own verb may have any name.
-	return slices.Contains(readVerbs, verb) && !isChange || slices.Contains(readCommands, in.command)
+	verb := in.Command[strings.LastIndex(in.Command, " ")+1:]
+	isChange := in.Flags.Lookup("idempotency-key") != nil // A kind's own verb may have any name.
+	return slices.Contains(readVerbs, verb) && !isChange || slices.Contains(readCommands, in.Command)
 }
 
 // allowsEmpty reports whether an empty value of the flag is harmless on this command line.
-func (a *app) allowsEmpty(in invocation, flag string) bool {
-	noun, verb, _ := strings.Cut(in.command, " ")
-	_, isKind := a.kind(noun)
+func (a *App) allowsEmpty(in Invocation, flag string) bool {
+	noun, verb, _ := strings.Cut(in.Command, " ")
+	_, isKind := a.Kind(noun)
 	switch {
-	case slices.Contains(optionalEverywhere, flag), slices.Contains(optionalFlags[in.command], flag):
+	case slices.Contains(optionalEverywhere, flag), slices.Contains(optionalFlags[in.Command], flag):
 		return true
 	case isKind: // Fields are cleared with --unset.
 		return flag == "description" || flag == "remove-label"
-	case in.command == "quota set" && slices.Contains(a.quotaResources(), hcp.Resource(strings.ReplaceAll(flag, "-", "_"))):
+	case in.Command == "quota set" && slices.Contains(a.QuotaResources(), hcp.Resource(strings.ReplaceAll(flag, "-", "_"))):
 		return true
 	case noun == "sim":
 		return flag == "server" || flag == "token-file" || flag == "project"
 	case noun == "context" && slices.Contains([]string{"use", "rename", "delete"}, verb):
 		return slices.Contains([]string{"server", "token-file", "project", "context"}, flag)
-	case in.command == "context add" && (flag == "token-file" || flag == "project" && a.env[envProject] == ""):
+	case in.Command == "context add" && (flag == "token-file" || flag == "project" && a.Env[EnvProject] == ""):
 		// A new context has no earlier value that could take the place of the empty one.
-		c, err := a.loadConfig()
-		return err == nil && len(in.args) == 1 && c.find(in.args[0]) == nil
+		c, err := a.LoadConfig()
+		return err == nil && len(in.args) == 1 && c.Find(in.args[0]) == nil
 	case flag == "in-org":
-		return !isBlank(in.value("in-project")) // The narrower scope is named.
+		return !IsBlank(in.value("in-project")) // The narrower scope is named.
 	case flag != "project":
 		return false
-	case in.command == "image delete": // Only a tenant's images belong to a project.
-		isOps, err := a.isOps()
+	case in.Command == "image delete": // Only a tenant's images belong to a project.
+		isOps, err := a.IsOps()
 		return isOps && err == nil
-	case in.command == "login":
-		current, _ := a.chosenContext() // login creates a context that does not exist.
-		return current.Project == "" && a.env[envProject] == ""
-	case in.command == "query":
+	case in.Command == "login":
+		current, _ := a.ChosenContext() // login creates a context that does not exist.
+		return current.Project == "" && a.Env[EnvProject] == ""
+	case in.Command == "query":
 		return !strings.Contains(strings.Join(in.args, ""), "{project}")
 	}
 	return slices.Contains(projectlessVerbs[noun], verb)

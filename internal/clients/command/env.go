@@ -1,4 +1,4 @@
-package cli
+package command
 
 import (
 	"maps"
@@ -8,11 +8,11 @@ import (
 	"github.com/lotuscloud/hcp/internal/text/spelling"
 )
 
-// environment is the process's variables, as handed to Main.
-type environment map[string]string
+// Environment is the process's variables, as handed to Main.
+type Environment map[string]string
 
-func newEnvironment(env []string) environment {
-	m := make(environment, len(env))
+func NewEnvironment(env []string) Environment {
+	m := make(Environment, len(env))
 	for _, kv := range env {
 		if k, v, ok := strings.Cut(kv, "="); ok {
 			m[k] = v
@@ -21,8 +21,8 @@ func newEnvironment(env []string) environment {
 	return m
 }
 
-// with is the environment with some variables set; an empty value unsets one.
-func (e environment) with(changes map[string]string) environment {
+// With is the environment with some variables set; an empty value unsets one.
+func (e Environment) With(changes map[string]string) Environment {
 	changed := maps.Clone(e)
 	for k, v := range changes {
 		changed[k] = v
@@ -34,7 +34,7 @@ func (e environment) with(changes map[string]string) environment {
 }
 
 // list is the environment as a process takes it.
-func (e environment) list() []string {
+func (e Environment) list() []string {
 	var all []string
 	for _, k := range slices.Sorted(maps.Keys(e)) {
 		all = append(all, k+"="+e[k])
@@ -44,19 +44,20 @@ func (e environment) list() []string {
 
 // The variables of hcpctl.
 const (
-	envServer    = "HCP_SERVER"
-	envToken     = "HCP_TOKEN"
-	envTokenFile = "HCP_TOKEN_FILE"
-	envProject   = "HCP_PROJECT"
-	envContext   = "HCP_CONTEXT"
-	envConfig    = "HCP_CONFIG"
-	envSim       = "HCP_SIM"
+	EnvServer    = "HCP_SERVER"
+	EnvToken     = "HCP_TOKEN"
+	EnvTokenFile = "HCP_TOKEN_FILE"
+	EnvProject   = "HCP_PROJECT"
+	EnvContext   = "HCP_CONTEXT"
+	EnvConfig    = "HCP_CONFIG"
+	EnvSim       = "HCP_SIM"
 	envOutput    = "HCP_OUTPUT"
 	envProgress  = "HCP_PROGRESS"
-	envCAFile    = "HCP_CA_FILE"
+	EnvCAFile    = "HCP_CA_FILE"
 )
 
-var clientVariables = []string{envServer, envToken, envTokenFile, envProject, envContext, envConfig, envSim, envOutput, envProgress, envCAFile}
+var clientVariables = []string{EnvServer, EnvToken, EnvTokenFile, EnvProject, EnvContext, EnvConfig, EnvSim, envOutput, envProgress,
+	EnvCAFile}
 
 // maxTypos is the edit distance up to which an unknown variable of ours is
 // taken for a misspelt one. Others may be of hcpd or of a test: hcpctl does not
@@ -64,7 +65,7 @@ var clientVariables = []string{envServer, envToken, envTokenFile, envProject, en
 const maxTypos = 3
 
 // misspelt lists variables that look like ours and are not, with the nearest name.
-func (e environment) misspelt() (warnings []string) {
+func (e Environment) misspelt() (warnings []string) {
 	for k := range e {
 		if !strings.HasPrefix(strings.ToUpper(k), "HCP") || slices.Contains(clientVariables, k) || slices.Contains(daemonVariables, k) {
 			continue

@@ -1,4 +1,4 @@
-package cli
+package command
 
 import (
 	"fmt"
@@ -40,7 +40,7 @@ func exitCodesText() string {
 	return b.String()
 }
 
-// exitCodesTopic is `hcpctl help exit-codes`.
-func (a *app) exitCodesTopic() *cobra.Command {
+// ExitCodesTopic is `hcpctl help exit-codes`.
+func (a *App) ExitCodesTopic() *cobra.Command {
 	return &cobra.Command{Use: "exit-codes", Short: "Exit codes of hcpctl", Long: exitCodesText()}
 }

@@ -1,4 +1,4 @@
-package cli
+package command
 
 import (
 	"context"
@@ -6,100 +6,34 @@ import (
 	"strings"
 	"time"
 
-	"github.com/spf13/cobra"
-
 	"github.com/lotuscloud/hcp/domain/hcp"
+	"github.com/lotuscloud/hcp/internal/clients/display"
 	"github.com/lotuscloud/hcp/internal/clock"
 )
 
-func (a *app) vmExplain() *cobra.Command {
-	return &cobra.Command{
-		Use: "explain VM", Short: "Explain a VM's current state and suggest next steps", Args: a.wantArgs(1, 1, "VM"),
-		Example:           examples(example{"Find out what it is waiting for", "vm explain web-1"}, example{"Print the result as JSON", "vm explain web-1 -o json"}),
-		ValidArgsFunction: a.completeOne(a.vmNames),
-		RunE: func(cmd *cobra.Command, args []string) error {
-			e, err := a.explanationOf(cmd.Context(), "vm", args[0])
-			if err != nil {
-				return err
-			}
-			return showExplanation(a, e)
-		},
-	}
-}
-
-func (a *app) jobExplain() *cobra.Command {
-	return &cobra.Command{
-		Use: "explain JOB", Short: "Explain why a job is waiting or how it ended, and suggest next steps", Args: a.wantArgs(1, 1, "job"),
-		Example: examples(example{"Find out what it is waiting for", "job explain job_0193a5b2c4d87e0f9a1b2c3d4e5f6071"},
-			example{"Print the result as JSON", "job explain job_0193a5b2c4d87e0f9a1b2c3d4e5f6071 -o json"}),
-		ValidArgsFunction: a.completeOne(a.jobIDs),
-		RunE: func(cmd *cobra.Command, args []string) error {
-			e, err := a.explanationOf(cmd.Context(), "job", args[0])
-			if err != nil {
-				return err
-			}
-			return showExplanation(a, e)
-		},
-	}
-}
-
-func (a *app) jobTimeline() *cobra.Command {
-	return &cobra.Command{
-		Use: "timeline JOB", Short: "Show a job's timeline with the duration of each step", Args: a.wantArgs(1, 1, "job"),
-		Example: examples(example{"Find out which step was slow", "job timeline job_0193a5b2c4d87e0f9a1b2c3d4e5f6071"},
-			example{"Print the timeline as JSON Lines", "job timeline job_0193a5b2c4d87e0f9a1b2c3d4e5f6071 -o jsonl"}),
-		ValidArgsFunction: a.completeOne(a.jobIDs),
-		RunE: func(cmd *cobra.Command, args []string) error {
-			e, err := a.explanationOf(cmd.Context(), "job", args[0])
-			if err != nil {
-				return err
-			}
-			return showMany(a, timelineListing, e.Told())
-		},
-	}
-}
-
-var timelineListing = listing[hcp.TimelineRow]{
-	noun: "rows", name: func(r hcp.TimelineRow) string { return rfc3339(r.At) },
-	columns: []column[hcp.TimelineRow]{
-		{head: "TIME", keep: true, cell: func(_ *app, r hcp.TimelineRow) string { return r.At.UTC().Format(timelineTime) }},
-		{head: "STEP", cell: func(_ *app, r hcp.TimelineRow) string { return r.Step }},
-		{head: "TOOK", right: true, cell: func(_ *app, r hcp.TimelineRow) string {
-			if r.Took == 0 {
-				return ""
-			}
-			return r.Took.Round(time.Millisecond).String()
-		}},
-		{head: "WHAT", keep: true, cell: func(_ *app, r hcp.TimelineRow) string { return r.Text }},
-	},
-}
-
-// timelineTime has milliseconds: steps are short.
-const timelineTime = "2006-01-02T15:04:05.000Z07:00"
-
-// explanationOf explains a VM or a job.
-func (a *app) explanationOf(ctx context.Context, noun, name string) (e hcp.Explanation, err error) {
-	isOps, err := a.isOps()
+// ExplanationOf explains a VM or a job.
+func (a *App) ExplanationOf(ctx context.Context, noun, name string) (e hcp.Explanation, err error) {
+	isOps, err := a.IsOps()
 	switch {
 	case err != nil:
 		return e, err
 	case isOps:
-		o, err := a.ops()
+		o, err := a.Ops()
 		if err != nil {
 			return e, err
 		}
 		if noun == "vm" {
-			id, err := a.opsVM(ctx, o, name)
+			id, err := a.OpsVM(ctx, o, name)
 			if err != nil {
 				return e, err
 			}
 			e, err = o.ExplainVM(ctx, id)
-			return e, a.explainFailed(noun, name, err)
+			return e, a.ExplainFailed(noun, name, err)
 		}
 		e, err = o.ExplainJob(ctx, name)
-		return e, a.explainFailed(noun, name, err)
+		return e, a.ExplainFailed(noun, name, err)
 	}
-	p, err := a.projectFor(name)
+	p, err := a.ProjectFor(name)
 	if err != nil {
 		return e, err
 	}
@@ -108,25 +42,26 @@ func (a *app) explanationOf(ctx context.Context, noun, name string) (e hcp.Expla
 	} else {
 		e, err = p.ExplainJob(ctx, name)
 	}
-	return e, a.explainFailed(noun, name, err)
+	return e, a.ExplainFailed(noun, name, err)
 }
 
-func (a *app) explainFailed(noun, name string, err error) error {
+// ExplainFailed describes the error of an explain request. It returns nil for nil.
+func (a *App) ExplainFailed(noun, name string, err error) error {
 	if err == nil {
 		return nil
 	}
-	return a.about(noun, name, "explain").failed(err)
+	return a.About(noun, name, "explain").Failed(err)
 }
 
-func showExplanation(a *app, e hcp.Explanation) error {
-	l := listing[hcp.Explanation]{noun: "explanations", name: func(e hcp.Explanation) string { return string(e.VM) }}
-	return showDetails(a, l, e, explanationDetails(a, e))
+func ShowExplanation(a *App, e hcp.Explanation) error {
+	l := Listing[hcp.Explanation]{Noun: "explanations", Name: func(e hcp.Explanation) string { return string(e.VM) }}
+	return ShowDetails(a, l, e, explanationDetails(a, e))
 }
 
-func explanationDetails(a *app, e hcp.Explanation) [][2]string {
+func explanationDetails(a *App, e hcp.Explanation) [][2]string {
 	d := [][2]string{{"Summary", e.Summary}, {targetLabel(e.VM), string(e.VM)}, {"State", string(e.State)}}
 	if e.Job != nil {
-		d = append(d, [2]string{"Job", string(e.Job.ID) + " " + string(e.Job.Kind) + " " + jobText(*e.Job, a.clock.Now())})
+		d = append(d, [2]string{"Job", string(e.Job.ID) + " " + string(e.Job.Kind) + " " + jobText(*e.Job, a.Clock.Now())})
 	}
 	for _, q := range e.Queue {
 		d = append(d, [2]string{"Queued", string(q.ID) + " " + string(q.Kind)})
@@ -139,14 +74,14 @@ func explanationDetails(a *app, e hcp.Explanation) [][2]string {
 		}
 	}
 	for _, t := range e.Tasks {
-		d = append(d, [2]string{"Task", taskText(a, t)})
+		d = append(d, [2]string{"Task", TaskText(a, t)})
 	}
 	d = append(d, [2]string{"Current call", callText(a, e.InFlight)}, [2]string{"Last call", callText(a, e.LastCall)},
-		[2]string{"Next attempt", rfc3339Ptr(e.NextAttemptAt)}, [2]string{"Deadline", rfc3339Ptr(e.Deadline)})
+		[2]string{"Next attempt", display.RFC3339Ptr(e.NextAttemptAt)}, [2]string{"Deadline", display.RFC3339Ptr(e.Deadline)})
 	if c := e.Cluster; c != nil {
-		text := reachText(*c)
+		text := ReachText(*c)
 		if !c.Reachable {
-			text += ", last contact " + orDash(rfc3339(c.LastGoodAt))
+			text += ", last contact " + display.OrDash(display.RFC3339(c.LastGoodAt))
 		}
 		d = append(d, [2]string{"Cluster", text})
 	}
@@ -192,13 +127,13 @@ func explanationDetails(a *app, e hcp.Explanation) [][2]string {
 }
 
 // holdText is what holds the job, since when, and for operators who and why.
-func holdText(a *app, h *hcp.HeldBy) string {
+func holdText(a *App, h *hcp.HeldBy) string {
 	if h == nil {
 		return ""
 	}
 	text := strings.ReplaceAll(string(h.Kind), "_", " ") + ": " + h.Text
 	if !h.Since.IsZero() {
-		text += ", for " + clock.Coarse(a.clock.Now().Sub(h.Since))
+		text += ", for " + clock.Coarse(a.Clock.Now().Sub(h.Since))
 	}
 	if h.Detail != "" {
 		text += " (" + h.Detail + ")"
@@ -206,22 +141,22 @@ func holdText(a *app, h *hcp.HeldBy) string {
 	return text
 }
 
-// taskText is a task at the provider, and for how long it has run.
-func taskText(a *app, t hcp.ProviderTask) string {
-	text := t.Step + ": " + t.String() + ", since " + rfc3339(t.Since)
+// TaskText is a task at the provider, and for how long it has run.
+func TaskText(a *App, t hcp.ProviderTask) string {
+	text := t.Step + ": " + t.String() + ", since " + display.RFC3339(t.Since)
 	if t.State == hcp.TaskRunning {
-		return text + " (" + clock.Coarse(a.clock.Now().Sub(t.Since)) + ")"
+		return text + " (" + clock.Coarse(a.Clock.Now().Sub(t.Since)) + ")"
 	}
 	return text + ", took " + t.EndedAt.Sub(t.Since).Round(time.Millisecond).String()
 }
 
-func callText(a *app, c *hcp.InFlightCall) string {
+func callText(a *App, c *hcp.InFlightCall) string {
 	if c == nil {
 		return ""
 	}
-	text := c.Op + " since " + rfc3339(c.Since) + " (" + clock.Coarse(a.clock.Now().Sub(c.Since)) + ")"
+	text := c.Op + " since " + display.RFC3339(c.Since) + " (" + clock.Coarse(a.Clock.Now().Sub(c.Since)) + ")"
 	if c.EndedAt != nil {
-		text = c.Op + " at " + rfc3339(*c.EndedAt)
+		text = c.Op + " at " + display.RFC3339(*c.EndedAt)
 	}
 	if c.Code != "" {
 		text += ": " + string(c.Code)
@@ -230,4 +165,17 @@ func callText(a *app, c *hcp.InFlightCall) string {
 		text += ": " + c.Answer
 	}
 	return text
+}
+
+// ReachText says why only where the reason adds something.
+func ReachText(r hcp.Reachability) string {
+	switch {
+	case r.Reachable && len(r.Unreached) > 0:
+		return "reachable, except " + strings.Join(r.Unreached, ", ")
+	case r.Reachable:
+		return "reachable"
+	case r.Reason == "" || r.Reason == "unreachable":
+		return "unreachable"
+	}
+	return "unreachable (" + r.Reason + ")"
 }

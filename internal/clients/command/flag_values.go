@@ -1,4 +1,4 @@
-package cli
+package command
 
 import (
 	"strconv"
@@ -8,6 +8,7 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
+	"github.com/lotuscloud/hcp/internal/clients/failure"
 	"github.com/lotuscloud/hcp/internal/text/scalar"
 )
 
@@ -26,10 +27,10 @@ func (r respelled) Set(s string) error {
 	return r.Value.Set(s)
 }
 
-// addSpellings makes every integer and duration flag below cmd accept the spellings of package scalar.
-func addSpellings(cmd *cobra.Command) {
+// AddSpellings makes every integer and duration flag below cmd accept the spellings of package scalar.
+func AddSpellings(cmd *cobra.Command) {
 	for _, c := range cmd.Commands() {
-		addSpellings(c)
+		AddSpellings(c)
 	}
 	cmd.Flags().VisitAll(func(f *pflag.Flag) {
 		switch f.Value.Type() {
@@ -65,11 +66,11 @@ func trimLists(flags *pflag.FlagSet) {
 
 // warnAboutQuotes points out quotes that the shell did not remove: typographic ones, or single ones in cmd.exe. It does
 // not refuse them, because a name or description may contain them on purpose.
-func (a *app) warnAboutQuotes(flags *pflag.FlagSet) {
+func (a *App) warnAboutQuotes(flags *pflag.FlagSet) {
 	check := func(what string, values ...string) {
 		for _, v := range values {
 			if _, after, isPair := strings.Cut(v, "="); isQuoted(v) || isPair && isQuoted(after) {
-				a.warn("the quotes in " + what + " are part of the value, because the shell did not remove them")
+				a.Warn("the quotes in " + what + " are part of the value, because the shell did not remove them")
 			}
 		}
 	}
@@ -98,20 +99,21 @@ func isQuoted(s string) bool {
 	return scalar.HasTypographicQuotes(s) || len(s) >= 2 && s[0] == s[len(s)-1] && (s[0] == '\'' || s[0] == '"')
 }
 
-// timeFlag reads a time, or a duration that counts from now in the given direction, and returns it in RFC 3339.
-func (a *app) timeFlag(flag, value string, direction time.Duration) (string, error) {
+// TimeFlag reads a time, or a duration that counts from now in the given direction, and returns it in RFC 3339.
+func (a *App) TimeFlag(flag, value string, direction time.Duration) (string, error) {
 	if value == "" {
 		return "", nil
 	}
 	if d, err := scalar.Duration(value); err == nil && d > 0 {
-		return a.clock.Now().Add(direction * d).UTC().Format(time.RFC3339), nil
+		return a.Clock.Now().Add(direction * d).UTC().Format(time.RFC3339), nil
 	}
 	at, err := scalar.Time(value)
 	switch {
 	case err == nil:
 		return at.UTC().Format(time.RFC3339Nano), nil
 	case strings.Count(value, "-") >= 2:
-		return "", usage("invalid_flag", "invalid value %q for --%s: %v", value, flag, err)
+		return "", failure.Usage("invalid_flag", "invalid value %q for --%s: %v", value, flag, err)
 	}
-	return "", usage("invalid_flag", "--%s must be a duration such as 72h or 7d, a date such as 2030-01-31, or a time such as 2030-01-31T12:00:00Z, not %q", flag, value)
+	return "", failure.Usage("invalid_flag",
+		"--%s must be a duration such as 72h or 7d, a date such as 2030-01-31, or a time such as 2030-01-31T12:00:00Z, not %q", flag, value)
 }

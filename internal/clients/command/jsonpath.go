@@ -1,4 +1,4 @@
-package cli
+package command
 
 import (
 	"fmt"
@@ -72,7 +72,7 @@ func jqText(path, separator string) string {
 }
 
 func jqString(s string) string {
-	b, err := encodeJSON(s, "")
+	b, err := EncodeJSON(s, "")
 	if err != nil {
 		return `""`
 	}

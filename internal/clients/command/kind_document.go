@@ -1,4 +1,4 @@
-package cli
+package command
 
 import (
 	"maps"
@@ -8,42 +8,43 @@ import (
 	v1 "github.com/lotuscloud/hcp/api/v1"
 )
 
-// apiDocument returns the built-in API description, with the main routes of any kind that it does not have.
-func (a *app) apiDocument() (*apiDocument, error) {
-	builtIn, err := readAPIDocument()
+// APIDocument returns the built-in API description, with the main routes of any kind that it does not have.
+func (a *App) APIDocument() (*APIDocument, error) {
+	builtIn, err := ReadAPIDocument()
 	if err != nil {
 		return nil, err
 	}
-	d := &apiDocument{Paths: map[string]map[string]*apiOperation{}, Components: builtIn.Components}
+	d := &APIDocument{Paths: map[string]map[string]*APIOperation{}, Components: builtIn.Components}
 	for path, methods := range builtIn.Paths {
 		d.Paths[path] = maps.Clone(methods)
 	}
-	for _, k := range a.kinds {
+	for _, k := range a.Kinds {
 		if collection := "/v1/projects/{project}/" + k.Plural; d.Paths[collection] == nil {
-			d.addKind(kindCLI{k, a}, collection)
+			d.addKind(Kind{k, a}, collection)
 		}
 	}
 	return d, nil
 }
 
-func (d *apiDocument) addKind(k kindCLI, collection string) {
+func (d *APIDocument) addKind(k Kind, collection string) {
 	item := collection + "/{" + strings.ReplaceAll(k.Name, "-", "_") + "}"
-	add := func(method, path, verb, action, summary string) *apiOperation {
-		op := &apiOperation{Command: k.Name + " " + verb, Summary: summary, Action: k.Action(action), method: method, path: path}
+	add := func(method, path, verb, action, summary string) *APIOperation {
+		op := &APIOperation{Command: k.Name + " " + verb, Summary: summary, Action: k.Action(action), Method: method, Path: path}
 		if d.Paths[path] == nil {
-			d.Paths[path] = map[string]*apiOperation{}
+			d.Paths[path] = map[string]*APIOperation{}
 		}
 		d.Paths[path][strings.ToLower(method)] = op
 		return op
 	}
 	add(http.MethodGet, collection, "list", "read", "List "+k.PluralNoun())
-	add(http.MethodGet, item, "get", "read", "Get "+k.Indefinite()).Responses = map[string]struct{ Content apiContent }{"200": {contentOf(k.Fields)}}
+	add(http.MethodGet, item, "get", "read", "Get "+k.Indefinite()).
+		Responses = map[string]struct{ Content APIContent }{"200": {contentOf(k.Fields)}}
 	for _, v := range k.Verbs {
 		switch v.Name {
 		case "create":
-			add(http.MethodPost, collection, v.Name, v.Name, v.Summary).RequestBody.Content = contentOf(k.settable(v.Name))
+			add(http.MethodPost, collection, v.Name, v.Name, v.Summary).RequestBody.Content = contentOf(k.Settable(v.Name))
 		case "update":
-			add(http.MethodPatch, item, v.Name, v.Name, v.Summary).RequestBody.Content = contentOf(k.settable(v.Name))
+			add(http.MethodPatch, item, v.Name, v.Name, v.Summary).RequestBody.Content = contentOf(k.Settable(v.Name))
 		case "delete":
 			add(http.MethodDelete, item, v.Name, v.Name, v.Summary)
 		default:
@@ -52,17 +53,17 @@ func (d *apiDocument) addKind(k kindCLI, collection string) {
 	}
 }
 
-func contentOf(fields []v1.KindField) apiContent {
-	object := &apiSchema{Type: "object", Properties: map[string]*apiSchema{}}
+func contentOf(fields []v1.KindField) APIContent {
+	object := &APISchema{Type: "object", Properties: map[string]*APISchema{}}
 	for _, f := range append([]v1.KindField{{Name: "name"}, {Name: "description"}, {Name: "labels", Type: v1.FieldMap}}, fields...) {
-		s := &apiSchema{Type: string(f.Type), Description: f.Doc, Enum: f.Enum}
+		s := &APISchema{Type: string(f.Type), Description: f.Doc, Enum: f.Enum}
 		switch f.Type {
 		case v1.FieldStrings:
-			s.Type, s.Items = "array", &apiSchema{}
+			s.Type, s.Items = "array", &APISchema{}
 		case v1.FieldMap:
 			s.Type, s.AdditionalProperties = "object", []byte("{}")
 		}
 		object.Properties[f.Name] = s
 	}
-	return apiContent{"application/json": {object}}
+	return APIContent{"application/json": {object}}
 }

@@ -1,4 +1,4 @@
-package cli
+package command
 
 import (
 	"context"
@@ -11,6 +11,8 @@ import (
 	"github.com/spf13/pflag"
 
 	v1 "github.com/lotuscloud/hcp/api/v1"
+	"github.com/lotuscloud/hcp/internal/clients/display"
+	"github.com/lotuscloud/hcp/internal/clients/failure"
 )
 
 // sharedFlags are the flags of create and update commands, besides the global ones and those of fields.
@@ -20,13 +22,13 @@ const sharedFlags = "label remove-label unset if-match idempotency-key dry-run n
 var reservedFlags = sync.OnceValue(func() []string {
 	names := strings.Fields(sharedFlags)
 	var global pflag.FlagSet
-	new(app).addGlobalFlags(&global)
+	new(App).AddGlobalFlags(&global)
 	global.VisitAll(func(f *pflag.Flag) { names = append(names, f.Name) })
 	return names
 })
 
-// flagOf returns the name of a field's flag. If another flag has the field's name, the kind's name is its prefix.
-func (k kindCLI) flagOf(f v1.KindField) string {
+// FlagOf returns the name of a field's flag. If another flag has the field's name, the kind's name is its prefix.
+func (k Kind) FlagOf(f v1.KindField) string {
 	name := strings.ReplaceAll(f.Name, "_", "-")
 	if slices.Contains(reservedFlags(), name) {
 		return k.Name + "-" + name
@@ -34,14 +36,15 @@ func (k kindCLI) flagOf(f v1.KindField) string {
 	return name
 }
 
-// settable returns the fields that a create or an update can set.
-func (k kindCLI) settable(verb string) []v1.KindField {
+// Settable returns the fields that a create or an update can set.
+func (k Kind) Settable(verb string) []v1.KindField {
 	return slices.DeleteFunc(slices.Clone(k.Fields), func(f v1.KindField) bool { return f.ReadOnly || f.Immutable && verb != "create" })
 }
 
-func (k kindCLI) addFieldFlags(cmd *cobra.Command) {
-	for _, f := range k.settable(cmd.Name()) {
-		name, help := k.flagOf(f), fieldHelp(f, cmd.Name() == "create")
+// AddFieldFlags adds a flag for each field that cmd, a create or an update, can set.
+func (k Kind) AddFieldFlags(cmd *cobra.Command) {
+	for _, f := range k.Settable(cmd.Name()) {
+		name, help := k.FlagOf(f), fieldHelp(f, cmd.Name() == "create")
 		switch f.Type {
 		case v1.FieldInteger:
 			cmd.Flags().Int64(name, 0, help)
@@ -52,10 +55,10 @@ func (k kindCLI) addFieldFlags(cmd *cobra.Command) {
 		default:
 			cmd.Flags().String(name, "", help)
 		}
-		if target, isKind := k.a.kind(f.Ref); isKind {
-			k.a.completeFlag(cmd, name, target.names)
+		if target, isKind := k.App.Kind(f.Ref); isKind {
+			k.App.CompleteFlag(cmd, name, target.Names)
 		} else if !f.File {
-			k.a.completeFlag(cmd, name, func(context.Context, string) ([]string, error) { return f.Enum, nil })
+			k.App.CompleteFlag(cmd, name, func(context.Context, string) ([]string, error) { return f.Enum, nil })
 		}
 	}
 }
@@ -85,31 +88,31 @@ func fieldHelp(f v1.KindField, isCreate bool) string {
 	return help
 }
 
-// body returns the request for the flags that were given to a create or an update. Maps have the type map[string]any.
-func (k kindCLI) body(cmd *cobra.Command) (map[string]any, error) {
+// Body returns the request for the flags that were given to a create or an update. Maps have the type map[string]any.
+func (k Kind) Body(cmd *cobra.Command) (map[string]any, error) {
 	body := map[string]any{}
 	for _, name := range []string{"name", "description"} {
 		if cmd.Flags().Changed(name) {
 			body[name] = cmd.Flag(name).Value.String()
 		}
 	}
-	labels, err := parseLabels("label", flagItems(cmd.Flag("label")))
+	labels, err := ParseLabels("label", flagItems(cmd.Flag("label")))
 	if len(labels) > 0 {
 		body["labels"] = anyValues(labels)
 	}
-	for _, f := range k.settable(cmd.Name()) {
-		switch flag := k.flagOf(f); {
+	for _, f := range k.Settable(cmd.Name()) {
+		switch flag := k.FlagOf(f); {
 		case err != nil:
 		case cmd.Flags().Changed(flag):
 			body[f.Name], err = k.fieldValue(f, cmd.Flags(), flag)
 		case f.Required && cmd.Name() == "create":
-			err = usage("missing_flag", "%s requires --%s", cmd.CommandPath(), flag)
+			err = failure.Usage("missing_flag", "%s requires --%s", cmd.CommandPath(), flag)
 		}
 	}
 	return body, err
 }
 
-func (k kindCLI) fieldValue(f v1.KindField, flags *pflag.FlagSet, flag string) (value any, err error) {
+func (k Kind) fieldValue(f v1.KindField, flags *pflag.FlagSet, flag string) (value any, err error) {
 	items := flagItems(flags.Lookup(flag))
 	switch f.Type {
 	case v1.FieldInteger:
@@ -117,15 +120,15 @@ func (k kindCLI) fieldValue(f v1.KindField, flags *pflag.FlagSet, flag string) (
 	case v1.FieldBoolean:
 		return flags.GetBool(flag)
 	case v1.FieldMap:
-		pairs, err := parsePairs(flag, items)
+		pairs, err := ParsePairs(flag, items)
 		return anyValues(pairs), err
 	}
 	for i, item := range items {
 		if len(f.Enum) > 0 && !slices.Contains(f.Enum, item) {
-			return nil, usage("invalid_flag", "--%s must be one of %s, not %q", flag, strings.Join(f.Enum, ", "), item)
+			return nil, failure.Usage("invalid_flag", "--%s must be one of %s, not %q", flag, strings.Join(f.Enum, ", "), item)
 		}
 		if f.File {
-			if items[i], err = k.a.textOrFile(flag, item); err != nil {
+			if items[i], err = k.App.textOrFile(flag, item); err != nil {
 				return nil, err
 			}
 		}
@@ -151,9 +154,9 @@ func anyValues(pairs map[string]string) map[string]any {
 	return object
 }
 
-// optional returns the names of the fields that --unset accepts.
-func (k kindCLI) optional() (names []string) {
-	for _, f := range k.settable("update") {
+// Optional returns the names of the fields that --unset accepts.
+func (k Kind) Optional() (names []string) {
+	for _, f := range k.Settable("update") {
 		if !f.Required {
 			names = append(names, f.Name)
 		}
@@ -161,28 +164,29 @@ func (k kindCLI) optional() (names []string) {
 	return names
 }
 
-// unset adds one value of --unset, which is FIELD or FIELD.KEY, to a merge patch.
-func (k kindCLI) unset(patch map[string]any, path string) error {
+// Unset adds one value of --unset, which is FIELD or FIELD.KEY, to a merge patch.
+func (k Kind) Unset(patch map[string]any, path string) error {
 	name, key, hasKey := strings.Cut(path, ".")
-	for _, f := range k.settable("update") {
+	for _, f := range k.Settable("update") {
 		_, isSet := patch[f.Name]
 		switch {
-		case name != f.Name && name != k.flagOf(f):
+		case name != f.Name && name != k.FlagOf(f):
 		case hasKey && key != "" && f.Type == v1.FieldMap:
-			removeKey(patch, f.Name, key)
+			RemoveKey(patch, f.Name, key)
 			return nil
 		case !hasKey && !f.Required && isSet && patch[f.Name] != nil:
-			return usage("invalid_flag", "--unset %s cannot be combined with another change of that field", name)
+			return failure.Usage("invalid_flag", "--unset %s cannot be combined with another change of that field", name)
 		case !hasKey && !f.Required:
 			patch[f.Name] = nil
 			return nil
 		}
 	}
-	return usage("invalid_flag", "--unset must be an optional field (%s), or FIELD.KEY for an entry of a map, not %q", strings.Join(k.optional(), ", "), path)
+	return failure.Usage("invalid_flag", "--unset must be an optional field (%s), or FIELD.KEY for an entry of a map, not %q",
+		strings.Join(k.Optional(), ", "), path)
 }
 
-// removeKey makes a merge patch remove one entry of a map.
-func removeKey(patch map[string]any, field, key string) {
+// RemoveKey makes a merge patch remove one entry of a map.
+func RemoveKey(patch map[string]any, field, key string) {
 	if _, isSet := patch[field]; !isSet {
 		patch[field] = map[string]any{}
 	}
@@ -191,20 +195,41 @@ func removeKey(patch map[string]any, field, key string) {
 	}
 }
 
-// exampleFlags returns the kind's example as flags. File fields come from files if that is wanted or necessary.
-func (k kindCLI) exampleFlags(fromFiles bool) (words []string) {
-	for _, f := range k.settable("create") {
-		flag := "--" + k.flagOf(f)
-		for _, item := range fieldItems(k.Example[f.Name]) {
+// ExampleFlags returns the kind's example as flags. File fields come from files if that is wanted or necessary.
+func (k Kind) ExampleFlags(fromFiles bool) (words []string) {
+	for _, f := range k.Settable("create") {
+		flag := "--" + k.FlagOf(f)
+		for _, item := range FieldItems(k.Example[f.Name]) {
 			switch {
 			case f.Type == v1.FieldBoolean:
 				words = append(words, strings.TrimSuffix(flag+"="+item, "=true"))
 			case f.File && (fromFiles || strings.Contains(item, "\n")):
-				words = append(words, fmt.Sprintf("%s ./%s.txt", flag, k.flagOf(f)))
+				words = append(words, fmt.Sprintf("%s ./%s.txt", flag, k.FlagOf(f)))
 			case item != "":
-				words = append(words, flag+" "+shellQuote(item))
+				words = append(words, flag+" "+display.ShellQuote(item))
 			}
 		}
 	}
 	return words
+}
+
+// FieldItems returns a decoded JSON value as the values of its flag.
+func FieldItems(value any) (items []string) {
+	switch v := value.(type) {
+	case nil:
+	case []any:
+		for _, item := range v {
+			items = append(items, fmt.Sprint(item))
+		}
+	case map[string]any:
+		for key, item := range v {
+			items = append(items, fmt.Sprint(key, "=", item))
+		}
+		slices.Sort(items)
+	case float64:
+		items = []string{fmt.Sprintf("%.0f", v)}
+	default:
+		items = []string{fmt.Sprint(v)}
+	}
+	return items
 }

@@ -1,4 +1,4 @@
-package cli
+package command
 
 import (
 	"context"
@@ -20,7 +20,7 @@ type nameCache struct {
 	fetched map[hcp.IDKind]time.Time
 }
 
-func (a *app) newNameCache(ctx context.Context) *nameCache {
+func (a *App) newNameCache(ctx context.Context) *nameCache {
 	return &nameCache{
 		fetch:   func(kind hcp.IDKind) map[string]string { return a.fetchNames(ctx, kind) },
 		names:   map[hcp.IDKind]map[string]string{},
@@ -28,16 +28,16 @@ func (a *app) newNameCache(ctx context.Context) *nameCache {
 	}
 }
 
-// nameOf returns the name of a project, organization or cluster for a table. It returns the ID if the
+// NameOf returns the name of a project, organization or cluster for a table. It returns the ID if the
 // name is not available, and always in formats that scripts read.
-func (a *app) nameOf(id string) string {
+func (a *App) NameOf(id string) string {
 	kind, _, isID := hcp.ParseID(id)
 	c := a.names
-	if !isID || c == nil || !a.isForPeople() {
+	if !isID || c == nil || !a.IsForPeople() {
 		return id
 	}
-	if at, ok := c.fetched[kind]; c.names[kind][id] == "" && (!ok || a.clock.Now().Sub(at) > namesMaxAge) {
-		c.names[kind], c.fetched[kind] = c.fetch(kind), a.clock.Now()
+	if at, ok := c.fetched[kind]; c.names[kind][id] == "" && (!ok || a.Clock.Now().Sub(at) > namesMaxAge) {
+		c.names[kind], c.fetched[kind] = c.fetch(kind), a.Clock.Now()
 	}
 	if name := c.names[kind][id]; name != "" {
 		return name
@@ -45,9 +45,9 @@ func (a *app) nameOf(id string) string {
 	return id
 }
 
-// nameAndID is nameOf for describe output, which has space for both.
-func (a *app) nameAndID(id string) string {
-	if name := a.nameOf(id); name != id {
+// NameAndID is NameOf for describe output, which has space for both.
+func (a *App) NameAndID(id string) string {
+	if name := a.NameOf(id); name != id {
 		return name + " (" + id + ")"
 	}
 	return id
@@ -55,16 +55,16 @@ func (a *app) nameAndID(id string) string {
 
 // fetchNames returns the names of a kind that the caller may read, by ID. Errors are ignored: the command
 // has already succeeded, and its table then shows IDs.
-func (a *app) fetchNames(ctx context.Context, kind hcp.IDKind) map[string]string {
-	t, err := a.signedIn()
+func (a *App) fetchNames(ctx context.Context, kind hcp.IDKind) map[string]string {
+	t, err := a.SignedIn()
 	if err != nil {
 		return nil
 	}
-	c, err := a.connect(t)
+	c, err := a.Connect(t)
 	if err != nil {
 		return nil
 	}
-	if t.isOps() {
+	if t.IsOps() {
 		return operatorNames(ctx, c.Ops(), kind)
 	}
 	names := map[string]string{}

@@ -1,4 +1,4 @@
-package cli
+package command
 
 import (
 	"context"
@@ -16,14 +16,16 @@ import (
 	"github.com/coreos/go-oidc/v3/oidc"
 	"golang.org/x/oauth2"
 	"golang.org/x/oauth2/clientcredentials"
+
+	"github.com/lotuscloud/hcp/internal/clients/display"
 )
 
 // identityProviderTimeout bounds one request to an identity provider.
 const identityProviderTimeout = 15 * time.Second
 
-// oidcClient is hcpctl's registration at an identity provider. Its endpoints are fixed at login, so a refresh token
+// OIDCClient is hcpctl's registration at an identity provider. Its endpoints are fixed at login, so a refresh token
 // goes only to the provider that issued it.
-type oidcClient struct {
+type OIDCClient struct {
 	Provider      string `json:"provider"`
 	Issuer        string `json:"issuer"`
 	ID            string `json:"id"`
@@ -37,12 +39,12 @@ type oidcClient struct {
 }
 
 // authenticate returns the HTTP client for requests that identify the client, and the secret for their bodies, if any.
-func (c oidcClient) authenticate(web *http.Client) (*http.Client, string) {
+func (c OIDCClient) authenticate(web *http.Client) (*http.Client, string) {
 	if !c.BasicAuth {
 		return web, c.Secret
 	}
 	basic := *web
-	basic.Transport = roundTrip(func(r *http.Request) (*http.Response, error) {
+	basic.Transport = RoundTrip(func(r *http.Request) (*http.Response, error) {
 		r = r.Clone(r.Context())
 		r.SetBasicAuth(url.QueryEscape(c.ID), url.QueryEscape(c.Secret)) // RFC 6749, section 2.3.1.
 		return web.Transport.RoundTrip(r)
@@ -50,8 +52,8 @@ func (c oidcClient) authenticate(web *http.Client) (*http.Client, string) {
 	return &basic, ""
 }
 
-// identityProviderHTTP returns a client that trusts the system's certificate authorities and those in caFile.
-func (a *app) identityProviderHTTP(caFile string) (*http.Client, error) {
+// IdentityProviderHTTP returns a client that trusts the system's certificate authorities and those in CAFile.
+func (a *App) IdentityProviderHTTP(caFile string) (*http.Client, error) {
 	transport := &http.Transport{Proxy: http.ProxyFromEnvironment, DisableKeepAlives: true}
 	if caFile != "" {
 		roots, err := x509.SystemCertPool()
@@ -72,7 +74,7 @@ func (a *app) identityProviderHTTP(caFile string) (*http.Client, error) {
 }
 
 // discover fills in the client's endpoints and returns the device authorization endpoint, if there is one.
-func (c *oidcClient) discover(ctx context.Context, web *http.Client) (string, error) {
+func (c *OIDCClient) discover(ctx context.Context, web *http.Client) (string, error) {
 	found, err := oidc.NewProvider(oidc.ClientContext(ctx, web), c.Issuer)
 	if err != nil {
 		return "", err
@@ -95,7 +97,7 @@ func (c *oidcClient) discover(ctx context.Context, web *http.Client) (string, er
 
 // refresh repeats the login's scopes, because Entra ID may otherwise omit the ID token. The library's own refresh
 // cannot send scopes, but its clientcredentials package accepts any grant type.
-func (c oidcClient) refresh(ctx context.Context, web *http.Client, refreshToken string) (*oauth2.Token, error) {
+func (c OIDCClient) refresh(ctx context.Context, web *http.Client, refreshToken string) (*oauth2.Token, error) {
 	web, secret := c.authenticate(web)
 	ctx = oidc.ClientContext(ctx, web)
 	grant := clientcredentials.Config{ClientID: c.ID, ClientSecret: secret, TokenURL: c.TokenURL, AuthStyle: oauth2.AuthStyleInParams,
@@ -109,7 +111,7 @@ func (c oidcClient) refresh(ctx context.Context, web *http.Client, refreshToken 
 }
 
 // revoke invalidates a refresh token (RFC 7009).
-func (c oidcClient) revoke(ctx context.Context, web *http.Client, refreshToken string) error {
+func (c OIDCClient) revoke(ctx context.Context, web *http.Client, refreshToken string) error {
 	form := url.Values{"client_id": {c.ID}, "token": {refreshToken}, "token_type_hint": {"refresh_token"}}
 	web, secret := c.authenticate(web)
 	if secret != "" {
@@ -139,7 +141,7 @@ func (c oidcClient) revoke(ctx context.Context, web *http.Client, refreshToken s
 
 func idTokenOf(token *oauth2.Token) string {
 	id, _ := token.Extra("id_token").(string)
-	if strings.ContainsFunc(id, isControl) {
+	if strings.ContainsFunc(id, display.IsControl) {
 		return ""
 	}
 	return id
@@ -147,7 +149,7 @@ func idTokenOf(token *oauth2.Token) string {
 
 // explain returns the cause of a failed request as one line of plain text, without any credentials that the
 // provider has echoed.
-func (c oidcClient) explain(err error, refreshToken string) string {
+func (c OIDCClient) explain(err error, refreshToken string) string {
 	text := err.Error()
 	if e, ok := errors.AsType[*oauth2.RetrieveError](err); ok {
 		text = strings.TrimSuffix(e.ErrorCode+": "+e.ErrorDescription, ": ")
@@ -160,7 +162,7 @@ func (c oidcClient) explain(err error, refreshToken string) string {
 			text = strings.NewReplacer(credential, string(redacted), url.QueryEscape(credential), string(redacted)).Replace(text)
 		}
 	}
-	return shorten(printable(strings.Join(strings.Fields(text), " ")), 600)
+	return display.Shorten(display.Printable(strings.Join(strings.Fields(text), " ")), 600)
 }
 
 // oauthErrorCode returns the code with which the provider rejected a request, or "" if the failure is temporary.
@@ -176,7 +178,7 @@ func oauthErrorCode(err error) string {
 // identityProviderHint returns the remedy for a failed request to an identity provider, if there is a known one.
 func identityProviderHint(err error) string {
 	if _, ok := errors.AsType[x509.UnknownAuthorityError](err); ok {
-		return "add the CA certificate that signed the identity provider's certificate to the file of --ca-file or " + envCAFile
+		return "add the CA certificate that signed the identity provider's certificate to the file of --ca-file or " + EnvCAFile
 	}
 	e, ok := errors.AsType[*oauth2.RetrieveError](err)
 	switch {

@@ -1,4 +1,4 @@
-package cli
+package command
 
 import (
 	"context"
@@ -15,7 +15,7 @@ const maxPollFailures = 5
 // deviceFlow is one device authorization grant (RFC 8628). Discovery does not tell what a provider requires of one
 // client, so the flow starts with the plainest request and adds what the provider's errors ask for.
 type deviceFlow struct {
-	client    *oidcClient
+	client    *OIDCClient
 	web       *http.Client
 	deviceURL string
 	verifier  string // For PKCE, if the provider requires it.

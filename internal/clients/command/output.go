@@ -1,4 +1,4 @@
-package cli
+package command
 
 import (
 	"bytes"
@@ -8,17 +8,19 @@ import (
 	"strings"
 	"time"
 
+	"github.com/lotuscloud/hcp/internal/clients/display"
+	"github.com/lotuscloud/hcp/internal/clients/failure"
 	"github.com/lotuscloud/hcp/internal/clock"
 	"github.com/lotuscloud/hcp/internal/text/yamltext"
 )
 
 const (
-	formatTable     = "table"
-	formatWide      = "wide"
-	formatJSON      = "json"
-	formatJSONLines = "jsonl"
+	FormatTable     = "table"
+	FormatWide      = "wide"
+	FormatJSON      = "json"
+	FormatJSONLines = "jsonl"
 	formatYAML      = "yaml"
-	formatName      = "name"
+	FormatName      = "name"
 	formatCSV       = "csv"
 	formatRawCSV    = "csv-raw"
 	// These take an expression: -o jsonpath='{.items[*].name}'.
@@ -29,78 +31,79 @@ const (
 	formatJQ = "jq"
 )
 
-// formats are what -o takes.
-var formats = []string{formatTable, formatWide, formatJSON, formatJSONLines, formatYAML, formatName, formatCSV, formatRawCSV, formatJSONPath, formatTemplate, formatColumns}
+// Formats are what -o takes.
+var Formats = []string{FormatTable, FormatWide, FormatJSON, FormatJSONLines, formatYAML, FormatName, formatCSV, formatRawCSV,
+	formatJSONPath, formatTemplate, formatColumns}
 
-// isForPeople reports whether the answer is laid out to be read, not parsed.
-func (a *app) isForPeople() bool {
-	return a.global.output == formatTable || a.global.output == formatWide
+// IsForPeople reports whether the answer is laid out to be read, not parsed.
+func (a *App) IsForPeople() bool {
+	return a.Global.Output == FormatTable || a.Global.Output == FormatWide
 }
 
-func (a *app) isCSV() bool { return a.global.output == formatCSV || a.global.output == formatRawCSV }
+func (a *App) IsCSV() bool { return a.Global.Output == formatCSV || a.Global.Output == formatRawCSV }
 
-// isDocument reports whether the form shows the whole answer of the API, as it is or
+// IsDocument reports whether the form shows the whole answer of the API, as it is or
 // through an expression.
-func (a *app) isDocument() bool {
-	switch a.global.output {
-	case formatJSON, formatYAML, formatJSONPath, formatTemplate, formatJQ:
+func (a *App) IsDocument() bool {
+	switch a.Global.Output {
+	case FormatJSON, formatYAML, formatJSONPath, formatTemplate, formatJQ:
 		return true
 	}
 	return false
 }
 
-// listing says how a kind of thing is shown.
-type listing[T any] struct {
-	noun    string // "VMs", for the remark that there are none
-	columns []column[T]
-	// name is what the next command takes: printed by -o name.
-	name func(T) string
+// Listing says how a kind of thing is shown.
+type Listing[T any] struct {
+	Noun    string // "VMs", for the remark that there are none
+	Columns []Column[T]
+	// Name is what the next command takes: printed by -o name.
+	Name func(T) string
 }
 
-// column of a table. cell gets the app for ages.
-type column[T any] struct {
-	head   string
-	cell   func(*app, T) string
-	isWide bool // only with -o wide
+// Column of a table. cell gets the app for ages.
+type Column[T any] struct {
+	Head   string
+	Cell   func(*App, T) string
+	IsWide bool // only with -o wide
 	spare  bool // left out on a screen that has no room for it
 	room   int  // what values to come may need, in a table that goes on
-	keep   bool // never shortened: it is pasted into the next command
-	state  bool // a state word, may be coloured
-	right  bool // numbers
+	Keep   bool // never shortened: it is pasted into the next command
+	State  bool // a state word, may be coloured
+	Right  bool // numbers
 }
 
-// list is the answer of a list, in the API's shape.
-type list[T any] struct {
+// List is the answer of a list, in the API's shape.
+type List[T any] struct {
 	Items []T `json:"items"`
 }
 
-// showMany prints a list.
-func showMany[T any](a *app, l listing[T], items []T) error {
-	return showUntypedList(a, untypedListing(l), untypedItems(items))
+// ShowMany prints a list.
+func ShowMany[T any](a *App, l Listing[T], items []T) error {
+	return showUntypedList(a, untypedListing(l), UntypedItems(items))
 }
 
-func showUntypedList(a *app, l listing[any], items []any) error {
+func showUntypedList(a *App, l Listing[any], items []any) error {
 	l, items, err := choose(a, l, items)
 	switch {
 	case err != nil:
 		return err
-	case a.isDocument():
-		return a.printDocument(list[any]{items})
-	case len(items) == 0 && a.isForPeople():
-		a.note("No %s found.", l.noun)
+	case a.IsDocument():
+		return a.PrintDocument(List[any]{items})
+	case len(items) == 0 && a.IsForPeople():
+		a.Note("No %s found.", l.Noun)
 		return nil
 	}
 	return printItems(a, l, items)
 }
 
-// showOne prints one thing; a table of one line for people.
-func showOne[T any](a *app, l listing[T], item T) error {
+// ShowOne prints one thing; a table of one line for people.
+func ShowOne[T any](a *App, l Listing[T], item T) error {
 	return showUntypedItem(a, untypedListing(l), item)
 }
 
-func showUntypedItem(a *app, l listing[any], item any) error {
-	if a.isDocument() {
-		return a.printDocument(item)
+func showUntypedItem(a *App, l Listing[any], item any) error {
+	if a.IsDocument() {
+		return a.PrintDocument(item)
 	}
 	l, items, err := choose(a, l, []any{item})
 	if err != nil {
@@ -110,30 +113,30 @@ func showUntypedItem(a *app, l listing[any], item any) error {
 }
 
 // printItems prints what has a line, or a few words, for each thing.
-func printItems(a *app, l listing[any], items []any) error {
-	switch a.global.output {
-	case formatJSONLines:
-		return printLines(a, items)
-	case formatName:
+func printItems(a *App, l Listing[any], items []any) error {
+	switch a.Global.Output {
+	case FormatJSONLines:
+		return PrintLines(a, items)
+	case FormatName:
 		return printNames(a, l, items)
 	case formatCSV, formatRawCSV:
-		return printCSV(a, l, items, !a.global.noHeaders)
+		return printCSV(a, l, items, !a.Global.noHeaders)
 	case formatColumns:
 		return printShapedColumns(a, items)
 	}
-	if a.isDescribing {
-		return describeItems(a, items)
+	if a.IsDescribing {
+		return DescribeItems(a, items)
 	}
 	return newTable(a, l, false).print(items)
 }
 
 // showResults prints one thing as itself and several as a list: what a command
 // with one or more names answers.
-func showResults[T any](a *app, l listing[T], items []T, names int) error {
-	return showUntypedResults(a, untypedListing(l), untypedItems(items), names)
+func showResults[T any](a *App, l Listing[T], items []T, names int) error {
+	return showUntypedResults(a, untypedListing(l), UntypedItems(items), names)
 }
 
-func showUntypedResults(a *app, l listing[any], items []any, names int) error {
+func showUntypedResults(a *App, l Listing[any], items []any, names int) error {
 	if names == 1 && len(items) == 1 {
 		return showUntypedItem(a, l, items[0])
 	}
@@ -143,9 +146,9 @@ func showUntypedResults(a *app, l listing[any], items []any, names int) error {
 	return showUntypedList(a, l, items)
 }
 
-// printDocument prints one answer of the API in the form that was asked for.
-func (a *app) printDocument(v any) error {
-	switch a.global.output {
+// PrintDocument prints one answer of the API in the form that was asked for.
+func (a *App) PrintDocument(v any) error {
+	switch a.Global.Output {
 	case formatYAML:
 		return a.printYAML(v)
 	case formatJSONPath, formatTemplate:
@@ -160,13 +163,13 @@ func (a *app) printDocument(v any) error {
 		if text != "" && !strings.HasSuffix(text, "\n") {
 			text += "\n"
 		}
-		return a.write(a.onScreen([]byte(text)))
+		return a.Write(a.onScreen([]byte(text)))
 	}
-	return a.printJSON(v)
+	return a.PrintJSON(v)
 }
 
 // queried is v, or what --jq makes of it: any number of values.
-func (a *app) queried(v any) ([]any, error) {
+func (a *App) queried(v any) ([]any, error) {
 	if a.shape.query == nil {
 		return []any{v}, nil
 	}
@@ -181,34 +184,34 @@ func (a *app) queried(v any) ([]any, error) {
 	return results, nil
 }
 
-func (a *app) printJSON(v any) error {
-	if a.global.output == formatJSONLines || a.global.output == formatJQ {
+func (a *App) PrintJSON(v any) error {
+	if a.Global.Output == FormatJSONLines || a.Global.Output == formatJQ {
 		return a.printValues(v, "")
 	}
 	return a.printValues(v, "  ")
 }
 
-func (a *app) printValues(v any, indent string) error {
+func (a *App) printValues(v any, indent string) error {
 	values, err := a.queried(v)
 	if err != nil {
 		return err
 	}
 	var all bytes.Buffer
 	for _, v := range values {
-		if text, isText := v.(string); isText && a.global.output == formatJQ {
+		if text, isText := v.(string); isText && a.Global.Output == formatJQ {
 			all.WriteString(text + "\n")
 			continue
 		}
-		b, err := encodeJSON(v, indent)
+		b, err := EncodeJSON(v, indent)
 		if err != nil {
 			return err
 		}
 		all.Write(b)
 	}
-	return a.write(a.onScreen(all.Bytes()))
+	return a.Write(a.onScreen(all.Bytes()))
 }
 
-func printLines(a *app, items []any) error {
+func PrintLines(a *App, items []any) error {
 	for _, it := range items {
 		if err := a.printValues(it, ""); err != nil {
 			return err
@@ -217,7 +220,7 @@ func printLines(a *app, items []any) error {
 	return nil
 }
 
-func encodeJSON(v any, indent string) ([]byte, error) {
+func EncodeJSON(v any, indent string) ([]byte, error) {
 	var b bytes.Buffer
 	enc := json.NewEncoder(&b)
 	enc.SetEscapeHTML(false)
@@ -227,22 +230,22 @@ func encodeJSON(v any, indent string) ([]byte, error) {
 }
 
 // printYAML goes by way of JSON, so that both have the same names and values.
-func (a *app) printYAML(v any) error {
+func (a *App) printYAML(v any) error {
 	text, err := a.yamlText(v)
 	if err != nil {
 		return err
 	}
-	return a.write(text)
+	return a.Write(text)
 }
 
-func (a *app) yamlText(v any) ([]byte, error) {
+func (a *App) yamlText(v any) ([]byte, error) {
 	values, err := a.queried(v)
 	if err != nil {
 		return nil, err
 	}
 	texts := make([][]byte, len(values))
 	for i, v := range values {
-		b, err := encodeJSON(v, "")
+		b, err := EncodeJSON(v, "")
 		if err != nil {
 			return nil, err
 		}
@@ -253,47 +256,80 @@ func (a *app) yamlText(v any) ([]byte, error) {
 	return yamltext.Join(texts), nil
 }
 
-func printNames(a *app, l listing[any], items []any) error {
+func printNames(a *App, l Listing[any], items []any) error {
 	var b bytes.Buffer
 	for _, it := range items {
-		b.WriteString(l.name(it) + "\n")
+		b.WriteString(l.Name(it) + "\n")
 	}
-	return a.write(b.Bytes())
+	return a.Write(b.Bytes())
 }
 
-// write sends the result to stdout; a reader that went away (head, less) is no failure.
-func (a *app) write(b []byte) error {
-	if _, err := a.io.Out.Write(b); err != nil && !isBrokenPipe(err) {
-		return &failure{Code: "INTERNAL_ERROR", Reason: "stdout", Message: fmt.Sprintf("cannot write the output: %v", err),
+// Write sends the result to stdout; a reader that went away (head, less) is no failure.
+func (a *App) Write(b []byte) error {
+	if _, err := a.IO.Out.Write(b); err != nil && !IsBrokenPipe(err) {
+		return &failure.Error{Code: "INTERNAL_ERROR", Reason: "stdout", Message: fmt.Sprintf("cannot write the output: %v", err),
 			Hint: "the operation may have succeeded; check before you retry", Cause: err}
 	}
 	return nil
 }
 
-// describe prints lines of name and value, aligned.
-func (a *app) describe(w io.Writer, pairs [][2]string) error {
+// Describe prints lines of name and value, aligned.
+func (a *App) Describe(w io.Writer, pairs [][2]string) error {
 	widest := 0
 	for _, p := range pairs {
-		widest = max(widest, displayWidth(p[0]))
+		widest = max(widest, display.Width(p[0]))
 	}
 	var b bytes.Buffer
 	for _, p := range pairs {
 		if p[1] == "" {
 			continue
 		}
-		fmt.Fprintf(&b, "%-*s  %s\n", widest+1, p[0]+":", printable(p[1]))
+		fmt.Fprintf(&b, "%-*s  %s\n", widest+1, p[0]+":", display.Printable(p[1]))
 	}
 	_, err := w.Write(b.Bytes())
 	return err
 }
 
-// when is a time: an age in a table, wide or not, and RFC 3339 everywhere else.
-func (a *app) when(t time.Time) string {
+// When is a time: an age in a table, wide or not, and RFC 3339 everywhere else.
+func (a *App) When(t time.Time) string {
 	if t.IsZero() {
 		return "-"
 	}
-	if !a.isForPeople() {
+	if !a.IsForPeople() {
 		return t.UTC().Format(time.RFC3339)
 	}
-	return clock.Coarse(a.clock.Now().Sub(t))
+	return clock.Coarse(a.Clock.Now().Sub(t))
+}
+
+// PrintRaw prints what is JSON in the asked form, and any other body as it is.
+func (a *App) PrintRaw(body []byte) error {
+	isJSON := json.Valid(body)
+	switch {
+	case !isJSON && !a.IsForPeople():
+		return &failure.Error{
+			Code:    "INTERNAL_ERROR",
+			Reason:  reasonBadAnswer,
+			Message: "the response is not JSON",
+			Try:     a.CommandLine("query", "/v1/version"),
+		}
+	case !isJSON:
+		return a.Write(a.onScreen(body))
+	case a.IsDocument() || a.IsForPeople():
+		return a.PrintDocument(json.RawMessage(bytes.TrimSpace(body))) // the fields in the server's order
+	case a.Global.Output != FormatJSONLines && a.Global.Output != formatColumns:
+		return failure.Usage("invalid_flag", "query does not support -o %s; use json, jsonl, yaml, jsonpath, go-template or custom-columns",
+			a.Global.Output)
+	}
+	var page struct{ Items []json.RawMessage }
+	if json.Unmarshal(body, &page) != nil || page.Items == nil {
+		page.Items = []json.RawMessage{body}
+	}
+	return printItems(a, Listing[any]{}, UntypedItems(page.Items))
+}
+
+func (a *App) WhenIfSet(t *time.Time) string {
+	if t == nil {
+		return ""
+	}
+	return a.When(*t)
 }

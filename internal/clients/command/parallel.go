@@ -1,4 +1,4 @@
-package cli
+package command
 
 import (
 	"context"
@@ -7,22 +7,25 @@ import (
 	"sync"
 
 	"github.com/lotuscloud/hcp/domain/hcp"
+	"github.com/lotuscloud/hcp/internal/clients/failure"
 )
 
 // bulkParallel is how many of several names are at work at a time.
 const bulkParallel = 5
 
-// forEach runs do for every name, a few at a time, and collects the results in
+// ForEach runs do for every name, a few at a time, and collects the results in
 // the order of the names. The error is nil when all went well; with one name it
 // is that name's; else it says how many failed and carries each one's.
-func forEach[T any](ctx context.Context, a *app, names []string, do func(ctx context.Context, name string) (T, error)) ([]T, error) {
-	return forIndex(ctx, a, bulkParallel, names, func(ctx context.Context, i int) (T, error) { return do(ctx, names[i]) })
+func ForEach[T any](ctx context.Context, a *App, names []string, do func(ctx context.Context, name string) (T, error)) ([]T, error) {
+	return ForIndex(ctx, a, bulkParallel, names, func(ctx context.Context, i int) (T, error) { return do(ctx, names[i]) })
 }
 
-// forIndex is forEach by index, so many at a time: the names need not differ.
-func forIndex[T any](ctx context.Context, a *app, parallel int, names []string, do func(ctx context.Context, i int) (T, error)) ([]T, error) {
+// ForIndex is ForEach by index, so many at a time: the names need not differ.
+func ForIndex[T any](
+	ctx context.Context, a *App, parallel int, names []string, do func(ctx context.Context, i int) (T, error),
+) ([]T, error) {
 	results := make([]*T, len(names))
-	failures := make([]*failure, len(names))
+	failures := make([]*failure.Error, len(names))
 	slots := make(chan struct{}, parallel)
 	var all sync.WaitGroup
 	for i := range names {
@@ -31,7 +34,7 @@ func forIndex[T any](ctx context.Context, a *app, parallel int, names []string, 
 			defer func() { <-slots }()
 			v, err := do(ctx, i)
 			if err != nil {
-				failures[i] = a.explainFailure(ctx, err)
+				failures[i] = a.ExplainFailure(ctx, err)
 				return
 			}
 			results[i] = &v
@@ -44,14 +47,15 @@ func forIndex[T any](ctx context.Context, a *app, parallel int, names []string, 
 			done = append(done, *r)
 		}
 	}
-	return done, joinFailures(names, failures)
+	return done, JoinFailures(names, failures)
 }
 
-func joinFailures(names []string, failures []*failure) error {
-	var items []itemFailure
+// JoinFailures combines the results for names into one error. failures has nil for each success.
+func JoinFailures(names []string, failures []*failure.Error) error {
+	var items []failure.ItemFailure
 	for i, f := range failures {
 		if f != nil {
-			items = append(items, itemFailure{names[i], f})
+			items = append(items, failure.ItemFailure{Name: names[i], Err: f})
 		}
 	}
 	switch {
@@ -60,34 +64,34 @@ func joinFailures(names []string, failures []*failure) error {
 	case len(names) == 1:
 		return items[0].Err
 	}
-	f := &failure{Code: codePartial, Exit: hcp.ExitPartial, Items: items, answered: true,
+	f := &failure.Error{Code: failure.CodePartial, Exit: hcp.ExitPartial, Items: items, Answered: true,
 		Message: fmt.Sprintf("%d of %d failed", len(items), len(names)),
 		Hint:    "see the error of each item above"}
-	if len(items) == len(names) && sameExit(items) {
-		f.Code, f.Reason, f.Exit = items[0].Err.Code, "all_failed", items[0].Err.exitCode()
+	if len(items) == len(names) && SameExit(items) {
+		f.Code, f.Reason, f.Exit = items[0].Err.Code, "all_failed", items[0].Err.ExitCode()
 		f.Message = fmt.Sprintf("all %d failed", len(names))
 	}
 	return f
 }
 
-func sameExit(items []itemFailure) bool {
+func SameExit(items []failure.ItemFailure) bool {
 	for _, it := range items[1:] {
-		if it.Err.exitCode() != items[0].Err.exitCode() {
+		if it.Err.ExitCode() != items[0].Err.ExitCode() {
 			return false
 		}
 	}
 	return true
 }
 
-// showPartial prints what went well before the failure of the rest is told. In
+// ShowPartial prints what went well before the failure of the rest is told. In
 // machine-readable forms a failed command leaves stdout empty.
-func showPartial[T any](a *app, l listing[T], done []T, names int, err error) error {
-	return showUntypedPartial(a, untypedListing(l), untypedItems(done), names, err)
+func ShowPartial[T any](a *App, l Listing[T], done []T, names int, err error) error {
+	return showUntypedPartial(a, untypedListing(l), UntypedItems(done), names, err)
 }
 
-func showUntypedPartial(a *app, l listing[any], done []any, names int, err error) error {
-	if err != nil && (a.isDocument() || a.global.output == formatJSONLines) {
-		if f, ok := errors.AsType[*failure](err); ok && len(done) > 0 {
+func showUntypedPartial(a *App, l Listing[any], done []any, names int, err error) error {
+	if err != nil && (a.IsDocument() || a.Global.Output == FormatJSONLines) {
+		if f, ok := errors.AsType[*failure.Error](err); ok && len(done) > 0 {
 			f.Details = map[string]any{"succeeded": namesOf(l, done)}
 		}
 		return err
@@ -98,10 +102,10 @@ func showUntypedPartial(a *app, l listing[any], done []any, names int, err error
 	return err
 }
 
-func namesOf(l listing[any], items []any) []string {
+func namesOf(l Listing[any], items []any) []string {
 	var names []string
 	for _, it := range items {
-		names = append(names, l.name(it))
+		names = append(names, l.Name(it))
 	}
 	return names
 }

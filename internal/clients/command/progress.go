@@ -1,4 +1,4 @@
-package cli
+package command
 
 import (
 	"encoding/json"
@@ -9,53 +9,55 @@ import (
 	"time"
 
 	"github.com/lotuscloud/hcp/domain/hcp"
+	"github.com/lotuscloud/hcp/internal/clients/display"
 	"github.com/lotuscloud/hcp/internal/clock"
 )
 
 // The ways of progress.
 const (
-	progressAuto  = "auto"
-	progressPlain = "plain"
+	ProgressAuto  = "auto"
+	ProgressPlain = "plain"
 	progressJSON  = "json"
-	progressNone  = "none"
+	ProgressNone  = "none"
 )
 
-// progress shows how jobs go on, on stderr. It is called from many goroutines.
-type progress interface {
-	// update takes the newest sight of a job.
-	update(j hcp.JobView)
-	// notice says something beside the jobs: the server does not answer.
-	notice(text string)
-	close()
+// Progress shows how jobs go on, on stderr. It is called from many goroutines.
+type Progress interface {
+	// Update takes the newest sight of a job.
+	Update(j hcp.JobView)
+	// Notice says something beside the jobs: the server does not answer.
+	Notice(text string)
+	Close()
 }
 
-// newProgress chooses by --progress: a live line per job on a terminal, else a
+// NewProgress chooses by --progress: a live line per job on a terminal, else a
 // line per change. Machine-readable output gets none unless it is asked for.
-func (a *app) newProgress(mode string) progress {
-	if mode == progressAuto {
+func (a *App) NewProgress(mode string) Progress {
+	if mode == ProgressAuto {
 		switch {
-		case !a.isForPeople():
-			mode = progressNone
-		case a.term.err && !a.term.dumb:
-			return &liveProgress{w: a.io.Err, now: a.clock.Now, width: a.term.width, paint: a.paints(a.term.err)}
+		case !a.IsForPeople():
+			mode = ProgressNone
+		case a.Term.Err && !a.Term.Dumb:
+			return &liveProgress{w: a.IO.Err, now: a.Clock.Now, width: a.Term.Width, paint: a.Paints(a.Term.Err)}
 		default:
-			mode = progressPlain
+			mode = ProgressPlain
 		}
 	}
 	switch mode {
 	case progressJSON:
-		return &jsonProgress{w: a.io.Err}
-	case progressNone:
-		return silentProgress{}
+		return &jsonProgress{w: a.IO.Err}
+	case ProgressNone:
+		return SilentProgress{}
 	}
-	return &plainProgress{w: a.io.Err, now: a.clock.Now, seen: map[string]string{}}
+	return &plainProgress{w: a.IO.Err, now: a.Clock.Now, seen: map[string]string{}}
 }
 
-type silentProgress struct{}
+// SilentProgress shows nothing.
+type SilentProgress struct{}
 
-func (silentProgress) update(hcp.JobView) {}
-func (silentProgress) notice(string)      {}
-func (silentProgress) close()             {}
+func (SilentProgress) Update(hcp.JobView) {}
+func (SilentProgress) Notice(string)      {}
+func (SilentProgress) Close()             {}
 
 // jsonProgress writes one JSON line per change of a job.
 type jsonProgress struct {
@@ -70,7 +72,7 @@ type progressLine struct {
 	Text string       `json:"text,omitempty"`
 }
 
-func (p *jsonProgress) update(j hcp.JobView) {
+func (p *jsonProgress) Update(j hcp.JobView) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	b, err := json.Marshal(progressLine{Type: "progress", Job: &j})
@@ -84,7 +86,7 @@ func (p *jsonProgress) update(j hcp.JobView) {
 	fmt.Fprintf(p.w, "%s\n", b)
 }
 
-func (p *jsonProgress) notice(text string) {
+func (p *jsonProgress) Notice(text string) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if b, err := json.Marshal(progressLine{Type: "notice", Text: text}); err == nil {
@@ -92,7 +94,7 @@ func (p *jsonProgress) notice(text string) {
 	}
 }
 
-func (p *jsonProgress) close() {}
+func (p *jsonProgress) Close() {}
 
 // plainProgress writes one line per change of a step: what a log should keep.
 // Steps that came and went between two looks are written as well.
@@ -103,7 +105,7 @@ type plainProgress struct {
 	seen map[string]string
 }
 
-func (p *plainProgress) update(j hcp.JobView) {
+func (p *plainProgress) Update(j hcp.JobView) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	job := func() { p.line(string(j.ID), fmt.Sprintf("%s: %s: %s", subject(j), j.Kind, jobText(j, p.now()))) }
@@ -124,17 +126,17 @@ func (p *plainProgress) update(j hcp.JobView) {
 func (p *plainProgress) line(key, text string) {
 	if p.seen[key] != text {
 		p.seen[key] = text
-		fmt.Fprintln(p.w, printable(text))
+		fmt.Fprintln(p.w, display.Printable(text))
 	}
 }
 
-func (p *plainProgress) notice(text string) {
+func (p *plainProgress) Notice(text string) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.line("notice", text)
 }
 
-func (p *plainProgress) close() {}
+func (p *plainProgress) Close() {}
 
 // subject is what a person calls the job's VM.
 func subject(j hcp.JobView) string {
@@ -197,7 +199,7 @@ type liveProgress struct {
 	lines int // painted
 }
 
-func (p *liveProgress) update(j hcp.JobView) {
+func (p *liveProgress) Update(j hcp.JobView) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if p.jobs == nil {
@@ -211,7 +213,7 @@ func (p *liveProgress) update(j hcp.JobView) {
 	p.repaint()
 }
 
-func (p *liveProgress) notice(text string) {
+func (p *liveProgress) Notice(text string) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.text = text
@@ -224,16 +226,16 @@ func (p *liveProgress) repaint() {
 		fmt.Fprintf(&b, "\x1b[%dA", p.lines)
 	}
 	lines := 0
-	write := func(text string, c colour) {
-		b.WriteString("\r\x1b[2K" + c.paint(shorten(printable(text), max(p.width-1, 20)), p.paint) + "\n")
+	write := func(text string, c display.Colour) {
+		b.WriteString("\r\x1b[2K" + c.Paint(display.Shorten(display.Printable(text), max(p.width-1, 20)), p.paint) + "\n")
 		lines++
 	}
 	for _, id := range p.order {
 		j := p.jobs[id]
-		write(p.jobLine(j), wordColour(string(j.State)))
+		write(p.jobLine(j), display.WordColour(string(j.State)))
 	}
 	if p.text != "" {
-		write(p.text, yellow)
+		write(p.text, display.Yellow)
 	}
 	for ; lines < p.lines; lines++ { // a notice that went away leaves an empty line, never a stale one
 		b.WriteString("\r\x1b[2K\n")
@@ -268,4 +270,4 @@ func currentStep(j hcp.JobView) (hcp.StepView, bool) {
 	return hcp.StepView{}, false
 }
 
-func (p *liveProgress) close() {}
+func (p *liveProgress) Close() {}

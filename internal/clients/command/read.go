@@ -1,4 +1,4 @@
-package cli
+package command
 
 import (
 	"errors"
@@ -6,23 +6,26 @@ import (
 	"io"
 	"io/fs"
 	"os"
+	"path/filepath"
+	"strings"
 
+	"github.com/lotuscloud/hcp/internal/clients/failure"
 	"github.com/lotuscloud/hcp/internal/text/textfile"
 )
 
 // maxFile is far above any file that hcpctl takes whole.
 const maxFile = textfile.MaxSize
 
-// readFile reads a file, or standard input for "-".
-func (a *app) readFile(name string) ([]byte, error) {
+// ReadFile reads a file, or standard input for "-".
+func (a *App) ReadFile(name string) ([]byte, error) {
 	if name == "-" {
-		return readAtMost(a.io.In, maxFile)
+		return readAtMost(a.IO.In, maxFile)
 	}
 	return readWhole(name)
 }
 
-// readText reads a file and decodes it as text.
-func readText(name string) ([]byte, error) {
+// ReadText reads a file and decodes it as text.
+func ReadText(name string) ([]byte, error) {
 	raw, err := readWhole(name)
 	if err != nil {
 		return nil, err
@@ -32,7 +35,7 @@ func readText(name string) ([]byte, error) {
 
 // readWhole reads a file, never more than maxFile.
 func readWhole(name string) ([]byte, error) {
-	f, err := openFile(name)
+	f, err := OpenFile(name)
 	if err != nil {
 		return nil, err
 	}
@@ -40,8 +43,8 @@ func readWhole(name string) ([]byte, error) {
 	return readAtMost(f, maxFile)
 }
 
-// openFile opens a file or a pipe. A device may have no end: of those only the empty one is taken.
-func openFile(name string) (*os.File, error) {
+// OpenFile opens a file or a pipe. A device may have no end: of those only the empty one is taken.
+func OpenFile(name string) (*os.File, error) {
 	info, err := os.Stat(name)
 	if err != nil {
 		return nil, err
@@ -65,16 +68,24 @@ func readAtMost(r io.Reader, limit int64) ([]byte, error) {
 	return b, err
 }
 
-// readLimited reads at most limit bytes and says so when there are more.
-func readLimited(r io.Reader, limit int64, what string) ([]byte, error) {
+// ReadLimited reads at most limit bytes and says so when there are more.
+func ReadLimited(r io.Reader, limit int64, what string) ([]byte, error) {
 	b, err := readAtMost(r, limit)
 	if err == nil {
 		b, err = textfile.Decode(b)
 	}
 	if _, isLarge := errors.AsType[tooLarge](err); isLarge {
-		return nil, usage("too_large", "the %s is larger than %d bytes", what, limit)
-	} else if err != nil && !isCancelled(err) {
-		return nil, usage("unreadable", "cannot read the %s: %v", what, err)
+		return nil, failure.Usage("too_large", "the %s is larger than %d bytes", what, limit)
+	} else if err != nil && !IsCancelled(err) {
+		return nil, failure.Usage("unreadable", "cannot read the %s: %v", what, err)
 	}
 	return b, err
+}
+
+// ExpandHome does what the shell leaves undone in --flag=~/file.
+func (a *App) ExpandHome(name string) string {
+	if rest, ok := strings.CutPrefix(name, "~/"); ok && a.Env["HOME"] != "" {
+		return filepath.Join(a.Env["HOME"], rest)
+	}
+	return name
 }

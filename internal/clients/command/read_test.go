@@ -1,4 +1,4 @@
-package cli
+package command
 
 import (
 	"os"
@@ -14,8 +14,8 @@ func (endless) Read(p []byte) (int, error) { return len(p), nil }
 
 // apply -f /dev/zero and an endless pipe took all memory of the machine.
 func TestNothingIsReadWithoutEnd(t *testing.T) {
-	a := newApp(program{io: Stdio{In: endless{}}})
-	if b, err := a.readFile("-"); err == nil || len(b) > 0 || !strings.Contains(err.Error(), "larger than") {
+	a := NewApp(Program{IO: Streams{In: endless{}}})
+	if b, err := a.ReadFile("-"); err == nil || len(b) > 0 || !strings.Contains(err.Error(), "larger than") {
 		t.Errorf("standard input: %d bytes, %v", len(b), err)
 	}
 	large := filepath.Join(t.TempDir(), "large")
@@ -25,21 +25,21 @@ func TestNothingIsReadWithoutEnd(t *testing.T) {
 	if err := os.Truncate(large, maxFile); err != nil {
 		t.Fatal(err)
 	}
-	if b, err := a.readFile(large); err != nil || len(b) != maxFile {
+	if b, err := a.ReadFile(large); err != nil || len(b) != maxFile {
 		t.Errorf("the largest file: %d bytes, %v", len(b), err)
 	}
 	if err := os.Truncate(large, maxFile+1); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := a.readFile(large); err == nil {
+	if _, err := a.ReadFile(large); err == nil {
 		t.Error("a file beyond the limit was read")
 	}
 	if _, err := os.Stat("/dev/zero"); err == nil {
-		if _, err := a.readFile("/dev/zero"); err == nil || !strings.Contains(err.Error(), "not a regular file or a pipe") {
+		if _, err := a.ReadFile("/dev/zero"); err == nil || !strings.Contains(err.Error(), "not a regular file or a pipe") {
 			t.Errorf("/dev/zero: %v", err)
 		}
 	}
-	if _, err := a.readFile(os.DevNull); err != nil {
+	if _, err := a.ReadFile(os.DevNull); err != nil {
 		t.Errorf("the empty device: %v", err)
 	}
 }

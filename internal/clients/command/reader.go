@@ -1,4 +1,4 @@
-package cli
+package command
 
 import (
 	"context"
@@ -10,44 +10,46 @@ import (
 	"github.com/lotuscloud/hcp/api/client"
 	v1 "github.com/lotuscloud/hcp/api/v1"
 	"github.com/lotuscloud/hcp/domain/hcp"
+	"github.com/lotuscloud/hcp/internal/clients/display"
+	"github.com/lotuscloud/hcp/internal/clients/failure"
 )
 
-// reader shows a kind of thing: its list, single ones by name, and the names there are. Tenants and
+// Reader shows a kind of thing: its list, single ones by name, and the names there are. Tenants and
 // operators may have one each, as they see different things.
-type reader interface {
+type Reader interface {
 	showList(ctx context.Context, isWatched bool) error
 	showSome(ctx context.Context, names []string) error
-	words(ctx context.Context, prefix string) ([]string, error)
+	Words(ctx context.Context, prefix string) ([]string, error)
 }
 
-// reads is the reader of one listing. get is nil where the API has no read of one.
-type reads[T any] struct {
-	a    *app
-	noun string
-	l    listing[T]
-	list func(ctx context.Context) (v1.Page[T], error)
-	get  getFunc[T]
+// Reads is the reader of one listing. get is nil where the API has no read of one.
+type Reads[T any] struct {
+	App     *App
+	Noun    string
+	Listing Listing[T]
+	List    func(ctx context.Context) (v1.Page[T], error)
+	Get     GetFunc[T]
 }
 
-func (r reads[T]) showList(ctx context.Context, isWatched bool) error {
+func (r Reads[T]) showList(ctx context.Context, isWatched bool) error {
 	if isWatched {
-		return watchList(ctx, r.a, r.noun, r.l, r.list)
+		return WatchList(ctx, r.App, r.Noun, r.Listing, r.List)
 	}
-	page, err := r.list(ctx)
+	page, err := r.List(ctx)
 	if err != nil {
-		return r.a.about(r.noun, "", "list").failed(err)
+		return r.App.About(r.Noun, "", "list").Failed(err)
 	}
-	return showMany(r.a, r.l, page.Items)
+	return ShowMany(r.App, r.Listing, page.Items)
 }
 
-func (r reads[T]) showSome(ctx context.Context, names []string) error {
-	return getAll(ctx, r.a, r.noun, r.l, names, r.one)
+func (r Reads[T]) showSome(ctx context.Context, names []string) error {
+	return GetAll(ctx, r.App, r.Noun, r.Listing, names, r.one)
 }
 
-// ofOps binds a read of operators to the server of this run.
-func ofOps[T any](a *app, list func(*client.Ops, context.Context) (v1.Page[T], error)) func(context.Context) (v1.Page[T], error) {
+// OfOps binds a read of operators to the server of this run.
+func OfOps[T any](a *App, list func(*client.Ops, context.Context) (v1.Page[T], error)) func(context.Context) (v1.Page[T], error) {
 	return func(ctx context.Context) (v1.Page[T], error) {
-		o, err := a.ops()
+		o, err := a.Ops()
 		if err != nil {
 			return v1.Page[T]{}, err
 		}
@@ -55,10 +57,10 @@ func ofOps[T any](a *app, list func(*client.Ops, context.Context) (v1.Page[T], e
 	}
 }
 
-// ofProject binds a read of tenants to the project of this run.
-func ofProject[T any](a *app, list func(*client.Project, context.Context) (v1.Page[T], error)) func(context.Context) (v1.Page[T], error) {
+// OfProject binds a read of tenants to the project of this run.
+func OfProject[T any](a *App, list func(*client.Project, context.Context) (v1.Page[T], error)) func(context.Context) (v1.Page[T], error) {
 	return func(ctx context.Context) (v1.Page[T], error) {
-		p, err := a.project()
+		p, err := a.Project()
 		if err != nil {
 			return v1.Page[T]{}, err
 		}
@@ -66,9 +68,9 @@ func ofProject[T any](a *app, list func(*client.Project, context.Context) (v1.Pa
 	}
 }
 
-func oneOfOps[T any](a *app, get func(*client.Ops, context.Context, string) (T, error)) getFunc[T] {
+func OneOfOps[T any](a *App, get func(*client.Ops, context.Context, string) (T, error)) GetFunc[T] {
 	return func(ctx context.Context, name string) (v T, err error) {
-		o, err := a.ops()
+		o, err := a.Ops()
 		if err != nil {
 			return v, err
 		}
@@ -76,9 +78,9 @@ func oneOfOps[T any](a *app, get func(*client.Ops, context.Context, string) (T, 
 	}
 }
 
-func oneOfProject[T any](a *app, get func(*client.Project, context.Context, string) (T, error)) getFunc[T] {
+func OneOfProject[T any](a *App, get func(*client.Project, context.Context, string) (T, error)) GetFunc[T] {
 	return func(ctx context.Context, name string) (v T, err error) {
-		p, err := a.project()
+		p, err := a.Project()
 		if err != nil {
 			return v, err
 		}
@@ -87,20 +89,21 @@ func oneOfProject[T any](a *app, get func(*client.Project, context.Context, stri
 }
 
 // sides chooses between what tenants and what operators see; ops may be nil.
-func (a *app) sides(tenant, ops reader) (reader, error) {
+func (a *App) sides(tenant, ops Reader) (Reader, error) {
 	if ops == nil {
 		return tenant, nil
 	}
-	isOps, err := a.isOps()
+	isOps, err := a.IsOps()
 	if isOps {
 		return ops, err
 	}
 	return tenant, err
 }
 
-func (a *app) listCommand(short string, tenant, ops reader, list ...example) *cobra.Command {
-	cmd := &cobra.Command{Use: "list", Aliases: []string{"ls"}, Short: short, Args: a.wantArgs(0, 0, ""), Example: examples(list...)}
-	isWatched := watchFlag(cmd)
+// ListCommand returns a list command that reads through tenant or ops, depending on the user's token.
+func (a *App) ListCommand(short string, tenant, ops Reader, list ...ExampleLine) *cobra.Command {
+	cmd := &cobra.Command{Use: "list", Aliases: []string{"ls"}, Short: short, Args: a.WantArgs(0, 0, ""), Example: Examples(list...)}
+	isWatched := WatchFlag(cmd)
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		r, err := a.sides(tenant, ops)
 		if err != nil {
@@ -111,15 +114,17 @@ func (a *app) listCommand(short string, tenant, ops reader, list ...example) *co
 	return cmd
 }
 
-func (a *app) getCommand(noun, short string, tenant, ops reader, list ...example) *cobra.Command {
+// GetCommand is ListCommand for get.
+func (a *App) GetCommand(noun, short string, tenant, ops Reader, list ...ExampleLine) *cobra.Command {
 	return &cobra.Command{
-		Use: "get " + upper(noun) + "...", Aliases: []string{"show"}, Short: short, Args: a.wantArgs(1, -1, noun), Example: examples(list...),
-		ValidArgsFunction: a.completeMany(func(ctx context.Context, prefix string) ([]string, error) {
+		Use: "get " + display.Upper(noun) + "...", Aliases: []string{"show"}, Short: short, Args: a.WantArgs(1, -1, noun),
+		Example: Examples(list...),
+		ValidArgsFunction: a.CompleteMany(func(ctx context.Context, prefix string) ([]string, error) {
 			r, err := a.sides(tenant, ops)
 			if err != nil {
 				return nil, err
 			}
-			return r.words(ctx, prefix)
+			return r.Words(ctx, prefix)
 		}),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			r, err := a.sides(tenant, ops)
@@ -133,9 +138,9 @@ func (a *app) getCommand(noun, short string, tenant, ops reader, list ...example
 
 // one reads an item by its own route. It searches the list instead if the server is too old to have that route,
 // or if several items have the name, so that the error can show their IDs.
-func (r reads[T]) one(ctx context.Context, name string) (T, error) {
-	if r.get != nil {
-		v, err := r.get(ctx, name)
+func (r Reads[T]) one(ctx context.Context, name string) (T, error) {
+	if r.Get != nil {
+		v, err := r.Get(ctx, name)
 		if err == nil || !slices.Contains([]string{"no_route", "method_not_allowed", "ambiguous"}, hcp.AsError(err).Reason) {
 			return v, err
 		}
@@ -143,15 +148,15 @@ func (r reads[T]) one(ctx context.Context, name string) (T, error) {
 	return r.search(ctx, name)
 }
 
-func (r reads[T]) search(ctx context.Context, name string) (found T, err error) {
-	page, err := r.list(ctx)
+func (r Reads[T]) search(ctx context.Context, name string) (found T, err error) {
+	page, err := r.List(ctx)
 	if err != nil {
 		return found, err
 	}
 	var ids []string
 	name = canonicalRef(name)
 	for _, it := range page.Items {
-		id, isName := idOf(it), r.l.name(it) == name || r.l.columns[0].cell(r.a, it) == name
+		id, isName := idOf(it), r.Listing.Name(it) == name || r.Listing.Columns[0].Cell(r.App, it) == name
 		if id == name {
 			return it, nil
 		}
@@ -161,18 +166,18 @@ func (r reads[T]) search(ctx context.Context, name string) (found T, err error) 
 	}
 	switch len(ids) {
 	case 0:
-		return found, hcp.NotFound(r.noun)
+		return found, hcp.NotFound(r.Noun)
 	case 1:
 		return found, nil
 	}
-	return found, usage("ambiguous", "there are %d %s named %s: %s; use an ID from %s list -o wide",
-		len(ids), r.l.noun, name, shownNames(ids), r.noun)
+	return found, failure.Usage("ambiguous", "there are %d %s named %s: %s; use an ID from %s list -o wide",
+		len(ids), r.Listing.Noun, name, ShownNames(ids), r.Noun)
 }
 
-// words offers the names of the list for completion.
-func (r reads[T]) words(ctx context.Context, _ string) ([]string, error) {
-	page, err := r.list(ctx)
-	return listingWords(page.Items, err, r.l)
+// Words offers the names of the list for completion.
+func (r Reads[T]) Words(ctx context.Context, _ string) ([]string, error) {
+	page, err := r.List(ctx)
+	return listingWords(page.Items, err, r.Listing)
 }
 
 // idOf is the field id that things of the API have.

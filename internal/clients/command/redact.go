@@ -1,4 +1,4 @@
-package cli
+package command
 
 import (
 	"bytes"
@@ -17,38 +17,38 @@ var (
 	secretInWords = regexp.MustCompile(`(?i)((?:passw\w*|secret|token|api_?key|access_?key|authorization)\s*[=:]\s*(?:bearer\s+)?|\bbearer\s+)[^\s"\\,;&]{3,}`)
 )
 
-// redactor takes secrets out of what leaves this machine: those that are known, and
+// Redactor takes secrets out of what leaves this machine: those that are known, and
 // what looks like one.
-type redactor struct{ known []string }
+type Redactor struct{ known []string }
 
-// knownSecrets are the tokens that this run could use.
-func (a *app) knownSecrets() redactor {
-	var r redactor
+// KnownSecrets are the tokens that this run could use.
+func (a *App) KnownSecrets() Redactor {
+	var r Redactor
 	add := func(s string) {
 		if s = strings.TrimSpace(s); len(s) >= 4 {
 			r.known = append(r.known, s)
 		}
 	}
-	files := []string{a.global.tokenFile, a.env[envTokenFile]}
-	add(a.env[envToken])
-	if c, err := a.loadConfig(); err == nil {
+	files := []string{a.Global.TokenFile, a.Env[EnvTokenFile]}
+	add(a.Env[EnvToken])
+	if c, err := a.LoadConfig(); err == nil {
 		for _, x := range c.Contexts {
 			l, _ := a.loginOf(x)
-			for _, s := range []string{x.Token.reveal(), l.IDToken, l.RefreshToken, l.Client.Secret} {
+			for _, s := range []string{x.Token.Reveal(), l.IDToken, l.RefreshToken, l.Client.Secret} {
 				add(s)
 			}
 			files = append(files, x.TokenFile)
 		}
 	}
 	for _, name := range files {
-		if b, err := readText(a.expandHome(name)); err == nil {
+		if b, err := ReadText(a.ExpandHome(name)); err == nil {
 			add(string(b))
 		}
 	}
 	return r
 }
 
-func (r redactor) redact(b []byte) []byte {
+func (r Redactor) Redact(b []byte) []byte {
 	for _, s := range r.known {
 		b = bytes.ReplaceAll(b, []byte(s), redacted)
 	}

@@ -1,4 +1,4 @@
-package cli
+package command
 
 import (
 	"context"
@@ -17,23 +17,23 @@ func canonicalRef(ref string) string {
 	return norm.NFC.String(ref)
 }
 
-// refersTo reports whether a name, id or LRN means the resource with this id and name.
-func refersTo[ID ~string](ref string, id ID, name string) bool {
+// RefersTo reports whether a name, id or LRN means the resource with this id and name.
+func RefersTo[ID ~string](ref string, id ID, name string) bool {
 	ref = canonicalRef(ref)
 	return ref == string(id) || ref == name
 }
 
 // distinctVMs is distinct for VMs.
-func (a *app) distinctVMs(ctx context.Context, refs []string) []string {
-	return distinct(refs, hcp.KindVM, func(ref string) (string, error) {
-		vm, err := a.getVM(ctx, ref)
+func (a *App) distinctVMs(ctx context.Context, refs []string) []string {
+	return Distinct(refs, hcp.KindVM, func(ref string) (string, error) {
+		vm, err := a.GetVM(ctx, ref)
 		return string(vm.ID), err
 	})
 }
 
-// distinct drops each name whose resource is also given by id or LRN, so that a command acts on it once.
+// Distinct drops each name whose resource is also given by id or LRN, so that a command acts on it once.
 // It makes requests only for a list that has both forms. A failed lookup is left for the command to report.
-func distinct(refs []string, kind hcp.IDKind, lookup func(name string) (id string, err error)) []string {
+func Distinct(refs []string, kind hcp.IDKind, lookup func(name string) (id string, err error)) []string {
 	isID := func(ref string) bool { return hcp.IsID(kind, canonicalRef(ref)) }
 	if !slices.ContainsFunc(refs, isID) {
 		return refs
@@ -49,4 +49,16 @@ func distinct(refs []string, kind hcp.IDKind, lookup func(name string) (id strin
 		id, err := lookup(ref)
 		return err == nil && ids[id]
 	})
+}
+
+func (a *App) GetVM(ctx context.Context, name string) (hcp.VMView, error) {
+	p, err := a.ProjectFor(name)
+	if err != nil {
+		return hcp.VMView{}, err
+	}
+	v, err := p.GetVM(ctx, name)
+	if err != nil {
+		return v, a.About("vm", name, "get").Failed(err)
+	}
+	return v, nil
 }

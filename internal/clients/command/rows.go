@@ -1,4 +1,4 @@
-package cli
+package command
 
 import (
 	"bytes"
@@ -8,63 +8,65 @@ import (
 
 	"github.com/itchyny/gojq"
 
-	"github.com/lotuscloud/hcp/cli/internal/csvcell"
+	"github.com/lotuscloud/hcp/internal/clients/csvcell"
+	"github.com/lotuscloud/hcp/internal/clients/display"
+	"github.com/lotuscloud/hcp/internal/clients/failure"
 )
 
 // choose applies --columns and --sort to a list: the same for every kind of thing.
-func choose(a *app, l listing[any], items []any) (listing[any], []any, error) {
-	if len(a.global.columns) > 0 {
+func choose(a *App, l Listing[any], items []any) (Listing[any], []any, error) {
+	if len(a.Global.Columns) > 0 {
 		chosen, err := chooseColumns(a, l)
 		if err != nil {
 			return l, items, err
 		}
 		l = chosen
 	}
-	if a.global.sort == "" {
+	if a.Global.sort == "" {
 		return l, items, nil
 	}
 	sorted, err := sortItems(a, l, items)
 	return l, sorted, err
 }
 
-// heading is how a column is named on a command line: last-job.
-func heading(s string) string {
+// Heading is how a column is named on a command line: last-job.
+func Heading(s string) string {
 	return strings.NewReplacer(" ", "-", "_", "-").Replace(strings.ToLower(strings.TrimSpace(s)))
 }
 
-func findColumn(l listing[any], name string) int {
-	return slices.IndexFunc(l.columns, func(c column[any]) bool { return heading(c.head) == heading(name) })
+func findColumn(l Listing[any], name string) int {
+	return slices.IndexFunc(l.Columns, func(c Column[any]) bool { return Heading(c.Head) == Heading(name) })
 }
 
-func headings(l listing[any]) (names []string) {
-	for _, c := range l.columns {
-		names = append(names, heading(c.head))
+func headings(l Listing[any]) (names []string) {
+	for _, c := range l.Columns {
+		names = append(names, Heading(c.Head))
 	}
 	return names
 }
 
-func chooseColumns(a *app, l listing[any]) (listing[any], error) {
-	if !a.isForPeople() && !a.isCSV() {
-		return l, usage("invalid_flag", "--columns works only with -o table, wide or csv, not with -o %s", a.global.output)
+func chooseColumns(a *App, l Listing[any]) (Listing[any], error) {
+	if !a.IsForPeople() && !a.IsCSV() {
+		return l, failure.Usage("invalid_flag", "--columns works only with -o table, wide or csv, not with -o %s", a.Global.Output)
 	}
-	var chosen []column[any]
-	for _, name := range a.global.columns {
+	var chosen []Column[any]
+	for _, name := range a.Global.Columns {
 		i := findColumn(l, name)
 		if i < 0 {
-			return l, usage("unknown_column", "unknown column %q; valid columns are %s", name, strings.Join(headings(l), ", "))
+			return l, failure.Usage("unknown_column", "unknown column %q; valid columns are %s", name, strings.Join(headings(l), ", "))
 		}
-		c := l.columns[i]
-		c.isWide, c.spare = false, false
+		c := l.Columns[i]
+		c.IsWide, c.spare = false, false
 		chosen = append(chosen, c)
 	}
-	l.columns = chosen
+	l.Columns = chosen
 	return l, nil
 }
 
 // sortItems orders by a field of the API (created_at, flavor.vcpus) or by a column;
 // a minus before the name turns the order round. What has no value comes last.
-func sortItems(a *app, l listing[any], items []any) ([]any, error) {
-	name, isDown := strings.CutPrefix(a.global.sort, "-")
+func sortItems(a *App, l Listing[any], items []any) ([]any, error) {
+	name, isDown := strings.CutPrefix(a.Global.sort, "-")
 	type keyed struct {
 		item any
 		key  any
@@ -72,11 +74,11 @@ func sortItems(a *app, l listing[any], items []any) ([]any, error) {
 	rows := make([]keyed, len(items))
 	path, err := jqPath(name)
 	if err != nil {
-		return nil, usage("invalid_flag", "--sort: %v", err)
+		return nil, failure.Usage("invalid_flag", "--sort: %v", err)
 	}
 	code, err := compileJQ(path)
 	if err != nil {
-		return nil, usage("invalid_flag", "--sort: %v", err)
+		return nil, failure.Usage("invalid_flag", "--sort: %v", err)
 	}
 	isFound := len(items) == 0
 	for i, it := range items {
@@ -91,11 +93,12 @@ func sortItems(a *app, l listing[any], items []any) ([]any, error) {
 	}
 	if at := findColumn(l, name); !isFound && at >= 0 {
 		for i, it := range items {
-			rows[i].key, isFound = l.columns[at].cell(a.inFull(), it), true
+			rows[i].key, isFound = l.Columns[at].Cell(a.inFull(), it), true
 		}
 	}
 	if !isFound {
-		return nil, usage("unknown_column", "unknown sort key %q; use a field from -o json or one of %s", name, strings.Join(headings(l), ", "))
+		return nil, failure.Usage("unknown_column", "unknown sort key %q; use a field from -o json or one of %s", name,
+			strings.Join(headings(l), ", "))
 	}
 	slices.SortStableFunc(rows, func(x, y keyed) int {
 		switch {
@@ -114,36 +117,36 @@ func sortItems(a *app, l listing[any], items []any) ([]any, error) {
 }
 
 // inFull is an app whose cells hold times, not ages: those compare.
-func (a *app) inFull() *app { return &app{clock: a.clock, global: globalFlags{output: formatCSV}} }
+func (a *App) inFull() *App { return &App{Clock: a.Clock, Global: GlobalFlags{Output: formatCSV}} }
 
 // printCSV prints every column, also those of -o wide.
-func printCSV(a *app, l listing[any], items []any, withHeadings bool) error {
+func printCSV(a *App, l Listing[any], items []any, withHeadings bool) error {
 	var b bytes.Buffer
 	w := csv.NewWriter(&b)
 	if withHeadings {
 		w.Write(headings(l)) // a bytes.Buffer takes all
 	}
 	for _, it := range items {
-		row := make([]string, len(l.columns))
-		for i, c := range l.columns {
-			row[i] = printable(c.cell(a, it))
-			isPlaceholder := row[i] == "-" && c.head != "NAME"
-			if a.global.output == formatCSV && !isPlaceholder && !c.right {
+		row := make([]string, len(l.Columns))
+		for i, c := range l.Columns {
+			row[i] = display.Printable(c.Cell(a, it))
+			isPlaceholder := row[i] == "-" && c.Head != "NAME"
+			if a.Global.Output == formatCSV && !isPlaceholder && !c.Right {
 				row[i] = csvcell.Escape(row[i])
 			}
 		}
 		w.Write(row)
 	}
 	w.Flush()
-	return a.write(b.Bytes())
+	return a.Write(b.Bytes())
 }
 
-func printShapedColumns(a *app, items []any) error {
+func printShapedColumns(a *App, items []any) error {
 	documents, err := genericItems(items)
 	if err != nil {
 		return err
 	}
-	return printTable(a, shapedListing(a.shape.columns), documents)
+	return PrintTable(a, shapedListing(a.shape.columns), documents)
 }
 
 func genericItems(items []any) ([]any, error) {

@@ -1,4 +1,4 @@
-package cli
+package command
 
 import (
 	"bytes"
@@ -8,6 +8,8 @@ import (
 	"text/template"
 
 	"github.com/itchyny/gojq"
+
+	"github.com/lotuscloud/hcp/internal/clients/failure"
 )
 
 // shape is what --jq and the forms with an expression (-o jsonpath=...) make of
@@ -26,17 +28,17 @@ type shapedColumn struct {
 }
 
 // compileShape reads -o KIND=EXPRESSION and --jq.
-func (a *app) compileShape() error {
-	g := &a.global
-	kind, expression, hasExpression := strings.Cut(g.output, "=")
+func (a *App) compileShape() error {
+	g := &a.Global
+	kind, expression, hasExpression := strings.Cut(g.Output, "=")
 	needsExpression := kind == formatJSONPath || kind == formatTemplate || kind == formatColumns
 	if needsExpression {
-		g.output = kind
+		g.Output = kind
 	}
 	var err error
 	switch {
 	case needsExpression && (!hasExpression || expression == ""):
-		return usage("invalid_flag", "-o %s requires an expression, for example %s", kind, formatExamples[kind])
+		return failure.Usage("invalid_flag", "-o %s requires an expression, for example %s", kind, formatExamples[kind])
 	case kind == formatJSONPath:
 		a.shape.text, err = jsonPathText(expression)
 	case kind == formatTemplate:
@@ -45,20 +47,20 @@ func (a *app) compileShape() error {
 		a.shape.columns, err = parseShapedColumns(expression)
 	}
 	if err != nil {
-		return usage("invalid_expression", "invalid expression for -o %s: %v; example: %s", kind, err, formatExamples[kind])
+		return failure.Usage("invalid_expression", "invalid expression for -o %s: %v; example: %s", kind, err, formatExamples[kind])
 	}
 	if g.jq == "" {
 		return nil
 	}
 	if a.shape.query, err = compileJQ(g.jq); err != nil {
-		return usage("invalid_expression", "invalid --jq expression: %v", err)
+		return failure.Usage("invalid_expression", "invalid --jq expression: %v", err)
 	}
-	switch g.output {
-	case formatTable:
-		g.output = formatJQ
-	case formatJSON, formatJSONLines, formatYAML:
+	switch g.Output {
+	case FormatTable:
+		g.Output = formatJQ
+	case FormatJSON, FormatJSONLines, formatYAML:
 	default:
-		return usage("invalid_flag", "--jq works only with -o json, jsonl or yaml, or without -o, not with -o %s", g.output)
+		return failure.Usage("invalid_flag", "--jq works only with -o json, jsonl or yaml, or without -o, not with -o %s", g.Output)
 	}
 	return nil
 }
@@ -161,16 +163,16 @@ func runJQ(code *gojq.Code, document any) (results []any, err error) {
 
 // shapeFailed is an expression that does not suit the answer. The command did its work.
 func shapeFailed(err error) error {
-	f := usage("expression_failed", "the expression failed on the response: %v", err)
+	f := failure.Usage("expression_failed", "the expression failed on the response: %v", err)
 	f.Hint = "the command itself succeeded; use -o json to inspect the response"
 	return f
 }
 
 // shapedListing shows things in the columns of -o custom-columns.
-func shapedListing(columns []shapedColumn) listing[any] {
-	l := listing[any]{noun: "resources"}
+func shapedListing(columns []shapedColumn) Listing[any] {
+	l := Listing[any]{Noun: "resources"}
 	for _, c := range columns {
-		l.columns = append(l.columns, column[any]{head: c.head, keep: true, cell: func(_ *app, item any) string {
+		l.Columns = append(l.Columns, Column[any]{Head: c.head, Keep: true, Cell: func(_ *App, item any) string {
 			results, err := runJQ(c.cell, item)
 			if err != nil || len(results) == 0 {
 				return ""

@@ -1,4 +1,4 @@
-package cli
+package command
 
 import (
 	"context"
@@ -8,97 +8,102 @@ import (
 
 	"github.com/lotuscloud/hcp/api/client"
 	v1 "github.com/lotuscloud/hcp/api/v1"
+	"github.com/lotuscloud/hcp/internal/clients/display"
 )
 
 // The catalogue nouns (image, flavor, zone, cluster, org, project) are alike:
 // list, get, delete and the like need no job. Their commands are made here.
 
-// getFunc reads one thing by name, id or LRN.
-type getFunc[T any] func(ctx context.Context, name string) (T, error)
+// GetFunc reads one thing by name, id or LRN.
+type GetFunc[T any] func(ctx context.Context, name string) (T, error)
 
-func getAll[T any](ctx context.Context, a *app, noun string, l listing[T], names []string, get getFunc[T]) error {
-	if _, err := a.signedIn(); err != nil {
+// GetAll reads and prints the named resources. One failure does not stop the others.
+func GetAll[T any](ctx context.Context, a *App, noun string, l Listing[T], names []string, get GetFunc[T]) error {
+	if _, err := a.SignedIn(); err != nil {
 		return err
 	}
-	items, err := forEach(ctx, a, unique(names), func(ctx context.Context, name string) (T, error) {
+	items, err := ForEach(ctx, a, Unique(names), func(ctx context.Context, name string) (T, error) {
 		v, err := get(ctx, name)
 		if err != nil {
-			return v, a.about(noun, name, "get").failed(err)
+			return v, a.About(noun, name, "get").Failed(err)
 		}
 		return v, nil
 	})
-	return showPartial(a, l, items, len(names), err)
+	return ShowPartial(a, l, items, len(names), err)
 }
 
-// listPage prints a list that is one page.
-func listPage[T any](a *app, noun string, l listing[T], page v1.Page[T], err error) error {
+// ListPage prints a list that is one page.
+func ListPage[T any](a *App, noun string, l Listing[T], page v1.Page[T], err error) error {
 	if err != nil {
-		return a.about(noun, "", "list").failed(err)
+		return a.About(noun, "", "list").Failed(err)
 	}
-	return showMany(a, l, page.Items)
+	return ShowMany(a, l, page.Items)
 }
 
-// key is the idempotency key of a mutation without a job.
-func (a *app) key(flag *string) string {
+// Key is the idempotency key of a mutation without a job.
+func (a *App) Key(flag *string) string {
 	if *flag == "" {
 		*flag = uuid.NewString()
 	}
 	return *flag
 }
 
-func keyFlag(cmd *cobra.Command) *string {
+// KeyFlag adds --idempotency-key. A command with this flag also gets --dry-run.
+func KeyFlag(cmd *cobra.Command) *string {
 	return cmd.Flags().String("idempotency-key", "", "key that makes it safe to repeat this request (default: random)")
 }
 
-// changed is what a change without a job answers: the thing, or why not.
-func changed[T any](a *app, noun, name, verb, key string, l listing[T], v T, err error) error {
+// Changed is what a change without a job answers: the thing, or why not.
+func Changed[T any](a *App, noun, name, verb, key string, l Listing[T], v T, err error) error {
 	if err != nil {
-		return a.about(noun, name, verb).withKey(key).failed(err)
+		return a.About(noun, name, verb).WithKey(key).Failed(err)
 	}
-	return showOne(a, l, v)
+	return ShowOne(a, l, v)
 }
 
-// changeFunc changes one thing and returns it.
-type changeFunc[T any] func(ctx context.Context, o *client.Ops, name string, key client.CallOption) (T, error)
+// ChangeFunc changes one thing and returns it.
+type ChangeFunc[T any] func(ctx context.Context, o *client.Ops, name string, key client.CallOption) (T, error)
 
-// changeCommand is a verb of operators that takes nothing but names.
-func changeCommand[T any](a *app, noun, verb, short string, l listing[T], complete wordsFunc, change changeFunc[T], list ...example) *cobra.Command {
+// ChangeCommand is a verb of operators that takes nothing but names.
+func ChangeCommand[T any](
+	a *App, noun, verb, short string, l Listing[T], complete WordsFunc, change ChangeFunc[T], list ...ExampleLine,
+) *cobra.Command {
 	cmd := &cobra.Command{
-		Use: verb + " " + upper(noun) + "...", Short: short, Args: a.wantArgs(1, -1, noun), Example: examples(list...),
-		ValidArgsFunction: a.completeMany(complete),
+		Use: verb + " " + display.Upper(noun) + "...", Short: short, Args: a.WantArgs(1, -1, noun), Example: Examples(list...),
+		ValidArgsFunction: a.CompleteMany(complete),
 	}
-	flag := keyFlag(cmd)
+	flag := KeyFlag(cmd)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		o, err := a.ops()
+		o, err := a.Ops()
 		if err != nil {
 			return err
 		}
-		key := a.key(flag)
-		items, err := forEach(cmd.Context(), a, unique(args), func(ctx context.Context, name string) (T, error) {
+		key := a.Key(flag)
+		items, err := ForEach(cmd.Context(), a, Unique(args), func(ctx context.Context, name string) (T, error) {
 			v, err := change(ctx, o, name, client.WithKey(key))
 			if err != nil {
-				return v, a.about(noun, name, verb).withKey(key).failed(err)
+				return v, a.About(noun, name, verb).WithKey(key).Failed(err)
 			}
 			return v, nil
 		})
-		return showPartial(a, l, items, len(args), err)
+		return ShowPartial(a, l, items, len(args), err)
 	}
 	return cmd
 }
 
-// removed is what a delete without a job answers.
-type removed struct {
+// Removed is what a delete without a job answers.
+type Removed struct {
 	Name    string `json:"name"`
 	Deleted bool   `json:"deleted"`
 	DryRun  bool   `json:"dry_run,omitempty"` // it would be
 }
 
-// gone is the answer to a delete of that name.
-func (a *app) gone(name string) removed { return removed{name, !a.isDryRun, a.isDryRun} }
+// Gone is the answer to a delete of that name.
+func (a *App) Gone(name string) Removed { return Removed{name, !a.IsDryRun, a.IsDryRun} }
 
-var removedListing = listing[removed]{noun: "resources", name: func(r removed) string { return r.Name }, columns: []column[removed]{
-	{head: "NAME", keep: true, cell: func(_ *app, r removed) string { return r.Name }},
-	{head: "STATE", state: true, cell: func(_ *app, r removed) string {
+var RemovedListing = Listing[Removed]{Noun: "resources", Name: func(r Removed) string { return r.Name }, Columns: []Column[Removed]{
+	{Head: "NAME", Keep: true, Cell: func(_ *App, r Removed) string { return r.Name }},
+	{Head: "STATE", State: true, Cell: func(_ *App, r Removed) string {
 		if r.DryRun {
 			return "would be deleted"
 		}
@@ -106,31 +111,41 @@ var removedListing = listing[removed]{noun: "resources", name: func(r removed) s
 	}},
 }}
 
-type deleteFunc func(ctx context.Context, o *client.Ops, name string, key client.CallOption) error
+type DeleteFunc func(ctx context.Context, o *client.Ops, name string, key client.CallOption) error
 
-func (a *app) deleteCommand(noun, short, consequence string, complete wordsFunc, remove deleteFunc, list ...example) *cobra.Command {
+// DeleteCommand returns an operator's delete that has no job. Its confirmation prompt shows consequence.
+func (a *App) DeleteCommand(noun, short, consequence string, complete WordsFunc, remove DeleteFunc, list ...ExampleLine) *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "delete " + upper(noun) + "...", Aliases: []string{"rm"}, Short: short, Args: a.wantArgs(1, -1, noun), Example: examples(list...),
-		ValidArgsFunction: a.completeMany(complete),
+		Use: "delete " + display.Upper(noun) + "...", Aliases: []string{"rm"}, Short: short, Args: a.WantArgs(1, -1, noun),
+		Example:           Examples(list...),
+		ValidArgsFunction: a.CompleteMany(complete),
 	}
-	flag := keyFlag(cmd)
-	yes := confirmFlag(cmd)
+	flag := KeyFlag(cmd)
+	yes := ConfirmFlag(cmd)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		o, err := a.ops()
+		o, err := a.Ops()
 		if err != nil {
 			return err
 		}
-		if err := a.confirm(*yes, noun+" delete", args, noun, consequence); err != nil {
+		if err := a.Confirm(*yes, noun+" delete", args, noun, consequence); err != nil {
 			return err
 		}
-		key := a.key(flag)
-		items, err := forEach(cmd.Context(), a, unique(args), func(ctx context.Context, name string) (removed, error) {
+		key := a.Key(flag)
+		items, err := ForEach(cmd.Context(), a, Unique(args), func(ctx context.Context, name string) (Removed, error) {
 			if err := remove(ctx, o, name, client.WithKey(key)); err != nil {
-				return removed{}, a.about(noun, name, "delete").withKey(key).failed(err)
+				return Removed{}, a.About(noun, name, "delete").WithKey(key).Failed(err)
 			}
-			return a.gone(name), nil
+			return a.Gone(name), nil
 		})
-		return showPartial(a, removedListing, items, len(args), err)
+		return ShowPartial(a, RemovedListing, items, len(args), err)
 	}
 	return cmd
+}
+
+// ShowItem prints the result of reading one item.
+func ShowItem[T any](a *App, noun, name string, l Listing[T], v T, err error) error {
+	if err != nil {
+		return a.About(noun, name, "get").Failed(err)
+	}
+	return ShowOne(a, l, v)
 }

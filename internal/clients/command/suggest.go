@@ -1,4 +1,4 @@
-package cli
+package command
 
 import (
 	"fmt"
@@ -6,12 +6,14 @@ import (
 	"strings"
 
 	"github.com/spf13/cobra"
+
+	"github.com/lotuscloud/hcp/internal/clients/failure"
 )
 
-// synonyms maps verbs and nouns of other tools (kubectl, virsh, incus, openstack) to hcpctl's. The first
+// Synonyms maps verbs and nouns of other tools (kubectl, virsh, incus, openstack) to hcpctl's. The first
 // replacement that exists under the command is suggested. Words without a replacement are real commands
 // elsewhere, so they are not treated as misspellings: top does not mean stop.
-var synonyms = []struct{ words, replacements string }{
+var Synonyms = []struct{ Words, Replacements string }{
 	{"rename", "update --name"},
 	{"label tag", "update --label"},
 	{"lock protect", "update --protect"},
@@ -52,16 +54,16 @@ var synonyms = []struct{ words, replacements string }{
 	{"top exec shell ssh clone copy cp migrate rebuild drain", ""},
 }
 
-// unknownCommand reports the first of args as unknown, and suggests the command that was probably meant.
-func (a *app) unknownCommand(cmd *cobra.Command, args []string) error {
-	f := usage("unknown_command", "%s has no command %q", cmd.CommandPath(), args[0])
+// UnknownCommand reports the first of args as unknown, and suggests the command that was probably meant.
+func (a *App) UnknownCommand(cmd *cobra.Command, args []string) error {
+	f := failure.Usage("unknown_command", "%s has no command %q", cmd.CommandPath(), args[0])
 	path := strings.Fields(cmd.CommandPath())[1:]
 	if meant := suggestCommand(cmd, args); meant != "" {
 		f.Message += fmt.Sprintf("; did you mean %q?", meant)
 		words, _, _ := strings.Cut(meant, " --")
 		path = append(path, strings.Fields(words)...)
 	}
-	return f.withTry(a.commandLine(append(path, "--help")...))
+	return f.WithTry(a.CommandLine(append(path, "--help")...))
 }
 
 // suggestCommand returns a command line relative to cmd, or "" if nothing is close.
@@ -85,7 +87,7 @@ func suggestCommand(cmd *cobra.Command, args []string) string {
 			names = append(names, c.Name())
 		}
 	}
-	return suggestWord(word, names)
+	return SuggestWord(word, names)
 }
 
 // nounAndVerb returns hcpctl's form of the noun and the verb, or "" if there is no such command.
@@ -110,13 +112,13 @@ func translate(cmd *cobra.Command, word string) (meant string, isKnown bool) {
 	if c := subcommand(cmd, word); c != nil {
 		return c.Name(), true
 	}
-	for _, s := range synonyms {
-		if !slices.Contains(strings.Fields(s.words), word) {
+	for _, s := range Synonyms {
+		if !slices.Contains(strings.Fields(s.Words), word) {
 			continue
 		}
 		isKnown = true
-		for line := range strings.SplitSeq(s.replacements, ", ") {
-			if accepts(cmd, line) {
+		for line := range strings.SplitSeq(s.Replacements, ", ") {
+			if Accepts(cmd, line) {
 				return line, true
 			}
 		}
@@ -124,8 +126,8 @@ func translate(cmd *cobra.Command, word string) (meant string, isKnown bool) {
 	return "", isKnown
 }
 
-// accepts reports whether line, which is subcommands and at most one flag, exists under cmd.
-func accepts(cmd *cobra.Command, line string) bool {
+// Accepts reports whether line, which is subcommands and at most one flag, exists under cmd.
+func Accepts(cmd *cobra.Command, line string) bool {
 	words, flag, hasFlag := strings.Cut(line, " --")
 	for word := range strings.SplitSeq(words, " ") {
 		if cmd = subcommand(cmd, word); cmd == nil {

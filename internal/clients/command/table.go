@@ -1,4 +1,4 @@
-package cli
+package command
 
 import (
 	"bytes"
@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strings"
 	"syscall"
+
+	"github.com/lotuscloud/hcp/internal/clients/display"
 )
 
 const (
@@ -14,26 +16,26 @@ const (
 	minColumn = 8
 )
 
-// printTable prints without borders. On a terminal it is fitted to the width by
+// PrintTable prints without borders. On a terminal it is fitted to the width by
 // shortening in the middle what nobody pastes; in a pipe every value is whole.
-func printTable[T any](a *app, l listing[T], items []T) error {
-	return newTable(a, untypedListing(l), false).print(untypedItems(items))
+func PrintTable[T any](a *App, l Listing[T], items []T) error {
+	return newTable(a, untypedListing(l), false).print(UntypedItems(items))
 }
 
 // table is printed at once, or goes on: rows that come later line up with those
 // that stand already.
 type table struct {
-	a       *app
-	columns []column[any]
+	a       *App
+	columns []Column[any]
 	widths  []int // of the widest value so far
 	goesOn  bool  // rows come later
 	isBegun bool
 }
 
-func newTable(a *app, l listing[any], goesOn bool) *table {
+func newTable(a *App, l Listing[any], goesOn bool) *table {
 	t := &table{a: a, goesOn: goesOn}
-	for _, c := range l.columns {
-		if !c.isWide || a.global.output == formatWide {
+	for _, c := range l.Columns {
+		if !c.IsWide || a.Global.Output == FormatWide {
 			t.columns = append(t.columns, c)
 		}
 	}
@@ -42,7 +44,7 @@ func newTable(a *app, l listing[any], goesOn bool) *table {
 
 // print adds rows, the head before the first.
 func (t *table) print(items []any) error {
-	isFitted := t.a.term.out && t.a.global.output != formatWide
+	isFitted := t.a.Term.Out && t.a.Global.Output != FormatWide
 	cells := t.cells(items)
 	if !t.isBegun {
 		t.begin(cells)
@@ -56,20 +58,20 @@ func (t *table) print(items []any) error {
 	}
 	widths := slices.Clone(t.widths)
 	if isFitted {
-		fit(widths, t.kept(), t.a.term.width)
+		fit(widths, t.kept(), t.a.Term.Width)
 	}
 	var b bytes.Buffer
 	for r, row := range cells {
-		isHead := r == 0 && !t.isBegun && !t.a.global.noHeaders
+		isHead := r == 0 && !t.isBegun && !t.a.Global.noHeaders
 		for i, cell := range row {
-			writeCell(&b, shorten(cell, widths[i]), widths[i], cellStyle{
-				colour: cellColour(t.columns[i].state, isHead, cell), paint: t.a.paints(t.a.term.out),
-				right: t.columns[i].right, isLast: i == len(row)-1})
+			writeCell(&b, display.Shorten(cell, widths[i]), widths[i], cellStyle{
+				colour: cellColour(t.columns[i].State, isHead, cell), paint: t.a.Paints(t.a.Term.Out),
+				right: t.columns[i].Right, isLast: i == len(row)-1})
 		}
 		b.WriteByte('\n')
 	}
 	t.isBegun = true
-	return t.a.write(b.Bytes())
+	return t.a.Write(b.Bytes())
 }
 
 func (t *table) begin(cells [][]string) {
@@ -83,19 +85,19 @@ func (t *table) begin(cells [][]string) {
 
 func (t *table) cells(items []any) [][]string {
 	cells := make([][]string, 0, len(items)+1)
-	if !t.isBegun && !t.a.global.noHeaders {
+	if !t.isBegun && !t.a.Global.noHeaders {
 		head := make([]string, len(t.columns))
 		for i, c := range t.columns {
-			head[i] = c.head
+			head[i] = c.Head
 		}
 		cells = append(cells, head)
 	}
 	for _, it := range items {
 		row := make([]string, len(t.columns))
 		for i, c := range t.columns {
-			row[i] = orDash(printable(c.cell(t.a, it)))
-			if i == 0 && t.a.term.out {
-				row[i] = shellQuote(row[i])
+			row[i] = display.OrDash(display.Printable(c.Cell(t.a, it)))
+			if i == 0 && t.a.Term.Out {
+				row[i] = display.ShellQuote(row[i])
 			}
 		}
 		cells = append(cells, row)
@@ -108,7 +110,7 @@ func (t *table) cells(items []any) [][]string {
 func (t *table) dropSpare() bool {
 	least := slices.Clone(t.widths)
 	fit(least, t.kept(), 0)
-	if lineWidth(least) <= t.a.term.width {
+	if lineWidth(least) <= t.a.Term.Width {
 		return false
 	}
 	for i, c := range slices.Backward(t.columns) {
@@ -124,7 +126,7 @@ func (t *table) dropSpare() bool {
 func (t *table) kept() []bool {
 	keep := make([]bool, len(t.columns))
 	for i, c := range t.columns {
-		keep[i] = c.keep || i == 0
+		keep[i] = c.Keep || i == 0
 	}
 	return keep
 }
@@ -133,7 +135,7 @@ func columnWidths(cells [][]string, n int) []int {
 	widths := make([]int, n)
 	for _, row := range cells {
 		for i, cell := range row {
-			widths[i] = max(widths[i], displayWidth(cell))
+			widths[i] = max(widths[i], display.Width(cell))
 		}
 	}
 	return widths
@@ -164,24 +166,24 @@ func lineWidth(widths []int) int {
 }
 
 type cellStyle struct {
-	colour        colour
+	colour        display.Colour
 	paint         bool
 	right, isLast bool
 }
 
-func cellColour(isState, isHead bool, cell string) colour {
+func cellColour(isState, isHead bool, cell string) display.Colour {
 	switch {
 	case isHead:
-		return faint
+		return display.Faint
 	case isState:
-		return wordColour(cell)
+		return display.WordColour(cell)
 	}
-	return plain
+	return display.Plain
 }
 
 func writeCell(b *bytes.Buffer, cell string, width int, s cellStyle) {
-	pad := strings.Repeat(" ", max(0, width-displayWidth(cell)))
-	text := s.colour.paint(cell, s.paint)
+	pad := strings.Repeat(" ", max(0, width-display.Width(cell)))
+	text := s.colour.Paint(cell, s.paint)
 	switch {
 	case s.right:
 		b.WriteString(pad + text)
@@ -195,4 +197,4 @@ func writeCell(b *bytes.Buffer, cell string, width int, s cellStyle) {
 	}
 }
 
-func isBrokenPipe(err error) bool { return errors.Is(err, syscall.EPIPE) }
+func IsBrokenPipe(err error) bool { return errors.Is(err, syscall.EPIPE) }

@@ -1,4 +1,4 @@
-package cli
+package command
 
 import (
 	"bytes"
@@ -7,6 +7,8 @@ import (
 	"time"
 
 	"github.com/lotuscloud/hcp/domain/hcp"
+	"github.com/lotuscloud/hcp/internal/clients/display"
+	"github.com/lotuscloud/hcp/internal/clock"
 )
 
 // Each line of a watch was a table of its own, as wide as its own values: nothing
@@ -14,9 +16,14 @@ import (
 func TestRowsThatComeLaterStandBelowTheirHead(t *testing.T) {
 	for _, isTerminal := range []bool{true, false} {
 		var out bytes.Buffer
-		a := newApp(program{env: environment{}, clock: stillClock{}, term: terminal{out: isTerminal, width: 100, noColor: true}, io: Stdio{Out: &out, Err: &out}})
-		a.global.output = formatTable
-		show, _ := watchedRows(a, vmListing)
+		a := NewApp(Program{
+			Env:   Environment{},
+			Clock: stillClock{},
+			Term:  Terminal{Out: isTerminal, Width: 100, NoColor: true},
+			IO:    Streams{Out: &out, Err: &out},
+		})
+		a.Global.Output = FormatTable
+		show, _ := WatchedRows(a, VMListing)
 		vm := func(name string, state hcp.State, ip string) hcp.VMView {
 			v := hcp.VMView{Name: name, State: state, Zone: "local", CreatedAt: testNow.Add(-time.Hour)}
 			if ip != "" {
@@ -56,9 +63,14 @@ func TestAListOfJobsFitsItsScreen(t *testing.T) {
 	}
 	for width, columns := range map[int]string{80: "ID KIND STATE VM AGE", 200: "ID KIND STATE VM STEP ERROR AGE"} {
 		var out bytes.Buffer
-		a := newApp(program{env: environment{}, clock: stillClock{}, term: terminal{out: true, width: width, noColor: true}, io: Stdio{Out: &out, Err: &out}})
-		a.global.output = formatTable
-		if err := printTable(a, jobListing, jobs); err != nil {
+		a := NewApp(Program{
+			Env:   Environment{},
+			Clock: stillClock{},
+			Term:  Terminal{Out: true, Width: width, NoColor: true},
+			IO:    Streams{Out: &out, Err: &out},
+		})
+		a.Global.Output = FormatTable
+		if err := PrintTable(a, JobListing, jobs); err != nil {
 			t.Fatal(err)
 		}
 		lines := strings.Split(strings.TrimRight(out.String(), "\n"), "\n")
@@ -66,9 +78,17 @@ func TestAListOfJobsFitsItsScreen(t *testing.T) {
 			t.Errorf("at %d columns: %s", width, got)
 		}
 		for i, l := range lines {
-			if displayWidth(l) > width || i > 0 && !strings.Contains(l, string(jobs[i-1].ID)) {
+			if display.Width(l) > width || i > 0 && !strings.Contains(l, string(jobs[i-1].ID)) {
 				t.Errorf("at %d columns: %q", width, l)
 			}
 		}
 	}
 }
+
+// testNow is the time of every run in tests.
+var testNow = time.Date(2026, 12, 1, 12, 0, 0, 0, time.UTC)
+
+// stillClock tells one time; its timers are the machine's.
+type stillClock struct{ clock.Clock }
+
+func (stillClock) Now() time.Time { return testNow }

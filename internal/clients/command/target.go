@@ -1,65 +1,70 @@
-package cli
+package command
 
 import (
+	"context"
 	"encoding/base64"
 	"encoding/json"
 	"fmt"
 	"net/url"
 	"strings"
 
+	v1 "github.com/lotuscloud/hcp/api/v1"
 	"github.com/lotuscloud/hcp/domain/hcp"
+	"github.com/lotuscloud/hcp/internal/clients/config"
+	"github.com/lotuscloud/hcp/internal/clients/display"
+	"github.com/lotuscloud/hcp/internal/clients/failure"
 )
 
-const defaultServer = "http://127.0.0.1:8080"
+const DefaultServer = "http://127.0.0.1:8080"
 
-// target is where a command goes and as whom.
-type target struct {
-	server    string
-	serverVia string // "--server", "HCP_SERVER", "the context dev", "the default"
-	token     secret
-	tokenVia  string
-	source    *tokenSource // Nil if the token cannot be read again.
+// Target is where a command goes and as whom.
+type Target struct {
+	Server    string
+	ServerVia string // "--server", "HCP_SERVER", "the context dev", "the default"
+	Token     config.Secret
+	TokenVia  string
+	Source    *TokenSource // Nil if the token cannot be read again.
 	scope     hcp.Scope    // of a context's token, when known
-	// storedToken is the token in the configuration file, if token is that one or has replaced it in a refresh.
-	storedToken secret
-	project     string
-	context     string
-	caFile      string
-	// Of the context: see contextConfig.
-	isReadOnly, isProtected bool
-	colour                  colour
+	// StoredToken is the token in the configuration file, if token is that one or has replaced it in a refresh.
+	StoredToken config.Secret
+	Project     string
+	Context     string
+	CAFile      string
+	// Of the context: see Context.
+	IsReadOnly, IsProtected bool
+	colour                  display.Colour
 }
 
-// target is worked out once: flag, then environment, then context. A context
+// Target is worked out once: flag, then environment, then context. A context
 // named by --context is as explicit as a flag and goes before the environment.
-func (a *app) target() (target, error) {
-	if a.known != nil {
-		return *a.known, nil
+func (a *App) Target() (Target, error) {
+	if a.Known != nil {
+		return *a.Known, nil
 	}
-	x, err := a.chosenContext()
+	x, err := a.ChosenContext()
 	if err != nil {
-		return target{}, err
+		return Target{}, err
 	}
-	t := target{context: x.Name}
+	t := Target{Context: x.Name}
 	a.chooseServer(&t, x)
-	if x.Server == "" || maybeSameServer(t.server, x.Server) {
-		t.isReadOnly, t.isProtected, t.colour = x.ReadOnly, x.Protected, tagColours[x.Colour]
+	if x.Server == "" || config.MaybeSameServer(t.Server, x.Server) {
+		t.IsReadOnly, t.IsProtected, t.colour = x.ReadOnly, x.Protected, config.TagColours[x.Colour]
 	}
-	if err := checkServer(t.server, t.serverVia, a); err != nil {
-		return target{}, err
+	if err := CheckServer(t.Server, t.ServerVia, a); err != nil {
+		return Target{}, err
 	}
 	if err := a.chooseToken(&t, x); err != nil {
-		return target{}, err
+		return Target{}, err
 	}
-	t.project = a.pick(a.global.project, a.env[envProject], x.Project)
-	t.caFile = a.pick(a.global.caFile, a.env[envCAFile], x.CAFile)
-	a.known = &t
+	t.Project = a.Pick(a.Global.Project, a.Env[EnvProject], x.Project)
+	t.CAFile = a.Pick(a.Global.CAFile, a.Env[EnvCAFile], x.CAFile)
+	a.Known = &t
 	return t, nil
 }
 
-// pick orders flag, environment and context.
-func (a *app) pick(flag, env, context string) string {
-	if a.global.context != "" && context != "" {
+// Pick orders flag, environment and context.
+func (a *App) Pick(flag, env, context string) string {
+	if a.Global.Context != "" && context != "" {
 		env = ""
 	}
 	for _, v := range []string{flag, env, context} {
@@ -70,133 +75,136 @@ func (a *app) pick(flag, env, context string) string {
 	return ""
 }
 
-func (a *app) chosenContext() (contextConfig, error) {
-	c, err := a.loadConfig()
+func (a *App) ChosenContext() (config.Context, error) {
+	c, err := a.LoadConfig()
 	if err != nil {
-		return contextConfig{}, err
+		return config.Context{}, err
 	}
-	name, via := a.global.context, "--context"
+	name, via := a.Global.Context, "--context"
 	if name == "" {
-		name, via = a.env[envContext], envContext
+		name, via = a.Env[EnvContext], EnvContext
 	}
 	if name == "" {
 		name, via = c.Current, "the configuration file"
 	}
 	if name == "" {
-		return contextConfig{}, nil
+		return config.Context{}, nil
 	}
-	if x := c.find(name); x != nil {
+	if x := c.Find(name); x != nil {
 		return *x, nil
 	}
-	return contextConfig{}, noContext(a, c, name, "set by "+via)
+	return config.Context{}, NoContext(a, c, name, "set by "+via)
 }
 
-func (a *app) chooseServer(t *target, x contextConfig) {
-	t.server = a.pick(a.global.server, a.env[envServer], x.Server)
+func (a *App) chooseServer(t *Target, x config.Context) {
+	t.Server = a.Pick(a.Global.Server, a.Env[EnvServer], x.Server)
 	switch {
-	case t.server == "":
-		t.server, t.serverVia = defaultServer, "the default"
-	case t.server == a.global.server:
-		t.serverVia = "--server"
-	case t.server == x.Server:
-		t.serverVia = "the context " + x.Name
+	case t.Server == "":
+		t.Server, t.ServerVia = DefaultServer, "the default"
+	case t.Server == a.Global.Server:
+		t.ServerVia = "--server"
+	case t.Server == x.Server:
+		t.ServerVia = "the context " + x.Name
 	default:
-		t.serverVia = envServer
+		t.ServerVia = EnvServer
 	}
-	if sameServer(t.server, x.Server) {
-		t.server = x.Server // The context's token goes only to the name that the context has.
+	if config.SameServer(t.Server, x.Server) {
+		t.Server = x.Server // The context's token goes only to the name that the context has.
 	}
-	t.server = canonicalServer(t.server)
+	t.Server = config.CanonicalServer(t.Server)
 }
 
 // chooseToken never sends a context's token to another server than the context's.
-func (a *app) chooseToken(t *target, x contextConfig) error {
+func (a *App) chooseToken(t *Target, x config.Context) error {
 	fromFile := func(name, via string) error {
-		name = a.expandHome(name)
+		name = a.ExpandHome(name)
 		token, err := readTokenFile(name)
 		if err != nil {
-			return usage("token_file_unreadable", "cannot read the token file from %s: %v", via, err)
+			return failure.Usage("token_file_unreadable", "cannot read the token file from %s: %v", via, err)
 		}
-		t.token, t.tokenVia = token, via
-		t.source = a.newTokenSource(token, name, func() secret { return rereadTokenFile(name) })
-		if t.token == "" {
-			return usage("token_file_empty", "the token file from %s, %s, is empty", via, name)
+		t.Token, t.TokenVia = token, via
+		t.Source = a.newTokenSource(token, name, func() config.Secret { return rereadTokenFile(name) })
+		if t.Token == "" {
+			return failure.Usage("token_file_empty", "the token file from %s, %s, is empty", via, name)
 		}
 		return nil
 	}
-	useContext := sameServer(t.server, x.Server)
-	explicit := a.global.context != "" && useContext && (x.Token != "" || x.TokenFile != "")
+	useContext := config.SameServer(t.Server, x.Server)
+	explicit := a.Global.Context != "" && useContext && (x.Token != "" || x.TokenFile != "")
 	switch {
-	case a.global.tokenFile != "":
-		return fromFile(a.global.tokenFile, "--token-file")
-	case a.env[envToken] != "" && !explicit:
-		t.token, t.tokenVia = secret(strings.TrimSpace(a.env[envToken])), envToken
-	case a.env[envTokenFile] != "" && !explicit:
-		return fromFile(a.env[envTokenFile], envTokenFile)
+	case a.Global.TokenFile != "":
+		return fromFile(a.Global.TokenFile, "--token-file")
+	case a.Env[EnvToken] != "" && !explicit:
+		t.Token, t.TokenVia = config.Secret(strings.TrimSpace(a.Env[EnvToken])), EnvToken
+	case a.Env[EnvTokenFile] != "" && !explicit:
+		return fromFile(a.Env[EnvTokenFile], EnvTokenFile)
 	case useContext && x.Token != "":
-		t.token, t.tokenVia, t.scope = a.latestToken(x), "the context "+x.Name, x.Scope
-		t.storedToken = x.Token
-		t.source = a.contextTokenSource(t.token, x)
+		t.Token, t.TokenVia, t.scope = a.LatestToken(x), "the context "+x.Name, x.Scope
+		t.StoredToken = x.Token
+		t.Source = a.contextTokenSource(t.Token, x)
 	case useContext && x.TokenFile != "":
 		err := fromFile(x.TokenFile, "the context "+x.Name)
-		if source := a.contextTokenSource(t.token, x); source != nil {
-			t.source = source // A later login replaces the context's token file with a token.
+		if source := a.contextTokenSource(t.Token, x); source != nil {
+			t.Source = source // A later login replaces the context's token file with a token.
 		}
 		return err
 	}
-	if strings.ContainsFunc(string(t.token), isControl) {
-		return usage("invalid_token", "the token from %s contains a line break or control character; it must be a single line", t.tokenVia)
+	if strings.ContainsFunc(string(t.Token), display.IsControl) {
+		return failure.Usage("invalid_token", "the token from %s contains a line break or control character; it must be a single line",
+			t.TokenVia)
 	}
 	return nil
 }
 
-// checkServer answers a URL that cannot be one before anything is sent.
-func checkServer(raw, via string, a *app) error {
+// CheckServer answers a URL that cannot be one before anything is sent.
+func CheckServer(raw, via string, a *App) error {
 	u, err := url.Parse(raw)
 	switch {
 	case err != nil || u.Scheme == "" || u.Host == "" && u.Scheme != "http" && u.Scheme != "https":
 		guess := "http://" + strings.TrimLeft(raw, "/:")
-		f := usage("invalid_server", "the server URL from %s is invalid: %q; expected a URL such as %s", via, raw, defaultServer)
+		f := failure.Usage("invalid_server", "the server URL from %s is invalid: %q; expected a URL such as %s", via, raw, DefaultServer)
 		if g, err := url.Parse(guess); err == nil && g.Host != "" && !strings.ContainsAny(raw, " \t\n") {
 			f.Message = fmt.Sprintf("the server URL from %s has no scheme: %q", via, raw)
-			f.Try = a.commandLine("version", "--server", guess)
+			f.Try = a.CommandLine("version", "--server", guess)
 		}
 		return f
 	case u.Scheme != "http" && u.Scheme != "https":
-		return usage("invalid_server", "the server URL from %s has the scheme %q; it must be http or https", via, u.Scheme)
+		return failure.Usage("invalid_server", "the server URL from %s has the scheme %q; it must be http or https", via, u.Scheme)
 	case u.Hostname() == "":
-		return usage("invalid_server", "the server URL from %s has no host: %q", via, raw)
+		return failure.Usage("invalid_server", "the server URL from %s has no host: %q", via, raw)
 	case u.User != nil:
-		return usage("invalid_server", "the server URL from %s contains a user name or password; pass credentials in %s instead", via, envToken)
+		return failure.Usage("invalid_server", "the server URL from %s contains a user name or password; pass credentials in %s instead", via,
+			EnvToken)
 	case u.RawQuery != "" || u.Fragment != "":
-		return usage("invalid_server", "the server URL from %s has a query or fragment; use only a scheme, host and port", via)
+		return failure.Usage("invalid_server", "the server URL from %s has a query or fragment; use only a scheme, host and port", via)
 	}
 	return nil
 }
 
-// signedIn is the target with a token.
-func (a *app) signedIn() (target, error) {
-	t, err := a.target()
+// SignedIn is the target with a token.
+func (a *App) SignedIn() (Target, error) {
+	t, err := a.Target()
 	if err != nil {
 		return t, err
 	}
-	if t.token == "" {
-		return t, &failure{Code: hcp.CodeUnauthorized, Reason: "no_token",
-			Message: "you are not logged in to " + t.server + ": no token found in " + envToken + ", " + envTokenFile + ", --token-file or the context",
-			Try:     a.commandLine("login", "--token-stdin")}
+	if t.Token == "" {
+		return t, &failure.Error{Code: hcp.CodeUnauthorized, Reason: "no_token",
+			Message: "you are not logged in to " + t.Server + ": no token found in " + EnvToken + ", " + EnvTokenFile +
+				", --token-file or the context",
+			Try: a.CommandLine("login", "--token-stdin")}
 	}
 	return t, nil
 }
 
-// inProject is the target with a token and a project.
-func (a *app) inProject() (target, error) {
-	t, err := a.signedIn()
+// InProject is the target with a token and a project.
+func (a *App) InProject() (Target, error) {
+	t, err := a.SignedIn()
 	if err != nil {
 		return t, err
 	}
-	if t.project == "" {
-		return t, usage("no_project", "no project is selected: pass --project, set %s, or use a context that has a project", envProject).
-			withTry(a.commandLine("context", "list"))
+	if t.Project == "" {
+		return t, failure.Usage("no_project", "no project is selected: pass --project, set %s, or use a context that has a project", EnvProject).
+			WithTry(a.CommandLine("context", "list"))
 	}
 	return t, nil
 }
@@ -210,8 +218,8 @@ type claims struct {
 	Expires  float64   `json:"exp"`
 }
 
-func (t target) claims() (c claims, ok bool) {
-	parts := strings.Split(t.token.reveal(), ".")
+func (t Target) claims() (c claims, ok bool) {
+	parts := strings.Split(t.Token.Reveal(), ".")
 	if len(parts) != 3 {
 		return c, false
 	}
@@ -219,17 +227,74 @@ func (t target) claims() (c claims, ok bool) {
 	return c, err == nil && json.Unmarshal(b, &c) == nil
 }
 
-// isOps reports whether the token claims ops scope.
-func (t target) isOps() bool {
+// IsOps reports whether the token claims ops scope.
+func (t Target) IsOps() bool {
 	c, ok := t.claims()
 	return ok && c.Scope == hcp.ScopeOps || t.scope == hcp.ScopeOps
 }
 
-// projectOf is the project a reference is looked up in: an LRN names its own,
+// ProjectOf is the project a reference is looked up in: an LRN names its own,
 // unless --project says otherwise.
-func (a *app) projectOf(t target, ref string) string {
-	if l, err := hcp.ParseLRN(ref); err == nil && l.Project != "" && a.global.project == "" {
+func (a *App) ProjectOf(t Target, ref string) string {
+	if l, err := hcp.ParseLRN(ref); err == nil && l.Project != "" && a.Global.Project == "" {
 		return string(l.Project)
 	}
-	return t.project
+	return t.Project
+}
+
+// NoContext is the error for a context that the configuration file does not have.
+func NoContext(a *App, c *config.File, name, asked string) error {
+	f := &failure.Error{Code: "NOT_FOUND", Reason: "no_context", Message: "context " + display.ShellQuote(name) + " not found"}
+	if asked != "" {
+		f.Message += " (" + asked + ")"
+	}
+	if near := SuggestWord(name, c.Names()); near != "" {
+		f.Message += "; did you mean " + display.ShellQuote(near) + "?"
+	}
+	f.Try = "hcpctl context list"
+	return f
+}
+
+// MaxToken is far above any real token.
+const MaxToken = 64 << 10
+
+// Me asks the server who the token is.
+func (a *App) Me(ctx context.Context) (v1.WhoAmI, error) {
+	t, err := a.SignedIn()
+	if err != nil {
+		return v1.WhoAmI{}, err
+	}
+	c, err := a.Connect(t)
+	if err != nil {
+		return v1.WhoAmI{}, err
+	}
+	return c.WhoAmI(ctx)
+}
+
+func (a *App) ServerVersion(ctx context.Context) (v1.Version, error) {
+	t, err := a.Target()
+	if err != nil {
+		return v1.Version{}, err
+	}
+	t.Token = "" // none is needed, so none is sent
+	c, err := a.Connect(t)
+	if err != nil {
+		return v1.Version{}, err
+	}
+	v, err := c.Version(ctx)
+	if err == nil && v.Version == "" {
+		return v, hcp.Errorf(hcp.CodeInternal, reasonBadAnswer, "the response is not from an HCP server")
+	}
+	return v, err
+}
+
+// serverSuffix returns the path of HCP's own that the server URL ends with, if any. It is not removed silently,
+// because a gateway may serve HCP below a prefix of the same name.
+func (a *App) serverSuffix() string {
+	for _, path := range []string{"/v1", "/docs", "/openapi.json"} {
+		if strings.HasSuffix(strings.TrimRight(a.serverText(), "/"), path) {
+			return path
+		}
+	}
+	return ""
 }

@@ -1,31 +1,34 @@
-package cli
+package command
 
 import (
+	"bytes"
+	"fmt"
 	"os"
 	"strconv"
-	"strings"
 
 	"golang.org/x/term"
+
+	"github.com/lotuscloud/hcp/internal/clients/display"
 )
 
-// terminal is what the run knows of the streams it writes to.
-type terminal struct {
-	in, out, err bool // is a terminal
-	width        int  // of stdout or stderr; 0 when neither is a terminal
-	dumb         bool // no cursor movement
-	noColor      bool
+// Terminal is what the run knows of the streams it writes to.
+type Terminal struct {
+	In, Out, Err bool // is a terminal
+	Width        int  // of stdout or stderr; 0 when neither is a terminal
+	Dumb         bool // no cursor movement
+	NoColor      bool
 	forceColor   bool
 }
 
 const defaultWidth = 80
 
-func detectTerminal(stdio Stdio, env environment) terminal {
-	t := terminal{in: isTerminal(stdio.In), out: isTerminal(stdio.Out), err: isTerminal(stdio.Err)}
-	t.dumb = env["TERM"] == "dumb" || env["TERM"] == ""
-	t.noColor = env["NO_COLOR"] != "" || env["CLICOLOR"] == "0"
+func DetectTerminal(stdio Streams, env Environment) Terminal {
+	t := Terminal{In: isTerminal(stdio.In), Out: isTerminal(stdio.Out), Err: isTerminal(stdio.Err)}
+	t.Dumb = env["TERM"] == "dumb" || env["TERM"] == ""
+	t.NoColor = env["NO_COLOR"] != "" || env["CLICOLOR"] == "0"
 	t.forceColor = env["CLICOLOR_FORCE"] != "" && env["CLICOLOR_FORCE"] != "0"
-	if t.out || t.err {
-		t.width = terminalWidth(stdio, env)
+	if t.Out || t.Err {
+		t.Width = terminalWidth(stdio, env)
 	}
 	return t
 }
@@ -35,7 +38,7 @@ func isTerminal(stream any) bool {
 	return ok && term.IsTerminal(int(f.Fd()))
 }
 
-func terminalWidth(stdio Stdio, env environment) int {
+func terminalWidth(stdio Streams, env Environment) int {
 	if n, err := strconv.Atoi(env["COLUMNS"]); err == nil && n > 0 {
 		return n
 	}
@@ -49,40 +52,20 @@ func terminalWidth(stdio Stdio, env environment) int {
 	return defaultWidth
 }
 
-// colour of a word on a terminal. The word itself always says the same: nobody
-// needs the colour to understand.
-type colour string
-
-const (
-	plain  colour = ""
-	bold   colour = "1"
-	red    colour = "31"
-	green  colour = "32"
-	yellow colour = "33"
-	faint  colour = "2"
-)
-
-func (c colour) paint(s string, on bool) string {
-	if !on || c == plain || s == "" {
-		return s
+// onScreen is what a terminal gets of a text that is not HCP's own: lines stay lines, and
+// nothing in them steers the terminal.
+func (a *App) onScreen(text []byte) []byte {
+	steers := func(r rune) bool { return display.IsControl(r) && r != '\n' && r != '\t' }
+	if !a.Term.Out || bytes.IndexFunc(text, steers) < 0 {
+		return text
 	}
-	return "\x1b[" + string(c) + "m" + s + "\x1b[0m"
-}
-
-// wordColour paints state words; the terminal's own 16 colours only.
-func wordColour(word string) colour {
-	first, _, _ := strings.Cut(word, " ")
-	switch strings.TrimSuffix(first, ",") {
-	case "running", "succeeded", "active", "reachable", "ready", "ok":
-		return green
-	case "error", "failed", "unreachable", "needs_attention", "no", "critical", "gone":
-		return red
-	case "unknown", "waiting", "cancelling", "cancelled", "deprecated", "maintenance", "cordoned", "draining", "warning", "late":
-		return yellow
-	case "creating", "starting", "stopping", "restarting", "deleting", "queued":
-		return bold
-	case "stopped", "deleted", "retired":
-		return faint
+	var b bytes.Buffer
+	for _, r := range string(text) {
+		if steers(r) {
+			fmt.Fprintf(&b, "\\u%04x", r) // as JSON has it
+		} else {
+			b.WriteRune(r)
+		}
 	}
-	return plain
+	return b.Bytes()
 }

@@ -1,4 +1,4 @@
-package cli
+package command
 
 import (
 	"errors"
@@ -9,6 +9,8 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/lotuscloud/hcp/internal/clients/display"
+	"github.com/lotuscloud/hcp/internal/clients/failure"
 	"github.com/lotuscloud/hcp/internal/text/sshkey"
 	"github.com/lotuscloud/hcp/internal/text/textfile"
 )
@@ -16,52 +18,52 @@ import (
 // pathLike matches a line that starts like a path, is one word with a separator, or has the extension of a key or text file.
 var pathLike = regexp.MustCompile(`^(~|\.{0,2}/).*$|^\S*[/\\]\S*$|^.*\.(?i:pub|pem|ppk|key|crt|txt|json|ya?ml)$`)
 
-// meansFile reports whether a flag value is -, names an existing file, or looks like a path.
-func (a *app) meansFile(value string) bool {
+// MeansFile reports whether a flag value is -, names an existing file, or looks like a path.
+func (a *App) MeansFile(value string) bool {
 	if sshkey.LooksLikeKey(value) { // A key's comment may end like a file name.
 		return false
 	}
-	info, err := os.Stat(a.expandHome(value))
+	info, err := os.Stat(a.ExpandHome(value))
 	return value == "-" || err == nil && !info.IsDir() || pathLike.MatchString(value)
 }
 
 // textOrFile returns the text of a flag that takes the text itself, a file, or - for standard input.
-func (a *app) textOrFile(flag, value string) (string, error) {
-	if !a.meansFile(value) {
+func (a *App) textOrFile(flag, value string) (string, error) {
+	if !a.MeansFile(value) {
 		return value, nil
 	}
-	source := shorten(value, 60)
+	source := display.Shorten(value, 60)
 	if value == "-" {
 		source = "standard input"
 	}
-	text, err := a.readFile(a.expandHome(value))
+	text, err := a.ReadFile(a.ExpandHome(value))
 	if isPrivateKey(string(text)) {
-		return "", privateKeyRefusal(source)
+		return "", PrivateKeyRefusal(source)
 	}
 	if err == nil {
 		text, err = textfile.Decode(text)
 	}
 	switch {
-	case isCancelled(err):
+	case IsCancelled(err):
 		return "", err
 	case err != nil:
-		return "", usage("unreadable", "cannot read the file for --%s: %v", flag, err)
-	case isBlank(string(text)):
-		return "", usage("invalid_flag", "--%s: %s is empty, so nothing was done", flag, source)
+		return "", failure.Usage("unreadable", "cannot read the file for --%s: %v", flag, err)
+	case IsBlank(string(text)):
+		return "", failure.Usage("invalid_flag", "--%s: %s is empty, so nothing was done", flag, source)
 	}
 	return string(text), nil
 }
 
-// refusePrivateKeys rejects a private key anywhere on the command line of a registered kind. It runs before the
+// RefusePrivateKeys rejects a private key anywhere on the command line of a registered kind. It runs before the
 // flags are parsed, because errors quote the arguments.
-func (a *app) refusePrivateKeys(root *cobra.Command) error {
-	if !slices.ContainsFunc(a.args, isPrivateKey) {
+func (a *App) RefusePrivateKeys(root *cobra.Command) error {
+	if !slices.ContainsFunc(a.Args, isPrivateKey) {
 		return nil
 	}
-	cmd, _, _ := root.Find(a.args) // The root accepts any arguments.
+	cmd, _, _ := root.Find(a.Args) // The root accepts any arguments.
 	noun, _, _ := strings.Cut(strings.TrimPrefix(cmd.CommandPath(), "hcpctl "), " ")
-	if _, isKind := a.kind(noun); isKind {
-		return privateKeyRefusal("an argument").withTry("hcpctl " + noun + " --help")
+	if _, isKind := a.Kind(noun); isKind {
+		return PrivateKeyRefusal("an argument").WithTry("hcpctl " + noun + " --help")
 	}
 	return nil
 }
@@ -71,6 +73,7 @@ func isPrivateKey(text string) bool {
 	return errors.Is(err, sshkey.ErrPrivate)
 }
 
-func privateKeyRefusal(source string) *failure {
-	return usage("private_key", "%s is a private key; it was not sent. Use the public key, which usually has the same file name with .pub", source)
+func PrivateKeyRefusal(source string) *failure.Error {
+	return failure.Usage("private_key",
+		"%s is a private key; it was not sent. Use the public key, which usually has the same file name with .pub", source)
 }

@@ -1,4 +1,4 @@
-package cli
+package command
 
 import (
 	"bytes"
@@ -14,6 +14,8 @@ import (
 
 	v1 "github.com/lotuscloud/hcp/api/v1"
 	"github.com/lotuscloud/hcp/domain/hcp"
+	"github.com/lotuscloud/hcp/internal/clients/config"
+	"github.com/lotuscloud/hcp/internal/clients/display"
 )
 
 const (
@@ -24,60 +26,60 @@ const (
 	maxTokenRenewals = 3
 
 	reasonTokenExpired = "token_expired"
-	reasonTokenRevoked = "token_revoked"
+	ReasonTokenRevoked = "token_revoked"
 )
 
-// tokenSource is a token that another process may replace while hcpctl runs. It is safe for concurrent use.
-type tokenSource struct {
+// TokenSource is a token that another process may replace while hcpctl runs. It is safe for concurrent use.
+type TokenSource struct {
 	// read returns the token that is stored now, or "" if there is none.
-	read  func() secret
+	read  func() config.Secret
 	pause func(context.Context, time.Duration)
 	// refresher is nil unless the token comes from a context.
 	refresher *refresher
 
 	mu       sync.Mutex
-	token    secret
-	rejected secret // the token of the latest 401
+	token    config.Secret
+	rejected config.Secret // the token of the latest 401
 }
 
 // newTokenSource returns nil unless path is a regular file, because a pipe can be read only once.
-func (a *app) newTokenSource(token secret, path string, read func() secret) *tokenSource {
+func (a *App) newTokenSource(token config.Secret, path string, read func() config.Secret) *TokenSource {
 	if info, err := os.Stat(path); err != nil || !info.Mode().IsRegular() {
 		return nil
 	}
-	return &tokenSource{read: read, pause: a.pause, token: token}
+	return &TokenSource{read: read, pause: a.Pause, token: token}
 }
 
 // contextTokenSource follows the token of a context for as long as the context names the same server.
-func (a *app) contextTokenSource(token secret, x contextConfig) *tokenSource {
-	path, _ := a.configPath() // The context was read from this path.
-	stored := func() contextConfig {
+func (a *App) contextTokenSource(token config.Secret, x config.Context) *TokenSource {
+	path, _ := a.ConfigPath() // The context was read from this path.
+	stored := func() config.Context {
 		if c, _, err := readConfig(path); err == nil {
-			if now := c.find(x.Name); now != nil && sameServer(now.Server, x.Server) {
+			if now := c.Find(x.Name); now != nil && config.SameServer(now.Server, x.Server) {
 				return *now
 			}
 		}
-		return contextConfig{}
+		return config.Context{}
 	}
-	s := a.newTokenSource(token, path, func() secret {
+	s := a.newTokenSource(token, path, func() config.Secret {
 		now := stored()
 		if now.Token != "" {
-			return a.latestToken(now)
+			return a.LatestToken(now)
 		}
-		return rereadTokenFile(a.expandHome(now.TokenFile))
+		return rereadTokenFile(a.ExpandHome(now.TokenFile))
 	})
 	if s != nil {
-		s.refresher = &refresher{a: a, context: stored, caFile: a.pick(a.global.caFile, a.env[envCAFile], x.CAFile)}
+		s.refresher = &refresher{a: a, context: stored, caFile: a.Pick(a.Global.CAFile, a.Env[EnvCAFile], x.CAFile)}
 	}
 	return s
 }
 
-func readTokenFile(path string) (secret, error) {
-	text, err := readText(path)
-	return secret(strings.TrimSpace(string(text))), err
+func readTokenFile(path string) (config.Secret, error) {
+	text, err := ReadText(path)
+	return config.Secret(strings.TrimSpace(string(text))), err
 }
 
-func rereadTokenFile(path string) secret {
+func rereadTokenFile(path string) config.Secret {
 	if info, err := os.Stat(path); err != nil || !info.Mode().IsRegular() {
 		return ""
 	}
@@ -85,19 +87,19 @@ func rereadTokenFile(path string) secret {
 	return token
 }
 
-func (s *tokenSource) current() secret {
+func (s *TokenSource) Current() config.Secret {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.token
 }
 
-// renew reads the source again after the server rejected a token, and reports whether there is another to try.
-func (s *tokenSource) renew(ctx context.Context, rejected secret) bool {
+// Renew reads the source again after the server rejected a token, and reports whether there is another to try.
+func (s *TokenSource) Renew(ctx context.Context, rejected config.Secret) bool {
 	s.mu.Lock()
 	s.rejected = rejected
 	s.mu.Unlock()
 	for attempt := 0; attempt < tokenReadAttempts && ctx.Err() == nil; attempt++ {
-		if token := s.read(); token != "" && !strings.ContainsFunc(token.reveal(), isControl) {
+		if token := s.read(); token != "" && !strings.ContainsFunc(token.Reveal(), display.IsControl) {
 			s.mu.Lock()
 			defer s.mu.Unlock()
 			s.token = token
@@ -108,9 +110,9 @@ func (s *tokenSource) renew(ctx context.Context, rejected secret) bool {
 	return false
 }
 
-// awaitRenewal blocks until the source holds another token than the rejected one. It sends no request,
+// AwaitRenewal blocks until the source holds another token than the rejected one. It sends no request,
 // because the server records each rejected token in its audit log.
-func (s *tokenSource) awaitRenewal(ctx context.Context) {
+func (s *TokenSource) AwaitRenewal(ctx context.Context) {
 	s.mu.Lock()
 	rejected := s.rejected
 	s.mu.Unlock()
@@ -122,21 +124,21 @@ func (s *tokenSource) awaitRenewal(ctx context.Context) {
 	}
 }
 
-// login is refresher.login for any source, including nil. Later requests use the token that it returns.
-func (s *tokenSource) login(ctx context.Context, token secret, expired bool) (savedLogin, error) {
+// Login is refresher.login for any source, including nil. Later requests use the token that it returns.
+func (s *TokenSource) Login(ctx context.Context, token config.Secret, expired bool) (SavedLogin, error) {
 	if s == nil || s.refresher == nil {
-		return savedLogin{IDToken: token.reveal()}, nil
+		return SavedLogin{IDToken: token.Reveal()}, nil
 	}
 	l, err := s.refresher.login(ctx, token, expired)
-	if l.IDToken != token.reveal() {
+	if l.IDToken != token.Reveal() {
 		s.mu.Lock()
 		defer s.mu.Unlock()
-		s.token = secret(l.IDToken)
+		s.token = config.Secret(l.IDToken)
 	}
 	return l, err
 }
 
-func (s *tokenSource) wasRejected(token secret) bool {
+func (s *TokenSource) wasRejected(token config.Secret) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.rejected == token
@@ -144,14 +146,14 @@ func (s *tokenSource) wasRejected(token secret) bool {
 
 // replace looks for another token after a 401, and reports whether there is one. It refreshes only a token that has
 // expired.
-func (s *tokenSource) replace(ctx context.Context, rejected secret, reason string) (bool, error) {
+func (s *TokenSource) replace(ctx context.Context, rejected config.Secret, reason string) (bool, error) {
 	switch {
-	case s.renew(ctx, rejected):
+	case s.Renew(ctx, rejected):
 		return true, nil
 	case reason == reasonTokenExpired:
-		l, err := s.login(ctx, rejected, true)
-		return l.IDToken != rejected.reveal(), err
-	case reason == reasonTokenRevoked && s.refresher != nil:
+		l, err := s.Login(ctx, rejected, true)
+		return l.IDToken != rejected.Reveal(), err
+	case reason == ReasonTokenRevoked && s.refresher != nil:
 		s.refresher.end(ctx, rejected)
 	}
 	return false, nil
@@ -169,16 +171,16 @@ func reasonOf(resp *http.Response) string {
 
 // transport sends each request with the current token, and repeats it after a 401 if the token has been replaced.
 // The repeated request has the same headers and body, and so the same idempotency key.
-func (s *tokenSource) transport(next http.RoundTripper) http.RoundTripper {
-	return roundTrip(func(r *http.Request) (*http.Response, error) {
+func (s *TokenSource) transport(next http.RoundTripper) http.RoundTripper {
+	return RoundTrip(func(r *http.Request) (*http.Response, error) {
 		if r.Header.Get("Authorization") == "" { // The request needs no token, or was redirected to another host.
 			return next.RoundTrip(r)
 		}
 		body := r.Body
 		for renewals := 0; ; renewals++ {
 			// If the refresh fails, the old token is used for as long as the server accepts it.
-			l, err := s.login(r.Context(), s.current(), false)
-			token, attempt := secret(l.IDToken), r.Clone(r.Context())
+			l, err := s.Login(r.Context(), s.Current(), false)
+			token, attempt := config.Secret(l.IDToken), r.Clone(r.Context())
 			if err != nil && s.wasRejected(token) {
 				if body != nil {
 					_ = body.Close()
@@ -186,7 +188,7 @@ func (s *tokenSource) transport(next http.RoundTripper) http.RoundTripper {
 				return nil, err
 			}
 			attempt.Body = body
-			attempt.Header.Set("Authorization", "Bearer "+token.reveal())
+			attempt.Header.Set("Authorization", "Bearer "+token.Reveal())
 			if l.LoginTime > 0 {
 				attempt.Header.Set(v1.LoginTimeHeader, strconv.FormatInt(l.LoginTime, 10))
 			}

@@ -1,4 +1,4 @@
-package cli
+package command
 
 import (
 	"context"
@@ -11,70 +11,73 @@ import (
 
 	v1 "github.com/lotuscloud/hcp/api/v1"
 	"github.com/lotuscloud/hcp/domain/hcp"
+	"github.com/lotuscloud/hcp/internal/clients/failure"
 )
 
 const (
-	// lookEvery is how long one look at a job lasts while progress is shown. The
+	// LookEvery is how long one look at a job lasts while progress is shown. The
 	// server answers at once when the job ends.
-	lookEvery = time.Second
+	LookEvery = time.Second
 	// lookLong is the same when nobody watches.
 	lookLong = 20 * time.Second
-	// patience is how long a server that does not answer is waited for: longer than
+	// Patience is how long a server that does not answer is waited for: longer than
 	// a restart of hcpd takes.
-	patience = time.Minute
+	Patience = time.Minute
 )
 
-// waitFlags are the flags of every mutation that makes a job.
-type waitFlags struct {
-	noWait   bool
-	timeout  time.Duration
-	progress string
-	key      string
-	volume   string // what the verb is about, when it is one of the VM's volumes
+// WaitFlags are the flags of every mutation that makes a job.
+type WaitFlags struct {
+	NoWait   bool
+	Timeout  time.Duration
+	Progress string
+	Key      string
+	Volume   string // what the verb is about, when it is one of the VM's volumes
 }
 
-func (a *app) addWaitFlags(cmd *cobra.Command) *waitFlags {
-	w := &waitFlags{}
-	cmd.Flags().BoolVar(&w.noWait, "no-wait", false, "print the job and return without waiting for it")
-	a.addWatchFlags(cmd, w)
-	cmd.Flags().StringVar(&w.key, "idempotency-key", "", "key that makes it safe to repeat this request (default: random)")
+// AddWaitFlags adds the flags of a command that starts a job.
+func (a *App) AddWaitFlags(cmd *cobra.Command) *WaitFlags {
+	w := &WaitFlags{}
+	cmd.Flags().BoolVar(&w.NoWait, "no-wait", false, "print the job and return without waiting for it")
+	a.AddWatchFlags(cmd, w)
+	cmd.Flags().StringVar(&w.Key, "idempotency-key", "", "key that makes it safe to repeat this request (default: random)")
 	return w
 }
 
-// addWatchFlags are the flags of whoever waits for a job that exists.
-func (a *app) addWatchFlags(cmd *cobra.Command, w *waitFlags) {
-	auto := a.env[envProgress]
+// AddWatchFlags are the flags of whoever waits for a job that exists.
+func (a *App) AddWatchFlags(cmd *cobra.Command, w *WaitFlags) {
+	auto := a.Env[envProgress]
 	if auto == "" {
-		auto = progressAuto
+		auto = ProgressAuto
 	}
-	cmd.Flags().DurationVar(&w.timeout, "wait-timeout", 30*time.Minute, "maximum time to wait for the job; the job keeps running after a timeout")
-	cmd.Flags().StringVar(&w.progress, "progress", auto, "progress format on stderr: auto, plain, json, none (env HCP_PROGRESS)")
+	cmd.Flags().DurationVar(&w.Timeout, "wait-timeout", 30*time.Minute,
+		"maximum time to wait for the job; the job keeps running after a timeout")
+	cmd.Flags().StringVar(&w.Progress, "progress", auto, "progress format on stderr: auto, plain, json, none (env HCP_PROGRESS)")
 }
 
-func (w *waitFlags) check() error {
-	switch w.progress {
-	case progressAuto, progressPlain, progressJSON, progressNone:
+func (w *WaitFlags) Check() error {
+	switch w.Progress {
+	case ProgressAuto, ProgressPlain, progressJSON, ProgressNone:
 	default:
-		return usage("invalid_flag", "--progress must be auto, plain, json or none, not %q", w.progress)
+		return failure.Usage("invalid_flag", "--progress must be auto, plain, json or none, not %q", w.Progress)
 	}
-	if w.timeout <= 0 {
-		return usage("invalid_flag", "--wait-timeout must be greater than 0; use --no-wait to skip waiting")
+	if w.Timeout <= 0 {
+		return failure.Usage("invalid_flag", "--wait-timeout must be greater than 0; use --no-wait to skip waiting")
 	}
 	return nil
 }
 
-// lookFunc reads a job and blocks until it is final, or for the given time.
-type lookFunc func(ctx context.Context, timeout time.Duration) (hcp.JobView, error)
+// LookFunc reads a job and blocks until it is final, or for the given time.
+type LookFunc func(ctx context.Context, timeout time.Duration) (hcp.JobView, error)
 
-// follow waits until the job is final and shows how it goes on. A server that
+// Follow waits until the job is final and shows how it goes on. A server that
 // does not answer is waited for: the job goes on without hcpctl.
-func (a *app) follow(ctx context.Context, w *waitFlags, show progress, job hcp.JobID, look lookFunc) (hcp.JobView, error) {
-	started := a.clock.Now()
+func (a *App) Follow(ctx context.Context, w *WaitFlags, show Progress, job hcp.JobID, look LookFunc) (hcp.JobView, error) {
+	started := a.Clock.Now()
 	timed, cancel := context.WithCancelCause(ctx)
-	stop := a.clock.AfterFunc(w.timeout, func() { cancel(errWaitTimedOut) })
+	stop := a.Clock.AfterFunc(w.Timeout, func() { cancel(ErrWaitTimedOut) })
 	defer func() { stop(); cancel(nil) }()
-	each := lookEvery
-	if _, silent := show.(silentProgress); silent {
+	each := LookEvery
+	if _, silent := show.(SilentProgress); silent {
 		each = lookLong
 	}
 	var last hcp.JobView
@@ -84,44 +87,44 @@ func (a *app) follow(ctx context.Context, w *waitFlags, show progress, job hcp.J
 		switch {
 		case err == nil:
 			last, silentSince = j, time.Time{}
-			show.update(j)
+			show.Update(j)
 			if j.State.Final() {
 				return j, nil
 			}
 		case ctx.Err() != nil:
 			return last, a.detached(job, last)
-		case errors.Is(context.Cause(timed), errWaitTimedOut):
-			return last, a.waitTimedOut(job, last, a.clock.Now().Sub(started))
-		case !isPassing(err):
+		case errors.Is(context.Cause(timed), ErrWaitTimedOut):
+			return last, a.waitTimedOut(job, last, a.Clock.Now().Sub(started))
+		case !IsPassing(err):
 			return last, err
-		case isLimited(err): // The server is up, so only --wait-timeout ends the wait.
+		case IsLimited(err): // The server is up, so only --wait-timeout ends the wait.
 			silentSince = time.Time{}
-			show.notice(limitedNotice(err))
-			a.awaitRetryAfter(timed, err)
+			show.Notice(LimitedNotice(err))
+			a.AwaitRetryAfter(timed, err)
 		default:
 			if silentSince.IsZero() {
-				silentSince = a.clock.Now()
+				silentSince = a.Clock.Now()
 			}
-			if a.clock.Now().Sub(silentSince) > patience {
-				f := a.about("job", string(job), "watch").failed(err)
-				f.Job, f.Try = job, a.commandLine("job", "wait", string(job))
+			if a.Clock.Now().Sub(silentSince) > Patience {
+				f := a.About("job", string(job), "watch").Failed(err)
+				f.Job, f.Try = job, a.CommandLine("job", "wait", string(job))
 				return last, f
 			}
-			show.notice("the server is unreachable, retrying: " + a.about("", "", "").failed(err).Message)
-			a.pause(timed, time.Second)
+			show.Notice("the server is unreachable, retrying: " + a.About("", "", "").Failed(err).Message)
+			a.Pause(timed, time.Second)
 		}
 		if ctx.Err() == nil && timed.Err() != nil {
-			return last, a.waitTimedOut(job, last, a.clock.Now().Sub(started))
+			return last, a.waitTimedOut(job, last, a.Clock.Now().Sub(started))
 		}
 	}
 }
 
-var errWaitTimedOut = errors.New("the wait timed out")
+var ErrWaitTimedOut = errors.New("the wait timed out")
 
-// pause waits for d or the end of ctx.
-func (a *app) pause(ctx context.Context, d time.Duration) {
+// Pause waits for d or the end of ctx.
+func (a *App) Pause(ctx context.Context, d time.Duration) {
 	done := make(chan struct{})
-	stop := a.clock.AfterFunc(d, func() { close(done) })
+	stop := a.Clock.AfterFunc(d, func() { close(done) })
 	defer stop()
 	select {
 	case <-done:
@@ -129,27 +132,27 @@ func (a *app) pause(ctx context.Context, d time.Duration) {
 	}
 }
 
-func (a *app) detached(job hcp.JobID, last hcp.JobView) *failure {
-	try := a.commandLine("job", "wait", string(job))
-	return &failure{Code: codeInterrupted, Message: "the job is still running: " + try, Job: job, Trace: last.TraceID, Try: try}
+func (a *App) detached(job hcp.JobID, last hcp.JobView) *failure.Error {
+	try := a.CommandLine("job", "wait", string(job))
+	return &failure.Error{Code: failure.CodeInterrupted, Message: "the job is still running: " + try, Job: job, Trace: last.TraceID, Try: try}
 }
 
-func (a *app) waitTimedOut(job hcp.JobID, last hcp.JobView, waited time.Duration) *failure {
+func (a *App) waitTimedOut(job hcp.JobID, last hcp.JobView, waited time.Duration) *failure.Error {
 	state := ""
 	if last.State != "" {
-		state = ", which is " + jobText(last, a.clock.Now())
+		state = ", which is " + jobText(last, a.Clock.Now())
 	}
-	return &failure{Code: codeWaitTimeout, Job: job, Trace: last.TraceID,
+	return &failure.Error{Code: failure.CodeWaitTimeout, Job: job, Trace: last.TraceID,
 		Message: fmt.Sprintf("timed out after %s waiting for the job%s; the job continues in the background", waited.Round(time.Second/10), state),
-		Try:     a.commandLine("job", "wait", string(job))}
+		Try:     a.CommandLine("job", "wait", string(job))}
 }
 
-// jobFailure is what a final job means for whoever waited; nil when it succeeded.
-func (a *app) jobFailure(j hcp.JobView) *failure {
+// JobFailure is what a final job means for whoever waited; nil when it succeeded.
+func (a *App) JobFailure(j hcp.JobView) *failure.Error {
 	if j.State == hcp.JobSucceeded {
 		return nil
 	}
-	f := &failure{Code: hcp.CodeInternal, Job: j.ID, Trace: j.TraceID, Exit: hcp.ExitJobFailed, answered: true}
+	f := &failure.Error{Code: hcp.CodeInternal, Job: j.ID, Trace: j.TraceID, Exit: hcp.ExitJobFailed, Answered: true}
 	why := "the job ended in state " + string(j.State)
 	if e := j.Error; e != nil {
 		f.Code, f.Reason, f.Hint, f.Details = e.Code, e.Reason, e.Hint, e.Details
@@ -167,18 +170,18 @@ func (a *app) jobFailure(j hcp.JobView) *failure {
 	if s, ok := currentStep(j); ok {
 		f.Message += fmt.Sprintf(" (in step %s)", s.Name)
 	}
-	f.Try = a.commandLine("job", "describe", string(j.ID))
+	f.Try = a.CommandLine("job", "describe", string(j.ID))
 	if j.Kind == v1.JobDrain {
-		f.Try = a.commandLine("host", "drain-status", string(j.ID))
+		f.Try = a.CommandLine("host", "drain-status", string(j.ID))
 	}
 	if j.State == hcp.JobNeedsAttention {
 		f.Exit = hcp.ExitNeedsAttention
 		if names := residueText(j.Residue); names != "" {
 			f.Message += "; leftover resources: " + names
 		}
-		f.Try = a.commandLine("vm", "explain", string(j.Target.ID))
-		if k, isKind := a.kind(j.Kind.TargetKind()); isKind {
-			f.Try = a.commandLine(k.Name, "explain", string(j.Target.ID))
+		f.Try = a.CommandLine("vm", "explain", string(j.Target.ID))
+		if k, isKind := a.Kind(j.Kind.TargetKind()); isKind {
+			f.Try = a.CommandLine(k.Name, "explain", string(j.Target.ID))
 		}
 	}
 	return f
@@ -210,3 +213,6 @@ func residueText(residue []hcp.ResidueView) string {
 	}
 	return strings.Join(names, ", ")
 }
+
+// RetryPause is between two looks at a transfer.
+func (a *App) RetryPause() time.Duration { return 300 * time.Millisecond }

@@ -1,4 +1,4 @@
-package cli
+package config
 
 import (
 	"testing"
@@ -9,15 +9,16 @@ import (
 
 // A text that YAML takes for something else came back from the configuration as another one.
 func TestTheConfigurationReadsBackAsItWas(t *testing.T) {
-	want := configFile{Current: "no", Previous: "1e3"}
+	want := File{Current: "no", Previous: "1e3"}
 	for _, s := range []string{"no", "1e3", "a\rb\r\n---\ncurrent: x", ".inf", "~"} {
-		want.Contexts = append(want.Contexts, contextConfig{Name: s, Server: "https://a:1", Project: s, Token: secret(s), ReadOnly: true, Colour: "red"})
+		want.Contexts = append(want.Contexts,
+			Context{Name: s, Server: "https://a:1", Project: s, Token: Secret(s), ReadOnly: true, Colour: "red"})
 	}
-	text, err := want.text()
+	text, err := want.Text()
 	if err != nil {
 		t.Fatal(err)
 	}
-	var got configFile
+	var got File
 	if err := yaml.UnmarshalWithOptions(text, &got, yaml.Strict()); err != nil {
 		t.Fatalf("%v\n%s", err, text)
 	}

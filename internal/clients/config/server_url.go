@@ -1,4 +1,4 @@
-package cli
+package config
 
 import (
 	"cmp"
@@ -19,7 +19,7 @@ type serverURL struct {
 	path   string // Without trailing slashes.
 }
 
-// parseServerURL reports false for a URL that checkServer refuses.
+// parseServerURL reports false for a URL that CheckServer refuses.
 func parseServerURL(raw string) (serverURL, bool) {
 	u, err := url.Parse(raw)
 	if err != nil || defaultPort(u.Scheme) == "" || u.Hostname() == "" || u.User != nil || u.RawQuery != "" || u.Fragment != "" {
@@ -44,9 +44,9 @@ func defaultPort(scheme string) string {
 	return map[string]string{"http": "80", "https": "443"}[scheme]
 }
 
-// canonicalServer returns the form of a server's URL that hcpctl stores, prints and connects to. It keeps a
+// CanonicalServer returns the form of a server's URL that hcpctl stores, prints and connects to. It keeps a
 // trailing dot, which turns off the resolver's search list. An invalid URL is returned unchanged.
-func canonicalServer(raw string) string {
+func CanonicalServer(raw string) string {
 	s, ok := parseServerURL(raw)
 	if !ok {
 		return raw
@@ -55,9 +55,9 @@ func canonicalServer(raw string) string {
 	return u.String()
 }
 
-// sameServer reports whether two URLs provably name one server, so that the token of one may be used for the
+// SameServer reports whether two URLs provably name one server, so that the token of one may be used for the
 // other. It does not equate http with https, or localhost with 127.0.0.1: another process may listen there.
-func sameServer(a, b string) bool {
+func SameServer(a, b string) bool {
 	x, okA := parseServerURL(a)
 	y, okB := parseServerURL(b)
 	if name := strings.TrimSuffix(x.host, "."); strings.Contains(name, ".") && name == strings.TrimSuffix(y.host, ".") {
@@ -66,34 +66,23 @@ func sameServer(a, b string) bool {
 	return okA && okB && x == y
 }
 
-// maybeSameServer reports whether two URLs could name one server, which is enough for a context's guards to
+// MaybeSameServer reports whether two URLs could name one server, which is enough for a context's guards to
 // apply. It ignores the scheme, and equates all loopback addresses and a short host name with its long form.
-func maybeSameServer(a, b string) bool {
+func MaybeSameServer(a, b string) bool {
 	x, okA := parseServerURL(a)
 	y, okB := parseServerURL(b)
 	samePort := x.port == y.port || cmp.Or(x.port, defaultPort(x.scheme)) == cmp.Or(y.port, defaultPort(y.scheme))
 	hostA, hostB := strings.TrimSuffix(x.host, "."), strings.TrimSuffix(y.host, ".")
 	shortA, _, _ := strings.Cut(hostA, ".")
 	shortB, _, _ := strings.Cut(hostB, ".")
-	sameHost := hostA == hostB || hostA == shortB || shortA == hostB || isLoopbackHost(hostA) && isLoopbackHost(hostB)
+	sameHost := hostA == hostB || hostA == shortB || shortA == hostB || IsLoopbackHost(hostA) && IsLoopbackHost(hostB)
 	return okA && okB && sameHost && samePort && path.Clean("/"+x.path) == path.Clean("/"+y.path)
 }
 
-// isLoopbackHost reports whether a connection to the host stays on this machine.
-func isLoopbackHost(host string) bool {
+// IsLoopbackHost reports whether a connection to the host stays on this machine.
+func IsLoopbackHost(host string) bool {
 	if ip, err := netip.ParseAddr(host); err == nil {
 		return ip.IsLoopback() || ip.IsUnspecified()
 	}
 	return strings.HasSuffix("."+strings.TrimSuffix(host, "."), ".localhost")
-}
-
-// serverSuffix returns the path of HCP's own that the server URL ends with, if any. It is not removed silently,
-// because a gateway may serve HCP below a prefix of the same name.
-func (a *app) serverSuffix() string {
-	for _, path := range []string{"/v1", "/docs", "/openapi.json"} {
-		if strings.HasSuffix(strings.TrimRight(a.serverText(), "/"), path) {
-			return path
-		}
-	}
-	return ""
 }

@@ -1,4 +1,4 @@
-package cli
+package config
 
 import (
 	"cmp"
@@ -22,15 +22,15 @@ type configEditor struct {
 	wanted []string         // The new configuration in hcpctl's own layout, indexed by line number.
 }
 
-// editConfigText applies the difference between two configurations to the text of the first. It reports false if
+// EditText applies the difference between two configurations to the text of the first. It reports false if
 // the result would not read back as after.
-func editConfigText(text []byte, before, after *configFile) ([]byte, bool) {
+func EditText(text []byte, before, after *File) ([]byte, bool) {
 	if strings.ContainsAny(string(text), "\u0085\u2028\u2029") {
 		return nil, false // The parser counts these as line breaks, so its line numbers would be wrong.
 	}
 	var doc, from, to yaml.Node
-	fromText, fromErr := before.text()
-	toText, toErr := after.text()
+	fromText, fromErr := before.Text()
+	toText, toErr := after.Text()
 	if cmp.Or(fromErr, toErr, yaml.Unmarshal(text, &doc), yaml.Unmarshal(fromText, &from), yaml.Unmarshal(toText, &to)) != nil {
 		return nil, false
 	}
@@ -58,8 +58,8 @@ func editConfigText(text []byte, before, after *configFile) ([]byte, bool) {
 		newline = "\r\n"
 	}
 	edited := []byte(strings.Join(append(out, ""), newline))
-	got, err := parseConfig(edited)
-	return edited, err == nil && got.equal(after)
+	got, err := Parse(edited)
+	return edited, err == nil && got.Equal(after)
 }
 
 // editMapping changes the keys of a block mapping whose values differ between from and to.
@@ -232,8 +232,8 @@ func commentOf(line string) string {
 	return ""
 }
 
-// commentsOf returns the comments of a YAML text, one per line.
-func commentsOf(text []byte) (comments []byte) {
+// CommentsOf returns the comments of a YAML text, one per line.
+func CommentsOf(text []byte) (comments []byte) {
 	for _, line := range numberedLines(text) {
 		if comment := commentOf(line); comment != "" {
 			comments = append(comments, strings.TrimSpace(comment)+"\n"...)

@@ -1,26 +1,28 @@
-package cli
+package display
 
 import (
-	"bytes"
 	"cmp"
 	"fmt"
+	"maps"
+	"slices"
 	"strings"
+	"time"
 	"unicode"
 
 	"golang.org/x/text/width"
 )
 
-func compareStrings(a, b string) int { return cmp.Compare(a, b) }
+func CompareStrings(a, b string) int { return cmp.Compare(a, b) }
 
-func firstLine(s string) string {
+func FirstLine(s string) string {
 	line, _, _ := strings.Cut(strings.TrimSpace(s), "\n")
 	return line
 }
 
-// printable replaces what would move a cursor or change a terminal: text of a
+// Printable replaces what would move a cursor or change a terminal: text of a
 // server or a tenant never controls the reader's screen.
-func printable(s string) string {
-	if strings.IndexFunc(s, isControl) < 0 {
+func Printable(s string) string {
+	if strings.IndexFunc(s, IsControl) < 0 {
 		return s
 	}
 	var b strings.Builder
@@ -28,7 +30,7 @@ func printable(s string) string {
 		switch {
 		case r == '\n' || r == '\t':
 			b.WriteByte(' ')
-		case isControl(r):
+		case IsControl(r):
 			fmt.Fprintf(&b, "\\x%02x", r)
 		default:
 			b.WriteRune(r)
@@ -37,28 +39,10 @@ func printable(s string) string {
 	return b.String()
 }
 
-// onScreen is what a terminal gets of a text that is not HCP's own: lines stay lines, and
-// nothing in them steers the terminal.
-func (a *app) onScreen(text []byte) []byte {
-	steers := func(r rune) bool { return isControl(r) && r != '\n' && r != '\t' }
-	if !a.term.out || bytes.IndexFunc(text, steers) < 0 {
-		return text
-	}
-	var b bytes.Buffer
-	for _, r := range string(text) {
-		if steers(r) {
-			fmt.Fprintf(&b, "\\u%04x", r) // as JSON has it
-		} else {
-			b.WriteRune(r)
-		}
-	}
-	return b.Bytes()
-}
+func IsControl(r rune) bool { return unicode.IsControl(r) || unicode.Is(unicode.Bidi_Control, r) }
 
-func isControl(r rune) bool { return unicode.IsControl(r) || unicode.Is(unicode.Bidi_Control, r) }
-
-// displayWidth is how many cells of a terminal s takes.
-func displayWidth(s string) (n int) {
+// Width is how many cells of a terminal s takes.
+func Width(s string) (n int) {
 	for _, r := range s {
 		n += runeWidth(r)
 	}
@@ -79,9 +63,9 @@ func runeWidth(r rune) int {
 	return 1
 }
 
-// shorten cuts the middle out of s, so that it takes at most limit cells.
-func shorten(s string, limit int) string {
-	if displayWidth(s) <= limit {
+// Shorten cuts the middle out of s, so that it takes at most limit cells.
+func Shorten(s string, limit int) string {
+	if Width(s) <= limit {
 		return s
 	}
 	if limit <= 1 {
@@ -103,8 +87,8 @@ func shorten(s string, limit int) string {
 	return string(runes[:head]) + "…" + string(runes[tail:])
 }
 
-// shellQuote quotes s for a POSIX shell if it must be.
-func shellQuote(s string) string {
+// ShellQuote quotes s for a POSIX shell if it must be.
+func ShellQuote(s string) string {
 	isSafe := func(r rune) bool {
 		return unicode.IsLetter(r) || unicode.IsDigit(r) || strings.ContainsRune("_-.,:/@=+", r)
 	}
@@ -114,16 +98,51 @@ func shellQuote(s string) string {
 	return "'" + strings.ReplaceAll(s, "'", `'\''`) + "'"
 }
 
-func yesNo(b bool) string {
+func YesNo(b bool) string {
 	if b {
 		return "yes"
 	}
 	return "no"
 }
 
-func orDash(s string) string {
+func OrDash(s string) string {
 	if s == "" {
 		return "-"
 	}
 	return s
+}
+
+func Upper(s string) string { return strings.ToUpper(s) }
+
+// Mebibytes converts bytes to MiB, rounding up.
+func Mebibytes(n int64) int64 { return (n + 1<<20 - 1) >> 20 }
+
+func JoinWords[T ~string](words []T) string {
+	out := make([]string, len(words))
+	for i, w := range words {
+		out[i] = string(w)
+	}
+	return strings.Join(out, ", ")
+}
+
+func RFC3339Ptr(t *time.Time) string {
+	if t == nil {
+		return ""
+	}
+	return RFC3339(*t)
+}
+
+func LabelText(labels map[string]string) string {
+	var parts []string
+	for _, k := range slices.Sorted(maps.Keys(labels)) {
+		parts = append(parts, k+"="+labels[k])
+	}
+	return strings.Join(parts, ",")
+}
+
+func RFC3339(t time.Time) string {
+	if t.IsZero() {
+		return ""
+	}
+	return t.UTC().Format(time.RFC3339)
 }

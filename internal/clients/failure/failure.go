@@ -1,4 +1,4 @@
-package cli
+package failure
 
 import (
 	"encoding/json"
@@ -7,31 +7,32 @@ import (
 	"strings"
 
 	"github.com/lotuscloud/hcp/domain/hcp"
+	"github.com/lotuscloud/hcp/internal/clients/display"
 )
 
 // Codes that only hcpctl gives; they name how a run ended, not what a server said.
 const (
-	codeWaitTimeout hcp.Code = "WAIT_TIMEOUT"
-	codeInterrupted hcp.Code = "INTERRUPTED"
-	codePartial     hcp.Code = "PARTIAL_FAILURE"
+	CodeWaitTimeout hcp.Code = "WAIT_TIMEOUT"
+	CodeInterrupted hcp.Code = "INTERRUPTED"
+	CodePartial     hcp.Code = "PARTIAL_FAILURE"
 
-	codeDeliveryFailed hcp.Code = "DELIVERY_FAILED"
+	CodeDeliveryFailed hcp.Code = "DELIVERY_FAILED"
 )
 
-// localCatalogue has the same columns as the catalogue of the domain.
-var localCatalogue = []hcp.CatalogueEntry{
-	{Code: codeWaitTimeout, Retryable: true, Audience: hcp.AudienceCaller, Exit: hcp.ExitWaitTimeout,
+// LocalCatalogue has the same columns as the catalogue of the domain.
+var LocalCatalogue = []hcp.CatalogueEntry{
+	{Code: CodeWaitTimeout, Retryable: true, Audience: hcp.AudienceCaller, Exit: hcp.ExitWaitTimeout,
 		Title: "The wait timed out", Hint: "the job is still running: wait again, or check its status"},
-	{Code: codeInterrupted, Retryable: true, Audience: hcp.AudienceCaller, Exit: hcp.ExitInterrupted,
+	{Code: CodeInterrupted, Retryable: true, Audience: hcp.AudienceCaller, Exit: hcp.ExitInterrupted,
 		Title: "Interrupted", Hint: "a job that was accepted keeps running; use job cancel to cancel it"},
-	{Code: codePartial, Audience: hcp.AudienceCaller, Exit: hcp.ExitPartial,
+	{Code: CodePartial, Audience: hcp.AudienceCaller, Exit: hcp.ExitPartial,
 		Title: "Some items failed", Hint: "see the error of each item"},
-	{Code: codeDeliveryFailed, Retryable: true, Audience: hcp.AudienceCaller, Exit: hcp.ExitFailed,
+	{Code: CodeDeliveryFailed, Retryable: true, Audience: hcp.AudienceCaller, Exit: hcp.ExitFailed,
 		Title: "The notification was not delivered", Hint: "check the receiver and the subscription's target"},
 }
 
-func entryOf(code hcp.Code) hcp.CatalogueEntry {
-	for _, e := range localCatalogue {
+func EntryOf(code hcp.Code) hcp.CatalogueEntry {
+	for _, e := range LocalCatalogue {
 		if e.Code == code {
 			return e
 		}
@@ -39,9 +40,9 @@ func entryOf(code hcp.Code) hcp.CatalogueEntry {
 	return code.Entry()
 }
 
-// failure is why a command did not do what it was asked: all that the four
+// Error is why a command did not do what it was asked: all that the four
 // lines, or the one problem document, say.
-type failure struct {
+type Error struct {
 	Code    hcp.Code
 	Reason  string
 	Message string // one sentence: what failed
@@ -55,72 +56,73 @@ type failure struct {
 	Trace   string
 	Request string
 	Job     hcp.JobID
-	Items   []itemFailure // for several names: every one that failed
+	Items   []ItemFailure // for several names: every one that failed
 	Cause   error
-	// answered is true when the code came from a server.
-	answered bool
+	// Answered is true when the code came from a server.
+	Answered bool
 }
 
-// itemFailure is one of several names that failed.
-type itemFailure struct {
+// ItemFailure is one of several names that failed.
+type ItemFailure struct {
 	Name string
-	Err  *failure
+	Err  *Error
 }
 
-func (f *failure) Error() string { return string(f.Code) + ": " + f.Message }
-func (f *failure) Unwrap() error { return f.Cause }
+func (f *Error) Error() string { return string(f.Code) + ": " + f.Message }
+func (f *Error) Unwrap() error { return f.Cause }
 
-// exitCode is what the process ends with.
-func (f *failure) exitCode() int {
+// ExitCode is what the process ends with.
+func (f *Error) ExitCode() int {
 	if f.Exit != 0 {
 		return f.Exit
 	}
-	return entryOf(f.Code).Exit
+	return EntryOf(f.Code).Exit
 }
 
-// usage is a failure of the command line itself: nothing was sent.
-func usage(reason, format string, args ...any) *failure {
-	return &failure{Code: hcp.CodeInvalidRequest, Reason: reason, Message: fmt.Sprintf(format, args...), Exit: hcp.ExitUsage}
+// Usage is a failure of the command line itself: nothing was sent.
+func Usage(reason, format string, args ...any) *Error {
+	return &Error{Code: hcp.CodeInvalidRequest, Reason: reason, Message: fmt.Sprintf(format, args...), Exit: hcp.ExitUsage}
 }
 
-func (f *failure) withTry(command string) *failure { f.Try = command; return f }
+// WithTry sets the command that the message suggests.
+func (f *Error) WithTry(command string) *Error { f.Try = command; return f }
 
-func (f *failure) hint() string {
+func (f *Error) HintText() string {
 	if f.Hint != "" {
 		return f.Hint
 	}
-	return entryOf(f.Code).Hint
+	return EntryOf(f.Code).Hint
 }
 
-// print writes what failed, the code, what to do, and where to look.
-func (f *failure) print(w io.Writer, paint bool) {
-	label, c := "Error:", red
-	if f.Code == codeInterrupted { // the reader did it
-		label, c = "Stop: ", yellow
+// Print writes what failed, the code, what to do, and where to look.
+func (f *Error) Print(w io.Writer, paint bool) {
+	label, c := "Error:", display.Red
+	if f.Code == CodeInterrupted { // the reader did it
+		label, c = "Stop: ", display.Yellow
 	}
-	fmt.Fprintf(w, "%s %s\n", c.paint(label, paint), printable(f.Message))
+	fmt.Fprintf(w, "%s %s\n", c.Paint(label, paint), display.Printable(f.Message))
 	for _, fe := range f.Fields {
-		fmt.Fprintf(w, "       %s: %s\n", printable(fe.Pointer), printable(fe.Detail))
+		fmt.Fprintf(w, "       %s: %s\n", display.Printable(fe.Pointer), display.Printable(fe.Detail))
 	}
 	printDependents(w, f.Details)
 	if cause, ok := f.Details["cause"].(string); ok { // operators are told the provider's own words
-		fmt.Fprintf(w, "Cause: %s\n", printable(cause))
+		fmt.Fprintf(w, "Cause: %s\n", display.Printable(cause))
 	}
 	reason := ""
 	if f.Reason != "" {
 		reason = " (" + f.Reason + ")"
 	}
 	fmt.Fprintf(w, "Code:  %s%s\n", f.Code, reason)
-	if f.Try == "" || f.Hint != "" && f.Hint != entryOf(f.Code).Hint { // what helps in this very case
-		fmt.Fprintf(w, "Hint:  %s\n", printable(f.hint()))
+	if f.Try == "" || f.Hint != "" && f.Hint != EntryOf(f.Code).Hint { // what helps in this very case
+		fmt.Fprintf(w, "Hint:  %s\n", display.Printable(f.HintText()))
 	}
 	if f.Try != "" {
-		fmt.Fprintf(w, "Try:   %s\n", printable(f.Try))
+		fmt.Fprintf(w, "Try:   %s\n", display.Printable(f.Try))
 	}
-	fmt.Fprintln(w, printable(strings.Join(f.whereToLook(), "   ")))
+	fmt.Fprintln(w, display.Printable(strings.Join(f.whereToLook(), "   ")))
 }
 
-func (f *failure) whereToLook() (parts []string) {
+func (f *Error) whereToLook() (parts []string) {
 	if f.Trace != "" {
 		parts = append(parts, "Trace: "+f.Trace)
 	}
@@ -141,8 +143,8 @@ func (f *failure) whereToLook() (parts []string) {
 	return append(parts, "more: "+more)
 }
 
-// problem is the failure as RFC 9457 has it, with the API's field names.
-type problem struct {
+// Problem is the failure as RFC 9457 has it, with the API's field names.
+type Problem struct {
 	Type      string           `json:"type"`
 	Title     string           `json:"title"`
 	Status    int              `json:"status,omitempty"`
@@ -158,36 +160,52 @@ type problem struct {
 	Errors    []hcp.FieldError `json:"errors,omitempty"`
 	Try       string           `json:"try,omitempty"`
 	ExitCode  int              `json:"exit_code"`
-	Items     []problemItem    `json:"items,omitempty"`
+	Items     []ProblemItem    `json:"items,omitempty"`
 	Warnings  []string         `json:"warnings,omitempty"`
 }
 
-type problemItem struct {
+type ProblemItem struct {
 	Name  string  `json:"name"`
-	Error problem `json:"error"`
+	Error Problem `json:"error"`
 }
 
-func (f *failure) problem() problem {
-	entry := entryOf(f.Code)
-	p := problem{Type: f.Type, Title: entry.Title, Status: f.Status, Detail: f.Message, Code: f.Code, Reason: f.Reason, Hint: f.hint(),
+func (f *Error) Problem() Problem {
+	entry := EntryOf(f.Code)
+	p := Problem{Type: f.Type, Title: entry.Title, Status: f.Status, Detail: f.Message, Code: f.Code, Reason: f.Reason, Hint: f.HintText(),
 		Retryable: entry.Retryable, TraceID: f.Trace, RequestID: f.Request, JobID: f.Job, Details: f.Details, Errors: f.Fields,
-		Try: f.Try, ExitCode: f.exitCode()}
+		Try: f.Try, ExitCode: f.ExitCode()}
 	if p.Type == "" {
 		p.Type = "about:blank"
 	}
 	for _, it := range f.Items {
-		p.Items = append(p.Items, problemItem{it.Name, it.Err.problem()})
+		p.Items = append(p.Items, ProblemItem{it.Name, it.Err.Problem()})
 	}
 	return p
 }
 
-// printJSON writes the failure as one line.
-func (f *failure) printJSON(w io.Writer, warnings []string) {
-	p := f.problem()
+// PrintJSON writes the failure as one line.
+func (f *Error) PrintJSON(w io.Writer, warnings []string) {
+	p := f.Problem()
 	p.Warnings = warnings
 	enc := json.NewEncoder(w)
 	enc.SetEscapeHTML(false)
 	if err := enc.Encode(p); err != nil { // details of a server are JSON already; this cannot be reached by input
-		fmt.Fprintf(w, `{"type":"about:blank","code":%q,"exit_code":%d}`+"\n", f.Code, f.exitCode())
+		fmt.Fprintf(w, `{"type":"about:blank","code":%q,"exit_code":%d}`+"\n", f.Code, f.ExitCode())
+	}
+}
+
+// printDependents lists what uses a resource, from the details of an in_use error.
+func printDependents(w io.Writer, details map[string]any) {
+	dependents, _ := details["dependents"].([]any)
+	for _, entry := range dependents {
+		d, _ := entry.(map[string]any)
+		text := fmt.Sprintf("%v/%v", d["kind"], d["id"])
+		if name, hasName := d["name"].(string); hasName {
+			text = fmt.Sprintf("%v/%s (%v)", d["kind"], name, d["id"])
+		}
+		if project, hasProject := d["project"].(string); hasProject {
+			text += " in project " + project
+		}
+		_, _ = fmt.Fprintf(w, "       used by %s\n", display.Printable(text))
 	}
 }

@@ -146,6 +146,10 @@ func mayImport(s source, target string) bool {
 	if isRESTCode(target) && !isRESTCode(s.dir) && s.dir != "api" {
 		return false
 	}
+	isClient := slices.ContainsFunc(clientSide, func(folder string) bool { return within(s.dir, folder) })
+	if isClient && within(target, "internal/services") && !isTestCode(s.path) {
+		return s.dir == "cli" && within(target, serviceCommands)
+	}
 	if target == domain || within(target, "internal") || target == s.dir {
 		return true
 	}
@@ -173,7 +177,7 @@ func mayImport(s source, target string) bool {
 func allowedFor(dir string) []string {
 	var longest string
 	for folder := range imports {
-		if within(dir, folder) && len(folder) > len(longest) {
+		if within(dir, folder) && (longest == "" || strings.Count(folder, "/") > strings.Count(longest, "/")) {
 			longest = folder
 		}
 	}

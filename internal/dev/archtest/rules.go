@@ -8,6 +8,12 @@ const module = "github.com/lotuscloud/hcp"
 // domain is the folder of the domain package. The root package only forwards to it, for other modules.
 const domain = "domain/hcp"
 
+// serviceCommands are the folders with the hcpctl commands of a service.
+const serviceCommands = "internal/services/*/commands"
+
+// clientSide are the folders of hcpctl. Of a service they may import only the commands.
+var clientSide = []string{"cli", "internal/clients", serviceCommands}
+
 // MaxLines is how long a file of Go may be; generated files are excepted.
 const MaxLines = 400
 
@@ -33,7 +39,8 @@ var imports = map[string][]string{
 	"docs/examples":                          {},
 	"internal/engine/graph":                  {"persistence", "api/v1", "api/auth"},
 	"internal/engine/kind":                   {"persistence", "api/v1"},
-	"internal/clients/namedref":              {"api/client", "api/v1"},
+	"internal/clients":                       {"api/client", "api/v1"},
+	serviceCommands:                          {"api/client", "api/v1"},
 	"internal/services/networking/netsetup":  {"persistence", "api/v1"},
 	"internal/services/subscriptions/notify": {"persistence", "api/v1"},
 	"internal/compute/vmmetrics":             {"persistence", "transport", "drivers", "api/v1"},
@@ -68,7 +75,7 @@ var imports = map[string][]string{
 	"cli/manifest":                      {"api/client", "api/v1"}, // knows no command line
 	"cli/tui":                           {"api/client", "api/v1", "cli/tui/..."},
 	"cli/tui/data":                      {"api/client", "api/v1"},
-	"cli/tui/model":                     {"cli/tui/data", "cli/internal/csvcell"}, // no server, no screen
+	"cli/tui/model":                     {"cli/tui/data"}, // no server, no screen
 	"cli/tui/views":                     {"cli/tui/data", "cli/tui/model"},
 	"cmd":                               {"..."},
 	"cmd/terraform-provider-lotuscloud": {"cmd/terraform-provider-lotuscloud/...", "api/client", "api/v1"},
@@ -100,14 +107,14 @@ var vendors = map[string][]string{
 	"github.com/danielgtaylor/huma/":     {"api", "internal/rest"},
 	"github.com/golang-jwt/":             {"api"},
 	"github.com/MicahParks/":             {"api"},
-	"github.com/coreos/":                 {"api", "cli"},
+	"github.com/coreos/":                 {"api", "internal/clients/command"},
 	"github.com/asynkron/":               {"actors"},
 	"github.com/nats-io/":                {"transport", "docs/examples", "tests/chaos", "tests/e2e"},
 	"modernc.org/":                       {"persistence"},
 	"github.com/jackc/":                  {"persistence", "tests/load"},
 	"github.com/pressly/goose":           {"persistence"},
 	"github.com/tink-crypto/":            {"persistence"},
-	"github.com/spf13/":                  {"cli"},
+	"github.com/spf13/":                  clientSide,
 	"github.com/charmbracelet/":          {"cli/tui"},
 	"charm.land/":                        {"cli/tui"},
 	"github.com/digitalocean/go-libvirt": {"drivers/libvirt"},
@@ -159,7 +166,12 @@ func split(path string) (dir, file string) {
 	return ".", path
 }
 
-// within reports whether dir is folder or below it.
+// within reports whether dir is folder or below it. A * in folder stands for one name.
 func within(dir, folder string) bool {
+	if parent, below, isPattern := strings.Cut(folder, "/*/"); isPattern {
+		rest, isInParent := strings.CutPrefix(dir, parent+"/")
+		_, rest, _ = strings.Cut(rest, "/")
+		return isInParent && within(rest, below)
+	}
 	return folder == "." || dir == folder || strings.HasPrefix(dir, folder+"/")
 }

@@ -1,4 +1,4 @@
-package cli
+package commands
 
 import (
 	"cmp"
@@ -12,15 +12,17 @@ import (
 
 	v1 "github.com/lotuscloud/hcp/api/v1"
 	"github.com/lotuscloud/hcp/domain/hcp"
+	"github.com/lotuscloud/hcp/internal/clients/command"
+	"github.com/lotuscloud/hcp/internal/clients/display"
 )
 
-func (a *app) showUsage(r v1.UsageReport) error {
-	if a.isDocument() {
-		return a.printDocument(r)
+func showUsage(a *command.App, r v1.UsageReport) error {
+	if a.IsDocument() {
+		return a.PrintDocument(r)
 	}
-	a.noteUsageRange(r.UsageRange)
-	if !a.isCSV() {
-		return showMany(a, usageTable(r), r.Items)
+	noteUsageRange(a, r.UsageRange)
+	if !a.IsCSV() {
+		return command.ShowMany(a, usageTable(r), r.Items)
 	}
 	var rows []usageRow
 	for _, g := range r.Items {
@@ -28,44 +30,46 @@ func (a *app) showUsage(r v1.UsageReport) error {
 			rows = append(rows, usageRow{g, q})
 		}
 	}
-	return showMany(a, usageCSV(r), rows)
+	return command.ShowMany(a, usageCSV(r), rows)
 }
 
 // noteUsageRange says on stderr what a table covers. Other formats get a note only if the range is incomplete.
-func (a *app) noteUsageRange(r v1.UsageRange) {
+func noteUsageRange(a *command.App, r v1.UsageRange) {
 	if r.MeteredSince.IsZero() {
-		a.warn("metering has not begun; it is disabled, or a node runs an earlier release")
+		a.Warn("metering has not begun; it is disabled, or a node runs an earlier release")
 		return
 	}
-	if a.isForPeople() {
-		a.note("Usage from %s to %s.", exactTime(r.From), exactTime(r.To))
+	if a.IsForPeople() {
+		a.Note("Usage from %s to %s.", exactTime(r.From), exactTime(r.To))
 	}
 	if r.MeteredSince.After(r.From) {
-		a.note("There is no data before %s.", rfc3339(r.MeteredSince))
+		a.Note("There is no data before %s.", display.RFC3339(r.MeteredSince))
 	}
 	if !r.Final {
-		a.note("The range is not final: usage is metered through %s.", rfc3339(r.MeteredThrough))
+		a.Note("The range is not final: usage is metered through %s.", display.RFC3339(r.MeteredThrough))
 	}
 }
 
 func exactTime(t time.Time) string { return t.UTC().Format(time.RFC3339Nano) }
 
 // usageTable has one row for each group, and columns for the meters and power states that occur in the report.
-func usageTable(r v1.UsageReport) listing[v1.UsageGroup] {
-	type groupColumn = column[v1.UsageGroup]
+func usageTable(r v1.UsageReport) command.Listing[v1.UsageGroup] {
+	type groupColumn = command.Column[v1.UsageGroup]
 	head, isLabel := strings.CutPrefix(r.GroupBy, "label:")
-	columns := []groupColumn{{head: strings.ToUpper(head), keep: true, cell: func(_ *app, g v1.UsageGroup) string {
+	columns := []groupColumn{{Head: strings.ToUpper(head), Keep: true, Cell: func(_ *command.App, g v1.UsageGroup) string {
 		if g.Unlabeled {
 			return "<no label>"
 		}
 		return cmp.Or(g.Name, g.Key, `""`)
 	}}}
 	if !isLabel { // The names of resources are reused, so their IDs are always shown.
-		columns = append(columns, groupColumn{head: "ID", keep: true, isWide: head != "vm", cell: func(_ *app, g v1.UsageGroup) string { return g.Key }})
+		columns = append(columns, groupColumn{Head: "ID", Keep: true, IsWide: head != "vm", Cell: func(_ *command.App, g v1.UsageGroup) string {
+			return g.Key
+		}})
 	}
 	if r.GroupBy == "vm" {
-		columns = append(columns, groupColumn{head: "KIND", isWide: true, cell: func(_ *app, g v1.UsageGroup) string { return g.Kind }},
-			groupColumn{head: "PROJECT", isWide: true, keep: true, cell: func(_ *app, g v1.UsageGroup) string { return string(g.Project) }})
+		columns = append(columns, groupColumn{Head: "KIND", IsWide: true, Cell: func(_ *command.App, g v1.UsageGroup) string { return g.Kind }},
+			groupColumn{Head: "PROJECT", IsWide: true, Keep: true, Cell: func(_ *command.App, g v1.UsageGroup) string { return string(g.Project) }})
 	}
 	series := map[usageSeries]bool{}
 	for _, power := range []hcp.Power{hcp.PowerRunning, hcp.PowerStopped, hcp.PowerUnknown} {
@@ -80,10 +84,12 @@ func usageTable(r v1.UsageReport) listing[v1.UsageGroup] {
 		}
 	}
 	for _, s := range slices.SortedFunc(maps.Keys(series), usageSeries.compare) {
-		columns = append(columns, groupColumn{head: s.head(), right: true, keep: true, isWide: s.power != "" && s.meter != v1.UsageMeterVMs,
-			cell: func(_ *app, g v1.UsageGroup) string { return s.total(g) }})
+		columns = append(columns, groupColumn{Head: s.head(), Right: true, Keep: true, IsWide: s.power != "" && s.meter != v1.UsageMeterVMs,
+			Cell: func(_ *command.App, g v1.UsageGroup) string { return s.total(g) }})
 	}
-	return listing[v1.UsageGroup]{noun: "usage", columns: columns, name: func(g v1.UsageGroup) string { return printable(g.Key) }}
+	return command.Listing[v1.UsageGroup]{Noun: "usage", Columns: columns, Name: func(g v1.UsageGroup) string {
+		return display.Printable(g.Key)
+	}}
 }
 
 // usageSeries is a numeric column of the usage table. Without a power state, it sums all states.
@@ -109,7 +115,7 @@ func (s usageSeries) head() string {
 	if s.isTime {
 		words = append(words, "h")
 	}
-	return strings.ToUpper(heading(strings.Join(slices.DeleteFunc(words, isBlank), "-")))
+	return strings.ToUpper(command.Heading(strings.Join(slices.DeleteFunc(words, command.IsBlank), "-")))
 }
 
 // total is a group's value in the column. Time is never rounded to zero, so that a short outage stays visible.
@@ -143,11 +149,11 @@ type usageRow struct {
 }
 
 // usageCSV has the same columns for every grouping and every set of meters.
-func usageCSV(r v1.UsageReport) listing[usageRow] {
-	text := func(head string, cell func(usageRow) string) column[usageRow] {
-		return column[usageRow]{head: head, cell: func(_ *app, row usageRow) string { return cell(row) }}
+func usageCSV(r v1.UsageReport) command.Listing[usageRow] {
+	text := func(head string, cell func(usageRow) string) command.Column[usageRow] {
+		return command.Column[usageRow]{Head: head, Cell: func(_ *command.App, row usageRow) string { return cell(row) }}
 	}
-	return listing[usageRow]{noun: "usage", columns: []column[usageRow]{
+	return command.Listing[usageRow]{Noun: "usage", Columns: []command.Column[usageRow]{
 		text("FROM", func(usageRow) string { return exactTime(r.From) }),
 		text("TO", func(usageRow) string { return exactTime(r.To) }),
 		text("FINAL", func(usageRow) string { return strconv.FormatBool(r.Final) }),
@@ -166,28 +172,29 @@ func usageCSV(r v1.UsageReport) listing[usageRow] {
 	}}
 }
 
-func usageIntervalListing() listing[hcp.UsageInterval] {
+func usageIntervalListing() command.Listing[hcp.UsageInterval] {
 	type interval = hcp.UsageInterval
-	bound := func(a *app, t time.Time) string {
-		if a.isForPeople() {
-			return rfc3339(t)
+	bound := func(a *command.App, t time.Time) string {
+		if a.IsForPeople() {
+			return display.RFC3339(t)
 		}
 		return exactTime(t)
 	}
-	return listing[interval]{noun: "usage intervals", name: func(u interval) string { return u.ID }, columns: []column[interval]{
-		{head: "START", keep: true, cell: func(a *app, u interval) string { return bound(a, u.Start) }},
-		{head: "END", keep: true, cell: func(a *app, u interval) string { return bound(a, u.End) }},
-		{head: "NAME", cell: func(_ *app, u interval) string { return u.Name }},
-		{head: "POWER", state: true, cell: func(_ *app, u interval) string { return string(u.Power) }},
-		{head: "AMOUNTS", cell: func(_ *app, u interval) string { return meterPairs(u.Amounts) }},
-		{head: "COUNTS", isWide: true, cell: func(_ *app, u interval) string { return meterPairs(u.Counts) }},
-		{head: "KIND", isWide: true, cell: func(_ *app, u interval) string { return u.Kind }},
-		{head: "FLAVOR", isWide: true, cell: func(_ *app, u interval) string { return u.Flavor }},
-		{head: "RESOURCE", isWide: true, keep: true, cell: func(_ *app, u interval) string { return u.Resource }},
-		{head: "ORG", isWide: true, keep: true, cell: func(_ *app, u interval) string { return string(u.Org) }},
-		{head: "PROJECT", isWide: true, keep: true, cell: func(_ *app, u interval) string { return string(u.Project) }},
-		{head: "ID", isWide: true, keep: true, cell: func(_ *app, u interval) string { return u.ID }},
-	}}
+	return command.Listing[interval]{Noun: "usage intervals", Name: func(u interval) string { return u.ID },
+		Columns: []command.Column[interval]{
+			{Head: "START", Keep: true, Cell: func(a *command.App, u interval) string { return bound(a, u.Start) }},
+			{Head: "END", Keep: true, Cell: func(a *command.App, u interval) string { return bound(a, u.End) }},
+			{Head: "NAME", Cell: func(_ *command.App, u interval) string { return u.Name }},
+			{Head: "POWER", State: true, Cell: func(_ *command.App, u interval) string { return string(u.Power) }},
+			{Head: "AMOUNTS", Cell: func(_ *command.App, u interval) string { return meterPairs(u.Amounts) }},
+			{Head: "COUNTS", IsWide: true, Cell: func(_ *command.App, u interval) string { return meterPairs(u.Counts) }},
+			{Head: "KIND", IsWide: true, Cell: func(_ *command.App, u interval) string { return u.Kind }},
+			{Head: "FLAVOR", IsWide: true, Cell: func(_ *command.App, u interval) string { return u.Flavor }},
+			{Head: "RESOURCE", IsWide: true, Keep: true, Cell: func(_ *command.App, u interval) string { return u.Resource }},
+			{Head: "ORG", IsWide: true, Keep: true, Cell: func(_ *command.App, u interval) string { return string(u.Org) }},
+			{Head: "PROJECT", IsWide: true, Keep: true, Cell: func(_ *command.App, u interval) string { return string(u.Project) }},
+			{Head: "ID", IsWide: true, Keep: true, Cell: func(_ *command.App, u interval) string { return u.ID }},
+		}}
 }
 
 func meterPairs(values map[hcp.Meter]int64) string {

@@ -1,4 +1,4 @@
-package cli
+package commands
 
 import (
 	"context"
@@ -9,123 +9,149 @@ import (
 	"github.com/lotuscloud/hcp/api/client"
 	v1 "github.com/lotuscloud/hcp/api/v1"
 	"github.com/lotuscloud/hcp/domain/hcp"
+	"github.com/lotuscloud/hcp/internal/clients/command"
+	"github.com/lotuscloud/hcp/internal/clients/failure"
 )
 
 const ipPoolRangeHelp = "addresses that HCP may assign, as FIRST-LAST (required)"
 
-var ipPoolListing = listing[v1.IPPool]{
-	noun: "IP pools", name: func(p v1.IPPool) string { return p.Name },
-	columns: []column[v1.IPPool]{
-		{head: "NAME", keep: true, cell: func(_ *app, p v1.IPPool) string { return p.Name }},
-		{head: "VERSION", cell: func(_ *app, p v1.IPPool) string { return "IPv" + strconv.Itoa(p.IPVersion) }},
-		{head: "ID", isWide: true, keep: true, cell: func(_ *app, p v1.IPPool) string { return p.ID }},
+var ipPoolListing = command.Listing[v1.IPPool]{
+	Noun: "IP pools", Name: func(p v1.IPPool) string { return p.Name },
+	Columns: []command.Column[v1.IPPool]{
+		{Head: "NAME", Keep: true, Cell: func(_ *command.App, p v1.IPPool) string { return p.Name }},
+		{Head: "VERSION", Cell: func(_ *command.App, p v1.IPPool) string { return "IPv" + strconv.Itoa(p.IPVersion) }},
+		{Head: "ID", IsWide: true, Keep: true, Cell: func(_ *command.App, p v1.IPPool) string { return p.ID }},
 	},
 }
 
-var opsIPPoolListing = listing[v1.OpsIPPool]{
-	noun: "IP pools", name: func(p v1.OpsIPPool) string { return p.Name },
-	columns: []column[v1.OpsIPPool]{
-		{head: "NAME", keep: true, cell: func(_ *app, p v1.OpsIPPool) string { return p.Name }},
-		{head: "CIDR", cell: func(_ *app, p v1.OpsIPPool) string { return p.CIDR }},
-		{head: "GATEWAY", cell: func(_ *app, p v1.OpsIPPool) string { return p.Gateway }},
-		{head: "RANGE", cell: func(_ *app, p v1.OpsIPPool) string { return string(p.Range) }},
-		{head: "USED", right: true, cell: func(_ *app, p v1.OpsIPPool) string { return strconv.Itoa(p.Used) }},
-		{head: "ID", isWide: true, keep: true, cell: func(_ *app, p v1.OpsIPPool) string { return p.ID }},
+var opsIPPoolListing = command.Listing[v1.OpsIPPool]{
+	Noun: "IP pools", Name: func(p v1.OpsIPPool) string { return p.Name },
+	Columns: []command.Column[v1.OpsIPPool]{
+		{Head: "NAME", Keep: true, Cell: func(_ *command.App, p v1.OpsIPPool) string { return p.Name }},
+		{Head: "CIDR", Cell: func(_ *command.App, p v1.OpsIPPool) string { return p.CIDR }},
+		{Head: "GATEWAY", Cell: func(_ *command.App, p v1.OpsIPPool) string { return p.Gateway }},
+		{Head: "RANGE", Cell: func(_ *command.App, p v1.OpsIPPool) string { return string(p.Range) }},
+		{Head: "USED", Right: true, Cell: func(_ *command.App, p v1.OpsIPPool) string { return strconv.Itoa(p.Used) }},
+		{Head: "ID", IsWide: true, Keep: true, Cell: func(_ *command.App, p v1.OpsIPPool) string { return p.ID }},
 	},
 }
 
-var ipPoolAddressListing = listing[v1.IPPoolAddress]{
-	noun: "addresses in use", name: func(u v1.IPPoolAddress) string { return u.Address },
-	columns: []column[v1.IPPoolAddress]{
-		{head: "ADDRESS", keep: true, cell: func(_ *app, u v1.IPPoolAddress) string { return u.Address }},
-		{head: "KIND", cell: func(_ *app, u v1.IPPoolAddress) string { return u.Kind }},
-		{head: "NAME", cell: func(_ *app, u v1.IPPoolAddress) string { return u.Name }},
-		{head: "PROJECT", keep: true, cell: func(_ *app, u v1.IPPoolAddress) string { return string(u.Project) }},
-		{head: "ID", isWide: true, keep: true, cell: func(_ *app, u v1.IPPoolAddress) string { return u.Resource }},
+var ipPoolAddressListing = command.Listing[v1.IPPoolAddress]{
+	Noun: "addresses in use", Name: func(u v1.IPPoolAddress) string { return u.Address },
+	Columns: []command.Column[v1.IPPoolAddress]{
+		{Head: "ADDRESS", Keep: true, Cell: func(_ *command.App, u v1.IPPoolAddress) string { return u.Address }},
+		{Head: "KIND", Cell: func(_ *command.App, u v1.IPPoolAddress) string { return u.Kind }},
+		{Head: "NAME", Cell: func(_ *command.App, u v1.IPPoolAddress) string { return u.Name }},
+		{Head: "PROJECT", Keep: true, Cell: func(_ *command.App, u v1.IPPoolAddress) string { return string(u.Project) }},
+		{Head: "ID", IsWide: true, Keep: true, Cell: func(_ *command.App, u v1.IPPoolAddress) string { return u.Resource }},
 	},
 }
 
-func (a *app) ipPoolCommands() *cobra.Command {
-	tenant := reads[v1.IPPool]{a, "ip-pool", ipPoolListing, ofProject(a, (*client.Project).ListIPPools), oneOfProject(a, (*client.Project).GetIPPool)}
-	ops := reads[v1.OpsIPPool]{a, "ip-pool", opsIPPoolListing, ofOps(a, (*client.Ops).ListIPPools), oneOfOps(a, (*client.Ops).GetIPPool)}
-	return a.group("ip-pool", "Manage pools of public IP addresses",
-		a.listCommand("List IP pools", tenant, ops, example{"List the pools that floating IPs can come from", "ip-pool list"}, example{"Include IDs", "ip-pool list -o wide"}),
-		a.getCommand("ip-pool", "Show IP pools", tenant, ops, example{"Look up by name", "ip-pool get public"}, example{"Print the result as JSON", "ip-pool get public -o json"}),
-		a.ipPoolCreate(), a.ipPoolUpdate(ops.words), a.ipPoolAddresses(ops.words),
-		a.deleteCommand("ip-pool", "Delete IP pools that have no address in use (operators)", "New VPCs and floating IPs can no longer use it.", ops.words,
+func ipPoolCommands(a *command.App) *cobra.Command {
+	tenant := command.Reads[v1.IPPool]{
+		App:     a,
+		Noun:    "ip-pool",
+		Listing: ipPoolListing,
+		List:    command.OfProject(a, (*client.Project).ListIPPools),
+		Get:     command.OneOfProject(a, (*client.Project).GetIPPool),
+	}
+	ops := command.Reads[v1.OpsIPPool]{
+		App:     a,
+		Noun:    "ip-pool",
+		Listing: opsIPPoolListing,
+		List:    command.OfOps(a, (*client.Ops).ListIPPools),
+		Get:     command.OneOfOps(a, (*client.Ops).GetIPPool),
+	}
+	return a.Group("ip-pool", "Manage pools of public IP addresses",
+		a.ListCommand("List IP pools", tenant, ops, command.Example("List the pools that floating IPs can come from", "ip-pool list"),
+			command.Example("Include IDs", "ip-pool list -o wide")),
+		a.GetCommand("ip-pool", "Show IP pools", tenant, ops, command.Example("Look up by name", "ip-pool get public"),
+			command.Example("Print the result as JSON", "ip-pool get public -o json")),
+		ipPoolCreate(a), ipPoolUpdate(a, ops.Words), ipPoolAddresses(a, ops.Words),
+		a.DeleteCommand("ip-pool", "Delete IP pools that have no address in use (operators)", "New VPCs and floating IPs can no longer use it.",
+			ops.Words,
 			func(ctx context.Context, o *client.Ops, name string, key client.CallOption) error {
 				return o.DeleteIPPool(ctx, name, key)
 			},
-			example{"Delete after a confirmation prompt", "ip-pool delete public"}, example{"Skip the confirmation prompt", "ip-pool delete public --yes"}))
+			command.Example("Delete after a confirmation prompt", "ip-pool delete public"),
+			command.Example("Skip the confirmation prompt", "ip-pool delete public --yes")))
 }
 
-func (a *app) ipPoolCreate() *cobra.Command {
+func ipPoolCreate(a *command.App) *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "create NAME", Short: "Create a pool of public IP addresses (operators)", Args: a.wantArgs(1, 1, "IP pool name"), ValidArgsFunction: cobra.NoFileCompletions,
-		Long: "Create a pool on the network provider's public network. VPCs get their NAT addresses from it, and projects their floating IPs.",
-		Example: examples(example{"Create an IPv4 pool", "ip-pool create public --cidr 203.0.113.0/24 --gateway 203.0.113.1 --range 203.0.113.10-203.0.113.250"},
-			example{"Create an IPv6 pool", "ip-pool create public6 --cidr 2001:db8::/64 --gateway 2001:db8::1 --range 2001:db8::100-2001:db8::ffff"}),
+		Use: "create NAME", Short: "Create a pool of public IP addresses (operators)", Args: a.WantArgs(1, 1, "IP pool name"),
+		ValidArgsFunction: cobra.NoFileCompletions,
+		Long: "Create a pool on the network provider's public network. VPCs get their NAT addresses from it, and projects " +
+			"their floating IPs.",
+		Example: command.Examples(
+			command.Example("Create an IPv4 pool",
+				"ip-pool create public --cidr 203.0.113.0/24 --gateway 203.0.113.1 --range 203.0.113.10-203.0.113.250"),
+			command.Example("Create an IPv6 pool",
+				"ip-pool create public6 --cidr 2001:db8::/64 --gateway 2001:db8::1 --range 2001:db8::100-2001:db8::ffff")),
 	}
 	var in v1.CreateIPPool
 	cmd.Flags().StringVar(&in.CIDR, "cidr", "", "prefix of the public network (required)")
 	cmd.Flags().StringVar(&in.Gateway, "gateway", "", "default gateway on that network (required)")
 	cmd.Flags().StringVar((*string)(&in.Range), "range", "", ipPoolRangeHelp)
-	flag := keyFlag(cmd)
+	flag := command.KeyFlag(cmd)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		if in.Name = args[0]; in.CIDR == "" || in.Gateway == "" || in.Range == "" {
-			return usage("missing_flag", "hcpctl ip-pool create requires --cidr, --gateway and --range")
+			return failure.Usage("missing_flag", "hcpctl ip-pool create requires --cidr, --gateway and --range")
 		}
-		o, err := a.ops()
+		o, err := a.Ops()
 		if err != nil {
 			return err
 		}
-		key := a.key(flag)
+		key := a.Key(flag)
 		pool, err := o.CreateIPPool(cmd.Context(), in, client.WithKey(key))
-		return changed(a, "ip-pool", in.Name, "create", key, opsIPPoolListing, pool, err)
+		return command.Changed(a, "ip-pool", in.Name, "create", key, opsIPPoolListing, pool, err)
 	}
 	return cmd
 }
 
-func (a *app) ipPoolUpdate(names wordsFunc) *cobra.Command {
+func ipPoolUpdate(a *command.App, names command.WordsFunc) *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "update POOL", Short: "Change the range of an IP pool (operators)", Args: a.wantArgs(1, 1, "IP pool"), ValidArgsFunction: a.completeOne(names),
-		Example: examples(example{"Extend the range", "ip-pool update public --range 203.0.113.2-203.0.113.254"},
-			example{"Check whether the range can shrink", "ip-pool update public --range 203.0.113.10-203.0.113.99 --dry-run"}),
+		Use: "update POOL", Short: "Change the range of an IP pool (operators)", Args: a.WantArgs(1, 1, "IP pool"),
+		ValidArgsFunction: a.CompleteOne(names),
+		Example: command.Examples(command.Example("Extend the range", "ip-pool update public --range 203.0.113.2-203.0.113.254"),
+			command.Example("Check whether the range can shrink", "ip-pool update public --range 203.0.113.10-203.0.113.99 --dry-run")),
 	}
-	addresses, flag := cmd.Flags().String("range", "", ipPoolRangeHelp), keyFlag(cmd)
+	addresses, flag := cmd.Flags().String("range", "", ipPoolRangeHelp), command.KeyFlag(cmd)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		if *addresses == "" {
-			return usage("nothing_to_change", "nothing to change: specify --range")
+			return failure.Usage("nothing_to_change", "nothing to change: specify --range")
 		}
-		o, err := a.ops()
+		o, err := a.Ops()
 		if err != nil {
 			return err
 		}
-		key := a.key(flag)
+		key := a.Key(flag)
 		pool, err := o.UpdateIPPool(cmd.Context(), args[0], v1.UpdateIPPool{Range: (*hcp.AddressRange)(addresses)}, client.WithKey(key))
-		return changed(a, "ip-pool", args[0], "update", key, opsIPPoolListing, pool, err)
+		return command.Changed(a, "ip-pool", args[0], "update", key, opsIPPoolListing, pool, err)
 	}
 	return cmd
 }
 
-func (a *app) ipPoolAddresses(names wordsFunc) *cobra.Command {
+func ipPoolAddresses(a *command.App, names command.WordsFunc) *cobra.Command {
 	return &cobra.Command{
-		Use: "addresses POOL [ADDRESS]", Short: "List the addresses in use and their holders (operators)", Args: a.wantArgs(1, 2, "IP pool"), ValidArgsFunction: a.completeOne(names),
-		Example: examples(example{"Show which resource has which address", "ip-pool addresses public"}, example{"Look up one address", "ip-pool addresses public 203.0.113.10"}),
+		Use: "addresses POOL [ADDRESS]", Short: "List the addresses in use and their holders (operators)", Args: a.WantArgs(1, 2, "IP pool"),
+		ValidArgsFunction: a.CompleteOne(names),
+		Example: command.Examples(command.Example("Show which resource has which address", "ip-pool addresses public"),
+			command.Example("Look up one address", "ip-pool addresses public 203.0.113.10")),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			o, err := a.ops()
+			o, err := a.Ops()
 			if err != nil {
 				return err
 			}
 			if len(args) == 2 {
 				address, err := o.GetIPPoolAddress(cmd.Context(), args[0], args[1])
-				return showItem(a, "ip-pool", args[0], ipPoolAddressListing, address, err)
+				return command.ShowItem(a, "ip-pool", args[0], ipPoolAddressListing, address, err)
 			}
 			page, err := o.IPPoolAddresses(cmd.Context(), args[0])
 			if err != nil {
-				return a.about("ip-pool", args[0], "addresses").failed(err)
+				return a.About("ip-pool", args[0], "addresses").Failed(err)
 			}
-			return showMany(a, ipPoolAddressListing, page.Items)
+			return command.ShowMany(a, ipPoolAddressListing, page.Items)
 		},
 	}
 }

@@ -1,4 +1,4 @@
-package cli
+package commands
 
 import (
 	"strings"
@@ -8,58 +8,60 @@ import (
 	"github.com/lotuscloud/hcp/api/client"
 	v1 "github.com/lotuscloud/hcp/api/v1"
 	"github.com/lotuscloud/hcp/domain/hcp"
+	"github.com/lotuscloud/hcp/internal/clients/command"
+	"github.com/lotuscloud/hcp/internal/clients/failure"
 )
 
 const allocationRangeHelp = "IP addresses that HCP hands out for NETWORK=auto, as FIRST-LAST"
 
-func (a *app) networkUpdate() *cobra.Command {
+func networkUpdate(a *command.App) *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "update NETWORK", Short: "Change a network's clusters or allocation range (operators)", Args: a.wantArgs(1, 1, "network"),
+		Use: "update NETWORK", Short: "Change a network's clusters or allocation range (operators)", Args: a.WantArgs(1, 1, "network"),
 		Long: "Map a network on another cluster, or change its allocation range. A mapping that a VM uses cannot be changed or removed. " +
 			"VMs keep their IP addresses, even if the new range does not contain them.",
-		Example: examples(example{"Make the network available on another cluster", "network update back --cluster pve-b=vmbr1"},
-			example{"Set the range", "network update back --allocation-range 10.7.0.100-10.7.0.200"},
-			example{"Stop allocating addresses", "network update back --no-allocation-range"}),
-		ValidArgsFunction: a.completeOne(a.networkIDs),
+		Example: command.Examples(command.Example("Make the network available on another cluster", "network update back --cluster pve-b=vmbr1"),
+			command.Example("Set the range", "network update back --allocation-range 10.7.0.100-10.7.0.200"),
+			command.Example("Stop allocating addresses", "network update back --no-allocation-range")),
+		ValidArgsFunction: a.CompleteOne(networkIDs(a)),
 	}
 	var addresses hcp.AddressRange
 	cmd.Flags().StringVar((*string)(&addresses), "allocation-range", "", allocationRangeHelp)
 	remove := cmd.Flags().Bool("no-allocation-range", false, "remove the allocation range")
 	clusters := cmd.Flags().StringArray("cluster", nil, "add or change the provider network of a cluster, as cluster=NAME (repeatable)")
 	dropped := cmd.Flags().StringArray("remove-cluster", nil, "remove the mapping of this cluster (repeatable)")
-	flag := keyFlag(cmd)
+	flag := command.KeyFlag(cmd)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		patch, err := clustersPatch(*clusters, *dropped)
 		switch {
 		case err != nil:
 			return err
 		case *remove && addresses != "":
-			return usage("missing_flag", "specify either --allocation-range or --no-allocation-range")
+			return failure.Usage("missing_flag", "specify either --allocation-range or --no-allocation-range")
 		case *remove || addresses != "":
 			patch["allocation_range"] = addresses
 		case len(patch) == 0:
-			return usage("missing_flag", "specify --cluster, --remove-cluster, --allocation-range or --no-allocation-range")
+			return failure.Usage("missing_flag", "specify --cluster, --remove-cluster, --allocation-range or --no-allocation-range")
 		}
-		o, err := a.ops()
+		o, err := a.Ops()
 		if err != nil {
 			return err
 		}
 		for _, cluster := range *dropped { // The server ignores a misspelled name. A deleted cluster has only its ID left.
 			if _, err := o.GetCluster(cmd.Context(), cluster); hcp.IsCode(err, hcp.CodeNotFound) && !hcp.IsID(hcp.KindCluster, cluster) {
-				return a.about("cluster", cluster, "get").failed(err)
+				return a.About("cluster", cluster, "get").Failed(err)
 			}
 		}
-		key := a.key(flag)
+		key := a.Key(flag)
 		n, err := o.PatchNetwork(cmd.Context(), args[0], patch, client.WithKey(key))
-		a.warnUnchecked(n)
-		return changed(a, "network", args[0], "update", key, opsNetworkListing, n, err)
+		warnUnchecked(a, n)
+		return command.Changed(a, "network", args[0], "update", key, opsNetworkListing, n, err)
 	}
 	return cmd
 }
 
 // clustersPatch returns the merge patch for the flags --cluster and --remove-cluster.
 func clustersPatch(pairs, dropped []string) (map[string]any, error) {
-	mapped, err := parsePairs("cluster", pairs)
+	mapped, err := command.ParsePairs("cluster", pairs)
 	if err != nil || len(mapped)+len(dropped) == 0 {
 		return map[string]any{}, err
 	}
@@ -69,15 +71,15 @@ func clustersPatch(pairs, dropped []string) (map[string]any, error) {
 	}
 	for _, cluster := range dropped {
 		if clusters[cluster] != nil {
-			return nil, usage("conflicting_flags", "--cluster and --remove-cluster both name cluster %s", cluster)
+			return nil, failure.Usage("conflicting_flags", "--cluster and --remove-cluster both name cluster %s", cluster)
 		}
 		clusters[cluster] = nil
 	}
 	return map[string]any{"clusters": clusters}, nil
 }
 
-func (a *app) warnUnchecked(n v1.OpsNetwork) {
+func warnUnchecked(a *command.App, n v1.OpsNetwork) {
 	if len(n.Unchecked) > 0 {
-		a.warn("could not verify that the network exists on these clusters: " + strings.Join(n.Unchecked, ", "))
+		a.Warn("could not verify that the network exists on these clusters: " + strings.Join(n.Unchecked, ", "))
 	}
 }

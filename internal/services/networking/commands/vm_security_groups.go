@@ -1,4 +1,4 @@
-package cli
+package commands
 
 import (
 	"context"
@@ -9,55 +9,60 @@ import (
 
 	"github.com/lotuscloud/hcp/api/client"
 	"github.com/lotuscloud/hcp/domain/hcp"
+	"github.com/lotuscloud/hcp/internal/clients/command"
 )
 
 // groupEditTries bounds how often add and remove start over because another request changed the VM.
 const groupEditTries = 20
 
-func (a *app) vmSecurityGroups() *cobra.Command {
-	set := a.groupCommand("set", "Replace the security groups of a VM",
+func vmSecurityGroups(a *command.App) *cobra.Command {
+	set := groupCommand(a, "set", "Replace the security groups of a VM",
 		func(ctx context.Context, p *client.Project, vm string, groups []string, opts []client.CallOption) (client.Accepted, error) {
 			return p.SetSecurityGroups(ctx, vm, groups, opts...)
 		})
-	add := a.groupCommand("add", "Add security groups to a VM", editGroups(func(has, ids []string) []string {
+	add := groupCommand(a, "add", "Add security groups to a VM", editGroups(func(has, ids []string) []string {
 		return append(has, slices.DeleteFunc(slices.Clone(ids), func(id string) bool { return slices.Contains(has, id) })...)
 	}))
-	remove := a.groupCommand("remove", "Remove security groups from a VM", editGroups(func(has, ids []string) []string {
+	remove := groupCommand(a, "remove", "Remove security groups from a VM", editGroups(func(has, ids []string) []string {
 		return slices.DeleteFunc(has, func(id string) bool { return slices.Contains(ids, id) })
 	}))
-	clearAll := a.groupCommand("clear", "Remove all security groups from a VM",
+	clearAll := groupCommand(a, "clear", "Remove all security groups from a VM",
 		func(ctx context.Context, p *client.Project, vm string, _ []string, opts []client.CallOption) (client.Accepted, error) {
 			return p.SetSecurityGroups(ctx, vm, nil, opts...)
 		})
-	clearAll.Use, clearAll.Args, clearAll.ValidArgsFunction = "clear VM", a.wantArgs(1, 1, "VM"), a.completeOne(a.vmNames)
-	clearAll.Example = examples(example{"Deny all inbound connections, and allow all outbound ones", "vm security-groups clear web-1"},
-		example{"Check whether the change is allowed", "vm security-groups clear web-1 --dry-run"})
-	return a.group("security-groups", "Change the security groups of a VM", set, add, remove, clearAll)
+	clearAll.Use, clearAll.Args, clearAll.ValidArgsFunction = "clear VM", a.WantArgs(1, 1, "VM"), a.CompleteOne(a.VMNames)
+	clearAll.Example = command.Examples(
+		command.Example("Deny all inbound connections, and allow all outbound ones", "vm security-groups clear web-1"),
+		command.Example("Check whether the change is allowed", "vm security-groups clear web-1 --dry-run"))
+	return a.Group("security-groups", "Change the security groups of a VM", set, add, remove, clearAll)
 }
 
 // sendGroups changes the security groups of a VM, given the groups on the command line.
 type sendGroups func(ctx context.Context, p *client.Project, vm string, groups []string, opts []client.CallOption) (client.Accepted, error)
 
-func (a *app) groupCommand(verb, summary string, send sendGroups) *cobra.Command {
+func groupCommand(a *command.App, verb, summary string, send sendGroups) *cobra.Command {
 	cmd := &cobra.Command{
-		Use: verb + " VM GROUP...", Short: summary, Args: a.wantArgs(2, -1, "VM and at least one security group"),
+		Use: verb + " VM GROUP...", Short: summary, Args: a.WantArgs(2, -1, "VM and at least one security group"),
 		Long: summary + ", and wait until the change is in force. The VM can keep running.",
-		Example: examples(example{summary, "vm security-groups " + verb + " web-1 web ssh"},
-			example{"Check whether the change is allowed", "vm security-groups " + verb + " web-1 web --dry-run"}),
+		Example: command.Examples(command.Example(summary, "vm security-groups "+verb+" web-1 web ssh"),
+			command.Example("Check whether the change is allowed", "vm security-groups "+verb+" web-1 web --dry-run")),
 		ValidArgsFunction: func(cmd *cobra.Command, args []string, prefix string) ([]string, cobra.ShellCompDirective) {
-			if groups, isKind := a.kind("security-group"); isKind && len(args) > 0 {
-				return a.completeOne(groups.names)(cmd, nil, prefix)
+			if groups, isKind := a.Kind("security-group"); isKind && len(args) > 0 {
+				return a.CompleteOne(groups.Names)(cmd, nil, prefix)
 			}
-			return a.completeOne(a.vmNames)(cmd, args, prefix)
+			return a.CompleteOne(a.VMNames)(cmd, args, prefix)
 		},
 	}
-	result := listing[mutation]{noun: "VMs", name: func(m mutation) string { return m.Resource.Name }, columns: []column[mutation]{
-		{head: "NAME", keep: true, cell: func(_ *app, m mutation) string { return m.Resource.Name }},
-		{head: "SECURITY GROUPS", keep: true, cell: func(_ *app, m mutation) string { return strings.Join(m.Resource.SecurityGroups, ",") }},
-	}}
-	w := a.addWaitFlags(cmd)
+	result := command.Listing[command.Mutation]{Noun: "VMs", Name: func(m command.Mutation) string { return m.Resource.Name },
+		Columns: []command.Column[command.Mutation]{
+			{Head: "NAME", Keep: true, Cell: func(_ *command.App, m command.Mutation) string { return m.Resource.Name }},
+			{Head: "SECURITY GROUPS", Keep: true, Cell: func(_ *command.App, m command.Mutation) string {
+				return strings.Join(m.Resource.SecurityGroups, ",")
+			}},
+		}}
+	w := a.AddWaitFlags(cmd)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		return a.mutateAndShow(cmd.Context(), "vm", verb, w, args[:1], result,
+		return a.MutateAndShow(cmd.Context(), "vm", verb, w, args[:1], result,
 			func(ctx context.Context, p *client.Project, vm string, opts ...client.CallOption) (client.Accepted, error) {
 				return send(ctx, p, vm, args[1:], opts)
 			})

@@ -1,0 +1,2 @@
+// Package catalog has the commands for flavors, zones, placement groups and reservations.
+package catalog

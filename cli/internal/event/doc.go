@@ -1,0 +1,2 @@
+// Package event has the commands for events, event consumers and the audit log.
+package event

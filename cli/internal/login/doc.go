@@ -1,0 +1,2 @@
+// Package login has the commands for logins, contexts and the configuration file, and version.
+package login

@@ -1,0 +1,2 @@
+// Package sim has the commands that control the simulated hypervisor.
+package sim

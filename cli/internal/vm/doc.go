@@ -1,0 +1,2 @@
+// Package vm has the commands for virtual machines, and bulk and top.
+package vm

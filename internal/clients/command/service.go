@@ -1,0 +1,54 @@
+package command
+
+import (
+	"context"
+
+	"github.com/spf13/cobra"
+
+	"github.com/lotuscloud/hcp/api/client"
+	v1 "github.com/lotuscloud/hcp/api/v1"
+)
+
+// Service is what the folder of a service adds to hcpctl, besides the commands that every kind gets from its descriptor.
+type Service struct {
+	// Commands returns the service's top-level commands. It may be nil.
+	Commands func(*App) []*cobra.Command
+	// HelpGroup is the ID of the section of hcpctl's help that lists Commands.
+	HelpGroup string
+	// VMCommands returns subcommands of hcpctl vm. It may be nil.
+	VMCommands func(*App) []*cobra.Command
+	// Kinds has the additions to the generic commands, by the name of the kind.
+	Kinds map[string]KindAdditions
+}
+
+// KindAdditions extends the generic commands of one kind. Every field is optional.
+type KindAdditions struct {
+	// Commands returns further subcommands.
+	Commands func(Kind) []*cobra.Command
+	// Wrap has a function for each verb that needs more than the generic command does. The function may add flags to the
+	// command, and returns what runs in place of run.
+	Wrap map[string]func(k Kind, cmd *cobra.Command, run RunChange) RunChange
+	// Created is called after a create without a job has shown its result, except in a dry run.
+	Created func(Kind, v1.Resource)
+	// ShownOnce names the fields that only the response to a create has. They are kept when the resource is read again.
+	ShownOnce []string
+}
+
+// Additions returns what the kind's service adds to its generic commands.
+func (k Kind) Additions() KindAdditions {
+	for _, s := range k.App.Services {
+		if additions, found := s.Kinds[k.Name]; found {
+			return additions
+		}
+	}
+	return KindAdditions{}
+}
+
+type (
+	// ResourceResult is the response to a change of a resource.
+	ResourceResult = client.Result[v1.Resource]
+	// SendChange sends the request for one resource.
+	SendChange func(ctx context.Context, r client.UntypedResources, ref string, opts ...client.CallOption) (ResourceResult, error)
+	// RunChange sends a change for each resource, waits for the jobs if there are any, and shows the results.
+	RunChange func(ctx context.Context, refs []string, send SendChange) error
+)

@@ -1,0 +1,31 @@
+// Package commands has the hand-written hcpctl commands for subscriptions and their deliveries.
+package commands
+
+import (
+	"github.com/spf13/cobra"
+
+	"github.com/lotuscloud/hcp/internal/clients/command"
+)
+
+// Service returns what the service adds to hcpctl.
+func Service() command.Service {
+	return command.Service{
+		Kinds: map[string]command.KindAdditions{
+			subscriptionKind: {
+				Commands: func(k command.Kind) []*cobra.Command {
+					return []*cobra.Command{
+						statusCommand(k),
+						resumeCommand(k),
+						testCommand(k),
+						deliveriesCommand(k),
+						deliveryCommand(k),
+						redeliverCommand(k),
+						secretCommand(k),
+						rotateSecretCommand(k),
+					}
+				},
+				Created: noteCreated,
+			},
+		},
+	}
+}

@@ -1,0 +1,18 @@
+// Package commands has the hand-written hcpctl commands for volumes.
+package commands
+
+import (
+	"github.com/spf13/cobra"
+
+	"github.com/lotuscloud/hcp/internal/clients/command"
+)
+
+// Service returns what the service adds to hcpctl.
+func Service() command.Service {
+	return command.Service{
+		HelpGroup: "work",
+		Commands: func(a *command.App) []*cobra.Command {
+			return []*cobra.Command{volumeCommands(a)}
+		},
+	}
+}
