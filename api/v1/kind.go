@@ -42,6 +42,8 @@ type KindField struct {
 	IDField string   `json:"id_field,omitempty" doc:"The read-only field with the ID that the text was resolved to"`
 	Follows []string `json:"follows,omitempty" doc:"The fields whose update changes this read-only field"`
 	Sticky  bool     `json:"sticky,omitempty" doc:"Others may set it, and an update cannot always clear it"`
+
+	RelativeTo string `json:"relative_to,omitempty" doc:"For a DNS name, the reference and its field with the domain, such as zone.domain"`
 }
 
 // FieldType is the JSON type of a field.

@@ -109,6 +109,7 @@ func describeField(f reflect.StructField, isStatus bool) (v1.KindField, error) {
 		field.Follows = strings.Split(follows, ",")
 	}
 	field.Sticky = slices.Contains(flags, "sticky")
+	field.RelativeTo = f.Tag.Get("relative_to")
 	field.Names, field.IDField, _ = strings.Cut(f.Tag.Get("names"), ",")
 	if field.Ref != "" {
 		field.Edge = cmp.Or(hcp.EdgeType(f.Tag.Get("edge")), hcp.EdgeBelongsTo)
