@@ -5,6 +5,7 @@ import (
 	"errors"
 	"maps"
 	"strings"
+	"time"
 
 	"github.com/lotuscloud/hcp/domain/hcp"
 	"github.com/lotuscloud/hcp/internal/engine/catalog"
@@ -69,10 +70,26 @@ func ScheduleKind() kind.Kind {
 	})
 }
 
-const oneSourceHint = "a schedule has one source; to change its sort, also clear the old one, such as with --unset vm"
+// explainSources completes the error about a schedule with several sources.
+func explainSources(o *Schedule, err error) error {
+	switch s, was := o.Spec, o.Stored; {
+	case was == nil:
+	case s.VM != "" && s.VM == was.VM:
+		return kind.ExplainLeftover(err, "vm")
+	case s.Volume != "" && s.Volume == was.Volume:
+		return kind.ExplainLeftover(err, "volume")
+	case len(s.Selector) > 0 && maps.Equal(s.Selector, was.Selector):
+		return kind.ExplainLeftover(err, "selector")
+	}
+	return hcp.AsError(err).WithHint("a schedule has one source; set only one of vm, volume and selector")
+}
 
 func admitSchedule(o *Schedule) error {
+	o.Spec.Cron, o.Spec.TimeZone = expandCron(o.Spec.Cron), spellTimeZone(o.Spec.TimeZone)
 	s := o.Spec
+	if _, err := s.next(time.Unix(0, 0)); err != nil { // Any time shows whether cron and time_zone are valid.
+		return err
+	}
 	if min(s.KeepLast-1, s.KeepDaily, s.KeepWeekly, s.KeepMonthly) < 0 {
 		return hcp.InvalidField("/keep_last", "out_of_range", "the numbers of backups to keep must not be negative")
 	}
@@ -80,9 +97,9 @@ func admitSchedule(o *Schedule) error {
 	case len(s.Selector) == 0 && !hasOne:
 		return hcp.InvalidField("/vm", "required", "vm, volume or selector is required")
 	case s.VM != "" && s.Volume != "":
-		return hcp.AsError(checkOneSource(s.VM, s.Volume)).WithHint(oneSourceHint)
+		return explainSources(o, checkOneSource(s.VM, s.Volume))
 	case len(s.Selector) > 0 && hasOne:
-		return hcp.AsError(hcp.InvalidField("/selector", "not_allowed", "selector cannot be combined with vm or volume")).WithHint(oneSourceHint)
+		return explainSources(o, hcp.InvalidField("/selector", "not_allowed", "selector cannot be combined with vm or volume"))
 	}
 	for key, value := range s.Selector {
 		if _, rest, _ := strings.Cut(value, ","); strings.Contains(rest, "=") {

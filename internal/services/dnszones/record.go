@@ -16,7 +16,7 @@ import (
 // RecordSpec is what users set. Values are stored as they were written.
 type RecordSpec struct {
 	Zone         string   `json:"zone" ref:"dns-zone" kind:"immutable,column" doc:"The DNS zone that it is part of"`
-	Host         string   `json:"host" maxLength:"1024" doc:"The name relative to the zone, such as www, * for a wildcard, or @ for the zone's domain"`
+	Host         string   `json:"host" relative_to:"zone.domain" maxLength:"1024" doc:"The name relative to the zone, such as www, * for a wildcard, or @ for the zone's domain"`
 	Type         string   `json:"type" kind:"column" enum:"A,AAAA,CNAME,MX,TXT,SRV,CAA,NS" doc:"The record type"`
 	TTL          int      `json:"ttl,omitempty" kind:"default=300" minimum:"0" maximum:"604800" doc:"The seconds for which resolvers may cache it. Defaults to 300"`
 	Values       []string `json:"values,omitempty" kind:"column" maxItems:"100" doc:"The data of each record, such as 192.0.2.10 or 10 mail.example.com. Text needs no quotes. Set one of values, vm, floating_ip and load_balancer"`
@@ -57,7 +57,7 @@ func admitRecord(o *Record) (err error) {
 	case s.TTL < 1 || s.TTL > 604800:
 		return hcp.InvalidField("/ttl", "invalid_ttl", "ttl must be from 1 to 604800 seconds")
 	case targets+min(len(s.Values), 1) != 1:
-		return invalid("values", "one_of", "a DNS record needs exactly one of values, vm, floating_ip and load_balancer", "to switch, clear the old field in the same request")
+		return explainTargets(o)
 	case targets == 1 && s.Type != "A" && s.Type != "AAAA":
 		return hcp.InvalidField("/type", "invalid_type", "only an A or AAAA record can follow a VM, a floating IP or a load balancer")
 	case s.Private && s.VM == "" && s.LoadBalancer == "":
@@ -71,6 +71,23 @@ func admitRecord(o *Record) (err error) {
 		return hcp.InvalidField("/values", "invalid_value", err.Error())
 	}
 	return nil
+}
+
+// explainTargets is the error of a record that has no data, or several sorts of it.
+func explainTargets(o *Record) error {
+	err := invalid("values", "one_of", "a DNS record needs exactly one of values, vm, floating_ip and load_balancer", "set only one of them")
+	switch s, was := o.Spec, o.Stored; {
+	case was == nil:
+	case len(s.Values) > 0 && slices.Equal(s.Values, was.Values):
+		return kind.ExplainLeftover(err, "values")
+	case s.VM != "" && s.VM == was.VM:
+		return kind.ExplainLeftover(err, "vm")
+	case s.FloatingIP != "" && s.FloatingIP == was.FloatingIP:
+		return kind.ExplainLeftover(err, "floating_ip")
+	case s.LoadBalancer != "" && s.LoadBalancer == was.LoadBalancer:
+		return kind.ExplainLeftover(err, "load_balancer")
+	}
+	return err
 }
 
 // parseHost keeps a trailing dot, which qualify resolves once the zone is known.
@@ -185,9 +202,11 @@ func claimName(ctx context.Context, o *Record, env kind.Env, domain string) erro
 	message := fmt.Sprintf("the record conflicts with DNS record %s (%s %s)", other.Name, other.Status.FQDN, other.Spec.Type)
 	switch {
 	case other.Spec.Type == o.Spec.Type && other.Status.FQDN == o.Status.FQDN:
-		return conflict("host", "record_exists", message, "one DNS record has all values of a name and type; update that one")
+		err = conflict("host", "record_exists", message, "one DNS record has all values of a name and type; update that one")
 	case other.Spec.Type == "NS" || o.Spec.Type == "NS":
-		return conflict("host", "delegated", message, "a delegated subdomain can have no other records in this zone")
+		err = conflict("host", "delegated", message, "a delegated subdomain can have no other records in this zone")
+	default:
+		err = conflict("host", "cname_conflict", message, "a name with a CNAME can have no other records")
 	}
-	return conflict("host", "cname_conflict", message, "a name with a CNAME can have no other records")
+	return hcp.AsError(err).WithDetail("holder", holder)
 }

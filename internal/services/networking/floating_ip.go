@@ -122,7 +122,8 @@ func attach(ctx context.Context, o *FloatingIP, env kind.Env) error {
 			return err
 		} else if holder != "" {
 			other, _ := Get[FloatingIPSpec, FloatingIPStatus](ctx, env.Store, o.Project, KindFloatingIP, holder) // It only adds to the message.
-			return conflict(pointer, "already_attached", "the VM already has the floating IP "+cmp.Or(other.Name, holder), "detach that one first")
+			err := conflict(pointer, "already_attached", "the VM already has the floating IP "+cmp.Or(other.Name, holder), "detach that one first")
+			return hcp.AsError(err).WithDetail("holder", holder).WithDetail("field", "vm")
 		}
 	}
 	if o.Spec.VM == "" && o.Spec.LoadBalancer == "" || o.Stored != nil && *o.Stored == o.Spec {

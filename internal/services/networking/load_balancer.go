@@ -67,6 +67,11 @@ func (s LoadBalancerSpec) ParseListeners() (listeners []network.Listener, err er
 }
 
 func admitLoadBalancer(o *LoadBalancer) error {
+	for i, text := range o.Spec.Listeners { // Docker and firewalld write 80/tcp.
+		if ports, protocol, _ := strings.Cut(strings.ToLower(text), "/"); protocol == "tcp" || protocol == "udp" {
+			o.Spec.Listeners[i] = protocol + "/" + ports
+		}
+	}
 	if err := hcp.CheckLabels(o.Spec.Selector); err != nil {
 		return hcp.InvalidField("/selector", "invalid_selector", "selector: "+hcp.AsError(err).Message)
 	}

@@ -2,6 +2,7 @@ package networking
 
 import (
 	"context"
+	"net/netip"
 	"strconv"
 	"strings"
 
@@ -92,7 +93,22 @@ func parsePort(text string) uint16 {
 }
 
 func admitRule(o *Rule) error {
+	if ip, err := netip.ParseAddr(strings.TrimSpace(o.Spec.CIDR)); err == nil && ip.Zone() == "" && !ip.IsUnspecified() {
+		o.Spec.CIDR = netip.PrefixFrom(ip, ip.BitLen()).String() // 0.0.0.0 is left out, because it may mean every address.
+	}
 	r, err := o.Spec.Parse()
+	switch s, was := o.Spec, o.Stored; {
+	case was == nil || err == nil:
+	case hcp.AsError(err).Reason == "invalid_ports":
+		if s.Protocol != "tcp" && s.Protocol != "udp" && s.Ports == was.Ports {
+			return kind.ExplainLeftover(err, "ports")
+		}
+	case s.CIDR == "" || s.RemoteGroup == "":
+	case s.CIDR == was.CIDR:
+		return kind.ExplainLeftover(err, "cidr")
+	case s.RemoteGroup == was.RemoteGroup:
+		return kind.ExplainLeftover(err, "remote_group")
+	}
 	if r.CIDR.IsValid() {
 		o.Spec.CIDR = r.CIDR.String()
 	}
