@@ -208,6 +208,14 @@ func syntaxError(err error, text string, linesBefore int) *Error {
 	case began > 0 && began < line:
 		cause += fmt.Sprintf(" %s that starts on line %d", e.ContextMsg, linesBefore+began)
 	}
+	if strings.HasPrefix(cause, "mapping values are not allowed") { // The parser has read the earlier line as plain text.
+		for i := line - 1; i >= 0; i-- {
+			if strings.Contains(lines[i], ":\u00a0") {
+				line = i + 1
+				break
+			}
+		}
+	}
 	switch source := lines[line-1]; {
 	case strings.HasPrefix(strings.TrimLeft(source, " "), "\t"):
 		cause = "the line is indented with a tab; use spaces"

@@ -109,6 +109,7 @@ func TestErrorsNameTheLineAndTheCause(t *testing.T) {
 		"a:\n  b: {{ name }}":          "line 2: a map is used as a key",
 		"a: 1\nb: “web”":               "line 2: the value is in typographic quotes",
 		"a:\n\u00a0\u00a0b: 1":         "line 2: the line has a no-break space",
+		"a:\u00a01\nb: 2":              "line 1: invalid YAML: mapping values are not allowed", // AU13
 		"a: 1\nb:\u00a02\nc: 3":        "line 2: invalid YAML: could not find expected ':'; the line has a no-break space",
 		"a:\n\tb: 1":                   "line 2: invalid YAML: the line is indented with a tab",
 		"```yaml\na: 1":                "line 1: invalid YAML: the line is a Markdown code fence",
