@@ -21,6 +21,8 @@ const Volume = "volume"
 type Candidate struct {
 	ID, Name string
 	IsLeft   bool // It is a volume of a VM that is deleted or in the recycle bin.
+	// IsIndependent marks an independent volume, which the server prefers to the volumes that belong to VMs.
+	IsIndependent bool
 }
 
 // Candidates are all resources of one kind that a project can name.
@@ -40,7 +42,7 @@ func List(ctx context.Context, p *client.Project, kind string) (all Candidates, 
 			return nil, err
 		}
 		isLeft := !v.Independent && slices.Contains([]hcp.State{hcp.StateDeleting, hcp.StateDeleted, hcp.StateBinned}, v.VMState)
-		all = append(all, Candidate{ID: string(v.ID), Name: v.Name, IsLeft: isLeft})
+		all = append(all, Candidate{ID: string(v.ID), Name: v.Name, IsLeft: isLeft, IsIndependent: v.Independent})
 	}
 	return all, nil
 }
@@ -51,7 +53,8 @@ func (all Candidates) named(name string) Candidates {
 }
 
 // Resolve returns the ID that a name, ID or LRN means, or "" if it means no resource or several. A volume that a deleted
-// VM has left yields its name to any other. Of several others, the name goes on meaning the one with the ID current.
+// VM has left yields its name to any other. Of several others, the name goes on meaning the one with the ID current,
+// and otherwise means the independent volume.
 func (all Candidates) Resolve(ref, current string) string {
 	if lrn, err := hcp.ParseLRN(ref); err == nil {
 		return lrn.ID
@@ -68,6 +71,9 @@ func (all Candidates) Resolve(ref, current string) string {
 		return current
 	case len(found) == 1:
 		return found[0].ID
+	}
+	if i := slices.IndexFunc(found, func(c Candidate) bool { return c.IsIndependent }); i >= 0 {
+		return found[i].ID
 	}
 	return ""
 }

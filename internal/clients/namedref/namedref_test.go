@@ -8,12 +8,15 @@ func TestWhatANameMeans(t *testing.T) {
 		{ID: "1", Name: "data", IsLeft: true}, {ID: "2", Name: "data"},
 		{ID: "3", Name: "logs"}, {ID: "4", Name: "logs"},
 		{ID: "5", Name: "café", IsLeft: true},
+		{ID: "6", Name: "db"}, {ID: "7", Name: "db", IsIndependent: true},
 	}
 	for _, c := range []struct{ ref, current, want string }{
 		{"data", "1", "2"},
 		{"logs", "4", "4"},
 		{"logs", "2", ""},
 		{"cafe\u0301", "", "5"},
+		{"db", "", "7"},
+		{"db", "6", "6"},
 		{"3", "4", "3"},
 		{"gone", "gone", "gone"},
 		{"nothing", "2", ""},
