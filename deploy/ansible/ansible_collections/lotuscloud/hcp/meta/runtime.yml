@@ -1,6 +1,7 @@
 requires_ansible: ">=2.14.0"
 action_groups:
   all:
+    - independent_volume
     - placement_group
     - resource
     - resource_info
@@ -8,3 +9,4 @@ action_groups:
     - vm
     - vm_info
     - volume
+    - volume_attachment

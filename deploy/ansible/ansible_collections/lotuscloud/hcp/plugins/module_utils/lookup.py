@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import ipaddress
+import unicodedata
 from collections.abc import Mapping
 from typing import Any
 
@@ -71,3 +72,10 @@ def with_ip_address(vm: Json) -> Json:
     ipv4_first = sorted(reported, key=lambda ip: ":" in ip)
     candidates = static[:1] + [ip for ip in static if ip in reported] + ipv4_first + static
     return {**vm, "ip_address": next(filter(None, candidates), None)}
+
+
+def find_independent_volume(client: Client, project: str, reference: str) -> Json | None:
+    """A volume that belongs to a VM is not found, even if it has the name."""
+    reference = unicodedata.normalize("NFC", reference)
+    volumes = client.items(project + "/volumes", page_size=1000)
+    return next((volume for volume in volumes if volume.get("independent") and refers_to(reference, volume)), None)
