@@ -59,11 +59,7 @@ func (r *managed) ValidateConfig(_ context.Context, req resource.ValidateConfigR
 
 func (r *managed) ModifyPlan(ctx context.Context, req resource.ModifyPlanRequest, resp *resource.ModifyPlanResponse) {
 	if req.Plan.Raw.IsNull() {
-		if state := decode(req.State.Raw); r.t.PlanDelete != nil {
-			if err := r.t.PlanDelete(state); err != nil {
-				r.report(&resp.Diagnostics, "destroy", state, err)
-			}
-		}
+		r.planDestroy(ctx, decode(req.State.Raw), &resp.Diagnostics)
 		return
 	}
 	config, state, m := decode(req.Config.Raw), decode(req.State.Raw), recall(ctx, req.Private)
@@ -91,6 +87,22 @@ func (r *managed) ModifyPlan(ctx context.Context, req resource.ModifyPlanRequest
 	}
 	for _, warning := range p.Warnings {
 		resp.Diagnostics.AddWarning("Review the plan for "+r.title(config), warning)
+	}
+}
+
+func (r *managed) planDestroy(ctx context.Context, state Values, diags *diag.Diagnostics) {
+	if r.t.PlanDelete != nil {
+		if err := r.t.PlanDelete(state); err != nil {
+			r.report(diags, "destroy", state, err)
+		}
+	}
+	if r.t.WarnOfDelete == nil {
+		return
+	}
+	ctx, cancel := r.limit(ctx, state, "read")
+	defer cancel()
+	for _, warning := range r.t.WarnOfDelete(ctx, r.s, state) {
+		diags.AddWarning("Review the plan for "+r.title(state), warning)
 	}
 }
 

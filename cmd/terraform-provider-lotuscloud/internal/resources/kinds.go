@@ -30,6 +30,7 @@ func kindTypes(kinds []v1.Kind) (types []object.Type) {
 		types = append(types, object.Type{
 			Name: k.typeName(), Noun: k.Noun, Doc: k.Summary + ".", Example: k.example(), Parents: []string{"project"},
 			Fields: k.attributes(), Plan: k.plan, Read: k.read, Create: k.create, Update: k.update, Delete: k.delete,
+			WarnOfDelete: k.warnOfDelete,
 		})
 	}
 	return types
@@ -120,7 +121,7 @@ func (k registeredKind) create(ctx context.Context, s *session.Session, want obj
 	return result.Resource.ID, func(ctx context.Context) error { return awaitResult(ctx, s, want, result) }, k.explain(err)
 }
 
-func (k registeredKind) update(ctx context.Context, s *session.Session, c object.Change) error {
+func (k registeredKind) updateOnce(ctx context.Context, s *session.Session, c object.Change) error {
 	current, err := k.get(ctx, s, c.Old)
 	if err != nil {
 		return err
@@ -151,13 +152,7 @@ func (k registeredKind) patch(ctx context.Context, s *session.Session, current v
 	for name, value := range fields {
 		patch[name] = value
 		if entries, isMap := value.(map[string]any); isMap {
-			replacement := map[string]any{}
-			old, _ := stored[name].(map[string]any)
-			for key := range old {
-				replacement[key] = nil
-			}
-			maps.Copy(replacement, entries)
-			patch[name] = replacement
+			patch[name] = replacingEntries(stored[name], entries)
 		}
 	}
 	if len(patch) == 0 { // A failed update is repeated, and a request needs at least one field.
@@ -165,6 +160,17 @@ func (k registeredKind) patch(ctx context.Context, s *session.Session, current v
 	}
 	patch = namedref.Disambiguate(ctx, s.Project(string(current.Project)), k.Kind, patch)
 	return k.client(s, stored).Patch(ctx, current.ID, patch, append(opts, client.IfGeneration(current.Generation))...)
+}
+
+// replacingEntries returns the merge patch that turns a stored map into entries.
+func replacingEntries(stored any, entries map[string]any) map[string]any {
+	patch := map[string]any{}
+	old, _ := stored.(map[string]any)
+	for key := range old {
+		patch[key] = nil
+	}
+	maps.Copy(patch, entries)
+	return patch
 }
 
 func (k registeredKind) delete(ctx context.Context, s *session.Session, have object.Values) error {

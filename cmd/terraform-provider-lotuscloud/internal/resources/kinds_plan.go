@@ -30,6 +30,9 @@ func (k registeredKind) plan(ctx context.Context, s *session.Session, p *object.
 	if err := k.planCopy(ctx, s, p); err != nil {
 		return err
 	}
+	if len(p.Replace) > 0 {
+		k.planReplacement(ctx, s, p)
+	}
 	changed, state := p.Only(k.settable()...), hcp.ResourceState(p.Old.String("state"))
 	needsRepair := state == hcp.ResourceError || state == hcp.ResourceDeleting
 	if len(p.Replace) > 0 || len(changed) == 0 && !needsRepair {

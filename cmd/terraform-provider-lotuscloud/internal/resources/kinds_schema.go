@@ -33,6 +33,7 @@ func (k registeredKind) attribute(f v1.KindField) object.Field {
 		Doc: strings.TrimSuffix(f.Doc, fmt.Sprint(". Defaults to ", f.Default)), // The description gets this sentence anyway.
 		Kind: map[v1.FieldType]object.Kind{v1.FieldString: object.String, v1.FieldInteger: object.Int, v1.FieldBoolean: object.Bool,
 			v1.FieldStrings: object.List, v1.FieldMap: object.Map}[f.Type]}
+	a.AllowEmpty = !f.Required && (f.Type == v1.FieldStrings || f.Type == v1.FieldMap) // A splat of no resources is empty.
 	if f.Required {
 		a.Use = object.Required
 	} else if f.Sticky {

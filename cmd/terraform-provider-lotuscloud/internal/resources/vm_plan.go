@@ -33,6 +33,9 @@ func planVM(ctx context.Context, s *session.Session, p *object.Plan) error {
 		warnOfUnknownReplacement(p)
 		return checkAddressesAreFreed(ctx, s, p)
 	}
+	if err := checkNotBlocking(s, p); err != nil {
+		return err
+	}
 	// A new order is recorded, although it changes nothing in HCP. Otherwise a later plan that has an unknown value in
 	// nics would show the configured order, and its apply would fail by returning to the order of the state.
 	if p.Config["nics"] != nil && !slices.EqualFunc(nicsIn(p.Config), nicsIn(p.New), nic.sharesNetwork) {

@@ -23,6 +23,7 @@ func volume() object.Type {
 	return object.Type{
 		Name: "volume", Noun: "volume", Parents: []string{"project", "vm"},
 		Doc: "A data volume of one VM. It cannot move to another VM, so replacing the VM replaces the volume. " +
+			"For data that must survive the VM, use `lotuscloud_independent_volume`. " +
 			"Destroying or replacing a volume deletes its data permanently, even if the project has a recycle bin. " +
 			"Do not take `vm` from a data source that is read during the apply, because an unknown `vm` also replaces the volume.",
 		Example: `resource "lotuscloud_volume" "data" {

@@ -1,0 +1,58 @@
+package iac_test
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"github.com/lotuscloud/hcp/tests/harness"
+)
+
+// AU9: ordinary changes gave plans that could not succeed, some of them after they had deleted a group's rules.
+func TestTerraformPlansThatCanSucceed(t *testing.T) {
+	t.Parallel()
+	w := harness.Start(t, harness.Options{})
+	replaceSubnet(t, w, "", "site", "10.0.1.0/24")
+	ws := newWorkspace(t, asTenant(w))
+	const nics = `nics = [{ network = "web" }]`
+	const group = `
+resource "lotuscloud_vpc" "other" {
+  name = "other"
+  cidr = "10.1.0.0/16"
+}
+resource "lotuscloud_security_group" "web" {
+  name = "web"
+  vpc  = "site"
+}
+`
+	const balancer = `
+resource "lotuscloud_load_balancer" "empty" {
+  name      = "empty"
+  subnet    = "web"
+  listeners = ["80/tcp"]
+  vms       = []
+  selector  = {}
+}
+`
+	write := func(group, groups string, targets ...string) {
+		config := group + balancer + vmBlock("a", nics, "security_groups = ["+groups+"]") + vmBlock("b", nics)
+		for i, vm := range targets {
+			config += fmt.Sprintf("resource \"lotuscloud_floating_ip\" \"ip%d\" {\n name = \"ip%[1]d\"\n vm = lotuscloud_vm.%s.id\n}\n", i, vm)
+		}
+		ws.write(config)
+	}
+	const groupID = "lotuscloud_security_group.web.id"
+	write(group, groupID, "a", "b")
+	ws.apply()
+
+	write(group, groupID, "b", "a")
+	ws.wantApply(actions{"lotuscloud_floating_ip.ip0": "update", "lotuscloud_floating_ip.ip1": "update"})
+	ws.wantPlan(nil)
+
+	write(strings.Replace(group, `vpc  = "site"`, `vpc = "other"`, 1), groupID, "b", "a")
+	ws.fails("plan", "this plan replaces the security group web")
+	write("", "", "b", "a")
+	if out := strings.Join(strings.Fields(ws.run("plan")), " "); !strings.Contains(out, "The security group is in use by the VMs a.") {
+		t.Errorf("the plan has no warning:\n%s", out)
+	}
+}
