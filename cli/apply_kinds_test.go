@@ -67,7 +67,7 @@ func TestApplyRefusesInvalidResources(t *testing.T) {
 		"BigCrate b | shelf: ''":               "spec.shelf: must not be empty",
 		"BigCrate b | shelf: low, grade: c":    `spec.grade: "c" is not one of a, b`,
 		"BigCrate b | shelf: low, weight: 1":   "spec.weight: unknown field",
-		"BigCrate b | shelf: low, spares: top": "spec.spares: expected a list",
+		"BigCrate b | shelf: low, spares: {a: top}": "spec.spares: expected a list",
 		"BigCrat b":                            "did you mean BigCrate?",
 		"Shelf new":                            "already defined",
 	} {

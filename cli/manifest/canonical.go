@@ -33,6 +33,10 @@ func (d *Document) canonicalize() error {
 		}
 	case *Volume:
 		names = append(names, &spec.VM)
+	case *IndependentVolume:
+		names = append(names, &spec.Zone, &spec.NearVM, &spec.FromVolume, &spec.FromSnapshot, &spec.FromBackup)
+	case *VolumeAttachment:
+		names = append(names, &spec.VM)
 	case *Project:
 		names = append(names, &spec.Org)
 	case *RoleBinding:

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/lotuscloud/hcp/api/client"
+	v1 "github.com/lotuscloud/hcp/api/v1"
 	"github.com/lotuscloud/hcp/domain/hcp"
 )
 
@@ -68,6 +69,8 @@ type Change struct {
 	asks map[hcp.Resource]int64
 	// needs and uses are the keys of the resources that a resource of a registered kind will refer to, and refers to now.
 	needs, uses []string
+	// stored is the resource of a registered kind as the plan found it.
+	stored v1.Resource
 }
 
 // Step is one call of a change.
@@ -96,8 +99,14 @@ func (c Change) Noun() string {
 	if spec, ok := c.Document.Spec.(*Resource); ok {
 		return spec.Kind.Name
 	}
+	if c.Document.isAboutIndependentVolume() {
+		return "volume"
+	}
 	return strings.ToLower(c.Kind)
 }
+
+// Exists reports whether the change is about an existing resource of a registered kind.
+func (c Change) Exists() bool { return c.stored.ID != "" }
 
 // IsUnsupported reports whether the change is impossible only because the server is too old for its kind.
 func (c Change) IsUnsupported() bool {

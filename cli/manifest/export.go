@@ -43,7 +43,7 @@ func ExportProject(ctx context.Context, p *client.Project) ([]Document, error) {
 }
 
 // ExportProject returns a project's resources in creation order, except those that another resource owns or that HCP
-// creates by itself. Data volumes are in the documents of their VMs. forbidden names the registered kinds
+// creates by itself. The volumes that belong to a VM are in its document. forbidden names the kinds
 // that the caller may not read.
 func (r Registry) ExportProject(ctx context.Context, p *client.Project) (docs []Document, forbidden []string, err error) {
 	in := newInventory(p)
@@ -54,7 +54,13 @@ func (r Registry) ExportProject(ctx context.Context, p *client.Project) (docs []
 	if docs, err = exportBuiltIn(ctx, in); err != nil {
 		return nil, nil, err
 	}
-	docs = append(docs, resources...)
+	volumes, err := exportVolumes(ctx, p, docs)
+	if hcp.IsCode(err, hcp.CodeForbidden) {
+		forbidden = append(forbidden, kindIndependentVolume)
+	} else if err != nil {
+		return nil, nil, err
+	}
+	docs = slices.Concat(docs, volumes, resources)
 	Sort(docs)
 	return docs, forbidden, nil
 }

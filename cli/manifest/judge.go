@@ -56,8 +56,8 @@ func (c Change) action(s Step) string {
 		return spec.Kind.Action(s.Verb)
 	}
 	switch c.Kind {
-	case "VM", "Volume":
-		return "vm." + strings.ReplaceAll(s.Verb, " ", "_")
+	case "VM", "Volume", kindIndependentVolume, kindVolumeAttachment:
+		return "vm." + strings.NewReplacer("update volume", "create_volume", " ", "_").Replace(s.Verb)
 	case "PlacementGroup":
 		return "placement_group.write"
 	case "RoleBinding":

@@ -30,6 +30,10 @@ func builtInKinds() []kind {
 		{name: "PlacementGroup", doc: "An affinity or anti-affinity group of VMs", spec: func() any { return &PlacementGroup{} }, plan: planGroup, remove: removeGroup},
 		{name: "VM", doc: "A virtual machine", spec: func() any { return &VM{} }, plan: planVM, remove: removeVM, labels: true},
 		{name: "Volume", doc: "A data volume of a VM", spec: func() any { return &Volume{} }, plan: planVolume, remove: removeVolume},
+		{name: kindIndependentVolume, doc: "A volume that belongs to no VM, and survives the replacement of one", labels: true,
+			spec: func() any { return &IndependentVolume{} }, plan: planIndependentVolume, remove: removeIndependentVolume},
+		{name: kindVolumeAttachment, doc: "The attachment of the independent volume with the same name to a VM",
+			spec: func() any { return &VolumeAttachment{} }, plan: planAttachment, remove: removeAttachment},
 	}
 }
 

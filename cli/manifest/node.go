@@ -3,7 +3,9 @@ package manifest
 import (
 	"encoding/json"
 	"regexp"
+	"slices"
 	"strconv"
+	"strings"
 
 	"github.com/lotuscloud/hcp/internal/text/scalar"
 	"github.com/lotuscloud/hcp/internal/text/yamlfile"
@@ -33,6 +35,9 @@ func valueOf(node *yamlfile.Node, name string, s *Schema) any {
 	if s == nil {
 		s = &Schema{}
 	}
+	if s.isLenient && s.Type == "array" && node.Text != "" && node.Kind != yamlfile.Null {
+		return []any{valueOf(node, name, s.Items)}
+	}
 	switch node.Kind {
 	case yamlfile.Null:
 		return nil
@@ -40,7 +45,7 @@ func valueOf(node *yamlfile.Node, name string, s *Schema) any {
 		b, _ := scalar.Bool(node.Text) // The kind guarantees it.
 		return b
 	case yamlfile.Number:
-		if s.Type == "string" && zeroPadded.MatchString(node.Text) {
+		if s.Type == "string" && (s.isLenient || zeroPadded.MatchString(node.Text)) {
 			return node.Text
 		}
 		return node.Decimal()
@@ -70,6 +75,9 @@ func valueOf(node *yamlfile.Node, name string, s *Schema) any {
 		if n, err := scalar.Quantity(name, node.Text); err == nil {
 			return json.Number(strconv.FormatInt(n, 10))
 		}
+	}
+	if i := slices.IndexFunc(s.Enum, func(word string) bool { return strings.EqualFold(word, node.Text) }); s.isLenient && i >= 0 {
+		return s.Enum[i]
 	}
 	return node.Text
 }

@@ -3,6 +3,8 @@ package manifest
 import (
 	"cmp"
 	"slices"
+
+	"github.com/lotuscloud/hcp/internal/clients/namedref"
 )
 
 // compareKinds orders documents by the creation order of their kinds. Registered kinds come right before VMs, or last
@@ -24,7 +26,8 @@ func (d Document) rank() (builtIn, registered int) {
 	return builtIn, 1 + spec.registry.index(spec.Kind.Name)
 }
 
-// referredKeys returns the keys of the VMs and the resources of registered kinds that the document refers to by name.
+// referredKeys returns the keys of the VMs, the independent volumes and the resources of registered kinds that the
+// document refers to by name.
 func (d Document) referredKeys() (keys []string) {
 	switch spec := d.Spec.(type) {
 	case *VM:
@@ -35,6 +38,15 @@ func (d Document) referredKeys() (keys []string) {
 		for _, r := range spec.references(spec.Fields) {
 			keys = append(keys, thing(r.kind.Type, d.Meta.Project, r.ref))
 		}
+		for _, f := range spec.declared() {
+			if f.Names == namedref.Volume {
+				keys = append(keys, thing(kindIndependentVolume, d.Meta.Project, spec.Fields[f.Name].(string)))
+			}
+		}
+	case *IndependentVolume:
+		keys = append(spec.sourceKeys(d.Meta.Project), thing("VM", d.Meta.Project, spec.NearVM))
+	case *VolumeAttachment:
+		keys = []string{thing(kindIndependentVolume, d.Meta.Project, d.Meta.Name), thing("VM", d.Meta.Project, spec.VM)}
 	}
 	return keys
 }

@@ -29,7 +29,7 @@ func (w *World) resourceChange(d Document) (*resourceChange, error) {
 	}
 	c.inventory = p.resources
 	if c.now = p.resources.named(c.spec.Kind, c.Name); c.now != nil {
-		c.uses = c.keysOf(c.now.Fields)
+		c.uses, c.stored = c.keysOf(c.now.Fields), *c.now
 	}
 	return c, p.resources.of(c.spec.Kind).err
 }
@@ -53,7 +53,10 @@ func planResource(w *World, d Document) Change {
 	if c.Skipped = skipReason(d, c.now); c.Skipped != "" {
 		return c.Change
 	}
-	c.needs = c.keysOf(c.spec.Fields)
+	if err := w.checkRelativeNames(d); err != nil {
+		return c.refuse(err)
+	}
+	c.needs, c.Warning = c.keysOf(c.spec.Fields), c.spec.quoteWarning()
 	switch {
 	case c.now == nil:
 		c.create()
@@ -222,11 +225,7 @@ type resourceCall func(context.Context, client.UntypedResources, ...client.CallO
 // request adds a step, and the same request as the change's dry run.
 func (c *resourceChange) request(verb string, send resourceCall) {
 	c.step(verb, func(ctx context.Context, at Clients) (client.Accepted, error) {
-		result, err := send(ctx, at.Project(c.Project).Resources(c.spec.Kind))
-		if err != nil || result.Job == nil {
-			return client.Accepted{}, err
-		}
-		return client.Accepted{AcceptedView: hcp.AcceptedView{JobID: result.Job.ID, Job: *result.Job}}, nil
+		return acceptedOf(send(ctx, at.Project(c.Project).Resources(c.spec.Kind)))
 	})
 	c.Judge = func(ctx context.Context, at Clients) error {
 		_, err := send(ctx, at.Project(c.Project).Resources(c.spec.Kind), client.DryRun())
@@ -235,6 +234,14 @@ func (c *resourceChange) request(verb string, send resourceCall) {
 		}
 		return err
 	}
+}
+
+// acceptedOf returns the job of a response, if it has one.
+func acceptedOf(result client.Result[v1.Resource], err error) (client.Accepted, error) {
+	if err != nil || result.Job == nil {
+		return client.Accepted{}, err
+	}
+	return client.Accepted{AcceptedView: hcp.AcceptedView{JobID: result.Job.ID, Job: *result.Job}}, nil
 }
 
 func (c *resourceChange) delete() {

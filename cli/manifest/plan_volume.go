@@ -134,8 +134,7 @@ func (o *onVM) createVolume(name string, want VolumeSpec) {
 }
 
 func (o *onVM) detach(prefix string, v hcp.VolumeView) {
-	o.c.field(Field{Name: prefix + "detached", Old: "false", New: "true", Risk: Destructive,
-		Note: fmt.Sprintf("would detach disk %s (%d GiB) from %s; its data is kept", v.Name, v.SizeGiB, v.VMName)})
+	o.c.field(Field{Name: prefix + "detached", Old: "false", New: "true", Risk: Destructive, Note: detachNote(v)})
 	o.do("detach volume", onVolume(v.ID, (*client.Project).DetachVolume))
 }
 

@@ -4,7 +4,6 @@ import (
 	"context"
 	"slices"
 
-	"github.com/lotuscloud/hcp/api/client"
 	"github.com/lotuscloud/hcp/domain/hcp"
 )
 
@@ -23,23 +22,24 @@ func (w *World) PruneResources(ctx context.Context, labels map[string]string, do
 		if !ok || covered[scope] || p == nil || p.err != nil || p.resources.of(spec.Kind).err != nil {
 			continue // The plan reports what cannot be read.
 		}
-		if d.Meta.ID != "" || isReserved(spec.Kind, d.Meta.Labels) {
-			continue // An export says which backups existed, and not that later ones are unwanted.
+		if !d.widensPrune() {
+			continue
 		}
 		covered[scope] = true
-		for r, err := range p.resources.project.Resources(spec.Kind).All(ctx, client.ListResources{Labels: labels, PageSize: 1000}) {
-			if err != nil {
-				return nil, err
-			}
+		labelled, err := listPrunable(ctx, p.resources.project, spec.Kind, labels)
+		if err != nil {
+			return nil, err
+		}
+		for _, r := range labelled {
 			c := resourceChange{spec: &Resource{Kind: spec.Kind, registry: spec.registry}, inventory: p.resources, now: &r}
 			c.Change = changeOf(documentOf(d.Kind, r.ID, r.Name, d.Meta.Project, c.spec))
-			if kept[r.ID] || kept[c.Document.key()] || r.Parent != "" || r.State == hcp.ResourceDeleting || isReserved(spec.Kind, r.Labels) {
+			if kept[r.ID] || kept[c.Document.key()] {
 				continue
 			}
 			if err := p.resources.load(ctx, spec.references(r.Fields)); err != nil {
 				return nil, err
 			}
-			c.uses = c.keysOf(r.Fields)
+			c.uses, c.stored = c.keysOf(r.Fields), r
 			c.delete()
 			changes = append(changes, c.Change)
 		}

@@ -5,6 +5,7 @@ import (
 
 	v1 "github.com/lotuscloud/hcp/api/v1"
 	"github.com/lotuscloud/hcp/domain/hcp"
+	"github.com/lotuscloud/hcp/internal/clients/namedref"
 )
 
 // Registry is the registered kinds that manifests may have besides the built-in ones, each after those that it
@@ -32,11 +33,11 @@ func (r Registry) kinds() []kind {
 	return append(slices.Insert(builtInKinds(), builtInRank("VM"), beforeVMs...), afterVMs...)
 }
 
-// needsVMs reports whether a kind can refer to VMs, directly or through an earlier kind.
+// needsVMs reports whether a kind can refer to VMs or volumes, directly or through an earlier kind.
 func (r Registry) needsVMs(k v1.Kind) bool {
 	return slices.ContainsFunc(k.Fields, func(f v1.KindField) bool {
 		i := r.index(f.Ref)
-		return f.Ref == vmKind().Name || i >= 0 && i < r.index(k.Name) && r.needsVMs(r[i])
+		return f.Ref == vmKind().Name || f.Names == namedref.Volume || i >= 0 && i < r.index(k.Name) && r.needsVMs(r[i])
 	})
 }
 
@@ -57,7 +58,7 @@ func (r Registry) index(name string) int {
 }
 
 func (r Registry) quotaResources() []hcp.Resource {
-	all := hcp.QuotaResources()
+	all := append(hcp.QuotaResources(), quotaVolumes)
 	for _, k := range r.orDefault() {
 		all = append(all, k.Quota...)
 	}

@@ -148,6 +148,8 @@ func (d Document) vms() (refs []string) {
 		return []string{d.Meta.Name}
 	case *Volume:
 		return []string{spec.VM}
+	case *VolumeAttachment:
+		return []string{spec.VM}
 	case *Resource:
 		for _, r := range spec.references(spec.Fields) {
 			if r.kind.Name == vmKind().Name {

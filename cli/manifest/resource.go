@@ -12,6 +12,7 @@ import (
 	"golang.org/x/text/unicode/norm"
 
 	v1 "github.com/lotuscloud/hcp/api/v1"
+	"github.com/lotuscloud/hcp/internal/text/scalar"
 	"github.com/lotuscloud/hcp/internal/text/sshkey"
 )
 
@@ -169,19 +170,33 @@ func (r Resource) privateKeys() (faults []fault) {
 	return faults
 }
 
+// quoteWarning names a field whose text is entirely in quotes, as a TXT value that was copied from a zone file is.
+func (r Resource) quoteWarning() string {
+	isQuoted := func(text string) bool {
+		return scalar.HasTypographicQuotes(text) || len(text) >= 2 && text[0] == '"' && text[len(text)-1] == '"'
+	}
+	for _, f := range r.declared() {
+		text, _ := r.Fields[f.Name].(string)
+		if list, _ := r.Fields[f.Name].([]string); isQuoted(text) || slices.ContainsFunc(list, isQuoted) {
+			return "the quotes in spec." + f.Name + " are part of the value; remove them unless you mean that"
+		}
+	}
+	return ""
+}
+
 func (r Resource) schema() *Schema {
 	spec := &Schema{Type: "object", Others: false, Properties: map[string]*Schema{}}
 	for _, f := range r.settable() {
-		s := &Schema{Type: string(f.Type), Enum: f.Enum}
+		s := &Schema{Type: string(f.Type), Enum: f.Enum, isLenient: true}
 		if f.Ref != "" && (f.Required || f.Type == v1.FieldStrings) {
 			s.MinLength = 1
 		}
 		switch f.Type {
 		case v1.FieldStrings:
 			s.Type = "string"
-			s = &Schema{Type: "array", Items: s}
+			s = &Schema{Type: "array", Items: s, isLenient: true}
 		case v1.FieldMap:
-			s = &Schema{Type: "object", Others: &Schema{Type: "string"}}
+			s = &Schema{Type: "object", Others: &Schema{Type: "string", isLenient: true}}
 		}
 		s.Description = f.Doc
 		if target, ok := r.target(f); ok {

@@ -28,6 +28,10 @@ type Schema struct {
 	MinLength int     `json:"minLength,omitempty"`
 	MaxLength int     `json:"maxLength,omitempty"`
 	MaxItems  int     `json:"maxItems,omitempty"`
+
+	// isLenient marks a field of a registered kind, which takes a number for a string, a single value for a list, and
+	// any case of an enum value.
+	isLenient bool
 }
 
 // FileSchema is the schema of one document of any kind, for editors.

@@ -20,6 +20,10 @@ type World struct {
 	coming map[string]bool
 	// claimed are volumes that have a document of their own, by project, VM and name.
 	claimed map[string]bool
+	// declared are the specs of registered kinds, by the key of their document.
+	declared map[string]*Resource
+	// detaching are the independent volumes whose attachments the same plan deletes.
+	detaching map[hcp.VolumeID]bool
 	// previews are by the key of their document.
 	previews map[string]preview
 }
@@ -34,6 +38,7 @@ type projectState struct {
 	growsLive []hcp.VMID
 
 	resources *inventory
+	volumes   volumeState
 }
 
 type opsState struct {
@@ -61,7 +66,7 @@ const fewNames = 8
 // asked; a project that the caller may not see is told by the plan.
 func Read(ctx context.Context, c Clients, docs []Document) (*World, error) {
 	w := &World{projects: map[string]*projectState{}, quotas: map[string]v1.QuotaSubject{}, coming: map[string]bool{}, claimed: map[string]bool{},
-		previews: map[string]preview{}}
+		previews: map[string]preview{}, declared: map[string]*Resource{}, detaching: map[hcp.VolumeID]bool{}}
 	names := map[string]map[string]bool{} // of VMs, by project
 	ops := map[string]bool{}              // kinds
 	for _, d := range docs {
@@ -78,6 +83,8 @@ func Read(ctx context.Context, c Clients, docs []Document) (*World, error) {
 		switch spec := d.Spec.(type) {
 		case *VM:
 			names[d.Meta.Project][d.Meta.Name] = true
+		case *Resource:
+			w.declared[d.key()] = spec
 		case *Volume:
 			names[d.Meta.Project][spec.VM] = true
 			w.claimed[thing(d.Meta.Project, spec.VM, d.Meta.Name)] = true
@@ -100,6 +107,9 @@ func Read(ctx context.Context, c Clients, docs []Document) (*World, error) {
 		w.projects[project] = s
 	}
 	if err := w.readGrowth(ctx, c, docs); err != nil {
+		return nil, err
+	}
+	if err := w.readVolumes(ctx, docs); err != nil {
 		return nil, err
 	}
 	if err := w.readResources(ctx, docs); err != nil {

@@ -43,6 +43,7 @@ func (w *World) readCandidates(ctx context.Context, d Document, docs []Document)
 		creates := func(other Document) bool {
 			return other.Meta.Project == d.Meta.Project && p.createsVolume(other, coming.Name)
 		}
+		coming.IsIndependent = slices.ContainsFunc(docs, func(d Document) bool { return d.Kind == kindIndependentVolume && creates(d) })
 		all, isLoaded := in.candidates[f.Names]
 		if isLoaded && f.Names == namedref.Volume && !slices.Contains(all, coming) && slices.ContainsFunc(docs, creates) {
 			in.candidates[f.Names] = append(all, coming)
@@ -51,10 +52,13 @@ func (w *World) readCandidates(ctx context.Context, d Document, docs []Document)
 	return nil
 }
 
-// createsVolume reports whether a document declares a volume that its VM does not have.
+// createsVolume reports whether a document declares a volume that does not exist yet.
 func (s *projectState) createsVolume(d Document, name string) bool {
 	var vm string
 	switch spec := d.Spec.(type) {
+	case *IndependentVolume:
+		_, exists := s.volumes.named(name)
+		return d.Meta.Name == name && !exists
 	case *VM:
 		if slices.ContainsFunc(spec.Volumes, func(v VMVolume) bool { return v.Name == name }) {
 			vm = d.Meta.Name

@@ -208,11 +208,36 @@ func (w *World) readResources(ctx context.Context, docs []Document) error {
 		if err := in.load(ctx, spec.references(now.Fields)); err != nil {
 			return err
 		}
+		in.clearReplaced(ctx, spec, *now)
 		if err := w.readPreview(ctx, in, d, *now); err != nil {
 			return err
 		}
 	}
 	return nil
+}
+
+// clearReplaced adds an empty value to a spec for each omitted field whose stored value excludes a declared one, as a
+// rule's cidr excludes its remote_group. The server names such a field in the detail "clear" of a refused dry run.
+// The plan reports any other error.
+func (in *inventory) clearReplaced(ctx context.Context, spec *Resource, now v1.Resource) {
+	for range spec.Kind.Fields {
+		body := map[string]any{}
+		for _, f := range in.differing(spec, now) {
+			body[f.Name] = spec.Fields[f.Name]
+		}
+		omitted := slices.DeleteFunc(spec.settable(), func(f v1.KindField) bool {
+			return spec.Fields[f.Name] != nil || now.Fields[f.Name] == nil || f.Default != nil || f.Immutable
+		})
+		if len(body) == 0 || len(omitted) == 0 {
+			return
+		}
+		_, err := in.project.Resources(spec.Kind).Update(ctx, now.ID, body, client.IfAny(), client.DryRun())
+		i := slices.IndexFunc(omitted, func(f v1.KindField) bool { return err != nil && hcp.AsError(err).Details["clear"] == f.Name })
+		if i < 0 {
+			return
+		}
+		spec.Fields[omitted[i].Name] = typed(omitted[i], nil)
+	}
 }
 
 // preview is the response to a dry run of an update. Only the server knows how it normalizes a value.

@@ -1,0 +1,37 @@
+package manifest
+
+import (
+	"cmp"
+	"context"
+	"slices"
+
+	"github.com/lotuscloud/hcp/api/client"
+	"github.com/lotuscloud/hcp/domain/hcp"
+)
+
+// exportVolumes returns the independent volumes of a project, and their attachments to the VMs that are exported.
+// The source of a copy is left out, because the export would fail to apply once that is gone.
+func exportVolumes(ctx context.Context, p *client.Project, exported []Document) (docs []Document, _ error) {
+	all, err := listIndependentVolumes(ctx, p)
+	for _, v := range all {
+		if slices.Contains([]hcp.ResourceState{hcp.ResourceError, hcp.ResourceDeleting}, hcp.ResourceState(v.State)) {
+			continue
+		}
+		spec := &IndependentVolume{SizeGiB: v.SizeGiB, Zone: v.Zone, StorageClass: cmp.Or(v.MigratedTo, v.StorageClass)}
+		if v.Description != "" {
+			spec.Description = &v.Description
+		}
+		d := documentOf(kindIndependentVolume, string(v.ID), v.Name, p.Name(), spec)
+		d.Meta.Labels = labelsOf(v)
+		switch {
+		case v.VM == "" || v.State == hcp.VolumeDetached:
+		case slices.ContainsFunc(exported, func(vm Document) bool { return vm.ID == string(v.VM) }):
+			spec.NearVM = v.VMName
+			docs = append(docs, documentOf(kindVolumeAttachment, string(v.ID), v.Name, p.Name(), &VolumeAttachment{VM: v.VMName}))
+		default:
+			d.Warning = d.String() + " is exported without its attachment, because VM " + v.VMName + " is not exported"
+		}
+		docs = append(docs, d)
+	}
+	return docs, err
+}
