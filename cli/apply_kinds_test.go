@@ -59,17 +59,17 @@ func TestApplyUpdatesOnlyTheDeclaredFields(t *testing.T) {
 func TestApplyRefusesInvalidResources(t *testing.T) {
 	s := stockedServer(t)
 	for doc, want := range map[string]string{
-		"BigCrate box | shelf: low, code: cd":  "code of BigCrate box cannot be changed from AB to cd",
-		"BigCrate box | shelf: top, code: ab":  "shelf of BigCrate box cannot be changed from low to top",
-		"BigCrate box | shelf: new":            "delete and recreate",
-		"BigCrate b | shelf: nowhere":          "-:2: ",
-		"BigCrate b | grade: a":                "-:2: spec: shelf is required",
-		"BigCrate b | shelf: ''":               "spec.shelf: must not be empty",
-		"BigCrate b | shelf: low, grade: c":    `spec.grade: "c" is not one of a, b`,
-		"BigCrate b | shelf: low, weight: 1":   "spec.weight: unknown field",
+		"BigCrate box | shelf: low, code: cd":       "code of BigCrate box cannot be changed from AB to cd",
+		"BigCrate box | shelf: top, code: ab":       "shelf of BigCrate box cannot be changed from low to top",
+		"BigCrate box | shelf: new":                 "delete and recreate",
+		"BigCrate b | shelf: nowhere":               "-:2: ",
+		"BigCrate b | grade: a":                     "-:2: spec: shelf is required",
+		"BigCrate b | shelf: ''":                    "spec.shelf: must not be empty",
+		"BigCrate b | shelf: low, grade: c":         `spec.grade: "c" is not one of a, b`,
+		"BigCrate b | shelf: low, weight: 1":        "spec.weight: unknown field",
 		"BigCrate b | shelf: low, spares: {a: top}": "spec.spares: expected a list",
-		"BigCrat b":                            "did you mean BigCrate?",
-		"Shelf new":                            "already defined",
+		"BigCrat b": "did you mean BigCrate?",
+		"Shelf new": "already defined",
 	} {
 		if r := s.hcpctl(applyInput, "Shelf new", doc); r.code == 0 || !strings.Contains(r.err, want) {
 			t.Errorf("%s: exit %d, want %q in\n%s", doc, r.code, want, r.err)

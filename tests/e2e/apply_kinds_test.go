@@ -45,7 +45,7 @@ func TestApplyStoredSSHKeys(t *testing.T) {
 	s.refuses("hcpctl apply -f private.yaml", "private.yaml:2: spec.public_key: it is a private key")
 
 	s.write("vm.yaml", []byte(vm))
-	s.prints("hcpctl diff -f vm.yaml --prune -l app=x", "No changes")
+	s.warns("hcpctl diff -f vm.yaml --prune -l app=x --detailed-exitcode", "SSHKey bob in demo matches the selector")
 	s.write("less.yaml", []byte(vm+key("carol", line)))
 	s.prints("hcpctl apply -f less.yaml --prune -l app=x --yes 2>&1", "1 to create, 1 to delete, 1 unchanged")
 	s.prints("hcpctl export ssh-key/alice", "kind: SSHKey") // The VM's document refers to it.

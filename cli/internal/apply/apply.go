@@ -149,7 +149,7 @@ func DeleteFilesCommand(a *command.App) *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "delete -f FILE...", Short: "Delete the resources listed in manifests", Args: a.WantArgs(0, 0, ""),
 		Long: "Delete the resources listed in manifests, in reverse order of creation. VMs go to the project's recycle bin, if it has one, and their data volumes are kept; " +
-			"a Volume that has its own document is permanently deleted with its data.",
+			"a Volume or IndependentVolume that has its own document is permanently deleted with its data.",
 		Example: command.Examples(command.Example("Delete after a confirmation prompt", "delete -f web.yaml"),
 			command.Example("Skip the confirmation prompt", "delete -f deploy/ --yes")),
 	}

@@ -21,6 +21,7 @@ const judgeParallel = 16
 // judge asks the server about all that it can judge before it is made: rights, quota, and
 // each create. Its error is of the plan as a whole.
 func (p *plan) judge(ctx context.Context) error {
+	p.changes = manifest.ResolveConflicts(ctx, p.clients, p.changes)
 	if err := manifest.Rights(ctx, p.clients, p.changes); err != nil {
 		return p.a.About("", "", "").Failed(err)
 	}
@@ -123,7 +124,11 @@ func (p *plan) refusedIf(is func(manifest.Change) bool) error {
 func refused(a *command.App, c manifest.Change) *failure.Error {
 	about := a.About("", "", "")
 	if _, answered := errors.AsType[*client.Problem](c.Refused); answered {
-		about = at(a, c).About(c.Noun(), c.Name, "create")
+		verb := "create"
+		if c.Exists() {
+			verb = "update"
+		}
+		about = at(a, c).About(c.Noun(), c.Name, verb)
 	}
 	f := *about.Failed(c.Refused)
 	if c.At != "" {

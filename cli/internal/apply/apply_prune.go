@@ -40,6 +40,7 @@ func (p *plan) prune(ctx context.Context, labels map[string]string) error {
 		f.Hint = "repair, rename or remove the link, or start its name with a dot to have it ignored"
 		return f
 	}
+	p.changes = append(p.changes, p.world.PruneAttachments(labels, p.docs)...) // A VM in the recycle bin would keep its volumes.
 	done := map[string]bool{}
 	for _, c := range p.changes {
 		if c.Kind == "Project" && c.Verb == manifest.Create {
@@ -62,6 +63,13 @@ func (p *plan) prune(ctx context.Context, labels map[string]string) error {
 		return p.a.About("", "", "").Failed(err)
 	}
 	p.changes = append(p.changes, deletes...)
+	notes, err := p.world.LeftByPrune(ctx, manifests(p.a), labels, p.docs)
+	if err != nil {
+		return p.a.About("", "", "").Failed(err)
+	}
+	for _, note := range notes {
+		p.a.Warn(note)
+	}
 	return nil
 }
 

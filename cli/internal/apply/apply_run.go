@@ -225,7 +225,7 @@ func (r *applying) send(ctx context.Context, s manifest.Step) (client.Accepted, 
 // settle waits for the jobs of a resource that is at work: an apply that was interrupted has left them.
 func (r *applying) settle(ctx context.Context, c manifest.Change) error {
 	noun, list := "vm", client.ListJobs{VM: string(c.Busy)}
-	if _, isRegistered := c.Document.Spec.(*manifest.Resource); isRegistered {
+	if !hcp.IsID(hcp.KindVM, string(c.Busy)) {
 		noun, list = c.Noun(), client.ListJobs{Target: string(c.Busy)}
 	}
 	jobs, err := r.clients.Project(c.Project).ListJobs(ctx, list)
