@@ -11,7 +11,7 @@ module: independent_volume
 short_description: Create, grow and delete a volume that belongs to no VM
 description:
   - An independent volume keeps its data when a VM is deleted or replaced. Attach it with
-    M(lotuscloud.hcp.volume_attachment).
+    C(lotuscloud.hcp.volume_attachment).
   - An omitted option leaves the volume's value alone. The module never replaces a volume, and fails if the task asks
     for a smaller size, another zone or another storage class.
 author: LotusCloud

@@ -11,7 +11,7 @@ short_description: Create, grow, attach, detach and delete a data volume
 description:
   - A volume belongs to the VM that it was created for. An omitted option leaves the volume's value alone.
   - The module ignores independent volumes, even while the VM has them attached. Use
-    M(lotuscloud.hcp.independent_volume) for data that must survive the VM.
+    C(lotuscloud.hcp.independent_volume) for data that must survive the VM.
 author: LotusCloud
 extends_documentation_fragment: [lotuscloud.hcp.hcp, lotuscloud.hcp.hcp.wait]
 options:
