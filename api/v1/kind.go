@@ -12,12 +12,15 @@ type Kind struct {
 	Plural  string         `json:"plural" doc:"The collection below /v1/projects/{project}, such as ssh-keys"`
 	Noun    string         `json:"noun" doc:"The name in a sentence, such as SSH key"`
 	Type    string         `json:"type" doc:"The name in manifests and schemas, such as SSHKey"`
+	Service string         `json:"service,omitempty" doc:"The service that it belongs to, such as compute, network or storage"`
 	Summary string         `json:"summary"`
 	Fields  []KindField    `json:"fields" doc:"The fields in addition to name, description and labels"`
 	Verbs   []KindVerb     `json:"verbs" doc:"Create, update, delete, and the kind's own operations"`
 	Quota   []hcp.Resource `json:"quota" doc:"What its resources count toward. The first is their number"`
 	Meters  []hcp.Meter    `json:"meters,omitempty" doc:"What is metered while one of its resources exists"`
 	Example map[string]any `json:"example" doc:"The kind's fields in a valid create request"`
+
+	LegacyLRN bool `json:"legacy_lrn,omitempty" doc:"Responses and events have its LRNs with the service compute and no region"`
 
 	CopyOf        []string `json:"copy_of,omitempty" doc:"The fields that name the source of a kind that keeps data from one instant"`
 	ReservedLabel string   `json:"reserved_label,omitempty" doc:"The label of the resources that HCP creates and deletes by itself"`

@@ -2,6 +2,7 @@ package hcp
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 )
 
@@ -12,7 +13,7 @@ import (
 // It is accepted wherever an id is. Region and project may be empty for
 // resources that have none (an image, a cluster).
 type LRN struct {
-	Service string // always "compute" for what HCP owns
+	Service string // such as compute or network
 	Region  string
 	Project ProjectID
 	Type    string // vm, job, image, flavor, zone, cluster, org, project
@@ -21,8 +22,29 @@ type LRN struct {
 
 const lrnPrefix = "lrn:lotuscloud:"
 
-// ServiceCompute is the LRN service of everything HCP owns.
+// ServiceCompute is the service of VMs and the catalog. It is also in the LRNs that HCP emits for the legacy types.
 const ServiceCompute = "compute"
+
+// legacyServices has the service of each type that was released before LRNs had services. The list is closed.
+var legacyServices = map[string][]string{
+	ServiceCompute: {"vm", "snapshot", "console", "job", "bulk", "image", "flavor", "zone", "cluster", "gpu-pool", "placement-group",
+		"reservation", "ssh-key", "org", "project", "policy", "freeze", "provider", "subscription", "event-consumer",
+		"host-drain", "cluster-verification"},
+	"network": {"network", "ip-pool", "vpc", "subnet", "security-group", "security-group-rule", "load-balancer", "floating-ip",
+		"dns-zone", "dns-record"},
+	"storage": {"volume", "volume-snapshot", "bucket", "storage-key", "backup", "backup-schedule", "repository-check"},
+}
+
+// LegacyLRNService returns the service of a type that was released before LRNs had services. Events and Terraform
+// states contain the LRNs of such types, so HCP keeps emitting them with the service compute.
+func LegacyLRNService(typ string) (service string, isLegacy bool) {
+	for service, types := range legacyServices {
+		if slices.Contains(types, typ) {
+			return service, true
+		}
+	}
+	return "", false
+}
 
 func (l LRN) String() string {
 	return lrnPrefix + l.Service + ":" + l.Region + ":" + string(l.Project) + ":" + l.Type + "/" + l.ID

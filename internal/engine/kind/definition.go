@@ -27,6 +27,7 @@ type Definition[S, T any] struct {
 	Name    string // "ssh-key"
 	Plural  string // Defaults to Name with an s.
 	Noun    string // "SSH key"; defaults to Name with spaces.
+	Service string // The service in its LRNs, such as "dbaas". Defaults to hcp.LegacyLRNService, or else to compute.
 	Summary string
 	Example S // is shown in help texts, and used by tests.
 

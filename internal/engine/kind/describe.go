@@ -171,6 +171,9 @@ func (k *Kind) validate() error {
 	if _, _, isBuiltIn := hcp.ParseID(hcp.FormatID(k.IDKind(), [16]byte{6: 0x70})); isBuiltIn && !k.Custom || !kindName.MatchString(k.Name) {
 		return errors.New("its name must be lowercase words with hyphens, and not that of a built-in kind")
 	}
+	if err := k.validateService(); err != nil {
+		return err
+	}
 	if k.Summary == "" {
 		return errors.New("it needs a summary")
 	}
