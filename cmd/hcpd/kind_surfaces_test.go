@@ -107,7 +107,8 @@ func TestExampleKindGainsEverySurface(t *testing.T) {
 	n.ok("site create blog --domain blog.example.org --pages index --pages about --disk-gib 5 --deploy-key deploy --label tier=web")
 	n.ok("site list", `blog +.*active.*https://blog.example.org`)
 	n.ok("site-page list", "blog-index", "blog-about")
-	lrn := strings.TrimSpace(n.ok("site get blog --jq .lrn", `^lrn:lotuscloud:compute::prj_\w+:site/site_\w+\n$`))
+	lrn := strings.TrimSpace(n.ok("site get blog --jq .lrn", `^lrn:lotuscloud:compute:local:prj_\w+:site/site_\w+\n$`))
+	n.ok("job list --target-kind site --jq .items[0].target.lrn", "^"+lrn+"\n$")
 	n.ok("site republish " + lrn)
 	n.refused("site-page delete blog-index --yes", "belongs to site_")
 

@@ -128,6 +128,7 @@ type Job struct {
 	State    JobState  `json:"state"`
 	VM       VMID      `json:"vm"`
 	VMName   string    `json:"vm_name"`
+	Service  string    `json:"service,omitempty"` // of the target's LRN; empty means compute
 	Region   string    `json:"region"`
 	Zone     ZoneID    `json:"zone"`
 	Cluster  ClusterID `json:"cluster"`

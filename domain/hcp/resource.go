@@ -1,6 +1,7 @@
 package hcp
 
 import (
+	"cmp"
 	"strings"
 	"time"
 )
@@ -55,7 +56,7 @@ func IDKindOf(kind string) IDKind {
 	return IDKind(strings.ReplaceAll(kind, "-", ""))
 }
 
-// LRNOfResource returns the LRN of a resource that belongs to a project but to no region.
+// LRNOfResource returns the LRN of a project's resource of a legacy type. See LegacyLRNService.
 func LRNOfResource(kind string, project ProjectID, id string) string {
 	return LRN{Service: ServiceCompute, Project: project, Type: kind, ID: id}.String()
 }
@@ -71,7 +72,8 @@ func (j Job) TargetLRN() string {
 	if j.Kind == "" {
 		return LRNOfVM(j.Region, j.Project, j.VM)
 	}
-	return LRN{Service: ServiceCompute, Region: j.Region, Project: j.Project, Type: j.Kind.TargetKind(), ID: string(j.VM)}.String()
+	service := cmp.Or(j.Service, ServiceCompute)
+	return LRN{Service: service, Region: j.Region, Project: j.Project, Type: j.Kind.TargetKind(), ID: string(j.VM)}.String()
 }
 
 // EdgeType says how the source of an edge in the resource graph relates to its target.

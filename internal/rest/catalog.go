@@ -1,6 +1,7 @@
 package rest
 
 import (
+	"github.com/lotuscloud/hcp/domain/hcp"
 	"github.com/lotuscloud/hcp/internal/engine/admission"
 	"github.com/lotuscloud/hcp/internal/engine/catalog"
 )
@@ -25,7 +26,18 @@ func (s *Server) useAdmission() (err error) {
 }
 
 // Ref returns the ID in an LRN of that type and the call's project. A name or ID stays as it is.
-func (c *Call) Ref(value, typ string) (string, error) { return catalog.Ref(c.Project.ID, value, typ) }
+func (c *Call) Ref(value, typ string) (string, error) {
+	return catalog.Ref(c.Ctx, c.Server.Store, c.Project.ID, value, typ)
+}
+
+// FilterID returns the ID by which an LRN filters a list. For an LRN with the wrong service or region it returns the
+// LRN itself, which matches nothing.
+func (c *Call) FilterID(l hcp.LRN) (string, error) {
+	if isElsewhere, err := catalog.IsElsewhere(c.Ctx, c.Server.Store, c.Project.ID, l); err != nil || isElsewhere {
+		return l.String(), err
+	}
+	return l.ID, nil
+}
 
 // FindIn resolves a reference in a body; the error names the field.
 func FindIn[T any](c *Call, t *Table[T], value, typ, pointer string) (T, error) {

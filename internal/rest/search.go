@@ -87,8 +87,10 @@ func (c *Call) ParseFilter(text string, fields []filter.Field, pointer string) (
 			t.Text, err = c.IDOf(t.Field, t.Text, pointer)
 		} else if t.Field == "id" && hcp.LooksLikeLRN(t.Text) {
 			var lrn hcp.LRN
-			lrn, err = hcp.ParseLRN(t.Text)
-			t.Text, err = lrn.ID, catalog.InField(err, pointer)
+			if lrn, err = hcp.ParseLRN(t.Text); err != nil {
+				return t, catalog.InField(err, pointer)
+			}
+			t.Text, err = c.FilterID(lrn)
 		}
 		return t, err
 	})

@@ -74,14 +74,19 @@ func TargetOr(c *rest.Call, vm hcp.VMID) (hcp.VMID, error) {
 	if vm != "" {
 		return "", rest.BadQuery("target", "not_allowed", "target and vm cannot be combined")
 	}
-	if lrn, err := hcp.ParseLRN(id); err == nil {
+	lrn, notLRN := hcp.ParseLRN(id)
+	if notLRN == nil {
 		id = lrn.ID
 	}
 	if _, isResource := c.Server.Kinds.OfID(id); !isResource && !hcp.IsID(hcp.KindVM, id) {
 		return "", rest.BadQuery("target", "malformed",
 			"target must be the ID or LRN of a VM or of a resource of a registered kind; names are not accepted")
 	}
-	return hcp.VMID(id), nil
+	if notLRN != nil {
+		return hcp.VMID(id), nil
+	}
+	id, err := c.FilterID(lrn)
+	return hcp.VMID(id), err
 }
 
 // TargetOf returns the VM or the resource that recorded an event, as the store's event filter sees it.

@@ -14,7 +14,7 @@ import (
 // referredVM returns the ID of the VM that a field of a resource names. The resource can keep the ID of a VM that has
 // been deleted since, so that a request can repeat the stored value.
 func (s *Service) referredVM(ctx context.Context, project hcp.ProjectID, current resource.Resource, ref string) (string, error) {
-	ref, err := catalog.Ref(project, norm.NFC.String(ref), KindVM)
+	ref, err := catalog.Ref(ctx, s.Store, project, norm.NFC.String(ref), KindVM)
 	if err != nil || hcp.IsID(hcp.KindVM, ref) && slices.ContainsFunc(current.Edges, func(e resource.Edge) bool { return e.Target == ref }) {
 		return ref, err
 	}

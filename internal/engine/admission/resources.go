@@ -6,8 +6,6 @@ import (
 	"errors"
 	"time"
 
-	"golang.org/x/text/unicode/norm"
-
 	"github.com/lotuscloud/hcp/domain/hcp"
 	"github.com/lotuscloud/hcp/internal/engine/catalog"
 	"github.com/lotuscloud/hcp/internal/engine/journal"
@@ -128,6 +126,10 @@ func (s *Service) resolveResource(ctx context.Context, k kind.Kind, r resource.R
 		if err == nil {
 			next, err = k.Prepare(ctx, kind.Env{Store: s.Store, Now: s.Clock.Now(), RacesLost: racesLost, Request: r}, current.Resource, next)
 		}
+		if err == nil && r.Verb == resource.Create && !k.LegacyLRN {
+			next.Service = k.Service
+			next.Region, err = s.Catalog.RegionFor(ctx, k.ZoneOf(next))
+		}
 		if check := s.Checks[k.Name]; err == nil && check != nil {
 			err = check(current.Resource, next)
 		}
@@ -173,17 +175,11 @@ func (s *Service) Find(ctx context.Context, project hcp.ProjectID, kindName, ref
 	if !isKnown {
 		return persistence.ResourceState{}, hcp.Errorf(hcp.CodeInternal, "unknown_kind", "the kind %s is not registered", kindName)
 	}
-	if ref = norm.NFC.String(ref); hcp.LooksLikeLRN(ref) {
-		l, err := hcp.ParseLRN(ref)
-		if err != nil {
-			return persistence.ResourceState{}, err
-		}
-		if l.Service != hcp.ServiceCompute || l.Type != k.Name || l.Project != "" && l.Project != project {
-			return persistence.ResourceState{}, hcp.NotFound(k.Noun)
-		}
-		ref = l.ID
+	var found persistence.ResourceState
+	ref, err := catalog.Ref(ctx, s.Store, project, ref, k.Name)
+	if err == nil {
+		found, err = persistence.ResourcesOf(s.Store).GetResource(ctx, project, k.Name, ref)
 	}
-	found, err := persistence.ResourcesOf(s.Store).GetResource(ctx, project, k.Name, ref)
 	if hcp.IsCode(err, hcp.CodeNotFound) {
 		err = hcp.NotFound(k.Noun)
 	}

@@ -49,7 +49,7 @@ func (s *Service) sshKeys(ctx context.Context, project hcp.ProjectID, entries []
 // storedKey returns the text of a project's SSH key, given its name, ID or LRN. It is empty if there is no such key.
 func (s *Service) storedKey(ctx context.Context, project hcp.ProjectID, ref string) (string, error) {
 	k, isRegistered := s.Kinds.Named(sshkeys.Name)
-	ref, err := catalog.Ref(project, ref, k.Name)
+	ref, err := catalog.Ref(ctx, s.Store, project, ref, k.Name)
 	if !isRegistered || err != nil || !hcp.IsID(k.IDKind(), ref) && hcp.CheckName(ref) != nil {
 		return "", nil
 	}

@@ -39,7 +39,7 @@ func (s *Service) submitVM(ctx context.Context, a *Attempt) (hcp.Answer, error) 
 	if err != nil {
 		return hcp.Answer{}, err
 	}
-	ref, err := catalog.Ref(a.In.ID, a.Target, KindVM)
+	ref, err := catalog.Ref(ctx, s.Store, a.In.ID, a.Target, KindVM)
 	if err != nil {
 		return hcp.Answer{}, err
 	}

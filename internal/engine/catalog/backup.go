@@ -38,7 +38,7 @@ func UsableBackup(ctx context.Context, store persistence.Store, project hcp.Proj
 		Usable  bool
 		Private StoredBackup
 	}
-	ref, err := Ref(project, ref, KindBackup)
+	ref, err := Ref(ctx, store, project, ref, KindBackup)
 	if err != nil {
 		return StoredBackup{}, err
 	}

@@ -34,11 +34,13 @@ type Catalog struct {
 
 // New returns a catalog with empty caches.
 func New(store persistence.Store, c clock.Clock) *Catalog {
+	images := NewTable[hcp.Image](store, c, persistence.RecordImage, "image")
+	images.records = imageVersions{store}
 	return &Catalog{
 		Orgs:         NewTable[hcp.Org](store, c, persistence.RecordOrg, "org"),
 		Projects:     NewTable[hcp.Project](store, c, persistence.RecordProject, "project"),
 		Zones:        NewTable[hcp.Zone](store, c, persistence.RecordZone, "zone"),
-		Images:       NewTable[hcp.Image](imageVersions{store}, c, persistence.RecordImage, "image"),
+		Images:       images,
 		Flavors:      NewTable[hcp.Flavor](store, c, persistence.RecordFlavor, "flavor"),
 		Freezes:      NewTable[hcp.Freeze](store, c, persistence.RecordFreeze, "freeze"),
 		Policies:     NewTable[hcp.Policy](store, c, persistence.RecordPolicy, "policy"),

@@ -39,7 +39,7 @@ func (c *Catalog) VisibleImage(ctx context.Context, project hcp.Project, value s
 
 // PublishedImage finds an operator's image that is visible to a project.
 func (c *Catalog) PublishedImage(ctx context.Context, project hcp.Project, value string) (Row[hcp.Image], error) {
-	ref, err := Ref(project.ID, value, "image")
+	ref, err := Ref(ctx, c.Images.store, project.ID, value, "image")
 	if err != nil {
 		return Row[hcp.Image]{}, err
 	}
@@ -56,7 +56,7 @@ func (c *Catalog) PublishedImage(ctx context.Context, project hcp.Project, value
 
 // OwnImage finds an image that a project has captured. It reads the store, because a job on any node changes the record.
 func (c *Catalog) OwnImage(ctx context.Context, project hcp.ProjectID, value string) (Row[hcp.Image], error) {
-	ref, err := Ref(project, value, "image")
+	ref, err := Ref(ctx, c.Images.store, project, value, "image")
 	if err != nil {
 		return Row[hcp.Image]{}, err
 	}

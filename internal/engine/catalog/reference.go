@@ -6,11 +6,12 @@ import (
 	"golang.org/x/text/unicode/norm"
 
 	"github.com/lotuscloud/hcp/domain/hcp"
+	"github.com/lotuscloud/hcp/persistence"
 )
 
 // Ref reads a reference to a resource of an LRN type. An LRN becomes its ID, and a name or ID stays. An LRN of another
-// type or project is not found. project is empty for an operator.
-func Ref(project hcp.ProjectID, value, typ string) (string, error) {
+// type, project, service or region is not found. project is empty for an operator.
+func Ref(ctx context.Context, store persistence.Store, project hcp.ProjectID, value, typ string) (string, error) {
 	value = norm.NFC.String(value)
 	if !hcp.LooksLikeLRN(value) {
 		return value, nil
@@ -19,13 +20,15 @@ func Ref(project hcp.ProjectID, value, typ string) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	if l.Service != hcp.ServiceCompute || l.Type != typ || project != "" && l.Project != "" && l.Project != project {
-		if typ == "vm" {
-			typ = "VM"
+	if l.Type == typ && (project == "" || l.Project == "" || l.Project == project) {
+		if isElsewhere, err := IsElsewhere(ctx, store, project, l); err != nil || !isElsewhere {
+			return l.ID, err
 		}
-		return "", hcp.NotFound(typ)
 	}
-	return l.ID, nil
+	if typ == "vm" {
+		typ = "VM"
+	}
+	return "", hcp.NotFound(typ)
 }
 
 // InField adds to an error about a reference the field that holds the reference.
@@ -42,7 +45,7 @@ func InField(err error, pointer string) error {
 // Resolve finds the record that a field of a body refers to. The error names the field.
 func (t *Table[T]) Resolve(ctx context.Context, project hcp.ProjectID, value, typ, pointer string) (T, error) {
 	var r Row[T]
-	ref, err := Ref(project, value, typ)
+	ref, err := Ref(ctx, t.store, project, value, typ)
 	if err == nil {
 		r, err = t.Find(ctx, ref)
 	}
@@ -54,7 +57,7 @@ func NameInProject(project hcp.ProjectID, name string) string { return string(pr
 
 // Group finds a placement group of a project, given its name, ID or LRN.
 func (c *Catalog) Group(ctx context.Context, project hcp.ProjectID, value string) (Row[hcp.PlacementGroup], error) {
-	ref, err := Ref(project, value, "placement-group")
+	ref, err := Ref(ctx, c.Groups.store, project, value, "placement-group")
 	if err != nil {
 		return Row[hcp.PlacementGroup]{}, err
 	}

@@ -25,11 +25,12 @@ type Row[T any] struct {
 
 // Table keeps the rows of one kind for tableTTL: a create reads five of them.
 type Table[T any] struct {
-	store  persistence.Catalogue
-	now    func() time.Time
-	kind   persistence.RecordKind
-	word   string    // for people: "image"
-	Adjust func(T) T // is applied to each decoded value; may be nil
+	store   persistence.Store
+	records persistence.Catalogue // usually store
+	now     func() time.Time
+	kind    persistence.RecordKind
+	word    string    // for people: "image"
+	Adjust  func(T) T // is applied to each decoded value; may be nil
 
 	mu     sync.Mutex
 	until  time.Time
@@ -39,8 +40,8 @@ type Table[T any] struct {
 }
 
 // NewTable returns an empty cache. word names a record in errors.
-func NewTable[T any](store persistence.Catalogue, c clock.Clock, kind persistence.RecordKind, word string) *Table[T] {
-	return &Table[T]{store: store, now: clock.WithoutSteps(c).Now, kind: kind, word: word}
+func NewTable[T any](store persistence.Store, c clock.Clock, kind persistence.RecordKind, word string) *Table[T] {
+	return &Table[T]{store: store, records: store, now: clock.WithoutSteps(c).Now, kind: kind, word: word}
 }
 
 // Decode returns the row of a record.
@@ -61,7 +62,7 @@ func (t *Table[T]) load(ctx context.Context) error {
 	if now.Before(t.until) {
 		return nil
 	}
-	records, err := t.store.ListRecords(ctx, t.kind, "")
+	records, err := t.records.ListRecords(ctx, t.kind, "")
 	if err != nil {
 		return err
 	}
@@ -120,7 +121,7 @@ func (t *Table[T]) Find(ctx context.Context, idOrName string) (Row[T], error) {
 
 // Fresh reads the store: for whoever changes the row.
 func (t *Table[T]) Fresh(ctx context.Context, idOrName string) (Row[T], error) {
-	r, err := t.store.GetRecord(ctx, t.kind, idOrName)
+	r, err := t.records.GetRecord(ctx, t.kind, idOrName)
 	if hcp.IsCode(err, hcp.CodeNotFound) {
 		return Row[T]{}, hcp.NotFound(t.word)
 	}

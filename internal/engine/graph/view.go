@@ -13,6 +13,7 @@ import (
 	"github.com/lotuscloud/hcp/api/auth"
 	v1 "github.com/lotuscloud/hcp/api/v1"
 	"github.com/lotuscloud/hcp/domain/hcp"
+	"github.com/lotuscloud/hcp/internal/engine/catalog"
 	"github.com/lotuscloud/hcp/internal/engine/kind"
 	"github.com/lotuscloud/hcp/persistence"
 )
@@ -155,7 +156,10 @@ func (v *View) find(ctx context.Context, ref string) (*node, error) {
 			return nil, err
 		}
 		kindName, name = l.Type, l.ID
-		isElsewhere = l.Service != hcp.ServiceCompute || l.Project != "" && l.Project != v.Project.ID
+		if isElsewhere, err = catalog.IsElsewhere(ctx, v.Store, v.Project.ID, l); err != nil {
+			return nil, err
+		}
+		isElsewhere = isElsewhere || l.Project != "" && l.Project != v.Project.ID
 	case !isPair:
 		kindName, name = v.kindOf(ref), ref
 	}

@@ -4,6 +4,7 @@ package resource
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -24,6 +25,9 @@ type Meta struct {
 	Project     hcp.ProjectID     `json:"project"`
 	Owner       string            `json:"owner"`            // the subject that created it
 	Parent      string            `json:"parent,omitempty"` // the resource that owns it
+	// Service and Region are set at creation for the LRN. A kind with a legacy LRN has neither.
+	Service string `json:"service,omitempty"`
+	Region  string `json:"region,omitempty"`
 
 	State              hcp.ResourceState `json:"state"`
 	Activity           hcp.JobKind       `json:"activity,omitempty"`
@@ -73,7 +77,9 @@ type Disk struct {
 }
 
 // LRN names the resource.
-func (m Meta) LRN() string { return hcp.LRNOfResource(m.Kind, m.Project, m.ID) }
+func (m Meta) LRN() string {
+	return hcp.LRN{Service: cmp.Or(m.Service, hcp.ServiceCompute), Region: m.Region, Project: m.Project, Type: m.Kind, ID: m.ID}.String()
+}
 
 // AcceptsReferences reports whether a new edge may point to the resource.
 func (m Meta) AcceptsReferences() bool {

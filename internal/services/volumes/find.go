@@ -132,7 +132,7 @@ func Of(r resource.Resource) (Found, error) {
 
 // Find returns a project's volume by name, ID or LRN. A name means the independent volume, if there is one.
 func Find(ctx context.Context, store persistence.Store, project hcp.ProjectID, ref string) (Found, error) {
-	ref, err := catalog.Ref(project, ref, KindVolume)
+	ref, err := catalog.Ref(ctx, store, project, ref, KindVolume)
 	if err != nil {
 		return Found{}, err
 	}
@@ -245,7 +245,7 @@ func List(ctx context.Context, store persistence.Store, project hcp.ProjectID, p
 
 // FindVM returns a project's VM by name, ID or LRN, unless it is deleted.
 func FindVM(ctx context.Context, store persistence.Store, project hcp.ProjectID, ref string) (hcp.Known, error) {
-	ref, err := catalog.Ref(project, ref, "vm")
+	ref, err := catalog.Ref(ctx, store, project, ref, "vm")
 	if err != nil {
 		return hcp.Known{}, err
 	}

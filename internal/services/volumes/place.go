@@ -20,7 +20,7 @@ func placeNew(ctx context.Context, store persistence.Store, o *Volume) (d Disk, 
 		return d, err
 	}
 	if o.Spec.Zone != "" {
-		ref, err := catalog.Ref(o.Project, o.Spec.Zone, "zone")
+		ref, err := catalog.Ref(ctx, store, o.Project, o.Spec.Zone, "zone")
 		if zones = slices.DeleteFunc(zones, func(z hcp.Zone) bool { return string(z.ID) != ref && z.Name != ref }); err != nil || len(zones) == 0 {
 			return d, catalog.InField(cmp.Or(err, error(hcp.NotFound("zone"))), "/zone")
 		}
@@ -103,7 +103,7 @@ func placeClone(ctx context.Context, o *Volume, env kind.Env) (err error) {
 		source, id, err = copyableSnapshot(ctx, env.Store, o.Project, o.Spec.FromSnapshot)
 		err = catalog.InField(err, "/from_snapshot")
 	}
-	zone, _ := catalog.Ref(o.Project, o.Spec.Zone, "zone")
+	zone, _ := catalog.Ref(ctx, env.Store, o.Project, o.Spec.Zone, "zone")
 	switch {
 	case err != nil:
 		return err

@@ -60,7 +60,7 @@ func prepareSnapshot(ctx context.Context, o *Snapshot, env kind.Env) error {
 }
 
 func copyableSnapshot(ctx context.Context, store persistence.Store, project hcp.ProjectID, ref string) (d Disk, id string, err error) {
-	if ref, err = catalog.Ref(project, ref, KindSnapshot); err != nil {
+	if ref, err = catalog.Ref(ctx, store, project, ref, KindSnapshot); err != nil {
 		return d, "", err
 	}
 	st, err := persistence.ResourcesOf(store).GetResource(ctx, project, KindSnapshot, ref)

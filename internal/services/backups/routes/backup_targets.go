@@ -123,7 +123,7 @@ func (do importFunc) handle(s *rest.Server, c *rest.Call) (rest.Answer, error) {
 	}
 	t, err := theBackupTarget(c)
 	name, nameErr := repositoryName(in.Repository)
-	ref, refErr := catalog.Ref("", in.Project, "project")
+	ref, refErr := catalog.Ref(c.Ctx, s.Store, "", in.Project, "project")
 	if err := cmp.Or(err, nameErr, refErr); err != nil {
 		return rest.Answer{}, err
 	}

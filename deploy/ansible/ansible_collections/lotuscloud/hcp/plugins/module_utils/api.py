@@ -72,7 +72,7 @@ class Client:
         Only a successful list proves that a resource is absent. A 404 can also come from a gateway, or mean that the
         caller cannot see the project.
         """
-        query.update({"filter": f"id = {id_in(reference)}"} if id_in(reference) else {"name": reference})
+        query.update({"filter": f'id = "{reference}"'} if id_in(reference) else {"name": reference})
         return [item for item in self.items(path, **query) if refers_to(reference, item)]
 
     def request(self, method: str, path: str, body: Json | None = None, query: Mapping[str, Any] | None = None,
