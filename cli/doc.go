@@ -6,7 +6,7 @@
 // one document on stdout, or one problem document on stderr and nothing on
 // stdout; the exit codes of hcp.Exit*; no escape byte where no terminal is.
 //
-// Start reading at Main and root.go, which builds the command tree from the areas
+// Start reading at Main and sections.go, which builds the command tree from the areas
 // in cli/internal and the services in services.go. internal/clients/command has
 // what every command shares.
 package cli

@@ -6,21 +6,6 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/lotuscloud/hcp/cli/internal/access"
-	"github.com/lotuscloud/hcp/cli/internal/apply"
-	"github.com/lotuscloud/hcp/cli/internal/catalog"
-	"github.com/lotuscloud/hcp/cli/internal/cluster"
-	"github.com/lotuscloud/hcp/cli/internal/console"
-	"github.com/lotuscloud/hcp/cli/internal/doctor"
-	"github.com/lotuscloud/hcp/cli/internal/event"
-	"github.com/lotuscloud/hcp/cli/internal/image"
-	"github.com/lotuscloud/hcp/cli/internal/inspect"
-	"github.com/lotuscloud/hcp/cli/internal/job"
-	"github.com/lotuscloud/hcp/cli/internal/kinds"
-	"github.com/lotuscloud/hcp/cli/internal/login"
-	"github.com/lotuscloud/hcp/cli/internal/sim"
-	"github.com/lotuscloud/hcp/cli/internal/system"
-	"github.com/lotuscloud/hcp/cli/internal/vm"
 	"github.com/lotuscloud/hcp/internal/clients/command"
 )
 
@@ -58,38 +43,7 @@ func newRoot(a *command.App) *cobra.Command {
 	root.SetVersionTemplate("{{.Version}}\n")
 	a.AddGlobalFlags(root.PersistentFlags())
 	a.CompleteGlobalFlags(root)
-	root.AddGroup(&cobra.Group{ID: "work", Title: "Compute:"}, &cobra.Group{ID: "offer", Title: "Infrastructure and access:"},
-		&cobra.Group{ID: "watch", Title: "Monitoring and operations:"}, &cobra.Group{ID: "client", Title: "Client and tools:"})
-	add := func(group string, cmds ...*cobra.Command) {
-		for _, c := range cmds {
-			c.GroupID = group
-		}
-		root.AddCommand(cmds...)
-	}
-	add("offer", access.UserCommands(a), access.GroupCommands(a), access.ServiceAccountCommands(a), access.BreakGlassCommands(a))
-	add("work", vm.Commands(a), console.Commands(a), job.Commands(a), vm.BulkCommands(a))
-	add("work", kinds.Commands(a)...)
-	add("client", kinds.ListCommand(a))
-	add("work", apply.Command(a), apply.DiffCommand(a), apply.DeleteFilesCommand(a), apply.ExportCommand(a))
-	add("work", inspect.GraphCommand(a), inspect.SearchCommand(a))
-	add("client", apply.SchemaCommand(a))
-	add("offer", image.Commands(a), catalog.FlavorCommands(a), catalog.ZoneCommands(a), cluster.Commands(a), cluster.HostCommands(a),
-		cluster.GPUPoolCommands(a), cluster.ProviderCommands(a), access.OrgCommands(a), access.ProjectCommands(a), access.QuotaCommands(a),
-		access.RoleCommands(a), access.BindingCommands(a))
-	add("watch", uiCommand(a), event.Commands(a), event.AuditCommands(a), system.Commands(a), sim.Commands(a))
-	add("client", login.ContextCommands(a), login.Command(a), login.LogoutCommand(a), login.WhoamiCommand(a), access.AuthCommands(a),
-		login.VersionCommand(a), inspect.ExplainCommand(a), inspect.QueryCommand(a), a.CompletionCommand(root),
-		doctor.Command(a), doctor.SupportBundleCommand(a), login.ConfigCommands(a), pluginCommands(a), tokenCommands(a))
-	add("watch", vm.TopCommand(a))
-	add("watch", inspect.WaitCommand(a), inspect.WatchCommand(a))
-	root.AddCommand(a.ExitCodesTopic())
-	add("offer", access.PolicyCommands(a))
-	add("offer", catalog.PlacementGroupCommands(a), catalog.ReservationCommands(a))
-	for _, s := range a.Services {
-		if s.Commands != nil {
-			add(s.HelpGroup, s.Commands(a)...)
-		}
-	}
+	addCommands(a, root)
 	root.SetHelpCommand(helpCommand(a, root))
 	a.AddDryRun(root)
 	a.AddEmptyCheck(root)

@@ -4,20 +4,22 @@ import (
 	"github.com/lotuscloud/hcp/internal/clients/command"
 	backups "github.com/lotuscloud/hcp/internal/services/backups/commands"
 	buckets "github.com/lotuscloud/hcp/internal/services/buckets/commands"
+	dnszones "github.com/lotuscloud/hcp/internal/services/dnszones/commands"
 	metering "github.com/lotuscloud/hcp/internal/services/metering/commands"
 	networking "github.com/lotuscloud/hcp/internal/services/networking/commands"
 	subscriptions "github.com/lotuscloud/hcp/internal/services/subscriptions/commands"
 	volumes "github.com/lotuscloud/hcp/internal/services/volumes/commands"
 )
 
-// services lists the services that have hand-written commands.
+// services lists what the services add to hcpctl, in the order of its help.
 func services() []command.Service {
 	return []command.Service{
-		backups.Service(),
-		buckets.Service(),
-		metering.Service(),
-		networking.Service(),
-		subscriptions.Service(),
 		volumes.Service(),
+		backups.Service(),
+		networking.Service(),
+		dnszones.Service(),
+		buckets.Service(),
+		subscriptions.Service(),
+		metering.Service(),
 	}
 }

@@ -11,13 +11,13 @@ import (
 
 // Service is what the folder of a service adds to hcpctl, besides the commands that every kind gets from its descriptor.
 type Service struct {
+	// Title heads the section of hcpctl's help that lists Commands and Kinds.
+	Title string
 	// Commands returns the service's top-level commands. It may be nil.
 	Commands func(*App) []*cobra.Command
-	// HelpGroup is the ID of the section of hcpctl's help that lists Commands.
-	HelpGroup string
 	// VMCommands returns subcommands of hcpctl vm. It may be nil.
 	VMCommands func(*App) []*cobra.Command
-	// Kinds has the additions to the generic commands, by the name of the kind.
+	// Kinds has an entry for each kind of the service, by name, with its additions to the generic commands.
 	Kinds map[string]KindAdditions
 }
 

@@ -10,7 +10,7 @@ import (
 // Service returns what the service adds to hcpctl.
 func Service() command.Service {
 	return command.Service{
-		HelpGroup: "offer",
+		Title: "Backups",
 		Commands: func(a *command.App) []*cobra.Command {
 			return []*cobra.Command{backupTargetCommands(a)}
 		},

@@ -10,6 +10,7 @@ import (
 // Service returns what the service adds to hcpctl.
 func Service() command.Service {
 	return command.Service{
+		Title: "Object storage",
 		Kinds: map[string]command.KindAdditions{
 			bucketKind: {
 				Commands: func(k command.Kind) []*cobra.Command {

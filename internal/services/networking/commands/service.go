@@ -10,12 +10,15 @@ import (
 // Service returns what the service adds to hcpctl.
 func Service() command.Service {
 	return command.Service{
-		HelpGroup: "offer",
+		Title: "Networking",
 		Commands: func(a *command.App) []*cobra.Command {
 			return []*cobra.Command{networkCommands(a), ipPoolCommands(a), vlanCommands(a)}
 		},
 		VMCommands: func(a *command.App) []*cobra.Command {
 			return []*cobra.Command{vmSecurityGroups(a)}
+		},
+		Kinds: map[string]command.KindAdditions{
+			"vpc": {}, "subnet": {}, "security-group": {}, "security-group-rule": {}, "load-balancer": {}, "floating-ip": {},
 		},
 	}
 }

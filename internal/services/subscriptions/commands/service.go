@@ -10,6 +10,7 @@ import (
 // Service returns what the service adds to hcpctl.
 func Service() command.Service {
 	return command.Service{
+		Title: "Notifications",
 		Kinds: map[string]command.KindAdditions{
 			subscriptionKind: {
 				Commands: func(k command.Kind) []*cobra.Command {

@@ -10,9 +10,12 @@ import (
 // Service returns what the service adds to hcpctl.
 func Service() command.Service {
 	return command.Service{
-		HelpGroup: "work",
+		Title: "Volumes",
 		Commands: func(a *command.App) []*cobra.Command {
 			return []*cobra.Command{volumeCommands(a)}
+		},
+		Kinds: map[string]command.KindAdditions{
+			"volume-snapshot": {},
 		},
 	}
 }
