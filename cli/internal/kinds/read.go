@@ -61,7 +61,9 @@ func getCommand(k command.Kind) *cobra.Command {
 			if _, err := k.Resources(args[0]); err != nil {
 				return err
 			}
-			return command.GetAll(cmd.Context(), k.App, k.Name, listing(k), args, k.Get)
+			l := listing(k)
+			l.Describe = describer{cmd.Context(), k, referenceNames{}}.describe
+			return command.GetAll(cmd.Context(), k.App, k.Name, l, args, k.Get)
 		},
 	}
 }

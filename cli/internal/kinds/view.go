@@ -57,22 +57,28 @@ func listing(k command.Kind) command.Listing[v1.Resource] {
 	return command.Listing[v1.Resource]{Noun: k.PluralNoun(), Name: command.ResourceRef, Columns: columns}
 }
 
-// referenceNames has the names of the resources that a table refers to, by kind and ID.
+// referenceNames has the names of the resources that a table refers to, by project and kind, and then by ID.
 type referenceNames map[string]map[string]string
 
-// cell shows a reference by name in a table. It keeps the ID if the target was deleted or cannot be read.
+// cell returns a field's value for a table.
 func (n referenceNames) cell(a *command.App, r v1.Resource, f v1.KindField) string {
 	if f.Type == v1.FieldBoolean {
 		return display.YesNo(r.Fields[f.Name] == true)
 	}
+	return strings.Join(n.items(a, r, f), ",")
+}
+
+// items returns a field's values, with references by name. It keeps the ID if the target was deleted or cannot be read.
+func (n referenceNames) items(a *command.App, r v1.Resource, f v1.KindField) []string {
 	items := command.FieldItems(r.Fields[f.Name])
 	for i := 0; i < len(items) && f.Ref != "" && a.IsForPeople(); i++ {
-		if n[f.Ref] == nil {
-			n[f.Ref] = namesOfKind(a, r.LRN, f.Ref)
+		key := string(r.Project) + "/" + f.Ref
+		if n[key] == nil {
+			n[key] = namesOfKind(a, r.LRN, f.Ref)
 		}
-		items[i] = cmp.Or(n[f.Ref][items[i]], items[i])
+		items[i] = cmp.Or(n[key][items[i]], items[i])
 	}
-	return strings.Join(items, ",")
+	return items
 }
 
 // namesOfKind maps IDs to names with one request, in the project of an LRN.
@@ -86,8 +92,9 @@ func namesOfKind(a *command.App, lrn, kind string) map[string]string {
 	defer cancel()
 	page, _ := p.SearchResources(ctx, client.SearchResources{Kinds: []string{kind}, PageSize: 1000})
 	for _, r := range page.Items {
-		if r.State != string(hcp.StateBinned) { // Its name may belong to another VM.
-			names[r.ID] = r.Name
+		names[r.ID] = r.Name
+		if r.State == string(hcp.StateBinned) { // Its name may belong to another VM.
+			names[r.ID] += " (in recycle bin)"
 		}
 	}
 	return names

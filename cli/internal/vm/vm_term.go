@@ -7,6 +7,7 @@ import (
 
 	"github.com/lotuscloud/hcp/api/client"
 	v1 "github.com/lotuscloud/hcp/api/v1"
+	"github.com/lotuscloud/hcp/domain/hcp"
 	"github.com/lotuscloud/hcp/internal/clients/command"
 )
 
@@ -53,7 +54,11 @@ func vmDelete(a *command.App) *cobra.Command {
 		}
 		return a.MutateAll(cmd.Context(), "vm", "delete", w, args,
 			func(ctx context.Context, p *client.Project, name string, opts ...client.CallOption) (client.Accepted, error) {
-				return p.DeleteVMWith(ctx, name, way, opts...)
+				accepted, err := p.DeleteVMWith(ctx, name, way, opts...)
+				if err == nil && a.IsDryRun {
+					warnAboutReferrers(ctx, a, accepted.Resource)
+				}
+				return accepted, err
 			})
 	}
 	return cmd
@@ -118,4 +123,17 @@ func vmUnmanage(a *command.App) *cobra.Command {
 			})
 	}
 	return cmd
+}
+
+// warnAboutReferrers names the resources that the delete of a VM leaves without their target. Copies of its data do not need it.
+func warnAboutReferrers(ctx context.Context, a *command.App, vm hcp.VMView) {
+	referrers, err := a.Referrers(ctx, vm.LRN)
+	if err != nil {
+		a.Warn("cannot list the resources that refer to " + vm.Name + ": " + a.About("", "", "").Failed(err).Message)
+	}
+	for _, r := range referrers {
+		if k, isKind := a.Kind(r.Kind); isKind && len(k.CopyOf) == 0 {
+			a.Warn(k.Noun + " " + r.Name + " refers to VM " + vm.Name + " and would lose this target")
+		}
+	}
 }

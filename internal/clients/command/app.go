@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync"
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
@@ -31,6 +32,7 @@ type App struct {
 	Global   GlobalFlags
 	FlagSet  *pflag.FlagSet // of the command that runs: tells which flags were given
 	Warnings []string
+	warnMu   sync.Mutex // Warn is also called from the goroutines of ForEach.
 	// Known is filled by the first call of Target.
 	Known *Target
 	Args  []string // as typed
@@ -200,6 +202,8 @@ func (a *App) ExplainFailure(ctx context.Context, err error) *failure.Error {
 // Warn keeps a remark for stderr; with -o json it travels inside a problem
 // document, so that stderr stays one document.
 func (a *App) Warn(text string) {
+	a.warnMu.Lock()
+	defer a.warnMu.Unlock()
 	if !slices.Contains(a.Warnings, text) {
 		a.Warnings = append(a.Warnings, text)
 	}

@@ -4,54 +4,95 @@ import (
 	"bytes"
 	"encoding/json"
 	"fmt"
+	"slices"
 	"strings"
+
+	"github.com/lotuscloud/hcp/domain/hcp"
+	"github.com/lotuscloud/hcp/internal/text/spelling"
 )
 
-// DescribeItems tells every field of things, in the API's order and words.
-func DescribeItems(a *App, items []any) error {
-	for i, it := range items {
-		b, err := EncodeJSON(it, "")
-		if err != nil {
-			return err
-		}
-		d := json.NewDecoder(bytes.NewReader(b))
-		d.UseNumber()
-		value, err := decodeOrdered(d)
-		if err != nil {
-			return err
-		}
-		fields, _ := value.([]member)
+// DescribeItems prints every field of the items, in the API's order.
+func DescribeItems(a *App, items []any) error { return describeEach(a, Listing[any]{}, items) }
+
+func describeEach(a *App, l Listing[any], items []any) error {
+	describe := l.Describe
+	if describe == nil {
+		describe = DescribeFields
+	}
+	for i, item := range items {
 		if i > 0 {
 			if err := a.Write([]byte("\n")); err != nil {
 				return err
 			}
 		}
-		if err := a.Describe(a.IO.Out, fieldLines("", fields)); err != nil {
+		if err := describe(a, item); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// fieldLines makes lines of fields: what is nested gets its path, each of a list a line.
-func fieldLines(path string, fields []member) (lines [][2]string) {
+// DescribeFields prints a line for each field of the item's JSON.
+func DescribeFields(a *App, item any) error {
+	b, err := EncodeJSON(item, "")
+	if err != nil {
+		return err
+	}
+	d := json.NewDecoder(bytes.NewReader(b))
+	d.UseNumber()
+	value, err := decodeOrdered(d)
+	if err != nil {
+		return err
+	}
+	fields, _ := value.([]member)
+	return a.Describe(a.IO.Out, a.fieldLines("", fields))
+}
+
+// fieldLines gives a nested field the heading of its path, and each item of a list its own line.
+func (a *App) fieldLines(prefix string, fields []member) (lines [][2]string) {
 	for _, f := range fields {
-		name := strings.TrimSpace(path + " " + strings.ReplaceAll(f.Key, "_", " "))
-		if path == "" {
-			name = strings.ToUpper(name[:1]) + name[1:]
-		}
+		path := prefix + f.Key
+		add := func(text string) { lines = append(lines, [2]string{spelling.Label(path), text}) }
 		switch v := f.Value.(type) {
 		case []member:
-			lines = append(lines, fieldLines(name, v)...)
+			if !isMap(f.Key, v) {
+				lines = append(lines, a.fieldLines(path+"_", v)...)
+				continue
+			}
+			for _, entry := range v {
+				if f.Key != "labels" {
+					entry.Key = a.NameOf(entry.Key)
+				}
+				add(entry.Key + "=" + oneLine(entry.Value))
+			}
 		case []any:
 			for _, one := range v {
-				lines = append(lines, [2]string{name, oneLine(one)})
+				add(oneLine(one))
 			}
+		case json.Number:
+			unit := ""
+			if name, isSeconds := strings.CutSuffix(path, "_s"); isSeconds {
+				path, unit = name, "s"
+			}
+			add(v.String() + unit)
+		case string:
+			if slices.Contains([]string{"project", "org", "cluster"}, f.Key) {
+				v = a.NameOf(v)
+			}
+			add(v)
 		default:
-			lines = append(lines, [2]string{name, oneLine(v)})
+			add(oneLine(v))
 		}
 	}
 	return lines
+}
+
+// isMap reports whether the keys of an object are data and not the names of fields: labels, or IDs.
+func isMap(field string, object []member) bool {
+	return field == "labels" || slices.ContainsFunc(object, func(m member) bool {
+		_, _, isID := hcp.ParseID(m.Key)
+		return isID
+	})
 }
 
 func oneLine(v any) string {

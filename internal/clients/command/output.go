@@ -58,6 +58,8 @@ type Listing[T any] struct {
 	Columns []Column[T]
 	// Name is what the next command takes: printed by -o name.
 	Name func(T) string
+	// Describe prints one item for describe. If it is nil, DescribeFields does.
+	Describe func(*App, T) error
 }
 
 // Column of a table. cell gets the app for ages.
@@ -125,7 +127,7 @@ func printItems(a *App, l Listing[any], items []any) error {
 		return printShapedColumns(a, items)
 	}
 	if a.IsDescribing {
-		return DescribeItems(a, items)
+		return describeEach(a, l, items)
 	}
 	return newTable(a, l, false).print(items)
 }

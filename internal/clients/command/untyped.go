@@ -6,10 +6,15 @@ package command
 
 // untypedListing returns a listing for the result of UntypedItems.
 func untypedListing[T any](l Listing[T]) Listing[any] {
-	return MapListing(l, func(item any) T {
+	typed := func(item any) T {
 		typed, _ := item.(T) // fails only for a nil interface
 		return typed
-	})
+	}
+	untyped := MapListing(l, typed)
+	if l.Describe != nil {
+		untyped.Describe = func(a *App, item any) error { return l.Describe(a, typed(item)) }
+	}
+	return untyped
 }
 
 // UntypedItems never returns nil, so that an empty list is [] in JSON.
