@@ -67,7 +67,7 @@ func emptyCases() map[string]emptyCase {
 		"policy update":          {refused: serverFlags + denyFlags, harmless: "action message mode", args: "no-giants --max-vcpus 8"},
 		"project create":         {refused: serverFlags + "org"},
 		"query":                  {refused: projectFlags + "method", harmless: "data if-match", args: "-X PUT /v1/projects/{project}/vms -d {}"},
-		"quota set":              {refused: serverFlags, harmless: "gpus memory-mib running-vms snapshots storage-gib vcpus vms"},
+		"quota set":              {refused: serverFlags, harmless: "gpus memory-mib running-vms snapshots storage-gib vcpus vms volumes"},
 		"reservation create":     {refused: projectFlags + "expires flavor zone", harmless: "image"},
 		"role set":               {refused: serverFlags + "scope"},
 		"role-binding create":    {refused: projectFlags + "in-org in-project"},

@@ -67,7 +67,8 @@ func WaitCommand(a *command.App) *cobra.Command {
 				"wait job/job_0193a5b2c4d87e0f9a1b2c3d4e5f6071 image/debian-13 --for state=succeeded,active")),
 		ValidArgsFunction: completeThings(a),
 	}
-	want := cmd.Flags().String("for", "", "condition: state=STATE[,STATE], FIELD=VALUE[,VALUE], deleted, or address for a VM (default: running for a VM, succeeded for a job, active for a registered kind)")
+	want := cmd.Flags().String("for", "", "condition: state=STATE[,STATE], FIELD=VALUE[,VALUE], deleted, or address for a VM "+
+		"(default: running for a VM, succeeded for a job, attached or detached for a volume, active for a registered kind)")
 	timeout := cmd.Flags().Duration("wait-timeout", 10*time.Minute, "maximum time to wait")
 	allowMissing := cmd.Flags().Bool("allow-missing", false, "wait for resources that do not exist yet")
 	a.CompleteFlag(cmd, "for", command.WaitWords)
@@ -101,8 +102,12 @@ func waitThing(
 		return thing{}, failure.Usage("invalid_argument", "the resource must be kind/name, for example vm/web-1, not %q", ref)
 	}
 	_, isKind := a.Kind(kind)
-	if want == "" && isKind {
-		want = "state=active"
+	ready := a.Additions(kind).ReadyStates
+	if len(ready) == 0 && isKind {
+		ready = []string{string(hcp.ResourceActive)}
+	}
+	if want == "" && len(ready) > 0 {
+		want = "state=" + strings.Join(ready, ",")
 	} else if want == "" {
 		if want = "state=running"; kind == "job" || kind == "bulk" {
 			want = "state=succeeded"
@@ -124,7 +129,7 @@ func waitThing(
 	if err != nil {
 		return thing{}, err
 	}
-	w := thingWaiter{a: a, kind: kind, name: name, path: path, want: want, allowMissing: allowMissing, isRegistered: isKind}
+	w := thingWaiter{a: a, kind: kind, name: name, path: path, want: want, allowMissing: allowMissing, isRegistered: len(ready) > 0}
 	return w.wait(ctx, timeout)
 }
 
@@ -134,7 +139,9 @@ func pathOf(a *command.App, d *command.APIDocument, kind, name string) (string, 
 	if err != nil {
 		return "", err
 	}
-	ops := d.Operations(kind + " get")
+	ops := slices.DeleteFunc(d.Operations(kind+" get"), func(op *command.APIOperation) bool {
+		return strings.Count(strings.Replace(op.Path, "{project}", "", 1), "{") > 1 // It also needs the name of a parent.
+	})
 	if len(ops) == 0 {
 		return "", nothingToExplain(a, kind, Nouns(d))
 	}
@@ -237,9 +244,16 @@ func (w *thingWaiter) look(ctx context.Context, c *client.Client, field string, 
 		return false, &failure.Error{Code: hcp.CodeConflict, Reason: "wrong_lifecycle", Exit: hcp.ExitJobFailed,
 			Details: map[string]any{"state": hcp.ResourceError},
 			Message: fmt.Sprintf("%s is in the error state, so the condition %s cannot be met", w.name, w.want),
-			Try:     w.a.CommandLine(w.kind, "explain", w.name)}
+			Try:     explainOrLook(w.a, w.kind, w.name)}
 	}
 	return false, nil
+}
+
+func explainOrLook(a *command.App, kind, name string) string {
+	if a.IsCommand(kind, "explain") {
+		return a.CommandLine(kind, "explain", name)
+	}
+	return look(a, kind, name)
 }
 
 // look is the command that shows most of a thing.
@@ -295,11 +309,11 @@ func WatchCommand(a *command.App) *cobra.Command {
 			return Nouns(d), nil
 		}),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			verb := "list"
-			if args[0] == "event" {
+			kind, verb := singular(cmd.Root(), args[0]), "list"
+			if kind == "event" {
 				verb = "watch"
 			}
-			list, rest, err := cmd.Root().Find([]string{args[0], verb})
+			list, rest, err := cmd.Root().Find([]string{kind, verb})
 			if err != nil || len(rest) > 0 || verb == "list" && list.Flags().Lookup("watch") == nil {
 				return failure.Usage("unknown_kind", "unknown or unwatchable kind %q", args[0]).WithTry("hcpctl watch --help")
 			}
@@ -312,4 +326,14 @@ func WatchCommand(a *command.App) *cobra.Command {
 			return list.RunE(list, nil)
 		},
 	}
+}
+
+// singular returns the command whose plural the word is, or else the word.
+func singular(root *cobra.Command, word string) string {
+	for _, c := range root.Commands() {
+		if word == c.Name()+"s" || word == strings.TrimSuffix(c.Name(), "y")+"ies" {
+			return c.Name()
+		}
+	}
+	return word
 }

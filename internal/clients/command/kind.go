@@ -66,12 +66,18 @@ func (a *App) TargetKindWords(context.Context, string) ([]string, error) {
 // QuotaResources lists everything that a quota can limit.
 func (a *App) QuotaResources() []hcp.Resource {
 	all := slices.Clone(hcp.QuotaResources())
-	for _, k := range a.Kinds {
-		for _, r := range k.Quota {
+	add := func(resources []hcp.Resource) {
+		for _, r := range resources {
 			if !slices.Contains(all, r) {
 				all = append(all, r)
 			}
 		}
+	}
+	for _, k := range a.Kinds {
+		add(k.Quota)
+	}
+	for _, s := range a.Services {
+		add(s.Quota)
 	}
 	return all
 }

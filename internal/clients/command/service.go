@@ -7,6 +7,7 @@ import (
 
 	"github.com/lotuscloud/hcp/api/client"
 	v1 "github.com/lotuscloud/hcp/api/v1"
+	"github.com/lotuscloud/hcp/domain/hcp"
 )
 
 // Service is what the folder of a service adds to hcpctl, besides the commands that every kind gets from its descriptor.
@@ -17,6 +18,8 @@ type Service struct {
 	Commands func(*App) []*cobra.Command
 	// VMCommands returns subcommands of hcpctl vm. It may be nil.
 	VMCommands func(*App) []*cobra.Command
+	// Quota lists what a quota can limit, apart from what the descriptors of the generic kinds name.
+	Quota []hcp.Resource
 	// Kinds has an entry for each kind of the service, by name, with its additions to the generic commands.
 	Kinds map[string]KindAdditions
 }
@@ -32,12 +35,17 @@ type KindAdditions struct {
 	Created func(Kind, v1.Resource)
 	// ShownOnce names the fields that only the response to a create has. They are kept when the resource is read again.
 	ShownOnce []string
+	// ReadyStates are what hcpctl wait waits for by default, if the kind does not have the state active.
+	ReadyStates []string
 }
 
 // Additions returns what the kind's service adds to its generic commands.
-func (k Kind) Additions() KindAdditions {
-	for _, s := range k.App.Services {
-		if additions, found := s.Kinds[k.Name]; found {
+func (k Kind) Additions() KindAdditions { return k.App.Additions(k.Name) }
+
+// Additions is Kind.Additions by name. It also finds a kind whose commands are all hand-written.
+func (a *App) Additions(kind string) KindAdditions {
+	for _, s := range a.Services {
+		if additions, found := s.Kinds[kind]; found {
 			return additions
 		}
 	}

@@ -4,6 +4,7 @@ package commands
 import (
 	"github.com/spf13/cobra"
 
+	"github.com/lotuscloud/hcp/domain/hcp"
 	"github.com/lotuscloud/hcp/internal/clients/command"
 )
 
@@ -15,7 +16,9 @@ func Service() command.Service {
 			return []*cobra.Command{volumeCommands(a)}
 		},
 		Kinds: map[string]command.KindAdditions{
+			"volume":          {ReadyStates: []string{string(hcp.VolumeAttached), string(hcp.VolumeDetached)}},
 			"volume-snapshot": {},
 		},
+		Quota: []hcp.Resource{"volumes"},
 	}
 }

@@ -14,11 +14,7 @@ import (
 func volumeGet(a *command.App) *cobra.Command {
 	vm := new(string)
 	list := func(p *client.Project, ctx context.Context) (page v1.Page[hcp.VolumeView], err error) {
-		if *vm != "" {
-			page.Items, err = p.VolumesVM(ctx, *vm)
-		} else {
-			page.Items, err = command.Collect(p.AllVolumes(ctx, command.PageSize(0)), 0)
-		}
+		page.Items, err = readVolumes(ctx, p, *vm)
 		return page, err
 	}
 	get := func(p *client.Project, ctx context.Context, volume string) (hcp.VolumeView, error) {
