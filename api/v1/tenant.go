@@ -134,6 +134,16 @@ type QuotaSubject struct {
 	Scope hcp.QuotaScope  `json:"scope" enum:"org,project,user"`
 	ID    string          `json:"id"`
 	Lines []hcp.QuotaLine `json:"lines" nullable:"false"`
+
+	DefaultLimits map[hcp.Resource]int64 `json:"default_limits,omitempty" doc:"For a project, the limits that apply while its own are unlimited"`
+}
+
+// EffectiveLimit returns the limit that applies to one of the subject's lines, and whether that is a default limit.
+func (s QuotaSubject) EffectiveLimit(line hcp.QuotaLine) (limit hcp.Limit, isDefault bool) {
+	if n, hasDefault := s.DefaultLimits[line.Resource]; hasDefault && line.Limit.Unlimited {
+		return hcp.LimitOf(n), true
+	}
+	return line.Limit, false
 }
 
 // QuotaVerify compares the counters with what live VMs add up to.

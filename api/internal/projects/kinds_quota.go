@@ -5,6 +5,7 @@ import (
 
 	v1 "github.com/lotuscloud/hcp/api/v1"
 	"github.com/lotuscloud/hcp/domain/hcp"
+	"github.com/lotuscloud/hcp/internal/engine/admission"
 	"github.com/lotuscloud/hcp/internal/rest"
 	"github.com/lotuscloud/hcp/persistence"
 )
@@ -31,6 +32,14 @@ func quotaView(s *rest.Server, u persistence.QuotaUse) v1.QuotaSubject {
 			line = u.Lines[i]
 		}
 		v.Lines = append(v.Lines, line)
+	}
+	if v.Scope == hcp.QuotaProject {
+		v.DefaultLimits = map[hcp.Resource]int64{}
+		for _, k := range s.Kinds.OfProjects() {
+			if limit := admission.DefaultLimit(k); limit > 0 {
+				v.DefaultLimits[k.Quota[0]] = limit
+			}
+		}
 	}
 	return v
 }

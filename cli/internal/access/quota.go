@@ -33,9 +33,17 @@ var quotaListing = command.Listing[quotaRow]{
 		{Head: "SCOPE", Keep: true, Cell: func(_ *command.App, r quotaRow) string { return string(r.subject.Scope) }},
 		{Head: "RESOURCE", Keep: true, Cell: func(_ *command.App, r quotaRow) string { return string(r.line.Resource) }},
 		{Head: "USED", Right: true, Keep: true, Cell: func(_ *command.App, r quotaRow) string { return strconv.FormatInt(r.line.Used, 10) }},
-		{Head: "LIMIT", Right: true, Keep: true, Cell: func(_ *command.App, r quotaRow) string { return r.line.Limit.String() }},
+		{Head: "LIMIT", Right: true, Keep: true, Cell: limitText},
 		{Head: "SUBJECT", Cell: func(_ *command.App, r quotaRow) string { return r.subject.ID }},
 	},
+}
+
+func limitText(a *command.App, r quotaRow) string {
+	limit, isDefault := r.subject.EffectiveLimit(r.line)
+	if isDefault && a.IsForPeople() {
+		return limit.String() + " (default)"
+	}
+	return limit.String()
 }
 
 // showQuota prints the API's document, or one line per resource for people.

@@ -133,6 +133,7 @@ func loadQuota(ctx context.Context, s *Source, q Query, _ string) (Page, error) 
 	var page Page
 	for _, sub := range subjects {
 		page.Rows = append(page.Rows, rowsOf(sub.Lines, func(l hcp.QuotaLine) Row {
+			l.Limit, _ = sub.EffectiveLimit(l)
 			state, share := "ok", ""
 			if !l.Limit.Unlimited && l.Limit.Max > 0 {
 				percent := l.Used * 100 / l.Limit.Max

@@ -53,7 +53,7 @@ func (s *Service) tryResource(ctx context.Context, k kind.Kind, a *Attempt, race
 	if err := s.refuseResourceByPolicy(ctx, a, k, hcp.Verb(k.Action(r.Verb)), next); err != nil {
 		return hcp.Answer{}, err
 	}
-	if r.Verb == resource.Create && (next.RecordOnly || k.DefaultLimit > 0) {
+	if r.Verb == resource.Create && DefaultLimit(k) > 0 {
 		if err := s.checkCount(ctx, k, r.Project); err != nil {
 			return hcp.Answer{}, err
 		}
@@ -159,7 +159,7 @@ func (s *Service) checkCount(ctx context.Context, k kind.Kind, project hcp.Proje
 	if err != nil {
 		return err
 	}
-	limit := cmp.Or(k.DefaultLimit, MaxWithoutQuota)
+	limit := DefaultLimit(k)
 	for _, line := range use[0].Lines {
 		if line.Resource == k.Quota[0] && line.Limit.Unlimited && line.Used >= limit {
 			return hcp.QuotaRefusal(subject, line.Resource, hcp.LimitOf(limit), line.Used, 1).
@@ -167,6 +167,14 @@ func (s *Service) checkCount(ctx context.Context, k kind.Kind, project hcp.Proje
 		}
 	}
 	return nil
+}
+
+// DefaultLimit returns how many resources of a kind a project can have while its quota is unlimited. 0 is no limit.
+func DefaultLimit(k kind.Kind) int64 {
+	if k.HasJobs() {
+		return k.DefaultLimit
+	}
+	return cmp.Or(k.DefaultLimit, MaxWithoutQuota)
 }
 
 // Find returns a project's resource of a kind, given its name, ID or LRN.
