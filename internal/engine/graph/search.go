@@ -90,7 +90,7 @@ func nameIs(name string) filter.Expr {
 	return filter.Test{Field: "name", Kind: filter.Text, Op: filter.Is, Text: name}
 }
 
-// matches evaluates a filter as the store does, for the kinds that the store cannot filter. None of them has labels.
+// matches evaluates a filter as the store does, for the kinds that the store cannot filter.
 func matches(e filter.Expr, n *node) bool {
 	switch e := e.(type) {
 	case filter.And:
@@ -101,6 +101,9 @@ func matches(e filter.Expr, n *node) bool {
 		return !matches(e.Expr, n)
 	case filter.Test:
 		text, isText := map[string]string{"id": n.ID, "name": n.Name, "state": n.State, "owner": n.Owner}[e.Field]
+		if e.Kind == filter.Map {
+			text, isText = n.Labels[e.Key]
+		}
 		switch {
 		case e.Kind == filter.Time:
 			order := cmp.Compare(n.CreatedAt.UnixMicro(), e.Number)
