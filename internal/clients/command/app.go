@@ -32,7 +32,6 @@ type App struct {
 	Global   GlobalFlags
 	FlagSet  *pflag.FlagSet // of the command that runs: tells which flags were given
 	Warnings []string
-	warnMu   sync.Mutex // Warn is also called from the goroutines of ForEach.
 	// Known is filled by the first call of Target.
 	Known *Target
 	Args  []string // as typed
@@ -199,11 +198,14 @@ func (a *App) ExplainFailure(ctx context.Context, err error) *failure.Error {
 	return a.About("", "", "").Failed(err)
 }
 
+// warnMu lets the goroutines of ForEach call Warn. It is not a field of App, which commands copy.
+var warnMu sync.Mutex
+
 // Warn keeps a remark for stderr; with -o json it travels inside a problem
 // document, so that stderr stays one document.
 func (a *App) Warn(text string) {
-	a.warnMu.Lock()
-	defer a.warnMu.Unlock()
+	warnMu.Lock()
+	defer warnMu.Unlock()
 	if !slices.Contains(a.Warnings, text) {
 		a.Warnings = append(a.Warnings, text)
 	}
