@@ -36,7 +36,11 @@ func ReferencesOf(r Record) ([]Reference, error) {
 	var err error
 	switch r.Kind {
 	case RecordProject:
-		refer(&refs, RecordOrg, r.Parent)
+		if hcp.ProjectID(r.ID).IsSystem() {
+			refer(&refs, RecordProject, r.Parent)
+		} else {
+			refer(&refs, RecordOrg, r.Parent)
+		}
 	case RecordPlacementGroup, RecordEventConsumers, RecordImage:
 		refer(&refs, RecordProject, r.Parent)
 	case RecordBinding, RecordPolicy:

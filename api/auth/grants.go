@@ -22,6 +22,9 @@ type Grants []Grant
 // In keeps the grants that hold in the project. None: the project does not
 // exist for the subject.
 func (g Grants) In(p hcp.Project) Grants {
+	if p.ID.IsSystem() { // Not even a role in the whole organization reaches it.
+		return nil
+	}
 	var out Grants
 	for _, grant := range g {
 		if grant.Role.Scope == hcp.ScopeTenant && (grant.Project == p.ID && p.ID != "" || grant.Project == "" && grant.Org == p.Org && p.Org != "") {

@@ -85,7 +85,7 @@ func (f Freeze) Covers(cluster ClusterID, project ProjectID, kind JobKind) bool 
 	case FreezeCluster:
 		return f.Target == string(cluster)
 	case FreezeProject:
-		return f.Target == string(project)
+		return f.Target == string(project) || f.Target == string(project.Tenant())
 	case FreezeVerb:
 		return f.Target == string(kind)
 	}

@@ -118,6 +118,7 @@ func (v VM) Holds() map[Resource]int64 {
 
 // SubjectsOf are the three counters a VM counts against: all together or none.
 func SubjectsOf(org OrgID, project ProjectID, owner string) []QuotaSubject {
+	project = project.Tenant()
 	return []QuotaSubject{{QuotaOrg, string(org)}, {QuotaProject, string(project)}, {QuotaUser, string(project) + "/" + owner}}
 }
 

@@ -65,7 +65,7 @@ func sumGPUs(ctx context.Context, q Querier, project hcp.ProjectID, out sums) er
 		if err := q.QueryRow(ctx, `select org, project, owner from vms where id = $1`, gpu.VM).Scan(&org, &in, &owner); err != nil {
 			return err
 		}
-		if project != "" && in != string(project) {
+		if project != "" && hcp.ProjectID(in).Tenant() != project {
 			continue
 		}
 		for _, s := range hcp.SubjectsOf(hcp.OrgID(org), hcp.ProjectID(in), owner) {

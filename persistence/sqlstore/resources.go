@@ -59,6 +59,10 @@ func (r Reads) GetResource(ctx context.Context, project hcp.ProjectID, kind, idO
 	if hcp.IsID(hcp.IDKindOf(kind), idOrName) {
 		column = "id"
 	}
+	if column == "id" && project.IsSystem() {
+		return scanResource(r.DB.QueryRow(ctx, selectResource+`id = $1 and project in ($2, $3) and kind = $4`,
+			idOrName, project, project.Tenant(), kind))
+	}
 	return scanResource(r.DB.QueryRow(ctx, selectResource+column+` = $1 and project = $2 and kind = $3`, idOrName, project, kind))
 }
 
@@ -109,7 +113,7 @@ func (r Reads) StrandedResources(ctx context.Context, limit int) ([]persistence.
 // sumResources adds the usage of a project's resources, or of all if project is empty.
 func sumResources(ctx context.Context, q Querier, project hcp.ProjectID, into sums) error {
 	var w where
-	w.equal("project", string(project))
+	w.chargedTo(project)
 	all, err := bodies[resource.Resource](q.Query(ctx, `select body from resources`+w.String(), w.args...))
 	for _, r := range all {
 		for name, n := range r.Usage {

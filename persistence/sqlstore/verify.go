@@ -20,6 +20,13 @@ func (s sums) add(subject hcp.QuotaSubject, resource hcp.Resource, n int64) {
 	}
 }
 
+// chargedTo selects the rows that count toward a project's quota, or all if project is empty.
+func (w *where) chargedTo(project hcp.ProjectID) {
+	if project != "" {
+		w.and("project in (?, ?)", project, project.System())
+	}
+}
+
 // VerifyQuota compares three things that must say the same: the counters, the
 // holds, and the VMs and reservations that must hold.
 func (r Reads) VerifyQuota(ctx context.Context, project hcp.ProjectID) ([]persistence.QuotaDrift, error) {
@@ -149,7 +156,7 @@ func sumVMs(ctx context.Context, q Querier, project hcp.ProjectID) (sums, error)
 	out := sums{}
 	var w where
 	w.and("(quota_class = ? or volume_gib > 0)", holdsSizes)
-	w.equal("project", string(project))
+	w.chargedTo(project)
 	rows, err := q.Query(ctx, `select org, project, owner, cast(sum(quota_class) as bigint), cast(sum(quota_class * vcpus) as bigint),
 		cast(sum(quota_class * memory_mib) as bigint), cast(sum(quota_class * disk_gib + volume_gib) as bigint),
 		cast(sum(quota_class * snapshots) as bigint), cast(sum(quota_class * runs) as bigint) from vms`+w.String()+

@@ -2,6 +2,7 @@ package projects
 
 import (
 	"net/http"
+	"slices"
 
 	v1 "github.com/lotuscloud/hcp/api/v1"
 	"github.com/lotuscloud/hcp/domain/hcp"
@@ -66,6 +67,8 @@ func listProjects(s *rest.Server, c *rest.Call) (rest.Answer, error) {
 	if err != nil {
 		return rest.Answer{}, err
 	}
+	// HCP creates and removes system projects by itself, so no export or plan may have them.
+	rows = slices.DeleteFunc(slices.Clone(rows), func(r rest.Row[hcp.Project]) bool { return r.Value.ID.IsSystem() })
 	if v := c.Query.Get("org"); v != "" {
 		org, err := rest.FindIn(c, s.Catalog.Orgs, v, "org", "?org")
 		if err != nil {

@@ -129,7 +129,8 @@ func (f *follower) scanResources(ctx context.Context, project hcp.ProjectID) err
 			continue
 		}
 		if from := f.sources[rank]; from.service == f.service {
-			if f.projects[project] = true; from.want != nil {
+			f.projects[project.Tenant()] = true
+			if from.want != nil {
 				o, err := from.want(related.reader, ctx, one.ID)
 				f.scan.add(project, reviewed.apply(o), err)
 			}
@@ -155,7 +156,7 @@ func (f *follower) reviewOf(ctx context.Context, project hcp.ProjectID, all []re
 	if f.scan.resumed.IsZero() || f.service == backend.DNS || !slices.ContainsFunc(all, isReviewed) {
 		return review{}, nil
 	}
-	f.projects[project] = true // The probe then notices the end of an outage that fails the review.
+	f.projects[project.Tenant()] = true // The probe then notices the end of an outage that fails the review.
 	return f.completeReview(ctx, project, f.service, f.scan.resumed)
 }
 

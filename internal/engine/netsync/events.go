@@ -57,7 +57,7 @@ func (f *follower) readEvents(ctx context.Context) error {
 
 // note adds an event to the changes. It reads nothing, so events of projects that do not use the service cost nothing.
 func (f *follower) note(e *hcp.Event, changes map[string]*change) {
-	if e.Type == hcp.EventUsageReported || e.VM != "" && f.hasScanned && !f.projects[e.Project] {
+	if e.Type == hcp.EventUsageReported || e.VM != "" && f.hasScanned && !f.projects[e.Project.Tenant()] {
 		return
 	}
 	subject, err := hcp.ParseLRN(e.Subject)
@@ -67,9 +67,9 @@ func (f *follower) note(e *hcp.Event, changes map[string]*change) {
 	}
 	from := f.sources[rank]
 	if from.service == f.service && from.kind != kindVM {
-		f.projects[subject.Project] = true
+		f.projects[subject.Project.Tenant()] = true
 	}
-	if f.hasScanned && !f.projects[subject.Project] {
+	if f.hasScanned && !f.projects[subject.Project.Tenant()] {
 		return
 	}
 	f.excuse(subject.ID)

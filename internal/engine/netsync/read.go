@@ -3,6 +3,7 @@ package netsync
 import (
 	"context"
 	"slices"
+	"strings"
 
 	"github.com/lotuscloud/hcp/domain/hcp"
 	"github.com/lotuscloud/hcp/internal/engine/kind"
@@ -68,8 +69,8 @@ func (r reader) referrers(ctx context.Context, project hcp.ProjectID, target str
 	if err != nil {
 		return nil, err
 	}
-	all, err := allPages(resourcePosition, func(p persistence.Page) ([]resource.Resource, error) {
-		return graph.ReferringResources(ctx, project, target, p)
+	all, err := withParts(project, resourcePosition, func(in hcp.ProjectID, p persistence.Page) ([]resource.Resource, error) {
+		return graph.ReferringResources(ctx, in, target, p)
 	})
 	return slices.CompactFunc(all, func(a, b resource.Resource) bool { return a.ID == b.ID }), err
 }
@@ -89,7 +90,24 @@ func (r reader) referringVMs(ctx context.Context, project hcp.ProjectID, target 
 	if err != nil {
 		return nil, err
 	}
-	return allPages(vmPosition, func(p persistence.Page) ([]hcp.Known, error) { return graph.ReferringVMs(ctx, project, target, p) })
+	return withParts(project, vmPosition, func(in hcp.ProjectID, p persistence.Page) ([]hcp.Known, error) {
+		return graph.ReferringVMs(ctx, in, target, p)
+	})
+}
+
+// withParts returns all pages of a tenant's project and of its system project, because each may refer to the other.
+func withParts[T any](project hcp.ProjectID, position func(T) persistence.Position,
+	list func(hcp.ProjectID, persistence.Page) ([]T, error),
+) (all []T, err error) {
+	for _, in := range slices.Compact([]hcp.ProjectID{project.Tenant(), project.System()}) {
+		rows, err := allPages(position, func(p persistence.Page) ([]T, error) { return list(in, p) })
+		if err != nil {
+			return nil, err
+		}
+		all = append(all, rows...)
+	}
+	slices.SortStableFunc(all, func(a, b T) int { return strings.Compare(position(a).ID, position(b).ID) })
+	return all, nil
 }
 
 // vm returns a VM, which is zero if it is gone.

@@ -51,7 +51,7 @@ func (l *ledger) apply(a *account, e *hcp.Event, started time.Time) {
 		l.setUnreachable(a, e.Time, isUnreachable)
 		return
 	}
-	next := hcp.UsageInterval{LRN: e.Subject, Name: e.Data.Name, Org: e.Org, Project: e.Project, Owner: e.Owner, Zone: e.Data.Zone,
+	next := hcp.UsageInterval{LRN: e.Subject, Name: e.Data.Name, Org: e.Org, Project: e.Project.Tenant(), Owner: e.Owner, Zone: e.Data.Zone,
 		Metered: *e.Data.Metered}
 	next.Kind, next.Resource = splitSubject(e.Subject)
 	if e.Data.Labels != nil {

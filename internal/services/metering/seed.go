@@ -94,7 +94,8 @@ func (m *Meter) readVMs(ctx context.Context, after persistence.Position) (rows [
 		next = seed{Stage: seedVMs, After: persistence.Position{CreatedAt: vm.CreatedAt, ID: string(vm.ID)}}
 		if metered := vm.Metered(); metered.IsMetered() {
 			rows = append(rows, row{hcp.UsageInterval{Resource: string(vm.ID), LRN: hcp.LRNOfVM(vm.Region, vm.Project, vm.ID), Kind: "vm",
-				Name: vm.Name, Org: vm.Org, Project: vm.Project, Owner: vm.Owner, Zone: vm.ZoneName, Labels: vm.Labels, Metered: metered},
+				Name: vm.Name, Org: vm.Org, Project: vm.Project.Tenant(), Owner: vm.Owner, Zone: vm.ZoneName,
+				Labels: vm.Labels, Metered: metered},
 				vm.UpdatedAt, metered.Power != "" && !k.Reachable()})
 		}
 	}
@@ -109,7 +110,8 @@ func (m *Meter) readResources(ctx context.Context, after persistence.Position) (
 	for _, r := range resources {
 		if len(r.Meters) > 0 {
 			rows = append(rows, row{updatedAt: r.UpdatedAt, UsageInterval: hcp.UsageInterval{Resource: r.ID, LRN: r.LRN(), Kind: r.Kind,
-				Name: r.Name, Org: r.Org, Project: r.Project, Owner: r.Owner, Labels: r.Labels, Metered: hcp.Metered{Amounts: r.Meters}}})
+				Name: r.Name, Org: r.Org, Project: r.Project.Tenant(), Owner: r.Owner, Labels: r.Labels,
+				Metered: hcp.Metered{Amounts: r.Meters}}})
 		}
 	}
 	if len(resources) == pageSize {
