@@ -487,6 +487,7 @@ const (
 	FormatBackupRecovery        = hcp.FormatBackupRecovery
 	FormatCompactRows           = hcp.FormatCompactRows
 	FormatCopyIDs               = hcp.FormatCopyIDs
+	FormatDeletionProtection    = hcp.FormatDeletionProtection
 	FormatHostMaintenance       = hcp.FormatHostMaintenance
 	FormatISO                   = hcp.FormatISO
 	FormatInstallationID        = hcp.FormatInstallationID
@@ -943,6 +944,8 @@ func LRNOfResource(kind string, project ProjectID, id string) string {
 func LRNOfVM(region string, project ProjectID, id VMID) string {
 	return hcp.LRNOfVM(region, project, id)
 }
+
+func LegacyLRNService(typ string) (service string, isLegacy bool) { return hcp.LegacyLRNService(typ) }
 
 func Lifecycles() []Lifecycle { return hcp.Lifecycles() }
 

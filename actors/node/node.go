@@ -111,6 +111,7 @@ type Node struct {
 	ownerChecks ownerChecks // used only by the scan
 	service     *cluster.Service
 	stopPeers   func()
+	stopWatcher func()
 	rescan      chan struct{}
 	stopScan    chan struct{}
 	scanDone    chan struct{}
@@ -163,6 +164,7 @@ func Start(deps Deps) (*Node, error) {
 	n.publisher.start()
 	go n.watchFreezes()
 	go n.scan()
+	n.stopWatcher = n.watchResources()
 	return n, nil
 }
 
@@ -175,6 +177,7 @@ func (n *Node) Take(payload []byte, reply func([]byte)) { n.service.Take(payload
 func (n *Node) Stop(ctx context.Context) error {
 	n.service.Stop()
 	n.stopPeers()
+	n.stopWatcher()
 	close(n.stopScan)
 	<-n.scanDone
 	<-n.freezesDone

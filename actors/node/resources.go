@@ -1,6 +1,7 @@
 package node
 
 import (
+	"context"
 	"sync"
 
 	"github.com/lotuscloud/hcp/actors"
@@ -10,15 +11,34 @@ import (
 	"github.com/lotuscloud/hcp/internal/clock"
 )
 
-// newResourceRegistry returns the registry of the actors of all registered kinds.
-func (n *Node) newResourceRegistry(limits actors.Limits) *actors.Registry {
+func (n *Node) lifecycleDeps() lifecycle.Deps {
 	d := n.deps
-	shared := lifecycle.Deps{
+	return lifecycle.Deps{
 		Engine: engine.Deps{Store: d.Store, Clock: d.Clock, Log: d.Log, Owns: n.Owns, MayAct: n.MayAct,
 			Committed: n.committed, Activated: d.Observer.Activated, Stepped: &sync.Map{}},
 		Config: engine.Config{Policy: engine.Policy(d.Jobs), NewID: d.IDs.New, Jitter: d.Jitter},
 		Kinds:  d.Kinds, Children: d.Children, Syncer: d.Syncer, Backups: d.Backups, Freezes: n.Freezes, CallTimeout: d.Cluster.CallTimeout,
+		Sealer: d.Sealer,
 	}
+}
+
+// watchResources runs the observers of the registered kinds until stop is called.
+func (n *Node) watchResources() (stop func()) {
+	ctx, cancel := context.WithCancel(context.Background())
+	var running sync.WaitGroup
+	running.Go(func() {
+		watcher := lifecycle.Watcher{Deps: n.lifecycleDeps(), Tell: n.resources.Tell, WaitEvents: n.deps.Wakes.WaitEvents}
+		watcher.Run(ctx)
+	})
+	return func() {
+		cancel()
+		running.Wait()
+	}
+}
+
+// newResourceRegistry returns the registry of the actors of all registered kinds.
+func (n *Node) newResourceRegistry(limits actors.Limits) *actors.Registry {
+	d, shared := n.deps, n.lifecycleDeps()
 	activators := map[string]func(*actors.Self) actors.Behaviour{}
 	for _, k := range d.Kinds {
 		activators[k.Name] = lifecycle.Activator(shared, k)

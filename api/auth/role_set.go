@@ -27,6 +27,11 @@ func NewRoleSet(kinds []v1.Kind) RoleSet {
 				operations = append(operations, action)
 			}
 		}
+		for _, r := range k.Reads {
+			if r.Sensitive {
+				all = append(all, Action(k.ReadAction(r)))
+			}
+		}
 		viewer, operator, owner := ownActions(k.Name)
 		reads, operations, all = append(reads, viewer...), append(operations, operator...), slices.Concat(all, viewer, operator, owner)
 	}

@@ -24,12 +24,16 @@ type Kind struct {
 
 	CopyOf        []string `json:"copy_of,omitempty" doc:"The fields that name the source of a kind that keeps data from one instant"`
 	ReservedLabel string   `json:"reserved_label,omitempty" doc:"The label of the resources that HCP creates and deletes by itself"`
+
+	Phases []string   `json:"phases,omitempty" doc:"The kind's own states, of which the field phase has one"`
+	Reads  []KindRead `json:"reads,omitempty" doc:"What can be read in addition to the resource"`
+	Custom bool       `json:"custom,omitempty" doc:"Its routes differ from the generic ones. The OpenAPI document describes them"`
 }
 
 // KindField is one field of a kind.
 type KindField struct {
 	Name      string       `json:"name"`
-	Type      FieldType    `json:"type" enum:"string,integer,boolean,strings,map"`
+	Type      FieldType    `json:"type" enum:"string,integer,boolean,strings,map,object,objects"`
 	Doc       string       `json:"doc"`
 	Enum      []string     `json:"enum,omitempty"`
 	Default   any          `json:"default,omitempty" doc:"The string or integer that the field has if it is omitted, empty or 0"`
@@ -47,6 +51,32 @@ type KindField struct {
 	Sticky  bool     `json:"sticky,omitempty" doc:"Others may set it, and an update cannot always clear it"`
 
 	RelativeTo string `json:"relative_to,omitempty" doc:"For a DNS name, the reference and its field with the domain, such as zone.domain"`
+
+	Label    string      `json:"label,omitempty" doc:"Its name in forms and headings, such as DNS zone"`
+	Limits   FieldLimits `json:"limits,omitzero"`
+	Fields   []KindField `json:"fields,omitempty" doc:"The fields of an object, or of each object in a list"`
+	Secret   bool        `json:"secret,omitempty" doc:"It is stored encrypted, and responses omit it"`
+	Once     bool        `json:"once,omitempty" doc:"If HCP generates the secret, the first response to that request has it"`
+	Protects bool        `json:"protects,omitempty" doc:"While it is true, the resource cannot be deleted"`
+}
+
+// FieldLimits are the bounds of a field's value, with the meaning that they have in JSON Schema.
+type FieldLimits struct {
+	Minimum   *int64 `json:"minimum,omitempty"`
+	Maximum   *int64 `json:"maximum,omitempty"`
+	MinLength *int64 `json:"min_length,omitempty"`
+	MaxLength *int64 `json:"max_length,omitempty"`
+	MinItems  *int64 `json:"min_items,omitempty"`
+	MaxItems  *int64 `json:"max_items,omitempty"`
+	Pattern   string `json:"pattern,omitempty"`
+}
+
+// KindRead is a document about a resource that is computed on request. It is a GET of RESOURCE/NAME.
+type KindRead struct {
+	Name      string      `json:"name"`
+	Summary   string      `json:"summary"`
+	Fields    []KindField `json:"fields"`
+	Sensitive bool        `json:"sensitive,omitempty" doc:"It has secrets. Only project owners can read it, and each read is audited"`
 }
 
 // FieldType is the JSON type of a field.
@@ -59,15 +89,43 @@ const (
 	FieldBoolean FieldType = "boolean"
 	FieldStrings FieldType = "strings" // an array of strings
 	FieldMap     FieldType = "map"     // an object with string values
+	FieldObject  FieldType = "object"  // with KindField.Fields
+	FieldObjects FieldType = "objects" // an array of such objects
 )
 
-// KindVerb is an operation that changes a resource. A kind's own operation is a POST to RESOURCE/NAME, without a body.
+// KindVerb is an operation that changes a resource. A kind's own operation is a POST to RESOURCE/NAME.
 type KindVerb struct {
 	Name    string `json:"name"`
 	Summary string `json:"summary"`
 	Async   bool   `json:"async" doc:"It responds with 202 and a job"`
 	// Operator is true if the role project-operator allows it. The role project-owner always does.
 	Operator bool `json:"operator,omitempty" doc:"The role project-operator allows it"`
+
+	// These are pointers so that KindVerb stays comparable.
+	Body *VerbBody `json:"body,omitempty" doc:"The arguments of a kind's own operation, if it has any"`
+	In   *[]string `json:"in,omitempty" doc:"The states and phases that allow it. Without them, it needs an active resource"`
+}
+
+// VerbBody describes the arguments of a verb.
+type VerbBody struct {
+	Fields  []KindField    `json:"fields"`
+	Example map[string]any `json:"example"`
+}
+
+// Args returns the fields of the verb's body.
+func (v KindVerb) Args() []KindField {
+	if v.Body == nil {
+		return nil
+	}
+	return v.Body.Fields
+}
+
+// ReadAction returns the action that a read needs.
+func (k Kind) ReadAction(r KindRead) string {
+	if r.Sensitive {
+		return k.Action("read-" + r.Name)
+	}
+	return k.Action("read")
 }
 
 // Action returns the name of a verb in roles, policies, jobs and the audit log, such as "ssh_key.create".

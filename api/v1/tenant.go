@@ -15,10 +15,10 @@ type Page[T any] struct {
 // CreateVM asks for a machine. Image, Flavor and Zone take a name, an id or an LRN.
 type CreateVM struct {
 	Name               string            `json:"name" minLength:"1" doc:"Unique among the project's existing VMs"`
-	Image              string            `json:"image" minLength:"1"`
-	Flavor             string            `json:"flavor" minLength:"1"`
+	Image              string            `json:"image" ref:"image" minLength:"1" doc:"The image of the boot disk"`
+	Flavor             string            `json:"flavor" ref:"flavor" minLength:"1" doc:"The vCPUs, memory and boot disk"`
 	DiskGiB            int               `json:"disk_gib,omitempty" minimum:"1" maximum:"65536" doc:"Size of the boot disk: at least the flavor's, which is the default, and at least the image's minimum"`
-	Zone               string            `json:"zone,omitempty" doc:"If empty, HCP selects a zone"`
+	Zone               string            `json:"zone,omitempty" ref:"zone" doc:"If empty, HCP selects a zone"`
 	SSHKeys            []string          `json:"ssh_keys,omitempty" maxItems:"32" nullable:"false" doc:"Each item is an OpenSSH public key, or the name, ID or LRN of a stored SSH key of the project"`
 	UserData           string            `json:"user_data,omitempty" doc:"cloud-init user data, at most 64 KiB. Never returned"`
 	UserDataBase64     string            `json:"user_data_base64,omitempty" doc:"Base64-encoded user data, for binary content. Mutually exclusive with user_data"`
@@ -28,12 +28,12 @@ type CreateVM struct {
 	ExpiresAt          string            `json:"expires_at,omitempty" doc:"When the VM expires (RFC 3339). It is stopped at this time and deleted 24 hours later. If empty, it never expires"`
 	Networks           []string          `json:"networks,omitempty" maxItems:"8" nullable:"false" doc:"One per NIC: the name, ID or LRN of a subnet of the project, or else the name of a network in the zone. Defaults to the cluster's default network"`
 	Addresses          map[string]string `json:"addresses,omitempty" doc:"Static IP addresses by network, such as {\"front\":\"10.0.0.5\"}. The value auto takes the next free address of the network's allocation range, and is the default on a subnet"`
-	SecurityGroups     []string          `json:"security_groups,omitempty" maxItems:"16" nullable:"false" doc:"Names, IDs or LRNs of security groups. All NICs must be on subnets, and each group must be in the VPC of one of them"`
+	SecurityGroups     []string          `json:"security_groups,omitempty" ref:"security-group" maxItems:"16" nullable:"false" doc:"Names, IDs or LRNs of security groups. All NICs must be on subnets, and each group must be in the VPC of one of them"`
 	PortSecurity       *bool             `json:"port_security,omitempty" doc:"If false, the VM's traffic on subnets is not filtered and it cannot have security groups. Defaults to true, and cannot be changed later"`
 	SecureBoot         bool              `json:"secure_boot,omitempty" doc:"Enforce Secure Boot with Microsoft's keys. Requires a UEFI image, and cannot be changed later"`
 	TPM                bool              `json:"tpm,omitempty" doc:"Give the VM a virtual TPM 2.0. Requires a UEFI image, and cannot be changed later"`
 	Power              hcp.Power         `json:"power,omitempty" enum:"running,stopped" doc:"Desired power state after creation. Defaults to running"`
-	PlacementGroup     string            `json:"placement_group,omitempty" doc:"Name or ID of an affinity or anti-affinity placement group"`
+	PlacementGroup     string            `json:"placement_group,omitempty" ref:"placement-group" doc:"Name or ID of an affinity or anti-affinity placement group"`
 	PlaceLabels        map[string]string `json:"place_labels,omitempty" doc:"Placement constraints, such as {\"disk\":\"nvme\"}. The zone lists the available labels"`
 	AutoRestart        *bool             `json:"auto_restart,omitempty" doc:"Restart the VM if a reboot of its host stops it. Defaults to true"`
 }

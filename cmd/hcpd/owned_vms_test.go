@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"net/http"
 	"path/filepath"
 	"regexp"
 	"strings"
@@ -58,11 +59,11 @@ func TestAnOwnedVMEndsOnlyWithItsOwner(t *testing.T) {
 	n.ok("appliance create gateway")
 	n.refused("vm update gateway --expires 1h", "belongs to appliance_")
 
-	n.ok("vm update gateway --protect")
-	n.refused("appliance delete gateway --yes", "deletion protection")
-	command := regexp.MustCompile(`job list --target appliance_\w+`).FindString(n.ok("ops system status", "hcpctl job list"))
-	n.ok("ops "+command, `appliance\.delete +needs_attention`)
-	n.ok("vm update gateway --no-protect")
+	for _, command := range []string{"update gateway --protect", "stop gateway", "resize gateway --flavor medium", "clone gateway copy",
+		"snapshot create gateway before"} {
+		n.refused("vm "+command, "belongs to appliance_")
+	}
+	n.request(http.StatusConflict, "POST", "/v1/projects/demo/vms/gateway/console", `{"type":"vnc"}`)
 	n.ok("appliance delete gateway --yes")
 	n.ok("vm list --jq .items|length", `^0\n$`)
 }

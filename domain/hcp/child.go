@@ -23,11 +23,21 @@ func (p *Parent) Owner() string {
 
 // CheckOwner rejects a delete of an owned resource that does not come from its owner.
 func (p *Parent) CheckOwner(noun, owner string) error {
-	if owner == "" || p.Owner() == owner {
+	if owner == "" || p != nil && p.Resource == owner {
 		return nil
 	}
 	return Errorf(CodeConflict, "owned", "the %s belongs to %s and cannot be deleted separately", noun, owner).
 		WithHint("delete the resource that owns it").WithDetail("parent", owner)
+}
+
+// CheckPart rejects a tenant's request that changes or opens an owned resource, unless the owner's job makes it.
+// A system project needs no check, because only jobs can address it.
+func (c Call) CheckPart(noun string, project ProjectID, owner string) error {
+	if owner == "" || c.Scope != ScopeTenant || c.Parent != nil && c.Parent.Resource == owner || project.IsSystem() {
+		return nil
+	}
+	return Errorf(CodeConflict, "owned", "the %s belongs to %s, which alone can change, use or delete it", noun, owner).
+		WithHint("change or delete the resource that owns it").WithDetail("parent", owner)
 }
 
 // Child is the result of a request that a job submitted: a refusal, a job, or neither if it took effect at once.

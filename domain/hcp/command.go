@@ -127,6 +127,8 @@ type Command struct {
 	// Resource is the resolved create or update of a registered kind. VM is then its ID, and Cluster its shard.
 	// It is a pointer so that Command stays comparable.
 	Resource *json.RawMessage `json:"resource,omitempty"`
+	// Args are the resolved arguments of a registered kind's own verb.
+	Args *json.RawMessage `json:"args,omitempty"`
 
 	Clone   VMID       `json:"clone,omitempty"` // vm.hold_for_clone: for which
 	Rebuild *RebuildVM `json:"rebuild,omitempty"`

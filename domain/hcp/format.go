@@ -56,12 +56,16 @@ const FormatCopyIDs Format = "copy-ids"
 // and would drop a migrated volume's storage class.
 const FormatStorageMigration Format = "storage-migration"
 
+// FormatDeletionProtection allows the deletion protection of registered kinds. Earlier releases would ignore it.
+const FormatDeletionProtection Format = "deletion-protection"
+
 // Formats lists the formats that this release supports. A format is never removed from the list.
 func Formats() []Format {
 	return []Format{
 		FormatBackupRecovery,
 		FormatCompactRows,
 		FormatCopyIDs,
+		FormatDeletionProtection,
 		FormatHostMaintenance,
 		FormatInstallationID,
 		FormatMetering,

@@ -45,6 +45,9 @@ type ResourceView struct {
 	UpdatedAt          time.Time         `json:"updated_at"`
 
 	Withheld []string `json:"withheld,omitempty" doc:"Permissions that are not in force because HCP's database was restored. See explain"`
+
+	Phase      string      `json:"phase,omitempty" doc:"The kind's own state, if it has any. GET /v1/kinds lists them"`
+	Conditions []Condition `json:"conditions,omitempty" doc:"What HCP has observed to be wrong with the resource"`
 }
 
 // IDKindOf returns the ID prefix of a resource kind. A registered kind uses its name without hyphens,

@@ -157,6 +157,8 @@ type VolumeView struct {
 
 	// MigratedTo leaves StorageClass as it was, because a client that declares a class would replace the volume.
 	MigratedTo string `json:"migrated_to,omitempty" doc:"The storage class to which an operator has migrated the volume"`
+
+	DeletionProtection bool `json:"deletion_protection,omitempty" doc:"While true, delete requests are rejected"`
 }
 
 // VolumeViews shows the volumes of a VM, the oldest first.

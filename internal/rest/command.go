@@ -5,7 +5,6 @@ import (
 	"context"
 	"encoding/json"
 	"net/http"
-	"slices"
 
 	"github.com/lotuscloud/hcp/domain/hcp"
 	"github.com/lotuscloud/hcp/internal/engine/admission"
@@ -87,20 +86,7 @@ func (c *Call) Accepted(a hcp.Answer) Answer {
 // Needs refuses a call before there is a job when the VM's cluster has none of the
 // capabilities. It refuses only on a picture that it has just taken.
 func (s *Server) Needs(c *Call, k hcp.Known, any ...hcp.Capability) (caps hcp.Capabilities, err error) {
-	for _, fresh := range []bool{false, true} {
-		pic, err := s.Catalog.Infra.Get(c.Ctx, fresh)
-		if err != nil {
-			return nil, err
-		}
-		if info := pic.Clusters[k.VM.Cluster].Info; info != nil {
-			caps = info.Capabilities
-		}
-		if slices.ContainsFunc(any, caps.Has) {
-			return caps, nil
-		}
-	}
-	e := hcp.Errorf(hcp.CodeFeatureNotSupported, "capability", "the VM's cluster does not support %s", any[0]).WithDetail("capability", string(any[0]))
-	return nil, e.WithHint(hcp.Offer(caps)[any[0]].Reason)
+	return s.Admission.RequireCapability(c.Ctx, k, any...)
 }
 
 // Accept sends a command that starts a job, and responds with that job.

@@ -17,11 +17,15 @@ func (t *turn) accept(cmd hcp.Command) error {
 	if err := t.CheckOperatorJob(cmd); err != nil {
 		return err
 	}
+	if err := cmd.Call.CheckPart(t.kind.Noun, t.res.Project, t.res.Parent); err != nil {
+		return err
+	}
 	job, err := t.dispatch(cmd)
 	if err != nil {
 		return err
 	}
-	t.res.Activity, t.res.UpdatedAt = t.Activity(), t.Now
+	t.res.UpdatedAt = t.Now
+	t.derive()
 	if job == nil {
 		t.Answer = t.Respond(kind.SubjectOf(t.res), cmd.Key, "", http.StatusOK, t.res.View())
 		return nil
@@ -66,16 +70,21 @@ func (t *turn) join(cmd hcp.Command) (*hcp.Job, error) {
 
 // change accepts one of the kind's verbs.
 func (t *turn) change(cmd hcp.Command, retryOf *hcp.EarlierJob) (*hcp.Job, error) {
-	jobKind := hcp.JobKind(cmd.Verb)
+	jobKind, params := hcp.JobKind(cmd.Verb), hcp.JobParams{Storage: cmd.Storage, Trigger: t.trigger}
+	if cmd.Args != nil {
+		params.Args = *cmd.Args
+	}
 	next, err := t.kind.Apply(&t.Writer, t.res, cmd)
 	if err == nil {
 		err = t.checkState(jobKind)
+	}
+	if err == nil {
+		err = t.kind.CheckVerb(jobKind, t.res, params.Args)
 	}
 	if err != nil {
 		return nil, err
 	}
 	t.res = next
-	params := hcp.JobParams{Storage: cmd.Storage}
 	if job := t.Joinable(jobKind); job != nil && reflect.DeepEqual(job.Params, params) {
 		t.Join(job)
 		return job, nil
@@ -99,8 +108,7 @@ func (t *turn) change(cmd hcp.Command, retryOf *hcp.EarlierJob) (*hcp.Job, error
 // checkState refuses a verb that the resource's state or its jobs do not allow. A delete is always allowed.
 func (t *turn) checkState(job hcp.JobKind) error {
 	noun, state := t.kind.Noun, t.res.State
-	isFailedUpdate := state == hcp.ResourceError && t.res.LastJob != nil && t.res.LastJob.Kind.Word() == resource.Update
-	mayUpdate := isFailedUpdate || isUnchecked(t.res.Meta)
+	mayUpdate := t.res.HasFailedUpdate() || isUnchecked(t.res.Meta)
 	switch verb := job.Word(); {
 	case verb == resource.Create, verb == resource.Delete:
 		return nil
@@ -109,6 +117,8 @@ func (t *turn) checkState(job hcp.JobKind) error {
 			WithHint("retry when the HCP upgrade is complete")
 	case state == hcp.ResourceDeleting:
 		return hcp.Errorf(hcp.CodeConflict, "wrong_lifecycle", "the %s is being deleted", noun)
+	case t.kind.VerbOf(job).In != nil:
+		return cmp.Or(t.kind.CheckState(t.kind.VerbOf(job), t.res.Meta), t.CheckQueue(noun))
 	case state == hcp.ResourceError && (verb != resource.Update || !mayUpdate) && !t.kind.Revives(job, t.res.Meta):
 		return hcp.Errorf(hcp.CodeConflict, "wrong_lifecycle", "the %s is in error state", noun).WithHint("retry its last job, or delete it")
 	case verb == resource.Update && len(t.Jobs) > 0: // A job must see one spec from its first step to its last.
@@ -156,6 +166,9 @@ func (t *turn) retry(cmd hcp.Command) (*hcp.Job, error) {
 		t.res.State = hcp.ResourceUpdating
 	default:
 		cmd.Verb, cmd.Force, cmd.Storage = hcp.Verb(jobKind), t.res.Forced, t.Last.Params.Storage
+		if args := t.Last.Params.Args; args != nil {
+			cmd.Args = &args
+		}
 		return t.change(cmd, retryOf)
 	}
 	return t.enqueue(jobKind, t.Last.Params, retryOf), nil

@@ -23,6 +23,7 @@ type Deps struct {
 	Config      engine.Config
 	Kinds       kind.Registry
 	Children    resource.Submitter
+	Sealer      persistence.Sealer
 	Syncer      resource.Syncer
 	Backups     *backuptarget.Vault
 	Freezes     func() hcp.Freezes
@@ -94,7 +95,8 @@ func (a *adapter) Advance(st state, run engine.Run, results []result, now time.T
 		if r.Renew || len(r.Children) > len(job.Children) {
 			t.renewDeadline(job, r.Renew)
 		}
-		if job.Children = r.Children; t.kind.Ops {
+		job.Children, t.res.Parts = r.Children, r.Parts
+		if t.kind.Ops {
 			job.Result = new(r.Status)
 		} else {
 			t.res.Status = r.Status
@@ -121,7 +123,5 @@ func (a *adapter) Explain(m engine.Ask, now time.Time) {
 	}
 	m.Reply(hcp.Answer{Status: http.StatusOK, Body: body, VM: m.Command.VM})
 }
-
-func (*adapter) Handle(any, time.Time) bool { return false }
 
 func (*adapter) Refused(*persistence.Refusal, engine.Decision[state], any) bool { return false }

@@ -7,7 +7,6 @@ import (
 	"github.com/lotuscloud/hcp/actors/internal/engine"
 	"github.com/lotuscloud/hcp/domain/hcp"
 	"github.com/lotuscloud/hcp/internal/engine/kind"
-	"github.com/lotuscloud/hcp/internal/engine/resource"
 )
 
 // explain says what a resource's job waits for, or how its last one ended. The API adds the blocking child.
@@ -30,6 +29,9 @@ func explain(k kind.Kind, st state, freezes hcp.Freezes, now time.Time) hcp.Expl
 	default:
 		x.Summary = fmt.Sprintf("the %s is %s and has no active job", k.Noun, st.State)
 	}
+	for _, c := range st.Conditions {
+		x.Summary += "; " + c.Message
+	}
 	if !k.Ops && st.Parent == "" && st.State != hcp.ResourceDeleting {
 		x.MayDo = append(x.MayDo, "delete the "+k.Noun)
 	}
@@ -44,7 +46,7 @@ func explainJob(x *hcp.Explanation, k kind.Kind, q engine.Queue, freeze *hcp.Fre
 		why, remedy = x.HeldBy.Text, freeze.Remedy()
 	case !job.NextAttemptAt.IsZero() && job.Current().Error != nil:
 		x.HeldBy, why = engine.HeldByRetry(job, now)
-	case job.Kind.Word() == resource.Delete && job.Step == 0, job.Phase == hcp.PhaseUndo && k.Steps(job.Kind)[job.Step].Do == nil:
+	case k.Steps(job.Kind)[job.Step].DeletesChildren, job.Phase == hcp.PhaseUndo && k.Steps(job.Kind)[job.Step].Do == nil:
 		why = "it is waiting for its children to be deleted"
 	case k.Steps(job.Kind)[job.Step].Do == nil, k.Ops && len(job.Children) > 0:
 		why = "it is waiting for its children"

@@ -14,7 +14,7 @@ func TestAGrandchildMayReferToItsGrandparent(t *testing.T) {
 	w.results.Store("body a", body{"name": "a", "uses": "p", "owned": []string{"b"}})
 	w.results.Store("body b", body{"name": "b", "uses": "p"})
 	w.expect(w.submit("create", "", body{"name": "p", "owned": []string{"a"}}), hcp.JobSucceeded, "a active", "b active", "p active")
-	w.expect(w.submit("update", "b", body{"description": "x"}), hcp.JobSucceeded, "a active", "b active", "p active")
+	w.refused("owned", "update", "b", body{"description": "x"})
 	w.expect(w.submit("delete", "p", nil), hcp.JobSucceeded)
 }
 

@@ -209,15 +209,51 @@ func TestAReferenceToAChildStopsTheDeleteOfItsParent(t *testing.T) {
 	w := newWorld(t)
 	w.expect(w.submit("create", "", body{"name": "p", "owned": []string{"a"}}), hcp.JobSucceeded, "a active", "p active")
 	w.expect(w.submit("create", "", body{"name": "u", "uses": "a"}), hcp.JobSucceeded, "a active", "p active", "u active")
-	stuck := w.expect(w.submit("delete", "p", nil), hcp.JobNeedsAttention, "a active", "p error", "u active")
+	w.refused("in_use", "delete", "p", nil)
+	w.expect(w.submit("update", "u", body{"uses": ""}), hcp.JobSucceeded, "a active", "p active", "u active")
+	w.results.Store("remove a", errRejected)
+	stuck := w.expect(w.submit("delete", "p", nil), hcp.JobNeedsAttention, "a error", "p error", "u active")
 	if _, err := w.Command(hcp.VerbAbandon, stuck); hcp.AsError(err).Reason != "in_use" {
 		t.Errorf("abandoning the delete would orphan the child, but got %v", err)
 	}
-	w.expect(w.submit("update", "u", body{"uses": ""}), hcp.JobSucceeded, "a active", "p error", "u active")
+	w.results.Clear()
 	w.expect(w.command(hcp.VerbRetry, stuck), hcp.JobSucceeded, "u active")
 	if state := w.Job(stuck.ID).State; state != hcp.JobFailed {
 		t.Errorf("the first delete is still %s", state)
 	}
+}
+
+// A retry passes no check of admission, so the job must check by itself before it deletes the newer child.
+func TestADeleteRemovesNoChildWhileAnotherIsInUse(t *testing.T) {
+	w := newWorld(t)
+	w.expect(w.submit("create", "", body{"name": "p", "owned": []string{"a", "b"}}), hcp.JobSucceeded, "a active", "b active", "p active")
+	older, newer := w.get("a"), w.get("b")
+	if older.ID > newer.ID {
+		older, newer = newer, older
+	}
+	w.results.Store("remove "+newer.Name, errRejected)
+	stuck := w.submit("delete", "p", nil)
+	w.Settle()
+	w.results.Clear()
+	w.submit("create", "", body{"name": "u", "uses": older.Name})
+	w.Settle()
+	retry := w.command(hcp.VerbRetry, stuck)
+	if left := w.Settle(); len(left) != 4 || w.Job(retry.ID).Error.Reason != "in_use" {
+		t.Errorf("got %d resources and the error %+v", len(left), w.Job(retry.ID).Error)
+	}
+}
+
+func TestNothingCanReferToAChildWhoseOwnerIsBeingDeleted(t *testing.T) {
+	w := newWorld(t)
+	w.expect(w.submit("create", "", body{"name": "p", "owned": []string{"a", "b"}}), hcp.JobSucceeded, "a active", "b active", "p active")
+	w.block("remove a")
+	w.block("remove b")
+	remove := w.submit("delete", "p", nil)
+	for _, child := range []string{"a", "b"} {
+		w.refused(hcp.NotFound("box").Reason, "create", "", body{"name": "u", "uses": child})
+	}
+	w.results.Clear()
+	w.expect(remove, hcp.JobSucceeded)
 }
 
 func TestNothingCanReferToAResourceThatIsBeingDeleted(t *testing.T) {

@@ -26,7 +26,7 @@ func (w *worker) checkCurrent(ctx context.Context, job *kind.Job, r *result) err
 	if err != nil || !hasData {
 		return err
 	}
-	r.Status, r.IsOutdated = status, true
+	r.Status, r.IsOutdated = k.Conceal(status), true
 	if w.Job.Kind.Word() == resource.Delete {
 		return engine.Outdated().WithHint("check the " + k.Noun + ", and delete it again if you no longer need it")
 	}

@@ -26,6 +26,8 @@ type turn struct {
 	res, old resource.Resource
 	// isOutdated is set if the turn ends an outdated job.
 	isOutdated bool
+	// trigger is the reason of the repair that the turn starts.
+	trigger string
 }
 
 func begin(c engine.Config, k kind.Kind, st state, now time.Time) *turn {
@@ -37,7 +39,7 @@ func begin(c engine.Config, k kind.Kind, st state, now time.Time) *turn {
 func (t *turn) decision(isDurable bool) engine.Decision[state] {
 	d := engine.Decision[state]{Answer: t.Answer, Run: t.Next, WakeAt: t.WakeAt, Done: t.Done}
 	if isDurable {
-		t.res.Activity = t.Activity()
+		t.derive()
 		kind.Record(&t.Writer, t.old, &t.res)
 		d.Commit = t.Close()
 	}
@@ -45,6 +47,12 @@ func (t *turn) decision(isDurable bool) engine.Decision[state] {
 		d.State = state{t.res, t.Queue}
 	}
 	return d
+}
+
+// derive sets the fields that follow from the others.
+func (t *turn) derive() {
+	t.res.Activity = t.Activity()
+	t.kind.DerivePhase(&t.res)
 }
 
 // steps implements engine.Definition. Each step has its own intent.
@@ -74,7 +82,7 @@ func (steps) IntentOf(i int) int { return i }
 func (s steps) IsIrreversible(i int) bool { return s.all[i].Irreversible }
 
 func (s steps) HasUndo(i int) bool {
-	return s.all[i].Undo != nil || s.all[i].Children != nil && !s.all[i].Independent
+	return s.all[i].Undo != nil || s.all[i].RemovesParts || s.all[i].Children != nil && !s.all[i].Independent
 }
 
 func (t *turn) Definition(job hcp.JobKind) engine.Definition { return definitionOf(t.kind, job) }
@@ -83,8 +91,11 @@ func (t *turn) JobEvent(typ hcp.EventType, job *hcp.Job) {
 	t.AddEvent(kind.SubjectOf(t.res), typ, job, hcp.EventData{Name: t.res.Name})
 }
 
-// Skip cancels the kind's own operations once the create or update before them has failed.
+// Skip cancels the kind's own operations once the create or update before them has failed, unless they allow that.
 func (t *turn) Skip(job *hcp.Job) (reason string) {
+	if in := t.kind.VerbOf(job.Kind).In; in != nil && t.res.HasFailedUpdate() && slices.Contains(*in, string(hcp.ResourceError)) {
+		return ""
+	}
 	if job.Kind.Word() != resource.Delete && t.res.State != hcp.ResourceActive && !t.kind.Revives(job.Kind, t.res.Meta) {
 		return "resource_failed"
 	}
@@ -98,12 +109,12 @@ func (t *turn) StepBegun(job *hcp.Job) {
 	}
 }
 
-// renewDeadline follows each new child of a rollback or a delete. Those remove one child at a time, however many there are.
+// renewDeadline follows each new child of a rollback, a delete or a step with parts, which may handle one at a time.
 // It also follows the request of a step.
 func (t *turn) renewDeadline(job *hcp.Job, isRequested bool) {
 	if job.Phase == hcp.PhaseUndo {
 		job.UndoDeadline = engine.Later(job.UndoDeadline, t.Now.Add(t.Policy.UndoTimeout))
-	} else if isRequested || t.kind.Steps(job.Kind)[job.Step].DeletesChildren {
+	} else if step := t.kind.Steps(job.Kind)[job.Step]; isRequested || step.DeletesChildren || step.AppliesParts() {
 		job.Deadline = engine.Later(job.Deadline, t.Now.Add(t.Policy.JobTimeout))
 		job.Current().Deadline = engine.Later(job.Current().Deadline, job.Deadline)
 	}

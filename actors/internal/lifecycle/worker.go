@@ -14,15 +14,17 @@ import (
 	"github.com/lotuscloud/hcp/domain/hcp"
 	"github.com/lotuscloud/hcp/internal/engine/children"
 	"github.com/lotuscloud/hcp/internal/engine/kind"
+	"github.com/lotuscloud/hcp/internal/engine/parts"
 	"github.com/lotuscloud/hcp/internal/engine/resource"
 	"github.com/lotuscloud/hcp/internal/platform/correlate"
 	"github.com/lotuscloud/hcp/persistence"
 )
 
-// result is the outcome of a step, with the resource's status and the job's children after it.
+// result is the outcome of a step, with the resource's status and parts and the job's children after it.
 type result struct {
 	engine.Result
 	Status   json.RawMessage
+	Parts    []resource.Part
 	Children []hcp.Child
 	Renew    bool // The deadline is extended.
 	// IsOutdated says that checkCurrent has refused the call. A child's error can have the same reason.
@@ -49,13 +51,16 @@ var errNotOwner = errors.New("this node no longer owns the resource")
 // run waits until the step may run, runs it once and reports the result.
 func (w *worker) run(ctx context.Context) {
 	w.Run.Frozen = w.awaitThaw(ctx)
-	r := result{Result: engine.Result{Index: w.Run.Step, StartedAt: w.Now()}, Status: w.res.Status, Children: w.Job.Children}
+	r := result{Result: engine.Result{Index: w.Run.Step, StartedAt: w.Now()}, Status: w.res.Status, Parts: w.res.Parts,
+		Children: w.Job.Children}
 	err := w.call(ctx, &r)
 	if errors.Is(err, errNotOwner) || ctx.Err() != nil { // A handover is not a failed attempt. The new owner resumes the job.
 		w.actor.self.Tell(engine.Moved{Now: true})
 		return
 	}
-	r.EndedAt, r.Durable = w.Now(), !bytes.Equal(r.Status, w.res.Status) || !reflect.DeepEqual(r.Children, w.Job.Children)
+	r.EndedAt = w.Now()
+	r.Durable = !bytes.Equal(r.Status, w.res.Status) || !reflect.DeepEqual(r.Children, w.Job.Children) ||
+		!reflect.DeepEqual(r.Parts, w.res.Parts)
 	pending, isPending := errors.AsType[kind.Pending](err)
 	policy := w.actor.deps.Config.Policy
 	r.Progress, r.Renew = pending.Progress, pending.Renew && w.Deadline.Sub(r.EndedAt) < min(policy.JobTimeout, policy.UndoTimeout)/2
@@ -112,26 +117,39 @@ func (w *worker) call(ctx context.Context, r *result) (err error) {
 	if err := w.checkFence(ctx); err != nil {
 		return err
 	}
-	parent := children.Job{Job: w.Job, Intent: w.Intent, Kinds: w.actor.deps.Kinds,
+	parent := children.Job{Job: w.Job, Intent: w.Intent, Kinds: w.actor.deps.Kinds, Parts: w.res.Parts,
 		Store: w.actor.deps.Engine.Store, Submitter: w.actor.deps.Children, NewID: w.actor.deps.Config.NewID}
 	job := &kind.Job{Job: w.Job, Intent: w.Intent, IDs: parent.IDs(), Now: w.Now(), Store: parent.Store, Submitter: parent.Submitter,
 		Syncer: w.actor.deps.Syncer, Backups: w.actor.deps.Backups, NewID: parent.NewID}
 	if err := w.checkCurrent(ctx, job, r); err != nil {
 		return err
 	}
+	return w.perform(ctx, step, job, parent, r)
+}
+
+// perform runs a step of any sort, or its undo.
+func (w *worker) perform(ctx context.Context, step kind.JobStep, job *kind.Job, parent children.Job, r *result) (err error) {
+	if step.DeletesChildren {
+		r.Children, err = parent.Delete(ctx, func(string) bool { return true })
+		return err
+	}
+	k := w.actor.kind
+	res, err := k.Reveal(ctx, job.Store, w.actor.deps.Sealer, w.res)
 	switch {
+	case err != nil:
 	case step.Do != nil:
 		act := step.Do
 		if w.Run.Undo {
 			act = step.Undo
 		}
-		r.Status, err = act(ctx, w.res, job)
-		r.Children = job.Children
-	case step.DeletesChildren:
-		r.Children, err = parent.DeleteAll(ctx)
+		r.Status, err = act(ctx, res, job)
+		r.Status, r.Children = k.Conceal(r.Status), job.Children
+	case step.AppliesParts():
+		err = w.applyParts(ctx, step, res, job, &parent)
+		r.Parts, r.Children = parent.Parts, parent.Job.Children
 	default:
 		var wanted []kind.Child
-		if wanted, err = step.Children(w.res, parent.IDs()); err != nil {
+		if wanted, err = step.Children(res, job); err != nil {
 			return err
 		}
 		if w.Run.Undo {
@@ -141,6 +159,17 @@ func (w *worker) call(ctx context.Context, r *result) (err error) {
 		}
 	}
 	return err
+}
+
+func (w *worker) applyParts(ctx context.Context, step kind.JobStep, res resource.Resource, job *kind.Job, parent *children.Job) error {
+	wanted, selects, err := step.WantedParts(res, job)
+	switch {
+	case err != nil:
+		return err
+	case w.Run.Undo:
+		return parts.Remove(ctx, parent, func(p resource.Part) bool { return selects(kind.Slot(p.Slot)) })
+	}
+	return parts.Apply(ctx, parent, wanted, selects)
 }
 
 // checkFence permits a call only while the stored row has this activation's epoch and this run's intent.

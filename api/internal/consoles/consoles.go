@@ -137,6 +137,9 @@ func (s *Handlers) createConsole(c *rest.Call) (rest.Answer, error) {
 		return rest.Answer{}, err
 	}
 	k, err := c.TheVM()
+	if err == nil {
+		err = hcp.Call{Scope: c.Identity.Scope}.CheckPart("VM", k.VM.Project, k.VM.Parent)
+	}
 	if err != nil {
 		return rest.Answer{}, err
 	}

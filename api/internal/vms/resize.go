@@ -4,6 +4,7 @@ import (
 	"github.com/lotuscloud/hcp/api/auth"
 	v1 "github.com/lotuscloud/hcp/api/v1"
 	"github.com/lotuscloud/hcp/domain/hcp"
+	"github.com/lotuscloud/hcp/internal/engine/admission"
 	"github.com/lotuscloud/hcp/internal/rest"
 )
 
@@ -29,7 +30,8 @@ func capabilityRoutes() []rest.Route {
 		"Revert a VM to a snapshot, discarding its current state", v1.RevertSnapshot{}, revertSnapshot)
 	revert.BodyOptional = true
 	return []rest.Route{
-		route("vms.resize", "POST", "/resize", auth.VMResize, "vm resize", "Change a VM's flavor or grow its boot disk", v1.ResizeVM{}, resizeVM),
+		route("vms.resize", "POST", "/resize", auth.VMResize, "vm resize", "Change a VM's flavor or grow its boot disk", v1.ResizeVM{},
+			admitted((*rest.Call).TheVM, (*admission.Service).ResizeVM)),
 		route("vms.pause", "POST", "/pause", auth.VMPause, "vm pause", "Pause a VM, keeping its state in memory", nil, able(hcp.VerbPause, hcp.CapPause)),
 		route("vms.suspend", "POST", "/suspend", auth.VMSuspend, "vm suspend", "Suspend a VM to disk and free its host resources", nil, able(hcp.VerbSuspend, hcp.CapSuspend)),
 		route("vms.resume", "POST", "/resume", auth.VMResume, "vm resume", "Resume a paused or suspended VM", nil, able(hcp.VerbResume, hcp.CapPause, hcp.CapSuspend)),
@@ -48,7 +50,7 @@ func capabilityRoutes() []rest.Route {
 		rest.ItemRoute("snapshots.get", rest.VMPath+"/snapshots/{snapshot}", auth.VMSnapshots, "vm snapshot get", "Show a snapshot",
 			hcp.SnapshotView{}, getSnapshot),
 		route("snapshots.create", "POST", "/snapshots", auth.VMSnapshot, "vm snapshot create", "Create a snapshot of a VM",
-			v1.CreateSnapshot{}, createSnapshot),
+			v1.CreateSnapshot{}, admitted((*rest.Call).TheVM, (*admission.Service).SnapshotVM)),
 		revert,
 		route("snapshots.delete", "DELETE", "/snapshots/{snapshot}", auth.VMDeleteSnapshot, "vm snapshot delete",
 			"Delete a snapshot", nil, deleteSnapshot),
@@ -67,44 +69,4 @@ func able(v hcp.Verb, any ...hcp.Capability) rest.Handler {
 		}
 		return s.Accept(c, hcp.Command{Verb: v, Cluster: k.VM.Cluster, VM: k.VM.ID})
 	}
-}
-
-func resizeVM(s *rest.Server, c *rest.Call) (rest.Answer, error) {
-	var in v1.ResizeVM
-	if err := c.Decode(&in); err != nil {
-		return rest.Answer{}, err
-	}
-	if in.Flavor == "" && in.DiskGiB == 0 {
-		return rest.Answer{}, rest.BadField("/flavor", "required", "a resize requires flavor, disk_gib or both")
-	}
-	k, err := c.TheVM()
-	if err != nil {
-		return rest.Answer{}, err
-	}
-	caps, err := s.Needs(c, k, hcp.CapResize)
-	if err != nil {
-		return rest.Answer{}, err
-	}
-	resize := hcp.ResizeVM{DiskGiB: in.DiskGiB}
-	if in.Flavor != "" {
-		flavor, err := rest.FindIn(c, s.Catalog.Flavors, in.Flavor, "flavor", "/flavor")
-		if err != nil {
-			return rest.Answer{}, err
-		}
-		if flavor.Retired {
-			return rest.Answer{}, hcp.Errorf(hcp.CodeConflict, "flavor_retired",
-				"the flavor is retired and cannot be used for a resize").WithHint("choose another flavor")
-		}
-		if flavor.VCPUs <= 0 || flavor.MemoryMiB <= 0 {
-			return rest.Answer{}, rest.BadField("/flavor", "flavor_too_small", "the flavor has no vCPU or memory")
-		}
-		pin := flavor.Pin()
-		resize.Flavor = &pin
-	}
-	attempt := c.Attempt()
-	a, err := s.Admission.ResizeVM(c.Ctx, attempt, k, caps, resize)
-	if a = c.NoteOutcome(attempt, a); err != nil {
-		return rest.Answer{}, err
-	}
-	return c.Accepted(a), nil
 }

@@ -17,30 +17,6 @@ func listSnapshots(s *rest.Server, c *rest.Call) (rest.Answer, error) {
 	return rest.Answer{Status: 200, Body: v1.Page[hcp.SnapshotView]{Items: k.VM.SnapshotViews()}}, nil
 }
 
-func createSnapshot(s *rest.Server, c *rest.Call) (rest.Answer, error) {
-	var in v1.CreateSnapshot
-	if err := c.Decode(&in); err != nil {
-		return rest.Answer{}, err
-	}
-	name := norm.NFC.String(in.Name)
-	if err := hcp.CheckName(name); err != nil {
-		return rest.Answer{}, err
-	}
-	k, err := c.TheVM()
-	if err == nil {
-		_, err = s.Needs(c, k, hcp.CapSnapshot)
-	}
-	if err != nil {
-		return rest.Answer{}, err
-	}
-	return s.Accept(c, hcp.Command{
-		Verb:     hcp.VerbSnapshot,
-		Cluster:  k.VM.Cluster,
-		VM:       k.VM.ID,
-		Snapshot: &hcp.SnapshotVM{Name: name, Memory: in.Memory},
-	})
-}
-
 // snapshotCommand returns the command for the snapshot in the path, and the capabilities of its cluster.
 func snapshotCommand(s *rest.Server, c *rest.Call, verb hcp.Verb) (cmd hcp.Command, caps hcp.Capabilities, err error) {
 	k, err := c.TheVM()

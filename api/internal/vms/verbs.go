@@ -1,11 +1,9 @@
 package vms
 
 import (
+	"context"
 	"encoding/json"
-	"slices"
 	"strconv"
-
-	"golang.org/x/text/unicode/norm"
 
 	v1 "github.com/lotuscloud/hcp/api/v1"
 	"github.com/lotuscloud/hcp/domain/hcp"
@@ -24,17 +22,29 @@ func verb(v hcp.Verb) rest.Handler {
 	}
 }
 
-func stopVM(s *rest.Server, c *rest.Call) (rest.Answer, error) {
-	var in v1.StopVM
-	if err := c.Decode(&in); err != nil {
-		return rest.Answer{}, err
+// admitted returns the handler of a verb whose body is a B. Admission has the rest, which jobs share with the route.
+func admitted[B any](find func(*rest.Call) (hcp.Known, error),
+	submit func(*admission.Service, context.Context, *admission.Attempt, hcp.Known, B) (hcp.Answer, error),
+) rest.Handler {
+	return func(s *rest.Server, c *rest.Call) (rest.Answer, error) {
+		var in B
+		if err := c.Decode(&in); err != nil {
+			return rest.Answer{}, err
+		}
+		k, err := find(c)
+		if err != nil {
+			return rest.Answer{}, err
+		}
+		attempt := c.Attempt()
+		a, err := submit(s.Admission, c.Ctx, attempt, k, in)
+		if a = c.NoteOutcome(attempt, a); err != nil {
+			return rest.Answer{}, err
+		}
+		return c.Accepted(a), nil
 	}
-	k, err := c.AnyVM()
-	if err != nil {
-		return rest.Answer{}, err
-	}
-	return s.Accept(c, hcp.Command{Verb: hcp.VerbStop, Cluster: k.VM.Cluster, VM: k.VM.ID, Stop: admission.StopOptions(in)})
 }
+
+var stopVM = admitted((*rest.Call).AnyVM, (*admission.Service).StopVM)
 
 func updateVM(s *rest.Server, c *rest.Call) (rest.Answer, error) {
 	k, err := c.AnyVM()
@@ -45,36 +55,12 @@ func updateVM(s *rest.Server, c *rest.Call) (rest.Answer, error) {
 	if err := c.DecodeUpdate(&in, v1.UpdateVM{Labels: &k.VM.Labels, Reconcile: &k.VM.Reconcile}); err != nil {
 		return rest.Answer{}, err
 	}
-	generation, err := c.IfMatch(k.VM.Generation)
-	if err != nil {
+	attempt := c.Attempt()
+	if attempt.IfGeneration, err = c.IfMatch(k.VM.Generation); err != nil {
 		return rest.Answer{}, err
 	}
-	up := hcp.UpdateVM{IfGeneration: generation, Labels: in.Labels, Description: in.Description, DeletionProtection: in.DeletionProtection,
-		Reconcile: in.Reconcile, AutoRestart: in.AutoRestart}
-	if in.Reconcile != nil && !slices.Contains(hcp.DriftPolicies(), in.Reconcile.OfPower()) {
-		return rest.Answer{}, rest.BadField("/reconcile/power", "unknown_policy", "the drift policy must be report, revert or accept")
-	}
-	if in.ExpiresAt != nil {
-		at, err := admission.Expiry(*in.ExpiresAt, c.Now())
-		if err != nil {
-			return rest.Answer{}, err
-		}
-		up.ExpiresAt = &at
-	}
-	if in.Name != nil {
-		name := norm.NFC.String(*in.Name)
-		if err := hcp.CheckName(name); err != nil {
-			return rest.Answer{}, err
-		}
-		up.Name = &name
-	}
-	if in.Labels != nil {
-		if err := hcp.CheckLabels(*in.Labels); err != nil {
-			return rest.Answer{}, err
-		}
-	}
-	a, err := s.Do(c, hcp.Command{Verb: hcp.VerbUpdate, Cluster: k.VM.Cluster, VM: k.VM.ID, Update: &up})
-	if err != nil {
+	a, err := s.Admission.UpdateVM(c.Ctx, attempt, k, in)
+	if a = c.NoteOutcome(attempt, a); err != nil {
 		return rest.Answer{}, err
 	}
 	out := c.Accepted(a)

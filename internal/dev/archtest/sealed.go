@@ -12,11 +12,12 @@ import (
 // ListSealed of the store, so that a new data key seals it anew; an old key is dropped
 // when nothing that is listed needs it, and what is not listed would be lost.
 var sealedFields = []string{
-	"domain/hcp/vm.go UserData",           // SealedUserData
-	"persistence/commit.go Sealed",        // SealedSecret
-	"domain/hcp/command.go Credentials",   // on its way to SealedSecret
-	"persistence/seal.go Sealed",          // what ListSealed answers
-	"persistence/secrets/wraps.go Sealed", // the data keys themselves
+	"domain/hcp/vm.go UserData",                       // SealedUserData
+	"persistence/commit.go Sealed",                    // SealedSecret
+	"domain/hcp/command.go Credentials",               // on its way to SealedSecret
+	"internal/engine/resource/resource.go NewSecrets", // the same
+	"persistence/seal.go Sealed",                      // what ListSealed answers
+	"persistence/secrets/wraps.go Sealed",             // the data keys themselves
 	"persistence/secrets/wraps.go stored",
 }
 

@@ -116,7 +116,7 @@ func (s *Service) storeAdopted(ctx context.Context, a *Attempt, f volumes.Found,
 		c.Claims[i].Standing = true
 	}
 	stored, err := s.finish(ctx, a, c, answer)
-	if errors.Is(err, errRace) {
+	if errors.Is(err, kind.ErrRace) {
 		err = hcp.Errorf(hcp.CodeConflict, "already_managed", "the store already has a record with the volume's ID")
 	}
 	return stored, err

@@ -29,7 +29,7 @@ func (s *Service) CloneVM(ctx context.Context, a *Attempt, source hcp.Known, in 
 
 func (s *Service) resolveClone(ctx context.Context, a *Attempt, source hcp.Known, in v1.CloneVM) (*plan, error) {
 	from := source.VM
-	if err := source.CheckCloneSource(); err != nil {
+	if err := cmp.Or(a.Call.CheckPart("VM", from.Project, from.Parent), source.CheckCloneSource()); err != nil {
 		return nil, err
 	}
 	zone, err := s.Catalog.Zones.Find(ctx, string(from.Zone))

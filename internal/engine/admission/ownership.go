@@ -2,11 +2,14 @@ package admission
 
 import (
 	"context"
+	"encoding/json"
 	"slices"
 
 	"github.com/lotuscloud/hcp/domain/hcp"
+	"github.com/lotuscloud/hcp/internal/engine/children"
 	"github.com/lotuscloud/hcp/internal/engine/kind"
 	"github.com/lotuscloud/hcp/internal/engine/resource"
+	"github.com/lotuscloud/hcp/persistence"
 )
 
 // deletableEdges returns a resource's edges such that none of them blocks the delete of its owners forever.
@@ -53,4 +56,78 @@ func (s *Service) lineage(ctx context.Context, project hcp.ProjectID, id string)
 		ids, id = append(ids, id), found.Resource.Parent
 	}
 	return ids, nil
+}
+
+// checkUseOfParts refuses to add to a part, as a rule adds to its security group, and to refer to one whose owner is being deleted.
+func (s *Service) checkUseOfParts(ctx context.Context, r resource.Request, current, next resource.Resource) error {
+	for _, e := range next.Edges {
+		k, isRegistered := s.Kinds.OfID(e.Target)
+		if !isRegistered || e.Owned || e.Type == hcp.EdgeBacksUp || slices.Contains(current.Edges, e) {
+			continue
+		}
+		target, err := s.Find(ctx, r.Project, k.Name, e.Target)
+		if err != nil {
+			return err
+		}
+		part := target.Resource
+		if part.Parent == "" {
+			continue
+		}
+		if e.Type == hcp.EdgeBelongsTo && k.Name != next.Kind {
+			if err := r.Call.CheckPart(k.Noun, part.Project, part.Parent); err != nil {
+				return err
+			}
+		}
+		owner, err := persistence.ResourcesOf(s.Store).LoadResource(ctx, part.Parent)
+		if err != nil {
+			return err
+		}
+		if !owner.Resource.AcceptsReferences() {
+			return hcp.NotFound(k.Noun)
+		}
+	}
+	return nil
+}
+
+// checkPartsDeletable refuses a delete that would stop at something that the resource owns.
+func (s *Service) checkPartsDeletable(ctx context.Context, r resource.Request, k kind.Kind, current resource.Resource) error {
+	owned, err := persistence.ResourcesOf(s.Store).OwnedChildren(ctx, current.ID)
+	if err != nil || len(owned) == 0 {
+		return err
+	}
+	family, err := children.CheckDeletable(ctx, s.Store, s.Kinds, owned)
+	r.DryRun, r.Force = true, false // The guards run again in the delete of each.
+	for _, part := range family {
+		if guard := s.Guards[part.Kind]; guard != nil && err == nil {
+			err = guard(ctx, r, part, part)
+		}
+	}
+	if !hcp.IsCode(err, hcp.CodeConflict) {
+		return err
+	}
+	refusal := *hcp.AsError(err)
+	refusal.Message = "the " + k.Noun + " cannot be deleted: " + refusal.Message
+	return &refusal
+}
+
+// project returns the project of a request. A system project is created when a part first needs it.
+func (s *Service) project(ctx context.Context, id hcp.ProjectID) (hcp.Project, error) {
+	found, err := s.Catalog.Projects.Find(ctx, string(id))
+	if !id.IsSystem() || !hcp.IsCode(err, hcp.CodeNotFound) {
+		return found.Value, err
+	}
+	if found, err = s.Catalog.Projects.Find(ctx, string(id.Tenant())); err != nil {
+		return hcp.Project{}, err
+	}
+	system := found.Value.SystemProject()
+	record := persistence.Record{Kind: persistence.RecordProject, ID: string(id), Name: system.Name, Parent: string(id.Tenant())}
+	if record.Body, err = json.Marshal(system); err != nil {
+		return system, err
+	}
+	err = s.Store.Commit(ctx, persistence.Commit{Records: []persistence.RecordChange{{Record: record}}})
+	if _, isRefused := persistence.RefusalOf(err); err != nil && !isRefused { // Another request may have been faster.
+		return system, hcp.Errorf(hcp.CodeUnavailable, "store_unavailable", "the request could not be saved to the database").WithCause(err)
+	}
+	found, err = s.Catalog.Projects.Fresh(ctx, string(id))
+	return found.Value, err
 }

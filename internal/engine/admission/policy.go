@@ -52,7 +52,7 @@ func (s *Service) rulesFor(ctx context.Context, action hcp.Verb, org hcp.OrgID, 
 	if err != nil || len(rows) == 0 {
 		return nil, err
 	}
-	return slices.DeleteFunc(s.rules.of(rows), func(c compiled) bool { return !c.rule.Judges(action, org, project) }), nil
+	return slices.DeleteFunc(s.rules.of(rows), func(c compiled) bool { return !c.rule.Judges(action, org, project.Tenant()) }), nil
 }
 
 func (c compiled) denies(ctx context.Context, in policy.Input) (bool, string) {
@@ -65,8 +65,8 @@ func (c compiled) denies(ctx context.Context, in policy.Input) (bool, string) {
 // policyInput adds the caller, the time and the name of the project.
 func (s *Service) policyInput(ctx context.Context, a *Attempt, in policy.Input) policy.Input {
 	in.Subject, in.Now, in.Project = a.Call.Actor, s.Clock.Now(), a.In.Name
-	if in.Project == "" {
-		if p, err := s.Catalog.Projects.Find(ctx, string(in.Target().Project)); err == nil {
+	if in.Project == "" || a.In.ID.IsSystem() {
+		if p, err := s.Catalog.Projects.Find(ctx, string(in.Target().Project.Tenant())); err == nil {
 			in.Project = p.Value.Name
 		}
 	}

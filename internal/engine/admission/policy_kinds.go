@@ -69,7 +69,13 @@ func specValues(k kind.Kind, raw json.RawMessage) (map[string]any, error) {
 	}
 	values := map[string]any{}
 	for i, f := range k.Fields[:k.SpecType.NumField()] {
-		values[f.Name] = spec.Elem().Field(i).Interface()
+		value := spec.Elem().Field(i).Interface()
+		if f.Fields != nil { // An expression reads an object by the names that it has in JSON.
+			nested, _ := json.Marshal(value) // It was just decoded.
+			value = nil
+			_ = json.Unmarshal(nested, &value)
+		}
+		values[f.Name] = value
 	}
 	return values, nil
 }

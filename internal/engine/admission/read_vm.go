@@ -38,18 +38,3 @@ func readVM[T any](ctx context.Context, s *Service, a *Attempt, verb hcp.Verb, k
 func (s *Service) BootLog(ctx context.Context, a *Attempt, k hcp.Known) ([]byte, error) {
 	return readVM[[]byte](ctx, s, a, hcp.VerbClusterReadBootLog, k)
 }
-
-// ResizeVM submits a resize. If it can succeed only by growing the running VM, the command carries the VM's limits.
-func (s *Service) ResizeVM(ctx context.Context, a *Attempt, k hcp.Known, caps hcp.Capabilities, resize hcp.ResizeVM) (hcp.Answer, error) {
-	resize.Live = caps.Has(hcp.CapResizeLive)
-	to, now := resize.Flavor, k.VM.Flavor
-	grows := to != nil && (to.VCPUs > now.VCPUs || to.MemoryMiB > now.MemoryMiB)
-	if grows && !resize.Live && caps.Has(hcp.CapGrowLive) && k.VM.Lifecycle == hcp.LifecycleActive && k.View().Power == hcp.PowerRunning {
-		limits, err := readVM[hcp.Sizes](ctx, s, a, hcp.VerbClusterReadLimits, k)
-		if err != nil {
-			return hcp.Answer{}, err
-		}
-		resize.Limits = &limits
-	}
-	return s.Send(ctx, a, hcp.Command{Verb: hcp.VerbResize, Cluster: k.VM.Cluster, VM: k.VM.ID, Resize: &resize})
-}

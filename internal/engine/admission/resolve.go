@@ -67,9 +67,12 @@ func (s *Service) resolve(ctx context.Context, a *Attempt, in v1.CreateVM) (*pla
 	if power == "" {
 		power = hcp.PowerRunning
 	}
-	vmID := hcp.VMID(s.IDs.New(hcp.KindVM))
+	vmID := hcp.VMID(a.ID)
+	if vmID == "" {
+		vmID = hcp.VMID(s.IDs.New(hcp.KindVM))
+	}
 	p.vm = hcp.VM{
-		ID: vmID, Name: name, Org: a.In.Org, Project: a.In.ID, Owner: a.Call.Actor, Parent: a.Call.Parent.Owner(),
+		ID: vmID, Name: name, Org: a.In.Org, Project: a.In.ID, Owner: a.Creator(), Parent: a.Call.Parent.Owner(),
 		Lifecycle: hcp.LifecycleCreating, Power: hcp.PowerStopped, Desired: hcp.Desired{Power: power},
 		Image:    image.Pin(""), // Placement adds the artifact.
 		Flavor:   flavor.Pin(),

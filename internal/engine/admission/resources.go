@@ -3,7 +3,6 @@ package admission
 import (
 	"cmp"
 	"context"
-	"errors"
 	"time"
 
 	"github.com/lotuscloud/hcp/domain/hcp"
@@ -15,8 +14,6 @@ import (
 	"github.com/lotuscloud/hcp/persistence"
 )
 
-var errRace = hcp.Errorf(hcp.CodeUnavailable, "changed_meanwhile", "the resource was modified by another request at the same time")
-
 // submitResource admits a request about a registered kind, and starts over if it loses a race with another change.
 func (s *Service) submitResource(ctx context.Context, a *Attempt) (hcp.Answer, error) {
 	k, isKnown := s.Kinds.Named(a.Kind)
@@ -25,7 +22,7 @@ func (s *Service) submitResource(ctx context.Context, a *Attempt) (hcp.Answer, e
 	}
 	for racesLost := 0; ; racesLost++ {
 		answer, err := s.tryResource(ctx, k, a, racesLost)
-		isRace := errors.Is(err, errRace) || err != nil && a.IfGeneration == 0 && hcp.AsError(err).Reason == "generation_moved"
+		isRace := hasReason(err, kind.ErrRace.Reason) || a.IfGeneration == 0 && hasReason(err, "generation_moved")
 		if err != nil && (isAddressTaken(err) || hcp.AsError(err).Reason == resource.ReasonClaimTaken) {
 			isRace = racesLost < RaceTries // Prepare now finds another address, or explains the conflict.
 		}
@@ -34,6 +31,8 @@ func (s *Service) submitResource(ctx context.Context, a *Attempt) (hcp.Answer, e
 		}
 	}
 }
+
+func hasReason(err error, reason string) bool { return err != nil && hcp.AsError(err).Reason == reason }
 
 func (s *Service) tryResource(ctx context.Context, k kind.Kind, a *Attempt, racesLost int) (hcp.Answer, error) {
 	r := a.Request
@@ -50,6 +49,13 @@ func (s *Service) tryResource(ctx context.Context, k kind.Kind, a *Attempt, race
 	if k.Ops {
 		return s.startOrJoin(ctx, k, a, next)
 	}
+	if err := r.Call.CheckPart(k.Noun, r.Project, current.Resource.Parent); err != nil {
+		return hcp.Answer{}, err
+	}
+	secrets, err := k.SealSecrets(s.Sealer, &next, r.Body)
+	if err != nil {
+		return hcp.Answer{}, err
+	}
 	if err := s.refuseResourceByPolicy(ctx, a, k, hcp.Verb(k.Action(r.Verb)), next); err != nil {
 		return hcp.Answer{}, err
 	}
@@ -63,15 +69,36 @@ func (s *Service) tryResource(ctx context.Context, k kind.Kind, a *Attempt, race
 			return hcp.Answer{}, err
 		}
 	}
+	if r.Verb == resource.Delete && k.HasJobs() {
+		if err := s.checkPartsDeletable(ctx, r, k, current.Resource); err != nil {
+			return hcp.Answer{}, err
+		}
+	}
+	answer, err := s.sendResource(ctx, k, a, current, next)
+	if err != nil || r.DryRun || answer.Replayed && (r.Verb != resource.Create || string(answer.VM) != next.ID) {
+		return answer, err // A replay with the ID that this attempt has chosen is the attempt's own first delivery.
+	}
+	return withSecrets(answer, secrets)
+}
+
+// sendResource sends the command of a resolved request to the resource's actor, or commits it if the kind has no jobs.
+func (s *Service) sendResource(ctx context.Context, k kind.Kind, a *Attempt, current persistence.ResourceState,
+	next resource.Resource,
+) (hcp.Answer, error) {
+	r := a.Request
 	ifGeneration := r.IfGeneration
 	if ifGeneration == 0 && r.Verb == resource.Update {
 		ifGeneration = current.Resource.Generation // The update was merged into this generation.
 	}
 	cmd, err := k.Command(r.Verb, next, ifGeneration)
-	if cmd.Force = r.Force; err != nil {
+	if err == nil {
+		cmd.Args, err = k.ResolveArgs(r.Verb, r.Body, s.lookUpFor(ctx, r, next))
+	}
+	if err != nil {
 		return hcp.Answer{}, err
 	}
-	if cmd.Shown = r.Shown; k.Name == volumes.KindVolume && r.Shown == nil {
+	cmd.Force, cmd.Shown = r.Force, r.Shown
+	if k.Name == volumes.KindVolume && r.Shown == nil {
 		if cmd.Shown, err = s.shownVolume(ctx, r.Verb, next); err != nil {
 			return hcp.Answer{}, err
 		}
@@ -96,7 +123,7 @@ func (s *Service) startOrJoin(ctx context.Context, k kind.Kind, a *Attempt, r re
 	}
 	answer, err := s.Send(ctx, a, cmd)
 	if f := answer.Fault; f != nil && (f.Reason == "name_taken" || f.Reason == "job_over") {
-		return answer, errRace
+		return answer, kind.ErrRace
 	}
 	return answer, err
 }
@@ -106,7 +133,7 @@ func (s *Service) resolveResource(ctx context.Context, k kind.Kind, r resource.R
 		if err := s.checkFormat(ctx, k); err != nil {
 			return current, next, err
 		}
-		next.Meta = resource.Meta{ID: r.ID, Org: r.Org, Project: r.Project, Owner: r.Call.Actor, Parent: r.Call.Parent.Owner()}
+		next.Meta = resource.Meta{ID: r.ID, Org: r.Org, Project: r.Project, Owner: r.Creator(), Parent: r.Call.Parent.Owner()}
 		if next.ID == "" {
 			next.ID = s.IDs.New(k.IDKind())
 		}
@@ -116,13 +143,10 @@ func (s *Service) resolveResource(ctx context.Context, k kind.Kind, r resource.R
 		next = current.Resource
 	}
 	if r.Verb == resource.Create || r.Verb == resource.Update {
-		next, err = k.Resolve(next, r.Body, func(kind, ref string) (string, error) {
-			if kind == KindVM {
-				return s.referredVM(ctx, r.Project, current.Resource, ref)
-			}
-			found, err := s.Find(ctx, r.Project, kind, ref)
-			return found.Resource.ID, err
-		})
+		next, err = k.Resolve(next, r.Body, s.lookUpFor(ctx, r, current.Resource))
+		if err == nil && k.IsProtected(next) {
+			err = s.requireFormat(ctx, hcp.FormatDeletionProtection, k.Indefinite()+" cannot have deletion protection")
+		}
 		if err == nil {
 			next, err = k.Prepare(ctx, kind.Env{Store: s.Store, Now: s.Clock.Now(), RacesLost: racesLost, Request: r}, current.Resource, next)
 		}
@@ -136,8 +160,22 @@ func (s *Service) resolveResource(ctx context.Context, k kind.Kind, r resource.R
 		if err == nil {
 			next.Edges, err = s.deletableEdges(ctx, k, next)
 		}
+		if err == nil {
+			err = s.checkUseOfParts(ctx, r, current.Resource, next)
+		}
 	}
 	return current, next, err
+}
+
+// lookUpFor resolves the references in a request about a resource.
+func (s *Service) lookUpFor(ctx context.Context, r resource.Request, current resource.Resource) kind.Lookup {
+	return func(kindName, ref string) (string, error) {
+		if kindName == KindVM {
+			return s.referredVM(ctx, r, current, ref)
+		}
+		found, err := s.Find(ctx, r.Project, kindName, ref)
+		return found.Resource.ID, err
+	}
 }
 
 // checkFormat refuses to create a resource while a node would mishandle it.
@@ -154,7 +192,7 @@ func (s *Service) checkFormat(ctx context.Context, k kind.Kind) error {
 const MaxWithoutQuota = 1000
 
 func (s *Service) checkCount(ctx context.Context, k kind.Kind, project hcp.ProjectID) error {
-	subject := hcp.QuotaSubject{Scope: hcp.QuotaProject, ID: string(project)}
+	subject := hcp.QuotaSubject{Scope: hcp.QuotaProject, ID: string(project.Tenant())}
 	use, err := s.Store.Quota(ctx, []hcp.QuotaSubject{subject})
 	if err != nil {
 		return err
@@ -219,7 +257,7 @@ func (s *Service) finish(ctx context.Context, a *Attempt, c persistence.Commit, 
 		return hcp.Answer{}, hcp.Errorf(hcp.CodeUnavailable, "outcome_unknown", "the request could not be saved, and its outcome is unknown").
 			WithHint(RepeatHint).WithRetryAfter(time.Second).WithCause(err)
 	case refusal.Kind == persistence.RefusedFenced:
-		return hcp.Answer{}, errRace
+		return hcp.Answer{}, kind.ErrRace
 	case refusal.Kind == persistence.RefusedKey:
 		return unpack(journal.Replay(refusal.Record, a.Key))
 	}

@@ -24,6 +24,7 @@ import (
 	"github.com/lotuscloud/hcp/internal/engine/resource"
 	"github.com/lotuscloud/hcp/internal/ident"
 	"github.com/lotuscloud/hcp/internal/platform/turns"
+	"github.com/lotuscloud/hcp/internal/services/volumes"
 	"github.com/lotuscloud/hcp/persistence"
 )
 
@@ -37,7 +38,7 @@ type Deps struct {
 	Store     persistence.Store
 	Kinds     kind.Registry
 	Commander Commander
-	Sealer    persistence.Sealer // encrypts user data
+	Sealer    persistence.Sealer // encrypts user data and secret fields
 	Clock     clock.Clock
 	IDs       ident.Source
 	Log       *slog.Logger
@@ -88,9 +89,8 @@ type Attempt struct {
 	Unknown bool   // The request may have been accepted.
 }
 
-// Submit implements resource.Submitter. The verbs of KindVM are create, start, stop, reboot, grow_volume,
-// migrate_volume, backup and delete. The body of its delete can have the fields now and delete_volumes.
-// Operators also have migrate; see hcp.MigrationOptions.
+// Submit implements resource.Submitter. VMs have the verbs of vmVerbs, and for operators migrate; see hcp.MigrationOptions.
+// A volume also has attach and detach.
 func (s *Service) Submit(ctx context.Context, r resource.Request) (hcp.Answer, error) {
 	if r.Command != nil {
 		return s.Send(ctx, &Attempt{Request: r}, *r.Command)
@@ -102,11 +102,9 @@ func (s *Service) Submit(ctx context.Context, r resource.Request) (hcp.Answer, e
 func (s *Service) Admit(ctx context.Context, a *Attempt) (answer hcp.Answer, err error) {
 	isMigration := a.Kind == KindVM && a.Verb == hcp.JobMigrate.Word()
 	if k, _ := s.Kinds.Named(a.Kind); a.In.ID == "" && !k.Ops && !isMigration {
-		project, err := s.Catalog.Projects.Find(ctx, string(a.Project))
-		if err != nil {
+		if a.In, err = s.project(ctx, a.Project); err != nil {
 			return answer, err
 		}
-		a.In = project.Value
 	}
 	a.Org, a.Project = a.In.Org, a.In.ID
 	switch {
@@ -114,6 +112,8 @@ func (s *Service) Admit(ctx context.Context, a *Attempt) (answer hcp.Answer, err
 		answer, err = s.submitMigration(ctx, a)
 	case a.Kind == KindVM:
 		answer, err = s.submitVM(ctx, a)
+	case a.Kind == volumes.KindVolume && (a.Verb == "attach" || a.Verb == "detach"):
+		answer, err = s.submitAttachment(ctx, a)
 	default:
 		answer, err = s.submitResource(ctx, a)
 	}

@@ -10,18 +10,12 @@ import (
 	v1 "github.com/lotuscloud/hcp/api/v1"
 	"github.com/lotuscloud/hcp/domain/hcp"
 	"github.com/lotuscloud/hcp/internal/engine/catalog"
+	"github.com/lotuscloud/hcp/internal/engine/kind"
 	"github.com/lotuscloud/hcp/internal/engine/resource"
-	"github.com/lotuscloud/hcp/internal/services/volumes"
 )
 
 // KindVM is the Kind of a request about a VM.
-const KindVM = "vm"
-
-// deleteOptions is the body of a request to delete a VM, as in v1.DeleteVMs.
-type deleteOptions struct {
-	Now           bool `json:"now"`
-	DeleteVolumes bool `json:"delete_volumes"`
-}
+const KindVM = kind.VM
 
 // submitVM admits a request about a VM whose body no schema has checked.
 func (s *Service) submitVM(ctx context.Context, a *Attempt) (hcp.Answer, error) {
@@ -35,9 +29,9 @@ func (s *Service) submitVM(ctx context.Context, a *Attempt) (hcp.Answer, error) 
 		}
 		return s.CreateVM(ctx, a, in)
 	}
-	cmd, err := commandOf(a)
-	if err != nil {
-		return hcp.Answer{}, err
+	submit := vmVerbs()[hcp.Verb(KindVM+"."+a.Verb)]
+	if submit == nil {
+		return hcp.Answer{}, unknownVerb(a.Request)
 	}
 	ref, err := catalog.Ref(ctx, s.Store, a.In.ID, a.Target, KindVM)
 	if err != nil {
@@ -51,46 +45,7 @@ func (s *Service) submitVM(ctx context.Context, a *Attempt) (hcp.Answer, error) 
 		return hcp.Answer{}, err
 	}
 	a.Found, a.LRN = &k, hcp.LRNOfVM(k.VM.Region, k.VM.Project, k.VM.ID)
-	cmd.Cluster, cmd.VM = k.VM.Cluster, k.VM.ID
-	if cmd.Delete != nil && k.VM.Parent != "" && k.VM.Parent == a.Call.Parent.Owner() {
-		cmd.Delete = &hcp.DeleteVM{DropVolumes: true} // Nothing may outlive its owner.
-	}
-	return s.Send(ctx, a, cmd)
-}
-
-// commandOf returns the command for a verb on an existing VM, without its target.
-func commandOf(a *Attempt) (cmd hcp.Command, err error) {
-	switch cmd.Verb = hcp.Verb(KindVM + "." + a.Verb); cmd.Verb {
-	case hcp.VerbStart, hcp.VerbReboot:
-		err = decode(a.Body, &struct{}{})
-	case hcp.VerbStop:
-		var in v1.StopVM
-		if err := decode(a.Body, &in); err != nil {
-			return cmd, err
-		}
-		if cmd.Stop = StopOptions(in); cmd.Stop.Mode != hcp.StopGraceful && cmd.Stop.Mode != hcp.StopForce {
-			err = hcp.InvalidField("/mode", "not_allowed", "mode must be graceful or force")
-		}
-	case hcp.VerbGrowVolume:
-		cmd.Volume = &hcp.VolumeWish{}
-		err = decode(a.Body, cmd.Volume)
-	case hcp.VerbMigrateVolume:
-		var in volumes.VMMigration
-		err = decode(a.Body, &in)
-		cmd.Volume, cmd.Storage = &hcp.VolumeWish{ID: in.Volume}, &in.To
-	case hcp.VerbBackup:
-		err = decode(a.Body, &cmd.Backup)
-	case hcp.VerbDelete:
-		var in deleteOptions
-		err = decode(a.Body, &in)
-		cmd.Delete = &hcp.DeleteVM{DropVolumes: in.DeleteVolumes}
-		if !in.Now {
-			cmd.Delete.Retention = a.In.Retention()
-		}
-	default:
-		err = unknownVerb(a.Request)
-	}
-	return cmd, err
+	return submit(s, ctx, a, k)
 }
 
 func decode(body json.RawMessage, into any) error {

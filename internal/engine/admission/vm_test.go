@@ -26,6 +26,7 @@ func TestSubmitCreatesAndOperatesAVM(t *testing.T) {
 			t.Errorf("%s sent %+v", verb, c)
 		}
 	}
+	_ = f.refused(f.request("vm", "stop", "web", `{"mode":"gently"}`), "not_allowed")
 	f.accepted(f.request("vm", "stop", "web", `{"mode":"force"}`))
 	if got := *f.last().Stop; got != (hcp.StopVM{Mode: hcp.StopForce, Timeout: time.Minute}) {
 		t.Errorf("stop options: %+v", got)
@@ -46,7 +47,6 @@ func TestSubmitRejectsInvalidVMRequests(t *testing.T) {
 	f := newFixture(t)
 	_ = f.refused(f.request("vm", "create", "", `{"name":"web","flavour":"small"}`), "invalid_body")
 	_ = f.refused(f.request("vm", "create", "", `{"name":"web","image":"debian","flavor":"small","power":"paused"}`), "not_allowed")
-	_ = f.refused(f.request("vm", "stop", "web", `{"mode":"gently"}`), "not_allowed")
 	_ = f.refused(f.request("vm", "unmanage", "web", ""), "unknown_verb")
 	_ = f.refused(f.request("vm", "start", "", ""), hcp.NotFound("VM").Reason)
 	if len(f.sent) > 0 {

@@ -23,6 +23,21 @@ func (s *Service) FindVolume(ctx context.Context, a *Attempt, ref string) (volum
 	return f, err
 }
 
+// submitAttachment admits the verbs attach and detach of a volume.
+func (s *Service) submitAttachment(ctx context.Context, a *Attempt) (hcp.Answer, error) {
+	var in struct {
+		VM string `json:"vm"`
+	}
+	f, err := s.FindVolume(ctx, a, a.Target)
+	switch err := cmp.Or(err, decode(a.Body, &in)); {
+	case err != nil:
+		return hcp.Answer{}, err
+	case a.Verb == "detach":
+		return s.DetachVolume(ctx, a, f)
+	}
+	return s.AttachVolume(ctx, a, f, in.VM)
+}
+
 // AttachVolume attaches a volume to a VM of its cluster. One that belongs to another VM becomes independent first.
 func (s *Service) AttachVolume(ctx context.Context, a *Attempt, f volumes.Found, vm string) (hcp.Answer, error) {
 	to, err := volumes.FindVM(ctx, s.Store, a.In.ID, vm)

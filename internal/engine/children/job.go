@@ -25,6 +25,8 @@ type Job struct {
 	Store     persistence.Store
 	Submitter resource.Submitter
 	NewID     func(hcp.IDKind) string
+	// Parts are those of the job's resource. A request whose Target is one of them goes to its project.
+	Parts []resource.Part
 }
 
 // Of returns the job of a step that submits its children itself.
@@ -100,6 +102,9 @@ func (j Job) submitMissing(ctx context.Context, wanted []kind.Child, areOwned bo
 		if c.Verb = cmp.Or(c.Verb, resource.Create); areOwned && c.Verb != resource.Create {
 			return all, fmt.Errorf("the child %q is owned but not a create", c.Slot)
 		}
+		if k, _ := j.Kinds.Named(c.Kind); areOwned && k.HoldsData() {
+			return all, fmt.Errorf("the child %q holds data, which its tenant could copy; declare it as a part", c.Slot)
+		}
 		if slices.ContainsFunc(wanted[:i], func(other kind.Child) bool { return other.Slot == c.Slot }) { // Slots often come from the spec.
 			return all, hcp.Errorf(hcp.CodeInvalidRequest, "repeated", "the child %q is requested twice", c.Slot)
 		}
@@ -140,7 +145,7 @@ func (j Job) Undo(ctx context.Context, step string, wanted []kind.Child) ([]hcp.
 			created[string(answer.VM)] = found
 		}
 	}
-	return j.deleteOwned(ctx, func(id string) bool { return created[id] })
+	return j.Delete(ctx, func(id string) bool { return created[id] })
 }
 
 // Cancel cancels the job of the child that a step may have submitted, and returns kind.Pending until that has ended.
@@ -165,44 +170,10 @@ func (j Job) Cancel(ctx context.Context, step, slot string) error {
 	return cmp.Or(err, error(kind.Pending{Renew: true}))
 }
 
-// DeleteAll deletes all children that the job's resource owns.
-func (j Job) DeleteAll(ctx context.Context) ([]hcp.Child, error) {
-	return j.deleteOwned(ctx, func(string) bool { return true })
-}
-
-// deleteOwned deletes one child after the other, newest first, because a child may refer to an older one.
-func (j Job) deleteOwned(ctx context.Context, isMeant func(id string) bool) ([]hcp.Child, error) {
-	all := slices.Clone(j.Job.Children)
-	owned, err := persistence.ResourcesOf(j.Store).OwnedChildren(ctx, string(j.Job.VM))
-	if err != nil {
-		return all, err
-	}
-	for _, id := range slices.DeleteFunc(owned, func(id string) bool { return !isMeant(id) }) {
-		status, err := j.deleteChild(ctx, id)
-		if err != nil || mayPass(status.Fault) && status.Job == "" {
-			return all, cmp.Or(err, error(kind.Pending{}))
-		}
-		if i := indexOf(all, status.Step, status.Slot); i >= 0 {
-			all[i] = status.Child
-		} else {
-			all = append(all, status.Child)
-		}
-		switch isGone := status.Job == "" && status.Fault != nil && status.Fault.Code == hcp.CodeNotFound; {
-		case !status.State.Final():
-			return all, kind.Pending{}
-		case status.State != hcp.JobSucceeded && !isGone:
-			return all, Failure{Child: status}
-		}
-	}
-	return all, nil
-}
-
-func (j Job) deleteChild(ctx context.Context, id string) (Status, error) {
-	child := kind.Child{Slot: id, Kind: "vm", Verb: resource.Delete, Target: id}
-	if k, isRegistered := j.Kinds.OfID(id); isRegistered {
-		child.Kind = k.Name
-	}
-	r, err := j.request(child, true, j.key(j.Intent.Step, fmt.Sprint(id, " ", j.Intent.Attempt))) // A new attempt needs a new job.
+// Follow submits a request about an owned resource, unless one with the same token has been accepted in this step.
+// It returns the request's status, and kind.Pending after a refusal that may pass.
+func (j Job) Follow(ctx context.Context, c kind.Child, token string) (Status, error) {
+	r, err := j.request(c, true, j.key(j.Intent.Step, token))
 	if err != nil {
 		return Status{}, err
 	}
@@ -210,11 +181,24 @@ func (j Job) deleteChild(ctx context.Context, id string) (Status, error) {
 	if err != nil {
 		return Status{}, err
 	}
+	if f := results[0].Fault; mayPass(f) || f != nil && (f.Reason == "job_running" || f.Reason == "queue_full") {
+		return Status{}, kind.Pending{}
+	}
 	statuses, err := Read(ctx, j.Store, results...)
 	if err != nil {
 		return Status{}, err
 	}
 	return statuses[0], nil
+}
+
+// With returns the children with c in place of the one that has its step and slot.
+func With(all []hcp.Child, c hcp.Child) []hcp.Child {
+	all = slices.Clone(all)
+	if i := indexOf(all, c.Step, c.Slot); i >= 0 {
+		all[i] = c
+		return all
+	}
+	return append(all, c)
 }
 
 // request makes a child's request in the name of whoever requested the parent.
@@ -225,10 +209,17 @@ func (j Job) request(c kind.Child, isOwned bool, key *hcp.IdempotencyKey) (resou
 		body, err = json.Marshal(c.Body)
 	}
 	asked := j.Job.Requests[0]
-	return resource.Request{Org: j.Job.Org, Project: j.Job.Project, Key: key, Kind: c.Kind, Verb: c.Verb, Target: c.Target, Body: body,
+	r := resource.Request{Org: j.Job.Org, Project: j.Job.Project, Key: key, Kind: c.Kind, Verb: c.Verb, Target: c.Target, Body: body,
 		Call: hcp.Call{RequestID: hcp.RequestID(j.NewID(hcp.KindRequest)), Within: asked.RequestID, TraceID: j.Job.TraceID, Sampling: asked.Sampling,
 			Actor: asked.Actor, Scope: hcp.ScopeTenant, Action: v1.Kind{Name: c.Kind}.Action(c.Verb),
-			Parent: &hcp.Parent{ID: string(j.Job.ID), Slot: c.Slot, Resource: string(j.Job.VM), Step: j.Intent.Step, Owned: isOwned}}}, err
+			Parent: &hcp.Parent{ID: string(j.Job.ID), Slot: c.Slot, Resource: string(j.Job.VM), Step: j.Intent.Step, Owned: isOwned}}}
+	if i := slices.IndexFunc(j.Parts, func(p resource.Part) bool { return p.ID == c.Target }); i >= 0 {
+		r.Project = j.Parts[i].Project
+		if c.Verb == resource.Create { // Its owner has chosen its ID. A repair has no requester to charge it to.
+			r.ID, r.Target, r.Owner = c.Target, "", j.Job.Owner
+		}
+	}
+	return r, err
 }
 
 // key returns a key that no client can send, because theirs have no spaces.

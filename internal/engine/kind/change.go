@@ -1,6 +1,7 @@
 package kind
 
 import (
+	"cmp"
 	"encoding/json"
 	"maps"
 	"net/http"
@@ -11,6 +12,9 @@ import (
 	"github.com/lotuscloud/hcp/internal/engine/resource"
 	"github.com/lotuscloud/hcp/persistence"
 )
+
+// ErrRace refuses a request that admission must start over.
+var ErrRace = hcp.Errorf(hcp.CodeUnavailable, "changed_meanwhile", "the resource was modified by another request at the same time")
 
 // Command returns the command for a verb on r, which is the result of Resolve for a create or an update.
 // The command is refused unless the stored resource has generation ifGeneration, or that is 0.
@@ -39,6 +43,7 @@ func (k Kind) Apply(w *journal.Writer, current resource.Resource, cmd hcp.Comman
 		return next, hcp.Errorf(hcp.CodeConflict, "exists", "the %s already exists", k.Noun)
 	case verb == resource.Create:
 		next = resolved
+		storeSecrets(w, &next, resolved.NewSecrets)
 		next.State, next.Generation, next.CreatedAt = hcp.ResourceCreating, 1, w.Now
 		if !k.Ops {
 			w.Commit.Needs = append(w.Commit.Needs, persistence.Reference{Kind: persistence.RecordProject, ID: string(next.Project)})
@@ -47,7 +52,10 @@ func (k Kind) Apply(w *journal.Writer, current resource.Resource, cmd hcp.Comman
 		return next, hcp.NotFound(k.Noun)
 	case cmd.Update != nil && cmd.Update.IfGeneration != 0 && cmd.Update.IfGeneration != current.Generation:
 		return next, hcp.Errorf(hcp.CodePreconditionFailed, "generation_moved", "the %s has changed since it was read", k.Noun)
+	case verb == resource.Update && k.prepare != nil && (k.hasParts || k.IsObserved()) && !resolved.UpdatedAt.Equal(current.UpdatedAt):
+		return next, ErrRace // Prepare has returned a status that a job or the observer may have changed since.
 	case verb == resource.Update:
+		storeSecrets(w, &next, resolved.NewSecrets)
 		next.Name, next.Description, next.Labels = resolved.Name, resolved.Description, resolved.Labels
 		next.Spec, next.Edges, next.Usage = resolved.Spec, resolved.Edges, resolved.Usage
 		next.Claims, next.Addresses, next.Disk = resolved.Claims, resolved.Addresses, resolved.Disk
@@ -56,7 +64,7 @@ func (k Kind) Apply(w *journal.Writer, current resource.Resource, cmd hcp.Comman
 		}
 		next.Generation++
 	case verb == resource.Delete:
-		if err := cmd.Call.Parent.CheckOwner(k.Noun, current.Parent); err != nil {
+		if err := cmp.Or(cmd.Call.Parent.CheckOwner(k.Noun, current.Parent), k.CheckUnprotected(current)); err != nil {
 			return next, err
 		}
 		next.State, next.Forced = hcp.ResourceDeleting, cmd.Force || current.Forced && current.State == hcp.ResourceDeleting
@@ -85,6 +93,9 @@ func Record(w *journal.Writer, before resource.Resource, after *resource.Resourc
 	usage, isDeleted := after.Usage, after.State == hcp.ResourceDeleted
 	if isDeleted {
 		usage = nil
+		for _, field := range after.Secrets {
+			w.Commit.Secrets = append(w.Commit.Secrets, persistence.SecretChange{Name: after.SecretName(field)})
+		}
 	}
 	for _, a := range after.Addresses {
 		if isDeleted || !slices.Contains(before.Addresses, a) {
@@ -135,6 +146,7 @@ func (k Kind) Decide(w *journal.Writer, current resource.Resource, cmd hcp.Comma
 		status = http.StatusCreated
 	}
 	k.Activate(&next)
+	k.DerivePhase(&next)
 	Record(w, current, &next)
 	return w.Respond(SubjectOf(next), cmd.Key, "", status, next.View()), nil
 }

@@ -4,6 +4,8 @@ package kind
 
 import (
 	"context"
+	"encoding/json"
+	"slices"
 	"time"
 
 	"github.com/lotuscloud/hcp/domain/hcp"
@@ -14,15 +16,8 @@ import (
 
 // Definition declares a kind. The struct S has the fields that users set, and T those that HCP sets.
 //
-// Each field is a string, an integer, a bool, a []string or a map[string]string, and has the tags json and doc.
-// A field of S without omitempty is required. Schema tags such as enum and maxLength validate API requests.
-// The tag kind:"immutable,column,file,sticky,default=VALUE" sets those properties of v1.KindField. The tag ref:"KIND" makes
-// a string or []string a reference, whose edge is belongs_to unless the tag edge names another type. A reference to "vm"
-// is weak: it does not prevent the VM's deletion, and keeps the ID afterwards. The last field of T may be a struct with
-// the tag json:"private", which is stored but never shown.
-//
-// The tag names:"KIND,FIELD" marks a string of S that names a volume or a zone, whose ID is in that field of T. The tag
-// follows:"FIELD,..." on a field of T lists the fields of S whose update changes it.
+// The tags of their fields describe them; docs/how-to/add-a-kind.md lists the types and tags. The last field of T may be
+// a struct with the tag json:"private", which is stored but never shown.
 type Definition[S, T any] struct {
 	Name    string // "ssh-key"
 	Plural  string // Defaults to Name with an s.
@@ -66,6 +61,19 @@ type Definition[S, T any] struct {
 	// a job if there are Update steps. A delete first deletes the owned children, newest first.
 	Create, Update, Delete []Step[S, T]
 	Verbs                  []Verb[S, T]
+	// BeforeDelete are the steps of a delete that run while its children and parts still exist.
+	BeforeDelete []Step[S, T]
+	Reads        []Read[S, T]
+
+	// Parts declares the parts that a resource should have. It is pure. A step with Parts applies the difference.
+	Parts func(Object[S, T]) []Part
+	// Observe checks a resource that has been created, whenever it or one of its parts changes, and at least once in
+	// ObserveEvery, which defaults to 30 seconds. It may change the status, and gets no secrets. It must have no other effect.
+	Observe      func(context.Context, *Object[S, T], Sight) (Finding, error)
+	ObserveEvery time.Duration
+	// Phase derives the kind's own state, which is one of Phases. It is pure.
+	Phases []string
+	Phase  func(Object[S, T]) string
 
 	// HasData marks a kind that holds data, and reports whether a resource may have some now. A job that a restored store
 	// lists as unfinished may have ended long ago. If HasData returns true, such a job ends with the reason
@@ -88,6 +96,23 @@ type Object[S, T any] struct {
 	Children map[string]string
 	// Job is set in Do and Undo.
 	Job *Job
+
+	parts []resource.Part
+	args  json.RawMessage
+}
+
+// PartID returns the ID of the part in a slot, or "" if there is none.
+func (o Object[S, T]) PartID(slot Slot) string {
+	if i := slices.IndexFunc(o.parts, func(p resource.Part) bool { return p.Slot == string(slot) }); i >= 0 {
+		return o.parts[i].ID
+	}
+	return ""
+}
+
+// ArgsOf returns the arguments of the verb whose Check or step was called. A is the type of Verb.Args.
+func ArgsOf[A, S, T any](o Object[S, T]) (args A) {
+	_ = json.Unmarshal(o.args, &args) // ResolveArgs encoded them from an A.
+	return args
 }
 
 // Job is the running job, for a step that decides about its children as it goes. The step lists those that it waits
@@ -110,17 +135,24 @@ func (j *Job) Running(percent int) Pending {
 	return Pending{Progress: percent, Renew: j.Intent.Attempt <= 5}
 }
 
-// Verb is an operation in addition to create, update and delete. It needs an active resource.
+// Verb is an operation in addition to create, update and delete.
 type Verb[S, T any] struct {
 	Name     string
 	Summary  string
 	Operator bool // The role project-operator allows it.
 	// Revives allows the verb after a delete has failed. Its success proves the resource whole, and makes it active again.
 	Revives bool
-	Steps   []Step[S, T]
+	// Args is an example of the verb's arguments: a struct with tags like those of a spec. See ArgsOf.
+	Args any
+	// In has the states and phases that allow the verb. The state error stands for a failed update. Without In, the verb
+	// needs an active resource, and waits behind a create or an update.
+	In []string
+	// Check validates a request against the present resource. It is pure, and optional.
+	Check func(Object[S, T]) error
+	Steps []Step[S, T]
 }
 
-// Step is one step of a job. It has either Do or Children.
+// Step is one step of a job. It has one of Do, Children and Parts.
 type Step[S, T any] struct {
 	Name string
 	// Do may run more than once, also after it took effect, so it must be idempotent. Changes to the status are
@@ -141,6 +173,15 @@ type Step[S, T any] struct {
 	// Independent children can have any verb. They all run to their end, are never undone, and are ordinary
 	// resources afterwards. The step fails if one of them does.
 	Independent bool
+
+	// Parts selects the slots in which the step creates, changes and removes parts, until they are as Definition.Parts
+	// declares. Only a create is rolled back. After another job has failed, the next one continues from what is there.
+	Parts func(Object[S, T], Slot) bool
+}
+
+// ApplyParts returns the step that applies the given slots, or all if there are none.
+func ApplyParts[S, T any](slots ...Slot) Step[S, T] {
+	return Step[S, T]{Name: "apply_parts", Parts: func(_ Object[S, T], s Slot) bool { return len(slots) == 0 || slices.Contains(slots, s) }}
 }
 
 // Child is a request that a step submits.

@@ -9,6 +9,7 @@ import (
 	"reflect"
 	"slices"
 	"strings"
+	"time"
 
 	v1 "github.com/lotuscloud/hcp/api/v1"
 	"github.com/lotuscloud/hcp/domain/hcp"
@@ -20,7 +21,8 @@ type Kind struct {
 	v1.Kind
 	SpecType, StatusType reflect.Type
 	DefaultLimit         int64
-	Ops, Custom          bool
+	Ops                  bool
+	ObserveEvery         time.Duration
 	Completed, Failed    hcp.EventType
 
 	admit   func(r *resource.Resource, storedSpec json.RawMessage) error
@@ -29,18 +31,27 @@ type Kind struct {
 	hasData func(context.Context, resource.Resource, *Job) (bool, json.RawMessage, error)
 	steps   map[hcp.JobKind][]JobStep
 	reviver hcp.JobKind
+	verbs   map[string]verb
+	readers map[string]reader
+	phase   func(resource.Resource) string
+	observe func(context.Context, resource.Resource, Sight) (Finding, json.RawMessage, error)
+
+	hasParts bool
 }
 
-// JobStep is a Step without its type parameters. children is Object.Children.
+// JobStep is a Step without its type parameters.
 type JobStep struct {
 	Name        string
 	Do, Undo    func(ctx context.Context, r resource.Resource, job *Job) (status json.RawMessage, err error)
-	Children    func(r resource.Resource, children map[string]string) ([]Child, error)
+	Children    func(r resource.Resource, job *Job) ([]Child, error)
 	Independent bool
-	// DeletesChildren marks the first step of a delete job, which the engine implements.
+	// DeletesChildren marks the step of a delete job that the engine implements.
 	DeletesChildren bool
-	Irreversible    bool
+	// RemovesParts marks a step with Parts whose rollback removes them.
+	RemovesParts bool
+	Irreversible bool
 
+	parts       func(resource.Resource, *Job) ([]Part, func(Slot) bool, error)
 	overwrites  func(resource.Resource) bool
 	undoDeletes bool
 }
@@ -56,33 +67,63 @@ func Define[S, T any](d Definition[S, T]) Kind {
 	if d.Prepare != nil {
 		k.prepare = d.prepare
 	}
+	if d.Parts != nil && d.HasData == nil {
+		d.HasData = hasAnyPart[S, T]
+	}
 	if d.HasData != nil {
 		k.hasData = d.hasData
 	}
+	if d.Observe != nil {
+		k.observe, k.ObserveEvery = d.observe, cmp.Or(d.ObserveEvery, DefaultObserveEvery)
+	}
+	if d.Phase != nil {
+		k.phase = d.phase
+	}
+	k.Phases, k.hasParts = d.Phases, d.Parts != nil
 	k.Meters, k.measure = slices.Sorted(maps.Keys(d.Meters)), d.measure
-	verbs := []Verb[S, T]{{Name: resource.Create, Summary: "Create " + k.Indefinite(), Steps: d.Create}}
 	if !d.Ops {
 		k.Quota = append([]hcp.Resource{d.countedAs()}, slices.Sorted(maps.Keys(d.Usage))...)
+	}
+	if err := cmp.Or(d.addOperations(&k), k.describeFields(), convert(d.Example, &k.Example), k.validate()); err != nil {
+		panic(fmt.Sprintf("the definition of kind %q is invalid: %v", d.Name, err))
+	}
+	return k
+}
+
+// addOperations adds the verbs with their steps, and the reads.
+func (d Definition[S, T]) addOperations(k *Kind) (err error) {
+	k.verbs, k.readers = map[string]verb{}, map[string]reader{}
+	verbs := []Verb[S, T]{{Name: resource.Create, Summary: "Create " + k.Indefinite(), Steps: d.Create}}
+	if !d.Ops {
 		verbs = append(verbs, Verb[S, T]{Name: resource.Update, Summary: "Update " + k.Indefinite(), Steps: d.Update},
 			Verb[S, T]{Name: resource.Delete, Summary: "Delete " + k.Indefinite(), Steps: d.Delete})
-		if len(d.Create) > 0 {
-			k.steps[k.JobKind(resource.Delete)] = []JobStep{{Name: "delete_children", DeletesChildren: true}}
-		}
 	}
 	for _, v := range append(verbs, d.Verbs...) {
 		job := k.JobKind(v.Name)
 		if v.Revives {
 			k.reviver = job
 		}
-		for _, step := range v.Steps {
-			k.steps[job] = append(k.steps[job], step.erase())
+		if v.Name == resource.Delete && len(d.Create) > 0 {
+			k.steps[job] = append(d.erase(v.Name, d.BeforeDelete), JobStep{Name: "delete_children", DeletesChildren: true})
 		}
-		k.Verbs = append(k.Verbs, v1.KindVerb{Name: v.Name, Summary: v.Summary, Async: len(k.steps[job]) > 0, Operator: v.Operator})
+		k.steps[job] = append(k.steps[job], d.erase(v.Name, v.Steps)...)
+		err = cmp.Or(err, v.addTo(k))
 	}
-	if err := cmp.Or(k.describeFields(), convert(d.Example, &k.Example), k.validate()); err != nil {
-		panic(fmt.Sprintf("the definition of kind %q is invalid: %v", d.Name, err))
+	for _, r := range d.Reads {
+		err = cmp.Or(err, r.addTo(k))
 	}
-	return k
+	return err
+}
+
+func (d Definition[S, T]) erase(verb string, steps []Step[S, T]) (erased []JobStep) {
+	for _, s := range steps {
+		step := s.erase()
+		if s.Parts != nil {
+			step = d.applying(step, s.Parts, verb == resource.Create)
+		}
+		erased = append(erased, step)
+	}
+	return erased
 }
 
 func (d Definition[S, T]) countedAs() hcp.Resource {
@@ -90,9 +131,9 @@ func (d Definition[S, T]) countedAs() hcp.Resource {
 }
 
 func (d Definition[S, T]) admit(r *resource.Resource, storedSpec json.RawMessage) error {
-	o, err := decode[S, T](*r, nil)
+	o, err := Decode[S, T](*r)
 	if err != nil {
-		return hcp.Errorf(hcp.CodeInvalidRequest, "invalid_body", "a field of the body has the wrong type").WithCause(err)
+		return errWrongType.WithCause(err)
 	}
 	if storedSpec != nil {
 		if err := json.Unmarshal(storedSpec, &o.Stored); err != nil {
@@ -124,13 +165,13 @@ func (s Step[S, T]) erase() JobStep {
 		Irreversible: s.Irreversible}
 	if s.Overwrites != nil {
 		step.overwrites = func(r resource.Resource) bool {
-			o, err := decode[S, T](r, nil)
+			o, err := Decode[S, T](r)
 			return err == nil && s.Overwrites(o) // Do reports the error.
 		}
 	}
 	if s.Children != nil {
-		step.Children = func(r resource.Resource, children map[string]string) ([]Child, error) {
-			o, err := decode[S, T](r, children)
+		step.Children = func(r resource.Resource, job *Job) ([]Child, error) {
+			o, err := decodeFor[S, T](r, job)
 			if err != nil {
 				return nil, err
 			}
@@ -145,7 +186,7 @@ func eraseAction[S, T any](action func(context.Context, *Object[S, T]) error) fu
 		return nil
 	}
 	return func(ctx context.Context, r resource.Resource, job *Job) (json.RawMessage, error) {
-		o, err := decode[S, T](r, job.IDs)
+		o, err := decodeFor[S, T](r, job)
 		if err != nil {
 			return r.Status, err
 		}
@@ -156,10 +197,18 @@ func eraseAction[S, T any](action func(context.Context, *Object[S, T]) error) fu
 	}
 }
 
-func decode[S, T any](r resource.Resource, children map[string]string) (Object[S, T], error) {
-	o := Object[S, T]{Meta: r.Meta, Children: children}
+// Decode returns a resource with the spec and the status of its kind.
+func Decode[S, T any](r resource.Resource) (Object[S, T], error) {
+	o := Object[S, T]{Meta: r.Meta, parts: r.Parts}
 	o.Labels = maps.Clone(o.Labels)
 	return o, cmp.Or(json.Unmarshal(r.Spec, &o.Spec), json.Unmarshal(r.Status, &o.Status))
+}
+
+// decodeFor is Decode for a step.
+func decodeFor[S, T any](r resource.Resource, job *Job) (Object[S, T], error) {
+	o, err := Decode[S, T](r)
+	o.Children, o.args = job.IDs, job.Params.Args
+	return o, err
 }
 
 func convert(from, to any) error {
@@ -196,55 +245,5 @@ func (k Kind) WithSteps(wrap func(hcp.JobKind, JobStep) JobStep) Kind {
 	return k
 }
 
-// Registry is the registered kinds, each after those that it refers to.
-type Registry []Kind
-
-// Named finds a kind by name.
-func (r Registry) Named(name string) (Kind, bool) {
-	return r.find(func(k Kind) bool { return k.Name == name })
-}
-
-// OfID finds the kind of a resource by its ID.
-func (r Registry) OfID(id string) (Kind, bool) {
-	return r.find(func(k Kind) bool { return hcp.IsID(k.IDKind(), id) })
-}
-
-func (r Registry) find(matches func(Kind) bool) (Kind, bool) {
-	if i := slices.IndexFunc(r, matches); i >= 0 {
-		return r[i], true
-	}
-	return Kind{}, false
-}
-
-// OfProjects returns the kinds that tenants see.
-func (r Registry) OfProjects() Registry {
-	return slices.DeleteFunc(slices.Clone(r), func(k Kind) bool { return k.Ops })
-}
-
-// Generic returns the kinds whose routes, actions and commands derive from their definitions.
-func (r Registry) Generic() Registry {
-	return slices.DeleteFunc(slices.Clone(r), func(k Kind) bool { return k.Ops || k.Custom })
-}
-
-// Descriptors returns what GET /v1/kinds lists, which are the generic kinds.
-func (r Registry) Descriptors() []v1.Kind {
-	r = r.Generic()
-	all := make([]v1.Kind, len(r))
-	for i, k := range r {
-		all[i] = k.Kind
-	}
-	return all
-}
-
 // Format is enabled once all nodes have the kind.
 func (k Kind) Format() hcp.Format { return hcp.Format("kind-" + k.Name) }
-
-// Formats returns the formats of the release and of these kinds.
-func (r Registry) Formats() []hcp.Format {
-	formats := hcp.Formats()
-	for _, k := range r {
-		formats = append(formats, k.Format())
-	}
-	slices.Sort(formats)
-	return formats
-}

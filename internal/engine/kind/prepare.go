@@ -86,9 +86,6 @@ func (d Definition[S, T]) prepare(ctx context.Context, env Env, storedSpec json.
 	return err
 }
 
-// Decode returns a resource with the spec and the status of its kind.
-func Decode[S, T any](r resource.Resource) (Object[S, T], error) { return decode[S, T](r, nil) }
-
 // Synced returns the steps of a job that only brings the providers in line with the store; see resource.Syncer.
 // The same steps serve a create, an update and a delete.
 func Synced[S, T any](verb string) []Step[S, T] {
@@ -109,7 +106,7 @@ func IsWanted(st persistence.ResourceState) bool {
 	case hcp.ResourceCreating:
 		return st.Turn.Step != hcp.UndoOf(syncStep)
 	case hcp.ResourceError:
-		return r.LastJob != nil && r.LastJob.Kind.Word() == resource.Update
+		return r.HasFailedUpdate()
 	}
 	return r.AcceptsReferences()
 }

@@ -18,6 +18,11 @@ import (
 // maxSpec bounds a spec, which merge patches could otherwise grow without end.
 const maxSpec = 128 << 10
 
+var (
+	errNoObject  = hcp.Errorf(hcp.CodeInvalidRequest, "invalid_body", "the body must be a JSON object")
+	errWrongType = hcp.Errorf(hcp.CodeInvalidRequest, "invalid_body", "a field of the body has the wrong type")
+)
+
 // Lookup returns the ID of a resource of the request's project, given its name, ID or LRN.
 type Lookup func(kind, ref string) (id string, err error)
 
@@ -31,7 +36,7 @@ func (k Kind) Resolve(current resource.Resource, body json.RawMessage, lookup Lo
 	}
 	var given, spec map[string]json.RawMessage
 	if json.Unmarshal(body, &given) != nil {
-		return next, hcp.Errorf(hcp.CodeInvalidRequest, "invalid_body", "the body must be a JSON object")
+		return next, errNoObject
 	}
 	if err := json.Unmarshal(next.Spec, &spec); err != nil {
 		return next, err
@@ -40,27 +45,10 @@ func (k Kind) Resolve(current resource.Resource, body json.RawMessage, lookup Lo
 		return next, err
 	}
 	// A missing reference is reported last, so that a dry run also validates a resource whose references come later.
-	var missing error
-	for _, f := range k.Fields {
-		value, isGiven := given[f.Name]
-		if isCreate && f.Required && !isGiven {
-			return next, hcp.InvalidField("/"+f.Name, "required", f.Name+" is required")
-		}
-		if !isGiven || f.ReadOnly {
-			continue
-		}
-		delete(given, f.Name)
-		var err error
-		if spec[f.Name], err = resolveField(f, value, lookup); hcp.IsCode(err, hcp.CodeNotFound) {
-			spec[f.Name], missing = value, cmp.Or(missing, err)
-		} else if err != nil {
-			return next, err
-		}
+	missing, err := merge(k.Fields, spec, given, isCreate, lookup)
+	if err != nil {
+		return next, err
 	}
-	for _, name := range slices.Sorted(maps.Keys(given)) {
-		return next, hcp.InvalidField("/"+name, "unknown_field", k.Indefinite()+" has no such field that can be set")
-	}
-	k.applyDefaults(spec)
 	next.Spec, _ = json.Marshal(spec) // Its values were just decoded.
 	if err := cmp.Or(k.admit(&next, current.Spec), missing); err != nil {
 		return next, err
@@ -75,13 +63,30 @@ func (k Kind) Resolve(current resource.Resource, body json.RawMessage, lookup Lo
 	return next, k.checkImmutable(current, next)
 }
 
-// applyDefaults treats a zero value like an omitted one, because a stored spec does not tell them apart.
-func (k Kind) applyDefaults(spec map[string]json.RawMessage) {
-	for _, f := range k.Fields {
-		if f.Default != nil && slices.Contains([]string{"", "null", `""`, "0"}, string(spec[f.Name])) {
-			spec[f.Name], _ = json.Marshal(f.Default) // It is a string or an integer.
+// merge moves the fields of a body to values, and adds their defaults. missing is the first reference that does not exist.
+func merge(fields []v1.KindField, values, given map[string]json.RawMessage, isNew bool, lookup Lookup) (missing, err error) {
+	for _, f := range fields {
+		value, isGiven := given[f.Name]
+		if isNew && f.Required && !isGiven {
+			return nil, hcp.InvalidField("/"+f.Name, "required", f.Name+" is required")
+		}
+		if isGiven && !f.ReadOnly {
+			delete(given, f.Name)
+			if values[f.Name], err = resolveField(f, value, lookup); hcp.IsCode(err, hcp.CodeNotFound) {
+				values[f.Name], missing = value, cmp.Or(missing, err)
+			} else if err != nil {
+				return nil, err
+			}
+		}
+		// A zero value counts as omitted, because a stored spec does not tell them apart.
+		if f.Default != nil && slices.Contains([]string{"", "null", `""`, "0"}, string(values[f.Name])) {
+			values[f.Name], _ = json.Marshal(f.Default) // It is a string or an integer.
 		}
 	}
+	for _, name := range slices.Sorted(maps.Keys(given)) {
+		return nil, hcp.InvalidField("/"+name, "unknown_field", "there is no such field that can be set")
+	}
+	return missing, nil
 }
 
 // resolveMeta moves the shared fields from a body to m.
@@ -170,10 +175,25 @@ func (k Kind) edges(r resource.Resource) (edges []resource.Edge) {
 func (k Kind) checkImmutable(current, next resource.Resource) error {
 	before, after := specOf(current), specOf(next)
 	for _, f := range k.Fields {
-		if f.Immutable && !reflect.DeepEqual(before[f.Name], after[f.Name]) {
+		isKeptSecret := f.Secret && string(after[f.Name]) == `""`
+		if f.Immutable && !isKeptSecret && !reflect.DeepEqual(before[f.Name], after[f.Name]) {
 			return hcp.AsError(hcp.InvalidField("/"+f.Name, "immutable", f.Name+" cannot be changed")).
 				WithHint("create a new " + k.Noun + " instead")
 		}
 	}
 	return nil
+}
+
+// IsProtected reports whether a resource has deletion protection.
+func (k Kind) IsProtected(r resource.Resource) bool {
+	return slices.ContainsFunc(k.Fields, func(f v1.KindField) bool { return f.Protects && string(specOf(r)[f.Name]) == "true" })
+}
+
+// CheckUnprotected refuses the delete of a resource that has deletion protection.
+func (k Kind) CheckUnprotected(r resource.Resource) error {
+	if !k.IsProtected(r) {
+		return nil
+	}
+	return hcp.Errorf(hcp.CodeConflict, "deletion_protected", "the %s has deletion protection enabled", k.Noun).
+		WithHint("disable deletion_protection first")
 }

@@ -36,6 +36,9 @@ type Meta struct {
 	ObservedGeneration int64             `json:"observed_generation"`
 	CreatedAt          time.Time         `json:"created_at"`
 	UpdatedAt          time.Time         `json:"updated_at"`
+
+	Phase      string          `json:"phase,omitempty"`
+	Conditions []hcp.Condition `json:"conditions,omitempty"`
 }
 
 // Resource is one row. Its maps and slices are replaced and never changed, so copies may share them.
@@ -58,6 +61,13 @@ type Resource struct {
 	RecordOnly bool `json:"record_only,omitempty"`
 	// Forced is the Force of the last delete that was accepted.
 	Forced bool `json:"forced,omitempty"`
+
+	// Parts are in the order of their creation.
+	Parts []Part `json:"parts,omitempty"`
+	// Secrets names the fields whose values the store has sealed, under SecretName.
+	Secrets []string `json:"secrets,omitempty"`
+	// NewSecrets has the secrets that a create or an update sets, by field. Only a command has them, and never a row.
+	NewSecrets map[string]hcp.Sealed `json:"new_secrets,omitempty"`
 }
 
 // Edge is a stored reference from one resource to another. It prevents the deletion of its target,
@@ -86,6 +96,17 @@ func (m Meta) AcceptsReferences() bool {
 	return m.State != hcp.ResourceDeleting && m.State != hcp.ResourceDeleted
 }
 
+// HasFailedUpdate reports whether the resource is in the state error only because its spec has not taken effect.
+func (m Meta) HasFailedUpdate() bool {
+	return m.State == hcp.ResourceError && 0 < m.ObservedGeneration && m.ObservedGeneration < m.Generation && !m.HasFailedDelete()
+}
+
+// HasFailedDelete reports whether the last job was a delete, which has then left the resource.
+func (m Meta) HasFailedDelete() bool { return m.LastJob != nil && m.LastJob.Kind.Word() == Delete }
+
+// SecretName returns the name under which the store has a secret field, which is also the context of its seal.
+func (m Meta) SecretName(field string) string { return "resource/" + m.ID + "/" + field }
+
 // MetaView returns the shared fields as a response shows them.
 func (m Meta) MetaView() hcp.ResourceView {
 	labels := m.Labels
@@ -94,7 +115,8 @@ func (m Meta) MetaView() hcp.ResourceView {
 	}
 	return hcp.ResourceView{ID: m.ID, LRN: m.LRN(), Kind: m.Kind, Name: m.Name, Project: m.Project, Description: m.Description,
 		Labels: labels, State: m.State, Activity: m.Activity, LastJob: m.LastJob, Parent: m.Parent, Owner: m.Owner,
-		Generation: m.Generation, ObservedGeneration: m.ObservedGeneration, CreatedAt: m.CreatedAt, UpdatedAt: m.UpdatedAt}
+		Generation: m.Generation, ObservedGeneration: m.ObservedGeneration, CreatedAt: m.CreatedAt, UpdatedAt: m.UpdatedAt,
+		Phase: m.Phase, Conditions: m.Conditions}
 }
 
 // View returns the resource as one flat JSON object: the shared fields, the spec and the status.
@@ -172,9 +194,14 @@ type Request struct {
 
 	// Origin tells the kind's Prepare and Guard why HCP itself makes the request. It is nil in a client's request.
 	Origin any
-	// ID is the ID that a create gives the resource, if that had one before.
+	// ID is the ID that a create gives the resource, if that had one before or its owner has chosen it.
 	ID string
+	// Owner is the subject whose quota a create counts toward. It defaults to the caller.
+	Owner string
 }
+
+// Creator returns the subject that owns what the request creates.
+func (r Request) Creator() string { return cmp.Or(r.Owner, r.Call.Actor) }
 
 // Submitter admits requests. The error is the refusal, or UNAVAILABLE if the outcome is unknown; repeating the
 // request with its key is then safe. Answer.VM is the ID of the resource, whatever its kind.

@@ -10,7 +10,7 @@ const goTerms = "API CIDR CIDRs CPU DHCP DNS GiB HTTP HTTPS ID IDs IP IPs IPv4 I
 	"SSH TLS TTL URL URLs VCPUs VM VMs VPC VPCs"
 
 // labelTerms are the words that a heading does not write in lowercase.
-const labelTerms = "vCPUs CA FQDN GPU GPUs HA ISO Mbps NIC NICs OS SMS SNAT TPM URI VLAN " + goTerms
+const labelTerms = "vCPUs CA FQDN GPU GPUs HA ISO Mbps NIC NICs OS SHA256 SMS SNAT TPM URI VLAN " + goTerms
 
 // wordsOf splits a name, and spells its words as terms has them.
 func wordsOf(name, terms string) []string {

@@ -1,5 +1,5 @@
-// Package spelling finds the word that was perhaps meant. It knows no words of its own.
-// Start reading at Suggest.
+// Package spelling finds the word that was perhaps meant, and spells the names of fields as headings.
+// Start reading at Suggest or Label.
 package spelling
 
 import "strings"

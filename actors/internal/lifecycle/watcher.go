@@ -1,0 +1,239 @@
+package lifecycle
+
+import (
+	"context"
+	"fmt"
+	"runtime/debug"
+	"slices"
+	"strings"
+	"sync"
+
+	"golang.org/x/sync/semaphore"
+
+	"github.com/lotuscloud/hcp/domain/hcp"
+	"github.com/lotuscloud/hcp/internal/engine/kind"
+	"github.com/lotuscloud/hcp/internal/engine/resource"
+	"github.com/lotuscloud/hcp/internal/platform/faultlog"
+	"github.com/lotuscloud/hcp/persistence"
+)
+
+// Watcher runs the observers of the resources whose shards this node owns. It reads their rows itself, and tells an actor
+// only of a change, so a resource that stays as it is costs neither an activation nor a commit.
+type Watcher struct {
+	Deps
+	// Tell delivers a message to a resource's actor.
+	Tell func(id string, msg any) error
+	// WaitEvents returns a channel with a hint whenever events may have been published, and a function to release it.
+	WaitEvents func() (<-chan struct{}, func())
+
+	running sync.WaitGroup
+	mu      sync.Mutex
+	slots   map[string]*semaphore.Weighted // by kind
+	watched map[string]*watched            // by ID
+	owners  map[string]*watched            // by the ID of a part
+}
+
+// watched is one resource. It has at most one observation at a time.
+type watched struct {
+	kind    *kind.Kind
+	id      string
+	project hcp.ProjectID
+	parts   []resource.Part
+
+	isRunning, isDue bool
+}
+
+// maxObservations bounds the observers of one kind that run at once. A stalled one takes a slot for one call timeout.
+const maxObservations = 256
+
+// Run observes until ctx ends. It does nothing if no kind has an observer.
+func (w *Watcher) Run(ctx context.Context) {
+	defer w.running.Wait()
+	observed := slices.DeleteFunc(slices.Clone(w.Kinds), func(k kind.Kind) bool { return !k.IsObserved() })
+	if len(observed) == 0 {
+		return
+	}
+	w.watched, w.owners, w.slots = map[string]*watched{}, map[string]*watched{}, map[string]*semaphore.Weighted{}
+	for _, k := range observed {
+		w.slots[k.Name] = semaphore.NewWeighted(maxObservations)
+	}
+	for _, k := range observed {
+		w.running.Go(func() { w.sweepEvery(ctx, &k) })
+	}
+	w.followEvents(ctx, observed)
+}
+
+func (w *Watcher) sweepEvery(ctx context.Context, k *kind.Kind) {
+	ticks, stop := w.Engine.Clock.NewTicker(k.ObserveEvery)
+	defer stop()
+	for {
+		if err := w.sweep(ctx, k); ctx.Err() == nil {
+			faultlog.Warn(w.Engine.Log, err, "failed to read the resources to observe", "kind", k.Name)
+		}
+		select {
+		case <-ticks:
+		case <-ctx.Done():
+			return
+		}
+	}
+}
+
+// sweep observes all resources of a kind.
+func (w *Watcher) sweep(ctx context.Context, k *kind.Kind) error {
+	filter := persistence.ResourceFilter{AllProjects: true, Kind: k.Name, Page: persistence.Page{Limit: persistence.MaxLimit}}
+	for {
+		rows, err := persistence.ResourcesOf(w.Engine.Store).ListResources(ctx, filter)
+		for _, r := range rows {
+			w.start(ctx, watched{kind: k, id: r.ID, project: r.Project}, &r)
+		}
+		if err != nil || len(rows) < filter.Page.Limit {
+			return err
+		}
+		last := rows[len(rows)-1]
+		filter.Page.After = &persistence.Position{CreatedAt: last.CreatedAt, ID: last.ID}
+	}
+}
+
+// followEvents observes each resource that an event is about, or whose part that is. The sweeps make up for missed events.
+func (w *Watcher) followEvents(ctx context.Context, observed kind.Registry) {
+	hints, release := w.WaitEvents()
+	defer release()
+	pos, err := w.Engine.Store.LastPosition(ctx)
+	for {
+		select {
+		case <-hints:
+		case <-ctx.Done():
+			return
+		}
+		if err != nil { // The position may have been purged, or be that of a store that has been replaced.
+			pos, err = w.Engine.Store.LastPosition(ctx)
+		}
+		for isBehind := err == nil; isBehind; {
+			var events []hcp.Event
+			events, pos, err = w.Engine.Store.EventsAfter(ctx, persistence.EventFilter{}, pos, persistence.MaxLimit)
+			for _, e := range events {
+				w.notice(ctx, observed, e)
+			}
+			isBehind = len(events) == persistence.MaxLimit
+		}
+	}
+}
+
+func (w *Watcher) notice(ctx context.Context, observed kind.Registry, e hcp.Event) {
+	id := e.Subject[strings.LastIndexByte(e.Subject, '/')+1:]
+	if k, isObserved := observed.OfID(id); isObserved && e.Type != hcp.EventUsageReported {
+		w.start(ctx, watched{kind: &k, id: id, project: e.Project}, nil)
+	}
+	w.mu.Lock()
+	owner := w.owners[id]
+	w.mu.Unlock()
+	if owner != nil {
+		w.start(ctx, watched{kind: owner.kind, id: owner.id, project: owner.project}, nil)
+	}
+}
+
+// start observes a resource in the background, after the observation that is running. row is nil if it must be read.
+func (w *Watcher) start(ctx context.Context, of watched, row *resource.Resource) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	r := w.watched[of.id]
+	switch isOwn := w.Engine.Owns(resource.Shard(of.id)); {
+	case r != nil && r.isRunning:
+		r.isDue = true
+		return
+	case !isOwn:
+		w.forget(r)
+		return
+	case r == nil:
+		r = &of
+		w.watched[r.id] = r
+	}
+	r.isRunning = true
+	w.running.Go(func() {
+		for isDue := true; isDue && w.slots[r.kind.Name].Acquire(ctx, 1) == nil; row = nil {
+			seen, err := w.observe(ctx, r, row)
+			w.slots[r.kind.Name].Release(1)
+			isDue = w.finish(r, seen, err)
+		}
+	})
+}
+
+// finish reports whether the resource must be observed again.
+func (w *Watcher) finish(r *watched, row resource.Resource, err error) (isDue bool) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if hcp.IsCode(err, hcp.CodeNotFound) {
+		w.forget(r)
+		return false
+	}
+	isSame := func(a, b resource.Part) bool { return a.ID == b.ID }
+	if err == nil && !slices.EqualFunc(r.parts, row.Parts, isSame) {
+		w.forget(r)
+		r.parts, w.watched[r.id] = row.Parts, r
+		for _, p := range r.parts {
+			w.owners[p.ID] = r
+		}
+		r.isDue = true // An event of a new part may have passed unnoticed meanwhile.
+	}
+	r.isRunning, r.isDue = r.isDue, false
+	return r.isRunning
+}
+
+func (w *Watcher) forget(r *watched) {
+	if r == nil {
+		return
+	}
+	delete(w.watched, r.id)
+	for _, p := range r.parts {
+		delete(w.owners, p.ID)
+	}
+}
+
+// observe calls the observer once, and returns the row that it saw. The error is that of reading the row.
+func (w *Watcher) observe(ctx context.Context, of *watched, row *resource.Resource) (resource.Resource, error) {
+	if row == nil {
+		st, err := persistence.ResourcesOf(w.Engine.Store).GetResource(ctx, of.project, of.kind.Name, of.id)
+		if err != nil {
+			return st.Resource, err
+		}
+		row = &st.Resource
+	}
+	if !isObservable(*row) {
+		return *row, nil
+	}
+	o, err := w.call(ctx, of.kind, *row)
+	if ctx.Err() != nil {
+		return *row, nil
+	}
+	faultlog.Warn(w.Engine.Log, err, "failed to observe a resource", "resource", of.id)
+	if err != nil {
+		o = unobserved(of.kind.Noun, *row, err)
+	}
+	if o.changes(*of.kind, *row, w.Engine.Clock.Now()) {
+		_ = w.Tell(of.id, o) // The next observation finds the same change.
+	}
+	return *row, nil
+}
+
+func (w *Watcher) call(ctx context.Context, k *kind.Kind, r resource.Resource) (o Observed, err error) {
+	defer func() {
+		if p := recover(); p != nil {
+			err = fmt.Errorf("the observer panicked: %v\n%s", p, debug.Stack())
+		}
+	}()
+	ctx, cancel := context.WithTimeout(ctx, w.CallTimeout)
+	defer cancel()
+	if o.Finding, o.Status, err = k.Observe(ctx, r, kind.Sight{Store: w.Engine.Store, Now: w.Engine.Clock.Now()}); err != nil {
+		return o, err
+	}
+	o.Status, o.Of = k.Conceal(o.Status), r.UpdatedAt
+	return o, nil
+}
+
+// unobserved is the result of an observer that has failed. The conditions that it found earlier stay.
+func unobserved(noun string, r resource.Resource, err error) Observed {
+	earlier := slices.DeleteFunc(slices.Clone(r.Conditions), func(c hcp.Condition) bool { return c.Type == kind.ConditionUnobserved })
+	failed := hcp.Condition{Type: kind.ConditionUnobserved, Reason: strings.ToLower(string(hcp.AsError(err).Code)),
+		Message: "HCP could not check the " + noun + ", so its status may be outdated"}
+	return Observed{Finding: kind.Finding{Conditions: append([]hcp.Condition{failed}, earlier...)}, Status: r.Status, Of: r.UpdatedAt}
+}
