@@ -54,21 +54,21 @@ func PositionOf(order persistence.Order, createdAt time.Time, id, name string) p
 	return at
 }
 
-// Search reads filter and order_by.
-func (c *Call) Search(fields []filter.Field) (filter.Expr, persistence.Order, error) {
-	e, err := c.ParseFilter(c.Query.Get("filter"), fields, "?filter")
+// Search reads filter and order_by. own are the fields of a registered kind, which may have any name.
+func (c *Call) Search(fields []filter.Field, own ...filter.Field) (filter.Expr, persistence.Order, error) {
+	e, err := c.ParseFilter(c.Query.Get("filter"), fields, "?filter", own...)
 	return e, persistence.Order(c.Query.Get("order_by")), err
 }
 
 // ParseFilter reads the filter at pointer, of the query or the body. Only operators may ask
 // across projects.
-func (c *Call) ParseFilter(text string, fields []filter.Field, pointer string) (filter.Expr, error) {
+func (c *Call) ParseFilter(text string, fields []filter.Field, pointer string, own ...filter.Field) (filter.Expr, error) {
 	if c.Route.Scope == hcp.ScopeTenant {
 		fields = slices.DeleteFunc(fields, func(f filter.Field) bool {
 			return slices.Contains([]string{"project", "org", "cluster", "host", "move"}, f.Name)
 		})
 	}
-	e, err := filter.Parse(norm.NFC.String(text), fields)
+	e, err := filter.Parse(norm.NFC.String(text), slices.Concat(fields, own))
 	if wrong, is := errors.AsType[*filter.Error](err); is {
 		if pointer[0] == '?' {
 			return nil, BadQuery(pointer[1:], "malformed", wrong.Error())

@@ -5,25 +5,50 @@ import (
 	"encoding/json"
 	"fmt"
 	"slices"
+	"strconv"
 	"strings"
 
 	v1 "github.com/lotuscloud/hcp/api/v1"
+	"github.com/lotuscloud/hcp/domain/hcp"
+	"github.com/lotuscloud/hcp/internal/engine/catalog"
+	"github.com/lotuscloud/hcp/internal/engine/kind"
 	"github.com/lotuscloud/hcp/internal/engine/resource"
+	"github.com/lotuscloud/hcp/internal/filter"
 	"github.com/lotuscloud/hcp/internal/rest"
 	"github.com/lotuscloud/hcp/persistence"
 )
+
+// The store cannot test the fields in a row's body, so a list applies such tests to the rows that it has read.
 
 func fieldParam() rest.Param {
 	return rest.Param{Name: "field", Type: "string", Multi: true, Doc: "A text, number or boolean field as name=value. All must match"}
 }
 
-// fieldTest is one value of the parameter field.
-type fieldTest struct {
-	field v1.KindField
-	want  string
+// filterFields returns the kind's own fields that a filter can test. A test of a list passes if one of its items does.
+func (k Collection) filterFields() (fields []filter.Field) {
+	for _, f := range k.Fields {
+		switch {
+		case f.Secret || f.Fields != nil:
+		case f.Type == v1.FieldBoolean:
+			fields = append(fields, filter.Field{Name: f.Name, Kind: filter.Word, Words: []string{"true", "false"}})
+		case f.Type == v1.FieldInteger:
+			fields = append(fields, filter.Field{Name: f.Name, Kind: filter.Number})
+		case f.Type == v1.FieldMap:
+			fields = append(fields, filter.Field{Name: f.Name, Kind: filter.Map})
+		case f.Enum != nil:
+			fields = append(fields, filter.Field{Name: f.Name, Kind: filter.Word, Words: f.Enum})
+		default:
+			fields = append(fields, filter.Field{Name: f.Name, Kind: filter.Text})
+		}
+	}
+	if k.Phases != nil {
+		fields = append(fields, filter.Field{Name: "phase", Kind: filter.Word, Words: k.Phases})
+	}
+	return fields
 }
 
-func (k Collection) fieldTests(c *rest.Call) (tests []fieldTest, _ error) {
+// fieldTests returns the tests of the parameter field.
+func (k Collection) fieldTests(c *rest.Call) (all filter.Expr, _ error) {
 	isScalar := map[v1.FieldType]bool{v1.FieldString: true, v1.FieldInteger: true, v1.FieldBoolean: true}
 	fields := slices.DeleteFunc(slices.Clone(k.Fields), func(f v1.KindField) bool { return !isScalar[f.Type] })
 	var names []string
@@ -39,37 +64,96 @@ func (k Collection) fieldTests(c *rest.Call) (tests []fieldTest, _ error) {
 		case fields[i].Type == v1.FieldBoolean && want != "true" && want != "false":
 			return nil, rest.BadQuery("field", "malformed", name+" must be true or false")
 		}
-		tests = append(tests, fieldTest{fields[i], want})
+		all = both(all, filter.Test{Field: name, Kind: filter.Text, Op: filter.Is, Text: want})
 	}
-	return tests, nil
+	return all, nil
 }
 
-func (t fieldTest) matches(view map[string]json.RawMessage) bool {
-	raw := view[t.field.Name]
-	switch t.field.Type {
-	case v1.FieldBoolean:
-		return fmt.Sprint(string(raw) == "true") == t.want
-	case v1.FieldInteger:
-		return string(raw) == t.want || raw == nil && t.want == "0"
+func (k Collection) field(name string) v1.KindField {
+	if i := slices.IndexFunc(k.Fields, func(f v1.KindField) bool { return f.Name == name }); i >= 0 {
+		return k.Fields[i]
 	}
-	var text string
-	_ = json.Unmarshal(raw, &text) // A view leaves out an empty field.
-	return text == t.want
+	return v1.KindField{}
 }
 
-// listMatching fills a page with the resources that pass the tests, which the store cannot apply to a row's body.
-func listMatching(s *rest.Server, ctx context.Context, f persistence.ResourceFilter, tests []fieldTest) ([]resource.Resource, error) {
-	if len(tests) == 0 {
-		return persistence.ResourcesOf(s.Store).ListResources(ctx, f)
+// withIDs replaces the names in the tests of references. An ID stays, because a VM that is referred to may be gone.
+func (k Collection) withIDs(s *rest.Server, c *rest.Call, e filter.Expr) (filter.Expr, error) {
+	return filter.Rewrite(e, func(t filter.Test) (_ filter.Test, err error) {
+		switch ref := k.field(t.Field).Ref; {
+		case ref == "" || t.Text == "" || hcp.IsID(hcp.IDKindOf(ref), t.Text):
+		case t.Op != filter.Is:
+			err = rest.BadQuery("filter", "malformed", t.Field+" is a reference, so compare it with = or !=")
+		case ref == kind.VM:
+			t.Text, err = c.IDOf(ref, t.Text, "?filter")
+		default:
+			var found persistence.ResourceState
+			found, err = s.Admission.Find(c.Ctx, c.Project.ID, ref, t.Text)
+			t.Text, err = found.Resource.ID, catalog.InField(err, "?filter")
+		}
+		return t, err
+	})
+}
+
+// split returns the terms of an expression that the store can test, and the others.
+func (k Collection) split(e filter.Expr) (stored, own filter.Expr) {
+	terms, isAnd := e.(filter.And)
+	if !isAnd && e != nil {
+		terms = filter.And{e}
+	}
+	for _, term := range terms {
+		if filter.Any(term, func(t filter.Test) bool { return t.Field == "phase" || k.field(t.Field).Name != "" }) {
+			own = both(own, term)
+		} else {
+			stored = both(stored, term)
+		}
+	}
+	return stored, own
+}
+
+// matches applies an expression to a resource.
+func (k Collection) matches(e filter.Expr, r resource.Resource) bool {
+	var view map[string]json.RawMessage
+	_ = json.Unmarshal(r.View(), &view) // A view is an object.
+	return filter.Matches(e, func(t filter.Test) bool {
+		raw, texts := view[t.Field], []string{""}
+		switch typ := k.field(t.Field).Type; {
+		case t.Kind == filter.Time:
+			return t.PassesNumber(r.CreatedAt.UnixMicro())
+		case t.Kind == filter.Map:
+			var entries map[string]string
+			_ = json.Unmarshal(raw, &entries) // A view leaves out an empty field.
+			value, has := entries[t.Key]
+			return has && (t.Op == filter.Has && t.Text == "" || t.PassesText(value))
+		case typ == v1.FieldBoolean:
+			texts[0] = fmt.Sprint(string(raw) == "true")
+		case typ == v1.FieldInteger:
+			n, _ := strconv.ParseInt(string(raw), 10, 64)
+			if t.Kind == filter.Number {
+				return t.PassesNumber(n)
+			}
+			texts[0] = fmt.Sprint(n)
+		case typ == v1.FieldStrings:
+			_ = json.Unmarshal(raw, &texts)
+		default:
+			_ = json.Unmarshal(raw, &texts[0])
+		}
+		return slices.ContainsFunc(texts, t.PassesText)
+	})
+}
+
+// listMatching fills a page with the resources that also match own.
+func (k Collection) listMatching(ctx context.Context, store persistence.Store, f persistence.ResourceFilter,
+	own filter.Expr,
+) ([]resource.Resource, error) {
+	if own == nil {
+		return persistence.ResourcesOf(store).ListResources(ctx, f)
 	}
 	var page []resource.Resource
 	limit := f.Page.Limit
 	for f.Page.Limit = persistence.MaxLimit; ; {
-		rows, err := persistence.ResourcesOf(s.Store).ListResources(ctx, f)
+		rows, err := persistence.ResourcesOf(store).ListResources(ctx, f)
 		for _, r := range rows {
-			var view map[string]json.RawMessage
-			_ = json.Unmarshal(r.View(), &view) // A view is an object.
-			if !slices.ContainsFunc(tests, func(t fieldTest) bool { return !t.matches(view) }) {
+			if k.matches(own, r) {
 				page = append(page, r)
 			}
 		}

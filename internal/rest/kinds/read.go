@@ -6,7 +6,9 @@ import (
 	"hash/crc32"
 	"net/http"
 
+	v1 "github.com/lotuscloud/hcp/api/v1"
 	"github.com/lotuscloud/hcp/domain/hcp"
+	"github.com/lotuscloud/hcp/internal/engine/kind"
 	"github.com/lotuscloud/hcp/internal/engine/netsync"
 	"github.com/lotuscloud/hcp/internal/engine/resource"
 	"github.com/lotuscloud/hcp/internal/filter"
@@ -51,7 +53,12 @@ func (k Collection) list(s *rest.Server, c *rest.Call) (_ rest.Answer, err error
 	if f.Labels, err = c.LabelSelector(); err != nil {
 		return rest.Answer{}, err
 	}
-	if f.Where, f.Order, err = c.Search(persistence.ResourceFields()); err != nil {
+	if f.Where, f.Order, err = c.Search(persistence.ResourceFields(), k.filterFields()...); err != nil {
+		return rest.Answer{}, err
+	}
+	var own filter.Expr
+	f.Where, own = k.split(f.Where)
+	if own, err = k.withIDs(s, c, own); err != nil {
 		return rest.Answer{}, err
 	}
 	for _, field := range []string{"name", "state"} {
@@ -66,7 +73,7 @@ func (k Collection) list(s *rest.Server, c *rest.Call) (_ rest.Answer, err error
 	if err != nil {
 		return rest.Answer{}, err
 	}
-	rows, err := listMatching(s, c.Ctx, f, tests)
+	rows, err := k.listMatching(c.Ctx, s.Store, f, both(own, tests))
 	if err != nil {
 		return rest.Answer{}, err
 	}
@@ -79,10 +86,13 @@ func (k Collection) list(s *rest.Server, c *rest.Call) (_ rest.Answer, err error
 	}, func(r resource.Resource) json.RawMessage { return r.ViewWithheld(withheld[r.ID].Permissions) })
 }
 
-// both returns a AND b. a may be nil.
+// both returns a AND b. Either may be nil.
 func both(a, b filter.Expr) filter.Expr {
-	if a == nil {
+	switch {
+	case a == nil:
 		return b
+	case b == nil:
+		return a
 	}
 	return filter.And{a, b}
 }
@@ -111,6 +121,22 @@ func (k Collection) explain(s *rest.Server, c *rest.Call) (rest.Answer, error) {
 		}
 	}
 	return s.Explained(c, x, resource.Shard(r.ID), r.Project)
+}
+
+// read returns the handler of one of the kind's own reads.
+func (k Collection) read(read v1.KindRead) rest.Handler {
+	return func(s *rest.Server, c *rest.Call) (rest.Answer, error) {
+		r, err := k.Find(s, c)
+		if err == nil && read.Sensitive {
+			r, err = k.Reveal(c.Ctx, s.Store, s.Sealer, r)
+		}
+		if err != nil {
+			return rest.Answer{}, err
+		}
+		c.SuspendRead() // It may wait for a guest.
+		result, err := k.Read(c.Ctx, read.Name, r, kind.Sight{Store: s.Store, Now: c.Now()})
+		return rest.Answer{Status: http.StatusOK, Body: result}, err
+	}
 }
 
 func (k Collection) history(s *rest.Server, c *rest.Call) (rest.Answer, error) {

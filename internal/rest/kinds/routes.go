@@ -2,6 +2,7 @@ package kinds
 
 import (
 	"net/http"
+	"slices"
 	"strings"
 
 	"github.com/lotuscloud/hcp/api/auth"
@@ -24,6 +25,7 @@ func kindRoutes(kinds kind.Registry) []rest.Route {
 		Summary: "List the kinds of resources that share the generic routes",
 		Answer:  v1.Page[v1.Kind]{},
 		Handle:  listKinds,
+		Query:   []rest.Param{{Name: "all", Type: "boolean", Doc: "Also describe VMs and volumes, which have routes of their own"}},
 	}}
 	for _, k := range kinds {
 		routes = append(routes, Collection{Kind: k}.routes()...)
@@ -31,8 +33,12 @@ func kindRoutes(kinds kind.Registry) []rest.Route {
 	return routes
 }
 
-func listKinds(s *rest.Server, _ *rest.Call) (rest.Answer, error) {
-	return rest.OK(v1.Page[v1.Kind]{Items: s.Kinds.Descriptors()})
+func listKinds(s *rest.Server, c *rest.Call) (rest.Answer, error) {
+	all := s.Kinds.Descriptors()
+	if c.Word("all") == "true" {
+		all = append(all, customKinds(s)...)
+	}
+	return rest.OK(v1.Page[v1.Kind]{Items: all})
 }
 
 // Collection has the routes and handlers of one kind.
@@ -85,11 +91,23 @@ func (k Collection) routes() []rest.Route {
 		case resource.Delete:
 			r.Method, r.Path, r.Answer = "DELETE", one, nil
 		}
+		if verb.Body != nil {
+			r.Body = k.sampleOf(verb.Name, k.ArgsType(verb.Name), verb.Args())
+			r.BodyOptional = !slices.ContainsFunc(verb.Args(), func(f v1.KindField) bool { return f.Required })
+		}
 		if k.HasJobs() {
 			r.Audit = rest.AuditActor
 		}
 		if verb.Async {
 			r.Async, r.Status, r.Answer = true, http.StatusAccepted, bodies.Accepted
+		}
+		routes = append(routes, r)
+	}
+	for _, read := range k.Reads {
+		r := route(read.Name, "GET", one+"/"+read.Name, read.Summary, k.sampleOf(read.Name, k.ResultType(read.Name), read.Fields), k.read(read))
+		r.Action = auth.Action(k.ReadAction(read))
+		if read.Sensitive {
+			r.Audit = rest.AuditRead
 		}
 		routes = append(routes, r)
 	}

@@ -9,6 +9,7 @@ import (
 	"github.com/lotuscloud/hcp/api/wire"
 	"github.com/lotuscloud/hcp/domain/hcp"
 	"github.com/lotuscloud/hcp/internal/engine/kind"
+	"github.com/lotuscloud/hcp/internal/text/spelling"
 )
 
 // kindBodies has samples of a kind's request and response bodies. Their types are built at run time, so that the
@@ -35,18 +36,21 @@ func (k Collection) Bodies() kindBodies {
 	for i, f := range slices.Concat(slices.Collect(k.SpecType.Fields()), slices.Collect(k.StatusType.Fields()))[:len(k.Fields)] {
 		field, name := k.Fields[i], fmt.Sprint("Field", i)
 		// A response may have any value, such as an empty status or one from before a rule became stricter.
-		view = append(view, structField(name, f.Type, `json:%q doc:%q nullable:"%t"`, f.Tag.Get("json"), field.Doc,
-			field.Type == v1.FieldStrings || field.Type == v1.FieldMap))
+		if !field.Secret || field.Once {
+			view = append(view, viewField(k.Type, f, field))
+		}
 		if field.ReadOnly {
 			continue
 		}
+		f.Type = schemaType(k.Type+"Input", f.Type, field, true)
 		// Of two tags with the same key, the first counts.
 		create = append(create, structField(name, f.Type, `nullable:"false" %s`, f.Tag))
 		reset := `reset:"null"`
 		if field.Required {
 			reset = ""
 		}
-		update = append(update, structField(name, reflect.PointerTo(f.Type), `json:"%s,omitempty" nullable:"false" %s %s`, field.Name, reset, f.Tag))
+		update = append(update, structField(name, pointerTo(f.Type),
+			`json:"%s,omitempty" nullable:"false" %s %s`, field.Name, reset, f.Tag))
 	}
 
 	viewType := wire.NamedStruct(k.Type, view)
@@ -63,6 +67,52 @@ func (k Collection) Bodies() kindBodies {
 	}
 	return kindBodies{create: sample("Create", create), update: sample("Update", update), view: sample("", view),
 		page: sample("Page", page), Accepted: sample("Accepted", accepted)}
+}
+
+// viewField returns a field as a response has it, which is without limits.
+func viewField(owner string, f reflect.StructField, field v1.KindField) reflect.StructField {
+	tag := f.Tag.Get("json")
+	if field.Secret {
+		tag = field.Name + ",omitempty"
+	}
+	isNullable := field.Type == v1.FieldStrings || field.Type == v1.FieldMap || field.Type == v1.FieldObjects
+	return structField("Own"+spelling.GoName(field.Name), schemaType(owner, f.Type, field, false),
+		`json:%q doc:%q nullable:"%t"`, tag, field.Doc, isNullable)
+}
+
+// schemaType names the objects in a field after their owner, because the Go types of two services can have the same name.
+func schemaType(owner string, t reflect.Type, field v1.KindField, isRequest bool) reflect.Type {
+	switch {
+	case field.Fields == nil:
+		return t
+	case t.Kind() == reflect.Slice:
+		return reflect.SliceOf(schemaType(owner, t.Elem(), field, isRequest))
+	case t.Kind() == reflect.Pointer:
+		return reflect.PointerTo(schemaType(owner, t.Elem(), field, isRequest))
+	}
+	name := owner + spelling.GoName(field.Name)
+	fields := slices.Collect(t.Fields())
+	for i, f := range fields {
+		if isRequest {
+			fields[i] = structField("Own"+f.Name, schemaType(name, f.Type, field.Fields[i], true), `nullable:"false" %s`, f.Tag)
+		} else {
+			fields[i] = viewField(name, f, field.Fields[i])
+		}
+	}
+	return wire.NamedStruct(name, fields)
+}
+
+// sampleOf returns a sample of the arguments of a verb, or of the result of a read.
+func (k Collection) sampleOf(name string, t reflect.Type, fields []v1.KindField) any {
+	_, isVerb := k.Verb(name)
+	return reflect.Zero(schemaType(k.Type, t, v1.KindField{Name: name, Fields: fields}, isVerb)).Interface()
+}
+
+func pointerTo(t reflect.Type) reflect.Type {
+	if t.Kind() == reflect.Pointer {
+		return t
+	}
+	return reflect.PointerTo(t)
 }
 
 // acceptedBodies returns a sample of the 202 response of each kind with jobs.

@@ -26,7 +26,7 @@ func (k Collection) update(s *rest.Server, c *rest.Call) (rest.Answer, error) {
 	}
 	current := map[string]any{}
 	for _, f := range k.Fields {
-		if f.Type == v1.FieldMap { // The view omits an empty map, but a patch can add to it.
+		if f.Type == v1.FieldMap || f.Type == v1.FieldObject { // The view omits an empty one, but a patch can add to it.
 			current[f.Name] = nil
 		}
 	}
@@ -49,10 +49,14 @@ func (k Collection) update(s *rest.Server, c *rest.Call) (rest.Answer, error) {
 	return a, err
 }
 
-// run returns the handler of a verb that has no body.
+// run returns the handler of a verb on an existing resource.
 func (k Collection) run(verb string) rest.Handler {
 	return func(s *rest.Server, c *rest.Call) (rest.Answer, error) {
 		r, err := k.Find(s, c)
+		var args json.RawMessage
+		if err == nil && c.Route.Body != nil {
+			args, err = c.GivenFields(nil)
+		}
 		if err != nil {
 			return rest.Answer{}, err
 		}
@@ -62,7 +66,7 @@ func (k Collection) run(verb string) rest.Handler {
 				return rest.Answer{}, err
 			}
 		}
-		return k.submit(s, c, resource.Request{Verb: verb, Target: r.ID, IfGeneration: generation})
+		return k.submit(s, c, resource.Request{Verb: verb, Target: r.ID, Body: args, IfGeneration: generation})
 	}
 }
 
