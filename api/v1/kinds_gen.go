@@ -465,6 +465,8 @@ type Bucket struct {
 	Access string `json:"access,omitempty"`
 	// Keep the old version when an object is overwritten or deleted. Turning it off keeps the existing versions.
 	Versioning bool `json:"versioning,omitempty"`
+	// While true, delete requests are rejected, also with force.
+	DeletionProtection bool `json:"deletion_protection,omitempty"`
 	// The name to use in S3 requests. It does not change when the bucket is renamed.
 	BucketName string `json:"bucket_name,omitempty"`
 	// The URL for path-style S3 requests, as of the bucket's last update.
@@ -482,6 +484,8 @@ type CreateBucket struct {
 	Access string `json:"access,omitempty"`
 	// Keep the old version when an object is overwritten or deleted. Turning it off keeps the existing versions.
 	Versioning bool `json:"versioning,omitempty"`
+	// While true, delete requests are rejected, also with force.
+	DeletionProtection bool `json:"deletion_protection,omitempty"`
 }
 
 // UpdateBucket is the request to update a bucket. Each field that is not nil replaces the stored one.
@@ -495,6 +499,8 @@ type UpdateBucket struct {
 	Access *string `json:"access,omitempty"`
 	// Keep the old version when an object is overwritten or deleted. Turning it off keeps the existing versions.
 	Versioning *bool `json:"versioning,omitempty"`
+	// While true, delete requests are rejected, also with force.
+	DeletionProtection *bool `json:"deletion_protection,omitempty"`
 }
 
 // StorageKey is a storage key. A storage key is an S3 access key for the objects in one or all buckets of the project. Its secret is shown only once.

@@ -40,6 +40,8 @@ type CreateIndependentVolume struct {
 	BackupDisk   string            `json:"backup_disk,omitempty" minLength:"1" doc:"Which disk of the backup, if it has several. A VM's boot disk is named boot"`
 	Description  string            `json:"description,omitempty" maxLength:"1024"`
 	Labels       map[string]string `json:"labels,omitempty" doc:"Up to 64 labels"`
+
+	DeletionProtection bool `json:"deletion_protection,omitempty" doc:"While true, delete requests are rejected"`
 }
 
 // UpdateVolume changes the fields of an independent volume that are present.
@@ -47,6 +49,8 @@ type UpdateVolume struct {
 	Name        *string            `json:"name,omitempty"`
 	Description *string            `json:"description,omitempty" reset:"" maxLength:"1024"`
 	Labels      *map[string]string `json:"labels,omitempty" reset:"{}"`
+
+	DeletionProtection *bool `json:"deletion_protection,omitempty" reset:"false" doc:"While true, delete requests are rejected"`
 }
 
 // AttachVolume names the VM that is to have a volume.

@@ -30,6 +30,8 @@ type Spec struct {
 	QuotaGiB   int64  `json:"quota_gib,omitempty" kind:"column,default=10" minimum:"0" maximum:"1048576" doc:"How much the bucket can hold, in GiB, with old versions and unfinished uploads. Defaults to 10"`
 	Access     string `json:"access,omitempty" kind:"column,default=private" enum:"private,public-read" doc:"With public-read, anyone can download an object, but not list or change objects. Defaults to private"`
 	Versioning bool   `json:"versioning,omitempty" kind:"column" doc:"Keep the old version when an object is overwritten or deleted. Turning it off keeps the existing versions"`
+
+	DeletionProtection bool `json:"deletion_protection,omitempty" kind:"protects" doc:"While true, delete requests are rejected, also with force"`
 }
 
 // QuotaBytes returns the bucket's quota.
@@ -92,7 +94,7 @@ type KeySpec struct {
 // KeyStatus is what HCP sets for a key. Only the API's response to a create has SecretAccessKey.
 type KeyStatus struct {
 	AccessKeyID     string `json:"access_key_id,omitempty" kind:"immutable,column" doc:"The S3 access key ID"`
-	SecretAccessKey string `json:"secret_access_key,omitempty" kind:"immutable" doc:"The S3 secret access key. Only the first response to the create request has it, so Terraform and manifests cannot get it"`
+	SecretAccessKey string `json:"secret_access_key,omitempty" kind:"immutable,secret,once" doc:"The S3 secret access key. Only the first response to the create request has it, so Terraform and manifests cannot get it"`
 	Endpoint        string `json:"endpoint,omitempty" kind:"column" doc:"The URL for path-style S3 requests, as of the key's last update"`
 }
 

@@ -79,7 +79,9 @@ func (f Found) View() (v hcp.VolumeView) {
 	}
 	v.Name, v.CreatedAt, v.Description, v.Activity, v.LastJob = r.Name, r.CreatedAt, r.Description, r.Activity, r.LastJob
 	v.Independent, v.Zone, v.StorageClass = true, f.Disk.ZoneName, f.Disk.Class
-	v.MigratedTo = f.Disk.MigratedTo
+	var spec Spec
+	_ = json.Unmarshal(r.Spec, &spec) // Admission encoded it from a Spec.
+	v.MigratedTo, v.DeletionProtection = f.Disk.MigratedTo, spec.DeletionProtection
 	if len(r.Labels) > 0 {
 		v.Labels = &r.Labels
 	}

@@ -29,6 +29,8 @@ type Spec struct {
 	FromSnapshot string `json:"from_snapshot,omitempty" kind:"immutable" doc:"The volume snapshot to restore"`
 	FromBackup   string `json:"from_backup,omitempty" kind:"immutable" doc:"The backup to restore"`
 	BackupDisk   string `json:"backup_disk,omitempty" kind:"immutable" doc:"Which disk of the backup"`
+
+	DeletionProtection bool `json:"deletion_protection,omitempty" kind:"protects" doc:"While true, delete requests are rejected"`
 }
 
 // Status is what HCP sets.

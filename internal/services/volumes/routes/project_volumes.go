@@ -86,7 +86,7 @@ func createIndependentVolume(s *rest.Server, c *rest.Call) (rest.Answer, error) 
 	if err := c.AlsoNeeds("a volume from a backup", auth.BackupRestore); in.FromBackup != "" && err != nil {
 		return rest.Answer{}, err
 	}
-	return kinds.Collection{volumes.Kind()}.Create(s, c)
+	return kinds.Collection{Kind: volumes.Kind()}.Create(s, c)
 }
 
 func updateVolume(s *rest.Server, c *rest.Call) (rest.Answer, error) {
