@@ -29,7 +29,7 @@ func TestKindsComeAfterThoseThatTheyReferTo(t *testing.T) {
 // Kinds with jobs are listed in proveJobs.
 func TestKindsWithoutJobsSurviveCrashes(t *testing.T) {
 	for _, k := range services.All() {
-		if !k.HasJobs() && k.Example["vm"] == nil { // The proof has no hypervisor.
+		if !k.HasJobs() && k.Example["vm"] == nil { // It needs a hypervisor, so proveJobs has it.
 			t.Run(k.Name, func(t *testing.T) { kindtest.Prove(t, services.All(), k.Name, nil) })
 		}
 	}

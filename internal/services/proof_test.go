@@ -6,9 +6,11 @@ import (
 	"github.com/lotuscloud/hcp/internal/engine/kind"
 	"github.com/lotuscloud/hcp/internal/engine/kindtest"
 	"github.com/lotuscloud/hcp/internal/services"
+	"github.com/lotuscloud/hcp/internal/services/backups"
 	"github.com/lotuscloud/hcp/internal/services/buckets"
 	"github.com/lotuscloud/hcp/internal/services/dnszones"
 	"github.com/lotuscloud/hcp/internal/services/networking"
+	"github.com/lotuscloud/hcp/internal/services/volumes"
 )
 
 func TestJobsRollBack(t *testing.T)       { proveJobs(t, kindtest.ProveRollback) }
@@ -35,5 +37,11 @@ func proveJobs(t *testing.T, proof func(*testing.T, kind.Registry, string, kindt
 	}
 	for _, name := range []string{dnszones.KindZone, dnszones.KindRecord, buckets.KindBucket, buckets.KindKey} {
 		prove(services.All(), name)
+	}
+	for _, name := range []string{volumes.KindVolume, volumes.KindSnapshot, backups.KindBackup, backups.KindSchedule} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			proof(t, services.All(), name, nil, kindtest.WithHypervisor)
+		})
 	}
 }

@@ -35,6 +35,7 @@ const (
 // faults are what goes wrong in one run.
 type faults struct {
 	operation string
+	body      map[string]any
 	twist     twist
 	step      string // that the twist happens to
 	strike    strike
@@ -48,6 +49,9 @@ type faults struct {
 
 func (f *faults) String() string {
 	text := f.operation
+	if f.operation == resource.Update {
+		text += fmt.Sprint(" ", f.body)
+	}
 	if f.twist != "" {
 		text += fmt.Sprintf(", step %s %s", f.step, f.twist)
 	}

@@ -3,6 +3,7 @@
 package kindtest
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"slices"
@@ -18,7 +19,7 @@ import (
 // Check compares a fake back end with the resources, while no job is running.
 type Check func([]resource.Resource) error
 
-// Prove proves one of the kinds. Its children must be of registered kinds, which need their own proofs: a parent's
+// Prove proves one of the kinds. Its children and parts need their own proofs: a parent's
 // rollback deletes them, and so hides a fault of their own rollback. check may be nil.
 //
 // Each verb runs undisturbed, with each step failing, and cancelled at each step. Each of these stories is repeated
@@ -28,6 +29,9 @@ func Prove(t *testing.T, kinds kind.Registry, name string, check Check, options 
 		strikes: []strike{diesBeforeCommit, diesAfterCommit, diesAfterCall, losesResponse}}).prove(name)
 }
 
+// WithUpdates makes Prove also prove updates with these bodies. Its own changes only the description.
+func WithUpdates(bodies ...map[string]any) Option { return func(w *World) { w.updates = bodies } }
+
 // ProveRollback runs the stories of Prove without strikes, which takes a fraction of the time.
 func ProveRollback(t *testing.T, kinds kind.Registry, name string, check Check, options ...Option) {
 	(&proof{World: NewWorld(t, kinds, options...), check: check}).prove(name)
@@ -36,27 +40,45 @@ func ProveRollback(t *testing.T, kinds kind.Registry, name string, check Check, 
 func (p *proof) prove(name string) {
 	p.kind, _ = p.kinds.Named(name)
 	p.createReferenced(p.kind)
-	p.before = len(p.Settle())
+	p.before, p.vmsBefore = len(p.Settle()), len(p.VMs())
 	for _, verb := range p.kind.Verbs {
-		plain := &faults{operation: verb.Name}
-		p.strikeEverywhere(plain)
-		for step := range plain.steps.Range {
-			p.strikeEverywhere(&faults{operation: verb.Name, step: step.(string), twist: fails})
-			if verb.Name != resource.Delete {
-				p.strikeEverywhere(&faults{operation: verb.Name, step: step.(string), twist: isCancelled})
+		switch {
+		case verb.Name == resource.Update:
+			for _, body := range append(p.updates, map[string]any{"description": "changed"}) {
+				p.proveOperation(verb.Name, body)
 			}
+		case verb.Body != nil:
+			p.proveOperation(verb.Name, verb.Body.Example)
+		case verb.Name == resource.Create:
+			p.proveOperation(verb.Name, exampleOf(p.kind, exampleName))
+		case !p.kind.Custom || verb.Name == resource.Delete: // A custom route prepares the other verbs.
+			p.proveOperation(verb.Name, map[string]any{})
 		}
 	}
 	p.t.Logf("%s: %d runs", name, p.runs)
 }
 
+const exampleName = "example"
+
+func (p *proof) proveOperation(verb string, body map[string]any) {
+	plain := &faults{operation: verb, body: body}
+	p.strikeEverywhere(plain)
+	for step := range plain.steps.Range {
+		p.strikeEverywhere(&faults{operation: verb, body: body, step: step.(string), twist: fails})
+		if verb != resource.Delete && !strings.Contains(step.(string), ".delete/") {
+			p.strikeEverywhere(&faults{operation: verb, body: body, step: step.(string), twist: isCancelled})
+		}
+	}
+}
+
 type proof struct {
 	*World
-	kind    kind.Kind
-	check   Check
-	strikes []strike
-	before  int // resources that exist between runs
-	runs    int
+	kind      kind.Kind
+	check     Check
+	strikes   []strike
+	before    int // resources that exist between runs
+	vmsBefore int
+	runs      int
 }
 
 func exampleOf(k kind.Kind, name string) map[string]any {
@@ -73,12 +95,18 @@ func (p *proof) createReferenced(k kind.Kind) {
 			names = []any{name}
 		}
 		for _, name := range names {
-			if target, isRef := p.kinds.Named(f.Ref); isRef {
-				p.createReferenced(target)
-				if _, err := p.Submit(target.Name, resource.Create, "", exampleOf(target, name.(string))); !hcp.IsCode(err, hcp.CodeConflict) {
-					p.must(err)
-				}
+			target, isRef := p.kinds.Named(cmp.Or(f.Ref, f.Names))
+			if f.Ref == kind.VM {
+				target.Name, target.Example, isRef = kind.VM, map[string]any{"image": "tiny", "flavor": "small"}, true
 			}
+			if !isRef {
+				continue
+			}
+			p.createReferenced(target)
+			if _, err := p.Submit(target.Name, resource.Create, "", exampleOf(target, name.(string))); !hcp.IsCode(err, hcp.CodeConflict) {
+				p.must(err)
+			}
+			p.Settle()
 		}
 	}
 }
@@ -91,7 +119,7 @@ func (p *proof) strikeEverywhere(story *faults) {
 	}
 	for _, s := range p.strikes {
 		for nth := int64(1); ; nth++ {
-			f := &faults{operation: story.operation, step: story.step, twist: story.twist, strike: s, nth: nth}
+			f := &faults{operation: story.operation, body: story.body, step: story.step, twist: story.twist, strike: s, nth: nth}
 			if got := p.run(f); got != want {
 				p.t.Fatalf("%s: it ended as %q, want %q", f, got, want)
 			}
@@ -105,22 +133,16 @@ func (p *proof) strikeEverywhere(story *faults) {
 // run performs one operation under the faults, describes how it ended, and deletes what it left.
 func (p *proof) run(f *faults) (ending string) {
 	p.runs++
-	const name = "example"
-	target, body := name, map[string]any{}
-	switch f.operation {
-	case resource.Create:
-		target, body = "", exampleOf(p.kind, name)
-	case resource.Update:
-		body["description"] = "changed"
-		fallthrough
-	default:
-		_, err := p.Submit(p.kind.Name, resource.Create, "", exampleOf(p.kind, name))
+	target := ""
+	if f.operation != resource.Create {
+		target = exampleName
+		_, err := p.Submit(p.kind.Name, resource.Create, "", exampleOf(p.kind, exampleName))
 		p.must(err)
 		p.Settle()
 	}
 
 	p.faults.Store(f)
-	answer, err := p.Submit(p.kind.Name, f.operation, target, body)
+	answer, err := p.Submit(p.kind.Name, f.operation, target, f.body)
 	p.must(err)
 	if f.twist == isCancelled {
 		p.Await("the step waits", f.twisted.Load)
@@ -133,6 +155,9 @@ func (p *proof) run(f *faults) (ending string) {
 
 	p.faults.Store(&faults{operation: "the cleanup after " + f.String()})
 	p.revive()
+	if p.kind.HasParts() && f.twist != "" && f.operation != resource.Create && f.operation != resource.Delete {
+		ending = p.repeat(f, answer)
+	}
 	left := p.Settle()
 	for _, r := range left[:len(left)-p.before] {
 		if r.Parent == "" {
@@ -144,7 +169,22 @@ func (p *proof) run(f *faults) (ending string) {
 	if left = p.verify(p.Settle()); len(left) != p.before {
 		p.t.Fatalf("%s: after the delete there are %d resources, want %d", f, len(left), p.before)
 	}
+	if vms := p.VMs(); len(vms) != p.vmsBefore {
+		p.t.Fatalf("%s: after the delete there are %d VMs, want %d", f, len(vms), p.vmsBefore)
+	}
 	return ending
+}
+
+// repeat describes an operation on parts that has failed, once it has been requested again. Such an operation is not rolled
+// back, so how far its parts got depends on their speed.
+func (p *proof) repeat(f *faults, failed hcp.Answer) string {
+	again, err := p.Submit(p.kind.Name, f.operation, exampleName, f.body)
+	p.must(err)
+	ending := p.describe(again, p.Settle())
+	if job := p.Job(again.Job); job.State != hcp.JobSucceeded {
+		p.t.Fatalf("%s: the repeated request ended as %s: %v", f, job.State, job.Error)
+	}
+	return string(p.Job(failed.Job).State) + ", and then " + ending
 }
 
 // describe says how an operation ended, without IDs and times.
@@ -157,7 +197,14 @@ func (p *proof) describe(answer hcp.Answer, all []resource.Resource) string {
 	p.must(err)
 	var resources []string
 	for _, r := range p.verify(all) {
-		resources = append(resources, fmt.Sprintf("%s %s at generation %d", r.Kind, r.State, r.Generation))
+		text := r.Kind + " " + string(r.State)
+		if r.Parent == "" || !p.kind.HasParts() { // A part that is in doubt is updated again.
+			text += fmt.Sprint(" at generation ", r.Generation)
+		}
+		resources = append(resources, text)
+	}
+	for _, vm := range p.VMs() {
+		resources = append(resources, fmt.Sprintf("%s VM %s with %d volumes", vm.Flavor.Name, vm.State(), len(vm.Volumes)))
 	}
 	slices.Sort(resources)
 	return fmt.Sprintf("%s, %d jobs, %s", state, len(jobs), strings.Join(resources, ", "))
@@ -179,6 +226,9 @@ func (p *proof) verify(all []resource.Resource) []resource.Resource {
 	}
 	if p.syncer != nil {
 		p.must(p.checkProviders(all))
+	}
+	if p.Sim != nil {
+		p.must(p.checkHypervisor(all))
 	}
 	if p.check != nil {
 		p.must(p.check(all))

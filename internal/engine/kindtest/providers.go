@@ -66,10 +66,25 @@ func (w *World) checkProviders(all []resource.Resource) error {
 		}
 		return both
 	}
+	for id := range objects() { // The ports of a deleted VM are left to the event follower, which does not run here.
+		if !hcp.IsID(hcp.KindVM, id) {
+			continue
+		}
+		if err := w.syncer.Sync(w.t.Context(), id); err != nil {
+			return err
+		}
+	}
 	before, orphans := objects(), objects()
+	var ids []string
 	for _, r := range all {
-		delete(orphans, r.ID)
-		if err := w.syncer.Sync(w.t.Context(), r.ID); err != nil {
+		ids = append(ids, r.ID)
+	}
+	for _, vm := range w.VMs() {
+		ids = append(ids, string(vm.ID))
+	}
+	for _, id := range ids {
+		delete(orphans, id)
+		if err := w.syncer.Sync(w.t.Context(), id); err != nil {
 			return err
 		}
 	}

@@ -1,6 +1,7 @@
 package kindtest
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"log/slog"
@@ -15,7 +16,11 @@ import (
 	"github.com/lotuscloud/hcp/actors/vm"
 	"github.com/lotuscloud/hcp/cluster"
 	"github.com/lotuscloud/hcp/domain/hcp"
+	"github.com/lotuscloud/hcp/drivers"
+	"github.com/lotuscloud/hcp/drivers/sim"
+	"github.com/lotuscloud/hcp/drivers/sim/simctl"
 	"github.com/lotuscloud/hcp/internal/clock"
+	"github.com/lotuscloud/hcp/internal/compute/diskcopy"
 	"github.com/lotuscloud/hcp/internal/dev/sqlitetest"
 	"github.com/lotuscloud/hcp/internal/engine/admission"
 	"github.com/lotuscloud/hcp/internal/engine/kind"
@@ -24,6 +29,7 @@ import (
 	"github.com/lotuscloud/hcp/internal/providers/backend"
 	"github.com/lotuscloud/hcp/internal/providers/simulated"
 	"github.com/lotuscloud/hcp/persistence"
+	"github.com/lotuscloud/hcp/persistence/secrets"
 	"github.com/lotuscloud/hcp/persistence/sqlite"
 	"github.com/lotuscloud/hcp/transport"
 )
@@ -32,17 +38,26 @@ import (
 type World struct {
 	Store   *sqlite.Store
 	Project hcp.Project
+	Sim     *simctl.Client // only WithHypervisor
 
-	t      *testing.T
+	t      testing.TB
 	kinds  kind.Registry
 	ids    ident.Source
 	bus    transport.Bus
 	proc   *process
 	faults atomic.Pointer[faults]
 
+	installation hcp.Installation
+
 	providers map[backend.Service]*simulated.World // only WithProviders
 	syncer    resource.Syncer
 	guards    map[string]admission.Guard
+	sealer    persistence.Sealer
+	cluster   hcp.Cluster // only WithHypervisor
+	targets   backend.Driver
+	scratch   string
+	closers   []func()
+	updates   []map[string]any
 }
 
 const installationID = "installation"
@@ -58,21 +73,23 @@ type process struct {
 }
 
 // NewWorld starts a node that has these kinds, and creates a project.
-func NewWorld(t *testing.T, kinds kind.Registry, options ...Option) *World {
-	w := &World{t: t, kinds: kinds, ids: ident.Random()}
+func NewWorld(t testing.TB, kinds kind.Registry, options ...Option) *World {
+	w := &World{t: t, kinds: kinds, ids: ident.Random(), scratch: t.TempDir()}
 	w.faults.Store(&faults{})
 	var err error
 	w.Store, err = sqlite.Open(t.Context(), sqlite.Config{Path: sqlitetest.Seed(t, filepath.Join(t.TempDir(), "hcp.db")), Now: clock.Real().Now, NoSync: true})
 	w.must(err)
+	w.sealer, err = secrets.OpenKeyFile(filepath.Join(t.TempDir(), "key"), true)
+	w.must(err)
 	w.bus, err = transport.OpenEmbedded(slog.New(slog.DiscardHandler))
 	w.must(err)
 	w.Project = hcp.Project{ID: hcp.ProjectID(w.ids.New(hcp.KindProject)), Org: hcp.OrgID(w.ids.New(hcp.KindOrg)), Name: "test"}
-	installation := hcp.Installation{ID: installationID, Formats: map[hcp.Format]time.Time{}}
+	w.installation = hcp.Installation{ID: installationID, Formats: map[hcp.Format]time.Time{}}
 	for _, f := range kinds.Formats() {
-		installation.Formats[f] = clock.Real().Now()
+		w.installation.Formats[f] = clock.Real().Now()
 	}
 	w.Put(persistence.RecordProject, string(w.Project.ID), w.Project)
-	w.Put(persistence.RecordInstallation, installationID, installation)
+	w.Put(persistence.RecordInstallation, installationID, w.installation)
 	for _, option := range options {
 		option(w)
 	}
@@ -80,8 +97,14 @@ func NewWorld(t *testing.T, kinds kind.Registry, options ...Option) *World {
 	t.Cleanup(func() {
 		w.stop()
 		w.bus.Close()
+		for _, release := range w.closers {
+			release()
+		}
 		w.must(w.Store.Close())
 	})
+	if w.Sim != nil {
+		w.registerCluster()
+	}
 	return w
 }
 
@@ -117,13 +140,17 @@ func (w *World) start() {
 	defer close(started)
 	p.router = cluster.NewRouter(cluster.RouterDeps{Bus: w.bus, Members: members, Clock: clk, Jitter: same, Log: log,
 		Local: func(payload []byte, reply func([]byte)) { <-started; p.node.Take(payload, reply) }})
-	p.admission, err = admission.New(admission.Deps{Store: store, Kinds: kinds, Commander: p.router, Clock: clk, IDs: w.ids, Log: log, Guards: w.guards})
+	p.admission, err = admission.New(admission.Deps{Store: store, Kinds: kinds, Commander: p.router, Clock: clk, IDs: w.ids, Log: log,
+		Guards: w.guards, Sealer: w.sealer})
 	w.must(err)
 	jobs := vm.DefaultPolicy()
 	jobs.RetryFirst, jobs.RetryMax = time.Millisecond, time.Millisecond
+	clusters := provider.DefaultPolicy()
+	clusters.ProbeInterval, clusters.InventoryInterval = 500*time.Millisecond, 500*time.Millisecond
 	p.node, err = node.Start(node.Deps{Store: store, Bus: w.bus, Wakes: wakes, Members: members, Clock: clk, IDs: w.ids, Jitter: same, Log: log,
-		Observer: unobserved{}, Jobs: jobs, Cluster: provider.DefaultPolicy(), Idle: time.Minute, Scan: 200 * time.Millisecond, Kinds: kinds, Children: p.admission,
-		Syncer: w.syncer})
+		Observer: unobserved{}, Jobs: jobs, Cluster: clusters, Idle: time.Minute, Scan: 200 * time.Millisecond, Kinds: kinds,
+		Children: p.admission, Syncer: w.syncer, Sealer: w.sealer, Openers: drivers.Openers{"sim": sim.Open},
+		Copier: diskcopy.New(w.scratch), Backups: w.newVault(store), Installation: func() hcp.Installation { return w.installation }})
 	w.must(err)
 	w.proc = p
 }
@@ -171,7 +198,7 @@ func (w *World) ForceDelete(kind, target string) (hcp.Answer, error) {
 func (w *World) SubmitRequest(r resource.Request) (hcp.Answer, error) { return w.submit(r, r.Body) }
 
 func (w *World) submit(r resource.Request, body any) (hcp.Answer, error) {
-	r.Project = w.Project.ID
+	r.Project = cmp.Or(r.Project, w.Project.ID)
 	r.Call, r.Key = w.caller()
 	var err error
 	r.Body, err = json.Marshal(body)
@@ -187,7 +214,10 @@ func (w *World) submit(r resource.Request, body any) (hcp.Answer, error) {
 
 // Command sends a command about a job, such as hcp.VerbCancel, or hcp.VerbExplain for its resource.
 func (w *World) Command(verb hcp.Verb, job hcp.Job) (hcp.Answer, error) {
-	cmd := hcp.Command{Verb: verb, Cluster: job.Cluster, VM: job.VM, Job: job.ID}
+	return w.send(hcp.Command{Verb: verb, Cluster: job.Cluster, VM: job.VM, Job: job.ID})
+}
+
+func (w *World) send(cmd hcp.Command) (hcp.Answer, error) {
 	cmd.Call, cmd.Key = w.caller()
 	for {
 		answer, err := w.proc.router.Do(w.proc.alive, cmd)
@@ -231,7 +261,7 @@ func (w *World) Settle() []resource.Resource {
 		return len(unfinished) == 0
 	})
 	var all []resource.Resource
-	for _, project := range []hcp.ProjectID{"", w.Project.ID} { // Those of operator-scope kinds have none.
+	for _, project := range []hcp.ProjectID{"", w.Project.ID.System(), w.Project.ID} { // Those of operator-scope kinds have none.
 		rows, err := w.Store.ListResources(w.t.Context(), persistence.ResourceFilter{Project: project, Page: persistence.Page{Limit: persistence.MaxLimit}})
 		w.must(err)
 		all = append(all, rows...)

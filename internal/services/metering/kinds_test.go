@@ -12,6 +12,7 @@ import (
 	"github.com/lotuscloud/hcp/internal/engine/cascade"
 	"github.com/lotuscloud/hcp/internal/engine/kind"
 	"github.com/lotuscloud/hcp/internal/engine/kindtest"
+	"github.com/lotuscloud/hcp/internal/engine/resource"
 	"github.com/lotuscloud/hcp/internal/ident"
 	"github.com/lotuscloud/hcp/persistence"
 )
@@ -89,4 +90,27 @@ func TestAKindWithoutJobsIsSeededAndEndsWithItsProject(t *testing.T) {
 	w.commit(persistence.Commit{Records: []persistence.RecordChange{{Record: project, Delete: true}}})
 	w.check(cascade.Cleaner{Store: w.store, NewID: ident.Random().New, Now: clock.Real().Now}.Run(t.Context()))
 	w.expectGPUs(id, 2, 4)
+}
+
+func TestAHiddenPartIsMeteredInItsTenantsProject(t *testing.T) {
+	t.Parallel()
+	k := kind.Define(kind.Definition[poolSpec, struct{}]{Name: "gpu-farm", Summary: "GPUs",
+		Meters: map[hcp.Meter]func(poolSpec) int64{"gpus": func(s poolSpec) int64 { return int64(s.GPUs) }}})
+	node := kindtest.NewWorld(t, kind.Registry{k})
+	w := worldOn(t, node.Store)
+	w.config.Clock = clock.Real()
+	w.restart()
+	create := func(name string) string {
+		return string(must(node.SubmitRequest(resource.Request{Project: node.Project.ID.System(), Kind: k.Name, Verb: resource.Create,
+			Body: []byte(`{"name":"` + name + `","gpus":1}`)}))(w).VM)
+	}
+	seeded := create("before-the-meter")
+	w.settle()
+	followed := create("after-the-meter")
+	w.settle()
+	for _, id := range []string{seeded, followed} {
+		if got := w.intervals()[id]; len(got) == 0 || got[0].Project != node.Project.ID {
+			t.Errorf("the intervals of %s are %+v", id, got)
+		}
+	}
 }
