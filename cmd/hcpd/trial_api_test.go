@@ -17,6 +17,8 @@ import (
 	"github.com/lotuscloud/hcp/api/auth"
 	v1 "github.com/lotuscloud/hcp/api/v1"
 	"github.com/lotuscloud/hcp/domain/hcp"
+	"github.com/lotuscloud/hcp/drivers/sim/simapi"
+	"github.com/lotuscloud/hcp/drivers/sim/simctl"
 	"github.com/lotuscloud/hcp/internal/ident"
 )
 
@@ -232,5 +234,25 @@ func TestNoRoleReachesASystemProjectAndOnlyOwnersReadSecrets(t *testing.T) {
 		if got := grants.In(project).Allow("database.read_connection"); got != (name == auth.ProjectOwner) {
 			t.Errorf("%s may read the connection: %t", name, got)
 		}
+	}
+}
+
+func TestAnExplanationNamesTheHiddenPartThatBlocksAJob(t *testing.T) {
+	n, _ := startTrial(t)
+	n.accepted("POST", demoPath+"/databases", ordersBody, "Idempotency-Key", "k")
+	n.ok("graph database/orders -o json", "dnsrecord_")
+	sim := simctl.NewClient(n.SimURL)
+	defer sim.Close()
+	if err := sim.Hang(t.Context(), simapi.OpClone, 1); err != nil {
+		t.Fatal(err)
+	}
+	n.request(http.StatusAccepted, "PATCH", ordersPath, `{"members":3}`, "If-Match", "*")
+	n.await(func() string { return n.get(ordersPath + "/explain") }, "vm.create is at step create")
+	n.ok("database explain orders", `blocked by child "m2"`)
+	if got := n.get(ordersPath + "/explain"); strings.Contains(got, n.SimURL) || strings.Contains(got, "host-") {
+		t.Errorf("the explanation shows the provider:\n%s", got)
+	}
+	if _, err := sim.Release(t.Context(), simapi.OpClone); err != nil {
+		t.Fatal(err)
 	}
 }

@@ -1,11 +1,13 @@
 package main
 
 import (
+	"context"
 	"encoding/json"
 	"errors"
 	"maps"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -301,4 +303,37 @@ func TestAnUnreachableOrFrozenMemberIsNotReplaced(t *testing.T) {
 	record.Version = 1
 	w.commit(persistence.Commit{Records: []persistence.RecordChange{{Record: record, Delete: true}}})
 	w.awaitMembers("available", "healthy", "healthy")
+}
+
+func TestAnObserverThatFailsIsReported(t *testing.T) {
+	t.Parallel()
+	type none = struct{}
+	var mode atomic.Value
+	observe := func(context.Context, *kind.Object[none, none], kind.Sight) (kind.Finding, error) {
+		switch mode.Load() {
+		case "fails":
+			return kind.Finding{}, errors.New("dial 10.9.9.9: refused")
+		case "panics":
+			panic("a bug")
+		case "full":
+			return kind.Finding{Conditions: []hcp.Condition{{Type: "full", Reason: "disk", Message: "the disk is full"}}}, nil
+		}
+		return kind.Finding{}, nil
+	}
+	nothing := func(context.Context, *kind.Object[none, none]) error { return nil }
+	w := kindtest.NewWorld(t, kind.Registry{kind.Define(kind.Definition[none, none]{Name: "probe", Summary: "A probe",
+		Create: []kind.Step[none, none]{{Name: "nothing", Do: nothing}}, Observe: observe, ObserveEvery: 10 * time.Millisecond})})
+	if _, err := w.Submit("probe", "create", "", kind.Body{"name": "p"}); err != nil {
+		t.Fatal(err)
+	}
+	for _, c := range [][2]string{{"full", "full"}, {"fails", "unobserved full"}, {"well", ""}, {"panics", "unobserved"}, {"well", ""}} {
+		mode.Store(c[0])
+		w.Await("the conditions are "+c[1], func() bool {
+			r := w.Settle()[0]
+			if strings.Contains(string(r.View()), "10.9.9.9") {
+				t.Fatalf("the tenant sees the cause: %s", r.View())
+			}
+			return slices.EqualFunc(r.Conditions, strings.Fields(c[1]), func(c hcp.Condition, typ string) bool { return c.Type == typ })
+		})
+	}
 }

@@ -81,6 +81,9 @@ func (s *Server) Descend(c *Call, parent *hcp.Explanation, child *children.Statu
 	x := child.Explain()
 	if child.Job != "" {
 		j, err := s.Store.GetJob(c.Ctx, c.Project.ID, child.Job)
+		if hcp.IsCode(err, hcp.CodeNotFound) { // A hidden part is still the reason why its owner waits.
+			j, err = s.Store.GetJob(c.Ctx, c.Project.ID.System(), child.Job)
+		}
 		if err != nil {
 			return unlessNotFound(err)
 		}
@@ -92,6 +95,9 @@ func (s *Server) Descend(c *Call, parent *hcp.Explanation, child *children.Statu
 				Summary: fmt.Sprintf("%s is %s; details are unavailable because HCP did not respond in time", j.Kind, j.State)}
 		} else if err != nil {
 			return unlessNotFound(err) // The child has just been deleted.
+		}
+		if j.Project.IsSystem() && c.Identity.Scope != hcp.ScopeOps {
+			x.MayDo = []string{}
 		}
 	}
 	parent.Child, parent.Summary = &x, parent.Summary+"; "+child.Blame()+": "+x.Summary
