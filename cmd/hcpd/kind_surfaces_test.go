@@ -226,7 +226,9 @@ func TestAKindOwnsVMs(t *testing.T) {
 
 func TestAddAKindQuotesTheExample(t *testing.T) {
 	page, _ := os.ReadFile("../../docs/how-to/add-a-kind.md")
-	example, _ := os.ReadFile("example_kind_test.go")
+	site, _ := os.ReadFile("example_kind_test.go")
+	database, _ := os.ReadFile("trial_database_test.go")
+	example := append(site, database...)
 	blocks := regexp.MustCompile("(?s)```go\n(.*?)```").FindAllSubmatch(page, -1)
 	if len(blocks) == 0 {
 		t.Fatal("the page has no code")

@@ -15,7 +15,7 @@ import (
 )
 
 // This file is a managed service in small: a database whose members are VMs with a volume each, behind a security group
-// and a DNS record. No other file of HCP knows it. docs/how-to/operate-parts.md quotes it.
+// and a DNS record. No other file of HCP knows it. docs/how-to/add-a-kind.md quotes it.
 
 type databaseSpec struct {
 	VPC      string `json:"vpc" ref:"vpc" kind:"immutable" doc:"The VPC"`
