@@ -4,12 +4,12 @@ import (
 	"context"
 	"crypto/ed25519"
 	"log/slog"
-	"sync"
 	"time"
 
 	"github.com/lotuscloud/hcp/domain/hcp"
 	"github.com/lotuscloud/hcp/internal/clock"
 	"github.com/lotuscloud/hcp/internal/platform/faultlog"
+	"github.com/lotuscloud/hcp/internal/platform/worker"
 	"github.com/lotuscloud/hcp/persistence"
 )
 
@@ -52,8 +52,7 @@ const (
 type Keeper struct {
 	deps  Deps
 	heads *heads
-	quit  chan struct{}
-	ended sync.WaitGroup
+	stops []func()
 
 	isChecked bool // the file's last head was looked for in the log
 	swept     time.Time
@@ -62,59 +61,23 @@ type Keeper struct {
 
 // Start begins to keep the log.
 func Start(deps Deps) *Keeper {
-	k := &Keeper{deps: deps, heads: &heads{path: deps.Heads}, quit: make(chan struct{})}
-	k.ended.Go(k.run)
-	if deps.Keep > 0 {
-		k.ended.Go(k.retain)
+	k := &Keeper{deps: deps, heads: &heads{path: deps.Heads}}
+	sealer := worker.Worker{Every: sealEvery, Step: worker.Do(func(context.Context) { k.work() })}
+	k.stops = append(k.stops, sealer.Start(deps.Clock, deps.Log))
+	if deps.Keep > 0 { // It runs beside the sealing, because the first purge may take long.
+		purge := func(ctx context.Context) { k.must("failed to purge old audit rows", k.Purge(ctx)) }
+		purger := worker.Worker{Every: purgeEvery, Timeout: purgeEvery, IsLeader: deps.IsMine, Step: worker.Do(purge)}
+		k.stops = append(k.stops, purger.Start(deps.Clock, deps.Log))
 	}
 	return k
 }
 
 // Stop seals what is there and ends.
 func (k *Keeper) Stop() {
-	close(k.quit)
-	k.ended.Wait()
-}
-
-// retain drops what is too old, beside the sealing: a first time may take long.
-func (k *Keeper) retain() {
-	ticks, stop := k.deps.Clock.NewTicker(purgeEvery)
-	defer stop()
-	for {
-		if k.deps.IsMine() {
-			ctx, cancel := context.WithTimeout(context.Background(), purgeEvery)
-			over := make(chan struct{})
-			go func() {
-				select {
-				case <-k.quit:
-					cancel()
-				case <-over:
-				}
-			}()
-			k.must("failed to purge old audit rows", k.Purge(ctx))
-			close(over)
-			cancel()
-		}
-		select {
-		case <-ticks:
-		case <-k.quit:
-			return
-		}
+	for _, stop := range k.stops {
+		stop()
 	}
-}
-
-func (k *Keeper) run() {
-	ticks, stop := k.deps.Clock.NewTicker(sealEvery)
-	defer stop()
-	for {
-		k.work()
-		select {
-		case <-ticks:
-		case <-k.quit:
-			k.work()
-			return
-		}
-	}
+	k.work()
 }
 
 // work does what is due. Trouble is logged and tried again with the next tick.

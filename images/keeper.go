@@ -11,7 +11,7 @@ import (
 
 	"github.com/lotuscloud/hcp/domain/hcp"
 	"github.com/lotuscloud/hcp/internal/clock"
-	"github.com/lotuscloud/hcp/internal/platform/faultlog"
+	"github.com/lotuscloud/hcp/internal/platform/worker"
 	"github.com/lotuscloud/hcp/persistence"
 )
 
@@ -75,7 +75,7 @@ const (
 type Keeper struct {
 	deps  Deps
 	wake  chan struct{}
-	quit  context.CancelFunc
+	quit  func()
 	ended sync.WaitGroup
 
 	converting sync.Mutex
@@ -99,10 +99,14 @@ func New(deps Deps) (*Keeper, error) {
 
 // Start begins to fetch, to copy and to tidy up.
 func (k *Keeper) Start() {
-	ctx, quit := context.WithCancel(context.Background())
-	k.quit = quit
 	k.removeTempFiles()
-	k.ended.Go(func() { k.run(ctx) })
+	k.quit = worker.Worker{
+		Failure: "cannot reconcile image files",
+		Every:   lookEvery,
+		Wake:    k.wake,
+		// It has no Timeout, because the transfers that a step starts use its context.
+		Step: func(ctx context.Context) (bool, error) { return false, k.look(ctx) },
+	}.Start(k.deps.Clock, k.deps.Log)
 }
 
 // Stop ends what is under way; the next start goes on with it.
@@ -118,22 +122,6 @@ func (k *Keeper) Wake() {
 	select {
 	case k.wake <- struct{}{}:
 	default:
-	}
-}
-
-func (k *Keeper) run(ctx context.Context) {
-	ticks, stop := k.deps.Clock.NewTicker(lookEvery)
-	defer stop()
-	for {
-		if err := k.look(ctx); ctx.Err() == nil {
-			faultlog.Warn(k.deps.Log, err, "cannot reconcile image files")
-		}
-		select {
-		case <-ticks:
-		case <-k.wake:
-		case <-ctx.Done():
-			return
-		}
 	}
 }
 

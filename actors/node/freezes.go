@@ -8,6 +8,7 @@ import (
 	"github.com/lotuscloud/hcp/actors/provider"
 	"github.com/lotuscloud/hcp/domain/hcp"
 	"github.com/lotuscloud/hcp/internal/platform/faultlog"
+	"github.com/lotuscloud/hcp/internal/platform/worker"
 	"github.com/lotuscloud/hcp/persistence"
 )
 
@@ -29,19 +30,10 @@ func (n *Node) Freezes() hcp.Freezes {
 	return unread()
 }
 
-// watchFreezes keeps the freezes up to date until the node stops.
-func (n *Node) watchFreezes() {
-	defer close(n.freezesDone)
-	ticks, stop := n.deps.Clock.NewTicker(freezeEvery)
-	defer stop()
-	for {
-		select {
-		case <-ticks:
-			n.readFreezes()
-		case <-n.stopScan:
-			return
-		}
-	}
+// watchFreezes keeps the freezes up to date.
+func (n *Node) watchFreezes() (stop func()) {
+	read := worker.Do(func(context.Context) { n.readFreezes() })
+	return worker.Worker{Every: freezeEvery, IsDelayed: true, Step: read}.Start(n.deps.Clock, n.deps.Log)
 }
 
 // readFreezes keeps what was known while the store cannot be read.

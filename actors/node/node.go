@@ -105,7 +105,7 @@ type Node struct {
 	figures map[hcp.ClusterID]provider.Figures // of the clusters that this node governs
 
 	freezes     atomic.Pointer[hcp.Freezes] // nil: not read yet
-	freezesDone chan struct{}
+	stopFreezes func()
 
 	incarnation int64       // under which what runs was started; of the scan alone
 	ownerChecks ownerChecks // used only by the scan
@@ -124,7 +124,7 @@ func Start(deps Deps) (*Node, error) {
 		deps.Kinds = services.All()
 	}
 	n := &Node{deps: deps, system: actors.NewSystem(deps.Log), settle: map[hcp.ClusterID]time.Duration{}, figures: map[hcp.ClusterID]provider.Figures{},
-		rescan: make(chan struct{}, 1), stopScan: make(chan struct{}), scanDone: make(chan struct{}), freezesDone: make(chan struct{})}
+		rescan: make(chan struct{}, 1), stopScan: make(chan struct{}), scanDone: make(chan struct{})}
 	n.publisher = newPublisher(deps.Store, deps.Wakes, deps.Clock, deps.Log)
 	limits := actors.Limits{Idle: deps.Idle, MaxBackoff: time.Minute, Quarantine: 5}
 
@@ -162,7 +162,7 @@ func Start(deps Deps) (*Node, error) {
 	}
 	n.readFreezes()
 	n.publisher.start()
-	go n.watchFreezes()
+	n.stopFreezes = n.watchFreezes()
 	go n.scan()
 	n.stopWatcher = n.watchResources()
 	return n, nil
@@ -180,7 +180,7 @@ func (n *Node) Stop(ctx context.Context) error {
 	n.stopWatcher()
 	close(n.stopScan)
 	<-n.scanDone
-	<-n.freezesDone
+	n.stopFreezes()
 	n.drain(ctx)
 	err := errors.Join(n.resources.Close(ctx), n.vms.Close(ctx), n.clusters.Close(ctx))
 	n.publisher.stop()

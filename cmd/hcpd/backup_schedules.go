@@ -7,6 +7,7 @@ import (
 	"github.com/lotuscloud/hcp/internal/engine/catalog"
 	"github.com/lotuscloud/hcp/internal/events/outbox"
 	"github.com/lotuscloud/hcp/internal/platform/faultlog"
+	"github.com/lotuscloud/hcp/internal/platform/worker"
 	vmbackups "github.com/lotuscloud/hcp/internal/services/backups"
 	"github.com/lotuscloud/hcp/internal/services/backups/backuptarget"
 )
@@ -29,7 +30,7 @@ func (p *plane) vmBackups() vmbackups.Service {
 // startBackupSchedules has the leader run the backup schedules as often as clusters are probed.
 func (p *plane) startBackupSchedules(_ context.Context, node outbox.Node) (stop func(), err error) {
 	every, step := p.cfg.ProbeInterval, p.vmBackups().RunSchedules
-	return node.Follow(outbox.Worker{Failure: "failed to run the backup schedules", Gather: every, Every: every, Step: step}), nil
+	return node.Follow(worker.Worker{Failure: "failed to run the backup schedules", Gather: every, Every: every, Step: step}), nil
 }
 
 // startBackupKeeper has the leader compare the backup targets with the store.
@@ -39,5 +40,5 @@ func (p *plane) startBackupKeeper(_ context.Context, node outbox.Node) (stop fun
 		return freezes.Observing() != nil, err
 	}}
 	every := min(p.cfg.ProbeInterval, background.Lease/2)
-	return node.Follow(outbox.Worker{Failure: "failed to scan the backup targets", Gather: every, Every: every, Step: keeper.Step}), nil
+	return node.Follow(worker.Worker{Failure: "failed to scan the backup targets", Gather: every, Every: every, Step: keeper.Step}), nil
 }

@@ -5,6 +5,7 @@ import (
 	"errors"
 
 	"github.com/lotuscloud/hcp/internal/events/outbox"
+	"github.com/lotuscloud/hcp/internal/platform/worker"
 	"github.com/lotuscloud/hcp/internal/services/networking/netsetup"
 )
 
@@ -14,7 +15,7 @@ func (p *plane) setup() *netsetup.Service {
 
 // startProviderChecks has the leader check the providers as often as clusters are probed.
 func (p *plane) startProviderChecks(_ context.Context, node outbox.Node) (stop func(), err error) {
-	return node.Follow(outbox.Worker{Failure: "failed to check the providers", Gather: p.cfg.ProbeInterval, Every: p.cfg.ProbeInterval,
+	return node.Follow(worker.Worker{Failure: "failed to check the providers", Gather: p.cfg.ProbeInterval, Every: p.cfg.ProbeInterval,
 		Step: func(ctx context.Context) (more bool, err error) {
 			err = p.backends.CheckAll(ctx, p.ids.New)
 			freezes, readErr := p.admission.Catalog.StandingFreezes(ctx)

@@ -9,6 +9,7 @@ import (
 	"github.com/lotuscloud/hcp/api/auth"
 	"github.com/lotuscloud/hcp/domain/hcp"
 	"github.com/lotuscloud/hcp/internal/clock"
+	"github.com/lotuscloud/hcp/internal/platform/worker"
 	"github.com/lotuscloud/hcp/persistence"
 )
 
@@ -50,22 +51,19 @@ func openBooks(ctx context.Context, s *Server) (b books, err error) {
 // all calls, and writes what is left then.
 func (s *Server) tend() {
 	defer close(s.tended)
-	ticks, stop := s.Clock.NewTicker(tendEvery)
-	defer stop()
-	for {
-		select {
-		case <-ticks:
-			ended := s.open.over() // before the new markers: none of these is among them
-			s.write(persistence.Commit{Closed: ended, Opened: s.open.late(s.Clock.Now()), Audit: s.floods.over(s.Clock.Now())})
-			s.Sealing.look(s)
-			for _, area := range s.Areas {
-				if area.Tend != nil {
-					area.Tend()
-				}
-			}
-		case <-s.Calls.Done():
-			s.write(persistence.Commit{Closed: s.open.over(), Audit: s.floods.over(time.Time{})})
-			return
+	stop := worker.Worker{Every: tendEvery, IsDelayed: true, Step: worker.Do(s.tendOnce)}.Start(s.Clock, s.Log)
+	<-s.Calls.Done()
+	stop()
+	s.write(persistence.Commit{Closed: s.open.over(), Audit: s.floods.over(time.Time{})})
+}
+
+func (s *Server) tendOnce(context.Context) {
+	ended := s.open.over() // before the new markers: none of these is among them
+	s.write(persistence.Commit{Closed: ended, Opened: s.open.late(s.Clock.Now()), Audit: s.floods.over(s.Clock.Now())})
+	s.Sealing.look(s)
+	for _, area := range s.Areas {
+		if area.Tend != nil {
+			area.Tend()
 		}
 	}
 }

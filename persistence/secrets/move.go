@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"log/slog"
-	"sync"
 	"time"
 
 	"github.com/tink-crypto/tink-go/v2/aead"
@@ -12,7 +11,7 @@ import (
 
 	"github.com/lotuscloud/hcp/domain/hcp"
 	"github.com/lotuscloud/hcp/internal/clock"
-	"github.com/lotuscloud/hcp/internal/platform/faultlog"
+	"github.com/lotuscloud/hcp/internal/platform/worker"
 	"github.com/lotuscloud/hcp/persistence"
 )
 
@@ -96,12 +95,11 @@ type MoverDeps struct {
 type Mover struct {
 	deps   MoverDeps
 	passed time.Time // when the last pass began
-	quit   context.CancelFunc
-	ended  sync.WaitGroup
+	stop   func()
 }
 
 // NewMover does nothing until Start, or Step.
-func NewMover(deps MoverDeps) *Mover { return &Mover{deps: deps, quit: func() {}} }
+func NewMover(deps MoverDeps) *Mover { return &Mover{deps: deps, stop: func() {}} }
 
 // Start looks at the store once, because the keys may have changed since they were read
 // and nothing may be sealed here with a dropped one; then it works until Stop.
@@ -110,30 +108,17 @@ func (m *Mover) Start(ctx context.Context) error {
 	if _, moved := persistence.RefusalOf(err); err != nil && !moved {
 		return err
 	}
-	ctx, quit := context.WithCancel(context.WithoutCancel(ctx))
-	m.quit = quit
-	ticks, stop := m.deps.Clock.NewTicker(lookEvery)
-	m.ended.Go(func() {
-		defer stop()
-		for {
-			select {
-			case <-ticks:
-			case <-ctx.Done():
-				return
-			}
-			if err := m.Step(ctx); ctx.Err() == nil {
-				faultlog.Warn(m.deps.Log, err, "data key rotation is blocked")
-			}
-		}
-	})
+	m.stop = worker.Worker{
+		Failure:   "data key rotation is blocked",
+		Every:     lookEvery,
+		IsDelayed: true,
+		Step:      func(ctx context.Context) (bool, error) { return false, m.Step(ctx) },
+	}.Start(m.deps.Clock, m.deps.Log)
 	return nil
 }
 
 // Stop may cut a pass short: the next one goes on.
-func (m *Mover) Stop() {
-	m.quit()
-	m.ended.Wait()
-}
+func (m *Mover) Stop() { m.stop() }
 
 // Step does what is due now. Another node that was faster is no trouble.
 func (m *Mover) Step(ctx context.Context) error {

@@ -9,6 +9,7 @@ import (
 	"github.com/lotuscloud/hcp/domain/hcp"
 	"github.com/lotuscloud/hcp/internal/clock"
 	"github.com/lotuscloud/hcp/internal/events/outbox"
+	"github.com/lotuscloud/hcp/internal/platform/worker"
 	"github.com/lotuscloud/hcp/internal/providers/backend"
 	"github.com/lotuscloud/hcp/persistence"
 )
@@ -52,7 +53,7 @@ func (s *Syncer) Follow(node outbox.Node, c Config) (stop func()) {
 			}
 			return isLeader
 		}
-		stops = append(stops, own.Follow(outbox.Worker{Failure: fmt.Sprintf("failed to sync the %s provider", service), Step: f.step,
+		stops = append(stops, own.Follow(worker.Worker{Failure: fmt.Sprintf("failed to sync the %s provider", service), Step: f.step,
 			Gather: gather, Every: time.Second}), f.reset)
 	}
 	return func() {

@@ -13,6 +13,7 @@ import (
 
 	v1 "github.com/lotuscloud/hcp/api/v1"
 	"github.com/lotuscloud/hcp/domain/hcp"
+	"github.com/lotuscloud/hcp/internal/platform/worker"
 	"github.com/lotuscloud/hcp/transport"
 )
 
@@ -71,20 +72,11 @@ func (m *Monitor) start() (stop func(), err error) {
 	if err != nil {
 		return nil, err
 	}
-	ctx, cancel := context.WithCancel(context.Background())
-	ticks, stopTicks := m.deps.Node.Clock.NewTicker(pollEvery)
-	var polling sync.WaitGroup
-	polling.Go(func() {
-		for {
-			select {
-			case <-ticks:
-				m.poll(ctx)
-			case <-ctx.Done():
-				return
-			}
-		}
-	})
-	return func() { cancel(); polling.Wait(); stopTicks(); unsubscribe() }, nil
+	stopWorker := worker.Worker{Every: pollEvery, IsDelayed: true, Step: worker.Do(m.poll)}.Start(m.deps.Node.Clock, m.deps.Node.Log)
+	return func() {
+		stopWorker()
+		unsubscribe()
+	}, nil
 }
 
 // announce tells all nodes about an error of the stream. Errors of the database have their own status.

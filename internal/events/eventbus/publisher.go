@@ -9,6 +9,7 @@ import (
 
 	"github.com/lotuscloud/hcp/domain/hcp"
 	"github.com/lotuscloud/hcp/internal/events/outbox"
+	"github.com/lotuscloud/hcp/internal/platform/worker"
 	"github.com/lotuscloud/hcp/persistence"
 	"github.com/lotuscloud/hcp/transport"
 )
@@ -62,7 +63,7 @@ func Start(d Deps) (m *Monitor, stop func(), err error) {
 		return nil, nil, err
 	}
 	p := &publisher{Deps: d}
-	stopPublisher := d.Node.Follow(outbox.Worker{Failure: "failed to publish events to the event bus", Gather: gather, Every: retryEvery,
+	stopPublisher := d.Node.Follow(worker.Worker{Failure: "failed to publish events to the event bus", Gather: gather, Every: retryEvery,
 		Step: func(ctx context.Context) (bool, error) {
 			more, err := p.step(ctx)
 			m.announce(err)

@@ -10,6 +10,7 @@ import (
 	v1 "github.com/lotuscloud/hcp/api/v1"
 	"github.com/lotuscloud/hcp/internal/clock"
 	"github.com/lotuscloud/hcp/internal/platform/faultlog"
+	"github.com/lotuscloud/hcp/internal/platform/worker"
 	"github.com/lotuscloud/hcp/persistence"
 	"github.com/lotuscloud/hcp/transport"
 )
@@ -54,33 +55,19 @@ func (s *Syncer) Start() (stop func(), err error) {
 	if err != nil {
 		return nil, err
 	}
-	ctx, cancel := context.WithCancel(context.Background())
-	ticks, stopTicks := s.Clock.NewTicker(syncEvery)
-	done := make(chan struct{})
-	go func() {
-		defer close(done)
-		for {
-			round, endRound := context.WithTimeout(ctx, syncEvery)
-			err := s.sync(round)
-			endRound()
-			if ctx.Err() != nil {
-				return
-			}
-			s.report(err)
-			select {
-			case <-hints:
-			case <-ticks:
-			case <-ctx.Done():
-				return
-			}
-		}
-	}()
+	stopWorker := worker.Worker{Every: syncEvery, Wake: hints, Step: worker.Do(s.syncAndReport)}.Start(s.Clock, s.Log)
 	return func() {
 		unsubscribe()
-		cancel()
-		<-done
-		stopTicks()
+		stopWorker()
 	}, nil
+}
+
+func (s *Syncer) syncAndReport(ctx context.Context) {
+	round, cancel := context.WithTimeout(ctx, syncEvery)
+	defer cancel()
+	if err := s.sync(round); ctx.Err() == nil { // A timeout is reported, but a stop is not.
+		s.report(err)
+	}
 }
 
 // Changed applies a committed change before its request returns, and tells the other nodes. If the bus is down,

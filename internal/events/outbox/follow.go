@@ -1,12 +1,12 @@
 package outbox
 
 import (
-	"context"
+	"cmp"
 	"log/slog"
 	"time"
 
 	"github.com/lotuscloud/hcp/internal/clock"
-	"github.com/lotuscloud/hcp/internal/platform/faultlog"
+	"github.com/lotuscloud/hcp/internal/platform/worker"
 )
 
 // Node is what the workers of one node share.
@@ -21,62 +21,17 @@ type Node struct {
 	WaitEvents func() (<-chan struct{}, func())
 }
 
-// Worker is a task that follows the event log.
-type Worker struct {
-	// Failure is the log message for an error of Step, such as "failed to meter usage".
-	Failure string
-	// Step does a bounded amount of work, and reports whether there is more.
-	Step func(ctx context.Context) (more bool, err error)
-	// Gather is the least pause between two rounds of steps, so that each handles a batch.
-	Gather time.Duration
-	// Every is the longest pause. A worker that failed also waits for it.
-	Every time.Duration
-}
-
 // stepTimeout bounds one step.
 const stepTimeout = 30 * time.Second
 
-// Follow runs a worker whenever this node is the leader. stop cancels the current step and waits for it.
-func (n Node) Follow(w Worker) (stop func()) {
-	ctx, cancel := context.WithCancel(context.Background())
+// Follow runs a worker whenever this node is the leader, and wakes it for new events. stop cancels the current step and
+// waits for it.
+func (n Node) Follow(w worker.Worker) (stop func()) {
 	hints, release := n.WaitEvents()
-	ticks, stopTicks := n.Clock.NewTicker(w.Every)
-	done := make(chan struct{})
-	go func() {
-		defer close(done)
-		for ctx.Err() == nil {
-			wake := hints
-			if err := n.round(ctx, w); err != nil {
-				wake = nil
-			}
-			paused, resume := context.WithCancel(ctx)
-			stopTimer := n.Clock.AfterFunc(w.Gather, resume)
-			<-paused.Done()
-			stopTimer()
-			select {
-			case <-wake:
-			case <-ticks:
-			case <-ctx.Done():
-			}
-		}
-	}()
+	w.IsLeader, w.Wake, w.Timeout = n.IsLeader, hints, cmp.Or(w.Timeout, stepTimeout)
+	stopWorker := w.Start(n.Clock, n.Log)
 	return func() {
-		cancel()
-		<-done
-		stopTicks()
+		stopWorker()
 		release()
 	}
-}
-
-func (n Node) round(ctx context.Context, w Worker) (err error) {
-	for more := true; more && err == nil && n.IsLeader(); {
-		step, cancel := context.WithTimeout(ctx, stepTimeout)
-		more, err = w.Step(step)
-		cancel()
-		if ctx.Err() != nil {
-			return ctx.Err()
-		}
-		faultlog.Warn(n.Log, err, w.Failure)
-	}
-	return err
 }

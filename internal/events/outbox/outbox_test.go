@@ -11,6 +11,7 @@ import (
 
 	"github.com/lotuscloud/hcp/domain/hcp"
 	"github.com/lotuscloud/hcp/internal/clock"
+	"github.com/lotuscloud/hcp/internal/platform/worker"
 	"github.com/lotuscloud/hcp/persistence"
 )
 
@@ -76,7 +77,7 @@ func TestAWorkerRunsOnlyOnTheLeaderAndPausesAfterAFailure(t *testing.T) {
 		hints := make(chan struct{}, 1)
 		node := Node{Clock: clock.Real(), Log: slog.New(slog.DiscardHandler), IsLeader: isLeader.Load,
 			WaitEvents: func() (<-chan struct{}, func()) { return hints, func() {} }}
-		defer node.Follow(Worker{Gather: time.Second, Every: time.Hour, Step: func(context.Context) (bool, error) {
+		defer node.Follow(worker.Worker{Gather: time.Second, Every: time.Hour, Step: func(context.Context) (bool, error) {
 			if steps.Add(1); fails.Load() {
 				return true, errors.New("down")
 			}

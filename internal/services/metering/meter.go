@@ -11,6 +11,7 @@ import (
 	"github.com/lotuscloud/hcp/internal/clock"
 	"github.com/lotuscloud/hcp/internal/engine/journal"
 	"github.com/lotuscloud/hcp/internal/events/outbox"
+	"github.com/lotuscloud/hcp/internal/platform/worker"
 	"github.com/lotuscloud/hcp/persistence"
 )
 
@@ -65,8 +66,8 @@ type Meter struct {
 func New(c Config) *Meter { return &Meter{Config: c} }
 
 // Worker runs the meter. It steps more than once within the time of grace.
-func (m *Meter) Worker() outbox.Worker {
-	return outbox.Worker{Failure: "failed to meter usage", Step: m.Step, Gather: time.Second, Every: grace / 3}
+func (m *Meter) Worker() worker.Worker {
+	return worker.Worker{Failure: "failed to meter usage", Step: m.Step, Gather: time.Second, Every: grace / 3}
 }
 
 // Step does the next piece of work, and reports whether there is more.

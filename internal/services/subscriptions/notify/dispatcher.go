@@ -6,6 +6,7 @@ import (
 
 	"github.com/lotuscloud/hcp/domain/hcp"
 	"github.com/lotuscloud/hcp/internal/events/outbox"
+	"github.com/lotuscloud/hcp/internal/platform/worker"
 	"github.com/lotuscloud/hcp/persistence"
 )
 
@@ -21,7 +22,7 @@ const (
 // leader repeats.
 func (s *Service) Follow(node outbox.Node) (stop func()) {
 	d := &dispatcher{s: s, node: node}
-	stopSteps := node.Follow(outbox.Worker{Failure: "failed to dispatch notifications", Step: d.step, Gather: 20 * time.Millisecond, Every: pollEvery})
+	stopSteps := node.Follow(worker.Worker{Failure: "failed to dispatch notifications", Step: d.step, Gather: 20 * time.Millisecond, Every: pollEvery})
 	return func() {
 		stopSteps()
 		d.reset()
