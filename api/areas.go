@@ -34,7 +34,7 @@ func (s *Server) buildAreas() []rest.Area {
 		search.Area(),
 		s.system.Area(),
 		vms.Area(s.rest),
-	}, serviceAreas(s.rest, s.Deps)...)
+	}, serviceAreas(s.rest)...)
 }
 
 // routeOrder keeps the order in which Routes has been released, where the areas alternate. Each ID begins a section

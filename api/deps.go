@@ -1,6 +1,7 @@
 package api
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -12,8 +13,11 @@ import (
 	"github.com/lotuscloud/hcp/internal/compute/vmmetrics"
 	"github.com/lotuscloud/hcp/internal/engine/admission"
 	"github.com/lotuscloud/hcp/internal/engine/kind"
+	"github.com/lotuscloud/hcp/internal/engine/netsync"
 	"github.com/lotuscloud/hcp/internal/ident"
+	"github.com/lotuscloud/hcp/internal/providers/backend"
 	"github.com/lotuscloud/hcp/internal/rest"
+	"github.com/lotuscloud/hcp/internal/services"
 	"github.com/lotuscloud/hcp/internal/services/networking/netsetup"
 	"github.com/lotuscloud/hcp/internal/services/subscriptions/notify"
 	"github.com/lotuscloud/hcp/persistence"
@@ -62,6 +66,26 @@ type Deps struct {
 	SubscriberURL  string
 	// Kinds are the kinds of resources that the server serves; nil means those of this release.
 	Kinds kind.Registry
+	// Services are what the services of hcpd share with their routes. It may be nil.
+	Services []any
+}
+
+// withDefaultServices fills in Kinds, Notifier and Setup, and adds the last two to Services.
+func (d Deps) withDefaultServices() Deps {
+	if d.Kinds == nil {
+		d.Kinds = services.All()
+	}
+	d.Notifier = cmp.Or(d.Notifier, rest.Instance[*notify.Service](d.Services))
+	if d.Notifier == nil {
+		d.Notifier = notify.New(notify.Deps{Store: d.Store, Key: auth.WebhookKey(d.Store, d.Sealer), Clock: d.Clock, IDs: d.IDs, Log: d.Log})
+	}
+	d.Setup = cmp.Or(d.Setup, rest.Instance[*netsetup.Service](d.Services))
+	if d.Setup == nil {
+		registry := &backend.Registry{Store: d.Store, Sealer: d.Sealer, Clock: d.Clock}
+		d.Setup = &netsetup.Service{Registry: registry, Syncer: &netsync.Syncer{Store: d.Store, Providers: registry}}
+	}
+	d.Services = append([]any{d.Notifier, d.Setup}, d.Services...)
+	return d
 }
 
 // Limits bound what one caller can take.

@@ -73,6 +73,7 @@ func (d Deps) toRest() rest.Deps {
 		Limits:            d.Limits.toRest(),
 		Keep:              rest.Keep(d.Keep),
 		Edge:              rest.Edge(d.Edge),
+		Services:          d.Services,
 		Backends:          d.Setup.Registry,
 	}
 }

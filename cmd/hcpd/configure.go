@@ -9,13 +9,10 @@ import (
 	"io/fs"
 	"net/http"
 	"os"
-	"path/filepath"
 	"time"
 
-	"github.com/adrg/xdg"
-
 	"github.com/lotuscloud/hcp/domain/hcp"
-	"github.com/lotuscloud/hcp/internal/clock"
+	"github.com/lotuscloud/hcp/internal/engine/service"
 	"github.com/lotuscloud/hcp/internal/platform/config"
 	"github.com/lotuscloud/hcp/internal/text/textfile"
 	"github.com/lotuscloud/hcp/persistence/secrets"
@@ -49,7 +46,7 @@ func runConfig(args, environ []string, stdout, stderr io.Writer) error {
 	if err := transport.Credentials(cfg.Nats.Credentials).Check(); err != nil {
 		return err
 	}
-	if _, err := newSenders(cfg.Notify, clock.Real()); err != nil {
+	if err := service.CheckSettings(serviceServers(), cfg); err != nil {
 		return usageError{err}
 	}
 	if err := checkTracing(cfg, stderr); err != nil {
@@ -65,7 +62,7 @@ func runInit(args []string, stdout io.Writer) error {
 	if len(args) == 0 || args[0] == "" || args[0][0] == '-' && args[0] != "-" {
 		return usageError{errors.New("usage: hcpd init FILE [flags]; use - to write to standard output")}
 	}
-	defaults := config.Default(filepath.Join(xdg.DataHome, "hcp"))
+	defaults := defaultConfig()
 	cfg, err := config.Load(defaults, args[1:], nil, func(string) {})
 	if err != nil {
 		return usageError{err}

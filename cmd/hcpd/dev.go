@@ -41,7 +41,7 @@ func (p *plane) devWorld(ctx context.Context, ready *readyFile) error {
 	if err := p.devFlavors(ctx); err != nil {
 		return err
 	}
-	if err := p.devNetwork(ctx); err != nil {
+	if err := p.devServices(ctx); err != nil {
 		return err
 	}
 	ready.SimURL = p.simURL

@@ -28,12 +28,9 @@ func (p *plane) status(ctx context.Context) (observability.Status, error) {
 	for _, a := range status.Attention {
 		attention[observability.Problem{Reason: a.Reason, Severity: string(a.Severity)}] += max(a.Count, 1)
 	}
-	vms, err := p.vmBackups().Unprotected(ctx, 0)
-	unprotected := map[bool]int{}
-	for _, vm := range vms {
-		unprotected[vm.Schedule != ""]++
-	}
-	return observability.Status{Attention: attention, Leftovers: leftovers, Unprotected: unprotected}, err
+	measured := observability.Status{Attention: attention, Leftovers: leftovers}
+	err = p.services.Measure(ctx, &measured)
+	return measured, err
 }
 
 func droppedLogLines(stderr io.Writer) int64 {

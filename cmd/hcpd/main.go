@@ -89,8 +89,12 @@ func run(ctx context.Context, args, environ []string, stdout, stderr io.Writer) 
 	return serve(ctx, cfg, services.All(), stdout, stderr)
 }
 
+func defaultConfig() config.Config {
+	return config.Default(filepath.Join(xdg.DataHome, "hcp")).With(services.Settings())
+}
+
 func load(args, environ []string, stderr io.Writer, nonEmpty ...string) (config.Config, error) {
-	defaults := config.Default(filepath.Join(xdg.DataHome, "hcp"))
+	defaults := defaultConfig()
 	cfg, err := config.Load(defaults, args, environ, func(w string) { fmt.Fprintln(stderr, "hcpd: warning:", w) }, nonEmpty...)
 	if err != nil && !errors.Is(err, flag.ErrHelp) {
 		return cfg, usageError{err}
@@ -117,7 +121,7 @@ func usage(w io.Writer) {
 Flags and their defaults (each is also a configuration key and an environment variable):
   --config FILE                    path of the configuration file (hcp.yaml)
 `)
-	config.Usage(w, config.Default(filepath.Join(xdg.DataHome, "hcp")))
+	config.Usage(w, defaultConfig())
 }
 
 // exit turns an error into what a person reads, and the exit code.

@@ -34,15 +34,13 @@ import (
 	"github.com/lotuscloud/hcp/internal/engine/admission"
 	"github.com/lotuscloud/hcp/internal/engine/kind"
 	"github.com/lotuscloud/hcp/internal/engine/netsync"
+	"github.com/lotuscloud/hcp/internal/engine/service"
 	"github.com/lotuscloud/hcp/internal/events/eventbus"
 	"github.com/lotuscloud/hcp/internal/events/eventconsumer"
 	"github.com/lotuscloud/hcp/internal/ident"
 	"github.com/lotuscloud/hcp/internal/platform/config"
 	"github.com/lotuscloud/hcp/internal/platform/observability"
 	"github.com/lotuscloud/hcp/internal/providers/backend"
-	"github.com/lotuscloud/hcp/internal/services/backups/backuptarget"
-	"github.com/lotuscloud/hcp/internal/services/metering"
-	"github.com/lotuscloud/hcp/internal/services/subscriptions/notify"
 	"github.com/lotuscloud/hcp/persistence"
 	"github.com/lotuscloud/hcp/persistence/secrets"
 	"github.com/lotuscloud/hcp/transport"
@@ -73,9 +71,8 @@ type plane struct {
 	kinds     kind.Registry
 	admission *admission.Service
 	backends  *backend.Registry
-	vault     *backuptarget.Vault
 	syncer    *netsync.Syncer
-	notifier  *notify.Service
+	services  *service.Set
 	vmMetrics *vmmetrics.Reader
 	api       *api.Server
 	keeper    *audit.Keeper
@@ -159,7 +156,7 @@ func serve(ctx context.Context, cfg config.Config, registered kind.Registry, std
 		return err
 	}
 	p.followKeyRotation(ctx)
-	if err := p.openNotifier(); err != nil {
+	if err := service.CheckSettings(serviceServers(), cfg); err != nil {
 		return err
 	}
 	if err := p.openBus(ctx); err != nil {
@@ -187,7 +184,12 @@ func serve(ctx context.Context, cfg config.Config, registered kind.Registry, std
 	if err != nil {
 		return err
 	}
-	undo = append(undo, stopVMMetrics, p.openBackends())
+	undo = append(undo, stopVMMetrics)
+	closeServices, err := p.openServices()
+	if err != nil {
+		return err
+	}
+	undo = append(undo, closeServices)
 	if err := p.startNode(); err != nil {
 		return err
 	}
@@ -306,7 +308,7 @@ func (p *plane) startNode() (err error) {
 	p.router = cluster.NewRouter(cluster.RouterDeps{Bus: p.bus, Members: p.members, Clock: p.clock, Jitter: jitter, Log: p.log,
 		Local: func(payload []byte, reply func([]byte)) { <-started; p.node.Take(payload, reply) }})
 	p.admission, err = admission.New(admission.Deps{Store: p.store, Kinds: p.kinds, Commander: p.router, Sealer: p.sealer, Clock: p.clock, IDs: p.ids, Log: p.log,
-		Checks: p.admissionChecks(), Guards: p.admissionGuards()})
+		Checks: p.services.Checks, Guards: p.services.Guards})
 	if err != nil {
 		return err
 	}
@@ -315,9 +317,9 @@ func (p *plane) startNode() (err error) {
 		Openers: drivers.Openers{"sim": sim.Open, "libvirt": libvirt.Open, "proxmox": proxmox.Open, "vsphere": vsphere.Open, "hyperv": hyperv.Open},
 		Clock:   p.clock, IDs: p.ids, Jitter: jitter, Log: p.log, Observer: p.observer,
 		Jobs: jobs, Cluster: clusters, Idle: p.cfg.ActorIdle, Scan: p.cfg.ActorScan, Keep: p.cfg.HistoryKeep, ReportImageLoss: p.keptImages.ReportLoss,
-		OldestUnread: metering.Backlog, Copier: diskcopy.New(p.cfg.MovesDir()), MaxMoves: p.cfg.Moves.MaxConcurrent, Images: p.keptImages,
+		Copier: diskcopy.New(p.cfg.MovesDir()), MaxMoves: p.cfg.Moves.MaxConcurrent, Images: p.keptImages,
 		Installation: p.formats.Installation, Kinds: p.kinds, Children: p.admission, Syncer: p.syncer, Metrics: p.vmMetrics.Local,
-		Backups: p.vault,
+		Backups: p.services.Vault, OldestUnread: p.services.OldestUnread,
 	})
 	return err
 }
@@ -334,7 +336,7 @@ func (p *plane) startAPI(ctx context.Context) (err error) {
 	p.api, err = api.New(ctx, api.Deps{
 		Store: p.store, Commander: p.router, Wakes: p.wakes, Images: p.images(), Consoles: consoles{p}, Nodes: owners{p.members}, Engine: p.engine(), Keep: api.Keep{History: p.cfg.HistoryKeep, Audit: p.cfg.AuditKeep}, Issuer: p.issuer, Sealer: p.sealer, Keyring: p.envelope,
 		Clock: p.clock, IDs: p.ids, Log: p.log, Version: programVersion(), Kinds: p.kinds, Admission: p.admission,
-		VMMetrics: p.vmMetrics, Notifier: p.notifier, Setup: p.setup(),
+		VMMetrics: p.vmMetrics, Services: p.services.ForRoutes,
 		EventConsumers: p.eventConsumers(), SubscriberURL: p.subscriberURL(),
 		Metrics: func(o api.Observation) { p.observer.Answered(observability.Request(o)) },
 		Limits: api.Limits{Rate: p.cfg.APIRate, Burst: p.cfg.APIBurst, Body: p.cfg.APIBodyLimit, ProjectRate: access.ProjectRate, ProjectBurst: access.ProjectBurst,

@@ -4,6 +4,8 @@ import (
 	"context"
 	"slices"
 
+	"github.com/lotuscloud/hcp/internal/engine/netsync"
+	"github.com/lotuscloud/hcp/internal/engine/service"
 	"github.com/lotuscloud/hcp/internal/events/outbox"
 )
 
@@ -13,12 +15,6 @@ func (p *plane) startWorkers(ctx context.Context) error {
 	for _, start := range []func(context.Context, outbox.Node) (stop func(), err error){
 		p.startEventBus,
 		p.startEventConsumers,
-		p.startMeter,
-		p.startProviderChecks,
-		p.startNotifications,
-		p.startNetSync,
-		p.startBackupSchedules,
-		p.startBackupKeeper,
 	} {
 		stop, err := start(ctx, node)
 		if err != nil {
@@ -26,7 +22,27 @@ func (p *plane) startWorkers(ctx context.Context) error {
 		}
 		p.workers = append(p.workers, stop)
 	}
+	checkProviders := service.OnLeader(p.cfg.ProbeInterval, "failed to check the providers", p.checkBackends)
+	for _, start := range slices.Concat([]service.StartWorker{checkProviders, p.startSync}, p.services.Workers) {
+		p.workers = append(p.workers, start(node))
+	}
 	return nil
+}
+
+func (p *plane) checkBackends(ctx context.Context) (more bool, err error) {
+	return false, p.backends.CheckAll(ctx, p.ids.New)
+}
+
+// startSync keeps the providers in line with the store.
+func (p *plane) startSync(node outbox.Node) (stop func()) {
+	return p.syncer.Follow(node, netsync.Config{
+		DriftInterval: p.cfg.DriftInterval,
+		ProbeInterval: p.cfg.ProbeInterval,
+		RemoveOrphans: p.cfg.RemoveOrphans,
+		NewID:         p.ids.New,
+		Publish:       p.node.PublishEvents,
+		Metrics:       p.observer,
+	})
 }
 
 func (p *plane) stopWorkers() {

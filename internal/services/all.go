@@ -1,4 +1,4 @@
-// Package services registers the kinds of resources. Each has its own package below this one.
+// Package services registers the services. Each has one folder below this one; see docs/how-to/add-a-service.md.
 package services
 
 import (
@@ -6,35 +6,52 @@ import (
 	"github.com/lotuscloud/hcp/internal/compute/sshkeys"
 	"github.com/lotuscloud/hcp/internal/compute/verification"
 	"github.com/lotuscloud/hcp/internal/engine/kind"
+	"github.com/lotuscloud/hcp/internal/platform/config"
 	"github.com/lotuscloud/hcp/internal/services/backups"
 	"github.com/lotuscloud/hcp/internal/services/buckets"
 	"github.com/lotuscloud/hcp/internal/services/dnszones"
+	"github.com/lotuscloud/hcp/internal/services/metering"
 	"github.com/lotuscloud/hcp/internal/services/networking"
 	"github.com/lotuscloud/hcp/internal/services/subscriptions"
 	"github.com/lotuscloud/hcp/internal/services/volumes"
 )
 
-// All returns the registered kinds. List a kind after those that it refers to.
-func All() kind.Registry {
-	return kind.Registry{
-		sshkeys.Kind(),
-		subscriptions.Kind(),
-		networking.VPCKind(),
-		networking.SubnetKind(),
-		networking.SecurityGroupKind(),
-		networking.RuleKind(),
-		networking.LoadBalancerKind(),
-		networking.FloatingIPKind(),
-		dnszones.ZoneKind(),
-		dnszones.RecordKind(),
-		buckets.Kind(),
-		buckets.KeyKind(),
-		volumes.Kind(),
-		volumes.SnapshotKind(),
-		backups.Kind(),
-		backups.ScheduleKind(),
-		backups.CheckKind(),
-		drain.Kind(),
-		verification.Kind(),
+// Registration is a service's line in List. Importing it links no driver, route or command.
+type Registration struct {
+	// Folder is below internal/services. make gen wires in its packages server, routes and commands, and its alerts.yaml.
+	Folder   string
+	Kinds    kind.Registry
+	Settings []config.Setting
+	// HelpOrder sorts the service's group in the help of hcpctl.
+	HelpOrder int
+}
+
+// List returns the services. List a service after those whose kinds it refers to, and run make gen after a change.
+func List() []Registration {
+	return []Registration{
+		{Folder: "subscriptions", Kinds: subscriptions.Kinds(), HelpOrder: 60},
+		{Folder: "networking", Kinds: networking.Kinds(), HelpOrder: 30},
+		{Folder: "dnszones", Kinds: dnszones.Kinds(), HelpOrder: 40},
+		{Folder: "buckets", Kinds: buckets.Kinds(), HelpOrder: 50},
+		{Folder: "volumes", Kinds: volumes.Kinds(), HelpOrder: 10},
+		{Folder: "backups", Kinds: backups.Kinds(), HelpOrder: 20},
+		{Folder: "metering", Settings: metering.Settings(), HelpOrder: 70},
 	}
+}
+
+// All returns the kinds of the services and those of compute, each after the kinds that it refers to.
+func All() kind.Registry {
+	all := kind.Registry{sshkeys.Kind()}
+	for _, s := range List() {
+		all = append(all, s.Kinds...)
+	}
+	return append(all, drain.Kind(), verification.Kind())
+}
+
+// Settings returns the configuration keys that the services declare.
+func Settings() (all []config.Setting) {
+	for _, s := range List() {
+		all = append(all, s.Settings...)
+	}
+	return all
 }

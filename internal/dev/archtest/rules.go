@@ -48,12 +48,8 @@ var imports = map[string][]string{
 	"internal/compute/vmmetrics":             {"persistence", "transport", "drivers", "api/v1"},
 	"internal/services/metering/usage":       {"persistence", "api/v1"},
 	"internal/rest":                          {"persistence", "api/v1", "api/auth", "api/wire", "api/reference"},
-	"internal/services/backups/routes":       serviceRoutes,
-	"internal/services/buckets/routes":       serviceRoutes,
-	"internal/services/metering/routes":      serviceRoutes,
-	"internal/services/networking/routes":    serviceRoutes,
-	"internal/services/subscriptions/routes": serviceRoutes,
-	"internal/services/volumes/routes":       serviceRoutes,
+	"internal/services/*/routes":             {"persistence", "api/v1", "api/auth"},
+	"internal/services/*/server":             {"persistence", "api/auth"},
 	"internal/engine/resource":               {},
 	"internal/clock":                         {},
 	"internal/dev/archtest":                  {},
@@ -89,9 +85,6 @@ var imports = map[string][]string{
 	// It runs the steps of a move on each driver.
 	"drivers/drivertest": {"actors/saga", "actors/steps", "drivers", "drivers/nocloud", "drivers/sim/simapi", "drivers/sim/simctl"},
 }
-
-// serviceRoutes is what the routes of a service may import.
-var serviceRoutes = []string{"persistence", "api/v1", "api/auth"}
 
 // siblings are folders whose children are strangers to each other: one driver
 // never imports another. A child may import its own sub-folders.

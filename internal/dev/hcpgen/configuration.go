@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/lotuscloud/hcp/internal/platform/config"
+	"github.com/lotuscloud/hcp/internal/services"
 )
 
 // configurationPage is every setting of hcpd with its default.
@@ -17,8 +18,8 @@ func configurationPage() []byte {
 		"one, and a warning otherwise.\n\n" +
 		"In the file, a dot means nesting: `jobs.queue` is `queue` under `jobs`. `hcpd config print` shows the effective configuration. Settings never\ncontain secrets; they point to files that do. `HCP_SIM` is used by `hcpctl sim`, so hcpd reads `sim` only from the flag or the file.\n\n" +
 		"| Key in hcp.yaml | Flag | Environment | Default | Description |\n|---|---|---|---|---|\n")
-	defaults := config.Default("$XDG_DATA_HOME/hcp")
-	for _, s := range config.Settings() {
+	defaults := config.Default("$XDG_DATA_HOME/hcp").With(services.Settings())
+	for _, s := range defaults.Settings() {
 		value := ""
 		if v := s.Value(defaults); v != "" {
 			value = "`" + v + "`"

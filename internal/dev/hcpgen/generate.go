@@ -52,6 +52,11 @@ func generate(root string) (map[string][]byte, error) {
 		return nil, err
 	}
 	maps.Copy(files, sdk)
+	wired, err := serviceFiles(root)
+	if err != nil {
+		return nil, err
+	}
+	maps.Copy(files, wired)
 	for _, d := range dashboards() {
 		if files["deploy/observability/dashboards/"+d.uid+".json"], err = d.json(); err != nil {
 			return nil, err

@@ -27,7 +27,7 @@ var clientEnv = []string{"HCP_SERVER", "HCP_CA_FILE", "HCP_TOKEN", "HCP_TOKEN_FI
 func Load(defaults Config, args, environ []string, warn func(string), nonEmpty ...string) (Config, error) {
 	c := defaults
 	c.VMMetrics.Interval = 0 // Its default depends on dev, which is not known yet.
-	settings := Settings()
+	settings := c.Settings()
 	flags := flag.NewFlagSet("hcpd", flag.ContinueOnError)
 	flags.SetOutput(io.Discard)
 	file := flags.String("config", "", "")

@@ -43,7 +43,6 @@ type Config struct {
 	Notify Notify
 
 	Takeover Takeover
-	Metering Metering
 
 	Events Events
 
@@ -82,6 +81,8 @@ type Config struct {
 	ConsoleLimit time.Duration
 
 	HoldFormats bool
+
+	options *options // of the services
 }
 
 // Vault says where the key-encryption key is, if not in the key file.
@@ -116,7 +117,7 @@ func (s Setting) Env() string {
 // Value is what c has for this setting, as text.
 func (s Setting) Value(c Config) string { return s.get(&c) }
 
-// Settings is the whole table, in the order of the documentation.
+// Settings returns the settings that no service declares, in the order of the documentation.
 func Settings() []Setting {
 	general := []Setting{
 		text("data", "directory for the database, the key file and other persistent state", func(c *Config) *string { return &c.Data }),
@@ -195,7 +196,6 @@ func Settings() []Setting {
 		vmMetricsSettings(),
 		notifySettings(),
 		takeoverSettings(),
-		meteringSettings(),
 	)
 }
 
@@ -217,6 +217,6 @@ func Default(dataHome string) Config {
 		Fairness: defaultFairness(),
 		APIRate:  5000, APIBurst: 10000, APIStreams: 2000, APIBodyLimit: 1 << 20, ConsoleLimit: 4 * time.Hour,
 		Access: defaultAccess(), Images: defaultImages(), Events: defaultEvents(), Notify: defaultNotify(),
-		Takeover: defaultTakeover(), VMMetrics: defaultVMMetrics(false), Metering: defaultMetering(),
+		Takeover: defaultTakeover(), VMMetrics: defaultVMMetrics(false),
 	}
 }

@@ -13,7 +13,7 @@ import (
 // Print writes the effective configuration as hcp.yaml would have it, each key
 // with what it means. There are no secrets in it: they live in files.
 func Print(w io.Writer, c Config) error {
-	for _, s := range Settings() {
+	for _, s := range c.Settings() {
 		env := ""
 		if s.Env() != "" {
 			env = ", environment " + s.Env()
@@ -41,7 +41,7 @@ func Init(w io.Writer, c, defaults Config) error {
 `); err != nil {
 		return err
 	}
-	for _, s := range Settings() {
+	for _, s := range c.Settings() {
 		comment := ""
 		if s.get(&c) == s.get(&defaults) {
 			comment = "#"
@@ -55,7 +55,7 @@ func Init(w io.Writer, c, defaults Config) error {
 
 // Usage writes the flags with their present values.
 func Usage(w io.Writer, c Config) {
-	for _, s := range Settings() {
+	for _, s := range c.Settings() {
 		value := s.get(&c)
 		if value != "" {
 			value = " (" + value + ")"

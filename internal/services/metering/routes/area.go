@@ -6,6 +6,6 @@ import (
 )
 
 // Area returns what the service adds to the API.
-func Area() rest.Area {
+func Area(*rest.Server) rest.Area {
 	return rest.Area{Routes: usageRoutes(), Checks: []rest.Check{{Rank: rest.RankAccounting, Find: meteringTrouble}}}
 }

@@ -14,8 +14,8 @@ type handlers struct {
 }
 
 // Area returns what the service adds to the API.
-func Area(server *rest.Server, setup *netsetup.Service) rest.Area {
-	s := &handlers{Server: server, Setup: setup}
+func Area(server *rest.Server) rest.Area {
+	s := &handlers{Server: server, Setup: rest.Instance[*netsetup.Service](server.Services)}
 	return rest.Area{
 		Routes: slices.Concat(s.networkRoutes(), s.providerRoutes(), s.ipPoolRoutes(), s.vlanRoutes(), withheldRoutes()),
 		Checks: []rest.Check{{Rank: rest.RankProvider, Find: providerTrouble}, {Rank: rest.RankProvider, Find: withheldTrouble}},

@@ -16,7 +16,8 @@ type handlers struct {
 }
 
 // Area returns what the service adds to the API.
-func Area(server *rest.Server, notifier *notify.Service) rest.Area {
+func Area(server *rest.Server) rest.Area {
+	notifier := rest.Instance[*notify.Service](server.Services)
 	s := &handlers{Server: server, Notifier: notifier}
 	failing := func(_ *rest.Server, ctx context.Context) ([]v1.Attention, error) { return notifier.Attention(ctx) }
 	return rest.Area{

@@ -10,7 +10,7 @@ import (
 )
 
 // Area returns what the service adds to the API.
-func Area() rest.Area {
+func Area(*rest.Server) rest.Area {
 	return rest.Area{
 		Routes: append(slices.Concat(volumeRoutes(), projectVolumeRoutes()), adoptVolumeRoute()),
 		Amend: map[string]func(*rest.Route){

@@ -1,0 +1,35 @@
+package main
+
+import (
+	"github.com/lotuscloud/hcp/internal/engine/admission"
+	"github.com/lotuscloud/hcp/internal/engine/netsync"
+	"github.com/lotuscloud/hcp/internal/engine/service"
+	"github.com/lotuscloud/hcp/internal/providers/backend"
+)
+
+// openServices sets up the services and their providers. It does not connect to them.
+func (p *plane) openServices() (closeAll func(), err error) {
+	p.backends = &backend.Registry{Store: p.store, Sealer: p.sealer, Clock: p.clock}
+	p.syncer = &netsync.Syncer{Store: p.store, Providers: p.backends}
+	p.services, err = service.Open(serviceServers(), service.Deps{
+		Config:        p.cfg,
+		Version:       programVersion(),
+		Store:         p.store,
+		Sealer:        p.sealer,
+		Clock:         p.clock,
+		IDs:           p.ids,
+		Jitter:        jitter,
+		Log:           p.log,
+		Observer:      p.observer,
+		Providers:     p.backends,
+		Syncer:        p.syncer,
+		VMMetrics:     p.vmMetrics,
+		Admission:     func() *admission.Service { return p.admission },
+		PublishEvents: func() { p.node.PublishEvents() },
+	})
+	if err != nil {
+		return nil, err
+	}
+	p.backends.Drivers = p.services.Drivers
+	return func() { _ = p.backends.Close() }, nil
+}

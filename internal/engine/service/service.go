@@ -1,0 +1,86 @@
+// Package service is the contract between hcpd and the server package of a service. See docs/how-to/add-a-service.md.
+package service
+
+import (
+	"context"
+	"log/slog"
+	"time"
+
+	"github.com/lotuscloud/hcp/internal/clock"
+	"github.com/lotuscloud/hcp/internal/compute/vmmetrics"
+	"github.com/lotuscloud/hcp/internal/engine/admission"
+	"github.com/lotuscloud/hcp/internal/engine/netsync"
+	"github.com/lotuscloud/hcp/internal/events/outbox"
+	"github.com/lotuscloud/hcp/internal/ident"
+	"github.com/lotuscloud/hcp/internal/platform/config"
+	"github.com/lotuscloud/hcp/internal/platform/observability"
+	"github.com/lotuscloud/hcp/internal/platform/worker"
+	"github.com/lotuscloud/hcp/internal/providers/backend"
+	"github.com/lotuscloud/hcp/internal/services/backups/backuptarget"
+	"github.com/lotuscloud/hcp/persistence"
+)
+
+// Service is what a service adds to hcpd, besides its kinds and routes.
+type Service struct {
+	// CheckSettings validates the settings and the files that they name, and connects to nothing. It may be nil.
+	CheckSettings func(config.Config) error
+	// Open builds the service for one node. It starts nothing and connects to nothing.
+	Open func(Deps) (Instance, error)
+}
+
+// Deps is what a node gives its services.
+type Deps struct {
+	Config    config.Config
+	Version   string // of the program
+	Store     persistence.Store
+	Sealer    persistence.Sealer
+	Clock     clock.Clock
+	IDs       ident.Source
+	Jitter    func(time.Duration) time.Duration
+	Log       *slog.Logger
+	Observer  *observability.Observer
+	Providers *backend.Registry
+	Syncer    *netsync.Syncer
+	VMMetrics *vmmetrics.Reader
+
+	// Open must not call the following, because admission and the actors are built from its result.
+
+	Admission func() *admission.Service
+	// PublishEvents is called after a commit with events.
+	PublishEvents func()
+}
+
+// IsObserving reports whether HCP is in observe mode, in which a worker must change nothing at a provider.
+func (d Deps) IsObserving(ctx context.Context) (bool, error) {
+	freezes, err := d.Admission().Catalog.StandingFreezes(ctx)
+	return freezes.Observing() != nil, err
+}
+
+// Instance is a service on one node. Every field is optional.
+type Instance struct {
+	Drivers map[string]backend.Driver  // by the name that operators use
+	Guards  map[string]admission.Guard // by kind
+	Checks  map[string]admission.Check // by kind
+	// Workers start after the actors and before the API.
+	Workers []StartWorker
+	// ForRoutes is a value that the service's routes get from rest.Instance.
+	ForRoutes any
+	// OldestUnread returns the time of the oldest event that the service still needs if that is before limit, and else limit.
+	OldestUnread func(ctx context.Context, store persistence.Store, limit time.Time) (time.Time, error)
+	// Measure adds the figures of the service when the metrics are scraped.
+	Measure func(context.Context, *observability.Status) error
+	// DevRecords returns the sample records that hcpd --dev still lacks. The simulated providers exist by then.
+	DevRecords func(context.Context) ([]persistence.Record, error)
+	// Vault is where the jobs of VMs write and read backups. Only the backup service sets it.
+	Vault *backuptarget.Vault
+}
+
+// StartWorker starts background work, normally with node.Follow.
+type StartWorker func(node outbox.Node) (stop func())
+
+// OnLeader runs a step on the leader at an interval. failure is the log message for its errors.
+func OnLeader(every time.Duration, failure string, step worker.Step) StartWorker {
+	return func(node outbox.Node) func() {
+		return node.Follow(worker.Worker{Failure: failure, Gather: every, Every: every, Step: step})
+	}
+}

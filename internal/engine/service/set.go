@@ -1,0 +1,100 @@
+package service
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/lotuscloud/hcp/internal/engine/admission"
+	"github.com/lotuscloud/hcp/internal/platform/config"
+	"github.com/lotuscloud/hcp/internal/platform/observability"
+	"github.com/lotuscloud/hcp/internal/providers/backend"
+	"github.com/lotuscloud/hcp/internal/services/backups/backuptarget"
+	"github.com/lotuscloud/hcp/persistence"
+)
+
+// Set is the instances of all services on one node, merged in the order of their registration.
+type Set struct {
+	Drivers    map[string]backend.Driver
+	Guards     map[string]admission.Guard
+	Checks     map[string]admission.Check
+	Workers    []StartWorker
+	ForRoutes  []any
+	DevRecords []func(context.Context) ([]persistence.Record, error)
+	Vault      *backuptarget.Vault
+
+	instances []Instance
+}
+
+// CheckSettings returns the first error in the settings of the services.
+func CheckSettings(services []Service, cfg config.Config) error {
+	for _, s := range services {
+		if s.CheckSettings == nil {
+			continue
+		}
+		if err := s.CheckSettings(cfg); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// Open opens the services. It is an error if two of them have a driver, a guard or a check of the same name.
+func Open(services []Service, deps Deps) (*Set, error) {
+	set := &Set{Drivers: map[string]backend.Driver{}, Guards: map[string]admission.Guard{}, Checks: map[string]admission.Check{}}
+	for _, s := range services {
+		instance, err := s.Open(deps)
+		if err == nil {
+			err = set.add(instance)
+		}
+		if err != nil {
+			return nil, err
+		}
+	}
+	return set, nil
+}
+
+func (s *Set) add(in Instance) error {
+	s.instances = append(s.instances, in)
+	s.Workers = append(s.Workers, in.Workers...)
+	s.Vault = cmp.Or(s.Vault, in.Vault)
+	if in.ForRoutes != nil {
+		s.ForRoutes = append(s.ForRoutes, in.ForRoutes)
+	}
+	if in.DevRecords != nil {
+		s.DevRecords = append(s.DevRecords, in.DevRecords)
+	}
+	return errors.Join(merge("driver", s.Drivers, in.Drivers), merge("guard", s.Guards, in.Guards), merge("check", s.Checks, in.Checks))
+}
+
+func merge[T any](what string, into, from map[string]T) error {
+	for name, value := range from {
+		if _, isTaken := into[name]; isTaken {
+			return fmt.Errorf("two services register the %s %q", what, name)
+		}
+		into[name] = value
+	}
+	return nil
+}
+
+// OldestUnread returns the time of the oldest event that any service still needs if that is before limit, and else limit.
+func (s *Set) OldestUnread(ctx context.Context, store persistence.Store, limit time.Time) (_ time.Time, err error) {
+	for _, in := range s.instances {
+		if in.OldestUnread != nil && err == nil {
+			limit, err = in.OldestUnread(ctx, store, limit)
+		}
+	}
+	return limit, err
+}
+
+// Measure adds the figures of all services to status.
+func (s *Set) Measure(ctx context.Context, status *observability.Status) (err error) {
+	for _, in := range s.instances {
+		if in.Measure != nil {
+			err = errors.Join(err, in.Measure(ctx, status))
+		}
+	}
+	return err
+}

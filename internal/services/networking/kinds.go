@@ -1,0 +1,8 @@
+package networking
+
+import "github.com/lotuscloud/hcp/internal/engine/kind"
+
+// Kinds returns the kinds of the service, each after those that it refers to.
+func Kinds() kind.Registry {
+	return kind.Registry{VPCKind(), SubnetKind(), SecurityGroupKind(), RuleKind(), LoadBalancerKind(), FloatingIPKind()}
+}

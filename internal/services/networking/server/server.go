@@ -1,0 +1,60 @@
+// Package server is the part of the network service that runs in hcpd.
+package server
+
+import (
+	"context"
+	"encoding/json"
+	"net/netip"
+
+	"github.com/lotuscloud/hcp/domain/hcp"
+	"github.com/lotuscloud/hcp/internal/engine/service"
+	"github.com/lotuscloud/hcp/internal/providers/backend"
+	"github.com/lotuscloud/hcp/internal/providers/simulated"
+	"github.com/lotuscloud/hcp/internal/services/networking/netsetup"
+	"github.com/lotuscloud/hcp/internal/services/networking/network"
+	"github.com/lotuscloud/hcp/internal/services/networking/ovn"
+	"github.com/lotuscloud/hcp/persistence"
+)
+
+// Service returns what the service adds to hcpd.
+func Service() service.Service { return service.Service{Open: open} }
+
+func open(d service.Deps) (service.Instance, error) {
+	setup := &netsetup.Service{Registry: d.Providers, Syncer: d.Syncer}
+	settle := func(ctx context.Context) (more bool, err error) {
+		if isObserving, err := d.IsObserving(ctx); err != nil || isObserving {
+			return false, err
+		}
+		return false, setup.SettleReleases(ctx)
+	}
+	return service.Instance{
+		Drivers: map[string]backend.Driver{
+			"ovn":         ovn.Driver(),
+			"sim-network": new(simulated.World).Driver(backend.Network),
+		},
+		Workers:    []service.StartWorker{service.OnLeader(d.Config.ProbeInterval, "failed to release the VLANs of former mappings", settle)},
+		ForRoutes:  setup,
+		DevRecords: func(ctx context.Context) ([]persistence.Record, error) { return devPool(ctx, d, setup) },
+	}, nil
+}
+
+// devPool returns an IP pool of documentation addresses (RFC 5737) if the provider is simulated and has no pool.
+func devPool(ctx context.Context, d service.Deps, setup *netsetup.Service) ([]persistence.Record, error) {
+	provider, _, err := backend.Find(ctx, d.Store, backend.Network)
+	if err != nil || !provider.IsSimulated() {
+		return nil, err
+	}
+	if pools, err := setup.Pools(ctx); err != nil || len(pools) > 0 {
+		return nil, err
+	}
+	pool := network.Pool{
+		ID:        hcp.NetworkID(d.IDs.New(hcp.KindIPPool)),
+		Name:      "public",
+		CIDR:      netip.MustParsePrefix("203.0.113.0/24"),
+		Gateway:   netip.MustParseAddr("203.0.113.1"),
+		Range:     "203.0.113.10-203.0.113.250",
+		CreatedAt: d.Clock.Now(),
+	}
+	body, err := json.Marshal(pool)
+	return []persistence.Record{{Kind: persistence.RecordIPPool, ID: string(pool.ID), Name: pool.Name, Body: body}}, err
+}
