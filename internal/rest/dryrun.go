@@ -28,8 +28,6 @@ func untried(routeID string) string {
 		return "validation requires uploading the whole file; use a dry run when creating the image instead"
 	case "ops.clusters.probe":
 		return "a probe only reads from the cluster and records the result"
-	case "ops.providers.check":
-		return "a check only reads from the provider and records the result"
 	case "ops.system.rotate_key", "ops.system.rotate_data_keys":
 		return "the outcome of a key rotation depends on the master key, which is outside the database"
 	}

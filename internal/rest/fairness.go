@@ -77,12 +77,12 @@ const largePage = 250
 // isSearch reports whether a read may examine far more rows than a default page has.
 func (c *Call) isSearch() bool {
 	switch strings.TrimPrefix(c.Route.ID, "ops.") {
-	case ScrapeRoute, "quota.verify", "audit.list", "events.list", "graph.get", "resources.search", "usage.intervals", "subscriptions.status":
+	case ScrapeRoute, "quota.verify", "audit.list", "events.list", "graph.get", "resources.search":
 		return true
 	}
 	size, _ := strconv.Atoi(c.Query.Get("page_size")) // The handler rejects a malformed size.
 	labels := len(c.Query["label"])
-	return size > largePage || c.Query.Get("filter") != "" || labels > 1 || labels == 1 && c.Query.Has("order_by")
+	return c.Route.IsSearch || size > largePage || c.Query.Get("filter") != "" || labels > 1 || labels == 1 && c.Query.Has("order_by")
 }
 
 // isBulk reports whether the route submits a bulk operation. Cancelling one must not wait for those.
@@ -101,7 +101,7 @@ func (s *Server) takeSlot(c *Call) (err error) {
 		return s.takeBulkSlot(c)
 	case c.Route.Mutates(), c.Route.Scope == "", strings.HasPrefix(c.Route.ID, "ops.system."):
 		return nil
-	case c.Route.isReport():
+	case c.Route.IsReport:
 		c.slot, err = s.Shares.reports.Acquire(c.Ctx, c.Caller())
 		return overLimit(err, "reports", "concurrent usage reports", 2*time.Second)
 	case c.isSearch():

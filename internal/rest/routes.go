@@ -1,6 +1,7 @@
 package rest
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 	"time"
@@ -45,6 +46,12 @@ type Route struct {
 	JobKinds []hcp.JobKind
 	// ExtraTime is added to the timeout of a route that waits for an outside system.
 	ExtraTime time.Duration
+	// WaitsForProvider adds the timeout of a provider call.
+	WaitsForProvider bool
+	// IsSearch marks a read that may examine far more rows than a default page has. It takes a search slot.
+	IsSearch bool
+	// IsReport marks a read that may take several times as long as a command. It takes a report slot.
+	IsReport bool
 
 	params []string // names in Path
 	// kindAnswers are samples of the responses that replace Answer if the call is about a registered kind.
@@ -83,7 +90,8 @@ func BuildTable(areas []Area, order []string) []Route {
 				r.params = append(r.params, strings.Trim(part, "{}"))
 			}
 		}
-		if r.NoDryRun = untried(r.ID); r.Mutates() && r.NoDryRun == "" {
+		r.NoDryRun = cmp.Or(r.NoDryRun, untried(r.ID))
+		if r.Mutates() && r.NoDryRun == "" {
 			r.Query = slices.Concat(r.Query, []Param{dryRunParam()})
 		}
 		if r.Async && slices.Contains(r.params, "job") {
@@ -159,5 +167,3 @@ func OpsRoute(rid, method, path string, action auth.Action, cli, summary string,
 func ReadRoute(rid, path string, action auth.Action, cli, summary string, answer any, h Handler) Route {
 	return ItemRoute(rid, TenantPath+path, action, cli, summary, answer, h)
 }
-
-func (r *Route) isReport() bool { return strings.TrimPrefix(r.ID, "ops.") == "usage.get" }

@@ -79,22 +79,21 @@ func (s *Server) timeout(r *Route) time.Duration {
 		return s.Limits.Upload
 	case r.isBulk():
 		return s.Limits.queueWait() + s.Limits.Command
-	case r.isReport():
+	case r.IsReport:
 		return reportTimeouts * s.Limits.Command
 	case r.Waits:
 		return MaxWait + s.Limits.Command
-	case waitsForProvider(r.ID):
+	case r.WaitsForProvider, waitsForProvider(r.ID):
 		return s.Limits.ProviderCall + s.Limits.Command
 	}
 	return r.ExtraTime + s.Limits.Command
 }
 
-// waitsForProvider names the routes that call a hypervisor before they respond.
+// waitsForProvider names the core routes that call a hypervisor before they respond.
 func waitsForProvider(routeID string) bool {
 	switch routeID {
 	case "ops.clusters.register", "ops.clusters.update", "ops.clusters.credentials", "ops.clusters.probe", "ops.clusters.orphans",
-		"ops.clusters.adopt_volume", "ops.clusters.prune_images", "ops.clusters.gpus", "ops.gpu_pools.add", "ops.networks.create",
-		"ops.providers.add", "ops.providers.update", "ops.providers.credentials", "ops.providers.check", "ops.vlans.set", "ops.vlans.delete":
+		"ops.clusters.prune_images", "ops.clusters.gpus", "ops.gpu_pools.add":
 		return true
 	}
 	return false

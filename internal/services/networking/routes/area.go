@@ -16,8 +16,18 @@ type handlers struct {
 // Area returns what the service adds to the API.
 func Area(server *rest.Server) rest.Area {
 	s := &handlers{Server: server, Setup: rest.Instance[*netsetup.Service](server.Services)}
+	waits := func(r *rest.Route) { r.WaitsForProvider = true }
 	return rest.Area{
 		Routes: slices.Concat(s.networkRoutes(), s.providerRoutes(), s.ipPoolRoutes(), s.vlanRoutes(), withheldRoutes()),
+		Amend: map[string]func(*rest.Route){
+			"ops.networks.create":       waits,
+			"ops.providers.add":         waits,
+			"ops.providers.update":      waits,
+			"ops.providers.credentials": waits,
+			"ops.providers.check":       waits,
+			"ops.vlans.set":             waits,
+			"ops.vlans.delete":          waits,
+		},
 		Checks: []rest.Check{{Rank: rest.RankProvider, Find: providerTrouble}, {Rank: rest.RankProvider, Find: withheldTrouble}},
 	}
 }

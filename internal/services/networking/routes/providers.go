@@ -27,6 +27,7 @@ func (s *handlers) providerRoutes() []rest.Route {
 	check := rest.OpsRoute("ops.providers.check", "POST", one+"/check", auth.ProviderCheck, "provider check", "Check a provider now", nil,
 		view, rest.Bound(s.checkProvider))
 	credentials.Status, credentials.Observing, check.Status, check.Observing = http.StatusOK, true, http.StatusOK, true
+	check.NoDryRun = "a check only reads from the provider and records the result"
 	return []rest.Route{
 		rest.OpsRoute("ops.providers.list", "GET", all, auth.ProviderRead, "provider list",
 			"List network, DNS, object storage and backup providers", nil, v1.Page[v1.Provider]{}, listServiceProviders),

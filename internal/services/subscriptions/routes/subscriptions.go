@@ -61,9 +61,11 @@ func (s *handlers) subscriptionRoutes() []rest.Route {
 	redeliver := route("redeliver", "POST", "/deliveries/{delivery}/redeliver", auth.SubscriptionRedeliver, "redeliver",
 		"Send a notification again and respond with the result", v1.Delivery{}, s.redeliver)
 	test.ExtraTime, redeliver.ExtraTime = send.Timeout, send.Timeout
+	status := route("status", "GET", "/status", auth.Action(k.Action("read")), "status",
+		"Show whether a subscription's notifications are being delivered", v1.SubscriptionStatus{}, s.subscriptionStatus)
+	status.IsSearch = true
 	return []rest.Route{
-		route("status", "GET", "/status", auth.Action(k.Action("read")), "status",
-			"Show whether a subscription's notifications are being delivered", v1.SubscriptionStatus{}, s.subscriptionStatus),
+		status,
 		route("resume", "POST", "/resume", auth.SubscriptionResume, "resume",
 			"Resume a suspended or failing subscription now", v1.SubscriptionStatus{}, s.resumeSubscription),
 		test,

@@ -18,7 +18,7 @@ import (
 func adoptVolumeRoute() rest.Route {
 	r := rest.OpsRoute("ops.clusters.adopt_volume", "POST", "/clusters/{cluster}/adopt-volume", auth.ClusterAdopt, "cluster adopt-volume",
 		"Adopt a volume that HCP has no record of into a project", v1.AdoptVolume{}, v1.AdoptedVolume{}, adoptVolume)
-	r.Audit = rest.AuditActor
+	r.Audit, r.WaitsForProvider = rest.AuditActor, true
 	return r
 }
 
