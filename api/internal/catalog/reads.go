@@ -7,8 +7,8 @@ import (
 	"github.com/lotuscloud/hcp/api/internal/clusters"
 	v1 "github.com/lotuscloud/hcp/api/v1"
 	"github.com/lotuscloud/hcp/domain/hcp"
+	"github.com/lotuscloud/hcp/internal/engine/catalog"
 	"github.com/lotuscloud/hcp/internal/rest"
-	"github.com/lotuscloud/hcp/internal/services/volumes"
 )
 
 func flavorView(f rest.Row[hcp.Flavor]) v1.Flavor {
@@ -40,7 +40,7 @@ func getFlavor(s *rest.Server, c *rest.Call) (rest.Answer, error) {
 func zoneView(s *rest.Server, p *rest.Picture, z hcp.Zone) v1.Zone {
 	caps, available := clusters.ZoneCapabilities(p, z)
 	return v1.Zone{ID: z.ID, LRN: hcp.LRNOf("zone", string(z.ID)), Name: z.Name, Region: z.Region, Available: available, Capabilities: caps, PlaceLabels: placeLabels(z),
-		StorageClasses: volumes.StorageClasses(p.Candidates([]hcp.Zone{z}), p.Clusters)}
+		StorageClasses: catalog.StorageClasses(p.Candidates([]hcp.Zone{z}), p.Clusters)}
 }
 
 func listZones(s *rest.Server, c *rest.Call) (rest.Answer, error) {

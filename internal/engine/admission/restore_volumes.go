@@ -9,6 +9,7 @@ import (
 
 	v1 "github.com/lotuscloud/hcp/api/v1"
 	"github.com/lotuscloud/hcp/domain/hcp"
+	"github.com/lotuscloud/hcp/internal/engine/catalog"
 	"github.com/lotuscloud/hcp/internal/services/volumes"
 )
 
@@ -107,7 +108,7 @@ func (s *Service) findPools(ctx context.Context, p *plan) error {
 	p.requires = append(p.requires, hcp.CapIndependentVolumes, hcp.CapVolumeTransfer)
 	candidates := pic.Candidates(p.zones)
 	for _, v := range classed {
-		offered := append(volumes.StorageClasses(candidates, pic.Clusters), hcp.NoStorageClass+" for the default storage")
+		offered := append(catalog.StorageClasses(candidates, pic.Clusters), hcp.NoStorageClass+" for the default storage")
 		candidates = slices.DeleteFunc(candidates, func(c hcp.Candidate) bool { return pic.Clusters[c.Cluster].StorageClasses()[v.Class] == "" })
 		if len(candidates) == 0 {
 			return hcp.AsError(hcp.InvalidField("/storage_classes", "unknown_storage_class", "the zone lacks the storage class "+v.Class)).

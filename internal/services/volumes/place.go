@@ -3,7 +3,6 @@ package volumes
 import (
 	"cmp"
 	"context"
-	"maps"
 	"slices"
 	"strings"
 
@@ -53,7 +52,7 @@ func placeNew(ctx context.Context, store persistence.Store, o *Volume) (d Disk, 
 // choose returns the candidate with the most free disk capacity, or the first requirement that none of them meets.
 func choose(candidates []hcp.Candidate, clusters map[hcp.ClusterID]hcp.Cluster, s Spec) (hcp.Candidate, error) {
 	offered := "there are none; omit it"
-	if classes := StorageClasses(candidates, clusters); len(classes) > 0 {
+	if classes := catalog.StorageClasses(candidates, clusters); len(classes) > 0 {
 		offered = "it must be one of " + strings.Join(classes, ", ")
 	}
 	for _, need := range []struct {
@@ -81,15 +80,6 @@ func choose(candidates []hcp.Candidate, clusters map[hcp.ClusterID]hcp.Cluster, 
 		}
 	}
 	return slices.MaxFunc(candidates, func(a, b hcp.Candidate) int { return cmp.Compare(a.Free().DiskGiB, b.Free().DiskGiB) }), nil
-}
-
-// StorageClasses returns the sorted storage classes that at least one of the candidates has.
-func StorageClasses(candidates []hcp.Candidate, clusters map[hcp.ClusterID]hcp.Cluster) []string {
-	all := map[string]string{}
-	for _, c := range candidates {
-		maps.Copy(all, clusters[c.Cluster].StorageClasses())
-	}
-	return slices.Sorted(maps.Keys(all))
 }
 
 // placeClone puts a copy beside its source, which cannot be deleted until the copy is complete.
