@@ -10,7 +10,7 @@ import (
 	"github.com/lotuscloud/hcp/internal/services/backups"
 	"github.com/lotuscloud/hcp/internal/services/buckets"
 	"github.com/lotuscloud/hcp/internal/services/dnszones"
-	"github.com/lotuscloud/hcp/internal/services/metering"
+	metering "github.com/lotuscloud/hcp/internal/services/metering/settings"
 	"github.com/lotuscloud/hcp/internal/services/networking"
 	"github.com/lotuscloud/hcp/internal/services/subscriptions"
 	"github.com/lotuscloud/hcp/internal/services/volumes"
@@ -35,7 +35,7 @@ func List() []Registration {
 		{Folder: "buckets", Kinds: buckets.Kinds(), HelpOrder: 50},
 		{Folder: "volumes", Kinds: volumes.Kinds(), HelpOrder: 10},
 		{Folder: "backups", Kinds: backups.Kinds(), HelpOrder: 20},
-		{Folder: "metering", Settings: metering.Settings(), HelpOrder: 70},
+		{Folder: "metering", Settings: metering.All(), HelpOrder: 70},
 	}
 }
 

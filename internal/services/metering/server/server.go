@@ -10,6 +10,7 @@ import (
 	"github.com/lotuscloud/hcp/internal/engine/service"
 	"github.com/lotuscloud/hcp/internal/events/outbox"
 	"github.com/lotuscloud/hcp/internal/services/metering"
+	"github.com/lotuscloud/hcp/internal/services/metering/settings"
 )
 
 // Service returns what the service adds to hcpd.
@@ -23,14 +24,17 @@ func open(d service.Deps) (service.Instance, error) {
 	}
 	start := func(node outbox.Node) (stop func()) {
 		return node.Follow(metering.New(metering.Config{
-			Store:   store,
-			Tail:    node.Tail,
-			Clock:   d.Clock,
-			Log:     d.Log,
-			NewID:   d.IDs.New,
-			Publish: d.PublishEvents,
-			Traffic: traffic{d.VMMetrics}.read,
-		}.With(d.Config)).Worker())
+			Store:    store,
+			Tail:     node.Tail,
+			Clock:    d.Clock,
+			Log:      d.Log,
+			NewID:    d.IDs.New,
+			Publish:  d.PublishEvents,
+			Traffic:  traffic{d.VMMetrics}.read,
+			Period:   settings.Period().Of(d.Config),
+			Keep:     settings.Keep().Of(d.Config),
+			Disabled: settings.Disabled().Of(d.Config),
+		}).Worker())
 	}
 	return service.Instance{Workers: []service.StartWorker{start}, OldestUnread: metering.Backlog}, nil
 }

@@ -22,7 +22,12 @@ const (
 // leader repeats.
 func (s *Service) Follow(node outbox.Node) (stop func()) {
 	d := &dispatcher{s: s, node: node}
-	stopSteps := node.Follow(worker.Worker{Failure: "failed to dispatch notifications", Step: d.step, Gather: 20 * time.Millisecond, Every: pollEvery})
+	stopSteps := node.Follow(worker.Worker{
+		Failure: "failed to dispatch notifications",
+		Step:    d.step,
+		Gather:  20 * time.Millisecond,
+		Every:   pollEvery,
+	})
 	return func() {
 		stopSteps()
 		d.reset()

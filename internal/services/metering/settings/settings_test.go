@@ -1,4 +1,4 @@
-package metering
+package settings
 
 import (
 	"strings"
@@ -10,7 +10,7 @@ import (
 
 func TestAMeteringPeriodMustDivideADay(t *testing.T) {
 	t.Parallel()
-	defaults := config.Default("/data").With(Settings())
+	defaults := config.Default("/data").With(All())
 	for period, isValid := range map[string]bool{
 		"1m": true, "90m": true, "24h": true, "30s": false, "7h": false, "48h": false, "0": false, "-1h": false,
 	} {
@@ -23,13 +23,13 @@ func TestAMeteringPeriodMustDivideADay(t *testing.T) {
 // AR3: the settings of a service are loaded and printed like the general ones.
 func TestSettingsAreLoadedWithoutChangingTheDefaults(t *testing.T) {
 	t.Parallel()
-	defaults := config.Default("/data").With(Settings())
+	defaults := config.Default("/data").With(All())
 	cfg, err := config.Load(defaults, []string{"--metering.disabled", "--metering.keep=48h"}, nil, func(string) {})
-	if got := (Config{}).With(cfg); err != nil || !got.Disabled || got.Keep != 48*time.Hour || got.Period != 24*time.Hour {
-		t.Errorf("loaded %+v, %v", got, err)
+	if err != nil || !Disabled().Of(cfg) || Keep().Of(cfg) != 48*time.Hour || Period().Of(cfg) != 24*time.Hour {
+		t.Errorf("loaded %v, %v and %v: %v", Disabled().Of(cfg), Keep().Of(cfg), Period().Of(cfg), err)
 	}
-	if got := (Config{}).With(defaults); got.Disabled || got.Keep != 0 {
-		t.Errorf("the defaults became %+v", got)
+	if Disabled().Of(defaults) || Keep().Of(defaults) != 0 {
+		t.Error("loading changed the defaults")
 	}
 	var file strings.Builder
 	if err := config.Init(&file, cfg, defaults); err != nil || !strings.Contains(file.String(), "48h") {

@@ -1,4 +1,5 @@
-package metering
+// Package settings declares the configuration keys of the metering service.
+package settings
 
 import (
 	"errors"
@@ -7,18 +8,13 @@ import (
 	"github.com/lotuscloud/hcp/internal/platform/config"
 )
 
-// Settings returns the configuration keys of the service.
-func Settings() []config.Setting {
-	return []config.Setting{periodOption().Setting, keepOption().Setting, disabledOption().Setting}
+// All returns the keys in the order of the reference.
+func All() []config.Setting {
+	return []config.Setting{Period().Setting, Keep().Setting, Disabled().Setting}
 }
 
-// With returns c with the values of the settings.
-func (c Config) With(settings config.Config) Config {
-	c.Period, c.Keep, c.Disabled = periodOption().Of(settings), keepOption().Of(settings), disabledOption().Of(settings)
-	return c
-}
-
-func periodOption() config.Option[time.Duration] {
+// Period is how often open intervals are closed.
+func Period() config.Option[time.Duration] {
 	const day = 24 * time.Hour
 	period := config.Duration("metering.period", "how often all open usage intervals are closed and reported, counted from 00:00 UTC", day)
 	return period.Validated(func(text string) error {
@@ -30,10 +26,12 @@ func periodOption() config.Option[time.Duration] {
 	})
 }
 
-func keepOption() config.Option[time.Duration] {
+// Keep is how long closed intervals are kept.
+func Keep() config.Option[time.Duration] {
 	return config.Retention("metering.keep", "how long closed usage intervals are kept")
 }
 
-func disabledOption() config.Option[bool] {
+// Disabled turns the meter off.
+func Disabled() config.Option[bool] {
 	return config.Switch("metering.disabled", "close all usage intervals and record no more usage")
 }
