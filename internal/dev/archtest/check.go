@@ -34,9 +34,25 @@ func (s source) at(p token.Pos) string { return s.path + ":" + strconv.Itoa(s.fs
 
 // Check reads every Go file below root and returns what breaks a rule.
 func Check(root fs.FS) ([]Violation, error) {
-	var found []Violation
+	sources, found, err := readSources(root)
+	if err != nil {
+		return nil, err
+	}
 	packages := map[string][]source{}
-	err := fs.WalkDir(root, ".", func(path string, d fs.DirEntry, err error) error {
+	for _, s := range sources {
+		packages[s.dir] = append(packages[s.dir], s)
+		found = append(found, checkFile(s)...)
+	}
+	for _, files := range packages {
+		found = append(found, checkGlobals(files)...)
+	}
+	slices.SortFunc(found, func(a, b Violation) int { return strings.Compare(a.Pos, b.Pos) })
+	return found, nil
+}
+
+// readSources parses the Go files below root, and checks the SQL files.
+func readSources(root fs.FS) (sources []source, found []Violation, err error) {
+	err = fs.WalkDir(root, ".", func(path string, d fs.DirEntry, err error) error {
 		switch {
 		case err != nil:
 			return err
@@ -62,19 +78,10 @@ func Check(root fs.FS) ([]Violation, error) {
 			return fmt.Errorf("parse %s: %w", path, err)
 		}
 		dir, _ := split(path)
-		s := source{path: path, dir: dir, fset: fset, file: file, raw: raw}
-		packages[dir] = append(packages[dir], s)
-		found = append(found, checkFile(s)...)
+		sources = append(sources, source{path: path, dir: dir, fset: fset, file: file, raw: raw})
 		return nil
 	})
-	if err != nil {
-		return nil, err
-	}
-	for _, files := range packages {
-		found = append(found, checkGlobals(files)...)
-	}
-	slices.SortFunc(found, func(a, b Violation) int { return strings.Compare(a.Pos, b.Pos) })
-	return found, nil
+	return sources, found, err
 }
 
 func checkFile(s source) []Violation {
