@@ -74,6 +74,16 @@ func (f *faults) outcome() hcp.JobState {
 	return hcp.JobFailed
 }
 
+// isStruck reports whether a crash is tried at a commit. Parts have their own proofs, so of theirs only the first counts.
+func (w *World) isStruck(c persistence.Commit) bool {
+	return c.Parent != nil || c.Resource != nil && w.isProved(*c.Resource)
+}
+
+func (w *World) isProved(r resource.Resource) bool {
+	owner, _ := w.kinds.OfID(r.Parent)
+	return !owner.HasParts()
+}
+
 // strikes counts a chance for a strike, and reports whether it is the run's.
 func (f *faults) strikes(s strike) bool { return f.strike == s && f.count.Add(1) == f.nth }
 
@@ -92,7 +102,7 @@ func (s faultyStore) Commit(_ context.Context, c persistence.Commit) error {
 
 func (s faultyStore) Submit(c persistence.Commit, done func(error)) {
 	f := s.world.faults.Load()
-	if c.Resource != nil && f.strikes(diesBeforeCommit) {
+	if s.world.isStruck(c) && f.strikes(diesBeforeCommit) {
 		s.proc.kill()
 	}
 	if s.proc.alive.Err() != nil {
@@ -100,7 +110,7 @@ func (s faultyStore) Submit(c persistence.Commit, done func(error)) {
 		return
 	}
 	s.Store.Submit(c, func(err error) {
-		if c.Resource != nil && f.strikes(diesAfterCommit) {
+		if s.world.isStruck(c) && f.strikes(diesAfterCommit) {
 			s.proc.kill()
 			err = persistence.ErrUnknownOutcome
 		}
@@ -142,10 +152,10 @@ func (w *World) faulty(p *process, step string, act action) action {
 		case isTwisted && f.twist == isCancelled: // Its polls are not struck, because there is no bound to their number.
 			f.twisted.Store(true)
 			return status, kind.Pending{}
-		case f.strikes(diesAfterCall):
+		case w.isProved(r) && f.strikes(diesAfterCall):
 			p.kill()
 			return r.Status, p.alive.Err()
-		case f.strikes(losesResponse):
+		case w.isProved(r) && f.strikes(losesResponse):
 			return r.Status, hcp.Errorf(hcp.CodeOutcomeUnknown, "lost", "the response was lost")
 		case isTwisted:
 			return status, hcp.Errorf(hcp.CodeInvalidRequest, "rejected", "the back end rejected the call")
