@@ -3,6 +3,8 @@ package api
 import (
 	"context"
 	"net"
+	"reflect"
+	"sync"
 
 	"github.com/lotuscloud/hcp/api/internal/consoles"
 	"github.com/lotuscloud/hcp/api/internal/system"
@@ -13,11 +15,12 @@ import (
 
 // Server serves the API. It holds no state that another node would miss.
 type Server struct {
-	// Deps are those that New was given, with the defaults filled in. Changing them has no effect.
+	// Deps are those that New was given, with the defaults filled in. They must not change once Listen has been called.
 	Deps
 	rest     *rest.Server
 	consoles *consoles.Handlers
 	system   *system.Handlers
+	adopted  sync.Once
 }
 
 // New builds the server. A field of deps that is not set is an error that names it.
@@ -27,19 +30,32 @@ func New(ctx context.Context, deps Deps) (*Server, error) {
 	}
 	deps.Limits = deps.Limits.withDefaults()
 	deps = deps.withDefaultServices()
-	shared, err := rest.New(ctx, deps.toRest())
+	s := &Server{Deps: deps}
+	shared, err := rest.New(ctx, s.toRest())
 	if err != nil {
 		return nil, err
 	}
-	deps.Admission = shared.Admission
-	s := &Server{Deps: deps, rest: shared}
+	s.Admission, s.rest = shared.Admission, shared
 	areas := s.buildAreas()
 	shared.Mount(areas, rest.BuildTable(areas, routeOrder))
 	return s, nil
 }
 
 // Listen serves until Shutdown; it closes ln.
-func (s *Server) Listen(ln net.Listener) error { return s.rest.Listen(ln) }
+func (s *Server) Listen(ln net.Listener) error {
+	s.adopted.Do(s.adoptChangedDeps)
+	return s.rest.Listen(ln)
+}
+
+// adoptChangedDeps passes on the fields that the program has set since New. It writes no others, because they are in use.
+func (s *Server) adoptChangedDeps() {
+	used, set := reflect.ValueOf(&s.rest.Deps).Elem(), reflect.ValueOf(s.toRest())
+	for i := range used.NumField() {
+		if before, now := used.Field(i), set.Field(i); now.Comparable() && (!before.Comparable() || !before.Equal(now)) {
+			before.Set(now)
+		}
+	}
+}
 
 // Drain takes the server out of service while it goes on answering: mutations and
 // what would wait are refused with reason "draining", reads go on, waits and event

@@ -1,6 +1,7 @@
 package api
 
 import (
+	v1 "github.com/lotuscloud/hcp/api/v1"
 	"github.com/lotuscloud/hcp/internal/engine/admission"
 	"github.com/lotuscloud/hcp/internal/rest"
 )
@@ -46,7 +47,14 @@ type Keep rest.Keep
 // MaxUserData is the largest user data of a VM, in bytes.
 const MaxUserData = admission.MaxUserData
 
-func (d Deps) toRest() rest.Deps {
+// toRest returns functions that call those which d has then.
+func (d *Deps) toRest() rest.Deps {
+	eventBusAttention := func() []v1.Attention {
+		if d.EventBusAttention == nil {
+			return nil
+		}
+		return d.EventBusAttention()
+	}
 	return rest.Deps{
 		Store:             d.Store,
 		Commander:         d.Commander,
@@ -64,7 +72,7 @@ func (d Deps) toRest() rest.Deps {
 		VMMetrics:         d.VMMetrics,
 		Nodes:             d.Nodes,
 		Engine:            d.Engine,
-		EventBusAttention: d.EventBusAttention,
+		EventBusAttention: eventBusAttention,
 		Providers:         d.Providers,
 		EventConsumers:    d.EventConsumers,
 		SubscriberURL:     d.SubscriberURL,
