@@ -51,6 +51,7 @@ type KindField struct {
 	Sticky  bool     `json:"sticky,omitempty" doc:"Others may set it, and an update cannot always clear it"`
 
 	RelativeTo string `json:"relative_to,omitempty" doc:"For a DNS name, the reference and its field with the domain, such as zone.domain"`
+	AssignedIn string `json:"assigned_in,omitempty" doc:"The read-only field with the value that HCP chose if this one was omitted"`
 
 	Label    string      `json:"label,omitempty" doc:"Its name in forms and headings, such as DNS zone"`
 	Limits   FieldLimits `json:"limits,omitzero"`

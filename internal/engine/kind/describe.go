@@ -69,6 +69,9 @@ func (k *Kind) linkFields() error {
 	inputs := slices.Clone(k.CopyOf)
 	for _, f := range k.Fields {
 		inputs = append(inputs, f.Follows...)
+		if f.AssignedIn != "" && find(f.AssignedIn, true) < 0 {
+			return fmt.Errorf("field %s: the status has no field %q for its assigned value", f.Name, f.AssignedIn)
+		}
 		switch id := find(f.IDField, true); {
 		case f.Names == "":
 		case id < 0:

@@ -27,7 +27,7 @@ type place struct {
 const commonTags = "json doc label kind enum minimum maximum minLength maxLength minItems maxItems pattern"
 
 var (
-	inSpec   = place{"a spec", false, "ref edge names relative_to", "immutable column file sticky default secret once protects"}
+	inSpec   = place{"a spec", false, "ref edge names relative_to assigned_in", "immutable column file sticky default secret once protects"}
 	inStatus = place{"a status", true, "follows", "immutable column secret once"}
 	inArgs   = place{"the arguments of a verb", false, "ref", "file default"}
 	inResult = place{"the result of a read", true, "", "secret"}
@@ -71,7 +71,8 @@ func describeField(f reflect.StructField, in place) (field v1.KindField, err err
 		Ref: f.Tag.Get("ref"), Enum: listOf(f.Tag.Get("enum")), Follows: listOf(f.Tag.Get("follows")),
 		Required: !in.isReadOnly && options == "", ReadOnly: in.isReadOnly,
 		Immutable: has("immutable"), Column: has("column"), File: has("file"), Sticky: has("sticky"),
-		Secret: has("secret"), Once: has("once"), Protects: has("protects"), RelativeTo: f.Tag.Get("relative_to")}
+		Secret: has("secret"), Once: has("once"), Protects: has("protects"), RelativeTo: f.Tag.Get("relative_to"),
+		AssignedIn: f.Tag.Get("assigned_in")}
 	field.Names, field.IDField, _ = strings.Cut(f.Tag.Get("names"), ",")
 	if field.Ref != "" && in == inSpec {
 		field.Edge = cmp.Or(hcp.EdgeType(f.Tag.Get("edge")), hcp.EdgeBelongsTo)

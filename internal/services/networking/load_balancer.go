@@ -15,7 +15,7 @@ import (
 // LoadBalancerSpec is what users set.
 type LoadBalancerSpec struct {
 	Subnet         string            `json:"subnet" ref:"subnet" edge:"connected_to" kind:"immutable" doc:"The subnet that its IP address is from. Members can be on any subnet of that VPC"`
-	Address        string            `json:"address,omitempty" kind:"immutable" maxLength:"64" doc:"The IP address to use in the subnet's cidr. If omitted, HCP chooses one"`
+	Address        string            `json:"address,omitempty" kind:"immutable" assigned_in:"ip_address" maxLength:"64" doc:"The IP address to use in the subnet's cidr. If omitted, HCP chooses one"`
 	Listeners      []string          `json:"listeners" kind:"column" minItems:"1" maxItems:"32" doc:"The ports to forward, as PROTOCOL/PORT or PROTOCOL/PORT:MEMBER_PORT, such as tcp/80:8080 or udp/53"`
 	VMs            []string          `json:"vms,omitempty" ref:"vm" edge:"connected_to" maxItems:"256" doc:"The VMs that are members"`
 	Selector       map[string]string `json:"selector,omitempty" doc:"The VMs of the VPC that have all of these labels are members too"`
