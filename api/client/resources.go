@@ -17,6 +17,12 @@ func (c *Client) Kinds(ctx context.Context) ([]v1.Kind, error) {
 	return list.Items, err
 }
 
+// AllKinds is Kinds with the kinds that have routes of their own, such as VMs. Those have v1.Kind.Custom.
+func (c *Client) AllKinds(ctx context.Context) ([]v1.Kind, error) {
+	list, err := get[v1.Page[v1.Kind]](ctx, c, "/v1/kinds", url.Values{"all": {"true"}})
+	return list.Items, err
+}
+
 // Resources calls the routes of one kind in one project. T is the resource, and C and U are the bodies of a create
 // and an update. A ref is a name, an ID or an LRN.
 type Resources[T, C, U any] struct {
@@ -103,7 +109,21 @@ func (r Resources[T, C, U]) Delete(ctx context.Context, ref string, opts ...Call
 
 // Do runs one of the kind's own verbs.
 func (r Resources[T, C, U]) Do(ctx context.Context, ref, verb string, opts ...CallOption) (Result[T], error) {
-	return r.change(ctx, http.MethodPost, r.item(ref)+"/"+escape(verb), nil, opts)
+	return r.DoWith(ctx, ref, verb, nil, opts...)
+}
+
+// DoWith runs a verb that has arguments. args is encoded as JSON, with the fields of v1.KindVerb.Args.
+func (r Resources[T, C, U]) DoWith(ctx context.Context, ref, verb string, args any, opts ...CallOption) (Result[T], error) {
+	return r.change(ctx, http.MethodPost, r.item(ref)+"/"+escape(verb), args, opts)
+}
+
+// Read decodes one of v1.Kind.Reads into result, which must be a pointer.
+func (r Resources[T, C, U]) Read(ctx context.Context, ref, name string, result any) error {
+	raw, err := get[json.RawMessage](ctx, r.c, r.item(ref)+"/"+escape(name), nil)
+	if err != nil {
+		return err
+	}
+	return json.Unmarshal(raw, result)
 }
 
 // Explain says why the resource is in its state and what can be done.

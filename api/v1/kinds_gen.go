@@ -512,7 +512,7 @@ type StorageKey struct {
 	ReadOnly bool `json:"read_only,omitempty"`
 	// The S3 access key ID.
 	AccessKeyID string `json:"access_key_id,omitempty"`
-	// The S3 secret access key. Only the first response to the create request has it, so Terraform and manifests cannot get it.
+	// The S3 secret access key. It is shown only once.
 	SecretAccessKey string `json:"secret_access_key,omitempty"`
 	// The URL for path-style S3 requests, as of the key's last update.
 	Endpoint string `json:"endpoint,omitempty"`

@@ -94,7 +94,7 @@ type KeySpec struct {
 // KeyStatus is what HCP sets for a key. Only the API's response to a create has SecretAccessKey.
 type KeyStatus struct {
 	AccessKeyID     string `json:"access_key_id,omitempty" kind:"immutable,column" doc:"The S3 access key ID"`
-	SecretAccessKey string `json:"secret_access_key,omitempty" kind:"immutable,secret,once" doc:"The S3 secret access key. Only the first response to the create request has it, so Terraform and manifests cannot get it"`
+	SecretAccessKey string `json:"secret_access_key,omitempty" kind:"immutable,secret,once" doc:"The S3 secret access key. It is shown only once"`
 	Endpoint        string `json:"endpoint,omitempty" kind:"column" doc:"The URL for path-style S3 requests, as of the key's last update"`
 }
 
