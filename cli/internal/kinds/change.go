@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"slices"
+	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -27,16 +28,20 @@ func verbCommand(k command.Kind, verb v1.KindVerb) *cobra.Command {
 	if wrap := k.Additions().Wrap[verb.Name]; wrap != nil {
 		run = wrap(k, cmd, run)
 	}
+	if verb.Name == "create" || verb.Name == "update" {
+		run = withSecretsShown(k, cmd, run)
+	}
+	example := k.AddArgFlags(cmd, verb)
 	switch verb.Name {
 	case "create":
 		defineCreate(k, cmd, run)
 	case "update":
 		defineUpdate(k, cmd, run)
 	default:
-		defineVerb(k, cmd, run)
+		defineVerb(k, cmd, run, example)
 	}
 	if verb.Async {
-		flags := []string{"--no-wait -o name"}
+		flags := append(example, "--no-wait -o name")
 		switch verb.Name {
 		case "create":
 			flags = append(k.ExampleFlags(true), flags...)
@@ -79,7 +84,8 @@ func defineUpdate(k command.Kind, cmd *cobra.Command, run command.RunChange) {
 	ifMatch := cmd.Flags().String("if-match", "", "update only if the "+k.Noun+" is at this generation")
 	k.AddFieldFlags(cmd)
 	var unset []string
-	if slices.ContainsFunc(k.Settable("update"), func(f v1.KindField) bool { return !f.Required || f.Type == v1.FieldMap }) {
+	hasEntries := func(f v1.KindField) bool { return f.Type == v1.FieldMap || f.Type == v1.FieldObject }
+	if len(k.Optional()) > 0 || slices.ContainsFunc(k.Settable("update"), hasEntries) {
 		cmd.Flags().StringArrayVar(&unset, "unset", nil, "clear an optional field, or remove FIELD.KEY from a map (repeatable)")
 		k.App.CompleteFlag(cmd, "unset", func(context.Context, string) ([]string, error) { return k.Optional(), nil })
 	}
@@ -106,17 +112,26 @@ func defineUpdate(k command.Kind, cmd *cobra.Command, run command.RunChange) {
 }
 
 // defineVerb completes the command for a delete or one of the kind's own verbs. They take several names or a selector.
-func defineVerb(k command.Kind, cmd *cobra.Command, run command.RunChange) {
+func defineVerb(k command.Kind, cmd *cobra.Command, run command.RunChange, example []string) {
 	a, verb := k.App, cmd.Name()
 	cmd.Use, cmd.Args, cmd.ValidArgsFunction = cmd.Use+"...", a.WantArgs(1, -1, k.Noun), a.CompleteMany(k.Names)
-	cmd.Example = command.Examples(k.ExampleFor(cmd.Short, verb),
-		command.Example("Select "+k.PluralNoun()+" by label, unless more than 5 match", k.Name+" "+verb+" -l team=web --max 5"))
+	cmd.Example = command.Examples(k.ExampleFor(cmd.Short, verb, example...),
+		command.Example("Select "+k.PluralNoun()+" by label, unless more than 5 match",
+			strings.Join(append([]string{k.Name, verb, "-l team=web --max 5"}, example...), " ")))
+	descriptor, _ := k.Verb(verb)
+	if descriptor.In != nil {
+		cmd.Long = cmd.Short + ". It is allowed in these states and phases: " + strings.Join(*descriptor.In, ", ") + "."
+	}
 	selector := a.AddSelectorFlags(cmd, k.PluralNoun())
 	var yes *bool
 	if verb == "delete" {
 		cmd.Aliases, yes = []string{"rm"}, command.ConfirmFlag(cmd)
 	}
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+		body, err := k.Args(cmd, descriptor)
+		if err != nil {
+			return err
+		}
 		refs, ids, err := targets(cmd.Context(), k, selector, args)
 		if err != nil {
 			return err
@@ -134,7 +149,7 @@ func defineVerb(k command.Kind, cmd *cobra.Command, run command.RunChange) {
 				if ref = cmp.Or(ids[ref], ref); verb == "delete" {
 					return r.Delete(ctx, ref, opts...)
 				}
-				return r.Do(ctx, ref, verb, opts...)
+				return r.DoWith(ctx, ref, verb, body, opts...)
 			})
 	}
 }

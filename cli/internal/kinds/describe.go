@@ -32,14 +32,7 @@ type describer struct {
 
 // describe prints the fields of a resource, a table for each kind that belongs to it, and what else refers to it.
 func (d describer) describe(a *command.App, r v1.Resource) error {
-	shown := r
-	shown.Fields = maps.Clone(r.Fields)
-	for _, f := range d.kind.Fields {
-		if r.Fields[f.Name] != nil && (f.Ref != "" || f.Type == v1.FieldMap) {
-			shown.Fields[f.Name] = d.names.items(a, r, f)
-		}
-	}
-	if err := command.DescribeFields(a, shown); err != nil {
+	if err := d.describeFields(a, r); err != nil {
 		return err
 	}
 	referrers, err := a.Referrers(d.ctx, r.LRN)
@@ -67,6 +60,35 @@ func (d describer) describe(a *command.App, r v1.Resource) error {
 		return cmp.Or(cmp.Compare(x.Kind, y.Kind), cmp.Compare(x.Name, y.Name))
 	})
 	return printSection(a, "used by", referrerListing, referrers)
+}
+
+// describeFields prints a line for each field, and a table for the conditions and for each list of objects.
+func (d describer) describeFields(a *command.App, r v1.Resource) error {
+	shown := r
+	shown.Fields, shown.Conditions = maps.Clone(r.Fields), nil
+	for _, f := range d.kind.Fields {
+		if f.Type == v1.FieldObjects {
+			delete(shown.Fields, f.Name)
+		} else if r.Fields[f.Name] != nil && (f.Ref != "" || f.Type == v1.FieldMap) {
+			shown.Fields[f.Name] = d.names.items(a, r, f)
+		}
+	}
+	if err := command.DescribeLabelled(a, shown, d.kind.Fields); err != nil {
+		return err
+	}
+	for _, f := range d.kind.Fields {
+		var objects []map[string]any
+		items, _ := r.Fields[f.Name].([]any)
+		for _, item := range items {
+			if object, isObject := item.(map[string]any); isObject {
+				objects = append(objects, object)
+			}
+		}
+		if err := printSection(a, cmp.Or(f.Label, f.Name), objectListing(f.Name, f.Fields), objects); err != nil {
+			return err
+		}
+	}
+	return printSection(a, "conditions", conditionListing, r.Conditions)
 }
 
 // partsOf returns the resources of kind k that belong to r.

@@ -15,6 +15,9 @@ func Commands(a *command.App) (groups []*cobra.Command) {
 		for _, verb := range k.Verbs {
 			verbs = append(verbs, verbCommand(k, verb))
 		}
+		for _, read := range k.Reads {
+			verbs = append(verbs, readCommand(k, read))
+		}
 		if own := k.Additions().Commands; own != nil {
 			verbs = append(verbs, own(k)...)
 		}
@@ -26,9 +29,11 @@ func Commands(a *command.App) (groups []*cobra.Command) {
 }
 
 func ListCommand(a *command.App) *cobra.Command {
-	return &cobra.Command{
+	var all bool
+	cmd := &cobra.Command{
 		Use: "kinds", Short: "List the kinds of resources that the server has registered", Args: a.WantArgs(0, 0, ""),
-		Long: "List the registered kinds of resources. Each has a command of the same name. Built-in resources, such as VMs and images, are not listed.",
+		Long: "List the registered kinds of resources. Each has a command of the same name. " +
+			"VMs and volumes are listed only with --all, and other built-in resources, such as images, are not listed.",
 		Example: command.Examples(command.Example("List the kinds", "kinds"),
 			command.Example("Print their fields and operations", "kinds -o yaml")),
 		RunE: func(cmd *cobra.Command, _ []string) error {
@@ -40,8 +45,14 @@ func ListCommand(a *command.App) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			kinds, err := c.Kinds(cmd.Context())
+			list := c.Kinds
+			if all {
+				list = c.AllKinds
+			}
+			kinds, err := list(cmd.Context())
 			return command.ListPage(a, "kinds", kindListing, v1.Page[v1.Kind]{Items: kinds}, err)
 		},
 	}
+	cmd.Flags().BoolVar(&all, "all", false, "also describe VMs and volumes")
+	return cmd
 }

@@ -2,6 +2,7 @@ package kinds
 
 import (
 	"context"
+	"encoding/json"
 
 	"github.com/spf13/cobra"
 
@@ -66,6 +67,40 @@ func getCommand(k command.Kind) *cobra.Command {
 			return command.GetAll(cmd.Context(), k.App, k.Name, l, args, k.Get)
 		},
 	}
+}
+
+// readCommand returns the command for one of the kind's reads.
+func readCommand(k command.Kind, read v1.KindRead) *cobra.Command {
+	cmd := &cobra.Command{
+		Use: read.Name + " " + display.Upper(k.Name), Short: read.Summary, Args: k.App.WantArgs(1, 1, k.Noun),
+		Example:           command.Examples(k.ExampleFor(read.Summary, read.Name), k.ExampleFor("Print it as JSON", read.Name, "-o json")),
+		ValidArgsFunction: k.App.CompleteOne(k.Names),
+	}
+	if read.Sensitive {
+		cmd.Long = read.Summary + ". The result has secrets. Only project owners can read it, and each read is audited."
+	}
+	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+		resources, err := k.Resources(args[0])
+		if err != nil {
+			return err
+		}
+		var result json.RawMessage
+		if err := resources.Read(cmd.Context(), args[0], read.Name, &result); err != nil {
+			return k.App.About(k.Name, args[0], "").Failed(err)
+		}
+		if k.App.IsForPeople() {
+			return command.DescribeLabelled(k.App, result, read.Fields)
+		}
+		if k.App.IsDocument() {
+			return k.App.PrintDocument(result)
+		}
+		var object map[string]any
+		if err := json.Unmarshal(result, &object); err != nil {
+			return err
+		}
+		return command.ShowOne(k.App, objectListing(args[0], read.Fields), object)
+	}
+	return cmd
 }
 
 func explainCommand(k command.Kind) *cobra.Command {

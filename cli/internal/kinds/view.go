@@ -30,16 +30,20 @@ var kindListing = command.Listing[v1.Kind]{
 	},
 }
 
-// listing shows the fields that the descriptor marks as columns. -o wide adds the others, except the contents of files.
+// listing shows the fields that the descriptor marks as columns. -o wide adds the others, except the contents of files,
+// nested fields and the secrets that users set.
 func listing(k command.Kind) command.Listing[v1.Resource] {
 	type col = command.Column[v1.Resource]
 	columns := []col{
 		{Head: "NAME", Keep: true, Cell: func(_ *command.App, r v1.Resource) string { return r.Name }},
 		{Head: "STATE", State: true, Keep: true, IsWide: !k.HasJobs(), Cell: resourceState},
 	}
+	if len(k.Phases) > 0 {
+		columns = append(columns, col{Head: "PHASE", Keep: true, Cell: func(_ *command.App, r v1.Resource) string { return r.Phase }})
+	}
 	names := referenceNames{}
 	for _, f := range k.Fields {
-		if f.Column || !f.File {
+		if f.Column || !f.File && f.Fields == nil && (!f.Secret || f.Once && f.ReadOnly) {
 			columns = append(columns, col{Head: display.Upper(strings.ReplaceAll(f.Name, "_", " ")), IsWide: !f.Column, Keep: f.Ref != "",
 				Right: f.Type == v1.FieldInteger, Cell: func(a *command.App, r v1.Resource) string { return names.cell(a, r, f) }})
 		}
@@ -55,6 +59,33 @@ func listing(k command.Kind) command.Listing[v1.Resource] {
 		}})
 	}
 	return command.Listing[v1.Resource]{Noun: k.PluralNoun(), Name: command.ResourceRef, Columns: columns}
+}
+
+// objectListing shows the objects of a nested field or a read.
+func objectListing(name string, fields []v1.KindField) command.Listing[map[string]any] {
+	l := command.Listing[map[string]any]{Noun: name, Name: func(map[string]any) string { return name }}
+	for _, f := range fields {
+		l.Columns = append(l.Columns, command.Column[map[string]any]{
+			Head: strings.ToUpper(cmp.Or(f.Label, f.Name)), Keep: true, Right: f.Type == v1.FieldInteger,
+			Cell: func(_ *command.App, object map[string]any) string {
+				if f.Type == v1.FieldBoolean {
+					return display.YesNo(object[f.Name] == true)
+				}
+				return strings.Join(command.FieldItems(object[f.Name]), ",")
+			},
+		})
+	}
+	return l
+}
+
+var conditionListing = command.Listing[hcp.Condition]{
+	Noun: "conditions", Name: func(c hcp.Condition) string { return c.Type },
+	Columns: []command.Column[hcp.Condition]{
+		{Head: "TYPE", Keep: true, Cell: func(_ *command.App, c hcp.Condition) string { return c.Type }},
+		{Head: "REASON", Keep: true, Cell: func(_ *command.App, c hcp.Condition) string { return c.Reason }},
+		{Head: "AGE", Keep: true, Cell: func(a *command.App, c hcp.Condition) string { return a.When(c.Since) }},
+		{Head: "MESSAGE", Keep: true, Cell: func(_ *command.App, c hcp.Condition) string { return c.Message }},
+	},
 }
 
 // referenceNames has the names of the resources that a table refers to, by project and kind, and then by ID.

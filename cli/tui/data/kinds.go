@@ -58,6 +58,9 @@ func (k *Kind) View() View {
 	v := View{Name: k.Plural, Also: []string{k.Name}, About: k.Summary, Kind: k, Only: Tenants, HasSearch: true, HasNames: true,
 		Columns: []Column{{Head: "NAME", Order: [2]string{"name", "name desc"}}, {Head: "STATE", State: true}},
 		Filters: []string{"name", "state", "label"}, States: words(hcp.ResourceStates()), Follows: []string{"resource.", "job."}, load: k.load}
+	if len(k.Phases) > 0 {
+		v.Columns = append(v.Columns, Column{Head: "PHASE"}, Column{Head: "CONDITIONS", Spare: len(k.Fields) + 1})
+	}
 	for i, f := range k.shownFields() {
 		v.Columns = append(v.Columns, Column{Head: strings.ToUpper(strings.ReplaceAll(f.Name, "_", " ")),
 			Right: f.Type == v1.FieldInteger, Wide: !f.Column, Spare: i + 1})
@@ -72,9 +75,9 @@ func (k *Kind) View() View {
 	return v
 }
 
-// shownFields leaves out the content of files, which only the YAML has space for.
+// shownFields leaves out secrets, and the content of files, which only the YAML has space for.
 func (k *Kind) shownFields() []v1.KindField {
-	return slices.DeleteFunc(slices.Clone(k.Fields), func(f v1.KindField) bool { return f.File && !f.Column })
+	return slices.DeleteFunc(slices.Clone(k.Fields), func(f v1.KindField) bool { return f.Secret || f.File && !f.Column })
 }
 
 func (k *Kind) load(ctx context.Context, s *Source, q Query, token string) (Page, error) {
@@ -129,6 +132,13 @@ func (k *Kind) referredNames(ctx context.Context, s *Source) map[string]string {
 
 func (k *Kind) row(r v1.Resource, names map[string]string) Row {
 	row := Row{ID: r.ID, Name: r.Name, State: string(r.State), Refs: map[string]string{"vm": r.ID}, Cells: texts(r.Name, string(r.State))}
+	if len(k.Phases) > 0 {
+		var reasons []string
+		for _, c := range r.Conditions {
+			reasons = append(reasons, c.Reason)
+		}
+		row.Cells = append(row.Cells, texts(r.Phase, strings.Join(reasons, ","))...)
+	}
 	for _, f := range k.shownFields() {
 		var known map[string]string
 		if f.Ref != "" {
@@ -155,6 +165,9 @@ func valueText(value any, names map[string]string) string {
 		parts := make([]string, len(value))
 		for i, item := range value {
 			parts[i] = valueText(item, names)
+			if _, isObject := item.(map[string]any); isObject {
+				parts[i] = "{" + parts[i] + "}"
+			}
 		}
 		return strings.Join(parts, ",")
 	case map[string]any:
@@ -166,7 +179,7 @@ func valueText(value any, names map[string]string) string {
 func pairsText[V any](m map[string]V) string {
 	var pairs []string
 	for _, key := range slices.Sorted(maps.Keys(m)) {
-		pairs = append(pairs, fmt.Sprintf("%s=%v", key, m[key]))
+		pairs = append(pairs, key+"="+valueText(m[key], nil))
 	}
 	return strings.Join(pairs, ",")
 }

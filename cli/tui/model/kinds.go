@@ -1,8 +1,10 @@
 package model
 
 import (
+	"slices"
 	"strings"
 
+	v1 "github.com/lotuscloud/hcp/api/v1"
 	"github.com/lotuscloud/hcp/cli/tui/data"
 )
 
@@ -14,6 +16,9 @@ func kindKeys(k *data.Kind) (keys []Binding) {
 	var choices []choice
 	var actions, summaries []string
 	for _, v := range k.Verbs {
+		if slices.ContainsFunc(v.Args(), func(f v1.KindField) bool { return f.Required }) {
+			continue // The dashboard has no form for arguments.
+		}
 		if action := k.Action(v.Name); v.Name != "create" && v.Name != "update" && v.Name != "delete" {
 			label := title(strings.ToUpper(strings.ReplaceAll(v.Name, "-", " ")))
 			choices, actions = append(choices, choice{label + " %s", data.Verb(action), action, false}), append(actions, action)

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	v1 "github.com/lotuscloud/hcp/api/v1"
 	"github.com/lotuscloud/hcp/domain/hcp"
 	"github.com/lotuscloud/hcp/internal/text/spelling"
 )
@@ -33,7 +34,10 @@ func describeEach(a *App, l Listing[any], items []any) error {
 }
 
 // DescribeFields prints a line for each field of the item's JSON.
-func DescribeFields(a *App, item any) error {
+func DescribeFields(a *App, item any) error { return DescribeLabelled(a, item, nil) }
+
+// DescribeLabelled is DescribeFields with the labels of a descriptor's fields as headings.
+func DescribeLabelled(a *App, item any, described []v1.KindField) error {
 	b, err := EncodeJSON(item, "")
 	if err != nil {
 		return err
@@ -45,18 +49,22 @@ func DescribeFields(a *App, item any) error {
 		return err
 	}
 	fields, _ := value.([]member)
-	return a.Describe(a.IO.Out, a.fieldLines("", fields))
+	return a.Describe(a.IO.Out, a.fieldLines("", fields, described))
 }
 
 // fieldLines gives a nested field the heading of its path, and each item of a list its own line.
-func (a *App) fieldLines(prefix string, fields []member) (lines [][2]string) {
+func (a *App) fieldLines(prefix string, fields []member, described []v1.KindField) (lines [][2]string) {
 	for _, f := range fields {
 		path := prefix + f.Key
-		add := func(text string) { lines = append(lines, [2]string{spelling.Label(path), text}) }
+		var field v1.KindField
+		if i := slices.IndexFunc(described, func(d v1.KindField) bool { return d.Name == f.Key }); i >= 0 {
+			field = described[i]
+		}
+		add := func(text string) { lines = append(lines, [2]string{heading(prefix, path, field), text}) }
 		switch v := f.Value.(type) {
 		case []member:
-			if !isMap(f.Key, v) {
-				lines = append(lines, a.fieldLines(path+"_", v)...)
+			if field.Type != v1.FieldMap && !isMap(f.Key, v) {
+				lines = append(lines, a.fieldLines(path+"_", v, field.Fields)...)
 				continue
 			}
 			for _, entry := range v {
@@ -85,6 +93,17 @@ func (a *App) fieldLines(prefix string, fields []member) (lines [][2]string) {
 		}
 	}
 	return lines
+}
+
+// heading derives a heading from a field's path, unless the field has a label of its own.
+func heading(prefix, path string, f v1.KindField) string {
+	switch {
+	case f.Label == "" || f.Label == spelling.Label(f.Name):
+		return spelling.Label(path)
+	case prefix == "":
+		return f.Label
+	}
+	return spelling.Label(strings.TrimSuffix(prefix, "_")) + " " + f.Label
 }
 
 // isMap reports whether the keys of an object are data and not the names of fields: labels, or IDs.

@@ -10,7 +10,9 @@ import (
 func QuotaDetails(subjects []v1.QuotaSubject) (d [][2]string) {
 	for _, s := range subjects {
 		for _, line := range s.Lines {
-			d = append(d, [2]string{"Quota (" + string(s.Scope) + ")", string(line.Resource) + " " + strconv.FormatInt(line.Used, 10) + " of " + line.Limit.String()})
+			limit, _ := s.EffectiveLimit(line)
+			usage := string(line.Resource) + " " + strconv.FormatInt(line.Used, 10) + " of " + limit.String()
+			d = append(d, [2]string{"Quota (" + string(s.Scope) + ")", usage})
 		}
 	}
 	return d

@@ -48,22 +48,38 @@ func (d *APIDocument) addKind(k Kind, collection string) {
 		case "delete":
 			add(http.MethodDelete, item, v.Name, v.Name, v.Summary)
 		default:
-			add(http.MethodPost, item+"/"+v.Name, v.Name, v.Name, v.Summary)
+			if op := add(http.MethodPost, item+"/"+v.Name, v.Name, v.Name, v.Summary); v.Body != nil {
+				op.RequestBody.Content = APIContent{"application/json": {schemaOfFields(v.Args())}}
+			}
 		}
+	}
+	for _, r := range k.Reads {
+		op := add(http.MethodGet, item+"/"+r.Name, r.Name, "read", r.Summary)
+		op.Action = k.ReadAction(r)
+		op.Responses = map[string]struct{ Content APIContent }{"200": {APIContent{"application/json": {schemaOfFields(r.Fields)}}}}
 	}
 }
 
 func contentOf(fields []v1.KindField) APIContent {
+	shared := []v1.KindField{{Name: "name"}, {Name: "description"}, {Name: "labels", Type: v1.FieldMap}}
+	return APIContent{"application/json": {schemaOfFields(append(shared, fields...))}}
+}
+
+func schemaOfFields(fields []v1.KindField) *APISchema {
 	object := &APISchema{Type: "object", Properties: map[string]*APISchema{}}
-	for _, f := range append([]v1.KindField{{Name: "name"}, {Name: "description"}, {Name: "labels", Type: v1.FieldMap}}, fields...) {
+	for _, f := range fields {
 		s := &APISchema{Type: string(f.Type), Description: f.Doc, Enum: f.Enum}
 		switch f.Type {
 		case v1.FieldStrings:
 			s.Type, s.Items = "array", &APISchema{}
+		case v1.FieldObject:
+			s.Properties = schemaOfFields(f.Fields).Properties
+		case v1.FieldObjects:
+			s.Type, s.Items = "array", schemaOfFields(f.Fields)
 		case v1.FieldMap:
 			s.Type, s.AdditionalProperties = "object", []byte("{}")
 		}
 		object.Properties[f.Name] = s
 	}
-	return APIContent{"application/json": {object}}
+	return object
 }

@@ -2,6 +2,7 @@ package command
 
 import (
 	"context"
+	"encoding/json"
 	"fmt"
 	"slices"
 	"strings"
@@ -30,6 +31,9 @@ var reservedFlags = sync.OnceValue(func() []string {
 // FlagOf returns the name of a field's flag. If another flag has the field's name, the kind's name is its prefix.
 func (k Kind) FlagOf(f v1.KindField) string {
 	name := strings.ReplaceAll(f.Name, "_", "-")
+	if f.Secret { // Other users of the machine can read a command line.
+		name += "-file"
+	}
 	if slices.Contains(reservedFlags(), name) {
 		return k.Name + "-" + name
 	}
@@ -44,22 +48,26 @@ func (k Kind) Settable(verb string) []v1.KindField {
 // AddFieldFlags adds a flag for each field that cmd, a create or an update, can set.
 func (k Kind) AddFieldFlags(cmd *cobra.Command) {
 	for _, f := range k.Settable(cmd.Name()) {
-		name, help := k.FlagOf(f), fieldHelp(f, cmd.Name() == "create")
-		switch f.Type {
-		case v1.FieldInteger:
-			cmd.Flags().Int64(name, 0, help)
-		case v1.FieldBoolean:
-			cmd.Flags().Bool(name, false, help)
-		case v1.FieldStrings, v1.FieldMap:
-			cmd.Flags().StringArray(name, nil, help)
-		default:
-			cmd.Flags().String(name, "", help)
-		}
-		if target, isKind := k.App.Kind(f.Ref); isKind {
-			k.App.CompleteFlag(cmd, name, target.Names)
-		} else if !f.File {
-			k.App.CompleteFlag(cmd, name, func(context.Context, string) ([]string, error) { return f.Enum, nil })
-		}
+		k.addFlag(cmd, f, k.FlagOf(f))
+	}
+}
+
+func (k Kind) addFlag(cmd *cobra.Command, f v1.KindField, name string) {
+	help := fieldHelp(f, cmd.Name() != "update")
+	switch f.Type {
+	case v1.FieldInteger:
+		cmd.Flags().Int64(name, 0, help)
+	case v1.FieldBoolean:
+		cmd.Flags().Bool(name, false, help)
+	case v1.FieldStrings, v1.FieldMap:
+		cmd.Flags().StringArray(name, nil, help)
+	default:
+		cmd.Flags().String(name, "", help)
+	}
+	if target, isKind := k.App.Kind(f.Ref); isKind {
+		k.App.CompleteFlag(cmd, name, target.Names)
+	} else if !takesFile(f) {
+		k.App.CompleteFlag(cmd, name, func(context.Context, string) ([]string, error) { return f.Enum, nil })
 	}
 }
 
@@ -76,10 +84,13 @@ func fieldHelp(f v1.KindField, isCreate bool) string {
 	}
 	note(len(f.Enum) > 0, "one of "+strings.Join(f.Enum, ", "))
 	note(f.Ref != "", "name, ID or LRN")
-	note(f.File, "the text, a file, or - for standard input")
+	note(f.Secret, "a file, or - for standard input")
+	note(f.File && !f.Secret, "the text, a file, or - for standard input")
+	note(isNested(f), shapeOf(f)+" as JSON or YAML; the text, a file, or - for standard input")
+	note(f.Type == v1.FieldObject && !isCreate, "omitted fields are kept")
 	note(f.Type == v1.FieldMap, "key=value; repeatable")
 	note(f.Type == v1.FieldStrings, "repeatable")
-	note(f.Type == v1.FieldStrings && !isCreate, "replaces the list")
+	note((f.Type == v1.FieldStrings || f.Type == v1.FieldObjects) && !isCreate, "replaces the list")
 	note(f.Type == v1.FieldBoolean && !isCreate, "=false turns it off")
 	note(f.Required && isCreate, "required")
 	if len(notes) > 0 {
@@ -97,24 +108,47 @@ func (k Kind) Body(cmd *cobra.Command) (map[string]any, error) {
 		}
 	}
 	labels, err := ParseLabels("label", flagItems(cmd.Flag("label")))
+	if err != nil {
+		return body, err
+	}
 	if len(labels) > 0 {
 		body["labels"] = anyValues(labels)
 	}
-	for _, f := range k.Settable(cmd.Name()) {
-		switch flag := k.FlagOf(f); {
+	return body, k.readFlags(cmd, k.Settable(cmd.Name()), k.FlagOf, body)
+}
+
+// readFlags adds the fields whose flags were given to a body.
+func (k Kind) readFlags(cmd *cobra.Command, fields []v1.KindField, flagOf func(v1.KindField) string, body map[string]any) (err error) {
+	var fromStdin []string
+	for _, f := range fields {
+		if takesFile(f) && slices.Contains(flagItems(cmd.Flag(flagOf(f))), "-") {
+			fromStdin = append(fromStdin, "--"+flagOf(f))
+		}
+	}
+	if len(fromStdin) > 1 {
+		return failure.Usage("conflicting_flags", "only one of %s can read standard input; use a file for the others",
+			strings.Join(fromStdin, " and "))
+	}
+	for _, f := range fields {
+		switch flag := flagOf(f); {
 		case err != nil:
 		case cmd.Flags().Changed(flag):
 			body[f.Name], err = k.fieldValue(f, cmd.Flags(), flag)
-		case f.Required && cmd.Name() == "create":
+		case f.Required && cmd.Name() != "update":
 			err = failure.Usage("missing_flag", "%s requires --%s", cmd.CommandPath(), flag)
 		}
 	}
-	return body, err
+	return err
 }
 
 func (k Kind) fieldValue(f v1.KindField, flags *pflag.FlagSet, flag string) (value any, err error) {
 	items := flagItems(flags.Lookup(flag))
+	if f.Secret {
+		return k.App.secretFrom(flag, items[0])
+	}
 	switch f.Type {
+	case v1.FieldObject, v1.FieldObjects:
+		return k.App.nestedValue(f, flag, items[0])
 	case v1.FieldInteger:
 		return flags.GetInt64(flag)
 	case v1.FieldBoolean:
@@ -157,7 +191,7 @@ func anyValues(pairs map[string]string) map[string]any {
 // Optional returns the names of the fields that --unset accepts.
 func (k Kind) Optional() (names []string) {
 	for _, f := range k.Settable("update") {
-		if !f.Required {
+		if !f.Required && !f.Secret {
 			names = append(names, f.Name)
 		}
 	}
@@ -170,8 +204,8 @@ func (k Kind) Unset(patch map[string]any, path string) error {
 	for _, f := range k.Settable("update") {
 		_, isSet := patch[f.Name]
 		switch {
-		case name != f.Name && name != k.FlagOf(f):
-		case hasKey && key != "" && f.Type == v1.FieldMap:
+		case name != f.Name && name != k.FlagOf(f), f.Secret: // The server would keep a secret.
+		case hasKey && key != "" && (f.Type == v1.FieldMap || f.Type == v1.FieldObject):
 			RemoveKey(patch, f.Name, key)
 			return nil
 		case !hasKey && !f.Required && isSet && patch[f.Name] != nil:
@@ -196,15 +230,24 @@ func RemoveKey(patch map[string]any, field, key string) {
 }
 
 // ExampleFlags returns the kind's example as flags. File fields come from files if that is wanted or necessary.
-func (k Kind) ExampleFlags(fromFiles bool) (words []string) {
-	for _, f := range k.Settable("create") {
-		flag := "--" + k.FlagOf(f)
-		for _, item := range FieldItems(k.Example[f.Name]) {
+func (k Kind) ExampleFlags(fromFiles bool) []string {
+	return exampleFlags(k.Settable("create"), k.Example, k.FlagOf, fromFiles)
+}
+
+func exampleFlags(fields []v1.KindField, example map[string]any, flagOf func(v1.KindField) string, fromFiles bool) (words []string) {
+	for _, f := range fields {
+		flag, items := "--"+flagOf(f), FieldItems(example[f.Name])
+		if isNested(f) && len(items) > 0 {
+			items = []string{itemText(example[f.Name])}
+		}
+		for _, item := range items {
 			switch {
 			case f.Type == v1.FieldBoolean:
 				words = append(words, strings.TrimSuffix(flag+"="+item, "=true"))
+			case f.Secret:
+				words = append(words, fmt.Sprintf("%s ./%s.txt", flag, f.Name))
 			case f.File && (fromFiles || strings.Contains(item, "\n")):
-				words = append(words, fmt.Sprintf("%s ./%s.txt", flag, k.FlagOf(f)))
+				words = append(words, fmt.Sprintf("%s ./%s.txt", flag, flagOf(f)))
 			case item != "":
 				words = append(words, flag+" "+display.ShellQuote(item))
 			}
@@ -219,11 +262,11 @@ func FieldItems(value any) (items []string) {
 	case nil:
 	case []any:
 		for _, item := range v {
-			items = append(items, fmt.Sprint(item))
+			items = append(items, itemText(item))
 		}
 	case map[string]any:
 		for key, item := range v {
-			items = append(items, fmt.Sprint(key, "=", item))
+			items = append(items, key+"="+itemText(item))
 		}
 		slices.Sort(items)
 	case float64:
@@ -232,4 +275,14 @@ func FieldItems(value any) (items []string) {
 		items = []string{fmt.Sprint(v)}
 	}
 	return items
+}
+
+// itemText writes a list or an object as JSON.
+func itemText(value any) string {
+	switch value.(type) {
+	case []any, map[string]any:
+		text, _ := json.Marshal(value) // It was decoded from JSON.
+		return string(text)
+	}
+	return fmt.Sprint(value)
 }

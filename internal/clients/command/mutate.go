@@ -181,9 +181,9 @@ func (a *App) otherAfterwards(ctx context.Context, p *client.Project, m Mutation
 		current, _, err := p.Resources(k.Kind).Get(ctx, r.ID)
 		switch {
 		case err == nil:
-			for _, field := range k.Additions().ShownOnce {
-				if secret, isShown := r.Fields[field]; isShown {
-					current.Fields[field] = secret
+			for _, f := range k.Fields {
+				if secret, isShown := r.Fields[f.Name]; isShown && f.Once {
+					current.Fields[f.Name] = secret
 				}
 			}
 			return &current

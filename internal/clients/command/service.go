@@ -33,8 +33,8 @@ type KindAdditions struct {
 	Wrap map[string]func(k Kind, cmd *cobra.Command, run RunChange) RunChange
 	// Created is called after a create without a job has shown its result, except in a dry run.
 	Created func(Kind, v1.Resource)
-	// ShownOnce names the fields that only the response to a create has. They are kept when the resource is read again.
-	ShownOnce []string
+	// Credentials returns the lines to print for a resource with a secret that is shown once. The default is FIELD=VALUE.
+	Credentials func(v1.Resource) []string
 	// ReadyStates are what hcpctl wait waits for by default, if the kind does not have the state active.
 	ReadyStates []string
 }

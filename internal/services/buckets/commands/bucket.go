@@ -2,7 +2,6 @@ package commands
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"strconv"
 
@@ -11,14 +10,11 @@ import (
 	"github.com/lotuscloud/hcp/api/client"
 	v1 "github.com/lotuscloud/hcp/api/v1"
 	"github.com/lotuscloud/hcp/internal/clients/command"
-	"github.com/lotuscloud/hcp/internal/clients/display"
 )
 
 const (
 	bucketKind     = "bucket"
 	storageKeyKind = "storage-key"
-	// secretAccessKey is the field that only the response to a create has.
-	secretAccessKey = "secret_access_key"
 )
 
 var bucketUsageListing = command.Listing[v1.BucketUsage]{
@@ -68,37 +64,10 @@ func withForce(_ command.Kind, cmd *cobra.Command, run command.RunChange) comman
 	}
 }
 
-// withCredentials prints the credentials after the create of a storage key.
-func withCredentials(k command.Kind, _ *cobra.Command, run command.RunChange) command.RunChange {
-	return func(ctx context.Context, refs []string, send command.SendChange) error {
-		var created command.ResourceResult
-		runErr := run(ctx, refs,
-			func(ctx context.Context, r client.UntypedResources, ref string, opts ...client.CallOption) (_ command.ResourceResult, err error) {
-				created, err = send(ctx, r, ref, opts...)
-				return created, err
-			})
-		if err := showCredentials(k, created.Resource, runErr == nil); err != nil {
-			return errors.Join(runErr, err)
-		}
-		return runErr
+// awsCredentials returns a new storage key as the environment variables of S3 clients.
+func awsCredentials(key v1.Resource) []string {
+	return []string{
+		fmt.Sprint("AWS_ACCESS_KEY_ID=", key.Fields["access_key_id"]),
+		fmt.Sprint("AWS_SECRET_ACCESS_KEY=", key.Fields["secret_access_key"]),
 	}
-}
-
-// showCredentials also prints them if the wait for the job has failed, because the key may yet become active.
-func showCredentials(k command.Kind, key v1.Resource, wasShown bool) error {
-	secret, _ := key.Fields[secretAccessKey].(string)
-	switch {
-	case key.ID == "" || k.App.IsDryRun:
-		return nil
-	case secret == "":
-		k.App.Warn("this request had already created the key, and its secret cannot be shown again; if you do not have it, delete the key " +
-			"and create another")
-		return nil
-	}
-	k.App.Note("Store the secret now. It cannot be shown again.")
-	if wasShown && (k.App.IsDocument() || k.App.Global.Output == command.FormatJSONLines) {
-		return nil
-	}
-	return k.App.Write(fmt.Appendf(nil, "AWS_ACCESS_KEY_ID=%s\nAWS_SECRET_ACCESS_KEY=%s\n",
-		display.Printable(fmt.Sprint(key.Fields["access_key_id"])), display.Printable(secret)))
 }

@@ -18,10 +18,7 @@ func Service() command.Service {
 				},
 				Wrap: map[string]func(command.Kind, *cobra.Command, command.RunChange) command.RunChange{"delete": withForce},
 			},
-			storageKeyKind: {
-				Wrap:      map[string]func(command.Kind, *cobra.Command, command.RunChange) command.RunChange{"create": withCredentials},
-				ShownOnce: []string{secretAccessKey},
-			},
+			storageKeyKind: {Credentials: awsCredentials},
 		},
 	}
 }

@@ -17,7 +17,9 @@ import (
 type volumeCall func(p *client.Project, ctx context.Context, vm, volume string, opts ...client.CallOption) (client.Accepted, error)
 
 // independentFlags are the flags of volume create that a volume of a VM cannot have.
-var independentFlags = []string{"zone", "storage-class", "near-vm", "from-volume", "from-snapshot", "from-backup", "backup-disk", "description", "label"}
+var independentFlags = []string{
+	"zone", "storage-class", "near-vm", "from-volume", "from-snapshot", "from-backup", "backup-disk", "description", "label", "protect",
+}
 
 func volumeCreate(a *command.App) *cobra.Command {
 	cmd := &cobra.Command{
@@ -41,6 +43,7 @@ func volumeCreate(a *command.App) *cobra.Command {
 	flags.StringVar(&in.FromBackup, "from-backup", "", "restore this backup")
 	flags.StringVar(&in.BackupDisk, "backup-disk", "", "which disk of the backup, if it has several")
 	flags.StringVar(&in.Description, "description", "", "description of an independent volume")
+	flags.BoolVar(&in.DeletionProtection, "protect", false, "enable deletion protection for an independent volume")
 	labels := flags.StringArrayP("label", "l", nil, "label to set, as key=value (repeatable)")
 	a.CompleteFlag(cmd, "zone", a.ZoneNames)
 	a.CompleteFlag(cmd, "near-vm", a.VMNames)
@@ -65,7 +68,8 @@ func volumeCreate(a *command.App) *cobra.Command {
 
 func volumeUpdate(a *command.App) *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "update VOLUME", Short: "Change the name, description or labels of an independent volume", Args: a.WantArgs(1, 1, "volume name"),
+		Use: "update VOLUME", Short: "Change the name, description, labels or deletion protection of an independent volume",
+		Args: a.WantArgs(1, 1, "volume name"),
 		Example: command.Examples(command.Example("Rename a detached volume", "volume update data --name archive"),
 			command.Example("Add one label and remove another", "volume update data --label team=web --remove-label old")),
 		ValidArgsFunction: cobra.NoFileCompletions,
@@ -74,14 +78,23 @@ func volumeUpdate(a *command.App) *cobra.Command {
 	cmd.Flags().String("description", "", "new description; an empty value removes it")
 	cmd.Flags().StringArrayP("label", "l", nil, "set a label, as key=value (repeatable)")
 	dropLabels := cmd.Flags().StringArray("remove-label", nil, "remove the label with this key (repeatable)")
+	protect := cmd.Flags().Bool("protect", false, "enable deletion protection")
+	noProtect := cmd.Flags().Bool("no-protect", false, "disable deletion protection")
 	var patch map[string]any
 	cmd.PreRunE = func(cmd *cobra.Command, _ []string) (err error) {
+		if *protect && *noProtect {
+			return failure.Usage("invalid_flag", "--protect and --no-protect are mutually exclusive")
+		}
 		patch, err = command.Kind{App: a}.Body(cmd)
+		if *protect || *noProtect {
+			patch["deletion_protection"] = *protect
+		}
 		for _, key := range *dropLabels {
 			command.RemoveKey(patch, "labels", key)
 		}
 		if err == nil && len(patch) == 0 {
-			return failure.Usage("nothing_to_change", "nothing to change: specify --name, --description, --label or --remove-label")
+			return failure.Usage("nothing_to_change",
+				"nothing to change: specify --name, --description, --label, --remove-label, --protect or --no-protect")
 		}
 		return err
 	}
