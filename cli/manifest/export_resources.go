@@ -3,6 +3,7 @@ package manifest
 import (
 	"context"
 	"reflect"
+	"slices"
 
 	v1 "github.com/lotuscloud/hcp/api/v1"
 	"github.com/lotuscloud/hcp/domain/hcp"
@@ -33,7 +34,7 @@ func (r Registry) exportResources(ctx context.Context, in *inventory) (docs []Do
 				return nil, nil, err
 			}
 			for _, f := range spec.settable() {
-				if value := in.stored(stored, f); f.Required || !reflect.DeepEqual(value, typed(f, nil)) {
+				if value := in.stored(stored, f); !f.Secret && (f.Required || !reflect.DeepEqual(value, typed(f, nil))) {
 					spec.Fields[f.Name] = in.withNames(spec, f, value)
 				}
 			}
@@ -45,6 +46,8 @@ func (r Registry) exportResources(ctx context.Context, in *inventory) (docs []Do
 				d.Meta.ID = stored.ID
 			} else if field := in.lostReference(k, stored); field != "" {
 				d.Warning = d.String() + " is exported without " + field + ", because that VM was deleted"
+			} else if i := slices.IndexFunc(spec.settable(), func(f v1.KindField) bool { return f.Secret }); i >= 0 {
+				d.Warning = d.String() + " is exported without " + spec.settable()[i].Name + ", because HCP does not return secrets"
 			}
 			docs = append(docs, d)
 		}

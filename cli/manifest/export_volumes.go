@@ -21,6 +21,9 @@ func exportVolumes(ctx context.Context, p *client.Project, exported []Document) 
 		if v.Description != "" {
 			spec.Description = &v.Description
 		}
+		if v.DeletionProtection {
+			spec.DeletionProtection = &v.DeletionProtection
+		}
 		d := documentOf(kindIndependentVolume, string(v.ID), v.Name, p.Name(), spec)
 		d.Meta.Labels = labelsOf(v)
 		switch {

@@ -102,8 +102,9 @@ func Room(ctx context.Context, at Clients, changes []Change) error {
 func shortfall(q v1.Quota, more map[hcp.Resource]int64) error {
 	for _, s := range q.Subjects {
 		for _, line := range s.Lines {
-			if n := more[line.Resource]; n > 0 && !line.Limit.Allows(line.Used, n) {
-				return hcp.QuotaRefusal(hcp.QuotaSubject{Scope: s.Scope, ID: s.ID}, line.Resource, line.Limit, line.Used, n)
+			limit, _ := s.EffectiveLimit(line)
+			if n := more[line.Resource]; n > 0 && !limit.Allows(line.Used, n) {
+				return hcp.QuotaRefusal(hcp.QuotaSubject{Scope: s.Scope, ID: s.ID}, line.Resource, limit, line.Used, n)
 			}
 		}
 	}

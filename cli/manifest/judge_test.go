@@ -51,6 +51,20 @@ func TestAVMThatCameMeanwhileIsNoReasonToRefuse(t *testing.T) {
 	}
 }
 
+// The check ignored the default limit of a project that has no limit of its own.
+func TestTheQuotaCheckUsesDefaultLimits(t *testing.T) {
+	project := v1.QuotaSubject{
+		Scope: hcp.QuotaProject, ID: "p", DefaultLimits: map[hcp.Resource]int64{quotaVolumes: 2},
+		Lines: []hcp.QuotaLine{{Resource: quotaVolumes, Limit: hcp.Limit{Unlimited: true}, Used: 1}},
+	}
+	for more, isRefused := range map[int64]bool{1: false, 2: true} {
+		err := shortfall(v1.Quota{Subjects: []v1.QuotaSubject{project}}, map[hcp.Resource]int64{quotaVolumes: more})
+		if hcp.IsCode(err, hcp.CodeQuotaExceeded) != isRefused {
+			t.Errorf("%d more volumes: %v", more, err)
+		}
+	}
+}
+
 func TestTheQuotaIsJudgedForAllTogether(t *testing.T) {
 	quota := func(vms int64, left ...v1.Reservation) Clients {
 		line := hcp.QuotaLine{Resource: hcp.ResourceVMs, Limit: hcp.LimitOf(vms), Used: 1}

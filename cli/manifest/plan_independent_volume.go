@@ -71,6 +71,10 @@ func (c *Change) createIndependentVolume(w *World, want *IndependentVolume) {
 			c.field(Field{Name: f[0], New: f[1]})
 		}
 	}
+	if want.DeletionProtection != nil && *want.DeletionProtection {
+		in.DeletionProtection = true
+		c.field(Field{Name: "deletion_protection", New: "true"})
+	}
 	c.ask(quotaVolumes, 1)
 	c.ask(hcp.ResourceStorageGiB, want.SizeGiB)
 	c.step("create volume", func(ctx context.Context, at Clients) (client.Accepted, error) {
@@ -96,6 +100,9 @@ func (c *Change) updateIndependentVolume(now hcp.VolumeView, want *IndependentVo
 	id, patch := string(now.ID), map[string]any{}
 	if becomes(c, "description", now.Description, want.Description) {
 		patch["description"] = *want.Description
+	}
+	if becomes(c, "deletion_protection", now.DeletionProtection, want.DeletionProtection) {
+		patch["deletion_protection"] = *want.DeletionProtection
 	}
 	if labels := c.Document.Meta.Labels; labels != nil && !maps.Equal(labels, labelsOf(now)) {
 		c.mapping("labels", labelsOf(now), labels)
@@ -128,6 +135,12 @@ func (c *Change) deleteIndependentVolume(now hcp.VolumeView) {
 	})
 }
 
+// protected refuses a delete in the plan, before the volume is detached or anything else is deleted.
+func protected(c Change) error {
+	return hcp.Errorf(hcp.CodeConflict, "deletion_protected", "%s has deletion protection enabled", c.Title()).
+		WithHint("apply deletion_protection: false first")
+}
+
 // removeIndependentVolume never detaches the volume. That takes the document of its attachment.
 func removeIndependentVolume(w *World, d Document) Change {
 	c := changeOf(d)
@@ -139,6 +152,8 @@ func removeIndependentVolume(w *World, d Document) Change {
 	switch {
 	case !exists:
 		return c
+	case now.DeletionProtection:
+		return c.refuse(protected(c))
 	case now.State == hcp.VolumeAttached && !w.detaching[now.ID]:
 		return c.refuse(attachedElsewhere(now))
 	case now.Activity != "":

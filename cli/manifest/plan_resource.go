@@ -56,7 +56,7 @@ func planResource(w *World, d Document) Change {
 	if err := w.checkRelativeNames(d); err != nil {
 		return c.refuse(err)
 	}
-	c.needs, c.Warning = c.keysOf(c.spec.Fields), c.spec.quoteWarning()
+	c.needs, c.Warning = c.keysOf(c.spec.Fields), c.warning()
 	switch {
 	case c.now == nil:
 		c.create()
@@ -82,6 +82,21 @@ func planResource(w *World, d Document) Change {
 		c.validateFieldsOnly()
 	}
 	return c.Change
+}
+
+// warning says what the plan does with the document that its author may not expect.
+func (c *resourceChange) warning() string {
+	warnings := []string{c.spec.quoteWarning()}
+	for _, f := range c.spec.Kind.Fields {
+		switch isSet := c.spec.Fields[f.Name] != nil; {
+		case f.Secret && isSet && c.now != nil && failedVerb(*c.now) != "create":
+			warnings = append(warnings, "spec."+f.Name+" is used only at creation, because a stored secret cannot be compared; "+
+				"see hcpctl "+c.spec.Kind.Name+" update --help")
+		case f.Once && !isSet && c.now == nil:
+			warnings = append(warnings, "apply does not show the generated "+f.Name+"; to get it, use hcpctl "+c.spec.Kind.Name+" create")
+		}
+	}
+	return strings.Join(slices.DeleteFunc(warnings, func(w string) bool { return w == "" }), "; ")
 }
 
 // validateFieldsOnly limits the dry run of a change that needs an earlier one of the plan. The server validates the
@@ -187,10 +202,11 @@ func equalButForSpace(stored, want any) bool {
 	return isText && stored == strings.TrimSpace(text)
 }
 
-// differing returns the declared fields that do not have the stored value, except the source of a backup or snapshot.
+// differing returns the declared fields that do not have the stored value, except the source of a backup or snapshot,
+// and secrets, which cannot be compared.
 func (in *inventory) differing(spec *Resource, now v1.Resource) []v1.KindField {
 	return slices.DeleteFunc(spec.declared(), func(f v1.KindField) bool {
-		return slices.Contains(spec.Kind.CopyOf, f.Name) || !in.differs(spec, now, f)
+		return f.Secret || slices.Contains(spec.Kind.CopyOf, f.Name) || !in.differs(spec, now, f)
 	})
 }
 
@@ -256,6 +272,10 @@ func (c *resourceChange) delete() {
 	c.Judge = nil // It may be in use until the earlier deletes of the plan have run.
 }
 
+func (c *resourceChange) isProtectedBy(f v1.KindField) bool {
+	return f.Protects && c.now.Fields[f.Name] == true
+}
+
 func removeResource(w *World, d Document) Change {
 	c, err := w.resourceChange(d)
 	switch {
@@ -267,6 +287,8 @@ func removeResource(w *World, d Document) Change {
 	case c.now.Parent != "":
 		c.refuse(hcp.Errorf(hcp.CodeConflict, "owned", "%s belongs to %s and is deleted only with it", c.Title(), c.now.Parent).
 			WithHint("remove the document"))
+	case slices.ContainsFunc(c.spec.Kind.Fields, c.isProtectedBy):
+		c.refuse(protected(c.Change))
 	default:
 		if c.delete(); c.now.Activity != "" {
 			c.Busy = hcp.VMID(c.now.ID)

@@ -41,6 +41,9 @@ func (w *World) PruneResources(ctx context.Context, labels map[string]string, do
 			}
 			c.uses, c.stored = c.keysOf(r.Fields), r
 			c.delete()
+			if slices.ContainsFunc(spec.Kind.Fields, c.isProtectedBy) {
+				c.refuse(protected(c.Change))
+			}
 			changes = append(changes, c.Change)
 		}
 	}

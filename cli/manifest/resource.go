@@ -19,7 +19,8 @@ import (
 // Resource is the spec of a document of a registered kind.
 type Resource struct {
 	Kind v1.Kind
-	// Fields has the fields that the document sets, each a string, int64, bool, []string or map[string]string.
+	// Fields has the fields that the document sets, each a string, int64, bool, []string or map[string]string. An object
+	// is a map[string]any, and a list of objects an []any.
 	Fields map[string]any
 
 	registry Registry
@@ -117,8 +118,25 @@ func typed(f v1.KindField, value any) any {
 		return convert(value, []string{})
 	case v1.FieldMap:
 		return convert(value, map[string]string{})
+	case v1.FieldObject:
+		return withoutNulls(convert(value, map[string]any{}))
+	case v1.FieldObjects:
+		return withoutNulls(convert(value, []any{}))
 	}
 	return convert(value, "")
+}
+
+// withoutNulls removes the empty lists and maps that a response has as null, which a document cannot have.
+func withoutNulls(value any) any {
+	switch value := value.(type) {
+	case map[string]any:
+		maps.DeleteFunc(value, func(_ string, entry any) bool { return withoutNulls(entry) == nil })
+	case []any:
+		for _, item := range value {
+			withoutNulls(item)
+		}
+	}
+	return value
 }
 
 func convert[T any](value any, empty T) T {
@@ -140,7 +158,13 @@ func storedValue(r v1.Resource, f v1.KindField) any {
 func valueText(f v1.KindField, value any) string {
 	var parts []string
 	switch value := value.(type) {
+	case map[string]any, []any:
+		text, _ := json.Marshal(value) // It was decoded from JSON.
+		return string(text)
 	case string:
+		if f.Secret && value != "" {
+			return "(sensitive value)"
+		}
 		if f.File && value != "" {
 			sum := sha256.Sum256([]byte(value))
 			return fmt.Sprintf("%d bytes (sha256 %x)", len(value), sum[:4])
@@ -161,7 +185,7 @@ func valueText(f v1.KindField, value any) string {
 // privateKeys finds fields that were filled from the wrong file. Everyone who can read the resource would see them.
 func (r Resource) privateKeys() (faults []fault) {
 	for _, f := range r.declared() {
-		if text, _ := r.Fields[f.Name].(string); f.File {
+		if text, _ := r.Fields[f.Name].(string); f.File && !f.Secret {
 			if _, err := sshkey.Parse([]byte(text)); errors.Is(err, sshkey.ErrPrivate) {
 				faults = append(faults, fault{path: []string{"spec", f.Name}, text: err.Error()})
 			}
@@ -184,9 +208,11 @@ func (r Resource) quoteWarning() string {
 	return ""
 }
 
-func (r Resource) schema() *Schema {
+func (r Resource) schema() *Schema { return r.schemaOf(r.settable()) }
+
+func (r Resource) schemaOf(fields []v1.KindField) *Schema {
 	spec := &Schema{Type: "object", Others: false, Properties: map[string]*Schema{}}
-	for _, f := range r.settable() {
+	for _, f := range fields {
 		s := &Schema{Type: string(f.Type), Enum: f.Enum, isLenient: true}
 		if f.Ref != "" && (f.Required || f.Type == v1.FieldStrings) {
 			s.MinLength = 1
@@ -197,6 +223,10 @@ func (r Resource) schema() *Schema {
 			s = &Schema{Type: "array", Items: s, isLenient: true}
 		case v1.FieldMap:
 			s = &Schema{Type: "object", Others: &Schema{Type: "string", isLenient: true}}
+		case v1.FieldObject:
+			s = r.schemaOf(f.Fields)
+		case v1.FieldObjects:
+			s = &Schema{Type: "array", Items: r.schemaOf(f.Fields)}
 		}
 		s.Description = f.Doc
 		if target, ok := r.target(f); ok {
@@ -205,7 +235,9 @@ func (r Resource) schema() *Schema {
 		if f.Immutable {
 			s.Description += ". Cannot be changed later"
 		}
-		if f.Required {
+		if f.Secret { // Even a required one may be omitted once the resource exists, as in an export.
+			s.MinLength, s.Description = 1, s.Description+". Used only at creation"
+		} else if f.Required {
 			spec.Required = append(spec.Required, f.Name)
 		}
 		spec.Properties[f.Name] = s

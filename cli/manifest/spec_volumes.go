@@ -28,6 +28,8 @@ type IndependentVolume struct {
 	FromSnapshot string  `json:"from_snapshot,omitempty" minLength:"1" doc:"Volume snapshot to restore. Used only at creation"`
 	FromBackup   string  `json:"from_backup,omitempty" minLength:"1" doc:"Backup to restore. Used only at creation"`
 	BackupDisk   string  `json:"backup_disk,omitempty" minLength:"1" doc:"Disk of from_backup to restore, if it has several"`
+
+	DeletionProtection *bool `json:"deletion_protection,omitempty" doc:"While true, the volume cannot be deleted"`
 }
 
 // sourceKeys returns the keys of the documents that the volume may be a copy of.

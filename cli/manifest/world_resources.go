@@ -101,9 +101,12 @@ func asResource(vm hcp.VMView) (r v1.Resource) {
 }
 
 // stored returns a field of a resource as a spec would have it, without the VMs that have been deleted, and with the
-// present name of a volume or zone.
+// present name of a volume or zone. An omitted field has the value that HCP assigned, such as an IP address.
 func (in *inventory) stored(r v1.Resource, f v1.KindField) any {
 	value := storedValue(r, f)
+	if f.AssignedIn != "" && value == "" {
+		return typed(f, r.Fields[f.AssignedIn])
+	}
 	if id := in.resolvedID(r, f); id != "" && value != "" {
 		return in.candidates[f.Names].Spell(id)
 	}

@@ -1,0 +1,72 @@
+package main
+
+import (
+	"strings"
+	"testing"
+)
+
+const ordersManifest = `apiVersion: hcp/v1
+kind: Database
+metadata: {name: orders, labels: {app: shop}}
+spec:
+  vpc: prod
+  subnet: app
+  dns_zone: shop
+  flavor: small
+  storage_gib: 1
+  password: from-the-manifest
+  access: {cidrs: [10.0.0.0/8]}
+`
+
+// AU11: a manifest sets a secret, and never prints it.
+func TestAManifestHasNestedFieldsAndSecrets(t *testing.T) {
+	n, _ := startTrial(t)
+	const secret = "from-the-manifest"
+	n.run(false, strings.Replace(ordersManifest, "cidrs", "cidr", 1), "apply -f -", "did you mean cidrs")
+	n.omits(n.run(true, ordersManifest, "apply -f - --dry-run -o json", "sensitive value"), secret)
+	n.omits(n.run(true, ordersManifest, "apply -f -"), secret)
+	n.ok("database connection orders", secret)
+	n.omits(n.run(true, ordersManifest, "diff -f - --detailed-exitcode", "used only at creation"), secret)
+
+	changed := strings.Replace(ordersManifest, "10.0.0.0/8", "10.1.0.0/16", 1)
+	n.omits(n.run(true, changed, "apply -f -", `{"cidrs":\["10.0.0.0/8"\]}.*{"cidrs":\["10.1.0.0/16"\]}`), secret)
+	n.run(true, changed, "diff -f - --detailed-exitcode")
+
+	exported := withoutWarnings(n.ok("export", "10.1.0.0/16", "exported without password"))
+	n.omits(exported, secret)
+	if strings.Contains(exported, "DNSRecord") {
+		t.Errorf("the export has a part:\n%s", exported)
+	}
+	n.run(true, exported, "diff -f - --detailed-exitcode")
+}
+
+// withoutWarnings removes what an export wrote to standard error.
+func withoutWarnings(output string) (documents string) {
+	for line := range strings.Lines(output) {
+		if !strings.HasPrefix(strings.ToLower(line), "warning") {
+			documents += line
+		}
+	}
+	return documents
+}
+
+// AU12: an export left out the addresses that HCP had chosen.
+func TestAnExportPinsAddressesAndKeepsProtection(t *testing.T) {
+	n, _ := startTrial(t)
+	n.ok("load-balancer create web --subnet app --listeners tcp/80 --selector app=web")
+	n.ok("floating-ip create web --load-balancer web")
+	n.ok("volume create data --size-gib 1 --protect")
+	n.ok("bucket create photos --deletion-protection")
+	exported := n.ok("export")
+	for _, kind := range []string{"load-balancer", "floating-ip"} {
+		n.match("export", exported, []string{`address: "?` + strings.TrimSpace(n.ok(kind+" get web --jq .ip_address"))})
+	}
+	n.run(true, exported, "diff -f - --detailed-exitcode")
+	n.run(false, exported, "delete -f - --yes", "data has deletion protection", "photos has deletion protection")
+
+	n.run(true, strings.ReplaceAll(exported, "deletion_protection: true", "deletion_protection: false"), "apply -f -")
+	n.run(true, exported, "delete -f - --yes")
+	n.run(true, exported, "apply -f -")
+	n.run(true, exported, "diff -f - --detailed-exitcode")
+	n.refused("volume delete data --yes", "deletion protection")
+}
