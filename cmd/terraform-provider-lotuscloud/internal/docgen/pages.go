@@ -146,7 +146,7 @@ func (p *page) describe(doc, example string, fields []object.Field) {
 func fieldRows(parent string, f object.Field) []string {
 	kind := map[object.Kind]string{object.String: "string", object.Int: "number", object.Float: "number", object.Bool: "bool",
 		object.List: "list of strings", object.Set: "set of strings", object.Map: "map of strings", object.IntMap: "map of numbers",
-		object.Objects: "list of objects", object.ObjectSet: "set of objects"}[f.Kind]
+		object.Object: "object", object.Objects: "list of objects", object.ObjectSet: "set of objects"}[f.Kind]
 	if f.Use == object.Required {
 		kind += ", required"
 	}
@@ -154,8 +154,12 @@ func fieldRows(parent string, f object.Field) []string {
 		kind += ", sensitive"
 	}
 	rows := []string{row("`"+parent+f.Name+"`", kind, f.Description())}
+	path := parent + f.Name + "[*]."
+	if f.Kind == object.Object {
+		path = parent + f.Name + "."
+	}
 	for _, nested := range f.Fields {
-		rows = append(rows, fieldRows(parent+f.Name+"[*].", nested)...)
+		rows = append(rows, fieldRows(path, nested)...)
 	}
 	return rows
 }

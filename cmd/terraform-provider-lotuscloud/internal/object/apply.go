@@ -35,6 +35,15 @@ func (r *managed) withSecrets(planned Values, config tftypes.Value) Values {
 	return want
 }
 
+// keepGenerated copies the secrets that HCP has generated for a change, which no read returns.
+func (r *managed) keepGenerated(state, changed Values) {
+	for _, f := range r.t.Fields {
+		if secret := changed.String(f.Name); f.Once && secret != "" {
+			state[f.Name] = secret
+		}
+	}
+}
+
 func (r *managed) Create(ctx context.Context, req resource.CreateRequest, resp *resource.CreateResponse) {
 	planned := decode(req.Plan.Raw)
 	ctx, cancel := r.limit(ctx, planned, "create")
@@ -42,12 +51,14 @@ func (r *managed) Create(ctx context.Context, req resource.CreateRequest, resp *
 	graceful, release := withGrace(ctx)
 	defer release()
 
-	id, finish, err := r.t.Create(graceful, r.s, r.withSecrets(planned, req.Config.Raw))
+	want := r.withSecrets(planned, req.Config.Raw)
+	id, finish, err := r.t.Create(graceful, r.s, want)
 	if err != nil {
 		r.report(&resp.Diagnostics, "create", planned, err, r.importAdvice(graceful, planned)...)
 		return
 	}
 	planned["id"] = id
+	r.keepGenerated(planned, want)
 	if finish != nil {
 		err = finish(ctx)
 	}
@@ -118,6 +129,7 @@ func (r *managed) Update(ctx context.Context, req resource.UpdateRequest, resp *
 	if r.t.Update != nil && len(c.Fields) > 0 {
 		err = r.t.Update(ctx, r.s, c)
 	}
+	r.keepGenerated(planned, c.New)
 	read, readErr := r.t.Read(graceful, r.s, c.Old)
 	switch {
 	case err == nil && readErr == nil:

@@ -17,7 +17,7 @@ type Field struct {
 	Name, Doc string
 	Kind      Kind
 	Use       Use
-	Fields    []Field // The attributes of Objects and ObjectSet.
+	Fields    []Field // The attributes of Object, Objects and ObjectSet.
 	// Default applies if the attribute is omitted. An optional Bool defaults to false.
 	Default any
 	Enum    []string
@@ -30,6 +30,9 @@ type Field struct {
 	// Unreadable means that the API does not return the value, so the state keeps what was applied.
 	Unreadable bool
 	Sensitive  bool
+	// Once means that only the response to a change has the value, which Create or Update stores in the planned values.
+	// The field must also be Unreadable.
+	Once bool
 	// WriteOnly keeps a secret out of plans and state. The attribute NAME_version is added to trigger its changes.
 	WriteOnly bool
 	// Follows lists the attributes whose change makes a computed value unknown. An unknown value replaces whatever
@@ -94,6 +97,7 @@ const (
 	IntMap
 	Objects
 	ObjectSet
+	Object
 )
 
 // Use says who sets an attribute.
@@ -166,6 +170,9 @@ func (f Field) attribute(isNested bool) schema.Attribute {
 	case Map:
 		return schema.MapAttribute{ElementType: types.StringType, Required: required, Optional: optional, Computed: computed,
 			Sensitive: secret, WriteOnly: f.WriteOnly, MarkdownDescription: doc}
+	case Object:
+		return schema.SingleNestedAttribute{Attributes: attributes(f.Fields, true),
+			Required: required, Optional: optional, Computed: computed, MarkdownDescription: doc}
 	case Objects:
 		return schema.ListNestedAttribute{NestedObject: schema.NestedAttributeObject{Attributes: attributes(f.Fields, true)},
 			Required: required, Optional: optional, Computed: computed, MarkdownDescription: doc}

@@ -47,7 +47,7 @@ func (t Type) Query() Query {
 // Outputs returns the fields that can be read, as computed ones.
 func Outputs(fields ...Field) (outputs []Field) {
 	for _, f := range fields {
-		if !f.Unreadable && !f.WriteOnly {
+		if (!f.Unreadable || f.Once && f.Use == Computed) && !f.WriteOnly { // Released data sources have such a secret, as null.
 			outputs = append(outputs, Field{Name: f.Name, Doc: f.Doc, Kind: f.Kind, Use: Computed, Enum: f.Enum,
 				Sensitive: f.Sensitive, Fields: Outputs(f.Fields...)})
 		}

@@ -5,6 +5,7 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
+	"fmt"
 	"strings"
 	"time"
 
@@ -116,6 +117,9 @@ func (r *managed) Read(ctx context.Context, req resource.ReadRequest, resp *reso
 		resp.State.RemoveResource(ctx)
 	case err != nil:
 		r.report(&resp.Diagnostics, "read", state, err)
+	case r.t.inProject() && read.String("parent") != "": // Only an import can have put it into the state.
+		r.report(&resp.Diagnostics, "manage", state, fmt.Errorf("it is a part of %s, which alone changes and deletes it; "+
+			"manage that resource instead, and read the part with a data source", read["parent"]))
 	default:
 		next := refreshed(r.t.Attributes(), state, read, recall(ctx, req.Private))
 		if err := r.recheck(ctx, next, read); err != nil {

@@ -36,7 +36,7 @@ func refreshed(fields []Field, state, read Values, m memory) Values {
 			value = have
 		case isRespelled && known.Returned == f.fingerprint(value):
 			value = plain(known.Configured)
-		case isZero(value):
+		case isZero(value), f.Kind == Object && have == nil && isBlank(value):
 			value = f.zero()
 		}
 		next[f.Name] = value
@@ -50,7 +50,7 @@ func (f Field) zero() any {
 		return nil
 	}
 	switch f.Kind {
-	case String:
+	case String, Object:
 		return nil
 	case Int, Float:
 		return json.Number("0")

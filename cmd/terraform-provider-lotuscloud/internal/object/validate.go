@@ -31,7 +31,11 @@ func (f Field) check(value any) (problem string) {
 			return fmt.Sprintf("%s is %q, but must be one of: %s.", f.Name, s, strings.Join(f.Enum, ", "))
 		}
 	}
-	for _, item := range elements(value) {
+	items := elements(value)
+	if f.Kind == Object && value != nil {
+		items = []any{value}
+	}
+	for _, item := range items {
 		if item == nil || item == "" && f.Kind != Map {
 			return f.Name + " has a null or empty element. Remove the element, or give it a value."
 		}

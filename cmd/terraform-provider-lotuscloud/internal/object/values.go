@@ -77,6 +77,14 @@ func isZero(value any) bool {
 	return value == nil || value == "" || value == false || value == json.Number("0")
 }
 
+// isBlank is isZero that also accepts an object whose attributes are all blank.
+func isBlank(value any) bool {
+	if _, isObject := value.(map[string]any); isObject {
+		return !slices.ContainsFunc(elements(value), func(e any) bool { return !isBlank(e) })
+	}
+	return isZero(value)
+}
+
 // plain converts a Go value to a JSON value.
 func plain(value any) (converted any) {
 	data, _ := json.Marshal(value) // The API's types always encode.
@@ -94,6 +102,8 @@ func (f Field) equal(a, b any) bool {
 func (f Field) fingerprint(value any) string {
 	list, isList := value.([]any)
 	switch {
+	case f.Kind == Object && value != nil:
+		list = []any{value}
 	case isZero(value):
 		return ""
 	case !isList:

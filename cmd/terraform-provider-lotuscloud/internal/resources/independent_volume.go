@@ -40,6 +40,7 @@ func independentVolume() object.Type {
 				Doc: "The zone. Defaults to that of `near_vm` or of the source. A plan with another zone fails."},
 			{Name: "storage_class", Use: object.OptionalComputed, Historic: true,
 				Doc: "One of the zone's storage classes. Defaults to the storage of boot disks. A plan with another class fails."},
+			{Name: "deletion_protection", Kind: object.Bool, Doc: "Refuse to destroy the volume."},
 			origin("near_vm", "The ID, LRN or name of a VM that must be able to attach the volume."),
 			origin("from_volume", "The independent volume to clone."),
 			origin("from_snapshot", "The volume snapshot to restore."),
@@ -50,7 +51,7 @@ func independentVolume() object.Type {
 			{Name: "created_at", Use: object.Computed, Doc: "When it was created."},
 		},
 		Read: readIndependentVolume, Plan: planIndependentVolume, Create: createIndependentVolume,
-		Update: updateIndependentVolume, Delete: deleteIndependentVolume,
+		Update: updateIndependentVolume, Delete: deleteIndependentVolume, PlanDelete: checkVolumeUnprotected,
 	}
 }
 
@@ -165,7 +166,7 @@ func createIndependentVolume(ctx context.Context, s *session.Session, want objec
 
 func updateIndependentVolume(ctx context.Context, s *session.Session, c object.Change) error {
 	p, id := s.Project(c.Old.String("project")), c.Old.String("id")
-	patch := c.Only("name", "description", "labels")
+	patch := c.Only("name", "description", "labels", "deletion_protection")
 	if labels, isSet := patch["labels"].(map[string]any); isSet {
 		patch["labels"] = replacingEntries(c.Old["labels"], labels)
 	}
@@ -180,6 +181,14 @@ func updateIndependentVolume(ctx context.Context, s *session.Session, c object.C
 	return runJob(ctx, p, func() (client.Accepted, error) {
 		return p.Volumes().Grow(ctx, id, v1.GrowVolume{SizeGiB: c.New.Int("size_gib")})
 	})
+}
+
+// checkVolumeUnprotected fails the plan, because the apply would detach the volume before HCP refuses to delete it.
+func checkVolumeUnprotected(have object.Values) error {
+	if have.Bool("deletion_protection") {
+		return errProtected("volume")
+	}
+	return nil
 }
 
 // deleteIndependentVolume never detaches the volume: a VM that still has it may belong to another configuration.

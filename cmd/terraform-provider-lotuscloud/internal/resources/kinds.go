@@ -30,7 +30,7 @@ func kindTypes(kinds []v1.Kind) (types []object.Type) {
 		types = append(types, object.Type{
 			Name: k.typeName(), Noun: k.Noun, Doc: k.Summary + ".", Example: k.example(), Parents: []string{"project"},
 			Fields: k.attributes(), Plan: k.plan, Read: k.read, Create: k.create, Update: k.update, Delete: k.delete,
-			WarnOfDelete: k.warnOfDelete,
+			WarnOfDelete: k.warnOfDelete, PlanDelete: k.planDelete,
 		})
 	}
 	return types
@@ -109,8 +109,8 @@ func (k registeredKind) settable() []string {
 func (k registeredKind) createBody(ctx context.Context, s *session.Session, want object.Values) map[string]any {
 	body := map[string]any{}
 	for _, name := range k.settable() {
-		if want[name] != nil {
-			body[name] = want[name]
+		if want[name] != nil && object.IsKnown(want[name]) { // HCP chooses the value of an omitted one that is computed.
+			body[name] = withoutNulls(want[name])
 		}
 	}
 	return namedref.Disambiguate(ctx, s.Project(want.String("project")), k.Kind, body)
@@ -118,6 +118,7 @@ func (k registeredKind) createBody(ctx context.Context, s *session.Session, want
 
 func (k registeredKind) create(ctx context.Context, s *session.Session, want object.Values) (string, func(context.Context) error, error) {
 	result, err := k.client(s, want).Create(ctx, k.createBody(ctx, s, want))
+	k.storeGenerated(want, result.Resource)
 	return result.Resource.ID, func(ctx context.Context) error { return awaitResult(ctx, s, want, result) }, k.explain(err)
 }
 
@@ -130,7 +131,50 @@ func (k registeredKind) updateOnce(ctx context.Context, s *session.Session, c ob
 	if err != nil {
 		return err
 	}
+	k.storeGenerated(c.New, result.Resource)
 	return awaitResult(ctx, s, c.Old, result)
+}
+
+// storeGenerated completes a plan with the secrets that only this response has.
+func (k registeredKind) storeGenerated(planned object.Values, response v1.Resource) {
+	for _, f := range k.Fields {
+		if f.Once && !object.IsKnown(planned[f.Name]) {
+			planned[f.Name] = response.Fields[f.Name]
+		}
+	}
+}
+
+// withoutNulls removes the attributes that a configuration omits from the objects in a value.
+func withoutNulls(value any) any {
+	switch value := value.(type) {
+	case []any:
+		items := make([]any, len(value))
+		for i, item := range value {
+			items[i] = withoutNulls(item)
+		}
+		return items
+	case map[string]any:
+		entries := map[string]any{}
+		for key, entry := range value {
+			if entry != nil {
+				entries[key] = withoutNulls(entry)
+			}
+		}
+		return entries
+	}
+	return value
+}
+
+// planDelete fails the plan of a protected resource, because the apply would first destroy what depends on it.
+func (k registeredKind) planDelete(have object.Values) error {
+	if slices.ContainsFunc(k.Fields, func(f v1.KindField) bool { return f.Protects && have.Bool(f.Name) }) {
+		return errProtected(k.Noun)
+	}
+	return nil
+}
+
+func errProtected(noun string) error {
+	return fmt.Errorf("the %s has deletion protection; first apply deletion_protection = false", noun)
 }
 
 // changes returns the fields of an update. It also clears references to deleted VMs, which the state does not have.
@@ -150,8 +194,8 @@ func (k registeredKind) patch(ctx context.Context, s *session.Session, current v
 	stored, _ := object.From(current, nil)
 	patch := map[string]any{}
 	for name, value := range fields {
-		patch[name] = value
-		if entries, isMap := value.(map[string]any); isMap {
+		patch[name] = withoutNulls(value)
+		if entries, isMap := patch[name].(map[string]any); isMap {
 			patch[name] = replacingEntries(stored[name], entries)
 		}
 	}
@@ -162,14 +206,19 @@ func (k registeredKind) patch(ctx context.Context, s *session.Session, current v
 	return k.client(s, stored).Patch(ctx, current.ID, patch, append(opts, client.IfGeneration(current.Generation))...)
 }
 
-// replacingEntries returns the merge patch that turns a stored map into entries.
+// replacingEntries returns the merge patch that turns a stored map or object into entries.
 func replacingEntries(stored any, entries map[string]any) map[string]any {
 	patch := map[string]any{}
 	old, _ := stored.(map[string]any)
 	for key := range old {
 		patch[key] = nil
 	}
-	maps.Copy(patch, entries)
+	for key, entry := range entries {
+		patch[key] = entry
+		if nested, isObject := entry.(map[string]any); isObject {
+			patch[key] = replacingEntries(old[key], nested)
+		}
+	}
 	return patch
 }
 

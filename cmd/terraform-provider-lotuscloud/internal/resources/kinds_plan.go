@@ -16,7 +16,10 @@ import (
 
 // plan validates a change with a dry run. Terraform plans the create of a replacement before it deletes anything.
 func (k registeredKind) plan(ctx context.Context, s *session.Session, p *object.Plan) error {
-	isKnown := allKnown(p.New, append(k.settable(), "project")...)
+	inputs := slices.DeleteFunc(append(k.settable(), "project"), func(name string) bool {
+		return p.Config[name] == nil && slices.ContainsFunc(k.Fields, func(f v1.KindField) bool { return f.Name == name && f.Once })
+	})
+	isKnown := allKnown(p.New, inputs...)
 	if p.Old == nil {
 		if err := k.checkLabels(p.New); err != nil || !isKnown {
 			return err

@@ -25,6 +25,9 @@ func (k registeredKind) attributes() []object.Field {
 		all = append(all, object.Field{Name: "state", Use: object.Computed, Doc: "The state, such as `active` or `error`. " +
 			"The next apply repeats a failed update, and replaces a resource whose create or delete has failed."})
 	}
+	if len(k.Phases) > 0 {
+		all = append(all, object.Field{Name: "phase", Use: object.Computed, Enum: k.Phases, Doc: "The phase at the last refresh."})
+	}
 	return append(all, lrnField())
 }
 
@@ -32,8 +35,14 @@ func (k registeredKind) attribute(f v1.KindField) object.Field {
 	a := object.Field{Name: f.Name, Enum: f.Enum, Default: f.Default, Replace: f.Immutable && !f.ReadOnly,
 		Doc: strings.TrimSuffix(f.Doc, fmt.Sprint(". Defaults to ", f.Default)), // The description gets this sentence anyway.
 		Kind: map[v1.FieldType]object.Kind{v1.FieldString: object.String, v1.FieldInteger: object.Int, v1.FieldBoolean: object.Bool,
-			v1.FieldStrings: object.List, v1.FieldMap: object.Map}[f.Type]}
-	a.AllowEmpty = !f.Required && (f.Type == v1.FieldStrings || f.Type == v1.FieldMap) // A splat of no resources is empty.
+			v1.FieldStrings: object.List, v1.FieldMap: object.Map, v1.FieldObject: object.Object, v1.FieldObjects: object.Objects}[f.Type]}
+	a.AllowEmpty = !f.Required && (f.Type == v1.FieldStrings || f.Type == v1.FieldMap || f.Fields != nil) // A splat of no resources is empty.
+	for _, nested := range f.Fields {
+		a.Fields = append(a.Fields, k.attribute(nested)) // Plans compare only the outermost value.
+	}
+	if f.Secret {
+		return secretAttribute(a, f)
+	}
 	if f.Required {
 		a.Use = object.Required
 	} else if f.Sticky {
@@ -55,6 +64,21 @@ func (k registeredKind) attribute(f v1.KindField) object.Field {
 	if f.Ref != "" {
 		a.Doc += ". A reference can be a name, an ID or an LRN"
 	}
+	return a
+}
+
+// secretAttribute keeps a secret in the state, because HCP does not return it. An imported resource has null.
+func secretAttribute(a object.Field, f v1.KindField) object.Field {
+	a.Sensitive, a.Unreadable, a.Once = true, true, f.Once
+	switch {
+	case f.ReadOnly:
+		a.Use, a.Follows = object.Computed, f.Follows
+	case f.Required:
+		a.Use = object.Required
+	case f.Once:
+		a.Use = object.OptionalComputed
+	}
+	a.Doc += ". HCP does not return it later, so it is null after an import and in a data source"
 	return a
 }
 
