@@ -109,6 +109,9 @@ class Reconciler(ABC):
         """Returns the module's result after a real run that waits."""
         return current
 
+    def note_response(self, response: Json) -> None:
+        """Receives the response to each change, which may have something that no later read returns."""
+
     @classmethod
     def run(cls, spec: Json) -> None:
         module = AnsibleModule({**CONNECTION_SPEC, **spec}, supports_check_mode=True)
@@ -190,6 +193,7 @@ class Reconciler(ABC):
     def send(self, step: Step) -> Json | None:
         response = self.client.request(step.method, step.path, step.body, step.query, step.headers)
         self.actions.append(step.action)
+        self.note_response(response)
         job: Json | None = response["job"] if "job_id" in response else None
         if job:
             self.job_ids.append(job["id"])

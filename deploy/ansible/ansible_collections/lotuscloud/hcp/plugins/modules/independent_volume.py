@@ -35,6 +35,9 @@ options:
   storage_class:
     description: One of the zone's storage classes. Defaults to the storage of boot disks.
     type: str
+  deletion_protection:
+    description: Whether HCP refuses to delete the volume.
+    type: bool
   near_vm:
     description: A VM that must be able to attach the volume. It applies only to a new volume.
     type: str
@@ -87,6 +90,7 @@ ARGUMENT_SPEC = {
     "name": {"type": "str", "required": True},
     "state": {"type": "str", "choices": ["present", "absent"], "default": "present"},
     "size_gib": {"type": "int"},
+    "deletion_protection": {"type": "bool"},
     **{name: {"type": "str"} for name in CREATE_ONLY},
 }
 
@@ -100,11 +104,12 @@ class IndependentVolume(Reconciler):
         return find_independent_volume(self.client, self.project, self.options["name"])
 
     def summary(self, current: Json) -> Json:
-        return given({name: current.get(name) for name in ("name", "size_gib", "description", "labels")})
+        names = ("name", "size_gib", "description", "labels", "deletion_protection")
+        return given({name: current.get(name) for name in names})
 
     def create(self) -> list[Step]:
-        body = given({**{name: self.options[name] for name in ("name", "size_gib", *CREATE_ONLY)},
-                      **self.metadata(None)})
+        names = ("name", "size_gib", "deletion_protection", *CREATE_ONLY)
+        body = given({**{name: self.options[name] for name in names}, **self.metadata(None)})
         if not body.keys() & {"size_gib", "from_volume", "from_snapshot", "from_backup"}:
             raise invalid(f"the independent volume {body['name']} does not exist", "set size_gib to create it")
         return [Step("create", "POST", self.project + "/volumes", body, body, references=REFERENCES)]
@@ -117,8 +122,9 @@ class IndependentVolume(Reconciler):
         path, size, steps = f"{self.project}/volumes/{current['id']}", self.options["size_gib"], []
         if size is not None and size < current["size_gib"]:
             raise immutable("size_gib", current["size_gib"], size, "a volume cannot be shrunk")
-        stored = {"description": "", "labels": {}, **current}
-        if body := {name: value for name, value in given(self.metadata(stored)).items() if value != stored[name]}:
+        stored = {"description": "", "labels": {}, "deletion_protection": False, **current}
+        wanted = given({**self.metadata(stored), "deletion_protection": self.options["deletion_protection"]})
+        if body := {name: value for name, value in wanted.items() if value != stored[name]}:
             steps.append(Step("update", "PATCH", path, body, body))
         if size is not None and size > current["size_gib"]:
             steps.append(Step("grow", "POST", path + "/grow", {"size_gib": size}, {"size_gib": size}))

@@ -37,10 +37,21 @@ options:
     default: present
   fields:
     description:
-      - The kind's own fields. A list or map replaces the stored one, and an empty value resets an optional field.
+      - The kind's own fields. A list, map or object replaces the stored one, and an empty value resets an optional
+        field.
       - A field that refers to another resource takes its name, ID or LRN.
-      - The values appear in results and diffs. Set C(no_log) on the task if one of them is secret.
+      - The values appear in results, diffs and logs. A field that the kind marks as secret belongs in I(secrets).
     type: dict
+  secrets:
+    description: The kind's secret fields, such as a password. Ansible does not log their values.
+    type: dict
+  update_secrets:
+    description:
+      - HCP does not return secrets, so the module cannot compare them. With C(on_create), only a new resource gets
+        I(secrets). With C(always), every run sets them and reports a change.
+    type: str
+    choices: [on_create, always]
+    default: on_create
 """
 
 EXAMPLES = """
@@ -59,6 +70,13 @@ EXAMPLES = """
       target: https://hooks.example.org/hcp
       event_types: [job.failed]
 
+- name: Create a storage key, whose secret is in key.resource.secret_access_key after the first run only
+  lotuscloud.hcp.resource:
+    kind: storage-key
+    name: uploader
+  register: key
+  no_log: true
+
 - name: Allow HTTPS to the VMs of a security group
   lotuscloud.hcp.resource:
     kind: security-group-rule
@@ -68,7 +86,10 @@ EXAMPLES = """
 
 RETURN = """
 resource:
-  description: The resource as the API returns it, or null. In check mode, it is the resource before the change.
+  description:
+    - The resource as the API returns it, or null. In check mode, it is the resource before the change.
+    - It has a generated secret, such as C(secret_access_key), only in the run that generates it, even if the job then
+      fails. Set C(no_log) on such a task.
   returned: success
   type: dict
 actions:
@@ -90,13 +111,26 @@ ARGUMENT_SPEC = {
     "name": {"type": "str", "required": True},
     "state": {"type": "str", "choices": ["present", "absent"], "default": "present"},
     "fields": {"type": "dict"},
+    "secrets": {"type": "dict", "no_log": True},
+    "update_secrets": {"type": "str", "choices": ["on_create", "always"], "default": "on_create"},
 }
 
 
-def convert(name: str, field_type: str, value: object) -> object:
+def convert_object(name: str, field: Json, value: object) -> Json:
+    known, values = {nested["name"]: nested for nested in field["fields"]}, given(check_type_dict(value))
+    if unknown := sorted(values.keys() - known.keys()):
+        raise invalid(f"fields.{name} has no field {unknown[0]}", "use " + ", ".join(known))
+    return {key: convert(f"{name}.{key}", known[key], item) for key, item in values.items()}
+
+
+def convert(name: str, field: Json, value: object) -> object:
     """Gives a value its field's JSON type. Templates turn numbers and booleans into strings."""
-    option = "fields." + name
+    option, field_type = "fields." + name, field["type"]
     try:
+        if field_type == "object":
+            return convert_object(name, field, value)
+        if field_type == "objects":
+            return [convert_object(name, field, item) for item in check_type_list(value)]
         if field_type == "integer":
             return check_type_int(value)
         if field_type == "boolean":
@@ -122,11 +156,38 @@ class Resource(Reconciler):
         self.references = tuple(name for name, field in self.writable.items()
                                 if field.get("ref") or field.get("names"))
         self.fields = given(self.options["fields"] or {})
-        for name, value in self.fields.items():
+        self.secrets = string_map("secrets", given(self.options["secrets"] or {}))
+        self.generated: Json = {}  # The secrets that only the response to a change has.
+        self.check_names()
+        self.fields = {name: convert(name, self.writable[name], value) for name, value in self.fields.items()}
+
+    def check_names(self) -> None:
+        secret = [name for name, field in self.writable.items() if field.get("secret")]
+        if misplaced := [name for name in secret if name in self.fields]:
+            self.module.no_log_values.update(str(self.fields[name]) for name in misplaced)
+            raise invalid(f"{misplaced[0]} is a secret, and Ansible logs the option fields", "move it to secrets")
+        for name in self.fields:
             if name not in self.writable:
                 raise invalid(f"the kind {self.kind['name']} has no writable field {name}",
                               "use " + ", ".join(self.writable))
-            self.fields[name] = convert(name, self.writable[name]["type"], value)
+        for name, value in self.secrets.items():
+            if name not in secret:
+                raise invalid(f"the kind {self.kind['name']} has no secret field {name}",
+                              "use " + ", ".join(secret) if secret else "omit secrets")
+            if not value:
+                raise invalid(f"secrets.{name} is empty", "set a value, or omit it")
+
+    def note_response(self, response: Json) -> None:
+        resource = response["resource"] if "job_id" in response else response
+        self.generated.update({field["name"]: resource[field["name"]] for field in self.kind["fields"]
+                               if field.get("once") and resource.get(field["name"])})
+
+    def progress(self) -> Json:
+        return {**super().progress(), "resource": self.generated} if self.generated else super().progress()
+
+    def reconcile(self) -> Json:
+        result = super().reconcile()
+        return {**result, "resource": {**(result["resource"] or {}), **self.generated}} if self.generated else result
 
     def find(self) -> Json | None:
         found = self.client.search(self.path, self.options["name"])
@@ -144,7 +205,7 @@ class Resource(Reconciler):
         for name, ref in self.fields.items():
             if ref and self.writable[name].get("names"):
                 body[name] = self.candidates(name).disambiguate(ref)
-        return [Step("create", "POST", self.path, body, body, references=self.references)]
+        return [Step("create", "POST", self.path, {**body, **self.secrets}, body, references=self.references)]
 
     def update(self, current: Json) -> list[Step]:
         path, failed = f"{self.path}/{current['id']}", ""
@@ -159,6 +220,9 @@ class Resource(Reconciler):
                            f"see hcpctl {self.kind['name']} explain {current['id']}")
         fields = self.by_identity(current)
         steps = self.patch(path, current, {**self.metadata(current), **fields}, self.references)
+        if self.secrets and self.options["update_secrets"] == "always":
+            steps = steps or [Step("update", "PATCH", path, headers={"If-Match": "*"})]
+            steps[0].body = {**(steps[0].body or {}), **self.secrets}
         if failed and not steps:
             return [Step("update", "PATCH", path, {"name": current["name"]}, headers={"If-Match": "*"})]
         return steps
