@@ -48,14 +48,15 @@ func TestTheSDKOfANewKindCompiles(t *testing.T) {
 		Verbs: []v1.KindVerb{{Name: "fail-over", Body: &v1.VerbBody{Fields: []v1.KindField{{Name: "member", Type: v1.FieldString}}}}},
 		Reads: []v1.KindRead{{Name: "connection", Fields: []v1.KindField{limits}}},
 	}
-	files, err := Files(append(v1.Kinds(), cache, v1.Kind{Name: "dns-policy", Plural: "dns-policies", Noun: "DNS policy", Type: "DNSPolicy", Fields: []v1.KindField{
+	policy := v1.Kind{Name: "dns-policy", Plural: "dns-policies", Noun: "DNS policy", Type: "DNSPolicy", Fields: []v1.KindField{
 		{Name: "ssh_key", Type: v1.FieldString, Ref: "ssh-key", Required: true, Immutable: true},
 		{Name: "size_gib", Type: v1.FieldInteger},
 		{Name: "strict", Type: v1.FieldBoolean},
 		{Name: "cidrs", Type: v1.FieldStrings},
 		{Name: "options", Type: v1.FieldMap},
 		{Name: "url", Type: v1.FieldString, ReadOnly: true},
-	}}))
+	}}
+	files, err := Files(append(v1.Kinds(), cache, policy))
 	if err != nil {
 		t.Fatal(err)
 	}
