@@ -60,7 +60,7 @@ output "has_secret" { value = nonsensitive(lotuscloud_storage_key.app.secret_acc
 	converge("1 changed", `~ password = \(sensitive value\)`)
 	n.ok("database connection orders", "admin:chosen@")
 	n.ok(`database update orders --access {"cidrs":["10.2.0.0/16"]}`)
-	converge(`"10.2.0.0/16" -> "10.1.0.0/16"`)
+	converge(`- "10.2.0.0/16", \+ "10.1.0.0/16"`)
 	d.run(n, true, "state show lotuscloud_database.orders", `member_status = \[`, `role = "primary"`)
 
 	d.run(n, true, "state rm lotuscloud_storage_key.app")
