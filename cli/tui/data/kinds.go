@@ -184,6 +184,11 @@ func pairsText[V any](m map[string]V) string {
 	return strings.Join(pairs, ",")
 }
 
+// NeedsArgs reports whether a verb has a required argument.
+func NeedsArgs(v v1.KindVerb) bool {
+	return slices.ContainsFunc(v.Args(), func(f v1.KindField) bool { return f.Required })
+}
+
 // doOnResource sends a verb of a registered kind.
 func (s *Source) doOnResource(ctx context.Context, verb Verb, id string) (job string, err error) {
 	k, _ := s.Kinds.ofID(id)

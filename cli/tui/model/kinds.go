@@ -1,10 +1,8 @@
 package model
 
 import (
-	"slices"
 	"strings"
 
-	v1 "github.com/lotuscloud/hcp/api/v1"
 	"github.com/lotuscloud/hcp/cli/tui/data"
 )
 
@@ -16,7 +14,7 @@ func kindKeys(k *data.Kind) (keys []Binding) {
 	var choices []choice
 	var actions, summaries []string
 	for _, v := range k.Verbs {
-		if slices.ContainsFunc(v.Args(), func(f v1.KindField) bool { return f.Required }) {
+		if data.NeedsArgs(v) {
 			continue // The dashboard has no form for arguments.
 		}
 		if action := k.Action(v.Name); v.Name != "create" && v.Name != "update" && v.Name != "delete" {
