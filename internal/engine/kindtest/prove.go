@@ -155,7 +155,7 @@ func (p *proof) run(f *faults) (ending string) {
 
 	p.faults.Store(&faults{operation: "the cleanup after " + f.String()})
 	p.revive()
-	if p.kind.HasParts() && f.twist != "" && f.operation != resource.Create && f.operation != resource.Delete {
+	if p.kind.HasParts() && f.twist != "" && f.operation != resource.Create {
 		ending = p.repeat(f, answer)
 	}
 	left := p.Settle()
@@ -178,13 +178,14 @@ func (p *proof) run(f *faults) (ending string) {
 // repeat describes an operation on parts that has failed, once it has been requested again. Such an operation is not rolled
 // back, so how far its parts got depends on their speed.
 func (p *proof) repeat(f *faults, failed hcp.Answer) string {
+	state := p.Job(failed.Job).State
 	again, err := p.Submit(p.kind.Name, f.operation, exampleName, f.body)
 	p.must(err)
 	ending := p.describe(again, p.Settle())
 	if job := p.Job(again.Job); job.State != hcp.JobSucceeded {
 		p.t.Fatalf("%s: the repeated request ended as %s: %v", f, job.State, job.Error)
 	}
-	return string(p.Job(failed.Job).State) + ", and then " + ending
+	return string(state) + ", and then " + ending
 }
 
 // describe says how an operation ended, without IDs and times.

@@ -1,10 +1,12 @@
 package kindtest
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"net/netip"
 	"reflect"
+	"slices"
 
 	"github.com/lotuscloud/hcp/domain/hcp"
 	"github.com/lotuscloud/hcp/internal/clock"
@@ -57,6 +59,28 @@ func (w *World) Objects(s backend.Service) map[string]backend.Object {
 	return w.providers[s].Objects(installationID)
 }
 
+// followDeletedVMs does the work of the event follower, which does not run here. It removes the ports of each deleted VM,
+// and updates what refers to it.
+func (w *World) followDeletedVMs(all []resource.Resource) (err error) {
+	vms := w.VMs()
+	isDeleted := func(id string) bool {
+		return hcp.IsID(hcp.KindVM, id) && !slices.ContainsFunc(vms, func(vm hcp.VM) bool { return string(vm.ID) == id })
+	}
+	for _, provider := range w.providers {
+		for id := range provider.Objects(installationID) {
+			if isDeleted(id) {
+				err = cmp.Or(err, w.syncer.Sync(w.t.Context(), id))
+			}
+		}
+	}
+	for _, r := range all {
+		if slices.ContainsFunc(r.Edges, func(e resource.Edge) bool { return isDeleted(e.Target) }) {
+			err = cmp.Or(err, w.syncer.Sync(w.t.Context(), r.ID))
+		}
+	}
+	return err
+}
+
 // checkProviders fails if a provider has an object without a resource, or if a sync still has something to change.
 func (w *World) checkProviders(all []resource.Resource) error {
 	objects := func() map[string]backend.Object {
@@ -66,13 +90,8 @@ func (w *World) checkProviders(all []resource.Resource) error {
 		}
 		return both
 	}
-	for id := range objects() { // The ports of a deleted VM are left to the event follower, which does not run here.
-		if !hcp.IsID(hcp.KindVM, id) {
-			continue
-		}
-		if err := w.syncer.Sync(w.t.Context(), id); err != nil {
-			return err
-		}
+	if err := w.followDeletedVMs(all); err != nil {
+		return err
 	}
 	before, orphans := objects(), objects()
 	var ids []string
