@@ -46,8 +46,17 @@ func ExportProject(ctx context.Context, p *client.Project) ([]Document, error) {
 // creates by itself. The volumes that belong to a VM are in its document. forbidden names the kinds
 // that the caller may not read.
 func (r Registry) ExportProject(ctx context.Context, p *client.Project) (docs []Document, forbidden []string, err error) {
+	return r.exportProject(ctx, p, false)
+}
+
+// ExportPinned is ExportProject with the addresses that HCP has assigned. A public one can be in only one project.
+func (r Registry) ExportPinned(ctx context.Context, p *client.Project) (docs []Document, forbidden []string, err error) {
+	return r.exportProject(ctx, p, true)
+}
+
+func (r Registry) exportProject(ctx context.Context, p *client.Project, isPinned bool) (docs []Document, forbidden []string, err error) {
 	in := newInventory(p)
-	resources, forbidden, err := r.orDefault().exportResources(ctx, in)
+	resources, forbidden, err := r.orDefault().exportResources(ctx, in, isPinned)
 	if err != nil {
 		return nil, nil, err
 	}

@@ -11,7 +11,7 @@ import (
 
 // exportResources returns a project's resources of the registered kinds. It skips the kinds that the server does
 // not have, and names those that the caller may not read.
-func (r Registry) exportResources(ctx context.Context, in *inventory) (docs []Document, forbidden []string, err error) {
+func (r Registry) exportResources(ctx context.Context, in *inventory, isPinned bool) (docs []Document, forbidden []string, err error) {
 	for _, k := range r {
 		if err := in.list(ctx, k); err != nil {
 			return nil, nil, err
@@ -34,6 +34,9 @@ func (r Registry) exportResources(ctx context.Context, in *inventory) (docs []Do
 				return nil, nil, err
 			}
 			for _, f := range spec.settable() {
+				if !isPinned {
+					f.AssignedIn = ""
+				}
 				if value := in.stored(stored, f); !f.Secret && (f.Required || !reflect.DeepEqual(value, typed(f, nil))) {
 					spec.Fields[f.Name] = in.withNames(spec, f, value)
 				}

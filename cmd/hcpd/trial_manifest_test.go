@@ -57,7 +57,7 @@ func TestAnExportPinsAddressesAndKeepsProtection(t *testing.T) {
 	n.ok("floating-ip create web --load-balancer web")
 	n.ok("volume create data --size-gib 1 --protect")
 	n.ok("bucket create photos --deletion-protection")
-	exported := n.ok("export")
+	exported := n.ok("export --pin-addresses")
 	for _, kind := range []string{"load-balancer", "floating-ip"} {
 		n.match("export", exported, []string{`address: "?` + strings.TrimSpace(n.ok(kind+" get web --jq .ip_address"))})
 	}

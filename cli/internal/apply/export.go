@@ -30,11 +30,12 @@ func ExportCommand(a *command.App) *cobra.Command {
 	f := &fileFlags{}
 	addOperatorFlag(a, cmd, f)
 	all := cmd.Flags().Bool("all", false, "export every project that you belong to")
+	pin := cmd.Flags().Bool("pin-addresses", false, "include the addresses that HCP chose for load balancers and floating IPs")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		if err := checkKinds(a, args); err != nil {
 			return err
 		}
-		docs, err := export(cmd.Context(), a, f, *all)
+		docs, err := export(cmd.Context(), a, f, *all, *pin)
 		if err != nil {
 			return err
 		}
@@ -58,7 +59,7 @@ func ExportCommand(a *command.App) *cobra.Command {
 	return cmd
 }
 
-func export(ctx context.Context, a *command.App, f *fileFlags, all bool) (docs []manifest.Document, err error) {
+func export(ctx context.Context, a *command.App, f *fileFlags, all, pin bool) (docs []manifest.Document, err error) {
 	clients, err := clientsFor(a, f)
 	if err != nil {
 		return nil, err
@@ -75,8 +76,12 @@ func export(ctx context.Context, a *command.App, f *fileFlags, all bool) (docs [
 	if err != nil {
 		return nil, err
 	}
+	exportProject := manifests(a).ExportProject
+	if pin {
+		exportProject = manifests(a).ExportPinned
+	}
 	for _, project := range projects {
-		found, forbidden, err := manifests(a).ExportProject(ctx, clients.Project(project))
+		found, forbidden, err := exportProject(ctx, clients.Project(project))
 		if err != nil {
 			return nil, a.About("project", project, "").Failed(err)
 		}
