@@ -50,7 +50,7 @@ func callFrames() []string {
 }
 
 // waitFrame is left out, because how often it reads the job depends on whether that has already finished.
-const waitFrame = "api.(*Server).waitJob"
+const waitFrame = "api/internal/jobs.waitJob"
 
 // callAllocations sums hcpd's allocation profile over the stacks that belong to calls.
 func (w *world) callAllocations(t *testing.T) (sum usage) {
@@ -59,9 +59,9 @@ func (w *world) callAllocations(t *testing.T) (sum usage) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for _, frame := range callFrames() {
+	for _, frame := range append(callFrames(), waitFrame) {
 		if !slices.ContainsFunc(heap.Function, func(f *profile.Function) bool { return strings.Contains(f.Name, frame) }) {
-			t.Fatalf("nothing was allocated in %s; update callFrames if it was renamed", frame)
+			t.Fatalf("nothing was allocated in %s; update its name here if it was renamed", frame)
 		}
 	}
 	heap.FilterSamplesByName(anyOf(callFrames()...), anyOf(waitFrame), nil, nil)
