@@ -5,6 +5,7 @@ import (
 	"io"
 	"slices"
 	"strings"
+	"time"
 
 	golibvirt "github.com/digitalocean/go-libvirt"
 	"libvirt.org/go/libvirtxml"
@@ -88,9 +89,13 @@ func (m *machine) changeMedium(ctx context.Context, drive *libvirtxml.DomainDisk
 	drive.Target.Tray, drive.Auth = "", nil
 	return m.changeDevice(ctx, drive, where|golibvirt.DomainDeviceModifyForce, func(lv *golibvirt.Libvirt, dom golibvirt.Domain, xml string, flags uint32) error {
 		// libvirt opens the tray and removes the medium in two steps, and a booting guest may close the tray in between.
+		// Its firmware keeps doing so while it probes the drive, so the attempts must outlast that.
 		for attempt := 1; ; attempt++ {
 			err := lv.DomainUpdateDeviceFlags(dom, xml, golibvirt.DomainDeviceModifyFlags(flags))
-			if err == nil || attempt == 3 || !strings.Contains(err.Error(), "is not open") || drivers.MaySend(ctx) != nil {
+			if err == nil || attempt == 6 || !strings.Contains(err.Error(), "is not open") {
+				return err
+			}
+			if pause(ctx, time.Duration(attempt)*250*time.Millisecond) != nil || drivers.MaySend(ctx) != nil {
 				return err
 			}
 		}
