@@ -6,6 +6,7 @@ import (
 	"crypto/rand"
 	"fmt"
 	"slices"
+	"strings"
 	"sync"
 	"time"
 
@@ -138,7 +139,7 @@ func databasePhase(d database) string {
 // guests stands for the database engines in the VMs.
 type guests struct {
 	failures  sync.Map // The error with which a VM answers, by its ID.
-	primaries sync.Map // The VM that was promoted last, by database.
+	primaries sync.Map // The member that was promoted last, by database.
 	dumps     sync.Map // The power state of the primary during the final backup, by database.
 }
 
@@ -153,9 +154,18 @@ func (g *guests) promote(_ context.Context, d *database) error {
 	if err := g.ping(d.PartID(kind.Slot(name))); err != nil {
 		return err
 	}
-	g.primaries.Store(d.ID, d.PartID(kind.Slot(name)))
+	g.primaries.Store(d.ID, name)
 	d.Status.Primary = name
 	return nil
+}
+
+// checkSpare asks the guests for the primary, because the status of a restored store may name a former one.
+func (g *guests) checkSpare(_ context.Context, d database, slot kind.Slot) error {
+	primary, _ := g.primaries.LoadOrStore(d.ID, "m0")
+	if name, isData := strings.CutSuffix(string(slot), "-data"); !isData || name == primary {
+		return hcp.Errorf(hcp.CodeConflict, "part_has_data", "%s has the only current copy of the data", slot).WithHint("fail over first")
+	}
+	return g.ping(d.PartID(kind.Slot(fmt.Sprint(primary))))
 }
 
 func (g *guests) finalBackup(ctx context.Context, d *database) error {
@@ -202,6 +212,7 @@ func databaseKind(g *guests, observeEvery time.Duration) kind.Kind {
 		Admit:   admitDatabase,
 
 		Parts:        databaseParts,
+		CheckSpare:   g.checkSpare,
 		Create:       []databaseStep{apply()},
 		Update:       []databaseStep{apply()},
 		BeforeDelete: []databaseStep{{Name: "final_backup", Do: g.finalBackup}},

@@ -2,12 +2,9 @@ package main
 
 import (
 	"context"
-	"encoding/json"
-	"errors"
 	"maps"
 	"slices"
 	"strings"
-	"sync/atomic"
 	"testing"
 	"time"
 
@@ -17,6 +14,7 @@ import (
 	"github.com/lotuscloud/hcp/internal/engine/kindtest"
 	"github.com/lotuscloud/hcp/internal/engine/resource"
 	"github.com/lotuscloud/hcp/internal/providers/backend"
+	"github.com/lotuscloud/hcp/internal/services"
 	"github.com/lotuscloud/hcp/internal/services/dnszones/dns"
 	"github.com/lotuscloud/hcp/persistence"
 )
@@ -202,6 +200,59 @@ func TestASettingThatFailedHalfwayIsAppliedAgain(t *testing.T) {
 	w.expectMachines(2, 1, 1)
 }
 
+// After a restore of the store, the status names m0 as the primary, although the guests have since promoted m1.
+func TestAScaleInKeepsTheOnlyCurrentCopy(t *testing.T) {
+	w := newTrial(t, time.Hour)
+	w.primaries.Store(w.row().ID, "m1")
+	if job := w.run(hcp.JobFailed, "database", "update", "orders", kind.Body{"members": 1}); job.Error.Reason != "part_has_data" {
+		t.Errorf("got %+v", job.Error)
+	}
+	w.expectMachines(2, 1, 1)
+	w.do("failover", kind.Body{"member": "m0"})
+	w.do("update", kind.Body{"members": 1})
+	w.expectMachines(1, 1, 1)
+}
+
+// The repair is refused in the state error, which leaves m0 lost.
+func TestAScaleInKeepsDataWhileAnotherPartIsLost(t *testing.T) {
+	w := newTrial(t, time.Hour)
+	w.run(hcp.JobFailed, "database", "update", "orders", kind.Body{"access": kind.Body{"cidrs": []string{"nonsense"}}})
+	w.outOfBand("delete", "m0")
+	w.Await("m0 is lost", func() bool { return w.database().Status.Members[0].Health == "lost" })
+	spare := w.database().PartID("m1-data")
+	job := w.run(hcp.JobFailed, "database", "update", "orders", kind.Body{"members": 1, "access": nil})
+	if job.Error.Reason != "part_lost" || w.database().PartID("m1-data") != spare {
+		t.Errorf("got %+v, and the parts %+v", job.Error, w.row().Parts)
+	}
+	w.do("update", kind.Body{"members": 2})
+	w.awaitMembers("available", "healthy", "healthy")
+	w.expectMachines(2, 1, 1)
+}
+
+func TestARenamedSlotKeepsItsData(t *testing.T) {
+	t.Parallel()
+	type spec struct {
+		Slot string `json:"slot" doc:"The slot of its volume"`
+	}
+	type shelf = kind.Object[spec, struct{}]
+	apply := []kind.Step[spec, struct{}]{kind.ApplyParts[spec, struct{}]()}
+	k := kind.Define(kind.Definition[spec, struct{}]{Name: "shelf", Summary: "A shelf", Create: apply, Update: apply,
+		Observe: func(context.Context, *shelf, kind.Sight) (kind.Finding, error) { return kind.Finding{}, nil },
+		Parts: func(s shelf) []kind.Part {
+			return []kind.Part{{Slot: kind.Slot(s.Spec.Slot), Kind: "volume", Body: kind.Body{"size_gib": 1, "zone": "local"}}}
+		}})
+	w := trial{World: kindtest.NewWorld(t, append(services.All(), k), kindtest.WithHypervisor), t: t}
+	w.run(hcp.JobSucceeded, "shelf", "create", "", kind.Body{"name": "books", "slot": "old"})
+	if job := w.run(hcp.JobFailed, "shelf", "update", "books", kind.Body{"slot": "new"}); job.Error.Reason != "part_has_data" {
+		t.Errorf("got %+v", job.Error)
+	}
+	if list, err := w.Sim.List(t.Context()); err != nil || len(list.Volumes) != 2 {
+		t.Errorf("the old volume must be there beside the new one, but got %+v, %v", list.Volumes, err)
+	}
+	w.run(hcp.JobSucceeded, "shelf", "delete", "books", nil)
+	w.expectMachines(0, 0, 0)
+}
+
 func TestOnlyItsOwnerChangesAPart(t *testing.T) {
 	w := newTrial(t, time.Hour)
 	d := w.database()
@@ -248,92 +299,4 @@ func TestADeleteChecksEverythingBeforeItRemovesAnything(t *testing.T) {
 	w.expectMachines(2, 1, 1)
 	protect(false)
 	w.do("delete", nil)
-}
-
-// The timer never fires here, so only the events of the parts can start the observer.
-func TestTheObserverReplacesALostMember(t *testing.T) {
-	w := newTrial(t, time.Hour)
-	w.awaitMembers("available", "healthy", "healthy")
-	lost, volume := w.vm("m0"), w.database().PartID("m0-data")
-	w.outOfBand("delete", "m0")
-	w.Await("the member has been replaced", func() bool { return w.row().LastJob.Kind == "database.replace" })
-	w.awaitMembers("available", "healthy", "healthy")
-	w.expectMachines(2, 1, 1)
-	w.expectRecord("m0")
-	if now := w.vm("m0"); now.ID == lost.ID || string(now.Volumes[0].ID) != volume || now.Owner != lost.Owner {
-		t.Errorf("the member must have a new VM of the same owner, with its old volume: %+v", now)
-	}
-	if job := w.Job(w.row().LastJob.ID); job.Params.Trigger != "member_lost" {
-		t.Errorf("the repair has the trigger %q", job.Params.Trigger)
-	}
-}
-
-func TestTheObserverRunsOnATimer(t *testing.T) {
-	w := newTrial(t, 20*time.Millisecond)
-	w.awaitMembers("available", "healthy", "healthy")
-	w.failures.Store(string(w.vm("m1").ID), errors.New("the engine is down"))
-	w.awaitMembers("degraded", "healthy", "unhealthy")
-	if c := w.row().Conditions; len(c) != 1 || c[0].Reason != "member_unhealthy" || c[0].Since.IsZero() {
-		t.Errorf("the conditions are %+v", c)
-	}
-	w.failures.Clear()
-	w.awaitMembers("available", "healthy", "healthy")
-}
-
-func TestAnUnreachableOrFrozenMemberIsNotReplaced(t *testing.T) {
-	w := newTrial(t, 20*time.Millisecond)
-	if err := w.Sim.Down(t.Context(), "refuse"); err != nil {
-		t.Fatal(err)
-	}
-	w.awaitMembers("degraded", "unhealthy", "unhealthy")
-	freeze := hcp.Freeze{Scope: hcp.FreezeProject, Target: string(w.Project.ID)}
-	record := persistence.Record{Kind: persistence.RecordFreeze, ID: "freeze", Name: freeze.Key()}
-	record.Body, _ = json.Marshal(freeze)
-	w.commit(persistence.Commit{Records: []persistence.RecordChange{{Record: record}}})
-	w.Restart() // A node reads the freezes before it acts.
-	if err := w.Sim.Up(t.Context()); err != nil {
-		t.Fatal(err)
-	}
-	w.outOfBand("delete", "m1")
-	w.awaitMembers("degraded", "healthy", "lost")
-	if d := w.row(); d.Activity != "" || d.LastJob.Kind != "database.create" {
-		t.Fatalf("a repair has started: %s, %+v", d.Activity, d.LastJob)
-	}
-
-	record.Version = 1
-	w.commit(persistence.Commit{Records: []persistence.RecordChange{{Record: record, Delete: true}}})
-	w.awaitMembers("available", "healthy", "healthy")
-}
-
-func TestAnObserverThatFailsIsReported(t *testing.T) {
-	t.Parallel()
-	type none = struct{}
-	var mode atomic.Value
-	observe := func(context.Context, *kind.Object[none, none], kind.Sight) (kind.Finding, error) {
-		switch mode.Load() {
-		case "fails":
-			return kind.Finding{}, errors.New("dial 10.9.9.9: refused")
-		case "panics":
-			panic("a bug")
-		case "full":
-			return kind.Finding{Conditions: []hcp.Condition{{Type: "full", Reason: "disk", Message: "the disk is full"}}}, nil
-		}
-		return kind.Finding{}, nil
-	}
-	nothing := func(context.Context, *kind.Object[none, none]) error { return nil }
-	w := kindtest.NewWorld(t, kind.Registry{kind.Define(kind.Definition[none, none]{Name: "probe", Summary: "A probe",
-		Create: []kind.Step[none, none]{{Name: "nothing", Do: nothing}}, Observe: observe, ObserveEvery: 10 * time.Millisecond})})
-	if _, err := w.Submit("probe", "create", "", kind.Body{"name": "p"}); err != nil {
-		t.Fatal(err)
-	}
-	for _, c := range [][2]string{{"full", "full"}, {"fails", "unobserved full"}, {"well", ""}, {"panics", "unobserved"}, {"well", ""}} {
-		mode.Store(c[0])
-		w.Await("the conditions are "+c[1], func() bool {
-			r := w.Settle()[0]
-			if strings.Contains(string(r.View()), "10.9.9.9") {
-				t.Fatalf("the tenant sees the cause: %s", r.View())
-			}
-			return slices.EqualFunc(r.Conditions, strings.Fields(c[1]), func(c hcp.Condition, typ string) bool { return c.Type == typ })
-		})
-	}
 }

@@ -101,6 +101,9 @@ func (a *adapter) Advance(st state, run engine.Run, results []result, now time.T
 		} else {
 			t.res.Status = r.Status
 		}
+		if r.Finding != nil {
+			t.setConditions(r.Finding.Conditions)
+		}
 	}
 	if job := t.Head(); r.IsOutdated && job != nil && job.ID == run.Job {
 		r.Apply(job)

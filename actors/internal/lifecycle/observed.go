@@ -88,17 +88,9 @@ func (a *adapter) Handle(msg any, now time.Time) bool {
 // observe stores an observation and starts its repair. The error is the refusal of the repair.
 func (t *turn) observe(o Observed) (isChanged bool, err error) {
 	before := t.res
-	t.res.Conditions = withSince(o.Conditions, before.Conditions, t.Now)
+	isChanged = t.setConditions(o.Conditions)
 	if o.changesStatus(before) {
 		t.res.Status, isChanged = o.Status, true
-	}
-	if !slices.Equal(t.res.Conditions, before.Conditions) {
-		reason := "recovered"
-		if len(o.Conditions) > 0 {
-			reason = o.Conditions[0].Reason
-		}
-		t.AddEvent(kind.SubjectOf(t.res), hcp.EventResourceUpdated, nil, hcp.EventData{Name: t.res.Name, Reason: reason})
-		isChanged = true
 	}
 	t.derive()
 	if !o.mayRepair(t.kind, before, t.Now) {
@@ -107,6 +99,21 @@ func (t *turn) observe(o Observed) (isChanged bool, err error) {
 	}
 	err = t.repair(*o.Repair)
 	return isChanged || err == nil, err
+}
+
+// setConditions stores what the observer has found, and adds an event if that has changed.
+func (t *turn) setConditions(found []hcp.Condition) (isChanged bool) {
+	before := t.res.Conditions
+	t.res.Conditions = withSince(found, before, t.Now)
+	if slices.Equal(t.res.Conditions, before) {
+		return false
+	}
+	reason := "recovered"
+	if len(found) > 0 {
+		reason = found[0].Reason
+	}
+	t.AddEvent(kind.SubjectOf(t.res), hcp.EventResourceUpdated, nil, hcp.EventData{Name: t.res.Name, Reason: reason})
+	return true
 }
 
 func (t *turn) repair(r kind.Repair) error {

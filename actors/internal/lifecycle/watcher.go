@@ -2,8 +2,6 @@ package lifecycle
 
 import (
 	"context"
-	"fmt"
-	"runtime/debug"
 	"slices"
 	"strings"
 	"sync"
@@ -13,7 +11,7 @@ import (
 	"github.com/lotuscloud/hcp/domain/hcp"
 	"github.com/lotuscloud/hcp/internal/engine/kind"
 	"github.com/lotuscloud/hcp/internal/engine/resource"
-	"github.com/lotuscloud/hcp/internal/platform/faultlog"
+	periodic "github.com/lotuscloud/hcp/internal/platform/worker"
 	"github.com/lotuscloud/hcp/persistence"
 )
 
@@ -58,24 +56,12 @@ func (w *Watcher) Run(ctx context.Context) {
 		w.slots[k.Name] = semaphore.NewWeighted(maxObservations)
 	}
 	for _, k := range observed {
-		w.running.Go(func() { w.sweepEvery(ctx, &k) })
+		// Its observations outlast a round, so they run until ctx ends.
+		sweep := func(context.Context) (bool, error) { return false, w.sweep(ctx, &k) }
+		sweeps := periodic.Worker{Step: sweep, Every: k.ObserveEvery, Failure: "failed to read the " + k.Plural + " to observe"}
+		defer sweeps.Start(w.Engine.Clock, w.Engine.Log)()
 	}
 	w.followEvents(ctx, observed)
-}
-
-func (w *Watcher) sweepEvery(ctx context.Context, k *kind.Kind) {
-	ticks, stop := w.Engine.Clock.NewTicker(k.ObserveEvery)
-	defer stop()
-	for {
-		if err := w.sweep(ctx, k); ctx.Err() == nil {
-			faultlog.Warn(w.Engine.Log, err, "failed to read the resources to observe", "kind", k.Name)
-		}
-		select {
-		case <-ticks:
-		case <-ctx.Done():
-			return
-		}
-	}
 }
 
 // sweep observes all resources of a kind.
@@ -85,6 +71,9 @@ func (w *Watcher) sweep(ctx context.Context, k *kind.Kind) error {
 		rows, err := persistence.ResourcesOf(w.Engine.Store).ListResources(ctx, filter)
 		for _, r := range rows {
 			w.start(ctx, watched{kind: k, id: r.ID, project: r.Project}, &r)
+		}
+		if ctx.Err() != nil {
+			return nil
 		}
 		if err != nil || len(rows) < filter.Page.Limit {
 			return err
@@ -201,39 +190,9 @@ func (w *Watcher) observe(ctx context.Context, of *watched, row *resource.Resour
 	if !isObservable(*row) {
 		return *row, nil
 	}
-	o, err := w.call(ctx, of.kind, *row)
-	if ctx.Err() != nil {
-		return *row, nil
-	}
-	faultlog.Warn(w.Engine.Log, err, "failed to observe a resource", "resource", of.id)
-	if err != nil {
-		o = unobserved(of.kind.Noun, *row, err)
-	}
-	if o.changes(*of.kind, *row, w.Engine.Clock.Now()) {
+	o := w.Deps.observe(ctx, of.kind, *row)
+	if ctx.Err() == nil && o.changes(*of.kind, *row, w.Engine.Clock.Now()) {
 		_ = w.Tell(of.id, o) // The next observation finds the same change.
 	}
 	return *row, nil
-}
-
-func (w *Watcher) call(ctx context.Context, k *kind.Kind, r resource.Resource) (o Observed, err error) {
-	defer func() {
-		if p := recover(); p != nil {
-			err = fmt.Errorf("the observer panicked: %v\n%s", p, debug.Stack())
-		}
-	}()
-	ctx, cancel := context.WithTimeout(ctx, w.CallTimeout)
-	defer cancel()
-	if o.Finding, o.Status, err = k.Observe(ctx, r, kind.Sight{Store: w.Engine.Store, Now: w.Engine.Clock.Now()}); err != nil {
-		return o, err
-	}
-	o.Status, o.Of = k.Conceal(o.Status), r.UpdatedAt
-	return o, nil
-}
-
-// unobserved is the result of an observer that has failed. The conditions that it found earlier stay.
-func unobserved(noun string, r resource.Resource, err error) Observed {
-	earlier := slices.DeleteFunc(slices.Clone(r.Conditions), func(c hcp.Condition) bool { return c.Type == kind.ConditionUnobserved })
-	failed := hcp.Condition{Type: kind.ConditionUnobserved, Reason: strings.ToLower(string(hcp.AsError(err).Code)),
-		Message: "HCP could not check the " + noun + ", so its status may be outdated"}
-	return Observed{Finding: kind.Finding{Conditions: append([]hcp.Condition{failed}, earlier...)}, Status: r.Status, Of: r.UpdatedAt}
 }

@@ -27,6 +27,8 @@ type result struct {
 	Parts    []resource.Part
 	Children []hcp.Child
 	Renew    bool // The deadline is extended.
+	// Finding is that of the observer, after a job's last step has succeeded.
+	Finding *kind.Finding
 	// IsOutdated says that checkCurrent has refused the call. A child's error can have the same reason.
 	IsOutdated bool
 }
@@ -58,6 +60,9 @@ func (w *worker) run(ctx context.Context) {
 		w.actor.self.Tell(engine.Moved{Now: true})
 		return
 	}
+	if err == nil && w.needsObservation() {
+		w.observe(ctx, &r)
+	}
 	r.EndedAt = w.Now()
 	r.Durable = !bytes.Equal(r.Status, w.res.Status) || !reflect.DeepEqual(r.Children, w.Job.Children) ||
 		!reflect.DeepEqual(r.Parts, w.res.Parts)
@@ -79,6 +84,20 @@ func (w *worker) run(ctx context.Context) {
 		_, r.NoRetry = errors.AsType[children.Failure](err)
 	}
 	w.Report(w.Run, []result{r})
+}
+
+// needsObservation reports whether this step ends a job that leaves an observed resource behind.
+func (w *worker) needsObservation() bool {
+	k := w.actor.kind
+	return k.IsObserved() && !w.Run.Undo && w.Run.Step == len(k.Steps(w.Job.Kind))-1 && w.Job.Kind.Word() != resource.Delete
+}
+
+// observe lets the commit that ends a job also store what the job has led to, so that no phase rests on an earlier observation.
+func (w *worker) observe(ctx context.Context, r *result) {
+	res := w.res
+	res.Status, res.Parts = r.Status, r.Parts
+	o := w.actor.deps.observe(ctx, w.actor.kind, res)
+	r.Status, r.Finding = o.Status, &o.Finding
 }
 
 // awaitThaw returns how long a freeze held the job.
@@ -162,14 +181,14 @@ func (w *worker) perform(ctx context.Context, step kind.JobStep, job *kind.Job, 
 }
 
 func (w *worker) applyParts(ctx context.Context, step kind.JobStep, res resource.Resource, job *kind.Job, parent *children.Job) error {
-	wanted, selects, err := step.WantedParts(res, job)
+	wanted, err := step.WantedParts(res, job)
 	switch {
 	case err != nil:
 		return err
 	case w.Run.Undo:
-		return parts.Remove(ctx, parent, func(p resource.Part) bool { return selects(kind.Slot(p.Slot)) })
+		return parts.Remove(ctx, parent, func(p resource.Part) bool { return wanted.Selects(kind.Slot(p.Slot)) })
 	}
-	return parts.Apply(ctx, parent, wanted, selects)
+	return parts.Apply(ctx, parent, wanted)
 }
 
 // checkFence permits a call only while the stored row has this activation's epoch and this run's intent.

@@ -67,8 +67,13 @@ type Definition[S, T any] struct {
 
 	// Parts declares the parts that a resource should have. It is pure. A step with Parts applies the difference.
 	Parts func(Object[S, T]) []Part
-	// Observe checks a resource that has been created, whenever it or one of its parts changes, and at least once in
-	// ObserveEvery, which defaults to 30 seconds. It may change the status, and gets no secrets. It must have no other effect.
+	// CheckSpare is called before a part with data is deleted because its slot is no longer declared. It returns nil only if
+	// the running service confirms that it has that data elsewhere; the stored status may be from a restored store.
+	// Without CheckSpare, such a part is kept and the job fails. It must have no effect, and may return Pending.
+	CheckSpare func(context.Context, Object[S, T], Slot) error
+	// Observe checks a resource before each of its jobs succeeds, whenever it or one of its parts changes, and at least once
+	// in ObserveEvery, which defaults to 30 seconds. It may change the status, and gets no secrets. It must have no other
+	// effect. A kind with Parts needs it, because a job leaves the parts alone that have not changed.
 	Observe      func(context.Context, *Object[S, T], Sight) (Finding, error)
 	ObserveEvery time.Duration
 	// Phase derives the kind's own state, which is one of Phases. It is pure.

@@ -107,6 +107,9 @@ func (k *Kind) validate() error {
 	if (k.hasParts || k.IsObserved()) && (k.Ops || !k.HasJobs()) {
 		return errors.New("only a kind of projects that has Create steps can have parts or an observer")
 	}
+	if k.hasParts && !k.IsObserved() {
+		return errors.New("a kind with Parts needs Observe, which reports a part that is lost")
+	}
 	if (k.phase == nil) != (len(k.Phases) == 0) {
 		return errors.New("it needs both Phase and Phases, or neither")
 	}

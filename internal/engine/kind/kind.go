@@ -51,7 +51,7 @@ type JobStep struct {
 	RemovesParts bool
 	Irreversible bool
 
-	parts       func(resource.Resource, *Job) ([]Part, func(Slot) bool, error)
+	parts       func(resource.Resource, *Job) (Wanted, error)
 	overwrites  func(resource.Resource) bool
 	undoDeletes bool
 }

@@ -99,10 +99,17 @@ func (s Seen) IsLost() bool {
 	return !s.Exists() || s.VM != nil && s.VM.VM.HasCondition("missing") && !s.VM.VM.HasChangedID()
 }
 
-// WantedParts returns the parts that r should have, and which slots a step applies.
-func (s JobStep) WantedParts(r resource.Resource, job *Job) ([]Part, func(Slot) bool, error) {
-	return s.parts(r, job)
+// Wanted is what a kind declares to one step with Parts.
+type Wanted struct {
+	Parts []Part
+	// Selects reports whether the step applies a slot.
+	Selects func(Slot) bool
+	// CheckSpare is that of the Definition, or nil.
+	CheckSpare func(context.Context, Slot) error
 }
+
+// WantedParts returns the parts that r should have.
+func (s JobStep) WantedParts(r resource.Resource, job *Job) (Wanted, error) { return s.parts(r, job) }
 
 // AppliesParts reports whether the step was declared with Parts.
 func (s JobStep) AppliesParts() bool { return s.parts != nil }
@@ -115,12 +122,16 @@ func (k Kind) HoldsData() bool { return k.hasData != nil }
 
 // applying completes a step with Parts.
 func (d Definition[S, T]) applying(step JobStep, selects func(Object[S, T], Slot) bool, isCreate bool) JobStep {
-	step.parts = func(r resource.Resource, job *Job) ([]Part, func(Slot) bool, error) {
+	step.parts = func(r resource.Resource, job *Job) (Wanted, error) {
 		o, err := decodeFor[S, T](r, job)
 		if err != nil {
-			return nil, nil, err
+			return Wanted{}, err
 		}
-		return d.Parts(o), func(s Slot) bool { return selects(o, s) }, nil
+		wanted := Wanted{Parts: d.Parts(o), Selects: func(s Slot) bool { return selects(o, s) }}
+		if d.CheckSpare != nil {
+			wanted.CheckSpare = func(ctx context.Context, s Slot) error { return d.CheckSpare(ctx, o, s) }
+		}
+		return wanted, nil
 	}
 	step.RemovesParts, step.undoDeletes = isCreate, isCreate
 	step.overwrites = func(r resource.Resource) bool { // A restored store may not know that a part was needed after all.

@@ -19,17 +19,17 @@ import (
 
 // Apply does what can be done now for the selected slots, and updates the Parts and the Children of j. It returns as the
 // methods of children.Job do. Surplus parts are removed only once all others are as wanted.
-func Apply(ctx context.Context, j *children.Job, wanted []kind.Part, selects func(kind.Slot) bool) error {
-	if err := validate(j.Kinds, wanted); err != nil {
+func Apply(ctx context.Context, j *children.Job, wanted kind.Wanted) error {
+	if err := validate(j.Kinds, wanted.Parts); err != nil {
 		return err
 	}
 	j.Parts = slices.Clone(j.Parts)
 	ready := map[kind.Slot]string{}
 	var pending, failure error
-	for _, p := range wanted {
+	for _, p := range wanted.Parts {
 		var err error
 		switch missing := firstMissing(p, ready); {
-		case !selects(p.Slot):
+		case !wanted.Selects(p.Slot):
 		case missing == "":
 			err = advance(ctx, j, resolve(p, j.Job, ready))
 		case pending == nil && failure == nil:
@@ -51,10 +51,7 @@ func Apply(ctx context.Context, j *children.Job, wanted []kind.Part, selects fun
 	if err := cmp.Or(pending, failure); err != nil { // A failure waits for the other parts, and holds up only those that need its own.
 		return err
 	}
-	return Remove(ctx, j, func(has resource.Part) bool {
-		slot := kind.Slot(has.Slot)
-		return selects(slot) && !slices.ContainsFunc(wanted, func(p kind.Part) bool { return p.Slot == slot })
-	})
+	return removeSurplus(ctx, j, wanted)
 }
 
 // errStored has a decision committed. The next round acts on it.
