@@ -181,7 +181,7 @@ func TestNetworkResourcesInUseAndTheirGraph(t *testing.T) {
 	n.fails("delete", "vpc prod", "in use by 3 resources", "kind:subnet")
 	n.fails("delete", "load-balancer web", "in use by 1 resource", "name:www")
 	n.refused("ops zone delete local --yes", "3 VMs, 2 subnets", "used by subnet/web")
-	n.refused("ops project delete demo --yes", "3 VMs, 12 other resources")
+	n.refused("ops project delete demo --yes", "3 VMs, 12 other resources", "subnet: 2, vpc: ")
 	n.graphIs(client.GraphQuery{From: "vpc/prod", Direction: "in", Depth: 10}, inVPC)
 
 	// A reference does not keep its VM, and a new VM of that name does not inherit it.

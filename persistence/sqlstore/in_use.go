@@ -104,6 +104,13 @@ func inUse(ctx context.Context, q Querier, ref persistence.Reference) (*hcp.Erro
 		if n > 1 {
 			text += "s"
 		}
+		if d.detail == "resources" && ref.Kind == persistence.RecordProject {
+			kinds, err := kindsInProject(ctx, q, ref.ID)
+			if err != nil {
+				return nil, err
+			}
+			text += " (" + strings.Join(kinds, ", ") + ")"
+		}
 		users, hints = append(users, text), append(hints, d.hint)
 	}
 	if len(users) == 0 {
@@ -113,6 +120,18 @@ func inUse(ctx context.Context, q Querier, ref persistence.Reference) (*hcp.Erro
 		WithHint(strings.Join(hints, "; "))
 	e.Details = counts
 	return e, nil
+}
+
+// kindsInProject counts the resources that keep a project, such as "subnet: 2".
+func kindsInProject(ctx context.Context, q Querier, project string) ([]string, error) {
+	const query = `select kind, count(*) from resources where project = $1 and record_only = 0 group by kind order by kind`
+	rows, err := q.Query(ctx, query, project)
+	return collect(rows, err, func(rows Rows) (string, error) {
+		var kind string
+		var n int64
+		err := rows.Scan(&kind, &n)
+		return fmt.Sprintf("%s: %d", kind, n), err
+	})
 }
 
 func bodies[T any](rows Rows, err error) ([]T, error) {
