@@ -166,7 +166,7 @@ func TestTheRulesOfOneGroupCanBeListed(t *testing.T) {
 	n, _ := startTrial(t)
 	for _, group := range []string{"web", "db"} {
 		n.ok("security-group create " + group + " --vpc prod")
-		n.ok("security-group-rule create ssh-" + group + " --security-group " + group + " --protocol tcp --ports 22 --cidr 10.0.0.0/8")
+		n.ok("security-group-rule create ssh-" + group + " --security-group " + group + " --protocol TCP --ports 22 --cidr 10.0.0.0/8")
 	}
 	n.ok("security-group-rule list --filter security_group=web --jq .items[].name", `^ssh-web\n$`)
 	n.ok("dns-record create www --zone shop --host www --type A --values 192.0.2.1 --values 192.0.2.2")

@@ -111,7 +111,7 @@ func TestAnsibleManagesAVPC(t *testing.T) {
 	remove := func(args string) moduleTask {
 		return moduleTask{module: "resource", args: args + ", state: absent", actions: "delete"}
 	}
-	const rule = "kind: security-group-rule, name: ssh, fields: {security_group: web, protocol: tcp, ports: 22, remote_group: admin}"
+	const rule = "kind: security-group-rule, name: ssh, fields: {security_group: web, protocol: TCP, ports: 22, remote_group: admin}"
 	const vm = "name: web, image: tiny, flavor: tiny, networks: [web], security_groups: [web]"
 	const address = "kind: floating-ip, name: ssh, fields: {vm: web}"
 	newVM := moduleTask{module: "vm", args: vm, actions: "create"}

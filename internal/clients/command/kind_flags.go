@@ -159,7 +159,11 @@ func (k Kind) fieldValue(f v1.KindField, flags *pflag.FlagSet, flag string) (val
 	}
 	for i, item := range items {
 		if len(f.Enum) > 0 && !slices.Contains(f.Enum, item) {
-			return nil, failure.Usage("invalid_flag", "--%s must be one of %s, not %q", flag, strings.Join(f.Enum, ", "), item)
+			choice := slices.IndexFunc(f.Enum, func(word string) bool { return strings.EqualFold(word, item) })
+			if choice < 0 {
+				return nil, failure.Usage("invalid_flag", "--%s must be one of %s, not %q", flag, strings.Join(f.Enum, ", "), item)
+			}
+			items[i] = f.Enum[choice]
 		}
 		if f.File {
 			if items[i], err = k.App.textOrFile(flag, item); err != nil {

@@ -123,6 +123,11 @@ def convert_object(name: str, field: Json, value: object) -> Json:
     return {key: convert(f"{name}.{key}", known[key], item) for key, item in values.items()}
 
 
+def choice(field: Json, text: str) -> str:
+    """Returns a fixed choice in the server's case, and any other text as it is."""
+    return next((str(word) for word in field.get("enum", ()) if word.lower() == text.lower()), text)
+
+
 def convert(name: str, field: Json, value: object) -> object:
     """Gives a value its field's JSON type. Templates turn numbers and booleans into strings."""
     option, field_type = "fields." + name, field["type"]
@@ -136,12 +141,13 @@ def convert(name: str, field: Json, value: object) -> object:
         if field_type == "boolean":
             return check_type_bool(value)
         if field_type == "strings":
-            return list(string_map(option, dict(enumerate(check_type_list(value)))).values())
+            items = string_map(option, dict(enumerate(check_type_list(value))))
+            return [choice(field, item) for item in items.values()]
         if field_type == "map":
             return string_map(option, check_type_dict(value))
     except TypeError:
         raise invalid(f"{option} must be of the type {field_type}") from None
-    return string_map("fields", {name: value})[name] if field_type == "string" else value
+    return choice(field, string_map("fields", {name: value})[name]) if field_type == "string" else value
 
 
 class Resource(Reconciler):
