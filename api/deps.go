@@ -18,6 +18,7 @@ import (
 	"github.com/lotuscloud/hcp/internal/providers/backend"
 	"github.com/lotuscloud/hcp/internal/rest"
 	"github.com/lotuscloud/hcp/internal/services"
+	"github.com/lotuscloud/hcp/internal/services/networking"
 	"github.com/lotuscloud/hcp/internal/services/networking/netsetup"
 	"github.com/lotuscloud/hcp/internal/services/subscriptions/notify"
 	"github.com/lotuscloud/hcp/persistence"
@@ -75,14 +76,15 @@ func (d Deps) withDefaultServices() Deps {
 	if d.Kinds == nil {
 		d.Kinds = services.All()
 	}
-	d.Notifier = cmp.Or(d.Notifier, rest.Instance[*notify.Service](d.Services))
+	d.Notifier = cmp.Or(d.Notifier, kind.Instance[*notify.Service](d.Services))
 	if d.Notifier == nil {
 		d.Notifier = notify.New(notify.Deps{Store: d.Store, Key: auth.WebhookKey(d.Store, d.Sealer), Clock: d.Clock, IDs: d.IDs, Log: d.Log})
 	}
-	d.Setup = cmp.Or(d.Setup, rest.Instance[*netsetup.Service](d.Services))
+	d.Setup = cmp.Or(d.Setup, kind.Instance[*netsetup.Service](d.Services))
 	if d.Setup == nil {
 		registry := &backend.Registry{Store: d.Store, Sealer: d.Sealer, Clock: d.Clock}
-		d.Setup = &netsetup.Service{Registry: registry, Syncer: &netsync.Syncer{Store: d.Store, Providers: registry}}
+		syncer := &netsync.Syncer{Store: d.Store, Providers: registry, Models: []netsync.Model{networking.Synced()}}
+		d.Setup = &netsetup.Service{Registry: registry, Syncer: syncer}
 	}
 	d.Services = append([]any{d.Notifier, d.Setup}, d.Services...)
 	return d

@@ -16,6 +16,8 @@ import (
 	"github.com/lotuscloud/hcp/internal/providers/backend"
 	"github.com/lotuscloud/hcp/internal/providers/simulated"
 	"github.com/lotuscloud/hcp/internal/services/backups/backuptarget"
+	"github.com/lotuscloud/hcp/internal/services/dnszones/dns"
+	"github.com/lotuscloud/hcp/internal/services/networking"
 	"github.com/lotuscloud/hcp/internal/services/networking/netsetup"
 	"github.com/lotuscloud/hcp/internal/services/networking/network"
 	"github.com/lotuscloud/hcp/persistence"
@@ -30,10 +32,11 @@ const (
 func (w *world) simulatedSetup() *netsetup.Service {
 	w.providers = new(simulated.World)
 	registry := &backend.Registry{Store: w.store, Sealer: plainSealer{}, Clock: w.clock, Drivers: map[string]backend.Driver{
-		"sim-network": w.providers.Driver(backend.Network), "sim-dns": new(simulated.World).Driver(backend.DNS),
+		"sim-network": network.SimulatedDriver(w.providers), "sim-dns": dns.SimulatedDriver(new(simulated.World)),
 		"sim-backup": backuptarget.SimulatedDriver(w.t.TempDir())}}
 	registry.Seed = func(context.Context) ([]byte, error) { return []byte("seed"), nil }
-	return &netsetup.Service{Registry: registry, Syncer: &netsync.Syncer{Store: w.store, Providers: registry}}
+	syncer := &netsync.Syncer{Store: w.store, Providers: registry, Models: []netsync.Model{networking.Synced()}}
+	return &netsetup.Service{Registry: registry, Syncer: syncer}
 }
 
 func (w *world) enableFormats(formats ...hcp.Format) {

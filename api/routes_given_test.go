@@ -86,8 +86,8 @@ func (w *world) giveIndependentVolume(k hcp.Known) {
 
 // allowBackups registers the target "vault", unless there is one.
 func (w *world) allowBackups() {
-	if _, _, err := backend.Find(w.t.Context(), w.store, backend.Backup); err != nil {
-		p := backend.Provider{ID: w.ids.New(hcp.KindProvider), Name: "vault", Service: backend.Backup, Driver: "sim-backup"}
+	if _, _, err := backend.Find(w.t.Context(), w.store, backuptarget.Service); err != nil {
+		p := backend.Provider{ID: w.ids.New(hcp.KindProvider), Name: "vault", Service: backuptarget.Service, Driver: "sim-backup"}
 		record := w.record(persistence.RecordProvider, p.ID, p.Name, string(p.Service), p)
 		w.commit(persistence.Commit{Records: []persistence.RecordChange{record}})
 	}
@@ -97,7 +97,7 @@ func (w *world) allowBackups() {
 func (w *world) allowRepository() {
 	w.enableFormats(guardedKinds().Formats()...)
 	w.allowBackups()
-	target, _, err := backend.Find(w.t.Context(), w.store, backend.Backup)
+	target, _, err := backend.Find(w.t.Context(), w.store, backuptarget.Service)
 	must(w.t, err)
 	r, err := (&backuptarget.Vault{Providers: w.deps.Setup.Registry}).Repository(w.t.Context(), target.ID, w.project.ID)
 	must(w.t, err)

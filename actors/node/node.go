@@ -66,6 +66,8 @@ type Deps struct {
 	Children resource.Submitter
 	// Syncer programs the network and DNS providers. Only resources and VMs that use those need it.
 	Syncer resource.Syncer
+	// Services are what the services of hcpd share with the steps of their kinds. It may be nil.
+	Services []any
 	// Backups is needed only by the jobs of backups and restores.
 	Backups *backuptarget.Vault
 	// Metrics is as in provider.Deps.

@@ -17,7 +17,7 @@ func (n *Node) lifecycleDeps() lifecycle.Deps {
 		Engine: engine.Deps{Store: d.Store, Clock: d.Clock, Log: d.Log, Owns: n.Owns, MayAct: n.MayAct,
 			Committed: n.committed, Activated: d.Observer.Activated, Stepped: &sync.Map{}},
 		Config: engine.Config{Policy: engine.Policy(d.Jobs), NewID: d.IDs.New, Jitter: d.Jitter},
-		Kinds:  d.Kinds, Children: d.Children, Syncer: d.Syncer, Backups: d.Backups, Freezes: n.Freezes, CallTimeout: d.Cluster.CallTimeout,
+		Kinds:  d.Kinds, Children: d.Children, Syncer: d.Syncer, Services: d.Services, Freezes: n.Freezes, CallTimeout: d.Cluster.CallTimeout,
 		Sealer: d.Sealer,
 	}
 }

@@ -32,8 +32,15 @@ func NewRoleSet(kinds []v1.Kind) RoleSet {
 				all = append(all, Action(k.ReadAction(r)))
 			}
 		}
-		viewer, operator, owner := ownActions(k.Name)
-		reads, operations, all = append(reads, viewer...), append(operations, operator...), slices.Concat(all, viewer, operator, owner)
+		for _, own := range k.Actions {
+			all = append(all, Action(own.Name))
+			switch own.Role {
+			case ProjectViewer:
+				reads = append(reads, Action(own.Name))
+			case ProjectOperator:
+				operations = append(operations, Action(own.Name))
+			}
+		}
 	}
 	added := map[string][]Action{ProjectViewer: reads, ProjectOperator: slices.Concat(reads, operations), ProjectOwner: all}
 	set := RoleSet{kindActions: all}

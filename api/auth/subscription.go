@@ -16,21 +16,6 @@ const (
 	SubscriptionRotateSecret   Action = "subscription.rotate_secret"
 )
 
-// ownActions returns the actions of a kind's own routes, by the least built-in role that has them.
-func ownActions(kind string) (viewer, operator, owner []Action) {
-	if kind == "backup" {
-		return nil, nil, []Action{BackupRestore, BackupReadKey, VMRestoreInPlace}
-	}
-	if kind == "backup-schedule" {
-		return nil, nil, []Action{BackupScheduleRun}
-	}
-	if kind != "subscription" {
-		return nil, nil, nil
-	}
-	return []Action{SubscriptionReadDeliveries}, []Action{SubscriptionTest, SubscriptionRedeliver, SubscriptionResume},
-		[]Action{SubscriptionReadSecret, SubscriptionRotateSecret}
-}
-
 // WebhookKey returns a function that reads the key from which the secrets of webhooks are derived.
 func WebhookKey(keys persistence.Keys, sealer persistence.Sealer) func(context.Context) ([]byte, error) {
 	return func(ctx context.Context) ([]byte, error) {

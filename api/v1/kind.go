@@ -28,6 +28,14 @@ type Kind struct {
 	Phases []string   `json:"phases,omitempty" doc:"The kind's own states, of which the field phase has one"`
 	Reads  []KindRead `json:"reads,omitempty" doc:"What can be read in addition to the resource"`
 	Custom bool       `json:"custom,omitempty" doc:"Its routes differ from the generic ones. The OpenAPI document describes them"`
+
+	Actions []KindAction `json:"actions,omitempty" doc:"The actions of routes that are neither verbs nor reads"`
+}
+
+// KindAction is the action of a route that a kind's service adds.
+type KindAction struct {
+	Name string `json:"name" doc:"The name in roles, policies and the audit log"`
+	Role string `json:"role" enum:"project-viewer,project-operator,project-owner" doc:"The least built-in role that has it"`
 }
 
 // KindField is one field of a kind.

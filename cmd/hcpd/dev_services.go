@@ -40,9 +40,7 @@ func (p *plane) devProvider(ctx context.Context, s backend.Service) error {
 	}
 	name := "sim-" + string(s)
 	provider := backend.Provider{ID: p.ids.New(hcp.KindProvider), Name: name, Service: s, Driver: name, CreatedAt: p.clock.Now()}
-	if s == backend.ObjectStorage {
-		provider.Endpoint = "https://s3.invalid"
-	}
+	provider.Endpoint = p.services.Drivers[name].DevEndpoint
 	provider.Health = backend.Health{State: backend.Healthy, Since: provider.CreatedAt, Version: "simulated"}
 	r, err := record(persistence.RecordProvider, provider.ID, name, string(s), provider)
 	if err == nil {

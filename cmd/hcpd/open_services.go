@@ -30,6 +30,6 @@ func (p *plane) openServices() (closeAll func(), err error) {
 	if err != nil {
 		return nil, err
 	}
-	p.backends.Drivers = p.services.Drivers
+	p.backends.Drivers, p.syncer.Models = p.services.Drivers, p.services.Synced
 	return func() { _ = p.backends.Close() }, nil
 }

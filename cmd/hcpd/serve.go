@@ -41,6 +41,7 @@ import (
 	"github.com/lotuscloud/hcp/internal/platform/config"
 	"github.com/lotuscloud/hcp/internal/platform/observability"
 	"github.com/lotuscloud/hcp/internal/providers/backend"
+	"github.com/lotuscloud/hcp/internal/services/backups/backuptarget"
 	"github.com/lotuscloud/hcp/persistence"
 	"github.com/lotuscloud/hcp/persistence/secrets"
 	"github.com/lotuscloud/hcp/transport"
@@ -319,7 +320,8 @@ func (p *plane) startNode() (err error) {
 		Jobs: jobs, Cluster: clusters, Idle: p.cfg.ActorIdle, Scan: p.cfg.ActorScan, Keep: p.cfg.HistoryKeep, ReportImageLoss: p.keptImages.ReportLoss,
 		Copier: diskcopy.New(p.cfg.MovesDir()), MaxMoves: p.cfg.Moves.MaxConcurrent, Images: p.keptImages,
 		Installation: p.formats.Installation, Kinds: p.kinds, Children: p.admission, Syncer: p.syncer, Metrics: p.vmMetrics.Local,
-		Backups: p.services.Vault, OldestUnread: p.services.OldestUnread,
+		Services: p.services.Shared, Backups: kind.Instance[*backuptarget.Vault](p.services.Shared),
+		OldestUnread: p.services.OldestUnread,
 	})
 	return err
 }
@@ -336,7 +338,7 @@ func (p *plane) startAPI(ctx context.Context) (err error) {
 	p.api, err = api.New(ctx, api.Deps{
 		Store: p.store, Commander: p.router, Wakes: p.wakes, Images: p.images(), Consoles: consoles{p}, Nodes: owners{p.members}, Engine: p.engine(), Keep: api.Keep{History: p.cfg.HistoryKeep, Audit: p.cfg.AuditKeep}, Issuer: p.issuer, Sealer: p.sealer, Keyring: p.envelope,
 		Clock: p.clock, IDs: p.ids, Log: p.log, Version: programVersion(), Kinds: p.kinds, Admission: p.admission,
-		VMMetrics: p.vmMetrics, Services: p.services.ForRoutes,
+		VMMetrics: p.vmMetrics, Services: p.services.Shared,
 		EventConsumers: p.eventConsumers(), SubscriberURL: p.subscriberURL(),
 		Metrics: func(o api.Observation) { p.observer.Answered(observability.Request(o)) },
 		Limits: api.Limits{Rate: p.cfg.APIRate, Burst: p.cfg.APIBurst, Body: p.cfg.APIBodyLimit, ProjectRate: access.ProjectRate, ProjectBurst: access.ProjectBurst,

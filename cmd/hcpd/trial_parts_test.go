@@ -13,7 +13,6 @@ import (
 	"github.com/lotuscloud/hcp/internal/engine/kind"
 	"github.com/lotuscloud/hcp/internal/engine/kindtest"
 	"github.com/lotuscloud/hcp/internal/engine/resource"
-	"github.com/lotuscloud/hcp/internal/providers/backend"
 	"github.com/lotuscloud/hcp/internal/services"
 	"github.com/lotuscloud/hcp/internal/services/dnszones/dns"
 	"github.com/lotuscloud/hcp/persistence"
@@ -113,7 +112,7 @@ func (w trial) expectMachines(n, vcpus, gib int) {
 func (w trial) expectRecord(slot kind.Slot) {
 	w.t.Helper()
 	address, _, _ := strings.Cut(w.vm(slot).NICs[0].Address, "/")
-	for _, o := range w.Objects(backend.DNS) {
+	for _, o := range w.Objects(dns.Service) {
 		if sets := o.(dns.Zone).Sets; len(sets) != 1 || !slices.Equal(sets[0].Data, []string{address}) {
 			w.t.Fatalf("the zone has %+v, want the address %s of %s", sets, address, slot)
 		}

@@ -45,18 +45,8 @@ type Deps struct {
 	Kinds             kind.Registry
 	// Backends opens the providers of services, such as object storage and backup targets.
 	Backends *backend.Registry
-	// Services has the ForRoutes value of each service.Instance. See Instance.
+	// Services has the Shared value of each service.Instance. See kind.Instance.
 	Services []any
-}
-
-// Instance returns the first of services that has type T. Without one, as when only the table of routes is built, it returns zero.
-func Instance[T any](services []any) (found T) {
-	for _, s := range services {
-		if instance, ok := s.(T); ok {
-			return instance
-		}
-	}
-	return found
 }
 
 // Limits is api.Limits with the defaults filled in.

@@ -7,11 +7,16 @@ import (
 	"github.com/lotuscloud/hcp/internal/compute/verification"
 	"github.com/lotuscloud/hcp/internal/engine/kind"
 	"github.com/lotuscloud/hcp/internal/platform/config"
+	"github.com/lotuscloud/hcp/internal/providers/backend"
 	"github.com/lotuscloud/hcp/internal/services/backups"
+	"github.com/lotuscloud/hcp/internal/services/backups/backuptarget"
 	"github.com/lotuscloud/hcp/internal/services/buckets"
+	"github.com/lotuscloud/hcp/internal/services/buckets/objectstore"
 	"github.com/lotuscloud/hcp/internal/services/dnszones"
+	"github.com/lotuscloud/hcp/internal/services/dnszones/dns"
 	metering "github.com/lotuscloud/hcp/internal/services/metering/settings"
 	"github.com/lotuscloud/hcp/internal/services/networking"
+	"github.com/lotuscloud/hcp/internal/services/networking/network"
 	"github.com/lotuscloud/hcp/internal/services/subscriptions"
 	"github.com/lotuscloud/hcp/internal/services/volumes"
 )
@@ -22,6 +27,8 @@ type Registration struct {
 	Folder   string
 	Kinds    kind.Registry
 	Settings []config.Setting
+	// Provider is set if the kinds need a provider other than a hypervisor.
+	Provider backend.Type
 	// HelpOrder sorts the service's group in the help of hcpctl.
 	HelpOrder int
 }
@@ -30,11 +37,11 @@ type Registration struct {
 func List() []Registration {
 	return []Registration{
 		{Folder: "subscriptions", Kinds: subscriptions.Kinds(), HelpOrder: 60},
-		{Folder: "networking", Kinds: networking.Kinds(), HelpOrder: 30},
-		{Folder: "dnszones", Kinds: dnszones.Kinds(), HelpOrder: 40},
-		{Folder: "buckets", Kinds: buckets.Kinds(), HelpOrder: 50},
+		{Folder: "networking", Kinds: networking.Kinds(), Provider: network.ProviderType(), HelpOrder: 30},
+		{Folder: "dnszones", Kinds: dnszones.Kinds(), Provider: dns.ProviderType(), HelpOrder: 40},
+		{Folder: "buckets", Kinds: buckets.Kinds(), Provider: objectstore.ProviderType(), HelpOrder: 50},
 		{Folder: "volumes", Kinds: volumes.Kinds(), HelpOrder: 10},
-		{Folder: "backups", Kinds: backups.Kinds(), HelpOrder: 20},
+		{Folder: "backups", Kinds: backups.Kinds(), Provider: backuptarget.ProviderType(), HelpOrder: 20},
 		{Folder: "metering", Settings: metering.All(), HelpOrder: 70},
 	}
 }

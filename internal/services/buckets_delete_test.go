@@ -9,7 +9,6 @@ import (
 	"github.com/lotuscloud/hcp/domain/hcp"
 	"github.com/lotuscloud/hcp/internal/engine/kind"
 	"github.com/lotuscloud/hcp/internal/engine/resource"
-	"github.com/lotuscloud/hcp/internal/providers/backend"
 	"github.com/lotuscloud/hcp/internal/services/buckets"
 	"github.com/lotuscloud/hcp/internal/services/buckets/objectstore"
 )
@@ -40,7 +39,7 @@ func TestAnUploadAfterTheCheckIsKeptAlsoAfterAFailedForcedDelete(t *testing.T) {
 	w.expectAnswer("job: broken", answer, err)
 
 	hook.Store(new(func() error {
-		w.Provider(backend.ObjectStorage).Fill(name, objectstore.Usage{Bytes: 4096, Objects: 1})
+		w.Storage.Fill(name, objectstore.Usage{Bytes: 4096, Objects: 1})
 		return nil
 	}))
 	failed := w.expect("job: "+objectstore.ReasonNotEmpty, resource.Delete, nil)
@@ -53,7 +52,7 @@ func TestAnUploadAfterTheCheckIsKeptAlsoAfterAFailedForcedDelete(t *testing.T) {
 func TestForceSurvivesARetry(t *testing.T) {
 	all, hook := beforeDelete()
 	w, name := newBucketWorld(t, all)
-	w.Provider(backend.ObjectStorage).Fill(name, objectstore.Usage{Bytes: 4096, Objects: 1})
+	w.Storage.Fill(name, objectstore.Usage{Bytes: 4096, Objects: 1})
 	hook.Store(new(func() error { return hcp.Errorf(hcp.CodeConflict, "broken", "the step failed") }))
 	answer, err := w.ForceDelete(buckets.KindBucket, "photos")
 	failed := w.expectAnswer("job: broken", answer, err)

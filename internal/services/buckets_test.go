@@ -9,7 +9,6 @@ import (
 	"github.com/lotuscloud/hcp/internal/engine/kind"
 	"github.com/lotuscloud/hcp/internal/engine/kindtest"
 	"github.com/lotuscloud/hcp/internal/engine/resource"
-	"github.com/lotuscloud/hcp/internal/providers/backend"
 	"github.com/lotuscloud/hcp/internal/services"
 	"github.com/lotuscloud/hcp/internal/services/buckets"
 	"github.com/lotuscloud/hcp/internal/services/buckets/objectstore"
@@ -30,7 +29,7 @@ func newBucketWorld(t *testing.T, all kind.Registry) (bucketWorld, string) {
 
 // bucket returns the provider's only bucket, or zero.
 func (w bucketWorld) bucket() (b objectstore.Bucket) {
-	for _, o := range w.Objects(backend.ObjectStorage) {
+	for _, o := range w.Objects(objectstore.Service) {
 		b = o.(objectstore.Bucket)
 	}
 	return b
@@ -60,7 +59,7 @@ func (w bucketWorld) expectAnswer(want string, answer hcp.Answer, err error) (jo
 
 func TestAQuotaCannotShrinkBelowTheUsage(t *testing.T) {
 	w, name := newBucketWorld(t, services.All())
-	w.Provider(backend.ObjectStorage).Fill(name, objectstore.Usage{Bytes: 3<<30 + 1, Objects: 1})
+	w.Storage.Fill(name, objectstore.Usage{Bytes: 3<<30 + 1, Objects: 1})
 	w.expect("quota_below_usage", resource.Update, body{"quota_gib": 3})
 	w.expect("out_of_range", resource.Update, body{"quota_gib": -1})
 	w.expect("out_of_range", resource.Update, body{"quota_gib": 1 << 40})
@@ -72,7 +71,7 @@ func TestAQuotaCannotShrinkBelowTheUsage(t *testing.T) {
 
 func TestOnlyAForcedDeleteRemovesData(t *testing.T) {
 	w, name := newBucketWorld(t, services.All())
-	w.Provider(backend.ObjectStorage).Fill(name, objectstore.Usage{}) // such as an upload without parts
+	w.Storage.Fill(name, objectstore.Usage{}) // such as an upload without parts
 	w.expect(objectstore.ReasonNotEmpty, resource.Delete, nil)
 	w.expect("", resource.Update, body{"versioning": true})
 	answer, err := w.ForceDelete(buckets.KindBucket, "photos")
@@ -83,7 +82,7 @@ func TestOnlyAForcedDeleteRemovesData(t *testing.T) {
 
 func TestALostBucketCanOnlyBeDeleted(t *testing.T) {
 	w, name := newBucketWorld(t, services.All())
-	w.Provider(backend.ObjectStorage).Lose(name)
+	w.Storage.Lose(name)
 	w.expect("job: "+objectstore.ReasonLost, resource.Update, body{"access": "public-read"})
 	w.expect("", resource.Delete, nil)
 	if w.expect("", resource.Create, body{"name": "photos"}); w.bucket().Name == name {

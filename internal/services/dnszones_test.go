@@ -69,7 +69,7 @@ func (w *zoneWorld) record(reason, host, recordType string, values ...any) {
 func (w *zoneWorld) published(want ...string) {
 	w.t.Helper()
 	var got []string
-	for _, o := range w.Objects(backend.DNS) {
+	for _, o := range w.Objects(dns.Service) {
 		z := o.(dns.Zone)
 		got = append(got, strings.Join(append([]string{z.Domain}, z.Children...), " > "))
 		for _, s := range z.Sets {
@@ -115,9 +115,9 @@ func TestWhichDomainsAreAllowed(t *testing.T) {
 	}
 	w.zone("", "old", "shop.internal")
 
-	p, version, err := backend.Find(t.Context(), w.Store, backend.DNS)
+	p, version, err := backend.Find(t.Context(), w.Store, dns.Service)
 	p.Options = map[string]string{"parent_domains": "cloud.example.com", "only_parent_domains": "true", "nameservers": "ns1.dns.cloud.example.com"}
-	r := persistence.Record{Kind: persistence.RecordProvider, ID: p.ID, Name: p.Name, Parent: string(backend.DNS), Version: version}
+	r := persistence.Record{Kind: persistence.RecordProvider, ID: p.ID, Name: p.Name, Parent: string(dns.Service), Version: version}
 	if r.Body, _ = json.Marshal(p); err == nil {
 		err = w.Store.Commit(t.Context(), persistence.Commit{Records: []persistence.RecordChange{{Record: r}}})
 	}

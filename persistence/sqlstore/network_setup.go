@@ -28,10 +28,10 @@ func findResourcesOfProvider() finder {
 		var kinds []string
 		p, err := readRecord[backend.Provider](ctx, q, ref.Kind, ref.ID)
 		if p != nil && !p.IsSimulated() {
-			if p.Service == backend.Backup {
+			if p.Service.Type().AllowsMany {
 				return findRows(`resources where `+refersTo, resourceDependent), err
 			}
-			kinds = p.Service.Kinds()
+			kinds = p.Service.Type().Kinds
 		}
 		// findRows passes the provider's ID, which the query must use.
 		return findRows(`resources where id <> $1 and kind in ('`+strings.Join(kinds, "', '")+`')`, resourceDependent), err

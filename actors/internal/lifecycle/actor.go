@@ -13,7 +13,6 @@ import (
 	"github.com/lotuscloud/hcp/domain/hcp"
 	"github.com/lotuscloud/hcp/internal/engine/kind"
 	"github.com/lotuscloud/hcp/internal/engine/resource"
-	"github.com/lotuscloud/hcp/internal/services/backups/backuptarget"
 	"github.com/lotuscloud/hcp/persistence"
 )
 
@@ -25,7 +24,7 @@ type Deps struct {
 	Children    resource.Submitter
 	Sealer      persistence.Sealer
 	Syncer      resource.Syncer
-	Backups     *backuptarget.Vault
+	Services    []any
 	Freezes     func() hcp.Freezes
 	CallTimeout time.Duration // of one call of a step's Do or Undo
 }

@@ -139,7 +139,7 @@ func (w *worker) call(ctx context.Context, r *result) (err error) {
 	parent := children.Job{Job: w.Job, Intent: w.Intent, Kinds: w.actor.deps.Kinds, Parts: w.res.Parts,
 		Store: w.actor.deps.Engine.Store, Submitter: w.actor.deps.Children, NewID: w.actor.deps.Config.NewID}
 	job := &kind.Job{Job: w.Job, Intent: w.Intent, IDs: parent.IDs(), Now: w.Now(), Store: parent.Store, Submitter: parent.Submitter,
-		Syncer: w.actor.deps.Syncer, Backups: w.actor.deps.Backups, NewID: parent.NewID}
+		Syncer: w.actor.deps.Syncer, Services: w.actor.deps.Services, NewID: parent.NewID}
 	if err := w.checkCurrent(ctx, job, r); err != nil {
 		return err
 	}

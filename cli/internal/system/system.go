@@ -133,7 +133,7 @@ func attentionText(a *command.App, list []v1.Attention) []byte {
 		fmt.Fprintf(&b, "\n%s  %s%s\n", display.WordColour(word).Paint(fmt.Sprintf("%-8s", word), a.Paints(a.Term.Out)),
 			display.Printable(t.Message), since)
 		fmt.Fprintf(&b, "          %s\n", display.Printable(t.Hint))
-		if words := firstLook(t); words != nil {
+		if words := firstLook(a, t); words != nil {
 			fmt.Fprintf(&b, "          %s\n", display.Printable(a.CommandLine(words...)))
 		}
 	}
@@ -141,7 +141,7 @@ func attentionText(a *command.App, list []v1.Attention) []byte {
 }
 
 // firstLook is the command to begin with; nil for what this program does not know.
-func firstLook(t v1.Attention) []string {
+func firstLook(a *command.App, t v1.Attention) []string {
 	switch t.Reason {
 	case "node_gone", "node_late", "node_deaf", "version_skew", "format_unsupported", "cluster_unowned", "cluster_taken_over":
 		return []string{"system", "nodes"}
@@ -157,8 +157,6 @@ func firstLook(t v1.Attention) []string {
 		return []string{"cluster", "credentials", t.Subject, "--credentials-stdin"}
 	case "observe_mode":
 		return []string{"system", "resume", "--help"}
-	case "buckets_orphaned":
-		return []string{"bucket", "orphans"}
 	case "permissions_withheld":
 		return []string{"system", "withheld"}
 	case "frozen":
@@ -174,6 +172,11 @@ func firstLook(t v1.Attention) []string {
 		fallthrough
 	case "vms_io_error", "vms_not_running", "vms_missing", "retired_vms_running", "moves_unconfirmed":
 		return []string{"vm", "explain", t.Subject}
+	}
+	for _, s := range a.Services {
+		if words, has := s.FirstLook[t.Reason]; has {
+			return words
+		}
 	}
 	return nil
 }

@@ -22,6 +22,8 @@ type Service struct {
 	Quota []hcp.Resource
 	// Kinds has an entry for each kind of the service, by name, with its additions to the generic commands.
 	Kinds map[string]KindAdditions
+	// FirstLook has the command that system status suggests for an item, by its reason.
+	FirstLook map[string][]string
 }
 
 // KindAdditions extends the generic commands of one kind. Every field is optional.

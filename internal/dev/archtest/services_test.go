@@ -19,7 +19,7 @@ var core = []string{
 }
 
 // maxExceptions is the number of files in service_exceptions.txt. Lower it with every entry that goes, and never raise it.
-const maxExceptions = 57
+const maxExceptions = 38
 
 // serviceUses returns the services that a file of the core imports, and the kinds of services that it has as strings.
 func serviceUses(s source, kinds []string) (uses []string) {

@@ -51,7 +51,7 @@ func (s *Service) findSubnet(ctx context.Context, vm hcp.VM, ref string) (*subne
 	if err != nil {
 		return nil, err
 	}
-	provider, _, err := backend.Find(ctx, s.Store, backend.Network)
+	provider, _, err := backend.Find(ctx, s.Store, network.Service)
 	if err != nil {
 		return nil, err
 	}

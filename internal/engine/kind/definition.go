@@ -8,9 +8,9 @@ import (
 	"slices"
 	"time"
 
+	v1 "github.com/lotuscloud/hcp/api/v1"
 	"github.com/lotuscloud/hcp/domain/hcp"
 	"github.com/lotuscloud/hcp/internal/engine/resource"
-	"github.com/lotuscloud/hcp/internal/services/backups/backuptarget"
 	"github.com/lotuscloud/hcp/persistence"
 )
 
@@ -64,6 +64,8 @@ type Definition[S, T any] struct {
 	// BeforeDelete are the steps of a delete that run while its children and parts still exist.
 	BeforeDelete []Step[S, T]
 	Reads        []Read[S, T]
+	// Actions are those of the routes that the kind's service writes by hand.
+	Actions []v1.KindAction
 
 	// Parts declares the parts that a resource should have. It is pure. A step with Parts applies the difference.
 	Parts func(Object[S, T]) []Part
@@ -130,8 +132,19 @@ type Job struct {
 	Store     persistence.Store
 	Submitter resource.Submitter
 	Syncer    resource.Syncer
-	Backups   *backuptarget.Vault
 	NewID     func(hcp.IDKind) string
+	// Services has the Shared value of each service.Instance. See Instance.
+	Services []any
+}
+
+// Instance returns the first of services that has type T. Without one, as when only the table of routes is built, it returns zero.
+func Instance[T any](services []any) (found T) {
+	for _, s := range services {
+		if instance, ok := s.(T); ok {
+			return instance
+		}
+	}
+	return found
 }
 
 // Running is the result of a step whose background work goes on. That has its own time limit, so only the attempts

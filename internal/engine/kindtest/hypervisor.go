@@ -31,7 +31,7 @@ func WithHypervisor(w *World) {
 		Options: map[string]string{"ovn_bridge": "br-int", "settle_time": "1ms"}}
 	WithProviders(w)
 
-	target := backend.Provider{ID: w.ids.New(hcp.KindProvider), Name: "sim-backup", Service: backend.Backup, Driver: "sim-backup"}
+	target := backend.Provider{ID: w.ids.New(hcp.KindProvider), Name: "sim-backup", Service: backuptarget.Service, Driver: "sim-backup"}
 	w.put(persistence.Record{Kind: persistence.RecordProvider, ID: target.ID, Name: target.Name, Parent: string(target.Service)}, target)
 	w.targets = backuptarget.SimulatedDriver(w.t.TempDir())
 }

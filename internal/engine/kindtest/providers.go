@@ -16,6 +16,10 @@ import (
 	"github.com/lotuscloud/hcp/internal/providers/backend"
 	"github.com/lotuscloud/hcp/internal/providers/simulated"
 	"github.com/lotuscloud/hcp/internal/services/buckets"
+	"github.com/lotuscloud/hcp/internal/services/buckets/objectstore"
+	"github.com/lotuscloud/hcp/internal/services/dnszones"
+	"github.com/lotuscloud/hcp/internal/services/dnszones/dns"
+	"github.com/lotuscloud/hcp/internal/services/networking"
 	"github.com/lotuscloud/hcp/internal/services/networking/network"
 	"github.com/lotuscloud/hcp/persistence"
 )
@@ -30,19 +34,40 @@ func WithProviders(w *World) {
 	zone := hcp.Zone{ID: hcp.ZoneID(w.ids.New(hcp.KindZone)), Name: "local"}
 	w.put(persistence.Record{Kind: persistence.RecordZone, ID: string(zone.ID), Name: zone.Name}, zone)
 	w.AddPool("public", "203.0.113.0/24", "203.0.113.10-203.0.113.250")
-	registry := &backend.Registry{Store: w.Store, Clock: clock.Real(), Drivers: map[string]backend.Driver{}}
-	w.providers = map[backend.Service]*simulated.World{backend.Network: {}, backend.DNS: {}, backend.ObjectStorage: {}}
-	for service, provider := range w.providers {
-		p := backend.Provider{ID: w.ids.New(hcp.KindProvider), Name: "sim-" + string(service), Service: service, Driver: "sim-" + string(service)}
-		registry.Drivers[p.Driver] = provider.Driver(service)
-		w.put(persistence.Record{Kind: persistence.RecordProvider, ID: p.ID, Name: p.Name, Parent: string(service)}, p)
+	w.Storage = new(objectstore.Simulator)
+	WithProvider(networking.Synced(), network.SimulatedDriver)(w)
+	WithProvider(dnszones.Synced(), dns.SimulatedDriver)(w)
+	w.addProvider(buckets.Synced(), &w.Storage.World, w.Storage.Driver())
+	contents := buckets.Contents{Providers: w.syncer.Providers}
+	w.guards, w.services = map[string]admission.Guard{buckets.KindBucket: contents.Guard}, append(w.services, contents)
+}
+
+// WithProvider adds the simulated provider of one service.
+func WithProvider(model netsync.Model, driver func(*simulated.World) backend.Driver) Option {
+	return func(w *World) {
+		provider := new(simulated.World)
+		w.addProvider(model, provider, driver(provider))
 	}
-	w.guards = map[string]admission.Guard{buckets.KindBucket: buckets.Contents{Providers: registry}.Guard}
-	w.syncer = &netsync.Syncer{Store: w.Store, Providers: registry}
+}
+
+func (w *World) addProvider(model netsync.Model, provider *simulated.World, driver backend.Driver) {
+	if w.providers == nil {
+		w.providers = map[backend.Service]*simulated.World{}
+		registry := &backend.Registry{Store: w.Store, Clock: clock.Real(), Drivers: map[string]backend.Driver{}}
+		w.syncer = &netsync.Syncer{Store: w.Store, Providers: registry}
+	}
+	name := "sim-" + string(model.Service)
+	w.providers[model.Service], w.syncer.Providers.Drivers[name] = provider, driver
+	w.syncer.Models = append(w.syncer.Models, model)
+	p := backend.Provider{ID: w.ids.New(hcp.KindProvider), Name: name, Service: model.Service, Driver: name}
+	w.put(persistence.Record{Kind: persistence.RecordProvider, ID: p.ID, Name: name, Parent: string(p.Service)}, p)
 }
 
 // WithSyncer is for a test that has providers of its own.
-func WithSyncer(s resource.Syncer) Option { return func(w *World) { w.syncer = s } }
+func WithSyncer(s *netsync.Syncer) Option { return func(w *World) { w.syncer = s } }
+
+// WithShared gives the steps what their service has as service.Instance.Shared.
+func WithShared(value any) Option { return func(w *World) { w.services = append(w.services, value) } }
 
 // AddPool adds an IP pool whose gateway is the first address of cidr.
 func (w *World) AddPool(name, cidr string, addresses hcp.AddressRange) {
@@ -50,9 +75,6 @@ func (w *World) AddPool(name, cidr string, addresses hcp.AddressRange) {
 	pool.Gateway = network.Gateway(pool.CIDR)
 	w.put(persistence.Record{Kind: persistence.RecordIPPool, ID: string(pool.ID), Name: name}, pool)
 }
-
-// Provider returns the simulated provider of a service.
-func (w *World) Provider(s backend.Service) *simulated.World { return w.providers[s] }
 
 // Objects returns what the simulated provider of a service has, by ID.
 func (w *World) Objects(s backend.Service) map[string]backend.Object {

@@ -24,10 +24,12 @@ import (
 	"github.com/lotuscloud/hcp/internal/dev/sqlitetest"
 	"github.com/lotuscloud/hcp/internal/engine/admission"
 	"github.com/lotuscloud/hcp/internal/engine/kind"
+	"github.com/lotuscloud/hcp/internal/engine/netsync"
 	"github.com/lotuscloud/hcp/internal/engine/resource"
 	"github.com/lotuscloud/hcp/internal/ident"
 	"github.com/lotuscloud/hcp/internal/providers/backend"
 	"github.com/lotuscloud/hcp/internal/providers/simulated"
+	"github.com/lotuscloud/hcp/internal/services/buckets/objectstore"
 	"github.com/lotuscloud/hcp/persistence"
 	"github.com/lotuscloud/hcp/persistence/secrets"
 	"github.com/lotuscloud/hcp/persistence/sqlite"
@@ -38,7 +40,8 @@ import (
 type World struct {
 	Store   *sqlite.Store
 	Project hcp.Project
-	Sim     *simctl.Client // only WithHypervisor
+	Sim     *simctl.Client         // only WithHypervisor
+	Storage *objectstore.Simulator // only WithProviders
 
 	t      testing.TB
 	kinds  kind.Registry
@@ -50,7 +53,8 @@ type World struct {
 	installation hcp.Installation
 
 	providers map[backend.Service]*simulated.World // only WithProviders
-	syncer    resource.Syncer
+	syncer    *netsync.Syncer
+	services  []any
 	guards    map[string]admission.Guard
 	sealer    persistence.Sealer
 	cluster   hcp.Cluster // only WithHypervisor
@@ -74,7 +78,7 @@ type process struct {
 
 // NewWorld starts a node that has these kinds, and creates a project.
 func NewWorld(t testing.TB, kinds kind.Registry, options ...Option) *World {
-	w := &World{t: t, kinds: kinds, ids: ident.Random(), scratch: t.TempDir()}
+	w := &World{t: t, kinds: kinds, ids: ident.Random(), syncer: &netsync.Syncer{}, scratch: t.TempDir()}
 	w.faults.Store(&faults{})
 	var err error
 	w.Store, err = sqlite.Open(t.Context(), sqlite.Config{Path: sqlitetest.Seed(t, filepath.Join(t.TempDir(), "hcp.db")), Now: clock.Real().Now, NoSync: true})
@@ -147,10 +151,12 @@ func (w *World) start() {
 	jobs.RetryFirst, jobs.RetryMax = time.Millisecond, time.Millisecond
 	clusters := provider.DefaultPolicy()
 	clusters.ProbeInterval, clusters.InventoryInterval = 500*time.Millisecond, 500*time.Millisecond
+	vault := w.newVault(store)
 	p.node, err = node.Start(node.Deps{Store: store, Bus: w.bus, Wakes: wakes, Members: members, Clock: clk, IDs: w.ids, Jitter: same, Log: log,
 		Observer: unobserved{}, Jobs: jobs, Cluster: clusters, Idle: time.Minute, Scan: 200 * time.Millisecond, Kinds: kinds,
 		Children: p.admission, Syncer: w.syncer, Sealer: w.sealer, Openers: drivers.Openers{"sim": sim.Open},
-		Copier: diskcopy.New(w.scratch), Backups: w.newVault(store), Installation: func() hcp.Installation { return w.installation }})
+		Copier: diskcopy.New(w.scratch), Backups: vault, Services: append([]any{vault}, w.services...),
+		Installation: func() hcp.Installation { return w.installation }})
 	w.must(err)
 	w.proc = p
 }

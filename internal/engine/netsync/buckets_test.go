@@ -87,7 +87,7 @@ func (w storageWorld) mustAdopt(a buckets.Adoption) hcp.Answer {
 
 func (w storageWorld) expectOrphans(want ...string) {
 	w.t.Helper()
-	got, err := netsync.OrphanBuckets(w.t.Context(), w.Store, backend.Provider{ID: "prov_object-storage"}, 10)
+	got, err := buckets.OrphanBuckets(w.t.Context(), w.Store, backend.Provider{ID: "prov_object-storage"}, 10)
 	if err != nil || !slices.Equal(got, want) {
 		w.t.Errorf("the orphans are %v, %v; want %v", got, err, want)
 	}
@@ -103,7 +103,7 @@ func TestOrphanedBucketsAreFoundAndAdopted(t *testing.T) {
 	own, foreign := orphan("later"), orphan("theirs")
 	w.tamper(own.ID, own)
 	w.storage.Fill(own.Name, objectstore.Usage{Bytes: 4<<30 + 1, Objects: 1})
-	lost, err := w.storage.Driver(backend.ObjectStorage).Open(backend.Config{Installation: "lost"})
+	lost, err := w.storage.Driver().Open(backend.Config{Installation: "lost"})
 	w.check(err)
 	_, err = lost.Sync(t.Context(), foreign.ID, backendtest.Want(foreign))
 	w.check(err)
@@ -145,7 +145,7 @@ func TestACancelledTakeOverCanBeRepeated(t *testing.T) {
 	w := newStorageWorld(t)
 	id := w.ids.New(hcp.IDKindOf(buckets.KindBucket))
 	a := buckets.Adoption{BucketName: objectstore.BucketName("theirs", id), TakeOver: true}
-	lost, err := w.storage.Driver(backend.ObjectStorage).Open(backend.Config{Installation: "lost"})
+	lost, err := w.storage.Driver().Open(backend.Config{Installation: "lost"})
 	w.check(err)
 	_, err = lost.Sync(t.Context(), id, backendtest.Want(objectstore.Bucket{ID: id, Name: a.BucketName}))
 	w.check(err)
@@ -176,7 +176,7 @@ func TestALostBucketIsListedUntilItIsBackOrDeleted(t *testing.T) {
 	w := newStorageWorld(t)
 	expect := func(want int) []netsync.Lost {
 		t.Helper()
-		lost, err := netsync.ListLost(t.Context(), w.Store, 10)
+		lost, err := netsync.ListLost(t.Context(), w.Store, buckets.RecordLost, 10)
 		if err != nil || len(lost) != want {
 			t.Fatalf("the lost buckets are %+v, %v; want %d", lost, err, want)
 		}

@@ -9,7 +9,7 @@ import (
 	"github.com/lotuscloud/hcp/persistence"
 )
 
-// cache is a store that reads each resource once, because many NICs share few subnets and security groups. It serves
+// cache is a store that reads each resource once, because many objects are derived from the same few. It serves
 // one goroutine for a short time.
 type cache struct {
 	persistence.Store
@@ -21,35 +21,35 @@ type cache struct {
 }
 
 // cachingReader returns a reader that has already read the given resources.
-func cachingReader(store persistence.Store, known ...resource.Resource) reader {
+func cachingReader(store persistence.Store, known ...resource.Resource) Reader {
 	graph, err := persistence.GraphOf(store)
 	if err != nil { // The read that needs the graph reports it.
-		return reader{store}
+		return Reader{store}
 	}
 	c := cache{store, persistence.ResourcesOf(store), graph, make(map[string]resource.Resource, len(known)), false}
 	for _, r := range known {
 		c.rows[r.ID] = r
 	}
-	return reader{c}
+	return Reader{c}
 }
 
 // assumingRetries returns a caching reader that derives objects as if each failed create had been retried.
-func (r reader) assumingRetries() reader {
-	if c, isCache := r.store.(cache); isCache {
+func (r Reader) assumingRetries() Reader {
+	if c, isCache := r.Store.(cache); isCache {
 		c.assumesRetries = true
-		return reader{c}
+		return Reader{c}
 	}
 	return r
 }
 
 // isWanted reports whether a resource should exist at the providers.
-func (r reader) isWanted(st persistence.ResourceState) bool {
-	c, _ := r.store.(cache)
-	return kind.IsWanted(st) || c.assumesRetries && isUncreated(st.Resource.Meta)
+func (r Reader) isWanted(st persistence.ResourceState) bool {
+	c, _ := r.Store.(cache)
+	return kind.IsWanted(st) || c.assumesRetries && IsUncreated(st.Resource.Meta)
 }
 
-// isUncreated reports whether a resource's create is running or has failed.
-func isUncreated(m resource.Meta) bool {
+// IsUncreated reports whether a resource's create is running or has failed.
+func IsUncreated(m resource.Meta) bool {
 	return m.ObservedGeneration == 0 && (m.State == hcp.ResourceCreating || m.State == hcp.ResourceError)
 }
 

@@ -9,14 +9,13 @@ import (
 	"github.com/lotuscloud/hcp/domain/hcp"
 	"github.com/lotuscloud/hcp/internal/engine/resource"
 	"github.com/lotuscloud/hcp/internal/providers/backend"
-	"github.com/lotuscloud/hcp/internal/services/networking"
 	"github.com/lotuscloud/hcp/persistence"
 )
 
 // scan derives all objects of a service over several steps, and then asks the provider which differ. The store changes
 // meanwhile, so its result only names candidates, which are derived again when they are synced.
 type scan struct {
-	resumed  time.Time       // see reader.lastResume
+	resumed  time.Time       // see Reader.LastResume
 	projects []hcp.ProjectID // that are left
 	// While the VMs of the first project are read, resources has its resources, and after is the last VM.
 	resources []resource.Resource
@@ -98,7 +97,7 @@ func (f *follower) continueScan(ctx context.Context) (err error) {
 }
 
 func (f *follower) startScan(ctx context.Context) error {
-	resumed, err := reader{f.Store}.lastResume(ctx)
+	resumed, err := Reader{f.Store}.LastResume(ctx)
 	if err != nil {
 		return err
 	}
@@ -112,7 +111,7 @@ func (f *follower) startScan(ctx context.Context) error {
 
 // scanResources derives the objects of a project's resources. A project without any costs one read.
 func (f *follower) scanResources(ctx context.Context, project hcp.ProjectID) error {
-	all, err := reader{f.Store}.resourcesOfKind(ctx, project, "")
+	all, err := Reader{f.Store}.ResourcesOfKind(ctx, project, "")
 	if err != nil {
 		return err
 	}
@@ -124,14 +123,14 @@ func (f *follower) scanResources(ctx context.Context, project hcp.ProjectID) err
 	}
 	related := f.relations(all)
 	for _, one := range all {
-		rank := rankOf(f.sources, one.ID)
-		if rank < 0 {
+		from := f.sourceOf(one.ID)
+		if from.Kind == "" {
 			continue
 		}
-		if from := f.sources[rank]; from.service == f.service {
+		if from.model.Service == f.model.Service {
 			f.projects[project.Tenant()] = true
-			if from.want != nil {
-				o, err := from.want(related.reader, ctx, one.ID)
+			if from.Want != nil {
+				o, err := from.Want(ctx, related.Reader, one.ID)
 				f.scan.add(project, reviewed.apply(o), err)
 			}
 		}
@@ -139,7 +138,7 @@ func (f *follower) scanResources(ctx context.Context, project hcp.ProjectID) err
 			f.excuseJob(ctx, related, change{id: one.ID, project: project, isUnfinished: true})
 		}
 	}
-	if f.service == backend.Network && slices.ContainsFunc(all, func(r resource.Resource) bool { return r.Kind == networking.KindSubnet }) {
+	if f.model.WantOfVM != nil && slices.ContainsFunc(all, func(r resource.Resource) bool { return r.Kind == f.model.VMsNeed }) {
 		f.scan.resources, f.scan.reviewed = all, reviewed
 	} else {
 		f.scan.projects = f.scan.projects[1:]
@@ -149,18 +148,15 @@ func (f *follower) scanResources(ctx context.Context, project hcp.ProjectID) err
 
 // reviewOf completes a project's review even if nothing differs, so that it does not take a later change for an old one.
 func (f *follower) reviewOf(ctx context.Context, project hcp.ProjectID, all []resource.Resource) (review, error) {
-	isReviewed := func(r resource.Resource) bool {
-		rank := rankOf(f.sources, r.ID)
-		return rank >= 0 && f.sources[rank].service == f.service
-	}
-	if f.scan.resumed.IsZero() || f.service == backend.DNS || !slices.ContainsFunc(all, isReviewed) {
+	isReviewed := func(r resource.Resource) bool { return f.model.rankOf(r.ID) >= 0 }
+	if f.scan.resumed.IsZero() || !f.model.isPermitting() || !slices.ContainsFunc(all, isReviewed) {
 		return review{}, nil
 	}
 	f.projects[project.Tenant()] = true // The probe then notices the end of an outage that fails the review.
-	return f.completeReview(ctx, project, f.service, f.scan.resumed)
+	return f.completeReview(ctx, project, f.model, f.scan.resumed)
 }
 
-// scanVMs derives the ports of the next page of a project's VMs, in one read.
+// scanVMs derives the objects of the next page of a project's VMs, in one read.
 func (f *follower) scanVMs(ctx context.Context, project hcp.ProjectID) error {
 	s := f.scan
 	page, err := f.Store.ListVMs(ctx, persistence.VMFilter{Project: project, Page: persistence.Page{After: s.after, Limit: persistence.MaxLimit}})
@@ -170,7 +166,7 @@ func (f *follower) scanVMs(ctx context.Context, project hcp.ProjectID) error {
 	related := f.relations(s.resources)
 	for i := range page {
 		vm := &page[i].VM
-		o, err := related.portsOf(ctx, *vm)
+		o, err := f.model.WantOfVM(ctx, related.Reader, *vm)
 		if s.add(project, s.reviewed.apply(o), err); vm.Activity != "" {
 			f.excuseJob(ctx, related, change{id: string(vm.ID), project: project, labels: vm.Labels})
 		}
@@ -184,7 +180,7 @@ func (f *follower) scanVMs(ctx context.Context, project hcp.ProjectID) error {
 }
 
 func (f *follower) relations(known []resource.Resource) *relations {
-	return &relations{reader: cachingReader(f.Store, known...), service: f.service, sources: f.sources}
+	return &relations{Reader: cachingReader(f.Store, known...), model: f.model, sourceOf: f.sourceOf}
 }
 
 // add leaves out an object that cannot be derived. The provider then names it, and its sync reports the error.
@@ -203,7 +199,7 @@ func (f *follower) excuseJob(ctx context.Context, related *relations, c change) 
 }
 
 func (f *follower) startComparison(ctx context.Context) error {
-	provider, err := f.Providers.Use(ctx, f.service)
+	provider, err := f.Providers.Use(ctx, f.model.Service)
 	if err != nil {
 		return err
 	}
@@ -252,7 +248,7 @@ func (f *follower) finishScan(drifted []string) {
 		}
 	}
 	f.keepOrphans(drifted)
-	f.Metrics.DriftScanned(string(f.service), len(drifted))
+	f.Metrics.DriftScanned(string(f.model.Service), len(drifted))
 	f.failed, f.hasScanned, f.isExpected = 0, true, false
 	f.endScan(f.clock.Mono() + f.DriftInterval)
 }

@@ -9,7 +9,6 @@ import (
 
 	"github.com/lotuscloud/hcp/domain/hcp"
 	"github.com/lotuscloud/hcp/internal/engine/resource"
-	"github.com/lotuscloud/hcp/internal/providers/backend"
 	"github.com/lotuscloud/hcp/internal/services/networking/network"
 	"github.com/lotuscloud/hcp/persistence"
 	"github.com/lotuscloud/hcp/persistence/fault"
@@ -73,7 +72,7 @@ func TestAnOutageAndANewRegistrationEachStartARepair(t *testing.T) {
 	}
 
 	w.tamper(w.subnet, nil)
-	w.register(backend.Network)
+	w.register(network.Service)
 	if w.follow(); !w.has(w.subnet) || w.repairs.Load() != 1 {
 		t.Errorf("after the registration changed it counted %d repairs, and the provider has %v", w.repairs.Load(), w.net.world.Objects(""))
 	}
@@ -160,7 +159,7 @@ func TestAScanReadsVMsByThePageAndYieldsBetweenPages(t *testing.T) {
 	w.reads.Add(fault.Rule{Method: "ListVMs", Hook: func(context.Context) { w.clock.mono.Add(int64(time.Second)) }})
 	w.net.take()
 	single := func() int { return w.reads.Calls("GetVM") + w.reads.Calls("GetResource") }
-	step, singleBefore, pagesBefore := w.syncer.NewStepper(w.node(), w.config, backend.Network), single(), w.reads.Calls("ListVMs")
+	step, singleBefore, pagesBefore := w.syncer.NewStepper(w.node(), w.config, network.Service), single(), w.reads.Calls("ListVMs")
 	for calls := 0; calls < 2; { // The probe and the comparison.
 		pages := w.reads.Calls("ListVMs")
 		_, err := step(t.Context())

@@ -5,11 +5,7 @@ import (
 	"slices"
 
 	"github.com/lotuscloud/hcp/domain/hcp"
-	"github.com/lotuscloud/hcp/internal/engine/kind"
 	"github.com/lotuscloud/hcp/internal/engine/resource"
-	"github.com/lotuscloud/hcp/internal/providers/backend"
-	"github.com/lotuscloud/hcp/internal/services/dnszones"
-	"github.com/lotuscloud/hcp/internal/services/networking"
 )
 
 // change is what a batch of events says about one VM or resource.
@@ -61,12 +57,11 @@ func (f *follower) note(e *hcp.Event, changes map[string]*change) {
 		return
 	}
 	subject, err := hcp.ParseLRN(e.Subject)
-	rank := rankOf(f.sources, subject.ID)
-	if err != nil || rank < 0 || subject.Project == "" {
+	from := f.sourceOf(subject.ID)
+	if err != nil || from.Kind == "" || subject.Project == "" {
 		return
 	}
-	from := f.sources[rank]
-	if from.service == f.service && from.kind != kindVM {
+	if from.model.Service == f.model.Service && from.Kind != KindVM {
 		f.projects[subject.Project.Tenant()] = true
 	}
 	if f.hasScanned && !f.projects[subject.Project.Tenant()] {
@@ -84,9 +79,9 @@ func (f *follower) note(e *hcp.Event, changes map[string]*change) {
 	if c.labels = nil; e.Data.Labels != nil {
 		c.labels = *e.Data.Labels
 	}
-	if f.service == backend.DNS && e.Type == hcp.EventVMStarted {
+	if e.Type == hcp.EventVMStarted && f.model.readsGuests() {
 		c.rechecks = guestRechecks
-	} else if f.service == backend.DNS && from.kind == dnszones.KindRecord { // Its VM may still be booting.
+	} else if from.ReadsGuest && from.model.Service == f.model.Service { // Its VM may still be booting.
 		c.rechecks, c.isUnfinished = guestRechecks, true
 	}
 	switch e.Type {
@@ -109,37 +104,44 @@ func isLeftToJob(e *hcp.Event) bool {
 	return false
 }
 
-// relations finds the objects of one service that are derived from a VM or a resource. It never lists VMs, except the
-// members of a security group whose job ended early.
+// relations finds the objects of one model that are derived from a VM or a resource. It never lists VMs, except those
+// that a job which ended early affects.
 type relations struct {
-	reader
-	service backend.Service
-	sources []source
+	Reader
+	model    Model
+	sourceOf func(id string) source
 
-	balancers map[hcp.ProjectID][]networking.LoadBalancer
+	selectors map[hcp.ProjectID][]selector
+}
+
+// selector is a resource that chooses VMs by their labels.
+type selector struct {
+	id     string
+	labels map[string]string
 }
 
 func (r *relations) objects(ctx context.Context, c change) (ids []string, err error) {
-	switch from := r.sources[rankOf(r.sources, c.id)]; {
-	case r.service == backend.ObjectStorage && (from.service != r.service || !c.isAbandoned): // Jobs sync all that they affect.
-	case from.kind == kindVM:
-		ids, err = r.derivedFromVM(ctx, c)
-	case from.service == r.service && c.isAbandoned,
-		from.service != r.service && (from.kind == networking.KindFloatingIP || from.kind == networking.KindLoadBalancer): // DNS records follow these.
+	from := r.sourceOf(c.id)
+	switch isFollowed := slices.Contains(r.model.Follows, from.Kind); {
+	case from.Kind == KindVM:
+		if isFollowed {
+			ids, err = r.derivedFromVM(ctx, c)
+		}
+	case isFollowed, from.model.Service == r.model.Service && c.isAbandoned:
 		ids, err = r.ofProject(ctx, c.project)
 	}
 	if ids = append(ids, c.id); c.isUnfinished && err == nil {
 		var affected []string
-		affected, err = r.objectsOfJob(ctx, c.id)
+		affected, err = from.objectsOfJob(ctx, r.Reader, c.id)
 		ids = append(ids, affected...)
 	}
 	return slices.DeleteFunc(ids, func(id string) bool {
-		rank := rankOf(r.sources, id)
-		return rank < 0 || r.sources[rank].service != r.service || r.sources[rank].want == nil
+		rank := r.model.rankOf(id)
+		return rank < 0 || r.model.Sources[rank].Want == nil
 	}), err
 }
 
-// derivedFromVM returns what refers to a VM, and the load balancers that select it or may have.
+// derivedFromVM returns what refers to a VM, and what selects it or may have.
 func (r *relations) derivedFromVM(ctx context.Context, c change) (ids []string, err error) {
 	referrers, err := r.referrers(ctx, c.project, c.id)
 	if err != nil {
@@ -147,50 +149,56 @@ func (r *relations) derivedFromVM(ctx context.Context, c change) (ids []string, 
 	}
 	for _, one := range referrers {
 		ids = append(ids, one.ID)
-		if from, _ := sourceOf(one.ID); from.want == nil && from.service == r.service { // It is part of other objects.
-			whole, err := r.objectsOfJob(ctx, one.ID)
+		if from := r.sourceOf(one.ID); from.Want == nil && from.model.Service == r.model.Service { // It is part of other objects.
+			whole, err := from.objectsOfJob(ctx, r.Reader, one.ID)
 			if err != nil {
 				return ids, err
 			}
 			ids = append(ids, whole...)
 		}
 	}
-	if r.service != backend.Network {
-		return ids, nil
-	}
-	balancers, err := r.balancersOf(ctx, c.project)
-	for _, b := range balancers {
-		if len(b.Spec.Selector) > 0 && (c.isEdited || hasLabels(c.labels, b.Spec.Selector)) {
-			ids = append(ids, b.ID)
+	selectors, err := r.selectorsOf(ctx, c.project)
+	for _, s := range selectors {
+		if len(s.labels) > 0 && (c.isEdited || hasLabels(c.labels, s.labels)) {
+			ids = append(ids, s.id)
 		}
 	}
 	return ids, err
 }
 
-func (r *relations) balancersOf(ctx context.Context, project hcp.ProjectID) ([]networking.LoadBalancer, error) {
-	if balancers, isRead := r.balancers[project]; isRead {
-		return balancers, nil
+func (r *relations) selectorsOf(ctx context.Context, project hcp.ProjectID) (found []selector, _ error) {
+	if known, isRead := r.selectors[project]; isRead {
+		return known, nil
 	}
-	rows, err := r.resourcesOfKind(ctx, project, networking.KindLoadBalancer)
-	balancers := make([]networking.LoadBalancer, len(rows))
-	for i := 0; err == nil && i < len(rows); i++ {
-		balancers[i], err = kind.Decode[networking.LoadBalancerSpec, networking.LoadBalancerStatus](rows[i])
+	for _, from := range r.model.Sources {
+		if from.Selector == nil {
+			continue
+		}
+		rows, err := r.ResourcesOfKind(ctx, project, from.Kind)
+		if err != nil {
+			return found, err
+		}
+		for _, row := range rows {
+			labels, err := from.Selector(row)
+			if err != nil {
+				return found, err
+			}
+			found = append(found, selector{row.ID, labels})
+		}
 	}
-	if r.balancers == nil {
-		r.balancers = map[hcp.ProjectID][]networking.LoadBalancer{}
+	if r.selectors == nil {
+		r.selectors = map[hcp.ProjectID][]selector{}
 	}
-	if err == nil {
-		r.balancers[project] = balancers
-	}
-	return balancers, err
+	r.selectors[project] = found
+	return found, nil
 }
 
 // ofProject returns all of a project's objects except those of VMs.
 func (r *relations) ofProject(ctx context.Context, project hcp.ProjectID) (ids []string, err error) {
-	for _, from := range r.sources {
-		if from.service == r.service && from.want != nil && from.kind != kindVM && err == nil {
+	for _, from := range r.model.Sources {
+		if from.Want != nil && from.Kind != KindVM && err == nil {
 			var more []string
-			more, err = r.idsOfKind(ctx, project, from.kind)
+			more, err = r.IDsOfKind(ctx, project, from.Kind)
 			ids = append(ids, more...)
 		}
 	}

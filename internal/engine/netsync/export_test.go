@@ -2,6 +2,7 @@ package netsync
 
 import (
 	"context"
+	"slices"
 
 	"github.com/lotuscloud/hcp/internal/events/outbox"
 	"github.com/lotuscloud/hcp/internal/providers/backend"
@@ -9,5 +10,6 @@ import (
 
 // NewStepper returns the step of a follower, so that a test decides when it runs.
 func (s *Syncer) NewStepper(node outbox.Node, c Config, service backend.Service) func(context.Context) (more bool, err error) {
-	return s.newFollower(node, c, service).step
+	i := slices.IndexFunc(s.Models, func(m Model) bool { return m.Service == service })
+	return s.newFollower(node, c, s.Models[i]).step
 }

@@ -9,6 +9,7 @@ import (
 	"github.com/lotuscloud/hcp/domain/hcp"
 	"github.com/lotuscloud/hcp/internal/clock"
 	"github.com/lotuscloud/hcp/internal/events/outbox"
+	"github.com/lotuscloud/hcp/internal/platform/faultlog"
 	"github.com/lotuscloud/hcp/internal/platform/worker"
 	"github.com/lotuscloud/hcp/internal/providers/backend"
 	"github.com/lotuscloud/hcp/persistence"
@@ -44,8 +45,8 @@ const gather = 100 * time.Millisecond
 // harm, because every sync reads the store.
 func (s *Syncer) Follow(node outbox.Node, c Config) (stop func()) {
 	var stops []func()
-	for _, service := range []backend.Service{backend.Network, backend.DNS, backend.ObjectStorage} {
-		f, own := s.newFollower(node, c, service), node
+	for _, model := range s.Models {
+		f, own := s.newFollower(node, c, model), node
 		own.IsLeader = func() bool {
 			isLeader := node.IsLeader()
 			if !isLeader {
@@ -53,7 +54,7 @@ func (s *Syncer) Follow(node outbox.Node, c Config) (stop func()) {
 			}
 			return isLeader
 		}
-		stops = append(stops, own.Follow(worker.Worker{Failure: fmt.Sprintf("failed to sync the %s provider", service), Step: f.step,
+		stops = append(stops, own.Follow(worker.Worker{Failure: fmt.Sprintf("failed to sync the %s provider", model.Service), Step: f.step,
 			Gather: gather, Every: time.Second}), f.reset)
 	}
 	return func() {
@@ -67,13 +68,12 @@ func (s *Syncer) Follow(node outbox.Node, c Config) (stop func()) {
 type follower struct {
 	*Syncer
 	Config
-	service backend.Service
-	sources []source
-	tail    *outbox.Tail
-	clock   clock.Clock
-	log     *slog.Logger
+	model Model
+	tail  *outbox.Tail
+	clock clock.Clock
+	log   *slog.Logger
 
-	// survey says for which registration it last looked for orphaned buckets, and when it does so again.
+	// survey says for which registration it last ran Model.Survey, and when it does so again.
 	survey struct {
 		provider string
 		version  int64
@@ -106,28 +106,29 @@ type term struct {
 	findings
 }
 
-func (s *Syncer) newFollower(node outbox.Node, c Config, service backend.Service) *follower {
-	return &follower{Syncer: s, Config: c, service: service, sources: sources(), tail: node.Tail, clock: node.Clock, log: node.Log.With("service", string(service))}
+func (s *Syncer) newFollower(node outbox.Node, c Config, model Model) *follower {
+	log := node.Log.With("service", string(model.Service))
+	return &follower{Syncer: s, Config: c, model: model, tail: node.Tail, clock: node.Clock, log: log}
 }
 
 func (f *follower) reset() {
 	if f.term != nil {
 		f.endScan(0)
 		f.term = nil
-		f.Metrics.SetOrphans(string(f.service), 0)
+		f.Metrics.SetOrphans(string(f.model.Service), 0)
 	}
 }
 
 // step reads events and syncs what is due. While a scan runs, every other step continues it instead.
 func (f *follower) step(ctx context.Context) (more bool, err error) {
-	provider, version, err := backend.Find(ctx, f.Store, f.service)
+	provider, version, err := backend.Find(ctx, f.Store, f.model.Service)
 	if hcp.IsCode(err, hcp.CodeFeatureNotSupported) {
 		f.reset()
 		return false, nil
 	} else if err != nil {
 		return false, err
 	}
-	f.surveyBuckets(ctx, provider, version)
+	f.surveyIfDue(ctx, provider, version)
 	freezes, err := persistence.ReadRecords[hcp.Freeze](ctx, f.Store, persistence.RecordFreeze, "")
 	if err != nil {
 		return false, err
@@ -161,6 +162,17 @@ func (f *follower) step(ctx context.Context) (more bool, err error) {
 	return f.isScanDue(), f.report(ctx)
 }
 
+func (f *follower) surveyIfDue(ctx context.Context, provider backend.Provider, version int64) {
+	now := f.clock.Mono()
+	if f.model.Survey == nil || f.survey.provider == provider.ID && f.survey.version == version && now < f.survey.dueAt {
+		return
+	}
+	f.survey.provider, f.survey.version, f.survey.dueAt = provider.ID, version, now+f.DriftInterval
+	ctx, cancel := context.WithTimeout(ctx, callTimeout)
+	defer cancel()
+	faultlog.Warn(f.log, f.model.Survey(ctx, f.Providers, provider), "failed to look for data that the database has no record of")
+}
+
 // begin starts a term if there is none, or if the store was replaced. A changed registration only needs a new scan.
 func (f *follower) begin(provider backend.Provider, version, last int64) {
 	if f.term == nil || last < f.pos {
@@ -177,7 +189,7 @@ func (f *follower) probe(ctx context.Context) error {
 	if now := f.clock.Mono(); now >= f.probeAt && (len(f.projects) > 0 || f.outage != nil) {
 		ctx, cancel := context.WithTimeout(ctx, callTimeout)
 		defer cancel()
-		provider, err := f.Providers.Use(ctx, f.service)
+		provider, err := f.Providers.Use(ctx, f.model.Service)
 		if err == nil {
 			_, _, err = provider.Check(ctx)
 		}

@@ -11,12 +11,12 @@ import (
 	"github.com/lotuscloud/hcp/persistence"
 )
 
-// reader reads what objects are derived from.
-type reader struct{ store persistence.Store }
+// Reader reads what objects are derived from.
+type Reader struct{ Store persistence.Store }
 
-// load returns a resource, and whether it should exist at the providers. A resource that is gone is zero.
-func load[S, T any](ctx context.Context, r reader, id string) (o kind.Object[S, T], isWanted bool, err error) {
-	st, err := persistence.ResourcesOf(r.store).LoadResource(ctx, id)
+// Load returns a resource, and whether it should exist at the providers. A resource that is gone is zero.
+func Load[S, T any](ctx context.Context, r Reader, id string) (o kind.Object[S, T], isWanted bool, err error) {
+	st, err := persistence.ResourcesOf(r.Store).LoadResource(ctx, id)
 	if hcp.IsCode(err, hcp.CodeNotFound) {
 		return o, false, nil
 	}
@@ -26,17 +26,19 @@ func load[S, T any](ctx context.Context, r reader, id string) (o kind.Object[S, 
 	return o, err == nil && r.isWanted(st), err
 }
 
-// decode is load for a resource from a list.
-func decode[S, T any](ctx context.Context, r reader, one resource.Resource) (o kind.Object[S, T], isWanted bool, err error) {
+// Decode is Load for a resource from a list.
+func Decode[S, T any](ctx context.Context, r Reader, one resource.Resource) (o kind.Object[S, T], isWanted bool, err error) {
 	if one.State == hcp.ResourceCreating { // Only its own row shows a rollback.
-		return load[S, T](ctx, r, one.ID)
+		return Load[S, T](ctx, r, one.ID)
 	}
 	o, err = kind.Decode[S, T](one)
 	return o, r.isWanted(persistence.ResourceState{Resource: one}), err
 }
 
-// referring returns the resources of a kind that refer to target and should exist, in the order of their IDs.
-func referring[S, T any](ctx context.Context, r reader, project hcp.ProjectID, target, kindName string) (found []kind.Object[S, T], err error) {
+// Referring returns the resources of a kind that refer to target and should exist, in the order of their IDs.
+func Referring[S, T any](ctx context.Context, r Reader, project hcp.ProjectID,
+	target, kindName string,
+) (found []kind.Object[S, T], err error) {
 	all, err := r.referrers(ctx, project, target)
 	if err != nil {
 		return nil, err
@@ -45,7 +47,7 @@ func referring[S, T any](ctx context.Context, r reader, project hcp.ProjectID, t
 		if one.Kind != kindName {
 			continue
 		}
-		o, isWanted, err := decode[S, T](ctx, r, one)
+		o, isWanted, err := Decode[S, T](ctx, r, one)
 		if err != nil {
 			return nil, err
 		}
@@ -56,16 +58,16 @@ func referring[S, T any](ctx context.Context, r reader, project hcp.ProjectID, t
 	return found, nil
 }
 
-// resourcesOfKind returns a project's resources of a kind.
-func (r reader) resourcesOfKind(ctx context.Context, project hcp.ProjectID, kindName string) ([]resource.Resource, error) {
+// ResourcesOfKind returns a project's resources of a kind.
+func (r Reader) ResourcesOfKind(ctx context.Context, project hcp.ProjectID, kindName string) ([]resource.Resource, error) {
 	return allPages(resourcePosition, func(p persistence.Page) ([]resource.Resource, error) {
-		return persistence.ResourcesOf(r.store).ListResources(ctx, persistence.ResourceFilter{Project: project, Kind: kindName, Page: p})
+		return persistence.ResourcesOf(r.Store).ListResources(ctx, persistence.ResourceFilter{Project: project, Kind: kindName, Page: p})
 	})
 }
 
 // referrers returns the resources that refer to target, in the order of their IDs.
-func (r reader) referrers(ctx context.Context, project hcp.ProjectID, target string) ([]resource.Resource, error) {
-	graph, err := persistence.GraphOf(r.store)
+func (r Reader) referrers(ctx context.Context, project hcp.ProjectID, target string) ([]resource.Resource, error) {
+	graph, err := persistence.GraphOf(r.Store)
 	if err != nil {
 		return nil, err
 	}
@@ -75,18 +77,18 @@ func (r reader) referrers(ctx context.Context, project hcp.ProjectID, target str
 	return slices.CompactFunc(all, func(a, b resource.Resource) bool { return a.ID == b.ID }), err
 }
 
-// idsOfKind returns the IDs of a project's resources of a kind.
-func (r reader) idsOfKind(ctx context.Context, project hcp.ProjectID, kindName string) (ids []string, err error) {
-	all, err := r.resourcesOfKind(ctx, project, kindName)
+// IDsOfKind returns the IDs of a project's resources of a kind.
+func (r Reader) IDsOfKind(ctx context.Context, project hcp.ProjectID, kindName string) (ids []string, err error) {
+	all, err := r.ResourcesOfKind(ctx, project, kindName)
 	for _, one := range all {
 		ids = append(ids, one.ID)
 	}
 	return ids, err
 }
 
-// referringVMs returns the VMs on a subnet or in a security group.
-func (r reader) referringVMs(ctx context.Context, project hcp.ProjectID, target string) ([]hcp.Known, error) {
-	graph, err := persistence.GraphOf(r.store)
+// ReferringVMs returns the VMs that refer to target.
+func (r Reader) ReferringVMs(ctx context.Context, project hcp.ProjectID, target string) ([]hcp.Known, error) {
+	graph, err := persistence.GraphOf(r.Store)
 	if err != nil {
 		return nil, err
 	}
@@ -110,13 +112,29 @@ func withParts[T any](project hcp.ProjectID, position func(T) persistence.Positi
 	return all, nil
 }
 
-// vm returns a VM, which is zero if it is gone.
-func (r reader) vm(ctx context.Context, id string) (hcp.Known, error) {
-	known, err := r.store.GetVM(ctx, "", id)
+// VM returns a VM, which is zero if it is gone.
+func (r Reader) VM(ctx context.Context, id string) (hcp.Known, error) {
+	known, err := r.Store.GetVM(ctx, "", id)
 	if hcp.IsCode(err, hcp.CodeNotFound) {
 		return hcp.Known{}, nil
 	}
 	return known, err
+}
+
+// VMs returns all VMs that match a filter.
+func (r Reader) VMs(ctx context.Context, f persistence.VMFilter) ([]hcp.Known, error) {
+	return allPages(vmPosition, func(p persistence.Page) ([]hcp.Known, error) {
+		f.Page = p
+		return r.Store.ListVMs(ctx, f)
+	})
+}
+
+// Jobs returns all jobs that match a filter.
+func (r Reader) Jobs(ctx context.Context, f persistence.JobFilter) ([]hcp.Job, error) {
+	return allPages(jobPosition, func(p persistence.Page) ([]hcp.Job, error) {
+		f.Page = p
+		return r.Store.ListJobs(ctx, f)
+	})
 }
 
 func allPages[T any](position func(T) persistence.Position, list func(persistence.Page) ([]T, error)) (all []T, err error) {

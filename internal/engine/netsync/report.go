@@ -20,7 +20,7 @@ func (f *follower) repaired(t *task) {
 		action = "removed"
 	}
 	f.log.Warn("repaired drift at the provider", "id", t.id, "project", string(t.project), "action", action)
-	f.Metrics.DriftRepaired(string(f.service))
+	f.Metrics.DriftRepaired(string(f.model.Service))
 	f.hasNewRepairs = true
 }
 
@@ -30,7 +30,7 @@ func (f *follower) foundOrphan(id string) {
 	}
 	f.log.Warn("the provider has an object that the database has no record of; it is kept unless provider.remove_orphans is set", "id", id)
 	f.orphans[id], f.hasNewOrphans = true, true
-	f.Metrics.SetOrphans(string(f.service), len(f.orphans))
+	f.Metrics.SetOrphans(string(f.model.Service), len(f.orphans))
 }
 
 // keepOrphans forgets the orphans that the provider no longer has.
@@ -42,7 +42,7 @@ func (f *follower) keepOrphans(drifted []string) {
 		}
 	}
 	f.orphans = kept
-	f.Metrics.SetOrphans(string(f.service), len(kept))
+	f.Metrics.SetOrphans(string(f.model.Service), len(kept))
 }
 
 // report commits the events for the new findings.

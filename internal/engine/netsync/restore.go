@@ -38,9 +38,9 @@ func reviewID(project hcp.ProjectID, service backend.Service) string {
 	return string(project) + "/" + string(service)
 }
 
-// readRecord leaves value alone, and returns version 0, if there is no such record.
-func (r reader) readRecord(ctx context.Context, kind persistence.RecordKind, id string, value any) (version int64, err error) {
-	record, err := r.store.GetRecord(ctx, kind, id)
+// ReadRecord leaves value alone, and returns version 0, if there is no such record.
+func (r Reader) ReadRecord(ctx context.Context, kind persistence.RecordKind, id string, value any) (version int64, err error) {
+	record, err := r.Store.GetRecord(ctx, kind, id)
 	if hcp.IsCode(err, hcp.CodeNotFound) {
 		return 0, nil
 	} else if err != nil {
@@ -49,15 +49,15 @@ func (r reader) readRecord(ctx context.Context, kind persistence.RecordKind, id 
 	return record.Version, json.Unmarshal(record.Body, value)
 }
 
-// lastResume returns when observe mode last ended. It is zero if the store has never been restored.
-func (r reader) lastResume(ctx context.Context) (time.Time, error) {
-	resume, err := catalog.LastResume(ctx, r.store)
+// LastResume returns when observe mode last ended. It is zero if the store has never been restored.
+func (r Reader) LastResume(ctx context.Context) (time.Time, error) {
+	resume, err := catalog.LastResume(ctx, r.Store)
 	return resume.At, err
 }
 
-func (r reader) review(ctx context.Context, project hcp.ProjectID, service backend.Service) (v review, err error) {
+func (r Reader) review(ctx context.Context, project hcp.ProjectID, service backend.Service) (v review, err error) {
 	v = review{Project: project, Service: service}
-	v.version, err = r.readRecord(ctx, recordReview, reviewID(project, service), &v)
+	v.version, err = r.ReadRecord(ctx, recordReview, reviewID(project, service), &v)
 	return v, err
 }
 
@@ -81,46 +81,47 @@ func (v review) apply(o backend.Object) backend.Object {
 func (s *Syncer) requestedPermissions(ctx context.Context, from source, id string, known ...resource.Resource) (
 	p backend.Permitting, requested []string, err error,
 ) {
-	newReader := func() reader { return cachingReader(s.Store, known...).assumingRetries() }
+	newReader := func() Reader { return cachingReader(s.Store, known...).assumingRetries() }
 	o, err := derive(ctx, newReader, from, id)
 	p, isPermitting := o.(backend.Permitting)
 	if err != nil || !isPermitting {
 		return nil, nil, err
 	}
-	if from.dormant != nil {
-		requested, err = from.dormant(newReader(), ctx, id)
+	if from.Dormant != nil {
+		requested, err = from.Dormant(ctx, newReader(), id)
 	}
 	return p, append(p.Permissions(), requested...), err
 }
 
 // reviewObject completes the review that covers an object, and returns its project. That is empty if there is none.
 func (s *Syncer) reviewObject(ctx context.Context, from source, id string) (hcp.ProjectID, error) {
-	if !from.isPermitting {
+	if !from.IsPermitting {
 		return "", nil
 	}
-	resumed, err := reader{s.Store}.lastResume(ctx)
+	resumed, err := Reader{s.Store}.LastResume(ctx)
 	if err != nil || resumed.IsZero() {
 		return "", err
 	}
-	about, err := reader{s.Store}.subject(ctx, id)
+	about, err := Reader{s.Store}.subject(ctx, id)
 	if err != nil || about.ID == "" || about.CreatedAt.After(resumed) {
 		return "", err
 	}
-	_, err = s.completeReview(ctx, about.Project, from.service, resumed)
+	_, err = s.completeReview(ctx, about.Project, from.model, resumed)
 	return about.Project, err
 }
 
 // completeReview stores its progress, so that a caller with a short deadline can continue it.
-func (s *Syncer) completeReview(ctx context.Context, project hcp.ProjectID, service backend.Service, resumed time.Time) (review, error) {
+func (s *Syncer) completeReview(ctx context.Context, project hcp.ProjectID, m Model, resumed time.Time) (review, error) {
+	service := m.Service
 	for {
-		v, err := reader{s.Store}.review(ctx, project, service)
+		v, err := Reader{s.Store}.review(ctx, project, service)
 		if err != nil || v.IsDone && v.Resumed.Equal(resumed) {
 			return v, err
 		}
 		if !v.Resumed.Equal(resumed) {
 			v = review{Project: project, Service: service, Resumed: resumed, version: v.version}
 		}
-		_, err, _ = s.reviews.Do(reviewID(project, service), func() (any, error) { return nil, s.continueReview(ctx, v) })
+		_, err, _ = s.reviews.Do(reviewID(project, service), func() (any, error) { return nil, s.continueReview(ctx, m, v) })
 		if err != nil && !isOvertaken(err) {
 			return v, err
 		}
@@ -133,21 +134,19 @@ func isOvertaken(err error) bool {
 }
 
 // uncompared returns the sorted IDs that a review has left.
-func (r reader) uncompared(ctx context.Context, v review) (ids []string, err error) {
+func (m Model) uncompared(ctx context.Context, r Reader, v review) (ids []string, err error) {
 	add := func(id string, createdAt time.Time) {
-		if from, _ := sourceOf(id); from.service == v.Service && from.isPermitting && id > v.After && !createdAt.After(v.Resumed) {
+		if i := m.rankOf(id); i >= 0 && m.Sources[i].IsPermitting && id > v.After && !createdAt.After(v.Resumed) {
 			ids = append(ids, id)
 		}
 	}
-	resources, err := r.resourcesOfKind(ctx, v.Project, "")
+	resources, err := r.ResourcesOfKind(ctx, v.Project, "")
 	for _, one := range resources {
 		add(one.ID, one.CreatedAt)
 	}
-	if err == nil && v.Service == backend.Network {
+	if err == nil && m.WantOfVM != nil {
 		var vms []hcp.Known
-		vms, err = allPages(vmPosition, func(p persistence.Page) ([]hcp.Known, error) {
-			return r.store.ListVMs(ctx, persistence.VMFilter{Project: v.Project, Page: p})
-		})
+		vms, err = r.VMs(ctx, persistence.VMFilter{Project: v.Project})
 		for _, known := range vms {
 			add(string(known.VM.ID), known.VM.CreatedAt)
 		}
@@ -157,8 +156,8 @@ func (r reader) uncompared(ctx context.Context, v review) (ids []string, err err
 }
 
 // continueReview compares the next objects.
-func (s *Syncer) continueReview(ctx context.Context, v review) error {
-	all, err := reader{s.Store}.uncompared(ctx, v)
+func (s *Syncer) continueReview(ctx context.Context, m Model, v review) error {
+	all, err := m.uncompared(ctx, Reader{s.Store}, v)
 	if err != nil {
 		return err
 	}
@@ -189,7 +188,7 @@ func (s *Syncer) continueReview(ctx context.Context, v review) error {
 
 // lackingPermissions returns those that the store has for an object, and its provider does not.
 func (s *Syncer) lackingPermissions(ctx context.Context, id string) ([]string, error) {
-	from, _ := sourceOf(id)
+	from := s.sourceOf(id)
 	kept, err := s.asKept(ctx, from, id)
 	if err != nil {
 		return nil, err
@@ -198,7 +197,7 @@ func (s *Syncer) lackingPermissions(ctx context.Context, id string) ([]string, e
 	if err != nil || len(wanted) == 0 {
 		return nil, err
 	}
-	provider, err := s.Providers.Use(ctx, from.service)
+	provider, err := s.Providers.Use(ctx, from.model.Service)
 	if err != nil {
 		return nil, err
 	}
@@ -210,7 +209,7 @@ func (s *Syncer) lackingPermissions(ctx context.Context, id string) ([]string, e
 // asKept returns a resource that holds data as if its running delete had failed, because the restore may stop that job.
 // It returns nothing for any other.
 func (s *Syncer) asKept(ctx context.Context, from source, id string) ([]resource.Resource, error) {
-	if !from.holdsData {
+	if !from.HoldsData {
 		return nil, nil
 	}
 	st, err := persistence.ResourcesOf(s.Store).LoadResource(ctx, id)
@@ -226,7 +225,7 @@ func (s *Syncer) asKept(ctx context.Context, from source, id string) ([]resource
 // forgetSettled stops withholding what a synced object no longer asks for, so that its owner can grant it again.
 func (s *Syncer) forgetSettled(ctx context.Context, project hcp.ProjectID, service backend.Service, id string, wanted []string) error {
 	for {
-		v, err := reader{s.Store}.review(ctx, project, service)
+		v, err := Reader{s.Store}.review(ctx, project, service)
 		left := slices.DeleteFunc(slices.Clone(v.Withheld[id]), func(p string) bool { return !slices.Contains(wanted, p) })
 		if err != nil || len(left) == len(v.Withheld[id]) {
 			return err

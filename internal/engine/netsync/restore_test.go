@@ -10,7 +10,6 @@ import (
 	"github.com/lotuscloud/hcp/internal/engine/resource"
 	"github.com/lotuscloud/hcp/internal/providers/backend"
 	"github.com/lotuscloud/hcp/internal/providers/backendtest"
-	"github.com/lotuscloud/hcp/internal/providers/simulated"
 	"github.com/lotuscloud/hcp/internal/services/buckets/objectstore"
 	"github.com/lotuscloud/hcp/internal/services/networking/network"
 	"github.com/lotuscloud/hcp/persistence"
@@ -38,20 +37,20 @@ func (w *world) expectWithheld(want ...string) []netsync.Withheld {
 // storageWorld adds a simulated object storage provider.
 type storageWorld struct {
 	*world
-	storage *simulated.World
+	storage *objectstore.Simulator
 }
 
 func newStorageWorld(t *testing.T) storageWorld {
-	w := storageWorld{newWorld(t), new(simulated.World)}
-	w.syncer.Providers.Drivers[string(backend.ObjectStorage)] = w.storage.Driver(backend.ObjectStorage)
-	w.register(backend.ObjectStorage)
+	w := storageWorld{newWorld(t), new(objectstore.Simulator)}
+	w.syncer.Providers.Drivers[string(objectstore.Service)] = w.storage.Driver()
+	w.register(objectstore.Service)
 	return w
 }
 
 // lead replaces the followers with one for the object storage.
 func (w storageWorld) lead() {
 	w.publish()
-	w.steps = append(w.steps[:0], w.syncer.NewStepper(w.node(), w.config, backend.ObjectStorage))
+	w.steps = append(w.steps[:0], w.syncer.NewStepper(w.node(), w.config, objectstore.Service))
 	w.follow()
 }
 

@@ -1,13 +1,12 @@
-// Package netsync keeps the network, DNS and object storage providers in line with the store. It derives each object from
-// the stored resources and VMs, so that jobs, the event follower and drift repair all do the same. Start reading at
-// Syncer.Sync, and then follower.step.
+// Package netsync keeps the providers of services in line with the store. A service's Model derives each object from the
+// stored resources and VMs, so that jobs, the event follower and drift repair all do the same. Start reading at Model,
+// then Syncer.Sync and follower.step.
 package netsync
 
 import (
 	"context"
 	"errors"
 	"slices"
-	"strings"
 	"sync"
 	"time"
 
@@ -17,7 +16,6 @@ import (
 	"github.com/lotuscloud/hcp/domain/hcp"
 	"github.com/lotuscloud/hcp/internal/engine/kind"
 	"github.com/lotuscloud/hcp/internal/providers/backend"
-	"github.com/lotuscloud/hcp/internal/services/networking"
 	"github.com/lotuscloud/hcp/persistence"
 )
 
@@ -25,48 +23,10 @@ import (
 type Syncer struct {
 	Store     persistence.Store
 	Providers *backend.Registry
+	Models    []Model
 
-	unfinished sync.Map // by the ID of a security group, a bucket or a key
+	unfinished sync.Map // by the ID of a resource that affects other objects
 	reviews    singleflight.Group
-}
-
-// source says how the resources of a kind, or VMs, appear at a provider.
-type source struct {
-	kind    string
-	service backend.Service
-	// want returns a resource's object, or nil if it should have none. Without want, the kind is only part of other objects.
-	want func(r reader, ctx context.Context, id string) (backend.Object, error)
-	// affects returns the IDs of the other objects that a job of the resource must update. It is optional.
-	// They follow the resource's own object, unless its ID is among them.
-	affects func(r reader, ctx context.Context, id string) ([]string, error)
-	// isPermitting is set if its objects are backend.Permitting.
-	isPermitting bool
-	// dormant returns permissions that the object can lack for a while although its resource asks for them. It is optional.
-	dormant func(r reader, ctx context.Context, id string) ([]string, error)
-	// holdsData is set if an object that the store does not know must never be removed.
-	holdsData bool
-}
-
-// sources lists each kind after those that it needs.
-func sources() []source { return slices.Concat(networkSources(), dnsSources(), bucketSources()) }
-
-func sourceOf(id string) (source, bool) {
-	all := sources()
-	if i := rankOf(all, id); i >= 0 {
-		return all[i], true
-	}
-	return source{}, false
-}
-
-// rankOf returns the index of an ID's source, or -1.
-func rankOf(all []source, id string) int {
-	prefix := hcp.IDKind(prefixOf(id))
-	return slices.IndexFunc(all, func(s source) bool { return hcp.IDKindOf(s.kind) == prefix })
-}
-
-func prefixOf(id string) string {
-	prefix, _, _ := strings.Cut(id, "_")
-	return prefix
 }
 
 const (
@@ -88,10 +48,8 @@ type unfinished struct {
 // Sync updates the object of a resource or a VM, and those that it is part of. If they are many, such as the members
 // of a security group, it returns kind.Pending and continues in the next call.
 func (s *Syncer) Sync(ctx context.Context, id string) error {
-	if err := s.purge(ctx, id); err != nil {
-		return err
-	}
-	work, err := s.workOf(ctx, id)
+	from := s.sourceOf(id)
+	work, err := s.workOf(ctx, from, id)
 	if err != nil {
 		return err
 	}
@@ -104,7 +62,7 @@ func (s *Syncer) Sync(ctx context.Context, id string) error {
 		for _, object := range work.ids[:n] {
 			group.Go(func() error {
 				_, _, err := s.syncObject(ctx, object)
-				if object != id && isBucketsOwnFault(err) {
+				if object != id && from.model.isAboutData(err) {
 					return nil
 				}
 				return err
@@ -122,8 +80,8 @@ func (s *Syncer) Sync(ctx context.Context, id string) error {
 }
 
 // workOf returns what the running job of a resource has yet to sync.
-func (s *Syncer) workOf(ctx context.Context, id string) (work unfinished, err error) {
-	if from, _ := sourceOf(id); from.kind == networking.KindSecurityGroup || from.service == backend.ObjectStorage {
+func (s *Syncer) workOf(ctx context.Context, from source, id string) (work unfinished, err error) {
+	if from.Affects != nil {
 		st, err := persistence.ResourcesOf(s.Store).LoadResource(ctx, id)
 		if err != nil && !hcp.IsCode(err, hcp.CodeNotFound) {
 			return work, err
@@ -133,20 +91,9 @@ func (s *Syncer) workOf(ctx context.Context, id string) (work unfinished, err er
 			return left.(unfinished), nil
 		}
 	}
-	work.ids, err = reader{s.Store}.objectsOfJob(ctx, id)
+	work.ids, err = from.objectsOfJob(ctx, Reader{s.Store}, id)
 	work.total = len(work.ids)
 	return work, err
-}
-
-// objectsOfJob returns a resource's ID and those that it affects, in the order in which to sync them.
-func (r reader) objectsOfJob(ctx context.Context, id string) (ids []string, err error) {
-	if from, _ := sourceOf(id); from.affects != nil {
-		ids, err = from.affects(r, ctx, id)
-	}
-	if !slices.Contains(ids, id) {
-		ids = slices.Insert(ids, 0, id)
-	}
-	return ids, err
 }
 
 // leadingOfOneKind counts the IDs before the first of another kind. Objects of one kind do not need each other.
@@ -159,11 +106,11 @@ func leadingOfOneKind(ids []string) (n int) {
 
 // syncObject updates one object, after those that it needs and the provider lacks. It returns what it derived.
 func (s *Syncer) syncObject(ctx context.Context, id string) (o backend.Object, changed bool, err error) {
-	from, _ := sourceOf(id)
-	if from.want == nil {
+	from := s.sourceOf(id)
+	if from.Want == nil {
 		return nil, false, nil
 	}
-	provider, err := s.Providers.Use(ctx, from.service)
+	provider, err := s.Providers.Use(ctx, from.model.Service)
 	if err != nil {
 		return nil, false, err
 	}
@@ -175,11 +122,11 @@ func (s *Syncer) syncObject(ctx context.Context, id string) (o backend.Object, c
 	want := func(ctx context.Context) (_ backend.Object, err error) {
 		var v review // It is read first, because a permission leaves it after it has left the object.
 		if reviewed != "" {
-			if v, err = (reader{s.Store}).review(ctx, reviewed, from.service); err != nil {
+			if v, err = (Reader{s.Store}).review(ctx, reviewed, from.model.Service); err != nil {
 				return nil, err
 			}
 		}
-		o, err = derive(ctx, func() reader { return cachingReader(s.Store) }, from, id)
+		o, err = derive(ctx, func() Reader { return cachingReader(s.Store) }, from, id)
 		if err == nil && len(v.Withheld[id]) > 0 {
 			_, wanted, err = s.requestedPermissions(ctx, from, id)
 		}
@@ -188,11 +135,11 @@ func (s *Syncer) syncObject(ctx context.Context, id string) (o backend.Object, c
 	}
 	for tried := []string(nil); ; {
 		changed, err = provider.Sync(ctx, id, want)
-		if errors.Is(err, errLeftAlone) {
+		if errors.Is(err, ErrLeftAlone) {
 			return nil, false, nil
 		}
 		if err == nil && reviewed != "" {
-			err = s.forgetSettled(ctx, reviewed, from.service, id, wanted)
+			err = s.forgetSettled(ctx, reviewed, from.model.Service, id, wanted)
 		}
 		missing, isMissing := errors.AsType[backend.Missing](err)
 		if !isMissing {
@@ -210,10 +157,10 @@ func (s *Syncer) syncObject(ctx context.Context, id string) (o backend.Object, c
 }
 
 // derive reads an object from the store.
-func derive(ctx context.Context, newReader func() reader, from source, id string) (backend.Object, error) {
-	o, err := from.want(newReader(), ctx, id)
+func derive(ctx context.Context, newReader func() Reader, from source, id string) (backend.Object, error) {
+	o, err := from.Want(ctx, newReader(), id)
 	if hcp.IsCode(err, hcp.CodeNotFound) { // The reads are not one snapshot, so a VM and then its subnet can be deleted between two.
-		return from.want(newReader(), ctx, id)
+		return from.Want(ctx, newReader(), id)
 	}
 	return o, err
 }

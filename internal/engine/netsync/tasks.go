@@ -11,7 +11,6 @@ import (
 	"github.com/lotuscloud/hcp/domain/hcp"
 	"github.com/lotuscloud/hcp/internal/platform/faultlog"
 	"github.com/lotuscloud/hcp/internal/providers/backend"
-	"github.com/lotuscloud/hcp/internal/services/buckets/objectstore"
 	"github.com/lotuscloud/hcp/persistence"
 )
 
@@ -30,7 +29,7 @@ type task struct {
 
 	failures int
 	dueAt    time.Duration
-	isLost   bool // An attempt has found that the provider no longer has the bucket.
+	isLost   bool // An attempt has found that the provider no longer has the object.
 
 	// rechecks is how often it is still to be synced after a success. isRecheck is set while only that is due.
 	rechecks  int
@@ -38,7 +37,7 @@ type task struct {
 }
 
 // guestRechecks, with the pauses of backoff, cover the first three minutes of a guest. No event tells of the address
-// that its hypervisor then reports, which a DNS record may follow.
+// that its hypervisor then reports; see Source.ReadsGuest.
 const guestRechecks = 8
 
 // outcome is the result of one attempt at a task.
@@ -70,11 +69,11 @@ const (
 
 // orderOf sorts an object after those that it needs, and a removal before them.
 func (f *follower) orderOf(id string, reason int) int {
-	rank := rankOf(f.sources, id)
+	rank := f.model.rankOf(id)
 	if reason == toRemove {
-		rank = len(f.sources) - 1 - rank
+		rank = len(f.model.Sources) - 1 - rank
 	}
-	return reason*(len(f.sources)+1) + rank
+	return reason*(len(f.model.Sources)+1) + rank
 }
 
 // runTasks syncs the objects that are due for one slice of time, and reports whether more are.
@@ -117,9 +116,9 @@ func (f *follower) attempt(ctx context.Context, t *task, freezes hcp.Freezes) ou
 		if t.project, err = f.recordedProject(ctx, t.id); err != nil {
 			return outcome{err: err}
 		}
-		from, _ := sourceOf(t.id) // It has none if a later release created the object.
+		from := f.sourceOf(t.id) // It has none if a later release created the object.
 		isAnyFrozen := slices.ContainsFunc(freezes, func(z hcp.Freeze) bool { return z.Scope == hcp.FreezeProject })
-		if from.service != f.service || t.project == "" && (!f.RemoveOrphans || isAnyFrozen || from.holdsData) {
+		if from.model.Service != f.model.Service || t.project == "" && (!f.RemoveOrphans || isAnyFrozen || from.HoldsData) {
 			return outcome{isOrphan: true}
 		}
 		if freezes.Of("", t.project, "") != nil {
@@ -127,7 +126,7 @@ func (f *follower) attempt(ctx context.Context, t *task, freezes hcp.Freezes) ou
 		}
 	}
 	derived, changed, err := f.syncObject(ctx, t.id)
-	if objectstore.Is(err, objectstore.ReasonNotEmpty) { // Only a forced delete removes data, and that is no orphan.
+	if hasReason(err, f.model.ReasonNotEmpty) { // Only a forced delete removes data, and that is no orphan.
 		st, _ := persistence.ResourcesOf(f.Store).LoadResource(ctx, t.id)
 		return outcome{isOrphan: st.Resource.ID == ""}
 	}
@@ -139,7 +138,7 @@ func (f *follower) attempt(ctx context.Context, t *task, freezes hcp.Freezes) ou
 // without such a record was probably created after the backup that the store was restored from, and may be in use.
 func (f *follower) recordedProject(ctx context.Context, id string) (hcp.ProjectID, error) {
 	if hcp.IsID(hcp.KindVM, id) {
-		known, err := reader{f.Store}.vm(ctx, id)
+		known, err := Reader{f.Store}.VM(ctx, id)
 		return known.VM.Project, err
 	}
 	st, err := persistence.ResourcesOf(f.Store).LoadResource(ctx, id)
@@ -162,9 +161,9 @@ func (f *follower) settle(t *task, o outcome) {
 		return
 	case o.err != nil:
 		t.failures, t.isRecheck = t.failures+1, false
-		t.isLost = t.isLost || objectstore.Is(o.err, objectstore.ReasonLost)
+		t.isLost = t.isLost || hasReason(o.err, f.model.ReasonLost)
 		t.dueAt = f.clock.Mono() + backoff(t.failures)
-		f.Metrics.SyncFailed(string(f.service))
+		f.Metrics.SyncFailed(string(f.model.Service))
 		if hcp.IsCode(o.err, hcp.CodeProviderUnavailable) {
 			f.probeAt = 0
 		}

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/lotuscloud/hcp/domain/hcp"
+	"github.com/lotuscloud/hcp/internal/providers/backend"
 	"github.com/lotuscloud/hcp/persistence"
 )
 
@@ -20,13 +21,13 @@ type Subject struct {
 }
 
 // subject returns one without an ID if it is gone.
-func (r reader) subject(ctx context.Context, id string) (Subject, error) {
+func (r Reader) subject(ctx context.Context, id string) (Subject, error) {
 	if hcp.IsID(hcp.KindVM, id) {
-		known, err := r.vm(ctx, id)
+		known, err := r.VM(ctx, id)
 		vm := known.VM
-		return Subject{string(vm.ID), hcp.LRNOfVM(vm.Region, vm.Project, vm.ID), kindVM, vm.Name, vm.Org, vm.Project, vm.CreatedAt}, err
+		return Subject{string(vm.ID), hcp.LRNOfVM(vm.Region, vm.Project, vm.ID), KindVM, vm.Name, vm.Org, vm.Project, vm.CreatedAt}, err
 	}
-	st, err := persistence.ResourcesOf(r.store).LoadResource(ctx, id)
+	st, err := persistence.ResourcesOf(r.Store).LoadResource(ctx, id)
 	if hcp.IsCode(err, hcp.CodeNotFound) {
 		return Subject{}, nil
 	}
@@ -43,17 +44,20 @@ type Withheld struct {
 
 // WithheldOf returns what is withheld from the resources of a kind in a project, by their IDs. It leaves Subject empty.
 func WithheldOf(ctx context.Context, store persistence.Store, project hcp.ProjectID, kindName string) (map[string]Withheld, error) {
-	all := sources()
-	i := slices.IndexFunc(all, func(s source) bool { return s.kind == kindName && s.isPermitting })
-	if i < 0 {
-		return nil, nil
-	}
-	v, err := reader{store}.review(ctx, project, all[i].service)
 	found := map[string]Withheld{}
-	for id, permissions := range v.Withheld {
-		found[id] = Withheld{Permissions: permissions, Since: v.Resumed}
+	for _, t := range backend.Types() {
+		if t.AllowsMany || kindName != KindVM && !slices.Contains(t.Kinds, kindName) {
+			continue
+		}
+		v, err := Reader{store}.review(ctx, project, t.Service)
+		if err != nil {
+			return nil, err
+		}
+		for id, permissions := range v.Withheld {
+			found[id] = Withheld{Permissions: permissions, Since: v.Resumed}
+		}
 	}
-	return found, err
+	return found, nil
 }
 
 // ListWithheld returns what is withheld in all projects. A limit of 0 is no limit.
@@ -64,7 +68,7 @@ func ListWithheld(ctx context.Context, store persistence.Store, limit int) (all 
 	}
 	for _, v := range reviews {
 		for _, id := range slices.Sorted(maps.Keys(v.Withheld)) {
-			about, err := reader{store}.subject(ctx, id)
+			about, err := Reader{store}.subject(ctx, id)
 			if err != nil {
 				return nil, err
 			} else if about.ID == "" { // It was removed without a sync.

@@ -23,6 +23,10 @@ import (
 	"github.com/lotuscloud/hcp/internal/providers/backend"
 	"github.com/lotuscloud/hcp/internal/providers/simulated"
 	"github.com/lotuscloud/hcp/internal/services"
+	"github.com/lotuscloud/hcp/internal/services/buckets"
+	"github.com/lotuscloud/hcp/internal/services/dnszones"
+	"github.com/lotuscloud/hcp/internal/services/dnszones/dns"
+	"github.com/lotuscloud/hcp/internal/services/networking"
 	"github.com/lotuscloud/hcp/internal/services/networking/network"
 	"github.com/lotuscloud/hcp/persistence"
 	"github.com/lotuscloud/hcp/persistence/fault"
@@ -61,7 +65,7 @@ func (w *world) DriftRepaired(string)   { w.repairs.Add(1) }
 func (w *world) SyncFailed(string)      { w.failures.Add(1) }
 
 func (w *world) SetOrphans(service string, n int) {
-	if service == string(backend.Network) {
+	if service == string(network.Service) {
 		w.orphans.Store(int64(n))
 	}
 }
@@ -70,7 +74,7 @@ func (w *world) SetOrphans(service string, n int) {
 func newWorld(t *testing.T) *world {
 	t.Parallel()
 	w := &world{t: t, ids: ident.Random(), clock: &manualClock{Clock: clock.Real()}, seq: map[hcp.VMID]int64{}, syncer: &netsync.Syncer{},
-		net: newProvider(t, backend.Network), dns: newProvider(t, backend.DNS)}
+		net: newProvider(t, network.SimulatedDriver), dns: newProvider(t, dns.SimulatedDriver)}
 	var registry kind.Registry
 	for _, k := range services.All() {
 		registry = append(registry, k.WithSteps(func(_ hcp.JobKind, s kind.JobStep) kind.JobStep {
@@ -78,12 +82,15 @@ func newWorld(t *testing.T) *world {
 			return s
 		}))
 	}
-	w.World = kindtest.NewWorld(t, registry, kindtest.WithSyncer(w.syncer))
+	providers := &backend.Registry{Drivers: map[string]backend.Driver{"network": w.net.driver(), "dns": w.dns.driver()}}
+	w.World = kindtest.NewWorld(t, registry, kindtest.WithSyncer(w.syncer), kindtest.WithShared(buckets.Contents{Providers: providers}))
 	w.reads = fault.Wrap(w.Store)
-	w.syncer.Store, w.syncer.Providers = w.reads, &backend.Registry{Store: w.Store, Drivers: map[string]backend.Driver{"network": w.net.driver(), "dns": w.dns.driver()}}
+	w.syncer.Store, w.syncer.Providers = w.reads, providers
+	providers.Store = w.Store
+	w.syncer.Models = []netsync.Model{networking.Synced(), dnszones.Synced(), buckets.Synced()}
 	w.config = netsync.Config{DriftInterval: driftInterval, ProbeInterval: probeInterval, NewID: w.ids.New, Publish: func() {}, Metrics: w}
-	w.register(backend.Network)
-	w.register(backend.DNS)
+	w.register(network.Service)
+	w.register(dns.Service)
 	zone, pool := w.ids.New(hcp.KindZone), w.ids.New(hcp.KindIPPool)
 	w.put(persistence.RecordZone, zone, "local", "", hcp.Zone{ID: hcp.ZoneID(zone), Name: "local"})
 	w.put(persistence.RecordIPPool, pool, "public", "", fields{"id": pool, "name": "public", "cidr": "203.0.113.0/24", "gateway": "203.0.113.1", "range": "203.0.113.10-203.0.113.99"})
@@ -148,7 +155,7 @@ func (w *world) node() outbox.Node {
 func (w *world) lead() {
 	w.publish()
 	w.steps = nil
-	for _, s := range []backend.Service{backend.Network, backend.DNS} {
+	for _, s := range []backend.Service{network.Service, dns.Service} {
 		w.steps = append(w.steps, w.syncer.NewStepper(w.node(), w.config, s))
 	}
 	w.follow()
@@ -269,10 +276,12 @@ type provider struct {
 	errs    map[string]error // by the ID of an object; an empty ID stands for all calls
 }
 
-func newProvider(t *testing.T, s backend.Service) *provider {
-	p := &provider{service: s, errs: map[string]error{}}
+func newProvider(t *testing.T, simulate func(*simulated.World) backend.Driver) *provider {
+	p := &provider{errs: map[string]error{}}
+	driver := simulate(&p.world)
+	p.service = driver.Service
 	var err error
-	if p.Backend, err = p.world.Driver(s).Open(backend.Config{}); err != nil {
+	if p.Backend, err = driver.Open(backend.Config{}); err != nil {
 		t.Fatal(err)
 	}
 	return p

@@ -16,7 +16,6 @@ import (
 	"github.com/lotuscloud/hcp/internal/platform/observability"
 	"github.com/lotuscloud/hcp/internal/platform/worker"
 	"github.com/lotuscloud/hcp/internal/providers/backend"
-	"github.com/lotuscloud/hcp/internal/services/backups/backuptarget"
 	"github.com/lotuscloud/hcp/persistence"
 )
 
@@ -61,18 +60,18 @@ type Instance struct {
 	Drivers map[string]backend.Driver  // by the name that operators use
 	Guards  map[string]admission.Guard // by kind
 	Checks  map[string]admission.Check // by kind
+	// Synced derives the objects of the service's provider, for kind.Synced steps and drift repair.
+	Synced netsync.Model
 	// Workers start after the actors and before the API.
 	Workers []StartWorker
-	// ForRoutes is a value that the service's routes get from rest.Instance.
-	ForRoutes any
+	// Shared is a value that the service's routes and steps find with kind.Instance.
+	Shared any
 	// OldestUnread returns the time of the oldest event that the service still needs if that is before limit, and else limit.
 	OldestUnread func(ctx context.Context, store persistence.Store, limit time.Time) (time.Time, error)
 	// Measure adds the figures of the service when the metrics are scraped.
 	Measure func(context.Context, *observability.Status) error
 	// DevRecords returns the sample records that hcpd --dev still lacks. The simulated providers exist by then.
 	DevRecords func(context.Context) ([]persistence.Record, error)
-	// Vault is where the jobs of VMs write and read backups. Only the backup service sets it.
-	Vault *backuptarget.Vault
 }
 
 // StartWorker starts background work, normally with node.Follow.

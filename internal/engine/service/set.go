@@ -1,17 +1,16 @@
 package service
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"time"
 
 	"github.com/lotuscloud/hcp/internal/engine/admission"
+	"github.com/lotuscloud/hcp/internal/engine/netsync"
 	"github.com/lotuscloud/hcp/internal/platform/config"
 	"github.com/lotuscloud/hcp/internal/platform/observability"
 	"github.com/lotuscloud/hcp/internal/providers/backend"
-	"github.com/lotuscloud/hcp/internal/services/backups/backuptarget"
 	"github.com/lotuscloud/hcp/persistence"
 )
 
@@ -21,9 +20,9 @@ type Set struct {
 	Guards     map[string]admission.Guard
 	Checks     map[string]admission.Check
 	Workers    []StartWorker
-	ForRoutes  []any
+	Shared     []any
 	DevRecords []func(context.Context) ([]persistence.Record, error)
-	Vault      *backuptarget.Vault
+	Synced     []netsync.Model
 
 	instances []Instance
 }
@@ -59,9 +58,11 @@ func Open(services []Service, deps Deps) (*Set, error) {
 func (s *Set) add(in Instance) error {
 	s.instances = append(s.instances, in)
 	s.Workers = append(s.Workers, in.Workers...)
-	s.Vault = cmp.Or(s.Vault, in.Vault)
-	if in.ForRoutes != nil {
-		s.ForRoutes = append(s.ForRoutes, in.ForRoutes)
+	if in.Synced.Service != "" {
+		s.Synced = append(s.Synced, in.Synced)
+	}
+	if in.Shared != nil {
+		s.Shared = append(s.Shared, in.Shared)
 	}
 	if in.DevRecords != nil {
 		s.DevRecords = append(s.DevRecords, in.DevRecords)

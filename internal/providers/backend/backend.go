@@ -11,26 +11,28 @@ import (
 	"github.com/lotuscloud/hcp/internal/clock"
 )
 
-// Service is what a provider does. An installation has at most one provider of each but Backup.
+// Service is what a provider does, such as "dns".
 type Service string
 
-// The services. The packages network, dns and objectstore define their objects.
-const (
-	Network Service = "network"
-	DNS     Service = "dns"
+// Type describes the providers of a Service. A service declares it in its registration, from which make gen writes Types.
+type Type struct {
+	Service Service
+	// Feature names what is not set up while there is no provider.
+	Feature string
+	// AllowsMany is set if resources refer to the provider that they use. Otherwise an installation has at most one.
+	AllowsMany bool
+	// Kinds cannot exist without a provider. make gen fills in those of the service.
+	Kinds []string
+}
 
-	ObjectStorage Service = "object-storage"
-	Backup        Service = "backup"
-)
-
-// Kinds returns the kinds of resources that cannot exist without the service's provider.
-func (s Service) Kinds() []string {
-	return map[Service][]string{
-		Network: {"vpc", "subnet", "security-group", "security-group-rule", "load-balancer", "floating-ip"},
-		DNS:     {"dns-zone", "dns-record"},
-
-		ObjectStorage: {"bucket", "storage-key"},
-	}[s]
+// Type returns the description of the service's providers, which is zero if this release does not know them.
+func (s Service) Type() Type {
+	for _, t := range Types() {
+		if t.Service == s {
+			return t
+		}
+	}
+	return Type{}
 }
 
 // Object is the whole desired state of one resource or VM at a provider.
@@ -105,6 +107,8 @@ type Config struct {
 // Driver is one kind of provider.
 type Driver struct {
 	Service Service
+	// DevEndpoint is the endpoint with which hcpd --dev registers a simulated provider. It may be empty.
+	DevEndpoint string
 	// Open does not connect. It returns INVALID_REQUEST for an invalid endpoint, and for an invalid or unknown option
 	// or credential.
 	Open func(Config) (Backend, error)

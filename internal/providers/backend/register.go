@@ -24,7 +24,7 @@ func (p Provider) Record(version int64) (persistence.RecordChange, error) {
 // Vacancy returns the service of a driver, or an error if that service has a provider.
 func (r *Registry) Vacancy(ctx context.Context, driverName string) (Service, error) {
 	driver, err := r.driver(driverName)
-	if err != nil || driver.Service == Backup {
+	if err != nil || driver.Service.Type().AllowsMany {
 		return driver.Service, err
 	}
 	other, _, err := Find(ctx, r.Store, driver.Service)

@@ -1,6 +1,7 @@
 package backend
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -55,7 +56,7 @@ func Find(ctx context.Context, store persistence.Catalogue, s Service) (p Provid
 		return p, 0, err
 	}
 	if len(records) == 0 {
-		name := map[Service]string{Network: "tenant networking", DNS: "the DNS service", ObjectStorage: "object storage"}[s]
+		name := cmp.Or(s.Type().Feature, s.word())
 		return p, 0, hcp.Errorf(hcp.CodeFeatureNotSupported, ReasonNoProvider, "%s is not set up in this cloud", name).
 			WithHint("ask the operator to register a provider with hcpctl provider add")
 	}

@@ -1,4 +1,4 @@
-package simulated
+package simulated_test
 
 import (
 	"testing"
@@ -6,12 +6,15 @@ import (
 	"github.com/lotuscloud/hcp/domain/hcp"
 	"github.com/lotuscloud/hcp/internal/providers/backend"
 	"github.com/lotuscloud/hcp/internal/providers/backendtest"
+	"github.com/lotuscloud/hcp/internal/providers/simulated"
 	"github.com/lotuscloud/hcp/internal/services/buckets/objectstore"
+	"github.com/lotuscloud/hcp/internal/services/dnszones/dns"
+	"github.com/lotuscloud/hcp/internal/services/networking/network"
 )
 
 func TestNetworkConformance(t *testing.T) {
 	backendtest.Run(t, backendtest.Suite{
-		Driver:      new(World).Driver(backend.Network),
+		Driver:      network.SimulatedDriver(new(simulated.World)),
 		Unreachable: backend.Config{Options: map[string]string{"down": "true"}},
 		Fixture:     backendtest.Network,
 	})
@@ -19,7 +22,7 @@ func TestNetworkConformance(t *testing.T) {
 
 func TestDNSConformance(t *testing.T) {
 	backendtest.Run(t, backendtest.Suite{
-		Driver:      new(World).Driver(backend.DNS),
+		Driver:      dns.SimulatedDriver(new(simulated.World)),
 		Unreachable: backend.Config{Options: map[string]string{"down": "true"}},
 		Fixture:     backendtest.DNS,
 	})
@@ -27,7 +30,7 @@ func TestDNSConformance(t *testing.T) {
 
 func TestInvalidOptionsAreRefused(t *testing.T) {
 	for key, value := range map[string]string{"mtu": "100", "dns_servers": "ns1", "down": "maybe"} {
-		_, err := new(World).Driver(backend.Network).Open(backend.Config{Options: map[string]string{key: value}})
+		_, err := network.SimulatedDriver(new(simulated.World)).Open(backend.Config{Options: map[string]string{key: value}})
 		if !hcp.IsCode(err, hcp.CodeInvalidRequest) {
 			t.Errorf("%s=%s: %v; want INVALID_REQUEST", key, value, err)
 		}
@@ -35,9 +38,9 @@ func TestInvalidOptionsAreRefused(t *testing.T) {
 }
 
 func TestObjectStorageConformance(t *testing.T) {
-	w := new(World)
+	w := new(objectstore.Simulator)
 	backendtest.RunObjectStorage(t, backendtest.Suite{
-		Driver:      w.Driver(backend.ObjectStorage),
+		Driver:      w.Driver(),
 		Unreachable: backend.Config{Options: map[string]string{"down": "true"}},
 		Fixture:     backendtest.ObjectStorage,
 	}, backendtest.Data{

@@ -7,6 +7,7 @@ import (
 	"context"
 	"slices"
 
+	v1 "github.com/lotuscloud/hcp/api/v1"
 	"github.com/lotuscloud/hcp/domain/hcp"
 	"github.com/lotuscloud/hcp/internal/engine/catalog"
 	"github.com/lotuscloud/hcp/internal/engine/kind"
@@ -67,6 +68,11 @@ func Kind() kind.Kind {
 	return kind.Define(kind.Definition[Spec, Status]{
 		Name: KindBackup, DefaultLimit: defaultLimit,
 		Summary: "A backup keeps the disks of a VM or a volume outside the hypervisor, incrementally and encrypted",
+		Actions: []v1.KindAction{
+			{Name: "backup.restore", Role: "project-owner"},
+			{Name: "backup.read_key", Role: "project-owner"},
+			{Name: "vm.restore_in_place", Role: "project-owner"},
+		},
 		Example: Spec{VM: "web-1"},
 		Admit:   admitBackup,
 		Prepare: prepareBackup,

@@ -33,11 +33,11 @@ func CheckKind() kind.Kind {
 // checkRepository is the only step that ends a repository's damage. Deleting the damaged backups does not, because a
 // new backup can reuse data that no other needs.
 func checkRepository(ctx context.Context, o *check) error {
-	r, err := o.Job.Backups.Repository(ctx, o.Spec.Target, o.Spec.Repository)
+	r, err := vaultOf(o.Job).Repository(ctx, o.Spec.Target, o.Spec.Repository)
 	if err != nil {
 		return err
 	}
-	state := o.Job.Backups.Upkeep.Poll(o.ID, o.ID, fmt.Sprint(o.Job.Intent), func(ctx context.Context, _ func(int)) (string, error) {
+	state := vaultOf(o.Job).Upkeep.Poll(o.ID, o.ID, fmt.Sprint(o.Job.Intent), func(ctx context.Context, _ func(int)) (string, error) {
 		return "", r.Check(ctx)
 	})
 	switch {
@@ -55,7 +55,7 @@ func checkRepository(ctx context.Context, o *check) error {
 }
 
 func stopCheck(_ context.Context, o *check) error {
-	if !o.Job.Backups.Upkeep.Stop(o.ID) {
+	if !vaultOf(o.Job).Upkeep.Stop(o.ID) {
 		return kind.Pending{}
 	}
 	return nil

@@ -17,7 +17,7 @@ func openRepository(ctx context.Context, o *Backup) error {
 	if b.IsImported {
 		return nil
 	}
-	r, err := o.Job.Backups.Repository(ctx, b.Target, o.Project)
+	r, err := vaultOf(o.Job).Repository(ctx, b.Target, o.Project)
 	if err != nil {
 		return err
 	}
@@ -40,7 +40,7 @@ func createRepository(ctx context.Context, o *Backup) error {
 		return kind.Pending{}
 	}
 	store, b := o.Job.Store, o.Status.Private
-	return await(ctx, o, o.Job.Backups.Upkeep, func(ctx context.Context, r backuptarget.Repository, _ func(int)) error {
+	return await(ctx, o, vaultOf(o.Job).Upkeep, func(ctx context.Context, r backuptarget.Repository, _ func(int)) error {
 		all, err := backupsIn(ctx, store, b.Project, b.Target, b.Project)
 		if err != nil {
 			return err
@@ -99,8 +99,12 @@ func releaseCreation(ctx context.Context, o *Backup) error {
 	switch {
 	case err != nil, by.Job != o.Job.ID:
 		return err
-	case !o.Job.Backups.Upkeep.Stop(o.ID):
+	case !vaultOf(o.Job).Upkeep.Stop(o.ID):
 		return kind.Pending{}
 	}
 	return o.Job.Store.Commit(ctx, persistence.Commit{Records: []persistence.RecordChange{{Record: r, Delete: true}}})
+}
+
+func vaultOf(job *kind.Job) *backuptarget.Vault {
+	return kind.Instance[*backuptarget.Vault](job.Services)
 }

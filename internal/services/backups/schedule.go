@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	v1 "github.com/lotuscloud/hcp/api/v1"
 	"github.com/lotuscloud/hcp/domain/hcp"
 	"github.com/lotuscloud/hcp/internal/engine/catalog"
 	"github.com/lotuscloud/hcp/internal/engine/kind"
@@ -64,6 +65,9 @@ func ScheduleKind() kind.Kind {
 	return kind.Define(kind.Definition[ScheduleSpec, ScheduleStatus]{
 		Name:    KindSchedule,
 		Summary: "A backup schedule backs up VMs or a volume at fixed times, and deletes the backups that its retention does not keep",
+		Actions: []v1.KindAction{
+			{Name: "backup_schedule.run", Role: "project-owner"},
+		},
 		Example: ScheduleSpec{VM: "web-1", KeepLast: 3},
 		Admit:   admitSchedule,
 		Prepare: prepareSchedule,

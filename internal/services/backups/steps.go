@@ -32,7 +32,7 @@ func copyDisks(ctx context.Context, o *Backup) error {
 	if _, isPending := errors.AsType[kind.Pending](err); isPending || mayPass(ctx, err) {
 		return err
 	}
-	r, openErr := o.Job.Backups.Repository(ctx, b.Target, b.Project)
+	r, openErr := vaultOf(o.Job).Repository(ctx, b.Target, b.Project)
 	if openErr != nil {
 		return cmp.Or(err, openErr)
 	}
@@ -152,7 +152,7 @@ func complete(ctx context.Context, o *Backup) error {
 			return err
 		}
 	}
-	r, err := o.Job.Backups.Repository(ctx, s.Private.Target, s.Private.Project)
+	r, err := vaultOf(o.Job).Repository(ctx, s.Private.Target, s.Private.Project)
 	if err == nil {
 		err = record(ctx, r, *o)
 	}
@@ -186,7 +186,7 @@ func verify(ctx context.Context, o *Backup) error {
 // readBack reads every disk. An outage of the target says nothing about the backup.
 func readBack(ctx context.Context, o *Backup) error {
 	b := o.Status.Private.Backup
-	err := await(ctx, o, o.Job.Backups.Reads, func(ctx context.Context, r backuptarget.Repository, progress func(int)) error {
+	err := await(ctx, o, vaultOf(o.Job).Reads, func(ctx context.Context, r backuptarget.Repository, progress func(int)) error {
 		for i, disk := range b.Disks {
 			if err := r.Load(ctx, disk, &discard{report: func(n int64) { progress(b.Percent(i, int(100*n>>30)/disk.SizeGiB)) }}); err != nil {
 				return err
@@ -219,7 +219,7 @@ func (d *discard) Write(p []byte) (int, error) {
 }
 
 func stopReading(_ context.Context, o *Backup) error {
-	if !o.Job.Backups.Reads.Stop(o.ID) {
+	if !vaultOf(o.Job).Reads.Stop(o.ID) {
 		return kind.Pending{}
 	}
 	return nil
@@ -235,7 +235,7 @@ func forget(ctx context.Context, o *Backup) error {
 		return forgetDamage(ctx, o.Job.Store, s.Private.Backup)
 	}
 	b, wasUsable, now := *o, s.Private.WasUsable, o.Job.Now
-	err := await(ctx, o, o.Job.Backups.Upkeep, func(ctx context.Context, r backuptarget.Repository, _ func(int)) error {
+	err := await(ctx, o, vaultOf(o.Job).Upkeep, func(ctx context.Context, r backuptarget.Repository, _ func(int)) error {
 		switch exists, err := r.Exists(ctx); {
 		case err != nil, !exists && !wasUsable:
 			return err
@@ -256,7 +256,7 @@ func forget(ctx context.Context, o *Backup) error {
 
 // await polls work on the backup's repository. The work has time limits of its own.
 func await(ctx context.Context, o *Backup, tasks *background.Tasks, work func(context.Context, backuptarget.Repository, func(percent int)) error) error {
-	r, err := o.Job.Backups.Repository(ctx, o.Status.Private.Target, o.Status.Private.Project)
+	r, err := vaultOf(o.Job).Repository(ctx, o.Status.Private.Target, o.Status.Private.Project)
 	if err != nil {
 		return err
 	}

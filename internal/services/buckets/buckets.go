@@ -1,4 +1,4 @@
-// Package buckets is the kinds bucket and storage-key. It validates them; package netsync programs the provider.
+// Package buckets is the kinds bucket and storage-key. It validates them, and derives the objects of their provider.
 // Start reading at Kind.
 package buckets
 
@@ -57,7 +57,7 @@ type Bucket = kind.Object[Spec, Status]
 // Kind returns the kind bucket.
 func Kind() kind.Kind {
 	quota := func(s Spec) int64 { return s.QuotaGiB }
-	return define(kind.Definition[Spec, Status]{
+	d := synced(kind.Definition[Spec, Status]{
 		Name: KindBucket, DefaultLimit: 100,
 		Summary: "A bucket stores objects, which S3 clients read and write with a storage key of the project",
 		Example: Spec{QuotaGiB: 50},
@@ -83,6 +83,14 @@ func Kind() kind.Kind {
 			return err
 		},
 	})
+	sync := d.Delete[0].Do
+	d.Delete[0].Do = func(ctx context.Context, b *Bucket) error {
+		if err := purgeIfForced(ctx, b); err != nil {
+			return err
+		}
+		return sync(ctx, b)
+	}
+	return kind.Define(d)
 }
 
 // KeySpec is a key's scope. It is immutable, so whoever holds a key never gains access, not even by a restore of the store.
@@ -100,7 +108,7 @@ type KeyStatus struct {
 
 // KeyKind returns the kind storage-key.
 func KeyKind() kind.Kind {
-	return define(kind.Definition[KeySpec, KeyStatus]{
+	return kind.Define(synced(kind.Definition[KeySpec, KeyStatus]{
 		Name: KindKey, DefaultLimit: 20,
 		Summary: "A storage key is an S3 access key for the objects in one or all buckets of the project. Its secret is shown only once",
 		Prepare: func(ctx context.Context, o *kind.Object[KeySpec, KeyStatus], env kind.Env) (err error) {
@@ -117,17 +125,17 @@ func KeyKind() kind.Kind {
 			o.Status.Endpoint, err = endpoint(ctx, env)
 			return err
 		},
-	})
+	}))
 }
 
-func define[S, T any](d kind.Definition[S, T]) kind.Kind {
+func synced[S, T any](d kind.Definition[S, T]) kind.Definition[S, T] {
 	d.Create, d.Update, d.Delete = kind.Synced[S, T](resource.Create), kind.Synced[S, T](resource.Update), kind.Synced[S, T](resource.Delete)
-	return kind.Define(d)
+	return d
 }
 
 // endpoint fails if the cloud has no object storage.
 func endpoint(ctx context.Context, env kind.Env) (string, error) {
-	provider, _, err := backend.Find(ctx, env.Store, backend.ObjectStorage)
+	provider, _, err := backend.Find(ctx, env.Store, objectstore.Service)
 	if err != nil {
 		return "", err
 	}

@@ -2,15 +2,17 @@ package buckets
 
 import (
 	"context"
+	"time"
 
 	"github.com/lotuscloud/hcp/domain/hcp"
 	"github.com/lotuscloud/hcp/internal/engine/kind"
 	"github.com/lotuscloud/hcp/internal/engine/resource"
 	"github.com/lotuscloud/hcp/internal/providers/backend"
 	"github.com/lotuscloud/hcp/internal/services/buckets/objectstore"
+	"github.com/lotuscloud/hcp/persistence"
 )
 
-// Contents asks the provider what buckets hold.
+// Contents asks the provider what buckets hold. The steps of buckets find it in their job.
 type Contents struct{ Providers *backend.Registry }
 
 // Usage returns what a bucket holds now.
@@ -26,12 +28,25 @@ func (c Contents) Usage(ctx context.Context, b Bucket) (objectstore.Usage, error
 	return u, err
 }
 
-// Inspector is the part of a job's Syncer that can look into buckets.
-type Inspector interface{ BucketContents() Contents }
-
 func hasObjects(ctx context.Context, b *Bucket) (bool, error) {
-	u, err := b.Job.Syncer.(Inspector).BucketContents().Usage(ctx, *b)
+	u, err := kind.Instance[Contents](b.Job.Services).Usage(ctx, *b)
 	return !u.IsEmpty, err
+}
+
+// purgeIfForced removes a bucket with its data if its delete was forced. Drift repair never does.
+func purgeIfForced(ctx context.Context, b *Bucket) error {
+	st, err := persistence.ResourcesOf(b.Job.Store).LoadResource(ctx, b.ID)
+	if err != nil || st.Resource.State != hcp.ResourceDeleting || !st.Resource.Forced {
+		return err
+	}
+	gateway, err := objectstore.Use(ctx, kind.Instance[Contents](b.Job.Services).Providers)
+	if err != nil {
+		return err
+	}
+	if isDone, err := gateway.Purge(ctx, b.Status.BucketName); isDone || err != nil {
+		return err
+	}
+	return kind.Pending{After: time.Millisecond, Renew: true}
 }
 
 // Guard implements admission.Guard. It refuses to delete data without force. It also refuses a quota below the usage,

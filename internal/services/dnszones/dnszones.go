@@ -29,7 +29,7 @@ func define[S, T any](meter hcp.Meter, d kind.Definition[S, T]) kind.Kind {
 
 // providerOptions fails if the cloud has no DNS provider.
 func providerOptions(ctx context.Context, env kind.Env) (dns.Options, error) {
-	provider, _, err := backend.Find(ctx, env.Store, backend.DNS)
+	provider, _, err := backend.Find(ctx, env.Store, dns.Service)
 	if err != nil {
 		return dns.Options{}, err
 	}

@@ -1,5 +1,5 @@
 // Package networking is the kinds of tenant networking: VPCs, subnets, security groups and their rules, load balancers
-// and floating IPs. It validates them and reserves their addresses; package netsync programs the provider.
+// and floating IPs. It validates them, reserves their addresses, and derives the objects of their provider.
 package networking
 
 import (
@@ -9,6 +9,7 @@ import (
 	"github.com/lotuscloud/hcp/internal/engine/kind"
 	"github.com/lotuscloud/hcp/internal/engine/resource"
 	"github.com/lotuscloud/hcp/internal/providers/backend"
+	"github.com/lotuscloud/hcp/internal/services/networking/network"
 	"github.com/lotuscloud/hcp/persistence"
 )
 
@@ -30,7 +31,7 @@ func define[S, T any](meter hcp.Meter, d kind.Definition[S, T]) kind.Kind {
 	}
 	prepare := d.Prepare
 	d.Prepare = func(ctx context.Context, o *kind.Object[S, T], env kind.Env) error {
-		if _, _, err := backend.Find(ctx, env.Store, backend.Network); err != nil || prepare == nil {
+		if _, _, err := backend.Find(ctx, env.Store, network.Service); err != nil || prepare == nil {
 			return err
 		}
 		return prepare(ctx, o, env)

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	v1 "github.com/lotuscloud/hcp/api/v1"
 	"github.com/lotuscloud/hcp/domain/hcp"
 	"github.com/lotuscloud/hcp/internal/engine/kind"
 	"github.com/lotuscloud/hcp/internal/events/eventcatalog"
@@ -34,8 +35,16 @@ type Status struct {
 // Kind returns the kind.
 func Kind() kind.Kind {
 	return kind.Define(kind.Definition[Spec, Status]{
-		Name:         Name,
-		Summary:      "A subscription sends the project's events to a webhook, an email address or a phone number",
+		Name:    Name,
+		Summary: "A subscription sends the project's events to a webhook, an email address or a phone number",
+		Actions: []v1.KindAction{
+			{Name: "subscription.read_deliveries", Role: "project-viewer"},
+			{Name: "subscription.test", Role: "project-operator"},
+			{Name: "subscription.redeliver", Role: "project-operator"},
+			{Name: "subscription.resume", Role: "project-operator"},
+			{Name: "subscription.read_secret", Role: "project-owner"},
+			{Name: "subscription.rotate_secret", Role: "project-owner"},
+		},
 		Example:      Spec{Target: "https://hooks.example.org/hcp", EventTypes: []string{"vm.*", "job.failed"}},
 		DefaultLimit: 20,
 		Admit:        admit,

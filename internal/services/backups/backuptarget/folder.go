@@ -20,7 +20,7 @@ import (
 
 // FolderDriver returns the driver backup-folder.
 func FolderDriver() backend.Driver {
-	return backend.Driver{Service: backend.Backup, Open: func(c backend.Config) (backend.Backend, error) {
+	return backend.Driver{Service: Service, Open: func(c backend.Config) (backend.Backend, error) {
 		return folder{root: c.Endpoint, clock: c.Clock, hasData: c.HasData}, checkFolder(c)
 	}}
 }

@@ -28,7 +28,7 @@ import (
 )
 
 // S3Driver returns the driver backup-s3.
-func S3Driver() backend.Driver { return backend.Driver{Service: backend.Backup, Open: openS3} }
+func S3Driver() backend.Driver { return backend.Driver{Service: Service, Open: openS3} }
 
 // bucket is a bucket of an S3 service, or a prefix in one.
 type bucket struct {

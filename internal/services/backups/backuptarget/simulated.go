@@ -20,7 +20,7 @@ import (
 // SimulatedDriver returns the driver sim-backup. It needs no restic, and keeps each disk as an unencrypted qcow2 file
 // below dir, so that the simulator's large and empty disks take no time.
 func SimulatedDriver(dir string) backend.Driver {
-	return backend.Driver{Service: backend.Backup, Open: func(c backend.Config) (backend.Backend, error) {
+	return backend.Driver{Service: Service, Open: func(c backend.Config) (backend.Backend, error) {
 		return simulatedTarget{root: folder{root: dir}}, checkOptions(c, nil, nil)
 	}}
 }

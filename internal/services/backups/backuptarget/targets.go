@@ -74,7 +74,7 @@ func (t Target) rank() int {
 // List returns the targets, the default first. That is the one with the option default, or else the oldest that is
 // neither closed nor simulated.
 func List(ctx context.Context, store persistence.Catalogue) ([]Target, error) {
-	all, err := persistence.ReadRecords[Target](ctx, store, persistence.RecordProvider, string(backend.Backup))
+	all, err := persistence.ReadRecords[Target](ctx, store, persistence.RecordProvider, string(Service))
 	slices.SortFunc(all, func(a, b Target) int {
 		return cmp.Or(cmp.Compare(a.rank(), b.rank()), a.CreatedAt.Compare(b.CreatedAt), cmp.Compare(a.ID, b.ID))
 	})

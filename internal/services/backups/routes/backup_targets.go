@@ -62,7 +62,7 @@ func backupService(s *rest.Server, c *rest.Call) backups.Service {
 func theBackupTarget(c *rest.Call) (backuptarget.Target, error) {
 	table := catalog.NewTable[backend.Provider](c.Server.Store, c.Server.Clock, persistence.RecordProvider, "provider")
 	r, err := rest.FindFresh(c, table, string(persistence.RecordProvider), "provider")
-	if err == nil && r.Value.Service != backend.Backup {
+	if err == nil && r.Value.Service != backuptarget.Service {
 		err = hcp.Errorf(hcp.CodeConflict, "not_a_backup_target", "the provider %s is not a backup target", r.Name).
 			WithHint("hcpctl provider list shows the service of each provider")
 	}

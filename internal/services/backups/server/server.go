@@ -57,6 +57,6 @@ func open(d service.Deps) (service.Instance, error) {
 		Guards:  map[string]admission.Guard{backups.KindBackup: backups.Service{Store: d.Store, Vault: vault, Clock: d.Clock}.Guard},
 		Workers: []service.StartWorker{runSchedules, scanTargets},
 		Measure: countUnprotected,
-		Vault:   vault,
+		Shared:  vault,
 	}, nil
 }

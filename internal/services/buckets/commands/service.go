@@ -20,5 +20,6 @@ func Service() command.Service {
 			},
 			storageKeyKind: {Credentials: awsCredentials},
 		},
+		FirstLook: map[string][]string{"buckets_orphaned": {bucketKind, "orphans"}},
 	}
 }

@@ -59,7 +59,7 @@ func (f Found) CheckOwner() error {
 
 // Use returns the gateway of the registered provider.
 func Use(ctx context.Context, providers *backend.Registry) (Gateway, error) {
-	b, err := providers.Use(ctx, backend.ObjectStorage)
+	b, err := providers.Use(ctx, Service)
 	if err != nil {
 		return nil, err
 	}

@@ -27,7 +27,7 @@ import (
 const optionAllowHTTP = "allow_http"
 
 // Driver returns the driver rgw.
-func Driver() backend.Driver { return backend.Driver{Service: backend.ObjectStorage, Open: open} }
+func Driver() backend.Driver { return backend.Driver{Service: objectstore.Service, Open: open} }
 
 type gateway struct {
 	endpoint string

@@ -8,11 +8,12 @@ import (
 	"github.com/lotuscloud/hcp/domain/hcp"
 	"github.com/lotuscloud/hcp/internal/engine/netsync"
 	"github.com/lotuscloud/hcp/internal/rest"
+	"github.com/lotuscloud/hcp/internal/services/buckets"
 	"github.com/lotuscloud/hcp/internal/services/buckets/objectstore"
 )
 
 func lostBucketTrouble(s *rest.Server, ctx context.Context) ([]v1.Attention, error) {
-	found, err := netsync.ListLost(ctx, s.Store, rest.MostLooks)
+	found, err := netsync.ListLost(ctx, s.Store, buckets.RecordLost, rest.MostLooks)
 	if err != nil || len(found) == 0 {
 		return nil, err
 	}
@@ -27,7 +28,7 @@ func lostBucketTrouble(s *rest.Server, ctx context.Context) ([]v1.Attention, err
 
 // explainLost adds a condition to the explanation of a bucket that is lost.
 func explainLost(s *rest.Server, ctx context.Context, x *hcp.Explanation, id string) error {
-	lost, err := netsync.LostSince(ctx, s.Store)
+	lost, err := netsync.LostSince(ctx, s.Store, buckets.RecordLost)
 	if since, isLost := lost[id]; isLost {
 		cause := hcp.AsError(objectstore.Lost())
 		x.Summary += "; it no longer exists in the object storage"

@@ -8,7 +8,6 @@ import (
 	"github.com/lotuscloud/hcp/api/auth"
 	v1 "github.com/lotuscloud/hcp/api/v1"
 	"github.com/lotuscloud/hcp/domain/hcp"
-	"github.com/lotuscloud/hcp/internal/engine/netsync"
 	"github.com/lotuscloud/hcp/internal/providers/backend"
 	"github.com/lotuscloud/hcp/internal/rest"
 	"github.com/lotuscloud/hcp/internal/rest/kinds"
@@ -68,13 +67,13 @@ func adoptBucket(s *rest.Server, c *rest.Call) (rest.Answer, error) {
 }
 
 func orphanBucketTrouble(s *rest.Server, ctx context.Context) ([]v1.Attention, error) {
-	provider, _, err := backend.Find(ctx, s.Store, backend.ObjectStorage)
+	provider, _, err := backend.Find(ctx, s.Store, objectstore.Service)
 	if hcp.IsCode(err, hcp.CodeFeatureNotSupported) {
 		return nil, nil
 	} else if err != nil {
 		return nil, err
 	}
-	names, err := netsync.OrphanBuckets(ctx, s.Store, provider, rest.MostLooks)
+	names, err := bucketkinds.OrphanBuckets(ctx, s.Store, provider, rest.MostLooks)
 	if len(names) == 0 {
 		return nil, err
 	}

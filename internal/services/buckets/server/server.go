@@ -6,8 +6,8 @@ import (
 	"github.com/lotuscloud/hcp/internal/engine/admission"
 	"github.com/lotuscloud/hcp/internal/engine/service"
 	"github.com/lotuscloud/hcp/internal/providers/backend"
-	"github.com/lotuscloud/hcp/internal/providers/simulated"
 	"github.com/lotuscloud/hcp/internal/services/buckets"
+	"github.com/lotuscloud/hcp/internal/services/buckets/objectstore"
 	"github.com/lotuscloud/hcp/internal/services/buckets/rgw"
 )
 
@@ -16,11 +16,14 @@ func Service() service.Service { return service.Service{Open: open} }
 
 func open(d service.Deps) (service.Instance, error) {
 	d.Providers.Seed = auth.StorageKeySeed(d.Store, d.Sealer)
+	contents := buckets.Contents{Providers: d.Providers}
 	return service.Instance{
 		Drivers: map[string]backend.Driver{
 			"rgw":                rgw.Driver(),
-			"sim-object-storage": new(simulated.World).Driver(backend.ObjectStorage),
+			"sim-object-storage": new(objectstore.Simulator).Driver(),
 		},
-		Guards: map[string]admission.Guard{buckets.KindBucket: buckets.Contents{Providers: d.Providers}.Guard},
+		Synced: buckets.Synced(),
+		Guards: map[string]admission.Guard{buckets.KindBucket: contents.Guard},
+		Shared: contents,
 	}, nil
 }

@@ -28,7 +28,7 @@ const (
 )
 
 // Driver returns the driver powerdns.
-func Driver() backend.Driver { return backend.Driver{Service: backend.DNS, Open: open} }
+func Driver() backend.Driver { return backend.Driver{Service: dns.Service, Open: open} }
 
 type provider struct {
 	api

@@ -5,6 +5,8 @@ import (
 	"github.com/lotuscloud/hcp/internal/engine/service"
 	"github.com/lotuscloud/hcp/internal/providers/backend"
 	"github.com/lotuscloud/hcp/internal/providers/simulated"
+	"github.com/lotuscloud/hcp/internal/services/dnszones"
+	"github.com/lotuscloud/hcp/internal/services/dnszones/dns"
 	"github.com/lotuscloud/hcp/internal/services/dnszones/powerdns"
 )
 
@@ -12,8 +14,11 @@ import (
 func Service() service.Service { return service.Service{Open: open} }
 
 func open(service.Deps) (service.Instance, error) {
-	return service.Instance{Drivers: map[string]backend.Driver{
-		"powerdns": powerdns.Driver(),
-		"sim-dns":  new(simulated.World).Driver(backend.DNS),
-	}}, nil
+	return service.Instance{
+		Drivers: map[string]backend.Driver{
+			"powerdns": powerdns.Driver(),
+			"sim-dns":  dns.SimulatedDriver(new(simulated.World)),
+		},
+		Synced: dnszones.Synced(),
+	}, nil
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/lotuscloud/hcp/domain/hcp"
 	"github.com/lotuscloud/hcp/internal/engine/resource"
 	"github.com/lotuscloud/hcp/internal/providers/backend"
+	"github.com/lotuscloud/hcp/internal/services/networking/network"
 	"github.com/lotuscloud/hcp/persistence"
 )
 
@@ -31,7 +32,7 @@ func has(p backend.Provider, option string) bool { return p.IsSimulated() || p.O
 
 // providerWith returns the network provider, which must have an option that a feature needs.
 func (s *Service) providerWith(ctx context.Context, option, feature string) (backend.Provider, error) {
-	p, _, err := backend.Find(ctx, s.Store, backend.Network)
+	p, _, err := backend.Find(ctx, s.Store, network.Service)
 	if err == nil && !has(p, option) {
 		err = hcp.Errorf(hcp.CodeFeatureNotSupported, "no_"+option, "%s needs the option %s, which provider %s does not have", feature, option, p.Name).
 			WithHint(fmt.Sprintf("set it with hcpctl provider update %s --option %s=NAME", p.Name, option))

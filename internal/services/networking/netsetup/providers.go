@@ -8,6 +8,7 @@ import (
 	"github.com/lotuscloud/hcp/domain/hcp"
 	"github.com/lotuscloud/hcp/internal/providers/backend"
 	"github.com/lotuscloud/hcp/internal/services/backups/backuptarget"
+	"github.com/lotuscloud/hcp/internal/services/networking/network"
 	"github.com/lotuscloud/hcp/persistence"
 )
 
@@ -29,13 +30,13 @@ func (s *Service) PutProvider(ctx context.Context, p *backend.Provider, version 
 		stored, err = s.Credentials(ctx, p.ID)
 		maps.Copy(credentials, stored)
 	}
-	if err == nil && p.Service == backend.Network {
+	if err == nil && p.Service == network.Service {
 		err = s.checkNetworkProvider(ctx, *p)
 	}
-	if err == nil && p.Service == backend.Backup {
+	if err == nil && p.Service == backuptarget.Service {
 		err = backuptarget.CheckRegistration(ctx, s.Store, backuptarget.Target{Provider: *p})
 	}
-	if err == nil && p.Service == backend.Backup { // Every later backup of the control plane then has the keys of all projects.
+	if err == nil && p.Service == backuptarget.Service { // Every later backup of the control plane then has the keys of all projects.
 		_, err = s.Seed(ctx)
 	}
 	if err != nil {

@@ -73,7 +73,7 @@ func (s *Service) PutVLAN(ctx context.Context, subnet resource.Resource, v netwo
 	if err != nil && !hcp.IsCode(err, hcp.CodeNotFound) {
 		return c, err
 	}
-	if _, err := s.Use(ctx, backend.Network); err != nil {
+	if _, err := s.Use(ctx, network.Service); err != nil {
 		return c, err
 	}
 	if !isDryRun { // The releases are read after the mappings, because deleting a subnet turns the one into the other.

@@ -64,6 +64,9 @@ func (o VM) Permissions() (all []string) {
 	return slices.Compact(all)
 }
 
+// PermittedIfAbsent returns all permissions, because a NIC without a port is either gone or yet to be plugged in.
+func (o VM) PermittedIfAbsent() []string { return o.Permissions() }
+
 // Without implements backend.Permitting. A port that loses its last group does not gain AllEgress.
 func (o VM) Without(permissions []string) backend.Object {
 	o.Ports = slices.Clone(o.Ports)

@@ -7,11 +7,12 @@ import (
 	"time"
 
 	"github.com/lotuscloud/hcp/internal/providers/backend"
+	"github.com/lotuscloud/hcp/internal/services/networking/network"
 	"github.com/lotuscloud/hcp/internal/services/networking/ovn/ovsdb"
 )
 
 // Driver returns the driver "ovn".
-func Driver() backend.Driver { return backend.Driver{Service: backend.Network, Open: open} }
+func Driver() backend.Driver { return backend.Driver{Service: network.Service, Open: open} }
 
 const (
 	callTimeout   = 30 * time.Second

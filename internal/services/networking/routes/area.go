@@ -4,6 +4,7 @@ package routes
 import (
 	"slices"
 
+	"github.com/lotuscloud/hcp/internal/engine/kind"
 	"github.com/lotuscloud/hcp/internal/rest"
 	"github.com/lotuscloud/hcp/internal/services/networking/netsetup"
 )
@@ -15,7 +16,7 @@ type handlers struct {
 
 // Area returns what the service adds to the API.
 func Area(server *rest.Server) rest.Area {
-	s := &handlers{Server: server, Setup: rest.Instance[*netsetup.Service](server.Services)}
+	s := &handlers{Server: server, Setup: kind.Instance[*netsetup.Service](server.Services)}
 	waits := func(r *rest.Route) { r.WaitsForProvider = true }
 	return rest.Area{
 		Routes: slices.Concat(s.networkRoutes(), s.providerRoutes(), s.ipPoolRoutes(), s.vlanRoutes(), withheldRoutes()),

@@ -197,7 +197,7 @@ func (s *handlers) checkProvider(c *rest.Call) (rest.Answer, error) {
 
 func (s *handlers) deleteProvider(c *rest.Call) (rest.Answer, error) {
 	r, err := theProvider(c)
-	if err == nil && r.Value.Service == backend.Backup {
+	if err == nil && r.Value.Service == backuptarget.Service {
 		err = backups.CheckRemovable(c.Ctx, s.Store, backuptarget.Target{Provider: r.Value})
 	}
 	if err != nil {

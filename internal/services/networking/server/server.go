@@ -10,6 +10,7 @@ import (
 	"github.com/lotuscloud/hcp/internal/engine/service"
 	"github.com/lotuscloud/hcp/internal/providers/backend"
 	"github.com/lotuscloud/hcp/internal/providers/simulated"
+	"github.com/lotuscloud/hcp/internal/services/networking"
 	"github.com/lotuscloud/hcp/internal/services/networking/netsetup"
 	"github.com/lotuscloud/hcp/internal/services/networking/network"
 	"github.com/lotuscloud/hcp/internal/services/networking/ovn"
@@ -30,17 +31,18 @@ func open(d service.Deps) (service.Instance, error) {
 	return service.Instance{
 		Drivers: map[string]backend.Driver{
 			"ovn":         ovn.Driver(),
-			"sim-network": new(simulated.World).Driver(backend.Network),
+			"sim-network": network.SimulatedDriver(new(simulated.World)),
 		},
+		Synced:     networking.Synced(),
 		Workers:    []service.StartWorker{service.OnLeader(d.Config.ProbeInterval, "failed to release the VLANs of former mappings", settle)},
-		ForRoutes:  setup,
+		Shared:     setup,
 		DevRecords: func(ctx context.Context) ([]persistence.Record, error) { return devPool(ctx, d, setup) },
 	}, nil
 }
 
 // devPool returns an IP pool of documentation addresses (RFC 5737) if the provider is simulated and has no pool.
 func devPool(ctx context.Context, d service.Deps, setup *netsetup.Service) ([]persistence.Record, error) {
-	provider, _, err := backend.Find(ctx, d.Store, backend.Network)
+	provider, _, err := backend.Find(ctx, d.Store, network.Service)
 	if err != nil || !provider.IsSimulated() {
 		return nil, err
 	}

@@ -5,6 +5,7 @@ import (
 	"context"
 
 	v1 "github.com/lotuscloud/hcp/api/v1"
+	"github.com/lotuscloud/hcp/internal/engine/kind"
 	"github.com/lotuscloud/hcp/internal/rest"
 	"github.com/lotuscloud/hcp/internal/services/subscriptions"
 	"github.com/lotuscloud/hcp/internal/services/subscriptions/notify"
@@ -17,7 +18,7 @@ type handlers struct {
 
 // Area returns what the service adds to the API.
 func Area(server *rest.Server) rest.Area {
-	notifier := rest.Instance[*notify.Service](server.Services)
+	notifier := kind.Instance[*notify.Service](server.Services)
 	s := &handlers{Server: server, Notifier: notifier}
 	failing := func(_ *rest.Server, ctx context.Context) ([]v1.Attention, error) { return notifier.Attention(ctx) }
 	return rest.Area{

@@ -39,9 +39,9 @@ func open(d service.Deps) (service.Instance, error) {
 		Attempted: d.Observer.NotificationAttempted,
 	})
 	return service.Instance{
-		Checks:    map[string]admission.Check{subscriptions.Name: notifier.CheckTarget},
-		Workers:   []service.StartWorker{notifier.Follow},
-		ForRoutes: notifier,
+		Checks:  map[string]admission.Check{subscriptions.Name: notifier.CheckTarget},
+		Workers: []service.StartWorker{notifier.Follow},
+		Shared:  notifier,
 	}, nil
 }
 

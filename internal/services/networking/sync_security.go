@@ -1,23 +1,23 @@
-package netsync
+package networking
 
 import (
 	"context"
 	"slices"
 
 	"github.com/lotuscloud/hcp/domain/hcp"
+	"github.com/lotuscloud/hcp/internal/engine/netsync"
 	"github.com/lotuscloud/hcp/internal/providers/backend"
-	"github.com/lotuscloud/hcp/internal/services/networking"
 	"github.com/lotuscloud/hcp/internal/services/networking/network"
 	"github.com/lotuscloud/hcp/persistence"
 )
 
-func (r reader) securityGroup(ctx context.Context, id string) (backend.Object, error) {
-	o, isWanted, err := load[networking.SecurityGroupSpec, struct{}](ctx, r, id)
+func deriveSecurityGroup(ctx context.Context, r netsync.Reader, id string) (backend.Object, error) {
+	o, isWanted, err := netsync.Load[SecurityGroupSpec, struct{}](ctx, r, id)
 	if !isWanted {
 		return nil, err
 	}
 	group := network.SecurityGroup{ID: id, RestrictEgress: o.Spec.RestrictEgress}
-	rules, err := referring[networking.RuleSpec, struct{}](ctx, r, o.Project, id, networking.KindRule)
+	rules, err := netsync.Referring[RuleSpec, struct{}](ctx, r, o.Project, id, KindRule)
 	for _, stored := range rules {
 		if stored.Spec.Group != id { // It names this group as its remote one.
 			continue
@@ -31,40 +31,40 @@ func (r reader) securityGroup(ctx context.Context, id string) (backend.Object, e
 	return group, err
 }
 
-func (r reader) groupOfRule(ctx context.Context, id string) ([]string, error) {
-	o, _, err := load[networking.RuleSpec, struct{}](ctx, r, id)
+func groupOfRule(ctx context.Context, r netsync.Reader, id string) ([]string, error) {
+	o, _, err := netsync.Load[RuleSpec, struct{}](ctx, r, id)
 	return []string{o.Spec.Group}, err
 }
 
 // membersOfGroup returns the VMs whose ports depend on the group's settings.
-func (r reader) membersOfGroup(ctx context.Context, id string) (ids []string, err error) {
-	o, isWanted, err := load[networking.SecurityGroupSpec, struct{}](ctx, r, id)
+func membersOfGroup(ctx context.Context, r netsync.Reader, id string) (ids []string, err error) {
+	o, isWanted, err := netsync.Load[SecurityGroupSpec, struct{}](ctx, r, id)
 	if !isWanted {
 		return nil, err
 	}
-	members, err := r.referringVMs(ctx, o.Project, id)
+	members, err := r.ReferringVMs(ctx, o.Project, id)
 	for _, m := range members {
 		ids = append(ids, string(m.VM.ID))
 	}
 	return ids, err
 }
 
-func (r reader) ports(ctx context.Context, id string) (backend.Object, error) {
-	known, err := r.vm(ctx, id)
+func derivePorts(ctx context.Context, r netsync.Reader, id string) (backend.Object, error) {
+	known, err := r.VM(ctx, id)
 	if err != nil {
 		return nil, err
 	}
-	return r.portsOf(ctx, known.VM)
+	return portsOf(ctx, r, known.VM)
 }
 
-func (r reader) portsOf(ctx context.Context, vm hcp.VM) (backend.Object, error) {
-	nics, err := networking.NICsOf(ctx, r.store, vm)
+func portsOf(ctx context.Context, r netsync.Reader, vm hcp.VM) (backend.Object, error) {
+	nics, err := NICsOf(ctx, r.Store, vm)
 	if err != nil || len(nics) == 0 {
 		return nil, err
 	}
-	groups := make([]networking.SecurityGroup, len(vm.SecurityGroups))
+	groups := make([]SecurityGroup, len(vm.SecurityGroups))
 	for i, id := range vm.SecurityGroups {
-		if groups[i], err = networking.Get[networking.SecurityGroupSpec, struct{}](ctx, r.store, vm.Project, networking.KindSecurityGroup, id); err != nil {
+		if groups[i], err = Get[SecurityGroupSpec, struct{}](ctx, r.Store, vm.Project, KindSecurityGroup, id); err != nil {
 			return nil, err
 		}
 	}
@@ -77,20 +77,18 @@ func (r reader) portsOf(ctx context.Context, vm hcp.VM) (backend.Object, error) 
 	if len(o.Ports) == 0 {
 		return nil, nil
 	}
-	if o.Migration, err = r.migrationOf(ctx, vm); err != nil {
+	if o.Migration, err = migrationOf(ctx, r, vm); err != nil {
 		return nil, err
 	}
 	return o, nil
 }
 
 // migrationOf returns the source and the target host of a VM's running migration.
-func (r reader) migrationOf(ctx context.Context, vm hcp.VM) ([]string, error) {
+func migrationOf(ctx context.Context, r netsync.Reader, vm hcp.VM) ([]string, error) {
 	if vm.Activity != hcp.JobMigrate {
 		return nil, nil
 	}
-	jobs, err := allPages(jobPosition, func(p persistence.Page) ([]hcp.Job, error) {
-		return r.store.ListJobs(ctx, persistence.JobFilter{Project: vm.Project, VM: vm.ID, Kind: hcp.JobMigrate, Page: p})
-	})
+	jobs, err := r.Jobs(ctx, persistence.JobFilter{Project: vm.Project, VM: vm.ID, Kind: hcp.JobMigrate})
 	for _, j := range jobs {
 		if plan := j.Params.Migrate; plan != nil && !j.StartedAt.IsZero() && !j.State.Final() {
 			return []string{plan.From, plan.To.Host}, nil
@@ -99,7 +97,7 @@ func (r reader) migrationOf(ctx context.Context, vm hcp.VM) ([]string, error) {
 	return nil, err
 }
 
-func portOf(nic networking.NIC, isSecured bool, groups []networking.SecurityGroup) network.Port {
+func portOf(nic NIC, isSecured bool, groups []SecurityGroup) network.Port {
 	port := network.Port{ID: nic.Port, Subnet: string(nic.Network), MAC: nic.MAC, Secured: isSecured}
 	for _, a := range nic.Addresses {
 		port.Addresses = append(port.Addresses, a.Addr())
@@ -112,7 +110,7 @@ func portOf(nic networking.NIC, isSecured bool, groups []networking.SecurityGrou
 	}
 	// A NIC in another VPC must not be a way around the VM's groups.
 	port.RestrictEgress = len(port.Groups) == 0 && len(groups) > 0 &&
-		!slices.ContainsFunc(groups, func(g networking.SecurityGroup) bool { return !g.Spec.RestrictEgress })
+		!slices.ContainsFunc(groups, func(g SecurityGroup) bool { return !g.Spec.RestrictEgress })
 	return port
 }
 

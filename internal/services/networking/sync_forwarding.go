@@ -1,4 +1,4 @@
-package netsync
+package networking
 
 import (
 	"context"
@@ -6,28 +6,30 @@ import (
 	"slices"
 
 	"github.com/lotuscloud/hcp/domain/hcp"
+	"github.com/lotuscloud/hcp/internal/engine/kind"
+	"github.com/lotuscloud/hcp/internal/engine/netsync"
+	"github.com/lotuscloud/hcp/internal/engine/resource"
 	"github.com/lotuscloud/hcp/internal/providers/backend"
-	"github.com/lotuscloud/hcp/internal/services/networking"
 	"github.com/lotuscloud/hcp/internal/services/networking/network"
 	"github.com/lotuscloud/hcp/persistence"
 )
 
-// floatingIP returns an object only for one that forwards to a VM. One of a load balancer is part of that object.
-func (r reader) floatingIP(ctx context.Context, id string) (backend.Object, error) {
-	o, isWanted, err := load[networking.FloatingIPSpec, networking.FloatingIPStatus](ctx, r, id)
+// deriveFloatingIP returns an object only for one that forwards to a VM. One of a load balancer is part of that object.
+func deriveFloatingIP(ctx context.Context, r netsync.Reader, id string) (backend.Object, error) {
+	o, isWanted, err := netsync.Load[FloatingIPSpec, FloatingIPStatus](ctx, r, id)
 	if !isWanted || o.Spec.VM == "" {
 		return nil, err
 	}
-	known, err := r.vm(ctx, o.Spec.VM)
+	known, err := r.VM(ctx, o.Spec.VM)
 	if err != nil {
 		return nil, err
 	}
-	nics, err := networking.NICsOf(ctx, r.store, known.VM)
+	nics, err := NICsOf(ctx, r.Store, known.VM)
 	nic, target, isAttached := nics.First("", o.Status.IP().Is4())
 	if !isAttached {
 		return nil, err
 	}
-	vpc, _, err := load[networking.VPCSpec, networking.VPCStatus](ctx, r, nic.VPC)
+	vpc, _, err := netsync.Load[VPCSpec, VPCStatus](ctx, r, nic.VPC)
 	if !vpc.Status.IsPublic(o.Status.IP().Is4()) {
 		return nil, err
 	}
@@ -36,12 +38,12 @@ func (r reader) floatingIP(ctx context.Context, id string) (backend.Object, erro
 
 // holdersOfAddress returns all that may have had a floating IP, whose former target is not stored, and then its new
 // target. In this order, two routers never answer for the address at once.
-func (r reader) holdersOfAddress(ctx context.Context, id string) ([]string, error) {
-	o, _, err := load[networking.FloatingIPSpec, networking.FloatingIPStatus](ctx, r, id)
+func holdersOfAddress(ctx context.Context, r netsync.Reader, id string) ([]string, error) {
+	o, _, err := netsync.Load[FloatingIPSpec, FloatingIPStatus](ctx, r, id)
 	if o.ID == "" {
 		return nil, err
 	}
-	ids, err := r.idsOfKind(ctx, o.Project, networking.KindLoadBalancer)
+	ids, err := r.IDsOfKind(ctx, o.Project, KindLoadBalancer)
 	ids = append(slices.DeleteFunc(ids, func(other string) bool { return other == o.Spec.LoadBalancer }), id)
 	if o.Spec.LoadBalancer != "" {
 		ids = append(ids, o.Spec.LoadBalancer)
@@ -49,12 +51,12 @@ func (r reader) holdersOfAddress(ctx context.Context, id string) ([]string, erro
 	return ids, err
 }
 
-func (r reader) loadBalancer(ctx context.Context, id string) (backend.Object, error) {
-	o, isWanted, err := load[networking.LoadBalancerSpec, networking.LoadBalancerStatus](ctx, r, id)
+func deriveLoadBalancer(ctx context.Context, r netsync.Reader, id string) (backend.Object, error) {
+	o, isWanted, err := netsync.Load[LoadBalancerSpec, LoadBalancerStatus](ctx, r, id)
 	if !isWanted {
 		return nil, err
 	}
-	subnet, _, err := load[networking.SubnetSpec, networking.SubnetStatus](ctx, r, o.Spec.Subnet)
+	subnet, _, err := netsync.Load[SubnetSpec, SubnetStatus](ctx, r, o.Spec.Subnet)
 	if err != nil {
 		return nil, err
 	}
@@ -65,51 +67,54 @@ func (r reader) loadBalancer(ctx context.Context, id string) (backend.Object, er
 	if balancer.Listeners, err = o.Spec.ParseListeners(); err != nil {
 		return nil, err
 	}
-	if balancer.Members, err = r.members(ctx, o, balancer.VPC, false); err != nil {
+	if balancer.Members, err = membersOf(ctx, r, o, balancer.VPC, false); err != nil {
 		return nil, err
 	}
-	floating, err := referring[networking.FloatingIPSpec, networking.FloatingIPStatus](ctx, r, o.Project, id, networking.KindFloatingIP)
+	floating, err := netsync.Referring[FloatingIPSpec, FloatingIPStatus](ctx, r, o.Project, id, KindFloatingIP)
 	for _, f := range floating {
 		balancer.Addresses = append(balancer.Addresses, f.Status.IP())
 	}
 	return balancer, err
 }
 
+func selectorOf(r resource.Resource) (map[string]string, error) {
+	o, err := kind.Decode[LoadBalancerSpec, LoadBalancerStatus](r)
+	return o.Spec.Selector, err
+}
+
 // memberPermissions includes the stopped VMs of a load balancer, so that a start does not bring a withheld member back.
-func (r reader) memberPermissions(ctx context.Context, id string) (permissions []string, _ error) {
-	o, isWanted, err := load[networking.LoadBalancerSpec, networking.LoadBalancerStatus](ctx, r, id)
+func memberPermissions(ctx context.Context, r netsync.Reader, id string) (permissions []string, _ error) {
+	o, isWanted, err := netsync.Load[LoadBalancerSpec, LoadBalancerStatus](ctx, r, id)
 	if !isWanted {
 		return nil, err
 	}
-	subnet, _, err := load[networking.SubnetSpec, networking.SubnetStatus](ctx, r, o.Spec.Subnet)
+	subnet, _, err := netsync.Load[SubnetSpec, SubnetStatus](ctx, r, o.Spec.Subnet)
 	if err != nil {
 		return nil, err
 	}
-	members, err := r.members(ctx, o, subnet.Spec.VPC, true)
+	members, err := membersOf(ctx, r, o, subnet.Spec.VPC, true)
 	for _, m := range members {
 		permissions = append(permissions, m.Permission())
 	}
 	return permissions, err
 }
 
-// members returns those of a load balancer's VMs that run, or ran when their hypervisor last responded, or else all.
-func (r reader) members(ctx context.Context, o networking.LoadBalancer, vpc string, all bool) (members []network.Member, err error) {
+// membersOf returns those of a load balancer's VMs that run, or ran when their hypervisor last responded, or else all.
+func membersOf(ctx context.Context, r netsync.Reader, o LoadBalancer, vpc string, all bool) (members []network.Member, err error) {
 	var vms []hcp.Known
 	if len(o.Spec.Selector) > 0 {
-		vms, err = allPages(vmPosition, func(p persistence.Page) ([]hcp.Known, error) {
-			return r.store.ListVMs(ctx, persistence.VMFilter{Project: o.Project, Labels: o.Spec.Selector, Page: p})
-		})
+		vms, err = r.VMs(ctx, persistence.VMFilter{Project: o.Project, Labels: o.Spec.Selector})
 	}
 	for i := 0; err == nil && i < len(o.Spec.VMs); i++ {
 		var known hcp.Known
-		known, err = r.vm(ctx, o.Spec.VMs[i])
+		known, err = r.VM(ctx, o.Spec.VMs[i])
 		vms = append(vms, known)
 	}
 	if err != nil {
 		return nil, err
 	}
 	for _, known := range vms {
-		nics, err := networking.NICsOf(ctx, r.store, known.VM)
+		nics, err := NICsOf(ctx, r.Store, known.VM)
 		if err != nil {
 			return nil, err
 		}

@@ -1,4 +1,4 @@
-package netsync
+package dnszones
 
 import (
 	"context"
@@ -8,38 +8,41 @@ import (
 
 	"github.com/lotuscloud/hcp/domain/hcp"
 	"github.com/lotuscloud/hcp/internal/engine/kind"
-	"github.com/lotuscloud/hcp/internal/engine/resource"
+	"github.com/lotuscloud/hcp/internal/engine/netsync"
 	"github.com/lotuscloud/hcp/internal/providers/backend"
-	"github.com/lotuscloud/hcp/internal/services/dnszones"
 	"github.com/lotuscloud/hcp/internal/services/dnszones/dns"
 	"github.com/lotuscloud/hcp/internal/services/networking"
-	"github.com/lotuscloud/hcp/persistence"
 )
 
-func dnsSources() []source {
-	return []source{
-		{kind: dnszones.KindZone, service: backend.DNS, want: reader.dnsZone, affects: reader.parentsOfZone},
-		{kind: dnszones.KindRecord, service: backend.DNS, affects: reader.zoneOfRecord},
+// Synced says how the kinds appear at the DNS provider.
+func Synced() netsync.Model {
+	return netsync.Model{
+		Service: dns.Service,
+		Sources: []netsync.Source{
+			{Kind: KindZone, Want: deriveZone, Affects: parentsOfZone},
+			{Kind: KindRecord, Affects: zoneOfRecord, ReadsGuest: true},
+		},
+		Follows: []string{netsync.KindVM, networking.KindFloatingIP, networking.KindLoadBalancer},
 	}
 }
 
-func (r reader) dnsZone(ctx context.Context, id string) (backend.Object, error) {
-	o, isWanted, err := load[dnszones.ZoneSpec, dnszones.ZoneStatus](ctx, r, id)
+func deriveZone(ctx context.Context, r netsync.Reader, id string) (backend.Object, error) {
+	o, isWanted, err := netsync.Load[ZoneSpec, ZoneStatus](ctx, r, id)
 	if !isWanted {
 		return nil, err
 	}
 	zone := dns.Zone{ID: id, Domain: o.Spec.Domain}
-	_, below, err := r.relatedZones(ctx, o, dns.IsBelow)
+	_, below, err := relatedZones(ctx, r, o, dns.IsBelow)
 	if err != nil {
 		return nil, err
 	}
 	zone.Children = dns.Topmost(below, zone.Domain)
-	records, err := referring[dnszones.RecordSpec, dnszones.RecordStatus](ctx, r, o.Project, id, dnszones.KindRecord)
+	records, err := netsync.Referring[RecordSpec, RecordStatus](ctx, r, o.Project, id, KindRecord)
 	if err != nil {
 		return nil, err
 	}
 	for _, record := range records {
-		values, err := r.valuesOf(ctx, record)
+		values, err := valuesOf(ctx, r, record)
 		if err != nil {
 			return nil, err
 		}
@@ -53,15 +56,15 @@ func (r reader) dnsZone(ctx context.Context, id string) (backend.Object, error) 
 }
 
 // relatedZones returns the project's zones that should exist, and whose domain has a relation to that of o.
-func (r reader) relatedZones(ctx context.Context, o dnszones.Zone, relation func(other, own string) bool) (ids, domains []string, err error) {
-	all, err := allPages(resourcePosition, func(p persistence.Page) ([]resource.Resource, error) {
-		return persistence.ResourcesOf(r.store).ListResources(ctx, persistence.ResourceFilter{Project: o.Project, Kind: dnszones.KindZone, Page: p})
-	})
+func relatedZones(ctx context.Context, r netsync.Reader, o Zone,
+	relation func(other, own string) bool,
+) (ids, domains []string, err error) {
+	all, err := r.ResourcesOfKind(ctx, o.Project, KindZone)
 	for _, one := range all {
-		other, err := kind.Decode[dnszones.ZoneSpec, dnszones.ZoneStatus](one)
+		other, err := kind.Decode[ZoneSpec, ZoneStatus](one)
 		isWanted := false
 		if err == nil && relation(other.Spec.Domain, o.Spec.Domain) {
-			_, isWanted, err = load[dnszones.ZoneSpec, dnszones.ZoneStatus](ctx, r, one.ID)
+			_, isWanted, err = netsync.Load[ZoneSpec, ZoneStatus](ctx, r, one.ID)
 		}
 		if err != nil {
 			return nil, nil, err
@@ -74,36 +77,36 @@ func (r reader) relatedZones(ctx context.Context, o dnszones.Zone, relation func
 }
 
 // parentsOfZone returns the zones that may delegate to this one.
-func (r reader) parentsOfZone(ctx context.Context, id string) ([]string, error) {
-	o, _, err := load[dnszones.ZoneSpec, dnszones.ZoneStatus](ctx, r, id)
+func parentsOfZone(ctx context.Context, r netsync.Reader, id string) ([]string, error) {
+	o, _, err := netsync.Load[ZoneSpec, ZoneStatus](ctx, r, id)
 	if o.ID == "" {
 		return nil, err
 	}
-	ids, _, err := r.relatedZones(ctx, o, func(other, own string) bool { return dns.IsBelow(own, other) })
+	ids, _, err := relatedZones(ctx, r, o, func(other, own string) bool { return dns.IsBelow(own, other) })
 	return ids, err
 }
 
-func (r reader) zoneOfRecord(ctx context.Context, id string) ([]string, error) {
-	o, _, err := load[dnszones.RecordSpec, dnszones.RecordStatus](ctx, r, id)
+func zoneOfRecord(ctx context.Context, r netsync.Reader, id string) ([]string, error) {
+	o, _, err := netsync.Load[RecordSpec, RecordStatus](ctx, r, id)
 	return []string{o.Spec.Zone}, err
 }
 
 // valuesOf returns the values of a record, or the addresses that it follows, of which there may be none.
-func (r reader) valuesOf(ctx context.Context, o dnszones.Record) ([]string, error) {
+func valuesOf(ctx context.Context, r netsync.Reader, o Record) ([]string, error) {
 	is4 := o.Spec.Type == "A"
 	var own netip.Addr
 	switch s := o.Spec; {
 	case s.FloatingIP != "":
-		target, _, err := load[networking.FloatingIPSpec, networking.FloatingIPStatus](ctx, r, s.FloatingIP)
+		target, _, err := netsync.Load[networking.FloatingIPSpec, networking.FloatingIPStatus](ctx, r, s.FloatingIP)
 		return textsOfVersion(is4, target.Status.IP()), err
 	case s.LoadBalancer != "":
-		target, isWanted, err := load[networking.LoadBalancerSpec, networking.LoadBalancerStatus](ctx, r, s.LoadBalancer)
+		target, isWanted, err := netsync.Load[networking.LoadBalancerSpec, networking.LoadBalancerStatus](ctx, r, s.LoadBalancer)
 		if !isWanted {
 			return nil, err
 		}
 		own = target.Status.IP()
 	case s.VM != "":
-		known, err := r.vm(ctx, s.VM)
+		known, err := r.VM(ctx, s.VM)
 		if l := known.VM.Lifecycle; !known.VM.Holding || l == hcp.LifecycleDeleting || l == hcp.LifecycleBinned {
 			return nil, err
 		}
@@ -114,7 +117,8 @@ func (r reader) valuesOf(ctx context.Context, o dnszones.Record) ([]string, erro
 	if o.Spec.Private {
 		return textsOfVersion(is4, own), nil
 	}
-	floating, err := referring[networking.FloatingIPSpec, networking.FloatingIPStatus](ctx, r, o.Project, o.Spec.VM+o.Spec.LoadBalancer, networking.KindFloatingIP)
+	floating, err := netsync.Referring[networking.FloatingIPSpec, networking.FloatingIPStatus](ctx, r, o.Project,
+		o.Spec.VM+o.Spec.LoadBalancer, networking.KindFloatingIP)
 	var public []string
 	for _, f := range floating {
 		public = append(public, textsOfVersion(is4, f.Status.IP())...)

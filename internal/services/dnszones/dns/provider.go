@@ -1,0 +1,24 @@
+package dns
+
+import (
+	"github.com/lotuscloud/hcp/internal/providers/backend"
+	"github.com/lotuscloud/hcp/internal/providers/simulated"
+)
+
+// Service is what the provider does.
+const Service backend.Service = "dns"
+
+// ProviderType describes the provider for the registration of the service.
+func ProviderType() backend.Type {
+	return backend.Type{Service: Service, Feature: "the DNS service"}
+}
+
+// SimulatedDriver returns the driver of a provider that keeps its zones in w, and serves no queries.
+func SimulatedDriver(w *simulated.World) backend.Driver {
+	return backend.Driver{Service: Service, Open: func(c backend.Config) (backend.Backend, error) {
+		if _, err := ParseOptions(c.Options); err != nil {
+			return nil, err
+		}
+		return w.Open(c, OptionNameservers, OptionParentDomains, OptionOnlyParentDomains)
+	}}
+}

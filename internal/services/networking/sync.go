@@ -1,0 +1,74 @@
+package networking
+
+import (
+	"context"
+	"encoding/json"
+	"net/netip"
+
+	"github.com/lotuscloud/hcp/domain/hcp"
+	"github.com/lotuscloud/hcp/internal/engine/netsync"
+	"github.com/lotuscloud/hcp/internal/providers/backend"
+	"github.com/lotuscloud/hcp/internal/services/networking/network"
+	"github.com/lotuscloud/hcp/persistence"
+)
+
+// Synced says how the kinds and the ports of VMs appear at the network provider.
+func Synced() netsync.Model {
+	return netsync.Model{
+		Service: network.Service,
+		Sources: []netsync.Source{
+			{Kind: KindVPC, Want: deriveVPC},
+			{Kind: KindSubnet, Want: deriveSubnet},
+			{Kind: KindSecurityGroup, Want: deriveSecurityGroup, Affects: membersOfGroup, IsPermitting: true},
+			{Kind: KindRule, Affects: groupOfRule},
+			{Kind: netsync.KindVM, Want: derivePorts, IsPermitting: true},
+			{Kind: KindLoadBalancer, Want: deriveLoadBalancer, Selector: selectorOf, IsPermitting: true, Dormant: memberPermissions},
+			{Kind: KindFloatingIP, Want: deriveFloatingIP, Affects: holdersOfAddress, IsPermitting: true},
+		},
+		Follows:  []string{netsync.KindVM},
+		WantOfVM: portsOf,
+		VMsNeed:  KindSubnet,
+	}
+}
+
+func deriveVPC(ctx context.Context, r netsync.Reader, id string) (backend.Object, error) {
+	o, isWanted, err := netsync.Load[VPCSpec, VPCStatus](ctx, r, id)
+	if !isWanted {
+		return nil, err
+	}
+	pools, err := Pools(ctx, r.Store)
+	vpc := network.VPC{ID: id, CIDRs: o.Spec.CIDRs()}
+	for _, ip := range addresses(o.Status.NATAddresses) {
+		for _, p := range pools {
+			if p.CIDR.Contains(ip) {
+				vpc.Uplinks = append(vpc.Uplinks, network.Uplink{Address: netip.PrefixFrom(ip, p.CIDR.Bits()), Gateway: p.Gateway})
+				break
+			}
+		}
+	}
+	return vpc, err
+}
+
+func deriveSubnet(ctx context.Context, r netsync.Reader, id string) (backend.Object, error) {
+	o, isWanted, err := netsync.Load[SubnetSpec, SubnetStatus](ctx, r, id)
+	if !isWanted {
+		return nil, err
+	}
+	var vlan network.VLAN
+	record, err := r.Store.GetRecord(ctx, persistence.RecordSubnetVLAN, id)
+	if err == nil {
+		err = json.Unmarshal(record.Body, &vlan)
+	} else if hcp.IsCode(err, hcp.CodeNotFound) {
+		err = nil
+	}
+	return network.Subnet{ID: id, VPC: o.Spec.VPC, CIDRs: o.Spec.CIDRs(), DNS: addresses(o.Spec.DNSServers), VLAN: vlan.ID}, err
+}
+
+func addresses(validated []string) (ips []netip.Addr) {
+	for _, text := range validated {
+		if ip, err := netip.ParseAddr(text); err == nil {
+			ips = append(ips, ip)
+		}
+	}
+	return ips
+}
