@@ -497,6 +497,7 @@ const (
 	FormatRaw                   = hcp.FormatRaw
 	FormatResources             = hcp.FormatResources
 	FormatScopedKeys            = hcp.FormatScopedKeys
+	FormatScopedNames           = hcp.FormatScopedNames
 	FormatShortVolumeNames      = hcp.FormatShortVolumeNames
 	FormatStorageMigration      = hcp.FormatStorageMigration
 	FormatVHDX                  = hcp.FormatVHDX

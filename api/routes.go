@@ -1,7 +1,10 @@
 package api
 
 import (
+	"strings"
+
 	"github.com/lotuscloud/hcp/api/auth"
+	v1 "github.com/lotuscloud/hcp/api/v1"
 	"github.com/lotuscloud/hcp/domain/hcp"
 	"github.com/lotuscloud/hcp/internal/engine/kind"
 	"github.com/lotuscloud/hcp/internal/rest"
@@ -56,7 +59,14 @@ const (
 func (r Route) Mutates() bool { return rest.Route{Method: r.Method}.Mutates() }
 
 // SlashIn reports whether that path parameter may contain a percent-encoded slash.
-func (r Route) SlashIn(param string) bool { return rest.Route{ID: r.ID}.SlashIn(param) }
+func (r Route) SlashIn(param string) bool {
+	for _, k := range v1.Kinds() {
+		if _, isScoped := k.NameScope(); isScoped && param == strings.ReplaceAll(k.Name, "-", "_") {
+			return true
+		}
+	}
+	return rest.Route{ID: r.ID}.SlashIn(param)
+}
 
 // Routes is the whole table, in the order of the documentation.
 func Routes() []Route { return routesOf(services.All()) }

@@ -48,6 +48,7 @@ type Resources interface {
 	// LoadResource returns all that an activation needs, in one consistent read.
 	LoadResource(ctx context.Context, id string) (ResourceState, error)
 	// GetResource finds a project's resource of a kind by ID or name. A system project also finds its tenant's by ID.
+	// A name that several resources have is a CONFLICT; "ID/NAME" finds the one whose name scope has that ID.
 	GetResource(ctx context.Context, project hcp.ProjectID, kind, idOrName string) (ResourceState, error)
 	ListResources(ctx context.Context, f ResourceFilter) ([]resource.Resource, error)
 	// OwnedChildren returns the IDs of the resources and VMs that a resource owns, newest first.

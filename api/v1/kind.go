@@ -67,6 +67,8 @@ type KindField struct {
 	Secret   bool        `json:"secret,omitempty" doc:"It is stored encrypted, and responses omit it"`
 	Once     bool        `json:"once,omitempty" doc:"If HCP generates the secret, the first response to that request has it"`
 	Protects bool        `json:"protects,omitempty" doc:"While it is true, the resource cannot be deleted"`
+
+	ScopesName bool `json:"scopes_name,omitempty" doc:"Names are unique only within its target, and can be given as PARENT/NAME"`
 }
 
 // FieldLimits are the bounds of a field's value, with the meaning that they have in JSON Schema.
@@ -151,6 +153,16 @@ func (k Kind) Verb(name string) (KindVerb, bool) {
 		}
 	}
 	return KindVerb{}, false
+}
+
+// NameScope returns the field with ScopesName. Without one, a name is unique in its project.
+func (k Kind) NameScope() (KindField, bool) {
+	for _, f := range k.Fields {
+		if f.ScopesName {
+			return f, true
+		}
+	}
+	return KindField{}, false
 }
 
 // HasJobs reports whether the kind has a lifecycle. Its create and delete are then asynchronous.

@@ -115,7 +115,7 @@ func (c Change) IsUnsupported() bool {
 }
 
 // key names the thing of a document, and what it needs, in the same form.
-func (d Document) key() string { return thing(d.Kind, d.Meta.Project, d.Meta.Name) }
+func (d Document) key() string { return thing(d.Kind, d.Meta.Project, d.identity()) }
 
 // Needs reports whether the change needs the thing of another one: where that failed,
 // this need not be tried.

@@ -14,7 +14,8 @@ func ResolveConflicts(ctx context.Context, at Clients, changes []Change) []Chang
 	for i := 0; i < len(changes); i++ {
 		c := changes[i]
 		mayGiveWay := func(other Change) bool {
-			return other.Kind == c.Kind && other.Name != c.Name && (other.Verb == Delete || other.Verb == Update && len(other.uses) > 0)
+			return other.Kind == c.Kind && other.Document.identity() != c.Document.identity() &&
+				(other.Verb == Delete || other.Verb == Update && len(other.uses) > 0)
 		}
 		if _, isRegistered := c.Document.Spec.(*Resource); !isRegistered || c.Judge == nil || !slices.ContainsFunc(changes, mayGiveWay) {
 			continue

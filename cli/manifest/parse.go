@@ -32,13 +32,19 @@ type Document struct {
 }
 
 // Is reports whether a reference of a command line is to it: its name, id or LRN.
-func (d Document) Is(ref string) bool { return ref != "" && refers(ref, d.ID, d.Meta.Name) }
+func (d Document) Is(ref string) bool {
+	return ref != "" && (refers(ref, d.ID, d.Meta.Name) || ref == d.identity())
+}
 
 // String is what a person calls it: "VM web-1".
 func (d Document) String() string {
 	switch spec := d.Spec.(type) {
 	case *Volume:
 		return "Volume " + d.Meta.Name + " of " + spec.VM
+	case *Resource:
+		if field, _, isScoped := spec.Scope(); isScoped {
+			return fmt.Sprint(d.Kind, " ", d.Meta.Name, " of ", spec.Fields[field])
+		}
 	case *RoleBinding:
 		return "RoleBinding " + d.Meta.Name + " as " + spec.Role
 	}
@@ -200,5 +206,10 @@ func (d *Document) fill(r Registry, value any) error {
 		}
 	}
 	d.Meta.Name = norm.NFC.String(d.Meta.Name) // as the server keeps it
+	if spec, isRegistered := d.Spec.(*Resource); isRegistered {
+		if err := d.unqualify(spec); err != nil {
+			return err
+		}
+	}
 	return hcp.CheckName(d.Meta.Name)
 }

@@ -39,7 +39,7 @@ func Duplicates(docs []Document) (problems []Problem) {
 				note(d, thing("Volume", d.Meta.Project, d.Meta.Name, v.Name), "Volume "+v.Name+" of "+d.Meta.Name)
 			}
 		default:
-			note(d, thing(d.Kind, d.Meta.Project, d.Meta.Name), d.String())
+			note(d, d.key(), d.String())
 		}
 	}
 	return problems
@@ -65,7 +65,7 @@ func PlanDelete(w *World, docs []Document) []Change {
 
 // Again plans one document anew, on a later look at what is there.
 func (w *World) Again(c Change, before *World) Change {
-	w.coming, w.claimed = maps.Clone(before.coming), before.claimed
+	w.coming, w.claimed, w.declared = maps.Clone(before.coming), before.claimed, before.declared
 	return w.one(c.Document, c.Verb == Delete)
 }
 
@@ -87,6 +87,7 @@ func (w *World) one(d Document, gone bool) Change {
 	}
 	if c = k.plan(w, d); c.Verb == Create || c.Verb == Never { // what needs it is not judged without it
 		w.coming[d.key()] = true
+		w.coming[thing(d.Kind, d.Meta.Project, d.Meta.Name)] = true // A reference need not be qualified.
 	}
 	return c
 }

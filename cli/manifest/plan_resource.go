@@ -28,7 +28,7 @@ func (w *World) resourceChange(d Document) (*resourceChange, error) {
 		return c, err
 	}
 	c.inventory = p.resources
-	if c.now = p.resources.named(c.spec.Kind, c.Name); c.now != nil {
+	if c.now = p.resources.named(c.spec.Kind, d.identity()); c.now != nil {
 		c.uses, c.stored = c.keysOf(c.now.Fields), *c.now
 	}
 	return c, p.resources.of(c.spec.Kind).err
@@ -55,6 +55,9 @@ func planResource(w *World, d Document) Change {
 	}
 	if err := w.checkRelativeNames(d); err != nil {
 		return c.refuse(err)
+	}
+	if others := w.namesakes(c); len(others) > 0 {
+		return c.refuseMove(others[0])
 	}
 	c.needs, c.Warning = c.keysOf(c.spec.Fields), c.warning()
 	switch {
@@ -282,6 +285,9 @@ func removeResource(w *World, d Document) Change {
 	case err != nil && !isUnsupported(err):
 		c.refuse(err)
 	case c.now == nil:
+		if others := w.namesakes(c); len(others) > 0 {
+			c.Warning = c.Title() + " does not exist; those with the same name are kept: " + strings.Join(others, ", ")
+		}
 	case skipReason(d, c.now) != "":
 		c.Skipped = skipReason(d, c.now)
 	case c.now.Parent != "":

@@ -33,6 +33,9 @@ func (w *World) PruneResources(ctx context.Context, labels map[string]string, do
 		for _, r := range labelled {
 			c := resourceChange{spec: &Resource{Kind: spec.Kind, registry: spec.registry}, inventory: p.resources, now: &r}
 			c.Change = changeOf(documentOf(d.Kind, r.ID, r.Name, d.Meta.Project, c.spec))
+			if f, isScoped := spec.Kind.NameScope(); isScoped {
+				c.spec.Fields = map[string]any{f.Name: p.resources.withNames(spec, f, r.Fields[f.Name])}
+			}
 			if kept[r.ID] || kept[c.Document.key()] {
 				continue
 			}
@@ -67,7 +70,7 @@ func (w *World) mentioned(docs []Document) map[string]bool {
 				all[idIn(r.ref)] = true
 			}
 		case *Resource:
-			refs = append(spec.references(spec.Fields), reference{spec.Kind, d.Meta.Name})
+			refs = append(spec.references(spec.Fields), reference{spec.Kind, d.identity()})
 		}
 		for _, r := range refs {
 			if p := w.projects[d.Meta.Project]; p != nil && p.resources.find(r) != nil {

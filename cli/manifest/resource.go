@@ -24,6 +24,8 @@ type Resource struct {
 	Fields map[string]any
 
 	registry Registry
+	// isQualified is true if metadata.name had the form PARENT/NAME.
+	isQualified bool
 }
 
 func (r Resource) kind() kind {

@@ -3,6 +3,7 @@ package manifest
 import (
 	"context"
 	"iter"
+	"path"
 	"slices"
 
 	"github.com/lotuscloud/hcp/api/client"
@@ -65,6 +66,7 @@ func (in *inventory) list(ctx context.Context, k v1.Kind) error {
 		c.listed = append(c.listed, r)
 	}
 	c.isListed = true
+	in.indexScoped(k)
 	return nil
 }
 
@@ -156,18 +158,18 @@ func (in *inventory) find(r reference) *v1.Resource {
 	return in.of(r.kind).byRef[idIn(r.ref)]
 }
 
-// named is find for the name of a document, which never stands for an ID.
-func (in *inventory) named(k v1.Kind, name string) *v1.Resource {
-	if r := in.find(reference{k, name}); r != nil && r.Name == name {
+// named is find for the identity of a document, which never stands for an ID.
+func (in *inventory) named(k v1.Kind, identity string) *v1.Resource {
+	if r := in.find(reference{k, identity}); r != nil && r.Name == path.Base(identity) {
 		return r
 	}
 	return nil
 }
 
-// name returns the name of a resource, or the reference itself if the resource is unknown.
+// name returns the identity of a resource, or the reference itself if the resource is unknown.
 func (in *inventory) name(r reference) string {
 	if found := in.find(r); found != nil {
-		return found.Name
+		return in.identity(r.kind, *found)
 	}
 	return r.ref
 }
@@ -198,13 +200,19 @@ func (w *World) readResources(ctx context.Context, docs []Document) error {
 		if !ok {
 			continue
 		}
-		if err := in.load(ctx, append(spec.references(spec.Fields), reference{spec.Kind, d.Meta.Name})); err != nil {
+		if err := in.listScoped(ctx, spec); err != nil {
+			return err
+		}
+		if err := in.loadWithoutParent(ctx, d); err != nil {
+			return err
+		}
+		if err := in.load(ctx, append(spec.references(spec.Fields), reference{spec.Kind, d.identity()})); err != nil {
 			return err
 		}
 		if err := w.readCandidates(ctx, d, docs); err != nil {
 			return err
 		}
-		now := in.named(spec.Kind, d.Meta.Name)
+		now := in.named(spec.Kind, d.identity())
 		if now == nil || skipReason(d, now) != "" {
 			continue
 		}

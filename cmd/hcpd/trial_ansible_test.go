@@ -47,12 +47,20 @@ const trialPlaybook = `
 // AU11: Ansible dropped a secret that is shown once.
 func TestAnsibleManagesTheTrialDatabase(t *testing.T) {
 	t.Parallel()
-	testenv.NeedTools(t, "ansible-playbook")
 	n, _ := startTrial(t)
+	n.omits(n.play(trialPlaybook), "-hidden")
+	n.ok("database connection orders", "admin:second-hidden@")
+	n.ok("database get orders --jq .access.cidrs[]", "^10.1.0.0/16\n$")
+}
+
+// play runs a playbook as the tenant, and returns its output.
+func (n kindsNode) play(playbook string) string {
+	t := n.t
+	testenv.NeedTools(t, "ansible-playbook")
 	dir := t.TempDir()
 	collections, err := filepath.Abs("../../deploy/ansible")
 	if err == nil {
-		err = os.WriteFile(filepath.Join(dir, "play.yml"), []byte(trialPlaybook), 0o600)
+		err = os.WriteFile(filepath.Join(dir, "play.yml"), []byte(playbook), 0o600)
 	}
 	if err != nil {
 		t.Fatal(err)
@@ -67,7 +75,5 @@ func TestAnsibleManagesTheTrialDatabase(t *testing.T) {
 	if err != nil {
 		t.Fatalf("%v\n%s", err, out)
 	}
-	n.omits(string(out), "-hidden")
-	n.ok("database connection orders", "admin:second-hidden@")
-	n.ok("database get orders --jq .access.cidrs[]", "^10.1.0.0/16\n$")
+	return string(out)
 }

@@ -59,6 +59,10 @@ const FormatStorageMigration Format = "storage-migration"
 // FormatDeletionProtection allows the deletion protection of registered kinds. Earlier releases would ignore it.
 const FormatDeletionProtection Format = "deletion-protection"
 
+// FormatScopedNames allows resources of one kind to share a name if they have different parents. Earlier releases would
+// take any of them for the one with that name.
+const FormatScopedNames Format = "scoped-names"
+
 // Formats lists the formats that this release supports. A format is never removed from the list.
 func Formats() []Format {
 	return []Format{
@@ -72,6 +76,7 @@ func Formats() []Format {
 		FormatOwnerOverride,
 		FormatResources,
 		FormatScopedKeys,
+		FormatScopedNames,
 		FormatShortVolumeNames,
 		FormatStorageMigration,
 		FormatVMCopies,

@@ -107,7 +107,7 @@ func (c *Call) HCPCall() hcp.Call {
 const maxPathValue = 1024
 
 // readParams decodes the path's parameters, each exactly once. A slash that was
-// percent-encoded can only be in an LRN or a user's subject: elsewhere it is
+// percent-encoded can only be in an LRN, a qualified name or a user's subject: elsewhere it is
 // refused here, so that it never reads as another path.
 func (c *Call) readParams() error {
 	names := c.Route.params

@@ -42,6 +42,8 @@ type Route struct {
 	Handle Handler
 	// Noun is that of the route's kind, if the kind is registered. A policy can name the action of such a route.
 	Noun string
+	// Qualified is the path parameter that can be PARENT/NAME, if there is one.
+	Qualified string
 	// JobKinds are further actions that a policy can name.
 	JobKinds []hcp.JobKind
 	// ExtraTime is added to the timeout of a route that waits for an outside system.
@@ -68,6 +70,9 @@ func (r Route) Mutates() bool { return r.Method != "GET" }
 
 // SlashIn reports whether that path parameter may contain a percent-encoded slash.
 func (r Route) SlashIn(param string) bool {
+	if param == r.Qualified && param != "" {
+		return true
+	}
 	return strings.HasPrefix(r.ID, "ops.quotas.") && param == "id" || r.ID == "ops.users.get" || param == "host" || strings.HasPrefix(r.ID, "ops.vlans.")
 }
 

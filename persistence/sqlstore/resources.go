@@ -55,15 +55,38 @@ func (r Reads) LoadResource(ctx context.Context, id string) (st persistence.Reso
 
 // GetResource implements persistence.Resources.
 func (r Reads) GetResource(ctx context.Context, project hcp.ProjectID, kind, idOrName string) (persistence.ResourceState, error) {
-	column := "name"
-	if hcp.IsID(hcp.IDKindOf(kind), idOrName) {
-		column = "id"
-	}
-	if column == "id" && project.IsSystem() {
+	switch {
+	case !hcp.IsID(hcp.IDKindOf(kind), idOrName):
+		return r.resourceNamed(ctx, project, kind, idOrName)
+	case project.IsSystem():
 		return scanResource(r.DB.QueryRow(ctx, selectResource+`id = $1 and project in ($2, $3) and kind = $4`,
 			idOrName, project, project.Tenant(), kind))
 	}
-	return scanResource(r.DB.QueryRow(ctx, selectResource+column+` = $1 and project = $2 and kind = $3`, idOrName, project, kind))
+	return scanResource(r.DB.QueryRow(ctx, selectResource+`id = $1 and project = $2 and kind = $3`, idOrName, project, kind))
+}
+
+const (
+	hasName = `project = $1 and kind = $2 and name = $3`
+	// A row from before its kind had scoped names has no name_scope, but an edge to the same resource.
+	hasNameInScope = hasName + ` and (name_scope = $4 or name_scope = '' and exists
+		(select 1 from edges where source = resources.id and type = '` + string(hcp.EdgeBelongsTo) + `' and target = $4))`
+)
+
+func (r Reads) resourceNamed(ctx context.Context, project hcp.ProjectID, kind, name string) (st persistence.ResourceState, _ error) {
+	if scope, name, isQualified := strings.Cut(name, "/"); isQualified {
+		return scanResource(r.DB.QueryRow(ctx, selectResource+hasNameInScope, project, kind, name, scope))
+	}
+	rows, err := r.DB.Query(ctx, selectResource+hasName+` limit 2`, project, kind, name)
+	found, err := collect(rows, err, func(rows Rows) (persistence.ResourceState, error) { return scanResource(rows) })
+	switch {
+	case err != nil:
+		return st, err
+	case len(found) == 0:
+		return st, hcp.NotFound("resource")
+	case len(found) > 1:
+		return st, hcp.Errorf(hcp.CodeConflict, "ambiguous", "several resources have this name").WithHint("use the ID")
+	}
+	return found[0], nil
 }
 
 // ListResources implements persistence.Resources.

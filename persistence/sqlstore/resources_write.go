@@ -11,7 +11,7 @@ import (
 
 const (
 	headOfResource    = `select epoch, seq, event_seq, turn_job, turn_step, turn_attempt, body from resources where id = $1`
-	resourceNameTaken = `select 1 from resources where project = $1 and kind = $2 and name = $3`
+	resourceNameTaken = `select 1 from resources where ` + hasName + ` limit 1`
 	resourceExists    = `select 1 from resources where id = $1 and state <> 'deleting'`
 	parentIsAtStep    = `select 1 from resources where id = $1 and turn_job = $2 and turn_step = $3`
 	// A release without the table resources would delete their projects and omit them from backups.
@@ -45,8 +45,12 @@ func (g *Group) checkResourceName(ctx context.Context, p *Prepared, pl *plan) (*
 	if r == nil || old != nil && old.Name == r.Name {
 		return nil, nil
 	}
-	if taken, err := g.exists(ctx, resourceNameTaken, r.Project, r.Kind, r.Name); taken || err != nil {
-		return nameTaken("a resource of this kind with this name already exists in the project"), err
+	query, args, scope := resourceNameTaken, []any{r.Project, r.Kind, r.Name}, "the project"
+	if r.NameScope != "" {
+		query, args, scope = `select 1 from resources where `+hasNameInScope, append(args, r.NameScope), r.NameScope
+	}
+	if taken, err := g.exists(ctx, query, args...); taken || err != nil {
+		return nameTaken("a resource of this kind with this name already exists in " + scope), err
 	}
 	return nil, nil
 }
@@ -100,13 +104,14 @@ func (g *Group) writeResource(ctx context.Context, p *Prepared, pl *plan, epoch,
 			return err
 		}
 		err = g.put(ctx, errLostRow, insertRow("resources",
-			"id, epoch, seq, event_seq, kind, project, owner, name, state, turn_job, turn_step, turn_attempt, created_at, body, record_only"),
+			"id, epoch, seq, event_seq, kind, project, owner, name, state, turn_job, turn_step, turn_attempt, created_at, body, record_only, "+
+				"name_scope"),
 			r.ID, epoch, seq, eventSeq, r.Kind, r.Project, r.Owner, r.Name, r.State, turn.Job, turn.Step, turn.Attempt, micros(r.CreatedAt), p.resourceBody,
-			flag(r.RecordOnly))
+			flag(r.RecordOnly), r.NameScope)
 	default:
 		err = g.put(ctx, errLostRow, `update resources set epoch = $1, seq = $2, event_seq = $3, name = $4, state = $5,
-			turn_job = $6, turn_step = $7, turn_attempt = $8, body = $9 where id = $10`,
-			epoch, seq, eventSeq, r.Name, r.State, turn.Job, turn.Step, turn.Attempt, p.resourceBody, r.ID)
+			turn_job = $6, turn_step = $7, turn_attempt = $8, body = $9, name_scope = $10 where id = $11`,
+			epoch, seq, eventSeq, r.Name, r.State, turn.Job, turn.Step, turn.Attempt, p.resourceBody, r.NameScope, r.ID)
 	}
 	if err != nil {
 		return err

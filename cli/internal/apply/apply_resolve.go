@@ -42,6 +42,14 @@ func (r *resolver) document(ctx context.Context, d *manifest.Document) {
 			}
 			return vm.Name, err
 		})
+	case *manifest.Resource:
+		field, parent, _ := spec.Scope()
+		if ref, _ := spec.Fields[field].(string); hcp.IsID(hcp.IDKindOf(parent.Name), ref) || hcp.LooksLikeLRN(ref) {
+			spec.Fields[field] = r.cached(parent.Name+" in "+d.Meta.Project, ref, func() (string, error) {
+				found, _, err := r.clients.Project(d.Meta.Project).Resources(parent).Get(ctx, ref)
+				return found.Name, err
+			})
+		}
 	case *manifest.Network:
 		spec.Zone = r.name("zone", spec.Zone, func() (string, error) { z, err := ops.GetZone(ctx, spec.Zone); return z.Name, err })
 	case *manifest.RoleBinding:
@@ -69,8 +77,16 @@ func (r *resolver) project(ctx context.Context, ref string) string {
 
 // name calls lookUp once for each id or LRN of a scope. lookUp returns "" for an unknown reference.
 func (r *resolver) name(scope, ref string, lookUp func() (string, error)) string {
-	if _, _, isID := hcp.ParseID(ref); !isID && !hcp.LooksLikeLRN(ref) || r.err != nil {
+	if _, _, isID := hcp.ParseID(ref); !isID && !hcp.LooksLikeLRN(ref) {
 		return norm.NFC.String(ref)
+	}
+	return r.cached(scope, ref, lookUp)
+}
+
+// cached is name for a reference that is known to be an ID or LRN.
+func (r *resolver) cached(scope, ref string, lookUp func() (string, error)) string {
+	if r.err != nil {
+		return ref
 	}
 	key := [2]string{scope, ref}
 	if name, ok := r.names[key]; ok {

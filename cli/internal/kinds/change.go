@@ -180,8 +180,9 @@ func targets(
 			k.PluralNoun())
 	}
 	ids = map[string]string{}
+	refOf := k.Refs(ctx, selected)
 	for _, r := range selected {
-		refs, ids[command.ResourceRef(r)] = append(refs, command.ResourceRef(r)), r.ID
+		refs, ids[refOf(r)] = append(refs, refOf(r)), r.ID
 	}
 	return refs, ids, nil
 }

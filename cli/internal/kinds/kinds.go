@@ -1,6 +1,8 @@
 package kinds
 
 import (
+	"strings"
+
 	"github.com/spf13/cobra"
 
 	v1 "github.com/lotuscloud/hcp/api/v1"
@@ -23,6 +25,11 @@ func Commands(a *command.App) (groups []*cobra.Command) {
 		}
 		group := a.Group(k.Name, "Manage "+k.PluralNoun(), verbs...)
 		group.Long = group.Short + ". " + k.Summary + "."
+		if scope, isScoped := k.NameScope(); isScoped {
+			parent, _ := a.Kind(scope.Ref)
+			group.Long += " A name is unique within its " + parent.Noun + ". If several have the same name, use " +
+				strings.ToUpper(parent.Name) + "/NAME."
+		}
 		groups = append(groups, group)
 	}
 	return groups

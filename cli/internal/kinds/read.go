@@ -48,7 +48,9 @@ func listCommand(k command.Kind) *cobra.Command {
 			return command.WatchList(cmd.Context(), a, k.Name, listing(k), read)
 		}
 		page, err := read(cmd.Context())
-		return command.ListPage(a, k.Name, listing(k), page, err)
+		shown := listing(k)
+		shown.Name = k.Refs(cmd.Context(), page.Items)
+		return command.ListPage(a, k.Name, shown, page, err)
 	}
 	return cmd
 }

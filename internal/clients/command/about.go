@@ -181,6 +181,9 @@ func (s About) sayWhere(f *failure.Error) {
 // try is a command that helps with the code.
 func (s About) try(f *failure.Error) string {
 	a := s.App
+	if _, isKind := a.Kind(s.noun); isKind && f.Reason == "ambiguous" {
+		return a.CommandLine(s.noun, "list")
+	}
 	if s.noun == "freeze" || s.noun == "system" { // no nouns of the command line: their verbs are system's
 		switch {
 		case f.Reason == "observe_mode":

@@ -118,7 +118,8 @@ func (k Kind) List(ctx context.Context, l client.ListResources, limit int) ([]v1
 
 func (k Kind) Names(ctx context.Context, _ string) ([]string, error) {
 	items, err := k.List(ctx, client.ListResources{}, completionMost)
-	return WordsOf(items, err, func(r v1.Resource) (string, string) { return ResourceRef(r), r.Description })
+	refOf := k.Refs(ctx, items)
+	return WordsOf(items, err, func(r v1.Resource) (string, string) { return refOf(r), r.Description })
 }
 
 // ResourceRef returns the name, or the ID if the name may already belong to another resource.

@@ -148,6 +148,9 @@ func (s *Service) resolveResource(ctx context.Context, k kind.Kind, r resource.R
 			err = s.requireFormat(ctx, hcp.FormatDeletionProtection, k.Indefinite()+" cannot have deletion protection")
 		}
 		if err == nil {
+			next.NameScope, err = s.nameScope(ctx, k, next)
+		}
+		if err == nil {
 			next, err = k.Prepare(ctx, kind.Env{Store: s.Store, Now: s.Clock.Now(), RacesLost: racesLost, Request: r}, current.Resource, next)
 		}
 		if err == nil && r.Verb == resource.Create && !k.LegacyLRN {
@@ -165,6 +168,18 @@ func (s *Service) resolveResource(ctx context.Context, k kind.Kind, r resource.R
 		}
 	}
 	return current, next, err
+}
+
+// nameScope keeps a name unique in its project until all nodes can tell resources with the same name apart.
+func (s *Service) nameScope(ctx context.Context, k kind.Kind, r resource.Resource) (string, error) {
+	if _, isScoped := k.NameScope(); !isScoped {
+		return "", nil
+	}
+	installation, _, err := persistence.ReadInstallation(ctx, s.Store)
+	if err != nil || !installation.FormatEnabled(hcp.FormatScopedNames) {
+		return "", err
+	}
+	return k.NameScopeOf(r), nil
 }
 
 // lookUpFor resolves the references in a request about a resource.
@@ -215,7 +230,7 @@ func DefaultLimit(k kind.Kind) int64 {
 	return cmp.Or(k.DefaultLimit, MaxWithoutQuota)
 }
 
-// Find returns a project's resource of a kind, given its name, ID or LRN.
+// Find returns a project's resource of a kind, given its name, qualified name, ID or LRN.
 func (s *Service) Find(ctx context.Context, project hcp.ProjectID, kindName, ref string) (persistence.ResourceState, error) {
 	k, isKnown := s.Kinds.Named(kindName)
 	if !isKnown {
@@ -224,7 +239,7 @@ func (s *Service) Find(ctx context.Context, project hcp.ProjectID, kindName, ref
 	var found persistence.ResourceState
 	ref, err := catalog.Ref(ctx, s.Store, project, ref, k.Name)
 	if err == nil {
-		found, err = persistence.ResourcesOf(s.Store).GetResource(ctx, project, k.Name, ref)
+		found, err = s.Kinds.Get(ctx, s.Store, project, k, ref)
 	}
 	if hcp.IsCode(err, hcp.CodeNotFound) {
 		err = hcp.NotFound(k.Noun)

@@ -196,8 +196,8 @@ func (v *View) named(ctx context.Context, kindName, name string) (*node, error) 
 			return n, err
 		}
 	}
-	if kindName == kindVolume { // The independent volume comes before those of VMs.
-		st, err := persistence.ResourcesOf(v.Store).GetResource(ctx, v.Project.ID, kindVolume, name)
+	if k, isRegistered := v.Kinds.Named(kindName); isRegistered { // An independent volume comes before those of VMs.
+		st, err := v.Kinds.Get(ctx, v.Store, v.Project.ID, k, name)
 		if err == nil {
 			return v.get(ctx, st.Resource.ID)
 		} else if !hcp.IsCode(err, hcp.CodeNotFound) {

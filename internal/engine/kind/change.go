@@ -57,6 +57,7 @@ func (k Kind) Apply(w *journal.Writer, current resource.Resource, cmd hcp.Comman
 	case verb == resource.Update:
 		storeSecrets(w, &next, resolved.NewSecrets)
 		next.Name, next.Description, next.Labels = resolved.Name, resolved.Description, resolved.Labels
+		next.NameScope = resolved.NameScope
 		next.Spec, next.Edges, next.Usage = resolved.Spec, resolved.Edges, resolved.Usage
 		next.Claims, next.Addresses, next.Disk = resolved.Claims, resolved.Addresses, resolved.Disk
 		if !k.HasJobs() || k.prepare != nil {

@@ -69,6 +69,9 @@ func (k *Kind) linkFields() error {
 	inputs := slices.Clone(k.CopyOf)
 	for _, f := range k.Fields {
 		inputs = append(inputs, f.Follows...)
+		if scope, _ := k.NameScope(); f.ScopesName && (f.Name != scope.Name || f.Ref == k.Name) {
+			return fmt.Errorf("field %s: only one field can scope the name, and it must refer to another kind", f.Name)
+		}
 		if f.AssignedIn != "" && find(f.AssignedIn, true) < 0 {
 			return fmt.Errorf("field %s: the status has no field %q for its assigned value", f.Name, f.AssignedIn)
 		}

@@ -27,7 +27,8 @@ type place struct {
 const commonTags = "json doc label kind enum minimum maximum minLength maxLength minItems maxItems pattern"
 
 var (
-	inSpec   = place{"a spec", false, "ref edge names relative_to assigned_in", "immutable column file sticky default secret once protects"}
+	inSpec = place{"a spec", false, "ref edge names relative_to assigned_in",
+		"immutable column file sticky default secret once protects scopes_name"}
 	inStatus = place{"a status", true, "follows", "immutable column secret once"}
 	inArgs   = place{"the arguments of a verb", false, "ref", "file default"}
 	inResult = place{"the result of a read", true, "", "secret"}
@@ -72,7 +73,7 @@ func describeField(f reflect.StructField, in place) (field v1.KindField, err err
 		Required: !in.isReadOnly && options == "", ReadOnly: in.isReadOnly,
 		Immutable: has("immutable"), Column: has("column"), File: has("file"), Sticky: has("sticky"),
 		Secret: has("secret"), Once: has("once"), Protects: has("protects"), RelativeTo: f.Tag.Get("relative_to"),
-		AssignedIn: f.Tag.Get("assigned_in")}
+		AssignedIn: f.Tag.Get("assigned_in"), ScopesName: has("scopes_name")}
 	field.Names, field.IDField, _ = strings.Cut(f.Tag.Get("names"), ",")
 	if field.Ref != "" && in == inSpec {
 		field.Edge = cmp.Or(hcp.EdgeType(f.Tag.Get("edge")), hcp.EdgeBelongsTo)
@@ -162,6 +163,8 @@ func checkField(f v1.KindField) error {
 		return errors.New("only a plain string that is no column can be a secret, and only a secret can be shown once")
 	case f.Protects && (f.Name != "deletion_protection" || f.Type != v1.FieldBoolean || f.Required || f.Immutable):
 		return errors.New("only the optional and mutable boolean deletion_protection can protect")
+	case f.ScopesName && (f.Type != v1.FieldString || f.Edge != hcp.EdgeBelongsTo || f.Ref == VM || !f.Required || !f.Immutable):
+		return errors.New("only a required and immutable reference to the one resource that it belongs to can scope the name")
 	}
 	return nil
 }

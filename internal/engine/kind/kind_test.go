@@ -107,7 +107,16 @@ func TestDefineRejectsAnInvalidDefinition(t *testing.T) {
 	type foreignDefault struct {
 		Tier string `json:"tier,omitempty" kind:"default=gold" enum:"hot,cold" doc:"Tier"`
 	}
+	type mutableScope struct {
+		Box string `json:"box" ref:"box" kind:"scopes_name" doc:"Box"`
+	}
+	type twoScopes struct {
+		Box   string `json:"box" ref:"box" kind:"immutable,scopes_name" doc:"Box"`
+		Shelf string `json:"shelf" ref:"shelf" kind:"immutable,scopes_name" doc:"Shelf"`
+	}
 	for want, define := range map[string]func(){
+		"immutable reference":   func() { Define(Definition[mutableScope, struct{}]{Name: "thing", Summary: "A thing"}) },
+		"only one field":        func() { Define(Definition[twoScopes, struct{}]{Name: "thing", Summary: "A thing"}) },
 		"reserved in Terraform": func() { Define(Definition[reserved, struct{}]{Name: "thing", Summary: "A thing"}) },
 		"with underscores":      func() { Define(Definition[camelCase, struct{}]{Name: "thing", Summary: "A thing"}) },
 		"can have a default":    func() { Define(Definition[requiredDefault, struct{}]{Name: "thing", Summary: "A thing"}) },

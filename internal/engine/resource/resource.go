@@ -62,6 +62,10 @@ type Resource struct {
 	// Forced is the Force of the last delete that was accepted.
 	Forced bool `json:"forced,omitempty"`
 
+	// NameScope is the ID of the resource within which the name is unique. It is empty if that is the project, and in a
+	// resource that has not been updated since hcp.FormatScopedNames was enabled.
+	NameScope string `json:"name_scope,omitempty"`
+
 	// Parts are in the order of their creation.
 	Parts []Part `json:"parts,omitempty"`
 	// Secrets names the fields whose values the store has sealed, under SecretName.

@@ -51,18 +51,23 @@ func (k Collection) routes() []rest.Route {
 	bodies := k.Bodies()
 	many := rest.TenantPath + "/" + k.Plural
 	one := many + "/{" + k.param() + "}"
+	var qualified string
+	if _, isScoped := k.NameScope(); isScoped {
+		qualified = k.param()
+	}
 	route := func(verb, method, path, summary string, answer any, handle rest.Handler) rest.Route {
 		return rest.Route{
-			ID:      strings.ReplaceAll(k.Plural+"."+verb, "-", "_"),
-			Method:  method,
-			Path:    path,
-			Action:  auth.Action(k.Action("read")),
-			Scope:   hcp.ScopeTenant,
-			CLI:     k.Name + " " + verb,
-			Summary: summary,
-			Answer:  answer,
-			Handle:  handle,
-			Noun:    k.Noun,
+			ID:        strings.ReplaceAll(k.Plural+"."+verb, "-", "_"),
+			Method:    method,
+			Path:      path,
+			Action:    auth.Action(k.Action("read")),
+			Scope:     hcp.ScopeTenant,
+			CLI:       k.Name + " " + verb,
+			Summary:   summary,
+			Answer:    answer,
+			Handle:    handle,
+			Noun:      k.Noun,
+			Qualified: qualified,
 		}
 	}
 

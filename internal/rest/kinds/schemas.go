@@ -33,6 +33,9 @@ type updateFields struct {
 // Bodies returns samples of the kind's request and response bodies.
 func (k Collection) Bodies() kindBodies {
 	create, update, view := fieldsOf[createFields](), fieldsOf[updateFields](), fieldsOf[hcp.ResourceView]()
+	if scope, isScoped := k.NameScope(); isScoped {
+		create[0].Tag = reflect.StructTag(`doc:"Unique among those with the same `+scope.Name+`" `) + create[0].Tag
+	}
 	for i, f := range slices.Concat(slices.Collect(k.SpecType.Fields()), slices.Collect(k.StatusType.Fields()))[:len(k.Fields)] {
 		field, name := k.Fields[i], fmt.Sprint("Field", i)
 		// A response may have any value, such as an empty status or one from before a rule became stricter.

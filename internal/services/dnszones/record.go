@@ -15,7 +15,7 @@ import (
 
 // RecordSpec is what users set. Values are stored as they were written.
 type RecordSpec struct {
-	Zone         string   `json:"zone" ref:"dns-zone" kind:"immutable,column" doc:"The DNS zone that it is part of"`
+	Zone         string   `json:"zone" ref:"dns-zone" kind:"immutable,column,scopes_name" doc:"The DNS zone that it is part of"`
 	Host         string   `json:"host" relative_to:"zone.domain" maxLength:"1024" doc:"The name relative to the zone, such as www, * for a wildcard, or @ for the zone's domain"`
 	Type         string   `json:"type" kind:"column" enum:"A,AAAA,CNAME,MX,TXT,SRV,CAA,NS" doc:"The record type"`
 	TTL          int      `json:"ttl,omitempty" kind:"default=300" minimum:"0" maximum:"604800" doc:"The seconds for which resolvers may cache it. Defaults to 300"`

@@ -33,7 +33,7 @@ func SecurityGroupKind() kind.Kind {
 
 // RuleSpec is what users set.
 type RuleSpec struct {
-	Group       string `json:"security_group" ref:"security-group" kind:"immutable,column" doc:"The security group that it is part of"`
+	Group       string `json:"security_group" ref:"security-group" kind:"immutable,column,scopes_name" doc:"The security group that it is part of"`
 	Direction   string `json:"direction,omitempty" kind:"column,default=ingress" enum:"ingress,egress" doc:"Whether it allows connections to or from the group's VMs. Defaults to ingress"`
 	Protocol    string `json:"protocol" kind:"column" enum:"tcp,udp,icmp,any" doc:"The protocol to allow. icmp includes ICMPv6"`
 	Ports       string `json:"ports,omitempty" kind:"column" maxLength:"32" doc:"The destination port or range, such as 443 or 8000-8080. Required for tcp and udp"`

@@ -74,6 +74,9 @@ func resourcePage(t object.Type) string {
 	if has(t.Fields, "name") {
 		text += " A name can take the place of an ID."
 	}
+	if t.NameScope != "" {
+		text += " If several have the same name, use `" + strings.ToUpper(strings.Join(t.Parents, "/")+"/"+t.NameScope) + "/NAME`."
+	}
 	if has(t.Fields, "lrn") {
 		text += " The LRN of the " + t.Noun + " is an import ID too."
 	}

@@ -87,7 +87,7 @@ func (r *managed) importAdvice(ctx context.Context, want Values) []string {
 		if want.String("name") == "" {
 			return nil
 		}
-		find, key["id"] = r.t.Read, want["name"]
+		find, key["id"] = r.t.Read, r.t.nameIn(want)
 	}
 	found, err := find(ctx, r.s, key)
 	if err != nil {

@@ -29,7 +29,7 @@ func (t Type) Query() Query {
 			q.Fields = append(q.Fields, Field{Name: f.Name, Doc: f.Doc, Use: OptionalComputed, Unreadable: true})
 		case f.Name == "id":
 			q.Fields = append(q.Fields, Field{Name: f.Name, Doc: "The ID or LRN of the " + t.Noun + ".", Use: OptionalComputed})
-		case f.Name == "name" || slices.Contains(t.Parents, f.Name):
+		case f.Name == "name" || f.Name == t.NameScope || slices.Contains(t.Parents, f.Name):
 			q.Fields = append(q.Fields, Field{Name: f.Name, Doc: f.Doc, Use: OptionalComputed})
 		default:
 			q.Fields = append(q.Fields, Outputs(f)...)
@@ -39,7 +39,10 @@ func (t Type) Query() Query {
 		if (config["id"] == nil) == (config["name"] == nil) {
 			return nil, errors.New("set exactly one of id and name")
 		}
-		return t.Read(ctx, s, config.With("id", cmp.Or(config["id"], config["name"])))
+		if config["id"] != nil && config[t.NameScope] != nil {
+			return nil, errors.New("set " + t.NameScope + " only together with name")
+		}
+		return t.Read(ctx, s, config.With("id", cmp.Or(config.String("id"), t.nameIn(config))))
 	}
 	return q
 }

@@ -171,6 +171,9 @@ func (t Type) parseImportID(id string) (Values, error) {
 		return Values{"id": id}, err
 	}
 	names, parts := append(t.Parents[:len(t.Parents):len(t.Parents)], "id"), strings.Split(id, "/")
+	if last := len(names) - 1; t.NameScope != "" && len(parts) == len(names)+1 {
+		parts = append(parts[:last], parts[last]+"/"+parts[last+1])
+	}
 	key := Values{}
 	for i, part := range parts {
 		if part == "" || len(parts) > len(names) {

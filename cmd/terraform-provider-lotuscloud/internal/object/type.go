@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/lotuscloud/hcp/cmd/terraform-provider-lotuscloud/internal/session"
+	"github.com/lotuscloud/hcp/domain/hcp"
 )
 
 // Type declares a resource.
@@ -23,6 +24,8 @@ type Type struct {
 	// Parents are the attributes that locate an object, outermost first. An import ID may begin with their values,
 	// separated by slashes. The parent "project" is declared by this package, like the attribute "id".
 	Parents []string
+	// NameScope is the attribute within whose target a name is unique, if there is one. Read then also takes PARENT/NAME.
+	NameScope string
 	// IDForm describes the import IDs of a type whose IDs contain slashes. Read then receives an import ID whole.
 	IDForm  string
 	Fields  []Field
@@ -104,6 +107,18 @@ func ProjectField() Field {
 		Same: SameRef("project", func(ctx context.Context, s *session.Session, _ Values, ref string) (string, error) {
 			return s.ProjectID(ctx, ref)
 		})}
+}
+
+// nameIn returns the name in v as Read takes it, which is qualified if v has the NameScope.
+func (t Type) nameIn(v Values) string {
+	parent := v.String(t.NameScope)
+	if parent == "" {
+		return v.String("name")
+	}
+	if lrn, err := hcp.ParseLRN(parent); err == nil {
+		parent = lrn.ID
+	}
+	return parent + "/" + v.String("name")
 }
 
 func (t Type) inProject() bool { return slices.Contains(t.Parents, "project") }

@@ -27,10 +27,11 @@ type registeredKind struct {
 func kindTypes(kinds []v1.Kind) (types []object.Type) {
 	for _, descriptor := range kinds {
 		k := registeredKind{descriptor, kinds}
+		scope, _ := k.NameScope()
 		types = append(types, object.Type{
 			Name: k.typeName(), Noun: k.Noun, Doc: k.Summary + ".", Example: k.example(), Parents: []string{"project"},
 			Fields: k.attributes(), Plan: k.plan, Read: k.read, Create: k.create, Update: k.update, Delete: k.delete,
-			WarnOfDelete: k.warnOfDelete, PlanDelete: k.planDelete,
+			WarnOfDelete: k.warnOfDelete, PlanDelete: k.planDelete, NameScope: scope.Name,
 		})
 	}
 	return types

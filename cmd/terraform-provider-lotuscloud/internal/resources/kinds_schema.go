@@ -13,8 +13,12 @@ import (
 
 // attributes cannot collide with each other or with Terraform's own names, because package kind refuses such a field.
 func (k registeredKind) attributes() []object.Field {
+	peers := "the project's " + k.PluralNoun()
+	if scope, isScoped := k.NameScope(); isScoped {
+		peers = "the " + k.PluralNoun() + " with the same `" + scope.Name + "`"
+	}
 	all := []object.Field{
-		{Name: "name", Use: object.Required, Doc: "The name, which is unique among the project's " + k.PluralNoun() + "."},
+		{Name: "name", Use: object.Required, Doc: "The name, which is unique among " + peers + "."},
 		{Name: "description", AllowEmpty: true, Doc: "A description of the " + k.Noun + "."},
 		{Name: "labels", Kind: object.Map, AllowEmpty: true, Doc: "All labels of the " + k.Noun + "."},
 	}

@@ -40,6 +40,30 @@ def find_kind(client: Client, name: str) -> Json:
     raise invalid(f"the server has no kind {name!r}", "use one of " + ", ".join(kind["name"] for kind in kinds))
 
 
+def name_scope(kind: Json) -> Json | None:
+    """Returns the field within whose target the kind's names are unique, if there is one."""
+    return next((field for field in kind["fields"] if field.get("scopes_name")), None)
+
+
+def split_name(kind: Json, reference: str) -> tuple[str, str]:
+    """Splits PARENT/NAME. The parent of any other reference is empty."""
+    if not name_scope(kind) or reference.startswith("lrn:") or "/" not in reference:
+        return "", reference
+    parent, _, name = reference.partition("/")
+    if not parent or not name:
+        raise invalid(f"the name {reference} has an empty part", "use NAME or PARENT/NAME")
+    return parent, name
+
+
+def within(client: Client, scope: Json, parent: str, resources: list[Json]) -> list[Json]:
+    """Returns those of the resources whose field scope refers to parent, which is a name, an ID or an LRN."""
+    ids = [id_in(parent)]
+    if resources and not id_in(parent):
+        path = f"{client.project_path()}/{find_kind(client, scope['ref'])['plural']}"
+        ids = [found["id"] for found in client.search(path, unicodedata.normalize("NFC", parent))]
+    return [resource for resource in resources if resource[scope["name"]] in ids]
+
+
 def holds_name(vm: Json) -> bool:
     """A VM gives up its name as soon as its delete is accepted."""
     return vm["lifecycle"] not in ("deleting", "deleted", "binned") and vm.get("activity") != "vm.delete"

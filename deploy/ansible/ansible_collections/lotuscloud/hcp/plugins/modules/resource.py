@@ -5,7 +5,7 @@ from ansible.module_utils.common.validation import check_type_bool, check_type_d
 
 from ..module_utils.api import id_in
 from ..module_utils.errors import HcpError, Json, immutable, invalid
-from ..module_utils.lookup import find_kind, holds_name, string_map
+from ..module_utils.lookup import find_kind, holds_name, name_scope, split_name, string_map, within
 from ..module_utils.named import Candidates
 from ..module_utils.reconciler import METADATA_SPEC, WAIT_SPEC, Reconciler, Step, given
 
@@ -27,7 +27,11 @@ options:
     type: str
     required: true
   name:
-    description: The resource's name. An existing resource can also be given by ID or LRN.
+    description:
+      - The resource's name. An existing resource can also be given by ID or LRN.
+      - The name of some kinds is unique only within a parent, as that of a rule is in its security group. Give the
+        parent in I(fields), or as C(PARENT/NAME). The task then touches no resource of another parent. Without a
+        parent, it fails if several resources have the name.
     type: str
     required: true
   state:
@@ -162,6 +166,11 @@ class Resource(Reconciler):
         self.references = tuple(name for name, field in self.writable.items()
                                 if field.get("ref") or field.get("names"))
         self.fields = given(self.options["fields"] or {})
+        self.scope = name_scope(self.kind)
+        parent, self.name = split_name(self.kind, self.options["name"])
+        if parent and self.scope and self.fields.setdefault(self.scope["name"], parent) != parent:
+            raise invalid(f"name begins with {parent}, but fields.{self.scope['name']} differs", "omit one of them")
+        self.namesakes: list[Json] = []  # Those of other parents that the author of the task may have meant.
         self.secrets = string_map("secrets", given(self.options["secrets"] or {}))
         self.generated: Json = {}  # The secrets that only the response to a change has.
         self.check_names()
@@ -196,15 +205,33 @@ class Resource(Reconciler):
         return {**result, "resource": {**(result["resource"] or {}), **self.generated}} if self.generated else result
 
     def find(self) -> Json | None:
-        found = self.client.search(self.path, self.options["name"])
+        found = self.client.search(self.path, self.name)
+        if self.scope and not id_in(self.name):
+            found = self.in_scope(self.scope, found)
         found.sort(key=lambda resource: bool(resource["state"] == "deleting"))
         return found[0] if found else None
+
+    def in_scope(self, scope: Json, found: list[Json]) -> list[Json]:
+        """Returns those of the resources with the name that the task can mean."""
+        if scope["name"] in self.fields:
+            own = within(self.client, scope, str(self.fields[scope["name"]]), found)
+            self.namesakes = found if not own and self.name == self.options["name"] else []
+            return own
+        if len(found) > 1:
+            candidates = ", ".join(f"{resource[scope['name']]}/{self.name}" for resource in found)
+            raise HcpError("CONFLICT", "ambiguous", f"more than one {self.kind['noun']} has this name: {candidates}",
+                           f"set fields.{scope['name']}, or use PARENT/NAME")
+        return found
 
     def summary(self, current: Json) -> Json:
         return given({name: current.get(name) for name in ("name", "description", "labels", *self.writable)})
 
     def create(self) -> list[Step]:
-        body = given({"name": self.options["name"], **self.metadata(None), **self.fields})
+        if self.namesakes:
+            ids = ", ".join(resource["id"] for resource in self.namesakes)
+            self.module.warn(f"The name {self.name} is also in use under another parent ({ids}), which stays as it is. "
+                             "To move a resource, delete the old one. The name PARENT/NAME avoids this warning.")
+        body = given({"name": self.name, **self.metadata(None), **self.fields})
         if (label := self.kind.get("reserved_label")) in body.get("labels", {}):
             raise invalid(f"the label {label} is for what HCP creates and deletes by itself",
                           "remove the label or the task")

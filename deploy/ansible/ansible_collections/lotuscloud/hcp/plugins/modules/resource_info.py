@@ -2,7 +2,7 @@ from __future__ import annotations
 
 from ..module_utils.api import Client
 from ..module_utils.errors import Json
-from ..module_utils.lookup import SELECTOR_SPEC, find_kind, select
+from ..module_utils.lookup import SELECTOR_SPEC, find_kind, name_scope, select, split_name, within
 from ..module_utils.reconciler import run_info
 
 DOCUMENTATION = """
@@ -18,7 +18,9 @@ options:
     type: str
     required: true
   name:
-    description: Select only the resource with this name, ID or LRN.
+    description:
+      Select only the resource with this name, ID or LRN. A name that is unique only within a parent
+      selects all that have it, unless it has the form C(PARENT/NAME).
     type: str
 """
 
@@ -47,7 +49,11 @@ ARGUMENT_SPEC = {**SELECTOR_SPEC, "kind": {"type": "str", "required": True}, "na
 
 def read(client: Client, options: Json) -> Json:
     kind = find_kind(client, options["kind"])
-    return {"kind": kind, "resources": select(client, f"{client.project_path()}/{kind['plural']}", options)}
+    parent, name = split_name(kind, options["name"]) if options["name"] else ("", options["name"])
+    resources = select(client, f"{client.project_path()}/{kind['plural']}", {**options, "name": name})
+    if parent and (scope := name_scope(kind)):
+        resources = within(client, scope, parent, resources)
+    return {"kind": kind, "resources": resources}
 
 
 if __name__ == "__main__":
