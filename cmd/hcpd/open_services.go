@@ -11,7 +11,7 @@ import (
 func (p *plane) openServices() (closeAll func(), err error) {
 	p.backends = &backend.Registry{Store: p.store, Sealer: p.sealer, Clock: p.clock}
 	p.syncer = &netsync.Syncer{Store: p.store, Providers: p.backends}
-	p.services, err = service.Open(serviceServers(), service.Deps{
+	p.services, err = service.Open(p.servers, service.Deps{
 		Config:        p.cfg,
 		Version:       programVersion(),
 		Store:         p.store,

@@ -70,6 +70,7 @@ type plane struct {
 	tracer    *observability.Tracer // nil: nothing is traced
 	cert      *certificate          // nil: plain HTTP
 	kinds     kind.Registry
+	servers   []service.Service
 	admission *admission.Service
 	backends  *backend.Registry
 	syncer    *netsync.Syncer
@@ -100,8 +101,13 @@ type membership interface {
 const stopWithin = 15 * time.Second
 
 // serve runs the node until ctx ends.
-func serve(ctx context.Context, cfg config.Config, registered kind.Registry, stdout, stderr io.Writer) (err error) {
-	p := &plane{cfg: cfg, kinds: registered, log: logger(cfg, stderr), clock: clock.Real(), ids: ident.Random()}
+func serve(ctx context.Context, cfg config.Config, registered kind.Registry, stdout, stderr io.Writer) error {
+	return (&plane{kinds: registered, servers: serviceServers()}).serve(ctx, cfg, stdout, stderr)
+}
+
+// serve builds the rest of a plane that has its kinds and servers, and runs it.
+func (p *plane) serve(ctx context.Context, cfg config.Config, stdout, stderr io.Writer) (err error) {
+	p.cfg, p.log, p.clock, p.ids = cfg, logger(cfg, stderr), clock.Real(), ident.Random()
 	if cfg.IsShared() {
 		p.steady = clock.NewSteady(p.clock)
 		p.clock = p.steady
@@ -157,7 +163,7 @@ func serve(ctx context.Context, cfg config.Config, registered kind.Registry, std
 		return err
 	}
 	p.followKeyRotation(ctx)
-	if err := service.CheckSettings(serviceServers(), cfg); err != nil {
+	if err := service.CheckSettings(p.servers, cfg); err != nil {
 		return err
 	}
 	if err := p.openBus(ctx); err != nil {
