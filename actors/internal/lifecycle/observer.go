@@ -37,7 +37,8 @@ func (d *Deps) callObserver(ctx context.Context, k *kind.Kind, r resource.Resour
 		return o, err
 	}
 	o.Status, o.Of = k.Conceal(o.Status), r.UpdatedAt
-	return o, nil
+	err = withholdRepair(ctx, d.Engine.Store, k.Noun, r, &o.Finding)
+	return o, err
 }
 
 // unobserved is the result of an observer that has failed. The conditions that it found earlier stay.

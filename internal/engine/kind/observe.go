@@ -49,6 +49,9 @@ type Repair struct {
 // ConditionUnobserved is the condition of a resource whose observer has failed. Its other conditions may be outdated.
 const ConditionUnobserved = "unobserved"
 
+// ConditionRepairWithheld is the condition of a resource that is not repaired, because the store has been restored.
+const ConditionRepairWithheld = "repair_withheld"
+
 // IsObserved reports whether the kind has an observer.
 func (k Kind) IsObserved() bool { return k.observe != nil }
 
