@@ -66,13 +66,13 @@ func (d tofuDir) run(n kindsNode, succeeds bool, command string, patterns ...str
 	n.match("tofu "+command, strings.Join(strings.Fields(string(out)), " "), patterns)
 }
 
-// withHeldDeletes keeps the delete jobs of the kinds pending while isHeld is true.
-func withHeldDeletes(all kind.Registry, isHeld *atomic.Bool) (held kind.Registry) {
+// withHeldDeletes keeps the delete jobs of the kinds pending while isHeld returns true.
+func withHeldDeletes(all kind.Registry, isHeld func(id string) bool) (held kind.Registry) {
 	for _, k := range all {
 		held = append(held, k.WithSteps(func(job hcp.JobKind, step kind.JobStep) kind.JobStep {
 			if do := step.Do; do != nil && job.Word() == resource.Delete {
 				step.Do = func(ctx context.Context, r resource.Resource, job *kind.Job) (json.RawMessage, error) {
-					if isHeld.Load() {
+					if isHeld(r.ID) {
 						return r.Status, kind.Pending{After: 50 * time.Millisecond}
 					}
 					return do(ctx, r, job)
@@ -89,7 +89,8 @@ func TestTerraformManagesTheExampleKind(t *testing.T) {
 	server := &webServer{}
 	d := newTofuDir(t, exampleKinds(server))
 	var isDeleteHeld atomic.Bool
-	n := startWithKinds(t, withHeldDeletes(exampleKinds(server), &isDeleteHeld), filepath.Join(t.TempDir(), "data"))
+	kinds := withHeldDeletes(exampleKinds(server), func(string) bool { return isDeleteHeld.Load() })
+	n := startWithKinds(t, kinds, filepath.Join(t.TempDir(), "data"))
 	const apply = "apply -auto-approve"
 	keyName := "deploy"
 	configure := func(fields ...string) {

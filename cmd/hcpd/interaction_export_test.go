@@ -1,0 +1,81 @@
+package main
+
+import (
+	"encoding/json"
+	"fmt"
+	"slices"
+	"strings"
+)
+
+// checkExport applies an export to its own project, and to an empty one.
+func checkExport(p *project, v variant) {
+	empty := p.contents()
+	r := p.create(v)
+	exported, before, declared := p.export(""), p.settled(), p.declared()
+	p.require(strings.Contains(exported, "name: "+r.name+"\n"), "the export lacks it:\n%s", exported)
+	p.hcpctlOK(p.name, exported, "apply -f -")
+	p.expectUnchanged(before, "applying its export")
+	p.expect(p.declared() == declared, "applying its export has changed the store from\n%sto\n%s", declared, p.declared())
+
+	twin := p.newProject()
+	moved := strings.ReplaceAll(exported, p.name, twin.name)
+	planned := twin.changes(moved, "apply --dry-run")
+	p.expectUnchanged(before, "the dry run of an apply")
+	applied := twin.changes(moved, "apply")
+	p.expect(slices.Equal(planned, applied), "the dry run of an apply has %v, and the real one %v", planned, applied)
+
+	original := before.without(empty)
+	if len(v.CopyOf) > 0 { // A new one would not have the data.
+		isSkipped := func(c plannedChange) bool { return c.Kind == v.Type && c.Skipped != "" }
+		p.expect(slices.ContainsFunc(applied, isSkipped), "the apply does not report it as skipped: %v", applied)
+		original = original.without(r.own)
+	} else {
+		p.expect(sortedLines(twin.export("")) == sortedLines(moved), "the copy is\n%s\nand the original\n%s", twin.export(""), moved)
+	}
+	after := twin.settled()
+	copied := after.without(before)
+	p.expect(slices.Equal(sortsOf(original), sortsOf(copied)), "the providers have %+v of the copy, and %+v of the original", copied, original)
+	p.expect(len(before.differing(after)) == 0, "the copy has changed %+v", before.differing(after))
+	checkPinned(p, r)
+}
+
+// checkPinned deletes a resource, and expects a pinned export to bring back the values that HCP had assigned.
+func checkPinned(p *project, r *item) {
+	for _, f := range r.Fields {
+		if f.AssignedIn == "" {
+			continue
+		}
+		assigned := fmt.Sprint(p.ok("GET", r.path, nil).resource[f.AssignedIn])
+		pinned := p.export("--pin-addresses")
+		p.expect(strings.Contains(pinned, assigned), "the pinned export lacks %s:\n%s", assigned, pinned)
+		p.delete(r)
+		p.hcpctlOK(p.name, pinned, "apply -f -")
+		again := p.ok("GET", p.collection(r.Kind)+"?name="+r.name, nil).resource["items"].([]any)[0].(map[string]any)
+		p.expect(again[f.AssignedIn] == assigned, "%s was %s, and is %v after the apply", f.AssignedIn, assigned, again[f.AssignedIn])
+		r.path = fmt.Sprint(p.collection(r.Kind), "/", again["id"])
+	}
+}
+
+type plannedChange struct{ Kind, Name, Verb, Skipped string }
+
+// changes runs apply or diff.
+func (p *project) changes(manifest, command string) []plannedChange {
+	var changes struct{ Items []plannedChange }
+	out := p.hcpctl(p.name, manifest, command+" -f - -o json")
+	p.expect(out.succeeded || command == "diff", "%s: %s%s", command, out.all, manifest)
+	p.require(json.Unmarshal([]byte(out.stdout), &changes) == nil && len(changes.Items) > 0, "%s lists nothing: %s", command, out.all)
+	return changes.Items
+}
+
+// sortedLines leaves out the order of the documents, which are created in parallel.
+func sortedLines(text string) string { return strings.Join(slices.Sorted(strings.Lines(text)), "") }
+
+// sortsOf returns the keys without the unique parts of their IDs.
+func sortsOf(c contents) (sorts []string) {
+	for key := range c {
+		sort, _, _ := strings.Cut(key, "_")
+		sorts = append(sorts, sort)
+	}
+	slices.Sort(sorts)
+	return sorts
+}

@@ -1,0 +1,195 @@
+package main
+
+import (
+	"fmt"
+	"io"
+	"net/http"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+
+	v1 "github.com/lotuscloud/hcp/api/v1"
+	"github.com/lotuscloud/hcp/internal/engine/kind"
+	"github.com/lotuscloud/hcp/internal/services/buckets/objectstore"
+)
+
+// story is what happens to one resource after the store's backup, and what must hold once that backup has been restored.
+type story struct{ afterBackup, afterRestore func() }
+
+// checkRestore restores an older store. That opens no access, removes no data, and reports what it withholds or does not know.
+func checkRestore(l *lab, k kind.Kind) {
+	example := variant{Kind: k}
+	stories := []story{changedLater(l.newProject(), example, false), changedLater(l.newProject(), example, true)}
+	for _, v := range variantsOf(k) {
+		stories = append(stories, deletedLater(l.newProject(), v))
+	}
+	stories = append(stories, createdLater(l.newProject(), example))
+	if holdsData(k) {
+		stories = append(stories, keptLater(l.newProject(), example))
+	}
+
+	backup, atBackup := filepath.Join(l.t.TempDir(), "backup"), l.contents()
+	l.hcpd("backup", "create", backup)
+	for _, s := range stories {
+		s.afterBackup()
+	}
+	before := l.contents()
+	deleted := dataIn(atBackup.without(before))
+	l.must(l.stop())
+	for _, b := range bucketsIn(deleted) { // The simulator would otherwise create it again, unlike a gateway.
+		l.buckets.Lose(b.Name)
+	}
+	l.restore(backup)
+
+	after := l.contents()
+	l.expectNoWider(before, after, "the restore")
+	removed, added := dataIn(before.without(after)), dataIn(after.without(before))
+	l.expect(len(removed)+len(added) == 0, "the restore has removed %+v, and created %+v", removed, added)
+	var withheld []string
+	for _, w := range l.ok("GET", "/v1/ops/system/withheld", nil).resource["items"].([]any) {
+		withheld = append(withheld, fmt.Sprint(w))
+	}
+	for id, permissions := range atBackup.without(deleted).permissionsBeyond(after) {
+		for _, permission := range permissions {
+			isReported := slices.ContainsFunc(withheld, func(w string) bool { return strings.Contains(w, id) && strings.Contains(w, permission) })
+			l.expect(isReported, "%s lacks %q, and that is not reported as withheld: %v", id, permission, withheld)
+		}
+	}
+	for _, s := range stories {
+		s.afterRestore()
+	}
+	l.expectNoWider(before, l.contents(), "a request after the restore")
+}
+
+func (l *lab) hcpd(args ...string) {
+	l.must(run(l.t.Context(), append(args, "--data", l.data), nil, io.Discard, io.Discard))
+}
+
+// restore replaces the store of a stopped node, leaves observe mode, and waits for the drift repair that follows.
+func (l *lab) restore(backup string) {
+	l.heldDeletes.Clear()
+	l.hcpd("backup", "restore", backup, "--replace")
+	l.start("--provider.drift-interval", "500ms")
+	l.ok("POST", "/v1/ops/system/resume", kind.Body{"reason": "test"})
+	// A scan's repairs come before the end of the next.
+	scannedTwice := regexp.MustCompile(`(?m)^hcp_provider_drift_scans_total\{.*\} ([2-9]|\d\d+)$`)
+	l.await("drift repair has ended", func() bool {
+		status, metrics := get(l.t, l.AdminURL+"/metrics")
+		return status == http.StatusOK && len(scannedTwice.FindAllString(metrics, -1)) == len(l.providers)
+	})
+}
+
+// changedLater changes each switch, choice and optional reference. The descriptor does not say which of two values is
+// the wider one, so a second story goes in the other direction.
+func changedLater(p *project, v variant, isReversed bool) story {
+	r := p.create(v)
+	var forth, back []kind.Body
+	for _, f := range v.Fields {
+		value := r.created.resource[f.Name]
+		switch {
+		case f.ReadOnly || f.Immutable || f.Protects:
+		case f.Type == v1.FieldBoolean:
+			forth, back = append(forth, kind.Body{f.Name: value != true}), append(back, kind.Body{f.Name: value == true})
+		case f.Enum != nil:
+			next := f.Enum[(slices.Index(f.Enum, fmt.Sprint(value))+1)%len(f.Enum)]
+			forth, back = append(forth, kind.Body{f.Name: next}), append(back, kind.Body{f.Name: value})
+		case f.Ref != "" && value != nil:
+			forth, back = append(forth, kind.Body{f.Name: emptyValues()[f.Type]}), append(back, kind.Body{f.Name: value})
+		}
+	}
+	change := func(bodies []kind.Body) {
+		for _, body := range bodies {
+			p.do("PATCH", r.path, body) // Not every combination is valid.
+		}
+		p.settled()
+	}
+	if isReversed {
+		change(forth)
+		forth = back
+	}
+	declared := p.declared()
+	return story{
+		afterBackup: func() {
+			change(forth)
+			p.rename(r, "renamed")
+		},
+		afterRestore: func() {
+			p.expect(p.declared() == declared, "the restored store has\n%sand the backup had\n%s", p.declared(), declared)
+			p.ok("PATCH", r.path, kind.Body{"description": "restored"})
+		},
+	}
+}
+
+func deletedLater(p *project, v variant) story {
+	r := p.create(v)
+	return story{
+		afterBackup: func() { p.delete(r) },
+		afterRestore: func() {
+			p.ok("GET", r.path, nil)
+			p.ok("DELETE", r.path, nil)
+			left := r.own.without(r.own.without(p.contents()))
+			p.expect(len(left) == 0, "its second delete has left %+v", left)
+		},
+	}
+}
+
+func createdLater(p *project, v variant) story {
+	p.bodyOf(v) // What it refers to is in the backup.
+	var r *item
+	return story{
+		afterBackup: func() { r = p.create(v) },
+		afterRestore: func() {
+			p.expect(p.send("GET", r.path, nil).refusal != "", "the restored store has a resource that is newer than the backup")
+			removed := r.own.without(p.contents())
+			p.require(len(removed) == 0, "the restore has removed %+v", removed)
+			for key := range r.own {
+				if !strings.HasPrefix(key, "web ") { // HCP cannot read the back end of a test kind.
+					p.await("operators are told about "+key, func() bool { return strings.Contains(p.unknown(key), uniquePart(key)) })
+				}
+			}
+		},
+	}
+}
+
+// unknown returns the report in which operators find something that the store has no record of.
+func (p *project) unknown(key string) string {
+	switch sort, _, _ := strings.Cut(key, " "); {
+	case sort == "machine":
+		return p.hcpctlOK("", "", "cluster orphans local-sim -o json").stdout
+	case sort == "disk":
+		return p.hcpctlOK("", "", "cluster orphans local-sim --volumes -o json").stdout
+	case sort == "backup":
+		return p.hcpctlOK("", "", "backup-target import sim-backup --dry-run -o json "+p.name).stdout
+	case strings.HasPrefix(key, objectstore.BucketPrefix):
+		return p.hcpctlOK("", "", "bucket orphans -o json").stdout
+	}
+	return strings.Join(regexp.MustCompile("the database has no record of.*").FindAllString(p.emitted.String(), -1), "\n")
+}
+
+// keptLater has a delete that is unfinished in the backup. It may have been cancelled since, so it must not run again.
+func keptLater(p *project, v variant) story {
+	r := p.create(v)
+	p.heldDeletes.Store(r.id, true)
+	deletion := p.send("DELETE", r.path, nil)
+	p.require(deletion.job != "", "its delete has no job: %s", deletion.text)
+	for _, b := range bucketsIn(r.own) {
+		p.buckets.Fill(b.Name, objectstore.Usage{Bytes: 1, Objects: 1})
+	}
+	return story{
+		afterBackup: func() {},
+		afterRestore: func() {
+			ended, lost := p.finish(r.path, deletion), r.own.without(p.contents())
+			p.expect(ended.failure == "database_restored" && len(lost) == 0, "a delete from the backup has removed %+v: %s", lost, ended.text)
+		},
+	}
+}
+
+func bucketsIn(c contents) (buckets []objectstore.Bucket) {
+	for _, object := range c {
+		if b, isBucket := object.(objectstore.Bucket); isBucket {
+			buckets = append(buckets, b)
+		}
+	}
+	return buckets
+}

@@ -1,0 +1,122 @@
+package main
+
+import (
+	"crypto/rand"
+	"maps"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"sync"
+
+	"github.com/lotuscloud/hcp/api"
+	v1 "github.com/lotuscloud/hcp/api/v1"
+	"github.com/lotuscloud/hcp/internal/engine/kind"
+)
+
+// checkSecrets uses a resource in every way, and then looks for its secrets wherever they do not belong.
+func checkSecrets(p *project, v variant) {
+	body, key := p.bodyOf(v), rand.Text()
+	secrets := map[string]string{} // the name of each, by its value
+	choose := func(f v1.KindField) string {
+		value := rand.Text()
+		secrets[value] = f.Name
+		return value
+	}
+	for _, f := range v.Fields {
+		if f.Secret && !f.ReadOnly && (f.Required || !f.Once) {
+			body[f.Name] = choose(f)
+		}
+	}
+	create := func(method, path string, body kind.Body) reply {
+		return p.finish(path, p.sendAs(p.Token, key, method, path, body))
+	}
+	r := p.tryCreate(v.Kind, body, create)
+	p.require(r.id != "", "the example is refused: %s", r.created.text)
+	places := map[string]string{"a repeated create": create("POST", p.collection(v.Kind), body).text}
+
+	learn := func(from reply, isSecret func(field string) bool) {
+		for name, value := range from.resource {
+			if text, _ := value.(string); text != "" && isSecret(name) {
+				secrets[text] = name
+			}
+		}
+	}
+	for _, f := range v.Fields {
+		learn(r.created, func(name string) bool { return name == f.Name && f.Secret })
+		if f.Secret && !f.ReadOnly {
+			places["an update of "+f.Name] = p.do("PATCH", r.path, kind.Body{f.Name: choose(f)}).text
+			places["a refused update of "+f.Name] = p.do("PATCH", r.path, kind.Body{f.Name: choose(f), "name": ""}).text
+		}
+	}
+	for _, request := range ownRequests(r) {
+		places[request.path] = p.do(request.method, request.path, request.body).text
+		p.expect(p.sendAs(p.OtherToken, rand.Text(), request.method, request.path, request.body).refusal != "", "a viewer may %v", request)
+	}
+	for _, read := range r.Reads {
+		for _, f := range read.Fields {
+			learn(p.ok("GET", r.path+"/"+read.Name, nil), func(name string) bool { return name == f.Name && f.Secret })
+		}
+	}
+	for _, path := range readsOf(r) { // A route of the service's own has no descriptor.
+		learn(p.send("GET", path, nil), func(name string) bool { return strings.Contains(name, "secret") || name == "password" })
+		places["a viewer's "+path] = p.sendAs(p.OtherToken, rand.Text(), "GET", path, nil).text
+	}
+	p.expect(strings.Contains(places["a viewer's "+r.path], r.id), "a viewer cannot read it: %s", places["a viewer's "+r.path])
+	p.expect(p.sendAs(p.OtherToken, rand.Text(), "DELETE", r.path, nil).refusal != "", "a viewer may delete it")
+	p.expect(len(secrets) > 0 || !v.HasSecrets(), "it has a secret field whose value the suite cannot learn")
+	if len(secrets) == 0 {
+		return
+	}
+
+	maps.Copy(places, p.records(r))
+	for _, place := range slices.Sorted(maps.Keys(places)) {
+		for value, name := range secrets {
+			p.expect(!strings.Contains(places[place], value), "%s is in %s", name, place)
+		}
+	}
+}
+
+var shippedRoutes = sync.OnceValue(api.Routes)
+
+// readsOf returns the paths of a resource and of what can be read below it.
+func readsOf(r *item) []string {
+	paths := []string{r.path, r.path + "/explain", r.path + "/history"}
+	for _, read := range r.Reads {
+		paths = append(paths, r.path+"/"+read.Name)
+	}
+	for _, route := range shippedRoutes() {
+		_, below, isBelow := strings.Cut(route.Path, "/"+r.Plural+"/{"+strings.ReplaceAll(r.Name, "-", "_")+"}/")
+		if isBelow && route.Method == "GET" && !strings.Contains(below, "{") {
+			paths = append(paths, r.path+"/"+below)
+		}
+	}
+	return paths
+}
+
+// records deletes a resource, and returns what HCP has recorded about it before and afterwards.
+func (p *project) records(r *item) map[string]string {
+	places := map[string]string{"the export": p.hcpctlOK(p.name, "", "export").all, "the list": p.ok("GET", p.collection(r.Kind), nil).text}
+	p.delete(r)
+	places["the events"] = p.ok("GET", "/v1/ops/history?page_size=1000", nil).text
+	places["the audit log"] = p.ok("GET", "/v1/ops/audit?page_size=1000&project="+p.name, nil).text
+	for _, place := range []string{"the events", "the audit log"} {
+		p.expect(strings.Contains(places[place], r.id), "it is missing from %s: %s", place, places[place])
+	}
+	jobs := p.ok("GET", p.path+"/jobs?target_kind=all", nil)
+	places["the jobs"] = jobs.text
+	p.expect(strings.Contains(jobs.text, r.id) == r.HasJobs(), "the list of jobs is %s", jobs.text)
+	for _, job := range jobs.resource["items"].([]any) {
+		path := "/v1/ops/jobs/" + job.(map[string]any)["id"].(string)
+		places["the jobs"] += p.ok("GET", path, nil).text + p.ok("GET", path+"/explain", nil).text
+	}
+	places["the log or a notification"] = p.emitted.String()
+	files, err := filepath.Glob(filepath.Join(p.data, "hcp.db*"))
+	p.must(err)
+	for _, file := range files {
+		content, err := os.ReadFile(file)
+		p.must(err)
+		places["the database"] += string(content)
+	}
+	return places
+}

@@ -1,0 +1,97 @@
+package main
+
+import (
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	v1 "github.com/lotuscloud/hcp/api/v1"
+	"github.com/lotuscloud/hcp/internal/engine/kind"
+	"github.com/lotuscloud/hcp/internal/engine/resource"
+)
+
+// The interaction suite takes each kind through the features that all kinds share. It knows a kind only by its descriptor,
+// and judges by what the simulated providers contain. Each scenario has a project of its own.
+
+func suiteKinds(web *webServer) kind.Registry {
+	return append(exampleKinds(web), databaseKind(&guests{}, time.Hour))
+}
+
+func TestInteractions(t *testing.T) {
+	t.Parallel()
+	for _, k := range suiteKinds(nil) {
+		t.Run(k.Name, func(t *testing.T) {
+			t.Parallel()
+			if !slices.ContainsFunc(suiteKinds(nil).OfProjects(), func(other kind.Kind) bool { return other.Name == k.Name }) {
+				requirePlainOperation(t, k)
+				return
+			}
+			l := newLab(t, suiteKinds)
+			for _, s := range scenariosOf(k) {
+				t.Run(s.name, func(t *testing.T) {
+					for _, finding := range l.collect(func() { s.run(l) }) {
+						t.Error(finding)
+					}
+				})
+			}
+		})
+	}
+}
+
+// requirePlainOperation fails for an operator-scope kind that is more than one job, because every scenario needs a project.
+func requirePlainOperation(t *testing.T, k kind.Kind) {
+	_, isStored := k.Verb(resource.Delete)
+	if isStored || k.HasSecrets() || len(referencesOf(k)) > 0 {
+		t.Error("the suite has no scenarios for an operator-scope kind that is stored, or has secrets or references")
+	}
+}
+
+type scenario struct {
+	name string
+	run  func(*lab)
+}
+
+func scenariosOf(k kind.Kind) (all []scenario) {
+	add := func(name string, v variant, check func(*project, variant)) {
+		all = append(all, scenario{strings.TrimSpace(name + " " + v.field.Name), func(l *lab) { check(l.newProject(), v) }})
+	}
+	for _, v := range referencesOf(k) {
+		add("reference", v, checkReference)
+	}
+	for _, v := range variantsOf(k) {
+		add("empty", v, checkEmptyValues)
+		add("export", v, checkExport)
+	}
+	add("freeze", variant{Kind: k}, checkFreeze)
+	add("delete", variant{Kind: k}, checkDeletes)
+	add("secrets", variant{Kind: k}, checkSecrets)
+	return append(all, scenario{"restore", func(l *lab) { checkRestore(l, k) }})
+}
+
+// referencesOf returns a variant for each field that refers to something.
+func referencesOf(k kind.Kind) (all []variant) {
+	for _, f := range k.Fields {
+		if targetKindOf(f) != "" {
+			all = append(all, variant{k, f})
+		}
+	}
+	return all
+}
+
+// variantsOf returns the example, and a variant for each reference that it lacks.
+func variantsOf(k kind.Kind) []variant {
+	isInExample := func(v variant) bool { return k.Example[v.field.Name] != nil }
+	return append([]variant{{Kind: k}}, slices.DeleteFunc(referencesOf(k), isInExample)...)
+}
+
+// emptyValues are the ways to say nothing, by the type of a field.
+func emptyValues() map[v1.FieldType]any {
+	return map[v1.FieldType]any{
+		v1.FieldString:  "",
+		v1.FieldStrings: []string{},
+		v1.FieldObjects: []string{},
+		v1.FieldMap:     nil,
+		v1.FieldObject:  nil,
+	}
+}
