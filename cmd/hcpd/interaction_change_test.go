@@ -30,9 +30,9 @@ func checkReference(p *project, v variant) {
 
 	before := p.settled()
 	p.rename(target, name+"-old")
-	namesake := p.tryCreate(target.Kind, p.example(target.Kind, name), p.do) // Some examples cannot exist twice.
+	namesake := p.tryCreate(target.kind, p.example(target.kind, name), p.do) // Some examples cannot exist twice.
 	expectUnmoved("after a rename", before)
-	p.expect(refersTo(target), "after a rename, it no longer refers to its %s", target.Name)
+	p.expect(refersTo(target), "after a rename, it no longer refers to its %s", target.kind.Name)
 	if namesake.id != "" {
 		changes := p.changes(exported, "diff") // The export now names the namesake, which matters unless the resource is a copy.
 		isKept := slices.Contains(changes, plannedChange{Kind: v.Type, Name: r.name, Verb: "unchanged"})
@@ -43,21 +43,21 @@ func checkReference(p *project, v variant) {
 
 	deletion := p.tryDelete(target)
 	if v.field.Ref != "" && v.field.Ref != kind.VM || deletion.refusal != "" {
-		p.expect(deletion.resource["code"] == "CONFLICT", "the delete of its %s: %s", target.Name, deletion.text)
+		p.expect(deletion.resource["code"] == "CONFLICT", "the delete of its %s: %s", target.kind.Name, deletion.text)
 		p.expect(v.field.Ref != kind.VM, "it prevents the delete of a VM: %s", deletion.text)
 		return
 	}
-	p.require(deletion.succeeded(), "the delete of its %s: %s", target.Name, deletion.text)
+	p.require(deletion.succeeded(), "the delete of its %s: %s", target.kind.Name, deletion.text)
 	orphaned := p.settled()
-	p.expectNoWider(before, orphaned, "the delete of its "+target.Name)
+	p.expectNoWider(before, orphaned, "the delete of its "+target.kind.Name)
 	referring := fmt.Sprintf("%+v", orphaned.filter(func(key string) bool { return r.touched[key] != nil }))
 	for _, address := range regexp.MustCompile(`\d+(\.\d+){3}`).FindAllString(fmt.Sprint(before[target.id]), -1) {
 		isKept := regexp.MustCompile(regexp.QuoteMeta(address) + `\b`).MatchString(referring)
-		p.expect(!isKept, "the providers still have the address %s, which another %s can get: %s", address, target.Name, referring)
+		p.expect(!isKept, "the providers still have the address %s, which another %s can get: %s", address, target.kind.Name, referring)
 	}
-	successor := p.target(target.Name, name)
+	successor := p.target(target.kind.Name, name)
 	expectUnmoved("after a replacement", orphaned)
-	p.expect(!refersTo(successor), "it has passed to the successor of its %s", target.Name)
+	p.expect(!refersTo(successor), "it has passed to the successor of its %s", target.kind.Name)
 	p.delete(r)
 }
 
@@ -67,7 +67,7 @@ func checkEmptyValues(p *project, v variant) {
 	var bystanders []*item
 	for _, f := range v.Fields {
 		if target := p.targets[f.Name]; targetKindOf(f) != "" && body[f.Name] != nil && !f.Required {
-			bystanders = append(bystanders, p.tryCreate(target.Kind, p.example(target.Kind, "bystander-"+target.name), p.do))
+			bystanders = append(bystanders, p.tryCreate(target.kind, p.example(target.kind, "bystander-"+target.name), p.do))
 		}
 	}
 	expectUnreached := func(cause string, changed contents) {
@@ -108,8 +108,8 @@ type verbRequest struct {
 
 // ownRequests returns the examples of a kind's own verbs. The descriptor has none for a custom kind.
 func ownRequests(r *item) (all []verbRequest) {
-	for _, verb := range r.Verbs {
-		if r.Custom || slices.Contains([]string{resource.Create, resource.Update, resource.Delete}, verb.Name) {
+	for _, verb := range r.kind.Verbs {
+		if r.kind.Custom || slices.Contains([]string{resource.Create, resource.Update, resource.Delete}, verb.Name) {
 			continue
 		}
 		request := verbRequest{method: "POST", path: r.path + "/" + verb.Name}

@@ -58,13 +58,14 @@ func (l *lab) stored(project hcp.ProjectID) []resource.Resource {
 
 // settled returns the contents once the syncs are done that HCP would make in the background.
 func (p *project) settled() contents {
+	now := p.contents()
 	if p.settledAt == p.requests {
-		return p.contents()
+		return now
 	}
 	p.settledAt = p.requests
-	for _, r := range p.made {
-		if r.Name == "vm" {
-			p.must(p.plane.syncer.Sync(p.t.Context(), r.id))
+	for id := range now {
+		if hcp.IsID(hcp.KindVM, id) && now["machine "+id] == nil { // These are the ports of a deleted VM.
+			p.must(p.plane.syncer.Sync(p.t.Context(), id))
 		}
 	}
 	for _, r := range slices.Concat(p.stored(p.id), p.stored(p.id.System())) {

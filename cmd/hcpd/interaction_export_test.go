@@ -41,7 +41,7 @@ func checkExport(p *project, v variant) {
 
 // checkPinned deletes a resource, and expects a pinned export to bring back the values that HCP had assigned.
 func checkPinned(p *project, r *item) {
-	for _, f := range r.Fields {
+	for _, f := range r.kind.Fields {
 		if f.AssignedIn == "" {
 			continue
 		}
@@ -50,9 +50,9 @@ func checkPinned(p *project, r *item) {
 		p.expect(strings.Contains(pinned, assigned), "the pinned export lacks %s:\n%s", assigned, pinned)
 		p.delete(r)
 		p.hcpctlOK(p.name, pinned, "apply -f -")
-		again := p.ok("GET", p.collection(r.Kind)+"?name="+r.name, nil).resource["items"].([]any)[0].(map[string]any)
+		again := p.ok("GET", p.collection(r.kind)+"?name="+r.name, nil).resource["items"].([]any)[0].(map[string]any)
 		p.expect(again[f.AssignedIn] == assigned, "%s was %s, and is %v after the apply", f.AssignedIn, assigned, again[f.AssignedIn])
-		r.path = fmt.Sprint(p.collection(r.Kind), "/", again["id"])
+		r.path = fmt.Sprint(p.collection(r.kind), "/", again["id"])
 	}
 }
 

@@ -38,7 +38,7 @@ type project struct {
 
 // item is a resource, a VM or a zone.
 type item struct {
-	kind.Kind
+	kind           kind.Kind
 	id, name, path string
 	created        reply
 	isDeleted      bool
@@ -111,9 +111,9 @@ func (p *project) target(kindName, name string) *item {
 	k := p.kindNamed(kindName)
 	if k.Name == "zone" {
 		id := p.ok("GET", p.collection(k)+"/local", nil).resource["id"].(string)
-		return &item{Kind: k, id: id, name: "local", path: p.collection(k) + "/" + id}
+		return &item{kind: k, id: id, name: "local", path: p.collection(k) + "/" + id}
 	}
-	others := slices.DeleteFunc(slices.Clone(p.made), func(r *item) bool { return r.Name != kindName || r.isDeleted })
+	others := slices.DeleteFunc(slices.Clone(p.made), func(r *item) bool { return r.kind.Name != kindName || r.isDeleted })
 	if i := slices.IndexFunc(others, func(r *item) bool { return r.name == name }); i >= 0 {
 		return others[i]
 	}
@@ -128,7 +128,7 @@ func (p *project) target(kindName, name string) *item {
 // tryCreate returns an item without an ID if the request is refused.
 func (p *project) tryCreate(k kind.Kind, body kind.Body, send func(method, path string, body kind.Body) reply) *item {
 	before := p.settled()
-	r := &item{Kind: k, name: body["name"].(string), created: send("POST", p.collection(k), body)}
+	r := &item{kind: k, name: body["name"].(string), created: send("POST", p.collection(k), body)}
 	p.require(r.created.failure == "", "the create of %s has failed: %s", k.Name, r.created.text)
 	if r.created.refusal == "" {
 		r.id = r.created.resource["id"].(string)
@@ -200,7 +200,7 @@ func (p *project) rehearse(method, path string, body kind.Body) reply {
 		lost := other.own.without(after)
 		if strings.HasPrefix(address, other.path) {
 			other.own, other.isDeleted = other.own.without(lost), other.isDeleted || method == "DELETE" && r.succeeded()
-		} else if holdsData(other.Kind) {
+		} else if holdsData(other.kind) {
 			p.expect(len(lost) == 0, "%s has removed the data of %s: %v", request, other.id, lost)
 		}
 	}
@@ -213,7 +213,7 @@ func (p *project) update(r *item, body kind.Body) {
 }
 
 func (p *project) rename(r *item, name string) {
-	if r.Name == "zone" {
+	if r.kind.Name == "zone" {
 		zone := p.ok("GET", r.path, nil).resource
 		p.ok("PUT", r.path, kind.Body{"name": name, "region": zone["region"], "members": zone["members"]})
 	} else {
@@ -223,7 +223,7 @@ func (p *project) rename(r *item, name string) {
 }
 
 func (p *project) tryDelete(r *item) reply {
-	if r.Name == kind.VM {
+	if r.kind.Name == kind.VM {
 		return p.rehearse("DELETE", r.path+"?now=true", nil)
 	}
 	return p.rehearse("DELETE", r.path, nil)

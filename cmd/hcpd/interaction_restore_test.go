@@ -128,7 +128,7 @@ func deletedLater(p *project, v variant) story {
 		afterRestore: func() {
 			p.ok("GET", r.path, nil)
 			p.ok("DELETE", r.path, nil)
-			left := r.own.without(r.own.without(p.contents()))
+			left := r.own.without(r.own.without(p.settled()))
 			p.expect(len(left) == 0, "its second delete has left %+v", left)
 		},
 	}

@@ -53,7 +53,7 @@ func checkSecrets(p *project, v variant) {
 		places[request.path] = p.do(request.method, request.path, request.body).text
 		p.expect(p.sendAs(p.OtherToken, rand.Text(), request.method, request.path, request.body).refusal != "", "a viewer may %v", request)
 	}
-	for _, read := range r.Reads {
+	for _, read := range r.kind.Reads {
 		for _, f := range read.Fields {
 			learn(p.ok("GET", r.path+"/"+read.Name, nil), func(name string) bool { return name == f.Name && f.Secret })
 		}
@@ -82,11 +82,11 @@ var shippedRoutes = sync.OnceValue(api.Routes)
 // readsOf returns the paths of a resource and of what can be read below it.
 func readsOf(r *item) []string {
 	paths := []string{r.path, r.path + "/explain", r.path + "/history"}
-	for _, read := range r.Reads {
+	for _, read := range r.kind.Reads {
 		paths = append(paths, r.path+"/"+read.Name)
 	}
 	for _, route := range shippedRoutes() {
-		_, below, isBelow := strings.Cut(route.Path, "/"+r.Plural+"/{"+strings.ReplaceAll(r.Name, "-", "_")+"}/")
+		_, below, isBelow := strings.Cut(route.Path, "/"+r.kind.Plural+"/{"+strings.ReplaceAll(r.kind.Name, "-", "_")+"}/")
 		if isBelow && route.Method == "GET" && !strings.Contains(below, "{") {
 			paths = append(paths, r.path+"/"+below)
 		}
@@ -96,7 +96,7 @@ func readsOf(r *item) []string {
 
 // records deletes a resource, and returns what HCP has recorded about it before and afterwards.
 func (p *project) records(r *item) map[string]string {
-	places := map[string]string{"the export": p.hcpctlOK(p.name, "", "export").all, "the list": p.ok("GET", p.collection(r.Kind), nil).text}
+	places := map[string]string{"the export": p.hcpctlOK(p.name, "", "export").all, "the list": p.ok("GET", p.collection(r.kind), nil).text}
 	p.delete(r)
 	places["the events"] = p.ok("GET", "/v1/ops/history?page_size=1000", nil).text
 	places["the audit log"] = p.ok("GET", "/v1/ops/audit?page_size=1000&project="+p.name, nil).text
@@ -105,7 +105,7 @@ func (p *project) records(r *item) map[string]string {
 	}
 	jobs := p.ok("GET", p.path+"/jobs?target_kind=all", nil)
 	places["the jobs"] = jobs.text
-	p.expect(strings.Contains(jobs.text, r.id) == r.HasJobs(), "the list of jobs is %s", jobs.text)
+	p.expect(strings.Contains(jobs.text, r.id) == r.kind.HasJobs(), "the list of jobs is %s", jobs.text)
 	for _, job := range jobs.resource["items"].([]any) {
 		path := "/v1/ops/jobs/" + job.(map[string]any)["id"].(string)
 		places["the jobs"] += p.ok("GET", path, nil).text + p.ok("GET", path+"/explain", nil).text
