@@ -18,6 +18,7 @@ import (
 	"github.com/lotuscloud/hcp/internal/services/networking"
 	"github.com/lotuscloud/hcp/internal/services/networking/network"
 	"github.com/lotuscloud/hcp/internal/services/subscriptions"
+	notifications "github.com/lotuscloud/hcp/internal/services/subscriptions/settings"
 	"github.com/lotuscloud/hcp/internal/services/volumes"
 )
 
@@ -36,7 +37,7 @@ type Registration struct {
 // List returns the services. List a service after those whose kinds it refers to, and run make gen after a change.
 func List() []Registration {
 	return []Registration{
-		{Folder: "subscriptions", Kinds: subscriptions.Kinds(), HelpOrder: 60},
+		{Folder: "subscriptions", Kinds: subscriptions.Kinds(), Settings: notifications.All(), HelpOrder: 60},
 		{Folder: "networking", Kinds: networking.Kinds(), Provider: network.ProviderType(), HelpOrder: 30},
 		{Folder: "dnszones", Kinds: dnszones.Kinds(), Provider: dns.ProviderType(), HelpOrder: 40},
 		{Folder: "buckets", Kinds: buckets.Kinds(), Provider: objectstore.ProviderType(), HelpOrder: 50},

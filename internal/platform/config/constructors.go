@@ -112,3 +112,14 @@ func onOff(key, usage string, at func(*Config) *bool) Setting {
 			return nil
 		}}
 }
+
+func validated(s Setting, validate func(string) error) Setting {
+	set := s.set
+	s.set = func(c *Config, v string) error {
+		if err := validate(v); err != nil {
+			return err
+		}
+		return set(c, v)
+	}
+	return s
+}

@@ -2,6 +2,7 @@ package config
 
 import (
 	"maps"
+	"net/netip"
 	"slices"
 	"time"
 )
@@ -29,6 +30,29 @@ func Retention(key, usage string) Option[time.Duration] { return newOption(keep,
 // Switch declares a flag that is off by default.
 func Switch(key, usage string) Option[bool] { return newOption(onOff, key, usage, false) }
 
+// Text declares a string.
+func Text(key, usage, byDefault string) Option[string] { return newOption(text, key, usage, byDefault) }
+
+// Address declares a host:port that is empty by default.
+func Address(key, usage string) Option[string] { return newOption(maybeAddress, key, usage, "") }
+
+// Choice declares one of several words, of which the first is the default.
+func Choice(key, usage string, words ...string) Option[string] {
+	oneOf := func(key, usage string, at func(*Config) *string) Setting { return choice(key, usage, at, words...) }
+	return newOption(oneOf, key, usage, words[0])
+}
+
+// Count declares a positive integer.
+func Count(key, usage string, byDefault int) Option[int] {
+	return newOption(count, key, usage, byDefault)
+}
+
+// Items splits a comma-separated text, which is also what a list in the file becomes.
+func Items(value string) []string { return list(value) }
+
+// Networks parses comma-separated IP addresses and networks.
+func Networks(value string) ([]netip.Prefix, error) { return prefixes(value) }
+
 func newOption[T any](constructor func(key, usage string, at func(*Config) *T) Setting, key, usage string, byDefault T) Option[T] {
 	storedIn := func(value *T) Setting { return constructor(key, usage, func(*Config) *T { return value }) }
 	o := Option[T]{Setting: storedIn(nil), byDefault: byDefault}
@@ -53,6 +77,14 @@ func newOption[T any](constructor func(key, usage string, at func(*Config) *T) S
 // Validated returns the option with a check that runs before its text is parsed.
 func (o Option[T]) Validated(validate func(text string) error) Option[T] {
 	o.Setting = validated(o.Setting, validate)
+	return o
+}
+
+// Redacted returns the option with a function that hides the credentials in its value wherever that is printed.
+func (o Option[T]) Redacted(redact func(text string) string) Option[T] {
+	get := o.get
+	o.get = func(c *Config) string { return redact(get(c)) }
+	o.isRedacted = func(c *Config) bool { return redact(get(c)) != get(c) }
 	return o
 }
 

@@ -40,7 +40,6 @@ type Config struct {
 	Access Access
 	Images Images
 	Moves  Moves
-	Notify Notify
 
 	Takeover Takeover
 
@@ -100,6 +99,8 @@ type Setting struct {
 	hasNoEnv bool
 	set      func(c *Config, v string) error
 	get      func(c *Config) string
+	// isRedacted reports whether get hides a part of the value. It may be nil.
+	isRedacted func(c *Config) bool
 }
 
 // Flag is the setting's command line flag: --jobs.step-timeout.
@@ -194,7 +195,6 @@ func Settings() []Setting {
 		imageSettings(),
 		moveSettings(),
 		vmMetricsSettings(),
-		notifySettings(),
 		takeoverSettings(),
 	)
 }
@@ -216,7 +216,7 @@ func Default(dataHome string) Config {
 		DriftInterval: 5 * time.Minute, ActorIdle: 5 * time.Minute, ActorScan: 5 * time.Second,
 		Fairness: defaultFairness(),
 		APIRate:  5000, APIBurst: 10000, APIStreams: 2000, APIBodyLimit: 1 << 20, ConsoleLimit: 4 * time.Hour,
-		Access: defaultAccess(), Images: defaultImages(), Events: defaultEvents(), Notify: defaultNotify(),
+		Access: defaultAccess(), Images: defaultImages(), Events: defaultEvents(),
 		Takeover: defaultTakeover(), VMMetrics: defaultVMMetrics(false),
 	}
 }

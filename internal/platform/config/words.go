@@ -31,9 +31,10 @@ func Init(w io.Writer, c, defaults Config) error {
 	if c.hasPassword() {
 		return errors.New("the configuration file must not contain passwords; remove the password from the URL and use HCP_STORE, HCP_NATS__URL or a PostgreSQL password file (PGPASSFILE)")
 	}
-	if c.Notify.hasHiddenValues() {
-		return errors.New("notify.sms.url and notify.sms.body can contain credentials, so they are not written; omit the flags, " +
-			"and then edit the file or set HCP_NOTIFY__SMS__URL and HCP_NOTIFY__SMS__BODY")
+	for _, s := range c.Settings() {
+		if s.isRedacted != nil && s.isRedacted(&c) {
+			return fmt.Errorf("%s can contain credentials, so it is not written; omit the flag, and then edit the file or set %s", s.Key, s.Env())
+		}
 	}
 	if _, err := fmt.Fprint(w, `# hcpd configuration. Commented-out settings show their default values.
 # Environment variables override this file, and flags override both.
