@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"github.com/lotuscloud/hcp/internal/platform/observability"
+	"github.com/lotuscloud/hcp/internal/services"
 )
 
 var sample = regexp.MustCompile(`^(hcp_[a-z_]+)(?:\{(.*)\})? `)
@@ -46,7 +47,7 @@ func TestWhatIsScrapedIsWhatIsDocumented(t *testing.T) {
 		}
 		served[name] = labels
 	}
-	documented := observability.NewObserver("", nil).Catalogue()
+	documented := observability.NewObserver("", nil, services.Metrics()...).Catalogue()
 	for _, m := range documented {
 		labels, is := served[m.Name]
 		delete(served, m.Name)

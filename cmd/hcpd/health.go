@@ -28,9 +28,8 @@ func (p *plane) status(ctx context.Context) (observability.Status, error) {
 	for _, a := range status.Attention {
 		attention[observability.Problem{Reason: a.Reason, Severity: string(a.Severity)}] += max(a.Count, 1)
 	}
-	measured := observability.Status{Attention: attention, Leftovers: leftovers}
-	err = p.services.Measure(ctx, &measured)
-	return measured, err
+	samples, err := p.services.Measure(ctx)
+	return observability.Status{Attention: attention, Leftovers: leftovers, Samples: samples}, err
 }
 
 func droppedLogLines(stderr io.Writer) int64 {

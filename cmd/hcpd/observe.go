@@ -10,6 +10,7 @@ import (
 	"github.com/lotuscloud/hcp/domain/hcp"
 	"github.com/lotuscloud/hcp/internal/platform/config"
 	"github.com/lotuscloud/hcp/internal/platform/observability"
+	"github.com/lotuscloud/hcp/internal/services"
 )
 
 // openObserver makes what counts and traces. Traces go nowhere unless the configuration or
@@ -21,7 +22,7 @@ func (p *plane) openObserver(ctx context.Context) (err error) {
 	if err != nil {
 		return err
 	}
-	p.observer = observability.NewObserver(programVersion(), p.tracer)
+	p.observer = observability.NewObserver(programVersion(), p.tracer, services.Metrics()...)
 	for _, k := range p.kinds {
 		p.observer.InitJobKinds(k.JobKinds())
 	}

@@ -7,6 +7,7 @@ import (
 	"github.com/lotuscloud/hcp/internal/compute/verification"
 	"github.com/lotuscloud/hcp/internal/engine/kind"
 	"github.com/lotuscloud/hcp/internal/platform/config"
+	"github.com/lotuscloud/hcp/internal/platform/metric"
 	"github.com/lotuscloud/hcp/internal/providers/backend"
 	"github.com/lotuscloud/hcp/internal/services/backups"
 	"github.com/lotuscloud/hcp/internal/services/backups/backuptarget"
@@ -28,6 +29,7 @@ type Registration struct {
 	Folder   string
 	Kinds    kind.Registry
 	Settings []config.Setting
+	Metrics  []metric.Family
 	// Provider is set if the kinds need a provider other than a hypervisor.
 	Provider backend.Type
 	// HelpOrder sorts the service's group in the help of hcpctl.
@@ -37,12 +39,24 @@ type Registration struct {
 // List returns the services. List a service after those whose kinds it refers to, and run make gen after a change.
 func List() []Registration {
 	return []Registration{
-		{Folder: "subscriptions", Kinds: subscriptions.Kinds(), Settings: notifications.All(), HelpOrder: 60},
+		{
+			Folder:    "subscriptions",
+			Kinds:     subscriptions.Kinds(),
+			Settings:  notifications.All(),
+			Metrics:   subscriptions.Metrics(),
+			HelpOrder: 60,
+		},
 		{Folder: "networking", Kinds: networking.Kinds(), Provider: network.ProviderType(), HelpOrder: 30},
 		{Folder: "dnszones", Kinds: dnszones.Kinds(), Provider: dns.ProviderType(), HelpOrder: 40},
 		{Folder: "buckets", Kinds: buckets.Kinds(), Provider: objectstore.ProviderType(), HelpOrder: 50},
 		{Folder: "volumes", Kinds: volumes.Kinds(), HelpOrder: 10},
-		{Folder: "backups", Kinds: backups.Kinds(), Provider: backuptarget.ProviderType(), HelpOrder: 20},
+		{
+			Folder:    "backups",
+			Kinds:     backups.Kinds(),
+			Metrics:   backups.Metrics(),
+			Provider:  backuptarget.ProviderType(),
+			HelpOrder: 20,
+		},
 		{Folder: "metering", Settings: metering.All(), HelpOrder: 70},
 	}
 }
@@ -60,6 +74,14 @@ func All() kind.Registry {
 func Settings() (all []config.Setting) {
 	for _, s := range List() {
 		all = append(all, s.Settings...)
+	}
+	return all
+}
+
+// Metrics returns the Prometheus metrics that the services declare.
+func Metrics() (all []metric.Family) {
+	for _, s := range List() {
+		all = append(all, s.Metrics...)
 	}
 	return all
 }

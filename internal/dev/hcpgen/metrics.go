@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/lotuscloud/hcp/internal/platform/observability"
+	"github.com/lotuscloud/hcp/internal/services"
 )
 
 // metricsPage is every metric that hcpd has.
@@ -18,7 +19,7 @@ func metricsPage() []byte {
 		"No label contains a VM or a tenant-supplied value, so cardinality depends only on the number of routes, job kinds, reasons and clusters.\n\n" +
 		"See [Traces, logs and health](observability.md) for scraping and dashboards, and [Alerts](alerts.md) for runbooks.\n\n" +
 		"| Metric | Kind | Labels | Description |\n|---|---|---|---|\n")
-	for _, m := range observability.NewObserver("", nil).Catalogue() {
+	for _, m := range observability.NewObserver("", nil, services.Metrics()...).Catalogue() {
 		fmt.Fprintf(&b, "| `%s` | %s | %s | %s |\n", m.Name, m.Kind, strings.Join(m.Labels, ", "), m.Help)
 	}
 	b.WriteString("\nThe `cluster` label is the cluster's ID; `hcp_cluster_info` maps it to the name. The `code` label is an [error code](../errors.md).\n\n" +

@@ -13,6 +13,7 @@ import (
 	"github.com/lotuscloud/hcp/internal/events/outbox"
 	"github.com/lotuscloud/hcp/internal/ident"
 	"github.com/lotuscloud/hcp/internal/platform/config"
+	"github.com/lotuscloud/hcp/internal/platform/metric"
 	"github.com/lotuscloud/hcp/internal/platform/observability"
 	"github.com/lotuscloud/hcp/internal/platform/worker"
 	"github.com/lotuscloud/hcp/internal/providers/backend"
@@ -68,8 +69,8 @@ type Instance struct {
 	Shared any
 	// OldestUnread returns the time of the oldest event that the service still needs if that is before limit, and else limit.
 	OldestUnread func(ctx context.Context, store persistence.Store, limit time.Time) (time.Time, error)
-	// Measure adds the figures of the service when the metrics are scraped.
-	Measure func(context.Context, *observability.Status) error
+	// Measure reads the gauges of the service when the metrics are scraped.
+	Measure func(context.Context) ([]metric.Sample, error)
 	// DevRecords returns the sample records that hcpd --dev still lacks. The simulated providers exist by then.
 	DevRecords func(context.Context) ([]persistence.Record, error)
 }

@@ -9,7 +9,7 @@ import (
 	"github.com/lotuscloud/hcp/internal/engine/admission"
 	"github.com/lotuscloud/hcp/internal/engine/netsync"
 	"github.com/lotuscloud/hcp/internal/platform/config"
-	"github.com/lotuscloud/hcp/internal/platform/observability"
+	"github.com/lotuscloud/hcp/internal/platform/metric"
 	"github.com/lotuscloud/hcp/internal/providers/backend"
 	"github.com/lotuscloud/hcp/persistence"
 )
@@ -90,12 +90,17 @@ func (s *Set) OldestUnread(ctx context.Context, store persistence.Store, limit t
 	return limit, err
 }
 
-// Measure adds the figures of all services to status.
-func (s *Set) Measure(ctx context.Context, status *observability.Status) (err error) {
+// Measure reads the gauges of all services.
+func (s *Set) Measure(ctx context.Context) (all []metric.Sample, _ error) {
 	for _, in := range s.instances {
-		if in.Measure != nil {
-			err = errors.Join(err, in.Measure(ctx, status))
+		if in.Measure == nil {
+			continue
 		}
+		samples, err := in.Measure(ctx)
+		if err != nil {
+			return nil, err
+		}
+		all = append(all, samples...)
 	}
-	return err
+	return all, nil
 }

@@ -48,7 +48,7 @@ func (c *catalogue) histogram(name, help string, buckets []float64, labels ...st
 
 // Catalogue lists every metric of HCP's own, by name.
 func (o *Observer) Catalogue() []Metric {
-	all := slices.Concat(o.catalogue.all, figures())
+	all := slices.Concat(o.catalogue.all, figures(), o.services.gauges)
 	slices.SortFunc(all, func(a, b Metric) int { return cmp.Compare(a.Name, b.Name) })
 	return all
 }

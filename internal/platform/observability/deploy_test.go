@@ -13,6 +13,8 @@ import (
 	"testing"
 
 	"github.com/goccy/go-yaml"
+
+	"github.com/lotuscloud/hcp/internal/services"
 )
 
 const deployed = "../../../deploy/observability"
@@ -73,7 +75,7 @@ var metricName = regexp.MustCompile(`\bhcp[_:][a-z_:]+\b`)
 
 func TestDashboardsAndAlertsAskForMetricsThatExist(t *testing.T) {
 	known := map[string]bool{}
-	for _, m := range NewObserver("", nil).Catalogue() {
+	for _, m := range NewObserver("", nil, services.Metrics()...).Catalogue() {
 		known[m.Name] = m.Kind != "histogram"
 		for _, part := range []string{"_bucket", "_count", "_sum"} {
 			known[m.Name+part] = m.Kind == "histogram"

@@ -81,7 +81,6 @@ func figures() []Metric {
 		{"hcp_system_health", "gauge", "health in the system status: 0 is ok, 1 is warning and 2 is critical", nil},
 		{"hcp_system_attention", "gauge", "nodes, clusters, jobs, VMs or other objects that the system status reports; absent if there are none", []string{"reason", "severity"}},
 		{"hcp_jobs_needing_attention", "gauge", "failed jobs whose leftover resources still exist", []string{"kind"}},
-		{"hcp_vms_without_recent_backup", "gauge", "VMs without a recent good backup; 0 without a backup target", []string{"scheduled"}},
 		{"hcp_cluster_maintenance", "gauge", "1 if the cluster is in maintenance mode", []string{"cluster"}},
 		{"hcp_log_lines_dropped_total", "counter", "log lines lost because stderr was blocked, closed or full", nil},
 		{"hcp_console_sessions", "gauge", "console sessions connected to this node", nil},
@@ -92,7 +91,7 @@ func figures() []Metric {
 // Watch adds the figures of a node.
 func (o *Observer) Watch(s Sources) {
 	r := &reader{Sources: s, families: map[string]family{}}
-	for _, m := range figures() {
+	for _, m := range append(figures(), o.services.gauges...) {
 		kind := prometheus.GaugeValue
 		if m.Kind == "counter" {
 			kind = prometheus.CounterValue

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/lotuscloud/hcp/domain/hcp"
+	"github.com/lotuscloud/hcp/internal/platform/metric"
 )
 
 // Check is the result of one check of /readyz.
@@ -24,8 +25,7 @@ type Problem struct{ Reason, Severity string }
 type Status struct {
 	Attention map[Problem]int     // the number of affected objects
 	Leftovers map[hcp.JobKind]int // jobs whose leftover resources still exist
-	// Unprotected counts the VMs without a recent good backup, by whether they have a schedule.
-	Unprotected map[bool]int
+	Samples   []metric.Sample     // of the services' gauges
 }
 
 func (r *reader) readiness(ctx context.Context, say say) {
@@ -49,8 +49,8 @@ func (r *reader) systemStatus(say say) bool {
 		health = max(health, 1+one(p.Severity == "critical"))
 	}
 	say("hcp_system_health", health)
-	for _, isScheduled := range []bool{false, true} {
-		say("hcp_vms_without_recent_backup", float64(status.Unprotected[isScheduled]), strconv.FormatBool(isScheduled))
+	for _, s := range status.Samples {
+		say(s.Family.Name, s.Value, s.Labels...)
 	}
 	leftovers := map[hcp.JobKind]int{}
 	for _, kind := range hcp.JobKinds() {

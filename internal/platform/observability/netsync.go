@@ -1,6 +1,10 @@
 package observability
 
-import "github.com/prometheus/client_golang/prometheus"
+import (
+	"github.com/prometheus/client_golang/prometheus"
+
+	"github.com/lotuscloud/hcp/internal/providers/backend"
+)
 
 type syncMetrics struct {
 	scans, repairs, failures *prometheus.CounterVec
@@ -21,7 +25,11 @@ func newSyncMetrics(c *catalogue) syncMetrics {
 		differing: gauge("hcp_provider_drifted_objects", "objects that differed in this node's last comparison with the network, DNS or object storage provider, including orphans and those with a running job"),
 		orphans:   gauge("hcp_provider_orphans", "objects at the network, DNS or object storage provider that have this installation's mark and no record in the database; only the leader counts them"),
 	}
-	for _, service := range []string{"network", "dns", "object-storage"} {
+	for _, t := range backend.Types() {
+		if t.AllowsMany { // Only a single provider is synced.
+			continue
+		}
+		service := string(t.Service)
 		m.scans.WithLabelValues(service)
 		m.repairs.WithLabelValues(service)
 		m.failures.WithLabelValues(service)

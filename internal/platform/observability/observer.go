@@ -10,6 +10,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus/collectors"
 
 	"github.com/lotuscloud/hcp/domain/hcp"
+	"github.com/lotuscloud/hcp/internal/platform/metric"
 )
 
 // Observer is told what happens; it counts that, and hands it to the tracer.
@@ -19,8 +20,8 @@ type Observer struct {
 	tracer    *Tracer // nil: nothing is traced
 	limited   *prometheus.CounterVec
 
-	notifications notificationMetrics
-	sync          syncMetrics
+	services serviceMetrics
+	sync     syncMetrics
 
 	requests, replays, quotaDenials, placements, auditLost *prometheus.CounterVec
 	jobs, attention, retries, providerErrs, sweeps         *prometheus.CounterVec
@@ -29,7 +30,7 @@ type Observer struct {
 }
 
 // NewObserver makes the registry with the runtime's own figures and HCP's. tracer may be nil.
-func NewObserver(version string, tracer *Tracer) *Observer {
+func NewObserver(version string, tracer *Tracer, ofServices ...metric.Family) *Observer {
 	o := &Observer{Registry: prometheus.NewRegistry(), tracer: tracer}
 	o.catalogue.registry = o.Registry
 	c := &o.catalogue
@@ -52,7 +53,7 @@ func NewObserver(version string, tracer *Tracer) *Observer {
 	o.providerErrs = c.counter("hcp_provider_errors_total", "failed hypervisor calls and tasks, by error code", "cluster", "op", "code")
 	o.sweeps = c.counter("hcp_reconcile_runs_total", "inventory scans of a cluster; result is ok or an error code", "cluster", "result")
 	o.activation = c.histogram("hcp_actor_activation_seconds", "time taken to load an actor's state from the database", seconds, "type")
-	o.notifications = newNotificationMetrics(c)
+	o.services = newServiceMetrics(c, ofServices)
 	o.sync = newSyncMetrics(c)
 	o.initSeries()
 	build := prometheus.NewGaugeVec(prometheus.GaugeOpts{Name: "hcp_build_info", Help: "the version of hcpd; always 1"}, []string{"version"})

@@ -11,7 +11,7 @@ import (
 	"github.com/lotuscloud/hcp/internal/engine/service"
 	"github.com/lotuscloud/hcp/internal/events/outbox"
 	"github.com/lotuscloud/hcp/internal/platform/faultlog"
-	"github.com/lotuscloud/hcp/internal/platform/observability"
+	"github.com/lotuscloud/hcp/internal/platform/metric"
 	"github.com/lotuscloud/hcp/internal/providers/backend"
 	"github.com/lotuscloud/hcp/internal/services/backups"
 	"github.com/lotuscloud/hcp/internal/services/backups/backuptarget"
@@ -40,14 +40,6 @@ func open(d service.Deps) (service.Instance, error) {
 		keeper := &backups.Keeper{Service: withAdmission(), IsObserving: d.IsObserving}
 		return service.OnLeader(min(every, background.Lease/2), "failed to scan the backup targets", keeper.Step)(node)
 	}
-	countUnprotected := func(ctx context.Context, status *observability.Status) error {
-		vms, err := withAdmission().Unprotected(ctx, 0)
-		status.Unprotected = map[bool]int{}
-		for _, vm := range vms {
-			status.Unprotected[vm.Schedule != ""]++
-		}
-		return err
-	}
 	return service.Instance{
 		Drivers: map[string]backend.Driver{
 			"backup-folder": backuptarget.FolderDriver(),
@@ -56,7 +48,7 @@ func open(d service.Deps) (service.Instance, error) {
 		},
 		Guards:  map[string]admission.Guard{backups.KindBackup: backups.Service{Store: d.Store, Vault: vault, Clock: d.Clock}.Guard},
 		Workers: []service.StartWorker{runSchedules, scanTargets},
-		Measure: countUnprotected,
+		Measure: func(ctx context.Context) ([]metric.Sample, error) { return withAdmission().Measure(ctx) },
 		Shared:  vault,
 	}, nil
 }

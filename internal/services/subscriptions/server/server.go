@@ -2,11 +2,14 @@
 package server
 
 import (
+	"time"
+
 	"github.com/lotuscloud/hcp/api/auth"
 	"github.com/lotuscloud/hcp/internal/clock"
 	"github.com/lotuscloud/hcp/internal/engine/admission"
 	"github.com/lotuscloud/hcp/internal/engine/service"
 	"github.com/lotuscloud/hcp/internal/platform/config"
+	"github.com/lotuscloud/hcp/internal/platform/observability"
 	"github.com/lotuscloud/hcp/internal/services/subscriptions"
 	"github.com/lotuscloud/hcp/internal/services/subscriptions/notify"
 	"github.com/lotuscloud/hcp/internal/services/subscriptions/notify/send"
@@ -35,13 +38,26 @@ func open(d service.Deps) (service.Instance, error) {
 		IDs:       d.IDs,
 		Jitter:    d.Jitter,
 		Log:       d.Log,
-		Attempted: d.Observer.NotificationAttempted,
+		Attempted: countAttempts(d.Observer),
 	})
 	return service.Instance{
 		Checks:  map[string]admission.Check{subscriptions.Name: notifier.CheckTarget},
 		Workers: []service.StartWorker{notifier.Follow},
 		Shared:  notifier,
 	}, nil
+}
+
+// countAttempts initializes the series, and returns the function that records an attempt.
+func countAttempts(o *observability.Observer) func(channel, result string, took time.Duration) {
+	for _, channel := range []string{"webhook", "email", "sms"} {
+		for _, result := range []string{"succeeded", "failed", "error"} {
+			o.Add(subscriptions.Attempts, 0, channel, result)
+		}
+	}
+	return func(channel, result string, took time.Duration) {
+		o.Add(subscriptions.Attempts, 1, channel, result)
+		o.Observe(subscriptions.AttemptDuration, took, channel)
+	}
 }
 
 // newSenders returns the senders of notifications. It validates their settings, and connects to nothing.
