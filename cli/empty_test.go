@@ -98,6 +98,7 @@ func TestReadsAcceptEmptyValues(t *testing.T) {
 			t.Errorf("%s takes an idempotency key, so it is not a read", cmd.CommandPath())
 		}
 		a := command.NewApp(command.Program{Env: command.Environment{}})
+		a.Services = services()
 		for _, f := range textFlags(cmd) {
 			a.Args = append(a.Args, "--"+f.Name, "")
 		}

@@ -1,8 +1,6 @@
 package cli
 
 import (
-	"slices"
-
 	"github.com/spf13/cobra"
 
 	"github.com/lotuscloud/hcp/cli/internal/access"
@@ -69,10 +67,7 @@ func serviceCommands(a *command.App) (ofServices [][]*cobra.Command, otherKinds 
 		}
 	}
 	for _, cmd := range kinds.Commands(a) {
-		i := slices.IndexFunc(a.Services, func(s command.Service) bool {
-			_, hasKind := s.Kinds[cmd.Name()]
-			return hasKind
-		})
+		i := a.ServiceOf(cmd.Name())
 		if i < 0 {
 			otherKinds = append(otherKinds, cmd)
 		} else {

@@ -15,12 +15,12 @@ import (
 
 func services() []command.Service {
 	return []command.Service{
-		volumescommands.Service(),
-		backupscommands.Service(),
-		networkingcommands.Service(),
-		dnszonescommands.Service(),
-		bucketscommands.Service(),
-		subscriptionscommands.Service(),
-		meteringcommands.Service(),
+		volumescommands.Service().Registered("Volumes", "volume", "volume-snapshot"),
+		backupscommands.Service().Registered("Backups", "backup", "backup-schedule"),
+		networkingcommands.Service().Registered("Networking", "vpc", "subnet", "security-group", "security-group-rule", "load-balancer", "floating-ip"),
+		dnszonescommands.Service().Registered("DNS", "dns-zone", "dns-record"),
+		bucketscommands.Service().Registered("Object storage", "bucket", "storage-key"),
+		subscriptionscommands.Service().Registered("Notifications", "subscription"),
+		meteringcommands.Service().Registered("Metering"),
 	}
 }

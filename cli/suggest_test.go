@@ -32,6 +32,8 @@ func TestUnknownCommandSuggestions(t *testing.T) {
 		"start web-1":         "vm start",
 		"rm web-1":            "vm delete",
 		"server list":         "vm",
+		"disks":               "volume",
+		"get disks":           "volume list",
 		"vms":                 "vm",
 		"flavor rename":       "", // Its update has no --name.
 		"vm top":              "",

@@ -32,7 +32,8 @@ type Registration struct {
 	Metrics  []metric.Family
 	// Provider is set if the kinds need a provider other than a hypervisor.
 	Provider backend.Type
-	// HelpOrder sorts the service's group in the help of hcpctl.
+	// Title heads the service's section in the help of hcpctl, and HelpOrder sorts the sections.
+	Title     string
 	HelpOrder int
 }
 
@@ -41,23 +42,25 @@ func List() []Registration {
 	return []Registration{
 		{
 			Folder:    "subscriptions",
+			Title:     "Notifications",
 			Kinds:     subscriptions.Kinds(),
 			Settings:  notifications.All(),
 			Metrics:   subscriptions.Metrics(),
 			HelpOrder: 60,
 		},
-		{Folder: "networking", Kinds: networking.Kinds(), Provider: network.ProviderType(), HelpOrder: 30},
-		{Folder: "dnszones", Kinds: dnszones.Kinds(), Provider: dns.ProviderType(), HelpOrder: 40},
-		{Folder: "buckets", Kinds: buckets.Kinds(), Provider: objectstore.ProviderType(), HelpOrder: 50},
-		{Folder: "volumes", Kinds: volumes.Kinds(), HelpOrder: 10},
+		{Folder: "networking", Title: "Networking", Kinds: networking.Kinds(), Provider: network.ProviderType(), HelpOrder: 30},
+		{Folder: "dnszones", Title: "DNS", Kinds: dnszones.Kinds(), Provider: dns.ProviderType(), HelpOrder: 40},
+		{Folder: "buckets", Title: "Object storage", Kinds: buckets.Kinds(), Provider: objectstore.ProviderType(), HelpOrder: 50},
+		{Folder: "volumes", Title: "Volumes", Kinds: volumes.Kinds(), HelpOrder: 10},
 		{
 			Folder:    "backups",
+			Title:     "Backups",
 			Kinds:     backups.Kinds(),
 			Metrics:   backups.Metrics(),
 			Provider:  backuptarget.ProviderType(),
 			HelpOrder: 20,
 		},
-		{Folder: "metering", Settings: metering.All(), HelpOrder: 70},
+		{Folder: "metering", Title: "Metering", Settings: metering.All(), HelpOrder: 70},
 	}
 }
 

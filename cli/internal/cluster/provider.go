@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/json"
 	"maps"
+	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -114,12 +115,15 @@ func providerAdd(a *command.App) *cobra.Command {
 			command.Example("Register a backup target", "provider add nas --driver backup-folder --endpoint /mnt/backups/hcp")),
 	}
 	var in v1.AddProvider
-	cmd.Flags().StringVar(&in.Driver, "driver", "", "provider driver: ovn, powerdns, rgw, backup-folder, backup-s3, sim-network, sim-dns, sim-object-storage or sim-backup (required)")
+	var drivers []string
+	for _, s := range a.Services {
+		drivers = append(drivers, s.Drivers...)
+	}
+	slices.Sort(drivers)
+	cmd.Flags().StringVar(&in.Driver, "driver", "", "provider driver: "+strings.Join(drivers, ", ")+" (required)")
 	cmd.Flags().StringVar(&in.Endpoint, "endpoint", "", "address of the provider, without credentials")
 	options := cmd.Flags().StringArray("option", nil, "driver option, as key=value (repeatable)")
-	a.CompleteFlag(cmd, "driver", func(context.Context, string) ([]string, error) {
-		return []string{"ovn", "powerdns", "rgw", "backup-folder", "backup-s3", "sim-network", "sim-dns", "sim-object-storage", "sim-backup"}, nil
-	})
+	a.CompleteFlag(cmd, "driver", func(context.Context, string) ([]string, error) { return drivers, nil })
 	readCredentials, flag := providerFlags(a, cmd, &in.Unchecked), command.KeyFlag(cmd)
 	cmd.RunE = func(cmd *cobra.Command, args []string) (err error) {
 		if in.Name = args[0]; in.Driver == "" {

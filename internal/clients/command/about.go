@@ -184,6 +184,9 @@ func (s About) try(f *failure.Error) string {
 	if _, isKind := a.Kind(s.noun); isKind && f.Reason == "ambiguous" {
 		return a.CommandLine(s.noun, "list")
 	}
+	if words, has := a.Additions(s.noun).Try[f.Reason]; has {
+		return a.CommandLine(words...)
+	}
 	if s.noun == "freeze" || s.noun == "system" { // no nouns of the command line: their verbs are system's
 		switch {
 		case f.Reason == "observe_mode":
@@ -214,7 +217,7 @@ func (s About) try(f *failure.Error) string {
 		}
 		return s.look(s.noun, s.Name)
 	case hcp.CodeNoCapacity, hcp.CodeFeatureNotSupported:
-		if f.Reason == "no_room" && s.noun != "volume" && s.verb != "migrate" {
+		if f.Reason == "no_room" && s.verb != "migrate" {
 			return a.CommandLine("flavor", "list")
 		}
 		return a.CommandLine("zone", "list", "-o", "wide")

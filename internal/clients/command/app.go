@@ -270,7 +270,7 @@ func (a *App) CommandLine(words ...string) string {
 }
 
 // projectNouns are the nouns whose commands act in a project.
-var projectNouns = []string{"vm", "volume", "job", "event", "audit", "quota", "image", "flavor", "zone"}
+var projectNouns = []string{"vm", "job", "event", "audit", "quota", "image", "flavor", "zone"}
 
 // These output formats exist only for hcpctl graph.
 const (

@@ -52,7 +52,7 @@ func (in Invocation) value(flag string) string {
 
 // CheckEmpty rejects an empty flag or environment variable that could widen or redirect a change.
 func (a *App) CheckEmpty(in Invocation) error {
-	if in.isRead() {
+	if a.isRead(in) {
 		return nil
 	}
 	help := a.CommandLine(append(strings.Fields(in.Command), "--help")...)

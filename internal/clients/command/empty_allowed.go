@@ -8,20 +8,31 @@ import (
 )
 
 // This file lists the exemptions from CheckEmpty. A command or flag that is not listed
-// rejects empty values.
+// here or in Service.Empty rejects empty values.
+
+// EmptyRules are the exemptions of a service's own commands. See readCommands, optionalFlags and projectlessVerbs.
+type EmptyRules struct {
+	ReadCommands     []string
+	OptionalFlags    map[string][]string
+	ProjectlessVerbs map[string][]string
+}
+
+// hasEmptyRule reports whether the rules of the core or of a service match.
+func (a *App) hasEmptyRule(matches func(EmptyRules) bool) bool {
+	return matches(EmptyRules{readCommands, optionalFlags, projectlessVerbs}) ||
+		slices.ContainsFunc(a.Services, func(s Service) bool { return matches(s.Empty) })
+}
 
 // readVerbs are read-only under every noun.
 var readVerbs = []string{"list", "get", "describe", "explain", "wait", "watch", "status", "verify", "export", "history"}
 
 // readCommands are the other commands that change neither a server nor the configuration file.
 var readCommands = []string{
-	"auth can-i", "backup key", "cluster gpus", "cluster orphans", "completion", "config check", "config path", "config view", "context show", "context test",
-	"diff", "doctor", "gpu-pool devices", "graph", "help", "host drain-status", "ip-pool addresses", "job timeline", "network addresses", "policy report", "schema", "search", "service-account get-key", "sim count", "sim sessions",
-	"backup targets", "backup-target failing-schedules", "backup-target repositories", "backup-target unprotected-vms",
-	"subscription deliveries", "subscription delivery", "subscription secret",
-	"support-bundle", "system data-keys", "system freezes", "system nodes", "system store", "token print", "version",
-	"cluster verify-status", "system withheld",
-	"kinds", "top", "usage", "usage intervals", "vm logs", "vm metrics", "whoami", "zone capabilities", "zone capacity",
+	"auth can-i", "cluster gpus", "cluster orphans", "cluster verify-status", "completion", "config check", "config path", "config view",
+	"context show", "context test", "diff", "doctor", "gpu-pool devices", "graph", "help", "host drain-status", "job timeline", "kinds",
+	"policy report", "schema", "search", "service-account get-key", "sim count", "sim sessions", "support-bundle", "system data-keys",
+	"system freezes", "system nodes", "system store", "system withheld", "token print", "top", "version", "vm logs", "vm metrics", "whoami",
+	"zone capabilities", "zone capacity",
 }
 
 // optionalEverywhere are flags that never affect what a command acts on.
@@ -42,7 +53,6 @@ var optionalFlags = map[string][]string{
 	"image create":           {"artefact", "cluster", "file", "os", "sha256"},
 	"image import":           {"format", "os", "sha256", "version"},
 	"login":                  {"provider", "token-file"},
-	"network create":         {"cidr", "dns", "gateway"},
 	"policy create":          {"message", "mode"},
 	"policy update":          {"action", "message", "mode"},
 	"query":                  {"data", "if-match"},
@@ -51,7 +61,6 @@ var optionalFlags = map[string][]string{
 	"sim lose-task":          {"when"},
 	"sim oob":                {"host", "id", "image", "installation", "marker", "name", "power"},
 	"ui":                     {"replay"},
-	"backup restore":         {"description", "expires"},
 	"vm clone":               {"description", "expires"},
 	"vm console":             {"type", "viewer"},
 	"vm create":              {"description", "expires", "placement-group", "user-data", "zone"},
@@ -59,8 +68,6 @@ var optionalFlags = map[string][]string{
 	"vm resize":              {"flavor"},
 	"vm restore":             {"name"},
 	"vm update":              {"description", "expires", "remove-label"},
-	"volume create":          {"description"},
-	"volume update":          {"description"},
 	"zone update":            {"name", "region"},
 }
 
@@ -74,11 +81,8 @@ var projectlessVerbs = map[string][]string{
 	"group":           {"delete", "set"},
 	"host":            {"cordon", "drain", "uncordon"},
 	"image":           {"activate", "artefact", "create", "deprecate", "distribute", "import", "retire", "update"},
-	"ip-pool":         {"create", "delete", "update"},
 	"job":             {"abandon"},
 	"logout":          {""},
-	"backup-target":   {"adopt", "check", "import", "release"},
-	"network":         {"create", "delete", "free", "update"},
 	"org":             {"create", "delete"},
 	"policy":          {"delete", "update"},
 	"project":         {"create", "delete", "update"},
@@ -89,13 +93,12 @@ var projectlessVerbs = map[string][]string{
 	"service-account": {"create", "create-key", "delete", "delete-key"},
 	"system":          {"apply-withheld", "freeze", "resume", "rotate-data-keys", "rotate-key", "unfreeze"},
 	"user":            {"update"},
-	"vlan":            {"delete", "set"},
 	"zone":            {"create", "delete", "update"},
 }
 
 // isRead reports whether the command line cannot change anything. A dry run counts as a
 // change, so that it fails wherever the real command would.
-func (in Invocation) isRead() bool {
+func (a *App) isRead(in Invocation) bool {
 	switch in.Command {
 	case "query":
 		method := strings.ToUpper(in.value("method"))
@@ -105,7 +108,8 @@ func (in Invocation) isRead() bool {
 	}
 	verb := in.Command[strings.LastIndex(in.Command, " ")+1:]
 	isChange := in.Flags.Lookup("idempotency-key") != nil // A kind's own verb may have any name.
-	return slices.Contains(readVerbs, verb) && !isChange || slices.Contains(readCommands, in.Command)
+	return slices.Contains(readVerbs, verb) && !isChange ||
+		a.hasEmptyRule(func(r EmptyRules) bool { return slices.Contains(r.ReadCommands, in.Command) })
 }
 
 // allowsEmpty reports whether an empty value of the flag is harmless on this command line.
@@ -113,7 +117,8 @@ func (a *App) allowsEmpty(in Invocation, flag string) bool {
 	noun, verb, _ := strings.Cut(in.Command, " ")
 	_, isKind := a.Kind(noun)
 	switch {
-	case slices.Contains(optionalEverywhere, flag), slices.Contains(optionalFlags[in.Command], flag):
+	case slices.Contains(optionalEverywhere, flag),
+		a.hasEmptyRule(func(r EmptyRules) bool { return slices.Contains(r.OptionalFlags[in.Command], flag) }):
 		return true
 	case isKind: // Fields are cleared with --unset.
 		return flag == "description" || flag == "remove-label"
@@ -140,5 +145,5 @@ func (a *App) allowsEmpty(in Invocation, flag string) bool {
 	case in.Command == "query":
 		return !strings.Contains(strings.Join(in.args, ""), "{project}")
 	}
-	return slices.Contains(projectlessVerbs[noun], verb)
+	return a.hasEmptyRule(func(r EmptyRules) bool { return slices.Contains(r.ProjectlessVerbs[noun], verb) })
 }

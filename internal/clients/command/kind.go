@@ -38,7 +38,7 @@ func (a *App) KindOfRef(ref string) (Kind, bool) {
 // isProjectNoun reports whether the commands of a noun act in a project.
 func (a *App) isProjectNoun(noun string) bool {
 	_, isKind := a.Kind(noun)
-	return isKind || slices.Contains(projectNouns, noun)
+	return isKind || a.ServiceOf(noun) >= 0 || slices.Contains(projectNouns, noun)
 }
 
 // OpsJobKinds are the jobs that have no project.

@@ -2,6 +2,7 @@ package command
 
 import (
 	"context"
+	"slices"
 
 	"github.com/spf13/cobra"
 
@@ -12,18 +13,33 @@ import (
 
 // Service is what the folder of a service adds to hcpctl, besides the commands that every kind gets from its descriptor.
 type Service struct {
-	// Title heads the section of hcpctl's help that lists Commands and Kinds.
-	Title string
+	// Title heads the section of hcpctl's help that lists Commands and KindNames. Registered sets both.
+	Title     string
+	KindNames []string
 	// Commands returns the service's top-level commands. It may be nil.
 	Commands func(*App) []*cobra.Command
 	// VMCommands returns subcommands of hcpctl vm. It may be nil.
 	VMCommands func(*App) []*cobra.Command
 	// Quota lists what a quota can limit, apart from what the descriptors of the generic kinds name.
 	Quota []hcp.Resource
-	// Kinds has an entry for each kind of the service, by name, with its additions to the generic commands.
+	// Kinds has the additions to the generic commands, by the name of the kind.
 	Kinds map[string]KindAdditions
 	// FirstLook has the command that system status suggests for an item, by its reason.
 	FirstLook map[string][]string
+	// Drivers are those that hcpctl provider add offers.
+	Drivers []string
+	Empty   EmptyRules
+}
+
+// Registered adds what the service's line in internal/services/all.go says. make gen writes the calls.
+func (s Service) Registered(title string, kinds ...string) Service {
+	s.Title, s.KindNames = title, kinds
+	return s
+}
+
+// ServiceOf returns the index in a.Services of the service that has a kind, or -1.
+func (a *App) ServiceOf(kind string) int {
+	return slices.IndexFunc(a.Services, func(s Service) bool { return slices.Contains(s.KindNames, kind) })
 }
 
 // KindAdditions extends the generic commands of one kind. Every field is optional.
@@ -39,6 +55,8 @@ type KindAdditions struct {
 	Credentials func(v1.Resource) []string
 	// ReadyStates are what hcpctl wait waits for by default, if the kind does not have the state active.
 	ReadyStates []string
+	// Try has the command to suggest after an error, by its reason.
+	Try map[string][]string
 }
 
 // Additions returns what the kind's service adds to its generic commands.

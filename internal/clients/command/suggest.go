@@ -46,7 +46,6 @@ var Synonyms = []struct{ Words, Replacements string }{
 	{"snapshots", "snapshot list"},
 	{"snapshot-create", "snapshot create"},
 	{"server servers instance instances machine machines domain", "vm"},
-	{"disk disks", "volume"},
 	{"task tasks operation operations", "job"},
 	{"namespace tenant", "project"},
 	{"remote", "context"},
@@ -111,6 +110,14 @@ func nounAndVerb(root *cobra.Command, noun, verb string, hasName bool) string {
 func translate(cmd *cobra.Command, word string) (meant string, isKnown bool) {
 	if c := subcommand(cmd, word); c != nil {
 		return c.Name(), true
+	}
+	for _, c := range cmd.Root().Commands() { // A service names its own synonyms.
+		if slices.Contains(c.SuggestFor, word) {
+			if Accepts(cmd, c.Name()) {
+				return c.Name(), true
+			}
+			isKnown = true
+		}
 	}
 	for _, s := range Synonyms {
 		if !slices.Contains(strings.Fields(s.Words), word) {

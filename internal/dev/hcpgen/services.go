@@ -10,6 +10,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/lotuscloud/hcp/internal/services"
@@ -22,13 +23,13 @@ const (
 
 // wiring is a generated file with a function that lists one package of each service that has it.
 type wiring struct {
-	file          string
-	pkg           string
-	part          string // the folder below that of a service
-	call          string // what is called in each part
-	contract      string // the package of the list's type
-	head          string // the function up to its list
-	isInHelpOrder bool
+	file      string
+	pkg       string
+	part      string // the folder below that of a service
+	call      string // what is called in each part
+	contract  string // the package of the list's type
+	head      string // the function up to its list
+	isForHelp bool   // It lists every service, with its title and kinds.
 }
 
 func wirings() []wiring {
@@ -50,13 +51,13 @@ func wirings() []wiring {
 			head:     "func serviceAreas(s *rest.Server) []rest.Area {\nreturn []rest.Area",
 		},
 		{
-			file:          "cli/services.go",
-			pkg:           "cli",
-			part:          "commands",
-			call:          "Service()",
-			contract:      "internal/clients/command",
-			head:          "func services() []command.Service {\nreturn []command.Service",
-			isInHelpOrder: true,
+			file:      "cli/services.go",
+			pkg:       "cli",
+			part:      "commands",
+			call:      "Service()",
+			contract:  "internal/clients/command",
+			head:      "func services() []command.Service {\nreturn []command.Service",
+			isForHelp: true,
 		},
 	}
 }
@@ -79,7 +80,7 @@ func serviceFiles(root string) (files map[string][]byte, err error) {
 func (w wiring) generate(root string) ([]byte, error) {
 	const module = "github.com/lotuscloud/hcp/"
 	list := services.List()
-	if w.isInHelpOrder {
+	if w.isForHelp {
 		slices.SortStableFunc(list, func(a, b services.Registration) int { return cmp.Compare(a.HelpOrder, b.HelpOrder) })
 	}
 	var imports, calls bytes.Buffer
@@ -89,13 +90,25 @@ func (w wiring) generate(root string) ([]byte, error) {
 		if err != nil {
 			return nil, err
 		}
+		var call string
 		if slices.ContainsFunc(entries, func(e fs.DirEntry) bool { return e.Name() == w.part }) {
 			alias := s.Folder + w.part
 			fmt.Fprintf(&imports, "%s %q\n", alias, module+servicesDir+"/"+s.Folder+"/"+w.part)
-			fmt.Fprintf(&calls, "%s.%s,\n", alias, w.call)
+			call = alias + "." + w.call
+		}
+		if w.isForHelp {
+			args := strconv.Quote(cmp.Or(s.Title, s.Folder))
+			for _, k := range s.Kinds.OfProjects() {
+				args += ", " + strconv.Quote(k.Name)
+			}
+			call = cmp.Or(call, "command.Service{}") + ".Registered(" + args + ")"
+		}
+		if call != "" {
+			calls.WriteString(call + ",\n")
 		}
 	}
-	return format.Source(fmt.Appendf(nil, "%s\n\npackage %s\n\nimport (\n%s)\n\n%s{\n%s}\n}\n", servicesHeader, w.pkg, &imports, w.head, &calls))
+	const layout = "%s\n\npackage %s\n\nimport (\n%s)\n\n%s{\n%s}\n}\n"
+	return format.Source(fmt.Appendf(nil, layout, servicesHeader, w.pkg, &imports, w.head, &calls))
 }
 
 // providerTypes returns a table for the code that cannot import the services, such as the store.

@@ -10,7 +10,6 @@ import (
 // Service returns what the service adds to hcpctl.
 func Service() command.Service {
 	return command.Service{
-		Title: "Backups",
 		Commands: func(a *command.App) []*cobra.Command {
 			return []*cobra.Command{backupTargetCommands(a)}
 		},
@@ -21,6 +20,19 @@ func Service() command.Service {
 			scheduleKind: {Commands: func(k command.Kind) []*cobra.Command {
 				return []*cobra.Command{runScheduleCommand(k)}
 			}},
+		},
+		Drivers: []string{"backup-folder", "backup-s3", "sim-backup"},
+		Empty: command.EmptyRules{
+			ReadCommands: []string{
+				"backup key", "backup targets",
+				"backup-target failing-schedules", "backup-target repositories", "backup-target unprotected-vms",
+			},
+			OptionalFlags: map[string][]string{
+				"backup restore": {"description", "expires"},
+			},
+			ProjectlessVerbs: map[string][]string{
+				"backup-target": {"adopt", "check", "import", "release"},
+			},
 		},
 	}
 }

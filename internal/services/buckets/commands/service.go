@@ -10,7 +10,6 @@ import (
 // Service returns what the service adds to hcpctl.
 func Service() command.Service {
 	return command.Service{
-		Title: "Object storage",
 		Kinds: map[string]command.KindAdditions{
 			bucketKind: {
 				Commands: func(k command.Kind) []*cobra.Command {
@@ -21,5 +20,6 @@ func Service() command.Service {
 			storageKeyKind: {Credentials: awsCredentials},
 		},
 		FirstLook: map[string][]string{"buckets_orphaned": {bucketKind, "orphans"}},
+		Drivers:   []string{"rgw", "sim-object-storage"},
 	}
 }

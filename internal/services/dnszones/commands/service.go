@@ -1,12 +1,7 @@
-// Package commands gives DNS zones and records their section in hcpctl's help. They need only the generic commands.
+// Package commands names the DNS drivers for hcpctl. Zones and records need only the generic commands.
 package commands
 
 import "github.com/lotuscloud/hcp/internal/clients/command"
 
 // Service returns what the service adds to hcpctl.
-func Service() command.Service {
-	return command.Service{
-		Title: "DNS",
-		Kinds: map[string]command.KindAdditions{"dns-zone": {}, "dns-record": {}},
-	}
-}
+func Service() command.Service { return command.Service{Drivers: []string{"powerdns", "sim-dns"}} }

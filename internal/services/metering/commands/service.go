@@ -10,9 +10,11 @@ import (
 // Service returns what the service adds to hcpctl.
 func Service() command.Service {
 	return command.Service{
-		Title: "Metering",
 		Commands: func(a *command.App) []*cobra.Command {
 			return []*cobra.Command{usageCommand(a)}
+		},
+		Empty: command.EmptyRules{
+			ReadCommands: []string{"usage", "usage intervals"},
 		},
 	}
 }

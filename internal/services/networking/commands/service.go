@@ -10,15 +10,23 @@ import (
 // Service returns what the service adds to hcpctl.
 func Service() command.Service {
 	return command.Service{
-		Title: "Networking",
 		Commands: func(a *command.App) []*cobra.Command {
 			return []*cobra.Command{networkCommands(a), ipPoolCommands(a), vlanCommands(a)}
 		},
 		VMCommands: func(a *command.App) []*cobra.Command {
 			return []*cobra.Command{vmSecurityGroups(a)}
 		},
-		Kinds: map[string]command.KindAdditions{
-			"vpc": {}, "subnet": {}, "security-group": {}, "security-group-rule": {}, "load-balancer": {}, "floating-ip": {},
+		Drivers: []string{"ovn", "sim-network"},
+		Empty: command.EmptyRules{
+			ReadCommands: []string{"ip-pool addresses", "network addresses"},
+			OptionalFlags: map[string][]string{
+				"network create": {"cidr", "dns", "gateway"},
+			},
+			ProjectlessVerbs: map[string][]string{
+				"ip-pool": {"create", "delete", "update"},
+				"network": {"create", "delete", "free", "update"},
+				"vlan":    {"delete", "set"},
+			},
 		},
 	}
 }

@@ -10,7 +10,6 @@ import (
 // Service returns what the service adds to hcpctl.
 func Service() command.Service {
 	return command.Service{
-		Title: "Notifications",
 		Kinds: map[string]command.KindAdditions{
 			subscriptionKind: {
 				Commands: func(k command.Kind) []*cobra.Command {
@@ -27,6 +26,9 @@ func Service() command.Service {
 				},
 				Created: noteCreated,
 			},
+		},
+		Empty: command.EmptyRules{
+			ReadCommands: []string{"subscription deliveries", "subscription delivery", "subscription secret"},
 		},
 	}
 }

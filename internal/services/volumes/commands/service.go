@@ -11,14 +11,23 @@ import (
 // Service returns what the service adds to hcpctl.
 func Service() command.Service {
 	return command.Service{
-		Title: "Volumes",
 		Commands: func(a *command.App) []*cobra.Command {
-			return []*cobra.Command{volumeCommands(a)}
+			group := volumeCommands(a)
+			group.SuggestFor = []string{"disk", "disks"}
+			return []*cobra.Command{group}
 		},
 		Kinds: map[string]command.KindAdditions{
-			"volume":          {ReadyStates: []string{string(hcp.VolumeAttached), string(hcp.VolumeDetached)}},
-			"volume-snapshot": {},
+			"volume": {
+				ReadyStates: []string{string(hcp.VolumeAttached), string(hcp.VolumeDetached)},
+				Try:         map[string][]string{"no_room": {"zone", "list", "-o", "wide"}},
+			},
 		},
 		Quota: []hcp.Resource{"volumes"},
+		Empty: command.EmptyRules{
+			OptionalFlags: map[string][]string{
+				"volume create": {"description"},
+				"volume update": {"description"},
+			},
+		},
 	}
 }
