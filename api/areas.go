@@ -38,14 +38,13 @@ func (s *Server) buildAreas() []rest.Area {
 }
 
 // routeOrder keeps the order in which Routes has been released, where the areas alternate. Each ID begins a section
-// that ends at the next listed route of its area. A new route or area needs no entry.
+// that ends at the next listed route of its area. A new route or area needs no entry, and services use rest.Area.Before.
 var routeOrder = []string{
-	"version", "vms.create", "vms.console", "vms.boot_log", "vms.volumes", "jobs.list", "images.list", "flavors.list",
+	"version", "vms.create", "vms.console", "vms.boot_log", "jobs.list", "images.list", "flavors.list",
 	"quota.get", "audit.list", "ops.clusters.list", "ops.zones.list", "ops.images.file", "ops.flavors.list", "ops.orgs.list",
 	"ops.role_bindings.list", "ops.audit.chain", "ops.policies.list", "ops.system.rotate_key", "ops.vms.list", "ops.jobs.list",
-	"ops.audit.list", "ops.freezes.list", "ops.clusters.adopt", "ops.clusters.adopt_volume", "identity_providers.list",
-	"placement_groups.list", "ops.zones.capacity", "networks.list", "bulk.create", "reservations.list", "vms.clone",
-	"ops.hosts.list", "ops.providers.list", "ops.hosts.drain", "ops.vms.start", "vms.capture", "usage.get", "vm_metrics.list",
-	"event_consumers.list", "kinds.list", "subscriptions.status", "backups.restore", "graph.get", "ops.buckets.orphans",
-	"ops.vms.migrate",
+	"ops.audit.list", "ops.freezes.list", "ops.clusters.adopt", "identity_providers.list",
+	"placement_groups.list", "ops.zones.capacity", "bulk.create", "reservations.list", "vms.clone",
+	"ops.hosts.list", "ops.hosts.drain", "ops.vms.start", "vms.capture", "vm_metrics.list",
+	"event_consumers.list", "kinds.list", "graph.get", "ops.vms.migrate",
 }

@@ -17,6 +17,8 @@ import (
 // Areas are also built for a server that has only Kinds, to list the routes. Building one must not use the store.
 type Area struct {
 	Routes []Route
+	// Before keeps the released order of the table. Each key is a route that begins a section, which precedes that of its value.
+	Before map[string]string
 	// Amend changes the routes of other areas, by route ID. A service uses it for the generic routes of its kinds.
 	Amend map[string]func(*Route)
 	// Explain completes the explanation of a resource, by the name of its kind.
@@ -79,6 +81,12 @@ func Bound(handle func(*Call) (Answer, error)) Handler {
 // inSections returns the routes of all areas. A section begins at an area's first route and at each route whose
 // ID is in order. The sections are sorted by order, and those that it does not list come last.
 func inSections(areas []Area, order []string) []Route {
+	order = slices.Clone(order)
+	for _, area := range areas {
+		for first, next := range area.Before {
+			order = slices.Insert(order, slices.Index(order, next), first)
+		}
+	}
 	var sections [][]Route
 	for _, area := range areas {
 		for i, r := range area.Routes {

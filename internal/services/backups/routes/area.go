@@ -13,6 +13,7 @@ import (
 func Area(s *rest.Server) rest.Area {
 	return rest.Area{
 		Routes: slices.Concat(backupRoutes(s.Kinds), backupScheduleRoutes(s.Kinds), backupTargetRoutes()),
+		Before: map[string]string{"backups.restore": "graph.get"},
 		Checks: []rest.Check{{Find: backupTrouble}},
 	}
 }

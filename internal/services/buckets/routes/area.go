@@ -15,6 +15,7 @@ func Area(s *rest.Server) rest.Area {
 	force := rest.Param{Name: "force", Type: "boolean", Doc: "Also delete all objects, old versions and unfinished uploads"}
 	return rest.Area{
 		Routes: bucketRoutes(s.Kinds),
+		Before: map[string]string{"ops.buckets.orphans": "ops.vms.migrate"},
 		Amend: map[string]func(*rest.Route){
 			"buckets.delete":      func(r *rest.Route) { r.Query = append(r.Query, force) },
 			"storage_keys.create": func(r *rest.Route) { r.Handle = withSecretAccessKey(r.Handle) },

@@ -7,5 +7,9 @@ import (
 
 // Area returns what the service adds to the API.
 func Area(*rest.Server) rest.Area {
-	return rest.Area{Routes: usageRoutes(), Checks: []rest.Check{{Rank: rest.RankAccounting, Find: meteringTrouble}}}
+	return rest.Area{
+		Routes: usageRoutes(),
+		Before: map[string]string{"usage.get": "vm_metrics.list"},
+		Checks: []rest.Check{{Rank: rest.RankAccounting, Find: meteringTrouble}},
+	}
 }

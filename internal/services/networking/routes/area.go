@@ -20,6 +20,7 @@ func Area(server *rest.Server) rest.Area {
 	waits := func(r *rest.Route) { r.WaitsForProvider = true }
 	return rest.Area{
 		Routes: slices.Concat(s.networkRoutes(), s.providerRoutes(), s.ipPoolRoutes(), s.vlanRoutes(), withheldRoutes()),
+		Before: map[string]string{"networks.list": "bulk.create", "ops.providers.list": "ops.hosts.drain"},
 		Amend: map[string]func(*rest.Route){
 			"ops.networks.create":       waits,
 			"ops.providers.add":         waits,

@@ -23,6 +23,7 @@ func Area(server *rest.Server) rest.Area {
 	failing := func(_ *rest.Server, ctx context.Context) ([]v1.Attention, error) { return notifier.Attention(ctx) }
 	return rest.Area{
 		Routes:  s.subscriptionRoutes(),
+		Before:  map[string]string{"subscriptions.status": "graph.get"},
 		Explain: map[string]rest.Explainer{subscriptions.Name: s.explainSubscription},
 		Checks:  []rest.Check{{Find: failing}},
 	}

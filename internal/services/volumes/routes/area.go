@@ -13,6 +13,7 @@ import (
 func Area(*rest.Server) rest.Area {
 	return rest.Area{
 		Routes: append(slices.Concat(volumeRoutes(), projectVolumeRoutes()), adoptVolumeRoute()),
+		Before: map[string]string{"vms.volumes": "jobs.list", "ops.clusters.adopt_volume": "identity_providers.list"},
 		Amend: map[string]func(*rest.Route){
 			"volumes.create":       func(r *rest.Route) { r.JobKinds = volumes.Kind().JobKinds() },
 			"ops.clusters.orphans": func(r *rest.Route) { r.Handle = withOrphanVolumes(r.Handle) },
