@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/lotuscloud/hcp/api/auth"
 	"github.com/lotuscloud/hcp/domain/hcp"
 	"github.com/lotuscloud/hcp/internal/engine/kind"
 	"github.com/lotuscloud/hcp/internal/engine/kindtest"
@@ -97,5 +98,23 @@ func TestEveryNameGivesAValidBucketName(t *testing.T) {
 		if len(got) > 63 || !regexp.MustCompile(`^[a-z0-9]+(-[a-z0-9]+)+$`).MatchString(got) || objectstore.BucketID(got) != id {
 			t.Errorf("%q gives %q", name, got)
 		}
+	}
+}
+
+func TestAKeysSecretIsInTheResponseAndNotStored(t *testing.T) {
+	w, _ := newBucketWorld(t, services.All())
+	answer, err := w.Submit(buckets.KindKey, resource.Create, "", body{"name": "app"})
+	w.expectAnswer("", answer, err)
+	seed, err := auth.StorageKeySeed(w.Store, w.Sealer())(t.Context())
+	if err != nil {
+		t.Fatal(err)
+	}
+	secret := objectstore.SecretAccessKey(seed, string(answer.VM)).Reveal()
+	if !strings.Contains(string(answer.Body), `"secret_access_key":"`+secret+`"`) {
+		t.Errorf("the response lacks the secret that the provider gets: %s", answer.Body)
+	}
+	stored, err := w.Store.LoadResource(t.Context(), string(answer.VM))
+	if r := stored.Resource; err != nil || len(r.Secrets) > 0 || strings.Contains(string(r.Status), secret) {
+		t.Errorf("the store has the secrets %v and the status %s: %v", r.Secrets, r.Status, err)
 	}
 }

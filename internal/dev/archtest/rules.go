@@ -28,7 +28,7 @@ var imports = map[string][]string{
 	"internal/compute/moveplan":     {"drivers", "api/v1"},
 	"internal/engine/parts":         {"api/v1"},
 	"internal/engine/children":      {"persistence", "api/v1"},
-	"internal/services":             {"persistence", "transport", "drivers", "api/v1"},
+	"internal/services":             {"persistence", "transport", "drivers", "api/v1", "api/auth"},
 	"internal/compute/verify":       {"drivers", "api/v1"},
 	"internal/compute/verification": {"persistence", "api/v1"},
 	"internal/compute/drain":        {"persistence", "api/v1"},

@@ -53,6 +53,9 @@ func (s *Service) tryResource(ctx context.Context, k kind.Kind, a *Attempt, race
 		return hcp.Answer{}, err
 	}
 	secrets, err := k.SealSecrets(s.Sealer, &next, r.Body)
+	if err == nil && r.Verb == resource.Create && !r.DryRun { // The first use stores the installation's key.
+		err = k.DeriveSecrets(ctx, s.Store, s.Sealer, next.ID, secrets)
+	}
 	if err != nil {
 		return hcp.Answer{}, err
 	}

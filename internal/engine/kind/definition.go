@@ -46,6 +46,9 @@ type Definition[S, T any] struct {
 	// Prepare runs after Admit, for checks and reservations that depend on other resources. It only reads the store,
 	// because dry runs call it too. It may set the status, which the kind's steps must then leave alone.
 	Prepare func(context.Context, *Object[S, T], Env) error
+	// Derive returns the fields with secret,once that follow from a resource's ID and a key of the installation. The
+	// response to the create has them, and they are stored nowhere.
+	Derive DeriveFunc
 	// Usage names what a resource counts toward in addition to the number of resources of its kind. A nil function
 	// leaves the amount to Env.Count.
 	Usage map[hcp.Resource]func(S) int64

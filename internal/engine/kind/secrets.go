@@ -74,6 +74,21 @@ func (k Kind) SealSecrets(sealer persistence.Sealer, r *resource.Resource, body 
 	return shown, nil
 }
 
+// DeriveFunc returns secrets by the names of their fields.
+type DeriveFunc func(ctx context.Context, keys persistence.Keys, sealer persistence.Sealer, id string) (map[string]string, error)
+
+// DeriveSecrets adds those of Definition.Derive to the result of SealSecrets.
+func (k Kind) DeriveSecrets(ctx context.Context, keys persistence.Keys, sealer persistence.Sealer, id string,
+	shown map[string]string,
+) error {
+	if k.derive == nil {
+		return nil
+	}
+	derived, err := k.derive(ctx, keys, sealer, id)
+	maps.Copy(shown, derived)
+	return err
+}
+
 // storeSecrets adds the secrets of a command to its commit.
 func storeSecrets(w *journal.Writer, r *resource.Resource, sealed map[string]hcp.Sealed) {
 	r.NewSecrets = nil

@@ -119,6 +119,9 @@ func (w *World) must(err error) {
 	}
 }
 
+// Sealer returns what encrypts the secrets in the store.
+func (w *World) Sealer() persistence.Sealer { return w.sealer }
+
 // Put inserts a record.
 func (w *World) Put(kind persistence.RecordKind, id string, value any) {
 	w.put(persistence.Record{Kind: kind, ID: id}, value)

@@ -5,12 +5,14 @@ package buckets
 import (
 	"context"
 
+	"github.com/lotuscloud/hcp/api/auth"
 	"github.com/lotuscloud/hcp/domain/hcp"
 	"github.com/lotuscloud/hcp/internal/engine/catalog"
 	"github.com/lotuscloud/hcp/internal/engine/kind"
 	"github.com/lotuscloud/hcp/internal/engine/resource"
 	"github.com/lotuscloud/hcp/internal/providers/backend"
 	"github.com/lotuscloud/hcp/internal/services/buckets/objectstore"
+	"github.com/lotuscloud/hcp/persistence"
 )
 
 // The names of the kinds.
@@ -111,6 +113,7 @@ func KeyKind() kind.Kind {
 	return kind.Define(synced(kind.Definition[KeySpec, KeyStatus]{
 		Name: KindKey, DefaultLimit: 20,
 		Summary: "A storage key is an S3 access key for the objects in one or all buckets of the project. Its secret is shown only once",
+		Derive:  deriveSecret,
 		Prepare: func(ctx context.Context, o *kind.Object[KeySpec, KeyStatus], env kind.Env) (err error) {
 			if o.Stored == nil && o.Spec.Bucket == "" && env.Sets("bucket") {
 				return hcp.InvalidField("/bucket", "empty_value", "bucket is empty; name a bucket, or omit the field for access to all buckets")
@@ -126,6 +129,14 @@ func KeyKind() kind.Kind {
 			return err
 		},
 	}))
+}
+
+func deriveSecret(ctx context.Context, keys persistence.Keys, sealer persistence.Sealer, id string) (map[string]string, error) {
+	seed, err := auth.StorageKeySeed(keys, sealer)(ctx)
+	if err != nil {
+		return nil, err
+	}
+	return map[string]string{"secret_access_key": objectstore.SecretAccessKey(seed, id).Reveal()}, nil
 }
 
 func synced[S, T any](d kind.Definition[S, T]) kind.Definition[S, T] {

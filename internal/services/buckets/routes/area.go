@@ -1,4 +1,4 @@
-// Package routes serves the usage of buckets, orphaned buckets and the secret of a new storage key.
+// Package routes serves the usage of buckets and the orphaned ones.
 package routes
 
 import (
@@ -17,8 +17,7 @@ func Area(s *rest.Server) rest.Area {
 		Routes: bucketRoutes(s.Kinds),
 		Before: map[string]string{"ops.buckets.orphans": "ops.vms.migrate"},
 		Amend: map[string]func(*rest.Route){
-			"buckets.delete":      func(r *rest.Route) { r.Query = append(r.Query, force) },
-			"storage_keys.create": func(r *rest.Route) { r.Handle = withSecretAccessKey(r.Handle) },
+			"buckets.delete": func(r *rest.Route) { r.Query = append(r.Query, force) },
 		},
 		Explain: map[string]rest.Explainer{
 			buckets.KindBucket: func(ctx context.Context, r resource.Resource, x *hcp.Explanation) error {

@@ -1,8 +1,6 @@
 package routes
 
 import (
-	"encoding/json"
-
 	"github.com/lotuscloud/hcp/api/auth"
 	v1 "github.com/lotuscloud/hcp/api/v1"
 	"github.com/lotuscloud/hcp/domain/hcp"
@@ -10,7 +8,6 @@ import (
 	"github.com/lotuscloud/hcp/internal/rest"
 	"github.com/lotuscloud/hcp/internal/rest/kinds"
 	bucketkinds "github.com/lotuscloud/hcp/internal/services/buckets"
-	"github.com/lotuscloud/hcp/internal/services/buckets/objectstore"
 )
 
 // bucketRoutes returns the routes that buckets have in addition to those of every kind.
@@ -46,34 +43,5 @@ func bucketUsage(k kinds.Collection) rest.Handler {
 		}
 		u, err := bucketkinds.Contents{Providers: s.Backends}.Usage(c.Ctx, b)
 		return rest.OKOr(v1.BucketUsage{Name: b.Name, Bytes: u.Bytes, Objects: u.Objects, QuotaBytes: b.Spec.QuotaBytes(), Empty: u.IsEmpty}, err)
-	}
-}
-
-// withSecretAccessKey adds the secret to the response after that has been stored, so that a replay does not have it.
-func withSecretAccessKey(create rest.Handler) rest.Handler {
-	return func(s *rest.Server, c *rest.Call) (rest.Answer, error) {
-		if c.IsDryRun {
-			return create(s, c)
-		}
-		seed, err := auth.StorageKeySeed(s.Store, s.Sealer)(c.Ctx)
-		if err != nil {
-			return rest.Answer{}, err
-		}
-		a, err := create(s, c)
-		if err != nil || a.Replayed {
-			return a, err
-		}
-		var body struct {
-			ResourceID string          `json:"resource_id"`
-			JobID      string          `json:"job_id"`
-			Resource   v1.Resource     `json:"resource"`
-			Job        json.RawMessage `json:"job"`
-		}
-		if err := json.Unmarshal(a.Raw, &body); err != nil {
-			return rest.Answer{}, err
-		}
-		body.Resource.Fields["secret_access_key"] = objectstore.SecretAccessKey(seed, body.ResourceID).Reveal()
-		a.Raw, err = json.Marshal(body)
-		return a, err
 	}
 }
