@@ -4,12 +4,14 @@ import (
 	"go/ast"
 	"maps"
 	"os"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
 	"testing"
 	"testing/fstest"
 
+	v1 "github.com/lotuscloud/hcp/api/v1"
 	"github.com/lotuscloud/hcp/internal/services"
 )
 
@@ -19,10 +21,19 @@ var core = []string{
 }
 
 // maxExceptions is the number of files in service_exceptions.txt. Lower it with every entry that goes, and never raise it.
-const maxExceptions = 38
+const maxExceptions = 36
 
-// serviceUses returns the services that a file of the core imports, and the kinds of services that it has as strings.
-func serviceUses(s source, kinds []string) (uses []string) {
+// routeID captures the collection in an ID such as ops.buckets.adopt.
+var routeID = regexp.MustCompile(`^(?:ops\.)?([a-z_]+)\.[a-z_]+$`)
+
+// namesKind reports whether a string is a kind's name, has it as an SQL literal, or is the ID of one of its routes.
+func namesKind(text string, k v1.Kind) bool {
+	route := routeID.FindStringSubmatch(text)
+	return text == k.Name || strings.Contains(text, "'"+k.Name+"'") || route != nil && route[1] == strings.ReplaceAll(k.Plural, "-", "_")
+}
+
+// serviceUses returns the services that a file of the core imports, and the kinds of services that its strings name.
+func serviceUses(s source, kinds []v1.Kind) (uses []string) {
 	if isTestCode(s.path) || ast.IsGenerated(s.file) || !slices.ContainsFunc(core, func(f string) bool { return within(s.dir, f) }) {
 		return nil
 	}
@@ -34,8 +45,11 @@ func serviceUses(s source, kinds []string) (uses []string) {
 	}
 	for node := range ast.Preorder(s.file) {
 		if literal, ok := node.(*ast.BasicLit); ok {
-			if text, _ := strconv.Unquote(literal.Value); slices.Contains(kinds, text) {
-				uses = append(uses, text)
+			text, _ := strconv.Unquote(literal.Value)
+			for _, k := range kinds {
+				if namesKind(text, k) {
+					uses = append(uses, k.Name)
+				}
 			}
 		}
 	}
@@ -60,10 +74,10 @@ func readExceptions(t *testing.T) map[string][]string {
 
 // AR3: a service changes no file outside its folder.
 func TestTheCoreNamesNoService(t *testing.T) {
-	var kinds []string
+	var kinds []v1.Kind
 	for _, s := range services.List() {
 		for _, k := range s.Kinds {
-			kinds = append(kinds, k.Name)
+			kinds = append(kinds, k.Kind)
 		}
 	}
 	sources, _, err := readSources(os.DirFS("../../.."))
@@ -108,8 +122,23 @@ func TestServiceUsesAreFound(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if got := strings.Join(serviceUses(sources[0], []string{"bucket"}), " "); got != c.want {
+		if got := strings.Join(serviceUses(sources[0], []v1.Kind{{Name: "bucket", Plural: "buckets"}}), " "); got != c.want {
 			t.Errorf("%s: got %q, want %q", c.path, got, c.want)
+		}
+	}
+}
+
+func TestKindsAreFoundInSQLAndRouteIDs(t *testing.T) {
+	for text, want := range map[string]bool{
+		"select id from resources where kind in ('vpc', 'storage-key')": true,
+		"storage_keys.create":     true,
+		"ops.storage_keys.rotate": true,
+		"kind = 'storage-keys'":   false,
+		"storage_keys.":           false,
+		"vms.storage_keys":        false,
+	} {
+		if got := namesKind(text, v1.Kind{Name: "storage-key", Plural: "storage-keys"}); got != want {
+			t.Errorf("%q: got %t, want %t", text, got, want)
 		}
 	}
 }

@@ -10,7 +10,6 @@ import (
 	"github.com/lotuscloud/hcp/internal/engine/journal"
 	"github.com/lotuscloud/hcp/internal/engine/kind"
 	"github.com/lotuscloud/hcp/internal/engine/resource"
-	"github.com/lotuscloud/hcp/internal/services/volumes"
 	"github.com/lotuscloud/hcp/persistence"
 )
 
@@ -100,11 +99,9 @@ func (s *Service) sendResource(ctx context.Context, k kind.Kind, a *Attempt, cur
 	if err != nil {
 		return hcp.Answer{}, err
 	}
-	cmd.Force, cmd.Shown = r.Force, r.Shown
-	if k.Name == volumes.KindVolume && r.Shown == nil {
-		if cmd.Shown, err = s.shownVolume(ctx, r.Verb, next); err != nil {
-			return hcp.Answer{}, err
-		}
+	cmd.Force = r.Force
+	if cmd.Shown, err = s.shownResource(ctx, r, next); err != nil {
+		return hcp.Answer{}, err
 	}
 	if k.HasJobs() {
 		return s.Send(ctx, a, cmd)

@@ -175,8 +175,13 @@ func (s *Service) sendOrReplay(ctx context.Context, a *Attempt, cmd hcp.Command)
 	return answer, err
 }
 
-// shownVolume returns an independent volume as the request for a verb will leave it.
-func (s *Service) shownVolume(ctx context.Context, verb string, next resource.Resource) (*hcp.ShownResource, error) {
+// shownResource returns what a response has in place of the generic view, or nil. An independent volume is shown like those
+// of VMs, as the request will leave it.
+func (s *Service) shownResource(ctx context.Context, r resource.Request, next resource.Resource) (*hcp.ShownResource, error) {
+	if r.Shown != nil || r.Kind != volumes.KindVolume {
+		return r.Shown, nil
+	}
+	verb := r.Verb
 	next.Activity = volumes.Kind().JobKind(verb)
 	switch verb {
 	case resource.Create:
