@@ -18,6 +18,7 @@ import (
 type Area struct {
 	Routes []Route
 	// Before keeps the released order of the table. Each key is a route that begins a section, which precedes that of its value.
+	// With an empty value it comes last. A new route needs no entry.
 	Before map[string]string
 	// Amend changes the routes of other areas, by route ID. A service uses it for the generic routes of its kinds.
 	Amend map[string]func(*Route)
@@ -84,7 +85,7 @@ func inSections(areas []Area, order []string) []Route {
 	order = slices.Clone(order)
 	for _, area := range areas {
 		for first, next := range area.Before {
-			order = slices.Insert(order, slices.Index(order, next), first)
+			order = slices.Insert(order, positionIn(order, next), first)
 		}
 	}
 	var sections [][]Route
@@ -97,12 +98,13 @@ func inSections(areas []Area, order []string) []Route {
 			sections[last] = append(sections[last], r)
 		}
 	}
-	position := func(section []Route) int {
-		if i := slices.Index(order, section[0].ID); i >= 0 {
-			return i
-		}
-		return len(order)
-	}
-	slices.SortStableFunc(sections, func(a, b []Route) int { return cmp.Compare(position(a), position(b)) })
+	slices.SortStableFunc(sections, func(a, b []Route) int { return cmp.Compare(positionIn(order, a[0].ID), positionIn(order, b[0].ID)) })
 	return slices.Concat(sections...)
+}
+
+func positionIn(order []string, id string) int {
+	if i := slices.Index(order, id); i >= 0 {
+		return i
+	}
+	return len(order)
 }

@@ -8,15 +8,11 @@ import (
 )
 
 func migrateRoutes() []rest.Route {
-	volume := rest.OpsRoute("ops.volumes.migrate", "POST", "/projects/{id}/volumes/{volume}/migrate", auth.OpsVMMigrate, "volume migrate",
-		"Migrate a volume to another storage class", v1.MigrateVolume{}, v1.AcceptedVolume{}, migrateVolume)
-	volume.Async, volume.Audit, volume.Status = true, rest.AuditActor, 0
 	return []rest.Route{
 		opsVMJobRoute("ops.vms.migrate", "/migrate", auth.OpsVMMigrate, "vm migrate",
 			"Migrate a VM to another host of its cluster, or its boot disk to another storage class", v1.MigrateVM{}, migrateVM),
 		opsVMJobRoute("ops.vms.set_ha", "/ha", auth.OpsVMHA, "vm ha enable",
 			"Turn the hypervisor's high availability on or off for a VM", v1.SetHA{}, setHA),
-		volume,
 	}
 }
 
@@ -46,29 +42,6 @@ func migrateVM(s *rest.Server, c *rest.Call) (rest.Answer, error) {
 	}
 	if c.IsDryRun {
 		return rest.Answer{Status: a.Status, Raw: a.Body}, nil
-	}
-	return c.Accepted(a), nil
-}
-
-func migrateVolume(s *rest.Server, c *rest.Call) (rest.Answer, error) {
-	var in v1.MigrateVolume
-	if err := c.Decode(&in); err != nil {
-		return rest.Answer{}, err
-	}
-	project, err := rest.Find(c, s.Catalog.Projects, "id", "project")
-	if err != nil {
-		return rest.Answer{}, err
-	}
-	attempt := c.Attempt()
-	attempt.In, attempt.Org, attempt.Project = project.Value, project.Value.Org, project.Value.ID
-	var a hcp.Answer
-	f, err := s.Admission.FindVolume(c.Ctx, attempt, c.Params["volume"])
-	if err == nil {
-		a, err = s.Admission.MigrateVolume(c.Ctx, attempt, f, in.StorageClass)
-	}
-	a = c.NoteOutcome(attempt, a)
-	if err != nil {
-		return rest.Answer{}, err
 	}
 	return c.Accepted(a), nil
 }

@@ -21,7 +21,7 @@ var core = []string{
 }
 
 // maxExceptions is the number of files in service_exceptions.txt. Lower it with every entry that goes, and never raise it.
-const maxExceptions = 36
+const maxExceptions = 35
 
 // routeID captures the collection in an ID such as ops.buckets.adopt.
 var routeID = regexp.MustCompile(`^(?:ops\.)?([a-z_]+)\.[a-z_]+$`)

@@ -3,6 +3,7 @@ package kind
 import (
 	"context"
 	"encoding/json"
+	"fmt"
 	"maps"
 	"slices"
 
@@ -83,6 +84,9 @@ func (k Kind) DeriveSecrets(ctx context.Context, keys persistence.Keys, sealer p
 ) error {
 	if k.derive == nil {
 		return nil
+	}
+	if !k.HasSecrets() {
+		return fmt.Errorf("the kind %s has Derive and no secret field", k.Name)
 	}
 	derived, err := k.derive(ctx, keys, sealer, id)
 	maps.Copy(shown, derived)

@@ -12,8 +12,12 @@ import (
 // Area returns what the service adds to the API.
 func Area(*rest.Server) rest.Area {
 	return rest.Area{
-		Routes: append(slices.Concat(volumeRoutes(), projectVolumeRoutes()), adoptVolumeRoute()),
-		Before: map[string]string{"vms.volumes": "jobs.list", "ops.clusters.adopt_volume": "identity_providers.list"},
+		Routes: append(slices.Concat(volumeRoutes(), projectVolumeRoutes()), adoptVolumeRoute(), migrateVolumeRoute()),
+		Before: map[string]string{
+			"vms.volumes":               "jobs.list",
+			"ops.clusters.adopt_volume": "identity_providers.list",
+			"ops.volumes.migrate":       "",
+		},
 		Amend: map[string]func(*rest.Route){
 			"volumes.create":       func(r *rest.Route) { r.JobKinds = volumes.Kind().JobKinds() },
 			"ops.clusters.orphans": func(r *rest.Route) { r.Handle = withOrphanVolumes(r.Handle) },
