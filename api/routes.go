@@ -1,10 +1,7 @@
 package api
 
 import (
-	"strings"
-
 	"github.com/lotuscloud/hcp/api/auth"
-	v1 "github.com/lotuscloud/hcp/api/v1"
 	"github.com/lotuscloud/hcp/domain/hcp"
 	"github.com/lotuscloud/hcp/internal/engine/kind"
 	"github.com/lotuscloud/hcp/internal/rest"
@@ -60,9 +57,9 @@ func (r Route) Mutates() bool { return rest.Route{Method: r.Method}.Mutates() }
 
 // SlashIn reports whether that path parameter may contain a percent-encoded slash.
 func (r Route) SlashIn(param string) bool {
-	for _, k := range v1.Kinds() {
-		if _, isScoped := k.NameScope(); isScoped && param == strings.ReplaceAll(k.Name, "-", "_") {
-			return true
+	for _, known := range tableOf(services.All()) {
+		if known.ID == r.ID {
+			return known.SlashIn(param)
 		}
 	}
 	return rest.Route{ID: r.ID}.SlashIn(param)

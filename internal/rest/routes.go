@@ -73,7 +73,7 @@ func (r Route) SlashIn(param string) bool {
 	if param == r.Qualified && param != "" {
 		return true
 	}
-	return strings.HasPrefix(r.ID, "ops.quotas.") && param == "id" || r.ID == "ops.users.get" || param == "host" || strings.HasPrefix(r.ID, "ops.vlans.")
+	return strings.HasPrefix(r.ID, "ops.quotas.") && param == "id" || r.ID == "ops.users.get" || param == "host"
 }
 
 // BuildTable returns the routes of the areas with their amendments and derived fields. See inSections for order.

@@ -14,7 +14,7 @@ import (
 
 func (s *handlers) vlanRoutes() []rest.Route {
 	const one = "/vlans/{subnet}"
-	return []rest.Route{
+	routes := []rest.Route{
 		rest.OpsRoute("ops.vlans.list", "GET", "/vlans", auth.OpsNetworkRead, "vlan list", "List the VLAN mappings of subnets", nil,
 			v1.Page[v1.VLANMapping]{}, rest.Bound(s.listVLANs)),
 		rest.OpsRoute("ops.vlans.get", "GET", one, auth.OpsNetworkRead, "vlan get", "Show a subnet's VLAN mapping", nil,
@@ -24,6 +24,10 @@ func (s *handlers) vlanRoutes() []rest.Route {
 		rest.OpsRoute("ops.vlans.delete", "DELETE", one, auth.NetworkWrite, "vlan delete", "Remove a VLAN mapping that no VM uses", nil, nil,
 			rest.Bound(s.deleteVLAN)),
 	}
+	for i := range routes {
+		routes[i].Qualified = "subnet" // It can be PROJECT/NAME.
+	}
+	return routes
 }
 
 func (s *handlers) theSubnet(c *rest.Call) (resource.Resource, error) {
