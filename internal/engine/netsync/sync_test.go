@@ -9,7 +9,9 @@ import (
 
 	"github.com/lotuscloud/hcp/domain/hcp"
 	"github.com/lotuscloud/hcp/internal/engine/kind"
+	"github.com/lotuscloud/hcp/internal/engine/netsync"
 	"github.com/lotuscloud/hcp/internal/engine/resource"
+	"github.com/lotuscloud/hcp/internal/services/networking"
 	"github.com/lotuscloud/hcp/internal/services/networking/network"
 	"github.com/lotuscloud/hcp/persistence/fault"
 )
@@ -110,5 +112,21 @@ func TestAPortIsNotCreatedWithoutItsSecurityGroup(t *testing.T) {
 	w.net.fail("", nil)
 	if err := w.syncer.Sync(t.Context(), string(vm.ID)); hcp.AsError(err).Reason != "dependency_failed" || w.has(string(vm.ID)) {
 		t.Errorf("the sync returned %v, and the port exists: %t", err, w.has(string(vm.ID)))
+	}
+}
+
+func TestTheJobOfAFloatingIPEndsAmongManyLoadBalancers(t *testing.T) {
+	w := newWorld(t)
+	balancers := make([]string, 300) // more than one call syncs
+	for i := range balancers {
+		balancers[i] = w.ids.New(hcp.IDKindOf(networking.KindLoadBalancer))
+	}
+	sources := w.syncer.Models[0].Sources
+	i := slices.IndexFunc(sources, func(s netsync.Source) bool { return s.Kind == networking.KindFloatingIP })
+	sources[i].Affects = func(_ context.Context, _ netsync.Reader, id string) ([]string, error) {
+		return append(slices.Clone(balancers), id), nil
+	}
+	if ip := w.create("floating-ip", fields{"vm": w.addVM().ID}); !w.has(ip) {
+		t.Error("the provider lacks the floating IP")
 	}
 }
