@@ -98,8 +98,8 @@ func (w wiring) generate(root string) ([]byte, error) {
 		}
 		if w.isForHelp {
 			args := strconv.Quote(cmp.Or(s.Title, s.Folder))
-			for _, k := range s.Kinds.OfProjects() {
-				args += ", " + strconv.Quote(k.Name)
+			for _, name := range storedKinds(s) {
+				args += ", " + strconv.Quote(name)
 			}
 			call = cmp.Or(call, "command.Service{}") + ".Registered(" + args + ")"
 		}
@@ -111,6 +111,16 @@ func (w wiring) generate(root string) ([]byte, error) {
 	return format.Source(fmt.Appendf(nil, layout, servicesHeader, w.pkg, &imports, w.head, &calls))
 }
 
+// storedKinds returns the names of a service's kinds, without the operations that exist only while their jobs run.
+func storedKinds(s services.Registration) (names []string) {
+	for _, k := range s.Kinds {
+		if !k.Ops {
+			names = append(names, k.Name)
+		}
+	}
+	return names
+}
+
 // providerTypes returns a table for the code that cannot import the services, such as the store.
 func providerTypes() ([]byte, error) {
 	code := bytes.NewBufferString(servicesHeader + "\n\npackage backend\n\n")
@@ -120,11 +130,8 @@ func providerTypes() ([]byte, error) {
 		if t.Service == "" {
 			continue
 		}
-		for _, k := range s.Kinds.OfProjects() {
-			t.Kinds = append(t.Kinds, k.Name)
-		}
 		const entry = "{\nService: %q,\nFeature: %q,\nAllowsMany: %t,\nKinds: %#v,\n},\n"
-		fmt.Fprintf(code, entry, t.Service, t.Feature, t.AllowsMany, t.Kinds)
+		fmt.Fprintf(code, entry, t.Service, t.Feature, t.AllowsMany, storedKinds(s))
 	}
 	code.WriteString("}\n}\n")
 	return format.Source(code.Bytes())
