@@ -59,6 +59,8 @@ model: ## check 100,000 random job steps with crashes and lost responses against
 
 gen: ## regenerate the OpenAPI document, the CLI reference and the other generated files
 	@deploy/ci/go.sh run ./internal/dev/hcpgen
+	@# The references derive from the API and the CLI, which have a new kind only once the first run has wired it.
+	@deploy/ci/go.sh run ./internal/dev/hcpgen
 	@deploy/ci/go.sh run -C cmd/terraform-provider-lotuscloud ./internal/docgen
 	@deploy/ansible/gen.sh
 
