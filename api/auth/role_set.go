@@ -10,40 +10,30 @@ import (
 
 // RoleSet has the built-in roles and the actions of a server, including those of its kinds of resources.
 type RoleSet struct {
-	builtIn     []Role
-	kindActions []Action
+	builtIn                     []Role
+	kindActions, opsKindActions []Action
 }
 
-// NewRoleSet adds the actions of the kinds to the project roles. A viewer may read their resources, an operator may
-// also use the verbs that are marked for operators, and an owner may do everything.
+// NewRoleSet adds the actions of the kinds to the built-in roles. A viewer may read their resources, an operator may
+// also use the verbs that are marked for operators, and an owner may do everything. For an operator-scope kind, these
+// are the security auditor, the infrastructure admin and the cloud operator.
 func NewRoleSet(kinds []v1.Kind) RoleSet {
-	var reads, operations, all []Action
+	var tenant, ops tiers
 	for _, k := range kinds {
-		read := Action(k.Action("read"))
-		reads, all = append(reads, read), append(all, read)
-		for _, verb := range k.Verbs {
-			action := Action(k.Action(verb.Name))
-			if all = append(all, action); verb.Operator {
-				operations = append(operations, action)
-			}
+		if k.OpsScope {
+			ops.addKind(k)
+		} else {
+			tenant.addKind(k)
 		}
-		for _, r := range k.Reads {
-			if r.Sensitive {
-				all = append(all, Action(k.ReadAction(r)))
-			}
-		}
-		for _, own := range k.Actions {
-			all = append(all, Action(own.Name))
-			switch own.Role {
-			case ProjectViewer:
-				reads = append(reads, Action(own.Name))
-			case ProjectOperator:
-				operations = append(operations, Action(own.Name))
-			}
+		if k.TenantsRead {
+			tenant.add(k.TenantReadAction(), ProjectViewer)
 		}
 	}
-	added := map[string][]Action{ProjectViewer: reads, ProjectOperator: slices.Concat(reads, operations), ProjectOwner: all}
-	set := RoleSet{kindActions: all}
+	added := map[string][]Action{
+		ProjectViewer: tenant.viewer, ProjectOperator: tenant.operator, ProjectOwner: tenant.owner,
+		SecurityAuditor: ops.viewer, InfraAdmin: ops.operator, CloudOperator: ops.owner, BreakGlass: ops.owner,
+	}
+	set := RoleSet{kindActions: tenant.owner, opsKindActions: ops.owner}
 	for _, r := range roles {
 		r.actions, r.kindActions = maps.Clone(r.actions), added[r.Name]
 		for _, a := range r.kindActions {
@@ -52,6 +42,39 @@ func NewRoleSet(kinds []v1.Kind) RoleSet {
 		set.builtIn = append(set.builtIn, r)
 	}
 	return set
+}
+
+// tiers has the actions that the kinds of one scope give to its roles.
+type tiers struct{ viewer, operator, owner []Action }
+
+func (t *tiers) addKind(k v1.Kind) {
+	t.add(k.Action("read"), ProjectViewer)
+	for _, verb := range k.Verbs {
+		lowest := ProjectOwner
+		if verb.Operator {
+			lowest = ProjectOperator
+		}
+		t.add(k.Action(verb.Name), lowest)
+	}
+	for _, r := range k.Reads {
+		if r.Sensitive {
+			t.add(k.ReadAction(r), ProjectOwner)
+		}
+	}
+	for _, own := range k.Actions {
+		t.add(own.Name, own.Role)
+	}
+}
+
+// add gives an action to the tier of a project role, and to those above it.
+func (t *tiers) add(action, lowest string) {
+	if lowest == ProjectViewer {
+		t.viewer = append(t.viewer, Action(action))
+	}
+	if lowest == ProjectViewer || lowest == ProjectOperator {
+		t.operator = append(t.operator, Action(action))
+	}
+	t.owner = append(t.owner, Action(action))
 }
 
 // releaseRoles is the RoleSet of the kinds that this release registers.
@@ -72,7 +95,7 @@ func (s RoleSet) Named(name string) (Role, bool) {
 // Actions lists every action of a scope.
 func (s RoleSet) Actions(scope hcp.Scope) []Action {
 	if scope == hcp.ScopeOps {
-		return OpsActions()
+		return slices.Concat(OpsActions(), s.opsKindActions)
 	}
 	return slices.Concat(fixedTenantActions(), s.kindActions)
 }

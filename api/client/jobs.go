@@ -64,6 +64,9 @@ func (p *Project) GetJob(ctx context.Context, job string) (hcp.JobView, error) {
 
 // WaitJobOnce waits on the server, at most timeout (0 to 60 s), and returns the job finished or not.
 func (p *Project) WaitJobOnce(ctx context.Context, job string, timeout time.Duration) (hcp.JobView, error) {
+	if p.path == ops {
+		return p.pollJob(ctx, job, timeout)
+	}
 	q := url.Values{"timeout": {strconv.FormatInt(timeout.Milliseconds(), 10) + "ms"}}
 	return get[hcp.JobView](ctx, p.c, p.path+"/jobs/"+escape(job)+"/wait", q)
 }

@@ -6,6 +6,7 @@ import (
 	"iter"
 	"net/http"
 	"net/url"
+	"time"
 
 	v1 "github.com/lotuscloud/hcp/api/v1"
 	"github.com/lotuscloud/hcp/domain/hcp"
@@ -17,7 +18,7 @@ func (c *Client) Kinds(ctx context.Context) ([]v1.Kind, error) {
 	return list.Items, err
 }
 
-// AllKinds is Kinds with the kinds that have routes of their own, such as VMs. Those have v1.Kind.Custom.
+// AllKinds is Kinds with the v1.Kind.Custom kinds, such as VMs, and those with v1.Kind.OpsScope that the caller may read.
 func (c *Client) AllKinds(ctx context.Context) ([]v1.Kind, error) {
 	list, err := get[v1.Page[v1.Kind]](ctx, c, "/v1/kinds", url.Values{"all": {"true"}})
 	return list.Items, err
@@ -42,6 +43,21 @@ func ResourcesOf[T, C, U any](p *Project, plural string) Resources[T, C, U] {
 // Resources returns the untyped client of a kind.
 func (p *Project) Resources(kind v1.Kind) UntypedResources {
 	return ResourcesOf[v1.Resource, map[string]any, map[string]any](p, kind.Plural)
+}
+
+// AsProject returns the operators' scope as a project without a name, for code that serves both. Only the resources of
+// kinds with v1.Kind.OpsScope are in it, and the methods that read and wait for jobs.
+func (o *Ops) AsProject() *Project { return &Project{c: o.c, path: ops} }
+
+const opsPollPause = 250 * time.Millisecond
+
+// pollJob is WaitJobOnce for operators, who have no route that waits.
+func (p *Project) pollJob(ctx context.Context, job string, timeout time.Duration) (hcp.JobView, error) {
+	j, err := get[hcp.JobView](ctx, p.c, p.path+"/jobs/"+escape(job), nil)
+	if err == nil && !j.State.Final() {
+		err = p.c.sleep(ctx, min(timeout, opsPollPause))
+	}
+	return j, err
 }
 
 // ListResources selects resources of one kind. Zero fields do not filter.

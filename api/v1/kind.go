@@ -29,6 +29,9 @@ type Kind struct {
 	Reads  []KindRead `json:"reads,omitempty" doc:"What can be read in addition to the resource"`
 	Custom bool       `json:"custom,omitempty" doc:"Its routes differ from the generic ones. The OpenAPI document describes them"`
 
+	OpsScope    bool `json:"ops_scope,omitempty" doc:"Operators manage its resources, which have no project, below /v1/ops"`
+	TenantsRead bool `json:"tenants_read,omitempty" doc:"Although it has ops_scope, tenants can list and get it below their project"`
+
 	Actions []KindAction `json:"actions,omitempty" doc:"The actions of routes that are neither verbs nor reads"`
 }
 
@@ -140,10 +143,24 @@ func (k Kind) ReadAction(r KindRead) string {
 }
 
 // Action returns the name of a verb in roles, policies, jobs and the audit log, such as "ssh_key.create".
-// The action "read" covers get, list and explain.
+// The action "read" covers get, list and explain. That of a kind with OpsScope begins with "ops.", unlike its job.
 func (k Kind) Action(verb string) string {
-	return strings.ReplaceAll(k.Name+"."+verb, "-", "_")
+	if k.OpsScope {
+		return "ops." + string(k.JobKind(verb))
+	}
+	return string(k.JobKind(verb))
 }
+
+// JobKind returns the kind of the job of a verb.
+func (k Kind) JobKind(verb string) hcp.JobKind {
+	return hcp.JobKind(strings.ReplaceAll(k.Name+"."+verb, "-", "_"))
+}
+
+// TenantReadAction returns the action with which a tenant lists and gets the kind's resources.
+func (k Kind) TenantReadAction() string { return string(k.JobKind("read")) }
+
+// IsHidden reports whether only operators can read the kind's resources.
+func (k Kind) IsHidden() bool { return k.OpsScope && !k.TenantsRead }
 
 // Verb finds a verb by name.
 func (k Kind) Verb(name string) (KindVerb, bool) {
@@ -175,7 +192,7 @@ func (k Kind) HasJobs() bool {
 func (k Kind) JobKinds() (kinds []hcp.JobKind) {
 	for _, v := range k.Verbs {
 		if v.Async {
-			kinds = append(kinds, hcp.JobKind(k.Action(v.Name)))
+			kinds = append(kinds, k.JobKind(v.Name))
 		}
 	}
 	return kinds

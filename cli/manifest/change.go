@@ -86,6 +86,14 @@ type Clients struct {
 	Ops     *client.Ops                       // nil: there is no operator's token
 }
 
+// In returns the client of a project, or that of the operator-scope kinds if project is empty.
+func (c Clients) In(project string) *client.Project {
+	if project == "" && c.Ops != nil {
+		return c.Ops.AsProject()
+	}
+	return c.Project(project)
+}
+
 // changeOf begins the change of a document: there is nothing to do yet.
 func changeOf(d Document) Change {
 	return Change{Kind: d.Kind, Name: d.Meta.Name, Project: d.Meta.Project, At: d.At(), Verb: Keep, Document: d}
@@ -130,6 +138,7 @@ func (c Change) Needs(other Change) bool {
 		for _, n := range spec.Networks {
 			needs = append(needs, thing("Network", "", n))
 		}
+	case *Resource:
 	case *Project:
 		needs = []string{thing("Org", "", spec.Org)}
 	case *RoleBinding:

@@ -46,7 +46,7 @@ func ResolveConflicts(ctx context.Context, at Clients, changes []Change) []Chang
 // release returns the step that clears a field of the change's resource, unless the change has already been made.
 func (c Change) release(field string) Step {
 	return Step{Verb: "update", Send: func(ctx context.Context, at Clients) (client.Accepted, error) {
-		resources := at.Project(c.Project).Resources(c.Document.Spec.(*Resource).Kind)
+		resources := at.In(c.Project).Resources(c.Document.Spec.(*Resource).Kind)
 		now, _, err := resources.Get(ctx, c.stored.ID)
 		if err != nil || now.Fields[field] != c.stored.Fields[field] {
 			return client.Accepted{}, err

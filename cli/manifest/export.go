@@ -147,6 +147,13 @@ func (s *projectState) specOf(v hcp.VMView) *VM {
 	return out
 }
 
+// ExportOpsScope returns the resources of the operator-scope kinds. forbidden names the kinds that the caller may not read.
+func (r Registry) ExportOpsScope(ctx context.Context, o *client.Ops) (docs []Document, forbidden []string, err error) {
+	docs, forbidden, err = r.orDefault().exportResources(ctx, newInventory(o.AsProject()), false)
+	Sort(docs)
+	return docs, forbidden, err
+}
+
 // ExportOps writes what operators made for everybody.
 func ExportOps(ctx context.Context, o *client.Ops) ([]Document, error) {
 	all := map[string]bool{}

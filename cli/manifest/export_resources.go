@@ -9,10 +9,10 @@ import (
 	"github.com/lotuscloud/hcp/domain/hcp"
 )
 
-// exportResources returns a project's resources of the registered kinds. It skips the kinds that the server does
-// not have, and names those that the caller may not read.
+// exportResources returns the resources of the registered kinds in a project or in the operators' scope. It skips the
+// kinds that the server does not have, and names those that the caller may not read.
 func (r Registry) exportResources(ctx context.Context, in *inventory, isPinned bool) (docs []Document, forbidden []string, err error) {
-	for _, k := range r {
+	for _, k := range r.ofScope(in.project.Name() == "") {
 		if err := in.list(ctx, k); err != nil {
 			return nil, nil, err
 		}
@@ -27,7 +27,10 @@ func (r Registry) exportResources(ctx context.Context, in *inventory, isPinned b
 				continue
 			}
 			spec := &Resource{Kind: k, Fields: map[string]any{}, registry: r}
-			if err := in.load(ctx, spec.references(stored.Fields)); err != nil { // Only VMs have not been listed.
+			if err := in.listScoped(ctx, spec); err != nil {
+				return nil, nil, err
+			}
+			if err := in.load(ctx, spec.references(stored.Fields)); err != nil { // VMs and operators' kinds have not been listed.
 				return nil, nil, err
 			}
 			if err := in.loadCandidates(ctx, k); err != nil {

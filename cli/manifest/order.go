@@ -36,7 +36,7 @@ func (d Document) referredKeys() (keys []string) {
 		}
 	case *Resource:
 		for _, r := range spec.references(spec.Fields) {
-			keys = append(keys, thing(r.kind.Type, d.Meta.Project, r.ref))
+			keys = append(keys, r.key(d.Meta.Project))
 		}
 		for _, f := range spec.declared() {
 			if f.Names == namedref.Volume {

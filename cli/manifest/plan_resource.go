@@ -37,7 +37,7 @@ func (w *World) resourceChange(d Document) (*resourceChange, error) {
 // keysOf returns the keys of the resources that the fields refer to.
 func (c *resourceChange) keysOf(fields map[string]any) (keys []string) {
 	for _, r := range c.spec.references(fields) {
-		keys = append(keys, thing(r.kind.Type, c.Project, c.inventory.name(r)))
+		keys = append(keys, reference{r.kind, c.inventory.name(r)}.key(c.Project))
 	}
 	return keys
 }
@@ -63,7 +63,9 @@ func planResource(w *World, d Document) Change {
 	switch {
 	case c.now == nil:
 		c.create()
-		c.ask(c.spec.Kind.Quota[0], 1)
+		if d.InProject() {
+			c.ask(c.spec.Kind.Quota[0], 1)
+		}
 	case c.now.Activity != "":
 		c.Busy = hcp.VMID(c.now.ID)
 		c.update(w.previews[d.key()])
@@ -157,7 +159,7 @@ func (c *resourceChange) update(p preview) {
 		old, want := c.inventory.stored(*c.now, f), c.spec.Fields[f.Name]
 		note := ""
 		switch {
-		case f.Ref != "", f.Names != "":
+		case c.inventory.compares(c.spec, f):
 		case p.err == nil:
 			if want = storedValue(p.resource, f); reflect.DeepEqual(old, want) {
 				continue
@@ -244,10 +246,10 @@ type resourceCall func(context.Context, client.UntypedResources, ...client.CallO
 // request adds a step, and the same request as the change's dry run.
 func (c *resourceChange) request(verb string, send resourceCall) {
 	c.step(verb, func(ctx context.Context, at Clients) (client.Accepted, error) {
-		return acceptedOf(send(ctx, at.Project(c.Project).Resources(c.spec.Kind)))
+		return acceptedOf(send(ctx, at.In(c.Project).Resources(c.spec.Kind)))
 	})
 	c.Judge = func(ctx context.Context, at Clients) error {
-		_, err := send(ctx, at.Project(c.Project).Resources(c.spec.Kind), client.DryRun())
+		_, err := send(ctx, at.In(c.Project).Resources(c.spec.Kind), client.DryRun())
 		if hcp.IsCode(err, hcp.CodePreconditionFailed) || err != nil && hcp.AsError(err).Reason == "name_taken" {
 			return nil // Another client was faster. The change is planned again when it runs.
 		}

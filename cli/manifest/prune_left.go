@@ -47,7 +47,7 @@ func (w *World) LeftByPrune(ctx context.Context, r Registry, labels map[string]s
 	kept := w.mentioned(docs)
 	for _, project := range slices.Sorted(maps.Keys(w.projects)) {
 		p := w.projects[project]
-		if p.err != nil {
+		if p.err != nil || project == "" {
 			continue
 		}
 		note := func(kind, id, name, why string) {
@@ -56,7 +56,7 @@ func (w *World) LeftByPrune(ctx context.Context, r Registry, labels map[string]s
 					kind, name, project, why))
 			}
 		}
-		for _, k := range r.orDefault() {
+		for _, k := range r.orDefault().ofScope(false) {
 			if slices.ContainsFunc(docs, func(d Document) bool { return d.Meta.Project == project && d.Kind == k.Type && d.widensPrune() }) {
 				continue
 			}
@@ -85,7 +85,7 @@ func (w *World) LeftByPrune(ctx context.Context, r Registry, labels map[string]s
 // backups existed, and not that later ones are unwanted.
 func (d Document) widensPrune() bool {
 	spec, isRegistered := d.Spec.(*Resource)
-	return isRegistered && d.Meta.ID == "" && !isReserved(spec.Kind, d.Meta.Labels)
+	return isRegistered && d.InProject() && d.Meta.ID == "" && !isReserved(spec.Kind, d.Meta.Labels)
 }
 
 // listPrunable returns the resources with all the labels, except those that HCP deletes by itself.

@@ -19,6 +19,11 @@ func (r Registry) orDefault() Registry {
 	return r
 }
 
+// ofScope returns the operator-scope kinds, or the others.
+func (r Registry) ofScope(isOps bool) Registry {
+	return slices.DeleteFunc(slices.Clone(r), func(k v1.Kind) bool { return k.OpsScope != isOps })
+}
+
 // kinds returns the built-in and the registered kinds in creation order.
 func (r Registry) kinds() []kind {
 	r = r.orDefault()

@@ -29,7 +29,7 @@ type Resource struct {
 }
 
 func (r Resource) kind() kind {
-	return kind{name: r.Kind.Type, doc: r.Kind.Summary, plan: planResource, remove: removeResource, labels: true,
+	return kind{name: r.Kind.Type, doc: r.Kind.Summary, plan: planResource, remove: removeResource, labels: true, ofOps: r.Kind.OpsScope,
 		isCopy: len(r.Kind.CopyOf) > 0, spec: func() any { return &Resource{Kind: r.Kind, registry: r.registry} }}
 }
 
@@ -56,6 +56,14 @@ func (r Resource) target(f v1.KindField) (k v1.Kind, isReference bool) {
 type reference struct {
 	kind v1.Kind
 	ref  string
+}
+
+// key is that of the target's document, if a document of the project has the reference.
+func (r reference) key(project string) string {
+	if r.kind.OpsScope {
+		project = ""
+	}
+	return thing(r.kind.Type, project, r.ref)
 }
 
 // references lists those in the fields of a document or of a stored resource.

@@ -13,7 +13,7 @@ import (
 
 // World is what is there, as far as the documents ask.
 type World struct {
-	projects map[string]*projectState // by the name that the documents use
+	projects map[string]*projectState // by the name that the documents use; "" has the operator-scope kinds
 	ops      *opsState                // nil: no document asks
 	quotas   map[string]v1.QuotaSubject
 	// coming are things that the same plan makes, by kind, project and name.
@@ -70,6 +70,9 @@ func Read(ctx context.Context, c Clients, docs []Document) (*World, error) {
 	names := map[string]map[string]bool{} // of VMs, by project
 	ops := map[string]bool{}              // kinds
 	for _, d := range docs {
+		if spec, isRegistered := d.Spec.(*Resource); isRegistered {
+			w.declared[d.key()] = spec
+		}
 		if !d.InProject() {
 			ops[d.Kind] = true
 			if err := w.readQuota(ctx, c, d); err != nil {
@@ -83,8 +86,6 @@ func Read(ctx context.Context, c Clients, docs []Document) (*World, error) {
 		switch spec := d.Spec.(type) {
 		case *VM:
 			names[d.Meta.Project][d.Meta.Name] = true
-		case *Resource:
-			w.declared[d.key()] = spec
 		case *Volume:
 			names[d.Meta.Project][spec.VM] = true
 			w.claimed[thing(d.Meta.Project, spec.VM, d.Meta.Name)] = true
@@ -95,6 +96,7 @@ func Read(ctx context.Context, c Clients, docs []Document) (*World, error) {
 		if w.ops, err = readOps(ctx, c.Ops, ops); err != nil {
 			return nil, err
 		}
+		w.projects[""] = &projectState{resources: newInventory(c.Ops.AsProject())}
 	}
 	for project, vms := range names {
 		if c.Project == nil {

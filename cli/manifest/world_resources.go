@@ -257,12 +257,19 @@ type preview struct {
 	err      error
 }
 
+// compares reports whether a field is a reference that can be compared without the server. Only the server knows the
+// names of the operators' resources that the caller cannot read.
+func (in *inventory) compares(spec *Resource, f v1.KindField) bool {
+	target, _ := spec.target(f)
+	return f.Names != "" || f.Ref != "" && (!target.OpsScope || in.of(target).err == nil)
+}
+
 // readPreview sends the dry run if a value is spelled differently from the stored one.
 func (w *World) readPreview(ctx context.Context, in *inventory, d Document, now v1.Resource) error {
 	spec, body, isNeeded := d.Spec.(*Resource), map[string]any{}, false
 	for _, f := range in.differing(spec, now) {
 		if !in.isPending(spec, f) {
-			body[f.Name], isNeeded = spec.Fields[f.Name], isNeeded || f.Ref == "" && f.Names == ""
+			body[f.Name], isNeeded = spec.Fields[f.Name], isNeeded || !in.compares(spec, f)
 		}
 	}
 	if !isNeeded {

@@ -255,7 +255,7 @@ func allowKindActions(s *wire.Schemas, routes []Route) {
 	for _, body := range []any{v1.CreatePolicy{}, v1.UpdatePolicy{}} {
 		action := objectSchema(s, s.Of(body)).Properties["actions"].Items
 		for _, r := range routes {
-			if r.Noun != "" && r.Mutates() {
+			if r.Noun != "" && r.Mutates() && r.Scope == hcp.ScopeTenant {
 				action.Enum = append(action.Enum, string(r.Action))
 			}
 		}

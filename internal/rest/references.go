@@ -83,7 +83,9 @@ func (s *Server) withDependents(c *Call, err error) error {
 	if e == nil || e.Reason != "in_use" || c.method != "DELETE" || e.Details["dependents"] != nil {
 		return err
 	}
-	dependents, readErr := s.GraphView(c, c.Project).Dependents(c.Ctx, c.Target)
+	view := s.GraphView(c, c.Project)
+	view.Kinds = s.Kinds.Derived()
+	dependents, readErr := view.Dependents(c.Ctx, c.Target)
 	if readErr != nil {
 		s.Log.WarnContext(c.Ctx, "failed to list the dependents of a resource that is in use", "err", readErr)
 		return err

@@ -22,6 +22,13 @@ func TestKindsComeAfterThoseThatTheyReferTo(t *testing.T) {
 			if _, isEarlier := all[:i+1].Named(f.Ref); f.Ref != "" && f.Ref != "vm" && !isEarlier {
 				t.Errorf("%s refers to %s, which is not registered before it", k.Name, f.Ref)
 			}
+			target, isRegistered := all.Named(f.Ref)
+			if isRegistered && k.OpsScope && !target.OpsScope {
+				t.Errorf("%s has no project, so it cannot refer to %s", k.Name, f.Ref)
+			}
+			if _, isNested := target.NameScope(); f.ScopesName && isNested {
+				t.Errorf("the names of %s are scoped to %s, whose own names are scoped", k.Name, f.Ref)
+			}
 		}
 	}
 }

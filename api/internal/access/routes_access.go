@@ -21,7 +21,7 @@ func accessRoutes(roles auth.RoleSet) []rest.Route {
 	}
 	tests := rest.OpsRoute("ops.permissions.test", "GET", "/test-permissions", auth.OpsPermissionTest, "auth can-i",
 		"Check the caller's operator permissions", nil, v1.Permissions{}, testPermissions)
-	tests.Query = asked(auth.OpsActions())
+	tests.Query = asked(roles.Actions(hcp.ScopeOps))
 	users := rest.OpsRoute("ops.users.list", "GET", "/users", auth.UserRead, "user list", "List the users that HCP has a record of", nil,
 		v1.Page[v1.User]{}, listUsers)
 	users.Query = rest.PageParams()

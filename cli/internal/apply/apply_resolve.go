@@ -46,7 +46,7 @@ func (r *resolver) document(ctx context.Context, d *manifest.Document) {
 		field, parent, _ := spec.Scope()
 		if ref, _ := spec.Fields[field].(string); hcp.IsID(hcp.IDKindOf(parent.Name), ref) || hcp.LooksLikeLRN(ref) {
 			spec.Fields[field] = r.cached(parent.Name+" in "+d.Meta.Project, ref, func() (string, error) {
-				found, _, err := r.clients.Project(d.Meta.Project).Resources(parent).Get(ctx, ref)
+				found, _, err := r.clients.In(d.Meta.Project).Resources(parent).Get(ctx, ref)
 				return found.Name, err
 			})
 		}

@@ -228,7 +228,7 @@ func (r *applying) settle(ctx context.Context, c manifest.Change) error {
 	if !hcp.IsID(hcp.KindVM, string(c.Busy)) {
 		noun, list = c.Noun(), client.ListJobs{Target: string(c.Busy)}
 	}
-	jobs, err := r.clients.Project(c.Project).ListJobs(ctx, list)
+	jobs, err := r.clients.In(c.Project).ListJobs(ctx, list)
 	if err != nil {
 		return r.a.About(noun, string(c.Busy), "").Failed(err)
 	}
@@ -250,7 +250,7 @@ func isUnfinished(err error) bool {
 }
 
 func (r *applying) follow(ctx context.Context, c manifest.Change, job hcp.JobID) error {
-	p, a := r.clients.Project(c.Project), at(r.a, c)
+	p, a := r.clients.In(c.Project), at(r.a, c)
 	j, err := a.Follow(ctx, r.w, r.show, job, func(ctx context.Context, d time.Duration) (hcp.JobView, error) {
 		return p.WaitJobOnce(ctx, string(job), d)
 	})

@@ -68,6 +68,14 @@ func export(ctx context.Context, a *command.App, f *fileFlags, all, pin bool) (d
 		if docs, err = manifest.ExportOps(ctx, clients.Ops); err != nil {
 			return nil, a.About("", "", "").Failed(err)
 		}
+		found, forbidden, err := manifests(a).ExportOpsScope(ctx, clients.Ops)
+		if err != nil {
+			return nil, a.About("", "", "").Failed(err)
+		}
+		for _, kind := range forbidden {
+			a.Warn("the kind " + kind + " is not exported, because you do not have permission to read it")
+		}
+		docs = append(docs, found...)
 	}
 	if clients.Project == nil {
 		return docs, nil

@@ -32,7 +32,7 @@ type describer struct {
 
 // describe prints the fields of a resource, a table for each kind that belongs to it, and what else refers to it.
 func (d describer) describe(a *command.App, r v1.Resource) error {
-	if err := d.describeFields(a, r); err != nil {
+	if err := d.describeFields(a, r); err != nil || d.kind.OpsScope { // Only projects have a graph.
 		return err
 	}
 	referrers, err := a.Referrers(d.ctx, r.LRN)

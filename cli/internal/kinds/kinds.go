@@ -25,6 +25,12 @@ func Commands(a *command.App) (groups []*cobra.Command) {
 		}
 		group := a.Group(k.Name, "Manage "+k.PluralNoun(), verbs...)
 		group.Long = group.Short + ". " + k.Summary + "."
+		switch {
+		case k.IsHidden():
+			group.Long += " These commands need an operator token."
+		case k.OpsScope:
+			group.Long += " Tenants can list and get them. The other commands need an operator token."
+		}
 		if scope, isScoped := k.NameScope(); isScoped {
 			parent, _ := a.Kind(scope.Ref)
 			group.Long += " A name is unique within its " + parent.Noun + ". If several have the same name, use " +
@@ -40,7 +46,7 @@ func ListCommand(a *command.App) *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "kinds", Short: "List the kinds of resources that the server has registered", Args: a.WantArgs(0, 0, ""),
 		Long: "List the registered kinds of resources. Each has a command of the same name. " +
-			"VMs and volumes are listed only with --all, and other built-in resources, such as images, are not listed.",
+			"VMs, volumes and operator-scope kinds are listed only with --all, and other built-in resources, such as images, are not listed.",
 		Example: command.Examples(command.Example("List the kinds", "kinds"),
 			command.Example("Print their fields and operations", "kinds -o yaml")),
 		RunE: func(cmd *cobra.Command, _ []string) error {
@@ -60,6 +66,6 @@ func ListCommand(a *command.App) *cobra.Command {
 			return command.ListPage(a, "kinds", kindListing, v1.Page[v1.Kind]{Items: kinds}, err)
 		},
 	}
-	cmd.Flags().BoolVar(&all, "all", false, "also describe VMs and volumes")
+	cmd.Flags().BoolVar(&all, "all", false, "also describe VMs, volumes and operator-scope kinds")
 	return cmd
 }

@@ -14,10 +14,13 @@ import (
 )
 
 func listCommand(k command.Kind) *cobra.Command {
-	a := k.App
+	a, all := k.App, "List all "+k.PluralNoun()
+	if !k.OpsScope {
+		all += " in the project"
+	}
 	cmd := &cobra.Command{
 		Use: "list", Aliases: []string{"ls"}, Short: "List " + k.PluralNoun() + ", newest first", Args: a.WantArgs(0, 0, ""),
-		Example: command.Examples(command.Example("List all "+k.PluralNoun()+" in the project", k.Name+" list"),
+		Example: command.Examples(command.Example(all, k.Name+" list"),
 			command.Example("List those with a label, by name", k.Name+" list -l team=web --sort name"),
 			command.Example("List those without a team label", k.Name+" list --filter 'NOT labels:team'")),
 	}
@@ -79,7 +82,11 @@ func readCommand(k command.Kind, read v1.KindRead) *cobra.Command {
 		ValidArgsFunction: k.App.CompleteOne(k.Names),
 	}
 	if read.Sensitive {
-		cmd.Long = read.Summary + ". The result has secrets. Only project owners can read it, and each read is audited."
+		readers := "project owners"
+		if k.OpsScope {
+			readers = "cloud operators"
+		}
+		cmd.Long = read.Summary + ". The result has secrets. Only " + readers + " can read it, and each read is audited."
 	}
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		resources, err := k.Resources(args[0])

@@ -115,12 +115,21 @@ func (n referenceNames) items(a *command.App, r v1.Resource, f v1.KindField) []s
 // namesOfKind maps IDs to names with one request, in the project of an LRN.
 func namesOfKind(a *command.App, lrn, kind string) map[string]string {
 	names := map[string]string{}
+	ctx, cancel := context.WithTimeout(context.Background(), 5*time.Second)
+	defer cancel()
+	if k, _ := a.Kind(kind); k.OpsScope {
+		if isOps, _ := a.IsOps(); isOps || k.TenantsRead { // A refusal would leave an audit row.
+			all, _ := k.List(ctx, client.ListResources{}, 1000)
+			for _, r := range all {
+				names[r.ID] = r.Name
+			}
+		}
+		return names
+	}
 	p, err := a.ProjectFor(lrn)
 	if err != nil {
 		return names
 	}
-	ctx, cancel := context.WithTimeout(context.Background(), 5*time.Second)
-	defer cancel()
 	page, _ := p.SearchResources(ctx, client.SearchResources{Kinds: []string{kind}, PageSize: 1000})
 	for _, r := range page.Items {
 		names[r.ID] = r.Name

@@ -17,9 +17,9 @@ type Kinds []v1.Kind
 
 func (ks Kinds) orDefault() Kinds {
 	if ks == nil {
-		return v1.Kinds()
+		ks = v1.Kinds()
 	}
-	return ks
+	return slices.DeleteFunc(slices.Clone(ks), func(k v1.Kind) bool { return k.OpsScope })
 }
 
 // Views returns the built-in views, followed by those of the kinds.

@@ -37,8 +37,20 @@ func (a *App) KindOfRef(ref string) (Kind, bool) {
 
 // isProjectNoun reports whether the commands of a noun act in a project.
 func (a *App) isProjectNoun(noun string) bool {
-	_, isKind := a.Kind(noun)
-	return isKind || a.ServiceOf(noun) >= 0 || slices.Contains(projectNouns, noun)
+	k, isKind := a.Kind(noun)
+	return !k.OpsScope && (isKind || a.ServiceOf(noun) >= 0 || slices.Contains(projectNouns, noun))
+}
+
+// scopeOf is ProjectFor, unless the noun is an operator-scope kind.
+func (a *App) scopeOf(noun, ref string) (*client.Project, error) {
+	if k, _ := a.Kind(noun); !k.OpsScope {
+		return a.ProjectFor(ref)
+	}
+	o, err := a.Ops()
+	if err != nil {
+		return nil, err
+	}
+	return o.AsProject(), nil
 }
 
 // OpsJobKinds are the jobs that have no project.
@@ -89,7 +101,18 @@ func (k Kind) ExampleFor(what, verb string, flags ...string) ExampleLine {
 
 // Resources returns the client for the project of ref, which may be empty.
 func (k Kind) Resources(ref string) (client.UntypedResources, error) {
-	p, err := k.App.ProjectFor(ref)
+	return k.in(k.App.scopeOf(k.Name, ref))
+}
+
+// readable is Resources for a list or a get, which a tenant sends to its project.
+func (k Kind) readable(ref string) (client.UntypedResources, error) {
+	if isOps, _ := k.App.IsOps(); k.TenantsRead && !isOps { // Both ways report a missing token.
+		return k.in(k.App.Project())
+	}
+	return k.Resources(ref)
+}
+
+func (k Kind) in(p *client.Project, err error) (client.UntypedResources, error) {
 	if err != nil {
 		return client.UntypedResources{}, err
 	}
@@ -98,7 +121,7 @@ func (k Kind) Resources(ref string) (client.UntypedResources, error) {
 
 // Get returns the client's own errors.
 func (k Kind) Get(ctx context.Context, ref string) (v1.Resource, error) {
-	resources, err := k.Resources(ref)
+	resources, err := k.readable(ref)
 	if err != nil {
 		return v1.Resource{}, err
 	}
@@ -108,7 +131,7 @@ func (k Kind) Get(ctx context.Context, ref string) (v1.Resource, error) {
 
 // List returns the client's own errors. A limit of 0 is no limit.
 func (k Kind) List(ctx context.Context, l client.ListResources, limit int) ([]v1.Resource, error) {
-	resources, err := k.Resources("")
+	resources, err := k.readable("")
 	if err != nil {
 		return nil, err
 	}

@@ -19,7 +19,11 @@ func (a *App) APIDocument() (*APIDocument, error) {
 		d.Paths[path] = maps.Clone(methods)
 	}
 	for _, k := range a.Kinds {
-		if collection := "/v1/projects/{project}/" + k.Plural; d.Paths[collection] == nil {
+		collection := "/v1/projects/{project}/" + k.Plural
+		if k.OpsScope {
+			collection = "/v1/ops/" + k.Plural
+		}
+		if d.Paths[collection] == nil {
 			d.addKind(Kind{k, a}, collection)
 		}
 	}

@@ -58,7 +58,7 @@ func (a *App) MutateAndShow(
 	}
 	names = a.distinctVMs(ctx, Unique(names))
 	if len(names) > 0 { // where to and as whom is wrong for all names or for none
-		if _, err := a.ProjectFor(names[0]); err != nil {
+		if _, err := a.scopeOf(noun, names[0]); err != nil {
 			return err
 		}
 	}
@@ -80,7 +80,7 @@ func (a *App) MutateAndShow(
 func (a *App) MutateOne(
 	ctx context.Context, noun, verb string, w *WaitFlags, show Progress, name string, send SendCommand,
 ) (Mutation, error) {
-	p, err := a.ProjectFor(name)
+	p, err := a.scopeOf(noun, name)
 	if err != nil {
 		return Mutation{}, err
 	}

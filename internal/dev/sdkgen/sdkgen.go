@@ -67,21 +67,27 @@ const accessorsTemplate = header + `package client
 	v1 "github.com/lotuscloud/hcp/api/v1"
 ){{else if .}}import v1 "github.com/lotuscloud/hcp/api/v1"{{end}}
 {{range $kind := .}}{{$types := printf "[v1.%[1]s, v1.Create%[1]s, v1.Update%[1]s]" .Type}}
-// {{accessor .}} returns the client for the project's resources of the kind {{.Name}}.
+{{- $r := "p"}}{{$receiver := "p *Project"}}{{if .OpsScope}}{{$r = "o"}}{{$receiver = "o *Ops"}}
+// {{accessor .}} returns the client for the resources of the kind {{.Name}}.
+func (o *Ops) {{accessor .}}() Resources{{$types}} {
+	return ResourcesOf{{$types}}(o.AsProject(), "{{.Plural}}")
+}
+{{end}}{{if not .IsHidden}}
+// {{accessor .}} returns the client for the project's resources of the kind {{.Name}}.{{if .OpsScope}} It can only list and get.{{end}}
 func (p *Project) {{accessor .}}() Resources{{$types}} {
 	return ResourcesOf{{$types}}(p, "{{.Plural}}")
 }
-{{range .Verbs}}{{if .Body}}
+{{end}}{{range .Verbs}}{{if .Body}}
 // {{name .Name}}{{$kind.Type}} runs the verb {{.Name}}. {{.Summary}}.
-func (p *Project) {{name .Name}}{{$kind.Type}}(
+func ({{$receiver}}) {{name .Name}}{{$kind.Type}}(
 	ctx context.Context, ref string, args v1.{{$kind.Type}}{{name .Name}}, opts ...CallOption,
 ) (Result[v1.{{$kind.Type}}], error) {
-	return p.{{accessor $kind}}().DoWith(ctx, ref, "{{.Name}}", args, opts...)
+	return {{$r}}.{{accessor $kind}}().DoWith(ctx, ref, "{{.Name}}", args, opts...)
 }
 {{end}}{{end}}{{range .Reads}}{{$result := print $kind.Type (name .Name)}}
 // {{$result}} requests the read {{.Name}}. {{.Summary}}.
-func (p *Project) {{$result}}(ctx context.Context, ref string) (result v1.{{$result}}, err error) {
-	err = p.{{accessor $kind}}().Read(ctx, ref, "{{.Name}}", &result)
+func ({{$receiver}}) {{$result}}(ctx context.Context, ref string) (result v1.{{$result}}, err error) {
+	err = {{$r}}.{{accessor $kind}}().Read(ctx, ref, "{{.Name}}", &result)
 	return result, err
 }
 {{end}}{{end}}`

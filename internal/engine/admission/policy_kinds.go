@@ -39,6 +39,9 @@ func (s *Service) CheckPolicy(ctx context.Context, p hcp.Policy) error {
 
 // refuseResourceByPolicy evaluates the policies of an action against the resource as it would be afterwards.
 func (s *Service) refuseResourceByPolicy(ctx context.Context, a *Attempt, k kind.Kind, action hcp.Verb, r resource.Resource) error {
+	if k.OpsScope { // Policies are about projects.
+		return nil
+	}
 	spec, err := specValues(k, r.Spec)
 	if err != nil {
 		return err

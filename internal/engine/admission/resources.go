@@ -155,7 +155,9 @@ func (s *Service) resolveResource(ctx context.Context, k kind.Kind, r resource.R
 		}
 		if err == nil && r.Verb == resource.Create && !k.LegacyLRN {
 			next.Service = k.Service
-			next.Region, err = s.Catalog.RegionFor(ctx, k.ZoneOf(next))
+			if !k.OpsScope {
+				next.Region, err = s.Catalog.RegionFor(ctx, k.ZoneOf(next))
+			}
 		}
 		if check := s.Checks[k.Name]; err == nil && check != nil {
 			err = check(current.Resource, next)
@@ -224,7 +226,7 @@ func (s *Service) checkCount(ctx context.Context, k kind.Kind, project hcp.Proje
 
 // DefaultLimit returns how many resources of a kind a project can have while its quota is unlimited. 0 is no limit.
 func DefaultLimit(k kind.Kind) int64 {
-	if k.HasJobs() {
+	if k.HasJobs() || k.OpsScope {
 		return k.DefaultLimit
 	}
 	return cmp.Or(k.DefaultLimit, MaxWithoutQuota)
@@ -235,6 +237,9 @@ func (s *Service) Find(ctx context.Context, project hcp.ProjectID, kindName, ref
 	k, isKnown := s.Kinds.Named(kindName)
 	if !isKnown {
 		return persistence.ResourceState{}, hcp.Errorf(hcp.CodeInternal, "unknown_kind", "the kind %s is not registered", kindName)
+	}
+	if k.OpsScope {
+		project = ""
 	}
 	var found persistence.ResourceState
 	ref, err := catalog.Ref(ctx, s.Store, project, ref, k.Name)

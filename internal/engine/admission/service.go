@@ -101,7 +101,9 @@ func (s *Service) Submit(ctx context.Context, r resource.Request) (hcp.Answer, e
 // Admit is Submit for a caller that writes the audit row of a refusal.
 func (s *Service) Admit(ctx context.Context, a *Attempt) (answer hcp.Answer, err error) {
 	isMigration := a.Kind == KindVM && a.Verb == hcp.JobMigrate.Word()
-	if k, _ := s.Kinds.Named(a.Kind); a.In.ID == "" && !k.Ops && !isMigration {
+	if k, _ := s.Kinds.Named(a.Kind); k.OpsScope {
+		a.In = hcp.Project{}
+	} else if a.In.ID == "" && !k.Ops && !isMigration {
 		if a.In, err = s.project(ctx, a.Project); err != nil {
 			return answer, err
 		}

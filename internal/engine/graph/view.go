@@ -69,6 +69,9 @@ func (c Caller) mayRead(name string, kinds kind.Registry) bool {
 	default:
 		if k, isRegistered := kinds.Named(name); isRegistered {
 			tenant, operator = auth.Action(k.Action("read")), auth.OpsVMRead
+			if k.OpsScope {
+				operator = tenant
+			}
 		}
 	}
 	return c.allows(tenant, operator)

@@ -45,7 +45,7 @@ func (k Kind) Apply(w *journal.Writer, current resource.Resource, cmd hcp.Comman
 		next = resolved
 		storeSecrets(w, &next, resolved.NewSecrets)
 		next.State, next.Generation, next.CreatedAt = hcp.ResourceCreating, 1, w.Now
-		if !k.Ops {
+		if k.HasProject() {
 			w.Commit.Needs = append(w.Commit.Needs, persistence.Reference{Kind: persistence.RecordProject, ID: string(next.Project)})
 		}
 	case current.ID == "":
@@ -88,7 +88,7 @@ func (k Kind) Apply(w *journal.Writer, current resource.Resource, cmd hcp.Comman
 func Record(w *journal.Writer, before resource.Resource, after *resource.Resource) {
 	after.UpdatedAt = w.Now
 	w.Commit.Resource = new(*after)
-	if after.Project == "" { // The events of its job describe a resource of an operator-scope kind.
+	if after.Project == "" && !after.OpsScope { // The events of its job describe an operation.
 		return
 	}
 	usage, isDeleted := after.Usage, after.State == hcp.ResourceDeleted

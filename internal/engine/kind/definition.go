@@ -30,6 +30,11 @@ type Definition[S, T any] struct {
 	// routes, and T can be any struct. It has only Create steps, and a resource exists only while that job runs. A
 	// request with the same name joins the job. The status is kept as the job's Result.
 	Ops bool
+	// OpsScope makes this a kind whose resources operators manage, and that belong to no project. They have no quota,
+	// meters, parts or observer, and can refer only to other such kinds. Any kind can refer to them.
+	OpsScope bool
+	// TenantsRead lets all tenants list and get the resources of a kind with OpsScope, with all fields but the secrets.
+	TenantsRead bool
 	// Custom makes this a kind of projects whose routes, actions and commands are written by hand.
 	Custom bool
 

@@ -105,7 +105,7 @@ func (k *Kind) validate() error {
 		return errors.New("it cannot count as a VM")
 	}
 	if k.Ops && (!k.HasJobs() || len(k.Verbs) > 1) {
-		return errors.New("an operator-scope kind needs Create steps, and has no other verbs")
+		return errors.New("an operation of operators needs Create steps, and has no other verbs")
 	}
 	if (k.hasParts || k.IsObserved()) && (k.Ops || !k.HasJobs()) {
 		return errors.New("only a kind of projects that has Create steps can have parts or an observer")
@@ -130,6 +130,21 @@ func (k *Kind) validate() error {
 		if slices.Contains(names[:i], name) || !kindName.MatchString(name) {
 			return fmt.Errorf("the name of the verb or read %q must be unique, and lowercase words with hyphens", name)
 		}
+	}
+	return nil
+}
+
+// validateScope refuses what a resource without a project cannot have.
+func (d Definition[S, T]) validateScope(k Kind) error {
+	namesTenants := slices.ContainsFunc(k.Fields, func(f v1.KindField) bool { return f.Ref == VM || f.Names != "" })
+	switch {
+	case !d.OpsScope && d.TenantsRead:
+		return errors.New("only a kind with OpsScope can have TenantsRead")
+	case !d.OpsScope:
+	case d.Ops || d.Custom:
+		return errors.New("a kind with OpsScope cannot have Ops or Custom")
+	case namesTenants || d.Usage != nil || d.Meters != nil || d.DefaultLimit != 0 || d.Parts != nil || d.Observe != nil:
+		return errors.New("a kind with OpsScope has no quota, meters, parts or observer, and names no VM, volume or zone")
 	}
 	return nil
 }

@@ -83,10 +83,12 @@ func Define[S, T any](d Definition[S, T]) Kind {
 	}
 	k.Phases, k.hasParts = d.Phases, d.Parts != nil
 	k.Meters, k.measure = slices.Sorted(maps.Keys(d.Meters)), d.measure
-	if !d.Ops {
+	k.OpsScope, k.TenantsRead, k.Quota = d.OpsScope, d.TenantsRead, []hcp.Resource{}
+	if k.HasProject() {
 		k.Quota = append([]hcp.Resource{d.countedAs()}, slices.Sorted(maps.Keys(d.Usage))...)
 	}
-	if err := cmp.Or(d.addOperations(&k), k.describeFields(), convert(d.Example, &k.Example), k.validate()); err != nil {
+	if err := cmp.Or(d.addOperations(&k), k.describeFields(), convert(d.Example, &k.Example), k.validate(),
+		d.validateScope(k)); err != nil {
 		panic(fmt.Sprintf("the definition of kind %q is invalid: %v", d.Name, err))
 	}
 	return k
@@ -147,7 +149,7 @@ func (d Definition[S, T]) admit(r *resource.Resource, storedSpec json.RawMessage
 			return err
 		}
 	}
-	if !d.Ops {
+	if !d.Ops && !d.OpsScope {
 		r.Usage = map[hcp.Resource]int64{d.countedAs(): 1}
 	}
 	for name, amount := range d.Usage {
@@ -224,8 +226,8 @@ func convert(from, to any) error {
 // IDKind is the prefix of the kind's IDs.
 func (k Kind) IDKind() hcp.IDKind { return hcp.IDKindOf(k.Name) }
 
-// JobKind returns the kind of the job of a verb. It is also the verb of the command.
-func (k Kind) JobKind(verb string) hcp.JobKind { return hcp.JobKind(k.Action(verb)) }
+// HasProject reports whether the kind's resources belong to projects.
+func (k Kind) HasProject() bool { return !k.Ops && !k.OpsScope }
 
 // Steps returns the steps of a kind of job, or none if its verb takes effect at once.
 func (k Kind) Steps(job hcp.JobKind) []JobStep { return k.steps[job] }

@@ -115,6 +115,8 @@ func TestDefineRejectsAnInvalidDefinition(t *testing.T) {
 		Shelf string `json:"shelf" ref:"shelf" kind:"immutable,scopes_name" doc:"Shelf"`
 	}
 	for want, define := range map[string]func(){
+		"has no quota":          with(func(d *Definition[spec, status]) { d.OpsScope = true }),
+		"can have TenantsRead":  with(func(d *Definition[spec, status]) { d.TenantsRead = true }),
 		"immutable reference":   func() { Define(Definition[mutableScope, struct{}]{Name: "thing", Summary: "A thing"}) },
 		"only one field":        func() { Define(Definition[twoScopes, struct{}]{Name: "thing", Summary: "A thing"}) },
 		"reserved in Terraform": func() { Define(Definition[reserved, struct{}]{Name: "thing", Summary: "A thing"}) },

@@ -21,13 +21,16 @@ func (k Kind) NameScopeOf(r resource.Resource) string {
 }
 
 // Get returns a project's resource, given its ID or name. A kind with scoped names also takes PARENT/NAME, where
-// PARENT is a name or an ID.
+// PARENT is a name or an ID. The resources of a kind with OpsScope are found from every project.
 func (r Registry) Get(ctx context.Context, store persistence.Store, project hcp.ProjectID, k Kind,
 	ref string,
 ) (persistence.ResourceState, error) {
 	resources := persistence.ResourcesOf(store)
 	scope, isScoped := k.NameScope()
 	parentKind, _ := r.Named(scope.Ref)
+	if k.OpsScope {
+		project = ""
+	}
 	if parentRef, name, isQualified := strings.Cut(ref, "/"); isQualified {
 		if !isScoped {
 			return persistence.ResourceState{}, hcp.NotFound(k.Noun)

@@ -27,19 +27,22 @@ func (r Registry) find(matches func(Kind) bool) (Kind, bool) {
 	return Kind{}, false
 }
 
-// OfProjects returns the kinds that tenants see.
+// OfProjects returns the kinds whose resources belong to projects.
 func (r Registry) OfProjects() Registry {
-	return slices.DeleteFunc(slices.Clone(r), func(k Kind) bool { return k.Ops })
+	return slices.DeleteFunc(slices.Clone(r), func(k Kind) bool { return !k.HasProject() })
 }
 
-// Generic returns the kinds whose routes, actions and commands derive from their definitions.
-func (r Registry) Generic() Registry {
+// Generic returns the Derived kinds whose resources belong to projects.
+func (r Registry) Generic() Registry { return r.Derived().OfProjects() }
+
+// Derived returns the kinds whose routes, actions and commands derive from their definitions.
+func (r Registry) Derived() Registry {
 	return slices.DeleteFunc(slices.Clone(r), func(k Kind) bool { return k.Ops || k.Custom })
 }
 
-// Descriptors returns what GET /v1/kinds lists, which are the generic kinds.
+// Descriptors describes the Derived kinds.
 func (r Registry) Descriptors() []v1.Kind {
-	r = r.Generic()
+	r = r.Derived()
 	all := make([]v1.Kind, len(r))
 	for i, k := range r {
 		all[i] = k.Kind

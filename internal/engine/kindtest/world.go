@@ -270,7 +270,7 @@ func (w *World) Settle() []resource.Resource {
 		return len(unfinished) == 0
 	})
 	var all []resource.Resource
-	for _, project := range []hcp.ProjectID{"", w.Project.ID.System(), w.Project.ID} { // Those of operator-scope kinds have none.
+	for _, project := range []hcp.ProjectID{w.Project.ID.System(), w.Project.ID, ""} { // Those of operator-scope kinds have none.
 		rows, err := w.Store.ListResources(w.t.Context(), persistence.ResourceFilter{Project: project, Page: persistence.Page{Limit: persistence.MaxLimit}})
 		w.must(err)
 		all = append(all, rows...)

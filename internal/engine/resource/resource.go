@@ -57,8 +57,10 @@ type Resource struct {
 	Addresses []Address `json:"addresses,omitempty"`
 	// Disk is what it takes of a cluster's disk capacity.
 	Disk Disk `json:"disk,omitzero"`
-	// RecordOnly is true if its kind has no jobs. Nothing outside the store belongs to it, so it is removed with its project.
+	// RecordOnly is true if it is in a project and has no jobs. Nothing outside the store belongs to it, so it goes with its project.
 	RecordOnly bool `json:"record_only,omitempty"`
+	// OpsScope is that of its kind. Any other resource without a project exists only while its job runs.
+	OpsScope bool `json:"ops_scope,omitempty"`
 	// Forced is the Force of the last delete that was accepted.
 	Forced bool `json:"forced,omitempty"`
 

@@ -8,6 +8,6 @@ import (
 
 // Area returns the routes of the server's kinds.
 func Area(s *rest.Server) rest.Area {
-	generic := s.Kinds.Generic()
-	return rest.Area{Routes: kindRoutes(generic), JobAnswers: acceptedBodies(generic)}
+	derived := s.Kinds.Derived()
+	return rest.Area{Routes: kindRoutes(derived), JobAnswers: acceptedBodies(derived)}
 }

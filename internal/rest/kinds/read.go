@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"hash/crc32"
 	"net/http"
+	"slices"
 
 	v1 "github.com/lotuscloud/hcp/api/v1"
 	"github.com/lotuscloud/hcp/domain/hcp"
@@ -34,12 +35,25 @@ func (k Collection) get(s *rest.Server, c *rest.Call) (rest.Answer, error) {
 	if err != nil {
 		return rest.Answer{}, err
 	}
-	view := r.ViewWithheld(withheld[r.ID].Permissions)
+	view := k.shown(c, r).ViewWithheld(withheld[r.ID].Permissions)
 	tag := resourceETag(r.Generation, view)
 	if !c.Route.Mutates() && rest.Matches(c.HTTP.Get("If-None-Match"), tag) {
 		return rest.Answer{Status: http.StatusNotModified, ETag: tag}, nil
 	}
 	return rest.Answer{Status: http.StatusOK, Body: view, ETag: tag, Generation: r.Generation}, nil
+}
+
+// isTenantOfOps reports whether a tenant reads an operator-scope kind.
+func (k Collection) isTenantOfOps(c *rest.Call) bool {
+	return k.OpsScope && c.Route.Scope != hcp.ScopeOps
+}
+
+// shown hides from a tenant which operator has created a resource, and how its last job has ended.
+func (k Collection) shown(c *rest.Call, r resource.Resource) resource.Resource {
+	if k.isTenantOfOps(c) {
+		r.Owner, r.LastJob = "", nil
+	}
+	return r
 }
 
 // resourceETag has the generation, which If-Match compares, and a checksum, because jobs change the state and the
@@ -50,10 +64,14 @@ func resourceETag(generation int64, view json.RawMessage) string {
 
 func (k Collection) list(s *rest.Server, c *rest.Call) (_ rest.Answer, err error) {
 	f := persistence.ResourceFilter{Project: c.Project.ID, Kind: k.Name}
+	fields := persistence.ResourceFields()
+	if k.isTenantOfOps(c) {
+		f.Project, fields = "", slices.DeleteFunc(fields, func(f filter.Field) bool { return f.Name == "owner" })
+	}
 	if f.Labels, err = c.LabelSelector(); err != nil {
 		return rest.Answer{}, err
 	}
-	if f.Where, f.Order, err = c.Search(persistence.ResourceFields(), k.filterFields()...); err != nil {
+	if f.Where, f.Order, err = c.Search(fields, k.filterFields()...); err != nil {
 		return rest.Answer{}, err
 	}
 	var own filter.Expr
@@ -83,7 +101,9 @@ func (k Collection) list(s *rest.Server, c *rest.Call) (_ rest.Answer, err error
 	}
 	return rest.Paged(c, c.Filter(), rows, f.Page.Limit, func(r resource.Resource) persistence.Position {
 		return rest.PositionOf(f.Order, r.CreatedAt, r.ID, r.Name)
-	}, func(r resource.Resource) json.RawMessage { return r.ViewWithheld(withheld[r.ID].Permissions) })
+	}, func(r resource.Resource) json.RawMessage {
+		return k.shown(c, r).ViewWithheld(withheld[r.ID].Permissions)
+	})
 }
 
 // both returns a AND b. Either may be nil.

@@ -25,7 +25,7 @@ func kindRoutes(kinds kind.Registry) []rest.Route {
 		Summary: "List the kinds of resources that share the generic routes",
 		Answer:  v1.Page[v1.Kind]{},
 		Handle:  listKinds,
-		Query:   []rest.Param{{Name: "all", Type: "boolean", Doc: "Also describe VMs and volumes, which have routes of their own"}},
+		Query:   []rest.Param{{Name: "all", Type: "boolean", Doc: "Also describe VMs, volumes and the operator-scope kinds"}},
 	}}
 	for _, k := range kinds {
 		routes = append(routes, Collection{Kind: k}.routes()...)
@@ -34,9 +34,12 @@ func kindRoutes(kinds kind.Registry) []rest.Route {
 }
 
 func listKinds(s *rest.Server, c *rest.Call) (rest.Answer, error) {
-	all := s.Kinds.Descriptors()
-	if c.Word("all") == "true" {
-		all = append(all, customKinds(s)...)
+	if c.Word("all") != "true" {
+		return rest.OK(v1.Page[v1.Kind]{Items: s.Kinds.Generic().Descriptors()})
+	}
+	all := append(s.Kinds.Descriptors(), customKinds(s)...)
+	if c.Identity.Scope != hcp.ScopeOps {
+		all = slices.DeleteFunc(all, v1.Kind.IsHidden)
 	}
 	return rest.OK(v1.Page[v1.Kind]{Items: all})
 }
@@ -49,7 +52,10 @@ func (k Collection) param() string { return strings.ReplaceAll(k.Name, "-", "_")
 
 func (k Collection) routes() []rest.Route {
 	bodies := k.Bodies()
-	many := rest.TenantPath + "/" + k.Plural
+	many, id, scope := rest.TenantPath+"/"+k.Plural, k.Plural, hcp.ScopeTenant
+	if k.OpsScope {
+		many, id, scope = rest.OpsPath+"/"+k.Plural, "ops."+k.Plural, hcp.ScopeOps
+	}
 	one := many + "/{" + k.param() + "}"
 	var qualified string
 	if _, isScoped := k.NameScope(); isScoped {
@@ -57,11 +63,11 @@ func (k Collection) routes() []rest.Route {
 	}
 	route := func(verb, method, path, summary string, answer any, handle rest.Handler) rest.Route {
 		return rest.Route{
-			ID:        strings.ReplaceAll(k.Plural+"."+verb, "-", "_"),
+			ID:        strings.ReplaceAll(id+"."+verb, "-", "_"),
 			Method:    method,
 			Path:      path,
 			Action:    auth.Action(k.Action("read")),
-			Scope:     hcp.ScopeTenant,
+			Scope:     scope,
 			CLI:       k.Name + " " + verb,
 			Summary:   summary,
 			Answer:    answer,
@@ -85,6 +91,9 @@ func (k Collection) routes() []rest.Route {
 	history.Query = rest.PageParams()
 
 	routes := []rest.Route{list, get, explain, history}
+	if k.TenantsRead {
+		routes = append(routes, k.forTenants(list), k.forTenants(get))
+	}
 	for _, verb := range k.Verbs {
 		r := route(verb.Name, "POST", one+"/"+verb.Name, verb.Summary, bodies.view, k.run(verb.Name))
 		r.Action, r.Audit = auth.Action(k.Action(verb.Name)), rest.AuditOwn
@@ -117,4 +126,11 @@ func (k Collection) routes() []rest.Route {
 		routes = append(routes, r)
 	}
 	return routes
+}
+
+// forTenants returns a read of an operator-scope kind as a route of every project.
+func (k Collection) forTenants(r rest.Route) rest.Route {
+	r.ID, r.Path = strings.TrimPrefix(r.ID, "ops."), rest.TenantPath+strings.TrimPrefix(r.Path, rest.OpsPath)
+	r.Scope, r.Action = hcp.ScopeTenant, auth.Action(k.TenantReadAction())
+	return r
 }

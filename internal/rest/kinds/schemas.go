@@ -33,6 +33,9 @@ type updateFields struct {
 // Bodies returns samples of the kind's request and response bodies.
 func (k Collection) Bodies() kindBodies {
 	create, update, view := fieldsOf[createFields](), fieldsOf[updateFields](), fieldsOf[hcp.ResourceView]()
+	if k.OpsScope {
+		create[0].Tag = `doc:"Unique among the resources of this kind" ` + create[0].Tag
+	}
 	if scope, isScoped := k.NameScope(); isScoped {
 		create[0].Tag = reflect.StructTag(`doc:"Unique among those with the same `+scope.Name+`" `) + create[0].Tag
 	}

@@ -28,8 +28,12 @@ func kindTypes(kinds []v1.Kind) (types []object.Type) {
 	for _, descriptor := range kinds {
 		k := registeredKind{descriptor, kinds}
 		scope, _ := k.NameScope()
+		parents := []string{"project"}
+		if k.OpsScope {
+			parents = nil
+		}
 		types = append(types, object.Type{
-			Name: k.typeName(), Noun: k.Noun, Doc: k.Summary + ".", Example: k.example(), Parents: []string{"project"},
+			Name: k.typeName(), Noun: k.Noun, Doc: k.Summary + ".", Example: k.example(), Parents: parents,
 			Fields: k.attributes(), Plan: k.plan, Read: k.read, Create: k.create, Update: k.update, Delete: k.delete,
 			WarnOfDelete: k.warnOfDelete, PlanDelete: k.planDelete, NameScope: scope.Name,
 		})
@@ -39,8 +43,16 @@ func kindTypes(kinds []v1.Kind) (types []object.Type) {
 
 func (k registeredKind) typeName() string { return strings.ReplaceAll(k.Name, "-", "_") }
 
+// scopeOf returns the client of a project. A resource of an operator-scope kind has none.
+func scopeOf(s *session.Session, project string) *client.Project {
+	if project == "" {
+		return s.Ops().AsProject()
+	}
+	return s.Project(project)
+}
+
 func (k registeredKind) client(s *session.Session, v object.Values) client.UntypedResources {
-	return s.Project(v.String("project")).Resources(k.Kind)
+	return scopeOf(s, v.String("project")).Resources(k.Kind)
 }
 
 // explain names the cause of an unknown route.
@@ -235,5 +247,5 @@ func awaitResult(ctx context.Context, s *session.Session, v object.Values, resul
 	if result.Job == nil {
 		return nil
 	}
-	return session.Await(ctx, s.Project(v.String("project")), *result.Job)
+	return session.Await(ctx, scopeOf(s, v.String("project")), *result.Job)
 }

@@ -19,6 +19,9 @@ const maxNamedVMs = 5
 
 // vmsUsing returns the VMs that prevent a delete. The check is best-effort, because a role need not allow it.
 func (k registeredKind) vmsUsing(ctx context.Context, s *session.Session, have object.Values) (vms []v1.GraphNode) {
+	if k.OpsScope {
+		return nil
+	}
 	if _, err := k.client(s, have).Delete(ctx, have.String("id"), client.DryRun()); !hasReason(err, "in_use") {
 		return nil
 	}

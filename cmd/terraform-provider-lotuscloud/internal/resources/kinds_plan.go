@@ -104,7 +104,7 @@ func (k registeredKind) sameReferences(f v1.KindField) object.SameFunc {
 
 // idOf resolves a reference of a resource, and follows the renames of this plan.
 func (k registeredKind) idOf(ctx context.Context, s *session.Session, kind string, from v1.Resource, ref string) (any, error) {
-	key, project := renameKey(kind, from, ref), s.Project(string(from.Project))
+	key, project := renameKey(kind, from, ref), scopeOf(s, string(from.Project))
 	if kind == refVM {
 		key = "vm/" + ref
 	}

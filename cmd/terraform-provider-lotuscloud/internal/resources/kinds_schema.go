@@ -14,6 +14,9 @@ import (
 // attributes cannot collide with each other or with Terraform's own names, because package kind refuses such a field.
 func (k registeredKind) attributes() []object.Field {
 	peers := "the project's " + k.PluralNoun()
+	if k.OpsScope {
+		peers = "all " + k.PluralNoun()
+	}
 	if scope, isScoped := k.NameScope(); isScoped {
 		peers = "the " + k.PluralNoun() + " with the same `" + scope.Name + "`"
 	}
@@ -57,6 +60,8 @@ func (k registeredKind) attribute(f v1.KindField) object.Field {
 		a.Use, a.Follows = object.Computed, f.Follows
 	case slices.Contains(k.CopyOf, f.Name):
 		a.Replace, a.Historic = false, true
+	case !k.OpsScope && slices.ContainsFunc(k.all, func(target v1.Kind) bool { return target.Name == f.Ref && target.IsHidden() }):
+		a.Same = k.sameOnceNormalized(f)
 	case f.Ref != "":
 		a.Same = k.sameReferences(f)
 		a.Recheck = object.RecheckRefs(f.Name, a.Same)

@@ -19,6 +19,7 @@ from .connection import Connection
 from .errors import HcpError, Json, invalid, response_error
 
 REQUEST_TIMEOUT = 60
+OPS_PATH = "/v1/ops"
 
 
 def id_in(reference: str) -> str:

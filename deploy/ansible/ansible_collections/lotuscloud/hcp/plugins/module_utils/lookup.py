@@ -5,11 +5,12 @@ from __future__ import annotations
 import ipaddress
 import unicodedata
 from collections.abc import Mapping
+from contextlib import suppress
 from typing import Any
 
-from .api import Client, id_in, refers_to
+from .api import OPS_PATH, Client, id_in, refers_to
 from .connection import reject_empty
-from .errors import Json, invalid
+from .errors import HcpError, Json, invalid
 
 SELECTOR_SPEC: Json = {"labels": {"type": "dict"}, "filter": {"type": "str"}}
 
@@ -33,11 +34,22 @@ def select(client: Client, path: str, options: Mapping[str, Any]) -> list[Json]:
 
 
 def find_kind(client: Client, name: str) -> Json:
+    def is_named(kind: Json) -> bool:
+        return name.replace("_", "-") in (kind["name"], kind["plural"], kind["type"])
+
     kinds = client.items("/v1/kinds")
-    for kind in kinds:
-        if name.replace("_", "-") in (kind["name"], kind["plural"], kind["type"]):
-            return kind
+    if not any(map(is_named, kinds)):
+        with suppress(HcpError):  # An older server does not know the parameter.
+            kinds += [kind for kind in client.items("/v1/kinds", all="true") if kind.get("ops_scope")]
+    if found := next(filter(is_named, kinds), None):
+        return found
     raise invalid(f"the server has no kind {name!r}", "use one of " + ", ".join(kind["name"] for kind in kinds))
+
+
+def read_path(client: Client, kind: Json) -> str:
+    """Returns the collection of a kind. A tenant reads an operator-scope kind in its project."""
+    is_operator = kind.get("ops_scope") and client.get("/v1/whoami")["scope"] == "ops"
+    return f"{OPS_PATH if is_operator else client.project_path()}/{kind['plural']}"
 
 
 def name_scope(kind: Json) -> Json | None:
@@ -59,7 +71,7 @@ def within(client: Client, scope: Json, parent: str, resources: list[Json]) -> l
     """Returns those of the resources whose field scope refers to parent, which is a name, an ID or an LRN."""
     ids = [id_in(parent)]
     if resources and not id_in(parent):
-        path = f"{client.project_path()}/{find_kind(client, scope['ref'])['plural']}"
+        path = read_path(client, find_kind(client, scope["ref"]))
         ids = [found["id"] for found in client.search(path, unicodedata.normalize("NFC", parent))]
     return [resource for resource in resources if resource[scope["name"]] in ids]
 

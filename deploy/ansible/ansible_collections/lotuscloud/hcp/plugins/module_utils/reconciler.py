@@ -11,7 +11,7 @@ from dataclasses import dataclass, field, replace
 
 from ansible.module_utils.basic import AnsibleModule, _load_params
 
-from .api import Client
+from .api import OPS_PATH, Client
 from .connection import CONNECTION_SPEC, Connection, reject_empty
 from .errors import HcpError, Json, invalid
 from .lookup import string_map
@@ -74,12 +74,16 @@ class Reconciler(ABC):
         self.options: Json = module.params
         reject_empty(self.options, "name", "vm")
         self.client = Client(Connection(self.options))
-        self.project = self.client.project_path()
+        self.project = self.scope_path()
         self.should_wait = self.options.get("wait", True)
         self.deadline = time.monotonic() + self.options.get("wait_timeout", 0)
         self.actions: list[str] = []
         self.job_ids: list[str] = []
         self.diff: Json = {}
+
+    def scope_path(self) -> str:
+        """Returns the path below which the resource and its jobs are."""
+        return self.client.project_path()
 
     @abstractmethod
     def find(self) -> Json | None:
@@ -284,7 +288,11 @@ class Reconciler(ABC):
                     why += ": " + self.client.get(path + "/explain")["summary"]
                 raise self.timeout(why, **ids)
             try:
-                job = self.client.get(path + "/wait", timeout=f"{min(remaining, 30):.3f}s")
+                if self.project == OPS_PATH:  # Operators have no route that waits.
+                    time.sleep(min(remaining, 0.25))
+                    job = self.client.get(path)
+                else:
+                    job = self.client.get(path + "/wait", timeout=f"{min(remaining, 30):.3f}s")
             except HcpError as error:  # The job outlives a restart of the server.
                 if not error.is_transient():
                     error.ids["job_id"] = job["id"]

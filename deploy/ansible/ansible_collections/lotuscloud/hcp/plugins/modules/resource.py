@@ -1,9 +1,11 @@
 from __future__ import annotations
 
+from functools import cached_property
+
 from ansible.module_utils.basic import AnsibleModule
 from ansible.module_utils.common.validation import check_type_bool, check_type_dict, check_type_int, check_type_list
 
-from ..module_utils.api import id_in
+from ..module_utils.api import OPS_PATH, id_in
 from ..module_utils.errors import HcpError, Json, immutable, invalid
 from ..module_utils.lookup import find_kind, holds_name, name_scope, split_name, string_map, within
 from ..module_utils.named import Candidates
@@ -14,7 +16,7 @@ module: resource
 short_description: Manage a resource of any kind, such as an SSH key or a subscription
 description:
   - The module reads the kinds and their fields from the server (C(GET /v1/kinds)), so it also manages kinds that are
-    newer than the collection.
+    newer than the collection. An operator-scope kind needs an operator's token, and no project.
   - An omitted option or field leaves the resource's value alone. The task fails if an immutable field differs.
   - An existing backup or volume snapshot is never taken again, even if its source is gone or the name of the source
     means another one by now.
@@ -160,7 +162,6 @@ class Resource(Reconciler):
 
     def __init__(self, module: AnsibleModule) -> None:
         super().__init__(module)
-        self.kind = find_kind(self.client, self.options["kind"])
         self.path = f"{self.project}/{self.kind['plural']}"
         self.writable = {field["name"]: field for field in self.kind["fields"] if not field.get("read_only")}
         self.references = tuple(name for name, field in self.writable.items()
@@ -175,6 +176,13 @@ class Resource(Reconciler):
         self.generated: Json = {}  # The secrets that only the response to a change has.
         self.check_names()
         self.fields = {name: convert(name, self.writable[name], value) for name, value in self.fields.items()}
+
+    @cached_property
+    def kind(self) -> Json:
+        return find_kind(self.client, self.options["kind"])
+
+    def scope_path(self) -> str:
+        return OPS_PATH if self.kind.get("ops_scope") else super().scope_path()
 
     def check_names(self) -> None:
         secret = [name for name, field in self.writable.items() if field.get("secret")]

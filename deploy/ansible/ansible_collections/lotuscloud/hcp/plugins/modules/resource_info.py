@@ -2,7 +2,7 @@ from __future__ import annotations
 
 from ..module_utils.api import Client
 from ..module_utils.errors import Json
-from ..module_utils.lookup import SELECTOR_SPEC, find_kind, name_scope, select, split_name, within
+from ..module_utils.lookup import SELECTOR_SPEC, find_kind, name_scope, read_path, select, split_name, within
 from ..module_utils.reconciler import run_info
 
 DOCUMENTATION = """
@@ -50,7 +50,7 @@ ARGUMENT_SPEC = {**SELECTOR_SPEC, "kind": {"type": "str", "required": True}, "na
 def read(client: Client, options: Json) -> Json:
     kind = find_kind(client, options["kind"])
     parent, name = split_name(kind, options["name"]) if options["name"] else ("", options["name"])
-    resources = select(client, f"{client.project_path()}/{kind['plural']}", {**options, "name": name})
+    resources = select(client, read_path(client, kind), {**options, "name": name})
     if parent and (scope := name_scope(kind)):
         resources = within(client, scope, parent, resources)
     return {"kind": kind, "resources": resources}
