@@ -16,7 +16,7 @@ import (
 func checkReference(p *project, v variant) {
 	r := p.create(v)
 	target := p.targets[v.field.Name]
-	name, exported := target.name, p.export("")
+	name, exported := target.name, p.export(v.Kind)
 	refersTo := func(other *item) bool {
 		return strings.Contains(fmt.Sprint(p.ok("GET", r.path, nil).resource[cmp.Or(v.field.IDField, v.field.Name)]), other.id)
 	}
@@ -25,7 +25,7 @@ func checkReference(p *project, v variant) {
 		p.update(r, kind.Body{"description": when})
 		changed := before.differing(p.settled()).filter(func(key string) bool { return r.touched[key] != nil })
 		p.expect(len(changed) == 0, "%s, the providers no longer have %+v", when, changed)
-		p.expectExportApplies(when)
+		p.expectExportApplies(v.Kind, when)
 	}
 
 	before := p.settled()
@@ -34,9 +34,11 @@ func checkReference(p *project, v variant) {
 	expectUnmoved("after a rename", before)
 	p.expect(refersTo(target), "after a rename, it no longer refers to its %s", target.kind.Name)
 	if namesake.id != "" {
-		changes := p.changes(exported, "diff") // The export now names the namesake, which matters unless the resource is a copy.
+		// The export now names the namesake. A copy stays all the same, and a target that tenants cannot read is exported by ID.
+		mustStay := slices.Contains(v.CopyOf, v.field.Name) || target.kind.IsHidden() && !v.OpsScope
+		changes := p.changes(v.Kind, exported, "diff")
 		isKept := slices.Contains(changes, plannedChange{Kind: v.Type, Name: r.name, Verb: "unchanged"})
-		p.expect(isKept == slices.Contains(v.CopyOf, v.field.Name), "after a rename, the earlier export has the changes %v", changes)
+		p.expect(isKept == mustStay, "after a rename, the earlier export has the changes %v", changes)
 		p.delete(namesake)
 	}
 	p.rename(target, name)
@@ -125,12 +127,16 @@ func ownRequests(r *item) (all []verbRequest) {
 func checkFreeze(p *project, v variant) {
 	r := p.create(v)
 	requests := append(ownRequests(r),
-		verbRequest{"PATCH", r.path, kind.Body{"name": "renamed"}},
+		verbRequest{"PATCH", r.path, kind.Body{"name": r.name + "-renamed"}},
 		verbRequest{"DELETE", r.path, nil},
 		verbRequest{"POST", p.collection(v.Kind), p.bodyOf(v)},
 	)
+	scope := kind.Body{"scope": "project", "target": p.name, "reason": "test"}
+	if v.OpsScope {
+		scope = kind.Body{"scope": "all", "reason": "test"}
+	}
 	expectFrozen := func(request verbRequest) {
-		freeze := p.ok("POST", "/v1/ops/freezes", kind.Body{"scope": "project", "target": p.name, "reason": "test"})
+		freeze := p.ok("POST", "/v1/ops/freezes", scope)
 		defer p.ok("DELETE", fmt.Sprint("/v1/ops/freezes/", freeze.resource["id"]), nil)
 		got := p.rehearse(request.method, request.path, request.body)
 		p.expect(got.refusal == "frozen", "%v in a frozen project: %s", request, got.text)
@@ -168,6 +174,12 @@ func checkDeletes(p *project, v variant) {
 	}
 
 	projectPath := "/v1/ops/projects/" + string(p.id)
+	if v.OpsScope {
+		p.ok("DELETE", projectPath, nil)
+		p.delete(r) // It has outlived the project.
+		p.expectUnchanged(empty, "the deleted resource")
+		return
+	}
 	if p.rehearse("DELETE", projectPath, nil).succeeded() {
 		p.expect(!v.HasJobs(), "its project can be deleted, although no job has deleted the resource")
 	} else {

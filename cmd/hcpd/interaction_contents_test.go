@@ -48,9 +48,9 @@ func (l *lab) contents() contents {
 	return all
 }
 
-// stored returns the resources of a project, or of all if it is empty.
+// stored returns the resources of a project, or the operators' if it is empty.
 func (l *lab) stored(project hcp.ProjectID) []resource.Resource {
-	filter := persistence.ResourceFilter{Project: project, AllProjects: project == "", Page: persistence.Page{Limit: persistence.MaxLimit}}
+	filter := persistence.ResourceFilter{Project: project, Page: persistence.Page{Limit: persistence.MaxLimit}}
 	all, err := persistence.ResourcesOf(l.plane.store).ListResources(l.t.Context(), filter)
 	l.must(err)
 	return all

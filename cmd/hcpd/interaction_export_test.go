@@ -5,23 +5,28 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+
+	"github.com/lotuscloud/hcp/internal/engine/kind"
 )
 
 // checkExport applies an export to its own project, and to an empty one.
 func checkExport(p *project, v variant) {
 	empty := p.contents()
 	r := p.create(v)
-	exported, before, declared := p.export(""), p.settled(), p.declared()
+	exported, before, declared := p.export(v.Kind), p.settled(), p.declared()
 	p.require(strings.Contains(exported, "name: "+r.name+"\n"), "the export lacks it:\n%s", exported)
-	p.hcpctlOK(p.name, exported, "apply -f -")
+	p.hcpctlOK(p.managerOf(v.Kind), exported, "apply -f -")
 	p.expectUnchanged(before, "applying its export")
 	p.expect(p.declared() == declared, "applying its export has changed the store from\n%sto\n%s", declared, p.declared())
+	if v.OpsScope {
+		return
+	}
 
 	twin := p.newProject()
 	moved := strings.ReplaceAll(exported, p.name, twin.name)
-	planned := twin.changes(moved, "apply --dry-run")
+	planned := twin.changes(v.Kind, moved, "apply --dry-run")
 	p.expectUnchanged(before, "the dry run of an apply")
-	applied := twin.changes(moved, "apply")
+	applied := twin.changes(v.Kind, moved, "apply")
 	p.expect(slices.Equal(planned, applied), "the dry run of an apply has %v, and the real one %v", planned, applied)
 
 	original := before.without(empty)
@@ -30,7 +35,7 @@ func checkExport(p *project, v variant) {
 		p.expect(slices.ContainsFunc(applied, isSkipped), "the apply does not report it as skipped: %v", applied)
 		original = original.without(r.own)
 	} else {
-		p.expect(sortedLines(twin.export("")) == sortedLines(moved), "the copy is\n%s\nand the original\n%s", twin.export(""), moved)
+		p.expect(sortedLines(twin.export(v.Kind)) == sortedLines(moved), "the copy is\n%s\nand the original\n%s", twin.export(v.Kind), moved)
 	}
 	after := twin.settled()
 	copied := after.without(before)
@@ -46,7 +51,7 @@ func checkPinned(p *project, r *item) {
 			continue
 		}
 		assigned := fmt.Sprint(p.ok("GET", r.path, nil).resource[f.AssignedIn])
-		pinned := p.export("--pin-addresses")
+		pinned := p.hcpctlOK(p.name, "", "export --pin-addresses").stdout
 		p.expect(strings.Contains(pinned, assigned), "the pinned export lacks %s:\n%s", assigned, pinned)
 		p.delete(r)
 		p.hcpctlOK(p.name, pinned, "apply -f -")
@@ -56,12 +61,34 @@ func checkPinned(p *project, r *item) {
 	}
 }
 
+// managerOf returns the project in which hcpctl manages a kind, which is none for an operator-scope kind.
+func (p *project) managerOf(k kind.Kind) string {
+	if k.OpsScope {
+		return ""
+	}
+	return p.name
+}
+
+// export returns the documents of the project, or those of an operator-scope kind.
+func (p *project) export(k kind.Kind) string {
+	if k.OpsScope {
+		return p.hcpctlOK("", "", "export "+k.Name).stdout
+	}
+	return p.hcpctlOK(p.name, "", "export").stdout
+}
+
+func (p *project) expectExportApplies(k kind.Kind, when string) {
+	exported := p.export(k)
+	diff := p.hcpctl(p.managerOf(k), exported, "diff -f - --detailed-exitcode")
+	p.expect(diff.succeeded, "%s, there is a difference from the export:\n%s%s", when, diff.all, exported)
+}
+
 type plannedChange struct{ Kind, Name, Verb, Skipped string }
 
 // changes runs apply or diff.
-func (p *project) changes(manifest, command string) []plannedChange {
+func (p *project) changes(k kind.Kind, manifest, command string) []plannedChange {
 	var changes struct{ Items []plannedChange }
-	out := p.hcpctl(p.name, manifest, command+" -f - -o json")
+	out := p.hcpctl(p.managerOf(k), manifest, command+" -f - -o json")
 	p.expect(out.succeeded || command == "diff", "%s: %s%s", command, out.all, manifest)
 	p.require(json.Unmarshal([]byte(out.stdout), &changes) == nil && len(changes.Items) > 0, "%s lists nothing: %s", command, out.all)
 	return changes.Items

@@ -192,12 +192,15 @@ func (l *lab) sendAs(token, key, method, path string, body kind.Body) reply {
 	return r
 }
 
-// send sends a request as the tenant, or as the operator if the path is theirs.
-func (l *lab) send(method, path string, body kind.Body) reply {
+func (l *lab) tokenFor(path string) string {
 	if strings.HasPrefix(path, "/v1/ops/") {
-		return l.sendAs(l.OpsToken, rand.Text(), method, path, body)
+		return l.OpsToken
 	}
-	return l.sendAs(l.Token, rand.Text(), method, path, body)
+	return l.Token
+}
+
+func (l *lab) send(method, path string, body kind.Body) reply {
+	return l.sendAs(l.tokenFor(path), rand.Text(), method, path, body)
 }
 
 // finish waits for the job of a request, if it has one.
@@ -205,9 +208,16 @@ func (l *lab) finish(path string, r reply) reply {
 	if r.job == "" {
 		return r
 	}
-	project := strings.Join(strings.Split(path, "/")[:4], "/")
-	job := l.send("GET", project+"/jobs/"+r.job+"/wait", nil)
-	l.require(job.resource["finished_at"] != nil, "a job does not end: %s", job.text)
+	jobPath := strings.Join(strings.Split(path, "/")[:4], "/") + "/jobs/" + r.job + "/wait"
+	if strings.HasPrefix(path, "/v1/ops/") {
+		jobPath = "/v1/ops/jobs/" + r.job
+	}
+	var job reply
+	l.await(r.job+" has ended", func() bool {
+		job = l.send("GET", jobPath, nil)
+		l.require(job.refusal == "", "%s", job.text)
+		return job.resource["finished_at"] != nil
+	})
 	if job.resource["state"] != "succeeded" {
 		fault, _ := job.resource["error"].(map[string]any)
 		r.failure, r.text = fmt.Sprint(fault["reason"]), job.text

@@ -58,7 +58,7 @@ func (p *project) kindNamed(name string) kind.Kind {
 	case kind.VM:
 		return kind.Kind{Kind: v1.Kind{Name: name, Plural: "vms", Example: kind.Body{"image": "tiny", "flavor": "tiny"}}}
 	case "zone":
-		return kind.Kind{Kind: v1.Kind{Name: name, Plural: "zones", Example: kind.Body{"region": "local"}}}
+		return kind.Kind{Kind: v1.Kind{Name: name, Plural: "zones", OpsScope: true, TenantsRead: true, Example: kind.Body{"region": "local"}}}
 	}
 	k, isRegistered := p.kinds.Named(name)
 	p.require(isRegistered, "there is no kind %s", name)
@@ -66,10 +66,18 @@ func (p *project) kindNamed(name string) kind.Kind {
 }
 
 func (p *project) collection(k kind.Kind) string {
-	if k.Name == "zone" {
-		return "/v1/ops/zones"
+	if k.OpsScope {
+		return "/v1/ops/" + k.Plural
 	}
 	return p.path + "/" + k.Plural
+}
+
+// unique keeps the scenarios apart, which share the names of an operator-scope kind.
+func (p *project) unique(k kind.Kind, name string) string {
+	if k.OpsScope {
+		return fmt.Sprintf("%s-%x", name, p.name)
+	}
+	return name
 }
 
 // example returns the body of a create, after creating what it refers to. A URL becomes that of the lab, so that no
@@ -99,7 +107,7 @@ func (p *project) example(k kind.Kind, name string) kind.Body {
 
 // refer sets a reference in a body.
 func (p *project) refer(body kind.Body, f v1.KindField, name string) {
-	target := p.target(targetKindOf(f), name)
+	target := p.target(targetKindOf(f), p.unique(p.kindNamed(targetKindOf(f)), name))
 	p.targets[f.Name], body[f.Name] = target, target.name
 	if f.Type == v1.FieldStrings {
 		body[f.Name] = []string{target.name}
@@ -142,7 +150,7 @@ func (p *project) tryCreate(k kind.Kind, body kind.Body, send func(method, path 
 
 // bodyOf returns the body of a variant. A reference that the example lacks may take the place of one of its fields.
 func (p *project) bodyOf(v variant) kind.Body {
-	body := p.example(v.Kind, "subject")
+	body := p.example(v.Kind, p.unique(v.Kind, "subject"))
 	if v.field.Name == "" || body[v.field.Name] != nil {
 		return body
 	}
@@ -167,8 +175,10 @@ func (p *project) create(v variant) *item {
 
 // declared describes what the project's resources are meant to be.
 func (p *project) declared() (text string) {
-	for _, r := range p.stored(p.id) {
-		text += fmt.Sprintln(r.ID, r.Name, r.Generation, r.State == hcp.ResourceDeleting, string(r.Spec))
+	for _, r := range slices.Concat(p.stored(p.id), p.stored("")) {
+		if r.Project != "" || slices.ContainsFunc(p.made, func(own *item) bool { return own.id == r.ID }) {
+			text += fmt.Sprintln(r.ID, r.Name, r.Generation, r.State == hcp.ResourceDeleting, string(r.Spec))
+		}
 	}
 	return text
 }
@@ -232,13 +242,4 @@ func (p *project) tryDelete(r *item) reply {
 func (p *project) delete(r *item) {
 	got := p.tryDelete(r)
 	p.require(got.succeeded(), "the delete of %s: %s", r.id, got.text)
-}
-
-func (p *project) export(flags string) string { return p.hcpctlOK(p.name, "", "export "+flags).stdout }
-
-// expectExportApplies checks that the project is as its export says.
-func (p *project) expectExportApplies(when string) {
-	exported := p.export("")
-	diff := p.hcpctl(p.name, exported, "diff -f - --detailed-exitcode")
-	p.expect(diff.succeeded, "%s, the project differs from its export:\n%s%s", when, diff.all, exported)
 }

@@ -112,7 +112,7 @@ func changedLater(p *project, v variant, isReversed bool) story {
 	return story{
 		afterBackup: func() {
 			change(forth)
-			p.rename(r, "renamed")
+			p.rename(r, r.name+"-renamed")
 		},
 		afterRestore: func() {
 			p.expect(p.declared() == declared, "the restored store has\n%sand the backup had\n%s", p.declared(), declared)

@@ -29,7 +29,7 @@ func checkSecrets(p *project, v variant) {
 		}
 	}
 	create := func(method, path string, body kind.Body) reply {
-		return p.finish(path, p.sendAs(p.Token, key, method, path, body))
+		return p.finish(path, p.sendAs(p.tokenFor(path), key, method, path, body))
 	}
 	r := p.tryCreate(v.Kind, body, create)
 	p.require(r.id != "", "the example is refused: %s", r.created.text)
@@ -60,9 +60,10 @@ func checkSecrets(p *project, v variant) {
 	}
 	for _, path := range readsOf(r) { // A route of the service's own has no descriptor.
 		learn(p.send("GET", path, nil), func(name string) bool { return strings.Contains(name, "secret") || name == "password" })
-		places["a viewer's "+path] = p.sendAs(p.OtherToken, rand.Text(), "GET", path, nil).text
+		asViewer := p.sendAs(p.OtherToken, rand.Text(), "GET", strings.Replace(path, "/v1/ops", p.path, 1), nil)
+		places["a viewer's "+path] = asViewer.text
+		p.expect(path != r.path || asViewer.succeeded() == (!v.OpsScope || v.TenantsRead), "a viewer gets %s", asViewer.text)
 	}
-	p.expect(strings.Contains(places["a viewer's "+r.path], r.id), "a viewer cannot read it: %s", places["a viewer's "+r.path])
 	p.expect(p.sendAs(p.OtherToken, rand.Text(), "DELETE", r.path, nil).refusal != "", "a viewer may delete it")
 	p.expect(len(secrets) > 0 || !v.HasSecrets(), "it has a secret field whose value the suite cannot learn")
 	if len(secrets) == 0 {
@@ -96,14 +97,15 @@ func readsOf(r *item) []string {
 
 // records deletes a resource, and returns what HCP has recorded about it before and afterwards.
 func (p *project) records(r *item) map[string]string {
-	places := map[string]string{"the export": p.hcpctlOK(p.name, "", "export").all, "the list": p.ok("GET", p.collection(r.kind), nil).text}
+	places := map[string]string{"the export": p.export(r.kind), "its view": p.ok("GET", r.path, nil).text}
+	places["the list"] = p.ok("GET", p.collection(r.kind), nil).text
 	p.delete(r)
 	places["the events"] = p.ok("GET", "/v1/ops/history?page_size=1000", nil).text
-	places["the audit log"] = p.ok("GET", "/v1/ops/audit?page_size=1000&project="+p.name, nil).text
+	places["the audit log"] = p.ok("GET", "/v1/ops/audit?page_size=1000", nil).text
 	for _, place := range []string{"the events", "the audit log"} {
 		p.expect(strings.Contains(places[place], r.id), "it is missing from %s: %s", place, places[place])
 	}
-	jobs := p.ok("GET", p.path+"/jobs?target_kind=all", nil)
+	jobs := p.ok("GET", "/v1/ops/jobs?target_kind=all", nil)
 	places["the jobs"] = jobs.text
 	p.expect(strings.Contains(jobs.text, r.id) == r.kind.HasJobs(), "the list of jobs is %s", jobs.text)
 	for _, job := range jobs.resource["items"].([]any) {

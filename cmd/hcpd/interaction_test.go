@@ -8,14 +8,13 @@ import (
 
 	v1 "github.com/lotuscloud/hcp/api/v1"
 	"github.com/lotuscloud/hcp/internal/engine/kind"
-	"github.com/lotuscloud/hcp/internal/engine/resource"
 )
 
 // The interaction suite takes each kind through the features that all kinds share. It knows a kind only by its descriptor,
 // and judges by what the simulated providers contain. Each scenario has a project of its own.
 
 func suiteKinds(web *webServer) kind.Registry {
-	return append(exampleKinds(web), databaseKind(&guests{}, time.Hour))
+	return slices.Concat(exampleKinds(web), opsKinds(), kind.Registry{databaseKind(&guests{}, time.Hour)})
 }
 
 func TestInteractions(t *testing.T) {
@@ -23,8 +22,10 @@ func TestInteractions(t *testing.T) {
 	for _, k := range suiteKinds(nil) {
 		t.Run(k.Name, func(t *testing.T) {
 			t.Parallel()
-			if !slices.ContainsFunc(suiteKinds(nil).OfProjects(), func(other kind.Kind) bool { return other.Name == k.Name }) {
-				requirePlainOperation(t, k)
+			if k.Ops { // It is one job, and no resource remains that a scenario could use.
+				if k.HasSecrets() || len(referencesOf(k)) > 0 {
+					t.Error("the suite has no scenario for the secrets or references of an operation")
+				}
 				return
 			}
 			l := newLab(t, suiteKinds)
@@ -36,14 +37,6 @@ func TestInteractions(t *testing.T) {
 				})
 			}
 		})
-	}
-}
-
-// requirePlainOperation fails for an operator-scope kind that is more than one job, because every scenario needs a project.
-func requirePlainOperation(t *testing.T, k kind.Kind) {
-	_, isStored := k.Verb(resource.Delete)
-	if isStored || k.HasSecrets() || len(referencesOf(k)) > 0 {
-		t.Error("the suite has no scenarios for an operator-scope kind that is stored, or has secrets or references")
 	}
 }
 
