@@ -52,7 +52,43 @@ resource "lotuscloud_load_balancer" "empty" {
 	write(strings.Replace(group, `vpc  = "site"`, `vpc = "other"`, 1), groupID, "b", "a")
 	ws.fails("plan", "this plan replaces the security group web")
 	write("", "", "b", "a")
+	ws.fails("plan", "this plan destroys the security group web")
+	ws.write(balancer) // The VMs are destroyed too.
 	if out := strings.Join(strings.Fields(ws.run("plan")), " "); !strings.Contains(out, "The security group is in use by the VMs a.") {
 		t.Errorf("the plan has no warning:\n%s", out)
 	}
+}
+
+func TestTerraformRemovesAGroupFromForEach(t *testing.T) {
+	t.Parallel()
+	w := harness.Start(t, harness.Options{})
+	replaceSubnet(t, w, "", "site", "10.0.1.0/24")
+	ws := newWorkspace(t, asTenant(w))
+	write := func(names, more string) {
+		ws.write(more + `
+resource "lotuscloud_security_group" "all" {
+  for_each = toset([` + names + `])
+  name     = each.key
+  vpc      = "site"
+  lifecycle { create_before_destroy = true }
+}
+resource "lotuscloud_security_group_rule" "ping" {
+  for_each       = lotuscloud_security_group.all
+  name           = each.key
+  security_group = each.value.id
+  protocol       = "icmp"
+  cidr           = "0.0.0.0/0"
+}
+` + vmBlock("a", `nics = [{ network = "web" }]`, "security_groups = values(lotuscloud_security_group.all)[*].id"))
+	}
+	write(`"web", "admin"`, "")
+	ws.apply()
+	write(`"web"`, "")
+	ws.fails("plan", "this plan destroys the security group admin")
+
+	write(`"web"`, `provider "lotuscloud" { in_use_check = "warn" }`)
+	ws.wantApply(actions{`lotuscloud_security_group.all["admin"]`: "delete", `lotuscloud_security_group_rule.ping["admin"]`: "delete",
+		"lotuscloud_vm.a": "update"})
+	write(`"web"`, "")
+	ws.run("destroy", "-auto-approve")
 }

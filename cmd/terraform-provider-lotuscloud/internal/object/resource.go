@@ -97,12 +97,16 @@ func (r *managed) planDestroy(ctx context.Context, state Values, diags *diag.Dia
 			r.report(diags, "destroy", state, err)
 		}
 	}
-	if r.t.WarnOfDelete == nil {
+	if r.t.ReviewDelete == nil {
 		return
 	}
 	ctx, cancel := r.limit(ctx, state, "read")
 	defer cancel()
-	for _, warning := range r.t.WarnOfDelete(ctx, r.s, state) {
+	warnings, err := r.t.ReviewDelete(ctx, r.s, state)
+	if err != nil {
+		r.report(diags, "destroy", state, err)
+	}
+	for _, warning := range warnings {
 		diags.AddWarning("Review the plan for "+r.title(state), warning)
 	}
 }

@@ -30,6 +30,8 @@ func Settings() []Setting {
 		{Name: "access_key", IsCredential: true, Sensitive: true,
 			Doc: "The access key of a service account. It is exchanged for a token, which is renewed before it expires."},
 		{Name: "ca_file", Doc: "A file with CA certificates to trust instead of those of the system."},
+		{Name: "in_use_check", Doc: "What a plan does if it deletes a subnet or a security group and keeps a VM that uses it: " +
+			"`fail`, which applies if nothing is set, or `warn`. Use `warn` with `create_before_destroy`."},
 	}
 }
 
@@ -63,7 +65,10 @@ func resolve(block map[string]types.String, getenv func(string) string) (cfg ses
 			"or set HCP_TOKEN, HCP_TOKEN_FILE or HCP_ACCESS_KEY")
 	case len(credentials) > 1:
 		return cfg, "", fmt.Errorf("%s are set; keep only one of them", strings.Join(credentials, " and "))
+	case !slices.Contains([]string{"", "fail", "warn"}, values["in_use_check"]):
+		return cfg, "", fmt.Errorf("in_use_check is %q, but must be fail or warn", values["in_use_check"])
 	}
 	return session.Config{Server: values["server"], Project: values["project"], CAFile: values["ca_file"],
-		Token: values["token"], TokenFile: values["token_file"], AccessKey: values["access_key"]}, credentials[0], nil
+		Token: values["token"], TokenFile: values["token_file"], AccessKey: values["access_key"],
+		OnlyWarnsOfUse: values["in_use_check"] == "warn"}, credentials[0], nil
 }

@@ -35,7 +35,7 @@ func kindTypes(kinds []v1.Kind) (types []object.Type) {
 		types = append(types, object.Type{
 			Name: k.typeName(), Noun: k.Noun, Doc: k.Summary + ".", Example: k.example(), Parents: parents,
 			Fields: k.attributes(), Plan: k.plan, Read: k.read, Create: k.create, Update: k.update, Delete: k.delete,
-			WarnOfDelete: k.warnOfDelete, PlanDelete: k.planDelete, NameScope: scope.Name,
+			ReviewDelete: k.reviewDelete, PlanDelete: k.planDelete, NameScope: scope.Name,
 		})
 	}
 	return types

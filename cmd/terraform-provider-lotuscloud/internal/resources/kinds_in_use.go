@@ -12,7 +12,8 @@ import (
 )
 
 // Terraform destroys a resource before it updates the VMs that use it, but after it has destroyed its other dependents.
-// HCP then refuses the delete, which leaves a security group without its rules.
+// HCP then refuses the delete, which leaves a security group without its rules. create_before_destroy reverses that
+// order, but the plugin protocol does not tell a provider whether it is set.
 
 // maxNamedVMs is how many VMs a warning names.
 const maxNamedVMs = 5
@@ -35,9 +36,14 @@ func (k registeredKind) vmsUsing(ctx context.Context, s *session.Session, have o
 	return vms
 }
 
-// warnOfDelete cannot refuse the plan, because Terraform does not tell whether it also destroys the VMs.
-func (k registeredKind) warnOfDelete(ctx context.Context, s *session.Session, have object.Values) []string {
-	return k.inUseWarnings(k.vmsUsing(ctx, s, have))
+// reviewDelete also warns, because a VM that no plan of this provider sees may belong to another configuration.
+func (k registeredKind) reviewDelete(ctx context.Context, s *session.Session, have object.Values) ([]string, error) {
+	vms := k.vmsUsing(ctx, s, have)
+	return k.inUseWarnings(vms), block(s, vms, func(vm string) error {
+		return fmt.Errorf("this plan destroys the %s %s, which cannot be deleted while the VM %s uses it; first detach it from the "+
+			`VM in an apply of its own, or set in_use_check = "warn" in the provider block if it has create_before_destroy`,
+			k.Noun, have.String("name"), vm)
+	})
 }
 
 func (k registeredKind) inUseWarnings(vms []v1.GraphNode) []string {
@@ -56,24 +62,44 @@ func (k registeredKind) inUseWarnings(vms []v1.GraphNode) []string {
 		k.Noun, strings.Join(names, ", "))}
 }
 
-// planReplacement tells the plans of the VMs, which come later, that they are in the way. A replacement with another
-// name gets only the warning, because it succeeds with create_before_destroy.
-func (k registeredKind) planReplacement(ctx context.Context, s *session.Session, p *object.Plan) {
-	vms := k.vmsUsing(ctx, s, p.Old)
-	p.Warnings = append(p.Warnings, k.inUseWarnings(vms)...)
-	if !p.Has("name") {
-		for _, vm := range vms {
-			s.Blocking.Store(vm.ID, k.Noun+" "+p.Old.String("name"))
-		}
-	}
-}
-
-// checkNotBlocking fails the plan of a VM that is kept while the same plan replaces a resource that it uses.
-func checkNotBlocking(s *session.Session, p *object.Plan) error {
-	resource, isBlocking := s.Blocking.Load(p.Old["id"])
-	if !isBlocking {
+// planReplacement only warns of a replacement with another name, because that succeeds with create_before_destroy.
+func (k registeredKind) planReplacement(ctx context.Context, s *session.Session, p *object.Plan) error {
+	if len(p.Replace) == 0 {
 		return nil
 	}
-	return fmt.Errorf("this plan replaces the %s, which cannot be deleted while the VM uses it; add the new one as another "+
-		"resource, apply the move of the VM, and then remove the old one, or replace the VM too with tofu taint", resource)
+	vms := k.vmsUsing(ctx, s, p.Old)
+	p.Warnings = append(p.Warnings, k.inUseWarnings(vms)...)
+	if p.Has("name") {
+		return nil
+	}
+	return block(s, vms, func(vm string) error {
+		return fmt.Errorf("this plan replaces the %s %s, which cannot be deleted while the VM %s uses it; add the new one as another "+
+			"resource, apply the move of the VM, and then remove the old one, or replace the VM too with tofu taint",
+			k.Noun, p.Old.String("name"), vm)
+	})
+}
+
+// block fails the plan of a delete if the same plan keeps a VM that is in its way. Terraform plans the two in any order
+// once the VM no longer refers to the resource. So block and checkNotBlocking both store before they load, and at least
+// one sees the other.
+func block(s *session.Session, vms []v1.GraphNode, refusal func(vm string) error) error {
+	if s.OnlyWarnsOfUse {
+		return nil
+	}
+	for _, vm := range vms {
+		err := refusal(vm.Name)
+		s.Blocking.Store(vm.ID, err)
+		if _, isKept := s.Kept.Load(vm.ID); isKept {
+			return err
+		}
+	}
+	return nil
+}
+
+// checkNotBlocking fails the plan of a VM that is kept while the same plan deletes a resource that it uses.
+func checkNotBlocking(s *session.Session, p *object.Plan) error {
+	s.Kept.Store(p.Old["id"], true)
+	refusal, _ := s.Blocking.Load(p.Old["id"])
+	err, _ := refusal.(error)
+	return err
 }

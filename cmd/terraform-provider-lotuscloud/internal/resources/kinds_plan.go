@@ -33,8 +33,8 @@ func (k registeredKind) plan(ctx context.Context, s *session.Session, p *object.
 	if err := k.planCopy(ctx, s, p); err != nil {
 		return err
 	}
-	if len(p.Replace) > 0 {
-		k.planReplacement(ctx, s, p)
+	if err := k.planReplacement(ctx, s, p); err != nil {
+		return err
 	}
 	changed, state := p.Only(k.settable()...), hcp.ResourceState(p.Old.String("state"))
 	needsRepair := state == hcp.ResourceError || state == hcp.ResourceDeleting

@@ -32,6 +32,7 @@ const (
 type Config struct {
 	Server, Project, CAFile, UserAgent string
 	Token, TokenFile, AccessKey        string
+	OnlyWarnsOfUse                     bool
 }
 
 // Connect verifies the server and the credential. The session then retries after rate limits and outages until the
@@ -67,7 +68,7 @@ func Connect(ctx context.Context, cfg Config) (*Session, error) {
 	defer cancel()
 	switch _, err := withRetries(probeRetries).WhoAmI(ctx); {
 	case err == nil, hcp.IsCode(err, hcp.CodeRateLimited):
-		return &Session{Client: withRetries(math.MaxInt), DefaultProject: cfg.Project}, nil
+		return &Session{Client: withRetries(math.MaxInt), DefaultProject: cfg.Project, OnlyWarnsOfUse: cfg.OnlyWarnsOfUse}, nil
 	default:
 		return nil, explainProbe(err)
 	}

@@ -18,8 +18,11 @@ type Session struct {
 	// Renames maps the old and new name of each object that this run renames to its ID, so that the plan of another
 	// resource can tell a rename from a different object. A key is KIND/NAME. The name of a new object maps to "".
 	Renames sync.Map
-	// Blocking maps the ID of a VM to a resource that it uses and that this plan replaces.
-	Blocking sync.Map
+	// Blocking maps the ID of a VM to the error about a resource that it uses and that this plan deletes. Kept has the
+	// IDs of the VMs that this plan keeps.
+	Blocking, Kept sync.Map
+	// OnlyWarnsOfUse is set if such a VM does not fail the plan.
+	OnlyWarnsOfUse bool
 	// Waiting has the IDs of the resources whose update waits for another resource to give up a target.
 	Waiting sync.Map
 	locks   sync.Map
