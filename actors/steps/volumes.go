@@ -229,7 +229,8 @@ func usedBy(in saga.Input, s sight) hcp.ProviderRef {
 }
 
 func volumeMissing(s sight) saga.Result {
-	return never(hcp.CodeNotFound, "volume_missing", "the volume no longer exists on the hypervisor").With(s.change())
+	return withHint(never(hcp.CodeNotFound, "volume_missing", "the volume no longer exists on the hypervisor"),
+		"ask the operator to bring its disk back, or restore it from a backup").With(s.change())
 }
 
 // leaveVolumes ends the delete of a VM: its machine is gone, and its volumes stay, or go

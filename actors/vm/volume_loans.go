@@ -60,10 +60,14 @@ func (t *turn) returnVolumes() {
 		loan := persistence.Loan{Volume: v.ID, IsReturn: true}
 		if i := vm.VolumeAt(v.ID); i >= 0 {
 			loan.Location = vm.Stored(vm.Volumes[i])
+			loan.Location.IsMissing = vm.Volumes[i].State == hcp.VolumeMissing
 		}
 		isReturned := slices.ContainsFunc(t.Commit.Loans, func(l persistence.Loan) bool { return l.IsReturn && l.Volume == v.ID })
 		if v.IsBorrowed() && t.vm.VolumeAt(v.ID) < 0 && !isReturned {
 			t.Commit.Loans = append(t.Commit.Loans, loan)
+			if loan.Location.IsMissing && v.State != hcp.VolumeMissing { // volumeEvents sees only the volumes that stay.
+				t.effect(hcp.EventVMVolumeMissing, t.causingJob(), hcp.EventData{Volume: v.ID})
+			}
 		}
 	}
 }

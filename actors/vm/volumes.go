@@ -164,9 +164,9 @@ func (t *turn) settleVolume(job *hcp.Job) {
 	}
 }
 
-// dropMissingVolumes forgets those that went with the VM.
+// dropMissingVolumes forgets those that went with the VM. A borrowed one is returned as missing instead.
 func (t *turn) dropMissingVolumes() {
-	t.vm.Volumes = slices.DeleteFunc(t.vm.Volumes, func(v hcp.Volume) bool { return v.State == hcp.VolumeMissing })
+	t.vm.Volumes = slices.DeleteFunc(t.vm.Volumes, func(v hcp.Volume) bool { return v.State == hcp.VolumeMissing && !v.IsBorrowed() })
 }
 
 // leaveVolumesOn notes which machine may go on using the VM's volumes.
@@ -188,7 +188,8 @@ func (t *turn) volumeEvents() {
 		}
 		job := t.causingJob()
 		switch {
-		case job != nil && (job.Kind == hcp.JobDelete || job.Kind == hcp.JobDeleteVolume && job.Params.Volume == v.ID || job.Kind.IsMove()):
+		case job != nil && job.Kind == hcp.JobDelete && !v.IsBorrowed():
+		case job != nil && (job.Kind == hcp.JobDeleteVolume && job.Params.Volume == v.ID || job.Kind.IsMove()):
 		case t.vm.Cloning, job != nil && job.Kind == hcp.JobRestoreInPlace:
 		case v.State == hcp.VolumeMissing:
 			t.effect(hcp.EventVMVolumeMissing, job, hcp.EventData{Volume: v.ID})

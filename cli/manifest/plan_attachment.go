@@ -29,7 +29,7 @@ func planAttachment(w *World, d Document) Change {
 	case vm.ID == "" && !w.isComing(vmKey):
 		return c.refuse(hcp.Errorf(hcp.CodeNotFound, "not_found", "%s needs the VM %s, which does not exist", c.Title(), want.VM).
 			WithHint("correct spec.vm, or add a document for that VM"))
-	case now.State == hcp.VolumeMissing, now.State == hcp.VolumeUnknown && c.Busy == "":
+	case now.State == hcp.VolumeMissing && now.VM != "", now.State == hcp.VolumeUnknown && c.Busy == "":
 		return c.refuse(hcp.Errorf(hcp.CodeConflict, "volume_"+string(now.State), "volume %s of %s is %s", now.Name, now.VMName, now.State).
 			WithHint("check again with hcpctl vm refresh " + string(now.VM)))
 	case now.State != hcp.VolumeAttached:

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/lotuscloud/hcp/domain/hcp"
+	"github.com/lotuscloud/hcp/drivers/sim/simapi"
 	"github.com/lotuscloud/hcp/internal/engine/kind"
 	"github.com/lotuscloud/hcp/internal/engine/kindtest"
 	"github.com/lotuscloud/hcp/persistence"
@@ -49,6 +50,22 @@ func TestTheObserverReplacesALostMember(t *testing.T) {
 	}
 	if job := w.Job(w.row().LastJob.ID); job.Params.Trigger != "member_lost" {
 		t.Errorf("the repair has the trigger %q", job.Params.Trigger)
+	}
+}
+
+// vSphere deletes a VM's volumes with it, and so does virsh undefine --remove-all-storage.
+func TestAMemberThatHasLostItsVolumeStaysLost(t *testing.T) {
+	w := newTrial(t, 20*time.Millisecond)
+	volume := w.database().PartID("m0-data")
+	if _, err := w.Sim.OOB(t.Context(), simapi.OOBRequest{Verb: "lose_volume", Volume: volume}); err != nil {
+		t.Fatal(err)
+	}
+	w.outOfBand("delete", "m0")
+	w.Await("the repair has failed", func() bool { return w.row().LastJob.State == hcp.JobFailed })
+	w.awaitMembers("degraded", "lost", "healthy")
+	job := w.Job(w.row().LastJob.ID)
+	if !strings.Contains(job.Error.Message, "the volume no longer exists") || w.database().PartID("m0-data") != volume {
+		t.Errorf("the repair has failed with %+v, and left the parts %+v", job.Error, w.row().Parts)
 	}
 }
 

@@ -68,6 +68,8 @@ type StoredVolume struct {
 	Leftover string `json:"leftover,omitempty"`
 	// IsInDoubt is set if a restored store has found both copies complete, so that the Leftover may be the newer one.
 	IsInDoubt bool `json:"is_in_doubt,omitempty"`
+	// IsMissing is set if the hypervisor no longer had the volume when its last VM was deleted. It is only reported.
+	IsMissing bool `json:"is_missing,omitempty"`
 }
 
 // VolumeOp is what a VolumeCall works toward.

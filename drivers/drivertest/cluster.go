@@ -23,6 +23,7 @@ var clusterRules = []rule{
 	{"MigrationKeepsThePowerStateAndVolumes", (*suite).migrateThereAndBack},
 	{"MigrationThatIsAbortedLeavesOneVM", (*suite).abortMigration},
 	{"MigrationTakesBorrowedVolumesAndLeavesLentOnes", (*suite).migrateBorrowed},
+	{"VolumeOfALostVMIsAttachedAgainOrMissing", (*suite).borrowAfterLoss},
 	{"CopyOfAVolumeHasItsContent", (*suite).copyContent},
 	{"InterruptedCopyOfAVolumeIsRepeatedOrDeleted", (*suite).copyInterrupted},
 	{"BootDiskOfARunningVMMigratesToAnotherPool", (*suite).migrateDiskLive},

@@ -40,6 +40,9 @@ func Controlled(ctl *simctl.Client, ops map[Call]simapi.Op) Hooks {
 		StrangeDisk: func(t testing.TB, ref hcp.ProviderRef, gib int) {
 			oob(t, simapi.OOBRequest{Verb: "add_disk", VM: ref.ID, GiB: gib})
 		},
+		DeleteKeepingVolumes: func(t testing.TB, ref hcp.ProviderRef) {
+			oob(t, simapi.OOBRequest{Verb: "delete", VM: ref.ID})
+		},
 		Serials: func(t testing.TB, ref hcp.ProviderRef) (serials []string) {
 			l, err := ctl.List(ctx)
 			must(t, err)

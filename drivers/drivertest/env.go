@@ -88,6 +88,9 @@ type Hooks struct {
 	// StrangeDisk puts a disk of that many GiB on the machine under ref, as somebody does
 	// by hand who does not know HCP.
 	StrangeDisk func(t testing.TB, ref hcp.ProviderRef, gib int)
+	// DeleteKeepingVolumes and DeleteWithVolumes delete the stopped machine under ref past the driver. A peer has those
+	// that its hypervisor offers.
+	DeleteKeepingVolumes, DeleteWithVolumes func(t testing.TB, ref hcp.ProviderRef)
 	// Serials are the serial numbers of the disks that the guest under ref sees.
 	Serials func(t testing.TB, ref hcp.ProviderRef) []string
 	// Exists reports, past the driver, whether there is a machine under ref.

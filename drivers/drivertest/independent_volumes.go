@@ -3,6 +3,7 @@ package drivertest
 import (
 	"context"
 	"strings"
+	"testing"
 
 	"github.com/lotuscloud/hcp/domain/hcp"
 	"github.com/lotuscloud/hcp/drivers"
@@ -231,6 +232,32 @@ func (s *suite) borrowAcrossRebuild() {
 	s.volume(m, v, r.Name, 1, false)
 	s.create(s.d, v)
 	s.borrow(m, v, r, 1)
+}
+
+func (s *suite) borrowAfterLoss() {
+	k, m := s.keeper()
+	s.need(s.Hooks.DeleteKeepingVolumes != nil || s.Hooks.DeleteWithVolumes != nil, "hook that deletes a machine")
+	lose := func(deleteMachine func(testing.TB, hcp.ProviderRef)) (r drivers.VolumeRecord, lost, next vm) {
+		r, lost = s.newVolume(), s.created()
+		next, r.Storage = s.neighbor(lost), s.createNear(k, r, lost)
+		s.borrow(m, lost, r, 1)
+		deleteMachine(s.T, lost.ref)
+		s.deleteReportingNothing(lost)
+		return r, lost, next
+	}
+	if s.Hooks.DeleteKeepingVolumes != nil {
+		r, lost, next := lose(s.Hooks.DeleteKeepingVolumes)
+		s.volume(m, lost, r.Name, 1, false)
+		s.borrow(m, next, r, 1)
+	}
+	if s.Hooks.DeleteWithVolumes != nil {
+		r, lost, next := lose(s.Hooks.DeleteWithVolumes)
+		_, err := m.AttachVolume(s.Context(), s.tok(next.id, "attach"), next.ref, r.Name)
+		s.refuse(err, hcp.CodeNotFound, "", "attaching a volume that was deleted with its VM")
+		if all := s.volumes(m, lost); len(all) != 0 {
+			s.Errorf("the lost VM still lists %+v", all)
+		}
+	}
 }
 
 // migrateBorrowed migrates a VM that has borrowed one volume and lent another.

@@ -108,7 +108,8 @@ func conformanceEnv(t *testing.T, artefact string, extra map[string]string) driv
 			"NICIsAddedAndRemoved", "ISOIsInsertedAndOutlivesTheVM", "GrowthLimitsHold", "BootLogIsOnlyForItsVM",
 			"SecureBootAndTPMAreConfigured", "GPUIsAssigned",
 			"ACordonedHostIsNotChosen", "MigrationKeepsThePowerStateAndVolumes", "MigrationThatIsAbortedLeavesOneVM",
-			"MigrationTakesBorrowedVolumesAndLeavesLentOnes", "CopyOfAVolumeHasItsContent", "InterruptedCopyOfAVolumeIsRepeatedOrDeleted"},
+			"MigrationTakesBorrowedVolumesAndLeavesLentOnes", "CopyOfAVolumeHasItsContent", "InterruptedCopyOfAVolumeIsRepeatedOrDeleted",
+			"VolumeOfALostVMIsAttachedAgainOrMissing"},
 		Hooks: drivertest.Hooks{
 			CutBefore: func(t testing.TB, c drivertest.Call) { arm(t, procs[c], 0) },
 			CutAfter:  func(t testing.TB, c drivertest.Call) { arm(t, 0, procs[c]) },
@@ -125,6 +126,10 @@ func conformanceEnv(t *testing.T, artefact string, extra map[string]string) driv
 				p.sh(t, "truncate", "-s", fmt.Sprintf("%dG", gib), file)
 				p.virsh(t, "attach-disk", ref.ID, file, "vdb", "--subdriver", "raw", "--config")
 				t.Cleanup(func() { p.sh(t, "rm", file) })
+			},
+			DeleteKeepingVolumes: func(t testing.TB, ref hcp.ProviderRef) { peerOf[ref.Host].virsh(t, "undefine", ref.ID) },
+			DeleteWithVolumes: func(t testing.TB, ref hcp.ProviderRef) {
+				peerOf[ref.Host].virsh(t, "undefine", ref.ID, "--remove-all-storage")
 			},
 			Serials: func(t testing.TB, ref hcp.ProviderRef) (serials []string) {
 				for _, part := range strings.Split(peerOf[ref.Host].virsh(t, "dumpxml", ref.ID), "<serial>")[1:] {

@@ -30,6 +30,8 @@ func TestDriverKeepsTheContractOnRBD(t *testing.T) {
 		p.reboot(t)
 		ceph.Join(t, peers.dir, p.name)
 	}
+	// The libvirt pool is not started, so virsh finds no storage to remove.
+	env.Hooks.DeleteKeepingVolumes, env.Hooks.DeleteWithVolumes = env.Hooks.DeleteWithVolumes, nil
 	env.Hooks.Secrets = append(env.Hooks.Secrets, ceph.Monitor, ceph.key, "vms/")
 	drivertest.Run(t, env)
 	if left := ceph.leftovers(t); len(left) > 0 {

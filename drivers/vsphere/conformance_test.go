@@ -55,6 +55,7 @@ func runContract(t *testing.T, required []string) {
 	hooks.IOError = func(t testing.TB, ref hcp.ProviderRef) {
 		control(t, "oob", simapi.OOBRequest{Verb: "io_error", VM: ref.ID})
 	}
+	hooks.DeleteKeepingVolumes, hooks.DeleteWithVolumes = nil, hooks.DeleteKeepingVolumes // Destroy_Task deletes every attached disk.
 	hooks.Secrets = append([]string{peer.URL, "127.0.0.1", peer.User}, peer.Hosts...)
 	drivertest.Run(t, drivertest.Env{
 		Open: func(t testing.TB) drivers.Driver {

@@ -60,6 +60,61 @@ func TestALostVolumeIsMissingUntilItIsBack(t *testing.T) {
 	})
 }
 
+// vSphere deletes the attached disks with a VM, and the other hypervisors keep a data volume.
+func TestAVolumeOfAVMThatWasDeletedOutsideHCP(t *testing.T) {
+	t.Parallel()
+	everywhere(t, func(t *testing.T, on harness.Options) {
+		w := system(t, on)
+		u, a := volumeUser{w.P, t}, w.P.Made(t, "a")
+		u.create("data", fields{"size_gib": 1, "near_vm": "a"})
+		u.does(u.attach("data", "a"))
+		_, err := w.Sim.OOB(t.Context(), simapi.OOBRequest{Verb: "delete", VM: string(a.ID)})
+		ok(t, err)
+		u.does(u.Delete("/vms/a"))
+		w.P.Made(t, "b")
+		if !on.OnVSphere {
+			u.is("data", "detached 1")
+			u.does(u.attach("data", "b"))
+			u.is("data", "attached 1 b")
+			return
+		}
+		u.is("data", "missing 1")
+		var listed v1.Page[v1.Volume]
+		if r := u.Get("/volumes"); r.Into(&listed) != nil || len(listed.Items) != 1 || listed.Items[0].State != hcp.VolumeMissing {
+			t.Errorf("the list is %s", r)
+		}
+		harness.Eventually(t, time.Minute, "the history has the loss", func() string {
+			var events v1.Page[struct{}]
+			if r := u.Get("/history?types=vm.volume_missing"); r.Into(&events) != nil || len(events.Items) != 1 {
+				return r.String()
+			}
+			return ""
+		})
+		job := u.Ends(t, harness.Accepted(t, u.attach("data", "b")).JobID, time.Minute)
+		if job.Error == nil || job.Error.Reason != "volume_missing" {
+			t.Fatalf("the attach ended as %s with %+v", job.State, job.Error)
+		}
+		u.is("data", "missing 1 b")
+		u.does(u.Delete("/vms/b"))
+		u.does(u.Delete("/volumes/data"))
+	})
+}
+
+func TestAVolumeThatWentMissingWithItsVMCanComeBack(t *testing.T) {
+	w, u := startVolumeWorld(t, "a", "b")
+	id := u.create("data", fields{"size_gib": 1})
+	u.does(u.attach("data", "a"))
+	_, err := w.Sim.OOB(t.Context(), simapi.OOBRequest{Verb: "lose_volume", Volume: id})
+	ok(t, err)
+	u.does(u.Delete("/vms/a"))
+	u.is("data", "missing 1")
+	_, err = w.Sim.OOB(t.Context(), simapi.OOBRequest{Verb: "return_volume", Volume: id})
+	ok(t, err)
+	u.does(u.attach("data", "b"))
+	u.detach("data")
+	u.is("data", "detached 1")
+}
+
 // ST11: a detached volume could be grown beyond its pool, although a create of that size is refused.
 func TestADetachedVolumeCannotOutgrowItsPool(t *testing.T) {
 	w, u := startVolumeWorld(t)

@@ -77,6 +77,9 @@ func (f Found) View() (v hcp.VolumeView) {
 	if r == nil {
 		return v
 	}
+	if f.VM == nil && f.Disk.IsMissing {
+		v.State = hcp.VolumeMissing
+	}
 	v.Name, v.CreatedAt, v.Description, v.Activity, v.LastJob = r.Name, r.CreatedAt, r.Description, r.Activity, r.LastJob
 	v.Independent, v.Zone, v.StorageClass = true, f.Disk.ZoneName, f.Disk.Class
 	var spec Spec
@@ -240,6 +243,9 @@ func List(ctx context.Context, store persistence.Store, project hcp.ProjectID, p
 	for i := 0; i < len(all) && err == nil; i++ {
 		if all[i].Resource != nil {
 			all[i].VM, err = holderOf(ctx, store, project, all[i].ID)
+		}
+		if all[i].VM == nil && err == nil {
+			err = all[i].Disk.readLocation(ctx, store, string(all[i].ID))
 		}
 	}
 	return all, err
