@@ -14,12 +14,18 @@ import (
 // and judges by what the simulated providers contain. Each scenario has a project of its own.
 
 func suiteKinds(web *webServer) kind.Registry {
-	return slices.Concat(exampleKinds(web), opsKinds(), kind.Registry{databaseKind(&guests{}, time.Hour)})
+	return append(exampleKinds(web), databaseKind(&guests{}, time.Hour))
 }
 
-func TestInteractions(t *testing.T) {
+func TestInteractions(t *testing.T) { runInteractions(t, suiteKinds) }
+
+func TestOperatorKindInteractions(t *testing.T) {
+	runInteractions(t, func(*webServer) kind.Registry { return opsKinds() })
+}
+
+func runInteractions(t *testing.T, kinds func(*webServer) kind.Registry) {
 	t.Parallel()
-	for _, k := range suiteKinds(nil) {
+	for _, k := range kinds(nil) {
 		t.Run(k.Name, func(t *testing.T) {
 			t.Parallel()
 			if k.Ops { // It is one job, and no resource remains that a scenario could use.
@@ -28,7 +34,7 @@ func TestInteractions(t *testing.T) {
 				}
 				return
 			}
-			l := newLab(t, suiteKinds)
+			l := newLab(t, kinds)
 			for _, s := range scenariosOf(k) {
 				t.Run(s.name, func(t *testing.T) {
 					for _, finding := range l.collect(func() { s.run(l) }) {
