@@ -40,6 +40,14 @@ func TestAManifestHasNestedFieldsAndSecrets(t *testing.T) {
 	n.run(true, exported, "diff -f - --detailed-exitcode")
 }
 
+// YAML reads an unquoted password that starts with one of these characters as something else.
+func TestTheErrorsOfAManifestOmitItsSecret(t *testing.T) {
+	n, _ := startTrial(t)
+	for _, value := range []string{"*hidden", "!hidden", "!!hidden", "!hidden!x", "&hidden", "[hidden]", "{hidden}", "@hidden", "|hidden"} {
+		n.omits(n.run(false, strings.Replace(ordersManifest, "from-the-manifest", value, 1), "apply -f -", "-:10: "), "hidden")
+	}
+}
+
 // withoutWarnings removes what an export wrote to standard error.
 func withoutWarnings(output string) (documents string) {
 	for line := range strings.Lines(output) {

@@ -230,6 +230,9 @@ func applyTag(n *Node, tag string) *Error {
 		"!!null": Null, "!!bool": Bool, "!!int": Number, "!!float": Number, "!!str": String, "!!timestamp": String,
 		"!!binary": String, "!!merge": String, "!!seq": List, "!!omap": List, "!!map": Map, "!!set": Map,
 	}[tag]
+	if !isKnown && n.Text == "" && n.Kind != Map && n.Kind != List { // The tag is the whole value, which may be a password.
+		return errorf(Invalid, n.Line, "the value starts with !, which YAML reads as a tag; put it in quotes")
+	}
 	if !isKnown {
 		return errorf(Invalid, n.Line, "the tag %.60s is not supported; write the value itself, in quotes if it starts with !", tag)
 	}

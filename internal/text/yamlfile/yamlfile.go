@@ -203,6 +203,8 @@ func syntaxError(err error, text string, linesBefore int) *Error {
 	switch {
 	case strings.HasPrefix(cause, "exceeded max depth"):
 		return tooDeep(linesBefore + line)
+	case strings.HasPrefix(cause, "unknown anchor"): // The parser quotes the name, which may be a password.
+		cause = "unknown anchor; define it before its alias, or put a value that starts with * in quotes"
 	case began > 0 && began < line && cause == "could not find expected ':'":
 		line = began // The parser notices only on the next line.
 	case began > 0 && began < line:
