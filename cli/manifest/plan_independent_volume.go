@@ -25,7 +25,7 @@ func planIndependentVolume(w *World, d Document) Change {
 	switch {
 	case !exists:
 		c.createIndependentVolume(w, want)
-	case isFailed && now.LastJob != nil && now.LastJob.Kind.Word() == "create" && !isOutdated(now.LastJob):
+	case isFailed && isFailedCreate(now.LastJob):
 		c.deleteIndependentVolume(now)
 		c.createIndependentVolume(w, want)
 		c.Judge = nil // The name is taken until the delete.
@@ -152,7 +152,7 @@ func removeIndependentVolume(w *World, d Document) Change {
 	switch {
 	case !exists:
 		return c
-	case now.DeletionProtection:
+	case now.DeletionProtection && !isFailedCreate(now.LastJob):
 		return c.refuse(protected(c))
 	case now.State == hcp.VolumeAttached && !w.detaching[now.ID]:
 		return c.refuse(attachedElsewhere(now))

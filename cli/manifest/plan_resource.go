@@ -278,7 +278,12 @@ func (c *resourceChange) delete() {
 }
 
 func (c *resourceChange) isProtectedBy(f v1.KindField) bool {
-	return f.Protects && c.now.Fields[f.Name] == true
+	return f.Protects && c.now.Fields[f.Name] == true && !isFailedCreate(c.now.LastJob)
+}
+
+// isFailedCreate reports whether a resource's last job has left it without data, and so without deletion protection.
+func isFailedCreate(job *hcp.LastJob) bool {
+	return job != nil && job.Kind.Word() == "create" && job.State != hcp.JobSucceeded && !isOutdated(job)
 }
 
 func removeResource(w *World, d Document) Change {

@@ -117,7 +117,7 @@ func unprotected(ctx context.Context, store persistence.Store, kinds kind.Regist
 		var st persistence.ResourceState
 		st, err = persistence.ResourcesOf(store).LoadResource(ctx, id)
 		r = st.Resource
-		noun, name, isProtected = k.Noun, r.Name, k.IsProtected(r)
+		noun, name, isProtected = k.Noun, r.Name, k.CheckUnprotected(r) != nil
 	} else {
 		var known hcp.Known
 		known, err = store.GetVM(ctx, "", id)

@@ -189,9 +189,11 @@ func (k Kind) IsProtected(r resource.Resource) bool {
 	return slices.ContainsFunc(k.Fields, func(f v1.KindField) bool { return f.Protects && string(specOf(r)[f.Name]) == "true" })
 }
 
-// CheckUnprotected refuses the delete of a resource that has deletion protection.
+// CheckUnprotected refuses the delete of a resource that has deletion protection. One whose create has failed is exempt,
+// because it accepts no update that could disable the protection.
 func (k Kind) CheckUnprotected(r resource.Resource) error {
-	if !k.IsProtected(r) {
+	hasFailedCreate := r.ObservedGeneration == 0 && r.State != hcp.ResourceCreating
+	if !k.IsProtected(r) || hasFailedCreate {
 		return nil
 	}
 	return hcp.Errorf(hcp.CodeConflict, "deletion_protected", "the %s has deletion protection enabled", k.Noun).

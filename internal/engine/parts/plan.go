@@ -117,7 +117,7 @@ func (w want) bodyOf(kinds kind.Registry, has resource.Part) kind.Body {
 	case c.Verb == resource.Create:
 		return w.Body
 	}
-	body, empty := kind.Body{}, kind.Body{"description": "", "labels": map[string]string{}, "deletion_protection": false}
+	body, empty := kind.Body{}, kind.Body{"description": "", "labels": map[string]string{}}
 	for _, name := range changedKeys(has.Fields, w.digests(kinds)) {
 		value, isWanted := w.Body[name]
 		if !isWanted {
@@ -134,7 +134,7 @@ func (w want) digests(kinds kind.Registry) map[string]string {
 	digests := map[string]string{}
 	for name, value := range w.Body {
 		isMutable := slices.ContainsFunc(k.Fields, func(f v1.KindField) bool { return f.Name == name && !f.Immutable })
-		if isMutable || slices.Contains([]string{"name", "description", "labels", "deletion_protection"}, name) {
+		if isMutable || slices.Contains([]string{"name", "description", "labels"}, name) {
 			digests[name] = w.digest(value)
 		}
 	}

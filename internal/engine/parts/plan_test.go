@@ -97,6 +97,7 @@ func TestMistakesInADeclarationAreRefused(t *testing.T) {
 		"not listed before": {{Slot: "a", Kind: "cache", Body: kind.Body{"near": kind.Slot("b")}}, {Slot: "b", Kind: "cache"}},
 		`"a" cannot be vis`: {{Slot: "a", Kind: "disk", IsVisible: true}},
 		`"v" cannot be vis`: {{Slot: "v", Kind: kind.VM, IsVisible: true}},
+		"protect its owner": {{Slot: "a", Kind: "disk", Body: kind.Body{"deletion_protection": true}}},
 		"needs a name":      {{Slot: "a", Kind: "cache", Settings: []kind.Setting{{Name: "empty"}}}},
 	} {
 		if err := validate(kinds(), declared); !strings.Contains(fmt.Sprint(err), want) {
