@@ -52,8 +52,6 @@ resource "lotuscloud_load_balancer" "empty" {
 	write(strings.Replace(group, `vpc  = "site"`, `vpc = "other"`, 1), groupID, "b", "a")
 	ws.fails("plan", "this plan replaces the security group web")
 	write("", "", "b", "a")
-	ws.fails("plan", "this plan destroys the security group web")
-	ws.write(balancer) // The VMs are destroyed too.
 	if out := strings.Join(strings.Fields(ws.run("plan")), " "); !strings.Contains(out, "The security group is in use by the VMs a.") {
 		t.Errorf("the plan has no warning:\n%s", out)
 	}
@@ -83,12 +81,13 @@ resource "lotuscloud_security_group_rule" "ping" {
 	}
 	write(`"web", "admin"`, "")
 	ws.apply()
-	write(`"web"`, "")
+	const strict = `provider "lotuscloud" { in_use_check = "fail" }`
+	write(`"web"`, strict)
 	ws.fails("plan", "this plan destroys the security group admin")
 
-	write(`"web"`, `provider "lotuscloud" { in_use_check = "warn" }`)
+	write(`"web"`, "")
 	ws.wantApply(actions{`lotuscloud_security_group.all["admin"]`: "delete", `lotuscloud_security_group_rule.ping["admin"]`: "delete",
 		"lotuscloud_vm.a": "update"})
-	write(`"web"`, "")
+	write(`"web"`, strict) // The VM is destroyed too.
 	ws.run("destroy", "-auto-approve")
 }

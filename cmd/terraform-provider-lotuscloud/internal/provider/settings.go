@@ -31,7 +31,7 @@ func Settings() []Setting {
 			Doc: "The access key of a service account. It is exchanged for a token, which is renewed before it expires."},
 		{Name: "ca_file", Doc: "A file with CA certificates to trust instead of those of the system."},
 		{Name: "in_use_check", Doc: "What a plan does if it deletes a subnet or a security group and keeps a VM that uses it: " +
-			"`fail`, which applies if nothing is set, or `warn`. Use `warn` with `create_before_destroy`."},
+			"`warn`, which applies if nothing is set, or `fail`. Use `fail` unless you rely on `create_before_destroy`."},
 	}
 }
 
@@ -70,5 +70,5 @@ func resolve(block map[string]types.String, getenv func(string) string) (cfg ses
 	}
 	return session.Config{Server: values["server"], Project: values["project"], CAFile: values["ca_file"],
 		Token: values["token"], TokenFile: values["token_file"], AccessKey: values["access_key"],
-		OnlyWarnsOfUse: values["in_use_check"] == "warn"}, credentials[0], nil
+		OnlyWarnsOfUse: values["in_use_check"] != "fail"}, credentials[0], nil
 }

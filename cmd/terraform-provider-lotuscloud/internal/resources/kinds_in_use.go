@@ -39,6 +39,9 @@ func (k registeredKind) vmsUsing(ctx context.Context, s *session.Session, have o
 // reviewDelete also warns, because a VM that no plan of this provider sees may belong to another configuration.
 func (k registeredKind) reviewDelete(ctx context.Context, s *session.Session, have object.Values) ([]string, error) {
 	vms := k.vmsUsing(ctx, s, have)
+	if s.OnlyWarnsOfUse {
+		return k.inUseWarnings(vms), nil
+	}
 	return k.inUseWarnings(vms), block(s, vms, func(vm string) error {
 		return fmt.Errorf("this plan destroys the %s %s, which cannot be deleted while the VM %s uses it; first detach it from the "+
 			`VM in an apply of its own, or set in_use_check = "warn" in the provider block if it has create_before_destroy`,
@@ -83,9 +86,6 @@ func (k registeredKind) planReplacement(ctx context.Context, s *session.Session,
 // once the VM no longer refers to the resource. So block and checkNotBlocking both store before they load, and at least
 // one sees the other.
 func block(s *session.Session, vms []v1.GraphNode, refusal func(vm string) error) error {
-	if s.OnlyWarnsOfUse {
-		return nil
-	}
 	for _, vm := range vms {
 		err := refusal(vm.Name)
 		s.Blocking.Store(vm.ID, err)
