@@ -42,7 +42,7 @@ func mergeSchema(s *wire.Schemas, r Route) *huma.Schema {
 	for name, field := range plain.Properties {
 		if _, canReset := r.resets[name]; !canReset {
 			required := *field
-			if _, isMap := field.AdditionalProperties.(*huma.Schema); isMap { // Its members can still be removed.
+			if _, isMap := field.AdditionalProperties.(*huma.Schema); isMap || field.Ref != "" { // Its members are still merged.
 				required = *patch.Properties[name]
 			}
 			required.Nullable = false
@@ -71,6 +71,7 @@ func nullable(s *wire.Schemas, schema *huma.Schema) *huma.Schema {
 			out.Properties[name] = nullable(s, member)
 		}
 	}
+	out.PrecomputeMessages() // huma validates with its own copy of Required.
 	return &out
 }
 
