@@ -189,7 +189,7 @@ func (g *guests) observe(ctx context.Context, d *database, see kind.Sight) (foun
 		case vm.IsLost():
 			m.Health = "lost"
 			found.Repair = &kind.Repair{Verb: "replace", Args: memberArgs{name}, Reason: "member_lost"}
-		case slices.ContainsFunc(vm.VM.VM.Volumes, func(v hcp.Volume) bool { return v.State == hcp.VolumeMissing }):
+		case vm.HasLostVolume():
 			m.Health = "lost" // A new VM would not bring its data back.
 		case vm.VM.View().Power != hcp.PowerRunning || g.ping(string(vm.VM.VM.ID)) != nil:
 			m.Health = "unhealthy"

@@ -67,6 +67,10 @@ func TestAMemberThatHasLostItsVolumeStaysLost(t *testing.T) {
 	if !strings.Contains(job.Error.Message, "the volume no longer exists") || w.database().PartID("m0-data") != volume {
 		t.Errorf("the repair has failed with %+v, and left the parts %+v", job.Error, w.row().Parts)
 	}
+	w.run(hcp.JobFailed, "database", "update", "orders", kind.Body{"members": 1})
+	if w.database().PartID("m1-data") == "" {
+		t.Error("a scale-in has deleted the last copy of the data")
+	}
 }
 
 func TestTheObserverRunsOnATimer(t *testing.T) {

@@ -99,6 +99,11 @@ func (s Seen) IsLost() bool {
 	return !s.Exists() || s.VM != nil && s.VM.VM.HasCondition("missing") && !s.VM.VM.HasChangedID()
 }
 
+// HasLostVolume reports whether the part is a VM with a volume that its hypervisor no longer has.
+func (s Seen) HasLostVolume() bool {
+	return s.VM != nil && slices.ContainsFunc(s.VM.VM.Volumes, func(v hcp.Volume) bool { return v.State == hcp.VolumeMissing })
+}
+
 // Wanted is what a kind declares to one step with Parts.
 type Wanted struct {
 	Parts []Part

@@ -26,7 +26,7 @@ func removeSurplus(ctx context.Context, j *children.Job, wanted kind.Wanted) err
 		switch k, _ := j.Kinds.Named(has.Kind); {
 		case err != nil:
 			return err
-		case isDeclared(has) && has.IsCreated && seen.IsLost():
+		case isDeclared(has) && has.IsCreated && (seen.IsLost() || seen.HasLostVolume()):
 			lost = kind.Slot(has.Slot)
 		case isSurplus(has) && k.HoldsData() && seen.IsWhole():
 			withData = append(withData, kind.Slot(has.Slot))
