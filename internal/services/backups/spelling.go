@@ -2,6 +2,7 @@ package backups
 
 import (
 	"regexp"
+	"slices"
 	"strings"
 	"time"
 )
@@ -29,9 +30,16 @@ var zoneWord = regexp.MustCompile(`[A-Za-z]+[^A-Za-z]*`)
 // maxZoneWords is the number of words in Africa/Dar_es_Salaam, plus one. It bounds the search of spellTimeZone.
 const maxZoneWords = 5
 
+// mixedCaseZones are those with a capital letter inside a word.
+var mixedCaseZones = []string{"America/Argentina/ComodRivadavia", "Antarctica/DumontDUrville", "Antarctica/McMurdo", "Brazil/DeNoronha",
+	"Chile/EasterIsland", "Mexico/BajaNorte", "Mexico/BajaSur"}
+
 // spellTimeZone corrects the case of an IANA time zone, and returns any other text unchanged. Go cannot list the zones,
 // so it tries each word capitalized, in upper case (US/Eastern) and in lower case (Europe/Isle_of_Man).
 func spellTimeZone(text string) string {
+	if i := slices.IndexFunc(mixedCaseZones, func(zone string) bool { return strings.EqualFold(zone, text) }); i >= 0 {
+		return mixedCaseZones[i]
+	}
 	words := zoneWord.FindAllString(text, -1)
 	if _, err := time.LoadLocation(text); err == nil || len(words) > maxZoneWords || strings.Join(words, "") != text {
 		return text
