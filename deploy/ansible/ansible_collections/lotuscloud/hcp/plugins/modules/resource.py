@@ -137,6 +137,8 @@ def choice(field: Json, text: str) -> str:
 def convert(name: str, field: Json, value: object) -> object:
     """Gives a value its field's JSON type. Templates turn numbers and booleans into strings."""
     option, field_type = "fields." + name, field["type"]
+    if value == "" and field_type in ("strings", "objects"):  # check_type_list would make it a list with one item.
+        return []
     try:
         if field_type == "object":
             return convert_object(name, field, value)
@@ -151,7 +153,7 @@ def convert(name: str, field: Json, value: object) -> object:
             return [choice(field, item) for item in items.values()]
         if field_type == "map":
             return string_map(option, check_type_dict(value))
-    except TypeError:
+    except (TypeError, ValueError):
         raise invalid(f"{option} must be of the type {field_type}") from None
     return choice(field, string_map("fields", {name: value})[name]) if field_type == "string" else value
 
@@ -188,7 +190,8 @@ class Resource(Reconciler):
         secret = [name for name, field in self.writable.items() if field.get("secret")]
         if misplaced := [name for name in secret if name in self.fields]:
             self.module.no_log_values.update(str(self.fields[name]) for name in misplaced)
-            raise invalid(f"{misplaced[0]} is a secret, and Ansible logs the option fields", "move it to secrets")
+            raise invalid(f"{misplaced[0]} is a secret, and Ansible logs the option fields",
+                          "move it to secrets, and change it if the log of the host is not safe")
         for name in self.fields:
             if name not in self.writable:
                 raise invalid(f"the kind {self.kind['name']} has no writable field {name}",
