@@ -220,3 +220,25 @@ func TestARestoredStoreRetriesNoCreateOfAVolumeInUse(t *testing.T) {
 	u.holds(vm, string(used.ResourceID), []byte("newer"))
 	u.does(u.post("/jobs/"+string(unused.JobID)+"/retry", nil))
 }
+
+// The protection of a failed create is ignored, but the restored store does not know that a retry has succeeded.
+func TestARestoredStoreDeletesNoProtectedVolume(t *testing.T) {
+	t.Parallel()
+	u := startBackupWorld(t, harness.Options{}, "web")
+	s, vm := newShell(t, u.w), string(u.VM(t, "web").ID)
+	u.backUp("b", fields{"vm": "web"})
+	ok(t, u.w.Sim.Fail(t.Context(), simapi.OpWriteVolume, "400", 1))
+	create := harness.Accepted(t, u.post("/volumes", fields{"name": "d", "from_backup": "b", "deletion_protection": true}))
+	u.Ends(t, create.JobID, time.Minute)
+	s.backUpStore()
+	s.prints("hcpctl job retry "+string(create.JobID)+" && hcpctl volume attach web d", "")
+	u.write(vm, string(create.ResourceID), []byte("newer"))
+	s.prints("hcpctl volume detach d", "")
+
+	s.restoreStore()
+	s.prints("ops system resume --reason compared --yes", "")
+	u.fails(u.Delete("/volumes/d"), "database_restored")
+	u.refused(u.Delete("/volumes/d"), http.StatusConflict, "deletion_protected", "disable")
+	u.does(u.attach("d", "web"))
+	u.holds(vm, string(create.ResourceID), []byte("newer"))
+}

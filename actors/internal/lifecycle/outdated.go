@@ -16,7 +16,9 @@ func (w *worker) checkCurrent(ctx context.Context, job *kind.Job, r *result) err
 		return nil
 	}
 	isRestored, err := engine.IsFromRestoredStore(ctx, deps.Engine.Store, deps.Freezes(), w.Job, w.Now())
-	if err == nil && !isRestored && engine.BeginsRetriedCreate(w.Job) {
+	// Both rest on a failed create, which a retry may have completed after the backup.
+	skipsProtection := w.Job.Kind.Word() == resource.Delete && k.IsProtected(w.res)
+	if err == nil && !isRestored && (engine.BeginsRetriedCreate(w.Job) || skipsProtection) {
 		isRestored, err = engine.PredatesRestore(ctx, deps.Engine.Store, w.res.CreatedAt)
 	}
 	if err != nil || !isRestored {
