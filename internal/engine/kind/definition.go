@@ -1,5 +1,3 @@
-// Package kind turns the typed definition of a resource kind into the untyped Kind that the rest of HCP works with.
-// docs/how-to/add-a-kind.md shows how to write one. Start reading at Definition.
 package kind
 
 import (
@@ -15,9 +13,7 @@ import (
 )
 
 // Definition declares a kind. The struct S has the fields that users set, and T those that HCP sets.
-//
-// The tags of their fields describe them; docs/how-to/add-a-kind.md lists the types and tags. The last field of T may be
-// a struct with the tag json:"private", which is stored but never shown.
+// The package comment lists the types and tags of their fields.
 type Definition[S, T any] struct {
 	Name    string // "ssh-key"
 	Plural  string // Defaults to Name with an s.
