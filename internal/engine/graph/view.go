@@ -199,7 +199,8 @@ func (v *View) named(ctx context.Context, kindName, name string) (*node, error) 
 			return n, err
 		}
 	}
-	if k, isRegistered := v.Kinds.Named(kindName); isRegistered { // An independent volume comes before those of VMs.
+	if k, isGeneric := v.Kinds.Named(kindName); isGeneric || kindName == kindVolume { // An independent volume comes before those of VMs.
+		k.Name = kindName
 		st, err := v.Kinds.Get(ctx, v.Store, v.Project.ID, k, name)
 		if err == nil {
 			return v.get(ctx, st.Resource.ID)
