@@ -171,11 +171,13 @@ func (p *project) unknown(key string) string {
 func keptLater(p *project, v variant) story {
 	r := p.create(v)
 	p.heldDeletes.Store(r.id, true)
-	deletion := p.send("DELETE", r.path, nil)
-	p.require(deletion.job != "", "its delete has no job: %s", deletion.text)
-	for _, b := range bucketsIn(r.own) {
+	query := ""
+	for _, b := range bucketsIn(r.own) { // Once its delete is accepted, any sync may remove a bucket that is empty.
 		p.buckets.Fill(b.Name, objectstore.Usage{Bytes: 1, Objects: 1})
+		query = "?force=true"
 	}
+	deletion := p.send("DELETE", r.path+query, nil)
+	p.require(deletion.job != "", "its delete has no job: %s", deletion.text)
 	return story{
 		afterBackup: func() {},
 		afterRestore: func() {
