@@ -63,6 +63,7 @@ func (a *Actor) onSwept(s sweep) {
 			continue
 		}
 		if o := *cmp.Or(s.known[id].Observed, &hcp.Observed{}); !o.Missing {
+			o.SeenAt = o.At
 			o.VM, o.Cluster, o.Missing, o.At = id, a.id, true, s.began
 			a.fresh[id] = o
 		}
@@ -151,7 +152,7 @@ func ObservedOf(o drivers.Observation, at time.Time) hcp.Observed {
 }
 
 // note keeps an observation for the store when it says anything new. Unchanged values are new if
-// the stored row is too old to count as drift of vm, which is the zero value when it was not read.
+// the stored row is too old to count as drift of vm, which is the zero value when it was not read, or as a sighting.
 func (a *Actor) note(vm hcp.VM, o drivers.Observation, at time.Time) {
 	a.trackForStats(o)
 	row := ObservedOf(o, at)
@@ -159,7 +160,7 @@ func (a *Actor) note(vm hcp.VM, o drivers.Observation, at time.Time) {
 	last, ok := a.lastObserved(o.VM)
 	old := row
 	old.At = time.Unix(0, last.at)
-	if ok && !clock.IsFuture(old.At, at) && last.digest == summarize(row).digest &&
+	if ok && !clock.IsFuture(old.At, at) && last.digest == summarize(row).digest && !needsSighting(vm, old.At, a.settled.resumedAt, at) &&
 		slices.Equal(hcp.Known{VM: vm, Observed: &old}.Drift(), hcp.Known{VM: vm, Observed: &row}.Drift()) {
 		return
 	}

@@ -92,6 +92,19 @@ func clearRestoredIntents(ctx context.Context, store persistence.Store, known ma
 	return nil
 }
 
+// needsSighting reports whether the observation of a part must be stored although it has not changed. Its owner may
+// replace it only if a row from after the last restore proves that the store was right about it.
+func needsSighting(vm hcp.VM, stored, resumed, now time.Time) bool {
+	return vm.Parent != "" && stored.Before(resumed) && !now.Before(resumed)
+}
+
+// readResume notes in a scan when observe mode last ended.
+func (a *Actor) readResume(ctx context.Context, s *sweep) error {
+	resume, err := catalog.LastResume(ctx, a.deps.Store)
+	s.resumedAt = resume.At
+	return err
+}
+
 // observeOnly puts HCP into observe mode for markers that are ahead of the store, and returns the newest
 // of them. Leaving observe mode settles only markers from the past, so those that are dated in the
 // future go into the cluster's record and do not count again.

@@ -16,6 +16,8 @@ type settledVMs struct {
 	changed  map[hcp.VMID]bool
 	mustList bool // The next scan must not reuse the last listing.
 	isWarm   bool // A scan with this index has succeeded.
+	// resumedAt is when observe mode last ended, as the last scan has read it.
+	resumedAt time.Time
 }
 
 func (v *settledVMs) unsettle(id hcp.VMID) {
@@ -61,12 +63,16 @@ func (a *Actor) readRows(ctx context.Context, s *sweep) (err error) {
 	if !ok {
 		if s.known, err = rowsOf(ctx, a.deps.Store, a.id, s.seen); err == nil {
 			s.index.DiscardListing()
+			err = a.readResume(ctx, s)
 		}
+		return err
+	}
+	if err := a.readResume(ctx, s); err != nil {
 		return err
 	}
 	at := layoutOf(a.id, s.seen)
 	c, err := s.index.Compare(ctx, store, func(k hcp.Known, o drivers.Observation) bool {
-		return at.isOwn(k.VM, o.Ref) && isSettled(k, o, s.began)
+		return at.isOwn(k.VM, o.Ref) && isSettled(k, o, s.began) && !needsSighting(k.VM, k.Observed.At, s.resumedAt, s.began)
 	})
 	if err != nil {
 		return err
@@ -79,6 +85,12 @@ func (a *Actor) readRows(ctx context.Context, s *sweep) (err error) {
 // if one of HCP's own calls overlapped with it.
 func (a *Actor) noteSettled(s sweep) {
 	a.settled.isWarm = a.settled.isWarm || s.err == nil
+	if s.err == nil && !s.resumedAt.Equal(a.settled.resumedAt) {
+		a.settled.resumedAt = s.resumedAt
+		if s.isWarm { // The VMs that earlier scans have settled may need a sighting now.
+			a.settled.index = nil
+		}
+	}
 	for _, o := range s.justSettled {
 		if s.err != nil || a.stale(o.VM, s.moment) {
 			a.settled.unsettle(o.VM)

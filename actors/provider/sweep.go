@@ -29,6 +29,7 @@ type sweep struct {
 	// is "not found", else it is what sits under their provider id without their marker.
 	confirmed map[hcp.VMID]*drivers.Observation
 	drift     map[string]int
+	resumedAt time.Time // when observe mode last ended
 	err       error
 
 	counterparts []counterpart // They are not in seen.

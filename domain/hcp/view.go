@@ -177,6 +177,8 @@ type Observed struct {
 	At        time.Time `json:"at"`
 
 	HAManaged bool `json:"ha_managed,omitempty"` // The hypervisor's high availability restarts the VM.
+	// SeenAt is the At of the last row that was not Missing. It is set only with Missing.
+	SeenAt time.Time `json:"seen_at,omitzero"`
 }
 
 // Known is a VM with what its provider shows of it: the input of a view.

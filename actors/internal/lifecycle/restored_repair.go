@@ -2,7 +2,6 @@ package lifecycle
 
 import (
 	"context"
-	"slices"
 	"time"
 
 	"github.com/lotuscloud/hcp/domain/hcp"
@@ -12,11 +11,8 @@ import (
 	"github.com/lotuscloud/hcp/persistence"
 )
 
-// restoreDoubt is how long after observe mode has ended a scan may still find what the restored store has missed.
-const restoreDoubt = time.Hour
-
-// withholdRepair turns a repair into a condition if a part was found missing after a restore of the store. The part may
-// have been replaced after the backup, or deleted with its owner, and a repair would then create it a second time.
+// withholdRepair turns a repair into a condition if a lost part has not been seen since a restore of the store. The part
+// may have been replaced after the backup, or deleted with its owner, and a repair would then create it a second time.
 func withholdRepair(ctx context.Context, store persistence.Store, noun string, r resource.Resource, f *kind.Finding) error {
 	if f.Repair == nil {
 		return nil
@@ -30,7 +26,7 @@ func withholdRepair(ctx context.Context, store persistence.Store, noun string, r
 		if err != nil {
 			return err
 		}
-		if seen.VM != nil && seen.IsLost() && isMissingSinceRestore(seen.VM.VM, resume.At) {
+		if seen.VM != nil && seen.IsLost() && isUnseenSince(*seen.VM, resume.At) {
 			f.Conditions = append(f.Conditions, hcp.Condition{Type: kind.ConditionRepairWithheld, Reason: "database_restored",
 				Message: "HCP's database was restored, and a VM of the " + noun + " may have been replaced or deleted since the backup; " +
 					"ask the operator, and then run " + f.Repair.Verb + " or delete the " + noun})
@@ -41,8 +37,15 @@ func withholdRepair(ctx context.Context, store persistence.Store, noun string, r
 	return nil
 }
 
-func isMissingSinceRestore(vm hcp.VM, resumed time.Time) bool {
-	return vm.CreatedAt.Before(resumed) && slices.ContainsFunc(vm.Conditions, func(c hcp.Condition) bool {
-		return c.Type == "missing" && c.Since.Before(resumed.Add(restoreDoubt))
-	})
+// isUnseenSince reports whether a VM is older than the resume, and no scan has found it on its hypervisor since then.
+func isUnseenSince(k hcp.Known, resumed time.Time) bool {
+	var seenAt time.Time
+	switch o := k.Observed; {
+	case o == nil:
+	case o.Missing:
+		seenAt = o.SeenAt
+	default:
+		seenAt = o.At
+	}
+	return k.VM.CreatedAt.Before(resumed) && seenAt.Before(resumed)
 }
