@@ -114,11 +114,27 @@ func TestFreezesRefuseChangesOfKinds(t *testing.T) {
 			w = w.at(w.secondGateway()) // Its cache is empty.
 			w.expectReason(tc.reason, "POST", "/ssh-keys", w.exampleBody(sshkeys.Kind(), "new"))
 			w.expectReason(tc.reason, "PATCH", "/ssh-keys/spare", `{"description":"d"}`)
-			w.expectReason(tc.reason, "DELETE", "/ssh-keys/spare", nil)
+			if name == "observe mode" { // A restore may have brought the key back.
+				w.expectReason("", "DELETE", "/ssh-keys/spare", nil)
+			} else {
+				w.expectReason(tc.reason, "DELETE", "/ssh-keys/spare", nil)
+			}
+			w.expectReason(tc.reason, "DELETE", "/jump-hosts/gate?dry_run=true", nil)
 			w.expectReason(tc.reason, "POST", "/jump-hosts/gate/restart?dry_run=true", nil)
 			w.expectReason("", "GET", "/jump-hosts/gate", nil)
 		})
 	}
+}
+
+func TestAFreezeRefusesTheDeleteOfAKeyInObserveMode(t *testing.T) {
+	t.Parallel()
+	w := kindWorld(t)
+	w.example(sshkeys.Kind(), "demo", "spare")
+	w.commit(persistence.Commit{Records: []persistence.RecordChange{
+		w.record(persistence.RecordFreeze, w.ids.New(hcp.KindFreeze), "observe", "", hcp.Observe("", "restored", w.clock.Now())),
+		w.record(persistence.RecordFreeze, w.ids.New(hcp.KindFreeze), "all", "", hcp.Freeze{Scope: hcp.FreezeAll}),
+	}})
+	w.at(w.secondGateway()).expectReason("frozen", "DELETE", "/ssh-keys/spare", nil)
 }
 
 func TestBulkCreatesAndDryRunsUseStoredKeys(t *testing.T) {

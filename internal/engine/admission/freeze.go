@@ -1,7 +1,9 @@
 package admission
 
 import (
+	"cmp"
 	"context"
+	"slices"
 
 	"github.com/lotuscloud/hcp/domain/hcp"
 )
@@ -31,9 +33,20 @@ func (s *Service) refuseFrozen(ctx context.Context, a *Attempt, cmd hcp.Command)
 // refuseResourceFrozen refuses a change of a resource in observe mode, or under a global or project freeze.
 func (s *Service) refuseResourceFrozen(ctx context.Context, project hcp.ProjectID, kind hcp.JobKind) error {
 	standing, err := s.Catalog.StandingFreezes(ctx)
-	f := standing.Of("", project, kind)
+	return cmp.Or(resourceRefusal(standing.Of("", project, kind)), err)
+}
+
+// refuseRevocationFrozen is refuseResourceFrozen for a delete that changes only the store. Observe mode allows that,
+// because a restore brings back the subscriptions, keys and schedules that were deleted after the backup.
+func (s *Service) refuseRevocationFrozen(ctx context.Context, project hcp.ProjectID, kind hcp.JobKind) error {
+	standing, err := s.Catalog.StandingFreezes(ctx)
+	standing = slices.DeleteFunc(slices.Clone(standing), func(f hcp.Freeze) bool { return f.Observe })
+	return cmp.Or(resourceRefusal(standing.Of("", project, kind)), err)
+}
+
+func resourceRefusal(f *hcp.Freeze) error {
 	if f == nil {
-		return err
+		return nil
 	}
 	refusal := f.Refusal()
 	if f.Scope == hcp.FreezeAll && !f.Observe {

@@ -42,7 +42,11 @@ func (s *Service) tryResource(ctx context.Context, k kind.Kind, a *Attempt, race
 	if err != nil {
 		return hcp.Answer{}, err
 	}
-	if err := s.refuseResourceFrozen(ctx, r.Project, k.JobKind(r.Verb)); err != nil {
+	refuseFrozen := s.refuseResourceFrozen
+	if r.Verb == resource.Delete && !k.HasJobs() && current.Resource.Parent == "" {
+		refuseFrozen = s.refuseRevocationFrozen
+	}
+	if err := refuseFrozen(ctx, r.Project, k.JobKind(r.Verb)); err != nil {
 		return hcp.Answer{}, err
 	}
 	if k.Ops {

@@ -104,6 +104,7 @@ func (k Collection) routes() []rest.Route {
 			r.Method, r.Path, r.Body, r.Conditional, r.Handle = "PATCH", one, bodies.update, true, k.update
 		case resource.Delete:
 			r.Method, r.Path, r.Answer = "DELETE", one, nil
+			r.Observing = !k.HasJobs() // It changes only the store, which may have brought back what was revoked.
 		}
 		if verb.Body != nil {
 			r.Body = k.sampleOf(verb.Name, k.ArgsType(verb.Name), verb.Args())
