@@ -66,6 +66,7 @@ func PlanDelete(w *World, docs []Document) []Change {
 // Again plans one document anew, on a later look at what is there.
 func (w *World) Again(c Change, before *World) Change {
 	w.coming, w.claimed, w.declared = maps.Clone(before.coming), before.claimed, before.declared
+	w.attached = before.attached
 	return w.one(c.Document, c.Verb == Delete)
 }
 

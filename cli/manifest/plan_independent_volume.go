@@ -33,6 +33,9 @@ func planIndependentVolume(w *World, d Document) Change {
 	case isFailed:
 		c.refuse(hcp.Errorf(hcp.CodeConflict, "in_error", "%s is in the error state", c.Title()).
 			WithHint("see its last job with hcpctl volume get " + string(now.ID)))
+	case now.State == hcp.VolumeMissing && !w.attached[thing(c.Project, c.Name)]: // An attach checks again.
+		c.refuse(hcp.Errorf(hcp.CodeConflict, "volume_missing", "%s no longer exists on the hypervisor", c.Title()).
+			WithHint("restore it from a backup, or attach it to a VM once its disk is back"))
 	case want.Zone != "" && want.Zone != now.Zone && s.zones.Differs(want.Zone, now.Zone, cmp.Or(s.zones.Resolve(now.Zone, ""), now.Zone)):
 		c.refuseMove("zone", now.Zone, want.Zone)
 	case want.StorageClass != "" && want.StorageClass != now.StorageClass && want.StorageClass != now.MigratedTo:

@@ -24,6 +24,8 @@ type World struct {
 	declared map[string]*Resource
 	// detaching are the independent volumes whose attachments the same plan deletes.
 	detaching map[hcp.VolumeID]bool
+	// attached has the independent volumes that a document attaches, by project and name.
+	attached map[string]bool
 	// previews are by the key of their document.
 	previews map[string]preview
 }
@@ -66,12 +68,15 @@ const fewNames = 8
 // asked; a project that the caller may not see is told by the plan.
 func Read(ctx context.Context, c Clients, docs []Document) (*World, error) {
 	w := &World{projects: map[string]*projectState{}, quotas: map[string]v1.QuotaSubject{}, coming: map[string]bool{}, claimed: map[string]bool{},
-		previews: map[string]preview{}, declared: map[string]*Resource{}, detaching: map[hcp.VolumeID]bool{}}
+		previews: map[string]preview{}, declared: map[string]*Resource{}, detaching: map[hcp.VolumeID]bool{}, attached: map[string]bool{}}
 	names := map[string]map[string]bool{} // of VMs, by project
 	ops := map[string]bool{}              // kinds
 	for _, d := range docs {
 		if spec, isRegistered := d.Spec.(*Resource); isRegistered {
 			w.declared[d.key()] = spec
+		}
+		if d.Kind == kindVolumeAttachment {
+			w.attached[thing(d.Meta.Project, d.Meta.Name)] = true
 		}
 		if !d.InProject() {
 			ops[d.Kind] = true

@@ -94,11 +94,17 @@ func planIndependentVolume(ctx context.Context, s *session.Session, p *object.Pl
 				"To get a copy of that source, add another volume.")
 		}
 	}
-	if err := checkVolumeLocation(ctx, s, p); err != nil || !p.Has("name") {
+	if err := checkVolumeLocation(ctx, s, p); err != nil {
 		return err
 	}
-	s.Renames.Store(namedref.Volume+"/"+p.New.String("name"), p.Old["id"])
 	now, err := s.Project(p.Old.String("project")).GetVolume(ctx, p.Old.String("id"))
+	if slices.Contains([]hcp.VolumeState{hcp.VolumeMissing, hcp.VolumeUnknown, hcp.VolumeError, hcp.VolumeDeleting}, now.State) {
+		p.Warnings = append(p.Warnings, fmt.Sprintf("The volume's state is %s. For details, see hcpctl volume get %s.", now.State, now.ID))
+	}
+	if !p.Has("name") { // A plan with -refresh=false must work although the volume is gone.
+		return nil
+	}
+	s.Renames.Store(namedref.Volume+"/"+p.New.String("name"), p.Old["id"])
 	if err == nil && now.VM != "" && object.IsKnown(p.New["name"]) {
 		return fmt.Errorf("the volume cannot be renamed while VM %s has it; keep its name, or remove its attachment first", now.VMName)
 	}

@@ -118,6 +118,9 @@ class IndependentVolume(Reconciler):
         if current["state"] in ("error", "deleting"):
             raise HcpError("CONFLICT", "in_error", f"the volume's state is {current['state']}",
                            "retry its last job, or delete the volume")
+        if current["state"] == "missing":
+            raise HcpError("CONFLICT", "volume_missing", "the volume no longer exists on the hypervisor",
+                           "restore it from a backup, or attach it to a VM once its disk is back")
         self.check_location(current)
         path, size, steps = f"{self.project}/volumes/{current['id']}", self.options["size_gib"], []
         if size is not None and size < current["size_gib"]:
