@@ -37,13 +37,19 @@ func (w *worker) mayDiscardData() bool {
 	return w.run.Step <= w.stepNamed(lastDiscardingStep[w.job.Kind])
 }
 
+// beginsDeleteOfFailedCreate reports whether the run starts to delete a VM that was never in use, as far as the store
+// knows. Clients send such a delete without asking. The create of a part is never retried.
+func (w *worker) beginsDeleteOfFailedCreate() bool {
+	return w.job.Kind == hcp.JobDelete && w.run.Step == 0 && !w.run.Undo && w.vm.HasCondition(createFailed) && w.vm.Parent == ""
+}
+
 func (w *worker) stepNamed(name string) int {
 	return slices.IndexFunc(w.job.Steps, func(s hcp.Step) bool { return s.Name == name })
 }
 
 // checkCurrent returns a result with an error if the run must not take place, and with what has become of the VM.
 func (w *worker) checkCurrent(ctx context.Context) saga.Result {
-	if engine.BeginsRetriedCreate(w.job) {
+	if engine.BeginsRetriedCreate(w.job) || w.beginsDeleteOfFailedCreate() {
 		return w.checkNotCreated(ctx)
 	}
 	if !w.mayDiscardData() {

@@ -10,7 +10,8 @@ import (
 	"github.com/lotuscloud/hcp/drivers"
 )
 
-// checkNotCreated ends the retry of a create if a retry that the restored store does not know has created the VM.
+// checkNotCreated ends the retry or the delete of a failed create if a retry that the restored store does not know has
+// created the VM.
 func (w *worker) checkNotCreated(ctx context.Context) saga.Result {
 	isRestored, err := engine.PredatesRestore(ctx, w.a.deps.Store, w.vm.CreatedAt)
 	var found saga.Change
@@ -20,10 +21,30 @@ func (w *worker) checkNotCreated(ctx context.Context) saga.Result {
 	switch {
 	case err != nil:
 		return saga.Fail(err)
+	case found.Ref != nil && w.job.Kind == hcp.JobDelete:
+		return outdatedDelete(found.Power)
 	case found.Ref != nil:
 		return outdated(found)
 	}
 	return saga.Result{}
+}
+
+// outdatedDelete leaves the create failed, because only its retry reserves the VM's quota and addresses again. It takes
+// back the delete's request to stop the VM.
+func outdatedDelete(seen hcp.Power) saga.Result {
+	e := hcp.Errorf(hcp.CodeConflict, engine.DatabaseRestored,
+		"the VM was not deleted, because HCP's database was restored to a time when its create had failed, and it exists now").
+		WithHint("retry this job, which puts the VM back into service; then check its data, and delete it if you no longer need it")
+	return saga.Fail(e).With(saga.Change{Edit: func(vm *hcp.VM) {
+		if seen != hcp.PowerStopped {
+			vm.Desired.Power = hcp.PowerRunning
+		}
+	}})
+}
+
+// hasOutdatedDelete reports whether the last job has ended with outdatedDelete.
+func (s State) hasOutdatedDelete() bool {
+	return s.Last != nil && s.Last.Kind == hcp.JobDelete && isOutdated(s.Last) && s.VM.HasCondition(createFailed)
 }
 
 // findCreatedVM is the end of an outdated job that creates a VM. What exists on the hypervisor is kept.

@@ -18,7 +18,7 @@ func (t *turn) acceptRetry(cmd hcp.Command) (Decision, error) {
 	}
 	t.retried = &hcp.EarlierJob{ID: last.ID, TraceID: last.TraceID}
 	switch {
-	case last.ID == cmd.Job && last.Kind != hcp.JobCreate:
+	case last.ID == cmd.Job && last.Kind != hcp.JobCreate && !t.state().hasOutdatedDelete():
 		return t.askAgain(cmd, last)
 	case !t.state().mayRetry():
 		return Decision{}, hcp.Errorf(hcp.CodeConflict, "not_retryable", "the VM has no failed create job to retry").
@@ -62,7 +62,7 @@ func (s State) mayRetry() bool {
 	if onlyLooked(s.Last.Kind) {
 		return slices.ContainsFunc(s.VM.Conditions, func(c hcp.Condition) bool { return c.Type == createFailed })
 	}
-	return s.Last.Kind == hcp.JobCreate && s.Last.State != hcp.JobSucceeded
+	return s.Last.Kind == hcp.JobCreate && s.Last.State != hcp.JobSucceeded || s.hasOutdatedDelete()
 }
 
 // askAgain accepts the verb of a job that has ended as if it came for the first time.

@@ -16,9 +16,7 @@ func (w *worker) checkCurrent(ctx context.Context, job *kind.Job, r *result) err
 		return nil
 	}
 	isRestored, err := engine.IsFromRestoredStore(ctx, deps.Engine.Store, deps.Freezes(), w.Job, w.Now())
-	// Both rest on a failed create, which a retry may have completed after the backup.
-	skipsProtection := w.Job.Kind.Word() == resource.Delete && k.IsProtected(w.res)
-	if err == nil && !isRestored && (engine.BeginsRetriedCreate(w.Job) || skipsProtection) {
+	if err == nil && !isRestored && (engine.BeginsRetriedCreate(w.Job) || deletesFailedCreate(w.Job, w.res.Meta)) {
 		isRestored, err = engine.PredatesRestore(ctx, deps.Engine.Store, w.res.CreatedAt)
 	}
 	if err != nil || !isRestored {
@@ -33,6 +31,12 @@ func (w *worker) checkCurrent(ctx context.Context, job *kind.Job, r *result) err
 		return engine.Outdated().WithHint("check the " + k.Noun + ", and delete it again if you no longer need it")
 	}
 	return engine.Outdated().WithHint(uncheckedHint(k.Noun))
+}
+
+// deletesFailedCreate reports whether a job deletes a resource that has no data, as far as the store knows. Clients send
+// such a delete without asking, and deletion protection does not apply. The create of a part is never retried.
+func deletesFailedCreate(job hcp.Job, r resource.Meta) bool {
+	return job.Kind.Word() == resource.Delete && r.ObservedGeneration == 0 && r.Parent == ""
 }
 
 func uncheckedHint(noun string) string {

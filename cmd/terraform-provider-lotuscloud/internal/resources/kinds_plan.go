@@ -50,6 +50,10 @@ func (k registeredKind) plan(ctx context.Context, s *session.Session, p *object.
 			k.Noun, current.LastJob.Kind.Word(), current.LastJob.ID))
 		return nil
 	}
+	if last := current.LastJob; current.State == hcp.ResourceError && isOutdated(last) && last.Kind.Word() != "update" {
+		return fmt.Errorf("the %s may have data, because a restore of HCP's database has stopped its %s; check it, and then update or "+
+			"delete it with hcpctl, starting with hcpctl %s explain %s", k.Noun, last.Kind.Word(), k.Name, current.ID)
+	}
 	if k.HasJobs() {
 		p.New["state"] = string(hcp.ResourceActive)
 	}
@@ -63,6 +67,11 @@ func (k registeredKind) plan(ctx context.Context, s *session.Session, p *object.
 		return nil
 	}
 	return certainRefusal(k.patch(ctx, s, current, k.changes(p.Change, current), client.DryRun()))
+}
+
+// isOutdated reports whether a restore of the database has stopped a job, whose result may be complete and in use.
+func isOutdated(job *hcp.LastJob) bool {
+	return job != nil && job.Error != nil && job.Error.Reason == "database_restored"
 }
 
 // planRepair repeats a failed update. The only request that HCP accepts in the other cases is a delete.

@@ -257,7 +257,8 @@ class Resource(Reconciler):
             return self.create()
         if current["state"] == "error" and not current.get("activity"):
             failed = current.get("last_job", {}).get("kind", "unknown").rpartition(".")[2]
-        if failed == "create":
+        is_outdated = current.get("last_job", {}).get("error", {}).get("reason") == "database_restored"
+        if failed == "create" and not is_outdated:  # The result of an outdated create may be complete and in use.
             return [Step("delete", "DELETE", path, resolves=("name_taken",)), *self.create()]
         if failed not in ("", "update"):
             raise HcpError("CONFLICT", "in_error", f"the {self.kind['noun']} is in the error state",
