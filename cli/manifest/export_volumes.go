@@ -14,7 +14,8 @@ import (
 func exportVolumes(ctx context.Context, p *client.Project, exported []Document) (docs []Document, _ error) {
 	all, err := listIndependentVolumes(ctx, p)
 	for _, v := range all {
-		if slices.Contains([]hcp.ResourceState{hcp.ResourceError, hcp.ResourceDeleting}, hcp.ResourceState(v.State)) {
+		mayBeInUse := v.LastJob != nil && isOutdated(v.LastJob) // A restore of the database has stopped its create.
+		if state := hcp.ResourceState(v.State); state == hcp.ResourceDeleting || state == hcp.ResourceError && !mayBeInUse {
 			continue
 		}
 		spec := &IndependentVolume{SizeGiB: v.SizeGiB, Zone: v.Zone, StorageClass: cmp.Or(v.MigratedTo, v.StorageClass)}

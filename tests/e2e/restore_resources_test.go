@@ -61,6 +61,7 @@ func TestARestoredStoreOverwritesNoVolume(t *testing.T) {
 			u.holds(vm, string(create.ResourceID), []byte("newer"))
 			u.detach("d")
 			u.is("d", "error 1")
+			s.prints("hcpctl export", "kind: IndependentVolume")
 			s.prints("hcpctl volume update d --description checked && hcpctl backup delete b --yes", "")
 			u.is("d", "detached 1")
 		})
