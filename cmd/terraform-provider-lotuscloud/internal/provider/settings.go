@@ -70,5 +70,5 @@ func resolve(block map[string]types.String, getenv func(string) string) (cfg ses
 	}
 	return session.Config{Server: values["server"], Project: values["project"], CAFile: values["ca_file"],
 		Token: values["token"], TokenFile: values["token_file"], AccessKey: values["access_key"],
-		OnlyWarnsOfUse: values["in_use_check"] != "fail"}, credentials[0], nil
+		FailsOnUse: values["in_use_check"] == "fail"}, credentials[0], nil
 }

@@ -39,7 +39,7 @@ func (k registeredKind) vmsUsing(ctx context.Context, s *session.Session, have o
 // reviewDelete also warns, because a VM that no plan of this provider sees may belong to another configuration.
 func (k registeredKind) reviewDelete(ctx context.Context, s *session.Session, have object.Values) ([]string, error) {
 	vms := k.vmsUsing(ctx, s, have)
-	if s.OnlyWarnsOfUse {
+	if !s.FailsOnUse {
 		return k.inUseWarnings(vms), nil
 	}
 	return k.inUseWarnings(vms), block(s, vms, func(vm string) error {

@@ -32,7 +32,7 @@ const (
 type Config struct {
 	Server, Project, CAFile, UserAgent string
 	Token, TokenFile, AccessKey        string
-	OnlyWarnsOfUse                     bool
+	FailsOnUse                         bool
 }
 
 // Connect verifies the server and the credential. The session then retries after rate limits and outages until the
@@ -68,7 +68,7 @@ func Connect(ctx context.Context, cfg Config) (*Session, error) {
 	defer cancel()
 	switch _, err := withRetries(probeRetries).WhoAmI(ctx); {
 	case err == nil, hcp.IsCode(err, hcp.CodeRateLimited):
-		return &Session{Client: withRetries(math.MaxInt), DefaultProject: cfg.Project, OnlyWarnsOfUse: cfg.OnlyWarnsOfUse}, nil
+		return &Session{Client: withRetries(math.MaxInt), DefaultProject: cfg.Project, FailsOnUse: cfg.FailsOnUse}, nil
 	default:
 		return nil, explainProbe(err)
 	}

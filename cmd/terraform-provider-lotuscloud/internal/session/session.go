@@ -21,8 +21,8 @@ type Session struct {
 	// Blocking maps the ID of a VM to the error about a resource that it uses and that this plan deletes. Kept has the
 	// IDs of the VMs that this plan keeps.
 	Blocking, Kept sync.Map
-	// OnlyWarnsOfUse is set if such a VM does not fail the plan of a destroy.
-	OnlyWarnsOfUse bool
+	// FailsOnUse is set if such a VM fails the plan of a destroy.
+	FailsOnUse bool
 	// Waiting has the IDs of the resources whose update waits for another resource to give up a target.
 	Waiting sync.Map
 	locks   sync.Map
