@@ -91,6 +91,11 @@ func TestARestoredStoreCleansUpNoVMAfterACancelledRetry(t *testing.T) {
 	r.Ends(t, id, time.Minute)
 	ok(t, r.w.Sim.Clear(t.Context()))
 	r.survivesScans()
+
+	refused := harness.Accepted(t, r.Delete("/vms/web")).JobID // The store still takes it for a failed create.
+	r.endsOutdated(refused)
+	r.endsOutdated(harness.Accepted(t, r.post("/jobs/"+string(refused)+"/retry", nil)).JobID)
+	r.holds(string(r.create.ResourceID), "", []byte("newer"))
 	r.does(r.Delete("/vms/web"))
 }
 
