@@ -9,6 +9,7 @@ import (
 	"time"
 
 	v1 "github.com/lotuscloud/hcp/api/v1"
+	"github.com/lotuscloud/hcp/domain/hcp"
 	"github.com/lotuscloud/hcp/drivers/sim/simapi"
 	"github.com/lotuscloud/hcp/tests/harness"
 )
@@ -79,6 +80,36 @@ func TestARestoredStoreLearnsWhatBecameOfItsBackups(t *testing.T) {
 	l.keeps(complete)
 	l.refused(l.Delete("/backups/running"), 409, "backup_locked")
 	awaitAttention(t, l.node.Ops, "backup_repository_damaged", true)
+}
+
+// A restored store listed a backup as failed, and deleted what a retry had completed.
+func TestARestoredStoreKeepsABackupThatARetryHasCompleted(t *testing.T) {
+	t.Parallel()
+	l := startScheduleLab(t)
+	l.Made(t, "web")
+	creates := map[string]hcp.JobID{}
+	for _, name := range []string{"retried", "failed"} {
+		ok(t, l.plane.Sims[0].Control.Fail(t.Context(), simapi.OpReadExport, "400", 1))
+		creates[name] = harness.Accepted(t, l.request(name, fields{"vm": "web"})).JobID
+		if job := l.Ends(t, creates[name], time.Minute); job.State != hcp.JobFailed {
+			t.Fatalf("the backup's job is %s", job.State)
+		}
+	}
+	restoreStore := l.saveStore()
+	l.does(l.post("/jobs/"+string(creates["retried"])+"/retry", nil))
+	want := l.backup("retried")
+
+	restoreStore()
+	l.does(l.Delete("/backups/failed"))
+	l.fails(l.Delete("/backups/retried"), "database_restored")
+	l.until("the backup is verified and active", func() string {
+		got := l.backup("retried")
+		isBack := got.State == hcp.ResourceActive && got.Usable && got.VerifiedAt != "" && got.TakenAt == want.TakenAt
+		return map[bool]string{false: fmt.Sprintf("%+v", got)}[isBack]
+	})
+	l.does(l.post("/volumes", fields{"name": "again", "from_backup": "retried"}))
+	l.does(l.Delete("/volumes/again"))
+	l.does(l.Delete("/backups/retried"))
 }
 
 // A restored store gave a kept backup its label back, and the retention then deleted it.

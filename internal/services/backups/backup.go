@@ -11,6 +11,7 @@ import (
 	"github.com/lotuscloud/hcp/domain/hcp"
 	"github.com/lotuscloud/hcp/internal/engine/catalog"
 	"github.com/lotuscloud/hcp/internal/engine/kind"
+	"github.com/lotuscloud/hcp/internal/services/backups/backuptarget"
 	"github.com/lotuscloud/hcp/internal/services/volumes"
 	"github.com/lotuscloud/hcp/persistence"
 )
@@ -94,12 +95,28 @@ func Kind() kind.Kind {
 	})
 }
 
-// doubt withdraws a backup that may have been deleted, until it is verified. One that has failed has nothing to lose, and the
-// delete of a read-only one leaves its data.
-func doubt(_ context.Context, o *Backup) (bool, error) {
+// doubt withdraws a backup that may have been deleted, until it is verified. The delete of a read-only one leaves its data.
+func doubt(ctx context.Context, o *Backup) (bool, error) {
 	s := &o.Status
+	if o.ObservedGeneration == 0 && s.Private.MayHaveData && !s.ReadOnly {
+		return recoverRetried(ctx, o)
+	}
 	s.Usable, s.Private.WasUsable = false, s.Usable || s.Private.WasUsable
 	return o.ObservedGeneration > 0 && !s.ReadOnly, nil
+}
+
+// recoverRetried reports whether a retry has completed a backup that the store lists as failed. Such a backup is usable,
+// so retention spares it and the keeper verifies it.
+func recoverRetried(ctx context.Context, o *Backup) (bool, error) {
+	isComplete, err := loadManifest(ctx, o)
+	if isComplete {
+		o.Status.Usable = true
+		summarizeCopy(&o.Status)
+	}
+	if backuptarget.HasReason(err, backuptarget.ReasonTargetGone) {
+		return false, nil
+	}
+	return isComplete, err
 }
 
 func admitBackup(o *Backup) error {

@@ -32,18 +32,27 @@ func copyDisks(ctx context.Context, o *Backup) error {
 	if _, isPending := errors.AsType[kind.Pending](err); isPending || mayPass(ctx, err) {
 		return err
 	}
-	r, openErr := vaultOf(o.Job).Repository(ctx, b.Target, b.Project)
-	if openErr != nil {
-		return cmp.Or(err, openErr)
+	if isComplete, readErr := loadManifest(ctx, o); !isComplete {
+		return cmp.Or(err, readErr)
+	}
+	return nil
+}
+
+// loadManifest takes the description of a backup from its target, which has one only if the backup was completed.
+func loadManifest(ctx context.Context, o *Backup) (isComplete bool, err error) {
+	b := &o.Status.Private
+	r, err := vaultOf(o.Job).Repository(ctx, b.Target, b.Project)
+	if err != nil {
+		return false, err
 	}
 	var m manifest
-	content, readErr := r.Ledger().Manifest(ctx, o.ID)
+	content, err := r.Ledger().Manifest(ctx, o.ID)
 	if content == nil || json.Unmarshal(content, &m) != nil {
-		return cmp.Or(err, readErr)
+		return false, err
 	}
 	m.Backup.Target = b.Target
 	b.Backup, b.VM = m.Backup.Backup, m.Backup.VM
-	return nil
+	return true, nil
 }
 
 // readDisks has the VM read the disks, or else the cluster's owner read the detached volume.
@@ -132,12 +141,17 @@ func stopCopy(ctx context.Context, o *Backup) error {
 	return children.Of(o.Job).Cancel(ctx, stepCopy, slotVM)
 }
 
-func complete(ctx context.Context, o *Backup) error {
-	s := &o.Status
+// summarizeCopy derives what users see of the copied disks.
+func summarizeCopy(s *Status) {
 	s.TakenAt, s.Consistency, s.AddedBytes = timestamp(s.Private.TakenAt), string(s.Private.Consistency), 0
 	for _, disk := range s.Private.Disks {
 		s.AddedBytes += disk.AddedBytes
 	}
+}
+
+func complete(ctx context.Context, o *Backup) error {
+	s := &o.Status
+	summarizeCopy(s)
 	if s.Private.IsImported {
 		s.Usable = true
 		return nil
