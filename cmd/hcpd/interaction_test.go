@@ -11,7 +11,7 @@ import (
 )
 
 // The interaction suite takes each kind through the features that all kinds share. It knows a kind only by its descriptor,
-// and judges by what the simulated providers contain. Each scenario has a project of its own.
+// and checks what the simulated providers contain. Each scenario has a project of its own.
 
 func suiteKinds(web *webServer) kind.Registry {
 	return append(exampleKinds(web), databaseKind(&guests{}, time.Hour))

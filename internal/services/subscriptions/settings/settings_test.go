@@ -49,7 +49,10 @@ func TestTheSMSGatewaysCredentialsAreNotShown(t *testing.T) {
 }
 
 func TestInitDoesNotWriteAHiddenGateway(t *testing.T) {
-	for gateway, isWritten := range map[string]bool{"https://sms.example.com/{id}": true, "https://sms.example.com/?to={to}&text={text}": false} {
+	for gateway, isWritten := range map[string]bool{
+		"https://sms.example.com/{id}":                 true,
+		"https://sms.example.com/?to={to}&text={text}": false,
+	} {
 		var file strings.Builder
 		c, err := load(t, "", "--notify.sms.url="+gateway)
 		if err != nil {
