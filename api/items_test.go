@@ -33,6 +33,7 @@ func TestEveryCollectionHasAGetOfOneItem(t *testing.T) {
 		"ops.clusters.gpus":             "what the hypervisor reports; devices are read back with ops.gpu_pools.get",
 		"bulk.create":                   "read with bulk.get",
 		"ops.buckets.orphans":           "what the provider reports",
+		"ops.system.orphans":            "what the providers report",
 		"ops.system.withheld":           "a field of each resource",
 		"backups.targets":               "the discovery document for targets",
 		"ops.backups.repositories":      "what the target reports",

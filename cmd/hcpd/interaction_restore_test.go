@@ -164,7 +164,7 @@ func (p *project) unknown(key string) string {
 	case strings.HasPrefix(key, objectstore.BucketPrefix):
 		return p.hcpctlOK("", "", "bucket orphans -o json").stdout
 	}
-	return strings.Join(regexp.MustCompile("the database has no record of.*").FindAllString(p.emitted.String(), -1), "\n")
+	return p.hcpctlOK("", "", "system orphans -o json").stdout
 }
 
 // keptLater has a delete that is unfinished in the backup. It may have been cancelled since, so it must not run again.

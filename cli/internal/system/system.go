@@ -20,7 +20,7 @@ import (
 func Commands(a *command.App) *cobra.Command {
 	return a.Group("system", "Manage the control plane (operators)", systemStatus(a), systemNodes(a), systemStore(a), systemFreezes(a),
 		systemFreeze(a), systemUnfreeze(a), systemResume(a), systemRotateKey(a), systemRotateDataKeys(a), systemDataKeys(a),
-		systemWithheld(a), systemApplyWithheld(a))
+		systemWithheld(a), systemApplyWithheld(a), systemOrphans(a))
 }
 
 func systemStatus(a *command.App) *cobra.Command {
@@ -159,6 +159,8 @@ func firstLook(a *command.App, t v1.Attention) []string {
 		return []string{"system", "resume", "--help"}
 	case "permissions_withheld":
 		return []string{"system", "withheld"}
+	case "objects_orphaned":
+		return []string{"system", "orphans"}
 	case "frozen":
 		return []string{"system", "freezes"}
 	case "jobs_overdue":

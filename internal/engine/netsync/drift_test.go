@@ -2,12 +2,14 @@ package netsync_test
 
 import (
 	"context"
+	"maps"
 	"runtime"
 	"slices"
 	"testing"
 	"time"
 
 	"github.com/lotuscloud/hcp/domain/hcp"
+	"github.com/lotuscloud/hcp/internal/engine/netsync"
 	"github.com/lotuscloud/hcp/internal/engine/resource"
 	"github.com/lotuscloud/hcp/internal/services/networking/network"
 	"github.com/lotuscloud/hcp/persistence"
@@ -143,10 +145,23 @@ func TestObjectsThatARestoredStoreDoesNotKnowAreKept(t *testing.T) {
 	if !w.has(vpc) || !w.has(vm) || w.orphans.Load() != 3 || len(w.events(hcp.EventOrphansFound)) != 1 {
 		t.Fatalf("it counts %d orphans, and the provider has %v", w.orphans.Load(), w.net.world.Objects(""))
 	}
+	lists := func(want map[string]string) {
+		t.Helper()
+		orphans, err := netsync.ListOrphans(t.Context(), w.syncer.Store)
+		kinds := map[string]string{}
+		for _, o := range orphans {
+			kinds[o.ID] = o.Kind
+		}
+		if w.check(err); !maps.Equal(kinds, want) {
+			t.Errorf("the listed orphans are %v, want %v", kinds, want)
+		}
+	}
+	lists(map[string]string{vpc: "vpc", vm: "vm", later: ""})
 	w.config.RemoveOrphans = true
 	if w.lead(); w.has(vpc) || w.has(vm) || !w.has(later) || w.orphans.Load() != 1 {
 		t.Errorf("only the object of an unknown kind should be left, but the provider has %v", w.net.world.Objects(""))
 	}
+	lists(map[string]string{later: ""})
 }
 
 func TestAScanReadsVMsByThePageAndYieldsBetweenPages(t *testing.T) {

@@ -159,6 +159,9 @@ func (f *follower) step(ctx context.Context) (more bool, err error) {
 	if err := f.recordLost(ctx); err != nil {
 		return false, err
 	}
+	if err := f.storeOrphans(ctx); err != nil {
+		return false, err
+	}
 	return f.isScanDue(), f.report(ctx)
 }
 

@@ -9,7 +9,8 @@ import (
 
 // findings are what drift repair tells operators. Each object has a log line, and one event covers many.
 type findings struct {
-	orphans map[string]bool
+	orphans          map[string]bool
+	areOrphansStored bool
 
 	hasNewRepairs, hasNewOrphans bool // since the last event
 }
@@ -29,7 +30,7 @@ func (f *follower) foundOrphan(id string) {
 		return
 	}
 	f.log.Warn("the provider has an object that the database has no record of; it is kept unless provider.remove_orphans is set", "id", id)
-	f.orphans[id], f.hasNewOrphans = true, true
+	f.orphans[id], f.hasNewOrphans, f.areOrphansStored = true, true, false
 	f.Metrics.SetOrphans(string(f.model.Service), len(f.orphans))
 }
 
@@ -41,7 +42,7 @@ func (f *follower) keepOrphans(drifted []string) {
 			kept[id] = true
 		}
 	}
-	f.orphans = kept
+	f.orphans, f.areOrphansStored = kept, false
 	f.Metrics.SetOrphans(string(f.model.Service), len(kept))
 }
 

@@ -1,4 +1,4 @@
-// Package routes serves networks, IP pools, VLAN mappings, withheld rules and the providers of services.
+// Package routes serves networks, IP pools, VLAN mappings, and the providers of services with their orphans and withheld rules.
 package routes
 
 import (
@@ -19,7 +19,7 @@ func Area(server *rest.Server) rest.Area {
 	s := &handlers{Server: server, Setup: kind.Instance[*netsetup.Service](server.Services)}
 	waits := func(r *rest.Route) { r.WaitsForProvider = true }
 	return rest.Area{
-		Routes: slices.Concat(s.networkRoutes(), s.providerRoutes(), s.ipPoolRoutes(), s.vlanRoutes(), withheldRoutes()),
+		Routes: slices.Concat(s.networkRoutes(), s.providerRoutes(), s.ipPoolRoutes(), s.vlanRoutes(), withheldRoutes(), orphanRoutes()),
 		Before: map[string]string{"networks.list": "bulk.create", "ops.providers.list": "ops.hosts.drain"},
 		Amend: map[string]func(*rest.Route){
 			"ops.networks.create":       waits,
@@ -30,6 +30,10 @@ func Area(server *rest.Server) rest.Area {
 			"ops.vlans.set":             waits,
 			"ops.vlans.delete":          waits,
 		},
-		Checks: []rest.Check{{Rank: rest.RankProvider, Find: providerTrouble}, {Rank: rest.RankProvider, Find: withheldTrouble}},
+		Checks: []rest.Check{
+			{Rank: rest.RankProvider, Find: providerTrouble},
+			{Rank: rest.RankProvider, Find: withheldTrouble},
+			{Rank: rest.RankProvider, Find: orphanTrouble},
+		},
 	}
 }
