@@ -160,7 +160,7 @@ func createBinding(s *rest.Server, c *rest.Call) (rest.Answer, error) {
 	case role.Scope == hcp.ScopeTenant && (in.Project == "") == (in.Org == ""):
 		return rest.Answer{}, rest.BadField("/project", "required", "a project role requires exactly one of project and org")
 	case in.Project != "":
-		p, err := rest.FindIn(c, s.Catalog.Projects, in.Project, "project", "/project")
+		p, err := rest.FindTenant(c, in.Project, "/project")
 		if err != nil {
 			return rest.Answer{}, err
 		}

@@ -20,7 +20,7 @@ func quotaSubject(s *rest.Server, c *rest.Call) (hcp.QuotaSubject, error) {
 		org, err := rest.FindIn(c, s.Catalog.Orgs, value, "org", "{id}")
 		return hcp.QuotaSubject{Scope: scope, ID: string(org.ID)}, err
 	case hcp.QuotaProject:
-		p, err := rest.FindIn(c, s.Catalog.Projects, value, "project", "{id}")
+		p, err := rest.FindTenant(c, value, "{id}")
 		return hcp.QuotaSubject{Scope: scope, ID: string(p.ID)}, err
 	case hcp.QuotaUser:
 		project, user, found := strings.Cut(value, "/")
@@ -32,7 +32,7 @@ func quotaSubject(s *rest.Server, c *rest.Call) (hcp.QuotaSubject, error) {
 		if !found || user == "" {
 			return hcp.QuotaSubject{}, rest.BadPath("id", "a user must be given as project/subject, percent-encoded")
 		}
-		p, err := rest.FindIn(c, s.Catalog.Projects, project, "project", "{id}")
+		p, err := rest.FindTenant(c, project, "{id}")
 		return hcp.QuotaSubject{Scope: scope, ID: string(p.ID) + "/" + user}, err
 	}
 	return hcp.QuotaSubject{}, rest.BadPath("scope", "it must be org, project or user")

@@ -135,6 +135,9 @@ func createProject(s *rest.Server, c *rest.Call) (rest.Answer, error) {
 
 func deleteProject(s *rest.Server, c *rest.Call) (rest.Answer, error) {
 	r, err := rest.FindFresh(c, s.Catalog.Projects, "id", "project")
+	if err == nil {
+		err = rest.CheckTenant(r.Value.ID)
+	}
 	if err != nil {
 		return rest.Answer{}, err
 	}

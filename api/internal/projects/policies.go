@@ -82,7 +82,7 @@ func createPolicy(s *rest.Server, c *rest.Call) (rest.Answer, error) {
 		}
 		p.Org = org.ID
 	case in.Project != "":
-		project, err := rest.FindIn(c, s.Catalog.Projects, in.Project, "project", "/project")
+		project, err := rest.FindTenant(c, in.Project, "/project")
 		if err != nil {
 			return rest.Answer{}, err
 		}

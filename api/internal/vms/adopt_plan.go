@@ -30,6 +30,9 @@ func adoptedVM(s *rest.Server, c *rest.Call, in v1.AdoptMachine) (hcp.VM, error)
 		return none, err
 	}
 	project, err := rest.FindIn(c, s.Catalog.Projects, in.Project, "project", "/project")
+	if err == nil && !in.Rebind { // A rebind adds no VM.
+		err = rest.CheckTenant(project.ID)
+	}
 	if err != nil {
 		return none, err
 	}

@@ -123,6 +123,9 @@ func prepareSchedule(ctx context.Context, o *Schedule, env kind.Env) error {
 	switch {
 	case err != nil:
 		return err
+	case o.Project.IsSystem():
+		return hcp.Errorf(hcp.CodeInvalidRequest, "system_project",
+			"a schedule cannot be a hidden part, because nobody could restore or delete its backups")
 	case s.Paused:
 		o.Status.NextRun, o.Status.Private.Stalled = "", ""
 	case was == nil || was.Paused || was.Cron != s.Cron || was.TimeZone != s.TimeZone:

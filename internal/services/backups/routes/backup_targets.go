@@ -131,6 +131,9 @@ func (do importFunc) handle(s *rest.Server, c *rest.Call) (rest.Answer, error) {
 	if err != nil {
 		return rest.Answer{}, catalog.InField(err, "/project")
 	}
+	if err := rest.CheckTenant(project.Value.ID); err != nil && name != project.Value.ID { // No other project can import its repository.
+		return rest.Answer{}, err
+	}
 	result, err := do(backupService(s, c), c.Ctx, backups.Import{
 		Target: t, Repository: name, Project: project.Value, Password: in.Password, After: in.After,
 		Actor: c.Identity.Subject, DryRun: c.IsDryRun,

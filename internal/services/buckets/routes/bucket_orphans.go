@@ -48,7 +48,7 @@ func adoptBucket(s *rest.Server, c *rest.Call) (rest.Answer, error) {
 	if err := c.Decode(&in); err != nil {
 		return rest.Answer{}, err
 	}
-	project, err := rest.FindIn(c, s.Catalog.Projects, in.Project, "project", "/project")
+	project, err := rest.FindTenant(c, in.Project, "/project")
 	if err != nil {
 		return rest.Answer{}, err
 	}

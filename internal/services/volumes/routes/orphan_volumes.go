@@ -68,7 +68,7 @@ func adoptVolume(s *rest.Server, c *rest.Call) (rest.Answer, error) {
 	if err != nil {
 		return rest.Answer{}, err
 	}
-	project, err := rest.FindIn(c, s.Catalog.Projects, in.Project, "project", "/project")
+	project, err := rest.FindTenant(c, in.Project, "/project")
 	if err != nil {
 		return rest.Answer{}, err
 	}
