@@ -191,7 +191,7 @@ func (g *guests) observe(ctx context.Context, d *database, see kind.Sight) (foun
 			found.Repair = &kind.Repair{Verb: "replace", Args: memberArgs{name}, Reason: "member_lost"}
 		case vm.HasLostVolume():
 			m.Health = "lost" // A new VM would not bring its data back.
-		case vm.VM.View().Power != hcp.PowerRunning || g.ping(string(vm.VM.VM.ID)) != nil:
+		case vm.VM.View().Power != hcp.PowerRunning || len(vm.VM.VM.Volumes) == 0 || g.ping(string(vm.VM.VM.ID)) != nil:
 			m.Health = "unhealthy"
 		}
 		if m.Health != "healthy" {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/json"
 	"net/http"
+	"sync"
 	"time"
 
 	"golang.org/x/sync/semaphore"
@@ -27,6 +28,7 @@ type Deps struct {
 	Services    []any
 	Freezes     func() hcp.Freezes
 	CallTimeout time.Duration // of one call of a step's Do or Undo
+	Overdue     *sync.Map     // the IDs of the resources whose observers have stalled
 }
 
 // maxCalls bounds the step calls of one kind on one node, so that a back end is not flooded and a slow one delays no other.

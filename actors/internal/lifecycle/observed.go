@@ -17,6 +17,15 @@ type Observed struct {
 	Status json.RawMessage
 	// Of is the UpdatedAt of the row that was observed. The status and the repair apply only while that is current.
 	Of time.Time
+	// AfterJob is that row's last job. Nothing applies once another has ended, because that makes the next observation due.
+	AfterJob hcp.JobID
+}
+
+func lastJobID(r resource.Resource) hcp.JobID {
+	if r.LastJob == nil {
+		return ""
+	}
+	return r.LastJob.ID
 }
 
 // repairPause is how long a verb that has failed is not started as a repair.
@@ -88,6 +97,9 @@ func (a *adapter) Handle(msg any, now time.Time) bool {
 // observe stores an observation and starts its repair. The error is the refusal of the repair.
 func (t *turn) observe(o Observed) (isChanged bool, err error) {
 	before := t.res
+	if o.AfterJob != lastJobID(before) {
+		return false, nil
+	}
 	isChanged = t.setConditions(o.Conditions)
 	if o.changesStatus(before) {
 		t.res.Status, isChanged = o.Status, true

@@ -161,7 +161,7 @@ func (t *turn) Ending(job *hcp.Job) {
 		t.kind.Activate(&t.res)
 	default:
 		t.res.State = hcp.ResourceError
-		if job.State != hcp.JobNeedsAttention { // Otherwise its rollback may still use them.
+		if verb == resource.Create && job.State != hcp.JobNeedsAttention { // Otherwise its rollback may still use them.
 			kind.SuspendEdges(&t.res)
 		}
 	}

@@ -190,7 +190,7 @@ func (w *Watcher) observe(ctx context.Context, of *watched, row *resource.Resour
 	if !isObservable(*row) {
 		return *row, nil
 	}
-	o := w.Deps.observe(ctx, of.kind, *row)
+	o := w.Deps.observe(ctx, of.kind, *row, false)
 	if ctx.Err() == nil && o.changes(*of.kind, *row, w.Engine.Clock.Now()) {
 		_ = w.Tell(of.id, o) // The next observation finds the same change.
 	}

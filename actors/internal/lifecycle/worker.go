@@ -96,7 +96,7 @@ func (w *worker) needsObservation() bool {
 func (w *worker) observe(ctx context.Context, r *result) {
 	res := w.res
 	res.Status, res.Parts = r.Status, r.Parts
-	o := w.actor.deps.observe(ctx, w.actor.kind, res)
+	o := w.actor.deps.observe(ctx, w.actor.kind, res, true)
 	r.Status, r.Finding = o.Status, &o.Finding
 }
 

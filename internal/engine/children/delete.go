@@ -28,6 +28,9 @@ func (j Job) Delete(ctx context.Context, isMeant func(id string) bool) ([]hcp.Ch
 	}
 	for len(left) > 0 {
 		id, err := j.firstToDelete(ctx, left)
+		if i := slices.IndexFunc(j.Parts, func(p resource.Part) bool { return p.ID == id }); err == nil && i >= 0 {
+			err = j.Reclaim(ctx, j.Parts[i])
+		}
 		if err != nil {
 			return all, err
 		}

@@ -52,7 +52,7 @@ func (k Kind) Apply(w *journal.Writer, current resource.Resource, cmd hcp.Comman
 		return next, hcp.NotFound(k.Noun)
 	case cmd.Update != nil && cmd.Update.IfGeneration != 0 && cmd.Update.IfGeneration != current.Generation:
 		return next, hcp.Errorf(hcp.CodePreconditionFailed, "generation_moved", "the %s has changed since it was read", k.Noun)
-	case verb == resource.Update && k.prepare != nil && (k.hasParts || k.IsObserved()) && !resolved.UpdatedAt.Equal(current.UpdatedAt):
+	case verb == resource.Update && k.prepare != nil && (k.HasParts() || k.IsObserved()) && !resolved.UpdatedAt.Equal(current.UpdatedAt):
 		return next, ErrRace // Prepare has returned a status that a job or the observer may have changed since.
 	case verb == resource.Update:
 		storeSecrets(w, &next, resolved.NewSecrets)
@@ -81,7 +81,21 @@ func (k Kind) Apply(w *journal.Writer, current resource.Resource, cmd hcp.Comman
 			w.Commit.Needs = append(w.Commit.Needs, persistence.NeedsOf(string(a.Network))...)
 		}
 	}
+	if verb == resource.Update && len(k.Steps(hcp.JobKind(cmd.Verb))) > 0 && !k.LegacyLRN { // The released kinds let go at once.
+		next.Edges = withFormerEdges(next.Edges, current.Edges)
+	}
 	return next, nil
+}
+
+// withFormerEdges holds what a resource no longer refers to until its update has succeeded, because it may use that so long.
+func withFormerEdges(edges, former []resource.Edge) []resource.Edge {
+	for _, old := range former {
+		if !slices.ContainsFunc(edges, func(e resource.Edge) bool { return e.Type == old.Type && e.Target == old.Target }) {
+			old.Temporary = true
+			edges = append(edges, old)
+		}
+	}
+	return edges
 }
 
 // Record adds a resource to the commit, with its quota, its addresses and the event for its change from before.

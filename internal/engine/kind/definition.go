@@ -73,7 +73,7 @@ type Definition[S, T any] struct {
 
 	// Parts declares the parts that a resource should have. It is pure. A step with Parts applies the difference.
 	Parts func(Object[S, T]) []Part
-	// CheckSpare is called before a part with data is deleted because its slot is no longer declared. It returns nil only if
+	// CheckSpare is called before a part with data is deleted because its slot is, or was, no longer declared. It returns nil only if
 	// the running service confirms that it has that data elsewhere; the stored status may be from a restored store.
 	// Without CheckSpare, such a part is kept and the job fails. It must have no effect, and may return Pending.
 	CheckSpare func(context.Context, Object[S, T], Slot) error

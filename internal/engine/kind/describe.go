@@ -107,10 +107,10 @@ func (k *Kind) validate() error {
 	if k.Ops && (!k.HasJobs() || len(k.Verbs) > 1) {
 		return errors.New("an operation of operators needs Create steps, and has no other verbs")
 	}
-	if (k.hasParts || k.IsObserved()) && (k.Ops || !k.HasJobs()) {
+	if (k.HasParts() || k.IsObserved()) && (k.Ops || !k.HasJobs()) {
 		return errors.New("only a kind of projects that has Create steps can have parts or an observer")
 	}
-	if k.hasParts && !k.IsObserved() {
+	if k.HasParts() && !k.IsObserved() {
 		return errors.New("a kind with Parts needs Observe, which reports a part that is lost")
 	}
 	if (k.phase == nil) != (len(k.Phases) == 0) {
@@ -166,7 +166,7 @@ func (k *Kind) validateVerb(verb v1.KindVerb) error {
 			return fmt.Errorf("two steps have the name %q", s.Name)
 		case s.Name == "" || len(ways) != 1 || s.Do == nil && s.Undo != nil:
 			return errors.New("a step needs a name, and either Do or Children or Parts")
-		case s.AppliesParts() && !k.hasParts:
+		case s.AppliesParts() && !k.HasParts():
 			return errors.New("a step applies parts, but the kind declares none")
 		case verb.Name == resource.Delete && (s.Children != nil && !s.Independent || s.AppliesParts()):
 			return errors.New("a delete cannot create owned children or parts")

@@ -36,8 +36,8 @@ type Kind struct {
 	phase   func(resource.Resource) string
 	observe func(context.Context, resource.Resource, Sight) (Finding, json.RawMessage, error)
 
-	derive   DeriveFunc
-	hasParts bool
+	derive DeriveFunc
+	parts  func(resource.Resource) ([]Part, error)
 }
 
 // JobStep is a Step without its type parameters.
@@ -81,7 +81,10 @@ func Define[S, T any](d Definition[S, T]) Kind {
 	if d.Phase != nil {
 		k.phase = d.phase
 	}
-	k.Phases, k.hasParts = d.Phases, d.Parts != nil
+	if d.Parts != nil {
+		k.parts = d.parts
+	}
+	k.Phases = d.Phases
 	k.Meters, k.measure = slices.Sorted(maps.Keys(d.Meters)), d.measure
 	k.OpsScope, k.TenantsRead, k.Quota = d.OpsScope, d.TenantsRead, []hcp.Resource{}
 	if k.HasProject() {

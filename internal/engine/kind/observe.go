@@ -52,6 +52,9 @@ const ConditionUnobserved = "unobserved"
 // ConditionRepairWithheld is the condition of a resource that is not repaired, because the store has been restored.
 const ConditionRepairWithheld = "repair_withheld"
 
+// ConditionPartsOutdated is the condition of a resource whose parts a job has not made as they are declared.
+const ConditionPartsOutdated = "parts_outdated"
+
 // IsObserved reports whether the kind has an observer.
 func (k Kind) IsObserved() bool { return k.observe != nil }
 

@@ -120,7 +120,18 @@ func (s JobStep) WantedParts(r resource.Resource, job *Job) (Wanted, error) { re
 func (s JobStep) AppliesParts() bool { return s.parts != nil }
 
 // HasParts reports whether the kind declares parts.
-func (k Kind) HasParts() bool { return k.hasParts }
+func (k Kind) HasParts() bool { return k.parts != nil }
+
+// DeclaredParts returns the parts that r, which has its secrets, should have between jobs.
+func (k Kind) DeclaredParts(r resource.Resource) ([]Part, error) { return k.parts(r) }
+
+func (d Definition[S, T]) parts(r resource.Resource) ([]Part, error) {
+	o, err := Decode[S, T](r)
+	if err != nil {
+		return nil, err
+	}
+	return d.Parts(o), nil
+}
 
 // HoldsData reports whether deleting one of the kind's resources may lose data.
 func (k Kind) HoldsData() bool { return k.hasData != nil }

@@ -31,7 +31,8 @@ func Apply(ctx context.Context, j *children.Job, wanted kind.Wanted) error {
 		switch missing := firstMissing(p, ready); {
 		case !wanted.Selects(p.Slot):
 		case missing == "":
-			err = advance(ctx, j, resolve(p, j.Job, ready))
+			err = advance(ctx, j, wanted, resolve(p, string(j.Job.VM), ready))
+			err = leaveToRepair(ctx, j, p, err)
 		case pending == nil && failure == nil:
 			err = hcp.Errorf(hcp.CodeConflict, "part_missing", "the part %s needs the part %s, which does not exist", p.Slot, missing).
 				WithHint("update the resource to create it")
@@ -52,6 +53,21 @@ func Apply(ctx context.Context, j *children.Job, wanted kind.Wanted) error {
 		return err
 	}
 	return removeSurplus(ctx, j, wanted)
+}
+
+// leaveToRepair drops the failure of an update to change a part that is lost, or that names a lost one. The update would
+// leave a state that allows no repair, and so would every later one. The part stays outdated until the repair applies it.
+func leaveToRepair(ctx context.Context, j *children.Job, p kind.Part, failure error) error {
+	_, isOfRequest := errors.AsType[children.Failure](failure)
+	if has := find(j.Parts, p.Slot); !isOfRequest || j.Job.Kind.Word() != resource.Update || has == nil || !has.IsCreated {
+		return failure
+	}
+	for _, slot := range append(namedBy(p), p.Slot) {
+		if seen, err := kind.See(ctx, j.Store, *find(j.Parts, slot)); err != nil || seen.IsLost() {
+			return err
+		}
+	}
+	return failure
 }
 
 // errStored has a decision committed. The next round acts on it.
@@ -87,7 +103,7 @@ func Remove(ctx context.Context, j *children.Job, isMeant func(resource.Part) bo
 }
 
 // advance returns nil once a part is as wanted.
-func advance(ctx context.Context, j *children.Job, w want) error {
+func advance(ctx context.Context, j *children.Job, wanted kind.Wanted, w want) error {
 	if find(j.Parts, w.Slot) == nil {
 		j.Parts = append(j.Parts, resource.Part{Slot: string(w.Slot)})
 	}
@@ -113,7 +129,7 @@ func advance(ctx context.Context, j *children.Job, w want) error {
 	case next == nil:
 		return err
 	case next.Verb == resource.Delete:
-		return cmp.Or(Remove(ctx, j, func(p resource.Part) bool { return p.Slot == string(w.Slot) }), error(errStored))
+		return cmp.Or(removeSpare(ctx, j, wanted, func(p resource.Part) bool { return p.Slot == string(w.Slot) }), error(errStored))
 	case next.Verb == resource.Create:
 		has.ID, has.Project = j.NewID(hcp.IDKindOf(w.Kind)), w.project(j.Job.Project)
 		fallthrough
@@ -147,6 +163,9 @@ func isRequestOf(c hcp.Child, has resource.Part) bool {
 func follow(ctx context.Context, j *children.Job, w want, has *resource.Part) error {
 	i := slices.IndexFunc(j.Job.Children, func(c hcp.Child) bool { return isRequestOf(c, *has) })
 	if i < 0 {
+		if err := j.Reclaim(ctx, *has); err != nil {
+			return err
+		}
 		request := kind.Child{Slot: slotOf(*has), Kind: has.Kind, Verb: has.Change.Verb, Target: has.ID, Body: w.bodyOf(j.Kinds, *has)}
 		sent, err := j.Follow(ctx, request, fmt.Sprint(has.ID, " request ", has.Requests))
 		if err != nil {

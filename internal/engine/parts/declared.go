@@ -33,15 +33,20 @@ func validate(kinds kind.Registry, wanted []kind.Part) error {
 	return nil
 }
 
-// firstMissing returns a slot that a part needs and that ids does not have, or "".
-func firstMissing(p kind.Part, ids map[kind.Slot]string) kind.Slot {
-	needs := slices.Concat(p.After, slotsIn(p.Body))
+// namedBy returns the slots in a part's bodies.
+func namedBy(p kind.Part) []kind.Slot {
+	named := slotsIn(p.Body)
 	for _, s := range p.Settings {
 		for _, r := range s.Requests {
-			needs = append(needs, slotsIn(r.Body)...)
+			named = append(named, slotsIn(r.Body)...)
 		}
 	}
-	for _, slot := range needs {
+	return named
+}
+
+// firstMissing returns a slot that a part needs and that ids does not have, or "".
+func firstMissing(p kind.Part, ids map[kind.Slot]string) kind.Slot {
+	for _, slot := range slices.Concat(p.After, namedBy(p)) {
 		if _, has := ids[slot]; !has {
 			return slot
 		}
@@ -65,8 +70,8 @@ func slotsIn(body kind.Body) (slots []kind.Slot) {
 const nameDigits = 12
 
 // resolve replaces the slots in a part's bodies with IDs, and names it.
-func resolve(p kind.Part, job hcp.Job, ids map[kind.Slot]string) want {
-	w := want{p, string(job.VM)}
+func resolve(p kind.Part, owner string, ids map[kind.Slot]string) want {
+	w := want{p, owner}
 	w.Body, w.Settings = withIDs(p.Body, ids), nil
 	if w.Body["name"] == nil {
 		w.Body["name"] = string(p.Slot) + "-" + w.owner[len(w.owner)-nameDigits:]

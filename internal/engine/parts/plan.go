@@ -26,11 +26,15 @@ func (w want) project(owners hcp.ProjectID) hcp.ProjectID {
 	return owners.System()
 }
 
+func (w want) replaces(has resource.Part) bool {
+	return has.Revision != w.Revision || has.Kind != w.Kind
+}
+
 // plan returns the next request about a part, and records in has what that puts in doubt. It returns nil if the part is as
 // wanted, or with an error if that must wait or cannot be.
 func (w want) plan(kinds kind.Registry, has *resource.Part, seen kind.Seen) (*resource.PartChange, error) {
 	k, _ := kinds.Named(has.Kind)
-	isReplaced := has.Revision != w.Revision || has.Kind != w.Kind
+	isReplaced := w.replaces(*has)
 	switch {
 	case !seen.Exists() && has.IsCreated && k.HoldsData() && !isReplaced:
 		return nil, hcp.Errorf(hcp.CodeConflict, "part_lost", "the part %s no longer exists, and a new one would not have its data", w.Slot).

@@ -10,13 +10,19 @@ import (
 	"github.com/lotuscloud/hcp/internal/engine/resource"
 )
 
-// removeSurplus deletes the selected parts that are no longer declared. Each round checks again that their data is not needed.
+// removeSurplus deletes the selected parts that are no longer declared.
 func removeSurplus(ctx context.Context, j *children.Job, wanted kind.Wanted) error {
-	isDeclared := func(has resource.Part) bool {
-		return slices.ContainsFunc(wanted.Parts, func(p kind.Part) bool { return p.Slot == kind.Slot(has.Slot) })
-	}
-	isSurplus := func(has resource.Part) bool { return wanted.Selects(kind.Slot(has.Slot)) && !isDeclared(has) }
-	if !slices.ContainsFunc(j.Parts, isSurplus) {
+	isSurplus := func(has resource.Part) bool { return wanted.Selects(kind.Slot(has.Slot)) && !isDeclared(wanted, has) }
+	return removeSpare(ctx, j, wanted, isSurplus)
+}
+
+func isDeclared(wanted kind.Wanted, has resource.Part) bool {
+	return slices.ContainsFunc(wanted.Parts, func(p kind.Part) bool { return p.Slot == kind.Slot(has.Slot) })
+}
+
+// removeSpare deletes the parts that are meant. Each round checks again that their data is not needed.
+func removeSpare(ctx context.Context, j *children.Job, wanted kind.Wanted, isMeant func(resource.Part) bool) error {
+	if !slices.ContainsFunc(j.Parts, isMeant) {
 		return nil
 	}
 	var lost kind.Slot
@@ -26,9 +32,9 @@ func removeSurplus(ctx context.Context, j *children.Job, wanted kind.Wanted) err
 		switch k, _ := j.Kinds.Named(has.Kind); {
 		case err != nil:
 			return err
-		case isDeclared(has) && has.IsCreated && (seen.IsLost() || seen.HasLostVolume()):
+		case isDeclared(wanted, has) && has.IsCreated && (seen.IsLost() || seen.HasLostVolume()):
 			lost = kind.Slot(has.Slot)
-		case isSurplus(has) && k.HoldsData() && seen.IsWhole():
+		case isMeant(has) && k.HoldsData() && mayHaveData(j.Job, seen):
 			withData = append(withData, kind.Slot(has.Slot))
 		}
 	}
@@ -37,7 +43,13 @@ func removeSurplus(ctx context.Context, j *children.Job, wanted kind.Wanted) err
 			return err
 		}
 	}
-	return Remove(ctx, j, isSurplus)
+	return Remove(ctx, j, isMeant)
+}
+
+// mayHaveData also counts a part whose delete has failed, unless that was the rollback of the create that is being retried.
+func mayHaveData(job hcp.Job, seen kind.Seen) bool {
+	r := seen.Resource
+	return seen.IsWhole() || job.Kind.Word() != resource.Create && r != nil && r.ObservedGeneration > 0 && r.AcceptsReferences()
 }
 
 // checkSpare refuses to give up the data in a slot. lost is a part that is meant to stay and is gone, or "".

@@ -82,7 +82,7 @@ type Edge struct {
 	Type   hcp.EdgeType `json:"type"`
 	Target string       `json:"target"`
 	Owned  bool         `json:"owned,omitempty"`
-	// Temporary edges end when the resource's create has succeeded.
+	// Temporary edges end when the resource's create or update has succeeded.
 	Temporary bool `json:"temporary,omitempty"`
 }
 
