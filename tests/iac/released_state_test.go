@@ -109,6 +109,11 @@ func checkState(t *testing.T, baseline string) {
 	}
 
 	ws.wantPlan(nil)
+
+	// OpenTofu plans an update without any new value if an attribute has become sensitive, as a key's secret has.
+	if plan := ws.run("plan", "-refresh=false"); regexp.MustCompile(`(?m)^ +[-+~] \w+ += |must be replaced`).MatchString(plan) {
+		t.Errorf("a plan without a refresh changes values:\n%s", plan)
+	}
 }
 
 func readText(t *testing.T, path ...string) string {

@@ -51,6 +51,8 @@ func (f Field) planned(ctx context.Context, s *session.Session, want any, state 
 	switch {
 	case f.WriteOnly:
 		return nil, nil
+	case want == nil && have == nil && state != nil && f.defaultValue() == false:
+		return nil, nil // The attribute is newer than the state, which has not been refreshed.
 	case want == nil && f.defaultValue() != nil:
 		return f.defaultValue(), nil
 	case want == nil && f.isComputed() && state == nil:
