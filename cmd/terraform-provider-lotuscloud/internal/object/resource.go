@@ -77,7 +77,7 @@ func (r *managed) ModifyPlan(ctx context.Context, req resource.ModifyPlanRequest
 	}
 	if state != nil && r.t.PlanDelete != nil {
 		m.Refusal = ""
-		if err := r.t.PlanDelete(state); err != nil {
+		if err := r.t.PlanDelete(ctx, r.s, state); err != nil {
 			m.Refusal = err.Error()
 		}
 		resp.Diagnostics.Append(remember(ctx, resp.Private, m)...)
@@ -92,16 +92,16 @@ func (r *managed) ModifyPlan(ctx context.Context, req resource.ModifyPlanRequest
 }
 
 func (r *managed) planDestroy(ctx context.Context, state Values, diags *diag.Diagnostics) {
+	ctx, cancel := r.limit(ctx, state, "read")
+	defer cancel()
 	if r.t.PlanDelete != nil {
-		if err := r.t.PlanDelete(state); err != nil {
+		if err := r.t.PlanDelete(ctx, r.s, state); err != nil {
 			r.report(diags, "destroy", state, err)
 		}
 	}
 	if r.t.ReviewDelete == nil {
 		return
 	}
-	ctx, cancel := r.limit(ctx, state, "read")
-	defer cancel()
 	warnings, err := r.t.ReviewDelete(ctx, r.s, state)
 	if err != nil {
 		r.report(diags, "destroy", state, err)

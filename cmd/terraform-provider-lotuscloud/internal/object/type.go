@@ -43,7 +43,7 @@ type Type struct {
 	Plan func(ctx context.Context, s *session.Session, p *Plan) error
 	// PlanDelete may refuse to plan a destroy or a replacement, before anything that depends on the object is destroyed.
 	// Terraform hides the state of a tainted object, so its replacement is not checked.
-	PlanDelete func(have Values) error
+	PlanDelete func(ctx context.Context, s *session.Session, have Values) error
 	// ReviewDelete may add warnings to the plan of a destroy, or refuse it.
 	ReviewDelete func(ctx context.Context, s *session.Session, have Values) (warnings []string, err error)
 	// Find returns the object that prevents a create. The default reads the object that has the same name.

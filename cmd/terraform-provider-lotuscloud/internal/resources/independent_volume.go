@@ -48,6 +48,8 @@ func independentVolume() object.Type {
 			origin("backup_disk", "The disk of `from_backup` to restore, if it has several."),
 			{Name: "migrated_to", Use: object.Computed, Doc: "The storage class to which an operator has migrated the volume."},
 			{Name: "serial", Use: object.Computed, Doc: "The serial number, which ends the disk's name in `/dev/disk/by-id`."},
+			{Name: "usable", Kind: object.Bool, Use: object.Computed, Doc: "False while the volume's state is `missing`, `unknown`, " +
+				"`error` or `deleting`. A plan then has an update, which checks the volume again and fails unless it has recovered."},
 			{Name: "created_at", Use: object.Computed, Doc: "When it was created."},
 		},
 		Read: readIndependentVolume, Plan: planIndependentVolume, Create: createIndependentVolume,
@@ -69,7 +71,25 @@ func readIndependentVolume(ctx context.Context, s *session.Session, key object.V
 	if found.MigratedTo != "" && found.MigratedTo == key["storage_class"] {
 		found.StorageClass = found.MigratedTo
 	}
-	return object.From(found, err)
+	values, err := object.From(found, err)
+	return values.With("usable", checkUsable(found) == nil), err
+}
+
+// checkUsable returns what is wrong with a volume, and the remedy.
+func checkUsable(v v1.Volume) error {
+	var hint string
+	switch v.State {
+	case hcp.VolumeMissing:
+		hint = "once its disk is back, run hcpctl volume attach VM " + string(v.ID) + "; to give up its data, use tofu apply -replace=ADDRESS"
+		if v.VM != "" {
+			hint = "apply again once its disk is back; to give up its data, use tofu apply -replace=ADDRESS"
+		}
+	case hcp.VolumeUnknown, hcp.VolumeError, hcp.VolumeDeleting:
+		hint = "see its last job with hcpctl volume get " + string(v.ID)
+	default:
+		return nil
+	}
+	return hcp.Errorf(hcp.CodeConflict, "volume_"+string(v.State), "the volume's state is %s", v.State).WithHint(hint)
 }
 
 func planIndependentVolume(ctx context.Context, s *session.Session, p *object.Plan) error {
@@ -98,7 +118,10 @@ func planIndependentVolume(ctx context.Context, s *session.Session, p *object.Pl
 		return err
 	}
 	now, err := s.Project(p.Old.String("project")).GetVolume(ctx, p.Old.String("id"))
-	if slices.Contains([]hcp.VolumeState{hcp.VolumeMissing, hcp.VolumeUnknown, hcp.VolumeError, hcp.VolumeDeleting}, now.State) {
+	if p.Old["usable"] == false {
+		p.New["usable"] = true // Without a change, Terraform would report that the volume matches the configuration.
+	}
+	if checkUsable(now) != nil {
 		p.Warnings = append(p.Warnings, fmt.Sprintf("The volume's state is %s. For details, see hcpctl volume get %s.", now.State, now.ID))
 	}
 	if !p.Has("name") { // A plan with -refresh=false must work although the volume is gone.
@@ -181,6 +204,11 @@ func updateIndependentVolume(ctx context.Context, s *session.Session, c object.C
 			return err
 		}
 	}
+	if c.Has("usable") { // It comes after the patch, so that the protection of a lost volume can be disabled.
+		if err := recheckVolume(ctx, p, id); err != nil {
+			return err
+		}
+	}
 	if !c.Has("size_gib") {
 		return nil
 	}
@@ -189,12 +217,33 @@ func updateIndependentVolume(ctx context.Context, s *session.Session, c object.C
 	})
 }
 
-// checkVolumeUnprotected fails the plan, because the apply would detach the volume before HCP refuses to delete it.
-func checkVolumeUnprotected(have object.Values) error {
-	if have.Bool("deletion_protection") {
-		return errProtected("volume")
+// recheckVolume has HCP look for a volume on the hypervisor, which it can do only through the VM that has it.
+func recheckVolume(ctx context.Context, p *client.Project, id string) error {
+	now, err := p.GetVolume(ctx, id)
+	if err == nil && now.VM != "" {
+		if err := runJob(ctx, p, func() (client.Accepted, error) { return p.RefreshVM(ctx, string(now.VM)) }); err != nil {
+			return err
+		}
+		now, err = p.GetVolume(ctx, id)
 	}
-	return nil
+	if err != nil {
+		return err
+	}
+	return checkUsable(now)
+}
+
+// checkVolumeUnprotected fails the plan, because the apply would detach the volume before HCP refuses to delete it.
+// HCP exempts a volume whose create has failed.
+func checkVolumeUnprotected(ctx context.Context, s *session.Session, have object.Values) error {
+	if !have.Bool("deletion_protection") {
+		return nil
+	}
+	if have["usable"] == false {
+		if _, err := s.Project(have.String("project")).Volumes().Delete(ctx, have.String("id"), client.DryRun()); err == nil {
+			return nil
+		}
+	}
+	return errProtected("volume")
 }
 
 // deleteIndependentVolume never detaches the volume: a VM that still has it may belong to another configuration.

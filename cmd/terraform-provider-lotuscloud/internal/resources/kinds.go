@@ -179,11 +179,17 @@ func withoutNulls(value any) any {
 }
 
 // planDelete fails the plan of a protected resource, because the apply would first destroy what depends on it.
-func (k registeredKind) planDelete(have object.Values) error {
-	if slices.ContainsFunc(k.Fields, func(f v1.KindField) bool { return f.Protects && have.Bool(f.Name) }) {
-		return errProtected(k.Noun)
+// HCP exempts one whose create has failed, which the state does not tell from another failure.
+func (k registeredKind) planDelete(ctx context.Context, s *session.Session, have object.Values) error {
+	if !slices.ContainsFunc(k.Fields, func(f v1.KindField) bool { return f.Protects && have.Bool(f.Name) }) {
+		return nil
 	}
-	return nil
+	if have["state"] == string(hcp.ResourceError) {
+		if _, err := k.client(s, have).Delete(ctx, have.String("id"), client.DryRun()); err == nil {
+			return nil
+		}
+	}
+	return errProtected(k.Noun)
 }
 
 func errProtected(noun string) error {

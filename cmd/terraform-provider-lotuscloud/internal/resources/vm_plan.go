@@ -27,7 +27,7 @@ func planVM(ctx context.Context, s *session.Session, p *object.Plan) error {
 		p.Replace = append(p.Replace, "port_security")
 	}
 	if len(p.Replace) > 0 {
-		if err := checkUnprotected(p.Old); err != nil {
+		if err := checkUnprotected(ctx, s, p.Old); err != nil {
 			return fmt.Errorf("a change of %s replaces the VM, but %w", strings.Join(p.Replace, ", "), err)
 		}
 		warnOfUnknownReplacement(p)
@@ -113,7 +113,7 @@ func checkVM(p *object.Plan) error {
 }
 
 // checkUnprotected fails the plan, because the apply would destroy the VM's volumes before HCP refuses to delete the VM.
-func checkUnprotected(have object.Values) error {
+func checkUnprotected(_ context.Context, _ *session.Session, have object.Values) error {
 	if have.Bool("deletion_protection") {
 		return fmt.Errorf("the VM has deletion protection; first apply deletion_protection = false, "+
 			"or run hcpctl vm update %s --no-protect", have.String("id"))
