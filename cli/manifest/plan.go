@@ -83,6 +83,10 @@ func (w *World) one(d Document, gone bool) Change {
 		return c.refuse(hcp.Errorf(hcp.CodeForbidden, "wrong_scope", "kind %s requires an operator token", d.Kind).
 			WithHint("pass an operator's context with --operator-context"))
 	}
+	if err := w.checkLRNs(d); err != nil {
+		w.coming[d.key()] = true
+		return c.refuse(err)
+	}
 	if gone {
 		return k.remove(w, d)
 	}

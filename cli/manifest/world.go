@@ -28,6 +28,8 @@ type World struct {
 	attached map[string]bool
 	// previews are by the key of their document.
 	previews map[string]preview
+	// isElsewhere is by the LRNs that the server was asked about.
+	isElsewhere map[string]bool
 }
 
 type projectState struct {
@@ -112,6 +114,9 @@ func Read(ctx context.Context, c Clients, docs []Document) (*World, error) {
 			return nil, s.err
 		}
 		w.projects[project] = s
+	}
+	if err := w.readLRNs(ctx, docs); err != nil {
+		return nil, err
 	}
 	if err := w.readGrowth(ctx, c, docs); err != nil {
 		return nil, err
