@@ -195,6 +195,9 @@ func TestTheKindsDescribeFormsAlsoForVMsAndVolumes(t *testing.T) {
 	}
 	described := map[string]string{}
 	for _, k := range all.Items {
+		if k.Service == "" {
+			t.Errorf("%s has no service", k.Name)
+		}
 		for _, f := range k.Fields {
 			text, _ := json.Marshal(f)
 			described[k.Name+"."+f.Name] = string(text)

@@ -17,7 +17,7 @@ import (
 // cannot differ from them.
 func customKinds(s *rest.Server) (all []v1.Kind) {
 	all = append(all, v1.Kind{Name: kind.VM, Plural: "vms", Noun: "VM", Type: "VM", Summary: "A virtual machine", Custom: true,
-		Quota: hcp.QuotaResources(), Example: map[string]any{"image": "debian-12", "flavor": "small"}})
+		Service: hcp.ServiceCompute, Quota: hcp.QuotaResources(), Example: map[string]any{"image": "debian-12", "flavor": "small"}})
 	for _, k := range s.Kinds.OfProjects() {
 		if k.Custom {
 			all = append(all, k.Kind)
