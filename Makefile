@@ -64,8 +64,8 @@ gen: ## regenerate the OpenAPI document, the CLI reference and the other generat
 	@deploy/ci/go.sh run -C cmd/terraform-provider-lotuscloud ./internal/docgen
 	@deploy/ansible/gen.sh
 
-isolation-report: ## request every route as every role, and update docs/isolation.md
-	@deploy/ci/go.sh test -count 1 ./api -run IsolationReport -update && echo docs/isolation.md
+isolation-report: ## request every route as every role, and update docs/isolation.md and the lists of routes and roles
+	@deploy/ci/go.sh test -count 1 ./api ./api/auth -run '(IsolationReport|RouteList|Roles).*GoldenFile' -update && echo docs/isolation.md
 
 fuzz: ## fuzz the parsers of client input (FUZZTIME=20s per target)
 	@deploy/ci/fuzz.sh

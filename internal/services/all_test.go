@@ -33,7 +33,7 @@ func TestKindsComeAfterThoseThatTheyReferTo(t *testing.T) {
 	}
 }
 
-// Kinds with jobs are listed in proveJobs.
+// proveJobs has the kinds with jobs.
 func TestKindsWithoutJobsSurviveCrashes(t *testing.T) {
 	for _, k := range services.All() {
 		if !k.HasJobs() && k.Example["vm"] == nil { // It needs a hypervisor, so proveJobs has it.

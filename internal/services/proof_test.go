@@ -6,19 +6,20 @@ import (
 	"github.com/lotuscloud/hcp/internal/engine/kind"
 	"github.com/lotuscloud/hcp/internal/engine/kindtest"
 	"github.com/lotuscloud/hcp/internal/services"
-	"github.com/lotuscloud/hcp/internal/services/backups"
 	"github.com/lotuscloud/hcp/internal/services/buckets"
 	"github.com/lotuscloud/hcp/internal/services/dnszones"
 	"github.com/lotuscloud/hcp/internal/services/networking"
-	"github.com/lotuscloud/hcp/internal/services/volumes"
 )
 
 func TestJobsRollBack(t *testing.T)       { proveJobs(t, kindtest.ProveRollback) }
 func TestJobsSurviveCrashes(t *testing.T) { proveJobs(t, kindtest.Prove) }
 
-// proveJobs runs a proof for each kind whose jobs use the simulated providers.
+// proveJobs runs a proof for each stored kind that has jobs or needs a VM. A kind that is not named here gets the
+// simulated hypervisor as well as the providers.
 func proveJobs(t *testing.T, proof func(*testing.T, kind.Registry, string, kindtest.Check, ...kindtest.Option)) {
+	isProved := map[string]bool{}
 	prove := func(registry kind.Registry, name string) {
+		isProved[name] = true
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			proof(t, registry, name, nil, kindtest.WithProviders)
@@ -38,10 +39,13 @@ func proveJobs(t *testing.T, proof func(*testing.T, kind.Registry, string, kindt
 	for _, name := range []string{dnszones.KindZone, dnszones.KindRecord, buckets.KindBucket, buckets.KindKey} {
 		prove(services.All(), name)
 	}
-	for _, name := range []string{volumes.KindVolume, volumes.KindSnapshot, backups.KindBackup, backups.KindSchedule} {
-		t.Run(name, func(t *testing.T) {
+	for _, k := range services.All() {
+		if isProved[k.Name] || k.Ops || !k.HasJobs() && k.Example["vm"] == nil {
+			continue
+		}
+		t.Run(k.Name, func(t *testing.T) {
 			t.Parallel()
-			proof(t, services.All(), name, nil, kindtest.WithHypervisor)
+			proof(t, services.All(), k.Name, nil, kindtest.WithHypervisor)
 		})
 	}
 }

@@ -23,6 +23,12 @@ var core = []string{
 // maxExceptions is the number of files in service_exceptions.txt. Lower it with every entry that goes, and never raise it.
 const maxExceptions = 35
 
+// homonyms are the strings of the core that could be the name of a kind, but mean something else in their file.
+var homonyms = map[string][]string{
+	"domain/hcp/freeze.go":         {"queue"},    // why a job waits
+	"persistence/postgres/open.go": {"database"}, // a field of a log line
+}
+
 // routeID captures the collection in an ID such as ops.buckets.adopt.
 var routeID = regexp.MustCompile(`^(?:ops\.)?([a-z_]+)\.[a-z_]+$`)
 
@@ -47,7 +53,7 @@ func serviceUses(s source, kinds []v1.Kind) (uses []string) {
 		if literal, ok := node.(*ast.BasicLit); ok {
 			text, _ := strconv.Unquote(literal.Value)
 			for _, k := range kinds {
-				if namesKind(text, k) {
+				if namesKind(text, k) && !slices.Contains(homonyms[s.path], text) {
 					uses = append(uses, k.Name)
 				}
 			}
@@ -74,7 +80,7 @@ func readExceptions(t *testing.T) map[string][]string {
 
 // AR3: a service changes no file outside its folder.
 func TestTheCoreNamesNoService(t *testing.T) {
-	var kinds []v1.Kind
+	kinds := []v1.Kind{{Name: "queue", Plural: "queues"}, {Name: "database", Plural: "databases"}} // The how-tos add these.
 	for _, s := range services.List() {
 		for _, k := range s.Kinds {
 			kinds = append(kinds, k.Kind)
@@ -92,7 +98,8 @@ func TestTheCoreNamesNoService(t *testing.T) {
 		uses, permitted := serviceUses(s, kinds), exceptions[s.path]
 		for _, use := range uses {
 			if !slices.Contains(permitted, use) {
-				t.Errorf("%s names %s; use a field of the kind's descriptor or a hook of the service", s.path, use)
+				t.Errorf("%s names %s; use a field of the kind's descriptor or a hook of the service, or add the string to "+
+					"homonyms if it means something else", s.path, use)
 			}
 		}
 		for _, use := range permitted {
