@@ -40,14 +40,28 @@ func (c *consoles) OpenConsole(ctx context.Context, _ hcp.ClusterID, _ hcp.VMID,
 	}
 	c.open[far] = true
 	context.AfterFunc(ctx, func() { _ = far.Close() })
-	go func() {
-		_, _ = io.Copy(far, far)
-		_ = far.Close()
+	forget := func() {
 		c.mu.Lock()
 		defer c.mu.Unlock()
 		delete(c.open, far)
+	}
+	go func() {
+		_, _ = io.Copy(far, far)
+		_ = far.Close()
+		forget()
 	}()
-	return near, nil
+	return countedConn{near, forget}, nil
+}
+
+// countedConn is no longer counted once Close has returned.
+type countedConn struct {
+	net.Conn
+	forget func()
+}
+
+func (c countedConn) Close() error {
+	c.forget()
+	return c.Conn.Close()
 }
 
 func (c *consoles) count() int {
