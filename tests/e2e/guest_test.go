@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"regexp"
 	"strings"
 	"sync"
 	"testing"
@@ -103,40 +104,47 @@ func (g *guest) said() string {
 	return g.heard.String()
 }
 
+// kernelMessage matches what the kernel prints, which it can also do in the middle of a process's write.
+var kernelMessage = regexp.MustCompile(`\[ *\d+\.\d{6}\] [^\n]*\n`)
+
+// fromProcesses returns what the guest has said, without the kernel's messages.
+func (g *guest) fromProcesses() string { return kernelMessage.ReplaceAllString(g.said(), "") }
+
 // shows types a command and demands its output.
 func (g *guest) shows(command, want string) {
 	g.t.Helper()
 	g.typed++
-	// Others write to the console, too, and what is typed comes back: the output is what has
-	// the mark before each line, which is typed with quotes in it.
-	if _, err := fmt.Fprintf(g.line, "{ %s; } 2>&1 | sed s/^/OU''T%d:/; echo; echo EN''D%[2]d\n", command, g.typed); err != nil {
+	// Other processes write to the console at any time, but never within one write. The quotes keep the echo of the typed
+	// line from matching the marks.
+	if _, err := fmt.Fprintf(g.line, "echo OU''T%d:\"$({ %s; } 2>&1)\":EN''D%[1]d\n", g.typed, command); err != nil {
 		g.t.Fatalf("type %q: %v", command, err)
 	}
-	mark, end := fmt.Sprintf("OUT%d:", g.typed), fmt.Sprintf("END%d\r\n", g.typed)
+	var got string
 	harness.Eventually(g.t, guestWithin, "in the guest: "+command, func() string {
-		if heard := g.said(); !strings.Contains(heard, end) {
+		heard, isComplete := g.said(), false
+		if got, isComplete = commandOutput(g.fromProcesses(), g.typed); !isComplete {
 			return fmt.Sprintf("it said last %q", heard[max(0, len(heard)-300):])
 		}
 		return ""
 	})
-	var lines []string
-	for line := range strings.Lines(g.said()) {
-		if _, out, ok := strings.Cut(line, mark); ok {
-			lines = append(lines, strings.TrimSpace(out))
-		}
-	}
-	got := strings.Join(lines, "\n")
 	if got != want {
 		g.t.Fatalf("in the guest, %s shows %q, want %q", command, got, want)
 	}
 	g.t.Logf("guest# %s\n%s", command, got)
 }
 
+// commandOutput returns the output of the nth command that shows has typed.
+func commandOutput(heard string, n int) (output string, isComplete bool) {
+	_, output, _ = strings.Cut(heard, fmt.Sprintf("OUT%d:", n))
+	output, _, isComplete = strings.Cut(output, fmt.Sprintf(":END%d\r\n", n))
+	return strings.TrimSpace(strings.ReplaceAll(output, "\r\n", "\n")), isComplete
+}
+
 // hears demands that the guest has written something by itself.
 func (g *guest) hears(want string) {
 	g.t.Helper()
 	harness.Eventually(g.t, guestWithin, "the guest says "+want, func() string {
-		if heard := g.said(); !strings.Contains(heard, want) {
+		if heard := g.said(); !strings.Contains(g.fromProcesses(), want) {
 			return fmt.Sprintf("it said last %q", heard[max(0, len(heard)-300):])
 		}
 		return ""

@@ -40,6 +40,13 @@ func TestAMachinesFirstWeek(t *testing.T) {
 	sum := sha256.Sum256(random)
 	guest.shows("sha256sum /run/seed/user-data | cut -c1-64", hex.EncodeToString(sum[:]))
 
+	// The DHCP client and the kernel share the console, and what they write must not pass for a command's output.
+	guest.shows("until [ -e /run/quiet ]; do echo noise >/dev/console; echo '<2>noise' >/dev/kmsg; done >/dev/null 2>&1 & :", "")
+	for range 3 {
+		guest.shows("printf 'no newline\\nat the end'", "no newline\nat the end")
+	}
+	guest.shows("touch /run/quiet", "")
+
 	// A file is written, and the disk grows below it while the guest runs.
 	guest.shows("mount -t vfat /dev/vda1 /mnt && echo first >/mnt/note && sync && cat /mnt/note", "first")
 	tenant.does("vm", "resize", "web", "--disk-gib", "2")
