@@ -112,6 +112,31 @@ func TestARestoredStoreKeepsABackupThatARetryHasCompleted(t *testing.T) {
 	l.does(l.Delete("/backups/retried"))
 }
 
+// A delete removes the manifest last, so an interrupted one leaves a manifest that proves nothing.
+func TestARestoredStoreDoesNotTakeAManifestForItsData(t *testing.T) {
+	t.Parallel()
+	l := startScheduleLab(t)
+	l.Made(t, "web")
+	retries := map[string]string{}
+	for _, name := range []string{"deleted", "retried"} {
+		ok(t, l.plane.Sims[0].Control.Fail(t.Context(), simapi.OpReadExport, "400", 1))
+		job := l.Ends(t, harness.Accepted(t, l.request(name, fields{"vm": "web"})).JobID, time.Minute)
+		retries[name] = "/jobs/" + string(job.ID) + "/retry"
+	}
+	restoreStore := l.saveStore()
+	for name, retry := range retries {
+		l.does(l.post(retry, nil))
+		for _, file := range simulatedDisks(t, l.plane.Dir, l.backup(name).ID) {
+			ok(t, os.Remove(file))
+		}
+	}
+
+	restoreStore()
+	l.does(l.Delete("/backups/deleted"))
+	l.does(l.post(retries["retried"], nil))
+	l.does(l.post("/backups/retried/verify", nil))
+}
+
 // A restored store gave a kept backup its label back, and the retention then deleted it.
 func TestAKeptBackupOutlastsARestoreOfTheStore(t *testing.T) {
 	t.Parallel()

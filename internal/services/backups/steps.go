@@ -38,7 +38,8 @@ func copyDisks(ctx context.Context, o *Backup) error {
 	return nil
 }
 
-// loadManifest takes the description of a backup from its target, which has one only if the backup was completed.
+// loadManifest takes the description of a backup from its target, which has one only if the backup was completed. It
+// ignores a manifest without its disks, which an interrupted delete leaves behind.
 func loadManifest(ctx context.Context, o *Backup) (isComplete bool, err error) {
 	b := &o.Status.Private
 	r, err := vaultOf(o.Job).Repository(ctx, b.Target, b.Project)
@@ -48,6 +49,10 @@ func loadManifest(ctx context.Context, o *Backup) (isComplete bool, err error) {
 	var m manifest
 	content, err := r.Ledger().Manifest(ctx, o.ID)
 	if content == nil || json.Unmarshal(content, &m) != nil {
+		return false, err
+	}
+	v, err := takeInventory(ctx, r)
+	if err != nil || len(v.lacking(m.Backup.Backup)) > 0 {
 		return false, err
 	}
 	m.Backup.Target = b.Target
