@@ -85,6 +85,8 @@ func TestASecretIsShownOnceAndStoredSealed(t *testing.T) {
 	seen += n.accepted("PATCH", ordersPath, `{"password":"`+chosen+`"}`, "If-Match", "*")
 	n.get(ordersPath+"/connection", "admin:"+chosen+"@orders")
 	n.ok("audit list", `database.read_connection`)
+	n.run(false, "not-applied\n", "database update orders --flavor unknown --password-file -", "not completely updated.*no such flavor")
+	n.get(ordersPath+"/connection", `"uri":"postgres://admin:not-applied@`, `"former_uri":"postgres://admin:`+chosen+"@")
 
 	for _, path := range []string{"/databases", "/databases/orders/history", "/databases/orders/explain", "/jobs"} {
 		seen += n.get(demoPath + path)

@@ -56,6 +56,8 @@ type memberArgs struct {
 
 type connection struct {
 	URI string `json:"uri" kind:"secret" doc:"The URI with the password"`
+	// The members keep their password if an update fails.
+	FormerURI string `json:"former_uri,omitempty" kind:"secret" doc:"The URI that was in force before an unfinished update"`
 }
 
 type (
@@ -203,7 +205,11 @@ func (g *guests) observe(ctx context.Context, d *database, see kind.Sight) (foun
 }
 
 func connectionOf(_ context.Context, d database, _ kind.Sight) (connection, error) {
-	return connection{URI: "postgres://admin:" + d.Spec.Password + "@" + d.Name}, nil
+	c := connection{URI: "postgres://admin:" + d.Spec.Password + "@" + d.Name}
+	if former := d.FormerSecrets("password"); len(former) > 0 {
+		c.FormerURI = "postgres://admin:" + former[0] + "@" + d.Name
+	}
+	return c, nil
 }
 
 func databaseKind(g *guests, observeEvery time.Duration) kind.Kind {

@@ -163,6 +163,8 @@ func (a *App) JobFailure(j hcp.JobView) *failure.Error {
 	what := "did not " + j.Kind.Word()
 	if verb, ok := notDone[j.Kind]; ok {
 		what = verb
+	} else if j.Kind.Word() == "update" { // The new spec is stored, and a part of it may be in force.
+		what = "was not completely updated"
 	} else if past, ok := pastForms[j.Kind.Word()]; ok {
 		what = "was not " + past
 	}

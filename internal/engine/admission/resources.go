@@ -55,7 +55,7 @@ func (s *Service) tryResource(ctx context.Context, k kind.Kind, a *Attempt, race
 	if err := r.Call.CheckPart(k.Noun, r.Project, current.Resource.Parent); err != nil {
 		return hcp.Answer{}, err
 	}
-	secrets, err := k.SealSecrets(s.Sealer, &next, r.Body)
+	secrets, err := k.SealSecrets(ctx, s.Store, s.Sealer, &next, r.Body)
 	if err == nil && r.Verb == resource.Create && !r.DryRun { // The first use stores the installation's key.
 		err = k.DeriveSecrets(ctx, s.Store, s.Sealer, next.ID, secrets)
 	}

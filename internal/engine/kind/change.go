@@ -101,6 +101,7 @@ func withFormerEdges(edges, former []resource.Edge) []resource.Edge {
 // Record adds a resource to the commit, with its quota, its addresses and the event for its change from before.
 func Record(w *journal.Writer, before resource.Resource, after *resource.Resource) {
 	after.UpdatedAt = w.Now
+	dropSecrets(w, after)
 	w.Commit.Resource = new(*after)
 	if after.Project == "" && !after.OpsScope { // The events of its job describe an operation.
 		return
@@ -108,9 +109,6 @@ func Record(w *journal.Writer, before resource.Resource, after *resource.Resourc
 	usage, isDeleted := after.Usage, after.State == hcp.ResourceDeleted
 	if isDeleted {
 		usage = nil
-		for _, field := range after.Secrets {
-			w.Commit.Secrets = append(w.Commit.Secrets, persistence.SecretChange{Name: after.SecretName(field)})
-		}
 	}
 	for _, a := range after.Addresses {
 		if isDeleted || !slices.Contains(before.Addresses, a) {

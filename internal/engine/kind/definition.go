@@ -108,8 +108,9 @@ type Object[S, T any] struct {
 	// Job is set in Do and Undo.
 	Job *Job
 
-	parts []resource.Part
-	args  json.RawMessage
+	parts         []resource.Part
+	args          json.RawMessage
+	formerSecrets map[string][]string
 }
 
 // PartID returns the ID of the part in a slot, or "" if there is none.

@@ -23,7 +23,7 @@
 //   - sticky: An update cannot always clear the field, as with a lock. Terraform keeps its value if the configuration omits it.
 //   - default=VALUE: An optional string or integer has this value if it is omitted, empty or 0.
 //   - secret: The string is stored sealed, and only steps and sensitive reads get it. A request, Admit or Prepare sets it.
-//     In an update it is empty unless it changes, and the former value is gone even if the job fails.
+//     In an update it is empty unless it changes, and Object.FormerSecrets has what it replaces until an update succeeds.
 //   - once: If Admit, Prepare or Derive generates the secret, the first response has it. A derived one is not stored.
 //   - protects: The bool deletion_protection prevents a delete.
 //   - scopes_name: Names are unique only within the target of this required, immutable reference.

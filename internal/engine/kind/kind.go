@@ -206,7 +206,7 @@ func eraseAction[S, T any](action func(context.Context, *Object[S, T]) error) fu
 
 // Decode returns a resource with the spec and the status of its kind.
 func Decode[S, T any](r resource.Resource) (Object[S, T], error) {
-	o := Object[S, T]{Meta: r.Meta, parts: r.Parts}
+	o := Object[S, T]{Meta: r.Meta, parts: r.Parts, formerSecrets: r.FormerSecrets}
 	o.Labels = maps.Clone(o.Labels)
 	return o, cmp.Or(json.Unmarshal(r.Spec, &o.Spec), json.Unmarshal(r.Status, &o.Status))
 }

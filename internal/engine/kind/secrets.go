@@ -53,7 +53,9 @@ func editFields(r *resource.Resource, f v1.KindField, change func(map[string]jso
 
 // SealSecrets prepares the result of a create or an update for its command. It returns the secrets that the response
 // shows, which are those with Once that the request's body did not set.
-func (k Kind) SealSecrets(sealer persistence.Sealer, r *resource.Resource, body json.RawMessage) (shown map[string]string, err error) {
+func (k Kind) SealSecrets(ctx context.Context, store persistence.Store, sealer persistence.Sealer, r *resource.Resource,
+	body json.RawMessage,
+) (shown map[string]string, err error) {
 	if !k.HasSecrets() {
 		return nil, nil
 	}
@@ -65,14 +67,36 @@ func (k Kind) SealSecrets(sealer persistence.Sealer, r *resource.Resource, body 
 		if !isSet {
 			continue
 		}
-		if r.NewSecrets[f.Name], err = sealer.Seal([]byte(value), r.SecretName(f.Name)); err != nil {
-			return nil, hcp.Errorf(hcp.CodeInternal, "seal", "%s could not be encrypted", f.Name).WithCause(err)
+		if err := k.keepFormer(ctx, store, sealer, r, f.Name, value); err != nil {
+			return nil, err
+		}
+		if err := seal(sealer, r, f.Name, []byte(value)); err != nil {
+			return nil, err
 		}
 		if !f.Once || given[f.Name] == value {
 			delete(shown, f.Name)
 		}
 	}
 	return shown, nil
+}
+
+func seal(sealer persistence.Sealer, r *resource.Resource, name string, plain []byte) (err error) {
+	if r.NewSecrets[name], err = sealer.Seal(plain, r.SecretName(name)); err != nil {
+		return hcp.Errorf(hcp.CodeInternal, "seal", "%s could not be encrypted", name).WithCause(err)
+	}
+	return nil
+}
+
+func unseal(ctx context.Context, store persistence.Store, sealer persistence.Sealer, r resource.Meta, name string) ([]byte, error) {
+	sealed, err := store.Secret(ctx, r.SecretName(name))
+	if err != nil {
+		return nil, hcp.Errorf(hcp.CodeUnavailable, "store_unavailable", "%s could not be read", name).WithCause(err)
+	}
+	plain, err := sealer.Open(sealed, r.SecretName(name))
+	if err != nil {
+		return nil, hcp.Errorf(hcp.CodeInternal, "unseal", "%s could not be decrypted", name).WithCause(err)
+	}
+	return plain, nil
 }
 
 // DeriveFunc returns secrets by the names of their fields.
@@ -108,17 +132,17 @@ func storeSecrets(w *journal.Writer, r *resource.Resource, sealed map[string]hcp
 func (k Kind) Reveal(ctx context.Context, store persistence.Store, sealer persistence.Sealer,
 	r resource.Resource,
 ) (resource.Resource, error) {
+	r.FormerSecrets = map[string][]string{}
 	for _, f := range k.Fields {
 		if !slices.Contains(r.Secrets, f.Name) {
 			continue
 		}
-		sealed, err := store.Secret(ctx, r.SecretName(f.Name))
+		plain, err := unseal(ctx, store, sealer, r.Meta, f.Name)
 		if err != nil {
-			return r, hcp.Errorf(hcp.CodeUnavailable, "store_unavailable", "%s could not be read", f.Name).WithCause(err)
+			return r, err
 		}
-		plain, err := sealer.Open(sealed, r.SecretName(f.Name))
-		if err != nil {
-			return r, hcp.Errorf(hcp.CodeInternal, "unseal", "%s could not be decrypted", f.Name).WithCause(err)
+		if r.FormerSecrets[f.Name], err = readFormer(ctx, store, sealer, r, f.Name); err != nil {
+			return r, err
 		}
 		editFields(&r, f, func(fields map[string]json.RawMessage) { fields[f.Name], _ = json.Marshal(string(plain)) })
 	}

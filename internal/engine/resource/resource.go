@@ -70,10 +70,12 @@ type Resource struct {
 
 	// Parts are in the order of their creation.
 	Parts []Part `json:"parts,omitempty"`
-	// Secrets names the fields whose values the store has sealed, under SecretName.
+	// Secrets names what the store has sealed under SecretName: the values of fields, and the lists of their former values.
 	Secrets []string `json:"secrets,omitempty"`
 	// NewSecrets has the secrets that a create or an update sets, by field. Only a command has them, and never a row.
 	NewSecrets map[string]hcp.Sealed `json:"new_secrets,omitempty"`
+	// FormerSecrets has the values that updates have replaced, by field. Only the result of Kind.Reveal has them.
+	FormerSecrets map[string][]string `json:"-"`
 }
 
 // Edge is a stored reference from one resource to another. It prevents the deletion of its target,
