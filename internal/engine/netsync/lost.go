@@ -3,7 +3,6 @@ package netsync
 import (
 	"cmp"
 	"context"
-	"encoding/json"
 	"maps"
 	"slices"
 	"time"
@@ -19,20 +18,18 @@ func (f *follower) recordLost(ctx context.Context) error {
 	if f.model.RecordLost == "" || !f.hasScanned {
 		return nil
 	}
-	var recorded map[string]time.Time
-	version, err := Reader{f.Store}.ReadRecord(ctx, f.model.RecordLost, lostID, &recorded)
-	lost := map[string]time.Time{}
-	for id, t := range f.queue {
-		if _, wasLost := recorded[id]; t.isLost || wasLost {
-			lost[id] = cmp.Or(recorded[id], f.clock.Now())
+	return UpdateRecord(ctx, f.Store, f.model.RecordLost, lostID, func(recorded map[string]time.Time) map[string]time.Time {
+		lost := map[string]time.Time{}
+		for id, t := range f.queue {
+			if _, wasLost := recorded[id]; t.isLost || wasLost {
+				lost[id] = cmp.Or(recorded[id], f.clock.Now())
+			}
 		}
-	}
-	if err != nil || maps.Equal(lost, recorded) {
-		return err
-	}
-	record := persistence.Record{Kind: f.model.RecordLost, ID: lostID, Version: version}
-	record.Body, _ = json.Marshal(lost) // Strings and times always encode.
-	return f.Store.Commit(ctx, persistence.Commit{Records: []persistence.RecordChange{{Record: record}}})
+		if len(lost) == 0 {
+			return nil
+		}
+		return lost
+	})
 }
 
 // LostSince returns since when each lost object has been missing, by its ID. Some may have been deleted since.

@@ -2,8 +2,6 @@ package buckets
 
 import (
 	"context"
-	"encoding/json"
-	"slices"
 
 	"github.com/lotuscloud/hcp/internal/engine/netsync"
 	"github.com/lotuscloud/hcp/internal/providers/backend"
@@ -21,14 +19,7 @@ func recordOrphans(ctx context.Context, providers *backend.Registry, provider ba
 	if err != nil {
 		return err
 	}
-	var recorded []string
-	version, err := netsync.Reader{Store: store}.ReadRecord(ctx, recordOrphanBuckets, provider.ID, &recorded)
-	if err != nil || slices.Equal(names, recorded) {
-		return err
-	}
-	record := persistence.Record{Kind: recordOrphanBuckets, ID: provider.ID, Version: version}
-	record.Body, _ = json.Marshal(names) // Strings always encode.
-	return store.Commit(ctx, persistence.Commit{Records: []persistence.RecordChange{{Record: record}}})
+	return netsync.UpdateRecord(ctx, store, recordOrphanBuckets, provider.ID, func([]string) []string { return names })
 }
 
 // OrphanBuckets returns the S3 names of up to limit buckets that the leader last found, and that nobody has adopted since.
