@@ -71,7 +71,7 @@ type Deps struct {
 	Services []any
 }
 
-// withDefaultServices fills in Kinds, Notifier and Setup, and adds the last two to Services.
+// withDefaultServices fills in Kinds, Notifier and Setup, and adds the last two and a syncer to Services.
 func (d Deps) withDefaultServices() Deps {
 	if d.Kinds == nil {
 		d.Kinds = services.All()
@@ -81,12 +81,13 @@ func (d Deps) withDefaultServices() Deps {
 		d.Notifier = notify.New(notify.Deps{Store: d.Store, Key: auth.WebhookKey(d.Store, d.Sealer), Clock: d.Clock, IDs: d.IDs, Log: d.Log})
 	}
 	d.Setup = cmp.Or(d.Setup, kind.Instance[*netsetup.Service](d.Services))
+	registry := &backend.Registry{Store: d.Store, Sealer: d.Sealer, Clock: d.Clock}
+	syncer := cmp.Or(kind.Instance[*netsync.Syncer](d.Services),
+		&netsync.Syncer{Store: d.Store, Providers: registry, Models: []netsync.Model{networking.Synced()}})
 	if d.Setup == nil {
-		registry := &backend.Registry{Store: d.Store, Sealer: d.Sealer, Clock: d.Clock}
-		syncer := &netsync.Syncer{Store: d.Store, Providers: registry, Models: []netsync.Model{networking.Synced()}}
 		d.Setup = &netsetup.Service{Registry: registry, Syncer: syncer}
 	}
-	d.Services = append([]any{d.Notifier, d.Setup}, d.Services...)
+	d.Services = append([]any{d.Notifier, d.Setup, syncer}, d.Services...)
 	return d
 }
 

@@ -7,6 +7,6 @@ import (
 )
 
 // ListProviderOrphans lists the network and DNS objects and the storage keys that the database has no record of.
-func (o *Ops) ListProviderOrphans(ctx context.Context) (v1.Page[v1.ProviderOrphan], error) {
-	return get[v1.Page[v1.ProviderOrphan]](ctx, o.c, ops+"/system/orphans", nil)
+func (o *Ops) ListProviderOrphans(ctx context.Context) (v1.ProviderOrphans, error) {
+	return get[v1.ProviderOrphans](ctx, o.c, ops+"/system/orphans", nil)
 }

@@ -6,3 +6,9 @@ type ProviderOrphan struct {
 	Kind     string `json:"kind" doc:"vm stands for a VM's ports. It is empty if a later release created the object"`
 	Provider string `json:"provider" doc:"The name of the provider"`
 }
+
+// ProviderOrphans is the result of the last comparison with each provider.
+type ProviderOrphans struct {
+	Items      []ProviderOrphan `json:"items" nullable:"false"`
+	Uncompared []string         `json:"uncompared" nullable:"false" doc:"The providers whose orphans are unknown since the last restore"`
+}

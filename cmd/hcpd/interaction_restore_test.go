@@ -71,6 +71,8 @@ func (l *lab) restore(backup string) {
 	l.heldDeletes.Clear()
 	l.hcpd("backup", "restore", backup, "--replace")
 	l.start("--provider.drift-interval", "500ms")
+	early := l.hcpctl("", "", "system orphans")
+	l.expect(!early.succeeded && strings.Contains(early.all, "not_compared"), "the orphans pass for known before a scan: %s", early.all)
 	l.ok("POST", "/v1/ops/system/resume", kind.Body{"reason": "test"})
 	// A scan's repairs come before the end of the next.
 	scannedTwice := regexp.MustCompile(`(?m)^hcp_provider_drift_scans_total\{.*\} ([2-9]|\d\d+)$`)
@@ -78,6 +80,7 @@ func (l *lab) restore(backup string) {
 		status, metrics := get(l.t, l.AdminURL+"/metrics")
 		return status == http.StatusOK && len(scannedTwice.FindAllString(metrics, -1)) == len(l.providers)
 	})
+	l.await("the orphans are known", func() bool { return l.hcpctl("", "", "system orphans").succeeded })
 }
 
 // changedLater changes each switch, choice and optional reference. The descriptor does not say which of two values is

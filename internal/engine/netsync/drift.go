@@ -248,6 +248,7 @@ func (f *follower) finishScan(drifted []string) {
 		}
 	}
 	f.keepOrphans(drifted)
+	f.scannedAfter = f.scan.resumed
 	f.Metrics.DriftScanned(string(f.model.Service), len(drifted))
 	f.failed, f.hasScanned, f.isExpected = 0, true, false
 	f.endScan(f.clock.Mono() + f.DriftInterval)

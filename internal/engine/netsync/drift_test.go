@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"github.com/lotuscloud/hcp/domain/hcp"
-	"github.com/lotuscloud/hcp/internal/engine/netsync"
 	"github.com/lotuscloud/hcp/internal/engine/resource"
 	"github.com/lotuscloud/hcp/internal/services/networking/network"
 	"github.com/lotuscloud/hcp/persistence"
@@ -147,7 +146,7 @@ func TestObjectsThatARestoredStoreDoesNotKnowAreKept(t *testing.T) {
 	}
 	lists := func(want map[string]string) {
 		t.Helper()
-		orphans, err := netsync.ListOrphans(t.Context(), w.syncer.Store)
+		orphans, _, err := w.syncer.ListOrphans(t.Context())
 		kinds := map[string]string{}
 		for _, o := range orphans {
 			kinds[o.ID] = o.Kind

@@ -2,10 +2,11 @@ package netsync
 
 import (
 	"context"
-	"encoding/json"
 	"maps"
 	"slices"
+	"time"
 
+	"github.com/lotuscloud/hcp/domain/hcp"
 	"github.com/lotuscloud/hcp/internal/providers/backend"
 	"github.com/lotuscloud/hcp/persistence"
 )
@@ -20,42 +21,70 @@ type Orphan struct {
 	Provider string `json:"-"`
 }
 
+// orphanRecord is the body of recordOrphans. A restored store has that of its backup, which says nothing about today.
+type orphanRecord struct {
+	Resumed time.Time `json:"resumed,omitzero"` // Reader.LastResume when the scan began
+	Orphans []Orphan  `json:"orphans,omitempty"`
+}
+
 // storeOrphans lets every node list the orphans. It leaves out those that hold data, which their services list and adopt.
 func (f *follower) storeOrphans(ctx context.Context) error {
 	if !f.hasScanned || f.areOrphansStored {
 		return nil
 	}
-	var found, recorded []Orphan
-	for _, id := range slices.Sorted(maps.Keys(f.orphans)) {
-		if from := f.sourceOf(id); !from.HoldsData {
-			found = append(found, Orphan{ID: id, Kind: from.Kind})
+	ids := slices.Collect(maps.Keys(f.orphans))
+	for id, t := range f.queue {
+		switch {
+		case t.project != "" || f.orphans[id]:
+		case t.failures > 0 && f.RemoveOrphans: // Its removal has failed.
+			ids = append(ids, id)
+		default: // It is not known yet whether the store has a record, for example because of a freeze.
+			return nil
 		}
 	}
-	version, err := Reader{f.Store}.ReadRecord(ctx, recordOrphans, f.provider.ID, &recorded)
-	if err == nil && !slices.Equal(found, recorded) {
-		record := persistence.Record{Kind: recordOrphans, ID: f.provider.ID, Version: version}
-		record.Body, _ = json.Marshal(found) // Strings always encode.
-		err = f.Store.Commit(ctx, persistence.Commit{Records: []persistence.RecordChange{{Record: record}}})
+	slices.Sort(ids)
+	found := orphanRecord{Resumed: f.scannedAfter}
+	for _, id := range ids {
+		if from := f.sourceOf(id); !from.HoldsData {
+			found.Orphans = append(found.Orphans, Orphan{ID: id, Kind: from.Kind})
+		}
 	}
+	err := UpdateRecord(ctx, f.Store, recordOrphans, f.provider.ID, func(orphanRecord) orphanRecord { return found })
 	f.areOrphansStored = err == nil
 	return err
 }
 
-// ListOrphans returns the orphans of all providers.
-func ListOrphans(ctx context.Context, store persistence.Store) (all []Orphan, err error) {
-	providers, err := backend.List(ctx, store)
+// ListOrphans returns the orphans of all providers, and the names of the providers whose orphans are unknown because no
+// scan has finished since the store was restored.
+func (s *Syncer) ListOrphans(ctx context.Context) (all []Orphan, uncompared []string, err error) {
+	providers, err := backend.List(ctx, s.Store)
 	if err != nil {
-		return nil, err
+		return nil, nil, err
+	}
+	freezes, err := persistence.ReadRecords[hcp.Freeze](ctx, s.Store, persistence.RecordFreeze, "")
+	if err != nil {
+		return nil, nil, err
+	}
+	resumed, err := Reader{s.Store}.LastResume(ctx)
+	if err != nil {
+		return nil, nil, err
 	}
 	for _, p := range providers {
-		var recorded []Orphan
-		if _, err := (Reader{store}).ReadRecord(ctx, recordOrphans, p.ID, &recorded); err != nil {
-			return nil, err
+		if !slices.ContainsFunc(s.Models, func(m Model) bool { return m.Service == p.Service }) {
+			continue
 		}
-		for _, o := range recorded {
+		var recorded orphanRecord
+		if _, err := (Reader{s.Store}).ReadRecord(ctx, recordOrphans, p.ID, &recorded); err != nil {
+			return nil, nil, err
+		}
+		if hcp.Freezes(freezes).Observing() != nil || !recorded.Resumed.Equal(resumed) {
+			uncompared = append(uncompared, p.Name)
+			continue
+		}
+		for _, o := range recorded.Orphans {
 			o.Provider = p.Name
 			all = append(all, o)
 		}
 	}
-	return all, nil
+	return all, uncompared, nil
 }

@@ -2,6 +2,7 @@ package netsync
 
 import (
 	"context"
+	"time"
 
 	"github.com/lotuscloud/hcp/domain/hcp"
 	"github.com/lotuscloud/hcp/internal/engine/journal"
@@ -11,6 +12,7 @@ import (
 type findings struct {
 	orphans          map[string]bool
 	areOrphansStored bool
+	scannedAfter     time.Time // Reader.LastResume when the last complete scan began
 
 	hasNewRepairs, hasNewOrphans bool // since the last event
 }

@@ -5,21 +5,24 @@ import (
 	"slices"
 
 	"github.com/lotuscloud/hcp/internal/engine/kind"
+	"github.com/lotuscloud/hcp/internal/engine/netsync"
 	"github.com/lotuscloud/hcp/internal/rest"
 	"github.com/lotuscloud/hcp/internal/services/networking/netsetup"
 )
 
 type handlers struct {
 	*rest.Server
-	Setup *netsetup.Service
+	Setup  *netsetup.Service
+	Syncer *netsync.Syncer
 }
 
 // Area returns what the service adds to the API.
 func Area(server *rest.Server) rest.Area {
-	s := &handlers{Server: server, Setup: kind.Instance[*netsetup.Service](server.Services)}
+	s := &handlers{Server: server, Setup: kind.Instance[*netsetup.Service](server.Services),
+		Syncer: kind.Instance[*netsync.Syncer](server.Services)}
 	waits := func(r *rest.Route) { r.WaitsForProvider = true }
 	return rest.Area{
-		Routes: slices.Concat(s.networkRoutes(), s.providerRoutes(), s.ipPoolRoutes(), s.vlanRoutes(), withheldRoutes(), orphanRoutes()),
+		Routes: slices.Concat(s.networkRoutes(), s.providerRoutes(), s.ipPoolRoutes(), s.vlanRoutes(), withheldRoutes(), s.orphanRoutes()),
 		Before: map[string]string{"networks.list": "bulk.create", "ops.providers.list": "ops.hosts.drain"},
 		Amend: map[string]func(*rest.Route){
 			"ops.networks.create":       waits,
@@ -33,7 +36,7 @@ func Area(server *rest.Server) rest.Area {
 		Checks: []rest.Check{
 			{Rank: rest.RankProvider, Find: providerTrouble},
 			{Rank: rest.RankProvider, Find: withheldTrouble},
-			{Rank: rest.RankProvider, Find: orphanTrouble},
+			{Rank: rest.RankProvider, Find: s.orphanTrouble},
 		},
 	}
 }

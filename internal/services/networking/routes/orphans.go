@@ -6,26 +6,29 @@ import (
 
 	"github.com/lotuscloud/hcp/api/auth"
 	v1 "github.com/lotuscloud/hcp/api/v1"
-	"github.com/lotuscloud/hcp/internal/engine/netsync"
 	"github.com/lotuscloud/hcp/internal/rest"
 )
 
-func orphanRoutes() []rest.Route {
+func (s *handlers) orphanRoutes() []rest.Route {
 	return []rest.Route{rest.OpsRoute("ops.system.orphans", "GET", "/system/orphans", auth.ProviderRead, "system orphans",
 		"List the network and DNS objects and the storage keys that the database has no record of",
-		nil, v1.Page[v1.ProviderOrphan]{}, listOrphans)}
+		nil, v1.ProviderOrphans{}, s.listOrphans)}
 }
 
-func listOrphans(s *rest.Server, c *rest.Call) (rest.Answer, error) {
-	found, err := netsync.ListOrphans(c.Ctx, s.Store)
+func (s *handlers) listOrphans(_ *rest.Server, c *rest.Call) (rest.Answer, error) {
+	found, uncompared, err := s.Syncer.ListOrphans(c.Ctx)
 	if err != nil {
 		return rest.Answer{}, err
 	}
-	return rest.All(found, func(o netsync.Orphan) v1.ProviderOrphan { return v1.ProviderOrphan(o) })
+	list := v1.ProviderOrphans{Items: []v1.ProviderOrphan{}, Uncompared: rest.EmptyIfNil(uncompared)}
+	for _, o := range found {
+		list.Items = append(list.Items, v1.ProviderOrphan(o))
+	}
+	return rest.OK(list)
 }
 
-func orphanTrouble(s *rest.Server, ctx context.Context) ([]v1.Attention, error) {
-	found, err := netsync.ListOrphans(ctx, s.Store)
+func (s *handlers) orphanTrouble(_ *rest.Server, ctx context.Context) ([]v1.Attention, error) {
+	found, _, err := s.Syncer.ListOrphans(ctx)
 	if len(found) == 0 {
 		return nil, err
 	}
