@@ -32,10 +32,18 @@ func copyDisks(ctx context.Context, o *Backup) error {
 	if _, isPending := errors.AsType[kind.Pending](err); isPending || mayPass(ctx, err) {
 		return err
 	}
-	if isComplete, readErr := loadManifest(ctx, o); !isComplete {
-		return cmp.Or(err, readErr)
+	isComplete, readErr := loadManifest(ctx, o)
+	if isComplete {
+		return nil
 	}
-	return nil
+	if err := cmp.Or(err, readErr); err != nil {
+		return err
+	}
+	r, err := vaultOf(o.Job).Repository(ctx, b.Target, b.Project)
+	if err != nil {
+		return err
+	}
+	return r.Ledger().RemoveManifest(ctx, o.ID) // One without its disks would prevent that of the new copy from being stored.
 }
 
 // loadManifest takes the description of a backup from its target, which has one only if the backup was completed. It

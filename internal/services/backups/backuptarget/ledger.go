@@ -95,6 +95,14 @@ func (l Ledger) PutManifest(ctx context.Context, backup string, manifest []byte)
 	return classify(l.storage.put(ctx, path.Join(l.folder, backup), l.cipher().Seal(nil, nil, manifest, []byte(backup))))
 }
 
+// RemoveManifest lets PutManifest store another one. It sends no delete unless the backup has one that can be read.
+func (l Ledger) RemoveManifest(ctx context.Context, backup string) error {
+	if stored, err := l.Manifest(ctx, backup); err != nil || stored == nil {
+		return err
+	}
+	return classify(l.storage.remove(ctx, path.Join(l.folder, backup)))
+}
+
 func (l Ledger) cipher() cipher.AEAD {
 	key := sha256.Sum256([]byte("manifest " + l.password))
 	block, _ := aes.NewCipher(key[:])              // The key has a valid length.
