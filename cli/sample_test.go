@@ -123,7 +123,8 @@ func (s *sampleServer) find(method, path string) (best *command.APIOperation) {
 }
 
 // absent are fields that tell of trouble, of more to come, or of an earlier version.
-var absent = []string{"next_page_token", "error", "failure", "denied", "unreached", "unchecked", "drift", "blockers", "move", "version_ref"}
+var absent = []string{"next_page_token", "error", "failure", "denied", "unreached", "unchecked", "uncompared", "drift", "blockers", "move",
+	"version_ref"}
 
 // endings are words that let a command end well.
 var endings = []string{"succeeded", "ready", "copied", "present", "active", "running", "ok", "healthy", "tenant"}
