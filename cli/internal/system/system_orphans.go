@@ -25,7 +25,7 @@ func systemOrphans(a *command.App) *cobra.Command {
 		Use: "orphans", Short: "List the providers' objects that the database has no record of", Args: a.WantArgs(0, 0, ""),
 		Long: "List the network and DNS objects and the storage keys that have this installation's mark and no record in the database, " +
 			"as of the last drift scan. The command fails until every provider has been scanned after a restore. " +
-			"The setting provider.remove_orphans removes them.",
+			"The setting provider.remove_orphans removes the orphans.",
 		Example: command.Examples(command.Example("List the orphans", "system orphans"),
 			command.Example("Print only the IDs", "system orphans -o name")),
 		RunE: func(cmd *cobra.Command, _ []string) error {
@@ -44,8 +44,11 @@ func systemOrphans(a *command.App) *cobra.Command {
 
 // showOrphans fails if the list may be incomplete, so that no script takes it for the absence of orphans.
 func showOrphans(a *command.App, list v1.ProviderOrphans) error {
-	if len(list.Items) > 0 || len(list.Uncompared) == 0 {
-		if err := command.ShowMany(a, orphanListing, list.Items); err != nil || len(list.Uncompared) == 0 {
+	if len(list.Uncompared) == 0 {
+		return command.ShowMany(a, orphanListing, list.Items)
+	}
+	if len(list.Items) > 0 {
+		if err := command.ShowMany(a, orphanListing, list.Items); err != nil {
 			return err
 		}
 	}
