@@ -137,6 +137,26 @@ func TestARestoredStoreDoesNotTakeAManifestForItsData(t *testing.T) {
 	l.does(l.post("/backups/retried/verify", nil))
 }
 
+func TestARestoredStoreKeepsTheDisksThatARetriedBackupStillHas(t *testing.T) {
+	t.Parallel()
+	l := startScheduleLab(t)
+	l.Made(t, "web")
+	l.does(l.post("/vms/web/volumes", fields{"name": "data", "size_gib": 1}))
+	ok(t, l.plane.Sims[0].Control.Fail(t.Context(), simapi.OpReadExport, "400", 1))
+	failed := l.Ends(t, harness.Accepted(t, l.request("b", fields{"vm": "web"})).JobID, time.Minute)
+	restoreStore := l.saveStore()
+	l.does(l.post("/jobs/"+string(failed.ID)+"/retry", nil))
+	disks := simulatedDisks(t, l.plane.Dir, l.backup("b").ID)
+	ok(t, os.Remove(disks[0]))
+
+	restoreStore()
+	l.fails(l.Delete("/backups/b"), "database_restored")
+	if _, err := os.Stat(disks[1]); err != nil || l.backup("b").Usable {
+		t.Errorf("the other disk must stay, in a backup that is not usable: %v, %+v", err, l.backup("b"))
+	}
+	l.does(l.Delete("/backups/b"))
+}
+
 // A restored store gave a kept backup its label back, and the retention then deleted it.
 func TestAKeptBackupOutlastsARestoreOfTheStore(t *testing.T) {
 	t.Parallel()

@@ -105,18 +105,19 @@ func doubt(ctx context.Context, o *Backup) (bool, error) {
 	return o.ObservedGeneration > 0 && !s.ReadOnly, nil
 }
 
-// recoverRetried reports whether a retry has completed a backup that the store lists as failed. Such a backup is usable,
-// so retention spares it and the keeper verifies it.
+// recoverRetried reports whether the target has disks of a backup that a retry has completed, and that the store lists as
+// failed. A whole one is usable, so the keeper verifies it.
 func recoverRetried(ctx context.Context, o *Backup) (bool, error) {
-	isComplete, err := loadManifest(ctx, o)
-	if isComplete {
-		o.Status.Usable = true
-		summarizeCopy(&o.Status)
-	}
+	found, err := findCompleted(ctx, *o)
 	if backuptarget.HasReason(err, backuptarget.ReasonTargetGone) {
 		return false, nil
+	} else if found.disksLeft == 0 {
+		return false, err
 	}
-	return isComplete, err
+	found.describe(&o.Status.Private)
+	o.Status.Usable = found.isWhole()
+	summarizeCopy(&o.Status)
+	return true, nil
 }
 
 func admitBackup(o *Backup) error {

@@ -57,7 +57,7 @@ func (s ScheduleSpec) upkeep(all []Backup, in repositories, now time.Time, keeps
 		for i, b := range history {
 			if isGood(b, in.of(b)) && !isAhead(b, now) {
 				good = append(good, b)
-			} else if b.State == hcp.ResourceError && !b.Status.Usable && (i > 0 || !keepsLastFailure) && !isLocked(b, now) {
+			} else if isLeftOver(b) && (i > 0 || !keepsLastFailure) && !isLocked(b, now) {
 				u.expired = append(u.expired, b)
 			}
 		}
@@ -66,6 +66,15 @@ func (s ScheduleSpec) upkeep(all []Backup, in repositories, now time.Time, keeps
 		}
 	}
 	return u
+}
+
+// isLeftOver reports whether a backup is what a failed create or delete has left. One that was spared after a restore of
+// the store is not, even if it is damaged.
+func isLeftOver(b Backup) bool {
+	if b.State != hcp.ResourceError || b.Status.Usable {
+		return false
+	}
+	return b.ObservedGeneration == 0 || b.HasFailedDelete() && (b.LastJob.Error == nil || b.LastJob.Error.Reason != "database_restored")
 }
 
 // keep decides about the good backups of one source.

@@ -85,6 +85,26 @@ func TestRetention(t *testing.T) {
 	}
 }
 
+func TestRetentionKeepsADamagedBackupThatARestoredStoreHasSpared(t *testing.T) {
+	for _, c := range []struct {
+		job     hcp.JobKind
+		reason  string
+		expires bool
+	}{
+		{"backup.delete", "database_restored", false},
+		{"backup.verify", "backup_damaged", false},
+		{"backup.delete", "unreachable", true},
+	} {
+		var b Backup
+		b.State, b.ObservedGeneration = hcp.ResourceError, 1
+		b.LastJob = &hcp.LastJob{Kind: c.job, State: hcp.JobFailed, Error: &hcp.Fault{Reason: c.reason}}
+		u := ScheduleSpec{KeepLast: 1}.upkeep([]Backup{b}, nil, at(t, "2027-03-10T00:00"), false)
+		if expires := len(u.expired) > 0; expires != c.expires {
+			t.Errorf("after %s has failed with %s, expires is %v", c.job, c.reason, expires)
+		}
+	}
+}
+
 // ST11: crontab accepts 7 for Sunday.
 func TestSundayIsAlsoSeven(t *testing.T) {
 	for days, want := range map[string]string{"7": "Sun Sun Sun", "5-7": "Fri Sat Sun", "1-7/3": "Mon Thu Sun", "mon,7": "Mon Sun Mon"} {

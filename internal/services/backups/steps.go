@@ -32,8 +32,9 @@ func copyDisks(ctx context.Context, o *Backup) error {
 	if _, isPending := errors.AsType[kind.Pending](err); isPending || mayPass(ctx, err) {
 		return err
 	}
-	isComplete, readErr := loadManifest(ctx, o)
-	if isComplete {
+	earlier, readErr := findCompleted(ctx, *o)
+	if earlier.isWhole() {
+		earlier.describe(b)
 		return nil
 	}
 	if err := cmp.Or(err, readErr); err != nil {
@@ -46,26 +47,35 @@ func copyDisks(ctx context.Context, o *Backup) error {
 	return r.Ledger().RemoveManifest(ctx, o.ID) // One without its disks would prevent that of the new copy from being stored.
 }
 
-// loadManifest takes the description of a backup from its target, which has one only if the backup was completed. It
-// ignores a manifest without its disks, which an interrupted delete leaves behind.
-func loadManifest(ctx context.Context, o *Backup) (isComplete bool, err error) {
-	b := &o.Status.Private
-	r, err := vaultOf(o.Job).Repository(ctx, b.Target, b.Project)
+// completed is what a target has of a backup that was once complete. An interrupted delete can leave only its manifest.
+type completed struct {
+	manifest
+	disksLeft int
+}
+
+func (c completed) isWhole() bool { return c.disksLeft > 0 && c.disksLeft == len(c.Backup.Disks) }
+
+func (c completed) describe(b *catalog.StoredBackup) {
+	c.Backup.Target = b.Target
+	b.Backup, b.VM = c.Backup.Backup, c.Backup.VM
+}
+
+// findCompleted returns zero if the target has no manifest of the backup.
+func findCompleted(ctx context.Context, o Backup) (none completed, _ error) {
+	r, err := vaultOf(o.Job).Repository(ctx, o.Status.Private.Target, o.Status.Private.Project)
 	if err != nil {
-		return false, err
+		return none, err
 	}
 	var m manifest
 	content, err := r.Ledger().Manifest(ctx, o.ID)
 	if content == nil || json.Unmarshal(content, &m) != nil {
-		return false, err
+		return none, err
 	}
 	v, err := takeInventory(ctx, r)
-	if err != nil || len(v.lacking(m.Backup.Backup)) > 0 {
-		return false, err
+	if err != nil {
+		return none, err
 	}
-	m.Backup.Target = b.Target
-	b.Backup, b.VM = m.Backup.Backup, m.Backup.VM
-	return true, nil
+	return completed{m, len(m.Backup.Disks) - len(v.lacking(m.Backup.Backup))}, nil
 }
 
 // readDisks has the VM read the disks, or else the cluster's owner read the detached volume.
