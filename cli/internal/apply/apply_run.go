@@ -166,13 +166,16 @@ func (r *applying) amend(shown *manifest.Change, now manifest.Change) {
 
 // quiet is the change as it is when no job is at work: until then its fields are a guess.
 func (r *applying) quiet(ctx context.Context, c manifest.Change) (manifest.Change, error) {
-	for try := 0; c.Busy != "" && try < applyTries; try++ {
+	for try, fewest := 0, len(c.Steps); c.Busy != "" && try < applyTries; try++ {
 		if err := r.settle(ctx, c); err != nil {
 			return c, err
 		}
 		var err error
 		if c, err = r.again(ctx, c); err != nil {
 			return c, err
+		}
+		if len(c.Steps) < fewest { // Another apply is making the same change, one job after the other.
+			try, fewest = -1, len(c.Steps)
 		}
 	}
 	return c, nil
