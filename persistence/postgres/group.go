@@ -58,7 +58,11 @@ func (l *lane) serve(group []*member) {
 	if len(good) == 0 {
 		return
 	}
-	err := l.retry(good, 2)
+	tries := 2
+	if len(good) == 1 { // It gets no further round.
+		tries = writeTries
+	}
+	err := l.retry(good, tries)
 	if err == nil || len(good) == 1 || congested(err) || errors.Is(err, persistence.ErrUnknownOutcome) {
 		if l.conn == nil && lost(err) && stateOf(err) != codeTooMany { // the other lanes have theirs
 			l.lanes.refuseQueue(err) // before the answer: what comes after it may find PostgreSQL back
@@ -69,7 +73,7 @@ func (l *lane) serve(group []*member) {
 	l.log.Warn("group commit failed; retrying its commits individually", slog.Int("members", len(good)), slog.Any("error", err))
 	for _, m := range good {
 		one := []*member{m}
-		l.lanes.answer(one, l.retry(one, 4))
+		l.lanes.answer(one, l.retry(one, writeTries))
 	}
 }
 

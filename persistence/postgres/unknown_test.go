@@ -175,10 +175,14 @@ func TestSomebodyInTheWayMakesAGroupRunAgain(t *testing.T) {
 		`create function in_the_way() returns trigger language plpgsql as $$ begin
 			if nextval('tries') <= 2 then raise exception 'somebody is in the way' using errcode = tg_argv[0]; end if; return null; end $$`,
 		`create trigger t1 after insert on vms for each row when (new.name = 'deadlock') execute function in_the_way('40P01')`,
-		`create trigger t2 after insert on vms for each row when (new.name = 'serialization') execute function in_the_way('40001')`)
+		`create trigger t2 after insert on vms for each row when (new.name = 'serialization') execute function in_the_way('40001')`,
+		`create trigger t3 after insert on vms for each row when (new.name = 'alone') execute function in_the_way('40001')`)
 	s := open(t, rawURL)
 	must(t, s.Commit(t.Context(), storetest.LoadRoom()))
 	ids := ident.Random()
+	alone := storetest.CreateCommit(ids)
+	alone.VM.Name = "alone"
+	must(t, s.Commit(t.Context(), alone))
 	for _, name := range []string{"deadlock", "serialization"} {
 		do(t, rawURL, "select setval('tries', 1, false)")
 		results := make(chan error, 40)
