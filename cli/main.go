@@ -4,6 +4,7 @@ import (
 	"context"
 	"io"
 
+	"github.com/lotuscloud/hcp/api/client"
 	v1 "github.com/lotuscloud/hcp/api/v1"
 	"github.com/lotuscloud/hcp/internal/clients/command"
 	"github.com/lotuscloud/hcp/internal/clock"
@@ -52,7 +53,7 @@ func execute(ctx context.Context, p command.Program, args []string) int {
 	if path, ok := plugin(a, root, args); ok {
 		return a.Finish(ctx, runPlugin(ctx, a, path, args[1:]))
 	}
-	return a.Finish(ctx, root.ExecuteContext(ctx))
+	return a.Finish(ctx, root.ExecuteContext(client.OnWarning(ctx, a.Warn)))
 }
 
 // buildVersion is set by the linker; without it the module's version is used.

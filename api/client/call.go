@@ -150,6 +150,7 @@ func (c *Client) once(ctx context.Context, r request, body []byte, out any) (Met
 	if err := responseError(resp); err != nil {
 		return meta, err
 	}
+	reportWarnings(ctx, resp.Header)
 	data, err := io.ReadAll(resp.Body)
 	if err != nil {
 		return meta, unreachable(ctx, "the response was truncated", err)

@@ -76,6 +76,7 @@ type Answer struct {
 	location string
 	Replayed bool
 	Stream   func() error // takes over the response
+	Warnings []string     // why a change that is accepted may not do what its sender expects
 
 	Generation int64 // what If-Match is compared with; set by the GET handler of a conditional route
 }

@@ -172,6 +172,7 @@ func answerHeaders(r *Route) map[string]*huma.Param {
 	}
 	if r.Mutates() {
 		h["Idempotent-Replayed"] = stringHeader("true if this is the stored response to an earlier request with the same key; otherwise omitted")
+		h["Request-Warning"] = stringHeader("Why the change may not do what you expect, percent-encoded. It can be repeated")
 	}
 	if r.patchable {
 		h["Accept-Patch"] = stringHeader("The media types that PATCH accepts for this resource")

@@ -102,7 +102,8 @@ func (c *Call) crossOrigin() {
 	h.Add(fiber.HeaderVary, fiber.HeaderOrigin)
 	if origin := c.HTTP.Get(fiber.HeaderOrigin); slices.Contains(origins, origin) {
 		h.Set(fiber.HeaderAccessControlAllowOrigin, origin)
-		h.Set(fiber.HeaderAccessControlExposeHeaders, "ETag, Location, Request-Id, Trace-Id, Retry-After, RateLimit, RateLimit-Policy, Idempotent-Replayed, Accept-Patch")
+		h.Set(fiber.HeaderAccessControlExposeHeaders,
+			"ETag, Location, Request-Id, Trace-Id, Retry-After, RateLimit, RateLimit-Policy, Idempotent-Replayed, Accept-Patch, Request-Warning")
 	}
 }
 

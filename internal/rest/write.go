@@ -58,6 +58,9 @@ func (c *Call) write(a Answer) error {
 	if a.Replayed {
 		h.Set("Idempotent-Replayed", "true")
 	}
+	for _, value := range warningHeaders(a.Warnings) {
+		h.Response().Header.Add(v1.WarningHeader, value)
+	}
 	h.Status(a.Status)
 	if a.Stream != nil {
 		return a.Stream()

@@ -7,6 +7,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/lotuscloud/hcp/api/client"
 	"github.com/lotuscloud/hcp/cli/internal/userdata"
 	"github.com/lotuscloud/hcp/cli/manifest"
 	"github.com/lotuscloud/hcp/domain/hcp"
@@ -134,6 +135,7 @@ func DiffCommand(a *command.App) *cobra.Command {
 		if err := p.unreadable(); err != nil {
 			return err
 		}
+		p.dryRun(cmd.Context(), canWarn) // A diff needs no permission to make its changes, so refusals do not count.
 		if err := p.show(); err != nil {
 			return err
 		}
@@ -198,6 +200,8 @@ type plan struct {
 	world   *manifest.World
 	clients manifest.Clients
 	changes []manifest.Change
+
+	foreseen [][]string // the server's warnings about the dry run of each change
 }
 
 func readPlan(ctx context.Context, a *command.App, f *fileFlags, gone bool) (*plan, error) {
@@ -213,7 +217,7 @@ func readPlan(ctx context.Context, a *command.App, f *fileFlags, gone bool) (*pl
 		return nil, err
 	}
 	manifest.Sort(p.docs)
-	if p.world, err = manifest.Read(ctx, p.clients, p.docs); err != nil {
+	if p.world, err = manifest.Read(client.OnWarning(ctx, nil), p.clients, p.docs); err != nil {
 		return nil, a.About("", "", "").Failed(err)
 	}
 	if gone {

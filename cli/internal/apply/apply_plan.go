@@ -21,20 +21,15 @@ const judgeParallel = 16
 // judge asks the server about all that it can judge before it is made: rights, quota, and
 // each create. Its error is of the plan as a whole.
 func (p *plan) judge(ctx context.Context) error {
-	p.changes = manifest.ResolveConflicts(ctx, p.clients, p.changes)
+	p.changes = manifest.ResolveConflicts(client.OnWarning(ctx, nil), p.clients, p.changes)
 	if err := manifest.Rights(ctx, p.clients, p.changes); err != nil {
 		return p.a.About("", "", "").Failed(err)
 	}
-	names := make([]string, len(p.changes))
-	_, _ = command.ForIndex(ctx, p.a, judgeParallel, names, func(ctx context.Context, i int) (struct{}, error) {
-		c := p.changes[i]
-		if c.Judge != nil {
-			if err := c.Judge(ctx, p.clients); err != nil {
-				p.changes[i] = c.Refuse(err)
-			}
+	for i, err := range p.dryRun(ctx, anyChange) {
+		if err != nil {
+			p.changes[i] = p.changes[i].Refuse(err)
 		}
-		return struct{}{}, nil
-	})
+	}
 	if err := manifest.Room(ctx, p.clients, p.changes); err != nil {
 		f := p.a.About("quota", "", "").Failed(err)
 		f.Message = "the manifests exceed the quota, so nothing was done: " + f.Message
@@ -256,6 +251,7 @@ func tellPlan(a *command.App, changes []manifest.Change) {
 
 // show prints the plan as the result.
 func (p *plan) show() error {
+	p.warnOfDryRuns()
 	a := p.a
 	if a.IsForPeople() {
 		return a.Write([]byte(planText(p.changes, a.Paints(a.Term.Out))))

@@ -73,7 +73,7 @@ func (p *plan) run(ctx context.Context, w *command.WaitFlags, allow consent) err
 				failures[begin+i] = err
 				return applied{}, err
 			}
-			verb, err := r.one(ctx, &c)
+			verb, err := r.one(p.warningAbout(ctx, c), &c)
 			if err != nil {
 				failures[begin+i] = p.a.ExplainFailure(ctx, err)
 			}

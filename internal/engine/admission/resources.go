@@ -81,6 +81,9 @@ func (s *Service) tryResource(ctx context.Context, k kind.Kind, a *Attempt, race
 		}
 	}
 	answer, err := s.sendResource(ctx, k, a, current, next)
+	if err == nil {
+		a.Warnings = next.Warnings
+	}
 	if err != nil || r.DryRun || answer.Replayed && (r.Verb != resource.Create || string(answer.VM) != next.ID) {
 		return answer, err // A replay with the ID that this attempt has chosen is the attempt's own first delivery.
 	}

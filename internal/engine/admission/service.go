@@ -87,6 +87,8 @@ type Attempt struct {
 	// Admission sets these for the audit row of a request that fails.
 	LRN     string // the resource that the request is about, once that is known
 	Unknown bool   // The request may have been accepted.
+
+	Warnings []string // what the kind has to say about a request that is accepted
 }
 
 // Submit implements resource.Submitter. VMs have the verbs of vmVerbs, and for operators migrate; see hcp.MigrationOptions.

@@ -3,6 +3,7 @@ package kind
 import (
 	"context"
 	"encoding/json"
+	"fmt"
 	"slices"
 	"time"
 
@@ -111,6 +112,13 @@ type Object[S, T any] struct {
 	parts         []resource.Part
 	args          json.RawMessage
 	formerSecrets map[string][]string
+	warnings      []string
+}
+
+// Warn tells the sender of a request, also of a dry run, that it may not do what they expect. Admit and Prepare can
+// call it. The text names the cause and the remedy, as that of an error does.
+func (o *Object[S, T]) Warn(format string, args ...any) {
+	o.warnings = append(o.warnings, fmt.Sprintf(format, args...))
 }
 
 // PartID returns the ID of the part in a slot, or "" if there is none.

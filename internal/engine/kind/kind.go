@@ -152,6 +152,7 @@ func (d Definition[S, T]) admit(r *resource.Resource, storedSpec json.RawMessage
 			return err
 		}
 	}
+	r.Warnings = o.warnings
 	if !d.Ops && !d.OpsScope {
 		r.Usage = map[hcp.Resource]int64{d.countedAs(): 1}
 	}

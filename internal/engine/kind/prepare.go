@@ -81,6 +81,7 @@ func (d Definition[S, T]) prepare(ctx context.Context, env Env, storedSpec json.
 		err = d.Prepare(ctx, &o, env)
 	}
 	if err == nil {
+		env.next.Warnings = append(env.next.Warnings, o.warnings...)
 		env.next.Status, err = json.Marshal(o.Status)
 	}
 	return err

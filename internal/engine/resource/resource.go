@@ -76,6 +76,8 @@ type Resource struct {
 	NewSecrets map[string]hcp.Sealed `json:"new_secrets,omitempty"`
 	// FormerSecrets has the values that updates have replaced, by field. Only the result of Kind.Reveal has them.
 	FormerSecrets map[string][]string `json:"-"`
+	// Warnings are for the sender of a create or an update. Only the results of Kind.Resolve and Kind.Prepare have them.
+	Warnings []string `json:"-"`
 }
 
 // Edge is a stored reference from one resource to another. It prevents the deletion of its target,

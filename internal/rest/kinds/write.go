@@ -81,6 +81,9 @@ func (k Collection) submit(s *rest.Server, c *rest.Call, r resource.Request) (re
 		return rest.Answer{}, err
 	}
 	out := c.Accepted(a)
+	if !a.Replayed {
+		out.Warnings = attempt.Warnings
+	}
 	c.Audited = !a.Replayed
 	return out, nil
 }

@@ -46,7 +46,7 @@ func (r *managed) keepGenerated(state, changed Values) {
 
 func (r *managed) Create(ctx context.Context, req resource.CreateRequest, resp *resource.CreateResponse) {
 	planned := decode(req.Plan.Raw)
-	ctx, cancel := r.limit(ctx, planned, "create")
+	ctx, cancel := r.limit(r.showWarnings(ctx, &resp.Diagnostics, planned), planned, "create")
 	defer cancel()
 	graceful, release := withGrace(ctx)
 	defer release()
@@ -109,7 +109,7 @@ func (r *managed) importAdvice(ctx context.Context, want Values) []string {
 
 func (r *managed) Update(ctx context.Context, req resource.UpdateRequest, resp *resource.UpdateResponse) {
 	fields, planned := r.t.Attributes(), decode(req.Plan.Raw)
-	ctx, cancel := r.limit(ctx, planned, "update")
+	ctx, cancel := r.limit(r.showWarnings(ctx, &resp.Diagnostics, planned), planned, "update")
 	defer cancel()
 	graceful, release := withGrace(ctx)
 	defer release()

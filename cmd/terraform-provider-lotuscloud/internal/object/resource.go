@@ -70,7 +70,7 @@ func (r *managed) ModifyPlan(ctx context.Context, req resource.ModifyPlanRequest
 	}
 	ctx, cancel := r.limit(ctx, config, "read")
 	defer cancel()
-	p, err := r.t.plan(ctx, r.s, config, state, m.Imported)
+	p, err := r.t.plan(r.showWarnings(ctx, &resp.Diagnostics, config), r.s, config, state, m.Imported)
 	if err != nil {
 		r.report(&resp.Diagnostics, "plan", config, err)
 		return

@@ -11,9 +11,9 @@ import ssl
 import time
 import urllib.request
 import uuid
-from collections.abc import Mapping
+from collections.abc import Callable, Mapping
 from typing import Any
-from urllib.parse import quote, urlencode
+from urllib.parse import quote, unquote, urlencode
 
 from .connection import Connection
 from .errors import HcpError, Json, invalid, response_error
@@ -37,8 +37,9 @@ def escape(segment: str) -> str:
 
 
 class Client:
-    def __init__(self, connection: Connection) -> None:
+    def __init__(self, connection: Connection, warn: Callable[[str], None] = lambda _: None) -> None:
         self.connection = connection
+        self._warn = warn  # It receives the server's warnings about changes and their dry runs.
         self._token = ""
         # The opener has no redirect handler, so credentials go only to the configured server.
         self._opener = urllib.request.OpenerDirector()
@@ -131,6 +132,8 @@ class Client:
                            "check the server URL and that hcpd is running") from None
         if response.status >= 300:
             raise response_error(response.status, response.headers, content)
+        for warning in response.headers.get_all("Request-Warning", []):
+            self._warn(unquote(warning))
         try:
             document = {} if response.status == 204 else json.loads(content)
         except ValueError:

@@ -73,7 +73,7 @@ class Reconciler(ABC):
         self.module = module
         self.options: Json = module.params
         reject_empty(self.options, "name", "vm")
-        self.client = Client(Connection(self.options))
+        self.client = Client(Connection(self.options), module.warn)
         self.project = self.scope_path()
         self.should_wait = self.options.get("wait", True)
         self.deadline = time.monotonic() + self.options.get("wait_timeout", 0)
