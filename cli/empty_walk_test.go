@@ -157,7 +157,7 @@ const readOnlyCommands = `audit export, audit verify, auth can-i, bulk wait, clu
 	backup-target failing-schedules, backup-target repositories, backup-target unprotected-vms, system withheld,
 	system freezes, system nodes, system orphans, system status, system store, token print, version, vm explain, vm history, vm wait,
 	wait, watch,
-	top, usage, usage intervals, vm logs, vm metrics, vm ssh, whoami, zone capabilities, zone capacity,`
+	load-balancer members, top, usage, usage intervals, vm logs, vm metrics, vm security-groups rules, vm ssh, whoami, zone capabilities, zone capacity,`
 
 func isReadOnlyCommand(cmd *cobra.Command) bool {
 	listed := strings.Split(strings.Join(strings.Fields(readOnlyCommands), " ")+" ", ", ")

@@ -37,6 +37,9 @@ func withKindArgs(all map[string][]string) map[string][]string {
 		for _, verb := range k.Verbs {
 			all[k.Name+" "+verb.Name] = []string{name}
 		}
+		for _, read := range k.Reads {
+			all[k.Name+" "+read.Name] = []string{name}
+		}
 		all[k.Name+" list"] = nil
 		all[k.Name+" create"] = append([]string{name}, shellWords(strings.Join(command.Kind{Kind: k}.ExampleFlags(false), " "))...)
 		all[k.Name+" update"] = []string{name, "--label", "a=b"}

@@ -2,7 +2,11 @@
 
 package client
 
-import v1 "github.com/lotuscloud/hcp/api/v1"
+import (
+	"context"
+
+	v1 "github.com/lotuscloud/hcp/api/v1"
+)
 
 // SSHKeys returns the client for the project's resources of the kind ssh-key.
 func (p *Project) SSHKeys() Resources[v1.SSHKey, v1.CreateSSHKey, v1.UpdateSSHKey] {
@@ -37,6 +41,12 @@ func (p *Project) SecurityGroupRules() Resources[v1.SecurityGroupRule, v1.Create
 // LoadBalancers returns the client for the project's resources of the kind load-balancer.
 func (p *Project) LoadBalancers() Resources[v1.LoadBalancer, v1.CreateLoadBalancer, v1.UpdateLoadBalancer] {
 	return ResourcesOf[v1.LoadBalancer, v1.CreateLoadBalancer, v1.UpdateLoadBalancer](p, "load-balancers")
+}
+
+// LoadBalancerMembers requests the read members. List the members of a load balancer with their health.
+func (p *Project) LoadBalancerMembers(ctx context.Context, ref string) (result v1.LoadBalancerMembers, err error) {
+	err = p.LoadBalancers().Read(ctx, ref, "members", &result)
+	return result, err
 }
 
 // FloatingIPs returns the client for the project's resources of the kind floating-ip.

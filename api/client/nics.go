@@ -22,3 +22,8 @@ func (p *Project) SetSecurityGroups(ctx context.Context, vm string, groups []str
 	in := v1.SetSecurityGroups{SecurityGroups: append([]string{}, groups...)}
 	return p.command(ctx, http.MethodPut, "/vms/"+escape(vm)+"/security-groups", in, opts)
 }
+
+// EffectiveRules returns the security group rules that apply to each NIC of a VM.
+func (p *Project) EffectiveRules(ctx context.Context, vm string) (v1.EffectiveRules, error) {
+	return get[v1.EffectiveRules](ctx, p.c, p.path+"/vms/"+escape(vm)+"/effective-rules", nil)
+}

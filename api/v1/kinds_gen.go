@@ -317,6 +317,30 @@ type UpdateLoadBalancer struct {
 	HealthFailures *int64 `json:"health_failures,omitempty"`
 }
 
+// LoadBalancerMembers is the result of the read members of a load balancer.
+type LoadBalancerMembers struct {
+	// How many members each listener has in each state, or why there are none.
+	Summary string `json:"summary,omitempty"`
+	// One entry for each listener and member.
+	Members []LoadBalancerMembersMembers `json:"members,omitempty"`
+}
+
+// LoadBalancerMembersMembers is an object in the field members of LoadBalancerMembers.
+type LoadBalancerMembersMembers struct {
+	// The listener, as PROTOCOL/PORT.
+	Listener string `json:"listener,omitempty"`
+	// The name of the VM.
+	Name string `json:"name,omitempty"`
+	// The IP address and port that the listener forwards to.
+	Address string `json:"address,omitempty"`
+	// Healthy and unchecked members get new connections, and unknown ones may. It is one of healthy, unchecked, unhealthy, pending, stopped, detached, withheld, unknown.
+	Health string `json:"health,omitempty"`
+	// Why the member has this health.
+	Reason string `json:"reason,omitempty"`
+	// The ID of the VM.
+	ID string `json:"id,omitempty"`
+}
+
 // FloatingIP is a floating IP. A floating IP is a public IP address that a project keeps, and can move between its VMs and load balancers.
 type FloatingIP struct {
 	hcp.ResourceView

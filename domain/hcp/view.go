@@ -28,6 +28,7 @@ type VMView struct {
 	Reconcile          Reconcile         `json:"reconcile" doc:"How HCP reconciles fields that are changed outside HCP"`
 	Drift              []Drift           `json:"drift,omitempty" doc:"Fields that differ from the desired state"`
 	Addresses          []Address         `json:"addresses"`
+	FloatingIPs        []string          `json:"floating_ips,omitempty" doc:"Addresses of the floating IPs that are attached to the VM, with IPv4 first. Only get and list return them"`
 	Hostname           string            `json:"hostname"`
 	Image              ImagePinView      `json:"image"`
 	Rebuilds           int               `json:"rebuilds,omitempty" doc:"How often the VM was rebuilt. Each rebuild gives the guest new SSH host keys"`

@@ -24,6 +24,8 @@ type Area struct {
 	Amend map[string]func(*Route)
 	// Explain completes the explanation of a resource, by the name of its kind.
 	Explain map[string]Explainer
+	// FloatingIPs returns the public addresses that the VMs of a project show.
+	FloatingIPs func(context.Context, hcp.ProjectID) (map[hcp.VMID][]string, error)
 	// JobAnswers are samples of the responses that cancelling or retrying one of the area's jobs can have.
 	JobAnswers []any
 	// Checks find the area's items for `system status`.

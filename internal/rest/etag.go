@@ -43,9 +43,9 @@ func (c *Call) IfMatch(present int64) (int64, error) {
 // ETag is the generation, and behind it a mark of what the hypervisor shows:
 // that changes without a generation, and a 304 must not hide it. If-Match looks
 // at the generation alone.
-func ETag(k hcp.Known) string {
+func ETag(k hcp.Known, floatingIPs []string) string {
 	g := strconv.FormatInt(k.VM.Generation, 10)
-	if k.Observed == nil && k.Reachable() {
+	if k.Observed == nil && k.Reachable() && len(floatingIPs) == 0 {
 		return `"` + g + `"`
 	}
 	h := fnv.New32a()
@@ -53,6 +53,9 @@ func ETag(k hcp.Known) string {
 	h.Write([]byte(view.Power + "|" + hcp.Power(view.State)))
 	for _, a := range view.Addresses {
 		h.Write([]byte("|" + a.IP))
+	}
+	for _, ip := range floatingIPs {
+		h.Write([]byte("|" + ip))
 	}
 	if view.Observed != nil {
 		h.Write(strconv.AppendInt(nil, view.Observed.ObservedAt.UnixMicro(), 10))

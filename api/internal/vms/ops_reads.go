@@ -7,8 +7,8 @@ import (
 	"github.com/lotuscloud/hcp/internal/rest"
 )
 
-func opsVMView(k hcp.Known) v1.OpsVM {
-	v := v1.OpsVM{VMView: k.View(), Org: k.VM.Org, Cluster: k.VM.Cluster, Pool: k.VM.Pool, ProviderName: k.VM.ProviderName, ProviderRef: k.VM.Ref}
+func (f floatingIPs) opsView(k hcp.Known) v1.OpsVM {
+	v := v1.OpsVM{VMView: f.view(k), Org: k.VM.Org, Cluster: k.VM.Cluster, Pool: k.VM.Pool, ProviderName: k.VM.ProviderName, ProviderRef: k.VM.Ref}
 	v.Host, v.Move = k.CurrentHost(), pendingMove(k.VM)
 	v.HA = k.Observed != nil && k.Observed.HAManaged
 	if !k.VM.DeletedAt.IsZero() {
@@ -28,7 +28,11 @@ func opsListVMs(s *rest.Server, c *rest.Call) (rest.Answer, error) {
 	if err != nil {
 		return rest.Answer{}, err
 	}
-	return rest.Paged(c, filter, rows, f.Page.Limit, rest.PositionIn(f.Order), opsVMView)
+	public, err := floatingIPsOf(c, rows...)
+	if err != nil {
+		return rest.Answer{}, err
+	}
+	return rest.Paged(c, filter, rows, f.Page.Limit, rest.PositionIn(f.Order), public.opsView)
 }
 
 func opsGetVM(s *rest.Server, c *rest.Call) (rest.Answer, error) {
@@ -36,5 +40,9 @@ func opsGetVM(s *rest.Server, c *rest.Call) (rest.Answer, error) {
 	if err != nil {
 		return rest.Answer{}, err
 	}
-	return rest.OK(opsVMView(k))
+	public, err := floatingIPsOf(c, k)
+	if err != nil {
+		return rest.Answer{}, err
+	}
+	return rest.OK(public.opsView(k))
 }

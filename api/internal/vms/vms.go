@@ -14,8 +14,12 @@ func getVM(s *rest.Server, c *rest.Call) (rest.Answer, error) {
 	if err != nil {
 		return rest.Answer{}, err
 	}
-	view := k.View()
-	tag := rest.ETag(k)
+	public, err := floatingIPsOf(c, k)
+	if err != nil {
+		return rest.Answer{}, err
+	}
+	view := public.view(k)
+	tag := rest.ETag(k, view.FloatingIPs)
 	if none := c.HTTP.Get("If-None-Match"); none != "" && !c.Route.Mutates() && rest.Matches(none, tag) {
 		return rest.Answer{Status: 304, ETag: tag}, nil
 	}
@@ -34,7 +38,11 @@ func (s *handlers) listVMs(c *rest.Call) (rest.Answer, error) {
 	if err != nil {
 		return rest.Answer{}, err
 	}
-	return rest.Paged(c, filter, rows, f.Page.Limit, rest.PositionIn(f.Order), hcp.Known.View)
+	public, err := floatingIPsOf(c, rows...)
+	if err != nil {
+		return rest.Answer{}, err
+	}
+	return rest.Paged(c, filter, rows, f.Page.Limit, rest.PositionIn(f.Order), public.view)
 }
 
 // vmFilter is what the caller asks for, and the same in canonical form.

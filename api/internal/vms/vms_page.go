@@ -40,8 +40,13 @@ func (s *handlers) cachedVMPage(c *rest.Call, f persistence.VMFilter, filter str
 	digest.Write(envelope)
 	items, comma := bytes.IndexByte(envelope, ']'), []byte(",")
 	parts := append(make([][]byte, 0, 2*len(rows)+2), envelope[:items])
+	public := floatingIPs{}
 	for i, row := range rows {
 		view, err := s.vmViews.View(row, store.DecodeVM)
+		if err == nil && view.IsOnSubnet {
+			err = public.read(c, f.Project)
+			view = view.WithFloatingIPs(public[f.Project][row.ID])
+		}
 		if err != nil {
 			return rest.Answer{}, err
 		}

@@ -5,6 +5,8 @@ package vmviews
 
 import (
 	"crypto/sha256"
+	"encoding/json"
+	"slices"
 	"sync"
 
 	"github.com/lotuscloud/hcp/domain/hcp"
@@ -24,8 +26,25 @@ type View struct {
 	JSON []byte
 	// Digest is the SHA-256 of JSON.
 	Digest [sha256.Size]byte
+	// IsOnSubnet is set if the VM can have floating IPs, which are not in its row.
+	IsOnSubnet bool
 
 	source persistence.StoredVM
+}
+
+// WithFloatingIPs returns a view with the field floating_ips. It is not cached.
+func (v *View) WithFloatingIPs(addresses []string) *View {
+	if len(addresses) == 0 {
+		return v
+	}
+	list, _ := json.Marshal(addresses) // Strings always encode.
+	encoded := slices.Concat(v.JSON[:len(v.JSON)-1], []byte(`,"floating_ips":`), list, []byte("}"))
+	return &View{JSON: encoded, Digest: sha256.Sum256(encoded), IsOnSubnet: true}
+}
+
+// IsOnSubnet reports whether a VM has an address on a subnet.
+func IsOnSubnet(vm *hcp.VM) bool {
+	return vm.Holding && slices.ContainsFunc(vm.NICs, hcp.NIC.IsOnSubnet)
 }
 
 func (v *View) size() int {
@@ -55,7 +74,7 @@ func (c *Cache) View(row persistence.StoredVM, decode func(persistence.StoredVM)
 	if err != nil {
 		return nil, err
 	}
-	view = &View{JSON: encoded, Digest: sha256.Sum256(encoded), source: row}
+	view = &View{JSON: encoded, Digest: sha256.Sum256(encoded), IsOnSubnet: IsOnSubnet(&known.VM), source: row}
 	c.add(view)
 	return view, nil
 }

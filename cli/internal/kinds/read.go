@@ -1,8 +1,11 @@
 package kinds
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
+	"fmt"
+	"slices"
 
 	"github.com/spf13/cobra"
 
@@ -97,6 +100,10 @@ func readCommand(k command.Kind, read v1.KindRead) *cobra.Command {
 		if err := resources.Read(cmd.Context(), args[0], read.Name, &result); err != nil {
 			return k.App.About(k.Name, args[0], "").Failed(err)
 		}
+		list := slices.IndexFunc(read.Fields, func(f v1.KindField) bool { return f.Type == v1.FieldObjects && f.Name == read.Name })
+		if list >= 0 && !k.App.IsDocument() {
+			return showReadList(k.App, read.Fields[list], result)
+		}
 		if k.App.IsForPeople() {
 			return command.DescribeLabelled(k.App, result, read.Fields)
 		}
@@ -110,6 +117,29 @@ func readCommand(k command.Kind, read v1.KindRead) *cobra.Command {
 		return command.ShowOne(k.App, objectListing(args[0], read.Fields), object)
 	}
 	return cmd
+}
+
+// showReadList prints the list that a read is named after as a table, and the result's summary as a note.
+func showReadList(a *command.App, list v1.KindField, result json.RawMessage) error {
+	var fields map[string]json.RawMessage
+	var items []map[string]any
+	var summary struct{ Summary string }
+	if err := cmp.Or(json.Unmarshal(result, &fields), json.Unmarshal(result, &summary)); err != nil {
+		return err
+	}
+	if err := json.Unmarshal(fields[list.Name], &items); err != nil && fields[list.Name] != nil {
+		return err
+	}
+	l := objectListing(list.Name, list.Fields)
+	l.Name = func(item map[string]any) string { return fmt.Sprint(item["name"]) }
+	for i, f := range list.Fields {
+		l.Columns[i].IsWide = f.Name == "id"
+	}
+	if err := command.ShowMany(a, l, items); err != nil || summary.Summary == "" {
+		return err
+	}
+	a.Note("Summary: %s.", summary.Summary)
+	return nil
 }
 
 func explainCommand(k command.Kind) *cobra.Command {

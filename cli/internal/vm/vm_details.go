@@ -26,6 +26,9 @@ func vmDetails(a *command.App, v hcp.VMView) [][2]string {
 	for _, a := range v.Addresses {
 		d = append(d, [2]string{"IP address", a.IP + " (" + a.Source + ")"})
 	}
+	for _, ip := range v.FloatingIPs {
+		d = append(d, [2]string{"Floating IP", ip})
+	}
 	d = append(d, [][2]string{
 		{"Flavor", v.Flavor.Name + " (" + command.SizeText(v.Flavor.VCPUs, v.Flavor.MemoryMiB, v.Flavor.DiskGiB) + ")"},
 		{"GPUs", command.GPUText(v.Flavor.GPUs, v.Flavor.GPUPool)},

@@ -22,6 +22,7 @@ func vmSSH(a *command.App) *cobra.Command {
 			"The host key is recorded under the VM's ID instead of its address, so a reused address does not cause a host key warning.",
 		Example: command.Examples(
 			command.Example("Log in as the user debian", "vm ssh web-1 -l debian"),
+			command.Example("Connect from outside the VPC", "vm ssh web-1 -l debian --public"),
 			command.Example("Run a command through a jump host", "vm ssh web-1 -l debian -- -J bastion.example.com uptime")),
 		ValidArgsFunction: a.CompleteOne(a.VMNames),
 		Args: func(cmd *cobra.Command, args []string) error {
@@ -32,12 +33,13 @@ func vmSSH(a *command.App) *cobra.Command {
 		},
 	}
 	user := cmd.Flags().StringP("user", "l", "", "user to log in as (default: as in your ssh configuration)")
+	isPublic := cmd.Flags().Bool("public", false, "connect to the VM's floating IP instead of its private address")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		vm, err := a.GetVM(cmd.Context(), args[0])
 		if err != nil {
 			return err
 		}
-		sshArgs, err := sshArguments(vm, *user)
+		sshArgs, err := sshArguments(vm, *user, *isPublic)
 		if err != nil {
 			return a.About("vm", args[0], "ssh").Failed(err)
 		}
@@ -51,6 +53,10 @@ func vmSSH(a *command.App) *cobra.Command {
 				Cause:   err,
 			}
 		}
+		if len(vm.FloatingIPs) > 0 && !*isPublic {
+			a.Note("Connecting to the private address %s. From outside the VPC, add --public to use the floating IP %s.",
+				sshArgs[len(sshArgs)-1], vm.FloatingIPs[0])
+		}
 		ssh := exec.CommandContext(cmd.Context(), path, append(sshArgs, args[1:]...)...)
 		ssh.Cancel = func() error { return ssh.Process.Signal(syscall.SIGTERM) } // Unlike SIGKILL, it lets ssh restore the terminal.
 		if err = a.RunProgram("ssh", ssh, a.Env); cmd.Context().Err() != nil {
@@ -63,7 +69,7 @@ func vmSSH(a *command.App) *cobra.Command {
 
 // sshArguments ends with the destination, after which ssh accepts more options and then a command. It leaves
 // StrictHostKeyChecking to the user, so ssh asks before it trusts a new VM.
-func sshArguments(vm hcp.VMView, user string) ([]string, error) {
+func sshArguments(vm hcp.VMView, user string, isPublic bool) ([]string, error) {
 	if !hcp.IsID(hcp.KindVM, string(vm.ID)) {
 		return nil, hcp.Errorf(hcp.CodeInternal, "bad_answer", "the server sent an invalid VM ID")
 	}
@@ -71,6 +77,13 @@ func sshArguments(vm hcp.VMView, user string) ([]string, error) {
 		return nil, hcp.Errorf(hcp.CodeConflict, "not_running", "the VM is %s", vm.Power).WithHint("start or resume the VM first")
 	}
 	address, ok := sshAddress(vm)
+	if isPublic {
+		address, _ = netip.ParseAddr(cmp.Or(vm.FloatingIPs...))
+		if ok = address.IsValid() && address.Zone() == ""; !ok {
+			return nil, hcp.Errorf(hcp.CodeConflict, "no_floating_ip", "the VM has no floating IP").
+				WithHint("attach one with hcpctl floating-ip create NAME --vm VM, or omit --public")
+		}
+	}
 	if !ok {
 		return nil, hcp.Errorf(hcp.CodeConflict, "no_address", "the VM has no usable IP address yet").
 			WithHint("wait for the guest to boot; hcpctl vm logs shows its progress")

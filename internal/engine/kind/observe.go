@@ -18,6 +18,8 @@ const DefaultObserveEvery = 30 * time.Second
 type Sight struct {
 	Store persistence.Store
 	Now   time.Time
+	// Services is Job.Services. Only reads have it.
+	Services []any
 
 	parts []resource.Part
 }

@@ -118,6 +118,7 @@ type reader struct {
 
 // ReadOf declares a read whose result is the struct R, with tags like those of a status. get must have no effect.
 // A result with a secret field makes the read sensitive, and only then does get see the resource's secrets.
+// If the result has a list of objects with the read's name, hcpctl prints that as a table, followed by the field summary.
 func ReadOf[R, S, T any](name, summary string, get func(context.Context, Object[S, T], Sight) (R, error)) Read[S, T] {
 	erased := func(ctx context.Context, r resource.Resource, s Sight) (any, error) {
 		o, err := Decode[S, T](r)

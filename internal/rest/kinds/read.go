@@ -154,7 +154,7 @@ func (k Collection) read(read v1.KindRead) rest.Handler {
 			return rest.Answer{}, err
 		}
 		c.SuspendRead() // It may wait for a guest.
-		result, err := k.Read(c.Ctx, read.Name, r, kind.Sight{Store: s.Store, Now: c.Now()})
+		result, err := k.Read(c.Ctx, read.Name, r, kind.Sight{Store: s.Store, Now: c.Now(), Services: s.Services})
 		return rest.Answer{Status: http.StatusOK, Body: result}, err
 	}
 }

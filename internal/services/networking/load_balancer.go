@@ -40,6 +40,9 @@ func LoadBalancerKind() kind.Kind {
 		Example: LoadBalancerSpec{Subnet: "web", Listeners: []string{"tcp/80"}, Selector: map[string]string{"role": "web"}},
 		Admit:   admitLoadBalancer,
 		Prepare: placeLoadBalancer,
+		Reads: []kind.Read[LoadBalancerSpec, LoadBalancerStatus]{
+			kind.ReadOf("members", "List the members of a load balancer with their health", readMembers),
+		},
 	})
 }
 

@@ -101,15 +101,7 @@ func memberPermissions(ctx context.Context, r netsync.Reader, id string) (permis
 
 // membersOf returns those of a load balancer's VMs that run, or ran when their hypervisor last responded, or else all.
 func membersOf(ctx context.Context, r netsync.Reader, o LoadBalancer, vpc string, all bool) (members []network.Member, err error) {
-	var vms []hcp.Known
-	if len(o.Spec.Selector) > 0 {
-		vms, err = r.VMs(ctx, persistence.VMFilter{Project: o.Project, Labels: o.Spec.Selector})
-	}
-	for i := 0; err == nil && i < len(o.Spec.VMs); i++ {
-		var known hcp.Known
-		known, err = r.VM(ctx, o.Spec.VMs[i])
-		vms = append(vms, known)
-	}
+	vms, err := candidatesOf(ctx, r, o)
 	if err != nil {
 		return nil, err
 	}
@@ -124,4 +116,17 @@ func membersOf(ctx context.Context, r netsync.Reader, o LoadBalancer, vpc string
 	}
 	slices.SortFunc(members, func(a, b network.Member) int { return a.Address.Compare(b.Address) })
 	return slices.Compact(members), nil
+}
+
+// candidatesOf returns the VMs that a load balancer selects or names. One can be there twice, and is zero if it is gone.
+func candidatesOf(ctx context.Context, r netsync.Reader, o LoadBalancer) (vms []hcp.Known, err error) {
+	if len(o.Spec.Selector) > 0 {
+		vms, err = r.VMs(ctx, persistence.VMFilter{Project: o.Project, Labels: o.Spec.Selector})
+	}
+	for i := 0; err == nil && i < len(o.Spec.VMs); i++ {
+		var known hcp.Known
+		known, err = r.VM(ctx, o.Spec.VMs[i])
+		vms = append(vms, known)
+	}
+	return vms, err
 }

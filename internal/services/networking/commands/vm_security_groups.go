@@ -34,7 +34,7 @@ func vmSecurityGroups(a *command.App) *cobra.Command {
 	clearAll.Example = command.Examples(
 		command.Example("Deny all inbound connections, and allow all outbound ones", "vm security-groups clear web-1"),
 		command.Example("Check whether the change is allowed", "vm security-groups clear web-1 --dry-run"))
-	return a.Group("security-groups", "Change the security groups of a VM", set, add, remove, clearAll)
+	return a.Group("security-groups", "Change the security groups of a VM, and list their rules", vmRules(a), set, add, remove, clearAll)
 }
 
 // sendGroups changes the security groups of a VM, given the groups on the command line.

@@ -1,6 +1,8 @@
 package network
 
 import (
+	"context"
+
 	"github.com/lotuscloud/hcp/internal/providers/backend"
 	"github.com/lotuscloud/hcp/internal/providers/simulated"
 )
@@ -19,6 +21,28 @@ func SimulatedDriver(w *simulated.World) backend.Driver {
 		if _, err := SettingsOf(c.Options); err != nil {
 			return nil, err
 		}
-		return w.Open(c, "mtu", "dns_servers")
+		connection, err := w.Open(c, "mtu", "dns_servers")
+		return simulatedProvider{connection}, err
 	}}
 }
+
+type simulatedProvider struct{ simulated.Connection }
+
+// Health implements HealthReader. Every simulated check passes.
+func (p simulatedProvider) Health(_ context.Context, o LoadBalancer) (map[Target]Health, error) {
+	have, _ := p.Objects(p.Installation)[o.ID].(LoadBalancer)
+	health := Health{State: Unchecked}
+	if have.IsChecked() {
+		health = Health{State: Healthy, Reason: "the network is simulated"}
+	}
+	found := map[Target]Health{}
+	for _, l := range have.Listeners {
+		for _, m := range have.Members {
+			found[l.Target(m.Address)] = health
+		}
+	}
+	return found, p.Reach()
+}
+
+// ConfirmPorts implements HealthReader.
+func (p simulatedProvider) ConfirmPorts(context.Context, []string) error { return p.Reach() }

@@ -55,3 +55,6 @@ func bracketed(ip netip.Addr) string {
 	}
 	return ip.String()
 }
+
+// roleHeld marks the rows of the members that wait for their first health check.
+const roleHeld = "held"

@@ -2,11 +2,14 @@
 package routes
 
 import (
+	"context"
 	"slices"
 
+	"github.com/lotuscloud/hcp/domain/hcp"
 	"github.com/lotuscloud/hcp/internal/engine/kind"
 	"github.com/lotuscloud/hcp/internal/engine/netsync"
 	"github.com/lotuscloud/hcp/internal/rest"
+	"github.com/lotuscloud/hcp/internal/services/networking"
 	"github.com/lotuscloud/hcp/internal/services/networking/netsetup"
 )
 
@@ -22,7 +25,8 @@ func Area(server *rest.Server) rest.Area {
 		Syncer: kind.Instance[*netsync.Syncer](server.Services)}
 	waits := func(r *rest.Route) { r.WaitsForProvider = true }
 	return rest.Area{
-		Routes: slices.Concat(s.networkRoutes(), s.providerRoutes(), s.ipPoolRoutes(), s.vlanRoutes(), withheldRoutes(), s.orphanRoutes()),
+		Routes: slices.Concat(s.networkRoutes(), s.providerRoutes(), s.ipPoolRoutes(), s.vlanRoutes(), withheldRoutes(), s.orphanRoutes(),
+			s.effectiveRuleRoutes()),
 		Before: map[string]string{"networks.list": "bulk.create", "ops.providers.list": "ops.hosts.drain"},
 		Amend: map[string]func(*rest.Route){
 			"ops.networks.create":       waits,
@@ -32,6 +36,10 @@ func Area(server *rest.Server) rest.Area {
 			"ops.providers.check":       waits,
 			"ops.vlans.set":             waits,
 			"ops.vlans.delete":          waits,
+		},
+		Explain: map[string]rest.Explainer{networking.KindLoadBalancer: s.explainLoadBalancer},
+		FloatingIPs: func(ctx context.Context, project hcp.ProjectID) (map[hcp.VMID][]string, error) {
+			return networking.FloatingIPsByVM(ctx, netsync.Reader{Store: s.Store}, project)
 		},
 		Checks: []rest.Check{
 			{Rank: rest.RankProvider, Find: providerTrouble},

@@ -25,8 +25,9 @@ description:
   - The host variables are C(hcp_id), C(hcp_lrn), C(hcp_name), C(hcp_hostname), C(hcp_project), C(hcp_zone),
     C(hcp_state), C(hcp_power), C(hcp_labels), C(hcp_description), C(hcp_image), C(hcp_flavor), C(hcp_ip_address),
     C(hcp_addresses), C(hcp_networks), C(hcp_fixed_addresses), C(hcp_volumes), C(hcp_placement_group), C(hcp_owner),
-    C(hcp_created_at) and C(hcp_expires_at). Their values are never evaluated as templates.
+    C(hcp_floating_ip), C(hcp_created_at) and C(hcp_expires_at). Their values are never evaluated as templates.
   - C(ansible_host) is the address that C(hcpctl vm ssh) would use. It is not set if the VM has no address.
+    For a VM in a VPC that is its private address, unless you set I(address=public).
 author: LotusCloud
 extends_documentation_fragment: [lotuscloud.hcp.hcp, lotuscloud.hcp.hcp.selector, constructed, inventory_cache]
 options:
@@ -41,6 +42,13 @@ options:
       - If there is no I(projects), I(project) or C(HCP_PROJECT), the inventory has every project of the caller.
     type: list
     elements: str
+  address:
+    description:
+      - With C(public), C(ansible_host) is the VM's floating IP, which can be reached from outside its VPC.
+      - A VM without a floating IP keeps its own address.
+    type: str
+    choices: [private, public]
+    default: private
   hostname:
     description:
       - A Jinja expression for the host's name, without braces, such as C(hcp_name ~ '.example.org').
@@ -96,6 +104,8 @@ class InventoryModule(BaseInventoryPlugin, Constructable, Cacheable):  # type: i
                     self._cache[key] = vms
         except HcpError as error:
             raise AnsibleParserError(str(error)) from None
+        if "address" not in config and any(vm.get("floating_ips") for vm in vms):
+            self.display.v("ansible_host is the private address; set 'address: public' to use the floating IPs.")
         self.inventory.add_group("hcp")
         for vm in vms:
             # ansible-core 2.14's get_option would strip the outer quotes of 'a' ~ hcp_name ~ 'b'.
@@ -118,6 +128,8 @@ class InventoryModule(BaseInventoryPlugin, Constructable, Cacheable):  # type: i
                 raise invalid(f"there is no option {name}", "see ansible-doc -t inventory " + self.NAME)
             if value is None:
                 raise invalid(f"{name} is empty", "set a value, or omit the option")
+        if config.get("address", "private") not in ("private", "public"):
+            raise invalid(f"address cannot be {config['address']}", "use private or public")
         if "{{" in str(config.get("hostname")):
             raise invalid("hostname is a template", "use an expression without braces, such as 'db-' ~ hcp_name")
         options = {name: self.get_option(name) for name in TEMPLATED_OPTIONS}
@@ -141,8 +153,10 @@ class InventoryModule(BaseInventoryPlugin, Constructable, Cacheable):  # type: i
                          hcp_fixed_addresses=vm.get("fixed_addresses", {}))
         variables = {name: wrap_var(value) for name, value in variables.items()}
         variables.update({"hcp_" + name: vm.get(name) for name in GENERATED_VARIABLES})
-        if vm["ip_address"]:
-            variables["ansible_host"] = vm["ip_address"]
+        variables["hcp_floating_ip"] = next(iter(vm.get("floating_ips", [])), None)
+        public = variables["hcp_floating_ip"] if self.get_option("address") == "public" else None
+        if public or vm["ip_address"]:
+            variables["ansible_host"] = public or vm["ip_address"]
 
         host = f"{vm['name']}.{vm['project']}" if is_qualified else vm["name"]
         if hostname:

@@ -1,0 +1,173 @@
+package networking
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"slices"
+
+	v1 "github.com/lotuscloud/hcp/api/v1"
+	"github.com/lotuscloud/hcp/domain/hcp"
+	"github.com/lotuscloud/hcp/internal/engine/netsync"
+	"github.com/lotuscloud/hcp/internal/engine/resource"
+	"github.com/lotuscloud/hcp/internal/services/networking/network"
+)
+
+// EffectiveRules returns what may pass each NIC of a VM.
+func EffectiveRules(ctx context.Context, r netsync.Reader, providers Providers, vm hcp.VM) (all v1.EffectiveRules, _ error) {
+	nics, err := NICsOf(ctx, r.Store, vm)
+	if err != nil {
+		return all, err
+	}
+	facts, err := readRuleFacts(ctx, r, vm)
+	if err != nil {
+		return all, err
+	}
+	if len(nics) > 0 {
+		facts.doubt = doubtAbout(ctx, providers, nics)
+	}
+	all.NICs = []v1.NICRules{}
+	for _, n := range (hcp.Known{VM: vm}).View().NICs {
+		shown := v1.NICRules{Network: n.Network, MAC: n.MAC, Rules: []v1.EffectiveRule{}}
+		i := slices.IndexFunc(nics, func(nic NIC) bool { return nic.MAC == n.MAC && nic.Port != "" })
+		switch {
+		case i < 0:
+			shown.Note = "the NIC has no port at the network provider, which filters traffic"
+		case vm.NoPortSecurity:
+			shown.Note = "the VM has no port security"
+		default:
+			shown.Filtered, shown.Note = true, facts.unfinished()
+			if shown.Rules, err = facts.rulesOf(nics[i]); err != nil {
+				return all, err
+			}
+		}
+		all.NICs = append(all.NICs, shown)
+	}
+	return all, nil
+}
+
+// doubtAbout returns why the provider does not confirm that the NICs follow its latest state, or "" if it does.
+func doubtAbout(ctx context.Context, providers Providers, nics NICs) string {
+	provider, err := providers.Use(ctx, network.Service)
+	if reader, canRead := provider.(network.HealthReader); canRead {
+		var ports []string
+		for _, nic := range nics {
+			ports = append(ports, nic.Port)
+		}
+		err = reader.ConfirmPorts(ctx, ports)
+	}
+	if err != nil {
+		return hcp.AsError(err).Message
+	}
+	return ""
+}
+
+// ruleFacts is what decides the effective rules of one VM.
+type ruleFacts struct {
+	vm       hcp.VM
+	groups   []SecurityGroup
+	names    map[string]string   // of the project's groups, by ID
+	rules    []resource.Resource // of the project
+	withheld map[string]netsync.Withheld
+	doubt    string
+}
+
+func readRuleFacts(ctx context.Context, r netsync.Reader, vm hcp.VM) (f ruleFacts, err error) {
+	f = ruleFacts{vm: vm, names: map[string]string{}}
+	if f.withheld, err = netsync.WithheldOf(ctx, r.Store, vm.Project, KindSecurityGroup); err != nil || len(vm.SecurityGroups) == 0 {
+		return f, err
+	}
+	groups, err := r.ResourcesOfKind(ctx, vm.Project, KindSecurityGroup)
+	if err != nil {
+		return f, err
+	}
+	for _, one := range groups {
+		f.names[one.ID] = one.Name
+	}
+	for _, id := range vm.SecurityGroups {
+		group, err := Get[SecurityGroupSpec, struct{}](ctx, r.Store, vm.Project, KindSecurityGroup, id)
+		if err != nil {
+			return f, err
+		}
+		f.groups = append(f.groups, group)
+	}
+	f.rules, err = r.ResourcesOfKind(ctx, vm.Project, KindRule)
+	slices.SortFunc(f.rules, func(a, b resource.Resource) int { return cmp.Compare(a.Name, b.Name) })
+	return f, err
+}
+
+// unfinished names a change of the VM or of one of its groups that may have left a wider permission in force.
+func (f ruleFacts) unfinished() string {
+	if f.isJoining() {
+		return "the last change of the VM's security groups has not finished, so its former groups may still apply"
+	}
+	for _, g := range f.groups {
+		if g.ObservedGeneration < g.Generation {
+			return "the last change of the security group " + g.Name + " has not finished"
+		}
+	}
+	return ""
+}
+
+func (f ruleFacts) isJoining() bool {
+	last := f.vm.LastJob
+	return f.vm.Activity == hcp.JobSetSecurityGroups || last != nil && last.Kind == hcp.JobSetSecurityGroups && last.State != hcp.JobSucceeded
+}
+
+func (f ruleFacts) isWithheld(id, permission string) bool {
+	return slices.Contains(f.withheld[id].Permissions, permission)
+}
+
+func (f ruleFacts) rulesOf(nic NIC) ([]v1.EffectiveRule, error) {
+	rules, port := []v1.EffectiveRule{}, portOf(nic, true, f.groups)
+	if port.HasAllEgress() {
+		rules = append(rules, f.withState(v1.EffectiveRule{}, resource.Meta{}, f.isWithheld(string(f.vm.ID), network.AllEgress)))
+	}
+	for _, g := range f.groups {
+		if !slices.Contains(port.Groups, g.ID) {
+			continue
+		}
+		isWithheld := func(permission string) bool {
+			return f.isWithheld(g.ID, permission) || f.isWithheld(string(f.vm.ID), network.Membership(g.ID))
+		}
+		for _, stored := range f.rules {
+			var spec RuleSpec
+			if err := json.Unmarshal(stored.Spec, &spec); err != nil {
+				return nil, err
+			} else if spec.Group != g.ID {
+				continue
+			}
+			shown := v1.EffectiveRule{GroupName: g.Name, RemoteGroupName: f.names[spec.RemoteGroup]}
+			rule, err := spec.Parse()
+			if err := cmp.Or(err, json.Unmarshal(stored.View(), &shown.Rule)); err != nil {
+				return nil, err
+			}
+			rules = append(rules, f.withState(shown, stored.Meta, isWithheld(rule.Permission())))
+		}
+		if !g.Spec.RestrictEgress {
+			rules = append(rules, f.withState(v1.EffectiveRule{GroupName: g.Name}, g.Meta, isWithheld(network.AllEgress)))
+		}
+	}
+	return rules, nil
+}
+
+// withState sets the state of a rule. source is the resource that asks for it, and is zero if none does.
+func (f ruleFacts) withState(r v1.EffectiveRule, source resource.Meta, isWithheld bool) v1.EffectiveRule {
+	switch {
+	case isWithheld:
+		r.State, r.Reason = v1.RuleWithheld, "it may have been revoked after the restored backup"
+	case source.State == hcp.ResourceDeleting || source.HasFailedDelete():
+		r.State, r.Reason = v1.RuleRemoving, "its delete has not finished"
+	case source.State == hcp.ResourceError:
+		r.State, r.Reason = v1.RulePending, "its last job has failed"
+	case source.ObservedGeneration < source.Generation:
+		r.State, r.Reason = v1.RulePending, "its last change has not finished"
+	case f.isJoining() || f.vm.Lifecycle == hcp.LifecycleCreating:
+		r.State, r.Reason = v1.RulePending, "the VM's last change has not finished"
+	case f.doubt != "":
+		r.State, r.Reason = v1.RuleUnconfirmed, f.doubt
+	default:
+		r.State = v1.RuleApplied
+	}
+	return r
+}
