@@ -488,14 +488,17 @@ const (
 	FormatCompactRows           = hcp.FormatCompactRows
 	FormatCopyIDs               = hcp.FormatCopyIDs
 	FormatDeletionProtection    = hcp.FormatDeletionProtection
+	FormatDeniedDestinations    = hcp.FormatDeniedDestinations
 	FormatHostMaintenance       = hcp.FormatHostMaintenance
 	FormatISO                   = hcp.FormatISO
 	FormatInstallationID        = hcp.FormatInstallationID
 	FormatMetering              = hcp.FormatMetering
 	FormatOwnerOverride         = hcp.FormatOwnerOverride
+	FormatPoolSelection         = hcp.FormatPoolSelection
 	FormatQCOW2                 = hcp.FormatQCOW2
 	FormatRaw                   = hcp.FormatRaw
 	FormatResources             = hcp.FormatResources
+	FormatRuleLists             = hcp.FormatRuleLists
 	FormatScopedKeys            = hcp.FormatScopedKeys
 	FormatScopedNames           = hcp.FormatScopedNames
 	FormatShortVolumeNames      = hcp.FormatShortVolumeNames

@@ -72,6 +72,7 @@ type KindField struct {
 	Protects bool        `json:"protects,omitempty" doc:"While it is true, the resource cannot be deleted"`
 
 	ScopesName bool `json:"scopes_name,omitempty" doc:"Names are unique only within its target, and can be given as PARENT/NAME"`
+	CommaList  bool `json:"comma_list,omitempty" doc:"The string is a list whose items are separated by commas"`
 }
 
 // FieldLimits are the bounds of a field's value, with the meaning that they have in JSON Schema.

@@ -199,21 +199,23 @@ type UpdateSecurityGroup struct {
 	EgressMbps *int64 `json:"egress_mbps,omitempty"`
 }
 
-// SecurityGroupRule is a security group rule. A security group rule allows connections between the VMs of a security group and a CIDR or another group.
+// SecurityGroupRule is a security group rule. A security group rule allows connections between the VMs of a security group and CIDRs or another group.
 type SecurityGroupRule struct {
 	hcp.ResourceView
 	// The security group that it is part of.
 	SecurityGroup string `json:"security_group"`
 	// Whether it allows connections to or from the group's VMs. Defaults to ingress. It is one of ingress, egress.
 	Direction string `json:"direction,omitempty"`
-	// The protocol to allow. icmp includes ICMPv6. It is one of tcp, udp, icmp, any.
+	// The protocol to allow: tcp, udp, sctp, icmp, icmpv4, icmpv6, gre, esp, ah, vrrp, a number from 1 to 255, or any. icmp includes ICMPv6.
 	Protocol string `json:"protocol"`
-	// The destination port or range, such as 443 or 8000-8080. Required for tcp and udp.
+	// The destination ports and ranges, such as 443 or 80,8000-8080. Required for tcp, udp and sctp.
 	Ports string `json:"ports,omitempty"`
-	// The addresses at the other end, such as 0.0.0.0/0 or ::/0. Set either this or remote_group.
+	// The addresses at the other end, such as 10.0.0.0/8 or 0.0.0.0/0,::/0. Set either this or remote_group.
 	CIDR string `json:"cidr,omitempty"`
 	// A security group of the same VPC whose VMs are at the other end.
 	RemoteGroup string `json:"remote_group,omitempty"`
+	// The ICMP messages to allow, each a name, TYPE or TYPE/CODE, such as echo-request or 8,3/4. If omitted, all are allowed.
+	ICMPTypes string `json:"icmp_types,omitempty"`
 }
 
 // CreateSecurityGroupRule is the request to create a security group rule.
@@ -225,14 +227,16 @@ type CreateSecurityGroupRule struct {
 	SecurityGroup string `json:"security_group"`
 	// Whether it allows connections to or from the group's VMs. Defaults to ingress. It is one of ingress, egress.
 	Direction string `json:"direction,omitempty"`
-	// The protocol to allow. icmp includes ICMPv6. It is one of tcp, udp, icmp, any.
+	// The protocol to allow: tcp, udp, sctp, icmp, icmpv4, icmpv6, gre, esp, ah, vrrp, a number from 1 to 255, or any. icmp includes ICMPv6.
 	Protocol string `json:"protocol"`
-	// The destination port or range, such as 443 or 8000-8080. Required for tcp and udp.
+	// The destination ports and ranges, such as 443 or 80,8000-8080. Required for tcp, udp and sctp.
 	Ports string `json:"ports,omitempty"`
-	// The addresses at the other end, such as 0.0.0.0/0 or ::/0. Set either this or remote_group.
+	// The addresses at the other end, such as 10.0.0.0/8 or 0.0.0.0/0,::/0. Set either this or remote_group.
 	CIDR string `json:"cidr,omitempty"`
 	// A security group of the same VPC whose VMs are at the other end.
 	RemoteGroup string `json:"remote_group,omitempty"`
+	// The ICMP messages to allow, each a name, TYPE or TYPE/CODE, such as echo-request or 8,3/4. If omitted, all are allowed.
+	ICMPTypes string `json:"icmp_types,omitempty"`
 }
 
 // UpdateSecurityGroupRule is the request to update a security group rule. Each field that is not nil replaces the stored one.
@@ -242,14 +246,16 @@ type UpdateSecurityGroupRule struct {
 	Labels      *map[string]string `json:"labels,omitempty"`
 	// Whether it allows connections to or from the group's VMs. Defaults to ingress. It is one of ingress, egress.
 	Direction *string `json:"direction,omitempty"`
-	// The protocol to allow. icmp includes ICMPv6. It is one of tcp, udp, icmp, any.
+	// The protocol to allow: tcp, udp, sctp, icmp, icmpv4, icmpv6, gre, esp, ah, vrrp, a number from 1 to 255, or any. icmp includes ICMPv6.
 	Protocol *string `json:"protocol,omitempty"`
-	// The destination port or range, such as 443 or 8000-8080. Required for tcp and udp.
+	// The destination ports and ranges, such as 443 or 80,8000-8080. Required for tcp, udp and sctp.
 	Ports *string `json:"ports,omitempty"`
-	// The addresses at the other end, such as 0.0.0.0/0 or ::/0. Set either this or remote_group.
+	// The addresses at the other end, such as 10.0.0.0/8 or 0.0.0.0/0,::/0. Set either this or remote_group.
 	CIDR *string `json:"cidr,omitempty"`
 	// A security group of the same VPC whose VMs are at the other end.
 	RemoteGroup *string `json:"remote_group,omitempty"`
+	// The ICMP messages to allow, each a name, TYPE or TYPE/CODE, such as echo-request or 8,3/4. If omitted, all are allowed.
+	ICMPTypes *string `json:"icmp_types,omitempty"`
 }
 
 // LoadBalancer is a load balancer. A load balancer spreads TCP and UDP connections over the healthy VMs among its members.
@@ -344,7 +350,7 @@ type LoadBalancerMembersMembers struct {
 // FloatingIP is a floating IP. A floating IP is a public IP address that a project keeps, and can move between its VMs and load balancers.
 type FloatingIP struct {
 	hcp.ResourceView
-	// The name or ID of the IP pool to take it from. If omitted, HCP takes an IPv4 address from any pool.
+	// The name or ID of the IP pool to take it from. If omitted, HCP takes an IPv4 address, from the default pool if possible.
 	Pool string `json:"pool,omitempty"`
 	// The public IP address to use. If omitted, HCP chooses one.
 	Address string `json:"address,omitempty"`
@@ -361,7 +367,7 @@ type CreateFloatingIP struct {
 	Name        string            `json:"name"`
 	Description string            `json:"description,omitempty"`
 	Labels      map[string]string `json:"labels,omitempty"`
-	// The name or ID of the IP pool to take it from. If omitted, HCP takes an IPv4 address from any pool.
+	// The name or ID of the IP pool to take it from. If omitted, HCP takes an IPv4 address, from the default pool if possible.
 	Pool string `json:"pool,omitempty"`
 	// The public IP address to use. If omitted, HCP chooses one.
 	Address string `json:"address,omitempty"`

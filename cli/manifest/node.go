@@ -38,6 +38,9 @@ func valueOf(node *yamlfile.Node, name string, s *Schema) any {
 	if s.isLenient && s.Type == "array" && node.Text != "" && node.Kind != yamlfile.Null {
 		return []any{valueOf(node, name, s.Items)}
 	}
+	if list := commaList(node); s.isCommaList && list != "" {
+		return list
+	}
 	switch node.Kind {
 	case yamlfile.Null:
 		return nil
@@ -80,4 +83,16 @@ func valueOf(node *yamlfile.Node, name string, s *Schema) any {
 		return s.Enum[i]
 	}
 	return node.Text
+}
+
+// commaList joins a list of scalars. It returns "" for anything else, so that an empty list cannot clear a field.
+func commaList(node *yamlfile.Node) string {
+	items := make([]string, len(node.Items))
+	for i, item := range node.Items {
+		if item.Text == "" || item.Kind == yamlfile.Null {
+			return ""
+		}
+		items[i] = item.Text
+	}
+	return strings.Join(items, ",")
 }

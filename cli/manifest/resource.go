@@ -223,7 +223,7 @@ func (r Resource) schema() *Schema { return r.schemaOf(r.settable()) }
 func (r Resource) schemaOf(fields []v1.KindField) *Schema {
 	spec := &Schema{Type: "object", Others: false, Properties: map[string]*Schema{}}
 	for _, f := range fields {
-		s := &Schema{Type: string(f.Type), Enum: f.Enum, isLenient: true}
+		s := &Schema{Type: string(f.Type), Enum: f.Enum, isLenient: true, isCommaList: f.CommaList}
 		if f.Ref != "" && (f.Required || f.Type == v1.FieldStrings) {
 			s.MinLength = 1
 		}

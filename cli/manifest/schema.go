@@ -32,6 +32,8 @@ type Schema struct {
 	// isLenient marks a field of a registered kind, which takes a number for a string, a single value for a list, and
 	// any case of an enum value.
 	isLenient bool
+	// isCommaList marks a string that also takes a list of its items.
+	isCommaList bool
 }
 
 // FileSchema is the schema of one document of any kind, for editors.

@@ -63,6 +63,18 @@ const FormatDeletionProtection Format = "deletion-protection"
 // take any of them for the one with that name.
 const FormatScopedNames Format = "scoped-names"
 
+// FormatRuleLists allows security group rules with lists, ICMP types and further protocols. Earlier releases would fail
+// to apply the rule's group, or allow all ICMP types.
+const FormatRuleLists Format = "rule-lists"
+
+// FormatPoolSelection allows default IP pools, and pools that are limited to projects. Earlier releases would let every
+// project use such a pool.
+const FormatPoolSelection Format = "pool-selection"
+
+// FormatDeniedDestinations allows the network provider's options denied_destinations and allowed_destinations. Earlier
+// releases would refuse to use the provider.
+const FormatDeniedDestinations Format = "denied-destinations"
+
 // Formats lists the formats that this release supports. A format is never removed from the list.
 func Formats() []Format {
 	return []Format{
@@ -70,11 +82,14 @@ func Formats() []Format {
 		FormatCompactRows,
 		FormatCopyIDs,
 		FormatDeletionProtection,
+		FormatDeniedDestinations,
 		FormatHostMaintenance,
 		FormatInstallationID,
 		FormatMetering,
 		FormatOwnerOverride,
+		FormatPoolSelection,
 		FormatResources,
+		FormatRuleLists,
 		FormatScopedKeys,
 		FormatScopedNames,
 		FormatShortVolumeNames,

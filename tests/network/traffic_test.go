@@ -35,6 +35,7 @@ func TestTraffic(t *testing.T) {
 			"OutboundNAT":          c.outboundNAT,
 			"FloatingIP":           c.floatingIP,
 			"PrivateAddresses":     c.privateAddresses,
+			"DeniedDestinations":   c.deniedDestinations,
 			"LoadBalancer":         c.loadBalancer,
 			"IsolatedLoadBalancer": c.isolatedLoadBalancer,
 			"HealthChecks":         c.healthChecks,

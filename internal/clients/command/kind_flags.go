@@ -64,6 +64,10 @@ func (k Kind) addFlag(cmd *cobra.Command, f v1.KindField, name string) {
 	default:
 		cmd.Flags().String(name, "", help)
 	}
+	if f.Type != v1.FieldBoolean && f.Type != v1.FieldStrings && f.Type != v1.FieldMap {
+		flag := cmd.Flags().Lookup(name)
+		flag.Value = &repeated{Value: flag.Value, app: k.App, name: name, isList: f.CommaList}
+	}
 	if target, isKind := k.App.Kind(f.Ref); isKind {
 		k.App.CompleteFlag(cmd, name, target.Names)
 	} else if !takesFile(f) {
@@ -89,8 +93,8 @@ func fieldHelp(f v1.KindField, isCreate bool) string {
 	note(isNested(f), shapeOf(f)+" as JSON or YAML; the text, a file, or - for standard input")
 	note(f.Type == v1.FieldObject && !isCreate, "omitted fields are kept")
 	note(f.Type == v1.FieldMap, "key=value; repeatable")
-	note(f.Type == v1.FieldStrings, "repeatable")
-	note((f.Type == v1.FieldStrings || f.Type == v1.FieldObjects) && !isCreate, "replaces the list")
+	note(f.Type == v1.FieldStrings || f.CommaList, "repeatable")
+	note((f.Type == v1.FieldStrings || f.CommaList || f.Type == v1.FieldObjects) && !isCreate, "replaces the list")
 	note(f.Type == v1.FieldBoolean && !isCreate, "=false turns it off")
 	note(f.Required && isCreate, "required")
 	if len(notes) > 0 {

@@ -65,10 +65,8 @@ func (s *Service) tryResource(ctx context.Context, k kind.Kind, a *Attempt, race
 	if err := s.refuseResourceByPolicy(ctx, a, k, hcp.Verb(k.Action(r.Verb)), next); err != nil {
 		return hcp.Answer{}, err
 	}
-	if r.Verb == resource.Create && DefaultLimit(k) > 0 {
-		if err := s.checkCount(ctx, k, r.Project); err != nil {
-			return hcp.Answer{}, err
-		}
+	if err := s.checkCount(ctx, k, r.Project, current.Resource, next); err != nil {
+		return hcp.Answer{}, err
 	}
 	if guard := s.Guards[k.Name]; guard != nil && r.Verb != resource.Create {
 		if err := guard(ctx, r, current.Resource, next); err != nil {
@@ -215,16 +213,24 @@ func (s *Service) checkFormat(ctx context.Context, k kind.Kind) error {
 // Unlike VMs, they use no capacity that would bound them. Concurrent creates may exceed it slightly.
 const MaxWithoutQuota = 1000
 
-func (s *Service) checkCount(ctx context.Context, k kind.Kind, project hcp.ProjectID) error {
+// checkCount applies the default limit. An update can exceed it too, if a resource counts as several.
+func (s *Service) checkCount(ctx context.Context, k kind.Kind, project hcp.ProjectID, current, next resource.Resource) error {
+	limit := DefaultLimit(k)
+	if limit == 0 {
+		return nil
+	}
+	more := next.Usage[k.Quota[0]] - current.Usage[k.Quota[0]]
+	if more <= 0 {
+		return nil
+	}
 	subject := hcp.QuotaSubject{Scope: hcp.QuotaProject, ID: string(project.Tenant())}
 	use, err := s.Store.Quota(ctx, []hcp.QuotaSubject{subject})
 	if err != nil {
 		return err
 	}
-	limit := DefaultLimit(k)
 	for _, line := range use[0].Lines {
-		if line.Resource == k.Quota[0] && line.Limit.Unlimited && line.Used >= limit {
-			return hcp.QuotaRefusal(subject, line.Resource, hcp.LimitOf(limit), line.Used, 1).
+		if line.Resource == k.Quota[0] && line.Limit.Unlimited && line.Used+more > limit {
+			return hcp.QuotaRefusal(subject, line.Resource, hcp.LimitOf(limit), line.Used, more).
 				WithHint("this limit applies while the project's quota is unlimited; delete unused " + k.PluralNoun() + ", or ask the operator to set a higher number")
 		}
 	}

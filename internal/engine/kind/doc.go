@@ -20,6 +20,8 @@
 //   - immutable: An update cannot change the field.
 //   - column: Tables show the field.
 //   - file: Its hcpctl flag also takes a file.
+//   - comma_list: The string has items that are separated by commas. Its flag repeats, and manifests and Ansible take a list.
+//     It lets a released string become a list; a new field is a []string.
 //   - sticky: An update cannot always clear the field, as with a lock. Terraform keeps its value if the configuration omits it.
 //   - default=VALUE: An optional string or integer has this value if it is omitted, empty or 0.
 //   - secret: The string is stored sealed, and only steps and sensitive reads get it. A request, Admit or Prepare sets it.

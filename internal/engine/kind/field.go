@@ -28,7 +28,7 @@ const commonTags = "json doc label kind enum minimum maximum minLength maxLength
 
 var (
 	inSpec = place{"a spec", false, "ref edge names relative_to assigned_in",
-		"immutable column file sticky default secret once protects scopes_name"}
+		"immutable column file sticky default secret once protects scopes_name comma_list"}
 	inStatus = place{"a status", true, "follows", "immutable column secret once"}
 	inArgs   = place{"the arguments of a verb", false, "ref", "file default"}
 	inResult = place{"the result of a read", true, "", "secret"}
@@ -73,7 +73,7 @@ func describeField(f reflect.StructField, in place) (field v1.KindField, err err
 		Required: !in.isReadOnly && options == "", ReadOnly: in.isReadOnly,
 		Immutable: has("immutable"), Column: has("column"), File: has("file"), Sticky: has("sticky"),
 		Secret: has("secret"), Once: has("once"), Protects: has("protects"), RelativeTo: f.Tag.Get("relative_to"),
-		AssignedIn: f.Tag.Get("assigned_in"), ScopesName: has("scopes_name")}
+		AssignedIn: f.Tag.Get("assigned_in"), ScopesName: has("scopes_name"), CommaList: has("comma_list")}
 	field.Names, field.IDField, _ = strings.Cut(f.Tag.Get("names"), ",")
 	if field.Ref != "" && in == inSpec {
 		field.Edge = cmp.Or(hcp.EdgeType(f.Tag.Get("edge")), hcp.EdgeBelongsTo)
@@ -157,6 +157,8 @@ func checkField(f v1.KindField) error {
 		return errors.New("only a string that is not a reference can have the tag names")
 	case !slices.Contains([]string{"", "volume", "zone"}, f.Names):
 		return errors.New("the tag names is for a volume or a zone; use ref for other kinds")
+	case f.CommaList && (!isText || f.File || f.Secret || f.Enum != nil):
+		return errors.New("only a plain string can be a comma_list")
 	case f.Follows != nil && f.Immutable:
 		return errors.New("only a field that is not immutable can have the tag follows")
 	case f.Secret && (!isText || f.Names != "" || f.Column), f.Once && !f.Secret:

@@ -39,6 +39,17 @@ func (e Env) Claim(ctx context.Context, c resource.Claim) (holder string, err er
 	return claims.ClaimHolder(ctx, c, e.next.ID)
 }
 
+// Share reserves a range together with the resources that have the same Sharer, and returns the ID of one of them, if any.
+func (e Env) Share(ctx context.Context, c resource.Claim) (other string, err error) {
+	claims, err := persistence.ClaimsOf(e.Store)
+	if err != nil {
+		return "", err
+	}
+	e.next.Claims = append(e.next.Claims, c)
+	c.Sharer = ""
+	return claims.ClaimHolder(ctx, c, e.next.ID)
+}
+
 // HoldAddress reserves an IP address until the resource is deleted.
 func (e Env) HoldAddress(network hcp.NetworkID, ip string) {
 	e.next.Addresses = append(slices.Clip(e.next.Addresses), resource.Address{Network: network, IP: ip})

@@ -138,11 +138,16 @@ func (f ruleFacts) rulesOf(nic NIC) ([]v1.EffectiveRule, error) {
 				continue
 			}
 			shown := v1.EffectiveRule{GroupName: g.Name, RemoteGroupName: f.names[spec.RemoteGroup]}
-			rule, err := spec.Parse()
+			expanded, err := spec.Rules()
 			if err := cmp.Or(err, json.Unmarshal(stored.View(), &shown.Rule)); err != nil {
 				return nil, err
 			}
-			rules = append(rules, f.withState(shown, stored.Meta, isWithheld(rule.Permission())))
+			kept := slices.DeleteFunc(slices.Clone(expanded), func(r network.Rule) bool { return isWithheld(r.Permission()) })
+			shown = f.withState(shown, stored.Meta, len(kept) < len(expanded))
+			if shown.State == v1.RuleWithheld && len(kept) > 0 {
+				shown.Reason = "a part of it may have been revoked after the restored backup; the rest is not withheld"
+			}
+			rules = append(rules, shown)
 		}
 		if !g.Spec.RestrictEgress {
 			rules = append(rules, f.withState(v1.EffectiveRule{GroupName: g.Name}, g.Meta, isWithheld(network.AllEgress)))

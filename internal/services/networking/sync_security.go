@@ -22,11 +22,11 @@ func deriveSecurityGroup(ctx context.Context, r netsync.Reader, id string) (back
 		if stored.Spec.Group != id { // It names this group as its remote one.
 			continue
 		}
-		rule, err := stored.Spec.Parse()
+		expanded, err := stored.Spec.Rules()
 		if err != nil {
 			return nil, err
 		}
-		group.Rules = append(group.Rules, rule)
+		group.Rules = append(group.Rules, expanded...)
 	}
 	return group, err
 }

@@ -6,7 +6,7 @@ import (
 )
 
 // goTerms are the words that Go does not write with only an initial capital. Changing the list may rename exported fields.
-const goTerms = "API CIDR CIDRs CPU DHCP DNS GiB HTTP HTTPS ID IDs IP IPs IPv4 IPv6 LRN MAC MiB MTU " +
+const goTerms = "API CIDR CIDRs CPU DHCP DNS GiB HTTP HTTPS ICMP ID IDs IP IPs IPv4 IPv6 LRN MAC MiB MTU " +
 	"SSH TLS TTL URL URLs VCPUs VM VMs VPC VPCs"
 
 // labelTerms are the words that a heading does not write in lowercase.

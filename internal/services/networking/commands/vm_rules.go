@@ -24,6 +24,13 @@ func (r ruleRow) rule() v1.StoredRule {
 	return implicit
 }
 
+func icmpCell(r v1.StoredRule) string {
+	if r.ICMPTypes == "" {
+		return ""
+	}
+	return "types " + r.ICMPTypes
+}
+
 var ruleListing = command.Listing[ruleRow]{
 	Noun: "rules", Name: func(r ruleRow) string { return r.rule().Name },
 	Columns: []command.Column[ruleRow]{
@@ -32,7 +39,7 @@ var ruleListing = command.Listing[ruleRow]{
 		{Head: "RULE", Keep: true, Cell: func(_ *command.App, r ruleRow) string { return r.rule().Name }},
 		{Head: "DIRECTION", Keep: true, Cell: func(_ *command.App, r ruleRow) string { return r.rule().Direction }},
 		{Head: "PROTOCOL", Keep: true, Cell: func(_ *command.App, r ruleRow) string { return r.rule().Protocol }},
-		{Head: "PORTS", Keep: true, Cell: func(_ *command.App, r ruleRow) string { return r.rule().Ports }},
+		{Head: "PORTS", Keep: true, Cell: func(_ *command.App, r ruleRow) string { return cmp.Or(r.rule().Ports, icmpCell(r.rule())) }},
 		{Head: "REMOTE", Keep: true, Cell: func(_ *command.App, r ruleRow) string { return cmp.Or(r.RemoteGroupName, r.rule().CIDR) }},
 		{Head: "STATE", State: true, Keep: true, Cell: func(_ *command.App, r ruleRow) string { return string(r.State) }},
 		{Head: "REASON", Cell: func(_ *command.App, r ruleRow) string { return r.Reason }},

@@ -35,8 +35,9 @@ type SecurityGroup struct {
 // Rule allows connections with the addresses of a CIDR, or with the ports of a group.
 type Rule struct {
 	Egress              bool
-	Protocol            string // tcp, udp, icmp (both versions) or any
-	FirstPort, LastPort uint16 // the destination ports, for tcp and udp
+	Protocol            string // a result of ParseProtocol; icmp is both versions
+	FirstPort, LastPort uint16 // the destination ports, if HasPorts
+	ICMP                ICMP   // for icmpv4 and icmpv6
 	CIDR                netip.Prefix
 	Group               string
 }

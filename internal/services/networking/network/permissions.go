@@ -14,8 +14,15 @@ const AllEgress = "all outbound traffic"
 // Permission names the traffic that the rule allows.
 func (r Rule) Permission() string {
 	traffic, peer := r.Protocol+" traffic", r.Group
-	if r.Protocol == "tcp" || r.Protocol == "udp" {
+	switch {
+	case r.HasPorts():
 		traffic = fmt.Sprintf("%s ports %d-%d", r.Protocol, r.FirstPort, r.LastPort)
+	case r.ICMP.HasCode:
+		traffic = fmt.Sprintf("%s type %d code %d", r.Protocol, r.ICMP.Type, r.ICMP.Code)
+	case r.ICMP.HasType:
+		traffic = fmt.Sprintf("%s type %d", r.Protocol, r.ICMP.Type)
+	case protocolNumbers[r.Protocol] == 0 && r.Protocol != "any" && r.Protocol != "icmp":
+		traffic = "protocol " + traffic
 	}
 	if peer == "" {
 		peer = r.CIDR.String()

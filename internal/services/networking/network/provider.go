@@ -21,7 +21,7 @@ func SimulatedDriver(w *simulated.World) backend.Driver {
 		if _, err := SettingsOf(c.Options); err != nil {
 			return nil, err
 		}
-		connection, err := w.Open(c, "mtu", "dns_servers")
+		connection, err := w.Open(c, "mtu", "dns_servers", OptionDenied, OptionAllowed)
 		return simulatedProvider{connection}, err
 	}}
 }

@@ -14,6 +14,8 @@ import (
 type Settings struct {
 	MTU int          // option mtu
 	DNS []netip.Addr // option dns_servers, for subnets without their own
+	// Denied and Allowed are the options denied_destinations and allowed_destinations. See Denies.
+	Denied, Allowed []netip.Prefix
 }
 
 // SettingsOf validates and returns the shared options of a provider.
@@ -21,14 +23,22 @@ func SettingsOf(options map[string]string) (s Settings, err error) {
 	if s.MTU, err = strconv.Atoi(cmp.Or(options["mtu"], "1400")); err != nil || s.MTU < 1280 || s.MTU > 9000 {
 		return s, hcp.InvalidField("/options/mtu", "invalid_option", "the option mtu must be a number from 1280 to 9000")
 	}
-	for _, server := range strings.FieldsFunc(options["dns_servers"], func(r rune) bool { return r == ',' || r == ' ' }) {
+	for _, server := range itemsOf(options["dns_servers"]) {
 		ip, err := netip.ParseAddr(server)
 		if err != nil || ip.Zone() != "" {
 			return s, hcp.InvalidField("/options/dns_servers", "invalid_option", "the option dns_servers must be IP addresses, separated by commas")
 		}
 		s.DNS = append(s.DNS, ip.Unmap())
 	}
-	return s, nil
+	if s.Denied, err = destinationsOf(options, OptionDenied); err != nil {
+		return s, err
+	}
+	s.Allowed, err = destinationsOf(options, OptionAllowed)
+	return s, err
+}
+
+func itemsOf(option string) []string {
+	return strings.FieldsFunc(option, func(r rune) bool { return r == ',' || r == ' ' })
 }
 
 // Pool is a range of the public network, from which VPCs get their NAT addresses and projects their floating IPs.

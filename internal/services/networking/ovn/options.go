@@ -39,7 +39,7 @@ func invalidOption(name, problem string) error {
 
 func settingsOf(c backend.Config) (s settings, err error) {
 	known := []string{"southbound", "mtu", "dns_servers", "public_network", "public_vlan", "public_mtu", "gateway_chassis",
-		"vlan_network", "vlan_chassis", "tls_server_name", insecureOption}
+		"vlan_network", "vlan_chassis", "tls_server_name", insecureOption, network.OptionDenied, network.OptionAllowed}
 	if err = c.RefuseUnknown(known, []string{"ca", "cert", "key"}); err != nil {
 		return s, err
 	}

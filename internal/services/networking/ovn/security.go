@@ -103,12 +103,13 @@ func (t *translation) securityGroup(o network.SecurityGroup) error {
 			d, peer = outbound, "dst"
 		}
 		for _, ip := range []string{"ip4", "ip6"} {
+			if !r.HasVersion(ip == "ip4") {
+				continue
+			}
 			// OVN keeps two address sets for each port group, and installs no flow for a match whose set is unknown.
 			remote := "$" + name(r.Group) + "_" + ip
 			if r.Group == "" {
-				if remote = r.CIDR.Masked().String(); family(r.CIDR.Addr()) != ip {
-					continue
-				}
+				remote = r.CIDR.Masked().String()
 			}
 			protocol, isKnown := protocolMatch(r, ip)
 			if !isKnown || r.CIDR.IsValid() == (r.Group != "") {
@@ -121,17 +122,30 @@ func (t *translation) securityGroup(o network.SecurityGroup) error {
 }
 
 func protocolMatch(r network.Rule, ip string) (match string, isKnown bool) {
+	number, hasNumber := network.ProtocolNumber(r.Protocol)
 	switch {
 	case r.Protocol == "any":
 		return "", true
-	case r.Protocol == "icmp":
-		return " && icmp" + ip[len("ip"):], true
-	case r.Protocol != "tcp" && r.Protocol != "udp" || r.FirstPort > r.LastPort:
+	case r.Protocol == "icmp" || number == network.ProtocolICMPv4 || number == network.ProtocolICMPv6:
+		return icmpMatch(r.ICMP, "icmp"+ip[len("ip"):]), true
+	case !hasNumber || r.FirstPort > r.LastPort:
 		return "", false
-	case r.FirstPort <= 1 && r.LastPort == 65535:
+	case !r.HasPorts():
+		return fmt.Sprintf(" && ip.proto == %d", number), true
+	case r.HasAllPorts():
 		return " && " + r.Protocol, true
 	case r.FirstPort == r.LastPort:
 		return fmt.Sprintf(" && %s.dst == %d", r.Protocol, r.FirstPort), true
 	}
 	return fmt.Sprintf(" && %d <= %s.dst <= %d", r.FirstPort, r.Protocol, r.LastPort), true
+}
+
+func icmpMatch(m network.ICMP, icmp string) string {
+	switch {
+	case m.HasCode:
+		return fmt.Sprintf(" && %[1]s.type == %[2]d && %[1]s.code == %[3]d", icmp, m.Type, m.Code)
+	case m.HasType:
+		return fmt.Sprintf(" && %s.type == %d", icmp, m.Type)
+	}
+	return " && " + icmp
 }

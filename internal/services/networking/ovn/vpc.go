@@ -72,7 +72,9 @@ func (t *translation) outbound(o network.VPC, u network.Uplink, router ref) {
 	t.add(t.ref(tableRoute, o.ID, family(ip)), ovsdb.Row{"ip_prefix": netip.PrefixFrom(ip, 0).Masked().String(), "nexthop": u.Gateway.String()}, router)
 	for _, cidr := range o.CIDRs {
 		if cidr.Addr().Is4() == ip.Is4() {
-			t.policy(o.ID, priorityRule, "allow", fmt.Sprintf("%s.src == {%s, %s}", family(ip), cidr, ip))
+			own := fmt.Sprintf("%s.src == {%s, %s}", family(ip), cidr, ip)
+			t.policy(o.ID, priorityRule, "allow", own)
+			t.denyDestinations(o.ID, ip, own)
 			t.add(t.ref(tableNAT, o.ID, family(ip)), ovsdb.Row{"type": "snat", "external_ip": ip.String(), "logical_ip": cidr.String()}, router)
 		}
 	}

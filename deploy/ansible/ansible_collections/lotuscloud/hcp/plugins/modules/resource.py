@@ -151,6 +151,8 @@ def convert(name: str, field: Json, value: object) -> object:
         if field_type == "strings":
             items = string_map(option, dict(enumerate(check_type_list(value))))
             return [choice(field, item) for item in items.values()]
+        if field.get("comma_list") and isinstance(value, list) and value:
+            return ",".join(string_map(option, dict(enumerate(value))).values())
         if field_type == "map":
             return string_map(option, check_type_dict(value))
     except (TypeError, ValueError):
