@@ -32,7 +32,7 @@ func (o *Ops) CreateIPPool(ctx context.Context, in v1.CreateIPPool, opts ...Call
 	return mutate[v1.OpsIPPool](ctx, o.c, http.MethodPost, ops+"/ip-pools", in, opts)
 }
 
-// UpdateIPPool changes the range of a pool.
+// UpdateIPPool changes the range of a pool, its projects, or whether it is the default.
 func (o *Ops) UpdateIPPool(ctx context.Context, pool string, in v1.UpdateIPPool, opts ...CallOption) (v1.OpsIPPool, error) {
 	return mutate[v1.OpsIPPool](ctx, o.c, http.MethodPatch, ipPoolPath(pool), in, opts)
 }

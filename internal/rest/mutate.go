@@ -31,7 +31,9 @@ type Change struct {
 	// Shown is answered once instead of body, which is all that is remembered for
 	// whoever repeats the call: a secret is not.
 	Shown any
-	Data  hcp.EventData
+
+	Warnings []string // see Answer.Warnings
+	Data     hcp.EventData
 	// Project receives the event if an operator changes it. A tenant's change always goes to the tenant's project.
 	Project hcp.Project
 	// Also are further events for operators, without ID, actor and time.
@@ -62,7 +64,7 @@ func (s *Server) Commit(c *Call, ch Change) (Answer, error) {
 	if err := s.mayChange(c, ch.Records); err != nil {
 		return Answer{}, err
 	}
-	a := Answer{Status: ch.Status}
+	a := Answer{Status: ch.Status, Warnings: ch.Warnings}
 	if ch.Body != nil {
 		b, err := json.Marshal(ch.Body)
 		if err != nil {

@@ -57,7 +57,7 @@ func isOutside(pool *network.Pool, address string) bool {
 	return ip.Less(first) || last.Less(ip)
 }
 
-// checkPoolRanges keeps the addresses that are in use within the ranges of their pools.
+// checkPoolRanges keeps the addresses that are in use within the ranges of their pools, and new ones with their projects.
 func (g *Group) checkPoolRanges(ctx context.Context, p *Prepared, _ *plan) (*persistence.Refusal, error) {
 	for _, a := range p.Addresses {
 		if a.Release || !hcp.IsID(hcp.KindIPPool, string(a.Network)) {
@@ -67,7 +67,10 @@ func (g *Group) checkPoolRanges(ctx context.Context, p *Prepared, _ *plan) (*per
 		if err != nil {
 			return nil, err
 		}
-		if pool != nil && isOutside(pool, a.IP) { // Admission then starts over with the new range.
+		if pool == nil {
+			continue
+		}
+		if isOutside(pool, a.IP) || p.Resource != nil && !pool.IsOpenTo(p.Resource.Project) { // Admission then starts over.
 			return &persistence.Refusal{Kind: persistence.RefusedAddress, Err: hcp.AddressTaken()}, nil
 		}
 	}

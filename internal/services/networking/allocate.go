@@ -48,8 +48,14 @@ func Pools(ctx context.Context, store persistence.Catalogue) ([]network.Pool, er
 	return persistence.ReadRecords[network.Pool](ctx, store, persistence.RecordIPPool, "")
 }
 
+// poolsOf returns the pools that a project can use, in the order in which they are tried.
+func poolsOf(ctx context.Context, store persistence.Catalogue, project hcp.ProjectID) ([]network.Pool, error) {
+	all, err := Pools(ctx, store)
+	return network.PoolsOf(project, all), err
+}
+
 func ofVersion(pools []network.Pool, is4 bool) []network.Pool {
-	return slices.DeleteFunc(slices.Clone(pools), func(p network.Pool) bool { return p.CIDR.Addr().Is4() != is4 })
+	return slices.DeleteFunc(slices.Clone(pools), func(p network.Pool) bool { return p.Is4() != is4 })
 }
 
 // allocatePublic reserves an address in the first pool that has one.

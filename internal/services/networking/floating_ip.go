@@ -15,7 +15,7 @@ import (
 
 // FloatingIPSpec is what users set.
 type FloatingIPSpec struct {
-	Pool         string `json:"pool,omitempty" kind:"immutable" maxLength:"256" doc:"The name or ID of the IP pool to take it from. If omitted, HCP takes an IPv4 address from any pool"`
+	Pool         string `json:"pool,omitempty" kind:"immutable" maxLength:"256" doc:"The name or ID of the IP pool to take it from. If omitted, HCP takes an IPv4 address, from the default pool if possible"`
 	Address      string `json:"address,omitempty" kind:"immutable" assigned_in:"ip_address" maxLength:"64" doc:"The public IP address to use. If omitted, HCP chooses one"`
 	VM           string `json:"vm,omitempty" ref:"vm" edge:"attached_to" kind:"column" doc:"The VM that it forwards to, on its first NIC that is on a subnet"`
 	LoadBalancer string `json:"load_balancer,omitempty" ref:"load-balancer" edge:"attached_to" kind:"column" doc:"The load balancer that it forwards to instead of a VM"`
@@ -70,7 +70,7 @@ func admitFloatingIP(o *FloatingIP) error {
 }
 
 func takeFromPool(ctx context.Context, o *FloatingIP, env kind.Env) error {
-	pools, err := Pools(ctx, env.Store)
+	pools, err := poolsOf(ctx, env.Store, o.Project)
 	if err != nil {
 		return err
 	}

@@ -86,7 +86,10 @@ func placeSubnet(ctx context.Context, o *Subnet, env kind.Env) error {
 			err = claimRange(ctx, env, vpc, cidr, []string{"/cidr", "/ipv6_cidr"}[i])
 		}
 	}
-	return err
+	if err != nil {
+		return err
+	}
+	return warnOfResolvers(ctx, o, env, vpc)
 }
 
 func claimRange(ctx context.Context, env kind.Env, vpc VPC, cidr netip.Prefix, pointer string) error {

@@ -7,6 +7,7 @@ import (
 
 	"github.com/lotuscloud/hcp/domain/hcp"
 	"github.com/lotuscloud/hcp/internal/engine/kind"
+	"github.com/lotuscloud/hcp/internal/services/networking/network"
 )
 
 // VPCSpec is what users set.
@@ -47,7 +48,7 @@ func VPCKind() kind.Kind {
 		Summary: "A VPC is a private network of a project, which routes between its subnets and to the public network",
 		Example: VPCSpec{CIDR: "10.0.0.0/16"},
 		Admit:   admitVPC,
-		Prepare: connectVPC,
+		Prepare: prepareVPC,
 	})
 }
 
@@ -66,32 +67,63 @@ func admitVPC(o *VPC) error {
 	return nil
 }
 
+func prepareVPC(ctx context.Context, o *VPC, env kind.Env) error {
+	if o.Spec.Isolated {
+		return nil
+	}
+	if err := connectVPC(ctx, o, env); err != nil {
+		return err
+	}
+	if o.Stored != nil {
+		return nil
+	}
+	if len(o.Status.NATAddresses) == 0 {
+		o.Warn("VPC %s cannot reach the public network, because the project has no IP pool of its IP version; "+
+			"once the operator has added one, any update connects the VPC", o.Name)
+	}
+	return warnOfHiddenResolvers(ctx, o, env)
+}
+
 // connectVPC also runs in an update, which therefore connects a VPC that is older than the IP pool.
 func connectVPC(ctx context.Context, o *VPC, env kind.Env) error {
 	all, err := Pools(ctx, env.Store)
-	if err != nil || o.Spec.Isolated {
+	if err != nil {
 		return err
 	}
 	for _, cidr := range o.Spec.CIDRs() {
-		pools := ofVersion(all, cidr.Addr().Is4())
+		pools := ofVersion(network.PoolsOf(o.Project, all), cidr.Addr().Is4())
 		if len(pools) == 0 || o.Status.IsPublic(cidr.Addr().Is4()) {
 			continue
 		}
-		for _, p := range pools {
-			if p.CIDR.Overlaps(cidr) && err == nil {
-				err = conflict("/cidr", "cidr_overlaps", fmt.Sprintf("%s overlaps the public network %s", cidr, p.CIDR), "choose another CIDR, or create an isolated VPC")
-			}
-		}
 		var ip string
+		err := checkPublicNetworks(o.Project, cidr, all)
 		if err == nil {
-			ip, err = allocatePublic(ctx, env, pools, o.ID, "delete unused VPCs or floating IPs, create an isolated VPC, or ask the operator to extend the pool")
+			const hint = "delete unused VPCs or floating IPs, create an isolated VPC, or ask the operator to extend the pool"
+			ip, err = allocatePublic(ctx, env, pools, o.ID, hint)
 		}
-		if err != nil && o.Stored != nil { // A rename must not fail because the VPC cannot be connected.
-			return nil
-		} else if err != nil {
+		switch {
+		case err == nil:
+			o.Status.NATAddresses = append(o.Status.NATAddresses, ip)
+		case o.Stored == nil:
 			return err
+		default: // A rename must not fail because the VPC cannot be connected.
+			o.Warn("the range %s of VPC %s is not connected to the public network: %s", cidr, o.Name, hcp.AsError(err).Message)
 		}
-		o.Status.NATAddresses = append(o.Status.NATAddresses, ip)
+	}
+	return nil
+}
+
+// checkPublicNetworks ignores the IPv4 pools of other projects. It cannot ignore their IPv6 pools; see admitVPC.
+func checkPublicNetworks(project hcp.ProjectID, cidr netip.Prefix, pools []network.Pool) error {
+	const hint = "choose another CIDR, or create an isolated VPC"
+	for _, p := range pools {
+		switch {
+		case !p.CIDR.Overlaps(cidr):
+		case p.IsOpenTo(project):
+			return conflict("/cidr", "cidr_overlaps", fmt.Sprintf("%s overlaps the public network %s", cidr, p.CIDR), hint)
+		case !p.Is4():
+			return conflict("/cidr", "cidr_overlaps", fmt.Sprintf("%s overlaps the public network", cidr), hint)
+		}
 	}
 	return nil
 }

@@ -3,6 +3,7 @@ package commands
 import (
 	"context"
 	"strconv"
+	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -13,13 +14,36 @@ import (
 	"github.com/lotuscloud/hcp/internal/clients/failure"
 )
 
-const ipPoolRangeHelp = "addresses that HCP may assign, as FIRST-LAST (required)"
+const (
+	ipPoolRangeHelp    = "addresses that HCP may assign, as FIRST-LAST"
+	ipPoolDefaultHelp  = "make it the default pool of its IP version, for the projects that can use it"
+	ipPoolProjectsHelp = "let only these projects see and use it (names or IDs, separated by commas)"
+)
+
+func defaultCell(p v1.IPPool) string {
+	if p.Default {
+		return "yes"
+	}
+	return "no"
+}
+
+func projectsCell(p v1.OpsIPPool) string {
+	if p.Projects == nil {
+		return "all"
+	}
+	var ids []string
+	for _, id := range *p.Projects {
+		ids = append(ids, string(id))
+	}
+	return strings.Join(ids, ",")
+}
 
 var ipPoolListing = command.Listing[v1.IPPool]{
 	Noun: "IP pools", Name: func(p v1.IPPool) string { return p.Name },
 	Columns: []command.Column[v1.IPPool]{
 		{Head: "NAME", Keep: true, Cell: func(_ *command.App, p v1.IPPool) string { return p.Name }},
 		{Head: "VERSION", Cell: func(_ *command.App, p v1.IPPool) string { return "IPv" + strconv.Itoa(p.IPVersion) }},
+		{Head: "DEFAULT", Cell: func(_ *command.App, p v1.IPPool) string { return defaultCell(p) }},
 		{Head: "ID", IsWide: true, Keep: true, Cell: func(_ *command.App, p v1.IPPool) string { return p.ID }},
 	},
 }
@@ -32,6 +56,8 @@ var opsIPPoolListing = command.Listing[v1.OpsIPPool]{
 		{Head: "GATEWAY", Cell: func(_ *command.App, p v1.OpsIPPool) string { return p.Gateway }},
 		{Head: "RANGE", Cell: func(_ *command.App, p v1.OpsIPPool) string { return string(p.Range) }},
 		{Head: "USED", Right: true, Cell: func(_ *command.App, p v1.OpsIPPool) string { return strconv.Itoa(p.Used) }},
+		{Head: "DEFAULT", Cell: func(_ *command.App, p v1.OpsIPPool) string { return defaultCell(p.IPPool) }},
+		{Head: "PROJECTS", Cell: func(_ *command.App, p v1.OpsIPPool) string { return projectsCell(p) }},
 		{Head: "ID", IsWide: true, Keep: true, Cell: func(_ *command.App, p v1.OpsIPPool) string { return p.ID }},
 	},
 }
@@ -82,7 +108,7 @@ func ipPoolCreate(a *command.App) *cobra.Command {
 		Use: "create NAME", Short: "Create a pool of public IP addresses (operators)", Args: a.WantArgs(1, 1, "IP pool name"),
 		ValidArgsFunction: cobra.NoFileCompletions,
 		Long: "Create a pool on the network provider's public network. VPCs get their NAT addresses from it, and projects " +
-			"their floating IPs.",
+			"their floating IPs. Unless it is the default, it is used only on request or when the earlier pools are full.",
 		Example: command.Examples(
 			command.Example("Create an IPv4 pool",
 				"ip-pool create public --cidr 203.0.113.0/24 --gateway 203.0.113.1 --range 203.0.113.10-203.0.113.250"),
@@ -92,11 +118,16 @@ func ipPoolCreate(a *command.App) *cobra.Command {
 	var in v1.CreateIPPool
 	cmd.Flags().StringVar(&in.CIDR, "cidr", "", "prefix of the public network (required)")
 	cmd.Flags().StringVar(&in.Gateway, "gateway", "", "default gateway on that network (required)")
-	cmd.Flags().StringVar((*string)(&in.Range), "range", "", ipPoolRangeHelp)
+	cmd.Flags().StringVar((*string)(&in.Range), "range", "", ipPoolRangeHelp+" (required)")
+	cmd.Flags().BoolVar(&in.Default, "default", false, ipPoolDefaultHelp)
+	projects := cmd.Flags().StringSlice("projects", nil, ipPoolProjectsHelp)
 	flag := command.KeyFlag(cmd)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		if in.Name = args[0]; in.CIDR == "" || in.Gateway == "" || in.Range == "" {
 			return failure.Usage("missing_flag", "hcpctl ip-pool create requires --cidr, --gateway and --range")
+		}
+		if cmd.Flags().Changed("projects") {
+			in.Projects = projects
 		}
 		o, err := a.Ops()
 		if err != nil {
@@ -111,22 +142,38 @@ func ipPoolCreate(a *command.App) *cobra.Command {
 
 func ipPoolUpdate(a *command.App, names command.WordsFunc) *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "update POOL", Short: "Change the range of an IP pool (operators)", Args: a.WantArgs(1, 1, "IP pool"),
+		Use: "update POOL", Short: "Update an IP pool (operators)", Args: a.WantArgs(1, 1, "IP pool"),
 		ValidArgsFunction: a.CompleteOne(names),
 		Example: command.Examples(command.Example("Extend the range", "ip-pool update public --range 203.0.113.2-203.0.113.254"),
-			command.Example("Check whether the range can shrink", "ip-pool update public --range 203.0.113.10-203.0.113.99 --dry-run")),
+			command.Example("Check whether the range can shrink", "ip-pool update public --range 203.0.113.10-203.0.113.99 --dry-run"),
+			command.Example("Make it the default pool of one project, and hide it from the others",
+				"ip-pool update partner --projects shop --default")),
 	}
-	addresses, flag := cmd.Flags().String("range", "", ipPoolRangeHelp), command.KeyFlag(cmd)
+	var in v1.UpdateIPPool
+	addresses := cmd.Flags().String("range", "", ipPoolRangeHelp)
+	isDefault := cmd.Flags().Bool("default", false, ipPoolDefaultHelp+" (=false withdraws that)")
+	projects := cmd.Flags().StringSlice("projects", nil, ipPoolProjectsHelp)
+	cmd.Flags().BoolVar(&in.AllProjects, "all-projects", false, "let all projects see and use it")
+	flag := command.KeyFlag(cmd)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		if *addresses == "" {
-			return failure.Usage("nothing_to_change", "nothing to change: specify --range")
+		if *addresses != "" {
+			in.Range = (*hcp.AddressRange)(addresses)
+		}
+		if cmd.Flags().Changed("default") {
+			in.Default = isDefault
+		}
+		if cmd.Flags().Changed("projects") {
+			in.Projects = projects
+		}
+		if in == (v1.UpdateIPPool{}) {
+			return failure.Usage("nothing_to_change", "nothing to change: specify --range, --default, --projects or --all-projects")
 		}
 		o, err := a.Ops()
 		if err != nil {
 			return err
 		}
 		key := a.Key(flag)
-		pool, err := o.UpdateIPPool(cmd.Context(), args[0], v1.UpdateIPPool{Range: (*hcp.AddressRange)(addresses)}, client.WithKey(key))
+		pool, err := o.UpdateIPPool(cmd.Context(), args[0], in, client.WithKey(key))
 		return command.Changed(a, "ip-pool", args[0], "update", key, opsIPPoolListing, pool, err)
 	}
 	return cmd

@@ -19,7 +19,7 @@ func (s *Service) Pools(ctx context.Context) ([]network.Pool, error) {
 
 // NewPool returns the addresses of a request as a pool, whose range PutPool validates.
 func NewPool(in v1.CreateIPPool) (p network.Pool, err error) {
-	p.Range = in.Range
+	p.Range, p.IsDefault = in.Range, in.Default
 	p.CIDR, err = netip.ParsePrefix(strings.TrimSpace(in.CIDR))
 	if ip := p.CIDR.Addr(); err != nil || p.CIDR != p.CIDR.Masked() || ip.Is4In6() || !ip.IsGlobalUnicast() {
 		return p, hcp.InvalidField("/cidr", "invalid_cidr", "cidr must be the prefix of a unicast network, such as 203.0.113.0/24")
@@ -31,21 +31,31 @@ func NewPool(in v1.CreateIPPool) (p network.Pool, err error) {
 	return p, nil
 }
 
-// PutPool validates a pool, and returns the change that stores it over a version of its record.
-func (s *Service) PutPool(ctx context.Context, p *network.Pool, version int64) (none persistence.RecordChange, err error) {
+// PutPool validates a pool, and returns the changes that store it over a version of its record. Version 0 adds it.
+// takesDefault lets it replace the default pool of all projects.
+func (s *Service) PutPool(ctx context.Context, p *network.Pool, version int64, takesDefault bool) ([]persistence.RecordChange, error) {
 	p.Range = p.Range.Canonical()
 	if why := rangeFault(*p); why != "" {
-		return none, hcp.InvalidField("/range", "invalid_range", why)
+		return nil, hcp.InvalidField("/range", "invalid_range", why)
 	}
 	if _, err := s.providerWith(ctx, optionPublicNetwork, "an IP pool"); err != nil {
-		return none, err
+		return nil, err
 	}
 	if err := s.checkOtherPools(ctx, *p); err != nil {
-		return none, err
+		return nil, err
 	}
 	if err := s.checkOperatorNetworks(ctx, *p); err != nil {
-		return none, err
+		return nil, err
 	}
+	others, err := s.orderPool(ctx, p, version == 0, takesDefault)
+	if err != nil {
+		return nil, err
+	}
+	own, err := poolRecord(*p, version)
+	return append(others, own), err
+}
+
+func poolRecord(p network.Pool, version int64) (persistence.RecordChange, error) {
 	return withBody(persistence.Record{Kind: persistence.RecordIPPool, ID: string(p.ID), Name: p.Name, Version: version}, p)
 }
 
@@ -108,19 +118,41 @@ func (s *Service) checkOperatorNetworks(ctx context.Context, p network.Pool) err
 	return err
 }
 
-// PoolView returns a pool as tenants see it.
-func PoolView(p network.Pool) v1.IPPool {
-	v := v1.IPPool{ID: string(p.ID), LRN: hcp.LRNOf("ip-pool", string(p.ID)), Name: p.Name, IPVersion: 6}
-	if p.CIDR.Addr().Is4() {
+// PoolView returns one of all pools as a project sees it.
+func PoolView(p network.Pool, project hcp.ProjectID, all []network.Pool) v1.IPPool {
+	v := v1.IPPool{ID: string(p.ID), LRN: hcp.LRNOf("ip-pool", string(p.ID)), Name: p.Name, IPVersion: 6, Default: p.IsFirstFor(project, all)}
+	if p.Is4() {
 		v.IPVersion = 4
 	}
 	return v
 }
 
-// OpsPoolView returns a pool as operators see it.
+// OpsPoolView returns a pool as operators see it. p may be a change that has not been stored yet.
 func (s *Service) OpsPoolView(ctx context.Context, p network.Pool) (v1.OpsIPPool, error) {
+	all, err := s.Pools(ctx)
+	if err != nil {
+		return v1.OpsIPPool{}, err
+	}
+	if i := slices.IndexFunc(all, func(stored network.Pool) bool { return stored.ID == p.ID }); i >= 0 {
+		all[i] = p
+	} else {
+		all = append(all, p)
+		slices.SortFunc(all, func(a, b network.Pool) int { return strings.Compare(a.Name, b.Name) })
+	}
 	used, err := s.Store.AddressesOf(ctx, p.ID, "")
-	return v1.OpsIPPool{IPPool: PoolView(p), CIDR: p.CIDR.String(), Gateway: p.Gateway.String(), Range: p.Range, Used: len(used), CreatedAt: p.CreatedAt}, err
+	v := v1.OpsIPPool{
+		IPPool:    PoolView(p, "", all),
+		CIDR:      p.CIDR.String(),
+		Gateway:   p.Gateway.String(),
+		Range:     p.Range,
+		Used:      len(used),
+		CreatedAt: p.CreatedAt,
+	}
+	v.Default = v.Default || p.IsDefault
+	if p.IsLimited() {
+		v.Projects = &p.Projects
+	}
+	return v, err
 }
 
 // PoolAddresses returns the addresses of a pool that are in use, in ascending order, with their holders. A

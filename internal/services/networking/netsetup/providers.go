@@ -6,6 +6,7 @@ import (
 
 	v1 "github.com/lotuscloud/hcp/api/v1"
 	"github.com/lotuscloud/hcp/domain/hcp"
+	"github.com/lotuscloud/hcp/internal/engine/catalog"
 	"github.com/lotuscloud/hcp/internal/providers/backend"
 	"github.com/lotuscloud/hcp/internal/services/backups/backuptarget"
 	"github.com/lotuscloud/hcp/internal/services/networking/network"
@@ -62,8 +63,16 @@ func (s *Service) PutProvider(ctx context.Context, p *backend.Provider, version 
 	return c, err
 }
 
-// checkNetworkProvider refuses options with which the existing pools or mappings would not work.
+// checkNetworkProvider refuses options with which other nodes, or the existing pools or mappings, would not work.
 func (s *Service) checkNetworkProvider(ctx context.Context, p backend.Provider) error {
+	for _, option := range []string{network.OptionDenied, network.OptionAllowed} {
+		if _, isSet := p.Options[option]; !isSet {
+			continue
+		}
+		if err := catalog.RequireFormat(ctx, s.Store, hcp.FormatDeniedDestinations, "the option "+option+" cannot be set"); err != nil {
+			return err
+		}
+	}
 	pools, err := s.Pools(ctx)
 	if err != nil {
 		return err

@@ -5,7 +5,6 @@ import (
 	"net/netip"
 	"strconv"
 	"strings"
-	"time"
 
 	"github.com/lotuscloud/hcp/domain/hcp"
 )
@@ -39,21 +38,6 @@ func SettingsOf(options map[string]string) (s Settings, err error) {
 
 func itemsOf(option string) []string {
 	return strings.FieldsFunc(option, func(r rune) bool { return r == ',' || r == ' ' })
-}
-
-// Pool is a range of the public network, from which VPCs get their NAT addresses and projects their floating IPs.
-type Pool struct {
-	ID        hcp.NetworkID    `json:"id"`
-	Name      string           `json:"name"`
-	CIDR      netip.Prefix     `json:"cidr"`
-	Gateway   netip.Addr       `json:"gateway"`
-	Range     hcp.AddressRange `json:"range"`
-	CreatedAt time.Time        `json:"created_at"`
-}
-
-// Network returns the pool in the form that addresses are allocated from.
-func (p Pool) Network() hcp.Network {
-	return hcp.Network{ID: p.ID, Name: p.Name, CIDR: p.CIDR.String(), Gateway: p.Gateway.String(), AllocationRange: p.Range}
 }
 
 // VLAN bridges a subnet to a VLAN, so that VMs without port security can join it on clusters that do not run OVN.

@@ -2,6 +2,7 @@ package routes
 
 import (
 	"cmp"
+	"slices"
 
 	"github.com/lotuscloud/hcp/api/auth"
 	v1 "github.com/lotuscloud/hcp/api/v1"
@@ -36,7 +37,7 @@ func (s *handlers) ipPoolRoutes() []rest.Route {
 			v1.CreateIPPool{}, view, rest.Bound(s.createIPPool)),
 		rest.OpsRoute("ops.ip_pools.get", "GET", one, auth.OpsNetworkRead, "ip-pool get", "Show an IP pool with its range", nil, view,
 			rest.Bound(s.getIPPool)),
-		rest.OpsRoute("ops.ip_pools.update", "PATCH", one, auth.NetworkWrite, "ip-pool update", "Change an IP pool's range", v1.UpdateIPPool{},
+		rest.OpsRoute("ops.ip_pools.update", "PATCH", one, auth.NetworkWrite, "ip-pool update", "Update an IP pool", v1.UpdateIPPool{},
 			view, rest.Bound(s.updateIPPool)),
 		rest.OpsRoute("ops.ip_pools.addresses", "GET", one+"/addresses", auth.OpsNetworkRead, "ip-pool addresses",
 			"List the addresses in use and their holders",
@@ -60,7 +61,8 @@ func (s *handlers) listIPPools(c *rest.Call) (rest.Answer, error) {
 		return rest.Answer{}, err
 	}
 	if c.Route.Scope != hcp.ScopeOps {
-		return rest.All(pools, netsetup.PoolView)
+		own := slices.DeleteFunc(slices.Clone(pools), func(p network.Pool) bool { return !p.IsOpenTo(c.Project.ID) })
+		return rest.All(own, func(p network.Pool) v1.IPPool { return netsetup.PoolView(p, c.Project.ID, pools) })
 	}
 	views := make([]v1.OpsIPPool, len(pools))
 	for i := 0; err == nil && i < len(pools); i++ {
@@ -71,11 +73,19 @@ func (s *handlers) listIPPools(c *rest.Call) (rest.Answer, error) {
 
 // getIPPool serves both scopes.
 func (s *handlers) getIPPool(c *rest.Call) (rest.Answer, error) {
+	target := c.Target
 	r, err := theIPPool(c)
-	if err != nil || c.Route.Scope != hcp.ScopeOps {
-		return rest.OKOr(netsetup.PoolView(r.Value), err)
+	switch {
+	case err != nil:
+		return rest.Answer{}, err
+	case c.Route.Scope == hcp.ScopeOps:
+		return rest.OKOr(s.Setup.OpsPoolView(c.Ctx, r.Value))
+	case !r.Value.IsOpenTo(c.Project.ID):
+		c.Target = target // The project can read its audit log.
+		return rest.Answer{}, hcp.NotFound("IP pool")
 	}
-	return rest.OKOr(s.Setup.OpsPoolView(c.Ctx, r.Value))
+	pools, err := s.Setup.Pools(c.Ctx)
+	return rest.OKOr(netsetup.PoolView(r.Value, c.Project.ID, pools), err)
 }
 
 func (s *handlers) listIPPoolAddresses(c *rest.Call) (rest.Answer, error) {
@@ -108,11 +118,14 @@ func (s *handlers) createIPPool(c *rest.Call) (rest.Answer, error) {
 	if err == nil {
 		pool.Name, err = rest.CleanName(in.Name)
 	}
+	if err == nil && in.Projects != nil {
+		pool.Projects, err = s.projectIDs(c, *in.Projects, nil)
+	}
 	if err != nil {
 		return rest.Answer{}, err
 	}
 	pool.ID, pool.CreatedAt = rest.NewID[hcp.NetworkID](s.Server, hcp.KindIPPool), c.Now()
-	return s.putIPPool(c, pool, 0, hcp.EventResourceCreated)
+	return s.putIPPool(c, pool, 0, in.Default)
 }
 
 func (s *handlers) updateIPPool(c *rest.Call) (rest.Answer, error) {
@@ -127,11 +140,44 @@ func (s *handlers) updateIPPool(c *rest.Call) (rest.Answer, error) {
 	if in.Range != nil {
 		r.Value.Range = *in.Range
 	}
-	return s.putIPPool(c, r.Value, r.Version, hcp.EventResourceUpdated)
+	if in.Default != nil {
+		r.Value.IsDefault = *in.Default
+	}
+	switch {
+	case in.Projects != nil && in.AllProjects:
+		err = rest.BadField("/all_projects", "not_both", "set either projects or all_projects")
+	case in.Projects != nil:
+		r.Value.Projects, err = s.projectIDs(c, *in.Projects, r.Value.Projects)
+	case in.AllProjects:
+		r.Value.Projects = nil
+	}
+	if err != nil {
+		return rest.Answer{}, err
+	}
+	return s.putIPPool(c, r.Value, r.Version, in.Default != nil && *in.Default)
 }
 
-func (s *handlers) putIPPool(c *rest.Call, pool network.Pool, version int64, event hcp.EventType) (rest.Answer, error) {
-	rec, err := s.Setup.PutPool(c.Ctx, &pool, version)
+// projectIDs resolves the projects of a pool. It keeps those of stored, even if they have been deleted.
+func (s *handlers) projectIDs(c *rest.Call, refs []string, stored []hcp.ProjectID) (ids []hcp.ProjectID, err error) {
+	for _, ref := range refs {
+		if slices.Contains(stored, hcp.ProjectID(ref)) {
+			ids = append(ids, hcp.ProjectID(ref))
+			continue
+		}
+		project, err := s.Catalog.Projects.Fresh(c.Ctx, ref)
+		if hcp.IsCode(err, hcp.CodeNotFound) {
+			return nil, rest.BadField("/projects", "not_found", "there is no project "+ref+"; use the name or ID of an existing one")
+		} else if err != nil {
+			return nil, err
+		}
+		ids = append(ids, project.Value.ID)
+	}
+	slices.Sort(ids)
+	return slices.Compact(ids), nil
+}
+
+func (s *handlers) putIPPool(c *rest.Call, pool network.Pool, version int64, takesDefault bool) (rest.Answer, error) {
+	records, err := s.Setup.PutPool(c.Ctx, &pool, version, takesDefault)
 	if err != nil {
 		return rest.Answer{}, err
 	}
@@ -139,12 +185,21 @@ func (s *handlers) putIPPool(c *rest.Call, pool network.Pool, version int64, eve
 	if err != nil {
 		return rest.Answer{}, err
 	}
+	warnings, err := s.Setup.PoolWarnings(c.Ctx, pool)
+	if err != nil {
+		return rest.Answer{}, err
+	}
+	event := hcp.EventResourceUpdated
+	if version == 0 {
+		event = hcp.EventResourceCreated
+	}
 	return s.Commit(c, rest.Change{
-		Records: []persistence.RecordChange{rec},
-		Event:   event,
-		Subject: view.LRN,
-		Status:  c.Route.Status,
-		Body:    view,
+		Records:  records,
+		Event:    event,
+		Subject:  view.LRN,
+		Status:   c.Route.Status,
+		Body:     view,
+		Warnings: warnings,
 	})
 }
 

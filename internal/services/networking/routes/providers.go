@@ -157,14 +157,19 @@ func (s *handlers) putProvider(c *rest.Call, p backend.Provider, version int64, 
 	if err != nil {
 		return rest.Answer{}, err
 	}
+	warnings, err := s.Setup.ProviderWarnings(c.Ctx, p)
+	if err != nil {
+		return rest.Answer{}, err
+	}
 	ch := rest.Change{
-		Records: commit.Records,
-		Secrets: commit.Secrets,
-		Event:   hcp.EventResourceUpdated,
-		Subject: p.LRN(),
-		Data:    hcp.EventData{Name: p.Name},
-		Status:  c.Route.Status,
-		Body:    netsetup.ProviderView(p),
+		Records:  commit.Records,
+		Secrets:  commit.Secrets,
+		Event:    hcp.EventResourceUpdated,
+		Subject:  p.LRN(),
+		Data:     hcp.EventData{Name: p.Name},
+		Status:   c.Route.Status,
+		Body:     netsetup.ProviderView(p),
+		Warnings: warnings,
 	}
 	if version == 0 {
 		ch.Event = hcp.EventResourceCreated
