@@ -114,6 +114,8 @@ type Input struct {
 	// SyncPorts has the network provider apply what the store says of the VM's ports, once for each attempt of a step.
 	// That goes on in the background, so the step repeats the call until it is done.
 	SyncPorts func(ctx context.Context) (isDone bool, err error)
+	// PortsNote returns hcp.NoteUnconfirmed if SyncPorts is done, and a host has not applied the change. It may be nil.
+	PortsNote func() string
 	// Stored reads the VM as the API shows it. Only the removal of a NIC has it.
 	Stored func(ctx context.Context) (hcp.Known, error)
 }

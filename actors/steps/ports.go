@@ -26,12 +26,19 @@ func syncSecurityGroups(ctx context.Context, in saga.Input) saga.Result {
 // provider task only, so that an outage does not delay what is under way.
 func afterPorts(action saga.Action) saga.Action {
 	return func(ctx context.Context, in saga.Input) saga.Result {
+		note := in.Step.Note
 		if in.Step.Task == nil && changesPorts(in) {
-			if res := syncPorts(ctx, in); res.Outcome != saga.Done {
-				return res
+			synced := syncPorts(ctx, in)
+			if synced.Outcome != saga.Done {
+				return synced
 			}
+			note = synced.Note
 		}
-		return action(ctx, in)
+		res := action(ctx, in)
+		if note == hcp.NoteUnconfirmed && res.Outcome != saga.Failed {
+			res.Note = note
+		}
+		return res
 	}
 }
 
@@ -56,6 +63,8 @@ func syncPorts(ctx context.Context, in saga.Input) saga.Result {
 		return saga.Fail(err)
 	case !isDone:
 		return saga.Repeat(pause(in.Round / 4))
+	case in.PortsNote != nil:
+		return saga.Finish(in.PortsNote())
 	}
 	return saga.Finish("")
 }

@@ -52,6 +52,9 @@ func (t *turn) apply(job *hcp.Job, r *saga.StepResult, isUndo bool) {
 		t.noteObservation(*o)
 		t.isSeenUnderHA = o.HAManaged
 	}
+	if r.Note == hcp.NoteUnconfirmed { // The step may go on with a provider task, and then syncs no more.
+		job.Steps[r.Index].Note = r.Note
+	}
 	if r.Trail != "" {
 		t.Trail(job, "%s", r.Trail)
 	}

@@ -6,6 +6,7 @@ import (
 
 	"github.com/lotuscloud/hcp/domain/hcp"
 	"github.com/lotuscloud/hcp/drivers"
+	"github.com/lotuscloud/hcp/internal/engine/resource"
 )
 
 const (
@@ -20,13 +21,15 @@ type portSync struct {
 	token  drivers.Token
 	cancel context.CancelFunc
 	done   chan struct{}
+	note   string
 	err    error
 }
 
 // syncPorts implements saga.Input.SyncPorts.
 func (a *adapter) syncPorts(ctx context.Context, token drivers.Token) (isDone bool, err error) {
 	if a.deps.CopiesInline {
-		return true, a.syncNow(ctx, token.VM)
+		_, err = a.syncNow(ctx, token.VM)
+		return true, err
 	}
 	s := a.portSync.Load()
 	if s == nil || s.token != token {
@@ -42,6 +45,14 @@ func (a *adapter) syncPorts(ctx context.Context, token drivers.Token) (isDone bo
 		return false, nil
 	}
 	return true, s.err
+}
+
+// portsNote implements saga.Input.PortsNote.
+func (a *adapter) portsNote(token drivers.Token) string {
+	if s := a.portSync.Load(); s != nil && s.token == token && !s.isRunning() {
+		return s.note
+	}
+	return ""
 }
 
 // isRunning is false for nil.
@@ -65,19 +76,20 @@ func (a *adapter) startPortSync(ctx context.Context, token drivers.Token) *portS
 	go func() {
 		defer close(s.done)
 		defer cancel()
-		s.err = a.syncNow(ctx, token.VM)
+		s.note, s.err = a.syncNow(ctx, token.VM)
 	}()
 	return s
 }
 
 // syncNow gives each error that may pass one reason, which tells it from the errors of the hypervisor.
-func (a *adapter) syncNow(ctx context.Context, vm hcp.VMID) error {
-	err := a.deps.Syncer.Sync(ctx, string(vm))
+func (a *adapter) syncNow(ctx context.Context, vm hcp.VMID) (note string, err error) {
+	note, err = resource.SyncAndConfirm(ctx, a.deps.Syncer, string(vm))
 	if err != nil && (ctx.Err() != nil || hcp.AsError(err).Code.Entry().Retryable) {
-		return hcp.Errorf(hcp.CodeProviderUnavailable, hcp.ReasonNetworkProvider, "the VM's ports cannot be set up, because the network provider is unavailable").
+		return "", hcp.Errorf(hcp.CodeProviderUnavailable, hcp.ReasonNetworkProvider,
+			"the VM's ports cannot be set up, because the network provider is unavailable").
 			WithHint("HCP retries automatically; the operator can see the cause with hcpctl provider list").WithCause(err)
 	}
-	return err
+	return note, err
 }
 
 // skipsWorkers reports whether a job runs without the cluster's workers, so that an outage of the hypervisor does not

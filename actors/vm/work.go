@@ -139,6 +139,7 @@ func (w *worker) input(i int, soFar saga.Change) saga.Input {
 	}
 	if vm.IsOnSubnet() {
 		in.SyncPorts = func(ctx context.Context) (bool, error) { return w.a.syncPorts(ctx, token) }
+		in.PortsNote = func() string { return w.a.portsNote(token) }
 	}
 	if w.job.Kind == hcp.JobRemoveNIC {
 		in.Stored = func(ctx context.Context) (hcp.Known, error) { return w.a.deps.Store.GetVM(ctx, "", string(vm.ID)) }

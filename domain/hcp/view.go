@@ -128,7 +128,7 @@ type JobView struct {
 
 	Volumes []AffectedVolume `json:"volumes,omitempty" doc:"The volumes that a revert or the rollback of a move changes"`
 
-	Warnings []string `json:"warnings,omitempty" nullable:"false" doc:"Side effects of the job that may need attention"`
+	Warnings []string `json:"warnings,omitempty" nullable:"false" doc:"Side effects of the job, or a change that is not yet in force everywhere"`
 }
 
 type JobTarget struct {
@@ -290,7 +290,7 @@ func (j Job) View() JobView {
 		Progress: j.Progress(), Error: j.Error, Residue: make([]ResidueView, 0, len(j.Residue)),
 		NextAttemptAt: timePtr(j.NextAttemptAt), CreatedAt: j.CreatedAt, StartedAt: timePtr(j.StartedAt),
 		FinishedAt: timePtr(j.FinishedAt), Deadline: j.Deadline, TraceID: j.TraceID, Trigger: j.Params.Trigger, Children: j.Children,
-		Volumes: j.Params.Affected, Warnings: j.Params.Rebuild.warnings(),
+		Volumes: j.Params.Affected, Warnings: j.warnings(),
 	}
 	if j.Parent != nil && !j.Parent.Ops {
 		v.ParentID = j.Parent.ID

@@ -162,7 +162,7 @@ func (w *worker) perform(ctx context.Context, step kind.JobStep, job *kind.Job, 
 			act = step.Undo
 		}
 		r.Status, err = act(ctx, res, job)
-		r.Status, r.Children = k.Conceal(r.Status), job.Children
+		r.Status, r.Children, r.Note = k.Conceal(r.Status), job.Children, job.Note
 	case step.AppliesParts():
 		err = w.applyParts(ctx, step, res, job, &parent)
 		r.Parts, r.Children = parent.Parts, parent.Job.Children

@@ -148,6 +148,8 @@ type Job struct {
 	NewID     func(hcp.IDKind) string
 	// Services has the Shared value of each service.Instance. See Instance.
 	Services []any
+	// Note is stored with the step if it succeeds, as hcp.Step.Note.
+	Note string
 }
 
 // Instance returns the first of services that has type T. Without one, as when only the table of routes is built, it returns zero.

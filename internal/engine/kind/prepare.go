@@ -102,10 +102,14 @@ func (d Definition[S, T]) prepare(ctx context.Context, env Env, storedSpec json.
 // The same steps serve a create, an update and a delete.
 func Synced[S, T any](verb string) []Step[S, T] {
 	sync := func(ctx context.Context, o *Object[S, T]) error { return o.Job.Syncer.Sync(ctx, o.ID) }
-	if verb == resource.Create {
-		return []Step[S, T]{{Name: syncStep, Do: sync, Undo: sync}}
+	apply := func(ctx context.Context, o *Object[S, T]) (err error) {
+		o.Job.Note, err = resource.SyncAndConfirm(ctx, o.Job.Syncer, o.ID)
+		return err
 	}
-	return []Step[S, T]{{Name: syncStep, Do: sync}}
+	if verb == resource.Create {
+		return []Step[S, T]{{Name: syncStep, Do: apply, Undo: sync}}
+	}
+	return []Step[S, T]{{Name: syncStep, Do: apply}}
 }
 
 const syncStep = "sync"

@@ -27,6 +27,7 @@ type Syncer struct {
 
 	unfinished sync.Map // by the ID of a resource that affects other objects
 	reviews    singleflight.Group
+	tenants    tenants
 }
 
 const (

@@ -136,16 +136,16 @@ func (f *follower) attempt(ctx context.Context, t *task, freezes hcp.Freezes) ou
 
 // recordedProject returns the project of a VM or a resource that the store has or has had, or else nothing. An object
 // without such a record was probably created after the backup that the store was restored from, and may be in use.
-func (f *follower) recordedProject(ctx context.Context, id string) (hcp.ProjectID, error) {
+func (s *Syncer) recordedProject(ctx context.Context, id string) (hcp.ProjectID, error) {
 	if hcp.IsID(hcp.KindVM, id) {
-		known, err := Reader{f.Store}.VM(ctx, id)
+		known, err := Reader{s.Store}.VM(ctx, id)
 		return known.VM.Project, err
 	}
-	st, err := persistence.ResourcesOf(f.Store).LoadResource(ctx, id)
+	st, err := persistence.ResourcesOf(s.Store).LoadResource(ctx, id)
 	if !hcp.IsCode(err, hcp.CodeNotFound) {
 		return st.Resource.Project, err
 	}
-	jobs, err := f.Store.ListJobs(ctx, persistence.JobFilter{VM: hcp.VMID(id), Page: persistence.Page{Limit: 1}})
+	jobs, err := s.Store.ListJobs(ctx, persistence.JobFilter{VM: hcp.VMID(id), Page: persistence.Page{Limit: 1}})
 	if len(jobs) == 0 {
 		return "", err
 	}

@@ -29,3 +29,20 @@ type Address struct {
 type Syncer interface {
 	Sync(ctx context.Context, id string) error
 }
+
+// Confirmer is a Syncer whose providers have hosts, which apply a change some time after Sync has returned.
+type Confirmer interface {
+	// Confirm waits briefly, and reports whether the hosts that matter to a resource or a VM have applied all changes.
+	Confirm(ctx context.Context, id string) bool
+}
+
+// SyncAndConfirm returns hcp.NoteUnconfirmed as the note of a step if a host has not applied the change.
+func SyncAndConfirm(ctx context.Context, s Syncer, id string) (note string, err error) {
+	if err := s.Sync(ctx, id); err != nil {
+		return "", err
+	}
+	if c, confirms := s.(Confirmer); confirms && !c.Confirm(ctx, id) {
+		return hcp.NoteUnconfirmed, nil
+	}
+	return "", nil
+}

@@ -56,7 +56,8 @@ type Backend interface {
 	// for the operator. warnings are faults that affect only a part of the service.
 	Check(ctx context.Context) (version string, warnings []string, err error)
 	// Sync creates, updates or removes an object, and reports whether it had to. Once it returns, the change is in
-	// force. Of concurrent calls on any node, the one that called want last decides, so Sync may call it repeatedly.
+	// force, except on the hosts of a Confirmer. Of concurrent calls on any node, the one that called want last decides,
+	// so Sync may call it repeatedly.
 	// It returns Missing if the provider lacks one of the object's Needs.
 	Sync(ctx context.Context, id string, want Want) (changed bool, err error)
 	// Drifted only reads. Given all objects that should exist, it returns the IDs of those that are absent or
@@ -102,6 +103,8 @@ type Config struct {
 	Seed func(context.Context) ([]byte, error)
 	// HasData reports whether the store says that the provider holds tenants' data. It is slow, and may be nil.
 	HasData func(context.Context) (bool, error)
+	// MayRun is false if the store says that a VM is off or gone. It may be nil.
+	MayRun func(ctx context.Context, vm string) bool
 }
 
 // Driver is one kind of provider.

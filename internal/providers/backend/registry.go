@@ -183,11 +183,20 @@ func (r *Registry) Open(ctx context.Context, p Provider, credentials map[string]
 		return nil, err
 	}
 	c := Config{Endpoint: p.Endpoint, Options: p.Options, Credentials: credentials, Installation: installation.ID}
-	c.Clock, c.Seed = r.Clock, r.Seed
+	c.Clock, c.Seed, c.MayRun = r.Clock, r.Seed, r.mayRun
 	if r.HasData != nil {
 		c.HasData = func(ctx context.Context) (bool, error) { return r.HasData(ctx, p.ID) }
 	}
 	return driver.Open(c)
+}
+
+func (r *Registry) mayRun(ctx context.Context, vm string) bool {
+	known, err := r.Store.GetVM(ctx, "", vm)
+	if err != nil {
+		return !hcp.IsCode(err, hcp.CodeNotFound)
+	}
+	power := known.View().Power
+	return known.VM.Holding && power != hcp.PowerStopped && power != hcp.PowerSuspended
 }
 
 // Close closes all connections.

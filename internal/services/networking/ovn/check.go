@@ -40,7 +40,11 @@ func (p *provider) Check(ctx context.Context) (version string, warnings []string
 	} else if err != nil {
 		return "", nil, unreachable(err)
 	}
-	return "northbound schema " + schema.Version, append(p.optionWarnings(), warnings...), nil
+	behind, err := p.checkChassis(ctx)
+	if err != nil {
+		behind = []string{"cannot tell whether the chassis have applied the latest changes, because a database did not respond"}
+	}
+	return "northbound schema " + schema.Version, slices.Concat(p.optionWarnings(), warnings, behind), nil
 }
 
 func unreachable(err error) error {

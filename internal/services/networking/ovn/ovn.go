@@ -1,11 +1,13 @@
 // Package ovn is the network provider for OVN 23.03 and later. It translates each object into rows of the northbound
 // database, and applies the difference to the rows that exist. It must not change a row of anyone else, and keeps no
-// state of its own. Start reading at translate, then at provider.Sync.
+// copy of the rows. Start reading at translate, then at provider.Sync.
 package ovn
 
 import (
+	"context"
 	"time"
 
+	"github.com/lotuscloud/hcp/internal/clock"
 	"github.com/lotuscloud/hcp/internal/providers/backend"
 	"github.com/lotuscloud/hcp/internal/services/networking/network"
 	"github.com/lotuscloud/hcp/internal/services/networking/ovn/ovsdb"
@@ -22,9 +24,13 @@ const (
 
 type provider struct {
 	settings
-	north         *ovsdb.Client
-	south         *ovsdb.Client // nil without the option southbound
-	northdTimeout time.Duration
+	north  *ovsdb.Client
+	south  *ovsdb.Client // nil without the option southbound
+	clock  clock.Clock
+	mayRun func(ctx context.Context, vm string) bool // see backend.Config
+	lags   lags
+
+	northdTimeout, chassisPatience time.Duration
 }
 
 func open(c backend.Config) (backend.Backend, error) {
@@ -36,7 +42,14 @@ func open(c backend.Config) (backend.Backend, error) {
 	if err != nil {
 		return nil, err
 	}
-	p := &provider{settings: s, north: ovsdb.New(north), northdTimeout: northdTimeout}
+	p := &provider{
+		settings:        s,
+		north:           ovsdb.New(north),
+		clock:           c.Clock,
+		mayRun:          c.MayRun,
+		northdTimeout:   northdTimeout,
+		chassisPatience: chassisPatience,
+	}
 	if len(south.Endpoints) > 0 {
 		p.south = ovsdb.New(south)
 	}

@@ -89,8 +89,7 @@ func (p *provider) sequenceAfter(ctx context.Context, ops ...ovsdb.Op) (int, err
 	return 0, errNorthd // It creates the row when it first starts.
 }
 
-// awaitNorthd waits until the southbound database has a change. It does not wait for the chassis (hv_cfg), because one
-// that is down would block every change.
+// awaitNorthd waits until the southbound database has a change. Confirm waits for the chassis.
 func (p *provider) awaitNorthd(ctx context.Context, sequence int) error {
 	caughtUp := ovsdb.Select(tableGlobal, []string{"sb_cfg"}, ovsdb.Condition{"sb_cfg", ">=", sequence})
 	_, err := p.north.Transact(ctx, ovsdb.Await(caughtUp, p.northdTimeout))

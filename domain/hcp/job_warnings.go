@@ -1,0 +1,19 @@
+package hcp
+
+import "slices"
+
+// NoteUnconfirmed is the note of a step whose network change a host had not applied when the step ended.
+const NoteUnconfirmed = "not_in_force_everywhere"
+
+// WarningUnconfirmed is the warning of a job that has such a step. It names no host, because tenants see it.
+const WarningUnconfirmed = "the change is saved, but a host that serves this project has not applied it yet, so the previous " +
+	"network settings may still be in force there; the host applies it when it catches up, and the operator can see it " +
+	"with hcpctl system status"
+
+func (j Job) warnings() []string {
+	warnings := j.Params.Rebuild.warnings()
+	if slices.ContainsFunc(j.Steps, func(s Step) bool { return s.Note == NoteUnconfirmed }) {
+		warnings = append(warnings, WarningUnconfirmed)
+	}
+	return warnings
+}
