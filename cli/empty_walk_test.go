@@ -107,7 +107,7 @@ func emptyCases() map[string]emptyCase {
 	add(emptyCase{refused: providerFlags}, "provider credentials")
 	add(emptyCase{refused: serverFlags + "cidr gateway range"}, "ip-pool create, ip-pool update")
 	add(emptyCase{refused: serverFlags + "cluster"}, "vlan set")
-	add(emptyCase{refused: serverFlags}, "ip-pool delete, provider check, provider delete, vlan delete")
+	add(emptyCase{refused: serverFlags}, "ip-pool delete, provider check, provider delete, provider repair, vlan delete")
 	add(emptyCase{refused: serverFlags + "gpu-pool"}, "flavor create")
 	add(emptyCase{refused: projectFlags}, "image delete, vm capture, vm iso insert")
 	add(emptyCase{refused: projectFlags + "reason"}, "vm iso eject")

@@ -37,6 +37,11 @@ func (o *Ops) CheckProvider(ctx context.Context, provider string, opts ...CallOp
 	return mutate[v1.Provider](ctx, o.c, http.MethodPost, providerPath(provider)+"/check", nil, opts)
 }
 
+// RepairProvider starts a comparison of a provider with the database. GetProvider shows when the repair has finished.
+func (o *Ops) RepairProvider(ctx context.Context, provider string, opts ...CallOption) (v1.Provider, error) {
+	return mutate[v1.Provider](ctx, o.c, http.MethodPost, providerPath(provider)+"/repair", nil, opts)
+}
+
 // DeleteProvider unregisters a provider that no resource needs, or a simulated one.
 func (o *Ops) DeleteProvider(ctx context.Context, provider string, opts ...CallOption) error {
 	return remove(ctx, o.c, providerPath(provider), opts)

@@ -14,6 +14,14 @@ type Provider struct {
 	CredentialNames []string          `json:"credential_names" nullable:"false" doc:"The names of the stored credentials. Their values are never returned"`
 	Health          ProviderHealth    `json:"health"`
 	CreatedAt       time.Time         `json:"created_at"`
+	Repair          *ProviderRepair   `json:"repair,omitempty" doc:"The last repair that an operator has requested"`
+}
+
+// ProviderRepair is a requested comparison of a provider with the database.
+type ProviderRepair struct {
+	RequestedAt time.Time  `json:"requested_at"`
+	FinishedAt  *time.Time `json:"finished_at,omitempty" doc:"Absent while the repair runs. What it could not repair is in the warnings of the provider's health"`
+	Repaired    int        `json:"repaired" doc:"The number of objects that were restored or removed"`
 }
 
 // ProviderHealth is the result of a provider's last check.

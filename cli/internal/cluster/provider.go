@@ -66,7 +66,7 @@ func ProviderCommands(a *command.App) *cobra.Command {
 			},
 			command.Example("Check whether a provider works again", "provider check ovn"),
 			command.Example("Show the full result", "provider check ovn -o yaml")),
-		remove)
+		providerRepair(a, provider.Words), remove)
 }
 
 // warnAboutProvider prints in full what a table may cut short.

@@ -86,7 +86,7 @@ var projectlessVerbs = map[string][]string{
 	"org":             {"create", "delete"},
 	"policy":          {"delete", "update"},
 	"project":         {"create", "delete", "update"},
-	"provider":        {"add", "check", "credentials", "delete", "update"},
+	"provider":        {"add", "check", "credentials", "delete", "repair", "update"},
 	"quota":           {"set"},
 	"role":            {"delete", "set"},
 	"role-binding":    {"delete"},

@@ -15,8 +15,9 @@ import (
 // scan derives all objects of a service over several steps, and then asks the provider which differ. The store changes
 // meanwhile, so its result only names candidates, which are derived again when they are synced.
 type scan struct {
-	resumed  time.Time       // see Reader.LastResume
-	projects []hcp.ProjectID // that are left
+	resumed   time.Time       // see Reader.LastResume
+	requested time.Time       // of the last repair that an operator had requested when it began
+	projects  []hcp.ProjectID // that are left
 	// While the VMs of the first project are read, resources has its resources, and after is the last VM.
 	resources []resource.Resource
 	after     *persistence.Position
@@ -28,6 +29,8 @@ type scan struct {
 	// The provider compares in the background, because it may take longer than a step. compared is nil until then.
 	compared chan comparison
 	cancel   context.CancelFunc
+	// isOutdated is set if there was a sign of drift that the comparison may have missed.
+	isOutdated bool
 }
 
 type comparison struct {
@@ -90,7 +93,7 @@ func (f *follower) continueScan(ctx context.Context) (err error) {
 		}
 	}
 	if err != nil {
-		f.failed, f.probeAt = f.failed+1, 0
+		f.failed, f.scanFailure, f.probeAt = f.failed+1, causeOf(err), 0
 		f.endScan(f.clock.Mono() + backoff(f.failed))
 	}
 	return err
@@ -102,7 +105,7 @@ func (f *follower) startScan(ctx context.Context) error {
 		return err
 	}
 	records, err := f.Store.ListRecords(ctx, persistence.RecordProject, "")
-	f.scan = &scan{resumed: resumed, objects: map[string]scanned{}, excused: map[string]bool{}}
+	f.scan = &scan{resumed: resumed, requested: f.provider.Repair.RequestedAt, objects: map[string]scanned{}, excused: map[string]bool{}}
 	for _, r := range records {
 		f.scan.projects = append(f.scan.projects, hcp.ProjectID(r.ID))
 	}
@@ -238,6 +241,7 @@ func (f *follower) finishScan(drifted []string) {
 	for _, id := range drifted {
 		o, isWanted := f.scan.objects[id]
 		t := &task{id: id, project: o.project, rank: f.orderOf(id, toRestore), scanned: o.Object, isDrift: !f.scan.excused[id] && !f.isExpected}
+		t.differs = !f.scan.excused[id]
 		if !isWanted {
 			t.rank = f.orderOf(id, toRemove)
 		}
@@ -245,11 +249,20 @@ func (f *follower) finishScan(drifted []string) {
 			f.queue[id] = t
 		} else if queued.isRecheck {
 			t.rechecks, f.queue[id] = queued.rechecks, t
+		} else if queued.failures > 0 {
+			queued.differs = true
 		}
 	}
 	f.keepOrphans(drifted)
+	if !f.scan.requested.Equal(f.scannedFor) {
+		f.scannedFor, f.repairs = f.scan.requested, 0
+	}
 	f.scannedAfter = f.scan.resumed
 	f.Metrics.DriftScanned(string(f.model.Service), len(drifted))
 	f.failed, f.hasScanned, f.isExpected = 0, true, false
-	f.endScan(f.clock.Mono() + f.DriftInterval)
+	if f.scan.isOutdated {
+		f.endScan(0)
+	} else {
+		f.endScan(f.clock.Mono() + f.DriftInterval)
+	}
 }

@@ -2,8 +2,10 @@ package netsync
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"log/slog"
+	"reflect"
 	"time"
 
 	"github.com/lotuscloud/hcp/domain/hcp"
@@ -97,12 +99,14 @@ type term struct {
 
 	probeAt time.Duration
 	outage  error // the result of the last probe
+	isBlind bool  // The last probe could not watch for drift.
 
-	scanAt     time.Duration
-	scan       *scan // nil between scans
-	isScanTurn bool
-	failed     int  // scans in a row
-	isExpected bool // The registration has changed, so the differences that the next scan finds are not drift.
+	scanAt      time.Duration
+	scan        *scan // nil between scans
+	isScanTurn  bool
+	failed      int    // scans in a row
+	scanFailure string // the cause of the last
+	isExpected  bool   // The registration has changed, so the differences that the next scan finds are not drift.
 	findings
 }
 
@@ -146,15 +150,19 @@ func (f *follower) step(ctx context.Context) (more bool, err error) {
 		return false, err
 	}
 	if f.isScanTurn = !f.isScanTurn && f.isScanDue(); f.isScanTurn {
-		return true, f.continueScan(ctx)
+		if err := f.continueScan(ctx); err != nil {
+			return true, errors.Join(err, f.storeProgress(ctx, false))
+		}
+		return true, nil
 	}
 	if f.pos < last {
 		if err := f.readEvents(ctx); err != nil || f.term == nil {
 			return true, err
 		}
 	}
-	if f.runTasks(ctx, freezes) || f.pos < last {
-		return true, nil
+	more = f.runTasks(ctx, freezes)
+	if err := f.storeProgress(ctx, !more); err != nil || more || f.pos < last {
+		return true, err
 	}
 	if err := f.recordLost(ctx); err != nil {
 		return false, err
@@ -176,15 +184,25 @@ func (f *follower) surveyIfDue(ctx context.Context, provider backend.Provider, v
 	faultlog.Warn(f.log, f.model.Survey(ctx, f.Providers, provider), "failed to look for data that the database has no record of")
 }
 
-// begin starts a term if there is none, or if the store was replaced. A changed registration only needs a new scan.
+// begin starts a term if there is none, or if the store was replaced. A changed registration only needs a new scan,
+// and so do a request for a repair and the end of an outage. Other changes of the provider's health need none.
 func (f *follower) begin(provider backend.Provider, version, last int64) {
 	if f.term == nil || last < f.pos {
 		f.reset()
 		f.term = &term{provider: provider, version: version, pos: last, queue: map[string]*task{}, projects: map[hcp.ProjectID]bool{}}
-	} else if provider.ID != f.provider.ID || version != f.version {
-		f.provider, f.version, f.isExpected, f.probeAt = provider, version, true, 0
+		return
+	}
+	before := f.provider
+	switch {
+	case provider.ID == before.ID && version == f.version:
+	case !provider.ConnectsLike(before) || reflect.DeepEqual(provider, before): // An update counts even if it changes nothing.
+		f.isExpected, f.probeAt = true, 0
+		f.scanNow()
+	case !provider.Repair.RequestedAt.Equal(before.Repair.RequestedAt), before.Health.State == backend.Failing:
+		f.probeAt = 0
 		f.scanNow()
 	}
+	f.provider, f.version = provider, version
 }
 
 // probe returns an error while the provider is unreachable. The events then wait in the log.
@@ -195,6 +213,9 @@ func (f *follower) probe(ctx context.Context) error {
 		provider, err := f.Providers.Use(ctx, f.model.Service)
 		if err == nil {
 			_, _, err = provider.Check(ctx)
+		}
+		if watcher, watches := provider.(backend.Watcher); watches && err == nil {
+			f.watch(ctx, watcher)
 		}
 		if f.outage != nil && err == nil {
 			f.scanNow()
@@ -207,6 +228,20 @@ func (f *follower) probe(ctx context.Context) error {
 		return f.outage
 	}
 	return nil
+}
+
+// watch has a scan follow each sign of drift. It never ends a running scan, which could otherwise be starved.
+func (f *follower) watch(ctx context.Context, provider backend.Watcher) {
+	mayHaveDrifted, err := provider.MayHaveDrifted(ctx)
+	faultlog.Warn(f.log, err, "failed to watch the provider for drift")
+	switch {
+	case !mayHaveDrifted && err == nil, err != nil && f.isBlind: // The first failure may have swallowed a sign.
+	case f.scan == nil:
+		f.scanAt = 0
+	case f.scan.compared != nil:
+		f.scan.isOutdated = true
+	}
+	f.isBlind = err != nil
 }
 
 // backoff returns the pause after a number of failures in a row.

@@ -14,6 +14,10 @@ type findings struct {
 	areOrphansStored bool
 	scannedAfter     time.Time // Reader.LastResume when the last complete scan began
 
+	// scannedFor is the request for a repair that the last complete scan has served. repairs counts those since its first.
+	scannedFor time.Time
+	repairs    int
+
 	hasNewRepairs, hasNewOrphans bool // since the last event
 }
 
@@ -25,6 +29,7 @@ func (f *follower) repaired(t *task) {
 	f.log.Warn("repaired drift at the provider", "id", t.id, "project", string(t.project), "action", action)
 	f.Metrics.DriftRepaired(string(f.model.Service))
 	f.hasNewRepairs = true
+	f.repairs++
 }
 
 func (f *follower) foundOrphan(id string) {

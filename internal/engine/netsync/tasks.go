@@ -26,8 +26,12 @@ type task struct {
 	// isDrift is set if a scan found a difference that no job or event explains. scanned is what that scan derived.
 	isDrift bool
 	scanned backend.Object
+	// differs is set if a scan found a difference that no job is about to remove. title names the object for operators.
+	differs bool
+	title   string
 
 	failures int
+	failure  string // the cause of the last
 	dueAt    time.Duration
 	isLost   bool // An attempt has found that the provider no longer has the object.
 
@@ -160,7 +164,7 @@ func (f *follower) settle(t *task, o outcome) {
 	case o.isHeld:
 		return
 	case o.err != nil:
-		t.failures, t.isRecheck = t.failures+1, false
+		t.failures, t.failure, t.isRecheck = t.failures+1, causeOf(o.err), false
 		t.isLost = t.isLost || hasReason(o.err, f.model.ReasonLost)
 		t.dueAt = f.clock.Mono() + backoff(t.failures)
 		f.Metrics.SyncFailed(string(f.model.Service))

@@ -61,7 +61,8 @@ type Backend interface {
 	// It returns Missing if the provider lacks one of the object's Needs.
 	Sync(ctx context.Context, id string, want Want) (changed bool, err error)
 	// Drifted only reads. Given all objects that should exist, it returns the IDs of those that are absent or
-	// different, and of the installation's other objects.
+	// different, and of the installation's other objects. One that cannot be read while the provider works counts as
+	// different, and its Sync returns the reason.
 	Drifted(ctx context.Context, all []Object) (ids []string, err error)
 	Close() error
 }
@@ -84,6 +85,9 @@ type Provider struct {
 	Credentials   []string  `json:"credentials,omitempty"`
 	CredentialsAt time.Time `json:"credentials_at,omitzero"`
 	Health        Health    `json:"health,omitzero"`
+	// Unrepaired is what drift repair knows to differ at the provider. Each check adds it to the warnings.
+	Unrepaired []string `json:"unrepaired,omitempty"`
+	Repair     Repair   `json:"repair,omitzero"`
 }
 
 // IsSimulated reports whether the provider holds nothing outside hcpd, so that it can be removed at any time.

@@ -72,11 +72,11 @@ func (h Health) Differs(other Health) bool {
 }
 
 // check returns an error only if ctx has ended, which says nothing about the provider.
-func (r *Registry) check(ctx context.Context, b Backend, last Health) (Health, error) {
+func (r *Registry) check(ctx context.Context, b Backend, p Provider) (Health, error) {
 	limited, cancel := context.WithTimeout(ctx, checkTimeout)
 	defer cancel()
 	version, warnings, err := b.Check(limited)
-	return last.next(r.Clock.Now(), version, warnings, err), ctx.Err()
+	return p.Health.next(r.Clock.Now(), version, slices.Concat(warnings, p.Unrepaired), err), ctx.Err()
 }
 
 // Check returns the health that a registered provider has now.
@@ -87,7 +87,7 @@ func (r *Registry) Check(ctx context.Context, p Provider, version int64) (Health
 	} else if err != nil {
 		return p.Health, err
 	}
-	return r.check(ctx, c, p.Health)
+	return r.check(ctx, c, p)
 }
 
 // List returns the providers in the order of their names.
@@ -118,18 +118,9 @@ func (r *Registry) checkAndStore(ctx context.Context, p Provider, version int64,
 	if err != nil || !health.Differs(p.Health) {
 		return err
 	}
+	before := p.Health
 	p.Health = health
-	record, err := p.Record(version)
-	if err != nil {
-		return err
-	}
-	event := p.HealthEvent()
-	event.ID, event.Actor, event.Time = hcp.EventID(newID(hcp.KindEvent)), "hcp", r.Clock.Now()
-	err = r.Store.Commit(ctx, persistence.Commit{Records: []persistence.RecordChange{record}, Events: []hcp.Event{event}})
-	if refusal, isRefused := persistence.RefusalOf(err); isRefused && refusal.Kind == persistence.RefusedVersion {
-		return nil // An operator or another leader has stored a newer result.
-	}
-	return err
+	return StoreState(ctx, r.Store, p, version, before, hcp.EventID(newID(hcp.KindEvent)), r.Clock.Now())
 }
 
 // HealthEvent reports the provider's health. The caller adds the ID, the actor and the time.

@@ -46,7 +46,7 @@ func (r *Registry) Preflight(ctx context.Context, p *Provider, credentials map[s
 		return err
 	}
 	defer func() { _ = b.Close() }() // It has only read.
-	if p.Health, err = r.check(ctx, b, p.Health); err != nil || isForced || p.Health.State != Failing {
+	if p.Health, err = r.check(ctx, b, *p); err != nil || isForced || p.Health.State != Failing {
 		return err
 	}
 	return hcp.Errorf(hcp.CodeConflict, "preflight_failed", "provider %s failed its check, so nothing was saved: %s", p.Name, p.Health.Cause).

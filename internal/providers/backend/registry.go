@@ -115,7 +115,7 @@ func (r *Registry) connect(ctx context.Context, p Provider, version int64) (*con
 		return old, nil
 	}
 	c := &connection{provider: p, version: version}
-	if old != nil && old.provider.connectsLike(p) {
+	if old != nil && old.provider.ConnectsLike(p) {
 		c.Backend, r.open[p.Service] = old.Backend, c
 		return c, nil
 	}
@@ -135,7 +135,8 @@ func (r *Registry) connect(ctx context.Context, p Provider, version int64) (*con
 	return c, nil
 }
 
-func (p Provider) connectsLike(q Provider) bool {
+// ConnectsLike reports whether two versions of a registration have the same settings.
+func (p Provider) ConnectsLike(q Provider) bool {
 	return p.ID == q.ID && p.Endpoint == q.Endpoint && maps.Equal(p.Options, q.Options) && p.CredentialsAt.Equal(q.CredentialsAt)
 }
 

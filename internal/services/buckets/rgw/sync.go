@@ -65,7 +65,16 @@ func (g *gateway) Drifted(ctx context.Context, all []backend.Object) (ids []stri
 	group, ctx := errgroup.WithContext(ctx)
 	group.SetLimit(parallel)
 	for i, o := range all {
-		group.Go(func() (err error) { isSame[i], err = g.isSame(ctx, o); return err })
+		group.Go(func() error {
+			same, err := g.isSame(ctx, o)
+			isSame[i] = same && err == nil
+			if err == nil {
+				return nil
+			} else if _, _, outage := g.Check(ctx); outage == nil { // Only this object is unreadable.
+				return nil
+			}
+			return err
+		})
 	}
 	if err := group.Wait(); err != nil {
 		return nil, err

@@ -9,6 +9,7 @@ import (
 	"net/netip"
 	"net/url"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"golang.org/x/net/http/httpguts"
@@ -38,6 +39,8 @@ type provider struct {
 	clock  clock.Clock
 	// turns keep one node's Syncs of a zone from undoing each other's writes. The zone's ID selects one.
 	turns [64]chan struct{}
+	// sample is the domain of one zone that the server had; see MayHaveDrifted.
+	sample atomic.Pointer[string]
 }
 
 func open(c backend.Config) (_ backend.Backend, err error) {

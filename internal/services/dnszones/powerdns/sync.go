@@ -88,7 +88,7 @@ func (p *provider) update(ctx context.Context, account string, z dns.Zone) (wrot
 	have, err := p.get(ctx, z.Domain)
 	switch {
 	case err != nil:
-		return false, err
+		return false, fmt.Errorf("the zone %s cannot be read: %w", z.Domain, err)
 	case have == nil:
 		return true, p.create(ctx, account, z)
 	case p.marker.owner(have.Account) == "":
@@ -98,6 +98,7 @@ func (p *provider) update(ctx context.Context, account string, z dns.Zone) (wrot
 	case !p.hasSettings(have):
 		return true, p.call(ctx, http.MethodPut, pathOf(z.Domain), zone{Kind: p.kind, SerialRule: serialRule}, nil)
 	}
+	p.sample.CompareAndSwap(nil, &z.Domain)
 	patch := p.changes(have, z)
 	for rest := patch; len(rest) > 0 && err == nil; {
 		batch := firstBatch(rest)
@@ -163,8 +164,11 @@ func (p *provider) Drifted(ctx context.Context, all []backend.Object) (ids []str
 	for _, o := range all {
 		z := o.(dns.Zone)
 		have, err := p.get(ctx, z.Domain)
-		if err != nil {
-			return nil, forTenants(err)
+		if err != nil { // One record that the server cannot parse makes its whole zone unreadable.
+			if _, err := p.find(ctx, z.Domain); err != nil {
+				return nil, forTenants(err)
+			}
+			have = nil
 		}
 		if have == nil || p.marker.owner(have.Account) != z.ID || !p.hasSettings(have) || len(p.changes(have, z)) > 0 {
 			ids = append(ids, z.ID)

@@ -102,5 +102,11 @@ func ProviderView(p backend.Provider) v1.Provider {
 	if maps.Copy(v.Options, p.Options); h.State == "" {
 		v.Health.State, v.Health.Since = "unknown", p.CreatedAt
 	}
+	if r := p.Repair; !r.RequestedAt.IsZero() {
+		v.Repair = &v1.ProviderRepair{RequestedAt: r.RequestedAt, Repaired: r.Repaired}
+		if !r.FinishedAt.IsZero() {
+			v.Repair.FinishedAt = &r.FinishedAt
+		}
+	}
 	return v
 }

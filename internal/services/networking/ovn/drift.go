@@ -26,6 +26,15 @@ func (p *provider) Drifted(ctx context.Context, all []backend.Object) (ids []str
 	return append(ids, slices.Sorted(maps.Keys(have.byOwner))...), nil
 }
 
+func linkColumnsOf(parent string) (columns []string) {
+	for _, l := range links {
+		if l.parent == parent {
+			columns = append(columns, l.column)
+		}
+	}
+	return columns
+}
+
 // readAll reads the installation's rows in one transaction.
 func (p *provider) readAll(ctx context.Context) (state, error) {
 	ctx, cancel := context.WithTimeout(ctx, scanTimeout)
@@ -33,12 +42,7 @@ func (p *provider) readAll(ctx context.Context) (state, error) {
 	have, tables := newState(), managedTables()
 	var ops []ovsdb.Op
 	for _, table := range tables {
-		columns := columnsOf(table)
-		for _, l := range links {
-			if l.parent == table {
-				columns = append(columns, l.column)
-			}
-		}
+		columns := append(columnsOf(table), linkColumnsOf(table)...)
 		if table == tableBalancerGroup {
 			ops = append(ops, ovsdb.Select(table, columns))
 		} else {

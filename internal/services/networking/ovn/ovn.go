@@ -5,6 +5,7 @@ package ovn
 
 import (
 	"context"
+	"sync/atomic"
 	"time"
 
 	"github.com/lotuscloud/hcp/internal/clock"
@@ -31,6 +32,10 @@ type provider struct {
 	lags   lags
 
 	northdTimeout, chassisPatience time.Duration
+
+	// These are for MayHaveDrifted.
+	isEdited     atomic.Bool
+	lastSequence atomic.Int64
 }
 
 func open(c backend.Config) (backend.Backend, error) {

@@ -38,7 +38,7 @@ func (s *handlers) providerRoutes() []rest.Route {
 		rest.OpsRoute("ops.providers.update", "PATCH", one, auth.ProviderWrite, "provider update",
 			"Update a provider's endpoint, options or credentials",
 			v1.UpdateProvider{}, view, rest.Bound(s.updateProvider)),
-		credentials, check,
+		credentials, check, s.repairRoute(),
 		rest.OpsRoute("ops.providers.delete", "DELETE", one, auth.ProviderWrite, "provider delete",
 			"Unregister a provider that no resource needs", nil, nil, rest.Bound(s.deleteProvider)),
 	}

@@ -6,13 +6,15 @@ import (
 	"fmt"
 	"net"
 	"sync"
+	"sync/atomic"
 )
 
 // conn is one JSON-RPC session. It ends with its first failure.
 type conn struct {
-	life context.Context
-	end  context.CancelCauseFunc
-	out  chan []byte
+	life    context.Context
+	end     context.CancelCauseFunc
+	out     chan []byte
+	changed atomic.Pointer[func(tables []string)] // see Monitor
 
 	mu      sync.Mutex
 	lastID  uint64
@@ -62,6 +64,10 @@ func (c *conn) read(socket net.Conn) error {
 			select {
 			case c.out <- fmt.Appendf(nil, `{"id":%s,"result":%s,"error":null}`, m.ID, m.Params):
 			default:
+			}
+		} else if m.Method == "update2" {
+			if err := c.notify(m.Params); err != nil {
+				return err
 			}
 		} else if m.Method == "" && json.Unmarshal(m.ID, &id) == nil {
 			if caller := c.take(id); caller != nil {
