@@ -68,7 +68,9 @@ func (p *Project) WaitJobOnce(ctx context.Context, job string, timeout time.Dura
 		return p.pollJob(ctx, job, timeout)
 	}
 	q := url.Values{"timeout": {strconv.FormatInt(timeout.Milliseconds(), 10) + "ms"}}
-	return get[hcp.JobView](ctx, p.c, p.path+"/jobs/"+escape(job)+"/wait", q)
+	j, err := get[hcp.JobView](ctx, p.c, p.path+"/jobs/"+escape(job)+"/wait", q)
+	reportUnconfirmed(ctx, j)
+	return j, err
 }
 
 // WaitJob waits until the job is final or ctx ends. progress, when not nil, gets

@@ -4,8 +4,10 @@ import (
 	"context"
 	"net/http"
 	"net/url"
+	"slices"
 
 	v1 "github.com/lotuscloud/hcp/api/v1"
+	"github.com/lotuscloud/hcp/domain/hcp"
 )
 
 type warningKey struct{}
@@ -27,5 +29,13 @@ func reportWarnings(ctx context.Context, h http.Header) {
 			text = value
 		}
 		warn(text)
+	}
+}
+
+// reportUnconfirmed passes on the warning that a job gets as it runs. The response that accepted it had the others.
+func reportUnconfirmed(ctx context.Context, j hcp.JobView) {
+	warn, _ := ctx.Value(warningKey{}).(func(string))
+	if warn != nil && j.State.Final() && slices.Contains(j.Warnings, hcp.WarningUnconfirmed) {
+		warn(j.Target.Name + ": " + hcp.WarningUnconfirmed)
 	}
 }

@@ -42,9 +42,24 @@ func TestAnOperatorRegistersPowerDNS(t *testing.T) {
 	}
 	asOperator(t, w.World, "provider delete pdns --yes", hcp.ExitConflict, "shop")
 
+	// NW8: a zone that PowerDNS cannot read is named, and the others are repaired.
+	w.create("dns-zones", jsonMap{"name": "blog", "domain": "blog.example.com"})
+	pdns.SQL(`insert into records (domain_id, name, type, content, ttl, disabled, auth)
+		select id, name, 'TXT', '"unbalanced', 60, 0, 1 from domains where name = 'blog.example.com'`)
+	pdns.SQL(`update records set content = '192.0.2.66' where type = 'A'`)
+	asOperator(t, w.World, "provider repair pdns", 0, "pdns: 1.", "degraded", "the zone blog.example.com cannot be read")
+	if zone := pdns.Call("GET", "/zones/shop.example.com.", ""); !strings.Contains(zone, "192.0.2.7") {
+		t.Errorf("the readable zone was not repaired: %s", zone)
+	}
+	asOperator(t, w.World, "provider check pdns", 0, "degraded", "dns-zone blog")
+	asOperator(t, w.World, "system status", 0, "provider pdns is degraded")
+	pdns.SQL(`delete from records where type = 'TXT'`)
+	asOperator(t, w.World, "provider repair pdns", 0, "healthy")
+
 	pdns.Stop()
 	asOperator(t, w.World, "provider check pdns", 0, "failing")
 	shown := asOperator(t, w.World, "system status", 0, "provider pdns is failing")
+	asOperator(t, w.World, "provider repair pdns", hcp.ExitConflict, "while it is failing")
 	pdns.Restart()
 	asOperator(t, w.World, "provider check pdns", 0, "healthy")
 

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 	"strings"
 	"time"
 
@@ -90,9 +89,6 @@ func (a *App) Follow(ctx context.Context, w *WaitFlags, show Progress, job hcp.J
 			last, silentSince = j, time.Time{}
 			show.Update(j)
 			if j.State.Final() {
-				if slices.Contains(j.Warnings, hcp.WarningUnconfirmed) { // The others were known when the job was accepted.
-					a.Warn(j.Target.Name + ": " + hcp.WarningUnconfirmed)
-				}
 				return j, nil
 			}
 		case ctx.Err() != nil:

@@ -45,6 +45,9 @@ type Source struct {
 	// Affects returns the IDs of the other objects that a job of the resource must update.
 	// They follow the resource's own object, unless its ID is among them.
 	Affects func(ctx context.Context, r Reader, id string) ([]string, error)
+	// OnlyAdds is set if a new resource refers to the objects that it affects, and adds the same to them whatever else refers
+	// to them. Its create then reads no other referrer.
+	OnlyAdds bool
 	// Selector returns the labels by which a resource chooses VMs that it does not refer to.
 	Selector func(resource.Resource) (map[string]string, error)
 	// ReadsGuest is set if the kind uses an address that a guest reports. No event tells of that, so it is synced

@@ -28,6 +28,7 @@ type Syncer struct {
 	unfinished sync.Map // by the ID of a resource that affects other objects
 	reviews    singleflight.Group
 	tenants    tenants
+	merger     merger
 }
 
 const (
@@ -44,6 +45,8 @@ type unfinished struct {
 	total int
 	// isWanted changes when the job begins its rollback, which starts over.
 	isWanted bool
+	// isAddition is set in the first attempt of a create that only adds to other objects; see Source.OnlyAdds.
+	isAddition bool
 }
 
 // Sync updates the object of a resource or a VM, and those that it is part of. If they are many, such as the members
@@ -62,6 +65,11 @@ func (s *Syncer) Sync(ctx context.Context, id string) error {
 		var group errgroup.Group
 		for _, object := range work.ids[:n] {
 			group.Go(func() error {
+				if work.isAddition {
+					if isDone, err := s.addPart(ctx, object, id); isDone || err != nil {
+						return err
+					}
+				}
 				_, _, err := s.syncObject(ctx, object)
 				if object != id && from.model.isAboutData(err) {
 					return nil
@@ -88,6 +96,7 @@ func (s *Syncer) workOf(ctx context.Context, from source, id string) (work unfin
 			return work, err
 		}
 		work.job, work.isWanted = st.Turn.Job, kind.IsWanted(st)
+		work.isAddition = from.OnlyAdds && work.isWanted && st.Resource.State == hcp.ResourceCreating && st.Turn.Attempt <= 1
 		if left, has := s.unfinished.Load(id); has && left.(unfinished).job == work.job && left.(unfinished).isWanted == work.isWanted {
 			return left.(unfinished), nil
 		}
@@ -119,29 +128,8 @@ func (s *Syncer) syncObject(ctx context.Context, id string) (o backend.Object, c
 	if err != nil {
 		return nil, false, err
 	}
-	var wanted []string
-	want := func(ctx context.Context) (_ backend.Object, err error) {
-		var v review // It is read first, because a permission leaves it after it has left the object.
-		if reviewed != "" {
-			if v, err = (Reader{s.Store}).review(ctx, reviewed, from.model.Service); err != nil {
-				return nil, err
-			}
-		}
-		o, err = derive(ctx, func() Reader { return cachingReader(s.Store) }, from, id)
-		if err == nil && len(v.Withheld[id]) > 0 {
-			_, wanted, err = s.requestedPermissions(ctx, from, id)
-		}
-		o = v.apply(o)
-		return o, err
-	}
 	for tried := []string(nil); ; {
-		changed, err = provider.Sync(ctx, id, want)
-		if errors.Is(err, ErrLeftAlone) {
-			return nil, false, nil
-		}
-		if err == nil && reviewed != "" {
-			err = s.forgetSettled(ctx, reviewed, from.model.Service, id, wanted)
-		}
+		o, changed, err = s.merger.do(ctx, id, func() (backend.Object, bool, error) { return s.syncWith(ctx, provider, id, reviewed) })
 		missing, isMissing := errors.AsType[backend.Missing](err)
 		if !isMissing {
 			return o, changed, err
@@ -155,6 +143,42 @@ func (s *Syncer) syncObject(ctx context.Context, id string) (o backend.Object, c
 		}
 		tried = append(tried, missing.ID)
 	}
+}
+
+// syncWith makes one call of the provider. reviewed is the result of reviewObject.
+func (s *Syncer) syncWith(ctx context.Context, provider backend.Backend, id string, reviewed hcp.ProjectID) (
+	o backend.Object, changed bool, err error,
+) {
+	from := s.sourceOf(id)
+	var wanted []string
+	changed, err = provider.Sync(ctx, id, func(ctx context.Context) (backend.Object, error) {
+		v, err := s.withholding(ctx, reviewed, from.model.Service)
+		if err != nil {
+			return nil, err
+		}
+		o, err = derive(ctx, func() Reader { return cachingReader(s.Store) }, from, id)
+		if err == nil && len(v.Withheld[id]) > 0 {
+			_, wanted, err = s.requestedPermissions(ctx, from, id)
+		}
+		o = v.apply(o)
+		return o, err
+	})
+	if errors.Is(err, ErrLeftAlone) {
+		return nil, false, nil
+	}
+	if err == nil && reviewed != "" {
+		err = s.forgetSettled(ctx, reviewed, from.model.Service, id, wanted)
+	}
+	return o, changed, err
+}
+
+// withholding returns the review of a project, which may be empty. It is read before the object, because a permission
+// leaves the review after it has left the object.
+func (s *Syncer) withholding(ctx context.Context, reviewed hcp.ProjectID, service backend.Service) (review, error) {
+	if reviewed == "" {
+		return review{}, nil
+	}
+	return Reader{s.Store}.review(ctx, reviewed, service)
 }
 
 // derive reads an object from the store.

@@ -269,6 +269,7 @@ type provider struct {
 	world   simulated.World
 	// comparing is called in Drifted, if it is set.
 	comparing func()
+	hasSign   atomic.Bool // of drift
 
 	mu      sync.Mutex
 	calls   int
@@ -312,6 +313,8 @@ func (p *provider) call(id string) error {
 }
 
 func (p *provider) Check(context.Context) (string, []string, error) { return "", nil, p.call("") }
+
+func (p *provider) MayHaveDrifted(context.Context) (bool, error) { return p.hasSign.Swap(false), nil }
 
 func (p *provider) Drifted(ctx context.Context, all []backend.Object) ([]string, error) {
 	if err := p.call(""); err != nil {

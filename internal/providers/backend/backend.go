@@ -67,6 +67,13 @@ type Backend interface {
 	Close() error
 }
 
+// Adder is a Backend that can extend a large object, such as a security group, at a cost that does not depend on its size.
+type Adder interface {
+	// Add is Sync for a Want that returns only a part of the object, and removes nothing. Unless it is done or has failed,
+	// the caller must Sync the whole object.
+	Add(ctx context.Context, id string, want Want) (isDone bool, err error)
+}
+
 // Missing is the error for an object that needs another one, which the caller syncs first.
 type Missing struct{ ID string }
 

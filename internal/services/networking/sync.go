@@ -20,7 +20,7 @@ func Synced() netsync.Model {
 			{Kind: KindVPC, Want: deriveVPC},
 			{Kind: KindSubnet, Want: deriveSubnet},
 			{Kind: KindSecurityGroup, Want: deriveSecurityGroup, Affects: membersOfGroup, IsPermitting: true},
-			{Kind: KindRule, Affects: groupOfRule},
+			{Kind: KindRule, Affects: groupOfRule, OnlyAdds: true},
 			{Kind: netsync.KindVM, Want: derivePorts, IsPermitting: true},
 			{Kind: KindLoadBalancer, Want: deriveLoadBalancer, Selector: selectorOf, IsPermitting: true, Dormant: memberPermissions},
 			{Kind: KindFloatingIP, Want: deriveFloatingIP, Affects: holdersOfAddress, IsPermitting: true},

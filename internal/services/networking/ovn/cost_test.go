@@ -16,13 +16,14 @@ type byteCounter struct{ atomic.Int64 }
 
 func (c *byteCounter) Write(p []byte) (int, error) { c.Add(int64(len(p))); return len(p), nil }
 
-func TestSyncTransfersNoMoreBesideManyPorts(t *testing.T) {
-	c, transferred := startCloud(t), new(byteCounter)
+// countBytes connects the provider through a proxy that counts both directions.
+func (c *cloud) countBytes() *byteCounter {
+	t, transferred := c.t, new(byteCounter)
 	listener, err := net.Listen("unix", filepath.Join(c.Dir, "counted.sock"))
 	if err != nil {
 		t.Fatal(err)
 	}
-	defer func() { _ = listener.Close() }()
+	t.Cleanup(func() { _ = listener.Close() })
 	server, err := net.Dial("unix", filepath.Join(c.Dir, "nb.sock"))
 	if err != nil {
 		t.Fatal(err)
@@ -37,7 +38,12 @@ func TestSyncTransfersNoMoreBesideManyPorts(t *testing.T) {
 	config := configOf(c.Central)
 	config.Endpoint = c.Endpoint("counted")
 	c.provider = openProvider(t, config)
+	return transferred
+}
 
+func TestSyncTransfersNoMoreBesideManyPorts(t *testing.T) {
+	c := startCloud(t)
+	transferred := c.countBytes()
 	port := func(i int) network.Port {
 		return network.Port{ID: fmt.Sprint("port", i), Subnet: "subnet_back_t", MAC: fmt.Sprintf("52:54:00:00:01:%02x", i),
 			Addresses: []netip.Addr{ip(fmt.Sprint("10.0.2.", i))}, Secured: true, Groups: []string{"sg_web_t"}}

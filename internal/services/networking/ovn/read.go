@@ -19,12 +19,17 @@ type view struct {
 }
 
 type query struct {
-	op   ovsdb.Op
-	then func([]ovsdb.Row) error // may queue more queries
+	op      ovsdb.Op
+	then    func([]ovsdb.Row) error // may queue more queries
+	counted func(int)               // replaces then for ovsdb.Count, which leaves no guard
 }
 
 func (v *view) queue(op ovsdb.Op, then func([]ovsdb.Row) error) {
-	v.queued = append(v.queued, query{op, then})
+	v.queued = append(v.queued, query{op: op, then: then})
+}
+
+func (v *view) queueCount(op ovsdb.Op, counted func(int)) {
+	v.queued = append(v.queued, query{op: op, counted: counted})
 }
 
 // flush runs the queued queries in one transaction, and then those that follow from them.
@@ -40,6 +45,10 @@ func (v *view) flush(ctx context.Context) error {
 			return failure(err)
 		}
 		for i, q := range batch {
+			if q.counted != nil {
+				q.counted(results[i].Count)
+				continue
+			}
 			v.guards = append(v.guards, ovsdb.Unchanged(q.op, results[i].Rows))
 			if err := q.then(results[i].Rows); err != nil {
 				return err
@@ -79,20 +88,29 @@ func (v *view) readRelated(ctx context.Context, id string, want []*row) error {
 	return v.flush(ctx)
 }
 
+// manyRows is the number of an object's rows in one table above which their parents are not looked up one by one.
+const manyRows = 16
+
+// queueRows takes a condition that selects the rows of one object.
 func (v *view) queueRows(table string, where ovsdb.Condition) {
 	v.queue(ovsdb.Select(table, columnsOf(table), where), func(rows []ovsdb.Row) error {
-		for _, r := range rows {
-			v.queueParents(v.add(ref{table, v.ownerOf(table, r), r.UUID()}, r))
+		children := make([]*stored, len(rows))
+		for i, r := range rows {
+			children[i] = v.add(ref{table, v.ownerOf(table, r), r.UUID()}, r)
+		}
+		for _, l := range links {
+			if l.child == table && len(children) > manyRows && !l.isWeak {
+				v.queueParentsOfMany(l, children)
+			} else if l.child == table {
+				v.queueParents(l, children)
+			}
 		}
 		return nil
 	})
 }
 
-func (v *view) queueParents(child *stored) {
-	for _, l := range links {
-		if l.child != child.table {
-			continue
-		}
+func (v *view) queueParents(l link, children []*stored) {
+	for _, child := range children {
 		holdsChild := ovsdb.Condition{l.column, "includes", child.uuid}
 		v.queue(ovsdb.Select(l.parent, []string{"_uuid", markColumn(l.parent)}, holdsChild), func(rows []ovsdb.Row) error {
 			for _, r := range rows {
@@ -101,6 +119,34 @@ func (v *view) queueParents(child *stored) {
 			return nil
 		})
 	}
+}
+
+// queueParentsOfMany reads the lists of the object's own parents once, unless another object's row holds one of the
+// children. No condition selects the rows that hold any of a set, so it counts those that hold none.
+func (v *view) queueParentsOfMany(l link, children []*stored) {
+	owner, ids := children[0].owner, make(set, len(children))
+	for i, child := range children {
+		ids[i] = child.uuid
+	}
+	isOthers := ovsdb.Condition{"external_ids", "excludes", dict{keyObject: owner}}
+	others := 0
+	v.queueCount(ovsdb.Count(l.parent, v.ours(), isOthers), func(n int) { others = n })
+	v.queueCount(ovsdb.Count(l.parent, v.ours(), isOthers, ovsdb.Condition{l.column, "excludes", ids}), func(withoutAny int) {
+		if withoutAny < others {
+			v.queueParents(l, children)
+			return
+		}
+		v.queue(ovsdb.Select(l.parent, []string{"_uuid", l.column}, v.ownedBy(l.parent, owner)), func(rows []ovsdb.Row) error {
+			for _, r := range rows {
+				for _, id := range r.UUIDs(l.column) {
+					if child := v.rows[id]; child != nil && child.owner == owner {
+						child.parents = append(child.parents, ref{l.parent, owner, r.UUID()})
+					}
+				}
+			}
+			return nil
+		})
+	})
 }
 
 func (v *view) queueNeeded(needed ref) {

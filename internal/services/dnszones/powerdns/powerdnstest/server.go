@@ -71,6 +71,14 @@ func Start(t testing.TB, settings ...string) *Server {
 	return s
 }
 
+// SQL changes the server's database behind its back.
+func (s *Server) SQL(statement string) {
+	s.t.Helper()
+	if out, err := exec.Command("sqlite3", "-cmd", ".timeout 10000", filepath.Join(s.dir, "pdns.db"), statement).CombinedOutput(); err != nil {
+		s.t.Fatalf("sqlite3: %v: %s", err, out)
+	}
+}
+
 func (s *Server) must(err error) {
 	s.t.Helper()
 	if err != nil {

@@ -2,6 +2,7 @@ package ovsdb
 
 import (
 	"context"
+	"crypto/rand"
 	"encoding/json"
 )
 
@@ -33,8 +34,8 @@ func (c *Client) Monitor(ctx context.Context, tables map[string]Watched, changed
 			"select":  map[string]bool{"initial": false, "insert": false, "delete": true, "modify": true},
 		}}
 	}
-	if err := conn.call(ctx, new(json.RawMessage), "monitor_cond", []any{c.config.Database, "changes", requests}); err != nil {
-		conn.end(err) // The server may have started the monitor, and would refuse a second one.
+	if err := conn.call(ctx, new(json.RawMessage), "monitor_cond", []any{c.config.Database, rand.Text(), requests}); err != nil {
+		conn.changed.Store(nil) // If the server has started it after all, a second monitor does no harm.
 		return false, err
 	}
 	return true, nil

@@ -36,6 +36,9 @@ func Update(table string, row Row, where ...Condition) Op {
 	return op("update", table, where, Op{"row": row})
 }
 
+// Count returns the number of matching rows in Result.Count. It is an update that changes nothing.
+func Count(table string, where ...Condition) Op { return Update(table, Row{}, where...) }
+
 // Mutate changes a column in place. mutator is "insert" or "delete" for a set, or an operator such as "+=".
 func Mutate(table, column, mutator string, value any, where ...Condition) Op {
 	return op("mutate", table, where, Op{"mutations": [][3]any{{column, mutator, value}}})

@@ -298,6 +298,8 @@ class Reconciler(ABC):
                     error.ids["job_id"] = job["id"]
                     raise
                 time.sleep(min(remaining, 1))
+        for warning in job.get("warnings", []):
+            self.module.warn(warning)
         if job["state"] != "succeeded":
             fault = job.get("error") or {"code": "CANCELLED" if job["state"] == "cancelled" else "INTERNAL"}
             message = f"the job {job['kind']} did not succeed: {fault.get('message', job['state'])}"
