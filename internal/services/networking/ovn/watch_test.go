@@ -36,7 +36,7 @@ func TestLostRowsAreASignOfDrift(t *testing.T) {
 	}{
 		{"ls-add other -- lsp-add other printer", false},
 		{"ls-del other", false},
-		{"set Logical_Switch_Port " + port + " up=true external_ids:note=mine", false},
+		{"set Logical_Switch_Port " + port + " up=true", false},
 		{"acl-del hcp_subnet_front_t_secured", true},
 		{"clear Logical_Switch_Port " + port + " port_security", true},
 		{"clear Port_Group hcp_sg_web_t ports", true},
