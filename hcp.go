@@ -649,6 +649,7 @@ const (
 	NoRefusalSeen               = hcp.NoRefusalSeen
 	NoStorageClass              = hcp.NoStorageClass
 	NoteForcedOff               = hcp.NoteForcedOff
+	NoteUnconfirmed             = hcp.NoteUnconfirmed
 	OSLinux                     = hcp.OSLinux
 	OSWindows                   = hcp.OSWindows
 	OnOVN                       = hcp.OnOVN
@@ -837,6 +838,7 @@ const (
 	VolumeSave                  = hcp.VolumeSave
 	VolumeStop                  = hcp.VolumeStop
 	VolumeUnknown               = hcp.VolumeUnknown
+	WarningUnconfirmed          = hcp.WarningUnconfirmed
 )
 
 func AcceptedBody(vm Known, job Job) ([]byte, error) { return hcp.AcceptedBody(vm, job) }

@@ -41,6 +41,7 @@ const (
 	aimUsage       = "usage report of a month for 10,000 VMs, relative to 1,000"
 	aimTerraform   = "OpenTofu plan of 1,000 VMs, relative to 100"
 	aimPorts       = "CPU time per added port beside 5,000 ports, relative to 500"
+	aimRules       = "CPU time per added rule in a group of 1,000, relative to 10"
 	aimClientStart = "hcpctl --help"
 
 	aimBackupTime   = "backup, relative to restic alone"
@@ -72,7 +73,7 @@ func aims() []aim {
 		{aimScale, 1.2, false, "x"}, {aimRestart, 5, false, "s"}, {aimIdle, 4, false, "KiB"}, {aimMillion, 100, false, "actors"},
 		{aimEvents, 1.15, false, "x"}, {aimMoveTime, 2, false, "x"}, {aimMoveMemory, 1.2, false, "x"},
 		{aimFairness, 3, false, "x"}, {aimGraph, 1.5, false, "x"}, {aimClientStart, 50, false, "ms"},
-		{aimUsage, 12, false, "x"}, {aimTerraform, 12, false, "x"}, {aimPorts, 1.5, false, "x"},
+		{aimUsage, 12, false, "x"}, {aimTerraform, 12, false, "x"}, {aimPorts, 1.5, false, "x"}, {aimRules, 2, false, "x"},
 		{aimBackupTime, 1.5, false, "x"}, {aimBackupShare, 5, false, "%"}, {aimBackupMemory, 1.2, false, "x"},
 		{aimCreateSQLite, 0.6, false, "x"}, {aimStopSQLite, 0.6, false, "x"}, {aimListSQLite, 0.35, false, "x"},
 		{aimBytesSQLite, 0.5, false, "x"}, {aimCreatePostgres, 0.5, false, "x"}, {aimStopPostgres, 0.5, false, "x"},

@@ -18,32 +18,70 @@ import (
 func portCosts(b *bench) {
 	const rounds, perRound, clients = 5, 48, 16
 	sizes := []int{500, 5000}
-	worlds := []*world{b.startWithPorts(sizes[0]), b.startWithPorts(sizes[1])}
-	var cpu, objects [2][]float64
+	var worlds [2]ovnWorld
+	for i, size := range sizes {
+		worlds[i] = b.startWithOVN()
+		b.fill(worlds[i], size, func(c *caller, n int) (string, time.Duration, time.Duration, error) {
+			return c.createPort("existing", n)
+		})
+	}
+	var costs [2]ovnCosts
 	for round := range rounds {
 		for i, w := range worlds {
-			ids, before := make([]string, perRound), w.usage(b)
-			measure(b, w, clients, perRound, func(c *caller, n int) (accept, done time.Duration, err error) {
+			ids := make([]string, perRound)
+			costs[i].measure(b, w, clients, perRound, func(c *caller, n int) (accept, done time.Duration, err error) {
 				ids[n], accept, done, err = c.createPort("added", round*perRound+n)
 				return accept, done, err
 			})
-			harness.Pause(time.Second) // The follower of events syncs each port again.
-			used := w.cpu(b)           // before the request for metrics, which computes the system status
-			after := w.usage(b)
-			after.cpu = used
-			cost := after.since(before, perRound)
-			cpu[i], objects[i] = append(cpu[i], cost.CPU), append(objects[i], cost.Objects)
-			measure(b, w, clients, perRound, func(c *caller, n int) (accept, done time.Duration, err error) {
+			measure(b, w.world, clients, perRound, func(c *caller, n int) (accept, done time.Duration, err error) {
 				_, accept, done, err = c.verb(http.MethodDelete, "/vms/"+ids[n], "delete-"+ids[n], "")
 				return accept, done, err
 			})
 		}
 	}
-	b.say("%-14s %12s %9s", "existing ports", "CPU", "objects")
+	b.say("%-14s %s", "existing ports", ovnCostsHead)
 	for i, size := range sizes {
-		b.say("%14d %9.2f ms %9.0f", size, quantile(cpu[i], .5), quantile(objects[i], .5))
+		b.say("%14d %s", size, costs[i])
 	}
-	b.aim(aimPorts, quantile(cpu[1], .5)/quantile(cpu[0], .5))
+	b.aim(aimPorts, quantile(costs[1].hcpd, .5)/quantile(costs[0].hcpd, .5))
+}
+
+// ovnWorld is a node with default settings and an OVN of its own.
+type ovnWorld struct {
+	*world
+	ovn *ovntest.Central
+}
+
+// ovnCosts has the CPU time of one operation in each round, in milliseconds, and the objects that hcpd allocated for it.
+type ovnCosts struct{ hcpd, objects, database, northd []float64 }
+
+const ovnCostsHead = "        hcpd   objects   northbound DB    ovn-northd"
+
+func (c ovnCosts) String() string {
+	return fmt.Sprintf("%9.2f ms %9.0f %12.2f ms %10.2f ms",
+		quantile(c.hcpd, .5), quantile(c.objects, .5), quantile(c.database, .5), quantile(c.northd, .5))
+}
+
+// measure adds a round.
+func (c *ovnCosts) measure(b *bench, w ovnWorld, clients, n int, do operation) {
+	cpuOf := func(name string) float64 {
+		used, err := processCPU(w.ovn.PID(name))
+		check(b, err)
+		return milliseconds(used) / float64(n)
+	}
+	const settling = time.Second // The follower of events syncs each port again, also those that were deleted before.
+	harness.Pause(settling)
+	// A request for metrics computes the system status, so the CPU time is read between the two.
+	before := w.usage(b)
+	database, northd := cpuOf("nb"), cpuOf("northd")
+	drive(b, []*world{w.world}, clients, n, do)
+	harness.Pause(settling)
+	used := w.cpu(b)
+	c.database, c.northd = append(c.database, cpuOf("nb")-database), append(c.northd, cpuOf("northd")-northd)
+	after := w.usage(b)
+	after.cpu = used
+	cost := after.since(before, n)
+	c.hcpd, c.objects = append(c.hcpd, cost.CPU), append(c.objects, cost.Objects)
 }
 
 func (c *caller) createPort(role string, n int) (id string, accept, done time.Duration, err error) {
@@ -52,13 +90,11 @@ func (c *caller) createPort(role string, n int) (id string, accept, done time.Du
 		`{"name":"`+name+`","image":"tiny","flavor":"tiny","zone":"local","networks":["front"],"security_groups":["web"],"labels":{"role":"`+role+`"}}`)
 }
 
-// startWithPorts starts a node with its own OVN. ovn-northd is stopped while the ports are created, and the database
-// claims that it has processed every change.
-func (b *bench) startWithPorts(n int) *world {
-	ovn := ovntest.Start(b)
-	// Periodic scans cost CPU time by the second, not by the port, and a round lasts as long as ovn-northd takes.
-	// The actors of the existing VMs leave memory early, as those of VMs that were created long ago have.
-	w := start(b, "--provider.inventory-interval", "24h", "--provider.drift-interval", "24h", "--vm-metrics.interval", "24h", "--actors.idle", "5s")
+// startWithOVN creates the sample data with --dev, and then starts the node without it, because it changes defaults.
+func (b *bench) startWithOVN() ovnWorld {
+	ovn, w := ovntest.Start(b), start(b)
+	stop(b, w.hcpd)
+	w.serve(b)
 	b.asOperator(w, http.MethodDelete, "/providers/sim-network", nil)
 	b.asOperator(w, http.MethodPost, "/providers", map[string]any{"name": "ovn", "driver": "ovn", "endpoint": ovn.Northbound,
 		"options": map[string]string{"southbound": ovn.Southbound, "public_network": "public", "gateway_chassis": "gateway"}})
@@ -73,15 +109,20 @@ func (b *bench) startWithPorts(n int) *world {
 			b.Fatal(err)
 		}
 	}
-	ovn.Stop("northd")
-	ovn.NBCtl("set", "NB_Global", ".", "sb_cfg=1000000000")
-	measure(b, w, 16, n, func(c *caller, i int) (accept, done time.Duration, err error) {
-		_, accept, done, err = c.createPort("existing", i)
+	return ovnWorld{w, ovn}
+}
+
+// fill creates n resources quickly. ovn-northd is stopped meanwhile, and the database claims that it has processed every
+// change.
+func (b *bench) fill(w ovnWorld, n int, create func(c *caller, n int) (id string, accept, done time.Duration, err error)) {
+	w.ovn.Stop("northd")
+	w.ovn.NBCtl("set", "NB_Global", ".", "sb_cfg=1000000000")
+	drive(b, []*world{w.world}, 16, n, func(c *caller, i int) (accept, done time.Duration, err error) {
+		_, accept, done, err = create(c, i)
 		return accept, done, err
 	})
-	ovn.NBCtl("set", "NB_Global", ".", "sb_cfg=0")
-	ovn.StartNorthd()
-	return w
+	w.ovn.NBCtl("set", "NB_Global", ".", "sb_cfg=0")
+	w.ovn.StartNorthd()
 }
 
 func (b *bench) asOperator(w *world, method, path string, body any) {

@@ -100,6 +100,9 @@ func (c *Central) Stop(name string) {
 	delete(c.running, name)
 }
 
+// PID returns the ID of a process.
+func (c *Central) PID(name string) int { return c.running[name].Process.Pid }
+
 // Log returns what a process has logged.
 func (c *Central) Log(name string) string {
 	log, _ := os.ReadFile(filepath.Join(c.Dir, name+".log"))
