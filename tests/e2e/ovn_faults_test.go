@@ -38,7 +38,8 @@ func TestOVNFaultsAreReportedAndRepaired(t *testing.T) {
 	asOperator(t, w.World, "provider check ovn", 0, "degraded", "chassis kvm7")
 	asOperator(t, w.World, "system status", 0, "provider ovn is degraded")
 
-	ovn.SBCtl("lsp-bind", hcp.PortID(hcp.VMID(vm), w.P.VM(t, vm).NICs[0].MAC), "kvm7")
+	port := hcp.PortID(hcp.VMID(vm), w.P.VM(t, vm).NICs[0].MAC)
+	ovn.SBCtl("lsp-bind", port, "kvm7")
 	asTenant("security-group-rule delete http --yes", true)
 	asTenant("vm security-groups clear web-1", true)
 	created := harness.Accepted(t, w.postVM("web-2", jsonMap{"networks": []string{"web"}}))
@@ -48,7 +49,9 @@ func TestOVNFaultsAreReportedAndRepaired(t *testing.T) {
 	}
 	asTenant("vm nic add web-2 db", true)
 
-	ovn.SBCtl("chassis-del", "kvm7")
+	ovn.SBCtl("chassis-del", "kvm7") // So does an ovn-controller that is stopped.
+	asOperator(t, w.World, "provider check ovn", 0, "degraded", vm)
+	asTenant("vm stop web-1", false)
 	asTenant("vm security-groups set web-1 web", false)
 	asOperator(t, w.World, "provider check ovn", 0, "healthy")
 

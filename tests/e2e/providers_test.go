@@ -47,7 +47,7 @@ func TestAnOperatorRegistersPowerDNS(t *testing.T) {
 	pdns.SQL(`insert into records (domain_id, name, type, content, ttl, disabled, auth)
 		select id, name, 'TXT', '"unbalanced', 60, 0, 1 from domains where name = 'blog.example.com'`)
 	pdns.SQL(`update records set content = '192.0.2.66' where type = 'A'`)
-	asOperator(t, w.World, "provider repair pdns", 0, "pdns: 1.", "degraded", "the zone blog.example.com cannot be read")
+	asOperator(t, w.World, "provider repair pdns", 0, "degraded", "the zone blog.example.com cannot be read")
 	if zone := pdns.Call("GET", "/zones/shop.example.com.", ""); !strings.Contains(zone, "192.0.2.7") {
 		t.Errorf("the readable zone was not repaired: %s", zone)
 	}

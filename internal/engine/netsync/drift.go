@@ -241,7 +241,6 @@ func (f *follower) finishScan(drifted []string) {
 	for _, id := range drifted {
 		o, isWanted := f.scan.objects[id]
 		t := &task{id: id, project: o.project, rank: f.orderOf(id, toRestore), scanned: o.Object, isDrift: !f.scan.excused[id] && !f.isExpected}
-		t.differs = !f.scan.excused[id]
 		if !isWanted {
 			t.rank = f.orderOf(id, toRemove)
 		}
@@ -249,9 +248,8 @@ func (f *follower) finishScan(drifted []string) {
 			f.queue[id] = t
 		} else if queued.isRecheck {
 			t.rechecks, f.queue[id] = queued.rechecks, t
-		} else if queued.failures > 0 {
-			queued.differs = true
 		}
+		f.queue[id].differs = true
 	}
 	f.keepOrphans(drifted)
 	if !f.scan.requested.Equal(f.scannedFor) {

@@ -14,7 +14,7 @@ type findings struct {
 	areOrphansStored bool
 	scannedAfter     time.Time // Reader.LastResume when the last complete scan began
 
-	// scannedFor is the request for a repair that the last complete scan has served. repairs counts those since its first.
+	// scannedFor is the request for a repair that the last complete scan has served. repairs counts the objects changed since.
 	scannedFor time.Time
 	repairs    int
 
@@ -29,7 +29,6 @@ func (f *follower) repaired(t *task) {
 	f.log.Warn("repaired drift at the provider", "id", t.id, "project", string(t.project), "action", action)
 	f.Metrics.DriftRepaired(string(f.model.Service))
 	f.hasNewRepairs = true
-	f.repairs++
 }
 
 func (f *follower) foundOrphan(id string) {

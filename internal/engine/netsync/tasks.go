@@ -26,7 +26,7 @@ type task struct {
 	// isDrift is set if a scan found a difference that no job or event explains. scanned is what that scan derived.
 	isDrift bool
 	scanned backend.Object
-	// differs is set if a scan found a difference that no job is about to remove. title names the object for operators.
+	// differs is set if a scan found a difference, whatever explains it. title names the object for operators.
 	differs bool
 	title   string
 
@@ -46,8 +46,8 @@ const guestRechecks = 8
 
 // outcome is the result of one attempt at a task.
 type outcome struct {
-	isOrphan, isHeld, isRepair bool
-	err                        error
+	isOrphan, isHeld, isChanged, isRepair bool
+	err                                   error
 }
 
 // enqueue queues an object because of an event. One that has been failing keeps its pause.
@@ -135,7 +135,7 @@ func (f *follower) attempt(ctx context.Context, t *task, freezes hcp.Freezes) ou
 		return outcome{isOrphan: st.Resource.ID == ""}
 	}
 	// If the store has changed since the scan, the difference is that change, whose job or event has yet to come.
-	return outcome{err: err, isRepair: changed && t.isDrift && reflect.DeepEqual(derived, t.scanned)}
+	return outcome{err: err, isChanged: changed, isRepair: changed && t.isDrift && reflect.DeepEqual(derived, t.scanned)}
 }
 
 // recordedProject returns the project of a VM or a resource that the store has or has had, or else nothing. An object
@@ -176,6 +176,9 @@ func (f *follower) settle(t *task, o outcome) {
 		f.foundOrphan(t.id)
 	case o.isRepair:
 		f.repaired(t)
+	}
+	if t.differs && o.isChanged {
+		f.repairs++
 	}
 	if delete(f.queue, t.id); t.rechecks > 0 {
 		f.queue[t.id] = &task{id: t.id, project: t.project, rank: t.rank, rechecks: t.rechecks - 1, isRecheck: true,
