@@ -236,7 +236,7 @@ func (c *cloud) awaitChanges(stacks ...stack) {
 	}
 	harness.Eventually(c.t, networkBound, "each address has one port, and each load balancer one member", func() string {
 		ports := c.ovn.NBCtl("--bare", "--columns=addresses", "list", "Logical_Switch_Port")
-		vips := c.ovn.NBCtl("--bare", "--columns=vips", "list", "Load_Balancer")
+		vips := c.ovn.NBCtl("--bare", "--columns=vips", "find", "Load_Balancer", "options:reject=true")
 		if strings.Count(ports, " 10.0.1.12") != len(stacks) || strings.Count(vips, "=10.0.1.11:8080") != 2*len(stacks) || strings.Contains(vips, ",") {
 			return ports + "\n" + vips
 		}

@@ -63,7 +63,11 @@ func (c *cloud) publicAddresses() pair {
 	return pair{netip.MustParseAddr(fmt.Sprintf("203.0.113.%d", n)), netip.MustParseAddr(fmt.Sprintf("2001:db8:113::%d", n))}
 }
 
-func (c *cloud) sync(t *testing.T, o backend.Object) { t.Helper(); c.syncID(t, o.ObjectID(), o) }
+func (c *cloud) sync(t *testing.T, o backend.Object) {
+	t.Helper()
+	c.syncID(t, o.ObjectID(), o)
+	c.settle(t, o)
+}
 
 func (c *cloud) remove(t *testing.T, o backend.Object) { t.Helper(); c.syncID(t, o.ObjectID(), nil) }
 

@@ -8,7 +8,8 @@ import (
 )
 
 func (f floatingIPs) opsView(k hcp.Known) v1.OpsVM {
-	v := v1.OpsVM{VMView: f.view(k), Org: k.VM.Org, Cluster: k.VM.Cluster, Pool: k.VM.Pool, ProviderName: k.VM.ProviderName, ProviderRef: k.VM.Ref}
+	v := v1.OpsVM{VMView: f.view(k), Org: k.VM.Org, Cluster: k.VM.Cluster, Pool: k.VM.Pool}
+	v.ProviderName, v.ProviderRef = k.VM.ProviderName, k.VM.Ref
 	v.Host, v.Move = k.CurrentHost(), pendingMove(k.VM)
 	v.HA = k.Observed != nil && k.Observed.HAManaged
 	if !k.VM.DeletedAt.IsZero() {

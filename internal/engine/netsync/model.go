@@ -53,6 +53,8 @@ type Source struct {
 	// ReadsGuest is set if the kind uses an address that a guest reports. No event tells of that, so it is synced
 	// repeatedly after the VM's start.
 	ReadsGuest bool
+	// Settles is set if a backend.Settler may need further syncs of its objects.
+	Settles bool
 	// IsPermitting is set if its objects are backend.Permitting.
 	IsPermitting bool
 	// Dormant returns permissions that the object can lack for a while although its resource asks for them.

@@ -47,6 +47,7 @@ const guestRechecks = 8
 // outcome is the result of one attempt at a task.
 type outcome struct {
 	isOrphan, isHeld, isChanged, isRepair bool
+	isUnsettled                           bool // see backend.Settler
 	err                                   error
 }
 
@@ -134,8 +135,24 @@ func (f *follower) attempt(ctx context.Context, t *task, freezes hcp.Freezes) ou
 		st, _ := persistence.ResourcesOf(f.Store).LoadResource(ctx, t.id)
 		return outcome{isOrphan: st.Resource.ID == ""}
 	}
+	isSettled := true
+	if err == nil && derived != nil && f.sourceOf(t.id).Settles {
+		isSettled, err = f.isSettled(ctx, t.id)
+	}
 	// If the store has changed since the scan, the difference is that change, whose job or event has yet to come.
-	return outcome{err: err, isChanged: changed, isRepair: changed && t.isDrift && reflect.DeepEqual(derived, t.scanned)}
+	isRepair := changed && t.isDrift && reflect.DeepEqual(derived, t.scanned)
+	return outcome{err: err, isChanged: changed, isRepair: isRepair, isUnsettled: !isSettled}
+}
+
+// settleInterval is the pause between the syncs of an object that has not settled.
+const settleInterval = 5 * time.Second
+
+func (f *follower) isSettled(ctx context.Context, id string) (bool, error) {
+	provider, err := f.Providers.Use(ctx, f.model.Service)
+	if settler, settles := provider.(backend.Settler); settles {
+		return settler.IsSettled(ctx, id)
+	}
+	return true, err
 }
 
 // recordedProject returns the project of a VM or a resource that the store has or has had, or else nothing. An object
@@ -180,7 +197,9 @@ func (f *follower) settle(t *task, o outcome) {
 	if t.differs && o.isChanged {
 		f.repairs++
 	}
-	if delete(f.queue, t.id); t.rechecks > 0 {
+	if delete(f.queue, t.id); o.isUnsettled {
+		f.queue[t.id] = &task{id: t.id, project: t.project, rank: t.rank, isRecheck: true, dueAt: f.clock.Mono() + settleInterval}
+	} else if t.rechecks > 0 {
 		f.queue[t.id] = &task{id: t.id, project: t.project, rank: t.rank, rechecks: t.rechecks - 1, isRecheck: true,
 			dueAt: f.clock.Mono() + backoff(guestRechecks-t.rechecks+1)}
 	}

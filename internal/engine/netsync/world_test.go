@@ -268,8 +268,9 @@ type provider struct {
 	service backend.Service
 	world   simulated.World
 	// comparing is called in Drifted, if it is set.
-	comparing func()
-	hasSign   atomic.Bool // of drift
+	comparing   func()
+	isUnsettled atomic.Bool
+	hasSign     atomic.Bool // of drift
 
 	mu      sync.Mutex
 	calls   int

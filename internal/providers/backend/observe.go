@@ -14,3 +14,9 @@ type Watcher interface {
 	// MayHaveDrifted reports whether there was a sign since the last call that objects were lost or changed by others.
 	MayHaveDrifted(ctx context.Context) (bool, error)
 }
+
+// Settler is a Backend whose Sync can leave a part of an object for later, because that waits for something else.
+type Settler interface {
+	// IsSettled only reads. While it reports false, the object needs another Sync.
+	IsSettled(ctx context.Context, id string) (bool, error)
+}

@@ -10,6 +10,7 @@ import (
 	"github.com/lotuscloud/hcp/domain/hcp"
 	"github.com/lotuscloud/hcp/internal/engine/netsync"
 	"github.com/lotuscloud/hcp/internal/engine/resource"
+	"github.com/lotuscloud/hcp/internal/providers/backend"
 	"github.com/lotuscloud/hcp/internal/services/networking/network"
 )
 
@@ -24,7 +25,7 @@ func EffectiveRules(ctx context.Context, r netsync.Reader, providers Providers, 
 		return all, err
 	}
 	if len(nics) > 0 {
-		facts.doubt = doubtAbout(ctx, providers, nics)
+		facts.doubt = doubtAbout(ctx, providers, vm.ID)
 	}
 	all.NICs = []v1.NICRules{}
 	for _, n := range (hcp.Known{VM: vm}).View().NICs {
@@ -46,18 +47,18 @@ func EffectiveRules(ctx context.Context, r netsync.Reader, providers Providers, 
 	return all, nil
 }
 
-// doubtAbout returns why the provider does not confirm that the NICs follow its latest state, or "" if it does.
-func doubtAbout(ctx context.Context, providers Providers, nics NICs) string {
+// doubtAbout returns why a VM's host is not known to enforce what the provider has, or "" if it is.
+func doubtAbout(ctx context.Context, providers Providers, vm hcp.VMID) string {
+	isConfirmed := true
 	provider, err := providers.Use(ctx, network.Service)
-	if reader, canRead := provider.(network.HealthReader); canRead {
-		var ports []string
-		for _, nic := range nics {
-			ports = append(ports, nic.Port)
-		}
-		err = reader.ConfirmPorts(ctx, ports)
+	if confirmer, hasHosts := provider.(backend.Confirmer); hasHosts {
+		isConfirmed, err = confirmer.Confirm(ctx, func(id string) bool { return id == string(vm) })
 	}
-	if err != nil {
+	switch {
+	case err != nil:
 		return hcp.AsError(err).Message
+	case !isConfirmed:
+		return "the VM's host has not confirmed the latest changes"
 	}
 	return ""
 }

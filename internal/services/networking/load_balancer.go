@@ -3,12 +3,14 @@ package networking
 import (
 	"context"
 	"fmt"
+	"maps"
 	"net/netip"
 	"slices"
 	"strings"
 
 	"github.com/lotuscloud/hcp/domain/hcp"
 	"github.com/lotuscloud/hcp/internal/engine/kind"
+	"github.com/lotuscloud/hcp/internal/engine/netsync"
 	"github.com/lotuscloud/hcp/internal/services/networking/network"
 )
 
@@ -101,6 +103,9 @@ func placeLoadBalancer(ctx context.Context, o *LoadBalancer, env kind.Env) error
 			return conflict("/vms", "not_in_vpc", "VM "+vm.Name+" has no IP address of the load balancer's version in its VPC", "add a NIC on a subnet of the VPC")
 		}
 	}
+	if err := warnIfEmpty(ctx, netsync.Reader{Store: env.Store}, o, subnet); err != nil {
+		return err
+	}
 	switch n := NetworkOf(subnet); {
 	case o.Stored != nil:
 	case o.Spec.Address == "":
@@ -111,6 +116,18 @@ func placeLoadBalancer(ctx context.Context, o *LoadBalancer, env kind.Env) error
 		return hcp.InvalidField("/address", "invalid_address", fmt.Sprintf("address must be in the range %s of subnet %s", n.AllocationRange, n.Name))
 	default:
 		o.Status.IPAddress, err = o.Spec.Address, reserve(ctx, env, n, o.Spec.Address)
+	}
+	return err
+}
+
+// warnIfEmpty warns about a new selector that finds no member, as a misspelt one does.
+func warnIfEmpty(ctx context.Context, r netsync.Reader, o *LoadBalancer, subnet Subnet) error {
+	if len(o.Spec.Selector) == 0 || len(o.Spec.VMs) > 0 || o.Stored != nil && maps.Equal(o.Stored.Selector, o.Spec.Selector) {
+		return nil
+	}
+	vms, err := memberVMs(ctx, r, *o, subnet)
+	if len(vms) == 0 {
+		o.Warn("the load balancer has no members yet, because %s; check the labels, unless its VMs are still to come", whyNoMembers(o.Spec))
 	}
 	return err
 }

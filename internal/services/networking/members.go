@@ -33,7 +33,11 @@ func HealthOfMembers(ctx context.Context, r netsync.Reader, providers Providers,
 	if err != nil {
 		return nil, err
 	}
-	vms, err := memberVMs(ctx, r, o)
+	subnet, err := Get[SubnetSpec, SubnetStatus](ctx, r.Store, o.Project, KindSubnet, o.Spec.Subnet)
+	if err != nil {
+		return nil, err
+	}
+	vms, err := memberVMs(ctx, r, o, subnet)
 	if err != nil || len(vms) == 0 {
 		return nil, err
 	}
@@ -65,11 +69,7 @@ type memberVM struct {
 	power hcp.Power
 }
 
-func memberVMs(ctx context.Context, r netsync.Reader, o LoadBalancer) (vms []memberVM, _ error) {
-	subnet, _, err := netsync.Load[SubnetSpec, SubnetStatus](ctx, r, o.Spec.Subnet)
-	if err != nil {
-		return nil, err
-	}
+func memberVMs(ctx context.Context, r netsync.Reader, o LoadBalancer, subnet Subnet) (vms []memberVM, _ error) {
 	candidates, err := candidatesOf(ctx, r, o)
 	if err != nil {
 		return nil, err
@@ -80,7 +80,7 @@ func memberVMs(ctx context.Context, r netsync.Reader, o LoadBalancer) (vms []mem
 		if err != nil {
 			return nil, err
 		}
-		m, isMember := nics.Member(subnet.Spec.VPC, o.Status.IP().Is4())
+		m, isMember := nics.Member(subnet.Spec.VPC, subnet.Spec.CIDRs()[0].Addr().Is4())
 		if isMember || vm.Holding && slices.Contains(o.Spec.VMs, string(vm.ID)) {
 			vms = append(vms, memberVM{m, vm.ID, vm.Name, vm.Power})
 		}

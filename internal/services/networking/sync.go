@@ -22,7 +22,7 @@ func Synced() netsync.Model {
 			{Kind: KindSecurityGroup, Want: deriveSecurityGroup, Affects: membersOfGroup, IsPermitting: true},
 			{Kind: KindRule, Affects: groupOfRule, OnlyAdds: true},
 			{Kind: netsync.KindVM, Want: derivePorts, IsPermitting: true},
-			{Kind: KindLoadBalancer, Want: deriveLoadBalancer, Selector: selectorOf, IsPermitting: true, Dormant: memberPermissions},
+			{Kind: KindLoadBalancer, Want: deriveLoadBalancer, Selector: selectorOf, IsPermitting: true, Dormant: memberPermissions, Settles: true},
 			{Kind: KindFloatingIP, Want: deriveFloatingIP, Affects: holdersOfAddress, IsPermitting: true},
 		},
 		Follows:  []string{netsync.KindVM},

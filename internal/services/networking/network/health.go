@@ -47,10 +47,8 @@ func (o LoadBalancer) IsChecked() bool {
 	return o.HealthInterval > 0 && !slices.ContainsFunc(o.Members, func(m Member) bool { return m.Port == "" })
 }
 
-// HealthReader is a provider that knows the results of health checks, and the state of its hosts.
+// HealthReader is a provider that knows the results of health checks.
 type HealthReader interface {
-	// Health only reads. It leaves out the targets of the load balancer that the provider does not have.
+	// Health changes no object. It leaves out the targets of the load balancer that the provider does not have.
 	Health(ctx context.Context, o LoadBalancer) (map[Target]Health, error)
-	// ConfirmPorts only reads. It fails if the host of one of these ports is known not to apply changes.
-	ConfirmPorts(ctx context.Context, ports []string) error
 }

@@ -43,6 +43,3 @@ func (p simulatedProvider) Health(_ context.Context, o LoadBalancer) (map[Target
 	}
 	return found, p.Reach()
 }
-
-// ConfirmPorts implements HealthReader.
-func (p simulatedProvider) ConfirmPorts(context.Context, []string) error { return p.Reach() }

@@ -86,7 +86,17 @@ func TestPublicSwitchStaysUntilTheLastUplinkGoes(t *testing.T) {
 	c.expectDrift("removing the first VPC", "")
 	second.Uplinks = nil
 	c.put(second)
-	if switches := c.NBCtl("ls-list"); switches != "" {
-		t.Errorf("switches are left:\n%s", switches)
+	if switches := c.NBCtl("--bare", "--columns=name", "list", tableSwitch); switches != "hcp_vpc_second_flush" {
+		t.Errorf("want only the VPC's own switch, got:\n%s", switches)
 	}
+}
+
+// The previous release wrote no flush rows, which must not get a floating IP withheld after a restore.
+func TestAFloatingIPIsPermittedWithoutItsFlushRow(t *testing.T) {
+	c := startCloud(t)
+	c.NBCtl("lb-del", "hcp_fip_t_flush_tcp")
+	if permitted, err := c.Permitted(t.Context(), c.object("fip_t").(network.FloatingIP)); err != nil || len(permitted) != 1 {
+		t.Errorf("Permitted = %q, %v; want the forwarding", permitted, err)
+	}
+	c.expectDrift("deleting the row", "fip_t")
 }

@@ -2,7 +2,9 @@ package ovn
 
 import (
 	"context"
+	"maps"
 	"net/netip"
+	"slices"
 	"strings"
 	"time"
 
@@ -10,7 +12,11 @@ import (
 	"github.com/lotuscloud/hcp/internal/services/networking/ovn/ovsdb"
 )
 
-const healthTimeout = 10 * time.Second
+const (
+	healthTimeout = 10 * time.Second
+	// heartbeatInterval limits how often reads wake ovn-northd and all chassis.
+	heartbeatInterval = 15 * time.Second
+)
 
 const tableMonitor = "Service_Monitor"
 
@@ -23,7 +29,10 @@ func (p *provider) Health(ctx context.Context, o network.LoadBalancer) (map[netw
 		return nil, failure(err)
 	}
 	have := p.targetsOf(o, results[0].Rows)
-	checks := p.readChecks(ctx, o.Members)
+	var checks checks
+	if slices.ContainsFunc(slices.Collect(maps.Values(have.forwarded)), func(port string) bool { return port != "" }) {
+		checks = p.readChecks(ctx, o.Members)
+	}
 	found := map[network.Target]network.Health{}
 	for _, l := range o.Listeners {
 		for _, m := range o.Members {
@@ -110,12 +119,8 @@ func (p *provider) readChecks(ctx context.Context, members []network.Member) (c 
 	if p.south == nil {
 		return checks{problem: "the operator has not set the network provider's option southbound"}
 	}
-	var ports []string
-	for _, m := range members {
-		ports = append(ports, m.Port)
-	}
 	var err error
-	if c.isCurrent, err = p.currentPorts(ctx, ports); err == nil {
+	if c.isCurrent, err = p.currentPorts(ctx, members); err == nil {
 		c.status, err = p.readMonitors(ctx, members)
 	}
 	if err != nil { // Check tells the operator why.
@@ -136,4 +141,41 @@ func (c checks) healthOf(m monitor) network.Health {
 		return network.Health{State: network.HealthUnknown, Reason: "the VM's host has stopped reporting health checks"}
 	}
 	return network.Health{State: network.Healthy}
+}
+
+// currentPorts returns the members' ports that are on a working chassis. A dead one shows only by missing a change.
+func (p *provider) currentPorts(ctx context.Context, members []network.Member) (map[string]bool, error) {
+	if now := p.clock.Mono(); int64(now) >= p.nextHeartbeat.Load() {
+		if err := p.checkNorthd(ctx, false); err != nil {
+			return nil, err
+		}
+		p.nextHeartbeat.Store(int64(now + heartbeatInterval))
+	}
+	var ops []ovsdb.Op
+	for _, m := range members {
+		ops = append(ops, ovsdb.Select("Port_Binding", []string{"chassis"}, ovsdb.Condition{"logical_port", "==", m.Port}))
+	}
+	results, err := p.south.Transact(ctx, ops...)
+	if err != nil {
+		return nil, err
+	}
+	portsOn := map[ovsdb.UUID][]string{}
+	for i, m := range members {
+		for _, binding := range results[i].Rows {
+			for _, chassis := range binding.UUIDs("chassis") {
+				portsOn[chassis] = append(portsOn[chassis], m.Port)
+			}
+		}
+	}
+	behind, err := p.awaitChassis(ctx, func(l laggard) bool { return portsOn[l.chassis] != nil })
+	for _, l := range behind {
+		delete(portsOn, l.chassis)
+	}
+	isCurrent := map[string]bool{}
+	for _, ports := range portsOn {
+		for _, port := range ports {
+			isCurrent[port] = true
+		}
+	}
+	return isCurrent, err
 }

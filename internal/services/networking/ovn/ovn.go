@@ -33,6 +33,8 @@ type provider struct {
 
 	northdTimeout, chassisPatience time.Duration
 
+	nextHeartbeat atomic.Int64 // on the monotonic clock; see currentPorts
+
 	// These are for MayHaveDrifted.
 	isEdited     atomic.Bool
 	lastSequence atomic.Int64

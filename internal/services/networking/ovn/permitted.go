@@ -41,7 +41,7 @@ func (p *provider) Permitted(ctx context.Context, o backend.Permitting) (permitt
 
 func (v *view) lacks(r *row) bool {
 	old := v.rows[r.uuid]
-	return old == nil || len(v.changedColumns(r, old.columns)) > 0
+	return !isFlushRow(r.columns) && (old == nil || len(v.changedColumns(r, old.columns)) > 0)
 }
 
 func (v *view) permittedOfBalancer(o network.LoadBalancer) (permitted []string) {
@@ -66,6 +66,9 @@ func (v *view) permittedOfBalancer(o network.LoadBalancer) (permitted []string) 
 // permittedMembers returns the members of any listener, including those that the store takes for stopped.
 func (v *view) permittedMembers(balancer string) (permitted []string) {
 	for _, r := range v.byOwner[balancer] {
+		if isFlushRow(r.columns) {
+			continue
+		}
 		for _, value := range ovsdb.Get[dict](r.columns, "vips") {
 			members, _ := value.(string)
 			for text := range strings.SplitSeq(members, ",") {

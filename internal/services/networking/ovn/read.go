@@ -16,6 +16,10 @@ type view struct {
 	state
 	queued []query
 	guards []ovsdb.Op
+
+	// If plan sets one of these, its changes are only a first step.
+	newMonitors []monitor
+	isFlushDue  bool
 }
 
 type query struct {

@@ -84,6 +84,7 @@ type link struct {
 var links = []link{
 	{tableSwitch, "ports", tableSwitchPort, false},
 	{tableSwitch, "acls", tableACL, false},
+	{tableSwitch, "load_balancer", tableBalancer, true},
 	{tableSwitch, "qos_rules", tableQoS, false},
 	{tableSwitch, "forwarding_groups", "Forwarding_Group", false},
 	{tablePortGroup, "ports", tableSwitchPort, true},

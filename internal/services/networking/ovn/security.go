@@ -67,6 +67,9 @@ func (t *translation) baseline(o network.Subnet) {
 	acl(outbound, priorityDeny, "drop", "")
 	acl(inbound, priorityBaseline, "allow", "arp")
 	acl(outbound, priorityBaseline, "allow", "arp || rarp") // QEMU sends RARP after a live migration.
+	// A load balancer that chooses the caller itself replaces the source with its own address, which no rule names. Only
+	// a packet that returns to the port that sent it has this flag.
+	acl(inbound, priorityRule, "allow-related", "flags.loopback == 1 && (tcp || udp)")
 	// These are the replies to health checks. OVN would flood other protocols to the ports without port security.
 	acl(outbound, priorityBaseline, "allow", "eth.dst == $svc_monitor_mac && (tcp || icmp)")
 	for _, cidr := range o.CIDRs {

@@ -46,17 +46,23 @@ func (p *provider) Sync(ctx context.Context, id string, want backend.Want) (chan
 				continue
 			}
 		}
-		return changed, p.awaitNorthd(ctx, sequence)
+		if err := p.awaitNorthd(ctx, sequence); err != nil || len(v.newMonitors) == 0 && !v.isFlushDue {
+			return changed, err
+		}
+		p.awaitResults(ctx, v.newMonitors)
 	}
 	return changed, failure(fmt.Errorf("%s changed during each of %d attempts to write it", id, maxAttempts))
 }
 
 func (v *view) plan(ctx context.Context, id string, o backend.Object) ([]ovsdb.Op, error) {
-	rows, err := translate(v.settings, v.withChassis(ctx, o))
+	rows, err := translate(v.settings, v.withHeld(ctx, v.withChassis(ctx, o)))
 	if err != nil {
 		return nil, err
 	}
 	if err := v.readRelated(ctx, id, rows); err != nil {
+		return nil, err
+	}
+	if rows, err = v.flushLast(ctx, id, rows); err != nil {
 		return nil, err
 	}
 	ops := v.diff(id, rows, v.state)

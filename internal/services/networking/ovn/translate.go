@@ -51,6 +51,8 @@ func translate(s settings, o backend.Object) (rows []*row, err error) {
 	case network.FloatingIP:
 		t.floatingIP(o)
 	case network.LoadBalancer:
+		t.loadBalancer(balancer{LoadBalancer: o})
+	case balancer:
 		t.loadBalancer(o)
 	default:
 		err = invalidObject(fmt.Errorf("%T is not a network object", o))

@@ -31,6 +31,7 @@ func (t *translation) vpc(o network.VPC) error {
 		// Public addresses move between VPCs, and not every move is announced.
 		"mac_binding_age_threshold": "300",
 	}})
+	t.flushSwitch(o.ID, router)
 	if len(o.Uplinks) == 0 {
 		return nil
 	}
@@ -111,4 +112,5 @@ func (s settings) gatewaysOf(vpc string) []string {
 func (t *translation) floatingIP(o network.FloatingIP) {
 	nat := t.add(t.ref(tableNAT, o.ID), ovsdb.Row{"type": "dnat_and_snat", "external_ip": o.Address.String(), "logical_ip": o.Target.String()}, t.ref(tableRouter, o.VPC))
 	nat.needs = []ref{t.ref(tableRouterPort, o.VPC)} // OVN ignores NAT on a router without an uplink.
+	t.flushAddress(o.ID, o.VPC, o.Address, o.Target)
 }

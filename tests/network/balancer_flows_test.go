@@ -1,0 +1,237 @@
+package network_test
+
+import (
+	"bufio"
+	"context"
+	"fmt"
+	"net/netip"
+	"slices"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/lotuscloud/hcp/internal/providers/backend"
+	"github.com/lotuscloud/hcp/internal/services/networking/network"
+	"github.com/lotuscloud/hcp/tests/harness"
+)
+
+// Each scenario has its own VPC in one lab.
+func TestForwarding(t *testing.T) {
+	c := startCloud(t, "chassis1", "chassis2", "chassis3")
+	t.Run("Healthy", func(t *testing.T) {
+		for name, scenario := range map[string]func(*testing.T){
+			"RemovedMember":   c.removedMember,
+			"MovedFloatingIP": c.movedFloatingIP,
+			"BootingMember":   c.bootingMember,
+			"OwnBalancer":     c.ownBalancer,
+		} {
+			t.Run(name, func(t *testing.T) { t.Parallel(); scenario(t) })
+		}
+	})
+	t.Run("StalledChassis", c.stalledMember)
+}
+
+// flow is one connection that sends without a pause, as a VPN does.
+type flow struct {
+	server atomic.Pointer[string] // that has replied last
+	isOver atomic.Bool
+}
+
+func (h *host) startFlow(t *testing.T, protocol string, to netip.AddrPort) *flow {
+	t.Helper()
+	conn, err := h.Dial(t.Context(), protocol, to.String())
+	must(t, err)
+	t.Cleanup(func() { _ = conn.Close() })
+	f := &flow{}
+	f.server.Store(new(""))
+	go func() {
+		for tick := time.Tick(2 * time.Millisecond); t.Context().Err() == nil; <-tick {
+			_, _ = fmt.Fprintln(conn, "hello")
+		}
+	}()
+	go func() {
+		for replies := bufio.NewReader(conn); t.Context().Err() == nil; {
+			line, err := replies.ReadString('\n')
+			if server, _, _ := strings.Cut(line, " "); err == nil {
+				f.server.Store(&server)
+			} else if protocol == "tcp" {
+				f.isOver.Store(true)
+				return
+			}
+		}
+	}()
+	return f
+}
+
+func (f *flow) reaches(t *testing.T, server *vm) {
+	t.Helper()
+	harness.Eventually(t, patience, "the flow reaches "+server.Name, func() string {
+		if got := *f.server.Load(); got != server.Name {
+			return fmt.Sprintf("its last reply is from %q", got)
+		}
+		return ""
+	})
+}
+
+func (f *flow) isReset(t *testing.T) {
+	t.Helper()
+	harness.Eventually(t, patience, "the connection is reset", func() string {
+		if !f.isOver.Load() {
+			return "it is open"
+		}
+		return ""
+	})
+}
+
+// NW4: a flow stayed with a member that had been removed.
+func (c *cloud) removedMember(t *testing.T) {
+	vpc, open := c.publicVPC(t), c.openGroup(t)
+	s := c.subnet(t, vpc, 1)
+	old, next, client := c.boot(t, s, 30, "chassis3", open), c.boot(t, s, 31, "chassis2", open), c.boot(t, s, 32, "chassis3")
+	eachVersion(t, func(t *testing.T, v int) {
+		private, public := addressesIn(s, 100)[v], c.publicAddresses()[v]
+		lb := c.newBalancer(vpc, v, []netip.Addr{private, public}, old)
+		c.sync(t, lb)
+		inside, outside := netip.AddrPortFrom(private, balancedPort), netip.AddrPortFrom(public, balancedPort)
+		client.reaches(t, old.host, inside)
+		c.outside.reaches(t, old.host, outside)
+		datagrams := []*flow{client.startFlow(t, "udp", inside), c.outside.startFlow(t, "udp", outside)}
+		stream, kept := c.outside.startFlow(t, "tcp", outside), client.connect(t, inside)
+		for _, f := range append(datagrams, stream) {
+			f.reaches(t, old)
+		}
+		both := c.newBalancer(vpc, v, nil, old, next).Members
+		for _, lb.Members = range [][]network.Member{both, both[1:]} {
+			c.sync(t, lb)
+		}
+		for _, f := range datagrams {
+			f.reaches(t, next)
+		}
+		stream.isReset(t)
+		if r, err := exchange(kept, "hello", patience); err != nil || r.server != old.Name {
+			t.Errorf("a TCP connection to the private address did not last: %v, %v", r, err)
+		}
+	})
+}
+
+// NW4: flows stayed with the former target of a floating IP.
+func (c *cloud) movedFloatingIP(t *testing.T) {
+	vpc, open := c.publicVPC(t), c.openGroup(t)
+	s := c.subnet(t, vpc, 1)
+	old, next := c.boot(t, s, 10, "chassis3", open), c.boot(t, s, 11, "chassis2", open)
+	eachVersion(t, func(t *testing.T, v int) {
+		ip := network.FloatingIP{ID: c.newID("fip"), VPC: vpc.ID, Address: c.publicAddresses()[v], Target: old.ip[v]}
+		public := netip.AddrPortFrom(ip.Address, webPort)
+		c.sync(t, ip)
+		c.outside.reaches(t, old.host, public)
+		datagrams, stream := c.outside.startFlow(t, "udp", public), c.outside.startFlow(t, "tcp", public)
+		datagrams.reaches(t, old)
+		stream.reaches(t, old)
+		ip.Target = next.ip[v]
+		c.sync(t, ip)
+		datagrams.reaches(t, next)
+		stream.isReset(t)
+
+		c.remove(t, ip)
+		lb := c.newBalancer(vpc, v, []netip.Addr{addressesIn(s, 100)[v], ip.Address}, old)
+		lb.Listeners = []network.Listener{{Protocol: "udp", Port: webPort, MemberPort: webPort}}
+		c.sync(t, lb)
+		datagrams.reaches(t, old)
+	})
+}
+
+// settle repeats a sync as the follower of events does.
+func (c *cloud) settle(t *testing.T, o backend.Object) {
+	t.Helper()
+	harness.Eventually(t, patience, o.ObjectID()+" has settled", func() string {
+		if isSettled, err := c.driver.(backend.Settler).IsSettled(t.Context(), o.ObjectID()); !isSettled {
+			c.syncID(t, o.ObjectID(), o)
+			return fmt.Sprint("a member is held: ", err)
+		}
+		return ""
+	})
+}
+
+// hasHealth waits for the states of the members on the first listener.
+func (c *cloud) hasHealth(t *testing.T, lb network.LoadBalancer, want ...network.HealthState) {
+	t.Helper()
+	harness.Eventually(t, patience, fmt.Sprint("the members are ", want), func() string {
+		health, err := c.driver.(network.HealthReader).Health(context.Background(), lb)
+		var got []network.HealthState
+		for _, m := range lb.Members {
+			got = append(got, health[lb.Listeners[0].Target(m.Address)].State)
+		}
+		if !slices.Equal(got, want) {
+			return fmt.Sprint(health, err)
+		}
+		return ""
+	})
+}
+
+// NW5: a member got connections until it had failed its first checks. With 100 allowed failures, that outlasts the test.
+func (c *cloud) bootingMember(t *testing.T) {
+	vpc, open := c.isolatedVPC(t), c.openGroup(t)
+	s := c.subnet(t, vpc, 1)
+	serving, booting, client := c.boot(t, s, 10, "chassis1", open), c.plug(t, s, 11, "chassis2", open), c.boot(t, s, 12, "chassis3")
+	var balancers [2]network.LoadBalancer
+	eachVersion(t, func(t *testing.T, v int) {
+		lb := c.newBalancer(vpc, v, []netip.Addr{addressesIn(s, 100)[v]}, serving, booting)
+		lb.Listeners, lb.HealthFailures = lb.Listeners[:1], 100
+		first, to := lb, netip.AddrPortFrom(lb.Addresses[0], balancedPort)
+		first.Members = lb.Members[:1]
+		c.sync(t, first)
+		client.reachesBy(t, "tcp", serving.host, to)
+		c.sync(t, lb)
+		for range 30 {
+			_ = client.connect(t, to).Close()
+		}
+		c.hasHealth(t, lb, network.Healthy, network.Unhealthy)
+		balancers[v] = lb
+	})
+	if t.Failed() {
+		return
+	}
+	c.configure(t, booting.host, s) // No sync follows, so this also works while hcpd is down.
+	eachVersion(t, func(t *testing.T, v int) {
+		client.reachesBy(t, "tcp", booting.host, netip.AddrPortFrom(balancers[v].Addresses[0], balancedPort))
+		c.hasHealth(t, balancers[v], network.Healthy, network.Healthy)
+	})
+}
+
+// NW6: a member's connection was dropped if the load balancer chose that member, because its source was then the
+// load balancer's address.
+func (c *cloud) ownBalancer(t *testing.T) {
+	vpc, app := c.publicVPC(t), c.group(t)
+	app.Rules = allow(webPort, network.Rule{Group: app.ID})
+	c.sync(t, app)
+	s := c.subnet(t, vpc, 1)
+	a, b, stranger := c.boot(t, s, 10, "chassis1", app), c.boot(t, s, 11, "chassis2", app), c.boot(t, s, 12, "chassis1")
+	// Without port security, this VM can have the load balancer's address as its own.
+	twin := c.plug(t, s, 100, "chassis1")
+	twin.port().Secured, twin.port().Addresses = false, nil
+	c.sync(t, twin.object)
+	eachVersion(t, func(t *testing.T, v int) {
+		lb := c.newBalancer(vpc, v, []netip.Addr{addressesIn(s, 100)[v], c.publicAddresses()[v]}, a, b)
+		c.sync(t, lb)
+		for _, address := range lb.Addresses {
+			a.isSpreadOver(t, address, a, b)
+			for _, member := range []*vm{a, b} {
+				stranger.cannotReach(t, member.host, netip.AddrPortFrom(address, balancedPort))
+			}
+		}
+	})
+	c.configure(t, twin.host, s)
+	twin.cannotReach(t, a.host, a.at(v4, webPort))
+}
+
+// The last result of a check stays in the southbound database when its chassis dies.
+func (c *cloud) stalledMember(t *testing.T) {
+	vpc, open := c.isolatedVPC(t), c.openGroup(t)
+	s := c.subnet(t, vpc, 1)
+	lb := c.newBalancer(vpc, v4, []netip.Addr{addressesIn(s, 100)[v4]}, c.boot(t, s, 10, "chassis1", open), c.boot(t, s, 11, "chassis3", open))
+	c.sync(t, lb)
+	c.hasHealth(t, lb, network.Healthy, network.Healthy)
+	c.StopChassis(t, "chassis3")
+	c.hasHealth(t, lb, network.Healthy, network.HealthUnknown)
+}
