@@ -42,6 +42,8 @@ func TestEmptySelectorsAndScopesAreRefused(t *testing.T) {
 		{"POST", "/ops/images", imageMembers(""), `"orgs":[]`, "/orgs"},
 		{"POST", "/ops/images", imageMembers(""), `"orgs":["acme",""]`, "/orgs/1"},
 		{"POST", "/ops/images", imageMembers(`,"size_bytes":9`), `"clusters":[]`, "/clusters"},
+		{"POST", "/ops/ip-pools", strings.Trim(publicPool, "{}"), `"projects":[]`, "/projects"},
+		{"PATCH", "/ops/ip-pools/public", `"default":false`, `"projects":[""]`, "/projects/0"},
 		{"PATCH", "/ops/images/debian", `"min_disk_gib":3`, `"orgs":[""]`, "/orgs/0"},
 		{"POST", "/ops/images/debian/distribute", ``, `"clusters":[]`, "/clusters"},
 		{"POST", "/ops/zones", `"name":"z","region":"r"`, `"members":[{"cluster":"cl-secret-name","pool":""}]`, "/members/0/pool"},
@@ -133,7 +135,8 @@ func TestEveryOptionalBodyFieldIsClassified(t *testing.T) {
 	refused := strings.Fields(`MigrateVM.to_host AdoptMachine.owner AdoptVolume.owner
 		CreateBinding.org CreateBinding.project CreateImage.clusters CreateImage.orgs
 		CreatePolicy.actions CreatePolicy.org CreatePolicy.project DistributeImage.clusters PickVMs.failed_of PickVMs.filter
-		PickVMs.labels PickVMs.vms ZoneMember.pool CreateEventConsumer.types RestoreInPlace.disks UpdateNetwork.clusters`)
+		PickVMs.labels PickVMs.vms ZoneMember.pool CreateEventConsumer.types RestoreInPlace.disks UpdateNetwork.clusters
+		CreateIPPool.projects UpdateIPPool.projects`)
 	harmless := strings.Fields(`CordonHost.reason
 		ImportBackups.after ApplyWithheld.resources AdoptBucket.labels AdoptBucket.name
 		CloneVM.addresses CloneVM.description CloneVM.expires_at CloneVM.labels CloneVM.networks

@@ -105,7 +105,7 @@ func emptyCases() map[string]emptyCase {
 	add(emptyCase{refused: providerFlags + "driver endpoint option"}, "provider add")
 	add(emptyCase{refused: providerFlags + "endpoint option remove-option"}, "provider update")
 	add(emptyCase{refused: providerFlags}, "provider credentials")
-	add(emptyCase{refused: serverFlags + "cidr gateway range"}, "ip-pool create, ip-pool update")
+	add(emptyCase{refused: serverFlags + "cidr gateway projects range"}, "ip-pool create, ip-pool update")
 	add(emptyCase{refused: serverFlags + "cluster"}, "vlan set")
 	add(emptyCase{refused: serverFlags}, "ip-pool delete, provider check, provider delete, provider repair, vlan delete")
 	add(emptyCase{refused: serverFlags + "gpu-pool"}, "flavor create")
