@@ -11,11 +11,15 @@ import (
 
 // effectiveRuleRoutes need the permission to read rules, because the response has their fields.
 func (s *handlers) effectiveRuleRoutes() []rest.Route {
+	rules, isRegistered := s.Kinds.Named(networking.KindRule)
+	if !isRegistered {
+		return nil
+	}
 	return []rest.Route{{
 		ID:      "vms.effective_rules",
 		Method:  "GET",
 		Path:    rest.VMPath + "/effective-rules",
-		Action:  auth.Action(networking.RuleKind().Action("read")),
+		Action:  auth.Action(rules.Action("read")),
 		Scope:   hcp.ScopeTenant,
 		CLI:     "vm security-groups rules",
 		Summary: "List the security group rules that apply to each NIC of a VM",
