@@ -14,7 +14,7 @@ import (
 type RuleSpec struct {
 	Group       string `json:"security_group" ref:"security-group" kind:"immutable,column,scopes_name" doc:"The security group that it is part of"`
 	Direction   string `json:"direction,omitempty" kind:"column,default=ingress" enum:"ingress,egress" doc:"Whether it allows connections to or from the group's VMs. Defaults to ingress"`
-	Protocol    string `json:"protocol" kind:"column" maxLength:"16" doc:"The protocol to allow: tcp, udp, sctp, icmp, icmpv4, icmpv6, gre, esp, ah, vrrp, a number from 1 to 255, or any. icmp includes ICMPv6"`
+	Protocol    string `json:"protocol" kind:"column" doc:"The protocol to allow: tcp, udp, sctp, icmp, icmpv4, icmpv6, gre, esp, ah, vrrp, a number from 1 to 255, or any. icmp includes ICMPv6"`
 	Ports       string `json:"ports,omitempty" kind:"column,comma_list" maxLength:"1024" doc:"The destination ports and ranges, such as 443 or 80,8000-8080. Required for tcp, udp and sctp"`
 	CIDR        string `json:"cidr,omitempty" kind:"column,comma_list" maxLength:"4096" doc:"The addresses at the other end, such as 10.0.0.0/8 or 0.0.0.0/0,::/0. Set either this or remote_group"`
 	RemoteGroup string `json:"remote_group,omitempty" ref:"security-group" edge:"connected_to" kind:"column" doc:"A security group of the same VPC whose VMs are at the other end"`
