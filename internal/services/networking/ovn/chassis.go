@@ -154,7 +154,7 @@ func (p *provider) readLaggards(ctx context.Context, sequence int) (all []laggar
 	}
 	for _, id := range p.ownersOfPorts(unbound) {
 		// OVN 23.03 also leaves a port like that if its VM has stopped while ovn-controller was down.
-		if hcp.IsID(hcp.KindVM, id) && (p.mayRun == nil || p.mayRun(ctx, id)) {
+		if strings.HasPrefix(id, string(hcp.KindVM)+"_") && (p.mayRun == nil || p.mayRun(ctx, id)) {
 			all = append(all, laggard{vm: id})
 		}
 	}
