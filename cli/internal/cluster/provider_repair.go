@@ -14,7 +14,8 @@ import (
 
 func providerRepair(a *command.App, names command.WordsFunc) *cobra.Command {
 	var noWait bool
-	cmd := command.ChangeCommand(a, "provider", "repair", "Compare providers with the database now, and repair what differs", providerListing, names,
+	const short = "Compare providers with the database now, and repair what differs"
+	cmd := command.ChangeCommand(a, "provider", "repair", short, providerListing, names,
 		func(ctx context.Context, o *client.Ops, name string, key client.CallOption) (v1.Provider, error) {
 			p, err := o.RepairProvider(ctx, name, key)
 			if err != nil || noWait || a.IsDryRun {

@@ -48,7 +48,9 @@ func (r Reader) withOnlyReferrer(id string) Reader {
 	return r
 }
 
-func (o onlyReferrer) ReferringResources(ctx context.Context, project hcp.ProjectID, _ string, _ persistence.Page) ([]resource.Resource, error) {
+func (o onlyReferrer) ReferringResources(ctx context.Context, project hcp.ProjectID, _ string,
+	_ persistence.Page,
+) ([]resource.Resource, error) {
 	st, err := o.LoadResource(ctx, o.id)
 	if err != nil || st.Resource.Project != project {
 		return nil, err

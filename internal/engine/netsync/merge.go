@@ -38,7 +38,8 @@ func (m *merger) do(ctx context.Context, id string, run func() (backend.Object, 
 	case l.turn <- struct{}{}:
 		defer func() { <-l.turn }()
 	case <-ctx.Done():
-		return nil, false, hcp.Errorf(hcp.CodeProviderUnavailable, "unreachable", "the provider has not finished an earlier change").WithCause(ctx.Err())
+		return nil, false, hcp.Errorf(hcp.CodeProviderUnavailable, "unreachable", "the provider has not finished an earlier change").
+			WithCause(ctx.Err())
 	}
 	if l.succeeded > begunBefore {
 		return l.derived, false, nil

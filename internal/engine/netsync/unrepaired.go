@@ -54,7 +54,8 @@ func (f *follower) unrepaired(ctx context.Context) (warnings []string, err error
 		}
 	}
 	if isWaiting {
-		warnings = append(warnings, "some objects differ from the database and are not repaired yet; those of a frozen project wait for the end of the freeze")
+		warnings = append(warnings, "some objects differ from the database and are not repaired yet; "+
+			"those of a frozen project wait for the end of the freeze")
 	}
 	slices.SortFunc(failing, func(a, b *task) int { return strings.Compare(a.id, b.id) })
 	for _, t := range failing[:min(len(failing), maxNamed)] {

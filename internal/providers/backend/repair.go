@@ -33,7 +33,9 @@ func (p Provider) WithUnrepaired(now time.Time, unrepaired []string) Provider {
 
 // StoreState stores what was observed of a provider over a version of its record, with an event if its health differs
 // from before. It does nothing if an operator or another leader has stored a newer version.
-func StoreState(ctx context.Context, store persistence.Store, p Provider, version int64, before Health, id hcp.EventID, now time.Time) error {
+func StoreState(ctx context.Context, store persistence.Store, p Provider, version int64, before Health,
+	id hcp.EventID, now time.Time,
+) error {
 	record, err := p.Record(version)
 	if err != nil {
 		return err

@@ -42,7 +42,8 @@ func TestAnUnreadableZoneDoesNotFailTheComparison(t *testing.T) {
 	s.SQL(`insert into records (domain_id, name, type, content, ttl, disabled, auth)
 		select id, name, 'TXT', '"unbalanced', 60, 0, 1 from domains where name = 'blog.example.com'`)
 	changed.Sets = []dns.RecordSet{address("www.shop.example.com", "192.0.2.7")}
-	if ids, err := b.Drifted(t.Context(), []backend.Object{broken, changed}); err != nil || !slices.Equal(ids, []string{firstZone, secondZone}) {
+	ids, err := b.Drifted(t.Context(), []backend.Object{broken, changed})
+	if err != nil || !slices.Equal(ids, []string{firstZone, secondZone}) {
 		t.Errorf("Drifted = %v, %v; want both zones", ids, err)
 	}
 	if _, err := b.Sync(t.Context(), broken.ID, backendtest.Want(broken)); err == nil {

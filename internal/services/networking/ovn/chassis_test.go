@@ -24,7 +24,8 @@ func TestAChassisThatIsBehindIsReported(t *testing.T) {
 
 	vm := ident.Random().New(hcp.KindVM)
 	c.put(network.VM{ID: vm, Ports: []network.Port{{ID: "nic", Subnet: "subnet_back_t", MAC: "52:54:00:00:01:01"}}})
-	c.SBCtl(strings.Fields("chassis-add one geneve 127.0.0.1 -- set Chassis one hostname=kvm1 -- lsp-bind nic one -- set Port_Binding nic up=true")...)
+	c.SBCtl(strings.Fields("chassis-add one geneve 127.0.0.1 -- set Chassis one hostname=kvm1")...)
+	c.SBCtl(strings.Fields("lsp-bind nic one -- set Port_Binding nic up=true")...)
 	private := c.SBCtl("create", "Chassis_Private", "name=one", "chassis="+c.SBCtl("get", "Chassis", "one", "_uuid"))
 	report := func(sequence string) {
 		c.SBCtl("set", "Chassis_Private", private, "nb_cfg="+sequence)

@@ -27,7 +27,8 @@ func (s *handlers) repairProvider(c *rest.Call) (rest.Answer, error) {
 	}
 	p := r.Value
 	if p.Service.Type().AllowsMany {
-		return rest.Answer{}, hcp.Errorf(hcp.CodeFeatureNotSupported, "not_repairable", "provider %s has no objects that HCP could create again", p.Name).
+		return rest.Answer{}, hcp.Errorf(hcp.CodeFeatureNotSupported, "not_repairable",
+			"provider %s has no objects that HCP could create again", p.Name).
 			WithHint("check a backup target with hcpctl backup-target check")
 	}
 	if p.Health, err = s.Setup.Check(c.Ctx, p, r.Version); err != nil {
