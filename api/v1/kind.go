@@ -1,6 +1,7 @@
 package v1
 
 import (
+	"net/netip"
 	"strings"
 
 	"github.com/lotuscloud/hcp/domain/hcp"
@@ -73,6 +74,14 @@ type KindField struct {
 
 	ScopesName bool `json:"scopes_name,omitempty" doc:"Names are unique only within its target, and can be given as PARENT/NAME"`
 	CommaList  bool `json:"comma_list,omitempty" doc:"The string is a list whose items are separated by commas"`
+	OrAddress  bool `json:"or_address,omitempty" doc:"The reference can be an IP address instead, which responses have as it is"`
+}
+
+// IsAddress reports whether the value of a reference field is an IP address, which refers to nothing.
+func (f KindField) IsAddress(value any) bool {
+	text, _ := value.(string)
+	_, err := netip.ParseAddr(text)
+	return f.OrAddress && err == nil
 }
 
 // FieldLimits are the bounds of a field's value, with the meaning that they have in JSON Schema.

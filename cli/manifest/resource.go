@@ -69,7 +69,7 @@ func (r reference) key(project string) string {
 // references lists those in the fields of a document or of a stored resource.
 func (r Resource) references(fields map[string]any) (all []reference) {
 	for _, f := range r.Kind.Fields {
-		if target, ok := r.target(f); ok {
+		if target, ok := r.target(f); ok && !f.IsAddress(typed(f, fields[f.Name])) {
 			mapReferences(typed(f, fields[f.Name]), func(ref string) string {
 				all = append(all, reference{target, ref})
 				return ref

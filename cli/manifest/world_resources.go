@@ -112,7 +112,7 @@ func (in *inventory) stored(r v1.Resource, f v1.KindField) any {
 	if id := in.resolvedID(r, f); id != "" && value != "" {
 		return in.candidates[f.Names].Spell(id)
 	}
-	if f.Ref != vmKind().Name || in.of(vmKind()).err != nil {
+	if f.Ref != vmKind().Name || f.IsAddress(value) || in.of(vmKind()).err != nil {
 		return value
 	}
 	isDeleted := func(id string) bool { return in.find(reference{vmKind(), id}) == nil }
@@ -261,7 +261,7 @@ type preview struct {
 // names of the operators' resources that the caller cannot read.
 func (in *inventory) compares(spec *Resource, f v1.KindField) bool {
 	target, _ := spec.target(f)
-	return f.Names != "" || f.Ref != "" && (!target.OpsScope || in.of(target).err == nil)
+	return f.Names != "" || f.Ref != "" && !f.IsAddress(spec.Fields[f.Name]) && (!target.OpsScope || in.of(target).err == nil)
 }
 
 // readPreview sends the dry run if a value is spelled differently from the stored one.

@@ -29,6 +29,7 @@
 //   - once: If Admit, Prepare or Derive generates the secret, the first response has it. A derived one is not stored.
 //   - protects: The bool deletion_protection prevents a delete.
 //   - scopes_name: Names are unique only within the target of this required, immutable reference.
+//   - or_address: This reference to a VM can be an IP address instead.
 //
 // These tags relate a field to others:
 //

@@ -28,7 +28,7 @@ const commonTags = "json doc label kind enum minimum maximum minLength maxLength
 
 var (
 	inSpec = place{"a spec", false, "ref edge names relative_to assigned_in",
-		"immutable column file sticky default secret once protects scopes_name comma_list"}
+		"immutable column file sticky default secret once protects scopes_name comma_list or_address"}
 	inStatus = place{"a status", true, "follows", "immutable column secret once"}
 	inArgs   = place{"the arguments of a verb", false, "ref", "file default"}
 	inResult = place{"the result of a read", true, "", "secret"}
@@ -73,7 +73,7 @@ func describeField(f reflect.StructField, in place) (field v1.KindField, err err
 		Required: !in.isReadOnly && options == "", ReadOnly: in.isReadOnly,
 		Immutable: has("immutable"), Column: has("column"), File: has("file"), Sticky: has("sticky"),
 		Secret: has("secret"), Once: has("once"), Protects: has("protects"), RelativeTo: f.Tag.Get("relative_to"),
-		AssignedIn: f.Tag.Get("assigned_in"), ScopesName: has("scopes_name"), CommaList: has("comma_list")}
+		AssignedIn: f.Tag.Get("assigned_in"), ScopesName: has("scopes_name"), CommaList: has("comma_list"), OrAddress: has("or_address")}
 	field.Names, field.IDField, _ = strings.Cut(f.Tag.Get("names"), ",")
 	if field.Ref != "" && in == inSpec {
 		field.Edge = cmp.Or(hcp.EdgeType(f.Tag.Get("edge")), hcp.EdgeBelongsTo)
@@ -151,6 +151,8 @@ func checkField(f v1.KindField) error {
 		return errors.New("its type is not supported")
 	case f.Ref != "" && f.Type != v1.FieldString && f.Type != v1.FieldStrings:
 		return errors.New("only a string or []string can be a reference")
+	case f.OrAddress && (f.Ref != VM || f.Type != v1.FieldString):
+		return errors.New("only a reference to one VM can be an address instead")
 	case f.Edge != "" && !slices.Contains(hcp.EdgeTypes(), f.Edge):
 		return fmt.Errorf("there is no edge type %s", f.Edge)
 	case f.Names != "" && !isText:

@@ -145,7 +145,7 @@ func referencesIn(f v1.KindField, value json.RawMessage) (refs []string) {
 	case f.Ref == "":
 	case f.Type == v1.FieldStrings && json.Unmarshal(value, &refs) == nil:
 		return refs
-	case f.Type == v1.FieldString && json.Unmarshal(value, &one) == nil && one != "":
+	case f.Type == v1.FieldString && json.Unmarshal(value, &one) == nil && one != "" && !f.IsAddress(one):
 		return []string{one}
 	}
 	return nil

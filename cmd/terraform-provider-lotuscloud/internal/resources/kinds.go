@@ -87,7 +87,7 @@ func (k registeredKind) followsVM(f v1.KindField) bool {
 func (k registeredKind) withoutDeletedVMs(ctx context.Context, s *session.Session, r v1.Resource) (map[string]any, error) {
 	fields := maps.Clone(r.Fields)
 	for _, f := range k.Fields {
-		if !k.followsVM(f) || fields[f.Name] == nil {
+		if !k.followsVM(f) || fields[f.Name] == nil || f.IsAddress(fields[f.Name]) {
 			continue
 		}
 		var live []any

@@ -95,6 +95,9 @@ func renameKey(kind string, r v1.Resource, name any) string {
 // sameReferences compares one reference, or a list of them, with the stored IDs. Renaming a target changes neither.
 func (k registeredKind) sameReferences(f v1.KindField) object.SameFunc {
 	return func(ctx context.Context, s *session.Session, have object.Values, want any) (bool, error) {
+		if f.IsAddress(want) {
+			return k.sameOnceNormalized(f)(ctx, s, have, want)
+		}
 		current, err := k.get(ctx, s, have)
 		if err != nil {
 			return false, err
