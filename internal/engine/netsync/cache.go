@@ -15,7 +15,8 @@ type cache struct {
 	persistence.Store
 	persistence.Resources
 	persistence.Graph
-	rows map[string]resource.Resource
+	rows  map[string]resource.Resource
+	lists map[string][]resource.Resource // see Reader.ofKindWithParts
 	// assumesRetries makes a resource whose create has failed count as wanted.
 	assumesRetries bool
 }
@@ -26,7 +27,8 @@ func cachingReader(store persistence.Store, known ...resource.Resource) Reader {
 	if err != nil { // The read that needs the graph reports it.
 		return Reader{store}
 	}
-	c := cache{store, persistence.ResourcesOf(store), graph, make(map[string]resource.Resource, len(known)), false}
+	c := cache{Store: store, Resources: persistence.ResourcesOf(store), Graph: graph,
+		rows: make(map[string]resource.Resource, len(known)), lists: map[string][]resource.Resource{}}
 	for _, r := range known {
 		c.rows[r.ID] = r
 	}

@@ -116,8 +116,9 @@ type relations struct {
 
 // selector is a resource that chooses VMs by their labels.
 type selector struct {
-	id     string
-	labels map[string]string
+	id       string
+	labels   map[string]string
+	isForAll bool
 }
 
 func (r *relations) objects(ctx context.Context, c change) (ids []string, err error) {
@@ -159,7 +160,7 @@ func (r *relations) derivedFromVM(ctx context.Context, c change) (ids []string, 
 	}
 	selectors, err := r.selectorsOf(ctx, c.project)
 	for _, s := range selectors {
-		if len(s.labels) > 0 && (c.isEdited || hasLabels(c.labels, s.labels)) {
+		if s.isForAll || len(s.labels) > 0 && (c.isEdited || hasLabels(c.labels, s.labels)) {
 			ids = append(ids, s.id)
 		}
 	}
@@ -171,7 +172,7 @@ func (r *relations) selectorsOf(ctx context.Context, project hcp.ProjectID) (fou
 		return known, nil
 	}
 	for _, from := range r.model.Sources {
-		if from.Selector == nil {
+		if from.Selector == nil && !from.ListsVMs {
 			continue
 		}
 		rows, err := r.ResourcesOfKind(ctx, project, from.Kind)
@@ -179,11 +180,13 @@ func (r *relations) selectorsOf(ctx context.Context, project hcp.ProjectID) (fou
 			return found, err
 		}
 		for _, row := range rows {
-			labels, err := from.Selector(row)
-			if err != nil {
-				return found, err
+			s := selector{id: row.ID, isForAll: from.ListsVMs}
+			if !s.isForAll {
+				if s.labels, err = from.Selector(row); err != nil {
+					return found, err
+				}
 			}
-			found = append(found, selector{row.ID, labels})
+			found = append(found, s)
 		}
 	}
 	if r.selectors == nil {

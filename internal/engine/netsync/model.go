@@ -50,6 +50,8 @@ type Source struct {
 	OnlyAdds bool
 	// Selector returns the labels by which a resource chooses VMs that it does not refer to.
 	Selector func(resource.Resource) (map[string]string, error)
+	// ListsVMs is set if any VM of the project can be part of an object.
+	ListsVMs bool
 	// ReadsGuest is set if the kind uses an address that a guest reports. No event tells of that, so it is synced
 	// repeatedly after the VM's start.
 	ReadsGuest bool

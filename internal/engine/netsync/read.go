@@ -58,6 +58,41 @@ func Referring[S, T any](ctx context.Context, r Reader, project hcp.ProjectID,
 	return found, nil
 }
 
+// All returns the resources of a kind that should exist in a project and among its parts, in the order of their IDs.
+// Its cost does not depend on the project's other resources or VMs.
+func All[S, T any](ctx context.Context, r Reader, project hcp.ProjectID, kindName string) (found []kind.Object[S, T], err error) {
+	all, err := r.ofKindWithParts(ctx, project, kindName)
+	if err != nil {
+		return nil, err
+	}
+	for _, one := range all {
+		o, isWanted, err := Decode[S, T](ctx, r, one)
+		if err != nil {
+			return nil, err
+		}
+		if isWanted {
+			found = append(found, o)
+		}
+	}
+	return found, nil
+}
+
+// ofKindWithParts reads a list only once if the reader has a cache.
+func (r Reader) ofKindWithParts(ctx context.Context, project hcp.ProjectID, kindName string) ([]resource.Resource, error) {
+	c, isCache := r.Store.(cache)
+	key := string(project.Tenant()) + "/" + kindName
+	if all, isRead := c.lists[key]; isRead {
+		return all, nil
+	}
+	all, err := withParts(project, resourcePosition, func(in hcp.ProjectID, p persistence.Page) ([]resource.Resource, error) {
+		return persistence.ResourcesOf(r.Store).ListResources(ctx, persistence.ResourceFilter{Project: in, Kind: kindName, Page: p})
+	})
+	if isCache && err == nil {
+		c.lists[key] = all
+	}
+	return all, err
+}
+
 // ResourcesOfKind returns a project's resources of a kind.
 func (r Reader) ResourcesOfKind(ctx context.Context, project hcp.ProjectID, kindName string) ([]resource.Resource, error) {
 	return allPages(resourcePosition, func(p persistence.Page) ([]resource.Resource, error) {
