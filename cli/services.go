@@ -17,7 +17,7 @@ func services() []command.Service {
 	return []command.Service{
 		volumescommands.Service().Registered("Volumes", "volume", "volume-snapshot"),
 		backupscommands.Service().Registered("Backups", "backup", "backup-schedule"),
-		networkingcommands.Service().Registered("Networking", "vpc", "subnet", "security-group", "security-group-rule", "load-balancer", "floating-ip"),
+		networkingcommands.Service().Registered("Networking", "vpc", "subnet", "security-group", "security-group-rule", "load-balancer", "virtual-ip", "floating-ip", "route", "vpc-peering", "private-zone", "private-record"),
 		dnszonescommands.Service().Registered("DNS", "dns-zone", "dns-record"),
 		bucketscommands.Service().Registered("Object storage", "bucket", "storage-key"),
 		subscriptionscommands.Service().Registered("Notifications", "subscription"),

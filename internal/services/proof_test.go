@@ -25,14 +25,7 @@ func proveJobs(t *testing.T, proof func(*testing.T, kind.Registry, string, kindt
 			proof(t, registry, name, nil, kindtest.WithProviders)
 		})
 	}
-	network := kind.Registry{
-		networking.VPCKind(),
-		networking.SubnetKind(),
-		networking.SecurityGroupKind(),
-		networking.RuleKind(),
-		networking.LoadBalancerKind(),
-		networking.FloatingIPKind(),
-	}
+	network := networking.Kinds()
 	for _, k := range network {
 		prove(network, k.Name)
 	}

@@ -9,7 +9,7 @@ func Types() []Type {
 			Service:    "network",
 			Feature:    "tenant networking",
 			AllowsMany: false,
-			Kinds:      []string{"vpc", "subnet", "security-group", "security-group-rule", "load-balancer", "floating-ip"},
+			Kinds:      []string{"vpc", "subnet", "security-group", "security-group-rule", "load-balancer", "virtual-ip", "floating-ip", "route", "vpc-peering", "private-zone", "private-record"},
 		},
 		{
 			Service:    "dns",

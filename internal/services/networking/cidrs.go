@@ -41,7 +41,6 @@ func admitRange(field string, text *string, shortest6 int) (netip.Prefix, error)
 		return cidr, err
 	}
 	var why string
-	special := prefixes("0.0.0.0/8", "127.0.0.0/8", "169.254.0.0/16", "224.0.0.0/3", "::/8", "fe80::/10", "ff00::/8")
 	switch bits := cidr.Bits(); {
 	case cidr.Addr().Is4() && (bits < 8 || bits > 29):
 		why = "must have a prefix length from /8 to /29"
@@ -49,13 +48,17 @@ func admitRange(field string, text *string, shortest6 int) (netip.Prefix, error)
 		why = "must have the prefix length /64"
 	case cidr.Addr().Is6() && (bits < shortest6 || bits > 64):
 		why = fmt.Sprintf("must have a prefix length from /%d to /64", shortest6)
-	case slices.ContainsFunc(special, cidr.Overlaps):
+	case slices.ContainsFunc(reservedRanges(), cidr.Overlaps):
 		why = "must not contain loopback, link-local, multicast or reserved addresses"
 	default:
 		*text = cidr.String()
 		return cidr, nil
 	}
 	return cidr, hcp.InvalidField("/"+field, "invalid_cidr", field+" "+why)
+}
+
+func reservedRanges() []netip.Prefix {
+	return prefixes("0.0.0.0/8", "127.0.0.0/8", "169.254.0.0/16", "224.0.0.0/3", "::/8", "fe80::/10", "ff00::/8")
 }
 
 // prefixes parses validated CIDRs, and skips empty ones.

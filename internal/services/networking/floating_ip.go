@@ -11,6 +11,7 @@ import (
 	"github.com/lotuscloud/hcp/internal/engine/kind"
 	"github.com/lotuscloud/hcp/internal/engine/resource"
 	"github.com/lotuscloud/hcp/internal/services/networking/network"
+	"github.com/lotuscloud/hcp/persistence"
 )
 
 // FloatingIPSpec is what users set.
@@ -19,7 +20,10 @@ type FloatingIPSpec struct {
 	Address      string `json:"address,omitempty" kind:"immutable" assigned_in:"ip_address" maxLength:"64" doc:"The public IP address to use. If omitted, HCP chooses one"`
 	VM           string `json:"vm,omitempty" ref:"vm" edge:"attached_to" kind:"column" doc:"The VM that it forwards to, on its first NIC that is on a subnet"`
 	LoadBalancer string `json:"load_balancer,omitempty" ref:"load-balancer" edge:"attached_to" kind:"column" doc:"The load balancer that it forwards to instead of a VM"`
+	VirtualIP    string `json:"virtual_ip,omitempty" ref:"virtual-ip" edge:"attached_to" kind:"column" doc:"The virtual IP that it forwards to instead of a VM"`
 }
+
+func (s FloatingIPSpec) target() string { return cmp.Or(s.VM, s.LoadBalancer, s.VirtualIP) }
 
 // FloatingIPStatus is what HCP sets.
 type FloatingIPStatus struct {
@@ -39,7 +43,7 @@ func (s FloatingIPStatus) IP() netip.Addr {
 func FloatingIPKind() kind.Kind {
 	return define("floating_ips", kind.Definition[FloatingIPSpec, FloatingIPStatus]{
 		Name: KindFloatingIP, Noun: "floating IP", DefaultLimit: 50,
-		Summary: "A floating IP is a public IP address that a project keeps, and can move between its VMs and load balancers",
+		Summary: "A floating IP is a public IP address that a project keeps, and can move between its VMs, load balancers and virtual IPs",
 		Example: FloatingIPSpec{LoadBalancer: "web"},
 		Admit:   admitFloatingIP,
 		Prepare: func(ctx context.Context, o *FloatingIP, env kind.Env) error {
@@ -54,14 +58,13 @@ func FloatingIPKind() kind.Kind {
 }
 
 func admitFloatingIP(o *FloatingIP) error {
-	switch { // A new target replaces the old one.
-	case o.Spec.VM == "" || o.Spec.LoadBalancer == "":
-	case o.Stored != nil && o.Stored.VM == o.Spec.VM:
-		o.Spec.VM = ""
-	case o.Stored != nil && o.Stored.LoadBalancer == o.Spec.LoadBalancer:
-		o.Spec.LoadBalancer = ""
-	default:
-		return hcp.InvalidField("/load_balancer", "not_both", "a floating IP forwards to either a VM or a load balancer")
+	targets := []*string{&o.Spec.VM, &o.Spec.LoadBalancer, &o.Spec.VirtualIP}
+	targets = slices.DeleteFunc(targets, func(target *string) bool { return *target == "" })
+	old := slices.IndexFunc(targets, func(target *string) bool { return o.Stored != nil && *target == o.Stored.target() })
+	if len(targets) == 2 && old >= 0 { // A new target replaces the old one.
+		*targets[old] = ""
+	} else if len(targets) > 1 {
+		return hcp.InvalidField("/load_balancer", "not_both", "a floating IP forwards to either a VM, a load balancer or a virtual IP")
 	}
 	if o.Spec.Address == "" {
 		return nil
@@ -115,18 +118,21 @@ func ownNetworkFirst(ctx context.Context, o *FloatingIP, env kind.Env, pools []n
 // attach checks that traffic can reach a new target.
 func attach(ctx context.Context, o *FloatingIP, env kind.Env) error {
 	ip, pointer := o.Status.IP(), "/load_balancer"
-	if o.Spec.VM != "" {
-		version := strconv.Itoa(ip.BitLen())
-		pointer = "/vm"
-		if holder, err := env.Claim(ctx, resource.Claim{Scope: "floating-ip/" + o.Spec.VM, First: version, Last: version}); err != nil {
+	if o.Spec.VM != "" || o.Spec.VirtualIP != "" {
+		version, field, noun := strconv.Itoa(ip.BitLen()), "vm", "VM"
+		if o.Spec.VirtualIP != "" {
+			field, noun = "virtual_ip", "virtual IP"
+		}
+		pointer = "/" + field
+		if holder, err := env.Claim(ctx, resource.Claim{Scope: "floating-ip/" + o.Spec.target(), First: version, Last: version}); err != nil {
 			return err
 		} else if holder != "" {
 			other, _ := Get[FloatingIPSpec, FloatingIPStatus](ctx, env.Store, o.Project, KindFloatingIP, holder) // It only adds to the message.
-			err := conflict(pointer, "already_attached", "the VM already has the floating IP "+cmp.Or(other.Name, holder), "detach that one first")
-			return hcp.AsError(err).WithDetail("holder", holder).WithDetail("field", "vm")
+			err := conflict(pointer, "already_attached", "the "+noun+" already has the floating IP "+cmp.Or(other.Name, holder), "detach that one first")
+			return hcp.AsError(err).WithDetail("holder", holder).WithDetail("field", field)
 		}
 	}
-	if o.Spec.VM == "" && o.Spec.LoadBalancer == "" || o.Stored != nil && *o.Stored == o.Spec {
+	if o.Spec.target() == "" || o.Stored != nil && *o.Stored == o.Spec {
 		return nil
 	}
 	switch vpc, err := vpcOfTarget(ctx, o, env, ip.Is4()); {
@@ -153,12 +159,12 @@ func vpcOfTarget(ctx context.Context, o *FloatingIP, env kind.Env, is4 bool) (no
 		}
 		nic, _, _ := nics.First("", is4)
 		id = nic.VPC
-	} else if o.Spec.LoadBalancer != "" {
-		balancer, err := Get[LoadBalancerSpec, LoadBalancerStatus](ctx, env.Store, o.Project, KindLoadBalancer, o.Spec.LoadBalancer)
-		if err != nil || balancer.Status.IP().Is4() != is4 {
+	} else if o.Spec.target() != "" {
+		at, err := addressOfTarget(ctx, env.Store, *o)
+		if err != nil || at.address.Is4() != is4 {
 			return none, err
 		}
-		subnet, err := Get[SubnetSpec, SubnetStatus](ctx, env.Store, o.Project, KindSubnet, balancer.Spec.Subnet)
+		subnet, err := Get[SubnetSpec, SubnetStatus](ctx, env.Store, o.Project, KindSubnet, at.subnet)
 		if err != nil {
 			return none, err
 		}
@@ -168,4 +174,14 @@ func vpcOfTarget(ctx context.Context, o *FloatingIP, env kind.Env, is4 bool) (no
 		return none, nil
 	}
 	return Get[VPCSpec, VPCStatus](ctx, env.Store, o.Project, KindVPC, id)
+}
+
+// addressOfTarget returns the address of a floating IP's load balancer or virtual IP.
+func addressOfTarget(ctx context.Context, store persistence.Store, o FloatingIP) (hop, error) {
+	if o.Spec.VirtualIP != "" {
+		virtual, err := Get[VirtualIPSpec, VirtualIPStatus](ctx, store, o.Project, KindVirtualIP, o.Spec.VirtualIP)
+		return hop{virtual.Status.IP(), virtual.Spec.Subnet}, err
+	}
+	balancer, err := Get[LoadBalancerSpec, LoadBalancerStatus](ctx, store, o.Project, KindLoadBalancer, o.Spec.LoadBalancer)
+	return hop{balancer.Status.IP(), balancer.Spec.Subnet}, err
 }

@@ -4,5 +4,6 @@ import "github.com/lotuscloud/hcp/internal/engine/kind"
 
 // Kinds returns the kinds of the service, each after those that it refers to.
 func Kinds() kind.Registry {
-	return kind.Registry{VPCKind(), SubnetKind(), SecurityGroupKind(), RuleKind(), LoadBalancerKind(), FloatingIPKind()}
+	return kind.Registry{VPCKind(), SubnetKind(), SecurityGroupKind(), RuleKind(), LoadBalancerKind(), VirtualIPKind(), FloatingIPKind(),
+		RouteKind(), PeeringKind(), PrivateZoneKind(), PrivateRecordKind()}
 }

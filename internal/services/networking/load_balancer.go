@@ -106,16 +106,8 @@ func placeLoadBalancer(ctx context.Context, o *LoadBalancer, env kind.Env) error
 	if err := warnIfEmpty(ctx, netsync.Reader{Store: env.Store}, o, subnet); err != nil {
 		return err
 	}
-	switch n := NetworkOf(subnet); {
-	case o.Stored != nil:
-	case o.Spec.Address == "":
-		if o.Status.IPAddress, err = allocate(ctx, env, n, o.ID); err == nil && o.Status.IPAddress == "" {
-			return SubnetFull(n.Name)
-		}
-	case !isAssignable(n, o.Spec.Address):
-		return hcp.InvalidField("/address", "invalid_address", fmt.Sprintf("address must be in the range %s of subnet %s", n.AllocationRange, n.Name))
-	default:
-		o.Status.IPAddress, err = o.Spec.Address, reserve(ctx, env, n, o.Spec.Address)
+	if o.Stored == nil {
+		o.Status.IPAddress, err = takeAddress(ctx, env, subnet, o.ID, o.Spec.Address)
 	}
 	return err
 }
@@ -130,6 +122,23 @@ func warnIfEmpty(ctx context.Context, r netsync.Reader, o *LoadBalancer, subnet 
 		o.Warn("the load balancer has no members yet, because %s; check the labels, unless its VMs are still to come", whyNoMembers(o.Spec))
 	}
 	return err
+}
+
+// takeAddress reserves an address of a subnet for a resource, or a free one if that is empty.
+func takeAddress(ctx context.Context, env kind.Env, subnet Subnet, id, address string) (string, error) {
+	n := NetworkOf(subnet)
+	if address == "" {
+		free, err := allocate(ctx, env, n, id)
+		if err == nil && free == "" {
+			err = SubnetFull(n.Name)
+		}
+		return free, err
+	}
+	if !isAssignable(n, address) {
+		message := fmt.Sprintf("address must be in the range %s of subnet %s", n.AllocationRange, n.Name)
+		return "", hcp.InvalidField("/address", "invalid_address", message)
+	}
+	return address, reserve(ctx, env, n, address)
 }
 
 // IP returns the load balancer's address.

@@ -1,5 +1,5 @@
-// Package networking is the kinds of tenant networking: VPCs, subnets, security groups and their rules, load balancers
-// and floating IPs. It validates them, reserves their addresses, and derives the objects of their provider.
+// Package networking is the kinds of tenant networking: VPCs, and all that is in them or connects them.
+// It validates them, reserves their addresses, and derives the objects of their provider.
 package networking
 
 import (
@@ -21,6 +21,11 @@ const (
 	KindRule          = "security-group-rule"
 	KindLoadBalancer  = "load-balancer"
 	KindFloatingIP    = "floating-ip"
+	KindVirtualIP     = "virtual-ip"
+	KindRoute         = "route"
+	KindPeering       = "vpc-peering"
+	KindPrivateZone   = "private-zone"
+	KindPrivateRecord = "private-record"
 )
 
 // define adds what all these kinds share. meter counts the resources, unless it is empty.

@@ -96,12 +96,16 @@ func claimRange(ctx context.Context, env kind.Env, vpc VPC, cidr netip.Prefix, p
 	if !slices.ContainsFunc(vpc.Spec.CIDRs(), func(p netip.Prefix) bool { return p.Overlaps(cidr) && p.Bits() <= cidr.Bits() }) {
 		return hcp.InvalidField(pointer, "outside_vpc", fmt.Sprintf("%s is not within the CIDRs of VPC %s, which are %v", cidr, vpc.Name, vpc.Spec.CIDRs()))
 	}
-	key := func(ip netip.Addr) string { return fmt.Sprintf("%d/%x", ip.BitLen(), ip.AsSlice()) }
-	holder, err := env.Claim(ctx, resource.Claim{Scope: vpc.ID, First: key(cidr.Addr()), Last: key(network.LastAddress(cidr))})
+	holder, err := env.Claim(ctx, rangeClaim(vpc.ID, cidr))
 	if holder == "" {
 		return err
 	}
 	other, _ := Get[SubnetSpec, SubnetStatus](ctx, env.Store, vpc.Project, KindSubnet, holder) // It only adds to the message.
 	return conflict(pointer, "cidr_overlaps", fmt.Sprintf("%s overlaps subnet %s, which has %v", cidr, other.Name, other.Spec.CIDRs()),
 		"choose a range that no other subnet of the VPC uses")
+}
+
+func rangeClaim(scope string, cidr netip.Prefix) resource.Claim {
+	key := func(ip netip.Addr) string { return fmt.Sprintf("%d/%x", ip.BitLen(), ip.AsSlice()) }
+	return resource.Claim{Scope: scope, First: key(cidr.Addr()), Last: key(network.LastAddress(cidr))}
 }

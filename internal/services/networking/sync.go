@@ -18,12 +18,18 @@ func Synced() netsync.Model {
 		Service: network.Service,
 		Sources: []netsync.Source{
 			{Kind: KindVPC, Want: deriveVPC},
-			{Kind: KindSubnet, Want: deriveSubnet},
+			{Kind: KindSubnet, Want: deriveSubnet, Affects: dependentsOfSubnet},
 			{Kind: KindSecurityGroup, Want: deriveSecurityGroup, Affects: membersOfGroup, IsPermitting: true},
 			{Kind: KindRule, Affects: groupOfRule, OnlyAdds: true},
 			{Kind: netsync.KindVM, Want: derivePorts, IsPermitting: true},
-			{Kind: KindLoadBalancer, Want: deriveLoadBalancer, Selector: selectorOf, IsPermitting: true, Dormant: memberPermissions, Settles: true},
+			{Kind: KindLoadBalancer, Want: deriveLoadBalancer, Affects: zonesOfLoadBalancer, Selector: selectorOf,
+				IsPermitting: true, Dormant: memberPermissions, Settles: true},
+			{Kind: KindVirtualIP, Want: deriveVirtualIP, Affects: usersOfVirtualIP},
 			{Kind: KindFloatingIP, Want: deriveFloatingIP, Affects: holdersOfAddress, IsPermitting: true},
+			{Kind: KindRoute, Want: deriveRoute, Affects: hopsOfRoute, IsPermitting: true},
+			{Kind: KindPeering, Want: derivePeering, Affects: subnetsOfPeering, IsPermitting: true},
+			{Kind: KindPrivateZone, Want: derivePrivateZone, Affects: usersOfZone, ListsVMs: true},
+			{Kind: KindPrivateRecord, Affects: zoneOfRecord},
 		},
 		Follows:  []string{netsync.KindVM},
 		WantOfVM: portsOf,
@@ -36,8 +42,12 @@ func deriveVPC(ctx context.Context, r netsync.Reader, id string) (backend.Object
 	if !isWanted {
 		return nil, err
 	}
+	zones, err := zonesOf(ctx, r, o.Project, id)
+	if err != nil {
+		return nil, err
+	}
 	pools, err := Pools(ctx, r.Store)
-	vpc := network.VPC{ID: id, CIDRs: o.Spec.CIDRs()}
+	vpc := network.VPC{ID: id, CIDRs: o.Spec.CIDRs(), HasZones: len(zones) > 0}
 	for _, ip := range addresses(o.Status.NATAddresses) {
 		for _, p := range pools {
 			if p.CIDR.Contains(ip) {
@@ -54,6 +64,17 @@ func deriveSubnet(ctx context.Context, r netsync.Reader, id string) (backend.Obj
 	if !isWanted {
 		return nil, err
 	}
+	subnet := network.Subnet{ID: id, VPC: o.Spec.VPC, CIDRs: o.Spec.CIDRs(), DNS: addresses(o.Spec.DNSServers)}
+	if subnet.Peers, err = peersOf(ctx, r, o); err != nil {
+		return nil, err
+	}
+	zones, err := zonesOf(ctx, r, o.Project, o.Spec.VPC)
+	if err != nil {
+		return nil, err
+	}
+	for _, zone := range zones {
+		subnet.Domains = append(subnet.Domains, zone.Spec.Domain)
+	}
 	var vlan network.VLAN
 	record, err := r.Store.GetRecord(ctx, persistence.RecordSubnetVLAN, id)
 	if err == nil {
@@ -61,7 +82,8 @@ func deriveSubnet(ctx context.Context, r netsync.Reader, id string) (backend.Obj
 	} else if hcp.IsCode(err, hcp.CodeNotFound) {
 		err = nil
 	}
-	return network.Subnet{ID: id, VPC: o.Spec.VPC, CIDRs: o.Spec.CIDRs(), DNS: addresses(o.Spec.DNSServers), VLAN: vlan.ID}, err
+	subnet.VLAN = vlan.ID
+	return subnet, err
 }
 
 func addresses(validated []string) (ips []netip.Addr) {

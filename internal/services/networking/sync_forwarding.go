@@ -14,10 +14,12 @@ import (
 	"github.com/lotuscloud/hcp/persistence"
 )
 
-// deriveFloatingIP returns an object only for one that forwards to a VM. One of a load balancer is part of that object.
+// deriveFloatingIP returns an object for one that forwards to a VM or a virtual IP. One of a load balancer is part of that object.
 func deriveFloatingIP(ctx context.Context, r netsync.Reader, id string) (backend.Object, error) {
 	o, isWanted, err := netsync.Load[FloatingIPSpec, FloatingIPStatus](ctx, r, id)
-	if !isWanted || o.Spec.VM == "" {
+	if isWanted && o.Spec.VirtualIP != "" {
+		return forwardToVirtualIP(ctx, r, o)
+	} else if !isWanted || o.Spec.VM == "" {
 		return nil, err
 	}
 	known, err := r.VM(ctx, o.Spec.VM)

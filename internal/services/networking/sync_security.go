@@ -70,9 +70,16 @@ func portsOf(ctx context.Context, r netsync.Reader, vm hcp.VM) (backend.Object, 
 	}
 	o := network.VM{ID: string(vm.ID)}
 	for _, nic := range nics {
-		if nic.Port != "" {
-			o.Ports = append(o.Ports, portOf(nic, !vm.NoPortSecurity, groups))
+		if nic.Port == "" {
+			continue
 		}
+		port := portOf(nic, !vm.NoPortSecurity, groups)
+		if port.Secured {
+			if port.Further, err = furtherRanges(ctx, r, vm, nics, nic); err != nil {
+				return nil, err
+			}
+		}
+		o.Ports = append(o.Ports, port)
 	}
 	if len(o.Ports) == 0 {
 		return nil, nil

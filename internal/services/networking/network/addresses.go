@@ -26,3 +26,15 @@ func Paired(address, cidr6 netip.Prefix) netip.Prefix {
 	}
 	return netip.PrefixFrom(netip.AddrFrom16(b), cidr6.Bits())
 }
+
+// Unpaired is the inverse of Paired. It returns an invalid address if ip6 goes with no IPv4 address.
+func Unpaired(ip6 netip.Addr, cidr, cidr6 netip.Prefix) netip.Addr {
+	b, ip := ip6.As16(), cidr.Addr().As4()
+	for i := range ip {
+		ip[i] ^= b[12+i]
+	}
+	if address := netip.AddrFrom4(ip); cidr.Contains(address) && Paired(netip.PrefixFrom(address, cidr.Bits()), cidr6).Addr() == ip6 {
+		return address
+	}
+	return netip.Addr{}
+}

@@ -9,6 +9,8 @@ type VPC struct {
 	CIDRs []netip.Prefix // one per IP version
 	// Uplinks, one per IP version, connect it to the public network. Outbound traffic is translated to their addresses.
 	Uplinks []Uplink
+	// HasZones is set while it has a PrivateZone.
+	HasZones bool
 }
 
 // Uplink is a VPC's address on the public network, and the next hop there.
@@ -23,6 +25,10 @@ type Subnet struct {
 	CIDRs   []netip.Prefix // one per IP version
 	DNS     []netip.Addr   // empty: Settings.DNS
 	VLAN    int            // It is bridged to this VLAN; 0: to none.
+	// Domains are those of the VPC's private zones, which DHCP offers as the search list.
+	Domains []string
+	// Peers are the connected VPCs, whose load balancers the subnet can use.
+	Peers []string
 }
 
 // SecurityGroup allows traffic to and from the ports that name it. Replies are always allowed.
@@ -60,6 +66,8 @@ type Port struct {
 	Secured, RestrictEgress bool
 	Groups                  []string
 	IngressMbps, EgressMbps int // as the VM sees it; 0: unlimited
+	// Further are the addresses that a secured port may use besides its own.
+	Further []FurtherRange
 }
 
 // FloatingIP translates between a public address and a port's, in both directions.
@@ -114,7 +122,7 @@ func (o LoadBalancer) ObjectID() string { return o.ID }
 func (VPC) Needs() []string { return nil }
 
 // Needs implements backend.Object.
-func (o Subnet) Needs() []string { return []string{o.VPC} }
+func (o Subnet) Needs() []string { return append([]string{o.VPC}, o.Peers...) }
 
 // Needs implements backend.Object. Groups may name each other, so a rule allows nothing until its group exists.
 func (SecurityGroup) Needs() []string { return nil }

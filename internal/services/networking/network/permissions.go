@@ -66,6 +66,9 @@ func (o VM) Permissions() (all []string) {
 		for _, group := range p.Groups {
 			all = append(all, Membership(group))
 		}
+		for _, f := range p.Further {
+			all = append(all, f.Permission())
+		}
 	}
 	slices.Sort(all)
 	return slices.Compact(all)
@@ -79,6 +82,7 @@ func (o VM) Without(permissions []string) backend.Object {
 	o.Ports = slices.Clone(o.Ports)
 	for i, p := range o.Ports {
 		o.Ports[i].Groups = except(p.Groups, Membership, permissions)
+		o.Ports[i].Further = except(p.Further, FurtherRange.Permission, permissions)
 		if len(o.Ports[i].Groups) == 0 && (len(p.Groups) > 0 || slices.Contains(permissions, AllEgress)) {
 			o.Ports[i].RestrictEgress = true
 		}

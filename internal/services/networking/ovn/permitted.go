@@ -101,6 +101,11 @@ func (v *view) permittedOfVM(o network.VM) []string {
 		for _, group := range p.Groups {
 			require(network.Membership(group), v.ref(tablePortGroup, group))
 		}
+		for _, f := range p.Further {
+			if !strings.Contains(ovsdb.Get[string](old.columns, "port_security")+" ", furtherAddresses(f)+" ") {
+				lacking = append(lacking, f.Permission())
+			}
+		}
 	}
 	return slices.DeleteFunc(o.Permissions(), func(permission string) bool { return slices.Contains(lacking, permission) })
 }

@@ -29,6 +29,7 @@ const (
 	tableBalancer      = "Load_Balancer"
 	tableBalancerGroup = "Load_Balancer_Group"
 	tableHealthCheck   = "Load_Balancer_Health_Check"
+	tableDNS           = "DNS"
 )
 
 type (
@@ -51,7 +52,7 @@ var managed = map[string]ovsdb.Row{
 		"ipv6_ra_configs": dict{}, "ha_chassis_group": set{}},
 	tableGateway:   {"name": "", "chassis_name": "", "priority": 0},
 	tableRoute:     {"ip_prefix": "", "nexthop": "", "output_port": set{}, "policy": set{}, "route_table": "", "options": dict{}},
-	tablePolicy:    {"priority": 0, "match": "", "action": "", "options": dict{}},
+	tablePolicy:    {"priority": 0, "match": "", "action": "", "nexthops": set{}, "options": dict{}},
 	tableCoPP:      {"name": "", "meters": dict{}},
 	tableMeter:     {"name": "", "unit": "", "bands": set{}},
 	tableMeterBand: {"action": "", "rate": 0, "burst_size": 0},
@@ -60,6 +61,7 @@ var managed = map[string]ovsdb.Row{
 	tableBalancer:      {"name": "", "protocol": set{}, "vips": dict{}, "ip_port_mappings": dict{}, "selection_fields": set{}, "options": dict{}},
 	tableBalancerGroup: {"name": ""},
 	tableHealthCheck:   {"vip": "", "options": dict{}},
+	tableDNS:           {"records": dict{}},
 }
 
 func managedTables() []string { return slices.Sorted(maps.Keys(managed)) }
@@ -87,6 +89,7 @@ var links = []link{
 	{tableSwitch, "load_balancer", tableBalancer, true},
 	{tableSwitch, "qos_rules", tableQoS, false},
 	{tableSwitch, "forwarding_groups", "Forwarding_Group", false},
+	{tableSwitch, "dns_records", tableDNS, true},
 	{tablePortGroup, "ports", tableSwitchPort, true},
 	{tablePortGroup, "acls", tableACL, false},
 	{tableRouter, "ports", tableRouterPort, false},

@@ -13,13 +13,23 @@ import (
 const leaseSeconds = "3600"
 
 func (t *translation) subnet(o network.Subnet) error {
-	sw, balancers, copp := t.ref(tableSwitch, o.ID), t.ref(tableBalancerGroup, o.VPC), t.ref(tableCoPP, o.VPC)
-	t.add(sw, ovsdb.Row{"name": name(o.ID), "load_balancer_group": balancers.uuid, "copp": copp.uuid}).needs = []ref{balancers, copp}
+	sw, copp := t.ref(tableSwitch, o.ID), t.ref(tableCoPP, o.VPC)
+	var balancers set
+	var needs []ref
+	// A router balances only on its gateway chassis, which traffic from a peer does not pass. The client's switch does it.
+	for _, vpc := range append([]string{o.VPC}, o.Peers...) {
+		group := t.ref(tableBalancerGroup, vpc)
+		balancers, needs = append(balancers, group.uuid), append(needs, group)
+	}
+	t.add(sw, ovsdb.Row{"name": name(o.ID), "load_balancer_group": balancers, "copp": copp.uuid}).needs = append(needs, copp)
 	var networks set
 	advertisements := dict{}
 	for _, cidr := range o.CIDRs {
 		networks = append(networks, netip.PrefixFrom(network.Gateway(cidr), cidr.Bits()).String())
 		t.dhcp(o, cidr)
+		if len(o.Domains) > 0 {
+			t.divertQueries(o, cidr.Addr())
+		}
 		if cidr.Addr().Is6() {
 			advertisements = dict{"address_mode": "dhcpv6_stateful", "send_periodic": "true", "mtu": strconv.Itoa(t.MTU)}
 		}
@@ -50,8 +60,14 @@ func (t *translation) dhcp(o network.Subnet, cidr netip.Prefix) {
 	if len(servers) == 0 {
 		servers = t.DNS
 	}
+	if len(servers) == 0 && len(o.Domains) > 0 {
+		servers = []netip.Addr{resolverAddress(o.CIDRs[0].Addr())}
+	}
 	if servers = ofFamily(servers, cidr.Addr()); len(servers) > 0 {
 		options["dns_server"] = "{" + join(servers, ", ") + "}"
+	}
+	if len(o.Domains) > 0 && cidr.Addr().Is4() {
+		options["domain_search_list"] = searchList(o.Domains)
 	}
 	t.add(t.ref(tableDHCP, o.ID, family(cidr.Addr())), ovsdb.Row{"cidr": cidr.String(), "options": options})
 }
@@ -67,7 +83,7 @@ func (t *translation) vm(o network.VM) {
 			port.columns["options"] = dict{"requested-chassis": strings.Join(o.Migration, ","), "activation-strategy": "rarp"}
 		}
 		if p.Secured {
-			port.columns["addresses"], port.columns["port_security"] = address, address
+			port.columns["addresses"], port.columns["port_security"] = address, address+furtherAddresses(p.Further...)
 			port.parents = append(port.parents, t.ref(tablePortGroup, p.Subnet, roleSecured))
 			if len(p.Groups) == 0 && !p.RestrictEgress {
 				port.parents = append(port.parents, t.ref(tablePortGroup, p.Subnet, roleUngrouped))

@@ -54,6 +54,14 @@ func translate(s settings, o backend.Object) (rows []*row, err error) {
 		t.loadBalancer(balancer{LoadBalancer: o})
 	case balancer:
 		t.loadBalancer(o)
+	case network.Route:
+		t.route(o)
+	case network.VirtualIP:
+		t.virtualIP(o)
+	case network.Peering:
+		t.peering(o)
+	case network.PrivateZone:
+		t.privateZone(o)
 	default:
 		err = invalidObject(fmt.Errorf("%T is not a network object", o))
 	}

@@ -32,6 +32,9 @@ func (t *translation) vpc(o network.VPC) error {
 		"mac_binding_age_threshold": "300",
 	}})
 	t.flushSwitch(o.ID, router)
+	if o.HasZones {
+		t.resolver(o)
+	}
 	if len(o.Uplinks) == 0 {
 		return nil
 	}
