@@ -156,7 +156,7 @@ const readOnlyCommands = `audit export, audit verify, auth can-i, bulk wait, clu
 	subscription deliveries, subscription delivery, subscription secret, subscription status,
 	backup-target failing-schedules, backup-target repositories, backup-target unprotected-vms, system withheld,
 	system freezes, system nodes, system orphans, system status, system store, token print, version, vm explain, vm history, vm wait,
-	load-balancer members, wait, watch,
+	load-balancer members, network trace, wait, watch,
 	top, usage, usage intervals, vm logs, vm metrics, vm security-groups rules, vm ssh, whoami, zone capabilities, zone capacity,`
 
 func isReadOnlyCommand(cmd *cobra.Command) bool {

@@ -109,6 +109,8 @@ var commandArgs = withKindArgs(map[string][]string{
 	"graph": {}, "search": {},
 	"host drain": {"kvm1", "--yes"}, "host drain-status": {"job_1"},
 	"cluster verify": {"lab", "--write"}, "cluster verify-status": {"job_1"},
+	"network trace": {"--from", "web-1", "--to", "10.0.1.5", "--port", "tcp/443"},
+
 	"vm nic add": {"web-1", "back"}, "vm nic remove": {"web-1", "back"}, "vm logs": {"web-1"}, "vm ssh": {"web-1"},
 	"vm security-groups set": {"web-1", "web"}, "vm security-groups add": {"web-1", "web"}, "vm security-groups remove": {"web-1", "web"},
 	"vm security-groups clear": {"web-1"}, "vm security-groups rules": {"web-1"},

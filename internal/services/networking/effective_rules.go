@@ -99,7 +99,7 @@ func readRuleFacts(ctx context.Context, r netsync.Reader, vm hcp.VM) (f ruleFact
 
 // unfinished names a change of the VM or of one of its groups that may have left a wider permission in force.
 func (f ruleFacts) unfinished() string {
-	if f.isJoining() {
+	if IsChangingGroups(f.vm) {
 		return "the last change of the VM's security groups has not finished, so its former groups may still apply"
 	}
 	for _, g := range f.groups {
@@ -110,9 +110,10 @@ func (f ruleFacts) unfinished() string {
 	return ""
 }
 
-func (f ruleFacts) isJoining() bool {
-	last := f.vm.LastJob
-	return f.vm.Activity == hcp.JobSetSecurityGroups || last != nil && last.Kind == hcp.JobSetSecurityGroups && last.State != hcp.JobSucceeded
+// IsChangingGroups reports whether the last change of a VM's security groups is running or has failed.
+func IsChangingGroups(vm hcp.VM) bool {
+	last := vm.LastJob
+	return vm.Activity == hcp.JobSetSecurityGroups || last != nil && last.Kind == hcp.JobSetSecurityGroups && last.State != hcp.JobSucceeded
 }
 
 func (f ruleFacts) isWithheld(id, permission string) bool {
@@ -168,7 +169,7 @@ func (f ruleFacts) withState(r v1.EffectiveRule, source resource.Meta, isWithhel
 		r.State, r.Reason = v1.RulePending, "its last job has failed"
 	case source.ObservedGeneration < source.Generation:
 		r.State, r.Reason = v1.RulePending, "its last change has not finished"
-	case f.isJoining() || f.vm.Lifecycle == hcp.LifecycleCreating:
+	case IsChangingGroups(f.vm) || f.vm.Lifecycle == hcp.LifecycleCreating:
 		r.State, r.Reason = v1.RulePending, "the VM's last change has not finished"
 	case f.doubt != "":
 		r.State, r.Reason = v1.RuleUnconfirmed, f.doubt

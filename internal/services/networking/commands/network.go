@@ -54,7 +54,7 @@ func networkCommands(a *command.App) *cobra.Command {
 			command.Example("Include IDs", "network list -o wide")),
 		a.GetCommand("network", "Show networks", tenant, ops, command.Example("Look up by name", "network get front"),
 			command.Example("Print the result as JSON", "network get front -o json")),
-		networkCreate(a), networkUpdate(a), networkAddresses(a), networkFree(a),
+		networkCreate(a), networkUpdate(a), networkAddresses(a), networkFree(a), networkTrace(a),
 		a.DeleteCommand("network", "Delete networks (operators)", "New VMs can no longer use it.", networkIDs(a),
 			func(ctx context.Context, o *client.Ops, id string, key client.CallOption) error {
 				return o.DeleteNetwork(ctx, id, key)

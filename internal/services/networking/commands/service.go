@@ -18,7 +18,7 @@ func Service() command.Service {
 		},
 		Drivers: []string{"ovn", "sim-network"},
 		Empty: command.EmptyRules{
-			ReadCommands: []string{"ip-pool addresses", "load-balancer members", "network addresses", "vm security-groups rules"},
+			ReadCommands: []string{"ip-pool addresses", "load-balancer members", "network addresses", "network trace", "vm security-groups rules"},
 			OptionalFlags: map[string][]string{
 				"network create": {"cidr", "dns", "gateway"},
 			},

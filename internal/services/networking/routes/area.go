@@ -26,7 +26,7 @@ func Area(server *rest.Server) rest.Area {
 	waits := func(r *rest.Route) { r.WaitsForProvider = true }
 	return rest.Area{
 		Routes: slices.Concat(s.networkRoutes(), s.providerRoutes(), s.ipPoolRoutes(), s.vlanRoutes(), withheldRoutes(), s.orphanRoutes(),
-			s.effectiveRuleRoutes()),
+			s.effectiveRuleRoutes(), s.traceRoutes()),
 		Before: map[string]string{"networks.list": "bulk.create", "ops.providers.list": "ops.hosts.drain"},
 		Amend: map[string]func(*rest.Route){
 			"ops.networks.create":       waits,
