@@ -49,9 +49,34 @@ func (p *Project) LoadBalancerMembers(ctx context.Context, ref string) (result v
 	return result, err
 }
 
+// VirtualIPs returns the client for the project's resources of the kind virtual-ip.
+func (p *Project) VirtualIPs() Resources[v1.VirtualIP, v1.CreateVirtualIP, v1.UpdateVirtualIP] {
+	return ResourcesOf[v1.VirtualIP, v1.CreateVirtualIP, v1.UpdateVirtualIP](p, "virtual-ips")
+}
+
 // FloatingIPs returns the client for the project's resources of the kind floating-ip.
 func (p *Project) FloatingIPs() Resources[v1.FloatingIP, v1.CreateFloatingIP, v1.UpdateFloatingIP] {
 	return ResourcesOf[v1.FloatingIP, v1.CreateFloatingIP, v1.UpdateFloatingIP](p, "floating-ips")
+}
+
+// Routes returns the client for the project's resources of the kind route.
+func (p *Project) Routes() Resources[v1.Route, v1.CreateRoute, v1.UpdateRoute] {
+	return ResourcesOf[v1.Route, v1.CreateRoute, v1.UpdateRoute](p, "routes")
+}
+
+// VPCPeerings returns the client for the project's resources of the kind vpc-peering.
+func (p *Project) VPCPeerings() Resources[v1.VPCPeering, v1.CreateVPCPeering, v1.UpdateVPCPeering] {
+	return ResourcesOf[v1.VPCPeering, v1.CreateVPCPeering, v1.UpdateVPCPeering](p, "vpc-peerings")
+}
+
+// PrivateZones returns the client for the project's resources of the kind private-zone.
+func (p *Project) PrivateZones() Resources[v1.PrivateZone, v1.CreatePrivateZone, v1.UpdatePrivateZone] {
+	return ResourcesOf[v1.PrivateZone, v1.CreatePrivateZone, v1.UpdatePrivateZone](p, "private-zones")
+}
+
+// PrivateRecords returns the client for the project's resources of the kind private-record.
+func (p *Project) PrivateRecords() Resources[v1.PrivateRecord, v1.CreatePrivateRecord, v1.UpdatePrivateRecord] {
+	return ResourcesOf[v1.PrivateRecord, v1.CreatePrivateRecord, v1.UpdatePrivateRecord](p, "private-records")
 }
 
 // DNSZones returns the client for the project's resources of the kind dns-zone.

@@ -347,7 +347,42 @@ type LoadBalancerMembersMembers struct {
 	ID string `json:"id,omitempty"`
 }
 
-// FloatingIP is a floating IP. A floating IP is a public IP address that a project keeps, and can move between its VMs and load balancers.
+// VirtualIP is a virtual IP. A virtual IP is an address of a subnet that a set of VMs may move among themselves, as keepalived does.
+type VirtualIP struct {
+	hcp.ResourceView
+	// The subnet that the address is from.
+	Subnet string `json:"subnet"`
+	// The IP address to use in the subnet's cidr. If omitted, HCP chooses one.
+	Address string `json:"address,omitempty"`
+	// The VMs that may use the address. Each needs a NIC on the subnet.
+	VMs []string `json:"vms,omitempty"`
+	// Its IP address in the subnet.
+	IPAddress string `json:"ip_address,omitempty"`
+}
+
+// CreateVirtualIP is the request to create a virtual IP.
+type CreateVirtualIP struct {
+	Name        string            `json:"name"`
+	Description string            `json:"description,omitempty"`
+	Labels      map[string]string `json:"labels,omitempty"`
+	// The subnet that the address is from.
+	Subnet string `json:"subnet"`
+	// The IP address to use in the subnet's cidr. If omitted, HCP chooses one.
+	Address string `json:"address,omitempty"`
+	// The VMs that may use the address. Each needs a NIC on the subnet.
+	VMs []string `json:"vms,omitempty"`
+}
+
+// UpdateVirtualIP is the request to update a virtual IP. Each field that is not nil replaces the stored one.
+type UpdateVirtualIP struct {
+	Name        *string            `json:"name,omitempty"`
+	Description *string            `json:"description,omitempty"`
+	Labels      *map[string]string `json:"labels,omitempty"`
+	// The VMs that may use the address. Each needs a NIC on the subnet.
+	VMs *[]string `json:"vms,omitempty"`
+}
+
+// FloatingIP is a floating IP. A floating IP is a public IP address that a project keeps, and can move between its VMs, load balancers and virtual IPs.
 type FloatingIP struct {
 	hcp.ResourceView
 	// The name or ID of the IP pool to take it from. If omitted, HCP takes an IPv4 address, from the default pool if possible.
@@ -358,6 +393,8 @@ type FloatingIP struct {
 	VM string `json:"vm,omitempty"`
 	// The load balancer that it forwards to instead of a VM.
 	LoadBalancer string `json:"load_balancer,omitempty"`
+	// The virtual IP that it forwards to instead of a VM.
+	VirtualIP string `json:"virtual_ip,omitempty"`
 	// The public IP address.
 	IPAddress string `json:"ip_address,omitempty"`
 }
@@ -375,6 +412,8 @@ type CreateFloatingIP struct {
 	VM string `json:"vm,omitempty"`
 	// The load balancer that it forwards to instead of a VM.
 	LoadBalancer string `json:"load_balancer,omitempty"`
+	// The virtual IP that it forwards to instead of a VM.
+	VirtualIP string `json:"virtual_ip,omitempty"`
 }
 
 // UpdateFloatingIP is the request to update a floating IP. Each field that is not nil replaces the stored one.
@@ -386,6 +425,148 @@ type UpdateFloatingIP struct {
 	VM *string `json:"vm,omitempty"`
 	// The load balancer that it forwards to instead of a VM.
 	LoadBalancer *string `json:"load_balancer,omitempty"`
+	// The virtual IP that it forwards to instead of a VM.
+	VirtualIP *string `json:"virtual_ip,omitempty"`
+}
+
+// Route is a route. A route sends a VPC's traffic for a range of addresses through a VM, such as a VPN gateway.
+type Route struct {
+	hcp.ResourceView
+	// The VPC whose traffic it routes.
+	VPC string `json:"vpc"`
+	// A range outside the VPC, such as 192.168.0.0/16.
+	Destination string `json:"destination"`
+	// The VM that forwards the traffic, or an IP address in the VPC, such as a virtual IP.
+	NextHop string `json:"next_hop"`
+}
+
+// CreateRoute is the request to create a route.
+type CreateRoute struct {
+	Name        string            `json:"name"`
+	Description string            `json:"description,omitempty"`
+	Labels      map[string]string `json:"labels,omitempty"`
+	// The VPC whose traffic it routes.
+	VPC string `json:"vpc"`
+	// A range outside the VPC, such as 192.168.0.0/16.
+	Destination string `json:"destination"`
+	// The VM that forwards the traffic, or an IP address in the VPC, such as a virtual IP.
+	NextHop string `json:"next_hop"`
+}
+
+// UpdateRoute is the request to update a route. Each field that is not nil replaces the stored one.
+type UpdateRoute struct {
+	Name        *string            `json:"name,omitempty"`
+	Description *string            `json:"description,omitempty"`
+	Labels      *map[string]string `json:"labels,omitempty"`
+	// The VM that forwards the traffic, or an IP address in the VPC, such as a virtual IP.
+	NextHop *string `json:"next_hop,omitempty"`
+}
+
+// VPCPeering is a VPC peering. A VPC peering connects a VPC to another one, once the owner of that has created a peering in the opposite direction.
+type VPCPeering struct {
+	hcp.ResourceView
+	// The VPC on this side.
+	VPC string `json:"vpc"`
+	// The other VPC, if it is in this project. Set either this or foreign_vpc.
+	PeerVPC string `json:"peer_vpc,omitempty"`
+	// The ID of the other VPC, if it is in another project.
+	ForeignVPC string `json:"foreign_vpc,omitempty"`
+	// The cidr of foreign_vpc, and its ipv6_cidr if it has one.
+	ForeignCIDRs []string `json:"foreign_cidrs,omitempty"`
+	// The ranges that are routed to the other VPC.
+	PeerCIDRs []string `json:"peer_cidrs,omitempty"`
+}
+
+// CreateVPCPeering is the request to create a VPC peering.
+type CreateVPCPeering struct {
+	Name        string            `json:"name"`
+	Description string            `json:"description,omitempty"`
+	Labels      map[string]string `json:"labels,omitempty"`
+	// The VPC on this side.
+	VPC string `json:"vpc"`
+	// The other VPC, if it is in this project. Set either this or foreign_vpc.
+	PeerVPC string `json:"peer_vpc,omitempty"`
+	// The ID of the other VPC, if it is in another project.
+	ForeignVPC string `json:"foreign_vpc,omitempty"`
+	// The cidr of foreign_vpc, and its ipv6_cidr if it has one.
+	ForeignCIDRs []string `json:"foreign_cidrs,omitempty"`
+}
+
+// UpdateVPCPeering is the request to update a VPC peering. Each field that is not nil replaces the stored one.
+type UpdateVPCPeering struct {
+	Name        *string            `json:"name,omitempty"`
+	Description *string            `json:"description,omitempty"`
+	Labels      *map[string]string `json:"labels,omitempty"`
+}
+
+// PrivateZone is a private zone. A private zone is a DNS domain that resolves only in one VPC, and has the names of its VMs, load balancers and virtual IPs.
+type PrivateZone struct {
+	hcp.ResourceView
+	// The VPC in which its names resolve.
+	VPC string `json:"vpc"`
+	// The domain, such as prod.internal. It is stored in lower case and Punycode, without a trailing dot.
+	Domain string `json:"domain"`
+	// Answer only for its records. Otherwise each VM, load balancer and virtual IP of the VPC also has a name in it.
+	RecordsOnly bool `json:"records_only,omitempty"`
+}
+
+// CreatePrivateZone is the request to create a private zone.
+type CreatePrivateZone struct {
+	Name        string            `json:"name"`
+	Description string            `json:"description,omitempty"`
+	Labels      map[string]string `json:"labels,omitempty"`
+	// The VPC in which its names resolve.
+	VPC string `json:"vpc"`
+	// The domain, such as prod.internal. It is stored in lower case and Punycode, without a trailing dot.
+	Domain string `json:"domain"`
+	// Answer only for its records. Otherwise each VM, load balancer and virtual IP of the VPC also has a name in it.
+	RecordsOnly bool `json:"records_only,omitempty"`
+}
+
+// UpdatePrivateZone is the request to update a private zone. Each field that is not nil replaces the stored one.
+type UpdatePrivateZone struct {
+	Name        *string            `json:"name,omitempty"`
+	Description *string            `json:"description,omitempty"`
+	Labels      *map[string]string `json:"labels,omitempty"`
+	// Answer only for its records. Otherwise each VM, load balancer and virtual IP of the VPC also has a name in it.
+	RecordsOnly *bool `json:"records_only,omitempty"`
+}
+
+// PrivateRecord is a private record. A private record gives addresses a name in a private zone.
+type PrivateRecord struct {
+	hcp.ResourceView
+	// The private zone that it is part of.
+	Zone string `json:"zone"`
+	// The name relative to the zone, such as db, or @ for the zone's domain.
+	Host string `json:"host"`
+	// The IPv4 and IPv6 addresses that the name resolves to.
+	Addresses []string `json:"addresses"`
+	// The fully qualified name.
+	Fqdn string `json:"fqdn,omitempty"`
+}
+
+// CreatePrivateRecord is the request to create a private record.
+type CreatePrivateRecord struct {
+	Name        string            `json:"name"`
+	Description string            `json:"description,omitempty"`
+	Labels      map[string]string `json:"labels,omitempty"`
+	// The private zone that it is part of.
+	Zone string `json:"zone"`
+	// The name relative to the zone, such as db, or @ for the zone's domain.
+	Host string `json:"host"`
+	// The IPv4 and IPv6 addresses that the name resolves to.
+	Addresses []string `json:"addresses"`
+}
+
+// UpdatePrivateRecord is the request to update a private record. Each field that is not nil replaces the stored one.
+type UpdatePrivateRecord struct {
+	Name        *string            `json:"name,omitempty"`
+	Description *string            `json:"description,omitempty"`
+	Labels      *map[string]string `json:"labels,omitempty"`
+	// The name relative to the zone, such as db, or @ for the zone's domain.
+	Host *string `json:"host,omitempty"`
+	// The IPv4 and IPv6 addresses that the name resolves to.
+	Addresses *[]string `json:"addresses,omitempty"`
 }
 
 // DNSZone is a DNS zone. A DNS zone is a domain whose records the cloud's name servers publish.

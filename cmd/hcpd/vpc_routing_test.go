@@ -57,7 +57,7 @@ func TestAPeeringNeedsBothOwners(t *testing.T) {
 	n.fails("create", "vpc-peering x vpc=ours foreign_vpc="+theirs.ID, "required /foreign_cidrs")
 	n.fails("create", "vpc-peering x vpc=ours foreign_cidrs=10.0.0.0/8 foreign_vpc="+theirs.ID, "cidr_overlaps /foreign_cidrs")
 	// Until the other owner agrees, wrong ranges and a VPC that does not exist look like a correct request.
-	for _, id := range []string{theirs.ID, "vpc_" + strings.Repeat("0", 32)} {
+	for _, id := range []string{theirs.ID, "vpc_0193a5b2c4d87e0f9a1b2c3d4e5f6071"} {
 		_, err := n.send("create", "vpc-peering x vpc=ours foreign_cidrs=10.7.0.0/16 foreign_vpc="+id, client.DryRun())
 		n.must(err)
 	}

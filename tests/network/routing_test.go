@@ -3,19 +3,15 @@ package network_test
 import (
 	"fmt"
 	"net/netip"
-	"os"
-	"path/filepath"
 	"testing"
 
-	"github.com/lotuscloud/hcp/internal/dev/testenv"
 	"github.com/lotuscloud/hcp/internal/services/networking/network"
-	"github.com/lotuscloud/hcp/tests/harness"
 )
 
 func TestRoutesAndNames(t *testing.T) {
 	c := startCloud(t)
 	for name, scenario := range map[string]func(*testing.T){
-		"Routes": c.routes, "Peering": c.peering, "VirtualIP": c.virtualIP, "PrivateNames": c.privateNames,
+		"Routes": c.routes, "Peering": c.peering, "PrivateNames": c.privateNames,
 	} {
 		t.Run(name, func(t *testing.T) { t.Parallel(); scenario(t) })
 	}
@@ -108,74 +104,4 @@ func (c *cloud) peering(t *testing.T) {
 
 	c.remove(t, consent)
 	client.stopsReaching(t, server.host, server.at(v4, webPort))
-}
-
-const keepalivedConfig = `global_defs {
-	vrrp_version 3
-	vrrp_garp_master_delay 1
-}
-vrrp_instance main {
-	interface eth0
-	virtual_router_id 7
-	priority %d
-	advert_int 0.5
-	virtual_ipaddress {
-		%s/24
-	}
-}
-`
-
-// keepalived starts the daemon on a VM, and returns the command that ends it.
-func (c *cloud) keepalived(t *testing.T, on *vm, priority int, address netip.Addr) (stop func()) {
-	t.Helper()
-	dir := t.TempDir()
-	must(t, os.WriteFile(filepath.Join(dir, "conf"), fmt.Appendf(nil, keepalivedConfig, priority, address), 0o600))
-	c.Exec(t, on.Name, "sh", "-c", fmt.Sprintf("cd %s; keepalived --vrrp -f $PWD/conf -p $PWD/pid -r $PWD/vrrp.pid >log 2>&1", dir))
-	stop = func() {
-		c.Exec(t, on.Name, "sh", "-c", fmt.Sprintf("cd %s; test ! -f pid || kill $(cat pid); while test -f pid; do sleep 0.1; done", dir))
-	}
-	t.Cleanup(stop)
-	return stop
-}
-
-// The address moves with no call to the driver, as it must while hcpd is down.
-func (c *cloud) virtualIP(t *testing.T) {
-	testenv.NeedTools(t, "keepalived")
-	vpc, open := c.publicVPC(t), c.openGroup(t)
-	subnet := c.subnet(t, vpc, 1)
-	first, second := c.boot(t, subnet, 10, "chassis1", open), c.boot(t, subnet, 11, "chassis2", open)
-	neighbor, routed := c.boot(t, subnet, 12, "chassis1", open), c.boot(t, c.subnet(t, vpc, 2), 10, "chassis2")
-	address, public := addressesIn(subnet, 50)[v4], c.publicAddresses()[v4]
-	c.sync(t, network.VirtualIP{ID: c.newID("virtualip"), Subnet: subnet.ID, Address: address,
-		Ports: []string{first.port().ID, second.port().ID}})
-	c.sync(t, network.FloatingIP{ID: c.newID("fip"), VPC: vpc.ID, Address: public, Target: address})
-	at := netip.AddrPortFrom(address, webPort)
-	for _, member := range []*vm{first, second} {
-		member.port().Further = []network.FurtherRange{{CIDR: netip.PrefixFrom(address, 32)}}
-		c.sync(t, member.object)
-		c.Exec(t, member.Name, "sh", "-c", "echo 1 >/proc/sys/net/ipv4/ip_nonlocal_bind")
-		must(t, member.In(func() error { return member.listen(at) }))
-	}
-	isServedBy := func(member *vm) {
-		t.Helper()
-		neighbor.reachesBy(t, "tcp", member.host, at)
-		routed.reachesBy(t, "tcp", member.host, at)
-		c.outside.reachesBy(t, "tcp", member.host, netip.AddrPortFrom(public, webPort))
-	}
-	stopFirst := c.keepalived(t, first, 200, address)
-	isServedBy(first)
-	c.keepalived(t, second, 100, address)
-	stopFirst()
-	isServedBy(second)
-	c.keepalived(t, first, 200, address)
-	isServedBy(first)
-	harness.Eventually(t, patience, "the second VM hears the first and gives the address up", func() string {
-		return c.Exec(t, second.Name, "ip", "-o", "address", "show", "to", address.String())
-	})
-
-	// A VM that is not a member cannot take it.
-	c.Exec(t, neighbor.Name, "ip", "address", "add", address.String()+"/24", "dev", "eth0")
-	must(t, neighbor.In(func() error { return neighbor.listen(at) }))
-	routed.cannotReach(t, neighbor.host, netip.AddrPortFrom(address, otherPort))
-	routed.reachesBy(t, "tcp", first.host, at)
 }

@@ -26,6 +26,7 @@ const maxExceptions = 35
 // homonyms are the strings of the core that could be the name of a kind, but mean something else in their file.
 var homonyms = map[string][]string{
 	"domain/hcp/freeze.go":         {"queue"},    // why a job waits
+	"internal/rest/serve.go":       {"route"},    // a field of a log line
 	"persistence/postgres/open.go": {"database"}, // a field of a log line
 }
 

@@ -128,7 +128,7 @@ func resolveField(f v1.KindField, value json.RawMessage, lookup Lookup) (json.Ra
 		refs[i] = id
 	}
 	switch {
-	case len(refs) == 0 && f.Ref != "" && f.Required:
+	case len(refs) == 0 && f.Ref != "" && f.Required && !isAddress(f, value):
 		return nil, hcp.InvalidField("/"+f.Name, "required", f.Name+" must not be empty")
 	case len(refs) == 0:
 		return value, nil
@@ -149,6 +149,11 @@ func referencesIn(f v1.KindField, value json.RawMessage) (refs []string) {
 		return []string{one}
 	}
 	return nil
+}
+
+func isAddress(f v1.KindField, value json.RawMessage) bool {
+	var text string
+	return json.Unmarshal(value, &text) == nil && f.IsAddress(text)
 }
 
 func specOf(r resource.Resource) (spec map[string]json.RawMessage) {

@@ -25,7 +25,7 @@ func EffectiveRules(ctx context.Context, r netsync.Reader, providers Providers, 
 		return all, err
 	}
 	if len(nics) > 0 {
-		facts.doubt = doubtAbout(ctx, providers, vm.ID)
+		facts.doubt = DoubtAbout(ctx, providers, string(vm.ID))
 	}
 	all.NICs = []v1.NICRules{}
 	for _, n := range (hcp.Known{VM: vm}).View().NICs {
@@ -47,12 +47,12 @@ func EffectiveRules(ctx context.Context, r netsync.Reader, providers Providers, 
 	return all, nil
 }
 
-// doubtAbout returns why a VM's host is not known to enforce what the provider has, or "" if it is.
-func doubtAbout(ctx context.Context, providers Providers, vm hcp.VMID) string {
+// DoubtAbout returns why the host of one of these VMs is not known to enforce what the provider has, or "" if all are.
+func DoubtAbout(ctx context.Context, providers Providers, vms ...string) string {
 	isConfirmed := true
 	provider, err := providers.Use(ctx, network.Service)
 	if confirmer, hasHosts := provider.(backend.Confirmer); hasHosts {
-		isConfirmed, err = confirmer.Confirm(ctx, func(id string) bool { return id == string(vm) })
+		isConfirmed, err = confirmer.Confirm(ctx, func(id string) bool { return slices.Contains(vms, id) })
 	}
 	switch {
 	case err != nil:

@@ -45,7 +45,7 @@ func PeeringKind() kind.Kind {
 	return define("", kind.Definition[PeeringSpec, PeeringStatus]{
 		Name: KindPeering, Noun: "VPC peering", DefaultLimit: 50,
 		Summary: "A VPC peering connects a VPC to another one, once the owner of that has created a peering in the opposite direction",
-		Example: PeeringSpec{VPC: "prod", ForeignVPC: "vpc_0123456789abcdef0123456789abcdef", ForeignCIDRs: []string{"10.1.0.0/16"}},
+		Example: PeeringSpec{VPC: "prod", ForeignVPC: "vpc_0193a5b2c4d87e0f9a1b2c3d4e5f6071", ForeignCIDRs: []string{"10.1.0.0/16"}},
 		Admit:   admitPeering,
 		Prepare: preparePeering,
 		Observe: observePeering,

@@ -118,9 +118,6 @@ func startRandomCloud(t *testing.T, seed, stream uint64) *randomCloud {
 	for n := range 3 {
 		r.addVPC(n)
 	}
-	for _, vm := range r.vms {
-		r.put(vm)
-	}
 	for _, own := range r.vpcs {
 		for _, peer := range r.vpcs {
 			if own.ID != peer.ID && !r.isOneIn(4) {
@@ -134,7 +131,22 @@ func startRandomCloud(t *testing.T, seed, stream uint64) *randomCloud {
 			r.targets = append(r.targets, ip(text))
 		}
 	}
+	for _, vm := range r.vms {
+		r.spellOut(&vm.Ports[0])
+		r.put(vm)
+	}
 	return r
+}
+
+// spellOut adds each target in a port's ranges as an address of its own. Unlike ovn-controller, ovn-trace ignores the
+// prefix lengths in port security. tests/network covers those.
+func (r *randomCloud) spellOut(port *network.Port) {
+	ranges := port.Further
+	for _, target := range r.targets {
+		if slices.ContainsFunc(ranges, func(f network.FurtherRange) bool { return f.Contains(target) }) {
+			port.Further = append(port.Further, network.FurtherRange{CIDR: netip.PrefixFrom(target, target.BitLen())})
+		}
+	}
 }
 
 var tracedOutput = regexp.MustCompile(`output\("(port\d+)"\)`)

@@ -62,22 +62,14 @@ func (p *Project) Trace(ctx context.Context, from, to End, port string) (v1.Netw
 	default:
 		result = w.TraceInbound(from.Address, to.Address, packet)
 	}
-	if err := p.confirm(ctx, result.Ports); err != nil {
-		p.caveats = append(p.caveats, hcp.AsError(err).Message)
+	if doubt := networking.DoubtAbout(ctx, p.Providers, result.VMs...); doubt != "" {
+		p.caveats = append(p.caveats, doubt)
 	}
 	result.Caveats = p.caveats
 	return result.NetworkTrace, nil
 }
 
 func (w World) hasPorts(vm string) bool { return byID[network.VM](w, vm).ID != "" }
-
-func (p *Project) confirm(ctx context.Context, ports []string) error {
-	provider, err := p.Providers.Use(ctx, network.Service)
-	if reader, canRead := provider.(network.HealthReader); canRead && len(ports) > 0 {
-		return reader.ConfirmPorts(ctx, ports)
-	}
-	return err
-}
 
 func (p *Project) load(ctx context.Context) (w World, _ error) {
 	w = World{Names: map[string]string{}, Stopped: map[string]bool{}, Disconnected: map[string]string{}}
@@ -122,7 +114,8 @@ func (p *Project) load(ctx context.Context) (w World, _ error) {
 
 // note adds what the object of a resource does not say.
 func (p *Project) note(ctx context.Context, w World, r resource.Resource) error {
-	if w.Names[r.ID] = r.Name; r.State != hcp.ResourceActive {
+	w.Names[r.ID] = r.Name
+	if r.State != hcp.ResourceActive {
 		p.unfinished(r.Kind + " " + r.Name)
 	}
 	switch r.Kind {

@@ -87,7 +87,8 @@ func (f flight) leave(vpc network.VPC, uplink network.Uplink) Result {
 		return f.blocked("denied_by_operator", "ask the operator to allow it", "the operator denies connections to %s", f.dst)
 	}
 	floating, hasOwn := find(f.World, func(o network.FloatingIP) bool { return o.VPC == vpc.ID && o.Target == f.src })
-	if f.src = uplink.Address.Addr(); hasOwn {
+	f.src = uplink.Address.Addr()
+	if hasOwn {
 		f.src = floating.Address
 	}
 	f = f.step("VPC %s sends it to the public network from %s", f.name(vpc.ID), f.src)
@@ -146,6 +147,7 @@ func (f flight) balance(vpcs []string, next func(flight) Result) (_ Result, isBa
 		}
 		branch := f.step("load balancer %s can choose the member %s", f.name(balancer.ID), netip.AddrPortFrom(m.Address, listener.MemberPort))
 		branch.dst, branch.packet.Port = m.Address, listener.MemberPort
+		branch.isHairpin = m.Address == f.src
 		results = append(results, next(branch))
 	}
 	if len(results) == 0 {

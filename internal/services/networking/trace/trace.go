@@ -13,7 +13,7 @@ import (
 // Result is a trace with the VMs that it has passed or ended at.
 type Result struct {
 	v1.NetworkTrace
-	Ports []string // hcp.PortID
+	VMs []string
 	// Receiver is the port that gets an allowed packet. It is empty if that is none of the project's.
 	Receiver string
 }
@@ -24,7 +24,9 @@ type flight struct {
 	packet   network.Packet
 	src, dst netip.Addr
 	steps    []string
-	ports    []string
+	vms      []string
+	// isHairpin is set if a load balancer has chosen the sender, which needs no inbound rule for that.
+	isHairpin bool
 }
 
 func (f flight) step(format string, args ...any) flight {
@@ -33,12 +35,12 @@ func (f flight) step(format string, args ...any) flight {
 }
 
 func (f flight) at(n nic) flight {
-	f.ports = append(slices.Clip(f.ports), n.ID)
+	f.vms = append(slices.Clip(f.vms), n.vm)
 	return f
 }
 
 func (f flight) end(verdict v1.TraceVerdict, reason, hint, format string, args ...any) Result {
-	return Result{Ports: f.ports, NetworkTrace: v1.NetworkTrace{Verdict: verdict, Reason: reason, Hint: hint,
+	return Result{VMs: f.vms, NetworkTrace: v1.NetworkTrace{Verdict: verdict, Reason: reason, Hint: hint,
 		Message: fmt.Sprintf(format, args...), Steps: append([]string{}, f.steps...)}}
 }
 
@@ -59,7 +61,8 @@ func (w World) Trace(vm string, to netip.Addr, p network.Packet) Result {
 	if onSubnet >= 0 {
 		from = nics[onSubnet]
 	}
-	if f = f.at(from); w.Stopped[vm] {
+	f = f.at(from)
+	if w.Stopped[vm] {
 		return f.blocked("vm_stopped", "start it", "VM %s is not running", w.name(vm))
 	}
 	if f.src = from.address(to); f.src == to {
@@ -132,22 +135,25 @@ func (f flight) deliverToAny(virtual network.VirtualIP) Result {
 
 // worstOf returns the first result that is not allowed, or else the first.
 func worstOf(results []Result) Result {
-	var ports []string
+	var vms []string
 	var failed []Result
 	for _, r := range results {
-		if ports = append(ports, r.Ports...); r.Verdict != v1.TraceAllowed {
+		vms = append(vms, r.VMs...)
+		if r.Verdict != v1.TraceAllowed {
 			failed = append(failed, r)
 		}
 	}
 	worst := append(failed, results...)[0]
-	if worst.Ports = ports; len(failed) > 0 && len(results) > 1 {
+	worst.VMs = vms
+	if len(failed) > 0 && len(results) > 1 {
 		worst.Message += fmt.Sprintf("; this affects %d of the %d VMs that can get the packet", len(failed), len(results))
 	}
 	return worst
 }
 
 func (f flight) receive(to nic) Result {
-	if f = f.at(to); f.Stopped[to.vm] {
+	f = f.at(to)
+	if f.Stopped[to.vm] {
 		return f.blocked("vm_stopped", "start it", "VM %s is not running", f.name(to.vm))
 	} else if !to.mayUse(f.dst) {
 		return f.blocked("port_security", "after a restore of HCP's database, see what is withheld from the VM",
@@ -171,6 +177,8 @@ func (f flight) filter(n nic, isEgress bool) (_ flight, isAllowed bool) {
 	switch {
 	case !n.Secured:
 		return f.step("VM %s has no port security", f.name(n.vm)), true
+	case !isEgress && f.isHairpin:
+		return f.step("VM %s needs no inbound rule for its own connection", f.name(n.vm)), true
 	case isEgress && n.HasAllEgress():
 		return f.step("VM %s has no security group, and so allows all outbound traffic", f.name(n.vm)), true
 	}
