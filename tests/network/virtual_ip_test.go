@@ -97,7 +97,8 @@ func TestKeepalivedMovesAVirtualIPWhileHCPDIsDown(t *testing.T) {
 			"cidr": "10.0." + i + ".0/24", "ipv6_cidr": "fd00:0:0:" + i + "::/64"})
 	}
 	n.create(t, "security-groups", body{"name": "all", "vpc": "prod"})
-	n.create(t, "security-group-rules", body{"name": "web", "security_group": "all", "protocol": "tcp", "ports": "80", "cidr": "0.0.0.0/0,::/0"})
+	n.create(t, "security-group-rules", body{"name": "web", "security_group": "all", "protocol": "tcp",
+		"ports": "80", "cidr": "0.0.0.0/0,::/0"})
 	n.create(t, "security-group-rules", body{"name": "vrrp", "security_group": "all", "protocol": "vrrp", "remote_group": "all"})
 	first, second := n.guest(t, "first", 1, 10, "chassis1"), n.guest(t, "second", 1, 11, "chassis2")
 	neighbor, routed := n.guest(t, "neighbor", 1, 12, "chassis1"), n.guest(t, "routed", 2, 10, "chassis2")

@@ -76,7 +76,8 @@ func TestAPrivateZoneFollowsItsVPC(t *testing.T) {
 
 	vm := w.addVM(func(vm *hcp.VM) { vm.Name = "Web 1" })
 	w.follow()
-	balancer := w.do("load-balancer", resource.Create, "", fields{"name": "web", "subnet": w.subnet, "address": "10.0.0.9", "listeners": []string{"tcp/80"}})
+	balancer := w.do("load-balancer", resource.Create, "",
+		fields{"name": "web", "subnet": w.subnet, "address": "10.0.0.9", "listeners": []string{"tcp/80"}})
 	w.expect("the zone", names(), "map[web-1.internal:[10.0.1.44] web.internal:[10.0.0.9]]")
 
 	record := w.create("private-record", fields{"zone": zone, "host": "web", "addresses": []string{"192.0.2.1"}})

@@ -124,7 +124,8 @@ func attach(ctx context.Context, o *FloatingIP, env kind.Env) error {
 			field, noun = "virtual_ip", "virtual IP"
 		}
 		pointer = "/" + field
-		if holder, err := env.Claim(ctx, resource.Claim{Scope: "floating-ip/" + o.Spec.target(), First: version, Last: version}); err != nil {
+		claim := resource.Claim{Scope: "floating-ip/" + o.Spec.target(), First: version, Last: version}
+		if holder, err := env.Claim(ctx, claim); err != nil {
 			return err
 		} else if holder != "" {
 			other, _ := Get[FloatingIPSpec, FloatingIPStatus](ctx, env.Store, o.Project, KindFloatingIP, holder) // It only adds to the message.

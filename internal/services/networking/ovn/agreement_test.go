@@ -50,7 +50,8 @@ func (r *randomCloud) rule(groups []string) network.Rule {
 }
 
 func (r *randomCloud) addVPC(n int) {
-	vpc := network.VPC{ID: fmt.Sprint("vpc_", n), CIDRs: []netip.Prefix{cidr(fmt.Sprintf("10.%d.0.0/16", n)), cidr(fmt.Sprintf("fd00:%d::/48", n))}}
+	vpc := network.VPC{ID: fmt.Sprint("vpc_", n),
+		CIDRs: []netip.Prefix{cidr(fmt.Sprintf("10.%d.0.0/16", n)), cidr(fmt.Sprintf("fd00:%d::/48", n))}}
 	if n < 2 {
 		vpc.Uplinks = []network.Uplink{{Address: cidr(fmt.Sprintf("192.0.2.%d/24", 10+n)), Gateway: ip("192.0.2.1")},
 			{Address: cidr(fmt.Sprintf("2001:db8::%d/64", 10+n)), Gateway: ip("2001:db8::1")}}
@@ -99,7 +100,8 @@ func (r *randomCloud) addRoutes(vpc network.VPC, vms []network.VM) {
 		if r.isOneIn(2) || i == 0 && r.isOneIn(2) || text == "10.1.2.0/24" && vpc.ID == "vpc_1" {
 			continue
 		}
-		route := network.Route{ID: fmt.Sprint("route_", vpc.ID, i), VPC: vpc.ID, Destination: network.FurtherRange{CIDR: destination, Except: vpc.CIDRs[v]}}
+		route := network.Route{ID: fmt.Sprint("route_", vpc.ID, i), VPC: vpc.ID,
+			Destination: network.FurtherRange{CIDR: destination, Except: vpc.CIDRs[v]}}
 		if hop := &oneOf(r, vms...).Ports[0]; !r.isOneIn(5) {
 			route.NextHop, route.Subnet = hop.Addresses[v], hop.Subnet
 			if hop.Secured && !r.isOneIn(6) {

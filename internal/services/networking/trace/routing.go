@@ -131,7 +131,9 @@ func (f flight) balance(vpcs []string, next func(flight) Result) (_ Result, isBa
 	balancer, _ := find(f.World, func(b network.LoadBalancer) bool {
 		return slices.Contains(vpcs, b.VPC) && slices.Contains(b.Addresses, f.dst)
 	})
-	i := slices.IndexFunc(balancer.Listeners, func(l network.Listener) bool { return l.Protocol == protocolOf(f.packet) && l.Port == f.packet.Port })
+	i := slices.IndexFunc(balancer.Listeners, func(l network.Listener) bool {
+		return l.Protocol == protocolOf(f.packet) && l.Port == f.packet.Port
+	})
 	if i < 0 {
 		return Result{}, false
 	}
@@ -158,5 +160,6 @@ func (f flight) balance(vpcs []string, next func(flight) Result) (_ Result, isBa
 }
 
 func (f flight) noListener(balancer network.LoadBalancer) Result {
-	return f.blocked("no_listener", "add one to its listeners", "load balancer %s has no listener for %s", f.name(balancer.ID), describe(f.packet))
+	return f.blocked("no_listener", "add one to its listeners",
+		"load balancer %s has no listener for %s", f.name(balancer.ID), describe(f.packet))
 }
