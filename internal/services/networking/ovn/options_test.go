@@ -62,7 +62,7 @@ func TestObjectsThatCannotWorkAreRefused(t *testing.T) {
 		{full, network.Subnet{VLAN: 7}, hcp.CodeFeatureNotSupported, "another VLAN"},
 		{full, network.VPC{CIDRs: cidrs("192.0.0.0/16"), Uplinks: uplinks}, hcp.CodeConflict, "overlaps the public network"},
 		{full, network.SecurityGroup{Rules: []network.Rule{{Protocol: "any"}}}, hcp.CodeInternal, "invalid rule"},
-		{full, network.SecurityGroup{Rules: []network.Rule{{Protocol: "sctp", Group: "sg_a"}}}, hcp.CodeInternal, "invalid rule"},
+		{full, network.SecurityGroup{Rules: []network.Rule{{Protocol: "smtp", Group: "sg_a"}}}, hcp.CodeInternal, "invalid rule"},
 	} {
 		_, err := translate(test.settings, test.object)
 		expectError(t, err, test.code, test.want)
