@@ -88,6 +88,9 @@ type (
 	Explanation         = hcp.Explanation
 	Fault               = hcp.Fault
 	FieldError          = hcp.FieldError
+	Firewall            = hcp.Firewall
+	FirewallNIC         = hcp.FirewallNIC
+	FirewallRule        = hcp.FirewallRule
 	Firmware            = hcp.Firmware
 	Flavor              = hcp.Flavor
 	FlavorID            = hcp.FlavorID
@@ -349,6 +352,7 @@ const (
 	CapRevertSparesVolumes      = hcp.CapRevertSparesVolumes
 	CapSPICEConsole             = hcp.CapSPICEConsole
 	CapSecureBoot               = hcp.CapSecureBoot
+	CapSecurityGroups           = hcp.CapSecurityGroups
 	CapSerialConsole            = hcp.CapSerialConsole
 	CapSnapshot                 = hcp.CapSnapshot
 	CapSubnets                  = hcp.CapSubnets
@@ -507,6 +511,7 @@ const (
 	FormatVMCopies              = hcp.FormatVMCopies
 	FormatVMDK                  = hcp.FormatVMDK
 	FormatVMDevices             = hcp.FormatVMDevices
+	FormatVMFirewalls           = hcp.FormatVMFirewalls
 	FormatVMMoves               = hcp.FormatVMMoves
 	FormatVMRestores            = hcp.FormatVMRestores
 	FreezeAll                   = hcp.FreezeAll
@@ -669,6 +674,7 @@ const (
 	QuotaUser                   = hcp.QuotaUser
 	ReasonAddressesExhausted    = hcp.ReasonAddressesExhausted
 	ReasonFenced                = hcp.ReasonFenced
+	ReasonFirewallOff           = hcp.ReasonFirewallOff
 	ReasonGPUTaken              = hcp.ReasonGPUTaken
 	ReasonHasGPU                = hcp.ReasonHasGPU
 	ReasonIDChanged             = hcp.ReasonIDChanged
@@ -761,6 +767,7 @@ const (
 	VerbClusterCordon           = hcp.VerbClusterCordon
 	VerbClusterCredentials      = hcp.VerbClusterCredentials
 	VerbClusterDelete           = hcp.VerbClusterDelete
+	VerbClusterFirewall         = hcp.VerbClusterFirewall
 	VerbClusterGPUs             = hcp.VerbClusterGPUs
 	VerbClusterInspect          = hcp.VerbClusterInspect
 	VerbClusterLook             = hcp.VerbClusterLook
@@ -894,6 +901,8 @@ func Errorf(code Code, reason, format string, args ...any) *Error {
 func ExplainEnded(j Job, known Known) Explanation { return hcp.ExplainEnded(j, known) }
 
 func ExplainQueued(j Job, of Explanation) Explanation { return hcp.ExplainQueued(j, of) }
+
+func FirewallOff() *Error { return hcp.FirewallOff() }
 
 func Foresee(r PlaceRequest, candidates []Candidate, n int) Forecast {
 	return hcp.Foresee(r, candidates, n)

@@ -124,6 +124,8 @@ type Spec struct {
 	SecureBoot, TPM bool
 	// GPUs are the GPU.ID of devices of Host, which is then set.
 	GPUs []string
+	// HasFirewall needs a FirewallSetter. New NICs are then disconnected until SetFirewall connects them.
+	HasFirewall bool
 }
 
 // NoteAlreadyAbsent and its siblings are step notes for things that were done already.

@@ -161,5 +161,6 @@ func Optional() map[hcp.Capability]func(Driver) bool {
 		hcp.CapMigrateDisk:        implements[DiskMigrator],
 		hcp.CapMigrateVolumes:     implements[VolumeMigrator],
 		hcp.CapHA:                 implements[HASetter],
+		hcp.CapSecurityGroups:     implements[FirewallSetter],
 	}
 }

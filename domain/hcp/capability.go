@@ -39,6 +39,7 @@ const (
 	CapTPM            Capability = "tpm"             // provides a virtual TPM 2.0
 	CapGPU            Capability = "gpu"             // passes GPUs through
 	CapSubnets        Capability = "subnets"         // plugs NICs into OVN
+	CapSecurityGroups Capability = "security_groups" // filters the traffic of NICs on a subnet's VLAN
 
 	CapIndependentVolumes  Capability = "independent_volumes"   // keeps volumes that need no VM
 	CapCopyVolumes         Capability = "copy_volumes"          // snapshots and clones a detached volume
@@ -98,6 +99,7 @@ var inTenantsWords = map[Capability]string{
 	CapTPM:            "virtual TPMs are not available",
 	CapGPU:            "GPUs are not available",
 	CapSubnets:        "VMs cannot be attached to subnets with port security",
+	CapSecurityGroups: "VMs with port security cannot join a subnet through a VLAN",
 
 	CapIndependentVolumes:  "a volume can be used only by the VM that it was created for",
 	CapCopyVolumes:         "volumes have no snapshots or clones",

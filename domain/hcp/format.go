@@ -75,6 +75,9 @@ const FormatPoolSelection Format = "pool-selection"
 // releases would refuse to use the provider.
 const FormatDeniedDestinations Format = "denied-destinations"
 
+// FormatVMFirewalls allows VMs with port security on the VLAN of a subnet. Earlier releases would not filter their traffic.
+const FormatVMFirewalls Format = "vm-firewalls"
+
 // Formats lists the formats that this release supports. A format is never removed from the list.
 func Formats() []Format {
 	return []Format{
@@ -96,6 +99,7 @@ func Formats() []Format {
 		FormatStorageMigration,
 		FormatVMCopies,
 		FormatVMDevices,
+		FormatVMFirewalls,
 		FormatVMMoves,
 		FormatVMRestores,
 	}

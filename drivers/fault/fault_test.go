@@ -183,6 +183,10 @@ func optional(s spy) map[hcp.Capability]struct {
 			spy
 			drivers.HASetter
 		}{spy: s}},
+		hcp.CapSecurityGroups: {reflect.TypeFor[drivers.FirewallSetter](), struct {
+			spy
+			drivers.FirewallSetter
+		}{spy: s}},
 	}
 }
 

@@ -2,6 +2,7 @@ package fault_test
 
 import (
 	"context"
+	"time"
 
 	"github.com/lotuscloud/hcp/domain/hcp"
 	"github.com/lotuscloud/hcp/drivers"
@@ -31,4 +32,9 @@ func (e everything) CheckHA(context.Context, hcp.VMID, hcp.ProviderRef) error {
 
 func (e everything) SetHA(context.Context, drivers.Token, hcp.ProviderRef, bool) (drivers.Task, error) {
 	return e.did("SetHA")
+}
+
+func (e everything) SetFirewall(context.Context, hcp.VMID, hcp.ProviderRef, hcp.Firewall) (time.Duration, error) {
+	e.note("SetFirewall")
+	return 0, nil
 }

@@ -139,7 +139,8 @@ func wanted(c config, spec drivers.Spec, seed seed, opts options, params url.Val
 	}
 	for i, n := range networks {
 		if key := fmt.Sprintf("net%d", i); !isNIC(string(c[key]), macIn(spec, i), n) {
-			params.Set(key, nic(string(cmp.Or(c[key], c["net0"], defaultNIC(hasEmulatedDevices(spec)))), macIn(spec, i), n, mtuIn(spec, i)))
+			like := cmp.Or(c[key], c["net0"], defaultNIC(hasEmulatedDevices(spec)))
+			params.Set(key, secured(spec, nic(string(like), macIn(spec, i), n, mtuIn(spec, i))))
 		}
 	}
 	maps.Copy(params, seed.wanted(c, spec))

@@ -81,7 +81,7 @@ func (d *Driver) copyDevices(ctx context.Context, spec drivers.Spec, params url.
 		if len(spec.Networks) > 0 {
 			network = spec.Networks[0]
 		}
-		params.Set("net0", nic(string(source.conf[nicSlot(slots[0])]), macIn(spec, 0), network, mtuIn(spec, 0)))
+		params.Set("net0", secured(spec, nic(string(source.conf[nicSlot(slots[0])]), macIn(spec, 0), network, mtuIn(spec, 0))))
 	}
 	return boot.key, nil
 }

@@ -55,6 +55,7 @@ type Driver struct {
 	boots  boots
 	copies volumeCopies
 
+	firewalls     firewallAges
 	templates     templateCache
 	formatEnabled func(hcp.Format) bool
 

@@ -56,6 +56,7 @@ var knownTexts = []struct {
 	{"QEMU guest agent", silent},
 	{"qga command", silent},
 	{"checksum mismatch (file change", changed},
+	{"detected modified configuration", changed},
 	{"already running", runsAlready},
 	{"not running", notRunning},
 	{"is running - destroy failed", notStopped},

@@ -31,6 +31,7 @@ func (d *Driver) Migrate(ctx context.Context, tok drivers.Token, ref hcp.Provide
 		if err := d.sendSeedAhead(ctx, m, tok.VM, host); err != nil {
 			return drivers.Task{}, err
 		}
+		d.firewalls.forget(m.id)
 		params := url.Values{"target": {host}}
 		if s.Status == "running" {
 			params.Set("online", "1")

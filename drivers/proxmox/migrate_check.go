@@ -74,7 +74,11 @@ func (d *Driver) checkMigration(ctx context.Context, m *machine, host string) er
 	if err != nil {
 		return err
 	}
-	blockers = append(blockers, p.blockers(host)...)
+	unfiltered, err := d.firewallBlockers(ctx, m, host, p.Running.isSet())
+	if err != nil {
+		return err
+	}
+	blockers = slices.Concat(blockers, p.blockers(host), unfiltered)
 	for _, check := range []func(context.Context, *machine, string, []resource) ([]string, error){d.storageBlockers, d.volumeBlockers, d.bridgeBlockers} {
 		more, err := check(ctx, m, host, list)
 		if err != nil {

@@ -68,7 +68,9 @@ func (d *Driver) AddNIC(ctx context.Context, tok drivers.Token, ref hcp.Provider
 			if len(slots) > 0 {
 				like = c[nicSlot(slots[0])]
 			}
-			return url.Values{nicSlot(slot): {nic(string(like), strings.ToUpper(added.MAC), d.opts.network(added.On), added.MTU)}}, m.mustBe(tok.VM)
+			d.firewalls.forget(m.id)
+			value := nic(string(like), strings.ToUpper(added.MAC), d.opts.network(added.On), added.MTU)
+			return url.Values{nicSlot(slot): {secured(spec, value)}}, m.mustBe(tok.VM)
 		})
 	})
 }

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 
 	"github.com/lotuscloud/hcp/drivers/internal/settings"
 )
@@ -43,6 +44,10 @@ type options struct {
 	cpuType string
 	// clones_per_image (default 2) and clones_per_storage (default 4) run at once.
 	clonesPerImage, clonesPerStorage int
+	// firewall_delay (default 15, in seconds) is how long a node may take to enforce a change of a VM's firewall.
+	firewallDelay time.Duration
+	// unfiltered_migration allows live migrations of VMs with port security.
+	allowsUnfilteredMigration bool
 
 	isInsecure bool
 }
@@ -61,7 +66,7 @@ var (
 func parseOptions(in map[string]string) (options, error) {
 	o := options{vmidFirst: 100_000, vmidLast: 999_999, seedStorage: "local", bridge: "vmbr0", clone: "auto",
 		cpuType: "x86-64-v2-AES", clonesPerImage: 2, clonesPerStorage: 4}
-	hotplug := "false"
+	hotplug, unfiltered, firewallDelay := "false", "false", 15
 	known := map[string]settings.Option{
 		"vmid_first":         number(&o.vmidFirst, 100, 999_999_999),
 		"vmid_last":          number(&o.vmidLast, 100, 999_999_999),
@@ -85,10 +90,13 @@ func parseOptions(in map[string]string) (options, error) {
 			}
 			return ""
 		},
-		insecureOption: settings.Yes(&o.isInsecure),
+		"firewall_delay":       number(&firewallDelay, 1, 300),
+		"unfiltered_migration": settings.OneOf(&unfiltered, "true", "false"),
+		insecureOption:         settings.Yes(&o.isInsecure),
 	}
 	err := settings.Parse(in, known)
 	o.isoStorage, o.hotplug = cmp.Or(o.isoStorage, o.seedStorage), hotplug == "true"
+	o.firewallDelay, o.allowsUnfilteredMigration = time.Duration(firewallDelay)*time.Second, unfiltered == "true"
 	if err == nil && o.vmidLast-o.vmidFirst < 9 {
 		err = settings.BadOption("vmid_last", "the range from vmid_first to vmid_last must contain at least ten IDs")
 	}

@@ -97,6 +97,9 @@ func (d *Driver) Probe(ctx context.Context) (hcp.ClusterInfo, error) {
 	} else if !d.api.pass.creds.allowsSerial(version.Version) {
 		absent[hcp.CapSerialConsole] = "serial console access with an API token requires Proxmox VE 9.1 or later"
 	}
+	if why := d.probeFirewall(ctx, found); why != "" {
+		absent[hcp.CapSecurityGroups] = why
+	}
 	info.Capabilities = d.capabilities(absent)
 	return info, nil
 }

@@ -75,6 +75,7 @@ func capabilities(lacks []hcp.Capability) hcp.Capabilities {
 		hcp.CapGPU:            yes,
 		hcp.CapGrowLive:       no("the cluster's hotplug option is not set"),
 		hcp.CapSubnets:        no("the cluster's ovn_bridge option is not set"),
+		hcp.CapSecurityGroups: no("the simulator has no firewall"),
 		hcp.CapPinHost:        yes,
 		hcp.CapAntiAffinity:   yes,
 

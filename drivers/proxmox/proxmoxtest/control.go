@@ -73,6 +73,7 @@ func controls() faultctl.Controls[*Server] {
 	}
 	maps.Copy(all, hostControls())
 	maps.Copy(all, ownControls())
+	maps.Copy(all, firewallControls())
 	maps.Copy(all, datacenterControls())
 	return all.WithFaults(func(s *Server, op simapi.Op, change func(*simapi.OpState)) *simapi.Error {
 		return s.set.Set(op, change)

@@ -137,6 +137,7 @@ func (k *cloning) make(t *task) error {
 	}
 	k.m = c.addMachine(k.id, c.node())
 	k.m.config = map[string]string{"lock": "clone", "description": "qmclone temporary file"}
+	*c.firewallOf(k.id) = c.firewallOf(k.from.id).clone()
 	k.intend()
 	if err := k.copy(t); err != nil {
 		for _, v := range slices.Clone(c.owned[k.id]) {
@@ -295,5 +296,6 @@ func (s *Server) erase(m *machine) {
 	}
 	if s.machines[m.id] == m {
 		delete(s.machines, m.id)
+		delete(s.firewalls, m.id)
 	}
 }

@@ -42,6 +42,11 @@ var shapes = map[string]struct {
 	"pve-qm-smbios1":        {regexp.MustCompile(`^(uuid|version|serial|manufacturer|product|sku|family|base64)=[^,]*(,(uuid|version|serial|manufacturer|product|sku|family|base64)=[^,]*)*$`), "invalid smbios1"},
 	"pve-vm-cpu-conf":       {regexp.MustCompile(`^(cputype=)?[\w.-]+(,(flags|hidden|hv-vendor-id|phys-bits|reported-model|guest-phys-bits|level)=[^,]+)*$`), "invalid CPU configuration"},
 	"pve-qm-hostpci":        {regexp.MustCompile(`^(mapping=[A-Za-z][\w-]+|(host=)?[0-9a-f:.;]+)(,(pcie|rombar|x-vga)=[01])*$`), "invalid PCI device"},
+	"pve-fw-addr-spec":      {regexp.MustCompile(`^(\+\S{1,64}|[0-9a-fA-F.:/,-]+)$`), "invalid IP address"},
+	"pve-fw-dport-spec":     {regexp.MustCompile(`^\d{1,5}(:\d{1,5})?(,\d{1,5}(:\d{1,5})?)*$`), "invalid port"},
+	"pve-fw-protocol-spec":  {regexp.MustCompile(`^(tcp|udp|sctp|icmp|icmpv6|ipv6-icmp|gre|esp|\d{1,3})$`), "unknown protocol"},
+	"pve-fw-icmp-type-spec": {regexp.MustCompile(`^[A-Za-z-]+$`), "invalid icmp-type value"},
+	"IPorCIDRorAlias":       {regexp.MustCompile(`^[0-9a-fA-F.:]+(/\d+)?$`), "value does not look like a valid IP address or CIDR network"},
 	"pve-qm-rng":            {regexp.MustCompile(`^(source=)?/dev/(urandom|random|hwrng)(,(max_bytes|period)=\d+)*$`), "invalid rng device"},
 }
 

@@ -1,8 +1,10 @@
 package proxmoxtest
 
+import "maps"
+
 // routes is what the fake can do, by verb and path of the schema.
 func routes() map[string]handler {
-	return map[string]handler{
+	all := map[string]handler{
 		"GET /version":                                                version,
 		"POST /access/ticket":                                         login,
 		"GET /access/permissions":                                     permissions,
@@ -83,4 +85,6 @@ func routes() map[string]handler {
 		"DELETE /nodes/{node}/qemu/{vmid}/snapshot/{snapname}":        deleteSnapshot,
 		"POST /nodes/{node}/qemu/{vmid}/snapshot/{snapname}/rollback": rollback,
 	}
+	maps.Copy(all, firewallRoutes())
+	return all
 }

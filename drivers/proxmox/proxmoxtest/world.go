@@ -25,6 +25,9 @@ type world struct {
 
 	pci []pciDevice
 
+	firewall  firewallSettings
+	firewalls map[int]*guestFirewall // by VMID
+
 	userTags   string // user-allow of the datacenter option user-tag-access
 	replicated []int  // VMIDs with a replication job
 

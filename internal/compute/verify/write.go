@@ -62,6 +62,7 @@ var untested = map[hcp.Capability]string{
 	hcp.CapAdopt:          "a VM without its marker could not be cleaned up",
 	hcp.CapGPU:            "it would take a GPU from the tenants",
 	hcp.CapSubnets:        "it needs a tenant's subnet",
+	hcp.CapSecurityGroups: "it needs a tenant's subnet",
 }
 
 const (
