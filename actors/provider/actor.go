@@ -120,6 +120,8 @@ type Deps struct {
 	// Copier and Backups are needed only to back up and restore detached volumes.
 	Copier  Copier
 	Backups *backuptarget.Vault
+	// ApplyFirewall is needed only by VMs with hcp.VM.HasFirewall.
+	ApplyFirewall drivers.ApplyFirewall
 
 	fullScans inventory.Limiter
 }

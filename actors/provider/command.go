@@ -72,6 +72,8 @@ func (a *Actor) onAsk(m Ask) {
 		a.checkTarget(m)
 	case hcp.VerbClusterCheckMigration:
 		a.checkMigration(m)
+	case hcp.VerbClusterFirewall:
+		a.applyFirewall(m)
 	case hcp.VerbClusterCheckHA:
 		a.checkHA(m)
 	case hcp.VerbClusterReadNICs, hcp.VerbClusterReadLimits, hcp.VerbClusterReadBootLog:

@@ -17,7 +17,7 @@ func needsDriver(msg any) bool {
 		switch m.Command.Verb {
 		case hcp.VerbClusterCheckMigration, hcp.VerbClusterCheckSource, hcp.VerbClusterCheckTarget, hcp.VerbClusterGPUs, hcp.VerbClusterVolume:
 			return true
-		case hcp.VerbClusterOrphanVolumes, hcp.VerbClusterVerify, hcp.VerbClusterCheckHA:
+		case hcp.VerbClusterOrphanVolumes, hcp.VerbClusterVerify, hcp.VerbClusterCheckHA, hcp.VerbClusterFirewall:
 			return true
 		case hcp.VerbClusterOrphans, hcp.VerbClusterInspect, hcp.VerbClusterLook, hcp.VerbClusterArtefact, hcp.VerbClusterPruneImages:
 			return true

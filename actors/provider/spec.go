@@ -12,7 +12,7 @@ func SpecOf(vm hcp.VM, sealer persistence.Sealer) (drivers.Spec, error) {
 		VM: vm.ID, Name: vm.ProviderName, Project: vm.Project, Hostname: vm.Hostname, VCPUs: vm.Flavor.VCPUs,
 		MemoryMiB: vm.Flavor.MemoryMiB, DiskGiB: vm.Flavor.DiskGiB, Image: vm.Image.Artefact, Firmware: vm.Image.Firmware,
 		Pool: vm.Pool, Host: vm.Host, Networks: vm.Networks, SSHKeys: vm.SSHKeys, OS: vm.Image.OS,
-		SecureBoot: vm.SecureBoot, TPM: vm.TPM, GPUs: vm.GPUs,
+		SecureBoot: vm.SecureBoot, TPM: vm.TPM, GPUs: vm.GPUs, HasFirewall: vm.HasFirewall(),
 	}
 	s.BlankDisk = s.BlankDisk || vm.Cloning
 	if vm.Image.IsISO {

@@ -116,6 +116,8 @@ type Input struct {
 	SyncPorts func(ctx context.Context) (isDone bool, err error)
 	// PortsNote returns hcp.NoteUnconfirmed if SyncPorts is done, and a host has not applied the change. It may be nil.
 	PortsNote func() string
+	// ApplyFirewall is for a VM with hcp.VM.HasFirewall.
+	ApplyFirewall drivers.ApplyFirewall
 	// Stored reads the VM as the API shows it. Only the removal of a NIC has it.
 	Stored func(ctx context.Context) (hcp.Known, error)
 }

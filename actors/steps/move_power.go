@@ -142,6 +142,9 @@ func restart(ctx context.Context, in saga.Input) saga.Result {
 	case obs.Power != hcp.PowerStopped:
 		return saga.Finish("").With(seen(in, obs))
 	}
+	if res := awaitFirewall(ctx, in); res.Outcome != saga.Done {
+		return res
+	}
 	res = pursue(ctx, in, aimRestarted, func() (drivers.Task, error) { return in.Driver.Start(ctx, in.Token, *in.VM.Ref) },
 		func(said time.Duration) *hcp.Error {
 			return hcp.Errorf(hcp.CodeVerificationFailed, "wrong_power", "the hypervisor reported the start as complete %s ago, but the VM is stopped", said)

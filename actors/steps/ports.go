@@ -6,6 +6,7 @@ import (
 
 	"github.com/lotuscloud/hcp/actors/saga"
 	"github.com/lotuscloud/hcp/domain/hcp"
+	"github.com/lotuscloud/hcp/drivers"
 )
 
 // securityGroupJob has no undo. The commit that accepts it stores the groups, and whoever syncs the VM next applies them.
@@ -15,7 +16,7 @@ func securityGroupJob() saga.Definition {
 
 func syncSecurityGroups(ctx context.Context, in saga.Input) saga.Result {
 	res := syncPorts(ctx, in)
-	if res.Err != nil && res.Err.Reason == hcp.ReasonNetworkProvider {
+	if res.Err != nil && res.Err.Reason == hcp.ReasonNetworkProvider && res.Err.Details["vm_id"] == nil { // That one names a firewall.
 		res.Err = hcp.Errorf(res.Err.Code, res.Err.Reason, "the security groups are saved but not yet in force, because the network provider is unavailable").
 			WithHint("HCP applies them as soon as the provider responds").WithCause(res.Err.Err)
 	}
@@ -47,11 +48,11 @@ func changesPorts(in saga.Input) bool {
 	isPort := func(n hcp.NIC) bool { return n.On == hcp.OnOVN }
 	switch {
 	case in.Job.Params.NIC != nil:
-		return isPort(in.Job.Params.NIC.NIC)
+		return isPort(in.Job.Params.NIC.NIC) || in.VM.HasFirewall()
 	case in.Job.Kind.IsMove() && in.VM.Counterpart != nil:
 		return slices.ContainsFunc(in.VM.NICs, isPort) != slices.ContainsFunc(in.VM.Counterpart.NICs, isPort)
 	}
-	return slices.ContainsFunc(in.VM.NICs, isPort)
+	return slices.ContainsFunc(in.VM.NICs, isPort) || in.VM.HasFirewall()
 }
 
 func syncPorts(ctx context.Context, in saga.Input) saga.Result {
@@ -65,6 +66,26 @@ func syncPorts(ctx context.Context, in saga.Input) saga.Result {
 		return saga.Repeat(pause(in.Round / 4))
 	case in.PortsNote != nil:
 		return saga.Finish(in.PortsNote())
+	}
+	return saga.Finish("")
+}
+
+// awaitFirewall is done once the hypervisor filters the VM where it is now, and has connected its NICs.
+func awaitFirewall(ctx context.Context, in saga.Input) saga.Result {
+	if !in.VM.HasFirewall() {
+		return saga.Finish("")
+	}
+	setter, is := drivers.As[drivers.FirewallSetter](in.Driver)
+	if !is || in.ApplyFirewall == nil {
+		return lacks(hcp.CapSecurityGroups)
+	}
+	switch wait, err := in.ApplyFirewall(ctx, in.VM.Cluster, in.VM.ID, setter); {
+	case hcp.IsCode(err, hcp.CodeNotFound):
+		return noMachine()
+	case err != nil:
+		return saga.Fail(err)
+	case wait > 0:
+		return saga.Repeat(wait)
 	}
 	return saga.Finish("")
 }

@@ -22,6 +22,9 @@ func start(ctx context.Context, in saga.Input) saga.Result {
 	if res, settled := follow(ctx, in); settled {
 		return res
 	}
+	if res := awaitFirewall(ctx, in); res.Outcome != saga.Done {
+		return res
+	}
 	task, err := in.Driver.Start(ctx, in.Token, *in.VM.Ref)
 	if hcp.IsCode(err, hcp.CodeNotFound) {
 		return noMachine()

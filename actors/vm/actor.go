@@ -11,6 +11,7 @@ import (
 	"github.com/lotuscloud/hcp/actors/provider"
 	"github.com/lotuscloud/hcp/actors/saga"
 	"github.com/lotuscloud/hcp/domain/hcp"
+	"github.com/lotuscloud/hcp/drivers"
 	"github.com/lotuscloud/hcp/internal/clock"
 	"github.com/lotuscloud/hcp/internal/engine/resource"
 	"github.com/lotuscloud/hcp/internal/services/backups/backuptarget"
@@ -75,6 +76,8 @@ type Deps struct {
 
 	// Syncer programs the network provider. Only VMs on subnets need it.
 	Syncer resource.Syncer
+	// ApplyFirewall is needed only by VMs with hcp.VM.HasFirewall.
+	ApplyFirewall drivers.ApplyFirewall
 	// Backups is needed only by the jobs of backups and restores.
 	Backups backuptarget.Opener
 	// Freezes returns those in effect. If it is nil, all jobs go to Workers.

@@ -2,10 +2,12 @@ package vm
 
 import (
 	"context"
+	"errors"
 	"time"
 
 	"github.com/lotuscloud/hcp/domain/hcp"
 	"github.com/lotuscloud/hcp/drivers"
+	"github.com/lotuscloud/hcp/internal/engine/kind"
 	"github.com/lotuscloud/hcp/internal/engine/resource"
 )
 
@@ -70,21 +72,35 @@ func (s *portSync) isRunning() bool {
 
 func (a *adapter) startPortSync(ctx context.Context, token drivers.Token) *portSync {
 	a.cancelPortSync()
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), portSyncTimeout)
+	ctx, cancel := context.WithCancel(context.WithoutCancel(ctx))
 	s := &portSync{token: token, cancel: cancel, done: make(chan struct{})}
 	a.portSync.Store(s)
 	go func() {
 		defer close(s.done)
 		defer cancel()
-		s.note, s.err = a.syncNow(ctx, token.VM)
+		for {
+			s.note, s.err = a.syncNow(ctx, token.VM)
+			pending, isPending := errors.AsType[kind.Pending](s.err)
+			if !isPending {
+				return
+			}
+			paused, resume := context.WithCancel(ctx)
+			a.deps.Clock.AfterFunc(pending.After, resume)
+			<-paused.Done()
+		}
 	}()
 	return s
 }
 
 // syncNow gives each error that may pass one reason, which tells it from the errors of the hypervisor.
 func (a *adapter) syncNow(ctx context.Context, vm hcp.VMID) (note string, err error) {
+	ctx, cancel := context.WithTimeout(ctx, portSyncTimeout)
+	defer cancel()
 	note, err = resource.SyncAndConfirm(ctx, a.deps.Syncer, string(vm))
-	if err != nil && (ctx.Err() != nil || hcp.AsError(err).Code.Entry().Retryable) {
+	if _, isPending := errors.AsType[kind.Pending](err); err == nil || isPending && ctx.Err() == nil || isNetworkOutage(hcp.AsError(err)) {
+		return note, err
+	}
+	if ctx.Err() != nil || hcp.AsError(err).Code.Entry().Retryable {
 		return "", hcp.Errorf(hcp.CodeProviderUnavailable, hcp.ReasonNetworkProvider,
 			"the VM's ports cannot be set up, because the network provider is unavailable").
 			WithHint("HCP retries automatically; the operator can see the cause with hcpctl provider list").WithCause(err)

@@ -138,6 +138,7 @@ func (w *worker) input(i int, soFar saga.Change) saga.Input {
 		},
 	}
 	if vm.IsOnSubnet() {
+		in.ApplyFirewall = w.a.deps.ApplyFirewall
 		in.SyncPorts = func(ctx context.Context) (bool, error) { return w.a.syncPorts(ctx, token) }
 		in.PortsNote = func() string { return w.a.portsNote(token) }
 	}

@@ -26,6 +26,8 @@ type Area struct {
 	Explain map[string]Explainer
 	// FloatingIPs returns the public addresses that the VMs of a project show.
 	FloatingIPs func(context.Context, hcp.ProjectID) (map[hcp.VMID][]string, error)
+	// VMConditions returns those that the response for a single VM has besides its stored ones.
+	VMConditions func(context.Context, hcp.VM) ([]hcp.Condition, error)
 	// JobAnswers are samples of the responses that cancelling or retrying one of the area's jobs can have.
 	JobAnswers []any
 	// Checks find the area's items for `system status`.

@@ -42,10 +42,10 @@ func (c *Call) IfMatch(present int64) (int64, error) {
 
 // ETag is the generation, and behind it a mark of what the hypervisor shows:
 // that changes without a generation, and a 304 must not hide it. If-Match looks
-// at the generation alone.
-func ETag(k hcp.Known, floatingIPs []string) string {
+// at the generation alone. shown is what services add to the view.
+func ETag(k hcp.Known, shown []string) string {
 	g := strconv.FormatInt(k.VM.Generation, 10)
-	if k.Observed == nil && k.Reachable() && len(floatingIPs) == 0 {
+	if k.Observed == nil && k.Reachable() && len(shown) == 0 {
 		return `"` + g + `"`
 	}
 	h := fnv.New32a()
@@ -54,8 +54,8 @@ func ETag(k hcp.Known, floatingIPs []string) string {
 	for _, a := range view.Addresses {
 		h.Write([]byte("|" + a.IP))
 	}
-	for _, ip := range floatingIPs {
-		h.Write([]byte("|" + ip))
+	for _, value := range shown {
+		h.Write([]byte("|" + value))
 	}
 	if view.Observed != nil {
 		h.Write(strconv.AppendInt(nil, view.Observed.ObservedAt.UnixMicro(), 10))

@@ -2,6 +2,7 @@ package vms
 
 import (
 	"errors"
+	"slices"
 	"unicode/utf8"
 
 	"github.com/lotuscloud/hcp/domain/hcp"
@@ -19,7 +20,20 @@ func getVM(s *rest.Server, c *rest.Call) (rest.Answer, error) {
 		return rest.Answer{}, err
 	}
 	view := public.view(k)
-	tag := rest.ETag(k, view.FloatingIPs)
+	shown := slices.Clone(view.FloatingIPs)
+	for _, area := range c.Server.Areas {
+		if area.VMConditions == nil {
+			continue
+		}
+		conditions, err := area.VMConditions(c.Ctx, k.VM)
+		if err != nil {
+			return rest.Answer{}, err
+		}
+		for _, one := range conditions {
+			view.Conditions, shown = append(slices.Clip(view.Conditions), one), append(shown, one.Reason)
+		}
+	}
+	tag := rest.ETag(k, shown)
 	if none := c.HTTP.Get("If-None-Match"); none != "" && !c.Route.Mutates() && rest.Matches(none, tag) {
 		return rest.Answer{Status: 304, ETag: tag}, nil
 	}

@@ -24,6 +24,8 @@ type Facts struct {
 	Subnets []hcp.Network
 	// SecurityGroups are the names of the VM's groups.
 	SecurityGroups []string
+	// FirewallObstacle is what a cluster with hcp.CapSecurityGroups could not enforce for the VM.
+	FirewallObstacle string
 
 	// Source and Target are nil if the cluster was not asked or did not respond.
 	Source *Source
@@ -104,10 +106,15 @@ func (f Facts) CanAskSource() bool {
 // CanAskTarget is CanAskSource for the target.
 func (f Facts) CanAskTarget() bool {
 	members := f.membersOn(f.To.ID)
-	if vm := f.VM.VM; vm.IsOnSubnet() && !vm.NoPortSecurity && !can(f.To, hcp.CapSubnets) {
+	if !f.keepsPortSecurity() {
 		return false // It would only repeat that blocker.
 	}
 	return f.To.ID != f.From.ID && f.VM.VM.Counterpart == nil && len(members) > 0 && members[0].Reachable && can(f.To, hcp.CapDiskImport)
+}
+
+func (f Facts) keepsPortSecurity() bool {
+	vm := f.VM.VM
+	return !vm.IsOnSubnet() || vm.NoPortSecurity || can(f.To, hcp.CapSubnets) || can(f.To, hcp.CapSecurityGroups) && f.FirewallObstacle == ""
 }
 
 func (f Facts) membersOn(cluster hcp.ClusterID) (members []hcp.Candidate) {

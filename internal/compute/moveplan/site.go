@@ -150,19 +150,22 @@ func (p *planner) mapNetwork(n hcp.Network) string {
 // checkPortSecurity blocks a move to a cluster that would not filter the VM's traffic.
 func (p *planner) checkPortSecurity() {
 	switch {
-	case !p.vm.IsOnSubnet() || p.vm.NoPortSecurity || can(p.To, hcp.CapSubnets):
+	case p.keepsPortSecurity():
+	case can(p.To, hcp.CapSecurityGroups):
+		p.block("port_security", "cluster %s does not support %s", p.To.Name, p.FirewallObstacle)
 	case len(p.SecurityGroups) > 0:
-		p.block("security_groups", "cluster %s cannot enforce the VM's security groups (%s); choose a cluster with the capability subnets",
+		p.block("security_groups", "cluster %s cannot enforce the VM's security groups (%s); "+
+			"choose a cluster with the capability subnets or security_groups",
 			p.To.Name, strings.Join(p.SecurityGroups, ", "))
 	default:
 		p.block("port_security", "cluster %s cannot enforce port security, which only a VM that was created with port_security set to false can do without; "+
-			"choose a cluster with the capability subnets", p.To.Name)
+			"choose a cluster with the capability subnets or security_groups", p.To.Name)
 	}
 }
 
 // mapSubnet returns what a subnet is on the target: a port of OVN, or else a VLAN.
 func (p *planner) mapSubnet(id hcp.NetworkID) string {
-	if can(p.To, hcp.CapSubnets) || !p.vm.NoPortSecurity { // checkPortSecurity has blocked the latter.
+	if can(p.To, hcp.CapSubnets) || !p.keepsPortSecurity() { // checkPortSecurity has blocked the latter.
 		return hcp.OnOVN
 	}
 	at := slices.IndexFunc(p.Subnets, func(n hcp.Network) bool { return n.ID == id })

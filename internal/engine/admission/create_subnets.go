@@ -70,15 +70,20 @@ func (s *Service) joinSecurityGroups(ctx context.Context, p *plan) error {
 			return err
 		}
 	}
-	if len(p.in.SecurityGroups) == 0 {
-		return nil
-	}
 	groups, names, err := s.resolveSecurityGroups(ctx, p.vm.Project, p.in.SecurityGroups)
 	if err != nil {
 		return err
 	}
 	p.vm.SetSecurityGroups(groups)
-	return p.unplaced().CheckSecurityGroups(names)
+	if err := p.unplaced().CheckSecurityGroups(names); err != nil {
+		return err
+	}
+	for _, n := range p.subnets {
+		if n.isSecured && len(n.On) > 0 && err == nil {
+			n.obstacle, err = s.firewallObstacle(ctx, p.unplaced())
+		}
+	}
+	return err
 }
 
 // unplaced returns the VM with as much of its NICs as checks and policies need before placement.
@@ -119,4 +124,14 @@ func (p *plan) explainSubnets(refusal *hcp.Error, candidates []hcp.Candidate) *h
 		break
 	}
 	return refusal
+}
+
+// rank prefers the clusters that plug NICs into OVN, which has features that the firewall of a hypervisor lacks.
+func (p *plan) rank(req hcp.PlaceRequest, candidates []hcp.Candidate) ([]hcp.Candidate, []hcp.Rejection) {
+	ranked, rejected := hcp.Place(req, candidates)
+	lacksOVN := func(c hcp.Candidate) bool { return !c.Capabilities.Has(hcp.CapSubnets) }
+	if withOVN := slices.DeleteFunc(slices.Clone(ranked), lacksOVN); len(p.subnets) > 0 && !p.vm.NoPortSecurity && len(withOVN) > 0 {
+		return withOVN, rejected
+	}
+	return ranked, rejected
 }

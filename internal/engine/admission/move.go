@@ -109,6 +109,11 @@ func (s *Service) readSubnets(ctx context.Context, f *moveplan.Facts) error {
 		}
 	}
 	var err error
+	if vm.IsOnSubnet() && !vm.NoPortSecurity {
+		if f.FirewallObstacle, err = s.firewallObstacle(ctx, vm); err != nil {
+			return err
+		}
+	}
 	_, f.SecurityGroups, err = s.resolveSecurityGroups(ctx, vm.Project, vm.SecurityGroups)
 	return err
 }

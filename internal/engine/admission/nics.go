@@ -43,6 +43,11 @@ func (s *Service) AddNIC(ctx context.Context, a *Attempt, k hcp.Known, in v1.Add
 			return hcp.Answer{}, err
 		}
 		change.NIC = onSubnet.complete(*nic)
+		after := vm.Clone()
+		after.AddNIC(change)
+		if err := s.checkFirewall(ctx, after); err != nil {
+			return s.replayOr(ctx, a.Request, err)
+		}
 		return s.Send(ctx, a, hcp.Command{Verb: hcp.VerbAddNIC, Cluster: vm.Cluster, VM: vm.ID, NIC: new(change)})
 	}
 	if in.Address != hcp.AutoAddress {

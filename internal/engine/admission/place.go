@@ -24,7 +24,7 @@ func (s *Service) place(ctx context.Context, p *plan) ([]hcp.Candidate, error) {
 		if err != nil {
 			return nil, err
 		}
-		ranked, rejected := hcp.Place(req, candidates)
+		ranked, rejected := p.rank(req, candidates)
 		p.outlook = outlookOf(ranked, rejected)
 		if len(ranked) > 0 {
 			p.heldFirst(ranked)

@@ -10,6 +10,7 @@ import (
 	"github.com/lotuscloud/hcp/domain/hcp"
 	"github.com/lotuscloud/hcp/internal/engine/catalog"
 	"github.com/lotuscloud/hcp/internal/engine/kind"
+	"github.com/lotuscloud/hcp/internal/engine/netsync"
 	"github.com/lotuscloud/hcp/internal/providers/backend"
 	"github.com/lotuscloud/hcp/internal/services/networking"
 	"github.com/lotuscloud/hcp/internal/services/networking/network"
@@ -22,7 +23,8 @@ type subnet struct {
 	vpc       string
 	cidrs     []netip.Prefix
 	mtu       int
-	isSecured bool // The VM has port security.
+	isSecured bool   // The VM has port security.
+	obstacle  string // of Service.firewallObstacle
 }
 
 // findUsable returns a subnet or security group that a VM can be given.
@@ -66,9 +68,6 @@ func (s *Service) findSubnet(ctx context.Context, vm hcp.VM, ref string) (*subne
 			n.DNS = append(n.DNS, server.String())
 		}
 	}
-	if n.isSecured {
-		return n, nil
-	}
 	var vlan network.VLAN
 	record, err := s.Store.GetRecord(ctx, persistence.RecordSubnetVLAN, o.ID)
 	if hcp.IsCode(err, hcp.CodeNotFound) {
@@ -85,6 +84,8 @@ func (n *subnet) on(cluster hcp.ClusterID, caps hcp.Capabilities) hcp.Network {
 	there := n.Network
 	if caps.Has(hcp.CapSubnets) {
 		there.On = map[hcp.ClusterID]string{cluster: hcp.OnOVN}
+	} else if n.isSecured && (!caps.Has(hcp.CapSecurityGroups) || n.obstacle != "") {
+		there.On = nil
 	}
 	return there
 }
@@ -119,8 +120,12 @@ func (n *subnet) wrongZone(pointer, zone string) error {
 
 // remedy tells a tenant what to do if the VM's cluster cannot join the subnet.
 func (n *subnet) remedy() string {
-	if n.isSecured {
-		return "ask the operator for a cluster with the capability subnets; a subnet that is mapped to a VLAN also takes VMs that are created with port_security set to false"
+	if n.obstacle != "" {
+		return "the subnet's VLAN does not support " + n.obstacle +
+			"; do without it, or ask the operator for a cluster with the capability subnets"
+	} else if n.isSecured {
+		return "ask the operator for a cluster with the capability subnets, or for a VLAN mapping on one with the capability security_groups; " +
+			"any other mapping takes only VMs that are created with port_security set to false"
 	}
 	return "ask the operator to map the subnet to a VLAN on the cluster, or for a cluster with the capability subnets"
 }
@@ -157,6 +162,9 @@ func (s *Service) SetSecurityGroups(ctx context.Context, a *Attempt, k hcp.Known
 	if vm.SetSecurityGroups(groups); err == nil {
 		err = vm.CheckSecurityGroups(names) // The owner checks again, but knows no names.
 	}
+	if err == nil {
+		err = s.checkFirewall(ctx, vm)
+	}
 	if err != nil {
 		return s.replayOr(ctx, a.Request, err)
 	}
@@ -168,4 +176,32 @@ func (s *Service) SetSecurityGroups(ctx context.Context, a *Attempt, k hcp.Known
 func (s *Service) checkSubnetFormat(ctx context.Context) error {
 	k, _ := s.Kinds.Named(networking.KindSubnet)
 	return s.requireFormat(ctx, k.Format(), "port security and security groups cannot be set")
+}
+
+// firewallObstacle says why no hypervisor could filter a VM on VLANs. It is empty if one with hcp.CapSecurityGroups can.
+func (s *Service) firewallObstacle(ctx context.Context, vm hcp.VM) (string, error) {
+	if len(vm.NICs) == 0 || slices.ContainsFunc(vm.NICs, func(n hcp.NIC) bool { return !n.IsOnSubnet() }) {
+		return "a VM with port security that has NICs both on subnets and on other networks", nil
+	}
+	err := s.requireFormat(ctx, hcp.FormatVMFirewalls, "")
+	if err != nil && hcp.AsError(err).Reason == "upgrade_incomplete" {
+		return "port security until all nodes of HCP are upgraded", nil
+	} else if err != nil {
+		return "", err
+	}
+	return (&networking.Firewalls{Reader: netsync.Reader{Store: s.Store}}).Obstacle(ctx, vm)
+}
+
+// checkFirewall refuses a change of a VM, given as it would be afterwards, that its hypervisor would not enforce.
+func (s *Service) checkFirewall(ctx context.Context, vm hcp.VM) error {
+	if !vm.HasFirewall() {
+		return nil
+	}
+	obstacle, err := s.firewallObstacle(ctx, vm)
+	if err != nil {
+		return err
+	} else if obstacle != "" {
+		return networking.Unenforceable(vm.Name, obstacle)
+	}
+	return networking.CheckFirewall(ctx, s.Store, vm.Cluster)
 }

@@ -35,6 +35,9 @@ func cachingReader(store persistence.Store, known ...resource.Resource) Reader {
 	return Reader{c}
 }
 
+// CachingReader returns a reader that reads each resource once. It serves one goroutine for a short time.
+func (s *Syncer) CachingReader() Reader { return cachingReader(s.Store) }
+
 // assumingRetries returns a caching reader that derives objects as if each failed create had been retried.
 func (r Reader) assumingRetries() Reader {
 	if c, isCache := r.Store.(cache); isCache {

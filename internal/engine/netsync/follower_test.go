@@ -32,7 +32,8 @@ func TestWhatDerivesFromAVMFollowsIt(t *testing.T) {
 		{"failed create", hcp.EventVMFailed, func(vm *hcp.VM) { vm.Lifecycle, vm.Holding = hcp.LifecycleError, false }, false, false, false, false},
 		{"failed create with residue", hcp.EventVMFailed, func(vm *hcp.VM) { vm.Lifecycle, vm.Power = hcp.LifecycleError, hcp.PowerUnknown }, true, true, false, false},
 		{"NIC removed", hcp.EventResourceUpdated, func(vm *hcp.VM) { vm.NICs = nil }, false, false, false, false},
-		{"moved to a VLAN", hcp.EventVMMoved, func(vm *hcp.VM) { vm.NICs[0].On = "vlan7" }, false, true, true, true},
+		{"moved to a VLAN", hcp.EventVMMoved, func(vm *hcp.VM) { vm.NICs[0].On, vm.NoPortSecurity = "vlan7", true }, false, true, true, true},
+		{"moved to a filtered VLAN", hcp.EventVMMoved, func(vm *hcp.VM) { vm.NICs[0].On = "vlan7" }, true, true, true, true},
 		{"stopped", hcp.EventVMStopped, func(vm *hcp.VM) { vm.Power = hcp.PowerStopped }, true, true, false, false},
 		{"label removed", hcp.EventResourceUpdated, func(vm *hcp.VM) { vm.Labels = nil }, true, true, true, false},
 	} {

@@ -24,6 +24,9 @@ type Model struct {
 	// it, and an event of another model's resource syncs the whole project.
 	Follows []string
 
+	// Enforce ends Syncer.Sync, for what something other than the provider enforces. It may return kind.Pending.
+	Enforce func(ctx context.Context, id string) error
+
 	// WantOfVM is the Want of KindVM for a VM that a scan has read. It skips projects without a resource of the kind VMsNeed.
 	WantOfVM func(context.Context, Reader, hcp.VM) (backend.Object, error)
 	VMsNeed  string

@@ -84,8 +84,13 @@ func (s *Syncer) Sync(ctx context.Context, id string) error {
 			s.unfinished.Store(id, work)
 		}
 	}
-	s.unfinished.Delete(id)
-	return nil
+	if from.model.Enforce != nil {
+		err = from.model.Enforce(ctx, id)
+	}
+	if _, isPending := errors.AsType[kind.Pending](err); !isPending {
+		s.unfinished.Delete(id)
+	}
+	return err
 }
 
 // workOf returns what the running job of a resource has yet to sync.

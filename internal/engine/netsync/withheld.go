@@ -105,3 +105,14 @@ func Release(ctx context.Context, store persistence.Store, released []Withheld) 
 	}
 	return changes, nil
 }
+
+// Withheld returns the permissions that are withheld from one object. The caller reads the object afterwards.
+func (s *Syncer) Withheld(ctx context.Context, id string) ([]string, error) {
+	from := s.sourceOf(id)
+	reviewed, err := s.reviewObject(ctx, from, id)
+	if err != nil {
+		return nil, err
+	}
+	v, err := s.withholding(ctx, reviewed, from.model.Service)
+	return v.Withheld[id], err
+}

@@ -6,6 +6,7 @@ import (
 	"log/slog"
 	"time"
 
+	"github.com/lotuscloud/hcp/drivers"
 	"github.com/lotuscloud/hcp/internal/clock"
 	"github.com/lotuscloud/hcp/internal/compute/vmmetrics"
 	"github.com/lotuscloud/hcp/internal/engine/admission"
@@ -67,6 +68,8 @@ type Instance struct {
 	Workers []StartWorker
 	// Shared is a value that the service's routes and steps find with kind.Instance.
 	Shared any
+	// ApplyFirewall is called by the actors. Only one service can have it.
+	ApplyFirewall drivers.ApplyFirewall
 	// OldestUnread returns the time of the oldest event that the service still needs if that is before limit, and else limit.
 	OldestUnread func(ctx context.Context, store persistence.Store, limit time.Time) (time.Time, error)
 	// Measure reads the gauges of the service when the metrics are scraped.

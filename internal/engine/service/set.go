@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/lotuscloud/hcp/drivers"
 	"github.com/lotuscloud/hcp/internal/engine/admission"
 	"github.com/lotuscloud/hcp/internal/engine/netsync"
 	"github.com/lotuscloud/hcp/internal/platform/config"
@@ -23,6 +24,8 @@ type Set struct {
 	Shared     []any
 	DevRecords []func(context.Context) ([]persistence.Record, error)
 	Synced     []netsync.Model
+
+	ApplyFirewall drivers.ApplyFirewall
 
 	instances []Instance
 }
@@ -60,6 +63,9 @@ func (s *Set) add(in Instance) error {
 	s.Workers = append(s.Workers, in.Workers...)
 	if in.Synced.Service != "" {
 		s.Synced = append(s.Synced, in.Synced)
+	}
+	if in.ApplyFirewall != nil {
+		s.ApplyFirewall = in.ApplyFirewall
 	}
 	if in.Shared != nil {
 		s.Shared = append(s.Shared, in.Shared)

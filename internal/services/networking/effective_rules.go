@@ -24,16 +24,23 @@ func EffectiveRules(ctx context.Context, r netsync.Reader, providers Providers, 
 	if err != nil {
 		return all, err
 	}
-	if len(nics) > 0 {
+	isOff := false
+	if vm.HasFirewall() {
+		if facts.doubt, isOff, err = DoubtAboutFirewall(ctx, r, vm.ID); err != nil {
+			return all, err
+		}
+	} else if len(nics) > 0 {
 		facts.doubt = DoubtAbout(ctx, providers, string(vm.ID))
 	}
 	all.NICs = []v1.NICRules{}
 	for _, n := range (hcp.Known{VM: vm}).View().NICs {
 		shown := v1.NICRules{Network: n.Network, MAC: n.MAC, Rules: []v1.EffectiveRule{}}
-		i := slices.IndexFunc(nics, func(nic NIC) bool { return nic.MAC == n.MAC && nic.Port != "" })
+		i := slices.IndexFunc(nics, func(nic NIC) bool { return nic.MAC == n.MAC && (nic.Port != "" || vm.HasFirewall()) })
 		switch {
 		case i < 0:
 			shown.Note = "the NIC has no port at the network provider, which filters traffic"
+		case isOff:
+			shown.Note = facts.doubt
 		case vm.NoPortSecurity:
 			shown.Note = "the VM has no port security"
 		default:

@@ -129,12 +129,18 @@ func checkNextHop(ctx context.Context, o *Route, r netsync.Reader, vpc VPC, own 
 	case isVM && !hop.address.IsValid():
 		return conflict("/next_hop", "not_in_vpc", "the VM has no IP address of the destination's version in VPC "+vpc.Name,
 			"add a NIC on a subnet of the VPC")
-	case isVM:
-		return nil
 	}
 	holders, err := holdersOf(ctx, r, *o, o.Spec.NextHop)
-	if len(holders) == 0 {
+	if len(holders) == 0 && !isVM {
 		o.Warn("no VM has the address %s, so the traffic is dropped until one gets it or is added to a virtual IP with it", ip)
+	}
+	for _, id := range holders {
+		k, err := r.VM(ctx, id)
+		if err != nil {
+			return err
+		} else if k.VM.HasFirewall() {
+			return Unenforceable(k.VM.Name, obstacleForwarding)
+		}
 	}
 	return err
 }

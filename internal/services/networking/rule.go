@@ -101,6 +101,9 @@ func prepareRule(ctx context.Context, o *Rule, env kind.Env) error {
 	if err := checkRemoteGroup(ctx, o, env, group); err != nil {
 		return err
 	}
+	if err := checkMembers(ctx, env.Store, group, obstacleOf(rules...)); err != nil {
+		return err
+	}
 	if err := warnOfNoEffect(ctx, o, env, group, rules); err != nil {
 		return err
 	}

@@ -25,8 +25,17 @@ func SecurityGroupKind() kind.Kind {
 		Name: KindSecurityGroup, DefaultLimit: 200,
 		Summary: "A security group is a stateful firewall for VMs in a VPC, which denies the inbound connections that no rule allows",
 		Example: SecurityGroupSpec{VPC: "prod"},
-		Prepare: warnOfLiftedRestriction,
+		Prepare: prepareSecurityGroup,
 	})
+}
+
+func prepareSecurityGroup(ctx context.Context, o *SecurityGroup, env kind.Env) error {
+	if o.Stored != nil && *o.Stored != o.Spec {
+		if err := checkMembers(ctx, env.Store, *o, o.Spec.obstacle()); err != nil {
+			return err
+		}
+	}
+	return warnOfLiftedRestriction(ctx, o, env)
 }
 
 func warnOfLiftedRestriction(ctx context.Context, o *SecurityGroup, env kind.Env) error {

@@ -70,10 +70,13 @@ func portsOf(ctx context.Context, r netsync.Reader, vm hcp.VM) (backend.Object, 
 	}
 	o := network.VM{ID: string(vm.ID)}
 	for _, nic := range nics {
-		if nic.Port == "" {
+		if nic.Port == "" && !vm.HasFirewall() {
 			continue
 		}
 		port := portOf(nic, !vm.NoPortSecurity, groups)
+		if nic.Port == "" {
+			port.ID, port.IsOnVLAN = hcp.PortID(vm.ID, "vlan/"+nic.MAC), true
+		}
 		if port.Secured {
 			if port.Further, err = furtherRanges(ctx, r, vm, nics, nic); err != nil {
 				return nil, err

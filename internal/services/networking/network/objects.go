@@ -65,6 +65,8 @@ type Port struct {
 	// groups allows. Without groups, they allow no inbound connections, and all outbound ones unless RestrictEgress.
 	Secured, RestrictEgress bool
 	Groups                  []string
+	// IsOnVLAN is set if the hypervisor filters the NIC. The provider only counts its addresses as members of its groups.
+	IsOnVLAN                bool
 	IngressMbps, EgressMbps int // as the VM sees it; 0: unlimited
 	// Further are the addresses that a secured port may use besides its own.
 	Further []FurtherRange

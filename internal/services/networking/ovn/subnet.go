@@ -75,6 +75,11 @@ func (t *translation) dhcp(o network.Subnet, cidr netip.Prefix) {
 func (t *translation) vm(o network.VM) {
 	for _, p := range o.Ports {
 		sw := t.ref(tableSwitch, p.Subnet)
+		if p.IsOnVLAN {
+			// On the subnet's switch, the port would take the NIC's traffic. On any, it fills the address sets of its groups.
+			sw = t.ref(tableSwitch, o.ID)
+			t.add(sw, ovsdb.Row{"name": name(o.ID, "vlan")})
+		}
 		address := strings.TrimSpace(strings.ToLower(p.MAC) + " " + join(p.Addresses, " "))
 		port := t.add(t.ref(tableSwitchPort, o.ID, p.ID), ovsdb.Row{"name": p.ID, "addresses": set{address, "unknown"}}, sw)
 		if len(o.Migration) > 0 {
@@ -91,6 +96,9 @@ func (t *translation) vm(o network.VM) {
 		}
 		for _, group := range p.Groups {
 			port.parents = append(port.parents, t.ref(tablePortGroup, group))
+		}
+		if p.IsOnVLAN {
+			continue
 		}
 		for _, ip := range p.Addresses {
 			column, options := "dhcpv4_options", t.ref(tableDHCP, p.Subnet, family(ip))

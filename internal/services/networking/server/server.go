@@ -7,10 +7,12 @@ import (
 	"net/netip"
 
 	"github.com/lotuscloud/hcp/domain/hcp"
+	"github.com/lotuscloud/hcp/internal/engine/journal"
 	"github.com/lotuscloud/hcp/internal/engine/service"
 	"github.com/lotuscloud/hcp/internal/providers/backend"
 	"github.com/lotuscloud/hcp/internal/providers/simulated"
 	"github.com/lotuscloud/hcp/internal/services/networking"
+	"github.com/lotuscloud/hcp/internal/services/networking/firewalls"
 	"github.com/lotuscloud/hcp/internal/services/networking/netsetup"
 	"github.com/lotuscloud/hcp/internal/services/networking/network"
 	"github.com/lotuscloud/hcp/internal/services/networking/ovn"
@@ -28,16 +30,37 @@ func open(d service.Deps) (service.Instance, error) {
 		}
 		return false, setup.SettleReleases(ctx)
 	}
+	walls := &firewalls.Service{Syncer: d.Syncer, Clock: d.Clock, DriftInterval: d.Config.DriftInterval, Send: sender(d)}
+	repair := func(ctx context.Context) (more bool, err error) {
+		if isObserving, err := d.IsObserving(ctx); err != nil || isObserving {
+			return false, err
+		}
+		return false, walls.Repair(ctx)
+	}
+	model := networking.Synced()
+	model.Enforce = walls.Enforce
 	return service.Instance{
 		Drivers: map[string]backend.Driver{
 			"ovn":         ovn.Driver(),
 			"sim-network": network.SimulatedDriver(new(simulated.World)),
 		},
-		Synced:     networking.Synced(),
-		Workers:    []service.StartWorker{service.OnLeader(d.Config.ProbeInterval, "failed to release the VLANs of former mappings", settle)},
+		Synced:        model,
+		ApplyFirewall: walls.Apply,
+		Workers: []service.StartWorker{
+			service.OnLeader(d.Config.ProbeInterval, "failed to release the VLANs of former mappings", settle),
+			service.OnLeader(d.Config.ProbeInterval, "failed to repair the firewalls of VMs", repair),
+		},
 		Shared:     setup,
 		DevRecords: func(ctx context.Context) ([]persistence.Record, error) { return devPool(ctx, d, setup) },
 	}, nil
+}
+
+// sender sends commands as HCP itself.
+func sender(d service.Deps) func(context.Context, hcp.Command) (hcp.Answer, error) {
+	return func(ctx context.Context, cmd hcp.Command) (hcp.Answer, error) {
+		cmd.ID, cmd.Call = hcp.CommandID(d.IDs.New(hcp.KindCommand)), hcp.Call{Actor: journal.System, Action: string(cmd.Verb)}
+		return d.Admission().Commander.Do(ctx, cmd)
+	}
 }
 
 // devPool returns an IP pool of documentation addresses (RFC 5737) if the provider is simulated and has no pool.

@@ -65,6 +65,14 @@ func (p *Project) Trace(ctx context.Context, from, to End, port string) (v1.Netw
 	if doubt := networking.DoubtAbout(ctx, p.Providers, result.VMs...); doubt != "" {
 		p.caveats = append(p.caveats, doubt)
 	}
+	for _, vm := range result.VMs {
+		doubt, _, err := networking.DoubtAboutFirewall(ctx, p.Reader, hcp.VMID(vm))
+		if err != nil {
+			return v1.NetworkTrace{}, err
+		} else if doubt != "" {
+			p.caveats = append(p.caveats, "VM "+w.name(vm)+": "+doubt)
+		}
+	}
 	result.Caveats = p.caveats
 	return result.NetworkTrace, nil
 }
