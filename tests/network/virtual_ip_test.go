@@ -28,7 +28,7 @@ func startTenant(t *testing.T) tenant {
 	n := tenant{startCloud(t), harness.Start(t, harness.Options{})}
 	for _, r := range []harness.Response{
 		n.Ops.Delete("/v1/ops/providers/sim-network"),
-		n.Ops.Post("/v1/ops/providers", "", body{"name": "ovn", "driver": "ovn", "endpoint": n.Endpoint, "options": n.Lab.Options}),
+		n.Ops.Post("/v1/ops/providers", "", body{"name": "ovn", "driver": "ovn", "endpoint": n.Endpoint, "options": n.Options}),
 	} {
 		if r.Status/100 != 2 {
 			t.Fatalf("register the provider: %s", r)

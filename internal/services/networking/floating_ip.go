@@ -129,7 +129,8 @@ func attach(ctx context.Context, o *FloatingIP, env kind.Env) error {
 			return err
 		} else if holder != "" {
 			other, _ := Get[FloatingIPSpec, FloatingIPStatus](ctx, env.Store, o.Project, KindFloatingIP, holder) // It only adds to the message.
-			err := conflict(pointer, "already_attached", "the "+noun+" already has the floating IP "+cmp.Or(other.Name, holder), "detach that one first")
+			message := "the " + noun + " already has the floating IP " + cmp.Or(other.Name, holder)
+			err := conflict(pointer, "already_attached", message, "detach that one first")
 			return hcp.AsError(err).WithDetail("holder", holder).WithDetail("field", field)
 		}
 	}
