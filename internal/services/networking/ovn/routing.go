@@ -81,6 +81,9 @@ func linkAddress(link, host byte, like netip.Addr) netip.Addr {
 // linkNetwork returns an address with the prefix of a link between two ports.
 func linkNetwork(ip netip.Addr) string { return netip.PrefixFrom(ip, ip.BitLen()-2).String() }
 
+// priorityNoTransit is above each policy that allows traffic to the public network.
+const priorityNoTransit = priorityException + 1
+
 // peering depends on nothing of the other side. Its port is connected once that has the port whose name it expects.
 func (t *translation) peering(o network.Peering) {
 	if o.IsClosed {
@@ -105,6 +108,8 @@ func (t *translation) peering(o network.Peering) {
 	}
 	t.routerPolicy(o.ID, o.VPC, priorityDeny, "drop", fmt.Sprintf("inport == %q", port))
 	t.routerPolicy(o.ID, o.VPC, priorityDeny, "drop", fmt.Sprintf("outport == %q", port))
+	// An address of the VPC that is in no subnet matches the default route, by which it would leave with the peer's source.
+	t.routerPolicy(o.ID, o.VPC, priorityNoTransit, "drop", fmt.Sprintf("inport == %q && outport == %q", port, name(o.VPC, "lrp")))
 	t.add(t.refInVPC(tableRouterPort, o.ID, o.VPC, o.Peer), ovsdb.Row{"name": port, "mac": t.routerMAC(port), "networks": networks,
 		"peer": name(o.Peer, "to", o.VPC)}, t.ref(tableRouter, o.VPC))
 }
