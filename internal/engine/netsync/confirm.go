@@ -2,6 +2,7 @@ package netsync
 
 import (
 	"context"
+	"slices"
 	"sync"
 
 	"github.com/lotuscloud/hcp/domain/hcp"
@@ -16,12 +17,31 @@ func (s *Syncer) Confirm(ctx context.Context, id string) bool {
 	if !hasHosts {
 		return err == nil
 	}
+	affected := sync.OnceValues(func() ([]hcp.ProjectID, error) { return s.tenantsOfJob(ctx, id) })
 	isConfirmed, err := confirmer.Confirm(ctx, func(other string) bool {
-		own, ownErr := s.tenantOf(ctx, id)
+		own, ownErr := affected()
 		theirs, err := s.tenantOf(ctx, other)
-		return ownErr != nil || err != nil || own == theirs
+		return ownErr != nil || err != nil || slices.Contains(own, theirs)
 	})
 	return isConfirmed && err == nil
+}
+
+// tenantsOfJob returns the projects whose objects the job of a resource or a VM changes.
+func (s *Syncer) tenantsOfJob(ctx context.Context, id string) (projects []hcp.ProjectID, err error) {
+	ids := []string{id}
+	if from := s.sourceOf(id); from.AffectsOthers {
+		if ids, err = from.objectsOfJob(ctx, Reader{s.Store}, id); err != nil {
+			return nil, err
+		}
+	}
+	for _, object := range ids {
+		project, err := s.tenantOf(ctx, object)
+		if err != nil {
+			return nil, err
+		}
+		projects = append(projects, project)
+	}
+	return projects, nil
 }
 
 // tenants caches the projects of objects, which every job needs for all objects of a host that is down.

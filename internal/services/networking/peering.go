@@ -118,8 +118,14 @@ func preparePeering(ctx context.Context, o *Peering, env kind.Env) error {
 		return hcp.InvalidField(pointer, "invalid_cidr", "the two VPCs have no IP version in common")
 	}
 	other, err := otherSideOf(ctx, netsync.Reader{Store: env.Store}, *o)
-	if other.ID != "" && !other.isAsStated(*o) {
+	switch {
+	case other.ID == "":
+		return err
+	case !other.isAsStated(*o):
 		return conflict(pointer, "ranges_differ", fmt.Sprintf("the other VPC has the ranges %v", other.cidrs), "state exactly those")
+	case !areSame(vpc.Spec.CIDRs(), other.Status.PeerCIDRs): // The routers would connect what both sides name.
+		return conflict("/vpc", "ranges_differ", fmt.Sprintf("the other side's peering has the ranges %v for VPC %s, which has %v",
+			other.Status.PeerCIDRs, vpc.Name, vpc.Spec.CIDRs()), "ask its owner to create that peering again, with this VPC's ranges")
 	}
 	return err
 }
@@ -165,7 +171,19 @@ func areSame(cidrs []netip.Prefix, stated []string) bool {
 }
 
 // Disconnection returns why a peering is not connected, or nothing. It tells nothing of a project that has not agreed.
-func Disconnection(ctx context.Context, r netsync.Reader, o Peering) (reason, message string, _ error) {
+func Disconnection(ctx context.Context, r netsync.Reader, o Peering) (reason, message string, err error) {
+	if reason, message, err = disagreement(ctx, r, o); reason != "" || err != nil {
+		return reason, message, err
+	}
+	other, err := otherSideOf(ctx, r, o)
+	if other.ObservedGeneration == 0 {
+		return "not_applied", "the other side's peering is still being created", err
+	}
+	return "", "", err
+}
+
+// disagreement is Disconnection for the jobs, which apply a side that is being created.
+func disagreement(ctx context.Context, r netsync.Reader, o Peering) (reason, message string, _ error) {
 	other, err := otherSideOf(ctx, r, o)
 	if err != nil || other.ID == "" {
 		return "not_accepted", fmt.Sprintf("the owner of %s has to create a peering with %s", o.Spec.Peer(), o.Spec.VPC), err
@@ -210,7 +228,7 @@ func peersOf(ctx context.Context, r netsync.Reader, subnet Subnet) (peers []stri
 		if o.Spec.VPC != subnet.Spec.VPC {
 			continue
 		}
-		if reason, _, err := Disconnection(ctx, r, o); err != nil {
+		if reason, _, err := disagreement(ctx, r, o); err != nil {
 			return nil, err
 		} else if reason == "" {
 			peers = append(peers, o.Spec.Peer())

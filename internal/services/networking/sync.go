@@ -27,7 +27,7 @@ func Synced() netsync.Model {
 			{Kind: KindVirtualIP, Want: deriveVirtualIP, Affects: usersOfVirtualIP},
 			{Kind: KindFloatingIP, Want: deriveFloatingIP, Affects: holdersOfAddress, IsPermitting: true},
 			{Kind: KindRoute, Want: deriveRoute, Affects: hopsOfRoute, IsPermitting: true},
-			{Kind: KindPeering, Want: derivePeering, Affects: subnetsOfPeering, IsPermitting: true},
+			{Kind: KindPeering, Want: derivePeering, Affects: subnetsOfPeering, AffectsOthers: true, IsPermitting: true},
 			{Kind: KindPrivateZone, Want: derivePrivateZone, Affects: usersOfZone, ListsVMs: true},
 			{Kind: KindPrivateRecord, Affects: zoneOfRecord},
 		},
