@@ -12,6 +12,7 @@ import (
 	"github.com/lotuscloud/hcp/internal/engine/resource"
 	"github.com/lotuscloud/hcp/internal/providers/backend"
 	"github.com/lotuscloud/hcp/internal/services/networking/network"
+	"github.com/lotuscloud/hcp/persistence"
 )
 
 // EffectiveRules returns what may pass each NIC of a VM.
@@ -30,7 +31,7 @@ func EffectiveRules(ctx context.Context, r netsync.Reader, providers Providers, 
 			return all, err
 		}
 	} else if len(nics) > 0 {
-		facts.doubt = DoubtAbout(ctx, providers, string(vm.ID))
+		facts.doubt = DoubtAbout(ctx, r.Store, providers, vm.Project, string(vm.ID))
 	}
 	all.NICs = []v1.NICRules{}
 	for _, n := range (hcp.Known{VM: vm}).View().NICs {
@@ -54,8 +55,13 @@ func EffectiveRules(ctx context.Context, r netsync.Reader, providers Providers, 
 	return all, nil
 }
 
-// DoubtAbout returns why the host of one of these VMs is not known to enforce what the provider has, or "" if all are.
-func DoubtAbout(ctx context.Context, providers Providers, vms ...string) string {
+// DoubtAbout returns why the host of one of these VMs is not known to enforce what the store has, or "" if all are.
+func DoubtAbout(ctx context.Context, store persistence.Store, providers Providers, project hcp.ProjectID, vms ...string) string {
+	if why, err := heldRepair(ctx, store, project); err != nil {
+		return hcp.AsError(err).Message
+	} else if why != "" {
+		return why
+	}
 	isConfirmed := true
 	provider, err := providers.Use(ctx, network.Service)
 	if confirmer, hasHosts := provider.(backend.Confirmer); hasHosts {
@@ -68,6 +74,22 @@ func DoubtAbout(ctx context.Context, providers Providers, vms ...string) string 
 		return "the VM's host has not confirmed the latest changes"
 	}
 	return ""
+}
+
+// heldRepair returns why the provider may differ from the store for as long as a freeze lasts, or "".
+func heldRepair(ctx context.Context, store persistence.Store, project hcp.ProjectID) (string, error) {
+	freezes, err := persistence.ReadRecords[hcp.Freeze](ctx, store, persistence.RecordFreeze, "")
+	freeze := hcp.Freezes(freezes).Of("", project, "")
+	if freeze == nil {
+		return "", err
+	} else if freeze.Observe {
+		return "HCP's database was restored, and has not been compared with the network provider yet", nil
+	}
+	provider, _, err := backend.Find(ctx, store, network.Service)
+	if len(provider.Unrepaired) == 0 {
+		return "", err
+	}
+	return "the network provider may differ from HCP's database, and is not repaired while the project is frozen", nil
 }
 
 // ruleFacts is what decides the effective rules of one VM.

@@ -62,7 +62,7 @@ func (p *Project) Trace(ctx context.Context, from, to End, port string) (v1.Netw
 	default:
 		result = w.TraceInbound(from.Address, to.Address, packet)
 	}
-	if doubt := networking.DoubtAbout(ctx, p.Providers, result.VMs...); doubt != "" {
+	if doubt := networking.DoubtAbout(ctx, p.Store, p.Providers, p.ID, result.VMs...); doubt != "" {
 		p.caveats = append(p.caveats, doubt)
 	}
 	for _, vm := range result.VMs {
@@ -80,7 +80,8 @@ func (p *Project) Trace(ctx context.Context, from, to End, port string) (v1.Netw
 func (w World) hasPorts(vm string) bool { return byID[network.VM](w, vm).ID != "" }
 
 func (p *Project) load(ctx context.Context) (w World, _ error) {
-	w = World{Names: map[string]string{}, Stopped: map[string]bool{}, Disconnected: map[string]string{}}
+	w = World{Names: map[string]string{}, Stopped: map[string]bool{}, Disconnected: map[string]string{},
+		Floating: map[netip.Addr]string{}}
 	provider, _, err := backend.Find(ctx, p.Store, network.Service)
 	if err != nil {
 		return w, err
@@ -134,6 +135,10 @@ func (p *Project) note(ctx context.Context, w World, r resource.Resource) error 
 			w.Names[RuleKey(o.Spec.Group, rule)] = r.Name
 		}
 		return cmp.Or(err, invalid)
+	case networking.KindFloatingIP:
+		o, err := kind.Decode[networking.FloatingIPSpec, networking.FloatingIPStatus](r)
+		w.Floating[o.Status.IP()] = r.ID
+		return err
 	case networking.KindPeering:
 		o, err := kind.Decode[networking.PeeringSpec, networking.PeeringStatus](r)
 		if err == nil {

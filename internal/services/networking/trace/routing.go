@@ -111,6 +111,10 @@ func (f flight) enter() (_ Result, isOurs bool) {
 		}
 		return f.noListener(balancer), true
 	}
+	if id, exists := f.Floating[f.dst]; exists {
+		return f.blocked("no_floating_ip", "attach it to a target in a VPC with a public address, or see what is withheld from it",
+			"floating IP %s forwards nothing", f.name(id)), true
+	}
 	vpc, isNAT := find(f.World, func(v network.VPC) bool {
 		return slices.ContainsFunc(v.Uplinks, func(u network.Uplink) bool { return u.Address.Addr() == f.dst })
 	})

@@ -19,6 +19,8 @@ type World struct {
 	Stopped  map[string]bool   // by the ID of a VM
 	// Disconnected says why, by the ID of a peering.
 	Disconnected map[string]string
+	// Floating has the IDs of all floating IPs. One that forwards nothing is in no object.
+	Floating map[netip.Addr]string
 	// Unserved returns the members of a listener that get no connections, and describes the health of all.
 	Unserved func(network.LoadBalancer, network.Listener) (members []netip.Addr, summary string)
 }
