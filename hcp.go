@@ -493,6 +493,7 @@ const (
 	FormatCopyIDs               = hcp.FormatCopyIDs
 	FormatDeletionProtection    = hcp.FormatDeletionProtection
 	FormatDeniedDestinations    = hcp.FormatDeniedDestinations
+	FormatFlowFlush             = hcp.FormatFlowFlush
 	FormatHostMaintenance       = hcp.FormatHostMaintenance
 	FormatISO                   = hcp.FormatISO
 	FormatInstallationID        = hcp.FormatInstallationID

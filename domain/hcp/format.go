@@ -78,6 +78,10 @@ const FormatDeniedDestinations Format = "denied-destinations"
 // FormatVMFirewalls allows VMs with port security on the VLAN of a subnet. Earlier releases would not filter their traffic.
 const FormatVMFirewalls Format = "vm-firewalls"
 
+// FormatFlowFlush allows the provider's rows that end the flows of a removed target. Earlier releases would remove those
+// rows as drift, and so end the flows of all targets.
+const FormatFlowFlush Format = "flow-flush"
+
 // Formats lists the formats that this release supports. A format is never removed from the list.
 func Formats() []Format {
 	return []Format{
@@ -86,6 +90,7 @@ func Formats() []Format {
 		FormatCopyIDs,
 		FormatDeletionProtection,
 		FormatDeniedDestinations,
+		FormatFlowFlush,
 		FormatHostMaintenance,
 		FormatInstallationID,
 		FormatMetering,

@@ -35,7 +35,17 @@ func deriveFloatingIP(ctx context.Context, r netsync.Reader, id string) (backend
 	if !vpc.Status.IsPublic(o.Status.IP().Is4()) {
 		return nil, err
 	}
-	return network.FloatingIP{ID: id, VPC: nic.VPC, Address: o.Status.IP(), Target: target.Addr()}, nil
+	return forward(ctx, r, o, nic.VPC, target.Addr())
+}
+
+func forward(ctx context.Context, r netsync.Reader, o FloatingIP, vpc string, target netip.Addr) (backend.Object, error) {
+	keeps, err := keepsFlows(ctx, r)
+	return network.FloatingIP{ID: o.ID, VPC: vpc, Address: o.Status.IP(), Target: target, KeepsFlows: keeps}, err
+}
+
+func keepsFlows(ctx context.Context, r netsync.Reader) (bool, error) {
+	installation, _, err := persistence.ReadInstallation(ctx, r.Store)
+	return !installation.FormatEnabled(hcp.FormatFlowFlush), err
 }
 
 // holdersOfAddress returns all that may have had a floating IP, whose former target is not stored, and then its new
@@ -63,6 +73,9 @@ func deriveLoadBalancer(ctx context.Context, r netsync.Reader, id string) (backe
 		return nil, err
 	}
 	balancer := network.LoadBalancer{ID: id, VPC: subnet.Spec.VPC, Addresses: []netip.Addr{o.Status.IP()}}
+	if balancer.KeepsFlows, err = keepsFlows(ctx, r); err != nil {
+		return nil, err
+	}
 	if !o.Spec.NoHealthChecks {
 		balancer.HealthInterval, balancer.HealthFailures = o.Spec.HealthInterval, o.Spec.HealthFailures
 	}

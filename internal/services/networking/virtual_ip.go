@@ -138,5 +138,8 @@ func forwardToVirtualIP(ctx context.Context, r netsync.Reader, o FloatingIP) (ba
 		return nil, err
 	}
 	subnet, _, err := netsync.Load[SubnetSpec, SubnetStatus](ctx, r, at.subnet)
-	return network.FloatingIP{ID: o.ID, VPC: subnet.Spec.VPC, Address: o.Status.IP(), Target: at.address}, err
+	if err != nil {
+		return nil, err
+	}
+	return forward(ctx, r, o, subnet.Spec.VPC, at.address)
 }

@@ -76,6 +76,7 @@ type Port struct {
 type FloatingIP struct {
 	ID, VPC         string
 	Address, Target netip.Addr
+	KeepsFlows      bool // A former target keeps its flows, as it must until hcp.FormatFlowFlush is enabled.
 }
 
 // LoadBalancer spreads the connections to its addresses over its members, which see the clients' own addresses.
@@ -87,6 +88,7 @@ type LoadBalancer struct {
 	// A member gets no new connections on a listener after HealthFailures failed checks, which are HealthInterval
 	// seconds apart. An interval of 0 turns the checks off.
 	HealthInterval, HealthFailures int
+	KeepsFlows                     bool // as in FloatingIP
 }
 
 // Listener forwards one port.

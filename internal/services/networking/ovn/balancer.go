@@ -22,7 +22,9 @@ func (t *translation) loadBalancer(o balancer) {
 			// OVN announces only the addresses of NAT rules. Without one, routers would keep sending to a floating IP's
 			// last VPC. The listeners take precedence, and nothing answers on the other ports.
 			t.add(t.ref(tableNAT, o.ID, ip.String()), ovsdb.Row{"type": "dnat", "external_ip": ip.String(), "logical_ip": o.Addresses[0].String()}, t.ref(tableRouter, o.VPC))
-			t.flushAddress(o.ID, o.VPC, ip, o.Addresses[0])
+			if !o.KeepsFlows {
+				t.flushAddress(o.ID, o.VPC, ip, o.Addresses[0])
+			}
 		}
 		for _, l := range o.Listeners {
 			r := t.add(t.ref(tableBalancer, o.ID, ip.String(), l.Protocol), ovsdb.Row{"name": name(o.ID, ip.String(), l.Protocol),
@@ -38,7 +40,7 @@ func (t *translation) loadBalancer(o balancer) {
 				t.hold(o, l.Protocol, vip, held)
 			}
 			// A flush also hits other VPCs that have the same private addresses, which only UDP flows can bear.
-			if i > 0 || l.Protocol == "udp" {
+			if !o.KeepsFlows && (i > 0 || l.Protocol == "udp") {
 				t.flushRow(o.ID, o.VPC, l.Protocol)[vip.String()] = join(append(forwarded, held...), ",")
 			}
 		}

@@ -100,3 +100,15 @@ func TestAFloatingIPIsPermittedWithoutItsFlushRow(t *testing.T) {
 	}
 	c.expectDrift("deleting the row", "fip_t")
 }
+
+// The previous release would delete a flush row as drift, and OVN would then reset the connections that it lists.
+func TestNoFlushRowIsWrittenDuringAnUpgrade(t *testing.T) {
+	c := startCloud(t)
+	floating, balancer := c.object("fip_t").(network.FloatingIP), c.object("lb_t").(network.LoadBalancer)
+	floating.KeepsFlows, balancer.KeepsFlows = true, true
+	c.put(floating)
+	c.put(balancer)
+	if rows := c.NBCtl("--bare", "--columns=name", "find", tableBalancer, "options:ct_flush=true"); rows != "" {
+		t.Errorf("flush rows are left:\n%s", rows)
+	}
+}

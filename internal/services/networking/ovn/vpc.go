@@ -115,5 +115,7 @@ func (s settings) gatewaysOf(vpc string) []string {
 func (t *translation) floatingIP(o network.FloatingIP) {
 	nat := t.add(t.ref(tableNAT, o.ID), ovsdb.Row{"type": "dnat_and_snat", "external_ip": o.Address.String(), "logical_ip": o.Target.String()}, t.ref(tableRouter, o.VPC))
 	nat.needs = []ref{t.ref(tableRouterPort, o.VPC)} // OVN ignores NAT on a router without an uplink.
-	t.flushAddress(o.ID, o.VPC, o.Address, o.Target)
+	if !o.KeepsFlows {
+		t.flushAddress(o.ID, o.VPC, o.Address, o.Target)
+	}
 }
