@@ -43,10 +43,14 @@ func TestOnlyTheNextHopMayForward(t *testing.T) {
 	w.do("virtual-ip", resource.Update, virtual, fields{"vms": []hcp.VMID{three.ID}})
 	w.expectFurther(two, "[]")
 	w.expectFurther(three, "[10.0.0.50/32 192.168.0.0/16]")
-	w.do("virtual-ip", resource.Delete, virtual, nil)
-	w.expectFurther(three, "[]")
+	if _, err := w.Submit("virtual-ip", resource.Delete, virtual, nil); !hcp.IsCode(err, hcp.CodeConflict) {
+		t.Fatalf("the delete of the next hop got %v, want a conflict", err)
+	}
 
 	w.do("route", resource.Update, route, fields{"next_hop": one.ID})
+	w.expectFurther(three, "[10.0.0.50/32]")
+	w.do("virtual-ip", resource.Delete, virtual, nil)
+	w.expectFurther(three, "[]")
 	w.do("route", resource.Delete, route, nil)
 	w.expectFurther(one, "[]")
 }

@@ -89,17 +89,42 @@ func prepareRoute(ctx context.Context, o *Route, env kind.Env) error {
 	if err := claimRoute(ctx, env, vpc, destination.CIDR, "/destination"); err != nil {
 		return err
 	}
+	isVirtual, err := holdVirtualIP(ctx, *o, env)
+	if err != nil {
+		return err
+	}
 	if o.Stored != nil {
 		o.Status.Former.replace(o.ObservedGeneration == o.Generation, o.Stored.NextHop)
 		if o.Stored.NextHop == o.Spec.NextHop {
 			return nil
 		}
 	}
+	if !isVirtual && !hcp.IsID(hcp.KindVM, o.Spec.NextHop) {
+		o.Warn("whichever VM has the address %s gets the traffic, also after the address is reused; "+
+			"name the VM, or use a virtual IP", o.Spec.NextHop)
+	}
 	if destination.CIDR.Bits() == 0 {
 		o.Warn("the route also takes the replies to floating IPs, and what the next hop itself sends into VPC %s; "+
 			"give the next hop a NIC in another network as its way out", vpc.Name)
 	}
 	return checkNextHop(ctx, o, netsync.Reader{Store: env.Store}, vpc, destination.Except)
+}
+
+// holdVirtualIP prevents the delete of a virtual IP that is the next hop, whose address another VM would then get.
+func holdVirtualIP(ctx context.Context, o Route, env kind.Env) (isVirtual bool, _ error) {
+	r := netsync.Reader{Store: env.Store}
+	at, err := nextHopOf(ctx, r, o)
+	if err != nil {
+		return false, err
+	}
+	virtual, err := netsync.All[VirtualIPSpec, VirtualIPStatus](ctx, r, o.Project, KindVirtualIP)
+	i := slices.IndexFunc(virtual, func(v VirtualIP) bool {
+		return v.Project == o.Project && v.Spec.Subnet == at.subnet && v.Status.IP() == at.address
+	})
+	if i >= 0 {
+		env.Connect(hcp.EdgeConnectedTo, virtual[i].ID)
+	}
+	return i >= 0, err
 }
 
 // claimRoute keeps two routes or peerings from having the same prefix, between which a router would choose at random.
