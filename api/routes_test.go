@@ -68,7 +68,11 @@ func (w *world) concrete(r api.Route, project, vm, job string) string {
 
 func (w *world) callRoute(r api.Route, project, vm, job, token string, headers ...string) reply {
 	w.t.Helper()
-	return w.send(r, w.concrete(r, project, vm, job), token, headers...)
+	path := w.concrete(r, project, vm, job)
+	if r.ID == "networks.trace" {
+		path += "?from=" + vm + "&to=192.0.2.1&port=icmp"
+	}
+	return w.send(r, path, token, headers...)
 }
 
 // send calls the route at that path with a valid body.

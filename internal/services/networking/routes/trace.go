@@ -14,11 +14,15 @@ import (
 
 // traceRoutes need the permission to read rules, because the response names them.
 func (s *handlers) traceRoutes() []rest.Route {
+	rules, isRegistered := s.Kinds.Named(networking.KindRule)
+	if !isRegistered {
+		return nil
+	}
 	return []rest.Route{{
 		ID:      "networks.trace",
 		Method:  "GET",
 		Path:    rest.TenantPath + "/network-trace",
-		Action:  auth.Action(networking.RuleKind().Action("read")),
+		Action:  auth.Action(rules.Action("read")),
 		Scope:   hcp.ScopeTenant,
 		CLI:     "network trace",
 		Summary: "Say whether a connection is allowed, or what stops it",
@@ -55,7 +59,7 @@ func traceEnd(c *rest.Call, param string) (end trace.End, _ error) {
 	if ip, err := netip.ParseAddr(text); err == nil && ip.Zone() == "" {
 		return trace.End{Address: ip.Unmap()}, nil
 	} else if text == "" {
-		return end, rest.BadField("/"+param, "required", param+" must be a VM or an IP address")
+		return end, rest.BadQuery(param, "required", param+" must be a VM or an IP address")
 	}
 	ref, err := c.Ref(text, "vm")
 	if err != nil {

@@ -12,7 +12,6 @@ import (
 	"github.com/lotuscloud/hcp/internal/engine/kind"
 	"github.com/lotuscloud/hcp/internal/engine/netsync"
 	"github.com/lotuscloud/hcp/internal/engine/resource"
-	"github.com/lotuscloud/hcp/internal/providers/backend"
 	"github.com/lotuscloud/hcp/internal/services/networking"
 	"github.com/lotuscloud/hcp/internal/services/networking/network"
 	"github.com/lotuscloud/hcp/persistence"
@@ -58,7 +57,7 @@ func (p *Project) Trace(ctx context.Context, from, to End, port string) (v1.Netw
 	case from.VM != "":
 		result = w.Trace(from.VM, to.Address, packet)
 	case from.Address.Is4() != to.Address.Is4():
-		return v1.NetworkTrace{}, hcp.InvalidField("/from", "invalid_address", "from and to must have the same IP version")
+		return v1.NetworkTrace{}, hcp.InvalidField("?from", "invalid_address", "from and to must have the same IP version")
 	default:
 		result = w.TraceInbound(from.Address, to.Address, packet)
 	}
@@ -82,13 +81,11 @@ func (w World) hasPorts(vm string) bool { return byID[network.VM](w, vm).ID != "
 func (p *Project) load(ctx context.Context) (w World, _ error) {
 	w = World{Names: map[string]string{}, Stopped: map[string]bool{}, Disconnected: map[string]string{},
 		Floating: map[netip.Addr]string{}}
-	provider, _, err := backend.Find(ctx, p.Store, network.Service)
-	if err != nil {
+	settings, err := networking.ProviderSettings(ctx, p.Store)
+	if err != nil && !hcp.IsCode(err, hcp.CodeFeatureNotSupported) { // Without a provider, no VM is on a subnet.
 		return w, err
 	}
-	if w.Settings, err = network.SettingsOf(provider.Options); err != nil {
-		return w, hcp.Errorf(hcp.CodeProviderUnavailable, "provider_misconfigured", "the provider's registration cannot be used").WithCause(err)
-	}
+	w.Settings = settings
 	var resources []resource.Resource
 	for _, name := range []string{networking.KindVPC, networking.KindSubnet, networking.KindSecurityGroup, networking.KindRule,
 		networking.KindLoadBalancer, networking.KindVirtualIP, networking.KindFloatingIP, networking.KindRoute, networking.KindPeering} {

@@ -12,7 +12,7 @@ import (
 
 // ParsePacket takes PROTOCOL/PORT, icmp/TYPE, or a protocol that has no ports. icmp alone is an echo request.
 func ParsePacket(text string, to netip.Addr) (p network.Packet, _ error) {
-	invalid := hcp.InvalidField("/port", "invalid_ports", "port must have a form such as tcp/443, udp/53, icmp, icmp/3 or esp")
+	invalid := hcp.InvalidField("?port", "invalid_ports", "port must have a form such as tcp/443, udp/53, icmp, icmp/3 or esp")
 	name, detail, hasDetail := strings.Cut(strings.ToLower(strings.TrimSpace(text)), "/")
 	if name == "icmp" {
 		name = map[bool]string{true: "icmpv4", false: "icmpv6"}[!to.Is6()]
