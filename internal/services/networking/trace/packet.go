@@ -10,14 +10,18 @@ import (
 	"github.com/lotuscloud/hcp/internal/services/networking/network"
 )
 
-// ParsePacket takes PROTOCOL/PORT, icmp/TYPE, or a protocol that has no ports. icmp alone is an echo request.
+// ParsePacket takes PROTOCOL/PORT, icmp/TYPE, the name of another protocol, or NUMBER/any. icmp alone is an echo request.
 func ParsePacket(text string, to netip.Addr) (p network.Packet, _ error) {
-	invalid := hcp.InvalidField("?port", "invalid_ports", "port must have a form such as tcp/443, udp/53, icmp, icmp/3 or esp")
+	invalid := hcp.InvalidField("?port", "invalid_ports", "port must have a form such as tcp/443, udp/53, icmp, icmp/3, esp or 89/any")
 	name, detail, hasDetail := strings.Cut(strings.ToLower(strings.TrimSpace(text)), "/")
 	if name == "icmp" {
 		name = map[bool]string{true: "icmpv4", false: "icmpv6"}[!to.Is6()]
 	}
-	p.Protocol, _ = network.ProtocolNumber(name)
+	protocol, isKnown := network.ProtocolNumber(name)
+	if !isKnown || !hasDetail && strings.Trim(name, "0123456789") == "" { // A bare 22 or 80 is meant as a port.
+		return p, invalid
+	}
+	p.Protocol = protocol
 	number, err := strconv.ParseUint(detail, 10, 16)
 	switch {
 	case hasPorts(p) && err == nil && number > 0:
@@ -26,7 +30,7 @@ func ParsePacket(text string, to netip.Addr) (p network.Packet, _ error) {
 		p.ICMPType = echoRequest(p)
 	case isICMP(p) && err == nil && number < 256:
 		p.ICMPType = uint8(number)
-	case p.Protocol == 0 || hasPorts(p) || hasDetail:
+	case hasPorts(p) || isICMP(p) || hasDetail && detail != "any":
 		return p, invalid
 	}
 	return p, nil
