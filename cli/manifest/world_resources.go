@@ -112,7 +112,8 @@ func (in *inventory) stored(r v1.Resource, f v1.KindField) any {
 	if id := in.resolvedID(r, f); id != "" && value != "" {
 		return in.candidates[f.Names].Spell(id)
 	}
-	if f.Ref != vmKind().Name || f.IsAddress(value) || in.of(vmKind()).err != nil {
+	// A field that can be an address cannot be empty, so it keeps the ID of a deleted VM.
+	if f.Ref != vmKind().Name || f.OrAddress || in.of(vmKind()).err != nil {
 		return value
 	}
 	isDeleted := func(id string) bool { return in.find(reference{vmKind(), id}) == nil }

@@ -53,7 +53,7 @@ func checkReference(p *project, v variant) {
 	orphaned := p.settled()
 	p.expectNoWider(before, orphaned, "the delete of its "+target.kind.Name)
 	referring := fmt.Sprintf("%+v", orphaned.filter(func(key string) bool { return r.touched[key] != nil }))
-	for _, address := range regexp.MustCompile(`\d+(\.\d+){3}`).FindAllString(fmt.Sprint(before[target.id]), -1) {
+	for _, address := range regexp.MustCompile(`\d+(\.\d+){3}`).FindAllString(fmt.Sprint(target.own[target.id]), -1) {
 		isKept := regexp.MustCompile(regexp.QuoteMeta(address) + `\b`).MatchString(referring)
 		p.expect(!isKept, "the providers still have the address %s, which another %s can get: %s", address, target.kind.Name, referring)
 	}

@@ -94,11 +94,13 @@ func (p *project) example(k kind.Kind, name string) kind.Body {
 	}
 	if k.Name == kind.VM {
 		body["networks"] = []string{p.target("subnet", "web").id}
+	} else if k.Name == "vpc" && strings.HasPrefix(name, "extra") { // A peer must not overlap.
+		body["cidr"] = "10.1.0.0/16"
 	}
 	for _, f := range k.Fields {
 		if list, isList := body[f.Name].([]any); isList && targetKindOf(f) != "" {
 			p.refer(body, f, list[0].(string))
-		} else if name, isSet := body[f.Name].(string); isSet && targetKindOf(f) != "" {
+		} else if name, isSet := body[f.Name].(string); isSet && targetKindOf(f) != "" && !f.IsAddress(name) {
 			p.refer(body, f, name)
 		}
 	}
@@ -148,10 +150,10 @@ func (p *project) tryCreate(k kind.Kind, body kind.Body, send func(method, path 
 	return r
 }
 
-// bodyOf returns the body of a variant. A reference that the example lacks may take the place of one of its fields.
+// bodyOf returns the body of a variant. A reference that the example lacks may take the place of its optional fields.
 func (p *project) bodyOf(v variant) kind.Body {
 	body := p.example(v.Kind, p.unique(v.Kind, "subject"))
-	if v.field.Name == "" || body[v.field.Name] != nil {
+	if v.field.Name == "" || body[v.field.Name] != nil && !v.field.IsAddress(body[v.field.Name]) {
 		return body
 	}
 	p.refer(body, v.field, "extra")
@@ -162,7 +164,12 @@ func (p *project) bodyOf(v variant) kind.Body {
 			return candidate
 		}
 	}
-	return body // Its create reports the error.
+	for _, f := range v.Fields {
+		if !f.Required && f.Name != v.field.Name {
+			delete(body, f.Name)
+		}
+	}
+	return body // If this is refused too, its create reports the error.
 }
 
 // create creates the resource under test.

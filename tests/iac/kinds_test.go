@@ -42,7 +42,7 @@ func kindExample(k v1.Kind, receiver string) (hcl string) {
 			continue
 		case f.Ref != "" && f.Type == v1.FieldStrings:
 			text = "[" + kindType(f.Ref) + ".example.id]"
-		case f.Ref != "":
+		case f.Ref != "" && !f.IsAddress(k.Example[f.Name]):
 			text = kindType(f.Ref) + ".example.id"
 		}
 		hcl += f.Name + " = " + text + "\n"

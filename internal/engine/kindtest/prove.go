@@ -91,7 +91,7 @@ func exampleOf(k kind.Kind, name string) map[string]any {
 func (p *proof) createReferenced(k kind.Kind) {
 	for _, f := range k.Fields {
 		names, isList := k.Example[f.Name].([]any)
-		if name, isSet := k.Example[f.Name].(string); isSet && !isList && name != "" {
+		if name, isSet := k.Example[f.Name].(string); isSet && !isList && name != "" && !f.IsAddress(name) {
 			names = []any{name}
 		}
 		for _, name := range names {
