@@ -258,6 +258,27 @@ func TestRunningVMChangesItsISOButNotItsBootOrder(t *testing.T) {
 	}
 }
 
+// A guest that reset its drive while libvirt had the tray open made every later change of the medium fail.
+func TestISOChangesAfterTheGuestHasClosedTheTrayByAReset(t *testing.T) {
+	m := newMigrant(t, func(*drivers.Spec) {})
+	one, two := m.importISO(bytes.Repeat([]byte("one "), 1<<14)), m.importISO(bytes.Repeat([]byte("two "), 1<<14))
+	m.repeat(m.setISO(one, false), drivers.NoteAlreadyThere)
+	m.source.virsh(t, "start", "--paused", m.ref.ID)
+	alias := m.source.virsh(t, "dumpxml", "--xpath", "//disk[serial='hcp-iso']/alias", m.ref.ID)
+	drive := strings.Split(alias, `"`)[1]
+	monitor := func(command string) string { return m.source.virsh(t, "qemu-monitor-command", m.ref.ID, command) }
+	monitor(`{"execute": "blockdev-open-tray", "arguments": {"id": "` + drive + `"}}`)
+	for _, write := range []string{"0x3f6 4", "0x3f6 0", "0x376 4", "0x376 0"} { // The software reset of both IDE channels.
+		monitor(`{"execute": "human-monitor-command", "arguments": {"command-line": "o /b ` + write + `"}}`)
+	}
+	m.source.virsh(t, "resume", m.ref.ID)
+	isOpenInQEMU := strings.Contains(monitor(`{"execute": "query-block"}`), `"tray_open":true`)
+	if xml := m.source.virsh(t, "dumpxml", m.ref.ID); isOpenInQEMU || !strings.Contains(xml, "tray='open'") {
+		t.Fatalf("libvirt and QEMU do not disagree about the tray of %s: %s", drive, xml)
+	}
+	m.repeat(m.setISO(two, false), drivers.NoteAlreadyThere)
+}
+
 func TestWindowsInstallerGetsEmulatedDevicesAndACloneThoseOfItsSource(t *testing.T) {
 	windows := func(s *drivers.Spec) {
 		s.OS, s.Firmware, s.Networks = hcp.OSWindows, hcp.FirmwareUEFI, []string{"default"}

@@ -1,7 +1,9 @@
 package libvirt
 
 import (
+	"cmp"
 	"context"
+	"fmt"
 	"io"
 	"slices"
 	"strings"
@@ -98,8 +100,28 @@ func (m *machine) changeMedium(ctx context.Context, drive *libvirtxml.DomainDisk
 			if pause(ctx, time.Duration(attempt)*250*time.Millisecond) != nil || drivers.MaySend(ctx) != nil {
 				return err
 			}
+			if err := reopenTray(lv, dom); err != nil {
+				return err
+			}
 		}
 	})
+}
+
+// reopenTray opens the tray of the ISO drive if libvirt takes it for open, and therefore no longer opens it. QEMU sends
+// no event when the guest closes a tray by resetting its drive, and libvirt has no call that corrects its state.
+func reopenTray(lv *golibvirt.Libvirt, dom golibvirt.Domain) error {
+	raw, err := lv.DomainGetXMLDesc(dom, 0)
+	var live libvirtxml.Domain
+	if err := cmp.Or(err, live.Unmarshal(raw)); err != nil {
+		return err
+	}
+	drive := isoDrive(live.Devices)
+	if drive == nil || drive.Alias == nil || drive.Target.Tray != "open" {
+		return nil
+	}
+	command := fmt.Sprintf(`{"execute": "blockdev-open-tray", "arguments": {"id": %q, "force": true}}`, drive.Alias.Name)
+	_, err = lv.QEMUDomainMonitorCommand(dom, command, 0)
+	return err
 }
 
 func (m *machine) defineISODrive(ctx context.Context, medium *libvirtxml.DomainDiskSource, bootsFirst bool) error {
