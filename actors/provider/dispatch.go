@@ -104,7 +104,7 @@ func (a *Actor) run(w queued, settle func(error)) {
 func (a *Actor) session() Session {
 	s := Session{Driver: a.driver, DriverName: a.cluster.Driver, ClusterEpoch: a.epoch, Holder: a.holder,
 		CallTimeout: a.deps.Policy.CallTimeout, MaySend: a.deps.Standing.MayAct, Admit: a.pace.admit, Uploads: a.uploads,
-		Cordoned: a.cluster.CordonedHosts(), Report: func(o drivers.Observation) { a.self.Tell(reported{o}) }}
+		Cordoned: a.cluster.CordonedHosts(), Report: func(o drivers.Observation) { a.self.Tell(reported{obs: o}) }, Record: a.record}
 	if a.cluster.Info != nil {
 		s.Info = *a.cluster.Info
 	}

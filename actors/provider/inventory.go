@@ -168,6 +168,21 @@ func (a *Actor) note(vm hcp.VM, o drivers.Observation, at time.Time) {
 	a.settled.unsettle(o.VM)
 }
 
+// storeTimeout bounds one write of observations.
+const storeTimeout = 10 * time.Second
+
+// record is Session.Record, and runs outside of the mailbox.
+func (a *Actor) record(ctx context.Context, o drivers.Observation) {
+	ctx, cancel := context.WithTimeout(ctx, 2*storeTimeout) // Another write may be ahead of it.
+	defer cancel()
+	stored := make(chan struct{})
+	a.self.Tell(reported{o, stored})
+	select {
+	case <-stored:
+	case <-ctx.Done():
+	}
+}
+
 // onReported takes what a job of ours has just read.
 func (a *Actor) onReported(m reported) {
 	if m.obs.VM == "" {
@@ -175,6 +190,12 @@ func (a *Actor) onReported(m reported) {
 		return
 	}
 	a.note(hcp.VM{}, m.obs, a.deps.Clock.Now())
+	if m.stored != nil { // The row is written even if it looks unchanged, because a write in flight may replace it.
+		row := ObservedOf(m.obs, a.deps.Clock.Now())
+		row.Cluster = a.id
+		a.fresh[row.VM], a.awaiting = row, append(a.awaiting, m.stored)
+		a.flush()
+	}
 	old, isStored := a.stored[keyOf(m.obs.VM)]
 	current, _ := a.lastObserved(m.obs.VM)
 	mayHaveLostAddress := m.obs.Power == hcp.PowerRunning && old.addresses != 0 && old.addresses != current.addresses
@@ -239,11 +260,15 @@ func (a *Actor) flush() {
 		rows = append(rows, o)
 	}
 	a.fresh = map[hcp.VMID]hcp.Observed{}
-	by := a.governor()
+	by, awaiting := a.governor(), a.awaiting
+	a.awaiting = nil
 	go func() {
-		ctx, cancel := context.WithTimeout(context.Background(), 10*time.Second)
+		ctx, cancel := context.WithTimeout(context.Background(), storeTimeout)
 		defer cancel()
 		a.self.Tell(storedRows{rows, a.deps.Store.PutObserved(ctx, by, rows)})
+		for _, stored := range awaiting {
+			close(stored)
+		}
 	}()
 }
 
@@ -259,6 +284,9 @@ func (a *Actor) onStored(m storedRows) {
 	}
 	for _, o := range m.rows {
 		a.stored[keyOf(o.VM)] = summarize(o)
+	}
+	if len(a.awaiting) > 0 {
+		a.flush()
 	}
 }
 

@@ -103,7 +103,11 @@ func (w *worker) do(ctx context.Context, def saga.Definition) []saga.StepResult 
 	}
 	results := saga.Run(ctx, def, w.run.Step, w.input)
 	for _, r := range results {
-		if r.Change.Observed != nil && w.session.Report != nil {
+		switch {
+		case r.Change.Observed == nil:
+		case w.job.Kind == hcp.JobSetHA && w.session.Record != nil: // A rebuild that follows reads the setting from the inventory.
+			w.session.Record(ctx, *r.Change.Observed)
+		case w.session.Report != nil:
 			w.session.Report(*r.Change.Observed)
 		}
 	}

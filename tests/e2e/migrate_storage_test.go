@@ -229,7 +229,7 @@ func TestHAIsTurnedOnAndSurvivesARebuild(t *testing.T) {
 		})
 	}
 	asOperator(t, u.w, "vm ha enable web", hcp.ExitOK, "running")
-	isProtected(true)
+	asOperator(t, u.w, "vm describe web", hcp.ExitOK, "High availability") // The job ends only after the setting is stored.
 	runAsTenant(t, u.w, "vm rebuild web --yes", hcp.ExitOK, "turns that on again")
 	isProtected(true)
 	if count, err := u.w.Sim.Count(t.Context(), simapi.OpSetHA); err != nil || count.Effects != 2 {
