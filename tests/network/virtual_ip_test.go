@@ -109,7 +109,7 @@ func TestKeepalivedMovesAVirtualIPWhileHCPDIsDown(t *testing.T) {
 	n.create(t, "routes", body{"name": "lab", "vpc": "prod", "destination": "fd00:9::/48", "next_hop": first.ip[v6]})
 	n.create(t, "private-zones", body{"name": "prod", "vpc": "prod", "domain": "prod.internal"})
 	n.Kill()
-	t.Cleanup(n.Restart) // The harness checks the books at the end.
+	t.Cleanup(n.Restart) // The harness checks the store for consistency at the end.
 
 	at, offices := netip.AddrPortFrom(address, webPort), map[*vm]*host{}
 	for _, member := range []*vm{first, second} {

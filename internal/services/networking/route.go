@@ -105,7 +105,7 @@ func prepareRoute(ctx context.Context, o *Route, env kind.Env) error {
 	}
 	if destination.CIDR.Bits() == 0 {
 		o.Warn("the route also takes the replies to floating IPs, and what the next hop itself sends into VPC %s; "+
-			"give the next hop a NIC in another network as its way out", vpc.Name)
+			"give the next hop a NIC in another network for outbound traffic", vpc.Name)
 	}
 	return checkNextHop(ctx, o, netsync.Reader{Store: env.Store}, vpc, destination.Except)
 }

@@ -9,7 +9,7 @@ import (
 	"github.com/lotuscloud/hcp/internal/services/networking/ovn/ovsdb"
 )
 
-// route also keeps the public network from using the VPC's address as its way to the destination.
+// route also keeps the public network from using the VPC's address as a gateway to the destination.
 func (t *translation) route(o network.Route) {
 	columns := ovsdb.Row{"nexthop": "discard"}
 	var needs []ref
