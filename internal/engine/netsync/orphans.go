@@ -54,6 +54,13 @@ func (f *follower) storeOrphans(ctx context.Context) error {
 	return err
 }
 
+// HasOrphans reports whether the last scan of a provider has found any.
+func (r Reader) HasOrphans(ctx context.Context, providerID string) (bool, error) {
+	var recorded orphanRecord
+	_, err := r.ReadRecord(ctx, recordOrphans, providerID, &recorded)
+	return len(recorded.Orphans) > 0, err
+}
+
 // ListOrphans returns the orphans of all providers, and the names of the providers whose orphans are unknown because no
 // scan has finished since the store was restored.
 func (s *Syncer) ListOrphans(ctx context.Context) (all []Orphan, uncompared []string, err error) {

@@ -14,6 +14,9 @@ type findings struct {
 	areOrphansStored bool
 	scannedAfter     time.Time // Reader.LastResume when the last complete scan began
 
+	differing         []hcp.ProjectID // the body of recordDiffering
+	isDifferingStored bool
+
 	// scannedFor is the request for a repair that the last complete scan has served. repairs counts the objects changed since.
 	scannedFor time.Time
 	repairs    int

@@ -3,11 +3,13 @@ package netsync_test
 import (
 	"net/netip"
 	"testing"
+	"time"
 
 	v1 "github.com/lotuscloud/hcp/api/v1"
 	"github.com/lotuscloud/hcp/domain/hcp"
 	"github.com/lotuscloud/hcp/internal/engine/netsync"
 	"github.com/lotuscloud/hcp/internal/services/networking"
+	"github.com/lotuscloud/hcp/internal/services/networking/network"
 	"github.com/lotuscloud/hcp/internal/services/networking/trace"
 )
 
@@ -51,6 +53,23 @@ func TestNothingIsAppliedWhileRepairsAreHeld(t *testing.T) {
 	lift()
 	w.follow()
 	expect("after the repair", "applied", 0)
+
+	w.tamper(group, nil)
+	w.net.fail(group, rejected())
+	w.pass(driftInterval)
+	expect("while the repair fails", "unconfirmed", 1)
+	other := networking.DoubtAbout(t.Context(), w.Store, w.syncer.Providers, hcp.ProjectID(w.ids.New(hcp.KindProject)))
+	w.expect("the doubt in another project", other, "")
+	w.net.fail(group, nil)
+	w.pass(time.Minute)
+	expect("after the retry", "applied", 0)
+
+	forgotten := w.ids.New(hcp.IDKindOf(networking.KindRoute))
+	w.tamper(forgotten, network.Route{ID: forgotten, VPC: w.vpc})
+	w.pass(driftInterval)
+	expect("beside a route that the store does not know", "applied", 1)
+	w.tamper(forgotten, nil)
+	w.pass(driftInterval)
 	w.freeze(hcp.Observe("", "restored", w.clock.Now()))
 	expect("in observe mode", "unconfirmed", 1)
 }

@@ -19,6 +19,9 @@ func (f *follower) storeProgress(ctx context.Context, isIdle bool) error {
 	if !f.hasScanned && f.failed == 0 { // The findings of the last leader still hold.
 		return nil
 	}
+	if err := f.storeDiffering(ctx); err != nil {
+		return err
+	}
 	unrepaired, err := f.unrepaired(ctx)
 	if err != nil {
 		return err

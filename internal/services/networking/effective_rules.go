@@ -57,7 +57,7 @@ func EffectiveRules(ctx context.Context, r netsync.Reader, providers Providers, 
 
 // DoubtAbout returns why the host of one of these VMs is not known to enforce what the store has, or "" if all are.
 func DoubtAbout(ctx context.Context, store persistence.Store, providers Providers, project hcp.ProjectID, vms ...string) string {
-	if why, err := heldRepair(ctx, store, project); err != nil {
+	if why, err := knownDifference(ctx, store, project); err != nil {
 		return hcp.AsError(err).Message
 	} else if why != "" {
 		return why
@@ -76,20 +76,27 @@ func DoubtAbout(ctx context.Context, store persistence.Store, providers Provider
 	return ""
 }
 
-// heldRepair returns why the provider may differ from the store for as long as a freeze lasts, or "".
-func heldRepair(ctx context.Context, store persistence.Store, project hcp.ProjectID) (string, error) {
+// knownDifference returns why the provider may differ from what the store has for a project, or "".
+func knownDifference(ctx context.Context, store persistence.Store, project hcp.ProjectID) (string, error) {
 	freezes, err := persistence.ReadRecords[hcp.Freeze](ctx, store, persistence.RecordFreeze, "")
-	freeze := hcp.Freezes(freezes).Of("", project, "")
-	if freeze == nil {
+	if err != nil {
 		return "", err
-	} else if freeze.Observe {
+	}
+	if hcp.Freezes(freezes).Observing() != nil {
 		return "HCP's database was restored, and has not been compared with the network provider yet", nil
 	}
 	provider, _, err := backend.Find(ctx, store, network.Service)
-	if len(provider.Unrepaired) == 0 {
+	if err != nil {
 		return "", err
 	}
-	return "the network provider may differ from HCP's database, and is not repaired while the project is frozen", nil
+	differs, err := netsync.Reader{Store: store}.Differs(ctx, provider.ID, project)
+	switch {
+	case !differs:
+		return "", err
+	case hcp.Freezes(freezes).Of("", project, "") != nil:
+		return "the network provider differs from HCP's database, and is not repaired while the project is frozen", nil
+	}
+	return "the network provider differs from HCP's database in this project, and has not been repaired yet", nil
 }
 
 // ruleFacts is what decides the effective rules of one VM.

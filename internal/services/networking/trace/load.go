@@ -12,6 +12,7 @@ import (
 	"github.com/lotuscloud/hcp/internal/engine/kind"
 	"github.com/lotuscloud/hcp/internal/engine/netsync"
 	"github.com/lotuscloud/hcp/internal/engine/resource"
+	"github.com/lotuscloud/hcp/internal/providers/backend"
 	"github.com/lotuscloud/hcp/internal/services/networking"
 	"github.com/lotuscloud/hcp/internal/services/networking/network"
 	"github.com/lotuscloud/hcp/persistence"
@@ -86,6 +87,9 @@ func (p *Project) load(ctx context.Context) (w World, _ error) {
 		return w, err
 	}
 	w.Settings = settings
+	if err := p.noteOrphans(ctx); err != nil {
+		return w, err
+	}
 	var resources []resource.Resource
 	for _, name := range []string{networking.KindVPC, networking.KindSubnet, networking.KindSecurityGroup, networking.KindRule,
 		networking.KindLoadBalancer, networking.KindVirtualIP, networking.KindFloatingIP, networking.KindRoute, networking.KindPeering} {
@@ -144,6 +148,21 @@ func (p *Project) note(ctx context.Context, w World, r resource.Resource) error 
 		return err
 	}
 	return nil
+}
+
+// noteOrphans cannot tell whose they are. A route or a peering among them may be in one of the project's VPCs.
+func (p *Project) noteOrphans(ctx context.Context) error {
+	provider, _, err := backend.Find(ctx, p.Store, network.Service)
+	if hcp.IsCode(err, hcp.CodeFeatureNotSupported) {
+		return nil
+	} else if err != nil {
+		return err
+	}
+	hasOrphans, err := p.HasOrphans(ctx, provider.ID)
+	if hasOrphans {
+		p.caveats = append(p.caveats, "network resources that are newer than HCP's restored database may still be in force")
+	}
+	return err
 }
 
 func (p *Project) unfinished(what string) {
