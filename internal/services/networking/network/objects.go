@@ -11,6 +11,8 @@ type VPC struct {
 	Uplinks []Uplink
 	// HasZones is set while it has a PrivateZone.
 	HasZones bool
+	// KeepsDenials makes the provider keep the destinations that it denies, whatever its Settings are.
+	KeepsDenials bool
 }
 
 // Uplink is a VPC's address on the public network, and the next hop there.

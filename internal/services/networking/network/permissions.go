@@ -11,6 +11,26 @@ import (
 // AllEgress is the permission of a security group that does not restrict outbound traffic, and of a VM without groups.
 const AllEgress = "all outbound traffic"
 
+// DeniedEgress is the permission of a VPC to reach what its provider denies, and the provider's Settings do not.
+const DeniedEgress = "outbound traffic to destinations that the operator had denied"
+
+// Permissions implements backend.Permitting.
+func (o VPC) Permissions() []string {
+	if len(o.Uplinks) == 0 || o.KeepsDenials {
+		return nil
+	}
+	return []string{DeniedEgress}
+}
+
+// PermittedIfAbsent returns all permissions, because a provider that lacks the VPC denies it nothing.
+func (o VPC) PermittedIfAbsent() []string { return o.Permissions() }
+
+// Without implements backend.Permitting.
+func (o VPC) Without(permissions []string) backend.Object {
+	o.KeepsDenials = o.KeepsDenials || slices.Contains(permissions, DeniedEgress)
+	return o
+}
+
 // Permission names the traffic that the rule allows.
 func (r Rule) Permission() string {
 	traffic, peer := r.Protocol+" traffic", r.Group

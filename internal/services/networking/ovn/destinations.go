@@ -6,7 +6,9 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/lotuscloud/hcp/internal/providers/backend"
 	"github.com/lotuscloud/hcp/internal/services/networking/network"
+	"github.com/lotuscloud/hcp/internal/services/networking/ovn/ovsdb"
 )
 
 // The priorities of the router policies for denied destinations, above those that check the source.
@@ -39,6 +41,47 @@ func (t *translation) denyDestinations(vpc string, uplink netip.Addr, own string
 	if resolvers := ofFamily(t.DNS, uplink); len(resolvers) > 0 {
 		except("%[1]s.dst == {%[2]s} && (udp.dst == %[3]d || tcp.dst == %[3]d)", ip, join(resolvers, ", "), network.DNSPort)
 	}
+}
+
+// keepDenials changes the rows of a VPC with network.VPC.KeepsDenials so that they open no destination that is denied now.
+func (have state) keepDenials(o backend.Object, want []*row) []*row {
+	vpc, isVPC := o.(network.VPC)
+	if !isVPC || !vpc.KeepsDenials {
+		return want
+	}
+	lifted, excepted := have.openings(vpc.ID, want)
+	want = slices.DeleteFunc(want, func(r *row) bool { return slices.Contains(excepted, r) })
+	for _, old := range lifted {
+		want = append(want, &row{ref: old.ref, columns: old.columns, parents: old.parents})
+	}
+	return want
+}
+
+// openings returns the denials of a VPC that the wanted rows lack, and the exceptions that they add to its denials.
+func (have state) openings(vpc string, want []*row) (lifted []*stored, excepted []*row) {
+	isDenial := func(s *stored) bool {
+		return s.table == tablePolicy && ovsdb.Get[int](s.columns, "priority") == priorityDenied
+	}
+	if !slices.ContainsFunc(have.byOwner[vpc], isDenial) {
+		return nil, nil
+	}
+	for _, r := range want {
+		if r.table == tablePolicy && r.columns["priority"] == priorityException && have.rows[r.uuid] == nil {
+			excepted = append(excepted, r)
+		}
+	}
+	return slices.DeleteFunc(have.obsolete(vpc, want), func(s *stored) bool { return !isDenial(s) }), excepted
+}
+
+func (v *view) permittedOfVPC(o network.VPC) []string {
+	rows, err := translate(v.settings, o)
+	if err != nil { // No sync can change the VPC, and none may open it once its options are corrected.
+		rows = nil
+	}
+	if lifted, excepted := v.openings(o.ID, rows); len(lifted)+len(excepted) > 0 {
+		return nil
+	}
+	return o.Permissions()
 }
 
 func cidrsOfFamily(cidrs []netip.Prefix, like netip.Addr) []netip.Prefix {

@@ -1,9 +1,11 @@
 package ovn
 
 import (
+	"slices"
 	"strings"
 	"testing"
 
+	"github.com/lotuscloud/hcp/internal/providers/backend"
 	"github.com/lotuscloud/hcp/internal/services/networking/network"
 )
 
@@ -47,5 +49,51 @@ func TestDeniedDestinationsAreDropped(t *testing.T) {
 	}
 	if got := trace(c.routerMAC("subnet_front_t"), microflow(ssh, ip("10.0.1.10"), ip("10.0.2.5"))); !strings.Contains(got, "output(") {
 		t.Errorf("the VPC's own addresses are denied:\n%s", got)
+	}
+}
+
+// A restored store has the provider's options from the time of its backup.
+func TestOlderOptionsOpenNoDeniedDestination(t *testing.T) {
+	c, trace := startWithClient(t)
+	vpc := c.object("vpc_t").(network.VPC)
+	configure := func(denied, allowed string) (isPermitted bool) {
+		t.Helper()
+		config := configOf(c.Central)
+		config.Options[network.OptionDenied], config.Options[network.OptionAllowed] = denied, allowed
+		c.provider = openProvider(t, config)
+		permitted, err := c.Permitted(t.Context(), vpc)
+		if err != nil {
+			t.Fatal(err)
+		}
+		return len(permitted) > 0
+	}
+	leaves := func(to string) bool {
+		ssh := microflow(network.Packet{Protocol: 6, Port: 22}, ip("10.0.1.10"), ip(to))
+		return strings.Contains(trace(c.routerMAC("subnet_front_t"), ssh), "arp {")
+	}
+	if !configure("10.0.0.0/8", "") {
+		t.Error("the first denial counts as an opening")
+	}
+	c.put(vpc)
+	if !configure("10.0.0.0/8", "") {
+		t.Error("unchanged options count as an opening")
+	}
+	held := vpc.Without([]string{network.DeniedEgress})
+	for _, older := range [][2]string{{"", ""}, {"10.0.0.0/8", "10.8.0.0/16"}, {"192.0.2.0/24", ""}} {
+		if configure(older[0], older[1]) {
+			t.Errorf("the options %q count as no opening", older)
+		}
+		c.put(held)
+		drifted, err := c.Drifted(t.Context(), []backend.Object{held})
+		if err != nil || slices.Contains(drifted, vpc.ID) || leaves("10.8.0.1") || !leaves("198.51.100.1") {
+			t.Errorf("with the options %q, 10.8.0.1 is reached: %t; drifted: %v, %v", older, leaves("10.8.0.1"), drifted, err)
+		}
+	}
+	if leaves("192.0.2.9") {
+		t.Error("a further denial is not applied while the opening is withheld")
+	}
+	c.put(vpc)
+	if !leaves("10.8.0.1") {
+		t.Error("the denial stays after the opening is applied")
 	}
 }

@@ -17,7 +17,8 @@ func (p *provider) Drifted(ctx context.Context, all []backend.Object) (ids []str
 	}
 	for _, o := range all {
 		id := o.ObjectID()
-		if rows, err := translate(p.settings, p.withChassis(ctx, o)); err != nil || len(p.diff(id, rows, have)) > 0 {
+		rows, err := translate(p.settings, p.withChassis(ctx, o))
+		if err != nil || len(p.diff(id, have.keepDenials(o, rows), have)) > 0 {
 			ids = append(ids, id)
 		}
 		delete(have.byOwner, id)

@@ -20,6 +20,8 @@ func (p *provider) Permitted(ctx context.Context, o backend.Permitting) (permitt
 		return nil, err
 	}
 	switch o := o.(type) {
+	case network.VPC:
+		return v.permittedOfVPC(o), nil
 	case network.LoadBalancer:
 		return v.permittedOfBalancer(o), nil
 	case network.VM:

@@ -59,6 +59,7 @@ func (v *view) plan(ctx context.Context, id string, o backend.Object) ([]ovsdb.O
 	if err != nil {
 		return nil, err
 	}
+	rows = v.keepDenials(o, rows)
 	if err := v.readRelated(ctx, id, rows); err != nil {
 		return nil, err
 	}
