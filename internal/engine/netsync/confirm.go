@@ -26,15 +26,15 @@ func (s *Syncer) Confirm(ctx context.Context, id string) bool {
 	return isConfirmed && err == nil
 }
 
-// tenantsOfJob returns the projects whose objects the job of a resource or a VM changes.
+// tenantsOfJob returns the projects whose hosts enforce the job of a resource or a VM.
 func (s *Syncer) tenantsOfJob(ctx context.Context, id string) (projects []hcp.ProjectID, err error) {
-	ids := []string{id}
-	if from := s.sourceOf(id); from.AffectsOthers {
-		if ids, err = from.objectsOfJob(ctx, Reader{s.Store}, id); err != nil {
+	var peers []string
+	if from := s.sourceOf(id); from.Peers != nil {
+		if peers, err = from.Peers(ctx, Reader{s.Store}, id); err != nil {
 			return nil, err
 		}
 	}
-	for _, object := range ids {
+	for _, object := range append(peers, id) {
 		project, err := s.tenantOf(ctx, object)
 		if err != nil {
 			return nil, err

@@ -43,8 +43,12 @@ func (f *follower) readEvents(ctx context.Context) error {
 		} else if err != nil { // A row that cannot be decoded must not stop the other events.
 			f.log.Warn("failed to find the objects that an event affects", "id", c.id, "err", err)
 		}
+		project := c.project
+		if f.sourceOf(c.id).Peers != nil { // Each task looks up its own, which may be another tenant's.
+			project = ""
+		}
 		for _, id := range ids {
-			f.enqueue(id, c.project, c.rechecks)
+			f.enqueue(id, project, c.rechecks)
 		}
 	}
 	f.pos = events[len(events)-1].Pos
@@ -131,7 +135,9 @@ func (r *relations) objects(ctx context.Context, c change) (ids []string, err er
 	case isFollowed, from.model.Service == r.model.Service && c.isAbandoned:
 		ids, err = r.ofProject(ctx, c.project)
 	}
-	if ids = append(ids, c.id); c.isUnfinished && err == nil {
+	ids = append(ids, c.id)
+	isReleased := c.isEdited && from.Peers != nil // What was withheld from it may have been lacking in the objects that it affects.
+	if err == nil && (c.isUnfinished || isReleased) {
 		var affected []string
 		affected, err = from.objectsOfJob(ctx, r.Reader, c.id)
 		ids = append(ids, affected...)

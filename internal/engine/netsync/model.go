@@ -48,8 +48,9 @@ type Source struct {
 	// Affects returns the IDs of the other objects that a job of the resource must update.
 	// They follow the resource's own object, unless its ID is among them.
 	Affects func(ctx context.Context, r Reader, id string) ([]string, error)
-	// AffectsOthers is set if those objects can belong to another tenant, whose hosts then have to confirm the job too.
-	AffectsOthers bool
+	// Peers returns objects, possibly of other tenants, whose hosts enforce the resource too and have to confirm its jobs.
+	// Only a kind with Peers may affect objects of another tenant.
+	Peers func(ctx context.Context, r Reader, id string) ([]string, error)
 	// OnlyAdds is set if a new resource refers to the objects that it affects, and adds the same to them whatever else refers
 	// to them. Its create then reads no other referrer.
 	OnlyAdds bool

@@ -1,6 +1,7 @@
 package netsync_test
 
 import (
+	"bytes"
 	"context"
 	"testing"
 
@@ -11,6 +12,7 @@ import (
 	"github.com/lotuscloud/hcp/internal/services/networking"
 	"github.com/lotuscloud/hcp/internal/services/networking/network"
 	"github.com/lotuscloud/hcp/persistence"
+	"github.com/lotuscloud/hcp/persistence/fault"
 )
 
 // stalled is a provider with one host that applies nothing, and serves one object.
@@ -94,4 +96,82 @@ func TestAPeeringIsNotConnectedBeforeTheProviderHasBothSides(t *testing.T) {
 	w.await(job, hcp.JobSucceeded)
 	w.expect("the reason after the create", w.disconnection(request), "")
 	w.expect("the subnet's peers", w.net.object(w.subnet).(network.Subnet).Peers, "["+peer+"]")
+}
+
+// NW1: the client's host chooses the member, so a peer's host that is behind keeps sending to a removed one.
+func TestALoadBalancerIsConfirmedByTheHostsOfPeers(t *testing.T) {
+	w := newWorld(t)
+	own, ownProject := w.vpc, w.Project
+	balancer := w.create("load-balancer", fields{"subnet": w.subnet, "listeners": []string{"tcp/80"}})
+	w.switchProject("10.1.0.0/16")
+	w.stallHostOf(w.vpc)
+	w.create("vpc-peering", foreignPeering(w.vpc, own, "10.0.0.0/16"))
+	w.expect("the confirmation without consent", w.syncer.Confirm(t.Context(), balancer), "true")
+	w.Project = ownProject
+	w.create("vpc-peering", foreignPeering(own, w.vpc, "10.1.0.0/16"))
+	w.expect("the confirmation", w.syncer.Confirm(t.Context(), balancer), "false")
+}
+
+func TestAPeeringLeavesAFrozenPeerAlone(t *testing.T) {
+	w := newWorld(t)
+	theirs, theirProject := w.vpc, w.Project
+	w.switchProject("10.1.0.0/16")
+	w.Project, theirProject = theirProject, w.Project
+	w.create("vpc-peering", foreignPeering(theirs, w.vpc, "10.1.0.0/16"))
+	w.Project, theirProject = theirProject, w.Project
+	peering := w.create("vpc-peering", foreignPeering(w.vpc, theirs, "10.0.0.0/16"))
+	w.follow()
+	theirPeers := func() any { return w.net.object(w.subnet).(network.Subnet).Peers }
+
+	lift := w.freeze(hcp.Freeze{Scope: hcp.FreezeProject, Target: string(theirProject.ID)})
+	w.do("vpc-peering", resource.Delete, peering, nil)
+	w.pass(driftInterval)
+	w.expect("whether the provider has the deleted side", w.has(peering), "false")
+	w.expect("the frozen subnet's peers", theirPeers(), "["+w.vpc+"]")
+	lift()
+	w.follow()
+	w.expect("its peers after the freeze", theirPeers(), "[]")
+}
+
+// The second side is stored as if its create had not seen the first.
+func TestSidesWithDifferentRangesPassNothing(t *testing.T) {
+	w := newWorld(t)
+	theirs, theirProject := w.vpc, w.Project
+	w.switchProject("10.1.0.0/16")
+	first := w.create("vpc-peering", foreignPeering(w.vpc, theirs, "10.0.0.0/16"))
+	w.Project = theirProject
+	second := w.create("vpc-peering", foreignPeering(theirs, w.vpc, "10.1.0.0/16"))
+	isClosed := func(id string) any { return w.net.object(id).(network.Peering).IsClosed }
+
+	w.syncer.Store = misstated{w.reads, second}
+	w.check(w.syncer.Sync(t.Context(), second))
+	w.expect("IsClosed of both sides", []any{isClosed(first), isClosed(second)}, "[true true]")
+	w.do("vpc-peering", resource.Delete, second, nil)
+	w.expect("IsClosed after the delete of the wrong side", isClosed(first), "false")
+}
+
+// misstated is a store in which one peering has only a part of the other VPC's range.
+type misstated struct {
+	*fault.Store
+	peering string
+}
+
+func (m misstated) narrow(r *resource.Resource) {
+	if r.ID == m.peering {
+		r.Status = bytes.ReplaceAll(r.Status, []byte("/16"), []byte("/18"))
+	}
+}
+
+func (m misstated) LoadResource(ctx context.Context, id string) (persistence.ResourceState, error) {
+	st, err := m.Store.LoadResource(ctx, id)
+	m.narrow(&st.Resource)
+	return st, err
+}
+
+func (m misstated) ListResources(ctx context.Context, f persistence.ResourceFilter) ([]resource.Resource, error) {
+	all, err := m.Store.ListResources(ctx, f)
+	for i := range all {
+		m.narrow(&all[i])
+	}
+	return all, err
 }

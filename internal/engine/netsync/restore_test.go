@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/lotuscloud/hcp/domain/hcp"
+	"github.com/lotuscloud/hcp/internal/engine/journal"
 	"github.com/lotuscloud/hcp/internal/engine/netsync"
 	"github.com/lotuscloud/hcp/internal/engine/resource"
 	"github.com/lotuscloud/hcp/internal/providers/backend"
@@ -32,6 +33,19 @@ func (w *world) expectWithheld(want ...string) []netsync.Withheld {
 		w.t.Errorf("withheld are %q, want %q", got, want)
 	}
 	return found
+}
+
+// applyWithheld commits what the operator's request does, and runs the followers without a scan.
+func (w *world) applyWithheld(found []netsync.Withheld) {
+	w.t.Helper()
+	changes, err := netsync.Release(w.t.Context(), w.Store, found)
+	w.check(err)
+	j := journal.Writer{Now: w.clock.Now(), NewID: w.ids.New, Commit: persistence.Commit{Records: changes}}
+	for _, one := range found {
+		j.AddEvent(journal.Subject{LRN: one.LRN, Project: one.Project}, hcp.EventResourceUpdated, nil, hcp.EventData{})
+	}
+	w.check(w.Store.Commit(w.t.Context(), j.Commit))
+	w.follow()
 }
 
 // storageWorld adds a simulated object storage provider.

@@ -115,8 +115,25 @@ func TestARestoreOpensNoRouteOrPeering(t *testing.T) {
 	w.tamper(string(vm.ID), closed)
 	w.resume()
 	w.lead()
-	w.expectWithheld("routing 192.168.0.0/16 through 10.0.1.44", "the use of the addresses 192.168.0.0/16", "peering with "+w.vpc)
+	found := w.expectWithheld("routing 192.168.0.0/16 through 10.0.1.44", "the use of the addresses 192.168.0.0/16", "peering with "+w.vpc)
 	w.expect("the next hop", w.nextHop(route), "invalid IP")
 	w.expectFurther(vm, "[]")
 	w.expect("IsClosed", w.net.object(consent).(network.Peering).IsClosed, "true")
+
+	w.pass(driftInterval)
+	w.expect("the subnet's peers", w.net.object(w.subnet).(network.Subnet).Peers, "[]")
+	w.applyWithheld(found)
+	w.expect("the subnet's peers after apply-withheld", w.net.object(w.subnet).(network.Subnet).Peers, "["+peer+"]")
+}
+
+func TestARestoreLiftsNoDenial(t *testing.T) {
+	w := newWorld(t)
+	keepsDenials := func() any { return w.net.object(w.vpc).(network.VPC).KeepsDenials }
+	w.tamper(w.vpc, w.net.object(w.vpc).(network.VPC).Without([]string{network.DeniedEgress}))
+	w.resume()
+	w.lead()
+	found := w.expectWithheld(network.DeniedEgress)
+	w.expect("KeepsDenials", keepsDenials(), "true")
+	w.applyWithheld(found)
+	w.expect("KeepsDenials after apply-withheld", keepsDenials(), "false")
 }

@@ -107,8 +107,33 @@ func (s *Syncer) workOf(ctx context.Context, from source, id string) (work unfin
 		}
 	}
 	work.ids, err = from.objectsOfJob(ctx, Reader{s.Store}, id)
+	if err == nil && from.Peers != nil {
+		work.ids, err = s.withoutFrozenPeers(ctx, id, work.ids)
+	}
 	work.total = len(work.ids)
 	return work, err
+}
+
+// withoutFrozenPeers leaves the objects of another tenant's frozen project to drift repair, which waits for the freeze.
+func (s *Syncer) withoutFrozenPeers(ctx context.Context, id string, objects []string) (kept []string, _ error) {
+	freezes, err := persistence.ReadRecords[hcp.Freeze](ctx, s.Store, persistence.RecordFreeze, "")
+	if err != nil || len(freezes) == 0 {
+		return objects, err
+	}
+	own, err := s.tenantOf(ctx, id)
+	if err != nil {
+		return nil, err
+	}
+	for _, object := range objects {
+		project, err := s.tenantOf(ctx, object)
+		if err != nil {
+			return nil, err
+		}
+		if project == own || hcp.Freezes(freezes).Of("", project, "") == nil {
+			kept = append(kept, object)
+		}
+	}
+	return kept, nil
 }
 
 // leadingOfOneKind counts the IDs before the first of another kind. Objects of one kind do not need each other.

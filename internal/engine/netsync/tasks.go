@@ -20,7 +20,7 @@ const slice = time.Second
 // task is an object that must be synced.
 type task struct {
 	id      string
-	project hcp.ProjectID // empty if only the provider had the object
+	project hcp.ProjectID // empty until it is looked up, and if only the provider has the object
 	rank    int           // see orderOf
 
 	// isDrift is set if a scan found a difference that no job or event explains. scanned is what that scan derived.

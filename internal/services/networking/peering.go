@@ -206,7 +206,8 @@ func disagreement(ctx context.Context, r netsync.Reader, o Peering) (reason, mes
 
 func observePeering(ctx context.Context, o *Peering, s kind.Sight) (found kind.Finding, _ error) {
 	reason, message, err := Disconnection(ctx, netsync.Reader{Store: s.Store}, *o)
-	if o.Status.Link.IsUp = reason == ""; reason != "" {
+	o.Status.Link.IsUp = reason == ""
+	if reason != "" {
 		found.Conditions = []hcp.Condition{{Type: "not_connected", Reason: reason, Message: message}}
 	}
 	return found, err
@@ -218,7 +219,14 @@ func derivePeering(ctx context.Context, r netsync.Reader, id string) (backend.Ob
 		return nil, err
 	}
 	vpc, _, err := netsync.Load[VPCSpec, VPCStatus](ctx, r, o.Spec.VPC)
-	return network.Peering{ID: id, VPC: vpc.ID, Peer: o.Spec.Peer(), CIDRs: vpc.Spec.CIDRs(), PeerCIDRs: prefixes(o.Status.PeerCIDRs...)}, err
+	if err != nil {
+		return nil, err
+	}
+	side := network.Peering{ID: id, VPC: vpc.ID, Peer: o.Spec.Peer(), CIDRs: vpc.Spec.CIDRs(), PeerCIDRs: prefixes(o.Status.PeerCIDRs...)}
+	// Two sides that are created at once both pass preparePeering, even if their ranges differ.
+	other, err := otherSideOf(ctx, r, o)
+	side.IsClosed = other.ID != "" && (!other.isAsStated(o) || !areSame(side.CIDRs, other.Status.PeerCIDRs))
+	return side, err
 }
 
 // peersOf returns the VPCs that the VPC of a subnet is connected to.
@@ -237,8 +245,8 @@ func peersOf(ctx context.Context, r netsync.Reader, subnet Subnet) (peers []stri
 	return peers, err
 }
 
-// subnetsOfPeering returns the subnets on both sides, which use each other's load balancers.
-func subnetsOfPeering(ctx context.Context, r netsync.Reader, id string) ([]string, error) {
+// dependentsOfPeering returns the other side, and the subnets of both, which use each other's load balancers.
+func dependentsOfPeering(ctx context.Context, r netsync.Reader, id string) ([]string, error) {
 	o, _, err := netsync.Load[PeeringSpec, PeeringStatus](ctx, r, id)
 	if o.ID == "" {
 		return nil, err
@@ -252,7 +260,7 @@ func subnetsOfPeering(ctx context.Context, r netsync.Reader, id string) ([]strin
 		return idsOf(own), err
 	}
 	theirs, err := subnetsOf(ctx, r, other.Project, other.Spec.VPC)
-	return idsOf(append(own, theirs...)), err
+	return slices.Concat([]string{other.ID}, idsOf(own), idsOf(theirs)), err
 }
 
 func idsOf[S, T any](all []kind.Object[S, T]) (ids []string) {

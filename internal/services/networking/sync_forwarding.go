@@ -92,6 +92,19 @@ func deriveLoadBalancer(ctx context.Context, r netsync.Reader, id string) (backe
 	return balancer, err
 }
 
+// peersOfLoadBalancer returns the VPCs that are connected to its own. The host of a client chooses the member.
+func peersOfLoadBalancer(ctx context.Context, r netsync.Reader, id string) ([]string, error) {
+	o, _, err := netsync.Load[LoadBalancerSpec, LoadBalancerStatus](ctx, r, id)
+	if o.ID == "" {
+		return nil, err
+	}
+	subnet, _, err := netsync.Load[SubnetSpec, SubnetStatus](ctx, r, o.Spec.Subnet)
+	if subnet.ID == "" {
+		return nil, err
+	}
+	return peersOf(ctx, r, subnet)
+}
+
 func selectorOf(r resource.Resource) (map[string]string, error) {
 	o, err := kind.Decode[LoadBalancerSpec, LoadBalancerStatus](r)
 	return o.Spec.Selector, err
