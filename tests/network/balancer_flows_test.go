@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/lotuscloud/hcp/internal/providers/backend"
+	"github.com/lotuscloud/hcp/internal/providers/backendtest"
 	"github.com/lotuscloud/hcp/internal/services/networking/network"
 	"github.com/lotuscloud/hcp/tests/harness"
 )
@@ -29,13 +30,15 @@ func TestForwarding(t *testing.T) {
 			t.Run(name, func(t *testing.T) { t.Parallel(); scenario(t) })
 		}
 	})
+	t.Run("StalledGateway", c.stalledGateway)
 	t.Run("StalledChassis", c.stalledMember)
 }
 
 // flow is one connection that sends without a pause, as a VPN does.
 type flow struct {
-	server atomic.Pointer[string] // that has replied last
-	isOver atomic.Bool
+	server    atomic.Pointer[string] // that has replied last
+	repliedAt atomic.Pointer[time.Time]
+	isOver    atomic.Bool
 }
 
 func (h *host) startFlow(t *testing.T, protocol string, to netip.AddrPort) *flow {
@@ -45,6 +48,7 @@ func (h *host) startFlow(t *testing.T, protocol string, to netip.AddrPort) *flow
 	t.Cleanup(func() { _ = conn.Close() })
 	f := &flow{}
 	f.server.Store(new(""))
+	f.repliedAt.Store(new(time.Now()))
 	go func() {
 		for tick := time.Tick(2 * time.Millisecond); t.Context().Err() == nil; <-tick {
 			_, _ = fmt.Fprintln(conn, "hello")
@@ -55,6 +59,7 @@ func (h *host) startFlow(t *testing.T, protocol string, to netip.AddrPort) *flow
 			line, err := replies.ReadString('\n')
 			if server, _, _ := strings.Cut(line, " "); err == nil {
 				f.server.Store(&server)
+				f.repliedAt.Store(new(time.Now()))
 			} else if protocol == "tcp" {
 				f.isOver.Store(true)
 				return
@@ -77,10 +82,13 @@ func (f *flow) reaches(t *testing.T, server *vm) {
 func (f *flow) isReset(t *testing.T) {
 	t.Helper()
 	harness.Eventually(t, patience, "the connection is reset", func() string {
-		if !f.isOver.Load() {
-			return "it is open"
+		if f.isOver.Load() {
+			return ""
 		}
-		return ""
+		if silent := time.Since(*f.repliedAt.Load()); silent > patience/2 {
+			return fmt.Sprintf("it has stalled, with no reply for %v", silent.Round(time.Second))
+		}
+		return "it still gets replies from " + *f.server.Load()
 	})
 }
 
@@ -139,6 +147,43 @@ func (c *cloud) movedFloatingIP(t *testing.T) {
 		c.sync(t, lb)
 		datagrams.reaches(t, old)
 	})
+}
+
+// NW4: a slow gateway got the new translation and the flush at once, and its cached flows brought the old one back.
+func (c *cloud) stalledGateway(t *testing.T) {
+	vpc, open := c.publicVPC(t), c.openGroup(t)
+	s := c.subnet(t, vpc, 1)
+	old, next := c.boot(t, s, 10, "chassis3", open), c.boot(t, s, 11, "chassis3", open)
+	ip := network.FloatingIP{ID: c.newID("fip"), VPC: vpc.ID, Address: c.publicAddresses()[v4], Target: old.ip[v4]}
+	public := netip.AddrPortFrom(ip.Address, webPort)
+	c.sync(t, ip)
+	c.outside.reaches(t, old.host, public)
+	datagrams, stream := c.outside.startFlow(t, "udp", public), c.outside.startFlow(t, "tcp", public)
+	datagrams.reaches(t, old)
+	stream.reaches(t, old)
+
+	gateway := strings.TrimSpace(c.Exec(t, "outside", "sh", "-ec", `ovn-sbctl --bare --columns=name list Chassis \
+		"$(ovn-sbctl get Port_Binding cr-hcp_`+vpc.ID+`_lrp chassis)"`))
+	signal := func(chassis, name string) {
+		c.Exec(t, chassis, "sh", "-ec", `kill -`+name+` "$(cat "$OVN_RUNDIR/ovn-controller.pid")"`)
+	}
+	ip.Target = next.ip[v4]
+	move := func() string {
+		if _, err := c.driver.Sync(t.Context(), ip.ID, backendtest.Want(ip)); err != nil {
+			return err.Error()
+		}
+		return ""
+	}
+	signal("chassis3", "STOP") // A failover must not wait for the former VM's host.
+	defer signal("chassis3", "CONT")
+	signal(gateway, "STOP")
+	if failure := move(); !strings.Contains(failure, "gateway") {
+		t.Errorf("the move returned %q while the gateway was stalled", failure)
+	}
+	signal(gateway, "CONT")
+	harness.Eventually(t, patience, "the move succeeds", move)
+	datagrams.reaches(t, next)
+	stream.isReset(t)
 }
 
 // settle repeats a sync as the follower of events does.

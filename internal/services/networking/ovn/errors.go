@@ -10,6 +10,8 @@ import (
 
 var errNorthd = errors.New("ovn-northd is not processing changes")
 
+var errGateway = errors.New("ovn-controller on the VPC's gateway chassis is not applying changes")
+
 func isRefusal(err error, kind string) bool {
 	refusal, is := errors.AsType[*ovsdb.Error](err)
 	return is && refusal.Kind == kind
@@ -24,6 +26,10 @@ func failure(err error) error {
 		return hcp.Errorf(hcp.CodeCancelled, "", "the request to the network provider was cancelled").WithCause(err)
 	case errors.Is(err, errNorthd):
 		return hcp.Errorf(hcp.CodeProviderUnavailable, "not_applying", "the network provider is not applying changes").WithCause(err)
+	case errors.Is(err, errGateway):
+		return hcp.Errorf(hcp.CodeProviderUnavailable, "not_applying",
+			"the VPC's gateway has not applied the change, so a former target still gets traffic").
+			WithHint("if this lasts, ask the operator to check the network provider").WithCause(err)
 	case isRefusal(err, ovsdb.ConstraintViolation) || isRefusal(err, ovsdb.IntegrityViolation):
 		return blocked(err)
 	}

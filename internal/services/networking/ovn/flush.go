@@ -16,8 +16,9 @@ import (
 
 const roleFlush = "flush"
 
-// revalidation is the time that Open vSwitch gets to update its cached flows, which it does not report.
-const revalidation = 250 * time.Millisecond
+// revalidation is the time that Open vSwitch gets to update its cached flows, which it does not report. It caches fewer
+// flows as soon as one pass over them takes more than 1.3 seconds.
+const revalidation = 1500 * time.Millisecond
 
 // flushSwitch adds the switch for a VPC's flush rows. A chassis follows only the switches that are connected to its own.
 func (t *translation) flushSwitch(vpc string, router ref) {
@@ -95,12 +96,59 @@ func (v *view) flushLast(ctx context.Context, id string, want []*row) ([]*row, e
 	if err := v.checkNorthd(ctx, true); err != nil {
 		return nil, failure(err)
 	}
-	// A chassis that is behind is reported by the job, and flushes when it has caught up.
-	if _, err := v.awaitChassis(ctx, func(laggard) bool { return false }); err != nil {
+	behind, err := v.awaitChassis(ctx, func(laggard) bool { return true })
+	if err == nil {
+		err = v.checkGateways(ctx, v.publicVPCs(id), behind)
+	}
+	if err != nil {
 		return nil, failure(err)
 	}
-	paused, resume := context.WithCancel(ctx)
-	v.clock.AfterFunc(revalidation, resume)
-	<-paused.Done()
+	if v.mayHaveChassis(ctx) {
+		paused, resume := context.WithCancel(ctx)
+		v.clock.AfterFunc(revalidation, resume)
+		<-paused.Done()
+	}
 	return want, failure(ctx.Err())
+}
+
+func (p *provider) mayHaveChassis(ctx context.Context) bool {
+	if p.south == nil {
+		return true
+	}
+	ctx, cancel := context.WithTimeout(ctx, chassisPatience)
+	defer cancel()
+	results, err := p.south.Transact(ctx, ovsdb.Select("Chassis", []string{"_uuid"}))
+	return err != nil || len(results[0].Rows) > 0
+}
+
+// publicVPCs returns the VPCs in which an object's stored flush rows have the translation of a floating IP.
+func (have state) publicVPCs(id string) (vpcs []string) {
+	for _, old := range have.byOwner[id] {
+		for vip := range ovsdb.Get[dict](old.columns, "vips") {
+			if _, err := netip.ParseAddr(vip); err == nil { // Only flushAddress writes one without a port.
+				for _, sw := range old.parents {
+					vpcs = append(vpcs, sw.owner)
+				}
+			}
+		}
+	}
+	return vpcs
+}
+
+// checkGateways fails if the active gateway of one of the VPCs is behind. It would get the new translation and the flush
+// at once, or after a restart no flush at all. Other chassis are only reported, because a failover cannot wait for them.
+func (p *provider) checkGateways(ctx context.Context, vpcs []string, behind []laggard) error {
+	for _, l := range behind {
+		if l.chassis == "" || len(vpcs) == 0 {
+			continue
+		}
+		ids, err := p.objectsOn(ctx, l.chassis)
+		if err != nil {
+			return err
+		}
+		if slices.ContainsFunc(vpcs, func(vpc string) bool { return slices.Contains(ids, vpc) }) {
+			return errGateway
+		}
+	}
+	return nil
 }
