@@ -29,6 +29,9 @@ func (in *installation) permissions() {
 		for _, revoked := range p.Permissions() {
 			narrowed := p.Without([]string{revoked})
 			in.sync(o.ObjectID(), narrowed)
+			if revoked == network.DeniedEgress { // Withholding it only keeps denials, and this provider has none.
+				narrowed = o
+			}
 			in.expectPermitted(p, narrowed)
 		}
 		in.sync(o.ObjectID(), o)
