@@ -191,6 +191,9 @@ func sequence(first, second saga.Action) saga.Action {
 		}
 		res := second(ctx, in)
 		res.Change = before.Change.Merge(res.Change)
+		if before.Note == hcp.NoteUnconfirmed && res.Outcome != saga.Failed { // It is the job's warning.
+			res.Note = before.Note
+		}
 		return res
 	}
 }

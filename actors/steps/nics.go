@@ -11,7 +11,9 @@ import (
 
 func nicJobs() []saga.Definition {
 	return []saga.Definition{
-		{Kind: hcp.JobAddNIC, Steps: []saga.Step{{Name: "add", Do: thenFirewall(afterPorts(addNIC)), Undo: undoAddNIC, Cancellable: true}}},
+		{Kind: hcp.JobAddNIC, Steps: []saga.Step{
+			{Name: "add", Do: sequence(afterPorts(addNIC), awaitFirewall), Undo: undoAddNIC, Cancellable: true},
+		}},
 		{Kind: hcp.JobRemoveNIC, Steps: []saga.Step{{Name: "remove", Do: sequence(removeNIC, forgetAddresses)}}},
 	}
 }

@@ -70,22 +70,6 @@ func syncPorts(ctx context.Context, in saga.Input) saga.Result {
 	return saga.Finish("")
 }
 
-// thenFirewall runs awaitFirewall after an action, and keeps the action's note.
-func thenFirewall(action saga.Action) saga.Action {
-	return func(ctx context.Context, in saga.Input) saga.Result {
-		before := action(ctx, in)
-		if before.Outcome != saga.Done {
-			return before
-		}
-		res := awaitFirewall(ctx, in)
-		res.Change = before.Change.Merge(res.Change)
-		if res.Outcome != saga.Failed {
-			res.Note = before.Note
-		}
-		return res
-	}
-}
-
 // awaitFirewall is done once the hypervisor filters the VM where it is now, and has connected its NICs.
 func awaitFirewall(ctx context.Context, in saga.Input) saga.Result {
 	if !in.VM.HasFirewall() {
