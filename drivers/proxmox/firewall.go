@@ -20,8 +20,8 @@ var _ drivers.FirewallSetter = (*Driver)(nil)
 // firewallPasses bounds the comparisons of one call. The one that finds no difference is the read-back.
 const firewallPasses = 3
 
-// SetFirewall implements drivers.FirewallSetter. The VM's firewall belongs to HCP as a whole, so this also removes the
-// rules and IP sets that the VM has inherited from its template.
+// SetFirewall implements drivers.FirewallSetter. It disables the rules that HCP has not written, such as those of the
+// VM's template.
 func (d *Driver) SetFirewall(ctx context.Context, vm hcp.VMID, ref hcp.ProviderRef, f hcp.Firewall) (time.Duration, error) {
 	m, ctx, end, err := d.existing(ctx, drivers.Token{VM: vm}, ref)
 	if err != nil {
@@ -32,12 +32,9 @@ func (d *Driver) SetFirewall(ctx context.Context, vm hcp.VMID, ref hcp.ProviderR
 	if err := w.converge(ctx, f); err != nil {
 		return 0, err
 	}
-	why, err := d.firewallFault(ctx, m.node)
-	if err != nil {
-		return 0, err
-	} else if why != "" {
+	if err := w.checkEnforced(ctx, f); err != nil {
 		d.firewalls.forget(m.id)
-		return 0, hcp.FirewallOff().WithCause(errors.New(why))
+		return 0, err
 	}
 	if wait := d.opts.firewallDelay - d.firewalls.age(m, d.now()); wait > 0 {
 		return wait, nil
@@ -51,6 +48,21 @@ type firewallWriter struct {
 	m      *machine
 	vm     hcp.VMID
 	writes int
+	rules  []config // as the last pass has read them
+}
+
+// checkEnforced fails if the VM's node would not enforce the firewall that has been written.
+func (w *firewallWriter) checkEnforced(ctx context.Context, f hcp.Firewall) error {
+	why, err := w.firewallFault(ctx, w.m.node)
+	if err != nil {
+		return err
+	} else if why != "" {
+		return hcp.FirewallOff().WithCause(errors.New(why))
+	}
+	if err := w.checkQuorum(ctx, w.m.node); err != nil {
+		return err
+	}
+	return w.checkForeign(f)
 }
 
 func (w *firewallWriter) converge(ctx context.Context, f hcp.Firewall) error {
@@ -77,6 +89,7 @@ func (w *firewallWriter) pass(ctx context.Context, f hcp.Firewall) error {
 	if err != nil {
 		return err
 	}
+	w.rules = keptRules
 	keptSets, err := w.removeAddresses(ctx, sets)
 	if err != nil {
 		return err
@@ -128,6 +141,9 @@ func (w *firewallWriter) setOptions(ctx context.Context) error {
 	if len(params) == 0 {
 		return nil
 	}
+	if err := w.saveOptions(ctx, have, params); err != nil {
+		return err
+	}
 	params.Set("digest", string(have["digest"]))
 	return w.write(ctx, http.MethodPut, params, "options")
 }
@@ -156,27 +172,37 @@ func (w *firewallWriter) setOnNICs(ctx context.Context, f hcp.Firewall, key, val
 	return notStopped.WithCause(fmt.Errorf("the change of the NICs' option %s is pending, because network hotplug is disabled", key))
 }
 
-// removeRules returns the rules that remain. A rule is deleted by its position, which the digest ties to one list.
+// removeRules returns the rules that remain. A rule is changed by its position, which the digest ties to one list. The
+// last goes first, because a rule that drops may be an exception to one below it.
 func (w *firewallWriter) removeRules(ctx context.Context, wanted []firewallRule) ([]config, error) {
 	isStale := func(have config) bool {
+		if !isManaged(have) {
+			return have["enable"].isSet() && have["errors"] == ""
+		}
 		return !slices.ContainsFunc(wanted, func(rule firewallRule) bool { return rule.isRule(have) })
 	}
 	for {
 		var have []config
-		if err := w.read(ctx, &have, "rules"); err != nil {
-			return nil, err
+		err := w.read(ctx, &have, "rules")
+		at := len(have) - 1
+		for at >= 0 && !isStale(have[at]) {
+			at--
 		}
-		at := slices.IndexFunc(have, isStale)
-		if at < 0 {
-			return have, nil
+		switch {
+		case err != nil || at < 0:
+			return have, err
+		case isManaged(have[at]):
+			err = w.write(ctx, http.MethodDelete, url.Values{"digest": {string(have[at]["digest"])}}, "rules", strconv.Itoa(at))
+		default:
+			err = w.disableRule(ctx, have[at], at)
 		}
-		if err := w.write(ctx, http.MethodDelete, url.Values{"digest": {string(have[at]["digest"])}}, "rules", strconv.Itoa(at)); err != nil {
+		if err != nil {
 			return nil, err
 		}
 	}
 }
 
-// removeAddresses returns what remains in each IP set that remains.
+// removeAddresses returns what remains in each of HCP's IP sets that remains.
 func (w *firewallWriter) removeAddresses(ctx context.Context, wanted map[string][]string) (map[string][]string, error) {
 	var sets []config
 	if err := w.read(ctx, &sets, "ipset"); err != nil {
@@ -185,8 +211,15 @@ func (w *firewallWriter) removeAddresses(ctx context.Context, wanted map[string]
 	kept := map[string][]string{}
 	for _, set := range sets {
 		name := string(set["name"])
-		if _, isWanted := wanted[name]; !isWanted || set["comment"] != firewallComment {
-			if err := w.write(ctx, http.MethodDelete, url.Values{"force": {"1"}}, "ipset", name); err != nil {
+		_, isWanted := wanted[name]
+		if !isWanted || !isManaged(set) {
+			var err error
+			if isManaged(set) {
+				err = w.write(ctx, http.MethodDelete, url.Values{"force": {"1"}}, "ipset", name)
+			} else if isWanted {
+				err = w.renameSet(ctx, sets, name)
+			}
+			if err != nil {
 				return nil, err
 			}
 			continue

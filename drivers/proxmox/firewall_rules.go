@@ -31,7 +31,7 @@ type firewallRule map[string]string
 
 // isRule is false for a rule with errors, which Proxmox skips.
 func (r firewallRule) isRule(have config) bool {
-	return len(have.changesTo(r)) == 0 && have["errors"] == ""
+	return isManaged(have) && len(have.changesTo(r)) == 0 && have["errors"] == ""
 }
 
 // translateFirewall returns the rules and the IP sets for the NICs that the VM has.
@@ -105,6 +105,10 @@ func secured(spec drivers.Spec, nic string) string {
 		return nic
 	}
 	return withNICProperty(withNICProperty(nic, "firewall", "1"), "link_down", "1")
+}
+
+func (c config) filters(slot int) bool {
+	return word(parseProperties(string(c[nicSlot(slot)])).get("firewall")).isSet()
 }
 
 // withNICProperty removes the property if value is empty.

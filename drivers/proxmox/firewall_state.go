@@ -7,6 +7,8 @@ import (
 	"slices"
 	"sync"
 	"time"
+
+	"github.com/lotuscloud/hcp/domain/hcp"
 )
 
 // firewallAges knows for how long the firewall of each VM has been the same on the same node. A node compiles the
@@ -63,18 +65,37 @@ func (d *Driver) firewallFault(ctx context.Context, nodes ...string) (string, er
 
 // nodeFirewallFault ignores the node's option enable, which is only about the node's own traffic.
 func (d *Driver) nodeFirewallFault(ctx context.Context, node string) (string, error) {
-	var options, status config
+	var options config
 	if err := d.api.get(ctx, apiPath("nodes", node, "firewall", "options"), nil, &options); err != nil {
 		return "", err
 	}
-	service := "pve-firewall"
+	services := []string{"pve-firewall"} // It also sets and clears the flag that disables proxmox-firewall.
 	if options["nftables"].isSet() {
-		service = "proxmox-firewall"
+		services = append(services, "proxmox-firewall")
 	}
-	if err := d.api.get(ctx, apiPath("nodes", node, "services", service, "state"), nil, &status); err != nil || status["state"] == "running" {
-		return "", err
+	for _, service := range services {
+		var status config
+		if err := d.api.get(ctx, apiPath("nodes", node, "services", service, "state"), nil, &status); err != nil {
+			return "", err
+		} else if status["state"] != "running" {
+			return fmt.Sprintf("the service %s is not running on node %s; start it", service, node), nil
+		}
 	}
-	return fmt.Sprintf("the service %s is not running on node %s; start it", service, node), nil
+	return "", nil
+}
+
+// checkQuorum fails unless a node sees the same files as the one that answers, which writes the rules of all VMs itself.
+func (d *Driver) checkQuorum(ctx context.Context, node string) error {
+	var list []config
+	if err := d.api.get(ctx, apiPath("cluster", "status"), nil, &list); err != nil {
+		return fail(err, opRead)
+	}
+	for _, e := range list {
+		if e["type"] == "cluster" && !e["quorate"].isSet() || e["type"] == "node" && string(e["name"]) == node && !e["online"].isSet() {
+			return away.WithCause(fmt.Errorf("node %s is not known to have quorum, so it may not see the VM's firewall; check pvecm status", node))
+		}
+	}
+	return nil
 }
 
 // probeFirewall returns why the cluster lacks hcp.CapSecurityGroups, if it does. A node that is down has no say.
@@ -94,18 +115,37 @@ func (d *Driver) probeFirewall(ctx context.Context, found survey) string {
 	return why
 }
 
-// firewallBlockers keeps a VM whose firewall is HCP's from running unfiltered on the target of a migration.
-func (d *Driver) firewallBlockers(ctx context.Context, m *machine, host string, isRunning bool) ([]string, error) {
-	slots, _ := m.conf.nics()
-	if !slices.ContainsFunc(slots, func(slot int) bool { return parseProperties(string(m.conf[nicSlot(slot)])).get("firewall") == "1" }) {
-		return nil, nil
+// hasFirewall reports whether the VM is filtered by a firewall that HCP has written.
+func (d *Driver) hasFirewall(ctx context.Context, m *machine) (bool, error) {
+	if slots, _ := m.conf.nics(); !slices.ContainsFunc(slots, m.conf.filters) {
+		return false, nil
 	}
 	var sets []config
-	if err := d.api.get(ctx, m.path("firewall", "ipset"), nil, &sets); err != nil {
-		return nil, fail(err, opRead)
+	err := d.api.get(ctx, m.path("firewall", "ipset"), nil, &sets)
+	return slices.ContainsFunc(sets, isManaged), fail(err, opRead)
+}
+
+// checkRevertedNICs refuses a snapshot with memory, whose rollback starts the VM, if that takes the filter off a NIC.
+func (d *Driver) checkRevertedNICs(ctx context.Context, m *machine, snapshot taken, then config) error {
+	slots, _ := then.nics()
+	losesFilter := func(slot int) bool {
+		return !then.filters(slot) && (m.conf.filters(slot) || m.conf.lacks(nicSlot(slot)))
 	}
-	if !slices.ContainsFunc(sets, func(set config) bool { return set["comment"] == firewallComment }) {
-		return nil, nil
+	if !snapshot.Memory.isSet() || !slices.ContainsFunc(slots, losesFilter) {
+		return nil
+	}
+	if has, err := d.hasFirewall(ctx, m); err != nil || !has {
+		return surelyNot(err)
+	}
+	return hcp.Errorf(hcp.CodeConflict, "snapshot_unfiltered",
+		"the VM would run without its security groups, because the firewall of a NIC was off when the snapshot was taken").
+		WithHint("ask the operator to enable the NIC's firewall in the snapshot's configuration")
+}
+
+// firewallBlockers keeps a VM whose firewall is HCP's from running unfiltered on the target of a migration.
+func (d *Driver) firewallBlockers(ctx context.Context, m *machine, host string, isRunning bool) ([]string, error) {
+	if has, err := d.hasFirewall(ctx, m); err != nil || !has {
+		return nil, err
 	}
 	if isRunning && !d.opts.allowsUnfilteredMigration {
 		return []string{"the VM has port security, which Proxmox VE does not enforce for up to 10 seconds after a live migration; " +

@@ -98,12 +98,15 @@ func TestAFirewallReplacesTheTemplatesBeforeTheNICIsConnected(t *testing.T) {
 		"IN ACCEPT -i net0 -source 0.0.0.0/0 -p tcp -dport 80:81",
 		"OUT ACCEPT -i net0",
 		"OUT ACCEPT -i net0 -dest +guest/sg_empty -p 50",
+		"|GROUP admins",
+		"|IN ACCEPT",
 	}; !slices.Equal(got.RuleLines(), want) {
 		t.Errorf("the rules are %q", got.RuleLines())
 	}
-	sets := map[string][]string{"ipfilter-net0": {"10.0.1.5", "fe80::ff:fe00:1"}, "sg_db": {"10.0.2.4", "fd00::4"}, "sg_empty": nil}
-	if !maps.EqualFunc(got.Sets, sets, slices.Equal) {
-		t.Errorf("the IP sets are %v", got.Sets)
+	sets := map[string][]string{"ipfilter-net0": {"10.0.1.5", "fe80::ff:fe00:1"}, "sg_db": {"10.0.2.4", "fd00::4"}, "sg_empty": nil,
+		"before-hcp-ipfilter-net0": {"10.0.0.0/8"}, "before-hcp-options": nil, "office": {"192.0.2.0/24"}}
+	if !maps.EqualFunc(got.Sets, sets, slices.Equal) || got.Comments["before-hcp-options"] != "dhcp=1,policy_in=ACCEPT" {
+		t.Errorf("the IP sets are %v, with the comments %v", got.Sets, got.Comments)
 	}
 	if !maps.Equal(got.Options, map[string]string{
 		"enable": "1", "policy_in": "DROP", "policy_out": "DROP", "macfilter": "1", "ipfilter": "1", "ndp": "1", "radv": "0", "dhcp": "0",
@@ -133,6 +136,9 @@ func TestAFirewallNeverAllowsMoreThanItsOldOrItsNewState(t *testing.T) {
 	allowed := func() (all []string) {
 		f := l.stored()
 		for _, rule := range f.Rules {
+			if rule["enable"] != "1" {
+				continue
+			}
 			for _, ip := range f.Sets["sg_db"] {
 				all = append(all, ip+":"+rule["dport"])
 			}
@@ -157,6 +163,54 @@ func TestAFirewallNeverAllowsMoreThanItsOldOrItsNewState(t *testing.T) {
 	}
 }
 
+// Disabling the first rule first would open the VM to the address that it drops.
+func TestHandWrittenRulesAreDisabledFromTheLast(t *testing.T) {
+	l := newFirewallLab(t)
+	l.settle(firewallWith(""))
+	l.control("edit_firewall", map[string]any{"vmid": json.Number(l.ref.ID), "rules": []map[string]string{
+		{"type": "in", "action": "DROP", "source": "192.0.2.1", "enable": "1"},
+		{"type": "in", "action": "ACCEPT", "enable": "1", "comment": "ticket 7"},
+	}})
+	l.control("cut_next_change", map[string]string{"when": "after"})
+	_, err := l.SetFirewall(l.Context(), l.vm.VM, l.ref, firewallWith(""))
+	got := l.stored().Rules[2:]
+	if err == nil || got[0]["enable"] != "1" || got[1]["enable"] != "0" || got[1]["comment"] != "disabled by HCP: ticket 7" {
+		t.Errorf("the first write returns %v, and leaves %v", err, got)
+	}
+}
+
+func TestAFirewallReportsWhatItCannotTakeOutOfEffect(t *testing.T) {
+	const nic = "virtio=02:00:00:00:00:09,bridge=vmbr0"
+	for cause, edit := range map[string]map[string]any{
+		"no such ipset":       {"rules": []map[string]string{{"type": "in", "action": "ACCEPT", "source": "+guest/gone", "enable": "1"}}},
+		"MAC address of net1": {"nics": map[string]string{"net1": nic}},
+		"MAC address of net0": {"nics": map[string]string{"net0": nic + ",firewall=1"}},
+		"":                    {"nics": map[string]string{"net1": nic + ",firewall=1"}},
+	} {
+		l := newFirewallLab(t)
+		l.settle(firewallWith("", hcp.FirewallRule{Protocol: 6}))
+		edit["vmid"] = json.Number(l.ref.ID)
+		l.control("edit_firewall", edit)
+		_, err := l.SetFirewall(l.Context(), l.vm.VM, l.ref, firewallWith(""))
+		if (err == nil) != (cause == "") || err != nil && !strings.Contains(hcp.AsError(err).Err.Error(), cause) {
+			t.Errorf("got %v, want the cause %q", err, cause)
+		}
+		if got := l.stored().RuleLines(); slices.Contains(got, "IN ACCEPT -i net0 -p tcp") {
+			t.Errorf("%s: the revoked rule is among %q", cause, got)
+		}
+	}
+}
+
+// A rule can change while a VM is being created or rebuilt.
+func TestTheNICsOfATemplateAreNoFault(t *testing.T) {
+	l := newFirewallLab(t)
+	l.vm = l.spec()
+	l.ref = l.prepared(l.vm)
+	task, err := l.Create(l.Context(), tok(l.vm.VM), l.ref, l.vm)
+	ok(t, l.over(l.Driver, task, err))
+	l.settle(firewallWith(""))
+}
+
 func TestAFirewallIsSetOnlyOnTheVMWithTheMarker(t *testing.T) {
 	l := newFirewallLab(t)
 	_, err := l.SetFirewall(l.Context(), l.spec().VM, l.ref, firewallWith(""))
@@ -173,6 +227,7 @@ func TestAFirewallThatIsOffIsReported(t *testing.T) {
 		"datacenter's firewall is disabled": {},
 		"ebtables":                          {"options": map[string]string{"enable": "1", "ebtables": "0"}},
 		"pve-firewall is not running":       {"options": on, "stopped": []string{node + "/pve-firewall"}},
+		"pve-firewall is not running on":    {"options": on, "stopped": []string{node + "/pve-firewall"}, "nftables": []string{node}},
 		"proxmox-firewall is not running":   {"options": on, "stopped": []string{node + "/proxmox-firewall"}, "nftables": []string{node}},
 	} {
 		l.control("firewall_settings", settings)
@@ -184,7 +239,7 @@ func TestAFirewallThatIsOffIsReported(t *testing.T) {
 		l.elapsed.Add(int64(time.Minute))
 		_, err = l.SetFirewall(l.Context(), l.vm.VM, l.ref, firewallWith(""))
 		l.refuse(err, hcp.CodeFeatureNotSupported, hcp.ReasonFirewallOff)
-		if got := l.stored(); len(got.Rules) > 0 || !strings.Contains(got.NICs[0], "link_down=1") {
+		if got := l.stored(); !slices.Equal(got.RuleLines(), []string{"|GROUP admins", "|IN ACCEPT"}) || !strings.Contains(got.NICs[0], "link_down=1") {
 			t.Errorf("%s: the VM has %+v", why, got)
 		}
 	}

@@ -164,6 +164,9 @@ func (d *Driver) RevertSnapshot(ctx context.Context, tok drivers.Token, ref hcp.
 		if err := d.checkRevertedVolumes(ctx, m, then); err != nil {
 			return drivers.Task{}, err
 		}
+		if err := d.checkRevertedNICs(ctx, m, *there, then); err != nil {
+			return drivers.Task{}, err
+		}
 		d.agents.drop(m.id)
 		return d.task(ctx, http.MethodPost, m.path("snapshot", name, "rollback"), nil, opTaskRevert)
 	})

@@ -189,7 +189,7 @@ func clusterStatus(c *call) (any, error) {
 	online := 0
 	list := []map[string]any{}
 	for i, name := range c.names {
-		isUp := !c.nodes[name].isDown
+		isUp := !c.nodes[name].isDown && !slices.Contains(c.firewall.Partitioned, name)
 		online += bit(isUp)
 		list = append(list, map[string]any{"id": "node/" + name, "type": "node", "name": name, "nodeid": i + 1, "ip": fmt.Sprintf("192.0.2.%d", i+1),
 			"local": bit(i == 0), "online": bit(isUp), "level": ""})

@@ -52,6 +52,8 @@ type firewallSettings struct {
 	Options  map[string]string `json:"options"`
 	NFTables []string          `json:"nftables"` // the nodes with that option
 	Stopped  []string          `json:"stopped"`  // as NODE/SERVICE
+	// Partitioned nodes have left the corosync ring, but their API still answers.
+	Partitioned []string `json:"partitioned"`
 }
 
 func (w *world) firewallOf(vmid int) *guestFirewall {
@@ -75,11 +77,19 @@ func firewallControls() map[string]control {
 	}
 	return map[string]control{
 		"firewall_settings": plain(func(s *Server, r firewallSettings) { s.firewall = r }),
-		// Somebody edits the file of a VM.
+		// Somebody edits the file of a VM, and its NICs.
 		"edit_firewall": plain(func(s *Server, r struct {
 			vmRequest
 			guestFirewall
+			NICs map[string]string `json:"nics"` // by key; an empty value removes the NIC
 		}) {
+			for key, nic := range r.NICs {
+				if nic == "" {
+					delete(s.machines[r.VMID].config, key)
+				} else {
+					s.machines[r.VMID].config[key] = nic
+				}
+			}
 			f := s.firewallOf(r.VMID)
 			f.Rules = append(f.Rules, r.Rules...)
 			maps.Copy(f.Options, r.Options)
@@ -110,7 +120,8 @@ func firewallRoutes() map[string]handler {
 		"PUT" + vm + "options":                setFirewallOptions,
 		"GET" + vm + "rules":                  listRules,
 		"POST" + vm + "rules":                 addRule,
-		"DELETE" + vm + "rules/{pos}":         deleteRule,
+		"PUT" + vm + "rules/{pos}":            onRule(updateRule),
+		"DELETE" + vm + "rules/{pos}":         onRule(deleteRule),
 		"GET" + vm + "ipset":                  listIPSets,
 		"POST" + vm + "ipset":                 addIPSet,
 		"GET" + vm + "ipset/{name}":           onIPSet(listEntries),
@@ -182,33 +193,44 @@ func setFirewallOptions(c *call) (any, error) {
 }
 
 func listRules(c *call) (any, error) {
-	rules, list := c.firewallOf(c.vmid()).Rules, []map[string]any{}
-	digest := firewallDigest(rules)
-	for pos, rule := range rules {
+	f, list := c.firewallOf(c.vmid()), []map[string]any{}
+	digest := firewallDigest(f.Rules)
+	for pos, rule := range f.Rules {
 		list = append(list, shownFields(rule, digest))
 		list[pos]["pos"] = pos
+		if key, problem := f.verify(rule); problem != "" {
+			list[pos]["errors"] = map[string]string{key: problem}
+		}
 	}
 	return list, nil
+}
+
+// verify returns the first invalid parameter of a rule.
+func (f *guestFirewall) verify(rule map[string]string) (key, problem string) {
+	isICMP := slices.Contains([]string{"icmp", "icmpv6", "ipv6-icmp"}, rule["proto"])
+	switch {
+	case rule["dport"] != "" && !isICMP && !slices.Contains(strings.Fields("tcp udp udplite dccp sctp 6 17 136 33 132"), rule["proto"]):
+		return "dport", fmt.Sprintf("protocol '%s' does not support ports", rule["proto"])
+	case rule["icmp-type"] != "" && !isICMP:
+		return "proto", "missing property - 'icmp-type' requires this property"
+	}
+	for _, key := range []string{"source", "dest"} {
+		name, isSet := strings.CutPrefix(rule[key], "+guest/")
+		if _, exists := f.Sets[name]; isSet && !exists {
+			return key, fmt.Sprintf("no such ipset '%s'", name)
+		}
+		if cidr, err := netip.ParsePrefix(rule[key]); err == nil && isICMP && cidr.Addr().Is4() != (rule["proto"] == "icmp") {
+			return key, "detected mixed ipv4/ipv6 addresses in rule"
+		}
+	}
+	return "", ""
 }
 
 // addRule ignores digest and pos. A new rule is the first, and is disabled by default.
 func addRule(c *call) (any, error) {
 	f, rule := c.firewallOf(c.vmid()), c.fields()
-	isICMP := slices.Contains([]string{"icmp", "icmpv6", "ipv6-icmp"}, rule["proto"])
-	switch {
-	case rule["dport"] != "" && !isICMP && !slices.Contains(strings.Fields("tcp udp udplite dccp sctp 6 17 136 33 132"), rule["proto"]):
-		return nil, invalid("dport", fmt.Sprintf("protocol '%s' does not support ports", rule["proto"]))
-	case rule["icmp-type"] != "" && !isICMP:
-		return nil, invalid("proto", "missing property - 'icmp-type' requires this property")
-	}
-	for _, key := range []string{"source", "dest"} {
-		name, isSet := strings.CutPrefix(rule[key], "+guest/")
-		if _, exists := f.Sets[name]; isSet && !exists {
-			return nil, invalid(key, fmt.Sprintf("no such ipset '%s'", name))
-		}
-		if cidr, err := netip.ParsePrefix(rule[key]); err == nil && isICMP && cidr.Addr().Is4() != (rule["proto"] == "icmp") {
-			return nil, invalid(key, "detected mixed ipv4/ipv6 addresses in rule")
-		}
+	if key, problem := f.verify(rule); problem != "" {
+		return nil, invalid(key, problem)
 	}
 	if rule["enable"] == "" {
 		rule["enable"] = "0"
@@ -217,16 +239,34 @@ func addRule(c *call) (any, error) {
 	return nil, nil
 }
 
-func deleteRule(c *call) (any, error) {
-	f, pos := c.firewallOf(c.vmid()), number(c.args["pos"])
-	if err := c.unmodified(f.Rules); err != nil {
-		return nil, err
+// onRule checks the digest of the list, and the position.
+func onRule(do func(c *call, f *guestFirewall, pos int) error) handler {
+	return func(c *call) (any, error) {
+		f, pos := c.firewallOf(c.vmid()), number(c.args["pos"])
+		if err := c.unmodified(f.Rules); err != nil {
+			return nil, err
+		}
+		if pos >= len(f.Rules) {
+			return nil, died("no rule at position %d", pos)
+		}
+		return nil, do(c, f, pos)
 	}
-	if pos >= len(f.Rules) {
-		return nil, died("no rule at position %d", pos)
+}
+
+// updateRule refuses a rule with errors, even to disable it.
+func updateRule(c *call, f *guestFirewall, pos int) error {
+	rule := maps.Clone(f.Rules[pos])
+	maps.Copy(rule, c.fields())
+	if key, problem := f.verify(rule); problem != "" {
+		return invalid(key, problem)
 	}
+	f.Rules[pos] = rule
+	return nil
+}
+
+func deleteRule(_ *call, f *guestFirewall, pos int) error {
 	f.Rules = slices.Delete(f.Rules, pos, pos+1)
-	return nil, nil
+	return nil
 }
 
 func listIPSets(c *call) (any, error) {
@@ -242,14 +282,20 @@ func listIPSets(c *call) (any, error) {
 }
 
 func addIPSet(c *call) (any, error) {
-	if err := c.only("name", "comment"); err != nil {
+	if err := c.only("name", "comment", "rename"); err != nil {
 		return nil, err
 	}
 	f, name := c.firewallOf(c.vmid()), c.args["name"]
 	if _, exists := f.Sets[name]; exists {
 		return nil, invalid("name", fmt.Sprintf("IPSet '%s' already exists", name))
 	}
-	f.Sets[name], f.Comments[name] = nil, c.args["comment"]
+	old := c.args["rename"]
+	if _, exists := f.Sets[old]; old != "" && !exists {
+		return nil, invalid("name", fmt.Sprintf("IPSet '%s' does not exist", old))
+	}
+	f.Sets[name], f.Comments[name] = f.Sets[old], cmp.Or(c.args["comment"], f.Comments[old])
+	delete(f.Sets, old)
+	delete(f.Comments, old)
 	return nil, nil
 }
 
