@@ -70,6 +70,14 @@ func syncPorts(ctx context.Context, in saga.Input) saga.Result {
 	return saga.Finish("")
 }
 
+// awaitFirewallOnce is awaitFirewall before a step's first provider task, so that it never fails what is under way.
+func awaitFirewallOnce(ctx context.Context, in saga.Input) saga.Result {
+	if in.Step.Task != nil {
+		return saga.Finish("")
+	}
+	return awaitFirewall(ctx, in)
+}
+
 // awaitFirewall is done once the hypervisor filters the VM where it is now, and has connected its NICs.
 func awaitFirewall(ctx context.Context, in saga.Input) saga.Result {
 	if !in.VM.HasFirewall() {

@@ -96,6 +96,11 @@ func revertSnapshot(ctx context.Context, in saga.Input) saga.Result {
 			return regrowBorrowed(ctx, in, done)
 		}
 	}
+	if there.HasMemory { // The revert starts the VM.
+		if res := awaitFirewallOnce(ctx, in); res.Outcome != saga.Done {
+			return res
+		}
+	}
 	var check saga.Result
 	res = pursue(ctx, in, hcp.AimReverted, func() (drivers.Task, error) {
 		if check = checkRevertPlan(ctx, in); check.Err != nil {

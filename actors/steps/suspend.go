@@ -27,6 +27,9 @@ func suspendMachine(ctx context.Context, in saga.Input) saga.Result {
 
 // resumeMachine lets one run on, whichever way it was held.
 func resumeMachine(ctx context.Context, in saga.Input) saga.Result {
+	if res := awaitFirewallOnce(ctx, in); res.Outcome != saga.Done {
+		return res
+	}
 	if p, is := drivers.As[drivers.Pauser](in.Driver); is {
 		return holdAt(ctx, in, hcp.PowerRunning, hcp.AimResumed, p.Resume)
 	}

@@ -64,6 +64,8 @@ func (t *turn) acceptUnmanage(cmd hcp.Command) (Decision, error) {
 	t.Trail(job, "released by %s: %s", t.Call.Actor, cmd.Reason)
 	if slices.ContainsFunc(vm.NICs, func(n hcp.NIC) bool { return n.On == hcp.OnOVN }) {
 		t.Trail(job, "the release removes the VM's ports, which disconnects it from its subnets")
+	} else if vm.HasFirewall() {
+		t.Trail(job, "the VM keeps its firewall on the hypervisor, which HCP no longer updates")
 	}
 	return t.accepted(cmd, job)
 }
