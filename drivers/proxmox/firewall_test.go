@@ -181,8 +181,9 @@ func TestHandWrittenRulesAreDisabledFromTheLast(t *testing.T) {
 
 func TestAFirewallReportsWhatItCannotTakeOutOfEffect(t *testing.T) {
 	const nic = "virtio=02:00:00:00:00:09,bridge=vmbr0"
+	invalid := map[string]string{"type": "in", "action": "ACCEPT", "source": "+guest/gone", "enable": "1"}
 	for cause, edit := range map[string]map[string]any{
-		"no such ipset":       {"rules": []map[string]string{{"type": "in", "action": "ACCEPT", "source": "+guest/gone", "enable": "1"}}},
+		"no such ipset":       {"rules": []map[string]string{invalid}},
 		"MAC address of net1": {"nics": map[string]string{"net1": nic}},
 		"MAC address of net0": {"nics": map[string]string{"net0": nic + ",firewall=1"}},
 		"":                    {"nics": map[string]string{"net1": nic + ",firewall=1"}},
@@ -227,8 +228,10 @@ func TestAFirewallThatIsOffIsReported(t *testing.T) {
 		"datacenter's firewall is disabled": {},
 		"ebtables":                          {"options": map[string]string{"enable": "1", "ebtables": "0"}},
 		"pve-firewall is not running":       {"options": on, "stopped": []string{node + "/pve-firewall"}},
-		"pve-firewall is not running on":    {"options": on, "stopped": []string{node + "/pve-firewall"}, "nftables": []string{node}},
-		"proxmox-firewall is not running":   {"options": on, "stopped": []string{node + "/proxmox-firewall"}, "nftables": []string{node}},
+		"pve-firewall is not running on": {
+			"options": on, "stopped": []string{node + "/pve-firewall"}, "nftables": []string{node},
+		},
+		"proxmox-firewall is not running": {"options": on, "stopped": []string{node + "/proxmox-firewall"}, "nftables": []string{node}},
 	} {
 		l.control("firewall_settings", settings)
 		info, err := l.Probe(l.Context())

@@ -17,8 +17,8 @@ import (
 // firewallWorld has the subnets web and db on VLANs of a Proxmox VE cluster, and the groups web and db.
 type firewallWorld struct{ subnetWorld }
 
-func startFirewallWorld(t *testing.T) firewallWorld {
-	env := map[string]string{"HCP_PROVIDER__DRIFT_INTERVAL": "2s", "HCP_PROVIDER__PROBE_INTERVAL": "500ms"}
+func startFirewallWorld(t *testing.T, driftInterval string) firewallWorld {
+	env := map[string]string{"HCP_PROVIDER__DRIFT_INTERVAL": driftInterval, "HCP_PROVIDER__PROBE_INTERVAL": "500ms"}
 	w := firewallWorld{subnetWorld{system(t, harness.Options{OnProxmox: true, Env: env}), t, map[string]string{}}}
 	asOperator(t, w.World, "cluster update pve --option firewall_delay=1", 0, "")
 	w.create("vpcs", jsonMap{"name": "prod", "cidr": "10.0.0.0/16"})
@@ -44,14 +44,19 @@ func (w firewallWorld) vmid(name string) json.Number {
 	return json.Number(vm.ProviderRef.ID)
 }
 
-// differs compares the rules of a VM, in which the group web is replaced by its addresses, and expects connected NICs.
+func (w firewallWorld) stored(vmid json.Number) (f proxmoxtest.Firewall) {
+	w.t.Helper()
+	body, err := w.Sim.Control(w.t.Context(), "firewall", jsonMap{"vmid": vmid})
+	ok(w.t, err)
+	ok(w.t, json.Unmarshal(body, &f))
+	return f
+}
+
+// differs compares the enabled rules of a VM, in which the group web is replaced by its addresses, and expects connected NICs.
 func (w firewallWorld) differs(name string, want ...string) string {
 	w.t.Helper()
-	body, err := w.Sim.Control(w.t.Context(), "firewall", jsonMap{"vmid": w.vmid(name)})
-	ok(w.t, err)
-	var f proxmoxtest.Firewall
-	ok(w.t, json.Unmarshal(body, &f))
-	rules, group := f.RuleLines(), w.ids["security-groups/web"]
+	f, group := w.stored(w.vmid(name)), w.ids["security-groups/web"]
+	rules := slices.DeleteFunc(f.RuleLines(), func(line string) bool { return line[0] == '|' })
 	for i := range rules {
 		rules[i] = strings.Replace(rules[i], "+guest/"+group, fmt.Sprint(f.Sets[group]), 1)
 	}
@@ -103,7 +108,7 @@ func fromWeb(members string) string {
 
 func TestSecurityGroupsOnProxmox(t *testing.T) {
 	t.Parallel()
-	w := startFirewallWorld(t)
+	w := startFirewallWorld(t, "2s")
 	for _, step := range []struct {
 		name string
 		run  func(firewallWorld)

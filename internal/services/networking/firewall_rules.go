@@ -18,12 +18,14 @@ func firewallProtocols() []uint8 {
 	}
 }
 
-// icmpTypeName is empty for a type that has no name. The API of Proxmox VE takes no numbers.
+// icmpTypeName is empty for a type that has no name, because the API of Proxmox VE takes no numbers, and for those of
+// neighbor discovery, which its options decide before any rule.
 func icmpTypeName(protocol, icmpType uint8) string {
 	if protocol == network.ProtocolICMPv4 {
 		return map[uint8]string{
 			0: "echo-reply", 3: "destination-unreachable", 4: "source-quench", 5: "redirect", 8: "echo-request",
-			11: "time-exceeded", 12: "parameter-problem", 13: "timestamp-request", 14: "timestamp-reply",
+			9: "router-advertisement", 10: "router-solicitation", 11: "time-exceeded", 12: "parameter-problem",
+			13: "timestamp-request", 14: "timestamp-reply", 17: "address-mask-request", 18: "address-mask-reply",
 		}[icmpType]
 	}
 	return map[uint8]string{

@@ -4,9 +4,6 @@ package firewalls
 
 import (
 	"context"
-	"crypto/sha256"
-	"encoding/json"
-	"fmt"
 	"maps"
 	"net/netip"
 	"reflect"
@@ -38,25 +35,6 @@ func (s *Service) update(ctx context.Context, vm hcp.VMID, next func(networking.
 	return netsync.UpdateRecord(ctx, s.Syncer.Store, networking.RecordFirewall, string(vm), next)
 }
 
-// wanted is what the store asks of a VM's hypervisor.
-type wanted struct {
-	hcp.Firewall
-	obstacle string
-	digest   string
-}
-
-func wantedOf(ctx context.Context, from *networking.Firewalls, vm hcp.VM) (w wanted, err error) {
-	if w.Firewall, err = from.Of(ctx, vm); err != nil {
-		return w, err
-	}
-	if w.obstacle, err = from.Obstacle(ctx, vm); err != nil {
-		return w, err
-	}
-	body, err := json.Marshal([]any{w.Firewall, w.obstacle, vm.Cluster, vm.Ref.ID, vm.Rebuilds})
-	w.digest = fmt.Sprintf("%x", sha256.Sum256(body))
-	return w, err
-}
-
 // isCreated is false while the VM's create has yet to apply its firewall, and for a VM that is being deleted.
 func isCreated(vm hcp.VM) bool {
 	return vm.Ref != nil && !vm.CreateIntent && vm.Holding && vm.Lifecycle != hcp.LifecycleDeleting
@@ -73,12 +51,12 @@ func (s *Service) Apply(ctx context.Context, cluster hcp.ClusterID, id hcp.VMID,
 	switch {
 	case err != nil:
 		return 0, err
-	case k.VM.Cluster != cluster || w.digest == "":
+	case k.VM.Cluster != cluster || w.Digest == "":
 		return 0, hcp.Errorf(hcp.CodeProviderUnavailable, "busy", "the VM is being created, moved or deleted")
 	}
 	wait, failure := d.SetFirewall(ctx, id, hcp.ProviderRef{ID: k.VM.Ref.ID, Host: k.CurrentHost()}, w.Firewall)
-	if failure == nil && w.obstacle != "" {
-		failure = networking.Unenforceable(k.VM.Name, w.obstacle)
+	if failure == nil && w.Obstacle != "" {
+		failure = networking.Unenforceable(k.VM.Name, w.Obstacle)
 	}
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), recordTimeout)
 	defer cancel()
@@ -87,7 +65,7 @@ func (s *Service) Apply(ctx context.Context, cluster hcp.ClusterID, id hcp.VMID,
 		case failure != nil:
 			state.Digest, state.Fault = "", faultOf(id, failure, state.Fault, s.Clock.Now())
 		case wait == 0:
-			state = networking.FirewallState{Digest: w.digest}
+			state = networking.FirewallState{Digest: w.Digest}
 			if len(w.Groups) > 0 {
 				state.Groups = w.Groups
 			}
@@ -107,17 +85,18 @@ const recordTimeout = 5 * time.Second
 
 // begin returns a firewall that it has read after the VM's record showed the change as unconfirmed. A job that commits
 // later therefore never mistakes the record for proof. The firewall is zero if the VM needs none.
-func (s *Service) begin(ctx context.Context, id hcp.VMID) (k hcp.Known, w wanted, err error) {
+func (s *Service) begin(ctx context.Context, id hcp.VMID) (k hcp.Known, w networking.WantedFirewall, err error) {
 	for isRecorded := false; !isRecorded && err == nil; {
 		if k, err = s.reader().VM(ctx, string(id)); err != nil || !k.VM.HasFirewall() || !isCreated(k.VM) {
-			return k, wanted{}, err
+			return k, networking.WantedFirewall{}, err
 		}
-		if w, err = wantedOf(ctx, &networking.Firewalls{Reader: s.reader(), Withheld: s.Syncer.Withheld}, k.VM); err != nil {
+		from := &networking.Firewalls{Reader: s.reader(), Withheld: s.Syncer.Withheld}
+		if w, err = from.Wanted(ctx, k.VM); err != nil {
 			return k, w, err
 		}
 		err = s.update(ctx, id, func(state networking.FirewallState) networking.FirewallState {
 			next := state
-			if state.Digest != w.digest {
+			if state.Digest != w.Digest {
 				next.Digest, next.Unsure = "", unsure(state, w)
 			}
 			isRecorded = reflect.DeepEqual(next, state)
@@ -128,7 +107,7 @@ func (s *Service) begin(ctx context.Context, id hcp.VMID) (k hcp.Known, w wanted
 }
 
 // unsure returns the sorted addresses whose memberships on the hypervisor may not be the wanted ones.
-func unsure(state networking.FirewallState, w wanted) []netip.Addr {
+func unsure(state networking.FirewallState, w networking.WantedFirewall) []netip.Addr {
 	type membership struct {
 		group string
 		ip    netip.Addr

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"encoding/json"
+	"fmt"
 	"net/netip"
 	"slices"
 	"time"
@@ -81,7 +82,9 @@ func (s *Service) Enforce(ctx context.Context, id string) error {
 				WithDetail("vm_id", string(vm.ID)).WithCause(r.err)))
 		case hcp.IsCode(r.err, hcp.CodeFeatureNotSupported) && (c.isRollback || !c.binds(vm)): // It has been stored.
 		default:
-			return hcp.AsError(r.err).WithDetail("vm_id", string(vm.ID))
+			e := *hcp.AsError(r.err)
+			e.Message = fmt.Sprintf("the firewall of VM %s has not been updated: %s", vm.Name, e.Message)
+			return e.WithDetail("vm_id", string(vm.ID))
 		}
 	}
 	if err == nil && wait > 0 {
@@ -101,7 +104,7 @@ func (s *Service) behind(ctx context.Context, c change) (found []hcp.Known, _ er
 		if !isCreated(k.VM) || !c.binds(k.VM) && len(c.addresses) == 0 {
 			continue
 		}
-		w, err := wantedOf(ctx, from, k.VM)
+		w, err := from.Wanted(ctx, k.VM)
 		if err != nil {
 			return nil, err
 		}
@@ -110,7 +113,7 @@ func (s *Service) behind(ctx context.Context, c change) (found []hcp.Known, _ er
 			return nil, err
 		}
 		isChanged := func(ip netip.Addr) bool { return slices.Contains(c.addresses, ip) }
-		if state.Digest != w.digest && (c.binds(k.VM) || slices.ContainsFunc(unsure(state, w), isChanged)) {
+		if state.Digest != w.Digest && (c.binds(k.VM) || slices.ContainsFunc(unsure(state, w), isChanged)) {
 			found = append(found, k)
 		}
 	}

@@ -50,12 +50,12 @@ func (s *Service) Repair(ctx context.Context) (failure error) {
 		if _, isRead := isCapable[vm.Cluster]; !isRead {
 			isCapable[vm.Cluster] = networking.CheckFirewall(ctx, s.Syncer.Store, vm.Cluster) == nil
 		}
-		w, err := wantedOf(ctx, from, vm)
+		w, err := from.Wanted(ctx, vm)
 		if err != nil {
 			failure = cmp.Or(failure, fmt.Errorf("VM %s: %w", vm.ID, err))
 			continue
 		}
-		if now := (facts{w.digest, k.CurrentHost(), isCapable[vm.Cluster]}); now != tried[vm.ID].facts || s.Clock.Mono() >= tried[vm.ID].dueAt {
+		if now := (facts{w.Digest, k.CurrentHost(), isCapable[vm.Cluster]}); now != tried[vm.ID].facts || s.Clock.Mono() >= tried[vm.ID].dueAt {
 			due, tried[vm.ID] = append(due, k), attempt{facts: now}
 		}
 	}
@@ -71,8 +71,23 @@ func (s *Service) Repair(ctx context.Context) (failure error) {
 			a.dueAt = s.Clock.Mono() + min(retryInterval, s.DriftInterval)
 		}
 		tried[due[i].VM.ID] = a
+		if r.err != nil && hcp.AsError(r.err).Reason == "frozen" {
+			failure = cmp.Or(failure, s.noteCapability(ctx, due[i].VM.ID, a.facts.isCapable))
+		}
 	}
 	return failure
+}
+
+// noteCapability reports from the cluster's last probe whether a VM is filtered, while a freeze keeps Apply from running.
+func (s *Service) noteCapability(ctx context.Context, vm hcp.VMID, isCapable bool) error {
+	return s.update(ctx, vm, func(state networking.FirewallState) networking.FirewallState {
+		if !isCapable {
+			state.Digest, state.Fault = "", faultOf(vm, hcp.FirewallOff(), state.Fault, s.Clock.Now())
+		} else if state.Fault.IsOff() {
+			state.Fault = nil
+		}
+		return state
+	})
 }
 
 // forget deletes the records of the VMs that no longer have a firewall.
