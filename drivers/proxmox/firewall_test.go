@@ -242,7 +242,8 @@ func TestAFirewallThatIsOffIsReported(t *testing.T) {
 		l.elapsed.Add(int64(time.Minute))
 		_, err = l.SetFirewall(l.Context(), l.vm.VM, l.ref, firewallWith(""))
 		l.refuse(err, hcp.CodeFeatureNotSupported, hcp.ReasonFirewallOff)
-		if got := l.stored(); !slices.Equal(got.RuleLines(), []string{"|GROUP admins", "|IN ACCEPT"}) || !strings.Contains(got.NICs[0], "link_down=1") {
+		got := l.stored()
+		if !slices.Equal(got.RuleLines(), []string{"|GROUP admins", "|IN ACCEPT"}) || !strings.Contains(got.NICs[0], "link_down=1") {
 			t.Errorf("%s: the VM has %+v", why, got)
 		}
 	}
