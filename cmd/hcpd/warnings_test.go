@@ -2,10 +2,15 @@ package main
 
 import (
 	"context"
+	"encoding/json"
+	"slices"
 	"testing"
 
+	"github.com/lotuscloud/hcp/domain/hcp"
 	"github.com/lotuscloud/hcp/internal/engine/kind"
+	"github.com/lotuscloud/hcp/internal/engine/resource"
 	"github.com/lotuscloud/hcp/internal/services"
+	"github.com/lotuscloud/hcp/internal/services/networking"
 )
 
 type memoSpec struct {
@@ -70,4 +75,49 @@ const warningPlaybook = `
 func TestAnsibleShowsWarnings(t *testing.T) {
 	n := startWithMemos(t)
 	n.match("the playbook", n.play(warningPlaybook), []string{"Admit finds checked 100% café", "Prepare finds real 100% café"})
+}
+
+// startWithAStalledHost returns a node on which no host confirms the jobs of VPCs.
+func startWithAStalledHost(t *testing.T) vpcTenant {
+	all := services.All()
+	i := slices.IndexFunc(all, func(k kind.Kind) bool { return k.Name == networking.KindVPC })
+	all[i] = all[i].WithSteps(func(_ hcp.JobKind, s kind.JobStep) kind.JobStep {
+		do := s.Do
+		s.Do = func(ctx context.Context, r resource.Resource, job *kind.Job) (json.RawMessage, error) {
+			defer func() { job.Note = hcp.NoteUnconfirmed }()
+			return do(ctx, r, job)
+		}
+		return s
+	})
+	return startVPCTenant(t, all)
+}
+
+// NW1: the delete of a rule is the change that matters most.
+func TestTerraformWarnsOfAHostThatIsBehind(t *testing.T) {
+	n := startWithAStalledHost(t)
+	d := newTofuDir(t, n.kinds)
+	d.write("main.tf", `
+resource "lotuscloud_vpc" "a" {
+  name = "a"
+  cidr = "10.0.0.0/16"
+}
+`)
+	d.run(n.kindsNode, true, "apply -auto-approve", "a: the change is saved")
+	d.run(n.kindsNode, true, "destroy -auto-approve", "a: the change is saved")
+}
+
+func TestAnsibleWarnsOfAHostThatIsBehind(t *testing.T) {
+	n := startWithAStalledHost(t)
+	for _, arguments := range []string{"fields: {cidr: 10.0.0.0/16}", "state: absent"} {
+		playbook := "- {hosts: localhost, gather_facts: false, tasks: [lotuscloud.hcp.resource: {kind: vpc, name: a, " + arguments + "}]}"
+		n.match(arguments, n.play(playbook), []string{"the change is saved"})
+	}
+}
+
+func TestManifestsWarnOfAHostThatIsBehind(t *testing.T) {
+	n := startWithAStalledHost(t)
+	const manifest = "apiVersion: hcp/v1\nkind: VPC\nmetadata: {name: a}\nspec: {cidr: 10.0.0.0/16}\n"
+	for _, command := range []string{"apply -f -", "delete -f - --yes"} {
+		n.run(true, manifest, command, "Warning: .*the change is saved")
+	}
 }

@@ -146,7 +146,7 @@ func (r *managed) Update(ctx context.Context, req resource.UpdateRequest, resp *
 
 func (r *managed) Delete(ctx context.Context, req resource.DeleteRequest, resp *resource.DeleteResponse) {
 	state := decode(req.State.Raw)
-	ctx, cancel := r.limit(ctx, state, "delete")
+	ctx, cancel := r.limit(r.showWarnings(ctx, &resp.Diagnostics, state), state, "delete")
 	defer cancel()
 	if _, err := session.IsGone(r.t.project(state), r.t.Delete(ctx, r.s, state)); err != nil {
 		r.report(&resp.Diagnostics, "delete", state, err)
