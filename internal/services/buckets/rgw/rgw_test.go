@@ -122,6 +122,7 @@ func TestOnCeph(t *testing.T) {
 		"PurgeTakesManyObjects":          purgeTakesManyObjects,
 		"ARemovalLosesNoConfirmedUpload": aRemovalLosesNoConfirmedUpload,
 		"ChangesByOthersAreRepaired":     changesByOthersAreRepaired,
+		"AnUnreadableBucketHidesNoOther": anUnreadableBucketHidesNoOther,
 		"CheckWarnsOfLimitsOnTheOwner":   checkWarnsOfLimitsOnTheOwner,
 		"CheckNamesTheFault":             checkNamesTheFault,
 	} {
