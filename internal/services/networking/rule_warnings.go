@@ -13,16 +13,13 @@ import (
 	"github.com/lotuscloud/hcp/persistence"
 )
 
-// extensionHeaders are the protocols that Open vSwitch skips in an IPv6 packet.
-var extensionHeaders = []string{"43", "44", "ah", "60"}
-
 func warnOfNoEffect(ctx context.Context, o *Rule, env kind.Env, group SecurityGroup, rules []network.Rule) error {
 	if o.Spec.isEgress() && !group.Spec.RestrictEgress {
 		o.Warn("egress rule %s limits nothing, because security group %s allows all outbound connections; "+
 			"to allow only those that its rules name, set restrict_egress on the group", o.Name, group.Name)
 	}
 	isIPv6 := func(r network.Rule) bool { return r.CIDR.Addr().Is6() }
-	if slices.Contains(extensionHeaders, o.Spec.Protocol) && slices.ContainsFunc(rules, isIPv6) {
+	if network.IsExtensionHeader(o.Spec.Protocol) && slices.ContainsFunc(rules, isIPv6) {
 		o.Warn("rule %s allows nothing in IPv6, where the protocol %s is an extension header; allow the protocol that follows it",
 			o.Name, o.Spec.Protocol)
 	}

@@ -53,6 +53,12 @@ func ProtocolNumber(protocol string) (number uint8, hasOne bool) {
 	return uint8(parsed), err == nil && parsed > 0
 }
 
+// IsExtensionHeader reports whether Open vSwitch skips a protocol in an IPv6 packet, so that no rule can match it.
+func IsExtensionHeader(protocol string) bool {
+	number, _ := ProtocolNumber(protocol)
+	return slices.Contains([]uint8{43, 44, 51, 60}, number)
+}
+
 // ICMP selects messages of one ICMP version. Its zero value selects all.
 type ICMP struct {
 	HasType, HasCode bool

@@ -21,6 +21,9 @@ func ParsePacket(text string, to netip.Addr) (p network.Packet, _ error) {
 	if !isKnown || !hasDetail && strings.Trim(name, "0123456789") == "" { // A bare 22 or 80 is meant as a port.
 		return p, invalid
 	}
+	if to.Is6() && network.IsExtensionHeader(name) {
+		return p, hcp.InvalidField("?port", "invalid_ports", name+" is an extension header in IPv6; trace the protocol that follows it")
+	}
 	p.Protocol = protocol
 	number, err := strconv.ParseUint(detail, 10, 16)
 	switch {
