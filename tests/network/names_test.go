@@ -16,9 +16,8 @@ import (
 )
 
 // query asks a server once, without EDNS, and returns the reply.
-func (h *host) query(server netip.Addr, name string, v int) ([]byte, error) {
-	question := dnsmessage.Question{Name: dnsmessage.MustNewName(name + "."), Class: dnsmessage.ClassINET,
-		Type: []dnsmessage.Type{dnsmessage.TypeA, dnsmessage.TypeAAAA}[v]}
+func (h *host) query(server netip.Addr, name string, recordType dnsmessage.Type) ([]byte, error) {
+	question := dnsmessage.Question{Name: dnsmessage.MustNewName(name + "."), Class: dnsmessage.ClassINET, Type: recordType}
 	request, err := (&dnsmessage.Message{Header: dnsmessage.Header{ID: 1}, Questions: []dnsmessage.Question{question}}).Pack()
 	if err != nil {
 		return nil, err
@@ -43,7 +42,7 @@ func (h *host) query(server netip.Addr, name string, v int) ([]byte, error) {
 func (h *host) resolve(t *testing.T, server netip.Addr, name string, v int) (ip netip.Addr) {
 	t.Helper()
 	harness.Eventually(t, patience, fmt.Sprintf("%s gets a reply about %s from %s", h.Name, name, server), func() string {
-		reply, err := h.query(server, name, v)
+		reply, err := h.query(server, name, []dnsmessage.Type{dnsmessage.TypeA, dnsmessage.TypeAAAA}[v])
 		if err != nil {
 			return err.Error()
 		}
@@ -67,7 +66,8 @@ func (c *cloud) withZone(t *testing.T, vpc network.VPC, db *vm, subnets ...netwo
 	t.Helper()
 	vpc.HasZones = true
 	c.sync(t, vpc)
-	c.sync(t, network.PrivateZone{ID: c.newID("privatezone"), VPC: vpc.ID, Names: map[string][]netip.Addr{"db.prod.internal": db.ip[:]}})
+	c.sync(t, network.PrivateZone{ID: c.newID("privatezone"), VPC: vpc.ID, Names: map[string][]netip.Addr{"db.prod.internal": db.ip[:]},
+		Reverse: map[netip.Addr]string{db.ip[v4]: "db.prod.internal", db.ip[v6]: "db.prod.internal"}})
 	for _, s := range subnets {
 		s.Domains = []string{"prod.internal", "corp.example"}
 		c.sync(t, s)
@@ -79,6 +79,17 @@ func (h *host) awaitName(t *testing.T, server netip.Addr, v int, want netip.Addr
 	harness.Eventually(t, patience, "the name resolves", func() string {
 		if got := h.resolve(t, server, "DB.prod.internal", v); got != want {
 			return "it resolves to " + got.String()
+		}
+		return ""
+	})
+}
+
+func (h *host) awaitReverseName(t *testing.T, server netip.Addr, name string) {
+	t.Helper()
+	harness.Eventually(t, patience, name+" resolves", func() string {
+		reply, err := h.query(server, name, dnsmessage.TypePTR)
+		if !bytes.HasSuffix(reply, []byte("\x02db\x04prod\x08internal\x00")) {
+			return fmt.Sprintf("reply %q, error %v", reply, err)
 		}
 		return ""
 	})
@@ -107,6 +118,9 @@ func (c *cloud) privateNames(t *testing.T) {
 		}
 	})
 
+	client.awaitReverseName(t, c.outside.ip[v4], "10.2.0.10.in-addr.arpa")
+	client.awaitReverseName(t, c.outside.ip[v4], "a.0.0.0.0.0.0.0.0.0.0.0.0.0.0.0.2.0.0.0.0.0.0.0.0.0.0.0.0.0.d.f.ip6.arpa")
+
 	mac, err := net.ParseMAC(client.port().MAC)
 	must(t, err)
 	wantOptions(t, mac, client.discover, map[string][]byte{"119": []byte("\x04prod\x08internal\x00\x04corp\x07example\x00")})
@@ -131,4 +145,36 @@ func (c *cloud) privateNames(t *testing.T) {
 	c.withZone(t, isolated, alone, subnet)
 	alone.awaitName(t, netip.MustParseAddr("192.0.2.53"), v4, alone.ip[v4])
 	alone.awaitName(t, netip.MustParseAddr("169.254.53.2"), v4, alone.ip[v4])
+}
+
+// The first zone of an isolated VPC took the operator's DNS servers away from the tenant's routes.
+func (c *cloud) namesBesideRoutes(t *testing.T) {
+	vpc := c.isolatedVPC(t)
+	subnet := c.subnet(t, vpc, 1)
+	client, gateway := c.boot(t, subnet, 10, "chassis1"), c.boot(t, subnet, 11, "chassis2", c.openGroup(t))
+	server := c.behind(t, gateway, "192.0.2.53", "2001:db8::53")
+	c.withZone(t, vpc, gateway, subnet)
+	eachVersion(t, func(t *testing.T, v int) {
+		must(t, server.In(func() error { return server.listen(server.at(v, 53)) }))
+		client.awaitName(t, server.ip[v], v, gateway.ip[v])
+		routed := network.FurtherRange{CIDR: prefixes("192.0.2.0/24", "::/0")[v], Except: vpc.CIDRs[v]}
+		c.sync(t, network.Route{ID: c.newID("route"), VPC: vpc.ID, Destination: routed, NextHop: gateway.ip[v], Subnet: subnet.ID})
+		gateway.port().Further = append(gateway.port().Further, routed)
+		c.sync(t, gateway.object)
+		client.reaches(t, server, server.at(v, 53))
+		client.awaitName(t, server.ip[v], v, gateway.ip[v])
+	})
+
+	// An address of the VPC that is in no subnet has the route to the records, which a peer must not use.
+	peer := network.VPC{ID: c.newID("vpc"), CIDRs: prefixes("10.1.0.0/16", "fd00:1::/48")}
+	c.sync(t, peer)
+	theirs := network.Subnet{ID: c.newID("subnet"), VPC: peer.ID, CIDRs: prefixes("10.1.1.0/24", "fd00:1:0:1::/64")}
+	c.sync(t, theirs)
+	stranger := c.boot(t, theirs, 10, "chassis1")
+	c.sync(t, network.Peering{ID: c.newID("peering"), VPC: vpc.ID, Peer: peer.ID, CIDRs: vpc.CIDRs, PeerCIDRs: peer.CIDRs})
+	c.sync(t, network.Peering{ID: c.newID("peering"), VPC: peer.ID, Peer: vpc.ID, CIDRs: peer.CIDRs, PeerCIDRs: vpc.CIDRs})
+	stranger.reaches(t, gateway.host, gateway.at(v4, webPort))
+	if reply, err := stranger.query(netip.MustParseAddr("10.0.9.9"), "db.prod.internal", dnsmessage.TypeA); err == nil {
+		t.Errorf("a peer has got the reply %q", reply)
+	}
 }

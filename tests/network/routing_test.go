@@ -11,7 +11,7 @@ import (
 func TestRoutesAndNames(t *testing.T) {
 	c := startCloud(t)
 	for name, scenario := range map[string]func(*testing.T){
-		"Routes": c.routes, "Peering": c.peering, "PrivateNames": c.privateNames,
+		"Routes": c.routes, "Peering": c.peering, "PrivateNames": c.privateNames, "NamesBesideRoutes": c.namesBesideRoutes,
 	} {
 		t.Run(name, func(t *testing.T) { t.Parallel(); scenario(t) })
 	}

@@ -56,7 +56,7 @@ func derivePrivateZone(ctx context.Context, r netsync.Reader, id string) (backen
 	if !isWanted {
 		return nil, err
 	}
-	zone := network.PrivateZone{ID: id, VPC: o.Spec.VPC, Names: map[string][]netip.Addr{}}
+	zone := network.PrivateZone{ID: id, VPC: o.Spec.VPC, Names: map[string][]netip.Addr{}, Reverse: map[netip.Addr]string{}}
 	records, err := netsync.Referring[PrivateRecordSpec, PrivateRecordStatus](ctx, r, o.Project, id, KindPrivateRecord)
 	for _, record := range records {
 		zone.Names[record.Status.FQDN] = addresses(record.Spec.Addresses)
@@ -67,6 +67,9 @@ func derivePrivateZone(ctx context.Context, r netsync.Reader, id string) (backen
 	name := func(resourceName string, ips ...netip.Addr) { // The first to ask for a name gets it.
 		if fqdn := hcp.Hostname(resourceName, "") + "." + o.Spec.Domain; zone.Names[fqdn] == nil && len(ips) > 0 {
 			zone.Names[fqdn] = ips
+			for _, ip := range ips {
+				zone.Reverse[ip] = fqdn
+			}
 		}
 	}
 	if err := nameAddresses(ctx, r, o, name); err != nil {

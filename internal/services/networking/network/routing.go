@@ -75,6 +75,7 @@ type Peering struct {
 type PrivateZone struct {
 	ID, VPC string
 	Names   map[string][]netip.Addr // fully qualified, in lower case and without a trailing dot
+	Reverse map[netip.Addr]string   // the names of the VPC's own addresses
 }
 
 // ObjectID implements backend.Object.

@@ -21,6 +21,8 @@ const (
 	roleReturn = "return"
 	// priorityDivert is above all other policies, which apply when the query returns.
 	priorityDivert = 2000
+	// priorityUndiverted keeps all else from the switch, including what a peering allows.
+	priorityUndiverted = priorityDivert - 1
 	// maxSearchList is what fits a DHCP option.
 	maxSearchList = 250
 )
@@ -48,13 +50,14 @@ func (t *translation) resolver(o network.VPC) {
 	neighbor := fmt.Sprint(t.routerMAC(name(o.ID, roleReturn)), " ", resolverAddress(v4), " ", resolverAddress(v6))
 	t.add(t.ref(tableSwitchPort, o.ID, "resolver"), ovsdb.Row{"name": name(o.ID, "resolver"), "type": "external", "addresses": neighbor}, sw)
 	for _, role := range []string{roleAsk, roleReturn} {
-		t.routerPolicy(o.ID, o.ID, priorityDeny, "drop", fmt.Sprintf("outport == %q", name(o.ID, role)))
+		t.routerPolicy(o.ID, o.ID, priorityUndiverted, "drop", fmt.Sprintf("outport == %q", name(o.ID, role)))
 	}
-	for _, server := range t.DNS { // A query without a route would be dropped before it is diverted.
-		isPublic := slices.ContainsFunc(o.Uplinks, func(u network.Uplink) bool { return u.Gateway.Is4() == server.Is4() })
-		if !isPublic && !slices.ContainsFunc(o.CIDRs, func(cidr netip.Prefix) bool { return cidr.Contains(server) }) {
-			t.add(t.ref(tableRoute, o.ID, "resolver", server.String()),
-				ovsdb.Row{"ip_prefix": server.String(), "nexthop": resolverAddress(server).String()}, router)
+	// A query without a route would be dropped before it is diverted. Each route of the tenant has a longer prefix.
+	for _, cidr := range o.CIDRs {
+		ip := cidr.Addr()
+		if !slices.ContainsFunc(o.Uplinks, func(u network.Uplink) bool { return u.Gateway.Is4() == ip.Is4() }) {
+			t.add(t.ref(tableRoute, o.ID, "resolver", family(ip)),
+				ovsdb.Row{"ip_prefix": netip.PrefixFrom(ip, 0).Masked().String(), "nexthop": resolverAddress(ip).String()}, router)
 		}
 	}
 }
@@ -78,5 +81,23 @@ func (t *translation) privateZone(o network.PrivateZone) {
 	for fqdn, ips := range o.Names {
 		records[fqdn] = join(ips, " ")
 	}
+	for ip, fqdn := range o.Reverse {
+		records[reverseName(ip)] = fqdn
+	}
 	t.add(t.ref(tableDNS, o.ID), ovsdb.Row{"records": records}, t.resolverSwitch(o.VPC))
+}
+
+// reverseName returns the name of the PTR record of an address.
+func reverseName(ip netip.Addr) string {
+	var labels strings.Builder
+	if ip.Is4() {
+		for _, b := range slices.Backward(ip.AsSlice()) {
+			fmt.Fprintf(&labels, "%d.", b)
+		}
+		return labels.String() + "in-addr.arpa"
+	}
+	for _, b := range slices.Backward(ip.AsSlice()) {
+		fmt.Fprintf(&labels, "%x.%x.", b&0xf, b>>4)
+	}
+	return labels.String() + "ip6.arpa"
 }
