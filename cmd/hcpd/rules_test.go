@@ -62,6 +62,11 @@ func TestARuleWithoutEffectGetsAWarning(t *testing.T) {
 	n.ok("security-group update web --restrict-egress=false", "its egress rules limit nothing")
 	n.ok(createRule+"six --protocol any --cidr ::/0", "IP version that VPC prod does not have")
 	n.ok(createRule+"ah --protocol 51 --cidr 0.0.0.0/0,::/0", "extension header")
+	n.omits(n.ok(createRule+"vrrp --protocol vrrp --remote-group web"), "Warning")
+	n.ok(createRule+"ospf --direction egress --protocol 89 --remote-group web", "does not allow the multicast packets")
+	n.ok("vpc create dual --cidr 10.9.0.0/16 --ipv6-cidr fd00:9::/48")
+	n.ok("security-group create routers --vpc dual")
+	n.ok("security-group-rule create vrrp6 --security-group routers --protocol 112 --remote-group routers", "from the cidr fe80::/10")
 }
 
 // NW10: a second, identical rule kept the port open after the first was deleted.

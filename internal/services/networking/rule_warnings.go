@@ -13,6 +13,9 @@ import (
 	"github.com/lotuscloud/hcp/persistence"
 )
 
+// linkLocalProtocols are VRRP and OSPF, whose IPv6 versions send from a link-local address to a multicast group.
+var linkLocalProtocols = []string{"vrrp", "89"}
+
 func warnOfNoEffect(ctx context.Context, o *Rule, env kind.Env, group SecurityGroup, rules []network.Rule) error {
 	if o.Spec.isEgress() && !group.Spec.RestrictEgress {
 		o.Warn("egress rule %s limits nothing, because security group %s allows all outbound connections; "+
@@ -32,6 +35,16 @@ func warnOfNoEffect(ctx context.Context, o *Rule, env kind.Env, group SecurityGr
 	}
 	if !slices.ContainsFunc(vpc.Spec.CIDRs(), isCovered) {
 		o.Warn("rule %s allows nothing, because it is for an IP version that VPC %s does not have", o.Name, vpc.Name)
+	}
+	if o.Spec.RemoteGroup != "" && slices.Contains(linkLocalProtocols, o.Spec.Protocol) {
+		switch {
+		case o.Spec.isEgress():
+			o.Warn("rule %s does not allow the multicast packets of the protocol %s; "+
+				"unless the VMs use unicast, allow it to the cidr 224.0.0.0/24,ff02::/16", o.Name, o.Spec.Protocol)
+		case cidrOfVersion(vpc.Spec.CIDRs(), false).IsValid():
+			o.Warn("rule %s does not allow the protocol %s over IPv6, where it has link-local sources that are in no group; "+
+				"if the VMs use that, allow it from the cidr fe80::/10", o.Name, o.Spec.Protocol)
+		}
 	}
 	return nil
 }

@@ -2,9 +2,11 @@ package networking
 
 import (
 	"context"
+	"fmt"
 	"net/netip"
 	"slices"
 
+	"github.com/lotuscloud/hcp/domain/hcp"
 	"github.com/lotuscloud/hcp/internal/engine/kind"
 	"github.com/lotuscloud/hcp/internal/engine/netsync"
 	"github.com/lotuscloud/hcp/internal/providers/backend"
@@ -14,7 +16,7 @@ import (
 // VirtualIPSpec is what users set.
 type VirtualIPSpec struct {
 	Subnet  string   `json:"subnet" ref:"subnet" edge:"connected_to" kind:"immutable,column" doc:"The subnet that the address is from"`
-	Address string   `json:"address,omitempty" kind:"immutable" assigned_in:"ip_address" maxLength:"64" doc:"The IP address to use in the subnet's cidr. If omitted, HCP chooses one"`
+	Address string   `json:"address,omitempty" kind:"immutable" assigned_in:"ip_address" maxLength:"64" doc:"The IP address to use in the subnet's cidr or ipv6_cidr. If omitted, HCP chooses one in cidr"`
 	VMs     []string `json:"vms,omitempty" ref:"vm" edge:"connected_to" kind:"column" maxItems:"32" doc:"The VMs that may use the address. Each needs a NIC on the subnet"`
 }
 
@@ -84,8 +86,26 @@ func placeVirtualIP(ctx context.Context, o *VirtualIP, env kind.Env) error {
 		o.Status.Former.replace(o.ObservedGeneration == o.Generation, o.Stored.VMs...)
 		return nil
 	}
+	if ip, _ := netip.ParseAddr(o.Spec.Address); ip.Is6() && len(subnet.Spec.CIDRs()) > 1 {
+		o.Status.IPAddress = o.Spec.Address
+		return reservePair(ctx, env, subnet, ip)
+	}
 	o.Status.IPAddress, err = takeAddress(ctx, env, subnet, o.ID, o.Spec.Address)
 	return err
+}
+
+// reservePair reserves an IPv6 address of a dual-stack subnet by the IPv4 address that a VM would get along with it.
+func reservePair(ctx context.Context, env kind.Env, subnet Subnet, ip6 netip.Addr) error {
+	n, cidrs := NetworkOf(subnet), subnet.Spec.CIDRs()
+	if ip := network.Unpaired(ip6, cidrs[0], cidrs[1]); ip.IsValid() && isAssignable(n, ip.String()) {
+		return reserve(ctx, env, n, ip.String())
+	}
+	paired := func(ip netip.Addr) netip.Addr {
+		return network.Paired(netip.PrefixFrom(ip, cidrs[0].Bits()), cidrs[1]).Addr()
+	}
+	first, last := n.AllocationRange.Bounds()
+	message := fmt.Sprintf("an IPv6 address must be in the range %s-%s of subnet %s", paired(first), paired(last), n.Name)
+	return hcp.InvalidField("/address", "invalid_address", message)
 }
 
 func (nics NICs) portsOn(subnet string) (ports []string) {
