@@ -352,7 +352,7 @@ type VirtualIP struct {
 	hcp.ResourceView
 	// The subnet that the address is from.
 	Subnet string `json:"subnet"`
-	// The IP address to use in the subnet's cidr. If omitted, HCP chooses one.
+	// The IP address to use in the subnet's cidr or ipv6_cidr. If omitted, HCP chooses one in cidr.
 	Address string `json:"address,omitempty"`
 	// The VMs that may use the address. Each needs a NIC on the subnet.
 	VMs []string `json:"vms,omitempty"`
@@ -367,7 +367,7 @@ type CreateVirtualIP struct {
 	Labels      map[string]string `json:"labels,omitempty"`
 	// The subnet that the address is from.
 	Subnet string `json:"subnet"`
-	// The IP address to use in the subnet's cidr. If omitted, HCP chooses one.
+	// The IP address to use in the subnet's cidr or ipv6_cidr. If omitted, HCP chooses one in cidr.
 	Address string `json:"address,omitempty"`
 	// The VMs that may use the address. Each needs a NIC on the subnet.
 	VMs []string `json:"vms,omitempty"`

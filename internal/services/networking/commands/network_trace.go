@@ -22,7 +22,7 @@ func networkTrace(a *command.App) *cobra.Command {
 			command.Example("Check a connection between two VMs", "network trace --from web-1 --to db-1 --port tcp/5432"),
 			command.Example("Check a connection from the Internet", "network trace --from 198.51.100.7 --to 203.0.113.20 --port tcp/443")),
 	}
-	from := cmd.Flags().String("from", "", "the VM that connects, or an IP address outside the project (required)")
+	from := cmd.Flags().String("from", "", "the VM that connects, or an IP address behind a route, in a peer or on the Internet (required)")
 	to := cmd.Flags().String("to", "", "the VM or IP address that it connects to (required)")
 	port := cmd.Flags().String("port", "", "the protocol and port, such as tcp/443, udp/53, icmp, icmp/3 or esp (required)")
 	a.CompleteFlag(cmd, "from", a.VMNames)

@@ -27,7 +27,7 @@ func (s *handlers) traceRoutes() []rest.Route {
 		CLI:     "network trace",
 		Summary: "Say whether a connection is allowed, or what stops it",
 		Query: []rest.Param{
-			{Name: "from", Type: "string", Doc: "Required. A VM, or an IP address outside the project"},
+			{Name: "from", Type: "string", Doc: "Required. A VM, or an IP address behind a route, in a peer or on the Internet"},
 			{Name: "to", Type: "string", Doc: "Required. A VM or an IP address"},
 			{Name: "port", Type: "string", Doc: "Required. The protocol and port, such as tcp/443, udp/53, icmp, icmp/3 or esp"},
 		},

@@ -42,25 +42,30 @@ func (p *Project) Trace(ctx context.Context, from, to End, port string) (v1.Netw
 	if err != nil {
 		return v1.NetworkTrace{}, err
 	}
-	if to.VM != "" {
-		to.Address = w.AddressOf(to.VM, from.VM)
+	target := Target{Address: to.Address}
+	if to.VM != "" && from.VM != "" {
+		target.Address = w.AddressOf(to.VM, from.VM)
+	} else if to.VM != "" {
+		target = w.TargetOf(to.VM, from.Address)
 	}
-	packet, err := ParsePacket(port, to.Address)
+	packet, err := ParsePacket(port, target.Address)
 	var result Result
 	switch {
 	case err != nil:
 		return v1.NetworkTrace{}, err
-	case !to.Address.IsValid() && (!w.hasPorts(to.VM) || from.VM != "" && !w.hasPorts(from.VM)):
+	case !target.Address.IsValid() && (!w.hasPorts(to.VM) || from.VM != "" && !w.hasPorts(from.VM)):
 		result = flight{}.end(v1.TraceUnknown, "not_on_subnet", "", "one of the VMs has no NIC whose traffic HCP controls")
-	case !to.Address.IsValid():
+	case !target.Address.IsValid():
 		result = flight{}.blocked("no_route", "attach a floating IP to it, or connect the VPCs with a peering",
 			"VM %s has no address in the sender's VPC or in a peer of it, and no floating IP", w.name(to.VM))
 	case from.VM != "":
-		result = w.Trace(from.VM, to.Address, packet)
-	case from.Address.Is4() != to.Address.Is4():
+		result = w.Trace(from.VM, target.Address, packet)
+	case from.Address.Is4() != target.Address.Is4():
 		return v1.NetworkTrace{}, hcp.InvalidField("?from", "invalid_address", "from and to must have the same IP version")
 	default:
-		result = w.TraceInbound(from.Address, to.Address, packet)
+		if result, err = w.TraceInbound(from.Address, target, packet); err != nil {
+			return v1.NetworkTrace{}, err
+		}
 	}
 	if doubt := networking.DoubtAbout(ctx, p.Store, p.Providers, p.ID, result.VMs...); doubt != "" {
 		p.caveats = append(p.caveats, doubt)

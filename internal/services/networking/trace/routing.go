@@ -1,6 +1,7 @@
 package trace
 
 import (
+	"fmt"
 	"net/netip"
 	"slices"
 
@@ -8,43 +9,58 @@ import (
 	"github.com/lotuscloud/hcp/internal/services/networking/network"
 )
 
-// route follows the longest prefix in a VPC's routing table.
-func (f flight) route(vpc network.VPC) Result {
+// way returns the network.Subnet, network.Route, network.Peering or network.Uplink with the longest prefix for an address
+// in a VPC's routing table, or nil.
+func (w World) way(vpc network.VPC, to netip.Addr) (best any) {
 	longest := -1
-	next := func() Result {
-		return f.blocked("no_route", "add a route or a peering, or use a VPC with a public address",
-			"VPC %s has no route to %s", f.name(vpc.ID), f.dst)
-	}
-	offer := func(prefixes []netip.Prefix, follow func() Result) {
+	offer := func(way any, prefixes []netip.Prefix) {
 		for _, prefix := range prefixes {
-			if prefix.Contains(f.dst) && prefix.Bits() > longest {
-				longest, next = prefix.Bits(), follow
+			if prefix.Contains(to) && prefix.Bits() > longest {
+				longest, best = prefix.Bits(), way
 			}
 		}
 	}
 	for _, u := range vpc.Uplinks { // The public network comes before a route with the same prefix.
-		offer([]netip.Prefix{u.Address.Masked(), netip.PrefixFrom(u.Gateway, 0)}, func() Result { return f.leave(vpc, u) })
+		offer(u, []netip.Prefix{u.Address.Masked(), netip.PrefixFrom(u.Gateway, 0)})
 	}
-	for _, o := range f.Objects {
+	for _, o := range w.Objects {
 		switch o := o.(type) {
 		case network.Subnet:
-			if o.VPC == vpc.ID && contain(o.CIDRs, f.dst) {
-				return f.step("VPC %s routes it to subnet %s", f.name(vpc.ID), f.name(o.ID)).deliver(o, f.dst)
+			if o.VPC == vpc.ID && contain(o.CIDRs, to) {
+				return o
 			}
 		case network.Route:
 			if o.VPC == vpc.ID {
-				offer(network.RoutedAs(o.Destination.CIDR), func() Result { return f.forward(o) })
+				offer(o, network.RoutedAs(o.Destination.CIDR))
 			}
 		case network.Peering:
 			if o.VPC == vpc.ID {
-				offer(o.PeerCIDRs, func() Result { return f.cross(o) })
+				offer(o, o.PeerCIDRs)
 			}
 		}
+	}
+	if contain(vpc.CIDRs, to) {
+		return nil
+	}
+	return best
+}
+
+func (f flight) route(vpc network.VPC) Result {
+	switch way := f.way(vpc, f.dst).(type) {
+	case network.Subnet:
+		return f.step("VPC %s routes it to subnet %s", f.name(vpc.ID), f.name(way.ID)).deliver(way, f.dst)
+	case network.Route:
+		return f.forward(way)
+	case network.Peering:
+		return f.cross(way)
+	case network.Uplink:
+		return f.leave(vpc, way)
 	}
 	if contain(vpc.CIDRs, f.dst) {
 		return f.noSubnet(vpc)
 	}
-	return next()
+	return f.blocked("no_route", "add a route or a peering, or use a VPC with a public address",
+		"VPC %s has no route to %s", f.name(vpc.ID), f.dst)
 }
 
 func (f flight) noSubnet(vpc network.VPC) Result {
@@ -70,15 +86,29 @@ func (f flight) cross(own network.Peering) Result {
 		return f.end(v1.TraceUnknown, "other_project", "if it does not arrive, ask the owner of that VPC to allow "+f.src.String(),
 			"the packet passes peering %s into another project, whose rules decide", f.name(own.ID))
 	}
-	return f.step("peering %s passes it to VPC %s", f.name(own.ID), f.name(peer.ID)).routeWithin(peer)
+	return f.step("peering %s passes it to VPC %s", f.name(own.ID), f.name(peer.ID)).routeWithin(peer, other.ID)
 }
 
-// routeWithin is route for a packet from outside a VPC, which reaches only its subnets.
-func (f flight) routeWithin(vpc network.VPC) Result {
+// routeWithin is route for a packet from outside a VPC, which reaches only its subnets. The replies have to leave by the
+// peering that it came through, or by the public network if that is empty.
+func (f flight) routeWithin(vpc network.VPC, peering string) Result {
 	if !contain(vpc.CIDRs, f.dst) {
 		return f.noSubnet(vpc)
 	}
-	return f.route(vpc)
+	result := f.route(vpc)
+	var noun, id string
+	switch back := f.way(vpc, f.src).(type) {
+	case network.Route:
+		noun, id = "route", back.ID
+	case network.Peering:
+		noun, id = "peering", back.ID
+	}
+	if result.Verdict == v1.TraceAllowed && id != "" && id != peering {
+		result.Verdict, result.Reason = v1.TraceBlocked, "asymmetric_route"
+		result.Message += fmt.Sprintf(", but %s %s of VPC %s takes the replies another way", noun, f.name(id), f.name(vpc.ID))
+		result.Hint = fmt.Sprintf("replace the %s with one that does not cover %s, or connect through it", noun, f.src)
+	}
+	return result
 }
 
 // leave passes the packet to the public network.
@@ -127,7 +157,7 @@ func (f flight) arrive(id string) Result {
 	if contain(vpc.CIDRs, f.src) {
 		return f.blocked("private_source", "", "VPC %s drops what the public network sends from its own range", f.name(id))
 	}
-	return f.routeWithin(vpc)
+	return f.routeWithin(vpc, "")
 }
 
 // balance continues with each member that gets connections, if the packet is for a listener in one of the VPCs.

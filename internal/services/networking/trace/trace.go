@@ -14,7 +14,7 @@ import (
 type Result struct {
 	v1.NetworkTrace
 	VMs []string
-	// Receiver is the port that gets an allowed packet. It is empty if that is none of the project's.
+	// Receiver is the port that gets the packet. It is empty if that is none of the project's.
 	Receiver string
 }
 
@@ -69,7 +69,12 @@ func (w World) Trace(vm string, to netip.Addr, p network.Packet) Result {
 		return f.end(v1.TraceAllowed, "", "", "the address is that of VM %s itself", w.name(vm))
 	}
 	f = f.step("VM %s sends %s from %s to %s on subnet %s", w.name(vm), describe(p), f.src, to, w.name(from.Subnet))
-	subnet := byID[network.Subnet](w, from.Subnet)
+	return f.depart(from)
+}
+
+// depart continues with a packet that a NIC sends.
+func (f flight) depart(from nic) Result {
+	subnet := byID[network.Subnet](f.World, from.Subnet)
 	send := func(f flight) Result { return f.send(from, subnet) }
 	if result, isBalanced := f.balance(append([]string{subnet.VPC}, subnet.Peers...), send); isBalanced {
 		return result
@@ -77,21 +82,14 @@ func (w World) Trace(vm string, to netip.Addr, p network.Packet) Result {
 	return send(f)
 }
 
-// TraceInbound follows a packet from an address on or beyond the public network.
-func (w World) TraceInbound(from, to netip.Addr, p network.Packet) Result {
-	f := flight{World: w, packet: p, src: from, dst: to}.step("%s sends %s to %s on the public network", from, describe(p), to)
-	if result, isOurs := f.enter(); isOurs {
-		return result
-	}
-	return f.blocked("no_floating_ip", "attach a floating IP to the target, and connect to that",
-		"%s is no floating IP of the project that has a target", to)
-}
-
 func (f flight) send(from nic, subnet network.Subnet) Result {
 	f, isAllowed := f.filter(from, true)
 	switch {
 	case !isAllowed:
 		return f.refusal(from, true)
+	case f.dst.IsMulticast() || f.dst.Is6() && f.dst.IsLinkLocalUnicast():
+		return f.end(v1.TraceUnknown, "not_routed", "trace to the VM that should get it",
+			"a packet for %s stays on subnet %s, where the rules of each receiver decide", f.dst, f.name(subnet.ID))
 	case contain(subnet.CIDRs, f.dst):
 		return f.deliver(subnet, f.dst)
 	}
