@@ -98,7 +98,8 @@ func (f flight) enterByRoute(route network.Route) Result {
 }
 
 func (f flight) enterByPeering(own network.Peering) Result {
-	f = f.step("%s sends %s to %s through peering %s; the sender's own rules are not checked", f.src, describe(f.packet), f.dst, f.name(own.ID))
+	f = f.step("%s sends %s to %s through peering %s; the sender's own rules are not checked",
+		f.src, describe(f.packet), f.dst, f.name(own.ID))
 	if why := f.Disconnected[own.ID]; why != "" || own.IsClosed {
 		return f.blocked("not_connected", why, "peering %s is not connected", f.name(own.ID))
 	}
