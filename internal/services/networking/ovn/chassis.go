@@ -19,11 +19,11 @@ const (
 	chassisGrace = 500 * time.Millisecond
 )
 
-// laggard is something that has not applied all changes. It is a chassis, or a running VM whose chassis has
-// unregistered. If it is neither, it stands for the slowest chassis, which only the southbound database can name.
+// laggard is something that has not applied all changes. It is a chassis, or a running VM or a VPC's gateway whose chassis
+// has unregistered. If it is neither, it stands for the slowest chassis, which only the southbound database can name.
 type laggard struct {
 	chassis  ovsdb.UUID
-	vm       string
+	object   string
 	sequence int // the last that it has applied
 }
 
@@ -56,7 +56,7 @@ func (p *provider) Confirm(ctx context.Context, matters func(id string) bool) (b
 	verdicts := map[ovsdb.UUID]bool{}
 	behind, err := p.awaitChassis(ctx, func(l laggard) bool {
 		if l.chassis == "" {
-			return l.vm == "" || matters(l.vm)
+			return l.object == "" || matters(l.object)
 		}
 		if _, isKnown := verdicts[l.chassis]; !isKnown {
 			ids, err := p.objectsOn(ctx, l.chassis)
@@ -134,7 +134,7 @@ func (p *provider) readLaggards(ctx context.Context, sequence int) (all []laggar
 		ovsdb.Select("SB_Global", []string{"nb_cfg"}),
 		ovsdb.Select("Chassis", []string{"_uuid"}, ovsdb.Condition{"other_config", "includes", dict{"is-remote": "true"}}),
 		ovsdb.Select("Chassis_Private", []string{"chassis", "nb_cfg"}, ovsdb.Condition{"nb_cfg", "!=", sequence}),
-		ovsdb.Select("Port_Binding", []string{"external_ids"},
+		ovsdb.Select("Port_Binding", []string{"external_ids", "type"},
 			ovsdb.Condition{"up", "==", true}, ovsdb.Condition{"chassis", "==", set{}}, p.ours()))
 	if err != nil {
 		return nil, err
@@ -154,12 +154,18 @@ func (p *provider) readLaggards(ctx context.Context, sequence int) (all []laggar
 	}
 	for _, id := range p.ownersOfPorts(unbound) {
 		// OVN 23.03 also leaves a port like that if its VM has stopped while ovn-controller was down.
-		if strings.HasPrefix(id, string(hcp.KindVM)+"_") && (p.mayRun == nil || p.mayRun(ctx, id)) {
-			all = append(all, laggard{vm: id})
+		if isVM(id) && (p.mayRun == nil || p.mayRun(ctx, id)) {
+			all = append(all, laggard{object: id})
 		}
+	}
+	gateways := slices.DeleteFunc(unbound, func(r ovsdb.Row) bool { return ovsdb.Get[string](r, "type") != "chassisredirect" })
+	for _, vpc := range p.ownersOfPorts(gateways) {
+		all = append(all, laggard{object: vpc})
 	}
 	return all, nil
 }
+
+func isVM(id string) bool { return strings.HasPrefix(id, string(hcp.KindVM)+"_") }
 
 // objectsOn returns the VMs on a chassis, and the VPCs and subnets whose gateway it is.
 func (p *provider) objectsOn(ctx context.Context, chassis ovsdb.UUID) ([]string, error) {
@@ -188,13 +194,15 @@ func (p *provider) checkChassis(ctx context.Context) (warnings []string, err err
 		return nil, err
 	}
 	var lookups []ovsdb.Op
-	var vms []string
+	var vms, vpcs []string
 	for _, l := range behind {
 		switch {
 		case l.chassis != "":
 			lookups = append(lookups, ovsdb.Select("Chassis", []string{"name", "hostname"}, ovsdb.Is(l.chassis)))
-		case l.vm != "":
-			vms = append(vms, l.vm)
+		case isVM(l.object):
+			vms = append(vms, l.object)
+		case l.object != "":
+			vpcs = append(vpcs, l.object)
 		default:
 			warnings = append(warnings, "a chassis has not applied the latest changes, so older rules are in force there; "+
 				"find it with ovn-sbctl list Chassis_Private, or set a working option southbound")
@@ -208,6 +216,10 @@ func (p *provider) checkChassis(ctx context.Context) (warnings []string, err err
 	if len(vms) > 0 {
 		warnings = append(warnings, "the chassis of "+some(vms)+" has unregistered, so older rules are in force there; "+
 			"start ovn-controller on the host that hcpctl vm describe names")
+	}
+	if len(vpcs) > 0 {
+		warnings = append(warnings, "the gateway of "+some(vpcs)+" has unregistered, and no other has taken over; "+
+			"start ovn-controller on one of the gateway_chassis")
 	}
 	return warnings, err
 }

@@ -2,11 +2,13 @@ package ovn
 
 import (
 	"context"
+	"errors"
 	"strings"
 	"testing"
 
 	"github.com/lotuscloud/hcp/domain/hcp"
 	"github.com/lotuscloud/hcp/internal/ident"
+	"github.com/lotuscloud/hcp/internal/providers/backendtest"
 	"github.com/lotuscloud/hcp/internal/services/networking/network"
 )
 
@@ -59,4 +61,31 @@ func TestAChassisThatIsBehindIsReported(t *testing.T) {
 	expect(p, "vm_elsewhere", true, "has unregistered")
 	isRunning = false
 	expect(p, vm, true, "")
+}
+
+// A gateway whose ovn-controller was stopped keeps translating, and has no chassis that could be behind.
+func TestAFloatingIPDoesNotMoveWhileItsGatewayHasUnregistered(t *testing.T) {
+	c := startCloud(t)
+	config := configOf(c.Central)
+	config.Options["southbound"] = c.Southbound
+	p := openProvider(t, config)
+	p.chassisPatience = 0
+	const port = "cr-hcp_vpc_t_lrp"
+	c.SBCtl("set", "Port_Binding", port, "up=true")
+	moved := c.object("fip_t").(network.FloatingIP)
+	moved.Target = moved.Target.Next()
+
+	if _, err := p.Sync(t.Context(), moved.ID, backendtest.Want(moved)); !errors.Is(err, errGateway) {
+		t.Errorf("the move returned %v", err)
+	}
+	if isConfirmed, err := p.Confirm(t.Context(), func(id string) bool { return id == "vpc_t" }); isConfirmed || err != nil {
+		t.Errorf("Confirm = %t, %v", isConfirmed, err)
+	}
+	if _, warnings, err := p.Check(t.Context()); !strings.Contains(strings.Join(warnings, "; "), "the gateway of vpc_t has unregistered") {
+		t.Errorf("Check = %q, %v", warnings, err)
+	}
+	c.SBCtl("set", "Port_Binding", port, "up=false") // No chassis has ever had it.
+	if _, err := p.Sync(t.Context(), moved.ID, backendtest.Want(moved)); err != nil {
+		t.Errorf("without a gateway, the move returned %v", err)
+	}
 }

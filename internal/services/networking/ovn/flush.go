@@ -139,7 +139,9 @@ func (have state) publicVPCs(id string) (vpcs []string) {
 // at once, or after a restart no flush at all. Other chassis are only reported, because a failover cannot wait for them.
 func (p *provider) checkGateways(ctx context.Context, vpcs []string, behind []laggard) error {
 	for _, l := range behind {
-		if l.chassis == "" || len(vpcs) == 0 {
+		if slices.Contains(vpcs, l.object) {
+			return errGateway
+		} else if l.chassis == "" || len(vpcs) == 0 {
 			continue
 		}
 		ids, err := p.objectsOn(ctx, l.chassis)
