@@ -134,6 +134,16 @@ func TestARestoreLiftsNoDenial(t *testing.T) {
 	w.lead()
 	found := w.expectWithheld(network.DeniedEgress)
 	w.expect("KeepsDenials", keepsDenials(), "true")
+	if caveats := w.trace(w.addVM(), "198.51.100.1").Caveats; len(caveats) != 1 {
+		t.Errorf("the trace has the caveats %q", caveats)
+	}
+	_, err := w.Submit("vpc", resource.Create, "", fields{"name": "new", "cidr": "10.1.0.0/16"})
+	if err == nil || hcp.AsError(err).Reason != "settings_unreviewed" {
+		t.Errorf("the create of a public VPC returned %v", err)
+	}
+	w.create("vpc", fields{"cidr": "10.1.0.0/16", "isolated": true})
+
 	w.applyWithheld(found)
 	w.expect("KeepsDenials after apply-withheld", keepsDenials(), "false")
+	w.create("vpc", fields{"cidr": "10.1.0.0/16"})
 }

@@ -83,6 +83,22 @@ func ListWithheld(ctx context.Context, store persistence.Store, limit int) (all 
 	return all, nil
 }
 
+// IsWithheldAnywhere reports whether a permission is withheld from a resource of any project.
+func IsWithheldAnywhere(ctx context.Context, store persistence.Store, permission string) (bool, error) {
+	reviews, err := persistence.ReadRecords[review](ctx, store, recordReview, "")
+	for _, v := range reviews {
+		for id, permissions := range v.Withheld {
+			if !slices.Contains(permissions, permission) {
+				continue
+			}
+			if about, err := (Reader{store}).subject(ctx, id); about.ID != "" || err != nil {
+				return err == nil, err
+			}
+		}
+	}
+	return false, err
+}
+
 // Release returns the changes that stop withholding from these resources. The caller commits them with an event about
 // each resource, upon which the leader syncs it.
 func Release(ctx context.Context, store persistence.Store, released []Withheld) (changes []persistence.RecordChange, err error) {

@@ -1,13 +1,16 @@
 package networking
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"net/netip"
 
 	"github.com/lotuscloud/hcp/domain/hcp"
 	"github.com/lotuscloud/hcp/internal/engine/kind"
+	"github.com/lotuscloud/hcp/internal/engine/netsync"
 	"github.com/lotuscloud/hcp/internal/services/networking/network"
+	"github.com/lotuscloud/hcp/persistence"
 )
 
 // VPCSpec is what users set.
@@ -96,7 +99,7 @@ func connectVPC(ctx context.Context, o *VPC, env kind.Env) error {
 			continue
 		}
 		var ip string
-		err := checkPublicNetworks(o.Project, cidr, all)
+		err := cmp.Or(checkPublicNetworks(o.Project, cidr, all), checkDenialsAreSettled(ctx, env.Store))
 		if err == nil {
 			const hint = "delete unused VPCs or floating IPs, create an isolated VPC, or ask the operator to extend the pool"
 			ip, err = allocatePublic(ctx, env, pools, o.ID, hint)
@@ -111,6 +114,17 @@ func connectVPC(ctx context.Context, o *VPC, env kind.Env) error {
 		}
 	}
 	return nil
+}
+
+// checkDenialsAreSettled keeps a new VPC from reaching what is withheld from the others since a restore of the store.
+func checkDenialsAreSettled(ctx context.Context, store persistence.Store) error {
+	isWithheld, err := netsync.IsWithheldAnywhere(ctx, store, network.DeniedEgress)
+	if !isWithheld {
+		return err
+	}
+	return hcp.Errorf(hcp.CodeConflict, "settings_unreviewed",
+		"no VPC can be connected to the public network until the operator has reviewed its settings after a restore").
+		WithHint("create an isolated VPC, or ask the operator to settle hcpctl system withheld")
 }
 
 // checkPublicNetworks ignores the IPv4 pools of other projects. It cannot ignore their IPv6 pools; see admitVPC.

@@ -50,8 +50,12 @@ func (have state) keepDenials(o backend.Object, want []*row) []*row {
 		return want
 	}
 	lifted, excepted := have.openings(vpc.ID, want)
+	kept := lifted
+	if len(excepted) > 0 { // An exception that is left out may include one that is in force.
+		kept = append(kept, have.obsoletePolicies(vpc.ID, want, priorityException)...)
+	}
 	want = slices.DeleteFunc(want, func(r *row) bool { return slices.Contains(excepted, r) })
-	for _, old := range lifted {
+	for _, old := range kept {
 		want = append(want, &row{ref: old.ref, columns: old.columns, parents: old.parents})
 	}
 	return want
@@ -59,10 +63,7 @@ func (have state) keepDenials(o backend.Object, want []*row) []*row {
 
 // openings returns the denials of a VPC that the wanted rows lack, and the exceptions that they add to its denials.
 func (have state) openings(vpc string, want []*row) (lifted []*stored, excepted []*row) {
-	isDenial := func(s *stored) bool {
-		return s.table == tablePolicy && ovsdb.Get[int](s.columns, "priority") == priorityDenied
-	}
-	if !slices.ContainsFunc(have.byOwner[vpc], isDenial) {
+	if len(have.obsoletePolicies(vpc, nil, priorityDenied)) == 0 { // It denies nothing.
 		return nil, nil
 	}
 	for _, r := range want {
@@ -70,7 +71,13 @@ func (have state) openings(vpc string, want []*row) (lifted []*stored, excepted 
 			excepted = append(excepted, r)
 		}
 	}
-	return slices.DeleteFunc(have.obsolete(vpc, want), func(s *stored) bool { return !isDenial(s) }), excepted
+	return have.obsoletePolicies(vpc, want, priorityDenied), excepted
+}
+
+func (have state) obsoletePolicies(vpc string, want []*row, priority int) []*stored {
+	return slices.DeleteFunc(have.obsolete(vpc, want), func(s *stored) bool {
+		return s.table != tablePolicy || ovsdb.Get[int](s.columns, "priority") != priority
+	})
 }
 
 func (v *view) permittedOfVPC(o network.VPC) []string {

@@ -96,4 +96,12 @@ func TestOlderOptionsOpenNoDeniedDestination(t *testing.T) {
 	if !leaves("10.8.0.1") {
 		t.Error("the denial stays after the opening is applied")
 	}
+
+	configure("10.0.0.0/8", "10.9.0.0/16")
+	c.put(vpc)
+	configure("10.0.0.0/8", "10.8.0.0/16,10.9.0.0/16")
+	c.put(held)
+	if leaves("10.8.0.1") || !leaves("10.9.0.1") {
+		t.Error("while an exception is withheld, the VPC must reach only what both versions allow")
+	}
 }

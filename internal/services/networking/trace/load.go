@@ -124,6 +124,9 @@ func (p *Project) load(ctx context.Context) (w World, _ error) {
 		return p.unserved(ctx, b.ID, l)
 	}
 	w.Objects, err = networking.Synced().ObjectsOf(ctx, p.Reader, p.ID, resources, vms)
+	if _, isKept := find(w, func(o network.VPC) bool { return o.KeepsDenials }); isKept {
+		p.caveats = append(p.caveats, "destinations that the operator had denied before a restore of HCP's database are still denied")
+	}
 	return w, err
 }
 
