@@ -136,8 +136,8 @@ func (r *relations) objects(ctx context.Context, c change) (ids []string, err er
 		ids, err = r.ofProject(ctx, c.project)
 	}
 	ids = append(ids, c.id)
-	isReleased := c.isEdited && from.Peers != nil // What was withheld from it may have been lacking in the objects that it affects.
-	if err == nil && (c.isUnfinished || isReleased) {
+	// A job leaves out a frozen peer, and no job follows the release of what was withheld.
+	if err == nil && (c.isUnfinished || from.Peers != nil) {
 		var affected []string
 		affected, err = from.objectsOfJob(ctx, r.Reader, c.id)
 		ids = append(ids, affected...)

@@ -119,11 +119,19 @@ func TestAPeeringLeavesAFrozenPeerAlone(t *testing.T) {
 	w.Project, theirProject = theirProject, w.Project
 	w.create("vpc-peering", foreignPeering(theirs, w.vpc, "10.1.0.0/16"))
 	w.Project, theirProject = theirProject, w.Project
-	peering := w.create("vpc-peering", foreignPeering(w.vpc, theirs, "10.0.0.0/16"))
 	w.follow()
 	theirPeers := func() any { return w.net.object(w.subnet).(network.Subnet).Peers }
+	frozen := hcp.Freeze{Scope: hcp.FreezeProject, Target: string(theirProject.ID)}
 
-	lift := w.freeze(hcp.Freeze{Scope: hcp.FreezeProject, Target: string(theirProject.ID)})
+	lift := w.freeze(frozen)
+	peering := w.create("vpc-peering", foreignPeering(w.vpc, theirs, "10.0.0.0/16"))
+	w.follow()
+	w.expect("the frozen subnet's peers after the create", theirPeers(), "[]")
+	lift()
+	w.follow()
+	w.expect("its peers after the freeze", theirPeers(), "["+w.vpc+"]")
+
+	lift = w.freeze(frozen)
 	w.do("vpc-peering", resource.Delete, peering, nil)
 	w.pass(driftInterval)
 	w.expect("whether the provider has the deleted side", w.has(peering), "false")

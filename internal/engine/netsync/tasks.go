@@ -61,7 +61,7 @@ func (f *follower) enqueue(id string, project hcp.ProjectID, rechecks int) {
 	if t.isRecheck {
 		t.isRecheck, t.dueAt = false, 0
 	}
-	t.project, t.rank, t.rechecks = project, f.orderOf(id, byEvent), max(t.rechecks, rechecks)
+	t.project, t.rank, t.rechecks = cmp.Or(project, t.project), f.orderOf(id, byEvent), max(t.rechecks, rechecks)
 	f.excuse(id)
 }
 

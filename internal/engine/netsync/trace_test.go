@@ -8,6 +8,7 @@ import (
 	v1 "github.com/lotuscloud/hcp/api/v1"
 	"github.com/lotuscloud/hcp/domain/hcp"
 	"github.com/lotuscloud/hcp/internal/engine/netsync"
+	"github.com/lotuscloud/hcp/internal/engine/resource"
 	"github.com/lotuscloud/hcp/internal/services/networking"
 	"github.com/lotuscloud/hcp/internal/services/networking/network"
 	"github.com/lotuscloud/hcp/internal/services/networking/trace"
@@ -72,4 +73,18 @@ func TestNothingIsAppliedWhileRepairsAreHeld(t *testing.T) {
 	w.pass(driftInterval)
 	w.freeze(hcp.Observe("", "restored", w.clock.Now()))
 	expect("in observe mode", "unconfirmed", 1)
+}
+
+func TestAnEventDoesNotHideAFailingRepair(t *testing.T) {
+	w := newWorld(t)
+	balancer := w.create("load-balancer", fields{"subnet": w.subnet, "listeners": []string{"tcp/80"}})
+	w.follow()
+	w.tamper(balancer, nil)
+	w.net.fail(balancer, rejected())
+	w.pass(driftInterval)
+	w.await(w.submit("load-balancer", resource.Update, balancer, fields{"listeners": []string{"tcp/81"}}).Job, hcp.JobFailed)
+	w.follow()
+	if networking.DoubtAbout(t.Context(), w.Store, w.syncer.Providers, w.Project.ID) == "" {
+		t.Error("the project counts as applied")
+	}
 }
