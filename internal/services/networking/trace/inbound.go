@@ -31,17 +31,17 @@ func (w World) TargetOf(vm string, from netip.Addr) Target {
 func (w World) TraceInbound(from netip.Addr, target Target, p network.Packet) (Result, error) {
 	to := target.Address
 	f := flight{World: w, packet: p, src: from, dst: to}
-	var way any
-	if ways := w.entrances(from, target); len(ways) > 1 {
+	var entry any
+	if entries := w.entrances(from, target); len(entries) > 1 {
 		return f.end(v1.TraceUnknown, "ambiguous_address", "trace to a VM by its name",
 			"several VPCs have the address %s and a route or a peering for %s", to, from), nil
-	} else if len(ways) == 1 {
-		way = ways[0]
+	} else if len(entries) == 1 {
+		entry = entries[0]
 	}
-	if route, isRoute := way.(network.Route); isRoute {
+	if route, isRoute := entry.(network.Route); isRoute {
 		return f.step("%s sends %s to %s from behind route %s", from, describe(p), to, w.name(route.ID)).enterByRoute(route), nil
 	}
-	peering, isPeering := way.(network.Peering)
+	peering, isPeering := entry.(network.Peering)
 	own := w.nics(func(n nic) bool {
 		return slices.Contains(n.Addresses, from) && (!isPeering || w.vpcOf(n).ID == peering.Peer)
 	})
@@ -60,16 +60,16 @@ func (w World) TraceInbound(from netip.Addr, target Target, p network.Packet) (R
 }
 
 // entrances returns each network.Route and network.Peering that connects an address to a private one.
-func (w World) entrances(from netip.Addr, to Target) (ways []any) {
+func (w World) entrances(from netip.Addr, to Target) (entries []any) {
 	for _, o := range w.Objects {
 		if vpc, isVPC := o.(network.VPC); isVPC && contain(vpc.CIDRs, to.Address) && (to.VPC == "" || to.VPC == vpc.ID) {
-			switch way := w.way(vpc, from).(type) {
+			switch entry := w.lookUpRoute(vpc, from).(type) {
 			case network.Route, network.Peering:
-				ways = append(ways, way)
+				entries = append(entries, entry)
 			}
 		}
 	}
-	return ways
+	return entries
 }
 
 // enterByRoute continues at each running VM that can be the next hop.

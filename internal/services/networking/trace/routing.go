@@ -9,14 +9,14 @@ import (
 	"github.com/lotuscloud/hcp/internal/services/networking/network"
 )
 
-// way returns the network.Subnet, network.Route, network.Peering or network.Uplink with the longest prefix for an address
+// lookUpRoute returns the network.Subnet, network.Route, network.Peering or network.Uplink with the longest prefix for an address
 // in a VPC's routing table, or nil.
-func (w World) way(vpc network.VPC, to netip.Addr) (best any) {
+func (w World) lookUpRoute(vpc network.VPC, to netip.Addr) (best any) {
 	longest := -1
-	offer := func(way any, prefixes []netip.Prefix) {
+	offer := func(entry any, prefixes []netip.Prefix) {
 		for _, prefix := range prefixes {
 			if prefix.Contains(to) && prefix.Bits() > longest {
-				longest, best = prefix.Bits(), way
+				longest, best = prefix.Bits(), entry
 			}
 		}
 	}
@@ -46,15 +46,15 @@ func (w World) way(vpc network.VPC, to netip.Addr) (best any) {
 }
 
 func (f flight) route(vpc network.VPC) Result {
-	switch way := f.way(vpc, f.dst).(type) {
+	switch entry := f.lookUpRoute(vpc, f.dst).(type) {
 	case network.Subnet:
-		return f.step("VPC %s routes it to subnet %s", f.name(vpc.ID), f.name(way.ID)).deliver(way, f.dst)
+		return f.step("VPC %s routes it to subnet %s", f.name(vpc.ID), f.name(entry.ID)).deliver(entry, f.dst)
 	case network.Route:
-		return f.forward(way)
+		return f.forward(entry)
 	case network.Peering:
-		return f.cross(way)
+		return f.cross(entry)
 	case network.Uplink:
-		return f.leave(vpc, way)
+		return f.leave(vpc, entry)
 	}
 	if contain(vpc.CIDRs, f.dst) {
 		return f.noSubnet(vpc)
@@ -97,7 +97,7 @@ func (f flight) routeWithin(vpc network.VPC, peering string) Result {
 	}
 	result := f.route(vpc)
 	var noun, id string
-	switch back := f.way(vpc, f.src).(type) {
+	switch back := f.lookUpRoute(vpc, f.src).(type) {
 	case network.Route:
 		noun, id = "route", back.ID
 	case network.Peering:
@@ -105,7 +105,7 @@ func (f flight) routeWithin(vpc network.VPC, peering string) Result {
 	}
 	if result.Verdict == v1.TraceAllowed && id != "" && id != peering {
 		result.Verdict, result.Reason = v1.TraceBlocked, "asymmetric_route"
-		result.Message += fmt.Sprintf(", but %s %s of VPC %s takes the replies another way", noun, f.name(id), f.name(vpc.ID))
+		result.Message += fmt.Sprintf(", but %s %s of VPC %s diverts the replies", noun, f.name(id), f.name(vpc.ID))
 		result.Hint = fmt.Sprintf("replace the %s with one that does not cover %s, or connect through it", noun, f.src)
 	}
 	return result
