@@ -25,11 +25,10 @@ func (s Service) Unprotected(ctx context.Context, maxAge time.Duration) (gaps []
 	if targets, err := backuptarget.List(ctx, s.Store); err != nil || len(targets) == 0 {
 		return nil, err
 	}
-	vms, vmsErr := listVMs(ctx, s.Store, persistence.VMFilter{})
 	all, backupsErr := allBackups(ctx, s.Store)
 	in, repositoriesErr := readRepositories(ctx, s.Store)
 	schedules, schedulesErr := allSchedules(ctx, s.Store)
-	if err := cmp.Or(vmsErr, backupsErr, repositoriesErr, schedulesErr); err != nil {
+	if err := cmp.Or(backupsErr, repositoriesErr, schedulesErr); err != nil {
 		return nil, err
 	}
 	lastGood, byProject := map[string]time.Time{}, map[hcp.ProjectID][]Schedule{}
@@ -41,10 +40,13 @@ func (s Service) Unprotected(ctx context.Context, maxAge time.Duration) (gaps []
 	for _, o := range schedules {
 		byProject[o.Project] = append(byProject[o.Project], o)
 	}
-	for _, vm := range vms {
+	err := eachVM(ctx, s.Store, persistence.VMFilter{}, func(vm hcp.VM) {
 		if gap, isOverdue := gapOf(vm, lastGood[string(vm.ID)], byProject[vm.Project], s.Clock.Now(), maxAge); isOverdue {
 			gaps = append(gaps, gap)
 		}
+	})
+	if err != nil {
+		return nil, err
 	}
 	slices.SortStableFunc(gaps, func(a, b v1.UnprotectedVM) int {
 		return cmp.Or(cmp.Compare(min(len(b.Schedule), 1), min(len(a.Schedule), 1)), a.LastGoodBackup.Compare(b.LastGoodBackup))

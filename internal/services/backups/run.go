@@ -148,7 +148,8 @@ func (t *turn) sources(ctx context.Context) (all []source, _ error) {
 	if len(t.Spec.Selector) == 0 {
 		return []source{{vm: t.Spec.VM, volume: string(t.Status.Private.Volume)}}, nil
 	}
-	vms, err := listVMs(ctx, t.Store, persistence.VMFilter{Project: t.Project, Labels: t.Spec.Selector})
+	var vms []hcp.VM
+	err := eachVM(ctx, t.Store, persistence.VMFilter{Project: t.Project, Labels: t.Spec.Selector}, func(vm hcp.VM) { vms = append(vms, vm) })
 	for _, vm := range slices.Backward(vms) {
 		all = append(all, source{vm: string(vm.ID), name: vm.Name})
 	}

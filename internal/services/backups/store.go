@@ -62,17 +62,17 @@ func backupsIn(ctx context.Context, store persistence.Store, project hcp.Project
 	return slices.DeleteFunc(all, func(b Backup) bool { return b.Status.Private.Target != target || b.Status.Private.Project != name }), err
 }
 
-// listVMs returns the VMs that match a filter and can have backups, now or once a fault is repaired.
-func listVMs(ctx context.Context, store persistence.Store, f persistence.VMFilter) (all []hcp.VM, err error) {
+// eachVM visits the VMs that match a filter and can have backups, now or once a fault is repaired. It keeps one page in memory.
+func eachVM(ctx context.Context, store persistence.Store, f persistence.VMFilter, visit func(hcp.VM)) error {
 	for f.Page.Limit = persistence.MaxLimit; ; {
 		rows, err := store.ListVMs(ctx, f)
 		for _, k := range rows {
 			if k.VM.HoldsName() && k.VM.Lifecycle != hcp.LifecycleCreating {
-				all = append(all, k.VM)
+				visit(k.VM)
 			}
 		}
 		if err != nil || len(rows) < f.Page.Limit {
-			return all, err
+			return err
 		}
 		last := rows[len(rows)-1].VM
 		f.Page.After = &persistence.Position{CreatedAt: last.CreatedAt, ID: string(last.ID)}
