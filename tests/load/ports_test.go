@@ -16,7 +16,7 @@ import (
 // group. The added ports also join a load balancer. It alternates between two nodes, so that a change in the machine's
 // speed affects both alike.
 func portCosts(b *bench) {
-	const rounds, perRound, clients = 5, 48, 16
+	const rounds, perRound, clients = 9, 48, 16
 	sizes := []int{500, 5000}
 	var worlds [2]ovnWorld
 	for i, size := range sizes {
