@@ -13,6 +13,7 @@ import (
 	"github.com/lotuscloud/hcp/internal/engine/resource"
 	"github.com/lotuscloud/hcp/internal/providers/backend"
 	"github.com/lotuscloud/hcp/internal/services/buckets/objectstore"
+	"github.com/lotuscloud/hcp/internal/services/networking/network"
 	"github.com/lotuscloud/hcp/persistence"
 )
 
@@ -91,7 +92,7 @@ func (c contents) differing(other contents) contents {
 }
 
 // permissionsBeyond returns the permissions that other does not grant, by object. The ports of a VM that does not exist
-// grant nothing.
+// grant nothing, and neither does network.DeniedEgress, because the simulated provider denies no destination.
 func (c contents) permissionsBeyond(other contents) map[string][]string {
 	beyond := map[string][]string{}
 	for id, object := range c {
@@ -100,7 +101,8 @@ func (c contents) permissionsBeyond(other contents) map[string][]string {
 			continue
 		}
 		for _, permission := range granting.Permissions() {
-			if was, has := other[id].(backend.Permitting); !has || !slices.Contains(was.Permissions(), permission) {
+			was, has := other[id].(backend.Permitting)
+			if permission != network.DeniedEgress && (!has || !slices.Contains(was.Permissions(), permission)) {
 				beyond[id] = append(beyond[id], permission)
 			}
 		}

@@ -27,11 +27,11 @@ func (in *installation) permissions() {
 			continue
 		}
 		for _, revoked := range p.Permissions() {
+			if revoked == network.DeniedEgress { // Only a change of the provider's options revokes it.
+				continue
+			}
 			narrowed := p.Without([]string{revoked})
 			in.sync(o.ObjectID(), narrowed)
-			if revoked == network.DeniedEgress { // Withholding it only keeps denials, and this provider has none.
-				narrowed = o
-			}
 			in.expectPermitted(p, narrowed)
 		}
 		in.sync(o.ObjectID(), o)
