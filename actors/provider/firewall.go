@@ -28,8 +28,6 @@ func (a *Actor) applyFirewall(m Ask) {
 			return nil, err
 		case deps.ApplyFirewall == nil:
 			return nil, Lacks(hcp.CapSecurityGroups)
-		case deps.Freezes != nil && deps.Freezes().Of(cluster, k.VM.Project, hcp.JobSetSecurityGroups) != nil:
-			return nil, hcp.Errorf(hcp.CodeProviderUnavailable, "frozen", "an operator has frozen changes to the VM")
 		}
 		f.Inner = d
 		return deps.ApplyFirewall(ctx, cluster, k.VM.ID, f)

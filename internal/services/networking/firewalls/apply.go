@@ -15,6 +15,7 @@ import (
 	"github.com/lotuscloud/hcp/internal/clock"
 	"github.com/lotuscloud/hcp/internal/engine/netsync"
 	"github.com/lotuscloud/hcp/internal/services/networking"
+	"github.com/lotuscloud/hcp/persistence"
 )
 
 // Service is safe for concurrent use, except for Repair.
@@ -94,6 +95,9 @@ func (s *Service) begin(ctx context.Context, id hcp.VMID) (k hcp.Known, w networ
 		if w, err = from.Wanted(ctx, k.VM); err != nil {
 			return k, w, err
 		}
+		if err = s.checkNotFrozen(ctx, k.VM); err != nil {
+			return k, w, err
+		}
 		err = s.update(ctx, id, func(state networking.FirewallState) networking.FirewallState {
 			next := state
 			if state.Digest != w.Digest {
@@ -104,6 +108,15 @@ func (s *Service) begin(ctx context.Context, id hcp.VMID) (k hcp.Known, w networ
 		})
 	}
 	return k, w, err
+}
+
+// checkNotFrozen follows the read of the firewall, so that no change which was made during a freeze is written.
+func (s *Service) checkNotFrozen(ctx context.Context, vm hcp.VM) error {
+	freezes, err := persistence.ReadRecords[hcp.Freeze](ctx, s.Syncer.Store, persistence.RecordFreeze, "")
+	if hcp.Freezes(freezes).Of(vm.Cluster, vm.Project, hcp.JobSetSecurityGroups) != nil {
+		return hcp.Errorf(hcp.CodeProviderUnavailable, "frozen", "an operator has frozen changes to the VM")
+	}
+	return err
 }
 
 // unsure returns the sorted addresses whose memberships on the hypervisor may not be the wanted ones.
