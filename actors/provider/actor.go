@@ -67,11 +67,7 @@ type (
 		err    error
 		tenure *tenure // of the driver that was asked; nil: there was none
 	}
-	swept    sweep
-	reported struct {
-		obs    drivers.Observation
-		stored chan struct{} // If it is set, it is closed after the attempt to store obs.
-	}
+	swept      sweep
 	storedRows struct {
 		rows []hcp.Observed
 		err  error
@@ -206,7 +202,7 @@ type Actor struct {
 	mutated   map[hcp.VMID]mutation
 	stored    map[vmKey]summary         // as in the store
 	fresh     map[hcp.VMID]hcp.Observed // to be stored
-	awaiting  []chan struct{}           // reported.stored of what is in fresh
+	awaiting  []chan<- error            // reported.stored of what is in fresh
 	isStoring bool
 	isTicking bool
 	limit     *hcp.Sizes // as last stored

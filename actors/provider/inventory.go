@@ -151,12 +151,17 @@ func ObservedOf(o drivers.Observation, at time.Time) hcp.Observed {
 		DiskGiB: o.DiskGiB, Disks: o.Disks, Addresses: o.Addresses, HAManaged: o.HAManaged, At: at}
 }
 
+func (a *Actor) rowOf(o drivers.Observation, at time.Time) hcp.Observed {
+	row := ObservedOf(o, at)
+	row.Cluster = a.id
+	return row
+}
+
 // note keeps an observation for the store when it says anything new. Unchanged values are new if
 // the stored row is too old to count as drift of vm, which is the zero value when it was not read, or as a sighting.
 func (a *Actor) note(vm hcp.VM, o drivers.Observation, at time.Time) {
 	a.trackForStats(o)
-	row := ObservedOf(o, at)
-	row.Cluster = a.id
+	row := a.rowOf(o, at)
 	last, ok := a.lastObserved(o.VM)
 	old := row
 	old.At = time.Unix(0, last.at)
@@ -170,42 +175,6 @@ func (a *Actor) note(vm hcp.VM, o drivers.Observation, at time.Time) {
 
 // storeTimeout bounds one write of observations.
 const storeTimeout = 10 * time.Second
-
-// record is Session.Record, and runs outside of the mailbox.
-func (a *Actor) record(ctx context.Context, o drivers.Observation) {
-	ctx, cancel := context.WithTimeout(ctx, 2*storeTimeout) // Another write may be ahead of it.
-	defer cancel()
-	stored := make(chan struct{})
-	a.self.Tell(reported{o, stored})
-	select {
-	case <-stored:
-	case <-ctx.Done():
-	}
-}
-
-// onReported takes what a job of ours has just read.
-func (a *Actor) onReported(m reported) {
-	if m.obs.VM == "" {
-		a.sweepSoon() // let go: what it uses is not to be given out again
-		return
-	}
-	a.note(hcp.VM{}, m.obs, a.deps.Clock.Now())
-	if m.stored != nil { // The row is written even if it looks unchanged, because a write in flight may replace it.
-		row := ObservedOf(m.obs, a.deps.Clock.Now())
-		row.Cluster = a.id
-		a.fresh[row.VM], a.awaiting = row, append(a.awaiting, m.stored)
-		a.flush()
-	}
-	old, isStored := a.stored[keyOf(m.obs.VM)]
-	current, _ := a.lastObserved(m.obs.VM)
-	mayHaveLostAddress := m.obs.Power == hcp.PowerRunning && old.addresses != 0 && old.addresses != current.addresses
-	if isStored && (old.host != current.host || mayHaveLostAddress) {
-		a.flush() // Lists of a host's VMs read the stored host, and another VM may get the address of a removed NIC.
-	}
-	if m.obs.Power == hcp.PowerRunning && len(m.obs.Addresses) == 0 {
-		a.awaitAddress(m.obs.VM)
-	}
-}
 
 // look reads one VM, or sweeps when the hint names none.
 func (a *Actor) look(vm hcp.VMID) {
@@ -265,9 +234,10 @@ func (a *Actor) flush() {
 	go func() {
 		ctx, cancel := context.WithTimeout(context.Background(), storeTimeout)
 		defer cancel()
-		a.self.Tell(storedRows{rows, a.deps.Store.PutObserved(ctx, by, rows)})
+		err := a.deps.Store.PutObserved(ctx, by, rows)
+		a.self.Tell(storedRows{rows, err})
 		for _, stored := range awaiting {
-			close(stored)
+			stored <- err
 		}
 	}()
 }

@@ -57,8 +57,8 @@ type Session struct {
 	Uploads context.Context
 	// Report hands an observation to the inventory, so that it shows at once.
 	Report func(drivers.Observation)
-	// Record is Report for what only the inventory keeps. It returns when the observation is stored, or the attempt has failed.
-	Record func(context.Context, drivers.Observation)
+	// Record is Report for what only the inventory keeps. It returns nil once the observation is stored.
+	Record func(context.Context, drivers.Observation) error
 }
 
 // Workers takes work for the cluster that a VM is placed on.

@@ -102,16 +102,25 @@ func (w *worker) do(ctx context.Context, def saga.Definition) []saga.StepResult 
 		return []saga.StepResult{r}
 	}
 	results := saga.Run(ctx, def, w.run.Step, w.input)
-	for _, r := range results {
-		switch {
-		case r.Change.Observed == nil:
-		case w.job.Kind == hcp.JobSetHA && w.session.Record != nil: // A rebuild that follows reads the setting from the inventory.
-			w.session.Record(ctx, *r.Change.Observed)
-		case w.session.Report != nil:
-			w.session.Report(*r.Change.Observed)
-		}
+	for i, r := range results {
+		results[i].Result = w.report(ctx, r.Result)
 	}
 	return results
+}
+
+// report hands a step's observation to the inventory. Only the inventory keeps the HA setting, which a rebuild reads, so
+// set_ha is repeated until its observation is stored.
+func (w *worker) report(ctx context.Context, r saga.Result) saga.Result {
+	switch {
+	case r.Change.Observed == nil:
+	case w.job.Kind == hcp.JobSetHA && w.session.Record != nil:
+		if err := w.session.Record(ctx, *r.Change.Observed); err != nil {
+			return saga.Fail(hcp.Errorf(hcp.CodeUnavailable, "store_unavailable", "the VM's HA setting could not be stored").WithCause(err))
+		}
+	case w.session.Report != nil:
+		w.session.Report(*r.Change.Observed)
+	}
+	return r
 }
 
 // input builds what step i may look at.
