@@ -8,30 +8,53 @@ import (
 	"github.com/lotuscloud/hcp/persistence"
 )
 
-// recordDiffering has the tenants for which the provider whose ID it has is known to differ from the store.
-const recordDiffering persistence.RecordKind = "provider_differing"
+// recordDifferences has the Differences of the provider whose ID it has.
+const recordDifferences persistence.RecordKind = "provider_differences"
 
-// storeDiffering lets every node tell a tenant that its resources may not be in force.
-func (f *follower) storeDiffering(ctx context.Context) error {
-	var tenants []hcp.ProjectID
+// Differences says why a provider may not enforce what the store has.
+type Differences struct {
+	// Tenants have an object that is known to differ, and has not been repaired.
+	Tenants []hcp.ProjectID `json:"tenants,omitempty"`
+	// IsUncompared is set while scans keep failing, so that a difference would not be found.
+	IsUncompared bool `json:"uncompared,omitempty"`
+}
+
+// Affect reports whether one of a project's objects is known to differ.
+func (d Differences) Affect(project hcp.ProjectID) bool {
+	return slices.Contains(d.Tenants, project.Tenant())
+}
+
+// isUncompared tolerates one failed scan, which is retried after a second.
+func (t *term) isUncompared() bool { return t.failed > 1 }
+
+// storeDifferences lets every node tell a tenant that its resources may not be in force.
+func (f *follower) storeDifferences(ctx context.Context) error {
+	found := Differences{IsUncompared: f.isUncompared()}
 	for _, t := range f.queue {
 		if t.project != "" && (t.differs || t.failures > 0) {
-			tenants = append(tenants, t.project.Tenant())
+			found.Tenants = append(found.Tenants, t.project.Tenant())
 		}
 	}
-	slices.Sort(tenants)
-	tenants = slices.Compact(tenants)
-	if !f.hasScanned || f.isDifferingStored && slices.Equal(tenants, f.differing) {
+	slices.Sort(found.Tenants)
+	found.Tenants = slices.Compact(found.Tenants)
+	if last := f.storedDifferences; last != nil && last.IsUncompared == found.IsUncompared && slices.Equal(last.Tenants, found.Tenants) {
 		return nil
 	}
-	err := UpdateRecord(ctx, f.Store, recordDiffering, f.provider.ID, func([]hcp.ProjectID) []hcp.ProjectID { return tenants })
-	f.differing, f.isDifferingStored = tenants, err == nil
+	f.storedDifferences = nil
+	err := UpdateRecord(ctx, f.Store, recordDifferences, f.provider.ID, func(recorded Differences) Differences {
+		if !f.hasScanned { // The findings of the last leader still hold.
+			return Differences{Tenants: recorded.Tenants, IsUncompared: recorded.IsUncompared || found.IsUncompared}
+		}
+		return found
+	})
+	if err == nil && f.hasScanned {
+		f.storedDifferences = &found
+	}
 	return err
 }
 
-// Differs reports whether one of a tenant's objects is known to differ at a provider, and has not been repaired.
-func (r Reader) Differs(ctx context.Context, providerID string, project hcp.ProjectID) (bool, error) {
-	var tenants []hcp.ProjectID
-	_, err := r.ReadRecord(ctx, recordDiffering, providerID, &tenants)
-	return slices.Contains(tenants, project.Tenant()), err
+// Differences returns what the leader last stored for a provider.
+func (r Reader) Differences(ctx context.Context, providerID string) (d Differences, err error) {
+	_, err = r.ReadRecord(ctx, recordDifferences, providerID, &d)
+	return d, err
 }

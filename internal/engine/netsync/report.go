@@ -14,8 +14,7 @@ type findings struct {
 	areOrphansStored bool
 	scannedAfter     time.Time // Reader.LastResume when the last complete scan began
 
-	differing         []hcp.ProjectID // the body of recordDiffering
-	isDifferingStored bool
+	storedDifferences *Differences // nil while the record is not known
 
 	// scannedFor is the request for a repair that the last complete scan has served. repairs counts the objects changed since.
 	scannedFor time.Time

@@ -19,7 +19,7 @@ func (f *follower) storeProgress(ctx context.Context, isIdle bool) error {
 	if !f.hasScanned && f.failed == 0 { // The findings of the last leader still hold.
 		return nil
 	}
-	if err := f.storeDiffering(ctx); err != nil {
+	if err := f.storeDifferences(ctx); err != nil {
 		return err
 	}
 	unrepaired, err := f.unrepaired(ctx)
@@ -42,7 +42,7 @@ func (f *follower) storeProgress(ctx context.Context, isIdle bool) error {
 
 // unrepaired describes for operators what is known to differ. Orphans and lost objects have reports of their own.
 func (f *follower) unrepaired(ctx context.Context) (warnings []string, err error) {
-	if f.failed > 1 {
+	if f.isUncompared() {
 		warnings = append(warnings, "its objects cannot be compared with the database: "+f.scanFailure)
 	}
 	var failing []*task

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/lotuscloud/hcp/domain/hcp"
+	"github.com/lotuscloud/hcp/internal/engine/netsync"
 	"github.com/lotuscloud/hcp/internal/providers/backend"
 	"github.com/lotuscloud/hcp/internal/services/networking/network"
 	"github.com/lotuscloud/hcp/persistence"
@@ -84,5 +85,30 @@ func TestASignOfDriftStartsAScan(t *testing.T) {
 	}
 	if w.pass(driftInterval); comparisons != 2 {
 		t.Errorf("it compared %d times, want 2", comparisons)
+	}
+}
+
+// NW3: while the comparison fails, a difference would not be found, so no rule counts as applied.
+func TestAFailingComparisonIsRecordedUntilOneSucceeds(t *testing.T) {
+	w := newWorld(t)
+	isUncompared := func() bool {
+		t.Helper()
+		d, err := netsync.Reader{Store: w.Store}.Differences(t.Context(), w.registration().ID)
+		w.check(err)
+		return d.IsUncompared
+	}
+	w.net.compareErr = unreachable()
+	if w.pass(driftInterval); isUncompared() {
+		t.Error("one failure is recorded, although it is retried at once")
+	}
+	if w.pass(time.Second); !isUncompared() {
+		t.Error("two failures are not recorded")
+	}
+	if w.lead(); !isUncompared() {
+		t.Error("a new leader has cleared the record without a comparison")
+	}
+	w.net.compareErr = nil
+	if w.pass(time.Minute); isUncompared() {
+		t.Error("the record has outlasted a comparison")
 	}
 }

@@ -1,6 +1,7 @@
 package netsync_test
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -264,6 +265,7 @@ func (w *world) rules(group string) []network.Rule {
 
 // provider is a simulated provider that records its changes, and fails on request.
 type provider struct {
+	compareErr error // fails Drifted alone
 	backend.Backend
 	service backend.Service
 	world   simulated.World
@@ -318,7 +320,7 @@ func (p *provider) Check(context.Context) (string, []string, error) { return "",
 func (p *provider) MayHaveDrifted(context.Context) (bool, error) { return p.hasSign.Swap(false), nil }
 
 func (p *provider) Drifted(ctx context.Context, all []backend.Object) ([]string, error) {
-	if err := p.call(""); err != nil {
+	if err := cmp.Or(p.call(""), p.compareErr); err != nil {
 		return nil, err
 	}
 	if p.comparing != nil {

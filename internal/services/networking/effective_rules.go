@@ -89,9 +89,11 @@ func knownDifference(ctx context.Context, store persistence.Store, project hcp.P
 	if err != nil {
 		return "", err
 	}
-	differs, err := netsync.Reader{Store: store}.Differs(ctx, provider.ID, project)
+	differences, err := netsync.Reader{Store: store}.Differences(ctx, provider.ID)
 	switch {
-	case !differs:
+	case differences.IsUncompared:
+		return "the network provider cannot be compared with HCP's database", nil
+	case !differences.Affect(project):
 		return "", err
 	case hcp.Freezes(freezes).Of("", project, "") != nil:
 		return "the network provider differs from HCP's database, and is not repaired while the project is frozen", nil
