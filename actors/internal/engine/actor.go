@@ -29,6 +29,7 @@ type (
 		stepped time.Duration // as in Actor, for the times in results
 	}
 	due    struct{ id int64 } // The pause before a run is over.
+	hasten struct{}           // See Actor.Hasten.
 	alarm  struct{}           // The pause before an attempt is over.
 	reload struct{}
 	resume struct{}
@@ -64,6 +65,8 @@ type Actor[S, R any] struct {
 	pendingMsg any          // and the message that caused it
 	out        *Run         // the work that is under way or waits for its pause
 	runID      int64        // of that work; the results of older runs are dropped
+	isPaused   bool         // out waits for its pause.
+	isHastened bool         // The next pause is skipped.
 	reloads    int
 	stopAlarm  func() bool
 }
@@ -96,9 +99,13 @@ func (a *Actor[S, R]) Receive(msg any) {
 	case committed:
 		a.onCommitted(m)
 	case due:
-		if run := a.overview().Running; a.phase != left && m.id == a.runID && run != nil {
-			a.submit(*run)
+		if m.id == a.runID {
+			a.endPause()
 		}
+		return
+	case hasten:
+		a.isHastened = !a.isPaused
+		a.endPause()
 		return
 	case reload:
 		a.load()

@@ -67,3 +67,54 @@ func TestAnActorLeavesDuringACommitOnlyIfItLostItsCluster(t *testing.T) {
 		})
 	}
 }
+
+// poller accepts a job whose only step asks to run again after an hour.
+type poller struct {
+	creator
+	submitted chan Work[struct{}]
+}
+
+func (poller) Definition(hcp.JobKind) Definition { return nil }
+
+func (p poller) Submit(w Work[struct{}]) { p.submitted <- w }
+
+func (poller) Accept(Overview, hcp.Command, time.Time) (Decision[Overview], error) {
+	run := &Run{}
+	queue := Queue{Jobs: []hcp.Job{{State: hcp.JobQueued, Steps: []hcp.Step{{}}}}, Running: run}
+	return Decision[Overview]{State: Overview{Queue: queue, Exists: true}, Run: run}, nil
+}
+
+func (poller) Advance(o Overview, last Run, _ []struct{}, _ time.Time) Decision[Overview] {
+	o.Running = &Run{Round: last.Round + 1, After: time.Hour}
+	return Decision[Overview]{State: o, Run: o.Running}
+}
+
+func TestHastenSkipsOnePause(t *testing.T) {
+	log, p := slog.New(slog.DiscardHandler), poller{submitted: make(chan Work[struct{}], 9)}
+	system := actors.NewSystem(log)
+	defer system.Shutdown()
+	var a *Actor[Overview, struct{}]
+	registry := actors.NewRegistry(system, clock.Real(), actors.Limits{Idle: time.Hour}, func(_ string, self *actors.Self) actors.Behaviour {
+		a = NewActor[Overview, struct{}](Deps{Clock: clock.Real(), Log: log, Stepped: &sync.Map{},
+			Owns: func(hcp.ClusterID) bool { return true }, MayAct: func() error { return nil }}, self, p)
+		return a
+	})
+	if err := registry.Tell("vm_1", Ask{Reply: func(hcp.Answer) {}}); err != nil {
+		t.Fatal(err)
+	}
+	first := <-p.submitted
+	a.Hasten() // while the step runs
+	first.Report(first.Run, nil)
+	second := <-p.submitted
+	second.Report(second.Run, nil)
+	a.Hasten() // during the pause
+	third := <-p.submitted
+	a.self.Tell(due{id: 3}) // The timer of that pause.
+	third.Report(third.Run, nil)
+	if err := registry.Close(t.Context()); err != nil {
+		t.Fatal(err)
+	}
+	if third.Run.Round != 2 || len(p.submitted) > 0 {
+		t.Errorf("round %d was followed by %d more; want round 2 to be the last", third.Run.Round, len(p.submitted))
+	}
+}

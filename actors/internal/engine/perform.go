@@ -81,9 +81,21 @@ func (a *Actor[S, R]) act(d Decision[S]) {
 func (a *Actor[S, R]) start(run *Run) {
 	a.runID++
 	a.out = run
-	if id := a.runID; run.After > 0 {
+	a.isPaused, a.isHastened = run.After > 0 && !a.isHastened, false
+	if id := a.runID; a.isPaused {
 		a.deps.Clock.AfterFunc(run.After, func() { a.self.Tell(due{id}) })
 	} else {
+		a.submit(*run)
+	}
+}
+
+// Hasten ends the pause before a step runs again, or skips the next one if the step is running. It lets a step wait for
+// work in the background without polling it often. Any goroutine may call it.
+func (a *Actor[S, R]) Hasten() { a.self.Tell(hasten{}) }
+
+func (a *Actor[S, R]) endPause() {
+	if run := a.overview().Running; a.isPaused && a.phase != left && run != nil {
+		a.isPaused = false
 		a.submit(*run)
 	}
 }
@@ -144,7 +156,7 @@ func unstored(err error) hcp.Answer {
 // reloadLater forgets the state, and reads the row again after a pause.
 func (a *Actor[S, R]) reloadLater() {
 	a.forget()
-	a.phase, a.claimed, a.out = loading, false, nil
+	a.phase, a.claimed, a.out, a.isPaused = loading, false, nil, false
 	a.runID++
 	a.reloads++
 	a.deps.Clock.AfterFunc(min(100*time.Millisecond<<min(a.reloads, 6), 5*time.Second), func() { a.self.Tell(reload{}) })
