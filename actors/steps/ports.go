@@ -3,6 +3,7 @@ package steps
 import (
 	"context"
 	"slices"
+	"time"
 
 	"github.com/lotuscloud/hcp/actors/saga"
 	"github.com/lotuscloud/hcp/domain/hcp"
@@ -62,8 +63,8 @@ func syncPorts(ctx context.Context, in saga.Input) saga.Result {
 	switch isDone, err := in.SyncPorts(ctx); {
 	case err != nil:
 		return saga.Fail(err)
-	case !isDone:
-		return saga.Repeat(pause(in.Round / 4))
+	case !isDone: // The end of the sync shortens this pause, so it only delays a cancel.
+		return saga.Repeat(time.Second)
 	case in.PortsNote != nil:
 		return saga.Finish(in.PortsNote())
 	}

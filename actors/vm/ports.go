@@ -41,6 +41,10 @@ func (a *adapter) syncPorts(ctx context.Context, token drivers.Token) (isDone bo
 		select {
 		case <-s.done:
 		case <-brief.Done():
+			go func() {
+				<-s.done
+				a.Hasten()
+			}()
 		}
 	}
 	if s.isRunning() {
