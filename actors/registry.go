@@ -3,6 +3,7 @@ package actors
 import (
 	"context"
 	"errors"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -36,6 +37,7 @@ type Limits struct {
 	Idle       time.Duration // how long an actor without work stays
 	MaxBackoff time.Duration // the longest pause after repeated panics
 	Quarantine int           // panics in a row until the id is quarantined
+	MaxIdle    int           // how many actors without work a sweep leaves; 0: no limit
 }
 
 type entry struct {
@@ -141,24 +143,36 @@ func (r *Registry) Counts() Counts {
 }
 
 // Sweep passivates actors that are idle and have no work; it returns how many.
+// Beyond Limits.MaxIdle, the least recently used ones go early.
 func (r *Registry) Sweep() int {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	now := r.clock.Now()
-	n := 0
-	for id, e := range r.entries {
-		if !e.self.busy.Load() && now.Sub(e.lastUse) >= r.limits.Idle {
-			delete(r.entries, id)
-			e.ref.retire()
-			n++
+	var expired, idle []*entry
+	for _, e := range r.entries {
+		hasMessages := e.ref.queued.Load() > 0 // An actor sets busy before its message stops counting, so this is read first.
+		switch {
+		case e.self.busy.Load():
+		case now.Sub(e.lastUse) >= r.limits.Idle:
+			expired = append(expired, e)
+		case !hasMessages:
+			idle = append(idle, e)
 		}
+	}
+	if excess := len(idle) - r.limits.MaxIdle; excess > 0 && r.limits.MaxIdle > 0 {
+		slices.SortFunc(idle, func(a, b *entry) int { return a.lastUse.Compare(b.lastUse) })
+		expired = append(expired, idle[:excess]...)
+	}
+	for _, e := range expired {
+		delete(r.entries, e.self.id)
+		e.ref.retire()
 	}
 	for id, b := range r.broken {
 		if now.Sub(b.until) > 10*r.limits.MaxBackoff {
 			delete(r.broken, id)
 		}
 	}
-	return n
+	return len(expired)
 }
 
 // Close retires every actor and waits until their queues are done, or ctx ends.

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"log/slog"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -131,6 +132,39 @@ func TestABusyActorStays(t *testing.T) {
 	self.SetBusy(false)
 	if n := r.Sweep(); n != 1 {
 		t.Errorf("%d idle actors were passivated, want 1", n)
+	}
+}
+
+// blocked handles a message when it is released.
+type blocked struct {
+	*counter
+	release chan struct{}
+}
+
+func (b blocked) Receive(any) { <-b.release }
+
+func TestOnlyTheLatestIdleActorsStay(t *testing.T) {
+	r, clk, c := newTestRegistry(t)
+	r.limits.MaxIdle = 2
+	release := make(chan struct{})
+	defer close(release)
+	r.activate = func(id string, s *Self) Behaviour {
+		s.SetBusy(id == "busy")
+		if id == "unread" {
+			return blocked{c, release}
+		}
+		return c
+	}
+	for _, id := range []string{"busy", "unread", "a", "b", "c", "d", "a"} {
+		clk.add(time.Second)
+		if err := r.Tell(id, 1); err != nil {
+			t.Fatal(err)
+		}
+	}
+	until(t, "one message is left", func() bool { return r.Counts().Queued == 1 })
+	n := r.Sweep()
+	if active := slices.Sorted(slices.Values(r.Active())); n != 2 || !slices.Equal(active, []string{"a", "busy", "d", "unread"}) {
+		t.Errorf("%d actors were passivated, and %v stayed; want only b and c to go", n, active)
 	}
 }
 

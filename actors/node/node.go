@@ -49,6 +49,8 @@ type Deps struct {
 	Cluster  provider.Policy
 	// Idle is how long an actor without work stays in memory.
 	Idle time.Duration
+	// MaxIdle is how many such actors of VMs stay, and how many of other resources; 0: no limit.
+	MaxIdle int
 	// Scan is how often due jobs and idle actors are looked for.
 	Scan time.Duration
 	// ReportImageLoss and LostImage are as in vm.Deps.
@@ -130,7 +132,7 @@ func Start(deps Deps) (*Node, error) {
 	n := &Node{deps: deps, system: actors.NewSystem(deps.Log), settle: map[hcp.ClusterID]time.Duration{}, figures: map[hcp.ClusterID]provider.Figures{},
 		rescan: make(chan struct{}, 1), stopScan: make(chan struct{}), scanDone: make(chan struct{})}
 	n.publisher = newPublisher(deps.Store, deps.Wakes, deps.Clock, deps.Log)
-	limits := actors.Limits{Idle: deps.Idle, MaxBackoff: time.Minute, Quarantine: 5}
+	limits := actors.Limits{Idle: deps.Idle, MaxIdle: deps.MaxIdle, MaxBackoff: time.Minute, Quarantine: 5}
 
 	vmDeps := &vm.Deps{
 		Core:  &vm.Core{Policy: deps.Jobs, Kinds: steps.Definitions(), NewID: deps.IDs.New, Jitter: deps.Jitter, Settle: n.Settle},

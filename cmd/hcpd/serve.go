@@ -327,7 +327,7 @@ func (p *plane) startNode() (err error) {
 		Copier: diskcopy.New(p.cfg.MovesDir()), MaxMoves: p.cfg.Moves.MaxConcurrent, Images: p.keptImages,
 		Installation: p.formats.Installation, Kinds: p.kinds, Children: p.admission, Syncer: p.syncer, Metrics: p.vmMetrics.Local,
 		Services: p.services.Shared, Backups: kind.Instance[*backuptarget.Vault](p.services.Shared),
-		OldestUnread: p.services.OldestUnread, ApplyFirewall: p.services.ApplyFirewall,
+		OldestUnread: p.services.OldestUnread, ApplyFirewall: p.services.ApplyFirewall, MaxIdle: p.cfg.MaxIdleActors,
 	})
 	return err
 }

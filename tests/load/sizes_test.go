@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"net/http"
 	"net/url"
+	"strconv"
 	"testing"
 	"time"
 
@@ -168,6 +169,9 @@ func (c *caller) behind(t testing.TB, query string, n int) (page string) {
 // what stays of each there.
 func (b *bench) activations(w *world, n int) {
 	const asked = 20_000
+	stop(b, w.hcpd)
+	w.serve(b, "--actors.max-idle", strconv.Itoa(2*asked))
+	w.awaitFirstLooks(b)
 	before, live := w.metrics(b), w.live(b)
 	f := measure(b, w, 16, asked, func(c *caller, i int) (accept, done time.Duration, err error) {
 		began := now()

@@ -66,7 +66,9 @@ type Config struct {
 	RemoveOrphans     bool
 
 	ActorIdle time.Duration
-	ActorScan time.Duration
+	// MaxIdleActors bounds the memory that a burst of jobs leaves in use for ActorIdle.
+	MaxIdleActors int
+	ActorScan     time.Duration
 
 	HistoryKeep time.Duration // 0: for ever
 	AuditKeep   time.Duration // 0: for ever
@@ -165,6 +167,8 @@ func Settings() []Setting {
 		onOff("provider.remove_orphans", "let drift repair remove network and DNS objects and S3 keys that have this installation's mark "+
 			"and no record in the database, as after a restore", func(c *Config) *bool { return &c.RemoveOrphans }),
 		period("actors.idle", "how long an idle VM's actor stays in memory", func(c *Config) *time.Duration { return &c.ActorIdle }),
+		count("actors.max_idle", "how many idle VMs stay in memory, and how many other resources; the least recently used are unloaded first",
+			func(c *Config) *int { return &c.MaxIdleActors }),
 		period("actors.scan", "interval between scans for due jobs", func(c *Config) *time.Duration { return &c.ActorScan }),
 		keep("history.keep", "retention period for finished jobs and events, or forever", func(c *Config) *time.Duration { return &c.HistoryKeep }),
 		keep("history.keep_audit", "retention period for the audit log, or forever; the remaining rows can still be verified", func(c *Config) *time.Duration { return &c.AuditKeep }),
@@ -213,7 +217,7 @@ func Default(dataHome string) Config {
 		JobStepTimeout: 30 * time.Minute, JobTimeout: 2 * time.Hour, UndoTimeout: time.Hour, UndoTries: 10, JobQueue: 8,
 		Moves:       Moves{MaxConcurrent: 2},
 		CallTimeout: 30 * time.Second, ProbeInterval: 10 * time.Second, InventoryInterval: 10 * time.Second, Concurrency: 8,
-		DriftInterval: 5 * time.Minute, ActorIdle: 5 * time.Minute, ActorScan: 5 * time.Second,
+		DriftInterval: 5 * time.Minute, ActorIdle: 5 * time.Minute, ActorScan: 5 * time.Second, MaxIdleActors: 1000,
 		Fairness: defaultFairness(),
 		APIRate:  5000, APIBurst: 10000, APIStreams: 2000, APIBodyLimit: 1 << 20, ConsoleLimit: 4 * time.Hour,
 		Access: defaultAccess(), Images: defaultImages(), Events: defaultEvents(),
