@@ -1,6 +1,7 @@
 package ovn
 
 import (
+	"context"
 	"fmt"
 	"net/netip"
 	"slices"
@@ -51,7 +52,7 @@ func (have state) keepDenials(o backend.Object, want []*row) []*row {
 	}
 	lifted, excepted := have.openings(vpc.ID, want)
 	kept := lifted
-	if len(excepted) > 0 { // An exception that is left out may include one that is in force.
+	if len(lifted)+len(excepted) > 0 { // A kept denial needs its exceptions, and one that is left out may include one in force.
 		kept = append(kept, have.obsoletePolicies(vpc.ID, want, priorityException)...)
 	}
 	want = slices.DeleteFunc(want, func(r *row) bool { return slices.Contains(excepted, r) })
@@ -63,15 +64,27 @@ func (have state) keepDenials(o backend.Object, want []*row) []*row {
 
 // openings returns the denials of a VPC that the wanted rows lack, and the exceptions that they add to its denials.
 func (have state) openings(vpc string, want []*row) (lifted []*stored, excepted []*row) {
-	if len(have.obsoletePolicies(vpc, nil, priorityDenied)) == 0 { // It denies nothing.
-		return nil, nil
+	hasDenial := map[string]bool{} // by IP version
+	for _, denial := range have.obsoletePolicies(vpc, nil, priorityDenied) {
+		version, _ := conditionOf(denial.columns)
+		hasDenial[version] = true
 	}
 	for _, r := range want {
-		if r.table == tablePolicy && r.columns["priority"] == priorityException && have.rows[r.uuid] == nil {
+		if r.table != tablePolicy || r.columns["priority"] != priorityException || have.rows[r.uuid] != nil {
+			continue
+		}
+		if version, _ := conditionOf(r.columns); hasDenial[version] {
 			excepted = append(excepted, r)
 		}
 	}
 	return have.obsoletePolicies(vpc, want, priorityDenied), excepted
+}
+
+// conditionOf returns the family of a policy of denyDestinations, and its match without the port.
+func conditionOf(policy ovsdb.Row) (version, match string) {
+	_, match, _ = strings.Cut(ovsdb.Get[string](policy, "match"), " && ")
+	version, _, _ = strings.Cut(match, ".")
+	return version, match
 }
 
 func (have state) obsoletePolicies(vpc string, want []*row, priority int) []*stored {
@@ -80,15 +93,59 @@ func (have state) obsoletePolicies(vpc string, want []*row, priority int) []*sto
 	})
 }
 
-func (v *view) permittedOfVPC(o network.VPC) []string {
+// denialsInForce returns the state whose denials a VPC must keep after a restore. That is its own, unless OVN lacks the
+// VPC because it was deleted after the backup. The other VPCs then show what it would deny if it still existed.
+func (v *view) denialsInForce(ctx context.Context, o network.VPC) (state, error) {
+	if len(v.byOwner[o.ID]) > 0 {
+		return v.state, nil
+	}
+	results, err := v.north.Transact(ctx, ovsdb.Select(tablePolicy, []string{"priority", "match"}, v.ours(),
+		ovsdb.Condition{"priority", ">=", priorityDenied}, ovsdb.Condition{"priority", "<=", priorityException}))
+	if err != nil {
+		return state{}, failure(err)
+	}
+	t := &translation{settings: v.settings, seen: map[ovsdb.UUID]*row{}}
+	for _, policy := range results[0].Rows {
+		t.copyPolicy(o, policy)
+	}
+	copied := newState()
+	for _, r := range t.rows {
+		copied.add(r.ref, r.columns).parents = r.parents
+	}
+	return copied, nil
+}
+
+// copyPolicy gives a VPC a policy that denyDestinations has made for another.
+func (t *translation) copyPolicy(o network.VPC, policy ovsdb.Row) {
+	version, match := conditionOf(policy)
+	for _, u := range o.Uplinks {
+		ip := u.Address.Addr()
+		if family(ip) != version {
+			continue
+		}
+		for _, cidr := range cidrsOfFamily(o.CIDRs, ip) {
+			if ovsdb.Get[int](policy, "priority") == priorityDenied {
+				t.policy(o.ID, priorityDenied, "drop", match)
+			} else if _, exception, isValid := strings.Cut(match, " && "); isValid { // after the other's sources
+				t.policy(o.ID, priorityException, "allow", ownSources(cidr, ip)+" && "+exception)
+			}
+		}
+	}
+}
+
+func (v *view) permittedOfVPC(ctx context.Context, o network.VPC) ([]string, error) {
+	have, err := v.denialsInForce(ctx, o)
+	if err != nil {
+		return nil, err
+	}
 	rows, err := translate(v.settings, o)
 	if err != nil { // No sync can change the VPC, and none may open it once its options are corrected.
 		rows = nil
 	}
-	if lifted, excepted := v.openings(o.ID, rows); len(lifted)+len(excepted) > 0 {
-		return nil
+	if lifted, excepted := have.openings(o.ID, rows); len(lifted)+len(excepted) > 0 {
+		return nil, nil
 	}
-	return o.Permissions()
+	return o.Permissions(), nil
 }
 
 func cidrsOfFamily(cidrs []netip.Prefix, like netip.Addr) []netip.Prefix {

@@ -105,3 +105,48 @@ func TestOlderOptionsOpenNoDeniedDestination(t *testing.T) {
 		t.Error("while an exception is withheld, the VPC must reach only what both versions allow")
 	}
 }
+
+func TestAVPCThatWasDeletedAfterTheBackupDeniesWhatTheOthersDo(t *testing.T) {
+	c, trace := startWithClient(t)
+	configure := func(denied, allowed string) {
+		config := configOf(c.Central)
+		config.Options[network.OptionDenied], config.Options[network.OptionAllowed] = denied, allowed
+		c.provider = openProvider(t, config)
+	}
+	all, vpc := slices.Clone(c.all), c.object("vpc_t").(network.VPC)
+	for _, o := range slices.Backward(all) {
+		c.remove(o.ObjectID())
+	}
+	configure("10.0.0.0/8,fd00::/8", "10.9.0.0/16")
+	c.put(network.VPC{ID: "vpc_other", CIDRs: cidrs("172.20.0.0/16"),
+		Uplinks: []network.Uplink{{Address: cidr("192.0.2.11/24"), Gateway: ip("192.0.2.1")}}})
+	for _, options := range []struct {
+		denied, allowed string
+		isPermitted     bool
+	}{
+		{"10.0.0.0/8,fd00::/8", "10.9.0.0/16", true},
+		{"10.0.0.0/8", "10.8.0.0/15", false},
+		{"", "", false},
+	} {
+		configure(options.denied, options.allowed)
+		if permitted, err := c.Permitted(t.Context(), vpc); err != nil || len(permitted) > 0 != options.isPermitted {
+			t.Errorf("with the options %+v, Permitted = %q, %v", options, permitted, err)
+		}
+	}
+
+	for _, o := range all {
+		if o.ObjectID() == vpc.ID {
+			o = vpc.Without([]string{network.DeniedEgress})
+		}
+		c.put(o)
+	}
+	for to, want := range map[string]bool{"10.8.0.1": false, "10.9.0.1": true, "198.51.100.1": true} {
+		ssh := microflow(network.Packet{Protocol: 6, Port: 22}, ip("10.0.1.10"), ip(to))
+		if leaves := strings.Contains(trace(c.routerMAC("subnet_front_t"), ssh), "arp {"); leaves != want {
+			t.Errorf("%s is reached: %t", to, leaves)
+		}
+	}
+	if drifted, err := c.Drifted(t.Context(), c.all); err != nil || slices.Contains(drifted, vpc.ID) {
+		t.Errorf("drifted: %v, %v", drifted, err)
+	}
+}

@@ -21,7 +21,7 @@ func (p *provider) Permitted(ctx context.Context, o backend.Permitting) (permitt
 	}
 	switch o := o.(type) {
 	case network.VPC:
-		return v.permittedOfVPC(o), nil
+		return v.permittedOfVPC(ctx, o)
 	case network.LoadBalancer:
 		return v.permittedOfBalancer(o), nil
 	case network.VM:

@@ -7,6 +7,7 @@ import (
 	"reflect"
 
 	"github.com/lotuscloud/hcp/internal/providers/backend"
+	"github.com/lotuscloud/hcp/internal/services/networking/network"
 	"github.com/lotuscloud/hcp/internal/services/networking/ovn/ovsdb"
 )
 
@@ -59,7 +60,13 @@ func (v *view) plan(ctx context.Context, id string, o backend.Object) ([]ovsdb.O
 	if err != nil {
 		return nil, err
 	}
-	rows = v.keepDenials(o, rows)
+	if vpc, isVPC := o.(network.VPC); isVPC && vpc.KeepsDenials {
+		have, err := v.denialsInForce(ctx, vpc)
+		if err != nil {
+			return nil, err
+		}
+		rows = have.keepDenials(vpc, rows)
+	}
 	if err := v.readRelated(ctx, id, rows); err != nil {
 		return nil, err
 	}

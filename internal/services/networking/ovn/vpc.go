@@ -76,12 +76,17 @@ func (t *translation) outbound(o network.VPC, u network.Uplink, router ref) {
 	t.add(t.ref(tableRoute, o.ID, family(ip)), ovsdb.Row{"ip_prefix": netip.PrefixFrom(ip, 0).Masked().String(), "nexthop": u.Gateway.String()}, router)
 	for _, cidr := range o.CIDRs {
 		if cidr.Addr().Is4() == ip.Is4() {
-			own := fmt.Sprintf("%s.src == {%s, %s}", family(ip), cidr, ip)
+			own := ownSources(cidr, ip)
 			t.policy(o.ID, priorityRule, "allow", own)
 			t.denyDestinations(o.ID, ip, own)
 			t.add(t.ref(tableNAT, o.ID, family(ip)), ovsdb.Row{"type": "snat", "external_ip": ip.String(), "logical_ip": cidr.String()}, router)
 		}
 	}
+}
+
+// ownSources matches the packets from a range of a VPC, and from its uplink.
+func ownSources(cidr netip.Prefix, uplink netip.Addr) string {
+	return fmt.Sprintf("%s.src == {%s, %s}", family(uplink), cidr, uplink)
 }
 
 // policy filters what a VPC routes to the public network, before source NAT.
