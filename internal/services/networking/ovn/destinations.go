@@ -3,6 +3,7 @@ package ovn
 import (
 	"context"
 	"fmt"
+	"maps"
 	"net/netip"
 	"slices"
 	"strings"
@@ -105,7 +106,7 @@ func (v *view) denialsInForce(ctx context.Context, o network.VPC) (state, error)
 		return state{}, failure(err)
 	}
 	t := &translation{settings: v.settings, seen: map[ovsdb.UUID]*row{}}
-	for _, policy := range results[0].Rows {
+	for _, policy := range strictest(results[0].Rows) {
 		t.copyPolicy(o, policy)
 	}
 	copied := newState()
@@ -113,6 +114,36 @@ func (v *view) denialsInForce(ctx context.Context, o network.VPC) (state, error)
 		copied.add(r.ref, r.columns).parents = r.parents
 	}
 	return copied, nil
+}
+
+// strictest returns all denials, and the exceptions that every VPC with a denial of that IP version has. The VPCs differ
+// while a change of the options is withheld from some of them, or a freeze holds it back.
+func strictest(policies []ovsdb.Row) []ovsdb.Row {
+	type exception struct{ version, match string }
+	parse := func(policy ovsdb.Row) (port string, e exception, isDenial bool) {
+		port, _, _ = strings.Cut(ovsdb.Get[string](policy, "match"), " && ")
+		e.version, e.match = conditionOf(policy)
+		_, e.match, _ = strings.Cut(e.match, " && ") // after the VPC's sources
+		return port, e, ovsdb.Get[int](policy, "priority") == priorityDenied
+	}
+	denying, excepting := map[string][]string{}, map[exception]map[string]bool{} // the uplink ports, by IP version and by exception
+	for _, policy := range policies {
+		switch port, e, isDenial := parse(policy); {
+		case isDenial:
+			denying[e.version] = append(denying[e.version], port)
+		case excepting[e] == nil:
+			excepting[e] = map[string]bool{port: true}
+		default:
+			excepting[e][port] = true
+		}
+	}
+	maps.DeleteFunc(excepting, func(e exception, has map[string]bool) bool {
+		return slices.ContainsFunc(denying[e.version], func(port string) bool { return !has[port] })
+	})
+	return slices.DeleteFunc(policies, func(policy ovsdb.Row) bool {
+		_, e, isDenial := parse(policy)
+		return !isDenial && excepting[e] == nil
+	})
 }
 
 // copyPolicy gives a VPC a policy that denyDestinations has made for another.

@@ -150,3 +150,37 @@ func TestAVPCThatWasDeletedAfterTheBackupDeniesWhatTheOthersDo(t *testing.T) {
 		t.Errorf("drifted: %v, %v", drifted, err)
 	}
 }
+
+func TestAVPCThatWasDeletedAfterTheBackupGetsNoExceptionThatAnotherLacks(t *testing.T) {
+	c, trace := startWithClient(t)
+	all, vpc := slices.Clone(c.all), c.object("vpc_t").(network.VPC)
+	for _, o := range slices.Backward(all) {
+		c.remove(o.ObjectID())
+	}
+	// The second VPC has the restored options, as after apply-withheld for it alone.
+	for _, other := range []struct{ id, uplink, allowed string }{
+		{"vpc_kept", "192.0.2.11/24", "10.9.0.0/16"},
+		{"vpc_applied", "192.0.2.12/24", "10.8.0.0/15"},
+	} {
+		config := configOf(c.Central)
+		config.Options[network.OptionDenied], config.Options[network.OptionAllowed] = "10.0.0.0/8", other.allowed
+		c.provider = openProvider(t, config)
+		c.put(network.VPC{ID: other.id, CIDRs: cidrs("172.20.0.0/16"),
+			Uplinks: []network.Uplink{{Address: cidr(other.uplink), Gateway: ip("192.0.2.1")}}})
+	}
+	if permitted, err := c.Permitted(t.Context(), vpc); err != nil || len(permitted) > 0 {
+		t.Errorf("Permitted = %q, %v; want nothing", permitted, err)
+	}
+	for _, o := range all {
+		if o.ObjectID() == vpc.ID {
+			o = vpc.Without([]string{network.DeniedEgress})
+		}
+		c.put(o)
+	}
+	for to, want := range map[string]bool{"10.8.0.1": false, "198.51.100.1": true} {
+		ssh := microflow(network.Packet{Protocol: 6, Port: 22}, ip("10.0.1.10"), ip(to))
+		if leaves := strings.Contains(trace(c.routerMAC("subnet_front_t"), ssh), "arp {"); leaves != want {
+			t.Errorf("%s is reached: %t", to, leaves)
+		}
+	}
+}
