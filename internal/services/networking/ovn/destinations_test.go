@@ -184,3 +184,27 @@ func TestAVPCThatWasDeletedAfterTheBackupGetsNoExceptionThatAnotherLacks(t *test
 		}
 	}
 }
+
+func TestAWithheldVPCWithNoDenialsToBorrowReachesNothingOutside(t *testing.T) {
+	c, trace := startWithClient(t)
+	all, vpc := slices.Clone(c.all), c.object("vpc_t").(network.VPC)
+	leaves := func() bool {
+		ssh := microflow(network.Packet{Protocol: 6, Port: 22}, ip("10.0.1.10"), ip("198.51.100.1"))
+		return strings.Contains(trace(c.routerMAC("subnet_front_t"), ssh), "arp {")
+	}
+	for _, o := range slices.Backward(all) {
+		c.remove(o.ObjectID())
+	}
+	for _, o := range all {
+		if o.ObjectID() == vpc.ID {
+			o = vpc.Without([]string{network.DeniedEgress})
+		}
+		c.put(o)
+	}
+	if c.put(c.object(vpc.ID)); leaves() {
+		t.Error("the VPC is open, although its permission is withheld")
+	}
+	if c.put(vpc); !leaves() {
+		t.Error("the VPC stays closed after its permission is applied")
+	}
+}
