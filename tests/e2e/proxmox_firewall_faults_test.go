@@ -16,7 +16,8 @@ import (
 	"github.com/lotuscloud/hcp/tests/harness"
 )
 
-// faultWorld has the running VM db-1, which the group web may reach. Drift is not repaired, so only jobs are tested.
+// faultWorld has the running VM db-1, which the group web may reach. Drift is repaired only once, soon after a VM's
+// create, so mostly jobs are tested.
 type faultWorld struct {
 	firewallWorld
 	sh shell
@@ -56,8 +57,8 @@ func (w faultWorld) unfilter(vm string) {
 
 // A revert took the filter off a running VM.
 func revertToUnfiltered(w faultWorld) {
-	w.unfilter("db-1")
-	w.sh.prints("hcpctl vm snapshot create db-1 cold && hcpctl vm snapshot create db-1 warm --memory && hcpctl vm reboot db-1", "")
+	w.sh.prints("hcpctl vm snapshot create db-1 cold && hcpctl vm snapshot create db-1 warm --memory", "")
+	control(w.t, w.World, "unfilter_snapshots", jsonMap{"vmid": w.vmid("db-1")})
 	w.sh.refuses("hcpctl vm snapshot revert db-1 warm --yes", "would run without its security groups")
 	w.has("db-1", fromWeb(""))
 	w.sh.prints("hcpctl vm snapshot revert db-1 cold --yes && hcpctl vm start db-1", "")

@@ -95,6 +95,14 @@ func firewallControls() map[string]control {
 			maps.Copy(f.Options, r.Options)
 			maps.Copy(f.Sets, r.Sets)
 		}),
+		// The snapshots of a VM are as if they had been taken before its NICs had a firewall.
+		"unfilter_snapshots": plain(func(s *Server, r vmRequest) {
+			for _, sn := range s.machines[r.VMID].snapshots {
+				for key, value := range sn.config {
+					sn.config[key] = strings.Replace(value, ",firewall=1", "", 1)
+				}
+			}
+		}),
 		"firewall": on(func(s *Server, r vmRequest) (Firewall, *simapi.Error) {
 			shown := Firewall{guestFirewall: s.firewallOf(r.VMID).clone()}
 			if m := s.machines[r.VMID]; m != nil {
