@@ -113,6 +113,16 @@ central() {
     ip address add 2001:db8:ffff::1/128 dev lo'
 }
 
+# Before Open vSwitch 3.1.5, a flush of the userspace connection table skips entries if it makes the table shrink. These
+# idle entries keep it from shrinking, as long as it has never held more than four times as many.
+pad_connection_table() { # pad_connection_table NAME
+  local zone=65000 headers=02000000000202000000000108004500001c000000004011f6cdc0000201c0000202 # Ethernet and IPv4
+  inside "$1" ovs-vsctl -- --id=@netdev create Datapath datapath_version=0 -- set open . datapaths:netdev=@netdev >/dev/null
+  inside "$1" ovs-vsctl add-zone-tp netdev zone=$zone udp_first=2000000 # 23 days; its milliseconds must fit in 31 bits.
+  printf "packet-out in_port=controller packet=$headers%04x000900080000 actions=ct(commit,zone=$zone)\n" {1..1100} |
+    inside "$1" ovs-ofctl bundle br-underlay -
+}
+
 chassis() { # chassis NAME NUMBER
   local name=$1 network bridges=()
   mkdir "$lab/$name"
@@ -133,6 +143,7 @@ chassis() { # chassis NAME NUMBER
     external_ids:ovn-bridge-mappings=public:br-public,vlans:br-vlans
   daemon "$name" ovs-vswitchd --disable-system
   inside "$name" sh -ec "ip address add 198.19.0.$2/24 dev br-underlay; ip link set br-underlay up"
+  pad_connection_table "$name"
   daemon "$name" ovn-controller
   inside outside ovn-sbctl --timeout $READY_WITHIN wait-until chassis "$name"
 }

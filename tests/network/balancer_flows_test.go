@@ -4,6 +4,7 @@ import (
 	"bufio"
 	"context"
 	"fmt"
+	"net"
 	"net/netip"
 	"slices"
 	"strings"
@@ -92,6 +93,24 @@ func (f *flow) isReset(t *testing.T) {
 	})
 }
 
+func (h *host) dialUDP(t *testing.T, to netip.AddrPort) net.Conn {
+	t.Helper()
+	conn, err := h.Dial(t.Context(), "udp", to.String())
+	must(t, err)
+	t.Cleanup(func() { _ = conn.Close() })
+	return conn
+}
+
+func repliesFrom(t *testing.T, conn net.Conn, server *vm) {
+	t.Helper()
+	harness.Eventually(t, patience/2, server.Name+" replies", func() string { // An idle flow ends by itself after 30 seconds.
+		if r, err := exchange(conn, "hello", silence); err != nil || r.server != server.Name {
+			return fmt.Sprintf("the reply is %v, %v", r, err)
+		}
+		return ""
+	})
+}
+
 // NW4: a flow stayed with a member that had been removed.
 func (c *cloud) removedMember(t *testing.T) {
 	vpc, open := c.publicVPC(t), c.openGroup(t)
@@ -136,10 +155,18 @@ func (c *cloud) movedFloatingIP(t *testing.T) {
 		datagrams, stream := c.outside.startFlow(t, "udp", public), c.outside.startFlow(t, "tcp", public)
 		datagrams.reaches(t, old)
 		stream.reaches(t, old)
+		idle := make([]net.Conn, 64)
+		for i := range idle {
+			idle[i] = c.outside.dialUDP(t, public)
+			repliesFrom(t, idle[i], old)
+		}
 		ip.Target = next.ip[v]
 		c.sync(t, ip)
 		datagrams.reaches(t, next)
 		stream.isReset(t)
+		for _, conn := range idle {
+			repliesFrom(t, conn, next)
+		}
 
 		c.remove(t, ip)
 		lb := c.newBalancer(vpc, v, []netip.Addr{addressesIn(s, 100)[v], ip.Address}, old)
