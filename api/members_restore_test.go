@@ -70,7 +70,7 @@ func TestARestoreWithholdsWhatTenantsHaveGranted(t *testing.T) {
 	}
 	w = w.restored()
 	expectNoAccess()
-	if warnings := w.resume().header.Values(v1.WarningHeader); len(warnings) != 1 {
+	if warnings := w.resume().header.Values(v1.WarningHeader); len(warnings) != 2 {
 		t.Errorf("the resume has the warnings %q", warnings)
 	}
 	expectNoAccess()
@@ -97,11 +97,15 @@ func TestARestoreWithholdsWhatTenantsHaveGranted(t *testing.T) {
 	w.expectWithheld(key.ID, newer.ID)
 }
 
-func TestAResumeDoesNotWarnIfNothingIsWithheld(t *testing.T) {
+func TestAResumeWarnsWhenItDisablesSelfService(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t).allowSelfService().restored()
+	if warnings := w.resume().header.Values(v1.WarningHeader); len(warnings) != 1 || !strings.Contains(warnings[0], "self-service enable") {
+		t.Errorf("the resume has the warnings %q", warnings)
+	}
+	w = w.restored()
 	if warning := w.resume().header.Get(v1.WarningHeader); warning != "" {
-		t.Errorf("the resume has the warning %q", warning)
+		t.Errorf("with self-service disabled, the resume has the warning %q", warning)
 	}
 	w.expectWithheld()
 	w.expectRefusal("self_service_disabled", "", "POST", membersPath, w.token, v1.AddMember{Subject: "eve", Role: auth.ProjectViewer})

@@ -47,7 +47,7 @@ func TestOrphanedBucketsAreAdoptedOnCeph(t *testing.T) {
 	w.eventuallyPrints("ops system status -o json", "buckets_orphaned")
 	w.prints("ops bucket orphans -o json", `"objects": 1`)
 	w.refuses("hcpctl bucket orphans", "operator")
-	w.prints("ops system resume --reason compared --yes", "")
+	w.leaveObserveMode()
 	adopt := "ops bucket adopt " + logs[1:] + " --project demo --yes"
 	w.prints(adopt+" --dry-run", "logs")
 	w.prints(adopt+" --idempotency-key once", "succeeded")

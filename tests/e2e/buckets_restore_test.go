@@ -42,7 +42,7 @@ func TestWithheldPermissionsAreReportedAndSettled(t *testing.T) {
 	s.prints("hcpctl storage-key create deleted && hcpctl storage-key create wanted", "")
 	s.backUpStore()
 	s.restoreStore()
-	s.prints("ops system resume --reason compared --yes", "")
+	s.leaveObserveMode()
 	s.eventuallyPrints("ops system status -o json", "2 resources have withheld permissions")
 	s.prints("hcpctl storage-key list", "permissions withheld")
 	s.prints("hcpctl storage-key get deleted -o json", `"withheld"`)
@@ -70,7 +70,7 @@ func TestARestoreOpensNoBucketOnCeph(t *testing.T) {
 	w.prints("hcpctl bucket update photos --access private --versioning && hcpctl storage-key delete leaked --yes", "")
 
 	w.restoreStore()
-	w.prints("ops system resume --reason compared --yes", "")
+	w.leaveObserveMode()
 	w.prints("hcpctl bucket update photos --quota-gib 20 && hcpctl storage-key update leaked -l team=web", "")
 	w.expect(http.StatusForbidden, anonymous, "GET", photos+"/cat", "")
 	w.expect(http.StatusForbidden, leaked, "GET", photos+"/cat", "")

@@ -25,7 +25,7 @@ func TestARestoredStoreKeepsALateVolume(t *testing.T) {
 	w.P.Ends(t, id, time.Minute)
 	shell.backUpStore()
 	shell.restoreStore()
-	shell.prints("ops system resume --reason compared --yes", "")
+	shell.leaveObserveMode()
 	release(t, w, simapi.OpCreateVolume)
 
 	harness.Eventually(t, 2*time.Minute, "the late volume is listed and kept", func() string {

@@ -54,7 +54,7 @@ func TestARestoredStoreDoesNotGuessBetweenTwoCopies(t *testing.T) {
 			}
 
 			shell.restoreStore()
-			shell.prints("ops system resume --reason compared --yes", "")
+			shell.leaveObserveMode()
 			s.endsOutdated(id)
 			s.until("the VM has no job", func() string { return s.VM(t, "web").Activity })
 			if isAttached {
@@ -150,7 +150,7 @@ func TestAnIndependentVolumeIsDeletedOnlyWhereItIsRecorded(t *testing.T) {
 	shell.backUpStore()
 	shell.prints("ops volume migrate pg --project demo --storage-class fast", "succeeded")
 	shell.restoreStore()
-	shell.prints("ops system resume --reason compared --yes", "")
+	shell.leaveObserveMode()
 
 	s.does(s.Delete("/volumes/pg"))
 	asOperator(t, s.w, "cluster orphans local-sim --volumes", hcp.ExitOK, s.pg)
@@ -165,7 +165,7 @@ func TestAnIndependentVolumeIsDeletedWhereItsLastVMLeftIt(t *testing.T) {
 	shell.backUpStore()
 	shell.prints("ops volume migrate pg --project demo --storage-class fast", "succeeded")
 	shell.restoreStore()
-	shell.prints("ops system resume --reason compared --yes", "")
+	shell.leaveObserveMode()
 
 	s.detach("pg")
 	s.does(s.Delete("/volumes/pg"))

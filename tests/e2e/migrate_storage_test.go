@@ -179,7 +179,7 @@ func TestARestoredStoreKeepsAMigratedVolume(t *testing.T) {
 		s.write(s.vm, s.pg, []byte("newer"))
 
 		shell.restoreStore()
-		shell.prints("ops system resume --reason compared --yes", "")
+		shell.leaveObserveMode()
 		s.endsOutdated(id)
 		s.hasCopiesIn("ssd")
 		s.holds(s.vm, s.pg, []byte("newer"))

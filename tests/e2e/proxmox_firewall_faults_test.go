@@ -193,7 +193,7 @@ func restoreStoreBehindFirewall(w faultWorld) {
 	w.sh.prints("hcpctl security-group-rule create ssh --security-group db --protocol tcp --ports 22 --cidr 10.0.0.0/8", "")
 	w.sh.restoreStore()
 	w.sh.prints("ops cluster probe pve && hcpctl vm security-groups rules db-1 -o json", "database was restored")
-	w.sh.prints("ops system resume --reason compared --yes", "")
+	w.sh.leaveObserveMode()
 	harness.Eventually(w.t, time.Minute, "the newer rule is removed", func() string {
 		if rules := w.stored(w.vmid("db-1")).RuleLines(); slices.ContainsFunc(rules, func(r string) bool { return strings.HasSuffix(r, " 22") }) {
 			return strings.Join(rules, "\n")

@@ -226,7 +226,7 @@ func withholdFromFirewall(w firewallWorld) {
 	s.prints("hcpctl security-group-rule delete sql --yes", "")
 	w.has("db-1")
 	s.restoreStore()
-	s.prints("ops system resume --reason compared --yes", "")
+	s.leaveObserveMode()
 	w.succeeds(w.P.Post("/vms/db-1/reboot", "reboot", nil))
 	w.has("db-1")
 	s.prints("ops system apply-withheld --all --reason asked --yes", "db")

@@ -50,7 +50,7 @@ func (m moveWorld) saveDuring(op simapi.Op, path string, body any) hcp.JobID {
 func (m moveWorld) resumeRestoredStore() {
 	m.t.Helper()
 	m.shell.restoreStore()
-	m.shell.prints("ops system resume --reason compared --yes", "")
+	m.shell.leaveObserveMode()
 }
 
 // postWhenIdle waits for the job that each scan starts for a running counterpart until the VM is known to be missing.
@@ -139,7 +139,7 @@ func TestARestoredStoreKeepsAHalfCopiedTargetOff(t *testing.T) {
 	ok(t, err)
 	_, err = m.source.OOB(t.Context(), simapi.OOBRequest{Verb: "delete", VM: m.vm})
 	ok(t, err)
-	m.shell.prints("ops system resume --reason compared --yes", "")
+	m.shell.leaveObserveMode()
 	m.endsOutdated(id)
 	m.refused(m.post("/vms/web/start", nil), http.StatusConflict, "restore_incomplete", "")
 	m.deleteVM()

@@ -16,7 +16,7 @@ import (
 func (u backupUser) restoreAndStop(s shell, id hcp.JobID) {
 	u.t.Helper()
 	s.restoreStore()
-	s.prints("ops system resume --reason compared --yes", "")
+	s.leaveObserveMode()
 	if job := u.Ends(u.t, id, time.Minute); job.State != hcp.JobFailed || job.Error.Reason != "database_restored" {
 		u.t.Fatalf("the job is %s with %+v", job.State, job.Error)
 	}
@@ -168,7 +168,7 @@ func TestARestoredStoreFinishesHarmlessVolumeJobs(t *testing.T) {
 	u.write(vm, string(clone.ResourceID), []byte("newer"))
 
 	s.restoreStore()
-	s.prints("ops system resume --reason compared --yes", "")
+	s.leaveObserveMode()
 	u.Succeeds(t, clone.JobID, time.Minute)
 	u.Succeeds(t, remove.JobID, time.Minute)
 	u.holds(vm, string(clone.ResourceID), []byte("newer"))
@@ -215,7 +215,7 @@ func TestARestoredStoreRetriesNoCreateOfAVolumeInUse(t *testing.T) {
 	s.prints("hcpctl volume detach d", "")
 
 	s.restoreStore()
-	s.prints("ops system resume --reason compared --yes", "")
+	s.leaveObserveMode()
 	u.fails(u.post("/jobs/"+string(used.JobID)+"/retry", nil), "database_restored")
 	u.does(u.attach("d", "web"))
 	u.holds(vm, string(used.ResourceID), []byte("newer"))
@@ -237,9 +237,18 @@ func TestARestoredStoreDeletesNoProtectedVolume(t *testing.T) {
 	s.prints("hcpctl volume detach d", "")
 
 	s.restoreStore()
-	s.prints("ops system resume --reason compared --yes", "")
+	s.leaveObserveMode()
 	u.fails(u.Delete("/volumes/d"), "database_restored")
 	u.refused(u.Delete("/volumes/d"), http.StatusConflict, "deletion_protected", "disable")
 	u.does(u.attach("d", "web"))
 	u.holds(vm, string(create.ResourceID), []byte("newer"))
+}
+
+// leaveObserveMode accepts no warning but the one that self-service access is now disabled.
+func (s shell) leaveObserveMode() {
+	s.t.Helper()
+	failed, out, errOut := s.run("ops system resume --reason compared --yes")
+	if failed || strings.Contains(strings.Replace(errOut, "Warning: self-service access is now disabled", "", 1), "Warning:") {
+		s.t.Errorf("the resume failed %v:\n%s%s", failed, out, errOut)
+	}
 }

@@ -44,7 +44,7 @@ func TestARestoredStoreRepeatsNoJobThatDiscardsData(t *testing.T) {
 			u.write(vm, "", []byte("newer"))
 
 			s.restoreStore()
-			s.prints("ops system resume --reason compared --yes", "")
+			s.leaveObserveMode()
 			u.endsOutdated(id)
 			u.holds(vm, "", []byte("newer"))
 			if name == "rebuild" { // The store does not know the provider ID of the rebuilt VM.
@@ -102,7 +102,7 @@ func TestARestoredStoreKeepsTheVMsThatItsJobsHaveCreated(t *testing.T) {
 			u.write(string(made.ID), string(made.Volumes[0].ID), []byte("newer"))
 
 			s.restoreStore()
-			s.prints("ops system resume --reason compared --yes", "")
+			s.leaveObserveMode()
 			u.endsOutdated(id)
 			if c.isStopped {
 				u.refused(u.post("/vms/new/start", nil), 409, "restore_incomplete")
@@ -138,7 +138,7 @@ func TestARestoredStoreRepeatsNoDeleteOfAVolumeOrSnapshot(t *testing.T) {
 	u.Succeeds(t, stop, time.Minute)
 
 	s.restoreStore()
-	s.prints("ops system resume --reason compared --yes", "")
+	s.leaveObserveMode()
 	for _, id := range deletes {
 		u.endsOutdated(id)
 	}
@@ -159,7 +159,7 @@ func TestARestoredStoreKeepsAHalfRestoredVMOff(t *testing.T) {
 	awaitCall(t, u.w.Sim, simapi.OpWriteDisk)
 
 	s.restoreStore()
-	s.prints("ops system resume --reason compared --yes", "")
+	s.leaveObserveMode()
 	u.endsOutdated(id)
 	u.refused(u.post("/vms/web/start", nil), 409, "restore_incomplete")
 	u.refused(u.request("half", fields{"vm": "web"}), 409, "restore_incomplete")

@@ -200,7 +200,7 @@ func TestARestoredStoreLearnsWhereItsVolumesAre(t *testing.T) {
 	}
 	u.becomes("freed", "detached")
 	u.becomes("own", "detached a") // Only a request makes a VM's own volume independent.
-	s.prints("ops system resume --reason compared --yes", "")
+	s.leaveObserveMode()
 
 	job := u.Ends(t, harness.Accepted(t, u.request("refused", fields{"vm": "b"})).JobID, time.Minute)
 	if job.Error == nil || job.Error.Reason != "foreign_disks" || !strings.Contains(job.Error.Hint, "hcpctl volume attach --move") {

@@ -27,12 +27,13 @@ func AtResume(ctx context.Context, store persistence.Catalogue, now time.Time) (
 	if len(grants) > 0 {
 		withheld.Since = now
 		changes = append(changes, withheld.Keep(grants))
-		warnings = append(warnings, "the roles and access keys that projects have granted are withheld, and self-service access is disabled; "+
-			"review them with hcpctl system withheld, then run hcpctl system self-service enable")
+		warnings = append(warnings, "the roles and access keys that projects have granted are withheld; review them with hcpctl system withheld")
 	}
 	if setting.Enabled {
 		setting.Enabled = false
 		changes = append(changes, setting.Change())
+		warnings = append(warnings, "self-service access is now disabled; the restore has brought back any role that an operator granted "+
+			"and an owner removed after the backup, so review hcpctl role-binding list, then run hcpctl system self-service enable")
 	}
 	return changes, warnings, nil
 }
