@@ -24,6 +24,8 @@ type Area struct {
 	Amend map[string]func(*Route)
 	// Explain completes the explanation of a resource, by the name of its kind.
 	Explain map[string]Explainer
+	// Conditions finds those that resources have besides their stored ones, by the name of their kind.
+	Conditions map[string]ConditionFinder
 	// Bindable lets a role binding be limited to a resource of a kind that has no generic routes, by the name of the kind.
 	Bindable map[string]BindableFinder
 	// KeepsAccess names the kinds whose resources give their creator access that does not end with the creator's roles.
@@ -46,6 +48,9 @@ type Area struct {
 
 // Explainer adds what a service knows about a resource to its explanation.
 type Explainer func(context.Context, resource.Resource, *hcp.Explanation) error
+
+// ConditionFinder returns conditions by resource ID. Every list calls it, so it must not wait for a provider.
+type ConditionFinder func(*Server, context.Context) (map[string]hcp.Condition, error)
 
 // Check finds problems that need an operator's attention.
 type Check struct {

@@ -153,6 +153,7 @@ func TestBucketsOnCeph(t *testing.T) {
 	w.awaitStatus(200, next, photos)
 	w.eventuallyPrints("ops system status -o json", "buckets_lost")
 	w.prints("hcpctl bucket explain lost -o json", "bucket_lost")
+	w.prints("hcpctl bucket list", "active (missing)")
 	w.awaitStatus(404, next, lost)
 	w.refuses("hcpctl bucket usage lost", "no longer exists")
 	w.prints("hcpctl bucket delete lost --yes", "")

@@ -3,6 +3,7 @@ package kinds
 import (
 	"cmp"
 	"context"
+	"slices"
 	"strings"
 	"time"
 
@@ -142,6 +143,9 @@ func namesOfKind(a *command.App, lrn, kind string) map[string]string {
 
 // resourceState is a resource's state in a table, which would otherwise show settings that are not in force.
 func resourceState(_ *command.App, r v1.Resource) string {
+	if slices.ContainsFunc(r.Conditions, func(c hcp.Condition) bool { return c.Type == "missing" }) {
+		return string(r.State) + " (missing)"
+	}
 	if len(r.Withheld) > 0 {
 		return string(r.State) + " (permissions withheld)"
 	}

@@ -31,16 +31,38 @@ func (k Collection) get(s *rest.Server, c *rest.Call) (rest.Answer, error) {
 	if err != nil {
 		return rest.Answer{}, err
 	}
-	withheld, err := netsync.WithheldOf(c.Ctx, s.Store, r.Project, k.Name)
+	viewOf, err := k.viewer(s, c, r.Project)
 	if err != nil {
 		return rest.Answer{}, err
 	}
-	view := k.shown(c, r).ViewWithheld(withheld[r.ID].Permissions)
+	view := viewOf(r)
 	tag := resourceETag(r.Generation, view)
 	if !c.Route.Mutates() && rest.Matches(c.HTTP.Get("If-None-Match"), tag) {
 		return rest.Answer{Status: http.StatusNotModified, ETag: tag}, nil
 	}
 	return rest.Answer{Status: http.StatusOK, Body: view, ETag: tag, Generation: r.Generation}, nil
+}
+
+// viewer returns a function that shows a project's resources, with what other records say about them.
+func (k Collection) viewer(s *rest.Server, c *rest.Call, project hcp.ProjectID) (func(resource.Resource) json.RawMessage, error) {
+	withheld, err := netsync.WithheldOf(c.Ctx, s.Store, project, k.Name)
+	if err != nil {
+		return nil, err
+	}
+	var conditions map[string]hcp.Condition
+	for _, area := range s.Areas {
+		if find, has := area.Conditions[k.Name]; has {
+			if conditions, err = find(s, c.Ctx); err != nil {
+				return nil, err
+			}
+		}
+	}
+	return func(r resource.Resource) json.RawMessage {
+		if condition, has := conditions[r.ID]; has {
+			r.Conditions = append(slices.Clip(r.Conditions), condition)
+		}
+		return k.shown(c, r).ViewWithheld(withheld[r.ID].Permissions)
+	}, nil
 }
 
 // isTenantOfOps reports whether a tenant reads an operator-scope kind.
@@ -95,15 +117,13 @@ func (k Collection) list(s *rest.Server, c *rest.Call) (_ rest.Answer, err error
 	if err != nil {
 		return rest.Answer{}, err
 	}
-	withheld, err := netsync.WithheldOf(c.Ctx, s.Store, c.Project.ID, k.Name)
+	viewOf, err := k.viewer(s, c, c.Project.ID)
 	if err != nil {
 		return rest.Answer{}, err
 	}
 	return rest.Paged(c, c.Filter(), rows, f.Page.Limit, func(r resource.Resource) persistence.Position {
 		return rest.PositionOf(f.Order, r.CreatedAt, r.ID, r.Name)
-	}, func(r resource.Resource) json.RawMessage {
-		return k.shown(c, r).ViewWithheld(withheld[r.ID].Permissions)
-	})
+	}, viewOf)
 }
 
 // both returns a AND b. Either may be nil.

@@ -26,13 +26,22 @@ func lostBucketTrouble(s *rest.Server, ctx context.Context) ([]v1.Attention, err
 	}}, nil
 }
 
+// lostConditions returns the condition of each bucket that is lost.
+func lostConditions(s *rest.Server, ctx context.Context) (map[string]hcp.Condition, error) {
+	lost, err := netsync.LostSince(ctx, s.Store, buckets.RecordLost)
+	cause, conditions := hcp.AsError(objectstore.Lost()), map[string]hcp.Condition{}
+	for id, since := range lost {
+		conditions[id] = hcp.Condition{Type: "missing", Reason: cause.Reason, Message: cause.Message, Since: since}
+	}
+	return conditions, err
+}
+
 // explainLost adds a condition to the explanation of a bucket that is lost.
 func explainLost(s *rest.Server, ctx context.Context, x *hcp.Explanation, id string) error {
-	lost, err := netsync.LostSince(ctx, s.Store, buckets.RecordLost)
-	if since, isLost := lost[id]; isLost {
-		cause := hcp.AsError(objectstore.Lost())
+	lost, err := lostConditions(s, ctx)
+	if condition, isLost := lost[id]; isLost {
 		x.Summary += "; it no longer exists in the object storage"
-		x.Conditions = append(x.Conditions, hcp.Condition{Type: "missing", Reason: cause.Reason, Message: cause.Message, Since: since})
+		x.Conditions = append(x.Conditions, condition)
 		x.MayDo = append(x.MayDo, "ask the operator whether its data can be restored")
 	}
 	return err
