@@ -79,3 +79,40 @@ test("a resource's page shows a condition that only its explanation has", async 
   await page.unrouteAll({ behavior: "wait" });
   await hcpctl("bucket delete lost --yes");
 });
+
+test("a copied command reaches its target after another VM has taken the name", async ({ page }) => {
+  await hcpctl("vm create blue --image tiny --flavor tiny");
+  await hcpctl("vm snapshot create blue first");
+  const { id } = await vm("blue");
+  await visit(page, "/vms/blue/snapshots");
+  await choose(page, "first", "Delete");
+  const deleteSnapshot = await copiedCommand(page);
+  await visit(page, "/vms/blue");
+  await choose(page, "blue", "Delete");
+  const deleteVM = await copiedCommand(page);
+  await hcpctl("vm update blue --name green");
+  await hcpctl("vm create blue --image tiny --flavor tiny");
+  await hcpctl("vm snapshot create blue first");
+
+  await hcpctl([...deleteSnapshot, "--yes"]);
+  expect(await vm(id)).toMatchObject({ snapshots: [] });
+  await hcpctl([...deleteVM, "--yes"]);
+  expect(await vm("blue")).toMatchObject({ lifecycle: "active", snapshots: [{ name: "first" }] });
+  await hcpctl("vm delete blue --yes");
+});
+
+for (const [noun, kind, flags] of [
+  ["VM", "vm", "--image tiny --flavor tiny"],
+  ["volume", "volume", "--size-gib 1 --zone local"],
+]) {
+  test(`the deletion of a backup says when its ${noun} is gone`, async ({ page }) => {
+    await hcpctl(`${kind} create source ${flags}`);
+    await hcpctl(`backup create last --${kind} source`);
+    await visit(page, "/backups/last");
+    await expect(await choose(page, "last", "Delete")).not.toContainText("last copy");
+    await hcpctl(`${kind} delete source --yes`);
+    await visit(page, "/backups/last");
+    await expect(await choose(page, "last", "Delete")).toContainText(`The ${noun} source is gone`);
+    await hcpctl("backup delete last --yes");
+  });
+}

@@ -45,14 +45,15 @@ test("a new kind gets a list, a page, forms, verbs and reads", async ({ page }) 
   await expect(row(page, "m0")).toContainText("Primary");
   await expectAccessible(page);
 
+  const { id } = (await database()) as { id: string };
   await (await choose(page, "orders", "Failover")).getByLabel("Member").fill("m1");
-  await expectCommand(page, `database failover orders --member m1`);
+  await expectCommand(page, `database failover ${id} --member m1`);
   await submit(page);
   await expect(row(page, "m1")).toContainText("Primary");
 
   form = await choose(page, "orders", "Edit");
   await form.getByLabel("CIDRs").fill("10.0.0.0/8");
-  await expectCommand(page, `database update orders --access {"cidrs":["10.0.0.0/8"]}`);
+  await expectCommand(page, `database update ${id} --access {"cidrs":["10.0.0.0/8"]}`);
   await submit(page);
   expect(await database()).toMatchObject({ access: { cidrs: ["10.0.0.0/8"] } });
 

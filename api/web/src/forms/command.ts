@@ -1,4 +1,5 @@
-// These functions write a form's values as an hcpctl command.
+// These functions write a form's values as an hcpctl command. A command has its target's ID, because the name may
+// belong to another resource by the time that someone runs it.
 import type { Values } from "@/api/types";
 import { isObject, textOf } from "./draft";
 import type { Field } from "./operation";

@@ -8,8 +8,9 @@ import { pageOf, type Workspace } from "@/session/workspace";
 import { heading, sentence } from "@/ui/format";
 import { Notice } from "@/ui/notice";
 import { Properties } from "@/ui/page";
-import { backupOperations } from "@/vms/backups";
+import { backupOperations, LastCopy } from "@/vms/backups";
 import { Dependents } from "./related";
+import reservedFlags from "./reserved-flags.json";
 import { propertiesOf } from "./value";
 
 /** Returns the name of a verb in roles. */
@@ -22,21 +23,11 @@ export function pluralNoun(kind: Kind): string {
   return isRegular ? kind.noun + kind.plural.slice(kind.name.length) : kind.plural.replaceAll("-", " ");
 }
 
-const sharedFlags = [
-  "label remove-label unset if-match idempotency-key dry-run no-wait wait-timeout progress help",
-  "ca-file color columns config context debug jq no-headers output project server sort token-file verbose",
-].flatMap((line) => line.split(" "));
-
 /** hcpctl puts the kind's name before the flag of a field if all commands have that flag. */
-function withFlags(kind: Kind, fields: Field[], taken = sharedFlags): Field[] {
+function withFlags(kind: Kind, fields: Field[], taken = reservedFlags): Field[] {
   return fields.map((field) =>
     taken.includes(flagName(field)) ? { ...field, flag: `${kind.name}-${flagName(field)}` } : field,
   );
-}
-
-/** Returns what hcpctl calls a resource. A name that is unique only within a parent could mean another one. */
-function handleOf(kind: Kind, resource: Resource): string {
-  return kind.fields.some((field) => field.scopes_name) ? resource.id : resource.name;
 }
 
 function resourceIn(response: Accepted | Values): Values {
@@ -125,7 +116,7 @@ function update({ workspace, kind, resource, path }: Target): Draft {
     initial: resource,
     isUpdate: true,
     call: (patch) => patchCall(workspace.scope, path, resource, patch),
-    command: (patch) => [kind.name, "update", handleOf(kind, resource), ...flags(fields, patch)],
+    command: (patch) => [kind.name, "update", resource.id, ...flags(fields, patch)],
     reveal: (response: Values) => revealSecrets(kind, response),
   };
 }
@@ -142,11 +133,12 @@ function remove({ workspace, kind, resource, verb, path }: Target): Draft {
           {workspace.project && ` from the project ${workspace.project.name}`}. This cannot be undone.
         </p>
         {verb.summary.includes(".") && <p>{sentence(verb.summary)}</p>}
+        {kind.name === "backup" && <LastCopy backup={resource as Schemas["Backup"]} />}
         <Dependents id={resource.id} />
       </>
     ),
     call: () => ({ method: "DELETE", path }),
-    command: () => [kind.name, "delete", handleOf(kind, resource)],
+    command: () => [kind.name, "delete", resource.id],
     next: () => leave(workspace, kind.plural, resource),
   };
 }
@@ -158,7 +150,7 @@ export function leave({ home }: Workspace, plural: string, { id, name }: Named):
 }
 
 function ownVerb({ kind, resource, verb, path }: Target): Draft {
-  const fields = withFlags(kind, verb.body?.fields ?? [], [...sharedFlags, "filter", "max"]);
+  const fields = withFlags(kind, verb.body?.fields ?? [], [...reservedFlags, "filter", "max"]);
   const states = verb.in ?? ["active"];
   return {
     label: heading(verb.name),
@@ -168,7 +160,7 @@ function ownVerb({ kind, resource, verb, path }: Target): Draft {
     about: <p>{sentence(verb.summary)}</p>,
     fields,
     call: (body) => ({ method: "POST", path: `${path}/${verb.name}`, body: verb.body && body }),
-    command: (values) => [kind.name, verb.name, handleOf(kind, resource), ...flags(fields, values)],
+    command: (values) => [kind.name, verb.name, resource.id, ...flags(fields, values)],
     reveal: (response: Values) => revealSecrets(kind, response),
   };
 }

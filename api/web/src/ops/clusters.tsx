@@ -64,7 +64,7 @@ function operations(workspace: Workspace, cluster: Cluster): Operation[] {
         </p>
       ),
       call: () => ({ method: "POST", path: `${api}/clusters/${cluster.id}/maintenance`, body: { enabled } }),
-      command: () => ["cluster", "maintenance", cluster.name, enabled ? "on" : "off"],
+      command: () => ["cluster", "maintenance", cluster.id, enabled ? "on" : "off"],
     }),
     remove(workspace, "cluster", cluster, "HCP forgets its credentials, and changes nothing on the hypervisor.", {
       isAllowed: can("ops.cluster.delete"),

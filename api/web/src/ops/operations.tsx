@@ -55,7 +55,7 @@ export function verb({ api }: Workspace, noun: string, item: Named, name: string
   return {
     title: `${more.label}: ${noun} ${item.name}`,
     call: (body) => ({ method: "POST", path: `${api}/${noun}s/${item.id}/${name}`, body: fields && body }),
-    command: (values) => [noun, name, item.name, ...flags(fields ?? [], values)],
+    command: (values) => [noun, name, item.id, ...flags(fields ?? [], values)],
     ...more,
   };
 }

@@ -46,7 +46,7 @@ function projectOperations(workspace: Workspace, project: Project): Operation[] 
       initial: project,
       isUpdate: true,
       call: (body) => ({ method: "PATCH", path: `${workspace.api}/projects/${project.id}`, body }),
-      command: (values) => ["project", "update", project.name, ...flags(fields, values)],
+      command: (values) => ["project", "update", project.id, ...flags(fields, values)],
     },
     remove(
       workspace,

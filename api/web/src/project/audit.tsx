@@ -3,7 +3,7 @@ import { queryClient } from "@/api/queries";
 import type { Schemas } from "@/api/types";
 import { parseLRN, useWorkspace } from "@/session/workspace";
 import { dateTime } from "@/ui/format";
-import { PagedList, SearchBox, useDebounced, useParam } from "@/ui/list";
+import { PagedList, SearchBox, useParam } from "@/ui/list";
 import { Page } from "@/ui/page";
 import type { Column } from "@/ui/table";
 
@@ -31,8 +31,8 @@ const columns: Column<Schemas["AuditRecord"]>[] = [
 /** The audit log of a project, or that of the installation. */
 export function AuditPage(): ReactNode {
   const { api } = useWorkspace();
-  const actor = useDebounced(useParam("actor")[0].trim());
-  const action = useDebounced(useParam("action")[0].trim());
+  const actor = useParam("actor")[0].trim();
+  const action = useParam("action")[0].trim();
   return (
     <Page
       title="Audit log"

@@ -45,7 +45,7 @@ function createKey(workspace: Workspace, account: Account): Operation {
     fields,
     initial: { days: 90 },
     call: (body) => ({ method: "POST", path: `${workspace.api}/service-accounts/${account.id}/keys`, body }),
-    command: (values) => ["service-account", "create-key", account.name, ...flags(fields, values)],
+    command: (values) => ["service-account", "create-key", account.id, ...flags(fields, values)],
     reveal: (key: Key) =>
       key.access_key ? (
         <SecretNotice>
@@ -65,7 +65,7 @@ function deleteKey({ api, can }: Workspace, account: Account, key: Key): Operati
     isDanger: true,
     about: <p>Programs that use the key {key.id} lose their access at once.</p>,
     call: () => ({ method: "DELETE", path: `${api}/service-accounts/${account.id}/keys/${key.id}` }),
-    command: () => ["service-account", "delete-key", account.name, key.id],
+    command: () => ["service-account", "delete-key", account.id, key.id],
   };
 }
 
@@ -85,7 +85,7 @@ function operations(workspace: Workspace, account: Account): Operation[] {
         </p>
       ),
       call: () => ({ method: "DELETE", path: `${workspace.api}/service-accounts/${account.id}` }),
-      command: () => ["service-account", "delete", account.name],
+      command: () => ["service-account", "delete", account.id],
       next: () => leave(workspace, "service-accounts", account),
     },
   ];

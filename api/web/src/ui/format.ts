@@ -1,25 +1,6 @@
-const terms = new Map(
-  [
-    "VM",
-    "VMs",
-    "VPC",
-    "VPCs",
-    "IP",
-    "IPs",
-    "DNS",
-    "SSH",
-    "GPU",
-    "GPUs",
-    "vCPU",
-    "vCPUs",
-    "NIC",
-    "ISO",
-    "HA",
-    "ID",
-    "GiB",
-    "MiB",
-  ].map((term) => [term.toLowerCase(), term]),
-);
+import spellings from "./terms.json";
+
+const terms = new Map(spellings.map((term) => [term.toLowerCase(), term]));
 
 export function capitalize(text: string): string {
   return text.startsWith("vCPU") ? text : text.charAt(0).toUpperCase() + text.slice(1);

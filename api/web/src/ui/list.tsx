@@ -1,4 +1,4 @@
-import { useEffect, useState, type ReactNode } from "react";
+import { useEffect, useEffectEvent, useState, type ReactNode } from "react";
 import { useSearchParams } from "wouter";
 import { useHistoryState } from "wouter/use-browser-location";
 import { searchFilter, type Query } from "@/api/client";
@@ -9,10 +9,12 @@ import { Table, type Row, type TableProps } from "./table";
 
 const pageSize = 50;
 
+const typingPauseMs = 200;
+
 export function useDebounced<T>(value: T): T {
   const [settled, settle] = useState(value);
   useEffect(() => {
-    const timer = setTimeout(() => settle(value), 200);
+    const timer = setTimeout(() => settle(value), typingPauseMs);
     return (): void => clearTimeout(timer);
   }, [value]);
   return settled;
@@ -37,8 +39,18 @@ function usePosition<T>(selection: unknown, first: T): [T, (position: T) => void
   return [state?.[key] ?? first, (position): void => history.replaceState({ ...state, [key]: position }, "")];
 }
 
+/** Changes the address only after a pause, because Safari throws an error after 100 quick changes. */
 export function SearchBox({ param = "q", label = "Filter by name" }: { param?: string; label?: string }): ReactNode {
-  const [text, setText] = useParam(param);
+  const [stored, store] = useParam(param);
+  const [typed, setTyped] = useState<string>();
+  const settle = useEffectEvent((text: string) => {
+    store(text);
+    setTyped(undefined);
+  });
+  useEffect(() => {
+    const timer = typed === undefined ? undefined : setTimeout(() => settle(typed), typingPauseMs);
+    return (): void => clearTimeout(timer);
+  }, [typed]);
   return (
     <input
       type="search"
@@ -48,8 +60,8 @@ export function SearchBox({ param = "q", label = "Filter by name" }: { param?: s
       maxLength={500}
       autoCapitalize="none"
       spellCheck={false}
-      value={text}
-      onChange={(event) => setText(event.target.value)}
+      value={typed ?? stored}
+      onChange={(event) => setTyped(event.target.value)}
     />
   );
 }
@@ -125,7 +137,7 @@ export function PagedList<T extends Row>({
   isAudited,
   ...table
 }: ListProps<T> & { isAudited?: boolean }): ReactNode {
-  const search = useDebounced(useSearch(searchable));
+  const search = useSearch(searchable);
   const selection = { page_size: pageSize, filter: searchFilter(search), ...query };
   // A page token is valid only for the selection that it came from.
   const [tokens, setTokens] = usePosition<string[]>([path, selection], []);

@@ -1,11 +1,14 @@
 // The routes that the backup service adds to its kinds. GET /v1/kinds does not describe them.
+import type { ReactNode } from "react";
+import { problemOf } from "@/api/client";
+import { useApi } from "@/api/queries";
 import type { Accepted, Resource, Schemas } from "@/api/types";
 import { named } from "@/forms/command";
 import { textOf } from "@/forms/draft";
 import type { Operation } from "@/forms/operation";
 import { Reference } from "@/kinds/reference";
 import { Affected } from "@/kinds/related";
-import type { Workspace } from "@/session/workspace";
+import { useWorkspace, type Workspace } from "@/session/workspace";
 import { dateTime, sentence } from "@/ui/format";
 import { Notice } from "@/ui/notice";
 import { vmFields } from "./create";
@@ -15,6 +18,27 @@ export function backupOperations(workspace: Workspace, kindName: string, resourc
   const backup = resource as Schemas["Backup"];
   if (kindName !== "backup" || backup.volume) return [];
   return [restore(workspace, backup), ...(backup.vm ? [restoreInPlace(workspace, backup, backup.vm)] : [])];
+}
+
+/** Warns before the deletion of a backup whose source has been deleted. */
+export function LastCopy({ backup }: { backup: Schemas["Backup"] }): ReactNode {
+  const { api, can } = useWorkspace();
+  const [noun, id, action] = backup.volume ? ["volume", backup.volume, "vm.list_volumes"] : ["VM", backup.vm, "vm.get"];
+  // Without the right to read it, a source that exists would not be found either.
+  const source = useApi<{ lifecycle?: string }>(`${api}/${noun.toLowerCase()}s/${id}`, {
+    enabled: Boolean(id) && can(action),
+  });
+  const isGone =
+    !id ||
+    problemOf(source.error)?.status === 404 ||
+    ["binned", "deleting", "deleted"].includes(source.data?.lifecycle ?? "");
+  return (
+    isGone && (
+      <Notice tone="warn">
+        The {noun} {backup.source} is gone, so this may be the last copy of its data.
+      </Notice>
+    )
+  );
 }
 
 function restore(workspace: Workspace, backup: Schemas["Backup"]): Operation {
@@ -32,7 +56,7 @@ function restore(workspace: Workspace, backup: Schemas["Backup"]): Operation {
     isDisabled: !backup.usable,
     fields,
     call: (body) => ({ method: "POST", path: `${workspace.api}/backups/${backup.id}/restore`, body }),
-    command: (values) => ["backup", "restore", backup.name, ...named(fields, values)],
+    command: (values) => ["backup", "restore", backup.id, ...named(fields, values)],
     next: (accepted: Accepted) => `${workspace.home}/vms/${accepted.resource_id}`,
   };
 }
@@ -53,7 +77,7 @@ function restoreInPlace({ api, can }: Workspace, backup: Schemas["Backup"], vm: 
       </p>
     ),
     call: () => ({ method: "POST", path: `${api}/vms/${vm}/restore-in-place`, body: { backup: backup.id } }),
-    command: () => ["vm", "restore-in-place", vm, "--backup", backup.name],
+    command: () => ["vm", "restore-in-place", vm, "--backup", backup.id],
     effects: ({ disks }: Schemas["RestorePlan"]) => disks,
     preview: ({ disks, taken_at: takenAt }: Schemas["RestorePlan"]) => (
       <>
@@ -77,7 +101,7 @@ function run({ api, can }: Workspace, schedule: Resource): Operation {
     isAllowed: can("backup_schedule.run", schedule.id),
     about: <p>HCP starts a backup of each source of the schedule.</p>,
     call: () => ({ method: "POST", path: `${api}/backup-schedules/${schedule.id}/run` }),
-    command: () => ["backup-schedule", "run", schedule.name],
+    command: () => ["backup-schedule", "run", schedule.id],
     reveal: ({ backups }: Schemas["ScheduleRun"]) =>
       backups.length === 0 ? (
         <Notice tone="warn">The schedule has no source, so no backup was started.</Notice>

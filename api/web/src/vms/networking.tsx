@@ -56,7 +56,7 @@ function removeNIC({ api, can }: Workspace, vm: VM, nic: NIC): Operation {
       </p>
     ),
     call: () => ({ method: "DELETE", path: `${api}/vms/${vm.id}/nics/${encodeURIComponent(nic.mac)}` }),
-    command: () => ["vm", "nic", "remove", vm.name, nic.mac],
+    command: () => ["vm", "nic", "remove", vm.id, nic.mac],
   };
 }
 

@@ -9,11 +9,6 @@ import type { Workspace } from "@/session/workspace";
 import { count, dateTime, gib, heading } from "@/ui/format";
 import { vmFields } from "./create";
 
-/** Returns what hcpctl calls a VM. The name of one in the recycle bin may belong to another VM by now. */
-function handleOf(vm: VM): string {
-  return ["binned", "deleting", "deleted"].includes(vm.lifecycle) ? vm.id : vm.name;
-}
-
 /** An operation that is a POST to the VM's path and a command of "hcpctl vm". */
 function verb(workspace: Workspace, vm: VM, name: string, more: Partial<Operation> = {}): Operation {
   const fields = more.fields ?? [];
@@ -27,7 +22,7 @@ function verb(workspace: Workspace, vm: VM, name: string, more: Partial<Operatio
       path: `${workspace.api}/vms/${vm.id}/${name}`,
       body: fields.length > 0 ? body : undefined,
     }),
-    command: (values) => ["vm", name, handleOf(vm), ...flags(fields, values)],
+    command: (values) => ["vm", name, vm.id, ...flags(fields, values)],
     ...more,
   };
 }
@@ -126,7 +121,7 @@ function clone(workspace: Workspace, vm: VM): Operation {
     isAllowed: workspace.can("vm.clone"),
     about: <p>The clone is a new VM with copies of this one’s disks.</p>,
     fields,
-    command: (values) => ["vm", "clone", vm.name, ...named(fields, values)],
+    command: (values) => ["vm", "clone", vm.id, ...named(fields, values)],
     next: (accepted: Accepted) => `${workspace.home}/vms/${accepted.resource_id}`,
   });
 }
@@ -160,7 +155,7 @@ function remove(workspace: Workspace, vm: VM): Operation {
         query: { now: now || undefined, volumes: values.delete_volumes ? "delete" : undefined },
       };
     },
-    command: (values) => ["vm", "delete", handleOf(vm), ...(now ? ["--now"] : []), ...flags(fields, values)],
+    command: (values) => ["vm", "delete", vm.id, ...(now ? ["--now"] : []), ...flags(fields, values)],
     preview: ({ resource }: Accepted<VM>, values) => <Deletion vm={resource} values={values} />,
     effects: ({ resource }: Accepted<VM>) => [
       resource.name,

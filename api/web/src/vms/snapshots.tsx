@@ -31,7 +31,7 @@ function take({ api, can }: Workspace, vm: VM): Operation {
     about: <p>A snapshot stays on the hypervisor, and is deleted with its VM. To survive those, create a backup.</p>,
     fields,
     call: (body) => ({ method: "POST", path: `${api}/vms/${vm.id}/snapshots`, body }),
-    command: (values) => ["vm", "snapshot", "create", vm.name, ...named(fields, values)],
+    command: (values) => ["vm", "snapshot", "create", vm.id, ...named(fields, values)],
   };
 }
 
@@ -51,7 +51,7 @@ function operations({ api, can }: Workspace, vm: VM, snapshot: Snapshot): Operat
       ),
       fields,
       call: (body) => ({ method: "POST", path: `${path}/revert`, body }),
-      command: (values) => ["vm", "snapshot", "revert", vm.name, snapshot.name, ...flags(fields, values)],
+      command: (values) => ["vm", "snapshot", "revert", vm.id, snapshot.id, ...flags(fields, values)],
       effects: ({ job }: Accepted) => job.volumes ?? [],
       preview: ({ job }: Accepted) => (
         <Affected
@@ -71,7 +71,7 @@ function operations({ api, can }: Workspace, vm: VM, snapshot: Snapshot): Operat
         </p>
       ),
       call: () => ({ method: "DELETE", path }),
-      command: () => ["vm", "snapshot", "delete", vm.name, snapshot.name],
+      command: () => ["vm", "snapshot", "delete", vm.id, snapshot.id],
     },
   ];
 }

@@ -47,7 +47,6 @@ export function volumeOperations(workspace: Workspace, volume: Volume): Operatio
   const { id, name, vm, independent } = volume;
   const path = `${workspace.api}/volumes/${id}`;
   // The names of the volumes that belong to VMs need not be unique.
-  const handle = independent ? name : id;
   const can = (verb: string): boolean => workspace.can(`vm.${verb}_volume`, id);
   const editable = volumeFields(workspace, { name: {}, description: {}, labels: {}, deletion_protection: protection });
   const size = volumeFields(workspace, { size_gib: { required: true, doc: "A volume cannot shrink" } });
@@ -60,7 +59,7 @@ export function volumeOperations(workspace: Workspace, volume: Volume): Operatio
       fields: [{ name: "vm", type: "string", required: true, ref: "vm" }],
       initial: { vm },
       call: (body) => ({ method: "POST", path: `${path}/attach`, body }),
-      command: (values) => ["volume", "attach", textOf(values.vm) || "VM", handle],
+      command: (values) => ["volume", "attach", textOf(values.vm) || "VM", id],
     },
     {
       label: "Detach",
@@ -74,7 +73,7 @@ export function volumeOperations(workspace: Workspace, volume: Volume): Operatio
         await checkUnchanged(workspace.scope, path, volume, { vm });
         return { method: "POST", path: `${path}/detach` };
       },
-      command: () => ["volume", "detach", handle],
+      command: () => ["volume", "detach", id],
     },
     {
       label: "Grow",
@@ -84,7 +83,7 @@ export function volumeOperations(workspace: Workspace, volume: Volume): Operatio
       initial: volume,
       isUpdate: true,
       call: (body) => ({ method: "POST", path: `${path}/grow`, body }),
-      command: (values) => ["volume", "grow", handle, ...flags(size, values)],
+      command: (values) => ["volume", "grow", id, ...flags(size, values)],
     },
     {
       label: "Edit",
@@ -94,7 +93,7 @@ export function volumeOperations(workspace: Workspace, volume: Volume): Operatio
       initial: volume,
       isUpdate: true,
       call: (patch) => patchCall(workspace.scope, path, volume, patch),
-      command: (patch) => ["volume", "update", handle, ...flags(editable, patch)],
+      command: (patch) => ["volume", "update", id, ...flags(editable, patch)],
     },
     {
       label: "Delete",
@@ -112,7 +111,7 @@ export function volumeOperations(workspace: Workspace, volume: Volume): Operatio
         </>
       ),
       call: () => ({ method: "DELETE", path }),
-      command: () => ["volume", "delete", handle],
+      command: () => ["volume", "delete", id],
       next: () => leave(workspace, "volumes", volume),
     },
   ];
