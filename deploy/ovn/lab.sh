@@ -143,6 +143,9 @@ chassis() { # chassis NAME NUMBER
     external_ids:ovn-bridge-mappings=public:br-public,vlans:br-vlans
   daemon "$name" ovs-vswitchd --disable-system
   inside "$name" sh -ec "ip address add 198.19.0.$2/24 dev br-underlay; ip link set br-underlay up"
+  # Before Open vSwitch 3.1.3, a packet of an expired connection with an all-zero SNAT aborts the switch. Without the
+  # feature, OVN creates none. It reads the features from the Datapath row, which must therefore be created later.
+  inside "$name" ovs-appctl dpif/set-dp-features br-int ct_zero_snat false
   pad_connection_table "$name"
   daemon "$name" ovn-controller
   inside outside ovn-sbctl --timeout $READY_WITHIN wait-until chassis "$name"
