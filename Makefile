@@ -2,7 +2,7 @@
 .DEFAULT_GOAL := help
 SHELL := /usr/bin/env bash
 
-.PHONY: help demo demo-cloud demo-clean build web package test test-changed test-iac test-long lint check
+.PHONY: help demo demo-cloud demo-clean build web package service-image test test-changed test-iac test-long lint check
 .PHONY: bench chaos failover cluster-test model gen isolation-report fuzz clean
 
 help: ## list the targets
@@ -26,6 +26,9 @@ web: ## rebuild the web console in api/web/dist, which hcpd embeds (needs Node.j
 
 package: ## build a Debian package, a container image, static binaries, the Terraform provider and the Ansible collection in dist/ (VERSION=1.2.3)
 	@deploy/package/package.sh
+
+service-image: ## build the VM image of a managed service from Debian's current packages (SERVICE=postgres)
+	@deploy/servicevm/image.sh $(SERVICE)
 
 test: ## install the test dependencies, lint, and run the tests that every change must pass (SUITE=name)
 	@deploy/ci/test.sh

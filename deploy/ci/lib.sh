@@ -197,6 +197,9 @@ drop_scratch() {
     exit "$rc"
   fi
   while read -r known; do
+    as_root deploy/servicevm/machine.sh remove "${known%/*}" >/dev/null 2>&1 || true
+  done < <(as_root find "$scratch" -maxdepth 7 -name machine.lock 2>/dev/null)
+  while read -r known; do
     as_root env HCP_HOSTS="${known%/*}" deploy/libvirt/host.sh stop "$(basename "$known" .dir)" >/dev/null 2>&1 || true
   done < <(as_root find "$scratch" -maxdepth 6 -name '*.dir' -type f 2>/dev/null)
   while read -r known; do
