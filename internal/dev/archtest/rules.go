@@ -78,6 +78,9 @@ var imports = map[string][]string{
 	"tests/load":   {"persistence", "persistence/sqlite", "persistence/flushrate"},
 	"tests/script": {"api", "cli"},
 
+	// It gives machines the seed that a driver would.
+	"internal/services/servicevms/agent/agenttest": {"drivers", "drivers/nocloud"},
+
 	// It runs the steps of a move on each driver.
 	"drivers/drivertest": {"actors/saga", "actors/steps", "drivers", "drivers/nocloud", "drivers/sim/simapi", "drivers/sim/simctl"},
 }

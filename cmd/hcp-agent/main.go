@@ -1,0 +1,34 @@
+//go:build linux
+
+// Command hcp-agent runs in the VMs of managed services, and takes all settings from the VM's seed.
+// It only lists the roles. Start reading at system.RunAgent.
+package main
+
+import (
+	"context"
+	"fmt"
+	"log/slog"
+	"os"
+	"os/signal"
+	"syscall"
+
+	"github.com/lotuscloud/hcp/internal/clock"
+	"github.com/lotuscloud/hcp/internal/services/servicevms/agent"
+	"github.com/lotuscloud/hcp/internal/services/servicevms/agent/system"
+)
+
+func main() {
+	if len(os.Args) > 1 {
+		fmt.Fprintln(os.Stderr, "hcp-agent takes no arguments. It runs in the images that make service-image builds.")
+		os.Exit(2)
+	}
+	clk, log := clock.Real(), slog.New(slog.NewTextHandler(os.Stdout, nil))
+	roles := map[string]agent.Role{}
+	ctx, stop := signal.NotifyContext(context.Background(), syscall.SIGTERM, os.Interrupt)
+	err := system.RunAgent(ctx, roles, clk, log)
+	stop()
+	if err != nil {
+		log.Error("the agent cannot run", "error", err)
+		os.Exit(1)
+	}
+}

@@ -1,0 +1,103 @@
+//go:build linux
+
+package system
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"net"
+	"net/netip"
+	"strings"
+
+	"github.com/lotuscloud/hcp/internal/services/servicevms/agent"
+	"github.com/lotuscloud/hcp/internal/services/servicevms/protocol"
+)
+
+const tenantLink = "tenant0"
+
+// connectTenant moves the tenant's NIC into the namespace, and brings it up behind the firewall. It keeps its address
+// for the life of the VM.
+func connectTenant(ctx context.Context, d protocol.Document) (nic net.Interface, err error) {
+	if err := ensureNamespace(ctx); err != nil {
+		return nic, err
+	}
+	if outside, err := findNIC(d.Network.MAC); err == nil {
+		if err := run(ctx, "", "ip", "link", "set", "dev", outside.Name, "netns", agent.Namespace, "name", tenantLink); err != nil {
+			return nic, err
+		}
+	}
+	err = inNamespace(func() error {
+		if nic, err = findNIC(d.Network.MAC); err != nil {
+			return err
+		}
+		if err := run(ctx, firewall(d), "nft", "--file", "-"); err != nil {
+			return err
+		}
+		return run(ctx, addressing(d.Network), "ip", "-batch", "-")
+	})
+	return nic, err
+}
+
+func findNIC(mac string) (net.Interface, error) {
+	nics, err := net.Interfaces()
+	if err != nil {
+		return net.Interface{}, err
+	}
+	for _, nic := range nics {
+		if strings.EqualFold(nic.HardwareAddr.String(), mac) {
+			return nic, nil
+		}
+	}
+	return net.Interface{}, agent.Fault{Reason: "nic_missing", Message: "the member has no NIC on the subnet"}
+}
+
+// addressing returns commands for ip. The route names its source, so that it never is a virtual IP.
+func addressing(n protocol.Network) string {
+	var b strings.Builder
+	own := netip.MustParsePrefix(n.Address)
+	fmt.Fprintln(&b, "link set dev lo up")
+	fmt.Fprintln(&b, "link set dev", tenantLink, "mtu", cmp.Or(n.MTU, 1500), "up")
+	fmt.Fprintln(&b, "address replace", own, "dev", tenantLink)
+	if n.Gateway != "" {
+		fmt.Fprintln(&b, "route replace default via", n.Gateway, "dev", tenantLink, "src", own.Addr(), "onlink")
+	}
+	return b.String()
+}
+
+const ruleset = `flush ruleset
+table inet tenant {
+	chain input {
+		type filter hook input priority filter; policy drop;
+		iif lo accept
+		%s
+		icmp type destination-unreachable icmp code frag-needed accept
+	}
+	chain output {
+		type filter hook output priority filter; policy drop;
+		oif lo accept
+		%s
+		meta l4proto tcp reject with tcp reset
+	}
+}
+`
+
+// firewall returns one transaction for nft. It tracks no connections, so removing a CIDR also cuts off its sessions.
+func firewall(d protocol.Document) string {
+	var in, out []string
+	for _, p := range d.Peers {
+		in = append(in, fmt.Sprintf("ip saddr %s accept", p.Address))
+		out = append(out, fmt.Sprintf("ip daddr %s accept", p.Address))
+	}
+	for _, cidr := range d.Network.AllowedCIDRs {
+		clients := netip.MustParsePrefix(cidr).Masked()
+		if !clients.Addr().Is4() {
+			continue
+		}
+		for _, port := range d.Network.Ports {
+			in = append(in, fmt.Sprintf("ip saddr %s tcp dport %d accept", clients, port))
+			out = append(out, fmt.Sprintf("ip daddr %s tcp sport %d tcp flags & (syn | ack) != syn accept", clients, port))
+		}
+	}
+	return fmt.Sprintf(ruleset, strings.Join(in, "\n"), strings.Join(out, "\n"))
+}
