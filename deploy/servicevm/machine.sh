@@ -41,8 +41,8 @@ create() {
 
 start() {
   ! is_running || return 0
-  # The output of the substitution ends when systemd takes over, or when the boot fails.
-  [ "$(setsid --fork unshare --mount --cgroup "$self" supervise "$dir" 2>"$dir/log" </dev/null)" = booted ] ||
+  # The machine prints a line when systemd takes over.
+  read -r _ < <(setsid --fork unshare --mount --cgroup "$self" supervise "$dir" 2>"$dir/log" </dev/null) ||
     die "$dir did not start: $(cat "$dir/log")"
 }
 
