@@ -1,0 +1,74 @@
+package guest
+
+import (
+	"context"
+	"fmt"
+	"log/slog"
+	"sync"
+	"time"
+
+	"github.com/lotuscloud/hcp/internal/clock"
+)
+
+// chores runs named work in the background. Work recurs only as long as someone keeps asking for it.
+type chores struct {
+	clk clock.Clock
+	log *slog.Logger
+
+	mu     sync.Mutex
+	byName map[string]chore
+}
+
+type chore struct {
+	isRunning bool
+	notBefore time.Duration
+	err       error
+}
+
+func newChores(clk clock.Clock, log *slog.Logger) *chores {
+	return &chores{clk: clk, log: log, byName: map[string]chore{}}
+}
+
+// run starts work, unless it is running or ended less than pause ago. It returns the error of the last run that ended.
+func (c *chores) run(ctx context.Context, name string, pause time.Duration, work func(context.Context) error) error {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	last := c.byName[name]
+	if last.isRunning || c.clk.Mono() < last.notBefore {
+		return last.err
+	}
+	c.byName[name] = chore{isRunning: true, err: last.err}
+	go func() {
+		err := work(context.WithoutCancel(ctx))
+		if err != nil && (last.err == nil || err.Error() != last.err.Error()) {
+			c.log.Warn("background work failed", "work", name, "error", err)
+		}
+		c.mu.Lock()
+		defer c.mu.Unlock()
+		c.byName[name] = chore{notBefore: c.clk.Mono() + pause, err: err}
+	}()
+	return last.err
+}
+
+// start is run for work whose errors are only logged.
+func (c *chores) start(ctx context.Context, name string, pause time.Duration, work func(context.Context) error) {
+	_ = c.run(ctx, name, pause, work)
+}
+
+// await polls until isDone returns true or an error.
+func (r *role) await(ctx context.Context, limit time.Duration, what string, isDone func() (bool, error)) error {
+	ctx, cancel := context.WithTimeout(ctx, limit)
+	defer cancel()
+	ticks, stop := r.clk.NewTicker(250 * time.Millisecond)
+	defer stop()
+	for {
+		if done, err := isDone(); done || err != nil {
+			return err
+		}
+		select {
+		case <-ticks:
+		case <-ctx.Done():
+			return fmt.Errorf("timed out waiting for %s", what)
+		}
+	}
+}

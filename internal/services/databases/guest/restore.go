@@ -1,0 +1,143 @@
+package guest
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"slices"
+	"time"
+
+	"github.com/lotuscloud/hcp/internal/services/databases/postgres"
+	"github.com/lotuscloud/hcp/internal/services/servicevms/agent"
+)
+
+// initialize creates the data directory of a new database on its first member. Patroni has no bootstrap section, so it
+// can only adopt a directory or copy one.
+func (r *role) initialize(ctx context.Context, s *spec) error {
+	if !s.MayInitialize || s.Member != s.Peers[0].Name || !isAbsent(dataDir) {
+		return nil
+	}
+	if c, err := s.readCluster(ctx); err != nil || c.isInitialized {
+		return err
+	}
+	name := "initialize " + digest(fmt.Sprint(s.Restore)) // A rejection holds only for the same restore.
+	err := r.chores.run(ctx, name, 15*time.Second, func(ctx context.Context) error {
+		r.recoveryMu.Lock()
+		defer r.recoveryMu.Unlock()
+		if s.Restore != nil {
+			return explainRestore(restore(ctx, *s.Restore))
+		}
+		_, err := runAsPostgres(ctx, imageDir+"/initialize.sh", dataDir)
+		return err
+	})
+	if _, isFinal := errors.AsType[agent.Rejection](err); !isFinal {
+		r.update(func(st *state) { st.initializeErr = err })
+	}
+	return cmp.Or(err, errors.New("waiting for the data directory to be created"))
+}
+
+func restore(ctx context.Context, from postgres.Restore) error {
+	if err := writeConfig(sourceRepository, repositoryConfig(from.Repository)); err != nil {
+		return err
+	}
+	backups, err := listBackups(ctx, sourceRepository)
+	if err != nil {
+		return err
+	}
+	if len(backups) == 0 {
+		return agent.Rejection("the archive has no base backup")
+	}
+	var target []string
+	if !from.Time.IsZero() {
+		target = []string{"--type=time", "--target-action=promote", "--target=" + from.Time.UTC().Format("2006-01-02 15:04:05.000000-07")}
+	}
+	err = agent.Rejection("the restore time is before the oldest backup; use " + backups[0].FinishedAt.Format(time.RFC3339) + " or later")
+	for _, b := range slices.Backward(backups) {
+		if target != nil && b.FinishedAt.After(from.Time) {
+			continue
+		}
+		// A primary may have finished a backup after a replica took over. An older backup then leads to the new timeline.
+		if err = recoverInto(ctx, dataDir, sourceRepository, b, target...); !mentions(err, "requested timeline") {
+			break
+		}
+	}
+	return err
+}
+
+func recoverInto(ctx context.Context, dir, configFile string, b backup, options ...string) error {
+	command := []string{imageDir + "/recover.sh", dir, configDir + "/" + configFile, "--set=" + b.Label}
+	_, err := runAsPostgres(ctx, append(command, options...)...)
+	return err
+}
+
+// explainRestore turns the errors that another attempt would repeat into rejections.
+func explainRestore(err error) error {
+	switch {
+	case mentions(err, "No space left on device"):
+		return agent.Rejection("the restored data does not fit on the volume; restore with more storage")
+	case mentions(err, "recovery ended before configured recovery target"):
+		return agent.Rejection("the archive ends before the restore time; use an earlier time, or none to restore everything")
+	case mentions(err, "AccessDenied", "InvalidAccessKeyId", "SignatureDoesNotMatch", "NoSuchBucket"):
+		return agent.Rejection("the archive's bucket does not exist, or object storage refuses its key")
+	case mentions(err, "CryptoError", "FormatError", "ChecksumError"):
+		return agent.Rejection("the archive cannot be decrypted; it is damaged or has another passphrase")
+	case mentions(err, "missing file", "checksum", "zst error", "requested timeline", "required checkpoint", "before end of online backup"):
+		return agent.Rejection("the archive is damaged; try an earlier restore time: " + err.Error())
+	}
+	return err
+}
+
+var errNoRoomForTrial = errors.New("a second copy of the data would fill more than three quarters of the volume; add storage")
+
+// verify restores the newest backup beside the data and starts a server on it, unless that succeeded within maxAge.
+func (r *role) verify(ctx context.Context, s *spec, maxAge time.Duration) error {
+	r.recoveryMu.Lock()
+	defer r.recoveryMu.Unlock()
+	r.repositoryMu.Lock()
+	newest, err := r.newestBackup(ctx, s)
+	r.repositoryMu.Unlock()
+	if err != nil || r.clk.Now().Sub(r.current().verifiedAt).Abs() < maxAge {
+		return err
+	}
+	if newest.Label == "" {
+		return errors.New("there is no backup yet")
+	}
+	if err := r.tryRestore(ctx, newest); err != nil {
+		return err
+	}
+	r.repositoryMu.Lock()
+	defer r.repositoryMu.Unlock()
+	now := r.clk.Now()
+	r.note(s, func(repo *repository) { repo.verifiedAt = now })
+	return execute(ctx, `UPDATE hcp.state SET verified_at = $1 WHERE bucket = $2`, now, s.bucket())
+}
+
+// tryRestore gives up as soon as the database needs the space.
+func (r *role) tryRestore(ctx context.Context, b backup) error {
+	if err := checkRoom(b.restoredBytes); err != nil {
+		return err
+	}
+	if err := makeDir(trialDir); err != nil {
+		return err
+	}
+	ctx, cancel := context.WithCancelCause(ctx)
+	defer cancel(nil)
+	go func() {
+		cancel(r.await(ctx, forever, "the trial restore", func() (bool, error) { return false, checkRoom(0) }))
+	}()
+	err := recoverInto(ctx, trialDir+"/data", ownRepository, b, "--type=immediate", "--target-action=promote")
+	if err != nil {
+		err = fmt.Errorf("restore backup %s: %w", b.Label, cmp.Or(context.Cause(ctx), err))
+	}
+	return errors.Join(err, os.RemoveAll(trialDir))
+}
+
+func checkRoom(bytes int64) error {
+	size, free, err := diskSpace()
+	if err == nil && free-bytes < size/4 {
+		return errNoRoomForTrial
+	}
+	return err
+}
