@@ -119,7 +119,7 @@ func (r *role) Observe(ctx context.Context) agent.Observation {
 func (r *role) tendMember(ctx context.Context, v view) {
 	r.chores.start(ctx, "read log", 5*time.Second, r.readLog)
 	if v.isDeposed() {
-		r.chores.start(ctx, "fence", leaderTTL, fence)
+		r.chores.start(ctx, "fence", leaderTTL, r.fence)
 	}
 	if v.hasOtherLeader() && v.server.StreamingTimeline == 0 {
 		r.chores.start(ctx, "recopy", 10*time.Second, v.spec.recopyIfStranded)

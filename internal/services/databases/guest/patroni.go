@@ -179,4 +179,7 @@ func (s *spec) recopyIfStranded(ctx context.Context) error {
 }
 
 // fence ends a primary that Patroni should have demoted. systemd starts the unit again.
-func fence(ctx context.Context) error { return systemctl(ctx, "kill", "--signal=KILL", patroniUnit) }
+func (r *role) fence(ctx context.Context) error {
+	r.log.Warn("killing PostgreSQL, which is a primary without the leader key")
+	return systemctl(ctx, "kill", "--signal=KILL", patroniUnit)
+}

@@ -33,6 +33,7 @@ const etcdUnit, patroniUnit, poolerUnit = "hcp-etcd", "hcp-patroni", "hcp-pgboun
 type role struct {
 	dial   agent.Dial
 	clk    clock.Clock
+	log    *slog.Logger
 	chores *chores
 
 	loaded   map[string]string // the digest of each unit's configuration; only Apply uses it
@@ -63,7 +64,7 @@ type state struct {
 
 // New returns the role, which does nothing until its first document.
 func New(dial agent.Dial, clk clock.Clock, log *slog.Logger) agent.Role {
-	return &role{dial: dial, clk: clk, chores: newChores(clk, log), loaded: map[string]string{}, finished: map[string]string{}}
+	return &role{dial: dial, clk: clk, log: log, chores: newChores(clk, log), loaded: map[string]string{}, finished: map[string]string{}}
 }
 
 func (r *role) current() state {

@@ -110,7 +110,7 @@ func tryParameters(ctx context.Context, s *spec) error {
 		}
 	}
 	out, err := runAsPostgres(ctx, binDir+"/postgres", "-C", "shared_memory_size",
-		"-D", probeDir, "--config-file="+configDir+"/candidate.conf")
+		"-D", probeDir, "--ssl=off", "--config-file="+configDir+"/candidate.conf")
 	if cause := invalidParameter.FindString(outputOf(err)); cause != "" {
 		return agent.Rejection("PostgreSQL refuses the parameters: " + cause)
 	}

@@ -62,7 +62,9 @@ func (v view) isReady() bool {
 
 func (v view) virtualIPs() []string {
 	var names []string
-	if v.isPrimary() {
+	// While the primary shuts down or restarts, its clients should get errors instead of silence.
+	isRestarting := v.server.Version == "" && v.cluster.leader == v.spec.Member && v.isolated == 0
+	if v.isPrimary() || isRestarting {
 		names = append(names, postgres.PrimaryIP)
 	}
 	isServing := v.isPrimary() || v.server.Version != "" && v.isolated <= electionTime
