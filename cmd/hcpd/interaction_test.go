@@ -14,7 +14,7 @@ import (
 // and checks what the simulated providers contain. Each scenario has a project of its own.
 
 func suiteKinds(web *webServer) kind.Registry {
-	return append(exampleKinds(web), databaseKind(&guests{}, time.Hour))
+	return append(exampleKinds(web), datastoreKind(&guests{}, time.Hour))
 }
 
 func TestInteractions(t *testing.T) { runInteractions(t, suiteKinds) }

@@ -227,8 +227,8 @@ func TestAKindOwnsVMs(t *testing.T) {
 func TestAddAKindQuotesTheExample(t *testing.T) {
 	page, _ := os.ReadFile("../../docs/how-to/add-a-kind.md")
 	site, _ := os.ReadFile("example_kind_test.go")
-	database, _ := os.ReadFile("trial_database_test.go")
-	example := append(site, database...)
+	datastore, _ := os.ReadFile("trial_datastore_test.go")
+	example := append(site, datastore...)
 	blocks := regexp.MustCompile("(?s)```go\n(.*?)```").FindAllSubmatch(page, -1)
 	if len(blocks) == 0 {
 		t.Fatal("the page has no code")

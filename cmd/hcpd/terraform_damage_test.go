@@ -21,7 +21,7 @@ resource "lotuscloud_independent_volume" "data" {
   size_gib            = 1
   deletion_protection = true
 }
-resource "lotuscloud_database" "orders" {
+resource "lotuscloud_datastore" "orders" {
   name                = "orders"
   vpc                 = "prod"
   subnet              = "app"
@@ -31,9 +31,9 @@ resource "lotuscloud_database" "orders" {
   members             = 1
   deletion_protection = true
 }`)
-	const apply, volume, database = "apply -auto-approve", "lotuscloud_independent_volume.data", "lotuscloud_database.orders"
+	const apply, volume, datastore = "apply -auto-approve", "lotuscloud_independent_volume.data", "lotuscloud_datastore.orders"
 	failCreates := func() {
-		for address, op := range map[string]simapi.Op{volume: simapi.OpPlaceVolume, database: simapi.OpClone} {
+		for address, op := range map[string]simapi.Op{volume: simapi.OpPlaceVolume, datastore: simapi.OpClone} {
 			if err := sim.Fail(t.Context(), op, "400", 1); err != nil {
 				t.Fatal(err)
 			}
@@ -45,10 +45,10 @@ resource "lotuscloud_database" "orders" {
 
 	failCreates()
 	d.run(n, true, "untaint "+volume)
-	d.run(n, true, "untaint "+database)
+	d.run(n, true, "untaint "+datastore)
 	d.run(n, true, "plan", "orders must be replaced", "data will be updated in-place", "The volume's state is error")
 	d.run(n, true, apply+" -replace="+volume, "2 added, 0 changed, 2 destroyed")
-	d.run(n, false, "plan -destroy", "the database has deletion protection", "the volume has deletion protection")
+	d.run(n, false, "plan -destroy", "the datastore has deletion protection", "the volume has deletion protection")
 }
 
 func TestTerraformFailsUntilAMissingVolumeIsBack(t *testing.T) {

@@ -14,7 +14,7 @@ const trialPlaybook = `
   gather_facts: false
   tasks:
     - lotuscloud.hcp.resource: &orders
-        kind: database
+        kind: datastore
         name: orders
         fields: {vpc: prod, subnet: app, dns_zone: shop, flavor: small, storage_gib: 1, access: {cidrs: 10.0.0.0/8}}
         secrets: {password: first-hidden}
@@ -22,15 +22,15 @@ const trialPlaybook = `
       register: again
       failed_when: again is changed
     - lotuscloud.hcp.resource:
-        kind: database
+        kind: datastore
         name: orders
         fields: {access: {cidrs: [10.1.0.0/16]}}
         secrets: {password: second-hidden}
         update_secrets: always
-    - lotuscloud.hcp.resource: {kind: database, name: orders, fields: {access: {cidr: []}}}
+    - lotuscloud.hcp.resource: {kind: datastore, name: orders, fields: {access: {cidr: []}}}
       register: unknown
       failed_when: "'fields.access has no field cidr' not in unknown.msg"
-    - lotuscloud.hcp.resource: {kind: database, name: orders, fields: {password: third-hidden}}
+    - lotuscloud.hcp.resource: {kind: datastore, name: orders, fields: {password: third-hidden}}
       register: misplaced
       failed_when: "'move it to secrets' not in misplaced.msg"
     - lotuscloud.hcp.resource: {kind: storage-key, name: app}
@@ -45,12 +45,12 @@ const trialPlaybook = `
 `
 
 // AU11: Ansible dropped a secret that is shown once.
-func TestAnsibleManagesTheTrialDatabase(t *testing.T) {
+func TestAnsibleManagesTheTrialDatastore(t *testing.T) {
 	t.Parallel()
 	n, _ := startTrial(t)
 	n.omits(n.play(trialPlaybook), "-hidden")
-	n.ok("database connection orders", "admin:second-hidden@")
-	n.ok("database get orders --jq .access.cidrs[]", "^10.1.0.0/16\n$")
+	n.ok("datastore connection orders", "admin:second-hidden@")
+	n.ok("datastore get orders --jq .access.cidrs[]", "^10.1.0.0/16\n$")
 }
 
 // play runs a playbook as the tenant, and returns its output.

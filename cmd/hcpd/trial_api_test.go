@@ -24,15 +24,15 @@ import (
 
 const (
 	demoPath   = "/v1/projects/demo"
-	ordersPath = demoPath + "/databases/orders"
+	ordersPath = demoPath + "/datastores/orders"
 	ordersBody = `{"name":"orders","vpc":"prod","subnet":"app","dns_zone":"shop","flavor":"small","storage_gib":1,
 		"access":{"cidrs":["10.0.0.0/8"]}}`
 )
 
-// startTrial returns a node that has what the database "orders" refers to, and its data folder.
+// startTrial returns a node that has what the datastore "orders" refers to, and its data folder.
 func startTrial(t *testing.T) (kindsNode, string) {
 	data := filepath.Join(t.TempDir(), "data")
-	n := startWithKinds(t, databaseKinds(&guests{}, time.Hour), data)
+	n := startWithKinds(t, datastoreKinds(&guests{}, time.Hour), data)
 	n.ok("vpc create prod --cidr 10.0.0.0/16")
 	n.ok("subnet create app --vpc prod --cidr 10.0.1.0/24 --zone local")
 	n.ok("dns-zone create shop --domain shop.example.com")
@@ -71,7 +71,7 @@ func (n kindsNode) await(read func() string, want string) {
 func TestASecretIsShownOnceAndStoredSealed(t *testing.T) {
 	n, data := startTrial(t)
 	var first struct{ Resource struct{ Password string } }
-	if err := json.Unmarshal([]byte(n.accepted("POST", demoPath+"/databases", ordersBody, "Idempotency-Key", "k")), &first); err != nil {
+	if err := json.Unmarshal([]byte(n.accepted("POST", demoPath+"/datastores", ordersBody, "Idempotency-Key", "k")), &first); err != nil {
 		t.Fatal(err)
 	}
 	generated, chosen := first.Resource.Password, "chosen-by-the-tenant"
@@ -79,16 +79,16 @@ func TestASecretIsShownOnceAndStoredSealed(t *testing.T) {
 		t.Fatal("the first response has no password")
 	}
 	n.get(ordersPath+"/connection", "admin:"+generated+"@orders")
-	seen := n.accepted("POST", demoPath+"/databases", ordersBody, "Idempotency-Key", "k")
+	seen := n.accepted("POST", demoPath+"/datastores", ordersBody, "Idempotency-Key", "k")
 	seen += n.accepted("PATCH", ordersPath, `{"description":"keeps the password"}`, "If-Match", "*")
 	n.get(ordersPath+"/connection", "admin:"+generated+"@orders")
 	seen += n.accepted("PATCH", ordersPath, `{"password":"`+chosen+`"}`, "If-Match", "*")
 	n.get(ordersPath+"/connection", "admin:"+chosen+"@orders")
-	n.ok("audit list", `database.read_connection`)
-	n.run(false, "not-applied\n", "database update orders --flavor unknown --password-file -", "not completely updated.*no such flavor")
+	n.ok("audit list", `datastore.read_connection`)
+	n.run(false, "not-applied\n", "datastore update orders --flavor unknown --password-file -", "not completely updated.*no such flavor")
 	n.get(ordersPath+"/connection", `"uri":"postgres://admin:not-applied@`, `"former_uri":"postgres://admin:`+chosen+"@")
 
-	for _, path := range []string{"/databases", "/databases/orders/history", "/databases/orders/explain", "/jobs"} {
+	for _, path := range []string{"/datastores", "/datastores/orders/history", "/datastores/orders/explain", "/jobs"} {
 		seen += n.get(demoPath + path)
 	}
 	seen += n.ok("event list -o json") + n.ok("ops audit list -o json") + n.ok("ops job list -o json") + n.ok("ops vm list -o json")
@@ -108,7 +108,7 @@ func TestASecretIsShownOnceAndStoredSealed(t *testing.T) {
 
 func TestHiddenPartsAreChargedToTheirTenant(t *testing.T) {
 	n, _ := startTrial(t)
-	n.accepted("POST", demoPath+"/databases", ordersBody, "Idempotency-Key", "k")
+	n.accepted("POST", demoPath+"/datastores", ordersBody, "Idempotency-Key", "k")
 	for _, list := range []string{"vm", "volume", "security-group", "security-group-rule"} {
 		n.ok(list+" list --jq .items|length", `^0\n$`)
 	}
@@ -133,7 +133,7 @@ func TestHiddenPartsAreChargedToTheirTenant(t *testing.T) {
 		}
 	}
 
-	n.ok("database delete orders --yes")
+	n.ok("datastore delete orders --yes")
 	n.ok("quota get", `vms +0 `)
 	for _, remove := range []string{"dns-zone delete shop", "subnet delete app", "vpc delete prod", "ops project delete demo"} {
 		n.ok(remove + " --yes")
@@ -143,24 +143,24 @@ func TestHiddenPartsAreChargedToTheirTenant(t *testing.T) {
 
 func TestTheAPIHasNestedFieldsTypedVerbsAndPhases(t *testing.T) {
 	n, _ := startTrial(t)
-	n.request(http.StatusBadRequest, "POST", demoPath+"/databases", strings.Replace(ordersBody, "cidrs", "cidr", 1), "Idempotency-Key", "a")
-	n.accepted("POST", demoPath+"/databases", ordersBody, "Idempotency-Key", "k")
+	n.request(http.StatusBadRequest, "POST", demoPath+"/datastores", strings.Replace(ordersBody, "cidrs", "cidr", 1), "Idempotency-Key", "a")
+	n.accepted("POST", demoPath+"/datastores", ordersBody, "Idempotency-Key", "k")
 	n.request(http.StatusBadRequest, "POST", ordersPath+"/failover", `{"member":7}`)
 	n.request(http.StatusBadRequest, "POST", ordersPath+"/failover", "")
 	n.match("failover", n.accepted("POST", ordersPath+"/failover", `{"member":"m1"}`), []string{`"phase":"failing-over"`})
 	n.accepted("PATCH", ordersPath, `{"access":{"cidrs":["10.1.0.0/16"]}}`, "If-Match", "*", "Content-Type", "application/merge-patch+json")
 	n.get(ordersPath, `"access":{"cidrs":\["10.1.0.0/16"\]}`)
 	n.await(func() string { return n.get(ordersPath) }, `{"name":"m1","role":"primary","health":"healthy"}`)
-	n.get("/openapi.json", `"DatabaseMemberStatus"`, `"DatabaseFailover"`, `"DatabaseConnection"`)
+	n.get("/openapi.json", `"DatastoreMemberStatus"`, `"DatastoreFailover"`, `"DatastoreConnection"`)
 
 	for filter, count := range map[string]string{
 		"phase=available": "1", "phase=degraded": "0", "subnet=app": "1", "subnet!=app": "0", "members>1": "1", "members>2": "0",
 		"(members>2)OR(name=orders)": "1", "(primary=m1)AND(name=other)": "0", "deletion_protection=false": "1",
 	} {
-		n.ok("database list --jq .items|length --filter "+filter, "^"+count+"\n$")
+		n.ok("datastore list --jq .items|length --filter "+filter, "^"+count+"\n$")
 	}
-	n.refused("database list --filter subnet=unknown", "no such subnet")
-	n.refused("database list --filter password=guess", "unknown field")
+	n.refused("datastore list --filter subnet=unknown", "no such subnet")
+	n.refused("datastore list --filter password=guess", "unknown field")
 }
 
 // NW14
@@ -210,17 +210,17 @@ func TestTheKindsDescribeFormsAlsoForVMsAndVolumes(t *testing.T) {
 		}
 	}
 	for name, want := range map[string]string{
-		"vm.image":               `"required":true,"immutable":true,"ref":"image"`,
-		"vm.disk_gib":            `"label":"Disk \(GiB\)","limits":{"minimum":1,"maximum":65536}`,
-		"vm.deletion_protection": `rejected","label":"Deletion protection","protects":true`,
-		"vm stop":                `"async":true,"operator":true,"body":{"fields":\[{"name":"mode"`,
-		"volume.size_gib":        `"maximum":65536`,
-		"volume.serial":          `"read_only":true`,
-		"volume attach":          `"name":"vm"`,
-		"database.dns_zone":      `"label":"DNS zone"`,
-		"database.password":      `"secret":true,"once":true`,
-		"database.member_status": `"type":"objects".*"fields":\[{"name":"name"`,
-		"database failover":      `"example":{"member":"m1"}},"in":\["available","degraded","error"\]`,
+		"vm.image":                `"required":true,"immutable":true,"ref":"image"`,
+		"vm.disk_gib":             `"label":"Disk \(GiB\)","limits":{"minimum":1,"maximum":65536}`,
+		"vm.deletion_protection":  `rejected","label":"Deletion protection","protects":true`,
+		"vm stop":                 `"async":true,"operator":true,"body":{"fields":\[{"name":"mode"`,
+		"volume.size_gib":         `"maximum":65536`,
+		"volume.serial":           `"read_only":true`,
+		"volume attach":           `"name":"vm"`,
+		"datastore.dns_zone":      `"label":"DNS zone"`,
+		"datastore.password":      `"secret":true,"once":true`,
+		"datastore.member_status": `"type":"objects".*"fields":\[{"name":"name"`,
+		"datastore failover":      `"example":{"member":"m1"}},"in":\["available","degraded","error"\]`,
 	} {
 		n.match(name, described[name], []string{want})
 	}
@@ -228,7 +228,7 @@ func TestTheKindsDescribeFormsAlsoForVMsAndVolumes(t *testing.T) {
 
 // A role in the whole organization reaches every project, and a viewer every read that is not sensitive.
 func TestNoRoleReachesASystemProjectAndOnlyOwnersReadSecrets(t *testing.T) {
-	roles := auth.NewRoleSet(databaseKinds(&guests{}, 0).Descriptors())
+	roles := auth.NewRoleSet(datastoreKinds(&guests{}, 0).Descriptors())
 	project := hcp.Project{ID: hcp.ProjectID(ident.Random().New(hcp.KindProject)), Org: "org_1"}
 	for _, name := range []string{auth.ProjectViewer, auth.ProjectOperator, auth.ProjectOwner} {
 		role, _ := roles.Named(name)
@@ -236,7 +236,7 @@ func TestNoRoleReachesASystemProjectAndOnlyOwnersReadSecrets(t *testing.T) {
 		if in := grants.In(project.SystemProject()); len(in) > 0 {
 			t.Errorf("%s reaches the system project", name)
 		}
-		if got := grants.In(project).Allow("database.read_connection"); got != (name == auth.ProjectOwner) {
+		if got := grants.In(project).Allow("datastore.read_connection"); got != (name == auth.ProjectOwner) {
 			t.Errorf("%s may read the connection: %t", name, got)
 		}
 	}
@@ -244,8 +244,8 @@ func TestNoRoleReachesASystemProjectAndOnlyOwnersReadSecrets(t *testing.T) {
 
 func TestAnExplanationNamesTheHiddenPartThatBlocksAJob(t *testing.T) {
 	n, _ := startTrial(t)
-	n.accepted("POST", demoPath+"/databases", ordersBody, "Idempotency-Key", "k")
-	n.ok("graph database/orders -o json", "dnsrecord_")
+	n.accepted("POST", demoPath+"/datastores", ordersBody, "Idempotency-Key", "k")
+	n.ok("graph datastore/orders -o json", "dnsrecord_")
 	sim := simctl.NewClient(n.SimURL)
 	defer sim.Close()
 	if err := sim.Hang(t.Context(), simapi.OpClone, 1); err != nil {
@@ -253,7 +253,7 @@ func TestAnExplanationNamesTheHiddenPartThatBlocksAJob(t *testing.T) {
 	}
 	n.request(http.StatusAccepted, "PATCH", ordersPath, `{"members":3}`, "If-Match", "*")
 	n.await(func() string { return n.get(ordersPath + "/explain") }, "vm.create is at step create")
-	n.ok("database explain orders", `blocked by child "m2"`)
+	n.ok("datastore explain orders", `blocked by child "m2"`)
 	if got := n.get(ordersPath + "/explain"); strings.Contains(got, n.SimURL) || strings.Contains(got, "host-") {
 		t.Errorf("the explanation shows the provider:\n%s", got)
 	}

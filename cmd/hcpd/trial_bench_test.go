@@ -13,30 +13,30 @@ import (
 	"github.com/lotuscloud/hcp/internal/engine/kind"
 )
 
-// TestObserverCost is the section observers of make bench, which cannot start an hcpd that has the trial database.
+// TestObserverCost is the section observers of make bench, which cannot start an hcpd that has the trial datastore.
 // It compares the CPU time of two idle processes on one store, of which one never observes after its start.
 func TestObserverCost(t *testing.T) {
 	if os.Getenv("HCP_BENCH") == "" {
 		t.Skip("a benchmark, not a test: run it with make bench")
 	}
-	const databases, sweeps = 1000, 3
+	const datastores, sweeps = 1000, 3
 	data := filepath.Join(t.TempDir(), "data")
-	start := func(every time.Duration) kindsNode { return startWithKinds(t, databaseKinds(&guests{}, every), data) }
+	start := func(every time.Duration) kindsNode { return startWithKinds(t, datastoreKinds(&guests{}, every), data) }
 	n := start(time.Hour)
 	n.ok("ops quota set project demo --security-groups 2000")
 	n.ok("vpc create prod --cidr 10.0.0.0/16")
 	n.ok("subnet create app --vpc prod --cidr 10.0.0.0/20 --zone local")
 	const batch = 20
-	for i := 0; i < databases; i += batch {
+	for i := 0; i < datastores; i += batch {
 		n.ok(fmt.Sprintf("dns-zone create z%d --domain z%[1]d.example.com", i))
 		for j := i; j < i+batch; j++ {
 			body := fmt.Sprintf(`{"name":"d%d","vpc":"prod","subnet":"app","dns_zone":"z%d","flavor":"small","storage_gib":1}`, j, i)
-			n.request(http.StatusAccepted, "POST", demoPath+"/databases", body, "Idempotency-Key", fmt.Sprint(j))
+			n.request(http.StatusAccepted, "POST", demoPath+"/datastores", body, "Idempotency-Key", fmt.Sprint(j))
 		}
-		n.await(func() string { return n.get(demoPath + "/databases?filter=state!=active") }, `"items":[]`)
+		n.await(func() string { return n.get(demoPath + "/datastores?filter=state!=active") }, `"items":[]`)
 	}
-	if got := strings.TrimSpace(n.ok("database list --filter phase=available --jq .items|length")); got != fmt.Sprint(databases) {
-		t.Fatalf("%s databases are available", got)
+	if got := strings.TrimSpace(n.ok("datastore list --filter phase=available --jq .items|length")); got != fmt.Sprint(datastores) {
+		t.Fatalf("%s datastores are available", got)
 	}
 
 	percent := map[time.Duration]float64{}
@@ -51,8 +51,8 @@ func TestObserverCost(t *testing.T) {
 		percent[every] = 100 * (cpuTime(t) - before).Seconds() / window.Seconds()
 	}
 	with, without := percent[kind.DefaultObserveEvery], percent[time.Hour]
-	fmt.Printf("result: %d databases, observed every 30 s: %.2f %% of a core (idle process: %.2f %% with, %.2f %% without)\n",
-		databases, with-without, with, without)
+	fmt.Printf("result: %d datastores, observed every 30 s: %.2f %% of a core (idle process: %.2f %% with, %.2f %% without)\n",
+		datastores, with-without, with, without)
 }
 
 func cpuTime(t *testing.T) time.Duration {

@@ -6,7 +6,7 @@ import (
 )
 
 const ordersManifest = `apiVersion: hcp/v1
-kind: Database
+kind: Datastore
 metadata: {name: orders, labels: {app: shop}}
 spec:
   vpc: prod
@@ -25,7 +25,7 @@ func TestAManifestHasNestedFieldsAndSecrets(t *testing.T) {
 	n.run(false, strings.Replace(ordersManifest, "cidrs", "cidr", 1), "apply -f -", "did you mean cidrs")
 	n.omits(n.run(true, ordersManifest, "apply -f - --dry-run -o json", "sensitive value"), secret)
 	n.omits(n.run(true, ordersManifest, "apply -f -"), secret)
-	n.ok("database connection orders", secret)
+	n.ok("datastore connection orders", secret)
 	n.omits(n.run(true, ordersManifest, "diff -f - --detailed-exitcode", "used only at creation"), secret)
 
 	changed := strings.Replace(ordersManifest, "10.0.0.0/8", "10.1.0.0/16", 1)

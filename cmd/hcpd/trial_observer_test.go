@@ -39,9 +39,9 @@ func TestAJobEndsWithAnObservation(t *testing.T) {
 func TestTheObserverReplacesALostMember(t *testing.T) {
 	w := newTrial(t, time.Hour)
 	w.awaitMembers("available", "healthy", "healthy")
-	lost, volume := w.vm("m0"), w.database().PartID("m0-data")
+	lost, volume := w.vm("m0"), w.datastore().PartID("m0-data")
 	w.outOfBand("delete", "m0")
-	w.Await("the member has been replaced", func() bool { return w.row().LastJob.Kind == "database.replace" })
+	w.Await("the member has been replaced", func() bool { return w.row().LastJob.Kind == "datastore.replace" })
 	w.awaitMembers("available", "healthy", "healthy")
 	w.expectMachines(2, 1, 1)
 	w.expectRecord("m0")
@@ -56,7 +56,7 @@ func TestTheObserverReplacesALostMember(t *testing.T) {
 // vSphere deletes a VM's volumes with it, and so does virsh undefine --remove-all-storage.
 func TestAMemberThatHasLostItsVolumeStaysLost(t *testing.T) {
 	w := newTrial(t, 20*time.Millisecond)
-	volume := w.database().PartID("m0-data")
+	volume := w.datastore().PartID("m0-data")
 	if _, err := w.Sim.OOB(t.Context(), simapi.OOBRequest{Verb: "lose_volume", Volume: volume}); err != nil {
 		t.Fatal(err)
 	}
@@ -64,11 +64,11 @@ func TestAMemberThatHasLostItsVolumeStaysLost(t *testing.T) {
 	w.Await("the repair has failed", func() bool { return w.row().LastJob.State == hcp.JobFailed })
 	w.awaitMembers("degraded", "lost", "healthy")
 	job := w.Job(w.row().LastJob.ID)
-	if !strings.Contains(job.Error.Message, "the volume no longer exists") || w.database().PartID("m0-data") != volume {
+	if !strings.Contains(job.Error.Message, "the volume no longer exists") || w.datastore().PartID("m0-data") != volume {
 		t.Errorf("the repair has failed with %+v, and left the parts %+v", job.Error, w.row().Parts)
 	}
-	w.run(hcp.JobFailed, "database", "update", "orders", kind.Body{"members": 1})
-	if w.database().PartID("m1-data") == "" {
+	w.run(hcp.JobFailed, "datastore", "update", "orders", kind.Body{"members": 1})
+	if w.datastore().PartID("m1-data") == "" {
 		t.Error("a scale-in has deleted the last copy of the data")
 	}
 }
@@ -101,7 +101,7 @@ func TestAnUnreachableOrFrozenMemberIsNotReplaced(t *testing.T) {
 	}
 	w.outOfBand("delete", "m1")
 	w.awaitMembers("degraded", "healthy", "lost")
-	if d := w.row(); d.Activity != "" || d.LastJob.Kind != "database.create" {
+	if d := w.row(); d.Activity != "" || d.LastJob.Kind != "datastore.create" {
 		t.Fatalf("a repair has started: %s, %+v", d.Activity, d.LastJob)
 	}
 

@@ -18,16 +18,16 @@ import (
 	"github.com/lotuscloud/hcp/persistence"
 )
 
-func TestTrialDatabaseRollsBack(t *testing.T)       { proveDatabase(t, kindtest.ProveRollback) }
-func TestTrialDatabaseSurvivesCrashes(t *testing.T) { proveDatabase(t, kindtest.Prove) }
+func TestTrialDatastoreRollsBack(t *testing.T)       { proveDatastore(t, kindtest.ProveRollback) }
+func TestTrialDatastoreSurvivesCrashes(t *testing.T) { proveDatastore(t, kindtest.Prove) }
 
-func proveDatabase(t *testing.T, prove func(*testing.T, kind.Registry, string, kindtest.Check, ...kindtest.Option)) {
+func proveDatastore(t *testing.T, prove func(*testing.T, kind.Registry, string, kindtest.Check, ...kindtest.Option)) {
 	t.Parallel()
-	prove(t, databaseKinds(&guests{}, time.Hour), "database", nil, kindtest.WithHypervisor,
+	prove(t, datastoreKinds(&guests{}, time.Hour), "datastore", nil, kindtest.WithHypervisor,
 		kindtest.WithUpdates(kind.Body{"members": 3}, kind.Body{"members": 1, "flavor": "medium", "storage_gib": 2}))
 }
 
-// trial is a world with the database "orders", which has two members.
+// trial is a world with the datastore "orders", which has two members.
 type trial struct {
 	*kindtest.World
 	*guests
@@ -37,13 +37,13 @@ type trial struct {
 func newTrial(t *testing.T, observeEvery time.Duration) trial {
 	t.Parallel()
 	g := &guests{}
-	w := trial{kindtest.NewWorld(t, databaseKinds(g, observeEvery), kindtest.WithHypervisor), g, t}
+	w := trial{kindtest.NewWorld(t, datastoreKinds(g, observeEvery), kindtest.WithHypervisor), g, t}
 	w.run(hcp.JobSucceeded, "vpc", "create", "", kind.Body{"name": "prod", "cidr": "10.0.0.0/16"})
 	w.run(hcp.JobSucceeded, "subnet", "create", "", kind.Body{"name": "app", "vpc": "prod", "cidr": "10.0.1.0/24", "zone": "local"})
 	w.run(hcp.JobSucceeded, "dns-zone", "create", "", kind.Body{"name": "shop", "domain": "shop.example.com"})
 	body := kind.Body{"name": "orders"}
-	maps.Copy(body, databaseKind(g, 0).Example)
-	w.run(hcp.JobSucceeded, "database", "create", "", body)
+	maps.Copy(body, datastoreKind(g, 0).Example)
+	w.run(hcp.JobSucceeded, "datastore", "create", "", body)
 	return w
 }
 
@@ -63,7 +63,7 @@ func (w trial) run(want hcp.JobState, kindName, verb, target string, body kind.B
 
 func (w trial) do(verb string, body kind.Body) hcp.Job {
 	w.t.Helper()
-	return w.run(hcp.JobSucceeded, "database", verb, "orders", body)
+	return w.run(hcp.JobSucceeded, "datastore", verb, "orders", body)
 }
 
 func (w trial) refused(reason, kindName, verb, target string, body kind.Body) {
@@ -75,21 +75,21 @@ func (w trial) refused(reason, kindName, verb, target string, body kind.Body) {
 
 func (w trial) row() resource.Resource {
 	w.t.Helper()
-	st, err := w.Store.GetResource(w.t.Context(), w.Project.ID, "database", "orders")
+	st, err := w.Store.GetResource(w.t.Context(), w.Project.ID, "datastore", "orders")
 	if err != nil {
 		w.t.Fatal(err)
 	}
 	return st.Resource
 }
 
-func (w trial) database() database {
-	d, _ := kind.Decode[databaseSpec, databaseStatus](w.row())
+func (w trial) datastore() datastore {
+	d, _ := kind.Decode[datastoreSpec, datastoreStatus](w.row())
 	return d
 }
 
 func (w trial) vm(slot kind.Slot) hcp.VM {
 	w.t.Helper()
-	k, err := w.Store.GetVM(w.t.Context(), "", w.database().PartID(slot))
+	k, err := w.Store.GetVM(w.t.Context(), "", w.datastore().PartID(slot))
 	if err != nil {
 		w.t.Fatal(err)
 	}
@@ -121,8 +121,8 @@ func (w trial) expectRecord(slot kind.Slot) {
 
 func (w trial) awaitMembers(phase string, health ...string) {
 	w.t.Helper()
-	w.Await("the database is "+phase+" with members that are "+strings.Join(health, " and "), func() bool {
-		d := w.database()
+	w.Await("the datastore is "+phase+" with members that are "+strings.Join(health, " and "), func() bool {
+		d := w.datastore()
 		return d.Phase == phase && slices.EqualFunc(d.Status.Members, health, func(m member, h string) bool { return m.Health == h })
 	})
 }
@@ -151,7 +151,7 @@ func TestAKindCreatesChangesAndRemovesItsParts(t *testing.T) {
 	w.expectMachines(3, 2, 2)
 	w.do("update", kind.Body{"members": 2, "access": nil})
 	w.expectMachines(2, 2, 2)
-	if d := w.database(); d.PartID("m0") != string(first) || d.PartID("m2") != "" || d.PartID("rule0") != "" {
+	if d := w.datastore(); d.PartID("m0") != string(first) || d.PartID("m2") != "" || d.PartID("rule0") != "" {
 		t.Errorf("the parts are %+v", w.row().Parts)
 	}
 	if job := w.do("update", kind.Body{"description": "no part has it"}); len(job.Children) > 0 {
@@ -168,7 +168,7 @@ func TestAKindCreatesChangesAndRemovesItsParts(t *testing.T) {
 		t.Errorf("more than the VPC, the subnet and the zone are left: %+v", left)
 	}
 	if _, err := w.Store.Secret(t.Context(), resource.Meta{ID: id}.SecretName("password")); !hcp.IsCode(err, hcp.CodeNotFound) {
-		t.Errorf("the password outlives the database: %v", err)
+		t.Errorf("the password outlives the datastore: %v", err)
 	}
 }
 
@@ -176,17 +176,17 @@ func TestAVerbWorksAfterAFailedUpdate(t *testing.T) {
 	w := newTrial(t, time.Hour)
 	project := hcp.QuotaSubject{Scope: hcp.QuotaProject, ID: string(w.Project.ID)}
 	w.commit(persistence.Commit{Limits: []persistence.LimitChange{{Subject: project, Resource: hcp.ResourceVMs, Limit: hcp.LimitOf(2)}}})
-	if job := w.run(hcp.JobFailed, "database", "update", "orders", kind.Body{"members": 3}); job.Error.Code != hcp.CodeQuotaExceeded {
+	if job := w.run(hcp.JobFailed, "datastore", "update", "orders", kind.Body{"members": 3}); job.Error.Code != hcp.CodeQuotaExceeded {
 		t.Errorf("the hidden members must count toward the tenant's quota, but got %+v", job.Error)
 	}
 	w.expectMachines(2, 1, 1)
 
-	w.refused("required", "database", "failover", "orders", nil)
-	w.refused("unknown_member", "database", "failover", "orders", kind.Body{"member": "m7"})
-	w.refused("wrong_lifecycle", "database", "replace", "orders", kind.Body{"member": "m1"})
+	w.refused("required", "datastore", "failover", "orders", nil)
+	w.refused("unknown_member", "datastore", "failover", "orders", kind.Body{"member": "m7"})
+	w.refused("wrong_lifecycle", "datastore", "replace", "orders", kind.Body{"member": "m1"})
 	w.do("failover", kind.Body{"member": "m1"})
 	w.expectRecord("m1")
-	w.refused("removes_primary", "database", "update", "orders", kind.Body{"members": 1})
+	w.refused("removes_primary", "datastore", "update", "orders", kind.Body{"members": 1})
 	w.do("update", kind.Body{"members": 2})
 	w.awaitMembers("available", "healthy", "healthy")
 }
@@ -194,7 +194,7 @@ func TestAVerbWorksAfterAFailedUpdate(t *testing.T) {
 // The stop has succeeded when the resize fails, so going back must start the members, although their flavor never changed.
 func TestASettingThatFailedHalfwayIsAppliedAgain(t *testing.T) {
 	w := newTrial(t, time.Hour)
-	w.run(hcp.JobFailed, "database", "update", "orders", kind.Body{"flavor": "unknown"})
+	w.run(hcp.JobFailed, "datastore", "update", "orders", kind.Body{"flavor": "unknown"})
 	w.do("update", kind.Body{"flavor": "small"})
 	w.expectMachines(2, 1, 1)
 }
@@ -203,7 +203,7 @@ func TestASettingThatFailedHalfwayIsAppliedAgain(t *testing.T) {
 func TestAScaleInKeepsTheOnlyCurrentCopy(t *testing.T) {
 	w := newTrial(t, time.Hour)
 	w.primaries.Store(w.row().ID, "m1")
-	if job := w.run(hcp.JobFailed, "database", "update", "orders", kind.Body{"members": 1}); job.Error.Reason != "part_has_data" {
+	if job := w.run(hcp.JobFailed, "datastore", "update", "orders", kind.Body{"members": 1}); job.Error.Reason != "part_has_data" {
 		t.Errorf("got %+v", job.Error)
 	}
 	w.expectMachines(2, 1, 1)
@@ -215,12 +215,12 @@ func TestAScaleInKeepsTheOnlyCurrentCopy(t *testing.T) {
 // The repair is refused in the state error, which leaves m0 lost.
 func TestAScaleInKeepsDataWhileAnotherPartIsLost(t *testing.T) {
 	w := newTrial(t, time.Hour)
-	w.run(hcp.JobFailed, "database", "update", "orders", kind.Body{"access": kind.Body{"cidrs": []string{"nonsense"}}})
+	w.run(hcp.JobFailed, "datastore", "update", "orders", kind.Body{"access": kind.Body{"cidrs": []string{"nonsense"}}})
 	w.outOfBand("delete", "m0")
-	w.Await("m0 is lost", func() bool { return w.database().Status.Members[0].Health == "lost" })
-	spare := w.database().PartID("m1-data")
-	job := w.run(hcp.JobFailed, "database", "update", "orders", kind.Body{"members": 1, "access": nil})
-	if job.Error.Reason != "part_lost" || w.database().PartID("m1-data") != spare {
+	w.Await("m0 is lost", func() bool { return w.datastore().Status.Members[0].Health == "lost" })
+	spare := w.datastore().PartID("m1-data")
+	job := w.run(hcp.JobFailed, "datastore", "update", "orders", kind.Body{"members": 1, "access": nil})
+	if job.Error.Reason != "part_lost" || w.datastore().PartID("m1-data") != spare {
 		t.Errorf("got %+v, and the parts %+v", job.Error, w.row().Parts)
 	}
 	w.do("update", kind.Body{"members": 2})
@@ -254,7 +254,7 @@ func TestARenamedSlotKeepsItsData(t *testing.T) {
 
 func TestOnlyItsOwnerChangesAPart(t *testing.T) {
 	w := newTrial(t, time.Hour)
-	d := w.database()
+	d := w.datastore()
 	w.run(hcp.JobSucceeded, "vm", "create", "", kind.Body{"name": "mine", "image": "tiny", "flavor": "small"})
 	for _, r := range []struct {
 		kind, verb, target string
@@ -281,7 +281,7 @@ func TestOnlyItsOwnerChangesAPart(t *testing.T) {
 func TestADeleteChecksEverythingBeforeItRemovesAnything(t *testing.T) {
 	w := newTrial(t, time.Hour)
 	w.do("update", kind.Body{"deletion_protection": true})
-	w.refused("deletion_protected", "database", "delete", "orders", nil)
+	w.refused("deletion_protected", "datastore", "delete", "orders", nil)
 	w.do("update", kind.Body{"deletion_protection": false})
 
 	vm := w.vm("m0")
@@ -293,8 +293,8 @@ func TestADeleteChecksEverythingBeforeItRemovesAnything(t *testing.T) {
 		}
 	}
 	protect(true)
-	w.refused("deletion_protected", "database", "delete", "orders", nil)
-	w.run(hcp.JobSucceeded, "database", "update", "orders", kind.Body{"members": 2})
+	w.refused("deletion_protected", "datastore", "delete", "orders", nil)
+	w.run(hcp.JobSucceeded, "datastore", "update", "orders", kind.Body{"members": 2})
 	w.expectMachines(2, 1, 1)
 	protect(false)
 	w.do("delete", nil)

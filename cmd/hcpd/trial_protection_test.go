@@ -24,7 +24,7 @@ func TestAFailedCreateHasNoDeletionProtection(t *testing.T) {
 		failing          simapi.Op
 	}{
 		{protectedVolume, "volume delete data --yes", simapi.OpPlaceVolume},
-		{ordersManifest + "  members: 1\n  deletion_protection: true\n", "database delete orders --yes", simapi.OpClone},
+		{ordersManifest + "  members: 1\n  deletion_protection: true\n", "datastore delete orders --yes", simapi.OpClone},
 	} {
 		failCreate := func() {
 			if err := sim.Fail(t.Context(), c.failing, "400", 1); err != nil {

@@ -33,7 +33,7 @@ func (w trial) abandonDelete(slot kind.Slot, verb string, body kind.Body) (left 
 	w.t.Helper()
 	left = w.vm(slot).ID
 	w.must(w.Sim.Fail(w.t.Context(), simapi.OpDelete, "400", 100))
-	w.run(map[bool]hcp.JobState{true: hcp.JobNeedsAttention, false: hcp.JobFailed}[verb == "delete"], "database", verb, "orders", body)
+	w.run(map[bool]hcp.JobState{true: hcp.JobNeedsAttention, false: hcp.JobFailed}[verb == "delete"], "datastore", verb, "orders", body)
 	_, err := w.Command(hcp.VerbAbandon, w.Job(w.vm(slot).LastJob.ID))
 	w.must(errors.Join(err, w.Sim.Clear(w.t.Context())))
 	return left
@@ -50,7 +50,7 @@ func TestAVerbThatFailsHalfwayIsReported(t *testing.T) {
 	w := newTrial(t, time.Hour)
 	w.Put(persistence.RecordPolicy, "policy", hcp.Policy{Actions: []hcp.Verb{"dns_record.update"}, Deny: "true", Mode: hcp.PolicyEnforce})
 	w.Restart() // A node caches the policies.
-	w.run(hcp.JobFailed, "database", "failover", "orders", kind.Body{"member": "m1"})
+	w.run(hcp.JobFailed, "datastore", "failover", "orders", kind.Body{"member": "m1"})
 	w.expectRecord("m0")
 	w.Await("the record is reported", w.isOutdated)
 	w.awaitMembers("degraded", "healthy", "healthy")
@@ -68,9 +68,9 @@ func TestAVerbThatFailsHalfwayIsReported(t *testing.T) {
 // An update that failed at the lost member would leave a state that allows no repair, and so would the update back.
 func TestAMemberThatIsLostDuringAnUpdateIsRepaired(t *testing.T) {
 	w := newTrial(t, 20*time.Millisecond)
-	w.run(hcp.JobFailed, "database", "update", "orders", kind.Body{"flavor": "unknown"})
+	w.run(hcp.JobFailed, "datastore", "update", "orders", kind.Body{"flavor": "unknown"})
 	w.outOfBand("delete", "m0")
-	w.Await("m0 is lost", func() bool { return w.database().Status.Members[0].Health == "lost" })
+	w.Await("m0 is lost", func() bool { return w.datastore().Status.Members[0].Health == "lost" })
 	w.do("update", kind.Body{"flavor": "medium", "storage_gib": 2})
 	w.awaitMembers("available", "healthy", "healthy")
 	w.expectMachines(2, 2, 2)
@@ -79,9 +79,9 @@ func TestAMemberThatIsLostDuringAnUpdateIsRepaired(t *testing.T) {
 // Only a detach frees the volume of a VM whose delete was abandoned, and nobody but its owner can address a hidden one.
 func TestAVolumeIsReclaimedFromAnAbandonedMember(t *testing.T) {
 	w := newTrial(t, time.Hour)
-	volume := w.database().PartID("m1-data")
+	volume := w.datastore().PartID("m1-data")
 	left := w.abandonDelete("m1", "replace", kind.Body{"member": "m1"})
-	w.run(hcp.JobFailed, "database", "replace", "orders", kind.Body{"member": "m1"})
+	w.run(hcp.JobFailed, "datastore", "replace", "orders", kind.Body{"member": "m1"})
 	w.removeMachine(left)
 	w.do("replace", kind.Body{"member": "m1"})
 	w.expectMachines(2, 1, 1)
@@ -98,13 +98,13 @@ func TestAVolumeIsReclaimedFromAnAbandonedMember(t *testing.T) {
 func TestAFailedDeleteOfAVolumeIsNotRepeatedUnchecked(t *testing.T) {
 	w := newTrial(t, time.Hour)
 	w.must(w.Sim.Fail(t.Context(), simapi.OpDeleteVolume, "400", 100))
-	w.run(hcp.JobFailed, "database", "update", "orders", kind.Body{"members": 1})
+	w.run(hcp.JobFailed, "datastore", "update", "orders", kind.Body{"members": 1})
 	w.must(w.Sim.Clear(t.Context()))
-	spare := w.database().PartID("m1-data")
+	spare := w.datastore().PartID("m1-data")
 	w.failures.Store(string(w.vm("m0").ID), hcp.Errorf(hcp.CodeConflict, "corrupt", "the primary is corrupt"))
 	for _, members := range []int{1, 2} {
-		w.run(hcp.JobFailed, "database", "update", "orders", kind.Body{"members": members})
-		if w.database().PartID("m1-data") != spare {
+		w.run(hcp.JobFailed, "datastore", "update", "orders", kind.Body{"members": members})
+		if w.datastore().PartID("m1-data") != spare {
 			t.Fatalf("an update to %d members has deleted the volume", members)
 		}
 	}
@@ -115,7 +115,7 @@ func TestAFailedDeleteOfAVolumeIsNotRepeatedUnchecked(t *testing.T) {
 
 func TestAMemberWithoutItsVolumeIsUnhealthy(t *testing.T) {
 	w := newTrial(t, 20*time.Millisecond)
-	_, err := w.Sim.OOB(t.Context(), simapi.OOBRequest{Verb: "move_volume", Volume: w.database().PartID("m1-data")})
+	_, err := w.Sim.OOB(t.Context(), simapi.OOBRequest{Verb: "move_volume", Volume: w.datastore().PartID("m1-data")})
 	w.must(err)
 	w.Await("a scan has noticed that", func() bool { return len(w.vm("m1").Volumes) == 0 })
 	w.awaitMembers("degraded", "healthy", "unhealthy")
@@ -124,7 +124,7 @@ func TestAMemberWithoutItsVolumeIsUnhealthy(t *testing.T) {
 // What is put there has no owner, so its tenant could neither see nor delete it, and it would outlive the tenant's project.
 func TestOnlyPartsEnterASystemProject(t *testing.T) {
 	n, _ := startTrial(t)
-	n.accepted("POST", demoPath+"/databases", ordersBody, "Idempotency-Key", "k")
+	n.accepted("POST", demoPath+"/datastores", ordersBody, "Idempotency-Key", "k")
 	system := strings.TrimSpace(n.ok("ops vm list --jq .items[0].project"))
 	n.Token = n.OpsToken
 	in := `"project":"` + system + `"`

@@ -17,7 +17,7 @@ func TestARestoredStoreDoesNotReplaceAMemberAgain(t *testing.T) {
 	l := newLab(t, suiteKinds)
 	for _, finding := range l.collect(func() {
 		p, backup := l.newProject(), filepath.Join(t.TempDir(), "backup")
-		r := p.target("database", "orders")
+		r := p.target("datastore", "orders")
 		l.hcpd("backup", "create", backup)
 		l.ok("POST", r.path+"/replace", kind.Body{"member": "m1"})
 		before := l.contents()
@@ -35,7 +35,7 @@ func TestAMemberThatWasSeenAfterARestoreIsRepaired(t *testing.T) {
 	t.Parallel()
 	n := startRestorable(t)
 	p := n.lab.newProject()
-	r := p.target("database", "orders")
+	r := p.target("datastore", "orders")
 	n.takeBackup()
 	n.restore()
 	n.resume()
@@ -52,6 +52,6 @@ func TestAMemberThatWasSeenAfterARestoreIsRepaired(t *testing.T) {
 	n.outOfBand(simapi.OOBRequest{Verb: "delete", VM: member})
 	p.await("the member has been replaced", func() bool {
 		job, _ := p.ok("GET", r.path, nil).resource["last_job"].(map[string]any)
-		return job["kind"] == "database.replace" && job["state"] == "succeeded"
+		return job["kind"] == "datastore.replace" && job["state"] == "succeeded"
 	})
 }

@@ -13,11 +13,11 @@ import (
 
 func (w trial) expectPasswords(current string, former ...string) {
 	w.t.Helper()
-	r, err := databaseKind(&guests{}, 0).Reveal(w.t.Context(), w.Store, w.Sealer(), w.row())
+	r, err := datastoreKind(&guests{}, 0).Reveal(w.t.Context(), w.Store, w.Sealer(), w.row())
 	if err != nil {
 		w.t.Fatal(err)
 	}
-	d, err := kind.Decode[databaseSpec, databaseStatus](r)
+	d, err := kind.Decode[datastoreSpec, datastoreStatus](r)
 	if got := d.FormerSecrets("password"); err != nil || d.Spec.Password != current || !slices.Equal(got, former) {
 		w.t.Fatalf("the password is %q after %q (error: %v), want %q after %q", d.Spec.Password, got, err, current, former)
 	}
@@ -26,7 +26,7 @@ func (w trial) expectPasswords(current string, former ...string) {
 // failWithPassword sends an update that needs more than the two VMs that the quota allows.
 func (w trial) failWithPassword(password string) {
 	w.t.Helper()
-	w.run(hcp.JobFailed, "database", "update", "orders", kind.Body{"members": 3, "password": password})
+	w.run(hcp.JobFailed, "datastore", "update", "orders", kind.Body{"members": 3, "password": password})
 }
 
 func newTrialWithPassword(t *testing.T, password string) trial {
@@ -73,7 +73,7 @@ func TestASecretThatIsNeverAppliedDisplacesNoFormerOne(t *testing.T) {
 		former = append(former, fmt.Sprint(i))
 		w.failWithPassword(fmt.Sprint(i + 1))
 	}
-	w.refused("secret_not_applied", "database", "update", "orders", kind.Body{"password": "one more"})
+	w.refused("secret_not_applied", "datastore", "update", "orders", kind.Body{"password": "one more"})
 	w.expectPasswords(fmt.Sprint(kind.MaxFormerSecrets), former...)
 	w.do("update", kind.Body{"members": 2})
 	w.do("update", kind.Body{"password": "one more"})

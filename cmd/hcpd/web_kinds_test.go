@@ -10,10 +10,10 @@ import (
 	"github.com/lotuscloud/hcp/tests/web"
 )
 
-// The console's export knows neither the example site nor the trial database.
+// The console's export knows neither the example site nor the trial datastore.
 func TestConsoleWithTestKinds(t *testing.T) {
 	web.NeedBrowser(t)
-	kinds := append(exampleKinds(&webServer{}), databaseKind(&guests{}, time.Second))
+	kinds := append(exampleKinds(&webServer{}), datastoreKind(&guests{}, time.Second))
 	issuer, providers := web.PlanProvider(t)
 	ready, _ := startWith(t, func(ctx context.Context, args []string, stderr io.Writer) error {
 		cfg, err := load(args, nil, stderr)

@@ -15,10 +15,10 @@ import (
 	"github.com/lotuscloud/hcp/internal/services"
 )
 
-// This file is a managed service in small: a database whose members are VMs with a volume each, behind a security group
+// This file is a managed service in small: a datastore whose members are VMs with a volume each, behind a security group
 // and a DNS record. No other file of HCP knows it. docs/how-to/add-a-kind.md quotes it.
 
-type databaseSpec struct {
+type datastoreSpec struct {
 	VPC      string `json:"vpc" ref:"vpc" kind:"immutable" doc:"The VPC"`
 	Subnet   string `json:"subnet" ref:"subnet" kind:"immutable" doc:"The subnet of its members"`
 	Zone     string `json:"dns_zone" ref:"dns-zone" kind:"immutable" doc:"The DNS zone in which it has its name"`
@@ -35,7 +35,7 @@ type access struct {
 	CIDRs []string `json:"cidrs,omitempty" maxItems:"8" doc:"The addresses of its clients"`
 }
 
-type databaseStatus struct {
+type datastoreStatus struct {
 	Primary string   `json:"primary,omitempty" kind:"column" doc:"The member that takes writes"`
 	Members []member `json:"member_status,omitempty" doc:"The role and health of each member"`
 
@@ -61,18 +61,18 @@ type connection struct {
 }
 
 type (
-	database     = kind.Object[databaseSpec, databaseStatus]
-	databaseStep = kind.Step[databaseSpec, databaseStatus]
+	datastore     = kind.Object[datastoreSpec, datastoreStatus]
+	datastoreStep = kind.Step[datastoreSpec, datastoreStatus]
 )
 
-func memberNames(d database) (names []string) {
+func memberNames(d datastore) (names []string) {
 	for i := range d.Spec.Members {
 		names = append(names, fmt.Sprint("m", i))
 	}
 	return names
 }
 
-func databaseParts(d database) []kind.Part {
+func datastoreParts(d datastore) []kind.Part {
 	parts := []kind.Part{{Slot: "group", Kind: "security-group", Body: kind.Body{"vpc": d.Spec.VPC}}}
 	for i, cidr := range d.Spec.Access.CIDRs {
 		parts = append(parts, kind.Part{Slot: kind.Slot(fmt.Sprint("rule", i)), Kind: "security-group-rule",
@@ -95,7 +95,7 @@ func databaseParts(d database) []kind.Part {
 		Body: kind.Body{"zone": d.Spec.Zone, "host": d.Name, "type": "A", "vm": kind.Slot(d.Status.Primary)}})
 }
 
-func admitDatabase(d *database) error {
+func admitDatastore(d *datastore) error {
 	if d.Stored == nil {
 		d.Spec.Password, d.Status.Primary = cmp.Or(d.Spec.Password, rand.Text()), "m0"
 	}
@@ -105,15 +105,15 @@ func admitDatabase(d *database) error {
 	return nil
 }
 
-func checkMember(d database) error {
+func checkMember(d datastore) error {
 	if name := kind.ArgsOf[memberArgs](d).Member; !slices.Contains(memberNames(d), name) || d.PartID(kind.Slot(name)) == "" {
-		return hcp.InvalidField("/member", "unknown_member", "the database has no such member")
+		return hcp.InvalidField("/member", "unknown_member", "the datastore has no such member")
 	}
 	return nil
 }
 
 // replacing makes Parts declare a new VM for a member. Its volume stays.
-func replacing(_ context.Context, d *database) error {
+func replacing(_ context.Context, d *datastore) error {
 	if d.Status.Private.Replacements == nil {
 		d.Status.Private.Replacements = map[string]int{}
 	}
@@ -121,14 +121,14 @@ func replacing(_ context.Context, d *database) error {
 	return nil
 }
 
-func isOfMember(d database, slot kind.Slot) bool {
+func isOfMember(d datastore, slot kind.Slot) bool {
 	name := kind.Slot(kind.ArgsOf[memberArgs](d).Member)
 	return slot == name || slot == name+"-data" || slot == "record"
 }
 
-func databasePhase(d database) string {
+func datastorePhase(d datastore) string {
 	switch {
-	case d.Activity == "database.failover":
+	case d.Activity == "datastore.failover":
 		return "failing-over"
 	case d.State != hcp.ResourceActive || d.Activity != "":
 		return "modifying"
@@ -138,11 +138,11 @@ func databasePhase(d database) string {
 	return "available"
 }
 
-// guests stands for the database engines in the VMs.
+// guests stands for the datastore engines in the VMs.
 type guests struct {
 	failures  sync.Map // The error with which a VM answers, by its ID.
-	primaries sync.Map // The member that was promoted last, by database.
-	dumps     sync.Map // The power state of the primary during the final backup, by database.
+	primaries sync.Map // The member that was promoted last, by datastore.
+	dumps     sync.Map // The power state of the primary during the final backup, by datastore.
 }
 
 func (g *guests) ping(vm string) error {
@@ -151,7 +151,7 @@ func (g *guests) ping(vm string) error {
 	return err
 }
 
-func (g *guests) promote(_ context.Context, d *database) error {
+func (g *guests) promote(_ context.Context, d *datastore) error {
 	name := kind.ArgsOf[memberArgs](*d).Member
 	if err := g.ping(d.PartID(kind.Slot(name))); err != nil {
 		return err
@@ -162,7 +162,7 @@ func (g *guests) promote(_ context.Context, d *database) error {
 }
 
 // checkSpare asks the guests for the primary, because the status of a restored store may name a former one.
-func (g *guests) checkSpare(_ context.Context, d database, slot kind.Slot) error {
+func (g *guests) checkSpare(_ context.Context, d datastore, slot kind.Slot) error {
 	primary, _ := g.primaries.LoadOrStore(d.ID, "m0")
 	if name, isData := strings.CutSuffix(string(slot), "-data"); !isData || name == primary {
 		return hcp.Errorf(hcp.CodeConflict, "part_has_data", "%s has the only current copy of the data", slot).WithHint("fail over first")
@@ -170,7 +170,7 @@ func (g *guests) checkSpare(_ context.Context, d database, slot kind.Slot) error
 	return g.ping(d.PartID(kind.Slot(fmt.Sprint(primary))))
 }
 
-func (g *guests) finalBackup(ctx context.Context, d *database) error {
+func (g *guests) finalBackup(ctx context.Context, d *datastore) error {
 	primary, err := d.Job.Store.GetVM(ctx, "", cmp.Or(d.PartID(kind.Slot(d.Status.Primary)), "none"))
 	if hcp.IsCode(err, hcp.CodeNotFound) { // Its create has failed.
 		return nil
@@ -179,7 +179,7 @@ func (g *guests) finalBackup(ctx context.Context, d *database) error {
 	return err
 }
 
-func (g *guests) observe(ctx context.Context, d *database, see kind.Sight) (found kind.Finding, err error) {
+func (g *guests) observe(ctx context.Context, d *datastore, see kind.Sight) (found kind.Finding, err error) {
 	d.Status.Members = nil
 	for _, name := range memberNames(*d) {
 		vm, err := see.Part(ctx, kind.Slot(name))
@@ -204,7 +204,7 @@ func (g *guests) observe(ctx context.Context, d *database, see kind.Sight) (foun
 	return found, nil
 }
 
-func connectionOf(_ context.Context, d database, _ kind.Sight) (connection, error) {
+func connectionOf(_ context.Context, d datastore, _ kind.Sight) (connection, error) {
 	c := connection{URI: "postgres://admin:" + d.Spec.Password + "@" + d.Name}
 	if former := d.FormerSecrets("password"); len(former) > 0 {
 		c.FormerURI = "postgres://admin:" + former[0] + "@" + d.Name
@@ -212,36 +212,36 @@ func connectionOf(_ context.Context, d database, _ kind.Sight) (connection, erro
 	return c, nil
 }
 
-func databaseKind(g *guests, observeEvery time.Duration) kind.Kind {
-	apply := kind.ApplyParts[databaseSpec, databaseStatus]
-	return kind.Define(kind.Definition[databaseSpec, databaseStatus]{
-		Name: "database", Service: "dbaas", Summary: "A managed database",
-		Example: databaseSpec{VPC: "prod", Subnet: "app", Zone: "shop", Flavor: "small", GiB: 1, Access: access{[]string{"10.0.0.0/8"}}},
-		Admit:   admitDatabase,
+func datastoreKind(g *guests, observeEvery time.Duration) kind.Kind {
+	apply := kind.ApplyParts[datastoreSpec, datastoreStatus]
+	return kind.Define(kind.Definition[datastoreSpec, datastoreStatus]{
+		Name: "datastore", Service: "dbaas", Summary: "A managed datastore",
+		Example: datastoreSpec{VPC: "prod", Subnet: "app", Zone: "shop", Flavor: "small", GiB: 1, Access: access{[]string{"10.0.0.0/8"}}},
+		Admit:   admitDatastore,
 
-		Parts:        databaseParts,
+		Parts:        datastoreParts,
 		CheckSpare:   g.checkSpare,
-		Create:       []databaseStep{apply()},
-		Update:       []databaseStep{apply()},
-		BeforeDelete: []databaseStep{{Name: "final_backup", Do: g.finalBackup}},
+		Create:       []datastoreStep{apply()},
+		Update:       []datastoreStep{apply()},
+		BeforeDelete: []datastoreStep{{Name: "final_backup", Do: g.finalBackup}},
 
 		Observe: g.observe, ObserveEvery: observeEvery,
-		Phases: []string{"available", "degraded", "modifying", "failing-over"}, Phase: databasePhase,
-		Reads: []kind.Read[databaseSpec, databaseStatus]{kind.ReadOf("connection", "Show how to connect to a database", connectionOf)},
+		Phases: []string{"available", "degraded", "modifying", "failing-over"}, Phase: datastorePhase,
+		Reads: []kind.Read[datastoreSpec, datastoreStatus]{kind.ReadOf("connection", "Show how to connect to a datastore", connectionOf)},
 
-		Verbs: []kind.Verb[databaseSpec, databaseStatus]{{
+		Verbs: []kind.Verb[datastoreSpec, datastoreStatus]{{
 			Name: "failover", Summary: "Make another member the primary", Operator: true,
 			Args: memberArgs{"m1"}, Check: checkMember, In: []string{"available", "degraded", "error"},
-			Steps: []databaseStep{{Name: "promote", Do: g.promote}, apply("record")},
+			Steps: []datastoreStep{{Name: "promote", Do: g.promote}, apply("record")},
 		}, {
 			Name: "replace", Summary: "Give a member a new VM",
 			Args: memberArgs{"m1"}, Check: checkMember,
-			Steps: []databaseStep{{Name: "choose", Do: replacing}, {Name: "apply_parts", Parts: isOfMember}},
+			Steps: []datastoreStep{{Name: "choose", Do: replacing}, {Name: "apply_parts", Parts: isOfMember}},
 		}},
 	})
 }
 
-// databaseKinds stands for the registration line.
-func databaseKinds(g *guests, observeEvery time.Duration) kind.Registry {
-	return append(services.All(), databaseKind(g, observeEvery))
+// datastoreKinds stands for the registration line.
+func datastoreKinds(g *guests, observeEvery time.Duration) kind.Registry {
+	return append(services.All(), datastoreKind(g, observeEvery))
 }
