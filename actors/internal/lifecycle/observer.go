@@ -65,7 +65,8 @@ func (d *Deps) callObserver(ctx context.Context, k *kind.Kind, r resource.Resour
 	}()
 	ctx, cancel := context.WithTimeout(ctx, d.CallTimeout)
 	defer cancel()
-	if o.Finding, o.Status, err = k.Observe(ctx, r, kind.Sight{Store: d.Engine.Store, Now: d.Engine.Clock.Now()}); err != nil {
+	sight := kind.Sight{Store: d.Engine.Store, Now: d.Engine.Clock.Now(), Services: d.Services}
+	if o.Finding, o.Status, err = k.Observe(ctx, r, sight); err != nil {
 		return o, err
 	}
 	o.Status = k.Conceal(o.Status)

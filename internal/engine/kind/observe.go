@@ -18,7 +18,7 @@ const DefaultObserveEvery = 30 * time.Second
 type Sight struct {
 	Store persistence.Store
 	Now   time.Time
-	// Services is Job.Services. Only reads have it.
+	// Services is Job.Services.
 	Services []any
 
 	parts []resource.Part

@@ -1,0 +1,51 @@
+package main
+
+import (
+	"context"
+	"testing"
+
+	"github.com/lotuscloud/hcp/domain/hcp"
+	"github.com/lotuscloud/hcp/internal/engine/kind"
+	"github.com/lotuscloud/hcp/internal/engine/kindtest"
+	"github.com/lotuscloud/hcp/internal/services"
+)
+
+type gaugeSpec struct {
+	Unit string `json:"unit,omitempty" doc:"What it measures"`
+}
+
+type gaugeStatus struct {
+	Level int `json:"level" doc:"The last reading"`
+}
+
+type (
+	gauge           = kind.Object[gaugeSpec, gaugeStatus]
+	gaugeDefinition = kind.Definition[gaugeSpec, gaugeStatus]
+)
+
+// gaugeKinds completes and registers a kind whose create sets the level 1, and applies its parts.
+func gaugeKinds(d gaugeDefinition) kind.Registry {
+	d.Name, d.Service, d.Summary = "gauge", "sensors", "A gauge"
+	d.Create = []kind.Step[gaugeSpec, gaugeStatus]{{Name: "read", Do: func(_ context.Context, g *gauge) error {
+		g.Status.Level = 1
+		return nil
+	}}}
+	if d.Parts != nil {
+		d.Create = append(d.Create, kind.ApplyParts[gaugeSpec, gaugeStatus]())
+		d.Observe = func(context.Context, *gauge, kind.Sight) (kind.Finding, error) { return kind.Finding{}, nil }
+	}
+	return append(services.All(), kind.Define(d))
+}
+
+func TestAnObserverGetsWhatItsServiceShares(t *testing.T) {
+	t.Parallel()
+	kinds := gaugeKinds(gaugeDefinition{Observe: func(_ context.Context, g *gauge, s kind.Sight) (kind.Finding, error) {
+		g.Status.Level = kind.Instance[int](s.Services)
+		return kind.Finding{}, nil
+	}})
+	w := trial{t: t, World: kindtest.NewWorld(t, kinds, kindtest.WithShared(7))}
+	w.run(hcp.JobSucceeded, "gauge", "create", "", kind.Body{"name": "g"})
+	if status := string(w.Settle()[0].Status); status != `{"level":7}` {
+		t.Errorf("the status is %s", status)
+	}
+}
