@@ -49,3 +49,23 @@ func TestAnObserverGetsWhatItsServiceShares(t *testing.T) {
 		t.Errorf("the status is %s", status)
 	}
 }
+
+func TestAnLRNKeepsTheTypeOfItsCreation(t *testing.T) {
+	t.Parallel()
+	w := trial{t: t, World: kindtest.NewWorld(t, gaugeKinds(gaugeDefinition{LRNType: func(s gaugeSpec) string { return s.Unit }}))}
+	job := w.run(hcp.JobSucceeded, "gauge", "create", "", kind.Body{"name": "g", "unit": "volt"})
+	as := func(typ string) string {
+		return hcp.LRN{Service: "sensors", Project: w.Project.ID, Type: typ, ID: string(job.VM)}.String()
+	}
+	if _, err := w.Submit("gauge", "update", as("volt"), kind.Body{"unit": "ohm"}); err != nil {
+		t.Fatal(err)
+	}
+	if lrn := w.Settle()[0].LRN(); lrn != as("volt") || job.TargetLRN() != lrn {
+		t.Errorf("the gauge is %s, and its job's target %s", lrn, job.TargetLRN())
+	}
+	for _, typ := range []string{"ohm", "gauge"} {
+		if _, err := w.Submit("gauge", "delete", as(typ), nil); !hcp.IsCode(err, hcp.CodeNotFound) {
+			t.Errorf("%s: got %v", as(typ), err)
+		}
+	}
+}

@@ -128,7 +128,8 @@ type Job struct {
 	State    JobState  `json:"state"`
 	VM       VMID      `json:"vm"`
 	VMName   string    `json:"vm_name"`
-	Service  string    `json:"service,omitempty"` // of the target's LRN; empty means compute
+	Service  string    `json:"service,omitempty"`  // of the target's LRN; empty means compute
+	LRNType  string    `json:"lrn_type,omitempty"` // of the target's LRN; empty means its kind
 	Region   string    `json:"region"`
 	Zone     ZoneID    `json:"zone"`
 	Cluster  ClusterID `json:"cluster"`

@@ -50,6 +50,17 @@ func (l LRN) String() string {
 	return lrnPrefix + l.Service + ":" + l.Region + ":" + string(l.Project) + ":" + l.Type + "/" + l.ID
 }
 
+// Kind returns the kind of the resource. That is the type, unless the kind has several: postgres/database_... is a database.
+// The services that have legacy types have no such kinds.
+func (l LRN) Kind() string {
+	prefix, _, isID := splitID(l.ID)
+	_, isLegacy := LegacyLRNService(l.Type)
+	if !isID || idKinds[prefix] || prefix == IDKindOf(l.Type) || l.Type == "" || isLegacy || legacyServices[l.Service] != nil {
+		return l.Type
+	}
+	return string(prefix)
+}
+
 // lrnTypes maps the type word of an LRN to the kind of id it must carry.
 var lrnTypes = map[string]IDKind{
 	"vm": KindVM, "job": KindJob, "image": KindImage, "flavor": KindFlavor, "zone": KindZone,
@@ -80,7 +91,8 @@ func ParseLRN(s string) (LRN, error) {
 	if !ok {
 		return bad("its last part must be type/id")
 	}
-	kind := IDKindOf(typ)
+	l := LRN{Service: parts[0], Region: parts[1], Project: ProjectID(parts[2]), Type: typ, ID: id}
+	kind := IDKindOf(l.Kind())
 	if _, known := lrnTypes[typ]; !known && (idKinds[kind] || !IsID(kind, id)) {
 		return bad("its type is unknown")
 	}
@@ -90,7 +102,7 @@ func ParseLRN(s string) (LRN, error) {
 	if parts[2] != "" && !IsID(KindProject, parts[2]) {
 		return bad("its project is not a project ID")
 	}
-	return LRN{Service: parts[0], Region: parts[1], Project: ProjectID(parts[2]), Type: typ, ID: id}, nil
+	return l, nil
 }
 
 // LRNOfVM and its siblings build the LRN of a resource.

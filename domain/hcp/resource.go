@@ -75,8 +75,8 @@ func (j Job) TargetLRN() string {
 	if j.Kind == "" {
 		return LRNOfVM(j.Region, j.Project, j.VM)
 	}
-	service := cmp.Or(j.Service, ServiceCompute)
-	return LRN{Service: service, Region: j.Region, Project: j.Project, Type: j.Kind.TargetKind(), ID: string(j.VM)}.String()
+	service, typ := cmp.Or(j.Service, ServiceCompute), cmp.Or(j.LRNType, j.Kind.TargetKind())
+	return LRN{Service: service, Region: j.Region, Project: j.Project, Type: typ, ID: string(j.VM)}.String()
 }
 
 // EdgeType says how the source of an edge in the resource graph relates to its target.

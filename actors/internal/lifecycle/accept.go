@@ -133,7 +133,7 @@ func (t *turn) checkState(job hcp.JobKind) error {
 func (t *turn) enqueue(jobKind hcp.JobKind, params hcp.JobParams, retryOf *hcp.EarlierJob) *hcp.Job {
 	r := &t.res
 	job := t.Enqueue(hcp.Job{Kind: jobKind, RetryOf: retryOf, VM: hcp.VMID(r.ID), VMName: r.Name, Cluster: resource.Shard(r.ID),
-		Org: r.Org, Project: r.Project, Owner: r.Owner, Params: params, Service: r.Service, Region: r.Region})
+		Org: r.Org, Project: r.Project, Owner: r.Owner, Params: params, Service: r.Service, LRNType: r.LRNType, Region: r.Region})
 	if retryOf != nil { // Independent children are never undone, so only those that failed are submitted again.
 		job.Children = slices.DeleteFunc(slices.Clone(t.Last.Children), func(c hcp.Child) bool {
 			step, _ := stepOf(t.kind, t.Last, c)

@@ -78,7 +78,7 @@ func limitBinding(s *rest.Server, c *rest.Call, b *hcp.RoleBinding, project hcp.
 		if err != nil {
 			return catalog.InField(err, "/resource")
 		}
-		kind, name = lrn.Type, ref
+		kind, name = lrn.Kind(), ref
 	} else if !isPair {
 		kind, name = s.BindableKindOf(ref), ref
 	}

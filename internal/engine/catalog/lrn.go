@@ -9,7 +9,7 @@ import (
 	"github.com/lotuscloud/hcp/persistence"
 )
 
-// IsElsewhere reports whether the service or the region of an LRN is not that of the resource with its ID. An LRN may
+// IsElsewhere reports whether the service, type or region of an LRN is not that of the resource with its ID. An LRN may
 // omit the region. Only the resources of project are read, unless it is empty. If there is no such resource, the
 // result may be false, so the caller must still look it up.
 func IsElsewhere(ctx context.Context, store persistence.Store, project hcp.ProjectID, l hcp.LRN) (bool, error) {
@@ -17,7 +17,7 @@ func IsElsewhere(ctx context.Context, store persistence.Store, project hcp.Proje
 	switch {
 	case !isLegacy:
 		own, err := emittedLRN(ctx, store, project, l)
-		return l.Service != own.Service || l.Region != "" && l.Region != own.Region, err
+		return l.Service != own.Service || l.Type != own.Type || l.Region != "" && l.Region != own.Region, err
 	case l.Region == "":
 		return l.Service != service && l.Service != hcp.ServiceCompute, nil
 	case l.Service != service:
@@ -32,7 +32,7 @@ func IsElsewhere(ctx context.Context, store persistence.Store, project hcp.Proje
 
 // emittedLRN returns the LRN that HCP has given to the resource with the ID of l, or l itself if it knows none.
 func emittedLRN(ctx context.Context, store persistence.Store, project hcp.ProjectID, l hcp.LRN) (hcp.LRN, error) {
-	found, err := persistence.ResourcesOf(store).GetResource(ctx, cmp.Or(project, l.Project), l.Type, l.ID)
+	found, err := persistence.ResourcesOf(store).GetResource(ctx, cmp.Or(project, l.Project), l.Kind(), l.ID)
 	if err == nil {
 		return hcp.ParseLRN(found.Resource.LRN())
 	}

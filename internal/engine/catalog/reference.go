@@ -20,7 +20,7 @@ func Ref(ctx context.Context, store persistence.Store, project hcp.ProjectID, va
 	if err != nil {
 		return "", err
 	}
-	if l.Type == typ && (project == "" || l.Project == "" || l.Project == project) {
+	if l.Kind() == typ && (project == "" || l.Project == "" || l.Project == project) {
 		if isElsewhere, err := IsElsewhere(ctx, store, project, l); err != nil || !isElsewhere {
 			return l.ID, err
 		}

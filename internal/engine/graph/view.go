@@ -158,7 +158,7 @@ func (v *View) find(ctx context.Context, ref string) (*node, error) {
 		if err != nil {
 			return nil, err
 		}
-		kindName, name = l.Type, l.ID
+		kindName, name = l.Kind(), l.ID
 		if isElsewhere, err = catalog.IsElsewhere(ctx, v.Store, v.Project.ID, l); err != nil {
 			return nil, err
 		}

@@ -22,6 +22,9 @@ type Definition[S, T any] struct {
 	Service string // The service in its LRNs, such as "dbaas". Defaults to hcp.LegacyLRNService, or else to compute.
 	Summary string
 	Example S // is shown in help texts, and used by tests.
+	// LRNType returns the type in the LRN of a new resource, such as "postgres". It defaults to Name. Clients then take the
+	// kind from the ID, so Name must be one word, and Service none of compute, network and storage.
+	LRNType func(S) string
 
 	// Ops makes this a kind of operation that only operators see. Its resources have no project, quota or generated
 	// routes, and T can be any struct. It has only Create steps, and a resource exists only while that job runs. A

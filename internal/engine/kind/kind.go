@@ -91,7 +91,7 @@ func Define[S, T any](d Definition[S, T]) Kind {
 		k.Quota = append([]hcp.Resource{d.countedAs()}, slices.Sorted(maps.Keys(d.Usage))...)
 	}
 	if err := cmp.Or(d.addOperations(&k), k.describeFields(), convert(d.Example, &k.Example), k.validate(),
-		d.validateScope(k)); err != nil {
+		d.validateScope(k), d.validateLRNType(k)); err != nil {
 		panic(fmt.Sprintf("the definition of kind %q is invalid: %v", d.Name, err))
 	}
 	return k
@@ -153,6 +153,9 @@ func (d Definition[S, T]) admit(r *resource.Resource, storedSpec json.RawMessage
 		}
 	}
 	r.Warnings = o.warnings
+	if d.LRNType != nil && storedSpec == nil {
+		r.LRNType = d.LRNType(o.Spec)
+	}
 	if !d.Ops && !d.OpsScope {
 		r.Usage = map[hcp.Resource]int64{d.countedAs(): 1}
 	}

@@ -3,6 +3,7 @@ package kind
 import (
 	"cmp"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"regexp"
 
@@ -23,6 +24,14 @@ func (k *Kind) validateService() error {
 	}
 	if !serviceName.MatchString(k.Service) {
 		return fmt.Errorf("its service %q must be lowercase letters, digits and hyphens", k.Service)
+	}
+	return nil
+}
+
+func (d Definition[S, T]) validateLRNType(k Kind) error {
+	sample := hcp.LRN{Service: k.Service, Type: "other", ID: hcp.FormatID(k.IDKind(), [16]byte{6: 0x70})}
+	if d.LRNType != nil && sample.Kind() != k.Name {
+		return errors.New("a kind with LRNType needs a name of one word, and a service other than compute, network and storage")
 	}
 	return nil
 }

@@ -28,6 +28,8 @@ type Meta struct {
 	// Service and Region are set at creation for the LRN. A kind with a legacy LRN has neither.
 	Service string `json:"service,omitempty"`
 	Region  string `json:"region,omitempty"`
+	// LRNType is set at creation if the LRN has another type than the kind.
+	LRNType string `json:"lrn_type,omitempty"`
 
 	State              hcp.ResourceState `json:"state"`
 	Activity           hcp.JobKind       `json:"activity,omitempty"`
@@ -98,7 +100,8 @@ type Disk struct {
 
 // LRN names the resource.
 func (m Meta) LRN() string {
-	return hcp.LRN{Service: cmp.Or(m.Service, hcp.ServiceCompute), Region: m.Region, Project: m.Project, Type: m.Kind, ID: m.ID}.String()
+	service, typ := cmp.Or(m.Service, hcp.ServiceCompute), cmp.Or(m.LRNType, m.Kind)
+	return hcp.LRN{Service: service, Region: m.Region, Project: m.Project, Type: typ, ID: m.ID}.String()
 }
 
 // AcceptsReferences reports whether a new edge may point to the resource.
