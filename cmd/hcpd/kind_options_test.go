@@ -2,12 +2,15 @@ package main
 
 import (
 	"context"
+	"slices"
 	"testing"
+	"time"
 
 	"github.com/lotuscloud/hcp/domain/hcp"
 	"github.com/lotuscloud/hcp/internal/engine/kind"
 	"github.com/lotuscloud/hcp/internal/engine/kindtest"
 	"github.com/lotuscloud/hcp/internal/services"
+	"github.com/lotuscloud/hcp/internal/services/subscriptions"
 )
 
 type gaugeSpec struct {
@@ -67,5 +70,32 @@ func TestAnLRNKeepsTheTypeOfItsCreation(t *testing.T) {
 		if _, err := w.Submit("gauge", "delete", as(typ), nil); !hcp.IsCode(err, hcp.CodeNotFound) {
 			t.Errorf("%s: got %v", as(typ), err)
 		}
+	}
+}
+
+func TestAChangeOfTheStatusEmitsTheKindsEvent(t *testing.T) {
+	t.Parallel()
+	hasRisen := func(before, after gaugeStatus) bool { return after.Level > before.Level }
+	kinds := gaugeKinds(gaugeDefinition{
+		Completed: "gauge.created",
+		Events:    []kind.Event[gaugeStatus]{{Type: "gauge.rose", Summary: "The level rose.", When: hasRisen}},
+		Observe: func(_ context.Context, g *gauge, _ kind.Sight) (kind.Finding, error) {
+			if g.Activity == "" {
+				g.Status.Level = 2
+			}
+			return kind.Finding{}, nil
+		},
+		ObserveEvery: 10 * time.Millisecond,
+	})
+	w := trial{t: t, World: kindtest.NewWorld(t, kinds)}
+	job := w.run(hcp.JobSucceeded, "gauge", "create", "", kind.Body{"name": "g"})
+	w.Await("the observer has raised the level", func() bool { return string(w.Settle()[0].Status) == `{"level":2}` })
+	events, err := w.Store.VMHistory(t.Context(), job.VM, 0, 100)
+	if events = slices.DeleteFunc(events, func(e hcp.Event) bool { return e.Type != "gauge.rose" }); err != nil || len(events) != 2 {
+		t.Errorf("got %+v, %v; want one event of the step and one of the observer", events, err)
+	}
+	selected := subscriptions.Spec{EventTypes: []string{"gauge.*"}}.Types(kinds.Events())
+	if !slices.Equal(selected, []hcp.EventType{"gauge.created", "gauge.rose"}) {
+		t.Errorf("a subscription to gauge.* selects %v", selected)
 	}
 }

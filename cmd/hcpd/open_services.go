@@ -14,6 +14,7 @@ func (p *plane) openServices() (closeAll func(), err error) {
 	p.services, err = service.Open(p.servers, service.Deps{
 		Config:        p.cfg,
 		Version:       programVersion(),
+		Kinds:         p.kinds,
 		Store:         p.store,
 		Sealer:        p.sealer,
 		Clock:         p.clock,

@@ -41,6 +41,7 @@ func (t *turn) decision(isDurable bool) engine.Decision[state] {
 	if isDurable {
 		t.derive()
 		kind.Record(&t.Writer, t.old, &t.res)
+		t.kind.AddEvents(&t.Writer, t.old, t.res)
 		d.Commit = t.Close()
 	}
 	if t.res.State != hcp.ResourceDeleted {

@@ -118,7 +118,7 @@ func createEventConsumer(s *rest.Server, c *rest.Call, read auth.Action) (rest.A
 	}
 	return changeEventConsumers(s, c, func(set *eventconsumer.Set) (rest.Change, error) {
 		consumer, password, err := set.Add(eventconsumer.Consumer{ID: s.IDs.New(hcp.IDKindOf(eventconsumer.Kind)), Name: name,
-			Types: in.Types, Start: in.Start, CreatedBy: c.Identity.Subject, CreatedAt: c.Now()})
+			Types: in.Types, Start: in.Start, CreatedBy: c.Identity.Subject, CreatedAt: c.Now()}, s.Kinds.Events())
 		view := set.View(consumer)
 		shown := view
 		shown.Connection = consumer.Connection(s.SubscriberURL, password)

@@ -59,7 +59,7 @@ func (s *handlers) newStream(c *rest.Call) *stream {
 func (s *handlers) streamEvents(c *rest.Call) (rest.Answer, error) {
 	st := s.newStream(c)
 	var err error
-	if st.filter.Types, err = eventTypes(c); err != nil {
+	if st.filter.Types, err = eventTypes(c, s.Kinds.Events()); err != nil {
 		return rest.Answer{}, err
 	}
 	if v := c.Query.Get("vm"); v != "" {

@@ -31,7 +31,7 @@ func eventHistory(s *rest.Server, c *rest.Call) (rest.Answer, error) {
 		return rest.Answer{}, err
 	}
 	f := persistence.EventFilter{Project: c.Project.ID}
-	if f.Types, err = eventTypes(c); err != nil {
+	if f.Types, err = eventTypes(c, s.Kinds.Events()); err != nil {
 		return rest.Answer{}, err
 	}
 	if err := c.IDsOf(map[string]*string{"vm": (*string)(&f.VM)}); err != nil {
@@ -87,10 +87,10 @@ func eventHistory(s *rest.Server, c *rest.Call) (rest.Answer, error) {
 }
 
 // eventTypes are those of the query, several by comma or repetition.
-func eventTypes(c *rest.Call) (types []hcp.EventType, err error) {
+func eventTypes(c *rest.Call, all eventcatalog.Catalog) (types []hcp.EventType, err error) {
 	for _, v := range c.Query["types"] {
 		for t := range strings.SplitSeq(v, ",") {
-			if _, known := eventcatalog.Find(hcp.EventType(t)); !known {
+			if _, known := all.Find(hcp.EventType(t)); !known {
 				return nil, rest.BadQuery("types", "not_allowed", "unknown event type")
 			}
 			types = append(types, hcp.EventType(t))

@@ -11,6 +11,7 @@ import (
 	v1 "github.com/lotuscloud/hcp/api/v1"
 	"github.com/lotuscloud/hcp/domain/hcp"
 	"github.com/lotuscloud/hcp/internal/events/eventcatalog"
+	"github.com/lotuscloud/hcp/internal/services"
 )
 
 // eventsPage is the catalog of events.
@@ -39,7 +40,7 @@ resource.created for a flavor, are visible only to operators. In addition to the
 | Type | Visible to | Description | Data fields |
 |---|---|---|---|
 `, example, codeList(eventcatalog.ResourceFields()))
-	for _, t := range eventcatalog.Types() {
+	for _, t := range services.All().Events() {
 		audience := "operators"
 		if t.Tenant {
 			audience = "project"

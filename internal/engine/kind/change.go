@@ -161,6 +161,7 @@ func (k Kind) Decide(w *journal.Writer, current resource.Resource, cmd hcp.Comma
 	k.Activate(&next)
 	k.DerivePhase(&next)
 	Record(w, current, &next)
+	k.AddEvents(w, current, next)
 	return w.Respond(SubjectOf(next), cmd.Key, "", status, next.View()), nil
 }
 

@@ -98,6 +98,8 @@ type Definition[S, T any] struct {
 
 	// Completed is an event for each create that succeeds, and Failed one for each job but a delete that fails. Both are optional.
 	Completed, Failed hcp.EventType
+	// Events are emitted in the commit that changes the status of an existing resource.
+	Events []Event[T]
 }
 
 // Object is a resource with its spec and status decoded.

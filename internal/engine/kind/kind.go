@@ -37,6 +37,7 @@ type Kind struct {
 	observe func(context.Context, resource.Resource, Sight) (Finding, json.RawMessage, error)
 
 	derive DeriveFunc
+	events []Event[json.RawMessage]
 	parts  func(resource.Resource) ([]Part, error)
 }
 
@@ -83,6 +84,9 @@ func Define[S, T any](d Definition[S, T]) Kind {
 	}
 	if d.Parts != nil {
 		k.parts = d.parts
+	}
+	for _, e := range d.Events {
+		k.events = append(k.events, e.erase())
 	}
 	k.Phases = d.Phases
 	k.Meters, k.measure = slices.Sorted(maps.Keys(d.Meters)), d.measure

@@ -10,6 +10,7 @@ import (
 	"github.com/lotuscloud/hcp/internal/clock"
 	"github.com/lotuscloud/hcp/internal/compute/vmmetrics"
 	"github.com/lotuscloud/hcp/internal/engine/admission"
+	"github.com/lotuscloud/hcp/internal/engine/kind"
 	"github.com/lotuscloud/hcp/internal/engine/netsync"
 	"github.com/lotuscloud/hcp/internal/events/outbox"
 	"github.com/lotuscloud/hcp/internal/ident"
@@ -33,6 +34,7 @@ type Service struct {
 type Deps struct {
 	Config    config.Config
 	Version   string // of the program
+	Kinds     kind.Registry
 	Store     persistence.Store
 	Sealer    persistence.Sealer
 	Clock     clock.Clock

@@ -23,17 +23,25 @@ type Type struct {
 // ResourceFields are the fields of hcp.EventData that describe the resource, whatever the event's type.
 func ResourceFields() []string { return []string{"name", "zone", "sizes", "labels", "metered"} }
 
-// Types returns all event types.
-func Types() []Type {
+// JobFields are the fields of an event about a job.
+func JobFields() []string {
+	return []string{"job_kind", "job_state", "step", "progress", "code", "reason", "old_state", "new_state"}
+}
+
+// Catalog is a list of event types.
+type Catalog []Type
+
+// Types returns the built-in event types. kind.Registry.Events adds those of the kinds.
+func Types() Catalog {
 	state := []string{"old_state", "new_state", "old_power", "new_power", "reason"}
-	job := []string{"job_kind", "job_state", "step", "progress", "code", "reason", "old_state", "new_state"}
+	job := JobFields()
 	tenant := func(name hcp.EventType, description string, fields ...string) Type {
 		return Type{Name: name, Description: description, Tenant: true, Fields: fields}
 	}
 	operator := func(name hcp.EventType, description string, fields ...string) Type {
 		return Type{Name: name, Description: description, Fields: fields}
 	}
-	return []Type{
+	return Catalog{
 		tenant(hcp.EventResourceCreated, "A resource was created. For a VM, the request was accepted and its job may still be running.", "new_state", "new_power"),
 		tenant(hcp.EventResourceUpdated, "A resource changed.", state...),
 		tenant(hcp.EventResourceDeleted, "A resource was deleted.", state...),
@@ -82,11 +90,10 @@ func Types() []Type {
 }
 
 // Find returns the type of that name, if a filter can select it.
-func Find(name hcp.EventType) (Type, bool) {
-	types := Types()
-	i := slices.IndexFunc(types, func(t Type) bool { return t.Name == name && !t.Transient })
+func (c Catalog) Find(name hcp.EventType) (Type, bool) {
+	i := slices.IndexFunc(c, func(t Type) bool { return t.Name == name && !t.Transient })
 	if i < 0 {
 		return Type{}, false
 	}
-	return types[i], true
+	return c[i], true
 }

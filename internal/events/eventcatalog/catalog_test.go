@@ -58,7 +58,7 @@ func TestTheFieldsAreThoseOfEventData(t *testing.T) {
 
 func TestAFilterCannotSelectATransientEvent(t *testing.T) {
 	for name, want := range map[hcp.EventType]bool{hcp.EventVMStarted: true, hcp.EventSubscriptionTest: false, "vm.*": false, "": false} {
-		if _, found := Find(name); found != want {
+		if _, found := Types().Find(name); found != want {
 			t.Errorf("Find(%q) = %t", name, found)
 		}
 	}

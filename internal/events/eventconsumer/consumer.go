@@ -89,9 +89,9 @@ func (s Set) Record() (persistence.RecordChange, error) {
 }
 
 // Add validates a consumer and adds it with a new password.
-func (s *Set) Add(c Consumer) (added Consumer, password string, err error) {
+func (s *Set) Add(c Consumer, all eventcatalog.Catalog) (added Consumer, password string, err error) {
 	for i, name := range c.Types {
-		if typ, known := eventcatalog.Find(name); !known || s.Project != "" && !typ.Tenant {
+		if typ, known := all.Find(name); !known || s.Project != "" && !typ.Tenant {
 			return c, "", hcp.Errorf(hcp.CodeInvalidRequest, "unknown_event_type", "types/%d is not an event type that this consumer can receive", i).
 				WithHint("use exact names from the event catalog, such as vm.started, or omit types to receive all events")
 		}

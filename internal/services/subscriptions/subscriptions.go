@@ -61,17 +61,23 @@ func admit(o *kind.Object[Spec, Status]) error {
 	if len(s.EventTypes) == 0 {
 		return hcp.InvalidField("/event_types", "required", "event_types must have at least one type, such as job.failed or vm.*")
 	}
-	for _, pattern := range s.EventTypes {
-		switch {
-		case pattern == "*" && s.Channel != webhook:
-			return hcp.InvalidField("/event_types", "too_broad", "only a webhook can receive all event types; name the types, such as job.failed")
-		case len(Spec{EventTypes: []string{pattern}}.Types()) == 0:
-			return hcp.AsError(hcp.InvalidField("/event_types", "unknown_event_type", fmt.Sprintf("%.80q matches no type of event that a project has", pattern))).
-				WithHint("use a prefix such as vm.*, or one of " + strings.Join(names(Spec{EventTypes: []string{"*"}}.Types()), ", "))
-		}
+	if slices.Contains(s.EventTypes, "*") && s.Channel != webhook {
+		return hcp.InvalidField("/event_types", "too_broad", "only a webhook can receive all event types; name the types, such as job.failed")
 	}
 	if err := hcp.CheckLabels(s.Selector); err != nil {
 		return hcp.InvalidField("/selector", "invalid_selector", "selector: "+hcp.AsError(err).Message)
+	}
+	return nil
+}
+
+// CheckTypes refuses a pattern that selects nothing.
+func (s Spec) CheckTypes(all eventcatalog.Catalog) error {
+	for _, pattern := range s.EventTypes {
+		if len(Spec{EventTypes: []string{pattern}}.Types(all)) == 0 {
+			message := fmt.Sprintf("%.80q matches no type of event that a project has", pattern)
+			return hcp.AsError(hcp.InvalidField("/event_types", "unknown_event_type", message)).
+				WithHint("use a prefix such as vm.*, or one of " + strings.Join(names(Spec{EventTypes: []string{"*"}}.Types(all)), ", "))
+		}
 	}
 	return nil
 }
@@ -84,8 +90,8 @@ func names(types []hcp.EventType) (all []string) {
 }
 
 // Types returns the types of events that EventTypes selects. Those that only operators see are never among them.
-func (s Spec) Types() (types []hcp.EventType) {
-	for _, t := range eventcatalog.Types() {
+func (s Spec) Types(all eventcatalog.Catalog) (types []hcp.EventType) {
+	for _, t := range all {
 		if t.Tenant && !t.Transient && slices.ContainsFunc(s.EventTypes, func(pattern string) bool { return matches(pattern, t.Name) }) {
 			types = append(types, t.Name)
 		}

@@ -6,7 +6,9 @@ import (
 	"testing"
 
 	"github.com/lotuscloud/hcp/domain/hcp"
+	"github.com/lotuscloud/hcp/internal/engine/kind"
 	"github.com/lotuscloud/hcp/internal/engine/resource"
+	"github.com/lotuscloud/hcp/internal/events/eventcatalog"
 	"github.com/lotuscloud/hcp/internal/services/subscriptions"
 )
 
@@ -26,7 +28,11 @@ func TestTheFilterIsValidated(t *testing.T) {
 		`"event_types":["subscription.test"]`:                   "unknown_event_type",
 		`"event_types":["vm.*"],"selector":{"":"x"}`:            "invalid_selector",
 	} {
-		_, err := subscriptions.Kind().Resolve(resource.Resource{}, json.RawMessage(`{"name":"a","target":"t",`+fields+`}`), nil)
+		r, err := subscriptions.Kind().Resolve(resource.Resource{}, json.RawMessage(`{"name":"a","target":"t",`+fields+`}`), nil)
+		if err == nil {
+			o, _ := kind.Decode[subscriptions.Spec, subscriptions.Status](r)
+			err = o.Spec.CheckTypes(eventcatalog.Types())
+		}
 		if (err == nil) != (want == "") || err != nil && hcp.AsError(err).Reason != want {
 			t.Errorf("%s: got %v, want the reason %q", fields, err, want)
 		}
@@ -34,7 +40,7 @@ func TestTheFilterIsValidated(t *testing.T) {
 }
 
 func TestAllTypesExcludeThoseOfOperators(t *testing.T) {
-	all := subscriptions.Spec{EventTypes: []string{"*"}}.Types()
+	all := subscriptions.Spec{EventTypes: []string{"*"}}.Types(eventcatalog.Types())
 	if !slices.Contains(all, hcp.EventVMStarted) || slices.Contains(all, hcp.EventSecurityAlert) || slices.Contains(all, hcp.EventClusterDown) {
 		t.Errorf("* selects %v", all)
 	}

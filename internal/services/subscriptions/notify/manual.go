@@ -43,7 +43,7 @@ func (s *Service) Redeliver(ctx context.Context, r resource.Resource, id string,
 }
 
 func (s *Service) sendNow(ctx context.Context, r resource.Resource, d *v1.Delivery, isDryRun bool) (Sent, error) {
-	sub, err := decode(r)
+	sub, err := s.decode(r)
 	if err != nil {
 		return Sent{}, err
 	}

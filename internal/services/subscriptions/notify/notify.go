@@ -16,17 +16,20 @@ import (
 
 	"github.com/lotuscloud/hcp/domain/hcp"
 	"github.com/lotuscloud/hcp/internal/clock"
+	"github.com/lotuscloud/hcp/internal/engine/kind"
 	"github.com/lotuscloud/hcp/internal/engine/resource"
+	"github.com/lotuscloud/hcp/internal/events/eventcatalog"
 	"github.com/lotuscloud/hcp/internal/ident"
 	"github.com/lotuscloud/hcp/internal/services/subscriptions"
 	"github.com/lotuscloud/hcp/internal/services/subscriptions/notify/send"
 	"github.com/lotuscloud/hcp/persistence"
 )
 
-// Deps is what a Service needs. Senders, PerHour and Attempted are optional, and only Follow needs Jitter.
+// Deps is what a Service needs. Senders, Kinds, PerHour and Attempted are optional, and only Follow needs Jitter.
 type Deps struct {
 	Store   persistence.Store
 	Senders send.Senders
+	Kinds   kind.Registry // They add types of events.
 	// Key returns the key from which secrets are derived. It is the same on every node.
 	Key func(context.Context) ([]byte, error)
 	// PerHour is how many notifications a project may send on a channel. A channel that is absent has no limit.
@@ -42,8 +45,9 @@ type Deps struct {
 // Service is safe for concurrent use.
 type Service struct {
 	Deps
-	log persistence.Deliveries
-	key atomic.Pointer[[]byte]
+	log    persistence.Deliveries
+	events eventcatalog.Catalog
+	key    atomic.Pointer[[]byte]
 	// readers has a place for each turn that is reading the store, so that a wave of turns cannot delay requests.
 	readers chan struct{}
 
@@ -54,17 +58,20 @@ type Service struct {
 // New returns a Service. It does not use its dependencies yet.
 func New(deps Deps) *Service {
 	log, _ := deps.Store.(persistence.Deliveries) // A store without it has no subscriptions either.
-	return &Service{Deps: deps, log: log, readers: make(chan struct{}, 4), manual: map[hcp.ProjectID]int{}}
+	return &Service{Deps: deps, log: log, events: deps.Kinds.Events(), readers: make(chan struct{}, 4), manual: map[hcp.ProjectID]int{}}
 }
 
-// CheckTarget is the admission.Check of subscriptions. It accepts an unchanged target, so that a subscription can
+// Check is the admission.Check of subscriptions. It accepts an unchanged target, so that a subscription can
 // still be disabled after the operator has changed the settings.
-func (s *Service) CheckTarget(current, next resource.Resource) error {
-	sub, err := decode(next)
+func (s *Service) Check(current, next resource.Resource) error {
+	sub, err := s.decode(next)
 	if err != nil {
 		return err
 	}
-	if old, err := decode(current); err == nil && old.Target == sub.Target {
+	if err := sub.CheckTypes(s.events); err != nil {
+		return err
+	}
+	if old, err := s.decode(current); err == nil && old.Target == sub.Target {
 		return nil
 	}
 	return s.sender(sub).Check(sub.Target)
@@ -99,15 +106,15 @@ type subscription struct {
 	state record[state]
 }
 
-func decode(r resource.Resource) (*subscription, error) {
+func (s *Service) decode(r resource.Resource) (*subscription, error) {
 	sub := &subscription{Meta: r.Meta}
 	err := cmp.Or(json.Unmarshal(r.Spec, &sub.Spec), json.Unmarshal(r.Status, &sub.Status))
-	sub.types = sub.Types()
+	sub.types = sub.Types(s.events)
 	return sub, err
 }
 
 func (s *Service) withState(ctx context.Context, r resource.Resource) (*subscription, error) {
-	sub, err := decode(r)
+	sub, err := s.decode(r)
 	if err == nil {
 		sub.state, err = readRecord[state](ctx, s.Store, persistence.RecordSubscriptionState, r.ID)
 	}

@@ -55,8 +55,8 @@ func (s *Service) secrets(ctx context.Context, subscription string) ([][]byte, *
 
 func secretText(secret []byte) string { return "whsec_" + base64.StdEncoding.EncodeToString(secret) }
 
-func checkSigned(r resource.Resource) error {
-	sub, err := decode(r)
+func (s *Service) checkSigned(r resource.Resource) error {
+	sub, err := s.decode(r)
 	if err == nil && sub.channel() != send.ChannelWebhook {
 		return hcp.Errorf(hcp.CodeInvalidRequest, "not_a_webhook", "only webhooks have a secret, and this subscription sends %s", sub.Channel)
 	}
@@ -65,7 +65,7 @@ func checkSigned(r resource.Resource) error {
 
 // Secret returns the secret of a webhook.
 func (s *Service) Secret(ctx context.Context, r resource.Resource) (v1.SubscriptionSecret, error) {
-	if err := checkSigned(r); err != nil {
+	if err := s.checkSigned(r); err != nil {
 		return v1.SubscriptionSecret{}, err
 	}
 	secrets, expiry, err := s.secrets(ctx, r.ID)
@@ -77,7 +77,7 @@ func (s *Service) Secret(ctx context.Context, r resource.Resource) (v1.Subscript
 
 // RotateSecret returns a new secret, and the change that puts it into use.
 func (s *Service) RotateSecret(ctx context.Context, r resource.Resource, in v1.RotateSubscriptionSecret) (out v1.SubscriptionSecret, _ []persistence.RecordChange, _ error) {
-	if err := checkSigned(r); err != nil {
+	if err := s.checkSigned(r); err != nil {
 		return out, nil, err
 	}
 	v, err := readRecord[versions](ctx, s.Store, persistence.RecordSubscriptionSecret, r.ID)

@@ -144,7 +144,7 @@ func newWorld(t *testing.T) *world {
 	w.d = w.newDispatcher()
 	w.Service = w.d.s
 	w.admission = must(admission.New(admission.Deps{Store: w.store.Store, Kinds: services.All(), Clock: w.clock, IDs: ids, Log: w.Log,
-		Checks: map[string]admission.Check{subscriptions.Name: w.CheckTarget}}))
+		Checks: map[string]admission.Check{subscriptions.Name: w.Check}}))
 	return w
 }
 

@@ -31,6 +31,7 @@ func open(d service.Deps) (service.Instance, error) {
 	}
 	notifier := notify.New(notify.Deps{
 		Store:     d.Store,
+		Kinds:     d.Kinds,
 		Senders:   senders,
 		Key:       auth.WebhookKey(d.Store, d.Sealer),
 		PerHour:   settings.PerHour(d.Config),
@@ -41,7 +42,7 @@ func open(d service.Deps) (service.Instance, error) {
 		Attempted: countAttempts(d.Observer),
 	})
 	return service.Instance{
-		Checks:  map[string]admission.Check{subscriptions.Name: notifier.CheckTarget},
+		Checks:  map[string]admission.Check{subscriptions.Name: notifier.Check},
 		Workers: []service.StartWorker{notifier.Follow},
 		Shared:  notifier,
 	}, nil
