@@ -33,6 +33,8 @@ type Kind struct {
 	OpsScope    bool `json:"ops_scope,omitempty" doc:"Operators manage its resources, which have no project, below /v1/ops"`
 	TenantsRead bool `json:"tenants_read,omitempty" doc:"Although it has ops_scope, tenants can list and get it below their project"`
 
+	ForcesParts bool `json:"forces_parts,omitempty" doc:"Its delete takes force=true, which also deletes the data that it holds"`
+
 	Actions []KindAction `json:"actions,omitempty" doc:"The actions of routes that are neither verbs nor reads"`
 }
 

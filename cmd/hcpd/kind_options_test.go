@@ -10,6 +10,8 @@ import (
 	"github.com/lotuscloud/hcp/internal/engine/kind"
 	"github.com/lotuscloud/hcp/internal/engine/kindtest"
 	"github.com/lotuscloud/hcp/internal/services"
+	"github.com/lotuscloud/hcp/internal/services/buckets"
+	"github.com/lotuscloud/hcp/internal/services/buckets/objectstore"
 	"github.com/lotuscloud/hcp/internal/services/subscriptions"
 )
 
@@ -97,5 +99,26 @@ func TestAChangeOfTheStatusEmitsTheKindsEvent(t *testing.T) {
 	selected := subscriptions.Spec{EventTypes: []string{"gauge.*"}}.Types(kinds.Events())
 	if !slices.Equal(selected, []hcp.EventType{"gauge.created", "gauge.rose"}) {
 		t.Errorf("a subscription to gauge.* selects %v", selected)
+	}
+}
+
+func TestAForcedDeleteReachesThePartsOnlyIfTheKindSaysSo(t *testing.T) {
+	t.Parallel()
+	parts := func(gauge) []kind.Part {
+		return []kind.Part{{Slot: "log", Kind: "bucket", Body: kind.Body{"quota_gib": 1}}}
+	}
+	for _, forces := range []bool{false, true} {
+		w := trial{t: t, World: kindtest.NewWorld(t, gaugeKinds(gaugeDefinition{Parts: parts, ForcesParts: forces}), kindtest.WithProviders)}
+		w.run(hcp.JobSucceeded, "gauge", "create", "", kind.Body{"name": "g"})
+		for _, r := range w.Settle() {
+			if b, _ := kind.Decode[buckets.Spec, buckets.Status](r); r.Kind == buckets.KindBucket {
+				w.Storage.Fill(b.Status.BucketName, objectstore.Usage{Bytes: 1, Objects: 1})
+			}
+		}
+		w.refused(objectstore.ReasonNotEmpty, "gauge", "delete", "g", nil)
+		_, err := w.ForceDelete("gauge", "g")
+		if left := w.Settle(); (err == nil) != forces || (len(left) == 0) != forces {
+			t.Errorf("with ForcesParts=%t, a forced delete returns %v and leaves %d resources", forces, err, len(left))
+		}
 	}
 }

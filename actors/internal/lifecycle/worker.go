@@ -149,6 +149,7 @@ func (w *worker) call(ctx context.Context, r *result) (err error) {
 // perform runs a step of any sort, or its undo.
 func (w *worker) perform(ctx context.Context, step kind.JobStep, job *kind.Job, parent children.Job, r *result) (err error) {
 	if step.DeletesChildren {
+		parent.ForcesParts = w.actor.kind.ForcesParts && w.res.Forced
 		r.Children, err = parent.Delete(ctx, func(string) bool { return true })
 		return err
 	}

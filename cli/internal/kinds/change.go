@@ -28,6 +28,9 @@ func verbCommand(k command.Kind, verb v1.KindVerb) *cobra.Command {
 	if wrap := k.Additions().Wrap[verb.Name]; wrap != nil {
 		run = wrap(k, cmd, run)
 	}
+	if verb.Name == "delete" && k.ForcesParts {
+		run = command.WithForce(cmd, run, "also delete the data that it holds")
+	}
 	if verb.Name == "create" || verb.Name == "update" {
 		run = withSecretsShown(k, cmd, run)
 	}

@@ -80,3 +80,17 @@ type (
 	// RunChange sends a change for each resource, waits for the jobs if there are any, and shows the results.
 	RunChange func(ctx context.Context, refs []string, send SendChange) error
 )
+
+// WithForce adds --force to a delete.
+func WithForce(cmd *cobra.Command, run RunChange, usage string) RunChange {
+	isForced := cmd.Flags().Bool("force", false, usage)
+	return func(ctx context.Context, refs []string, send SendChange) error {
+		return run(ctx, refs,
+			func(ctx context.Context, r client.UntypedResources, ref string, opts ...client.CallOption) (ResourceResult, error) {
+				if *isForced {
+					opts = append(opts, client.ForceDelete())
+				}
+				return send(ctx, r, ref, opts...)
+			})
+	}
+}

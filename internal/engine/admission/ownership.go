@@ -96,10 +96,20 @@ func (s *Service) checkPartsDeletable(ctx context.Context, r resource.Request, k
 		return err
 	}
 	family, err := children.CheckDeletable(ctx, s.Store, s.Kinds, owned)
-	r.DryRun, r.Force = true, false // The guards run again in the delete of each.
+	isForced := map[string]bool{current.ID: r.Force || current.Forced && current.State == hcp.ResourceDeleting}
+	for _, owner := range append([]resource.Resource{current}, family...) { // Each comes before its parts.
+		ownerKind, _ := s.Kinds.Named(owner.Kind)
+		for _, p := range owner.Parts {
+			isForced[p.ID] = isForced[owner.ID] && ownerKind.ForcesParts
+		}
+	}
 	for _, part := range family {
+		r.DryRun, r.Force = true, isForced[part.ID] // The guards run again in the delete of each.
 		if guard := s.Guards[part.Kind]; guard != nil && err == nil {
 			err = guard(ctx, r, part, part)
+			if k.ForcesParts && !r.Force && hcp.IsCode(err, hcp.CodeConflict) { // The guard's hint is about a part that the tenant cannot reach.
+				err = hcp.AsError(err).WithHint("delete it with all its data: hcpctl " + k.Name + " delete --force, or force=true in the API")
+			}
 		}
 	}
 	if !hcp.IsCode(err, hcp.CodeConflict) {

@@ -27,6 +27,8 @@ type Job struct {
 	NewID     func(hcp.IDKind) string
 	// Parts are those of the job's resource. A request whose Target is one of them goes to its project.
 	Parts []resource.Part
+	// ForcesParts gives the deletes of the parts Force.
+	ForcesParts bool
 }
 
 // Of returns the job of a step that submits its children itself.
@@ -214,7 +216,7 @@ func (j Job) request(c kind.Child, isOwned bool, key *hcp.IdempotencyKey) (resou
 			Actor: asked.Actor, Scope: hcp.ScopeTenant, Action: v1.Kind{Name: c.Kind}.Action(c.Verb),
 			Parent: &hcp.Parent{ID: string(j.Job.ID), Slot: c.Slot, Resource: string(j.Job.VM), Step: j.Intent.Step, Owned: isOwned}}}
 	if i := slices.IndexFunc(j.Parts, func(p resource.Part) bool { return p.ID == c.Target }); i >= 0 {
-		r.Project = j.Parts[i].Project
+		r.Project, r.Force = j.Parts[i].Project, j.ForcesParts
 		if c.Verb == resource.Create { // Its owner has chosen its ID. A repair has no requester to charge it to.
 			r.ID, r.Target, r.Owner = c.Target, "", j.Job.Owner
 		}

@@ -77,6 +77,9 @@ type Definition[S, T any] struct {
 
 	// Parts declares the parts that a resource should have. It is pure. A step with Parts applies the difference.
 	Parts func(Object[S, T]) []Part
+	// ForcesParts gives the delete the option force, and passes that on to the parts, such as a bucket that is not empty.
+	// A kind without parts may set it too. Its steps find the option in the stored resource's Forced.
+	ForcesParts bool
 	// CheckSpare is called before a part with data is deleted because its slot is, or was, no longer declared. It returns nil only if
 	// the running service confirms that it has that data elsewhere; the stored status may be from a restored store.
 	// Without CheckSpare, such a part is kept and the job fails. It must have no effect, and may return Pending.

@@ -65,7 +65,7 @@ func Define[S, T any](d Definition[S, T]) Kind {
 		Kind: v1.Kind{Name: d.Name, Plural: cmp.Or(d.Plural, d.Name+"s"), Noun: noun, Type: typeName(noun), Summary: d.Summary}}
 	k.DefaultLimit, k.Ops, k.Custom, k.Completed, k.Failed = d.DefaultLimit, d.Ops, d.Custom, d.Completed, d.Failed
 	k.CopyOf, k.ReservedLabel, k.Actions = d.CopyOf, d.ReservedLabel, d.Actions
-	k.derive = d.Derive
+	k.derive, k.ForcesParts = d.Derive, d.ForcesParts
 	k.setService(d.Service)
 	if d.Prepare != nil {
 		k.prepare = d.prepare

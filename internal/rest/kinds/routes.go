@@ -105,6 +105,9 @@ func (k Collection) routes() []rest.Route {
 		case resource.Delete:
 			r.Method, r.Path, r.Answer = "DELETE", one, nil
 			r.Observing = !k.HasJobs() // It changes only the store, which may have brought back what was revoked.
+			if k.ForcesParts {
+				r.Query = []rest.Param{{Name: "force", Type: "boolean", Doc: "Also delete the data that it holds"}}
+			}
 		}
 		if verb.Body != nil {
 			r.Body = k.sampleOf(verb.Name, k.ArgsType(verb.Name), verb.Args())

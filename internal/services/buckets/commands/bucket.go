@@ -7,7 +7,6 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/lotuscloud/hcp/api/client"
 	v1 "github.com/lotuscloud/hcp/api/v1"
 	"github.com/lotuscloud/hcp/internal/clients/command"
 )
@@ -52,16 +51,7 @@ func bucketUsageCommand(k command.Kind) *cobra.Command {
 
 // withForce adds --force to the delete of a bucket.
 func withForce(_ command.Kind, cmd *cobra.Command, run command.RunChange) command.RunChange {
-	isForced := cmd.Flags().Bool("force", false, "also delete all objects, old versions and unfinished uploads")
-	return func(ctx context.Context, refs []string, send command.SendChange) error {
-		return run(ctx, refs,
-			func(ctx context.Context, r client.UntypedResources, ref string, opts ...client.CallOption) (command.ResourceResult, error) {
-				if *isForced {
-					opts = append(opts, client.ForceDelete())
-				}
-				return send(ctx, r, ref, opts...)
-			})
-	}
+	return command.WithForce(cmd, run, "also delete all objects, old versions and unfinished uploads")
 }
 
 // awsCredentials returns a new storage key as the environment variables of S3 clients.
