@@ -78,6 +78,9 @@ func (a *Actor) judgeGroups(s sweep, at layout) {
 // eventOfGroup is a tenant's event about the group of the VM.
 func (a *Actor) eventOfGroup(typ hcp.EventType, vm hcp.VM) hcp.Event {
 	subject := hcp.LRN{Service: hcp.ServiceCompute, Project: vm.Project, Type: "placement-group", ID: string(vm.Group.ID)}
+	if subject.ID == vm.Parent { // The parts of a resource have no placement group that could be named.
+		subject.Region, subject.Type, subject.ID = vm.Region, "vm", string(vm.ID)
+	}
 	return hcp.Event{ID: hcp.EventID(a.deps.NewID(hcp.KindEvent)), Type: typ, Subject: subject.String(), Actor: "hcp", Time: a.deps.Clock.Now(),
 		Org: vm.Org, Project: vm.Project, Data: hcp.EventData{Name: vm.Group.Name, Zone: vm.ZoneName, Reason: string(vm.Group.Rule)}}
 }

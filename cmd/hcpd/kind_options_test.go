@@ -3,6 +3,7 @@ package main
 import (
 	"context"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -120,5 +121,30 @@ func TestAForcedDeleteReachesThePartsOnlyIfTheKindSaysSo(t *testing.T) {
 		if left := w.Settle(); (err == nil) != forces || (len(left) == 0) != forces {
 			t.Errorf("with ForcesParts=%t, a forced delete returns %v and leaves %d resources", forces, err, len(left))
 		}
+	}
+}
+
+func TestPartsThatAreApartNeedAHostEach(t *testing.T) {
+	t.Parallel()
+	parts := func(g gauge) []kind.Part { // a VM for each letter of the unit
+		all := []kind.Part{{Slot: "data", Kind: "volume", Body: kind.Body{"size_gib": 1}}}
+		for _, letter := range g.Spec.Unit {
+			body := kind.Body{"image": "tiny", "flavor": "small", "apart": true, "near_volume": kind.Slot("data")}
+			all = append(all, kind.Part{Slot: kind.Slot(letter), Kind: kind.VM, Body: body})
+		}
+		return all
+	}
+	w := trial{t: t, World: kindtest.NewWorld(t, gaugeKinds(gaugeDefinition{Parts: parts}), kindtest.WithHypervisor)}
+	job := w.run(hcp.JobFailed, "gauge", "create", "", kind.Body{"name": "five", "unit": "abcde"})
+	if job.Error.Code != hcp.CodeNoCapacity || !strings.Contains(job.Error.Message, "a host of its own") {
+		t.Errorf("five VMs on four hosts fail with %+v", job.Error)
+	}
+	w.run(hcp.JobSucceeded, "gauge", "create", "", kind.Body{"name": "four", "unit": "abcd"})
+	hosts := map[string]bool{}
+	for _, vm := range w.VMs() {
+		hosts[vm.Ref.Host] = true
+	}
+	if len(hosts) != 4 {
+		t.Errorf("four VMs are on %v", hosts)
 	}
 }

@@ -7,6 +7,7 @@ import (
 	v1 "github.com/lotuscloud/hcp/api/v1"
 	"github.com/lotuscloud/hcp/domain/hcp"
 	"github.com/lotuscloud/hcp/internal/engine/catalog"
+	"github.com/lotuscloud/hcp/internal/services/volumes"
 )
 
 // CreateVM admits a request to create a VM, whose owner accepts or refuses it in one commit.
@@ -73,6 +74,7 @@ type plan struct {
 	racesLost int                      // for an automatic address
 
 	gpus gpuScan
+	near *volumes.Found // that it must be able to attach, or nil
 
 	source  *hcp.Known         // of a clone; nil otherwise
 	restore *hcp.RestoreBackup // likewise

@@ -52,6 +52,9 @@ func (p *plan) candidates(pic *catalog.Picture) []hcp.Candidate {
 	if p.source != nil {
 		candidates = besideSource(p.source, candidates)
 	}
+	if p.near != nil {
+		candidates = besideVolume(p.near, candidates)
+	}
 	if p.pools != nil {
 		candidates = slices.DeleteFunc(candidates, func(c hcp.Candidate) bool { return p.pools[c.Cluster] == nil })
 	}
@@ -93,6 +96,9 @@ func (p *plan) site(at hcp.Candidate) hcp.Site {
 		GPUs: at.GPUsFor(p.vm.Flavor.GPUs)}
 	if p.source != nil && site.Host == "" {
 		site.Host = p.source.CurrentHost()
+	}
+	if p.near != nil && len(at.Hosts) == 1 {
+		site.Host = at.Hosts[0].Name
 	}
 	for i, name := range p.vm.Networks {
 		if card, err := at.Networks[name].Card(p.vm.ID, i, at.Cluster, p.addressIn(name, at.Networks[name])); err == nil && card != nil {

@@ -20,14 +20,14 @@ const KindVM = kind.VM
 // submitVM admits a request about a VM whose body no schema has checked.
 func (s *Service) submitVM(ctx context.Context, a *Attempt) (hcp.Answer, error) {
 	if a.Verb == resource.Create {
-		var in v1.CreateVM
+		var in childVM
 		if err := decode(a.Body, &in); err != nil {
 			return hcp.Answer{}, err
 		}
 		if in.Power != "" && in.Power != hcp.PowerRunning && in.Power != hcp.PowerStopped {
 			return hcp.Answer{}, hcp.InvalidField("/power", "not_allowed", "power must be running or stopped")
 		}
-		return s.CreateVM(ctx, a, in)
+		return s.createChildVM(ctx, a, in)
 	}
 	submit := vmVerbs()[hcp.Verb(KindVM+"."+a.Verb)]
 	if submit == nil {
