@@ -77,7 +77,7 @@ func placeVirtualIP(ctx context.Context, o *VirtualIP, env kind.Env) error {
 		if err != nil {
 			return err
 		}
-		if len(nics.portsOn(subnet.ID)) == 0 {
+		if !nics.canHoldVirtualIP(vm, subnet.ID) {
 			return conflict("/vms", "not_on_subnet", "VM "+vm.Name+" has no NIC on subnet "+subnet.Name+" that can use a virtual IP",
 				"add a NIC on the subnet, on a cluster that does not reach it through a VLAN")
 		}
@@ -106,6 +106,14 @@ func reservePair(ctx context.Context, env kind.Env, subnet Subnet, ip6 netip.Add
 	first, last := n.AllocationRange.Bounds()
 	message := fmt.Sprintf("an IPv6 address must be in the range %s-%s of subnet %s", paired(first), paired(last), n.Name)
 	return hcp.InvalidField("/address", "invalid_address", message)
+}
+
+// canHoldVirtualIP also accepts a part on the subnet's VLAN, where ARP alone moves the address unless a firewall filters it.
+// A tenant's virtual IP can be the target of a route or a floating IP, which needs a port.
+func (nics NICs) canHoldVirtualIP(vm hcp.VM, subnet string) bool {
+	return slices.ContainsFunc(nics, func(nic NIC) bool {
+		return string(nic.Network) == subnet && (nic.Port != "" || vm.Project.IsSystem() && vm.NoPortSecurity)
+	})
 }
 
 func (nics NICs) portsOn(subnet string) (ports []string) {
