@@ -67,3 +67,25 @@ func TestADryRunRefusesAnAddressThatIsTaken(t *testing.T) {
 		t.Errorf("%d: %s", r.status, r.body)
 	}
 }
+
+func TestATenantCannotSeeOrUseANetworkOfServices(t *testing.T) {
+	t.Parallel()
+	w := newWorld(t)
+	w.enableFormats(hcp.FormatServiceNetworks)
+	var created struct{ ID string }
+	w.do("POST", "/v1/ops/networks", w.ops,
+		`{"name":"agents","zone":"local","services_only":true,"clusters":{"`+string(w.cluster.ID)+`":"default"}}`).into(t, &created)
+	for _, ref := range []string{"agents", created.ID} {
+		operator, tenant := w.do("GET", "/v1/ops/networks/"+ref, w.ops, nil), w.do("GET", "/v1/projects/demo/networks/"+ref, w.token, nil)
+		if operator.status != 200 || tenant.status != 404 {
+			t.Errorf("%s: an operator gets %d, and a tenant %d", ref, operator.status, tenant.status)
+		}
+	}
+	if r := w.do("GET", "/v1/projects/demo/networks", w.token, nil); strings.Contains(string(r.body), "agents") {
+		t.Errorf("the tenant lists %s", r.body)
+	}
+	body := `{"name":"fresh","image":"debian","flavor":"small","networks":["agents"]}`
+	if r := w.do("POST", "/v1/projects/demo/vms", w.token, body, "Idempotency-Key", "k"); r.status != 404 {
+		t.Errorf("a create gets %d: %s", r.status, r.body)
+	}
+}

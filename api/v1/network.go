@@ -16,6 +16,8 @@ type CreateNetwork struct {
 	Clusters map[string]string `json:"clusters" doc:"Maps each cluster to its provider network: a bridge (vmbr0, or vmbr0:12 for a VLAN), port group, switch or libvirt network"`
 
 	AllocationRange hcp.AddressRange `json:"allocation_range,omitempty" doc:"IP addresses within cidr that HCP hands out, such as 10.0.0.100-10.0.0.200"`
+
+	ServicesOnly bool `json:"services_only,omitempty" doc:"Only the VMs of managed services can use it, and tenants do not see it"`
 }
 
 // UpdateNetwork changes a network.
@@ -46,6 +48,8 @@ type OpsNetwork struct {
 	On map[hcp.ClusterID]string `json:"on" doc:"Maps each cluster ID to its provider network"`
 	// Unchecked is said once, to whoever publishes it.
 	Unchecked []string `json:"unchecked,omitempty" doc:"Names of the clusters on which the provider network could not be verified"`
+
+	ServicesOnly bool `json:"services_only,omitempty" doc:"Only the VMs of managed services can use it, and tenants do not see it"`
 }
 
 // NetworkAddress is a fixed address that is taken.

@@ -198,7 +198,7 @@ func planNetwork(w *World, d Document) Change {
 	if !there {
 		c.begin()
 		in := v1.CreateNetwork{Name: c.Name, Zone: want.Zone, CIDR: want.CIDR, Gateway: want.Gateway, DNS: want.DNS, Clusters: want.Clusters,
-			AllocationRange: want.AllocationRange}
+			AllocationRange: want.AllocationRange, ServicesOnly: want.ServicesOnly}
 		c.call("create", func(ctx context.Context, at Clients) error {
 			_, err := at.Ops.CreateNetwork(ctx, in)
 			return err
@@ -274,6 +274,7 @@ func (w *World) network(d Document) (v1.OpsNetwork, bool) {
 // networkSpec writes a network as a file does.
 func (w *World) networkSpec(n v1.OpsNetwork) Network {
 	s := Network{Zone: n.Zone, CIDR: n.CIDR, Gateway: n.Gateway, DNS: n.DNS, Clusters: map[string]string{}, AllocationRange: n.AllocationRange}
+	s.ServicesOnly = n.ServicesOnly
 	for id, on := range n.On {
 		name := string(id)
 		if cl, known := named(w.ops.clusters, name, clusterKey); known {

@@ -114,4 +114,6 @@ type Network struct {
 	Clusters map[string]string `json:"clusters" doc:"Maps each cluster to its backing network: a bridge, port group, switch or libvirt network"`
 
 	AllocationRange hcp.AddressRange `json:"allocation_range,omitempty" doc:"IP addresses within cidr that HCP hands out, such as 10.0.0.100-10.0.0.200"`
+
+	ServicesOnly bool `json:"services_only,omitempty" doc:"Only the VMs of managed services can use it, and tenants do not see it"`
 }

@@ -86,6 +86,9 @@ const FormatFlowFlush Format = "flow-flush"
 // Earlier releases would ignore such a binding, and let such an account have roles elsewhere.
 const FormatProjectAccess Format = "project-access"
 
+// FormatServiceNetworks allows Network.ServicesOnly. Earlier releases would let tenants use such a network.
+const FormatServiceNetworks Format = "service-networks"
+
 // Formats lists the formats that this release supports. A format is never removed from the list.
 func Formats() []Format {
 	return []Format{
@@ -105,6 +108,7 @@ func Formats() []Format {
 		FormatRuleLists,
 		FormatScopedKeys,
 		FormatScopedNames,
+		FormatServiceNetworks,
 		FormatShortVolumeNames,
 		FormatStorageMigration,
 		FormatVMCopies,

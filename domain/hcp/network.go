@@ -31,6 +31,13 @@ type Network struct {
 	CreatedAt time.Time            `json:"created_at"`
 	// AllocationRange is where automatic addresses come from. Without it, there are none.
 	AllocationRange AddressRange `json:"allocation_range,omitempty"`
+	// ServicesOnly reserves the network for the VMs of managed services.
+	ServicesOnly bool `json:"services_only,omitempty"`
+}
+
+// IsHiddenFrom reports whether a project can neither see nor use the network. An operator has no project.
+func (n Network) IsHiddenFrom(project ProjectID) bool {
+	return n.ServicesOnly && project != "" && !project.IsSystem()
 }
 
 // NIC is one network card of a VM.

@@ -41,7 +41,7 @@ func (s *Service) checkNetworks(ctx context.Context, p *plan) error {
 	if len(names) == 0 {
 		return nil
 	}
-	rows, err := s.Catalog.Networks.List(ctx)
+	rows, err := s.Catalog.NetworksOf(ctx, p.vm.Project)
 	if err != nil {
 		return err
 	}

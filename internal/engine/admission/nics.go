@@ -98,7 +98,7 @@ func (s *Service) networkOrSubnetOf(ctx context.Context, vm hcp.VM, ref string) 
 // networkOf finds a network that the VM can be attached to where it is.
 func (s *Service) networkOf(ctx context.Context, vm hcp.VM, name string) (hcp.Network, error) {
 	for range 2 {
-		rows, err := s.Catalog.Networks.List(ctx)
+		rows, err := s.Catalog.NetworksOf(ctx, vm.Project)
 		if err != nil {
 			return hcp.Network{}, err
 		}

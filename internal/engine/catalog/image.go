@@ -8,9 +8,9 @@ import (
 	"github.com/lotuscloud/hcp/persistence"
 )
 
-// IsPublished reports whether the image is an operator's, and a project may know of it.
+// IsPublished reports whether the image is an operator's, and a project may know of it. A system project knows of all.
 func IsPublished(i hcp.Image, to hcp.Project) bool {
-	return i.Owner == nil && i.State.IsUsable() && i.SeenBy(to.Org)
+	return i.Owner == nil && i.State.IsUsable() && (i.SeenBy(to.Org) || to.ID.IsSystem())
 }
 
 // Image finds an image that a project can use, given its name, ID or LRN.

@@ -2,6 +2,7 @@ package catalog
 
 import (
 	"context"
+	"slices"
 
 	"golang.org/x/text/unicode/norm"
 
@@ -69,4 +70,10 @@ func (c *Catalog) Group(ctx context.Context, project hcp.ProjectID, value string
 		err = hcp.NotFound("placement group")
 	}
 	return r, err
+}
+
+// NetworksOf returns the networks that a project can see and use. project is empty for an operator.
+func (c *Catalog) NetworksOf(ctx context.Context, project hcp.ProjectID) ([]Row[hcp.Network], error) {
+	rows, err := c.Networks.List(ctx)
+	return slices.DeleteFunc(slices.Clone(rows), func(r Row[hcp.Network]) bool { return r.Value.IsHiddenFrom(project) }), err
 }

@@ -92,6 +92,7 @@ func networkCreate(a *command.App) *cobra.Command {
 	cmd.Flags().StringVar((*string)(&in.AllocationRange), "allocation-range", "", allocationRangeHelp)
 	cmd.Flags().StringVar(&in.Gateway, "gateway", "", "default gateway for VMs with a static IP address")
 	cmd.Flags().StringSliceVar(&in.DNS, "dns", nil, "DNS servers for VMs with a static IP address")
+	cmd.Flags().BoolVar(&in.ServicesOnly, "services-only", false, "reserve it for the VMs of managed services, and hide it from tenants")
 	clusters := cmd.Flags().StringArray("cluster", nil, "backing bridge, port group, switch or libvirt network, as cluster=NAME (repeatable)")
 	a.CompleteFlag(cmd, "zone", a.ZoneNames)
 	flag := command.KeyFlag(cmd)

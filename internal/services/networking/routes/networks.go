@@ -10,6 +10,7 @@ import (
 	"github.com/lotuscloud/hcp/api/auth"
 	v1 "github.com/lotuscloud/hcp/api/v1"
 	"github.com/lotuscloud/hcp/domain/hcp"
+	"github.com/lotuscloud/hcp/internal/engine/catalog"
 	"github.com/lotuscloud/hcp/internal/rest"
 	"github.com/lotuscloud/hcp/internal/text/canonical"
 	"github.com/lotuscloud/hcp/persistence"
@@ -52,6 +53,7 @@ func (s *handlers) networkRoutes() []rest.Route {
 func networkView(s *rest.Server, c *rest.Call, n hcp.Network) v1.OpsNetwork {
 	v := v1.OpsNetwork{On: n.On, Network: v1.Network{ID: n.ID, LRN: hcp.LRNOf("network", string(n.ID)), Name: n.Name, CIDR: n.CIDR, Gateway: n.Gateway,
 		DNS: append([]string{}, n.DNS...), CreatedAt: n.CreatedAt, AllocationRange: n.AllocationRange}}
+	v.ServicesOnly = n.ServicesOnly
 	if z, err := s.Catalog.Zones.Find(c.Ctx, string(n.Zone)); err == nil {
 		v.Zone = z.Value.Name
 	}
@@ -59,7 +61,7 @@ func networkView(s *rest.Server, c *rest.Call, n hcp.Network) v1.OpsNetwork {
 }
 
 func listNetworks(s *rest.Server, c *rest.Call) (rest.Answer, error) {
-	rows, err := s.Catalog.Networks.List(c.Ctx)
+	rows, err := s.Catalog.NetworksOf(c.Ctx, c.Project.ID)
 	if err != nil {
 		return rest.Answer{}, err
 	}
@@ -89,6 +91,11 @@ func (s *handlers) createNetwork(c *rest.Call) (rest.Answer, error) {
 	}
 	n := hcp.Network{ID: rest.NewID[hcp.NetworkID](s.Server, hcp.KindNetwork), Name: name, Zone: z.ID, CreatedAt: c.Now(),
 		CIDR: canonical.IP(in.CIDR), Gateway: canonical.IP(in.Gateway), AllocationRange: in.AllocationRange.Canonical()}
+	if n.ServicesOnly = in.ServicesOnly; n.ServicesOnly {
+		if err := catalog.RequireFormat(c.Ctx, s.Store, hcp.FormatServiceNetworks, "a network cannot be reserved for services"); err != nil {
+			return rest.Answer{}, err
+		}
+	}
 	for _, server := range in.DNS {
 		n.DNS = append(n.DNS, canonical.IP(server))
 	}
@@ -170,12 +177,15 @@ func repeatedCluster(cl hcp.Cluster) error {
 // zone has it.
 func theNetwork(s *rest.Server, c *rest.Call) (rest.Row[hcp.Network], error) {
 	r, absent := rest.FindFresh(c, s.Catalog.Networks, "network", "network")
+	if r.Value.IsHiddenFrom(c.Project.ID) {
+		return rest.Row[hcp.Network]{}, hcp.NotFound("network")
+	}
 	if !hcp.IsCode(absent, hcp.CodeNotFound) {
 		return r, absent
 	}
 	s.Catalog.Networks.Forget()
-	rows, err := s.Catalog.Networks.List(c.Ctx)
-	named := slices.DeleteFunc(slices.Clone(rows),
+	rows, err := s.Catalog.NetworksOf(c.Ctx, c.Project.ID)
+	named := slices.DeleteFunc(rows,
 		func(r rest.Row[hcp.Network]) bool { return r.Value.Name != norm.NFC.String(c.Params["network"]) })
 	switch {
 	case err != nil:
