@@ -83,30 +83,26 @@ func (s *spec) readCluster(ctx context.Context) (cluster, error) {
 // reader returns the member that serves the read endpoint.
 func (c cluster) reader(isSynchronous bool) string {
 	for _, name := range slices.Sorted(maps.Keys(c.members)) {
-		if c.isCandidate(name, isSynchronous) {
+		m := c.members[name]
+		isCurrent := m.Timeline >= c.members[c.leader].Timeline
+		if isSynchronous {
+			isCurrent = slices.Contains(c.synchronous, name)
+		}
+		if name != c.leader && m.State == "running" && isCurrent {
 			return name
 		}
 	}
 	return c.leader
 }
 
-// isCandidate reports whether a replica could take over.
-func (c cluster) isCandidate(name string, isSynchronous bool) bool {
-	m := c.members[name]
-	isCurrent := m.Timeline >= c.members[c.leader].Timeline
-	if isSynchronous {
-		isCurrent = slices.Contains(c.synchronous, name)
-	}
-	return name != c.leader && m.State == "running" && isCurrent
-}
-
 func patroniSettings(s *spec, disk int64) object {
 	parameters := sharedParameters(s)
 	// Patroni drops the slot of an absent member, so this is what a replica can catch up from after a reboot.
 	parameters["wal_keep_size"] = megabytes(min(max(disk/20, 128*mib), 8*gib))
-	// Patroni switches over only to a synchronous replica.
+	// The target of a switchover must be synchronous, or it could be promoted before it has the last commit.
+	isSwitching := slices.ContainsFunc(s.Tasks, func(t postgres.Task) bool { return t.Type == postgres.TaskSwitchover })
 	synchronous := 1
-	if slices.ContainsFunc(s.Tasks, func(t postgres.Task) bool { return t.Type == postgres.TaskSwitchover }) {
+	if isSwitching {
 		synchronous = max(len(s.Peers)-1, 1)
 	}
 	return object{
@@ -117,7 +113,7 @@ func patroniSettings(s *spec, disk int64) object {
 		"primary_start_timeout":   leaderTTL.Seconds(),
 		"maximum_lag_on_failover": maxLag,
 		"failsafe_mode":           s.isSingle(),
-		"synchronous_mode":        s.IsSynchronous,
+		"synchronous_mode":        s.IsSynchronous || isSwitching,
 		"synchronous_mode_strict": s.IsSynchronous,
 		"synchronous_node_count":  synchronous,
 		"postgresql":              object{"parameters": parameters},

@@ -43,7 +43,7 @@ func settings(s *spec, m machine) string {
 		"default_transaction_read_only": strconv.FormatBool(m.isNearlyFull),
 	}
 	if s.Backups != nil {
-		values["archive_command"] = imageDir + "/archive.sh %p"
+		values["archive_command"] = imageDir + "/pgbackrest-push.sh %p"
 	}
 	for _, database := range s.Databases {
 		if slices.Contains(database.Extensions, "pg_stat_statements") {

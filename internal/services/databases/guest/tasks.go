@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"slices"
 	"time"
 
 	"github.com/jackc/pgx/v5"
@@ -145,7 +146,7 @@ func (r *role) switchOver(ctx context.Context, s *spec, target string, from orig
 	}
 	err := r.await(ctx, time.Minute, target+" to catch up with the primary", func() (bool, error) {
 		c, err := s.readCluster(ctx)
-		return err == nil && c.isCandidate(target, s.IsSynchronous), nil
+		return err == nil && slices.Contains(c.synchronous, target), nil
 	})
 	if err != nil {
 		return err

@@ -1,5 +1,6 @@
 #!/bin/bash
-# archive.sh PATH is PostgreSQL's archive_command. A file stays on the volume until this succeeds.
+# pgbackrest-push.sh PATH is PostgreSQL's archive_command, which pgBackRest requires to contain its name.
+# A file stays on the volume until this succeeds.
 
 # A shutdown must not wait for an unreachable object store.
 limit=0
