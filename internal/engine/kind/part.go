@@ -145,6 +145,7 @@ func (d Definition[S, T]) applying(step JobStep, selects func(Object[S, T], Slot
 		}
 		wanted := Wanted{Parts: d.Parts(o), Selects: func(s Slot) bool { return selects(o, s) }}
 		if d.CheckSpare != nil {
+			o.Job = job
 			wanted.CheckSpare = func(ctx context.Context, s Slot) error { return d.CheckSpare(ctx, o, s) }
 		}
 		return wanted, nil
