@@ -40,7 +40,7 @@ func ProveRollback(t *testing.T, kinds kind.Registry, name string, check Check, 
 func (p *proof) prove(name string) {
 	p.kind, _ = p.kinds.Named(name)
 	p.createReferenced(p.kind)
-	p.before, p.vmsBefore = len(p.Settle()), len(p.VMs())
+	p.before, p.vmsBefore = p.Settle(), len(p.VMs())
 	for _, verb := range p.kind.Verbs {
 		switch {
 		case verb.Name == resource.Update:
@@ -76,7 +76,7 @@ type proof struct {
 	kind      kind.Kind
 	check     Check
 	strikes   []strike
-	before    int // resources that exist between runs
+	before    []resource.Resource // those that exist between runs
 	vmsBefore int
 	runs      int
 }
@@ -159,15 +159,15 @@ func (p *proof) run(f *faults) (ending string) {
 		ending = p.repeat(f, answer)
 	}
 	left := p.Settle()
-	for _, r := range left[:len(left)-p.before] {
-		if r.Parent == "" {
+	for _, r := range left {
+		if r.Parent == "" && !slices.ContainsFunc(p.before, func(old resource.Resource) bool { return old.ID == r.ID }) {
 			_, err := p.Submit(r.Kind, resource.Delete, r.ID, nil)
 			p.must(err)
 			p.Settle()
 		}
 	}
-	if left = p.verify(p.Settle()); len(left) != p.before {
-		p.t.Fatalf("%s: after the delete there are %d resources, want %d", f, len(left), p.before)
+	if left = p.verify(p.Settle()); len(left) != len(p.before) {
+		p.t.Fatalf("%s: after the delete there are %d resources, want %d", f, len(left), len(p.before))
 	}
 	if vms := p.VMs(); len(vms) != p.vmsBefore {
 		p.t.Fatalf("%s: after the delete there are %d VMs, want %d", f, len(vms), p.vmsBefore)
