@@ -1,0 +1,174 @@
+package servicevms
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"net/netip"
+	"strings"
+
+	"github.com/lotuscloud/hcp/domain/hcp"
+	"github.com/lotuscloud/hcp/internal/engine/catalog"
+	"github.com/lotuscloud/hcp/internal/engine/kind"
+	"github.com/lotuscloud/hcp/internal/services/networking"
+	"github.com/lotuscloud/hcp/persistence"
+)
+
+// Admit validates the fields that all groups have, and normalizes the allowed ranges in place.
+func (s Spec) Admit() error {
+	_, isWindow := parseWindow(s.MaintenanceWindow)
+	switch {
+	case s.Members != 1 && s.Members != MaxMembers:
+		return hcp.InvalidField("/members", "out_of_range", "members must be 1 or 3")
+	case s.StorageGiB < 1:
+		return hcp.InvalidField("/storage_gib", "out_of_range", "storage_gib must be at least 1")
+	case s.MaxStorageGiB < s.StorageGiB:
+		return hcp.InvalidField("/max_storage_gib", "out_of_range", "max_storage_gib must be at least storage_gib")
+	case !isWindow:
+		return hcp.InvalidField("/maintenance_window", "invalid_window", "maintenance_window must be a day and a time in UTC, such as sun:03:00")
+	}
+	for i, text := range s.AllowedCIDRs {
+		cidr, err := netip.ParsePrefix(strings.TrimSpace(text))
+		if err != nil || !cidr.Addr().Is4() || cidr != cidr.Masked() {
+			return hcp.InvalidField("/allowed_cidrs", "invalid_cidr",
+				"each of allowed_cidrs must be an IPv4 range without host bits, such as 10.0.1.0/24 or 10.0.1.5/32")
+		}
+		s.AllowedCIDRs[i] = cidr.String()
+	}
+	return nil
+}
+
+// Prepare is part of the kind's Prepare. It refuses what a job would find out only after it has taken a member away.
+func (g Group[S, T, C]) Prepare(ctx context.Context, o *kind.Object[S, T], env kind.Env) error {
+	spec, state := g.Of(o)
+	var stored Spec
+	if o.Stored != nil {
+		stored, _ = g.Of(&kind.Object[S, T]{Spec: *o.Stored})
+	} else if err := g.place(ctx, o, env); err != nil {
+		return err
+	}
+	if state.Offering != "" {
+		env.Connect(hcp.EdgeBelongsTo, state.Offering)
+	}
+	if err := state.measureVolumes(ctx, env.Store, o.Project, o.PartID); err != nil {
+		return err
+	}
+	if has := state.StorageGiB(); spec.StorageGiB < min(stored.StorageGiB, has) {
+		return hcp.InvalidField("/storage_gib", "cannot_shrink", fmt.Sprintf("the volumes have %d GiB, and cannot shrink", has))
+	}
+	if o.Stored == nil || spec.Flavor != stored.Flavor {
+		flavor, err := catalog.Ref(ctx, env.Store, o.Project, spec.Flavor, "flavor")
+		if err == nil {
+			state.Wanted, err = g.shapeOf(ctx, env.Store, state, state.Proven.Image, flavor)
+		}
+		if err != nil {
+			return err
+		}
+	} else if o.ObservedGeneration == o.Generation { // Otherwise it continues a resize that has failed.
+		state.Wanted = shape{}
+	}
+	return checkQuota(ctx, env.Store, o, spec, state)
+}
+
+func (g Group[S, T, C]) place(ctx context.Context, o *kind.Object[S, T], env kind.Env) error {
+	spec, state := g.Of(o)
+	subnet, err := networking.Get[networking.SubnetSpec, networking.SubnetStatus](ctx, env.Store, o.Project, networking.KindSubnet, spec.Subnet)
+	if err != nil {
+		return err
+	}
+	if !subnet.Spec.CIDRs()[0].Addr().Is4() {
+		return hcp.InvalidField("/subnet", "needs_ipv4", "the subnet must have an IPv4 range")
+	}
+	state.Zone, state.CIDR = hcp.ZoneID(subnet.Status.ZoneID), subnet.Spec.CIDR
+	found, err := findSite(ctx, env.Store, g.Service, state.Zone, "")
+	state.Offering = found.id
+	for i := range spec.Members {
+		state.Members = append(state.Members, memberState{Name: fmt.Sprint("m", i+1)})
+	}
+	return err
+}
+
+func (r Role[C]) siteOf(ctx context.Context, store persistence.Store, state *State) (site, error) {
+	if state.Offering == "" {
+		return simulatedSite(), nil
+	}
+	return findSite(ctx, store, r.Service, state.Zone, state.Offering)
+}
+
+// imageOf returns the preferred image while that is usable, and otherwise the service's current one.
+func (r Role[C]) imageOf(ctx context.Context, store persistence.Store, state *State, preferred hcp.ImageID) (hcp.Image, error) {
+	at, err := r.siteOf(ctx, store, state)
+	if err != nil {
+		return hcp.Image{}, err
+	}
+	for _, ref := range []string{cmp.Or(string(preferred), at.Image), at.Image} {
+		image, _, err := read[hcp.Image](ctx, store, persistence.RecordImage, ref)
+		isEverywhere := true
+		for cluster := range at.network.On {
+			isEverywhere = isEverywhere && image.Artefacts[cluster] != ""
+		}
+		if err != nil || isUsable(image) && (isEverywhere || image.ID == preferred) {
+			return image, err
+		}
+	}
+	return hcp.Image{}, hcp.Errorf(hcp.CodeConflict, "service_not_ready", "the image for %s is not available", r.Service).
+		WithHint("ask the operator to run hcpctl managed-service preflight")
+}
+
+// shapeOf checks that a VM can be created with a flavor.
+func (r Role[C]) shapeOf(ctx context.Context, store persistence.Store, state *State, preferred hcp.ImageID, flavor string) (shape, error) {
+	image, imageErr := r.imageOf(ctx, store, state, preferred)
+	f, _, err := read[hcp.Flavor](ctx, store, persistence.RecordFlavor, flavor)
+	switch least := max(r.MinMemoryMiB, image.MinMemory); {
+	case cmp.Or(imageErr, err) != nil:
+		return shape{}, cmp.Or(imageErr, err)
+	case f.ID == "":
+		return shape{}, catalog.InField(hcp.NotFound("flavor"), "/flavor")
+	case f.Retired:
+		return shape{}, hcp.InvalidField("/flavor", "flavor_retired", "the flavor is retired, so no member can get a new VM; choose another")
+	case f.MemoryMiB < least:
+		return shape{}, hcp.InvalidField("/flavor", "flavor_too_small", fmt.Sprintf("the flavor must have at least %d MiB of memory", least))
+	}
+	return shape{Image: image.ID, Flavor: f.ID, DiskGiB: max(f.DiskGiB, image.MinDisk)}, nil
+}
+
+// checkQuota refuses a shape for which the quota would run out between the delete of a VM and the create of the next.
+// That also happens if the quota has been lowered below the usage.
+func checkQuota[S, T any](ctx context.Context, store persistence.Store, o *kind.Object[S, T], spec Spec, state *State) error {
+	to, _, err := read[hcp.Flavor](ctx, store, persistence.RecordFlavor, string(state.Wanted.Flavor))
+	if err != nil {
+		return err
+	}
+	more := map[hcp.Resource]int{}
+	for _, m := range state.Members {
+		if spec.StorageGiB > m.StorageGiB {
+			more[hcp.ResourceStorageGiB] += spec.StorageGiB - m.StorageGiB
+		}
+		if !state.isOutdated(m) {
+			continue
+		}
+		seen, err := see(ctx, store, o.Project, kind.VM, o.PartID(kind.Slot(m.Name)))
+		if err != nil {
+			return err
+		}
+		vms, vcpus, memory, disk := 1, to.VCPUs, to.MemoryMiB, state.Wanted.DiskGiB
+		if seen.Exists() {
+			from := seen.VM.VM.Flavor
+			vms, vcpus, memory, disk = 0, vcpus-from.VCPUs, memory-from.MemoryMiB, disk-m.Shape.DiskGiB
+		}
+		more[hcp.ResourceVMs] += vms
+		more[hcp.ResourceRunningVMs] += vms
+		more[hcp.ResourceVCPUs] += vcpus
+		more[hcp.ResourceMemoryMiB] += memory
+		more[hcp.ResourceStorageGiB] += disk
+	}
+	uses, err := store.Quota(ctx, hcp.SubjectsOf(o.Org, o.Project, o.Owner))
+	for _, use := range uses {
+		for _, line := range use.Lines {
+			if n, isNeeded := more[line.Resource]; isNeeded && !line.Limit.Allows(line.Used, int64(n)) {
+				return hcp.QuotaRefusal(use.Subject, line.Resource, line.Limit, line.Used, int64(n))
+			}
+		}
+	}
+	return err
+}

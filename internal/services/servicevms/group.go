@@ -1,0 +1,179 @@
+package servicevms
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"slices"
+
+	"github.com/lotuscloud/hcp/domain/hcp"
+	"github.com/lotuscloud/hcp/internal/engine/kind"
+	"github.com/lotuscloud/hcp/internal/services/networking"
+	"github.com/lotuscloud/hcp/internal/services/servicevms/protocol"
+	"github.com/lotuscloud/hcp/internal/services/volumes"
+)
+
+// MaxMembers is the size of a replicated group.
+const MaxMembers = 3
+
+// Group makes each resource of a kind a group of service VMs. S and T are the kind's spec and status.
+type Group[S, T, C any] struct {
+	Role[C]
+	// Of returns what a resource asks of its group, and the place in its private status for the group's state.
+	Of func(*kind.Object[S, T]) (Spec, *State)
+	// Initial returns the role's part of the first document.
+	Initial func(context.Context, *kind.Object[S, T]) (Desired[C], error)
+	// HandOver makes another member the leader, and its Undo withdraws that request.
+	HandOver kind.Step[S, T]
+}
+
+// Spec is what a resource asks of its group.
+type Spec struct {
+	Subnet, Flavor            string
+	Members                   int
+	StorageGiB, MaxStorageGiB int
+	AllowedCIDRs              []string // Defaults to the subnet.
+	MaintenanceWindow         string   // such as sun:03:00
+	// Secret is a secret field of the resource that never changes. The members' tokens derive from it.
+	Secret string
+}
+
+// State is what a resource stores about its group.
+type State struct {
+	Offering string     `json:"offering,omitempty"` // empty if the group is simulated
+	Zone     hcp.ZoneID `json:"zone,omitempty"`
+	CIDR     string     `json:"cidr,omitempty"` // of the subnet
+	Site     placement  `json:"site,omitzero"`
+	// Proven is the last shape in which all members have served, and Wanted the one that a job moves them to.
+	Proven  shape         `json:"proven,omitzero"`
+	Wanted  shape         `json:"wanted,omitzero"`
+	Members []memberState `json:"members,omitempty"`
+	// TriedImage is the target of the last upgrade.
+	TriedImage hcp.ImageID `json:"tried_image,omitempty"`
+	// Turn is the member that was replaced last, or is being replaced.
+	Turn string `json:"turn,omitempty"`
+	// HandingOver is the job that has begun a HandOver.
+	HandingOver hcp.JobID `json:"handing_over,omitempty"`
+
+	// CA is the group's certificate authority in PEM, and VirtualIPs has its addresses by name.
+	CA         string            `json:"ca,omitempty"`
+	VirtualIPs map[string]string `json:"virtual_ips,omitempty"`
+}
+
+// placement is what a new VM needs of the site.
+type placement struct {
+	Network     string   `json:"network,omitempty"`
+	IsStatic    bool     `json:"static,omitempty"`
+	SharesHosts bool     `json:"shares_hosts,omitempty"`
+	Endpoints   []string `json:"endpoints,omitempty"`
+	ServerKey   string   `json:"server_key,omitempty"`
+}
+
+// shape is what only a new VM can change.
+type shape struct {
+	Image   hcp.ImageID  `json:"image"`
+	Flavor  hcp.FlavorID `json:"flavor"`
+	DiskGiB int          `json:"disk_gib"`
+}
+
+type memberState struct {
+	Name       string `json:"name"`
+	Shape      shape  `json:"shape"`
+	StorageGiB int    `json:"storage_gib"`
+	// Revision counts the replacements of its VM, and Volume those of its volume.
+	Revision int `json:"revision,omitempty"`
+	Volume   int `json:"volume,omitempty"`
+	// IsChanging is set until its new VM has its volume and its document.
+	IsChanging bool `json:"changing,omitempty"`
+}
+
+func (m memberState) volumeSlot() kind.Slot {
+	return kind.Slot(fmt.Sprintf("%s-data%d", m.Name, m.Volume))
+}
+
+func (m memberState) token(secret string) string {
+	return hashOf(fmt.Sprint(m.Name, " ", m.Revision, " ", secret))
+}
+
+func addressSlot(name string) kind.Slot { return kind.Slot(name + "-ip") }
+
+// member returns nil for a name that is no member's.
+func (s *State) member(name string) *memberState {
+	if i := slices.IndexFunc(s.Members, func(m memberState) bool { return m.Name == name }); i >= 0 {
+		return &s.Members[i]
+	}
+	return nil
+}
+
+func (s *State) isOutdated(m memberState) bool {
+	return s.Wanted != (shape{}) && (m.Shape != s.Wanted || m.IsChanging)
+}
+
+// StorageGiB returns the size of the largest volume.
+func (s *State) StorageGiB() (gib int) {
+	for _, m := range s.Members {
+		gib = max(gib, m.StorageGiB)
+	}
+	return gib
+}
+
+// Parts is the kind's Parts: a VM and a volume for each member, and the virtual IPs.
+func (g Group[S, T, C]) Parts(o kind.Object[S, T]) (parts []kind.Part) {
+	spec, state := g.Of(&o)
+	var vms []kind.Slot
+	for _, m := range state.Members {
+		vm := kind.Slot(m.Name)
+		machine := kind.Part{Slot: vm, Kind: kind.VM, Body: state.vmBody(o.ID, spec, m), Revision: m.Revision}
+		if m.Revision == 0 {
+			machine.After = slices.Clone(vms) // Each is placed apart from those before it.
+		} else if volume := o.PartID(m.volumeSlot()); volume != "" {
+			machine.Body["near_volume"] = volume
+		}
+		attach := kind.Setting{Name: "vm", Requests: []kind.Request{{Verb: "attach", Body: kind.Body{"vm": vm}}}}
+		parts = append(parts, machine, kind.Part{
+			Slot:     m.volumeSlot(),
+			Kind:     volumes.KindVolume,
+			Body:     kind.Body{"size_gib": m.StorageGiB, "near_vm": vm},
+			Settings: []kind.Setting{attach},
+		})
+		if !m.IsChanging || m.Name == state.Turn { // A replacement that has failed must not block the next.
+			vms = append(vms, vm)
+		}
+	}
+	for _, name := range g.VirtualIPs {
+		parts = append(parts, kind.Part{Slot: addressSlot(name), Kind: networking.KindVirtualIP, Body: kind.Body{"subnet": spec.Subnet, "vms": vms}})
+	}
+	return parts
+}
+
+func (s *State) vmBody(group string, spec Spec, m memberState) kind.Body {
+	seed, _ := json.Marshal(protocol.Seed{ // Strings always encode.
+		Endpoints: s.Site.Endpoints, ServerKey: s.Site.ServerKey, Group: group, Member: m.Name, Token: m.token(spec.Secret),
+	})
+	body := kind.Body{
+		"image":         m.Shape.Image,
+		"flavor":        m.Shape.Flavor,
+		"disk_gib":      m.Shape.DiskGiB,
+		"networks":      []string{spec.Subnet},
+		"port_security": false, // The agent filters, which also works where a subnet is a VLAN.
+		"apart":         !s.Site.SharesHosts,
+		"user_data":     protocol.SeedPrefix + string(seed) + "\n",
+	}
+	if s.Site.Network != "" {
+		body["networks"] = []string{s.Site.Network, spec.Subnet}
+	}
+	if s.Site.IsStatic {
+		body["addresses"] = map[string]string{s.Site.Network: hcp.AutoAddress}
+	}
+	return body
+}
+
+// CheckSpare is the kind's CheckSpare. A member's former volume goes only when every member serves without it.
+func (g Group[S, T, C]) CheckSpare(ctx context.Context, o kind.Object[S, T], _ kind.Slot) error {
+	view, err := g.Look(ctx, &o)
+	if err == nil && (view.Leader().Name == "" || !view.allBut("", Member.IsHealthy)) {
+		return hcp.Errorf(hcp.CodeConflict, "part_has_data", "an old volume is kept, because not every member is healthy").
+			WithHint("replace that member, which also deletes the volume")
+	}
+	return err
+}
