@@ -507,6 +507,7 @@ const (
 	FormatRuleLists             = hcp.FormatRuleLists
 	FormatScopedKeys            = hcp.FormatScopedKeys
 	FormatScopedNames           = hcp.FormatScopedNames
+	FormatServiceNetworks       = hcp.FormatServiceNetworks
 	FormatShortVolumeNames      = hcp.FormatShortVolumeNames
 	FormatStorageMigration      = hcp.FormatStorageMigration
 	FormatVHDX                  = hcp.FormatVHDX

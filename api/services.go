@@ -8,6 +8,7 @@ import (
 	bucketsroutes "github.com/lotuscloud/hcp/internal/services/buckets/routes"
 	meteringroutes "github.com/lotuscloud/hcp/internal/services/metering/routes"
 	networkingroutes "github.com/lotuscloud/hcp/internal/services/networking/routes"
+	servicevmsroutes "github.com/lotuscloud/hcp/internal/services/servicevms/routes"
 	subscriptionsroutes "github.com/lotuscloud/hcp/internal/services/subscriptions/routes"
 	volumesroutes "github.com/lotuscloud/hcp/internal/services/volumes/routes"
 )
@@ -19,6 +20,7 @@ func serviceAreas(s *rest.Server) []rest.Area {
 		bucketsroutes.Area(s),
 		volumesroutes.Area(s),
 		backupsroutes.Area(s),
+		servicevmsroutes.Area(s),
 		meteringroutes.Area(s),
 	}
 }

@@ -6,6 +6,7 @@ import (
 	"github.com/lotuscloud/hcp/internal/clients/command"
 	backupscommands "github.com/lotuscloud/hcp/internal/services/backups/commands"
 	bucketscommands "github.com/lotuscloud/hcp/internal/services/buckets/commands"
+	databasescommands "github.com/lotuscloud/hcp/internal/services/databases/commands"
 	dnszonescommands "github.com/lotuscloud/hcp/internal/services/dnszones/commands"
 	meteringcommands "github.com/lotuscloud/hcp/internal/services/metering/commands"
 	networkingcommands "github.com/lotuscloud/hcp/internal/services/networking/commands"
@@ -20,6 +21,8 @@ func services() []command.Service {
 		networkingcommands.Service().Registered("Networking", "vpc", "subnet", "security-group", "security-group-rule", "load-balancer", "virtual-ip", "floating-ip", "route", "vpc-peering", "private-zone", "private-record"),
 		dnszonescommands.Service().Registered("DNS", "dns-zone", "dns-record"),
 		bucketscommands.Service().Registered("Object storage", "bucket", "storage-key"),
+		databasescommands.Service().Registered("Databases", "database", "database-user", "logical-database", "database-archive"),
+		command.Service{}.Registered("Managed services", "managed-service"),
 		subscriptionscommands.Service().Registered("Notifications", "subscription"),
 		meteringcommands.Service().Registered("Metering"),
 	}

@@ -113,3 +113,53 @@ func (p *Project) Backups() Resources[v1.Backup, v1.CreateBackup, v1.UpdateBacku
 func (p *Project) BackupSchedules() Resources[v1.BackupSchedule, v1.CreateBackupSchedule, v1.UpdateBackupSchedule] {
 	return ResourcesOf[v1.BackupSchedule, v1.CreateBackupSchedule, v1.UpdateBackupSchedule](p, "backup-schedules")
 }
+
+// ManagedServices returns the client for the resources of the kind managed-service.
+func (o *Ops) ManagedServices() Resources[v1.ManagedService, v1.CreateManagedService, v1.UpdateManagedService] {
+	return ResourcesOf[v1.ManagedService, v1.CreateManagedService, v1.UpdateManagedService](o.AsProject(), "managed-services")
+}
+
+// ManagedServicePreflight requests the read preflight. Check that a managed service has all that it needs.
+func (o *Ops) ManagedServicePreflight(ctx context.Context, ref string) (result v1.ManagedServicePreflight, err error) {
+	err = o.ManagedServices().Read(ctx, ref, "preflight", &result)
+	return result, err
+}
+
+// Databases returns the client for the project's resources of the kind database.
+func (p *Project) Databases() Resources[v1.Database, v1.CreateDatabase, v1.UpdateDatabase] {
+	return ResourcesOf[v1.Database, v1.CreateDatabase, v1.UpdateDatabase](p, "databases")
+}
+
+// ReplaceDatabase runs the verb replace. Give a member a new VM.
+func (p *Project) ReplaceDatabase(
+	ctx context.Context, ref string, args v1.DatabaseReplace, opts ...CallOption,
+) (Result[v1.Database], error) {
+	return p.Databases().DoWith(ctx, ref, "replace", args, opts...)
+}
+
+// DatabaseLogs requests the read logs. Show the last log lines of a database's members.
+func (p *Project) DatabaseLogs(ctx context.Context, ref string) (result v1.DatabaseLogs, err error) {
+	err = p.Databases().Read(ctx, ref, "logs", &result)
+	return result, err
+}
+
+// DatabaseMetrics requests the read metrics. Show the current metrics of a database's members.
+func (p *Project) DatabaseMetrics(ctx context.Context, ref string) (result v1.DatabaseMetrics, err error) {
+	err = p.Databases().Read(ctx, ref, "metrics", &result)
+	return result, err
+}
+
+// DatabaseUsers returns the client for the project's resources of the kind database-user.
+func (p *Project) DatabaseUsers() Resources[v1.DatabaseUser, v1.CreateDatabaseUser, v1.UpdateDatabaseUser] {
+	return ResourcesOf[v1.DatabaseUser, v1.CreateDatabaseUser, v1.UpdateDatabaseUser](p, "database-users")
+}
+
+// LogicalDatabases returns the client for the project's resources of the kind logical-database.
+func (p *Project) LogicalDatabases() Resources[v1.LogicalDatabase, v1.CreateLogicalDatabase, v1.UpdateLogicalDatabase] {
+	return ResourcesOf[v1.LogicalDatabase, v1.CreateLogicalDatabase, v1.UpdateLogicalDatabase](p, "logical-databases")
+}
+
+// DatabaseArchives returns the client for the project's resources of the kind database-archive.
+func (p *Project) DatabaseArchives() Resources[v1.DatabaseArchive, v1.CreateDatabaseArchive, v1.UpdateDatabaseArchive] {
+	return ResourcesOf[v1.DatabaseArchive, v1.CreateDatabaseArchive, v1.UpdateDatabaseArchive](p, "database-archives")
+}

@@ -947,3 +947,380 @@ type UpdateBackupSchedule struct {
 	// Neither create nor delete backups.
 	Paused *bool `json:"paused,omitempty"`
 }
+
+// ManagedService is a managed service. A managed service lets tenants create resources that run on service VMs, such as databases.
+type ManagedService struct {
+	hcp.ResourceView
+	// The service that the image was built for. It is one of postgres.
+	Engine string `json:"engine"`
+	// The name of the image. Members move to a new version of it in their maintenance window.
+	Image string `json:"image"`
+	// The name of the network on which members reach hcpd and the object storage. The service is enabled in each zone that has it.
+	Network string `json:"network"`
+	// The HOST:PORT at which members reach agents.listen of each node. A change applies to new VMs.
+	Endpoints []string `json:"endpoints"`
+	// Let the members of a group run on one host, whose failure then stops them all.
+	SharesHosts bool `json:"shares_hosts,omitempty"`
+}
+
+// CreateManagedService is the request to create a managed service.
+type CreateManagedService struct {
+	Name        string            `json:"name"`
+	Description string            `json:"description,omitempty"`
+	Labels      map[string]string `json:"labels,omitempty"`
+	// The service that the image was built for. It is one of postgres.
+	Engine string `json:"engine"`
+	// The name of the image. Members move to a new version of it in their maintenance window.
+	Image string `json:"image"`
+	// The name of the network on which members reach hcpd and the object storage. The service is enabled in each zone that has it.
+	Network string `json:"network"`
+	// The HOST:PORT at which members reach agents.listen of each node. A change applies to new VMs.
+	Endpoints []string `json:"endpoints"`
+	// Let the members of a group run on one host, whose failure then stops them all.
+	SharesHosts bool `json:"shares_hosts,omitempty"`
+}
+
+// UpdateManagedService is the request to update a managed service. Each field that is not nil replaces the stored one.
+type UpdateManagedService struct {
+	Name        *string            `json:"name,omitempty"`
+	Description *string            `json:"description,omitempty"`
+	Labels      *map[string]string `json:"labels,omitempty"`
+	// The name of the image. Members move to a new version of it in their maintenance window.
+	Image *string `json:"image,omitempty"`
+	// The HOST:PORT at which members reach agents.listen of each node. A change applies to new VMs.
+	Endpoints *[]string `json:"endpoints,omitempty"`
+	// Let the members of a group run on one host, whose failure then stops them all.
+	SharesHosts *bool `json:"shares_hosts,omitempty"`
+}
+
+// ManagedServicePreflight is the result of the read preflight of a managed service.
+type ManagedServicePreflight struct {
+	// What is missing.
+	Preflight []ManagedServicePreflightPreflight `json:"preflight,omitempty"`
+	// The result in one sentence.
+	Summary string `json:"summary,omitempty"`
+}
+
+// ManagedServicePreflightPreflight is an object in the field preflight of ManagedServicePreflight.
+type ManagedServicePreflightPreflight struct {
+	// What is wrong.
+	Problem string `json:"problem,omitempty"`
+	// What to do about it.
+	Remedy string `json:"remedy,omitempty"`
+}
+
+// Database is a database. A database is a PostgreSQL server that HCP runs, backs up and fails over.
+type Database struct {
+	hcp.ResourceView
+	// The database engine. It is one of postgres.
+	Engine string `json:"engine"`
+	// The subnet of its members and endpoints.
+	Subnet string `json:"subnet"`
+	// The flavor of each member. A change replaces them one at a time.
+	Flavor string `json:"flavor"`
+	// 1, or 3 for automatic failover. Defaults to 3, and cannot be changed.
+	Members int64 `json:"members,omitempty"`
+	// The minimum size of each member's volume, in GiB.
+	StorageGiB int64 `json:"storage_gib"`
+	// The size up to which the volumes grow by themselves. Defaults to four times storage_gib.
+	MaxStorageGiB int64 `json:"max_storage_gib,omitempty"`
+	// The IPv4 ranges that may connect. Defaults to the subnet.
+	AllowedCIDRs []string `json:"allowed_cidrs,omitempty"`
+	// The password of the user admin. Defaults to a random one, which is shown only once.
+	Password string `json:"password,omitempty"`
+	// With asynchronous, a commit does not wait for a replica, and a failover can lose it. Defaults to synchronous. It is one of synchronous, asynchronous.
+	Durability string `json:"durability,omitempty"`
+	// PostgreSQL parameters from the allow list, such as work_mem=16MB.
+	Parameters map[string]string `json:"parameters,omitempty"`
+	// Extensions from the allow list to create in the logical database app. Removing one here does not drop it.
+	Extensions []string `json:"extensions,omitempty"`
+	// The start, in UTC, of the four hours a week in which an upgrade may begin. Defaults to sun:03:00.
+	MaintenanceWindow string `json:"maintenance_window,omitempty"`
+	// Create it without an archive, and do not report that as a fault.
+	NoBackups bool `json:"no_backups,omitempty"`
+	// How many days back a restore can go. Defaults to 7.
+	BackupRetentionDays int64 `json:"backup_retention_days,omitempty"`
+	// The database or database archive whose data it starts with. An update can only clear it.
+	RestoreFrom string `json:"restore_from,omitempty"`
+	// The time to restore to (RFC 3339). Defaults to the end of the archive.
+	RestoreTime string `json:"restore_time,omitempty"`
+	// While true, requests to delete it, its logical databases or its archive are rejected.
+	DeletionProtection bool `json:"deletion_protection,omitempty"`
+	// The IP address that follows the primary. PostgreSQL is on port 5432, and PgBouncer on 6432.
+	Endpoint string `json:"endpoint,omitempty"`
+	// The IP address of a replica, or of the primary while no replica serves.
+	ReadEndpoint string `json:"read_endpoint,omitempty"`
+	// The certificate with which clients verify both endpoints, in PEM.
+	CaCertificate string `json:"ca_certificate,omitempty"`
+	// The version of PostgreSQL on the primary.
+	Version string `json:"version,omitempty"`
+	// The member that took writes last.
+	Primary string `json:"primary,omitempty"`
+	// The role and health of each member.
+	MemberStatus []DatabaseMemberStatus `json:"member_status,omitempty"`
+	// The present size of each member's volume, in GiB.
+	AllocatedGiB int64 `json:"allocated_gib,omitempty"`
+	// The logical databases that PostgreSQL has.
+	LogicalDatabases []string `json:"logical_databases,omitempty"`
+	// The ID of the database archive that has its backups.
+	Archive string `json:"archive,omitempty"`
+	// When the last base backup finished.
+	LastBackupAt string `json:"last_backup_at,omitempty"`
+}
+
+// CreateDatabase is the request to create a database.
+type CreateDatabase struct {
+	Name        string            `json:"name"`
+	Description string            `json:"description,omitempty"`
+	Labels      map[string]string `json:"labels,omitempty"`
+	// The database engine. It is one of postgres.
+	Engine string `json:"engine"`
+	// The subnet of its members and endpoints.
+	Subnet string `json:"subnet"`
+	// The flavor of each member. A change replaces them one at a time.
+	Flavor string `json:"flavor"`
+	// 1, or 3 for automatic failover. Defaults to 3, and cannot be changed.
+	Members int64 `json:"members,omitempty"`
+	// The minimum size of each member's volume, in GiB.
+	StorageGiB int64 `json:"storage_gib"`
+	// The size up to which the volumes grow by themselves. Defaults to four times storage_gib.
+	MaxStorageGiB int64 `json:"max_storage_gib,omitempty"`
+	// The IPv4 ranges that may connect. Defaults to the subnet.
+	AllowedCIDRs []string `json:"allowed_cidrs,omitempty"`
+	// The password of the user admin. Defaults to a random one, which is shown only once.
+	Password string `json:"password,omitempty"`
+	// With asynchronous, a commit does not wait for a replica, and a failover can lose it. Defaults to synchronous. It is one of synchronous, asynchronous.
+	Durability string `json:"durability,omitempty"`
+	// PostgreSQL parameters from the allow list, such as work_mem=16MB.
+	Parameters map[string]string `json:"parameters,omitempty"`
+	// Extensions from the allow list to create in the logical database app. Removing one here does not drop it.
+	Extensions []string `json:"extensions,omitempty"`
+	// The start, in UTC, of the four hours a week in which an upgrade may begin. Defaults to sun:03:00.
+	MaintenanceWindow string `json:"maintenance_window,omitempty"`
+	// Create it without an archive, and do not report that as a fault.
+	NoBackups bool `json:"no_backups,omitempty"`
+	// How many days back a restore can go. Defaults to 7.
+	BackupRetentionDays int64 `json:"backup_retention_days,omitempty"`
+	// The database or database archive whose data it starts with. An update can only clear it.
+	RestoreFrom string `json:"restore_from,omitempty"`
+	// The time to restore to (RFC 3339). Defaults to the end of the archive.
+	RestoreTime string `json:"restore_time,omitempty"`
+	// While true, requests to delete it, its logical databases or its archive are rejected.
+	DeletionProtection bool `json:"deletion_protection,omitempty"`
+}
+
+// UpdateDatabase is the request to update a database. Each field that is not nil replaces the stored one.
+type UpdateDatabase struct {
+	Name        *string            `json:"name,omitempty"`
+	Description *string            `json:"description,omitempty"`
+	Labels      *map[string]string `json:"labels,omitempty"`
+	// The flavor of each member. A change replaces them one at a time.
+	Flavor *string `json:"flavor,omitempty"`
+	// 1, or 3 for automatic failover. Defaults to 3, and cannot be changed.
+	Members *int64 `json:"members,omitempty"`
+	// The minimum size of each member's volume, in GiB.
+	StorageGiB *int64 `json:"storage_gib,omitempty"`
+	// The size up to which the volumes grow by themselves. Defaults to four times storage_gib.
+	MaxStorageGiB *int64 `json:"max_storage_gib,omitempty"`
+	// The IPv4 ranges that may connect. Defaults to the subnet.
+	AllowedCIDRs *[]string `json:"allowed_cidrs,omitempty"`
+	// The password of the user admin. Defaults to a random one, which is shown only once.
+	Password *string `json:"password,omitempty"`
+	// With asynchronous, a commit does not wait for a replica, and a failover can lose it. Defaults to synchronous. It is one of synchronous, asynchronous.
+	Durability *string `json:"durability,omitempty"`
+	// PostgreSQL parameters from the allow list, such as work_mem=16MB.
+	Parameters *map[string]string `json:"parameters,omitempty"`
+	// Extensions from the allow list to create in the logical database app. Removing one here does not drop it.
+	Extensions *[]string `json:"extensions,omitempty"`
+	// The start, in UTC, of the four hours a week in which an upgrade may begin. Defaults to sun:03:00.
+	MaintenanceWindow *string `json:"maintenance_window,omitempty"`
+	// Create it without an archive, and do not report that as a fault.
+	NoBackups *bool `json:"no_backups,omitempty"`
+	// How many days back a restore can go. Defaults to 7.
+	BackupRetentionDays *int64 `json:"backup_retention_days,omitempty"`
+	// The database or database archive whose data it starts with. An update can only clear it.
+	RestoreFrom *string `json:"restore_from,omitempty"`
+	// The time to restore to (RFC 3339). Defaults to the end of the archive.
+	RestoreTime *string `json:"restore_time,omitempty"`
+	// While true, requests to delete it, its logical databases or its archive are rejected.
+	DeletionProtection *bool `json:"deletion_protection,omitempty"`
+}
+
+// DatabaseMemberStatus is an object in the field member_status of Database.
+type DatabaseMemberStatus struct {
+	// The member's name.
+	Name string `json:"name,omitempty"`
+	// Its role. It is one of primary, synchronous-replica, replica, unknown.
+	Role string `json:"role,omitempty"`
+	// Its health. A silent member does not report, but may still serve. It is one of healthy, unhealthy, silent, lost.
+	Health string `json:"health,omitempty"`
+	// Its own IP address, which changes when it is replaced.
+	Address string `json:"address,omitempty"`
+}
+
+// DatabaseReplace has the arguments of the verb replace of a database.
+type DatabaseReplace struct {
+	// The name of a member, such as m2.
+	Member string `json:"member"`
+	// Copy the data from the other members to an empty volume, and then delete the member's old one.
+	NewVolume bool `json:"new_volume,omitempty"`
+}
+
+// DatabaseLogs is the result of the read logs of a database.
+type DatabaseLogs struct {
+	// The last 100 lines of each member, as of its last report.
+	Logs []DatabaseLogsLogs `json:"logs,omitempty"`
+}
+
+// DatabaseLogsLogs is an object in the field logs of DatabaseLogs.
+type DatabaseLogsLogs struct {
+	// The member's name.
+	Member string `json:"member,omitempty"`
+	// The line.
+	Text string `json:"text,omitempty"`
+}
+
+// DatabaseMetrics is the result of the read metrics of a database.
+type DatabaseMetrics struct {
+	// The metrics of each member that reports.
+	Metrics []DatabaseMetricsMetrics `json:"metrics,omitempty"`
+}
+
+// DatabaseMetricsMetrics is an object in the field metrics of DatabaseMetrics.
+type DatabaseMetricsMetrics struct {
+	// The member's name.
+	Member string `json:"member,omitempty"`
+	// The metric.
+	Name string `json:"name,omitempty"`
+	// Its value.
+	Value int64 `json:"value,omitempty"`
+	// When the member reported it.
+	ReportedAt string `json:"reported_at,omitempty"`
+}
+
+// DatabaseUser is a database user. A database user can log in to a database. Its password is shown only once.
+type DatabaseUser struct {
+	hcp.ResourceView
+	// The database that it logs in to.
+	Database string `json:"database"`
+	// Its password. Defaults to a random one, which is shown only once.
+	Password string `json:"password,omitempty"`
+	// Its name in PostgreSQL, which is its first name with underscores for hyphens.
+	SqlName string `json:"sql_name,omitempty"`
+}
+
+// CreateDatabaseUser is the request to create a database user.
+type CreateDatabaseUser struct {
+	Name        string            `json:"name"`
+	Description string            `json:"description,omitempty"`
+	Labels      map[string]string `json:"labels,omitempty"`
+	// The database that it logs in to.
+	Database string `json:"database"`
+	// Its password. Defaults to a random one, which is shown only once.
+	Password string `json:"password,omitempty"`
+}
+
+// UpdateDatabaseUser is the request to update a database user. Each field that is not nil replaces the stored one.
+type UpdateDatabaseUser struct {
+	Name        *string            `json:"name,omitempty"`
+	Description *string            `json:"description,omitempty"`
+	Labels      *map[string]string `json:"labels,omitempty"`
+	// Its password. Defaults to a random one, which is shown only once.
+	Password *string `json:"password,omitempty"`
+}
+
+// LogicalDatabase is a logical database. A logical database is a set of tables within a database, as CREATE DATABASE makes it. Deleting it drops them.
+type LogicalDatabase struct {
+	hcp.ResourceView
+	// The database that it is in.
+	Database string `json:"database"`
+	// The database user who owns it. Defaults to admin.
+	User string `json:"user,omitempty"`
+	// Extensions from the allow list to create in it. Removing one here does not drop it.
+	Extensions []string `json:"extensions,omitempty"`
+	// While true, delete requests are rejected.
+	DeletionProtection bool `json:"deletion_protection,omitempty"`
+	// Its name in PostgreSQL, which is its first name with underscores for hyphens.
+	SqlName string `json:"sql_name,omitempty"`
+}
+
+// CreateLogicalDatabase is the request to create a logical database.
+type CreateLogicalDatabase struct {
+	Name        string            `json:"name"`
+	Description string            `json:"description,omitempty"`
+	Labels      map[string]string `json:"labels,omitempty"`
+	// The database that it is in.
+	Database string `json:"database"`
+	// The database user who owns it. Defaults to admin.
+	User string `json:"user,omitempty"`
+	// Extensions from the allow list to create in it. Removing one here does not drop it.
+	Extensions []string `json:"extensions,omitempty"`
+	// While true, delete requests are rejected.
+	DeletionProtection bool `json:"deletion_protection,omitempty"`
+}
+
+// UpdateLogicalDatabase is the request to update a logical database. Each field that is not nil replaces the stored one.
+type UpdateLogicalDatabase struct {
+	Name        *string            `json:"name,omitempty"`
+	Description *string            `json:"description,omitempty"`
+	Labels      *map[string]string `json:"labels,omitempty"`
+	// The database user who owns it. Defaults to admin.
+	User *string `json:"user,omitempty"`
+	// Extensions from the allow list to create in it. Removing one here does not drop it.
+	Extensions *[]string `json:"extensions,omitempty"`
+	// While true, delete requests are rejected.
+	DeletionProtection *bool `json:"deletion_protection,omitempty"`
+}
+
+// DatabaseArchive is a database archive. A database archive has the backups of a database, and outlives it. HCP creates one with each database.
+type DatabaseArchive struct {
+	hcp.ResourceView
+	// The database that it backs up. An earlier archive of that keeps what it has, and gets nothing more.
+	Database string `json:"database"`
+	// How much it can hold, in GiB. Defaults to 10.
+	QuotaGiB int64 `json:"quota_gib,omitempty"`
+	// While true, delete requests are rejected, also with force.
+	DeletionProtection bool `json:"deletion_protection,omitempty"`
+	// The earliest time that it can restore.
+	RestorableFrom string `json:"restorable_from,omitempty"`
+	// The latest time that it is known to restore.
+	RestorableUntil string `json:"restorable_until,omitempty"`
+	// When a trial restore last succeeded.
+	VerifiedAt string `json:"verified_at,omitempty"`
+	// Its base backups, oldest first.
+	Backups []DatabaseArchiveBackups `json:"backups,omitempty"`
+}
+
+// CreateDatabaseArchive is the request to create a database archive.
+type CreateDatabaseArchive struct {
+	Name        string            `json:"name"`
+	Description string            `json:"description,omitempty"`
+	Labels      map[string]string `json:"labels,omitempty"`
+	// The database that it backs up. An earlier archive of that keeps what it has, and gets nothing more.
+	Database string `json:"database"`
+	// How much it can hold, in GiB. Defaults to 10.
+	QuotaGiB int64 `json:"quota_gib,omitempty"`
+	// While true, delete requests are rejected, also with force.
+	DeletionProtection bool `json:"deletion_protection,omitempty"`
+}
+
+// UpdateDatabaseArchive is the request to update a database archive. Each field that is not nil replaces the stored one.
+type UpdateDatabaseArchive struct {
+	Name        *string            `json:"name,omitempty"`
+	Description *string            `json:"description,omitempty"`
+	Labels      *map[string]string `json:"labels,omitempty"`
+	// How much it can hold, in GiB. Defaults to 10.
+	QuotaGiB *int64 `json:"quota_gib,omitempty"`
+	// While true, delete requests are rejected, also with force.
+	DeletionProtection *bool `json:"deletion_protection,omitempty"`
+}
+
+// DatabaseArchiveBackups is an object in the field backups of DatabaseArchive.
+type DatabaseArchiveBackups struct {
+	// Its name in pgBackRest.
+	Label string `json:"label,omitempty"`
+	// When it finished.
+	FinishedAt string `json:"finished_at,omitempty"`
+	// Its size.
+	Bytes int64 `json:"bytes,omitempty"`
+}

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/lotuscloud/hcp/domain/hcp"
 	"github.com/lotuscloud/hcp/internal/engine/kind"
 	"github.com/lotuscloud/hcp/internal/engine/resource"
 )
@@ -44,9 +45,10 @@ func checkReference(p *project, v variant) {
 	p.rename(target, name)
 
 	deletion := p.tryDelete(target)
-	if v.field.Ref != "" && v.field.Ref != kind.VM || deletion.refusal != "" {
+	outlives := v.field.Ref == kind.VM || v.field.Edge == hcp.EdgeBacksUp
+	if v.field.Ref != "" && !outlives || deletion.refusal != "" {
 		p.expect(deletion.resource["code"] == "CONFLICT", "the delete of its %s: %s", target.kind.Name, deletion.text)
-		p.expect(v.field.Ref != kind.VM, "it prevents the delete of a VM: %s", deletion.text)
+		p.expect(!outlives, "it prevents the delete of its %s: %s", target.kind.Name, deletion.text)
 		return
 	}
 	p.require(deletion.succeeded(), "the delete of its %s: %s", target.kind.Name, deletion.text)

@@ -12,6 +12,7 @@ import (
 	"github.com/lotuscloud/hcp/domain/hcp"
 	"github.com/lotuscloud/hcp/internal/engine/kind"
 	"github.com/lotuscloud/hcp/internal/engine/resource"
+	"github.com/lotuscloud/hcp/internal/services/databases"
 )
 
 // variant is the example of a kind. If field is set, it is the example changed so that it has that reference.
@@ -146,8 +147,22 @@ func (p *project) tryCreate(k kind.Kind, body kind.Body, send func(method, path 
 		p.made = append(p.made, r)
 		after := p.settled()
 		r.own, r.touched = after.without(before), after.differing(before)
+		p.addCompanions(r)
 	}
 	return r
+}
+
+// addCompanions lists the resources that HCP has created along with r and that outlive it, such as a database's archive.
+func (p *project) addCompanions(r *item) {
+	for _, stored := range p.stored(p.id) {
+		if k := p.kindNamed(stored.Kind); stored.Labels[k.ReservedLabel] == r.id {
+			isPart := func(key string) bool {
+				return slices.ContainsFunc(stored.Parts, func(p resource.Part) bool { return p.ID == key })
+			}
+			companion := &item{kind: k, id: stored.ID, name: stored.Name, path: p.collection(k) + "/" + stored.ID, own: r.own.filter(isPart)}
+			p.made, r.own = append(p.made, companion), r.own.without(companion.own)
+		}
+	}
 }
 
 // bodyOf returns the body of a variant. A reference that the example lacks may take the place of its optional fields.
@@ -176,7 +191,8 @@ func (p *project) bodyOf(v variant) kind.Body {
 func (p *project) create(v variant) *item {
 	r := p.tryCreate(v.Kind, p.bodyOf(v), p.rehearse)
 	p.require(r.id != "", "the example is refused: %s", r.created.text)
-	p.expect(!holdsData(v.Kind) || len(r.own) > 0, "it holds data, but the lab's providers have none of it")
+	isInGuest := v.Name == databases.KindLogical
+	p.expect(!holdsData(v.Kind) || isInGuest || len(r.own) > 0, "it holds data, but the lab's providers have none of it")
 	return r
 }
 

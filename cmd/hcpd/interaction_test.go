@@ -8,6 +8,7 @@ import (
 
 	v1 "github.com/lotuscloud/hcp/api/v1"
 	"github.com/lotuscloud/hcp/internal/engine/kind"
+	"github.com/lotuscloud/hcp/internal/services/databases"
 )
 
 // The interaction suite takes each kind through the features that all kinds share. It knows a kind only by its descriptor,
@@ -17,15 +18,23 @@ func suiteKinds(web *webServer) kind.Registry {
 	return append(exampleKinds(web), datastoreKind(&guests{}, time.Hour))
 }
 
-func TestInteractions(t *testing.T) { runInteractions(t, suiteKinds) }
-
-func TestOperatorKindInteractions(t *testing.T) {
-	runInteractions(t, func(*webServer) kind.Registry { return opsKinds() })
+func TestInteractions(t *testing.T) {
+	runInteractions(t, suiteKinds, slices.DeleteFunc(suiteKinds(nil), func(k kind.Kind) bool {
+		_, isOfDatabases := databases.Kinds().Named(k.Name)
+		return isOfDatabases
+	}))
 }
 
-func runInteractions(t *testing.T, kinds func(*webServer) kind.Registry) {
+// Each scenario of these kinds needs a group of VMs.
+func TestDatabaseInteractions(t *testing.T) { runInteractions(t, suiteKinds, databases.Kinds()) }
+
+func TestOperatorKindInteractions(t *testing.T) {
+	runInteractions(t, func(*webServer) kind.Registry { return opsKinds() }, opsKinds())
+}
+
+func runInteractions(t *testing.T, kinds func(*webServer) kind.Registry, tested kind.Registry) {
 	t.Parallel()
-	for _, k := range kinds(nil) {
+	for _, k := range tested {
 		t.Run(k.Name, func(t *testing.T) {
 			t.Parallel()
 			if k.Ops { // It is one job, and no resource remains that a scenario could use.

@@ -6,9 +6,11 @@ import (
 	"github.com/lotuscloud/hcp/internal/engine/service"
 	backupsserver "github.com/lotuscloud/hcp/internal/services/backups/server"
 	bucketsserver "github.com/lotuscloud/hcp/internal/services/buckets/server"
+	databasesserver "github.com/lotuscloud/hcp/internal/services/databases/server"
 	dnszonesserver "github.com/lotuscloud/hcp/internal/services/dnszones/server"
 	meteringserver "github.com/lotuscloud/hcp/internal/services/metering/server"
 	networkingserver "github.com/lotuscloud/hcp/internal/services/networking/server"
+	servicevmsserver "github.com/lotuscloud/hcp/internal/services/servicevms/server"
 	subscriptionsserver "github.com/lotuscloud/hcp/internal/services/subscriptions/server"
 )
 
@@ -19,6 +21,8 @@ func serviceServers() []service.Service {
 		dnszonesserver.Service(),
 		bucketsserver.Service(),
 		backupsserver.Service(),
+		servicevmsserver.Service(),
+		databasesserver.Service(),
 		meteringserver.Service(),
 	}
 }

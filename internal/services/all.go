@@ -13,11 +13,13 @@ import (
 	"github.com/lotuscloud/hcp/internal/services/backups/backuptarget"
 	"github.com/lotuscloud/hcp/internal/services/buckets"
 	"github.com/lotuscloud/hcp/internal/services/buckets/objectstore"
+	"github.com/lotuscloud/hcp/internal/services/databases"
 	"github.com/lotuscloud/hcp/internal/services/dnszones"
 	"github.com/lotuscloud/hcp/internal/services/dnszones/dns"
 	metering "github.com/lotuscloud/hcp/internal/services/metering/settings"
 	"github.com/lotuscloud/hcp/internal/services/networking"
 	"github.com/lotuscloud/hcp/internal/services/networking/network"
+	"github.com/lotuscloud/hcp/internal/services/servicevms"
 	"github.com/lotuscloud/hcp/internal/services/subscriptions"
 	notifications "github.com/lotuscloud/hcp/internal/services/subscriptions/settings"
 	"github.com/lotuscloud/hcp/internal/services/volumes"
@@ -60,6 +62,15 @@ func List() []Registration {
 			Provider:  backuptarget.ProviderType(),
 			HelpOrder: 20,
 		},
+		{
+			Folder:    "servicevms",
+			Title:     "Managed services",
+			Kinds:     servicevms.Kinds(),
+			Settings:  servicevms.Settings(),
+			Metrics:   servicevms.Metrics(),
+			HelpOrder: 56,
+		},
+		{Folder: "databases", Title: "Databases", Kinds: databases.Kinds(), HelpOrder: 55},
 		{Folder: "metering", Title: "Metering", Settings: metering.All(), HelpOrder: 70},
 	}
 }

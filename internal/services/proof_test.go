@@ -7,6 +7,7 @@ import (
 	"github.com/lotuscloud/hcp/internal/engine/kindtest"
 	"github.com/lotuscloud/hcp/internal/services"
 	"github.com/lotuscloud/hcp/internal/services/buckets"
+	"github.com/lotuscloud/hcp/internal/services/databases"
 	"github.com/lotuscloud/hcp/internal/services/dnszones"
 	"github.com/lotuscloud/hcp/internal/services/networking"
 )
@@ -31,6 +32,9 @@ func proveJobs(t *testing.T, proof func(*testing.T, kind.Registry, string, kindt
 	}
 	for _, name := range []string{dnszones.KindZone, dnszones.KindRecord, buckets.KindBucket, buckets.KindKey} {
 		prove(services.All(), name)
+	}
+	for _, k := range databases.Kinds() { // TestDatabaseJobsRollBack has them.
+		isProved[k.Name] = true
 	}
 	for _, k := range services.All() {
 		if isProved[k.Name] || k.Ops || !k.HasJobs() && k.Example["vm"] == nil {

@@ -1,0 +1,158 @@
+package databases
+
+import (
+	"cmp"
+	"context"
+	"crypto/rand"
+	"crypto/sha256"
+	"maps"
+	"regexp"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/lotuscloud/hcp/domain/hcp"
+	"github.com/lotuscloud/hcp/internal/engine/catalog"
+	"github.com/lotuscloud/hcp/internal/engine/kind"
+	"github.com/lotuscloud/hcp/internal/providers/backend"
+	"github.com/lotuscloud/hcp/internal/services/buckets/objectstore"
+	"github.com/lotuscloud/hcp/internal/services/databases/postgres"
+	"github.com/lotuscloud/hcp/persistence"
+)
+
+func admit(d *Database) error {
+	if d.Stored == nil {
+		d.Status.MemberSecret = rand.Text()
+	} else if err := checkFixed(*d.Stored, d.Spec); err != nil {
+		return err
+	}
+	for _, name := range slices.Sorted(maps.Keys(d.Spec.Parameters)) {
+		if err := postgres.CheckParameter(name, d.Spec.Parameters[name]); err != nil {
+			return hcp.InvalidField("/parameters", "invalid_parameter", err.Error())
+		}
+	}
+	if d.Spec.RestoreTime != "" && (d.Spec.RestoreFrom == "" || parseTime(d.Spec.RestoreTime).IsZero()) {
+		return hcp.InvalidField("/restore_time", "invalid_time",
+			"restore_time needs restore_from, and must be a time with its zone, such as 2026-05-01T09:30:00Z")
+	}
+	spec, _ := groupOf(d)
+	return cmp.Or(spec.Admit(), admitPassword(&d.Spec.Password, d.Stored == nil), admitExtensions(d.Spec.Extensions))
+}
+
+// checkFixed stands in for the tag immutable, with which Terraform would delete the database to change these fields.
+func checkFixed(stored, next Spec) error {
+	var field string
+	switch {
+	case next.Members != stored.Members:
+		field = "members"
+	case next.RestoreFrom != "" && next.RestoreFrom != stored.RestoreFrom:
+		field = "restore_from"
+	case next.RestoreTime != "" && next.RestoreTime != stored.RestoreTime:
+		field = "restore_time"
+	default:
+		return nil
+	}
+	return hcp.AsError(hcp.InvalidField("/"+field, "immutable", field+" cannot be changed")).WithHint("restore into a new database instead")
+}
+
+// Clients disagree on how to normalize a password that is not ASCII.
+var validPassword = regexp.MustCompile(`^[ -~]{12,128}$`)
+
+func admitPassword(password *string, isNew bool) error {
+	if isNew {
+		*password = cmp.Or(*password, rand.Text())
+	}
+	if *password != "" && !validPassword.MatchString(*password) {
+		return hcp.InvalidField("/password", "invalid_password", "password must have 12 to 128 printable ASCII characters")
+	}
+	return nil
+}
+
+// verifier has a fixed salt for each resource, so that a repeated step changes no document.
+func verifier(id, password string) string {
+	salt := sha256.Sum256([]byte(id))
+	return postgres.Verifier(password, salt[:16])
+}
+
+func admitExtensions(names []string) error {
+	if allowed := postgres.Extensions(); slices.ContainsFunc(names, func(name string) bool { return !slices.Contains(allowed, name) }) {
+		return hcp.InvalidField("/extensions", "not_allowed", "extensions must be among "+strings.Join(allowed, ", "))
+	}
+	return nil
+}
+
+func prepare(ctx context.Context, d *Database, env kind.Env) error {
+	if err := group().Prepare(ctx, d, env); err != nil || d.Stored != nil {
+		return err
+	}
+	if _, _, err := backend.Find(ctx, env.Store, objectstore.Service); err != nil && !d.Spec.NoBackups {
+		return hcp.AsError(err).WithHint("backups need object storage; ask the operator to add it, or set no_backups")
+	}
+	if d.Spec.RestoreFrom == "" {
+		return nil
+	}
+	return prepareRestore(ctx, d, env)
+}
+
+func prepareRestore(ctx context.Context, d *Database, env kind.Env) error {
+	source, err := findSource(ctx, env.Store, d.Project, d.Spec.RestoreFrom)
+	if err != nil {
+		return err
+	}
+	has := source.Status
+	switch at := parseTime(d.Spec.RestoreTime); {
+	case source.ObservedGeneration == 0:
+		return hcp.InvalidField("/restore_from", "no_backup", "the archive has no backup yet")
+	case at.IsZero():
+	case at.After(env.Now), at.Before(parseTime(has.RestorableFrom)):
+		return hcp.InvalidField("/restore_time", "out_of_range", "the archive can restore from "+has.RestorableFrom+" to "+has.RestorableUntil)
+	case at.After(parseTime(has.RestorableUntil)): // The archive may have more than HCP has heard of.
+		d.Warn("the archive is only known to reach %s, and the restore fails unless it reaches restore_time", has.RestorableUntil)
+	}
+	d.Status.Private.Source = source.ID
+	env.ConnectUntilCreated(source.ID)
+	return nil
+}
+
+// findSource returns the archive that a text names, or that of the database which it names.
+func findSource(ctx context.Context, store persistence.Store, project hcp.ProjectID, ref string) (Archive, error) {
+	if lrn, err := hcp.ParseLRN(ref); err == nil && lrn.Project == project {
+		ref = lrn.ID
+	}
+	archive, archiveErr := get[ArchiveSpec, ArchiveStatus](ctx, store, project, KindArchive, ref)
+	switch d, err := get[Spec, Status](ctx, store, project, KindDatabase, ref); {
+	case hcp.IsCode(err, hcp.CodeNotFound) && hcp.IsCode(archiveErr, hcp.CodeNotFound):
+		return archive, catalog.InField(hcp.NotFound("database or database archive"), "/restore_from")
+	case hcp.IsCode(err, hcp.CodeNotFound):
+		return archive, archiveErr
+	case err != nil:
+		return archive, err
+	case archiveErr == nil && archive.ID != d.Status.Archive:
+		return archive, hcp.InvalidField("/restore_from", "ambiguous", "both a database and an archive have that name; use an ID")
+	case d.Status.Archive == "":
+		return archive, hcp.InvalidField("/restore_from", "no_backup", "the database has no archive")
+	default:
+		return get[ArchiveSpec, ArchiveStatus](ctx, store, project, KindArchive, d.Status.Archive)
+	}
+}
+
+func get[S, T any](ctx context.Context, store persistence.Store, project hcp.ProjectID, kindName, ref string) (kind.Object[S, T], error) {
+	st, err := persistence.ResourcesOf(store).GetResource(ctx, project, kindName, ref)
+	if err != nil {
+		return kind.Object[S, T]{}, err
+	}
+	return kind.Decode[S, T](st.Resource)
+}
+
+// parseTime returns zero for a text that is no time.
+func parseTime(text string) time.Time {
+	at, _ := time.Parse(time.RFC3339, text)
+	return at
+}
+
+func formatTime(at time.Time) string {
+	if at.Unix() <= 0 {
+		return ""
+	}
+	return at.UTC().Format(time.RFC3339)
+}

@@ -1,0 +1,148 @@
+package databases
+
+import (
+	"cmp"
+	"context"
+	"time"
+
+	"github.com/lotuscloud/hcp/internal/engine/kind"
+	"github.com/lotuscloud/hcp/internal/engine/netsync"
+	"github.com/lotuscloud/hcp/internal/services/buckets"
+	"github.com/lotuscloud/hcp/internal/services/databases/postgres"
+	"github.com/lotuscloud/hcp/internal/services/servicevms"
+)
+
+// ArchiveSpec is what users set.
+type ArchiveSpec struct {
+	Database string `json:"database" ref:"database" edge:"backs_up" kind:"immutable,column" doc:"The database that it backs up. An earlier archive of that keeps what it has, and gets nothing more"`
+	QuotaGiB int64  `json:"quota_gib,omitempty" kind:"default=10" minimum:"0" maximum:"1048576" doc:"How much it can hold, in GiB. Defaults to 10"`
+
+	DeletionProtection bool `json:"deletion_protection,omitempty" kind:"protects" doc:"While true, delete requests are rejected, also with force"`
+}
+
+// ArchiveStatus is what HCP sets.
+type ArchiveStatus struct {
+	RestorableFrom  string   `json:"restorable_from,omitempty" kind:"column" doc:"The earliest time that it can restore"`
+	RestorableUntil string   `json:"restorable_until,omitempty" kind:"column" doc:"The latest time that it is known to restore"`
+	VerifiedAt      string   `json:"verified_at,omitempty" doc:"When a trial restore last succeeded"`
+	Backups         []Backup `json:"backups,omitempty" doc:"Its base backups, oldest first"`
+}
+
+// Backup is a base backup.
+type Backup struct {
+	Label      string `json:"label" doc:"Its name in pgBackRest"`
+	FinishedAt string `json:"finished_at" doc:"When it finished"`
+	Bytes      int64  `json:"bytes" doc:"Its size"`
+}
+
+// Archive is a resource of its kind.
+type Archive = kind.Object[ArchiveSpec, ArchiveStatus]
+
+const (
+	// automaticLabel marks the archive that HCP has created with a database.
+	automaticLabel = "created-with-database"
+	// archiveLabel is the label of a group that has the ID of the archive in its documents.
+	archiveLabel = "archive"
+
+	slotBucket, slotWriteKey, slotReadKey kind.Slot = "backups", "write-key", "read-key"
+)
+
+func archiveKind() kind.Kind {
+	type steps = []kind.Step[ArchiveSpec, ArchiveStatus]
+	applyParts := kind.ApplyParts[ArchiveSpec, ArchiveStatus]()
+	return kind.Define(kind.Definition[ArchiveSpec, ArchiveStatus]{
+		Name: KindArchive, Service: lrnService, CopyOf: []string{"database"}, ReservedLabel: automaticLabel,
+		Summary: "A database archive has the backups of a database, and outlives it. HCP creates one with each database",
+		Example: ArchiveSpec{Database: "orders"},
+		Parts:   archiveParts, ForcesParts: true,
+		Create:       steps{applyParts, {Name: "attach", Do: attach, Undo: detach}},
+		Update:       steps{applyParts, {Name: "refresh", Do: refresh}},
+		BeforeDelete: steps{{Name: "detach", Do: detach}},
+		Observe:      observeArchive, ObserveEvery: servicevms.ObserveEvery,
+	})
+}
+
+func archiveParts(a Archive) []kind.Part {
+	return []kind.Part{
+		{Slot: slotBucket, Kind: buckets.KindBucket, Body: kind.Body{"quota_gib": a.Spec.QuotaGiB}},
+		{Slot: slotWriteKey, Kind: buckets.KindKey, Body: kind.Body{"bucket": slotBucket}},
+		{Slot: slotReadKey, Kind: buckets.KindKey, Body: kind.Body{"bucket": slotBucket, "read_only": true}},
+	}
+}
+
+// attach makes the archive that of its database. The first backup follows, and a condition stands until it has finished.
+func attach(ctx context.Context, a *Archive) error {
+	if a.Labels[automaticLabel] == "" { // The database's own create waits for this one.
+		if err := awaitCreated(ctx, a.Job, a.Spec.Database); err != nil {
+			return err
+		}
+	}
+	return point(ctx, a, true)
+}
+
+// refresh gives the members the present address of the object storage.
+func refresh(ctx context.Context, a *Archive) error {
+	if view, err := servicevms.Look(ctx, a.Job.Store, a.Spec.Database, a.Job.Now); err != nil || view.Labels[archiveLabel] != a.ID {
+		return err
+	}
+	return point(ctx, a, false)
+}
+
+func point(ctx context.Context, a *Archive, takesOver bool) error {
+	d, databaseErr := get[Spec, Status](ctx, a.Job.Store, a.Project, KindDatabase, a.Spec.Database)
+	repository, store, err := repositoryOf(ctx, a.Job, *a, slotWriteKey)
+	if err := cmp.Or(databaseErr, err); err != nil {
+		return err
+	}
+	return role().Send(ctx, a.Job, d.ID, func(to *desired) {
+		if takesOver || to.Labels[archiveLabel] == a.ID {
+			to.Labels[archiveLabel], to.ObjectStore = a.ID, store
+			to.Config.Backups = &postgres.Backups{Repository: repository, RetentionDays: d.Spec.BackupRetentionDays}
+		}
+	})
+}
+
+func detach(ctx context.Context, a *Archive) error {
+	return role().Send(ctx, a.Job, a.Spec.Database, func(to *desired) {
+		if to.Labels[archiveLabel] == a.ID {
+			delete(to.Labels, archiveLabel)
+			to.Config.Backups, to.ObjectStore = nil, nil
+		}
+	})
+}
+
+// observeArchive keeps what the primary has reported, so that it is known when there is no primary any more.
+func observeArchive(ctx context.Context, a *Archive, see kind.Sight) (found kind.Finding, _ error) {
+	view, viewErr := servicevms.Look(ctx, see.Store, a.Spec.Database, see.Now)
+	lost, err := netsync.LostSince(ctx, see.Store, buckets.RecordLost)
+	if err := cmp.Or(viewErr, err); err != nil {
+		return found, err
+	}
+	if leader := view.Leader(); view.Labels[archiveLabel] == a.ID && view.HasApplied(leader) {
+		a.Status.describe(leader)
+	}
+	if _, isLost := lost[a.PartID(slotBucket)]; isLost {
+		servicevms.Note(&found, "missing", "bucket_lost", "the object storage no longer has the backups; create a new archive")
+	} else if len(a.Status.Backups) == 0 {
+		servicevms.Note(&found, "not_restorable", "no_backup", "the first backup has not finished; see the database's conditions")
+	}
+	return found, nil
+}
+
+func (s *ArchiveStatus) describe(primary servicevms.Member) {
+	reported := statusOf(primary)
+	if len(reported.Backups) == 0 { // A new primary has yet to read the repository.
+		return
+	}
+	s.Backups = nil
+	for _, b := range reported.Backups {
+		s.Backups = append(s.Backups, Backup{servicevms.Printable(b.Label), formatTime(b.FinishedAt), b.Bytes})
+	}
+	s.RestorableFrom = formatTime(reported.Backups[0].FinishedAt)
+	s.RestorableUntil = max(s.RestorableUntil, restorableUntil(primary))
+	s.VerifiedAt = max(s.VerifiedAt, formatTime(reported.VerifiedAt))
+}
+
+func restorableUntil(primary servicevms.Member) string {
+	return formatTime(time.Unix(primary.Metrics[postgres.MetricRestorableUntil], 0))
+}

@@ -1,0 +1,101 @@
+// Package commands has the hand-written hcpctl commands for databases.
+package commands
+
+import (
+	"errors"
+	"fmt"
+	"net/netip"
+	"net/url"
+	"os"
+	"os/exec"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	v1 "github.com/lotuscloud/hcp/api/v1"
+	"github.com/lotuscloud/hcp/domain/hcp"
+	"github.com/lotuscloud/hcp/internal/clients/command"
+	"github.com/lotuscloud/hcp/internal/services/databases/postgres"
+)
+
+// Service returns what the service adds to hcpctl.
+func Service() command.Service {
+	return command.Service{Kinds: map[string]command.KindAdditions{
+		"database": {
+			Commands:    func(k command.Kind) []*cobra.Command { return []*cobra.Command{connectCommand(k)} },
+			Credentials: credentials,
+		},
+		"database-user": {Credentials: credentials},
+	}}
+}
+
+// credentials returns a new password as the environment variable of PostgreSQL's clients.
+func credentials(r v1.Resource) []string {
+	return []string{fmt.Sprint("PGPASSWORD=", r.Fields["password"])}
+}
+
+type connection struct {
+	user, database   string
+	isRead, isPooled bool
+}
+
+func connectCommand(k command.Kind) *cobra.Command {
+	var c connection
+	cmd := &cobra.Command{
+		Use: "connect DATABASE [-- PSQL_ARGUMENT...]", Short: "Open psql on a database", Args: k.App.WantArgs(1, -1, k.Noun),
+		Long: "Open psql on a database, over TLS that verifies the server. This computer must be in the database's allowed_cidrs. " +
+			"psql takes the password from PGPASSWORD or ~/.pgpass, or asks for it.",
+		Example: command.Examples(k.ExampleFor("Open a session as admin", "connect"),
+			k.ExampleFor("Run one query on a replica", "connect", "--read -- -c 'select now()'")),
+		ValidArgsFunction: k.App.CompleteMany(k.Names),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			d, err := k.Get(cmd.Context(), args[0])
+			if err != nil {
+				return err
+			}
+			return c.open(k.App, d, args[1:])
+		},
+	}
+	cmd.Flags().StringVar(&c.user, "user", postgres.Admin, "the user to log in as")
+	cmd.Flags().StringVar(&c.database, "dbname", postgres.DefaultDatabase, "the logical database")
+	cmd.Flags().BoolVar(&c.isRead, "read", false, "connect to the read endpoint")
+	cmd.Flags().BoolVar(&c.isPooled, "pooled", false, "connect through PgBouncer")
+	return cmd
+}
+
+func (c connection) open(app *command.App, d v1.Resource, args []string) error {
+	field, port := "endpoint", uint16(postgres.Port)
+	if c.isRead {
+		field = "read_endpoint"
+	}
+	if c.isPooled {
+		port = postgres.PoolerPort
+	}
+	ip, err := netip.ParseAddr(fmt.Sprint(d.Fields[field]))
+	switch {
+	case err != nil || !ip.Is4():
+		return hcp.Errorf(hcp.CodeConflict, "no_endpoint", "the database has no endpoint yet").WithHint("wait until it has been created")
+	case d.Fields["version"] == "simulated":
+		return hcp.Errorf(hcp.CodeConflict, "simulated", "the database is simulated, so there is no server to connect to").
+			WithHint("make demo-cloud SERVICES=postgres starts a real one")
+	}
+	psql, err := exec.LookPath("psql")
+	if err != nil {
+		return hcp.Errorf(hcp.CodeInternal, "no_psql", "the program psql was not found").WithHint("install the PostgreSQL client")
+	}
+	ca, err := os.CreateTemp("", "hcp-database-*.pem")
+	if err != nil {
+		return err
+	}
+	defer func() { _ = os.Remove(ca.Name()) }()
+	_, err = fmt.Fprint(ca, d.Fields["ca_certificate"])
+	if err := errors.Join(err, ca.Close()); err != nil {
+		return err
+	}
+	options := url.Values{"user": {c.user}, "dbname": {c.database}, "sslmode": {"verify-full"}, "sslrootcert": {ca.Name()}}
+	query := strings.ReplaceAll(options.Encode(), "+", "%20") // libpq takes a plus literally.
+	uri := fmt.Sprintf("postgresql://%s/?%s", netip.AddrPortFrom(ip, port), query)
+	// It has no context, because Ctrl-C in psql cancels only the query.
+	return app.RunProgram("psql", exec.Command(psql, slices.Concat([]string{"--dbname", uri}, args)...), app.Env)
+}

@@ -1,0 +1,81 @@
+package databases
+
+import (
+	"context"
+	"crypto/sha256"
+	"fmt"
+
+	"github.com/lotuscloud/hcp/internal/engine/kind"
+	"github.com/lotuscloud/hcp/internal/services/databases/postgres"
+)
+
+// initial is the only document that lets a member create a database.
+func initial(ctx context.Context, d *Database) (first desired, _ error) {
+	first.Config = postgres.Config{MayInitialize: true, Users: map[string]string{}, Databases: map[string]postgres.Database{}}
+	setSpec(&first.Config, d)
+	if d.Status.Private.Source == "" {
+		return first, nil
+	}
+	source, err := get[ArchiveSpec, ArchiveStatus](ctx, d.Job.Store, d.Project, KindArchive, d.Status.Private.Source)
+	if err != nil {
+		return first, err
+	}
+	first.Config.Restore = &postgres.Restore{Time: parseTime(d.Spec.RestoreTime)}
+	first.Config.Restore.Repository, first.ObjectStore, err = repositoryOf(ctx, d.Job, source, slotReadKey)
+	return first, err
+}
+
+func setSpec(c *postgres.Config, d *Database) {
+	c.IsSynchronous = d.Spec.Members > 1 && d.Spec.Durability != "asynchronous"
+	c.Parameters = d.Spec.Parameters
+	c.Users[postgres.Admin] = verifier(d.ID, d.Spec.Password)
+	c.Databases[postgres.DefaultDatabase] = postgres.Database{Owner: postgres.Admin, Extensions: d.Spec.Extensions}
+	if c.Backups != nil {
+		c.Backups.RetentionDays = d.Spec.BackupRetentionDays
+	}
+}
+
+// serving returns the edit for a database that has been initialized.
+func serving(d *Database) func(*desired) {
+	return func(to *desired) {
+		to.Config.MayInitialize, to.Config.Restore, to.Config.IsClosed = false, nil, false
+		setSpec(&to.Config, d)
+	}
+}
+
+// sendSpec also drops the tasks, which in a restored store may have ended long ago.
+func sendSpec(ctx context.Context, d *Database) error {
+	return role().Send(ctx, d.Job, d.ID, func(to *desired) {
+		serving(d)(to)
+		to.Config.Tasks = nil
+	})
+}
+
+func configureStep() step { return step{Name: "configure", Do: configure, Undo: revertParameters} }
+
+func configure(ctx context.Context, d *Database) error {
+	err := role().Apply(ctx, d.Job, d.ID, serving(d))
+	if err == nil {
+		d.Status.Private.Accepted = d.Spec.Parameters
+	}
+	return err
+}
+
+// revertParameters keeps a parameter that the members refuse out of all later documents.
+func revertParameters(ctx context.Context, d *Database) error {
+	return role().Send(ctx, d.Job, d.ID, func(to *desired) { to.Config.Parameters = d.Status.Private.Accepted })
+}
+
+// firstArchive is independent, so that it outlives the database. Its name is unique also if the create is retried.
+func firstArchive(d Database) []kind.Child {
+	if d.Spec.NoBackups {
+		return nil
+	}
+	name, suffix := []rune(d.Name), fmt.Sprintf("%.3x", sha256.Sum256([]byte(d.Status.Private.Group.CA)))
+	return []kind.Child{{Slot: "archive-" + suffix, Kind: KindArchive, Body: kind.Body{
+		"name":      string(name[:min(len(name), 40)]) + "-" + suffix,
+		"labels":    map[string]string{automaticLabel: d.ID},
+		"database":  d.ID,
+		"quota_gib": max(10, 4*d.Spec.StorageGiB),
+	}}}
+}

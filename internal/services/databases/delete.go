@@ -1,0 +1,86 @@
+package databases
+
+import (
+	"cmp"
+	"context"
+	"slices"
+
+	"github.com/lotuscloud/hcp/domain/hcp"
+	"github.com/lotuscloud/hcp/internal/engine/kind"
+	"github.com/lotuscloud/hcp/internal/engine/resource"
+	"github.com/lotuscloud/hcp/internal/services/databases/postgres"
+	"github.com/lotuscloud/hcp/internal/services/servicevms"
+	"github.com/lotuscloud/hcp/persistence"
+)
+
+// closingSteps put the last commit in the archive. The first flush leaves the database open if the archive does not work.
+func closingSteps() []step {
+	flush := func(isClosed bool) func(context.Context, *Database) error {
+		return func(ctx context.Context, d *Database) error {
+			if isNeeded, err := needsMembers(ctx, d.Job, d.Meta, d.ID); err != nil || !isNeeded {
+				return err
+			}
+			view, err := role().Change(ctx, d.Job, d.ID, func(to *desired) { to.Config.IsClosed = isClosed && to.Config.Backups != nil })
+			if d.Status.Archive = view.Labels[archiveLabel]; err != nil || d.Status.Archive == "" {
+				return err
+			}
+			return runTask(ctx, d.Job, d.ID, postgres.Task{Type: postgres.TaskArchive})
+		}
+	}
+	return []step{{Name: "flush_archive", Do: flush(false)}, {Name: "close", Do: flush(true)}, {Name: "record_archive", Do: awaitRecorded}}
+}
+
+// awaitRecorded waits until the archive's observer has the last report, which goes with the members.
+func awaitRecorded(ctx context.Context, d *Database) error {
+	view, err := servicevms.Look(ctx, d.Job.Store, d.ID, d.Job.Now)
+	if err != nil || view.Labels[archiveLabel] == "" || d.Job.Now.Sub(d.Job.Current().StartedAt) > 3*servicevms.ObserveEvery {
+		return err
+	}
+	a, err := get[ArchiveSpec, ArchiveStatus](ctx, d.Job.Store, d.Project, KindArchive, view.Labels[archiveLabel])
+	if err == nil && a.Status.RestorableUntil < restorableUntil(view.Leader()) {
+		return kind.Pending{}
+	}
+	return nil // The interval is only informative.
+}
+
+// needsMembers reports whether a delete waits for the members of a database. It does not if it is forced, if its resource
+// was never created, or if all members are lost.
+func needsMembers(ctx context.Context, job *kind.Job, deleted resource.Meta, database string) (bool, error) {
+	st, err := persistence.ResourcesOf(job.Store).LoadResource(ctx, deleted.ID)
+	if err != nil || st.Resource.Forced || deleted.ObservedGeneration == 0 {
+		return false, err
+	}
+	view, err := servicevms.Look(ctx, job.Store, database, job.Now)
+	return hasMembers(view), err
+}
+
+func hasMembers(view servicevms.View) bool {
+	return slices.ContainsFunc(view.Members, func(m servicevms.Member) bool { return m.Health != servicevms.Lost })
+}
+
+// Guard refuses the deletes that would stall, or that a database's protection covers. It implements admission.Guard.
+func (s Service) Guard(ctx context.Context, r resource.Request, current, _ resource.Resource) error {
+	if r.Verb != resource.Delete || current.ObservedGeneration == 0 {
+		return nil
+	}
+	o, err := kind.Decode[struct{ Database string }, struct{}](current)
+	if err != nil {
+		return err
+	}
+	d, err := get[Spec, Status](ctx, s.Store, current.Project, KindDatabase, cmp.Or(o.Spec.Database, o.ID))
+	if hcp.IsCode(err, hcp.CodeNotFound) { // An archive outlives it.
+		return nil
+	}
+	view, lookErr := servicevms.Look(ctx, s.Store, d.ID, s.Clock.Now())
+	switch archive := view.Labels[archiveLabel]; {
+	case cmp.Or(err, lookErr) != nil:
+		return cmp.Or(err, lookErr)
+	case d.Spec.DeletionProtection && (o.Kind == KindLogical || o.ID == archive):
+		return hcp.Errorf(hcp.CodeConflict, "deletion_protected", "database %s has deletion protection enabled", d.Name).
+			WithHint("disable its deletion_protection first")
+	case r.Force, o.Kind == KindArchive, o.Kind == KindDatabase && archive == "", !hasMembers(view), view.Leader().Name != "":
+		return nil
+	}
+	return hcp.Errorf(hcp.CodeConflict, servicevms.ConditionNoPrimary, "database %s has no primary that could confirm the delete", d.Name).
+		WithHint("wait until it is available, or force the delete; a forced delete of a database loses the commits that are not archived")
+}

@@ -1,0 +1,89 @@
+package databases
+
+import (
+	"context"
+	"strings"
+
+	"github.com/lotuscloud/hcp/domain/hcp"
+	"github.com/lotuscloud/hcp/internal/engine/kind"
+	"github.com/lotuscloud/hcp/internal/engine/resource"
+	"github.com/lotuscloud/hcp/internal/services/databases/postgres"
+)
+
+// UserSpec is what users set.
+type UserSpec struct {
+	Database string `json:"database" ref:"database" kind:"immutable,column,scopes_name" doc:"The database that it logs in to"`
+	Password string `json:"password,omitempty" kind:"secret,once" maxLength:"128" doc:"Its password. Defaults to a random one, which is shown only once"`
+}
+
+// Named is the status of a user or a logical database.
+type Named struct {
+	SQLName string `json:"sql_name,omitempty" label:"SQL name" kind:"immutable,column" doc:"Its name in PostgreSQL, which is its first name with underscores for hyphens"`
+}
+
+// User is a resource of its kind.
+type User = kind.Object[UserSpec, Named]
+
+func userKind() kind.Kind {
+	type steps = []kind.Step[UserSpec, Named]
+	return kind.Define(kind.Definition[UserSpec, Named]{
+		Name: KindUser, Service: lrnService, DefaultLimit: 500, ForcesParts: true,
+		Summary: "A database user can log in to a database. Its password is shown only once",
+		Example: UserSpec{Database: "orders"},
+		Admit:   func(u *User) error { return admitPassword(&u.Spec.Password, u.Stored == nil) },
+		Prepare: func(ctx context.Context, u *User, env kind.Env) error {
+			return u.Status.claim(ctx, env, u.Meta, u.Spec.Database)
+		},
+		Create: steps{{Name: "apply", Do: applyUser, Undo: unlistUser}},
+		Update: steps{{Name: "apply", Do: applyUser}},
+		Delete: steps{{Name: "lock_out", Do: lockOut}},
+	})
+}
+
+// claim reserves the name in PostgreSQL, which a rename does not free.
+func (n *Named) claim(ctx context.Context, env kind.Env, m resource.Meta, database string) error {
+	if n.SQLName == "" {
+		n.SQLName = strings.ReplaceAll(m.Name, "-", "_")
+		if err := postgres.CheckName(n.SQLName); err != nil {
+			return hcp.InvalidField("/name", "invalid_name", err.Error())
+		}
+	}
+	holder, err := env.Claim(ctx, resource.Claim{Scope: database + "/" + m.Kind, First: n.SQLName, Last: n.SQLName})
+	if holder != "" {
+		return hcp.Errorf(hcp.CodeConflict, "name_taken", "%s already has the name %s in PostgreSQL", holder, n.SQLName).
+			WithHint("choose another name")
+	}
+	return err
+}
+
+// awaitCreated holds up a step until its database has been created, because a create that fails takes its documents along.
+func awaitCreated(ctx context.Context, job *kind.Job, database string) error {
+	switch d, err := get[Spec, Status](ctx, job.Store, job.Project, KindDatabase, database); {
+	case err != nil || d.ObservedGeneration > 0:
+		return err
+	case d.State == hcp.ResourceCreating:
+		return kind.Pending{Wait: "the database is being created"}
+	}
+	return hcp.Errorf(hcp.CodeConflict, "wrong_lifecycle", "the database's create has failed").WithHint("retry that job first")
+}
+
+func applyUser(ctx context.Context, u *User) error {
+	if err := awaitCreated(ctx, u.Job, u.Spec.Database); err != nil {
+		return err
+	}
+	return role().Apply(ctx, u.Job, u.Spec.Database, func(to *desired) { to.Config.Users[u.Status.SQLName] = verifier(u.ID, u.Spec.Password) })
+}
+
+func unlistUser(ctx context.Context, u *User) error {
+	return role().Send(ctx, u.Job, u.Spec.Database, func(to *desired) { delete(to.Config.Users, u.Status.SQLName) })
+}
+
+func lockOut(ctx context.Context, u *User) error {
+	if err := unlistUser(ctx, u); err != nil {
+		return err
+	}
+	if isNeeded, err := needsMembers(ctx, u.Job, u.Meta, u.Spec.Database); err != nil || !isNeeded {
+		return err
+	}
+	return role().Apply(ctx, u.Job, u.Spec.Database, func(*desired) {})
+}
