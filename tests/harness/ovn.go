@@ -60,7 +60,7 @@ func startLab(t testing.TB, env, args []string) *Lab {
 	}
 	l.Endpoint = l.Options["endpoint"]
 	delete(l.Options, "endpoint")
-	l.Outside = l.machine(t, "outside")
+	l.Outside = l.Namespace(t, "outside")
 	return l
 }
 
@@ -90,17 +90,21 @@ func (l *Lab) remove() {
 
 func (l *Lab) must(t testing.TB, args ...string) string {
 	t.Helper()
-	cmd := exec.Command(filepath.Join(repository, "deploy", "ovn", "lab.sh"), args...)
-	cmd.Env = l.env
-	out, err := capture(cmd)
+	out, err := l.try(args...)
 	if err != nil {
 		t.Fatal(err)
 	}
 	return out
 }
 
-// machine opens a namespace of the lab, which stays open until the lab ends.
-func (l *Lab) machine(t testing.TB, name string) *Machine {
+func (l *Lab) try(args ...string) (string, error) {
+	cmd := exec.Command(filepath.Join(repository, "deploy", "ovn", "lab.sh"), args...)
+	cmd.Env = l.env
+	return capture(cmd)
+}
+
+// Namespace opens a namespace of the lab, which stays open until the lab ends.
+func (l *Lab) Namespace(t testing.TB, name string) *Machine {
 	t.Helper()
 	space, err := os.Open(filepath.Join(l.dir, "ns", name))
 	if err != nil {
@@ -117,18 +121,24 @@ func (l *Lab) Exec(t testing.TB, namespace string, command ...string) string {
 	return l.must(t, append([]string{"exec", namespace}, command...)...)
 }
 
+// TryExec is Exec for goroutines that are not the test's.
+func (l *Lab) TryExec(namespace string, command ...string) error {
+	_, err := l.try(append([]string{"exec", namespace}, command...)...)
+	return err
+}
+
 // Plug creates a namespace whose eth0 is a logical port. It has no address yet.
 func (l *Lab) Plug(t testing.TB, name, chassis, port, mac string) *Machine {
 	t.Helper()
 	l.must(t, "plug", name, chassis, port, mac)
-	return l.machine(t, name)
+	return l.Namespace(t, name)
 }
 
 // PlugVLAN creates a namespace whose eth0 is an access port of a VLAN. It has no address yet.
 func (l *Lab) PlugVLAN(t testing.TB, name, chassis string, vlan int) *Machine {
 	t.Helper()
 	l.must(t, "plug-vlan", name, chassis, strconv.Itoa(vlan))
-	return l.machine(t, name)
+	return l.Namespace(t, name)
 }
 
 // StopChassis kills Open vSwitch and ovn-controller on a chassis.

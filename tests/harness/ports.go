@@ -34,3 +34,13 @@ func freePorts(t testing.TB, n int) (addresses []string, err error) {
 	}
 	return nil, fmt.Errorf("no %d free ports between %d and %d", n, lowestPort, highestPort)
 }
+
+// FreePort reserves one loopback address until the test ends.
+func FreePort(t testing.TB) string {
+	t.Helper()
+	addresses, err := freePorts(t, 1)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return addresses[0]
+}

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"net/http"
 	"net/url"
+	"regexp"
 	"strings"
 	"testing"
 	"time"
@@ -25,6 +26,9 @@ func (w *World) CheckSums() {
 	w.checkAudit()
 	w.checkLeaks()
 }
+
+// hasTenantEndpoint matches the paths of resources whose field endpoint is meant for tenants.
+var hasTenantEndpoint = regexp.MustCompile(`/(buckets|storage-keys|databases)\b`)
 
 // pages reads a whole list of operators.
 func pages[T any](t testing.TB, ops *Client, path string) []T {
@@ -219,8 +223,8 @@ func (w *World) checkLeaks() {
 			continue
 		}
 		for _, word := range words {
-			isS3URL := word == `"endpoint":` && (strings.Contains(c.path, "/buckets") || strings.Contains(c.path, "/storage-keys")) // It is meant for tenants.
-			if !isS3URL && bytes.Contains(c.body, []byte(word)) {
+			isOwn := word == `"endpoint":` && hasTenantEndpoint.MatchString(c.path)
+			if !isOwn && bytes.Contains(c.body, []byte(word)) {
 				w.T.Errorf("a tenant read %q in the answer of %s %s: %s", word, c.method, c.path, c.body)
 				return
 			}

@@ -77,12 +77,24 @@ func (v *Valve) proxy(t testing.TB, endpoint string) string {
 	if err != nil {
 		t.Fatal(err)
 	}
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
+	u.Host = v.listen(t, nil, "127.0.0.1:0", u.Host)
+	return u.String()
+}
+
+// Relay makes an address on the machine lead to one in the test's own network namespace.
+func (m *Machine) Relay(t testing.TB, address, target string) {
+	t.Helper()
+	new(Valve).listen(t, m, address, target)
+}
+
+func (v *Valve) listen(t testing.TB, on *Machine, address, target string) (bound string) {
+	t.Helper()
+	var l net.Listener
+	if err := on.In(func() (err error) { l, err = net.Listen("tcp", address); return err }); err != nil {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { _ = l.Close() })
-	go func(target string) {
+	go func() {
 		for {
 			client, err := l.Accept()
 			if err != nil {
@@ -90,9 +102,8 @@ func (v *Valve) proxy(t testing.TB, endpoint string) string {
 			}
 			go v.relay(client, target)
 		}
-	}(u.Host)
-	u.Host = l.Addr().String()
-	return u.String()
+	}()
+	return l.Addr().String()
 }
 
 func (v *Valve) relay(client net.Conn, target string) {

@@ -28,6 +28,8 @@ type Options struct {
 	Machines int // that the made-up vCenter has before, none of them ours
 	// Valve routes the calls to the hypervisor through World.Valve.
 	Valve bool
+	// SimURL is a simulated hypervisor that the test runs itself.
+	SimURL string
 }
 
 // Ready is what hcpd writes once it serves.
@@ -78,6 +80,8 @@ func Start(t testing.TB, opt Options) *World {
 		w.startVSphere()
 	case opt.OnHyperV:
 		w.startHyperV()
+	case opt.SimURL != "":
+		w.useSim(opt.SimURL)
 	default:
 		w.startSim()
 	}
@@ -102,7 +106,10 @@ func (w *World) startSim() {
 	if err != nil {
 		w.T.Fatal(err)
 	}
-	direct := strings.TrimSpace(string(url))
+	w.useSim(strings.TrimSpace(string(url)))
+}
+
+func (w *World) useSim(direct string) {
 	w.simURL, w.Sim = w.Valve.proxy(w.T, direct), simctl.NewClient(direct)
 	w.T.Cleanup(w.Sim.Close)
 }
