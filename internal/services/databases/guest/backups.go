@@ -79,6 +79,7 @@ func pgbackrest(ctx context.Context, configFile string, args ...string) ([]byte,
 type backup struct {
 	postgres.Backup
 	restoredBytes int64
+	archiveEnd    string // the newest WAL segment in the repository
 }
 
 // listBackups returns the oldest first.
@@ -94,7 +95,8 @@ func listBackups(ctx context.Context, configFile string) ([]backup, error) {
 				Message string
 			}
 		}
-		Backup []struct {
+		Archive [1]struct{ Max string }
+		Backup  []struct {
 			Label     string
 			Timestamp struct{ Stop int64 }
 			Info      struct {
@@ -113,7 +115,11 @@ func listBackups(ctx context.Context, configFile string) ([]backup, error) {
 	var backups []backup
 	for _, b := range stanzas[0].Backup {
 		finished := time.Unix(b.Timestamp.Stop+1, 0).UTC() // pgBackRest rounds down.
-		backups = append(backups, backup{postgres.Backup{Label: b.Label, FinishedAt: finished, Bytes: b.Info.Repository.Delta}, b.Info.Size})
+		backups = append(backups, backup{
+			Backup:        postgres.Backup{Label: b.Label, FinishedAt: finished, Bytes: b.Info.Repository.Delta},
+			restoredBytes: b.Info.Size,
+			archiveEnd:    stanzas[0].Archive[0].Max,
+		})
 	}
 	return backups, nil
 }

@@ -129,7 +129,8 @@ func installExtensions(ctx context.Context, s *spec) error {
 			continue
 		}
 		errs = append(errs, session(ctx, name, func(db *pgx.Conn) error {
-			missing, err := value[[]string](ctx, db, `SELECT ARRAY(SELECT unnest($1::name[]) EXCEPT SELECT extname FROM pg_extension)`, wanted)
+			const query = `SELECT ARRAY(SELECT unnest($1::name[]) EXCEPT SELECT extname FROM pg_extension)`
+			missing, err := value[[]string](ctx, db, query, wanted)
 			for _, extension := range missing {
 				if _, err := db.Exec(ctx, fmt.Sprintf(install, quote(extension))); err != nil {
 					return fmt.Errorf("install extension %s in logical database %s: %w", extension, name, err)

@@ -161,13 +161,17 @@ func (r *role) tendRepository(ctx context.Context, v *view) {
 	s := v.reconciled
 	// Neither the pause nor the error of a chore carries over to another bucket or term.
 	scope := fmt.Sprintf(" %s on timeline %d", v.bucket, v.server.PrimaryTimeline)
-	v.backupErr = r.chores.run(ctx, "back up"+scope, 30*time.Second, func(ctx context.Context) error { return r.backUp(ctx, s, backupEvery) })
+	v.backupErr = r.chores.run(ctx, "back up"+scope, 30*time.Second, func(ctx context.Context) error {
+		return r.backUp(ctx, s, backupEvery)
+	})
 	if !v.hasBaseBackup {
 		return
 	}
 	r.chores.start(ctx, "archive"+scope, archiveEvery, func(ctx context.Context) error { return r.archive(ctx, s, forever) })
 	if r.clk.Now().Sub(v.verifiedAt) >= verifyEvery {
-		v.verifyErr = r.chores.run(ctx, "verify"+scope, time.Hour, func(ctx context.Context) error { return r.verify(ctx, s, verifyEvery) })
+		v.verifyErr = r.chores.run(ctx, "verify"+scope, time.Hour, func(ctx context.Context) error {
+			return r.verify(ctx, s, verifyEvery)
+		})
 	}
 }
 

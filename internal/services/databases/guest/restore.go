@@ -32,10 +32,13 @@ func (r *role) initialize(ctx context.Context, s *spec) error {
 		_, err := runAsPostgres(ctx, imageDir+"/initialize.sh", dataDir)
 		return err
 	})
-	if _, isFinal := errors.AsType[agent.Rejection](err); !isFinal {
-		r.update(func(st *state) { st.initializeErr = err })
+	if _, isFinal := errors.AsType[agent.Rejection](err); isFinal {
+		return err
 	}
-	return cmp.Or(err, errors.New("waiting for the data directory to be created"))
+	if err != nil {
+		return agent.Fault{Reason: "initialization_failed", Message: "the data could not be created or restored yet: " + err.Error()}
+	}
+	return agent.Fault{Reason: "initializing", Message: "the data is being created or restored"}
 }
 
 func restore(ctx context.Context, from postgres.Restore) error {
@@ -66,9 +69,14 @@ func restore(ctx context.Context, from postgres.Restore) error {
 	return err
 }
 
-func recoverInto(ctx context.Context, dir, configFile string, b backup, options ...string) error {
-	command := []string{imageDir + "/recover.sh", dir, configDir + "/" + configFile, "--set=" + b.Label}
-	_, err := runAsPostgres(ctx, append(command, options...)...)
+// recoverInto replays all of the archive unless it has a target.
+func recoverInto(ctx context.Context, dir, configFile string, b backup, target ...string) error {
+	var lastSegment string
+	if len(target) == 0 {
+		lastSegment = b.archiveEnd
+	}
+	command := []string{imageDir + "/recover.sh", dir, configDir + "/" + configFile, lastSegment, "--set=" + b.Label}
+	_, err := runAsPostgres(ctx, append(command, target...)...)
 	return err
 }
 
@@ -79,11 +87,13 @@ func explainRestore(err error) error {
 		return agent.Rejection("the restored data does not fit on the volume; restore with more storage")
 	case mentions(err, "recovery ended before configured recovery target"):
 		return agent.Rejection("the archive ends before the restore time; use an earlier time, or none to restore everything")
+	case mentions(err, "the archive has a gap"):
+		return agent.Rejection("a part of the archive's write-ahead log is missing; restore to a time before the gap")
 	case mentions(err, "AccessDenied", "InvalidAccessKeyId", "SignatureDoesNotMatch", "NoSuchBucket"):
 		return agent.Rejection("the archive's bucket does not exist, or object storage refuses its key")
 	case mentions(err, "CryptoError", "FormatError", "ChecksumError"):
 		return agent.Rejection("the archive cannot be decrypted; it is damaged or has another passphrase")
-	case mentions(err, "missing file", "checksum", "zst error", "requested timeline", "required checkpoint", "before end of online backup"):
+	case mentions(err, "missing file", "actual checksum", "zst error", "requested timeline", "required checkpoint", "end of online backup"):
 		return agent.Rejection("the archive is damaged; try an earlier restore time: " + err.Error())
 	}
 	return err

@@ -58,8 +58,7 @@ type state struct {
 	catalogErr                            error
 
 	repository
-	initializeErr error
-	log           []string
+	log []string
 }
 
 // New returns the role, which does nothing until its first document.
@@ -126,21 +125,9 @@ func (r *role) accept(ctx context.Context, d protocol.Document) (*spec, error) {
 }
 
 func (r *role) writeFiles(_ context.Context, s *spec) error {
-	err := errors.Join(
-		writeConfig("ca.pem", s.TLS.CA),
-		writeConfig("member.pem", s.TLS.Certificate+"\n"+s.TLS.Key), // One file, so that no reader sees half of a renewal.
-		writeConfig("member.env", "MEMBER="+s.Member+"\n"),
-		writeConfig("pg_hba.conf", accessRules(s)),
-	)
-	if s.Backups != nil {
-		err = errors.Join(err, writeConfig(ownRepository, repositoryConfig(s.Backups.Repository)))
-	}
-	if err != nil {
-		return err
-	}
 	r.settingsMu.Lock()
 	defer r.settingsMu.Unlock()
-	_, _, err = r.writeSettings(s)
+	_, _, err := r.writeSettings(s)
 	return err
 }
 
@@ -170,6 +157,9 @@ func (r *role) startUnit(ctx context.Context, unit, configuration string) error 
 
 // enforce is the part of Apply that needs a running server.
 func (r *role) enforce(ctx context.Context, s *spec) error {
+	if isAbsent(dataDir) {
+		return agent.Fault{Reason: "copying", Message: "the member is waiting for its copy of the primary's data"}
+	}
 	if err := r.loadSettings(ctx); err != nil {
 		return err
 	}

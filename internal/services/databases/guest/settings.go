@@ -3,6 +3,7 @@ package guest
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"maps"
 	"regexp"
@@ -130,9 +131,20 @@ func (r *role) writeSettings(s *spec) (m machine, version string, err error) {
 	if m, err = measure(r.current().sizedFor); err != nil {
 		return m, "", err
 	}
-	text := settings(s, m)
-	version = digest(text, accessRules(s), s.TLS.Certificate)
-	return m, version, writeConfig("postgresql.conf", text+"hcp.version = '"+version+"'\n")
+	if s.Backups != nil {
+		if err := writeConfig(ownRepository, repositoryConfig(s.Backups.Repository)); err != nil {
+			return m, "", err
+		}
+	}
+	text, rules := settings(s, m), accessRules(s)
+	version = digest(text, rules, s.TLS.Certificate)
+	return m, version, errors.Join(
+		writeConfig("ca.pem", s.TLS.CA),
+		writeConfig("member.pem", s.TLS.Certificate+"\n"+s.TLS.Key), // One file, so that no reader sees half of a renewal.
+		writeConfig("member.env", "MEMBER="+s.Member+"\n"),
+		writeConfig("pg_hba.conf", rules),
+		writeConfig("postgresql.conf", text+"hcp.version = '"+version+"'\n"),
+	)
 }
 
 // loadSettings returns once PostgreSQL runs with the settings for the current document and machine.

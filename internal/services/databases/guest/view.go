@@ -128,9 +128,6 @@ func (v view) conditions() []protocol.Condition {
 	if v.machine.isNearlyFull {
 		add("read_only", "disk_full", "the data volume is nearly full, so transactions are read-only; add storage")
 	}
-	if v.isEmpty && v.initializeErr != nil {
-		add("initialization_failed", "retrying", "the data could not be created or restored yet: "+v.initializeErr.Error())
-	}
 	if v.isEmpty && !v.spec.MayInitialize && v.cluster.leader == "" {
 		add("no_data", "empty_volume", "the data volume is empty, and this member has found no primary to copy")
 	}
@@ -143,7 +140,7 @@ func (v view) conditions() []protocol.Condition {
 	if v.isPrimary() && v.lacksReplica() && !v.spec.MayInitialize {
 		add("commits_waiting", "no_synchronous_replica", "commits wait until a replica is available")
 	}
-	if v.isPrimary() && v.server.IsArchiveLate {
+	if v.server.IsArchiveLate {
 		add("archive_behind", "object_storage_unavailable",
 			"object storage is unreachable, full or slow; the write-ahead log stays on the data volume until it is archived")
 	}

@@ -5,9 +5,10 @@ scope: postgres
 log:
   format: "Patroni %(levelname)s: %(message)s"
   traceback_level: DEBUG
-  loggers: # These two log every cycle.
+  loggers: # These log every cycle or document.
     patroni.__main__: WARNING
     patroni.ha: WARNING
+    patroni.postgresql.config: WARNING
 
 restapi:
   listen: 0.0.0.0:8008

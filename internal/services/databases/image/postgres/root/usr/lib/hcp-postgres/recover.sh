@@ -1,18 +1,19 @@
 #!/bin/bash
-# recover.sh DIRECTORY CONFIG OPTION... restores a backup, and replays the archive in a server that has no clients and
-# archives nothing. CONFIG and the options are pgBackRest's.
-data=$1 config=$2
+# recover.sh DIRECTORY CONFIG SEGMENT OPTION... restores a backup, and replays the archive in a server that has no clients and
+# archives nothing. CONFIG and the options are pgBackRest's. The replay must reach SEGMENT, unless that is empty.
+data=$1 config=$2 segment=$3
 # shellcheck source-path=SCRIPTDIR source=staging.sh
 . /usr/lib/hcp-postgres/staging.sh
 
 pgbackrest=(pgbackrest --config="$config" --stanza=db --pg1-path="$PGDATA")
 mkdir --mode=700 "$PGDATA"
-"${pgbackrest[@]}" restore "${@:3}"
+"${pgbackrest[@]}" restore "${@:4}"
 rm -f "$PGDATA/patroni.dynamic.json"
 echo 'local all postgres peer' >"$PGDATA/pg_hba.conf"
 cat >"$PGDATA/postgresql.conf" <<CONF
 listen_addresses = ''
 unix_socket_directories = '$PGDATA'
+log_line_prefix = ''
 hot_standby = off
 shared_buffers = 32MB
 max_wal_size = 128MB
@@ -30,8 +31,16 @@ until grep -qs '^ready' "$PGDATA/postmaster.pid"; do
   sleep 0.5
 done
 
+# Without a target, PostgreSQL takes the first missing segment for the end. The first eight digits are the timeline.
+psql=(psql --host="$PGDATA" --no-psqlrc --no-align --tuples-only --set=ON_ERROR_STOP=1)
+reached=$("${psql[@]}" --command='SELECT pg_walfile_name(pg_current_wal_insert_lsn())')
+if [[ ${reached:8} < ${segment:8} ]]; then
+  echo "the archive has a gap" >&2
+  exit 1
+fi
+
 # The source's passwords and tasks do not carry over.
-psql --host="$PGDATA" --no-psqlrc --set=ON_ERROR_STOP=1 <<'SQL'
+"${psql[@]}" <<'SQL'
 DROP SCHEMA IF EXISTS hcp CASCADE;
 SELECT format('ALTER ROLE %I NOLOGIN PASSWORD NULL', rolname) FROM pg_roles WHERE rolcanlogin AND NOT rolsuper \gexec
 SQL
