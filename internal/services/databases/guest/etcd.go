@@ -12,6 +12,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/lotuscloud/hcp/internal/services/servicevms/agent"
 )
 
 const loopback = "127.0.0.1"
@@ -28,12 +30,16 @@ func (s *spec) post(ctx context.Context, url string, request, response any) erro
 	if err != nil {
 		return err
 	}
+	return s.send(req, response)
+}
+
+func (s *spec) send(req *http.Request, response any) error {
 	resp, err := s.client.Do(req)
 	if err != nil {
 		return err
 	}
 	defer resp.Body.Close()
-	body, err = io.ReadAll(io.LimitReader(resp.Body, mib))
+	body, err := io.ReadAll(io.LimitReader(resp.Body, mib))
 	switch {
 	case resp.StatusCode != http.StatusOK:
 		return fmt.Errorf("%s: %s", resp.Status, bytes.TrimSpace(body))
@@ -49,6 +55,22 @@ func (s *spec) etcd(ctx context.Context, address, method string, request, respon
 	ctx, cancel := context.WithTimeout(ctx, 2*time.Second)
 	defer cancel()
 	return s.post(ctx, "https://"+address+":2379/v3/"+method, request, response)
+}
+
+// checkEtcdVersion fails while a new cluster still claims version 3.0. Patroni asks once, and would use that API for good.
+func (s *spec) checkEtcdVersion(ctx context.Context) error {
+	req, err := http.NewRequestWithContext(ctx, http.MethodGet, "https://"+loopback+":2379/version", nil)
+	if err != nil {
+		return err
+	}
+	var version struct{ EtcdCluster string }
+	if err := s.send(req, &version); err != nil {
+		return err
+	}
+	if version.EtcdCluster == "not_decided" || version.EtcdCluster == "3.0.0" {
+		return agent.Fault{Reason: "waiting_for_members", Message: "the member is waiting for all others to start for the first time"}
+	}
+	return nil
 }
 
 func peerURL(member string) string { return "https://" + member + ":2380" }

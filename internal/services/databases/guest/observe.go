@@ -102,6 +102,10 @@ func (r *role) Observe(ctx context.Context) agent.Observation {
 	r.observer.askEtcd(ctx, s, r.clk.Mono)
 	v := view{state: r.current(), observer: r.observer}
 	v.machine, _ = measure(v.sizedFor) // Apply reports the error.
+	v.progress = v.server.Replayed
+	if v.server.Version == "" {
+		v.progress = replayedSegment()
+	}
 	v.isEmpty = isAbsent(dataDir)
 	v.isLeaderLost = r.probeLeader(ctx, v) != nil
 

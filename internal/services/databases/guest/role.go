@@ -140,6 +140,9 @@ func (r *role) startPooler(ctx context.Context, s *spec) error {
 }
 
 func (r *role) startPatroni(ctx context.Context, s *spec) error {
+	if err := s.checkEtcdVersion(ctx); err != nil {
+		return err
+	}
 	return r.startUnit(ctx, patroniUnit, digest(s.TLS.Certificate))
 }
 

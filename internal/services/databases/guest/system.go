@@ -148,3 +148,18 @@ func outputOf(err error) string {
 func mentions(err error, phrases ...string) bool {
 	return slices.ContainsFunc(phrases, func(phrase string) bool { return strings.Contains(outputOf(err), phrase) })
 }
+
+var replaying = regexp.MustCompile(`^postgres: (?:postgres: )?startup .*[0-9A-F]{16}([0-9A-F]{8})`)
+
+// replayedSegment returns the last digits of the WAL segment in the title of a recovering server, which takes no queries.
+func replayedSegment() int64 {
+	paths, _ := filepath.Glob("/proc/[0-9]*/cmdline")
+	for _, path := range paths {
+		title, _ := os.ReadFile(path)
+		if match := replaying.FindSubmatch(title); match != nil {
+			segment, _ := strconv.ParseInt(string(match[1]), 16, 64)
+			return segment
+		}
+	}
+	return 0
+}

@@ -21,7 +21,8 @@ type view struct {
 	state
 	observer
 	machine              machine
-	isEmpty              bool // the volume
+	isEmpty              bool  // the volume
+	progress             int64 // changes while WAL is replayed
 	isLeaderLost         bool
 	backupErr, verifyErr error
 }
@@ -105,6 +106,10 @@ func (v view) report() protocol.Report {
 func (v view) metrics() map[string]int64 {
 	metrics := map[string]int64{}
 	maps.Copy(metrics, v.server.Metrics)
+	// A replica that has caught up still replays heartbeats, which is no progress.
+	if v.progress > 0 && (v.server.Version == "" || v.lag() > maxLag) {
+		metrics["recovery_progress"] = v.progress
+	}
 	if v.hasOtherLeader() && v.server.Version != "" {
 		metrics[postgres.MetricLagBytes] = v.lag()
 	}
