@@ -1,6 +1,7 @@
 package services_test
 
 import (
+	_ "embed"
 	"flag"
 	"fmt"
 	"slices"
@@ -10,6 +11,9 @@ import (
 )
 
 var faultCount = flag.Int("faults", 20, "the number of kills and partitions")
+
+//go:embed testdata/renew_leader_key.py
+var renewLeaderKey string
 
 // fault harms one member, and returns its remedy.
 type fault func(*testing.T, *database, *machine) (heal func())
@@ -23,6 +27,11 @@ func TestKillsAndPartitionsLoseNoCommitWithoutHCP(t *testing.T) {
 		probes[m.Name] = startWriter(t, d.login, m.Address, insertLocally, 250*time.Millisecond)
 	}
 	c.Kill()
+
+	// A primary that returned from a partition overwrote the key of its successor, whose commits were lost.
+	t.Run("a former primary cannot renew the leader key", func(t *testing.T) {
+		must(t, d.machines()[d.Primary].do("exec", "ip", "netns", "exec", "tenant", "python3", "-c", renewLeaderKey))
+	})
 
 	rounds := []struct {
 		name   string
@@ -68,7 +77,7 @@ func kill(whom string) fault {
 	}
 }
 
-// cutFromPeers leaves the member within the client's reach. A former primary once took the leader key back when this healed.
+// cutFromPeers leaves the member within the client's reach.
 func cutFromPeers(t *testing.T, d *database, m *machine) func() {
 	var addresses []string
 	for _, peer := range d.Members {
