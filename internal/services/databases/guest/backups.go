@@ -1,6 +1,7 @@
 package guest
 
 import (
+	"bytes"
 	"context"
 	"encoding/json"
 	"errors"
@@ -105,6 +106,8 @@ func listBackups(ctx context.Context, configFile string) ([]backup, error) {
 			}
 		}
 	}
+	// With a wrong passphrase, the message quotes control characters without escaping them.
+	out = bytes.Map(func(r rune) rune { return max(r, ' ') }, out)
 	if err := json.Unmarshal(out, &stanzas); err != nil {
 		return nil, err
 	}
