@@ -13,6 +13,7 @@
 include=(linux-image-cloud-amd64 systemd-sysv systemd-resolved udev dbus cloud-init cloud-guest-utils netplan.io
   openssh-server sudo iproute2 e2fsprogs fdisk grub-pc-bin "$@")
 stamp=$({ cat deploy/guest/{debian,lib}.sh; echo "${include[*]}"; } | sha256sum | cut -c1-16)
+cache=${HCP_CACHE:-/var/cache/hcp}
 image=$cache/$release-cloud-$stamp.qcow2
 [ ! -s "$image" ] || { echo "$image"; exit 0; }
 

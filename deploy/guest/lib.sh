@@ -6,7 +6,6 @@
 # shellcheck source=/dev/null
 release=$(. /etc/os-release && [ "$ID" = debian ] && echo "$VERSION_CODENAME") || die "Debian images can only be built on Debian"
 [ "$(uname -m)" = x86_64 ] || die "the images are for x86_64, and this machine is $(uname -m)"
-cache=${HCP_CACHE:-/var/cache/hcp}
 
 # install_debian ROOT SUITES OPTION...: runs mmdebstrap with this machine's mirrors, proxies and date checks.
 install_debian() {

@@ -11,10 +11,10 @@
 . "$(dirname "$0")/../guest/lib.sh"
 umask 022
 
-arguments=("$@") mode=fresh
+arguments=("$@") mode=fresh cache=${HCP_CACHE:-/var/cache/hcp}
 case ${1:-} in --cached | --root) mode=${1#--} && shift ;; esac
 service=${1:-}
-[[ $# = 1 && $service =~ ^[a-z0-9]+$ ]] && recipe=$(compgen -G "internal/services/*/image/$service") ||
+recipe=$([[ $# = 1 && $service =~ ^[a-z0-9]+$ ]] && compgen -G "internal/services/*/image/$service") ||
   die "there is no service \"$*\"" "name one of these: $(basename -a internal/services/*/image/*/ | xargs)"
 
 need_root "building a service image"
@@ -29,7 +29,7 @@ digest() { sha256sum | cut -c1-12; }
 
 # install_packages is the slow layer. Its initramfs has only the disk controllers of the four hypervisors.
 install_packages() {
-  local new=$scratch/packages early=$scratch/early unused options=()
+  local unpacked=$scratch/packages early=$scratch/early unused options=()
   for unused in sound net/{wireless,mac80211,bluetooth} drivers/{gpu,media,net/wireless,infiniband,staging,iio,comedi,bluetooth}; do
     options+=(--dpkgopt="path-exclude=*/lib/modules/*/kernel/$unused/*")
   done
@@ -37,11 +37,11 @@ install_packages() {
   printf '%s\n' MODULES=list RESUME=none >"$early/etc/initramfs-tools/conf.d/hcp"
   printf '%s\n' virtio_pci virtio_blk virtio_scsi ata_piix ahci sym53c8xx vmw_pvscsi mptspi mptsas hv_storvsc sd_mod crc32c_generic ext4 \
     >"$early/usr/share/initramfs-tools/modules.d/hcp"
-  install_debian "$new" "$release $release-updates $release-security" --include="$include" "${options[@]}" \
+  install_debian "$unpacked" "$release $release-updates $release-security" --include="$include" "${options[@]}" \
     --dpkgopt=force-unsafe-io --dpkgopt='path-exclude=/usr/share/man/*.gz' --setup-hook="cp -r '$early/.' \"\$1\""
-  date -u +%FT%TZ >"$new/etc/hcp-installed"
+  date -u +%FT%TZ >"$unpacked/etc/hcp-installed"
   rm -rf "$installed"
-  mv "$new" "$installed"
+  mv "$unpacked" "$installed"
 }
 
 # customize ROOT is the fast layer. Only the units in root/etc/systemd/system-preset stay enabled.
@@ -54,6 +54,7 @@ customize() {
   done
   install "$HCP_AGENT" "$1/usr/sbin/hcp-agent"
   systemctl --quiet --root "$1" preset-all --preset-mode=enable-only 2>/dev/null
+  systemctl --quiet --root "$1" mask ldconfig systemd-journal-catalog-update # The packages have done their work.
   if [ -e "$recipe/setup.sh" ]; then
     install "$recipe/setup.sh" "$1/tmp/setup.sh"
     env -u TMPDIR unshare --net --pid --fork --mount-proc --root "$1" /tmp/setup.sh >&2 || die "$recipe/setup.sh failed"
@@ -115,7 +116,7 @@ find "$folder" -maxdepth 1 \( -name 'root-*' -o -name 'packages-*' \) -mtime +7 
 
 if [ ! -s "$image" ]; then
   cp "$root/etc/hcp-manifest" "${image%.qcow2}.manifest"
-  write_image "$root" "$image" quiet net.ifnames=0 panic=10 fsck.repair=yes
+  write_image "$root" "$image" loglevel=4 net.ifnames=0 panic=10 fsck.repair=yes
   say "$service image: $(du -h "$image" | cut -f1), $SECONDS s; its versions are in ${image%.qcow2}.manifest"
 fi
 echo "$image"

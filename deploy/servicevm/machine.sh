@@ -141,10 +141,9 @@ detach() {
 }
 
 stop() {
-  local pid
   # systemd ignores the signal until it has started up.
   for _ in {1..120}; do
-    is_running && pid=$(init_pid 2>/dev/null) && kill -RTMIN+4 "$pid" 2>/dev/null || break
+    { is_running && kill -RTMIN+4 "$(init_pid)"; } 2>/dev/null || break
     ! flock --wait 1 --shared "$dir/machine.lock" true || break
   done
   await_off
