@@ -58,7 +58,8 @@ func (s *Server) Seed(member string) protocol.Seed {
 	defer s.mu.Unlock()
 	delete(s.keys, member)
 	delete(s.reports, member)
-	return protocol.Seed{Endpoints: []string{s.Listener.Addr().String()}, ServerKey: s.key, Group: Group, Member: member, Token: "of " + member}
+	endpoints := []string{s.Listener.Addr().String()}
+	return protocol.Seed{Endpoints: endpoints, ServerKey: s.key, Group: Group, Member: member, Token: "of " + member}
 }
 
 // Publish sets the document of d.Member. The caller must not change its maps and slices afterwards.
