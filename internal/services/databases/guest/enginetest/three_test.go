@@ -1,0 +1,108 @@
+//go:build linux
+
+package enginetest_test
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/lotuscloud/hcp/internal/services/databases/postgres"
+	"github.com/lotuscloud/hcp/internal/services/servicevms/agent/agenttest"
+	"github.com/lotuscloud/hcp/internal/services/servicevms/protocol"
+)
+
+func TestThreeMembers(t *testing.T) {
+	g := newGroup(t, 3)
+	lateMember(g)
+	g.create()
+	g.steps(switchover, fewerConnections, emptyVolume, olderDocument, strandedReplica, hungPatroni, asynchronous)
+}
+
+// Patroni hung for good if it started before the third member's etcd.
+func lateMember(g *group) {
+	g.publish(g.members[:2]...)
+	g.awaitCondition(g.members[1], "waiting_for_members", true)
+}
+
+func switchover(g *group) {
+	_, _, target := g.roles()
+	g.do(postgres.TaskSwitchover, target.name)
+	g.apply()
+	if primary, _, _ := g.roles(); primary != target {
+		g.t.Fatalf("the primary is %s, want %s", primary.name, target.name)
+	}
+	g.login("host=" + agenttest.ReadAddress).want(`pg_is_in_recovery()`)
+	g.login("port=6432").want(`NOT pg_is_in_recovery()`)
+}
+
+func fewerConnections(g *group) {
+	g.config.Parameters = map[string]string{"max_connections": "50"}
+	g.apply()
+	g.wantNeedsRestart(true)
+	primary, synchronous, other := g.roles()
+	for _, m := range []*member{primary, other, synchronous} {
+		g.do(postgres.TaskRestart, m.name)
+		g.apply()
+	}
+	g.wantNeedsRestart(false)
+}
+
+func emptyVolume(g *group) {
+	primary, _, _ := g.roles()
+	g.replace(primary, g.NewVolume("2G"))
+	g.apply()
+}
+
+func olderDocument(g *group) {
+	g.config.Users["old"] = verifier()
+	g.apply()
+	primary, successor, _ := g.roles()
+	session := g.login("user=old host=" + successor.address)
+	g.config.Users = map[string]string{postgres.Admin: verifier(), "new": verifier()}
+	g.publish(primary)
+	g.awaitReady(primary)
+	g.eventually("the replica to end a removed user's session", func() bool { return session.try(`SELECT`) != nil })
+
+	g.replace(primary, primary.volume)
+	g.Await(successor.name, "the loss", func(r protocol.Report) bool { return slices.Contains(r.Unreachable, primary.name) })
+	g.Await(successor.name, "that it leads", func(r protocol.Report) bool { return r.IsLeader && r.IsReady })
+	g.login("user=new")
+	g.wantRefused("user=old", "authentication failed")
+	g.apply()
+}
+
+func strandedReplica(g *group) {
+	primary, _, replica := g.roles()
+	replica.Run("power-off")
+	const skipSegment = `SELECT pg_logical_emit_message(false, '', ''), pg_switch_wal()`
+	needed := get[string](g.admin(), `pg_walfile_name(pg_current_wal_lsn())`)
+	g.eventually("the primary to remove WAL that the replica needs", func() bool {
+		left := primary.Run("exec", "psql", "--username=postgres", "-c", skipSegment, "-c", `CHECKPOINT`, "-c", `SELECT pg_ls_waldir()`)
+		return !strings.Contains(left, needed)
+	})
+	g.write()
+	replica.Run("start")
+	g.apply()
+	g.login("host=" + replica.address).want(fmt.Sprint(`max(n) = `, g.lastRow, ` FROM ledger`))
+}
+
+func hungPatroni(g *group) {
+	primary, _, _ := g.roles()
+	session := g.login("host=" + primary.address)
+	primary.Run("exec", "systemctl", "kill", "--kill-whom=main", "--signal=STOP", "hcp-patroni")
+	g.eventually("the deposed primary to stop", func() bool { return session.try(`SELECT`) != nil })
+	g.apply()
+}
+
+func asynchronous(g *group) {
+	_, _, target := g.roles()
+	g.config.IsSynchronous = false
+	g.apply()
+	g.do(postgres.TaskSwitchover, target.name)
+	g.apply()
+	session := g.login("host=" + target.address)
+	session.want(`NOT pg_is_in_recovery()`)
+	g.eventually("asynchronous commits", func() bool { return get[string](session, `current_setting('synchronous_standby_names')`) == "" })
+}
