@@ -7,7 +7,6 @@ import (
 	v1 "github.com/lotuscloud/hcp/api/v1"
 	"github.com/lotuscloud/hcp/domain/hcp"
 	"github.com/lotuscloud/hcp/internal/engine/catalog"
-	"github.com/lotuscloud/hcp/internal/services/volumes"
 )
 
 // CreateVM admits a request to create a VM, whose owner accepts or refuses it in one commit.
@@ -74,7 +73,7 @@ type plan struct {
 	racesLost int                      // for an automatic address
 
 	gpus gpuScan
-	near *volumes.Found // that it must be able to attach, or nil
+	near *volumePlace // of a volume that it must be able to attach, or nil
 
 	source  *hcp.Known         // of a clone; nil otherwise
 	restore *hcp.RestoreBackup // likewise

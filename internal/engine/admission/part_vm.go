@@ -8,7 +8,6 @@ import (
 	v1 "github.com/lotuscloud/hcp/api/v1"
 	"github.com/lotuscloud/hcp/domain/hcp"
 	"github.com/lotuscloud/hcp/internal/engine/catalog"
-	"github.com/lotuscloud/hcp/internal/services/volumes"
 )
 
 // childVM is the body with which a job creates a VM. Only a part may have the fields that the API lacks.
@@ -31,11 +30,11 @@ func (s *Service) createChildVM(ctx context.Context, a *Attempt, in childVM) (hc
 		p.requires = append(p.requires, p.vm.Group.Needs()...)
 	}
 	if in.NearVolume != "" {
-		volume, err := volumes.Find(ctx, s.Store, a.In.ID, in.NearVolume)
+		volume, err := s.FindVolume(ctx, &Attempt{In: a.In}, in.NearVolume) // The VM stays the target of the audit row.
 		if err != nil {
 			return hcp.Answer{}, catalog.InField(err, "/near_volume")
 		}
-		p.near = &volume
+		p.near = &volumePlace{volume.Cluster(), volume.Stored().Storage}
 	}
 	answer, err := s.admitCreate(ctx, p)
 	if in.IsApart && hasReason(err, string(hcp.RuleAntiAffinity)) {
@@ -45,13 +44,18 @@ func (s *Service) createChildVM(ctx context.Context, a *Attempt, in childVM) (hc
 	return answer, err
 }
 
+type volumePlace struct {
+	cluster hcp.ClusterID
+	storage string
+}
+
 // besideVolume returns the candidates that can attach a volume, with only those of their hosts that can.
-func besideVolume(volume *volumes.Found, candidates []hcp.Candidate) (kept []hcp.Candidate) {
+func besideVolume(volume *volumePlace, candidates []hcp.Candidate) (kept []hcp.Candidate) {
 	for _, c := range candidates {
-		if c.Cluster != volume.Cluster() {
+		if c.Cluster != volume.cluster {
 			continue
 		}
-		hasIt := func(h hcp.Host) bool { return strings.HasPrefix(volume.Stored().Storage, h.Name+"/") } // A local storage is HOST/NAME.
+		hasIt := func(h hcp.Host) bool { return strings.HasPrefix(volume.storage, h.Name+"/") } // A local storage is HOST/NAME.
 		if i := slices.IndexFunc(c.Hosts, hasIt); i >= 0 {
 			c.Hosts = c.Hosts[i : i+1]
 		}
