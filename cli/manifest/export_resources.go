@@ -7,6 +7,7 @@ import (
 
 	v1 "github.com/lotuscloud/hcp/api/v1"
 	"github.com/lotuscloud/hcp/domain/hcp"
+	"github.com/lotuscloud/hcp/internal/clients/failedjob"
 )
 
 // exportResources returns the resources of the registered kinds in a project or in the operators' scope. It skips the
@@ -20,7 +21,7 @@ func (r Registry) exportResources(ctx context.Context, in *inventory, isPinned b
 			forbidden = append(forbidden, k.Type)
 		}
 		for _, stored := range in.of(k).listed {
-			if verb := failedVerb(stored); stored.Parent != "" || stored.State == hcp.ResourceDeleting || verb == "create" || verb == "delete" {
+			if verb := failedjob.Verb(stored); stored.Parent != "" || stored.State == hcp.ResourceDeleting || verb == "create" || verb == "delete" {
 				continue
 			}
 			if isReserved(k, stored.Labels) {

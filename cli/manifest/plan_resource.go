@@ -11,6 +11,7 @@ import (
 	"github.com/lotuscloud/hcp/api/client"
 	v1 "github.com/lotuscloud/hcp/api/v1"
 	"github.com/lotuscloud/hcp/domain/hcp"
+	"github.com/lotuscloud/hcp/internal/clients/failedjob"
 )
 
 // resourceChange plans the change of one document of a registered kind.
@@ -70,12 +71,12 @@ func planResource(w *World, d Document) Change {
 		c.Busy = hcp.VMID(c.now.ID)
 		c.update(w.previews[d.key()])
 		c.Judge = nil
-	case failedVerb(*c.now) == "create" && !isOutdated(c.now.LastJob):
+	case failedjob.Verb(*c.now) == "create" && !isOutdated(c.now.LastJob):
 		c.delete()
 		c.create()
 		c.Judge = nil // The name is taken until the delete.
 		c.field(Field{Name: "state", Old: string(c.now.State), New: "recreated", Note: "its creation failed, so it is deleted first"})
-	case c.now.State == hcp.ResourceError && failedVerb(*c.now) != "update":
+	case c.now.State == hcp.ResourceError && failedjob.Verb(*c.now) != "update":
 		c.refuse(hcp.Errorf(hcp.CodeConflict, "in_error", "%s is in the error state", c.Title()).
 			WithHint("see hcpctl " + c.spec.Kind.Name + " explain " + c.now.ID))
 	default:
@@ -94,7 +95,7 @@ func (c *resourceChange) warning() string {
 	warnings := []string{c.spec.quoteWarning()}
 	for _, f := range c.spec.Kind.Fields {
 		switch isSet := c.spec.Fields[f.Name] != nil; {
-		case f.Secret && isSet && c.now != nil && failedVerb(*c.now) != "create":
+		case f.Secret && isSet && c.now != nil && failedjob.Verb(*c.now) != "create":
 			warnings = append(warnings, "spec."+f.Name+" is used only at creation, because a stored secret cannot be compared; "+
 				"see hcpctl "+c.spec.Kind.Name+" update --help")
 		case f.Once && !isSet && c.now == nil:
@@ -117,14 +118,6 @@ func (c *resourceChange) validateFieldsOnly() {
 		}
 		return nil
 	}
-}
-
-// failedVerb returns the verb whose job left the resource in the error state, or "".
-func failedVerb(r v1.Resource) string {
-	if r.State != hcp.ResourceError || r.LastJob == nil {
-		return ""
-	}
-	return r.LastJob.Kind.Word()
 }
 
 // isOutdated reports whether a restore of the database has stopped a job, whose result may be complete and in use.
@@ -187,7 +180,7 @@ func (c *resourceChange) update(p preview) {
 		body["labels"] = labels
 		c.mapping("labels", c.now.Labels, labels)
 	}
-	if failedVerb(*c.now) == "update" {
+	if failedjob.Verb(*c.now) == "update" {
 		body["name"] = c.Name // An update needs at least one field.
 		c.field(Field{Name: "state", Old: string(c.now.State), New: string(hcp.ResourceActive), Note: "its last update failed and is repeated"})
 	}

@@ -57,12 +57,14 @@ func TestTerraformEveryKind(t *testing.T) {
 	// The example of a volume snapshot names this volume.
 	w.P.Succeeds(t, harness.Accepted(t, w.P.Post("/volumes", "create-volume", map[string]any{"name": "data", "size_gib": 1})).JobID, time.Minute)
 	vm := w.P.Made(t, "web-1") // Those of backups refer to a VM.
+	// The status of a database changes by itself, so TestTerraformDatabase has its kinds. A tenant cannot manage the operators'.
+	tested := slices.DeleteFunc(v1.Kinds(), func(k v1.Kind) bool { return k.Service == "dbaas" || k.OpsScope })
 	kinds, updates := map[string]v1.Kind{}, actions{}
-	for _, k := range v1.Kinds() {
+	for _, k := range tested {
 		kinds[kindType(k.Name)+".example"], updates[kindType(k.Name)+".example"] = k, "update"
 	}
 	config := func(shared string) (hcl string) {
-		for _, k := range v1.Kinds() {
+		for _, k := range tested {
 			hcl += fmt.Sprintf("resource %q \"example\" {\n%s\n%s}\ndata %[1]q \"example\" { name = %[1]s.example.name }\n",
 				kindType(k.Name), shared, kindExample(k, receiver))
 		}
@@ -91,7 +93,7 @@ func TestTerraformEveryKind(t *testing.T) {
 		checkCreated: check(`first "Temporary" map[a:1 b:2]`),
 		checkUpdated: check(`second "" map[b:3 c:]`),
 		remove: func(state) {
-			for _, k := range slices.Backward(v1.Kinds()) {
+			for _, k := range slices.Backward(tested) {
 				result, err := project.Resources(k).Delete(t.Context(), "second")
 				if err != nil {
 					t.Fatal(err)

@@ -12,6 +12,7 @@ import (
 	"github.com/lotuscloud/hcp/cmd/terraform-provider-lotuscloud/internal/object"
 	"github.com/lotuscloud/hcp/cmd/terraform-provider-lotuscloud/internal/session"
 	"github.com/lotuscloud/hcp/domain/hcp"
+	"github.com/lotuscloud/hcp/internal/clients/failedjob"
 )
 
 // plan validates a change with a dry run. Terraform plans the create of a replacement before it deletes anything.
@@ -54,6 +55,9 @@ func (k registeredKind) plan(ctx context.Context, s *session.Session, p *object.
 		return fmt.Errorf("the %s may have data, because a restore of HCP's database has stopped its %s; check it, and then update or "+
 			"delete it with hcpctl, starting with hcpctl %s explain %s", k.Noun, last.Kind.Word(), k.Name, current.ID)
 	}
+	if k.ForcesParts && current.ObservedGeneration > 0 && failedjob.Verb(current) == "delete" {
+		return fmt.Errorf("the %s may still have data, because its delete has failed; see hcpctl %s explain %s", k.Noun, k.Name, current.ID)
+	}
 	if k.HasJobs() {
 		p.New["state"] = string(hcp.ResourceActive)
 	}
@@ -80,7 +84,7 @@ func (k registeredKind) planRepair(p *object.Plan, current v1.Resource) {
 	case current.State == hcp.ResourceDeleting:
 		p.Replace = append(p.Replace, "state")
 		p.Warnings = append(p.Warnings, fmt.Sprintf("The %s is being deleted, so it is created again.", k.Noun))
-	case current.State == hcp.ResourceError && last != nil && last.Kind.Word() != "update":
+	case current.State == hcp.ResourceError && last != nil && failedjob.Verb(current) != "update":
 		p.Replace = append(p.Replace, "state")
 		p.Warnings = append(p.Warnings, fmt.Sprintf("The %s is replaced, because its %s has failed. For the cause, see hcpctl job explain %s.",
 			k.Noun, last.Kind.Word(), last.ID))

@@ -259,6 +259,8 @@ class Resource(Reconciler):
             return self.create()
         if current["state"] == "error" and not current.get("activity"):
             failed = current.get("last_job", {}).get("kind", "unknown").rpartition(".")[2]
+            if failed != "delete" and 0 < current.get("observed_generation", 0) < current.get("generation", 0):
+                failed = "update"  # Repairs and other verbs can follow it.
         is_outdated = current.get("last_job", {}).get("error", {}).get("reason") == "database_restored"
         if failed == "create" and not is_outdated:  # The result of an outdated create may be complete and in use.
             return [Step("delete", "DELETE", path, resolves=("name_taken",)), *self.create()]
