@@ -60,8 +60,10 @@ export function pageOf(workspace: Workspace, kindName: string, id: string): stri
   return kind && `${workspace.home}/${kind.plural}/${encodeURIComponent(id)}`;
 }
 
-/** Splits an LRN, which ends with KIND/ID. */
+/** Splits an LRN, which ends with TYPE/ID. If the type is no kind, as postgres is not, the ID begins with the kind. */
 export function parseLRN(lrn: string): { kind: string; id: string } {
-  const [kind = "", id = ""] = lrn.slice(lrn.lastIndexOf(":") + 1).split("/");
-  return { kind, id };
+  const [type = "", id = ""] = lrn.slice(lrn.lastIndexOf(":") + 1).split("/");
+  const [prefix = ""] = id.split("_");
+  const isKind = /^lrn:lotuscloud:(compute|network|storage):/.test(lrn) || prefix === type.replaceAll("-", "");
+  return { kind: isKind ? type : prefix, id };
 }
