@@ -83,11 +83,18 @@ func kindWorld(t testing.TB, opts ...option) *world {
 // kindOfRoute finds the kind that a route belongs to.
 func kindOfRoute(r api.Route) (kind.Kind, bool) {
 	for _, k := range guardedKinds() {
-		if !k.Custom && strings.HasPrefix(r.Path+"/", "/v1/projects/{project}/"+k.Plural+"/") {
+		if !k.Custom && strings.HasPrefix(r.Path+"/", collectionOf(k, "{project}")+"/") {
 			return k, true
 		}
 	}
 	return kind.Kind{}, false
+}
+
+func collectionOf(k kind.Kind, project string) string {
+	if k.OpsScope {
+		return "/v1/ops/" + k.Plural
+	}
+	return "/v1/projects/" + project + "/" + k.Plural
 }
 
 // exampleBody is the body of a valid create.
@@ -102,7 +109,10 @@ func (w *world) exampleBody(k kind.Kind, name string) string {
 // example returns the project's resource of that name. It creates it from the kind's example if it does not exist.
 func (w *world) example(k kind.Kind, project, name string) (view hcp.ResourceView) {
 	w.t.Helper()
-	path, token := "/v1/projects/"+project+"/"+k.Plural, map[string]string{"demo": w.token, "other": w.other}[project]
+	path, token := collectionOf(k, project), map[string]string{"demo": w.token, "other": w.other}[project]
+	if k.OpsScope {
+		token = w.ops
+	}
 	if w.do("GET", path+"/"+name, token, nil).status == 404 {
 		w.createReferenced(k, project)
 		if got := w.do("POST", path, token, w.exampleBody(k, name), "Idempotency-Key", w.ids.New(hcp.KindCommand)); got.status >= 400 {
