@@ -1014,7 +1014,7 @@ type Database struct {
 	hcp.ResourceView
 	// The database engine. It is one of postgres.
 	Engine string `json:"engine"`
-	// The subnet of its members and endpoints.
+	// The subnet of its members and endpoints. It cannot be changed.
 	Subnet string `json:"subnet"`
 	// The flavor of each member. A change replaces them one at a time.
 	Flavor string `json:"flavor"`
@@ -1075,7 +1075,7 @@ type CreateDatabase struct {
 	Labels      map[string]string `json:"labels,omitempty"`
 	// The database engine. It is one of postgres.
 	Engine string `json:"engine"`
-	// The subnet of its members and endpoints.
+	// The subnet of its members and endpoints. It cannot be changed.
 	Subnet string `json:"subnet"`
 	// The flavor of each member. A change replaces them one at a time.
 	Flavor string `json:"flavor"`
@@ -1114,6 +1114,8 @@ type UpdateDatabase struct {
 	Name        *string            `json:"name,omitempty"`
 	Description *string            `json:"description,omitempty"`
 	Labels      *map[string]string `json:"labels,omitempty"`
+	// The subnet of its members and endpoints. It cannot be changed.
+	Subnet *string `json:"subnet,omitempty"`
 	// The flavor of each member. A change replaces them one at a time.
 	Flavor *string `json:"flavor,omitempty"`
 	// 1, or 3 for automatic failover. Defaults to 3, and cannot be changed.

@@ -21,7 +21,7 @@ func TestTheCommandsOfTheDatabaseGuideWork(t *testing.T) {
 		n.omits(n.ok(command[1]), "Warning")
 	}
 	n.ok("database get orders -o json", `"lrn": "lrn:lotuscloud:dbaas:local:prj_\w+:postgres/`, `"phase": "available"`, `"allocated_gib": 3`)
-	n.ok("database history orders", `database\.created`, `database\.backup\.completed`, `database\.primary\.changed`)
+	n.ok("database history orders --limit 0", `database\.created`, `database\.backup\.completed`, `database\.primary\.changed`)
 	n.ok("quota get", `databases +1 `, `vcpus +6 `)
 
 	archive := regexp.MustCompile(`copy-\w+`).FindString(n.ok("database-archive list", "copy-"))
@@ -54,7 +54,7 @@ func TestBadDatabaseRequestsChangeNothing(t *testing.T) {
 		t.Errorf("the failed create has left %+v", left)
 	}
 	n.ok(createDatabase + "orders --members 1 --storage-gib 2")
-	n.ok("ops quota set project demo vcpus=1")
+	n.ok("ops quota set project demo --vcpus 1")
 	for flags, reason := range map[string]string{
 		"--parameters archive_command=true": "invalid_parameter",
 		"--parameters work_mem=much":        "invalid_parameter",
@@ -69,7 +69,9 @@ func TestBadDatabaseRequestsChangeNothing(t *testing.T) {
 	} {
 		n.refused("database update orders "+flags, reason)
 	}
-	n.ok("ops quota set project demo vcpus=8")
+	n.ok("ops quota set project demo --vcpus 0")
+	n.refused("database replace orders --member m1", "QUOTA_EXCEEDED")
+	n.ok("ops quota set project demo --vcpus 8")
 	n.refused(createDatabase+"copy --restore-from orders --restore-time 2020-01-01T00:00:00Z", "out_of_range")
 	n.refused("database switchover orders", "no_replica")
 	n.refused("database replace orders --member m1 --new-volume", "last_copy")
@@ -87,7 +89,7 @@ func TestATenantCannotReachAMember(t *testing.T) {
 	for _, project := range []string{n.Project, string(member.Project)} {
 		path := fmt.Sprintf("/v1/projects/%s/vms/%s", project, member.ID)
 		n.request(404, "GET", path, "")
-		for verb, body := range map[string]string{"stop": "{}", "clone": `{"name":"mine"}`, "consoles": `{"kind":"serial"}`} {
+		for verb, body := range map[string]string{"stop": "{}", "clone": `{"name":"mine"}`, "console": `{"type":"serial"}`} {
 			text, _ := n.request(404, "POST", path+"/"+verb, body, "Idempotency-Key", "member-"+verb)
 			if strings.Contains(text, "route") {
 				t.Errorf("%s: %s", verb, text)

@@ -40,6 +40,9 @@ func checkReference(p *project, v variant) {
 		changes := p.changes(v.Kind, exported, "diff")
 		isKept := slices.Contains(changes, plannedChange{Kind: v.Type, Name: r.name, Verb: "unchanged"})
 		p.expect(isKept == mustStay, "after a rename, the earlier export has the changes %v", changes)
+		for _, companion := range namesake.companions {
+			p.delete(companion)
+		}
 		p.delete(namesake)
 	}
 	p.rename(target, name)

@@ -43,6 +43,7 @@ type item struct {
 	id, name, path string
 	created        reply
 	isDeleted      bool
+	companions     []*item
 	// own is what its create has added to the providers, and touched also has what that has changed.
 	own, touched contents
 }
@@ -160,6 +161,7 @@ func (p *project) addCompanions(r *item) {
 				return slices.ContainsFunc(stored.Parts, func(p resource.Part) bool { return p.ID == key })
 			}
 			companion := &item{kind: k, id: stored.ID, name: stored.Name, path: p.collection(k) + "/" + stored.ID, own: r.own.filter(isPart)}
+			r.companions = append(r.companions, companion)
 			p.made, r.own = append(p.made, companion), r.own.without(companion.own)
 		}
 	}

@@ -130,7 +130,11 @@ func deletedLater(p *project, v variant) story {
 		afterBackup: func() { p.delete(r) },
 		afterRestore: func() {
 			p.ok("GET", r.path, nil)
-			p.ok("DELETE", r.path, nil)
+			query := ""
+			if v.ForcesParts { // Its members are gone, and can confirm nothing.
+				query = "?force=true"
+			}
+			p.ok("DELETE", r.path+query, nil)
 			left := r.own.without(r.own.without(p.settled()))
 			p.expect(len(left) == 0, "its second delete has left %+v", left)
 		},

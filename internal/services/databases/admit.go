@@ -43,6 +43,8 @@ func admit(d *Database) error {
 func checkFixed(stored, next Spec) error {
 	var field string
 	switch {
+	case next.Subnet != stored.Subnet:
+		field = "subnet"
 	case next.Members != stored.Members:
 		field = "members"
 	case next.RestoreFrom != "" && next.RestoreFrom != stored.RestoreFrom:
@@ -104,6 +106,9 @@ func prepareRestore(ctx context.Context, d *Database, env kind.Env) error {
 	case source.ObservedGeneration == 0:
 		return hcp.InvalidField("/restore_from", "no_backup", "the archive has no backup yet")
 	case at.IsZero():
+		if has.RestorableUntil != "" && env.Now.Sub(parseTime(has.RestorableUntil)) > 5*time.Minute {
+			d.Warn("archive %s is only known to reach %s, so any later commits may be missing", source.Name, has.RestorableUntil)
+		}
 	case at.After(env.Now), at.Before(parseTime(has.RestorableFrom)):
 		return hcp.InvalidField("/restore_time", "out_of_range", "the archive can restore from "+has.RestorableFrom+" to "+has.RestorableUntil)
 	case at.After(parseTime(has.RestorableUntil)): // The archive may have more than HCP has heard of.

@@ -61,6 +61,14 @@ func configure(ctx context.Context, d *Database) error {
 	return err
 }
 
+// resume does not wait for a database that is down, because its repair can begin only afterwards.
+func resume(ctx context.Context, d *Database) error {
+	if view, err := role().Change(ctx, d.Job, d.ID, serving(d)); err != nil || view.Leader().Name == "" {
+		return err
+	}
+	return configure(ctx, d)
+}
+
 // revertParameters keeps a parameter that the members refuse out of all later documents.
 func revertParameters(ctx context.Context, d *Database) error {
 	return role().Send(ctx, d.Job, d.ID, func(to *desired) { to.Config.Parameters = d.Status.Private.Accepted })

@@ -28,7 +28,7 @@ func Kinds() kind.Registry { return kind.Registry{Kind(), userKind(), logicalKin
 // Spec is what users set.
 type Spec struct {
 	Engine        string `json:"engine" kind:"immutable,column" enum:"postgres" doc:"The database engine"`
-	Subnet        string `json:"subnet" ref:"subnet" edge:"connected_to" kind:"immutable" doc:"The subnet of its members and endpoints"`
+	Subnet        string `json:"subnet" ref:"subnet" edge:"connected_to" doc:"The subnet of its members and endpoints. It cannot be changed"`
 	Flavor        string `json:"flavor" kind:"column" minLength:"1" maxLength:"256" doc:"The flavor of each member. A change replaces them one at a time"`
 	Members       int    `json:"members,omitempty" kind:"column,default=3" minimum:"0" maximum:"3" doc:"1, or 3 for automatic failover. Defaults to 3, and cannot be changed"`
 	StorageGiB    int    `json:"storage_gib" minimum:"1" maximum:"16384" doc:"The minimum size of each member's volume, in GiB"`

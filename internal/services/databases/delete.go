@@ -3,7 +3,6 @@ package databases
 import (
 	"cmp"
 	"context"
-	"slices"
 
 	"github.com/lotuscloud/hcp/domain/hcp"
 	"github.com/lotuscloud/hcp/internal/engine/kind"
@@ -17,7 +16,7 @@ import (
 func closingSteps() []step {
 	flush := func(isClosed bool) func(context.Context, *Database) error {
 		return func(ctx context.Context, d *Database) error {
-			if isNeeded, err := needsMembers(ctx, d.Job, d.Meta, d.ID); err != nil || !isNeeded {
+			if isNeeded, err := needsMembers(ctx, d.Job); err != nil || !isNeeded {
 				return err
 			}
 			view, err := role().Change(ctx, d.Job, d.ID, func(to *desired) { to.Config.IsClosed = isClosed && to.Config.Backups != nil })
@@ -43,19 +42,10 @@ func awaitRecorded(ctx context.Context, d *Database) error {
 	return nil // The interval is only informative.
 }
 
-// needsMembers reports whether a delete waits for the members of a database. It does not if it is forced, if its resource
-// was never created, or if all members are lost.
-func needsMembers(ctx context.Context, job *kind.Job, deleted resource.Meta, database string) (bool, error) {
-	st, err := persistence.ResourcesOf(job.Store).LoadResource(ctx, deleted.ID)
-	if err != nil || st.Resource.Forced || deleted.ObservedGeneration == 0 {
-		return false, err
-	}
-	view, err := servicevms.Look(ctx, job.Store, database, job.Now)
-	return hasMembers(view), err
-}
-
-func hasMembers(view servicevms.View) bool {
-	return slices.ContainsFunc(view.Members, func(m servicevms.Member) bool { return m.Health != servicevms.Lost })
+// needsMembers reports whether a delete waits for the members. It does not if it is forced, or its resource was never created.
+func needsMembers(ctx context.Context, job *kind.Job) (bool, error) {
+	st, err := persistence.ResourcesOf(job.Store).LoadResource(ctx, string(job.VM))
+	return !st.Resource.Forced && st.Resource.ObservedGeneration > 0, err
 }
 
 // Guard refuses the deletes that would stall, or that a database's protection covers. It implements admission.Guard.
@@ -78,7 +68,12 @@ func (s Service) Guard(ctx context.Context, r resource.Request, current, _ resou
 	case d.Spec.DeletionProtection && (o.Kind == KindLogical || o.ID == archive):
 		return hcp.Errorf(hcp.CodeConflict, "deletion_protected", "database %s has deletion protection enabled", d.Name).
 			WithHint("disable its deletion_protection first")
-	case r.Force, o.Kind == KindArchive, o.Kind == KindDatabase && archive == "", !hasMembers(view), view.Leader().Name != "":
+	case r.Force, o.Kind == KindArchive, o.Kind == KindDatabase && archive == "":
+		return nil
+	case o.Kind == KindDatabase && d.HasFailedUpdate(): // If the delete failed too, reopen would be refused.
+		return hcp.Errorf(hcp.CodeConflict, "wrong_lifecycle", "the last update of database %s has failed", d.Name).
+			WithHint("correct or revert the update; or force the delete, which loses the commits that are not archived")
+	case view.Leader().Name != "":
 		return nil
 	}
 	return hcp.Errorf(hcp.CodeConflict, servicevms.ConditionNoPrimary, "database %s has no primary that could confirm the delete", d.Name).

@@ -78,7 +78,7 @@ func unlistLogical(ctx context.Context, l *Logical) error {
 }
 
 func drop(ctx context.Context, l *Logical) error {
-	isNeeded, err := needsMembers(ctx, l.Job, l.Meta, l.Spec.Database)
+	isNeeded, err := needsMembers(ctx, l.Job)
 	if err := cmp.Or(err, unlistLogical(ctx, l)); err != nil {
 		return err
 	}

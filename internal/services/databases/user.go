@@ -82,7 +82,7 @@ func lockOut(ctx context.Context, u *User) error {
 	if err := unlistUser(ctx, u); err != nil {
 		return err
 	}
-	if isNeeded, err := needsMembers(ctx, u.Job, u.Meta, u.Spec.Database); err != nil || !isNeeded {
+	if isNeeded, err := needsMembers(ctx, u.Job); err != nil || !isNeeded {
 		return err
 	}
 	return role().Apply(ctx, u.Job, u.Spec.Database, func(*desired) {})

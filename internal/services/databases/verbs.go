@@ -28,10 +28,10 @@ func verbs() []kind.Verb[Spec, Status] {
 		Check: needsArchive, Steps: taskSteps(postgres.TaskVerify),
 	}, {
 		Name: "reapply", Summary: "Put HCP's settings and users in force, after a restore of HCP's own database", In: usable,
-		Steps: []step{{Name: "send_settings", Do: sendSpec, Undo: revertParameters}, g.Overrule(), configureStep()},
+		Steps: []step{{Name: "send_settings", Do: sendSpec, Undo: revertParameters}, g.Overrule(), {Name: "configure", Do: resume}},
 	}, {
 		Name: "reopen", Summary: "Keep a database whose delete has failed, and accept clients again", Revives: true,
-		Steps: []step{configureStep()},
+		Steps: []step{{Name: "configure", Do: resume}},
 	}}
 }
 

@@ -72,7 +72,8 @@ func (g Group[S, T, C]) Prepare(ctx context.Context, o *kind.Object[S, T], env k
 
 func (g Group[S, T, C]) place(ctx context.Context, o *kind.Object[S, T], env kind.Env) error {
 	spec, state := g.Of(o)
-	subnet, err := networking.Get[networking.SubnetSpec, networking.SubnetStatus](ctx, env.Store, o.Project, networking.KindSubnet, spec.Subnet)
+	subnet, err := networking.Get[networking.SubnetSpec, networking.SubnetStatus](ctx, env.Store, o.Project,
+		networking.KindSubnet, spec.Subnet)
 	if err != nil {
 		return err
 	}
@@ -130,45 +131,4 @@ func (r Role[C]) shapeOf(ctx context.Context, store persistence.Store, state *St
 		return shape{}, hcp.InvalidField("/flavor", "flavor_too_small", fmt.Sprintf("the flavor must have at least %d MiB of memory", least))
 	}
 	return shape{Image: image.ID, Flavor: f.ID, DiskGiB: max(f.DiskGiB, image.MinDisk)}, nil
-}
-
-// checkQuota refuses a shape for which the quota would run out between the delete of a VM and the create of the next.
-// That also happens if the quota has been lowered below the usage.
-func checkQuota[S, T any](ctx context.Context, store persistence.Store, o *kind.Object[S, T], spec Spec, state *State) error {
-	to, _, err := read[hcp.Flavor](ctx, store, persistence.RecordFlavor, string(state.Wanted.Flavor))
-	if err != nil {
-		return err
-	}
-	more := map[hcp.Resource]int{}
-	for _, m := range state.Members {
-		if spec.StorageGiB > m.StorageGiB {
-			more[hcp.ResourceStorageGiB] += spec.StorageGiB - m.StorageGiB
-		}
-		if !state.isOutdated(m) {
-			continue
-		}
-		seen, err := see(ctx, store, o.Project, kind.VM, o.PartID(kind.Slot(m.Name)))
-		if err != nil {
-			return err
-		}
-		vms, vcpus, memory, disk := 1, to.VCPUs, to.MemoryMiB, state.Wanted.DiskGiB
-		if seen.Exists() {
-			from := seen.VM.VM.Flavor
-			vms, vcpus, memory, disk = 0, vcpus-from.VCPUs, memory-from.MemoryMiB, disk-m.Shape.DiskGiB
-		}
-		more[hcp.ResourceVMs] += vms
-		more[hcp.ResourceRunningVMs] += vms
-		more[hcp.ResourceVCPUs] += vcpus
-		more[hcp.ResourceMemoryMiB] += memory
-		more[hcp.ResourceStorageGiB] += disk
-	}
-	uses, err := store.Quota(ctx, hcp.SubjectsOf(o.Org, o.Project, o.Owner))
-	for _, use := range uses {
-		for _, line := range use.Lines {
-			if n, isNeeded := more[line.Resource]; isNeeded && !line.Limit.Allows(line.Used, int64(n)) {
-				return hcp.QuotaRefusal(use.Subject, line.Resource, line.Limit, line.Used, int64(n))
-			}
-		}
-	}
-	return err
 }

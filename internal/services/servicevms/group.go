@@ -141,7 +141,8 @@ func (g Group[S, T, C]) Parts(o kind.Object[S, T]) (parts []kind.Part) {
 		}
 	}
 	for _, name := range g.VirtualIPs {
-		parts = append(parts, kind.Part{Slot: addressSlot(name), Kind: networking.KindVirtualIP, Body: kind.Body{"subnet": spec.Subnet, "vms": vms}})
+		body := kind.Body{"subnet": spec.Subnet, "vms": vms}
+		parts = append(parts, kind.Part{Slot: addressSlot(name), Kind: networking.KindVirtualIP, Body: body})
 	}
 	return parts
 }

@@ -113,7 +113,7 @@ func (h *Hub) amend(ctx context.Context, group string, edit func(*dossier, View)
 }
 
 var errRestored = hcp.Errorf(hcp.CodeConflict, "members_ahead", "HCP's database was restored, and the members have newer settings").
-	WithHint("check the settings and the users that HCP shows, and run reapply to put them in force")
+	WithHint("check the settings, users and backups that HCP shows, and run reapply to put them in force")
 
 // forget removes all that the hub has of a group, so that its agents are refused.
 func (h *Hub) forget(ctx context.Context, group string) error {

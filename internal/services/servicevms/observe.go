@@ -36,6 +36,7 @@ func (g Group[S, T, C]) Observe(ctx context.Context, o *kind.Object[S, T], see k
 		return view, kind.Finding{}, err
 	}
 	found := view.diagnose(spec, state)
+	found.Repair = view.alternate(found.Repair, view.upkeep(spec, state), o.LastJob)
 	if found.Repair != nil && found.Repair.Verb == verbReplace {
 		census, err := TakeCensus(ctx, see.Store, see.Now)
 		if err != nil || census.IsBraked() {
@@ -44,7 +45,8 @@ func (g Group[S, T, C]) Observe(ctx context.Context, o *kind.Object[S, T], see k
 		}
 		return view, found, err
 	}
-	if found.Repair == nil && len(found.Conditions) == 0 && o.State == hcp.ResourceActive && isInWindow(spec.MaintenanceWindow, see.Now) {
+	isSound := o.State == hcp.ResourceActive && view.allBut("", Member.IsHealthy) && !view.isAhead()
+	if found.Repair == nil && isSound && isInWindow(spec.MaintenanceWindow, see.Now) {
 		// An image that is not ready is for the operator's preflight to report.
 		if image, err := g.imageOf(ctx, see.Store, state, ""); err == nil && image.ID != state.Proven.Image && image.ID != state.TriedImage {
 			found.Repair = &kind.Repair{Verb: verbUpgrade, Reason: "maintenance_window"}
@@ -99,48 +101,6 @@ func (v View) diagnose(spec Spec, state *State) (found kind.Finding) {
 
 func (m Member) isFilling(gib int) bool {
 	return m.IsHeard() && m.Metrics[protocol.MetricDiskUsedBytes] > int64(gib)<<30/100*growAtPercent
-}
-
-// replacement never rests on silence alone, and needs a hypervisor that answers, because only that can fence the old VM.
-func (v View) replacement(state *State) *kind.Repair {
-	if v.isAhead() {
-		return nil
-	}
-	var due []ReplaceArgs
-	for _, m := range v.Members {
-		switch {
-		case m.vm.HasLostVolume() && v.hasCopyBeside(m):
-			due = append(due, ReplaceArgs{Member: m.Name, NewVolume: true})
-		case m.vm.HasLostVolume():
-		case m.Health == Lost, v.isDown(m):
-			due = append(due, ReplaceArgs{Member: m.Name})
-		}
-	}
-	if len(due) == 0 {
-		return nil
-	}
-	next := slices.IndexFunc(due, func(a ReplaceArgs) bool { return a.Member > state.Turn }) // One that keeps failing blocks no other.
-	args := due[max(next, 0)]
-	return &kind.Repair{Verb: verbReplace, Args: args, Reason: "member_" + string(v.Member(args.Member).Health)}
-}
-
-func (v View) isDown(m Member) bool {
-	if m.Health != Silent || v.now.Sub(cmp.Or(m.ReportedAt, m.vm.VM.VM.CreatedAt)) < replaceAfter {
-		return false
-	}
-	return m.power() == hcp.PowerStopped || m.power() == hcp.PowerRunning && (v.isDisowned(m) || m.ReportedAt.IsZero())
-}
-
-func (v View) upkeep(spec Spec, state *State) *kind.Repair {
-	for _, m := range v.Members {
-		if has := state.member(m.Name).StorageGiB; m.isFilling(has) && has < spec.MaxStorageGiB {
-			return &kind.Repair{Verb: verbGrow, Reason: "storage_low"}
-		}
-	}
-	if !v.isAhead() && slices.ContainsFunc(v.Seats, func(s seat) bool { return s.needsCertificate(v.now) }) {
-		return &kind.Repair{Verb: verbRenew, Reason: "certificate_due"}
-	}
-	return nil
 }
 
 // parseWindow returns the time from the start of the week.

@@ -106,3 +106,29 @@ func TestAWindowCrossesTheEndOfTheWeek(t *testing.T) {
 		}
 	}
 }
+
+func TestAJobThatStoppedHalfwayIsRepaired(t *testing.T) {
+	for name, leave := range map[string]func(*Member, *memberState){
+		"cancelled before the delete": func(_ *Member, declared *memberState) { declared.IsChanging = true },
+		"the new flavor is too small": func(m *Member, declared *memberState) {
+			declared.Shape.Flavor, m.Report = "small", protocol.Report{Received: 7, Rejection: "not enough memory"}
+		},
+	} {
+		v, state := healthyGroup(time.Unix(100, 0))
+		state.Turn = "m2"
+		leave(&v.Members[1], state.member("m2"))
+		v.assess()
+		if got := v.replacement(state); got == nil || got.Args != (ReplaceArgs{Member: "m2"}) {
+			t.Errorf("%s: got %+v", name, got)
+		}
+	}
+}
+
+func TestAFailingReplacementLetsTheVolumesGrow(t *testing.T) {
+	v, replace, grow := View{now: time.Unix(100, 0)}, &kind.Repair{Verb: verbReplace}, &kind.Repair{Verb: verbGrow}
+	for failed, want := range map[hcp.JobKind]*kind.Repair{"database.replace": grow, "database.grow": nil, "database.update": replace} {
+		if got := v.alternate(replace, grow, &hcp.LastJob{Kind: failed, State: hcp.JobFailed, FinishedAt: v.now}); got != want {
+			t.Errorf("after a failed %s: got %+v, want %+v", failed, got, want)
+		}
+	}
+}

@@ -23,7 +23,10 @@ type roster struct {
 	// Generations are the latest ones in order. They are times, so a restored store never issues one a second time.
 	Generations []int64 `json:"generations"`
 	// Floor is the generation up to which members may be overwritten although Generations does not list it.
-	Floor      int64             `json:"floor,omitempty"`
+	Floor int64 `json:"floor,omitempty"`
+	// OverruledAt is when the owner last chose the store's documents over the members'.
+	OverruledAt time.Time `json:"overruled_at,omitzero"`
+
 	Seats      []seat            `json:"seats"`
 	Labels     map[string]string `json:"labels,omitempty"`
 	Simulation *Simulation       `json:"simulation,omitempty"`
@@ -56,7 +59,7 @@ type contact struct {
 	Key    string          `json:"key"` // the fingerprint of the agent's
 	At     time.Time       `json:"at"`
 	Report protocol.Report `json:"report"`
-	// MovedAt is when the use of the volume last changed notably, to MovedTo bytes. It shows that a copy is advancing.
+	// MovedAt is when the member last reported progress, or used notably more of its volume than MovedTo bytes.
 	MovedAt time.Time `json:"moved_at,omitzero"`
 	MovedTo int64     `json:"moved_to,omitempty"`
 }

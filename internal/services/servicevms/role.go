@@ -100,10 +100,21 @@ func (v View) Await(job *kind.Job, needed ...string) error {
 	return nil
 }
 
+// AwaitOthers is Await for all members but one.
+func (v View) AwaitOthers(job *kind.Job, name string) error {
+	var others []string
+	for _, m := range v.Members {
+		if m.Name != name {
+			others = append(others, m.Name)
+		}
+	}
+	return v.Await(job, others...)
+}
+
 // patience is how long a step waits for members that make no progress.
 const patience = 15 * time.Minute
 
-// Wait is the result of a step that the members hold up. A member that is not yet healthy makes progress while its volume fills.
+// Wait is the result of a step that the members hold up.
 func (v View) Wait(job *kind.Job, cause string) error {
 	since := []time.Time{job.Current().StartedAt, hubOf(job).startedAt, time.UnixMilli(v.generation())}
 	for _, m := range v.Members {

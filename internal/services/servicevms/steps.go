@@ -3,10 +3,8 @@ package servicevms
 import (
 	"cmp"
 	"context"
-	"fmt"
 	"slices"
 
-	"github.com/lotuscloud/hcp/domain/hcp"
 	"github.com/lotuscloud/hcp/internal/engine/kind"
 	"github.com/lotuscloud/hcp/internal/services/servicevms/protocol"
 )
@@ -80,86 +78,6 @@ func (g Group[S, T, C]) forget(ctx context.Context, o *kind.Object[S, T]) error 
 	return hubOf(o.Job).forget(ctx, o.ID)
 }
 
-// Roll returns the steps that give each member the wanted image and flavor: one at a time, and the leader last.
-func (g Group[S, T, C]) Roll() (steps []kind.Step[S, T]) {
-	for round := 1; round <= MaxMembers; round++ {
-		steps = append(steps,
-			kind.Step[S, T]{Name: fmt.Sprint("choose_member_", round), Do: g.chooseOutdated, Undo: g.HandOver.Undo},
-			kind.Step[S, T]{Name: fmt.Sprint("replace_member_", round), Parts: g.isInTurn},
-			kind.Step[S, T]{Name: fmt.Sprint("join_member_", round), Do: g.join})
-	}
-	return append(steps, kind.Step[S, T]{Name: "confirm_members", Do: g.confirm})
-}
-
-func (g Group[S, T, C]) confirm(ctx context.Context, o *kind.Object[S, T]) (err error) {
-	if _, state := g.Of(o); state.Wanted != (shape{}) {
-		if err = g.awaitAll(ctx, o); err == nil {
-			state.Proven = state.Wanted
-		}
-	}
-	return err
-}
-
-func (g Group[S, T, C]) chooseOutdated(ctx context.Context, o *kind.Object[S, T]) error {
-	spec, state := g.Of(o)
-	view, err := g.Look(ctx, o)
-	if err != nil {
-		return err
-	}
-	state.Turn = ""
-	next := view.Next(func(m Member) bool { return state.isOutdated(*state.member(m.Name)) })
-	switch {
-	case state.HandingOver == o.Job.ID:
-		return g.handOver(ctx, o)
-	case next.Name == "":
-		return nil
-	}
-	if err := checkQuota(ctx, o.Job.Store, o, spec, state); err != nil {
-		return err
-	}
-	if next.IsHealthy() {
-		if err := view.AwaitOthers(o.Job, next.Name); err != nil {
-			return err
-		}
-	}
-	if next.Name == view.Leader().Name && len(view.Members) > 1 {
-		return g.handOver(ctx, o)
-	}
-	return g.takeTurn(ctx, o, next.Name, state.Wanted)
-}
-
-// handOver has its step repeated until another member leads.
-func (g Group[S, T, C]) handOver(ctx context.Context, o *kind.Object[S, T]) error {
-	_, state := g.Of(o)
-	state.HandingOver = o.Job.ID
-	if err := g.HandOver.Do(ctx, o); err != nil {
-		return err
-	}
-	state.HandingOver = ""
-	return kind.Pending{}
-}
-
-// Next returns the one of some members whose absence would matter least, or zero.
-func (v View) Next(isMeant func(Member) bool) (next Member) {
-	for _, m := range v.Members {
-		if isMeant(m) && (next.Name == "" || next.IsLeader || next.IsHealthy() && !m.IsHealthy()) {
-			next = m
-		}
-	}
-	return next
-}
-
-// AwaitOthers is Await for all members but one.
-func (v View) AwaitOthers(job *kind.Job, name string) error {
-	var others []string
-	for _, m := range v.Members {
-		if m.Name != name {
-			others = append(others, m.Name)
-		}
-	}
-	return v.Await(job, others...)
-}
-
 func (g Group[S, T, C]) awaitAll(ctx context.Context, o *kind.Object[S, T]) error {
 	view, err := g.Look(ctx, o)
 	if err != nil {
@@ -175,18 +93,6 @@ func (g Group[S, T, C]) Look(ctx context.Context, o *kind.Object[S, T]) (View, e
 		return view, errRestored
 	}
 	return view, asStepError(err)
-}
-
-// takeTurn makes Parts declare a new VM for a member. The delete of the old one comes first, and fences it.
-func (g Group[S, T, C]) takeTurn(ctx context.Context, o *kind.Object[S, T], name string, to shape) error {
-	_, state := g.Of(o)
-	if err := cmp.Or(g.locate(ctx, o), asStepError(state.measureVolumes(ctx, o.Job.Store, o.Project, o.PartID))); err != nil {
-		return err
-	}
-	m := state.member(name)
-	m.Revision++
-	m.Shape, m.IsChanging, state.Turn = to, true, name
-	return nil
 }
 
 // locate reads where new VMs find hcpd.
@@ -210,29 +116,4 @@ func (g Group[S, T, C]) locate(ctx context.Context, o *kind.Object[S, T]) error 
 // isDeclared leaves a member's former volume in place.
 func (g Group[S, T, C]) isDeclared(o kind.Object[S, T], slot kind.Slot) bool {
 	return slices.ContainsFunc(g.Parts(o), func(p kind.Part) bool { return p.Slot == slot })
-}
-
-// isInTurn selects the VM and the volume of the member whose turn it is, and the virtual IPs.
-func (g Group[S, T, C]) isInTurn(o kind.Object[S, T], slot kind.Slot) bool {
-	_, state := g.Of(&o)
-	m := state.member(state.Turn)
-	isAddress := slices.ContainsFunc(g.VirtualIPs, func(name string) bool { return slot == addressSlot(name) })
-	return m != nil && (slot == kind.Slot(m.Name) || slot == m.volumeSlot() || isAddress)
-}
-
-// join waits for the member whose turn it is. Without its peers it cannot serve, and must not hold up their replacement.
-func (g Group[S, T, C]) join(ctx context.Context, o *kind.Object[S, T]) error {
-	_, state := g.Of(o)
-	if state.Turn == "" {
-		return nil
-	}
-	view, err := g.publish(ctx, o)
-	if err != nil {
-		return err
-	}
-	state.member(state.Turn).IsChanging = false
-	if view.Member(state.Turn).IsHeard() && !view.allBut(state.Turn, func(m Member) bool { return m.power() == hcp.PowerRunning }) {
-		return nil
-	}
-	return view.Await(o.Job, state.Turn)
 }

@@ -69,6 +69,9 @@ func (h *Hub) record(ctx context.Context, own seat, key string, in protocol.Sync
 	case age < commitPause, age < heartbeatEvery && isSame(c.Report, report):
 		return nil
 	}
+	if report.Metrics[protocol.MetricProgress] > c.Report.Metrics[protocol.MetricProgress] {
+		c.MovedAt = now
+	}
 	c.At, c.Report = now, report
 	const notable = 64 << 20
 	if used := report.Metrics[protocol.MetricDiskUsedBytes]; used > c.MovedTo+notable {

@@ -81,13 +81,7 @@ func (g Group[S, T, C]) chooseNamed(ctx context.Context, o *kind.Object[S, T]) e
 		return hcp.Errorf(hcp.CodeConflict, "last_copy", "member %s may have the only current copy of the data", m.Name).
 			WithHint("wait until another member is the primary, or restore a backup")
 	}
-	if err := g.takeTurn(ctx, o, args.Member, to); err != nil {
-		return err
-	}
-	if args.NewVolume {
-		state.member(args.Member).Volume++
-	}
-	return nil
+	return g.takeTurn(ctx, o, view, args, to)
 }
 
 // hasCopyBeside reports whether another member takes writes, and so has every commit.
@@ -109,6 +103,7 @@ func (g Group[S, T, C]) Overrule() kind.Step[S, T] {
 			return err
 		}
 		_, err := hubOf(o.Job).amend(ctx, o.ID, func(d *dossier, v View) error {
+			d.OverruledAt = v.now
 			for _, m := range v.Members {
 				if !d.descendsFrom(m.Received) {
 					d.Floor = m.Received

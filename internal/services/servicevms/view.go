@@ -96,7 +96,8 @@ func (v View) assess() {
 
 // isDisowned reports whether a member has peers, and all of them report that they have lost it.
 func (v View) isDisowned(m Member) bool {
-	return len(v.Members) > 1 && v.allBut(m.Name, func(peer Member) bool { return peer.IsHeard() && slices.Contains(peer.Unreachable, m.Name) })
+	hasLostIt := func(peer Member) bool { return peer.IsHeard() && slices.Contains(peer.Unreachable, m.Name) }
+	return len(v.Members) > 1 && v.allBut(m.Name, hasLostIt)
 }
 
 func (v View) allBut(name string, is func(Member) bool) bool {

@@ -16,7 +16,6 @@ import (
 	v1 "github.com/lotuscloud/hcp/api/v1"
 	"github.com/lotuscloud/hcp/domain/hcp"
 	"github.com/lotuscloud/hcp/internal/clients/command"
-	"github.com/lotuscloud/hcp/internal/services/databases/postgres"
 )
 
 // Service returns what the service adds to hcpctl.
@@ -34,6 +33,8 @@ func Service() command.Service {
 func credentials(r v1.Resource) []string {
 	return []string{fmt.Sprint("PGPASSWORD=", r.Fields["password"])}
 }
+
+const serverPort, poolerPort uint16 = 5432, 6432
 
 type connection struct {
 	user, database   string
@@ -57,20 +58,20 @@ func connectCommand(k command.Kind) *cobra.Command {
 			return c.open(k.App, d, args[1:])
 		},
 	}
-	cmd.Flags().StringVar(&c.user, "user", postgres.Admin, "the user to log in as")
-	cmd.Flags().StringVar(&c.database, "dbname", postgres.DefaultDatabase, "the logical database")
+	cmd.Flags().StringVar(&c.user, "user", "admin", "the user to log in as")
+	cmd.Flags().StringVar(&c.database, "dbname", "app", "the logical database")
 	cmd.Flags().BoolVar(&c.isRead, "read", false, "connect to the read endpoint")
 	cmd.Flags().BoolVar(&c.isPooled, "pooled", false, "connect through PgBouncer")
 	return cmd
 }
 
 func (c connection) open(app *command.App, d v1.Resource, args []string) error {
-	field, port := "endpoint", uint16(postgres.Port)
+	field, port := "endpoint", serverPort
 	if c.isRead {
 		field = "read_endpoint"
 	}
 	if c.isPooled {
-		port = postgres.PoolerPort
+		port = poolerPort
 	}
 	ip, err := netip.ParseAddr(fmt.Sprint(d.Fields[field]))
 	switch {
@@ -78,7 +79,7 @@ func (c connection) open(app *command.App, d v1.Resource, args []string) error {
 		return hcp.Errorf(hcp.CodeConflict, "no_endpoint", "the database has no endpoint yet").WithHint("wait until it has been created")
 	case d.Fields["version"] == "simulated":
 		return hcp.Errorf(hcp.CodeConflict, "simulated", "the database is simulated, so there is no server to connect to").
-			WithHint("make demo-cloud SERVICES=postgres starts a real one")
+			WithHint("a real one needs hcpctl managed-service create, on a real hypervisor")
 	}
 	psql, err := exec.LookPath("psql")
 	if err != nil {

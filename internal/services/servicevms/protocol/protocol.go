@@ -129,6 +129,9 @@ const (
 	MetricAgentRSSBytes = "agent_rss_bytes"
 )
 
+// MetricProgress is a number that a role raises while its member works toward being ready, as in a restore.
+const MetricProgress = "recovery_progress"
+
 // Condition is something that is wrong. Tenants see it, so it must have no secret and no address of the operator's.
 type Condition struct {
 	Type    string `json:"type"`   // in snake case

@@ -1,0 +1,77 @@
+package servicevms
+
+import (
+	"cmp"
+	"slices"
+	"time"
+
+	"github.com/lotuscloud/hcp/domain/hcp"
+	"github.com/lotuscloud/hcp/internal/engine/kind"
+)
+
+// replacement never rests on silence alone, and needs a hypervisor that answers, because only that can fence the old VM.
+func (v View) replacement(state *State) *kind.Repair {
+	if v.isAhead() {
+		return nil
+	}
+	var due []ReplaceArgs
+	for _, m := range v.Members {
+		switch {
+		case m.vm.HasLostVolume() && v.hasCopyBeside(m):
+			due = append(due, ReplaceArgs{Member: m.Name, NewVolume: true})
+		case m.vm.HasLostVolume():
+		case m.Health == Lost, v.isDown(m), v.isLeftHalfway(m, state):
+			due = append(due, ReplaceArgs{Member: m.Name})
+		}
+	}
+	if len(due) == 0 {
+		return nil
+	}
+	next := slices.IndexFunc(due, func(a ReplaceArgs) bool { return a.Member > state.Turn }) // One that keeps failing blocks no other.
+	args := due[max(next, 0)]
+	return &kind.Repair{Verb: verbReplace, Args: args, Reason: "member_" + string(v.Member(args.Member).Health)}
+}
+
+// isLeftHalfway reports whether a job has stopped in a member's replacement, or has left it in a shape that does not serve.
+func (v View) isLeftHalfway(m Member, state *State) bool {
+	declared := state.member(m.Name)
+	switch {
+	case m.power() == hcp.PowerUnknown:
+		return false
+	case m.IsHealthy():
+		return declared.IsChanging && v.allBut(m.Name, Member.IsHealthy)
+	}
+	return declared.IsChanging || state.Turn == m.Name && declared.Shape != state.Proven && m.Applied == 0
+}
+
+// alternate keeps a replacement that fails from holding up the upkeep, and the two from alternating without a pause.
+func (v View) alternate(repair, upkeep *kind.Repair, last *hcp.LastJob) *kind.Repair {
+	switch {
+	case upkeep == nil || last == nil || last.State == hcp.JobSucceeded:
+		return repair
+	case last.Kind.Word() == verbReplace:
+		return upkeep
+	case last.Kind.Word() == upkeep.Verb && v.now.Sub(last.FinishedAt) < time.Minute:
+		return nil
+	}
+	return repair
+}
+
+func (v View) isDown(m Member) bool {
+	if m.Health != Silent || v.now.Sub(cmp.Or(m.ReportedAt, m.vm.VM.VM.CreatedAt)) < replaceAfter {
+		return false
+	}
+	return m.power() == hcp.PowerStopped || m.power() == hcp.PowerRunning && (v.isDisowned(m) || m.ReportedAt.IsZero())
+}
+
+func (v View) upkeep(spec Spec, state *State) *kind.Repair {
+	for _, m := range v.Members {
+		if has := state.member(m.Name).StorageGiB; m.isFilling(has) && has < spec.MaxStorageGiB {
+			return &kind.Repair{Verb: verbGrow, Reason: "storage_low"}
+		}
+	}
+	if !v.isAhead() && slices.ContainsFunc(v.Seats, func(s seat) bool { return s.needsCertificate(v.now) }) {
+		return &kind.Repair{Verb: verbRenew, Reason: "certificate_due"}
+	}
+	return nil
+}

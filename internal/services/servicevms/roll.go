@@ -1,0 +1,139 @@
+package servicevms
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+
+	"github.com/lotuscloud/hcp/domain/hcp"
+	"github.com/lotuscloud/hcp/internal/engine/catalog"
+	"github.com/lotuscloud/hcp/internal/engine/kind"
+	"github.com/lotuscloud/hcp/persistence"
+)
+
+// Roll returns the steps that give each member the wanted image and flavor: one at a time, and the leader last.
+func (g Group[S, T, C]) Roll() (steps []kind.Step[S, T]) {
+	for round := 1; round <= MaxMembers; round++ {
+		steps = append(steps,
+			kind.Step[S, T]{Name: fmt.Sprint("choose_member_", round), Do: g.chooseOutdated, Undo: g.HandOver.Undo},
+			kind.Step[S, T]{Name: fmt.Sprint("replace_member_", round), Parts: g.isInTurn},
+			kind.Step[S, T]{Name: fmt.Sprint("join_member_", round), Do: g.join})
+	}
+	return append(steps, kind.Step[S, T]{Name: "confirm_members", Do: g.confirm})
+}
+
+func (g Group[S, T, C]) confirm(ctx context.Context, o *kind.Object[S, T]) (err error) {
+	if _, state := g.Of(o); state.Wanted != (shape{}) {
+		if err = g.awaitAll(ctx, o); err == nil {
+			state.Proven = state.Wanted
+		}
+	}
+	return err
+}
+
+func (g Group[S, T, C]) chooseOutdated(ctx context.Context, o *kind.Object[S, T]) error {
+	_, state := g.Of(o)
+	view, err := g.Look(ctx, o)
+	if err != nil {
+		return err
+	}
+	state.Turn = ""
+	next := view.Next(func(m Member) bool { return state.isOutdated(*state.member(m.Name)) })
+	switch {
+	case state.HandingOver == o.Job.ID:
+		return g.handOver(ctx, o)
+	case next.Name == "":
+		return nil
+	case next.Health == Lost:
+	case next.Health == Silent && next.power() != hcp.PowerStopped: // It may serve, and a new VM may be cut off too.
+		return view.Wait(o.Job, view.trouble(next))
+	case !view.allBut(next.Name, Member.IsHealthy):
+		return view.Wait(o.Job, "member "+next.Name+" is needed while another is not healthy")
+	case next.Name == view.Leader().Name && len(view.Members) > 1:
+		return g.handOver(ctx, o)
+	}
+	return g.takeTurn(ctx, o, view, ReplaceArgs{Member: next.Name}, state.Wanted)
+}
+
+// handOver has its step repeated until another member leads.
+func (g Group[S, T, C]) handOver(ctx context.Context, o *kind.Object[S, T]) error {
+	_, state := g.Of(o)
+	state.HandingOver = o.Job.ID
+	if err := g.HandOver.Do(ctx, o); err != nil {
+		return err
+	}
+	state.HandingOver = ""
+	return kind.Pending{}
+}
+
+// Next returns the one of some members whose absence would matter least, or zero.
+func (v View) Next(isMeant func(Member) bool) (next Member) {
+	for _, m := range v.Members {
+		if isMeant(m) && (next.Name == "" || next.IsLeader || next.IsHealthy() && !m.IsHealthy()) {
+			next = m
+		}
+	}
+	return next
+}
+
+// takeTurn makes Parts declare a new VM for a member. The delete of the old one comes first, and fences it.
+func (g Group[S, T, C]) takeTurn(ctx context.Context, o *kind.Object[S, T], v View, args ReplaceArgs, to shape) error {
+	_, state := g.Of(o)
+	measured := asStepError(state.measureVolumes(ctx, o.Job.Store, o.Project, o.PartID))
+	if err := cmp.Or(measured, g.locate(ctx, o), v.checkHeardSinceRestore(ctx, o.Job.Store)); err != nil {
+		return err
+	}
+	m, needs := state.member(args.Member), demand{}
+	if args.NewVolume {
+		needs[hcp.ResourceStorageGiB] = m.StorageGiB
+	}
+	if err := needs.addVM(ctx, o.Job.Store, o.Project, o.PartID, *m, to); err != nil {
+		return err
+	}
+	if err := needs.check(ctx, o.Job.Store, o.Meta); err != nil {
+		return err
+	}
+	if args.NewVolume {
+		m.Volume++
+	}
+	m.Revision++
+	m.Shape, m.IsChanging, state.Turn = to, true, m.Name
+	return nil
+}
+
+// checkHeardSinceRestore keeps a new VM, which accepts any document, from bringing old settings to a newer volume.
+func (v View) checkHeardSinceRestore(ctx context.Context, store persistence.Store) error {
+	resume, err := catalog.LastResume(ctx, store)
+	isUnheard := func(m Member) bool { return m.ReportedAt.Before(resume.At) }
+	if v.OverruledAt.Before(resume.At) && v.allBut("", isUnheard) {
+		return hcp.Errorf(hcp.CodeConflict, errRestored.Reason, "HCP's database was restored, and the members may have newer settings").
+			WithHint(errRestored.Hint)
+	}
+	return asStepError(err)
+}
+
+// isInTurn selects the VM and the volume of the member whose turn it is, and the virtual IPs.
+func (g Group[S, T, C]) isInTurn(o kind.Object[S, T], slot kind.Slot) bool {
+	_, state := g.Of(&o)
+	m := state.member(state.Turn)
+	isAddress := slices.ContainsFunc(g.VirtualIPs, func(name string) bool { return slot == addressSlot(name) })
+	return m != nil && (slot == kind.Slot(m.Name) || slot == m.volumeSlot() || isAddress)
+}
+
+// join waits for the member whose turn it is. Without its peers it cannot serve, and must not hold up their replacement.
+func (g Group[S, T, C]) join(ctx context.Context, o *kind.Object[S, T]) error {
+	_, state := g.Of(o)
+	if state.Turn == "" {
+		return nil
+	}
+	view, err := g.publish(ctx, o)
+	if err != nil {
+		return err
+	}
+	state.member(state.Turn).IsChanging = false
+	if view.Member(state.Turn).IsHeard() && !view.allBut(state.Turn, func(m Member) bool { return m.power() == hcp.PowerRunning }) {
+		return nil
+	}
+	return view.Await(o.Job, state.Turn)
+}
