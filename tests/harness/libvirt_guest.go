@@ -41,15 +41,19 @@ func (h *Host) must(t testing.TB, verb string) {
 
 // Dial opens a TCP connection from the host's network namespace, where its guests are.
 func (h *Host) Dial(ctx context.Context, address string) (net.Conn, error) {
-	first, err := os.ReadFile(filepath.Join(h.dir, "first"))
-	if err != nil {
-		return nil, err
-	}
-	pid, _, _ := strings.Cut(string(first), " ")
-	space, err := os.Open(filepath.Join("/proc", pid, "ns", "net"))
+	space, err := h.openNamespace()
 	if err != nil {
 		return nil, err
 	}
 	defer func() { _ = space.Close() }()
 	return (&Machine{space: space}).Dial(ctx, "tcp", address)
+}
+
+func (h *Host) openNamespace() (*os.File, error) {
+	first, err := os.ReadFile(filepath.Join(h.dir, "first"))
+	if err != nil {
+		return nil, err
+	}
+	pid, _, _ := strings.Cut(string(first), " ")
+	return os.Open(filepath.Join("/proc", pid, "ns", "net"))
 }
