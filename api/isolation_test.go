@@ -299,7 +299,7 @@ func TestEveryActionIsOfARoute(t *testing.T) {
 			asked = append(asked, r.Action)
 		}
 	}
-	all := slices.Concat(guardedRoles().Actions(hcp.ScopeTenant), auth.OpsActions())
+	all := slices.Concat(guardedRoles().Actions(hcp.ScopeTenant), guardedRoles().Actions(hcp.ScopeOps))
 	order := func(list []auth.Action) []auth.Action {
 		slices.SortFunc(list, func(a, b auth.Action) int { return cmp.Compare(a, b) })
 		return slices.Compact(list)
