@@ -6,7 +6,7 @@ import yaml
 from patroni.dcs import get_dcs
 
 
-def renew():
+def renew() -> None:
     with open("/usr/lib/hcp-postgres/patroni.yml") as file:
         dcs = get_dcs({**yaml.safe_load(file), "name": "former", "ttl": 20, "retry_timeout": 30})
     leader = dcs.get_cluster().leader.name

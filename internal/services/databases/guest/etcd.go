@@ -38,7 +38,7 @@ func (s *spec) send(req *http.Request, response any) error {
 	if err != nil {
 		return err
 	}
-	defer resp.Body.Close()
+	defer func() { _ = resp.Body.Close() }()
 	body, err := io.ReadAll(io.LimitReader(resp.Body, mib))
 	switch {
 	case resp.StatusCode != http.StatusOK:

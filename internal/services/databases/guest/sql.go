@@ -56,7 +56,7 @@ func session(ctx context.Context, database string, use func(*pgx.Conn) error) er
 	if err != nil {
 		return err
 	}
-	defer db.Close(ctx)
+	defer func() { _ = db.Close(ctx) }()
 	return use(db)
 }
 

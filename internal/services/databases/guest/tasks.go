@@ -90,7 +90,7 @@ func (r *role) runOnPrimary(ctx context.Context, s *spec, task postgres.Task) (s
 	if err != nil {
 		return "", err
 	}
-	defer db.Close(ctx)
+	defer func() { _ = db.Close(ctx) }()
 	var from origin
 	var recorded *string
 	err = db.QueryRow(ctx, `
