@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/lotuscloud/hcp/drivers/sim/simapi"
 	"github.com/lotuscloud/hcp/tests/harness"
 )
 
@@ -24,9 +25,9 @@ resource "lotuscloud_database" "orders" {
   name        = "orders"
   engine      = "postgres"
   subnet      = lotuscloud_subnet.db.id
-  flavor      = "small"
+  flavor      = %q
   members     = %d
-  storage_gib = %d
+  storage_gib = 1
 }
 resource "lotuscloud_database_user" "shop" {
   name     = "shop"
@@ -42,9 +43,9 @@ resource "lotuscloud_logical_database" "shop" {
 func TestTerraformDatabase(t *testing.T) {
 	t.Parallel()
 	const orders = "lotuscloud_database.orders"
-	w, _, _ := startWithReceiver(t)
+	w, project, _ := startWithReceiver(t)
 	ws := newWorkspace(t, asTenant(w))
-	ws.write(fmt.Sprintf(databaseConfig, 1, 1))
+	ws.write(fmt.Sprintf(databaseConfig, "small", 1))
 	ws.apply()
 	ws.wantPlan(nil)
 	created := ws.state()[orders]
@@ -52,14 +53,20 @@ func TestTerraformDatabase(t *testing.T) {
 		t.Errorf("the state has %v", created)
 	}
 
-	ws.write(fmt.Sprintf(databaseConfig, 3, 1))
+	ws.write(fmt.Sprintf(databaseConfig, "small", 3))
 	ws.fails("apply -auto-approve", "members cannot be changed")
 
-	// Another job after a failed update must not make the database look like one whose create has failed.
-	ws.write(fmt.Sprintf(databaseConfig, 1, 16000))
-	ws.fails("apply -auto-approve", "NO_CAPACITY")
-	w.P.Succeeds(t, harness.Accepted(t, w.P.Post("/databases/orders/backup", "back-up-orders", nil)).JobID, time.Minute)
-	ws.write(fmt.Sprintf(databaseConfig, 1, 2))
+	// The repair after a failed resize must not make the database look like one whose create has failed.
+	simOK(t, w.Sim.FailInTask(t.Context(), simapi.OpClone, simapi.CodeBadRequest, 1))
+	ws.write(fmt.Sprintf(databaseConfig, "medium", 1))
+	ws.fails("apply -auto-approve", "child_failed")
+	harness.Eventually(t, time.Minute, "the member has a VM again", func() string {
+		d, _, err := project.Databases().Get(t.Context(), "orders")
+		if err != nil || d.LastJob.Kind != "database.replace" || d.Phase != "available" {
+			return fmt.Sprint(d.Phase, d.LastJob, d.Conditions, err)
+		}
+		return ""
+	})
 	ws.wantApply(actions{orders: "update"})
 
 	ws.apply("-destroy")
