@@ -82,6 +82,9 @@ func (v view) status() postgres.Status {
 		IsSynchronous: v.isolated <= electionTime && slices.Contains(v.cluster.synchronous, v.spec.Member),
 		NeedsRestart:  v.server.NeedsRestart,
 	}
+	if b := v.spec.Backups; b != nil {
+		status.Bucket, status.RetentionDays = b.Bucket, b.RetentionDays
+	}
 	if v.isPrimary() {
 		status.Databases = v.server.Databases
 		status.IsBackingUp = v.isBackingUp

@@ -97,6 +97,9 @@ type Status struct {
 	NeedsRestart bool `json:"needs_restart,omitempty"`
 	// Results has an error message, or "", for each listed task that this member has finished.
 	Results map[string]string `json:"results,omitempty"`
+	// Bucket and RetentionDays repeat Config.Backups for an hcpd whose store has been restored.
+	Bucket        string `json:"bucket,omitempty"`
+	RetentionDays int    `json:"retention_days,omitempty"`
 
 	// Only the primary reports the rest.
 
