@@ -95,15 +95,21 @@ func (c cluster) reader(isSynchronous bool) string {
 	return c.leader
 }
 
-func patroniSettings(s *spec, disk int64) object {
+func patroniSettings(s *spec, c cluster, disk int64) object {
 	parameters := sharedParameters(s)
 	// Patroni drops the slot of an absent member, so this is what a replica can catch up from after a reboot.
 	parameters["wal_keep_size"] = megabytes(min(max(disk/20, 128*mib), 8*gib))
 	// The target of a switchover must be synchronous, or it could be promoted before it has the last commit.
-	isSwitching := slices.ContainsFunc(s.Tasks, func(t postgres.Task) bool { return t.Type == postgres.TaskSwitchover })
-	synchronous := 1
-	if isSwitching {
-		synchronous = max(len(s.Peers)-1, 1)
+	// Patroni cannot be told which replica to pick, so commits wait for all unless it has picked the target.
+	isSwitching, synchronous := false, 1
+	for _, task := range s.Tasks {
+		if task.Type != postgres.TaskSwitchover || task.Target == c.leader {
+			continue
+		}
+		isSwitching = true
+		if !slices.Equal(c.synchronous, []string{task.Target}) {
+			synchronous = max(len(s.Peers)-1, 1)
+		}
 	}
 	return object{
 		"hcp_generation":          s.Generation,
@@ -130,7 +136,7 @@ func (r *role) shareSettings(ctx context.Context, s *spec) error {
 	if err != nil {
 		return err
 	}
-	value, err := json.Marshal(patroniSettings(s, disk))
+	value, err := json.Marshal(patroniSettings(s, c, disk))
 	if err != nil {
 		return err
 	}
