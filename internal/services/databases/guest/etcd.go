@@ -18,6 +18,9 @@ import (
 
 const loopback = "127.0.0.1"
 
+// etcdTimeout exceeds etcd's own. Giving up closes the connection, and a new one makes a slow member slower.
+const etcdTimeout = 10 * time.Second
+
 type object = map[string]any
 
 // post calls etcd or Patroni. The response may be nil.
@@ -52,13 +55,15 @@ func (s *spec) send(req *http.Request, response any) error {
 }
 
 func (s *spec) etcd(ctx context.Context, address, method string, request, response any) error {
-	ctx, cancel := context.WithTimeout(ctx, 2*time.Second)
+	ctx, cancel := context.WithTimeout(ctx, etcdTimeout)
 	defer cancel()
 	return s.post(ctx, "https://"+address+":2379/v3/"+method, request, response)
 }
 
 // checkEtcdVersion fails while a new cluster still claims version 3.0. Patroni asks once, and would use that API for good.
 func (s *spec) checkEtcdVersion(ctx context.Context) error {
+	ctx, cancel := context.WithTimeout(ctx, etcdTimeout)
+	defer cancel()
 	req, err := http.NewRequestWithContext(ctx, http.MethodGet, "https://"+loopback+":2379/version", nil)
 	if err != nil {
 		return err
@@ -77,7 +82,7 @@ func peerURL(member string) string { return "https://" + member + ":2380" }
 
 // startEtcd never reloads, because etcd reads its certificate for each connection.
 func (r *role) startEtcd(ctx context.Context, s *spec) error {
-	if systemctl(ctx, "is-active", etcdUnit) == nil {
+	if s.checkEtcdVersion(ctx) == nil || systemctl(ctx, "is-active", etcdUnit) == nil { // The first is much cheaper.
 		return nil
 	}
 	// A pending restart must not join while the membership changes.

@@ -101,6 +101,10 @@ func (r *role) Observe(ctx context.Context) agent.Observation {
 	r.observer.askServer(ctx, s)
 	r.observer.askEtcd(ctx, s, r.clk.Mono)
 	v := view{state: r.current(), observer: r.observer}
+	if v.isDeposed() { // A switchover between the two answers looks the same.
+		r.observer.askServer(ctx, s)
+		v.server = r.observer.server
+	}
 	v.machine, _ = measure(v.sizedFor) // Apply reports the error.
 	v.progress = v.server.Replayed
 	if v.server.Version == "" {
@@ -117,7 +121,7 @@ func (r *role) Observe(ctx context.Context) agent.Observation {
 	status.Results = results
 	report := v.report()
 	report.Status, _ = json.Marshal(status)
-	return agent.Observation{Report: report, VirtualIPs: v.virtualIPs()}
+	return agent.Observation{Report: report, VirtualIPs: v.virtualIPs(), IsSteady: v.isSteady()}
 }
 
 func (r *role) tendMember(ctx context.Context, v view) {

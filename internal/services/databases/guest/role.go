@@ -149,7 +149,7 @@ func (r *role) startPatroni(ctx context.Context, s *spec) error {
 // startUnit also reloads a running unit whose configuration may have changed.
 func (r *role) startUnit(ctx context.Context, unit, configuration string) error {
 	if r.loaded[unit] == configuration {
-		return systemctl(ctx, "start", unit)
+		return nil // systemd keeps it running.
 	}
 	if err := systemctl(ctx, "reload-or-restart", unit); err != nil {
 		return err

@@ -61,6 +61,11 @@ func (v view) isReady() bool {
 	return timeline > 0 && timeline == v.cluster.members[v.cluster.leader].Timeline && v.lag() <= maxLag && !v.isLeaderLost
 }
 
+// isSteady is false whenever this member may be about to become the primary.
+func (v view) isSteady() bool {
+	return v.isEmpty || v.isReady() && v.isolated == 0 && len(v.spec.Tasks) == 0
+}
+
 func (v view) virtualIPs() []string {
 	var names []string
 	// While the primary shuts down or restarts, its clients should get errors instead of silence.

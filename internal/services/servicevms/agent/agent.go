@@ -58,6 +58,8 @@ type agent struct {
 	syncNow, applyNow signal
 	// hasTried is set once Role.Apply has returned. Until then, the role may not know that it should keep an address.
 	hasTried atomic.Bool
+	// skips is the number of observations to leave out. Only observe uses it.
+	skips int
 
 	mu       sync.Mutex
 	role     Role // nil until the system is prepared

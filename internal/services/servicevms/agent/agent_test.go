@@ -33,6 +33,7 @@ type world struct {
 	reports []protocol.Report
 	tried   []int64
 	held    []string
+	looks   int
 }
 
 // inWorld runs a test after generation 1 is applied.
@@ -109,6 +110,7 @@ func (w *world) Apply(_ context.Context, d protocol.Document) error {
 func (w *world) Observe(context.Context) Observation {
 	w.Lock()
 	defer w.Unlock()
+	w.looks++
 	return w.observation
 }
 
@@ -203,6 +205,17 @@ func TestOnlyNewsIsReportedAtOnce(t *testing.T) {
 		}
 		if r := w.wait(protocol.SyncEvery); len(r.Log) != protocol.MaxLogLines || r.Log[0] != strings.Repeat("€", 170) {
 			w.t.Errorf("the log is %q", r.Log)
+		}
+	})
+}
+
+func TestASteadyRoleIsObservedLessOften(t *testing.T) {
+	inWorld(t, func(w *world) {
+		for isSteady, want := range map[bool]int{true: 2, false: 6} {
+			w.observation.IsSteady, w.looks = isSteady, 0
+			if w.wait(6 * observeEvery); w.looks != want {
+				w.t.Errorf("with IsSteady %t, the role was observed %d times, want %d", isSteady, w.looks, want)
+			}
 		}
 	})
 }

@@ -11,7 +11,10 @@ import (
 	"github.com/lotuscloud/hcp/internal/services/servicevms/protocol"
 )
 
-const observeTimeout = 5 * time.Second
+const (
+	observeTimeout = 5 * time.Second
+	steadySkips    = 2
+)
 
 // observe alone renews the virtual IPs, so they expire if the role hangs.
 func (a *agent) observe(ctx context.Context) {
@@ -21,6 +24,11 @@ func (a *agent) observe(ctx context.Context) {
 
 	// Reading these first keeps a new generation from being reported with the status of the one before.
 	applied, hasTried := a.store.get().applied(), a.hasTried.Load()
+	if a.skips > 0 && applied == before.Applied {
+		a.skips--
+		return
+	}
+	a.skips = 0
 	var seen Observation
 	if role != nil {
 		limited, cancel := context.WithTimeout(ctx, observeTimeout)
@@ -34,6 +42,9 @@ func (a *agent) observe(ctx context.Context) {
 		err := a.System.Hold(seen.VirtualIPs)
 		a.failures.record(holding, err)
 		seen.IsReady = seen.IsReady && err == nil
+	}
+	if seen.IsSteady {
+		a.skips = steadySkips
 	}
 	seen.Applied = applied
 	seen.Conditions = slices.Concat(seen.Conditions, a.failures.conditions())

@@ -32,6 +32,8 @@ type Observation struct {
 	protocol.Report
 	// VirtualIPs names those that this member should hold now.
 	VirtualIPs []string
+	// IsSteady says that no change is expected. The agent then skips two observations, unless it applies a document.
+	IsSteady bool
 }
 
 // Rejection is the error for a document that can never be applied. Tenants see its text.
