@@ -130,5 +130,5 @@ func (r Role[C]) shapeOf(ctx context.Context, store persistence.Store, state *St
 	case f.MemoryMiB < least:
 		return shape{}, hcp.InvalidField("/flavor", "flavor_too_small", fmt.Sprintf("the flavor must have at least %d MiB of memory", least))
 	}
-	return shape{Image: image.ID, Flavor: f.ID, DiskGiB: max(f.DiskGiB, image.MinDisk)}, nil
+	return shape{Image: image.ID, Flavor: f.ID, DiskGiB: max(f.DiskGiB, image.MinDisk), MemoryMiB: f.MemoryMiB}, nil
 }

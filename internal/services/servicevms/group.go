@@ -52,6 +52,8 @@ type State struct {
 	TriedImage hcp.ImageID `json:"tried_image,omitempty"`
 	// Turn is the member that was replaced last, or is being replaced.
 	Turn string `json:"turn,omitempty"`
+	// Leaving is that member as it was before, if its VM is left behind.
+	Leaving *memberState `json:"leaving,omitempty"`
 	// HandingOver is the job that has begun a HandOver.
 	HandingOver hcp.JobID `json:"handing_over,omitempty"`
 
@@ -71,9 +73,10 @@ type placement struct {
 
 // shape is what only a new VM can change.
 type shape struct {
-	Image   hcp.ImageID  `json:"image"`
-	Flavor  hcp.FlavorID `json:"flavor"`
-	DiskGiB int          `json:"disk_gib"`
+	Image     hcp.ImageID  `json:"image"`
+	Flavor    hcp.FlavorID `json:"flavor"`
+	DiskGiB   int          `json:"disk_gib"`
+	MemoryMiB int          `json:"memory_mib"`
 }
 
 type memberState struct {
@@ -83,8 +86,20 @@ type memberState struct {
 	// Revision counts the replacements of its VM, and Volume those of its volume.
 	Revision int `json:"revision,omitempty"`
 	Volume   int `json:"volume,omitempty"`
+	// Moves counts the VMs that it has left behind on hosts that did not answer.
+	Moves int `json:"moves,omitempty"`
 	// IsChanging is set until its new VM has its volume and its document.
 	IsChanging bool `json:"changing,omitempty"`
+
+	// isVolumeMissing is set by findMissingVolumes.
+	isVolumeMissing bool
+}
+
+func (m memberState) vmSlot() kind.Slot {
+	if m.Moves == 0 {
+		return kind.Slot(m.Name)
+	}
+	return kind.Slot(fmt.Sprintf("%s-vm%d", m.Name, m.Moves))
 }
 
 func (m memberState) volumeSlot() kind.Slot {
@@ -97,6 +112,10 @@ func (m memberState) token(secret string) string {
 
 func addressSlot(name string) kind.Slot { return kind.Slot(name + "-ip") }
 
+func (r Role[C]) isAddress(slot kind.Slot) bool {
+	return slices.ContainsFunc(r.VirtualIPs, func(name string) bool { return slot == addressSlot(name) })
+}
+
 // member returns nil for a name that is no member's.
 func (s *State) member(name string) *memberState {
 	if i := slices.IndexFunc(s.Members, func(m memberState) bool { return m.Name == name }); i >= 0 {
@@ -107,6 +126,11 @@ func (s *State) member(name string) *memberState {
 
 func (s *State) isOutdated(m memberState) bool {
 	return s.Wanted != (shape{}) && (m.Shape != s.Wanted || m.IsChanging)
+}
+
+// IsShrinking reports whether the members are to get less memory.
+func (s *State) IsShrinking() bool {
+	return s.Wanted != (shape{}) && s.Wanted.MemoryMiB < s.Proven.MemoryMiB
 }
 
 // StorageGiB returns the size of the largest volume.
@@ -122,7 +146,7 @@ func (g Group[S, T, C]) Parts(o kind.Object[S, T]) (parts []kind.Part) {
 	spec, state := g.Of(&o)
 	var vms []kind.Slot
 	for _, m := range state.Members {
-		vm := kind.Slot(m.Name)
+		vm := m.vmSlot()
 		machine := kind.Part{Slot: vm, Kind: kind.VM, Body: state.vmBody(o.ID, spec, m), Revision: m.Revision}
 		if m.Revision == 0 {
 			machine.After = slices.Clone(vms) // Each is placed apart from those before it.
@@ -167,14 +191,4 @@ func (s *State) vmBody(group string, spec Spec, m memberState) kind.Body {
 		body["addresses"] = map[string]string{s.Site.Network: hcp.AutoAddress}
 	}
 	return body
-}
-
-// CheckSpare is the kind's CheckSpare. A member's former volume goes only when every member serves without it.
-func (g Group[S, T, C]) CheckSpare(ctx context.Context, o kind.Object[S, T], _ kind.Slot) error {
-	view, err := g.Look(ctx, &o)
-	if err == nil && (view.Leader().Name == "" || !view.allBut("", Member.IsHealthy)) {
-		return hcp.Errorf(hcp.CodeConflict, "part_has_data", "an old volume is kept, because not every member is healthy").
-			WithHint("replace that member, which also deletes the volume")
-	}
-	return err
 }

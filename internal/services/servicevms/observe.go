@@ -35,7 +35,13 @@ func (g Group[S, T, C]) Observe(ctx context.Context, o *kind.Object[S, T], see k
 	if err := cmp.Or(err, state.measureVolumes(ctx, see.Store, o.Project, o.PartID)); err != nil {
 		return view, kind.Finding{}, err
 	}
+	if err := state.findMissingVolumes(ctx, see); err != nil {
+		return view, kind.Finding{}, err
+	}
 	found := view.diagnose(spec, state)
+	if view.awaitsRetry(state, o.LastJob) {
+		found.Repair = view.upkeep(spec, state)
+	}
 	found.Repair = view.alternate(found.Repair, view.upkeep(spec, state), o.LastJob)
 	if found.Repair != nil && found.Repair.Verb == verbReplace {
 		census, err := TakeCensus(ctx, see.Store, see.Now)
@@ -55,7 +61,8 @@ func (g Group[S, T, C]) Observe(ctx context.Context, o *kind.Object[S, T], see k
 	if o.Activity == "" && state.TriedImage != "" && state.TriedImage != state.Proven.Image {
 		Note(&found, "upgrade_incomplete", "upgrade_failed", "an upgrade did not finish, and HCP does not repeat it; run upgrade to try again")
 	}
-	return view, found, nil
+	err = view.observeLeftovers(ctx, see, state, o.PartID, &found)
+	return view, found, err
 }
 
 // Note adds a condition, unless the finding has one of its type.
@@ -85,6 +92,10 @@ func (v View) diagnose(spec Spec, state *State) (found kind.Finding) {
 		} else if m.Applied < v.generation() && isOverdue {
 			Note(&found, "member_behind", "not_applied", v.trouble(m))
 		}
+		if !state.Site.SharesHosts && !v.allBut(m.Name, m.isApartFrom) {
+			Note(&found, "not_apart", "shared_host", "the hypervisor has put member "+m.Name+" on the host of another, "+
+				"whose failure would stop both; ask the operator to migrate it")
+		}
 	}
 	for _, m := range heard {
 		for _, c := range m.Conditions {
@@ -97,6 +108,14 @@ func (v View) diagnose(spec Spec, state *State) (found kind.Finding) {
 	}
 	found.Repair = cmp.Or(v.replacement(state), v.upkeep(spec, state))
 	return found
+}
+
+func (m Member) isApartFrom(other Member) bool {
+	a, b := m.vm.VM, other.vm.VM
+	if m.vm.IsLost() || other.vm.IsLost() || a.Observed == nil || b.Observed == nil {
+		return true
+	}
+	return a.VM.Cluster != b.VM.Cluster || a.Observed.Host == "" || a.Observed.Host != b.Observed.Host
 }
 
 func (m Member) isFilling(gib int) bool {

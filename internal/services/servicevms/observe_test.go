@@ -30,6 +30,7 @@ func TestDiagnosis(t *testing.T) {
 	silent := func(i int, d time.Duration) fault { return func(v View) { v.Members[i].ReportedAt = now.Add(-d) } }
 	misses := func(i int, peer string) fault { return func(v View) { v.Members[i].Unreachable = []string{peer} } }
 	power := func(i int, p hcp.Power) fault { return func(v View) { v.Members[i].vm.VM.VM.Power = p } }
+	cutOff := func(i int) fault { return func(v View) { v.Members[i].vm.VM.Reachability = &hcp.Reachability{} } }
 	lostVM := func(i int) fault { return func(v View) { v.Members[i].vm = kind.Seen{} } }
 	lostVolume := func(i int) fault {
 		return func(v View) { v.Members[i].vm.VM.VM.Volumes = []hcp.Volume{{State: hcp.VolumeMissing}} }
@@ -44,17 +45,20 @@ func TestDiagnosis(t *testing.T) {
 		"all peers agree": {[]fault{silent(2, time.Hour), misses(0, "m3"), misses(1, "m3")}, "member_silent replace {m3 false}"},
 		"rebooting":       {[]fault{silent(2, 5*time.Minute), misses(0, "m3"), misses(1, "m3")}, "member_silent"},
 		"powered off":     {[]fault{silent(2, time.Hour), power(2, hcp.PowerStopped)}, "member_silent replace {m3 false}"},
-		"unreachable host": {
+		"unknown power": {
 			[]fault{silent(2, time.Hour), misses(0, "m3"), misses(1, "m3"), power(2, hcp.PowerUnknown)}, "member_silent",
 		},
-		"all silent":           {[]fault{silent(0, time.Hour), silent(1, time.Hour), silent(2, time.Hour)}, "members_down member_silent"},
-		"leader just died":     {[]fault{misses(1, "m1"), misses(2, "m1")}, "failing_over member_unhealthy"},
-		"two lost":             {[]fault{lostVM(1), lostVM(2)}, "member_lost replace {m2 false}"},
-		"replica's volume":     {[]fault{lostVolume(1)}, "member_lost replace {m2 true}"},
-		"leader's volume":      {[]fault{lostVolume(0)}, "failing_over member_lost"},
-		"behind":               {[]fault{func(v View) { v.Members[1].Applied = 5 }}, "not_applied"},
-		"lost after a restore": {[]fault{lostVM(2), func(v View) { v.Members[0].Received = 6 }}, "members_ahead member_lost"},
-		"old certificate":      {[]fault{func(v View) { v.Seats[1].CertifiedAt = now.Add(-181 * day) }}, "renew <nil>"},
+		"dead host":             {[]fault{silent(2, time.Hour), misses(0, "m3"), misses(1, "m3"), cutOff(2)}, "member_silent replace {m3 true}"},
+		"dead host, no primary": {[]fault{silent(0, time.Hour), misses(1, "m1"), misses(2, "m1"), cutOff(0)}, "failing_over member_silent"},
+		"cut off from HCP":      {[]fault{silent(2, time.Hour), cutOff(2)}, "member_silent"},
+		"all silent":            {[]fault{silent(0, time.Hour), silent(1, time.Hour), silent(2, time.Hour)}, "members_down member_silent"},
+		"leader just died":      {[]fault{misses(1, "m1"), misses(2, "m1")}, "failing_over member_unhealthy"},
+		"two lost":              {[]fault{lostVM(1), lostVM(2)}, "member_lost replace {m2 false}"},
+		"replica's volume":      {[]fault{lostVolume(1)}, "member_lost replace {m2 true}"},
+		"leader's volume":       {[]fault{lostVolume(0)}, "failing_over member_lost"},
+		"behind":                {[]fault{func(v View) { v.Members[1].Applied = 5 }}, "not_applied"},
+		"lost after a restore":  {[]fault{lostVM(2), func(v View) { v.Members[0].Received = 6 }}, "members_ahead member_lost"},
+		"old certificate":       {[]fault{func(v View) { v.Seats[1].CertifiedAt = now.Add(-181 * day) }}, "renew <nil>"},
 		"filling": {
 			[]fault{func(v View) { v.Members[1].Metrics[protocol.MetricDiskUsedBytes] = 8 << 30 }}, "volume_filling grow <nil>",
 		},

@@ -91,7 +91,7 @@ func (g Group[S, T, C]) seats(ctx context.Context, o *kind.Object[S, T], before 
 		spec.AllowedCIDRs = []string{state.CIDR}
 	}
 	for _, m := range state.Members {
-		seen, err := see(ctx, o.Job.Store, o.Project, kind.VM, o.PartID(kind.Slot(m.Name)))
+		seen, err := see(ctx, o.Job.Store, o.Project, kind.VM, o.PartID(m.vmSlot()))
 		if err != nil {
 			return nil, err
 		}

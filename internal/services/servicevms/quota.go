@@ -41,7 +41,7 @@ func (d demand) addVM(ctx context.Context, store persistence.Store, project hcp.
 	}
 	flavor, _, flavorErr := read[hcp.Flavor](ctx, store, persistence.RecordFlavor, string(to.Flavor))
 	add(1, flavor.Pin(), to.DiskGiB)
-	present, err := see(ctx, store, project, kind.VM, idOf(kind.Slot(m.Name)))
+	present, err := see(ctx, store, project, kind.VM, idOf(m.vmSlot()))
 	if present.Exists() {
 		add(-1, present.VM.VM.Flavor, m.Shape.DiskGiB)
 	}

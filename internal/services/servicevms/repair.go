@@ -2,6 +2,7 @@ package servicevms
 
 import (
 	"cmp"
+	"context"
 	"slices"
 	"time"
 
@@ -9,15 +10,16 @@ import (
 	"github.com/lotuscloud/hcp/internal/engine/kind"
 )
 
-// replacement never rests on silence alone, and needs a hypervisor that answers, because only that can fence the old VM.
+// replacement never rests on silence alone.
 func (v View) replacement(state *State) *kind.Repair {
 	if v.isAhead() {
 		return nil
 	}
 	var due []ReplaceArgs
 	for _, m := range v.Members {
+		lacksVolume := m.vm.HasLostVolume() || m.Health == Lost && state.member(m.Name).isVolumeMissing
 		switch {
-		case m.vm.HasLostVolume() && v.hasCopyBeside(m):
+		case lacksVolume && v.hasCopyBeside(m), isOutOfReach(m.vm) && v.isLongSilent(m) && v.canFence(m):
 			due = append(due, ReplaceArgs{Member: m.Name, NewVolume: true})
 		case m.vm.HasLostVolume():
 		case m.Health == Lost, v.isDown(m), v.isLeftHalfway(m, state):
@@ -30,6 +32,32 @@ func (v View) replacement(state *State) *kind.Repair {
 	next := slices.IndexFunc(due, func(a ReplaceArgs) bool { return a.Member > state.Turn }) // One that keeps failing blocks no other.
 	args := due[max(next, 0)]
 	return &kind.Repair{Verb: verbReplace, Args: args, Reason: "member_" + string(v.Member(args.Member).Health)}
+}
+
+// findMissingVolumes notes those that were lost along with their VMs, which only the attach to the next VM finds out.
+func (s *State) findMissingVolumes(ctx context.Context, see kind.Sight) error {
+	for i, m := range s.Members {
+		if !m.IsChanging {
+			continue
+		}
+		seen, err := see.Part(ctx, m.vmSlot())
+		if err != nil {
+			return err
+		}
+		if seen.Exists() {
+			last := seen.VM.VM.LastJob
+			s.Members[i].isVolumeMissing = last != nil && last.Error != nil && last.Error.Reason == "volume_missing"
+		}
+	}
+	return nil
+}
+
+// awaitsRetry leaves the owner a moment to repeat a resize or an upgrade that has stopped halfway, before HCP reverts it.
+func (v View) awaitsRetry(state *State, last *hcp.LastJob) bool {
+	const moment = 30 * time.Second
+	m := state.member(state.Turn)
+	hasStopped := last != nil && last.State != hcp.JobSucceeded && last.Kind.Word() != verbReplace
+	return m != nil && m.IsChanging && hasStopped && v.now.Sub(last.FinishedAt) < moment
 }
 
 // isLeftHalfway reports whether a job has stopped in a member's replacement, or has left it in a shape that does not serve.
@@ -57,8 +85,12 @@ func (v View) alternate(repair, upkeep *kind.Repair, last *hcp.LastJob) *kind.Re
 	return repair
 }
 
+func (v View) isLongSilent(m Member) bool {
+	return m.Health == Silent && v.now.Sub(cmp.Or(m.ReportedAt, m.vm.VM.VM.CreatedAt)) >= replaceAfter
+}
+
 func (v View) isDown(m Member) bool {
-	if m.Health != Silent || v.now.Sub(cmp.Or(m.ReportedAt, m.vm.VM.VM.CreatedAt)) < replaceAfter {
+	if !v.isLongSilent(m) {
 		return false
 	}
 	return m.power() == hcp.PowerStopped || m.power() == hcp.PowerRunning && (v.isDisowned(m) || m.ReportedAt.IsZero())

@@ -4,11 +4,13 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"slices"
+	"time"
 
 	"github.com/lotuscloud/hcp/domain/hcp"
 	"github.com/lotuscloud/hcp/internal/engine/catalog"
+	"github.com/lotuscloud/hcp/internal/engine/children"
 	"github.com/lotuscloud/hcp/internal/engine/kind"
+	"github.com/lotuscloud/hcp/internal/engine/resource"
 	"github.com/lotuscloud/hcp/persistence"
 )
 
@@ -17,6 +19,7 @@ func (g Group[S, T, C]) Roll() (steps []kind.Step[S, T]) {
 	for round := 1; round <= MaxMembers; round++ {
 		steps = append(steps,
 			kind.Step[S, T]{Name: fmt.Sprint("choose_member_", round), Do: g.chooseOutdated, Undo: g.HandOver.Undo},
+			kind.Step[S, T]{Name: fmt.Sprint("stop_member_", round), Do: g.shutDown},
 			kind.Step[S, T]{Name: fmt.Sprint("replace_member_", round), Parts: g.isInTurn},
 			kind.Step[S, T]{Name: fmt.Sprint("join_member_", round), Do: g.join})
 	}
@@ -48,6 +51,8 @@ func (g Group[S, T, C]) chooseOutdated(ctx context.Context, o *kind.Object[S, T]
 	case next.Health == Lost:
 	case next.Health == Silent && next.power() != hcp.PowerStopped: // It may serve, and a new VM may be cut off too.
 		return view.Wait(o.Job, view.trouble(next))
+	case isOutOfReach(next.vm):
+		return view.Wait(o.Job, "the host of member "+next.Name+" does not answer")
 	case !view.allBut(next.Name, Member.IsHealthy):
 		return view.Wait(o.Job, "member "+next.Name+" is needed while another is not healthy")
 	case next.Name == view.Leader().Name && len(view.Members) > 1:
@@ -77,48 +82,84 @@ func (v View) Next(isMeant func(Member) bool) (next Member) {
 	return next
 }
 
-// takeTurn makes Parts declare a new VM for a member. The delete of the old one comes first, and fences it.
+// takeTurn makes Parts declare a new VM for a member. The delete of the old one comes first, and fences it. If that is out
+// of reach, the new one gets another slot.
 func (g Group[S, T, C]) takeTurn(ctx context.Context, o *kind.Object[S, T], v View, args ReplaceArgs, to shape) error {
 	_, state := g.Of(o)
-	measured := asStepError(state.measureVolumes(ctx, o.Job.Store, o.Project, o.PartID))
-	if err := cmp.Or(measured, g.locate(ctx, o), v.checkHeardSinceRestore(ctx, o.Job.Store)); err != nil {
+	m := state.member(args.Member)
+	present, err := see(ctx, o.Job.Store, o.Project, kind.VM, o.PartID(m.vmSlot()))
+	err = asStepError(cmp.Or(err, state.measureVolumes(ctx, o.Job.Store, o.Project, o.PartID)))
+	if err := cmp.Or(err, g.locate(ctx, o), v.checkHeardSinceRestore(ctx, o.Job.Store)); err != nil {
 		return err
 	}
-	m, needs := state.member(args.Member), demand{}
+	next, needs := *m, demand{}
+	next.Revision, next.Shape, next.IsChanging = m.Revision+1, to, true
 	if args.NewVolume {
+		next.Volume++
 		needs[hcp.ResourceStorageGiB] = m.StorageGiB
 	}
-	if err := needs.addVM(ctx, o.Job.Store, o.Project, o.PartID, *m, to); err != nil {
+	var leaving *memberState
+	replaced := *m
+	if isOutOfReach(present) {
+		next.Moves++
+		leaving, replaced, err = new(*m), next, v.checkFence(args)
+	}
+	err = cmp.Or(err, needs.addVM(ctx, o.Job.Store, o.Project, o.PartID, replaced, to))
+	if err := cmp.Or(err, needs.check(ctx, o.Job.Store, o.Meta)); err != nil {
 		return err
 	}
-	if err := needs.check(ctx, o.Job.Store, o.Meta); err != nil {
-		return err
-	}
-	if args.NewVolume {
-		m.Volume++
-	}
-	m.Revision++
-	m.Shape, m.IsChanging, state.Turn = to, true, m.Name
+	*m, state.Turn, state.Leaving = next, next.Name, leaving
 	return nil
 }
 
 // checkHeardSinceRestore keeps a new VM, which accepts any document, from bringing old settings to a newer volume.
 func (v View) checkHeardSinceRestore(ctx context.Context, store persistence.Store) error {
-	resume, err := catalog.LastResume(ctx, store)
-	isUnheard := func(m Member) bool { return m.ReportedAt.Before(resume.At) }
-	if v.OverruledAt.Before(resume.At) && v.allBut("", isUnheard) {
+	_, until, err := v.LostChanges(ctx, store)
+	if !until.IsZero() {
 		return hcp.Errorf(hcp.CodeConflict, errRestored.Reason, "HCP's database was restored, and the members may have newer settings").
 			WithHint(errRestored.Hint)
 	}
 	return asStepError(err)
 }
 
+// LostChanges returns the time up to which the group may have had changes that a restored store lacks, or zero. The
+// witness has the newest of them, and is zero if no member has reported since the restore.
+func (v View) LostChanges(ctx context.Context, store persistence.Store) (witness Member, until time.Time, _ error) {
+	resume, err := catalog.LastResume(ctx, store)
+	isUnheard := func(m Member) bool { return m.ReportedAt.Before(resume.At) }
+	if v.OverruledAt.Before(resume.At) && v.allBut("", isUnheard) {
+		until = resume.At
+	}
+	for _, m := range v.Members {
+		if !v.descendsFrom(m.Received) && m.Received > witness.Received {
+			witness, until = m, time.UnixMilli(m.Received)
+		}
+	}
+	return witness, until, err
+}
+
+// shutDown lets the member whose turn it is hand over its work. If that fails, the delete cuts the power.
+func (g Group[S, T, C]) shutDown(ctx context.Context, o *kind.Object[S, T]) error {
+	_, state := g.Of(o)
+	view, err := g.Look(ctx, o)
+	m := view.Member(state.Turn)
+	if err != nil || m.power() != hcp.PowerRunning || !m.IsHeard() && !m.vm.IsBusy() {
+		return err
+	}
+	job, id := children.Of(o.Job), string(m.vm.VM.VM.ID)
+	job.Parts = []resource.Part{{ID: id, Project: o.Project.System()}}
+	stop, err := job.Follow(ctx, kind.Child{Slot: m.Name + " stop", Kind: kind.VM, Verb: "stop", Target: id}, id)
+	if err == nil && !stop.State.Final() {
+		return kind.Pending{Wait: "member " + m.Name + " is shutting down"}
+	}
+	return err
+}
+
 // isInTurn selects the VM and the volume of the member whose turn it is, and the virtual IPs.
 func (g Group[S, T, C]) isInTurn(o kind.Object[S, T], slot kind.Slot) bool {
 	_, state := g.Of(&o)
 	m := state.member(state.Turn)
-	isAddress := slices.ContainsFunc(g.VirtualIPs, func(name string) bool { return slot == addressSlot(name) })
-	return m != nil && (slot == kind.Slot(m.Name) || slot == m.volumeSlot() || isAddress)
+	return m != nil && (slot == m.vmSlot() || slot == m.volumeSlot() || g.isAddress(slot))
 }
 
 // join waits for the member whose turn it is. Without its peers it cannot serve, and must not hold up their replacement.

@@ -46,11 +46,18 @@ func (v View) simulate() {
 	if i := slices.IndexFunc(v.Members, runs); i >= 0 && !runs(v.Member(leader)) {
 		leader = v.Members[i].Name
 	}
+	var down []string
+	for _, m := range v.Members {
+		if !runs(m) {
+			down = append(down, m.Name)
+		}
+	}
 	for i, m := range v.Members {
 		if runs(m) {
 			v.Members[i].ReportedAt = v.now
 			v.Members[i].Report = protocol.Report{
 				Received: v.generation(), Applied: v.generation(), IsReady: true, IsLeader: m.Name == leader, Status: v.Simulation.Status,
+				Unreachable: down,
 			}
 		}
 	}

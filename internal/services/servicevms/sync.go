@@ -47,6 +47,10 @@ func (h *Hub) Sync(ctx context.Context, key string, in protocol.Sync) (*protocol
 	if in.Report.Received == r.generation() || !r.descendsFrom(in.Report.Received) {
 		return nil, nil
 	}
+	// A member that has missed the lost changes would revert them once it leads.
+	if view, err := Look(ctx, h.store, in.Group, h.clock.Now()); err != nil || view.isAhead() {
+		return nil, err
+	}
 	var d dossier
 	if err := h.unseal(ctx, recordGroup, in.Group, &d); err != nil || d.generation() != r.generation() { // The seat may have a new VM.
 		return nil, err

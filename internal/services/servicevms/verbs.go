@@ -14,6 +14,7 @@ const (
 	verbUpgrade = "upgrade"
 	verbGrow    = "grow"
 	verbRenew   = "renew"
+	verbPrune   = "prune"
 )
 
 // ReplaceArgs are the arguments of the verb replace.
@@ -27,16 +28,16 @@ func Usable() []string { return []string{string(hcp.ResourceActive), string(hcp.
 
 // Verbs returns those that every group has.
 func (g Group[S, T, C]) Verbs() []kind.Verb[S, T] {
-	isFormer := func(o kind.Object[S, T], slot kind.Slot) bool { return !g.isDeclared(o, slot) }
 	return []kind.Verb[S, T]{{
 		Name: verbReplace, Summary: "Give a member a new VM", In: Usable(),
 		Args:  ReplaceArgs{Member: "m2"},
 		Check: func(o kind.Object[S, T]) error { return g.CheckMember(o, kind.ArgsOf[ReplaceArgs](o).Member) },
 		Steps: []kind.Step[S, T]{
-			{Name: "choose_member", Do: g.chooseNamed, Undo: g.HandOver.Undo},
+			{Name: "choose_member", Do: g.chooseNamed, Undo: g.stay},
+			{Name: "stop_member", Do: g.shutDown},
 			{Name: "replace_member", Parts: g.isInTurn},
 			{Name: "join_member", Do: g.join},
-			{Name: "delete_old_volumes", Parts: isFormer},
+			{Name: "delete_old_volumes", Parts: g.isOldVolume},
 		},
 	}, {
 		Name: verbUpgrade, Summary: "Move the members to the current image now, one at a time", Operator: true,
@@ -47,6 +48,9 @@ func (g Group[S, T, C]) Verbs() []kind.Verb[S, T] {
 	}, {
 		Name: verbRenew, Summary: "Renew the certificates that are older than 180 days", In: Usable(), Operator: true,
 		Steps: []kind.Step[S, T]{g.Publish()},
+	}, {
+		Name: verbPrune, Summary: "Delete the VMs and volumes that replaced members have left behind", In: Usable(),
+		Steps: g.pruneSteps(),
 	}}
 }
 
