@@ -15,7 +15,7 @@ import (
 // ArchiveSpec is what users set.
 type ArchiveSpec struct {
 	Database string `json:"database" ref:"database" edge:"backs_up" kind:"immutable,column" doc:"The database that it backs up. An earlier archive of that keeps what it has, and gets nothing more"`
-	QuotaGiB int64  `json:"quota_gib,omitempty" kind:"default=10" minimum:"0" maximum:"1048576" doc:"How much it can hold, in GiB. Defaults to 10"`
+	QuotaGiB int64  `json:"quota_gib,omitempty" kind:"default=10" minimum:"0" maximum:"1048576" doc:"How much it can hold at least, in GiB. It grows with its database. Defaults to 10"`
 
 	DeletionProtection bool `json:"deletion_protection,omitempty" kind:"protects" doc:"While true, delete requests are rejected, also with force"`
 }
@@ -26,6 +26,7 @@ type ArchiveStatus struct {
 	RestorableUntil string   `json:"restorable_until,omitempty" kind:"column" doc:"The latest time that it is known to restore"`
 	VerifiedAt      string   `json:"verified_at,omitempty" doc:"When a trial restore last succeeded"`
 	Backups         []Backup `json:"backups,omitempty" doc:"Its base backups, oldest first"`
+	GrownGiB        int64    `json:"grown_gib,omitempty" doc:"The size to which it has grown, in GiB. The larger of this and quota_gib applies"`
 }
 
 // Backup is a base backup.
@@ -58,13 +59,14 @@ func archiveKind() kind.Kind {
 		Create:       steps{applyParts, {Name: "attach", Do: attach, Undo: detach}},
 		Update:       steps{applyParts, {Name: "refresh", Do: refresh}},
 		BeforeDelete: steps{{Name: "detach", Do: detach}},
+		Verbs:        []kind.Verb[ArchiveSpec, ArchiveStatus]{growVerb()},
 		Observe:      observeArchive, ObserveEvery: servicevms.ObserveEvery,
 	})
 }
 
 func archiveParts(a Archive) []kind.Part {
 	return []kind.Part{
-		{Slot: slotBucket, Kind: buckets.KindBucket, Body: kind.Body{"quota_gib": a.Spec.QuotaGiB}},
+		{Slot: slotBucket, Kind: buckets.KindBucket, Body: kind.Body{"quota_gib": max(a.Spec.QuotaGiB, a.Status.GrownGiB)}},
 		{Slot: slotWriteKey, Kind: buckets.KindKey, Body: kind.Body{"bucket": slotBucket}},
 		{Slot: slotReadKey, Kind: buckets.KindKey, Body: kind.Body{"bucket": slotBucket, "read_only": true}},
 	}
@@ -123,10 +125,13 @@ func observeArchive(ctx context.Context, a *Archive, see kind.Sight) (found kind
 	}
 	if _, isLost := lost[a.PartID(slotBucket)]; isLost {
 		servicevms.Note(&found, "missing", "bucket_lost", "the object storage no longer has the backups; create a new archive")
-	} else if len(a.Status.Backups) == 0 {
+		return found, nil
+	}
+	if len(a.Status.Backups) == 0 {
 		servicevms.Note(&found, "not_restorable", "no_backup", "the first backup has not finished; see the database's conditions")
 	}
-	return found, nil
+	err = observeQuota(ctx, a, see, &found)
+	return found, err
 }
 
 func (s *ArchiveStatus) describe(primary servicevms.Member) {

@@ -43,14 +43,6 @@ func serving(d *Database) func(*desired) {
 	}
 }
 
-// sendSpec also drops the tasks, which in a restored store may have ended long ago.
-func sendSpec(ctx context.Context, d *Database) error {
-	return role().Send(ctx, d.Job, d.ID, func(to *desired) {
-		serving(d)(to)
-		to.Config.Tasks = nil
-	})
-}
-
 func configureStep() step { return step{Name: "configure", Do: configure, Undo: revertParameters} }
 
 func configure(ctx context.Context, d *Database) error {
@@ -69,6 +61,16 @@ func resume(ctx context.Context, d *Database) error {
 	return configure(ctx, d)
 }
 
+// shrinkStep applies the parameters before a smaller flavor, which may refuse the former ones. A larger flavor must come first.
+func shrinkStep() step {
+	return step{Name: "lower_parameters", Undo: revertParameters, Do: func(ctx context.Context, d *Database) error {
+		if !d.Status.Private.Group.IsShrinking() {
+			return nil
+		}
+		return resume(ctx, d)
+	}}
+}
+
 // revertParameters keeps a parameter that the members refuse out of all later documents.
 func revertParameters(ctx context.Context, d *Database) error {
 	return role().Send(ctx, d.Job, d.ID, func(to *desired) { to.Config.Parameters = d.Status.Private.Accepted })
@@ -84,6 +86,6 @@ func firstArchive(d Database) []kind.Child {
 		"name":      string(name[:min(len(name), 40)]) + "-" + suffix,
 		"labels":    map[string]string{automaticLabel: d.ID},
 		"database":  d.ID,
-		"quota_gib": max(10, 4*d.Spec.StorageGiB),
+		"quota_gib": max(10, quotaFor(d.Spec.StorageGiB, nil)),
 	}}}
 }

@@ -135,7 +135,7 @@ func Kind() kind.Kind {
 
 		Parts: g.Parts, CheckSpare: g.CheckSpare, ForcesParts: true,
 		Create:       append(g.Create(), configureStep(), step{Name: "create_archive", Children: firstArchive, Independent: true}),
-		Update:       slices.Concat(g.Grow(), g.Roll(), []step{configureStep(), g.Publish()}),
+		Update:       slices.Concat(g.Grow(), []step{shrinkStep()}, g.Roll(), []step{configureStep(), g.Publish()}),
 		BeforeDelete: closingSteps(),
 		Delete:       g.Delete(),
 		Verbs:        append(verbs(), g.Verbs()...),

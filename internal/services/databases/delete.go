@@ -16,17 +16,24 @@ import (
 func closingSteps() []step {
 	flush := func(isClosed bool) func(context.Context, *Database) error {
 		return func(ctx context.Context, d *Database) error {
-			if isNeeded, err := needsMembers(ctx, d.Job); err != nil || !isNeeded {
-				return err
-			}
-			view, err := role().Change(ctx, d.Job, d.ID, func(to *desired) { to.Config.IsClosed = isClosed && to.Config.Backups != nil })
-			if d.Status.Archive = view.Labels[archiveLabel]; err != nil || d.Status.Archive == "" {
-				return err
-			}
-			return runTask(ctx, d.Job, d.ID, postgres.Task{Type: postgres.TaskArchive})
+			return flushArchive(ctx, d.Job, d.ID, func(to *desired) {
+				d.Status.Archive = to.Labels[archiveLabel]
+				to.Config.IsClosed = isClosed && to.Config.Backups != nil
+			})
 		}
 	}
 	return []step{{Name: "flush_archive", Do: flush(false)}, {Name: "close", Do: flush(true)}, {Name: "record_archive", Do: awaitRecorded}}
+}
+
+// flushArchive is a step of a delete. It makes an edit, and ends when the archive, if any, has every commit so far.
+func flushArchive(ctx context.Context, job *kind.Job, database string, edit func(*desired)) error {
+	if isNeeded, err := needsMembers(ctx, job); err != nil || !isNeeded {
+		return err
+	}
+	if view, err := role().Change(ctx, job, database, edit); err != nil || view.Labels[archiveLabel] == "" {
+		return err
+	}
+	return runTask(ctx, job, database, postgres.Task{Type: postgres.TaskArchive})
 }
 
 // awaitRecorded waits until the archive's observer has the last report, which goes with the members.

@@ -39,7 +39,7 @@ func logicalKind() kind.Kind {
 		HasData: func(context.Context, *Logical) (bool, error) { return true, nil },
 		Create:  steps{{Name: "apply", Do: applyLogical, Undo: unlistLogical}},
 		Update:  steps{{Name: "apply", Do: applyLogical}},
-		Delete:  steps{{Name: "drop", Do: drop}},
+		Delete:  steps{{Name: "flush_archive", Do: archiveLogical}, {Name: "drop", Do: drop}},
 	})
 }
 
@@ -75,6 +75,10 @@ func applyLogical(ctx context.Context, l *Logical) error {
 // unlistLogical drops nothing, because a create may have adopted a logical database that has data.
 func unlistLogical(ctx context.Context, l *Logical) error {
 	return role().Send(ctx, l.Job, l.Spec.Database, func(to *desired) { delete(to.Config.Databases, l.Status.SQLName) })
+}
+
+func archiveLogical(ctx context.Context, l *Logical) error {
+	return flushArchive(ctx, l.Job, l.Spec.Database, func(*desired) {})
 }
 
 func drop(ctx context.Context, l *Logical) error {

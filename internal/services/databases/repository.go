@@ -10,7 +10,6 @@ import (
 	"github.com/lotuscloud/hcp/internal/clock"
 	"github.com/lotuscloud/hcp/internal/engine/kind"
 	"github.com/lotuscloud/hcp/internal/providers/backend"
-	"github.com/lotuscloud/hcp/internal/services/buckets"
 	"github.com/lotuscloud/hcp/internal/services/buckets/objectstore"
 	"github.com/lotuscloud/hcp/internal/services/databases/postgres"
 	"github.com/lotuscloud/hcp/internal/services/servicevms/protocol"
@@ -28,7 +27,7 @@ type Service struct {
 // and the bucket's name, so a store that is older than the archive still has all that it takes.
 func repositoryOf(ctx context.Context, job *kind.Job, a Archive, key kind.Slot) (r postgres.Repository, _ *protocol.ObjectStore, _ error) {
 	providers := kind.Instance[Service](job.Services).Providers
-	bucket, bucketErr := get[buckets.Spec, buckets.Status](ctx, job.Store, a.Project.System(), buckets.KindBucket, a.PartID(slotBucket))
+	bucket, bucketErr := bucketOf(ctx, job.Store, a)
 	store, storeErr := objectStore(ctx, providers)
 	seed, err := providers.Seed(ctx)
 	if err := cmp.Or(bucketErr, storeErr, err); err != nil {

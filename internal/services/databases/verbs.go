@@ -13,7 +13,7 @@ import (
 )
 
 func verbs() []kind.Verb[Spec, Status] {
-	g, usable := group(), servicevms.Usable()
+	usable := servicevms.Usable()
 	return []kind.Verb[Spec, Status]{{
 		Name: "switchover", Summary: "Make the most current replica the primary", Operator: true, In: usable,
 		Check: needsReplica, Steps: []step{switchoverStep()},
@@ -28,7 +28,7 @@ func verbs() []kind.Verb[Spec, Status] {
 		Check: needsArchive, Steps: taskSteps(postgres.TaskVerify),
 	}, {
 		Name: "reapply", Summary: "Put HCP's settings and users in force, after a restore of HCP's own database", In: usable,
-		Steps: []step{{Name: "send_settings", Do: sendSpec, Undo: revertParameters}, g.Overrule(), {Name: "configure", Do: resume}},
+		Steps: reapplySteps(),
 	}, {
 		Name: "reopen", Summary: "Keep a database whose delete has failed, and accept clients again", Revives: true,
 		Steps: []step{{Name: "configure", Do: resume}},
