@@ -161,7 +161,7 @@ func (r *role) startUnit(ctx context.Context, unit, configuration string) error 
 // enforce is the part of Apply that needs a running server.
 func (r *role) enforce(ctx context.Context, s *spec) error {
 	if isAbsent(dataDir) {
-		return agent.Fault{Reason: "copying", Message: "the member is waiting for its copy of the primary's data"}
+		return agent.Fault{Reason: "copying", Message: "the member is waiting for its copy of the primary's data", IsInProgress: true}
 	}
 	if err := r.loadSettings(ctx); err != nil {
 		return err

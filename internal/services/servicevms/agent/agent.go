@@ -27,7 +27,11 @@ type System interface {
 }
 
 // Fault is an error whose reason and message tenants may see. Other errors only go to the log.
-type Fault struct{ Reason, Message string }
+type Fault struct {
+	Reason, Message string
+	// IsInProgress says that nothing has failed, and that the work only takes long.
+	IsInProgress bool
+}
 
 func (f Fault) Error() string { return f.Message }
 

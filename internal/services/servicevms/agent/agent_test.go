@@ -193,6 +193,15 @@ func TestALastingFailureIsAConditionWithoutItsCause(t *testing.T) {
 	})
 }
 
+func TestLongWorkIsNoFailure(t *testing.T) {
+	inWorld(t, func(w *world) {
+		w.document.Generation, w.errors[2] = 2, Fault{Reason: "copying", IsInProgress: true}
+		if c := w.wait(2 * patience).Conditions; len(c) != 1 || c[0].Type != "in_progress" {
+			w.t.Errorf("long work gives %v", c)
+		}
+	})
+}
+
 func TestOnlyNewsIsReportedAtOnce(t *testing.T) {
 	inWorld(t, func(w *world) {
 		w.observation.IsLeader, w.observation.VirtualIPs = true, []string{"primary"}

@@ -75,9 +75,16 @@ func (f *failures) conditions() (list []protocol.Condition) {
 		}
 		fault, isPublic := errors.AsType[Fault](last.err)
 		if !isPublic {
-			fault = Fault{"internal_error", "the member cannot " + a.verb + "; an operator can find the cause on its serial console"}
+			fault = Fault{
+				Reason:  "internal_error",
+				Message: "the member cannot " + a.verb + "; an operator can find the cause on its serial console",
+			}
 		}
-		list = append(list, protocol.Condition{Type: a.condition, Reason: fault.Reason, Message: fault.Message})
+		condition := protocol.Condition{Type: a.condition, Reason: fault.Reason, Message: fault.Message}
+		if fault.IsInProgress {
+			condition.Type = "in_progress"
+		}
+		list = append(list, condition)
 	}
 	return list
 }
