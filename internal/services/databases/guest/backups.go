@@ -2,6 +2,7 @@ package guest
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -31,7 +32,8 @@ type repository struct {
 	bucket          string
 	backups         []postgres.Backup
 	isBackingUp     bool
-	hasBaseBackup   bool // one from which the archive has no gap
+	hasBaseBackup   bool  // one from which the archive has no gap
+	damage          error // that of the newest backup
 	restorableUntil int64
 	verifiedAt      time.Time
 }
@@ -80,6 +82,7 @@ func pgbackrest(ctx context.Context, configFile string, args ...string) ([]byte,
 type backup struct {
 	postgres.Backup
 	restoredBytes int64
+	damage        error  // set if it has copied pages with wrong checksums
 	archiveEnd    string // the newest WAL segment in the repository
 }
 
@@ -99,6 +102,7 @@ func listBackups(ctx context.Context, configFile string) ([]backup, error) {
 		Archive [1]struct{ Max string }
 		Backup  []struct {
 			Label     string
+			Error     bool
 			Timestamp struct{ Stop int64 }
 			Info      struct {
 				Size       int64
@@ -118,9 +122,15 @@ func listBackups(ctx context.Context, configFile string) ([]backup, error) {
 	var backups []backup
 	for _, b := range stanzas[0].Backup {
 		finished := time.Unix(b.Timestamp.Stop+1, 0).UTC() // pgBackRest rounds down.
+		var damage error
+		if b.Error {
+			damage = fmt.Errorf("backup %s found damaged pages on the primary's volume; switch over, replace that volume and "+
+				"take a backup, or restore into a new database", b.Label)
+		}
 		backups = append(backups, backup{
 			Backup:        postgres.Backup{Label: b.Label, FinishedAt: finished, Bytes: b.Info.Repository.Delta},
 			restoredBytes: b.Info.Size,
+			damage:        damage,
 			archiveEnd:    stanzas[0].Archive[0].Max,
 		})
 	}
@@ -156,6 +166,7 @@ func (r *role) newestBackup(ctx context.Context, s *spec) (backup, error) {
 	r.note(s, func(repo *repository) {
 		repo.backups = reported
 		repo.hasBaseBackup = newest.Label != ""
+		repo.damage = newest.damage
 		repo.verifiedAt = verified.UTC()
 	})
 	return newest, nil
@@ -171,16 +182,57 @@ func (r *role) backUp(ctx context.Context, s *spec, maxAge time.Duration) error 
 	}
 	r.note(s, func(repo *repository) { repo.isBackingUp = true })
 	defer r.note(s, func(repo *repository) { repo.isBackingUp = false })
-	byTime, days := "--repo1-retention-full-type=time", fmt.Sprint("--repo1-retention-full=", s.Backups.RetentionDays)
-	// A backup expires others only if it succeeds, which it may not while they fill the bucket.
-	for _, command := range [][]string{{"stanza-create"}, {"expire", byTime, days}, {"backup", "--type=full", byTime, days}} {
-		if _, err := pgbackrest(ctx, ownRepository, command...); mentions(err, "QuotaExceeded") {
-			return errors.New("the archive's bucket has reached its quota")
-		} else if err != nil {
-			return err
-		}
+	err = r.addBackup(ctx, s, newest)
+	if mentions(err, "QuotaExceeded") {
+		return errors.New("the archive's bucket has reached its quota")
+	}
+	return err
+}
+
+func (r *role) addBackup(ctx context.Context, s *spec, previous backup) error {
+	if err := createRepository(ctx); err != nil {
+		return err
+	}
+	// The backup may not fit while expired ones fill the bucket.
+	if err := expire(ctx, s, previous); err != nil {
+		return err
+	}
+	if _, err := pgbackrest(ctx, ownRepository, "backup", "--type=full", "--no-expire-auto"); err != nil {
+		return err
+	}
+	added, err := r.newestBackup(ctx, s)
+	if err != nil {
+		return err
+	}
+	if err := expire(ctx, s, added); err != nil {
+		return err
 	}
 	_, err = r.newestBackup(ctx, s)
+	return cmp.Or(err, added.damage)
+}
+
+// createRepository starts over after an interrupted attempt, which pgBackRest refuses to complete.
+func createRepository(ctx context.Context) error {
+	_, refusal := pgbackrest(ctx, ownRepository, "stanza-create")
+	if !mentions(refusal, "backup.info is missing", "archive directory not empty") {
+		return refusal
+	}
+	if backups, err := pgbackrest(ctx, ownRepository, "repo-ls", "backup/db"); err != nil || len(bytes.TrimSpace(backups)) > 0 {
+		return cmp.Or(err, refusal)
+	}
+	if _, err := pgbackrest(ctx, ownRepository, "repo-rm", "--recurse", "archive/db"); err != nil {
+		return err
+	}
+	_, err := pgbackrest(ctx, ownRepository, "stanza-create")
+	return err
+}
+
+// expire keeps everything while the newest backup is damaged, because only older ones have the data.
+func expire(ctx context.Context, s *spec, newest backup) (err error) {
+	if newest.damage == nil {
+		days := fmt.Sprint("--repo1-retention-full=", s.Backups.RetentionDays)
+		_, err = pgbackrest(ctx, ownRepository, "expire", "--repo1-retention-full-type=time", days)
+	}
 	return err
 }
 

@@ -1,6 +1,7 @@
 package guest
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"errors"
@@ -38,7 +39,7 @@ func (r *role) initialize(ctx context.Context, s *spec) error {
 	if err != nil {
 		return agent.Fault{Reason: "initialization_failed", Message: "the data could not be created or restored yet: " + err.Error()}
 	}
-	return agent.Fault{Reason: "initializing", Message: "the data is being created or restored"}
+	return agent.Fault{Reason: "initializing", Message: "the data is being created or restored", IsInProgress: true}
 }
 
 func restore(ctx context.Context, from postgres.Restore) error {
@@ -52,13 +53,25 @@ func restore(ctx context.Context, from postgres.Restore) error {
 	if len(backups) == 0 {
 		return agent.Rejection("the archive has no base backup")
 	}
+	// The write-ahead log has none of a volume's damage, so an older backup leads to the same data without it.
+	sound := slices.DeleteFunc(slices.Clone(backups), func(b backup) bool { return b.damage != nil })
+	if len(sound) > 0 && len(sound) < len(backups) {
+		err := restoreNewest(ctx, sound, from.Time)
+		if _, isFinal := errors.AsType[agent.Rejection](explainRestore(err)); !isFinal {
+			return err
+		}
+	}
+	return restoreNewest(ctx, backups, from.Time)
+}
+
+func restoreNewest(ctx context.Context, backups []backup, until time.Time) (err error) {
 	var target []string
-	if !from.Time.IsZero() {
-		target = []string{"--type=time", "--target-action=promote", "--target=" + from.Time.UTC().Format("2006-01-02 15:04:05.000000-07")}
+	if !until.IsZero() {
+		target = []string{"--type=time", "--target-action=promote", "--target=" + until.UTC().Format("2006-01-02 15:04:05.000000-07")}
 	}
 	err = agent.Rejection("the restore time is before the oldest backup; use " + backups[0].FinishedAt.Format(time.RFC3339) + " or later")
 	for _, b := range slices.Backward(backups) {
-		if target != nil && b.FinishedAt.After(from.Time) {
+		if target != nil && b.FinishedAt.After(until) {
 			continue
 		}
 		// A primary may have finished a backup after a replica took over. An older backup then leads to the new timeline.
@@ -75,7 +88,7 @@ func recoverInto(ctx context.Context, dir, configFile string, b backup, target .
 	if len(target) == 0 {
 		lastSegment = b.archiveEnd
 	}
-	command := []string{imageDir + "/recover.sh", dir, configDir + "/" + configFile, lastSegment, "--set=" + b.Label}
+	command := []string{imageDir + "/recover.sh", dir, configDir + "/" + configFile, lastSegment, b.Label}
 	_, err := runAsPostgres(ctx, append(command, target...)...)
 	return err
 }
@@ -89,6 +102,8 @@ func explainRestore(err error) error {
 		return agent.Rejection("the archive ends before the restore time; use an earlier time, or none to restore everything")
 	case mentions(err, "the archive has a gap"):
 		return agent.Rejection("a part of the archive's write-ahead log is missing; restore to a time before the gap")
+	case mentions(err, "a drop was in progress"):
+		return agent.Rejection("a logical database was being dropped at the restore time; use an earlier time")
 	case mentions(err, "AccessDenied", "InvalidAccessKeyId", "SignatureDoesNotMatch", "NoSuchBucket"):
 		return agent.Rejection("the archive's bucket does not exist, or object storage refuses its key")
 	case mentions(err, "CryptoError", "FormatError", "ChecksumError"):
@@ -99,7 +114,7 @@ func explainRestore(err error) error {
 	return err
 }
 
-var errNoRoomForTrial = errors.New("a second copy of the data would fill more than three quarters of the volume; add storage")
+var errNoRoomForTrial = errors.New("a second copy of the data would fill more than three quarters of the volume")
 
 // verify restores the newest backup beside the data and starts a server on it, unless that succeeded within maxAge.
 func (r *role) verify(ctx context.Context, s *spec, maxAge time.Duration) error {
@@ -114,7 +129,14 @@ func (r *role) verify(ctx context.Context, s *spec, maxAge time.Duration) error 
 	if newest.Label == "" {
 		return errors.New("there is no backup yet")
 	}
-	if err := r.tryRestore(ctx, newest); err != nil {
+	if newest.damage != nil {
+		return newest.damage
+	}
+	err = r.tryRestore(ctx, newest)
+	if errors.Is(err, errNoRoomForTrial) {
+		err = verifyChecksums(ctx)
+	}
+	if err != nil {
 		return err
 	}
 	r.repositoryMu.Lock()
@@ -144,9 +166,18 @@ func (r *role) tryRestore(ctx context.Context, b backup) error {
 	return errors.Join(err, os.RemoveAll(trialDir))
 }
 
-func checkRoom(bytes int64) error {
+// verifyChecksums reads every file of the repository, which needs no space.
+func verifyChecksums(ctx context.Context) error {
+	out, err := pgbackrest(ctx, ownRepository, "verify", "--output=text", "--verbose")
+	if err == nil && !bytes.Contains(out, []byte("\nstatus: ok")) {
+		return errors.New("files of the archive are missing or damaged; create a new archive")
+	}
+	return err
+}
+
+func checkRoom(needed int64) error {
 	size, free, err := diskSpace()
-	if err == nil && free-bytes < size/4 {
+	if err == nil && free-needed < size/4 {
 		return errNoRoomForTrial
 	}
 	return err

@@ -12,6 +12,8 @@ import (
 const (
 	// maxLag exceeds a WAL segment, because the primary skips the rest of one whenever it archives.
 	maxLag = 32 * mib
+	// maxReportedBackups keeps the status below the size at which hcpd discards it.
+	maxReportedBackups = 250
 	// electionTime is how long etcd may be silent while it elects a leader.
 	electionTime = 5 * time.Second
 )
@@ -94,6 +96,9 @@ func (v view) status() postgres.Status {
 		status.Databases = v.server.Databases
 		status.IsBackingUp = v.isBackingUp
 		status.Backups = v.backups
+		if excess := len(v.backups) - maxReportedBackups; excess > 0 {
+			status.Backups = slices.Concat(v.backups[:1], v.backups[1+excess:]) // The oldest says how far back a restore can go.
+		}
 		status.VerifiedAt = v.verifiedAt
 	}
 	return status
@@ -159,6 +164,9 @@ func (v view) conditions() []protocol.Condition {
 	}
 	if v.backupErr != nil {
 		add("backup_failed", "archive_error", "the backups cannot be read or written: "+v.backupErr.Error())
+	}
+	if v.isPrimary() && v.damage != nil {
+		add("data_damaged", "checksum_mismatch", v.damage.Error())
 	}
 	if v.verifyErr != nil {
 		add("backup_unverified", "trial_restore_failed", "the trial restore failed: "+v.verifyErr.Error())

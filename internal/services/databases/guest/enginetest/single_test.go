@@ -16,7 +16,8 @@ import (
 func TestOneMember(t *testing.T) {
 	g := newGroup(t, 1)
 	g.create()
-	g.steps(usersAndExtensions, noSuperuser, removedUser, parameters, renewedCertificate, tasksRunOnce, fullDisk, replacedVM, closed)
+	g.steps(usersAndExtensions, noSuperuser, changedVerifier, removedUser)
+	g.steps(parameters, renewedCertificate, tasksRunOnce, fullDisk, replacedVM, closed)
 }
 
 func usersAndExtensions(g *group) {
@@ -64,6 +65,13 @@ func noSuperuser(g *group) {
 	g.wantRefused("port=6432 sslmode=disable", "SSL required")
 	g.wantRefused("port=6432 user=postgres", "authentication failed")
 	g.wantRefused("port=6432 dbname=pgbouncer", "not allowed")
+}
+
+// PgBouncer logs in to PostgreSQL with a key from the client's login, so both need the same verifier.
+func changedVerifier(g *group) {
+	g.config.Users["alice"] = postgres.Verifier(password, []byte("a different salt"))
+	g.apply()
+	g.login("user=alice port=6432").want(`user = 'alice'`)
 }
 
 func removedUser(g *group) {

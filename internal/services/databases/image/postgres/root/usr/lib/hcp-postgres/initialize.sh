@@ -6,7 +6,7 @@ data=$1
 
 initdb --data-checksums --encoding=UTF8 --locale=C.UTF-8 --auth=reject --no-sync
 # The settings keep the tenant's parameters away from Patroni, pgBackRest and the agent.
-postgres --single -c exit_on_error=on postgres <<'SQL'
+run_sql <<'SQL'
 CREATE ROLE admin IN ROLE pg_monitor, pg_signal_backend
 REVOKE ALL ON DATABASE postgres, template1 FROM PUBLIC
 ALTER ROLE postgres SET default_transaction_isolation = 'read committed'

@@ -1,13 +1,13 @@
 #!/bin/bash
-# recover.sh DIRECTORY CONFIG SEGMENT OPTION... restores a backup, and replays the archive in a server that has no clients and
-# archives nothing. CONFIG and the options are pgBackRest's. The replay must reach SEGMENT, unless that is empty.
-data=$1 config=$2 segment=$3
+# recover.sh DIRECTORY CONFIG SEGMENT LABEL OPTION... restores a backup, and replays the archive in a server that has no clients
+# and archives nothing. CONFIG, LABEL and the options are pgBackRest's. The replay must reach SEGMENT, unless that is empty.
+data=$1 config=$2 segment=$3 label=$4
 # shellcheck source-path=SCRIPTDIR source=staging.sh
 . /usr/lib/hcp-postgres/staging.sh
 
 pgbackrest=(pgbackrest --config="$config" --stanza=db --pg1-path="$PGDATA")
 mkdir --mode=700 "$PGDATA"
-"${pgbackrest[@]}" restore "${@:4}"
+"${pgbackrest[@]}" restore --set="$label" "${@:5}"
 rm -f "$PGDATA/patroni.dynamic.json"
 echo 'local all postgres peer' >"$PGDATA/pg_hba.conf"
 cat >"$PGDATA/postgresql.conf" <<CONF
@@ -17,6 +17,7 @@ log_line_prefix = ''
 hot_standby = off
 shared_buffers = 32MB
 max_wal_size = 128MB
+wal_keep_size = 64MB
 # The source may have had this many. Few locks for each keep the memory small.
 max_prepared_transactions = 10000
 max_locks_per_transaction = 10
@@ -39,6 +40,22 @@ if [[ ${reached:8} < ${segment:8} ]]; then
   exit 1
 fi
 
+# A replay to a time runs up to the next commit, but DROP DATABASE destroys before it commits. If it has left an invalid
+# database, start again and stop right after the last commit.
+last_commit=$("${psql[@]}" --command="
+  SELECT to_char(pg_last_xact_replay_timestamp(), 'YYYY-MM-DD HH24:MI:SS.US') FROM pg_database WHERE datconnlimit = -2 LIMIT 1")
+if [[ ${5:-} = --type=time && $last_commit ]]; then
+  position=$(TZ=UTC find "$PGDATA/pg_wal" -maxdepth 1 -size 16M -exec pg_waldump --rmgr=Transaction {} \; 2>/dev/null |
+    sed -nE "s/.* lsn: ([^,]+),.* $last_commit UTC.*/\1/p" | tail -1)
+  if [ -z "$position" ]; then
+    echo "a drop was in progress" >&2
+    exit 1
+  fi
+  kill -INT $server
+  wait $server
+  exec "$0" "${@:1:4}" --type=lsn --target="$position" --target-action=promote
+fi
+
 # The source's passwords and tasks do not carry over.
 "${psql[@]}" <<'SQL'
 DROP SCHEMA IF EXISTS hcp CASCADE;
@@ -48,4 +65,6 @@ kill -INT $server
 wait $server
 trap - EXIT
 : >"$PGDATA/postgresql.auto.conf"
+# Prepared transactions need the high limit until their owner has ended them.
+if [ -z "$(ls "$PGDATA/pg_twophase")" ]; then run_sql </dev/null; fi
 publish

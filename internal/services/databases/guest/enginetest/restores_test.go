@@ -1,0 +1,163 @@
+//go:build linux
+
+package enginetest_test
+
+import (
+	"crypto/sha1"
+	"fmt"
+	"os"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/lotuscloud/hcp/internal/dev/cephtest"
+	"github.com/lotuscloud/hcp/internal/services/databases/postgres"
+	"github.com/lotuscloud/hcp/internal/services/servicevms/agent"
+)
+
+// TestAwkwardArchives has situations that broke the backups or restores of other products.
+func TestAwkwardArchives(t *testing.T) {
+	source := newGroup(t, 1)
+	store := newObjectStore(t, cephtest.Start(t))
+	repository := store.newRepository(t, "source")
+	source.config.Parameters = map[string]string{"max_connections": "50"}
+	startBackups(source, store, repository)
+	source.wantNeedsRestart(false)
+	expiry(source)
+
+	source.restartWith(map[string]string{"max_connections": "300", "max_prepared_transactions": "5"})
+	beforeDrop := dropInSQL(source)
+	source.admin().run(`BEGIN; CREATE TABLE undecided AS SELECT 1 AS n; PREPARE TRANSACTION 'undecided'`)
+	damagedPage(source)
+	source.write()
+	source.do(postgres.TaskArchive, "")
+
+	restored := func(t *testing.T, size int, at moment) *group {
+		g := newGroup(t, size)
+		store.serve(g)
+		g.config.Parameters = map[string]string{"max_connections": "25"}
+		g.config.Restore = &postgres.Restore{Repository: repository, Time: at.time}
+		g.acknowledged, g.lastRow = slices.Clone(at.acknowledged), source.lastRow
+		g.create()
+		g.checkLedger()
+		return g
+	}
+	t.Run("three smaller members just before a drop", func(t *testing.T) {
+		g := restored(t, 3, beforeDrop)
+		g.wantNeedsRestart(false)
+		g.steps(switchover)
+		g.login("dbname=shop").want(`n = 1 FROM orders`)
+	})
+	t.Run("a prepared transaction and a damaged page", func(t *testing.T) {
+		g := restored(t, 1, moment{acknowledged: source.acknowledged})
+		g.try(postgres.TaskRestart, "m1") // PostgreSQL refuses max_prepared_transactions=0, and Patroni goes back.
+		g.write()
+		g.admin().run(`COMMIT PREPARED 'undecided'`)
+		g.admin().want(`n = 1 FROM undecided`)
+		g.admin().want(`n = 1 FROM fragile`)
+	})
+	source.admin().run(`DROP TABLE fragile`)
+	source.do(postgres.TaskBackup, "")
+	source.awaitCondition(source.members[0], "data_damaged", false)
+	interruptedFirstBackup(source, store)
+	noRoomForTrial(source)
+}
+
+func (g *group) restartWith(parameters map[string]string) {
+	g.config.Parameters = parameters
+	g.apply()
+	g.do(postgres.TaskRestart, "m1")
+	g.apply()
+}
+
+func (m *member) pgbackrest(arguments string) string {
+	return m.Run("exec", "sh", "-c", "ip netns exec tenant pgbackrest --config=/run/hcp-postgres/pgbackrest.conf "+arguments)
+}
+
+// backdate gives the oldest backups these ages in days. Machines have the host's clock, so it rewrites pgBackRest's list.
+func (g *group) backdate(ages ...int) {
+	const path = "backup/db/backup.info"
+	m := g.members[0]
+	info, _, _ := strings.Cut(m.pgbackrest("repo-get "+path), "\n\n[backrest]\nbackrest-checksum")
+	for i, stop := range regexp.MustCompile(`"backup-timestamp-stop":\d+`).FindAllString(info, len(ages)) {
+		info = strings.Replace(info, stop, fmt.Sprint(`"backup-timestamp-stop":`, time.Now().AddDate(0, 0, -ages[i]).Unix()), 1)
+	}
+	var sections []string // The checksum is that of the file as JSON.
+	for section := range strings.SplitSeq(info, "\n\n") {
+		name, entries, _ := strings.Cut(section, "\n")
+		entries = regexp.MustCompile(`(?m)^(.*?)=`).ReplaceAllString(entries, `"$1":`)
+		sections = append(sections, fmt.Sprintf("%q:{%s}", strings.Trim(name, "[]"), strings.ReplaceAll(entries, "\n", ",")))
+	}
+	info += fmt.Sprintf("\n\n[backrest]\nbackrest-checksum=\"%x\"\n", sha1.Sum([]byte("{"+strings.Join(sections, ",")+"}")))
+	must(g.t, os.WriteFile(m.Path("/run/backup.info"), []byte(info), 0o600))
+	m.pgbackrest("repo-put " + path + " </run/backup.info")
+}
+
+// expiry must keep the backup that the start of the retention period needs, and nothing older.
+func expiry(g *group) {
+	m := g.members[0]
+	g.admin().run(`CREATE TABLE fragile AS SELECT 1 AS n`)
+	g.do(postgres.TaskBackup, "")
+	needed := g.status(m).Backups[1].Label
+	oldestWAL := func() string { return m.pgbackrest("repo-ls --recurse archive | grep zst | head -1") }
+	expired := oldestWAL()
+	g.backdate(30, 20)
+	g.do(postgres.TaskBackup, "")
+	if left := g.status(m).Backups; left[0].Label != needed || oldestWAL() <= expired {
+		g.t.Errorf("the archive has %v and WAL from %s, want %s and WAL after %s", left, oldestWAL(), needed, expired)
+	}
+}
+
+// dropInSQL returns a time between the last commit and the drop.
+func dropInSQL(g *group) moment {
+	delete(g.config.Databases, "shop")
+	g.apply()
+	admin := g.admin()
+	g.write()
+	before := moment{get[time.Time](admin, `now()`), slices.Clone(g.acknowledged)}
+	admin.run(`DROP DATABASE shop`)
+	return before
+}
+
+func damagedPage(g *group) {
+	m := g.members[0]
+	file := agent.DataDir + "/postgres/data/" + get[string](g.admin(), `pg_relation_filepath('fragile')`)
+	m.Run("exec", "dd", "if=/dev/urandom", "of="+file, "bs=1k", "seek=4", "count=1", "conv=notrunc")
+	g.try(postgres.TaskBackup, "")
+	oldest := g.status(m).Backups[0].Label
+	g.backdate(20, 10)
+	for _, task := range []postgres.TaskType{postgres.TaskBackup, postgres.TaskVerify} {
+		if result := g.try(task, ""); !strings.Contains(result, "damaged pages") {
+			g.t.Errorf("%s with a damaged page: got %q", task, result)
+		}
+	}
+	if conditions := fmt.Sprint(g.Report(m.name).Conditions); !strings.Contains(conditions, "data_damaged") {
+		g.t.Errorf("the conditions with a damaged page are %s", conditions)
+	}
+	if g.status(m).Backups[0].Label != oldest {
+		g.t.Error("a damaged backup has expired a sound one")
+	}
+}
+
+// interruptedFirstBackup leaves what pgBackRest has written when it is stopped between a repository's two lists.
+func interruptedFirstBackup(g *group, store *objectStore) {
+	g.config.Backups.Repository = store.newRepository(g.t, "interrupted")
+	const list = "/pgbackrest/archive/db/archive.info"
+	if out, err := store.S3cmd("cp", "s3://source"+list, "s3://interrupted"+list); err != nil {
+		g.t.Fatal(err, out)
+	}
+	g.do(postgres.TaskArchive, "")
+}
+
+func noRoomForTrial(g *group) {
+	m := g.members[0]
+	g.eventually("the scheduled trial restore", func() bool { return !g.status(m).VerifiedAt.IsZero() })
+	m.fill(450)
+	g.do(postgres.TaskVerify, "")
+	m.pgbackrest("repo-rm backup/db/" + g.status(m).Backups[0].Label + "/bundle/1")
+	if result := g.try(postgres.TaskVerify, ""); !strings.Contains(result, "missing or damaged") {
+		g.t.Errorf("verifying a backup that lacks a file: got %q", result)
+	}
+}
