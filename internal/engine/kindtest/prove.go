@@ -220,7 +220,8 @@ func (p *proof) verify(all []resource.Resource) []resource.Resource {
 	}
 	for _, r := range all {
 		for _, e := range r.Edges {
-			if !slices.ContainsFunc(all, func(target resource.Resource) bool { return target.ID == e.Target }) && !isBuiltIn(e.Target) {
+			exists := slices.ContainsFunc(all, func(target resource.Resource) bool { return target.ID == e.Target })
+			if !exists && !isBuiltIn(e.Target) && e.Type != hcp.EdgeBacksUp { // A backup outlives its source.
 				p.must(fmt.Errorf("%s has an edge to %s, which does not exist", r.ID, e.Target))
 			}
 		}

@@ -39,6 +39,7 @@ func setSpec(c *postgres.Config, d *Database) {
 func serving(d *Database) func(*desired) {
 	return func(to *desired) {
 		to.Config.MayInitialize, to.Config.Restore, to.Config.IsClosed = false, nil, false
+		d.Status.Private.IsArchived = false
 		setSpec(&to.Config, d)
 	}
 }

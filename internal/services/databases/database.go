@@ -78,6 +78,8 @@ type private struct {
 	Group       servicevms.State `json:"group"`
 	Source      string           `json:"source,omitempty"` // the archive that restore_from meant
 	IsBackingUp bool             `json:"backing_up,omitempty"`
+	// IsArchived is set while it refuses clients, and its archive has the last commit.
+	IsArchived bool `json:"archived,omitempty"`
 	// Accepted are the last parameters that the members have applied.
 	Accepted map[string]string `json:"accepted,omitempty"`
 	// Unrestarted are the members that the running restart has yet to reach, in order.

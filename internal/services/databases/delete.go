@@ -16,24 +16,30 @@ import (
 func closingSteps() []step {
 	flush := func(isClosed bool) func(context.Context, *Database) error {
 		return func(ctx context.Context, d *Database) error {
-			return flushArchive(ctx, d.Job, d.ID, func(to *desired) {
+			if d.Status.Private.IsArchived { // An earlier delete may have removed the members.
+				return nil
+			}
+			isFlushed, err := flushArchive(ctx, d.Job, d.ID, func(to *desired) {
 				d.Status.Archive = to.Labels[archiveLabel]
 				to.Config.IsClosed = isClosed && to.Config.Backups != nil
 			})
+			d.Status.Private.IsArchived = isClosed && isFlushed
+			return err
 		}
 	}
 	return []step{{Name: "flush_archive", Do: flush(false)}, {Name: "close", Do: flush(true)}, {Name: "record_archive", Do: awaitRecorded}}
 }
 
 // flushArchive is a step of a delete. It makes an edit, and ends when the archive, if any, has every commit so far.
-func flushArchive(ctx context.Context, job *kind.Job, database string, edit func(*desired)) error {
+func flushArchive(ctx context.Context, job *kind.Job, database string, edit func(*desired)) (isFlushed bool, _ error) {
 	if isNeeded, err := needsMembers(ctx, job); err != nil || !isNeeded {
-		return err
+		return false, err
 	}
 	if view, err := role().Change(ctx, job, database, edit); err != nil || view.Labels[archiveLabel] == "" {
-		return err
+		return false, err
 	}
-	return runTask(ctx, job, database, postgres.Task{Type: postgres.TaskArchive})
+	err := runTask(ctx, job, database, postgres.Task{Type: postgres.TaskArchive})
+	return err == nil, err
 }
 
 // awaitRecorded waits until the archive's observer has the last report, which goes with the members.
@@ -75,7 +81,7 @@ func (s Service) Guard(ctx context.Context, r resource.Request, current, _ resou
 	case d.Spec.DeletionProtection && (o.Kind == KindLogical || o.ID == archive):
 		return hcp.Errorf(hcp.CodeConflict, "deletion_protected", "database %s has deletion protection enabled", d.Name).
 			WithHint("disable its deletion_protection first")
-	case r.Force, o.Kind == KindArchive, o.Kind == KindDatabase && archive == "":
+	case r.Force, o.Kind == KindArchive, o.Kind == KindDatabase && (archive == "" || d.Status.Private.IsArchived):
 		return nil
 	case o.Kind == KindDatabase && d.HasFailedUpdate(): // If the delete failed too, reopen would be refused.
 		return hcp.Errorf(hcp.CodeConflict, "wrong_lifecycle", "the last update of database %s has failed", d.Name).

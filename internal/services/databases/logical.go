@@ -78,7 +78,8 @@ func unlistLogical(ctx context.Context, l *Logical) error {
 }
 
 func archiveLogical(ctx context.Context, l *Logical) error {
-	return flushArchive(ctx, l.Job, l.Spec.Database, func(*desired) {})
+	_, err := flushArchive(ctx, l.Job, l.Spec.Database, func(*desired) {})
+	return err
 }
 
 func drop(ctx context.Context, l *Logical) error {
