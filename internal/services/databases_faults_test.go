@@ -21,8 +21,10 @@ func TestDatabasesAfterFaults(t *testing.T) {
 	for name, story := range map[string]func(*databaseWorld){
 		"a dead host":                      replaceOnADeadHost,
 		"a dead host and no spare one":     waitForADeadHost,
+		"a host that never returns":        abandonADeadHost,
 		"two members on one host":          shareAHost,
 		"a VM lost with its volume":        loseAVMWithItsVolume,
+		"a retired flavor":                 retireTheFlavor,
 		"a restored store":                 reapplyAfterARestore,
 		"a restored store without reports": reapplyUnheard,
 		"an archive that fails":            deleteWithAFailingArchive,
@@ -109,6 +111,34 @@ func waitForADeadHost(w *databaseWorld) {
 	}
 }
 
+func abandonADeadHost(w *databaseWorld) {
+	old := w.agent("m2")
+	w.setHostDown(old, true)
+	w.silence(old, time.Hour)
+	w.awaitConditions("vm_left_behind", kind.ConditionPartsOutdated)
+	answer, err := w.submit("database prune orders", nil)
+	w.must(err)
+	w.await("the old VM's jobs are abandoned", func() bool {
+		jobs, err := w.Store.ListJobs(w.t.Context(), persistence.JobFilter{VM: hcp.VMID(old.vm.Marker), Page: persistence.Page{Limit: 1}})
+		w.must(err)
+		if jobs[0].State == hcp.JobWaiting {
+			_, err = w.Command(hcp.VerbAbandon, jobs[0])
+			w.must(err)
+		}
+		return w.Job(answer.Job).State.Final()
+	})
+	if repair := w.nextRepair(); repair != nil {
+		w.t.Errorf("HCP keeps trying: %+v", repair)
+	}
+}
+
+func (w *databaseWorld) nextRepair() *kind.Repair {
+	sight := kind.Sight{Store: w.Store, Now: clock.Real().Now()}
+	found, _, err := databases.Kind().Observe(w.t.Context(), w.row(databases.KindDatabase, "orders"), sight)
+	w.must(err)
+	return found.Repair
+}
+
 func shareAHost(w *databaseWorld) {
 	w.outOfBand(simapi.OOBRequest{Verb: "migrate", VM: w.agent("m2").vm.Marker, Host: w.agent("m1").vm.Host})
 	w.awaitConditions("not_apart")
@@ -121,12 +151,21 @@ func loseAVMWithItsVolume(w *databaseWorld) {
 	w.outOfBand(simapi.OOBRequest{Verb: "delete", VM: w.agent("m2").vm.Marker})
 	w.outOfBand(simapi.OOBRequest{Verb: "lose_volume", Volume: w.orders().PartID("m2-data0")})
 	w.awaitFailedRepair() // Only the attach finds out.
-	sight := kind.Sight{Store: w.Store, Now: clock.Real().Now()}
-	found, _, err := databases.Kind().Observe(w.t.Context(), w.row(databases.KindDatabase, "orders"), sight)
-	if err != nil || found.Repair == nil || found.Repair.Args != (servicevms.ReplaceArgs{Member: "m2", NewVolume: true}) {
-		w.t.Fatalf("after %+v, the next repair is %+v: %v", w.orders().LastJob.Error, found.Repair, err)
+	if repair := w.nextRepair(); repair == nil || repair.Args != (servicevms.ReplaceArgs{Member: "m2", NewVolume: true}) {
+		w.t.Fatalf("the next repair is %+v", repair)
 	}
 	w.run("", "database replace orders", body{"member": "m2", "new_volume": true})
+	w.awaitConditions()
+}
+
+func retireTheFlavor(w *databaseWorld) {
+	r, err := w.Store.GetRecord(w.t.Context(), persistence.RecordFlavor, "small")
+	w.must(err)
+	w.put(r, hcp.Flavor{ID: hcp.FlavorID(r.ID), Name: r.Name, Retired: true})
+	w.awaitConditions("not_repairable")
+	w.outOfBand(simapi.OOBRequest{Verb: "delete", VM: w.agent("m3").vm.Marker})
+	w.awaitFailedRepair()
+	w.run("", "database update orders", body{"flavor": "medium"})
 	w.awaitConditions()
 }
 

@@ -7,6 +7,7 @@ import (
 
 	"github.com/lotuscloud/hcp/domain/hcp"
 	"github.com/lotuscloud/hcp/internal/engine/kind"
+	"github.com/lotuscloud/hcp/internal/services/volumes"
 )
 
 // isOutOfReach reports whether a VM cannot be deleted, because its host does not answer.
@@ -36,7 +37,7 @@ func (g Group[S, T, C]) stay(ctx context.Context, o *kind.Object[S, T]) error {
 }
 
 // leftovers returns the VMs and the volumes that members have had, or that a failed replacement has made for them.
-func (s *State) leftovers(idOf func(kind.Slot) string) (vms, volumes []kind.Slot) {
+func (s *State) leftovers(idOf func(kind.Slot) string) (vms, disks []kind.Slot) {
 	for _, m := range s.Members {
 		for n := range m.Volume + 2 { // Each move takes a new volume.
 			other := memberState{Name: m.Name, Moves: n, Volume: n}
@@ -44,18 +45,18 @@ func (s *State) leftovers(idOf func(kind.Slot) string) (vms, volumes []kind.Slot
 				vms = append(vms, other.vmSlot())
 			}
 			if n != m.Volume && idOf(other.volumeSlot()) != "" {
-				volumes = append(volumes, other.volumeSlot())
+				disks = append(disks, other.volumeSlot())
 			}
 		}
 	}
-	return vms, volumes
+	return vms, disks
 }
 
 // isOldVolume selects none while a VM that was left behind may have one attached.
 func (g Group[S, T, C]) isOldVolume(o kind.Object[S, T], slot kind.Slot) bool {
 	_, state := g.Of(&o)
-	vms, volumes := state.leftovers(o.PartID)
-	return len(vms) == 0 && slices.Contains(volumes, slot)
+	vms, disks := state.leftovers(o.PartID)
+	return len(vms) == 0 && slices.Contains(disks, slot)
 }
 
 // isSettled reports whether every member serves from the VM and the volume that it should have.
@@ -83,8 +84,9 @@ func (g Group[S, T, C]) pruneSteps() []kind.Step[S, T] {
 }
 
 // observeLeftovers has them deleted once that is safe and their hosts answer.
-func (v View) observeLeftovers(ctx context.Context, see kind.Sight, state *State, idOf func(kind.Slot) string, found *kind.Finding) error {
-	vms, volumes := state.leftovers(idOf)
+func (g Group[S, T, C]) observeLeftovers(ctx context.Context, o *kind.Object[S, T], see kind.Sight, v View, found *kind.Finding) error {
+	_, state := g.Of(o)
+	vms, disks := state.leftovers(o.PartID)
 	for _, slot := range vms {
 		if vm, err := see.Part(ctx, slot); err != nil {
 			return err
@@ -93,7 +95,15 @@ func (v View) observeLeftovers(ctx context.Context, see kind.Sight, state *State
 			return nil
 		}
 	}
-	if found.Repair == nil && len(vms)+len(volumes) > 0 && v.isSettled(state) {
+	for _, slot := range disks {
+		if disk, err := volumes.Find(ctx, see.Store, o.Project.System(), o.PartID(slot)); err != nil && !hcp.IsCode(err, hcp.CodeNotFound) {
+			return err
+		} else if disk.VM != nil && disk.VM.VM.Lifecycle == hcp.LifecycleDeleted { // Each attempt could hold up the repairs for long.
+			Note(found, "vm_left_behind", "delete_abandoned", "a member's former VM still has its volume; ask the operator, and then run prune")
+			return nil
+		}
+	}
+	if found.Repair == nil && len(vms)+len(disks) > 0 && v.isSettled(state) {
 		found.Repair = &kind.Repair{Verb: verbPrune, Reason: "leftovers"}
 	}
 	return nil

@@ -39,6 +39,9 @@ func (g Group[S, T, C]) Observe(ctx context.Context, o *kind.Object[S, T], see k
 		return view, kind.Finding{}, err
 	}
 	found := view.diagnose(spec, state)
+	if _, err := g.shapeOf(ctx, see.Store, state, state.Proven.Image, string(state.Proven.Flavor)); err != nil {
+		Note(&found, "not_repairable", "no_new_vm", "HCP could not replace a lost member: "+hcp.AsError(err).Message)
+	}
 	if view.awaitsRetry(state, o.LastJob) {
 		found.Repair = view.upkeep(spec, state)
 	}
@@ -61,7 +64,7 @@ func (g Group[S, T, C]) Observe(ctx context.Context, o *kind.Object[S, T], see k
 	if o.Activity == "" && state.TriedImage != "" && state.TriedImage != state.Proven.Image {
 		Note(&found, "upgrade_incomplete", "upgrade_failed", "an upgrade did not finish, and HCP does not repeat it; run upgrade to try again")
 	}
-	err = view.observeLeftovers(ctx, see, state, o.PartID, &found)
+	err = g.observeLeftovers(ctx, o, see, view, &found)
 	return view, found, err
 }
 
