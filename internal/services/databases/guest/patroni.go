@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"math"
 	"os"
 	"regexp"
 	"slices"
@@ -111,13 +112,19 @@ func patroniSettings(s *spec, c cluster, disk int64) object {
 			synchronous = max(len(s.Peers)-1, 1)
 		}
 	}
+	// Patroni applies this limit even to a synchronous replica, which has every commit however far a bulk load is ahead.
+	// An asynchronous group that has lost its primary keeps it.
+	allowedLag := int64(maxLag)
+	if s.IsSynchronous && (c.leader != "" || len(c.synchronous) > 0) {
+		allowedLag = math.MaxInt64
+	}
 	return object{
 		"hcp_generation":          s.Generation,
 		"ttl":                     leaderTTL.Seconds(),
 		"loop_wait":               2,
 		"retry_timeout":           8,
 		"primary_start_timeout":   leaderTTL.Seconds(),
-		"maximum_lag_on_failover": maxLag,
+		"maximum_lag_on_failover": allowedLag,
 		"failsafe_mode":           s.isSingle(),
 		"synchronous_mode":        s.IsSynchronous || isSwitching,
 		"synchronous_mode_strict": s.IsSynchronous,

@@ -17,7 +17,7 @@ func TestThreeMembers(t *testing.T) {
 	g := newGroup(t, 3)
 	lateMember(g)
 	g.create()
-	g.steps(switchover, fewerConnections, emptyVolume, olderDocument, strandedReplica, hungPatroni, asynchronous)
+	g.steps(switchover, crashWithUnarchivedWAL, fewerConnections, emptyVolume, olderDocument, strandedReplica, hungPatroni, asynchronous)
 }
 
 // Patroni hung for good if it started before the third member's etcd.
@@ -26,15 +26,51 @@ func lateMember(g *group) {
 	g.awaitCondition(g.members[1], "waiting_for_members", true)
 }
 
+func (m *member) superuser(statement string) string {
+	return m.Run("exec", "psql", "--username=postgres", "-Atc", statement)
+}
+
+// throttle lets a member receive 3 MB a second.
+func (g *group) throttle(m *member) (restore func()) {
+	g.Run("tc", "qdisc", "add", "dev", m.TenantLink, "root", "tbf", "rate", "24mbit", "burst", "128k", "latency", "100ms")
+	return func() { g.Run("tc", "qdisc", "delete", "dev", m.TenantLink, "root") }
+}
+
+// The target has a slow link, so the other replica is the first to have the shutdown checkpoint.
 func switchover(g *group) {
 	_, _, target := g.roles()
+	restore := g.throttle(target)
 	g.do(postgres.TaskSwitchover, target.name)
+	restore()
 	g.apply()
+	for _, m := range g.members {
+		if strings.Contains(m.Run("exec", "journalctl", "--unit=hcp-patroni"), "running pg_rewind") {
+			g.t.Errorf("%s was ahead of the new primary", m.name)
+		}
+	}
 	if primary, _, _ := g.roles(); primary != target {
 		g.t.Fatalf("the primary is %s, want %s", primary.name, target.name)
 	}
 	g.login("host=" + agenttest.ReadAddress).want(`pg_is_in_recovery()`)
 	g.login("port=6432").want(`NOT pg_is_in_recovery()`)
+}
+
+// Patroni deleted the list of unarchived segments, which left a gap in the archive.
+func crashWithUnarchivedWAL(g *group) {
+	primary, _, _ := g.roles()
+	primary.superuser(`ALTER SYSTEM SET archive_command = 'false'`)
+	primary.superuser(`SELECT pg_reload_conf()`)
+	g.write()
+	segment, session := primary.superuser(`SELECT pg_walfile_name(pg_switch_wal())`), g.admin()
+	primary.Run("exec", "sh", "-c", "kill -QUIT $(head -n1 /srv/data/postgres/data/postmaster.pid)")
+	g.eventually("the crash", func() bool { return session.try(`SELECT`) != nil })
+	g.write()
+	if listed := primary.superuser(`SELECT name FROM pg_ls_archive_statusdir()`); !strings.Contains(listed, segment+".ready") {
+		g.t.Errorf("%s no longer waits for the archive:\n%s", segment, listed)
+	}
+	primary.superuser(`ALTER SYSTEM RESET archive_command`)
+	primary.superuser(`SELECT pg_reload_conf()`)
+	g.apply()
 }
 
 func fewerConnections(g *group) {
@@ -49,9 +85,21 @@ func fewerConnections(g *group) {
 	g.wantNeedsRestart(false)
 }
 
+// The primary is lost during a bulk load, so its successor is far behind, but has every commit.
+// The other replica needs a pg_rewind, before which its archive command hangs. Only Patroni passes an absolute path.
 func emptyVolume(g *group) {
-	primary, _, _ := g.roles()
+	primary, successor, other := g.roles()
+	other.superuser(`ALTER SYSTEM SET archive_command = 'sh -c "case %p in /*) tail -f /dev/null; esac; false"'`)
+	other.superuser(`SELECT pg_reload_conf()`)
+	restore := g.throttle(successor)
+	primary.superuser(`SELECT pg_logical_emit_message(false, '', repeat('x', 1 << 20)) FROM generate_series(1, 100)`)
+	g.Await(successor.name, "its lag", func(r protocol.Report) bool { return r.Metrics[postgres.MetricLagBytes] > 48<<20 })
 	g.replace(primary, g.NewVolume("2G"))
+	restore()
+	g.Await(successor.name, "that it leads", func(r protocol.Report) bool { return r.IsLeader })
+	g.apply()
+	// The successor has looked up the member's former address during the election.
+	g.do(postgres.TaskSwitchover, primary.name)
 	g.apply()
 }
 
