@@ -2,7 +2,9 @@ package services_test
 
 import (
 	"errors"
+	"fmt"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -18,15 +20,20 @@ import (
 )
 
 func TestDatabasesAfterFaults(t *testing.T) {
+	if testing.Short() {
+		t.Skip("it takes minutes")
+	}
 	for name, story := range map[string]func(*databaseWorld){
 		"a dead host":                      replaceOnADeadHost,
 		"a dead host and no spare one":     waitForADeadHost,
 		"a host that never returns":        abandonADeadHost,
+		"a cordoned host":                  resizeOnACordonedHost,
 		"two members on one host":          shareAHost,
 		"a VM lost with its volume":        loseAVMWithItsVolume,
 		"a retired flavor":                 retireTheFlavor,
 		"a restored store":                 reapplyAfterARestore,
 		"a restored store without reports": reapplyUnheard,
+		"an archive that is behind":        restoreAStaleArchive,
 		"an archive that fails":            deleteWithAFailingArchive,
 		"an archive that is outgrown":      outgrowTheArchive,
 		"a flavor with its parameters":     resizeWithParameters,
@@ -139,6 +146,17 @@ func (w *databaseWorld) nextRepair() *kind.Repair {
 	return found.Repair
 }
 
+func resizeOnACordonedHost(w *databaseWorld) {
+	cordon := hcp.Command{Verb: hcp.VerbClusterCordon, Cluster: w.VMs()[0].Cluster, Enable: true}
+	for _, host := range []string{"host-1", "host-2", "host-3", "host-4"} {
+		cordon.Cordon = &hcp.Cordon{Host: host}
+		_, err := w.SubmitRequest(resource.Request{Command: &cordon})
+		w.must(err)
+	}
+	w.run("maintenance", "database update orders", body{"flavor": "medium"})
+	w.expectOnHypervisor(3)
+}
+
 func shareAHost(w *databaseWorld) {
 	w.outOfBand(simapi.OOBRequest{Verb: "migrate", VM: w.agent("m2").vm.Marker, Host: w.agent("m1").vm.Host})
 	w.awaitConditions("not_apart")
@@ -239,6 +257,19 @@ func deleteWithAFailingArchive(w *databaseWorld) {
 	w.run("", "logical-database delete shop", nil)
 	if !isDropped {
 		w.t.Error("the tables are not dropped")
+	}
+}
+
+func restoreAStaleArchive(w *databaseWorld) {
+	w.script = func(a *playedAgent, s *postgres.Status) {
+		a.Report.Metrics, s.Timeline = map[string]int64{postgres.MetricRestorableUntil: 1e9}, 2 // Metrics are stored with a change.
+	}
+	w.await("the archive knows its end", func() bool { return w.archive().Status.RestorableUntil != "" })
+	next := w.row(databases.KindDatabase, "orders")
+	next.Spec = fmt.Appendf(nil, `{"subnet":%q,"flavor":"small","restore_from":"orders"}`, w.orders().Spec.Subnet)
+	next, err := databases.Kind().Prepare(w.t.Context(), kind.Env{Store: w.Store, Now: clock.Real().Now()}, resource.Resource{}, next)
+	if err != nil || !strings.Contains(fmt.Sprint(next.Warnings), "later commits may be missing") {
+		w.t.Errorf("the restore warns %v: %v", next.Warnings, err)
 	}
 }
 

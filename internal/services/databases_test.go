@@ -24,6 +24,9 @@ func withSimulatedDatabases(w *kindtest.World) {
 }
 
 func TestDatabaseJobsRollBack(t *testing.T) {
+	if testing.Short() {
+		t.Skip("it takes minutes")
+	}
 	for _, k := range databases.Kinds() {
 		t.Run(k.Name, func(t *testing.T) {
 			t.Parallel()

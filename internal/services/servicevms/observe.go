@@ -55,7 +55,7 @@ func (g Group[S, T, C]) Observe(ctx context.Context, o *kind.Object[S, T], see k
 		return view, found, err
 	}
 	isSound := o.State == hcp.ResourceActive && view.allBut("", Member.IsHealthy) && !view.isAhead()
-	if found.Repair == nil && isSound && isInWindow(spec.MaintenanceWindow, see.Now) {
+	if found.Repair == nil && isSound && isInWindow(spec.MaintenanceWindow, see.Now) && checkHosts(ctx, see.Store, view.Members...) == nil {
 		// An image that is not ready is for the operator's preflight to report.
 		if image, err := g.imageOf(ctx, see.Store, state, ""); err == nil && image.ID != state.Proven.Image && image.ID != state.TriedImage {
 			found.Repair = &kind.Repair{Verb: verbUpgrade, Reason: "maintenance_window"}
@@ -114,11 +114,7 @@ func (v View) diagnose(spec Spec, state *State) (found kind.Finding) {
 }
 
 func (m Member) isApartFrom(other Member) bool {
-	a, b := m.vm.VM, other.vm.VM
-	if m.vm.IsLost() || other.vm.IsLost() || a.Observed == nil || b.Observed == nil {
-		return true
-	}
-	return a.VM.Cluster != b.VM.Cluster || a.Observed.Host == "" || a.Observed.Host != b.Observed.Host
+	return m.host() == "" || m.host() != other.host() || m.vm.VM.VM.Cluster != other.vm.VM.VM.Cluster
 }
 
 func (m Member) isFilling(gib int) bool {

@@ -92,6 +92,9 @@ func (g Group[S, T, C]) takeTurn(ctx context.Context, o *kind.Object[S, T], v Vi
 	if err := cmp.Or(err, g.locate(ctx, o), v.checkHeardSinceRestore(ctx, o.Job.Store)); err != nil {
 		return err
 	}
+	if err := checkHosts(ctx, o.Job.Store, v.Member(m.Name)); err != nil {
+		return err
+	}
 	next, needs := *m, demand{}
 	next.Revision, next.Shape, next.IsChanging = m.Revision+1, to, true
 	if args.NewVolume {
@@ -109,6 +112,24 @@ func (g Group[S, T, C]) takeTurn(ctx context.Context, o *kind.Object[S, T], v Vi
 		return err
 	}
 	*m, state.Turn, state.Leaving = next, next.Name, leaving
+	return nil
+}
+
+// checkHosts refuses to take a healthy member from a host that accepts no new VM, because no other may suit it or have its volume.
+func checkHosts(ctx context.Context, store persistence.Store, members ...Member) error {
+	for _, m := range members {
+		if !m.IsHealthy() {
+			continue
+		}
+		st, err := store.LoadCluster(ctx, string(m.vm.VM.VM.Cluster))
+		if err != nil {
+			return asStepError(err)
+		}
+		if st.Cluster.Maintenance || st.Cluster.CordonOf(m.host()) != nil {
+			return hcp.Errorf(hcp.CodeConflict, "maintenance", "the host of member %s is in maintenance, and accepts no new VM", m.Name).
+				WithHint("try again later, or ask the operator to migrate the member")
+		}
+	}
 	return nil
 }
 

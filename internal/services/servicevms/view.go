@@ -120,6 +120,18 @@ func (m Member) power() hcp.Power {
 	return m.vm.VM.View().Power
 }
 
+// host returns "" if it is not known.
+func (m Member) host() string {
+	switch known := m.vm.VM; {
+	case m.vm.IsLost() || known.VM.Ref == nil:
+		return ""
+	case known.Observed != nil:
+		return known.Observed.Host
+	default:
+		return known.VM.Ref.Host
+	}
+}
+
 // Member returns zero for a name that is no member's.
 func (v View) Member(name string) Member {
 	if i := slices.IndexFunc(v.Members, func(m Member) bool { return m.Name == name }); i >= 0 {
