@@ -4,10 +4,15 @@
 #
 #   DEMO_LISTEN, DEMO_ADMIN_LISTEN   hcpd's addresses, instead of 127.0.0.1:8090 and :8091
 #   DEMO_DNS_API_PORT                the loopback port of the PowerDNS API, instead of 8092
+#   DEMO_AGENTS_PORT                 the loopback port for the agents of service VMs, instead of 8093
+#   SERVICES=postgres                also run a managed database
 #   HCP_KVM=1                        let the hosts use /dev/kvm
 DEMO_LISTEN=${DEMO_LISTEN:-127.0.0.1:8090} DEMO_ADMIN_LISTEN=${DEMO_ADMIN_LISTEN:-127.0.0.1:8091}
 # shellcheck source=deploy/demo/steps.sh
 . "$(dirname "$0")/steps.sh"
+# shellcheck source=deploy/demo/postgres.sh
+. deploy/demo/postgres.sh
+export HCP_AGENTS__LISTEN=127.0.0.1:${DEMO_AGENTS_PORT:-8093} # hcpd opens it only once a service is enabled.
 LIBVIRT='' # hcpctl registers the hosts.
 DNS_API_PORT=${DEMO_DNS_API_PORT:-8092}
 NAMESERVER=203.0.113.1 # the gateway of the lab's public network
@@ -197,6 +202,7 @@ The hcpd log is $dir/hcpd.log. make demo-clean removes everything.
 TEXT
 }
 
+[ "${SERVICES:-postgres}" = postgres ] || die "the demo has no service \"$SERVICES\"" "run make demo-cloud SERVICES=postgres"
 prepare
 install_engines
 engines
@@ -208,5 +214,6 @@ gateway
 buckets
 proof
 backups
+[ -z "${SERVICES:-}" ] || postgres_demo
 next_steps
 console_link

@@ -79,7 +79,7 @@ func (c connection) open(app *command.App, d v1.Resource, args []string) error {
 		return hcp.Errorf(hcp.CodeConflict, "no_endpoint", "the database has no endpoint yet").WithHint("wait until it has been created")
 	case d.Fields["version"] == "simulated":
 		return hcp.Errorf(hcp.CodeConflict, "simulated", "the database is simulated, so there is no server to connect to").
-			WithHint("a real one needs hcpctl managed-service create, on a real hypervisor")
+			WithHint("make demo-cloud SERVICES=postgres runs a real one")
 	}
 	psql, err := exec.LookPath("psql")
 	if err != nil {
