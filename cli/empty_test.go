@@ -97,7 +97,7 @@ func TestReadsAcceptEmptyValues(t *testing.T) {
 		if cmd.Flags().Lookup("idempotency-key") != nil {
 			t.Errorf("%s takes an idempotency key, so it is not a read", cmd.CommandPath())
 		}
-		a := command.NewApp(command.Program{Env: command.Environment{}})
+		a := command.NewApp(command.Program{Env: command.Environment{}, Kinds: walkedKinds()})
 		a.Services = services()
 		for _, f := range textFlags(cmd) {
 			a.Args = append(a.Args, "--"+f.Name, "")

@@ -4,6 +4,7 @@ import (
 	"slices"
 	"strings"
 
+	v1 "github.com/lotuscloud/hcp/api/v1"
 	"github.com/lotuscloud/hcp/domain/hcp"
 )
 
@@ -106,6 +107,10 @@ func (a *App) isRead(in Invocation) bool {
 		return method == "GET" || method == "" && in.value("data") == ""
 	case "ui":
 		return in.value("read-only") == "true" || in.value("replay") != "" && in.value("plain") != "true"
+	}
+	noun, name, _ := strings.Cut(in.Command, " ")
+	if k, _ := a.Kind(noun); slices.ContainsFunc(k.Reads, func(r v1.KindRead) bool { return r.Name == name }) {
+		return true
 	}
 	verb := in.Command[strings.LastIndex(in.Command, " ")+1:]
 	isChange := in.Flags.Lookup("idempotency-key") != nil // A kind's own verb may have any name.
