@@ -114,6 +114,7 @@ resource "lotuscloud_network" "n" {
   gateway          = "fd00::0001"
   dns              = ["FD00::53"]
   allocation_range = "FD00::10-FD00::20"
+  services_only    = true
 }
 resource "lotuscloud_gpu_pool" "p" {
   name    = "l40s"
@@ -199,7 +200,7 @@ func TestTerraformCatalogLifecycle(t *testing.T) {
 		checkUpdated: func(state) {
 			w.wantAPI("clusters/lab2", `"options":{"without":"tpm"}`, `"maintenance":true`)
 			w.wantAPI("zones/b", `"memory_ratio":1.25`, `!cpu_ratio`, `!weight`)
-			w.wantAPI("networks/lan", `!allocation_range`)
+			w.wantAPI("networks/lan", `!allocation_range`, `"services_only":true`)
 			w.wantAPI("gpu-pools/l40s", `"host":"host-1"`, `"host":"host-2"`, `!0000:3b`)
 			w.wantAPI("flavors/gpu1", `"retired":true`)
 			w.wantAPI("images/published", `"orgs":[]`, `"min_memory_mib":0`, `"min_disk_gib":3`, `"os":"windows"`, `"zones":["b","local"]`)

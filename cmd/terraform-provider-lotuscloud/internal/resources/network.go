@@ -44,6 +44,8 @@ func networkType() object.Type {
 			{Name: "dns", Kind: object.List, Replace: true, AllowEmpty: true, Same: sameAddresses("dns"), Doc: "The IP addresses of the DNS servers."},
 			{Name: "allocation_range", Same: sameAddresses("allocation_range"),
 				Doc: "The IP addresses that HCP assigns automatically, as `FIRST-LAST`. VMs keep their addresses if it changes."},
+			{Name: "services_only", Kind: object.Bool, Replace: true,
+				Doc: "Reserve the network for the VMs of managed services, and hide it from tenants."},
 			lrnField(),
 		},
 		Read: func(ctx context.Context, s *session.Session, key object.Values) (object.Values, error) {
