@@ -91,7 +91,8 @@ func (s *handlers) createNetwork(c *rest.Call) (rest.Answer, error) {
 	}
 	n := hcp.Network{ID: rest.NewID[hcp.NetworkID](s.Server, hcp.KindNetwork), Name: name, Zone: z.ID, CreatedAt: c.Now(),
 		CIDR: canonical.IP(in.CIDR), Gateway: canonical.IP(in.Gateway), AllocationRange: in.AllocationRange.Canonical()}
-	if n.ServicesOnly = in.ServicesOnly; n.ServicesOnly {
+	n.ServicesOnly = in.ServicesOnly
+	if n.ServicesOnly {
 		if err := catalog.RequireFormat(c.Ctx, s.Store, hcp.FormatServiceNetworks, "a network cannot be reserved for services"); err != nil {
 			return rest.Answer{}, err
 		}
