@@ -51,6 +51,10 @@ const (
 	aimConsoleBytes = "first load of the web console, gzipped"
 	aimConsoleList  = "time until the console's list of 10,000 VMs is usable, relative to 100"
 
+	aimDatabaseRate     = "pgbench on a managed database, relative to PostgreSQL set up by hand"
+	aimDatabaseFailover = "time until a database's endpoint takes writes again, relative to Patroni's failover"
+	aimAgentMemory      = "peak resident memory of hcp-agent"
+
 	aimCreateSQLite   = "CPU time per create on SQLite, relative to 99396fb"
 	aimStopSQLite     = "CPU time per stop on SQLite, relative to 99396fb"
 	aimListSQLite     = "CPU time per repeated list of 1,000 on SQLite, relative to 99396fb"
@@ -84,6 +88,7 @@ func aims() []aim {
 		{aimDrift, 1, false, "x"}, {aimPeakMemory, 0.5, false, "x"}, {aimPeakNoMetrics, 0.5, false, "x"}, {aimGrowth, 1.2, false, "x"},
 		{aimNodes, 1.3, false, "x"}, {aimLibvirt, 1.2, false, "x"},
 		{aimConsoleBytes, 350, false, "kB"}, {aimConsoleList, 1.5, false, "x"},
+		{aimDatabaseRate, 0.95, true, "x"}, {aimDatabaseFailover, 1.1, false, "x"}, {aimAgentMemory, 30, false, "MiB"},
 	}
 }
 

@@ -5,7 +5,7 @@ import (
 	"strings"
 )
 
-// observerCosts runs in the test binary of hcpd, because no released kind has an observer.
+// observerCosts runs in the test binary of hcpd, which has the trial datastore.
 func observerCosts(b *bench) {
 	out, err := exec.CommandContext(b.Context(), "go", "test", "-count=1", "-vet=off", "-v", "-timeout=30m", "-run=^TestObserverCost$",
 		"../../cmd/hcpd").CombinedOutput()

@@ -1,0 +1,37 @@
+package load
+
+import (
+	"fmt"
+	"os/exec"
+	"slices"
+	"strings"
+)
+
+// databaseCosts runs in the test binary of the service lab.
+func databaseCosts(b *bench) {
+	out, err := exec.CommandContext(b.Context(), "go", "test", "-count=1", "-vet=off", "-v", "-timeout=30m", "-run=^TestDatabaseCosts$",
+		"../services").CombinedOutput()
+	if err != nil {
+		b.Fatalf("%v:\n%s", err, out)
+	}
+	samples := map[string][]float64{}
+	for line := range strings.Lines(string(out)) {
+		var name string
+		var value float64
+		if _, err := fmt.Sscanf(line, "sample: %s %f", &name, &value); err == nil {
+			samples[name] = append(samples[name], value)
+		}
+	}
+	if len(samples) == 0 {
+		b.Skipf("%s", out)
+	}
+
+	pairs := func(aim, format string, ours, base []float64) {
+		ratio, rounds := compare(base, ours)
+		b.say(format+" (quartiles of %d ratios: %.2f and %.2f)", quantile(ours, .5), quantile(base, .5), rounds, ratio.low, ratio.high)
+		b.aim(aim, ratio.median)
+	}
+	pairs(aimDatabaseRate, "pgbench   %.0f tps managed, %.0f tps set up by hand", samples["managed"], samples["by-hand"])
+	pairs(aimDatabaseFailover, "failover  %.1f s at the endpoint, %.1f s for Patroni", samples["endpoint"], samples["patroni"])
+	b.aim(aimAgentMemory, slices.Max(samples["agent"]))
+}
