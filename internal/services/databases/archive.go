@@ -24,7 +24,7 @@ type ArchiveSpec struct {
 type ArchiveStatus struct {
 	RestorableFrom  string   `json:"restorable_from,omitempty" kind:"column" doc:"The earliest time that it can restore"`
 	RestorableUntil string   `json:"restorable_until,omitempty" kind:"column" doc:"The latest time that it is known to restore"`
-	VerifiedAt      string   `json:"verified_at,omitempty" doc:"When a trial restore last succeeded"`
+	VerifiedAt      string   `json:"verified_at,omitempty" doc:"When a trial restore, or without space for one a check of its checksums, last succeeded"`
 	Backups         []Backup `json:"backups,omitempty" doc:"Its base backups, oldest first"`
 	GrownGiB        int64    `json:"grown_gib,omitempty" doc:"The size to which it has grown, in GiB. The larger of this and quota_gib applies"`
 }

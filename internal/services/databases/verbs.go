@@ -24,7 +24,7 @@ func verbs() []kind.Verb[Spec, Status] {
 		Name: "backup", Summary: "Take a full backup now", Operator: true, In: usable,
 		Check: needsArchive, Steps: taskSteps(postgres.TaskBackup),
 	}, {
-		Name: "verify", Summary: "Restore the newest backup as a trial now", Operator: true, In: usable,
+		Name: "verify", Summary: "Check the archive now, with a trial restore if that fits", Operator: true, In: usable,
 		Check: needsArchive, Steps: taskSteps(postgres.TaskVerify),
 	}, {
 		Name: "reapply", Summary: "Put HCP's settings and users in force, after a restore of HCP's own database", In: usable,

@@ -36,6 +36,7 @@ type repository struct {
 	damage          error // that of the newest backup
 	restorableUntil int64
 	verifiedAt      time.Time
+	flaw            error // what the last verification found
 }
 
 // note ignores the findings of work that began with another bucket.
@@ -83,6 +84,7 @@ type backup struct {
 	postgres.Backup
 	restoredBytes int64
 	damage        error  // set if it has copied pages with wrong checksums
+	firstSegment  string // of the WAL that it needs
 	archiveEnd    string // the newest WAL segment in the repository
 }
 
@@ -103,6 +105,7 @@ func listBackups(ctx context.Context, configFile string) ([]backup, error) {
 		Backup  []struct {
 			Label     string
 			Error     bool
+			Archive   struct{ Start string }
 			Timestamp struct{ Stop int64 }
 			Info      struct {
 				Size       int64
@@ -131,6 +134,7 @@ func listBackups(ctx context.Context, configFile string) ([]backup, error) {
 			Backup:        postgres.Backup{Label: b.Label, FinishedAt: finished, Bytes: b.Info.Repository.Delta},
 			restoredBytes: b.Info.Size,
 			damage:        damage,
+			firstSegment:  b.Archive.Start,
 			archiveEnd:    stanzas[0].Archive[0].Max,
 		})
 	}

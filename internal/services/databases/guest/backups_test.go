@@ -15,3 +15,19 @@ func TestAStatusHasOnlyTheOldestAndTheNewestOfManyBackups(t *testing.T) {
 		t.Errorf("the status has the backups %v", got)
 	}
 }
+
+func TestGapsInTheArchivedLog(t *testing.T) {
+	const first, last = "0000000100000000000000FE", "000000020000000100000000"
+	for middle, isGap := range map[string]bool{
+		"0000000100000000000000FF-5e.zst":          false,
+		"0000000200000000000000FF-5e.zst":          false,
+		"0000000100000000000000FF.partial-5e.zst":  true,
+		"0000000100000000000000FF.00000028.backup": true,
+		"00000002.history":                         true,
+	} {
+		files := "15-1\n15-1/a/" + first + "-1f.zst\n15-1/a/" + middle + "\n15-1/b/" + last + "-2d.zst\n"
+		if got := hasGap([]byte(files), first, last); got != isGap {
+			t.Errorf("with %s, a gap is %v", middle, got)
+		}
+	}
+}

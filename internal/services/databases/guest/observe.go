@@ -1,6 +1,7 @@
 package guest
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -180,6 +181,7 @@ func (r *role) tendRepository(ctx context.Context, v *view) {
 		v.verifyErr = r.chores.run(ctx, "verify"+scope, time.Hour, func(ctx context.Context) error {
 			return r.verify(ctx, s, verifyEvery)
 		})
+		v.verifyErr = cmp.Or(v.flaw, v.verifyErr)
 	}
 }
 

@@ -1,12 +1,9 @@
 package guest
 
 import (
-	"bytes"
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
-	"os"
 	"slices"
 	"time"
 
@@ -110,75 +107,6 @@ func explainRestore(err error) error {
 		return agent.Rejection("the archive cannot be decrypted; it is damaged or has another passphrase")
 	case mentions(err, "missing file", "actual checksum", "zst error", "requested timeline", "required checkpoint", "end of online backup"):
 		return agent.Rejection("the archive is damaged; try an earlier restore time: " + err.Error())
-	}
-	return err
-}
-
-var errNoRoomForTrial = errors.New("a second copy of the data would fill more than three quarters of the volume")
-
-// verify restores the newest backup beside the data and starts a server on it, unless that succeeded within maxAge.
-func (r *role) verify(ctx context.Context, s *spec, maxAge time.Duration) error {
-	r.recoveryMu.Lock()
-	defer r.recoveryMu.Unlock()
-	r.repositoryMu.Lock()
-	newest, err := r.newestBackup(ctx, s)
-	r.repositoryMu.Unlock()
-	if err != nil || r.clk.Now().Sub(r.current().verifiedAt).Abs() < maxAge {
-		return err
-	}
-	if newest.Label == "" {
-		return errors.New("there is no backup yet")
-	}
-	if newest.damage != nil {
-		return newest.damage
-	}
-	err = r.tryRestore(ctx, newest)
-	if errors.Is(err, errNoRoomForTrial) {
-		err = verifyChecksums(ctx)
-	}
-	if err != nil {
-		return err
-	}
-	r.repositoryMu.Lock()
-	defer r.repositoryMu.Unlock()
-	now := r.clk.Now()
-	r.note(s, func(repo *repository) { repo.verifiedAt = now })
-	return execute(ctx, `UPDATE hcp.state SET verified_at = $1 WHERE bucket = $2`, now, s.bucket())
-}
-
-// tryRestore gives up as soon as the database needs the space.
-func (r *role) tryRestore(ctx context.Context, b backup) error {
-	if err := checkRoom(b.restoredBytes); err != nil {
-		return err
-	}
-	if err := makeDir(trialDir); err != nil {
-		return err
-	}
-	ctx, cancel := context.WithCancelCause(ctx)
-	defer cancel(nil)
-	go func() {
-		cancel(r.await(ctx, forever, "the trial restore", func() (bool, error) { return false, checkRoom(0) }))
-	}()
-	err := recoverInto(ctx, trialDir+"/data", ownRepository, b, "--type=immediate", "--target-action=promote")
-	if err != nil {
-		err = fmt.Errorf("restore backup %s: %w", b.Label, cmp.Or(context.Cause(ctx), err))
-	}
-	return errors.Join(err, os.RemoveAll(trialDir))
-}
-
-// verifyChecksums reads every file of the repository, which needs no space.
-func verifyChecksums(ctx context.Context) error {
-	out, err := pgbackrest(ctx, ownRepository, "verify", "--output=text", "--verbose")
-	if err == nil && !bytes.Contains(out, []byte("\nstatus: ok")) {
-		return errors.New("files of the archive are missing or damaged; create a new archive")
-	}
-	return err
-}
-
-func checkRoom(needed int64) error {
-	size, free, err := diskSpace()
-	if err == nil && free-needed < size/4 {
-		return errNoRoomForTrial
 	}
 	return err
 }

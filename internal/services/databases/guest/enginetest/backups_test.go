@@ -57,6 +57,13 @@ func (s *objectStore) newRepository(t *testing.T, bucket string) postgres.Reposi
 	return postgres.Repository{Bucket: bucket, Region: "default", AccessKey: s.AccessKey, SecretKey: s.SecretKey, Passphrase: password}
 }
 
+func (s *objectStore) deleteSegment(t *testing.T, bucket, segment string) {
+	out, err := s.S3cmd("del", "--recursive", "s3://"+bucket+"/pgbackrest/archive/db/15-1/"+segment[:16]+"/"+segment)
+	if err != nil || !strings.Contains(out, segment) {
+		t.Fatal(err, out)
+	}
+}
+
 // moment is a time, and the commits that were acknowledged by then.
 type moment struct {
 	time         time.Time
@@ -104,10 +111,7 @@ func TestBackups(t *testing.T) {
 		changingRepositories(g, store, ceph)
 	})
 	t.Run("a missing segment", func(t *testing.T) {
-		out, err := store.S3cmd("del", "--recursive", "s3://source/pgbackrest/archive/db/15-1/"+segment[:16]+"/"+segment)
-		if err != nil || !strings.Contains(out, segment) {
-			t.Fatal(err, out)
-		}
+		store.deleteSegment(t, "source", segment)
 		restoring(t, moment{}).wantRejection("before the gap")
 	})
 }
@@ -188,6 +192,16 @@ func changingRepositories(g *group, store *objectStore, ceph *cephtest.Lab) {
 	g.do(postgres.TaskBackup, "")
 	g.do(postgres.TaskVerify, "")
 	wantBackups(2)
+
+	g.write()
+	segment := get[string](g.admin(), `pg_walfile_name(pg_current_wal_lsn())`)
+	g.do(postgres.TaskArchive, "")
+	g.do(postgres.TaskArchive, "")
+	store.deleteSegment(g.t, "first", segment)
+	if result := g.try(postgres.TaskVerify, ""); !strings.Contains(result, "has a gap") {
+		g.t.Errorf("verifying an archive that lacks a segment: got %q", result)
+	}
+	g.awaitCondition(m, "trial_restore_failed", true)
 
 	g.config.Backups.Repository = store.newRepository(g.t, "full")
 	ceph.Exec(g.t, "radosgw-admin", "quota", "set", "--quota-scope=bucket", "--bucket=full", "--max-objects=0")

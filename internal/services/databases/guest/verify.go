@@ -1,0 +1,123 @@
+package guest
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"path"
+	"time"
+)
+
+var errNoRoomForTrial = errors.New("a second copy of the data would fill more than three quarters of the volume")
+
+// verify restores the newest backup beside the data and starts a server on it, unless that succeeded within maxAge.
+func (r *role) verify(ctx context.Context, s *spec, maxAge time.Duration) error {
+	r.recoveryMu.Lock()
+	defer r.recoveryMu.Unlock()
+	r.repositoryMu.Lock()
+	newest, err := r.newestBackup(ctx, s)
+	r.repositoryMu.Unlock()
+	if err != nil || r.clk.Now().Sub(r.current().verifiedAt).Abs() < maxAge {
+		return err
+	}
+	var verifiedAt time.Time // A failure voids the last success, also for the next primary.
+	if err = r.checkArchive(ctx, newest); err == nil {
+		verifiedAt = r.clk.Now()
+	}
+	r.repositoryMu.Lock()
+	defer r.repositoryMu.Unlock()
+	r.note(s, func(repo *repository) { repo.verifiedAt, repo.flaw = verifiedAt, err })
+	return cmp.Or(err, execute(ctx, `UPDATE hcp.state SET verified_at = $1 WHERE bucket = $2`, verifiedAt, s.bucket()))
+}
+
+func (r *role) checkArchive(ctx context.Context, newest backup) error {
+	if newest.Label == "" {
+		return errors.New("there is no backup yet")
+	}
+	if err := cmp.Or(newest.damage, r.checkLog(ctx)); err != nil {
+		return err
+	}
+	if err := r.tryRestore(ctx, newest); !errors.Is(err, errNoRoomForTrial) {
+		return err
+	}
+	return verifyChecksums(ctx)
+}
+
+// checkLog looks for gaps since the oldest backup. The trial replays only what the newest one needs.
+func (r *role) checkLog(ctx context.Context) error {
+	r.repositoryMu.Lock()
+	defer r.repositoryMu.Unlock()
+	backups, err := listBackups(ctx, ownRepository)
+	if err != nil || len(backups) == 0 {
+		return err
+	}
+	files, err := pgbackrest(ctx, ownRepository, "repo-ls", "--recurse", "archive/db")
+	if err == nil && hasGap(files, backups[0].firstSegment, backups[0].archiveEnd) {
+		return errors.New("the archive's write-ahead log has a gap, so the times from there to the next backup cannot be restored; " +
+			"take a backup, or create a new archive")
+	}
+	return err
+}
+
+// hasGap reports whether a list of paths lacks a segment from first to last on all timelines.
+func hasGap(files []byte, first, last string) bool {
+	has := map[int64]bool{}
+	for file := range bytes.Lines(files) {
+		has[segmentNumber(path.Base(string(file)))] = true
+	}
+	for n, end := segmentNumber(first+"-"), segmentNumber(last+"-"); n <= end; n++ {
+		if !has[n] {
+			return true
+		}
+	}
+	return false
+}
+
+// segmentNumber returns 0 unless the file is a whole segment, whose name pgBackRest follows with a dash and a checksum.
+func segmentNumber(file string) int64 {
+	var timeline, high, low int64
+	if _, err := fmt.Sscanf(file, "%8X%8X%8X-", &timeline, &high, &low); err != nil {
+		return 0
+	}
+	return high<<8 | low
+}
+
+// tryRestore gives up as soon as the database needs the space.
+func (r *role) tryRestore(ctx context.Context, b backup) error {
+	if err := checkRoom(b.restoredBytes); err != nil {
+		return err
+	}
+	if err := makeDir(trialDir); err != nil {
+		return err
+	}
+	ctx, cancel := context.WithCancelCause(ctx)
+	defer cancel(nil)
+	go func() {
+		cancel(r.await(ctx, forever, "the trial restore", func() (bool, error) { return false, checkRoom(0) }))
+	}()
+	err := recoverInto(ctx, trialDir+"/data", ownRepository, b, "--type=immediate", "--target-action=promote")
+	if err != nil {
+		err = fmt.Errorf("restore backup %s: %w", b.Label, cmp.Or(context.Cause(ctx), err))
+	}
+	return errors.Join(err, os.RemoveAll(trialDir))
+}
+
+// verifyChecksums reads every file of the repository, which needs no space.
+func verifyChecksums(ctx context.Context) error {
+	out, err := pgbackrest(ctx, ownRepository, "verify", "--output=text", "--verbose")
+	if err == nil && !bytes.Contains(out, []byte("\nstatus: ok")) {
+		return errors.New("files of the archive are missing or damaged; create a new archive")
+	}
+	return err
+}
+
+func checkRoom(needed int64) error {
+	size, free, err := diskSpace()
+	if err == nil && free-needed < size/4 {
+		return errNoRoomForTrial
+	}
+	return err
+}
