@@ -1279,7 +1279,7 @@ type DatabaseArchive struct {
 	hcp.ResourceView
 	// The database that it backs up. An earlier archive of that keeps what it has, and gets nothing more.
 	Database string `json:"database"`
-	// How much it can hold, in GiB. Defaults to 10.
+	// How much it can hold at least, in GiB. It grows with its database. Defaults to 10.
 	QuotaGiB int64 `json:"quota_gib,omitempty"`
 	// While true, delete requests are rejected, also with force.
 	DeletionProtection bool `json:"deletion_protection,omitempty"`
@@ -1287,10 +1287,12 @@ type DatabaseArchive struct {
 	RestorableFrom string `json:"restorable_from,omitempty"`
 	// The latest time that it is known to restore.
 	RestorableUntil string `json:"restorable_until,omitempty"`
-	// When a trial restore last succeeded.
+	// When a trial restore, or without space for one a check of its checksums, last succeeded.
 	VerifiedAt string `json:"verified_at,omitempty"`
 	// Its base backups, oldest first.
 	Backups []DatabaseArchiveBackups `json:"backups,omitempty"`
+	// The size to which it has grown, in GiB. The larger of this and quota_gib applies.
+	GrownGiB int64 `json:"grown_gib,omitempty"`
 }
 
 // CreateDatabaseArchive is the request to create a database archive.
@@ -1300,7 +1302,7 @@ type CreateDatabaseArchive struct {
 	Labels      map[string]string `json:"labels,omitempty"`
 	// The database that it backs up. An earlier archive of that keeps what it has, and gets nothing more.
 	Database string `json:"database"`
-	// How much it can hold, in GiB. Defaults to 10.
+	// How much it can hold at least, in GiB. It grows with its database. Defaults to 10.
 	QuotaGiB int64 `json:"quota_gib,omitempty"`
 	// While true, delete requests are rejected, also with force.
 	DeletionProtection bool `json:"deletion_protection,omitempty"`
@@ -1311,7 +1313,7 @@ type UpdateDatabaseArchive struct {
 	Name        *string            `json:"name,omitempty"`
 	Description *string            `json:"description,omitempty"`
 	Labels      *map[string]string `json:"labels,omitempty"`
-	// How much it can hold, in GiB. Defaults to 10.
+	// How much it can hold at least, in GiB. It grows with its database. Defaults to 10.
 	QuotaGiB *int64 `json:"quota_gib,omitempty"`
 	// While true, delete requests are rejected, also with force.
 	DeletionProtection *bool `json:"deletion_protection,omitempty"`
