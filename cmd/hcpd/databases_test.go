@@ -27,6 +27,7 @@ func TestTheCommandsOfTheDatabaseGuideWork(t *testing.T) {
 	archive := regexp.MustCompile(`copy-\w+`).FindString(n.ok("database-archive list", "copy-"))
 	n.ok(createDatabase + "again --members 1 --restore-from " + archive)
 	n.ok("database update again --unset restore_from")
+	n.ok("database delete again --yes", `again +deleted +deleted `)
 	n.ok("database update orders --deletion-protection")
 	n.refused("logical-database delete shop --yes", "deletion_protected")
 	n.ok("logical-database update shop --name store")

@@ -193,7 +193,10 @@ func (a *App) otherAfterwards(ctx context.Context, p *client.Project, m Mutation
 		}
 	}
 	if isKnown {
-		r.State, r.Activity = hcp.ResourceDeleted, ""
+		r.State, r.Activity, r.Phase = hcp.ResourceDeleted, "", ""
+		if slices.Contains(k.Phases, string(r.State)) {
+			r.Phase = string(r.State)
+		}
 	}
 	return &r
 }
