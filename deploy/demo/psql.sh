@@ -5,4 +5,4 @@
 [ -e "$D/password" ] || die "the cloud demo has no database" "run make demo-cloud SERVICES=postgres"
 [ "$(id -u)" = 0 ] || exec sudo deploy/demo/psql.sh "$@" # sudo would drop the variables below.
 HCP_SERVER=http://127.0.0.1 HCP_PROJECT=$(ready project) HCP_TOKEN=$(ready token) HCP_CONFIG=$D/hcpctl.yaml PGPASSWORD=$(<"$D/password") \
-  lab exec client "$PWD/bin/hcpctl" database connect orders -- "$@"
+  lab exec client env -u HCP_LAB "$PWD/bin/hcpctl" database connect orders -- "$@"
