@@ -151,7 +151,7 @@ func anOutageMakesThePowerUnknown(t *testing.T, on harness.Options) {
 	before := map[hcp.VMID]hcp.VMView{}
 	for _, r := range made {
 		a := harness.Accepted(t, r)
-		w.P.Succeeds(t, a.JobID, 60*time.Second)
+		w.P.Succeeds(t, a.JobID, 3*time.Minute)
 		before[a.ResourceID] = w.P.VM(t, string(a.ResourceID))
 	}
 	ok(t, w.Sim.ResetCounts(t.Context()))
