@@ -58,7 +58,8 @@ type state struct {
 	catalogErr                            error
 
 	repository
-	log []string
+	log     []string
+	logAsOf time.Time
 }
 
 // New returns the role, which does nothing until its first document.
