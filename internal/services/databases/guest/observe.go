@@ -177,12 +177,12 @@ func (r *role) tendRepository(ctx context.Context, v *view) {
 		return
 	}
 	r.chores.start(ctx, "archive"+scope, archiveEvery, func(ctx context.Context) error { return r.archive(ctx, s, forever) })
-	if r.clk.Now().Sub(v.verifiedAt) >= verifyEvery {
-		v.verifyErr = r.chores.run(ctx, "verify"+scope, time.Hour, func(ctx context.Context) error {
-			return r.verify(ctx, s, verifyEvery)
-		})
-		v.verifyErr = cmp.Or(v.flaw, v.verifyErr)
+	if r.clk.Now().Sub(v.verifiedAt) < verifyEvery {
+		r.chores.start(ctx, "watch log"+scope, time.Hour, func(ctx context.Context) error { return r.watchLog(ctx, s) })
+		return
 	}
+	err := r.chores.run(ctx, "verify"+scope, time.Hour, func(ctx context.Context) error { return r.verify(ctx, s, verifyEvery) })
+	v.verifyErr = cmp.Or(v.flaw, err)
 }
 
 // probeLeader notices a dead primary long before its key expires.

@@ -11,7 +11,19 @@ import (
 	"time"
 )
 
-var errNoRoomForTrial = errors.New("a second copy of the data would fill more than three quarters of the volume")
+var (
+	errNoRoomForTrial = errors.New("a second copy of the data would fill more than three quarters of the volume")
+	errGap            = errors.New("the archive's write-ahead log has a gap, so the times from there to the next backup " +
+		"cannot be restored; take a backup, or create a new archive")
+)
+
+// watchLog does not leave a gap to the next scheduled trial, which may be days away.
+func (r *role) watchLog(ctx context.Context, s *spec) error {
+	if err := r.checkLog(ctx); !errors.Is(err, errGap) {
+		return err
+	}
+	return r.verify(ctx, s, 0)
+}
 
 // verify restores the newest backup beside the data and starts a server on it, unless that succeeded within maxAge.
 func (r *role) verify(ctx context.Context, s *spec, maxAge time.Duration) error {
@@ -56,8 +68,7 @@ func (r *role) checkLog(ctx context.Context) error {
 	}
 	files, err := pgbackrest(ctx, ownRepository, "repo-ls", "--recurse", "archive/db")
 	if err == nil && hasGap(files, backups[0].firstSegment, backups[0].archiveEnd) {
-		return errors.New("the archive's write-ahead log has a gap, so the times from there to the next backup cannot be restored; " +
-			"take a backup, or create a new archive")
+		return errGap
 	}
 	return err
 }

@@ -198,10 +198,11 @@ func changingRepositories(g *group, store *objectStore, ceph *cephtest.Lab) {
 	g.do(postgres.TaskArchive, "")
 	g.do(postgres.TaskArchive, "")
 	store.deleteSegment(g.t, "first", segment)
+	m.Run("exec", "systemctl", "restart", "hcp-agent") // This makes the hourly check due.
+	g.awaitCondition(m, "trial_restore_failed", true)
 	if result := g.try(postgres.TaskVerify, ""); !strings.Contains(result, "has a gap") {
 		g.t.Errorf("verifying an archive that lacks a segment: got %q", result)
 	}
-	g.awaitCondition(m, "trial_restore_failed", true)
 
 	g.config.Backups.Repository = store.newRepository(g.t, "full")
 	ceph.Exec(g.t, "radosgw-admin", "quota", "set", "--quota-scope=bucket", "--bucket=full", "--max-objects=0")
