@@ -48,15 +48,16 @@ func (d *database) compareThroughput(t *testing.T) {
 	d.pgbench(t, d.Endpoint, managedPort, "--initialize", "--init-steps=dtGvp", "--scale=10")
 	d.pgbench(t, address, byHandPort, "--initialize", "--init-steps=dtGvp", "--scale=10")
 
-	rate := func(address string, port int) float64 {
+	// Each side runs alone, so that it pays for its own background work and for none of the other's.
+	rate := func(address string, port int, others ...string) float64 {
+		d.controlUnits(t, "freeze", others)
+		defer d.controlUnits(t, "thaw", others)
 		return numberAfter(t, "tps =", d.pgbench(t, address, port, "--no-vacuum", "--client=8", "--time=4"))
 	}
-	for range 15 {
+	for range 60 {
 		d.login.awaitTrue(t, d.Endpoint, "count(*) = 2 FROM pg_stat_replication")
-		report("managed", rate(d.Endpoint, managedPort))
-		d.controlUnits(t, "freeze") // They would otherwise slow down both sides.
-		report("by-hand", rate(address, byHandPort))
-		d.controlUnits(t, "thaw")
+		report("managed", rate(d.Endpoint, managedPort, "by-hand"))
+		report("by-hand", rate(address, byHandPort, "hcp-agent", "hcp-etcd", "hcp-patroni", "hcp-pgbouncer"))
 	}
 }
 
@@ -68,9 +69,9 @@ func (d *database) pgbench(t *testing.T, address string, port int, args ...strin
 	return out
 }
 
-func (d *database) controlUnits(t *testing.T, verb string) {
+func (d *database) controlUnits(t *testing.T, verb string, units []string) {
 	for _, m := range d.machines() {
-		must(t, m.do("exec", "systemctl", verb, "hcp-agent", "hcp-etcd", "hcp-patroni", "hcp-pgbouncer"))
+		must(t, m.do("exec", append([]string{"systemctl", verb}, units...)...))
 	}
 }
 

@@ -26,4 +26,5 @@ shared_buffers = $shared_buffers
 synchronous_standby_names = '$synchronous'
 CONF
 fi
-as_postgres pg_ctl start --log=/tmp/by-hand.log --options="--cluster_name=$member"
+systemd-run --unit=by-hand --uid=postgres --service-type=notify --property=NetworkNamespacePath=/run/netns/tenant \
+  postgres -D $PGDATA -p $PGPORT --cluster_name="$member"
