@@ -85,6 +85,7 @@ type backup struct {
 	restoredBytes int64
 	damage        error  // set if it has copied pages with wrong checksums
 	firstSegment  string // of the WAL that it needs
+	archiveID     string // the folder of the repository's WAL
 	archiveEnd    string // the newest WAL segment in the repository
 }
 
@@ -101,7 +102,7 @@ func listBackups(ctx context.Context, configFile string) ([]backup, error) {
 				Message string
 			}
 		}
-		Archive [1]struct{ Max string }
+		Archive [1]struct{ ID, Max string }
 		Backup  []struct {
 			Label     string
 			Error     bool
@@ -135,6 +136,7 @@ func listBackups(ctx context.Context, configFile string) ([]backup, error) {
 			restoredBytes: b.Info.Size,
 			damage:        damage,
 			firstSegment:  b.Archive.Start,
+			archiveID:     stanzas[0].Archive[0].ID,
 			archiveEnd:    stanzas[0].Archive[0].Max,
 		})
 	}

@@ -1,6 +1,7 @@
 package guest
 
 import (
+	"errors"
 	"testing"
 
 	"github.com/lotuscloud/hcp/internal/services/databases/postgres"
@@ -25,9 +26,13 @@ func TestGapsInTheArchivedLog(t *testing.T) {
 		"0000000100000000000000FF.00000028.backup": true,
 		"00000002.history":                         true,
 	} {
-		files := "15-1\n15-1/a/" + first + "-1f.zst\n15-1/a/" + middle + "\n15-1/b/" + last + "-2d.zst\n"
-		if got := hasGap([]byte(files), first, last); got != isGap {
-			t.Errorf("with %s, a gap is %v", middle, got)
+		folders := map[string][]string{"": {"0000000100000000", "00000002.history", "0000000200000000", "0000000200000001"}}
+		for _, file := range []string{first + "-1f.zst", middle, last + "-2d.zst"} {
+			folders[file[:16]] = append(folders[file[:16]], file)
+		}
+		err := findGap(first, last, func(folder string) ([]string, error) { return folders[folder], nil })
+		if errors.Is(err, errGap) != isGap {
+			t.Errorf("with %s: got %v", middle, err)
 		}
 	}
 }

@@ -6,24 +6,12 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math"
 	"os"
-	"path"
 	"time"
 )
 
-var (
-	errNoRoomForTrial = errors.New("a second copy of the data would fill more than three quarters of the volume")
-	errGap            = errors.New("the archive's write-ahead log has a gap, so the times from there to the next backup " +
-		"cannot be restored; take a backup, or create a new archive")
-)
-
-// watchLog does not leave a gap to the next scheduled trial, which may be days away.
-func (r *role) watchLog(ctx context.Context, s *spec) error {
-	if err := r.checkLog(ctx); !errors.Is(err, errGap) {
-		return err
-	}
-	return r.verify(ctx, s, 0)
-}
+var errNoRoomForTrial = errors.New("a second copy of the data would fill more than three quarters of the volume")
 
 // verify restores the newest backup beside the data and starts a server on it, unless that succeeded within maxAge.
 func (r *role) verify(ctx context.Context, s *spec, maxAge time.Duration) error {
@@ -49,51 +37,14 @@ func (r *role) checkArchive(ctx context.Context, newest backup) error {
 	if newest.Label == "" {
 		return errors.New("there is no backup yet")
 	}
-	if err := cmp.Or(newest.damage, r.checkLog(ctx)); err != nil {
+	// The trial replays only the log that the newest backup needs.
+	if err := cmp.Or(newest.damage, r.checkLog(ctx, math.MaxInt)); err != nil {
 		return err
 	}
 	if err := r.tryRestore(ctx, newest); !errors.Is(err, errNoRoomForTrial) {
 		return err
 	}
 	return verifyChecksums(ctx)
-}
-
-// checkLog looks for gaps since the oldest backup. The trial replays only what the newest one needs.
-func (r *role) checkLog(ctx context.Context) error {
-	r.repositoryMu.Lock()
-	defer r.repositoryMu.Unlock()
-	backups, err := listBackups(ctx, ownRepository)
-	if err != nil || len(backups) == 0 {
-		return err
-	}
-	files, err := pgbackrest(ctx, ownRepository, "repo-ls", "--recurse", "archive/db")
-	if err == nil && hasGap(files, backups[0].firstSegment, backups[0].archiveEnd) {
-		return errGap
-	}
-	return err
-}
-
-// hasGap reports whether a list of paths lacks a segment from first to last on all timelines.
-func hasGap(files []byte, first, last string) bool {
-	has := map[int64]bool{}
-	for file := range bytes.Lines(files) {
-		has[segmentNumber(path.Base(string(file)))] = true
-	}
-	for n, end := segmentNumber(first+"-"), segmentNumber(last+"-"); n <= end; n++ {
-		if !has[n] {
-			return true
-		}
-	}
-	return false
-}
-
-// segmentNumber returns 0 unless the file is a whole segment, whose name pgBackRest follows with a dash and a checksum.
-func segmentNumber(file string) int64 {
-	var timeline, high, low int64
-	if _, err := fmt.Sscanf(file, "%8X%8X%8X-", &timeline, &high, &low); err != nil {
-		return 0
-	}
-	return high<<8 | low
 }
 
 // tryRestore gives up as soon as the database needs the space.
