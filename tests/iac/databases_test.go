@@ -3,6 +3,7 @@ package iac_test
 import (
 	"fmt"
 	"net/http"
+	"strings"
 	"testing"
 	"time"
 
@@ -55,6 +56,7 @@ func TestTerraformDatabase(t *testing.T) {
 
 	ws.write(fmt.Sprintf(databaseConfig, "small", 3))
 	ws.fails("apply -auto-approve", "members cannot be changed")
+	checkPlansThatWouldDropData(ws)
 
 	// The repair after a failed resize must not make the database look like one whose create has failed.
 	simOK(t, w.Sim.FailInTask(t.Context(), simapi.OpClone, simapi.CodeBadRequest, 1))
@@ -73,4 +75,29 @@ func TestTerraformDatabase(t *testing.T) {
 	if got := w.P.Get(fmt.Sprint("/database-archives/", created["archive"])).Status; got != http.StatusOK {
 		t.Errorf("after the destroy, the archive gives %d", got)
 	}
+}
+
+func checkPlansThatWouldDropData(ws *workspace) {
+	edit := func(from, to string) {
+		ws.write(strings.ReplaceAll(fmt.Sprintf(databaseConfig, "small", 1), from, to) + `resource "terraform_data" "unknown" {}`)
+	}
+	const reference, size = "lotuscloud_database.orders.id", "storage_gib = 1"
+	edit(reference+"\n  user", `"ordres"`+"\n  user")
+	ws.fails("plan", "database has changed, which would delete the logical database shop")
+	edit(reference, "terraform_data.unknown.id")
+	ws.fails("plan", "database is unknown until the apply, which would delete the database user shop")
+	edit(size, size+"\nproject = terraform_data.unknown.id")
+	ws.fails("plan", "project is unknown until the apply, which would delete the database orders")
+
+	all := []string{"lotuscloud_database.orders", "lotuscloud_database_user.shop", "lotuscloud_logical_database.shop"}
+	untainted := ws.stateFile()
+	for _, address := range all {
+		ws.run("taint", address)
+	}
+	edit(size, size+"\n"+`restore_from = "gone"`)
+	if out := strings.Join(strings.Fields(ws.run("plan")), " "); !strings.Contains(out, "3 to destroy") ||
+		!strings.Contains(out, "The source gone may not exist") {
+		ws.t.Errorf("the plan of a replacement without its source is: %s", out)
+	}
+	ws.writeFile("terraform.tfstate", string(untainted))
 }

@@ -32,6 +32,9 @@ func (k registeredKind) planCopy(ctx context.Context, s *session.Session, p *obj
 		case !isSame && len(p.Replace) > 0:
 			return fmt.Errorf("a change of %s replaces the %s, but %s does not refer to its source any more; %s",
 				strings.Join(p.Replace, ", "), k.Noun, f.Name, remedy)
+		case !isSame && k.ForcesParts:
+			p.Warnings = append(p.Warnings, fmt.Sprintf("The %s stays with its original %s, and does not back up any other. "+
+				"Keep it for the old data, and add another %[1]s if the %[2]s is a new one.", k.Noun, f.Name))
 		case !isSame:
 			p.Warnings = append(p.Warnings, fmt.Sprintf("The %s is kept, although %s may not refer to its source any more. "+
 				"It still has the data of that source. To delete it and take a new one, run tofu apply -replace=ADDRESS.", k.Noun, f.Name))

@@ -29,7 +29,11 @@ func (k registeredKind) plan(ctx context.Context, s *session.Session, p *object.
 		if err != nil && hcp.AsError(err).Reason == "no_route" {
 			return k.explain(err)
 		}
+		k.warnOfLostSource(p, err)
 		return certainRefusal(result, err)
+	}
+	if err := k.checkNotReplaced(p); err != nil {
+		return err
 	}
 	if err := k.planCopy(ctx, s, p); err != nil {
 		return err
@@ -55,8 +59,8 @@ func (k registeredKind) plan(ctx context.Context, s *session.Session, p *object.
 		return fmt.Errorf("the %s may have data, because a restore of HCP's database has stopped its %s; check it, and then update or "+
 			"delete it with hcpctl, starting with hcpctl %s explain %s", k.Noun, last.Kind.Word(), k.Name, current.ID)
 	}
-	if k.ForcesParts && current.ObservedGeneration > 0 && failedjob.Verb(current) == "delete" {
-		return fmt.Errorf("the %s may still have data, because its delete has failed; see hcpctl %s explain %s", k.Noun, k.Name, current.ID)
+	if err := k.checkRepairable(current); err != nil {
+		return err
 	}
 	if k.HasJobs() {
 		p.New["state"] = string(hcp.ResourceActive)
