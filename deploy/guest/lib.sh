@@ -32,7 +32,7 @@ generalize() {
   : >"$root/etc/machine-id"
   rm -f "$root"/etc/ssh/ssh_host_* "$root/var/lib/dbus/machine-id"
   ln -sf ../run/systemd/resolve/stub-resolv.conf "$root/etc/resolv.conf"
-  systemctl --quiet --root "$root" enable systemd-networkd
+  chroot "$root" systemctl --quiet --root=/ enable systemd-networkd
 }
 
 # write_image ROOT FILE [KERNEL_ARGUMENT...]: lays out an MBR, GRUB's core image and one ext4 partition in a qcow2 file,

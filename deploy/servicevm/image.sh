@@ -53,8 +53,8 @@ customize() {
     [ ! -d "$files" ] || rsync --recursive --links --keep-dirlinks --chmod=a+rX "$files/" "$1"
   done
   install "$HCP_AGENT" "$1/usr/sbin/hcp-agent"
-  systemctl --quiet --root "$1" preset-all --preset-mode=enable-only 2>/dev/null
-  systemctl --quiet --root "$1" mask ldconfig systemd-journal-catalog-update # The packages have done their work.
+  chroot "$1" systemctl --quiet --root=/ preset-all --preset-mode=enable-only 2>/dev/null
+  chroot "$1" systemctl --quiet --root=/ mask ldconfig systemd-journal-catalog-update # The packages have done their work.
   if [ -e "$recipe/setup.sh" ]; then
     install "$recipe/setup.sh" "$1/tmp/setup.sh"
     env -u TMPDIR unshare --net --pid --fork --mount-proc --root "$1" /tmp/setup.sh >&2 || die "$recipe/setup.sh failed"
