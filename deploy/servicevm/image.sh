@@ -5,8 +5,9 @@
 #   deploy/servicevm/image.sh --cached SERVICE   the same with the packages of the last build, for tests
 #   deploy/servicevm/image.sh --root SERVICE     only the root folder of that, for machine.sh; do not write to it
 #
-# A service is a folder internal/services/*/image/SERVICE with packages.txt, root/ (copied over /) and setup.sh (run in
-# the image). HCP_AGENT names an hcp-agent to use instead of compiling one. Results stay in HCP_CACHE (default /var/cache/hcp).
+# A service is a folder internal/services/*/image/SERVICE with packages.txt, and optionally conda.txt (programs from
+# conda-forge), go.txt (folders of Go programs for /usr/sbin), root/ (copied over /) and setup.sh (run in the image).
+# HCP_AGENT names an hcp-agent to use instead of compiling one. Results stay in HCP_CACHE (default /var/cache/hcp).
 # shellcheck source=deploy/guest/lib.sh
 . "$(dirname "$0")/../guest/lib.sh"
 umask 022
@@ -18,12 +19,21 @@ recipe=$([[ $# = 1 && $service =~ ^[a-z0-9]+$ ]] && compgen -G "internal/service
   die "there is no service \"$*\"" "name one of these: $(basename -a internal/services/*/image/*/ | xargs)"
 
 need_root "building a service image"
+micromamba=$(command -v "${MAMBA_EXE:-micromamba}") || [ ! -e "$recipe/conda.txt" ] ||
+  die "the $service image has programs from conda-forge, and micromamba is not installed" \
+    "install micromamba from https://mamba.readthedocs.io, and put it on PATH"
 if [ -z "${HCP_AGENT:-}" ]; then
   need_go
   HCP_AGENT=$PWD/bin/hcp-agent
   go_build -buildvcs=false -o "$HCP_AGENT" ./cmd/hcp-agent
 fi
-[ "$(id -u)" = 0 ] || exec sudo HCP_CACHE="$cache" HCP_AGENT="$HCP_AGENT" deploy/servicevm/image.sh "${arguments[@]}"
+compiled=()
+for source in $(packages "$recipe/go.txt"); do
+  compiled+=("$PWD/bin/${source##*/}")
+  [ -n "${HCP_COMPILED:-}" ] || (need_go && cd "$source" && go_build -buildvcs=false -o "${compiled[-1]}" .)
+done
+[ "$(id -u)" = 0 ] ||
+  exec sudo HCP_CACHE="$cache" HCP_AGENT="$HCP_AGENT" HCP_COMPILED=1 MAMBA_EXE="$micromamba" deploy/servicevm/image.sh "${arguments[@]}"
 
 digest() { sha256sum | cut -c1-12; }
 
@@ -44,15 +54,36 @@ install_packages() {
   mv "$unpacked" "$installed"
 }
 
+# conda_packages prints a line for each package: its file, its checksum, a folder of the image and the programs for that.
+conda_packages() { [ ! -e "$recipe/conda.txt" ] || sed '/^#/d; /^$/d' "$recipe/conda.txt" | paste - -; }
+
+# fetch_programs is the layer from conda-forge. It installs no dependencies, and runs nothing from a package.
+fetch_programs() {
+  local file checksum target names name downloads=$scratch/downloads
+  mkdir "$scratch/programs"
+  while read -r file checksum target names; do
+    say "fetching $file"
+    CONDA_PKGS_DIRS=$downloads "$micromamba" create --quiet --yes --download-only --prefix "$downloads/unused" \
+      "https://conda.anaconda.org/conda-forge/linux-64/$file" >&2 </dev/null || die "micromamba could not download $file"
+    file=$(find "$downloads" -name "$file")
+    sha256sum --check --status <<<"$checksum  $file" || die "${file##*/} does not have the checksum in $recipe/conda.txt"
+    file=${file%.conda}
+    for name in $names; do install -D "${file%.tar.bz2}/bin/$name" "$scratch/programs$target/$name"; done
+    rm -rf "$downloads"
+  done < <(conda_packages)
+  mv "$scratch/programs" "$fetched"
+}
+
 # customize ROOT is the fast layer. Only the units in root/etc/systemd/system-preset stay enabled.
 customize() {
-  local files
+  local files program
   generalize "$1"
   rm -rf "$1"/etc/systemd/system/*.wants "$1"/etc/rc?.d/S* "$1"/etc/ssl/{private/*,certs/ssl-cert-snakeoil.pem} "$1/etc/apt/sources.list"*
   for files in deploy/servicevm/root "$recipe/root"; do
     [ ! -d "$files" ] || rsync --recursive --links --keep-dirlinks --chmod=a+rX "$files/" "$1"
   done
   install "$HCP_AGENT" "$1/usr/sbin/hcp-agent"
+  for program in "${compiled[@]}"; do install "$program" "$1/usr/sbin"; done
   chroot "$1" systemctl --quiet --root=/ preset-all --preset-mode=enable-only 2>/dev/null
   chroot "$1" systemctl --quiet --root=/ mask ldconfig systemd-journal-catalog-update # The packages have done their work.
   if [ -e "$recipe/setup.sh" ]; then
@@ -62,7 +93,8 @@ customize() {
   fi
   {
     echo "# $service on Debian $release, with the packages of $(cat "$1/etc/hcp-installed")"
-    printf 'hcp-agent\tsha256:%s\n' "$(sha256sum <"$HCP_AGENT" | cut -d' ' -f1)"
+    (cd "$1/usr/sbin" && sha256sum hcp-agent "${compiled[@]##*/}") | awk '{print $2 "\tsha256:" $1}'
+    conda_packages | awk '{print "conda-forge/" $1 "\tsha256:" $2}'
     dpkg-query --admindir "$1/var/lib/dpkg" --show
   } >"$1/etc/hcp-manifest"
 }
@@ -74,18 +106,18 @@ forbidden() (
   find etc var srv -type f \( -name machine-id -o -name random-seed -o -name PG_VERSION -o -name '*.wal' \) -size +0
   grep -rlE -e '^-----BEGIN [A-Z ]*PRIVATE KEY' etc home root srv var || true
   awk -F: '$2 !~ /^[*!]/ {print "a password for " $1}' etc/shadow
-  find etc/systemd/system -path '*.target.wants/*' -printf 'enable %f\n' | grep -vxFf etc/systemd/system-preset/00-hcp.preset || true
+  find etc/systemd/system -path '*.target.wants/*' -printf 'enable %f\n' | grep -vxFf <(cat etc/systemd/system-preset/*) || true
 )
 
 # finish_root changes an overlay of the packages, and stores the result with hard links to the unchanged files.
 finish_root() {
   local merged=$scratch/merged found
   mkdir "$scratch"/{merged,upper,work}
-  mount -t overlay overlay -o "lowerdir=$installed,upperdir=$scratch/upper,workdir=$scratch/work" "$merged"
+  mount -t overlay overlay -o "lowerdir=$fetched:$installed,upperdir=$scratch/upper,workdir=$scratch/work" "$merged"
   customize "$merged"
   found=$(forbidden "$merged")
   [ -z "$found" ] || die "the image must not have: ${found//$'\n'/, }" "remove that in $recipe/setup.sh or packages.txt"
-  rsync --archive --numeric-ids --link-dest="$installed" "$merged/" "$scratch/root"
+  rsync --archive --numeric-ids --link-dest="$installed" --link-dest="$fetched" "$merged/" "$scratch/root"
   mv "$scratch/root" "$root"
 }
 
@@ -103,14 +135,16 @@ if [ "$mode" = fresh ] || [ ! -d "$installed" ]; then
   say "installing the packages of the $service image"
   install_packages
 fi
+fetched=$folder/packages-conda-$({ conda_packages && declare -f fetch_programs; } | digest)
+[ -d "$fetched" ] || fetch_programs
 
 stamp=$({
-  cat "$installed/etc/hcp-installed" "$HCP_AGENT" deploy/servicevm/image.sh deploy/guest/lib.sh
+  cat "$installed/etc/hcp-installed" "$HCP_AGENT" "${compiled[@]}" deploy/servicevm/image.sh deploy/guest/lib.sh
   tar --create --sort=name --mtime=@0 --owner=0 --group=0 deploy/servicevm/root "$recipe"
 } | digest)
 root=$folder/root-$stamp image=$folder/hcp-$service-$stamp.qcow2
 [ -d "$root" ] || finish_root
-touch "$installed" "$root"
+touch "$installed" "$fetched" "$root"
 find "$folder" -maxdepth 1 \( -name 'root-*' -o -name 'packages-*' \) -mtime +7 -exec rm -rf {} +
 [ "$mode" != root ] || { echo "$root"; exit 0; }
 
