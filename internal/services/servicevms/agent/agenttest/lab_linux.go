@@ -113,33 +113,53 @@ type Machine struct {
 }
 
 // Boot starts a machine for a document of CA.Document, attaches a volume and publishes the document.
-// A test that fails logs the end of its journal.
 func (l *Lab) Boot(d protocol.Document, volume string) *Machine {
 	l.t.Helper()
-	host, dir := netip.MustParsePrefix(d.Network.Address).Addr().As4()[3], l.t.TempDir()
-	m := &Machine{TenantLink: fmt.Sprint("tenant", host), ManagementAddress: fmt.Sprint("192.0.2.", host), lab: l, dir: dir + "/machine"}
-	management := hcp.NIC{MAC: fmt.Sprintf("02:00:00:00:00:%02x", host), Address: m.ManagementAddress + "/24"}
+	host := netip.MustParsePrefix(d.Network.Address).Addr().As4()[3]
+	address, link := fmt.Sprint("192.0.2.", host), fmt.Sprint("tenant", host)
+	management := hcp.NIC{MAC: fmt.Sprintf("02:00:00:00:00:%02x", host), Address: address + "/24"}
 	seed, err := json.Marshal(l.Seed(d.Member))
 	must(l.t, err)
-	iso, err := nocloud.ISO(drivers.Spec{
+	spec := drivers.Spec{
 		UserData: append([]byte(protocol.SeedPrefix), seed...),
 		NICs:     []hcp.NIC{management, {MAC: d.Network.MAC, Address: d.Network.Address}},
-	})
-	must(l.t, err)
-	must(l.t, os.WriteFile(dir+"/seed.iso", iso, 0o600))
-
-	m.Run("create", l.root, dir+"/seed.iso",
-		fmt.Sprintf("%s,management%d,management", management.MAC, host), fmt.Sprintf("%s,%s,tenant", d.Network.MAC, m.TenantLink))
-	l.t.Cleanup(func() {
-		if l.t.Failed() {
-			journal, _ := m.Try("exec", "journalctl", "--lines=80", "--no-pager")
-			l.t.Logf("the journal of %s:\n%s", d.Member, journal)
-		}
-		m.Run("remove")
-	})
+	}
+	m := l.create(d.Member, spec, fmt.Sprintf("%s,management%d,management", management.MAC, host), d.Network.MAC+","+link+",tenant")
+	m.TenantLink, m.ManagementAddress = link, address
 	m.Run("start")
 	m.Run("attach", d.VolumeSerial, volume)
 	l.Publish(d)
+	return m
+}
+
+// BootWorker starts a machine that can run containers, and whose only NIC is on the bridge "tenant".
+func (l *Lab) BootWorker(name, address string, userData []byte) *Machine {
+	l.t.Helper()
+	host := netip.MustParseAddr(address).As4()[3]
+	nic, link := hcp.NIC{MAC: fmt.Sprintf("02:00:00:00:03:%02x", host), Address: address + "/24"}, fmt.Sprint("tenant", host)
+	m := l.create(name, drivers.Spec{UserData: userData, NICs: []hcp.NIC{nic}}, nic.MAC+","+link+",tenant")
+	m.TenantLink = link
+	m.Run("allow-containers")
+	m.Run("start")
+	return m
+}
+
+// create makes a machine for the rest of the test. A test that fails logs the end of its journal.
+func (l *Lab) create(name string, spec drivers.Spec, nics ...string) *Machine {
+	l.t.Helper()
+	dir := l.t.TempDir()
+	iso, err := nocloud.ISO(spec)
+	must(l.t, err)
+	must(l.t, os.WriteFile(dir+"/seed.iso", iso, 0o600))
+	m := &Machine{lab: l, dir: dir + "/machine"}
+	m.Run("create", append([]string{l.root, dir + "/seed.iso"}, nics...)...)
+	l.t.Cleanup(func() {
+		if l.t.Failed() {
+			journal, _ := m.Try("exec", "journalctl", "--lines=80", "--no-pager")
+			l.t.Logf("the journal of %s:\n%s", name, journal)
+		}
+		m.Run("remove")
+	})
 	return m
 }
 

@@ -20,6 +20,17 @@ type NIC struct {
 	Nameservers        struct{ Addresses []netip.Addr }
 }
 
+var errNoMAC = errors.New("the network configuration does not have the MAC address of the first NIC")
+
+// OnlyNIC is for a VM with one NIC, which drivers do not list unless it has a fixed address.
+func (f Files) OnlyNIC() (NIC, error) {
+	nic, err := firstNIC(f.NetworkConfig)
+	if errors.Is(err, errNoMAC) {
+		return NIC{DHCP4: true}, nil
+	}
+	return nic, err
+}
+
 // firstNIC relies on the second NIC: because that has a fixed address, drivers list all NICs by their MAC addresses.
 func firstNIC(networkConfig []byte) (NIC, error) {
 	var config struct{ Ethernets struct{ NIC0 NIC } }
@@ -28,14 +39,18 @@ func firstNIC(networkConfig []byte) (NIC, error) {
 	}
 	nic := config.Ethernets.NIC0
 	if _, err := net.ParseMAC(nic.Match.MACAddress); err != nil {
-		return NIC{}, errors.New("the network configuration does not have the MAC address of the first NIC")
+		return NIC{}, errNoMAC
 	}
 	return nic, nil
 }
 
 // Networkd returns the NIC's configuration for systemd-networkd.
 func (n NIC) Networkd() string {
-	lines := []string{"[Match]", "MACAddress=" + n.Match.MACAddress, "[Network]", fmt.Sprint("IPv6AcceptRA=", n.DHCP6)}
+	match := "Name=eth0"
+	if n.Match.MACAddress != "" {
+		match = "MACAddress=" + n.Match.MACAddress
+	}
+	lines := []string{"[Match]", match, "[Network]", fmt.Sprint("IPv6AcceptRA=", n.DHCP6)}
 	if n.DHCP4 { // Router advertisements start DHCPv6.
 		lines = append(lines, "DHCP=ipv4")
 	}

@@ -28,30 +28,42 @@ type Data struct {
 	Management NIC
 }
 
-// Read reads the NoCloud disc, or else vSphere's guestinfo.
+// Files are those of cloud-init.
+type Files struct{ UserData, NetworkConfig []byte }
+
+// Read reads the seed of a member.
 func Read(ctx context.Context) (Data, error) {
+	files, err := ReadFiles(ctx)
+	if err != nil {
+		return Data{}, err
+	}
+	return files.member()
+}
+
+// ReadFiles reads the NoCloud disc, or else vSphere's guestinfo.
+func ReadFiles(ctx context.Context) (Files, error) {
 	iso, noDisc := os.Open(disc)
 	if noDisc == nil {
 		defer func() { _ = iso.Close() }()
 		return fromISO(iso)
 	}
 	if exec.CommandContext(ctx, "vmware-checkvm").Run() != nil {
-		return Data{}, noDisc
+		return Files{}, noDisc
 	}
 	return fromGuestinfo(func(key string) ([]byte, error) {
 		return exec.CommandContext(ctx, "vmware-rpctool", "info-get "+key).Output()
 	})
 }
 
-func fromISO(iso io.ReaderAt) (Data, error) {
+func fromISO(iso io.ReaderAt) (Files, error) {
 	files, err := readISO(iso)
 	if err != nil {
-		return Data{}, fmt.Errorf("reading the NoCloud disc: %w", err)
+		return Files{}, fmt.Errorf("reading the NoCloud disc: %w", err)
 	}
-	return parse(files["user-data"], files["network-config"])
+	return Files{files["user-data"], files["network-config"]}, nil
 }
 
-func fromGuestinfo(get func(key string) ([]byte, error)) (Data, error) {
+func fromGuestinfo(get func(key string) ([]byte, error)) (Files, error) {
 	unpack := func(key string) ([]byte, error) {
 		packed, err := get(key)
 		if err != nil {
@@ -65,7 +77,7 @@ func fromGuestinfo(get func(key string) ([]byte, error)) (Data, error) {
 	}
 	userData, err := unpack("guestinfo.userdata")
 	if err != nil {
-		return Data{}, fmt.Errorf("reading guestinfo.userdata: %w", err)
+		return Files{}, fmt.Errorf("reading guestinfo.userdata: %w", err)
 	}
 	var meta struct{ Network string }
 	metaData, err := unpack("guestinfo.metadata")
@@ -73,16 +85,16 @@ func fromGuestinfo(get func(key string) ([]byte, error)) (Data, error) {
 		err = json.Unmarshal(metaData, &meta)
 	}
 	if err != nil {
-		return Data{}, fmt.Errorf("reading guestinfo.metadata: %w", err)
+		return Files{}, fmt.Errorf("reading guestinfo.metadata: %w", err)
 	}
-	return parse(userData, []byte(meta.Network))
+	return Files{userData, []byte(meta.Network)}, nil
 }
 
-func parse(userData, networkConfig []byte) (d Data, err error) {
-	text, isOurs := bytes.CutPrefix(userData, []byte(protocol.SeedPrefix))
+func (f Files) member() (d Data, err error) {
+	text, isOurs := bytes.CutPrefix(f.UserData, []byte(protocol.SeedPrefix))
 	if !isOurs || json.Unmarshal(text, &d.Seed) != nil || len(d.Endpoints) == 0 {
 		return Data{}, errors.New("the user data is not that of a member; this image works only in VMs that a managed service creates")
 	}
-	d.Management, err = firstNIC(networkConfig)
+	d.Management, err = firstNIC(f.NetworkConfig)
 	return d, err
 }

@@ -43,6 +43,20 @@ func guestinfoOf(spec drivers.Spec) func(string) ([]byte, error) {
 	}
 }
 
+func asMember(files Files, err error) (Data, error) {
+	if err != nil {
+		return Data{}, err
+	}
+	return files.member()
+}
+
+func TestAnOnlyNICWithoutAnAddressUsesDHCP(t *testing.T) {
+	nic, err := Files{NetworkConfig: nocloud.NetworkConfig(drivers.Spec{NICs: []hcp.NIC{{}}})}.OnlyNIC()
+	if got := nic.Networkd(); err != nil || !strings.Contains(got, "Name=eth0") || !strings.Contains(got, "DHCP=ipv4") {
+		t.Errorf("got %s, %v", got, err)
+	}
+}
+
 func TestBothFormsConfigureOnlyTheFirstNIC(t *testing.T) {
 	for want, nic := range map[string]hcp.NIC{
 		"DHCP=ipv4": {},
@@ -51,7 +65,7 @@ func TestBothFormsConfigureOnlyTheFirstNIC(t *testing.T) {
 			Address: "192.0.2.5/24", Gateway: "192.0.2.1", DNS: []string{"192.0.2.2"}, MTU: 9000,
 		},
 	} {
-		data, err := fromISO(bytes.NewReader(isoOf(t, memberSpec(nic))))
+		data, err := asMember(fromISO(bytes.NewReader(isoOf(t, memberSpec(nic)))))
 		if err != nil || data.Member != "m1" {
 			t.Fatalf("got %+v, %v", data, err)
 		}
@@ -59,7 +73,7 @@ func TestBothFormsConfigureOnlyTheFirstNIC(t *testing.T) {
 		if got := strings.ReplaceAll(data.Management.Networkd(), "\n", " "); !strings.HasPrefix(got, want) {
 			t.Errorf("got %s, want %s", got, want)
 		}
-		if other, err := fromGuestinfo(guestinfoOf(memberSpec(nic))); err != nil || !reflect.DeepEqual(other, data) {
+		if other, err := asMember(fromGuestinfo(guestinfoOf(memberSpec(nic)))); err != nil || !reflect.DeepEqual(other, data) {
 			t.Errorf("guestinfo gives %+v, %v", other, err)
 		}
 	}
@@ -74,7 +88,7 @@ func TestOtherDiscsAreRefused(t *testing.T) {
 		"EOF":                  iso[:len(iso)-sector],
 		"not an ISO":           bytes.Repeat([]byte{0xff}, len(iso)),
 	} {
-		if _, err := fromISO(bytes.NewReader(content)); err == nil || !strings.Contains(err.Error(), want) {
+		if _, err := asMember(fromISO(bytes.NewReader(content))); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("got %v, want %q", err, want)
 		}
 	}

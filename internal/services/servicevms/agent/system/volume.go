@@ -6,18 +6,16 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"log/slog"
 	"os"
 	"path/filepath"
-	"slices"
-	"strings"
 	"sync/atomic"
 
 	"golang.org/x/sys/unix"
 
 	"github.com/lotuscloud/hcp/internal/platform/atomicfile"
 	"github.com/lotuscloud/hcp/internal/services/servicevms/agent"
+	"github.com/lotuscloud/hcp/internal/services/servicevms/agent/disk"
 )
 
 var (
@@ -31,9 +29,6 @@ var (
 // What this VM has done to a volume, in a file of the state folder.
 const formatting, inUse = "formatting", "in use"
 
-// blankBytes at each end of a disk cover the signatures of file systems, partition tables, LVM, RAID and LUKS.
-const blankBytes = 16 << 20
-
 // volume is the data volume, with XFS on the whole disk.
 type volume struct {
 	log     *slog.Logger
@@ -42,15 +37,18 @@ type volume struct {
 }
 
 func (v *volume) mount(ctx context.Context, serial string) error {
-	device, err := findDisk("/", serial)
+	device, err := disk.Find("/", serial)
+	if errors.Is(err, disk.ErrMissing) {
+		return errVolumeMissing
+	}
 	if err != nil {
 		return err
 	}
 	if err := os.MkdirAll(agent.DataDir, 0o755); err != nil {
 		return err
 	}
-	var disk, data, root unix.Stat_t
-	if err := errors.Join(unix.Stat(device, &disk), unix.Stat(agent.DataDir, &data), unix.Stat("/", &root)); err != nil {
+	var block, data, root unix.Stat_t
+	if err := errors.Join(unix.Stat(device, &block), unix.Stat(agent.DataDir, &data), unix.Stat("/", &root)); err != nil {
 		return err
 	}
 	if data.Dev == root.Dev {
@@ -60,7 +58,7 @@ func (v *volume) mount(ctx context.Context, serial string) error {
 		if err := unix.Mount(device, agent.DataDir, "xfs", unix.MS_NOATIME|unix.MS_NODEV|unix.MS_NOSUID, ""); err != nil {
 			return fmt.Errorf("%w: %s: %w", errVolumeDamaged, device, err)
 		}
-	} else if data.Dev != disk.Rdev {
+	} else if data.Dev != block.Rdev {
 		return agent.Rejection("the member already uses another data volume")
 	}
 	v.device.Store(&device)
@@ -73,7 +71,7 @@ func (v *volume) formatIfNew(ctx context.Context, device, serial string) error {
 	stage, err := os.ReadFile(record)
 	isNew := string(stage) == formatting
 	if errors.Is(err, os.ErrNotExist) {
-		isNew, err = isBlank(device)
+		isNew, err = disk.IsBlank(device)
 	}
 	if err != nil || string(stage) == inUse {
 		return err
@@ -88,53 +86,6 @@ func (v *volume) formatIfNew(ctx context.Context, device, serial string) error {
 		}
 	}
 	return atomicfile.WriteFile(record, []byte(inUse), atomicfile.OwnerOnly)
-}
-
-// isBlank reports whether both ends of a disk are zeros. A missing signature would not be proof: damage looks the same.
-func isBlank(device string) (bool, error) {
-	disk, err := os.Open(device)
-	if err != nil {
-		return false, err
-	}
-	defer func() { _ = disk.Close() }()
-	size, err := disk.Seek(0, io.SeekEnd)
-	if err != nil {
-		return false, err
-	}
-	var block, zeros [64 << 10]byte
-	for _, start := range []int64{0, size - blankBytes} {
-		for at := start; at < start+blankBytes; at += int64(len(block)) {
-			if _, err := disk.ReadAt(block[:], at); err != nil || block != zeros {
-				return false, err
-			}
-		}
-	}
-	return true, nil
-}
-
-// findDisk returns the only disk with a serial number. That ends the disk's ID on libvirt, vSphere and Hyper-V.
-// A SCSI disk on Proxmox VE can have its slot as its ID, so its serial number page counts too.
-func findDisk(root, serial string) (string, error) {
-	var found []string
-	links, _ := filepath.Glob(filepath.Join(root, "dev/disk/by-id/*"))
-	for _, link := range links {
-		if device, err := filepath.EvalSymlinks(link); err == nil && strings.HasSuffix(link, serial) {
-			found = append(found, device)
-		}
-	}
-	disks, _ := filepath.Glob(filepath.Join(root, "sys/block/sd*"))
-	for _, disk := range disks {
-		if page, _ := os.ReadFile(filepath.Join(disk, "device/vpd_pg80")); strings.HasSuffix(string(page), serial) {
-			found = append(found, filepath.Join(root, "dev", filepath.Base(disk)))
-		}
-	}
-	switch len(slices.Compact(found)) {
-	case 0:
-		return "", errVolumeMissing
-	case 1:
-		return found[0], nil
-	}
-	return "", fmt.Errorf("several disks have the serial number %s", serial)
 }
 
 // GrowVolume implements agent.System.

@@ -1,6 +1,6 @@
 //go:build linux
 
-package system
+package disk
 
 import (
 	"os"
@@ -29,7 +29,7 @@ func TestTheDiskIsFoundOnEveryHypervisor(t *testing.T) {
 		for link, disk := range c.links {
 			must(t, os.Symlink("../../"+disk, root+"/dev/disk/by-id/"+link))
 		}
-		device, err := findDisk(root, serial)
+		device, err := Find(root, serial)
 		if _, got := filepath.Split(device); got != c.want || (err != nil) != (c.want == "") {
 			t.Errorf("%s: got %q, %v", name, device, err)
 		}
@@ -45,10 +45,17 @@ func TestOneByteAtEitherEndMakesADiskNotBlank(t *testing.T) {
 		for _, value := range []byte{1, 0} {
 			_, err := disk.WriteAt([]byte{value}, at)
 			must(t, err)
-			if got, err := isBlank(disk.Name()); err != nil || got != (value == 0) {
+			if got, err := IsBlank(disk.Name()); err != nil || got != (value == 0) {
 				t.Errorf("with %d at %d: got %t, %v", value, at, got, err)
 			}
 		}
 	}
 	must(t, disk.Close())
+}
+
+func must(t *testing.T, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
 }
