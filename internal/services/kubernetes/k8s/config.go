@@ -43,10 +43,14 @@ type Config struct {
 
 	Backups *Backups `json:"backups,omitempty"`
 	Restore *Restore `json:"restore,omitempty"`
+	// LastRestore is the ID of the newest committed Restore, and outlasts it. Deletions that its snapshot had begun delete no volume.
+	LastRestore string `json:"last_restore,omitempty"`
 
 	Pools  map[string]Pool `json:"pools,omitempty"` // by ID
 	Addons []Addon         `json:"addons,omitempty"`
 	Cloud  Cloud           `json:"cloud,omitzero"`
+	// DNSServers are those of the subnet. They resolve the hosts of charts.
+	DNSServers []string `json:"dns_servers,omitempty"`
 }
 
 // Keys never change. etcd trusts only the group's authority, because administrators can have CA sign for them.

@@ -15,7 +15,22 @@ const maxListBytes = 128 << 20
 
 // List reads a whole collection as of one moment. The path may have a query. Only one item at a time is in memory as JSON.
 func List[T any](ctx context.Context, c *Client, path string) ([]T, error) {
-	var l list[T]
+	return (&list[T]{accept: "application/json"}).read(ctx, c, path)
+}
+
+// ListMetadata is a List for which the server sends only the metadata of each item.
+func ListMetadata[T any](ctx context.Context, c *Client, path string) ([]T, error) {
+	return (&list[T]{accept: "application/json;as=PartialObjectMetadataList;g=meta.k8s.io;v=v1"}).read(ctx, c, path)
+}
+
+type list[T any] struct {
+	accept string
+	items  []T
+	next   string
+	bytes  int64
+}
+
+func (l *list[T]) read(ctx context.Context, c *Client, path string) ([]T, error) {
 	for {
 		if err := l.readPage(ctx, c, path); err != nil {
 			return nil, fmt.Errorf("listing %s: %w", path, err)
@@ -26,16 +41,10 @@ func List[T any](ctx context.Context, c *Client, path string) ([]T, error) {
 	}
 }
 
-type list[T any] struct {
-	items []T
-	next  string
-	bytes int64
-}
-
 func (l *list[T]) readPage(ctx context.Context, c *Client, path string) error {
 	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()
-	body, err := c.open(ctx, http.MethodGet, withQuery(path, "limit=500&continue="+url.QueryEscape(l.next)), "application/json", nil)
+	body, err := c.open(ctx, http.MethodGet, withQuery(path, "limit=500&continue="+url.QueryEscape(l.next)), l.accept, nil)
 	if err != nil {
 		return err
 	}
@@ -86,13 +95,11 @@ func eachElement(decoder *json.Decoder, read func() error) error {
 // Watch signals whenever a collection may have changed, until ctx ends. It never waits for the receiver, so the channel
 // needs a buffer. It reconnects by itself and reports no errors, so callers should also list now and then.
 func (c *Client) Watch(ctx context.Context, path string, changed chan<- struct{}) {
-	for {
+	for ctx.Err() == nil {
 		c.watchOnce(ctx, path, changed)
-		select {
-		case <-ctx.Done():
-			return
-		case <-time.After(time.Second):
-		}
+		pause, cancel := context.WithTimeout(ctx, time.Second)
+		<-pause.Done()
+		cancel()
 	}
 }
 
