@@ -43,8 +43,6 @@ type Config struct {
 
 	Backups *Backups `json:"backups,omitempty"`
 	Restore *Restore `json:"restore,omitempty"`
-	// LastRestore is the ID of the newest committed Restore, and outlasts it. Deletions that its snapshot had begun delete no volume.
-	LastRestore string `json:"last_restore,omitempty"`
 
 	Pools  map[string]Pool `json:"pools,omitempty"` // by ID
 	Addons []Addon         `json:"addons,omitempty"`

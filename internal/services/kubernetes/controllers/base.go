@@ -1,0 +1,60 @@
+package controllers
+
+import (
+	"slices"
+	"strconv"
+
+	"github.com/lotuscloud/hcp/internal/services/kubernetes/k8s"
+)
+
+const (
+	defaultClass           = "hcp"
+	defaultClassAnnotation = "storageclass.kubernetes.io/is-default-class"
+)
+
+// planBase keeps the objects that every cluster has.
+func (p *plan) planBase() {
+	p.bind("hcp:admins", "cluster-admin", k8s.GroupAdmins)
+	p.bind("hcp:editors", "edit", k8s.GroupEditors)
+	p.bind("hcp:viewers", "view", k8s.GroupViewers)
+	p.grant("hcp:infrastructure-viewer", []string{k8s.GroupEditors, k8s.GroupViewers},
+		reading("", "nodes", "persistentvolumes"), reading("storage.k8s.io", "storageclasses"))
+
+	p.bind("hcp:node-bootstrapper", "system:node-bootstrapper", "system:bootstrappers")
+	// kube-proxy, CoreDNS and the pod routes use the kubelet's certificate.
+	p.bind("hcp:node-proxier", "system:node-proxier", "system:nodes")
+	p.grant("hcp:node-dns", []string{"system:nodes"}, reading("", "namespaces"))
+
+	p.apply(baseLane, csiDrivers, meta{Name: k8s.Driver}, fields{"spec": fields{"attachRequired": true, "fsGroupPolicy": "File"}})
+	if _, exists := byKey(p.classes)[defaultClass]; exists {
+		return // The tenant may have changed it.
+	}
+	hasDefault := slices.ContainsFunc(p.classes, func(c storageClass) bool { return c.Annotations[defaultClassAnnotation] == "true" })
+	p.apply(baseLane, storageClasses, meta{Name: defaultClass}, fields{
+		"metadata":             fields{"annotations": fields{defaultClassAnnotation: strconv.FormatBool(!hasDefault)}},
+		"provisioner":          k8s.Driver,
+		"volumeBindingMode":    "WaitForFirstConsumer",
+		"allowVolumeExpansion": true,
+	})
+}
+
+func (p *plan) grant(name string, groups []string, rules ...fields) {
+	p.apply(baseLane, roles, meta{Name: name}, fields{"rules": rules})
+	p.bind(name, name, groups...)
+}
+
+func (p *plan) bind(name, role string, groups ...string) {
+	const rbac = "rbac.authorization.k8s.io"
+	var subjects []fields
+	for _, group := range groups {
+		subjects = append(subjects, fields{"apiGroup": rbac, "kind": "Group", "name": group})
+	}
+	p.apply(baseLane, bindings, meta{Name: name}, fields{
+		"roleRef":  fields{"apiGroup": rbac, "kind": roles.name, "name": role},
+		"subjects": subjects,
+	})
+}
+
+func reading(apiGroup string, plurals ...string) fields {
+	return fields{"apiGroups": []string{apiGroup}, "resources": plurals, "verbs": []string{"get", "list", "watch"}}
+}
