@@ -4,10 +4,11 @@
 #
 #   machine.sh create DIR ROOT SEED NIC...   ROOT is from image.sh --root, and SEED is a NoCloud ISO. A NIC is
 #                                            MAC,LINK[,BRIDGE], where LINK names the outer end of its veth.
+#   machine.sh allow-containers DIR          before the first start: gives it what containerd and a kubelet need
 #   machine.sh start DIR                     creates the links in the caller's network namespace, and starts systemd
 #   machine.sh attach DIR SERIAL FILE        attaches a file as a disk, now and at each start
 #   machine.sh grow DIR SERIAL SIZE          enlarges that file, for example to 2G
-#   machine.sh detach DIR SERIAL             the machine must be off
+#   machine.sh detach DIR SERIAL             a disk that is mounted stays in use until it is unmounted
 #   machine.sh exec DIR COMMAND...           the engines' network is behind "ip netns exec tenant"
 #   machine.sh status DIR                    prints running or stopped
 #   machine.sh stop DIR                      shuts down gracefully
@@ -28,6 +29,8 @@ is_running() { ! flock --nonblock --shared "$dir/machine.lock" true; }
 await_off() { flock --wait 120 --shared "$dir/machine.lock" true || die "$dir is still running"; }
 init_pid() { cat "$dir/pid"; }
 loops() { losetup --noheadings --output NAME --associated "$1"; }
+has_containers() { [ -e "$dir/var-lib.img" ]; }
+v1_hierarchies() { awk -F: '$2 != "" {print $2}' /proc/self/cgroup; }
 
 create() {
   [ -x "$1/usr/sbin/hcp-agent" ] || die "$1 is not the root of a service image"
@@ -39,10 +42,16 @@ create() {
   touch "$dir/machine.lock"
 }
 
+# allow_containers gives /var/lib a disk, because overlays do not nest, and because a kubelet acts on the free space.
+allow_containers() { mke2fs -q -t ext4 -d "$dir/image/var/lib" "$dir/var-lib.img" 8G >/dev/null; }
+
 start() {
+  local scope=()
   ! is_running || return 0
+  # With cgroup v2, only a cgroup without processes can pass its controllers on, which rules out the caller's.
+  if has_containers && [ -z "$(v1_hierarchies)" ]; then scope=(systemd-run --quiet --scope --property=Delegate=yes); fi
   # The machine prints a line when systemd takes over.
-  read -r _ < <(setsid --fork unshare --mount --cgroup "$self" supervise "$dir" 2>"$dir/log" </dev/null) ||
+  read -r _ < <(setsid --fork "${scope[@]}" unshare --mount --cgroup "$self" supervise "$dir" 2>"$dir/log" </dev/null) ||
     die "$dir did not start: $(cat "$dir/log")"
 }
 
@@ -54,22 +63,46 @@ supervise() {
   mount -t cgroup2 cgroup2 "$dir/cgroup"
   cgroup=$(mktemp -d "$dir/cgroup/hcp-machine.XXXXXX")
   chmod 755 "$cgroup"
+  ! has_containers || delegate_controllers "${cgroup##*/}"
   unshare --mount --net --uts --ipc --pid --kill-child "$self" boot "$dir" "$cgroup" 9<&- &
   exec >/dev/null
   set +e
   wait
   rm -f "$dir/pid"
   while IFS=, read -r _ link _; do ip link delete "$link" 2>/dev/null; done <"$dir/nics"
+  ! has_containers || release_inner_loops
   for disk in "$dir"/disks/*; do loops "$disk" | xargs --no-run-if-empty losetup --detach; done
-  find "$cgroup" -depth -type d -delete
+  find "$cgroup" "$dir"/cgroup-v1/*/"${cgroup##*/}" -depth -type d -delete
+}
+
+# delegate_controllers NAME gives the machine's cgroup the controllers, in whichever version the host has them.
+delegate_controllers() {
+  local hierarchy parent setting
+  for hierarchy in $(v1_hierarchies); do
+    parent=$dir/cgroup-v1/$hierarchy
+    mount --mkdir -t cgroup -o "$hierarchy" cgroup "$parent"
+    mkdir -m 755 "$parent/$1"
+    for setting in cpuset.cpus cpuset.mems; do [ ! -e "$parent/$setting" ] || cat "$parent/$setting" >"$parent/$1/$setting"; done
+  done
+  [ -z "$(v1_hierarchies)" ] || return 0
+  mkdir "$dir/cgroup/supervisor"
+  echo 0 >"$dir/cgroup/supervisor/cgroup.procs"
+  echo +cpu +cpuset +io +memory +pids >"$dir/cgroup/cgroup.subtree_control"
+}
+
+# release_inner_loops detaches the loop devices with which a kubelet holds its raw block volumes.
+release_inner_loops() {
+  losetup --noheadings --output NAME,BACK-MAJ:MIN | awk -v dev="$(cat "$dir/dev-number")" '$2 == dev {print $1}' |
+    xargs --no-run-if-empty losetup --detach
+  rm "$dir/dev-number"
 }
 
 # boot is PID 1. With /sys read-only, systemd starts no udev.
 boot() {
-  local pid
+  local pid cgroup
   read -r pid _ </proc/self/stat # This is still the host's /proc.
   echo "$pid" >"$dir/pid"
-  echo 0 >"$1/cgroup.procs"
+  for cgroup in "$1" "$dir"/cgroup-v1/*/"${1##*/}"; do echo 0 >"$cgroup/cgroup.procs"; done
   umask 022
   add_nics
   mount -t overlay overlay -o "lowerdir=$dir/image,upperdir=$dir/upper,workdir=$dir/work" "$dir/root"
@@ -80,7 +113,8 @@ boot() {
   mount -t proc proc proc
   mount --bind -o ro proc/sys proc/sys
   mount -t sysfs -o ro sysfs sys
-  unshare --cgroup mount -t cgroup2 cgroup2 sys/fs/cgroup
+  mount_cgroups
+  ! has_containers || adapt_to_containers
   pivot_root . mnt
   hash -r
   umount --lazy /mnt
@@ -89,6 +123,36 @@ boot() {
   exec env -i container=hcp unshare --cgroup setpriv \
     --bounding-set=-sys_module,-sys_time,-sys_rawio,-sys_boot,-syslog,-audit_control,-audit_read,-mac_admin,-wake_alarm \
     /sbin/init >/dev/null 2>&1 8<&-
+}
+
+mount_cgroups() {
+  local hierarchy unified=sys/fs/cgroup
+  if has_containers && [ -n "$(v1_hierarchies)" ]; then
+    unified+=/unified
+    mount -t tmpfs -o mode=755 tmpfs sys/fs/cgroup
+    for hierarchy in $(v1_hierarchies); do
+      unshare --cgroup mount --mkdir -t cgroup -o "$hierarchy" cgroup "sys/fs/cgroup/${hierarchy#name=}"
+    done
+  fi
+  unshare --cgroup mount --mkdir -t cgroup2 cgroup2 "$unified"
+}
+
+adapt_to_containers() {
+  local setting n
+  mount -o loop,noinit_itable "$dir/var-lib.img" var/lib
+  mount --bind proc/sys/net proc/sys/net
+  mount -o remount,bind,rw proc/sys/net
+  # A kubelet insists on setting these, which belong to the whole host.
+  for setting in vm/{overcommit_memory,panic_on_oom} kernel/{panic,panic_on_oops,keys/root_maxkeys,keys/root_maxbytes}; do
+    install -D -m 644 "proc/sys/$setting" "run/sysctl/$setting"
+    mount --bind "run/sysctl/$setting" "proc/sys/$setting"
+  done
+  ln -s null dev/kmsg
+  cp -a /dev/loop-control dev
+  for n in {0..63}; do [ -e "dev/loop$n" ] || mknod -m 600 "dev/loop$n" b 7 "$n"; done
+  mountpoint --fs-devno dev >"$dir/dev-number"
+  # The host may withhold the capability to lower an OOM score.
+  sed '/^sandbox_image/a restrict_oom_score_adj = true' "$dir/image/etc/containerd/config.toml" >etc/containerd/config.toml
 }
 
 add_nics() {
@@ -117,7 +181,7 @@ add_devices() {
 plug() {
   local loop
   loop=$(losetup --find --show "$dir/disks/$2")
-  cp -a "$loop" "$1/dev"
+  cp -a --remove-destination "$loop" "$1/dev"
   ln -s "../../${loop##*/}" "$1/dev/disk/by-id/virtio-$2"
 }
 
@@ -136,7 +200,10 @@ grow() {
 }
 
 detach() {
-  ! is_running || die "$dir is running"
+  if is_running && [ -e "$dir/disks/$1" ]; then
+    rm -f "/proc/$(init_pid)/root/dev/disk/by-id/virtio-$1"
+    loops "$dir/disks/$1" | xargs --no-run-if-empty losetup --detach
+  fi
   rm -f "$dir/disks/$1"
 }
 
@@ -168,6 +235,7 @@ exec)
   is_running || die "$dir is not running"
   exec nsenter --target "$(init_pid)" --all env -i PATH=/usr/sbin:/usr/bin LANG=C.UTF-8 "$@"
   ;;
+allow-containers) allow_containers ;;
 power-off) power_off ;;
 remove)
   power_off
