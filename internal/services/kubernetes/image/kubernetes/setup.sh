@@ -12,19 +12,24 @@ ln -rs /opt/kubernetes/1.34/kubectl /opt/kubernetes/1.34/kubeadm /usr/local/bin
 mkdir -p /opt/cni/bin /etc/cni/net.d
 ln -s /usr/lib/cni/* /opt/cni/bin
 
-# The first process of a pod adopts the orphans if its containers share a PID namespace. Ignoring SIGCHLD reaps them.
-mkdir -p /tmp/pause/bin /usr/lib/hcp-node
-cd /tmp/pause
-cp /bin/busybox bin
-tar --create --file layer.tar --mtime=@0 bin
-cat >config.json <<END
+# The pause image, as the files that a registry would serve. Its shell reaps the orphans of a shared PID namespace.
+mkdir -p /usr/lib/hcp-node/registry/v2/pause
+cd /usr/lib/hcp-node/registry/v2/pause
+mkdir blobs manifests
+digest() { echo "sha256:$(sha256sum "$1" | cut -d' ' -f1)"; }
+describe() { printf '{"mediaType": "application/vnd.oci.image.%s", "digest": "%s", "size": %d}' "$2" "$(digest "$1")" "$(wc -c <"$1")"; }
+tar --create --file layer --directory /bin busybox
+cat >config <<END
 {
   "architecture": "amd64",
   "os": "linux",
-  "config": {"User": "65535:65535", "Entrypoint": ["/bin/busybox", "sh", "-c", "trap '' CHLD; exec /bin/busybox sleep inf"]},
-  "rootfs": {"type": "layers", "diff_ids": ["sha256:$(sha256sum layer.tar | cut -d' ' -f1)"]}
+  "config": {
+    "User": "65535:65535",
+    "Entrypoint": ["/busybox", "sh", "-c", "trap exit INT TERM; while :; do /busybox sleep 9999d & wait; done"]
+  },
+  "rootfs": {"type": "layers", "diff_ids": ["$(digest layer)"]}
 }
 END
-echo '[{"Config": "config.json", "RepoTags": ["localhost/hcp/pause:1"], "Layers": ["layer.tar"]}]' >manifest.json
-tar --create --file /usr/lib/hcp-node/pause.tar manifest.json config.json layer.tar
-rm -r /tmp/pause
+echo "{\"schemaVersion\": 2, \"config\": $(describe config config.v1+json), \"layers\": [$(describe layer layer.v1.tar)]}" >manifests/1
+cp manifests/1 "manifests/$(digest manifests/1)"
+for blob in layer config; do mv "$blob" "blobs/$(digest "$blob")"; done
