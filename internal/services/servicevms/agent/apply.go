@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"syscall"
 
 	"github.com/lotuscloud/hcp/internal/services/servicevms/protocol"
 )
@@ -15,6 +16,9 @@ func (a *agent) sync(ctx context.Context, hcpd exchange) {
 		return
 	}
 	a.failures.record(syncing, err)
+	if errors.Is(err, syscall.ENETUNREACH) { // The NIC is probably just getting its address, and hcpd has seen nothing.
+		a.Clock.AfterFunc(protocol.SyncEvery/10, a.syncNow.raise)
+	}
 	if len(document) > 0 {
 		a.failures.record(receiving, a.receive(document))
 	}

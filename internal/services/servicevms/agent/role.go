@@ -26,6 +26,13 @@ type Role interface {
 	Observe(ctx context.Context) Observation
 }
 
+// Outgoing is a Role whose engines connect to wherever the tenant tells them. The firewall lets them into the tenant's
+// network, and reserves ObjectStoreAddress for root.
+type Outgoing interface {
+	Role
+	OpensConnections()
+}
+
 // Observation is the state of a role.
 type Observation struct {
 	// Report lacks the generations and the agent's own conditions and metrics.

@@ -18,7 +18,7 @@ const tenantLink = "tenant0"
 
 // connectTenant moves the tenant's NIC into the namespace, and brings it up behind the firewall. It keeps its address
 // for the life of the VM.
-func connectTenant(ctx context.Context, d protocol.Document) (nic net.Interface, err error) {
+func connectTenant(ctx context.Context, d protocol.Document, isOutgoing bool) (nic net.Interface, err error) {
 	if err := ensureNamespace(ctx); err != nil {
 		return nic, err
 	}
@@ -31,7 +31,7 @@ func connectTenant(ctx context.Context, d protocol.Document) (nic net.Interface,
 		if nic, err = findNIC(d.Network.MAC); err != nil {
 			return err
 		}
-		if err := run(ctx, firewall(d), "nft", "--file", "-"); err != nil {
+		if err := run(ctx, firewall(d, isOutgoing), "nft", "--file", "-"); err != nil {
 			return err
 		}
 		return run(ctx, addressing(d.Network), "ip", "-batch", "-")
@@ -82,8 +82,16 @@ table inet tenant {
 }
 `
 
-// firewall returns one transaction for nft. It tracks no connections, so removing a CIDR also cuts off its sessions.
-func firewall(d protocol.Document) string {
+// outgoingRules add to the ruleset. Only a SYN starts a connection, so that a client's old one never counts as the member's.
+const outgoingRules = `insert rule inet tenant input ct mark 1 accept
+insert rule inet tenant output ct mark 1 accept
+insert rule inet tenant output tcp flags & (syn | ack) == syn ct mark set 1
+insert rule inet tenant output udp dport 53 ct mark set 1
+insert rule inet tenant output oif lo tcp dport %s meta skuid != 0 reject with tcp reset
+`
+
+// firewall returns one transaction for nft. It checks each packet of a client, so removing a CIDR also cuts off its sessions.
+func firewall(d protocol.Document, isOutgoing bool) string {
 	var in, out []string
 	for _, p := range d.Peers {
 		in = append(in, fmt.Sprintf("ip saddr %s accept", p.Address))
@@ -99,5 +107,10 @@ func firewall(d protocol.Document) string {
 			out = append(out, fmt.Sprintf("ip daddr %s tcp sport %d tcp flags & (syn | ack) != syn accept", clients, port))
 		}
 	}
-	return fmt.Sprintf(ruleset, strings.Join(in, "\n"), strings.Join(out, "\n"))
+	rules := fmt.Sprintf(ruleset, strings.Join(in, "\n"), strings.Join(out, "\n"))
+	if isOutgoing {
+		_, port, _ := net.SplitHostPort(agent.ObjectStoreAddress)
+		rules += fmt.Sprintf(outgoingRules, port)
+	}
+	return rules
 }

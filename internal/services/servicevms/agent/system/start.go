@@ -27,7 +27,7 @@ func RunAgent(ctx context.Context, roles map[string]agent.Role, clk clock.Clock,
 	nic := data.Management
 	log.Info("read the seed", "group", data.Group, "member", data.Member, "endpoints", data.Endpoints,
 		"mac", nic.Match.MACAddress, "dhcp", nic.DHCP4, "addresses", nic.Addresses)
-	s, err := newSystem(ctx, nic, clk, log)
+	s, err := newSystem(ctx, nic, roles, clk, log)
 	if err != nil {
 		return err
 	}

@@ -13,6 +13,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"reflect"
 	"strings"
 
 	"golang.org/x/sys/unix"
@@ -30,12 +31,13 @@ type System struct {
 	volume
 	forwarder     forwarder
 	managementMAC string
-	// prepared is the generation that needs no more work.
-	prepared int64
+	roles         map[string]agent.Role
+	// prepared needs no more work. It lacks what only concerns the role.
+	prepared protocol.Document
 }
 
 // newSystem configures the management NIC. The image's own firewall keeps that closed.
-func newSystem(ctx context.Context, management seed.NIC, clk clock.Clock, log *slog.Logger) (*System, error) {
+func newSystem(ctx context.Context, management seed.NIC, roles map[string]agent.Role, clk clock.Clock, log *slog.Logger) (*System, error) {
 	if err := writePublic("/run/systemd/network/10-management.network", management.Networkd()); err != nil {
 		return nil, err
 	}
@@ -47,19 +49,22 @@ func newSystem(ctx context.Context, management seed.NIC, clk clock.Clock, log *s
 		volume:        volume{log: log},
 		forwarder:     forwarder{log: log},
 		managementMAC: management.Match.MACAddress,
+		roles:         roles,
 	}, nil
 }
 
 // Prepare implements agent.System.
 func (s *System) Prepare(ctx context.Context, d protocol.Document) error {
-	if s.prepared == d.Generation {
+	d.Generation, d.Config = 0, nil
+	if reflect.DeepEqual(s.prepared, d) {
 		return nil
 	}
 	if strings.EqualFold(d.Network.MAC, s.managementMAC) {
 		return agent.Rejection("the document names the management NIC as the NIC on the subnet")
 	}
-	s.prepared = 0
-	nic, err := connectTenant(ctx, d)
+	s.prepared = protocol.Document{}
+	_, isOutgoing := s.roles[d.Service].(agent.Outgoing)
+	nic, err := connectTenant(ctx, d, isOutgoing)
 	if err != nil {
 		return err
 	}
@@ -78,7 +83,7 @@ func (s *System) Prepare(ctx context.Context, d protocol.Document) error {
 	if err := s.mount(ctx, d.VolumeSerial); err != nil {
 		return err
 	}
-	s.prepared = d.Generation
+	s.prepared = d
 	return nil
 }
 
