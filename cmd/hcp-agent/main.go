@@ -15,6 +15,8 @@ import (
 	"github.com/lotuscloud/hcp/internal/clock"
 	"github.com/lotuscloud/hcp/internal/services/databases/guest"
 	"github.com/lotuscloud/hcp/internal/services/databases/postgres"
+	"github.com/lotuscloud/hcp/internal/services/kubernetes/controlplane"
+	"github.com/lotuscloud/hcp/internal/services/kubernetes/k8s"
 	"github.com/lotuscloud/hcp/internal/services/servicevms/agent"
 	"github.com/lotuscloud/hcp/internal/services/servicevms/agent/system"
 )
@@ -25,7 +27,10 @@ func main() {
 		os.Exit(2)
 	}
 	clk, log := clock.Real(), slog.New(slog.NewTextHandler(os.Stdout, nil))
-	roles := map[string]agent.Role{postgres.Service: guest.New(system.Dial, clk, log)}
+	roles := map[string]agent.Role{
+		postgres.Service: guest.New(system.Dial, clk, log),
+		k8s.Service:      controlplane.New(system.Dial, clk, log),
+	}
 	ctx, stop := signal.NotifyContext(context.Background(), syscall.SIGTERM, os.Interrupt)
 	err := system.RunAgent(ctx, roles, clk, log)
 	stop()

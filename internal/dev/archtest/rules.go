@@ -107,7 +107,7 @@ var vendors = map[string][]string{
 	"modernc.org/":                       {"persistence"},
 	"github.com/jackc/":                  {"persistence", "tests/load", "tests/services", "internal/services/databases/guest"},
 	"github.com/pressly/goose":           {"persistence"},
-	"github.com/tink-crypto/":            {"persistence"},
+	"github.com/tink-crypto/":            {"persistence", etcdSnapshots},
 	"github.com/spf13/":                  clientSide,
 	"github.com/charmbracelet/":          {"cli/tui"},
 	"charm.land/":                        {"cli/tui"},
@@ -124,9 +124,12 @@ var vendors = map[string][]string{
 	"github.com/prometheus/":             {"internal/platform/observability", "internal/compute/vmmetrics", "cmd"},
 	"github.com/hashicorp/terraform-":    {"cmd/terraform-provider-lotuscloud"},
 	"github.com/sony/gobreaker":          {"actors"},
-	"github.com/aws/":                    {"internal/services/buckets/rgw", "internal/services/backups/backuptarget", "internal/dev/cephtest"},
 	"cel.dev/":                           {"api/policy"},
+
+	"github.com/aws/": {"internal/services/buckets/rgw", "internal/services/backups/backuptarget", "internal/dev/cephtest", etcdSnapshots},
 }
+
+const etcdSnapshots = "internal/services/kubernetes/controlplane/snapshots"
 
 // clockFuncs of package time read the clock or wait; only internal/clock may.
 var clockFuncs = []string{"Now", "Sleep", "After", "AfterFunc", "NewTimer", "NewTicker", "Tick", "Since", "Until"}

@@ -2,6 +2,8 @@
 // the previous release must keep working, so a field never changes its meaning. Start reading at Config.
 package k8s
 
+import "time"
+
 const (
 	// Service is the name of the image and of the agent's role.
 	Service = "kubernetes"
@@ -87,6 +89,8 @@ type Restore struct {
 	ID         string     `json:"id"`
 	Repository Repository `json:"repository"`
 	Backup     string     `json:"backup"`
+	// RequestedAt is the same in all documents. The members derive etcd's new revision from it.
+	RequestedAt time.Time `json:"requested_at"`
 	// IsCommitted is set once all members have fetched and checked the snapshot. Until then, they change nothing.
 	IsCommitted bool `json:"committed,omitempty"`
 }

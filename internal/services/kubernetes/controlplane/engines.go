@@ -1,0 +1,94 @@
+package controlplane
+
+import (
+	"cmp"
+	"context"
+
+	"github.com/lotuscloud/hcp/internal/services/kubernetes/k8s"
+)
+
+// engine is the name of a program and of its user.
+type engine string
+
+const (
+	etcd              engine = "etcd"
+	apiServer         engine = "kube-apiserver"
+	controllerManager engine = "kube-controller-manager"
+	scheduler         engine = "kube-scheduler"
+)
+
+func (e engine) unit() string { return "hcp-control-" + string(e) + ".service" }
+
+// converge alone starts and stops the engines, and moves their data.
+func (r *role) converge(ctx context.Context, s *spec) error {
+	if err := r.commitRestore(ctx, s); err != nil {
+		return err
+	}
+	err := r.startEngines(ctx, s)
+	return cmp.Or(r.followRestore(ctx, s, err == nil), err)
+}
+
+// startEngines waits for each engine before it starts its clients, which would back off for longer.
+func (r *role) startEngines(ctx context.Context, s *spec) error {
+	if err := r.startEtcd(ctx, s); err != nil {
+		return err
+	}
+	if !r.await(ctx, s.checkQuorum) {
+		return errWaiting
+	}
+	if err := s.shareHistory(ctx); err != nil {
+		return err
+	}
+	if err := r.switchSettings(ctx, s); err != nil {
+		return err
+	}
+	if err := r.start(ctx, apiServer); err != nil {
+		return err
+	}
+	if !r.await(ctx, s.checkAPI) {
+		return errWaiting
+	}
+	return r.start(ctx, controllerManager, scheduler)
+}
+
+// switchSettings stops the engines first, so that those that run always have the same version.
+func (r *role) switchSettings(ctx context.Context, s *spec) error {
+	const file = "kubernetes.env"
+	settings := environment(map[string]any{
+		"BIN":          k8s.BinDir(s.version),
+		"ENDPOINT":     s.endpoint,
+		"POD_CIDR":     s.pods,
+		"SERVICE_CIDR": s.services,
+		"HAS_PEERS":    len(s.Peers) > 1,
+	})
+	if old := readConfig(file); old != "" && old != settings {
+		if err := r.stop(ctx, scheduler, controllerManager, apiServer); err != nil {
+			return err
+		}
+	}
+	return writeConfig(file, settings)
+}
+
+// start leaves it to systemd to keep the engines running.
+func (r *role) start(ctx context.Context, engines ...engine) error {
+	for _, e := range engines {
+		if r.started[e] {
+			continue
+		}
+		if err := run(ctx, "systemctl", "start", e.unit()); err != nil {
+			return err
+		}
+		r.started[e] = true
+	}
+	return nil
+}
+
+func (r *role) stop(ctx context.Context, engines ...engine) error {
+	for _, e := range engines {
+		delete(r.started, e)
+		if err := run(ctx, "systemctl", "stop", e.unit()); err != nil {
+			return err
+		}
+	}
+	return nil
+}

@@ -1,0 +1,101 @@
+package controlplane
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"regexp"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/lotuscloud/hcp/internal/services/kubernetes/k8s"
+	"github.com/lotuscloud/hcp/internal/services/servicevms/agent"
+)
+
+const probeTimeout = 2 * time.Second
+
+// health is one probe of the engines.
+type health struct {
+	etcd      etcdStatus
+	version   string // of the API server
+	isServing bool   // The API server is ready.
+	// failing is the first engine that does not work.
+	failing engine
+	err     error
+}
+
+func (s *spec) checkAPI(ctx context.Context) error { return s.api.Get(ctx, "/readyz", nil) }
+
+var release = regexp.MustCompile(`\d+\.\d+\.\d+`)
+
+func (s *spec) probe(ctx context.Context) (h health) {
+	ctx, cancel := context.WithTimeout(ctx, 2*probeTimeout)
+	defer cancel()
+	fails := func(e engine, err error) bool {
+		if err != nil {
+			h.failing, h.err = e, err
+		}
+		return err != nil
+	}
+	var err error
+	if h.etcd, err = s.etcdStatus(ctx); err == nil && h.etcd.Leader == 0 {
+		err = errors.New("it has no quorum")
+	}
+	var build struct{ GitVersion string }
+	if fails(etcd, err) || fails(apiServer, s.api.Get(ctx, "/version", &build)) {
+		return h
+	}
+	h.version = release.FindString(build.GitVersion)
+	h.isServing = !fails(apiServer, s.checkAPI(ctx))
+	if h.isServing && !fails(controllerManager, s.controllerManager.Get(ctx, "/healthz", nil)) {
+		fails(scheduler, s.scheduler.Get(ctx, "/readyz", nil))
+	}
+	return h
+}
+
+func (r *role) Observe(ctx context.Context) (o agent.Observation) {
+	s := r.current().spec
+	if s == nil {
+		return o
+	}
+	isRestoring := s.isRestoreDue()
+	h := s.probe(ctx)
+	h.isServing = h.isServing && !isRestoring
+	r.update(func(st *state) { st.health = h })
+
+	o.IsLeader = r.observer.mayLead(h, r.clk.Mono()) && !isRestoring
+	r.setLeading(ctx, s, o.IsLeader)
+	o.IsReady = h.isServing && h.err == nil && strings.HasPrefix(h.version, s.version+".")
+	o.Metrics = map[string]int64{"etcd_bytes": h.etcd.Size, "etcd_used_bytes": h.etcd.InUse, "etcd_quota_bytes": quota}
+
+	status := r.status(s, h)
+	st := r.current() // Reading it second keeps a result from being reported before its backup.
+	o.Unreachable, o.Log, o.Conditions = st.unreachable, st.log, r.conditions()
+	if o.IsLeader {
+		if st.archive.bucket == status.Bucket {
+			status.Backups = st.archive.backups[max(0, len(st.archive.backups)-maxListedBackups):]
+		}
+		o.Conditions = slices.Concat(o.Conditions, overdue(status.Backups, r.clk.Now()))
+		o.VirtualIPs = []string{k8s.EndpointIP}
+	}
+	o.Status, _ = json.Marshal(status) // It has nothing that could fail.
+	return o
+}
+
+func (r *role) status(s *spec, h health) k8s.Status {
+	status := k8s.Status{Version: h.version, Results: map[string]string{}}
+	addResult := func(key string) {
+		if failure, hasEnded := r.result(key); hasEnded {
+			status.Results[key] = failure
+		}
+	}
+	if b := s.Backups; b != nil {
+		status.Bucket, status.RetentionDays = b.Repository.Bucket, b.RetentionDays
+		addResult(b.Request)
+	}
+	if s.Restore != nil {
+		addResult(s.Restore.Phase())
+	}
+	return status
+}
