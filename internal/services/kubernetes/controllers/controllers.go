@@ -84,7 +84,7 @@ func (c *Controllers) Run(ctx context.Context, restoredRevision int64) {
 	defer c.result.Store(nil)
 
 	r := &reader{api: c.api, changed: c.changed, tasks: &tasks}
-	w := &writer{send: c.send, wake: c.wake, clock: c.clock, log: c.log, tasks: &tasks, attempts: map[writeID]*attempt{}}
+	w := c.newWriter(&tasks)
 	var in input
 	if restoredRevision != 0 {
 		in.restore = strconv.FormatInt(restoredRevision, 10)
@@ -118,6 +118,10 @@ func (c *Controllers) pass(ctx context.Context, r *reader, w *writer, in input) 
 	w.start(ctx, p.writes)
 	c.result.Store(&result{cluster: new(p.report), conditions: w.conditions(p.writes), readAt: start})
 	return p
+}
+
+func (c *Controllers) newWriter(tasks *sync.WaitGroup) *writer {
+	return &writer{send: c.send, wake: c.wake, clock: c.clock, log: c.log, tasks: tasks, attempts: map[writeID]*attempt{}}
 }
 
 func (c *Controllers) send(ctx context.Context, w write) error {
