@@ -48,6 +48,7 @@ func (r *role) lead(ctx context.Context) {
 	defer r.leaderMu.Unlock()
 	var work sync.WaitGroup
 	for _, c := range []chore{
+		{work: r.control, condition: "controllers_failed", pause: time.Second},
 		{work: publishEndpoint, condition: "endpoint_failed", pause: time.Minute, isUrgent: true},
 		{work: r.backUp, condition: "backup_failed", pause: time.Minute, early: r.backUpNow},
 	} {
@@ -55,6 +56,14 @@ func (r *role) lead(ctx context.Context) {
 	}
 	work.Wait()
 	r.update(func(st *state) { st.archive = archive{} })
+}
+
+func (r *role) control(ctx context.Context, _ *spec) error {
+	restores, err := readHistory(currentDir)
+	if err == nil {
+		r.controllers.Run(ctx, restores.lastRevision())
+	}
+	return err
 }
 
 // contender watches the leader from another member.

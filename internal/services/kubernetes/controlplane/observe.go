@@ -11,6 +11,7 @@ import (
 
 	"github.com/lotuscloud/hcp/internal/services/kubernetes/k8s"
 	"github.com/lotuscloud/hcp/internal/services/servicevms/agent"
+	"github.com/lotuscloud/hcp/internal/services/servicevms/protocol"
 )
 
 const probeTimeout = 2 * time.Second
@@ -73,10 +74,12 @@ func (r *role) Observe(ctx context.Context) (o agent.Observation) {
 	st := r.current() // Reading it second keeps a result from being reported before its backup.
 	o.Unreachable, o.Log, o.Conditions = st.unreachable, st.log, r.conditions()
 	if o.IsLeader {
+		var conditions []protocol.Condition
+		status.Cluster, conditions = r.controllers.Status()
 		if st.archive.bucket == status.Bucket {
 			status.Backups = st.archive.backups[max(0, len(st.archive.backups)-maxListedBackups):]
 		}
-		o.Conditions = slices.Concat(o.Conditions, overdue(status.Backups, r.clk.Now()))
+		o.Conditions = slices.Concat(o.Conditions, conditions, overdue(status.Backups, r.clk.Now()))
 		o.VirtualIPs = []string{k8s.EndpointIP}
 	}
 	o.Status, _ = json.Marshal(status) // It has nothing that could fail.

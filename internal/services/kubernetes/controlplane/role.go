@@ -13,15 +13,17 @@ import (
 	"time"
 
 	"github.com/lotuscloud/hcp/internal/clock"
+	"github.com/lotuscloud/hcp/internal/services/kubernetes/controllers"
 	"github.com/lotuscloud/hcp/internal/services/kubernetes/k8s"
 	"github.com/lotuscloud/hcp/internal/services/servicevms/agent"
 	"github.com/lotuscloud/hcp/internal/services/servicevms/protocol"
 )
 
 type role struct {
-	dial agent.Dial
-	clk  clock.Clock
-	log  *slog.Logger
+	dial        agent.Dial
+	clk         clock.Clock
+	log         *slog.Logger
+	controllers *controllers.Controllers
 
 	convergeNow, routeNow, backUpNow signal
 
@@ -82,6 +84,10 @@ func (r *role) Apply(ctx context.Context, d protocol.Document) error {
 	if err := errors.Join(s.connect(previous, r.dial), s.writeCredentials(r.clk.Now())); err != nil {
 		return err
 	}
+	if previous == nil {
+		r.controllers = controllers.New(s.api, controllers.SandboxedHelm(helmKubeconfig), r.clk, r.log)
+	}
+	r.controllers.Configure(d.Generation, s.config)
 	r.update(func(st *state) { st.spec = s })
 
 	if previous == nil {
