@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"encoding/json"
 	"maps"
+	"net/http"
 	"regexp"
 	"slices"
 	"strings"
@@ -73,13 +74,13 @@ func (n node) problem() string {
 }
 
 func (p *plan) planNodes() {
-	p.report.Nodes = map[string]k8s.NodeStatus{}
+	p.report.Nodes, p.next.goneNodes = map[string]k8s.NodeStatus{}, map[string]bool{}
 	for _, n := range p.nodes {
 		listed, isListed := p.listed[n.Name]
 		if !isListed {
-			// A new leader may lack the document that added a working node.
-			if !n.isDeleting() && (n.record().Generation <= p.generation || n.problem() != "") {
+			if p.isGone(n) {
 				p.remove(nodeLane, nodes, n.meta)
+				p.next.goneNodes[n.Name] = true
 			}
 			continue
 		}
@@ -89,6 +90,25 @@ func (p *plan) planNodes() {
 			IsReady: problem == "",
 			Problem: problem,
 		}
+	}
+}
+
+// isGone says that an unlisted node has no VM. A new leader may lack the document that has added a working one.
+func (d document) isGone(n node) bool {
+	return !n.isDeleting() && (n.record().Generation <= d.generation || n.Status.Conditions.get("Ready").Status == "Unknown")
+}
+
+// planOrphans deletes the pods of the nodes that planNodes has deleted. The controller manager would wait up to a minute.
+// It is left the pods with finalizers, such as those of jobs, which it must also mark as failed.
+func (p *plan) planOrphans() {
+	for _, po := range p.pods {
+		name := po.Spec.NodeName
+		if _, isRegistered := p.registered[name]; isRegistered || !p.last.goneNodes[name] || len(po.Finalizers) > 0 {
+			continue
+		}
+		p.next.goneNodes[name] = true
+		options := fields{"preconditions": fields{"uid": po.UID}, "gracePeriodSeconds": 0}
+		p.add(writeID{drainLane, "delete pod " + po.key(), po.UID}, http.MethodDelete, pods.path(po.meta), options)
 	}
 }
 

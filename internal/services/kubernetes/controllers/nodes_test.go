@@ -73,6 +73,15 @@ func TestAnOldDocumentDeletesNoNewerNode(t *testing.T) {
 	expectWrites(t, newPlan(in), "delete Node old")
 }
 
+func TestThePodsOfADeletedNodeFollowIt(t *testing.T) {
+	in := steady("n1")
+	in.config.Pools, in.pods = nil, []pod{replica(), replica(onN2)}
+	expectWrites(t, newPlan(in), "delete Node n1")
+	in.last = newPlan(in).next
+	in.nodes = nil
+	expectWrites(t, newPlan(in), "gracePeriodSeconds:0")
+}
+
 func replica(layers ...string) pod {
 	return parse[pod](append([]string{`
 		metadata: {namespace: a, name: web, labels: {app: web}, ownerReferences: [{kind: ReplicaSet, uid: web, controller: true}]},

@@ -33,6 +33,8 @@ type memory struct {
 	firstHeartbeats map[string]string
 	// detaching has the node from which HCP has been asked to take a volume, by volume ID.
 	detaching map[string]string
+	// goneNodes has the names of deleted nodes that may still have pods.
+	goneNodes map[string]bool
 	// disturbedAt says when a drain last had to wait for the pods of a controller, by its UID.
 	disturbedAt map[string]time.Time
 	advice      advice
@@ -65,6 +67,7 @@ func newPlan(in input) *plan {
 	p.planTokens()
 	p.planCertificates()
 	p.planNodes()
+	p.planOrphans()
 	p.planDrains()
 	p.planScaling()
 	p.planLoadBalancers()

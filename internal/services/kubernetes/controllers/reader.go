@@ -26,7 +26,7 @@ type objects struct {
 	attachments      []attachment
 	endingNamespaces []object
 
-	// pods has those that have not ended, and is read only for a drain or for new scaling advice.
+	// pods has those that have not ended, and is read only for a drain, a deleted node or new scaling advice.
 	pods          []pod
 	unschedulable []pod
 	budgets       []budget
@@ -89,7 +89,7 @@ func (r *reader) readPods(ctx context.Context, in *input) {
 		in.budgets = list[budget](ctx, r, budgets.all())
 		in.daemonSets = list[workload](ctx, r, daemonSets.all())
 	}
-	if in.isAdviceDue() || in.hasLeavingNode() {
+	if in.isAdviceDue() || in.hasLeavingNode() || len(in.last.goneNodes) > 0 {
 		in.pods = list[pod](ctx, r, active)
 	}
 }
