@@ -1,8 +1,10 @@
 package controllers
 
 import (
+	"fmt"
 	"slices"
 	"strconv"
+	"strings"
 
 	"github.com/lotuscloud/hcp/internal/services/kubernetes/k8s"
 )
@@ -10,7 +12,19 @@ import (
 const (
 	defaultClass           = "hcp"
 	defaultClassAnnotation = "storageclass.kubernetes.io/is-default-class"
+	// generationAnnotation is on the CSIDriver, and has GENERATION/RESTORE of the last plan.
+	generationAnnotation = "hcp.lotuscloud/generation"
 )
+
+// checkGeneration stops a new leader that has missed a document. It would remove the nodes and add-ons added since.
+func (in *input) checkGeneration() error {
+	number, restore, _ := strings.Cut(byKey(in.drivers)[k8s.Driver].Annotations[generationAnnotation], "/")
+	if used, _ := strconv.ParseInt(number, 10, 64); used > in.generation && restore == in.restore {
+		return fmt.Errorf("the leader has configuration %d, but the annotation %s of CSIDriver %s requires %d",
+			in.generation, generationAnnotation, k8s.Driver, used)
+	}
+	return nil
+}
 
 // planBase keeps the objects that every cluster has.
 func (p *plan) planBase() {
@@ -25,7 +39,10 @@ func (p *plan) planBase() {
 	p.bind("hcp:node-proxier", "system:node-proxier", "system:nodes")
 	p.grant("hcp:node-dns", []string{"system:nodes"}, reading("", "namespaces"))
 
-	p.apply(baseLane, csiDrivers, meta{Name: k8s.Driver}, fields{"spec": fields{"attachRequired": true, "fsGroupPolicy": "File"}})
+	p.apply(baseLane, csiDrivers, meta{Name: k8s.Driver}, fields{
+		"metadata": fields{"annotations": fields{generationAnnotation: fmt.Sprint(p.generation, "/", p.restore)}},
+		"spec":     fields{"attachRequired": true, "fsGroupPolicy": "File"},
+	})
 	if _, exists := byKey(p.classes)[defaultClass]; exists {
 		return // The tenant may have changed it.
 	}

@@ -47,8 +47,6 @@ func (t taint) marksUnready() bool {
 
 // record tells what HCP has put on a node from what the tenant has.
 type record struct {
-	// Generation is that of the first document under which the node was seen.
-	Generation  int64     `json:"generation"`
 	Labels      []string  `json:"labels,omitempty"`
 	Taints      []string  `json:"taints,omitempty"`
 	CordonedAt  time.Time `json:"cordoned_at,omitzero"`
@@ -78,7 +76,7 @@ func (p *plan) planNodes() {
 	for _, n := range p.nodes {
 		listed, isListed := p.listed[n.Name]
 		if !isListed {
-			if p.isGone(n) {
+			if !n.isDeleting() {
 				p.remove(nodeLane, nodes, n.meta)
 				p.next.goneNodes[n.Name] = true
 			}
@@ -91,11 +89,6 @@ func (p *plan) planNodes() {
 			Problem: problem,
 		}
 	}
-}
-
-// isGone says that an unlisted node has no VM. A new leader may lack the document that has added a working one.
-func (d document) isGone(n node) bool {
-	return !n.isDeleting() && (n.record().Generation <= d.generation || n.Status.Conditions.get("Ready").Status == "Unknown")
 }
 
 // planOrphans deletes the pods of the nodes that planNodes has deleted. The controller manager would wait up to a minute.
@@ -115,7 +108,7 @@ func (p *plan) planOrphans() {
 // configureNode returns a problem while the node lacks the labels and taints of its pool.
 func (p *plan) configureNode(n node, listed listedNode) string {
 	pool, before := p.config.Pools[listed.poolID], n.record()
-	after := record{Generation: cmp.Or(before.Generation, p.generation), Labels: sortedKeys(pool.Labels)}
+	after := record{Labels: sortedKeys(pool.Labels)}
 	for _, t := range poolTaints(pool) {
 		after.Taints = append(after.Taints, t.id())
 	}

@@ -66,13 +66,6 @@ func TestAPoolLeavesTheTenantsLabelsTaintsAndCordon(t *testing.T) {
 	expectWrites(t, p, "taints:[{key:own,effect:NoSchedule},{key:new,value:a,effect:NoExecute}],unschedulable:true")
 }
 
-func TestAnOldDocumentDeletesNoNewerNode(t *testing.T) {
-	in := steady("old", "new")
-	in.config.Pools = nil
-	in.nodes[1].Annotations[recordAnnotation] = toJSON(record{Generation: in.generation + 1})
-	expectWrites(t, newPlan(in), "delete Node old")
-}
-
 func TestThePodsOfADeletedNodeFollowIt(t *testing.T) {
 	in := steady("n1")
 	in.config.Pools, in.pods = nil, []pod{replica(), replica(onN2)}
@@ -99,7 +92,7 @@ func draining(list ...pod) input {
 	in := steady("n1", "n2")
 	in.list("n1", k8s.Node{IsLeaving: true})
 	in.nodes[0].Spec.Unschedulable = true
-	in.nodes[0].Annotations[recordAnnotation] = toJSON(record{Generation: 1, CordonedAt: in.now.Add(-time.Hour)})
+	in.nodes[0].Annotations[recordAnnotation] = toJSON(record{CordonedAt: in.now.Add(-time.Hour)})
 	in.pods = list
 	return in
 }

@@ -112,11 +112,11 @@ func (p *plan) add(id writeID, method, path string, body any) string {
 	return p.failures[id]
 }
 
-// apply creates an object, or sets the given fields of it.
+// apply creates an object, or sets the given fields of it. New metadata makes it a new write, which does not wait for lane.repeat.
 func (p *plan) apply(l *lane, k kind, m meta, body fields) {
 	body["apiVersion"], body["kind"] = k.apiVersion, k.name
 	setMetadata(body, "name", m.Name)
-	p.add(writeID{l, "write " + k.name + " " + m.key(), ""}, kubeapi.Apply, k.path(m), body)
+	p.add(writeID{l, "write " + k.name + " " + m.key(), toJSON(body["metadata"])}, kubeapi.Apply, k.path(m), body)
 }
 
 // patch has no effect on an object that has changed since it was read. Neither has remove.

@@ -36,7 +36,7 @@ func steady(names ...string) input {
 		n := parse[node](`status: {
 			conditions: [{type: Ready, status: "True", lastHeartbeatTime: now}], allocatable: {cpu: 2, memory: 3Gi, pods: 110}}`)
 		n.Name, n.Labels = name, poolLabels(in.config.Pools["p"])
-		n.Annotations = map[string]string{recordAnnotation: toJSON(record{Generation: 1})}
+		n.Annotations = map[string]string{recordAnnotation: toJSON(record{})}
 		in.nodes = append(in.nodes, n)
 		in.list(name, k8s.Node{})
 	}
@@ -67,6 +67,16 @@ func expect[T any](t *testing.T, got, want T) {
 	t.Helper()
 	if toJSON(got) != toJSON(want) {
 		t.Errorf("got %s, want %s", toJSON(got), toJSON(want))
+	}
+}
+
+func TestADocumentMustNotBeOlderThanOneUsedSinceTheRestore(t *testing.T) {
+	for mark, isRefused := range map[string]bool{"": false, "4/": false, "5/": false, "6/": true, "6/another": false} {
+		in := steady()
+		in.drivers = []object{{meta{Name: k8s.Driver, Annotations: map[string]string{generationAnnotation: mark}}}}
+		if err := in.checkGeneration(); (err != nil) != isRefused {
+			t.Errorf("after %q: got %v", mark, err)
+		}
 	}
 }
 

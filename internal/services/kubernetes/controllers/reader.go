@@ -20,6 +20,7 @@ type objects struct {
 	services  []service
 	endpoints []endpointSlice
 
+	drivers          []object
 	classes          []storageClass
 	claims           []claim
 	volumes          []persistentVolume
@@ -57,6 +58,7 @@ func (r *reader) read(ctx context.Context, in *input) error {
 		in.endpoints = follow[endpointSlice](ctx, r, endpointSlices.all()+"?labelSelector="+url.QueryEscape(selector))
 	}
 
+	in.drivers = list[object](ctx, r, csiDrivers.all())
 	in.classes = follow[storageClass](ctx, r, storageClasses.all())
 	if in.restore != "" {
 		in.endingNamespaces = list[object](ctx, r, namespaces.all()+"?fieldSelector=status.phase=Terminating")
@@ -74,10 +76,11 @@ func (r *reader) read(ctx context.Context, in *input) error {
 			in.workloads = append(in.workloads, follow[workload](ctx, r, k.all()+"?labelSelector=app.kubernetes.io/managed-by=Helm")...)
 		}
 	}
-	if r.err == nil {
-		r.updateWatches(ctx)
+	if r.err != nil {
+		return r.err
 	}
-	return r.err
+	r.updateWatches(ctx)
+	return in.checkGeneration()
 }
 
 func (r *reader) readPods(ctx context.Context, in *input) {
