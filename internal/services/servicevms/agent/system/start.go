@@ -65,7 +65,7 @@ func awaitSeed(ctx context.Context, clk clock.Clock, log *slog.Logger) (seed.Dat
 		}
 		select {
 		case <-ctx.Done():
-			return data, err
+			return data, ctx.Err()
 		case <-ticks:
 		}
 	}
