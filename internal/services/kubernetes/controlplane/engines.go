@@ -3,6 +3,9 @@ package controlplane
 import (
 	"cmp"
 	"context"
+	"errors"
+	"os"
+	"time"
 
 	"github.com/lotuscloud/hcp/internal/services/kubernetes/k8s"
 )
@@ -18,6 +21,17 @@ const (
 )
 
 func (e engine) unit() string { return "hcp-control-" + string(e) + ".service" }
+
+// crashMark is a file that systemd touches.
+func (e engine) crashMark() string { return configDir + "/" + e.unit() + ".crashed" }
+
+// checkStable keeps an engine from passing for healthy between two crashes.
+func (e engine) checkStable(now time.Time) error {
+	if mark, err := os.Stat(e.crashMark()); err == nil && now.Sub(mark.ModTime()).Abs() < 20*time.Second {
+		return errors.New("it has just crashed")
+	}
+	return nil
+}
 
 // converge alone starts and stops the engines, and moves their data.
 func (r *role) converge(ctx context.Context, s *spec) error {
@@ -86,7 +100,7 @@ func (r *role) start(ctx context.Context, engines ...engine) error {
 func (r *role) stop(ctx context.Context, engines ...engine) error {
 	for _, e := range engines {
 		delete(r.started, e)
-		if err := run(ctx, "systemctl", "stop", e.unit()); err != nil {
+		if err := cmp.Or(run(ctx, "systemctl", "stop", e.unit()), os.RemoveAll(e.crashMark())); err != nil {
 			return err
 		}
 	}

@@ -53,8 +53,9 @@ func (h history) lastRevision() (last int64) {
 // shareHistory gives etcd and the volume what only the other has.
 func (s *spec) shareHistory(ctx context.Context) error {
 	var stored struct{ KVs []struct{ Key, Value []byte } }
+	keys := object{"key": []byte(historyPrefix), "range_end": []byte(historyEnd)}
 	own, err := readHistory(currentDir)
-	if err := cmp.Or(err, s.etcd(ctx, "kv/range", object{"key": []byte(historyPrefix), "range_end": []byte(historyEnd)}, &stored)); err != nil {
+	if err := cmp.Or(err, s.etcd(ctx, "kv/range", keys, &stored)); err != nil {
 		return err
 	}
 	shared := history{}

@@ -2,6 +2,7 @@ package controlplane
 
 import (
 	"context"
+	"errors"
 	"path/filepath"
 	"sync"
 	"time"
@@ -20,9 +21,10 @@ type observer struct {
 	resign      context.CancelFunc // nil unless the member leads
 }
 
-// mayLead overlooks a short failure of the API server, during which no other member would take over.
+// mayLead overlooks a short failure of the API server, during which no other member would take over. It also
+// overlooks a slow one, which would only get slower if all its clients had to connect again.
 func (o *observer) mayLead(h health, now time.Duration) bool {
-	if h.isServing {
+	if h.isServing || o.resign != nil && errors.Is(h.err, context.DeadlineExceeded) {
 		o.servesUntil = now + 2*takeOverAfter
 	}
 	return h.etcd.leads() && now < o.servesUntil

@@ -120,7 +120,8 @@ func (s *spec) enter(ctx context.Context) (isFounder bool, _ error) {
 			return false, nil
 		}
 	}
-	return false, fault("data_missing", "the member has no data and cannot copy it (%v); if most members have lost theirs, restore a backup", err)
+	return false, fault("data_missing",
+		"the member has no data and cannot copy it (%v); if most members have lost theirs, restore a backup", err)
 }
 
 // join gives a member that has lost its log a new identity, because it could otherwise vote twice.

@@ -30,27 +30,30 @@ func (s *spec) checkAPI(ctx context.Context) error { return s.api.Get(ctx, "/rea
 
 var release = regexp.MustCompile(`\d+\.\d+\.\d+`)
 
-func (s *spec) probe(ctx context.Context) (h health) {
+// passes records the first failure.
+func (h *health) passes(e engine, err error) bool {
+	if h.err == nil && err != nil {
+		h.failing, h.err = e, err
+	}
+	return err == nil
+}
+
+func (s *spec) probe(ctx context.Context, now time.Time) (h health) {
 	ctx, cancel := context.WithTimeout(ctx, 2*probeTimeout)
 	defer cancel()
-	fails := func(e engine, err error) bool {
-		if err != nil {
-			h.failing, h.err = e, err
-		}
-		return err != nil
-	}
 	var err error
 	if h.etcd, err = s.etcdStatus(ctx); err == nil && h.etcd.Leader == 0 {
 		err = errors.New("it has no quorum")
 	}
 	var build struct{ GitVersion string }
-	if fails(etcd, err) || fails(apiServer, s.api.Get(ctx, "/version", &build)) {
-		return h
-	}
+	h.isServing = h.passes(etcd, err) && h.passes(apiServer, s.api.Get(ctx, "/version", &build)) && h.passes(apiServer, s.checkAPI(ctx))
 	h.version = release.FindString(build.GitVersion)
-	h.isServing = !fails(apiServer, s.checkAPI(ctx))
-	if h.isServing && !fails(controllerManager, s.controllerManager.Get(ctx, "/healthz", nil)) {
-		fails(scheduler, s.scheduler.Get(ctx, "/readyz", nil))
+	if h.isServing {
+		h.passes(controllerManager, s.controllerManager.Get(ctx, "/healthz", nil))
+		h.passes(scheduler, s.scheduler.Get(ctx, "/readyz", nil))
+	}
+	for _, e := range []engine{etcd, apiServer, controllerManager, scheduler} {
+		h.passes(e, e.checkStable(now))
 	}
 	return h
 }
@@ -61,7 +64,7 @@ func (r *role) Observe(ctx context.Context) (o agent.Observation) {
 		return o
 	}
 	isRestoring := s.isRestoreDue()
-	h := s.probe(ctx)
+	h := s.probe(ctx, r.clk.Now())
 	h.isServing = h.isServing && !isRestoring
 	r.update(func(st *state) { st.health = h })
 

@@ -88,7 +88,11 @@ func (s *spec) connect(previous *spec, dial agent.Dial) error {
 		if err != nil {
 			return err
 		}
-		s.group = &http.Client{Transport: &http.Transport{DialContext: limitStalls(dial), TLSClientConfig: identity, IdleConnTimeout: time.Minute}}
+		s.group = &http.Client{Transport: &http.Transport{
+			DialContext:     limitStalls(dial),
+			TLSClientConfig: identity,
+			IdleConnTimeout: time.Minute,
+		}}
 	}
 	if previous != nil {
 		s.api, s.leaderAPI, s.controllerManager, s.scheduler = previous.api, previous.leaderAPI, previous.controllerManager, previous.scheduler

@@ -55,7 +55,8 @@ func writeConfig(name, content string) error {
 	}
 	path := filepath.Join(configDir, name)
 	draft := path + ".new"
-	if err := cmp.Or(os.MkdirAll(filepath.Dir(path), 0o755), os.WriteFile(draft, []byte(content), 0o640), os.Chown(draft, 0, gid)); err != nil {
+	err = cmp.Or(os.MkdirAll(filepath.Dir(path), 0o755), os.WriteFile(draft, []byte(content), 0o640), os.Chown(draft, 0, gid))
+	if err != nil {
 		return err
 	}
 	return os.Rename(draft, path)
