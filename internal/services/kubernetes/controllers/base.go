@@ -38,6 +38,7 @@ func (p *plan) planBase() {
 	// kube-proxy, CoreDNS and the pod routes use the kubelet's certificate.
 	p.bind("hcp:node-proxier", "system:node-proxier", "system:nodes")
 	p.grant("hcp:node-dns", []string{"system:nodes"}, reading("", "namespaces"))
+	p.requirePortNumbers()
 
 	p.apply(baseLane, csiDrivers, meta{Name: k8s.Driver}, fields{
 		"metadata": fields{"annotations": fields{generationAnnotation: fmt.Sprint(p.generation, "/", p.restore)}},
@@ -53,6 +54,24 @@ func (p *plan) planBase() {
 		"volumeBindingMode":    "WaitForFirstConsumer",
 		"allowVolumeExpansion": true,
 	})
+}
+
+// requirePortNumbers refuses the EndpointSlices on which the CoreDNS of every node would crash.
+func (p *plan) requirePortNumbers() {
+	m := meta{Name: "hcp-endpoint-ports"}
+	p.apply(baseLane, policies, m, fields{"spec": fields{
+		"matchConstraints": fields{"resourceRules": []fields{{
+			"apiGroups":   []string{"discovery.k8s.io"},
+			"apiVersions": []string{"v1"},
+			"operations":  []string{"CREATE", "UPDATE"},
+			"resources":   []string{endpointSlices.plural},
+		}}},
+		"validations": []fields{{
+			"expression": "!has(object.ports) || dyn(object.ports) == null || object.ports.all(p, has(p.port))",
+			"message":    "the cluster DNS needs a number for each port of an EndpointSlice",
+		}},
+	}})
+	p.apply(baseLane, policyBindings, m, fields{"spec": fields{"policyName": m.Name, "validationActions": []string{"Deny"}}})
 }
 
 func (p *plan) grant(name string, groups []string, rules ...fields) {

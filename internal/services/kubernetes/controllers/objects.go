@@ -28,6 +28,8 @@ var (
 	nodes             = kind{"v1", "Node", "nodes"}
 	persistentVolumes = kind{"v1", "PersistentVolume", "persistentvolumes"}
 	pods              = kind{"v1", "Pod", "pods"}
+	policies          = kind{"admissionregistration.k8s.io/v1", "ValidatingAdmissionPolicy", "validatingadmissionpolicies"}
+	policyBindings    = kind{"admissionregistration.k8s.io/v1", "ValidatingAdmissionPolicyBinding", "validatingadmissionpolicybindings"}
 	roles             = kind{"rbac.authorization.k8s.io/v1", "ClusterRole", "clusterroles"}
 	secrets           = kind{"v1", "Secret", "secrets"}
 	services          = kind{"v1", "Service", "services"}
