@@ -21,6 +21,16 @@ import (
 	"github.com/lotuscloud/hcp/internal/services/servicevms/protocol"
 )
 
+// newGateway returns one with the keys of a user who may create buckets.
+func newGateway(t *testing.T) cephtest.Gateway {
+	ceph := cephtest.Start(t)
+	gateway := ceph.Gateway(t)
+	gateway.AccessKey, gateway.SecretKey = "SNAPSHOTKEY", "snapshot-secret"
+	ceph.Exec(t, "radosgw-admin", "user", "create", "--uid=etcd", "--display-name=etcd",
+		"--access-key="+gateway.AccessKey, "--secret="+gateway.SecretKey)
+	return gateway
+}
+
 // serveObjects returns a switch that leaves the members only the right to read.
 func (c *cluster) serveObjects(gateway cephtest.Gateway) (isReadOnly *atomic.Bool) {
 	target, err := url.Parse(gateway.Endpoint)
@@ -83,12 +93,8 @@ func (p savepoint) newRestore() k8s.Restore {
 }
 
 func TestBackups(t *testing.T) {
-	c, ceph := newCluster(t, 1), cephtest.Start(t)
+	c, gateway := newCluster(t, 1), newGateway(t)
 	defer c.keep()
-	gateway := ceph.Gateway(t)
-	gateway.AccessKey, gateway.SecretKey = "SNAPSHOTKEY", "snapshot-secret"
-	ceph.Exec(t, "radosgw-admin", "user", "create", "--uid=etcd", "--display-name=etcd",
-		"--access-key="+gateway.AccessKey, "--secret="+gateway.SecretKey)
 	l := newLedger(c)
 	point := takeBackups(l, gateway)
 	onlyTheAgentReachesTheStore(t, c.members[0])
