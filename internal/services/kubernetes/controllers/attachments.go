@@ -7,6 +7,8 @@ import (
 	"github.com/lotuscloud/hcp/internal/services/servicevms/protocol"
 )
 
+const mountProbe = "hcp.lotuscloud/unconfirmed"
+
 type attachment struct {
 	meta `json:"metadata"`
 	Spec struct {
@@ -23,17 +25,8 @@ type attachment struct {
 // mountName is how the status of a node names a volume.
 func mountName(driver, handle string) string { return "kubernetes.io/csi/" + driver + "^" + handle }
 
-func (n node) heartbeat() string { return n.Status.Conditions.get("Ready").LastHeartbeatTime }
-
 // planAttachments chooses the one node of each volume, and tells the VolumeAttachments what HCP has done.
 func (p *plan) planAttachments() {
-	p.next.firstHeartbeats = p.last.firstHeartbeats
-	if p.next.firstHeartbeats == nil {
-		p.next.firstHeartbeats = map[string]string{}
-		for _, n := range p.nodes {
-			p.next.firstHeartbeats[n.Name] = n.heartbeat()
-		}
-	}
 	ours := filter(p.attachments, func(a attachment) bool { return a.Spec.Attacher == k8s.Driver })
 	volumes, candidates := byKey(p.volumes), map[string][]string{}
 	for _, a := range ours {
@@ -88,14 +81,34 @@ func (p *plan) chooseNode(id, holder string, candidates []string) string {
 	return ""
 }
 
-// mayHaveMounted is false only if the VM is gone, or if its kubelet has said so during this Run. A kubelet posts its
-// status after each unmount, and at least every five minutes.
+// mayHaveMounted is false only if the VM is gone, or if its kubelet has said so since the last restore.
 func (p *plan) mayHaveMounted(name, id string) bool {
-	if _, isListed := p.listed[name]; !isListed {
-		return false
+	_, isListed := p.listed[name]
+	n := p.registered[name]
+	mounts := n.Status.VolumesInUse
+	return isListed && (!p.isProbed(n) || slices.Contains(mounts, mountProbe) || slices.Contains(mounts, mountName(k8s.Driver, id)))
+}
+
+func (p *plan) isProbed(n node) bool {
+	restore, ok := n.Annotations[restoreAnnotation]
+	return ok && restore == p.restore
+}
+
+// planMountProbes has the kubelets confirm their mounts, which a restored or newly registered Node may lack. A heartbeat
+// proves nothing, because a kubelet sends only what differs from its cache. To remove a false entry, it sends the whole list.
+func (p *plan) planMountProbes() {
+	hasVolume := map[string]bool{}
+	for _, volume := range p.config.Cloud.Volumes {
+		hasVolume[volume.Node] = true
 	}
-	n, isRegistered := p.registered[name]
-	return !isRegistered || n.heartbeat() == p.next.firstHeartbeats[name] || slices.Contains(n.Status.VolumesInUse, mountName(k8s.Driver, id))
+	for _, n := range p.nodes {
+		if hasVolume[n.Name] && !p.isProbed(n) {
+			p.patch(volumeLane, nodes, n.meta, "/status", fields{
+				"metadata": fields{"annotations": fields{restoreAnnotation: p.restore}},
+				"status":   fields{"volumesInUse": append(slices.Clone(n.Status.VolumesInUse), mountProbe)},
+			})
+		}
+	}
 }
 
 func (p *plan) reportAttach(a attachment, v persistentVolume) {

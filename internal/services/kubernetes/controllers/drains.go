@@ -125,6 +125,9 @@ func (p *plan) evict(po pod, ignoresBudgets bool) string {
 }
 
 func (p *plan) mountProblem(n node, daemonClaims []string) string {
+	if slices.Contains(n.Status.VolumesInUse, mountProbe) {
+		return "the kubelet has not yet confirmed which volumes are mounted"
+	}
 	for _, name := range n.Status.VolumesInUse {
 		v, _ := find(p.volumes, func(v persistentVolume) bool { return mountName(v.Spec.CSI.Driver, v.Spec.CSI.VolumeHandle) == name })
 		if !slices.Contains(daemonClaims, v.Spec.ClaimRef.key()) {

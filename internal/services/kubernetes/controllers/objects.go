@@ -92,7 +92,7 @@ func (m meta) controller() owner {
 	return found
 }
 
-type condition struct{ Type, Status, Reason, Message, LastHeartbeatTime string }
+type condition struct{ Type, Status, Reason, Message string }
 
 type conditions []condition
 

@@ -29,8 +29,6 @@ type input struct {
 
 // memory is what a plan leaves for the next one. Each Run starts without any.
 type memory struct {
-	// firstHeartbeats has those of the first reading, by node. The status that came with them may be from a backup.
-	firstHeartbeats map[string]string
 	// detaching has the node from which HCP has been asked to take a volume, by volume ID.
 	detaching map[string]string
 	// goneNodes has the names of deleted nodes that may still have pods.
@@ -72,6 +70,7 @@ func newPlan(in input) *plan {
 	p.planScaling()
 	p.planLoadBalancers()
 	p.planClaims()
+	p.planMountProbes()
 	p.planAttachments()
 	p.planVolumes()
 	p.planAddons()

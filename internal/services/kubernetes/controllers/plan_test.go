@@ -29,14 +29,14 @@ func parse[T any](layers ...string) (value T) {
 
 // steady returns a cluster that needs no writes, with ready nodes in the pool p.
 func steady(names ...string) input {
-	in := input{now: time.Date(2030, 1, 1, 12, 0, 0, 0, time.UTC), last: memory{firstHeartbeats: map[string]string{}}}
+	in := input{now: time.Date(2030, 1, 1, 12, 0, 0, 0, time.UTC)}
 	in.generation = 5
 	in.config.Pools = map[string]k8s.Pool{"p": {Name: "web", VCPUs: 2, MemoryMiB: 4096, Nodes: map[string]k8s.Node{}}}
 	for _, name := range names {
 		n := parse[node](`status: {
-			conditions: [{type: Ready, status: "True", lastHeartbeatTime: now}], allocatable: {cpu: 2, memory: 3Gi, pods: 110}}`)
+			conditions: [{type: Ready, status: "True"}], allocatable: {cpu: 2, memory: 3Gi, pods: 110}}`)
 		n.Name, n.Labels = name, poolLabels(in.config.Pools["p"])
-		n.Annotations = map[string]string{recordAnnotation: toJSON(record{})}
+		n.Annotations = map[string]string{recordAnnotation: toJSON(record{}), restoreAnnotation: ""}
 		in.nodes = append(in.nodes, n)
 		in.list(name, k8s.Node{})
 	}
@@ -94,6 +94,7 @@ func TestTheLargestReportFitsAndKeepsWhatExists(t *testing.T) {
 	for i := range k8s.MaxNodes {
 		n := steady(long(i)).nodes[0]
 		n.Status.Conditions = conditions{{Type: "Ready", Message: strings.Repeat("<", 1000)}}
+		n.Status.VolumesInUse = []string{mountProbe}
 		in.nodes = append(in.nodes, n)
 		in.list(n.Name, k8s.Node{})
 		slice.Endpoints = append(slice.Endpoints, parse[endpointSlice](`endpoints: [{nodeName: "`+n.Name+`"}]`).Endpoints...)

@@ -11,6 +11,7 @@ const (
 	finalizer = "hcp.lotuscloud/volume"
 	// restoreAnnotation has the restore after which a volume's claim was last seen alive. If it has another
 	// when the volume is released, the deletion comes from a backup, and the tenant may have rescued the volume since.
+	// On a node, it has the restore after which the mounts were probed.
 	restoreAnnotation = "hcp.lotuscloud/last-restore"
 )
 

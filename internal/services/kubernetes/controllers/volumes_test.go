@@ -72,7 +72,7 @@ func mount(in *input) { in.nodes[0].Status.VolumesInUse = []string{mountName(k8s
 func TestAVolumeStaysWhereItMayBeMounted(t *testing.T) {
 	for name, change := range map[string]func(*input){
 		"mounted":                mount,
-		"a status from a backup": func(in *input) { in.last = memory{} },
+		"an unanswered probe":    func(in *input) { in.nodes[0].Status.VolumesInUse = []string{mountProbe} },
 		"a node not in a backup": func(in *input) { in.nodes = in.nodes[1:] },
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -87,6 +87,14 @@ func TestAVolumeStaysWhereItMayBeMounted(t *testing.T) {
 			expect(t, newPlan(in).report.Demands.Volumes["vol"].Node, "")
 		})
 	}
+}
+
+func TestTheMountsInABackupAreProbed(t *testing.T) {
+	in := withVolume("n1", "")
+	in.restore = "r"
+	p := newPlan(in)
+	expect(t, p.report.Demands.Volumes["vol"].Node, "n1")
+	expectWrites(t, p, mountProbe)
 }
 
 func TestAVolumeIsAttachedToOneOfTwoNodes(t *testing.T) {
