@@ -9,7 +9,8 @@ import (
 
 const (
 	boundVolume = `metadata: {name: pv, finalizers: [` + finalizer + `]}, status: {phase: Bound}, spec: {
-		csi: {driver: ` + k8s.Driver + `, volumeHandle: vol}, claimRef: {namespace: a, name: data, uid: u}, persistentVolumeReclaimPolicy: Delete}`
+		csi: {driver: ` + k8s.Driver + `, volumeHandle: vol}, claimRef: {namespace: a, name: data, uid: u},
+		persistentVolumeReclaimPolicy: Delete}`
 	boundClaim = `metadata: {namespace: a, name: data, uid: u}, spec: {volumeName: pv}, status: {phase: Bound}`
 	deleting   = `metadata: {deletionTimestamp: "2030-01-01T12:00:00Z"}`
 	released   = `status: {phase: Released}`

@@ -37,7 +37,8 @@ const chartServer = agenttest.ClientAddress + ":5001"
 
 func (c controlled) helm(args ...string) string {
 	c.t.Helper()
-	return c.Run("env", append([]string{"HOME=" + c.t.TempDir(), "KUBECONFIG=" + c.kubeconfig, c.ImagePath("/usr/local/bin/helm")}, args...)...)
+	command := []string{"HOME=" + c.t.TempDir(), "KUBECONFIG=" + c.kubeconfig, c.ImagePath("/usr/local/bin/helm")}
+	return c.Run("env", append(command, args...)...)
 }
 
 // serveChart offers the chart "demo" in a repository and in a registry, and returns its folder.
