@@ -14,7 +14,7 @@ import (
 	"github.com/lotuscloud/hcp/internal/services/kubernetes/kubeapi"
 )
 
-const probeTimeout = 5 * time.Second
+const probeTimeout = 10 * time.Second
 
 type condition struct {
 	Type    string    `json:"type"`
@@ -79,7 +79,7 @@ func checkDNS(ctx context.Context) error {
 
 // checkServices proves that kube-proxy has written its first rules. It calls itself healthy before that.
 func checkServices(ctx context.Context, services netip.Prefix) error {
-	dialer := net.Dialer{Timeout: time.Second}
+	dialer := net.Dialer{Timeout: time.Second / 2} // A connection that began before the rules never gets an answer.
 	conn, err := dialer.DialContext(ctx, "tcp", netip.AddrPortFrom(services.Addr().Next(), 443).String())
 	if err != nil {
 		return fmt.Errorf("the Service of the API server does not answer: %w", err)

@@ -19,7 +19,7 @@ import (
 )
 
 const (
-	checkInterval    = 5 * time.Second
+	checkInterval    = 10 * time.Second
 	registrationTime = 2 * time.Minute
 
 	// cniPath sorts after the file of a network add-on, which therefore takes over.
