@@ -2,10 +2,12 @@ package node
 
 import (
 	"context"
+	"errors"
 	"net"
 	"os"
 	"path/filepath"
 	"sync"
+	"sync/atomic"
 
 	"github.com/container-storage-interface/spec/lib/go/csi"
 	"google.golang.org/grpc"
@@ -23,24 +25,40 @@ type plugin struct {
 	registration.UnimplementedRegistrationServer
 	node string
 	busy sync.Map // by volume ID
+
+	isRegistered atomic.Bool
+	listener     atomic.Pointer[net.UnixListener]
 }
 
-// serveCSI listens where the kubelet looks for plugins.
-func serveCSI(node string) error {
-	const socket = "/var/lib/kubelet/plugins_registry/" + k8s.Driver + ".sock"
+// pluginSocket is where the kubelet looks for plugins.
+const pluginSocket = "/var/lib/kubelet/plugins_registry/" + k8s.Driver + ".sock"
+
+// serve makes a new socket whenever the last one is closed.
+func (p *plugin) serve(socket string, pause func()) error {
 	if err := os.MkdirAll(filepath.Dir(socket), 0o750); err != nil {
 		return err
 	}
-	_ = os.Remove(socket)
-	listener, err := net.Listen("unix", socket)
-	if err != nil {
-		return err
-	}
-	p := &plugin{node: node}
 	server := grpc.NewServer(grpc.UnaryInterceptor(p.oneAtATime))
 	csi.RegisterNodeServer(server, p)
 	registration.RegisterRegistrationServer(server, p)
-	return server.Serve(listener)
+	for ; ; pause() {
+		_ = os.Remove(socket)
+		listener, err := net.ListenUnix("unix", &net.UnixAddr{Name: socket})
+		if err != nil {
+			return err
+		}
+		p.listener.Store(listener)
+		if err := server.Serve(listener); !errors.Is(err, net.ErrClosed) {
+			return err
+		}
+	}
+}
+
+func (p *plugin) checkRegistered() error {
+	if !p.isRegistered.Load() {
+		return errors.New("the kubelet has not registered the volume plugin")
+	}
+	return nil
 }
 
 // oneAtATime lets a change to a volume finish after the kubelet has stopped waiting, and holds back the next one until then.
@@ -60,10 +78,14 @@ func (*plugin) GetInfo(context.Context, *registration.InfoRequest) (*registratio
 	return &registration.PluginInfo{Type: registration.CSIPlugin, Name: k8s.Driver, SupportedVersions: []string{"1.0.0"}}, nil
 }
 
-// NotifyRegistrationStatus has nothing to do: the kubelet logs a failure, and tries again.
-func (*plugin) NotifyRegistrationStatus(
-	context.Context, *registration.RegistrationStatus,
+// NotifyRegistrationStatus closes the socket after a failure, because the kubelet tries each socket only once.
+func (p *plugin) NotifyRegistrationStatus(
+	_ context.Context, result *registration.RegistrationStatus,
 ) (*registration.RegistrationStatusResponse, error) {
+	p.isRegistered.Store(result.GetPluginRegistered())
+	if !result.GetPluginRegistered() {
+		_ = p.listener.Load().Close() // It may be closed already.
+	}
 	return &registration.RegistrationStatusResponse{}, nil
 }
 

@@ -123,7 +123,8 @@ func (n *network) connect(ctx context.Context, cidr netip.Prefix) error {
 	if isConfigured && !strings.Contains(string(config), cidr.String()) {
 		return errors.Join(fmt.Errorf("the pods are restarting in the new range %s", cidr), stopPods(ctx))
 	}
-	err = errors.Join(podroutes.Sync(ctx, "", n.pods, routesTo(n.peers, n.address)), checkProxy(ctx), checkDNS(ctx))
+	err = errors.Join(podroutes.Sync(ctx, "", n.pods, routesTo(n.peers, n.address)), checkProxy(ctx), checkDNS(ctx),
+		n.volumes.checkRegistered())
 	if err != nil || isConfigured {
 		return err
 	}

@@ -38,6 +38,7 @@ type node struct {
 	log         *slog.Logger
 	lastWarning string
 	warnedAt    time.Duration
+	volumes     *plugin
 }
 
 // Run returns nil if the VM is not a node. Otherwise it works until a part fails, and the caller must then exit.
@@ -57,9 +58,10 @@ func Run(ctx context.Context, clk clock.Clock, log *slog.Logger) error {
 	if err := n.boot(ctx); err != nil {
 		return err
 	}
+	n.volumes = &plugin{node: n.Name}
 	failed := make(chan error, 3)
 	go func() { failed <- servePauseImage() }()
-	go func() { failed <- serveCSI(n.Name) }()
+	go func() { failed <- n.volumes.serve(pluginSocket, func() { n.pause(ctx, time.Second, nil) }) }()
 	go func() { failed <- n.keepNetwork(ctx) }()
 	return <-failed
 }
