@@ -44,10 +44,10 @@ func (w *World) readLRNs(ctx context.Context, docs []Document) error {
 			if err != nil || isChecked || l.Service == hcp.ServiceCompute && l.Region == "" {
 				continue
 			}
-			err = lookUp(ctx, p.resources.project, l.Type, ref)
+			err = lookUp(ctx, p.resources.project, l.Kind(), ref)
 			w.isElsewhere[ref] = false
 			if hcp.IsCode(err, hcp.CodeNotFound) { // It may also be gone, or hidden from the caller.
-				err = lookUp(ctx, p.resources.project, l.Type, l.ID)
+				err = lookUp(ctx, p.resources.project, l.Kind(), l.ID)
 				w.isElsewhere[ref] = err == nil
 			}
 			if passing(ctx, err) {

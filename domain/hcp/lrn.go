@@ -51,9 +51,14 @@ func (l LRN) String() string {
 }
 
 // Kind returns the kind of the resource. That is the type, unless the kind has several: postgres/database_... is a database.
+// A kind that is named after its service may leave that out: cluster/k8scluster_... in the service k8s is a k8s-cluster.
 // The services that have legacy types have no such kinds.
 func (l LRN) Kind() string {
 	prefix, _, isID := splitID(l.ID)
+	if qualified := l.Service + "-" + l.Type; isID && l.Service != "" && l.Type != "" && legacyServices[l.Service] == nil &&
+		prefix == IDKindOf(qualified) {
+		return qualified
+	}
 	_, isLegacy := LegacyLRNService(l.Type)
 	if !isID || idKinds[prefix] || prefix == IDKindOf(l.Type) || l.Type == "" || isLegacy || legacyServices[l.Service] != nil {
 		return l.Type

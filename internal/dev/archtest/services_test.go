@@ -31,7 +31,7 @@ var homonyms = map[string][]string{
 }
 
 // routeID captures the collection in an ID such as ops.buckets.adopt.
-var routeID = regexp.MustCompile(`^(?:ops\.)?([a-z_]+)\.[a-z_]+$`)
+var routeID = regexp.MustCompile(`^(?:ops\.)?([a-z0-9_]+)\.[a-z_]+$`)
 
 // namesKind reports whether a string is a kind's name, has it as an SQL literal, or is the ID of one of its routes.
 func namesKind(text string, k v1.Kind) bool {

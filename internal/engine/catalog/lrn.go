@@ -13,7 +13,7 @@ import (
 // omit the region. Only the resources of project are read, unless it is empty. If there is no such resource, the
 // result may be false, so the caller must still look it up.
 func IsElsewhere(ctx context.Context, store persistence.Store, project hcp.ProjectID, l hcp.LRN) (bool, error) {
-	service, isLegacy := hcp.LegacyLRNService(l.Type)
+	service, isLegacy := hcp.LegacyLRNService(l.Kind())
 	switch {
 	case !isLegacy:
 		own, err := emittedLRN(ctx, store, project, l)

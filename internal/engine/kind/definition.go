@@ -23,7 +23,7 @@ type Definition[S, T any] struct {
 	Summary string
 	Example S // is shown in help texts, and used by tests.
 	// LRNType returns the type in the LRN of a new resource, such as "postgres". It defaults to Name. Clients then take the
-	// kind from the ID, so Name must be one word, and Service none of compute, network and storage.
+	// kind from the ID, so Name must be one word or SERVICE-TYPE, and Service none of compute, network and storage.
 	LRNType func(S) string
 
 	// Ops makes this a kind of operation that only operators see. Its resources have no project, quota or generated

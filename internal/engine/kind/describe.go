@@ -13,7 +13,7 @@ import (
 	"github.com/lotuscloud/hcp/internal/engine/resource"
 )
 
-var kindName = regexp.MustCompile(`^[a-z]+(-[a-z]+)*$`)
+var kindName = regexp.MustCompile(`^[a-z][a-z0-9]*(-[a-z]+)*$`)
 
 // checkAttribute refuses a name that the Terraform resource of a kind could not have as an attribute.
 func checkAttribute(name string) error {

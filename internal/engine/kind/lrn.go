@@ -29,9 +29,12 @@ func (k *Kind) validateService() error {
 }
 
 func (d Definition[S, T]) validateLRNType(k Kind) error {
-	sample := hcp.LRN{Service: k.Service, Type: "other", ID: hcp.FormatID(k.IDKind(), [16]byte{6: 0x70})}
-	if d.LRNType != nil && sample.Kind() != k.Name {
-		return errors.New("a kind with LRNType needs a name of one word, and a service other than compute, network and storage")
+	if d.LRNType == nil {
+		return nil
+	}
+	sample := hcp.LRN{Service: k.Service, Type: d.LRNType(d.Example), ID: hcp.FormatID(k.IDKind(), [16]byte{6: 0x70})}
+	if sample.Kind() != k.Name {
+		return errors.New("a kind with LRNType needs a name of one word or SERVICE-TYPE, and a service other than compute, network and storage")
 	}
 	return nil
 }

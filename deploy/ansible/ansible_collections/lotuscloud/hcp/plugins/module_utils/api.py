@@ -24,7 +24,7 @@ OPS_PATH = "/v1/ops"
 
 def id_in(reference: str) -> str:
     """Returns the ID in an ID or LRN, and "" for a name."""
-    match = re.fullmatch(r"(?:lrn:.*/)?([a-z]+_[0-9a-f]{32})", reference)
+    match = re.fullmatch(r"(?:lrn:.*/)?([a-z][a-z0-9]*_[0-9a-f]{32})", reference)
     return match[1] if match else ""
 
 
