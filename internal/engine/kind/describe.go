@@ -17,7 +17,9 @@ var kindName = regexp.MustCompile(`^[a-z][a-z0-9]*(-[a-z]+)*$`)
 
 // checkAttribute refuses a name that the Terraform resource of a kind could not have as an attribute.
 func checkAttribute(name string) error {
-	reserved := []string{"connection", "count", "depends_on", "for_each", "lifecycle", "locals", "provider", "provisioner", "timeouts"}
+	reserved := []string{
+		"connection", "depends_on", "desired_count", "for_each", "lifecycle", "locals", "provider", "provisioner", "timeouts",
+	}
 	if slices.Contains(reserved, name) {
 		return fmt.Errorf("the name %s is reserved in Terraform resources", name)
 	}

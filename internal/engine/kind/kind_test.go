@@ -96,7 +96,7 @@ func TestDefineRejectsAnInvalidDefinition(t *testing.T) {
 		Ratio float64 `json:"ratio" doc:"Ratio"`
 	}
 	type reserved struct {
-		Count int `json:"count" doc:"Count"`
+		Provider int `json:"provider" doc:"Provider"`
 	}
 	type camelCase struct {
 		Size int `json:"sizeGiB" doc:"Size"`

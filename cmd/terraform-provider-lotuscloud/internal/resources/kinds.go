@@ -26,7 +26,7 @@ type registeredKind struct {
 
 func kindTypes(kinds []v1.Kind) (types []object.Type) {
 	for _, descriptor := range kinds {
-		k := registeredKind{descriptor, kinds}
+		k := registeredKind{withCountAttribute(descriptor), kinds}
 		scope, _ := k.NameScope()
 		parents := []string{"project"}
 		if k.OpsScope {
@@ -66,6 +66,7 @@ func (k registeredKind) explain(err error) error {
 
 func (k registeredKind) get(ctx context.Context, s *session.Session, key object.Values) (v1.Resource, error) {
 	r, _, err := k.client(s, key).Get(ctx, key.String("id"))
+	r.Fields = renamed(r.Fields, countField, countAttribute)
 	return r, k.explain(err)
 }
 
@@ -126,7 +127,7 @@ func (k registeredKind) createBody(ctx context.Context, s *session.Session, want
 			body[name] = withoutNulls(want[name])
 		}
 	}
-	return namedref.Disambiguate(ctx, s.Project(want.String("project")), k.Kind, body)
+	return namedref.Disambiguate(ctx, s.Project(want.String("project")), k.Kind, renamed(body, countAttribute, countField))
 }
 
 func (k registeredKind) create(ctx context.Context, s *session.Session, want object.Values) (string, func(context.Context) error, error) {
@@ -221,8 +222,10 @@ func (k registeredKind) patch(ctx context.Context, s *session.Session, current v
 	if len(patch) == 0 { // A failed update is repeated, and a request needs at least one field.
 		patch["name"] = current.Name
 	}
-	patch = namedref.Disambiguate(ctx, s.Project(string(current.Project)), k.Kind, patch)
-	return k.client(s, stored).Patch(ctx, current.ID, patch, append(opts, client.IfGeneration(current.Generation))...)
+	patch = namedref.Disambiguate(ctx, s.Project(string(current.Project)), k.Kind, renamed(patch, countAttribute, countField))
+	result, err := k.client(s, stored).Patch(ctx, current.ID, patch, append(opts, client.IfGeneration(current.Generation))...)
+	result.Resource.Fields = renamed(result.Resource.Fields, countField, countAttribute)
+	return result, err
 }
 
 // replacingEntries returns the merge patch that turns a stored map or object into entries.
