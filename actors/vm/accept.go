@@ -37,7 +37,7 @@ func (c *Core) Accept(st State, cmd hcp.Command, now time.Time) (Decision, error
 	if err := t.CheckOperatorJob(cmd); err != nil {
 		return Decision{}, err
 	}
-	if err := cmd.Call.CheckPart(noun, st.VM.Project, st.VM.Parent); err != nil && cmd.Verb != hcp.VerbRefresh {
+	if err := cmd.Call.CheckPart(noun, st.VM.Project, st.VM.Parent); err != nil && !isOpenOnAPart(cmd) {
 		return Decision{}, err
 	}
 	if err := t.checkUnmoved(cmd.Verb); err != nil {

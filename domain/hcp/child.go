@@ -5,6 +5,7 @@ type Parent struct {
 	ID   string `json:"id"`
 	Slot string `json:"slot"` // tells the parent's children apart
 	// Resource and Step are set if the parent is a job. The request is accepted only while that job is at that step.
+	// A service's worker that acts for a resource sets Resource, and neither ID nor Step.
 	Resource string `json:"resource,omitempty"`
 	Step     string `json:"step,omitempty"`
 	// Owned says that the child belongs to Resource, which alone may delete it.
@@ -20,6 +21,9 @@ func (p *Parent) Owner() string {
 	}
 	return p.Resource
 }
+
+// IsWorker reports whether a service's worker makes the request. p may be nil.
+func (p *Parent) IsWorker() bool { return p != nil && p.Resource != "" && p.ID == "" }
 
 // CheckOwner rejects a delete of an owned resource that does not come from its owner.
 func (p *Parent) CheckOwner(noun, owner string) error {

@@ -74,7 +74,7 @@ func (g *Group) checkNoChildren(ctx context.Context, p *Prepared, _ *plan) (*per
 
 // checkParent refuses a child whose parent has moved on, so that a delayed request cannot outlive the parent's rollback.
 func (g *Group) checkParent(ctx context.Context, p *Prepared, _ *plan) (*persistence.Refusal, error) {
-	if p.Parent == nil || p.Parent.Resource == "" {
+	if p.Parent == nil || p.Parent.Resource == "" || p.Parent.IsWorker() {
 		return nil, nil
 	}
 	if is, err := g.exists(ctx, parentIsAtStep, p.Parent.Resource, p.Parent.ID, p.Parent.Step); is || err != nil {

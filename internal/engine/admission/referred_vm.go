@@ -32,5 +32,8 @@ func liveVM(r resource.Request, k hcp.Known, err error) (string, error) {
 	if hcp.IsCode(err, hcp.CodeNotFound) || err == nil && !k.VM.HoldsName() {
 		return "", hcp.NotFound("VM")
 	}
+	if r.Call.Parent.IsWorker() { // It takes no VM from a tenant.
+		return string(k.VM.ID), err
+	}
 	return string(k.VM.ID), cmp.Or(err, r.Call.CheckPart("VM", k.VM.Project, k.VM.Parent))
 }

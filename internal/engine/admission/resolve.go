@@ -23,6 +23,9 @@ func (s *Service) resolve(ctx context.Context, a *Attempt, in v1.CreateVM) (*pla
 		return nil, err
 	}
 	found, err := s.Catalog.Image(ctx, a.In, in.Image)
+	if hcp.IsCode(err, hcp.CodeNotFound) && a.isOfPart() {
+		found, err = s.Catalog.PublishedImage(ctx, a.In.SystemProject(), in.Image)
+	}
 	if err != nil {
 		return nil, catalog.InField(err, "/image")
 	}

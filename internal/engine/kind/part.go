@@ -33,8 +33,8 @@ type Part struct {
 	// A new Revision deletes the part and creates it again. One that holds data is never replaced while it exists, and
 	// never created again without a new revision.
 	Revision int
-	// IsVisible puts the part in the owner's project instead of its system project. A VM, or a kind with data or secrets,
-	// cannot be visible, because its tenant could then copy or read it.
+	// IsVisible puts the part in the owner's project instead of its system project. A kind with data or secrets cannot be
+	// visible, because its tenant could then copy or read it. A visible VM must likewise have nothing to hide.
 	IsVisible bool
 }
 

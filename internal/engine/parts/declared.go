@@ -21,7 +21,7 @@ func validate(kinds kind.Registry, wanted []kind.Part) error {
 			return fmt.Errorf("the part %q needs a slot and a registered kind", p.Slot)
 		case missing != "":
 			return fmt.Errorf("the part %q needs %q, which is not listed before it", p.Slot, missing)
-		case p.IsVisible && (p.Kind == kind.VM || k.HoldsData() || k.HasSecrets()):
+		case p.IsVisible && (k.HoldsData() || k.HasSecrets()):
 			return fmt.Errorf("the part %q cannot be visible, because its tenant could copy or read it", p.Slot)
 		case p.Body["deletion_protection"] != nil: // Neither a rollback nor a scale-in could remove it.
 			return fmt.Errorf("the part %q cannot have deletion protection; protect its owner", p.Slot)
