@@ -57,7 +57,8 @@ func (t *tiers) addKind(k v1.Kind) {
 		t.add(k.Action(verb.Name), lowest)
 	}
 	for _, r := range k.Reads {
-		if r.Sensitive {
+		hasOwnRole := slices.ContainsFunc(k.Actions, func(a v1.KindAction) bool { return a.Name == k.ReadAction(r) })
+		if r.Sensitive && !hasOwnRole {
 			t.add(k.ReadAction(r), ProjectOwner)
 		}
 	}

@@ -102,7 +102,7 @@ type KindRead struct {
 	Name      string      `json:"name"`
 	Summary   string      `json:"summary"`
 	Fields    []KindField `json:"fields"`
-	Sensitive bool        `json:"sensitive,omitempty" doc:"It has secrets. Only project owners can read it, and each read is audited"`
+	Sensitive bool        `json:"sensitive,omitempty" doc:"It has secrets, and each read is audited. Only project owners can read it, unless actions says otherwise"`
 }
 
 // FieldType is the JSON type of a field.

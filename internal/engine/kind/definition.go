@@ -72,7 +72,8 @@ type Definition[S, T any] struct {
 	// BeforeDelete are the steps of a delete that run while its children and parts still exist.
 	BeforeDelete []Step[S, T]
 	Reads        []Read[S, T]
-	// Actions are those of the routes that the kind's service writes by hand.
+	// Actions are those of the routes that the kind's service writes by hand, and those that its reads test with Sight.May.
+	// Listing that of a sensitive read gives it to a lower role.
 	Actions []v1.KindAction
 
 	// Parts declares the parts that a resource should have. It is pure. A step with Parts applies the difference.

@@ -20,6 +20,10 @@ type Sight struct {
 	Now   time.Time
 	// Services is Job.Services.
 	Services []any
+	// Caller is the subject that has requested a read, and May reports whether it has an action on the resource.
+	// An observer has neither.
+	Caller string
+	May    func(action string) bool
 
 	parts []resource.Part
 }

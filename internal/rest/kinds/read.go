@@ -7,6 +7,7 @@ import (
 	"net/http"
 	"slices"
 
+	"github.com/lotuscloud/hcp/api/auth"
 	v1 "github.com/lotuscloud/hcp/api/v1"
 	"github.com/lotuscloud/hcp/domain/hcp"
 	"github.com/lotuscloud/hcp/internal/engine/kind"
@@ -174,7 +175,11 @@ func (k Collection) read(read v1.KindRead) rest.Handler {
 			return rest.Answer{}, err
 		}
 		c.SuspendRead() // It may wait for a guest.
-		result, err := k.Read(c.Ctx, read.Name, r, kind.Sight{Store: s.Store, Now: c.Now(), Services: s.Services})
+		sight := kind.Sight{Store: s.Store, Now: c.Now(), Services: s.Services, Caller: c.Identity.Subject}
+		sight.May = func(action string) bool {
+			return c.Grants.Allow(auth.Action(action)) || c.Held.LimitedTo(c.Project, r.ID).Allow(auth.Action(action))
+		}
+		result, err := k.Read(c.Ctx, read.Name, r, sight)
 		return rest.Answer{Status: http.StatusOK, Body: result}, err
 	}
 }
