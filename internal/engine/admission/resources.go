@@ -147,6 +147,9 @@ func (s *Service) resolveResource(ctx context.Context, k kind.Kind, r resource.R
 	} else {
 		next = current.Resource
 	}
+	if r.Verb == resource.Delete {
+		next.Warnings, err = k.WarnOfDelete(ctx, next, s.Store)
+	}
 	if r.Verb == resource.Create || r.Verb == resource.Update {
 		next, err = k.Resolve(next, r.Body, s.lookUpFor(ctx, r, current.Resource))
 		if err == nil && k.IsProtected(next) {

@@ -14,6 +14,7 @@ import (
 	v1 "github.com/lotuscloud/hcp/api/v1"
 	"github.com/lotuscloud/hcp/domain/hcp"
 	"github.com/lotuscloud/hcp/internal/engine/resource"
+	"github.com/lotuscloud/hcp/persistence"
 )
 
 // Kind is a Definition without its type parameters.
@@ -35,6 +36,8 @@ type Kind struct {
 	readers map[string]reader
 	phase   func(resource.Resource) string
 	observe func(context.Context, resource.Resource, Sight) (Finding, json.RawMessage, error)
+
+	warnOfDelete func(context.Context, resource.Resource, persistence.Store) ([]string, error)
 
 	derive DeriveFunc
 	events []Event[json.RawMessage]
@@ -65,7 +68,7 @@ func Define[S, T any](d Definition[S, T]) Kind {
 		Kind: v1.Kind{Name: d.Name, Plural: cmp.Or(d.Plural, d.Name+"s"), Noun: noun, Type: typeName(noun), Summary: d.Summary}}
 	k.DefaultLimit, k.Ops, k.Custom, k.Completed, k.Failed = d.DefaultLimit, d.Ops, d.Custom, d.Completed, d.Failed
 	k.CopyOf, k.ReservedLabel, k.Actions = d.CopyOf, d.ReservedLabel, d.Actions
-	k.derive, k.ForcesParts = d.Derive, d.ForcesParts
+	k.derive, k.ForcesParts, k.warnOfDelete = d.Derive, d.ForcesParts, d.warnOfDelete
 	k.setService(d.Service)
 	if d.Prepare != nil {
 		k.prepare = d.prepare

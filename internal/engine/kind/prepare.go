@@ -98,6 +98,22 @@ func (d Definition[S, T]) prepare(ctx context.Context, env Env, storedSpec json.
 	return err
 }
 
+// WarnOfDelete returns the warnings for a request to delete a resource.
+func (k Kind) WarnOfDelete(ctx context.Context, r resource.Resource, store persistence.Store) ([]string, error) {
+	return k.warnOfDelete(ctx, r, store)
+}
+
+func (d Definition[S, T]) warnOfDelete(ctx context.Context, r resource.Resource, store persistence.Store) ([]string, error) {
+	if d.WarnOfDelete == nil {
+		return nil, nil
+	}
+	o, err := Decode[S, T](r)
+	if err == nil {
+		err = d.WarnOfDelete(ctx, &o, store)
+	}
+	return o.warnings, err
+}
+
 // Synced returns the steps of a job that only brings the providers in line with the store; see resource.Syncer.
 // The same steps serve a create, an update and a delete.
 func Synced[S, T any](verb string) []Step[S, T] {

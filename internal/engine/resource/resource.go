@@ -78,7 +78,7 @@ type Resource struct {
 	NewSecrets map[string]hcp.Sealed `json:"new_secrets,omitempty"`
 	// FormerSecrets has the values that updates have replaced, by field. Only the result of Kind.Reveal has them.
 	FormerSecrets map[string][]string `json:"-"`
-	// Warnings are for the sender of a create or an update. Only the results of Kind.Resolve and Kind.Prepare have them.
+	// Warnings are for the sender of a request. A stored resource has none.
 	Warnings []string `json:"-"`
 }
 
