@@ -222,6 +222,15 @@ func Decode[S, T any](r resource.Resource) (Object[S, T], error) {
 	return o, cmp.Or(json.Unmarshal(r.Spec, &o.Spec), json.Unmarshal(r.Status, &o.Status))
 }
 
+// Get reads and decodes a project's resource, given its ID or name.
+func Get[S, T any](ctx context.Context, store persistence.Store, project hcp.ProjectID, kindName, ref string) (Object[S, T], error) {
+	st, err := persistence.ResourcesOf(store).GetResource(ctx, project, kindName, ref)
+	if err != nil {
+		return Object[S, T]{}, err
+	}
+	return Decode[S, T](st.Resource)
+}
+
 // decodeFor is Decode for a step.
 func decodeFor[S, T any](r resource.Resource, job *Job) (Object[S, T], error) {
 	o, err := Decode[S, T](r)

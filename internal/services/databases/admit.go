@@ -124,8 +124,8 @@ func findSource(ctx context.Context, store persistence.Store, project hcp.Projec
 	if lrn, err := hcp.ParseLRN(ref); err == nil && lrn.Project == project {
 		ref = lrn.ID
 	}
-	archive, archiveErr := get[ArchiveSpec, ArchiveStatus](ctx, store, project, KindArchive, ref)
-	switch d, err := get[Spec, Status](ctx, store, project, KindDatabase, ref); {
+	archive, archiveErr := kind.Get[ArchiveSpec, ArchiveStatus](ctx, store, project, KindArchive, ref)
+	switch d, err := kind.Get[Spec, Status](ctx, store, project, KindDatabase, ref); {
 	case hcp.IsCode(err, hcp.CodeNotFound) && hcp.IsCode(archiveErr, hcp.CodeNotFound):
 		return archive, catalog.InField(hcp.NotFound("database or database archive"), "/restore_from")
 	case hcp.IsCode(err, hcp.CodeNotFound):
@@ -137,16 +137,8 @@ func findSource(ctx context.Context, store persistence.Store, project hcp.Projec
 	case d.Status.Archive == "":
 		return archive, hcp.InvalidField("/restore_from", "no_backup", "the database has no archive")
 	default:
-		return get[ArchiveSpec, ArchiveStatus](ctx, store, project, KindArchive, d.Status.Archive)
+		return kind.Get[ArchiveSpec, ArchiveStatus](ctx, store, project, KindArchive, d.Status.Archive)
 	}
-}
-
-func get[S, T any](ctx context.Context, store persistence.Store, project hcp.ProjectID, kindName, ref string) (kind.Object[S, T], error) {
-	st, err := persistence.ResourcesOf(store).GetResource(ctx, project, kindName, ref)
-	if err != nil {
-		return kind.Object[S, T]{}, err
-	}
-	return kind.Decode[S, T](st.Resource)
 }
 
 // parseTime returns zero for a text that is no time.

@@ -44,8 +44,6 @@ const (
 	automaticLabel = "created-with-database"
 	// archiveLabel is the label of a group that has the ID of the archive in its documents.
 	archiveLabel = "archive"
-
-	slotBucket, slotWriteKey, slotReadKey kind.Slot = "backups", "write-key", "read-key"
 )
 
 func archiveKind() kind.Kind {
@@ -65,11 +63,7 @@ func archiveKind() kind.Kind {
 }
 
 func archiveParts(a Archive) []kind.Part {
-	return []kind.Part{
-		{Slot: slotBucket, Kind: buckets.KindBucket, Body: kind.Body{"quota_gib": max(a.Spec.QuotaGiB, a.Status.GrownGiB)}},
-		{Slot: slotWriteKey, Kind: buckets.KindKey, Body: kind.Body{"bucket": slotBucket}},
-		{Slot: slotReadKey, Kind: buckets.KindKey, Body: kind.Body{"bucket": slotBucket, "read_only": true}},
-	}
+	return servicevms.ArchiveParts(max(a.Spec.QuotaGiB, a.Status.GrownGiB))
 }
 
 // attach makes the archive that of its database. The first backup follows, and a condition stands until it has finished.
@@ -91,8 +85,8 @@ func refresh(ctx context.Context, a *Archive) error {
 }
 
 func point(ctx context.Context, a *Archive, takesOver bool) error {
-	d, databaseErr := get[Spec, Status](ctx, a.Job.Store, a.Project, KindDatabase, a.Spec.Database)
-	repository, store, err := repositoryOf(ctx, a.Job, *a, slotWriteKey)
+	d, databaseErr := kind.Get[Spec, Status](ctx, a.Job.Store, a.Project, KindDatabase, a.Spec.Database)
+	repository, store, err := repositoryOf(ctx, a.Job, *a, servicevms.SlotWriteKey)
 	if err := cmp.Or(databaseErr, err); err != nil {
 		return err
 	}
@@ -123,7 +117,7 @@ func observeArchive(ctx context.Context, a *Archive, see kind.Sight) (found kind
 	if leader := view.Leader(); view.Labels[archiveLabel] == a.ID && view.HasApplied(leader) {
 		a.Status.describe(leader)
 	}
-	if _, isLost := lost[a.PartID(slotBucket)]; isLost {
+	if _, isLost := lost[a.PartID(servicevms.SlotBucket)]; isLost {
 		servicevms.Note(&found, "missing", "bucket_lost", "the object storage no longer has the backups; create a new archive")
 		return found, nil
 	}

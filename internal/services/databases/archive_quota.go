@@ -25,7 +25,7 @@ func quotaFor(volumeGiB int, backups []Backup) int64 {
 
 // neededQuota is zero for an archive that gets nothing more.
 func neededQuota(ctx context.Context, store persistence.Store, a *Archive) (int64, error) {
-	switch d, err := get[Spec, Status](ctx, store, a.Project, KindDatabase, a.Spec.Database); {
+	switch d, err := kind.Get[Spec, Status](ctx, store, a.Project, KindDatabase, a.Spec.Database); {
 	case hcp.IsCode(err, hcp.CodeNotFound):
 		return 0, nil
 	case err != nil || d.Status.Archive != a.ID:
@@ -61,11 +61,11 @@ func growVerb() kind.Verb[ArchiveSpec, ArchiveStatus] {
 		Name: verbGrow, Summary: "Raise the quota to what the database needs now", In: servicevms.Usable(),
 		Steps: []kind.Step[ArchiveSpec, ArchiveStatus]{
 			{Name: "plan_quota", Do: plan, Undo: undo},
-			kind.ApplyParts[ArchiveSpec, ArchiveStatus](slotBucket),
+			kind.ApplyParts[ArchiveSpec, ArchiveStatus](servicevms.SlotBucket),
 		},
 	}
 }
 
 func bucketOf(ctx context.Context, store persistence.Store, a Archive) (buckets.Bucket, error) {
-	return get[buckets.Spec, buckets.Status](ctx, store, a.Project.System(), buckets.KindBucket, a.PartID(slotBucket))
+	return kind.Get[buckets.Spec, buckets.Status](ctx, store, a.Project.System(), buckets.KindBucket, a.PartID(servicevms.SlotBucket))
 }

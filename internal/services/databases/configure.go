@@ -2,11 +2,10 @@ package databases
 
 import (
 	"context"
-	"crypto/sha256"
-	"fmt"
 
 	"github.com/lotuscloud/hcp/internal/engine/kind"
 	"github.com/lotuscloud/hcp/internal/services/databases/postgres"
+	"github.com/lotuscloud/hcp/internal/services/servicevms"
 )
 
 // initial is the only document that lets a member create a database.
@@ -16,12 +15,12 @@ func initial(ctx context.Context, d *Database) (first desired, _ error) {
 	if d.Status.Private.Source == "" {
 		return first, nil
 	}
-	source, err := get[ArchiveSpec, ArchiveStatus](ctx, d.Job.Store, d.Project, KindArchive, d.Status.Private.Source)
+	source, err := kind.Get[ArchiveSpec, ArchiveStatus](ctx, d.Job.Store, d.Project, KindArchive, d.Status.Private.Source)
 	if err != nil {
 		return first, err
 	}
 	first.Config.Restore = &postgres.Restore{Time: parseTime(d.Spec.RestoreTime)}
-	first.Config.Restore.Repository, first.ObjectStore, err = repositoryOf(ctx, d.Job, source, slotReadKey)
+	first.Config.Restore.Repository, first.ObjectStore, err = repositoryOf(ctx, d.Job, source, servicevms.SlotReadKey)
 	return first, err
 }
 
@@ -77,16 +76,14 @@ func revertParameters(ctx context.Context, d *Database) error {
 	return role().Send(ctx, d.Job, d.ID, func(to *desired) { to.Config.Parameters = d.Status.Private.Accepted })
 }
 
-// firstArchive is independent, so that it outlives the database. Its name is unique also if the create is retried.
+// firstArchive is independent, so that it outlives the database.
 func firstArchive(d Database) []kind.Child {
 	if d.Spec.NoBackups {
 		return nil
 	}
-	name, suffix := []rune(d.Name), fmt.Sprintf("%.3x", sha256.Sum256([]byte(d.Status.Private.Group.CA)))
-	return []kind.Child{{Slot: "archive-" + suffix, Kind: KindArchive, Body: kind.Body{
-		"name":      string(name[:min(len(name), 40)]) + "-" + suffix,
+	return d.Status.Private.Group.FirstArchive(KindArchive, d.Name, kind.Body{
 		"labels":    map[string]string{automaticLabel: d.ID},
 		"database":  d.ID,
 		"quota_gib": max(10, quotaFor(d.Spec.StorageGiB, nil)),
-	}}}
+	})
 }

@@ -48,7 +48,7 @@ func awaitRecorded(ctx context.Context, d *Database) error {
 	if err != nil || view.Labels[archiveLabel] == "" || d.Job.Now.Sub(d.Job.Current().StartedAt) > 3*servicevms.ObserveEvery {
 		return err
 	}
-	a, err := get[ArchiveSpec, ArchiveStatus](ctx, d.Job.Store, d.Project, KindArchive, view.Labels[archiveLabel])
+	a, err := kind.Get[ArchiveSpec, ArchiveStatus](ctx, d.Job.Store, d.Project, KindArchive, view.Labels[archiveLabel])
 	if err == nil && a.Status.RestorableUntil < restorableUntil(view.Leader()) {
 		return kind.Pending{}
 	}
@@ -70,7 +70,7 @@ func (s Service) Guard(ctx context.Context, r resource.Request, current, _ resou
 	if err != nil {
 		return err
 	}
-	d, err := get[Spec, Status](ctx, s.Store, current.Project, KindDatabase, cmp.Or(o.Spec.Database, o.ID))
+	d, err := kind.Get[Spec, Status](ctx, s.Store, current.Project, KindDatabase, cmp.Or(o.Spec.Database, o.ID))
 	if hcp.IsCode(err, hcp.CodeNotFound) { // An archive outlives it.
 		return nil
 	}

@@ -47,7 +47,7 @@ func ownerOf(ctx context.Context, store persistence.Store, l *Logical) (string, 
 	if l.Spec.User == "" {
 		return postgres.Admin, nil
 	}
-	u, err := get[UserSpec, Named](ctx, store, l.Project, KindUser, l.Spec.User)
+	u, err := kind.Get[UserSpec, Named](ctx, store, l.Project, KindUser, l.Spec.User)
 	switch {
 	case err != nil:
 		return "", err

@@ -5,6 +5,7 @@ import (
 	"context"
 
 	"github.com/lotuscloud/hcp/domain/hcp"
+	"github.com/lotuscloud/hcp/internal/engine/kind"
 	"github.com/lotuscloud/hcp/internal/services/databases/postgres"
 	"github.com/lotuscloud/hcp/internal/services/servicevms"
 )
@@ -27,11 +28,11 @@ func checkBackups(ctx context.Context, d *Database) error {
 	}
 	var stored postgres.Repository
 	if id := view.Labels[archiveLabel]; id != "" {
-		a, err := get[ArchiveSpec, ArchiveStatus](ctx, d.Job.Store, d.Project, KindArchive, id)
+		a, err := kind.Get[ArchiveSpec, ArchiveStatus](ctx, d.Job.Store, d.Project, KindArchive, id)
 		if err != nil || a.CreatedAt.After(lostUntil) { // It has nothing that could expire.
 			return err
 		}
-		if stored, _, err = repositoryOf(ctx, d.Job, a, slotReadKey); err != nil {
+		if stored, _, err = repositoryOf(ctx, d.Job, a, servicevms.SlotReadKey); err != nil {
 			return err
 		}
 	}

@@ -58,7 +58,7 @@ func (n *Named) claim(ctx context.Context, env kind.Env, m resource.Meta, databa
 
 // awaitCreated holds up a step until its database has been created, because a create that fails takes its documents along.
 func awaitCreated(ctx context.Context, job *kind.Job, database string) error {
-	switch d, err := get[Spec, Status](ctx, job.Store, job.Project, KindDatabase, database); {
+	switch d, err := kind.Get[Spec, Status](ctx, job.Store, job.Project, KindDatabase, database); {
 	case err != nil || d.ObservedGeneration > 0:
 		return err
 	case d.State == hcp.ResourceCreating:

@@ -59,13 +59,13 @@ func (g Group[S, T, C]) Prepare(ctx context.Context, o *kind.Object[S, T], env k
 	if o.Stored == nil || spec.Flavor != stored.Flavor {
 		flavor, err := catalog.Ref(ctx, env.Store, o.Project, spec.Flavor, "flavor")
 		if err == nil {
-			state.Wanted, err = g.shapeOf(ctx, env.Store, state, state.Proven.Image, flavor)
+			state.Wanted, err = g.ShapeOf(ctx, env.Store, state, state.Proven.Image, flavor)
 		}
 		if err != nil {
 			return err
 		}
 	} else if o.ObservedGeneration == o.Generation { // Otherwise it continues a resize that has failed.
-		state.Wanted = shape{}
+		state.Wanted = Shape{}
 	}
 	return checkQuota(ctx, env.Store, o, spec, state)
 }
@@ -116,19 +116,19 @@ func (r Role[C]) imageOf(ctx context.Context, store persistence.Store, state *St
 		WithHint("ask the operator to run hcpctl managed-service preflight")
 }
 
-// shapeOf checks that a VM can be created with a flavor.
-func (r Role[C]) shapeOf(ctx context.Context, store persistence.Store, state *State, preferred hcp.ImageID, flavor string) (shape, error) {
+// ShapeOf checks that a VM can be created with a flavor.
+func (r Role[C]) ShapeOf(ctx context.Context, store persistence.Store, state *State, preferred hcp.ImageID, flavor string) (Shape, error) {
 	image, imageErr := r.imageOf(ctx, store, state, preferred)
 	f, _, err := read[hcp.Flavor](ctx, store, persistence.RecordFlavor, flavor)
 	switch least := max(r.MinMemoryMiB, image.MinMemory); {
 	case cmp.Or(imageErr, err) != nil:
-		return shape{}, cmp.Or(imageErr, err)
+		return Shape{}, cmp.Or(imageErr, err)
 	case f.ID == "":
-		return shape{}, catalog.InField(hcp.NotFound("flavor"), "/flavor")
+		return Shape{}, catalog.InField(hcp.NotFound("flavor"), "/flavor")
 	case f.Retired:
-		return shape{}, hcp.InvalidField("/flavor", "flavor_retired", "the flavor is retired, so no member can get a new VM; choose another")
+		return Shape{}, hcp.InvalidField("/flavor", "flavor_retired", "the flavor is retired, so no member can get a new VM; choose another")
 	case f.MemoryMiB < least:
-		return shape{}, hcp.InvalidField("/flavor", "flavor_too_small", fmt.Sprintf("the flavor must have at least %d MiB of memory", least))
+		return Shape{}, hcp.InvalidField("/flavor", "flavor_too_small", fmt.Sprintf("the flavor must have at least %d MiB of memory", least))
 	}
-	return shape{Image: image.ID, Flavor: f.ID, DiskGiB: max(f.DiskGiB, image.MinDisk), MemoryMiB: f.MemoryMiB}, nil
+	return Shape{Image: image.ID, Flavor: f.ID, DiskGiB: max(f.DiskGiB, image.MinDisk), MemoryMiB: f.MemoryMiB}, nil
 }

@@ -20,15 +20,16 @@ const (
 	authorityLife               = 30 * 365 * day
 )
 
-// keyPair is in PEM.
-type keyPair struct {
+// KeyPair is in PEM.
+type KeyPair struct {
 	Certificate string `json:"certificate"`
 	Key         string `json:"key"`
 }
 
-func newAuthority(group string, now time.Time) (keyPair, error) {
+// NewAuthority returns a self-signed certificate authority.
+func NewAuthority(name string, now time.Time) (KeyPair, error) {
 	return issue(nil, now, &x509.Certificate{
-		Subject:               pkix.Name{CommonName: group},
+		Subject:               pkix.Name{CommonName: name},
 		NotAfter:              now.Add(authorityLife),
 		KeyUsage:              x509.KeyUsageCertSign,
 		IsCA:                  true,
@@ -38,11 +39,7 @@ func newAuthority(group string, now time.Time) (keyPair, error) {
 }
 
 // certify issues a member's certificate.
-func (authority keyPair) certify(s seat, now time.Time) (keyPair, error) {
-	signer, err := tls.X509KeyPair([]byte(authority.Certificate), []byte(authority.Key))
-	if err != nil {
-		return keyPair{}, err
-	}
+func (authority KeyPair) certify(s seat, now time.Time) (KeyPair, error) {
 	template := &x509.Certificate{
 		Subject:     pkix.Name{CommonName: s.Name},
 		NotAfter:    now.Add(certificateLife),
@@ -55,24 +52,33 @@ func (authority keyPair) certify(s seat, now time.Time) (keyPair, error) {
 		template.IPAddresses = append(template.IPAddresses, net.ParseIP(ip))
 		template.DNSNames = append(template.DNSNames, ip) // libpq before version 15 compares an address only with the names.
 	}
+	return authority.Issue(template, now)
+}
+
+// Issue certifies a new key.
+func (authority KeyPair) Issue(template *x509.Certificate, now time.Time) (KeyPair, error) {
+	signer, err := tls.X509KeyPair([]byte(authority.Certificate), []byte(authority.Key))
+	if err != nil {
+		return KeyPair{}, err
+	}
 	return issue(&signer, now, template)
 }
 
 // issue certifies a new key, which signs for itself if signer is nil.
-func issue(signer *tls.Certificate, now time.Time, template *x509.Certificate) (keyPair, error) {
+func issue(signer *tls.Certificate, now time.Time, template *x509.Certificate) (KeyPair, error) {
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
 	if err != nil {
-		return keyPair{}, err
+		return KeyPair{}, err
 	}
 	signer = cmp.Or(signer, &tls.Certificate{Leaf: template, PrivateKey: key})
 	template.NotBefore = now.Add(-day) // A guest may take its host's local time for UTC.
 	certificate, err := x509.CreateCertificate(rand.Reader, template, signer.Leaf, key.Public(), signer.PrivateKey)
 	if err != nil {
-		return keyPair{}, err
+		return KeyPair{}, err
 	}
 	private, err := x509.MarshalPKCS8PrivateKey(key)
 	encode := func(label string, der []byte) string {
 		return string(pem.EncodeToMemory(&pem.Block{Type: label, Bytes: der}))
 	}
-	return keyPair{encode("CERTIFICATE", certificate), encode("PRIVATE KEY", private)}, err
+	return KeyPair{encode("CERTIFICATE", certificate), encode("PRIVATE KEY", private)}, err
 }

@@ -62,7 +62,7 @@ func (g Group[S, T, C]) isOldVolume(o kind.Object[S, T], slot kind.Slot) bool {
 // isSettled reports whether every member serves from the VM and the volume that it should have.
 func (v View) isSettled(state *State) bool {
 	serves := func(m Member) bool { return m.IsHealthy() && !state.member(m.Name).IsChanging }
-	return v.Leader().Name != "" && !v.isAhead() && v.allBut("", serves)
+	return v.Leader().Name != "" && !v.IsAhead() && v.allBut("", serves)
 }
 
 // CheckSpare is the kind's CheckSpare. A member's former volume goes only when every member serves without it.

@@ -45,8 +45,8 @@ type State struct {
 	CIDR     string     `json:"cidr,omitempty"` // of the subnet
 	Site     placement  `json:"site,omitzero"`
 	// Proven is the last shape in which all members have served, and Wanted the one that a job moves them to.
-	Proven  shape         `json:"proven,omitzero"`
-	Wanted  shape         `json:"wanted,omitzero"`
+	Proven  Shape         `json:"proven,omitzero"`
+	Wanted  Shape         `json:"wanted,omitzero"`
 	Members []memberState `json:"members,omitempty"`
 	// TriedImage is the target of the last upgrade.
 	TriedImage hcp.ImageID `json:"tried_image,omitempty"`
@@ -71,8 +71,8 @@ type placement struct {
 	ServerKey   string   `json:"server_key,omitempty"`
 }
 
-// shape is what only a new VM can change.
-type shape struct {
+// Shape is what only a new VM can change.
+type Shape struct {
 	Image     hcp.ImageID  `json:"image"`
 	Flavor    hcp.FlavorID `json:"flavor"`
 	DiskGiB   int          `json:"disk_gib"`
@@ -81,7 +81,7 @@ type shape struct {
 
 type memberState struct {
 	Name       string `json:"name"`
-	Shape      shape  `json:"shape"`
+	Shape      Shape  `json:"shape"`
 	StorageGiB int    `json:"storage_gib"`
 	// Revision counts the replacements of its VM, and Volume those of its volume.
 	Revision int `json:"revision,omitempty"`
@@ -125,12 +125,12 @@ func (s *State) member(name string) *memberState {
 }
 
 func (s *State) isOutdated(m memberState) bool {
-	return s.Wanted != (shape{}) && (m.Shape != s.Wanted || m.IsChanging)
+	return s.Wanted != (Shape{}) && (m.Shape != s.Wanted || m.IsChanging)
 }
 
 // IsShrinking reports whether the members are to get less memory.
 func (s *State) IsShrinking() bool {
-	return s.Wanted != (shape{}) && s.Wanted.MemoryMiB < s.Proven.MemoryMiB
+	return s.Wanted != (Shape{}) && s.Wanted.MemoryMiB < s.Proven.MemoryMiB
 }
 
 // StorageGiB returns the size of the largest volume.

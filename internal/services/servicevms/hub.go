@@ -95,7 +95,7 @@ func (h *Hub) amend(ctx context.Context, group string, edit func(*dossier, View)
 	if err != nil {
 		return view, asStepError(err)
 	}
-	if d.generation() != view.generation() {
+	if d.Generation() != view.Generation() {
 		return view, kind.Pending{}
 	}
 	before, _ := json.Marshal(d) // It was just decoded.

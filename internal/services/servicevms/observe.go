@@ -39,7 +39,7 @@ func (g Group[S, T, C]) Observe(ctx context.Context, o *kind.Object[S, T], see k
 		return view, kind.Finding{}, err
 	}
 	found := view.diagnose(spec, state)
-	if _, err := g.shapeOf(ctx, see.Store, state, state.Proven.Image, string(state.Proven.Flavor)); err != nil {
+	if _, err := g.ShapeOf(ctx, see.Store, state, state.Proven.Image, string(state.Proven.Flavor)); err != nil {
 		Note(&found, "not_repairable", "no_new_vm", "HCP could not replace a lost member: "+hcp.AsError(err).Message)
 	}
 	if view.awaitsRetry(state, o.LastJob) {
@@ -54,7 +54,7 @@ func (g Group[S, T, C]) Observe(ctx context.Context, o *kind.Object[S, T], see k
 		}
 		return view, found, err
 	}
-	isSound := o.State == hcp.ResourceActive && view.allBut("", Member.IsHealthy) && !view.isAhead()
+	isSound := o.State == hcp.ResourceActive && view.allBut("", Member.IsHealthy) && !view.IsAhead()
 	if found.Repair == nil && isSound && isInWindow(spec.MaintenanceWindow, see.Now) && checkHosts(ctx, see.Store, view.Members...) == nil {
 		// An image that is not ready is for the operator's preflight to report.
 		if image, err := g.imageOf(ctx, see.Store, state, ""); err == nil && image.ID != state.Proven.Image && image.ID != state.TriedImage {
@@ -85,14 +85,14 @@ func (v View) diagnose(spec Spec, state *State) (found kind.Finding) {
 	default:
 		Note(&found, ConditionNoPrimary, "members_down", "no member reports that it takes writes")
 	}
-	if v.isAhead() {
+	if v.IsAhead() {
 		Note(&found, "settings_withheld", errRestored.Reason, errRestored.Message+"; "+errRestored.Hint)
 	}
-	isOverdue := v.now.Sub(time.UnixMilli(v.generation())) > time.Minute
+	isOverdue := v.now.Sub(time.UnixMilli(v.Generation())) > time.Minute
 	for _, m := range v.Members {
 		if !m.IsHealthy() {
 			Note(&found, "degraded", "member_"+string(m.Health), v.trouble(m))
-		} else if m.Applied < v.generation() && isOverdue {
+		} else if m.Applied < v.Generation() && isOverdue {
 			Note(&found, "member_behind", "not_applied", v.trouble(m))
 		}
 		if !state.Site.SharesHosts && !v.allBut(m.Name, m.isApartFrom) {

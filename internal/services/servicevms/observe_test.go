@@ -88,7 +88,7 @@ func TestARestoredStoreNeverCatchesUp(t *testing.T) {
 	for range 200 {
 		v.advance(v)
 	}
-	if !v.isAhead() {
+	if !v.IsAhead() {
 		t.Errorf("the floor has passed the member: %d", v.Floor)
 	}
 }

@@ -63,11 +63,11 @@ func (g Group[S, T, C]) publish(ctx context.Context, o *kind.Object[S, T]) (View
 // found gives a new group its secrets and its first configuration.
 func (g Group[S, T, C]) found(ctx context.Context, o *kind.Object[S, T], d *dossier, v View) error {
 	initial, initialErr := g.Initial(ctx, o)
-	authority, err := newAuthority(o.ID, v.now)
+	authority, err := NewAuthority(o.ID, v.now)
 	if err := cmp.Or(initialErr, err); err != nil {
 		return err
 	}
-	*d = dossier{Service: g.Service, Secret: rand.Text(), Authority: authority, Certificates: map[string]keyPair{}}
+	*d = dossier{Service: g.Service, Secret: rand.Text(), Authority: authority, Certificates: map[string]KeyPair{}}
 	if _, state := g.Of(o); state.Offering == "" {
 		d.Simulation = &Simulation{}
 	}

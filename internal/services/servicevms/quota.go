@@ -30,7 +30,7 @@ func checkQuota[S, T any](ctx context.Context, store persistence.Store, o *kind.
 
 // addVM adds a member's new VM, less its present one.
 func (d demand) addVM(ctx context.Context, store persistence.Store, project hcp.ProjectID, idOf func(kind.Slot) string,
-	m memberState, to shape,
+	m memberState, to Shape,
 ) error {
 	add := func(vms int, f hcp.FlavorPin, diskGiB int) {
 		d[hcp.ResourceVMs] += vms

@@ -47,8 +47,8 @@ type dossier struct {
 	roster
 	Service      string                `json:"service"`
 	Secret       string                `json:"secret"`
-	Authority    keyPair               `json:"authority"`
-	Certificates map[string]keyPair    `json:"certificates"` // by member
+	Authority    KeyPair               `json:"authority"`
+	Certificates map[string]KeyPair    `json:"certificates"` // by member
 	ObjectStore  *protocol.ObjectStore `json:"object_store,omitempty"`
 	Config       json.RawMessage       `json:"config,omitempty"`
 }
@@ -64,7 +64,8 @@ type contact struct {
 	MovedTo int64     `json:"moved_to,omitempty"`
 }
 
-func (r roster) generation() int64 {
+// Generation returns that of the newest documents.
+func (r roster) Generation() int64 {
 	if len(r.Generations) == 0 {
 		return 0
 	}
@@ -78,8 +79,8 @@ func (r roster) descendsFrom(generation int64) bool {
 
 func (r *roster) advance(v View) {
 	const kept = 64
-	r.Generations = append(r.Generations, max(v.now.UnixMilli(), r.generation()+1, r.Floor+1))
-	for len(r.Generations) > kept && !v.isAhead() {
+	r.Generations = append(r.Generations, max(v.now.UnixMilli(), r.Generation()+1, r.Floor+1))
+	for len(r.Generations) > kept && !v.IsAhead() {
 		r.Floor, r.Generations = max(r.Floor, r.Generations[0]), r.Generations[1:]
 	}
 }

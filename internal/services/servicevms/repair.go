@@ -12,7 +12,7 @@ import (
 
 // replacement never rests on silence alone.
 func (v View) replacement(state *State) *kind.Repair {
-	if v.isAhead() {
+	if v.IsAhead() {
 		return nil
 	}
 	var due []ReplaceArgs
@@ -102,7 +102,7 @@ func (v View) upkeep(spec Spec, state *State) *kind.Repair {
 			return &kind.Repair{Verb: verbGrow, Reason: "storage_low"}
 		}
 	}
-	if !v.isAhead() && slices.ContainsFunc(v.Seats, func(s seat) bool { return s.needsCertificate(v.now) }) {
+	if !v.IsAhead() && slices.ContainsFunc(v.Seats, func(s seat) bool { return s.needsCertificate(v.now) }) {
 		return &kind.Repair{Verb: verbRenew, Reason: "certificate_due"}
 	}
 	return nil

@@ -31,7 +31,21 @@ type Desired[C any] struct {
 
 // Change edits the documents of a group, if that exists. edit must be idempotent, because a step repeats it while it waits.
 func (r Role[C]) Change(ctx context.Context, job *kind.Job, group string, edit func(*Desired[C])) (View, error) {
-	return hubOf(job).amend(ctx, group, func(d *dossier, v View) error {
+	return r.Edit(ctx, hubOf(job), group, edit)
+}
+
+// Config returns the role's part of a group's documents.
+func (r Role[C]) Config(ctx context.Context, hub *Hub, group string) (config C, err error) {
+	var d dossier
+	if err = hub.unseal(ctx, recordGroup, group, &d); err == nil {
+		err = json.Unmarshal(d.Config, &config)
+	}
+	return config, err
+}
+
+// Edit is Change outside of a job.
+func (r Role[C]) Edit(ctx context.Context, hub *Hub, group string, edit func(*Desired[C])) (View, error) {
+	return hub.amend(ctx, group, func(d *dossier, v View) error {
 		if !v.Exists() {
 			return nil
 		}
@@ -80,11 +94,11 @@ func (v View) Await(job *kind.Job, needed ...string) error {
 	if !v.Exists() {
 		return hcp.Errorf(hcp.CodeConflict, "no_members", "the resource that was to be changed has no members")
 	}
-	if v.isAhead() {
+	if v.IsAhead() {
 		return errRestored
 	}
 	for _, m := range v.Members {
-		if m.Received == v.generation() && m.Rejection != "" {
+		if m.Received == v.Generation() && m.Rejection != "" {
 			return hcp.Errorf(hcp.CodeInvalidRequest, "change_refused", "%s", v.trouble(m)).WithHint("correct the request, and send it again")
 		}
 	}
@@ -116,7 +130,7 @@ const patience = 15 * time.Minute
 
 // Wait is the result of a step that the members hold up.
 func (v View) Wait(job *kind.Job, cause string) error {
-	since := []time.Time{job.Current().StartedAt, hubOf(job).startedAt, time.UnixMilli(v.generation())}
+	since := []time.Time{job.Current().StartedAt, hubOf(job).startedAt, time.UnixMilli(v.Generation())}
 	for _, m := range v.Members {
 		if !m.IsHealthy() {
 			since = append(since, m.movedAt)

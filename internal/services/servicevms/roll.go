@@ -27,7 +27,7 @@ func (g Group[S, T, C]) Roll() (steps []kind.Step[S, T]) {
 }
 
 func (g Group[S, T, C]) confirm(ctx context.Context, o *kind.Object[S, T]) (err error) {
-	if _, state := g.Of(o); state.Wanted != (shape{}) {
+	if _, state := g.Of(o); state.Wanted != (Shape{}) {
 		if err = g.awaitAll(ctx, o); err == nil {
 			state.Proven = state.Wanted
 		}
@@ -84,7 +84,7 @@ func (v View) Next(isMeant func(Member) bool) (next Member) {
 
 // takeTurn makes Parts declare a new VM for a member. The delete of the old one comes first, and fences it. If that is out
 // of reach, the new one gets another slot.
-func (g Group[S, T, C]) takeTurn(ctx context.Context, o *kind.Object[S, T], v View, args ReplaceArgs, to shape) error {
+func (g Group[S, T, C]) takeTurn(ctx context.Context, o *kind.Object[S, T], v View, args ReplaceArgs, to Shape) error {
 	_, state := g.Of(o)
 	m := state.member(args.Member)
 	present, err := see(ctx, o.Job.Store, o.Project, kind.VM, o.PartID(m.vmSlot()))

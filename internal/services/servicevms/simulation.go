@@ -56,7 +56,7 @@ func (v View) simulate() {
 		if runs(m) {
 			v.Members[i].ReportedAt = v.now
 			v.Members[i].Report = protocol.Report{
-				Received: v.generation(), Applied: v.generation(), IsReady: true, IsLeader: m.Name == leader, Status: v.Simulation.Status,
+				Received: v.Generation(), Applied: v.Generation(), IsReady: true, IsLeader: m.Name == leader, Status: v.Simulation.Status,
 				Unreachable: down,
 			}
 		}

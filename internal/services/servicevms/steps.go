@@ -13,7 +13,7 @@ import (
 func (g Group[S, T, C]) Create() []kind.Step[S, T] {
 	plan := func(ctx context.Context, o *kind.Object[S, T]) (err error) {
 		spec, state := g.Of(o)
-		if state.Proven, err = g.shapeOf(ctx, o.Job.Store, state, "", string(state.Wanted.Flavor)); err != nil {
+		if state.Proven, err = g.ShapeOf(ctx, o.Job.Store, state, "", string(state.Wanted.Flavor)); err != nil {
 			return err
 		}
 		for i := range state.Members {
@@ -89,7 +89,7 @@ func (g Group[S, T, C]) awaitAll(ctx context.Context, o *kind.Object[S, T]) erro
 // Look reads the group for a step. It fails if the members are ahead of a restored store.
 func (g Group[S, T, C]) Look(ctx context.Context, o *kind.Object[S, T]) (View, error) {
 	view, err := Look(ctx, o.Job.Store, o.ID, o.Job.Now)
-	if err == nil && view.isAhead() {
+	if err == nil && view.IsAhead() {
 		return view, errRestored
 	}
 	return view, asStepError(err)

@@ -44,15 +44,15 @@ func (h *Hub) Sync(ctx context.Context, key string, in protocol.Sync) (*protocol
 	if err := h.record(ctx, own, key, in); err != nil {
 		return nil, err
 	}
-	if in.Report.Received == r.generation() || !r.descendsFrom(in.Report.Received) {
+	if in.Report.Received == r.Generation() || !r.descendsFrom(in.Report.Received) {
 		return nil, nil
 	}
 	// A member that has missed the lost changes would revert them once it leads.
-	if view, err := Look(ctx, h.store, in.Group, h.clock.Now()); err != nil || view.isAhead() {
+	if view, err := Look(ctx, h.store, in.Group, h.clock.Now()); err != nil || view.IsAhead() {
 		return nil, err
 	}
 	var d dossier
-	if err := h.unseal(ctx, recordGroup, in.Group, &d); err != nil || d.generation() != r.generation() { // The seat may have a new VM.
+	if err := h.unseal(ctx, recordGroup, in.Group, &d); err != nil || d.Generation() != r.Generation() { // The seat may have a new VM.
 		return nil, err
 	}
 	return d.documentOf(in.Group, own), nil
@@ -89,7 +89,7 @@ func (d dossier) documentOf(group string, own seat) *protocol.Document {
 	pair := d.Certificates[own.Name]
 	document := &protocol.Document{
 		Version:      protocol.Version,
-		Generation:   d.generation(),
+		Generation:   d.Generation(),
 		Group:        group,
 		Service:      d.Service,
 		Member:       own.Name,
@@ -127,7 +127,7 @@ var word = regexp.MustCompile(`^[a-z][a-z0-9_-]{0,62}$`)
 
 // cleaned bounds a report, and takes its log out.
 func cleaned(r protocol.Report) (_ protocol.Report, log []string) {
-	const maxConditions, maxMetrics, maxStatusBytes = 8, 32, 32 << 10
+	const maxConditions, maxMetrics, maxStatusBytes = 8, 32, 160 << 10
 	for _, line := range r.Log[max(len(r.Log)-protocol.MaxLogLines, 0):] {
 		log = append(log, Printable(line))
 	}

@@ -70,7 +70,7 @@ func (g Group[S, T, C]) chooseNamed(ctx context.Context, o *kind.Object[S, T]) e
 	if err != nil {
 		return err
 	}
-	to, err := g.shapeOf(ctx, o.Job.Store, state, state.Proven.Image, string(state.Proven.Flavor))
+	to, err := g.ShapeOf(ctx, o.Job.Store, state, state.Proven.Image, string(state.Proven.Flavor))
 	switch m := view.Member(args.Member); {
 	case err != nil:
 		return err
@@ -93,7 +93,7 @@ func (v View) hasCopyBeside(m Member) bool { return v.Leader().Name != "" && v.L
 
 func (g Group[S, T, C]) planUpgrade(ctx context.Context, o *kind.Object[S, T]) error {
 	_, state := g.Of(o)
-	to, err := g.shapeOf(ctx, o.Job.Store, state, "", string(state.Proven.Flavor))
+	to, err := g.ShapeOf(ctx, o.Job.Store, state, "", string(state.Proven.Flavor))
 	if err == nil {
 		state.Wanted, state.TriedImage = to, to.Image
 	}

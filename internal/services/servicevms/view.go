@@ -64,7 +64,7 @@ func Look(ctx context.Context, store persistence.Store, group string, now time.T
 			Report: c.Report, Name: s.Name, Address: s.address(), ReportedAt: c.At, vm: vm, movedAt: c.MovedAt,
 		})
 	}
-	if view.isAhead() {
+	if view.IsAhead() {
 		if _, latest, err := read[roster](ctx, store, recordGroup, group); err == nil && latest != version { // It has just changed.
 			return Look(ctx, store, group, now)
 		}
@@ -151,10 +151,10 @@ func (v View) Leader() (leader Member) {
 }
 
 // HasApplied reports whether a member has the newest document in force.
-func (v View) HasApplied(m Member) bool { return m.Applied == v.generation() }
+func (v View) HasApplied(m Member) bool { return m.Applied == v.Generation() }
 
-// isAhead reports whether a member has a document that the store has lost in a restore.
-func (v View) isAhead() bool {
+// IsAhead reports whether a member has a document that the store has lost in a restore.
+func (v View) IsAhead() bool {
 	return slices.ContainsFunc(v.Members, func(m Member) bool { return !v.descendsFrom(m.Received) })
 }
 

@@ -1,0 +1,69 @@
+package servicevms
+
+import (
+	"cmp"
+	"context"
+	"crypto/hkdf"
+	"crypto/sha256"
+	"encoding/hex"
+	"fmt"
+
+	"github.com/lotuscloud/hcp/internal/engine/kind"
+	"github.com/lotuscloud/hcp/internal/providers/backend"
+	"github.com/lotuscloud/hcp/internal/services/buckets"
+	"github.com/lotuscloud/hcp/internal/services/buckets/objectstore"
+	"github.com/lotuscloud/hcp/internal/services/servicevms/protocol"
+)
+
+// The parts of an archive, which is a resource that has the backups of a group and outlives it.
+const SlotBucket, SlotWriteKey, SlotReadKey kind.Slot = "backups", "write-key", "read-key"
+
+// ArchiveParts returns the parts of an archive.
+func ArchiveParts(quotaGiB int64) []kind.Part {
+	return []kind.Part{
+		{Slot: SlotBucket, Kind: buckets.KindBucket, Body: kind.Body{"quota_gib": quotaGiB}},
+		{Slot: SlotWriteKey, Kind: buckets.KindKey, Body: kind.Body{"bucket": SlotBucket}},
+		{Slot: SlotReadKey, Kind: buckets.KindKey, Body: kind.Body{"bucket": SlotBucket, "read_only": true}},
+	}
+}
+
+// FirstArchive returns the request for the archive of a new group. Its name is unique also if the create is retried.
+func (s *State) FirstArchive(kindName, groupName string, body kind.Body) []kind.Child {
+	suffix := fmt.Sprintf("%.3x", sha256.Sum256([]byte(s.CA)))
+	body["name"] = fmt.Sprintf("%.40s-%s", groupName, suffix)
+	return []kind.Child{{Slot: "archive-" + suffix, Kind: kindName, Body: body}}
+}
+
+// Repository is the access to an archive.
+type Repository struct{ Bucket, Region, AccessKey, SecretKey, Passphrase string }
+
+// RepositoryOf returns the access to an archive with one of its keys. The passphrase follows from the installation's key
+// and the bucket's name, so a store that is older than the archive still has all that it takes.
+func RepositoryOf[S, T any](ctx context.Context, providers *backend.Registry, a kind.Object[S, T], key kind.Slot,
+) (Repository, *protocol.ObjectStore, error) {
+	bucket, bucketErr := kind.Get[buckets.Spec, buckets.Status](ctx, providers.Store, a.Project.System(),
+		buckets.KindBucket, a.PartID(SlotBucket))
+	store, storeErr := objectStore(ctx, providers)
+	seed, err := providers.Seed(ctx)
+	if err := cmp.Or(bucketErr, storeErr, err); err != nil {
+		return Repository{}, nil, err
+	}
+	passphrase, err := hkdf.Key(sha256.New, seed, nil, a.Kind+" "+bucket.Status.BucketName, sha256.Size)
+	return Repository{
+		Bucket:     bucket.Status.BucketName,
+		Region:     "default",
+		AccessKey:  objectstore.AccessKeyID(a.PartID(key)),
+		SecretKey:  objectstore.SecretAccessKey(seed, a.PartID(key)).Reveal(),
+		Passphrase: hex.EncodeToString(passphrase),
+	}, store, err
+}
+
+func objectStore(ctx context.Context, providers *backend.Registry) (*protocol.ObjectStore, error) {
+	provider, _, err := backend.Find(ctx, providers.Store, objectstore.Service)
+	if err != nil {
+		return nil, err
+	}
+	credentials, credentialsErr := providers.Credentials(ctx, provider.ID)
+	endpoint, err := objectstore.PublicEndpoint(provider.Endpoint, provider.Options)
+	return &protocol.ObjectStore{Endpoint: endpoint, CA: credentials["ca"].Reveal()}, cmp.Or(credentialsErr, err)
+}
