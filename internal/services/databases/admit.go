@@ -112,7 +112,8 @@ func prepareRestore(ctx context.Context, d *Database, env kind.Env) error {
 	case at.After(env.Now), at.Before(parseTime(has.RestorableFrom)):
 		return hcp.InvalidField("/restore_time", "out_of_range", "the archive can restore from "+has.RestorableFrom+" to "+has.RestorableUntil)
 	case at.After(parseTime(has.RestorableUntil)): // The archive may have more than HCP has heard of.
-		d.Warn("the archive is only known to reach %s, and the restore fails unless it reaches restore_time", has.RestorableUntil)
+		d.Warn("the archive is only known to reach %s, and the restore fails unless it reaches restore_time",
+			cmp.Or(has.RestorableUntil, "its last base backup"))
 	}
 	d.Status.Private.Source = source.ID
 	env.ConnectUntilCreated(source.ID)

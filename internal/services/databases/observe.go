@@ -85,7 +85,7 @@ func phaseOf(d Database) string {
 		return string(d.State)
 	case verb == "switchover", down.Reason == servicevms.ReasonFailingOver:
 		return "failing-over"
-	case down.Type != "", d.ObservedGeneration == 0, d.State == hcp.ResourceError && d.HasFailedDelete():
+	case down.Type != "", d.ObservedGeneration == 0, d.State == hcp.ResourceError && !d.HasFailedUpdate():
 		return "unavailable"
 	case verb == "backup", verb == "verify", verb == "" && d.Status.Private.IsBackingUp:
 		return "backing-up"
