@@ -8,6 +8,7 @@ import (
 	bucketscommands "github.com/lotuscloud/hcp/internal/services/buckets/commands"
 	databasescommands "github.com/lotuscloud/hcp/internal/services/databases/commands"
 	dnszonescommands "github.com/lotuscloud/hcp/internal/services/dnszones/commands"
+	kubernetescommands "github.com/lotuscloud/hcp/internal/services/kubernetes/commands"
 	meteringcommands "github.com/lotuscloud/hcp/internal/services/metering/commands"
 	networkingcommands "github.com/lotuscloud/hcp/internal/services/networking/commands"
 	subscriptionscommands "github.com/lotuscloud/hcp/internal/services/subscriptions/commands"
@@ -21,6 +22,7 @@ func services() []command.Service {
 		networkingcommands.Service().Registered("Networking", "vpc", "subnet", "security-group", "security-group-rule", "load-balancer", "virtual-ip", "floating-ip", "route", "vpc-peering", "private-zone", "private-record"),
 		dnszonescommands.Service().Registered("DNS", "dns-zone", "dns-record"),
 		bucketscommands.Service().Registered("Object storage", "bucket", "storage-key"),
+		kubernetescommands.Service().Registered("Kubernetes", "k8s-addon", "k8s-cluster", "node-pool", "k8s-archive"),
 		databasescommands.Service().Registered("Databases", "database", "database-user", "logical-database", "database-archive"),
 		command.Service{}.Registered("Managed services", "managed-service"),
 		subscriptionscommands.Service().Registered("Notifications", "subscription"),

@@ -163,3 +163,67 @@ func (p *Project) LogicalDatabases() Resources[v1.LogicalDatabase, v1.CreateLogi
 func (p *Project) DatabaseArchives() Resources[v1.DatabaseArchive, v1.CreateDatabaseArchive, v1.UpdateDatabaseArchive] {
 	return ResourcesOf[v1.DatabaseArchive, v1.CreateDatabaseArchive, v1.UpdateDatabaseArchive](p, "database-archives")
 }
+
+// K8sAddons returns the client for the resources of the kind k8s-addon.
+func (o *Ops) K8sAddons() Resources[v1.K8sAddon, v1.CreateK8sAddon, v1.UpdateK8sAddon] {
+	return ResourcesOf[v1.K8sAddon, v1.CreateK8sAddon, v1.UpdateK8sAddon](o.AsProject(), "k8s-addons")
+}
+
+// K8sAddons returns the client for the project's resources of the kind k8s-addon. It can only list and get.
+func (p *Project) K8sAddons() Resources[v1.K8sAddon, v1.CreateK8sAddon, v1.UpdateK8sAddon] {
+	return ResourcesOf[v1.K8sAddon, v1.CreateK8sAddon, v1.UpdateK8sAddon](p, "k8s-addons")
+}
+
+// K8sClusters returns the client for the project's resources of the kind k8s-cluster.
+func (p *Project) K8sClusters() Resources[v1.K8sCluster, v1.CreateK8sCluster, v1.UpdateK8sCluster] {
+	return ResourcesOf[v1.K8sCluster, v1.CreateK8sCluster, v1.UpdateK8sCluster](p, "k8s-clusters")
+}
+
+// RestoreK8sCluster runs the verb restore. Replace all Kubernetes objects with those of a backup.
+func (p *Project) RestoreK8sCluster(
+	ctx context.Context, ref string, args v1.K8sClusterRestore, opts ...CallOption,
+) (Result[v1.K8sCluster], error) {
+	return p.K8sClusters().DoWith(ctx, ref, "restore", args, opts...)
+}
+
+// ReplaceK8sCluster runs the verb replace. Give a member a new VM.
+func (p *Project) ReplaceK8sCluster(
+	ctx context.Context, ref string, args v1.K8sClusterReplace, opts ...CallOption,
+) (Result[v1.K8sCluster], error) {
+	return p.K8sClusters().DoWith(ctx, ref, "replace", args, opts...)
+}
+
+// K8sClusterCredentials requests the read credentials. Get a client certificate for five minutes, with the access of your project role.
+func (p *Project) K8sClusterCredentials(ctx context.Context, ref string) (result v1.K8sClusterCredentials, err error) {
+	err = p.K8sClusters().Read(ctx, ref, "credentials", &result)
+	return result, err
+}
+
+// K8sClusterResources requests the read resources. List the load balancers and volumes of a K8s cluster.
+func (p *Project) K8sClusterResources(ctx context.Context, ref string) (result v1.K8sClusterResources, err error) {
+	err = p.K8sClusters().Read(ctx, ref, "resources", &result)
+	return result, err
+}
+
+// K8sClusterLogs requests the read logs. Show the last log lines of a K8s cluster's control plane.
+func (p *Project) K8sClusterLogs(ctx context.Context, ref string) (result v1.K8sClusterLogs, err error) {
+	err = p.K8sClusters().Read(ctx, ref, "logs", &result)
+	return result, err
+}
+
+// NodePools returns the client for the project's resources of the kind node-pool.
+func (p *Project) NodePools() Resources[v1.NodePool, v1.CreateNodePool, v1.UpdateNodePool] {
+	return ResourcesOf[v1.NodePool, v1.CreateNodePool, v1.UpdateNodePool](p, "node-pools")
+}
+
+// ReplaceNodePool runs the verb replace. Replace a node, after draining it if it is ready.
+func (p *Project) ReplaceNodePool(
+	ctx context.Context, ref string, args v1.NodePoolReplace, opts ...CallOption,
+) (Result[v1.NodePool], error) {
+	return p.NodePools().DoWith(ctx, ref, "replace", args, opts...)
+}
+
+// K8sArchives returns the client for the project's resources of the kind k8s-archive.
+func (p *Project) K8sArchives() Resources[v1.K8sArchive, v1.CreateK8sArchive, v1.UpdateK8sArchive] {
+	return ResourcesOf[v1.K8sArchive, v1.CreateK8sArchive, v1.UpdateK8sArchive](p, "k8s-archives")
+}

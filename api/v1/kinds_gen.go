@@ -951,7 +951,7 @@ type UpdateBackupSchedule struct {
 // ManagedService is a managed service. A managed service lets tenants create resources that run on service VMs, such as databases.
 type ManagedService struct {
 	hcp.ResourceView
-	// The service that the image was built for. It is one of postgres.
+	// The service that the image was built for. It is one of postgres, kubernetes.
 	Engine string `json:"engine"`
 	// The name of the image. Members move to a new version of it in their maintenance window.
 	Image string `json:"image"`
@@ -968,7 +968,7 @@ type CreateManagedService struct {
 	Name        string            `json:"name"`
 	Description string            `json:"description,omitempty"`
 	Labels      map[string]string `json:"labels,omitempty"`
-	// The service that the image was built for. It is one of postgres.
+	// The service that the image was built for. It is one of postgres, kubernetes.
 	Engine string `json:"engine"`
 	// The name of the image. Members move to a new version of it in their maintenance window.
 	Image string `json:"image"`
@@ -1325,6 +1325,416 @@ type DatabaseArchiveBackups struct {
 	Label string `json:"label,omitempty"`
 	// When it finished.
 	FinishedAt string `json:"finished_at,omitempty"`
+	// Its size.
+	Bytes int64 `json:"bytes,omitempty"`
+}
+
+// K8sAddon is a K8s addon. A K8s addon is a Helm chart that tenants can enable in their clusters.
+type K8sAddon struct {
+	hcp.ResourceView
+	// The name of a chart in the repository, or else an oci:// reference or the URL of a packaged chart.
+	Chart string `json:"chart"`
+	// The URL of a Helm repository. A cluster reaches it from its own subnet.
+	Repository string `json:"repository,omitempty"`
+	// The version of the chart. A cluster gets any change of an add-on with its next update.
+	Version string `json:"version"`
+	// Reach an OCI registry without TLS.
+	PlainHTTP bool `json:"plain_http,omitempty"`
+	// The namespace to install it in. Defaults to kube-system.
+	Namespace string `json:"namespace,omitempty"`
+	// The chart's values in YAML. All tenants can read them.
+	Values string `json:"values,omitempty"`
+	// The releases of other add-ons that a cluster must have too, and that are installed first.
+	Requires []string `json:"requires,omitempty"`
+	// A cluster reports NetworkPolicy as enforced while this add-on is ready.
+	EnforcesNetworkPolicy bool `json:"enforces_network_policy,omitempty"`
+	// The name of its Helm release, which is the add-on's first name.
+	Release string `json:"release,omitempty"`
+}
+
+// CreateK8sAddon is the request to create a K8s addon.
+type CreateK8sAddon struct {
+	Name        string            `json:"name"`
+	Description string            `json:"description,omitempty"`
+	Labels      map[string]string `json:"labels,omitempty"`
+	// The name of a chart in the repository, or else an oci:// reference or the URL of a packaged chart.
+	Chart string `json:"chart"`
+	// The URL of a Helm repository. A cluster reaches it from its own subnet.
+	Repository string `json:"repository,omitempty"`
+	// The version of the chart. A cluster gets any change of an add-on with its next update.
+	Version string `json:"version"`
+	// Reach an OCI registry without TLS.
+	PlainHTTP bool `json:"plain_http,omitempty"`
+	// The namespace to install it in. Defaults to kube-system.
+	Namespace string `json:"namespace,omitempty"`
+	// The chart's values in YAML. All tenants can read them.
+	Values string `json:"values,omitempty"`
+	// The releases of other add-ons that a cluster must have too, and that are installed first.
+	Requires []string `json:"requires,omitempty"`
+	// A cluster reports NetworkPolicy as enforced while this add-on is ready.
+	EnforcesNetworkPolicy bool `json:"enforces_network_policy,omitempty"`
+}
+
+// UpdateK8sAddon is the request to update a K8s addon. Each field that is not nil replaces the stored one.
+type UpdateK8sAddon struct {
+	Name        *string            `json:"name,omitempty"`
+	Description *string            `json:"description,omitempty"`
+	Labels      *map[string]string `json:"labels,omitempty"`
+	// The name of a chart in the repository, or else an oci:// reference or the URL of a packaged chart.
+	Chart *string `json:"chart,omitempty"`
+	// The URL of a Helm repository. A cluster reaches it from its own subnet.
+	Repository *string `json:"repository,omitempty"`
+	// The version of the chart. A cluster gets any change of an add-on with its next update.
+	Version *string `json:"version,omitempty"`
+	// Reach an OCI registry without TLS.
+	PlainHTTP *bool `json:"plain_http,omitempty"`
+	// The chart's values in YAML. All tenants can read them.
+	Values *string `json:"values,omitempty"`
+	// The releases of other add-ons that a cluster must have too, and that are installed first.
+	Requires *[]string `json:"requires,omitempty"`
+	// A cluster reports NetworkPolicy as enforced while this add-on is ready.
+	EnforcesNetworkPolicy *bool `json:"enforces_network_policy,omitempty"`
+}
+
+// K8sCluster is a K8s cluster. A K8s cluster is a Kubernetes control plane that HCP runs, upgrades and backs up. Node pools run its pods.
+type K8sCluster struct {
+	hcp.ResourceView
+	// The subnet of its control plane, nodes and load balancers.
+	Subnet string `json:"subnet"`
+	// The flavor of each member of the control plane. A change replaces them one at a time.
+	Flavor string `json:"flavor"`
+	// The size of the control plane: 1, or 3 for automatic failover. Defaults to 3.
+	Members int64 `json:"members,omitempty"`
+	// The minor version, such as 1.34. Raising it by one upgrades the cluster. If omitted, a new cluster gets the newest and keeps it.
+	Version string `json:"version,omitempty"`
+	// The IPv4 range of pods, of which each node takes a /24. Defaults to 10.244.0.0/16.
+	PodCIDR string `json:"pod_cidr,omitempty"`
+	// The IPv4 range of Services. Defaults to 10.96.0.0/16.
+	ServiceCIDR string `json:"service_cidr,omitempty"`
+	// The IPv4 ranges that may connect to the API server, besides the subnet and the pods.
+	AllowedCIDRs []string `json:"allowed_cidrs,omitempty"`
+	// Give the API server a floating IP, to which only allowed_cidrs may connect.
+	Public bool `json:"public,omitempty"`
+	// Further DNS names and IP addresses for the API server's certificate.
+	APINames []string `json:"api_names,omitempty"`
+	// The URL of a registry that nodes try first for every image. A change replaces them.
+	RegistryMirror string `json:"registry_mirror,omitempty"`
+	// The add-ons to install. Removing one uninstalls it.
+	Addons []string `json:"addons,omitempty"`
+	// The start, in UTC, of the four hours a week in which a move to a new image may begin. Defaults to sun:03:00.
+	MaintenanceWindow string `json:"maintenance_window,omitempty"`
+	// Create it without an archive, and do not report that as a fault.
+	NoBackups bool `json:"no_backups,omitempty"`
+	// How many days the backups of etcd are kept. Defaults to 7.
+	BackupRetentionDays int64 `json:"backup_retention_days,omitempty"`
+	// When it is deleted, also delete the volumes that were created for its claims, whatever their reclaim policy.
+	DeleteVolumes bool `json:"delete_volumes,omitempty"`
+	// While true, requests to delete it or its archive are rejected.
+	DeletionProtection bool `json:"deletion_protection,omitempty"`
+	// The URL of the API server.
+	Endpoint string `json:"endpoint,omitempty"`
+	// The URL of the API server at its floating IP.
+	PublicEndpoint string `json:"public_endpoint,omitempty"`
+	// The certificate with which clients verify the API server, in PEM.
+	CaCertificate string `json:"ca_certificate,omitempty"`
+	// The version of the API server.
+	CurrentVersion string `json:"current_version,omitempty"`
+	// The health of each member of the control plane.
+	MemberStatus []K8sClusterMemberStatus `json:"member_status,omitempty"`
+	// The size of all its node pools.
+	Nodes int64 `json:"nodes,omitempty"`
+	// Whether NetworkPolicy objects have any effect, which takes an add-on. It is one of enforced, not-enforced.
+	NetworkPolicy string `json:"network_policy,omitempty"`
+	// The ID of the archive that has its backups.
+	Archive string `json:"archive,omitempty"`
+	// When the last backup of etcd was taken.
+	LastBackupAt string `json:"last_backup_at,omitempty"`
+}
+
+// CreateK8sCluster is the request to create a K8s cluster.
+type CreateK8sCluster struct {
+	Name        string            `json:"name"`
+	Description string            `json:"description,omitempty"`
+	Labels      map[string]string `json:"labels,omitempty"`
+	// The subnet of its control plane, nodes and load balancers.
+	Subnet string `json:"subnet"`
+	// The flavor of each member of the control plane. A change replaces them one at a time.
+	Flavor string `json:"flavor"`
+	// The size of the control plane: 1, or 3 for automatic failover. Defaults to 3.
+	Members int64 `json:"members,omitempty"`
+	// The minor version, such as 1.34. Raising it by one upgrades the cluster. If omitted, a new cluster gets the newest and keeps it.
+	Version string `json:"version,omitempty"`
+	// The IPv4 range of pods, of which each node takes a /24. Defaults to 10.244.0.0/16.
+	PodCIDR string `json:"pod_cidr,omitempty"`
+	// The IPv4 range of Services. Defaults to 10.96.0.0/16.
+	ServiceCIDR string `json:"service_cidr,omitempty"`
+	// The IPv4 ranges that may connect to the API server, besides the subnet and the pods.
+	AllowedCIDRs []string `json:"allowed_cidrs,omitempty"`
+	// Give the API server a floating IP, to which only allowed_cidrs may connect.
+	Public bool `json:"public,omitempty"`
+	// Further DNS names and IP addresses for the API server's certificate.
+	APINames []string `json:"api_names,omitempty"`
+	// The URL of a registry that nodes try first for every image. A change replaces them.
+	RegistryMirror string `json:"registry_mirror,omitempty"`
+	// The add-ons to install. Removing one uninstalls it.
+	Addons []string `json:"addons,omitempty"`
+	// The start, in UTC, of the four hours a week in which a move to a new image may begin. Defaults to sun:03:00.
+	MaintenanceWindow string `json:"maintenance_window,omitempty"`
+	// Create it without an archive, and do not report that as a fault.
+	NoBackups bool `json:"no_backups,omitempty"`
+	// How many days the backups of etcd are kept. Defaults to 7.
+	BackupRetentionDays int64 `json:"backup_retention_days,omitempty"`
+	// When it is deleted, also delete the volumes that were created for its claims, whatever their reclaim policy.
+	DeleteVolumes bool `json:"delete_volumes,omitempty"`
+	// While true, requests to delete it or its archive are rejected.
+	DeletionProtection bool `json:"deletion_protection,omitempty"`
+}
+
+// UpdateK8sCluster is the request to update a K8s cluster. Each field that is not nil replaces the stored one.
+type UpdateK8sCluster struct {
+	Name        *string            `json:"name,omitempty"`
+	Description *string            `json:"description,omitempty"`
+	Labels      *map[string]string `json:"labels,omitempty"`
+	// The flavor of each member of the control plane. A change replaces them one at a time.
+	Flavor *string `json:"flavor,omitempty"`
+	// The minor version, such as 1.34. Raising it by one upgrades the cluster. If omitted, a new cluster gets the newest and keeps it.
+	Version *string `json:"version,omitempty"`
+	// The IPv4 ranges that may connect to the API server, besides the subnet and the pods.
+	AllowedCIDRs *[]string `json:"allowed_cidrs,omitempty"`
+	// Give the API server a floating IP, to which only allowed_cidrs may connect.
+	Public *bool `json:"public,omitempty"`
+	// Further DNS names and IP addresses for the API server's certificate.
+	APINames *[]string `json:"api_names,omitempty"`
+	// The URL of a registry that nodes try first for every image. A change replaces them.
+	RegistryMirror *string `json:"registry_mirror,omitempty"`
+	// The add-ons to install. Removing one uninstalls it.
+	Addons *[]string `json:"addons,omitempty"`
+	// The start, in UTC, of the four hours a week in which a move to a new image may begin. Defaults to sun:03:00.
+	MaintenanceWindow *string `json:"maintenance_window,omitempty"`
+	// Create it without an archive, and do not report that as a fault.
+	NoBackups *bool `json:"no_backups,omitempty"`
+	// How many days the backups of etcd are kept. Defaults to 7.
+	BackupRetentionDays *int64 `json:"backup_retention_days,omitempty"`
+	// When it is deleted, also delete the volumes that were created for its claims, whatever their reclaim policy.
+	DeleteVolumes *bool `json:"delete_volumes,omitempty"`
+	// While true, requests to delete it or its archive are rejected.
+	DeletionProtection *bool `json:"deletion_protection,omitempty"`
+}
+
+// K8sClusterMemberStatus is an object in the field member_status of K8sCluster.
+type K8sClusterMemberStatus struct {
+	// The member's name.
+	Name string `json:"name,omitempty"`
+	// Its health. A silent member does not report, but may still serve. It is one of healthy, unhealthy, silent, lost.
+	Health string `json:"health,omitempty"`
+	// The version of its API server.
+	Version string `json:"version,omitempty"`
+	// Its own IP address, which changes when it is replaced.
+	Address string `json:"address,omitempty"`
+}
+
+// K8sClusterRestore has the arguments of the verb restore of a K8s cluster.
+type K8sClusterRestore struct {
+	// The name of a backup in the archive, or latest.
+	Backup string `json:"backup"`
+	// The name or ID of a K8s archive. Defaults to the cluster's own.
+	Archive string `json:"archive,omitempty"`
+}
+
+// K8sClusterReplace has the arguments of the verb replace of a K8s cluster.
+type K8sClusterReplace struct {
+	// The name of a member, such as m2.
+	Member string `json:"member"`
+	// Copy the data from the other members to an empty volume, and then delete the member's old one.
+	NewVolume bool `json:"new_volume,omitempty"`
+}
+
+// K8sClusterCredentials is the result of the read credentials of a K8s cluster.
+type K8sClusterCredentials struct {
+	// The caller's name in Kubernetes.
+	User string `json:"user,omitempty"`
+	// The group that follows from the caller's role.
+	Group string `json:"group,omitempty"`
+	// The certificate, in PEM.
+	ClientCertificate string `json:"client_certificate,omitempty"`
+	// Its private key, in PEM. HCP keeps no copy.
+	ClientKey string `json:"client_key,omitempty"`
+	// When the API server stops accepting it.
+	ExpiresAt string `json:"expires_at,omitempty"`
+}
+
+// K8sClusterResources is the result of the read resources of a K8s cluster.
+type K8sClusterResources struct {
+	// The load balancers and volumes.
+	Resources []K8sClusterResourcesResources `json:"resources,omitempty"`
+}
+
+// K8sClusterResourcesResources is an object in the field resources of K8sClusterResources.
+type K8sClusterResourcesResources struct {
+	// Its kind.
+	Kind string `json:"kind,omitempty"`
+	// Its name.
+	Name string `json:"name,omitempty"`
+	// Its ID.
+	ID string `json:"id,omitempty"`
+	// Its description, which names the Service or the claim that it was created for.
+	For string `json:"for,omitempty"`
+	// What becomes of it if the cluster is deleted. It is one of deleted, kept.
+	OnDelete string `json:"on_delete,omitempty"`
+}
+
+// K8sClusterLogs is the result of the read logs of a K8s cluster.
+type K8sClusterLogs struct {
+	// The last 100 lines of each member, as of its last report.
+	Logs []K8sClusterLogsLogs `json:"logs,omitempty"`
+}
+
+// K8sClusterLogsLogs is an object in the field logs of K8sClusterLogs.
+type K8sClusterLogsLogs struct {
+	// The member's name.
+	Member string `json:"member,omitempty"`
+	// The line.
+	Text string `json:"text,omitempty"`
+}
+
+// NodePool is a node pool. A node pool is a set of equal VMs that run the pods of a K8s cluster.
+type NodePool struct {
+	hcp.ResourceView
+	// The K8s cluster that its nodes join.
+	Cluster string `json:"cluster"`
+	// The flavor of each node. A change replaces them.
+	Flavor string `json:"flavor"`
+	// The number of nodes, which can be 0. With max, it applies only when it is set or changed.
+	Count int64 `json:"count"`
+	// The fewest nodes that autoscaling leaves.
+	Min int64 `json:"min,omitempty"`
+	// The most nodes that autoscaling creates. Setting it turns autoscaling on.
+	Max int64 `json:"max,omitempty"`
+	// The size of each node's disk in GiB, if that of the flavor is too small. A change replaces them.
+	DiskGiB int64 `json:"disk_gib,omitempty"`
+	// How many nodes are replaced at a time, each after its successor is ready. Defaults to 1.
+	MaxSurge int64 `json:"max_surge,omitempty"`
+	// The Kubernetes labels of each node, at most 32.
+	NodeLabels map[string]string `json:"node_labels,omitempty"`
+	// The taints of each node, as KEY=VALUE:EFFECT or KEY:EFFECT.
+	Taints []string `json:"taints,omitempty"`
+	// The number of nodes that it has been scaled to.
+	Size int64 `json:"size,omitempty"`
+	// The number of nodes that Kubernetes reports as ready.
+	Ready int64 `json:"ready,omitempty"`
+	// Its nodes.
+	Nodes []NodePoolNodes `json:"nodes,omitempty"`
+}
+
+// CreateNodePool is the request to create a node pool.
+type CreateNodePool struct {
+	Name        string            `json:"name"`
+	Description string            `json:"description,omitempty"`
+	Labels      map[string]string `json:"labels,omitempty"`
+	// The K8s cluster that its nodes join.
+	Cluster string `json:"cluster"`
+	// The flavor of each node. A change replaces them.
+	Flavor string `json:"flavor"`
+	// The number of nodes, which can be 0. With max, it applies only when it is set or changed.
+	Count int64 `json:"count"`
+	// The fewest nodes that autoscaling leaves.
+	Min int64 `json:"min,omitempty"`
+	// The most nodes that autoscaling creates. Setting it turns autoscaling on.
+	Max int64 `json:"max,omitempty"`
+	// The size of each node's disk in GiB, if that of the flavor is too small. A change replaces them.
+	DiskGiB int64 `json:"disk_gib,omitempty"`
+	// How many nodes are replaced at a time, each after its successor is ready. Defaults to 1.
+	MaxSurge int64 `json:"max_surge,omitempty"`
+	// The Kubernetes labels of each node, at most 32.
+	NodeLabels map[string]string `json:"node_labels,omitempty"`
+	// The taints of each node, as KEY=VALUE:EFFECT or KEY:EFFECT.
+	Taints []string `json:"taints,omitempty"`
+}
+
+// UpdateNodePool is the request to update a node pool. Each field that is not nil replaces the stored one.
+type UpdateNodePool struct {
+	Name        *string            `json:"name,omitempty"`
+	Description *string            `json:"description,omitempty"`
+	Labels      *map[string]string `json:"labels,omitempty"`
+	// The flavor of each node. A change replaces them.
+	Flavor *string `json:"flavor,omitempty"`
+	// The number of nodes, which can be 0. With max, it applies only when it is set or changed.
+	Count *int64 `json:"count,omitempty"`
+	// The fewest nodes that autoscaling leaves.
+	Min *int64 `json:"min,omitempty"`
+	// The most nodes that autoscaling creates. Setting it turns autoscaling on.
+	Max *int64 `json:"max,omitempty"`
+	// The size of each node's disk in GiB, if that of the flavor is too small. A change replaces them.
+	DiskGiB *int64 `json:"disk_gib,omitempty"`
+	// How many nodes are replaced at a time, each after its successor is ready. Defaults to 1.
+	MaxSurge *int64 `json:"max_surge,omitempty"`
+	// The Kubernetes labels of each node, at most 32.
+	NodeLabels *map[string]string `json:"node_labels,omitempty"`
+	// The taints of each node, as KEY=VALUE:EFFECT or KEY:EFFECT.
+	Taints *[]string `json:"taints,omitempty"`
+}
+
+// NodePoolNodes is an object in the field nodes of NodePool.
+type NodePoolNodes struct {
+	// The name of the node and of its VM.
+	Name string `json:"name,omitempty"`
+	// Its state in Kubernetes. It is one of ready, not-ready, unknown.
+	State string `json:"state,omitempty"`
+	// The version of its kubelet.
+	Version string `json:"version,omitempty"`
+}
+
+// NodePoolReplace has the arguments of the verb replace of a node pool.
+type NodePoolReplace struct {
+	// The name of a node, or oldest.
+	Node string `json:"node"`
+}
+
+// K8sArchive is a K8s archive. A K8s archive has the etcd backups of a cluster, and outlives it. HCP creates one with each cluster.
+type K8sArchive struct {
+	hcp.ResourceView
+	// The cluster that it backs up. An earlier archive of that keeps what it has, and gets nothing more.
+	Cluster string `json:"cluster"`
+	// How much it can hold, in GiB. Defaults to 10.
+	QuotaGiB int64 `json:"quota_gib,omitempty"`
+	// While true, delete requests are rejected, also with force.
+	DeletionProtection bool `json:"deletion_protection,omitempty"`
+	// Its backups, oldest first.
+	Backups []K8sArchiveBackups `json:"backups,omitempty"`
+}
+
+// CreateK8sArchive is the request to create a K8s archive.
+type CreateK8sArchive struct {
+	Name        string            `json:"name"`
+	Description string            `json:"description,omitempty"`
+	Labels      map[string]string `json:"labels,omitempty"`
+	// The cluster that it backs up. An earlier archive of that keeps what it has, and gets nothing more.
+	Cluster string `json:"cluster"`
+	// How much it can hold, in GiB. Defaults to 10.
+	QuotaGiB int64 `json:"quota_gib,omitempty"`
+	// While true, delete requests are rejected, also with force.
+	DeletionProtection bool `json:"deletion_protection,omitempty"`
+}
+
+// UpdateK8sArchive is the request to update a K8s archive. Each field that is not nil replaces the stored one.
+type UpdateK8sArchive struct {
+	Name        *string            `json:"name,omitempty"`
+	Description *string            `json:"description,omitempty"`
+	Labels      *map[string]string `json:"labels,omitempty"`
+	// How much it can hold, in GiB. Defaults to 10.
+	QuotaGiB *int64 `json:"quota_gib,omitempty"`
+	// While true, delete requests are rejected, also with force.
+	DeletionProtection *bool `json:"deletion_protection,omitempty"`
+}
+
+// K8sArchiveBackups is an object in the field backups of K8sArchive.
+type K8sArchiveBackups struct {
+	// Its name in a restore.
+	Name string `json:"name,omitempty"`
+	// The version of Kubernetes that wrote it.
+	Version string `json:"version,omitempty"`
+	// When it was taken.
+	TakenAt string `json:"taken_at,omitempty"`
 	// Its size.
 	Bytes int64 `json:"bytes,omitempty"`
 }

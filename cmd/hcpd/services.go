@@ -8,6 +8,7 @@ import (
 	bucketsserver "github.com/lotuscloud/hcp/internal/services/buckets/server"
 	databasesserver "github.com/lotuscloud/hcp/internal/services/databases/server"
 	dnszonesserver "github.com/lotuscloud/hcp/internal/services/dnszones/server"
+	kubernetesserver "github.com/lotuscloud/hcp/internal/services/kubernetes/server"
 	meteringserver "github.com/lotuscloud/hcp/internal/services/metering/server"
 	networkingserver "github.com/lotuscloud/hcp/internal/services/networking/server"
 	servicevmsserver "github.com/lotuscloud/hcp/internal/services/servicevms/server"
@@ -23,6 +24,7 @@ func serviceServers() []service.Service {
 		backupsserver.Service(),
 		servicevmsserver.Service(),
 		databasesserver.Service(),
+		kubernetesserver.Service(),
 		meteringserver.Service(),
 	}
 }

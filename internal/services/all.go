@@ -16,6 +16,7 @@ import (
 	"github.com/lotuscloud/hcp/internal/services/databases"
 	"github.com/lotuscloud/hcp/internal/services/dnszones"
 	"github.com/lotuscloud/hcp/internal/services/dnszones/dns"
+	"github.com/lotuscloud/hcp/internal/services/kubernetes"
 	metering "github.com/lotuscloud/hcp/internal/services/metering/settings"
 	"github.com/lotuscloud/hcp/internal/services/networking"
 	"github.com/lotuscloud/hcp/internal/services/networking/network"
@@ -71,6 +72,7 @@ func List() []Registration {
 			HelpOrder: 56,
 		},
 		{Folder: "databases", Title: "Databases", Kinds: databases.Kinds(), HelpOrder: 55},
+		{Folder: "kubernetes", Title: "Kubernetes", Kinds: kubernetes.Kinds(), HelpOrder: 54},
 		{Folder: "metering", Title: "Metering", Settings: metering.All(), HelpOrder: 70},
 	}
 }

@@ -11,16 +11,18 @@ import (
 	"github.com/lotuscloud/hcp/internal/providers/backend"
 	"github.com/lotuscloud/hcp/internal/services"
 	"github.com/lotuscloud/hcp/internal/services/databases"
+	"github.com/lotuscloud/hcp/internal/services/kubernetes"
 	"github.com/lotuscloud/hcp/internal/services/servicevms"
 )
 
-func withSimulatedDatabases(w *kindtest.World) {
+func withSimulatedServices(w *kindtest.World) {
 	kindtest.WithHypervisor(w)
 	enabled := servicevms.SimulateIn("local")
 	w.Put(enabled.Kind, enabled.ID, struct{}{})
 	providers := &backend.Registry{Store: w.Store, Seed: auth.StorageKeySeed(w.Store, w.Sealer())}
 	kindtest.WithShared(servicevms.NewHub(w.Store, w.Sealer(), clock.Real()))(w)
 	kindtest.WithShared(databases.Service{Providers: providers})(w)
+	kindtest.WithShared(kubernetes.Service{Providers: providers})(w)
 }
 
 func TestDatabaseJobsRollBack(t *testing.T) {
@@ -34,14 +36,14 @@ func TestDatabaseJobsRollBack(t *testing.T) {
 			if k.Name == databases.KindDatabase {
 				updates = []body{{"flavor": "medium", "storage_gib": 2}}
 			}
-			kindtest.ProveRollback(t, services.All(), k.Name, nil, withSimulatedDatabases, kindtest.WithUpdates(updates...))
+			kindtest.ProveRollback(t, services.All(), k.Name, nil, withSimulatedServices, kindtest.WithUpdates(updates...))
 		})
 	}
 }
 
 func TestADatabaseIsRepaired(t *testing.T) {
 	t.Parallel()
-	w := kindtest.NewWorld(t, services.All(), withSimulatedDatabases)
+	w := kindtest.NewWorld(t, services.All(), withSimulatedServices)
 	run := func(kindName, verb, target string, b body) {
 		t.Helper()
 		answer, err := w.Submit(kindName, verb, target, b)

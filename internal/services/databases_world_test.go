@@ -44,7 +44,7 @@ type playedAgent struct {
 }
 
 func newDatabaseWorld(t *testing.T) *databaseWorld {
-	w := &databaseWorld{World: kindtest.NewWorld(t, services.All(), withSimulatedDatabases), t: t, leader: "m1"}
+	w := &databaseWorld{World: kindtest.NewWorld(t, services.All(), withSimulatedServices), t: t, leader: "m1"}
 	ticks, stop := clock.Real().NewTicker(100 * time.Millisecond)
 	t.Cleanup(stop)
 	w.ticks, w.agents = ticks, map[string]*playedAgent{}

@@ -9,6 +9,7 @@ import (
 	"github.com/lotuscloud/hcp/internal/services/buckets"
 	"github.com/lotuscloud/hcp/internal/services/databases"
 	"github.com/lotuscloud/hcp/internal/services/dnszones"
+	"github.com/lotuscloud/hcp/internal/services/kubernetes"
 	"github.com/lotuscloud/hcp/internal/services/networking"
 )
 
@@ -33,7 +34,7 @@ func proveJobs(t *testing.T, proof func(*testing.T, kind.Registry, string, kindt
 	for _, name := range []string{dnszones.KindZone, dnszones.KindRecord, buckets.KindBucket, buckets.KindKey} {
 		prove(services.All(), name)
 	}
-	for _, k := range databases.Kinds() { // TestDatabaseJobsRollBack has them.
+	for _, k := range append(databases.Kinds(), kubernetes.Kinds()...) { // They have tests of their own.
 		isProved[k.Name] = true
 	}
 	for _, k := range services.All() {

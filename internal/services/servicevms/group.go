@@ -110,10 +110,11 @@ func (m memberState) token(secret string) string {
 	return hashOf(fmt.Sprint(m.Name, " ", m.Revision, " ", secret))
 }
 
-func addressSlot(name string) kind.Slot { return kind.Slot(name + "-ip") }
+// AddressSlot returns the slot of a virtual IP.
+func AddressSlot(name string) kind.Slot { return kind.Slot(name + "-ip") }
 
 func (r Role[C]) isAddress(slot kind.Slot) bool {
-	return slices.ContainsFunc(r.VirtualIPs, func(name string) bool { return slot == addressSlot(name) })
+	return slices.ContainsFunc(r.VirtualIPs, func(name string) bool { return slot == AddressSlot(name) })
 }
 
 // member returns nil for a name that is no member's.
@@ -166,7 +167,7 @@ func (g Group[S, T, C]) Parts(o kind.Object[S, T]) (parts []kind.Part) {
 	}
 	for _, name := range g.VirtualIPs {
 		body := kind.Body{"subnet": spec.Subnet, "vms": vms}
-		parts = append(parts, kind.Part{Slot: addressSlot(name), Kind: networking.KindVirtualIP, Body: body})
+		parts = append(parts, kind.Part{Slot: AddressSlot(name), Kind: networking.KindVirtualIP, Body: body})
 	}
 	return parts
 }

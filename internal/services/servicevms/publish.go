@@ -80,7 +80,7 @@ func (g Group[S, T, C]) seats(ctx context.Context, o *kind.Object[S, T], before 
 	addresses := map[string]string{}
 	for _, name := range g.VirtualIPs {
 		ip, err := networking.Get[networking.VirtualIPSpec, networking.VirtualIPStatus](ctx, o.Job.Store, o.Project.System(),
-			networking.KindVirtualIP, o.PartID(addressSlot(name)))
+			networking.KindVirtualIP, o.PartID(AddressSlot(name)))
 		if err != nil {
 			return nil, err
 		}

@@ -150,6 +150,16 @@ func (v View) Leader() (leader Member) {
 	return leader
 }
 
+// DNSServers returns those of the tenant's subnet, as a member's VM has them.
+func (v View) DNSServers() []string {
+	for _, m := range v.Members {
+		if vm := m.vm.VM; vm != nil && len(vm.VM.NICs) > 0 {
+			return vm.VM.NICs[len(vm.VM.NICs)-1].DNS
+		}
+	}
+	return nil
+}
+
 // HasApplied reports whether a member has the newest document in force.
 func (v View) HasApplied(m Member) bool { return m.Applied == v.Generation() }
 

@@ -1,0 +1,81 @@
+package kubernetes
+
+import (
+	"cmp"
+	"context"
+	"slices"
+	"time"
+
+	"github.com/lotuscloud/hcp/domain/hcp"
+	"github.com/lotuscloud/hcp/internal/engine/kind"
+	"github.com/lotuscloud/hcp/internal/services/kubernetes/k8s"
+	"github.com/lotuscloud/hcp/internal/services/servicevms"
+)
+
+func reapplySteps() []step {
+	send := func(ctx context.Context, c *Cluster) error {
+		_, err := sendSpec(ctx, c)
+		return cmp.Or(err, role().Send(ctx, c.Job, c.ID, func(to *desired) { to.Config.Restore = nil })) // It may have ended long ago.
+	}
+	return []step{{Name: "check_members", Do: checkNothingIsLost}, {Name: "send_settings", Do: send}, group().Overrule(), configureStep()}
+}
+
+// checkNothingIsLost keeps a restored store from downgrading the cluster, and from removing its nodes, add-ons or backups.
+func checkNothingIsLost(ctx context.Context, c *Cluster) error {
+	view, lookErr := servicevms.Look(ctx, c.Job.Store, c.ID, c.Job.Now)
+	_, lostUntil, err := view.LostChanges(ctx, c.Job.Store)
+	if err := cmp.Or(lookErr, err); err != nil || lostUntil.IsZero() {
+		return err
+	}
+	has := statusOf(view.Leader())
+	if has.Cluster == nil {
+		return hcp.Errorf(hcp.CodeConflict, "members_down", "the API server is down, so HCP cannot tell what its settings would remove").
+			WithHint("wait until it serves, or restore its archive into a new cluster")
+	}
+	for _, m := range view.Members {
+		versions := c.Status.Private.Versions
+		versions[m.Name] = minorVersion(max(minorOf(versions[m.Name]), minorOf(cmp.Or(statusOf(m).Version, has.Version))))
+	}
+	return cmp.Or(checkKnown(ctx, c, *has.Cluster), checkBackups(ctx, c, view, lostUntil))
+}
+
+func checkKnown(ctx context.Context, c *Cluster, has k8s.Cluster) error {
+	addons, addonsErr := addonsOf(ctx, c.Job.Store, c.Spec.Addons)
+	known, err := readInventory(ctx, c.Job.Store, *c)
+	if err := cmp.Or(addonsErr, err); err != nil {
+		return err
+	}
+	unknown := func(reason, what, name, hint string) error {
+		return hcp.Errorf(hcp.CodeConflict, reason, "the cluster has the %s %s, which HCP does not know", what, servicevms.Printable(name)).
+			WithHint(hint + ", and run reapply again")
+	}
+	for name := range has.Addons {
+		if !slices.ContainsFunc(addons, func(a Addon) bool { return a.Status.Release == name }) {
+			return unknown("unknown_addon", "add-on", name, "add it to addons")
+		}
+	}
+	for name, n := range has.Nodes {
+		if _, isKnown := known.nodes[name]; !isKnown && n.IsReady {
+			return unknown("unknown_node", "node", name, "drain it with kubectl, have the operator remove its VM but not its volumes")
+		}
+	}
+	return nil
+}
+
+func checkBackups(ctx context.Context, c *Cluster, view servicevms.View, lostUntil time.Time) error {
+	var stored k8s.Repository
+	if id := view.Labels[archiveLabel]; id != "" {
+		a, err := kind.Get[ArchiveSpec, ArchiveStatus](ctx, c.Job.Store, c.Project, KindArchive, id)
+		if err != nil || a.CreatedAt.After(lostUntil) { // It has nothing that could expire.
+			return err
+		}
+		if stored, _, err = repositoryOf(ctx, c.Job, a, servicevms.SlotReadKey); err != nil {
+			return err
+		}
+	}
+	if has := statusOf(view.Leader()); has.Bucket != stored.Bucket || has.RetentionDays > c.Spec.BackupRetentionDays {
+		return hcp.Errorf(hcp.CodeConflict, "archive_changed", "the members use another archive or a longer retention than HCP shows").
+			WithHint("create a new K8s archive for the cluster, and run reapply again; the earlier ones keep their backups")
+	}
+	return nil
+}

@@ -1,0 +1,131 @@
+package kubernetes
+
+import (
+	"cmp"
+	"context"
+
+	"github.com/lotuscloud/hcp/domain/hcp"
+	"github.com/lotuscloud/hcp/internal/engine/kind"
+	"github.com/lotuscloud/hcp/internal/services/kubernetes/k8s"
+	"github.com/lotuscloud/hcp/internal/services/servicevms"
+)
+
+func needsArchive(c Cluster) error {
+	if c.Status.Archive == "" {
+		return errNoArchive
+	}
+	return nil
+}
+
+var errNoArchive = hcp.Errorf(hcp.CodeConflict, "no_archive", "the cluster has no archive").WithHint("run hcpctl k8s-archive create")
+
+func backUp(ctx context.Context, c *Cluster) error {
+	view, err := role().Change(ctx, c.Job, c.ID, func(to *desired) {
+		if to.Config.Backups != nil {
+			to.Config.Backups.Request = string(c.Job.ID)
+		}
+	})
+	switch {
+	case err != nil:
+		return err
+	case view.Labels[archiveLabel] == "":
+		return errNoArchive
+	}
+	return awaitResults(c.Job, view, "backup", string(c.Job.ID), 1)
+}
+
+// awaitResults returns nil once a number of members have reported the success of a task.
+func awaitResults(job *kind.Job, view servicevms.View, task, key string, needed int) error {
+	waiting := "no member has finished the " + task
+	for _, m := range view.Members {
+		switch failure, hasEnded := statusOf(m).Results[key]; {
+		case failure != "":
+			return hcp.Errorf(hcp.CodeConflict, task+"_failed", "member %s: %s", m.Name, servicevms.Printable(failure)).
+				WithHint("read the cluster's conditions and logs")
+		case hasEnded:
+			needed--
+		case !m.IsHeard():
+			waiting = "member " + m.Name + " does not report"
+		}
+	}
+	if needed <= 0 {
+		return nil
+	}
+	return cmp.Or(view.Await(job), view.Wait(job, waiting))
+}
+
+const latest = "latest"
+
+// RestoreArgs are the arguments of the verb restore.
+type RestoreArgs struct {
+	Backup  string `json:"backup" pattern:"^[A-Za-z0-9][A-Za-z0-9._-]*$" maxLength:"128" doc:"The name of a backup in the archive, or latest"`
+	Archive string `json:"archive,omitempty" maxLength:"256" doc:"The name or ID of a K8s archive. Defaults to the cluster's own"`
+}
+
+func restoreSteps() []step {
+	return []step{
+		{Name: "fetch_backup", Do: fetchBackup, Undo: withdrawRestore},
+		{Name: "back_up_present_state", Do: backUpIfPossible},
+		{Name: "replace_data", Do: replaceData, Irreversible: true, Overwrites: func(Cluster) bool { return true }},
+		{Name: "end_restore", Do: withdrawRestore, Irreversible: true},
+	}
+}
+
+func fetchBackup(ctx context.Context, c *Cluster) error {
+	args := kind.ArgsOf[RestoreArgs](*c)
+	if args.Archive = cmp.Or(args.Archive, c.Status.Archive); args.Archive == "" {
+		return errNoArchive
+	}
+	view, viewErr := group().Look(ctx, c)
+	a, err := kind.Get[ArchiveSpec, ArchiveStatus](ctx, c.Job.Store, c.Project, KindArchive, args.Archive)
+	if hcp.IsCode(err, hcp.CodeNotFound) {
+		err = hcp.NotFound("K8s archive")
+	}
+	if err := cmp.Or(viewErr, err); err != nil {
+		return err
+	}
+	if backups := backupsIn(a, view); args.Backup == latest && len(backups) > 0 {
+		args.Backup = backups[len(backups)-1].Name
+	}
+	repository, store, err := repositoryOf(ctx, c.Job, a, servicevms.SlotReadKey)
+	if err != nil {
+		return err
+	}
+	restore := k8s.Restore{ID: string(c.Job.ID), Repository: repository, Backup: args.Backup, RequestedAt: c.Job.Now}
+	view, err = role().Change(ctx, c.Job, c.ID, func(to *desired) {
+		if r := to.Config.Restore; r == nil || r.ID != restore.ID { // The latest backup may be another by now.
+			to.Config.Restore, to.ObjectStore = &restore, store
+		}
+	})
+	return cmp.Or(err, awaitResults(c.Job, view, "restore", restore.Phase(), c.Spec.Members))
+}
+
+// backUpIfPossible lets a restore be reverted. A cluster that is too broken for that needs the restore all the more.
+func backUpIfPossible(ctx context.Context, c *Cluster) error {
+	view, err := group().Look(ctx, c)
+	if err == nil && view.Leader().Name != "" {
+		if err = backUp(ctx, c); hcp.IsCode(err, hcp.CodeConflict) {
+			c.Job.Note, err = "skipped: "+hcp.AsError(err).Message, nil
+		}
+	} else {
+		c.Job.Note = "skipped: the API server is down"
+	}
+	return err
+}
+
+func replaceData(ctx context.Context, c *Cluster) error {
+	var phase string
+	view, err := role().Change(ctx, c.Job, c.ID, func(to *desired) {
+		to.Config.Restore.IsCommitted = true
+		phase = to.Config.Restore.Phase()
+	})
+	return cmp.Or(err, awaitResults(c.Job, view, "restore", phase, c.Spec.Members), view.AwaitOthers(c.Job, ""))
+}
+
+func withdrawRestore(ctx context.Context, c *Cluster) error {
+	return role().Send(ctx, c.Job, c.ID, func(to *desired) {
+		if r := to.Config.Restore; r != nil && r.ID == string(c.Job.ID) {
+			to.Config.Restore = nil
+		}
+	})
+}

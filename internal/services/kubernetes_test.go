@@ -1,0 +1,25 @@
+package services_test
+
+import (
+	"testing"
+
+	"github.com/lotuscloud/hcp/internal/engine/kindtest"
+	"github.com/lotuscloud/hcp/internal/services"
+	"github.com/lotuscloud/hcp/internal/services/kubernetes"
+)
+
+func TestKubernetesJobsRollBack(t *testing.T) {
+	if testing.Short() {
+		t.Skip("it takes minutes")
+	}
+	for name, updates := range map[string][]body{
+		kubernetes.KindCluster: nil,
+		kubernetes.KindPool:    {{"count": 3}, {"count": 1}},
+		kubernetes.KindArchive: nil,
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			kindtest.ProveRollback(t, services.All(), name, nil, withSimulatedServices, kindtest.WithUpdates(updates...))
+		})
+	}
+}
