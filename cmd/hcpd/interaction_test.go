@@ -9,6 +9,7 @@ import (
 	v1 "github.com/lotuscloud/hcp/api/v1"
 	"github.com/lotuscloud/hcp/internal/engine/kind"
 	"github.com/lotuscloud/hcp/internal/services/databases"
+	"github.com/lotuscloud/hcp/internal/services/kubernetes"
 )
 
 // The interaction suite takes each kind through the features that all kinds share. It knows a kind only by its descriptor,
@@ -20,13 +21,14 @@ func suiteKinds(web *webServer) kind.Registry {
 
 func TestInteractions(t *testing.T) {
 	runInteractions(t, suiteKinds, slices.DeleteFunc(suiteKinds(nil), func(k kind.Kind) bool {
-		_, isOfDatabases := databases.Kinds().Named(k.Name)
-		return isOfDatabases
+		_, isOnVMs := append(databases.Kinds(), kubernetes.Kinds()...).Named(k.Name)
+		return isOnVMs
 	}))
 }
 
 // Each scenario of these kinds needs a group of VMs.
-func TestDatabaseInteractions(t *testing.T) { runInteractions(t, suiteKinds, databases.Kinds()) }
+func TestDatabaseInteractions(t *testing.T)   { runInteractions(t, suiteKinds, databases.Kinds()) }
+func TestKubernetesInteractions(t *testing.T) { runInteractions(t, suiteKinds, kubernetes.Kinds()) }
 
 func TestOperatorKindInteractions(t *testing.T) {
 	runInteractions(t, func(*webServer) kind.Registry { return opsKinds() }, opsKinds())

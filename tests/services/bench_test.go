@@ -24,7 +24,7 @@ func TestDatabaseCosts(t *testing.T) {
 	if os.Getenv("HCP_BENCH") == "" {
 		t.Skip("a benchmark, not a test: run it with make bench")
 	}
-	d := startCloud(t).createDatabase(t, "orders", object{"no_backups": true, "storage_gib": 10})
+	d := startCloud(t, "postgres").createDatabase(t, "orders", object{"no_backups": true, "storage_gib": 10})
 	d.compareThroughput(t)
 	d.reportAgents(t)
 	d.login.query(t, d.Endpoint, createTable)

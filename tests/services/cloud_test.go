@@ -30,7 +30,7 @@ const patience = 10 * time.Minute
 
 type object = map[string]any
 
-// cloud is an installation with managed PostgreSQL, whose tenant has a client on the subnet "db".
+// cloud is an installation with one managed service, whose tenant has a client on the subnet "db".
 type cloud struct {
 	*harness.World
 	ovn        *harness.Lab
@@ -38,7 +38,7 @@ type cloud struct {
 	client     *harness.Machine
 }
 
-func startCloud(t *testing.T) *cloud {
+func startCloud(t *testing.T, service string) *cloud {
 	c, agents := &cloud{ovn: harness.OVNLab(t)}, harness.FreePort(t)
 	chassis := []*harness.Machine{c.ovn.Namespace(t, "chassis1"), c.ovn.Namespace(t, "chassis2")}
 	for _, host := range chassis {
@@ -46,18 +46,18 @@ func startCloud(t *testing.T) *cloud {
 		c.ovn.Exec(t, host.Name, "ip", "address", "add", serviceHost+"/24", "dev", serviceBridge)
 		host.Relay(t, agentsEndpoint, agents)
 	}
-	c.hypervisor = startHypervisor(t, c.ovn, chassis, "postgres")
+	c.hypervisor = startHypervisor(t, c.ovn, chassis, service)
 	c.World = harness.Start(t, harness.Options{
 		SimURL: c.hypervisor.url,
 		Env:    map[string]string{"HCP_AGENTS__LISTEN": agents, "HCP_LOG__LEVEL": "warn"},
 	})
-	c.enableService(t)
-	c.plugClient(t)
+	c.enableService(t, service)
+	c.plugClient(t, service == "kubernetes") // It has the registry.
 	return c
 }
 
 // enableService gives the service a network and images that the tenant cannot use.
-func (c *cloud) enableService(t *testing.T) {
+func (c *cloud) enableService(t *testing.T, service string) {
 	c.operate(t, "DELETE", "/providers/sim-network", nil)
 	c.operate(t, "POST", "/providers", object{"name": "ovn", "driver": "ovn", "endpoint": c.ovn.Endpoint, "options": c.ovn.Options})
 	c.operate(t, "POST", "/networks", object{"name": "services", "zone": "local", "services_only": true,
@@ -67,15 +67,16 @@ func (c *cloud) enableService(t *testing.T) {
 		c.operate(t, "PATCH", "/images/"+image, object{"orgs": []string{"operators"}})
 	}
 	c.operate(t, "POST", "/managed-services",
-		object{"name": "postgres", "engine": "postgres", "image": firstImage, "network": "services", "endpoints": []string{agentsEndpoint}})
+		object{"name": service, "engine": service, "image": firstImage, "network": "services", "endpoints": []string{agentsEndpoint}})
 }
 
 // plugClient puts a network namespace on the port of one of the tenant's VMs.
-func (c *cloud) plugClient(t *testing.T) {
+func (c *cloud) plugClient(t *testing.T, isOpen bool) {
 	const address = "10.0.1.200"
 	c.change(t, "POST", "/vpcs", object{"name": "prod", "cidr": "10.0.0.0/16"})
 	c.change(t, "POST", "/subnets", object{"name": "db", "vpc": "prod", "cidr": "10.0.1.0/24", "zone": "local"})
-	vm := c.P.Made(t, "client", harness.With("networks", []string{"db"}), harness.With("addresses", object{"db": address}))
+	vm := c.P.Made(t, "client", harness.With("networks", []string{"db"}), harness.With("addresses", object{"db": address}),
+ harness.With("port_security", !isOpen))
 	mac := vm.NICs[0].MAC
 	c.client = c.ovn.Plug(t, "client", "chassis1", hcp.PortID(vm.ID, mac), mac)
 	c.ovn.Exec(t, "client", "sh", "-ec", "ip link set eth0 mtu 1400; ip address add "+address+"/24 dev eth0")

@@ -20,7 +20,7 @@ type fault func(*testing.T, *database, *machine) (heal func())
 
 func TestKillsAndPartitionsLoseNoCommitWithoutHCP(t *testing.T) {
 	t.Parallel()
-	c := startCloud(t)
+	c := startCloud(t, "postgres")
 	d := c.createDatabase(t, "orders", object{"no_backups": true})
 	w, probes := d.startWriting(t), probes{}
 	for _, m := range d.Members {

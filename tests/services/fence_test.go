@@ -8,7 +8,7 @@ import (
 
 func TestAPrimaryOnAnUnreachableHostIsFencedAndReplaced(t *testing.T) {
 	t.Parallel()
-	c := startCloud(t)
+	c := startCloud(t, "postgres")
 	d := c.createDatabase(t, "orders", object{"no_backups": true})
 	w, name, old := d.startWriting(t), d.Primary, d.machines()[d.Primary]
 

@@ -47,7 +47,7 @@ type hypervisor struct {
 	machines map[string]*machine
 }
 
-// machine is a service VM. Its first NIC is on the service network, and its second on the tenant's subnet.
+// machine is a member or a Kubernetes node. Its last NIC is on the tenant's subnet, and a member's first on the service network.
 type machine struct {
 	simapi.CloneRequest
 	dir       string
@@ -115,7 +115,7 @@ func (h *hypervisor) follow(isGraceful bool) error {
 		}
 	}
 	for _, vm := range list.Machines {
-		if clone := h.clones[vm.ID]; h.machines[vm.ID] == nil && bytes.HasPrefix(clone.UserData, []byte(protocol.SeedPrefix)) {
+		if clone := h.clones[vm.ID]; h.machines[vm.ID] == nil && len(clone.UserData) > 0 {
 			err = errors.Join(err, h.create(clone))
 		}
 		if m := h.machines[vm.ID]; m != nil {
@@ -132,9 +132,16 @@ func (h *hypervisor) create(vm simapi.CloneRequest) error {
 	for i, mac := range vm.MACs {
 		spec.NICs = append(spec.NICs, hcp.NIC{MAC: mac, Address: vm.Addresses[i] + "/24"})
 	}
+	isNode := !bytes.HasPrefix(vm.UserData, []byte(protocol.SeedPrefix))
+	if isNode { // The simulator does not pass these on.
+		spec.NICs[0].Gateway, spec.NICs[0].MTU = "10.0.1.1", 1400
+	}
 	seed, err := nocloud.ISO(spec)
 	if err := cmp.Or(err, os.WriteFile(m.dir+".iso", seed, 0o600)); err != nil {
 		return err
+	}
+	if isNode {
+		return cmp.Or(m.do("create", h.root, m.dir+".iso", vm.MACs[0]+","+m.link(1)), m.do("allow-containers"))
 	}
 	return m.do("create", h.root, m.dir+".iso", vm.MACs[0]+","+m.link(0)+","+serviceBridge, vm.MACs[1]+","+m.link(1))
 }
@@ -157,9 +164,15 @@ func (h *hypervisor) setPower(m *machine, isOn, isGraceful bool) error {
 	return h.ovn.TryExec(m.chassis.Name, port...)
 }
 
-// attach attaches or grows the volumes of a machine. HCP detaches them only by deleting it.
+// attach attaches, grows and detaches the volumes of a machine.
 func (h *hypervisor) attach(m *machine, volumes []simapi.Volume) error {
 	for _, v := range volumes {
+		if v.Machine != m.ID && m.volumeGiB[v.Serial] > 0 {
+			delete(m.volumeGiB, v.Serial)
+			if err := m.do("detach", v.Serial); err != nil {
+				return err
+			}
+		}
 		if v.Machine != m.ID || m.volumeGiB[v.Serial] == v.GiB {
 			continue
 		}
@@ -178,7 +191,7 @@ func (h *hypervisor) machineAt(address string) *machine {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	for _, m := range h.machines {
-		if m.Addresses[1] == address {
+		if m.Addresses[len(m.Addresses)-1] == address {
 			return m
 		}
 	}
@@ -194,7 +207,7 @@ func (h *hypervisor) outOfBand(t *testing.T, verb string, m *machine) {
 
 func (m *machine) link(nic int) string { return fmt.Sprintf("vm%.10s-%d", m.ID, nic) }
 
-func (m *machine) port() string { return hcp.PortID(hcp.VMID(m.Marker), m.MACs[1]) }
+func (m *machine) port() string { return hcp.PortID(hcp.VMID(m.Marker), m.MACs[len(m.MACs)-1]) }
 
 // do runs a command of machine.sh.
 func (m *machine) do(command string, args ...string) error {
@@ -204,8 +217,11 @@ func (m *machine) do(command string, args ...string) error {
 
 // run returns the output of a program in a network namespace, or in the test's if that is nil.
 func run(in *harness.Machine, program string, args ...string) (string, error) {
+	return output(in, exec.Command(program, args...))
+}
+
+func output(in *harness.Machine, cmd *exec.Cmd) (string, error) {
 	var stdout, stderr strings.Builder
-	cmd := exec.Command(program, args...)
 	cmd.Stdout, cmd.Stderr = &stdout, &stderr
 	if err := in.In(cmd.Run); err != nil {
 		return "", fmt.Errorf("%s: %w: %s", cmd, err, &stderr)

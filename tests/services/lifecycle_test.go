@@ -6,7 +6,7 @@ import (
 
 func TestADatabaseKeepsEveryCommitThroughItsChanges(t *testing.T) {
 	t.Parallel()
-	c := startCloud(t)
+	c := startCloud(t, "postgres")
 	d := c.createDatabase(t, "orders", object{"no_backups": true})
 	d.login.user, d.login.database = "shop", "shop"
 	d.login.password = c.change(t, "POST", "/database-users", object{"name": "shop", "database": "orders"})

@@ -11,7 +11,7 @@ import (
 func TestARestoreToATimeIsExact(t *testing.T) {
 	t.Parallel()
 	gateway := cephtest.Start(t).Gateway(t)
-	c := startCloud(t)
+	c := startCloud(t, "postgres")
 	c.useGateway(t, gateway)
 	d := c.createDatabase(t, "orders", object{"members": 1})
 	d.change(t, "POST", "/backup", nil)
