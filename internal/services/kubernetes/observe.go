@@ -40,6 +40,10 @@ func observe(ctx context.Context, c *Cluster, see kind.Sight) (kind.Finding, err
 	if fault := view.Labels[faultLabel]; fault != "" {
 		servicevms.Note(&found, "cloud_request_failed", "not_provided", fault)
 	}
+	if report := statusOf(view.Leader()).Cluster; report != nil && report.UnknownVolume != "" {
+		servicevms.Note(&found, "volume_unavailable", "unknown_volume", "a claim is bound to the volume "+
+			servicevms.Printable(report.UnknownVolume)+", which does not exist or lacks the label "+clusterLabel+"="+c.ID)
+	}
 	if oldest, newest := c.Status.Private.versions(); oldest != newest && c.Activity == "" {
 		servicevms.Note(&found, "upgrade_incomplete", "mixed_versions", "only some members run "+newest+"; update the cluster to continue")
 	}

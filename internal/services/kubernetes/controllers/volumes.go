@@ -62,6 +62,8 @@ func (p *plan) planVolumes() {
 		}
 		if exists {
 			p.report.Demands.Volumes[v.id()] = use
+		} else if isClaimed {
+			p.report.UnknownVolume = clip(v.id(), maxNameLength)
 		}
 	}
 }

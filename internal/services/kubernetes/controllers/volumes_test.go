@@ -63,6 +63,14 @@ func TestOnlyAnUnwantedVolumeIsReleased(t *testing.T) {
 	}
 }
 
+func TestAClaimWithoutItsVolumeIsReported(t *testing.T) {
+	in := withVolume("", "")
+	in.claims = []claim{parse[claim](boundClaim)}
+	expect(t, newPlan(in).report.UnknownVolume, "")
+	in.config.Cloud.Volumes = nil
+	expect(t, newPlan(in).report.UnknownVolume, "vol")
+}
+
 func attachmentTo(name, layer string) attachment {
 	return parse[attachment](`metadata: {finalizers: [`+finalizer+`]},
 		spec: {attacher: `+k8s.Driver+`, nodeName: `+name+`, source: {persistentVolumeName: pv}}`, layer)

@@ -35,6 +35,8 @@ type Cluster struct {
 	// Addons has an entry for each release that is listed or not yet uninstalled.
 	Addons  map[string]AddonStatus `json:"addons,omitempty"`
 	Demands Demands                `json:"demands,omitzero"`
+	// UnknownVolume is the handle of a bound PersistentVolume that Cloud.Volumes lacks, if there is any.
+	UnknownVolume string `json:"unknown_volume,omitempty"`
 }
 
 // NodeStatus is the state of a node.
