@@ -84,7 +84,11 @@ func connectionFlags(app *command.App) (flags []string, _ error) {
 	} else {
 		flags = append(flags, "--server="+target.Server)
 	}
-	files := map[string]string{"--config=": app.Global.Config, "--token-file=": app.Global.TokenFile, "--ca-file=": app.Global.CAFile}
+	files := map[string]string{
+		"--config=":     cmp.Or(app.Global.Config, app.Env[command.EnvConfig]), // Another file may have a context of the same name.
+		"--token-file=": app.Global.TokenFile,
+		"--ca-file=":    app.Global.CAFile,
+	}
 	for _, flag := range slices.Sorted(maps.Keys(files)) {
 		if name := files[flag]; name != "" && name != "-" {
 			path, pathErr := filepath.Abs(app.ExpandHome(name))
@@ -99,7 +103,11 @@ func (o options) save(app *command.App, e entry) error {
 		text, err := e.mergeInto(nil)
 		return cmp.Or(err, app.Write(text))
 	}
-	path := app.ExpandHome(cmp.Or(o.file, cmp.Or(filepath.SplitList(app.Env["KUBECONFIG"])...), "~/.kube/config"))
+	paths := []string{o.file}
+	if o.file == "" {
+		paths = filepath.SplitList(app.Env["KUBECONFIG"])
+	}
+	path := app.ExpandHome(cmp.Or(cmp.Or(paths...), "~/.kube/config"))
 	if err := os.MkdirAll(filepath.Dir(path), 0o700); err != nil {
 		return err
 	}
@@ -111,6 +119,15 @@ func (o options) save(app *command.App, e entry) error {
 	text, err := os.ReadFile(path)
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return err
+	}
+	files := [][]byte{text}
+	for _, name := range paths {
+		other, _ := os.ReadFile(app.ExpandHome(name)) // kubectl skips a missing file too.
+		files = append(files, other)
+	}
+	if err := e.checkName(files...); err != nil {
+		return hcp.Errorf(hcp.CodeInvalidRequest, "invalid_kubeconfig", "%s was not changed: %v", path, err).
+			WithHint("use --name to choose another name, or to replace that context")
 	}
 	if text, err = e.mergeInto(text); err != nil {
 		return hcp.Errorf(hcp.CodeInvalidRequest, "invalid_kubeconfig", "%s was not changed: %v", path, err).

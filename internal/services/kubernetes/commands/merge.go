@@ -2,6 +2,7 @@ package commands
 
 import (
 	"bytes"
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -18,53 +19,100 @@ type entry struct {
 	isNamed bool
 }
 
-// kubeconfig keeps the fields that it does not know.
+// kubeconfig has the fields that a merge depends on.
 type kubeconfig struct {
-	APIVersion string  `yaml:"apiVersion"`
-	Kind       string  `yaml:"kind"`
-	Clusters   []named `yaml:"clusters"`
-	Users      []named `yaml:"users"`
-	Contexts   []named `yaml:"contexts"`
-	Current    string  `yaml:"current-context"`
-	Rest       object  `yaml:",inline"`
+	Kind                      string
+	Clusters, Users, Contexts []named
 }
 
 type named struct {
-	Name string `yaml:"name"`
-	Rest object `yaml:",inline"`
+	Name    string
+	Context struct{ Cluster string }
 }
 
-// fieldsOf returns those of the item with a name, which it adds if necessary.
-func fieldsOf(items *[]named, name string) object {
-	i := slices.IndexFunc(*items, func(n named) bool { return n.Name == name })
-	if i < 0 {
-		i, *items = len(*items), append(*items, named{Name: name})
+// clusterOf returns nothing if there is no such context.
+func (k kubeconfig) clusterOf(context string) string {
+	if i := slices.IndexFunc(k.Contexts, func(n named) bool { return n.Name == context }); i >= 0 {
+		return k.Contexts[i].Context.Cluster
 	}
-	if (*items)[i].Rest == nil {
-		(*items)[i].Rest = object{}
-	}
-	return (*items)[i].Rest
+	return ""
 }
 
+// checkName takes the files in the order of KUBECONFIG, where the first context of a name hides the others.
+func (e entry) checkName(files ...[]byte) error {
+	var cluster string
+	for _, text := range files {
+		var config kubeconfig
+		_ = yaml.Unmarshal(text, &config) // Only the file that changes has to be valid.
+		cluster = cmp.Or(cluster, config.clusterOf(e.context))
+	}
+	if cluster != "" && cluster != e.id && !e.isNamed {
+		return fmt.Errorf("your kubeconfig already has a context %s, for the cluster %s", e.context, cluster)
+	}
+	return nil
+}
+
+// mergeInto keeps the spelling of all other values, because kubectl reads some differently, such as yes and 2027-01-01.
 func (e entry) mergeInto(text []byte) ([]byte, error) {
-	config := kubeconfig{APIVersion: "v1", Kind: "Config"}
+	config := kubeconfig{Kind: "Config"}
+	document := yaml.Node{Kind: yaml.DocumentNode, Content: []*yaml.Node{{Kind: yaml.MappingNode}}}
 	documents := yaml.NewDecoder(bytes.NewReader(text))
-	if err := documents.Decode(&config); err != nil && !errors.Is(err, io.EOF) {
+	if err := cmp.Or(documents.Decode(&document), document.Decode(&config)); err != nil && !errors.Is(err, io.EOF) {
 		return nil, err
 	}
 	if config.Kind != "Config" || !errors.Is(documents.Decode(new(any)), io.EOF) {
 		return nil, errors.New("it is not one document of the kind Config")
 	}
-	item := fieldsOf(&config.Contexts, e.context)
-	context, exists := item["context"].(object)
-	if context["cluster"] != e.id { // Otherwise it keeps its namespace.
-		if exists && !e.isNamed {
-			return nil, fmt.Errorf("its context %s is for another cluster; use --name to choose another name, or to replace it", e.context)
-		}
-		context = object{"cluster": e.id}
+	root := document.Content[0]
+	field(root, "apiVersion").SetString("v1")
+	field(root, "kind").SetString("Config")
+	context := settings(root, "context", e.context)
+	if config.clusterOf(e.context) != e.id { // Otherwise it keeps its namespace.
+		*context = yaml.Node{}
 	}
-	context["user"], item["context"], config.Current = e.id, context, e.context
-	fieldsOf(&config.Clusters, e.id)["cluster"] = e.cluster
-	fieldsOf(&config.Users, e.id)["user"] = e.user
-	return yaml.Marshal(config)
+	err := errors.Join(
+		field(context, "cluster").Encode(e.id),
+		field(context, "user").Encode(e.id),
+		field(root, "current-context").Encode(e.context),
+		settings(root, "cluster", e.id).Encode(e.cluster),
+		settings(root, "user", e.id).Encode(e.user))
+	if err != nil {
+		return nil, err
+	}
+	merged, err := yaml.Marshal(&document)
+	return merged, cmp.Or(err, yaml.Unmarshal(merged, new(any))) // A replaced value may have had an anchor.
+}
+
+// settings returns those of a cluster, a user or a context, which it adds if necessary.
+func settings(root *yaml.Node, kind, name string) *yaml.Node {
+	list := block(field(root, kind+"s"), yaml.SequenceNode)
+	for _, item := range list.Content {
+		if n := new(named); item.Decode(n) == nil && n.Name == name {
+			return field(item, kind)
+		}
+	}
+	item := new(yaml.Node)
+	list.Content = append(list.Content, item)
+	*field(item, "name") = yaml.Node{Kind: yaml.ScalarNode, Style: yaml.DoubleQuotedStyle, Value: name}
+	return field(item, kind)
+}
+
+// field returns the value of a key, which it adds if necessary.
+func field(mapping *yaml.Node, key string) *yaml.Node {
+	mapping = block(mapping, yaml.MappingNode)
+	for pair := range slices.Chunk(mapping.Content, 2) {
+		if pair[0].Value == key {
+			return pair[1]
+		}
+	}
+	value := new(yaml.Node)
+	mapping.Content = append(mapping.Content, &yaml.Node{Kind: yaml.ScalarNode, Value: key}, value)
+	return value
+}
+
+// block prepares a collection for additions. It may be null, an alias, or on one line.
+func block(n *yaml.Node, kind yaml.Kind) *yaml.Node {
+	n = cmp.Or(n.Alias, n)
+	n.Kind, n.Style, n.Tag, n.Value = kind, 0, "", ""
+	return n
 }
