@@ -72,7 +72,7 @@ type agent struct {
 
 // Run works until ctx ends. It leaves the engines running, and the virtual IPs to expire.
 func Run(ctx context.Context, o Options) error {
-	c, err := newClient(o.Seed, o.StateDir)
+	c, err := newClient(o.Seed, o.StateDir, o.Clock.Now)
 	if err != nil {
 		return err
 	}

@@ -14,6 +14,7 @@ import (
 	"net/http"
 	"os"
 	"path/filepath"
+	"slices"
 	"time"
 
 	"github.com/lotuscloud/hcp/internal/platform/atomicfile"
@@ -27,9 +28,12 @@ type client struct {
 	seed    protocol.Seed
 	http    *http.Client
 	current int
+	now     func() time.Time
+	// skew is how far the clock was ahead of that of hcpd at its last answer.
+	skew time.Duration
 }
 
-func newClient(seed protocol.Seed, stateDir string) (*client, error) {
+func newClient(seed protocol.Seed, stateDir string, now func() time.Time) (*client, error) {
 	key, err := ensureKey(filepath.Join(stateDir, "key"))
 	if err != nil {
 		return nil, err
@@ -43,7 +47,7 @@ func newClient(seed protocol.Seed, stateDir string) (*client, error) {
 		TLSClientConfig:     protocol.ClientTLS(identity, seed.ServerKey),
 		TLSHandshakeTimeout: syncTimeout,
 	}
-	return &client{seed: seed, http: &http.Client{Transport: transport, Timeout: syncTimeout}}, nil
+	return &client{seed: seed, now: now, http: &http.Client{Transport: transport, Timeout: syncTimeout}}, nil
 }
 
 // ensureKey returns a key only once it is on disk, because hcpd accepts no other after the first request.
@@ -64,7 +68,7 @@ func ensureKey(path string) (ed25519.PrivateKey, error) {
 }
 
 func (c *client) exchange(ctx context.Context, r protocol.Report) ([]byte, error) {
-	body, err := json.Marshal(protocol.Sync{Group: c.seed.Group, Member: c.seed.Member, Token: c.seed.Token, Report: r})
+	body, err := json.Marshal(protocol.Sync{Group: c.seed.Group, Member: c.seed.Member, Token: c.seed.Token, Report: c.withSkew(r)})
 	if err != nil {
 		return nil, err
 	}
@@ -85,6 +89,18 @@ func (c *client) exchange(ctx context.Context, r protocol.Report) ([]byte, error
 	return nil, errors.Join(failed...)
 }
 
+// withSkew reports a wrong clock, with which an engine refuses short-lived credentials, or accepts them for too long.
+func (c *client) withSkew(r protocol.Report) protocol.Report {
+	if c.skew.Abs() > time.Minute {
+		r.Conditions = append(slices.Clone(r.Conditions), protocol.Condition{
+			Type:    "clock_wrong",
+			Reason:  "clock_skew",
+			Message: "the member's clock differs from HCP's by over a minute; an operator must check the service network's time server",
+		})
+	}
+	return r
+}
+
 func (c *client) post(ctx context.Context, endpoint string, body []byte) ([]byte, error) {
 	request, err := http.NewRequestWithContext(ctx, http.MethodPost, "https://"+endpoint+protocol.SyncPath, bytes.NewReader(body))
 	if err != nil {
@@ -96,6 +112,9 @@ func (c *client) post(ctx context.Context, endpoint string, body []byte) ([]byte
 		return nil, err
 	}
 	defer func() { _ = response.Body.Close() }()
+	if date, err := http.ParseTime(response.Header.Get("Date")); err == nil {
+		c.skew = c.now().Sub(date)
+	}
 	answer, err := io.ReadAll(http.MaxBytesReader(nil, response.Body, protocol.MaxDocumentBytes))
 	switch status := response.StatusCode; {
 	case err != nil:
