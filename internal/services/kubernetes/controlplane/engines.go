@@ -70,6 +70,7 @@ func (r *role) switchSettings(ctx context.Context, s *spec) error {
 	const file = "kubernetes.env"
 	settings := environment(map[string]any{
 		"BIN":          k8s.BinDir(s.version),
+		"API_GATES":    apiGates(s.version),
 		"ENDPOINT":     s.endpoint,
 		"POD_CIDR":     s.pods,
 		"SERVICE_CIDR": s.services,
@@ -81,6 +82,15 @@ func (r *role) switchSettings(ctx context.Context, s *spec) error {
 		}
 	}
 	return writeConfig(file, settings)
+}
+
+// apiGates turns off what needs to ask etcd for the progress of a watch, which the API server does only from etcd 3.4.31.
+// Consistent lists fall back to etcd by themselves, but the counts of objects would time out.
+func apiGates(version string) string {
+	if version == "1.33" { // It refuses a gate that it does not know.
+		return "WatchList=false"
+	}
+	return "WatchList=false,SizeBasedListCostEstimate=false"
 }
 
 // start leaves it to systemd to keep the engines running.

@@ -3,6 +3,7 @@ package controlplane
 import (
 	"cmp"
 	"context"
+	"fmt"
 	"maps"
 	"net/netip"
 	"path/filepath"
@@ -46,6 +47,17 @@ func (r *role) routePods(ctx context.Context, s *spec) error {
 		r.routes = routes
 	}
 	return err
+}
+
+// writeResolver lets the API server find the host in a webhook's URL, or in an ExternalName Service.
+func (s *spec) writeResolver() error {
+	var text []byte
+	for _, server := range s.DNSServers {
+		if address, _ := netip.ParseAddr(server); address.Is4() {
+			text = fmt.Appendln(text, "nameserver", address)
+		}
+	}
+	return writeConfig("kube-apiserver/stub-resolv.conf", string(text))
 }
 
 // publishEndpoint points the Service kubernetes at the virtual IP.

@@ -81,7 +81,7 @@ func (r *role) Apply(ctx context.Context, d protocol.Document) error {
 		return agent.Rejection("the member's image does not have Kubernetes " + s.version)
 	}
 	previous := r.current().spec
-	if err := errors.Join(s.connect(previous, r.dial), s.writeCredentials(r.clk.Now())); err != nil {
+	if err := errors.Join(s.connect(previous, r.dial), s.writeCredentials(r.clk.Now()), s.writeResolver()); err != nil {
 		return err
 	}
 	if previous == nil {

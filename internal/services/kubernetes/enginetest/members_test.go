@@ -66,6 +66,7 @@ func TestOneMember(t *testing.T) {
 	c.Await(m.name, "a rejection", func(r protocol.Report) bool { return strings.Contains(r.Rejection, "does not have Kubernetes 1.99") })
 	c.switchVersion(m, k8s.Versions()[1])
 	l.check("an upgrade")
+	c.nothingNeedsWatchProgress(m)
 
 	volume := m.volume
 	c.replace(m, c.NewVolume("2G"))
@@ -88,6 +89,18 @@ func (c *cluster) switchVersion(m *member, version string) {
 	c.apply()
 	if got := c.statusIn(c.Report(m.name)).Version; !strings.HasPrefix(got, version+".") {
 		c.t.Fatalf("%s is ready with version %s; want %s", m.name, got, version)
+	}
+}
+
+func (c *cluster) nothingNeedsWatchProgress(m *member) {
+	metrics := c.kubectl("get", "--raw=/metrics")
+	for _, gate := range []string{"WatchList", "SizeBasedListCostEstimate"} {
+		if !strings.Contains(metrics, fmt.Sprintf(`{name=%q,stage="BETA"} 0`, gate)) {
+			c.t.Errorf("the feature %s is not off", gate)
+		}
+	}
+	if strings.Contains(m.Run("exec", "journalctl", "--unit=hcp-control-*"), "watchlist request ended") {
+		c.t.Error("an engine has tried to stream a list")
 	}
 }
 

@@ -63,6 +63,7 @@ func TestControllersReplaceANode(t *testing.T) {
 	c.create()
 	n1, disk := c.addNode("n1"), c.NewVolume("1G")
 	c.awaitNodes(n1)
+	c.outsideNamesResolve(n1)
 	c.aPoolChangesInPlace()
 	c.applyManifest(fmt.Sprintf(webDeployment, 2, "10m") + "---" + balancedService + "---" + guardedDatabase)
 	volume := c.provision(k8s.Claim{Name: "default/data", SizeGiB: 1, Node: "n1"})

@@ -49,7 +49,7 @@ type Config struct {
 	Pools  map[string]Pool `json:"pools,omitempty"` // by ID
 	Addons []Addon         `json:"addons,omitempty"`
 	Cloud  Cloud           `json:"cloud"`
-	// DNSServers are those of the subnet. They resolve the hosts of charts.
+	// DNSServers are those of the subnet. They resolve the hosts of charts and webhooks.
 	DNSServers []string `json:"dns_servers,omitempty"`
 }
 

@@ -50,6 +50,7 @@ func (n *node) prepareHost(ctx context.Context) error {
 	_ = run(ctx, "modprobe", "--all", "br_netfilter", "nf_conntrack", "loop")
 	// With this route, the node reaches Services on a subnet without a gateway.
 	network := fmt.Sprintf("%s[Route]\nDestination=%s\n", n.nic.Networkd(), n.services)
+	network += "[Network]\nDomains=~. ~local\n" // systemd-resolved would leave names such as db.corp.local to multicast DNS.
 	return errors.Join(
 		run(ctx, "systemctl", "stop", "--no-block", "hcp-agent"),
 		unix.Sethostname([]byte(n.Name)),
