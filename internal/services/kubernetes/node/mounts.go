@@ -6,8 +6,10 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"path/filepath"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/container-storage-interface/spec/lib/go/csi"
 	"golang.org/x/sys/unix"
@@ -16,6 +18,9 @@ import (
 )
 
 func (*plugin) NodeStageVolume(ctx context.Context, r *csi.NodeStageVolumeRequest) (*csi.NodeStageVolumeResponse, error) {
+	if err := rescanDisks(ctx, "/", run); err != nil {
+		return nil, err
+	}
 	device, err := findDevice(r.PublishContext)
 	if fileSystem := r.VolumeCapability.GetMount(); err == nil && fileSystem != nil {
 		err = stage(ctx, device, r.StagingTargetPath, cmp.Or(fileSystem.FsType, "ext4"), fileSystem.MountFlags)
@@ -43,6 +48,21 @@ func (*plugin) NodeUnpublishVolume(_ context.Context, r *csi.NodeUnpublishVolume
 		return nil, err
 	}
 	return &csi.NodeUnpublishVolumeResponse{}, nil
+}
+
+// rescanDisks has the kernel and udev identify each SCSI disk again. A guest may miss a detach, as on vSphere 9.1, and would
+// then take the next volume in that slot for the previous one.
+func rescanDisks(ctx context.Context, root string, run func(context.Context, string, ...string) error) error {
+	disks, _ := filepath.Glob(filepath.Join(root, "dev/sd*[a-z]"))
+	if len(disks) == 0 {
+		return nil
+	}
+	for _, device := range disks { // One that is being detached refuses.
+		_ = os.WriteFile(filepath.Join(root, "sys/block", filepath.Base(device), "device/rescan"), []byte("1"), 0o600)
+	}
+	ctx, cancel := context.WithTimeout(ctx, time.Minute)
+	defer cancel()
+	return run(ctx, "udevadm", append([]string{"trigger", "--settle"}, disks...)...)
 }
 
 func findDevice(publishContext map[string]string) (string, error) {

@@ -40,18 +40,21 @@ func IsBlank(device string) (bool, error) {
 }
 
 // Find returns the only disk with a serial number. That ends the disk's ID on libvirt, vSphere and Hyper-V.
-// A SCSI disk on Proxmox VE can have its slot as its ID, so its serial number page counts too.
+// A SCSI disk on Proxmox VE can have its slot as its ID, so its serial number page counts too. A WWN overrules that,
+// because the kernel keeps the page of a disk whose detach it has missed.
 func Find(root, serial string) (string, error) {
 	var found []string
+	var hasWWN bool
 	links, _ := filepath.Glob(filepath.Join(root, "dev/disk/by-id/*"))
 	for _, link := range links {
 		if device, err := filepath.EvalSymlinks(link); err == nil && strings.HasSuffix(link, serial) {
 			found = append(found, device)
+			hasWWN = hasWWN || strings.HasPrefix(filepath.Base(link), "wwn-")
 		}
 	}
 	disks, _ := filepath.Glob(filepath.Join(root, "sys/block/sd*"))
 	for _, disk := range disks {
-		if page, _ := os.ReadFile(filepath.Join(disk, "device/vpd_pg80")); strings.HasSuffix(string(page), serial) {
+		if page, _ := os.ReadFile(filepath.Join(disk, "device/vpd_pg80")); !hasWWN && strings.HasSuffix(string(page), serial) {
 			found = append(found, filepath.Join(root, "dev", filepath.Base(disk)))
 		}
 	}

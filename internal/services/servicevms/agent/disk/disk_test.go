@@ -18,6 +18,7 @@ func TestTheDiskIsFoundOnEveryHypervisor(t *testing.T) {
 		"Proxmox VE": {links: map[string]string{"scsi-0QEMU_QEMU_HARDDISK_drive-scsi1": "sdb"}, page: serial, want: "sdb"},
 		"vSphere":    {links: map[string]string{"wwn-0x6000c2900000" + serial: "sdb"}, page: "6000c2900000" + serial, want: "sdb"},
 		"Hyper-V":    {links: map[string]string{"wwn-0x600224800000" + serial: "sdb", "scsi-3600224800000" + serial: "sdb"}, want: "sdb"},
+		"moved":      {links: map[string]string{"wwn-0x6000c2900000" + serial: "sda"}, page: "6000c2900000" + serial, want: "sda"},
 		"partition":  {links: map[string]string{"virtio-" + serial + "-part1": "sdb"}},
 		"ambiguous":  {links: map[string]string{"virtio-" + serial: "sda"}, page: serial},
 	} {
