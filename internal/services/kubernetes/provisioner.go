@@ -6,6 +6,7 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
+	"fmt"
 	"net/http"
 	"strings"
 	"time"
@@ -13,6 +14,7 @@ import (
 	"github.com/lotuscloud/hcp/domain/hcp"
 	"github.com/lotuscloud/hcp/internal/engine/journal"
 	"github.com/lotuscloud/hcp/internal/engine/kind"
+	"github.com/lotuscloud/hcp/internal/engine/resource"
 	"github.com/lotuscloud/hcp/internal/services/servicevms"
 )
 
@@ -38,14 +40,21 @@ type memory struct {
 
 // attempt is the last request toward a demand.
 type attempt struct {
+	subject  string // what users call the demand, if not by its key
 	job      hcp.JobID
 	fault    string
 	failures int
 	retryAt  time.Time
 }
 
-func (a *attempt) fail(f *hcp.Fault, now time.Time) {
+func (a *attempt) fail(r kind.Child, f *hcp.Fault, now time.Time) {
 	a.fault = strings.TrimSuffix(f.Message+"; "+f.Hint, "; ")
+	if r.Verb == resource.Delete && f.Reason == "in_use" {
+		a.fault = fmt.Sprintf("the %s cannot be deleted while other resources refer to it; see hcpctl graph %s --direction in",
+			strings.ReplaceAll(r.Kind, "-", " "), r.Target)
+	}
+	body, _ := r.Body.(kind.Body)
+	a.subject, _ = body["description"].(string)
 	a.retryAt = now.Add(time.Second << min(a.failures, 7))
 	a.failures++
 }
@@ -106,7 +115,7 @@ func (m *memory) tell(to *desired, has inventory) {
 	}
 	delete(to.Labels, faultLabel)
 	for _, key := range firstKeys(faults, 1) {
-		to.Labels[faultLabel] = servicevms.Printable(key + ": " + faults[key])
+		to.Labels[faultLabel] = servicevms.Printable(cmp.Or(m.attempts[key].subject, key) + ": " + faults[key])
 	}
 }
 
@@ -120,7 +129,7 @@ func (p *Provisioner) try(ctx context.Context, c Cluster, r kind.Child, last att
 			}
 			return last
 		} else if job.Error != nil {
-			last.fail(job.Error, now)
+			last.fail(r, job.Error, now)
 		}
 		last.job = ""
 		return last
@@ -135,7 +144,7 @@ func (p *Provisioner) try(ctx context.Context, c Cluster, r kind.Child, last att
 	}
 	answer, err := p.Submitter().Submit(ctx, request)
 	if err != nil {
-		last.fail(hcp.AsError(err).Fault(), now)
+		last.fail(r, hcp.AsError(err).Fault(), now)
 	}
 	last.job = answer.Job
 	return last
