@@ -5,13 +5,17 @@
 #   DEMO_LISTEN, DEMO_ADMIN_LISTEN   hcpd's addresses, instead of 127.0.0.1:8090 and :8091
 #   DEMO_DNS_API_PORT                the loopback port of the PowerDNS API, instead of 8092
 #   DEMO_AGENTS_PORT                 the loopback port for the agents of service VMs, instead of 8093
-#   SERVICES=postgres                also run a managed database
+#   SERVICES=postgres,k8s            also run a managed database, a Kubernetes cluster or both
 #   HCP_KVM=1                        let the hosts use /dev/kvm
 DEMO_LISTEN=${DEMO_LISTEN:-127.0.0.1:8090} DEMO_ADMIN_LISTEN=${DEMO_ADMIN_LISTEN:-127.0.0.1:8091}
 # shellcheck source=deploy/demo/steps.sh
 . "$(dirname "$0")/steps.sh"
 # shellcheck source=deploy/demo/postgres.sh
 . deploy/demo/postgres.sh
+# shellcheck source=deploy/demo/k8s.sh
+. deploy/demo/k8s.sh
+# shellcheck source=deploy/demo/services.sh
+. deploy/demo/services.sh
 export HCP_AGENTS__LISTEN=127.0.0.1:${DEMO_AGENTS_PORT:-8093} # hcpd opens it only once a service is enabled.
 LIBVIRT='' # hcpctl registers the hosts.
 DNS_API_PORT=${DEMO_DNS_API_PORT:-8092}
@@ -202,7 +206,10 @@ The hcpd log is $dir/hcpd.log. make demo-clean removes everything.
 TEXT
 }
 
-[ "${SERVICES:-postgres}" = postgres ] || die "the demo has no service \"$SERVICES\"" "run make demo-cloud SERVICES=postgres"
+IFS=', ' read -ra services <<<"${SERVICES:-}"
+for service in "${services[@]}"; do
+  [[ $service =~ ^(postgres|k8s)$ ]] || die "the demo has no service \"$service\"" "run make demo-cloud SERVICES=postgres or SERVICES=k8s"
+done
 prepare
 install_engines
 engines
@@ -214,6 +221,6 @@ gateway
 buckets
 proof
 backups
-[ -z "${SERVICES:-}" ] || postgres_demo
+for service in "${services[@]}"; do "${service}_demo"; done
 next_steps
 console_link
