@@ -52,6 +52,7 @@ const (
 	aimConsoleList  = "time until the console's list of 10,000 VMs is usable, relative to 100"
 
 	aimDatabaseRate     = "pgbench on a managed database, relative to PostgreSQL set up by hand"
+	aimClusterStart     = "time from booted VMs to a Ready Kubernetes cluster, relative to kubeadm by hand"
 	aimDatabaseFailover = "time until a database's endpoint takes writes again, relative to Patroni's failover"
 	aimAgentMemory      = "peak resident memory of hcp-agent"
 
@@ -89,6 +90,7 @@ func aims() []aim {
 		{aimNodes, 1.3, false, "x"}, {aimLibvirt, 1.2, false, "x"},
 		{aimConsoleBytes, 350, false, "kB"}, {aimConsoleList, 1.5, false, "x"},
 		{aimDatabaseRate, 0.95, true, "x"}, {aimDatabaseFailover, 1.1, false, "x"}, {aimAgentMemory, 30, false, "MiB"},
+		{aimClusterStart, 1.2, false, "x"},
 	}
 }
 

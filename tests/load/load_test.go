@@ -39,7 +39,8 @@ func sections() []section {
 		{"events", eventCosts, false}, {"move", moves, false}, {"backup", backups, false}, {"terraform", terraformPlans, false}, {"ports", portCosts, false},
 		{"release", compareWithRelease, false}, {"fleet", fleetCosts, false}, {"growth", postgresGrowth, false}, {"nodes", nodeCosts, false},
 		{"libvirt", libvirtCreates, false}, {"observers", observerCosts, false}, {"rules", ruleCosts, false}, {"web", consoleLoads, false},
-		{"databases", databaseCosts, false}, {comparison, compareWithBase, true}, {"million", million, true}}
+		{"databases", databaseCosts, false}, {"kubernetes", clusterCosts, false},
+		{comparison, compareWithBase, true}, {"million", million, true}}
 }
 
 // bench is one section at work.

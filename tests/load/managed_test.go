@@ -7,9 +7,9 @@ import (
 	"strings"
 )
 
-// databaseCosts runs in the test binary of the service lab.
-func databaseCosts(b *bench) {
-	out, err := exec.CommandContext(b.Context(), "go", "test", "-count=1", "-vet=off", "-v", "-timeout=30m", "-run=^TestDatabaseCosts$",
+// labSamples runs a benchmark in the test binary of the service lab.
+func labSamples(b *bench, test string) map[string][]float64 {
+	out, err := exec.CommandContext(b.Context(), "go", "test", "-count=1", "-vet=off", "-v", "-timeout=30m", "-run=^"+test+"$",
 		"../services").CombinedOutput()
 	if err != nil {
 		b.Fatalf("%v:\n%s", err, out)
@@ -25,13 +25,23 @@ func databaseCosts(b *bench) {
 	if len(samples) == 0 {
 		b.Skipf("%s", out)
 	}
+	return samples
+}
 
-	pairs := func(aim, format string, ours, base []float64) {
-		ratio, rounds := compare(base, ours)
-		b.say(format+" (quartiles of %d ratios: %.2f and %.2f)", quantile(ours, .5), quantile(base, .5), rounds, ratio.low, ratio.high)
-		b.aim(aim, ratio.median)
-	}
-	pairs(aimDatabaseRate, "pgbench   %.0f tps managed, %.0f tps set up by hand", samples["managed"], samples["by-hand"])
-	pairs(aimDatabaseFailover, "failover  %.1f s at the endpoint, %.1f s for Patroni", samples["endpoint"], samples["patroni"])
+func (b *bench) aimAtRatio(aim, format string, ours, base []float64) {
+	ratio, rounds := compare(base, ours)
+	b.say(format+" (quartiles of %d ratios: %.2f and %.2f)", quantile(ours, .5), quantile(base, .5), rounds, ratio.low, ratio.high)
+	b.aim(aim, ratio.median)
+}
+
+func clusterCosts(b *bench) {
+	samples := labSamples(b, "TestClusterStartTime")
+	b.aimAtRatio(aimClusterStart, "start  %.1f s managed, %.1f s with kubeadm by hand", samples["managed"], samples["by-hand"])
+}
+
+func databaseCosts(b *bench) {
+	samples := labSamples(b, "TestDatabaseCosts")
+	b.aimAtRatio(aimDatabaseRate, "pgbench   %.0f tps managed, %.0f tps set up by hand", samples["managed"], samples["by-hand"])
+	b.aimAtRatio(aimDatabaseFailover, "failover  %.1f s at the endpoint, %.1f s for Patroni", samples["endpoint"], samples["patroni"])
 	b.aim(aimAgentMemory, slices.Max(samples["agent"]))
 }
