@@ -19,72 +19,19 @@ const databaseGuestWithin = 15 * time.Minute
 
 // databaseGuest is a database with one member on a real libvirt host, and a client on its subnet.
 type databaseGuest struct {
-	w      *harness.World
-	host   *harness.Host
-	ovn    *harness.Lab
-	client *harness.Machine
-	uri    string
+	*serviceHost
+	uri string
 }
 
 // The steps share one guest, and each builds on the ones before it.
 func TestADatabaseOnARealGuest(t *testing.T) {
 	testenv.NeedTools(t, "psql")
-	g := &databaseGuest{host: harness.LibvirtHost(t)}
-	g.ovn = harness.OVNLabOn(t, g.host)
-	g.w = harness.Start(t, harness.Options{Libvirt: g.host, Env: map[string]string{"HCP_AGENTS__LISTEN": g.host.Relay(t, "7443")}})
-	t.Cleanup(func() {
-		if t.Failed() {
-			t.Log(g.host.Exec("sh", "-c", "tail -n 60 /var/log/libvirt/qemu/*-serial.log"))
-		}
-	})
-	g.enable(t)
-	g.plugClient(t)
+	g := &databaseGuest{serviceHost: startServiceHost(t, "postgres")}
 	ca := filepath.Join(t.TempDir(), "ca.pem")
 	_ = t.Run("AnswersAQuery", func(t *testing.T) { g.create(t, ca) }) &&
 		t.Run("GrowsItsDisk", g.grow) &&
 		t.Run("SurvivesAPowerCutWithoutTheServer", g.powerCut) &&
 		t.Run("ObeysThePowerButton", g.powerButton)
-}
-
-func (g *databaseGuest) hcpctl(t *testing.T, token, line string, more ...string) {
-	t.Helper()
-	if code, _, stderr := hcpctlAs(t, g.w, token, append(strings.Fields(line), more...)...); code != 0 {
-		t.Fatalf("hcpctl %s exits with %d: %s", line, code, stderr)
-	}
-}
-
-// enable uses libvirt's network "default", which has DHCP, as the service network.
-func (g *databaseGuest) enable(t *testing.T) {
-	build := exec.Command("../../deploy/servicevm/image.sh", "--cached", "postgres")
-	build.Stderr = t.Output()
-	image, err := build.Output()
-	ok(t, err)
-	bridge, err := g.host.Exec("ip", "-4", "-brief", "address", "show", "virbr0")
-	ok(t, err)
-	gateway, _, _ := strings.Cut(strings.Fields(bridge)[2], "/")
-	ovn := []string{"--endpoint", g.ovn.Endpoint}
-	for key, value := range g.ovn.Options {
-		ovn = append(ovn, "--option", key+"="+value)
-	}
-	ops := g.w.Ready.OpsToken
-	g.hcpctl(t, ops, "cluster update local-libvirt --option ovn_bridge=br-int")
-	g.hcpctl(t, ops, "provider delete sim-network --yes")
-	g.hcpctl(t, ops, "provider add ovn --driver ovn", ovn...)
-	g.hcpctl(t, ops, "network create services --zone libvirt --cluster local-libvirt=default --services-only")
-	g.hcpctl(t, ops, "image import --name hcp-postgres --cluster local-libvirt", strings.TrimSpace(string(image)))
-	g.hcpctl(t, ops, "managed-service create postgres --engine postgres --image hcp-postgres --network services --endpoints", gateway+":7443")
-}
-
-// plugClient adds a port behind HCP's back, which saves a second guest.
-func (g *databaseGuest) plugClient(t *testing.T) {
-	const mac, ip = "02:00:00:00:00:fe", "10.0.1.254"
-	provision(t, g.w.P, "vpcs", "prod", map[string]any{"cidr": "10.0.0.0/16"})
-	path, _ := provision(t, g.w.P, "subnets", "db", map[string]any{"vpc": "prod", "cidr": "10.0.1.0/24", "zone": "libvirt"})
-	var subnet struct{ ID string }
-	ok(t, g.w.P.Get(path).Into(&subnet))
-	g.ovn.Exec(t, "outside", "ovn-nbctl", "lsp-add", "hcp_"+subnet.ID, "client", "--", "lsp-set-addresses", "client", mac+" "+ip)
-	g.client = g.ovn.Plug(t, "client", g.host.Name, "client", mac)
-	g.ovn.Exec(t, "client", "ip", "address", "add", ip+"/24", "dev", "eth0")
 }
 
 func (g *databaseGuest) create(t *testing.T, ca string) {
