@@ -3,6 +3,7 @@ package kubernetes
 import (
 	"cmp"
 	"context"
+	"slices"
 
 	"github.com/lotuscloud/hcp/domain/hcp"
 	"github.com/lotuscloud/hcp/internal/engine/kind"
@@ -11,6 +12,7 @@ import (
 	"github.com/lotuscloud/hcp/internal/services/kubernetes/k8s"
 	"github.com/lotuscloud/hcp/internal/services/servicevms"
 	"github.com/lotuscloud/hcp/internal/services/servicevms/protocol"
+	"github.com/lotuscloud/hcp/persistence"
 )
 
 // ArchiveSpec is what users set.
@@ -128,4 +130,22 @@ func backupsIn(a Archive, view servicevms.View) (backups []Backup) {
 		backups = append(backups, Backup{servicevms.Printable(b.Name), servicevms.Printable(b.Version), formatTime(b.TakenAt), b.Bytes})
 	}
 	return backups
+}
+
+// lastBackup gives the archive what a cluster has at its delete, unless that is forced.
+func lastBackup(ctx context.Context, c *Cluster) error {
+	view, lookErr := servicevms.Look(ctx, c.Job.Store, c.ID, c.Job.Now)
+	st, err := persistence.ResourcesOf(c.Job.Store).LoadResource(ctx, c.ID)
+	if err := cmp.Or(lookErr, err); err != nil || st.Resource.Forced || view.IsAhead() || view.Labels[archiveLabel] == "" {
+		return err
+	}
+	if err := backUpIfPossible(ctx, c); err != nil {
+		return err
+	}
+	view, lookErr = servicevms.Look(ctx, c.Job.Store, c.ID, c.Job.Now)
+	a, err := kind.Get[ArchiveSpec, ArchiveStatus](ctx, c.Job.Store, c.Project, KindArchive, view.Labels[archiveLabel])
+	if err == nil && !slices.Equal(a.Status.Backups, backupsIn(a, view)) {
+		return kind.Pending{} // The list goes with the members, so the archive's observer must have it first.
+	}
+	return lookErr
 }

@@ -149,10 +149,11 @@ func clusterKind() kind.Kind {
 		},
 
 		Parts: parts, CheckSpare: g.CheckSpare, ForcesParts: true,
-		Create: append(g.Create(), expose, configureStep(), step{Name: "create_archive", Children: firstArchive, Independent: true}),
-		Update: slices.Concat(g.Roll(), upgradeSteps(), []step{g.Publish(), expose, configureStep()}),
-		Delete: append(g.Delete(), step{Name: "delete_volumes", Do: deleteVolumes}),
-		Verbs:  verbs(),
+		Create:       append(g.Create(), expose, configureStep(), step{Name: "create_archive", Children: firstArchive, Independent: true}),
+		Update:       slices.Concat(g.Roll(), upgradeSteps(), []step{g.Publish(), expose, configureStep()}),
+		BeforeDelete: []step{{Name: "backup", Do: lastBackup}},
+		Delete:       append(g.Delete(), step{Name: "delete_volumes", Do: deleteVolumes}),
+		Verbs:        verbs(),
 
 		Observe: observe, ObserveEvery: servicevms.ObserveEvery,
 		Phases: phases(), Phase: phaseOf,
