@@ -1,7 +1,9 @@
 package main
 
 import (
+	"cmp"
 	"crypto/rand"
+	"encoding/json"
 	"maps"
 	"os"
 	"path/filepath"
@@ -65,6 +67,14 @@ func checkSecrets(p *project, v variant) {
 		p.expect(path != r.path || asViewer.succeeded() == (!v.OpsScope || v.TenantsRead), "a viewer gets %s", asViewer.text)
 	}
 	p.expect(p.sendAs(p.OtherToken, rand.Text(), "DELETE", r.path, nil).refusal != "", "a viewer may delete it")
+	for _, row := range p.stored(p.id) { // A secret that HCP keeps for itself is only in the store.
+		if row.ID == r.id {
+			revealed, err := v.Reveal(p.t.Context(), p.plane.store, p.plane.sealer, row)
+			var status reply
+			p.must(cmp.Or(err, json.Unmarshal(revealed.Status, &status.resource)))
+			learn(status, func(name string) bool { return slices.Contains(row.Secrets, name) })
+		}
+	}
 	p.expect(len(secrets) > 0 || !v.HasSecrets(), "it has a secret field whose value the suite cannot learn")
 	if len(secrets) == 0 {
 		return

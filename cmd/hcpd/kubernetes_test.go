@@ -37,6 +37,7 @@ func TestBadKubernetesRequestsLeaveAWorkingCluster(t *testing.T) {
 	n.do("create", "vpc prod cidr=10.0.0.0/16", "subnet apps vpc=prod cidr=10.0.1.0/24 zone=local")
 	n.ok("ops apply -f ../../internal/services/kubernetes/addons")
 	n.ok("ops flavor create huge --vcpus 64 --memory-mib 1048576 --disk-gib 10")
+	n.ok("ops zone update local --memory-ratio 0.05")
 	n.ok(create + "prod --version 1.33")
 	n.ok("node-pool create workers --cluster prod --flavor medium --count 1")
 	node := strings.TrimSpace(n.ok("vm list -o name"))
@@ -52,7 +53,7 @@ func TestBadKubernetesRequestsLeaveAWorkingCluster(t *testing.T) {
 		"k8s-cluster update prod --addons istiod":                          "addon_required",
 		"k8s-cluster update prod --registry-mirror http://a:b@mirror.test": "invalid_url",
 		"k8s-cluster delete prod --yes":                                    "in_use",
-		"node-pool update workers --count 99 --flavor huge":              "NO_CAPACITY",
+		"node-pool update workers --count 99 --flavor huge":                "NO_CAPACITY",
 		"node-pool update workers --max 99 --max-surge 2":                  "too_many_nodes",
 		"node-pool update workers --min 2":                                 "max must be at least min",
 		"node-pool update workers --flavor small":                          "flavor_too_small",

@@ -19,7 +19,7 @@ func TestKubernetesJobsRollBack(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			kindtest.ProveRollback(t, services.All(), name, nil, withSimulatedServices, kindtest.WithUpdates(updates...))
+			kindtest.ProveRollback(t, services.All(), name, nil, withSimulatedServices, kindtest.WithRepairs, kindtest.WithUpdates(updates...))
 		})
 	}
 }

@@ -55,7 +55,7 @@ func (w *World) registerCluster() {
 		Firmware: hcp.FirmwareBIOS, SHA256: strings.Repeat("0", 64), Artefacts: map[hcp.ClusterID]string{w.cluster.ID: "tiny-bios"}}
 	w.put(persistence.Record{Kind: persistence.RecordImage, ID: string(image.ID), Name: image.Name}, image)
 	for name, vcpus := range map[string]int{"small": 1, "medium": 2} {
-		f := hcp.Flavor{ID: hcp.FlavorID(w.ids.New(hcp.KindFlavor)), Name: name, VCPUs: vcpus, MemoryMiB: 512, DiskGiB: 1}
+		f := hcp.Flavor{ID: hcp.FlavorID(w.ids.New(hcp.KindFlavor)), Name: name, VCPUs: vcpus, MemoryMiB: 512 * vcpus * vcpus, DiskGiB: 1}
 		w.put(persistence.Record{Kind: persistence.RecordFlavor, ID: string(f.ID), Name: name}, f)
 	}
 	_, err = w.send(hcp.Command{Verb: hcp.VerbClusterSweep, Cluster: w.cluster.ID})

@@ -32,6 +32,9 @@ func Prove(t *testing.T, kinds kind.Registry, name string, check Check, options 
 // WithUpdates makes Prove also prove updates with these bodies. Its own changes only the description.
 func WithUpdates(bodies ...map[string]any) Option { return func(w *World) { w.updates = bodies } }
 
+// WithRepairs is for a kind whose observer cleans up after a failed job at once. Prove then waits for that.
+func WithRepairs(w *World) { w.repairsAtOnce = true }
+
 // ProveRollback runs the stories of Prove without strikes, which takes a fraction of the time.
 func ProveRollback(t *testing.T, kinds kind.Registry, name string, check Check, options ...Option) {
 	(&proof{World: NewWorld(t, kinds, options...), check: check}).prove(name)
@@ -65,10 +68,29 @@ func (p *proof) proveOperation(verb string, body map[string]any) {
 	p.strikeEverywhere(plain)
 	for step := range plain.steps.Range {
 		p.strikeEverywhere(&faults{operation: verb, body: body, step: step.(string), twist: fails})
-		if verb != resource.Delete && !strings.Contains(step.(string), ".delete/") {
+		if verb != resource.Delete && !strings.Contains(step.(string), ".delete/") && !p.isIrreversible(verb, step.(string)) {
 			p.strikeEverywhere(&faults{operation: verb, body: body, step: step.(string), twist: isCancelled})
 		}
 	}
+}
+
+func (p *proof) isIrreversible(verb, step string) bool {
+	job := p.kind.JobKind(verb)
+	return slices.ContainsFunc(p.kind.Steps(job), func(s kind.JobStep) bool { return s.Irreversible && step == string(job)+"/"+s.Name })
+}
+
+// settleRepairs is Settle that also waits for a repair with which the kind follows a failed job of another verb.
+func (p *proof) settleRepairs() []resource.Resource {
+	awaitsRepair := func(r resource.Resource) bool {
+		if r.Kind != p.kind.Name || !p.repairsAtOnce || r.ObservedGeneration == 0 {
+			return false
+		}
+		found, _, err := p.kind.Observe(p.t.Context(), r, kind.Sight{Store: p.Store, Now: r.UpdatedAt, Services: p.services})
+		p.must(err)
+		return r.Activity != "" || found.Repair != nil && r.LastJob.Kind != p.kind.JobKind(found.Repair.Verb)
+	}
+	p.Await("the repairs have finished", func() bool { return !slices.ContainsFunc(p.Settle(), awaitsRepair) })
+	return p.Settle()
 }
 
 type proof struct {
@@ -151,7 +173,7 @@ func (p *proof) run(f *faults) (ending string) {
 		p.Await("the job has finished", func() bool { return p.Job(answer.Job).State.Final() })
 		f.released.Store(true) // An independent child goes on.
 	}
-	ending = p.describe(answer, p.Settle())
+	ending = p.describe(answer, p.settleRepairs())
 
 	p.faults.Store(&faults{operation: "the cleanup after " + f.String()})
 	p.revive()
@@ -181,7 +203,7 @@ func (p *proof) repeat(f *faults, failed hcp.Answer) string {
 	state := p.Job(failed.Job).State
 	again, err := p.Submit(p.kind.Name, f.operation, exampleName, f.body)
 	p.must(err)
-	ending := p.describe(again, p.Settle())
+	ending := p.describe(again, p.settleRepairs())
 	if job := p.Job(again.Job); job.State != hcp.JobSucceeded {
 		p.t.Fatalf("%s: the repeated request ended as %s: %v", f, job.State, job.Error)
 	}

@@ -62,6 +62,8 @@ type World struct {
 	scratch   string
 	closers   []func()
 	updates   []map[string]any
+
+	repairsAtOnce bool
 }
 
 const installationID = "installation"
