@@ -165,7 +165,12 @@ func drain(ctx context.Context, p *Pool) error {
 	if err := awaitDrained(ctx, p, false); err != nil {
 		return err
 	}
+	vms, err := vmsOf(ctx, p.Job.Store, p)
+	if err != nil {
+		return err
+	}
 	r.move(gone, draining)
+	r.reconsider(facts{vms: vms})
 	p.Status.Size, r.DrainedAt = r.Planned, time.Time{}
 	return nil
 }
@@ -198,8 +203,13 @@ func awaitDrained(ctx context.Context, p *Pool, ignoresBudgets bool) error {
 	if err != nil {
 		return err
 	}
+	f, err := readFacts(ctx, p.Job.Store, p, *report, p.Job.Now)
+	if err != nil {
+		return err
+	}
+	p.Status.describe(f, true) // The observer cannot while a job runs.
 	for _, n := range r.in(draining) {
-		if status := report.Nodes[n.Name]; status.IsReady && !status.IsDrained {
+		if status := report.Nodes[n.Name]; f.mayRunPods(*n) && !status.IsDrained {
 			return waitFor(p.Job, "drain_blocked", "node "+n.Name+" is not drained: "+cmp.Or(status.Problem, "it still has pods"),
 				"relax the disruption budget, add nodes or delete the pod")
 		}

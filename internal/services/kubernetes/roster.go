@@ -106,13 +106,30 @@ func (r *roster) revert() {
 
 // balance retires the nodes that exceed the planned size, and returns how many are missing.
 func (r *roster) balance(f facts) (missing int) {
+	r.reconsider(f)
 	nodes := r.in(serving)
 	slices.Reverse(nodes)
 	slices.SortStableFunc(nodes, func(a, b *node) int { return f.worth(*a) - f.worth(*b) })
 	for _, n := range nodes[:max(len(nodes)-r.Planned, 0)] {
-		n.Stage = f.exit(*n)
+		n.Stage = retiring
+		if !f.mayRunPods(*n) {
+			n.Stage = f.exit(*n)
+		}
 	}
 	return max(r.Planned-len(nodes), 0)
+}
+
+// reconsider holds back the deletes that would stall the pool, or that would hit the pods of a node whose job has stopped halfway.
+func (r *roster) reconsider(f facts) {
+	for _, n := range r.in(gone) {
+		switch {
+		case !f.vms[n.Name].IsWhole():
+		case f.isReady(*n) && !f.nodes[n.Name].IsDrained:
+			n.Stage, n.IsUnwanted = draining, true
+		case f.isOutOfReach(*n):
+			n.Stage = stranded
+		}
+	}
 }
 
 const (
@@ -132,6 +149,11 @@ type facts struct {
 }
 
 func (f facts) isReady(n node) bool { return f.nodes[n.Name].IsReady && !f.isOff(n) }
+
+// mayRunPods also holds for a node that has only just stopped being ready, as after a restart of its kubelet.
+func (f facts) mayRunPods(n node) bool {
+	return f.isReady(n) || !f.isOff(n) && !f.hasLasted(n.DownSince, deadAfter)
+}
 
 func (f facts) isOff(n node) bool {
 	vm := f.vms[n.Name]

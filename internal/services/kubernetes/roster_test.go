@@ -33,6 +33,8 @@ func poolOf(nodes string) (*Pool, facts) {
 			n.DownSince = now.Add(-deadAfter)
 		case "lost":
 			vm = nil
+		case "reverted":
+			n.Stage = gone
 		case "back":
 			n.Stage = stranded
 		}
@@ -51,7 +53,8 @@ func TestWhichNodesComeAndGo(t *testing.T) {
 		"an upgrade adds a node first":        {nodes: "old old", size: 2, want: "retiring serving +1"},
 		"an upgrade waits for all nodes":      {nodes: "old rebooting", size: 2},
 		"a blocked drain adds no second node": {nodes: "old ok ok", size: 2, want: "retiring serving serving +0"},
-		"a node that is down goes first":      {nodes: "rebooting ok", size: 1, want: "gone serving +0"},
+		"a node that is down goes first":      {nodes: "rebooting ok", size: 1, want: "retiring serving +0"},
+		"a cancelled job's node is drained":   {nodes: "ok reverted", size: 1, want: "serving draining +0"},
 		"a lost VM is replaced at once":       {nodes: "lost lost", size: 2, want: "gone gone +2"},
 		"a dead node is replaced":             {nodes: "ok down", size: 2, want: "serving gone +1"},
 		"a common fault replaces none":        {nodes: "ok down down", size: 3},
