@@ -31,7 +31,7 @@ func (has inventory) answer() k8s.Cloud {
 		switch {
 		case v.Resource.ObservedGeneration == 0:
 			continue
-		case view.State == hcp.VolumeAttached:
+		case view.State == hcp.VolumeAttached && !slices.Contains(has.detaching, v.ID):
 			volume.Serial = view.Serial
 		case view.State == hcp.VolumeMissing:
 			cloud.Faults[string(v.ID)] = "the hypervisor no longer has the volume"
@@ -154,19 +154,23 @@ func (has inventory) changeVolume(v volumes.Found, want k8s.VolumeUse) []kind.Ch
 		r.Slot = has.claimOf(v)
 	}
 	switch node := has.nodeOf(v); {
-	case v.Resource.Activity != "", v.VM != nil && v.VM.VM.Activity != "", r.Slot == "":
+	case r.Slot == "":
+		return nil
 	case node != "" && node != want.Node:
 		r.Verb = "detach"
 	case !has.mayUse(v):
 		return nil
 	case !isCreated, want.IsReleased && want.Node == "":
 		r.Verb = resource.Delete
-	case has.nodes[want.Node].id != "" && v.View().State != hcp.VolumeAttached:
+	case has.nodes[want.Node].id != "" && (v.View().State != hcp.VolumeAttached || slices.Contains(has.detaching, v.ID)):
 		r.Verb, r.Body = "attach", kind.Body{"vm": has.nodes[want.Node].id}
 	case want.SizeGiB > v.SizeGiB():
 		r.Verb, r.Body = resource.Update, kind.Body{"size_gib": want.SizeGiB}
 	default:
 		return nil
+	}
+	if v.Resource.Activity != "" || v.VM != nil && v.VM.VM.Activity != "" {
+		r.Verb, r.Body = "", nil
 	}
 	return []kind.Child{r}
 }

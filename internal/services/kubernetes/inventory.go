@@ -26,6 +26,8 @@ type inventory struct {
 	balancers []networking.LoadBalancer
 	// volumes belong to the tenant. They have the cluster's label, or are attached to one of its nodes.
 	volumes []volumes.Found
+	// detaching has those that a job is taking from their node. They count as attached until it ends.
+	detaching []hcp.VolumeID
 }
 
 type nodeVM struct {
@@ -48,6 +50,7 @@ func readInventory(ctx context.Context, store persistence.Store, c Cluster) (inv
 		for _, n := range p.Status.Private.Nodes {
 			if vm := vms[n.Name].VM; vm != nil {
 				has.nodes[n.Name] = nodeVM{string(vm.VM.ID), n.Stage}
+				err = cmp.Or(err, has.readDetaches(ctx, store, vm.VM))
 				for _, v := range vm.VM.Volumes {
 					holders[v.ID] = vm
 				}
@@ -63,6 +66,21 @@ func readInventory(ctx context.Context, store persistence.Store, c Cluster) (inv
 		}
 	}
 	return has, cmp.Or(poolsErr, volumesErr, err)
+}
+
+// readDetaches also counts one that has ended since the VM was read.
+func (has *inventory) readDetaches(ctx context.Context, store persistence.Store, vm hcp.VM) error {
+	if vm.Activity == "" || len(vm.Volumes) == 0 {
+		return nil
+	}
+	filter := persistence.JobFilter{VM: vm.ID, Kind: hcp.JobDetachVolume, Page: persistence.Page{Limit: len(vm.Volumes)}}
+	jobs, err := store.ListJobs(ctx, filter)
+	for _, job := range jobs {
+		if !job.State.Final() || job.FinishedAt.After(vm.UpdatedAt) {
+			has.detaching = append(has.detaching, job.Params.Volume)
+		}
+	}
+	return err
 }
 
 func (has inventory) mayUse(v volumes.Found) bool {

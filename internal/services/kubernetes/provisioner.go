@@ -45,6 +45,8 @@ type attempt struct {
 	fault    string
 	failures int
 	retryAt  time.Time
+	// blockedAt is since when it has waited for a job that this node has not started.
+	blockedAt time.Time
 }
 
 func (a *attempt) fail(r kind.Child, f *hcp.Fault, now time.Time) {
@@ -134,7 +136,15 @@ func (p *Provisioner) try(ctx context.Context, c Cluster, r kind.Child, last att
 		last.job = ""
 		return last
 	}
-	if r.Verb == "" || now.Before(last.retryAt) {
+	if r.Verb == "" {
+		last.blockedAt = cmp.Or(last.blockedAt, now)
+		if now.Sub(last.blockedAt) > time.Minute {
+			last.fault = "it has been waiting for another job for over a minute; see hcpctl job list"
+		}
+		return last
+	}
+	last.blockedAt = time.Time{}
+	if now.Before(last.retryAt) {
 		return last
 	}
 	request := p.request(c.Meta, r)
