@@ -64,6 +64,13 @@ func TestBadKubernetesRequestsLeaveAWorkingCluster(t *testing.T) {
 	} {
 		n.refused(command, reason)
 	}
+	n.ok("ops role-binding create other@local project-owner --in-project demo --resource k8s-cluster/prod")
+	limited := n.as(n.OtherToken, n.Project)
+	limited.ok("k8s-cluster credentials prod", "hcp:admins")
+	limited.refused("k8s-cluster restore prod --backup latest --archive of-another", "missing_role")
+	n.refused("vm delete --yes -l k8s-cluster="+n.idOf("k8s-cluster prod"), "belongs to")
+	n.refused("ops project delete demo --yes", "CONFLICT")
+	n.run(true, n.ok("export"), "apply -f -", "unchanged")
 	n.ok("ops quota set project demo --vcpus 6")
 	n.refused("node-pool update workers --count 3", "QUOTA_EXCEEDED")
 	n.ok("node-pool get workers -o json", `"generation": 1`, `"ready": 1`, node)

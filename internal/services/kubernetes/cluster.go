@@ -84,6 +84,8 @@ type private struct {
 	Releases map[string]bool `json:"releases,omitempty"`
 	// HasPolicyPlugin is set from when such an add-on is first ready until it is removed.
 	HasPolicyPlugin bool `json:"policy_plugin,omitempty"`
+
+	Restore unfinishedRestore `json:"restore,omitzero"`
 }
 
 // Cluster is a resource of its kind.

@@ -44,6 +44,10 @@ func observe(ctx context.Context, c *Cluster, see kind.Sight) (kind.Finding, err
 		servicevms.Note(&found, "volume_unavailable", "unknown_volume", "a claim is bound to the volume "+
 			servicevms.Printable(report.UnknownVolume)+", which does not exist or lacks the label "+clusterLabel+"="+c.ID)
 	}
+	if c.Status.Private.Restore.IsCommitted && c.Activity == "" {
+		servicevms.Note(&found, "restore_incomplete", "restore_failed", "a restore has failed, and may have replaced the data of "+
+			"some members; restore again, or run reapply to keep the present objects")
+	}
 	if oldest, newest := c.Status.Private.versions(); oldest != newest && c.Activity == "" {
 		servicevms.Note(&found, "upgrade_incomplete", "mixed_versions", "only some members run "+newest+"; update the cluster to continue")
 	}

@@ -13,17 +13,27 @@ import (
 )
 
 func reapplySteps() []step {
-	send := func(ctx context.Context, c *Cluster) error {
-		_, err := sendSpec(ctx, c)
-		return cmp.Or(err, role().Send(ctx, c.Job, c.ID, func(to *desired) { to.Config.Restore = nil })) // It may have ended long ago.
-	}
-	return []step{{Name: "check_members", Do: checkNothingIsLost}, {Name: "send_settings", Do: send}, group().Overrule(), configureStep()}
+	return []step{{Name: "check_members", Do: checkNothingIsLost}, {Name: "send_settings", Do: resend}, group().Overrule(), configureStep()}
 }
 
-// checkNothingIsLost keeps a restored store from downgrading the cluster, and from removing its nodes, add-ons or backups.
+// resend adds the volumes that were adopted, and drops a restore, which may have ended long ago.
+func resend(ctx context.Context, c *Cluster) error {
+	_, sendErr := sendSpec(ctx, c)
+	has, err := readInventory(ctx, c.Job.Store, *c)
+	if err := cmp.Or(sendErr, err); err != nil {
+		return err
+	}
+	err = role().Send(ctx, c.Job, c.ID, func(to *desired) { to.Config.Cloud, to.Config.Restore = has.answer(), nil })
+	if err == nil {
+		c.Status.Private.Restore = unfinishedRestore{}
+	}
+	return err
+}
+
+// checkNothingIsLost keeps a restored store from downgrading the cluster, and from removing its nodes, volumes, add-ons or backups.
 func checkNothingIsLost(ctx context.Context, c *Cluster) error {
 	view, lookErr := servicevms.Look(ctx, c.Job.Store, c.ID, c.Job.Now)
-	_, lostUntil, err := view.LostChanges(ctx, c.Job.Store)
+	witness, lostUntil, err := view.LostChanges(ctx, c.Job.Store)
 	if err := cmp.Or(lookErr, err); err != nil || lostUntil.IsZero() {
 		return err
 	}
@@ -36,7 +46,7 @@ func checkNothingIsLost(ctx context.Context, c *Cluster) error {
 		versions := c.Status.Private.Versions
 		versions[m.Name] = minorVersion(max(minorOf(versions[m.Name]), minorOf(cmp.Or(statusOf(m).Version, has.Version))))
 	}
-	return cmp.Or(checkKnown(ctx, c, *has.Cluster), checkBackups(ctx, c, view, lostUntil))
+	return cmp.Or(checkKnown(ctx, c, *has.Cluster), checkBackups(ctx, c, view, statusOf(witness), lostUntil))
 }
 
 func checkKnown(ctx context.Context, c *Cluster, has k8s.Cluster) error {
@@ -54,15 +64,22 @@ func checkKnown(ctx context.Context, c *Cluster, has k8s.Cluster) error {
 			return unknown("unknown_addon", "add-on", name, "add it to addons")
 		}
 	}
-	for name, n := range has.Nodes {
-		if _, isKnown := known.nodes[name]; !isKnown && n.IsReady {
-			return unknown("unknown_node", "node", name, "drain it with kubectl, have the operator remove its VM but not its volumes")
+	for name := range has.Nodes {
+		if _, isKnown := known.nodes[name]; !isKnown {
+			return unknown("unknown_node", "node", name,
+				"drain it with kubectl, have the operator remove its VM but not its volumes, delete it with kubectl")
+		}
+	}
+	cloud := known.answer()
+	for id, use := range has.Demands.Volumes {
+		if _, isKnown := cloud.Volumes[id]; !isKnown && !use.IsReleased {
+			return unknown("unknown_volume", "volume", id, "have the operator adopt it, give it the label "+clusterLabel+"="+c.ID)
 		}
 	}
 	return nil
 }
 
-func checkBackups(ctx context.Context, c *Cluster, view servicevms.View, lostUntil time.Time) error {
+func checkBackups(ctx context.Context, c *Cluster, view servicevms.View, has k8s.Status, lostUntil time.Time) error {
 	var stored k8s.Repository
 	if id := view.Labels[archiveLabel]; id != "" {
 		a, err := kind.Get[ArchiveSpec, ArchiveStatus](ctx, c.Job.Store, c.Project, KindArchive, id)
@@ -73,7 +90,7 @@ func checkBackups(ctx context.Context, c *Cluster, view servicevms.View, lostUnt
 			return err
 		}
 	}
-	if has := statusOf(view.Leader()); has.Bucket != stored.Bucket || has.RetentionDays > c.Spec.BackupRetentionDays {
+	if has.Bucket != stored.Bucket || has.RetentionDays > c.Spec.BackupRetentionDays {
 		return hcp.Errorf(hcp.CodeConflict, "archive_changed", "the members use another archive or a longer retention than HCP shows").
 			WithHint("create a new K8s archive for the cluster, and run reapply again; the earlier ones keep their backups")
 	}

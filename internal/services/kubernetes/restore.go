@@ -3,6 +3,7 @@ package kubernetes
 import (
 	"cmp"
 	"context"
+	"slices"
 
 	"github.com/lotuscloud/hcp/domain/hcp"
 	"github.com/lotuscloud/hcp/internal/engine/kind"
@@ -59,7 +60,14 @@ const latest = "latest"
 // RestoreArgs are the arguments of the verb restore.
 type RestoreArgs struct {
 	Backup  string `json:"backup" pattern:"^[A-Za-z0-9][A-Za-z0-9._-]*$" maxLength:"128" doc:"The name of a backup in the archive, or latest"`
-	Archive string `json:"archive,omitempty" maxLength:"256" doc:"The name or ID of a K8s archive. Defaults to the cluster's own"`
+	Archive string `json:"archive,omitempty" ref:"k8s-archive" doc:"The K8s archive that has the backup. Defaults to the cluster's own"`
+}
+
+// unfinishedRestore is stored from when a backup has been fetched until a restore or a reapply has succeeded.
+type unfinishedRestore struct {
+	Backup string `json:"backup"`
+	// IsCommitted says that members may have replaced their data.
+	IsCommitted bool `json:"committed,omitempty"`
 }
 
 func restoreSteps() []step {
@@ -86,6 +94,10 @@ func fetchBackup(ctx context.Context, c *Cluster) error {
 	}
 	if backups := backupsIn(a, view); args.Backup == latest && len(backups) > 0 {
 		args.Backup = backups[len(backups)-1].Name
+		if earlier := c.Status.Private.Restore.Backup; earlier != "" && earlier != args.Backup {
+			return hcp.Errorf(hcp.CodeConflict, "ambiguous_backup", "the restore of %s has not finished, and the latest backup "+
+				"may have the state that it was to replace", earlier).WithHint("name the backup; hcpctl k8s-archive describe lists them")
+		}
 	}
 	repository, store, err := repositoryOf(ctx, c.Job, a, servicevms.SlotReadKey)
 	if err != nil {
@@ -96,8 +108,13 @@ func fetchBackup(ctx context.Context, c *Cluster) error {
 		if r := to.Config.Restore; r == nil || r.ID != restore.ID { // The latest backup may be another by now.
 			to.Config.Restore, to.ObjectStore = &restore, store
 		}
+		restore = *to.Config.Restore
 	})
-	return cmp.Or(err, awaitResults(c.Job, view, "restore", restore.Phase(), c.Spec.Members))
+	if err := cmp.Or(err, awaitResults(c.Job, view, "restore", restore.Phase(), c.Spec.Members)); err != nil {
+		return err
+	}
+	c.Status.Private.Restore.Backup = restore.Backup
+	return nil
 }
 
 // backUpIfPossible lets a restore be reverted. A cluster that is too broken for that needs the restore all the more.
@@ -113,13 +130,31 @@ func backUpIfPossible(ctx context.Context, c *Cluster) error {
 	return err
 }
 
+// replaceData withdraws a restore that has failed on all members. One that returned later would discard the writes since.
 func replaceData(ctx context.Context, c *Cluster) error {
+	c.Status.Private.Restore.IsCommitted = true
 	var phase string
 	view, err := role().Change(ctx, c.Job, c.ID, func(to *desired) {
-		to.Config.Restore.IsCommitted = true
-		phase = to.Config.Restore.Phase()
+		if r := to.Config.Restore; r != nil {
+			r.IsCommitted = true
+			phase = r.Phase()
+		}
 	})
-	return cmp.Or(err, awaitResults(c.Job, view, "restore", phase, c.Spec.Members), view.AwaitOthers(c.Job, ""))
+	if err == nil && phase == "" {
+		return hcp.Errorf(hcp.CodeConflict, "restore_failed", "no member has finished the restore").WithHint("restore the backup again")
+	}
+	hasRestored := func(m servicevms.Member) bool {
+		failure, hasEnded := statusOf(m).Results[phase]
+		return hasEnded && failure == ""
+	}
+	err = cmp.Or(err, awaitResults(c.Job, view, "restore", phase, c.Spec.Members), view.AwaitOthers(c.Job, ""))
+	switch {
+	case err == nil:
+		c.Status.Private.Restore = unfinishedRestore{}
+	case hcp.IsCode(err, hcp.CodeConflict) && !slices.ContainsFunc(view.Members, hasRestored):
+		return cmp.Or(withdrawRestore(ctx, c), err)
+	}
+	return err
 }
 
 func withdrawRestore(ctx context.Context, c *Cluster) error {
