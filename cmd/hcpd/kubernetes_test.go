@@ -70,7 +70,7 @@ func TestBadKubernetesRequestsLeaveAWorkingCluster(t *testing.T) {
 	limited.refused("k8s-cluster restore prod --backup latest --archive of-another", "missing_role")
 	n.refused("vm delete --yes -l k8s-cluster="+n.idOf("k8s-cluster prod"), "belongs to")
 	n.refused("ops project delete demo --yes", "CONFLICT")
-	n.run(true, n.ok("export"), "apply -f -", "unchanged")
+	n.run(true, n.ok("export"), "apply -f -", "No changes")
 	n.ok("ops quota set project demo --vcpus 6")
 	n.refused("node-pool update workers --count 3", "QUOTA_EXCEEDED")
 	n.ok("node-pool get workers -o json", `"generation": 1`, `"ready": 1`, node)

@@ -1,0 +1,177 @@
+package services_test
+
+import (
+	"testing"
+	"time"
+
+	"github.com/lotuscloud/hcp/domain/hcp"
+	"github.com/lotuscloud/hcp/drivers/sim/simapi"
+	"github.com/lotuscloud/hcp/internal/clock"
+	"github.com/lotuscloud/hcp/internal/engine/kind"
+	"github.com/lotuscloud/hcp/internal/services/kubernetes"
+	"github.com/lotuscloud/hcp/internal/services/kubernetes/k8s"
+	"github.com/lotuscloud/hcp/internal/services/volumes"
+)
+
+func TestKubernetesAfterFaults(t *testing.T) {
+	if testing.Short() {
+		t.Skip("it takes a minute")
+	}
+	for name, story := range map[string]func(*clusterWorld){
+		"a volume outlives its nodes":      keepAVolume,
+		"a stalled detach":                 stallADetach,
+		"a restored store":                 reapplyACluster,
+		"a restored store and an upgrade":  keepANewerVersion,
+		"a failed restore of etcd":         failARestore,
+		"a node that falters in its drain": falterInADrain,
+		"a cancelled growth":               cancelAGrowth,
+		"a drain on a dead host":           drainOnADeadHost,
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			story(newClusterWorld(t))
+		})
+	}
+}
+
+func keepAVolume(w *clusterWorld) {
+	first, second := w.node(0), w.node(1)
+	id := w.claim(first)
+	w.outOfBand(simapi.OOBRequest{Verb: "delete", VM: w.workers().PartID(kind.Slot(first))})
+	w.attach(id, second)
+	w.await("the node is replaced", func() bool { return w.node(0) == second && w.workers().Activity == "" })
+	w.run("", "node-pool delete workers", nil)
+	w.run("", "k8s-cluster update orders", body{"delete_volumes": true})
+	w.run("", "volume update "+id, body{"labels": body{"k8s-cluster": "another"}})
+	w.demand(id, k8s.VolumeUse{IsReleased: true})
+	w.script = func(s *k8s.Status) { s.Cluster.UnknownVolume = id }
+	w.awaitConditions("volume_unavailable")
+	w.run("", "k8s-cluster delete orders", nil)
+	if left := w.hypervisor(); len(left.Volumes) != 1 || len(left.Machines) != 0 || w.row(volumes.KindVolume, id).ID == "" {
+		w.t.Errorf("want only the volume: %+v", left)
+	}
+}
+
+// stallADetach has another node of HCP take over, which knows nothing of the job.
+func stallADetach(w *clusterWorld) {
+	id := w.claim(w.node(0))
+	w.must(w.Sim.HangTask(w.t.Context(), simapi.OpDetach, 1))
+	w.demand(id, k8s.VolumeUse{Node: w.node(1)})
+	w.await("the detach has begun", func() bool { return w.config.Cloud.Volumes[id].Serial == "" })
+	w.reportWith(nil)
+	w.provisioner = &kubernetes.Provisioner{Service: w.provisioner.Service, Hub: w.provisioner.Hub}
+	w.provisioner.Clock = earlier{clock.Real(), 40 * time.Second}
+	w.play()
+	w.provisioner.Clock = earlier{clock.Real(), -25 * time.Second} // The reports count at both times.
+	w.awaitConditions("cloud_request_failed")
+	_, err := w.Sim.Release(w.t.Context(), simapi.OpDetach)
+	w.must(err)
+	w.attach(id, w.node(1))
+	w.awaitConditions()
+}
+
+func reapplyACluster(w *clusterWorld) {
+	w.loseChanges()
+	w.run("", "volume create adopted", body{"size_gib": 1})
+	id := w.row(volumes.KindVolume, "adopted").ID
+	for reason, newer := range map[string]func(*k8s.Status){
+		"members_down":    func(s *k8s.Status) { s.Cluster = nil },
+		"unknown_node":    func(s *k8s.Status) { s.Cluster.Nodes["rebooting"] = k8s.NodeStatus{} },
+		"unknown_addon":   func(s *k8s.Status) { s.Cluster.Addons = map[string]k8s.AddonStatus{"newer": {}} },
+		"unknown_volume":  func(s *k8s.Status) { s.Cluster.Demands.Volumes = map[string]k8s.VolumeUse{id: {}} },
+		"archive_changed": func(s *k8s.Status) { s.RetentionDays = 30 },
+	} {
+		w.reportWith(newer)
+		w.run(reason, "k8s-cluster reapply orders", nil)
+	}
+	w.run("", "volume update adopted", body{"labels": body{"k8s-cluster": w.owner().ID}})
+	w.demand(id, k8s.VolumeUse{})
+	w.reportWith(nil)
+	w.play = w.playMember
+	w.run("", "k8s-cluster reapply orders", nil)
+	if _, has := w.config.Cloud.Volumes[id]; !has {
+		w.t.Error("the member is told that the adopted volume is gone")
+	}
+	w.awaitConditions()
+}
+
+func keepANewerVersion(w *clusterWorld) {
+	w.config.Versions["m1"] = "1.34"
+	w.loseChanges()
+	w.run("members_ahead", "k8s-cluster update orders", body{"backup_retention_days": 30})
+	w.run("", "k8s-cluster reapply orders", nil)
+	w.run("downgrade", "k8s-cluster update orders", body{"version": "1.33"})
+	if got := w.config.Versions["m1"]; got != "1.34" {
+		w.t.Errorf("the member was downgraded to %s", got)
+	}
+}
+
+func failARestore(w *clusterWorld) {
+	w.script = func(s *k8s.Status) {
+		if r := w.config.Restore; r != nil && r.IsCommitted {
+			s.Results[r.Phase()] = "etcd does not stop"
+		}
+	}
+	w.run("restore_failed", "k8s-cluster restore orders", body{"backup": "latest"})
+	w.script = nil
+	w.run("ambiguous_backup", "k8s-cluster restore orders", body{"backup": "latest"})
+	w.awaitConditions("restore_incomplete")
+	w.await("the member can no longer commit it", func() bool { return w.config.Restore == nil })
+	w.run("", "k8s-cluster restore orders", body{"backup": "hourly"})
+	w.awaitConditions()
+}
+
+func falterInADrain(w *clusterWorld) {
+	leaving := w.node(1)
+	w.script = func(s *k8s.Status) {
+		if s.Cluster.Nodes[leaving].IsDrained {
+			s.Cluster.Nodes[leaving] = k8s.NodeStatus{Problem: "a budget forbids it"}
+		}
+	}
+	answer, err := w.submit("node-pool update workers", body{"count": 1})
+	w.must(err)
+	w.await("the job has seen that", func() bool {
+		p := w.workers()
+		return p.Status.Ready == 1 || p.Activity == ""
+	})
+	if w.Job(answer.Job).State.Final() || len(w.hypervisor().Machines) != 3 {
+		w.t.Fatal("the node was deleted with its pods")
+	}
+	w.script = nil
+	w.await("it is drained", func() bool { return w.Job(answer.Job).State == hcp.JobSucceeded })
+}
+
+func cancelAGrowth(w *clusterWorld) {
+	w.script = func(s *k8s.Status) {
+		if len(s.Cluster.Nodes) > 2 {
+			s.Cluster = nil
+		}
+	}
+	answer, err := w.submit("node-pool update workers", body{"count": 3})
+	w.must(err)
+	w.await("the node is joining", func() bool {
+		job := w.Job(answer.Job)
+		return job.Current().Name == "join_nodes"
+	})
+	_, err = w.Command(hcp.VerbCancel, w.Job(answer.Job))
+	w.must(err)
+	w.await("the job has ended", func() bool { return w.Job(answer.Job).State.Final() })
+	w.script = func(s *k8s.Status) {
+		for name := range s.Cluster.Nodes {
+			s.Cluster.Nodes[name] = k8s.NodeStatus{IsReady: true, Problem: "it has a pod"}
+		}
+	}
+	w.await("the node is kept for its pod", func() bool { return w.workers().Status.Ready == 3 })
+	w.script = nil
+	w.await("its VM is deleted", func() bool { return len(w.hypervisor().Machines) == 3 })
+}
+
+func drainOnADeadHost(w *clusterWorld) {
+	leaving := w.node(1)
+	w.setHostDown(leaving, true)
+	w.run("", "node-pool update workers", body{"count": 1})
+	w.awaitConditions("vm_left_behind")
+	w.setHostDown(leaving, false)
+	w.await("its VM is deleted", func() bool { return len(w.hypervisor().Machines) == 2 })
+	w.awaitConditions()
+}
