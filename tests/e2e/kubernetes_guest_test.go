@@ -21,6 +21,8 @@ func TestARealGuestJoinsAKubernetesClusterAndRunsAPod(t *testing.T) {
 	run("kubectl apply --filename=../../deploy/demo/k8s-hello.yaml")
 	run("kubectl rollout status deployment/hello --timeout=10m")
 	run("kubectl wait service/hello --for=jsonpath={.status.loadBalancer.ingress} --timeout=5m")
+	run(`kubectl patch pvc/hello --patch={"spec":{"resources":{"requests":{"storage":"2Gi"}}}}`)
+	run("kubectl wait pvc/hello --for=jsonpath={.status.capacity.storage}=2Gi --timeout=5m")
 	address := run("kubectl get service/hello --output=jsonpath={.status.loadBalancer.ingress[0].ip}")
 	for line, want := range map[string]string{
 		"curl --silent --fail --max-time 10 --retry 60 --retry-delay 2 --retry-all-errors http://" + address: "Hello from pod hello-",

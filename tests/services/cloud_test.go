@@ -76,7 +76,7 @@ func (c *cloud) plugClient(t *testing.T, isOpen bool) {
 	c.change(t, "POST", "/vpcs", object{"name": "prod", "cidr": "10.0.0.0/16"})
 	c.change(t, "POST", "/subnets", object{"name": "db", "vpc": "prod", "cidr": "10.0.1.0/24", "zone": "local"})
 	vm := c.P.Made(t, "client", harness.With("networks", []string{"db"}), harness.With("addresses", object{"db": address}),
- harness.With("port_security", !isOpen))
+		harness.With("port_security", !isOpen))
 	mac := vm.NICs[0].MAC
 	c.client = c.ovn.Plug(t, "client", "chassis1", hcp.PortID(vm.ID, mac), mac)
 	c.ovn.Exec(t, "client", "sh", "-ec", "ip link set eth0 mtu 1400; ip address add "+address+"/24 dev eth0")

@@ -82,7 +82,7 @@ func (p *proof) isIrreversible(verb, step string) bool {
 // settleRepairs is Settle that also waits for a repair with which the kind follows a failed job of another verb.
 func (p *proof) settleRepairs() []resource.Resource {
 	awaitsRepair := func(r resource.Resource) bool {
-		if r.Kind != p.kind.Name || !p.repairsAtOnce || r.ObservedGeneration == 0 {
+		if r.Kind != p.kind.Name || !p.repairsAtOnce || r.ObservedGeneration == 0 || r.HasFailedDelete() {
 			return false
 		}
 		found, _, err := p.kind.Observe(p.t.Context(), r, kind.Sight{Store: p.Store, Now: r.UpdatedAt, Services: p.services})

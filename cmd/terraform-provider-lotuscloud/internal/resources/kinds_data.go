@@ -16,7 +16,7 @@ func (k registeredKind) checkNotReplaced(p *object.Plan) error {
 	if !k.ForcesParts || len(p.Replace) == 0 {
 		return nil
 	}
-	cause, remedy := "has changed", "set it to the ID that it had"
+	cause, remedy := "has changed", "set it to the value or ID that it had"
 	if !object.IsKnown(p.New[p.Replace[0]]) {
 		cause, remedy = "is unknown until the apply", "use a known value"
 	}
