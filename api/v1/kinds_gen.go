@@ -1346,7 +1346,7 @@ type K8sAddon struct {
 	Values string `json:"values,omitempty"`
 	// The releases of other add-ons that a cluster must have too, and that are installed first.
 	Requires []string `json:"requires,omitempty"`
-	// A cluster reports NetworkPolicy as enforced while this add-on is ready.
+	// It enforces NetworkPolicy. Enabling or removing it replaces a cluster's nodes.
 	EnforcesNetworkPolicy bool `json:"enforces_network_policy,omitempty"`
 	// The name of its Helm release, which is the add-on's first name.
 	Release string `json:"release,omitempty"`
@@ -1371,7 +1371,7 @@ type CreateK8sAddon struct {
 	Values string `json:"values,omitempty"`
 	// The releases of other add-ons that a cluster must have too, and that are installed first.
 	Requires []string `json:"requires,omitempty"`
-	// A cluster reports NetworkPolicy as enforced while this add-on is ready.
+	// It enforces NetworkPolicy. Enabling or removing it replaces a cluster's nodes.
 	EnforcesNetworkPolicy bool `json:"enforces_network_policy,omitempty"`
 }
 
@@ -1392,7 +1392,7 @@ type UpdateK8sAddon struct {
 	Values *string `json:"values,omitempty"`
 	// The releases of other add-ons that a cluster must have too, and that are installed first.
 	Requires *[]string `json:"requires,omitempty"`
-	// A cluster reports NetworkPolicy as enforced while this add-on is ready.
+	// It enforces NetworkPolicy. Enabling or removing it replaces a cluster's nodes.
 	EnforcesNetworkPolicy *bool `json:"enforces_network_policy,omitempty"`
 }
 
@@ -1537,7 +1537,7 @@ type K8sClusterMemberStatus struct {
 type K8sClusterRestore struct {
 	// The name of a backup in the archive, or latest.
 	Backup string `json:"backup"`
-	// The name or ID of a K8s archive. Defaults to the cluster's own.
+	// The K8s archive that has the backup. Defaults to the cluster's own.
 	Archive string `json:"archive,omitempty"`
 }
 
