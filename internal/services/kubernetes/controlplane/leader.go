@@ -19,6 +19,23 @@ const takeOverAfter = 3 * time.Second
 type observer struct {
 	servesUntil time.Duration
 	resign      context.CancelFunc // nil unless the member leads
+
+	// answered is the last probe that did not time out.
+	answered   health
+	answeredAt time.Duration
+}
+
+// slowFor is how long the probes of a member without peers may time out before it counts as down.
+const slowFor = time.Minute
+
+// overlookDelay is for a member without peers. No other could take over, and starting again would only add to its load.
+func (o *observer) overlookDelay(h health, now time.Duration) health {
+	if !errors.Is(h.err, context.DeadlineExceeded) {
+		o.answered, o.answeredAt = h, now
+	} else if o.answered.isServing && now-o.answeredAt < slowFor {
+		return o.answered
+	}
+	return h
 }
 
 // mayLead overlooks a short failure of the API server, during which no other member would take over. It also

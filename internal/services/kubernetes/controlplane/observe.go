@@ -65,6 +65,9 @@ func (r *role) Observe(ctx context.Context) (o agent.Observation) {
 	}
 	isRestoring := s.isRestoreDue()
 	h := s.probe(ctx, r.clk.Now())
+	if len(s.Peers) == 1 {
+		h = r.observer.overlookDelay(h, r.clk.Mono())
+	}
 	h.isServing = h.isServing && !isRestoring
 	r.update(func(st *state) { st.health = h })
 
