@@ -222,7 +222,7 @@ func TestWhatIsForeignCostsTheSameAsWhatIsNot(t *testing.T) {
 		a, costA = ask(r, "other", "web", "job")
 		b, costB = ask(r, "nowhere", "web", "job")
 		compare(r, "project's name", a, b, costA, costB)
-		if k, has := kindOfRoute(r); has && strings.Count(r.Path, "{") > 1 {
+		if k, has := kindOfRoute(r); has && !k.OpsScope && strings.Count(r.Path, "{") > 1 {
 			ours := w.concrete(r, "demo", "web", "")
 			at := func(id string) (reply, map[string]int) { return cost(r, strings.Replace(ours, "of-web", id, 1)) }
 			a, costA = at(w.example(k, "other", "theirs").ID)

@@ -83,7 +83,8 @@ func kindWorld(t testing.TB, opts ...option) *world {
 // kindOfRoute finds the kind that a route belongs to.
 func kindOfRoute(r api.Route) (kind.Kind, bool) {
 	for _, k := range guardedKinds() {
-		if !k.Custom && strings.HasPrefix(r.Path+"/", collectionOf(k, "{project}")+"/") {
+		isBelow := func(collection string) bool { return strings.HasPrefix(r.Path+"/", collection+"/") }
+		if !k.Custom && isBelow(collectionOf(k, "{project}")) || k.TenantsRead && isBelow("/v1/projects/{project}/"+k.Plural) {
 			return k, true
 		}
 	}
