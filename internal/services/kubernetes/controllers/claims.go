@@ -53,7 +53,7 @@ func (p *plan) planClaims() {
 	for _, id := range sortedKeys(p.config.Cloud.Volumes) {
 		created[p.config.Cloud.Volumes[id].Claim] = id
 	}
-	classes, room := byKey(p.classes), k8s.MaxVolumes-len(p.config.Cloud.Volumes)
+	classes, remaining := byKey(p.classes), k8s.MaxVolumes-len(p.config.Cloud.Volumes)
 	for _, c := range filter(p.claims, claim.needsVolume) {
 		class := classes[cmp.Or(c.Annotations["volume.beta.kubernetes.io/storage-class"], c.Spec.StorageClassName)]
 		problem := claimRefusal(c, class)
@@ -63,10 +63,10 @@ func (p *plan) planClaims() {
 			if !slices.ContainsFunc(p.volumes, func(v persistentVolume) bool { return v.id() == id }) {
 				problem = p.createVolume(c, class, id)
 			}
-		case room <= 0:
+		case remaining <= 0:
 			problem = fmt.Sprintf("the cluster has reached its limit of %d volumes", k8s.MaxVolumes)
 		default:
-			room--
+			remaining--
 			p.demandVolume(c, class)
 			problem = p.config.Cloud.Faults[c.UID]
 		}

@@ -164,7 +164,7 @@ func (s *simulation) binsOf(poolID string) []*bin {
 
 // grow adds nothing for a pod that seems to fit a present node: the scheduler has a reason that a new node would share.
 func (s *simulation) grow() {
-	room, poolIDs := k8s.MaxNodes-len(s.listed), sortedKeys(s.config.Pools)
+	remaining, poolIDs := k8s.MaxNodes-len(s.listed), sortedKeys(s.config.Pools)
 	for _, po := range filter(s.pods, pod.needsNode) {
 		if place(&po, s.bins) {
 			continue
@@ -176,12 +176,12 @@ func (s *simulation) grow() {
 			bins := s.binsOf(id)
 			if vain, ok := find(bins, func(b *bin) bool { return b.hasFailed(po) }); ok {
 				vain.isNeeded = true // Without it, the pool would grow again.
-			} else if len(bins) < s.config.Pools[id].Max && room > 0 {
+			} else if len(bins) < s.config.Pools[id].Max && remaining > 0 {
 				added := s.templates[id].clone()
 				added.put(&po)
 				s.bins = append(s.bins, added)
 				s.scaling[id] = k8s.Scaling{GrowTo: len(bins) + 1}
-				room--
+				remaining--
 				break
 			}
 		}

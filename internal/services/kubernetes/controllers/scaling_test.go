@@ -75,7 +75,7 @@ func TestSpares(t *testing.T) {
 	for name, c := range map[string]struct{ pool, pod, want string }{
 		"a replica":         {"", needing("500m"), "n1"},
 		"a daemon":          {"", ofDaemonSet + "," + needing("2"), "n1"},
-		"no room elsewhere": {"", needing("600m"), ""},
+		"insufficient CPUs": {"", needing("600m"), ""},
 		"at the minimum":    {"min: 2", "", ""},
 		"a node is joining": {"nodes: {n3: {}}", "", ""},
 		"no controller":     {"", `metadata: {ownerReferences: []}`, ""},

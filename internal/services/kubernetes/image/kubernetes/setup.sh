@@ -4,7 +4,7 @@ set -eu
 rm -rf /var/lib/etcd/default
 systemd-sysusers
 
-# These two also support the previous minor version, and the disk has no room for two of each.
+# kubectl and kubeadm also support the previous minor version, and the disk is too small for both versions.
 ln -rs /opt/kubernetes/1.34/kubectl /opt/kubernetes/1.34/kubeadm /opt/kubernetes/1.33
 ln -rs /opt/kubernetes/1.34/kubectl /opt/kubernetes/1.34/kubeadm /usr/local/bin
 
