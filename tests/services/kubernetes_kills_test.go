@@ -69,10 +69,12 @@ func TestKillsLeaveNothingOfAKubernetesCluster(t *testing.T) {
 }
 
 func (c *cluster) autoscale(t *testing.T) {
-	c.run(t, "hcpctl node-pool create batch --cluster prod --flavor medium --count 0 --max 2 --node-labels tier=batch --taints batch:NoSchedule")
+	c.run(t, "hcpctl node-pool create batch --cluster prod --flavor medium --count 0 --max 2",
+		"--node-labels=tier=batch", "--taints=batch:NoSchedule")
 	c.run(t, "kubectl run report --image="+registrytest.Image,
 		`--overrides={"spec": {"nodeSelector": {"tier": "batch"}, "tolerations": [{"key": "batch", "operator": "Exists"}]}}`)
 	c.run(t, "kubectl wait pod/report --for=condition=Ready --timeout=5m")
-	equal(t, "the taints", c.run(t, "kubectl get nodes --selector=tier=batch --output=jsonpath={..taints[*].key}"), "batch")
+	const effect = `--output=jsonpath={..taints[?(@.key=="batch")].effect}` // Kubernetes may not have lifted its own taints yet.
+	equal(t, "the taint", c.run(t, "kubectl get nodes --selector=tier=batch", effect), "NoSchedule")
 	c.run(t, "hcpctl node-pool delete batch --yes")
 }
