@@ -38,7 +38,8 @@ func (s *Service) createChildVM(ctx context.Context, a *Attempt, in childVM) (hc
 	}
 	answer, err := s.admitCreate(ctx, p)
 	if in.IsApart && hasReason(err, string(hcp.RuleAntiAffinity)) {
-		err = hcp.Errorf(hcp.CodeNoCapacity, string(hcp.RuleAntiAffinity), "each member needs a host of its own, and no other host has enough capacity").
+		err = hcp.Errorf(hcp.CodeNoCapacity, string(hcp.RuleAntiAffinity),
+			"each member needs a host of its own, and no other host has enough capacity").
 			WithHint("choose fewer members or a smaller flavor, or ask the operator for more hosts")
 	}
 	return answer, err
