@@ -1539,6 +1539,8 @@ type K8sClusterRestore struct {
 	Backup string `json:"backup"`
 	// The K8s archive that has the backup. Defaults to the cluster's own.
 	Archive string `json:"archive,omitempty"`
+	// Do not back up the present state first. The changes since the last backup are lost.
+	SkipBackup bool `json:"skip_backup,omitempty"`
 }
 
 // K8sClusterReplace has the arguments of the verb replace of a K8s cluster.

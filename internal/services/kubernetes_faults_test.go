@@ -23,6 +23,7 @@ func TestKubernetesAfterFaults(t *testing.T) {
 		"a restored store":                 reapplyACluster,
 		"a restored store and an upgrade":  keepANewerVersion,
 		"a failed restore of etcd":         failARestore,
+		"a backup that fails":              failTheBackups,
 		"a node that falters in its drain": falterInADrain,
 		"a cancelled growth":               cancelAGrowth,
 		"a drain on a dead host":           drainOnADeadHost,
@@ -119,6 +120,29 @@ func failARestore(w *clusterWorld) {
 	w.await("the member can no longer commit it", func() bool { return w.config.Restore == nil })
 	w.run("", "k8s-cluster restore orders", body{"backup": "hourly"})
 	w.awaitConditions()
+}
+
+func failTheBackups(w *clusterWorld) {
+	isReplaced := false
+	w.script = func(s *k8s.Status) {
+		s.Results[w.config.Backups.Request] = "the bucket is full"
+		isReplaced = isReplaced || w.config.Restore != nil && w.config.Restore.IsCommitted
+	}
+	w.run("backup_failed", "k8s-cluster restore orders", body{"backup": "hourly"})
+	w.await("the member can no longer commit it", func() bool { return w.config.Restore == nil })
+	if isReplaced {
+		w.t.Fatal("the only copy of the present state was replaced")
+	}
+	w.run("", "k8s-cluster restore orders", body{"backup": "hourly", "skip_backup": true})
+	if !isReplaced {
+		w.t.Error("skip_backup did not restore")
+	}
+	w.run("", "node-pool delete workers", nil)
+	w.run("backup_failed", "k8s-cluster delete orders", nil)
+	w.script = nil
+	w.run("", "k8s-cluster reopen orders", nil)
+	w.awaitConditions()
+	w.run("", "k8s-cluster delete orders", nil)
 }
 
 func falterInADrain(w *clusterWorld) {

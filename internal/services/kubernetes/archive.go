@@ -136,10 +136,11 @@ func backupsIn(a Archive, view servicevms.View) (backups []Backup) {
 func lastBackup(ctx context.Context, c *Cluster) error {
 	view, lookErr := servicevms.Look(ctx, c.Job.Store, c.ID, c.Job.Now)
 	st, err := persistence.ResourcesOf(c.Job.Store).LoadResource(ctx, c.ID)
-	if err := cmp.Or(lookErr, err); err != nil || st.Resource.Forced || view.IsAhead() || view.Labels[archiveLabel] == "" {
+	isNeeded := !st.Resource.Forced && st.Resource.ObservedGeneration > 0 && !c.Status.Private.IsArchived
+	if err := cmp.Or(lookErr, err); err != nil || !isNeeded || view.IsAhead() || view.Labels[archiveLabel] == "" {
 		return err
 	}
-	if err := backUpIfPossible(ctx, c); err != nil {
+	if err := requireBackup(ctx, c, "force"); err != nil {
 		return err
 	}
 	view, lookErr = servicevms.Look(ctx, c.Job.Store, c.ID, c.Job.Now)
@@ -147,5 +148,6 @@ func lastBackup(ctx context.Context, c *Cluster) error {
 	if err == nil && !slices.Equal(a.Status.Backups, backupsIn(a, view)) {
 		return kind.Pending{} // The list goes with the members, so the archive's observer must have it first.
 	}
+	c.Status.Private.IsArchived = true
 	return lookErr
 }

@@ -86,6 +86,8 @@ type private struct {
 	HasPolicyPlugin bool `json:"policy_plugin,omitempty"`
 
 	Restore unfinishedRestore `json:"restore,omitzero"`
+	// IsArchived says that a delete has taken its backup, and may have removed members since.
+	IsArchived bool `json:"archived,omitempty"`
 }
 
 // Cluster is a resource of its kind.
@@ -181,5 +183,8 @@ func verbs() []kind.Verb[Spec, Status] {
 	}, {
 		Name: "reapply", Summary: "Put HCP's settings and nodes in force, after a restore of HCP's own database", In: usable,
 		Steps: reapplySteps(),
+	}, {
+		Name: "reopen", Summary: "Keep a cluster whose delete has failed", Revives: true,
+		Steps: []step{{Name: "configure", Do: reopen}},
 	}}, shared...)
 }

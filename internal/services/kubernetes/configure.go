@@ -39,6 +39,17 @@ func configureStep() step {
 	}}
 }
 
+// reopen does not wait for the members, which may need a restore.
+func reopen(ctx context.Context, c *Cluster) error {
+	view, err := sendSpec(ctx, c)
+	if err == nil && !view.Exists() {
+		return hcp.Errorf(hcp.CodeConflict, "wrong_lifecycle", "the cluster's members are already deleted").
+			WithHint("delete it again, and restore its archive into a new cluster")
+	}
+	c.Status.Private.IsArchived = false
+	return err
+}
+
 func sendSpec(ctx context.Context, c *Cluster) (servicevms.View, error) {
 	names, namesErr := apiNames(ctx, c)
 	view, viewErr := servicevms.Look(ctx, c.Job.Store, c.ID, c.Job.Now)

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"slices"
+	"time"
 
 	"github.com/lotuscloud/hcp/domain/hcp"
 	"github.com/lotuscloud/hcp/internal/engine/kind"
@@ -35,6 +36,28 @@ func backUp(ctx context.Context, c *Cluster) error {
 	return awaitResults(c.Job, view, "backup", string(c.Job.ID), 1)
 }
 
+// leaderGrace outlasts an election, and the members' reconnection after a restart of hcpd.
+const leaderGrace = time.Minute
+
+// requireBackup precedes a step that discards the cluster's objects. The error names the option that goes without it.
+func requireBackup(ctx context.Context, c *Cluster, override string) error {
+	view, err := group().Look(ctx, c)
+	if err != nil {
+		return err
+	}
+	cause := "the API server is down"
+	if view.Leader().Name != "" {
+		if err = backUp(ctx, c); !hcp.IsCode(err, hcp.CodeConflict) {
+			return err
+		}
+		cause = hcp.AsError(err).Message
+	} else if c.Job.Now.Sub(c.Job.Current().StartedAt) < leaderGrace {
+		return view.Wait(c.Job, cause)
+	}
+	return hcp.Errorf(hcp.CodeConflict, "backup_failed", "the cluster's objects were kept, because they cannot be backed up: %s", cause).
+		WithHint("remove the cause and try again, or use " + override + ", which discards the changes since the last backup")
+}
+
 // awaitResults returns nil once a number of members have reported the success of a task.
 func awaitResults(job *kind.Job, view servicevms.View, task, key string, needed int) error {
 	waiting := "no member has finished the " + task
@@ -61,6 +84,8 @@ const latest = "latest"
 type RestoreArgs struct {
 	Backup  string `json:"backup" pattern:"^[A-Za-z0-9][A-Za-z0-9._-]*$" maxLength:"128" doc:"The name of a backup in the archive, or latest"`
 	Archive string `json:"archive,omitempty" ref:"k8s-archive" doc:"The K8s archive that has the backup. Defaults to the cluster's own"`
+
+	SkipBackup bool `json:"skip_backup,omitempty" doc:"Do not back up the present state first. The changes since the last backup are lost"`
 }
 
 // unfinishedRestore is stored from when a backup has been fetched until a restore or a reapply has succeeded.
@@ -73,7 +98,7 @@ type unfinishedRestore struct {
 func restoreSteps() []step {
 	return []step{
 		{Name: "fetch_backup", Do: fetchBackup, Undo: withdrawRestore},
-		{Name: "back_up_present_state", Do: backUpIfPossible},
+		{Name: "back_up_present_state", Do: backUpPresentState},
 		{Name: "replace_data", Do: replaceData, Irreversible: true, Overwrites: func(Cluster) bool { return true }},
 		{Name: "end_restore", Do: withdrawRestore, Irreversible: true},
 	}
@@ -117,17 +142,12 @@ func fetchBackup(ctx context.Context, c *Cluster) error {
 	return nil
 }
 
-// backUpIfPossible lets a restore be reverted. A cluster that is too broken for that needs the restore all the more.
-func backUpIfPossible(ctx context.Context, c *Cluster) error {
-	view, err := group().Look(ctx, c)
-	if err == nil && view.Leader().Name != "" {
-		if err = backUp(ctx, c); hcp.IsCode(err, hcp.CodeConflict) {
-			c.Job.Note, err = "skipped: "+hcp.AsError(err).Message, nil
-		}
-	} else {
-		c.Job.Note = "skipped: the API server is down"
+// backUpPresentState lets a restore be reverted.
+func backUpPresentState(ctx context.Context, c *Cluster) error {
+	if kind.ArgsOf[RestoreArgs](*c).SkipBackup {
+		return nil
 	}
-	return err
+	return requireBackup(ctx, c, "skip_backup")
 }
 
 // replaceData withdraws a restore that has failed on all members. One that returned later would discard the writes since.
