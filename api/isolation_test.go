@@ -293,7 +293,7 @@ func TestWhatIsForeignTakesAsLongAsWhatIsNot(t *testing.T) {
 // round: a permission that nothing checks protects nothing.
 func TestEveryActionIsOfARoute(t *testing.T) {
 	t.Parallel()
-	var asked []auth.Action
+	asked := []auth.Action{"k8s_cluster.administer", "k8s_cluster.edit_objects"} // These choose the group in a cluster's credentials.
 	for _, r := range allRoutes() {
 		if r.Action.IsBound() {
 			asked = append(asked, r.Action)

@@ -14,10 +14,15 @@ import (
 	"github.com/lotuscloud/hcp/persistence"
 )
 
+// exampleName is a DNS label, which every kind accepts as a name.
+func exampleName(vm string) string {
+	return "of-" + strings.NewReplacer("_", "-", ".", "-").Replace(vm)
+}
+
 // gives the VM what the route's path names beside it.
 func (w *world) gives(r api.Route, vm string) {
 	if k, has := kindOfRoute(r); has {
-		if id := w.example(k, "demo", "of-"+vm).ID; strings.Contains(r.Path, "{delivery}") {
+		if id := w.example(k, "demo", exampleName(vm)).ID; strings.Contains(r.Path, "{delivery}") {
 			w.commit(persistence.Commit{Deliveries: &persistence.DeliveryChange{Subscription: id, Put: []persistence.Delivery{
 				{ID: "dlv_1", State: "failed", CreatedAt: w.clock.Now(), Body: []byte(`{"id":"dlv_1","state":"failed","event":{}}`)}}}})
 		}

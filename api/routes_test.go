@@ -60,7 +60,7 @@ func (w *world) concrete(r api.Route, project, vm, job string) string {
 		values["image"] = "captured"
 	}
 	if k, has := kindOfRoute(r); has {
-		values[strings.ReplaceAll(k.Name, "-", "_")] = "of-" + vm
+		values[strings.ReplaceAll(k.Name, "-", "_")] = exampleName(vm)
 	}
 	return regexp.MustCompile(`\{[^}]+\}`).ReplaceAllStringFunc(r.Path, func(p string) string {
 		v, known := values[strings.Trim(p, "{}")]

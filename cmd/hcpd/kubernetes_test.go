@@ -64,9 +64,11 @@ func TestBadKubernetesRequestsLeaveAWorkingCluster(t *testing.T) {
 	} {
 		n.refused(command, reason)
 	}
-	n.ok("ops role-binding create other@local project-owner --in-project demo --resource k8s-cluster/prod")
 	limited := n.as(n.OtherToken, n.Project)
-	limited.ok("k8s-cluster credentials prod", "hcp:admins")
+	for _, c := range []struct{ role, group string }{{"viewer", "viewers"}, {"operator", "editors"}, {"owner", "admins"}} {
+		n.ok("ops role-binding create other@local project-" + c.role + " --in-project demo --resource k8s-cluster/prod")
+		limited.ok("k8s-cluster credentials prod", "hcp:"+c.group)
+	}
 	limited.refused("k8s-cluster restore prod --backup latest --archive of-another", "missing_role")
 	n.refused("vm delete --yes -l k8s-cluster="+n.idOf("k8s-cluster prod"), "belongs to")
 	n.refused("ops project delete demo --yes", "CONFLICT")
