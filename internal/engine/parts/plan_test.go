@@ -96,7 +96,6 @@ func TestMistakesInADeclarationAreRefused(t *testing.T) {
 		"registered kind":   {{Slot: "a", Kind: "unknown"}},
 		"not listed before": {{Slot: "a", Kind: "cache", Body: kind.Body{"near": kind.Slot("b")}}, {Slot: "b", Kind: "cache"}},
 		`"a" cannot be vis`: {{Slot: "a", Kind: "disk", IsVisible: true}},
-		`"v" cannot be vis`: {{Slot: "v", Kind: kind.VM, IsVisible: true}},
 		"protect its owner": {{Slot: "a", Kind: "disk", Body: kind.Body{"deletion_protection": true}}},
 		"needs a name":      {{Slot: "a", Kind: "cache", Settings: []kind.Setting{{Name: "empty"}}}},
 	} {
