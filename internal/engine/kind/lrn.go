@@ -32,7 +32,7 @@ func (d Definition[S, T]) validateLRNType(k Kind) error {
 	if d.LRNType == nil {
 		return nil
 	}
-	sample := hcp.LRN{Service: k.Service, Type: d.LRNType(d.Example), ID: hcp.FormatID(k.IDKind(), [16]byte{6: 0x70})}
+	sample := hcp.LRN{Service: k.Service, Type: cmp.Or(d.LRNType(d.Example), "other"), ID: hcp.FormatID(k.IDKind(), [16]byte{6: 0x70})}
 	if sample.Kind() != k.Name {
 		return errors.New("a kind with LRNType needs a name of one word or SERVICE-TYPE, and a service other than compute, network and storage")
 	}
