@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"maps"
 	"net/http"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -115,8 +116,9 @@ func TestDrainEmptiesAHostWhileAnotherIsDown(t *testing.T) {
 
 	job, _ := w.operator(t, 0, "job", "list", "--kind", string(v1.JobDrain), "-o", "name")
 	job = strings.TrimSpace(job)
+	trace := regexp.MustCompile(`drain([^i]|ing[^ ])|` + job) // The help text of node pools has the word "draining".
 	for _, path := range []string{"/jobs?target_kind=all", "/history", "/audit", "/resources", "/graph", "/quota", "/v1/kinds"} {
-		if r := w.P.Get(path); r.Status != http.StatusOK || strings.Contains(string(r.Body), "drain") || strings.Contains(string(r.Body), job) {
+		if r := w.P.Get(path); r.Status != http.StatusOK || trace.Match(r.Body) {
 			t.Errorf("the tenant's %s shows the drain: %s", path, r)
 		}
 	}
