@@ -1,6 +1,7 @@
 package load
 
 import (
+	"math"
 	"regexp"
 	"slices"
 	"strings"
@@ -29,7 +30,7 @@ func leastCosts(t *testing.T) map[string]cost {
 		"--events.disabled", "--metering.disabled", "--vm-metrics.disabled")
 	lives(t, w, 1, 5, nil, func(string, figures) {}) // The first calls have one-time costs.
 	least, before := map[string]cost{}, w.callAllocations(t)
-	for range costBatches {
+	for batch := 0; batch < costBatches || batch < 2*costBatches && hasAuditMarkers(least); batch++ {
 		lives(t, w, 1, costCalls, nil, func(verb string, f figures) {
 			after := w.callAllocations(t)
 			c := after.since(before, costCalls)
@@ -41,6 +42,16 @@ func leastCosts(t *testing.T) map[string]cost {
 		})
 	}
 	return least
+}
+
+// hasAuditMarkers reports whether some calls of a verb took more commits than others, even in its cheapest batch.
+func hasAuditMarkers(least map[string]cost) bool {
+	for _, c := range least {
+		if c.Commits != math.Trunc(c.Commits) {
+			return true
+		}
+	}
+	return false
 }
 
 // callFrames are the functions that do the work of a call: the HTTP server, the actors, the driver and the commits.
