@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"maps"
 	"net/http"
-	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -116,9 +115,13 @@ func TestDrainEmptiesAHostWhileAnotherIsDown(t *testing.T) {
 
 	job, _ := w.operator(t, 0, "job", "list", "--kind", string(v1.JobDrain), "-o", "name")
 	job = strings.TrimSpace(job)
-	trace := regexp.MustCompile(`drain([^i]|ing[^ ])|` + job) // The help text of node pools has the word "draining".
 	for _, path := range []string{"/jobs?target_kind=all", "/history", "/audit", "/resources", "/graph", "/quota", "/v1/kinds"} {
-		if r := w.P.Get(path); r.Status != http.StatusOK || trace.Match(r.Body) {
+		r := w.P.Get(path)
+		text := string(r.Body)
+		if path == "/v1/kinds" { // The help text of node pools has this word.
+			text = strings.ReplaceAll(text, "draining ", "")
+		}
+		if r.Status != http.StatusOK || strings.Contains(text, "drain") || strings.Contains(text, job) {
 			t.Errorf("the tenant's %s shows the drain: %s", path, r)
 		}
 	}
