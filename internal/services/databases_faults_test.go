@@ -199,6 +199,7 @@ func (w *databaseWorld) loseChange(change func(*postgres.Backups)) {
 func reapplyAfterARestore(w *databaseWorld) {
 	first := w.agent("m1").config.Backups.Bucket
 	w.loseChange(func(b *postgres.Backups) { b.RetentionDays = 30 })
+	w.expectGuard("members_ahead")
 	w.run("retention_shorter", "database reapply orders", nil)
 	w.run("members_ahead", "database update orders", body{"backup_retention_days": 30})
 	w.run("", "database reapply orders", nil)
@@ -232,11 +233,7 @@ func reapplyUnheard(w *databaseWorld) {
 // expectGuard checks that only a forced delete of the database is accepted.
 func (w *databaseWorld) expectGuard(reason string) {
 	w.t.Helper()
-	guard, r := databases.Service{Store: w.Store, Clock: clock.Real()}.Guard, w.row(databases.KindDatabase, "orders")
-	if err := guard(w.t.Context(), resource.Request{Verb: resource.Delete}, r, r); err == nil || hcp.AsError(err).Reason != reason {
-		w.t.Errorf("the delete gets %v, want %s", err, reason)
-	}
-	w.must(guard(w.t.Context(), resource.Request{Verb: resource.Delete, Force: true}, r, r))
+	w.expectOnlyForcedDelete(databases.Service{Store: w.Store, Clock: clock.Real()}.Guard, reason)
 }
 
 func deleteWithAFailingArchive(w *databaseWorld) {

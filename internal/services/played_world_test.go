@@ -11,6 +11,7 @@ import (
 	"github.com/lotuscloud/hcp/domain/hcp"
 	"github.com/lotuscloud/hcp/drivers/sim/simapi"
 	"github.com/lotuscloud/hcp/internal/clock"
+	"github.com/lotuscloud/hcp/internal/engine/admission"
 	"github.com/lotuscloud/hcp/internal/engine/kind"
 	"github.com/lotuscloud/hcp/internal/engine/kindtest"
 	"github.com/lotuscloud/hcp/internal/engine/resource"
@@ -102,6 +103,16 @@ func (w *playedWorld) run(want, request string, b body) {
 	if (err == nil) != (want == "") || err != nil && hcp.AsError(err).Reason != want {
 		w.t.Fatalf("%s: got %v, want %q", request, err, want)
 	}
+}
+
+// expectOnlyForcedDelete calls a guard itself, because the world has none.
+func (w *playedWorld) expectOnlyForcedDelete(guard admission.Guard, reason string) {
+	w.t.Helper()
+	r := w.owner()
+	if err := guard(w.t.Context(), resource.Request{Verb: resource.Delete}, r, r); err == nil || hcp.AsError(err).Reason != reason {
+		w.t.Errorf("the delete gets %v, want %s", err, reason)
+	}
+	w.must(guard(w.t.Context(), resource.Request{Verb: resource.Delete, Force: true}, r, r))
 }
 
 func (w *playedWorld) await(what string, holds func() bool) {

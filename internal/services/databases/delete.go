@@ -9,7 +9,6 @@ import (
 	"github.com/lotuscloud/hcp/internal/engine/resource"
 	"github.com/lotuscloud/hcp/internal/services/databases/postgres"
 	"github.com/lotuscloud/hcp/internal/services/servicevms"
-	"github.com/lotuscloud/hcp/persistence"
 )
 
 // closingSteps put the last commit in the archive. The first flush leaves the database open if the archive does not work.
@@ -32,7 +31,7 @@ func closingSteps() []step {
 
 // flushArchive is a step of a delete. It makes an edit, and ends when the archive, if any, has every commit so far.
 func flushArchive(ctx context.Context, job *kind.Job, database string, edit func(*desired)) (isFlushed bool, _ error) {
-	if isNeeded, err := needsMembers(ctx, job); err != nil || !isNeeded {
+	if isNeeded, err := servicevms.NeedsMembers(ctx, job); err != nil || !isNeeded {
 		return false, err
 	}
 	if view, err := role().Change(ctx, job, database, edit); err != nil || view.Labels[archiveLabel] == "" {
@@ -55,12 +54,6 @@ func awaitRecorded(ctx context.Context, d *Database) error {
 	return nil // The interval is only informative.
 }
 
-// needsMembers reports whether a delete waits for the members. It does not if it is forced, or its resource was never created.
-func needsMembers(ctx context.Context, job *kind.Job) (bool, error) {
-	st, err := persistence.ResourcesOf(job.Store).LoadResource(ctx, string(job.VM))
-	return !st.Resource.Forced && st.Resource.ObservedGeneration > 0, err
-}
-
 // Guard refuses the deletes that would stall, or that a database's protection covers. It implements admission.Guard.
 func (s Service) Guard(ctx context.Context, r resource.Request, current, _ resource.Resource) error {
 	if r.Verb != resource.Delete || current.ObservedGeneration == 0 {
@@ -81,8 +74,10 @@ func (s Service) Guard(ctx context.Context, r resource.Request, current, _ resou
 	case d.Spec.DeletionProtection && (o.Kind == KindLogical || o.ID == archive):
 		return hcp.Errorf(hcp.CodeConflict, "deletion_protected", "database %s has deletion protection enabled", d.Name).
 			WithHint("disable its deletion_protection first")
-	case r.Force, o.Kind == KindArchive, o.Kind == KindDatabase && (archive == "" || d.Status.Private.IsArchived):
+	case r.Force, o.Kind == KindArchive:
 		return nil
+	case o.Kind == KindDatabase && (view.IsAhead() || archive == "" || d.Status.Private.IsArchived):
+		return view.CheckDelete()
 	case o.Kind == KindDatabase && d.HasFailedUpdate(): // If the delete failed too, reopen would be refused.
 		return hcp.Errorf(hcp.CodeConflict, "wrong_lifecycle", "the last update of database %s has failed", d.Name).
 			WithHint("correct or revert the update; or force the delete, which loses the commits that are not archived")

@@ -8,6 +8,7 @@ import (
 	"github.com/lotuscloud/hcp/domain/hcp"
 	"github.com/lotuscloud/hcp/internal/engine/kind"
 	"github.com/lotuscloud/hcp/internal/services/databases/postgres"
+	"github.com/lotuscloud/hcp/internal/services/servicevms"
 	"github.com/lotuscloud/hcp/persistence"
 )
 
@@ -83,7 +84,7 @@ func archiveLogical(ctx context.Context, l *Logical) error {
 }
 
 func drop(ctx context.Context, l *Logical) error {
-	isNeeded, err := needsMembers(ctx, l.Job)
+	isNeeded, err := servicevms.NeedsMembers(ctx, l.Job)
 	if err := cmp.Or(err, unlistLogical(ctx, l)); err != nil {
 		return err
 	}

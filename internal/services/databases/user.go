@@ -8,6 +8,7 @@ import (
 	"github.com/lotuscloud/hcp/internal/engine/kind"
 	"github.com/lotuscloud/hcp/internal/engine/resource"
 	"github.com/lotuscloud/hcp/internal/services/databases/postgres"
+	"github.com/lotuscloud/hcp/internal/services/servicevms"
 )
 
 // UserSpec is what users set.
@@ -82,7 +83,7 @@ func lockOut(ctx context.Context, u *User) error {
 	if err := unlistUser(ctx, u); err != nil {
 		return err
 	}
-	if isNeeded, err := needsMembers(ctx, u.Job); err != nil || !isNeeded {
+	if isNeeded, err := servicevms.NeedsMembers(ctx, u.Job); err != nil || !isNeeded {
 		return err
 	}
 	return role().Apply(ctx, u.Job, u.Spec.Database, func(*desired) {})

@@ -12,7 +12,6 @@ import (
 	"github.com/lotuscloud/hcp/internal/services/kubernetes/k8s"
 	"github.com/lotuscloud/hcp/internal/services/servicevms"
 	"github.com/lotuscloud/hcp/internal/services/servicevms/protocol"
-	"github.com/lotuscloud/hcp/persistence"
 )
 
 // ArchiveSpec is what users set.
@@ -135,9 +134,12 @@ func backupsIn(a Archive, view servicevms.View) (backups []Backup) {
 // lastBackup gives the archive what a cluster has at its delete, unless that is forced.
 func lastBackup(ctx context.Context, c *Cluster) error {
 	view, lookErr := servicevms.Look(ctx, c.Job.Store, c.ID, c.Job.Now)
-	st, err := persistence.ResourcesOf(c.Job.Store).LoadResource(ctx, c.ID)
-	isNeeded := !st.Resource.Forced && st.Resource.ObservedGeneration > 0 && !c.Status.Private.IsArchived
-	if err := cmp.Or(lookErr, err); err != nil || !isNeeded || view.IsAhead() || view.Labels[archiveLabel] == "" {
+	isNeeded, err := servicevms.NeedsMembers(ctx, c.Job)
+	if err := cmp.Or(lookErr, err); err != nil || !isNeeded {
+		return err
+	}
+	isFinal := c.Status.Private.IsArchived && view.Leader().Name == "" // A cluster that has survived a delete takes writes.
+	if err := view.CheckDelete(); err != nil || isFinal || view.Labels[archiveLabel] == "" {
 		return err
 	}
 	if err := requireBackup(ctx, c, "force"); err != nil {

@@ -12,6 +12,7 @@ import (
 	"github.com/lotuscloud/hcp/internal/engine/kind"
 	"github.com/lotuscloud/hcp/internal/engine/resource"
 	"github.com/lotuscloud/hcp/internal/providers/backend"
+	"github.com/lotuscloud/hcp/internal/services/servicevms"
 	"github.com/lotuscloud/hcp/internal/services/volumes"
 	"github.com/lotuscloud/hcp/persistence"
 )
@@ -40,6 +41,15 @@ func (s Service) request(from resource.Meta, r kind.Child) resource.Request {
 		Parent:    &hcp.Parent{Resource: from.ID, Owned: r.Kind != volumes.KindVolume},
 	}
 	return request
+}
+
+// GuardCluster refuses a delete that could take no last backup after a restore of the store. It implements admission.Guard.
+func (s Service) GuardCluster(ctx context.Context, r resource.Request, current, _ resource.Resource) error {
+	if r.Verb != resource.Delete || r.Force || current.ObservedGeneration == 0 {
+		return nil
+	}
+	view, err := servicevms.Look(ctx, s.Store, current.ID, s.Clock.Now())
+	return cmp.Or(err, view.CheckDelete())
 }
 
 // GuardPool refuses an update whose new nodes would lack capacity, addresses or quota. It implements admission.Guard.

@@ -25,8 +25,12 @@ func open(d service.Deps) (service.Instance, error) {
 	}
 	provisioner := &kubernetes.Provisioner{Service: s, Hub: servicevms.NewHub(d.Store, d.Sealer, d.Clock)}
 	return service.Instance{
-		Shared:  s,
-		Guards:  map[string]admission.Guard{kubernetes.KindPool: s.GuardPool, kubernetes.KindArchive: s.GuardArchive},
+		Shared: s,
+		Guards: map[string]admission.Guard{
+			kubernetes.KindCluster: s.GuardCluster,
+			kubernetes.KindPool:    s.GuardPool,
+			kubernetes.KindArchive: s.GuardArchive,
+		},
 		Workers: []service.StartWorker{service.OnLeader(time.Second, "failed to provision for the K8s clusters", provisioner.Step)},
 	}, nil
 }
