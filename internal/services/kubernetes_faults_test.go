@@ -10,6 +10,7 @@ import (
 	"github.com/lotuscloud/hcp/internal/engine/kind"
 	"github.com/lotuscloud/hcp/internal/services/kubernetes"
 	"github.com/lotuscloud/hcp/internal/services/kubernetes/k8s"
+	"github.com/lotuscloud/hcp/internal/services/servicevms"
 	"github.com/lotuscloud/hcp/internal/services/volumes"
 )
 
@@ -22,7 +23,11 @@ func TestKubernetesAfterFaults(t *testing.T) {
 		"a stalled detach":                 stallADetach,
 		"a restored store":                 reapplyACluster,
 		"a restored store and an upgrade":  keepANewerVersion,
+		"a restored store and an add-on":   keepANewerAddon,
+		"a restored store and a delete":    deleteAfterALoss,
+		"a delete that is repeated":        repeatADelete,
 		"a failed restore of etcd":         failARestore,
+		"an abandoned restore of etcd":     abandonARestore,
 		"a backup that fails":              failTheBackups,
 		"a node that falters in its drain": falterInADrain,
 		"a cancelled growth":               cancelAGrowth,
@@ -107,6 +112,54 @@ func keepANewerVersion(w *clusterWorld) {
 	}
 }
 
+func keepANewerAddon(w *clusterWorld) {
+	w.run("", "k8s-addon create mesh", body{"chart": "oci://registry.example.com/mesh", "version": "1.9.0"})
+	w.run("", "k8s-cluster update orders", body{"addons": []string{"mesh"}})
+	w.reportWith(func(s *k8s.Status) {
+		s.Cluster.Addons = map[string]k8s.AddonStatus{"mesh": {Version: "1.10.0", IsReady: true}}
+	})
+	w.loseChanges()
+	w.run("addon_newer", "k8s-cluster reapply orders", nil)
+	w.run("", "k8s-addon update mesh", body{"version": "v1.10.1"})
+	w.run("", "k8s-cluster reapply orders", nil)
+	if got := w.config.Addons[0].Version; got != "v1.10.1" {
+		w.t.Errorf("the member installs %s", got)
+	}
+}
+
+func deleteAfterALoss(w *clusterWorld) {
+	w.run("", "node-pool delete workers", nil)
+	w.loseChanges()
+	w.expectOnlyForcedDelete(w.provisioner.GuardCluster, "members_ahead")
+	w.run("members_ahead", "k8s-cluster delete orders", nil)
+	if len(w.hypervisor().Machines) != 1 {
+		w.t.Fatal("the member was deleted without a last backup")
+	}
+	w.run("", "k8s-cluster reopen orders", nil)
+	w.run("", "k8s-cluster reapply orders", nil)
+	w.deleteWithBackup()
+}
+
+// repeatADelete has the member serve on after the first one has taken its backup.
+func repeatADelete(w *clusterWorld) {
+	w.run("", "node-pool delete workers", nil)
+	w.must(w.Sim.Fail(w.t.Context(), simapi.OpDelete, "400", 100))
+	answer, err := w.submit("k8s-cluster delete orders", nil)
+	w.must(err)
+	w.await("the delete has failed", func() bool { return w.Job(answer.Job).State.Final() })
+	w.must(w.Sim.Clear(w.t.Context()))
+	w.deleteWithBackup()
+}
+
+func (w *clusterWorld) deleteWithBackup() {
+	answer, err := w.submit("k8s-cluster delete orders", nil)
+	w.must(err)
+	w.await("it is deleted", func() bool { return w.Job(answer.Job).State == hcp.JobSucceeded })
+	if w.config.Backups.Request != string(answer.Job) {
+		w.t.Error("the delete took no last backup")
+	}
+}
+
 func failARestore(w *clusterWorld) {
 	w.script = func(s *k8s.Status) {
 		if r := w.config.Restore; r != nil && r.IsCommitted {
@@ -120,6 +173,32 @@ func failARestore(w *clusterWorld) {
 	w.await("the member can no longer commit it", func() bool { return w.config.Restore == nil })
 	w.run("", "k8s-cluster restore orders", body{"backup": "hourly"})
 	w.awaitConditions()
+}
+
+// abandonARestore has the member lose contact with HCP before the commit, and take writes until it is back.
+func abandonARestore(w *clusterWorld) {
+	isCommitted := func() bool {
+		config, err := servicevms.Role[k8s.Config]{}.Config(w.t.Context(), w.provisioner.Hub, w.owner().ID)
+		w.must(err)
+		return config.Restore != nil && config.Restore.IsCommitted
+	}
+	w.script = func(s *k8s.Status) {
+		if r := w.config.Restore; r != nil && r.IsCommitted {
+			delete(s.Results, r.Phase())
+		}
+	}
+	answer, err := w.submit("k8s-cluster restore orders", body{"backup": "hourly"})
+	w.must(err)
+	w.await("the restore is committed", isCommitted)
+	w.play = w.provision
+	w.play()
+	if !isCommitted() {
+		w.t.Fatal("the restore was withdrawn while its job ran")
+	}
+	_, err = w.Command(hcp.VerbAbandon, w.Job(answer.Job))
+	w.must(err)
+	w.await("the member can no longer commit it", func() bool { return !isCommitted() })
+	w.awaitConditions("restore_incomplete")
 }
 
 func failTheBackups(w *clusterWorld) {

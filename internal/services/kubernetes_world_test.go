@@ -47,8 +47,7 @@ func newClusterWorld(t *testing.T) *clusterWorld {
 	}}
 	w.play = func() {
 		w.playMember()
-		_, err := w.provisioner.Step(t.Context())
-		w.must(err)
+		w.provision()
 	}
 	w.run("", "k8s-cluster create orders", body{"subnet": "db", "flavor": "large", "members": 1, "version": "1.33"})
 	w.run("", "node-pool create workers", body{"cluster": "orders", "flavor": "large", "count": 2})
@@ -64,6 +63,11 @@ func probeKind(to chan<- resource.Submitter) kind.Kind {
 		return nil
 	}}}
 	return kind.Define(kind.Definition[none, none]{Name: "probe", Service: "test", Summary: "A probe", Create: steps, Delete: steps})
+}
+
+func (w *clusterWorld) provision() {
+	_, err := w.provisioner.Step(w.t.Context())
+	w.must(err)
 }
 
 func (w *clusterWorld) playMember() {

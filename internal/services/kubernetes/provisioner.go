@@ -23,6 +23,7 @@ const faultLabel = "fault"
 
 // Provisioner gives clusters their load balancers and volumes. It is no job of the cluster, because volumes must move
 // while that waits for a lost member. It decides from the store and the reports, so any node can take over.
+// It also withdraws a restore that a job has left behind.
 type Provisioner struct {
 	Service
 	Hub *servicevms.Hub
@@ -80,6 +81,9 @@ func (p *Provisioner) serve(ctx context.Context, c Cluster, m *memory) error {
 	defer cancel()
 	now := p.Clock.Now()
 	view, err := servicevms.Look(ctx, p.Store, c.ID, now)
+	if err == nil {
+		err = p.dropAbandonedRestore(ctx, c.ID, view)
+	}
 	if err != nil || bytes.Equal(m.settled, view.Leader().Status) && now.Sub(m.settledAt).Abs() < servicevms.ObserveEvery {
 		return err
 	}

@@ -4,7 +4,10 @@ import (
 	"cmp"
 	"context"
 	"slices"
+	"strings"
 	"time"
+
+	"golang.org/x/mod/semver"
 
 	"github.com/lotuscloud/hcp/domain/hcp"
 	"github.com/lotuscloud/hcp/internal/engine/kind"
@@ -23,14 +26,17 @@ func resend(ctx context.Context, c *Cluster) error {
 	if err := cmp.Or(sendErr, err); err != nil {
 		return err
 	}
-	err = role().Send(ctx, c.Job, c.ID, func(to *desired) { to.Config.Cloud, to.Config.Restore = has.answer(), nil })
+	err = role().Send(ctx, c.Job, c.ID, func(to *desired) {
+		to.Config.Cloud, to.Config.Restore = has.answer(), nil
+		delete(to.Labels, restoreLabel)
+	})
 	if err == nil {
 		c.Status.Private.Restore = unfinishedRestore{}
 	}
 	return err
 }
 
-// checkNothingIsLost keeps a restored store from downgrading the cluster, and from removing its nodes, volumes, add-ons or backups.
+// checkNothingIsLost keeps a restored store from downgrading the cluster or an add-on, and from removing what the cluster has.
 func checkNothingIsLost(ctx context.Context, c *Cluster) error {
 	view, lookErr := servicevms.Look(ctx, c.Job.Store, c.ID, c.Job.Now)
 	witness, lostUntil, err := view.LostChanges(ctx, c.Job.Store)
@@ -59,9 +65,13 @@ func checkKnown(ctx context.Context, c *Cluster, has k8s.Cluster) error {
 		return hcp.Errorf(hcp.CodeConflict, reason, "the cluster has the %s %s, which HCP does not know", what, servicevms.Printable(name)).
 			WithHint(hint + ", and run reapply again")
 	}
-	for name := range has.Addons {
-		if !slices.ContainsFunc(addons, func(a Addon) bool { return a.Status.Release == name }) {
+	for name, installed := range has.Addons {
+		i := slices.IndexFunc(addons, func(a Addon) bool { return a.Status.Release == name })
+		if i < 0 {
 			return unknown("unknown_addon", "add-on", name, "add it to addons")
+		}
+		if isNewerChart(installed.Version, addons[i].Spec.Version) {
+			return unknown("addon_newer", "add-on", name+" "+installed.Version, "have the operator raise the add-on's version")
 		}
 	}
 	for name := range has.Nodes {
@@ -77,6 +87,10 @@ func checkKnown(ctx context.Context, c *Cluster, has k8s.Cluster) error {
 		}
 	}
 	return nil
+}
+
+func isNewerChart(version, than string) bool {
+	return semver.Compare("v"+strings.TrimPrefix(version, "v"), "v"+strings.TrimPrefix(than, "v")) > 0
 }
 
 func checkBackups(ctx context.Context, c *Cluster, view servicevms.View, has k8s.Status, lostUntil time.Time) error {

@@ -3,7 +3,6 @@ package kubernetes
 import (
 	"cmp"
 	"context"
-	"slices"
 	"time"
 
 	"github.com/lotuscloud/hcp/domain/hcp"
@@ -88,6 +87,9 @@ type RestoreArgs struct {
 	SkipBackup bool `json:"skip_backup,omitempty" doc:"Do not back up the present state first. The changes since the last backup are lost"`
 }
 
+// restoreLabel is the label of a group that has the ID of the restore in its documents, which is that of its job.
+const restoreLabel = "restore"
+
 // unfinishedRestore is stored from when a backup has been fetched until a restore or a reapply has succeeded.
 type unfinishedRestore struct {
 	Backup string `json:"backup"`
@@ -131,7 +133,7 @@ func fetchBackup(ctx context.Context, c *Cluster) error {
 	restore := k8s.Restore{ID: string(c.Job.ID), Repository: repository, Backup: args.Backup, RequestedAt: c.Job.Now}
 	view, err = role().Change(ctx, c.Job, c.ID, func(to *desired) {
 		if r := to.Config.Restore; r == nil || r.ID != restore.ID { // The latest backup may be another by now.
-			to.Config.Restore, to.ObjectStore = &restore, store
+			to.Config.Restore, to.ObjectStore, to.Labels[restoreLabel] = &restore, store, restore.ID
 		}
 		restore = *to.Config.Restore
 	})
@@ -163,24 +165,47 @@ func replaceData(ctx context.Context, c *Cluster) error {
 	if err == nil && phase == "" {
 		return hcp.Errorf(hcp.CodeConflict, "restore_failed", "no member has finished the restore").WithHint("restore the backup again")
 	}
-	hasRestored := func(m servicevms.Member) bool {
-		failure, hasEnded := statusOf(m).Results[phase]
-		return hasEnded && failure == ""
-	}
 	err = cmp.Or(err, awaitResults(c.Job, view, "restore", phase, c.Spec.Members), view.AwaitOthers(c.Job, ""))
 	switch {
 	case err == nil:
 		c.Status.Private.Restore = unfinishedRestore{}
-	case hcp.IsCode(err, hcp.CodeConflict) && !slices.ContainsFunc(view.Members, hasRestored):
+	case hcp.IsCode(err, hcp.CodeConflict) && countRestored(view) == 0:
 		return cmp.Or(withdrawRestore(ctx, c), err)
 	}
 	return err
 }
 
-func withdrawRestore(ctx context.Context, c *Cluster) error {
-	return role().Send(ctx, c.Job, c.ID, func(to *desired) {
-		if r := to.Config.Restore; r != nil && r.ID == string(c.Job.ID) {
-			to.Config.Restore = nil
+// countRestored returns how many members serve the restored data, which takes a quorum of them.
+func countRestored(view servicevms.View) (n int) {
+	phase := k8s.Restore{ID: view.Labels[restoreLabel], IsCommitted: true}.Phase()
+	for _, m := range view.Members {
+		if failure, hasEnded := statusOf(m).Results[phase]; hasEnded && failure == "" {
+			n++
 		}
-	})
+	}
+	return n
+}
+
+func withdrawRestore(ctx context.Context, c *Cluster) error {
+	return role().Send(ctx, c.Job, c.ID, func(to *desired) { dropRestore(to, string(c.Job.ID)) })
+}
+
+func dropRestore(to *desired, id string) {
+	if r := to.Config.Restore; r != nil && r.ID == id {
+		to.Config.Restore = nil
+		delete(to.Labels, restoreLabel)
+	}
+}
+
+// dropAbandonedRestore withdraws one whose job has ended without doing so. It stays while a member needs it to rejoin the others.
+func (p *Provisioner) dropAbandonedRestore(ctx context.Context, cluster string, view servicevms.View) error {
+	id := view.Labels[restoreLabel]
+	if restored := countRestored(view); id == "" || 0 < restored && restored < len(view.Members) {
+		return nil
+	}
+	job, err := p.Store.GetJob(ctx, "", hcp.JobID(id))
+	if job.State.Final() || hcp.IsCode(err, hcp.CodeNotFound) {
+		_, err = role().Edit(ctx, p.Hub, cluster, func(to *desired) { dropRestore(to, id) })
+	}
+	return err
 }

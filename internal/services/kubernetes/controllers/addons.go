@@ -82,7 +82,8 @@ func (p *plan) removeAddons(list []release) {
 	}
 }
 
-func (p *plan) keepAddon(a k8s.Addon, position int, r release) (status k8s.AddonStatus) {
+func (p *plan) keepAddon(a k8s.Addon, position int, r release) k8s.AddonStatus {
+	status := k8s.AddonStatus{Version: a.Version}
 	switch {
 	case r.revision() > 0 && !r.isOurs():
 		status.Problem = fmt.Sprintf("namespace %s has a Helm release %s that HCP did not install; uninstall it first", a.Namespace, a.Name)

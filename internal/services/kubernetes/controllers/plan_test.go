@@ -156,7 +156,7 @@ func TestLoadBalancers(t *testing.T) {
 }
 
 func TestAddons(t *testing.T) {
-	addon := k8s.Addon{Name: "mesh", Namespace: "a"}
+	addon := k8s.Addon{Name: "mesh", Namespace: "a", Version: "1.2.0"}
 	revision := func(name, status, mark string, number, position int) object {
 		return object{meta{Namespace: "a", Labels: map[string]string{
 			"name": name, "status": status, "version": fmt.Sprint(number), addonLabel: mark, positionLabel: fmt.Sprint(position),
@@ -184,6 +184,7 @@ func TestAddons(t *testing.T) {
 			in.config.Addons, in.releases = []k8s.Addon{addon}, c.releases
 			p := newPlan(in)
 			expect(t, p.report.Addons["mesh"].IsReady, c.isReady)
+			expect(t, p.report.Addons["mesh"].Version, "1.2.0")
 			expectWrites(t, p, c.writes...)
 		})
 	}

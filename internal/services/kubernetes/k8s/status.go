@@ -58,8 +58,10 @@ type Scaling struct {
 	Spare string `json:"spare,omitempty"`
 }
 
-// AddonStatus is the state of a release. It has neither field while Helm works on it for the first time.
+// AddonStatus is the state of a release. It is not ready and has no problem while Helm works on it for the first time.
 type AddonStatus struct {
+	// Version is that of the chart in the document.
+	Version string `json:"version,omitempty"`
 	// IsReady says that it is installed as listed, and that its workloads are available.
 	IsReady bool   `json:"ready,omitempty"`
 	Problem string `json:"problem,omitempty"`
