@@ -26,6 +26,7 @@ func TestKubernetesAfterFaults(t *testing.T) {
 		"a restored store and an add-on":   keepANewerAddon,
 		"a restored store and a delete":    deleteAfterALoss,
 		"a delete that is repeated":        repeatADelete,
+		"a failed upgrade and delete":      reopenAfterAnUpgrade,
 		"a failed restore of etcd":         failARestore,
 		"an abandoned restore of etcd":     abandonARestore,
 		"a backup that fails":              failTheBackups,
@@ -222,6 +223,23 @@ func failTheBackups(w *clusterWorld) {
 	w.run("", "k8s-cluster reopen orders", nil)
 	w.awaitConditions()
 	w.run("", "k8s-cluster delete orders", nil)
+}
+
+func reopenAfterAnUpgrade(w *clusterWorld) {
+	w.run("", "node-pool delete workers", nil)
+	w.script = func(s *k8s.Status) { s.Results[w.config.Backups.Request] = "the bucket is full" }
+	w.run("backup_failed", "k8s-cluster update orders", body{"version": "1.34"})
+	w.run("backup_failed", "k8s-cluster delete orders", nil)
+	w.script = nil
+	w.run("", "k8s-cluster reopen orders", nil)
+	if !w.owner().HasFailedUpdate() {
+		w.t.Error("the upgrade counts as done")
+	}
+	w.run("", "k8s-cluster update orders", body{"version": "1.34"})
+	w.awaitConditions()
+	if got := w.config.Versions["m1"]; got != "1.34" {
+		w.t.Errorf("the member runs %s", got)
+	}
 }
 
 func falterInADrain(w *clusterWorld) {

@@ -155,7 +155,7 @@ func (t *turn) Ending(job *hcp.Job) {
 		t.res.State = hcp.ResourceDeleted
 	case verb == resource.Delete:
 		t.res.State = hcp.ResourceError
-	case ok && t.kind.Revives(job.Kind, t.res.Meta):
+	case ok && t.kind.Revives(job.Kind, t.res.Meta) && t.res.ObservedGeneration == t.res.Generation:
 		t.kind.Activate(&t.res)
 	case verb != resource.Create && verb != resource.Update, t.res.State == hcp.ResourceDeleting:
 	case ok:

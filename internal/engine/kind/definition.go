@@ -185,6 +185,7 @@ type Verb[S, T any] struct {
 	Summary  string
 	Operator bool // The role project-operator allows it.
 	// Revives allows the verb after a delete has failed. Its success proves the resource whole, and makes it active again.
+	// If an update had failed before the delete, the resource returns to that state, in which it can be updated.
 	Revives bool
 	// Args is an example of the verb's arguments: a struct with tags like those of a spec. See ArgsOf.
 	Args any

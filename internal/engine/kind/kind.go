@@ -255,9 +255,9 @@ func (k Kind) HasProject() bool { return !k.Ops && !k.OpsScope }
 // Steps returns the steps of a kind of job, or none if its verb takes effect at once.
 func (k Kind) Steps(job hcp.JobKind) []JobStep { return k.steps[job] }
 
-// Revives reports whether a kind of job can make a resource active again that once was; see Verb.Revives.
+// Revives reports whether a kind of job can keep a resource that was active once; see Verb.Revives.
 func (k Kind) Revives(job hcp.JobKind, r resource.Meta) bool {
-	return job == k.reviver && r.State == hcp.ResourceError && r.ObservedGeneration > 0 && r.ObservedGeneration == r.Generation
+	return job == k.reviver && r.State == hcp.ResourceError && r.ObservedGeneration > 0 && !r.HasFailedUpdate()
 }
 
 // WithSteps returns a copy of the kind in which wrap has changed each step.

@@ -78,7 +78,7 @@ func (s Service) Guard(ctx context.Context, r resource.Request, current, _ resou
 		return nil
 	case o.Kind == KindDatabase && (view.IsAhead() || archive == "" || d.Status.Private.IsArchived):
 		return view.CheckDelete()
-	case o.Kind == KindDatabase && d.HasFailedUpdate(): // If the delete failed too, reopen would be refused.
+	case o.Kind == KindDatabase && d.HasFailedUpdate(): // If the delete failed too, reopen would fail like the update.
 		return hcp.Errorf(hcp.CodeConflict, "wrong_lifecycle", "the last update of database %s has failed", d.Name).
 			WithHint("correct or revert the update; or force the delete, which loses the commits that are not archived")
 	case view.Leader().Name != "":
