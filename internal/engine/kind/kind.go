@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"maps"
 	"reflect"
@@ -229,6 +230,22 @@ func Get[S, T any](ctx context.Context, store persistence.Store, project hcp.Pro
 		return Object[S, T]{}, err
 	}
 	return Decode[S, T](st.Resource)
+}
+
+// List reads and decodes all resources that match a filter, newest first.
+func List[S, T any](ctx context.Context, store persistence.Store, f persistence.ResourceFilter) (all []Object[S, T], _ error) {
+	for f.Page.Limit = persistence.MaxLimit; ; {
+		rows, err := persistence.ResourcesOf(store).ListResources(ctx, f)
+		for _, row := range rows {
+			o, decodeErr := Decode[S, T](row)
+			all, err = append(all, o), errors.Join(err, decodeErr)
+		}
+		if err != nil || len(rows) < f.Page.Limit {
+			return all, err
+		}
+		last := rows[len(rows)-1]
+		f.Page.After = &persistence.Position{CreatedAt: last.CreatedAt, ID: last.ID}
+	}
 }
 
 // decodeFor is Decode for a step.

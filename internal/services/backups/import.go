@@ -12,6 +12,7 @@ import (
 	v1 "github.com/lotuscloud/hcp/api/v1"
 	"github.com/lotuscloud/hcp/domain/hcp"
 	"github.com/lotuscloud/hcp/internal/engine/catalog"
+	"github.com/lotuscloud/hcp/internal/engine/kind"
 	"github.com/lotuscloud/hcp/internal/engine/resource"
 	"github.com/lotuscloud/hcp/internal/services/backups/backuptarget"
 	"github.com/lotuscloud/hcp/persistence"
@@ -199,7 +200,7 @@ func (s Service) Release(ctx context.Context, in Import) (v1.BackupImport, error
 }
 
 func (s Service) changeReadOnly(ctx context.Context, in Import, result string, r resource.Request) (v1.BackupImport, error) {
-	all, err := list[Spec, Status](ctx, s.Store, persistence.ResourceFilter{Project: in.Project.ID, Kind: KindBackup})
+	all, err := kind.List[Spec, Status](ctx, s.Store, persistence.ResourceFilter{Project: in.Project.ID, Kind: KindBackup})
 	records, readErr := readRepositories(ctx, s.Store)
 	if err := cmp.Or(err, readErr); err != nil {
 		return v1.BackupImport{}, err

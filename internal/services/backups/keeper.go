@@ -10,6 +10,7 @@ import (
 	"github.com/lotuscloud/hcp/domain/hcp"
 	"github.com/lotuscloud/hcp/internal/engine/catalog"
 	"github.com/lotuscloud/hcp/internal/engine/journal"
+	"github.com/lotuscloud/hcp/internal/engine/kind"
 	"github.com/lotuscloud/hcp/internal/engine/resource"
 	"github.com/lotuscloud/hcp/internal/filter"
 	"github.com/lotuscloud/hcp/internal/providers/backend"
@@ -65,7 +66,7 @@ func (k *Keeper) Step(ctx context.Context) (more bool, err error) {
 // returns their IDs. An attempt that an outage has kept from its result is repeated after an hour.
 func (s Service) revive(ctx context.Context, target string) (ids []string, _ error) {
 	inError := filter.Test{Field: "state", Kind: filter.Word, Op: filter.Is, Text: string(hcp.ResourceError)}
-	all, err := list[Spec, Status](ctx, s.Store, persistence.ResourceFilter{AllProjects: true, Kind: KindBackup, Where: inError})
+	all, err := kind.List[Spec, Status](ctx, s.Store, persistence.ResourceFilter{AllProjects: true, Kind: KindBackup, Where: inError})
 	for _, b := range all {
 		if !b.Status.Usable || b.Status.ReadOnly || b.Status.Private.Target != target {
 			continue

@@ -126,7 +126,7 @@ func (t *turn) publish(e *hcp.Error) {
 
 func (t *turn) backups(ctx context.Context) ([]Backup, error) {
 	f := persistence.ResourceFilter{Project: t.Project, Kind: KindBackup, Labels: map[string]string{ScheduleLabel: t.ID}}
-	return list[Spec, Status](ctx, t.Store, f)
+	return kind.List[Spec, Status](ctx, t.Store, f)
 }
 
 // request is made in the name of the schedule's owner, whose quota and policies apply.

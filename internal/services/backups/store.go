@@ -3,7 +3,6 @@ package backups
 import (
 	"cmp"
 	"context"
-	"errors"
 	"net/http"
 	"slices"
 
@@ -49,16 +48,16 @@ func isHeld(err error) bool {
 }
 
 func allBackups(ctx context.Context, store persistence.Store) ([]Backup, error) {
-	return list[Spec, Status](ctx, store, persistence.ResourceFilter{AllProjects: true, Kind: KindBackup})
+	return kind.List[Spec, Status](ctx, store, persistence.ResourceFilter{AllProjects: true, Kind: KindBackup})
 }
 
 func allSchedules(ctx context.Context, store persistence.Store) ([]Schedule, error) {
-	return list[ScheduleSpec, ScheduleStatus](ctx, store, persistence.ResourceFilter{AllProjects: true, Kind: KindSchedule})
+	return kind.List[ScheduleSpec, ScheduleStatus](ctx, store, persistence.ResourceFilter{AllProjects: true, Kind: KindSchedule})
 }
 
 // backupsIn returns a project's backups in one repository.
 func backupsIn(ctx context.Context, store persistence.Store, project hcp.ProjectID, target string, name hcp.ProjectID) ([]Backup, error) {
-	all, err := list[Spec, Status](ctx, store, persistence.ResourceFilter{Project: project, Kind: KindBackup})
+	all, err := kind.List[Spec, Status](ctx, store, persistence.ResourceFilter{Project: project, Kind: KindBackup})
 	return slices.DeleteFunc(all, func(b Backup) bool { return b.Status.Private.Target != target || b.Status.Private.Project != name }), err
 }
 
@@ -76,21 +75,5 @@ func eachVM(ctx context.Context, store persistence.Store, f persistence.VMFilter
 		}
 		last := rows[len(rows)-1].VM
 		f.Page.After = &persistence.Position{CreatedAt: last.CreatedAt, ID: string(last.ID)}
-	}
-}
-
-// list returns all resources that match a filter, newest first.
-func list[S, T any](ctx context.Context, store persistence.Store, f persistence.ResourceFilter) (all []kind.Object[S, T], err error) {
-	for f.Page.Limit = persistence.MaxLimit; ; {
-		rows, err := persistence.ResourcesOf(store).ListResources(ctx, f)
-		for _, row := range rows {
-			o, decodeErr := kind.Decode[S, T](row)
-			all, err = append(all, o), errors.Join(err, decodeErr)
-		}
-		if err != nil || len(rows) < f.Page.Limit {
-			return all, err
-		}
-		last := rows[len(rows)-1]
-		f.Page.After = &persistence.Position{CreatedAt: last.CreatedAt, ID: last.ID}
 	}
 }

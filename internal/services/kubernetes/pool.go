@@ -3,6 +3,7 @@ package kubernetes
 import (
 	"context"
 	"encoding/json"
+	"slices"
 
 	"github.com/lotuscloud/hcp/domain/hcp"
 	"github.com/lotuscloud/hcp/internal/engine/kind"
@@ -116,23 +117,10 @@ func poolsOf(ctx context.Context, store persistence.Store, cluster resource.Meta
 // list returns some of a project's resources, or of all projects' if project is empty.
 func list[S, T any](ctx context.Context, store persistence.Store, project hcp.ProjectID, kindName string,
 	isMeant func(kind.Object[S, T]) bool,
-) (all []kind.Object[S, T], _ error) {
-	filter := persistence.ResourceFilter{Project: project, AllProjects: project == "", Kind: kindName}
-	filter.Page.Limit = persistence.MaxLimit
-	for {
-		rows, err := persistence.ResourcesOf(store).ListResources(ctx, filter)
-		for _, r := range rows {
-			o, err := kind.Decode[S, T](r)
-			if err != nil {
-				return nil, err
-			}
-			if isMeant(o) {
-				all = append(all, o)
-			}
-			filter.Page.After = &persistence.Position{CreatedAt: r.CreatedAt, ID: r.ID}
-		}
-		if err != nil || len(rows) < filter.Page.Limit {
-			return all, err
-		}
+) ([]kind.Object[S, T], error) {
+	all, err := kind.List[S, T](ctx, store, persistence.ResourceFilter{Project: project, AllProjects: project == "", Kind: kindName})
+	if err != nil {
+		return nil, err
 	}
+	return slices.DeleteFunc(all, func(o kind.Object[S, T]) bool { return !isMeant(o) }), nil
 }
