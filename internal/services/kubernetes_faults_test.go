@@ -12,6 +12,7 @@ import (
 	"github.com/lotuscloud/hcp/internal/services/kubernetes/k8s"
 	"github.com/lotuscloud/hcp/internal/services/servicevms"
 	"github.com/lotuscloud/hcp/internal/services/volumes"
+	"github.com/lotuscloud/hcp/persistence"
 )
 
 func TestKubernetesAfterFaults(t *testing.T) {
@@ -25,6 +26,7 @@ func TestKubernetesAfterFaults(t *testing.T) {
 		"a restored store and an upgrade":  keepANewerVersion,
 		"a restored store and an add-on":   keepANewerAddon,
 		"a restored store and a delete":    deleteAfterALoss,
+		"a delete of an unheard cluster":   deleteUnheard,
 		"a delete that is repeated":        repeatADelete,
 		"a failed upgrade and delete":      reopenAfterAnUpgrade,
 		"a failed restore of etcd":         failARestore,
@@ -141,9 +143,22 @@ func deleteAfterALoss(w *clusterWorld) {
 	w.deleteWithBackup()
 }
 
+// deleteUnheard has a restored store without the archive, which the member has not yet been able to contradict.
+func deleteUnheard(w *clusterWorld) {
+	w.run("", "node-pool delete workers", nil)
+	cluster, err := kind.Decode[kubernetes.Spec, kubernetes.Status](w.owner())
+	w.must(err)
+	w.run("", "k8s-archive delete "+cluster.Status.Archive, nil)
+	w.play = w.provision
+	w.Put(persistence.RecordJudged, hcp.JudgedID, hcp.Judged{At: clock.Real().Now()})
+	w.expectOnlyForcedDelete(w.provisioner.GuardCluster, "members_ahead")
+	w.run("members_ahead", "k8s-cluster delete orders", nil)
+}
+
 // repeatADelete has the member serve on after the first one has taken its backup.
 func repeatADelete(w *clusterWorld) {
 	w.run("", "node-pool delete workers", nil)
+	w.must(w.Sim.Fail(w.t.Context(), simapi.OpPowerOff, "400", 100))
 	w.must(w.Sim.Fail(w.t.Context(), simapi.OpDelete, "400", 100))
 	answer, err := w.submit("k8s-cluster delete orders", nil)
 	w.must(err)

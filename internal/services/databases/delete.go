@@ -77,7 +77,7 @@ func (s Service) Guard(ctx context.Context, r resource.Request, current, _ resou
 	case r.Force, o.Kind == KindArchive:
 		return nil
 	case o.Kind == KindDatabase && (view.IsAhead() || archive == "" || d.Status.Private.IsArchived):
-		return view.CheckDelete()
+		return view.CheckDelete(ctx, s.Store)
 	case o.Kind == KindDatabase && d.HasFailedUpdate(): // If the delete failed too, reopen would fail like the update.
 		return hcp.Errorf(hcp.CodeConflict, "wrong_lifecycle", "the last update of database %s has failed", d.Name).
 			WithHint("correct or revert the update; or force the delete, which loses the commits that are not archived")

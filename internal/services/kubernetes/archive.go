@@ -138,8 +138,8 @@ func lastBackup(ctx context.Context, c *Cluster) error {
 	if err := cmp.Or(lookErr, err); err != nil || !isNeeded {
 		return err
 	}
-	isFinal := c.Status.Private.IsArchived && view.Leader().Name == "" // A cluster that has survived a delete takes writes.
-	if err := view.CheckDelete(); err != nil || isFinal || view.Labels[archiveLabel] == "" {
+	isFinal := c.Status.Private.IsArchived && view.IsShutDown() // One that has survived an earlier delete may have taken writes.
+	if err := view.CheckDelete(ctx, c.Job.Store); err != nil || isFinal || view.Labels[archiveLabel] == "" {
 		return err
 	}
 	if err := requireBackup(ctx, c, "force"); err != nil {

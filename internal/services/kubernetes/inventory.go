@@ -124,6 +124,9 @@ func readResources(ctx context.Context, c Cluster, see kind.Sight) (all Resource
 
 func warnOfDelete(ctx context.Context, c *Cluster, store persistence.Store) error {
 	const maxNames = 8
+	if c.Status.Archive == "" {
+		c.Warn("the cluster has no archive, so its objects are not backed up first")
+	}
 	all, err := readResources(ctx, *c, kind.Sight{Store: store})
 	names := map[string][]string{}
 	for _, r := range all.Items {

@@ -49,7 +49,7 @@ func (s Service) GuardCluster(ctx context.Context, r resource.Request, current, 
 		return nil
 	}
 	view, err := servicevms.Look(ctx, s.Store, current.ID, s.Clock.Now())
-	return cmp.Or(err, view.CheckDelete())
+	return cmp.Or(err, view.CheckDelete(ctx, s.Store))
 }
 
 // GuardPool refuses an update whose new nodes would lack capacity, addresses or quota. It implements admission.Guard.
@@ -84,11 +84,17 @@ func (s Service) GuardArchive(ctx context.Context, r resource.Request, current, 
 	if r.Verb != resource.Delete {
 		return nil
 	}
-	protected, err := list(ctx, s.Store, current.Project, KindCluster, func(c Cluster) bool {
-		return c.Spec.DeletionProtection && c.Status.Archive == current.ID
-	})
-	if len(protected) > 0 {
-		return hcp.Errorf(hcp.CodeConflict, "deletion_protected", "cluster %s has deletion protection enabled", protected[0].Name).
+	a, decodeErr := kind.Decode[ArchiveSpec, ArchiveStatus](current)
+	view, err := servicevms.Look(ctx, s.Store, a.Spec.Cluster, s.Clock.Now())
+	if err := cmp.Or(decodeErr, err); err != nil || view.Labels[archiveLabel] != a.ID {
+		return err
+	}
+	c, err := kind.Get[Spec, Status](ctx, s.Store, a.Project, KindCluster, a.Spec.Cluster)
+	if hcp.IsCode(err, hcp.CodeNotFound) { // An abandoned delete leaves the documents.
+		return nil
+	}
+	if c.Spec.DeletionProtection {
+		return hcp.Errorf(hcp.CodeConflict, "deletion_protected", "cluster %s has deletion protection enabled", c.Name).
 			WithHint("disable its deletion_protection first")
 	}
 	return err

@@ -89,7 +89,7 @@ func (g Group[S, T, C]) takeTurn(ctx context.Context, o *kind.Object[S, T], v Vi
 	m := state.member(args.Member)
 	present, err := see(ctx, o.Job.Store, o.Project, kind.VM, o.PartID(m.vmSlot()))
 	err = asStepError(cmp.Or(err, state.measureVolumes(ctx, o.Job.Store, o.Project, o.PartID)))
-	if err := cmp.Or(err, g.locate(ctx, o), v.checkHeardSinceRestore(ctx, o.Job.Store)); err != nil {
+	if err := cmp.Or(err, g.locate(ctx, o), v.checkHeardSinceRestore(ctx, o.Job.Store, errRestored.Hint)); err != nil {
 		return err
 	}
 	if err := checkHosts(ctx, o.Job.Store, v.Member(m.Name)); err != nil {
@@ -134,11 +134,11 @@ func checkHosts(ctx context.Context, store persistence.Store, members ...Member)
 }
 
 // checkHeardSinceRestore keeps a new VM, which accepts any document, from bringing old settings to a newer volume.
-func (v View) checkHeardSinceRestore(ctx context.Context, store persistence.Store) error {
+func (v View) checkHeardSinceRestore(ctx context.Context, store persistence.Store, hint string) error {
 	_, until, err := v.LostChanges(ctx, store)
 	if !until.IsZero() {
 		return hcp.Errorf(hcp.CodeConflict, errRestored.Reason, "HCP's database was restored, and the members may have newer settings").
-			WithHint(errRestored.Hint)
+			WithHint(hint)
 	}
 	return asStepError(err)
 }
