@@ -119,7 +119,8 @@ func fetchBackup(ctx context.Context, c *Cluster) error {
 	if err := cmp.Or(viewErr, err); err != nil {
 		return err
 	}
-	if backups := backupsIn(a, view); args.Backup == latest && len(backups) > 0 {
+	isLatest := args.Backup == latest // The list may be outdated, so the members check that.
+	if backups := backupsIn(a, view); isLatest && len(backups) > 0 {
 		args.Backup = backups[len(backups)-1].Name
 		if earlier := c.Status.Private.Restore.Backup; earlier != "" && earlier != args.Backup {
 			return hcp.Errorf(hcp.CodeConflict, "ambiguous_backup", "the restore of %s has not finished, and the latest backup "+
@@ -130,7 +131,7 @@ func fetchBackup(ctx context.Context, c *Cluster) error {
 	if err != nil {
 		return err
 	}
-	restore := k8s.Restore{ID: string(c.Job.ID), Repository: repository, Backup: args.Backup, RequestedAt: c.Job.Now}
+	restore := k8s.Restore{ID: string(c.Job.ID), Repository: repository, Backup: args.Backup, IsLatest: isLatest, RequestedAt: c.Job.Now}
 	view, err = role().Change(ctx, c.Job, c.ID, func(to *desired) {
 		if r := to.Config.Restore; r == nil || r.ID != restore.ID { // The latest backup may be another by now.
 			to.Config.Restore, to.ObjectStore, to.Labels[restoreLabel] = &restore, store, restore.ID

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/lotuscloud/hcp/internal/services/kubernetes/controlplane/snapshots"
+	"github.com/lotuscloud/hcp/internal/services/kubernetes/k8s"
 )
 
 // A restore builds a whole successor of currentDir, with the record that it has happened, and commits it with a rename.
@@ -74,17 +75,33 @@ func (r *role) fetch(ctx context.Context, s *spec, restores history) error {
 // download gives the snapshot a revision above all that the cluster has had, so that every watcher has to list again.
 // The members agree on it without talking, and no cluster has a write every microsecond.
 func (r *role) download(ctx context.Context, s *spec, path string) (revision int64, _ error) {
+	repository := r.repository(s, s.Restore.Repository)
+	if err := checkLatest(ctx, repository, *s.Restore); err != nil {
+		return 0, err
+	}
 	file, err := os.OpenFile(path, os.O_RDWR|os.O_CREATE|os.O_EXCL, 0o600)
 	if err != nil {
 		return 0, err
 	}
 	defer func() { _ = file.Close() }()
-	source, err := r.repository(s, s.Restore.Repository).Load(ctx, s.Restore.Backup, file)
+	source, err := repository.Load(ctx, s.Restore.Backup, file)
 	if err := cmp.Or(err, s.checkSource(source)); err != nil {
 		return 0, err
 	}
 	revision = max(s.Restore.RequestedAt.UnixMicro(), source.Revision+1e6)
 	return revision, snapshots.SetRevision(file, revision)
+}
+
+// checkLatest does not choose the later backup itself, because the members might not all choose the same.
+func checkLatest(ctx context.Context, repository snapshots.Repository, restore k8s.Restore) error {
+	if !restore.IsLatest {
+		return nil
+	}
+	backups, err := repository.List(ctx)
+	if later := snapshots.LatestAfter(backups, restore.Backup, restore.RequestedAt); later != "" {
+		return fmt.Errorf("the archive has the later backup %s, which HCP does not list; restore either by its name", later)
+	}
+	return err
 }
 
 func (s *spec) checkSource(source snapshots.Source) error {

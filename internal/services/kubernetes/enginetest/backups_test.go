@@ -163,6 +163,9 @@ func restoreInPlace(l *ledger, point savepoint) {
 	missing.Backup, locked.Repository.Passphrase = "missing", "wrong"
 	l.restorePhase(missing, false, "NoSuchKey")
 	l.restorePhase(locked, false, "another key")
+	outdated := point.newRestore()
+	outdated.Backup, outdated.IsLatest = "20200101-000000-v1.33-auto", true
+	l.restorePhase(outdated, false, "the later backup")
 
 	for range 2 {
 		restore := point.newRestore()

@@ -89,6 +89,8 @@ type Restore struct {
 	ID         string     `json:"id"`
 	Repository Repository `json:"repository"`
 	Backup     string     `json:"backup"`
+	// IsLatest has the members refuse Backup if the bucket has a later one from before RequestedAt.
+	IsLatest bool `json:"latest,omitempty"`
 	// RequestedAt is the same in all documents. The members derive etcd's new revision from it.
 	RequestedAt time.Time `json:"requested_at"`
 	// IsCommitted is set once all members have fetched and checked the snapshot. Until then, they change nothing.

@@ -53,6 +53,19 @@ func IsDue(backups []k8s.Backup, request string, now time.Time) bool {
 	})
 }
 
+// LatestAfter takes backups oldest first. It returns the last one from before a time, unless that is not after the named one.
+func LatestAfter(backups []k8s.Backup, name string, before time.Time) string {
+	for _, b := range slices.Backward(backups) {
+		if b.Name == name {
+			break
+		}
+		if b.TakenAt.Before(before) {
+			return b.Name
+		}
+	}
+	return ""
+}
+
 // Expired takes backups oldest first. Within the retention, it keeps those of the last 24 hours, the first of each day,
 // and all that were requested.
 func Expired(backups []k8s.Backup, retentionDays int, now time.Time) (names []string) {

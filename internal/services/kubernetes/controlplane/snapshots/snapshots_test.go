@@ -97,3 +97,17 @@ func TestAKeyIsFoundBelowABranch(t *testing.T) {
 		}
 	}
 }
+
+func TestALaterBackupIsFound(t *testing.T) {
+	now := time.Now()
+	backups := []k8s.Backup{
+		{Name: "monday", TakenAt: now.Add(-4 * day)},
+		{Name: "friday", TakenAt: now.Add(-time.Hour)},
+		{Name: "meanwhile", TakenAt: now.Add(time.Second)},
+	}
+	for name, want := range map[string]string{"expired": "friday", "monday": "friday", "friday": "", "meanwhile": ""} {
+		if got := LatestAfter(backups, name, now); got != want {
+			t.Errorf("after %s: got %q, want %q", name, got, want)
+		}
+	}
+}
