@@ -84,11 +84,12 @@ func reapplyACluster(w *clusterWorld) {
 	w.run("", "volume create adopted", body{"size_gib": 1})
 	id := w.row(volumes.KindVolume, "adopted").ID
 	for reason, newer := range map[string]func(*k8s.Status){
-		"members_down":    func(s *k8s.Status) { s.Cluster = nil },
-		"unknown_node":    func(s *k8s.Status) { s.Cluster.Nodes["rebooting"] = k8s.NodeStatus{} },
-		"unknown_addon":   func(s *k8s.Status) { s.Cluster.Addons = map[string]k8s.AddonStatus{"newer": {}} },
-		"unknown_volume":  func(s *k8s.Status) { s.Cluster.Demands.Volumes = map[string]k8s.VolumeUse{id: {}} },
-		"archive_changed": func(s *k8s.Status) { s.RetentionDays = 30 },
+		"members_down":      func(s *k8s.Status) { s.Cluster = nil },
+		"unknown_node":      func(s *k8s.Status) { s.Cluster.Nodes["rebooting"] = k8s.NodeStatus{} },
+		"unknown_addon":     func(s *k8s.Status) { s.Cluster.Addons = map[string]k8s.AddonStatus{"newer": {}} },
+		"unknown_volume":    func(s *k8s.Status) { s.Cluster.Demands.Volumes = map[string]k8s.VolumeUse{id: {}} },
+		"archive_changed":   func(s *k8s.Status) { s.Bucket = "newer" },
+		"retention_shorter": func(s *k8s.Status) { s.RetentionDays = 30 },
 	} {
 		w.reportWith(newer)
 		w.run(reason, "k8s-cluster reapply orders", nil)

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 
-	"github.com/lotuscloud/hcp/domain/hcp"
 	"github.com/lotuscloud/hcp/internal/engine/kind"
 	"github.com/lotuscloud/hcp/internal/services/databases/postgres"
 	"github.com/lotuscloud/hcp/internal/services/servicevms"
@@ -36,15 +35,8 @@ func checkBackups(ctx context.Context, d *Database) error {
 			return err
 		}
 	}
-	switch has := statusOf(witness); {
-	case has.Bucket != stored.Bucket:
-		return hcp.Errorf(hcp.CodeConflict, "archive_changed", "the members do not confirm that they use the archive that HCP shows").
-			WithHint("create a new database archive for the database, and run reapply again; the earlier ones keep their backups")
-	case has.RetentionDays > d.Spec.BackupRetentionDays:
-		return hcp.Errorf(hcp.CodeConflict, "retention_shorter", "the members keep backups for %d days, and HCP would expire them after %d",
-			has.RetentionDays, d.Spec.BackupRetentionDays).WithHint("raise backup_retention_days, and run reapply again")
-	}
-	return nil
+	has, wanted := statusOf(witness), servicevms.Retention{Bucket: stored.Bucket, Days: d.Spec.BackupRetentionDays}
+	return wanted.CheckKeeps(servicevms.Retention{Bucket: has.Bucket, Days: has.RetentionDays}, "database archive")
 }
 
 // sendSpec also drops the tasks, which in a restored store may have ended long ago.

@@ -22,12 +22,12 @@ func reapplySteps() []step {
 // resend adds the volumes that were adopted, and drops a restore, which may have ended long ago.
 func resend(ctx context.Context, c *Cluster) error {
 	_, sendErr := sendSpec(ctx, c)
-	has, err := readInventory(ctx, c.Job.Store, *c)
+	known, err := readInventory(ctx, c.Job.Store, *c)
 	if err := cmp.Or(sendErr, err); err != nil {
 		return err
 	}
 	err = role().Send(ctx, c.Job, c.ID, func(to *desired) {
-		to.Config.Cloud, to.Config.Restore = has.answer(), nil
+		to.Config.Cloud, to.Config.Restore = known.answer(), nil
 		delete(to.Labels, restoreLabel)
 	})
 	if err == nil {
@@ -43,19 +43,19 @@ func checkNothingIsLost(ctx context.Context, c *Cluster) error {
 	if err := cmp.Or(lookErr, err); err != nil || lostUntil.IsZero() {
 		return err
 	}
-	has := statusOf(view.Leader())
-	if has.Cluster == nil {
+	leader := statusOf(view.Leader())
+	if leader.Cluster == nil {
 		return hcp.Errorf(hcp.CodeConflict, "members_down", "the API server is down, so HCP cannot tell what its settings would remove").
 			WithHint("wait until it serves, or restore its archive into a new cluster")
 	}
 	for _, m := range view.Members {
 		versions := c.Status.Private.Versions
-		versions[m.Name] = minorVersion(max(minorOf(versions[m.Name]), minorOf(cmp.Or(statusOf(m).Version, has.Version))))
+		versions[m.Name] = minorVersion(max(minorOf(versions[m.Name]), minorOf(cmp.Or(statusOf(m).Version, leader.Version))))
 	}
-	return cmp.Or(checkKnown(ctx, c, *has.Cluster), checkBackups(ctx, c, view, statusOf(witness), lostUntil))
+	return cmp.Or(checkKnown(ctx, c, *leader.Cluster), checkBackups(ctx, c, view, statusOf(witness), lostUntil))
 }
 
-func checkKnown(ctx context.Context, c *Cluster, has k8s.Cluster) error {
+func checkKnown(ctx context.Context, c *Cluster, report k8s.Cluster) error {
 	addons, addonsErr := addonsOf(ctx, c.Job.Store, c.Spec.Addons)
 	known, err := readInventory(ctx, c.Job.Store, *c)
 	if err := cmp.Or(addonsErr, err); err != nil {
@@ -65,7 +65,7 @@ func checkKnown(ctx context.Context, c *Cluster, has k8s.Cluster) error {
 		return hcp.Errorf(hcp.CodeConflict, reason, "the cluster has the %s %s, which HCP does not know", what, servicevms.Printable(name)).
 			WithHint(hint + ", and run reapply again")
 	}
-	for name, installed := range has.Addons {
+	for name, installed := range report.Addons {
 		i := slices.IndexFunc(addons, func(a Addon) bool { return a.Status.Release == name })
 		if i < 0 {
 			return unknown("unknown_addon", "add-on", name, "add it to addons")
@@ -74,14 +74,14 @@ func checkKnown(ctx context.Context, c *Cluster, has k8s.Cluster) error {
 			return unknown("addon_newer", "add-on", name+" "+installed.Version, "have the operator raise the add-on's version")
 		}
 	}
-	for name := range has.Nodes {
+	for name := range report.Nodes {
 		if _, isKnown := known.nodes[name]; !isKnown {
 			return unknown("unknown_node", "node", name,
 				"drain it with kubectl, have the operator remove its VM but not its volumes, delete it with kubectl")
 		}
 	}
 	cloud := known.answer()
-	for id, use := range has.Demands.Volumes {
+	for id, use := range report.Demands.Volumes {
 		if _, isKnown := cloud.Volumes[id]; !isKnown && !use.IsReleased {
 			return unknown("unknown_volume", "volume", id, "have the operator adopt it, give it the label "+clusterLabel+"="+c.ID)
 		}
@@ -93,7 +93,7 @@ func isNewerChart(version, than string) bool {
 	return semver.Compare("v"+strings.TrimPrefix(version, "v"), "v"+strings.TrimPrefix(than, "v")) > 0
 }
 
-func checkBackups(ctx context.Context, c *Cluster, view servicevms.View, has k8s.Status, lostUntil time.Time) error {
+func checkBackups(ctx context.Context, c *Cluster, view servicevms.View, witness k8s.Status, lostUntil time.Time) error {
 	var stored k8s.Repository
 	if id := view.Labels[archiveLabel]; id != "" {
 		a, err := kind.Get[ArchiveSpec, ArchiveStatus](ctx, c.Job.Store, c.Project, KindArchive, id)
@@ -104,9 +104,6 @@ func checkBackups(ctx context.Context, c *Cluster, view servicevms.View, has k8s
 			return err
 		}
 	}
-	if has.Bucket != stored.Bucket || has.RetentionDays > c.Spec.BackupRetentionDays {
-		return hcp.Errorf(hcp.CodeConflict, "archive_changed", "the members use another archive or a longer retention than HCP shows").
-			WithHint("create a new K8s archive for the cluster, and run reapply again; the earlier ones keep their backups")
-	}
-	return nil
+	wanted := servicevms.Retention{Bucket: stored.Bucket, Days: c.Spec.BackupRetentionDays}
+	return wanted.CheckKeeps(servicevms.Retention{Bucket: witness.Bucket, Days: witness.RetentionDays}, "K8s archive")
 }

@@ -204,6 +204,9 @@ func (p *Provisioner) dropAbandonedRestore(ctx context.Context, cluster string, 
 	if restored := countRestored(view); id == "" || 0 < restored && restored < len(view.Members) {
 		return nil
 	}
+	if isObserving, err := p.IsObserving(ctx); err != nil || isObserving {
+		return err
+	}
 	job, err := p.Store.GetJob(ctx, "", hcp.JobID(id))
 	if job.State.Final() || hcp.IsCode(err, hcp.CodeNotFound) {
 		_, err = role().Edit(ctx, p.Hub, cluster, func(to *desired) { dropRestore(to, id) })

@@ -8,6 +8,7 @@ import (
 	"encoding/hex"
 	"fmt"
 
+	"github.com/lotuscloud/hcp/domain/hcp"
 	"github.com/lotuscloud/hcp/internal/engine/kind"
 	"github.com/lotuscloud/hcp/internal/providers/backend"
 	"github.com/lotuscloud/hcp/internal/services/buckets"
@@ -66,4 +67,23 @@ func objectStore(ctx context.Context, providers *backend.Registry) (*protocol.Ob
 	credentials, credentialsErr := providers.Credentials(ctx, provider.ID)
 	endpoint, err := objectstore.PublicEndpoint(provider.Endpoint, provider.Options)
 	return &protocol.ObjectStore{Endpoint: endpoint, CA: credentials["ca"].Reveal()}, cmp.Or(credentialsErr, err)
+}
+
+// Retention says where backups are kept, and for how long.
+type Retention struct {
+	Bucket string
+	Days   int
+}
+
+// CheckKeeps keeps the settings of a restored store from ending the members' backups, or from expiring any early.
+func (stored Retention) CheckKeeps(members Retention, archiveNoun string) error {
+	switch {
+	case members.Bucket != stored.Bucket:
+		return hcp.Errorf(hcp.CodeConflict, "archive_changed", "the members do not confirm that they use the archive that HCP shows").
+			WithHint("create a new " + archiveNoun + ", and run reapply again; the earlier ones keep their backups")
+	case members.Days > stored.Days:
+		return hcp.Errorf(hcp.CodeConflict, "retention_shorter", "the members keep backups for %d days, and HCP would expire them after %d",
+			members.Days, stored.Days).WithHint("raise backup_retention_days, and run reapply again")
+	}
+	return nil
 }
