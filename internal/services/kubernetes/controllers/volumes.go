@@ -101,12 +101,12 @@ func (p *plan) confirmPolicy(v persistentVolume, policy string) {
 // expand returns the size to which HCP should grow a volume, if any. Afterwards it hands the claim over to the kubelet.
 func (p *plan) expand(v persistentVolume, c claim) int {
 	requested, sizeGiB := c.Spec.Resources.Requests.Storage, p.config.Cloud.Volumes[v.id()].SizeGiB
-	switch {
+	switch phase := c.Status.AllocatedResourceStatuses.Storage; {
 	case requested <= c.Status.Capacity.Storage:
 	case requested.wholeGiB() > sizeGiB:
 		p.warn(claims, c.meta, "VolumeResizeFailed", p.config.Cloud.Faults[v.id()])
 		return requested.wholeGiB()
-	case c.Status.AllocatedResourceStatuses.Storage == "":
+	case phase == "", phase == "NodeResizeInfeasible": // The kubelet has given up, as on a disk that had not grown yet.
 		p.patch(volumeLane, claims, c.meta, "/status", fields{"status": fields{
 			"allocatedResources":        storageOf(sizeGiB),
 			"allocatedResourceStatuses": fields{"storage": "NodeResizePending"},

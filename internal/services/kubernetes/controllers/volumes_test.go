@@ -123,6 +123,20 @@ func TestADetachEndsAlthoughThePodHasReturned(t *testing.T) {
 	expectWrites(t, newPlan(in), "finalizers:null")
 }
 
+func TestAnExpansionGoesToTheKubeletUntilItSucceeds(t *testing.T) {
+	for phase, want := range map[string][]string{
+		`""`:                   {"NodeResizePending"},
+		"NodeResizeInProgress": nil,
+		"NodeResizeInfeasible": {"NodeResizePending"},
+	} {
+		in := withVolume("", `spec: {capacity: {storage: 2Gi}}`)
+		in.config.Cloud.Volumes["vol"] = k8s.Volume{SizeGiB: 2}
+		in.claims = []claim{parse[claim](boundClaim, `spec: {resources: {requests: {storage: 1500Mi}}},
+			status: {capacity: {storage: 1Gi}, allocatedResourceStatuses: {storage: `+phase+`}}`)}
+		expectWrites(t, newPlan(in), want...)
+	}
+}
+
 func TestRefusedClaims(t *testing.T) {
 	const waiting = `metadata: {uid: u, annotations: {volume.kubernetes.io/storage-provisioner: ` + k8s.Driver + `}}`
 	for change, want := range map[string]string{
