@@ -99,12 +99,16 @@ func (n *network) reconcile(ctx context.Context) (err error) {
 }
 
 // registerAgain restarts a kubelet whose Node object is gone, as after a restore, because it registers only at its start.
+// The new Node does not list the volumes that are still mounted, so HCP may detach them. They must be idle and flushed by then.
 func (n *network) registerAgain(ctx context.Context) error {
 	if n.clock.Mono() < n.registerBy {
 		return nil
 	}
 	n.registerBy = n.clock.Mono() + registrationTime
-	return run(ctx, "systemctl", "restart", "hcp-kubelet")
+	return errors.Join(
+		run(ctx, "systemctl", "stop", "hcp-kubelet", "kubepods.slice"),
+		run(ctx, "sync"),
+		run(ctx, "systemctl", "start", "hcp-kubelet"))
 }
 
 // connect writes the CNI configuration last, because that makes the node Ready.
