@@ -8,6 +8,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/lotuscloud/hcp/internal/clients/command"
+	"github.com/lotuscloud/hcp/internal/services/kubernetes/k8s"
 )
 
 // Service returns what the service adds to hcpctl.
@@ -31,10 +32,11 @@ func execCredentialCommand(k command.Kind) *cobra.Command {
 		ValidArgsFunction: k.App.CompleteOne(k.Names),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			var got struct {
-				Certificate string    `json:"client_certificate"`
-				Key         string    `json:"client_key"`
-				ExpiresAt   time.Time `json:"expires_at"`
+				Certificate string `json:"client_certificate"`
+				Key         string `json:"client_key"`
 			}
+			// kubectl compares this with the local clock, which may differ from the server's.
+			renewAt := k.App.Clock.Now().Add(k8s.CredentialLife - time.Minute).UTC().Truncate(time.Second)
 			clusters, err := k.Resources(args[0])
 			if err == nil {
 				err = clusters.Read(cmd.Context(), args[0], "credentials", &got)
@@ -45,7 +47,7 @@ func execCredentialCommand(k command.Kind) *cobra.Command {
 			return json.NewEncoder(k.App.IO.Out).Encode(object{"apiVersion": execAPI, "kind": "ExecCredential", "status": object{
 				"clientCertificateData": got.Certificate,
 				"clientKeyData":         got.Key,
-				"expirationTimestamp":   got.ExpiresAt.Add(-time.Minute), // The clocks may differ.
+				"expirationTimestamp":   renewAt,
 			}})
 		},
 	}
