@@ -133,7 +133,8 @@ func checkHosts(ctx context.Context, store persistence.Store, members ...Member)
 	return nil
 }
 
-// checkHeardSinceRestore keeps a new VM, which accepts any document, from bringing old settings to a newer volume.
+// checkHeardSinceRestore fails if the members may have newer settings than the store. A new VM, which accepts any
+// document, would then bring old ones to a newer volume.
 func (v View) checkHeardSinceRestore(ctx context.Context, store persistence.Store, hint string) error {
 	_, until, err := v.LostChanges(ctx, store)
 	if !until.IsZero() {
