@@ -4,7 +4,7 @@
 . "$(dirname "${BASH_SOURCE[0]}")/../ci/lib.sh"
 
 DEMO=demo # the make target
-case ${0##*/} in cloud.sh | cloud-clean.sh | outside.sh | psql.sh) DEMO=demo-cloud ;; esac
+case ${0##*/} in cloud.sh | cloud-clean.sh | outside.sh | psql.sh | kubectl.sh) DEMO=demo-cloud ;; esac
 D=$PWD/.cache/$DEMO
 HCP_HOSTS=$D/hosts
 VM=web-1
