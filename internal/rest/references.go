@@ -1,6 +1,7 @@
 package rest
 
 import (
+	"cmp"
 	"context"
 	"net/http"
 	"time"
@@ -76,8 +77,9 @@ func (s *Server) GraphView(c *Call, project hcp.Project) *graph.View {
 	}
 }
 
-// withDependents adds to an in_use error what uses the target of the call. The list is read after the commit was
-// refused, so that it is never stored or sent to another node with entries that the caller may not see.
+// withDependents adds to an in_use error what uses the target of the call, or the part of it that the error names. The
+// list is read after the commit was refused, so that it is never stored or sent to another node with entries that the caller
+// may not see.
 func (s *Server) withDependents(c *Call, err error) error {
 	e := hcp.AsError(err)
 	if e == nil || e.Reason != "in_use" || c.method != "DELETE" || e.Details["dependents"] != nil {
@@ -85,7 +87,8 @@ func (s *Server) withDependents(c *Call, err error) error {
 	}
 	view := s.GraphView(c, c.Project)
 	view.Kinds = s.Kinds.Derived()
-	dependents, readErr := view.Dependents(c.Ctx, c.Target)
+	part, _ := e.Details["part"].(string)
+	dependents, readErr := view.Dependents(c.Ctx, cmp.Or(part, c.Target))
 	if readErr != nil {
 		s.Log.WarnContext(c.Ctx, "failed to list the dependents of a resource that is in use", "err", readErr)
 		return err

@@ -47,6 +47,10 @@ func (c *cluster) publishAndDeleteService(t *testing.T) {
 		pod, _ := c.try(c.Ready.Token, strings.Fields("kubectl exec deployment/web -- timeout 5 wget -qO- http://"+address)...)
 		return strings.HasPrefix(pod, "web-")
 	})
+	_, err := c.try(c.Ready.Token, "hcpctl", "k8s-cluster", "delete", "prod", "--yes")
+	if err == nil || !strings.Contains(err.Error(), "used by floating-ip/www") {
+		t.Fatalf("got %v, want a refusal that names the floating IP", err)
+	}
 	c.run(t, "kubectl delete service/web")
 	c.awaitOutput(t, "hcpctl k8s-cluster get prod --jq .conditions", "hcpctl graph "+balancer)
 	c.awaitOutput(t, "hcpctl graph "+balancer+" --direction in", "floating-ip/www")
