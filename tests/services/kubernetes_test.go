@@ -100,8 +100,11 @@ func (c *cluster) killWorker(t *testing.T) {
 	await(t, "its pods are gone", func() bool {
 		return c.run(t, "kubectl get pods --output=name --field-selector=spec.nodeName="+node) == ""
 	})
+	// Until their next pass, the cluster's phase and the status of the workloads are those from before the kill.
+	await(t, "a new node has joined", func() bool { return len(strings.Fields(c.run(t, "kubectl get nodes --output=name"))) == 2 })
+	c.run(t, "kubectl wait --for=create --timeout=5m pod/ledger-0")
+	c.run(t, "kubectl wait --for=condition=Ready --timeout=8m pod/ledger-0")
 	c.awaitReady(t)
-	equal(t, "the nodes", len(strings.Fields(c.run(t, "kubectl get nodes --output=name"))), 2)
 	c.checkLedger(t)
 }
 
