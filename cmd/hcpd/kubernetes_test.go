@@ -6,6 +6,7 @@ import (
 	"regexp"
 	"strings"
 	"testing"
+	"time"
 )
 
 func TestTheCommandsOfTheKubernetesGuideWork(t *testing.T) {
@@ -67,6 +68,15 @@ func TestBadKubernetesRequestsLeaveAWorkingCluster(t *testing.T) {
 	for _, c := range []struct{ role, group string }{{"viewer", "viewers"}, {"operator", "editors"}, {"owner", "admins"}} {
 		n.ok("ops role-binding create other@local project-" + c.role + " --in-project demo --resource k8s-cluster/prod")
 		limited.ok("k8s-cluster credentials prod", "hcp:"+c.group)
+	}
+	expiry := func(command, field string) time.Time {
+		at, err := time.Parse(time.RFC3339, regexp.MustCompile(`"` + field + `": ?"(.*?)"`).FindStringSubmatch(n.ok(command, field))[1])
+		n.must(err)
+		return at
+	}
+	renewal := expiry("k8s-cluster exec-credential prod", "expirationTimestamp")
+	if end := expiry("k8s-cluster credentials prod -o json", "expires_at"); end.Sub(renewal) < time.Minute-time.Second {
+		t.Errorf("kubectl renews at %s, which is less than a minute before the certificate expires at %s", renewal, end)
 	}
 	limited.refused("k8s-cluster restore prod --backup latest --archive of-another", "missing_role")
 	n.refused("vm delete --yes -l k8s-cluster="+n.idOf("k8s-cluster prod"), "belongs to")

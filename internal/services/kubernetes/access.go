@@ -14,6 +14,9 @@ import (
 	"github.com/lotuscloud/hcp/internal/services/servicevms"
 )
 
+// credentialLife is how long access outlasts the role that gave it.
+const credentialLife = 5 * time.Minute
+
 const actionEdit, actionAdminister = "k8s_cluster.edit_objects", "k8s_cluster.administer"
 
 func accessActions() []v1.KindAction {
@@ -42,7 +45,7 @@ func readCredentials(ctx context.Context, c Cluster, see kind.Sight) (Credential
 	if err != nil {
 		return Credentials{}, err
 	}
-	user, group, until := "hcp:user:"+see.Caller, k8s.GroupViewers, see.Now.Add(k8s.CredentialLife) // No subject can pass for system:NAME.
+	user, group, until := "hcp:user:"+see.Caller, k8s.GroupViewers, see.Now.Add(credentialLife) // No subject can pass for system:NAME.
 	if see.May(actionAdminister) {
 		group = k8s.GroupAdmins
 	} else if see.May(actionEdit) {

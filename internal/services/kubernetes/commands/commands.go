@@ -8,7 +8,6 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/lotuscloud/hcp/internal/clients/command"
-	"github.com/lotuscloud/hcp/internal/services/kubernetes/k8s"
 )
 
 // Service returns what the service adds to hcpctl.
@@ -24,6 +23,9 @@ type object = map[string]any
 
 const execAPI = "client.authentication.k8s.io/v1"
 
+// renewAfter is a minute less than a certificate lasts.
+const renewAfter = 4 * time.Minute
+
 func execCredentialCommand(k command.Kind) *cobra.Command {
 	return &cobra.Command{
 		Use: "exec-credential CLUSTER", Short: "Print short-lived credentials as kubectl reads them", Args: k.App.WantArgs(1, 1, k.Noun),
@@ -36,7 +38,7 @@ func execCredentialCommand(k command.Kind) *cobra.Command {
 				Key         string `json:"client_key"`
 			}
 			// kubectl compares this with the local clock, which may differ from the server's.
-			renewAt := k.App.Clock.Now().Add(k8s.CredentialLife - time.Minute).UTC().Truncate(time.Second)
+			renewAt := k.App.Clock.Now().Add(renewAfter).UTC().Truncate(time.Second)
 			clusters, err := k.Resources(args[0])
 			if err == nil {
 				err = clusters.Read(cmd.Context(), args[0], "credentials", &got)

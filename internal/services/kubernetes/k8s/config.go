@@ -22,9 +22,6 @@ const MaxNodes, MaxVolumes, MaxLoadBalancers = 100, 250, 50
 // The groups in the client certificates of users. They are bound to the cluster roles cluster-admin, edit and view.
 const GroupAdmins, GroupEditors, GroupViewers = "hcp:admins", "hcp:editors", "hcp:viewers"
 
-// CredentialLife is that of those certificates, and so how long access outlasts the role that gave it.
-const CredentialLife = 5 * time.Minute
-
 // Versions returns the minor versions in the image, oldest first.
 func Versions() []string { return []string{"1.33", "1.34"} }
 
