@@ -124,6 +124,7 @@ type rows struct {
 	last int64
 	cut  map[string]bool // nodes whose calls hang; "" is everybody's
 	down bool            // calls fail at once
+	late int             // how many more joins are committed, but time out
 }
 
 type leased struct {
@@ -163,6 +164,10 @@ func (s *seat) Join(ctx context.Context, j persistence.Joining) (int64, error) {
 	s.last++
 	now := time.Now()
 	s.all[j.Node] = &leased{persistence.Member{Node: j.Node, Incarnation: s.last, Gen: 1, Hears: true}, now, now.Add(j.TTL)}
+	if s.late > 0 {
+		s.late--
+		return 0, context.DeadlineExceeded
+	}
 	return s.last, nil
 }
 

@@ -2,6 +2,7 @@ package cluster
 
 import (
 	"context"
+	"errors"
 	"log/slog"
 	"slices"
 	"strconv"
@@ -78,11 +79,18 @@ func NewRegister(deps RegisterDeps) (*Register, error) {
 	return r, nil
 }
 
+// joinTries lets a node start on a busy database, because the store gives each call only the time of a heartbeat.
+const joinTries = 10
+
 // Join makes the node a member and keeps it one until Leave: a row that is lost
 // is joined again, under a new incarnation. The error says why the first join
 // failed; then nothing runs.
 func (r *Register) Join(ctx context.Context) error {
-	if err := r.join(ctx, true); err != nil {
+	err := r.join(ctx, true)
+	for tries := 1; tries < joinTries && errors.Is(err, context.DeadlineExceeded) && ctx.Err() == nil; tries++ {
+		err = r.join(ctx, true)
+	}
+	if err != nil {
 		return err
 	}
 	for _, loop := range []func(){r.renewing, r.reading, r.hearing} {

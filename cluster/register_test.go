@@ -1,6 +1,8 @@
 package cluster
 
 import (
+	"context"
+	"errors"
 	"testing"
 	"time"
 
@@ -196,6 +198,18 @@ func TestANameIsOneProcess(t *testing.T) {
 		l.until("the other knows it as new", 500*time.Millisecond, func() bool {
 			return l.nodes["b"].Incarnation("a") == l.nodes["a"].Self().Incarnation
 		})
+	})
+}
+
+func TestANodeStartsOnASlowStore(t *testing.T) {
+	inLab(t, func(l *lab) {
+		l.store.set(func() { l.store.late = joinTries })
+		if err := l.start("a"); !errors.Is(err, context.DeadlineExceeded) {
+			t.Fatalf("got %v, want the last timeout", err)
+		}
+		l.store.set(func() { l.store.late = 2 })
+		l.startAll("a")
+		l.mustSee("a", "a")
 	})
 }
 
