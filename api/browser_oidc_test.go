@@ -31,7 +31,9 @@ func oidcWorld(t *testing.T, product authtest.Product, o authtest.Options, cfg a
 		idp = authtest.StartMock(t, product, o)
 		cfg.Name, cfg.URL, cfg.ClientID, cfg.OpsClientID = "corp", idp.URL, "hcp", "hcp-ops"
 		cfg.Scopes = append(cfg.Scopes, "openid")
-		d.Providers = auth.NewProviders(t.Context(), []auth.Provider{cfg}, http.DefaultClient, d.Log, d.Clock.Now, 0)
+		web := &http.Client{Transport: &http.Transport{}} // Every test server that ends closes the default transport's idle connections.
+		t.Cleanup(web.CloseIdleConnections)
+		d.Providers = auth.NewProviders(t.Context(), []auth.Provider{cfg}, web, d.Log, d.Clock.Now, 0)
 	})
 	w.bind("group:corp:staff", auth.ProjectViewer, "", w.project.ID)
 	return w, idp
