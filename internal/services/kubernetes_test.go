@@ -12,6 +12,8 @@ func TestKubernetesJobsRollBack(t *testing.T) {
 	if testing.Short() {
 		t.Skip("it takes minutes")
 	}
+	// The proof repeats an interrupted restore, after which "latest" is refused as ambiguous.
+	withNamedBackup := kindtest.WithArgs(map[string]body{"restore": {"backup": "hourly"}})
 	for name, updates := range map[string][]body{
 		kubernetes.KindCluster: nil,
 		kubernetes.KindPool:    {{"count": 3}, {"count": 1}},
@@ -19,7 +21,8 @@ func TestKubernetesJobsRollBack(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			kindtest.ProveRollback(t, services.All(), name, nil, withSimulatedServices, kindtest.WithRepairs, kindtest.WithUpdates(updates...))
+			kindtest.ProveRollback(t, services.All(), name, nil,
+				withSimulatedServices, withNamedBackup, kindtest.WithRepairs, kindtest.WithUpdates(updates...))
 		})
 	}
 }

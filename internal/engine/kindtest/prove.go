@@ -32,6 +32,9 @@ func Prove(t *testing.T, kinds kind.Registry, name string, check Check, options 
 // WithUpdates makes Prove also prove updates with these bodies. Its own changes only the description.
 func WithUpdates(bodies ...map[string]any) Option { return func(w *World) { w.updates = bodies } }
 
+// WithArgs makes Prove call these verbs with other arguments than their examples.
+func WithArgs(byVerb map[string]map[string]any) Option { return func(w *World) { w.args = byVerb } }
+
 // WithRepairs is for a kind whose observer cleans up after a failed job at once. Prove then waits for that.
 func WithRepairs(w *World) { w.repairsAtOnce = true }
 
@@ -50,6 +53,8 @@ func (p *proof) prove(name string) {
 			for _, body := range append(p.updates, map[string]any{"description": "changed"}) {
 				p.proveOperation(verb.Name, body)
 			}
+		case p.args[verb.Name] != nil:
+			p.proveOperation(verb.Name, p.args[verb.Name])
 		case verb.Body != nil:
 			p.proveOperation(verb.Name, verb.Body.Example)
 		case verb.Name == resource.Create:

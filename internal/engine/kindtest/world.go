@@ -62,6 +62,7 @@ type World struct {
 	scratch   string
 	closers   []func()
 	updates   []map[string]any
+	args      map[string]map[string]any // by verb
 
 	repairsAtOnce bool
 }
