@@ -2,6 +2,7 @@ package kubernetes
 
 import (
 	"encoding/json"
+	"fmt"
 	"maps"
 	"slices"
 	"time"
@@ -24,7 +25,8 @@ func simulate(c k8s.Config, sim *servicevms.Simulation, now time.Time) {
 	if b := c.Backups; b != nil {
 		s.Bucket, s.RetentionDays, s.Backups = b.Repository.Bucket, b.RetentionDays, before.Backups
 		if _, isDone := before.Results[b.Request]; !isDone {
-			s.Backups = append(s.Backups, k8s.Backup{Name: now.UTC().Format("20060102-150405"), Version: version, TakenAt: now})
+			name := fmt.Sprintf("%s-%d", now.UTC().Format("20060102-150405"), len(s.Backups)+1) // Several can fall in one second.
+			s.Backups = append(s.Backups, k8s.Backup{Name: name, Version: version, TakenAt: now})
 		}
 		s.Results[b.Request] = ""
 	}
