@@ -186,6 +186,13 @@ func (p *Project) RestoreK8sCluster(
 	return p.K8sClusters().DoWith(ctx, ref, "restore", args, opts...)
 }
 
+// ReapplyK8sCluster runs the verb reapply. Put HCP's settings and nodes in force, after a restore of HCP's own database.
+func (p *Project) ReapplyK8sCluster(
+	ctx context.Context, ref string, args v1.K8sClusterReapply, opts ...CallOption,
+) (Result[v1.K8sCluster], error) {
+	return p.K8sClusters().DoWith(ctx, ref, "reapply", args, opts...)
+}
+
 // ReplaceK8sCluster runs the verb replace. Give a member a new VM.
 func (p *Project) ReplaceK8sCluster(
 	ctx context.Context, ref string, args v1.K8sClusterReplace, opts ...CallOption,

@@ -1543,6 +1543,12 @@ type K8sClusterRestore struct {
 	SkipBackup bool `json:"skip_backup,omitempty"`
 }
 
+// K8sClusterReapply has the arguments of the verb reapply of a K8s cluster.
+type K8sClusterReapply struct {
+	// Replace add-on values that differ from HCP's. Helm deletes what only those values created, including volumes.
+	ResetAddonValues bool `json:"reset_addon_values,omitempty"`
+}
+
 // K8sClusterReplace has the arguments of the verb replace of a K8s cluster.
 type K8sClusterReplace struct {
 	// The name of a member, such as m2.

@@ -25,6 +25,7 @@ func TestKubernetesAfterFaults(t *testing.T) {
 		"a restored store":                 reapplyACluster,
 		"a restored store and an upgrade":  keepANewerVersion,
 		"a restored store and an add-on":   keepANewerAddon,
+		"a restored store and Helm values": keepAddonValues,
 		"a restored store and a delete":    deleteAfterALoss,
 		"a delete of an unheard cluster":   deleteUnheard,
 		"a delete that is repeated":        repeatADelete,
@@ -128,6 +129,31 @@ func keepANewerAddon(w *clusterWorld) {
 	w.run("", "k8s-cluster reapply orders", nil)
 	if got := w.config.Addons[0].Version; got != "v1.10.1" {
 		w.t.Errorf("the member installs %s", got)
+	}
+}
+
+// keepAddonValues has a restored store without the values that gave an add-on its volume.
+func keepAddonValues(w *clusterWorld) {
+	const newer = "persistence: {enabled: true}"
+	w.run("", "k8s-addon create metrics", body{"chart": "oci://registry.example.com/metrics", "version": "1.0.0"})
+	w.run("", "k8s-cluster update orders", body{"addons": []string{"metrics"}})
+	loseValues := func(values string) {
+		w.config.Addons[0].Values = values
+		w.loseChanges()
+		w.run("addon_values_differ", "k8s-cluster reapply orders", nil)
+		if got := w.config.Addons[0].Values; got != values {
+			w.t.Fatalf("the member got the values %q", got)
+		}
+	}
+	loseValues(newer)
+	w.run("", "k8s-addon update metrics", body{"values": newer})
+	w.run("", "k8s-cluster reapply orders", nil)
+	w.awaitConditions()
+
+	loseValues("replicas: 2")
+	w.run("", "k8s-cluster reapply orders", body{"reset_addon_values": true})
+	if got := w.config.Addons[0].Values; got != newer {
+		w.t.Errorf("the member has the values %q, want HCP's", got)
 	}
 }
 

@@ -96,6 +96,10 @@ func (w *clusterWorld) status() k8s.Status {
 			found.Nodes[name] = k8s.NodeStatus{IsReady: true, IsDrained: n.IsLeaving}
 		}
 	}
+	found.Addons = map[string]k8s.AddonStatus{}
+	for _, a := range w.config.Addons {
+		found.Addons[a.Name] = k8s.AddonStatus{Version: a.Version, ValuesDigest: a.ValuesDigest(), IsReady: true}
+	}
 	if b := w.config.Backups; b != nil {
 		s.Bucket, s.RetentionDays, s.Backups = b.Repository.Bucket, b.RetentionDays, []k8s.Backup{{Name: "hourly"}}
 		if b.Request != "" {

@@ -182,7 +182,7 @@ func verbs() []kind.Verb[Spec, Status] {
 		Args: RestoreArgs{Backup: latest}, Steps: restoreSteps(),
 	}, {
 		Name: "reapply", Summary: "Put HCP's settings and nodes in force, after a restore of HCP's own database", In: usable,
-		Steps: reapplySteps(),
+		Args: ReapplyArgs{}, Steps: reapplySteps(),
 	}, {
 		Name: "reopen", Summary: "Keep a cluster whose delete has failed", Revives: true,
 		Steps: []step{{Name: "configure", Do: reopen}},

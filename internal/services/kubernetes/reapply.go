@@ -15,6 +15,11 @@ import (
 	"github.com/lotuscloud/hcp/internal/services/servicevms"
 )
 
+// ReapplyArgs are the arguments of the verb reapply.
+type ReapplyArgs struct {
+	ResetAddonValues bool `json:"reset_addon_values,omitempty" doc:"Replace add-on values that differ from HCP's. Helm deletes what only those values created, including volumes"`
+}
+
 func reapplySteps() []step {
 	return []step{{Name: "check_members", Do: checkNothingIsLost}, {Name: "send_settings", Do: resend}, group().Overrule(), configureStep()}
 }
@@ -72,6 +77,12 @@ func checkKnown(ctx context.Context, c *Cluster, report k8s.Cluster) error {
 		}
 		if isNewerChart(installed.Version, addons[i].Spec.Version) {
 			return unknown("addon_newer", "add-on", name+" "+installed.Version, "have the operator raise the add-on's version")
+		}
+		hasOtherValues := installed.ValuesDigest != "" && installed.ValuesDigest != releaseOf(addons[i]).ValuesDigest()
+		if hasOtherValues && !kind.ArgsOf[ReapplyArgs](*c).ResetAddonValues {
+			return hcp.Errorf(hcp.CodeConflict, "addon_values_differ", "the values of the add-on %s differ from HCP's, "+
+				"so Helm could delete its objects and volumes", name).
+				WithHint("have the operator set the same values file again, or compare with helm get values and use reset_addon_values")
 		}
 	}
 	for name := range report.Nodes {

@@ -83,7 +83,7 @@ func (p *plan) removeAddons(list []release) {
 }
 
 func (p *plan) keepAddon(a k8s.Addon, position int, r release) k8s.AddonStatus {
-	status := k8s.AddonStatus{Version: a.Version}
+	status := k8s.AddonStatus{Version: a.Version, ValuesDigest: a.ValuesDigest()}
 	switch {
 	case r.revision() > 0 && !r.isOurs():
 		status.Problem = fmt.Sprintf("namespace %s has a Helm release %s that HCP did not install; uninstall it first", a.Namespace, a.Name)

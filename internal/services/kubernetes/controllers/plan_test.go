@@ -156,7 +156,7 @@ func TestLoadBalancers(t *testing.T) {
 }
 
 func TestAddons(t *testing.T) {
-	addon := k8s.Addon{Name: "mesh", Namespace: "a", Version: "1.2.0"}
+	addon := k8s.Addon{Name: "mesh", Namespace: "a", Version: "1.2.0", Values: "replicas: 2"}
 	revision := func(name, status, mark string, number, position int) object {
 		return object{meta{Namespace: "a", Labels: map[string]string{
 			"name": name, "status": status, "version": fmt.Sprint(number), addonLabel: mark, positionLabel: fmt.Sprint(position),
@@ -185,6 +185,7 @@ func TestAddons(t *testing.T) {
 			p := newPlan(in)
 			expect(t, p.report.Addons["mesh"].IsReady, c.isReady)
 			expect(t, p.report.Addons["mesh"].Version, "1.2.0")
+			expect(t, p.report.Addons["mesh"].ValuesDigest, "1e717afb0b777ee4")
 			expectWrites(t, p, c.writes...)
 		})
 	}

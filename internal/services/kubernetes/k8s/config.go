@@ -2,7 +2,11 @@
 // the previous release must keep working, so a field never changes its meaning. Start reading at Config.
 package k8s
 
-import "time"
+import (
+	"crypto/sha256"
+	"fmt"
+	"time"
+)
 
 const (
 	// Service is the name of the image and of the agent's role.
@@ -143,6 +147,9 @@ type Addon struct {
 	PlainHTTP  bool   `json:"plain_http,omitempty"`
 	Values     string `json:"values,omitempty"` // in YAML
 }
+
+// ValuesDigest stands for the values in a report, whose size is limited.
+func (a Addon) ValuesDigest() string { return fmt.Sprintf("%.8x", sha256.Sum256([]byte(a.Values))) }
 
 // Cloud is HCP's answer to Demands.
 type Cloud struct {

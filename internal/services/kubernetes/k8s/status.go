@@ -60,8 +60,9 @@ type Scaling struct {
 
 // AddonStatus is the state of a release. It is not ready and has no problem while Helm works on it for the first time.
 type AddonStatus struct {
-	// Version is that of the chart in the document.
-	Version string `json:"version,omitempty"`
+	// Version and ValuesDigest are those of the document, and empty for an add-on that it no longer lists.
+	Version      string `json:"version,omitempty"`
+	ValuesDigest string `json:"values_digest,omitempty"`
 	// IsReady says that it is installed as listed, and that its workloads are available.
 	IsReady bool   `json:"ready,omitempty"`
 	Problem string `json:"problem,omitempty"`
