@@ -1,6 +1,7 @@
 package services_test
 
 import (
+	"strings"
 	"testing"
 	"time"
 
@@ -136,21 +137,26 @@ func keepANewerAddon(w *clusterWorld) {
 func keepAddonValues(w *clusterWorld) {
 	const newer = "persistence: {enabled: true}"
 	w.run("", "k8s-addon create metrics", body{"chart": "oci://registry.example.com/metrics", "version": "1.0.0"})
-	w.run("", "k8s-cluster update orders", body{"addons": []string{"metrics"}})
-	loseValues := func(values string) {
+	w.run("", "k8s-addon create mesh", body{"chart": "oci://registry.example.com/mesh", "version": "1.0.0"})
+	w.run("", "k8s-cluster update orders", body{"addons": []string{"metrics", "mesh"}})
+	loseValues := func(values, wantNames string) {
 		w.config.Addons[0].Values = values
 		w.loseChanges()
 		w.run("addon_values_differ", "k8s-cluster reapply orders", nil)
+		if got := w.Job(w.owner().LastJob.ID).Error.Message; !strings.HasSuffix(got, ": "+wantNames) {
+			w.t.Errorf("the error is %q, want it to list %s", got, wantNames)
+		}
 		if got := w.config.Addons[0].Values; got != values {
 			w.t.Fatalf("the member got the values %q", got)
 		}
 	}
-	loseValues(newer)
+	loseValues(newer, "metrics")
 	w.run("", "k8s-addon update metrics", body{"values": newer})
 	w.run("", "k8s-cluster reapply orders", nil)
 	w.awaitConditions()
 
-	loseValues("replicas: 2")
+	w.config.Addons[1].Values = newer
+	loseValues("replicas: 2", "mesh, metrics")
 	w.run("", "k8s-cluster reapply orders", body{"reset_addon_values": true})
 	if got := w.config.Addons[0].Values; got != newer {
 		w.t.Errorf("the member has the values %q, want HCP's", got)

@@ -78,12 +78,6 @@ func checkKnown(ctx context.Context, c *Cluster, report k8s.Cluster) error {
 		if isNewerChart(installed.Version, addons[i].Spec.Version) {
 			return unknown("addon_newer", "add-on", name+" "+installed.Version, "have the operator raise the add-on's version")
 		}
-		hasOtherValues := installed.ValuesDigest != "" && installed.ValuesDigest != releaseOf(addons[i]).ValuesDigest()
-		if hasOtherValues && !kind.ArgsOf[ReapplyArgs](*c).ResetAddonValues {
-			return hcp.Errorf(hcp.CodeConflict, "addon_values_differ", "the values of the add-on %s differ from HCP's, "+
-				"so Helm could delete its objects and volumes", name).
-				WithHint("have the operator set the same values file again, or compare with helm get values and use reset_addon_values")
-		}
 	}
 	for name := range report.Nodes {
 		if _, isKnown := known.nodes[name]; !isKnown {
@@ -97,7 +91,28 @@ func checkKnown(ctx context.Context, c *Cluster, report k8s.Cluster) error {
 			return unknown("unknown_volume", "volume", id, "have the operator adopt it, give it the label "+clusterLabel+"="+c.ID)
 		}
 	}
-	return nil
+	if kind.ArgsOf[ReapplyArgs](*c).ResetAddonValues {
+		return nil
+	}
+	return checkValues(addons, report)
+}
+
+// checkValues names every add-on that differs, because reset_addon_values resets them all.
+func checkValues(addons []Addon, report k8s.Cluster) error {
+	var differing []string
+	for _, a := range addons {
+		if digest := report.Addons[a.Status.Release].ValuesDigest; digest != "" && digest != releaseOf(a).ValuesDigest() {
+			differing = append(differing, a.Status.Release)
+		}
+	}
+	if len(differing) == 0 {
+		return nil
+	}
+	slices.Sort(differing)
+	return hcp.Errorf(hcp.CodeConflict, "addon_values_differ", "the values of these add-ons differ from HCP's, "+
+		"so Helm could delete their objects and volumes: %s", strings.Join(differing, ", ")).
+		WithHint("have the operator set the newest values, which all clusters share; " +
+			"if HCP has them already, compare them with helm get values and use reset_addon_values")
 }
 
 func isNewerChart(version, than string) bool {
