@@ -1,6 +1,8 @@
 package services_test
 
 import (
+	"context"
+	"errors"
 	"strings"
 	"testing"
 	"time"
@@ -30,6 +32,7 @@ func TestKubernetesAfterFaults(t *testing.T) {
 		"a restored store and a delete":    deleteAfterALoss,
 		"a delete of an unheard cluster":   deleteUnheard,
 		"a delete that is repeated":        repeatADelete,
+		"a report during a delete":         reportDuringADelete,
 		"a failed upgrade and delete":      reopenAfterAnUpgrade,
 		"a failed restore of etcd":         failARestore,
 		"an abandoned restore of etcd":     abandonARestore,
@@ -165,6 +168,7 @@ func keepAddonValues(w *clusterWorld) {
 
 func deleteAfterALoss(w *clusterWorld) {
 	w.run("", "node-pool delete workers", nil)
+	w.await("the member has no nodes", func() bool { return len(w.config.Pools) == 0 })
 	w.loseChanges()
 	w.expectOnlyForcedDelete(w.provisioner.GuardCluster, "members_ahead")
 	w.run("members_ahead", "k8s-cluster delete orders", nil)
@@ -179,9 +183,7 @@ func deleteAfterALoss(w *clusterWorld) {
 // deleteUnheard has a restored store without the archive, which the member has not yet been able to contradict.
 func deleteUnheard(w *clusterWorld) {
 	w.run("", "node-pool delete workers", nil)
-	cluster, err := kind.Decode[kubernetes.Spec, kubernetes.Status](w.owner())
-	w.must(err)
-	w.run("", "k8s-archive delete "+cluster.Status.Archive, nil)
+	w.run("", "k8s-archive delete "+w.archive().ID, nil)
 	w.play = w.provision
 	w.Put(persistence.RecordJudged, hcp.JudgedID, hcp.Judged{At: clock.Real().Now()})
 	w.expectOnlyForcedDelete(w.provisioner.GuardCluster, "members_ahead")
@@ -198,6 +200,28 @@ func repeatADelete(w *clusterWorld) {
 	w.await("the delete has failed", func() bool { return w.Job(answer.Job).State.Final() })
 	w.must(w.Sim.Clear(w.t.Context()))
 	w.deleteWithBackup()
+}
+
+// overtakenStore lets something else happen before each commit.
+type overtakenStore struct {
+	persistence.Store
+	overtake func()
+}
+
+func (s overtakenStore) Commit(ctx context.Context, c persistence.Commit) error {
+	s.overtake()
+	return s.Store.Commit(ctx, c)
+}
+
+func reportDuringADelete(w *clusterWorld) {
+	w.run("", "node-pool delete workers", nil)
+	whenDue := earlier{clock.Real(), -time.Minute}
+	hub := servicevms.NewHub(overtakenStore{w.Store, w.deleteWithBackup}, w.Sealer(), whenDue)
+	for _, a := range w.agents {
+		if _, err := hub.Sync(w.t.Context(), a.Token, a.Sync); !errors.Is(err, servicevms.ErrNoMember) {
+			w.t.Errorf("the agent gets %v, want %v", err, servicevms.ErrNoMember)
+		}
+	}
 }
 
 func (w *clusterWorld) deleteWithBackup() {
@@ -217,6 +241,7 @@ func failARestore(w *clusterWorld) {
 	}
 	w.run("restore_failed", "k8s-cluster restore orders", body{"backup": "latest"})
 	w.script = nil
+	w.await("the archive lists the backup that the restore took", func() bool { return len(w.archive().Status.Backups) == 2 })
 	w.run("ambiguous_backup", "k8s-cluster restore orders", body{"backup": "latest"})
 	w.awaitConditions("restore_incomplete")
 	w.await("the member can no longer commit it", func() bool { return w.config.Restore == nil })

@@ -120,6 +120,14 @@ func (w *clusterWorld) workers() kubernetes.Pool {
 	return p
 }
 
+func (w *clusterWorld) archive() kubernetes.Archive {
+	c, err := kind.Decode[kubernetes.Spec, kubernetes.Status](w.owner())
+	w.must(err)
+	a, err := kind.Decode[kubernetes.ArchiveSpec, kubernetes.ArchiveStatus](w.row(kubernetes.KindArchive, c.Status.Archive))
+	w.must(err)
+	return a
+}
+
 func (w *clusterWorld) node(i int) string { return w.workers().Status.Nodes[i].Name }
 
 // claim returns the ID of a new volume that is attached to a node.

@@ -30,17 +30,33 @@ var ErrNoMember = errors.New("this VM is not a member, or not yet")
 
 // Sync handles the request of the agent that has a key. It returns the agent's document, or nil if it needs none.
 func (h *Hub) Sync(ctx context.Context, key string, in protocol.Sync) (*protocol.Document, error) {
-	if !word.MatchString(in.Group) || !word.MatchString(in.Member) {
-		return nil, ErrNoMember
-	}
-	r, _, err := read[roster](ctx, h.store, recordGroup, in.Group)
+	r, err := h.authenticate(ctx, in)
 	if err != nil {
 		return nil, err
 	}
-	own := r.seatOf(in.Member)
-	if own.TokenHash != hashOf(in.Token) {
-		return nil, ErrNoMember
+	document, err := h.exchange(ctx, r, key, in)
+	if err != nil { // The group may have been deleted meanwhile.
+		if _, authErr := h.authenticate(ctx, in); errors.Is(authErr, ErrNoMember) {
+			return nil, ErrNoMember
+		}
 	}
+	return document, err
+}
+
+// authenticate returns the roster in which the sender has a seat.
+func (h *Hub) authenticate(ctx context.Context, in protocol.Sync) (roster, error) {
+	if !word.MatchString(in.Group) || !word.MatchString(in.Member) {
+		return roster{}, ErrNoMember
+	}
+	r, _, err := read[roster](ctx, h.store, recordGroup, in.Group)
+	if err == nil && r.seatOf(in.Member).TokenHash != hashOf(in.Token) {
+		return roster{}, ErrNoMember
+	}
+	return r, err
+}
+
+func (h *Hub) exchange(ctx context.Context, r roster, key string, in protocol.Sync) (*protocol.Document, error) {
+	own := r.seatOf(in.Member)
 	if err := h.record(ctx, own, key, in); err != nil {
 		return nil, err
 	}
