@@ -155,7 +155,10 @@ func backUpPresentState(ctx context.Context, c *Cluster) error {
 
 // replaceData withdraws a restore that has failed on all members. One that returned later would discard the writes since.
 func replaceData(ctx context.Context, c *Cluster) error {
-	c.Status.Private.Restore.IsCommitted = true
+	if r := &c.Status.Private.Restore; !r.IsCommitted { // It is stored first, because an abandoned call saves no status.
+		r.IsCommitted = true
+		return kind.Pending{After: time.Millisecond}
+	}
 	var phase string
 	view, err := role().Change(ctx, c.Job, c.ID, func(to *desired) {
 		if r := to.Config.Restore; r != nil {
