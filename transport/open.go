@@ -95,7 +95,7 @@ func Open(ctx context.Context, cfg Config, log *slog.Logger) (*Conn, error) {
 		c.store.release()
 		return nil, err
 	}
-	if c.natsBus, err = connect(log, "", nats.InProcessServer(c.server), nats.UserInfo(cfg.User, cfg.Password)); err != nil {
+	if c.natsBus, err = connectEmbedded(ctx, c.server, cfg, log); err != nil {
 		stopServer(c.server)
 		c.store.release()
 		return nil, err
@@ -128,6 +128,31 @@ func startServer(ctx context.Context, opts *server.Options, log *slog.Logger) (*
 		return nil, err
 	}
 	return s, nil
+}
+
+// connectEmbedded repeats the handshake, for which both ends allow two seconds. A busy machine can need longer.
+func connectEmbedded(ctx context.Context, s nats.InProcessConnProvider, cfg Config, log *slog.Logger) (*natsBus, error) {
+	ctx, cancel := context.WithTimeout(ctx, startWithin)
+	defer cancel()
+	for {
+		bus, err := connect(log, "", nats.InProcessServer(s), nats.UserInfo(cfg.User, cfg.Password))
+		if err == nil || !awaitRetry(ctx) {
+			return bus, err
+		}
+	}
+}
+
+// awaitRetry pauses between two attempts to connect. It returns false if the context ends first.
+func awaitRetry(ctx context.Context) bool {
+	over := make(chan struct{})
+	stop := clock.Real().AfterFunc(reconnectPause, func() { close(over) })
+	defer stop()
+	select {
+	case <-over:
+		return true
+	case <-ctx.Done():
+		return false
+	}
 }
 
 func stopServer(s *server.Server) {
@@ -249,12 +274,7 @@ func openClient(ctx context.Context, cfg Config, log *slog.Logger) (*Conn, error
 			return nil, hcp.Errorf(hcp.CodeUnavailable, "bus_tls_failed", "cannot establish TLS with the NATS server in nats.url").
 				WithHint("check that the server has TLS enabled, that its certificate covers the host in nats.url, and that nats.ca_file has its CA").WithCause(err)
 		}
-		over := make(chan struct{})
-		stop := clock.Real().AfterFunc(reconnectPause, func() { close(over) })
-		select {
-		case <-over:
-		case <-start.Done():
-			stop()
+		if !awaitRetry(start) {
 			if ctx.Err() != nil {
 				return nil, ctx.Err()
 			}
