@@ -52,6 +52,8 @@ type bundle struct {
 	installation hcp.Installation // from the next start on
 	configure    func(*Deps)      // changes the dependencies of nodes that start later; may be nil
 
+	stopped *Node // the node that stop has ended last
+
 	bus    transport.Bus
 	node   *Node
 	router *cluster.Router
@@ -157,6 +159,10 @@ func (b *bundle) routerOf(n *Node, members cluster.Membership, log *slog.Logger)
 }
 
 func (b *bundle) stop() {
+	if b.node == b.stopped { // A restart has failed.
+		return
+	}
+	b.stopped = b.node
 	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
 	defer cancel()
 	if err := b.node.Stop(ctx); err != nil {
