@@ -218,7 +218,7 @@ func TestAStreamEndsWithTheTokenAndWithTheRole(t *testing.T) {
 func TestH17_ASlowReaderIsCutOff(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t, func(d *api.Deps) {
-		d.Limits.StreamWrite, d.Limits.Heartbeat, d.Limits.Streams = 300*time.Millisecond, 20*time.Millisecond, 2
+		d.Limits.StreamWrite, d.Limits.Heartbeat, d.Limits.Streams = 3*time.Second, 20*time.Millisecond, 2
 	})
 	s := w.stream("/v1/projects/demo/events", w.token)
 	mark, _ := s.next()
@@ -226,12 +226,15 @@ func TestH17_ASlowReaderIsCutOff(t *testing.T) {
 		w.created(fmt.Sprintf("vm-%d", i))
 	}
 	w.publish()
-	// A connection with tiny buffers that never reads.
+	// A connection with tiny buffers that reads only the status line.
 	conn, err := net.Dial("tcp", strings.TrimPrefix(w.url, "http://"))
 	must(t, err)
 	defer conn.Close()
 	must(t, conn.(*net.TCPConn).SetReadBuffer(1))
 	fmt.Fprintf(conn, "GET /v1/projects/demo/events?cursor=%s HTTP/1.1\r\nHost: x\r\nAuthorization: Bearer %s\r\n\r\n", url.QueryEscape(mark.id), w.token)
+	if status, err := bufio.NewReader(conn).ReadString('\n'); !strings.HasPrefix(status, "HTTP/1.1 200") {
+		t.Fatalf("the slow reader has no stream: %q, %v", status, err)
+	}
 	stop := make(chan struct{})
 	defer close(stop)
 	go func() { // enough to fill every buffer on the way
@@ -263,7 +266,9 @@ func TestH17_ASlowReaderIsCutOff(t *testing.T) {
 	for range 20 {
 		s.event()
 	}
+	ended := make(chan struct{})
 	go func() {
+		defer close(ended)
 		for more := true; more; _, more = s.next() {
 		}
 	}()
@@ -276,4 +281,9 @@ func TestH17_ASlowReaderIsCutOff(t *testing.T) {
 		resp.Body.Close()
 		return resp.StatusCode == 200
 	})
+	select {
+	case <-ended:
+		t.Error("the good reader was cut off")
+	default:
+	}
 }

@@ -17,6 +17,9 @@ type eventSource struct {
 func (e eventSource) open() error { return e.bookmark() }
 
 func (e eventSource) send(events []frame) error {
+	if err := e.renewDeadline(); err != nil { // Events that do not fit the buffer are written before the flush.
+		return err
+	}
 	for _, event := range events {
 		if _, err := e.w.WriteString(event.text); err != nil {
 			return err
@@ -49,6 +52,13 @@ func (e eventSource) write(text string) error {
 }
 
 func (e eventSource) flush() error {
+	if err := e.renewDeadline(); err != nil {
+		return err
+	}
+	return e.w.Flush()
+}
+
+func (e eventSource) renewDeadline() error {
 	st := e.st
 	if err := st.conn.SetWriteDeadline(clock.SocketDeadline(context.Background(), st.s.Limits.StreamWrite)); err != nil {
 		return err
@@ -56,5 +66,5 @@ func (e eventSource) flush() error {
 	if st.s.IsDraining() {
 		st.Hurry()
 	}
-	return e.w.Flush()
+	return nil
 }
