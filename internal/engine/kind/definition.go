@@ -189,6 +189,8 @@ type Verb[S, T any] struct {
 	Name     string
 	Summary  string
 	Operator bool // The role project-operator allows it.
+	// AlsoNeeds are the actions that a client must have in the whole project too. See Definition.AlsoNeeds.
+	AlsoNeeds []string
 	// Revives allows the verb after a delete has failed. Its success proves the resource whole, and makes it active again.
 	// If an update had failed before the delete, the resource returns to that state, in which it can be updated.
 	Revives bool

@@ -10,6 +10,9 @@ func (k Kind) AlsoNeeds(stored, body json.RawMessage) []string {
 	return k.alsoNeeds(stored, body)
 }
 
+// VerbAlsoNeeds returns the further actions for a verb.
+func (k Kind) VerbAlsoNeeds(verb string) []string { return k.verbs[verb].alsoNeeds }
+
 // alsoNeeds ignores errors, because a create has no stored spec, and admission refuses a body of the wrong types.
 func (d Definition[S, T]) alsoNeeds(storedSpec, body json.RawMessage) []string {
 	var stored, next S

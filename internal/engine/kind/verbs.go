@@ -16,14 +16,15 @@ import (
 
 // verb is what a Verb has in addition to its descriptor and its steps.
 type verb struct {
-	args  reflect.Type
-	check func(resource.Resource, json.RawMessage) error
+	args      reflect.Type
+	check     func(resource.Resource, json.RawMessage) error
+	alsoNeeds []string
 }
 
 // addTo describes a verb whose steps the kind already has.
 func (v Verb[S, T]) addTo(k *Kind) (err error) {
 	described := v1.KindVerb{Name: v.Name, Summary: v.Summary, Async: len(k.steps[k.JobKind(v.Name)]) > 0, Operator: v.Operator}
-	erased := verb{args: reflect.TypeOf(v.Args)}
+	erased := verb{args: reflect.TypeOf(v.Args), alsoNeeds: v.AlsoNeeds}
 	if v.In != nil {
 		described.In = &v.In
 	}

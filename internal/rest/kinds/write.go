@@ -67,7 +67,7 @@ func (k Collection) run(verb string) rest.Handler {
 		if described, _ := k.Verb(verb); err == nil && args != nil {
 			err = refuseNewReferences(c, described.Args(), args, nil)
 		}
-		if err != nil {
+		if err := cmp.Or(err, requireInProject(c, k.VerbAlsoNeeds(verb))); err != nil {
 			return rest.Answer{}, err
 		}
 		var generation int64
