@@ -80,7 +80,8 @@ func peerKind() kind.Kind {
 		BeforeDelete: []peerStep{{Name: "revoke", Do: revoke}},
 		Verbs: []kind.Verb[PeerSpec, PeerStatus]{{
 			Name: "reinstate", Summary: "Give a peer its access back, after a restore of HCP's own database", In: servicevms.Usable(),
-			Steps: append([]peerStep{{Name: "release", Do: release}}, e.Update()...),
+			AlsoNeeds: []string{actionGrantAccess},
+			Steps:     append([]peerStep{{Name: "release", Do: release}}, e.Update()...),
 		}},
 
 		Observe: observePeer,

@@ -51,6 +51,8 @@ func parsePeer(p *Peer) (value tunnel.Peer, err error) {
 	return value, nil
 }
 
+const actionGrantAccess = "vpn_peer.create"
+
 // alsoNeeds keeps a role that is limited to a peer from widening its access, and any role from adding routes without the right.
 func alsoNeeds(stored, next PeerSpec) (actions []string) {
 	adds := func(before, after []string) bool {
@@ -62,7 +64,7 @@ func alsoNeeds(stored, next PeerSpec) (actions []string) {
 	before, _ := time.Parse(time.RFC3339, stored.ExpiresAt)
 	after, notATime := time.Parse(time.RFC3339, next.ExpiresAt)
 	if adds(stored.AllowedDestinations, next.AllowedDestinations) || !before.IsZero() && (notATime != nil || after.After(before)) {
-		actions = append(actions, "vpn_peer.create")
+		actions = append(actions, actionGrantAccess)
 	}
 	return actions
 }
