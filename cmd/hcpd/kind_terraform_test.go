@@ -68,7 +68,13 @@ func (d tofuDir) run(n kindsNode, succeeds bool, command string, patterns ...str
 
 // withHeldDeletes keeps the delete jobs of the kinds pending while isHeld returns true.
 func withHeldDeletes(all kind.Registry, isHeld func(id string) bool) (held kind.Registry) {
+	pass := func(_ context.Context, r resource.Resource, _ *kind.Job) (json.RawMessage, error) {
+		return r.Status, nil
+	}
 	for _, k := range all {
+		if deletion := k.JobKind(resource.Delete); k.HoldsData() && k.Steps(deletion)[0].DeletesChildren { // Its parts must stay too.
+			k = k.WithFirstStep(deletion, kind.JobStep{Name: "hold", Do: pass})
+		}
 		held = append(held, k.WithSteps(func(job hcp.JobKind, step kind.JobStep) kind.JobStep {
 			if do := step.Do; do != nil && job.Word() == resource.Delete {
 				step.Do = func(ctx context.Context, r resource.Resource, job *kind.Job) (json.RawMessage, error) {

@@ -294,5 +294,12 @@ func (k Kind) WithSteps(wrap func(hcp.JobKind, JobStep) JobStep) Kind {
 	return k
 }
 
+// WithFirstStep returns a copy in which a job begins with another step. Tests use it to hold a job.
+func (k Kind) WithFirstStep(job hcp.JobKind, step JobStep) Kind {
+	k.steps = maps.Clone(k.steps)
+	k.steps[job] = append([]JobStep{step}, k.steps[job]...)
+	return k
+}
+
 // Format is enabled once all nodes have the kind.
 func (k Kind) Format() hcp.Format { return hcp.Format("kind-" + k.Name) }
