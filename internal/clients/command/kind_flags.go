@@ -148,7 +148,7 @@ func (k Kind) readFlags(cmd *cobra.Command, fields []v1.KindField, flagOf func(v
 func (k Kind) fieldValue(f v1.KindField, flags *pflag.FlagSet, flag string) (value any, err error) {
 	items := flagItems(flags.Lookup(flag))
 	if f.Secret {
-		return k.App.secretFrom(flag, items[0])
+		return k.App.secretFrom(f, flag, items[0])
 	}
 	switch f.Type {
 	case v1.FieldObject, v1.FieldObjects:

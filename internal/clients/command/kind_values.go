@@ -1,10 +1,13 @@
 package command
 
 import (
+	"bytes"
+	"encoding/base64"
 	"errors"
 	"io/fs"
 	"slices"
 	"strings"
+	"unicode/utf8"
 
 	v1 "github.com/lotuscloud/hcp/api/v1"
 	"github.com/lotuscloud/hcp/internal/clients/failure"
@@ -30,9 +33,12 @@ func shapeOf(f v1.KindField) string {
 }
 
 // secretFrom reads a secret from a file or standard input. The line break after a single line is not part of it.
-// No error repeats the path, which may be the secret itself by mistake.
-func (a *App) secretFrom(flag, path string) (string, error) {
+// A field for files gets DER in base64. No error repeats the path, which may be the secret itself by mistake.
+func (a *App) secretFrom(f v1.KindField, flag, path string) (string, error) {
 	raw, err := a.ReadFile(a.ExpandHome(path))
+	if err == nil && f.File && isDER(raw) {
+		return base64.StdEncoding.EncodeToString(raw), nil
+	}
 	if err == nil {
 		raw, err = textfile.Decode(raw)
 	}
@@ -51,6 +57,9 @@ func (a *App) secretFrom(flag, path string) (string, error) {
 	}
 	return string(raw), nil
 }
+
+// isDER reports whether a file is binary and starts with an ASN.1 sequence, as PKCS#12 does.
+func isDER(raw []byte) bool { return bytes.HasPrefix(raw, []byte{0x30}) && !utf8.Valid(raw) }
 
 // nestedValue reads the JSON or YAML of an object or a list of objects. The server validates its fields.
 func (a *App) nestedValue(f v1.KindField, flag, text string) (value any, err error) {
