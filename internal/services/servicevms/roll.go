@@ -156,10 +156,8 @@ func (v View) LostChanges(ctx context.Context, store persistence.Store) (witness
 	if v.OverruledAt.Before(resume.At) && v.allBut("", isUnheard) {
 		until = resume.At
 	}
-	for _, m := range v.Members {
-		if !v.descendsFrom(m.Received) && m.Received > witness.Received {
-			witness, until = m, time.UnixMilli(m.Received)
-		}
+	if witness = v.witness(); witness.Name != "" {
+		until = time.UnixMilli(witness.Received)
 	}
 	return witness, until, err
 }

@@ -8,6 +8,7 @@ import (
 	"encoding/json"
 	"errors"
 	"maps"
+	"net/netip"
 	"regexp"
 	"slices"
 	"strings"
@@ -143,12 +144,16 @@ var word = regexp.MustCompile(`^[a-z][a-z0-9_-]{0,62}$`)
 
 // cleaned bounds a report, and takes its log out.
 func cleaned(r protocol.Report) (_ protocol.Report, log []string) {
-	const maxConditions, maxMetrics, maxStatusBytes = 8, 32, 160 << 10
+	const maxConditions, maxMetrics, maxRanges, maxStatusBytes = 8, 32, 128, 160 << 10
 	for _, line := range r.Log[max(len(r.Log)-protocol.MaxLogLines, 0):] {
 		log = append(log, Printable(line))
 	}
 	r.Log, r.Rejection = nil, Printable(r.Rejection)
 	r.Unreachable = slices.DeleteFunc(r.Unreachable[:min(len(r.Unreachable), MaxMembers)], func(s string) bool { return !word.MatchString(s) })
+	r.AllowedCIDRs = slices.DeleteFunc(slices.Clone(r.AllowedCIDRs[:min(len(r.AllowedCIDRs), maxRanges)]), func(text string) bool {
+		_, err := netip.ParsePrefix(text)
+		return err != nil
+	})
 	r.Conditions = r.Conditions[:min(len(r.Conditions), maxConditions)]
 	for i, c := range r.Conditions {
 		if !word.MatchString(c.Type) || !word.MatchString(c.Reason) {

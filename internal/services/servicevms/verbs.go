@@ -99,22 +99,3 @@ func (g Group[S, T, C]) planUpgrade(ctx context.Context, o *kind.Object[S, T]) e
 	}
 	return err
 }
-
-// Overrule returns the step after which members accept the documents of a restored store.
-func (g Group[S, T, C]) Overrule() kind.Step[S, T] {
-	return kind.Step[S, T]{Name: "overrule_members", Do: func(ctx context.Context, o *kind.Object[S, T]) error {
-		if _, err := g.publish(ctx, o); err != nil { // The allowed ranges may have been narrowed meanwhile.
-			return err
-		}
-		_, err := hubOf(o.Job).amend(ctx, o.ID, func(d *dossier, v View) error {
-			d.OverruledAt = v.now
-			for _, m := range v.Members {
-				if !d.descendsFrom(m.Received) {
-					d.Floor = m.Received
-				}
-			}
-			return nil
-		})
-		return err
-	}}
-}

@@ -69,6 +69,9 @@ func (a *agent) report() protocol.Report {
 	a.mu.Unlock()
 	s := a.store.get()
 	r.Received, r.Rejection = s.Received, clip(s.Rejection)
+	if s.Wanted != nil {
+		r.AllowedCIDRs = s.Wanted.Network.AllowedCIDRs
+	}
 
 	metrics := a.System.Metrics()
 	maps.Copy(metrics, r.Metrics)

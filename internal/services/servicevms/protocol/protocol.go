@@ -106,6 +106,8 @@ type Report struct {
 	Applied  int64 `json:"applied"`
 	// Rejection says why Received will never be applied.
 	Rejection string `json:"rejection,omitempty"`
+	// AllowedCIDRs are those of the newest document that the member has not rejected.
+	AllowedCIDRs []string `json:"allowed_cidrs,omitempty"`
 
 	// IsReady says that the engine serves, and that another member could be taken away as far as this one is concerned.
 	IsReady bool `json:"ready,omitempty"`
