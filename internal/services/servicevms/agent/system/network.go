@@ -93,6 +93,11 @@ insert rule inet tenant output udp dport 53 ct mark set 1
 insert rule inet tenant output oif lo tcp dport %s meta skuid != 0 reject with tcp reset
 `
 
+// untrackedRules keep a flood of clients from filling the table that the member's own connections need.
+const untrackedRules = `add chain inet tenant arriving { type filter hook prerouting priority raw; }
+add chain inet tenant leaving { type filter hook output priority raw; }
+`
+
 // firewall returns one transaction for nft. It checks each packet of a client, so removing a CIDR also cuts off its sessions.
 func firewall(d protocol.Document, role agent.Role) string {
 	transport, onlyReplies := "tcp", "tcp flags & (syn | ack) != syn"
@@ -117,7 +122,11 @@ func firewall(d protocol.Document, role agent.Role) string {
 	rules := fmt.Sprintf(ruleset, strings.Join(in, "\n"), strings.Join(out, "\n"))
 	if _, isOutgoing := role.(agent.Outgoing); isOutgoing {
 		_, port, _ := net.SplitHostPort(agent.ObjectStoreAddress)
-		rules += fmt.Sprintf(outgoingRules, port)
+		rules += fmt.Sprintf(outgoingRules, port) + untrackedRules
+		for _, port := range d.Network.Ports {
+			rules += fmt.Sprintf("add rule inet tenant arriving %s dport %d notrack\n", transport, port)
+			rules += fmt.Sprintf("add rule inet tenant leaving %s sport %d notrack\n", transport, port)
+		}
 	}
 	return rules
 }
