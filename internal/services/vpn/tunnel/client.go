@@ -28,12 +28,27 @@ func (p Peer) Configuration(g Gateway) string {
 	}
 	routed := []netip.Prefix{netip.PrefixFrom(g.Address, 32)}
 	for _, d := range p.Destinations {
-		if !slices.Contains(routed, d.cidr) {
-			routed = append(routed, d.cidr)
+		for _, cidr := range around(d.cidr, g.Endpoint.Addr()) {
+			if !slices.Contains(routed, cidr) {
+				routed = append(routed, cidr)
+			}
 		}
 	}
 	fmt.Fprintf(&b, "Endpoint = %s\nAllowedIPs = %s\nPersistentKeepalive = %d\n", g.Endpoint, List(routed), KeepaliveSeconds)
 	return b.String()
+}
+
+// around keeps a peer from routing its endpoint into the tunnel. wg-quick does that itself only for a default route.
+func around(cidr netip.Prefix, endpoint netip.Addr) (rest []netip.Prefix) {
+	if cidr.Bits() == 0 || !cidr.Contains(endpoint) {
+		return []netip.Prefix{cidr}
+	}
+	for bit := cidr.Bits(); bit < endpoint.BitLen(); bit++ {
+		sibling := endpoint.As4()
+		sibling[bit/8] ^= 0x80 >> (bit % 8)
+		rest = append(rest, netip.PrefixFrom(netip.AddrFrom4(sibling), bit+1).Masked())
+	}
+	return rest
 }
 
 // List joins ranges with commas, as WireGuard and nftables read them.

@@ -119,4 +119,10 @@ PersistentKeepalive = 25
 	if got := c.Peers["office"].Configuration(g); got != want {
 		t.Errorf("got:\n%s", got)
 	}
+
+	g.Endpoint = netip.MustParseAddrPort("10.0.2.4:51820")
+	const rest = "10.0.2.128/25, 10.0.2.64/26, 10.0.2.32/27, 10.0.2.16/28, 10.0.2.8/29, 10.0.2.0/30, 10.0.2.6/31, 10.0.2.5/32\n"
+	if got := c.Peers["office"].Configuration(g); !strings.Contains(got, "10.0.1.5/32, "+rest) {
+		t.Errorf("a private endpoint is routed into the tunnel:\n%s", got)
+	}
 }
