@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"net/http"
 	"strconv"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -19,6 +20,7 @@ import (
 func TestChangesAndFailures(t *testing.T) {
 	lb := newLoadBalancer(t)
 	lb.step("100 changes under load", testChanges)
+	lb.step("a change with more idle clients than the WAF takes", testChangeWithIdleClients)
 	lb.step("a restart of the agent", testAgentRestart)
 	lb.step("a handover", testHandover)
 	lb.step("a stopped HAProxy", testStoppedProxy)
@@ -80,6 +82,32 @@ func testChanges(t *testing.T, lb *loadBalancer) {
 		await(t, "version "+version, func() bool { return lb.get(site).Header.Get("Version") == version })
 	}
 	expect(t, "the active member", lb.active().name, active.name)
+}
+
+func testChangeWithIdleClients(t *testing.T, lb *loadBalancer) {
+	lb.addShield(balancer.Block)
+	lb.apply()
+	clients := make([]*http.Client, 600)
+	for i := range clients {
+		clients[i] = client(lb.Lab, true)
+		t.Cleanup(clients[i].CloseIdleConnections)
+	}
+	askAll := func() {
+		for i, c := range clients {
+			if a, err := exchange(c, "GET", site, ""); err != nil || a.seen.Target == "" {
+				t.Fatalf("client %d got %v %s", i, err, a.text)
+			}
+		}
+	}
+	askAll()
+	change(lb.Routes, "web", func(r *balancer.Route) { r.TimeoutSeconds++ })
+	lb.apply()
+	askAll()
+
+	tracked := lb.active().Run("exec", "ip", "netns", "exec", "tenant", "cat", "/proc/sys/net/netfilter/nf_conntrack_count")
+	if count, err := strconv.Atoi(strings.TrimSpace(tracked)); err != nil || count >= len(clients) {
+		t.Errorf("the member tracks %s connections, so its clients could fill the table", tracked)
+	}
 }
 
 func testAgentRestart(t *testing.T, lb *loadBalancer) {

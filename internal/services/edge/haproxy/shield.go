@@ -65,7 +65,7 @@ func (w *writer) count(counter, condition string) {
 	w.linef("http-request track-sc1 str(%s) table counters if %s", counter, condition)
 }
 
-// inspect has the WAF judge a request.
+// inspect sends a request to the WAF.
 func (w *writer) inspect() {
 	if w.shield.Mode == balancer.Off {
 		return

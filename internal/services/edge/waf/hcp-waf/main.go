@@ -42,7 +42,7 @@ func serve(args []string) error {
 		return err
 	}
 	agent := spop.Agent{Handler: waf.Handler{Inspector: inspector, Clock: clock.Real(), Log: slog.Default()}}
-	return agent.Serve(netutil.LimitListener(listener, maxConnections))
+	return agent.Serve(waf.Listener{Listener: netutil.LimitListener(listener, maxConnections)})
 }
 
 func notifySystemd() error {
