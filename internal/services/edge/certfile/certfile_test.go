@@ -140,6 +140,7 @@ func testRefusals(f files) {
 		{cause: "neither a certificate", text: strings.Join(strings.Split(key, "\n")[1:9], "")},
 		{cause: "password does not open", text: f.join("open.p12")},
 		{cause: "password does not open", text: f.join("open-legacy.p12")},
+		{cause: "has a negative serial", text: f.join("negative.crt", "negative.key")},
 		{cause: "iterations", text: f.join("slow.p12")},
 		{cause: "unusual cipher", text: f.join("camellia.p12")},
 		{cause: "no private key", text: f.join("keyless.p12")},

@@ -103,7 +103,9 @@ func (c *contents) addCertificates(der []byte, password string) error {
 		return c.addKey(key)
 	}
 	certificate, err := x509.ParseCertificate(der)
-	if err != nil {
+	if err != nil && strings.Contains(err.Error(), "negative serial") {
+		return errors.New("a certificate has a negative serial number; have it issued again, or leave it out if it is a root")
+	} else if err != nil {
 		return fmt.Errorf("a file has neither a certificate nor PKCS#12 in DER (%w); convert it to PEM with openssl", err)
 	}
 	c.certificates = append(c.certificates, certificate)

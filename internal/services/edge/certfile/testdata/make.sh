@@ -17,7 +17,7 @@ pack() {
 }
 names='subjectAltName=DNS:Shop.example.com,DNS:*.example.com,DNS:shop.example.com,IP:192.0.2.1' ca=basicConstraints=CA:true
 
-for name in root upper lower brief ec sha1 nameless client late; do curve $name; done
+for name in root upper lower brief ec sha1 nameless client late negative; do curve $name; done
 curve p224 secp224r1
 curve koblitz secp256k1
 openssl genrsa -out rsa.key 2048
@@ -32,6 +32,7 @@ for name in rsa ec ed25519 rsa1024 p224 koblitz; do issue $name lower 90 "$names
 issue late brief 90 "$names"
 issue sha1 lower 90 "$names" -sha1
 issue client lower 90 "$names" -addext extendedKeyUsage=clientAuth
+issue negative lower 90 "$names" -set_serial -5
 issue nameless lower 90 keyUsage=digitalSignature
 cat root.crt upper.crt lower.crt >issuers.crt
 
