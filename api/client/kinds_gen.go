@@ -247,6 +247,13 @@ func (p *Project) ReplaceHTTPLoadBalancer(
 	return p.HTTPLoadBalancers().DoWith(ctx, ref, "replace", args, opts...)
 }
 
+// ReapplyHTTPLoadBalancer runs the verb reapply. Put HCP's settings in force, after a restore of HCP's own database.
+func (p *Project) ReapplyHTTPLoadBalancer(
+	ctx context.Context, ref string, args v1.HTTPLoadBalancerReapply, opts ...CallOption,
+) (Result[v1.HTTPLoadBalancer], error) {
+	return p.HTTPLoadBalancers().DoWith(ctx, ref, "reapply", args, opts...)
+}
+
 // HTTPLoadBalancerLogs requests the read logs. Show the last lines of a load balancer's access log.
 func (p *Project) HTTPLoadBalancerLogs(ctx context.Context, ref string) (result v1.HTTPLoadBalancerLogs, err error) {
 	err = p.HTTPLoadBalancers().Read(ctx, ref, "logs", &result)

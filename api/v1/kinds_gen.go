@@ -1830,6 +1830,12 @@ type HTTPLoadBalancerReplace struct {
 	Member string `json:"member"`
 }
 
+// HTTPLoadBalancerReapply has the arguments of the verb reapply of an HTTP load balancer.
+type HTTPLoadBalancerReapply struct {
+	// Replace the routes, targets, policies and certificates that differ from HCP's, and remove those that HCP does not know.
+	Overwrite bool `json:"overwrite,omitempty"`
+}
+
 // HTTPLoadBalancerLogs is the result of the read logs of an HTTP load balancer.
 type HTTPLoadBalancerLogs struct {
 	// The last 100 lines of each member, as of its last report.
@@ -2064,7 +2070,7 @@ type CreateCertificate struct {
 	Domains []string `json:"domains,omitempty"`
 	// Prove the domains with records in this DNS zone, as a wildcard needs. Otherwise they must lead to the load balancer's port 80.
 	DNSZone string `json:"dns_zone,omitempty"`
-	// The certificate to upload with its chain, in PEM, or PKCS#12 in base64. It may contain the key, and is never returned.
+	// The certificate to upload with its chain, in PEM or PKCS#12. The API takes PKCS#12 in base64. It may contain the key, and is never returned.
 	Certificate string `json:"certificate,omitempty"`
 	// Its private key in PEM. It is never returned.
 	PrivateKey string `json:"private_key,omitempty"`
@@ -2077,7 +2083,7 @@ type UpdateCertificate struct {
 	Name        *string            `json:"name,omitempty"`
 	Description *string            `json:"description,omitempty"`
 	Labels      *map[string]string `json:"labels,omitempty"`
-	// The certificate to upload with its chain, in PEM, or PKCS#12 in base64. It may contain the key, and is never returned.
+	// The certificate to upload with its chain, in PEM or PKCS#12. The API takes PKCS#12 in base64. It may contain the key, and is never returned.
 	Certificate *string `json:"certificate,omitempty"`
 	// Its private key in PEM. It is never returned.
 	PrivateKey *string `json:"private_key,omitempty"`

@@ -1,8 +1,6 @@
 package services_test
 
 import (
-	"encoding/json"
-	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -10,7 +8,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/lotuscloud/hcp/internal/clock"
 	"github.com/lotuscloud/hcp/internal/engine/kind"
 	"github.com/lotuscloud/hcp/internal/engine/kindtest"
 	"github.com/lotuscloud/hcp/internal/services/networking"
@@ -25,52 +22,20 @@ func vpnKinds() kind.Registry {
 	return slices.Concat(networking.Kinds(), servicevms.Kinds(), vpn.Kinds())
 }
 
-// vpnWorld has the gateway orders, whose active member is m1 unless a document says otherwise.
+// vpnWorld has the gateway orders.
 type vpnWorld struct {
-	*playedWorld
-	active     string
-	configs    map[string]tunnel.Config // by member
+	*pairWorld[tunnel.Config]
 	handshakes map[string]time.Time
 }
 
 func newVPNWorld(t *testing.T) *vpnWorld {
-	w := &vpnWorld{playedWorld: newPlayedWorld(t, vpnKinds(), tunnel.Service, vpn.KindGateway), active: "m1"}
-	w.play, w.configs = w.playAgents, map[string]tunnel.Config{}
+	w := &vpnWorld{}
+	w.pairWorld = newPairWorld(newPlayedWorld(t, vpnKinds(), tunnel.Service, vpn.KindGateway), func(c tunnel.Config) any {
+		return tunnel.Status{MTU: 1328, Peers: c.Digests(), Handshakes: w.handshakes}
+	})
 	w.run("", "vpn-gateway create orders", body{"subnet": "db", "client_cidr": "10.200.0.0/29"})
 	w.awaitConditions()
 	return w
-}
-
-func (w *vpnWorld) playAgents() {
-	machines := w.hypervisor().Machines
-	if len(machines) == 0 {
-		return
-	}
-	w.enroll(machines)
-	for _, vm := range machines {
-		a := w.agents[vm.Marker]
-		if a == nil || a.isDown {
-			continue
-		}
-		has, config := a.document.Generation, w.configs[a.Member]
-		a.Report = protocol.Report{Received: has, Applied: has, IsReady: has > 0, IsLeader: a.Member == w.active}
-		a.Report.Status, _ = json.Marshal(tunnel.Status{MTU: 1328, Peers: config.Digests(), Handshakes: w.handshakes})
-		document, err := servicevms.NewHub(w.Store, w.Sealer(), clock.Real()).Sync(w.t.Context(), a.Token, a.Sync)
-		if !errors.Is(err, servicevms.ErrNoMember) {
-			w.must(err)
-		}
-		if document != nil {
-			w.accept(a, *document)
-		}
-	}
-}
-
-func (w *vpnWorld) accept(a *playedAgent, d protocol.Document) {
-	var config tunnel.Config
-	w.must(json.Unmarshal(d.Config, &config))
-	if a.document, w.configs[a.Member] = d, config; config.Active != "" {
-		w.active = config.Active
-	}
 }
 
 func (w *vpnWorld) gateway() vpn.Gateway {
@@ -191,10 +156,7 @@ func TestAVPNPeerIsDeletedOnlyWhenBothMembersHaveDroppedIt(t *testing.T) {
 	t.Parallel()
 	w := newVPNWorld(t)
 	w.addPeer("", "alice", nil)
-	standby := w.agents[w.gateway().PartID("m2")]
-	standby.isDown = true
-	_, err := servicevms.NewHub(w.Store, w.Sealer(), earlier{clock.Real(), time.Minute}).Sync(t.Context(), standby.Token, standby.Sync)
-	w.must(err)
+	standby := w.silence("m2")
 
 	answer, err := w.submit("vpn-peer delete alice", nil)
 	w.must(err)
@@ -208,21 +170,34 @@ func TestAVPNPeerIsDeletedOnlyWhenBothMembersHaveDroppedIt(t *testing.T) {
 	w.expectPeers()
 }
 
+func TestASilentMemberThatLacksAChangeIsNamed(t *testing.T) {
+	t.Parallel()
+	w := newVPNWorld(t)
+	w.addPeer("", "alice", body{"allowed_destinations": []string{"10.0.1.0/24"}})
+	standby := w.silence("m2")
+	w.awaitConditions("degraded")
+
+	w.run("", "vpn-peer update alice", body{"allowed_destinations": []string{"10.0.1.5/32"}})
+	w.awaitConditions("degraded", "member_behind")
+	if c := w.peer("alice").Conditions; len(c) != 1 || c[0].Type != "member_behind" {
+		t.Errorf("the peer has the conditions %+v", c)
+	}
+	standby.isDown = false
+	w.awaitConditions()
+}
+
 func TestARestoreLetsNoRevokedVPNPeerBackIn(t *testing.T) {
 	t.Parallel()
 	w := newVPNWorld(t)
 	for _, name := range []string{"kept", "revoked", "narrowed"} {
 		w.addPeer("", name, body{"allowed_destinations": []string{"10.0.1.0/24", "10.0.2.0/24"}})
 	}
-	for _, a := range w.agents { // They get a document that the store does not have.
-		a.document.Generation++
-		peers := w.configs[a.Member].Peers
-		narrowed := peers[w.peer("narrowed").ID]
+	w.loseChange(func(_ *protocol.Network, c *tunnel.Config) {
+		narrowed := c.Peers[w.peer("narrowed").ID]
 		narrowed.Destinations = narrowed.Destinations[:1]
-		peers[w.peer("narrowed").ID] = narrowed
-		delete(peers, w.peer("revoked").ID)
-	}
-	w.awaitConditions("settings_withheld")
+		c.Peers[w.peer("narrowed").ID] = narrowed
+		delete(c.Peers, w.peer("revoked").ID)
+	})
 	w.expectPeers("kept", "narrowed")
 
 	w.run("", "vpn-gateway reapply orders", nil)

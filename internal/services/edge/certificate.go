@@ -20,7 +20,7 @@ type CertificateSpec struct {
 	Domains []string `json:"domains,omitempty" kind:"immutable" maxItems:"20" doc:"The names for which HCP obtains and renews it through ACME. Set either domains or certificate"`
 	DNSZone string   `json:"dns_zone,omitempty" label:"DNS zone" ref:"dns-zone" edge:"connected_to" kind:"immutable" doc:"Prove the domains with records in this DNS zone, as a wildcard needs. Otherwise they must lead to the load balancer's port 80"`
 
-	Certificate string `json:"certificate,omitempty" kind:"secret,file" maxLength:"65536" doc:"The certificate to upload with its chain, in PEM, or PKCS#12 in base64. It may contain the key, and is never returned"`
+	Certificate string `json:"certificate,omitempty" kind:"secret,file" maxLength:"65536" doc:"The certificate to upload with its chain, in PEM or PKCS#12. The API takes PKCS#12 in base64. It may contain the key, and is never returned"`
 	PrivateKey  string `json:"private_key,omitempty" kind:"secret,file" maxLength:"32768" doc:"Its private key in PEM. It is never returned"`
 	Password    string `json:"password,omitempty" kind:"secret" maxLength:"256" doc:"The password of a PKCS#12 file"`
 }

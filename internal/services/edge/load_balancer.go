@@ -100,6 +100,8 @@ func loadBalancerKind() kind.Kind {
 	sendSpec := kind.Step[Spec, Status]{Name: "send_settings", Do: func(ctx context.Context, b *LoadBalancer) error {
 		return p.Send(ctx, b.Job, b.ID, func(to *desired) { to.Config.RedirectsToHTTPS = b.Spec.RedirectToHTTPS })
 	}}
+	reapply := p.Reapply(sendSpec, kind.Step[Spec, Status]{Name: "compare_settings", Do: compareSettings})
+	reapply.Args = ReapplyArgs{}
 	return kind.Define(kind.Definition[Spec, Status]{
 		Name: KindLoadBalancer, Noun: "HTTP load balancer", Service: "lb",
 		Summary: "An HTTP load balancer is a pair of HAProxy servers with one address, which forward requests by host and path",
@@ -113,11 +115,11 @@ func loadBalancerKind() kind.Kind {
 		Prepare: p.Prepare,
 		Meters:  map[hcp.Meter]func(Spec) int64{"http_load_balancers": func(Spec) int64 { return 1 }},
 
-		Parts: p.Parts, HasNoData: true,
+		Parts:  p.Parts,
 		Create: p.Create(),
 		Update: slices.Concat([]kind.Step[Spec, Status]{sendSpec}, p.Update()),
 		Delete: p.Delete(),
-		Verbs:  p.Verbs(sendSpec),
+		Verbs:  append(p.Verbs(), reapply),
 
 		Observe: observeLoadBalancer, ObserveEvery: servicevms.ObserveEvery,
 		Reads: []kind.Read[Spec, Status]{
@@ -139,6 +141,12 @@ func observeLoadBalancer(ctx context.Context, b *LoadBalancer, see kind.Sight) (
 	return found, nil
 }
 
+// statusOf returns what can be read of a member's status.
+func statusOf(m servicevms.Member) (s balancer.Status) {
+	_ = json.Unmarshal(m.Status, &s)
+	return s
+}
+
 // simulate stands for the guests in hcpd --dev, which find every target healthy.
 func simulate(c balancer.Config, sim *servicevms.Simulation, _ time.Time) {
 	status := balancer.Status{Targets: map[string]balancer.TargetStatus{}}
@@ -157,6 +165,16 @@ func asInvalid(err error, renames ...string) error {
 	field := strings.NewReplacer(renames...).Replace(e.Field)
 	top, _, _ := strings.Cut(field, ".")
 	return hcp.InvalidField("/"+top, "invalid_value", field+": "+e.Message)
+}
+
+// refuseWildcard catches the spelling of other products, which would match nothing here.
+func refuseWildcard(pointer string, paths ...string) error {
+	for _, path := range paths {
+		if strings.HasPrefix(path, "*") || strings.HasSuffix(path, "*") {
+			return hcp.InvalidField(pointer, "invalid_value", "paths have no wildcards; remove the *, and give the part that they share")
+		}
+	}
+	return nil
 }
 
 // claim reserves a key within a scope. taken describes the conflict with the ID of the holder.

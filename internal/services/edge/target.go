@@ -3,7 +3,6 @@ package edge
 import (
 	"cmp"
 	"context"
-	"encoding/json"
 	"net/netip"
 	"strings"
 	"time"
@@ -148,9 +147,7 @@ func observeTarget(ctx context.Context, t *Target, see kind.Sight) (found kind.F
 	if err := cmp.Or(lookErr, err); err != nil {
 		return found, err
 	}
-	var status balancer.Status
-	_ = json.Unmarshal(view.Leader().Status, &status) // Without an active member, nothing is known.
-	reported := status.Targets[t.ID]
+	reported := statusOf(view.Leader()).Targets[t.ID]
 	listed, isDraining := strings.CutSuffix(view.Labels[t.ID], drainingSuffix)
 	reported.IsBusy = reported.IsBusy || !view.HasApplied(view.Leader())
 	t.Status.IPAddress, t.Status.Health = listed, healthOf(reported, isDraining)

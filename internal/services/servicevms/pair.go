@@ -77,8 +77,8 @@ type MemberArgs struct {
 	Member string `json:"member" minLength:"1" maxLength:"16" doc:"The name of a member, such as m2"`
 }
 
-// Verbs returns those that every pair has. The steps of reapply begin with the given ones, which may refuse it.
-func (p Pair[S, T, C]) Verbs(beforeReapply ...kind.Step[S, T]) (verbs []kind.Verb[S, T]) {
+// Verbs returns those that every pair has, apart from Reapply.
+func (p Pair[S, T, C]) Verbs() (verbs []kind.Verb[S, T]) {
 	for _, v := range p.Group.Verbs() {
 		if v.Name == verbReplace {
 			v.Args, v.Steps = MemberArgs{Member: "m2"}, v.Steps[:len(v.Steps)-1]
@@ -87,6 +87,14 @@ func (p Pair[S, T, C]) Verbs(beforeReapply ...kind.Step[S, T]) (verbs []kind.Ver
 			verbs = append(verbs, v)
 		}
 	}
+	return append(verbs, kind.Verb[S, T]{
+		Name: "switchover", Summary: "Move the address to the other member", Operator: true, In: Usable(),
+		Steps: []kind.Step[S, T]{p.HandOver},
+	})
+}
+
+// Reapply returns that verb. It begins with the given steps, which may refuse it.
+func (p Pair[S, T, C]) Reapply(first ...kind.Step[S, T]) kind.Verb[S, T] {
 	endHandOver := kind.Step[S, T]{Name: "end_handover", Do: p.endHandOver}
 	confirm := kind.Step[S, T]{Name: "publish", Do: func(ctx context.Context, o *kind.Object[S, T]) error {
 		view, err := p.publish(ctx, o)
@@ -95,13 +103,10 @@ func (p Pair[S, T, C]) Verbs(beforeReapply ...kind.Step[S, T]) (verbs []kind.Ver
 		}
 		return view.Await(o.Job)
 	}}
-	return append(verbs, kind.Verb[S, T]{
-		Name: "switchover", Summary: "Move the address to the other member", Operator: true, In: Usable(),
-		Steps: []kind.Step[S, T]{p.HandOver},
-	}, kind.Verb[S, T]{
+	return kind.Verb[S, T]{
 		Name: "reapply", Summary: "Put HCP's settings in force, after a restore of HCP's own database", In: Usable(),
-		Steps: slices.Concat(beforeReapply, []kind.Step[S, T]{endHandOver, p.Overrule(), confirm}),
-	})
+		Steps: slices.Concat(first, []kind.Step[S, T]{endHandOver, p.Overrule(), confirm}),
+	}
 }
 
 func (p Pair[S, T, C]) switchOver(ctx context.Context, o *kind.Object[S, T]) error {
@@ -171,6 +176,10 @@ func (p Pair[S, T, C]) Observe(ctx context.Context, o *kind.Object[S, T], see ki
 		}
 	}
 	for _, m := range view.Members {
+		if m.Health == Silent && m.Applied > 0 && m.Applied < view.Generation() {
+			Note(&found, "member_behind", "not_applied", "member "+m.Name+" has not confirmed the last change, and may enforce "+
+				"the former settings after a failover; if it stays silent, replace it")
+		}
 		role := "unknown"
 		if m.IsHeard() && m.IsLeader {
 			role = "active"

@@ -116,11 +116,10 @@ func gatewayKind() kind.Kind {
 		Parts: func(g Gateway) []kind.Part {
 			return append(p.Parts(g), routeParts(g.Status.Private.VPC, g.Status.Private.Group.Address(), g.Spec.ClientCIDR)...)
 		},
-		HasNoData: true,
-		Create:    append(p.Create(), routeClients),
-		Update:    p.Update(),
-		Delete:    p.Delete(),
-		Verbs:     p.Verbs(gatewayStep{Name: "withhold_peers", Do: withholdPeers}),
+		Create: append(p.Create(), routeClients),
+		Update: p.Update(),
+		Delete: p.Delete(),
+		Verbs:  append(p.Verbs(), p.Reapply(gatewayStep{Name: "withhold_peers", Do: withholdPeers})),
 
 		Observe: observeGateway, ObserveEvery: servicevms.ObserveEvery,
 	})

@@ -172,6 +172,8 @@ const (
 // Status is what a member reports.
 type Status struct {
 	Targets map[string]TargetStatus `json:"targets,omitempty"`
+	// Settings are those in force.
+	Settings Digests `json:"settings,omitempty"`
 }
 
 // TargetStatus is a member's view of a target.

@@ -41,8 +41,10 @@ func (r *role) Observe(ctx context.Context) agent.Observation {
 		r.observer.nextSample = now + sampleEvery
 		go r.stopUnused()
 	}
-	seen.Status, _ = json.Marshal(r.monitor.status(*c)) // Its fields always encode.
-	seen.Metrics, seen.Log = r.monitor.metrics(), r.monitor.accessLog(*c)
+	status := r.monitor.status(c.Config)
+	status.Settings = c.digests
+	seen.Status, _ = json.Marshal(status) // Its fields always encode.
+	seen.Metrics, seen.Log = r.monitor.metrics(), r.monitor.accessLog(c.Config)
 
 	if info == "" {
 		seen.Conditions = append(seen.Conditions, protocol.Condition{
@@ -51,7 +53,7 @@ func (r *role) Observe(ctx context.Context) agent.Observation {
 			Message: "HAProxy does not answer, so the member leaves the address to its peer",
 		})
 	}
-	if hasWAF(*c) && (r.isWAFFailing(seen.Metrics[haproxy.WAFFailures]) || !accepts(haproxy.WAFSocket)) {
+	if hasWAF(c.Config) && (r.isWAFFailing(seen.Metrics[haproxy.WAFFailures]) || !accepts(haproxy.WAFSocket)) {
 		seen.Conditions = append(seen.Conditions, wafCondition(c.Shield.Mode))
 	}
 	metrics, err := r.cache.Observe(ctx)

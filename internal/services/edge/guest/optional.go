@@ -48,7 +48,7 @@ func (r *role) stopUnused() {
 	ctx, cancel := context.WithTimeout(context.Background(), 30*time.Second)
 	defer cancel()
 	var err error
-	c := *r.inForce.Load()
+	c := r.inForce.Load().Config
 	if !hasCache(c) {
 		err = r.cache.Apply(ctx, c)
 	}

@@ -37,12 +37,17 @@ type role struct {
 	monitor  *monitor
 	observer observer // only Observe uses it
 	// inForce is what the current worker of HAProxy serves. It is nil until the first document does.
-	inForce atomic.Pointer[balancer.Config]
+	inForce atomic.Pointer[served]
 
 	// applying is held during Apply, and guards the fields below.
 	applying      sync.Mutex
 	servesBuckets bool
 	mayHaveUnused bool
+}
+
+type served struct {
+	balancer.Config
+	digests balancer.Digests
 }
 
 // New returns the role, which does nothing until its first document.
@@ -98,7 +103,7 @@ func (r *role) Apply(ctx context.Context, d protocol.Document) error {
 	if err := r.awaitWorker(ctx, setup); err != nil {
 		return err
 	}
-	r.inForce.Store(&c)
+	r.inForce.Store(&served{c, c.Digests()})
 	r.mayHaveUnused = true
 	return errors.Join(late, r.election.Configure(d, c.Active), removeUnused(setup))
 }
