@@ -2,9 +2,12 @@ package main
 
 import (
 	"os"
+	"os/exec"
 	"regexp"
 	"strings"
 	"testing"
+
+	"github.com/lotuscloud/hcp/internal/dev/testenv"
 )
 
 func TestTheCommandsOfTheHTTPLoadBalancerGuideWork(t *testing.T) {
@@ -23,31 +26,53 @@ func TestTheCommandsOfTheHTTPLoadBalancerGuideWork(t *testing.T) {
 	n.ok("http-load-balancer get web -o json", "no_certificate")
 	n.run(true, n.ok("export"), "apply -f -", "No changes")
 
+	n.ok("http-route create loop --load-balancer web --path /app --redirect-to /app/", "clients loop")
 	n.ok("http-load-balancer update web --allowed-cidrs 192.0.2.0/24")
 	const route, certificate = "http-route create bad --load-balancer web ", "certificate create bad --load-balancer web "
 	for command, reason := range map[string]string{
 		route + "--hosts SHOP.example.com.":              "already has this path",
 		route + "--path /v1/":                            "already has this path",
 		route + "--hosts shop.example.com:8080":          "invalid_host",
+		route + "--path /api/*":                          "wildcards",
 		route + "--path api":                             "slash",
 		route + "--redirect-to //elsewhere.example":      "redirect_to",
 		route + "--set-request-headers Content-Length=0": "set_request_headers",
 		certificate: "one_of",
-		certificate + "--domains *.a.example --domains b.a.example --dns-zone any": "already covers",
-		certificate + "--domains *.example.com":                                    "dns_zone",
-		certificate + "--certificate-file edge_test.go":                            "invalid_certificate",
-		"http-target create bad --route shop --backend 127.0.0.1":                  "backend",
-		"http-target create bad --route old --backend 10.0.1.50":                   "needs_no_targets",
-		"waf-policy create bad --load-balancer web":                                "already_exists",
-		"waf-policy update web --trusted-cidrs 10.0.0.1/8":                         "invalid_cidr",
-		"cache-policy purge shop --path static":                                    "slash",
-		"http-load-balancer update web --flavor tiny":                              "flavor_too_small",
-		"http-route update shop --unset hosts":                                     "empty_value",
-		"http-load-balancer update web --unset allowed_cidrs":                      "empty_value",
-		"http-load-balancer delete web --yes":                                      "in_use",
+		certificate + "--domains *.a.example --domains b.a.example --dns-zone any":   "already covers",
+		certificate + "--domains *.example.com":                                      "dns_zone",
+		certificate + "--certificate-file edge_test.go":                              "invalid_certificate",
+		"http-target create bad --route shop --backend 127.0.0.1":                    "backend",
+		"http-target create bad --route old --backend 10.0.1.50":                     "needs_no_targets",
+		"waf-policy create bad --load-balancer web":                                  "already_exists",
+		"waf-policy update web --trusted-cidrs 10.0.0.1/8":                           "invalid_cidr",
+		"cache-policy purge shop --path /static/*":                                   "wildcards",
+		`cache-policy update shop --rules [{"path_suffix":"*.css","ttl_seconds":1}]`: "wildcards",
+		`waf-policy update web --exclusions [{"path":"/*","all_rules":true}]`:        "wildcards",
+		"cache-policy purge shop --path static":                                      "slash",
+		"http-load-balancer update web --flavor tiny":                                "flavor_too_small",
+		"http-route update shop --unset hosts":                                       "empty_value",
+		"http-load-balancer update web --unset allowed_cidrs":                        "empty_value",
+		"http-load-balancer delete web --yes":                                        "in_use",
 	} {
 		n.refused(strings.TrimSpace(command), reason)
 	}
+}
+
+func TestACertificateIsUploadedFromAPKCS12File(t *testing.T) {
+	testenv.NeedTools(t, "openssl")
+	n, dir := newVPCTenant(t), t.TempDir()
+	pack := exec.Command("sh", "-ec", `echo sesame >password
+		openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -noenc -subj /CN=shop -keyout key -out crt \
+			-addext subjectAltName=DNS:shop.example.com
+		openssl pkcs12 -export -in crt -inkey key -passout file:password -out shop.p12`)
+	pack.Dir = dir
+	n.must(pack.Run())
+	n.do("create", "vpc prod cidr=10.0.0.0/16", "subnet web vpc=prod cidr=10.0.1.0/24 zone=local")
+	n.ok("http-load-balancer create web --subnet web")
+	create := "certificate create shop --load-balancer web --certificate-file " + dir + "/shop.p12"
+	n.refused(create, "password")
+	n.ok(create + " --password-file " + dir + "/password")
+	n.ok("certificate get shop -o json", `"shop\.example\.com"`)
 }
 
 func TestATargetDropsTheAddressOfADeletedVM(t *testing.T) {
@@ -90,6 +115,8 @@ func TestPartsDoNotGetAroundARole(t *testing.T) {
 	other.refused("vpn-peer update alice --routes 192.168.1.0/24", "route.create")
 	other.refused("vpn-peer update alice --allowed-destinations 10.0.0.0/16", "vpn_peer.create")
 	other.refused("vpn-peer update alice --unset expires_at", "vpn_peer.create")
+	other.refused("vpn-peer reinstate alice", "vpn_peer.create")
+	n.ok("vpn-peer reinstate alice")
 
 	n.ok("ops role set publisher http_route.create certificate.create")
 	n.ok("ops role-binding create other@local publisher --in-project demo")

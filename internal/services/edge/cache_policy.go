@@ -1,6 +1,7 @@
 package edge
 
 import (
+	"cmp"
 	"context"
 	"slices"
 
@@ -51,13 +52,12 @@ func cachePolicyKind() kind.Kind {
 		Name: KindCachePolicy, Plural: "cache-policies", Service: "cdn", DefaultLimit: 500, ForcesParts: true,
 		Summary: "A cache policy makes a load balancer keep the public responses of an HTTP route",
 		Example: CacheSpec{Route: "shop", DefaultTTLSeconds: 60},
-		Admit:   func(c *CachePolicy) error { return asInvalid(cacheOf(c).Check()) },
-		Prepare: prepareCache,
-		Create:  entry.Create(), Update: entry.Update(), Delete: entry.Delete(), WarnOfDelete: entry.WarnOfDelete,
+		Admit:   admitCache, Prepare: prepareCache,
+		Create: entry.Create(), Update: entry.Update(), Delete: entry.Delete(), WarnOfDelete: entry.WarnOfDelete,
 		Verbs: []kind.Verb[CacheSpec, CacheStatus]{{
 			Name: "purge", Summary: "Remove responses from the caches of both members", Operator: true, In: servicevms.Usable(),
 			Args:  PurgeArgs{Path: "/index.html"},
-			Check: func(c CachePolicy) error { return asInvalid(purgeOf(c, "any").Check()) },
+			Check: checkPurge,
 			Steps: []kind.Step[CacheSpec, CacheStatus]{{Name: "purge", Do: purge}},
 		}},
 	})
@@ -69,6 +69,14 @@ func cacheOf(c *CachePolicy) balancer.Cache {
 		cache.Rules = append(cache.Rules, balancer.TTLRule(rule))
 	}
 	return cache
+}
+
+func admitCache(c *CachePolicy) error {
+	err := asInvalid(cacheOf(c).Check())
+	for _, rule := range c.Spec.Rules {
+		err = cmp.Or(err, refuseWildcard("/rules", rule.PathPrefix, rule.PathSuffix))
+	}
+	return err
 }
 
 func prepareCache(ctx context.Context, c *CachePolicy, env kind.Env) error {
@@ -91,6 +99,11 @@ func swapCache(to *desired, c *CachePolicy, v *balancer.Cache) *balancer.Cache {
 func purgeOf(c CachePolicy, job hcp.JobID) balancer.Purge {
 	args := kind.ArgsOf[PurgeArgs](c)
 	return balancer.Purge{ID: string(job), Path: args.Path, IsPrefix: args.Prefix}
+}
+
+func checkPurge(c CachePolicy) error {
+	p := purgeOf(c, "any")
+	return cmp.Or(asInvalid(p.Check()), refuseWildcard("/path", p.Path))
 }
 
 // keptPurges bounds the size of the documents. A member that misses more purges the whole route.

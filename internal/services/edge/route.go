@@ -103,11 +103,19 @@ func admitRoute(r *Route) (err error) {
 	case s.opensMoreThan(*cmp.Or(r.Stored, &RouteSpec{})):
 		r.Warn("whoever reaches the load balancer can read every object of the bucket whose key matches the route's path")
 	}
-	return asInvalid(routeOf(r).Check(),
+	if s.redirectsToItself() {
+		r.Warn("this route matches redirect_to too, so clients loop unless another route has that path; set exact_path")
+	}
+	return cmp.Or(refuseWildcard("/path", s.Path), asInvalid(routeOf(r).Check(),
 		"redirect.location", "redirect_to", "redirect.status", "redirect_status",
 		"health_check.path", "health_check_path", "health_check.interval_seconds", "health_check_seconds",
 		"request_headers.set", "set_request_headers", "request_headers.remove", "remove_request_headers",
-		"response_headers.set", "set_response_headers", "response_headers.remove", "remove_response_headers")
+		"response_headers.set", "set_response_headers", "response_headers.remove", "remove_response_headers"))
+}
+
+func (s RouteSpec) redirectsToItself() bool {
+	target, _, _ := strings.Cut(s.RedirectTo, "?")
+	return target != "" && !s.ExactPath && strings.HasPrefix(target+"/", strings.TrimSuffix(s.Path, "/")+"/")
 }
 
 // parseHost returns a name, or a wildcard, in lower case and Punycode.

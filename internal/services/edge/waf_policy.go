@@ -73,6 +73,9 @@ func shieldOf(s WAFSpec) (*balancer.Shield, error) {
 		if e.AllRules == (len(e.Rules) > 0) {
 			return nil, hcp.InvalidField("/exclusions", "one_of", "each exclusion needs either rules or all_rules")
 		}
+		if err := refuseWildcard("/exclusions", e.Path); err != nil {
+			return nil, err
+		}
 		exclusion := balancer.Exclusion{Path: e.Path}
 		for _, text := range e.Rules {
 			id, err := strconv.Atoi(text)
