@@ -19,6 +19,9 @@ sub apply_route {
         set req.http.X-Hcp-Grace = "{{.StaleSeconds}}s";
         set req.http.X-Hcp-Timeout = "{{.TimeoutSeconds}}s";
         set req.http.X-Hcp-Key = {{if .IgnoresQuery}}req.http.X-Hcp-Path{{else}}req.url{{end}};
+        {{- if .IgnoresQuery}}
+        set req.http.X-Hcp-Ignores-Query = "yes";
+        {{- end}}
         return;
     }
 {{- end}}
@@ -28,7 +31,8 @@ sub apply_route {
 # A request restarts with one of these in X-Hcp-Step:
 #   refresh  It has found an expired object, and asks the origin.
 #   stale    The origin has failed, so it takes that object.
-#   pipe     The response may not fit in memory. Only a pipe reads from the origin as slowly as the client does.
+#   pipe     The response may not fit in memory, or only a part of it is needed. Only a pipe reads from the origin as slowly
+#            as the client does.
 sub vcl_recv {
     if (req.restarts == 0) {
         call start_request;
@@ -97,6 +101,11 @@ sub vcl_miss {
         set req.http.X-Hcp-Step = "stale";
         return (restart);
     }
+    # A fetch is always a GET of the whole response, which is wasted if the last one was not kept.
+    if (req.is_hitmiss && (req.http.Range || req.method == "HEAD")) {
+        set req.http.X-Hcp-Step = "pipe";
+        return (restart);
+    }
     set req.http.X-Hcp-Outcome = "MISS";
     return (fetch);
 }
@@ -150,7 +159,9 @@ sub vcl_backend_response {
     call keep_expired_object_on_error;
     call label;
     call set_lifetime;
+    # A redirect may copy, add or remove a query. Without that in the key, other clients would get it, or loop.
     if (beresp.ttl <= 0s || beresp.http.Set-Cookie || beresp.http.Vary ~ "\*" ||
+        (beresp.http.Location && bereq.http.X-Hcp-Ignores-Query) ||
         beresp.http.Cache-Control ~ "(?i)private|no-store|no-cache" ||
         (bereq.http.Cookie && beresp.http.Cache-Control !~ "(?i)(^|,)\s*public\s*(,|$)") ||
         !bereq.http.X-Hcp-Epoch || !std.file_exists(bereq.http.X-Hcp-Epoch)) {

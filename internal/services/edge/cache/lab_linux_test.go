@@ -57,6 +57,7 @@ func newMember(t *testing.T) *member {
 	m.client = &http.Client{Timeout: 2 * time.Minute, Transport: &http.Transport{
 		DialContext: func(context.Context, string, string) (net.Conn, error) { return net.Dial("unix", entrance) },
 	}}
+	m.client.CheckRedirect = func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }
 	return m
 }
 

@@ -23,6 +23,8 @@ func TestOnVarnish(t *testing.T) {
 	m := newMember(t)
 	t.Run("Keys", m.testKeys)
 	t.Run("PrivateResponses", m.testPrivateResponses)
+	t.Run("RedirectsWithoutTheQuery", m.testRedirectsWithoutTheQuery)
+	t.Run("PartsOfPrivateResponses", m.testPartsOfPrivateResponses)
 	t.Run("Lifetimes", m.testLifetimes)
 	t.Run("StaleResponses", m.testStaleResponses)
 	t.Run("Revalidation", m.testRevalidation)
@@ -70,6 +72,32 @@ func (m *member) testPrivateResponses(t *testing.T) {
 	s.expect("200 HIT a", "/")
 	s.expect("200 MISS a", "/?h=Cache-Control:public", "Cookie:a=b")
 	s.expect("200 HIT a", "/?h=Cache-Control:public", "Cookie:c=d")
+}
+
+func (m *member) testRedirectsWithoutTheQuery(t *testing.T) {
+	removeQuery := func(w http.ResponseWriter, r *http.Request) {
+		if r.URL.RawQuery != "" {
+			answer(301, "moved", "Location:/")(w, r)
+		} else {
+			answer(200, "a")(w, r)
+		}
+	}
+	s := m.site(t, anHour, removeQuery)
+	s.expect("301 MISS moved", "/?from=mail")
+	s.expect("301 HIT moved", "/?from=mail")
+
+	s = m.site(t, balancer.Cache{DefaultTTLSeconds: 3600, IgnoresQuery: true}, removeQuery)
+	s.expect("301 PASS moved", "/?from=mail")
+	s.expect("200 MISS a", "/")
+}
+
+func (m *member) testPartsOfPrivateResponses(t *testing.T) {
+	s := m.site(t, anHour, func(w http.ResponseWriter, r *http.Request) {
+		w.Header().Set("Cache-Control", "private")
+		http.ServeContent(w, r, "", time.Time{}, strings.NewReader("asked for "+r.Header.Get("Range")))
+	})
+	s.expect("200 PASS asked for ", "/")
+	s.expect("206 PASS for bytes=6-", "/", "Range:bytes=6-")
 }
 
 func (m *member) testLifetimes(t *testing.T) {
