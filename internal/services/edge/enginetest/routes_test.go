@@ -24,6 +24,7 @@ func TestRoutesAndProtocols(t *testing.T) {
 	lb.step("challenges", testChallenges)
 	lb.step("gRPC", testGRPC)
 	lb.step("WebSocket", testWebSocket)
+	lb.step("WebSocket beside gRPC", testWebSocketBesideGRPC)
 	lb.step("rejections", testRejections)
 	lb.step("limits", testLimits)
 }

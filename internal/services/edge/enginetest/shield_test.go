@@ -23,6 +23,7 @@ func TestShield(t *testing.T) {
 	lb.step("connections", testConnections)
 	lb.step("slow clients", testSlowClients)
 	lb.step("blocking", testBlocking)
+	lb.step("uploads over HTTP/2", testUploadsOverHTTP2)
 	lb.step("exclusions", testExclusions)
 	lb.step("streams", func(t *testing.T, lb *loadBalancer) {
 		lb.addShield(balancer.Block)

@@ -114,7 +114,8 @@ func (w *writer) targets(id string) {
 	options := fmt.Sprintf("check inter %ds fastinter 1s downinter %ds rise 1 fall 3", r.HealthCheck.IntervalSeconds,
 		min(r.HealthCheck.IntervalSeconds, 5))
 	if r.Protocol == balancer.HTTP2 {
-		options += " proto h2"
+		// Few servers take a WebSocket over HTTP/2, and the others answer it by closing the whole connection.
+		options += " proto h2 ws h1"
 	}
 	w.linef("default-server %s", options)
 	isTaken := map[uint32]bool{}
