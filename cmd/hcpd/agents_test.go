@@ -43,8 +43,8 @@ func (l *agentLab) listen(flags ...string) {
 	})
 }
 
-// enroll gives each member an agent with the seed of its VM.
-func (l *agentLab) enroll() bool {
+// seeds returns those that the members' VMs should have.
+func (l *agentLab) seeds() (seeds []protocol.Seed) {
 	r := l.stored(l.id)[0]
 	r, err := databases.Kind().Reveal(l.t.Context(), l.plane.store, l.plane.sealer, r)
 	l.must(err)
@@ -53,9 +53,16 @@ func (l *agentLab) enroll() bool {
 	for _, part := range parts {
 		var seed protocol.Seed
 		_ = json.Unmarshal([]byte(strings.TrimPrefix(fmt.Sprint(part.Body["user_data"]), protocol.SeedPrefix)), &seed)
-		if seed.ServerKey == "" {
-			continue
+		if seed.ServerKey != "" {
+			seeds = append(seeds, seed)
 		}
+	}
+	return seeds
+}
+
+// enroll gives each member an agent with the seed of its VM.
+func (l *agentLab) enroll() bool {
+	for _, seed := range l.seeds() {
 		_, key, _ := ed25519.GenerateKey(nil)
 		identity, err := protocol.Identity(key)
 		l.must(err)
@@ -104,14 +111,53 @@ func (l *agentLab) expectJob(failure string, r reply) {
 	l.require(r.failure == failure, "want the failure %q: %s", failure, r.text)
 }
 
-func TestAgents(t *testing.T) {
-	t.Parallel()
-	l := &agentLab{project: newLab(t, func(*webServer) kind.Registry { return services.All() }).newProject()}
-	for _, scenario := range []func(){l.create, l.impersonate, l.refuseAParameter, l.failOver, l.restoreTheStore, l.revoke} {
+func newAgentLab(t *testing.T) *agentLab {
+	return &agentLab{project: newLab(t, func(*webServer) kind.Registry { return services.All() }).newProject()}
+}
+
+func (l *agentLab) play(scenarios ...func()) {
+	for _, scenario := range scenarios {
 		if findings := l.collect(scenario); len(findings) > 0 {
-			t.Fatal(strings.Join(findings, "\n"))
+			l.t.Fatal(strings.Join(findings, "\n"))
 		}
 	}
+}
+
+func TestAgents(t *testing.T) {
+	t.Parallel()
+	l := newAgentLab(t)
+	l.play(l.create, l.impersonate, l.refuseAParameter, l.failOver, l.restoreTheStore, l.revoke)
+}
+
+func TestAVMFromAfterTheBackupCannotEnrollAsANewMember(t *testing.T) {
+	t.Parallel()
+	l := newAgentLab(t)
+	replace := func() (token string) {
+		l.expectJob("", l.send("POST", l.path+orders+"/reapply", nil))
+		l.send("POST", l.path+orders+"/replace", kind.Body{"member": "m3"})
+		l.await("m3 has a new token", func() bool {
+			l.serveUntil("", "")
+			token = l.seeds()[2].Token
+			return token != l.agents[2].Token
+		})
+		return token
+	}
+	l.play(l.create, func() {
+		var orphan string
+		l.forget(func() { orphan = replace() })
+		l.expect(replace() != orphan, "the orphan's token is valid again, so it would take the seat before the new VM has booted")
+	})
+}
+
+// forget restores a backup from before a change.
+func (l *agentLab) forget(change func()) {
+	backup := filepath.Join(l.t.TempDir(), "backup")
+	l.hcpd("backup", "create", backup)
+	change()
+	l.must(l.stop())
+	l.hcpd("backup", "restore", backup, "--replace")
+	l.listen()
+	l.ok("POST", "/v1/ops/system/resume", kind.Body{"reason": "test"})
 }
 
 const orders = "/databases/orders"
@@ -169,13 +215,7 @@ func (l *agentLab) failOver() {
 
 func (l *agentLab) restoreTheStore() {
 	hasIntern := func() bool { return bytes.Contains(l.agents[0].document.Config, []byte("intern")) }
-	backup := filepath.Join(l.t.TempDir(), "backup")
-	l.hcpd("backup", "create", backup)
-	l.expectJob("", l.send("DELETE", l.path+"/database-users/intern", nil))
-	l.must(l.stop())
-	l.hcpd("backup", "restore", backup, "--replace")
-	l.listen()
-	l.ok("POST", "/v1/ops/system/resume", kind.Body{"reason": "test"})
+	l.forget(func() { l.expectJob("", l.send("DELETE", l.path+"/database-users/intern", nil)) })
 
 	l.expectJob("members_ahead", l.send("PATCH", l.path+orders, kind.Body{"allowed_cidrs": []string{"10.0.1.9/32"}}))
 	l.serveUntil(orders, "settings_withheld")

@@ -92,6 +92,8 @@ type memberState struct {
 	// Revision counts the replacements of its VM, and Volume those of its volume.
 	Revision int `json:"revision,omitempty"`
 	Volume   int `json:"volume,omitempty"`
+	// Job has last replaced its VM. A restored store repeats a Revision, whose token a VM from after the backup may have.
+	Job hcp.JobID `json:"job,omitempty"`
 	// Moves counts the VMs that it has left behind on hosts that did not answer.
 	Moves int `json:"moves,omitempty"`
 	// IsChanging is set until its new VM has its volume and its document.
@@ -113,7 +115,7 @@ func (m memberState) volumeSlot() kind.Slot {
 }
 
 func (m memberState) token(secret string) string {
-	return hashOf(fmt.Sprint(m.Name, " ", m.Revision, " ", secret))
+	return hashOf(fmt.Sprint(m.Name, " ", m.Revision, " ", secret, m.Job))
 }
 
 // AddressSlot returns the slot of a virtual IP.

@@ -100,7 +100,7 @@ func (g Group[S, T, C]) takeTurn(ctx context.Context, o *kind.Object[S, T], v Vi
 		return err
 	}
 	next, needs := *m, demand{}
-	next.Revision, next.Shape, next.IsChanging = m.Revision+1, to, true
+	next.Revision, next.Job, next.Shape, next.IsChanging = m.Revision+1, o.Job.ID, to, true
 	if args.NewVolume {
 		next.Volume++
 		needs[hcp.ResourceStorageGiB] = m.StorageGiB
