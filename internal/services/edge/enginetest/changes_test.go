@@ -14,11 +14,13 @@ import (
 	"time"
 
 	"github.com/lotuscloud/hcp/internal/services/edge/balancer"
+	"github.com/lotuscloud/hcp/internal/services/servicevms/agent/agenttest"
 	"github.com/lotuscloud/hcp/internal/services/servicevms/protocol"
 )
 
 func TestChangesAndFailures(t *testing.T) {
 	lb := newLoadBalancer(t)
+	lb.step("untracked clients", testClientsAreNotTracked)
 	lb.step("100 changes under load", testChanges)
 	lb.step("a change with more idle clients than the WAF takes", testChangeWithIdleClients)
 	lb.step("a restart of the agent", testAgentRestart)
@@ -103,10 +105,26 @@ func testChangeWithIdleClients(t *testing.T, lb *loadBalancer) {
 	change(lb.Routes, "web", func(r *balancer.Route) { r.TimeoutSeconds++ })
 	lb.apply()
 	askAll()
+}
 
-	tracked := lb.active().Run("exec", "ip", "netns", "exec", "tenant", "cat", "/proc/sys/net/netfilter/nf_conntrack_count")
-	if count, err := strconv.Atoi(strings.TrimSpace(tracked)); err != nil || count >= len(clients) {
-		t.Errorf("the member tracks %s connections, so its clients could fill the table", tracked)
+// A flood could otherwise fill the table, which the connections to targets need.
+func testClientsAreNotTracked(t *testing.T, lb *loadBalancer) {
+	lb.apply()
+	tracked := func() int {
+		text := lb.active().Run("exec", "ip", "netns", "exec", "tenant", "cat", "/proc/sys/net/netfilter/nf_conntrack_count")
+		count, err := strconv.Atoi(strings.TrimSpace(text))
+		must(t, err)
+		return count
+	}
+	const clients = 1000
+	before := tracked()
+	for range clients {
+		conn, err := lb.Dial(t.Context(), "tcp", agenttest.PrimaryAddress+":80")
+		must(t, err)
+		t.Cleanup(func() { _ = conn.Close() })
+	}
+	if more := tracked() - before; more > clients/2 {
+		t.Errorf("the member tracks %d more connections", more)
 	}
 }
 
