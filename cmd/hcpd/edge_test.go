@@ -95,6 +95,19 @@ func TestATargetDropsTheAddressOfADeletedVM(t *testing.T) {
 	}
 }
 
+func TestALoadBalancerNamesAPublicAddressThatARestoreWithholds(t *testing.T) {
+	t.Parallel()
+	n := startRestorable(t)
+	n.ok("vpc create prod --cidr 10.0.0.0/16")
+	n.ok("subnet create web --vpc prod --cidr 10.0.1.0/24 --zone local")
+	n.ok("http-load-balancer create web --subnet web --public")
+	n.takeBackup()
+	n.ok("http-load-balancer update web --public=false")
+	n.restore()
+	n.resume()
+	n.await(func() string { return n.ok("http-load-balancer get web -o json") }, "permissions_withheld")
+}
+
 func TestPartsDoNotGetAroundARole(t *testing.T) {
 	n := newVPCTenant(t)
 	n.do("create", "vpc prod cidr=10.0.0.0/16", "subnet web vpc=prod cidr=10.0.1.0/24 zone=local")

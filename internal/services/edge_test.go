@@ -45,6 +45,10 @@ func TestAReapplyUndoesNoSettingOfALoadBalancerUnasked(t *testing.T) {
 	expectRefusal("reapply would add route admin, change the WAF policy, remove certificate newer")
 
 	w.run("members_ahead", "waf-policy update shield", body{"mode": "block"})
+	routes, _ := services.All().Named(edge.KindRoute)
+	if warnings, err := routes.WarnOfDelete(t.Context(), w.row(edge.KindRoute, "admin"), w.Store); err != nil || len(warnings) != 1 {
+		t.Errorf("a delete that the members will not get has the warnings %q: %v", warnings, err)
+	}
 	w.run("members_ahead", "http-route delete admin", nil)
 	expectRefusal("reapply would remove certificate newer")
 	if len(w.configs["m1"].Certificates) != 1 {
