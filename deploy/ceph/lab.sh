@@ -44,7 +44,8 @@ find_first() {
     [ "${stat[21]}" = "$start" ] && [ "${stat[2]}" != Z ]
 }
 has_ended() { ! find_first; }
-inside() { nsenter --target "$first" --pid --mount -- "$@"; }
+# Entering a mount namespace would leave a chroot without --root.
+inside() { nsenter --target "$first" --pid --mount --root --wd -- "$@"; }
 quietly() { timeout $READY_WITHIN "$@" </dev/null >>"$lab/start.log" 2>&1 || die "$* failed: $(tail -n3 "$lab/start.log")"; }
 address() { cat "$lab/address"; }
 listens() { (: <>"/dev/tcp/$(address)/$1") 2>/dev/null; }
