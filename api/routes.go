@@ -36,6 +36,8 @@ type Route struct {
 	Observing    bool // works in observe mode, too
 	// NoDryRun says why a call that changes something cannot be tried. Empty: it takes dry_run.
 	NoDryRun string
+	// Computes marks a POST that changes nothing, such as an encryption.
+	Computes bool
 }
 
 // Param is one query parameter of a route.
@@ -53,7 +55,7 @@ const (
 )
 
 // Mutates reports whether the call may change something.
-func (r Route) Mutates() bool { return rest.Route{Method: r.Method}.Mutates() }
+func (r Route) Mutates() bool { return rest.Route{Method: r.Method, Computes: r.Computes}.Mutates() }
 
 // SlashIn reports whether that path parameter may contain a percent-encoded slash.
 func (r Route) SlashIn(param string) bool {
@@ -104,6 +106,7 @@ func routesOf(kinds kind.Registry) (routes []Route) {
 			Conditional:  r.Conditional,
 			Observing:    r.Observing,
 			NoDryRun:     r.NoDryRun,
+			Computes:     r.Computes,
 			Audit:        Audit(r.Audit),
 			Query:        query,
 		})

@@ -6,6 +6,7 @@ import (
 	"iter"
 	"net/http"
 	"net/url"
+	"path"
 	"time"
 
 	v1 "github.com/lotuscloud/hcp/api/v1"
@@ -140,6 +141,23 @@ func (r Resources[T, C, U]) Read(ctx context.Context, ref, name string, result a
 		return err
 	}
 	return json.Unmarshal(raw, result)
+}
+
+// Deleted returns one page of the deleted resources of a kind with v1.Kind.KeepsDeleted, newest first.
+func (r Resources[T, C, U]) Deleted(ctx context.Context, pageSize int, pageToken string) (v1.Page[v1.DeletedResource], error) {
+	q := url.Values{}
+	page(q, pageSize, pageToken)
+	return get[v1.Page[v1.DeletedResource]](ctx, r.c, r.deletedPath(), q)
+}
+
+// Undelete brings back one of the resources that Deleted lists.
+func (r Resources[T, C, U]) Undelete(ctx context.Context, ref string, in v1.Undelete, opts ...CallOption) (Result[T], error) {
+	return r.change(ctx, http.MethodPost, r.deletedPath()+"/"+escape(ref)+"/undelete", in, opts)
+}
+
+func (r Resources[T, C, U]) deletedPath() string {
+	project, plural := path.Split(r.path)
+	return project + "deleted-" + plural
 }
 
 // Explain says why the resource is in its state and what can be done.

@@ -3,6 +3,7 @@ package v1
 import (
 	"net/netip"
 	"strings"
+	"time"
 
 	"github.com/lotuscloud/hcp/domain/hcp"
 )
@@ -35,7 +36,24 @@ type Kind struct {
 
 	ForcesParts bool `json:"forces_parts,omitempty" doc:"Its delete takes force=true, which also deletes the data that it holds"`
 
+	KeepsDeleted bool `json:"keeps_deleted,omitempty" doc:"A deleted resource is listed in deleted-PLURAL, and can be undeleted for a time"`
+
 	Actions []KindAction `json:"actions,omitempty" doc:"The actions of routes that are neither verbs nor reads"`
+}
+
+// DeletedResource is a resource of a kind with KeepsDeleted that can still be undeleted.
+type DeletedResource struct {
+	ID        string    `json:"id"`
+	Name      string    `json:"name" doc:"The name that it had. Another resource may have it now"`
+	CreatedAt time.Time `json:"created_at"`
+	DeletedAt time.Time `json:"deleted_at"`
+	DeletedBy string    `json:"deleted_by"`
+	PurgeAt   time.Time `json:"purge_at" doc:"When it is destroyed for good"`
+}
+
+// Undelete is the request to undelete a resource.
+type Undelete struct {
+	Name string `json:"name,omitempty" doc:"A new name, if another resource has taken the old one"`
 }
 
 // KindAction is the action of a route that a kind's service adds.
@@ -77,6 +95,9 @@ type KindField struct {
 	ScopesName bool `json:"scopes_name,omitempty" doc:"Names are unique only within its target, and can be given as PARENT/NAME"`
 	CommaList  bool `json:"comma_list,omitempty" doc:"The string is a list whose items are separated by commas"`
 	OrAddress  bool `json:"or_address,omitempty" doc:"The reference can be an IP address instead, which responses have as it is"`
+
+	WriteOnly bool   `json:"write_only,omitempty" doc:"Clients send the secret byte for byte, and keep no copy of it"`
+	Base64Of  string `json:"base64_of,omitempty" doc:"The write-only field that this one replaces if the value is not UTF-8"`
 }
 
 // IsAddress reports whether the value of a reference field is an IP address, which refers to nothing.

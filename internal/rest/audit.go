@@ -101,6 +101,19 @@ func (s *Server) audit(c *Call, a Answer, e *hcp.Error) {
 	}
 }
 
+// auditDisclosure stores the row of a response that has a secret. The response must not be sent if that fails.
+func (s *Server) auditDisclosure(c *Call, a Answer) error {
+	ctx, cancel := context.WithTimeout(s.Calls, s.Limits.Command)
+	defer cancel()
+	if err := s.Store.Commit(ctx, persistence.Commit{Audit: []hcp.AuditRecord{c.AuditRow("ok", a.Status)}}); err != nil {
+		c.Audited = errors.Is(err, persistence.ErrUnknownOutcome)
+		return hcp.Errorf(hcp.CodeUnavailable, "audit_unavailable", "the request could not be audited, so its result is withheld").
+			WithHint("retry later; if it keeps failing, ask the operator to check hcpctl system status").WithRetryAfter(time.Second).WithCause(err)
+	}
+	c.Audited = true
+	return nil
+}
+
 // auditTime is how long the answer waits for its row. Where HCP itself is in
 // trouble the store may be what hangs, and the caller must hear soon.
 func (s *Server) auditTime(e *hcp.Error) time.Duration {

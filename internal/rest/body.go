@@ -3,6 +3,7 @@ package rest
 import (
 	"bufio"
 	"context"
+	"crypto/hmac"
 	"crypto/sha256"
 	"encoding/hex"
 	"encoding/json"
@@ -28,7 +29,7 @@ const maxStrangersBody = 4 << 10
 // readBody reads, checks and decodes the body as the route declares it. It comes
 // after authentication: nobody makes us read who may not speak.
 func (c *Call) readBody() error {
-	if !c.Route.Mutates() || c.Route.Upload && c.IsUpload() {
+	if c.Route.Method == fiber.MethodGet || c.Route.Upload && c.IsUpload() {
 		return nil
 	}
 	limit := c.Server.Limits.Body
@@ -213,6 +214,9 @@ func (c *Call) Decode(v any) error { return c.DecodeUpdate(v, nil) }
 // canonical form, so that order of keys and white space do not count.
 func (c *Call) fingerprint(resolved string) (string, error) {
 	h := sha256.New()
+	if c.Route.TakesSecrets {
+		h = hmac.New(sha256.New, c.Server.Pages.Key)
+	}
 	io.WriteString(h, c.method+"\n"+resolved+"\n"+c.Query.Encode()+"\n")
 	if c.Body != nil {
 		canonical, err := json.Marshal(c.Body)

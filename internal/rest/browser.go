@@ -80,7 +80,7 @@ func (s *Server) authenticateBrowser(c *Call, scope hcp.Scope) (err error) {
 // not count. Browsers omit Origin only from plain reads.
 func (c *Call) CheckSameOrigin() error {
 	origin, site := c.HTTP.Get(fiber.HeaderOrigin), c.HTTP.Get("Sec-Fetch-Site")
-	isPlainRead := origin == "" && !c.Route.Mutates() && !c.Route.Socket
+	isPlainRead := origin == "" && c.Route.Method == fiber.MethodGet && !c.Route.Socket
 	if (site == "" || site == "same-origin") && (isPlainRead || c.isOwnOrigin(origin)) {
 		return nil
 	}

@@ -44,6 +44,12 @@ type Route struct {
 	Noun string
 	// Qualified is the path parameter that can be PARENT/NAME, if there is one.
 	Qualified string
+	// Computes marks a POST that changes nothing, such as an encryption. It is served like a read that has a body.
+	Computes bool
+	// TakesSecrets marks a change whose body can have a secret, which must not be guessable from a stored fingerprint.
+	TakesSecrets bool
+	// RevealsSecrets marks a read with AuditRead that fails unless its audit row has been stored.
+	RevealsSecrets bool
 	// LimitedTo is the kind of the resource in the path, if a role binding on that resource alone can allow the route.
 	// The handler must then neither show nor use another resource; see Call.AlsoNeedsOn. Empty requires a project-wide role.
 	LimitedTo string
@@ -73,7 +79,7 @@ type Route struct {
 }
 
 // Mutates reports whether the call may change something.
-func (r Route) Mutates() bool { return r.Method != "GET" }
+func (r Route) Mutates() bool { return r.Method != "GET" && !r.Computes }
 
 // SlashIn reports whether that path parameter may contain a percent-encoded slash.
 func (r Route) SlashIn(param string) bool {

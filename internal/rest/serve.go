@@ -152,6 +152,9 @@ func (s *Server) run(c *Call) (a Answer, err error) {
 // finish writes the audit row that the call owes, then the answer.
 func (s *Server) finish(c *Call, a Answer, err error) {
 	var e *hcp.Error
+	if err == nil && c.Route.RevealsSecrets {
+		err = s.auditDisclosure(c, a)
+	}
 	if err != nil {
 		e = s.withRestartHint(c, PublicError(c, err))
 		a = Answer{Status: e.Code.Entry().Status}

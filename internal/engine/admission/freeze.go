@@ -36,7 +36,7 @@ func (s *Service) refuseResourceFrozen(ctx context.Context, project hcp.ProjectI
 	return cmp.Or(resourceRefusal(standing.Of("", project, kind)), err)
 }
 
-// refuseRevocationFrozen is refuseResourceFrozen for a delete that changes only the store. Observe mode allows that,
+// refuseRevocationFrozen is refuseResourceFrozen for a request that kind.Kind.Revokes. Observe mode allows that,
 // because a restore brings back the subscriptions, keys and schedules that were deleted after the backup.
 func (s *Service) refuseRevocationFrozen(ctx context.Context, project hcp.ProjectID, kind hcp.JobKind) error {
 	standing, err := s.Catalog.StandingFreezes(ctx)

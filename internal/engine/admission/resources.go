@@ -16,6 +16,9 @@ import (
 // submitResource admits a request about a registered kind, and starts over if it loses a race with another change.
 func (s *Service) submitResource(ctx context.Context, a *Attempt) (hcp.Answer, error) {
 	k, isKnown := s.Kinds.Named(a.Kind)
+	if k.KeepsDeleted && a.Verb == resource.Undelete {
+		return s.undelete(ctx, k, a)
+	}
 	if _, hasVerb := k.Verb(a.Verb); !isKnown || !hasVerb {
 		return hcp.Answer{}, unknownVerb(a.Request)
 	}
@@ -43,7 +46,7 @@ func (s *Service) tryResource(ctx context.Context, k kind.Kind, a *Attempt, race
 		return hcp.Answer{}, err
 	}
 	refuseFrozen := s.refuseResourceFrozen
-	if r.Verb == resource.Delete && !k.HasJobs() && current.Resource.Parent == "" {
+	if k.Revokes(r.Verb) && current.Resource.Parent == "" {
 		refuseFrozen = s.refuseRevocationFrozen
 	}
 	if err := refuseFrozen(ctx, r.Project, k.JobKind(r.Verb)); err != nil {
@@ -67,6 +70,11 @@ func (s *Service) tryResource(ctx context.Context, k kind.Kind, a *Attempt, race
 	}
 	if err := s.checkCount(ctx, k, r.Project, current.Resource, next); err != nil {
 		return hcp.Answer{}, err
+	}
+	if r.Verb == resource.Create {
+		if err := k.CheckDeletedCount(ctx, s.Store, r.Project); err != nil {
+			return hcp.Answer{}, err
+		}
 	}
 	if guard := s.Guards[k.Name]; guard != nil && r.Verb != resource.Create {
 		if err := guard(ctx, r, current.Resource, next); err != nil {
@@ -93,6 +101,9 @@ func (s *Service) sendResource(ctx context.Context, k kind.Kind, a *Attempt, cur
 	next resource.Resource,
 ) (hcp.Answer, error) {
 	r := a.Request
+	if k.HasChange(r.Verb) {
+		r.Verb = resource.Update
+	}
 	ifGeneration := r.IfGeneration
 	if ifGeneration == 0 && r.Verb == resource.Update {
 		ifGeneration = current.Resource.Generation // The update was merged into this generation.
@@ -150,6 +161,10 @@ func (s *Service) resolveResource(ctx context.Context, k kind.Kind, r resource.R
 	if r.Verb == resource.Delete {
 		next.Warnings, err = k.WarnOfDelete(ctx, next, s.Store)
 	}
+	env := kind.Env{Store: s.Store, Sealer: s.Sealer, Now: s.Clock.Now(), RacesLost: racesLost, Request: r}
+	if k.HasChange(r.Verb) {
+		next, err = k.Change(ctx, env, next, s.lookUpFor(ctx, r, next))
+	}
 	if r.Verb == resource.Create || r.Verb == resource.Update {
 		next, err = k.Resolve(next, r.Body, s.lookUpFor(ctx, r, current.Resource))
 		if err == nil && k.IsProtected(next) {
@@ -159,7 +174,7 @@ func (s *Service) resolveResource(ctx context.Context, k kind.Kind, r resource.R
 			next.NameScope, err = s.nameScope(ctx, k, next)
 		}
 		if err == nil {
-			next, err = k.Prepare(ctx, kind.Env{Store: s.Store, Now: s.Clock.Now(), RacesLost: racesLost, Request: r}, current.Resource, next)
+			next, err = k.Prepare(ctx, env, current.Resource, next)
 		}
 		if err == nil && r.Verb == resource.Create && !k.LegacyLRN {
 			next.Service = k.Service

@@ -151,6 +151,12 @@ func (k Kind) Decide(w *journal.Writer, current resource.Resource, cmd hcp.Comma
 	}
 	if next.State == hcp.ResourceDeleting {
 		next.State = hcp.ResourceDeleted
+		if k.KeepsDeleted {
+			if err := k.keepDeleted(w, current); err != nil {
+				return nil, err
+			}
+			next.Secrets = nil // They stay until the purge.
+		}
 		Record(w, current, &next)
 		return w.Respond(SubjectOf(next), cmd.Key, "", http.StatusNoContent, nil), nil
 	}

@@ -107,6 +107,10 @@ type Definition[S, T any] struct {
 	// HasNoData says that all of a kind's parts can be made again. Otherwise a kind with Parts holds data while it has any.
 	HasNoData bool
 
+	// KeepsDeleted returns for how long a deleted resource of a kind without jobs can be undeleted with its ID and its
+	// secrets. The kind's service purges it afterwards; see Deleted. Such a kind prevents the deletion of its project.
+	KeepsDeleted func(S) time.Duration
+
 	// Completed is an event for each create that succeeds, and Failed one for each job but a delete that fails. Both are optional.
 	Completed, Failed hcp.EventType
 	// Events are emitted in the commit that changes the status of an existing resource.
@@ -202,6 +206,12 @@ type Verb[S, T any] struct {
 	// Check validates a request against the present resource. It is pure, and optional.
 	Check func(Object[S, T]) error
 	Steps []Step[S, T]
+
+	// Change replaces In, Check and Steps in a kind without jobs. It sets the status as Prepare does, and the verb is
+	// committed as an update. Its arguments can be secrets.
+	Change func(context.Context, *Object[S, T], Env) error
+	// Revokes allows a verb with Change in observe mode, because a restore may have undone it.
+	Revokes bool
 }
 
 // Step is one step of a job. It has one of Do, Children and Parts.

@@ -115,6 +115,9 @@ func (k *Kind) validate() error {
 	if k.HasParts() && !k.IsObserved() {
 		return errors.New("a kind with Parts needs Observe, which reports a part that is lost")
 	}
+	if k.KeepsDeleted && (k.HasJobs() || k.OpsScope || slices.ContainsFunc(k.Fields, func(f v1.KindField) bool { return f.Ref != "" })) {
+		return errors.New("only a kind of projects without jobs and references can keep deleted resources")
+	}
 	if (k.phase == nil) != (len(k.Phases) == 0) {
 		return errors.New("it needs both Phase and Phases, or neither")
 	}
@@ -153,7 +156,13 @@ func (d Definition[S, T]) validateScope(k Kind) error {
 
 func (k *Kind) validateVerb(verb v1.KindVerb) error {
 	isStandard := slices.Contains([]string{resource.Create, resource.Update, resource.Delete}, verb.Name)
-	if verb.Async && !k.HasJobs() || !verb.Async && !isStandard {
+	own := k.verbs[verb.Name]
+	switch hasSecret := slices.ContainsFunc(verb.Args(), func(f v1.KindField) bool { return f.Secret }); {
+	case own.change != nil && (k.HasJobs() || verb.In != nil || own.check != nil):
+		return errors.New("only a kind without jobs can have a verb with Change, which has no In or Check")
+	case own.change == nil && (own.revokes || hasSecret):
+		return errors.New("only a verb with Change can revoke, or have a secret argument")
+	case verb.Async && !k.HasJobs(), !verb.Async && !isStandard && own.change == nil:
 		return errors.New("a kind with jobs needs Create steps, and its own verbs need steps")
 	}
 	states := append([]string{string(hcp.ResourceActive), string(hcp.ResourceUpdating), string(hcp.ResourceError)}, k.Phases...)

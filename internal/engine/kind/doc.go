@@ -26,6 +26,8 @@
 //   - default=VALUE: An optional string or integer has this value if it is omitted, empty or 0.
 //   - secret: The string is stored sealed, and only steps and sensitive reads get it. A request, Admit or Prepare sets it.
 //     In an update it is empty unless it changes, and Object.FormerSecrets has what it replaces until an update succeeds.
+//   - write_only: Only Admit, Prepare and Verb.Change get the secret, and HCP stores only what they pass to Env.Keep.
+//     Clients send it byte for byte and keep no copy.
 //   - once: If Admit, Prepare or Derive generates the secret, the first response has it. A derived one is not stored.
 //   - protects: The bool deletion_protection prevents a delete.
 //   - scopes_name: Names are unique only within the target of this required, immutable reference.
@@ -42,5 +44,6 @@
 //     status field known in a plan.
 //   - assigned_in:"FIELD" says that HCP chooses a value if the text is omitted, and puts it in that status field. An export
 //     can pin that value.
+//   - base64_of:"FIELD" says that this write-only field takes the place of that one if the value is not UTF-8.
 //   - relative_to:"REF.FIELD" says that the text is a DNS name relative to the domain in that field of the referred resource.
 package kind

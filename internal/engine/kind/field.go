@@ -27,10 +27,10 @@ type place struct {
 const commonTags = "json doc label kind enum minimum maximum minLength maxLength minItems maxItems pattern"
 
 var (
-	inSpec = place{"a spec", false, "ref edge names relative_to assigned_in",
-		"immutable column file sticky default secret once protects scopes_name comma_list or_address"}
+	inSpec = place{"a spec", false, "ref edge names relative_to assigned_in base64_of",
+		"immutable column file sticky default secret write_only once protects scopes_name comma_list or_address"}
 	inStatus = place{"a status", true, "follows", "immutable column secret once"}
-	inArgs   = place{"the arguments of a verb", false, "ref", "file default"}
+	inArgs   = place{"the arguments of a verb", false, "ref base64_of", "file default secret write_only"}
 	inResult = place{"the result of a read", true, "", "secret"}
 )
 
@@ -74,6 +74,7 @@ func describeField(f reflect.StructField, in place) (field v1.KindField, err err
 		Immutable: has("immutable"), Column: has("column"), File: has("file"), Sticky: has("sticky"),
 		Secret: has("secret"), Once: has("once"), Protects: has("protects"), RelativeTo: f.Tag.Get("relative_to"),
 		AssignedIn: f.Tag.Get("assigned_in"), ScopesName: has("scopes_name"), CommaList: has("comma_list"), OrAddress: has("or_address")}
+	field.WriteOnly, field.Base64Of = has("write_only"), f.Tag.Get("base64_of")
 	field.Names, field.IDField, _ = strings.Cut(f.Tag.Get("names"), ",")
 	if field.Ref != "" && in == inSpec {
 		field.Edge = cmp.Or(hcp.EdgeType(f.Tag.Get("edge")), hcp.EdgeBelongsTo)
@@ -165,6 +166,8 @@ func checkField(f v1.KindField) error {
 		return errors.New("only a field that is not immutable can have the tag follows")
 	case f.Secret && (!isText || f.Names != "" || f.Column), f.Once && !f.Secret:
 		return errors.New("only a plain string that is no column can be a secret, and only a secret can be shown once")
+	case f.WriteOnly && (!f.Secret || f.Once || f.Immutable), f.Base64Of != "" && !f.WriteOnly:
+		return errors.New("only a mutable secret that is never shown can be write-only, and only such a field can have base64_of")
 	case f.Protects && (f.Name != "deletion_protection" || f.Type != v1.FieldBoolean || f.Required || f.Immutable):
 		return errors.New("only the optional and mutable boolean deletion_protection can protect")
 	case f.ScopesName && (f.Type != v1.FieldString || f.Edge != hcp.EdgeBelongsTo || f.Ref == VM || !f.Required || !f.Immutable):

@@ -30,7 +30,7 @@ func (k Kind) keepFormer(ctx context.Context, store persistence.Store, sealer pe
 	if !slices.Contains(r.Secrets, field) || len(k.Steps(k.JobKind(resource.Update))) == 0 {
 		return nil
 	}
-	replaced, err := unseal(ctx, store, sealer, r.Meta, field)
+	replaced, err := Unseal(ctx, store, sealer, r.Meta, field)
 	if err != nil || string(replaced) == value {
 		return err
 	}
@@ -52,7 +52,7 @@ func readFormer(ctx context.Context, store persistence.Store, sealer persistence
 	if !slices.Contains(r.Secrets, field+formerSuffix) {
 		return nil, nil
 	}
-	list, err := unseal(ctx, store, sealer, r.Meta, field+formerSuffix)
+	list, err := Unseal(ctx, store, sealer, r.Meta, field+formerSuffix)
 	if hcp.IsCode(errors.Unwrap(err), hcp.CodeNotFound) { // An update has succeeded since r was read.
 		return nil, nil
 	} else if err != nil {

@@ -42,6 +42,8 @@ type Kind struct {
 
 	alsoNeeds func(stored, body json.RawMessage) []string
 
+	keepsDeleted func(resource.Resource) (time.Duration, error)
+
 	derive DeriveFunc
 	events []Event[json.RawMessage]
 	parts  func(resource.Resource) ([]Part, error)
@@ -75,6 +77,10 @@ func Define[S, T any](d Definition[S, T]) Kind {
 	k.setService(d.Service)
 	if d.AlsoNeeds != nil {
 		k.alsoNeeds = d.alsoNeeds
+	}
+	if d.KeepsDeleted != nil {
+		k.KeepsDeleted, k.keepsDeleted = true, d.keepsDeleted
+		k.Actions = append(slices.Clip(k.Actions), v1.KindAction{Name: k.Action(resource.Undelete), Role: "project-owner"})
 	}
 	if d.Prepare != nil {
 		k.prepare = d.prepare

@@ -15,6 +15,7 @@ import (
 // request starts over if another one was faster.
 type Env struct {
 	Store     persistence.Store
+	Sealer    persistence.Sealer
 	Now       time.Time
 	RacesLost int // how often the request has started over
 	Request   resource.Request

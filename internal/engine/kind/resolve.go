@@ -32,7 +32,7 @@ func (k Kind) Resolve(current resource.Resource, body json.RawMessage, lookup Lo
 	next, isCreate := current, current.Generation == 0
 	if isCreate {
 		next.Kind, next.Spec, next.Status = k.Name, json.RawMessage("{}"), json.RawMessage("{}")
-		next.RecordOnly, next.OpsScope = !k.HasJobs() && !k.OpsScope, k.OpsScope
+		next.RecordOnly, next.OpsScope = !k.HasJobs() && !k.OpsScope && !k.KeepsDeleted, k.OpsScope
 	}
 	var given, spec map[string]json.RawMessage
 	if json.Unmarshal(body, &given) != nil {
@@ -53,7 +53,7 @@ func (k Kind) Resolve(current resource.Resource, body json.RawMessage, lookup Lo
 	if err := cmp.Or(k.admit(&next, current.Spec), missing); err != nil {
 		return next, err
 	}
-	if len(next.Spec) > maxSpec {
+	if k.storedSize(next) > maxSpec {
 		return next, hcp.Errorf(hcp.CodeInvalidRequest, "too_large", "the fields of %s can have at most %d bytes in total", k.Indefinite(), maxSpec)
 	}
 	next.Edges = k.edges(next)
@@ -61,6 +61,16 @@ func (k Kind) Resolve(current resource.Resource, body json.RawMessage, lookup Lo
 		return next, nil
 	}
 	return next, k.checkImmutable(current, next)
+}
+
+// storedSize returns the size of a spec without its write-only fields, which have their own limits.
+func (k Kind) storedSize(r resource.Resource) int {
+	for _, f := range k.Fields {
+		if f.WriteOnly {
+			editFields(&r, f, func(fields map[string]json.RawMessage) { delete(fields, f.Name) })
+		}
+	}
+	return len(r.Spec)
 }
 
 // merge moves the fields of a body to values, and adds their defaults. missing is the first reference that does not exist.

@@ -61,10 +61,11 @@ func (k Kind) SealSecrets(ctx context.Context, store persistence.Store, sealer p
 	}
 	var given map[string]any
 	_ = json.Unmarshal(body, &given) // Resolve has decoded it.
-	shown, r.NewSecrets = k.TakeSecrets(r), map[string]hcp.Sealed{}
+	shown = k.TakeSecrets(r)
 	for _, f := range k.Fields {
 		value, isSet := shown[f.Name]
-		if !isSet {
+		if !isSet || f.WriteOnly {
+			delete(shown, f.Name)
 			continue
 		}
 		if err := k.keepFormer(ctx, store, sealer, r, f.Name, value); err != nil {
@@ -80,14 +81,31 @@ func (k Kind) SealSecrets(ctx context.Context, store persistence.Store, sealer p
 	return shown, nil
 }
 
-func seal(sealer persistence.Sealer, r *resource.Resource, name string, plain []byte) (err error) {
-	if r.NewSecrets[name], err = sealer.Seal(plain, r.SecretName(name)); err != nil {
+func seal(sealer persistence.Sealer, r *resource.Resource, name string, plain []byte) error {
+	sealed, err := sealer.Seal(plain, r.SecretName(name))
+	if err != nil {
 		return hcp.Errorf(hcp.CodeInternal, "seal", "%s could not be encrypted", name).WithCause(err)
 	}
+	changeSecret(r, name, sealed)
 	return nil
 }
 
-func unseal(ctx context.Context, store persistence.Store, sealer persistence.Sealer, r resource.Meta, name string) ([]byte, error) {
+// changeSecret makes the resource's command store a secret, or delete it if sealed is nil.
+func changeSecret(r *resource.Resource, name string, sealed hcp.Sealed) {
+	if r.NewSecrets == nil {
+		r.NewSecrets = map[string]hcp.Sealed{}
+	}
+	r.NewSecrets[name] = sealed
+}
+
+// Keep stores a secret of the resource in the request's commit, or replaces it. No field may have its name.
+func (e Env) Keep(name string, plain []byte) error { return seal(e.Sealer, e.next, name, plain) }
+
+// Drop deletes a secret that Keep has stored, in the request's commit.
+func (e Env) Drop(name string) { changeSecret(e.next, name, nil) }
+
+// Unseal returns a secret field of a resource, or what Env.Keep has stored.
+func Unseal(ctx context.Context, store persistence.Store, sealer persistence.Sealer, r resource.Meta, name string) ([]byte, error) {
 	sealed, err := store.Secret(ctx, r.SecretName(name))
 	if err != nil {
 		return nil, hcp.Errorf(hcp.CodeUnavailable, "store_unavailable", "%s could not be read", name).WithCause(err)
@@ -122,7 +140,9 @@ func storeSecrets(w *journal.Writer, r *resource.Resource, sealed map[string]hcp
 	r.NewSecrets = nil
 	for _, field := range slices.Sorted(maps.Keys(sealed)) {
 		w.Commit.Secrets = append(w.Commit.Secrets, persistence.SecretChange{Name: r.SecretName(field), Sealed: sealed[field]})
-		if !slices.Contains(r.Secrets, field) {
+		if sealed[field] == nil {
+			r.Secrets = slices.DeleteFunc(slices.Clone(r.Secrets), func(name string) bool { return name == field })
+		} else if !slices.Contains(r.Secrets, field) {
 			r.Secrets = append(slices.Clip(r.Secrets), field)
 		}
 	}
@@ -137,7 +157,7 @@ func (k Kind) Reveal(ctx context.Context, store persistence.Store, sealer persis
 		if !slices.Contains(r.Secrets, f.Name) {
 			continue
 		}
-		plain, err := unseal(ctx, store, sealer, r.Meta, f.Name)
+		plain, err := Unseal(ctx, store, sealer, r.Meta, f.Name)
 		if err != nil {
 			return r, err
 		}

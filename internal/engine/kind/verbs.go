@@ -19,12 +19,17 @@ type verb struct {
 	args      reflect.Type
 	check     func(resource.Resource, json.RawMessage) error
 	alsoNeeds []string
+	change    func(context.Context, Env, json.RawMessage) error
+	revokes   bool
 }
 
 // addTo describes a verb whose steps the kind already has.
 func (v Verb[S, T]) addTo(k *Kind) (err error) {
 	described := v1.KindVerb{Name: v.Name, Summary: v.Summary, Async: len(k.steps[k.JobKind(v.Name)]) > 0, Operator: v.Operator}
-	erased := verb{args: reflect.TypeOf(v.Args), alsoNeeds: v.AlsoNeeds}
+	erased := verb{args: reflect.TypeOf(v.Args), alsoNeeds: v.AlsoNeeds, revokes: v.Revokes}
+	if v.Change != nil {
+		erased.change = v.change
+	}
 	if v.In != nil {
 		described.In = &v.In
 	}

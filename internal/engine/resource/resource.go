@@ -59,7 +59,7 @@ type Resource struct {
 	Addresses []Address `json:"addresses,omitempty"`
 	// Disk is what it takes of a cluster's disk capacity.
 	Disk Disk `json:"disk,omitzero"`
-	// RecordOnly is true if it is in a project and has no jobs. Nothing outside the store belongs to it, so it goes with its project.
+	// RecordOnly is true if it is in a project, has no jobs and holds no data, so that it goes with its project.
 	RecordOnly bool `json:"record_only,omitempty"`
 	// OpsScope is that of its kind. Any other resource without a project exists only while its job runs.
 	OpsScope bool `json:"ops_scope,omitempty"`
@@ -74,7 +74,7 @@ type Resource struct {
 	Parts []Part `json:"parts,omitempty"`
 	// Secrets names what the store has sealed under SecretName: the values of fields, and the lists of their former values.
 	Secrets []string `json:"secrets,omitempty"`
-	// NewSecrets has the secrets that a create or an update sets, by field. Only a command has them, and never a row.
+	// NewSecrets has the secrets that a create or an update sets, or nil to delete one. Only a command has them, and never a row.
 	NewSecrets map[string]hcp.Sealed `json:"new_secrets,omitempty"`
 	// FormerSecrets has the values that updates have replaced, by field. Only the result of Kind.Reveal has them.
 	FormerSecrets map[string][]string `json:"-"`
@@ -182,6 +182,9 @@ const (
 	Update = "update"
 	Delete = "delete"
 )
+
+// Undelete is the verb of a kind that keeps deleted resources. Its target is one of those, and its body a v1.Undelete.
+const Undelete = "undelete"
 
 // Request asks for one change of one resource. The caller has been authenticated and authorized.
 type Request struct {

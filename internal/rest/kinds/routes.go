@@ -97,6 +97,7 @@ func (k Collection) routes() []rest.Route {
 	for _, verb := range k.Verbs {
 		r := route(verb.Name, "POST", one+"/"+verb.Name, verb.Summary, bodies.view, k.run(verb.Name))
 		r.Action, r.Audit = auth.Action(k.Action(verb.Name)), rest.AuditOwn
+		r.Observing, r.TakesSecrets = k.Revokes(verb.Name), k.TakesSecrets(verb.Name)
 		switch verb.Name {
 		case resource.Create:
 			r.Path, r.Body, r.Status, r.KeyRequired, r.Handle = many, bodies.create, http.StatusCreated, verb.Async, k.Create
@@ -104,7 +105,6 @@ func (k Collection) routes() []rest.Route {
 			r.Method, r.Path, r.Body, r.Conditional, r.Handle = "PATCH", one, bodies.update, true, k.update
 		case resource.Delete:
 			r.Method, r.Path, r.Answer = "DELETE", one, nil
-			r.Observing = !k.HasJobs() // It changes only the store, which may have brought back what was revoked.
 			if k.ForcesParts {
 				r.Query = []rest.Param{{Name: "force", Type: "boolean", Doc: "Also delete the data that it holds"}}
 			}
@@ -125,9 +125,19 @@ func (k Collection) routes() []rest.Route {
 		r := route(read.Name, "GET", one+"/"+read.Name, read.Summary, k.sampleOf(read.Name, k.ResultType(read.Name), read.Fields), k.read(read))
 		r.Action = auth.Action(k.ReadAction(read))
 		if read.Sensitive {
-			r.Audit = rest.AuditRead
+			r.Audit, r.RevealsSecrets = rest.AuditRead, true
 		}
 		routes = append(routes, r)
+	}
+	if k.KeepsDeleted {
+		deleted := rest.TenantPath + "/deleted-" + k.Plural
+		list := route("list-deleted", "GET", deleted, "List the deleted "+k.PluralNoun()+" that can be undeleted, newest first",
+			v1.Page[v1.DeletedResource]{}, k.listDeleted)
+		list.Query = rest.PageParams()
+		undelete := route(resource.Undelete, "POST", deleted+"/{"+k.param()+"}/undelete", "Undelete "+k.Indefinite(), bodies.view, k.undelete)
+		undelete.Action, undelete.Audit = auth.Action(k.Action(resource.Undelete)), rest.AuditOwn
+		undelete.Body, undelete.BodyOptional = v1.Undelete{}, true
+		routes = append(routes, list, undelete)
 	}
 	for i, r := range routes {
 		if !k.OpsScope && strings.HasPrefix(r.Path, one) {
