@@ -6,6 +6,7 @@ import (
 	"github.com/lotuscloud/hcp/internal/rest"
 	backupsroutes "github.com/lotuscloud/hcp/internal/services/backups/routes"
 	bucketsroutes "github.com/lotuscloud/hcp/internal/services/buckets/routes"
+	keyvaultroutes "github.com/lotuscloud/hcp/internal/services/keyvault/routes"
 	meteringroutes "github.com/lotuscloud/hcp/internal/services/metering/routes"
 	networkingroutes "github.com/lotuscloud/hcp/internal/services/networking/routes"
 	servicevmsroutes "github.com/lotuscloud/hcp/internal/services/servicevms/routes"
@@ -18,6 +19,7 @@ func serviceAreas(s *rest.Server) []rest.Area {
 		subscriptionsroutes.Area(s),
 		networkingroutes.Area(s),
 		bucketsroutes.Area(s),
+		keyvaultroutes.Area(s),
 		volumesroutes.Area(s),
 		backupsroutes.Area(s),
 		servicevmsroutes.Area(s),

@@ -99,6 +99,44 @@ func (p *Project) StorageKeys() Resources[v1.StorageKey, v1.CreateStorageKey, v1
 	return ResourcesOf[v1.StorageKey, v1.CreateStorageKey, v1.UpdateStorageKey](p, "storage-keys")
 }
 
+// VaultKeys returns the client for the project's resources of the kind key.
+func (p *Project) VaultKeys() Resources[v1.VaultKey, v1.CreateVaultKey, v1.UpdateVaultKey] {
+	return ResourcesOf[v1.VaultKey, v1.CreateVaultKey, v1.UpdateVaultKey](p, "keys")
+}
+
+// Secrets returns the client for the project's resources of the kind secret.
+func (p *Project) Secrets() Resources[v1.Secret, v1.CreateSecret, v1.UpdateSecret] {
+	return ResourcesOf[v1.Secret, v1.CreateSecret, v1.UpdateSecret](p, "secrets")
+}
+
+// PutSecret runs the verb put. Add a version to a secret.
+func (p *Project) PutSecret(
+	ctx context.Context, ref string, args v1.SecretPut, opts ...CallOption,
+) (Result[v1.Secret], error) {
+	return p.Secrets().DoWith(ctx, ref, "put", args, opts...)
+}
+
+// DeleteVersionSecret runs the verb delete-version. Make a version unreadable until it is undeleted.
+func (p *Project) DeleteVersionSecret(
+	ctx context.Context, ref string, args v1.SecretDeleteVersion, opts ...CallOption,
+) (Result[v1.Secret], error) {
+	return p.Secrets().DoWith(ctx, ref, "delete-version", args, opts...)
+}
+
+// UndeleteVersionSecret runs the verb undelete-version. Make a deleted version readable again.
+func (p *Project) UndeleteVersionSecret(
+	ctx context.Context, ref string, args v1.SecretUndeleteVersion, opts ...CallOption,
+) (Result[v1.Secret], error) {
+	return p.Secrets().DoWith(ctx, ref, "undelete-version", args, opts...)
+}
+
+// DestroyVersionSecret runs the verb destroy-version. Remove the value of a version for good.
+func (p *Project) DestroyVersionSecret(
+	ctx context.Context, ref string, args v1.SecretDestroyVersion, opts ...CallOption,
+) (Result[v1.Secret], error) {
+	return p.Secrets().DoWith(ctx, ref, "destroy-version", args, opts...)
+}
+
 // VolumeSnapshots returns the client for the project's resources of the kind volume-snapshot.
 func (p *Project) VolumeSnapshots() Resources[v1.VolumeSnapshot, v1.CreateVolumeSnapshot, v1.UpdateVolumeSnapshot] {
 	return ResourcesOf[v1.VolumeSnapshot, v1.CreateVolumeSnapshot, v1.UpdateVolumeSnapshot](p, "volume-snapshots")

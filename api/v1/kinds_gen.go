@@ -747,6 +747,152 @@ type UpdateStorageKey struct {
 	Labels      *map[string]string `json:"labels,omitempty"`
 }
 
+// VaultKey is a vault key. A vault key encrypts or signs data without ever leaving HCP.
+type VaultKey struct {
+	hcp.ResourceView
+	// The algorithm. The first encrypts, and the others sign. Defaults to aes256-gcm96. It is one of aes256-gcm96, ed25519, ecdsa-p256.
+	Type string `json:"type,omitempty"`
+	// The age in days at which HCP replaces the latest version with a new one. 0 is never.
+	RotationDays int64 `json:"rotation_days,omitempty"`
+	// For how many days the key can be undeleted. Defaults to 30.
+	DeletionWaitDays int64 `json:"deletion_wait_days,omitempty"`
+	// While true, delete requests are rejected.
+	DeletionProtection bool `json:"deletion_protection,omitempty"`
+	// The version that encrypts or signs. All versions decrypt or verify.
+	LatestVersion int64 `json:"latest_version,omitempty"`
+	// Nothing can use the key.
+	Disabled bool `json:"disabled,omitempty"`
+	// When the latest version was created.
+	RotatedAt string `json:"rotated_at,omitempty"`
+	// When HCP creates the next version, unless the key is disabled.
+	NextRotationAt string `json:"next_rotation_at,omitempty"`
+}
+
+// CreateVaultKey is the request to create a vault key.
+type CreateVaultKey struct {
+	Name        string            `json:"name"`
+	Description string            `json:"description,omitempty"`
+	Labels      map[string]string `json:"labels,omitempty"`
+	// The algorithm. The first encrypts, and the others sign. Defaults to aes256-gcm96. It is one of aes256-gcm96, ed25519, ecdsa-p256.
+	Type string `json:"type,omitempty"`
+	// The age in days at which HCP replaces the latest version with a new one. 0 is never.
+	RotationDays int64 `json:"rotation_days,omitempty"`
+	// For how many days the key can be undeleted. Defaults to 30.
+	DeletionWaitDays int64 `json:"deletion_wait_days,omitempty"`
+	// While true, delete requests are rejected.
+	DeletionProtection bool `json:"deletion_protection,omitempty"`
+}
+
+// UpdateVaultKey is the request to update a vault key. Each field that is not nil replaces the stored one.
+type UpdateVaultKey struct {
+	Name        *string            `json:"name,omitempty"`
+	Description *string            `json:"description,omitempty"`
+	Labels      *map[string]string `json:"labels,omitempty"`
+	// The age in days at which HCP replaces the latest version with a new one. 0 is never.
+	RotationDays *int64 `json:"rotation_days,omitempty"`
+	// For how many days the key can be undeleted. Defaults to 30.
+	DeletionWaitDays *int64 `json:"deletion_wait_days,omitempty"`
+	// While true, delete requests are rejected.
+	DeletionProtection *bool `json:"deletion_protection,omitempty"`
+}
+
+// Secret is a secret. A secret keeps the versions of a password, a token or a small file.
+type Secret struct {
+	hcp.ResourceView
+	// How many versions remain after a new one has been added. The oldest are destroyed. Defaults to 100.
+	KeepVersions int64 `json:"keep_versions,omitempty"`
+	// Only a put with if_version can add a version.
+	CasRequired bool `json:"cas_required,omitempty"`
+	// For how many days the secret can be undeleted. Defaults to 30.
+	DeletionWaitDays int64 `json:"deletion_wait_days,omitempty"`
+	// While true, requests to delete the secret or to destroy a version are rejected.
+	DeletionProtection bool `json:"deletion_protection,omitempty"`
+	// The number of the latest version, or 0 if there is none.
+	LatestVersion int64 `json:"latest_version,omitempty"`
+	// The versions, oldest first.
+	Versions []SecretVersions `json:"versions,omitempty"`
+}
+
+// CreateSecret is the request to create a secret.
+type CreateSecret struct {
+	Name        string            `json:"name"`
+	Description string            `json:"description,omitempty"`
+	Labels      map[string]string `json:"labels,omitempty"`
+	// The value of a new version, of at most 64 KiB.
+	Value string `json:"value,omitempty"`
+	// The value in base64, for one that is not UTF-8.
+	ValueBase64 string `json:"value_base64,omitempty"`
+	// How many versions remain after a new one has been added. The oldest are destroyed. Defaults to 100.
+	KeepVersions int64 `json:"keep_versions,omitempty"`
+	// Only a put with if_version can add a version.
+	CasRequired bool `json:"cas_required,omitempty"`
+	// For how many days the secret can be undeleted. Defaults to 30.
+	DeletionWaitDays int64 `json:"deletion_wait_days,omitempty"`
+	// While true, requests to delete the secret or to destroy a version are rejected.
+	DeletionProtection bool `json:"deletion_protection,omitempty"`
+}
+
+// UpdateSecret is the request to update a secret. Each field that is not nil replaces the stored one.
+type UpdateSecret struct {
+	Name        *string            `json:"name,omitempty"`
+	Description *string            `json:"description,omitempty"`
+	Labels      *map[string]string `json:"labels,omitempty"`
+	// The value of a new version, of at most 64 KiB.
+	Value *string `json:"value,omitempty"`
+	// The value in base64, for one that is not UTF-8.
+	ValueBase64 *string `json:"value_base64,omitempty"`
+	// How many versions remain after a new one has been added. The oldest are destroyed. Defaults to 100.
+	KeepVersions *int64 `json:"keep_versions,omitempty"`
+	// Only a put with if_version can add a version.
+	CasRequired *bool `json:"cas_required,omitempty"`
+	// For how many days the secret can be undeleted. Defaults to 30.
+	DeletionWaitDays *int64 `json:"deletion_wait_days,omitempty"`
+	// While true, requests to delete the secret or to destroy a version are rejected.
+	DeletionProtection *bool `json:"deletion_protection,omitempty"`
+}
+
+// SecretVersions is an object in the field versions of Secret.
+type SecretVersions struct {
+	// Its number.
+	Version int64 `json:"version,omitempty"`
+	// Only an active version can be read, and only a deleted one undeleted. It is one of active, deleted, destroyed.
+	State string `json:"state,omitempty"`
+	// The size of its value.
+	SizeBytes int64 `json:"size_bytes,omitempty"`
+	// When it was added.
+	CreatedAt string `json:"created_at,omitempty"`
+	// When it was deleted.
+	DeletedAt string `json:"deleted_at,omitempty"`
+}
+
+// SecretPut has the arguments of the verb put of a secret.
+type SecretPut struct {
+	// The value, of at most 64 KiB.
+	Value string `json:"value,omitempty"`
+	// The value in base64, for one that is not UTF-8.
+	ValueBase64 string `json:"value_base64,omitempty"`
+	// Add the version only if the latest one has this number. 0 requires that there is none.
+	IfVersion int64 `json:"if_version,omitempty"`
+}
+
+// SecretDeleteVersion has the arguments of the verb delete-version of a secret.
+type SecretDeleteVersion struct {
+	// The number of the version.
+	Version int64 `json:"version"`
+}
+
+// SecretUndeleteVersion has the arguments of the verb undelete-version of a secret.
+type SecretUndeleteVersion struct {
+	// The number of the version.
+	Version int64 `json:"version"`
+}
+
+// SecretDestroyVersion has the arguments of the verb destroy-version of a secret.
+type SecretDestroyVersion struct {
+	// The number of the version.
+	Version int64 `json:"version"`
+}
+
 // VolumeSnapshot is a volume snapshot. A volume snapshot keeps the content of an independent volume at one instant, from which new volumes can be created.
 type VolumeSnapshot struct {
 	hcp.ResourceView

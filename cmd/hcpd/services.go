@@ -9,6 +9,7 @@ import (
 	databasesserver "github.com/lotuscloud/hcp/internal/services/databases/server"
 	dnszonesserver "github.com/lotuscloud/hcp/internal/services/dnszones/server"
 	edgeserver "github.com/lotuscloud/hcp/internal/services/edge/server"
+	keyvaultserver "github.com/lotuscloud/hcp/internal/services/keyvault/server"
 	kubernetesserver "github.com/lotuscloud/hcp/internal/services/kubernetes/server"
 	meteringserver "github.com/lotuscloud/hcp/internal/services/metering/server"
 	networkingserver "github.com/lotuscloud/hcp/internal/services/networking/server"
@@ -22,6 +23,7 @@ func serviceServers() []service.Service {
 		networkingserver.Service(),
 		dnszonesserver.Service(),
 		bucketsserver.Service(),
+		keyvaultserver.Service(),
 		backupsserver.Service(),
 		servicevmsserver.Service(),
 		databasesserver.Service(),

@@ -73,6 +73,7 @@ var lrnTypes = map[string]IDKind{
 	"placement-group": KindPlacementGroup, "network": KindNetwork, "bulk": KindBulk, "reservation": KindReservation,
 	"policy": KindPolicy, "freeze": KindFreeze, "volume": KindVolume, "gpu-pool": KindGPUPool,
 	"provider": KindProvider, "ip-pool": KindIPPool,
+	"key": "vaultkey", // The prefix key belongs to access keys.
 }
 
 // LooksLikeLRN reports whether s means to be an LRN, well-formed or not.

@@ -17,6 +17,7 @@ import (
 	"github.com/lotuscloud/hcp/internal/services/dnszones"
 	"github.com/lotuscloud/hcp/internal/services/dnszones/dns"
 	"github.com/lotuscloud/hcp/internal/services/edge"
+	"github.com/lotuscloud/hcp/internal/services/keyvault"
 	"github.com/lotuscloud/hcp/internal/services/kubernetes"
 	metering "github.com/lotuscloud/hcp/internal/services/metering/settings"
 	"github.com/lotuscloud/hcp/internal/services/networking"
@@ -56,6 +57,7 @@ func List() []Registration {
 		{Folder: "networking", Title: "Networking", Kinds: networking.Kinds(), Provider: network.ProviderType(), HelpOrder: 30},
 		{Folder: "dnszones", Title: "DNS", Kinds: dnszones.Kinds(), Provider: dns.ProviderType(), HelpOrder: 40},
 		{Folder: "buckets", Title: "Object storage", Kinds: buckets.Kinds(), Provider: objectstore.ProviderType(), HelpOrder: 50},
+		{Folder: "keyvault", Title: "Key vault", Kinds: keyvault.Kinds(), HelpOrder: 52},
 		{Folder: "volumes", Title: "Volumes", Kinds: volumes.Kinds(), HelpOrder: 10},
 		{
 			Folder:    "backups",

@@ -1,0 +1,77 @@
+package routes
+
+import (
+	"context"
+	"fmt"
+
+	v1 "github.com/lotuscloud/hcp/api/v1"
+	"github.com/lotuscloud/hcp/domain/hcp"
+	"github.com/lotuscloud/hcp/internal/engine/kind"
+	"github.com/lotuscloud/hcp/internal/engine/resource"
+	"github.com/lotuscloud/hcp/internal/rest"
+	"github.com/lotuscloud/hcp/internal/services/keyvault"
+)
+
+func unreviewedRestore(s *rest.Server, ctx context.Context) ([]v1.Attention, error) {
+	restore, err := keyvault.ReadRestore(ctx, s.Store)
+	if err != nil {
+		return nil, err
+	}
+	doubted, err := restore.ListDoubted(ctx, s.Store)
+	if err != nil || len(doubted) == 0 {
+		return nil, err
+	}
+	return []v1.Attention{{
+		Severity: v1.HealthWarning,
+		Reason:   "keys_restored",
+		Message: fmt.Sprintf("%d of the tenants' keys and secrets may have lost versions, or have been revived, in the restore of the database",
+			len(doubted)),
+		Hint:  "list them with hcpctl key restored, tell their owners, and then run hcpctl key acknowledge-restore",
+		Since: &restore.At,
+		Count: len(doubted),
+	}}, nil
+}
+
+const whyOverdue = "a freeze or a policy may refuse key.rotate, or the key has reached its limit of versions"
+
+func overdueRotations(s *rest.Server, ctx context.Context) ([]v1.Attention, error) {
+	keys, err := keyvault.OverdueKeys(ctx, s.Store, s.Clock.Now())
+	if err != nil || len(keys) == 0 {
+		return nil, err
+	}
+	return []v1.Attention{{
+		Severity: v1.HealthWarning,
+		Reason:   "key_rotation_overdue",
+		Subject:  keys[0].ID,
+		Message:  fmt.Sprintf("the scheduled rotation of %d of the tenants' keys is overdue", len(keys)),
+		Hint:     whyOverdue,
+		Count:    len(keys),
+	}}, nil
+}
+
+func (s handlers) explainKey(ctx context.Context, r resource.Resource, x *hcp.Explanation) error {
+	k, err := kind.Decode[keyvault.KeySpec, keyvault.KeyStatus](r)
+	switch {
+	case err != nil:
+		return err
+	case k.Status.Disabled:
+		x.Summary, x.MayDo = "the key is disabled, so every use of it is refused", append(x.MayDo, "enable it with hcpctl key enable "+k.ID)
+	case keyvault.IsOverdue(k, s.Clock.Now()):
+		x.Summary = "the key works, but its rotation has been due since " + k.Status.NextRotationAt + "; " + whyOverdue
+		x.MayDo = append(x.MayDo, "run hcpctl key rotate "+k.ID+" to see the reason")
+	}
+	return s.explainRestored(ctx, r, x)
+}
+
+func (s handlers) explainRestored(ctx context.Context, r resource.Resource, x *hcp.Explanation) error {
+	restore, err := keyvault.ReadRestore(ctx, s.Store)
+	if err == nil && restore.Doubts(r.Meta) {
+		x.Conditions = append(x.Conditions, hcp.Condition{
+			Type:    "restored",
+			Reason:  "database_restored",
+			Message: "HCP's database was restored from a backup, which has undone any later change of the " + r.Kind + ", also new versions",
+			Since:   restore.At,
+		})
+	}
+	return err
+}

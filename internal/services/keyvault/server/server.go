@@ -1,0 +1,23 @@
+// Package server is the part of the key vault that runs in hcpd beside its routes.
+package server
+
+import (
+	"context"
+
+	"github.com/lotuscloud/hcp/internal/engine/service"
+	"github.com/lotuscloud/hcp/internal/services/keyvault"
+)
+
+// Service returns what the service adds to hcpd.
+func Service() service.Service { return service.Service{Open: open} }
+
+func open(d service.Deps) (service.Instance, error) {
+	keys := keyvault.NewKeyring(d.Store, d.Sealer)
+	upkeep := func(ctx context.Context) (more bool, _ error) {
+		return false, keyvault.Upkeep{Store: d.Store, Submitter: d.Admission(), Clock: d.Clock, IDs: d.IDs}.Run(ctx)
+	}
+	return service.Instance{
+		Shared:  keys,
+		Workers: []service.StartWorker{service.OnLeader(keyvault.UpkeepEvery, "failed to rotate or purge keys and secrets", upkeep)},
+	}, nil
+}
