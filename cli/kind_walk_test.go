@@ -37,11 +37,15 @@ func withKindArgs(all map[string][]string) map[string][]string {
 		for _, verb := range k.Verbs {
 			all[k.Name+" "+verb.Name] = []string{name}
 		}
+		if k.KeepsDeleted {
+			all[k.Name+" list-deleted"], all[k.Name+" undelete"] = nil, []string{name}
+		}
 		for _, read := range k.Reads {
 			all[k.Name+" "+read.Name] = []string{name}
 		}
 		all[k.Name+" list"] = nil
-		all[k.Name+" create"] = append([]string{name}, shellWords(strings.Join(command.Kind{Kind: k}.ExampleFlags(false), " "))...)
+		flags := strings.Join(command.Kind{Kind: k}.ExampleFlags(false), " ")
+		all[k.Name+" create"] = append([]string{name}, shellWords(strings.ReplaceAll(flags, "./value.txt", "-"))...)
 		all[k.Name+" update"] = []string{name, "--label", "a=b"}
 		all[k.Name+" delete"] = []string{name, "--yes"}
 	}
@@ -50,6 +54,16 @@ func withKindArgs(all map[string][]string) map[string][]string {
 	}
 	all["subscription delivery"], all["subscription redeliver"] = []string{"hook", subscriptions.ExampleDelivery},
 		[]string{"hook", subscriptions.ExampleDelivery}
+	for _, verb := range strings.Fields("encrypt decrypt rewrap data-key sign versions") {
+		all["key "+verb] = []string{"my-key"}
+	}
+	all["key verify"] = []string{"my-key", "--signature", "vault:v1:c2ln"}
+	all["key restored"], all["key acknowledge-restore"] = nil, []string{"--yes"}
+	all["secret value"], all["secret put"] = []string{"db"}, []string{"db", "--value-file", "-"}
+	for _, verb := range strings.Fields("delete-version undelete-version") {
+		all["secret "+verb] = []string{"db", "--version", "1"}
+	}
+	all["secret destroy-version"] = []string{"db", "--version", "1", "--yes"}
 	return all
 }
 
@@ -64,11 +78,15 @@ func addKindEmptyCases(cases map[string]emptyCase) {
 		for _, verb := range k.Verbs {
 			cases[k.Name+" "+verb.Name] = emptyCase{refused: refused, harmless: "description remove-label"}
 		}
+		if k.KeepsDeleted {
+			cases[k.Name+" undelete"] = emptyCase{refused: refused}
+		}
 		for _, r := range k.Quota {
 			quota.harmless += " " + strings.ReplaceAll(string(r), "_", "-")
 		}
 	}
 	cases["quota set"] = quota
+	cases["key acknowledge-restore"] = emptyCase{refused: projectFlags}
 	for _, verb := range strings.Fields("resume test redeliver rotate-secret") {
 		cases["subscription "+verb] = emptyCase{refused: projectFlags}
 	}

@@ -157,7 +157,7 @@ func (s *sampleServer) value(field string, schema *command.APISchema, depth int)
 	case kind == "integer" || kind == "number":
 		return 1
 	case kind == "boolean":
-		return false
+		return field == "valid" // A signature that does not match fails its command.
 	case kind == "object":
 		out := map[string]any{}
 		for name, p := range schema.Properties {

@@ -8,6 +8,7 @@ import (
 	bucketscommands "github.com/lotuscloud/hcp/internal/services/buckets/commands"
 	databasescommands "github.com/lotuscloud/hcp/internal/services/databases/commands"
 	dnszonescommands "github.com/lotuscloud/hcp/internal/services/dnszones/commands"
+	keyvaultcommands "github.com/lotuscloud/hcp/internal/services/keyvault/commands"
 	kubernetescommands "github.com/lotuscloud/hcp/internal/services/kubernetes/commands"
 	meteringcommands "github.com/lotuscloud/hcp/internal/services/metering/commands"
 	networkingcommands "github.com/lotuscloud/hcp/internal/services/networking/commands"
@@ -25,6 +26,7 @@ func services() []command.Service {
 		vpncommands.Service().Registered("VPN", "vpn-gateway", "vpn-peer"),
 		dnszonescommands.Service().Registered("DNS", "dns-zone", "dns-record"),
 		bucketscommands.Service().Registered("Object storage", "bucket", "storage-key"),
+		keyvaultcommands.Service().Registered("Key vault", "key", "secret"),
 		kubernetescommands.Service().Registered("Kubernetes", "k8s-addon", "k8s-cluster", "node-pool", "k8s-archive"),
 		databasescommands.Service().Registered("Databases", "database", "database-user", "logical-database", "database-archive"),
 		command.Service{}.Registered("Managed services", "managed-service"),

@@ -50,6 +50,7 @@ func operatorArgs(path, token string) []string {
 // noDocument are commands whose result is no JSON, and why.
 var noDocument = map[string]string{
 	"vm ssh":       "ssh has the streams",
+	"secret exec":  "the command has the streams",
 	"completion":   "a script of a shell",
 	"audit export": "a file of JSON lines of its own form, see its own test",
 	"audit verify": "a chain of seals that no schema can make, see its own test",

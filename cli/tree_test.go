@@ -190,6 +190,9 @@ var commandArgs = withKindArgs(map[string][]string{
 	"login": {"--token-stdin"}, "whoami": {}, "web": {}, "version": {}, "query": {"/v1/whoami"},
 })
 
+// afterFlags replace commandArgs for the commands that take no flag after their arguments.
+var afterFlags = map[string][]string{"secret exec": {"--", "true"}}
+
 // localCommands ask no server.
 var localCommands = []string{"context add", "context list", "context use", "context show", "context rename", "context delete",
 	"completion", "explain", "schema", "help", "config path", "config view", "config check", "plugin list", "token print"}
@@ -216,12 +219,12 @@ func TestEveryErrorIsOneJSONDocument(t *testing.T) {
 			}
 			t.Run(string(e.Code)+" "+path, func(t *testing.T) {
 				args, known := argsOf(path)
-				if !known {
+				if !known && afterFlags[path] == nil {
 					t.Fatal("this test has no arguments for the command")
 				}
 				r := newRun(t).against(url)
 				r.stdin = stdinOf(path)
-				got := r.hcpctl(append(append(strings.Fields(path), args...), "-o", "json")...)
+				got := r.hcpctl(slices.Concat(strings.Fields(path), args, []string{"-o", "json"}, afterFlags[path])...)
 				p := got.oneProblem(t)
 				if got.code != e.Code.Entry().Exit || p.Code != e.Code || p.TraceID != stubTrace || p.RequestID != stubRequest {
 					t.Errorf("exit %d, problem %s", got.code, got.err)

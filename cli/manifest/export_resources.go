@@ -55,6 +55,8 @@ func (r Registry) exportResources(ctx context.Context, in *inventory, isPinned b
 				d.Warning = d.String() + " is exported without " + field + ", because that VM was deleted"
 			} else if i := slices.IndexFunc(spec.settable(), func(f v1.KindField) bool { return f.Secret }); i >= 0 {
 				d.Warning = d.String() + " is exported without " + spec.settable()[i].Name + ", because HCP does not return secrets"
+			} else if k.KeepsDeleted {
+				d.Warning = d.String() + " is exported without its content, so an apply elsewhere creates a different " + k.Noun
 			}
 			docs = append(docs, d)
 		}

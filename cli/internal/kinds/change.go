@@ -143,7 +143,7 @@ func defineVerb(k command.Kind, cmd *cobra.Command, run command.RunChange, examp
 			return command.ShowMany(a, listing(k), nil)
 		}
 		if yes != nil {
-			if err := a.Confirm(*yes, k.Name+" delete", refs, k.Noun, "This cannot be undone."); err != nil {
+			if err := a.Confirm(*yes, k.Name+" delete", refs, k.Noun, deleteConsequence(k)); err != nil {
 				return err
 			}
 		}

@@ -20,6 +20,9 @@ func Commands(a *command.App) (groups []*cobra.Command) {
 		for _, read := range k.Reads {
 			verbs = append(verbs, readCommand(k, read))
 		}
+		if k.KeepsDeleted {
+			verbs = append(verbs, listDeletedCommand(k), undeleteCommand(k))
+		}
 		if own := k.Additions().Commands; own != nil {
 			verbs = append(verbs, own(k)...)
 		}

@@ -25,7 +25,7 @@ func (a *App) hasEmptyRule(matches func(EmptyRules) bool) bool {
 }
 
 // readVerbs are read-only under every noun.
-var readVerbs = []string{"list", "get", "describe", "explain", "wait", "watch", "status", "verify", "export", "history"}
+var readVerbs = []string{"list", "get", "describe", "explain", "wait", "watch", "status", "verify", "export", "history", "list-deleted"}
 
 // readCommands are the other commands that change neither a server nor the configuration file.
 var readCommands = []string{

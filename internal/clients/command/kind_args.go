@@ -22,7 +22,7 @@ func (k Kind) AddArgFlags(cmd *cobra.Command, verb v1.KindVerb) (example []strin
 	if verb.Body == nil {
 		return nil
 	}
-	for _, f := range verb.Args() {
+	for _, f := range withFlags(verb.Args()) {
 		k.addFlag(cmd, f, k.argFlag(f))
 	}
 	return exampleFlags(verb.Args(), verb.Body.Example, k.argFlag, true)

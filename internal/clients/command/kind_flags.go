@@ -47,7 +47,7 @@ func (k Kind) Settable(verb string) []v1.KindField {
 
 // AddFieldFlags adds a flag for each field that cmd, a create or an update, can set.
 func (k Kind) AddFieldFlags(cmd *cobra.Command) {
-	for _, f := range k.Settable(cmd.Name()) {
+	for _, f := range withFlags(k.Settable(cmd.Name())) {
 		k.addFlag(cmd, f, k.FlagOf(f))
 	}
 }
@@ -89,6 +89,7 @@ func fieldHelp(f v1.KindField, isCreate bool) string {
 	note(len(f.Enum) > 0, "one of "+strings.Join(f.Enum, ", "))
 	note(f.Ref != "", "name, ID or LRN")
 	note(f.Secret, "a file, or - for standard input")
+	note(f.WriteOnly, "taken byte for byte")
 	note(f.File && !f.Secret, "the text, a file, or - for standard input")
 	note(isNested(f), shapeOf(f)+" as JSON or YAML; the text, a file, or - for standard input")
 	note(f.Type == v1.FieldObject && !isCreate, "omitted fields are kept")
@@ -124,7 +125,7 @@ func (k Kind) Body(cmd *cobra.Command) (map[string]any, error) {
 // readFlags adds the fields whose flags were given to a body.
 func (k Kind) readFlags(cmd *cobra.Command, fields []v1.KindField, flagOf func(v1.KindField) string, body map[string]any) (err error) {
 	var fromStdin []string
-	for _, f := range fields {
+	for _, f := range withFlags(fields) {
 		if takesFile(f) && slices.Contains(flagItems(cmd.Flag(flagOf(f))), "-") {
 			fromStdin = append(fromStdin, "--"+flagOf(f))
 		}
@@ -133,12 +134,14 @@ func (k Kind) readFlags(cmd *cobra.Command, fields []v1.KindField, flagOf func(v
 		return failure.Usage("conflicting_flags", "only one of %s can read standard input; use a file for the others",
 			strings.Join(fromStdin, " and "))
 	}
-	for _, f := range fields {
+	for _, f := range withFlags(fields) {
 		switch flag := flagOf(f); {
 		case err != nil:
+		case cmd.Flags().Changed(flag) && f.WriteOnly:
+			err = k.App.readWriteOnly(f, fields, flag, cmd.Flag(flag).Value.String(), body)
 		case cmd.Flags().Changed(flag):
 			body[f.Name], err = k.fieldValue(f, cmd.Flags(), flag)
-		case f.Required && cmd.Name() != "update":
+		case (f.Required || f.WriteOnly && cmd.Name() != "create") && cmd.Name() != "update":
 			err = failure.Usage("missing_flag", "%s requires --%s", cmd.CommandPath(), flag)
 		}
 	}
