@@ -12,6 +12,7 @@ import (
 	"github.com/lotuscloud/hcp/api/internal/system"
 	v1 "github.com/lotuscloud/hcp/api/v1"
 	"github.com/lotuscloud/hcp/domain/hcp"
+	"github.com/lotuscloud/hcp/internal/engine/facade"
 	"github.com/lotuscloud/hcp/internal/rest"
 )
 
@@ -48,6 +49,12 @@ func New(ctx context.Context, deps Deps) (*Server, error) {
 func (s *Server) Listen(ln net.Listener) error {
 	s.adopted.Do(s.adoptChangedDeps)
 	return s.rest.Listen(ln)
+}
+
+// ListenAs is like Listen for the protocol of another product, which translate turns into calls of the API.
+func (s *Server) ListenAs(ln net.Listener, translate facade.Handler) error {
+	s.adopted.Do(s.adoptChangedDeps)
+	return s.rest.ListenAs(ln, translate)
 }
 
 // adoptChangedDeps passes on the fields that the program has set since New. It writes no others, because they are in use.

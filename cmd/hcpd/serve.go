@@ -154,6 +154,11 @@ func (p *plane) serve(ctx context.Context, cfg config.Config, stdout, stderr io.
 		ln, scheme = tls.NewListener(ln, p.cert.config()), "https"
 	}
 	p.apiURL = scheme + "://" + reachable(ln.Addr().String())
+	facades, err := p.listenForFacades()
+	if err != nil {
+		return err
+	}
+	undo = append(undo, facades.close)
 
 	if err := p.openStore(ctx); err != nil {
 		return err
@@ -228,8 +233,9 @@ func (p *plane) serve(ctx context.Context, cfg config.Config, stdout, stderr io.
 		go admin.serveMetrics(metricsLn)
 	}
 	undo = append(undo, admin.close)
-	served := make(chan error, 1)
+	served := make(chan error, 1+len(facades))
 	go func() { served <- p.api.Listen(ln) }()
+	p.serveFacades(facades, served)
 
 	if err := p.firstRun(ctx, stdout, stderr, admin); err != nil {
 		return errors.Join(err, p.stop(admin))

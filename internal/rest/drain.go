@@ -80,7 +80,7 @@ func (s *Server) Shutdown(ctx context.Context) error {
 	case <-ctx.Done():
 	}
 	s.silent.close()
-	if err := s.app.ShutdownWithContext(ctx); err != nil && !errors.Is(err, context.Canceled) {
+	if err := errors.Join(s.facades.shutdown(ctx), s.app.ShutdownWithContext(ctx)); err != nil && !errors.Is(err, context.Canceled) {
 		return err
 	}
 	return nil

@@ -45,6 +45,7 @@ type Server struct {
 	HangUps  hangUps
 	Activity activity
 	silent   silent
+	facades  facades
 	// Calls is what every call's context comes from; it ends when the server has given
 	// up on those that are left.
 	Calls  context.Context

@@ -57,7 +57,7 @@ func List() []Registration {
 		{Folder: "networking", Title: "Networking", Kinds: networking.Kinds(), Provider: network.ProviderType(), HelpOrder: 30},
 		{Folder: "dnszones", Title: "DNS", Kinds: dnszones.Kinds(), Provider: dns.ProviderType(), HelpOrder: 40},
 		{Folder: "buckets", Title: "Object storage", Kinds: buckets.Kinds(), Provider: objectstore.ProviderType(), HelpOrder: 50},
-		{Folder: "keyvault", Title: "Key vault", Kinds: keyvault.Kinds(), HelpOrder: 52},
+		{Folder: "keyvault", Title: "Key vault", Kinds: keyvault.Kinds(), Settings: keyvault.Settings(), HelpOrder: 52},
 		{Folder: "volumes", Title: "Volumes", Kinds: volumes.Kinds(), HelpOrder: 10},
 		{
 			Folder:    "backups",

@@ -28,6 +28,8 @@ type Service struct {
 	CheckSettings func(config.Config) error
 	// Open builds the service for one node. It starts nothing and connects to nothing.
 	Open func(Deps) (Instance, error)
+	// Facades are the optional listeners for the protocols of other products.
+	Facades []Facade
 }
 
 // Deps is what a node gives its services.

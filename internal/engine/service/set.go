@@ -33,6 +33,11 @@ type Set struct {
 // CheckSettings returns the first error in the settings of the services.
 func CheckSettings(services []Service, cfg config.Config) error {
 	for _, s := range services {
+		for _, f := range s.Facades {
+			if err := f.check(cfg); err != nil {
+				return err
+			}
+		}
 		if s.CheckSettings == nil {
 			continue
 		}

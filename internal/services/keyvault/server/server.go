@@ -6,10 +6,13 @@ import (
 
 	"github.com/lotuscloud/hcp/internal/engine/service"
 	"github.com/lotuscloud/hcp/internal/services/keyvault"
+	"github.com/lotuscloud/hcp/internal/services/keyvault/vaultapi"
 )
 
 // Service returns what the service adds to hcpd.
-func Service() service.Service { return service.Service{Open: open} }
+func Service() service.Service {
+	return service.Service{Open: open, Facades: []service.Facade{{Address: keyvault.Listen(), Handler: vaultapi.Serve}}}
+}
 
 func open(d service.Deps) (service.Instance, error) {
 	keys := keyvault.NewKeyring(d.Store, d.Sealer)

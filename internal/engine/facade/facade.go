@@ -1,0 +1,38 @@
+// Package facade is the contract of a listener that speaks another product's protocol. Its handler can only call HCP's API as the
+// client, so it has no permissions, limits or audit trail of its own.
+package facade
+
+import "time"
+
+// Handler translates one request into calls of the API. It must not keep the request.
+type Handler func(Request) Response
+
+// Request is what a client has sent, with a body of at most the API's limit.
+type Request struct {
+	Method string
+	// URI is the path and the query, still escaped.
+	URI    string
+	Header func(name string) string
+	Body   []byte
+
+	Now        time.Time
+	IsDraining bool
+	// API serves a call in this process, as if it had come over the client's connection. It is not safe for concurrent use.
+	API func(Call) Response
+}
+
+// Call is a request to the API.
+type Call struct {
+	Method, URI string
+	// These are headers, which are omitted if empty. Token is the bearer token.
+	Token, ContentType, IfMatch string
+	Body                        []byte
+}
+
+// Response is that of the API or of a Handler. Its body is JSON, or empty.
+type Response struct {
+	Status int
+	Body   []byte
+	// These are headers, which are omitted if empty.
+	RequestID, RetryAfter string
+}

@@ -1,0 +1,156 @@
+package rest
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"errors"
+	"io"
+	"log"
+	"log/slog"
+	"net"
+	"runtime/debug"
+	"sync"
+
+	"github.com/gofiber/fiber/v2"
+	"github.com/valyala/fasthttp"
+
+	"github.com/lotuscloud/hcp/internal/engine/facade"
+)
+
+// facades are the servers of ListenAs.
+type facades struct {
+	mu      sync.Mutex
+	servers []*fasthttp.Server
+}
+
+// shutdown waits for the requests that are under way.
+func (f *facades) shutdown(ctx context.Context) (err error) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	for _, server := range f.servers {
+		err = errors.Join(err, server.ShutdownWithContext(ctx))
+	}
+	return err
+}
+
+// facadeServer serves another protocol in front of the API's own handler.
+type facadeServer struct {
+	*Server
+	translate facade.Handler
+	api       fasthttp.RequestHandler
+	quiet     fasthttp.Logger // The messages of fasthttp can quote a request.
+	passedOn  []string        // These headers give the client's address and trace.
+	contexts  sync.Pool
+}
+
+// ListenAs serves another protocol until Shutdown, with the API's timeouts and body limit. It closes ln.
+func (s *Server) ListenAs(ln net.Listener, translate facade.Handler) error {
+	f := &facadeServer{
+		Server:    s,
+		translate: translate,
+		api:       s.app.Handler(),
+		quiet:     log.New(io.Discard, "", 0),
+		passedOn:  []string{cmp.Or(s.Edge.Header, fiber.HeaderXForwardedFor), "Traceparent", "Tracestate"},
+		contexts:  sync.Pool{New: func() any { return new(fasthttp.RequestCtx) }},
+	}
+	api := s.app.Server()
+	server := &fasthttp.Server{
+		Handler:                      f.handle,
+		ErrorHandler:                 refuseUnread,
+		Logger:                       f.quiet,
+		ConnState:                    s.silent.observe,
+		ReadBufferSize:               api.ReadBufferSize,
+		ReadTimeout:                  api.ReadTimeout,
+		IdleTimeout:                  api.IdleTimeout,
+		MaxRequestBodySize:           s.Limits.Body,
+		NoDefaultServerHeader:        true,
+		DisablePreParseMultipartForm: true,
+	}
+	s.facades.mu.Lock()
+	s.facades.servers = append(s.facades.servers, server)
+	s.facades.mu.Unlock()
+	if s.IsDraining() {
+		return ln.Close()
+	}
+	return server.Serve(ln)
+}
+
+func refuseUnread(ctx *fasthttp.RequestCtx, err error) {
+	if errors.Is(err, fasthttp.ErrBodyTooLarge) {
+		ctx.Error("the body is larger than api.body_limit; send less in one request", fiber.StatusRequestEntityTooLarge)
+		return
+	}
+	ctx.Error("the request is not valid HTTP, or did not arrive in time", fiber.StatusBadRequest)
+}
+
+func (f *facadeServer) handle(ctx *fasthttp.RequestCtx) {
+	defer func() {
+		if p := recover(); p != nil {
+			f.Log.Error("request handler panicked", slog.Any("panic", p), slog.String("stack", string(debug.Stack())))
+			ctx.Error("an unexpected internal error occurred", fiber.StatusInternalServerError)
+		}
+	}()
+	if ctx.ConnRequestNum() == 1 {
+		f.silent.spoke(ctx.Conn())
+	}
+	res := f.translate(facade.Request{
+		Method:     string(ctx.Method()),
+		URI:        string(ctx.RequestURI()),
+		Header:     func(name string) string { return string(ctx.Request.Header.Peek(name)) },
+		Body:       ctx.Request.Body(),
+		Now:        f.Clock.Now(),
+		IsDraining: f.IsDraining(),
+		API:        func(c facade.Call) facade.Response { return f.call(ctx, c) },
+	})
+	h := &ctx.Response.Header
+	h.SetStatusCode(res.Status)
+	h.SetContentType(fiber.MIMEApplicationJSON)
+	h.Set(fiber.HeaderCacheControl, "no-store")
+	h.Set(fiber.HeaderXContentTypeOptions, "nosniff")
+	setUnlessEmpty(h.Set, "Request-Id", res.RequestID)
+	setUnlessEmpty(h.Set, fiber.HeaderRetryAfter, res.RetryAfter)
+	if f.IsDraining() {
+		h.SetConnectionClose()
+	}
+	ctx.Response.SetBodyRaw(res.Body)
+}
+
+// call runs the API's handler on a request that has the client's connection. Cookies are not passed on.
+func (f *facadeServer) call(client *fasthttp.RequestCtx, c facade.Call) facade.Response {
+	ctx := f.contexts.Get().(*fasthttp.RequestCtx)
+	defer func() {
+		ctx.Request.Reset()
+		ctx.Response.Reset()
+		ctx.ResetUserValues()
+		f.contexts.Put(ctx)
+	}()
+	ctx.Init2(client.Conn(), f.quiet, false)
+	h := &ctx.Request.Header
+	h.SetMethod(c.Method)
+	h.SetRequestURI(c.URI)
+	for _, name := range f.passedOn {
+		for _, value := range client.Request.Header.PeekAll(name) {
+			h.AddBytesV(name, value)
+		}
+	}
+	if c.Token != "" {
+		h.Set(fiber.HeaderAuthorization, "Bearer "+c.Token)
+	}
+	setUnlessEmpty(h.Set, fiber.HeaderContentType, c.ContentType)
+	setUnlessEmpty(h.Set, fiber.HeaderIfMatch, c.IfMatch)
+	ctx.Request.SetBodyStream(bytes.NewReader(c.Body), len(c.Body))
+	f.api(ctx)
+	return facade.Response{
+		Status:     ctx.Response.StatusCode(),
+		Body:       bytes.Clone(ctx.Response.Body()),
+		RequestID:  string(ctx.Response.Header.Peek("Request-Id")),
+		RetryAfter: string(ctx.Response.Header.Peek(fiber.HeaderRetryAfter)),
+	}
+}
+
+func setUnlessEmpty(set func(name, value string), name, value string) {
+	if value != "" {
+		set(name, value)
+	}
+}
