@@ -3,6 +3,8 @@
 # without it all of them run. docs/testing.md says when to run which.
 # shellcheck source=deploy/ci/runner.sh
 . "$(dirname "$0")/runner.sh"
+# shellcheck source=deploy/ci/vault-tools.sh
+. deploy/ci/vault-tools.sh
 
 read -ra parts <<<"${PART:-}"
 [ -z "${PART:-}" ] || [ ${#parts[@]} -gt 0 ] || die "PART is blank" "name one or more parts, or leave it out to run all"
@@ -14,4 +16,5 @@ if [[ ${#parts[@]} = 0 || " ${parts[*]} " =~ \ (storage|archives|databases|k8s-c
   install_ceph
   export HCP_REQUIRE_CEPH=1
 fi
+[[ ${#parts[@]} != 0 && " ${parts[*]} " != *" keyvault "* ]] || install_vault_tools
 run_suites

@@ -155,6 +155,12 @@ func (w *World) checkMachines() {
 	})
 }
 
+// The key vault audits what reveals or signs, whatever the method.
+var (
+	secretRead       = regexp.MustCompile(`/secrets/[^/]+/value(\?|$)`)
+	keyUseWithoutRow = regexp.MustCompile(`/keys/[^/]+/(encrypt|rewrap|data-key|verify)$`)
+)
+
 // checkAudit: exactly one row of kind call for each mutation and each refused
 // call, with the trace id of the answer; none for reads and dry runs that succeeded.
 func (w *World) checkAudit() {
@@ -174,6 +180,12 @@ func (w *World) checkAudit() {
 		}
 		got, want := rows[c.request], 1
 		if (c.method == http.MethodGet || strings.HasSuffix(c.path, "?dry_run=true")) && c.status < 400 && !strings.HasSuffix(c.path, "/secret") && !strings.HasSuffix(c.path, "/backup-key") {
+			want = 0
+		}
+		switch {
+		case secretRead.MatchString(c.path):
+			want = 1
+		case keyUseWithoutRow.MatchString(c.path) && c.status < 400:
 			want = 0
 		}
 		if len(got) != want {
