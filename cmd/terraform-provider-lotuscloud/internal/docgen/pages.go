@@ -17,7 +17,7 @@ const prefix = "lotuscloud_"
 // pages returns the text of each page by its path.
 func pages() map[string]string {
 	all := map[string]string{}
-	var resourceRows, queryRows []string
+	var resourceRows, queryRows, ephemeralRows []string
 	add := func(rows *[]string, folder, name, doc, text string) {
 		path := folder + "/" + name + ".md"
 		summary, _, _ := strings.Cut(doc, ". ")
@@ -30,13 +30,16 @@ func pages() map[string]string {
 	for _, q := range resources.Queries(v1.Kinds()) {
 		add(&queryRows, "data-sources", q.Name, q.Doc, queryPage(q))
 	}
+	for _, q := range resources.Ephemerals() {
+		add(&ephemeralRows, "ephemeral-resources", q.Name, q.Doc, ephemeralPage(q))
+	}
 	slices.Sort(resourceRows)
 	slices.Sort(queryRows)
-	all["README.md"] = indexPage(resourceRows, queryRows)
+	all["README.md"] = indexPage(resourceRows, queryRows, ephemeralRows)
 	return all
 }
 
-func indexPage(resourceRows, queryRows []string) string {
+func indexPage(resourceRows, queryRows, ephemeralRows []string) string {
 	var settings []string
 	for _, s := range provider.Settings() {
 		settings = append(settings, row("`"+s.Name+"`", "`"+s.Variable()+"`", s.Doc))
@@ -57,6 +60,7 @@ provider "lotuscloud" {
 	p.table("Provider arguments", settings, "Name", "Default", "Description")
 	p.table("Resources", resourceRows, "Name", "Description")
 	p.table("Data sources", queryRows, "Name", "Description")
+	p.table("Ephemeral resources", ephemeralRows, "Name", "Description")
 	return p.String()
 }
 
@@ -98,6 +102,12 @@ func resourcePage(t object.Type) string {
 func queryPage(q object.Query) string {
 	p := newPage(prefix + q.Name + " (data source)")
 	p.describe(q.Doc, cmp.Or(q.Example, lookupExample(q)), q.Fields)
+	return p.String()
+}
+
+func ephemeralPage(q object.Query) string {
+	p := newPage(prefix + q.Name + " (ephemeral resource)")
+	p.describe(q.Doc, q.Example, q.Fields)
 	return p.String()
 }
 

@@ -35,6 +35,8 @@ type Field struct {
 	Once bool
 	// WriteOnly keeps a secret out of plans and state. The attribute NAME_version is added to trigger its changes.
 	WriteOnly bool
+	// SharesVersion marks another form of a WriteOnly attribute, which needs no NAME_version of its own.
+	SharesVersion bool
 	// Follows lists the attributes whose change makes a computed value unknown. An unknown value replaces whatever
 	// takes it in an immutable attribute, so list only those that can change the value.
 	Follows []string

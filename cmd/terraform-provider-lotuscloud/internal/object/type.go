@@ -92,7 +92,7 @@ func (t Type) Attributes() []Field {
 	}
 	for _, f := range t.Fields {
 		all = append(all, f)
-		if f.WriteOnly {
+		if f.WriteOnly && !f.SharesVersion {
 			all = append(all, Field{Name: f.Name + "_version", Kind: Int, Replace: f.Replace, Unreadable: true,
 				Doc: "Change this number to apply a new `" + f.Name + "`."})
 		}

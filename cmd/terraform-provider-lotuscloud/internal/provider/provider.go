@@ -6,6 +6,7 @@ import (
 	"os"
 
 	"github.com/hashicorp/terraform-plugin-framework/datasource"
+	"github.com/hashicorp/terraform-plugin-framework/ephemeral"
 	"github.com/hashicorp/terraform-plugin-framework/path"
 	"github.com/hashicorp/terraform-plugin-framework/provider"
 	"github.com/hashicorp/terraform-plugin-framework/provider/schema"
@@ -63,12 +64,19 @@ func (p lotusCloud) Configure(ctx context.Context, req provider.ConfigureRequest
 		resp.Diagnostics.AddError("Cannot connect to HCP", session.Describe(err)+"\nCredential: "+credential)
 		return
 	}
-	resp.ResourceData, resp.DataSourceData = s, s
+	resp.ResourceData, resp.DataSourceData, resp.EphemeralResourceData = s, s, s
 }
 
 func (p lotusCloud) Resources(context.Context) (all []func() resource.Resource) {
 	for _, t := range resources.Types(p.kinds) {
 		all = append(all, t.NewResource)
+	}
+	return all
+}
+
+func (lotusCloud) EphemeralResources(context.Context) (all []func() ephemeral.EphemeralResource) {
+	for _, q := range resources.Ephemerals() {
+		all = append(all, q.NewEphemeralResource)
 	}
 	return all
 }

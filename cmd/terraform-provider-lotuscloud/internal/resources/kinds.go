@@ -127,6 +127,7 @@ func (k registeredKind) createBody(ctx context.Context, s *session.Session, want
 			body[name] = withoutNulls(want[name])
 		}
 	}
+	maps.Copy(body, k.writeOnlyValues(object.Change{New: want}))
 	return namedref.Disambiguate(ctx, s.Project(want.String("project")), k.Kind, renamed(body, countAttribute, countField))
 }
 
@@ -200,6 +201,7 @@ func errProtected(noun string) error {
 // changes returns the fields of an update. It also clears references to deleted VMs, which the state does not have.
 func (k registeredKind) changes(c object.Change, current v1.Resource) object.Values {
 	fields := c.Only(k.settable()...)
+	maps.Copy(fields, k.writeOnlyValues(c))
 	for _, f := range k.Fields {
 		if k.followsVM(f) && c.New[f.Name] == nil && current.Fields[f.Name] != nil {
 			fields[f.Name] = nil

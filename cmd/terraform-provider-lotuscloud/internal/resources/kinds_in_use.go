@@ -3,6 +3,7 @@ package resources
 import (
 	"context"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/lotuscloud/hcp/api/client"
@@ -39,10 +40,11 @@ func (k registeredKind) vmsUsing(ctx context.Context, s *session.Session, have o
 // reviewDelete also warns, because a VM that no plan of this provider sees may belong to another configuration.
 func (k registeredKind) reviewDelete(ctx context.Context, s *session.Session, have object.Values) ([]string, error) {
 	vms := k.vmsUsing(ctx, s, have)
+	warnings := append(k.lossWarnings(have), k.inUseWarnings(vms)...)
 	if !s.FailsOnUse {
-		return k.inUseWarnings(vms), nil
+		return warnings, nil
 	}
-	return k.inUseWarnings(vms), block(s, vms, func(vm string) error {
+	return warnings, block(s, vms, func(vm string) error {
 		return fmt.Errorf("this plan destroys the %s %s, which cannot be deleted while the VM %s uses it; first detach it from the "+
 			`VM in an apply of its own, or set in_use_check = "warn" in the provider block if it has create_before_destroy`,
 			k.Noun, have.String("name"), vm)
@@ -71,7 +73,7 @@ func (k registeredKind) planReplacement(ctx context.Context, s *session.Session,
 		return nil
 	}
 	vms := k.vmsUsing(ctx, s, p.Old)
-	p.Warnings = append(p.Warnings, k.inUseWarnings(vms)...)
+	p.Warnings = slices.Concat(p.Warnings, k.lossWarnings(p.Old), k.inUseWarnings(vms))
 	if p.Has("name") {
 		return nil
 	}

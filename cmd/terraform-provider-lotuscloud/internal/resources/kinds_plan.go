@@ -20,12 +20,18 @@ func (k registeredKind) plan(ctx context.Context, s *session.Session, p *object.
 	inputs := slices.DeleteFunc(append(k.settable(), "project"), func(name string) bool {
 		return p.Config[name] == nil && slices.ContainsFunc(k.Fields, func(f v1.KindField) bool { return f.Name == name && f.Once })
 	})
-	isKnown := allKnown(p.New, inputs...)
+	change, err := k.withWriteOnly(p)
+	if err != nil {
+		return err
+	}
+	secrets := k.writeOnlyValues(change)
+	isKnown := allKnown(p.New, inputs...) && object.IsKnown(map[string]any(secrets))
 	if p.Old == nil {
 		if err := k.checkLabels(p.New); err != nil || !isKnown {
 			return err
 		}
-		result, err := k.client(s, p.New).Create(ctx, k.createBody(ctx, s, p.New), client.DryRun())
+		k.warnOfDeleted(ctx, s, p)
+		result, err := k.client(s, p.New).Create(ctx, k.createBody(ctx, s, change.New), client.DryRun())
 		if err != nil && hcp.AsError(err).Reason == "no_route" {
 			return k.explain(err)
 		}
@@ -43,7 +49,7 @@ func (k registeredKind) plan(ctx context.Context, s *session.Session, p *object.
 	}
 	changed, state := p.Only(k.settable()...), hcp.ResourceState(p.Old.String("state"))
 	needsRepair := state == hcp.ResourceError || state == hcp.ResourceDeleting
-	if len(p.Replace) > 0 || len(changed) == 0 && !needsRepair {
+	if len(p.Replace) > 0 || len(changed)+len(secrets) == 0 && !needsRepair {
 		return nil
 	}
 	current, err := k.get(ctx, s, p.Old)
@@ -74,7 +80,7 @@ func (k registeredKind) plan(ctx context.Context, s *session.Session, p *object.
 	if !isKnown || len(p.Replace) > 0 {
 		return nil
 	}
-	return certainRefusal(k.patch(ctx, s, current, k.changes(p.Change, current), client.DryRun()))
+	return certainRefusal(k.patch(ctx, s, current, k.changes(change, current), client.DryRun()))
 }
 
 // isOutdated reports whether a restore of the database has stopped a job, whose result may be complete and in use.

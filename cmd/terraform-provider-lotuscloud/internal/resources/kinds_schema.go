@@ -47,6 +47,9 @@ func (k registeredKind) attribute(f v1.KindField) object.Field {
 	for _, nested := range f.Fields {
 		a.Fields = append(a.Fields, k.attribute(nested)) // Plans compare only the outermost value.
 	}
+	if f.WriteOnly {
+		return writeOnlyAttribute(a, f)
+	}
 	if f.Secret {
 		return secretAttribute(a, f)
 	}
@@ -57,7 +60,7 @@ func (k registeredKind) attribute(f v1.KindField) object.Field {
 	}
 	switch {
 	case f.ReadOnly:
-		a.Use, a.Follows = object.Computed, f.Follows
+		a.Use, a.Follows = object.Computed, k.triggers(f.Follows)
 	case slices.Contains(k.CopyOf, f.Name):
 		a.Replace, a.Historic = false, true
 	case !k.OpsScope && slices.ContainsFunc(k.all, func(target v1.Kind) bool { return target.Name == f.Ref && target.IsHidden() }):
@@ -92,15 +95,21 @@ func secretAttribute(a object.Field, f v1.KindField) object.Field {
 }
 
 func (k registeredKind) example() string {
-	width := len("name")
-	for name := range k.Example {
-		width = max(width, len(name))
-	}
-	text := fmt.Sprintf("resource \"lotuscloud_%s\" \"example\" {\n  %-*s = \"example\"\n", k.typeName(), width, "name")
+	arguments := [][2]string{{"name", `"example"`}}
 	for _, f := range k.Fields {
-		if value := k.Example[f.Name]; value != nil {
-			text += fmt.Sprintf("  %-*s = %s\n", width, f.Name, hclLiteral(value))
+		if value := k.Example[f.Name]; value != nil && f.WriteOnly {
+			arguments = append(arguments, [2]string{writeOnlyName(f.Name), hclLiteral(value)}, [2]string{triggerOf(f), "1"})
+		} else if value != nil {
+			arguments = append(arguments, [2]string{f.Name, hclLiteral(value)})
 		}
+	}
+	width := 0
+	for _, argument := range arguments {
+		width = max(width, len(argument[0]))
+	}
+	text := fmt.Sprintf("resource \"lotuscloud_%s\" \"example\" {\n", k.typeName())
+	for _, argument := range arguments {
+		text += fmt.Sprintf("  %-*s = %s\n", width, argument[0], argument[1])
 	}
 	return text + "}"
 }
