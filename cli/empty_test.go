@@ -91,7 +91,8 @@ func TestReadsAcceptEmptyValues(t *testing.T) {
 	c := newChangeRecorder(t)
 	c.hcpctl("vm", "list", "--project", "", "--filter", "", "--zone", "", "--server", "").expect(t, 0, "web-1", "")
 	for _, cmd := range leaves(testRoot(t)) {
-		if !isReadOnlyCommand(cmd) || commandName(cmd) == "vm ssh" { // An empty --project must not run a command on another VM.
+		// An empty --project must not run a command on another VM, or with the secrets of another project.
+		if !isReadOnlyCommand(cmd) || commandName(cmd) == "vm ssh" || commandName(cmd) == "secret exec" {
 			continue
 		}
 		if cmd.Flags().Lookup("idempotency-key") != nil {

@@ -160,8 +160,7 @@ const readOnlyCommands = `audit export, audit verify, auth can-i, bulk wait, clu
 	subscription deliveries, subscription delivery, subscription secret, subscription status,
 	backup-target failing-schedules, backup-target repositories, backup-target unprotected-vms, system withheld,
 	system freezes, system nodes, system orphans, system status, system store, token print, version, vm explain, vm history, vm wait,
-	key decrypt, key data-key, key encrypt, key list-deleted, key restored, key rewrap, key sign, key verify, key versions,
-	secret exec, secret list-deleted, secret value,
+	key list-deleted, key restored, key verify, key versions, secret exec, secret list-deleted, secret value,
 	load-balancer members, network trace, wait, watch,
 	top, usage, usage intervals, vm logs, vm metrics, vm security-groups rules, vm ssh, whoami, zone capabilities, zone capacity,`
 

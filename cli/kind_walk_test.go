@@ -86,7 +86,9 @@ func addKindEmptyCases(cases map[string]emptyCase) {
 		}
 	}
 	cases["quota set"] = quota
-	cases["key acknowledge-restore"] = emptyCase{refused: projectFlags}
+	for _, verb := range strings.Fields("encrypt decrypt rewrap data-key sign acknowledge-restore") {
+		cases["key "+verb] = emptyCase{refused: projectFlags + "associated-data file"}
+	}
 	for _, verb := range strings.Fields("resume test redeliver rotate-secret") {
 		cases["subscription "+verb] = emptyCase{refused: projectFlags}
 	}

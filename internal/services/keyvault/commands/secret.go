@@ -26,6 +26,9 @@ func valueCommand(k command.Kind) *cobra.Command {
 		if cmd.Flags().Changed("version") && *version < 1 {
 			return failure.Usage("invalid_flag", "--version must be 1 or greater")
 		}
+		if cmd.Flags().Changed("field") && *field == "" {
+			return failure.Usage("invalid_flag", "--field is empty; set a value, or omit the flag to print the whole secret")
+		}
 		out, err := p.SecretValue(ctx, secret, *version)
 		if err != nil {
 			return err

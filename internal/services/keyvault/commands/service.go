@@ -30,7 +30,7 @@ func Service() command.Service {
 			},
 		},
 		FirstLook: map[string][]string{"keys_restored": {"key", "restored"}},
-		Empty:     command.EmptyRules{ReadCommands: []string{"key versions", "key restored"}},
+		Empty:     command.EmptyRules{ReadCommands: []string{"key versions", "key restored", "secret value"}},
 	}
 }
 
