@@ -34,13 +34,24 @@ func compareSettings(ctx context.Context, b *LoadBalancer) error {
 	if len(differences) == 0 {
 		return nil
 	}
-	const listed = 30
-	if more := len(differences) - listed; more > 0 {
-		differences = append(differences[:listed], fmt.Sprint("and ", more, " more"))
-	}
+	differences = shorten(differences)
 	for i, text := range differences {
 		differences[i] = servicevms.Printable(text)
 	}
 	return hcp.Errorf(hcp.CodeConflict, "settings_differ", "reapply would %s", strings.Join(differences, ", ")).
 		WithHint("update or delete what is outdated in HCP, run reapply with overwrite, and then create again what it has removed")
+}
+
+// shorten bounds a list of differences, but keeps each removal of a certificate, whose key may be the only copy.
+func shorten(differences []string) (kept []string) {
+	const listed = 30
+	for i, text := range differences {
+		if i < listed || strings.HasPrefix(text, "remove certificate ") {
+			kept = append(kept, text)
+		}
+	}
+	if more := len(differences) - len(kept); more > 0 {
+		kept = append(kept, fmt.Sprint("and ", more, " more"))
+	}
+	return kept
 }
