@@ -40,6 +40,8 @@ func kindExample(k v1.Kind, receiver string) (hcl string) {
 		switch {
 		case k.Example[f.Name] == nil:
 			continue
+		case f.WriteOnly:
+			f.Name += "_wo"
 		case f.Ref != "" && f.Type == v1.FieldStrings:
 			text = "[" + kindType(f.Ref) + ".example.id]"
 		case f.Ref != "" && !f.IsAddress(k.Example[f.Name]):
@@ -48,6 +50,16 @@ func kindExample(k v1.Kind, receiver string) (hcl string) {
 		hcl += f.Name + " = " + text + "\n"
 	}
 	return hcl
+}
+
+// asResponse prints an attribute without the nulls that its objects have for the fields that a response omits.
+func asResponse(attribute any) string {
+	items, _ := attribute.([]any)
+	for _, item := range items {
+		object, _ := item.(map[string]any)
+		maps.DeleteFunc(object, func(_ string, value any) bool { return value == nil })
+	}
+	return fmt.Sprint(attribute)
 }
 
 // A kind that fills in an omitted field without declaring its default fails here, because the second plan is not empty.
@@ -79,7 +91,7 @@ func TestTerraformEveryKind(t *testing.T) {
 					t.Errorf("%s is %s, %v; want %s", address, got, err, want)
 				}
 				for name, value := range r.Fields {
-					if stored := fmt.Sprint(value); fmt.Sprint(s[address][name]) != stored || fmt.Sprint(s["data."+address][name]) != stored {
+					if stored := fmt.Sprint(value); asResponse(s[address][name]) != stored || asResponse(s["data."+address][name]) != stored {
 						t.Errorf("%s.%s is %v, and %v in the data source; want %s", address, name, s[address][name], s["data."+address][name], stored)
 					}
 				}

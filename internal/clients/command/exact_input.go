@@ -29,7 +29,8 @@ func (a *App) ReadExact(flag, path string, limit int64) ([]byte, error) {
 	_, isLarge := errors.AsType[tooLarge](err)
 	switch {
 	case IsCancelled(err):
-		return nil, &failure.Error{Code: failure.CodeInterrupted, Message: "interrupted while reading the input; nothing was done"}
+		return nil, &failure.Error{Code: failure.CodeInterrupted, Message: "interrupted while reading the input; nothing was done",
+			Hint: "end typed input with Ctrl-D, or give a file with --" + flag}
 	case isLarge:
 		return nil, failure.Usage("too_large", "--%s: the input is larger than the limit of %d bytes, so nothing was done", flag, limit)
 	case errors.Is(err, fs.ErrNotExist):

@@ -176,7 +176,7 @@ class Resource(Reconciler):
         if parent and self.scope and self.fields.setdefault(self.scope["name"], parent) != parent:
             raise invalid(f"name begins with {parent}, but fields.{self.scope['name']} differs", "omit one of them")
         self.namesakes: list[Json] = []  # Those of other parents that the author of the task may have meant.
-        self.secrets = string_map("secrets", given(self.options["secrets"] or {}))
+        self.secrets = self.read_secrets()
         self.generated: Json = {}  # The secrets that only the response to a change has.
         self.check_names()
         self.fields = {name: convert(name, self.writable[name], value) for name, value in self.fields.items()}
@@ -187,6 +187,15 @@ class Resource(Reconciler):
 
     def scope_path(self) -> str:
         return OPS_PATH if self.kind.get("ops_scope") else super().scope_path()
+
+    def read_secrets(self) -> dict[str, str]:
+        """No error shows a value, because Ansible does not mask the keys of a map. YAML may have respelled a number."""
+        secrets = given(self.options["secrets"] or {})
+        for name, value in secrets.items():
+            allowed = (str,) if self.writable.get(name, {}).get("write_only") else (str, int)
+            if isinstance(value, bool) or not isinstance(value, allowed):
+                raise invalid(f"secrets.{name} must be a string", "put the value in quotes, or use the filter string")
+        return string_map("secrets", secrets)
 
     def check_names(self) -> None:
         secret = [name for name, field in self.writable.items() if field.get("secret")]
