@@ -6,7 +6,8 @@ import type { Field } from "./operation";
 
 export function flagName(field: Field): string {
   if (typeof field.flag === "string") return field.flag;
-  return field.name.replaceAll("_", "-") + (field.secret ? "-file" : "");
+  // hcpctl takes any bytes with one flag, and chooses the field in base64 by itself.
+  return (field.base64_of ?? field.name).replaceAll("_", "-") + (field.secret ? "-file" : "");
 }
 
 /** Returns the flags for the values. The name of a new resource is an argument instead, so pass it separately. */
@@ -18,7 +19,7 @@ function flagsOf(field: Field, value: unknown): string[] {
   if (typeof field.flag === "function") return field.flag(value);
   const flag = field.name === "labels" ? "--label" : `--${flagName(field)}`;
   // Other users of a computer can read its command lines.
-  if (field.secret) return [flag, `./${field.name}.txt`];
+  if (field.secret) return [flag, field.base64_of ? `./${field.base64_of}.bin` : `./${field.name}.txt`];
   if (value === null) return field.name === "description" ? [flag, ""] : ["--unset", field.name];
   if (typeof value === "boolean") return [value ? flag : `${flag}=false`];
   if (field.type === "strings") return (value as string[]).flatMap((item) => [flag, item]);

@@ -120,8 +120,8 @@ function Control({
     spellCheck: false,
     onChange: (event: { target: { value: string } }): void => onChange(event.target.value),
   };
-  if (hasLines || field.file || field.type === "strings" || field.type === "map") {
-    return <textarea {...typed} className="input font-mono" rows={field.file ? 5 : 2} />;
+  if (hasLines || field.write_only || field.file || field.type === "strings" || field.type === "map") {
+    return <textarea {...typed} className="input font-mono" rows={field.file ? 5 : 2} autoComplete="off" />;
   }
   return (
     <input

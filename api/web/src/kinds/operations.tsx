@@ -130,7 +130,10 @@ function remove({ workspace, kind, resource, verb, path }: Target): Draft {
       <>
         <p>
           The {kind.noun} <strong>{resource.name}</strong> is deleted
-          {workspace.project && ` from the project ${workspace.project.name}`}. This cannot be undone.
+          {workspace.project && ` from the project ${workspace.project.name}`}.{" "}
+          {kind.keeps_deleted
+            ? `Until its waiting period ends, hcpctl ${kind.name} undelete brings it back.`
+            : "This cannot be undone."}
         </p>
         {verb.summary.includes(".") && <p>{sentence(verb.summary)}</p>}
         {kind.name === "backup" && <LastCopy backup={resource as Schemas["Backup"]} />}

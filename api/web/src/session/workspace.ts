@@ -64,6 +64,6 @@ export function pageOf(workspace: Workspace, kindName: string, id: string): stri
 export function parseLRN(lrn: string): { kind: string; id: string } {
   const [type = "", id = ""] = lrn.slice(lrn.lastIndexOf(":") + 1).split("/");
   const [prefix = ""] = id.split("_");
-  const isKind = /^lrn:lotuscloud:(compute|network|storage):/.test(lrn) || prefix === type.replaceAll("-", "");
+  const isKind = /^lrn:lotuscloud:(compute|keyvault|network|storage):/.test(lrn) || prefix === type.replaceAll("-", "");
   return { kind: isKind ? type : prefix, id };
 }
