@@ -123,7 +123,8 @@ func vaultAppliesManifests(v vaultCLI) {
 	v.prints("1\n", "", "secret get text --jq .latest_version")
 	v.prints(" "+vaultMark+" e\u0301\r\n", "", "secret value text")
 	v.ok(v.ok("", "export", "kind: Secret"), "diff -f - --detailed-exitcode", "")
-	for _, spec := range []string{"value: [" + vaultMark + "]", "value: {" + vaultMark + ": 1}", "value_base64: " + vaultMark, "value: *" + vaultMark} {
+	for _, spec := range []string{"value: [%s]", "value: {%s: 1}", "value_base64: %s", "value: *%s"} {
+		spec = strings.Replace(spec, "%s", vaultMark, 1)
 		v.run(hcp.ExitUsage, "", strings.NewReplacer("NAME", "bad", "SPEC", spec).Replace(secret), "apply -f -")
 	}
 
