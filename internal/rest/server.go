@@ -134,8 +134,13 @@ func (s *Server) Mount(areas []Area, routes []Route) {
 	if len(s.Edge.Origins) > 0 {
 		s.app.Use(s.preflight)
 	}
-	for i := range routes {
-		s.app.Add(routes[i].Method, fiberPath(routes[i].Path), s.serve(&routes[i]))
+	// The router tries the routes in order, which would be much of the cost of one that only computes.
+	for _, computes := range []bool{true, false} {
+		for i := range routes {
+			if routes[i].Computes == computes {
+				s.app.Add(routes[i].Method, fiberPath(routes[i].Path), s.serve(&routes[i]))
+			}
+		}
 	}
 	s.mountPages(areas)
 	s.app.Server().Handler = s.Public.stripPrefix(s.knownMethods(s.app.Server().Handler))

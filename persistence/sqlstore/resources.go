@@ -59,14 +59,15 @@ func (r Reads) GetResource(ctx context.Context, project hcp.ProjectID, kind, idO
 	case !hcp.IsID(hcp.IDKindOf(kind), idOrName):
 		return r.resourceNamed(ctx, project, kind, idOrName)
 	case project.IsSystem():
-		return scanResource(r.DB.QueryRow(ctx, selectResource+`id = $1 and project in ($2, $3) and kind = $4`,
+		return scanResource(r.DB.QueryRow(ctx, selectResource+`id = $1 and project in ($2, $3) and kind = cast($4 as text)`,
 			idOrName, project, project.Tenant(), kind))
 	}
-	return scanResource(r.DB.QueryRow(ctx, selectResource+`id = $1 and project = $2 and kind = $3`, idOrName, project, kind))
+	return scanResource(r.DB.QueryRow(ctx, selectResource+`id = $1 and project = $2 and kind = cast($3 as text)`, idOrName, project, kind))
 }
 
 const (
-	hasName = `project = $1 and kind = $2 and name = $3`
+	// A partial index names a kind, so SQLite would compile the statement again for every kind that is bound without a cast.
+	hasName = `project = $1 and kind = cast($2 as text) and name = $3`
 	// A row from before its kind had scoped names has no name_scope, but an edge to the same resource.
 	hasNameInScope = hasName + ` and (name_scope = $4 or name_scope = '' and exists
 		(select 1 from edges where source = resources.id and type = '` + string(hcp.EdgeBelongsTo) + `' and target = $4))`
