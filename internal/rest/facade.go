@@ -94,6 +94,9 @@ func (f *facadeServer) handle(ctx *fasthttp.RequestCtx) {
 	if ctx.ConnRequestNum() == 1 {
 		f.silent.spoke(ctx.Conn())
 	}
+	inner := f.contexts.Get().(*fasthttp.RequestCtx)
+	defer f.contexts.Put(inner)
+	defer resetContext(inner)
 	res := f.translate(facade.Request{
 		Method:     string(ctx.Method()),
 		URI:        string(ctx.RequestURI()),
@@ -101,7 +104,7 @@ func (f *facadeServer) handle(ctx *fasthttp.RequestCtx) {
 		Body:       ctx.Request.Body(),
 		Now:        f.Clock.Now(),
 		IsDraining: f.IsDraining(),
-		API:        func(c facade.Call) facade.Response { return f.call(ctx, c) },
+		API:        func(c facade.Call) facade.Response { return f.call(ctx, inner, c) },
 	})
 	h := &ctx.Response.Header
 	h.SetStatusCode(res.Status)
@@ -117,14 +120,8 @@ func (f *facadeServer) handle(ctx *fasthttp.RequestCtx) {
 }
 
 // call runs the API's handler on a request that has the client's connection. Cookies are not passed on.
-func (f *facadeServer) call(client *fasthttp.RequestCtx, c facade.Call) facade.Response {
-	ctx := f.contexts.Get().(*fasthttp.RequestCtx)
-	defer func() {
-		ctx.Request.Reset()
-		ctx.Response.Reset()
-		ctx.ResetUserValues()
-		f.contexts.Put(ctx)
-	}()
+func (f *facadeServer) call(client, ctx *fasthttp.RequestCtx, c facade.Call) facade.Response {
+	resetContext(ctx)
 	ctx.Init2(client.Conn(), f.quiet, false)
 	h := &ctx.Request.Header
 	h.SetMethod(c.Method)
@@ -143,10 +140,16 @@ func (f *facadeServer) call(client *fasthttp.RequestCtx, c facade.Call) facade.R
 	f.api(ctx)
 	return facade.Response{
 		Status:     ctx.Response.StatusCode(),
-		Body:       bytes.Clone(ctx.Response.Body()),
+		Body:       ctx.Response.Body(),
 		RequestID:  string(ctx.Response.Header.Peek("Request-Id")),
 		RetryAfter: string(ctx.Response.Header.Peek(fiber.HeaderRetryAfter)),
 	}
+}
+
+func resetContext(ctx *fasthttp.RequestCtx) {
+	ctx.Request.Reset()
+	ctx.Response.Reset()
+	ctx.ResetUserValues()
 }
 
 func setUnlessEmpty(set func(name, value string), name, value string) {

@@ -18,6 +18,7 @@ type Request struct {
 	Now        time.Time
 	IsDraining bool
 	// API serves a call in this process, as if it had come over the client's connection. It is not safe for concurrent use.
+	// The body of its response is valid until the next call, or until the Handler returns.
 	API func(Call) Response
 }
 

@@ -10,7 +10,8 @@ import (
 
 type handlers struct {
 	*rest.Server
-	keys *keyvault.Keyring
+	keys   *keyvault.Keyring
+	finder *keyvault.KeyFinder
 }
 
 // Area returns what the service adds to the API.
@@ -18,7 +19,7 @@ func Area(server *rest.Server) rest.Area {
 	if _, isRegistered := server.Kinds.Named(keyvault.KindKey); !isRegistered {
 		return rest.Area{}
 	}
-	s := handlers{server, keyvault.NewKeyring(server.Store, server.Sealer)}
+	s := handlers{server, keyvault.NewKeyring(server.Store, server.Sealer), new(keyvault.KeyFinder)}
 	return rest.Area{
 		Routes:  slices.Concat(s.keyRoutes(), s.secretRoutes(), s.restoreRoutes()),
 		Explain: map[string]rest.Explainer{keyvault.KindKey: s.explainKey, keyvault.KindSecret: s.explainRestored},

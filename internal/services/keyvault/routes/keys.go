@@ -68,7 +68,7 @@ func optional(r rest.Route) rest.Route {
 }
 
 func (s handlers) key(c *rest.Call) (keyvault.Key, error) {
-	k, err := keyvault.FindKey(c.Ctx, s.Store, c.Project.ID, c.Params["key"])
+	k, err := s.finder.Find(c.Ctx, s.Store, c.Project.ID, c.Params["key"])
 	if err == nil {
 		c.Target = k.LRN()
 	}
@@ -123,7 +123,11 @@ func (s handlers) rewrap(c *rest.Call, k keyvault.Key, in v1.Decrypt) (v1.Cipher
 }
 
 func (s handlers) dataKey(c *rest.Call, k keyvault.Key, in v1.GenerateDataKey) (v1.DataKey, error) {
-	plaintext := make([]byte, cmp.Or(in.Bits, 256)/8)
+	bits := cmp.Or(in.Bits, 256)
+	if bits != 128 && bits != 256 && bits != 512 {
+		return v1.DataKey{}, hcp.InvalidField("/bits", "out_of_range", "bits must be 128, 256 or 512")
+	}
+	plaintext := make([]byte, bits/8)
 	_, _ = rand.Read(plaintext) // It never fails.
 	sealed, err := s.seal(c, k, plaintext, in.AssociatedData)
 	out := v1.DataKey{Ciphertext: sealed.Ciphertext, Version: sealed.Version}

@@ -2,12 +2,12 @@ package vaultapi
 
 import (
 	"cmp"
-	"encoding/json"
 	"net/http"
 	"net/url"
 
 	v1 "github.com/lotuscloud/hcp/api/v1"
 	"github.com/lotuscloud/hcp/internal/engine/facade"
+	"github.com/lotuscloud/hcp/internal/text/fastjson"
 )
 
 const (
@@ -19,7 +19,7 @@ const (
 func (x *exchange) call(c facade.Call, in, out any) (err error) {
 	c.Token = x.token
 	if in != nil {
-		if c.Body, err = json.Marshal(in); err != nil {
+		if c.Body, err = marshal(in); err != nil {
 			return err
 		}
 		c.ContentType = cmp.Or(c.ContentType, jsonType)
@@ -32,7 +32,17 @@ func (x *exchange) call(c facade.Call, in, out any) (err error) {
 	case out == nil:
 		return nil
 	}
-	return json.Unmarshal(res.Body, out)
+	return fastjson.Unmarshal(res.Body, out)
+}
+
+// encoded is JSON that needs no further check.
+type encoded []byte
+
+func marshal(v any) ([]byte, error) {
+	if raw, is := v.(encoded); is {
+		return raw, nil
+	}
+	return fastjson.Marshal(v)
 }
 
 func (x *exchange) get(uri string, out any) error {

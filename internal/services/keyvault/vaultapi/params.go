@@ -9,6 +9,8 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"github.com/lotuscloud/hcp/internal/text/fastjson"
 )
 
 // params are the parameters that have not been read yet. As in Vault, a number or a boolean may be a string, which is how the
@@ -24,7 +26,7 @@ func readParams(rawQuery string, body []byte) (params, error) {
 	for name := range query {
 		p[name], _ = json.Marshal(query.Get(name)) // Strings always encode.
 	}
-	if len(bytes.TrimSpace(body)) > 0 && json.Unmarshal(body, &p) != nil {
+	if len(bytes.TrimSpace(body)) > 0 && fastjson.Unmarshal(body, &p) != nil {
 		return nil, invalid("failed to parse JSON input: the body must be a JSON object")
 	}
 	return p, nil
@@ -38,6 +40,22 @@ func (p params) take(name string) json.RawMessage {
 		return nil
 	}
 	return raw
+}
+
+// join encodes fields whose names need no escaping. It is much cheaper than an encoder, which would validate the values again.
+func (p params) join() encoded {
+	size := len("{}")
+	for name, value := range p {
+		size += len(`"":,`) + len(name) + len(value)
+	}
+	out := append(make(encoded, 0, size), '{')
+	for name, value := range p {
+		if len(out) > 1 {
+			out = append(out, ',')
+		}
+		out = append(append(out, `"`+name+`":`...), value...)
+	}
+	return append(out, '}')
 }
 
 func textOf(raw json.RawMessage) (text string) {

@@ -97,7 +97,7 @@ func (x *exchange) revokeToken() (reply, error) {
 }
 
 func (x *exchange) logIn() (reply, error) {
-	x.params.take("role_id") // An access key identifies its service account.
+	x.params.take("role_id")                                                        // An access key identifies its service account.
 	key := v1.ExchangeKey{AccessKey: strings.TrimSpace(x.params.text("secret_id"))} // A file ends with a newline.
 	if err := x.params.refuseRest(); err != nil {
 		return reply{}, err
@@ -108,7 +108,7 @@ func (x *exchange) logIn() (reply, error) {
 	} else if err != nil {
 		return reply{}, err
 	}
-	return reply{http.StatusOK, envelope{RequestID: x.requestID, Auth: object{
+	return x.envelop(http.StatusOK, `"data":null,"auth":`, object{
 		"client_token":   token.Token,
 		"accessor":       "",
 		"policies":       []string{},
@@ -117,5 +117,5 @@ func (x *exchange) logIn() (reply, error) {
 		"token_type":     tokenType,
 		"renewable":      false,
 		"lease_duration": x.secondsUntil(token.ExpiresAt),
-	}}}, nil
+	})
 }

@@ -53,7 +53,7 @@ func (x *exchange) serveTransit(endpoint, below string) (reply, error) {
 	if err := x.params.refuseRest(); err != nil {
 		return reply{}, err
 	}
-	return x.useOnce(uri, in)
+	return x.useOnce(uri, in.join())
 }
 
 func (u keyUse) takeInput(p params) params {
@@ -82,7 +82,7 @@ func (x *exchange) useOnce(uri string, in any) (reply, error) {
 	if err != nil {
 		return reply{}, err
 	}
-	return x.respond(http.StatusOK, out)
+	return x.respond(http.StatusOK, out.join())
 }
 
 // useInBatch reports an invalid input in its item. Any other error would recur, and so fails the whole request.
@@ -104,7 +104,7 @@ func (x *exchange) useInBatch(use keyUse, uri string, batch json.RawMessage) (re
 		if err := item.refuseRest(); err != nil {
 			return reply{}, err
 		}
-		out, err := x.useKey(uri, in)
+		out, err := x.useKey(uri, in.join())
 		if hasCode(err, hcp.CodeInvalidRequest) && !hasReason(err, "wrong_key_type") {
 			status, results[i]["error"] = use.partialStatus, err.Error()
 		} else if err != nil {

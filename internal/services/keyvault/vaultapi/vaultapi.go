@@ -4,9 +4,9 @@ package vaultapi
 
 import (
 	"cmp"
-	"encoding/json"
 	"net/http"
 	"net/url"
+	"slices"
 	"strings"
 
 	"github.com/lotuscloud/hcp/internal/engine/facade"
@@ -39,19 +39,6 @@ type exchange struct {
 // object is a JSON object of a response or a call.
 type object = map[string]any
 
-// envelope is the body of most of Vault's responses.
-type envelope struct {
-	RequestID     string   `json:"request_id"`
-	LeaseID       string   `json:"lease_id"`
-	Renewable     bool     `json:"renewable"`
-	LeaseDuration int      `json:"lease_duration"`
-	Data          any      `json:"data"`
-	WrapInfo      any      `json:"wrap_info"`
-	Warnings      []string `json:"warnings"`
-	Auth          any      `json:"auth"`
-	MountType     string   `json:"mount_type"`
-}
-
 // reply is a response whose body is not yet encoded.
 type reply struct {
 	status int
@@ -64,7 +51,7 @@ func Serve(r facade.Request) facade.Response {
 	out, err := x.serve()
 	var body []byte
 	if err == nil && out.body != nil {
-		body, err = json.Marshal(out.body)
+		body, err = marshal(out.body)
 	}
 	if err != nil {
 		return errorResponse(err, x.requestID)
@@ -157,7 +144,15 @@ func (x *exchange) checkHeaders() error {
 
 // respond wraps data in Vault's envelope.
 func (x *exchange) respond(status int, data any) (reply, error) {
-	return reply{status, envelope{RequestID: x.requestID, Data: data, MountType: x.engine}}, nil
+	return x.envelop(status, `"auth":null,"data":`, data)
+}
+
+// envelop returns the body of most of Vault's responses, which ends with lastFields and the value of the last one.
+func (x *exchange) envelop(status int, lastFields string, value any) (reply, error) {
+	raw, err := marshal(value)
+	head := `{"request_id":"` + x.requestID + `","mount_type":"` + x.engine + `",` +
+		`"lease_id":"","renewable":false,"lease_duration":0,"wrap_info":null,"warnings":null,` + lastFields
+	return reply{status, encoded(slices.Concat([]byte(head), raw, []byte("}")))}, err
 }
 
 func noContent(err error) (reply, error) { return reply{status: http.StatusNoContent}, err }
