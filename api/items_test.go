@@ -42,6 +42,9 @@ func TestEveryCollectionHasAGetOfOneItem(t *testing.T) {
 		"ops.backups.repositories":      "what the target reports",
 		"ops.backups.unprotected":       "a report about VMs",
 		"ops.backups.failing_schedules": "a report about schedules",
+		"keys.list_deleted":             "the choices for an undelete",
+		"secrets.list_deleted":          "the choices for an undelete",
+		"ops.keys.restored":             "a report about keys and secrets",
 		"nics.remove":                   "a field of the VM",
 		"ops.images.artefact":           "a field of the image",
 	}

@@ -84,7 +84,8 @@ func kindWorld(t testing.TB, opts ...option) *world {
 func kindOfRoute(r api.Route) (kind.Kind, bool) {
 	for _, k := range guardedKinds() {
 		isBelow := func(collection string) bool { return strings.HasPrefix(r.Path+"/", collection+"/") }
-		if !k.Custom && isBelow(collectionOf(k, "{project}")) || k.TenantsRead && isBelow("/v1/projects/{project}/"+k.Plural) {
+		if !k.Custom && isBelow(collectionOf(k, "{project}")) || k.TenantsRead && isBelow("/v1/projects/{project}/"+k.Plural) ||
+			k.KeepsDeleted && isBelow("/v1/projects/{project}/deleted-"+k.Plural) {
 			return k, true
 		}
 	}

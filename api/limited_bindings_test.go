@@ -20,7 +20,8 @@ var limitedRouteIDs = strings.Fields(`permissions.test
 	snapshots.list snapshots.get snapshots.create snapshots.revert snapshots.delete
 	jobs.get jobs.wait jobs.explain jobs.cancel jobs.retry_undo
 	volumes.get project_volumes.update project_volumes.attach project_volumes.detach project_volumes.grow project_volumes.delete
-	subscriptions.status subscriptions.resume subscriptions.test subscriptions.secret subscriptions.rotate_secret buckets.usage`)
+	subscriptions.status subscriptions.resume subscriptions.test subscriptions.secret subscriptions.rotate_secret buckets.usage
+	keys.versions keys.encrypt keys.decrypt keys.rewrap keys.data_key keys.sign keys.verify secrets.value`)
 
 // allowsLimited reports whether a limited binding should allow the route.
 func allowsLimited(r api.Route) bool {

@@ -63,6 +63,9 @@ func (w *world) validBody(r api.Route) any {
 		"ops.clusters.adopt_volume": `{"volume":"` + orphanVolume + `","project":"demo","name":"found","zone":"local"}`,
 		"ops.system.apply_withheld": `{"all":true,"reason":"the provider was reinstalled"}`,
 	}
+	if own := w.keyVaultBody(r); own != "" {
+		return own
+	}
 	b, has := bodies[r.ID]
 	if k, isOfKind := kindOfRoute(r); isOfKind && r.Body != nil && !r.BodyOptional {
 		b, has = map[string]string{"POST": w.exampleBody(k, "fresh"), "PATCH": `{"description":"x"}`}[r.Method], true

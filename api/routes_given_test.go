@@ -27,6 +27,7 @@ func (w *world) gives(r api.Route, vm string) {
 				{ID: "dlv_1", State: "failed", CreatedAt: w.clock.Now(), Body: []byte(`{"id":"dlv_1","state":"failed","event":{}}`)}}}})
 		}
 	}
+	w.giveKeyVault(r, vm)
 	if r.ID == "ops.vms.migrate" || strings.HasPrefix(r.ID, "ops.hosts.") {
 		w.allowMigration(vm)
 	}

@@ -62,6 +62,9 @@ func (w *world) concrete(r api.Route, project, vm, job string) string {
 	if k, has := kindOfRoute(r); has {
 		values[strings.ReplaceAll(k.Name, "-", "_")] = exampleName(vm)
 	}
+	if isSigning(r) {
+		values["key"] = signingKey
+	}
 	return regexp.MustCompile(`\{[^}]+\}`).ReplaceAllStringFunc(r.Path, func(p string) string {
 		v, known := values[strings.Trim(p, "{}")]
 		if !known {

@@ -188,7 +188,8 @@ func TestNoProviderDataReachesATenant(t *testing.T) {
 	base := "/v1/projects/demo/"
 	for _, path := range []string{"vms", "vms/web", "vms/web/explain", "vms/web/history", "jobs", "jobs/" + string(a.JobID), "images", "images/debian", "flavors", "zones", "quota", "quota/verify", "audit"} {
 		r := w.do("GET", base+path, w.token, nil)
-		if r.status != 200 || strings.Contains(string(r.body), "secret") || strings.Contains(string(r.body), string(w.cluster.ID)) {
+		shown := strings.NewReplacer(`"resource":"secrets"`, "", `"resource":"secret_kib"`, "").Replace(string(r.body)) // These are quotas.
+		if r.status != 200 || strings.Contains(shown, "secret") || strings.Contains(string(r.body), string(w.cluster.ID)) {
 			t.Errorf("%s answered %d: %s", path, r.status, r.body)
 		}
 	}

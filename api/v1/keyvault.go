@@ -32,7 +32,7 @@ type Plaintext struct {
 
 // GenerateDataKey is the request for a random key with which a client encrypts data of any size by itself.
 type GenerateDataKey struct {
-	Bits             int    `json:"bits,omitempty" enum:"128,256,512" doc:"Defaults to 256"`
+	Bits             int    `json:"bits,omitempty" doc:"128, 256 or 512. Defaults to 256"`
 	AssociatedData   string `json:"associated_data,omitempty" doc:"Data in base64 that a decryption of the data key must repeat"`
 	WithoutPlaintext bool   `json:"without_plaintext,omitempty" doc:"Respond with the ciphertext only"`
 }

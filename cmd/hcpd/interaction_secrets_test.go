@@ -36,7 +36,7 @@ func checkSecrets(p *project, v variant) {
 		return files[f.Name] + value
 	}
 	for _, f := range v.Fields {
-		if f.Secret && !f.ReadOnly && (f.Required || !f.Once) {
+		if f.Secret && !f.ReadOnly && (f.Required || !f.Once) && f.Base64Of == "" {
 			body[f.Name] = choose(f)
 		}
 	}

@@ -107,7 +107,7 @@ var vendors = map[string][]string{
 	"modernc.org/":                       {"persistence"},
 	"github.com/jackc/":                  {"persistence", "tests/load", "tests/services", "internal/services/databases/guest"},
 	"github.com/pressly/goose":           {"persistence"},
-	"github.com/tink-crypto/":            {"persistence", etcdSnapshots},
+	"github.com/tink-crypto/":            {"persistence", etcdSnapshots, "internal/services/keyvault"},
 	"github.com/spf13/":                  clientSide,
 	"github.com/charmbracelet/":          {"cli/tui"},
 	"charm.land/":                        {"cli/tui"},

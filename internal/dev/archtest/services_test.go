@@ -28,6 +28,18 @@ var homonyms = map[string][]string{
 	"domain/hcp/freeze.go":         {"queue"},    // why a job waits
 	"internal/rest/serve.go":       {"route"},    // a field of a log line
 	"persistence/postgres/open.go": {"database"}, // a field of a log line
+
+	// Access keys, idempotency keys and HCP's own keys, and what the store seals.
+	"api/internal/access/accounts.go":  {"key"},
+	"api/internal/system/keyring.go":   {"key"},
+	"cli/internal/cluster/provider.go": {"key"},
+	"domain/hcp/access.go":             {"key"},
+	"internal/engine/kind/field.go":    {"secret"},
+	"persistence/seal.go":              {"secret"},
+	"persistence/secrets/move.go":      {"key"},
+	"persistence/sqlstore/infra.go":    {"secret"},
+	"persistence/sqlstore/keys.go":     {"key"},
+	"persistence/sqlstore/locks.go":    {"key", "secret"},
 }
 
 // routeID captures the collection in an ID such as ops.buckets.adopt.

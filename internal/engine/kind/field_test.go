@@ -1,6 +1,7 @@
 package kind
 
 import (
+	"context"
 	"fmt"
 	"reflect"
 	"strings"
@@ -29,11 +30,28 @@ func TestATagWithoutEffectIsAnError(t *testing.T) {
 		{inSpec, flag, `kind:"protects"`, "deletion_protection"},
 		{inSpec, reflect.TypeFor[[]nested](), "", "unknown in an object"},
 		{inStatus, text, `ref:"vm"`, "unknown in a status"},
-		{inArgs, text, `kind:"secret"`, "unknown in the arguments"}, // A job stores them in plain text.
+		{inArgs, text, `kind:"once"`, "unknown in the arguments"},
+		{inSpec, text, `kind:"write_only"`, "can be write-only"},
 	} {
 		field := reflect.StructField{Name: "F", Type: c.t, Tag: reflect.StructTag(`json:"f,omitempty" doc:"a \"b\"" ` + c.tag)}
 		if _, err := describeField(field, c.in); !strings.Contains(fmt.Sprint(err), c.want) {
 			t.Errorf("%s in %s: got %v, want an error with %q", c.tag, c.in.name, err, c.want)
 		}
 	}
+}
+
+// A job stores its arguments in plain text.
+func TestAVerbWithStepsTakesNoSecret(t *testing.T) {
+	type args struct {
+		Password string `json:"password" kind:"secret" doc:"d"`
+	}
+	d := thing()
+	d.Create = []Step[spec, status]{{Name: "do", Do: func(context.Context, *Object[spec, status]) error { return nil }}}
+	d.Verbs = []Verb[spec, status]{{Name: "unlock", Args: args{}, Steps: d.Create}}
+	defer func() {
+		if cause := fmt.Sprint(recover()); !strings.Contains(cause, "secret argument") {
+			t.Errorf("the definition is not refused for its secret: %s", cause)
+		}
+	}()
+	Define(d)
 }

@@ -52,7 +52,7 @@ func (k Collection) Bodies() kindBodies {
 		// Of two tags with the same key, the first counts.
 		create = append(create, structField(name, f.Type, `nullable:"false" %s`, f.Tag))
 		reset := `reset:"null"`
-		if field.Required {
+		if field.Required || field.WriteOnly {
 			reset = ""
 		}
 		update = append(update, structField(name, pointerTo(f.Type),
