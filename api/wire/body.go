@@ -7,6 +7,8 @@ import (
 	"strings"
 	"unicode/utf8"
 
+	jsonv2 "github.com/go-json-experiment/json"
+
 	"github.com/lotuscloud/hcp/domain/hcp"
 	"github.com/lotuscloud/hcp/internal/text/fastjson"
 )
@@ -21,7 +23,10 @@ func Parse(raw []byte, deepest int) (body any, err error) {
 	if bytes.Count(raw, []byte("{"))+bytes.Count(raw, []byte("[")) > deepest && nesting(raw) > deepest {
 		return nil, hcp.Errorf(hcp.CodeInvalidRequest, "too_deep", "the body is nested deeper than %d levels", deepest)
 	}
-	if err := unmarshal(raw, &body); err != nil {
+	if jsonv2.Unmarshal(raw, &body) == nil { // It is faster and stricter, so what it refuses gets a second look.
+		return body, nil
+	}
+	if err := json.Unmarshal(raw, &body); err != nil {
 		e := hcp.Errorf(hcp.CodeInvalidRequest, "bad_json", "the body is not valid JSON")
 		if syntax, ok := errors.AsType[*json.SyntaxError](err); ok {
 			e = e.WithDetail("offset", syntax.Offset)
@@ -29,14 +34,6 @@ func Parse(raw []byte, deepest int) (body any, err error) {
 		return nil, e
 	}
 	return body, nil
-}
-
-// unmarshal is the faster json.Unmarshal. Invalid input is decoded again, for the errors that say where it is wrong.
-func unmarshal(raw []byte, v any) error {
-	if fastjson.Unmarshal(raw, v) == nil {
-		return nil
-	}
-	return json.Unmarshal(raw, v)
 }
 
 // nesting is how deep arrays and objects stand in each other, without reading them.
@@ -66,7 +63,10 @@ func Decode(raw []byte, v any) error {
 	if len(raw) == 0 {
 		return nil
 	}
-	if err := unmarshal(raw, v); err != nil {
+	if fastjson.Unmarshal(raw, v) == nil { // Only encoding/json says which field is wrong.
+		return nil
+	}
+	if err := json.Unmarshal(raw, v); err != nil {
 		e := hcp.Errorf(hcp.CodeInvalidRequest, "invalid_body", "the body does not match the schema of this request")
 		if t, ok := errors.AsType[*json.UnmarshalTypeError](err); ok {
 			e.Fields = []hcp.FieldError{{Pointer: "/" + strings.ReplaceAll(t.Field, ".", "/"), Reason: "wrong_type", Detail: "the value has the wrong type for this field"}}

@@ -123,6 +123,7 @@ func (f *facadeServer) handle(ctx *fasthttp.RequestCtx) {
 func (f *facadeServer) call(client, ctx *fasthttp.RequestCtx, c facade.Call) facade.Response {
 	resetContext(ctx)
 	ctx.Init2(client.Conn(), f.quiet, false)
+	ctx.SetUserValue(fromFacade{}, true)
 	h := &ctx.Request.Header
 	h.SetMethod(c.Method)
 	h.SetRequestURI(c.URI)
@@ -145,6 +146,12 @@ func (f *facadeServer) call(client, ctx *fasthttp.RequestCtx, c facade.Call) fac
 		RetryAfter: string(ctx.Response.Header.Peek(fiber.HeaderRetryAfter)),
 	}
 }
+
+// fromFacade is the key of a user value that marks such a request.
+type fromFacade struct{}
+
+// isFromFacade reports whether nobody reads the headers of the response, except those in facade.Response.
+func (c *Call) isFromFacade() bool { return c.HTTP.Context().UserValue(fromFacade{}) != nil }
 
 func resetContext(ctx *fasthttp.RequestCtx) {
 	ctx.Request.Reset()

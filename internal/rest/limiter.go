@@ -64,6 +64,9 @@ func (l *buckets) take(c *Call, key, refusal string) error {
 	now := l.now()
 	b := l.bucket(key, now)
 	allowed := b.AllowN(now, 1)
+	if allowed && c.isFromFacade() {
+		return nil
+	}
 	left := math.Max(0, math.Floor(b.TokensAt(now)))
 	full := int(math.Ceil((float64(l.burst) - left) / l.rate))
 	c.addHeader("RateLimit-Policy", l.policy)

@@ -19,6 +19,9 @@ const defaultRetryAfter = time.Second
 func (c *Call) headers() {
 	h := &c.HTTP.Response().Header
 	h.Set("Request-Id", string(c.RequestID))
+	if c.isFromFacade() {
+		return
+	}
 	h.Set("Trace-Id", c.TraceID)
 	h.Set("X-Content-Type-Options", "nosniff")
 	h.Set("X-Frame-Options", "DENY")

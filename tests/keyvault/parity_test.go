@@ -96,6 +96,7 @@ func transitSteps() []step {
 		{"PUT transit/encrypt/k", `{"plaintext":"YQ==","associated_data":"Yg==","context":"","key_version":0}`, 200, `"key_version":1`},
 		{"PUT transit/decrypt/k", `{"ciphertext":"$ciphertext"}`, 400, ""},
 		{"PUT transit/decrypt/k", `{"ciphertext":"$ciphertext","associated_data":"Yg=="}`, 200, `"plaintext":"YQ=="`},
+		{"PUT transit/encrypt/k", "{ \"plaintext\" :\t\"YQ\\u003d=\" ,\n\"context\": null }\n", 200, `"key_version":1`},
 		{"PUT transit/encrypt/k", `{"batch_input":[]}`, 400, ""},
 		{"PUT transit/encrypt/k", `{"batch_input":[{"plaintext":"YQ==","reference":"r"},{"plaintext":"*"}]}`, 400, `"reference":"r"},{"error":"`},
 		{"PUT transit/keys/k/rotate", "", 200, `"latest_version":2`},

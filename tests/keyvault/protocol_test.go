@@ -71,6 +71,8 @@ func (l listener) testRefusals(t *testing.T) {
 		step{"GET transit/export/encryption-key/app", "", 404, "unsupported path"},
 		step{"PUT kv/config", `{"cas_required":true}`, 405, "unsupported operation"},
 		step{"PUT kv/data/a", `{"data":"` + marker, 400, "must be a JSON object"},
+		step{"PUT kv/data/a", `{"data":{}} {}`, 400, "must be a JSON object"},
+		step{"PUT kv/data/a", `[]`, 400, "must be a JSON object"},
 		step{"PUT kv/data/a:b", `{"data":{}}`, 400, "colon"},
 		step{"PUT kv/data/a//b", `{"data":{}}`, 400, "empty segment"},
 		step{"PUT kv/data/app/db", `{"data":{},"options":{"cas":""}}`, 400, "cas must be a whole number"},

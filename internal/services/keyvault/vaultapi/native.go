@@ -15,7 +15,8 @@ const (
 	mergePatchType = "application/merge-patch+json"
 )
 
-// call sends a request to the API with the client's token. in and out may be nil.
+// call sends a request to the API with the client's token. in and out may be nil. An out of the type params is valid
+// only until the next call.
 func (x *exchange) call(c facade.Call, in, out any) (err error) {
 	c.Token = x.token
 	if in != nil {
@@ -30,6 +31,9 @@ func (x *exchange) call(c facade.Call, in, out any) (err error) {
 	case res.Status >= http.StatusBadRequest:
 		return refusalOf(res)
 	case out == nil:
+		return nil
+	}
+	if members, is := out.(params); is && members.split(res.Body) {
 		return nil
 	}
 	return fastjson.Unmarshal(res.Body, out)

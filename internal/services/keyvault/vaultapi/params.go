@@ -3,6 +3,8 @@ package vaultapi
 import (
 	"bytes"
 	"encoding/json"
+	"errors"
+	"io"
 	"maps"
 	"net/url"
 	"slices"
@@ -10,7 +12,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/lotuscloud/hcp/internal/text/fastjson"
+	"github.com/go-json-experiment/json/jsontext"
 )
 
 // params are the parameters that have not been read yet. As in Vault, a number or a boolean may be a string, which is how the
@@ -26,10 +28,34 @@ func readParams(rawQuery string, body []byte) (params, error) {
 	for name := range query {
 		p[name], _ = json.Marshal(query.Get(name)) // Strings always encode.
 	}
-	if len(bytes.TrimSpace(body)) > 0 && fastjson.Unmarshal(body, &p) != nil {
+	if len(bytes.TrimSpace(body)) > 0 && !p.split(body) {
 		return nil, invalid("failed to parse JSON input: the body must be a JSON object")
 	}
 	return p, nil
+}
+
+// split adds the members of a JSON object without copying their values. It reports whether raw is one valid object.
+func (p params) split(raw []byte) bool {
+	d := jsontext.NewDecoder(bytes.NewBuffer(raw), jsontext.AllowDuplicateNames(true))
+	if first, err := d.ReadToken(); err != nil || first.Kind() != '{' {
+		return false
+	}
+	for {
+		token, err := d.ReadToken()
+		if err != nil {
+			return false
+		} else if token.Kind() == '}' {
+			_, err = d.ReadToken()
+			return errors.Is(err, io.EOF)
+		}
+		name := token.String()
+		value, err := d.ReadValue()
+		if err != nil {
+			return false
+		}
+		end := int(d.InputOffset())
+		p[name] = raw[end-len(value) : end : end]
+	}
 }
 
 // take removes a parameter. It returns nil for one that is absent or null.

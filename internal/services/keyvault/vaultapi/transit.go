@@ -3,6 +3,7 @@ package vaultapi
 import (
 	"encoding/json"
 	"net/http"
+	"slices"
 	"strings"
 
 	"github.com/lotuscloud/hcp/domain/hcp"
@@ -67,8 +68,9 @@ func (u keyUse) takeInput(p params) params {
 }
 
 // useKey returns the API's result with Vault's names. Vault tells the key's version only for what it has produced.
-func (x *exchange) useKey(uri string, in any) (out params, _ error) {
-	if err := x.post(uri, in, &out); err != nil {
+func (x *exchange) useKey(uri string, in any) (params, error) {
+	out := params{}
+	if err := x.post(uri, in, out); err != nil {
 		return nil, err
 	}
 	if version := out.take("version"); out["ciphertext"] != nil || out["signature"] != nil {
@@ -111,7 +113,7 @@ func (x *exchange) useInBatch(use keyUse, uri string, batch json.RawMessage) (re
 			return reply{}, err
 		}
 		for name, value := range out {
-			results[i][name] = value
+			results[i][name] = slices.Clone(value)
 		}
 	}
 	return x.respond(status, object{"batch_results": results})
