@@ -5,6 +5,8 @@
 #   BASE     a commit, or the path of an hcpd, for the section compare; default: the release before
 #   SAVE=1   takes the costs of a call as those that later runs and tests compare with
 . "$(dirname "$0")/runner.sh"
+# shellcheck source=deploy/ci/vault-tools.sh
+. deploy/ci/vault-tools.sh
 need_go
 scratch=$(mktemp -d)
 trap 'rm -rf "$scratch"' EXIT
@@ -31,5 +33,6 @@ fi
 [[ ! " $HCP_BENCH " =~ \ (all|terraform)\  ]] || install_tofu
 [[ ! " $HCP_BENCH " =~ \ (all|web)\  ]] || install_playwright
 [[ ! " $HCP_BENCH " =~ \ (all|databases|kubernetes|edge)\  ]] || install_test_packages
+[[ ! " $HCP_BENCH " =~ \ (all|keyvault)\  ]] || install_vault
 go test -count 1 -timeout 2h -v -run '^TestBench$' ./tests/load | { grep --line-buffered -vE '^ *(=== |--- |PASS|ok\s)' || true; }
 [ "$HCP_BENCH" = compare ] || say "updated docs/performance.md"

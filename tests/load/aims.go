@@ -56,6 +56,7 @@ const (
 	aimDatabaseFailover = "time until a database's endpoint takes writes again, relative to Patroni's failover"
 	aimAgentMemory      = "peak resident memory of hcp-agent"
 	aimEdgeCPU          = "CPU per request of an HTTP load balancer, relative to HAProxy configured by hand"
+	aimEncryptCPU       = "CPU per encryption of 1 KiB in Vault's protocol, relative to Vault's development server"
 
 	aimCreateSQLite   = "CPU time per create on SQLite, relative to 99396fb"
 	aimStopSQLite     = "CPU time per stop on SQLite, relative to 99396fb"
@@ -91,7 +92,7 @@ func aims() []aim {
 		{aimNodes, 1.3, false, "x"}, {aimLibvirt, 1.2, false, "x"},
 		{aimConsoleBytes, 350, false, "kB"}, {aimConsoleList, 1.5, false, "x"},
 		{aimDatabaseRate, 0.95, true, "x"}, {aimDatabaseFailover, 1.1, false, "x"}, {aimAgentMemory, 30, false, "MiB"},
-		{aimClusterStart, 1.2, false, "x"}, {aimEdgeCPU, 1.1, false, "x"},
+		{aimClusterStart, 1.2, false, "x"}, {aimEdgeCPU, 1.1, false, "x"}, {aimEncryptCPU, 0.5, false, "x"},
 	}
 }
 
