@@ -99,7 +99,7 @@ func transitSteps() []step {
 		{"PUT transit/encrypt/k", "{ \"plaintext\" :\t\"YQ\\u003d=\" ,\n\"context\": null }\n", 200, `"key_version":1`},
 		{"PUT transit/encrypt/k", `{"batch_input":[]}`, 400, ""},
 		{"PUT transit/encrypt/k", `{"batch_input":[{"plaintext":"YQ==","reference":"r"},{"plaintext":"*"}]}`, 400, `"reference":"r"},{"error":"`},
-		{"PUT transit/keys/k/rotate", "", 200, `"latest_version":2`},
+		{"PUT transit/keys/k/rotate", "null", 200, `"latest_version":2`},
 		{"PUT transit/keys/k", "", 200, `"latest_version":2`},
 		{"PUT transit/rewrap/k", `{"ciphertext":"$ciphertext"}`, 200, `"ciphertext":"vault:v2:.*"key_version":2`},
 		{"PUT transit/rewrap/k", `{"batch_input":[{"ciphertext":"$ciphertext"},{"ciphertext":"x"}]}`, 200, `"key_version":2.*"error":"`},

@@ -28,7 +28,8 @@ func readParams(rawQuery string, body []byte) (params, error) {
 	for name := range query {
 		p[name], _ = json.Marshal(query.Get(name)) // Strings always encode.
 	}
-	if len(bytes.TrimSpace(body)) > 0 && !p.split(body) {
+	body = bytes.TrimSpace(body)
+	if len(body) > 0 && string(body) != "null" && !p.split(body) { // vault write -f sends null.
 		return nil, invalid("failed to parse JSON input: the body must be a JSON object")
 	}
 	return p, nil
