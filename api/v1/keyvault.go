@@ -99,5 +99,5 @@ type RestoredItem struct {
 	State            string        `json:"state" enum:"enabled,disabled,deleted" doc:"One that is not deleted may have been revived"`
 	Version          int           `json:"version" doc:"The latest version in the backup"`
 	VersionCreatedAt time.Time     `json:"version_created_at,omitzero"`
-	RotationWasDue   bool          `json:"rotation_was_due,omitempty" doc:"The key's schedule has probably added a version, which is lost"`
+	RotationWasDue   bool          `json:"rotation_was_due,omitempty" doc:"The key's schedule has probably added a version that the backup lacks"`
 }

@@ -20,11 +20,6 @@ const (
 	ActionVerify  = "key.verify"
 )
 
-// MaxKeyVersions lasts for 27 years of daily rotation.
-const MaxKeyVersions = 10_000
-
-const verbRotate = "rotate"
-
 // KeySpec is what users set.
 type KeySpec struct {
 	Type               string `json:"type,omitempty" kind:"immutable,column,default=aes256-gcm96" enum:"aes256-gcm96,ed25519,ecdsa-p256" doc:"The algorithm. The first encrypts, and the others sign. Defaults to aes256-gcm96"`
@@ -92,51 +87,6 @@ func KeyKind() kind.Kind {
 			},
 		},
 	})
-}
-
-func prepareKey(ctx context.Context, k *Key, env kind.Env) error {
-	if k.Stored == nil {
-		return rotate(ctx, k, env)
-	}
-	scheduleRotation(k)
-	return nil
-}
-
-// rotate appends a version. The commit is refused if the key has changed since it was read, so no version is overwritten.
-func rotate(ctx context.Context, k *Key, env kind.Env) (err error) {
-	var versions []keyVersion
-	if k.Status.LatestVersion >= MaxKeyVersions {
-		return hcp.Errorf(hcp.CodeConflict, "too_many_versions", "the key has %d versions, which is the limit", MaxKeyVersions).
-			WithHint("create a new key, and keep this one for what it has encrypted")
-	} else if k.Status.LatestVersion > 0 {
-		if versions, err = readVersions(ctx, env.Store, env.Sealer, *k); err != nil {
-			return err
-		}
-	}
-	added, err := newKeyVersion(k.Spec.Type, env.Now)
-	if err != nil {
-		return err
-	}
-	versions = append(versions, added)
-	k.Status.LatestVersion, k.Status.RotatedAt, k.Status.Private.LatestID = len(versions), stamp(env.Now), added.ID
-	scheduleRotation(k)
-	return keepVersions(env, versions)
-}
-
-func scheduleRotation(k *Key) {
-	k.Status.NextRotationAt = ""
-	if k.Spec.RotationDays > 0 {
-		k.Status.NextRotationAt = stamp(k.Spec.rotationAfter(instant(k.Status.RotatedAt)))
-	}
-}
-
-func (s KeySpec) rotationAfter(last time.Time) time.Time {
-	return last.Add(time.Duration(s.RotationDays) * day)
-}
-
-// isRotationDue reports whether the schedule wanted a new version by that time.
-func isRotationDue(k Key, at time.Time) bool {
-	return k.Spec.RotationDays > 0 && !k.Status.Disabled && !instant(k.Status.NextRotationAt).After(at)
 }
 
 func setDisabled(isDisabled bool) func(context.Context, *Key, kind.Env) error {

@@ -196,3 +196,54 @@ func TestARestoreHoldsThePurgeUntilItIsReviewed(t *testing.T) {
 	w.upkeepIn(108 * day)
 	w.expectSealed(id)
 }
+
+// backUp returns a function that puts a key's row and its sealed versions back as they are now.
+func (w *world) backUp(id string) (restore func()) {
+	ctx := w.t.Context()
+	old, err := w.Store.LoadResource(ctx, id)
+	w.must(err)
+	versions := persistence.SecretChange{Name: old.Resource.SecretName("versions")}
+	versions.Sealed, err = w.Store.Secret(ctx, versions.Name)
+	w.must(err)
+	return func() {
+		now, err := w.Store.LoadResource(ctx, id)
+		w.must(err)
+		w.must(w.Store.Commit(ctx, persistence.Commit{Actor: persistence.ActorRef{Kind: persistence.ActorResource, ID: id},
+			Epoch: now.Epoch, Seq: now.Seq, Resource: &old.Resource, Secrets: []persistence.SecretChange{versions}}))
+		w.keys = keyvault.NewKeyring(w.Store, w.Sealer())
+	}
+}
+
+func TestARestoreLosesNoScheduledVersion(t *testing.T) {
+	w := newWorld(t)
+	id := w.run("", "key create", body{"name": "k"})
+	w.run("", "key update k", body{"rotation_days": 15})
+	restore := w.backUp(id)
+	var ciphertexts []string
+	for range 3 {
+		w.upkeepIn(16 * day)
+		ciphertexts = append(ciphertexts, w.encrypt("k", "text"))
+	}
+	restore()
+	for range 3 {
+		w.expectPlaintext("k", ciphertexts[0], "text")
+		w.expectPlaintext("k", ciphertexts[1], "text")
+		_, err := w.decrypt("k", ciphertexts[2]) // It is from 45 days after the backup.
+		w.expectReason("wrong_key", err)
+		w.upkeepIn(16 * day)
+	}
+}
+
+func TestAStolenBackupLacksTheVersionOfARequestedRotation(t *testing.T) {
+	w := newWorld(t)
+	restore := w.backUp(w.run("", "key create", body{"name": "k", "rotation_days": 1}))
+	w.run("", "key rotate k", nil)
+	requested := w.encrypt("k", "text")
+	w.upkeepIn(2 * day)
+	scheduled := w.encrypt("k", "text")
+	restore()
+	for _, ciphertext := range []string{requested, scheduled} {
+		_, err := w.decrypt("k", ciphertext)
+		w.expectReason("wrong_key", err)
+	}
+}

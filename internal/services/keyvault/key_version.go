@@ -40,23 +40,23 @@ func templateOf(keyType string) *tink_go_proto.KeyTemplate {
 // keyVersion is a Tink keyset with one key. All versions of a key are one sealed secret, so its row stays small.
 type keyVersion struct {
 	ID        uint32    `json:"id"`
-	CreatedAt time.Time `json:"created_at"`
+	CreatedAt time.Time `json:"created_at,omitzero"` // It is zero in a spare.
 	Keyset    []byte    `json:"keyset"`
 }
 
 const versionsSecret = "versions"
 
-func newKeyVersion(keyType string, now time.Time) (keyVersion, error) {
+func newKeyVersion(keyType string) (keyVersion, error) {
 	handle, err := keyset.NewHandle(templateOf(keyType))
 	if err != nil {
 		return keyVersion{}, err
 	}
 	var encoded bytes.Buffer
 	err = insecurecleartextkeyset.Write(handle, keyset.NewBinaryWriter(&encoded))
-	return keyVersion{ID: handle.KeysetInfo().GetPrimaryKeyId(), CreatedAt: now.UTC(), Keyset: encoded.Bytes()}, err
+	return keyVersion{ID: handle.KeysetInfo().GetPrimaryKeyId(), Keyset: encoded.Bytes()}, err
 }
 
-// readVersions returns the versions of a key, oldest first. They can be more than the row says, if it has been rotated since.
+// readVersions returns the versions of a key, oldest first, followed by its spares.
 func readVersions(ctx context.Context, store persistence.Store, sealer persistence.Sealer, k Key) (versions []keyVersion, _ error) {
 	plain, err := kind.Unseal(ctx, store, sealer, k.Meta, versionsSecret)
 	if err == nil {

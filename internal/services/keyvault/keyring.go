@@ -42,17 +42,17 @@ func NewKeyring(store persistence.Store, sealer persistence.Sealer) *Keyring {
 	return &Keyring{store: store, sealer: sealer, cached: map[string][]openVersion{}}
 }
 
-// versions returns exactly the versions that the key's row counts.
+// versions returns at least the versions that the key's row counts. Spares and newer versions can follow them.
 func (r *Keyring) versions(ctx context.Context, k Key) ([]openVersion, error) {
 	n := k.Status.LatestVersion
 	covers := func(versions []openVersion) bool {
-		return len(versions) >= n && versions[n-1].ID == k.Status.Private.LatestID
+		return len(versions) >= n && versions[n-1].ID == k.Status.Private.LatestID && !versions[n-1].CreatedAt.IsZero()
 	}
 	r.mu.Lock()
 	versions := r.cached[k.ID]
 	r.mu.Unlock()
 	if covers(versions) {
-		return versions[:n], nil
+		return versions, nil
 	}
 	stored, err := readVersions(ctx, r.store, r.sealer, k)
 	if err != nil {
@@ -66,7 +66,7 @@ func (r *Keyring) versions(ctx context.Context, k Key) ([]openVersion, error) {
 		return nil, hcp.Errorf(hcp.CodeInternal, "key_damaged", "the stored versions of the key do not match its record")
 	}
 	r.remember(k.ID, versions)
-	return versions[:n], nil
+	return versions, nil
 }
 
 func (r *Keyring) remember(id string, versions []openVersion) {
@@ -90,8 +90,8 @@ func (v keyVersion) newAEAD() (tink.AEAD, error) {
 // Versions describes the versions of a key, oldest first.
 func (r *Keyring) Versions(ctx context.Context, k Key) ([]v1.KeyVersion, error) {
 	versions, err := r.versions(ctx, k)
-	all := make([]v1.KeyVersion, len(versions))
-	for i := 0; err == nil && i < len(versions); i++ {
+	all := make([]v1.KeyVersion, k.Status.LatestVersion)
+	for i := 0; err == nil && i < len(all); i++ {
 		all[i] = v1.KeyVersion{Version: versions[i].number, CreatedAt: versions[i].CreatedAt}
 		if k.Spec.Type != typeAES {
 			all[i].PublicKey, err = versions[i].publicKey()
@@ -109,12 +109,12 @@ func (r *Keyring) version(ctx context.Context, k Key, p purpose, number int) (op
 	if err := checkUsable(k, p); err != nil {
 		return openVersion{}, err
 	}
-	if number > k.Status.LatestVersion {
-		return openVersion{}, wrongKey("it needs version %d, and the latest version of the key %s is %d", number, k.Name, k.Status.LatestVersion)
-	}
 	versions, err := r.versions(ctx, k)
 	if err != nil {
 		return openVersion{}, err
+	}
+	if number > len(versions) {
+		return openVersion{}, wrongKey("it needs version %d, and the latest version of the key %s is %d", number, k.Name, k.Status.LatestVersion)
 	}
 	return versions[number-1], nil
 }

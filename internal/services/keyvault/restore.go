@@ -139,12 +139,15 @@ func (r Restore) Describe(ctx context.Context, keys *Keyring, d Doubted) (v1.Res
 		return item, err
 	}
 	versions, err := keys.versions(ctx, k)
-	for _, v := range versions {
+	if err != nil {
+		return item, err
+	}
+	for _, v := range versions[:k.Status.LatestVersion] {
 		note(v.number, v.CreatedAt)
 	}
 	if k.Status.Disabled && !d.IsDeleted {
 		item.State = "disabled"
 	}
-	item.RotationWasDue = k.Spec.RotationDays > 0 && k.Spec.rotationAfter(item.VersionCreatedAt).Before(r.At)
-	return item, err
+	item.RotationWasDue = k.Spec.dueSince(item.VersionCreatedAt, r.At) > k.Spec.spares()
+	return item, nil
 }

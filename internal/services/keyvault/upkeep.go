@@ -43,7 +43,15 @@ func (u Upkeep) rotate(ctx context.Context) error {
 	keys, err := listKeys(ctx, u.Store, func(k Key) bool { return isRotationDue(k, u.Clock.Now()) })
 	for _, k := range keys {
 		call := hcp.Call{Actor: journal.System, Action: KindKey + "." + verbRotate, Reason: "scheduled"}
-		request := resource.Request{Call: call, Project: k.Project, Kind: KindKey, Verb: verbRotate, Target: k.ID, IfGeneration: k.Generation}
+		request := resource.Request{
+			Call:         call,
+			Origin:       onSchedule{},
+			Project:      k.Project,
+			Kind:         KindKey,
+			Verb:         verbRotate,
+			Target:       k.ID,
+			IfGeneration: k.Generation,
+		}
 		// OverdueKeys reports a key that a freeze or a policy keeps refusing.
 		if _, failure := u.Submitter.Submit(ctx, request); failure != nil && hcp.AsError(failure).Code.Entry().Status >= 500 {
 			err = errors.Join(err, fmt.Errorf("rotate %s: %w", k.ID, failure))
