@@ -327,6 +327,7 @@ const (
 	CapCloneVolumes             = hcp.CapCloneVolumes
 	CapConsole                  = hcp.CapConsole
 	CapCopyAttachedVolumes      = hcp.CapCopyAttachedVolumes
+	CapEncryptedVolumes         = hcp.CapEncryptedVolumes
 	CapCopyVolumes              = hcp.CapCopyVolumes
 	CapDiskExport               = hcp.CapDiskExport
 	CapDiskImport               = hcp.CapDiskImport

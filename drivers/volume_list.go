@@ -28,4 +28,6 @@ type ListedVolume struct {
 	// AttachedTo is the provider ID of a VM that has it attached, running or not, and Marker is that VM's marker.
 	AttachedTo string
 	Marker     hcp.VMID
+	// Key is the ID of the key of an encrypted volume.
+	Key string
 }

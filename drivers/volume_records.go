@@ -24,6 +24,8 @@ type VolumeRecord struct {
 	Home hcp.VMID
 	// Leftover is a storage whose file with this name is not the volume. See IsElsewhere.
 	Leftover string
+	// Key is the ID of the key of an encrypted volume. See WithKeyring.
+	Key string
 }
 
 type volumeRecordsKey struct{}
@@ -53,7 +55,7 @@ func VolumeRecords(ctx context.Context) (records []VolumeRecord, ok bool) {
 func WithVolumesOf(ctx context.Context, vm hcp.VM) context.Context {
 	records := make([]VolumeRecord, len(vm.Volumes))
 	for i, v := range vm.Volumes {
-		records[i] = VolumeRecord{Name: string(v.ID), Storage: v.Storage, Home: v.StoredUnder(), Leftover: v.Leftover}
+		records[i] = VolumeRecord{Name: string(v.ID), Storage: v.Storage, Home: v.StoredUnder(), Leftover: v.Leftover, Key: v.Key}
 	}
 	return WithVolumeRecords(WithCopy(ctx, Copy{ID: vm.CopyID, Pool: vm.Pool}), records)
 }

@@ -54,4 +54,6 @@ type Volume struct {
 	// HasOverlay says that the latest data is in a file that somebody else put on top of the volume, and that the volume
 	// would lack it if it were attached to another VM.
 	HasOverlay bool
+	// Key is the ID of the key of an encrypted volume. It may be empty if the volume has a VolumeRecord.
+	Key string
 }

@@ -38,6 +38,7 @@ type CreateIndependentVolume struct {
 	FromSnapshot string            `json:"from_snapshot,omitempty" minLength:"1" doc:"Copy this volume snapshot"`
 	FromBackup   string            `json:"from_backup,omitempty" minLength:"1" doc:"Restore this backup"`
 	BackupDisk   string            `json:"backup_disk,omitempty" minLength:"1" doc:"Which disk of the backup, if it has several. A VM's boot disk is named boot"`
+	Key          string            `json:"key,omitempty" minLength:"1" doc:"Encrypt the volume with this key. A copy has the key of its source"`
 	Description  string            `json:"description,omitempty" maxLength:"1024"`
 	Labels       map[string]string `json:"labels,omitempty" doc:"Up to 64 labels"`
 

@@ -67,6 +67,8 @@ type BackupDisk struct {
 	Name    string   `json:"name"`             // unique in the backup
 	SizeGiB int      `json:"size_gib"`
 	Class   string   `json:"class,omitempty"` // the name of the volume's storage class
+	// Key is the ID of the key of an encrypted volume, which is stored as it is, with its header.
+	Key string `json:"key,omitempty"`
 	// Snapshot identifies the disk in the repository, once it is stored whole.
 	Snapshot   string `json:"snapshot,omitempty"`
 	AddedBytes int64  `json:"added_bytes,omitempty"`
@@ -99,7 +101,7 @@ func (v VM) BackupDisks() []BackupDisk {
 		if slices.ContainsFunc(disks, func(d BackupDisk) bool { return d.Name == volume.Name }) {
 			name = append(name[:min(len(name), 50)], []rune("-"+volume.ID[len(volume.ID)-8:])...)
 		}
-		disks = append(disks, BackupDisk{Volume: volume.ID, Name: string(name), SizeGiB: volume.SizeGiB, Class: volume.Class})
+		disks = append(disks, BackupDisk{Volume: volume.ID, Name: string(name), SizeGiB: volume.SizeGiB, Class: volume.Class, Key: volume.Key})
 	}
 	return disks
 }

@@ -45,6 +45,7 @@ const (
 	CapCopyVolumes         Capability = "copy_volumes"          // snapshots and clones a detached volume
 	CapCopyAttachedVolumes Capability = "copy_attached_volumes" // also one that is in use, on some of its storage
 	CapRevertSparesVolumes Capability = "revert_spares_volumes" // leaves detached volumes alone in a revert without memory
+	CapEncryptedVolumes    Capability = "encrypted_volumes"     // encrypts a volume with a project's key
 
 	CapLiveExport     Capability = "live_export"     // reads the disks of a running VM
 	CapVolumeTransfer Capability = "volume_transfer" // reads and writes a detached volume
@@ -105,6 +106,7 @@ var inTenantsWords = map[Capability]string{
 	CapCopyVolumes:         "volumes have no snapshots or clones",
 	CapCopyAttachedVolumes: "a volume must be detached for a snapshot or a clone",
 	CapRevertSparesVolumes: "a VM cannot be reverted without the volumes that were detached after the snapshot",
+	CapEncryptedVolumes:    "volumes cannot be encrypted with a key",
 
 	CapLiveExport:     "a VM must be stopped for a backup",
 	CapVolumeTransfer: "detached volumes cannot be backed up or restored",

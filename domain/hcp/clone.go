@@ -32,6 +32,12 @@ func (k Known) CheckCloneSource() error {
 	case power != PowerStopped:
 		return Errorf(CodeConflict, "not_stopped", "only a stopped VM can be cloned, and this one is %s", power).WithHint("stop the VM first")
 	}
+	for _, one := range vm.ClonedVolumes() {
+		if one.Key != "" {
+			return Errorf(CodeFeatureNotSupported, "encrypted_volume", "the VM cannot be cloned with its encrypted volume %s", one.Name).
+				WithHint("detach the volume first, or back up the VM and restore it as a new VM")
+		}
+	}
 	if err := vm.CheckRestoreComplete(); err != nil {
 		return err
 	}

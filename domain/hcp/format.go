@@ -89,6 +89,10 @@ const FormatProjectAccess Format = "project-access"
 // FormatServiceNetworks allows Network.ServicesOnly. Earlier releases would let tenants use such a network.
 const FormatServiceNetworks Format = "service-networks"
 
+// FormatEncryptedVolumes allows volumes that are encrypted with a key. Earlier releases would not find their disks, and
+// would drop the key when they write a VM.
+const FormatEncryptedVolumes Format = "encrypted-volumes"
+
 // Formats lists the formats that this release supports. A format is never removed from the list.
 func Formats() []Format {
 	return []Format{
@@ -97,6 +101,7 @@ func Formats() []Format {
 		FormatCopyIDs,
 		FormatDeletionProtection,
 		FormatDeniedDestinations,
+		FormatEncryptedVolumes,
 		FormatFlowFlush,
 		FormatHostMaintenance,
 		FormatInstallationID,

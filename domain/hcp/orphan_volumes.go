@@ -17,6 +17,7 @@ type OrphanVolume struct {
 	Class      string   `json:"storage_class,omitempty"`
 	AttachedTo string   `json:"attached_to,omitempty" doc:"The provider ID of the VM that has it attached"`
 	Marker     VMID     `json:"marker,omitempty" doc:"The ownership marker of that VM"`
+	Key        string   `json:"key,omitempty" doc:"The ID of the key that it is encrypted with"`
 }
 
 // DuplicateVolume is a recorded volume whose name several pools have.

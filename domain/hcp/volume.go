@@ -58,6 +58,8 @@ type Volume struct {
 	// CopyID and Origin are as in VM. CopyID is the ID under which the hypervisor stores the volume.
 	CopyID VMID      `json:"copy_id,omitempty"`
 	Origin ClusterID `json:"origin,omitempty"`
+	// Key is the ID of the key of an encrypted volume.
+	Key string `json:"key,omitempty"`
 }
 
 // Counts is the size that a volume counts as, in GiB.
@@ -159,6 +161,8 @@ type VolumeView struct {
 	MigratedTo string `json:"migrated_to,omitempty" doc:"The storage class to which an operator has migrated the volume"`
 
 	DeletionProtection bool `json:"deletion_protection,omitempty" doc:"While true, delete requests are rejected"`
+
+	Key string `json:"key,omitempty" doc:"The ID of the key that the volume is encrypted with"`
 }
 
 // VolumeViews shows the volumes of a VM, the oldest first.
@@ -168,7 +172,7 @@ func (k Known) VolumeViews() []VolumeView {
 	for _, v := range k.VM.Volumes {
 		views = append(views, VolumeView{ID: v.ID, Name: v.Name, SizeGiB: v.SizeGiB, State: v.State, Serial: VolumeSerial(string(v.ID)),
 			VM: k.VM.ID, VMName: k.VM.Name, VMState: state, CreatedAt: v.CreatedAt, Zone: k.VM.ZoneName, Independent: v.IsBorrowed(),
-			StorageClass: v.Class, MigratedTo: v.MigratedTo})
+			StorageClass: v.Class, MigratedTo: v.MigratedTo, Key: v.Key})
 	}
 	return views
 }

@@ -41,6 +41,7 @@ type VolumeLoan struct {
 	CreatedAt  time.Time `json:"created_at"`
 	Leftover   string    `json:"leftover,omitempty"` // as in StoredVolume
 	IsInDoubt  bool      `json:"is_in_doubt,omitempty"`
+	Key        string    `json:"key,omitempty"` // as in Volume
 }
 
 // ShownResource replaces the resource in a 202 response, for a request whose job runs on another one.
@@ -101,6 +102,7 @@ type VolumeCall struct {
 	Near    ProviderRef   `json:"near,omitzero"`
 	Task    *TaskRef      `json:"task,omitempty"` // of the previous round
 	Backup  *Backup       `json:"backup,omitempty"`
+	Key     string        `json:"key,omitempty"` // as in Volume
 
 	// Nothing is changed unless Command.Job is still at Step of this resource.
 	Resource string    `json:"resource"`

@@ -61,7 +61,7 @@ func firmwareOf(os *libvirtxml.DomainOS) hcp.Firmware {
 // sizeOf is a disk's capacity in GiB; 0 when the host cannot tell.
 func (d *Driver) sizeOf(ctx context.Context, h *host, dom golibvirt.Domain, b block) (int, error) {
 	if isRBD(b.file) {
-		return gibOf(d.knownImageSize(ctx, b.file)), nil
+		return gibOf(guestBytes(b.file, d.knownImageSize(ctx, b.file))), nil
 	}
 	bytes, err := capacityOf(ctx, h, dom, b)
 	return gibOf(bytes), err
@@ -95,7 +95,7 @@ func capacityOf(ctx context.Context, h *host, dom golibvirt.Domain, b block) (ui
 			return 0, err
 		}
 	}
-	return bytes, nil
+	return guestBytes(b.file, bytes), nil
 }
 
 // Describe reads a machine afresh, with the size of each of its disks.

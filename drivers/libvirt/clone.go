@@ -51,6 +51,10 @@ func (d *Driver) CloneDisk(ctx context.Context, tok drivers.Token, ref hcp.Provi
 	if err != nil {
 		return drivers.Task{}, surelyNot(fail(err, opRead))
 	}
+	if disk.isEncrypted() || source.disk.isEncrypted() {
+		return drivers.Task{}, hcp.Errorf(hcp.CodeFeatureNotSupported, "encrypted_volume", "a VM cannot be cloned with an encrypted volume").
+			WithHint("detach the volume first")
+	}
 	finish := func(ctx context.Context, lv *golibvirt.Libvirt) error {
 		element, err := xml.Marshal(record)
 		if err == nil {

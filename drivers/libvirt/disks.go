@@ -68,7 +68,7 @@ func (m *machine) disks(ctx context.Context) (defined, live []block, err error) 
 // buses that a disk can be put on, and how the guest's disks are called there.
 var buses = map[string]string{"virtio": "vd", "scsi": "sd", "sata": "sd"}
 
-// diskDevice describes a qcow2 file or a raw RBD image.
+// diskDevice describes a qcow2 file, a raw RBD image or an encrypted volume.
 func diskDevice(b block) *libvirtxml.DomainDisk {
 	disk := &libvirtxml.DomainDisk{
 		Device: "disk",
@@ -79,6 +79,9 @@ func diskDevice(b block) *libvirtxml.DomainDisk {
 	}
 	if b.rbd != nil {
 		disk.Driver.Type, disk.Source = "raw", b.rbd
+	}
+	if isEncrypted(b.file) {
+		disk.Driver.Type, disk.Source = "raw", withSecretOf(b.file, *disk.Source)
 	}
 	return disk
 }

@@ -175,8 +175,10 @@ func volumeXML(name, format string, bytes uint64, backing *image) (string, error
 		Capacity: &libvirtxml.StorageVolumeSize{Unit: "bytes", Value: bytes},
 		Target:   &libvirtxml.StorageVolumeTarget{Format: &libvirtxml.StorageVolumeTargetFormat{Type: format}},
 	}
-	if format == "qcow2" {
+	if format == "qcow2" || isEncrypted(name) {
 		v.Allocation = &libvirtxml.StorageVolumeSize{Unit: "bytes", Value: 0}
+	}
+	if format == "qcow2" {
 		v.Target.Compat = "1.1" // libvirt's default is older: it cannot grow once it has snapshots
 	}
 	if backing != nil {

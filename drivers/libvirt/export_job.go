@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"path"
 	"slices"
 	"strings"
 	"time"
@@ -27,15 +28,60 @@ const (
 	noBackupJobs              = "a host has a libvirt older than 7.2 or a QEMU older than 4.2, which cannot copy the disks of a running VM; upgrade it"
 )
 
-// startBackupJob starts a backup job in push mode. libvirt creates and labels the files, and deletes them if the job fails.
+func hasEncrypted(copies []exportDisk) bool {
+	return slices.ContainsFunc(copies, func(c exportDisk) bool { return c.source.isEncrypted() })
+}
+
+// prepareCopies creates the files of a job that copies an encrypted disk, and lets QEMU open them until relock is called.
+// libvirt would give such a copy a new header, and it creates either all files of a job or none.
+func (d *Driver) prepareCopies(ctx context.Context, m *machine, copies []exportDisk) (relock func(), err error) {
+	if !hasEncrypted(copies) {
+		return func() {}, nil
+	}
+	var sources []block
+	for _, c := range copies {
+		if err := d.createCopy(ctx, m.host, c); err != nil {
+			return nil, fail(err, opVolume)
+		}
+		sources = append(sources, c.source)
+	}
+	return d.unlock(ctx, m.host, m.host, sources)
+}
+
+func (d *Driver) createCopy(ctx context.Context, h *host, c exportDisk) error {
+	pool, err := d.diskPool(ctx, h, c.Pool)
+	if err != nil {
+		return err
+	}
+	if !c.source.isEncrypted() {
+		_, err := renewEmpty(ctx, h, pool, path.Base(c.File), "qcow2", c.capacity)
+		return err
+	}
+	source, err := d.encryptedLayer(ctx, h, c.source)
+	if err != nil {
+		return err
+	}
+	return createLike(ctx, source, h, pool, path.Base(c.File), c.capacity)
+}
+
+// startBackupJob starts a backup job in push mode. Unless prepareCopies has made the files, libvirt creates them, and
+// deletes them if the job fails.
 func startBackupJob(ctx context.Context, m *machine, copies []exportDisk) error {
 	if len(copies) == 0 {
 		return nil
 	}
 	disks := &libvirtxml.DomainBackupPushDisks{}
 	for _, c := range copies { // libvirt skips the disks that are not listed.
+		target := fileSource(c.File)
+		if c.source.isEncrypted() {
+			target = withSecretOf(c.source.file, *target)
+		}
 		disks.Disks = append(disks.Disks, libvirtxml.DomainBackupPushDisk{Name: c.Target, Backup: "yes",
-			Driver: &libvirtxml.DomainBackupDiskDriver{Type: "qcow2"}, Target: fileSource(c.File)})
+			Driver: &libvirtxml.DomainBackupDiskDriver{Type: volumeFormat(c.File)}, Target: target})
+	}
+	var flags golibvirt.DomainBackupBeginFlags
+	if hasEncrypted(copies) {
+		flags = golibvirt.DomainBackupBeginReuseExternal
 	}
 	raw, err := (&libvirtxml.DomainBackup{Push: &libvirtxml.DomainBackupPush{Disks: disks}}).Marshal()
 	if err == nil {
@@ -44,7 +90,7 @@ func startBackupJob(ctx context.Context, m *machine, copies []exportDisk) error 
 			if _, _, err := lv.DomainGetJobStats(m.dom, golibvirt.DomainJobStatsCompleted); err != nil {
 				return err
 			}
-			return lv.DomainBackupBegin(m.dom, raw, nil, 0)
+			return lv.DomainBackupBegin(m.dom, raw, nil, flags)
 		})
 	}
 	if isCode(err, codeUnsupported, codeOpUnsupported) {

@@ -42,12 +42,16 @@ type exportDisk struct {
 	Image   string `xml:"image,attr,omitempty"` // The RBD image that has the snapshot.
 	File    string `xml:"copy,attr,omitempty"`  // The path of the copy.
 	MaxSize uint64 `xml:"maxSize,attr,omitempty"`
+
+	// These are known only while the export starts.
+	source   block
+	capacity uint64
 }
 
 // copyPrefix starts the file names of a VM's copies.
 func copyPrefix(vm hcp.VMID) string { return string(vm) + "-export-" }
 
-var copyForm = regexp.MustCompile(`^vm_[0-9a-f]{32}-export-\w+-\w+\.qcow2$`)
+var copyForm = regexp.MustCompile(`^vm_[0-9a-f]{32}-export-\w+-\w+\.(qcow2|luks)$`)
 
 // snapshot is the name of the RBD snapshots.
 func (r *exportRecord) snapshot() string { return "export-" + r.Name }

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"path"
 	"slices"
+	"strings"
 	"sync"
 
 	golibvirt "github.com/digitalocean/go-libvirt"
@@ -34,6 +35,11 @@ func (d *Driver) planCopy(ctx context.Context, m *machine, b block, export strin
 	})
 	if err != nil {
 		return err
+	}
+	disk.source, disk.capacity = b, guestBytes(b.file, capacity)
+	if b.isEncrypted() { // QEMU cannot tell which parts are unused.
+		disk.File, disk.MaxSize = strings.TrimSuffix(disk.File, ".qcow2")+encryptedExt, imageBytes(b.file, disk.capacity)
+		return nil
 	}
 	// An image is often compressed, and its copy is not. So it counts with its virtual size, as does a disk without one,
 	// unless HCP made that disk.

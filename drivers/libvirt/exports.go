@@ -102,6 +102,11 @@ func (d *Driver) startExport(ctx context.Context, p *place, e drivers.Export) (d
 	if err := writeExportRecord(ctx, p, r); err != nil {
 		return drivers.Task{}, err
 	}
+	relock, err := d.prepareCopies(ctx, m, r.copies())
+	if err != nil {
+		return drivers.Task{}, err
+	}
+	defer relock()
 	if err := d.captureDisks(ctx, m, r, pools); err != nil {
 		return drivers.Task{}, err
 	}
@@ -257,7 +262,7 @@ func (d *Driver) exportLayer(ctx context.Context, h *host, r *exportRecord, disk
 	if err != nil {
 		return diskLayer{}, drivers.ExportLost()
 	}
-	l := diskLayer{host: h, format: hcp.FormatQCOW2}
+	l := diskLayer{host: h, format: hcp.ImageFormat(volumeFormat(disk.File))}
 	var exists bool
 	if l.vol, exists, err = volumeAt(ctx, h, disk.File); exists {
 		l.size, err = fileSize(ctx, h, l.vol)

@@ -85,7 +85,9 @@ func hardwareOf(dom libvirtxml.Domain, f facts) drivers.Hardware {
 				f.blockOverwrite(&h, b, "it "+why)
 			}
 		}
-		blockDiskIf(disk.Encryption != nil || disk.Source != nil && disk.Source.Encryption != nil, "is encrypted by libvirt")
+		hasEncryption := disk.Encryption != nil || disk.Source != nil && disk.Source.Encryption != nil
+		_, volume := ourVolume(b.file)
+		blockDiskIf(hasEncryption && (volume == "" || !b.isEncrypted()), "is encrypted by libvirt")
 		blockDiskIf(disk.Device == "lun" || disk.Shareable != nil, "is shared or passed through")
 		blockIf(disk.BlockIO != nil && disk.BlockIO.LogicalBlockSize > 512, "disk %s has logical sectors of more than 512 bytes", b.target)
 		blockDiskIf(disk.Source != nil && disk.Source.Slices != nil, "is only part of a file")

@@ -134,16 +134,19 @@ func (d *Driver) CopyVolume(ctx context.Context, tok drivers.Token, name string,
 	case source == nil:
 		return drivers.Task{}, hcp.NotFound("volume")
 	case source.rbd != nil:
-		return drivers.Finished(""), source.rbd.Copy(ctx, rbdName(volumeFile(tok.VM, name)), rbdName(source.path), false)
+		return drivers.Finished(""), source.rbd.Copy(ctx, rbdName(source.copyName(tok.VM, name)), rbdName(source.path), false)
 	}
 	source.host.owners.add(tok.VM)
-	return d.copyFileVolume(ctx, source, source.pool, volumeFile(tok.VM, name))
+	return d.copyFileVolume(ctx, source, source.pool, source.copyName(tok.VM, name))
 }
 
 // copyFileVolume makes a full copy. A volume cannot be renamed, so a mark beside it says that it is not complete yet.
 func (d *Driver) copyFileVolume(ctx context.Context, source *stored, pool golibvirt.StoragePool, file string) (drivers.Task, error) {
 	if err := d.mustBeDetached(ctx, source, golibvirt.UUID{}); err != nil {
 		return drivers.Task{}, err
+	}
+	if isEncrypted(file) {
+		return d.copyEncryptedFile(ctx, source, pool, file)
 	}
 	v, err := describeVolume(ctx, source.host, source.vol)
 	if err != nil {

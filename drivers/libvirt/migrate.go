@@ -182,6 +182,12 @@ func (d *Driver) migrateLive(ctx context.Context, plan *migrationPlan) error {
 			flags |= golibvirt.MigrateUnsafe
 		}
 	}
+	current := plan.current()
+	relock, err := d.unlock(ctx, plan.host, plan.target, factsFrom(&current).blocks)
+	if err != nil {
+		return err
+	}
+	defer relock()
 	// Closing the connection would not cancel the migration, so only Close ends this call early.
 	return plan.host.stream(d.done, func(lv *golibvirt.Libvirt) error {
 		if err := errors.Join(ctx.Err(), drivers.MaySend(ctx)); err != nil {

@@ -109,6 +109,9 @@ func (d *Driver) createMirror(ctx context.Context, p *migrationPlan, f *migrated
 	if err != nil {
 		return err
 	}
+	if isEncrypted(f.path) {
+		return createLike(ctx, diskLayer{host: p.host, vol: f.vol}, p.target, f.targetPool, f.vol.Name, guestBytes(f.path, capacity))
+	}
 	xml, err := volumeXML(f.vol.Name, f.format, capacity, f.backing)
 	if err == nil {
 		_, err = createVolume(ctx, p.target, f.targetPool, xml)
@@ -195,17 +198,25 @@ func (d *Driver) streamVolume(ctx context.Context, source *host, from golibvirt.
 	go func() {
 		_ = w.CloseWithError(source.streamTo(ctx, w, func(lv *golibvirt.Libvirt) error { return lv.StorageVolDownload(from, io.Discard, 0, 0, 0) }))
 	}()
-	err := target.stream(ctx, func(lv *golibvirt.Libvirt) error {
-		if err := drivers.MaySend(ctx); err != nil {
-			return err
-		}
-		return lv.StorageVolUpload(to, countingReader{r, copied}, 0, 0, 0)
-	})
+	err := uploadNew(ctx, target, to, countingReader{r, copied})
 	if sent := copied.Load() - before; err == nil && sent != size {
 		return hcp.Errorf(hcp.CodeVerificationFailed, "copy_incomplete", "a disk was not copied completely").
 			WithCause(fmt.Errorf("volume %s has %d bytes, but %d were copied", from.Name, size, sent))
 	}
 	return err
+}
+
+// uploadNew fills a volume that was just created. An encrypted one is a raw image, which is mostly holes.
+func uploadNew(ctx context.Context, h *host, vol golibvirt.StorageVol, content io.Reader) error {
+	if isEncrypted(vol.Name) {
+		return uploadSparse(ctx, h, vol, content, nil)
+	}
+	return h.stream(ctx, func(lv *golibvirt.Libvirt) error {
+		if err := drivers.MaySend(ctx); err != nil {
+			return err
+		}
+		return lv.StorageVolUpload(vol, content, 0, 0, 0)
+	})
 }
 
 type countingReader struct {

@@ -62,7 +62,7 @@ func (d *Driver) planFiles(ctx context.Context, p *migrationPlan) error {
 	}
 	for _, v := range scan.found {
 		if !v.isPartial && !hasLeft(ctx, v.path) {
-			p.add(migratedFile{path: v.path, format: "qcow2"})
+			p.add(migratedFile{path: v.path, format: volumeFormat(v.path)})
 		}
 	}
 	needed := map[golibvirt.StoragePool]uint64{}

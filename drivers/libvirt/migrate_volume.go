@@ -122,7 +122,7 @@ func (d *Driver) prepareVolumeCopy(ctx context.Context, source *stored, to strin
 			return pool, err
 		}
 	}
-	disk, err := d.copyableDisk(ctx, h, block{name: source.path, format: "qcow2"})
+	disk, err := d.copyableDisk(ctx, h, block{name: source.path, format: volumeFormat(source.path)})
 	if err != nil {
 		return pool, err
 	}

@@ -41,7 +41,9 @@ func (b block) isVolume(vm hcp.VMID, name string) bool {
 		return of == vm && called == name
 	}
 	return b.serial != "" && b.serial == VolumeSerial(name) ||
-		slices.ContainsFunc(b.backing, func(file string) bool { return baseName(file) == volumeFile(vm, name) })
+		slices.ContainsFunc(b.backing, func(file string) bool {
+			return baseName(file) == volumeFile(vm, name) || baseName(file) == encryptedFile(vm, name)
+		})
 }
 
 // replaces reports whether the disk is an earlier one, but now writes to another file.

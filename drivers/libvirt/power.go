@@ -133,13 +133,18 @@ func (d *Driver) Start(ctx context.Context, tok drivers.Token, ref hcp.ProviderR
 // powerOn starts the domain; networks that a reboot of the host left inactive are
 // started and it is tried once more.
 func (d *Driver) powerOn(ctx context.Context, p *place) error {
+	relock, err := d.unlockDomain(ctx, p)
+	if err != nil {
+		return err
+	}
+	defer relock()
 	create := func() error {
 		return run(ctx, p.host, func(lv *golibvirt.Libvirt) error {
 			_, err := lv.DomainCreateWithFlags(p.dom, 0)
 			return err
 		})
 	}
-	err := create()
+	err = create()
 	if !isCode(err, codeOperationInvalid, codeNoNetwork, codeInternal) {
 		return err
 	}

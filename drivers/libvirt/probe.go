@@ -225,7 +225,7 @@ func capabilities(noUEFI, noScreen, noSPICE string) hcp.Capabilities {
 		hcp.CapResizeLive:   {Reason: "vCPUs and memory can be removed only while the VM is stopped"},
 		hcp.CapPinHost:      yes, hcp.CapAntiAffinity: yes, hcp.CapCloneVolumes: yes,
 		hcp.CapIndependentVolumes: yes, hcp.CapCopyVolumes: yes, hcp.CapVolumeTransfer: yes, hcp.CapRevertSparesVolumes: yes,
-		hcp.CapMigrateDisk: yes, hcp.CapMigrateVolumes: yes,
+		hcp.CapMigrateDisk: yes, hcp.CapMigrateVolumes: yes, hcp.CapEncryptedVolumes: yes,
 		hcp.CapCopyAttachedVolumes: {Reason: "a volume in a file pool can be copied only while it is detached; the cluster option rbd_pools lists no RBD pool"}}
 }
 

@@ -203,7 +203,8 @@ func (d *Driver) growRBD(ctx context.Context, m *machine, disk block, want uint6
 		return drivers.Task{}, err
 	}
 	image := rbdName(disk.file)
-	have, err := d.imageSize(ctx, p, image)
+	size, err := d.imageSize(ctx, p, image)
+	have := guestBytes(image, size)
 	switch {
 	case err != nil:
 		return drivers.Task{}, err
@@ -219,7 +220,7 @@ func (d *Driver) growRBD(ctx context.Context, m *machine, disk block, want uint6
 	}
 	defer m.host.facts.drop(m.dom.UUID)
 	if !m.isOn() {
-		err = p.Resize(ctx, image, want)
+		err = p.Resize(ctx, image, imageBytes(image, want))
 	} else if err = p.mustBeWritable(ctx, image); err == nil {
 		err = run(ctx, m.host, func(lv *golibvirt.Libvirt) error {
 			return lv.DomainBlockResize(m.dom, disk.target, want, golibvirt.DomainBlockResizeBytes)
@@ -253,6 +254,11 @@ func (d *Driver) rbdLayer(ctx context.Context, p *rbdPool, image string) ([]disk
 func (l diskLayer) writeRBD(ctx context.Context, file drivers.DiskFile) error {
 	if file.Format != hcp.FormatRaw {
 		return hcp.Errorf(hcp.CodeFeatureNotSupported, "disk_format", "the disk's storage accepts only raw disk images")
+	}
+	if isEncrypted(l.vol.Name) {
+		if err := checkEncrypted(file); err != nil {
+			return err
+		}
 	}
 	return fail(l.rbd.Import(ctx, l.vol.Name, io.NewSectionReader(file.Content, 0, file.Size), file.SHA256), opVolume)
 }

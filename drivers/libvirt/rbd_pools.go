@@ -28,7 +28,7 @@ const rbdPrefix = "rbd:"
 
 const codeNoSecret = 66
 
-var rbdImageForm = regexp.MustCompile(`^vm_[0-9a-f]{32}` + drivers.CopySuffixPattern + `(-seed\.iso|-data-\w+)?$`)
+var rbdImageForm = regexp.MustCompile(`^vm_[0-9a-f]{32}` + drivers.CopySuffixPattern + `(-seed\.iso|-data-\w+(\.luks)?)?$`)
 
 func isRBD(file string) bool { return strings.HasPrefix(file, rbdPrefix) }
 

@@ -43,7 +43,7 @@ func (d *Driver) scanRBDPool(ctx context.Context, s *volumeSearch, name string) 
 		if err != nil && !errors.Is(err, rbd.ErrNotFound) {
 			return err
 		}
-		v := stored{path: file, rbd: p, gib: gibOf(size), isPartial: err != nil}
+		v := stored{path: file, rbd: p, gib: gibOf(guestBytes(file, size)), isPartial: err != nil}
 		v.home, v.name = ourVolume(file)
 		if !s.isElsewhere(ctx, v) {
 			s.found = append(s.found, v)
@@ -118,11 +118,21 @@ func (d *Driver) createRBDVolume(ctx context.Context, pool string, home hcp.VMID
 	if err != nil {
 		return drivers.Task{}, err
 	}
-	image := rbdName(volumeFile(home, name))
+	image, key := rbdName(volumeFile(home, name)), recordOf(ctx, name).Key
+	if key != "" {
+		image = encryptedFile(home, name)
+	}
 	if _, err := p.Size(ctx, image); !errors.Is(err, rbd.ErrNotFound) {
 		return drivers.Finished(drivers.NoteAlreadyThere), err
 	}
-	return drivers.Finished(""), p.Create(ctx, image, uint64(gib)<<30, false)
+	if key == "" {
+		return drivers.Finished(""), p.Create(ctx, image, uint64(gib)<<30, false)
+	}
+	header, err := newHeader(ctx, key)
+	if err != nil {
+		return drivers.Task{}, err
+	}
+	return drivers.Finished(""), p.CreateWithHead(ctx, image, header, imageBytes(image, uint64(gib)<<30))
 }
 
 // rbdDiskOf is diskOf for a volume on RBD.

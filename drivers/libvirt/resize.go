@@ -156,6 +156,9 @@ func growOffline(ctx context.Context, h *host, disk block, bytes uint64) error {
 	if err != nil {
 		return surelyNot(fail(err, opRead))
 	}
+	if exists && isEncrypted(disk.file) {
+		return growEncrypted(ctx, h, vol, bytes)
+	}
 	if exists {
 		return run(ctx, h, func(lv *golibvirt.Libvirt) error { return lv.StorageVolResize(vol, bytes, 0) })
 	}

@@ -184,6 +184,8 @@ func (d *Driver) TakeSnapshot(ctx context.Context, tok drivers.Token, ref hcp.Pr
 			return drivers.Finished(drivers.NoteAlreadyThere), nil
 		case there != nil:
 			return drivers.Task{}, cmp.Or(m.mustBeIdle(ctx), error(busy))
+		case slices.ContainsFunc(m.blocks, block.isEncrypted):
+			return drivers.Task{}, hcp.EncryptedInSnapshot()
 		case slices.ContainsFunc(m.blocks, func(b block) bool { return isRBD(b.file) }):
 			return drivers.Task{}, hcp.Errorf(hcp.CodeFeatureNotSupported, "disk_format", "one of the VM's disks is on storage that does not support VM snapshots").
 				WithHint("snapshot the VM's volumes instead, or detach those of another storage class first")
@@ -305,6 +307,10 @@ func (d *Driver) DeleteSnapshot(ctx context.Context, tok drivers.Token, ref hcp.
 	return d.onSnapshot(ctx, tok, ref, name, func(ctx context.Context, m *machine, there *taken) (drivers.Task, error) {
 		if there == nil {
 			return drivers.Finished(drivers.NoteAlreadyAbsent), nil
+		}
+		if m.isOn() && slices.ContainsFunc(m.blocks, block.isEncrypted) { // QEMU needs every disk to support snapshots.
+			return drivers.Task{}, hcp.Errorf(hcp.CodeConflict, "not_stopped",
+				"a snapshot cannot be deleted while the VM runs with an encrypted volume").WithHint("stop the VM or detach the volume first")
 		}
 		if err := m.mustBeIdle(ctx); err != nil {
 			return drivers.Task{}, err

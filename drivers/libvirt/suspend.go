@@ -102,8 +102,18 @@ func (d *Driver) wake(ctx context.Context, p *place) (drivers.Task, error) {
 	if err := d.checkRBDBeforeStart(ctx, p); err != nil {
 		return drivers.Task{}, err
 	}
-	return d.send(ctx, p, "resume", func(_ context.Context, lv *golibvirt.Libvirt) error {
-		_, err := lv.DomainCreateWithFlags(p.dom, 0)
+	return d.send(ctx, p, "resume", func(ctx context.Context, lv *golibvirt.Libvirt) error {
+		brief, cancel := d.bounded(ctx)
+		defer cancel()
+		relock, err := d.unlockDomain(brief, p)
+		if err != nil {
+			return err
+		}
+		defer relock()
+		if err := drivers.MaySend(ctx); err != nil {
+			return err
+		}
+		_, err = lv.DomainCreateWithFlags(p.dom, 0)
 		if err == nil {
 			d.syncClock(p)
 		}

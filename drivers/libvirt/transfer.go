@@ -70,19 +70,14 @@ func (l diskLayer) upload(ctx context.Context, file drivers.DiskFile) error {
 	if l.rbd != nil {
 		return l.writeRBD(ctx, file)
 	}
-	l.size = file.Size
-	// The pool is not locked, because the VM's own volume concerns no other call and a lock would last for hours.
-	err := patiently(ctx, func() error {
-		return l.host.stream(ctx, func(lv *golibvirt.Libvirt) error {
-			if err := drivers.MaySend(ctx); err != nil {
-				return err
-			}
-			return lv.StorageVolUpload(l.vol, io.NewSectionReader(file.Content, 0, file.Size), 0, uint64(file.Size), 0)
-		})
-	})
-	if err != nil {
+	write := l.writePlain
+	if isEncrypted(l.vol.Name) {
+		write = l.writeEncrypted
+	}
+	if err := write(ctx, file); err != nil {
 		return fail(err, opVolume)
 	}
+	l.size = file.Size
 	return l.download(ctx, func(content io.Reader) error {
 		sum := sha256.New()
 		if _, err := io.CopyBuffer(drivers.ReportingProgress(ctx, sum), content, make([]byte, 1<<20)); err != nil {
@@ -92,6 +87,18 @@ func (l diskLayer) upload(ctx context.Context, file drivers.DiskFile) error {
 			return drivers.ChecksumMismatch()
 		}
 		return nil
+	})
+}
+
+func (l diskLayer) writePlain(ctx context.Context, file drivers.DiskFile) error {
+	// The pool is not locked, because the VM's own volume concerns no other call and a lock would last for hours.
+	return patiently(ctx, func() error {
+		return l.host.stream(ctx, func(lv *golibvirt.Libvirt) error {
+			if err := drivers.MaySend(ctx); err != nil {
+				return err
+			}
+			return lv.StorageVolUpload(l.vol, io.NewSectionReader(file.Content, 0, file.Size), 0, uint64(file.Size), 0)
+		})
 	})
 }
 
@@ -159,7 +166,7 @@ func (d *Driver) stoppedDisk(ctx context.Context, tok drivers.Token, ref hcp.Pro
 		if v.rbd != nil {
 			return d.rbdLayer(ctx, v.rbd, rbdName(v.path))
 		}
-		h, b = v.host, block{name: v.path, format: "qcow2"}
+		h, b = v.host, block{name: v.path, format: volumeFormat(v.path)}
 	}
 	layers, err := d.layersOf(ctx, h, b)
 	return layers, fail(err, opRead)

@@ -100,7 +100,11 @@ func listPoolVolumes(ctx context.Context, h *host, pool golibvirt.StoragePool, s
 			return found, err
 		}
 		storage := stored{host: h, pool: pool}.storage()
-		found = append(found, drivers.ListedVolume{Name: name, Home: home, SizeGiB: gibOf(bytes), Storage: storage, Pool: pool.Name})
+		v := drivers.ListedVolume{Name: name, Home: home, SizeGiB: gibOf(guestBytes(vol.Key, bytes)), Storage: storage, Pool: pool.Name}
+		if v.Key, err = (diskLayer{host: h, vol: vol}).keyID(ctx); err != nil {
+			return found, err
+		}
+		found = append(found, v)
 	}
 	return found, err
 }
@@ -122,7 +126,11 @@ func (d *Driver) listRBDVolumes(ctx context.Context, pool string, isKnown driver
 		} else if err != nil {
 			return found, err
 		}
-		found = append(found, drivers.ListedVolume{Name: name, Home: home, SizeGiB: gibOf(bytes), Storage: rbdPrefix + pool, Pool: pool})
+		v := drivers.ListedVolume{Name: name, Home: home, SizeGiB: gibOf(guestBytes(image, bytes)), Storage: rbdPrefix + pool, Pool: pool}
+		if v.Key, err = (stored{rbd: p, path: p.file(image)}).layer().keyID(ctx); err != nil {
+			return found, err
+		}
+		found = append(found, v)
 	}
 	return found, err
 }

@@ -335,7 +335,7 @@ func listPool(ctx context.Context, h *host, pool golibvirt.StoragePool, vm hcp.V
 		if recordOf(ctx, name).Storage == h.name+"/"+pool.Name {
 			v.pool, v.vol.Pool = pool, pool.Name
 		}
-		v.gib, v.isPartial = max(v.gib, gibOf(bytes)), v.isPartial || isMark
+		v.gib, v.isPartial = max(v.gib, gibOf(guestBytes(file, bytes))), v.isPartial || isMark
 	}
 	return nil
 }

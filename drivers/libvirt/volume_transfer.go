@@ -35,7 +35,7 @@ func (d *Driver) detachedLayers(ctx context.Context, r drivers.VolumeRecord) ([]
 		return nil, err
 	}
 	if v.rbd == nil {
-		layers, err := d.layersOf(ctx, v.host, block{name: v.path, format: "qcow2"})
+		layers, err := d.layersOf(ctx, v.host, block{name: v.path, format: volumeFormat(v.path)})
 		return layers, fail(err, opRead)
 	}
 	// Only Ceph knows of a VM that runs on a host that HCP cannot reach.
@@ -87,5 +87,5 @@ func (d *Driver) writableVolume(ctx context.Context, r drivers.VolumeRecord) (*s
 	case v.rbd != nil:
 		return v, diskLayer{rbd: v.rbd, vol: golibvirt.StorageVol{Name: rbdName(v.path)}, format: hcp.FormatRaw}, nil
 	}
-	return v, diskLayer{host: v.host, vol: v.vol, format: hcp.FormatQCOW2}, nil
+	return v, diskLayer{host: v.host, vol: v.vol, format: hcp.ImageFormat(volumeFormat(v.path))}, nil
 }

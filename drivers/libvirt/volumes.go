@@ -15,7 +15,7 @@ import (
 // all that survives everything. Delete of the machine looks for other names.
 func volumeFile(vm hcp.VMID, name string) string { return string(vm) + "-data-" + name + ".qcow2" }
 
-var volumeForm = regexp.MustCompile(`^(vm_[0-9a-f]{32})-data-([A-Za-z][A-Za-z0-9_]{0,39})\.qcow2$`)
+var volumeForm = regexp.MustCompile(`^(vm_[0-9a-f]{32})-data-([A-Za-z][A-Za-z0-9_]{0,39})\.(?:qcow2|luks)$`)
 
 // ourVolume reads from a path or a file's name whose volume it is, and what HCP calls it.
 func ourVolume(file string) (vm hcp.VMID, name string) {
@@ -84,7 +84,13 @@ func (d *Driver) Volumes(ctx context.Context, vm hcp.VMID, ref hcp.ProviderRef) 
 			}
 			s.gib = max(s.gib, gib)
 		}
-		out = append(out, drivers.Volume{Name: s.name, SizeGiB: s.gib, IsAttached: is, IsOurs: true, Storage: s.storage(), HasOverlay: hasOverlay})
+		v := drivers.Volume{Name: s.name, SizeGiB: s.gib, IsAttached: is, IsOurs: true, Storage: s.storage(), HasOverlay: hasOverlay}
+		if r := recordOf(ctx, s.name); r.Key == "" && !r.IsUnwanted {
+			if v.Key, err = s.layer().keyID(ctx); err != nil {
+				return nil, err
+			}
+		}
+		out = append(out, v)
 	}
 	seen := map[string]bool{}
 	for _, b := range all {
@@ -141,6 +147,10 @@ func (d *Driver) createFileVolume(ctx context.Context, h *host, poolName string,
 	pool, err := d.ensurePool(ctx, h, poolName)
 	if err != nil {
 		return drivers.Task{}, surelyNot(err)
+	}
+	if key := recordOf(ctx, name).Key; key != "" {
+		h.owners.add(home)
+		return d.createEncryptedFile(ctx, h, pool, encryptedFile(home, name), key, gib)
 	}
 	raw, err := volumeXML(volumeFile(home, name), "qcow2", uint64(gib)<<30, nil)
 	if err == nil {
@@ -213,6 +223,11 @@ func (d *Driver) AttachVolume(ctx context.Context, tok drivers.Token, ref hcp.Pr
 	if m.isOn() && !isLive {
 		where |= golibvirt.DomainDeviceModifyLive
 	}
+	relock, err := d.unlock(ctx, m.host, m.host, []block{b}) // A disabled key also stops the attach to a VM that is off.
+	if err != nil {
+		return drivers.Task{}, err
+	}
+	defer relock()
 	return drivers.Finished(""), m.changeDevice(ctx, diskDevice(b), where, (*golibvirt.Libvirt).DomainAttachDeviceFlags)
 }
 

@@ -83,6 +83,7 @@ func capabilities(lacks []hcp.Capability) hcp.Capabilities {
 		hcp.CapCopyVolumes:         yes,
 		hcp.CapCopyAttachedVolumes: yes,
 		hcp.CapRevertSparesVolumes: yes,
+		hcp.CapEncryptedVolumes:    yes,
 		hcp.CapLiveExport:          yes,
 		hcp.CapVolumeTransfer:      yes,
 		hcp.CapMigrateDisk:         yes,

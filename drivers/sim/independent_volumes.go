@@ -29,7 +29,7 @@ func (d *Driver) PlaceVolume(ctx context.Context, want drivers.VolumePlacement) 
 func (d *Driver) CreateVolumeIn(ctx context.Context, tok drivers.Token, storage, name string, gib int) (drivers.Task, error) {
 	req := simapi.CreateVolumeRequest{Volume: storedID(tok.VM, name), GiB: gib, Owner: string(tok.VM),
 		Serial: hcp.VolumeSerial(name), Pool: storage}
-	return d.volume(ctx, simapi.OpCreateVolume, req, simapi.CodeExists, drivers.NoteAlreadyThere)
+	return d.createVolume(ctx, name, req)
 }
 
 // CopyVolume implements drivers.VolumeCopier.

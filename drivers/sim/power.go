@@ -11,6 +11,9 @@ import (
 
 // Start powers on.
 func (d *Driver) Start(ctx context.Context, tok drivers.Token, ref hcp.ProviderRef) (drivers.Task, error) {
+	if err := d.unlock(ctx, tok.VM, func(v simapi.Volume) bool { return v.Machine == ref.ID }); err != nil {
+		return drivers.Task{}, err
+	}
 	return d.power(ctx, simapi.OpPowerOn, tok, ref, simapi.CodeAlreadyRunning, drivers.NoteAlreadyRunning)
 }
 

@@ -20,7 +20,7 @@ func (d *Driver) ListVolumes(ctx context.Context, isKnown drivers.VolumeFilter) 
 	}
 	for _, v := range a.Volumes {
 		one := drivers.ListedVolume{Name: strings.TrimPrefix(v.ID, v.Owner+"."), Home: hcp.VMID(v.Owner), SizeGiB: v.GiB,
-			Storage: cmp.Or(v.Pool, storageName), Pool: v.Pool, AttachedTo: v.Machine}
+			Storage: cmp.Or(v.Pool, storageName), Pool: v.Pool, AttachedTo: v.Machine, Key: v.Header.Key}
 		if v.CopyPool != "" {
 			isKnown(one.Name, v.CopyPool)
 		}

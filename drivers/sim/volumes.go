@@ -40,7 +40,7 @@ func (d *Driver) Volumes(ctx context.Context, vm hcp.VMID, ref hcp.ProviderRef) 
 		ours[v.ID] = true
 		name := strings.TrimPrefix(v.ID, v.Owner+".")
 		if storage := storageOf(ctx, name, v); storage != "" {
-			out = append(out, drivers.Volume{Name: name, SizeGiB: v.GiB, IsOurs: true,
+			out = append(out, drivers.Volume{Name: name, SizeGiB: v.GiB, IsOurs: true, Key: v.Header.Key,
 				IsAttached: v.Machine != "" && v.Machine == ref.ID && storage != v.CopyPool, Storage: storage})
 		}
 	}
@@ -57,14 +57,17 @@ func (d *Driver) Volumes(ctx context.Context, vm hcp.VMID, ref hcp.ProviderRef) 
 
 // CreateVolume makes one; the sim does not say where.
 func (d *Driver) CreateVolume(ctx context.Context, tok drivers.Token, ref hcp.ProviderRef, name string, gib int) (drivers.Task, error) {
-	return d.volume(ctx, simapi.OpCreateVolume, simapi.CreateVolumeRequest{Target: ours(tok, ref), Volume: volumeID(ctx, tok.VM, name), GiB: gib,
-		Owner: string(drivers.VolumeHome(ctx, tok.VM, name)), Serial: hcp.VolumeSerial(name)}, simapi.CodeExists, drivers.NoteAlreadyThere)
+	return d.createVolume(ctx, name, simapi.CreateVolumeRequest{Target: ours(tok, ref), Volume: volumeID(ctx, tok.VM, name), GiB: gib,
+		Owner: string(drivers.VolumeHome(ctx, tok.VM, name)), Serial: hcp.VolumeSerial(name)})
 }
 
 // AttachVolume puts it on the machine.
 func (d *Driver) AttachVolume(ctx context.Context, tok drivers.Token, ref hcp.ProviderRef, name string) (drivers.Task, error) {
 	r := recordOf(ctx, name)
 	req := simapi.VolumeRequest{Target: ours(tok, ref), Volume: volumeID(ctx, tok.VM, name), Pool: r.Storage, NotPool: r.Leftover}
+	if err := d.unlock(ctx, tok.VM, func(v simapi.Volume) bool { return v.ID == req.Volume }); err != nil {
+		return drivers.Task{}, err
+	}
 	return d.volume(ctx, simapi.OpAttach, req, simapi.CodeExists, drivers.NoteAlreadyThere)
 }
 

@@ -46,10 +46,12 @@ func edgesOfVM(v *hcp.VM) (edges []vmEdge) {
 	for _, volume := range v.Volumes {
 		edges = append(edges, vmEdge{string(volume.ID), resource.VolumeEdge(volume.State, v.ID)})
 	}
-	if !isGone(v) {
-		for _, e := range resource.VMEdges(v) {
-			edges = append(edges, vmEdge{string(v.ID), e})
-		}
+	own := resource.VMEdges
+	if isGone(v) {
+		own = resource.KeyEdges
+	}
+	for _, e := range own(v) {
+		edges = append(edges, vmEdge{string(v.ID), e})
 	}
 	return edges
 }

@@ -42,7 +42,7 @@ func dependentsOf(kind persistence.RecordKind) []dependents {
 			{"captured image", "images", "delete the project's images", findRecords(persistence.RecordImage)}}
 	case persistence.RecordResource:
 		return []dependents{{"VM", "vms", "detach or delete the VMs, including those in the recycle bin, or wait for their restores",
-			findRows(`vms where gone = 0 and `+refersTo, persistence.VMDependent)},
+			findRows(`vms where (gone = 0 or volume_gib > 0) and `+refersTo, persistence.VMDependent)},
 			{"resource", "resources", "delete those resources, or change them to refer to another", findRows(`resources where `+refersTo, resourceDependent)}}
 	case persistence.RecordZone:
 		return []dependents{vms("zone"), {"network", "networks", "delete the networks", findRecords(persistence.RecordNetwork)}, reservations,

@@ -26,6 +26,7 @@ func Of(d drivers.Driver, product string, own hcp.Capabilities, lacked map[hcp.C
 	}
 	c[hcp.CapCopyAttachedVolumes] = hcp.CapabilityState{Reason: "the " + product + " driver copies only detached volumes"}
 	c[hcp.CapRevertSparesVolumes] = hcp.CapabilityState{Reason: product + " reverts every disk that a snapshot includes"}
+	c[hcp.CapEncryptedVolumes] = hcp.CapabilityState{Reason: "not supported by the " + product + " driver"}
 	maps.Copy(c, own)
 	for name, why := range lacked {
 		if c.Has(name) {
@@ -50,5 +51,6 @@ func LimitVolumes(c hcp.Capabilities) {
 	if !c.Has(hcp.CapIndependentVolumes) {
 		c[hcp.CapVolumeTransfer] = c[hcp.CapIndependentVolumes]
 		c[hcp.CapMigrateVolumes] = c[hcp.CapIndependentVolumes]
+		c[hcp.CapEncryptedVolumes] = c[hcp.CapIndependentVolumes]
 	}
 }

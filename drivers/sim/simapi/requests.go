@@ -84,6 +84,8 @@ type CreateVolumeRequest struct {
 	Owner  string `json:"owner,omitempty"`
 	Serial string `json:"serial,omitempty"`
 	Pool   string `json:"pool,omitempty"`
+
+	Header VolumeHeader `json:"header,omitzero"`
 }
 
 // DeleteVolumeRequest removes a volume that is not attached and that no snapshot needs.

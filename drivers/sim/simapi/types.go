@@ -84,6 +84,14 @@ type Volume struct {
 	CopyPool string `json:"copy_pool,omitempty"`
 	// Lost hides it from the lists of volumes, as if its file had been moved away. A machine keeps it attached.
 	Lost bool `json:"lost,omitempty"`
+	// Header is empty unless the volume counts as encrypted. The simulator only keeps it.
+	Header VolumeHeader `json:"header,omitzero"`
+}
+
+// VolumeHeader is the wrapped passphrase of an encrypted volume.
+type VolumeHeader struct {
+	Key        string `json:"key"`
+	Ciphertext string `json:"ciphertext"`
 }
 
 // Image is something a machine can be cloned from.

@@ -54,7 +54,7 @@ func (c *copyVolume) effect(w *World) *simapi.Error {
 	if from.CopyPool != "" && from.CopyPool == c.FromPool {
 		from.Pool, key = from.CopyPool, copyKey(c.From)
 	}
-	w.volumes[c.Volume] = simapi.Volume{ID: c.Volume, GiB: from.GiB, Owner: c.Owner, Serial: c.Serial, Pool: from.Pool}
+	w.volumes[c.Volume] = simapi.Volume{ID: c.Volume, GiB: from.GiB, Owner: c.Owner, Serial: c.Serial, Pool: from.Pool, Header: from.Header}
 	if content, isWritten := w.contents[key]; isWritten {
 		w.contents[c.Volume] = content
 	}

@@ -82,7 +82,7 @@ func (c *createVolume) effect(w *World) *simapi.Error {
 	if err := c.begin(w); err != nil {
 		return err
 	}
-	w.volumes[c.Volume] = simapi.Volume{ID: c.Volume, GiB: c.GiB, Owner: c.Owner, Serial: c.Serial, Pool: c.Pool}
+	w.volumes[c.Volume] = simapi.Volume{ID: c.Volume, GiB: c.GiB, Owner: c.Owner, Serial: c.Serial, Pool: c.Pool, Header: c.Header}
 	w.touchVolume(c.Volume)
 	return nil
 }

@@ -63,6 +63,8 @@ var untested = map[hcp.Capability]string{
 	hcp.CapGPU:            "it would take a GPU from the tenants",
 	hcp.CapSubnets:        "it needs a tenant's subnet",
 	hcp.CapSecurityGroups: "it needs a tenant's subnet",
+
+	hcp.CapEncryptedVolumes: "it needs a tenant's key",
 }
 
 const (

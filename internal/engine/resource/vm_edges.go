@@ -6,7 +6,8 @@ import (
 	"github.com/lotuscloud/hcp/domain/hcp"
 )
 
-// VMEdges returns the edges from a VM to its owner, its networks, its security groups and the backup that it is being restored from.
+// VMEdges returns the edges from a VM to its owner, its networks, its security groups, its keys and the backup that it
+// is being restored from.
 func VMEdges(v *hcp.VM) (edges []Edge) {
 	if v.Parent != "" {
 		edges = append(edges, Edge{Type: hcp.EdgeBelongsTo, Target: v.Parent, Owned: true})
@@ -21,6 +22,14 @@ func VMEdges(v *hcp.VM) (edges []Edge) {
 	}
 	if v.FromBackup != "" {
 		edges = append(edges, Edge{Type: hcp.EdgeConnectedTo, Target: v.FromBackup})
+	}
+	return append(edges, KeyEdges(v)...)
+}
+
+// KeyEdges returns the edges from a VM to the keys of its own volumes, which outlast the VM with those volumes.
+func KeyEdges(v *hcp.VM) (edges []Edge) {
+	for _, key := range v.Keys() {
+		edges = append(edges, Edge{Type: hcp.EdgeConnectedTo, Target: key})
 	}
 	return edges
 }

@@ -135,6 +135,15 @@ func (p *Pool) Import(ctx context.Context, image string, content io.Reader, chec
 	})
 }
 
+// CreateWithHead makes an image that starts with head, and is otherwise empty. An existing one is kept.
+func (p *Pool) CreateWithHead(ctx context.Context, image string, head []byte, size uint64) error {
+	write := func(to io.Writer) error {
+		_, err := to.Write(head)
+		return err
+	}
+	return p.importAs(ctx, image, false, write, func(partial string) error { return p.Resize(ctx, partial, size) })
+}
+
 // ImportBase stores an image for CloneBase, with a tag. An error of write is returned as it is.
 func (p *Pool) ImportBase(ctx context.Context, image, tag string, write func(io.Writer) error) error {
 	return p.importAs(ctx, image, false, write, func(partial string) error {

@@ -77,3 +77,29 @@ func (p *Pool) Tags(ctx context.Context, image string) (tags map[string]string, 
 func (p *Pool) Export(ctx context.Context, image string, to io.Writer) error {
 	return p.run(ctx, command{args: []string{"export", "--no-progress", p.spec(image), "-"}, isTransfer: true, out: to})
 }
+
+// Head returns the first bytes of an image. rbd cannot read a range, so this ends an export, which takes no lock or watch.
+func (p *Pool) Head(ctx context.Context, image string, size int) ([]byte, error) {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	head := &headWriter{size: size, onFull: cancel}
+	if err := p.Export(ctx, image, head); err != nil && len(head.content) < size {
+		return nil, err
+	}
+	return head.content, nil
+}
+
+// headWriter keeps the first bytes that are written to it.
+type headWriter struct {
+	content []byte
+	size    int
+	onFull  func()
+}
+
+func (w *headWriter) Write(p []byte) (int, error) {
+	w.content = append(w.content, p[:min(len(p), w.size-len(w.content))]...)
+	if len(w.content) == w.size {
+		w.onFull()
+	}
+	return len(p), nil
+}
