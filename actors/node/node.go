@@ -70,6 +70,8 @@ type Deps struct {
 	Syncer resource.Syncer
 	// ApplyFirewall is needed only by VMs with hcp.VM.HasFirewall.
 	ApplyFirewall drivers.ApplyFirewall
+	// Keyring is needed only by encrypted volumes.
+	Keyring drivers.Keyring
 	// Services are what the services of hcpd share with the steps of their kinds. It may be nil.
 	Services []any
 	// Backups is needed only by the jobs of backups and restores.
@@ -139,7 +141,7 @@ func Start(deps Deps) (*Node, error) {
 		Store: deps.Store, Workers: n, Sealer: deps.Sealer, Clock: deps.Clock, Log: deps.Log,
 		Owns: n.Owns, MayAct: n.MayAct, Committed: n.committed, Called: deps.Observer.ProviderCalled, Activated: deps.Observer.Activated, LostImage: deps.LostImage,
 		ReportImageLoss: deps.ReportImageLoss, Installation: deps.Installation, Copier: deps.Copier, MaxMoves: deps.MaxMoves, Images: deps.Images,
-		Syncer: deps.Syncer, Backups: deps.Backups, Freezes: n.Freezes, ApplyFirewall: deps.ApplyFirewall,
+		Syncer: deps.Syncer, Backups: deps.Backups, Freezes: n.Freezes, ApplyFirewall: deps.ApplyFirewall, Keyring: deps.Keyring,
 	}
 	n.vms = actors.NewRegistry(n.system, clock.WithoutSteps(deps.Clock), limits, func(_ string, self *actors.Self) actors.Behaviour { return vm.New(vmDeps, self) })
 	n.resources = n.newResourceRegistry(limits)
@@ -149,7 +151,7 @@ func Start(deps Deps) (*Node, error) {
 		Log: deps.Log, Policy: deps.Cluster, Published: n.publisher.wake, Settled: n.settled, Freezes: n.Freezes,
 		Called: deps.Observer.ProviderCalled, Swept: deps.Observer.Swept, Activated: deps.Observer.Activated, Figures: n.show,
 		Restart: n.restart, Installation: deps.Installation, Metrics: deps.Metrics, ReconcileMove: n.reconcileMove,
-		Attachments: n.attachments, ApplyFirewall: deps.ApplyFirewall,
+		Attachments: n.attachments, ApplyFirewall: deps.ApplyFirewall, Keyring: deps.Keyring,
 	}
 	vmDeps.OpenRemote = func(ctx context.Context, id hcp.ClusterID) (provider.Session, error) {
 		return provider.OpenRemote(ctx, clusterDeps, id)

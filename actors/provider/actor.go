@@ -121,6 +121,8 @@ type Deps struct {
 	Backups *backuptarget.Vault
 	// ApplyFirewall is needed only by VMs with hcp.VM.HasFirewall.
 	ApplyFirewall drivers.ApplyFirewall
+	// Keyring is needed only by encrypted volumes.
+	Keyring drivers.Keyring
 
 	fullScans inventory.Limiter
 }

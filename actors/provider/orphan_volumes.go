@@ -73,7 +73,7 @@ func (a *Actor) searchVolumes(ctx context.Context, d drivers.Driver, cluster hcp
 	classes := slices.Sorted(maps.Keys(pools))
 	for _, v := range found {
 		one := hcp.OrphanVolume{ID: hcp.VolumeID(v.Name), Home: v.Home, SizeGiB: v.SizeGiB, Storage: v.Storage,
-			AttachedTo: v.AttachedTo, Marker: v.Marker}
+			AttachedTo: v.AttachedTo, Marker: v.Marker, Key: v.Key}
 		if i := slices.IndexFunc(classes, func(class string) bool { return pools[class] == v.Pool }); i >= 0 {
 			one.Class = classes[i]
 		}

@@ -148,6 +148,10 @@ func (r volumeRound) make(ctx context.Context) (drivers.Task, error) {
 			return c.CopyVolume(ctx, r.token, r.Volume.Name, drivers.VolumeRecord{Name: r.From.Name, Home: r.From.Home, Storage: r.Volume.Storage})
 		})
 	}
+	if r.Key != "" {
+		ctx = drivers.WithKeyring(ctx, r.deps.Keyring, r.Project)
+		ctx = drivers.WithVolumeRecords(ctx, []drivers.VolumeRecord{{Name: r.Volume.Name, Storage: r.Volume.Storage, Key: r.Key}})
+	}
 	return r.f.CreateVolumeIn(ctx, r.token, r.Volume.Storage, r.Volume.Name, r.SizeGiB)
 }
 

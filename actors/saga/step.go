@@ -118,6 +118,8 @@ type Input struct {
 	PortsNote func() string
 	// ApplyFirewall is for a VM with hcp.VM.HasFirewall.
 	ApplyFirewall drivers.ApplyFirewall
+	// Keyring is needed only by encrypted volumes.
+	Keyring drivers.Keyring
 	// Stored reads the VM as the API shows it. Only the removal of a NIC has it.
 	Stored func(ctx context.Context) (hcp.Known, error)
 }

@@ -25,6 +25,7 @@ func (s *Volumes) apply(vm *hcp.VM) {
 		switch {
 		case at >= 0:
 			v.SizeGiB, v.State, v.Storage = s.Seen[at].SizeGiB, shownAs(s.Seen[at]), s.Seen[at].Storage
+			v.Key = cmp.Or(v.Key, s.Seen[at].Key)
 			if v.State == hcp.VolumeAttached {
 				v.LeftOn = nil
 			}
@@ -38,7 +39,7 @@ func (s *Volumes) apply(vm *hcp.VM) {
 			continue
 		}
 		vm.Volumes = append(vm.Volumes, hcp.Volume{ID: id, Name: "late-" + one.Name[len(one.Name)-8:], SizeGiB: one.SizeGiB,
-			State: shownAs(one), Storage: one.Storage, CreatedAt: vm.UpdatedAt})
+			State: shownAs(one), Storage: one.Storage, CreatedAt: vm.UpdatedAt, Key: one.Key})
 		slices.SortFunc(vm.Volumes, func(a, b hcp.Volume) int { return cmp.Compare(a.ID, b.ID) })
 	}
 }
@@ -56,12 +57,13 @@ func withVolumesOf(ctx context.Context, in Input) context.Context {
 	records := make([]drivers.VolumeRecord, len(vm.Volumes))
 	for i, v := range vm.Volumes {
 		records[i] = drivers.VolumeRecord{Name: string(v.ID), Storage: v.Storage, Home: v.StoredUnder(), IsSpared: keepsData(in.Job, v),
-			Leftover: v.Leftover,
-			IsNew:    v.State == hcp.VolumeCreating && vm.Ref != nil && v.Storage == "" && !v.IsBorrowed(),
+			Leftover: v.Leftover, Key: v.Key,
+			IsNew: v.State == hcp.VolumeCreating && vm.Ref != nil && v.Storage == "" && !v.IsBorrowed(),
 			IsUnwanted: in.Job.Kind == hcp.JobDeleteVolume && in.Job.Params.Volume == v.ID || isDiscarded(in.Job, v) ||
 				isDropped(in, v) || vm.Cloning && (!in.Job.Kind.CreatesCopy() || in.Job.Phase == hcp.PhaseUndo)}
 	}
 	own := drivers.Copy{ID: vm.CopyID, Pool: vm.Pool, IsOneOfTwo: vm.Counterpart != nil}
+	ctx = drivers.WithKeyring(ctx, in.Keyring, vm.Project)
 	return drivers.WithVolumeRecords(drivers.WithCopy(ctx, own), records)
 }
 

@@ -106,7 +106,7 @@ func overwrite(ctx context.Context, in saga.Input, i int, from diskcopy.ReadFunc
 		return writer.WriteDisk(drivers.WithVolumesOf(ctx, in.VM), in.Token, *in.VM.Ref, string(volume), file)
 	})
 	return pollCopy(in, i, diskcopy.Request{From: from, To: to, Token: in.Token, Volume: string(volume), SizeGiB: in.VM.DiskGiB(volume),
-		Format: format, ConvertGuest: r.ConvertGuest && volume == drivers.BootDisk})
+		Format: format, ConvertGuest: r.ConvertGuest && volume == drivers.BootDisk, IsEncrypted: r.Backup.Disks[i].Key != ""})
 }
 
 // pollCopy is done once a copy for disk i of the backup has been written and verified.
@@ -120,11 +120,12 @@ func pollCopy(in saga.Input, i int, request diskcopy.Request) saga.Result {
 	return saga.Finish("")
 }
 
-// formatOf returns the format that a disk takes. A volume that may be in another storage than the boot disk is asked
-// once, and the result then stores its format.
+// formatOf returns the format that a disk takes. A volume that is encrypted, or may be in another storage than the boot
+// disk, is asked once, and the result then stores its format.
 func formatOf(ctx context.Context, in saga.Input, id hcp.VolumeID) (hcp.ImageFormat, saga.Result) {
 	r := *in.Job.Params.Restore
-	if id == drivers.BootDisk || in.Job.Kind == hcp.JobRestoreBackup && in.VM.Volumes[in.VM.VolumeAt(id)].Class == "" {
+	isLikeBootDisk := func(v hcp.Volume) bool { return v.Class == "" && v.Key == "" }
+	if id == drivers.BootDisk || in.Job.Kind == hcp.JobRestoreBackup && isLikeBootDisk(in.VM.Volumes[in.VM.VolumeAt(id)]) {
 		return r.Format, saga.Finish("")
 	}
 	if format, isKnown := r.Formats[id]; isKnown {

@@ -78,6 +78,8 @@ type Deps struct {
 	Syncer resource.Syncer
 	// ApplyFirewall is needed only by VMs with hcp.VM.HasFirewall.
 	ApplyFirewall drivers.ApplyFirewall
+	// Keyring is needed only by encrypted volumes.
+	Keyring drivers.Keyring
 	// Backups is needed only by the jobs of backups and restores.
 	Backups backuptarget.Opener
 	// Freezes returns those in effect. If it is nil, all jobs go to Workers.

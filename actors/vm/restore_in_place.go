@@ -43,7 +43,8 @@ func (t *turn) acceptRestoreInPlace(cmd hcp.Command) (Decision, error) {
 		id := hcp.VolumeID(t.NewID(hcp.KindVolume))
 		r.OldDisks = append(r.OldDisks, id)
 		vm.Volumes = append(vm.Volumes, hcp.Volume{ID: id, Name: fmt.Sprintf("old-%.50s-%s", disk.Name, id[max(len(id)-8, 0):]),
-			SizeGiB: vm.DiskGiB(disk.Volume), State: hcp.VolumeCreating, CreatedAt: t.Now, Class: disk.Class, Pool: cmd.Restore.Pools[disk.Class]})
+			SizeGiB: vm.DiskGiB(disk.Volume), State: hcp.VolumeCreating, CreatedAt: t.Now, Class: disk.Class, Pool: cmd.Restore.Pools[disk.Class],
+			Key: disk.Key})
 	}
 	slices.SortFunc(vm.Volumes, func(a, b hcp.Volume) int { return cmp.Compare(a.ID, b.ID) })
 	vm.FromBackup = r.Backup.ID

@@ -22,6 +22,8 @@ func (t *turn) acceptSnapshot(cmd hcp.Command) (Decision, error) {
 	switch {
 	case vm.Snapshot(s.Name) != nil:
 		return Decision{}, hcp.Errorf(hcp.CodeConflict, "name_taken", "the VM already has a snapshot with this name").WithHint("choose another name")
+	case slices.ContainsFunc(vm.AttachedVolumes(), func(v hcp.Volume) bool { return v.Key != "" }):
+		return Decision{}, hcp.EncryptedInSnapshot()
 	case len(vm.Snapshots) >= hcp.MostSnapshots:
 		return Decision{}, hcp.Errorf(hcp.CodeConflict, "too_many_snapshots", "a VM can have at most %d snapshots", hcp.MostSnapshots).WithHint("delete a snapshot first")
 	case s.Memory && (power == hcp.PowerStopped || power == hcp.PowerPaused):

@@ -34,7 +34,7 @@ func (t *turn) borrow(job hcp.JobKind, change *hcp.VolumeWish) error {
 		}
 		vm.Volumes = append(vm.Volumes, hcp.Volume{ID: change.ID, Name: change.Name, SizeGiB: change.SizeGiB, State: hcp.VolumeDetached,
 			CreatedAt: change.Loan.CreatedAt, Home: change.Loan.Home, BorrowedAt: t.Now,
-			Leftover: change.Loan.Leftover, IsInDoubt: change.Loan.IsInDoubt})
+			Leftover: change.Loan.Leftover, IsInDoubt: change.Loan.IsInDoubt, Key: change.Loan.Key})
 		slices.SortFunc(vm.Volumes, func(a, b hcp.Volume) int { return cmp.Compare(a.ID, b.ID) })
 	}
 	loan := persistence.Loan{Volume: change.ID}

@@ -142,7 +142,7 @@ func (w *worker) input(i int, soFar saga.Change) saga.Input {
 	token := drivers.Token{VM: vm.ID, Job: w.job.ID, Step: name, Attempt: max(attempt, 1)}
 	in := saga.Input{
 		VM: vm, Job: w.job, Step: step, Round: round, LostImage: w.a.lostImage(vm), Settle: w.session.Info.SettleTime, Now: w.now,
-		Token:  token,
+		Token: token, Keyring: w.a.deps.Keyring,
 		Driver: w.driver(step, vm.Cluster, w.session), Mover: mover{w, vm, step}, Peers: peers{w.a.deps}, Images: w.a.deps.Images, Backups: w.a.deps.Backups,
 		Spec: func() (drivers.Spec, error) {
 			spec, err := w.a.spec(vm)

@@ -331,6 +331,7 @@ func (p *plane) startNode() (err error) {
 		Installation: p.formats.Installation, Kinds: p.kinds, Children: p.admission, Syncer: p.syncer, Metrics: p.vmMetrics.Local,
 		Services: p.services.Shared, Backups: kind.Instance[*backuptarget.Vault](p.services.Shared),
 		OldestUnread: p.services.OldestUnread, ApplyFirewall: p.services.ApplyFirewall, MaxIdle: p.cfg.MaxIdleActors,
+		Keyring: p.services.Keyring,
 	})
 	return err
 }

@@ -164,6 +164,37 @@ func save(t *testing.T, file *drivers.DiskFile) func(drivers.DiskLayer) error {
 
 func TestAnEncryptedFileStaysEncrypted(t *testing.T) { testEncryptedVolume(t, "", nil) }
 
+func TestAnEncryptedFileInASharedPoolStaysEncrypted(t *testing.T) {
+	one, two := hosts(t)
+	dir := t.TempDir()
+	for _, p := range []peer{one, two} {
+		p.virsh(t, "pool-create-as", "common", "dir", "--target", dir)
+		t.Cleanup(func() { p.virsh(t, "pool-destroy", "common") })
+	}
+	testEncryptedVolume(t, "common", nil)
+}
+
+func TestAnEncryptedFileMigratesToAnotherPool(t *testing.T) {
+	e := &encrypted{exporter: newExporter(t, nil, func(*drivers.Spec) {}), keys: &memoryKeyring{}}
+	e.source.addPool(t, "other")
+	e.createVolume()
+	e.succeed(e.attachVolume())
+	e.source.guestWrite(t, e.ref, e.volume.Name, 'M')
+	from, to := e.source.name+"/hcp", e.source.name+"/other"
+	e.stop(e.spec, e.ref)
+	e.succeed(e.disks().DetachVolume(e.ctx(), tok(e.spec.VM, "detach"), e.ref, e.volume.Name))
+	e.repeat(func() (drivers.Task, error) {
+		return e.Driver.(drivers.VolumeMigrator).CopyVolumeTo(t.Context(), tok(e.volume.Home, "copy"), e.volume.Name, from, to)
+	}, drivers.NoteAlreadyThere)
+	source := drivers.VolumeRecord{Name: e.volume.Name, Storage: from, IsUnwanted: true}
+	e.succeed(e.disks().DeleteVolume(e.with(source), tok(e.volume.Home, "delete"), hcp.ProviderRef{}, source.Name))
+	e.volume.Storage = to
+	e.succeed(e.attachVolume())
+	e.succeed(e.powerOn())
+	e.expectOpen("in the other pool", 'M', 1)
+	e.replaceVolume(nil)
+}
+
 func TestAnEncryptedRBDImageStaysEncrypted(t *testing.T) {
 	ceph := newCephLab(t)
 	testEncryptedVolume(t, "ceph", map[string]string{"rbd_pools": "ceph"})

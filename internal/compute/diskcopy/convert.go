@@ -73,7 +73,7 @@ func (t *transfer) convert(ctx context.Context, to layer) error {
 		return invalidDisk("the hypervisor sent no data")
 	}
 	if only := t.layers[0]; len(t.layers) == 1 && only.format == hcp.FormatRaw && to.format == hcp.FormatRaw {
-		if info, err := os.Stat(filepath.Join(t.dir, only.name)); err == nil && info.Size() == int64(t.SizeGiB)<<30 {
+		if info, err := os.Stat(filepath.Join(t.dir, only.name)); err == nil && info.Size() == t.size() {
 			return nil
 		}
 	}
@@ -85,7 +85,8 @@ func (t *transfer) convert(ctx context.Context, to layer) error {
 	case hcp.FormatVHDX: // With the default of 8 MiB or more, scattered data takes many times its size.
 		create = append(create, "-o", "block_size=1M")
 	}
-	if err := t.runTool(ctx, tool, invalidDisk("qemu-img cannot create the target"), append(create, to.name, fmt.Sprint(t.SizeGiB, "G"))...); err != nil {
+	create = append(create, to.name, fmt.Sprint(t.size()))
+	if err := t.runTool(ctx, tool, invalidDisk("qemu-img cannot create the target"), create...); err != nil {
 		return err
 	}
 	tool.Stdout = conversionProgress{t.monitor}

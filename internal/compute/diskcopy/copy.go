@@ -65,9 +65,13 @@ type Request struct {
 	SnapshotGiB    int             // how much the VM's snapshots may add to the source's file
 	Format         hcp.ImageFormat // that the target takes
 	ConvertGuest   bool            // with virt-v2v
+	IsEncrypted    bool            // The disk is ciphertext, which its header makes larger than SizeGiB.
 	// Store replaces To. It gets the converted disk, and its result replaces the checksum.
 	Store func(ctx context.Context, disk Stream) (result string, err error)
 }
+
+// size is that of the target's raw image.
+func (r Request) size() int64 { return hcp.StoredBytes(r.SizeGiB, r.IsEncrypted) }
 
 // fileLimit bounds every file of a copy. It allows for metadata and for space that an image has not reused.
 func (r Request) fileLimit() int64 { return (2*int64(r.SizeGiB) + int64(r.SnapshotGiB) + 1) << 30 }
@@ -169,7 +173,7 @@ func (t *transfer) receive(l drivers.DiskLayer) error {
 	defer func() { _ = f.Close() }()
 	expected := l.Size
 	if expected == 0 {
-		expected = int64(t.SizeGiB) << 30
+		expected = t.size()
 	}
 	defer t.monitor.idle()
 	out, buffer := &diskfile.SparseWriter{File: f}, make([]byte, bufferSize)

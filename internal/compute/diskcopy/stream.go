@@ -38,7 +38,7 @@ type extent struct {
 
 // stream reads a raw disk straight from its layers where it can, which saves the time and space of a second copy.
 func (t *transfer) stream(ctx context.Context) (Stream, error) {
-	size, extents := int64(t.SizeGiB)<<30, t.eachExtent
+	size, extents := t.size(), t.eachExtent
 	if t.Format != hcp.FormatRaw || !t.mapLayers(ctx) {
 		if err := t.convert(ctx, layer{"disk", t.Format}); err != nil {
 			return Stream{}, err
@@ -83,7 +83,7 @@ func (t *transfer) eachExtent(visit func(extent) error) error {
 		return scratchError(err)
 	}
 	defer func() { _ = f.Close() }()
-	list, at, size := json.NewDecoder(f), int64(0), int64(t.SizeGiB)<<30
+	list, at, size := json.NewDecoder(f), int64(0), t.size()
 	if _, err := list.Token(); err != nil {
 		return scratchError(err)
 	}

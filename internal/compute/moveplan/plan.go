@@ -139,6 +139,9 @@ func (p *planner) checkDisks() {
 		if v.IsBorrowed() {
 			p.block("volumes", "the independent volume %s stays on its cluster; detach it first", v.Name)
 		}
+		if v.Key != "" && !v.IsBorrowed() {
+			p.block("volumes", "the encrypted volume %s cannot be moved; back up the VM and restore it in the other cluster's zone", v.Name)
+		}
 		if v.IsInDoubt {
 			p.block("volumes", "volume %s may have a newer copy in %s; repeat its migration, whose error says what to do", v.Name, v.Leftover)
 		}

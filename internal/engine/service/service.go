@@ -72,6 +72,8 @@ type Instance struct {
 	Shared any
 	// ApplyFirewall is called by the actors. Only one service can have it.
 	ApplyFirewall drivers.ApplyFirewall
+	// Keyring wraps the passphrases of encrypted volumes for the actors. Only one service can have it.
+	Keyring drivers.Keyring
 	// OldestUnread returns the time of the oldest event that the service still needs if that is before limit, and else limit.
 	OldestUnread func(ctx context.Context, store persistence.Store, limit time.Time) (time.Time, error)
 	// Measure reads the gauges of the service when the metrics are scraped.

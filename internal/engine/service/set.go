@@ -26,6 +26,7 @@ type Set struct {
 	Synced     []netsync.Model
 
 	ApplyFirewall drivers.ApplyFirewall
+	Keyring       drivers.Keyring
 
 	instances []Instance
 }
@@ -66,6 +67,9 @@ func (s *Set) add(in Instance) error {
 	}
 	if in.ApplyFirewall != nil {
 		s.ApplyFirewall = in.ApplyFirewall
+	}
+	if in.Keyring != nil {
+		s.Keyring = in.Keyring
 	}
 	if in.Shared != nil {
 		s.Shared = append(s.Shared, in.Shared)

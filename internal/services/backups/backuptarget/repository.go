@@ -110,8 +110,11 @@ func (r resticRepository) Save(ctx context.Context, b hcp.Backup, disk hcp.Backu
 		return disk, err
 	}
 	keepReserve(ctx, r.storage)
-	saved, err := r.restic.Backup(ctx, restic.File{Name: diskFile, Size: content.Size, Send: content.Send, TempDir: content.TempDir},
-		[]string{tag("backup", b.ID), tag("source", b.Source), tag("disk", disk.Name), tag("disks", strconv.Itoa(len(b.Disks)))})
+	tags := []string{tag("backup", b.ID), tag("source", b.Source), tag("disk", disk.Name), tag("disks", strconv.Itoa(len(b.Disks)))}
+	if disk.Key != "" {
+		tags = append(tags, tag("key", disk.Key))
+	}
+	saved, err := r.restic.Backup(ctx, restic.File{Name: diskFile, Size: content.Size, Send: content.Send, TempDir: content.TempDir}, tags)
 	if _, isOfContent := errors.AsType[*hcp.Error](err); isOfContent {
 		return disk, err
 	}
@@ -126,7 +129,7 @@ func (r resticRepository) Load(ctx context.Context, disk hcp.BackupDisk, to io.W
 		return err
 	}
 	n, err := r.restic.Dump(ctx, disk.Snapshot, diskFile, to)
-	if size := int64(disk.SizeGiB) << 30; err == nil && n != size {
+	if size := hcp.StoredBytes(disk.SizeGiB, disk.Key != ""); err == nil && n != size {
 		return Damaged(fmt.Errorf("the snapshot %s has %d bytes instead of %d", disk.Snapshot, n, size))
 	}
 	if errors.Is(err, restic.ErrDamaged) { // The storage may have gone away during the read.

@@ -13,7 +13,7 @@ import (
 
 // SaveRequest returns the copy of a disk into a repository. Pass its result to Saved.
 func SaveRequest(r Repository, b hcp.Backup, disk hcp.BackupDisk, from diskcopy.ReadFunc) diskcopy.Request {
-	return diskcopy.Request{From: from, Volume: string(disk.Volume), SizeGiB: disk.SizeGiB, Format: r.Format(),
+	return diskcopy.Request{From: from, Volume: string(disk.Volume), SizeGiB: disk.SizeGiB, Format: r.Format(), IsEncrypted: disk.Key != "",
 		Store: func(ctx context.Context, content diskcopy.Stream) (string, error) {
 			saved, err := r.Save(ctx, b, disk, content)
 			result, _ := json.Marshal(saved) // Strings and numbers always encode.
