@@ -34,7 +34,7 @@ func (d *Document) canonicalize() error {
 	case *Volume:
 		names = append(names, &spec.VM)
 	case *IndependentVolume:
-		names = append(names, &spec.Zone, &spec.NearVM, &spec.FromVolume, &spec.FromSnapshot, &spec.FromBackup)
+		names = append(names, &spec.Zone, &spec.NearVM, &spec.FromVolume, &spec.FromSnapshot, &spec.FromBackup, &spec.Key)
 	case *VolumeAttachment:
 		names = append(names, &spec.VM)
 	case *Project:

@@ -7,18 +7,25 @@ import (
 
 	"github.com/lotuscloud/hcp/api/client"
 	"github.com/lotuscloud/hcp/domain/hcp"
+	"github.com/lotuscloud/hcp/internal/clients/namedref"
 )
 
 // exportVolumes returns the independent volumes of a project, and their attachments to the VMs that are exported.
 // The source of a copy is left out, because the export would fail to apply once that is gone.
 func exportVolumes(ctx context.Context, p *client.Project, exported []Document) (docs []Document, _ error) {
 	all, err := listIndependentVolumes(ctx, p)
+	var keys namedref.Candidates
+	if err == nil && slices.ContainsFunc(all, func(v hcp.VolumeView) bool { return v.Key != "" }) {
+		if keys, err = namedref.List(ctx, p, namedref.Key); hcp.IsCode(err, hcp.CodeForbidden) {
+			err = nil // The keys are then spelled by their IDs.
+		}
+	}
 	for _, v := range all {
 		mayBeInUse := v.LastJob != nil && isOutdated(v.LastJob) // A restore of the database has stopped its create.
 		if state := hcp.ResourceState(v.State); state == hcp.ResourceDeleting || state == hcp.ResourceError && !mayBeInUse {
 			continue
 		}
-		spec := &IndependentVolume{SizeGiB: v.SizeGiB, Zone: v.Zone, StorageClass: cmp.Or(v.MigratedTo, v.StorageClass)}
+		spec := &IndependentVolume{SizeGiB: v.SizeGiB, Zone: v.Zone, StorageClass: cmp.Or(v.MigratedTo, v.StorageClass), Key: keys.Spell(v.Key)}
 		if v.Description != "" {
 			spec.Description = &v.Description
 		}

@@ -44,7 +44,7 @@ func (d Document) referredKeys() (keys []string) {
 			}
 		}
 	case *IndependentVolume:
-		keys = append(spec.sourceKeys(d.Meta.Project), thing("VM", d.Meta.Project, spec.NearVM))
+		keys = append(spec.sourceKeys(d.Meta.Project), thing("VM", d.Meta.Project, spec.NearVM), thing(kindKey, d.Meta.Project, spec.Key))
 	case *VolumeAttachment:
 		keys = []string{thing(kindIndependentVolume, d.Meta.Project, d.Meta.Name), thing("VM", d.Meta.Project, spec.VM)}
 	}

@@ -40,6 +40,8 @@ func planIndependentVolume(w *World, d Document) Change {
 		c.refuseMove("zone", now.Zone, want.Zone)
 	case want.StorageClass != "" && want.StorageClass != now.StorageClass && want.StorageClass != now.MigratedTo:
 		c.refuseMove("storage_class", cmp.Or(now.StorageClass, "none"), want.StorageClass)
+	case want.Key != "" && (now.Key == "" || s.keys.Resolve(want.Key, now.Key) != now.Key):
+		c.refuseMove("key", cmp.Or(s.keys.Spell(now.Key), "none"), want.Key)
 	case want.SizeGiB != 0 && want.SizeGiB < now.SizeGiB:
 		c.refuse(hcp.Errorf(hcp.CodeConflict, "shrink", "%s is %d GiB and cannot be shrunk to %d GiB", c.Title(), now.SizeGiB, want.SizeGiB).
 			WithHint("put the current size in the manifest, or copy the data to a smaller volume"))
@@ -58,7 +60,7 @@ func (c *Change) refuseMove(field, old, want string) {
 func (c *Change) createIndependentVolume(w *World, want *IndependentVolume) {
 	in := v1.CreateIndependentVolume{
 		Name: c.Name, Labels: c.Document.Meta.Labels, SizeGiB: want.SizeGiB,
-		Zone: want.Zone, StorageClass: want.StorageClass, NearVM: want.NearVM,
+		Zone: want.Zone, StorageClass: want.StorageClass, NearVM: want.NearVM, Key: want.Key,
 		FromVolume: want.FromVolume, FromSnapshot: want.FromSnapshot, FromBackup: want.FromBackup, BackupDisk: want.BackupDisk,
 	}
 	if want.Description != nil {
@@ -68,7 +70,7 @@ func (c *Change) createIndependentVolume(w *World, want *IndependentVolume) {
 	for _, f := range [][2]string{
 		{"size_gib", strconv.Itoa(in.SizeGiB)}, {"zone", in.Zone}, {"storage_class", in.StorageClass}, {"near_vm", in.NearVM},
 		{"from_volume", in.FromVolume}, {"from_snapshot", in.FromSnapshot}, {"from_backup", in.FromBackup}, {"backup_disk", in.BackupDisk},
-		{"description", in.Description}, {"labels", valueText(v1.KindField{}, in.Labels)},
+		{"key", in.Key}, {"description", in.Description}, {"labels", valueText(v1.KindField{}, in.Labels)},
 	} {
 		if f[1] != "" && f != [2]string{"size_gib", "0"} {
 			c.field(Field{Name: f[0], New: f[1]})
@@ -89,6 +91,9 @@ func (c *Change) createIndependentVolume(w *World, want *IndependentVolume) {
 	trial, isSourceComing := in, w.isComing(want.sourceKeys(c.Project)...)
 	if w.isComing(thing("VM", c.Project, want.NearVM)) && in.FromVolume == "" && in.FromSnapshot == "" {
 		trial.NearVM = ""
+	}
+	if w.isComing(thing(kindKey, c.Project, want.Key)) {
+		trial.Key = ""
 	}
 	c.Judge = func(ctx context.Context, at Clients) error {
 		_, err := at.Project(c.Project).Volumes().Create(ctx, trial, client.DryRun())

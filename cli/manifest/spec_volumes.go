@@ -6,12 +6,13 @@ import (
 	"github.com/lotuscloud/hcp/domain/hcp"
 )
 
-// The kinds of independent volumes and their attachments, and those that a volume can be restored from.
+// The kinds of independent volumes and their attachments, and those that a volume refers to.
 const (
 	kindIndependentVolume = "IndependentVolume"
 	kindVolumeAttachment  = "VolumeAttachment"
 	kindVolumeSnapshot    = "VolumeSnapshot"
 	kindBackup            = "Backup"
+	kindKey               = "Key"
 )
 
 // quotaVolumes limits the number of independent volumes.
@@ -28,6 +29,7 @@ type IndependentVolume struct {
 	FromSnapshot string  `json:"from_snapshot,omitempty" minLength:"1" doc:"Volume snapshot to restore. Used only at creation"`
 	FromBackup   string  `json:"from_backup,omitempty" minLength:"1" doc:"Backup to restore. Used only at creation"`
 	BackupDisk   string  `json:"backup_disk,omitempty" minLength:"1" doc:"Disk of from_backup to restore, if it has several"`
+	Key          string  `json:"key,omitempty" minLength:"1" doc:"Key to encrypt the volume with. Cannot be changed later"`
 
 	DeletionProtection *bool `json:"deletion_protection,omitempty" doc:"While true, the volume cannot be deleted"`
 }

@@ -16,7 +16,7 @@ func (d Document) comparedReferences() (refs []string) {
 	case *VM:
 		return slices.Concat([]string{spec.Image, spec.Flavor, spec.Zone, spec.PlacementGroup}, spec.Networks, spec.SecurityGroups)
 	case *IndependentVolume:
-		return []string{spec.Zone}
+		return []string{spec.Zone, spec.Key}
 	case *Resource:
 		for _, f := range spec.declared() {
 			if f.Ref != "" || f.Names != "" {

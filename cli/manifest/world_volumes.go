@@ -14,6 +14,7 @@ type volumeState struct {
 	err   error // why the caller cannot list them
 	all   []hcp.VolumeView
 	zones namedref.Candidates
+	keys  namedref.Candidates
 	vms   map[string]hcp.VMView // by the reference of an attachment; a VM that does not exist has no ID
 }
 
@@ -73,6 +74,9 @@ func (s *volumeState) readReferences(ctx context.Context, p *client.Project, d D
 	case *IndependentVolume:
 		if spec.Zone != "" && s.zones == nil {
 			s.zones, err = namedref.List(ctx, p, "zone")
+		}
+		if spec.Key != "" && s.keys == nil && err == nil {
+			s.keys, err = namedref.List(ctx, p, namedref.Key)
 		}
 	case *VolumeAttachment:
 		switch vm, err := p.GetVM(ctx, spec.VM); {

@@ -37,6 +37,7 @@ func showOrphanVolumes(a *command.App, found *hcp.OrphanVolumes) error {
 			{Head: "CLASS", Cell: func(_ *command.App, v hcp.OrphanVolume) string { return v.Class }},
 			{Head: "ATTACHED TO", Keep: true, Cell: func(_ *command.App, v hcp.OrphanVolume) string { return v.AttachedTo }},
 			{Head: "MARKER", IsWide: true, Cell: func(_ *command.App, v hcp.OrphanVolume) string { return string(v.Marker) }},
+			{Head: "KEY", IsWide: true, Cell: func(_ *command.App, v hcp.OrphanVolume) string { return v.Key }},
 			{Head: "HOME", IsWide: true, Cell: func(_ *command.App, v hcp.OrphanVolume) string { return string(v.Home) }},
 		},
 	}, found.Items)

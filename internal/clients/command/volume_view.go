@@ -20,6 +20,7 @@ var VolumeListing = Listing[hcp.VolumeView]{
 		{Head: "INDEPENDENT", IsWide: true, Cell: func(_ *App, v hcp.VolumeView) string { return display.YesNo(v.Independent) }},
 		{Head: "ZONE", IsWide: true, Cell: func(_ *App, v hcp.VolumeView) string { return v.Zone }},
 		{Head: "CLASS", IsWide: true, Cell: func(_ *App, v hcp.VolumeView) string { return v.CurrentClass() }},
+		{Head: "KEY", IsWide: true, Cell: func(_ *App, v hcp.VolumeView) string { return v.Key }},
 		{Head: "ID", IsWide: true, Keep: true, Cell: func(_ *App, v hcp.VolumeView) string { return string(v.ID) }},
 	},
 }

@@ -17,6 +17,9 @@ import (
 // Volume is the kind whose names are not unique: those of a VM's own volumes are unique only per VM.
 const Volume = "volume"
 
+// Key is the kind that an encrypted volume names.
+const Key = "key"
+
 // Candidate is a resource that a text can name.
 type Candidate struct {
 	ID, Name string
@@ -30,6 +33,9 @@ type Candidates []Candidate
 
 // List reads the candidates of a kind.
 func List(ctx context.Context, p *client.Project, kind string) (all Candidates, err error) {
+	if kind == Key {
+		return listKeys(ctx, p)
+	}
 	if kind != Volume {
 		zones, err := p.ListZones(ctx)
 		for _, z := range zones.Items {
@@ -43,6 +49,16 @@ func List(ctx context.Context, p *client.Project, kind string) (all Candidates, 
 		}
 		isLeft := !v.Independent && slices.Contains([]hcp.State{hcp.StateDeleting, hcp.StateDeleted, hcp.StateBinned}, v.VMState)
 		all = append(all, Candidate{ID: string(v.ID), Name: v.Name, IsLeft: isLeft, IsIndependent: v.Independent})
+	}
+	return all, nil
+}
+
+func listKeys(ctx context.Context, p *client.Project) (all Candidates, _ error) {
+	for key, err := range client.ResourcesOf[struct{ ID, Name string }, any, any](p, "keys").All(ctx, client.ListResources{}) {
+		if err != nil {
+			return nil, err
+		}
+		all = append(all, Candidate{ID: key.ID, Name: key.Name})
 	}
 	return all, nil
 }

@@ -46,6 +46,8 @@ func independentVolume() object.Type {
 			origin("from_snapshot", "The volume snapshot to restore."),
 			origin("from_backup", "The backup to restore."),
 			origin("backup_disk", "The disk of `from_backup` to restore, if it has several."),
+			origin("key", "The ID, LRN or name of the key to encrypt the volume with. A plan with another key fails."),
+			{Name: "key_id", Use: object.Computed, Doc: "The ID of the key that the volume is encrypted with. A copy has that of its source."},
 			{Name: "migrated_to", Use: object.Computed, Doc: "The storage class to which an operator has migrated the volume."},
 			{Name: "serial", Use: object.Computed, Doc: "The serial number, which ends the disk's name in `/dev/disk/by-id`."},
 			{Name: "usable", Kind: object.Bool, Use: object.Computed, Doc: "False while the volume's state is `missing`, `unknown`, " +
@@ -72,6 +74,9 @@ func readIndependentVolume(ctx context.Context, s *session.Session, key object.V
 		found.StorageClass = found.MigratedTo
 	}
 	values, err := object.From(found, err)
+	if found.Key != "" {
+		values = values.With("key_id", found.Key)
+	}
 	return values.With("usable", checkUsable(found) == nil), err
 }
 
@@ -115,6 +120,9 @@ func planIndependentVolume(ctx context.Context, s *session.Session, p *object.Pl
 		}
 	}
 	if err := checkVolumeLocation(ctx, s, p); err != nil {
+		return err
+	}
+	if err := checkVolumeKey(ctx, s, p); err != nil {
 		return err
 	}
 	now, err := s.Project(p.Old.String("project")).GetVolume(ctx, p.Old.String("id"))
@@ -162,6 +170,22 @@ func checkVolumeLocation(ctx context.Context, s *session.Session, p *object.Plan
 	zones, err := namedref.List(ctx, project, "zone")
 	if id := zones.Resolve(zone, ""); err == nil && zone != now.Zone && (id == "" || id != zones.Resolve(now.Zone, "")) {
 		return cannotMove("zone", now.Zone, zone)
+	}
+	return err
+}
+
+// checkVolumeKey refuses a key that the volume is not encrypted with, which the plan would otherwise ignore.
+func checkVolumeKey(ctx context.Context, s *session.Session, p *object.Plan) error {
+	want, have := p.Config.String("key"), p.Old.String("key_id")
+	switch {
+	case want == "" || want == have:
+		return nil
+	case have == "":
+		return cannotMove("key", "", want)
+	}
+	keys, err := namedref.List(ctx, s.Project(p.Old.String("project")), namedref.Key)
+	if err == nil && keys.Differs(want, p.Old.String("key"), have) {
+		return cannotMove("key", keys.Spell(have), want)
 	}
 	return err
 }

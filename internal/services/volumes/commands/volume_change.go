@@ -18,7 +18,7 @@ type volumeCall func(p *client.Project, ctx context.Context, vm, volume string, 
 
 // independentFlags are the flags of volume create that a volume of a VM cannot have.
 var independentFlags = []string{
-	"zone", "storage-class", "near-vm", "from-volume", "from-snapshot", "from-backup", "backup-disk", "description", "label", "protect",
+	"zone", "storage-class", "near-vm", "from-volume", "from-snapshot", "from-backup", "backup-disk", "description", "label", "protect", "key",
 }
 
 func volumeCreate(a *command.App) *cobra.Command {
@@ -42,6 +42,7 @@ func volumeCreate(a *command.App) *cobra.Command {
 	flags.StringVar(&in.FromSnapshot, "from-snapshot", "", "copy this volume snapshot")
 	flags.StringVar(&in.FromBackup, "from-backup", "", "restore this backup")
 	flags.StringVar(&in.BackupDisk, "backup-disk", "", "which disk of the backup, if it has several")
+	flags.StringVar(&in.Key, "key", "", "encrypt an independent volume with this key")
 	flags.StringVar(&in.Description, "description", "", "description of an independent volume")
 	flags.BoolVar(&in.DeletionProtection, "protect", false, "enable deletion protection for an independent volume")
 	labels := flags.StringArrayP("label", "l", nil, "label to set, as key=value (repeatable)")

@@ -13,7 +13,7 @@ description:
   - An independent volume keeps its data when a VM is deleted or replaced. Attach it with
     C(lotuscloud.hcp.volume_attachment).
   - An omitted option leaves the volume's value alone. The module never replaces a volume, and fails if the task asks
-    for a smaller size, another zone or another storage class.
+    for a smaller size, another zone, another storage class or another key.
 author: LotusCloud
 extends_documentation_fragment: [lotuscloud.hcp.hcp, lotuscloud.hcp.hcp.wait, lotuscloud.hcp.hcp.metadata]
 options:
@@ -53,6 +53,9 @@ options:
   backup_disk:
     description: The disk of I(from_backup) to restore, if it has several.
     type: str
+  key:
+    description: The name, ID or LRN of the key to encrypt the volume with. A copy has the key of its source.
+    type: str
 """
 
 EXAMPLES = """
@@ -82,7 +85,7 @@ job_ids:
   elements: str
 """
 
-REFERENCES = ("near_vm", "from_volume", "from_snapshot", "from_backup")
+REFERENCES = ("near_vm", "from_volume", "from_snapshot", "from_backup", "key")
 CREATE_ONLY = ("zone", "storage_class", "backup_disk", *REFERENCES)
 ARGUMENT_SPEC = {
     **WAIT_SPEC,
@@ -92,6 +95,7 @@ ARGUMENT_SPEC = {
     "size_gib": {"type": "int"},
     "deletion_protection": {"type": "bool"},
     **{name: {"type": "str"} for name in CREATE_ONLY},
+    "key": {"type": "str", "no_log": False},
 }
 
 
@@ -138,6 +142,9 @@ class IndependentVolume(Reconciler):
         zone, storage_class = self.options["zone"], self.options["storage_class"]
         if storage_class and storage_class not in (current.get("storage_class"), current.get("migrated_to")):
             raise immutable("storage_class", current.get("storage_class", "none"), storage_class, remedy)
+        key, key_id = self.options["key"], current.get("key")
+        if key and (not key_id or Candidates(self.client, self.project, "key").resolve(key, key_id) != key_id):
+            raise immutable("key", key_id or "none", key, remedy)
         if zone and zone != current["zone"]:
             zones = Candidates(self.client, self.project, "zone")
             if not zones.resolve(zone) or zones.resolve(zone) != zones.resolve(current["zone"]):
