@@ -12,7 +12,7 @@ const (
 	kindVolumeAttachment  = "VolumeAttachment"
 	kindVolumeSnapshot    = "VolumeSnapshot"
 	kindBackup            = "Backup"
-	kindKey               = "Key"
+	kindKey               = "VaultKey"
 )
 
 // quotaVolumes limits the number of independent volumes.

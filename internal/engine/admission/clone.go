@@ -71,7 +71,7 @@ func (s *Service) resolveCopy(ctx context.Context, p *plan, from hcp.VM, volumes
 	}
 	for _, v := range volumes {
 		p.vm.Volumes = append(p.vm.Volumes, hcp.Volume{ID: hcp.VolumeID(s.IDs.New(hcp.KindVolume)), Name: v.Name, SizeGiB: v.SizeGiB,
-			Class: v.Class, Pool: v.Pool, State: hcp.VolumeCreating, CreatedAt: now})
+			Class: v.Class, Pool: v.Pool, Key: v.Key, State: hcp.VolumeCreating, CreatedAt: now})
 	}
 	err = s.checkNetworks(ctx, p)
 	if err != nil && hcp.AsError(err).Reason == "no_allocation_range" {

@@ -46,13 +46,17 @@ func (s *Service) resolveRestore(ctx context.Context, a *Attempt, backup string,
 	if b.Disks, err = chooseDisks(b.Disks, in); err != nil {
 		return nil, err
 	}
+	if err := s.checkKeys(ctx, a.In.ID, b); err != nil {
+		return nil, err
+	}
 	if in.NoNetworks && len(in.Networks) > 0 {
 		return nil, hcp.InvalidField("/no_networks", "not_allowed", "networks and no_networks cannot be combined")
 	} else if in.NoNetworks {
 		from.Networks, from.NICs, from.SecurityGroups = nil, nil, nil
 	}
 	for capability, isNeeded := range map[hcp.Capability]bool{hcp.CapUEFI: from.Image.Firmware == hcp.FirmwareUEFI,
-		hcp.CapSecureBoot: from.SecureBoot, hcp.CapTPM: from.TPM, hcp.CapDisks: len(b.Disks) > 1} {
+		hcp.CapSecureBoot: from.SecureBoot, hcp.CapTPM: from.TPM, hcp.CapDisks: len(b.Disks) > 1,
+		hcp.CapEncryptedVolumes: len(b.Keys()) > 0} {
 		if isNeeded {
 			p.requires = append(p.requires, capability)
 		}
@@ -60,7 +64,7 @@ func (s *Service) resolveRestore(ctx context.Context, a *Attempt, backup string,
 	slices.Sort(p.requires)
 	var blank []hcp.Volume
 	for _, disk := range b.Disks[1:] {
-		blank = append(blank, hcp.Volume{Name: disk.Name, SizeGiB: disk.SizeGiB, Class: disk.Class})
+		blank = append(blank, hcp.Volume{Name: disk.Name, SizeGiB: disk.SizeGiB, Class: disk.Class, Key: disk.Key})
 	}
 	if err := s.resolveCopy(ctx, p, from, blank, in.CloneVM()); err != nil {
 		return nil, explainMissingDefault(err, in)

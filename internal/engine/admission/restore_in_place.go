@@ -48,6 +48,9 @@ func (s *Service) resolveInPlace(ctx context.Context, vm hcp.VM, in v1.RestoreIn
 	if b.Disks, plan, err = planInPlace(vm, stored, in.Disks); err != nil {
 		return nil, plan, err
 	}
+	if err := s.checkKeys(ctx, vm.Project, b); err != nil {
+		return nil, plan, err
+	}
 	for _, c := range []hcp.Capability{hcp.CapDiskExport, hcp.CapDiskImport, hcp.CapIndependentVolumes, hcp.CapVolumeTransfer} {
 		if err := volumes.Require(ctx, s.Store, vm.Cluster, c); err != nil {
 			return nil, plan, err

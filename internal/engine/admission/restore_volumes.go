@@ -56,6 +56,16 @@ func chooseDisks(all []hcp.BackupDisk, in v1.RestoreBackup) ([]hcp.BackupDisk, e
 	return disks, nil
 }
 
+// checkKeys refuses the restore of an encrypted disk that the project cannot open.
+func (s *Service) checkKeys(ctx context.Context, project hcp.ProjectID, b hcp.Backup) error {
+	for _, key := range b.Keys() {
+		if err := volumes.CheckKeyUsable(ctx, s.Store, project, key); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
 // keepSerials gives the new VM's volumes the serial numbers of the disks. Nodes of earlier releases would attach two
 // volumes with one serial number to a VM, so the volumes get new ones until all nodes have been upgraded.
 func (s *Service) keepSerials(ctx context.Context, p *plan, disks []hcp.BackupDisk) error {

@@ -160,9 +160,26 @@ func prepareBackup(ctx context.Context, o *Backup, env kind.Env) (err error) {
 	if err == nil && o.Stored == nil {
 		err = summarize(ctx, env.Store, s)
 	}
+	if err == nil {
+		err = holdKeys(ctx, o, env)
+	}
 	env.Count(usageGiB, int64(s.SizeGiB))
 	env.Connect(hcp.EdgeBelongsTo, s.Private.Target)
 	return err
+}
+
+// holdKeys keeps the keys of the encrypted disks from being deleted. An imported backup may name a key that the project
+// does not have, and its other disks can still be restored.
+func holdKeys(ctx context.Context, o *Backup, env kind.Env) error {
+	for _, key := range o.Status.Private.Keys() {
+		switch err := volumes.CheckKeyExists(ctx, env.Store, o.Project, key); {
+		case err == nil:
+			env.Connect(hcp.EdgeConnectedTo, key)
+		case !backuptarget.HasReason(err, volumes.ReasonKeyMissing):
+			return err
+		}
+	}
+	return nil
 }
 
 // describe sets the private status of a new backup.
@@ -221,6 +238,7 @@ func describeVolume(ctx context.Context, env kind.Env, b *catalog.StoredBackup, 
 	}
 	view := f.View()
 	b.Source, b.Disks = view.Name, []hcp.BackupDisk{{Volume: f.ID, Name: view.Name, SizeGiB: f.SizeGiB(), Class: view.StorageClass}}
+	b.Disks[0].Key = view.Key
 	b.Zone, b.ZoneName = f.Disk.Zone, view.Zone
 	if f.Resource == nil {
 		b.Zone = f.VM.VM.Zone

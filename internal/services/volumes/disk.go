@@ -22,6 +22,8 @@ type Disk struct {
 	ZoneName string        `json:"zone_name"`
 	Class    string        `json:"class,omitempty"`
 	SizeGiB  int           `json:"size_gib"`
+	// Key is the ID of the key of an encrypted disk, whose header has the wrapped passphrase.
+	Key string `json:"key,omitempty"`
 	// MigratedTo is as in hcp.Volume. The volume takes capacity by Class, as before.
 	MigratedTo string `json:"migrated_to,omitempty"`
 	// LocationVersion is the version of the persistence.RecordVolumeLocation that StoredVolume accounts for.
@@ -66,8 +68,12 @@ func (d *Disk) readLocation(ctx context.Context, store persistence.Catalogue, id
 	return nil
 }
 
-// reserve counts the disk toward the quota. It takes capacity only in the cluster's default storage, which VMs share.
+// reserve counts the disk toward the quota, and keeps its key from being deleted. It takes capacity only in the cluster's
+// default storage, which VMs share.
 func (d Disk) reserve(env kind.Env) {
+	if d.Key != "" {
+		env.Connect(hcp.EdgeConnectedTo, d.Key)
+	}
 	env.Count(hcp.ResourceStorageGiB, int64(d.SizeGiB))
 	if d.Class == "" {
 		env.TakeDisk(d.Cluster, int64(d.SizeGiB))
@@ -185,7 +191,7 @@ func (w work) call(ctx context.Context, op hcp.VolumeOp, storage string) (p hcp.
 	job := w.job
 	c := hcp.VolumeCall{Op: op, Volume: w.StoredVolume, From: w.From, SizeGiB: w.SizeGiB, Pool: w.Pool, Near: w.Near, Backup: w.Backup,
 		Resource: w.meta.ID, Project: w.meta.Project, Kind: job.Kind, Step: job.Intent.Step, Attempt: job.Intent.Attempt, Task: w.Task}
-	c.Volume.Storage = storage
+	c.Volume.Storage, c.Key = storage, w.Key
 	answer, err := job.Submitter.Submit(ctx, resource.Request{Call: hcp.Call{TraceID: job.TraceID},
 		Command: &hcp.Command{Verb: hcp.VerbClusterVolume, Cluster: w.Cluster, Job: job.ID, VolumeCall: &c}})
 	if err == nil {

@@ -63,7 +63,7 @@ func (f Found) Stored() hcp.StoredVolume {
 // Loan describes an independent volume to the VM that borrows it.
 func (f Found) Loan(generation int64) *hcp.VolumeLoan {
 	return &hcp.VolumeLoan{Home: f.Disk.Home, Generation: generation, CreatedAt: f.Resource.CreatedAt,
-		Leftover: f.Disk.Leftover, IsInDoubt: f.Disk.IsInDoubt}
+		Leftover: f.Disk.Leftover, IsInDoubt: f.Disk.IsInDoubt, Key: f.Disk.Key}
 }
 
 // View returns the volume as the API shows it.
@@ -81,7 +81,7 @@ func (f Found) View() (v hcp.VolumeView) {
 		v.State = hcp.VolumeMissing
 	}
 	v.Name, v.CreatedAt, v.Description, v.Activity, v.LastJob = r.Name, r.CreatedAt, r.Description, r.Activity, r.LastJob
-	v.Independent, v.Zone, v.StorageClass = true, f.Disk.ZoneName, f.Disk.Class
+	v.Independent, v.Zone, v.StorageClass, v.Key = true, f.Disk.ZoneName, f.Disk.Class, f.Disk.Key
 	var spec Spec
 	_ = json.Unmarshal(r.Spec, &spec) // Admission encoded it from a Spec.
 	v.MigratedTo, v.DeletionProtection = f.Disk.MigratedTo, spec.DeletionProtection

@@ -77,7 +77,7 @@ func WithoutRecorded(ctx context.Context, store persistence.Store, found []drive
 func Adopted(meta resource.Meta, v hcp.OrphanVolume, cluster hcp.ClusterID, zone hcp.Zone) resource.Resource {
 	meta.ID = string(v.ID)
 	return existing(meta, Disk{StoredVolume: hcp.StoredVolume{Name: string(v.ID), Home: v.Home, Storage: v.Storage},
-		Cluster: cluster, Zone: zone.ID, ZoneName: zone.Name, Class: v.Class, SizeGiB: v.SizeGiB})
+		Cluster: cluster, Zone: zone.ID, ZoneName: zone.Name, Class: v.Class, SizeGiB: v.SizeGiB, Key: v.Key})
 }
 
 // existing returns the active resource for a disk that is already on its cluster.
@@ -90,6 +90,9 @@ func existing(meta resource.Meta, d Disk) resource.Resource {
 	}
 	if d.Class == "" {
 		r.Disk = resource.Disk{Cluster: d.Cluster, GiB: int64(d.SizeGiB)}
+	}
+	if d.Key != "" {
+		r.Edges = append(r.Edges, resource.Edge{Type: hcp.EdgeConnectedTo, Target: d.Key})
 	}
 	// Strings, numbers and times always encode.
 	r.Spec, _ = json.Marshal(Spec{SizeGiB: d.SizeGiB, StorageClass: d.Class})

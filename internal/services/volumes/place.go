@@ -12,6 +12,16 @@ import (
 	"github.com/lotuscloud/hcp/persistence"
 )
 
+func placeEmpty(ctx context.Context, o *Volume, env kind.Env) error {
+	key, err := requestedKey(ctx, env.Store, o)
+	if err != nil {
+		return err
+	}
+	o.Status.Private, err = placeNew(ctx, env.Store, o)
+	o.Status.Private.Key = key
+	return err
+}
+
 // placeNew chooses the cluster of an empty volume. Its driver later chooses the storage.
 func placeNew(ctx context.Context, store persistence.Store, o *Volume) (d Disk, err error) {
 	zones, err := persistence.ReadRecords[hcp.Zone](ctx, store, persistence.RecordZone, "")
@@ -66,6 +76,9 @@ func choose(candidates []hcp.Candidate, clusters map[hcp.ClusterID]hcp.Cluster, 
 			return s.FromBackup == "" || c.Capabilities == nil || c.Capabilities.Has(hcp.CapVolumeTransfer)
 		}, unsupported(hcp.CapVolumeTransfer)},
 		{func(c hcp.Candidate) bool {
+			return s.Key == "" || c.Capabilities == nil || c.Capabilities.Has(hcp.CapEncryptedVolumes)
+		}, unsupported(hcp.CapEncryptedVolumes)},
+		{func(c hcp.Candidate) bool {
 			return s.StorageClass == "" || clusters[c.Cluster].StorageClasses()[s.StorageClass] != ""
 		},
 			hcp.InvalidField("/storage_class", "unknown_storage_class", "the storage class is not available there; "+offered)},
@@ -107,13 +120,13 @@ func placeClone(ctx context.Context, o *Volume, env kind.Env) (err error) {
 	o.Status.Private = source.copyAs(o.ID)
 	o.Status.Private.Class = cmp.Or(o.Spec.StorageClass, source.Class)
 	env.ConnectUntilCreated(id)
-	return nil
+	return checkInheritedKey(ctx, env.Store, o, source.Key)
 }
 
 // copyAs returns the disk of a new resource that is a copy of this one.
 func (d Disk) copyAs(id string) Disk {
 	return Disk{StoredVolume: storedAs(id), Cluster: d.Cluster, Zone: d.Zone, ZoneName: d.ZoneName, Class: d.Class, SizeGiB: d.SizeGiB,
-		MigratedTo: d.MigratedTo, From: &hcp.StoredVolume{Name: d.Name, Home: d.Home, Leftover: d.Leftover}}
+		MigratedTo: d.MigratedTo, Key: d.Key, From: &hcp.StoredVolume{Name: d.Name, Home: d.Home, Leftover: d.Leftover}}
 }
 
 func copyableVolume(ctx context.Context, store persistence.Store, project hcp.ProjectID, ref string) (d Disk, id string, err error) {

@@ -11,6 +11,6 @@ func (f Found) Released(name string, to hcp.VM) resource.Resource {
 	vm, v := f.VM.VM, f.entry()
 	return existing(
 		resource.Meta{ID: string(v.ID), Name: name, Org: vm.Org, Project: vm.Project, Owner: vm.Owner, CreatedAt: v.CreatedAt},
-		Disk{StoredVolume: vm.Stored(v), MigratedTo: v.MigratedTo,
+		Disk{StoredVolume: vm.Stored(v), MigratedTo: v.MigratedTo, Key: v.Key,
 			Cluster: vm.Cluster, Zone: to.Zone, ZoneName: to.ZoneName, Class: v.Class, SizeGiB: v.SizeGiB})
 }

@@ -48,15 +48,27 @@ func placeRestored(ctx context.Context, o *Volume, env kind.Env) error {
 		return hcp.InvalidField("/size_gib", "shrink", "a volume cannot be smaller than the disk in the backup; omit size_gib")
 	}
 	b.Disks = b.Disks[i : i+1]
+	key := b.Disks[0].Key
+	if key != "" {
+		if err := CheckKeyUsable(ctx, env.Store, o.Project, key); err != nil {
+			return err
+		}
+	}
+	if err := checkInheritedKey(ctx, env.Store, o, key); err != nil {
+		return err
+	}
 	o.Spec.SizeGiB = cmp.Or(o.Spec.SizeGiB, b.SizeGiB())
-	o.Status.Private, err = placeLikeSource(ctx, env.Store, *o, stored, b.Disks[0].Class)
-	o.Status.Private.Backup = &b
+	o.Status.Private, err = placeLikeSource(ctx, env.Store, *o, stored, b.Disks[0])
+	o.Status.Private.Backup, o.Status.Private.Key = &b, key
 	env.ConnectUntilCreated(b.ID)
 	return err
 }
 
 // placeLikeSource defaults to the zone and the storage class of the backup's source.
-func placeLikeSource(ctx context.Context, store persistence.Store, o Volume, from catalog.StoredBackup, class string) (d Disk, err error) {
+func placeLikeSource(ctx context.Context, store persistence.Store, o Volume, from catalog.StoredBackup,
+	disk hcp.BackupDisk) (d Disk, err error) {
+	class := disk.Class
+	o.Spec.Key = disk.Key
 	if o.Spec.Zone == "" && o.Spec.NearVM == "" {
 		if o.Spec.Zone, err = SourceZone(ctx, store, from); err != nil {
 			return d, err

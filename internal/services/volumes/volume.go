@@ -29,6 +29,7 @@ type Spec struct {
 	FromSnapshot string `json:"from_snapshot,omitempty" kind:"immutable" doc:"The volume snapshot to restore"`
 	FromBackup   string `json:"from_backup,omitempty" kind:"immutable" doc:"The backup to restore"`
 	BackupDisk   string `json:"backup_disk,omitempty" kind:"immutable" doc:"Which disk of the backup"`
+	Key          string `json:"key,omitempty" kind:"immutable" doc:"The key to encrypt the volume with"`
 
 	DeletionProtection bool `json:"deletion_protection,omitempty" kind:"protects" doc:"While true, delete requests are rejected"`
 }
@@ -96,7 +97,7 @@ func prepareVolume(ctx context.Context, o *Volume, env kind.Env) (err error) {
 	case o.Spec.FromBackup != "":
 		err = placeRestored(ctx, o, env)
 	default:
-		*d, err = placeNew(ctx, env.Store, o)
+		err = placeEmpty(ctx, o, env)
 	}
 	if err != nil {
 		return err

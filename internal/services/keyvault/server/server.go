@@ -18,6 +18,7 @@ func open(d service.Deps) (service.Instance, error) {
 	}
 	return service.Instance{
 		Shared:  keys,
+		Keyring: keys,
 		Workers: []service.StartWorker{service.OnLeader(keyvault.UpkeepEvery, "failed to rotate or purge keys and secrets", upkeep)},
 	}, nil
 }

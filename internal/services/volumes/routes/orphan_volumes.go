@@ -83,6 +83,11 @@ func adoptVolume(s *rest.Server, c *rest.Call) (rest.Answer, error) {
 	if err != nil {
 		return rest.Answer{}, err
 	}
+	if orphan.Key != "" {
+		if err := volumes.CheckKeyExists(c.Ctx, s.Store, project.ID, orphan.Key); err != nil {
+			return rest.Answer{}, err
+		}
+	}
 	meta := resource.Meta{Name: name, Org: project.Org, Project: project.ID, Owner: cmp.Or(in.Owner, c.Identity.Subject), CreatedAt: c.Now()}
 	r := volumes.Adopted(meta, orphan, cl.ID, zone)
 	attempt := c.Attempt()

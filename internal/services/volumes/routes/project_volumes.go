@@ -9,6 +9,7 @@ import (
 	"github.com/lotuscloud/hcp/internal/engine/admission"
 	"github.com/lotuscloud/hcp/internal/rest"
 	"github.com/lotuscloud/hcp/internal/rest/kinds"
+	"github.com/lotuscloud/hcp/internal/services/keyvault"
 	"github.com/lotuscloud/hcp/internal/services/volumes"
 )
 
@@ -102,6 +103,9 @@ func createIndependentVolume(s *rest.Server, c *rest.Call) (rest.Answer, error) 
 		return rest.Answer{}, err
 	}
 	if err := c.AlsoNeeds("a volume from a backup", auth.BackupRestore); in.FromBackup != "" && err != nil {
+		return rest.Answer{}, err
+	}
+	if err := c.AlsoNeeds("a volume with a key", keyvault.ActionEncrypt, keyvault.ActionDecrypt); in.Key != "" && err != nil {
 		return rest.Answer{}, err
 	}
 	return kinds.Collection{Kind: volumes.Kind()}.Create(s, c)
