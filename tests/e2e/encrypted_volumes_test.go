@@ -155,7 +155,7 @@ func TestARestoredStoreFindsTheKeysOfVolumesAndBackups(t *testing.T) {
 	if refusals := importBackups(); refusals != "the key has been deleted" { // The backup would not keep it from being destroyed.
 		t.Errorf("with a deleted key, the import says %q", refusals)
 	}
-	done(t, l.post("/keys/"+ofBackup+"/undelete", fields{}))
+	done(t, l.post("/deleted-keys/"+ofBackup+"/undelete", fields{}))
 	importBackups()
 	l.keyIsInUse("of-backup")
 	l.refused(l.post("/volumes", fields{"name": "x", "from_backup": "unreadable"}), http.StatusConflict, "key_missing")

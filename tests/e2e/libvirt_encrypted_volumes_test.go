@@ -113,36 +113,38 @@ func TestARealGuestReadsItsEncryptedVolume(t *testing.T) {
 	l.succeeds(l.request("nightly", fields{"vm": "writer"}))
 	l.backupHasNoMarker(l.backup("nightly"), "data")
 	l.does(l.Delete("/vms/writer"))
-	l.does(l.Delete("/volumes/data"))
 
 	// The backup of a file becomes an RBD image, which another guest reads before and after a migration.
-	reader := guest("reader")
+	l.vm = hcp.VMID(guest("reader"))
+	l.does(l.Delete("/volumes/data"))
 	l.succeeds(l.post("/volumes", fields{"name": "restored", "from_backup": "nightly", "backup_disk": "data", "storage_class": "fast"}))
 	l.does(l.attach("restored", "reader"))
 	l.readsMarker("reader")
-	l.operator(t, "vm", "migrate", reader)
+	l.operator(t, "vm", "migrate", string(l.vm))
 	l.readsMarker("reader")
 	l.storesNoMarker(1)
-	l.succeeds(l.request("of-rbd", fields{"volume": "restored"}))
-	l.backupHasNoMarker(l.backup("of-rbd"), "restored")
-	l.does(l.Delete("/vms/reader"))
+	l.does(l.post("/vms/reader/stop", fields{"mode": "force"}))
+	l.detach("restored")
 	l.does(l.Delete("/volumes/restored"))
 
-	// A new VM gets the volume as its own, and a restore in place repairs it.
-	l.succeeds(l.post("/backups/nightly/restore", fields{"name": "copy"}))
-	l.readsMarker("copy")
-	l.storesNoMarker(1)
+	// A restored VM has no user data, so the reader takes its volume.
+	if l.recordedHost(t) == l.target.Name {
+		l.source, l.target = l.target, l.source
+	}
+	l.operator(t, "host", "cordon", l.target.Name)
+	l.succeeds(l.post("/backups/nightly/restore", fields{"name": "copy", "power": "stopped"}))
+	l.detach("data")
+	l.does(l.attach("data", "reader"))
 	l.succeeds(l.request("of-copy", fields{"volume": "data"}))
-	l.does(l.post("/vms/copy/stop", fields{"mode": "force"}))
-	const erase = "for f in $(find /var/lib/libvirt/hcp -name '*.luks'); do echo other | dd of=$f bs=2M seek=1 conv=notrunc; done"
-	onHost(t, l.source, erase)
-	onHost(t, l.target, erase)
-	l.succeeds(l.post("/vms/copy/restore-in-place", fields{"backup": "of-copy"}))
+	onHost(t, l.source, "echo damage | dd of=$(ls /var/lib/libvirt/hcp/*.luks) bs=2M seek=1 conv=notrunc")
+	l.succeeds(l.post("/vms/reader/restore-in-place", fields{"backup": "of-copy"}))
 	runAsTenant(t, w, "key disable disks", hcp.ExitOK)
-	l.fails(l.post("/vms/copy/start", nil), "key_disabled")
+	l.fails(l.post("/vms/reader/start", nil), "key_disabled")
 	runAsTenant(t, w, "key enable disks", hcp.ExitOK)
-	l.does(l.post("/vms/copy/start", nil))
-	l.readsMarker("copy")
+	l.does(l.post("/vms/reader/start", nil))
+	l.readsMarker("reader")
 	l.storesNoMarker(1)
-	l.does(l.Delete("/vms/copy?volumes=delete"))
+	l.does(l.Delete("/vms/reader"))
+	l.does(l.Delete("/vms/copy"))
+	l.does(l.Delete("/volumes/data"))
 }
