@@ -327,11 +327,11 @@ const (
 	CapCloneVolumes             = hcp.CapCloneVolumes
 	CapConsole                  = hcp.CapConsole
 	CapCopyAttachedVolumes      = hcp.CapCopyAttachedVolumes
-	CapEncryptedVolumes         = hcp.CapEncryptedVolumes
 	CapCopyVolumes              = hcp.CapCopyVolumes
 	CapDiskExport               = hcp.CapDiskExport
 	CapDiskImport               = hcp.CapDiskImport
 	CapDisks                    = hcp.CapDisks
+	CapEncryptedVolumes         = hcp.CapEncryptedVolumes
 	CapGPU                      = hcp.CapGPU
 	CapGrowLive                 = hcp.CapGrowLive
 	CapGuestAddresses           = hcp.CapGuestAddresses
@@ -425,6 +425,7 @@ const (
 	EdgeConnectedTo             = hcp.EdgeConnectedTo
 	EdgeHasPermission           = hcp.EdgeHasPermission
 	EdgeMemberOf                = hcp.EdgeMemberOf
+	EncryptionHeaderBytes       = hcp.EncryptionHeaderBytes
 	EventBackupCompleted        = hcp.EventBackupCompleted
 	EventBackupFailed           = hcp.EventBackupFailed
 	EventClusterChanged         = hcp.EventClusterChanged
@@ -494,6 +495,7 @@ const (
 	FormatCopyIDs               = hcp.FormatCopyIDs
 	FormatDeletionProtection    = hcp.FormatDeletionProtection
 	FormatDeniedDestinations    = hcp.FormatDeniedDestinations
+	FormatEncryptedVolumes      = hcp.FormatEncryptedVolumes
 	FormatFlowFlush             = hcp.FormatFlowFlush
 	FormatHostMaintenance       = hcp.FormatHostMaintenance
 	FormatISO                   = hcp.FormatISO
@@ -899,6 +901,8 @@ func DriftPolicies() []DriftPolicy { return hcp.DriftPolicies() }
 
 func EdgeTypes() []EdgeType { return hcp.EdgeTypes() }
 
+func EncryptedInSnapshot() *Error { return hcp.EncryptedInSnapshot() }
+
 func Errorf(code Code, reason, format string, args ...any) *Error {
 	return hcp.Errorf(code, reason, format, args...)
 }
@@ -1046,6 +1050,8 @@ func SnapshotDiskMissing(disk string) *Error { return hcp.SnapshotDiskMissing(di
 func SoonestFirst(a, b Reservation) int { return hcp.SoonestFirst(a, b) }
 
 func States() []State { return hcp.States() }
+
+func StoredBytes(gib int, isEncrypted bool) int64 { return hcp.StoredBytes(gib, isEncrypted) }
 
 func SubjectsOf(org OrgID, project ProjectID, owner string) []QuotaSubject {
 	return hcp.SubjectsOf(org, project, owner)
