@@ -16,7 +16,7 @@ func exportVolumes(ctx context.Context, p *client.Project, exported []Document) 
 	all, err := listIndependentVolumes(ctx, p)
 	var keys namedref.Candidates
 	if err == nil && slices.ContainsFunc(all, func(v hcp.VolumeView) bool { return v.Key != "" }) {
-		if keys, err = namedref.List(ctx, p, namedref.Key); hcp.IsCode(err, hcp.CodeForbidden) {
+		if keys, err = namedref.Keys(ctx, p); hcp.IsCode(err, hcp.CodeForbidden) {
 			err = nil // The keys are then spelled by their IDs.
 		}
 	}

@@ -76,7 +76,7 @@ func (s *volumeState) readReferences(ctx context.Context, p *client.Project, d D
 			s.zones, err = namedref.List(ctx, p, "zone")
 		}
 		if spec.Key != "" && s.keys == nil && err == nil {
-			s.keys, err = namedref.List(ctx, p, namedref.Key)
+			s.keys, err = namedref.Keys(ctx, p)
 		}
 	case *VolumeAttachment:
 		switch vm, err := p.GetVM(ctx, spec.VM); {

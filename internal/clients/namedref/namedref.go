@@ -17,9 +17,6 @@ import (
 // Volume is the kind whose names are not unique: those of a VM's own volumes are unique only per VM.
 const Volume = "volume"
 
-// Key is the kind that an encrypted volume names.
-const Key = "key"
-
 // Candidate is a resource that a text can name.
 type Candidate struct {
 	ID, Name string
@@ -33,9 +30,6 @@ type Candidates []Candidate
 
 // List reads the candidates of a kind.
 func List(ctx context.Context, p *client.Project, kind string) (all Candidates, err error) {
-	if kind == Key {
-		return listKeys(ctx, p)
-	}
 	if kind != Volume {
 		zones, err := p.ListZones(ctx)
 		for _, z := range zones.Items {
@@ -53,7 +47,8 @@ func List(ctx context.Context, p *client.Project, kind string) (all Candidates, 
 	return all, nil
 }
 
-func listKeys(ctx context.Context, p *client.Project) (all Candidates, _ error) {
+// Keys reads the candidates for the key of an encrypted volume.
+func Keys(ctx context.Context, p *client.Project) (all Candidates, _ error) {
 	for key, err := range client.ResourcesOf[struct{ ID, Name string }, any, any](p, "keys").All(ctx, client.ListResources{}) {
 		if err != nil {
 			return nil, err

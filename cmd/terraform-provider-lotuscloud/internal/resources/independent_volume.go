@@ -183,7 +183,7 @@ func checkVolumeKey(ctx context.Context, s *session.Session, p *object.Plan) err
 	case have == "":
 		return cannotMove("key", "", want)
 	}
-	keys, err := namedref.List(ctx, s.Project(p.Old.String("project")), namedref.Key)
+	keys, err := namedref.Keys(ctx, s.Project(p.Old.String("project")))
 	if err == nil && keys.Differs(want, p.Old.String("key"), have) {
 		return cannotMove("key", keys.Spell(have), want)
 	}
