@@ -32,7 +32,7 @@ type Plaintext struct {
 
 // GenerateDataKey is the request for a random key with which a client encrypts data of any size by itself.
 type GenerateDataKey struct {
-	Bits             int    `json:"bits,omitempty" enum:"128,256,512" doc:"Defaults to 256"`
+	Bits             int    `json:"bits,omitempty" doc:"128, 256 or 512. Defaults to 256"`
 	AssociatedData   string `json:"associated_data,omitempty" doc:"Data in base64 that a decryption of the data key must repeat"`
 	WithoutPlaintext bool   `json:"without_plaintext,omitempty" doc:"Respond with the ciphertext only"`
 }
@@ -99,5 +99,5 @@ type RestoredItem struct {
 	State            string        `json:"state" enum:"enabled,disabled,deleted" doc:"One that is not deleted may have been revived"`
 	Version          int           `json:"version" doc:"The latest version in the backup"`
 	VersionCreatedAt time.Time     `json:"version_created_at,omitzero"`
-	RotationWasDue   bool          `json:"rotation_was_due,omitempty" doc:"The key's schedule has probably added a version, which is lost"`
+	RotationWasDue   bool          `json:"rotation_was_due,omitempty" doc:"The key's schedule has probably added a version that the backup lacks"`
 }

@@ -1,12 +1,16 @@
 package wire
 
 import (
+	"bytes"
 	"encoding/json"
 	"errors"
 	"strings"
 	"unicode/utf8"
 
+	jsonv2 "github.com/go-json-experiment/json"
+
 	"github.com/lotuscloud/hcp/domain/hcp"
+	"github.com/lotuscloud/hcp/internal/text/fastjson"
 )
 
 // Parse reads a body of JSON whose arrays and objects stand in each other at most
@@ -15,8 +19,12 @@ func Parse(raw []byte, deepest int) (body any, err error) {
 	if !utf8.Valid(raw) {
 		return nil, hcp.Errorf(hcp.CodeInvalidRequest, "bad_json", "the body is not valid UTF-8")
 	}
-	if nesting(raw) > deepest {
+	// Most bodies have too few brackets to need a closer look.
+	if bytes.Count(raw, []byte("{"))+bytes.Count(raw, []byte("[")) > deepest && nesting(raw) > deepest {
 		return nil, hcp.Errorf(hcp.CodeInvalidRequest, "too_deep", "the body is nested deeper than %d levels", deepest)
+	}
+	if jsonv2.Unmarshal(raw, &body) == nil { // It is faster and stricter, so what it refuses gets a second look.
+		return body, nil
 	}
 	if err := json.Unmarshal(raw, &body); err != nil {
 		e := hcp.Errorf(hcp.CodeInvalidRequest, "bad_json", "the body is not valid JSON")
@@ -53,6 +61,9 @@ func nesting(raw []byte) (deepest int) {
 // Decode fills v from a body that was checked; an empty one leaves it as it is.
 func Decode(raw []byte, v any) error {
 	if len(raw) == 0 {
+		return nil
+	}
+	if fastjson.Unmarshal(raw, v) == nil { // Only encoding/json says which field is wrong.
 		return nil
 	}
 	if err := json.Unmarshal(raw, v); err != nil {
