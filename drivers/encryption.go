@@ -42,7 +42,7 @@ func keyringOf(ctx context.Context) (projectKeyring, error) {
 	if k, _ := ctx.Value(keyringKey{}).(projectKeyring); k.keyring != nil {
 		return k, nil
 	}
-	return projectKeyring{}, hcp.Errorf(hcp.CodeFeatureNotSupported, "no_key_vault", "the volume is encrypted, and the key vault is not available").
+	return projectKeyring{}, hcp.Errorf(hcp.CodeFeatureNotSupported, "no_key_vault", "encrypted volumes need the key vault").
 		WithHint("ask the operator to check the key vault")
 }
 

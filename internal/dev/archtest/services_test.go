@@ -29,6 +29,8 @@ var homonyms = map[string][]string{
 	"internal/rest/serve.go":       {"route"},    // a field of a log line
 	"persistence/postgres/open.go": {"database"}, // a field of a log line
 
+	"cli/manifest/plan_independent_volume.go": {"key"}, // a field of a volume
+
 	// Access keys, idempotency keys and HCP's own keys, and what the store seals.
 	"api/internal/access/accounts.go":  {"key"},
 	"api/internal/system/keyring.go":   {"key"},
