@@ -107,6 +107,9 @@ func (l diskLayer) head(ctx context.Context, size int) ([]byte, error) {
 
 func (l diskLayer) wrappedPassphrase(ctx context.Context) (drivers.WrappedPassphrase, error) {
 	head, err := l.head(ctx, luks.HeadBytes)
+	if err == nil && luks.Label(head) == nil {
+		head, err = l.head(ctx, hcp.EncryptionHeaderBytes)
+	}
 	if err != nil {
 		return drivers.WrappedPassphrase{}, err
 	}
@@ -127,7 +130,7 @@ func (l diskLayer) keyID(ctx context.Context) (string, error) {
 
 // checkEncrypted keeps anything but an encrypted volume from being written to one.
 func checkEncrypted(file drivers.DiskFile) error {
-	head := make([]byte, luks.HeadBytes)
+	head := make([]byte, hcp.EncryptionHeaderBytes)
 	if _, err := file.Content.ReadAt(head, 0); err != nil && err != io.EOF {
 		return err
 	}

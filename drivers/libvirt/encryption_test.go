@@ -189,10 +189,37 @@ func TestAnEncryptedFileMigratesToAnotherPool(t *testing.T) {
 	source := drivers.VolumeRecord{Name: e.volume.Name, Storage: from, IsUnwanted: true}
 	e.succeed(e.disks().DeleteVolume(e.with(source), tok(e.volume.Home, "delete"), hcp.ProviderRef{}, source.Name))
 	e.volume.Storage = to
+	// cryptsetup luksHeaderRestore erases these bytes.
+	file := strings.TrimSpace(e.source.virsh(t, "vol-path", "--pool", "other", string(e.volume.Home)+"-data-"+e.volume.Name+".luks"))
+	e.source.sh(t, "dd", "if=/dev/zero", "of="+file, "bs=1024", "seek=1", "count=3", "conv=notrunc")
 	e.succeed(e.attachVolume())
 	e.succeed(e.powerOn())
 	e.expectOpen("in the other pool", 'M', 1)
 	e.replaceVolume(nil)
+}
+
+// libvirt reports no error if only the last packet of an upload does not fit.
+func TestAnEncryptedCopyThatDoesNotFitFails(t *testing.T) {
+	e := &encrypted{exporter: newExporter(t, nil, func(*drivers.Spec) {}), keys: &memoryKeyring{}}
+	const dir = "/var/lib/libvirt/small"
+	e.source.sh(t, "sh", "-ec", `mkdir -p $0; mount -t tmpfs -o size=2g tmpfs $0`, dir)
+	e.source.virsh(t, "pool-create-as", "small", "dir", "--target", dir)
+	t.Cleanup(func() {
+		e.source.virsh(t, "pool-destroy", "small")
+		e.source.sh(t, "umount", dir)
+	})
+	e.createVolume()
+	e.source.sh(t, "mount", "-o", "remount,size=8180k", dir) // The header's chunk has 8192 KiB.
+	from, to := e.source.name+"/hcp", e.source.name+"/small"
+	task, err := e.Driver.(drivers.VolumeMigrator).CopyVolumeTo(t.Context(), tok(e.volume.Home, "copy"), e.volume.Name, from, to)
+	if err == nil && e.await(task, nil).Err == nil {
+		t.Error("a copy into a full pool has succeeded")
+	}
+	if files := e.source.sh(t, "ls", dir); !strings.Contains(files, ".luks") {
+		t.Errorf("the copy has not even begun: %v", err)
+	}
+	source := drivers.VolumeRecord{Name: e.volume.Name, Storage: from, IsUnwanted: true}
+	e.succeed(e.disks().DeleteVolume(e.with(source), tok(e.volume.Home, "delete"), hcp.ProviderRef{}, source.Name))
 }
 
 func TestAnEncryptedRBDImageStaysEncrypted(t *testing.T) {

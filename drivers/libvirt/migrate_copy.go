@@ -2,6 +2,7 @@ package libvirt
 
 import (
 	"context"
+	"crypto/sha256"
 	"fmt"
 	"io"
 	"slices"
@@ -180,6 +181,8 @@ func (d *Driver) copyFile(ctx context.Context, p *migrationPlan, f *migratedFile
 	return refreshPool(brief, p.target, f.targetPool) // The pool detects the volume's real format.
 }
 
+var errCopyIncomplete = hcp.Errorf(hcp.CodeVerificationFailed, "copy_incomplete", "a disk was not copied completely")
+
 // streamVolume fails if no data moves for as long as a call may last.
 func (d *Driver) streamVolume(ctx context.Context, source *host, from golibvirt.StorageVol, target *host, to golibvirt.StorageVol,
 	size uint64, copied *atomic.Uint64) error {
@@ -187,10 +190,15 @@ func (d *Driver) streamVolume(ctx context.Context, source *host, from golibvirt.
 	defer cancel()
 	r, w := io.Pipe()
 	defer func() { _ = r.Close() }()
-	before := copied.Load()
+	before, total := copied.Load(), size
+	var verified atomic.Uint64
+	if isEncrypted(to.Name) {
+		total = 2 * size // It is also read back.
+	}
+	moved := func() uint64 { return copied.Load() - before + verified.Load() }
 	go func() {
-		for last := before; waited(ctx, d.timeout); last = copied.Load() {
-			if now := copied.Load(); now == last && now-before < size { // After the last byte, the target syncs the file.
+		for last := uint64(0); waited(ctx, d.timeout); last = moved() {
+			if now := moved(); now == last && now < total { // The target may take long to finish after the last byte.
 				cancel()
 			}
 		}
@@ -198,19 +206,23 @@ func (d *Driver) streamVolume(ctx context.Context, source *host, from golibvirt.
 	go func() {
 		_ = w.CloseWithError(source.streamTo(ctx, w, func(lv *golibvirt.Libvirt) error { return lv.StorageVolDownload(from, io.Discard, 0, 0, 0) }))
 	}()
-	err := uploadNew(ctx, target, to, countingReader{r, copied})
-	if sent := copied.Load() - before; err == nil && sent != size {
-		return hcp.Errorf(hcp.CodeVerificationFailed, "copy_incomplete", "a disk was not copied completely").
-			WithCause(fmt.Errorf("volume %s has %d bytes, but %d were copied", from.Name, size, sent))
+	var err error
+	sum := sha256.New()
+	if content := (countingReader{r, copied}); isEncrypted(to.Name) { // It is a raw image, which is mostly holes.
+		err = uploadSparse(ctx, target, to, io.TeeReader(content, sum), nil)
+	} else {
+		err = uploadWhole(ctx, target, to, content)
+	}
+	switch sent := copied.Load() - before; {
+	case err == nil && sent != size:
+		return errCopyIncomplete.WithCause(fmt.Errorf("volume %s has %d bytes, but %d were copied", from.Name, size, sent))
+	case err == nil && isEncrypted(to.Name):
+		return confirmCopy(ctx, target, to, size, sum, &verified)
 	}
 	return err
 }
 
-// uploadNew fills a volume that was just created. An encrypted one is a raw image, which is mostly holes.
-func uploadNew(ctx context.Context, h *host, vol golibvirt.StorageVol, content io.Reader) error {
-	if isEncrypted(vol.Name) {
-		return uploadSparse(ctx, h, vol, content, nil)
-	}
+func uploadWhole(ctx context.Context, h *host, vol golibvirt.StorageVol, content io.Reader) error {
 	return h.stream(ctx, func(lv *golibvirt.Libvirt) error {
 		if err := drivers.MaySend(ctx); err != nil {
 			return err

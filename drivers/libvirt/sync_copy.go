@@ -16,26 +16,31 @@ func syncCopy(lv *golibvirt.Libvirt, vol golibvirt.StorageVol, capacity uint64) 
 		return err
 	}
 	// The storage driver refuses to resize a file that is larger than the disk in it, which that of a full disk is.
-	// QEMU does not, so a domain that never runs, and that ends with the connection, opens the file.
-	dom, err := openInPausedDomain(lv, vol, "qemu")
+	return syncThroughQEMU(lv, vol, "qcow2", capacity)
+}
+
+// syncThroughQEMU opens a file in a domain that never runs, and that ends with the connection. A resize counts as a
+// write, so QEMU syncs a raw file too when it exits, unless it is killed.
+func syncThroughQEMU(lv *golibvirt.Libvirt, vol golibvirt.StorageVol, format string, capacity uint64) error {
+	dom, err := openInPausedDomain(lv, vol, format, "qemu")
 	if err != nil { // QEMU may have been built without emulation.
 		var kvmErr error
-		if dom, kvmErr = openInPausedDomain(lv, vol, "kvm"); kvmErr != nil {
+		if dom, kvmErr = openInPausedDomain(lv, vol, format, "kvm"); kvmErr != nil {
 			return err
 		}
 	}
 	err = lv.DomainBlockResize(dom, syncDevice, capacity, golibvirt.DomainBlockResizeBytes)
-	return cmp.Or(err, lv.DomainDestroyFlags(dom, 0))
+	return cmp.Or(err, lv.DomainDestroyFlags(dom, golibvirt.DomainDestroyGraceful))
 }
 
-func openInPausedDomain(lv *golibvirt.Libvirt, vol golibvirt.StorageVol, domainType string) (golibvirt.Domain, error) {
+func openInPausedDomain(lv *golibvirt.Libvirt, vol golibvirt.StorageVol, format, domainType string) (golibvirt.Domain, error) {
 	definition := libvirtxml.Domain{
 		Type:   domainType,
 		Name:   "hcp-sync-" + vol.Name,
 		Memory: &libvirtxml.DomainMemory{Value: 32, Unit: "MiB"},
 		OS:     &libvirtxml.DomainOS{Type: &libvirtxml.DomainOSType{Arch: "x86_64", Type: "hvm"}},
 		Devices: &libvirtxml.DomainDeviceList{Disks: []libvirtxml.DomainDisk{{
-			Driver: &libvirtxml.DomainDiskDriver{Name: "qemu", Type: "qcow2"},
+			Driver: &libvirtxml.DomainDiskDriver{Name: "qemu", Type: format},
 			Source: &libvirtxml.DomainDiskSource{File: &libvirtxml.DomainDiskSourceFile{File: vol.Key}},
 			Target: &libvirtxml.DomainDiskTarget{Dev: syncDevice, Bus: "virtio"},
 		}}},

@@ -15,7 +15,7 @@ import (
 	"github.com/lotuscloud/hcp/domain/hcp"
 )
 
-// HeadBytes is how much of a volume Label needs. The first key slot starts there.
+// HeadBytes is how much of a volume Label usually needs. The first key slot starts there.
 const HeadBytes = 4096
 
 const (
@@ -24,6 +24,9 @@ const (
 	firstSlotAt     = 248 // The field that has the offset of the first key slot.
 	labelAt         = 1024
 	sectorBytes     = 512
+	labelBytes      = HeadBytes - labelAt
+	// spareLabelAt is behind the key slots, because cryptsetup erases the first label when it restores a header.
+	spareLabelAt = hcp.EncryptionHeaderBytes - labelBytes
 
 	// formatTries allows for QEMU's benchmark, which fails if its first round falls between two ticks of the CPU clock.
 	formatTries = 10
@@ -31,20 +34,21 @@ const (
 
 // NewHeader returns hcp.EncryptionHeaderBytes with a new random data key that the passphrase opens.
 func NewHeader(ctx context.Context, passphrase, label []byte) ([]byte, error) {
-	if len(label) > HeadBytes-labelAt {
+	if len(label) > labelBytes {
 		return nil, fmt.Errorf("a label of %d bytes does not fit in a LUKS header", len(label))
 	}
 	made, err := format(ctx, passphrase)
 	if err != nil {
 		return nil, err
 	}
-	if len(made) < HeadBytes || len(made) > hcp.EncryptionHeaderBytes || !bytes.HasPrefix(made, []byte(magic)) ||
+	if len(made) < HeadBytes || len(made) > spareLabelAt || !bytes.HasPrefix(made, []byte(magic)) ||
 		binary.BigEndian.Uint32(made[firstSlotAt:]) < HeadBytes/sectorBytes {
 		return nil, errors.New("qemu-img made a LUKS header with an unknown layout")
 	}
 	header := make([]byte, hcp.EncryptionHeaderBytes)
 	copy(header, made)
 	copy(header[labelAt:], label)
+	copy(header[spareLabelAt:], label)
 	// QEMU starts the data right after the key slots. A fixed offset aligns it, and does not depend on QEMU's version.
 	binary.BigEndian.PutUint32(header[payloadOffsetAt:], hcp.EncryptionHeaderBytes/sectorBytes)
 	return header, nil
@@ -71,11 +75,14 @@ func format(ctx context.Context, passphrase []byte) ([]byte, error) {
 	}
 }
 
-// Label returns the label from the start of a volume, or nil if that is not a header with a label.
+// Label returns the label from the start of a volume, or nil if that is not a header with a label. Given the whole header, it
+// falls back on the spare label.
 func Label(head []byte) []byte {
-	if len(head) < HeadBytes || !bytes.HasPrefix(head, []byte(magic)) || head[labelAt] == 0 {
-		return nil
+	for _, at := range []int{labelAt, spareLabelAt} {
+		if len(head) >= at+labelBytes && bytes.HasPrefix(head, []byte(magic)) && head[at] != 0 {
+			label, _, _ := bytes.Cut(head[at:at+labelBytes], []byte{0})
+			return label
+		}
 	}
-	label, _, _ := bytes.Cut(head[labelAt:HeadBytes], []byte{0})
-	return label
+	return nil
 }
