@@ -93,11 +93,15 @@ func emptyCases() map[string]emptyCase {
 		"vm ha disable":          {refused: projectFlags},
 		"volume migrate":         {refused: projectFlags + "storage-class"},
 		"vm unmanage":            {refused: projectFlags + "reason"},
-		"volume create":          {refused: projectFlags + "backup-disk from-backup from-snapshot from-volume label near-vm storage-class zone", harmless: "description", args: "data --size-gib 1"},
-		"volume update":          {refused: projectFlags + "label name remove-label", harmless: "description"},
-		"vm update":              {refused: projectFlags + "if-match label name on-power-drift", harmless: "description expires remove-label"},
-		"zone create":            {refused: serverFlags + "cluster region"},
-		"zone update":            {refused: serverFlags + "cluster", harmless: "name region", args: "local --cluster lab"},
+		"volume create": {
+			refused:  projectFlags + "backup-disk from-backup from-snapshot from-volume key label near-vm storage-class zone",
+			harmless: "description",
+			args:     "data --size-gib 1",
+		},
+		"volume update": {refused: projectFlags + "label name remove-label", harmless: "description"},
+		"vm update":     {refused: projectFlags + "if-match label name on-power-drift", harmless: "description expires remove-label"},
+		"zone create":   {refused: serverFlags + "cluster region"},
+		"zone update":   {refused: serverFlags + "cluster", harmless: "name region", args: "local --cluster lab"},
 	}
 	add := func(c emptyCase, commands string) {
 		for command := range strings.SplitSeq(commands, ",") {

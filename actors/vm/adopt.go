@@ -55,6 +55,10 @@ func (t *turn) acceptUnmanage(cmd hcp.Command) (Decision, error) {
 	if err := vm.CheckNoBorrowed("released"); err != nil {
 		return Decision{}, err
 	}
+	if len(vm.Keys()) > 0 {
+		return Decision{}, hcp.Errorf(hcp.CodeConflict, "encrypted_volume", "the VM has an encrypted volume, which only HCP can open").
+			WithHint("delete the volume, or give it to another VM with hcpctl volume attach --move")
+	}
 	if hasDetached(vm) {
 		return Decision{}, hcp.Errorf(hcp.CodeConflict, "detached_volumes", "the VM has detached data volumes that would be left behind").
 			WithHint("attach or delete them first")

@@ -142,7 +142,8 @@ func (s *projectState) specOf(v hcp.VMView) *VM {
 	}
 	s.resources.exportSubnets(v, out)
 	for _, one := range withOwnVolumes(v).Volumes {
-		out.Volumes = append(out.Volumes, VMVolume{one.Name, VolumeSpec{SizeGiB: one.SizeGiB, Detached: one.State == hcp.VolumeDetached}})
+		spec := VolumeSpec{SizeGiB: one.SizeGiB, Detached: one.State == hcp.VolumeDetached}
+		out.Volumes = append(out.Volumes, VMVolume{Name: one.Name, VolumeSpec: spec, Key: one.Key})
 	}
 	return out
 }

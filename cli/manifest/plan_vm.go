@@ -28,6 +28,9 @@ func planVM(w *World, d Document) Change {
 	if err := d.Edit.judge(now, there); err != nil {
 		return c.refuse(err)
 	}
+	if err := checkEncrypted(now, want); err != nil {
+		return c.refuse(err)
+	}
 	if !there {
 		return createVM(w, p, c, want)
 	}

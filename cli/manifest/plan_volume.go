@@ -73,6 +73,18 @@ func (o *onVM) volumes(w *World, now hcp.VMView, want *VM) error {
 	return nil
 }
 
+// checkEncrypted keeps a plain volume from taking the place of a VM's own encrypted one, which only a restore can create.
+func checkEncrypted(now hcp.VMView, want *VM) error {
+	for _, one := range want.Volumes {
+		exists := slices.ContainsFunc(now.Volumes, func(v hcp.VolumeView) bool { return v.Name == one.Name && v.Key == one.Key })
+		if one.Key != "" && (!exists || now.Lifecycle == hcp.LifecycleError) {
+			return hcp.Errorf(hcp.CodeConflict, "encrypted_volume", "the encrypted volume %s cannot be created as part of a VM", one.Name).
+				WithHint("restore the VM from a backup, or declare an IndependentVolume with the key and a VolumeAttachment")
+		}
+	}
+	return nil
+}
+
 // text describes a new volume in a plan.
 func (v VolumeSpec) text() string {
 	if v.Detached {

@@ -47,6 +47,7 @@ type VM struct {
 type VMVolume struct {
 	Name string `json:"name" minLength:"1" doc:"Volume name, unique within the VM"`
 	VolumeSpec
+	Key string `json:"key,omitempty" doc:"ID of the key of a volume that a restore has made. Such a volume must already exist"`
 }
 
 // VolumeSpec is what a data volume is like.

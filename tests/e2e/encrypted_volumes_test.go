@@ -53,6 +53,9 @@ func TestAnEncryptedVolumeAndItsCopiesNeedTheirKey(t *testing.T) {
 	runAsTenant(t, u.w, "key disable disks", hcp.ExitOK)
 	u.refused(u.post("/volumes", fields{"name": "x", "size_gib": 1, "key": "disks"}), http.StatusConflict, "key_disabled")
 	u.fails(u.attach("copy", "web"), "key_disabled")
+	for verb, body := range map[string]any{"reboot": nil, "suspend": nil, "rebuild": fields{"image": "tiny"}} {
+		u.refused(u.post("/vms/web/"+verb, body), http.StatusConflict, "key_disabled")
+	}
 	u.does(u.post("/vms/web/stop", nil))
 	u.fails(u.post("/vms/web/start", nil), "key_disabled")
 	u.detach("data")
@@ -87,6 +90,9 @@ func TestBackupsAndWhatTheyRestoreHoldTheKey(t *testing.T) {
 	u.write(web, data, []byte("ciphertext"))
 	u.backUp("nightly", fields{"vm": "web"})
 	u.write(web, data, []byte("newer"))
+	runAsTenant(t, u.w, "key disable disks", hcp.ExitOK)
+	runAsTenant(t, u.w, "vm restore-in-place web --backup nightly --disk boot --yes", hcp.ExitConflict, "key_disabled")
+	runAsTenant(t, u.w, "key enable disks", hcp.ExitOK)
 	u.does(u.post("/vms/web/restore-in-place", fields{"backup": "nightly"}))
 	u.holds(web, data, []byte("ciphertext"))
 	u.does(u.Delete("/vms/web"))
@@ -99,6 +105,11 @@ func TestBackupsAndWhatTheyRestoreHoldTheKey(t *testing.T) {
 	u.does(u.post("/backups/nightly/restore", fields{"name": "restored", "power": "stopped"}))
 	u.isEncrypted("data", key)
 	u.refused(u.post("/vms/restored/clone", fields{"name": "x"}), http.StatusUnprocessableEntity, "encrypted_volume")
+	exported := runAsTenant(t, u.w, "export", hcp.ExitOK)
+	runAsTenant(t, u.w, "diff -f "+u.file([]byte(exported)), hcp.ExitOK)
+	renamed := strings.Replace(exported, "name: restored", "name: again", 1)
+	runAsTenant(t, u.w, "apply --yes -f "+u.file([]byte(renamed)), hcp.ExitConflict, "encrypted")
+	asOperator(t, u.w, "vm unmanage "+string(u.VM(t, "restored").ID)+" --reason test --yes", hcp.ExitConflict, "encrypted_volume")
 	u.does(u.Delete("/backups/nightly"))
 	u.keyIsInUse("disks")
 	u.does(u.Delete("/vms/restored"))
@@ -152,7 +163,7 @@ func TestARestoredStoreFindsTheKeysOfVolumesAndBackups(t *testing.T) {
 		return refusals
 	}
 	done(t, l.Delete("/keys/of-backup"))
-	if refusals := importBackups(); refusals != "the key has been deleted" { // The backup would not keep it from being destroyed.
+	if refusals := importBackups(); refusals != "the key "+ofBackup+" has been deleted" { // The backup would not keep it.
 		t.Errorf("with a deleted key, the import says %q", refusals)
 	}
 	done(t, l.post("/deleted-keys/"+ofBackup+"/undelete", fields{}))

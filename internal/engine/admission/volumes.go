@@ -5,6 +5,7 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
+	"slices"
 
 	"github.com/lotuscloud/hcp/domain/hcp"
 	"github.com/lotuscloud/hcp/internal/engine/resource"
@@ -206,4 +207,21 @@ func (s *Service) volumeOfJob(ctx context.Context, id hcp.JobID) *hcp.ShownResou
 		return nil
 	}
 	return f.Shown()
+}
+
+// refuseLockedRestart refuses a job that would stop or rebuild a VM, and then be unable to open one of its encrypted volumes.
+func (s *Service) refuseLockedRestart(ctx context.Context, cmd hcp.Command) error {
+	if !slices.Contains([]hcp.Verb{hcp.VerbReboot, hcp.VerbRebuild, hcp.VerbRestoreInPlace, hcp.VerbSuspend}, cmd.Verb) {
+		return nil
+	}
+	k, err := s.Store.GetVM(ctx, "", string(cmd.VM))
+	if err != nil || cmd.Verb != hcp.VerbRebuild && k.View().State == hcp.StateStopped {
+		return err
+	}
+	for _, v := range k.VM.AttachedVolumes() {
+		if v.Key != "" && err == nil {
+			err = volumes.CheckKeyUsable(ctx, s.Store, k.VM.Project, v.Key)
+		}
+	}
+	return err
 }

@@ -102,7 +102,12 @@ func adoptVolume(s *rest.Server, c *rest.Call) (rest.Answer, error) {
 	if a.Status == http.StatusAccepted { // The volume exists, although its VM's job may still run.
 		a.Status = http.StatusCreated
 	}
-	return c.Accepted(a), nil
+	out := c.Accepted(a)
+	if orphan.Key != "" {
+		out.Warnings = []string{"if its key was rotated after the backup of HCP's database, this volume may never open again; " +
+			"if a running VM has it, copy its data in the guest before that VM stops"}
+	}
+	return out, nil
 }
 
 // orphanVolume finds one by its ID.
