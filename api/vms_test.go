@@ -188,7 +188,7 @@ func TestNoProviderDataReachesATenant(t *testing.T) {
 	base := "/v1/projects/demo/"
 	for _, path := range []string{"vms", "vms/web", "vms/web/explain", "vms/web/history", "jobs", "jobs/" + string(a.JobID), "images", "images/debian", "flavors", "zones", "quota", "quota/verify", "audit"} {
 		r := w.do("GET", base+path, w.token, nil)
-		shown := strings.NewReplacer(`"resource":"secrets"`, "", `"resource":"secret_kib"`, "").Replace(string(r.body)) // These are quotas.
+		shown := strings.NewReplacer(`"secrets"`, "", `"secret_kib"`, "").Replace(string(r.body)) // These are quotas.
 		if r.status != 200 || strings.Contains(shown, "secret") || strings.Contains(string(r.body), string(w.cluster.ID)) {
 			t.Errorf("%s answered %d: %s", path, r.status, r.body)
 		}

@@ -66,6 +66,18 @@ func TestKeysEncryptOnlyForTheirProject(t *testing.T) {
 	})
 }
 
+func TestNothingSilentlyReplacesOrStrandsADeletedKey(t *testing.T) {
+	runInLab(t, func(n *restorable, l *lab) {
+		p := l.newProject()
+		l.hcpctlOK(p.name, "", "key create k")
+		l.hcpctlOK(p.name, "", "key delete k --yes")
+		manifest := "{apiVersion: hcp/v1, kind: VaultKey, metadata: {name: k}, spec: {}}"
+		n.match("apply", l.hcpctlOK(p.name, manifest, "apply --yes -f -").all, []string{"not the deleted one"})
+		l.hcpctlOK(p.name, "", "key delete k --yes")
+		n.ok("ops project delete "+p.name+" --dry-run", "can no longer be undeleted")
+	})
+}
+
 func TestAnApplicationUsesOnlyItsOwnKeyAndSecret(t *testing.T) {
 	runInLab(t, func(n *restorable, l *lab) {
 		for _, name := range []string{"own", "other"} {

@@ -74,6 +74,7 @@ func (l listener) testRefusals(t *testing.T) {
 		step{"PUT kv/data/a", `{"data":{}} {}`, 400, "must be a JSON object"},
 		step{"PUT kv/data/a", `[]`, 400, "must be a JSON object"},
 		step{"PUT kv/data/a:b", `{"data":{}}`, 400, "colon"},
+		step{"PUT kv/data/a%20/b", `{"data":{}}`, 400, "white space"},
 		step{"PUT kv/data/a//b", `{"data":{}}`, 400, "empty segment"},
 		step{"PUT kv/data/app/db", `{"data":{},"options":{"cas":""}}`, 400, "cas must be a whole number"},
 		step{"PUT kv/data/app/db", `{"data":{},"options":{"ttl":5}}`, 400, "ttl"},

@@ -141,8 +141,14 @@ func deleteProject(s *rest.Server, c *rest.Call) (rest.Answer, error) {
 	if err != nil {
 		return rest.Answer{}, err
 	}
+	warnings, err := s.Kinds.WarnOfDeleted(c.Ctx, s.Store, r.Value.ID)
+	if err != nil {
+		return rest.Answer{}, err
+	}
 	defer s.Catalog.Projects.Forget()
-	return s.DropOwner(c, persistence.RecordProject, r.ID, r.Name, r.Version)
+	a, err := s.DropOwner(c, persistence.RecordProject, r.ID, r.Name, r.Version)
+	a.Warnings = append(a.Warnings, warnings...)
+	return a, err
 }
 
 func updateProject(s *rest.Server, c *rest.Call) (rest.Answer, error) {

@@ -72,7 +72,7 @@ func (s *Service) tryResource(ctx context.Context, k kind.Kind, a *Attempt, race
 		return hcp.Answer{}, err
 	}
 	if r.Verb == resource.Create {
-		if err := k.CheckDeletedCount(ctx, s.Store, r.Project); err != nil {
+		if err := k.CompareWithDeleted(ctx, s.Store, &next); err != nil {
 			return hcp.Answer{}, err
 		}
 	}

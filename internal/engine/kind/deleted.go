@@ -81,17 +81,40 @@ func DeletedAs(ctx context.Context, store persistence.Catalogue, project hcp.Pro
 	return slices.DeleteFunc(all, func(d Deleted) bool { return d.Resource.ID != idOrName && d.Resource.Name != idOrName }), err
 }
 
-// CheckDeletedCount refuses a create in a project that has MaxDeleted deleted resources of the kind.
-func (k Kind) CheckDeletedCount(ctx context.Context, store persistence.Catalogue, project hcp.ProjectID) error {
+// CompareWithDeleted refuses a new resource in a project that has MaxDeleted deleted ones of its kind. It warns if one of
+// those had its name, because a manifest that is applied again would otherwise seem to bring that back.
+func (k Kind) CompareWithDeleted(ctx context.Context, store persistence.Catalogue, r *resource.Resource) error {
 	if !k.KeepsDeleted {
 		return nil
 	}
-	records, err := store.ListRecords(ctx, deletedRecords(k.Name), string(project))
-	if err != nil || len(records) < MaxDeleted {
+	deleted, err := ListDeleted(ctx, store, r.Project, k.Name)
+	if i := slices.IndexFunc(deleted, func(d Deleted) bool { return d.Resource.Name == r.Name }); i >= 0 {
+		r.Warnings = append(r.Warnings, fmt.Sprintf("this is a new %s, and not the deleted one that had its name; "+
+			"to get that back, run hcpctl %s undelete %s", k.Noun, k.Name, deleted[i].Resource.ID))
+	}
+	if err != nil || len(deleted) < MaxDeleted {
 		return err
 	}
-	return hcp.Errorf(hcp.CodeConflict, "too_many_deleted", "the project has %d deleted %s, which is the limit", len(records), k.PluralNoun()).
+	return hcp.Errorf(hcp.CodeConflict, "too_many_deleted", "the project has %d deleted %s, which is the limit", len(deleted), k.PluralNoun()).
 		WithHint("undelete and reuse one, or wait until some are purged; hcpctl " + k.Name + " list-deleted shows when")
+}
+
+// WarnOfDeleted returns the warnings for the delete of a project, after which nothing in it can be undeleted.
+func (r Registry) WarnOfDeleted(ctx context.Context, store persistence.Catalogue, project hcp.ProjectID) (warnings []string, _ error) {
+	for _, k := range r {
+		if !k.KeepsDeleted {
+			continue
+		}
+		deleted, err := ListDeleted(ctx, store, project, k.Name)
+		if err != nil {
+			return nil, err
+		}
+		if len(deleted) > 0 {
+			warnings = append(warnings, fmt.Sprintf("deleted %s can no longer be undeleted without their project, which has %d",
+				k.PluralNoun(), len(deleted)))
+		}
+	}
+	return warnings, nil
 }
 
 // Undeleted returns the resource as the body of an undelete would bring it back.

@@ -145,14 +145,14 @@ func TestADeletedKeyWaitsBeforeItIsDestroyed(t *testing.T) {
 	w.run("", "key create", body{"name": "k"})
 	_, err = w.decrypt("k", ciphertext)
 	w.expectReason("wrong_key", err)
-	w.upkeepIn(9 * day)
+	w.purgeIn(9 * day)
 	w.run("name_taken", "key undelete k", nil)
 	w.run("", "key undelete k", body{"name": "old"})
-	w.upkeepIn(11 * day)
+	w.purgeIn(11 * day)
 	w.expectPlaintext(id, ciphertext, "text")
 
 	w.run("", "key delete old", nil)
-	w.upkeepIn(11 * day)
+	w.purgeIn(11 * day)
 	w.expectSealed(id)
 	w.run("not_found", "key undelete "+id, nil)
 }
@@ -172,12 +172,23 @@ func TestADelayedPurgeSparesALaterDelete(t *testing.T) {
 	w.expectSealed(id, "versions")
 }
 
+func TestAClockThatJumpsAheadPurgesNothing(t *testing.T) {
+	w := newWorld(t)
+	id := w.run("", "key create", body{"name": "k"})
+	w.run("", "key delete k", nil)
+	again := w.upkeepIn(400 * day)
+	again(400*day, keyvault.PurgeDelay/2)
+	again(0, keyvault.PurgeDelay)
+	again(400*day, 2*keyvault.PurgeDelay)
+	w.expectSealed(id, "versions")
+}
+
 func TestAFreezeHoldsThePurge(t *testing.T) {
 	w := newWorld(t)
 	id := w.run("", "key create", body{"name": "k"})
 	w.run("", "key delete k", nil)
 	w.Put(persistence.RecordFreeze, "frz", hcp.Freeze{Scope: hcp.FreezeProject, Target: string(w.Project.ID)})
-	w.upkeepIn(100 * day)
+	w.purgeIn(100 * day)
 	w.expectSealed(id, "versions")
 }
 
@@ -187,13 +198,21 @@ func TestARestoreHoldsThePurgeUntilItIsReviewed(t *testing.T) {
 	w.run("", "key delete k", nil)
 	now := clock.Real().Now()
 	w.Put(persistence.RecordJudged, hcp.JudgedID, hcp.Judged{At: now.Add(day)})
-	w.upkeepIn(100 * day)
+	w.purgeIn(100 * day)
 	restore, err := keyvault.ReadRestore(t.Context(), w.Store)
 	w.must(err)
 	w.must(w.Store.Commit(t.Context(), persistence.Commit{Records: []persistence.RecordChange{restore.Review(now.Add(100 * day))}}))
-	w.upkeepIn(106 * day)
+	w.purgeIn(106 * day)
 	w.expectSealed(id, "versions")
-	w.upkeepIn(108 * day)
+
+	cluster := hcp.Cluster{ID: "cl_1", Name: "one", OrphanVolumes: 1}
+	search := persistence.Commit{Actor: persistence.ActorRef{Kind: persistence.ActorCluster, ID: "cl_1"}, Cluster: &cluster}
+	w.must(w.Store.Commit(t.Context(), search))
+	w.purgeIn(108 * day)
+	w.expectSealed(id, "versions")
+	cluster.OrphanVolumes, search.Epoch, search.Seq = 0, 1, 1
+	w.must(w.Store.Commit(t.Context(), search))
+	w.purgeIn(108 * day)
 	w.expectSealed(id)
 }
 
@@ -231,6 +250,22 @@ func TestARestoreLosesNoScheduledVersion(t *testing.T) {
 		_, err := w.decrypt("k", ciphertexts[2]) // It is from 45 days after the backup.
 		w.expectReason("wrong_key", err)
 		w.upkeepIn(16 * day)
+	}
+}
+
+func TestARotationAfterARestoreKeepsEverySpare(t *testing.T) {
+	w := newWorld(t)
+	restore := w.backUp(w.run("", "key create", body{"name": "k", "rotation_days": 90}))
+	w.run("", "key update k", body{"rotation_days": 2})
+	w.upkeepIn(3 * day)
+	ciphertext := w.encrypt("k", "text")
+	restore()
+	w.Put(persistence.RecordJudged, hcp.JudgedID, hcp.Judged{At: clock.Real().Now()})
+	w.run("", "key update k", body{"rotation_days": 0})
+	w.run("", "key rotate k", nil)
+	w.expectPlaintext("k", ciphertext, "text")
+	if next := w.encrypt("k", "text"); !strings.HasPrefix(next, "vault:v3:") {
+		t.Errorf("the rotation has made a spare the latest version: %s", next)
 	}
 }
 

@@ -46,7 +46,7 @@ func find[S, T any](ctx context.Context, store persistence.Store, project hcp.Pr
 	case err != nil:
 		return found, err
 	case len(deleted) > 0:
-		return found, hcp.Errorf(hcp.CodeNotFound, kindName+"_deleted", "the %s has been deleted", kindName).
+		return found, hcp.Errorf(hcp.CodeNotFound, kindName+"_deleted", "the %s %s has been deleted", kindName, deleted[0].Resource.ID).
 			WithHint(fmt.Sprintf("an owner can run hcpctl %s undelete %s until %s", kindName, deleted[0].Resource.ID, stamp(deleted[0].PurgeAt)))
 	}
 	return found, hcp.NotFound(kindName)

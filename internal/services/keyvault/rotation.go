@@ -9,8 +9,8 @@ import (
 )
 
 // A key with a schedule has spare versions after its latest one. The schedule only puts those into use, so a backup of the
-// store already has the versions that follow it, and a restore does not lose them. A rotation on request replaces the spares
-// with new material, because it may be the response to a stolen backup.
+// store already has the versions that follow it, and a restore does not lose them. A rotation on request always generates new
+// material, because it may be the response to a stolen backup.
 
 // MaxKeyVersions lasts for 27 years of daily rotation.
 const MaxKeyVersions = 10_000
@@ -69,18 +69,18 @@ func rotate(ctx context.Context, k *Key, env kind.Env) error {
 	if err != nil {
 		return err
 	}
-	kept, latest := planRotation(*k, len(versions), env.Now, env.Request.Origin == onSchedule{})
-	return advance(k, env, versions[:kept], latest)
-}
-
-// planRotation returns how many of the stored versions and spares stay, and which version becomes the latest. A spare that
-// is due always stays, because it may have encrypted something before a restore.
-func planRotation(k Key, stored int, now time.Time, isScheduled bool) (kept, latest int) {
-	lastDue := min(k.Status.LatestVersion+k.Spec.dueSince(instant(k.Status.RotatedAt), now), stored)
-	if isScheduled {
-		return stored, max(lastDue, k.Status.LatestVersion+1)
+	if env.Request.Origin == (onSchedule{}) {
+		due := k.Spec.dueSince(instant(k.Status.RotatedAt), env.Now)
+		return advance(k, env, versions, max(min(latest+due, len(versions)), latest+1))
 	}
-	return lastDue, lastDue + 1
+	restore, err := ReadRestore(ctx, env.Store)
+	if err != nil {
+		return err
+	}
+	if restore.At.IsZero() { // Otherwise any spare may have been in use after the backup, so the new version follows them all.
+		versions = versions[:latest]
+	}
+	return advance(k, env, versions, len(versions)+1)
 }
 
 // advance makes a version the latest, generates what is missing up to its last spare, and stores the result.

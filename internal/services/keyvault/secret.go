@@ -88,6 +88,9 @@ func SecretKind() kind.Kind {
 func prepareSecret(_ context.Context, s *Secret, env kind.Env) error {
 	defer countValues(s, env)
 	switch {
+	case s.Stored != nil && s.Spec.DeletionProtection && s.Spec.KeepVersions < s.Stored.KeepVersions && s.Stored.DeletionProtection:
+		return hcp.Errorf(hcp.CodeConflict, "deletion_protected", "keep_versions cannot be lowered while the secret has deletion protection").
+			WithHint("disable deletion_protection first")
 	case !env.Sets("value") && !env.Sets("value_base64"):
 		if s.Stored == nil {
 			s.Warn("the secret has no value yet; add one with hcpctl secret put")

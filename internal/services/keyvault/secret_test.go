@@ -83,6 +83,7 @@ func TestVersionsAreDeletedUndeletedAndDestroyed(t *testing.T) {
 	w.expectValue("s", 0, "2")
 
 	w.run("deletion_protected", "secret destroy-version s", second)
+	w.run("deletion_protected", "secret update s", body{"keep_versions": 1, "value": "3"})
 	w.run("", "secret update s", body{"deletion_protection": false})
 	w.run("", "secret destroy-version s", second)
 	w.run("", "secret delete-version s", second)
@@ -94,7 +95,7 @@ func TestVersionsAreDeletedUndeletedAndDestroyed(t *testing.T) {
 	w.run("", "secret undelete s", nil)
 	w.expectValue("s", 1, "1")
 	w.run("", "secret delete s", nil)
-	w.upkeepIn(31 * day)
+	w.purgeIn(31 * day)
 	w.expectSealed(id)
 }
 

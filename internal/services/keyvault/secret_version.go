@@ -50,6 +50,9 @@ func addVersion(s *Secret, env kind.Env, text, encoded string) error {
 	added := SecretVersion{Version: s.Status.LatestVersion, State: stateActive, SizeBytes: len(value), CreatedAt: stamp(env.Now)}
 	versions := append(s.Status.Versions, added)
 	excess := max(len(versions)-s.Spec.KeepVersions, 0)
+	if excess > 1 {
+		s.Warn("keep_versions is %d, so this destroys the oldest %d versions", s.Spec.KeepVersions, excess)
+	}
 	for _, v := range versions[:excess] {
 		env.Drop(v.sealedAs())
 	}

@@ -28,18 +28,23 @@ type Upkeep struct {
 	Submitter resource.Submitter
 	Clock     clock.Clock
 	IDs       ident.Source
+
+	dueSince map[string]time.Duration // when each purge was first seen to be due, on the steady clock
 }
 
+// PurgeDelay is for how long a purge must have been due without a break, so that a wrong clock can be corrected first.
+const PurgeDelay = 12 * time.Hour
+
 // Run does what is due. One resource that fails does not stop the others.
-func (u Upkeep) Run(ctx context.Context) error {
+func (u *Upkeep) Run(ctx context.Context) error {
 	restore, err := ReadRestore(ctx, u.Store)
 	if err != nil || restore.isObserving {
 		return err
 	}
-	return errors.Join(u.rotate(ctx), u.purge(ctx, restore, KindKey), u.purge(ctx, restore, KindSecret))
+	return errors.Join(u.rotate(ctx), u.purge(ctx, restore))
 }
 
-func (u Upkeep) rotate(ctx context.Context) error {
+func (u *Upkeep) rotate(ctx context.Context) error {
 	keys, err := listKeys(ctx, u.Store, func(k Key) bool { return isRotationDue(k, u.Clock.Now()) })
 	for _, k := range keys {
 		call := hcp.Call{Actor: journal.System, Action: KindKey + "." + verbRotate, Reason: "scheduled"}
@@ -60,19 +65,20 @@ func (u Upkeep) rotate(ctx context.Context) error {
 	return err
 }
 
-func (u Upkeep) purge(ctx context.Context, restore Restore, kindName string) error {
-	deleted, err := kind.ListDeleted(ctx, u.Store, "", kindName)
-	if err != nil || len(deleted) == 0 {
-		return err
-	}
-	freezes, err := persistence.ReadRecords[hcp.Freeze](ctx, u.Store, persistence.RecordFreeze, "")
+func (u *Upkeep) purge(ctx context.Context, restore Restore) error {
+	due, err := u.duePurges(ctx, restore)
 	if err != nil {
 		return err
 	}
-	for _, d := range deleted {
-		// A freeze also refuses the undelete.
-		isFrozen := hcp.Freezes(freezes).Of("", d.Resource.Project, hcp.JobKind(kindName+"."+resource.Undelete)) != nil
-		if isFrozen || !restore.mayPurge(d, u.Clock.Now()) {
+	before, now := u.dueSince, u.Clock.Mono()
+	u.dueSince = map[string]time.Duration{}
+	for _, d := range due {
+		since, wasDue := before[d.Resource.ID]
+		if !wasDue {
+			since = now
+		}
+		u.dueSince[d.Resource.ID] = since
+		if now-since < PurgeDelay {
 			continue
 		}
 		w := journal.Writer{Call: hcp.Call{Actor: journal.System}, Now: u.Clock.Now(), NewID: u.IDs.New}
@@ -83,6 +89,25 @@ func (u Upkeep) purge(ctx context.Context, restore Restore, kindName string) err
 		}
 	}
 	return err
+}
+
+// duePurges returns the deleted keys and secrets whose waiting period is over, and that nothing holds.
+func (u *Upkeep) duePurges(ctx context.Context, restore Restore) ([]kind.Deleted, error) {
+	keys, keysErr := kind.ListDeleted(ctx, u.Store, "", KindKey)
+	secrets, secretsErr := kind.ListDeleted(ctx, u.Store, "", KindSecret)
+	due := slices.DeleteFunc(append(keys, secrets...), func(d kind.Deleted) bool { return !restore.mayPurge(d, u.Clock.Now()) })
+	if err := errors.Join(keysErr, secretsErr); err != nil || len(due) == 0 {
+		return nil, err
+	}
+	freezes, freezesErr := persistence.ReadRecords[hcp.Freeze](ctx, u.Store, persistence.RecordFreeze, "")
+	clusters, clustersErr := u.Store.ListClusters(ctx)
+	hasOrphans := slices.ContainsFunc(clusters, func(c persistence.ClusterState) bool { return c.Cluster.OrphanVolumes > 0 })
+	return slices.DeleteFunc(due, func(d kind.Deleted) bool {
+		r := d.Resource
+		cannotBeUndeleted := hcp.Freezes(freezes).Of("", r.Project, hcp.JobKind(r.Kind+"."+resource.Undelete)) != nil
+		mayOpenAnOrphan := hasOrphans && r.Kind == KindKey && restore.had(r.Meta)
+		return cannotBeUndeleted || mayOpenAnOrphan
+	}), errors.Join(freezesErr, clustersErr)
 }
 
 // IsOverdue reports whether Upkeep should have rotated a key by now. An update, such as enabling it, may have just made it due.

@@ -110,8 +110,10 @@ func (w world) expectSealed(id string, want ...string) {
 
 type later struct {
 	clock.Clock
-	by time.Duration
+	by, elapsed time.Duration
 }
+
+func (l later) Mono() time.Duration { return l.elapsed }
 
 func (l later) Now() time.Time { return l.Clock.Now().Add(l.by) }
 
@@ -121,11 +123,20 @@ func (s submitter) Submit(_ context.Context, r resource.Request) (hcp.Answer, er
 	return s.SubmitRequest(r)
 }
 
-// upkeepIn runs the upkeep as it would run after that time.
-func (w world) upkeepIn(d time.Duration) {
+// upkeepIn runs the upkeep as it would run after that time, and returns a function that runs it again.
+func (w world) upkeepIn(d time.Duration) (again func(wall, elapsed time.Duration)) {
 	w.t.Helper()
-	w.must(keyvault.Upkeep{Store: w.Store, Submitter: submitter{w.World}, Clock: later{clock.Real(), d}, IDs: ident.Random()}.Run(w.t.Context()))
+	u := keyvault.Upkeep{Store: w.Store, Submitter: submitter{w.World}, IDs: ident.Random()}
+	again = func(wall, elapsed time.Duration) {
+		u.Clock = later{clock.Real(), wall, elapsed}
+		w.must(u.Run(w.t.Context()))
+	}
+	again(d, 0)
+	return again
 }
+
+// purgeIn purges all that may be purged after that time.
+func (w world) purgeIn(d time.Duration) { w.upkeepIn(d)(d, keyvault.PurgeDelay) }
 
 func purgeOf(d kind.Deleted) persistence.Commit {
 	w := journal.Writer{Now: clock.Real().Now(), NewID: ident.Random().New}

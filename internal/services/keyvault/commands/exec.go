@@ -132,6 +132,7 @@ func readAll(ctx context.Context, k command.Kind, sources []source) (map[secretV
 
 func (f execFlags) environment(inherited command.Environment, variables map[string]string) command.Environment {
 	dropped := map[string]bool{command.EnvToken: !f.keepsToken, command.EnvTokenFile: !f.keepsToken}
+	dropped["VAULT_TOKEN"] = !f.keepsToken && inherited["VAULT_TOKEN"] == inherited[command.EnvToken]
 	for name := range variables {
 		dropped[foldCase(name)] = true
 	}

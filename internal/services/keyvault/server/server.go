@@ -16,8 +16,10 @@ func Service() service.Service {
 
 func open(d service.Deps) (service.Instance, error) {
 	keys := keyvault.NewKeyring(d.Store, d.Sealer)
+	state := &keyvault.Upkeep{Store: d.Store, Clock: d.Clock, IDs: d.IDs}
 	upkeep := func(ctx context.Context) (more bool, _ error) {
-		return false, keyvault.Upkeep{Store: d.Store, Submitter: d.Admission(), Clock: d.Clock, IDs: d.IDs}.Run(ctx)
+		state.Submitter = d.Admission()
+		return false, state.Run(ctx)
 	}
 	return service.Instance{
 		Shared:  keys,

@@ -68,12 +68,18 @@ func secretName(path string) (string, error) {
 		return "", invalid("a path cannot contain a colon; the secret a:b has the path a/b")
 	case slices.Contains(strings.Split(path, "/"), ""):
 		return "", invalid("the path has an empty segment; remove the extra slash, or add the secret's name")
+	case slices.ContainsFunc(strings.Split(path, "/"), isUnreachable):
+		return "", invalid("a segment of the path is . or .., or begins or ends with white space; clients could not reach it")
 	case hcp.IsID(hcp.IDKindOf(keyvault.KindSecret), strings.ToLower(name)):
 		return "", invalid("the path looks like an ID; use the secret's name")
 	case err != nil:
 		return "", invalid("the path cannot be the name of a secret: %s", hcp.AsError(err).Message)
 	}
 	return name, nil
+}
+
+func isUnreachable(segment string) bool {
+	return segment == "." || segment == ".." || segment != strings.TrimSpace(segment)
 }
 
 func (x *exchange) listFolder(folder string) (reply, error) {
@@ -87,7 +93,8 @@ func (x *exchange) listFolder(folder string) (reply, error) {
 	}
 	return x.list(func(name string) string {
 		below, isInFolder := strings.CutPrefix(name, prefix)
-		if !isInFolder || slices.Contains(strings.Split(name, separator), "") { // No path leads to a name such as a::b.
+		segments := strings.Split(name, separator) // No path leads to a name such as a::b.
+		if !isInFolder || slices.Contains(segments, "") || slices.ContainsFunc(segments, isUnreachable) {
 			return ""
 		}
 		if subfolder, _, isDeeper := strings.Cut(below, separator); isDeeper {
