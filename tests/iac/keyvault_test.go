@@ -80,7 +80,7 @@ func TestTerraformKeepsSecretsOutOfTheState(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		defer saved.Close()
+		defer func() { _ = saved.Close() }()
 		wantUnmarked(t, saved)
 	}
 	ws.write(fmt.Sprintf(keyVaultConfig, "", 1, ""))

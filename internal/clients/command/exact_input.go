@@ -50,7 +50,7 @@ func (a *App) readExact(path string, limit int64) ([]byte, error) {
 		if err != nil {
 			return nil, err
 		}
-		defer f.Close()
+		defer func() { _ = f.Close() }()
 		return readAtMost(f, limit)
 	}
 	in, _ := a.IO.In.(Interruptible)

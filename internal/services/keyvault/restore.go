@@ -14,10 +14,9 @@ import (
 	"github.com/lotuscloud/hcp/persistence"
 )
 
-const (
-	recordReview persistence.RecordKind = "keyvault_review"
-	reviewID                            = "keyvault-review"
-)
+const recordReview persistence.RecordKind = "keyvault_review"
+
+const reviewID = "keyvault-review"
 
 // purgeGrace is how long after a review a deleted key or secret from the backup can still be undeleted.
 const purgeGrace = 7 * day

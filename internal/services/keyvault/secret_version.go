@@ -114,7 +114,9 @@ func errDestroyed(number int) error {
 }
 
 // ReadValue returns a version of a secret, or the latest for 0. An older version never stands in for a deleted one.
-func ReadValue(ctx context.Context, store persistence.Store, sealer persistence.Sealer, s Secret, number int) (out v1.SecretValue, _ error) {
+func ReadValue(ctx context.Context, store persistence.Store, sealer persistence.Sealer, s Secret,
+	number int,
+) (out v1.SecretValue, _ error) {
 	v, err := s.Status.version(cmp.Or(number, s.Status.LatestVersion))
 	switch {
 	case err != nil:

@@ -10,15 +10,15 @@ KV = {"mount_point": "demo/kv"}
 TRANSIT = {"mount_point": "demo/transit"}
 
 
-def connect(token=None):
+def connect(token: str | None = None) -> hvac.Client:
     return hvac.Client(url=os.environ["VAULT_ADDR"], token=token, verify=os.environ["VAULT_CACERT"])
 
 
 class Hvac(unittest.TestCase):
-    def setUp(self):
+    def setUp(self) -> None:
         self.client = connect(os.environ["OWNER_TOKEN"])
 
-    def test_login(self):
+    def test_login(self) -> None:
         self.assertFalse(self.client.sys.is_sealed())
         self.assertFalse(connect("wrong").is_authenticated())
         self.client.secrets.kv.v2.create_or_update_secret("login", {"a": 1}, **KV)
@@ -29,7 +29,7 @@ class Hvac(unittest.TestCase):
         with self.assertRaises(exceptions.Forbidden):
             app.secrets.kv.v2.delete_metadata_and_all_versions("login", **KV)
 
-    def test_kv(self):
+    def test_kv(self) -> None:
         kv = self.client.secrets.kv.v2
         kv.create_or_update_secret("app/db", {"password": "one"}, cas=0, **KV)
         with self.assertRaises(exceptions.InvalidRequest):
@@ -51,7 +51,7 @@ class Hvac(unittest.TestCase):
         with self.assertRaises(exceptions.InvalidPath):
             kv.read_secret_metadata("app/db", **KV)
 
-    def test_encryption(self):
+    def test_encryption(self) -> None:
         transit = self.client.secrets.transit
         transit.create_key("orders", **TRANSIT)
         ciphertext = transit.encrypt_data("orders", "aGVsbG8=", **TRANSIT)["data"]["ciphertext"]
@@ -68,7 +68,7 @@ class Hvac(unittest.TestCase):
         transit.update_key_configuration("orders", deletion_allowed=True, **TRANSIT)
         transit.delete_key("orders", **TRANSIT)
 
-    def test_signatures(self):
+    def test_signatures(self) -> None:
         transit = self.client.secrets.transit
         for key_type in ("ed25519", "ecdsa-p256"):
             transit.create_key(key_type, key_type=key_type, **TRANSIT)
