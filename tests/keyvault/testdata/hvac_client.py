@@ -2,6 +2,7 @@
 
 import os
 import unittest
+from typing import Optional
 
 import hvac
 from hvac import exceptions
@@ -10,7 +11,7 @@ KV = {"mount_point": "demo/kv"}
 TRANSIT = {"mount_point": "demo/transit"}
 
 
-def connect(token: str | None = None) -> hvac.Client:
+def connect(token: Optional[str] = None) -> hvac.Client:
     return hvac.Client(url=os.environ["VAULT_ADDR"], token=token, verify=os.environ["VAULT_CACERT"])
 
 
