@@ -46,9 +46,11 @@ func plaintext() object.Query {
 	return object.Query{
 		Name: "plaintext", Noun: "plaintext",
 		Doc: "Decrypts a ciphertext of a vault key without storing the result in plans or state. Each decryption is audited.",
-		Example: `ephemeral "lotuscloud_plaintext" "example" {
+		Example: `variable "encrypted_token" {}
+
+ephemeral "lotuscloud_plaintext" "example" {
   key        = "example"
-  ciphertext = file("token.enc")
+  ciphertext = var.encrypted_token
 }`,
 		Fields: []object.Field{
 			ephemeralProject(),
