@@ -13,7 +13,7 @@ func (p *Project) BucketUsage(ctx context.Context, bucket string) (v1.BucketUsag
 	return get[v1.BucketUsage](ctx, p.c, p.path+"/buckets/"+escape(bucket)+"/usage", nil)
 }
 
-// ForceDelete makes the delete of a bucket, or of a kind with ForcesParts, also delete all that it holds.
+// ForceDelete makes the delete of a bucket, a project or a kind with ForcesParts also delete all that it holds.
 func ForceDelete() CallOption { return func(r *request) { r.query = url.Values{"force": {"true"}} } }
 
 // ListOrphanBuckets lists the buckets in the object storage that the database has no record of.

@@ -138,17 +138,14 @@ func deleteProject(s *rest.Server, c *rest.Call) (rest.Answer, error) {
 	if err == nil {
 		err = rest.CheckTenant(r.Value.ID)
 	}
-	if err != nil {
-		return rest.Answer{}, err
+	if err == nil && c.Word("force") != "true" {
+		err = s.Kinds.CheckNoneDeleted(c.Ctx, s.Store, r.Value.ID)
 	}
-	warnings, err := s.Kinds.WarnOfDeleted(c.Ctx, s.Store, r.Value.ID)
 	if err != nil {
 		return rest.Answer{}, err
 	}
 	defer s.Catalog.Projects.Forget()
-	a, err := s.DropOwner(c, persistence.RecordProject, r.ID, r.Name, r.Version)
-	a.Warnings = append(a.Warnings, warnings...)
-	return a, err
+	return s.DropOwner(c, persistence.RecordProject, r.ID, r.Name, r.Version)
 }
 
 func updateProject(s *rest.Server, c *rest.Call) (rest.Answer, error) {

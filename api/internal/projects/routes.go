@@ -10,6 +10,9 @@ func opsTenancyRoutes() []rest.Route {
 	projects := rest.OpsRoute("ops.projects.list", "GET", "/projects", auth.ProjectRead, "project list", "List projects", nil,
 		v1.Page[v1.Project]{}, listProjects)
 	projects.Query = []rest.Param{{Name: "org", Type: "string", Doc: "Name, ID or LRN"}}
+	remove := rest.OpsRoute("ops.projects.delete", "DELETE", "/projects/{id}", auth.ProjectWrite, "project delete",
+		"Delete a project that has no VMs", nil, nil, deleteProject)
+	remove.Query = []rest.Param{{Name: "force", Type: "boolean", Doc: "Also give up its deleted keys and secrets"}}
 	return []rest.Route{
 		rest.OpsRoute("ops.orgs.list", "GET", "/orgs", auth.OrgRead, "org list", "List organizations", nil, v1.Page[v1.Org]{}, listOrgs),
 		rest.OpsRoute("ops.orgs.create", "POST", "/orgs", auth.OrgWrite, "org create", "Create an organization",
@@ -24,8 +27,7 @@ func opsTenancyRoutes() []rest.Route {
 			v1.Project{}, getProject),
 		rest.OpsRoute("ops.projects.update", "PATCH", "/projects/{id}", auth.ProjectWrite, "project update",
 			"Update a project's recycle bin retention", v1.UpdateProject{}, v1.Project{}, updateProject),
-		rest.OpsRoute("ops.projects.delete", "DELETE", "/projects/{id}", auth.ProjectWrite, "project delete", "Delete a project that has no VMs",
-			nil, nil, deleteProject),
+		remove,
 		rest.OpsRoute("ops.quotas.get", "GET", "/quotas/{scope}/{id}", auth.OpsQuotaRead, "quota get",
 			"Show the quota of an organization, a project or a user (project/subject)", nil, v1.QuotaSubject{}, opsGetQuota),
 		rest.OpsRoute("ops.quotas.set", "PUT", "/quotas/{scope}/{id}", auth.QuotaWrite, "quota set", "Set quota limits", v1.SetQuota{},

@@ -90,14 +90,23 @@ func ProjectCommands(a *command.App) *cobra.Command {
 	return a.Group("project", "Manage projects (operators)", list,
 		a.GetCommand("project", "Show projects", tenant, ops,
 			command.Example("Look up by name", "project get demo"), command.Example("Print the result as JSON", "project get demo -o json")),
-		projectCreate(a), projectUpdate(a),
-		a.DeleteCommand("project", "Delete projects that have no VMs",
-			"Its SSH keys, reservations, placement groups, role bindings, policies and freezes are deleted too.", a.ProjectNames,
-			func(ctx context.Context, o *client.Ops, name string, key client.CallOption) error {
-				return o.DeleteProject(ctx, name, key)
-			},
-			command.Example("Delete after a confirmation prompt", "project delete demo"),
-			command.Example("Skip the confirmation prompt", "project delete demo --yes")))
+		projectCreate(a), projectUpdate(a), projectDelete(a))
+}
+
+func projectDelete(a *command.App) *cobra.Command {
+	var isForced bool
+	cmd := a.DeleteCommand("project", "Delete projects that have no VMs",
+		"Its SSH keys, reservations, placement groups, role bindings, policies and freezes are deleted too.", a.ProjectNames,
+		func(ctx context.Context, o *client.Ops, name string, key client.CallOption) error {
+			if isForced {
+				return o.DeleteProject(ctx, name, key, client.ForceDelete())
+			}
+			return o.DeleteProject(ctx, name, key)
+		},
+		command.Example("Delete after a confirmation prompt", "project delete demo"),
+		command.Example("Skip the confirmation prompt", "project delete demo --yes"))
+	cmd.Flags().BoolVar(&isForced, "force", false, "also give up its deleted keys and secrets, which could still be undeleted")
+	return cmd
 }
 
 // accessListing shows the projects a tenant's token reaches.

@@ -99,22 +99,21 @@ func (k Kind) CompareWithDeleted(ctx context.Context, store persistence.Catalogu
 		WithHint("undelete and reuse one, or wait until some are purged; hcpctl " + k.Name + " list-deleted shows when")
 }
 
-// WarnOfDeleted returns the warnings for the delete of a project, after which nothing in it can be undeleted.
-func (r Registry) WarnOfDeleted(ctx context.Context, store persistence.Catalogue, project hcp.ProjectID) (warnings []string, _ error) {
+// CheckNoneDeleted refuses the delete of a project in which something can still be undeleted, because that would end its wait.
+func (r Registry) CheckNoneDeleted(ctx context.Context, store persistence.Catalogue, project hcp.ProjectID) error {
 	for _, k := range r {
 		if !k.KeepsDeleted {
 			continue
 		}
-		deleted, err := ListDeleted(ctx, store, project, k.Name)
-		if err != nil {
-			return nil, err
-		}
-		if len(deleted) > 0 {
-			warnings = append(warnings, fmt.Sprintf("deleted %s can no longer be undeleted without their project, which has %d",
-				k.PluralNoun(), len(deleted)))
+		switch deleted, err := ListDeleted(ctx, store, project, k.Name); {
+		case err != nil:
+			return err
+		case len(deleted) > 0:
+			return hcp.Errorf(hcp.CodeConflict, "has_deleted", "the project has deleted %s that can still be undeleted: %d",
+				k.PluralNoun(), len(deleted)).WithHint("wait until they are purged, or lose them for good with hcpctl project delete --force")
 		}
 	}
-	return warnings, nil
+	return nil
 }
 
 // Undeleted returns the resource as the body of an undelete would bring it back.
