@@ -69,16 +69,17 @@ func rotate(ctx context.Context, k *Key, env kind.Env) error {
 	if err != nil {
 		return err
 	}
+	// The spares whose time has come have been in use if the store has gone back in time, of which HCP may not know.
+	scheduled := min(latest+k.Spec.dueSince(instant(k.Status.RotatedAt), env.Now), len(versions))
 	if env.Request.Origin == (onSchedule{}) {
-		due := k.Spec.dueSince(instant(k.Status.RotatedAt), env.Now)
-		return advance(k, env, versions, max(min(latest+due, len(versions)), latest+1))
+		return advance(k, env, versions, max(scheduled, latest+1))
 	}
 	restore, err := ReadRestore(ctx, env.Store)
 	if err != nil {
 		return err
 	}
 	if restore.At.IsZero() { // Otherwise any spare may have been in use after the backup, so the new version follows them all.
-		versions = versions[:latest]
+		versions = versions[:scheduled]
 	}
 	return advance(k, env, versions, len(versions)+1)
 }

@@ -27,6 +27,11 @@ type SecretSpec struct {
 type SecretStatus struct {
 	LatestVersion int             `json:"latest_version" kind:"column" follows:"value,value_base64" doc:"The number of the latest version, or 0 if there is none"`
 	Versions      []SecretVersion `json:"versions,omitempty" follows:"value,value_base64" doc:"The versions, oldest first"`
+
+	Private struct {
+		// SkippedAt is the Restore.At of the last restore for which the numbers have skipped ahead.
+		SkippedAt time.Time `json:"skipped_at,omitzero"`
+	} `json:"private"`
 }
 
 // SecretVersion describes a version. Its value is a sealed secret of the store.
@@ -85,7 +90,7 @@ func SecretKind() kind.Kind {
 	})
 }
 
-func prepareSecret(_ context.Context, s *Secret, env kind.Env) error {
+func prepareSecret(ctx context.Context, s *Secret, env kind.Env) error {
 	defer countValues(s, env)
 	switch {
 	case s.Stored != nil && s.Spec.DeletionProtection && s.Spec.KeepVersions < s.Stored.KeepVersions && s.Stored.DeletionProtection:
@@ -100,6 +105,10 @@ func prepareSecret(_ context.Context, s *Secret, env kind.Env) error {
 		return nil
 	case s.Stored != nil && s.Stored.CASRequired && s.Spec.CASRequired:
 		return errCASRequired
+	case s.Stored != nil:
+		if err := skipLostVersions(ctx, s, env.Store); err != nil {
+			return err
+		}
 	}
 	return addVersion(s, env, s.Spec.Value, s.Spec.ValueBase64)
 }
@@ -107,7 +116,7 @@ func prepareSecret(_ context.Context, s *Secret, env kind.Env) error {
 var errCASRequired = hcp.Errorf(hcp.CodePreconditionRequired, "cas_required", "the secret accepts only check-and-set writes").
 	WithHint("use put, with the secret's latest_version as if_version")
 
-func put(_ context.Context, s *Secret, env kind.Env) error {
+func put(ctx context.Context, s *Secret, env kind.Env) error {
 	defer countValues(s, env)
 	args, latest := kind.ArgsOf[putArgs](*s), s.Status.LatestVersion
 	switch isChecked := env.Sets("if_version"); {
@@ -116,6 +125,9 @@ func put(_ context.Context, s *Secret, env kind.Env) error {
 	case isChecked && args.IfVersion != latest:
 		return hcp.Errorf(hcp.CodePreconditionFailed, "version_moved", "the latest version of the secret is %d, not %d", latest, args.IfVersion).
 			WithHint("read the latest version, and repeat your change on it").WithDetail("latest_version", latest)
+	}
+	if err := skipLostVersions(ctx, s, env.Store); err != nil {
+		return err
 	}
 	return addVersion(s, env, args.Value, args.ValueBase64)
 }

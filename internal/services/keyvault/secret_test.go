@@ -6,7 +6,10 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/lotuscloud/hcp/domain/hcp"
+	"github.com/lotuscloud/hcp/internal/clock"
 	"github.com/lotuscloud/hcp/internal/services/keyvault"
+	"github.com/lotuscloud/hcp/persistence"
 )
 
 func (w world) value(ref string, version int) (string, error) {
@@ -70,6 +73,18 @@ func TestCheckAndSet(t *testing.T) {
 	w.run("cas_required", "secret update s", body{"value": "lost"})
 	w.run("", "secret put s", body{"value": "second", "if_version": 1})
 	w.expectValue("s", 0, "second")
+}
+
+func TestANumberThatARestoreHasLostIsNotUsedAgain(t *testing.T) {
+	w := newWorld(t)
+	w.run("", "secret create", body{"name": "s", "value": "one"})
+	w.Put(persistence.RecordJudged, hcp.JudgedID, hcp.Judged{At: clock.Real().Now().Add(day)})
+	w.run("", "secret put s", body{"value": "two", "if_version": 1})
+	w.run("version_moved", "secret put s", body{"value": "stale", "if_version": 2})
+	w.expectUnreadable("s", 2, "no_version")
+	w.run("", "secret update s", body{"value": "three"})
+	w.expectValue("s", 1002, "two")
+	w.expectValue("s", 1003, "three")
 }
 
 func TestVersionsAreDeletedUndeletedAndDestroyed(t *testing.T) {

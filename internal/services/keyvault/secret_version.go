@@ -60,6 +60,20 @@ func addVersion(s *Secret, env kind.Env, text, encoded string) error {
 	return env.Keep(added.sealedAs(), value)
 }
 
+// restoreGap is how many numbers a secret skips after a restore of the store.
+const restoreGap = 1000
+
+// skipLostVersions keeps a new version from taking the number of one that a restore has lost, which a client may have pinned
+// or may send as if_version.
+func skipLostVersions(ctx context.Context, s *Secret, store persistence.Store) error {
+	restore, err := ReadRestore(ctx, store)
+	if err == nil && restore.had(s.Meta) && !s.Status.Private.SkippedAt.Equal(restore.At) {
+		s.Status.LatestVersion += restoreGap
+		s.Status.Private.SkippedAt = restore.At
+	}
+	return err
+}
+
 func (s SecretStatus) version(number int) (*SecretVersion, error) {
 	if i := slices.IndexFunc(s.Versions, func(v SecretVersion) bool { return v.Version == number }); i >= 0 {
 		return &s.Versions[i], nil
@@ -67,8 +81,8 @@ func (s SecretStatus) version(number int) (*SecretVersion, error) {
 	if len(s.Versions) == 0 {
 		return nil, hcp.Errorf(hcp.CodeNotFound, "no_version", "the secret has no value yet").WithHint("add one with hcpctl secret put")
 	}
-	return nil, hcp.Errorf(hcp.CodeNotFound, "no_version", "the secret has the versions %d to %d, and no version %d",
-		s.Versions[0].Version, s.LatestVersion, number).WithHint("use one of those; keep_versions says how many are kept")
+	return nil, hcp.Errorf(hcp.CodeNotFound, "no_version", "the secret has no version %d; its oldest is %d, and its latest is %d",
+		number, s.Versions[0].Version, s.LatestVersion).WithHint("keep_versions says how many are kept")
 }
 
 // onVersion returns the Change of a verb that is about one version.
