@@ -3,9 +3,6 @@ package libvirt
 import (
 	"bytes"
 	"context"
-	"crypto/sha256"
-	"fmt"
-	"hash"
 	"io"
 	"sync/atomic"
 
@@ -115,27 +112,6 @@ func createWithHeader(ctx context.Context, h *host, pool golibvirt.StoragePool, 
 		return copyDiffers(vol)
 	}
 	return err
-}
-
-// confirmCopy reads an uploaded file back and syncs it, because its source may be deleted next. libvirt does not sync an
-// upload, and can report success although a full pool has refused its last packets.
-func confirmCopy(ctx context.Context, h *host, vol golibvirt.StorageVol, size uint64, sent hash.Hash, read *atomic.Uint64) error {
-	written := sha256.New()
-	if err := (diskLayer{host: h, vol: vol, size: int64(size)}).download(ctx, func(content io.Reader) error {
-		_, err := io.Copy(written, countingReader{content, read})
-		return err
-	}); err != nil {
-		return err
-	}
-	if !bytes.Equal(written.Sum(nil), sent.Sum(nil)) {
-		return copyDiffers(vol)
-	}
-	return h.stream(ctx, func(lv *golibvirt.Libvirt) error { return syncThroughQEMU(lv, vol, "raw", size) })
-}
-
-func copyDiffers(vol golibvirt.StorageVol) error {
-	return errCopyIncomplete.WithHint("ask the operator to check the free space of the storage").
-		WithCause(fmt.Errorf("volume %s does not have what was written to it", vol.Name))
 }
 
 // createLike makes the file into which QEMU copies an encrypted disk that is in use. With the header of the source, the

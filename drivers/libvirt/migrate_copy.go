@@ -1,9 +1,11 @@
 package libvirt
 
 import (
+	"bytes"
 	"context"
 	"crypto/sha256"
 	"fmt"
+	"hash"
 	"io"
 	"slices"
 	"strings"
@@ -190,11 +192,8 @@ func (d *Driver) streamVolume(ctx context.Context, source *host, from golibvirt.
 	defer cancel()
 	r, w := io.Pipe()
 	defer func() { _ = r.Close() }()
-	before, total := copied.Load(), size
+	before, total := copied.Load(), 2*size // It is also read back.
 	var verified atomic.Uint64
-	if isEncrypted(to.Name) {
-		total = 2 * size // It is also read back.
-	}
 	moved := func() uint64 { return copied.Load() - before + verified.Load() }
 	go func() {
 		for last := uint64(0); waited(ctx, d.timeout); last = moved() {
@@ -208,18 +207,39 @@ func (d *Driver) streamVolume(ctx context.Context, source *host, from golibvirt.
 	}()
 	var err error
 	sum := sha256.New()
-	if content := (countingReader{r, copied}); isEncrypted(to.Name) { // It is a raw image, which is mostly holes.
-		err = uploadSparse(ctx, target, to, io.TeeReader(content, sum), nil)
+	if content := io.TeeReader(countingReader{r, copied}, sum); isEncrypted(to.Name) { // It is a raw image, which is mostly holes.
+		err = uploadSparse(ctx, target, to, content, nil)
 	} else {
 		err = uploadWhole(ctx, target, to, content)
 	}
-	switch sent := copied.Load() - before; {
-	case err == nil && sent != size:
-		return errCopyIncomplete.WithCause(fmt.Errorf("volume %s has %d bytes, but %d were copied", from.Name, size, sent))
-	case err == nil && isEncrypted(to.Name):
-		return confirmCopy(ctx, target, to, size, sum, &verified)
+	if err != nil {
+		return err
 	}
-	return err
+	if sent := copied.Load() - before; sent != size {
+		return errCopyIncomplete.WithCause(fmt.Errorf("volume %s has %d bytes, but %d were copied", from.Name, size, sent))
+	}
+	return confirmCopy(ctx, target, to, size, sum, &verified)
+}
+
+// confirmCopy reads an uploaded file back and syncs it, because its source may be deleted next. libvirt does not sync an
+// upload, and can report success although a full pool has refused its last packets.
+func confirmCopy(ctx context.Context, h *host, vol golibvirt.StorageVol, size uint64, sent hash.Hash, read *atomic.Uint64) error {
+	written := sha256.New()
+	if err := (diskLayer{host: h, vol: vol, size: int64(size)}).download(ctx, func(content io.Reader) error {
+		_, err := io.Copy(written, countingReader{content, read})
+		return err
+	}); err != nil {
+		return err
+	}
+	if !bytes.Equal(written.Sum(nil), sent.Sum(nil)) {
+		return copyDiffers(vol)
+	}
+	return h.stream(ctx, func(lv *golibvirt.Libvirt) error { return syncThroughQEMU(lv, vol, "raw", size) })
+}
+
+func copyDiffers(vol golibvirt.StorageVol) error {
+	return errCopyIncomplete.WithHint("ask the operator to check the free space of the storage").
+		WithCause(fmt.Errorf("volume %s does not have what was written to it", vol.Name))
 }
 
 func uploadWhole(ctx context.Context, h *host, vol golibvirt.StorageVol, content io.Reader) error {
