@@ -141,3 +141,40 @@ func TestAnsibleVolumeSurvivesItsVM(t *testing.T) {
 		moduleTask{module: "independent_volume", args: "name: data, state: absent", actions: "delete"},
 	)
 }
+
+func TestTerraformKeepsTheKeyOfAVolume(t *testing.T) {
+	t.Parallel()
+	w := harness.Start(t, harness.Options{})
+	ws := newWorkspace(t, asTenant(w))
+	write := func(key string) {
+		const keys = "resource \"lotuscloud_key\" \"a\" { name = \"a\" }\nresource \"lotuscloud_key\" \"b\" { name = \"b\" }\n"
+		ws.write(keys + independentVolumeBlock(`name = "data"`, "size_gib = 1", "key = lotuscloud_key."+key))
+	}
+	write("a.name")
+	ws.apply()
+	if got := mustSucceed(t, w.P.Get("/volumes/data"))["key"]; got != ws.state().id("lotuscloud_key.a") {
+		t.Errorf("the volume has the key %v", got)
+	}
+	ws.wantPlan(nil)
+	write("b.id")
+	ws.fails("plan", "key")
+	write("a.id")
+	volume := ws.state().id(dataVolume)
+	if ws.apply(); ws.state().id(dataVolume) != volume {
+		t.Error("another spelling of the key has replaced the volume")
+	}
+}
+
+func TestAnsibleKeepsTheKeyOfAVolume(t *testing.T) {
+	t.Parallel()
+	w, c := startAnsible(t)
+	const data = "name: data, size_gib: 1, key: "
+	c.play(slices.Concat(
+		[]moduleTask{{module: "key", args: "name: a", actions: "create"}, {module: "key", args: "name: b", actions: "create"}},
+		converging("independent_volume", data+"a", "create", ""),
+		[]moduleTask{failing("independent_volume", data+"b", "key cannot be changed")},
+	)...)
+	if got := mustSucceed(t, w.P.Get("/volumes/data"))["key"]; got != mustSucceed(t, w.P.Get("/keys/a"))["id"] {
+		t.Errorf("the volume has the key %v", got)
+	}
+}
