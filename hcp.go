@@ -684,6 +684,7 @@ const (
 	ReasonGPUTaken              = hcp.ReasonGPUTaken
 	ReasonHasGPU                = hcp.ReasonHasGPU
 	ReasonIDChanged             = hcp.ReasonIDChanged
+	ReasonKeyMissing            = hcp.ReasonKeyMissing
 	ReasonMoved                 = hcp.ReasonMoved
 	ReasonNetworkProvider       = hcp.ReasonNetworkProvider
 	ReasonNoGPU                 = hcp.ReasonNoGPU
@@ -947,6 +948,8 @@ func IsHidden(r rune) bool { return hcp.IsHidden(r) }
 
 func IsID(kind IDKind, s string) bool { return hcp.IsID(kind, s) }
 
+func IsKeyMissing(err error) bool { return hcp.IsKeyMissing(err) }
+
 func IsWayOut(cards []NIC, i int) bool { return hcp.IsWayOut(cards, i) }
 
 func JobKinds() []JobKind { return hcp.JobKinds() }
@@ -954,6 +957,8 @@ func JobKinds() []JobKind { return hcp.JobKinds() }
 func JobStates() []JobState { return hcp.JobStates() }
 
 func JudgeVerb(verb JobKind, l Lifecycle, p Power) error { return hcp.JudgeVerb(verb, l, p) }
+
+func KeyMissing(keyID string) *Error { return hcp.KeyMissing(keyID) }
 
 func LRNOf(typ, id string) string { return hcp.LRNOf(typ, id) }
 

@@ -4,6 +4,7 @@ import (
 	"context"
 	"crypto/rand"
 	"encoding/hex"
+	"net/http"
 
 	"github.com/lotuscloud/hcp/domain/hcp"
 )
@@ -12,6 +13,10 @@ import (
 type Keyring interface {
 	Wrap(ctx context.Context, project hcp.ProjectID, keyID string, secret []byte) (wrapped string, err error)
 	Unwrap(ctx context.Context, project hcp.ProjectID, keyID, wrapped string) ([]byte, error)
+	// CheckUsable fails unless the key can wrap and unwrap now.
+	CheckUsable(ctx context.Context, project hcp.ProjectID, keyID string) error
+	// IsLost reports whether a project, or every project if that is empty, could not unwrap even with the key enabled.
+	IsLost(ctx context.Context, project hcp.ProjectID, keyID, wrapped string) (bool, error)
 }
 
 // WrappedPassphrase is what a driver stores with an encrypted volume. Its fields are a stored format.
@@ -33,7 +38,7 @@ type projectKeyring struct {
 // CreateVolume and CreateVolumeIn encrypt a volume whose VolumeRecord has a Key. The driver stores the WrappedPassphrase
 // in the volume's header, and unwraps it each time that a host has to open the volume. Every call that reads, writes or
 // copies the volume handles the header and the ciphertext as they are, which are hcp.StoredBytes together. All other
-// sizes are those that the guest sees. Stopping, detaching and deleting need no key.
+// sizes are those that the guest sees. Detaching and deleting need no key. Stop and Suspend call CheckClose.
 func WithKeyring(ctx context.Context, keyring Keyring, project hcp.ProjectID) context.Context {
 	return context.WithValue(ctx, keyringKey{}, projectKeyring{keyring, project})
 }
@@ -66,4 +71,46 @@ func (w WrappedPassphrase) Unwrap(ctx context.Context) ([]byte, error) {
 		return nil, err
 	}
 	return k.keyring.Unwrap(ctx, k.project, w.Key, w.Ciphertext)
+}
+
+// IsLost is Keyring.IsLost. It is false for a plain volume, and for a call without a Keyring.
+func (w WrappedPassphrase) IsLost(ctx context.Context) (bool, error) {
+	if k, _ := ctx.Value(keyringKey{}).(projectKeyring); k.keyring != nil && w.Key != "" {
+		return k.keyring.IsLost(ctx, k.project, w.Key, w.Ciphertext)
+	}
+	return false, nil
+}
+
+type reopenKey struct{}
+
+// WithReopen tells Stop and Suspend that the VM is to run again afterwards.
+func WithReopen(ctx context.Context) context.Context {
+	return context.WithValue(ctx, reopenKey{}, true)
+}
+
+// CheckClose must pass before a driver stops a VM, which then needs its keys to open its volumes again. passphrases reads the
+// headers of all its encrypted disks, with or without a record.
+//
+// After WithReopen, every passphrase must unwrap. Otherwise it refuses only a graceful stop, and only if a key is lost, because
+// the running guest then has the last access to that data.
+func CheckClose(ctx context.Context, mode hcp.StopMode, passphrases func() ([]WrappedPassphrase, error)) error {
+	mustReopen := ctx.Value(reopenKey{}) != nil
+	if k, _ := ctx.Value(keyringKey{}).(projectKeyring); k.keyring == nil || !mustReopen && mode == hcp.StopForce {
+		return nil
+	}
+	all, err := passphrases()
+	if err != nil && mustReopen { // A storage that has failed must not keep a guest from shutting down.
+		return err
+	}
+	for _, w := range all {
+		switch passphrase, err := w.Unwrap(ctx); {
+		case err == nil:
+			clear(passphrase)
+		case hcp.IsKeyMissing(err):
+			return hcp.AsError(err).WithHint("the VM could never open that disk again, so copy its data in the guest, and then force a stop")
+		case mustReopen, hcp.AsError(err).Code.Entry().Status >= http.StatusInternalServerError:
+			return err
+		}
+	}
+	return nil
 }

@@ -41,6 +41,8 @@ type DiskLayer struct {
 	Format  hcp.ImageFormat
 	Size    int64 // in bytes; 0 if it is not known
 	Content io.Reader
+	// Passphrase is the one in the header of an encrypted volume.
+	Passphrase WrappedPassphrase
 }
 
 // DiskWriter replaces the content of the disks of a stopped VM. Its driver also supports Spec.BlankDisk.
@@ -64,6 +66,8 @@ type DiskFile struct {
 	Content io.ReaderAt
 	// SHA256 waits for the checksum, which is computed while the file is sent. It is empty if the file cannot be read.
 	SHA256 func() string
+	// Passphrase is that of the source's DiskLayer, for a driver that keeps it apart from the content.
+	Passphrase WrappedPassphrase
 }
 
 // DiskBus is the kind of controller for which a guest needs a driver to boot.

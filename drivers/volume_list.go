@@ -30,4 +30,6 @@ type ListedVolume struct {
 	Marker     hcp.VMID
 	// Key is the ID of the key of an encrypted volume.
 	Key string
+	// IsKeyLost is the result of WrappedPassphrase.IsLost.
+	IsKeyLost bool
 }

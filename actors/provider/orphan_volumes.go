@@ -53,7 +53,7 @@ func (a *Actor) searchVolumes(ctx context.Context, d drivers.Driver, cluster hcp
 		return result, err
 	}
 	var seen volumes.Sightings
-	found, unread, err := lister.ListVolumes(ctx, func(name, pool string) bool {
+	found, unread, err := lister.ListVolumes(drivers.WithKeyring(ctx, a.deps.Keyring, ""), func(name, pool string) bool {
 		_, isKnown := known[name]
 		if isKnown {
 			seen.Add(name, pool)
@@ -73,7 +73,7 @@ func (a *Actor) searchVolumes(ctx context.Context, d drivers.Driver, cluster hcp
 	classes := slices.Sorted(maps.Keys(pools))
 	for _, v := range found {
 		one := hcp.OrphanVolume{ID: hcp.VolumeID(v.Name), Home: v.Home, SizeGiB: v.SizeGiB, Storage: v.Storage,
-			AttachedTo: v.AttachedTo, Marker: v.Marker, Key: v.Key}
+			AttachedTo: v.AttachedTo, Marker: v.Marker, Key: v.Key, IsKeyLost: v.IsKeyLost}
 		if i := slices.IndexFunc(classes, func(class string) bool { return pools[class] == v.Pool }); i >= 0 {
 			one.Class = classes[i]
 		}

@@ -64,7 +64,15 @@ func withVolumesOf(ctx context.Context, in Input) context.Context {
 	}
 	own := drivers.Copy{ID: vm.CopyID, Pool: vm.Pool, IsOneOfTwo: vm.Counterpart != nil}
 	ctx = drivers.WithKeyring(ctx, in.Keyring, vm.Project)
+	if reopensVolumes(in.Job) {
+		ctx = drivers.WithReopen(ctx)
+	}
 	return drivers.WithVolumeRecords(drivers.WithCopy(ctx, own), records)
+}
+
+// reopensVolumes reports whether a job stops the VM only for a while.
+func reopensVolumes(job hcp.Job) bool {
+	return job.Phase != hcp.PhaseUndo && (job.Kind == hcp.JobReboot || job.Kind == hcp.JobRebuild || job.Kind == hcp.JobRestoreInPlace)
 }
 
 // isDropped reports whether the job has deleted the VM or its counterpart, and deletes the volume next.

@@ -94,6 +94,14 @@ func checkRebuild(ctx context.Context, in saga.Input) saga.Result {
 	if res.Outcome != saga.Done {
 		return res
 	}
+	for _, v := range in.VM.AttachedVolumes() { // The new VM needs their keys to attach them, even if it stays off.
+		if v.Key == "" || in.Keyring == nil {
+			continue
+		}
+		if err := in.Keyring.CheckUsable(ctx, in.VM.Project, v.Key); err != nil {
+			return saga.Fail(err)
+		}
+	}
 	spec, err := in.Spec()
 	if err != nil {
 		return saga.Fail(err)

@@ -935,8 +935,10 @@ type Backup struct {
 	LockedUntil string `json:"locked_until,omitempty"`
 	// The name that the VM or the volume had.
 	Source string `json:"source,omitempty"`
-	// True once the backup is complete, unless it has been found damaged.
+	// True once the backup is complete, unless it has been found damaged or none of its disks can be opened.
 	Usable bool `json:"usable,omitempty"`
+	// The encrypted disks that cannot be restored, because the project lacks their key or its version.
+	KeyMissing []string `json:"key_missing,omitempty"`
 	// The size of the disks, which counts toward the quota.
 	SizeGiB int64 `json:"size_gib,omitempty"`
 	// The names of the disks. That of a VM's boot disk is boot.

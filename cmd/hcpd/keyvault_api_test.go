@@ -14,7 +14,9 @@ import (
 	"testing"
 
 	v1 "github.com/lotuscloud/hcp/api/v1"
+	"github.com/lotuscloud/hcp/domain/hcp"
 	"github.com/lotuscloud/hcp/internal/engine/kind"
+	"github.com/lotuscloud/hcp/persistence"
 )
 
 const demoProject = "/v1/projects/demo"
@@ -74,7 +76,8 @@ func TestNothingSilentlyReplacesOrStrandsADeletedKey(t *testing.T) {
 		manifest := "{apiVersion: hcp/v1, kind: VaultKey, metadata: {name: k}, spec: {}}"
 		n.match("apply", l.hcpctlOK(p.name, manifest, "apply --yes -f -").all, []string{"not the deleted one"})
 		l.hcpctlOK(p.name, "", "key delete k --yes")
-		n.ok("ops project delete "+p.name+" --dry-run", "can no longer be undeleted")
+		l.expectRefusal("has_deleted", "DELETE", "/v1/ops/projects/"+p.name, nil)
+		n.ok("ops project delete " + p.name + " --force --dry-run")
 	})
 }
 
@@ -117,6 +120,28 @@ func TestAnApplicationUsesOnlyItsOwnKeyAndSecret(t *testing.T) {
 		}
 		l.expect(len(reads) == 3 && slices.ContainsFunc(reads, isRead), "the audit log has the reads %v", reads)
 	})
+}
+
+func TestAVolumeWithAKeyNeedsTheActionsOfTheKey(t *testing.T) {
+	runInLab(t, func(n *restorable, l *lab) {
+		l.ok("POST", demoProject+"/keys", kind.Body{"name": "k"})
+		n.ok("ops role set storage volume.create key.encrypt")
+		n.ok("ops role-binding create other@local storage --in-project demo")
+		create := func(body kind.Body) reply {
+			return l.sendAs(l.OtherToken, rand.Text(), "POST", demoProject+"/volumes", body)
+		}
+		plain, encrypted := create(kind.Body{"name": "a", "size_gib": 1}), create(kind.Body{"name": "b", "size_gib": 1, "key": "k"})
+		l.expect(plain.refusal == "", "a plain volume is refused: %s", plain.text)
+		l.expect(encrypted.refusal != "" && strings.Contains(encrypted.text, "key.decrypt"), "the response is %s", encrypted.text)
+	})
+}
+
+func TestEncryptedVolumesWaitForTheirFormat(t *testing.T) {
+	n := newVPCTenant(t)
+	n.ok("key create k")
+	n = n.withStore(true, func(store persistence.Store) { n.disableFormats(store, hcp.FormatEncryptedVolumes) })
+	n.refused("volume create data --size-gib 1 --key k", "encrypted volumes cannot be used")
+	n.ok("volume create data --size-gib 1")
 }
 
 func TestConcurrentWritersLoseNoVersion(t *testing.T) {

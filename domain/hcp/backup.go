@@ -69,6 +69,10 @@ type BackupDisk struct {
 	Class   string   `json:"class,omitempty"` // the name of the volume's storage class
 	// Key is the ID of the key of an encrypted volume, which is stored as it is, with its header.
 	Key string `json:"key,omitempty"`
+	// Wrapped is the wrapped passphrase in that header, which tells the version of the key that the disk needs.
+	Wrapped string `json:"wrapped,omitempty"`
+	// IsKeyLost is true if the backup's project has been found to lack that key or version.
+	IsKeyLost bool `json:"is_key_lost,omitempty"`
 	// Snapshot identifies the disk in the repository, once it is stored whole.
 	Snapshot   string `json:"snapshot,omitempty"`
 	AddedBytes int64  `json:"added_bytes,omitempty"`

@@ -18,6 +18,7 @@ type OrphanVolume struct {
 	AttachedTo string   `json:"attached_to,omitempty" doc:"The provider ID of the VM that has it attached"`
 	Marker     VMID     `json:"marker,omitempty" doc:"The ownership marker of that VM"`
 	Key        string   `json:"key,omitempty" doc:"The ID of the key that it is encrypted with"`
+	IsKeyLost  bool     `json:"key_lost,omitempty" doc:"HCP lacks that key, or the version of it that opens the volume"`
 }
 
 // DuplicateVolume is a recorded volume whose name several pools have.

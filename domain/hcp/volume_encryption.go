@@ -6,6 +6,18 @@ import "slices"
 // opens the volume except for the key, so a copy of the volume's bytes is an encrypted volume too.
 const EncryptionHeaderBytes = 2 << 20
 
+// ReasonKeyMissing is the reason of the error for encrypted data whose key, or version of it, the project does not have.
+const ReasonKeyMissing = "key_missing"
+
+// KeyMissing returns the error with ReasonKeyMissing.
+func KeyMissing(keyID string) *Error {
+	return Errorf(CodeConflict, ReasonKeyMissing, "the project lacks the key %s, or the version of it that opens an encrypted disk", keyID).
+		WithHint("use the project that has the key; after a restore of HCP's database, only a newer backup of that has it")
+}
+
+// IsKeyMissing reports whether an error has ReasonKeyMissing.
+func IsKeyMissing(err error) bool { return err != nil && AsError(err).Reason == ReasonKeyMissing }
+
 // StoredBytes returns the size of a disk's raw image.
 func StoredBytes(gib int, isEncrypted bool) int64 {
 	if isEncrypted {
@@ -32,6 +44,14 @@ func (b Backup) Keys() (ids []string) {
 		}
 	}
 	return ids
+}
+
+// CheckKeysKnown refuses a backup with a disk that nothing can open.
+func (b Backup) CheckKeysKnown() error {
+	if i := slices.IndexFunc(b.Disks, func(d BackupDisk) bool { return d.IsKeyLost }); i >= 0 {
+		return KeyMissing(b.Disks[i].Key).WithDetail("disk", b.Disks[i].Name)
+	}
+	return nil
 }
 
 // EncryptedInSnapshot is the error for a snapshot of a VM that has an encrypted volume attached.

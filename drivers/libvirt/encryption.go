@@ -116,16 +116,25 @@ func (l diskLayer) wrappedPassphrase(ctx context.Context) (drivers.WrappedPassph
 	return parseHeader(l.vol.Name, head)
 }
 
-// keyID returns "" for a plain layer.
-func (l diskLayer) keyID(ctx context.Context) (string, error) {
+// label is wrappedPassphrase for any layer. It is zero for a plain one, and opens nothing if the header is damaged.
+func (l diskLayer) label(ctx context.Context) (none drivers.WrappedPassphrase, _ error) {
 	if !isEncrypted(l.vol.Name) {
-		return "", nil
+		return none, nil
 	}
 	wrapped, err := l.wrappedPassphrase(ctx)
 	if err != nil && hcp.AsError(err).Reason == errDamagedHeader.Reason {
-		return unknownKey, nil
+		return drivers.WrappedPassphrase{Key: unknownKey, Ciphertext: unknownKey}, nil
 	}
-	return wrapped.Key, err
+	return wrapped, err
+}
+
+// key returns the ID of the layer's key, or "" for a plain layer.
+func (l diskLayer) key(ctx context.Context) (id string, isLost bool, _ error) {
+	wrapped, err := l.label(ctx)
+	if err == nil {
+		isLost, err = wrapped.IsLost(ctx)
+	}
+	return wrapped.Key, isLost, err
 }
 
 // checkEncrypted keeps anything but an encrypted volume from being written to one.

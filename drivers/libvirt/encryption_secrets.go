@@ -10,6 +10,7 @@ import (
 	"libvirt.org/go/libvirtxml"
 
 	"github.com/lotuscloud/hcp/domain/hcp"
+	"github.com/lotuscloud/hcp/drivers"
 	"github.com/lotuscloud/hcp/internal/platform/faultlog"
 )
 
@@ -40,7 +41,11 @@ func (d *Driver) unlock(ctx context.Context, owner, opener *host, disks []block)
 		if !b.isEncrypted() {
 			continue
 		}
-		passphrase, err := d.passphraseOf(ctx, owner, b)
+		var passphrase []byte
+		wrapped, err := d.passphraseOf(ctx, owner, b)
+		if err == nil {
+			passphrase, err = wrapped.Unwrap(ctx)
+		}
 		if err == nil {
 			files = append(files, b.file)
 			err = defineSecret(ctx, opener, b.file, passphrase)
@@ -62,16 +67,39 @@ func (d *Driver) unlockDomain(ctx context.Context, p *place) (relock func(), err
 	return d.unlock(ctx, p.host, p.host, factsFrom(dom).blocks)
 }
 
-func (d *Driver) passphraseOf(ctx context.Context, h *host, b block) ([]byte, error) {
+// checkClose is drivers.CheckClose for a domain.
+func (d *Driver) checkClose(ctx context.Context, p *place, mode hcp.StopMode) error {
+	err := drivers.CheckClose(ctx, mode, func() (all []drivers.WrappedPassphrase, failure error) {
+		ctx, cancel := context.WithTimeout(ctx, d.timeout/2) // A storage that hangs leaves time for the stop.
+		defer cancel()
+		dom, err := p.definition(ctx, golibvirt.DomainXMLInactive)
+		if err != nil {
+			return nil, err
+		}
+		for _, b := range factsFrom(dom).blocks {
+			if !b.isEncrypted() {
+				continue
+			}
+			if wrapped, err := d.passphraseOf(ctx, p.host, b); err != nil {
+				failure = err
+			} else {
+				all = append(all, wrapped)
+			}
+		}
+		return all, failure
+	})
+	if err != nil {
+		return surelyNot(fail(err, opRead))
+	}
+	return nil
+}
+
+func (d *Driver) passphraseOf(ctx context.Context, h *host, b block) (drivers.WrappedPassphrase, error) {
 	l, err := d.encryptedLayer(ctx, h, b)
 	if err != nil {
-		return nil, err
+		return drivers.WrappedPassphrase{}, err
 	}
-	wrapped, err := l.wrappedPassphrase(ctx)
-	if err != nil {
-		return nil, err
-	}
-	return wrapped.Unwrap(ctx)
+	return l.wrappedPassphrase(ctx)
 }
 
 func (d *Driver) encryptedLayer(ctx context.Context, h *host, b block) (diskLayer, error) {

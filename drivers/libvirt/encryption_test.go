@@ -29,6 +29,7 @@ const testKey = "key_1"
 type memoryKeyring struct {
 	secrets    sync.Map
 	isDisabled bool
+	isLost     bool
 }
 
 func (k *memoryKeyring) Wrap(_ context.Context, _ hcp.ProjectID, _ string, secret []byte) (string, error) {
@@ -37,12 +38,24 @@ func (k *memoryKeyring) Wrap(_ context.Context, _ hcp.ProjectID, _ string, secre
 	return name, nil
 }
 
-func (k *memoryKeyring) Unwrap(_ context.Context, _ hcp.ProjectID, _, wrapped string) ([]byte, error) {
+func (k *memoryKeyring) Unwrap(ctx context.Context, project hcp.ProjectID, key, wrapped string) ([]byte, error) {
 	secret, isKnown := k.secrets.Load(wrapped)
-	if k.isDisabled || !isKnown {
-		return nil, hcp.Errorf(hcp.CodeConflict, "key_disabled", "the key is disabled")
+	if k.isLost || !isKnown {
+		return nil, hcp.KeyMissing(key)
 	}
-	return []byte(secret.(string)), nil
+	return []byte(secret.(string)), k.CheckUsable(ctx, project, key)
+}
+
+func (k *memoryKeyring) CheckUsable(context.Context, hcp.ProjectID, string) error {
+	if k.isDisabled {
+		return hcp.Errorf(hcp.CodeConflict, "key_disabled", "the key is disabled")
+	}
+	return nil
+}
+
+func (k *memoryKeyring) IsLost(ctx context.Context, project hcp.ProjectID, key, wrapped string) (bool, error) {
+	_, err := k.Unwrap(ctx, project, key, wrapped)
+	return hcp.IsKeyMissing(err), nil
 }
 
 // encrypted is a running VM without a guest, and an encrypted volume that it may have attached.
@@ -147,6 +160,25 @@ func (e *encrypted) expectOpen(when string, pattern byte, gib int) {
 	}
 }
 
+// expectKeptOpen checks that the VM, which has no record of its volume, is not stopped if it could not open that again.
+func (e *encrypted) expectKeptOpen(t *testing.T) {
+	t.Helper()
+	ctx := drivers.WithKeyring(t.Context(), e.keys, e.spec.Project)
+	e.keys.isDisabled = true
+	_, err := e.Stop(drivers.WithReopen(ctx), tok(e.spec.VM, "reboot"), e.ref, hcp.StopForce)
+	expectReason(t, "a reboot with a disabled key", err, "key_disabled")
+	_, err = e.Driver.(drivers.Suspender).Suspend(ctx, tok(e.spec.VM, "suspend"), e.ref)
+	expectReason(t, "a suspend with a disabled key", err, "key_disabled")
+	e.keys.isDisabled, e.keys.isLost = false, true
+	_, err = e.Stop(ctx, tok(e.spec.VM, "stop"), e.ref, hcp.StopGraceful)
+	expectReason(t, "a shutdown with a lost key", err, hcp.ReasonKeyMissing)
+	orphans, _, err := e.Driver.(drivers.VolumeLister).ListVolumes(ctx, func(name, _ string) bool { return name != e.volume.Name })
+	if err != nil || len(orphans) != 1 || !orphans[0].IsKeyLost {
+		t.Errorf("without its key, the volume is listed as %+v: %v", orphans, err)
+	}
+	e.keys.isLost = false
+}
+
 // save stores a layer as a backup does.
 func save(t *testing.T, file *drivers.DiskFile) func(drivers.DiskLayer) error {
 	return func(l drivers.DiskLayer) error {
@@ -158,6 +190,7 @@ func save(t *testing.T, file *drivers.DiskFile) func(drivers.DiskLayer) error {
 		sum := sha256.New()
 		size, err := io.Copy(io.MultiWriter(&diskfile.SparseWriter{File: f}, sum), l.Content)
 		*file = drivers.DiskFile{Format: l.Format, Size: size, Content: f, SHA256: func() string { return fmt.Sprintf("%x", sum.Sum(nil)) }}
+		file.Passphrase = l.Passphrase
 		return errors.Join(err, f.Truncate(size))
 	}
 }
@@ -240,6 +273,7 @@ func testEncryptedVolume(t *testing.T, pool string, options map[string]string) {
 	}
 	e.succeed(e.attachVolume())
 	e.source.guestWrite(t, e.ref, e.volume.Name, pattern)
+	e.expectKeptOpen(t)
 	e.expectOpen("after the attach", pattern, 1)
 	_, err = e.Driver.(drivers.Snapshotter).TakeSnapshot(e.ctx(), tok(e.spec.VM, "snapshot"), e.ref, "one", false)
 	expectReason(t, "a snapshot of the VM", err, "encrypted_volume")
@@ -255,6 +289,8 @@ func testEncryptedVolume(t *testing.T, pool string, options map[string]string) {
 	e.expect(drivers.BootDisk, 7)
 	e.must(e.read(e.volume.Name, save(t, &backup)), "read the export")
 	e.end()
+	_, err = backup.Passphrase.Unwrap(e.ctx())
+	e.must(err, "unwrap the passphrase that came with the export")
 	start := make([]byte, 2*hcp.EncryptionHeaderBytes+drivertest.GuestWriteBytes)
 	_, err = backup.Content.ReadAt(start, 0)
 	e.must(err, "read the backup")

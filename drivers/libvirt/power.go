@@ -198,6 +198,9 @@ func (d *Driver) Stop(ctx context.Context, tok drivers.Token, ref hcp.ProviderRe
 		}
 		return drivers.Finished(drivers.NoteAlreadyStopped), nil
 	}
+	if err := d.checkClose(ctx, p, mode); err != nil {
+		return drivers.Task{}, err
+	}
 	if mode == hcp.StopGraceful {
 		if err := d.prepareShutdown(ctx, p, state, reason); err != nil {
 			return drivers.Task{}, err

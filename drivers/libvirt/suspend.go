@@ -47,6 +47,9 @@ func (d *Driver) Suspend(ctx context.Context, tok drivers.Token, ref hcp.Provide
 	if err := m.mustBeIdle(ctx); err != nil {
 		return drivers.Task{}, err
 	}
+	if err := d.checkClose(drivers.WithReopen(ctx), m.place, hcp.StopGraceful); err != nil {
+		return drivers.Task{}, err
+	}
 	task, err := d.send(ctx, m.place, "suspend", func(_ context.Context, lv *golibvirt.Libvirt) error {
 		return lv.DomainManagedSave(m.dom, uint32(golibvirt.DomainSaveRunning))
 	})

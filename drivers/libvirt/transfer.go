@@ -39,15 +39,19 @@ func (d *Driver) ReadDisk(ctx context.Context, tok drivers.Token, ref hcp.Provid
 	return deliver(ctx, layers, receive)
 }
 
-func deliver(ctx context.Context, layers []diskLayer, receive func(drivers.DiskLayer) error) (err error) {
+func deliver(ctx context.Context, layers []diskLayer, receive func(drivers.DiskLayer) error) error {
 	for _, l := range layers {
-		if err = l.download(ctx, func(content io.Reader) error {
-			return receive(drivers.DiskLayer{Format: l.format, Size: l.size, Content: content})
+		passphrase, err := l.label(ctx)
+		if err != nil {
+			return err
+		}
+		if err := l.download(ctx, func(content io.Reader) error {
+			return receive(drivers.DiskLayer{Format: l.format, Size: l.size, Content: content, Passphrase: passphrase})
 		}); err != nil {
-			break
+			return err
 		}
 	}
-	return err
+	return nil
 }
 
 // WriteDisk implements drivers.DiskWriter. libvirt cannot compute a checksum, so the volume is read back.

@@ -101,7 +101,7 @@ func listPoolVolumes(ctx context.Context, h *host, pool golibvirt.StoragePool, s
 		}
 		storage := stored{host: h, pool: pool}.storage()
 		v := drivers.ListedVolume{Name: name, Home: home, SizeGiB: gibOf(guestBytes(vol.Key, bytes)), Storage: storage, Pool: pool.Name}
-		if v.Key, err = (diskLayer{host: h, vol: vol}).keyID(ctx); err != nil {
+		if v.Key, v.IsKeyLost, err = (diskLayer{host: h, vol: vol}).key(ctx); err != nil {
 			return found, err
 		}
 		found = append(found, v)
@@ -127,7 +127,7 @@ func (d *Driver) listRBDVolumes(ctx context.Context, pool string, isKnown driver
 			return found, err
 		}
 		v := drivers.ListedVolume{Name: name, Home: home, SizeGiB: gibOf(guestBytes(image, bytes)), Storage: rbdPrefix + pool, Pool: pool}
-		if v.Key, err = (stored{rbd: p, path: p.file(image)}).layer().keyID(ctx); err != nil {
+		if v.Key, v.IsKeyLost, err = (stored{rbd: p, path: p.file(image)}).layer().key(ctx); err != nil {
 			return found, err
 		}
 		found = append(found, v)

@@ -86,9 +86,11 @@ func (d *Driver) Volumes(ctx context.Context, vm hcp.VMID, ref hcp.ProviderRef) 
 		}
 		v := drivers.Volume{Name: s.name, SizeGiB: s.gib, IsAttached: is, IsOurs: true, Storage: s.storage(), HasOverlay: hasOverlay}
 		if r := recordOf(ctx, s.name); r.Key == "" && !r.IsUnwanted {
-			if v.Key, err = s.layer().keyID(ctx); err != nil {
+			label, err := s.layer().label(ctx)
+			if err != nil {
 				return nil, err
 			}
+			v.Key = label.Key
 		}
 		out = append(out, v)
 	}

@@ -2,7 +2,6 @@ package sim
 
 import (
 	"context"
-	"slices"
 
 	"github.com/lotuscloud/hcp/domain/hcp"
 	"github.com/lotuscloud/hcp/drivers"
@@ -21,17 +20,37 @@ func (d *Driver) createVolume(ctx context.Context, name string, req simapi.Creat
 	return d.volume(ctx, simapi.OpCreateVolume, req, simapi.CodeExists, drivers.NoteAlreadyThere)
 }
 
-// unlock unwraps the passphrases of the VM's chosen volumes, as a real host needs them to open the disks.
-func (d *Driver) unlock(ctx context.Context, vm hcp.VMID, isChosen func(simapi.Volume) bool) error {
-	records, _ := drivers.VolumeRecords(ctx)
-	if !slices.ContainsFunc(records, func(r drivers.VolumeRecord) bool { return r.Key != "" }) {
-		return nil
+// checkKeys does with the keys of a machine's volumes what a real host needs for the operation.
+func (d *Driver) checkKeys(ctx context.Context, op simapi.Op, ref hcp.ProviderRef) error {
+	isAttached := func(v simapi.Volume) bool { return v.Machine == ref.ID }
+	mode := hcp.StopGraceful
+	switch op {
+	case simapi.OpPowerOn, simapi.OpResume:
+		return d.unlock(ctx, isAttached)
+	case simapi.OpPowerOff:
+		mode = hcp.StopForce
 	}
-	all, err := d.volumesOf(ctx, vm)
-	for _, v := range all {
-		if err == nil && v.Header.Key != "" && isChosen(v) {
-			_, err = drivers.WrappedPassphrase(v.Header).Unwrap(ctx)
-		}
+	return drivers.CheckClose(ctx, mode, func() ([]drivers.WrappedPassphrase, error) { return d.passphrases(ctx, isAttached) })
+}
+
+// unlock unwraps the passphrases of the chosen volumes, as a real host needs them to open the disks.
+func (d *Driver) unlock(ctx context.Context, isChosen func(simapi.Volume) bool) error {
+	all, err := d.passphrases(ctx, isChosen)
+	for i := 0; err == nil && i < len(all); i++ {
+		_, err = all[i].Unwrap(ctx)
 	}
 	return err
+}
+
+func (d *Driver) passphrases(ctx context.Context, isChosen func(simapi.Volume) bool) (all []drivers.WrappedPassphrase, _ error) {
+	var a simapi.VolumesAnswer
+	if err := d.api.call(ctx, simapi.OpAllVolumes, struct{}{}, &a); err != nil {
+		return nil, classify(simapi.OpAllVolumes, err)
+	}
+	for _, v := range a.Volumes {
+		if v.Header.Key != "" && isChosen(v) {
+			all = append(all, drivers.WrappedPassphrase(v.Header))
+		}
+	}
+	return all, nil
 }

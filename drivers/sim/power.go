@@ -11,9 +11,6 @@ import (
 
 // Start powers on.
 func (d *Driver) Start(ctx context.Context, tok drivers.Token, ref hcp.ProviderRef) (drivers.Task, error) {
-	if err := d.unlock(ctx, tok.VM, func(v simapi.Volume) bool { return v.Machine == ref.ID }); err != nil {
-		return drivers.Task{}, err
-	}
 	return d.power(ctx, simapi.OpPowerOn, tok, ref, simapi.CodeAlreadyRunning, drivers.NoteAlreadyRunning)
 }
 
@@ -29,7 +26,15 @@ func (d *Driver) Stop(ctx context.Context, tok drivers.Token, ref hcp.ProviderRe
 // power sends one request; the code that says "it is so already" is success.
 func (d *Driver) power(ctx context.Context, op simapi.Op, tok drivers.Token, ref hcp.ProviderRef, already, note string) (drivers.Task, error) {
 	var a simapi.TaskAnswer
-	err := d.api.call(ctx, op, ours(tok, ref), &a)
+	target := ours(tok, ref)
+	err := d.api.call(ctx, op, target, &a)
+	if said(err, simapi.CodeEncrypted) {
+		if err := d.checkKeys(ctx, op, ref); err != nil {
+			return drivers.Task{}, err
+		}
+		target.KeysChecked = true
+		err = d.api.call(ctx, op, target, &a)
+	}
 	if said(err, already) {
 		return drivers.Finished(note), nil
 	}

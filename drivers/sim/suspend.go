@@ -20,10 +20,10 @@ func (d *Driver) Pause(ctx context.Context, tok drivers.Token, ref hcp.ProviderR
 
 // Suspend writes the memory to disk, or would.
 func (d *Driver) Suspend(ctx context.Context, tok drivers.Token, ref hcp.ProviderRef) (drivers.Task, error) {
-	return d.verb(ctx, simapi.OpSuspend, ours(tok, ref), simapi.CodeAlreadySo, drivers.NoteAlreadySuspended)
+	return d.power(drivers.WithReopen(ctx), simapi.OpSuspend, tok, ref, simapi.CodeAlreadySo, drivers.NoteAlreadySuspended)
 }
 
 // Resume lets a paused or suspended machine run on.
 func (d *Driver) Resume(ctx context.Context, tok drivers.Token, ref hcp.ProviderRef) (drivers.Task, error) {
-	return d.verb(ctx, simapi.OpResume, ours(tok, ref), simapi.CodeAlreadySo, drivers.NoteAlreadyRunning)
+	return d.power(ctx, simapi.OpResume, tok, ref, simapi.CodeAlreadySo, drivers.NoteAlreadyRunning)
 }

@@ -53,14 +53,16 @@ func (d *Driver) readContent(ctx context.Context, op simapi.Op, request any, rec
 	if err := d.api.call(ctx, op, request, &disk); err != nil {
 		return classifyVolume(op, err)
 	}
+	passphrase := drivers.WrappedPassphrase(disk.Header)
 	if len(disk.Gzip) == 0 {
-		return receive(drivers.DiskLayer{Format: hcp.FormatRaw, Size: 512, Content: strings.NewReader(strings.Repeat("\x00", 512))})
+		zeros := strings.NewReader(strings.Repeat("\x00", 512))
+		return receive(drivers.DiskLayer{Format: hcp.FormatRaw, Size: 512, Content: zeros, Passphrase: passphrase})
 	}
 	content, err := gzip.NewReader(bytes.NewReader(disk.Gzip))
 	if err != nil {
 		return hcp.AsError(err)
 	}
-	return receive(drivers.DiskLayer{Format: hcp.FormatQCOW2, Content: content})
+	return receive(drivers.DiskLayer{Format: hcp.FormatQCOW2, Content: content, Passphrase: passphrase})
 }
 
 // CheckTarget implements drivers.DiskWriter.
@@ -99,7 +101,7 @@ func compress(file drivers.DiskFile) (none simapi.DiskContent, _ error) {
 	if hex.EncodeToString(sum.Sum(nil)) != file.SHA256() {
 		return none, drivers.ChecksumMismatch()
 	}
-	return simapi.DiskContent{Gzip: packed.Bytes()}, nil
+	return simapi.DiskContent{Gzip: packed.Bytes(), Header: simapi.VolumeHeader(file.Passphrase)}, nil
 }
 
 func (d *Driver) writeContent(ctx context.Context, op simapi.Op, request any) error {

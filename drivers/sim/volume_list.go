@@ -27,6 +27,10 @@ func (d *Driver) ListVolumes(ctx context.Context, isKnown drivers.VolumeFilter) 
 		if isKnown(one.Name, one.Storage) {
 			continue
 		}
+		var err error
+		if one.IsKeyLost, err = drivers.WrappedPassphrase(v.Header).IsLost(ctx); err != nil {
+			return nil, nil, err
+		}
 		if v.Machine != "" {
 			m, err := d.get(ctx, hcp.ProviderRef{ID: v.Machine})
 			if err != nil {

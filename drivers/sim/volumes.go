@@ -65,8 +65,10 @@ func (d *Driver) CreateVolume(ctx context.Context, tok drivers.Token, ref hcp.Pr
 func (d *Driver) AttachVolume(ctx context.Context, tok drivers.Token, ref hcp.ProviderRef, name string) (drivers.Task, error) {
 	r := recordOf(ctx, name)
 	req := simapi.VolumeRequest{Target: ours(tok, ref), Volume: volumeID(ctx, tok.VM, name), Pool: r.Storage, NotPool: r.Leftover}
-	if err := d.unlock(ctx, tok.VM, func(v simapi.Volume) bool { return v.ID == req.Volume }); err != nil {
-		return drivers.Task{}, err
+	if recordOf(ctx, name).Key != "" {
+		if err := d.unlock(ctx, func(v simapi.Volume) bool { return v.ID == req.Volume }); err != nil {
+			return drivers.Task{}, err
+		}
 	}
 	return d.volume(ctx, simapi.OpAttach, req, simapi.CodeExists, drivers.NoteAlreadyThere)
 }

@@ -1,6 +1,7 @@
 package e2e
 
 import (
+	"fmt"
 	"net/http"
 	"strings"
 	"testing"
@@ -156,8 +157,10 @@ func TestARestoredStoreFindsTheKeysOfVolumesAndBackups(t *testing.T) {
 		var imported v1.BackupImport
 		ok(t, ops.post("/v1/ops/providers/sim-backup/import-backups", fields{"project": "demo"}).Into(&imported))
 		for _, b := range imported.Backups {
-			if refusals += b.Message; b.JobID != "" {
+			if b.JobID != "" {
 				awaitOpsJob(t, ops.Client, b.JobID)
+			} else {
+				refusals += b.Message
 			}
 		}
 		return refusals
@@ -172,7 +175,18 @@ func TestARestoredStoreFindsTheKeysOfVolumesAndBackups(t *testing.T) {
 	l.refused(l.post("/volumes", fields{"name": "x", "from_backup": "unreadable"}), http.StatusConflict, "key_missing")
 	l.create("restored", fields{"from_backup": "unknown"})
 	l.isEncrypted("restored", ofBackup)
+	l.does(l.attach("restored", "web"))
+	l.detach("restored")
 	l.does(l.Delete("/volumes/restored"))
+
+	var released v1.BackupImport
+	ok(t, ops.post("/v1/ops/providers/sim-backup/release-backups", fields{"project": "demo"}).Into(&released))
+	for _, b := range released.Backups {
+		awaitOpsJob(t, ops.Client, b.JobID)
+	}
+	if r := l.Delete("/keys/of-backup"); !strings.Contains(fmt.Sprint(r.Header, r), "not destroyed while they exist") {
+		t.Errorf("the delete of a key that a released backup needs has the response %s", r)
+	}
 }
 
 func TestAManifestDeclaresAnEncryptedVolume(t *testing.T) {

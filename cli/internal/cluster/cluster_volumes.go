@@ -36,6 +36,7 @@ func showOrphanVolumes(a *command.App, found *hcp.OrphanVolumes) error {
 			{Head: "STORAGE", Cell: func(_ *command.App, v hcp.OrphanVolume) string { return v.Storage }},
 			{Head: "CLASS", Cell: func(_ *command.App, v hcp.OrphanVolume) string { return v.Class }},
 			{Head: "ATTACHED TO", Keep: true, Cell: func(_ *command.App, v hcp.OrphanVolume) string { return v.AttachedTo }},
+			{Head: "PROBLEM", Keep: true, Cell: func(_ *command.App, v hcp.OrphanVolume) string { return problemOf(v) }},
 			{Head: "MARKER", IsWide: true, Cell: func(_ *command.App, v hcp.OrphanVolume) string { return string(v.Marker) }},
 			{Head: "KEY", IsWide: true, Cell: func(_ *command.App, v hcp.OrphanVolume) string { return v.Key }},
 			{Head: "HOME", IsWide: true, Cell: func(_ *command.App, v hcp.OrphanVolume) string { return string(v.Home) }},
@@ -126,4 +127,11 @@ func clusterAdoptVolume(a *command.App) *cobra.Command {
 		return command.ShowOne(a, command.VolumeListing, adopted.Resource)
 	}
 	return cmd
+}
+
+func problemOf(v hcp.OrphanVolume) string {
+	if v.IsKeyLost {
+		return hcp.ReasonKeyMissing
+	}
+	return ""
 }

@@ -6,6 +6,8 @@ type Target struct {
 	// ExpectMarker, when set, makes the call a refusal (409 foreign) unless the machine
 	// carries it. The check and the effect are one: nobody comes between.
 	ExpectMarker string `json:"expect_marker,omitempty"`
+	// KeysChecked must be set to open or close the encrypted volumes of the machine. See CodeEncrypted.
+	KeysChecked bool `json:"keys_checked,omitempty"`
 }
 
 // DeleteRequest destroys a machine with its disks, except the data volumes of HCP.

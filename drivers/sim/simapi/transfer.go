@@ -25,6 +25,8 @@ type DiskRequest struct {
 // DiskContent is a compressed qcow2 file. It is empty for a disk that was never written.
 type DiskContent struct {
 	Gzip []byte `json:"gzip,omitempty"`
+	// Header is that of an encrypted volume. A write with one replaces the volume's.
+	Header VolumeHeader `json:"header,omitzero"`
 }
 
 // WriteDiskRequest is the body of write_disk.

@@ -71,7 +71,7 @@ func (w *World) ReadExport(req simapi.ExportRequest) (simapi.DiskContent, *simap
 	if !isExported || m.Export.Name != req.Export {
 		return simapi.DiskContent{}, simapi.Errorf(simapi.CodeNoExport, "VM %s has no export with this name and disk", m.ID)
 	}
-	return simapi.DiskContent{Gzip: content}, nil
+	return w.withHeader(req.Volumes[0], content), nil
 }
 
 // ReadVolume returns what was last written to a detached volume.
@@ -82,7 +82,7 @@ func (w *World) ReadVolume(req simapi.VolumeContentRequest) (simapi.DiskContent,
 	case v.Machine != "":
 		return simapi.DiskContent{}, simapi.Errorf(simapi.CodeInUse, "volume %s is attached to VM %s", v.ID, v.Machine)
 	}
-	return simapi.DiskContent{Gzip: w.contents[req.Volume]}, nil
+	return w.withHeader(req.Volume, w.contents[req.Volume]), nil
 }
 
 type writeVolume struct{ simapi.VolumeContentRequest }
@@ -100,7 +100,7 @@ func (v *writeVolume) effect(w *World) *simapi.Error {
 	if err := v.begin(w); err != nil {
 		return err
 	}
-	w.write(nil, v.Volume, v.Gzip)
+	w.overwrite(nil, v.Volume, v.DiskContent)
 	return nil
 }
 

@@ -1,6 +1,10 @@
 package world
 
-import "github.com/lotuscloud/hcp/drivers/sim/simapi"
+import (
+	"cmp"
+
+	"github.com/lotuscloud/hcp/drivers/sim/simapi"
+)
 
 // power is power_on, power_off, shutdown (the guest is asked, and obeys) and
 // reset. As on real hypervisors a second power_on is refused, not ignored.
@@ -27,10 +31,12 @@ func (p *power) begin(w *World) *simapi.Error {
 		return simapi.Errorf(simapi.CodeAlreadyStopped, "VM %s is stopped", m.ID)
 	case (p.op == simapi.OpReset || p.op == simapi.OpShutdown) && !running:
 		return simapi.Errorf(simapi.CodeNotRunning, "VM %s is %s", m.ID, m.Power)
+	case p.op == simapi.OpReset:
+		return nil
 	case p.op == simapi.OpPowerOn:
-		return w.checkGPUs(m)
+		return cmp.Or(w.checkGPUs(m), w.checkKeys(m, p.Target))
 	}
-	return nil
+	return w.checkKeys(m, p.Target)
 }
 
 func (p *power) effect(w *World) *simapi.Error {

@@ -34,6 +34,8 @@ func (h *hold) begin(w *World) *simapi.Error {
 		return simapi.Errorf(simapi.CodeNotSuspended, "VM %s is stopped", m.ID)
 	case h.op != simapi.OpResume && m.Power != simapi.Running:
 		return simapi.Errorf(simapi.CodeNotRunning, "VM %s is %s", m.ID, m.Power)
+	case h.op == simapi.OpSuspend, m.Power == simapi.Suspended:
+		return w.checkKeys(m, h.Target)
 	}
 	return nil
 }

@@ -42,7 +42,7 @@ func (d *writeDisk) effect(w *World) *simapi.Error {
 	if err != nil {
 		return err
 	}
-	w.write(m, d.Volume, d.Gzip)
+	w.overwrite(m, d.Volume, d.DiskContent)
 	return nil
 }
 
@@ -74,7 +74,7 @@ func (w *World) ReadDisk(req simapi.DiskRequest) (simapi.DiskContent, *simapi.Er
 		return simapi.DiskContent{}, err
 	}
 	content, _ := w.content(m, req.Volume)
-	return simapi.DiskContent{Gzip: content}, nil
+	return w.withHeader(req.Volume, content), nil
 }
 
 // stoppedDisk returns the VM if it is stopped and has the disk.

@@ -131,6 +131,8 @@ type transfer struct {
 	dir     string
 	monitor *monitor
 	layers  []layer // the base first
+
+	passphrase drivers.WrappedPassphrase
 }
 
 // layer is a file in the transfer's directory.
@@ -204,7 +206,7 @@ func (t *transfer) receive(l drivers.DiskLayer) error {
 	if err := f.Truncate(out.Size); err != nil {
 		return scratchError(err)
 	}
-	t.layers = append(t.layers, stored)
+	t.layers, t.passphrase = append(t.layers, stored), l.Passphrase
 	return checkHeader(f, l.Format, len(t.layers) > 1)
 }
 
@@ -225,7 +227,7 @@ func (t *transfer) send(ctx context.Context) (string, error) {
 	go func() { _, _ = checksum() }()
 	defer func() { cancel(); _, _ = checksum() }()
 
-	err = t.To.WriteDisk(ctx, t.Token, t.ToRef, t.Volume, drivers.DiskFile{Format: t.Format, Size: info.Size(),
+	err = t.To.WriteDisk(ctx, t.Token, t.ToRef, t.Volume, drivers.DiskFile{Format: t.Format, Size: info.Size(), Passphrase: t.passphrase,
 		Content: watchedFile{content, info.Size(), t.monitor}, SHA256: func() string { sha, _ := checksum(); return sha }})
 	if err != nil {
 		return "", err

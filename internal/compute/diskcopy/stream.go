@@ -9,6 +9,7 @@ import (
 	"path/filepath"
 
 	"github.com/lotuscloud/hcp/domain/hcp"
+	"github.com/lotuscloud/hcp/drivers"
 	"github.com/lotuscloud/hcp/internal/compute/diskfile"
 )
 
@@ -19,6 +20,8 @@ type Stream struct {
 	Send func(w io.Writer) error
 	// TempDir is removed when the copy ends.
 	TempDir string
+	// Passphrase is that of the source's drivers.DiskLayer.
+	Passphrase drivers.WrappedPassphrase
 }
 
 const (
@@ -50,7 +53,8 @@ func (t *transfer) stream(ctx context.Context) (Stream, error) {
 		size = info.Size()
 		extents = func(visit func(extent) error) error { return visit(extent{Length: size, Offset: new(int64)}) }
 	}
-	return Stream{Size: size, TempDir: t.dir, Send: func(w io.Writer) error { return t.sendExtents(w, size, extents) }}, nil
+	send := func(w io.Writer) error { return t.sendExtents(w, size, extents) }
+	return Stream{Size: size, TempDir: t.dir, Send: send, Passphrase: t.passphrase}, nil
 }
 
 // mapLayers writes extentsFile, and reports whether that locates all of the disk's data. It leaves every error to the

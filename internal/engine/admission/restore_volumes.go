@@ -63,7 +63,7 @@ func (s *Service) checkKeys(ctx context.Context, project hcp.ProjectID, b hcp.Ba
 			return err
 		}
 	}
-	return nil
+	return b.CheckKeysKnown()
 }
 
 // keepSerials gives the new VM's volumes the serial numbers of the disks. Nodes of earlier releases would attach two

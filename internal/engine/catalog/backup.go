@@ -56,6 +56,8 @@ func UsableBackup(ctx context.Context, store persistence.Store, project hcp.Proj
 	case err != nil:
 	case st.Resource.State != hcp.ResourceActive:
 		err = hcp.Errorf(hcp.CodeConflict, "wrong_lifecycle", "the backup is in the state %s", st.Resource.State).WithHint("use a backup that is usable")
+	case !status.Usable && status.Private.CheckKeysKnown() != nil:
+		err = status.Private.CheckKeysKnown()
 	case !status.Usable, repository.CannotRestore(status.Private.Backup):
 		err = hcp.Errorf(hcp.CodeConflict, "backup_damaged", "the backup has been found to be damaged or missing").
 			WithHint("use another backup, or verify this one again once the operator has repaired the repository")

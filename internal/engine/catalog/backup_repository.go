@@ -37,6 +37,8 @@ type Repository struct {
 	// Unknown is how many of its backups the store lacked in the last scan. They cannot be counted if it NeedsKey.
 	Unknown  int  `json:"unknown,omitempty"`
 	NeedsKey bool `json:"needs_key,omitempty"`
+	// UnknownKeys has the IDs of the vault keys that the encrypted disks of those backups need.
+	UnknownKeys []string `json:"unknown_keys,omitempty"`
 }
 
 // ID identifies the repository among those of all targets.
@@ -47,6 +49,16 @@ func (r Repository) Project() hcp.ProjectID { return cmp.Or(r.ImportedInto, r.Na
 
 // IsDamaged reports whether a backup that has not been read since may be damaged too.
 func (r Repository) IsDamaged() bool { return !r.DamagedAt.IsZero() }
+
+// AddUnknown counts a backup that the store lacks, given the keys of its disks.
+func (r *Repository) AddUnknown(keys []string) {
+	r.Unknown++
+	all := slices.DeleteFunc(slices.Concat(r.UnknownKeys, keys), func(id string) bool { return id == "" })
+	if len(all) > 0 {
+		slices.Sort(all)
+		r.UnknownKeys = slices.Compact(all)
+	}
+}
 
 // CannotRestore reports whether one of a backup's disks is known to be unreadable.
 func (r Repository) CannotRestore(b hcp.Backup) bool {

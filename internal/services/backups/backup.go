@@ -46,7 +46,8 @@ type Spec struct {
 // Status is what HCP sets.
 type Status struct {
 	Source      string   `json:"source,omitempty" kind:"immutable,column" doc:"The name that the VM or the volume had"`
-	Usable      bool     `json:"usable" kind:"column" doc:"True once the backup is complete, unless it has been found damaged"`
+	Usable      bool     `json:"usable" kind:"column" doc:"True once the backup is complete, unless it has been found damaged or none of its disks can be opened"`
+	KeyMissing  []string `json:"key_missing,omitempty" kind:"column" doc:"The encrypted disks that cannot be restored, because the project lacks their key or its version"`
 	SizeGiB     int      `json:"size_gib,omitempty" kind:"immutable,column" doc:"The size of the disks, which counts toward the quota"`
 	Disks       []string `json:"disks,omitempty" kind:"immutable" doc:"The names of the disks. That of a VM's boot disk is boot"`
 	StoredOn    string   `json:"stored_on,omitempty" kind:"immutable" doc:"The backup target that has it"`
@@ -166,20 +167,6 @@ func prepareBackup(ctx context.Context, o *Backup, env kind.Env) (err error) {
 	env.Count(usageGiB, int64(s.SizeGiB))
 	env.Connect(hcp.EdgeBelongsTo, s.Private.Target)
 	return err
-}
-
-// holdKeys keeps the keys of the encrypted disks from being deleted. An imported backup may name a key that the project
-// does not have, and its other disks can still be restored.
-func holdKeys(ctx context.Context, o *Backup, env kind.Env) error {
-	for _, key := range o.Status.Private.Keys() {
-		switch err := volumes.CheckKeyExists(ctx, env.Store, o.Project, key); {
-		case err == nil:
-			env.Connect(hcp.EdgeConnectedTo, key)
-		case !backuptarget.HasReason(err, volumes.ReasonKeyMissing):
-			return err
-		}
-	}
-	return nil
 }
 
 // describe sets the private status of a new backup.

@@ -30,8 +30,13 @@ func (all repositories) of(b Backup) catalog.Repository {
 	return all[catalog.Repository{Target: b.Status.Private.Target, Name: b.Status.Private.Project}.ID()]
 }
 
-// isGood reports whether a backup can be relied on. In a damaged repository, it must have been verified since.
+// isGood reports whether a backup can be relied on.
 func isGood(b Backup, r catalog.Repository) bool {
+	return isIntact(b, r) && len(b.Status.KeyMissing) == 0
+}
+
+// isIntact reports whether the data of a backup is whole. In a damaged repository, it must have been verified since.
+func isIntact(b Backup, r catalog.Repository) bool {
 	p := b.Status.Private
 	return isUsable(b) && !r.IsMissing && !r.CannotRestore(p.Backup) && (!r.IsDamaged() || p.VerifiedFrom.After(r.DamagedAt))
 }
@@ -52,7 +57,7 @@ func (s Service) VerifyDoubtful(ctx context.Context, r catalog.Repository) (err 
 	isBusy := slices.ContainsFunc(all, isBeingVerified)
 	for _, b := range all {
 		isUnreadable := r.CannotRestore(b.Status.Private.Backup)
-		if !isUsable(b) || isGood(b, r) || isBeingVerified(b) || isBusy && !isUnreadable {
+		if !isUsable(b) || isIntact(b, r) || isBeingVerified(b) || isBusy && !isUnreadable {
 			continue
 		}
 		// One that an outage has kept from its result is repeated after an hour.

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 	"time"
 
 	v1 "github.com/lotuscloud/hcp/api/v1"
@@ -15,6 +16,7 @@ import (
 	"github.com/lotuscloud/hcp/internal/engine/kind"
 	"github.com/lotuscloud/hcp/internal/engine/resource"
 	"github.com/lotuscloud/hcp/internal/services/backups/backuptarget"
+	"github.com/lotuscloud/hcp/internal/services/keyvault"
 	"github.com/lotuscloud/hcp/persistence"
 )
 
@@ -159,6 +161,12 @@ func (s Service) importOne(ctx context.Context, in Import, v *inventory, id stri
 	}
 	stored := m.Backup
 	stored.ID, stored.Target, stored.Project, stored.VerifiedFrom = id, in.Target.ID, in.Repository, time.Time{}
+	lost, err := markLostKeys(ctx, keyvault.NewKeyring(s.Store, s.Vault.Providers.Sealer), in.Project.ID, stored.Disks)
+	if err != nil {
+		return item, err
+	} else if len(lost) > 0 {
+		item.Message = "the project lacks the key, or its version, of the disks " + strings.Join(lost, ", ") + ", which cannot be restored"
+	}
 	body := map[string]any{"description": m.Description, "labels": withoutSchedule(m.Labels)}
 	if until := v.entries[id].LockedUntil; until.After(s.Clock.Now()) {
 		body["locked_until"] = timestamp(until)
@@ -218,7 +226,8 @@ func (s Service) changeReadOnly(ctx context.Context, in Import, result string, r
 		err := s.change(ctx, in, &item, r, map[string]any{})
 		isOnTarget := !slices.ContainsFunc(records.of(b).Gone, isOf(b.Status.Private.Backup)) && !records.of(b).IsMissing
 		if err == nil && !in.DryRun && r.Verb == resource.Delete && b.State == hcp.ResourceActive && isOnTarget {
-			err = catalog.UpdateRepository(ctx, s.Store, in.Target.ID, b.Status.Private.Project, func(r *catalog.Repository) { r.Unknown++ })
+			p := b.Status.Private
+			err = catalog.UpdateRepository(ctx, s.Store, in.Target.ID, p.Project, func(r *catalog.Repository) { r.AddUnknown(p.Keys()) })
 		}
 		return item, err
 	})

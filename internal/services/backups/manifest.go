@@ -146,7 +146,7 @@ func deriveManifest(snapshots []backuptarget.Snapshot, sizes map[string]int64) (
 	b := hcp.Backup{ID: first.Backup, Source: first.Source, TakenAt: first.Time.UTC()}
 	isOfVolume := len(snapshots) == 1 && first.Disk != "boot"
 	for i, s := range snapshots {
-		disk := hcp.BackupDisk{Name: s.Disk, SizeGiB: int(sizes[s.ID] >> 30), Key: s.Key, Snapshot: s.ID}
+		disk := hcp.BackupDisk{Name: s.Disk, SizeGiB: int(sizes[s.ID] >> 30), Key: s.Key, Wrapped: s.Wrapped, Snapshot: s.ID}
 		if i > 0 || isOfVolume { // The volume's ID is lost, so it gets one that no volume has.
 			disk.Volume = hcp.VolumeID(string(hcp.KindVolume) + "_" + s.ID[:32])
 		}

@@ -98,12 +98,15 @@ func (s Service) scanRepository(ctx context.Context, target string, name hcp.Pro
 			err = errors.Join(err, s.reconcile(ctx, v, b))
 		}
 	}
-	unknown, countErr := s.countUnknown(ctx, v, before)
+	found, countErr := s.countUnknown(ctx, v, before)
 	if isMissing { // The scan is then repeated soon.
 		err = fmt.Errorf("the repository %s is missing", name)
 	}
 	return errors.Join(err, countErr, catalog.UpdateRepository(ctx, s.Store, target, name, func(r *catalog.Repository) {
-		r.Unknown, r.NeedsKey, r.IsMissing = unknown, false, isMissing
+		r.Unknown, r.NeedsKey, r.IsMissing = found.Unknown, false, isMissing
+		if v.snapshots != nil && countErr == nil { // A missing repository may come back.
+			r.UnknownKeys = found.UnknownKeys
+		}
 		// The store has forgotten the damage, unless a check has ended it during this scan.
 		if _, isMarked := v.entries[backuptarget.DamageEntry]; isMarked && !state.IsDamaged() && !r.IsDamaged() {
 			r.DamagedAt = s.Clock.Now()
@@ -144,18 +147,23 @@ func (s Service) readInventory(ctx context.Context, target string, name hcp.Proj
 	return takeInventory(ctx, r)
 }
 
-func (s Service) countUnknown(ctx context.Context, v *inventory, known []Backup) (n int, _ error) {
-	for id := range v.snapshots {
+// countUnknown returns a Repository that has only what catalog.Repository.AddUnknown sets.
+func (s Service) countUnknown(ctx context.Context, v *inventory, known []Backup) (found catalog.Repository, _ error) {
+	for id, snapshots := range v.snapshots {
 		if !v.mayBeWhole(id) || slices.ContainsFunc(known, func(b Backup) bool { return b.ID == id }) {
 			continue
 		}
 		if _, err := persistence.ResourcesOf(s.Store).LoadResource(ctx, id); hcp.IsCode(err, hcp.CodeNotFound) {
-			n++
+			var keys []string
+			for _, snapshot := range snapshots {
+				keys = append(keys, snapshot.Key)
+			}
+			found.AddUnknown(keys)
 		} else if err != nil {
-			return n, err
+			return found, err
 		}
 	}
-	return n, nil
+	return found, nil
 }
 
 // reconcile gives the store the protection that a restore has lost, and the target what an earlier release or an outage

@@ -176,8 +176,7 @@ func complete(ctx context.Context, o *Backup) error {
 	s := &o.Status
 	summarizeCopy(s)
 	if s.Private.IsImported {
-		s.Usable = true
-		return nil
+		return declareWhole(ctx, o)
 	}
 	repository, _, err := catalog.ReadRepository(ctx, o.Job.Store, s.Private.Target, s.Private.Project)
 	if err != nil {
@@ -193,8 +192,10 @@ func complete(ctx context.Context, o *Backup) error {
 	if err == nil {
 		err = record(ctx, r, *o)
 	}
-	s.Usable = err == nil
-	return err
+	if s.Usable = false; err != nil {
+		return err
+	}
+	return declareWhole(ctx, o)
 }
 
 func withdraw(ctx context.Context, o *Backup) error {
@@ -215,9 +216,9 @@ func verify(ctx context.Context, o *Backup) error {
 		s.Usable, s.VerifiedAt = false, ""
 	}
 	if err = readBack(ctx, o); err == nil {
-		s.Usable = true
+		err = declareWhole(ctx, o)
 	}
-	return err
+	return cmp.Or(err, s.Private.CheckKeysKnown())
 }
 
 // readBack reads every disk. An outage of the target says nothing about the backup.

@@ -5,8 +5,6 @@ import (
 	"encoding/binary"
 
 	"github.com/tink-crypto/tink-go/v2/core/cryptofmt"
-
-	"github.com/lotuscloud/hcp/domain/hcp"
 )
 
 // The first byte of the associated data says for whom a ciphertext is, so a tenant cannot decrypt what HCP has wrapped.
@@ -23,25 +21,6 @@ func (r *Keyring) Encrypt(ctx context.Context, k Key, plaintext, associated []by
 // Decrypt reverses Encrypt, and returns the number of the version that had encrypted.
 func (r *Keyring) Decrypt(ctx context.Context, k Key, ciphertext string, associated []byte) (plaintext []byte, version int, _ error) {
 	return r.decrypt(ctx, k, ciphertext, append([]byte{forTenant}, associated...))
-}
-
-// Wrap encrypts a secret that only HCP may know, such as the passphrase of a volume, with a project's key.
-func (r *Keyring) Wrap(ctx context.Context, project hcp.ProjectID, keyID string, secret []byte) (wrapped string, _ error) {
-	k, err := FindKey(ctx, r.store, project, keyID)
-	if err != nil {
-		return "", err
-	}
-	return r.encrypt(ctx, k, secret, []byte{forHCP})
-}
-
-// Unwrap reverses Wrap.
-func (r *Keyring) Unwrap(ctx context.Context, project hcp.ProjectID, keyID, wrapped string) ([]byte, error) {
-	k, err := FindKey(ctx, r.store, project, keyID)
-	if err != nil {
-		return nil, err
-	}
-	secret, _, err := r.decrypt(ctx, k, wrapped, []byte{forHCP})
-	return secret, err
 }
 
 func (r *Keyring) encrypt(ctx context.Context, k Key, plaintext, associated []byte) (string, error) {

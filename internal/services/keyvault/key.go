@@ -2,6 +2,7 @@ package keyvault
 
 import (
 	"context"
+	"slices"
 	"time"
 
 	v1 "github.com/lotuscloud/hcp/api/v1"
@@ -64,11 +65,7 @@ func KeyKind() kind.Kind {
 			{Name: "enable", Summary: "Allow the use of a disabled key again", Change: setDisabled(false)},
 		},
 		KeepsDeleted: func(s KeySpec) time.Duration { return time.Duration(s.DeletionWaitDays) * day },
-		WarnOfDelete: func(_ context.Context, k *Key, _ persistence.Store) error {
-			k.Warn("the key stops working now, and is destroyed after %d days; until then, hcpctl key undelete %s brings it back",
-				k.Spec.DeletionWaitDays, k.ID)
-			return nil
-		},
+		WarnOfDelete: warnOfKeyDelete,
 		Events: []kind.Event[KeyStatus]{
 			{
 				Type:    "key.rotated",
@@ -87,6 +84,17 @@ func KeyKind() kind.Kind {
 			},
 		},
 	})
+}
+
+func warnOfKeyDelete(ctx context.Context, k *Key, store persistence.Store) error {
+	k.Warn("the key stops working now, and is destroyed after %d days; until then, hcpctl key undelete %s brings it back",
+		k.Spec.DeletionWaitDays, k.ID)
+	needed, err := keysOfUnknownBackups(ctx, store)
+	if slices.Contains(needed, k.ID) {
+		k.Warn("a backup target has backups that need the key and are not in the project, so it is not destroyed while they exist; " +
+			"an operator can import them")
+	}
+	return err
 }
 
 func setDisabled(isDisabled bool) func(context.Context, *Key, kind.Env) error {

@@ -6,13 +6,16 @@ import (
 	"crypto/sha256"
 	"crypto/x509"
 	"encoding/base64"
+	"encoding/json"
 	"encoding/pem"
 	"fmt"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/lotuscloud/hcp/domain/hcp"
 	"github.com/lotuscloud/hcp/internal/clock"
+	"github.com/lotuscloud/hcp/internal/engine/catalog"
 	"github.com/lotuscloud/hcp/internal/engine/kind"
 	"github.com/lotuscloud/hcp/internal/services/keyvault"
 	"github.com/lotuscloud/hcp/persistence"
@@ -42,7 +45,7 @@ func TestABadCiphertextGetsItsCause(t *testing.T) {
 	good := w.encrypt("k", "some text")
 	raw, _ := base64.StdEncoding.DecodeString(strings.TrimPrefix(good, "vault:v1:"))
 	raw[len(raw)-1] ^= 1
-	wrapped, err := w.keys.Wrap(t.Context(), w.Project.ID, "k", []byte("passphrase"))
+	wrapped, err := w.keys.Wrap(t.Context(), w.Project.ID, w.key("k").ID, []byte("passphrase"))
 	w.must(err)
 	for ciphertext, reason := range map[string]string{
 		"":                                 "damaged_ciphertext",
@@ -62,7 +65,7 @@ func TestABadCiphertextGetsItsCause(t *testing.T) {
 	}
 	_, _, err = w.keys.Decrypt(t.Context(), w.key("k"), good, []byte("other context"))
 	w.expectReason("damaged_ciphertext", err)
-	if secret, err := w.keys.Unwrap(t.Context(), w.Project.ID, "k", wrapped); err != nil || string(secret) != "passphrase" {
+	if secret, err := w.keys.Unwrap(t.Context(), w.Project.ID, w.key("k").ID, wrapped); err != nil || string(secret) != "passphrase" {
 		t.Errorf("got %q, %v", secret, err)
 	}
 }
@@ -267,6 +270,64 @@ func TestARotationAfterARestoreKeepsEverySpare(t *testing.T) {
 	if next := w.encrypt("k", "text"); !strings.HasPrefix(next, "vault:v3:") {
 		t.Errorf("the rotation has made a spare the latest version: %s", next)
 	}
+}
+
+func TestARotationKeepsTheSparesThatWereDue(t *testing.T) {
+	w := newWorld(t)
+	id := w.run("", "key create", body{"name": "k", "rotation_days": 1})
+	old, err := w.Store.LoadResource(t.Context(), id)
+	w.must(err)
+	k := w.key("k")
+	k.Status.RotatedAt = clock.Real().Now().Add(-2*day - time.Hour).UTC().Format(time.RFC3339)
+	old.Resource.Status, err = json.Marshal(k.Status)
+	w.must(err)
+	w.must(w.Store.Commit(t.Context(), persistence.Commit{Actor: persistence.ActorRef{Kind: persistence.ActorResource, ID: id},
+		Epoch: old.Epoch, Seq: old.Seq, Resource: &old.Resource}))
+	rollBack := w.backUp(id)
+	w.upkeepIn(0)
+	ciphertext := w.encrypt("k", "text")
+	rollBack()
+	w.run("", "key rotate k", nil)
+	w.expectPlaintext("k", ciphertext, "text")
+}
+
+func TestOnlyAVersionThatCannotComeBackIsLost(t *testing.T) {
+	w := newWorld(t)
+	ctx, project := t.Context(), w.Project.ID
+	id := w.run("", "key create", body{"name": "k"})
+	kept, err := w.keys.Wrap(ctx, project, id, []byte("passphrase"))
+	w.must(err)
+	restore := w.backUp(id)
+	w.run("", "key rotate k", nil)
+	lost, err := w.keys.Wrap(ctx, project, id, []byte("passphrase"))
+	w.must(err)
+	restore()
+	for _, step := range []struct{ verb, reason string }{
+		{"enable", ""}, {"rotate", ""}, {"disable", "key_disabled"}, {"delete", "key_deleted"},
+	} {
+		w.run("", "key "+step.verb+" k", nil)
+		_, err = w.keys.Unwrap(ctx, project, id, kept)
+		w.expectReason(step.reason, err)
+		_, err = w.keys.Unwrap(ctx, project, id, lost)
+		w.expectReason(hcp.ReasonKeyMissing, err)
+		_, err = w.keys.Unwrap(ctx, "prj_other", id, kept)
+		w.expectReason(hcp.ReasonKeyMissing, err)
+	}
+}
+
+func TestABackupOutsideTheStoreHoldsThePurge(t *testing.T) {
+	w := newWorld(t)
+	id := w.run("", "key create", body{"name": "k"})
+	w.run("", "key delete k", nil)
+	edit := func(change func(*catalog.Repository)) {
+		w.must(catalog.UpdateRepository(t.Context(), w.Store, "target", w.Project.ID, change))
+	}
+	edit(func(r *catalog.Repository) { r.AddUnknown([]string{"", id}) })
+	w.purgeIn(100 * day)
+	w.expectSealed(id, "versions")
+	edit(func(r *catalog.Repository) { r.UnknownKeys = []string{"vaultkey_other"} })
+	w.purgeIn(100 * day)
+	w.expectSealed(id)
 }
 
 func TestAStolenBackupLacksTheVersionOfARequestedRotation(t *testing.T) {

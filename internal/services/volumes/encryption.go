@@ -9,21 +9,12 @@ import (
 	"github.com/lotuscloud/hcp/persistence"
 )
 
-// ReasonKeyMissing is the reason of the error for encrypted data whose key the project does not have.
-const ReasonKeyMissing = "key_missing"
-
 // CheckKeyUsable refuses the key of existing data, unless it can open that data now.
 func CheckKeyUsable(ctx context.Context, store persistence.Store, project hcp.ProjectID, id string) error {
 	if err := requireEncryption(ctx, store); err != nil {
 		return err
 	}
-	key, err := keyvault.FindEncryptionKey(ctx, store, project, id)
-	isUnknown := hcp.IsCode(err, hcp.CodeNotFound) && hcp.AsError(err).Reason != "key_deleted" // A deleted key can come back.
-	if isUnknown || err == nil && key.ID != id {                                               // Another key may have the ID as its name.
-		return hcp.Errorf(hcp.CodeConflict, ReasonKeyMissing, "the disk is encrypted with the key %s, which the project does not have", id).
-			WithHint("only the project that has this key can use the disk")
-	}
-	return err
+	return keyvault.CheckWraps(ctx, store, project, id)
 }
 
 // CheckKeyExists is CheckKeyUsable for a record of data that nothing opens yet, so the key may be disabled.

@@ -50,7 +50,7 @@ func placeRestored(ctx context.Context, o *Volume, env kind.Env) error {
 	b.Disks = b.Disks[i : i+1]
 	key := b.Disks[0].Key
 	if key != "" {
-		if err := CheckKeyUsable(ctx, env.Store, o.Project, key); err != nil {
+		if err := cmp.Or(b.CheckKeysKnown(), CheckKeyUsable(ctx, env.Store, o.Project, key)); err != nil {
 			return err
 		}
 	}

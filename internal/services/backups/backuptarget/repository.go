@@ -112,7 +112,7 @@ func (r resticRepository) Save(ctx context.Context, b hcp.Backup, disk hcp.Backu
 	keepReserve(ctx, r.storage)
 	tags := []string{tag("backup", b.ID), tag("source", b.Source), tag("disk", disk.Name), tag("disks", strconv.Itoa(len(b.Disks)))}
 	if disk.Key != "" {
-		tags = append(tags, tag("key", disk.Key))
+		tags = append(tags, tag("key", disk.Key), tag("wrapped", disk.Wrapped))
 	}
 	saved, err := r.restic.Backup(ctx, restic.File{Name: diskFile, Size: content.Size, Send: content.Send, TempDir: content.TempDir}, tags)
 	if _, isOfContent := errors.AsType[*hcp.Error](err); isOfContent {

@@ -50,13 +50,17 @@ type simulated struct {
 	ledger Ledger
 }
 
+// keyExt ends the name of the file that stands for a snapshot's tag with its key's ID.
+const keyExt = ".key"
+
 func (s simulated) Ledger() Ledger { return s.ledger }
 
 // Snapshots finds a wrong password by the manifests, because nothing else is encrypted.
 func (s simulated) Snapshots(ctx context.Context) (all []Snapshot, err error) {
 	files, err := fs.Glob(os.DirFS(s.dir), "*/*.qcow2")
 	for _, file := range files {
-		all = append(all, Snapshot{ID: file, Backup: filepath.Dir(file)})
+		key, _ := os.ReadFile(filepath.Join(s.dir, file+keyExt)) // Only an encrypted disk has one.
+		all = append(all, Snapshot{ID: file, Backup: filepath.Dir(file), Key: string(key)})
 	}
 	entries, entriesErr := s.ledger.Entries(ctx)
 	delete(entries, DamageEntry)
@@ -104,6 +108,9 @@ func (s simulated) Save(_ context.Context, b hcp.Backup, disk hcp.BackupDisk, co
 	to, err := os.Create(filepath.Join(s.dir, disk.Snapshot))
 	if err == nil {
 		disk.AddedBytes, err = content.Size, errors.Join(content.Send(to), to.Close())
+	}
+	if err == nil && disk.Key != "" {
+		err = os.WriteFile(filepath.Join(s.dir, disk.Snapshot+keyExt), []byte(disk.Key), 0o600)
 	}
 	return disk, classify(err)
 }

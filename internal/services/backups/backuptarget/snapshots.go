@@ -19,7 +19,8 @@ type Snapshot struct {
 	Backup string // the ID
 	Source string
 	Disk   string
-	Key    string // as in hcp.BackupDisk
+	// Key and Wrapped are as in hcp.BackupDisk.
+	Key, Wrapped string
 	// Disks is how many disks the whole backup has. Release 48b4a5ad did not record it.
 	Disks int
 }
@@ -41,7 +42,7 @@ func (r resticRepository) Snapshots(ctx context.Context) ([]Snapshot, error) {
 		disks, _ := strconv.Atoi(tags.Get("disks"))
 		snapshots = append(snapshots, Snapshot{
 			ID: s.ID, Time: s.Time, Backup: tags.Get("backup"), Source: tags.Get("source"), Disk: tags.Get("disk"), Disks: disks,
-			Key: tags.Get("key"),
+			Key: tags.Get("key"), Wrapped: tags.Get("wrapped"),
 		})
 	}
 	return snapshots, classify(err)

@@ -15,6 +15,7 @@ import (
 func SaveRequest(r Repository, b hcp.Backup, disk hcp.BackupDisk, from diskcopy.ReadFunc) diskcopy.Request {
 	return diskcopy.Request{From: from, Volume: string(disk.Volume), SizeGiB: disk.SizeGiB, Format: r.Format(), IsEncrypted: disk.Key != "",
 		Store: func(ctx context.Context, content diskcopy.Stream) (string, error) {
+			disk.Wrapped = content.Passphrase.Ciphertext
 			saved, err := r.Save(ctx, b, disk, content)
 			result, _ := json.Marshal(saved) // Strings and numbers always encode.
 			return string(result), err
@@ -38,7 +39,8 @@ func Reader(r Repository, disk hcp.BackupDisk) diskcopy.ReadFunc {
 			_ = out.CloseWithError(err)
 			ended <- err
 		}()
-		err := receive(drivers.DiskLayer{Format: r.Format(), Content: content})
+		passphrase := drivers.WrappedPassphrase{Key: disk.Key, Ciphertext: disk.Wrapped}
+		err := receive(drivers.DiskLayer{Format: r.Format(), Content: content, Passphrase: passphrase})
 		cancel()
 		_ = content.Close()
 		return cmp.Or(err, <-ended)

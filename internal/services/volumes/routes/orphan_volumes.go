@@ -83,7 +83,10 @@ func adoptVolume(s *rest.Server, c *rest.Call) (rest.Answer, error) {
 	if err != nil {
 		return rest.Answer{}, err
 	}
-	if orphan.Key != "" {
+	if orphan.IsKeyLost {
+		return rest.Answer{}, hcp.KeyMissing(orphan.Key).WithHint("if a running VM has the volume, copy its data in the guest " +
+			"before that VM stops; otherwise only a newer backup of HCP's database can open it")
+	} else if orphan.Key != "" {
 		if err := volumes.CheckKeyExists(c.Ctx, s.Store, project.ID, orphan.Key); err != nil {
 			return rest.Answer{}, err
 		}
@@ -102,12 +105,7 @@ func adoptVolume(s *rest.Server, c *rest.Call) (rest.Answer, error) {
 	if a.Status == http.StatusAccepted { // The volume exists, although its VM's job may still run.
 		a.Status = http.StatusCreated
 	}
-	out := c.Accepted(a)
-	if orphan.Key != "" {
-		out.Warnings = []string{"if its key was rotated after the backup of HCP's database, this volume may never open again; " +
-			"if a running VM has it, copy its data in the guest before that VM stops"}
-	}
-	return out, nil
+	return c.Accepted(a), nil
 }
 
 // orphanVolume finds one by its ID.
