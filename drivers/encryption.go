@@ -38,7 +38,8 @@ type projectKeyring struct {
 // CreateVolume and CreateVolumeIn encrypt a volume whose VolumeRecord has a Key. The driver stores the WrappedPassphrase
 // in the volume's header, and unwraps it each time that a host has to open the volume. Every call that reads, writes or
 // copies the volume handles the header and the ciphertext as they are, which are hcp.StoredBytes together. All other
-// sizes are those that the guest sees. Detaching and deleting need no key. Stop and Suspend call CheckClose.
+// sizes are those that the guest sees. Detaching and deleting need no key. Stop, Suspend and
+// RevertSnapshot call CheckClose.
 func WithKeyring(ctx context.Context, keyring Keyring, project hcp.ProjectID) context.Context {
 	return context.WithValue(ctx, keyringKey{}, projectKeyring{keyring, project})
 }
@@ -88,14 +89,21 @@ func WithReopen(ctx context.Context) context.Context {
 	return context.WithValue(ctx, reopenKey{}, true)
 }
 
+type lastResortKey struct{}
+
+// AsLastResort tells a forced Stop that it stands in for a graceful one, so nobody has agreed to lose data.
+func AsLastResort(ctx context.Context) context.Context {
+	return context.WithValue(ctx, lastResortKey{}, true)
+}
+
 // CheckClose must pass before a driver stops a VM, which then needs its keys to open its volumes again. passphrases reads the
 // headers of all its encrypted disks, with or without a record.
 //
-// After WithReopen, every passphrase must unwrap. Otherwise it refuses only a graceful stop, and only if a key is lost, because
-// the running guest then has the last access to that data.
+// After WithReopen, every passphrase must unwrap. Otherwise it refuses only if a key is lost, because the running guest then has
+// the last access to that data, and never a stop that somebody has forced.
 func CheckClose(ctx context.Context, mode hcp.StopMode, passphrases func() ([]WrappedPassphrase, error)) error {
-	mustReopen := ctx.Value(reopenKey{}) != nil
-	if k, _ := ctx.Value(keyringKey{}).(projectKeyring); k.keyring == nil || !mustReopen && mode == hcp.StopForce {
+	mustReopen, isForced := ctx.Value(reopenKey{}) != nil, mode == hcp.StopForce && ctx.Value(lastResortKey{}) == nil
+	if k, _ := ctx.Value(keyringKey{}).(projectKeyring); k.keyring == nil || isForced && !mustReopen {
 		return nil
 	}
 	all, err := passphrases()

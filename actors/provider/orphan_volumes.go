@@ -86,15 +86,20 @@ func (a *Actor) searchVolumes(ctx context.Context, d drivers.Driver, cluster hcp
 }
 
 // onSearchedVolumes keeps the number in the cluster's record, for the system status. A VM without a marker was released
-// with its volumes on purpose.
+// with its volumes on purpose, but only HCP can open an encrypted one.
 func (a *Actor) onSearchedVolumes(result searchedVolumes) {
-	count := len(result.Duplicates)
+	count, keyless := len(result.Duplicates), 0
 	for _, v := range result.Items {
-		if v.AttachedTo == "" || v.Marker != "" {
+		if v.AttachedTo == "" || v.Marker != "" || v.Key != "" {
 			count++
 		}
+		if v.AttachedTo != "" && v.IsKeyLost {
+			keyless++
+		}
 	}
-	if was := a.cluster.OrphanVolumes; a.isShut || a.cluster.Deleted || count == was || count < was && len(result.Unread) > 0 {
+	was := a.cluster.OrphanVolumes
+	isSame := count == was && keyless == a.cluster.KeylessVolumes
+	if a.isShut || a.cluster.Deleted || isSame || count < was && len(result.Unread) > 0 {
 		return
 	}
 	e := a.event(hcp.EventClusterChanged, a.deps.Clock.Now())
@@ -102,5 +107,5 @@ func (a *Actor) onSearchedVolumes(result searchedVolumes) {
 	if count == 0 {
 		e.Data.Reason = "orphan_volumes_gone"
 	}
-	a.commit(persistence.Commit{Events: []hcp.Event{e}}, func(c *hcp.Cluster) { c.OrphanVolumes = count }, nil)
+	a.commit(persistence.Commit{Events: []hcp.Event{e}}, func(c *hcp.Cluster) { c.OrphanVolumes, c.KeylessVolumes = count, keyless }, nil)
 }

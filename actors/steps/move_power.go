@@ -3,6 +3,7 @@ package steps
 import (
 	"cmp"
 	"context"
+	"slices"
 	"time"
 
 	"github.com/lotuscloud/hcp/actors/saga"
@@ -157,6 +158,9 @@ func restart(ctx context.Context, in saga.Input) saga.Result {
 
 // mayStillStop reports whether an interrupted stop can still take effect, because the guest is shutting down.
 func mayStillStop(in saga.Input) bool {
+	if f := in.Job.Error; f != nil && slices.Contains([]string{hcp.ReasonKeyMissing, "key_disabled"}, f.Reason) {
+		return false // The driver has refused to send the request.
+	}
 	end := in.Step.StartedAt.Add(cmp.Or(in.Job.Params.StopTimeout, DefaultStopTimeout))
 	return in.Step.Ended.State != hcp.StepSucceeded && in.Now().Before(end)
 }

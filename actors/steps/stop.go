@@ -23,6 +23,7 @@ func stop(ctx context.Context, in saga.Input) saga.Result {
 	if in.VM.Ref == nil {
 		return noMachine()
 	}
+	ctx = drivers.AsLastResort(ctx)
 	timeout := in.Job.Params.StopTimeout
 	if timeout <= 0 {
 		timeout = DefaultStopTimeout

@@ -94,6 +94,22 @@ func (t *turn) settleBin(job *hcp.Job) {
 	vm.Generation++
 }
 
+// settleRefusedStop leaves a VM running that has the last access to an encrypted volume. Its expiry would go on to delete it,
+// and is therefore postponed.
+func (t *turn) settleRefusedStop(job *hcp.Job) {
+	vm := &t.vm
+	isStop := job.Kind == hcp.JobStop || job.Kind == hcp.JobBin
+	if !isStop || job.Error == nil || job.Error.Reason != hcp.ReasonKeyMissing || vm.Lifecycle != hcp.LifecycleActive {
+		return
+	}
+	vm.Desired.Power = hcp.PowerRunning
+	vm.Generation++
+	if vm.Expiry == hcp.ExpiryStopped {
+		vm.ExpiresAt, vm.Expiry = t.Now.Add(restoreGrace).Truncate(time.Second), ""
+		t.event(hcp.EventResourceUpdated, nil, hcp.EventData{OldState: t.old.State(), NewState: vm.State(), Reason: hcp.ReasonKeyMissing})
+	}
+}
+
 // acceptRestore takes the VM out of the bin. It stays off.
 func (t *turn) acceptRestore(cmd hcp.Command) (Decision, error) {
 	vm := &t.vm

@@ -125,7 +125,7 @@ func TestAnApplicationUsesOnlyItsOwnKeyAndSecret(t *testing.T) {
 func TestAVolumeWithAKeyNeedsTheActionsOfTheKey(t *testing.T) {
 	runInLab(t, func(n *restorable, l *lab) {
 		l.ok("POST", demoProject+"/keys", kind.Body{"name": "k"})
-		n.ok("ops role set storage volume.create key.encrypt")
+		n.ok("ops role set storage vm.create_volume key.encrypt")
 		n.ok("ops role-binding create other@local storage --in-project demo")
 		create := func(body kind.Body) reply {
 			return l.sendAs(l.OtherToken, rand.Text(), "POST", demoProject+"/volumes", body)

@@ -36,8 +36,10 @@ type Cluster struct {
 	// RunningCounterparts are other clusters' VMs whose counterpart runs here. OverdueMoves have had one for over a week.
 	RunningCounterparts VMSample `json:"running_counterparts,omitzero"`
 	OverdueMoves        VMSample `json:"overdue_moves,omitzero"`
-	// OrphanVolumes counts the volumes and second copies that the store has no record of, apart from those of VMs without a marker.
+	// OrphanVolumes counts the volumes and second copies that the store has no record of, apart from plain ones of unmarked VMs.
 	OrphanVolumes int `json:"orphan_volumes,omitempty"`
+	// KeylessVolumes counts those of them that are attached, and whose key is lost.
+	KeylessVolumes int `json:"keyless_volumes,omitempty"`
 	// Broken are hard placement groups whose rule does not hold on the cluster's hosts.
 	Broken    []PlacementGroupID `json:"broken_groups,omitempty"`
 	CreatedAt time.Time          `json:"created_at"`

@@ -27,7 +27,7 @@ const (
 )
 
 var errDamagedHeader = hcp.Errorf(hcp.CodeConflict, "encryption_header_damaged", "the header of an encrypted volume is damaged").
-	WithHint("restore the volume from a backup or a snapshot")
+	WithHint("copy its data if a running VM has it, or stop that VM and restore the volume from a backup or a snapshot")
 
 func isEncrypted(file string) bool { return strings.HasSuffix(file, encryptedExt) }
 

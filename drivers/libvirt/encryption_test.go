@@ -172,6 +172,8 @@ func (e *encrypted) expectKeptOpen(t *testing.T) {
 	e.keys.isDisabled, e.keys.isLost = false, true
 	_, err = e.Stop(ctx, tok(e.spec.VM, "stop"), e.ref, hcp.StopGraceful)
 	expectReason(t, "a shutdown with a lost key", err, hcp.ReasonKeyMissing)
+	_, err = e.Stop(drivers.AsLastResort(ctx), tok(e.spec.VM, "stop"), e.ref, hcp.StopForce)
+	expectReason(t, "the power-off after a shutdown with a lost key", err, hcp.ReasonKeyMissing)
 	orphans, _, err := e.Driver.(drivers.VolumeLister).ListVolumes(ctx, func(name, _ string) bool { return name != e.volume.Name })
 	if err != nil || len(orphans) != 1 || !orphans[0].IsKeyLost {
 		t.Errorf("without its key, the volume is listed as %+v: %v", orphans, err)

@@ -205,6 +205,12 @@ func (d *Driver) deleteStaleFile(ctx context.Context, dirs *sharedDirs, file str
 	if err != nil {
 		return err
 	}
+	if err := run(ctx, dirs.b, func(lv *golibvirt.Libvirt) error {
+		_, err := lv.DomainLookupByName(syncPrefix + vol.Name)
+		return err
+	}); !isCode(err, codeNoDomain) { // The sync of an interrupted copy would count as another VM.
+		return busyWith("domain "+syncPrefix+vol.Name+" still exists", err)
+	}
 	isUsed, err := d.usedByOthers(ctx, dirs.b, pool, file, dirs.vm, golibvirt.UUID{})
 	if err != nil {
 		return err

@@ -197,7 +197,7 @@ func (d *Driver) streamVolume(ctx context.Context, source *host, from golibvirt.
 	moved := func() uint64 { return copied.Load() - before + verified.Load() }
 	go func() {
 		for last := uint64(0); waited(ctx, d.timeout); last = moved() {
-			if now := moved(); now == last && now < total { // The target may take long to finish after the last byte.
+			if now := moved(); now == last && now != size && now < total { // The target may take long to finish, and to sync.
 				cancel()
 			}
 		}

@@ -270,6 +270,9 @@ func (d *Driver) RevertSnapshot(ctx context.Context, tok drivers.Token, ref hcp.
 			return drivers.Task{}, busy
 		}
 		spared, err := d.sparedVolumes(ctx, m, there)
+		if err == nil && m.isOn() {
+			err = d.checkClose(ctx, m.place, hcp.StopGraceful)
+		}
 		if err != nil {
 			return drivers.Task{}, err
 		}

@@ -2,12 +2,16 @@ package libvirt
 
 import (
 	"cmp"
+	"strings"
 
 	golibvirt "github.com/digitalocean/go-libvirt"
 	"libvirt.org/go/libvirtxml"
 )
 
-const syncDevice = "vda"
+const (
+	syncDevice = "vda"
+	syncPrefix = "hcp-sync-" // The file's name follows it in the name of the domain.
+)
 
 // syncCopy flushes a qcow2 volume that qemu-img convert has left in the page cache, because its source may be deleted
 // next. libvirt has no call for that, but a resize to the same size rewrites the header and syncs the file.
@@ -30,13 +34,26 @@ func syncThroughQEMU(lv *golibvirt.Libvirt, vol golibvirt.StorageVol, format str
 		}
 	}
 	err = lv.DomainBlockResize(dom, syncDevice, capacity, golibvirt.DomainBlockResizeBytes)
-	return cmp.Or(err, lv.DomainDestroyFlags(dom, golibvirt.DomainDestroyGraceful))
+	return cmp.Or(err, awaitExit(lv, dom))
+}
+
+// awaitExit ends QEMU without killing it. libvirt gives up after 15 seconds, and a large file can take longer to sync.
+func awaitExit(lv *golibvirt.Libvirt, dom golibvirt.Domain) error {
+	for isRepeated := false; ; isRepeated = true {
+		switch err := lv.DomainDestroyFlags(dom, golibvirt.DomainDestroyGraceful); {
+		case isCode(err, codeSystemError) && strings.Contains(err.Error(), "Failed to terminate process"):
+		case isRepeated && isCode(err, codeNoDomain, codeOperationInvalid):
+			return nil
+		default:
+			return err
+		}
+	}
 }
 
 func openInPausedDomain(lv *golibvirt.Libvirt, vol golibvirt.StorageVol, format, domainType string) (golibvirt.Domain, error) {
 	definition := libvirtxml.Domain{
 		Type:   domainType,
-		Name:   "hcp-sync-" + vol.Name,
+		Name:   syncPrefix + vol.Name,
 		Memory: &libvirtxml.DomainMemory{Value: 32, Unit: "MiB"},
 		OS:     &libvirtxml.DomainOS{Type: &libvirtxml.DomainOSType{Arch: "x86_64", Type: "hvm"}},
 		Devices: &libvirtxml.DomainDeviceList{Disks: []libvirtxml.DomainDisk{{

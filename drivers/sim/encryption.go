@@ -20,9 +20,22 @@ func (d *Driver) createVolume(ctx context.Context, name string, req simapi.Creat
 	return d.volume(ctx, simapi.OpCreateVolume, req, simapi.CodeExists, drivers.NoteAlreadyThere)
 }
 
+// withKeys is verb for an operation that opens or closes the disks of a machine. target is that of the request.
+func (d *Driver) withKeys(ctx context.Context, op simapi.Op, target *simapi.Target, req any, already, note string) (drivers.Task, error) {
+	task, err := d.verb(ctx, op, req, already, note)
+	if !said(err, simapi.CodeEncrypted) {
+		return task, err
+	}
+	if err := d.checkKeys(ctx, op, target.ID); err != nil {
+		return drivers.Task{}, err
+	}
+	target.KeysChecked = true
+	return d.verb(ctx, op, req, already, note)
+}
+
 // checkKeys does with the keys of a machine's volumes what a real host needs for the operation.
-func (d *Driver) checkKeys(ctx context.Context, op simapi.Op, ref hcp.ProviderRef) error {
-	isAttached := func(v simapi.Volume) bool { return v.Machine == ref.ID }
+func (d *Driver) checkKeys(ctx context.Context, op simapi.Op, machine string) error {
+	isAttached := func(v simapi.Volume) bool { return v.Machine == machine }
 	mode := hcp.StopGraceful
 	switch op {
 	case simapi.OpPowerOn, simapi.OpResume:

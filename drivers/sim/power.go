@@ -25,23 +25,8 @@ func (d *Driver) Stop(ctx context.Context, tok drivers.Token, ref hcp.ProviderRe
 
 // power sends one request; the code that says "it is so already" is success.
 func (d *Driver) power(ctx context.Context, op simapi.Op, tok drivers.Token, ref hcp.ProviderRef, already, note string) (drivers.Task, error) {
-	var a simapi.TaskAnswer
 	target := ours(tok, ref)
-	err := d.api.call(ctx, op, target, &a)
-	if said(err, simapi.CodeEncrypted) {
-		if err := d.checkKeys(ctx, op, ref); err != nil {
-			return drivers.Task{}, err
-		}
-		target.KeysChecked = true
-		err = d.api.call(ctx, op, target, &a)
-	}
-	if said(err, already) {
-		return drivers.Finished(note), nil
-	}
-	if err != nil {
-		return drivers.Task{}, classify(op, err)
-	}
-	return taskOf(a.Task)
+	return d.withKeys(ctx, op, &target, &target, already, note)
 }
 
 // ours names the machine and the marker it must carry. A token without a VM must

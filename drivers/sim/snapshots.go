@@ -39,7 +39,8 @@ func (d *Driver) RevertSnapshot(ctx context.Context, tok drivers.Token, ref hcp.
 	if err != nil {
 		return drivers.Task{}, err
 	}
-	return d.verb(ctx, simapi.OpRevert, simapi.SnapshotRequest{Target: ours(tok, ref), Snapshot: name, Spare: &spare}, "", "")
+	req := simapi.SnapshotRequest{Target: ours(tok, ref), Snapshot: name, Spare: &spare}
+	return d.withKeys(ctx, simapi.OpRevert, &req.Target, &req, "", "")
 }
 
 // sparedVolumes returns the IDs of the snapshot's volumes that a revert must leave alone.

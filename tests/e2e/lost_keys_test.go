@@ -1,10 +1,12 @@
 package e2e
 
 import (
+	"fmt"
 	"net/http"
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	v1 "github.com/lotuscloud/hcp/api/v1"
 	"github.com/lotuscloud/hcp/domain/hcp"
@@ -18,6 +20,7 @@ func loseKeyVersion(t *testing.T) (l *scheduleLab, web hcp.VMView, volume string
 	l = startScheduleLab(t)
 	web = l.Made(t, "web")
 	l.backUp("known", fields{"vm": "web"})
+	l.does(l.post("/vms/web/snapshots", fields{"name": "before"}))
 	l.createKey("disks")
 	restoreStore := l.saveStore()
 	done(t, l.post("/keys/disks/rotate", fields{}))
@@ -42,14 +45,10 @@ func TestNothingThatNeedsALostKeyVersionLooksHealthy(t *testing.T) {
 	}
 	ops.refused(ops.post(cluster+"/adopt-volume", fields{"volume": volume, "name": "x", "project": "demo", "zone": web.Zone}),
 		http.StatusConflict, "key_missing")
-	l.fails(l.post("/vms/web/reboot", nil), "key_missing")
-	l.fails(l.post("/vms/web/suspend", nil), "key_missing")
-	l.fails(l.post("/vms/web/stop", nil), "key_missing")
-	if state := l.VM(t, "web").State; state != hcp.StateRunning {
-		t.Errorf("the VM with the last access to the volume is %s", state)
-	}
-	l.does(l.post("/vms/web/stop", fields{"mode": "force"}))
-	l.fails(l.post("/vms/web/start", nil), "key_missing")
+	l.until("the system status is critical", func() string {
+		status := ops.Get("/v1/ops/system")
+		return map[bool]string{false: status.String()}[strings.Contains(string(status.Body), `"key_missing"`)]
+	})
 
 	var imported v1.BackupImport
 	ok(t, ops.post("/v1/ops/providers/sim-backup/import-backups", fields{"project": "demo"}).Into(&imported))
@@ -69,6 +68,25 @@ func TestNothingThatNeedsALostKeyVersionLooksHealthy(t *testing.T) {
 	done(t, l.post("/backups/of-vm/restore?dry_run=true", fields{"name": "x", "omit_disks": []string{"data"}}))
 	l.create("boot", fields{"from_backup": "of-vm", "backup_disk": "boot"})
 	l.does(l.Delete("/volumes/boot"))
+}
+
+func TestOnlyForceEndsTheLastAccessToAVolume(t *testing.T) {
+	t.Parallel()
+	l, _, _ := loseKeyVersion(t)
+	for verb, body := range map[string]any{"reboot": nil, "suspend": nil, "stop": nil, "snapshots/before/revert": fields{}} {
+		l.fails(l.post("/vms/web/"+verb, body), "key_missing")
+	}
+	l.does(l.post("/vms/web/pause", nil))
+	expiry := time.Now().Add(l.offset + 8*24*time.Hour)
+	done(t, l.update("/vms/web", fields{"expires_at": expiry}))
+	l.advance(10 * 24 * time.Hour)
+	l.until("the expiry is postponed", func() string {
+		vm := l.VM(t, "web")
+		return map[bool]string{false: fmt.Sprintf("%+v", vm)}[vm.ExpiresAt.After(expiry.Add(time.Hour))]
+	})
+	l.does(l.post("/vms/web/resume", nil))
+	l.does(l.post("/vms/web/stop", fields{"mode": "force"}))
+	l.fails(l.post("/vms/web/start", nil), "key_missing")
 }
 
 func TestAJobDoesNotStopAVMWhoseKeyWasDisabledAfterItsAdmission(t *testing.T) {

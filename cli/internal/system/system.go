@@ -151,7 +151,7 @@ func firstLook(a *command.App, t v1.Attention) []string {
 		return []string{"cluster", "describe", t.Subject}
 	case "machines_copied":
 		return []string{"cluster", "orphans", t.Subject}
-	case "orphan_volumes":
+	case "orphan_volumes", "key_missing":
 		return []string{"cluster", "orphans", t.Subject, "--volumes"}
 	case "cluster_auth_failed":
 		return []string{"cluster", "credentials", t.Subject, "--credentials-stdin"}

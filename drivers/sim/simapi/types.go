@@ -88,8 +88,8 @@ type Volume struct {
 	Header VolumeHeader `json:"header,omitzero"`
 }
 
-// CodeEncrypted refuses to start, stop or suspend a machine with an encrypted volume, unless Target.KeysChecked is set. A
-// driver thus reads the headers only where there are any.
+// CodeEncrypted refuses to start, stop, suspend or revert a machine with an encrypted volume, unless Target.KeysChecked is
+// set. A driver thus reads the headers only where there are any.
 const CodeEncrypted = "encrypted"
 
 // VolumeHeader is the wrapped passphrase of an encrypted volume.

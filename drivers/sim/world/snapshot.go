@@ -35,6 +35,8 @@ func (s *snapshot) begin(w *World) *simapi.Error {
 		return simapi.Errorf(simapi.CodeForeign, "the snapshot was created while VM %s had a different marker", m.ID)
 	case m.Power == simapi.Suspended:
 		return simapi.Errorf(simapi.CodeSuspended, "VM %s is suspended", m.ID)
+	case s.op == simapi.OpRevert && m.Power != simapi.Stopped:
+		return w.checkKeys(m, s.Target)
 	}
 	return nil
 }

@@ -104,7 +104,7 @@ func (s Service) scanRepository(ctx context.Context, target string, name hcp.Pro
 	}
 	return errors.Join(err, countErr, catalog.UpdateRepository(ctx, s.Store, target, name, func(r *catalog.Repository) {
 		r.Unknown, r.NeedsKey, r.IsMissing = found.Unknown, false, isMissing
-		if v.snapshots != nil && countErr == nil { // A missing repository may come back.
+		if !isMissing && countErr == nil { // A missing repository may come back.
 			r.UnknownKeys = found.UnknownKeys
 		}
 		// The store has forgotten the damage, unless a check has ended it during this scan.

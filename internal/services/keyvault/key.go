@@ -2,7 +2,6 @@ package keyvault
 
 import (
 	"context"
-	"slices"
 	"time"
 
 	v1 "github.com/lotuscloud/hcp/api/v1"
@@ -89,10 +88,10 @@ func KeyKind() kind.Kind {
 func warnOfKeyDelete(ctx context.Context, k *Key, store persistence.Store) error {
 	k.Warn("the key stops working now, and is destroyed after %d days; until then, hcpctl key undelete %s brings it back",
 		k.Spec.DeletionWaitDays, k.ID)
-	needed, err := keysOfUnknownBackups(ctx, store)
-	if slices.Contains(needed, k.ID) {
-		k.Warn("a backup target has backups that need the key and are not in the project, so it is not destroyed while they exist; " +
-			"an operator can import them")
+	repositories, err := readRepositories(ctx, store)
+	if repositories.mayNeed(k.Meta) {
+		k.Warn("a backup target may have backups that need the key and are not in the project, so it is not destroyed while they exist; " +
+			"an operator can import them once the key is undeleted")
 	}
 	return err
 }

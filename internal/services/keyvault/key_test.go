@@ -319,13 +319,20 @@ func TestABackupOutsideTheStoreHoldsThePurge(t *testing.T) {
 	w := newWorld(t)
 	id := w.run("", "key create", body{"name": "k"})
 	w.run("", "key delete k", nil)
+	w.Put(persistence.RecordProvider, "target", struct{}{})
 	edit := func(change func(*catalog.Repository)) {
 		w.must(catalog.UpdateRepository(t.Context(), w.Store, "target", w.Project.ID, change))
 	}
 	edit(func(r *catalog.Repository) { r.AddUnknown([]string{"", id}) })
 	w.purgeIn(100 * day)
 	w.expectSealed(id, "versions")
-	edit(func(r *catalog.Repository) { r.UnknownKeys = []string{"vaultkey_other"} })
+	edit(func(r *catalog.Repository) {
+		r.UnknownKeys, r.ScanError = []string{"vaultkey_other"}, "the target is down"
+	})
+	w.purgeIn(100 * day)
+	w.expectSealed(id, "versions")
+	edit(func(r *catalog.Repository) { r.ScanError = "" })
+	w.must(catalog.UpdateRepository(t.Context(), w.Store, "removed", w.Project.ID, func(r *catalog.Repository) { r.AddUnknown([]string{id}) }))
 	w.purgeIn(100 * day)
 	w.expectSealed(id)
 }

@@ -5,9 +5,9 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/lotuscloud/hcp/domain/hcp"
-	"github.com/lotuscloud/hcp/internal/clock"
 	"github.com/lotuscloud/hcp/internal/services/keyvault"
 	"github.com/lotuscloud/hcp/persistence"
 )
@@ -78,13 +78,17 @@ func TestCheckAndSet(t *testing.T) {
 func TestANumberThatARestoreHasLostIsNotUsedAgain(t *testing.T) {
 	w := newWorld(t)
 	w.run("", "secret create", body{"name": "s", "value": "one"})
-	w.Put(persistence.RecordJudged, hcp.JudgedID, hcp.Judged{At: clock.Real().Now().Add(day)})
+	s, err := keyvault.FindSecret(t.Context(), w.Store, w.Project.ID, "s")
+	w.must(err)
+	written, err := time.Parse(time.RFC3339, s.Status.Versions[0].CreatedAt)
+	w.must(err)
+	w.Put(persistence.RecordJudged, hcp.JudgedID, hcp.Judged{At: written.Add(time.Hour)})
 	w.run("", "secret put s", body{"value": "two", "if_version": 1})
 	w.run("version_moved", "secret put s", body{"value": "stale", "if_version": 2})
 	w.expectUnreadable("s", 2, "no_version")
 	w.run("", "secret update s", body{"value": "three"})
-	w.expectValue("s", 1002, "two")
-	w.expectValue("s", 1003, "three")
+	w.expectValue("s", 4602, "two")
+	w.expectValue("s", 4603, "three")
 }
 
 func TestVersionsAreDeletedUndeletedAndDestroyed(t *testing.T) {

@@ -9,7 +9,6 @@ import (
 
 	"github.com/lotuscloud/hcp/domain/hcp"
 	"github.com/lotuscloud/hcp/internal/clock"
-	"github.com/lotuscloud/hcp/internal/engine/catalog"
 	"github.com/lotuscloud/hcp/internal/engine/journal"
 	"github.com/lotuscloud/hcp/internal/engine/kind"
 	"github.com/lotuscloud/hcp/internal/engine/resource"
@@ -102,23 +101,14 @@ func (u *Upkeep) duePurges(ctx context.Context, restore Restore) ([]kind.Deleted
 	}
 	freezes, freezesErr := persistence.ReadRecords[hcp.Freeze](ctx, u.Store, persistence.RecordFreeze, "")
 	clusters, clustersErr := u.Store.ListClusters(ctx)
-	needed, neededErr := keysOfUnknownBackups(ctx, u.Store)
+	repositories, repositoriesErr := readRepositories(ctx, u.Store)
 	hasOrphans := slices.ContainsFunc(clusters, func(c persistence.ClusterState) bool { return c.Cluster.OrphanVolumes > 0 })
 	return slices.DeleteFunc(due, func(d kind.Deleted) bool {
 		r := d.Resource
 		cannotBeUndeleted := hcp.Freezes(freezes).Of("", r.Project, hcp.JobKind(r.Kind+"."+resource.Undelete)) != nil
 		mayOpenAnOrphan := hasOrphans && r.Kind == KindKey && restore.had(r.Meta)
-		return cannotBeUndeleted || mayOpenAnOrphan || slices.Contains(needed, r.ID)
-	}), errors.Join(freezesErr, clustersErr, neededErr)
-}
-
-// keysOfUnknownBackups returns the IDs of the keys of the backups that are on a target, but were released or not yet imported.
-func keysOfUnknownBackups(ctx context.Context, store persistence.Store) (ids []string, _ error) {
-	all, err := persistence.ReadRecords[catalog.Repository](ctx, store, catalog.RecordRepository, "")
-	for _, r := range all {
-		ids = append(ids, r.UnknownKeys...)
-	}
-	return ids, err
+		return cannotBeUndeleted || mayOpenAnOrphan || repositories.mayNeed(r.Meta)
+	}), errors.Join(freezesErr, clustersErr, repositoriesErr)
 }
 
 // IsOverdue reports whether Upkeep should have rotated a key by now. An update, such as enabling it, may have just made it due.

@@ -127,13 +127,22 @@ func orphanVolume(s *rest.Server, c *rest.Call, cluster hcp.ClusterID, id hcp.Vo
 	return hcp.OrphanVolume{}, rest.BadField("/volume", "not_found", "the cluster has no such volume, or HCP already has a record of it")
 }
 
-// orphanVolumeTrouble is the entry of the system status for a cluster that has any.
+// orphanVolumeTrouble returns the entries of the system status for a cluster that has any.
 func orphanVolumeTrouble(c hcp.Cluster) []v1.Attention {
 	if c.OrphanVolumes == 0 {
 		return nil
 	}
-	return []v1.Attention{{Severity: v1.HealthWarning, Reason: "orphan_volumes", Subject: c.Name, Count: c.OrphanVolumes,
+	list := []v1.Attention{{Severity: v1.HealthWarning, Reason: "orphan_volumes", Subject: c.Name, Count: c.OrphanVolumes,
 		Message: fmt.Sprintf("cluster %s has %s that HCP has no record of", c.Name, rest.Several(c.OrphanVolumes, "volume", "volumes")),
 		Hint: "HCP does not change such volumes; list the cluster's orphans and adopt yours; " +
 			"on shared storage, another installation may be using the others"}}
+	if c.KeylessVolumes == 0 {
+		return list
+	}
+	return append(list, v1.Attention{
+		Severity: v1.HealthCritical, Reason: hcp.ReasonKeyMissing, Subject: c.Name, Count: c.KeylessVolumes,
+		Message: fmt.Sprintf("VMs in cluster %s have %s whose key HCP lacks", c.Name,
+			rest.Several(c.KeylessVolumes, "encrypted volume", "encrypted volumes")),
+		Hint: "list the cluster's orphan volumes, and have their owners copy the data in the guests before those VMs stop",
+	})
 }
