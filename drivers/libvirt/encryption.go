@@ -118,7 +118,11 @@ func (l diskLayer) wrappedPassphrase(ctx context.Context) (drivers.WrappedPassph
 
 // label is wrappedPassphrase for any layer. It is zero for a plain one, and opens nothing if the header is damaged.
 func (l diskLayer) label(ctx context.Context) (none drivers.WrappedPassphrase, _ error) {
-	if !isEncrypted(l.vol.Name) {
+	name := l.vol.Name
+	if l.rbd != nil {
+		name, _, _ = strings.Cut(name, "@") // That of a snapshot follows.
+	}
+	if !isEncrypted(name) {
 		return none, nil
 	}
 	wrapped, err := l.wrappedPassphrase(ctx)
