@@ -196,8 +196,8 @@ var statusOf = map[string]int{
 	CodeNoVolume: 404, CodeNoSnapshot: 404, CodeNoConsole: 404, CodeNoPath: 404, CodeTaken: 409, CodeForeign: 409,
 	CodeLocked: 409, CodeNotStopped: 409, CodeNotRunning: 409, CodeAlreadyRunning: 409, CodeAlreadyStopped: 409,
 	CodeExists: 409, CodeInUse: 409, CodeInSnapshot: 409, CodeNotAttached: 409, CodeVolumeShrink: 409, CodeAlreadySo: 409, CodeSuspended: 409, CodeNotSuspended: 409, CodeShrink: 409,
-	CodeEncrypted: 409,
-	CodeNoExport:  404, CodeRetired: 409, CodeOutOfReach: 409, CodeCannotMigrate: 409, CodeNoCapacity: 507, CodeUnavailable: 503, CodeHostDown: 503, CodeInternal: 500,
+	CodeNoExport: 404, CodeRetired: 409, CodeEncrypted: 409, CodeOutOfReach: 409, CodeCannotMigrate: 409,
+	CodeNoCapacity: 507, CodeUnavailable: 503, CodeHostDown: 503, CodeInternal: 500,
 }
 
 // Errorf makes an Error of one of the codes above.
