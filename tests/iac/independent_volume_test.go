@@ -170,7 +170,10 @@ func TestAnsibleKeepsTheKeyOfAVolume(t *testing.T) {
 	w, c := startAnsible(t)
 	const data = "name: data, size_gib: 1, key: "
 	c.play(slices.Concat(
-		[]moduleTask{{module: "key", args: "name: a", actions: "create"}, {module: "key", args: "name: b", actions: "create"}},
+		[]moduleTask{
+			{module: "resource", args: "kind: key, name: a", actions: "create"},
+			{module: "resource", args: "kind: key, name: b", actions: "create"},
+		},
 		converging("independent_volume", data+"a", "create", ""),
 		[]moduleTask{failing("independent_volume", data+"b", "key cannot be changed")},
 	)...)
