@@ -193,6 +193,10 @@ func checkDeletes(p *project, v variant) {
 				p.delete(left)
 			}
 		}
+		if v.KeepsDeleted {
+			p.expect(p.rehearse("DELETE", projectPath, nil).refusal == "has_deleted", "its project can be deleted while it can be undeleted")
+			projectPath += "?force=true"
+		}
 		p.ok("DELETE", projectPath, nil)
 	}
 	p.expectUnchanged(empty, "the deleted project")
