@@ -1,6 +1,7 @@
 package keyvault
 
 import (
+	"cmp"
 	"context"
 
 	"github.com/lotuscloud/hcp/domain/hcp"
@@ -27,10 +28,11 @@ func (r *Keyring) Unwrap(ctx context.Context, project hcp.ProjectID, keyID, wrap
 	if err == nil {
 		return secret, nil
 	}
-	if isLost, _ := r.IsLost(ctx, project, keyID, wrapped); isLost {
+	isLost, lookErr := r.IsLost(ctx, project, keyID, wrapped)
+	if isLost {
 		return nil, hcp.KeyMissing(keyID)
 	}
-	return nil, err
+	return nil, cmp.Or(lookErr, err) // Without that answer, err could hide a lost key.
 }
 
 // CheckUsable fails unless a project's key can wrap and unwrap now.
