@@ -36,6 +36,7 @@ type (
 	AuditVerifier       = hcp.AuditVerifier
 	Backup              = hcp.Backup
 	BackupDisk          = hcp.BackupDisk
+	BackupParent        = hcp.BackupParent
 	Bin                 = hcp.Bin
 	BreakGlass          = hcp.BreakGlass
 	Bulk                = hcp.Bulk
@@ -323,6 +324,7 @@ const (
 	CapAdopt                    = hcp.CapAdopt
 	CapAntiAffinity             = hcp.CapAntiAffinity
 	CapBootLog                  = hcp.CapBootLog
+	CapChangeTracking           = hcp.CapChangeTracking
 	CapClone                    = hcp.CapClone
 	CapCloneVolumes             = hcp.CapCloneVolumes
 	CapConsole                  = hcp.CapConsole
@@ -491,6 +493,7 @@ const (
 	FirmwareBIOS                = hcp.FirmwareBIOS
 	FirmwareUEFI                = hcp.FirmwareUEFI
 	FormatBackupRecovery        = hcp.FormatBackupRecovery
+	FormatChangeTracking        = hcp.FormatChangeTracking
 	FormatCompactRows           = hcp.FormatCompactRows
 	FormatCopyIDs               = hcp.FormatCopyIDs
 	FormatDeletionProtection    = hcp.FormatDeletionProtection

@@ -43,6 +43,8 @@ type DiskLayer struct {
 	Content io.Reader
 	// Passphrase is the one in the header of an encrypted volume.
 	Passphrase WrappedPassphrase
+	// Raw replaces Format, Size and Content, and no other layer follows. It is set only for a RawRead.
+	Raw *RawDisk
 }
 
 // DiskWriter replaces the content of the disks of a stopped VM. Its driver also supports Spec.BlankDisk.
@@ -65,6 +67,8 @@ type DiskFile struct {
 	Size    int64 // in bytes
 	Content io.ReaderAt
 	// SHA256 waits for the checksum, which is computed while the file is sent. It is empty if the file cannot be read.
+	// The file may be a stream, which can pause, and starts again if Content is read out of order. If SHA256 is called
+	// first, the file is stored in scratch space and does neither.
 	SHA256 func() string
 	// Passphrase is that of the source's DiskLayer, for a driver that keeps it apart from the content.
 	Passphrase WrappedPassphrase

@@ -59,6 +59,10 @@ type Backup struct {
 	Bus         string      `json:"bus,omitempty"` // of the boot disk
 	// IsDetached is true if the only disk is a detached volume of a running VM.
 	IsDetached bool `json:"is_detached,omitempty"`
+	// TracksChanges is true if the disks get a Point where the hypervisor can track their changes.
+	TracksChanges bool `json:"tracks_changes,omitempty"`
+	// NeedsNewExport is true while the temporary snapshot has only the changes since a parent that proved unusable.
+	NeedsNewExport bool `json:"needs_new_export,omitempty"`
 }
 
 // BackupDisk is one disk of a backup.
@@ -76,6 +80,28 @@ type BackupDisk struct {
 	// Snapshot identifies the disk in the repository, once it is stored whole.
 	Snapshot   string `json:"snapshot,omitempty"`
 	AddedBytes int64  `json:"added_bytes,omitempty"`
+	// ReadBytes is how much of the disk was read from the hypervisor.
+	ReadBytes int64 `json:"read_bytes,omitempty"`
+	// Point is the hypervisor's name for the stored content, if it tracks the changes since.
+	Point string `json:"point,omitempty"`
+	// Parent is an earlier backup of the disk that can supply the unchanged parts. The stored disk does not need it.
+	Parent BackupParent `json:"parent,omitzero"`
+}
+
+// BackupParent has the Snapshot and the Point of a BackupDisk.
+type BackupParent struct {
+	Snapshot string `json:"snapshot"`
+	Point    string `json:"point"`
+}
+
+// WithoutParents returns the backup before any disk is stored, such that every disk is read whole.
+func (b Backup) WithoutParents() Backup {
+	b.Disks = slices.Clone(b.Disks)
+	for i := range b.Disks {
+		d := &b.Disks[i]
+		d.Parent, d.Snapshot, d.Point, d.AddedBytes, d.ReadBytes = BackupParent{}, "", "", 0, 0
+	}
+	return b
 }
 
 // SizeGiB is the size of all disks.

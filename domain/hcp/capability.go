@@ -49,6 +49,7 @@ const (
 
 	CapLiveExport     Capability = "live_export"     // reads the disks of a running VM
 	CapVolumeTransfer Capability = "volume_transfer" // reads and writes a detached volume
+	CapChangeTracking Capability = "change_tracking" // reads only what has changed since a disk's last backup
 
 	CapMigrateDisk    Capability = "migrate_disk"    // puts a VM's boot disk into another pool
 	CapMigrateVolumes Capability = "migrate_volumes" // copies a detached volume to another pool
@@ -110,6 +111,7 @@ var inTenantsWords = map[Capability]string{
 
 	CapLiveExport:     "a VM must be stopped for a backup",
 	CapVolumeTransfer: "detached volumes cannot be backed up or restored",
+	CapChangeTracking: "every backup reads the whole disk",
 
 	CapMigrateDisk:    "boot disks cannot be migrated to another storage class",
 	CapMigrateVolumes: "volumes cannot be migrated to another storage class",

@@ -93,10 +93,15 @@ const FormatServiceNetworks Format = "service-networks"
 // would drop the key when they write a VM.
 const FormatEncryptedVolumes Format = "encrypted-volumes"
 
+// FormatChangeTracking allows backups that read only what has changed. Earlier releases would take the changes for the
+// whole disk, and could not grow a disk whose bitmap a crash has left incomplete.
+const FormatChangeTracking Format = "change-tracking"
+
 // Formats lists the formats that this release supports. A format is never removed from the list.
 func Formats() []Format {
 	return []Format{
 		FormatBackupRecovery,
+		FormatChangeTracking,
 		FormatCompactRows,
 		FormatCopyIDs,
 		FormatDeletionProtection,

@@ -86,6 +86,7 @@ func capabilities(lacks []hcp.Capability) hcp.Capabilities {
 		hcp.CapEncryptedVolumes:    yes,
 		hcp.CapLiveExport:          yes,
 		hcp.CapVolumeTransfer:      yes,
+		hcp.CapChangeTracking:      no("the simulator keeps each disk as one file"),
 		hcp.CapMigrateDisk:         yes,
 		hcp.CapMigrateVolumes:      yes,
 		hcp.CapHA:                  yes,

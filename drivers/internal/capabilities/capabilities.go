@@ -27,6 +27,7 @@ func Of(d drivers.Driver, product string, own hcp.Capabilities, lacked map[hcp.C
 	c[hcp.CapCopyAttachedVolumes] = hcp.CapabilityState{Reason: "the " + product + " driver copies only detached volumes"}
 	c[hcp.CapRevertSparesVolumes] = hcp.CapabilityState{Reason: product + " reverts every disk that a snapshot includes"}
 	c[hcp.CapEncryptedVolumes] = hcp.CapabilityState{Reason: "not supported by the " + product + " driver"}
+	c[hcp.CapChangeTracking] = hcp.CapabilityState{Reason: "not supported by the " + product + " driver"}
 	maps.Copy(c, own)
 	for name, why := range lacked {
 		if c.Has(name) {

@@ -65,6 +65,7 @@ var untested = map[hcp.Capability]string{
 	hcp.CapSecurityGroups: "it needs a tenant's subnet",
 
 	hcp.CapEncryptedVolumes: "it needs a tenant's key",
+	hcp.CapChangeTracking:   needsGuest,
 }
 
 const (
