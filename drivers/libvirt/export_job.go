@@ -66,18 +66,31 @@ func (d *Driver) createCopy(ctx context.Context, h *host, c exportDisk) error {
 
 // startBackupJob starts a backup job in push mode. Unless prepareCopies has made the files, libvirt creates them, and
 // deletes them if the job fails.
-func startBackupJob(ctx context.Context, m *machine, copies []exportDisk) error {
+func startBackupJob(ctx context.Context, m *machine, r *exportRecord) error {
+	copies := r.copies()
 	if len(copies) == 0 {
 		return nil
 	}
 	disks := &libvirtxml.DomainBackupPushDisks{}
+	var tracked []string
 	for _, c := range copies { // libvirt skips the disks that are not listed.
 		target := fileSource(c.File)
 		if c.source.isEncrypted() {
 			target = withSecretOf(c.source.file, *target)
 		}
-		disks.Disks = append(disks.Disks, libvirtxml.DomainBackupPushDisk{Name: c.Target, Backup: "yes",
-			Driver: &libvirtxml.DomainBackupDiskDriver{Type: volumeFormat(c.File)}, Target: target})
+		disk := libvirtxml.DomainBackupPushDisk{Name: c.Target, Backup: "yes",
+			Driver: &libvirtxml.DomainBackupDiskDriver{Type: volumeFormat(c.File)}, Target: target}
+		if c.Since != "" {
+			disk.BackupMode, disk.Incremental = "incremental", c.Since
+		}
+		if c.IsTracked {
+			tracked = append(tracked, c.Target)
+		}
+		disks.Disks = append(disks.Disks, disk)
+	}
+	var checkpoint golibvirt.OptString
+	if len(tracked) > 0 {
+		checkpoint = golibvirt.OptString{checkpointXML(r.Point, tracked...)}
 	}
 	var flags golibvirt.DomainBackupBeginFlags
 	if hasEncrypted(copies) {
@@ -90,7 +103,7 @@ func startBackupJob(ctx context.Context, m *machine, copies []exportDisk) error 
 			if _, _, err := lv.DomainGetJobStats(m.dom, golibvirt.DomainJobStatsCompleted); err != nil {
 				return err
 			}
-			return lv.DomainBackupBegin(m.dom, raw, nil, flags)
+			return lv.DomainBackupBegin(m.dom, raw, checkpoint, flags)
 		})
 	}
 	if isCode(err, codeUnsupported, codeOpUnsupported) {

@@ -1,12 +1,11 @@
 package libvirt
 
 import (
+	"cmp"
 	"context"
 	"encoding/xml"
 	"regexp"
 	"slices"
-
-	golibvirt "github.com/digitalocean/go-libvirt"
 
 	"github.com/lotuscloud/hcp/domain/hcp"
 	"github.com/lotuscloud/hcp/drivers"
@@ -32,6 +31,8 @@ type exportRecord struct {
 	// IsPausing is set while the export may have paused the guest.
 	IsPausing bool         `xml:"pausing,attr,omitempty"`
 	Disks     []exportDisk `xml:"disk"`
+	// Point names the bitmaps and the RBD snapshots, if they stay after the export.
+	Point string `xml:"point,attr,omitempty"`
 }
 
 // exportDisk has either an Image, or a File with its MaxSize.
@@ -42,6 +43,11 @@ type exportDisk struct {
 	Image   string `xml:"image,attr,omitempty"` // The RBD image that has the snapshot.
 	File    string `xml:"copy,attr,omitempty"`  // The path of the copy.
 	MaxSize uint64 `xml:"maxSize,attr,omitempty"`
+
+	// AskedSince is the caller's point. Since is the same if the changes are known, and a copy then has only those.
+	AskedSince string `xml:"askedSince,attr,omitempty"`
+	Since      string `xml:"since,attr,omitempty"`
+	IsTracked  bool   `xml:"tracked,attr,omitempty"`
 
 	// These are known only while the export starts.
 	source   block
@@ -54,10 +60,20 @@ func copyPrefix(vm hcp.VMID) string { return string(vm) + "-export-" }
 var copyForm = regexp.MustCompile(`^vm_[0-9a-f]{32}-export-\w+-\w+\.(qcow2|luks)$`)
 
 // snapshot is the name of the RBD snapshots.
-func (r *exportRecord) snapshot() string { return "export-" + r.Name }
+func (r *exportRecord) snapshot() string { return cmp.Or(r.Point, "export-"+r.Name) }
 
-func (r *exportRecord) isFor(e drivers.Export) bool {
-	return r.Name == e.Name && slices.EqualFunc(r.Disks, e.Volumes, func(disk exportDisk, volume string) bool { return disk.Volume == volume })
+// kept is the point that stays when the export is removed, if any does.
+func (r *exportRecord) kept() string {
+	if r.State != exportComplete {
+		return ""
+	}
+	return r.Point
+}
+
+func (r *exportRecord) isFor(e drivers.Export, ask drivers.RawRead) bool {
+	return r.Name == e.Name && slices.EqualFunc(r.Disks, e.Volumes, func(disk exportDisk, volume string) bool {
+		return disk.Volume == volume && disk.AskedSince == ask.Since[volume]
+	})
 }
 
 func (r *exportRecord) copies() []exportDisk {
@@ -75,33 +91,10 @@ func (r *exportRecord) space() map[string]uint64 {
 
 // readExportRecord returns nil if the domain has no export.
 func readExportRecord(ctx context.Context, p *place) (*exportRecord, error) {
-	raw, err := call(ctx, p.host, func(lv *golibvirt.Libvirt) (string, error) {
-		return lv.DomainGetMetadata(p.dom, metaElement, golibvirt.OptString{exportNS}, golibvirt.DomainAffectConfig)
-	})
-	if isCode(err, codeNoMetadata, codeOperationInvalid) { // A transient domain has no definition.
-		return nil, nil
-	}
-	r := &exportRecord{}
-	if err == nil {
-		err = xml.Unmarshal([]byte(raw), r)
-	}
-	if err != nil {
-		return nil, surelyNot(fail(err, opRead))
-	}
-	return r, nil
+	return readElement[exportRecord](ctx, p, exportNS)
 }
 
 // writeExportRecord removes the record if r is nil.
 func writeExportRecord(ctx context.Context, p *place, r *exportRecord) error {
-	var element golibvirt.OptString
-	if r != nil {
-		raw, err := xml.Marshal(r)
-		if err != nil {
-			return fail(err, opChange)
-		}
-		element = golibvirt.OptString{string(raw)}
-	}
-	return fail(run(ctx, p.host, func(lv *golibvirt.Libvirt) error {
-		return lv.DomainSetMetadata(p.dom, metaElement, element, golibvirt.OptString{"hcpexport"}, golibvirt.OptString{exportNS}, golibvirt.DomainAffectConfig)
-	}), opChange)
+	return writeElement(ctx, p, "hcpexport", exportNS, r)
 }

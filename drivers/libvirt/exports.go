@@ -34,7 +34,8 @@ func (d *Driver) BeginExport(ctx context.Context, tok drivers.Token, ref hcp.Pro
 	if err := d.releaseGuest(ctx, m.place, r); err != nil {
 		return drivers.ExportTask{}, err
 	}
-	if r != nil && r.isFor(e) && r.State != exportStarting {
+	ask, _ := drivers.RawReadOf(ctx)
+	if r != nil && r.isFor(e, ask) && r.State != exportStarting {
 		if task, isLost, err := d.continueExport(ctx, m, r); !isLost {
 			return task, err
 		}
@@ -102,6 +103,9 @@ func (d *Driver) startExport(ctx context.Context, p *place, e drivers.Export) (d
 	if err := writeExportRecord(ctx, p, r); err != nil {
 		return drivers.Task{}, err
 	}
+	if err := noteExportBitmaps(ctx, p, r); err != nil {
+		return drivers.Task{}, err
+	}
 	relock, err := d.prepareCopies(ctx, m, r.copies())
 	if err != nil {
 		return drivers.Task{}, err
@@ -143,6 +147,9 @@ func (d *Driver) planExport(ctx context.Context, m *machine, e drivers.Export) (
 			return nil, nil, surelyNot(fail(err, opRead))
 		}
 		r.Disks = append(r.Disks, disk)
+	}
+	if err := d.planTracking(ctx, m, r, pools); err != nil {
+		return nil, nil, surelyNot(fail(err, opRead))
 	}
 	// The backup job and each snapshot have their own instant, so the guest must not write between them.
 	r.IsPausing = m.power == hcp.PowerRunning && len(pools)+min(1, len(r.copies())) > 1
@@ -189,7 +196,7 @@ func (d *Driver) captureDisks(ctx context.Context, m *machine, r *exportRecord, 
 			return err
 		}
 	}
-	return startBackupJob(ctx, m, r.copies())
+	return d.startTrackedJob(ctx, m, r)
 }
 
 func resumeAfterExport(ctx context.Context, p *place) error {
@@ -221,6 +228,9 @@ func (d *Driver) ReadExport(ctx context.Context, tok drivers.Token, ref hcp.Prov
 	if err != nil {
 		return err
 	}
+	if ask, _ := drivers.RawReadOf(ctx); l.since != "" && l.since != ask.Since[volume] {
+		return drivers.ExportLost().WithCause(errors.New("the export has only the changes since another backup"))
+	}
 	return deliver(ctx, []diskLayer{l}, receive)
 }
 
@@ -241,7 +251,11 @@ func (d *Driver) exportedDisk(ctx context.Context, tok drivers.Token, ref hcp.Pr
 	if i < 0 {
 		return diskLayer{}, hcp.NotFound("volume")
 	}
-	return d.exportLayer(ctx, m.host, r, r.Disks[i])
+	l, err := d.exportLayer(ctx, m.host, r, r.Disks[i])
+	if r.Disks[i].IsTracked {
+		l.point, l.since = r.Point, r.Disks[i].Since
+	}
+	return l, err
 }
 
 // exportLayer finds the snapshot or the copy of a disk. h is the VM's present host.
@@ -290,7 +304,10 @@ func (d *Driver) EndExport(ctx context.Context, tok drivers.Token, ref hcp.Provi
 	if err != nil {
 		return drivers.Task{}, err
 	}
-	if r == nil || r.Name != e.Name {
+	if r == nil { // An export that did not start may have defined some.
+		return drivers.Finished(drivers.NoteAlreadyAbsent), forgetCheckpoints(ctx, p)
+	}
+	if r.Name != e.Name {
 		return drivers.Finished(drivers.NoteAlreadyAbsent), nil
 	}
 	return drivers.Finished(""), d.removeExport(ctx, p, tok.VM, r)
@@ -330,12 +347,18 @@ func (d *Driver) removeExport(ctx context.Context, p *place, vm hcp.VMID, r *exp
 			continue
 		}
 		pool, err := d.rbdPoolOn(ctx, p.host, disk.Pool)
-		if err == nil {
+		if err == nil && (r.kept() == "" || !disk.IsTracked) {
 			err = pool.RemoveSnapshot(ctx, disk.Image, r.snapshot())
+		}
+		if err == nil {
+			err = pool.removePoints(ctx, disk.Image, r.kept())
 		}
 		if err != nil {
 			return err
 		}
+	}
+	if err := d.dropOlderBitmaps(ctx, p, r); err != nil {
+		return err
 	}
 	return writeExportRecord(ctx, p, nil)
 }

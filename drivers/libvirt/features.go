@@ -64,5 +64,9 @@ func (d *Driver) addDeviceCapabilities(c hcp.Capabilities, reached []survey) {
 	set(hcp.CapTPM, slices.ContainsFunc(reached, func(s survey) bool { return !s.kind.tpm }), noTPM)
 	set(hcp.CapGPU, !slices.ContainsFunc(reached, func(s survey) bool { return s.kind.vfio }), noVFIO)
 	set(hcp.CapLiveExport, slices.ContainsFunc(reached, func(s survey) bool { return !s.kind.backupJobs }), noBackupJobs)
+	set(hcp.CapChangeTracking, !d.opts.tracksChanges, "the cluster option track_changes is false")
+	if !c.Has(hcp.CapLiveExport) {
+		c[hcp.CapChangeTracking] = c[hcp.CapLiveExport]
+	}
 	set(hcp.CapGrowLive, !d.opts.hotplug, noHotplug)
 }

@@ -88,13 +88,26 @@ func (h *host) stream(ctx context.Context, f func(*golibvirt.Libvirt) error) err
 
 // streamTo is stream for a download, whose content goes to data.
 func (h *host) streamTo(ctx context.Context, data io.Writer, f func(*golibvirt.Libvirt) error) error {
-	dctx, cancel := context.WithTimeout(ctx, h.ep.limit(dialWithin))
-	s, err := openSession(dctx, withReplyFirst(h.ep, data))
-	cancel()
+	s, err := h.dialStream(ctx, data)
 	if err != nil {
-		return &errLink{err: err}
+		return err
 	}
 	defer s.close()
+	return s.use(ctx, f)
+}
+
+func (h *host) dialStream(ctx context.Context, data io.Writer) (*session, error) {
+	ctx, cancel := context.WithTimeout(ctx, h.ep.limit(dialWithin))
+	defer cancel()
+	s, err := openSession(ctx, withReplyFirst(h.ep, data))
+	if err != nil {
+		return nil, &errLink{err: err}
+	}
+	return s, nil
+}
+
+// use runs f on a session of dialStream.
+func (s *session) use(ctx context.Context, f func(*golibvirt.Libvirt) error) error {
 	if ok, err := s.enter(ctx); !ok {
 		return &errLink{err: errors.Join(err, errors.New("the stream connection was lost"))}
 	}

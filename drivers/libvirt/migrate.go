@@ -113,6 +113,9 @@ func (d *Driver) Migrate(ctx context.Context, tok drivers.Token, ref hcp.Provide
 }
 
 func (d *Driver) startMigration(ctx context.Context, plan *migrationPlan) (drivers.Task, error) {
+	if err := d.stopTrackingForMigration(ctx, plan.machine); err != nil {
+		return drivers.Task{}, err
+	}
 	record, err := d.selectCopies(ctx, plan)
 	if err != nil {
 		return drivers.Task{}, fail(err, opVolume)

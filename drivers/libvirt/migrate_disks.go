@@ -68,6 +68,9 @@ func (d *Driver) startDiskCopy(ctx context.Context, m *machine, plan diskMigrati
 	} else if exists {
 		return errTargetExists(r.Target)
 	}
+	if err := d.stopTracking(ctx, m, b); err != nil {
+		return err
+	}
 	d.diskCopies.byUUID.Delete(m.dom.UUID)
 	if r.IsLive {
 		return startMirror(ctx, m.place, plan.pool, r)

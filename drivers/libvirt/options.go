@@ -33,6 +33,8 @@ type options struct {
 	ovnBridge string
 	// rbdPools are the pools of type rbd that HCP uses. pool may be one of them.
 	rbdPools []string
+	// tracksChanges lets backups keep a dirty bitmap or an RBD snapshot of each disk.
+	tracksChanges bool
 }
 
 func parseOptions(in map[string]string) (options, error) {
@@ -41,7 +43,7 @@ func parseOptions(in map[string]string) (options, error) {
 		"machine_bios": &o.machineBIOS, "machine_uefi": &o.machineUEFI, "domain_type": &o.domainType,
 		"cpu_model": &o.cpuModel, "connect_timeout": new(string), "hotplug": new(string), "ovn_bridge": &o.ovnBridge,
 		"migration_uri": new(string), "migration_addresses": new(string), "migration_tls": new(string), "rbd_pools": new(string),
-		"machine": &o.machineBIOS, "concurrency": new(string)} // concurrency is the provider actor's
+		"track_changes": new(string), "machine": &o.machineBIOS, "concurrency": new(string)} // concurrency is the provider actor's
 	for key, value := range in {
 		dst, ok := known[key]
 		if !ok {
@@ -78,10 +80,12 @@ func parseOptions(in map[string]string) (options, error) {
 			return o, badOption("connect_timeout", "it must be a duration of at least 5s, such as 20s")
 		}
 	}
-	if text, has := in["hotplug"]; has && text != "true" && text != "false" {
-		return o, badOption("hotplug", "it must be true or false")
+	for _, key := range []string{"hotplug", "track_changes"} {
+		if text, has := in[key]; has && text != "true" && text != "false" {
+			return o, badOption(key, "it must be true or false")
+		}
 	}
-	o.hotplug = in["hotplug"] == "true"
+	o.hotplug, o.tracksChanges = in["hotplug"] == "true", in["track_changes"] != "false"
 	var err error
 	o.migration, err = parseMigrationOptions(in)
 	return o, err

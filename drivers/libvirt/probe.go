@@ -254,14 +254,7 @@ type hostKind struct {
 
 func (d *Driver) kindOf(ctx context.Context, h *host) (hostKind, error) {
 	var k hostKind
-	v, err := call(ctx, h, func(lv *golibvirt.Libvirt) ([2]uint64, error) {
-		lib, err := lv.ConnectGetLibVersion()
-		if err != nil {
-			return [2]uint64{}, err
-		}
-		qemu, err := lv.ConnectGetVersion()
-		return [2]uint64{lib, qemu}, err
-	})
+	v, err := versionsOf(ctx, h)
 	if err != nil {
 		return k, err
 	}
@@ -339,4 +332,16 @@ func kindIn(capabilities string) (string, error) {
 		return "", hcp.Errorf(hcp.CodeFeatureNotSupported, "no_x86_64", "a host cannot run x86_64 VMs").WithCause(errors.New("no x86_64 hvm guest in its capabilities"))
 	}
 	return kind, nil
+}
+
+// versionsOf returns the versions of libvirt and QEMU.
+func versionsOf(ctx context.Context, h *host) ([2]uint64, error) {
+	return call(ctx, h, func(lv *golibvirt.Libvirt) ([2]uint64, error) {
+		lib, err := lv.ConnectGetLibVersion()
+		if err != nil {
+			return [2]uint64{}, err
+		}
+		qemu, err := lv.ConnectGetVersion()
+		return [2]uint64{lib, qemu}, err
+	})
 }

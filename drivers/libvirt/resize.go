@@ -133,6 +133,9 @@ func (d *Driver) grow(ctx context.Context, m *machine, disk block, gib int) (dri
 	case want == have:
 		return drivers.Finished(drivers.NoteAlreadyThere), nil
 	}
+	if err := d.stopTracking(ctx, m, disk); err != nil {
+		return drivers.Task{}, err
+	}
 	defer m.host.facts.drop(m.dom.UUID)
 	if m.isOn() {
 		err = run(ctx, m.host, func(lv *golibvirt.Libvirt) error {

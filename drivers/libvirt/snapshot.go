@@ -273,6 +273,9 @@ func (d *Driver) RevertSnapshot(ctx context.Context, tok drivers.Token, ref hcp.
 		if err == nil && m.isOn() {
 			err = d.checkClose(ctx, m.place, hcp.StopGraceful)
 		}
+		if err == nil {
+			err = d.stopTrackingForRevert(ctx, m, there, spared)
+		}
 		if err != nil {
 			return drivers.Task{}, err
 		}

@@ -26,6 +26,13 @@ func syncCopy(lv *golibvirt.Libvirt, vol golibvirt.StorageVol, capacity uint64) 
 // syncThroughQEMU opens a file in a domain that never runs, and that ends with the connection. A resize counts as a
 // write, so QEMU syncs a raw file too when it exits, unless it is killed.
 func syncThroughQEMU(lv *golibvirt.Libvirt, vol golibvirt.StorageVol, format string, capacity uint64) error {
+	return inPausedDomain(lv, vol, format, func(dom golibvirt.Domain) error {
+		return lv.DomainBlockResize(dom, syncDevice, capacity, golibvirt.DomainBlockResizeBytes)
+	})
+}
+
+// inPausedDomain calls use while QEMU has a file open as the disk syncDevice, and then lets QEMU close it.
+func inPausedDomain(lv *golibvirt.Libvirt, vol golibvirt.StorageVol, format string, use func(golibvirt.Domain) error) error {
 	dom, err := openInPausedDomain(lv, vol, format, "qemu")
 	if err != nil { // QEMU may have been built without emulation.
 		var kvmErr error
@@ -33,7 +40,7 @@ func syncThroughQEMU(lv *golibvirt.Libvirt, vol golibvirt.StorageVol, format str
 			return err
 		}
 	}
-	err = lv.DomainBlockResize(dom, syncDevice, capacity, golibvirt.DomainBlockResizeBytes)
+	err = use(dom)
 	return cmp.Or(err, awaitExit(lv, dom))
 }
 

@@ -12,6 +12,7 @@ import (
 
 	"github.com/lotuscloud/hcp/domain/hcp"
 	"github.com/lotuscloud/hcp/drivers"
+	"github.com/lotuscloud/hcp/drivers/libvirt/internal/qcow2"
 )
 
 var (
@@ -28,18 +29,31 @@ type diskLayer struct {
 	format hcp.ImageFormat
 	size   int64    // of the file
 	rbd    *rbdPool // If it is set, the layer is its image vol.Name, and host is nil.
+
+	// These are as in drivers.RawDisk, for the top layer. If since is set, a file has only the changes unless isWhole is.
+	point, since string
+	isWhole      bool
+	dirty        []qcow2.Range // the changes in a whole file
 }
 
 // ReadDisk implements drivers.DiskReader.
 func (d *Driver) ReadDisk(ctx context.Context, tok drivers.Token, ref hcp.ProviderRef, volume string, receive func(drivers.DiskLayer) error) error {
-	layers, err := d.stoppedDisk(ctx, tok, ref, volume)
+	layers, owner, err := d.stoppedDisk(ctx, tok, ref, volume)
 	if err != nil {
 		return err
+	}
+	if ask, _ := drivers.RawReadOf(ctx); ask.TracksChanges && owner != nil {
+		return d.deliverTracked(ctx, owner, layers, ask.Since[volume], receive)
 	}
 	return deliver(ctx, layers, receive)
 }
 
 func deliver(ctx context.Context, layers []diskLayer, receive func(drivers.DiskLayer) error) error {
+	if _, isAsked := drivers.RawReadOf(ctx); isAsked {
+		if isDelivered, err := deliverRaw(ctx, layers, receive); isDelivered || err != nil {
+			return err
+		}
+	}
 	for _, l := range layers {
 		passphrase, err := l.label(ctx)
 		if err != nil {
@@ -148,32 +162,37 @@ func (d *Driver) writableDisk(ctx context.Context, m *machine, volume string) (d
 	return diskLayer{host: m.host, vol: vol}, nil
 }
 
-func (d *Driver) stoppedDisk(ctx context.Context, tok drivers.Token, ref hcp.ProviderRef, volume string) ([]diskLayer, error) {
+// stoppedDisk also returns the VM if the disk is attached to it, and to no other.
+func (d *Driver) stoppedDisk(ctx context.Context, tok drivers.Token, ref hcp.ProviderRef, volume string) ([]diskLayer, *machine, error) {
 	m, ctx, end, err := d.existing(ctx, tok, ref)
 	if err != nil {
-		return nil, err
+		return nil, nil, err
 	}
 	defer end()
 	b, isAttached, err := m.attachedDisk(ctx, volume)
 	if err != nil {
-		return nil, err
+		return nil, nil, err
 	}
-	h := m.host
-	if !isAttached {
-		v, err := d.volume(ctx, tok.VM, volume, ref, m)
-		if err != nil {
-			return nil, err
+	if isAttached {
+		layers, err := d.layersOf(ctx, m.host, b)
+		if b.shared {
+			m = nil
 		}
-		if v == nil {
-			return nil, hcp.NotFound("volume")
-		}
-		if v.rbd != nil {
-			return d.rbdLayer(ctx, v.rbd, rbdName(v.path))
-		}
-		h, b = v.host, block{name: v.path, format: volumeFormat(v.path)}
+		return layers, m, fail(err, opRead)
 	}
-	layers, err := d.layersOf(ctx, h, b)
-	return layers, fail(err, opRead)
+	v, err := d.volume(ctx, tok.VM, volume, ref, m)
+	if err != nil {
+		return nil, nil, err
+	}
+	if v == nil {
+		return nil, nil, hcp.NotFound("volume")
+	}
+	if v.rbd != nil {
+		layers, err := d.rbdLayer(ctx, v.rbd, rbdName(v.path))
+		return layers, nil, err
+	}
+	layers, err := d.layersOf(ctx, v.host, block{name: v.path, format: volumeFormat(v.path)})
+	return layers, nil, fail(err, opRead)
 }
 
 // layersOf returns a disk's backing chain, the base first. Each format comes from the domain or from the layer above.

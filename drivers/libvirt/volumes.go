@@ -269,6 +269,11 @@ func (d *Driver) DetachVolume(ctx context.Context, tok drivers.Token, ref hcp.Pr
 		if err := m.mustBeUnmounted(ctx, inLive); err != nil {
 			return drivers.Task{}, err
 		}
+	}
+	if err := d.stopTracking(ctx, m, inLive, inDefined); err != nil {
+		return drivers.Task{}, err
+	}
+	if isLive {
 		if err := m.changeDevice(ctx, diskDevice(inLive), golibvirt.DomainDeviceModifyLive, (*golibvirt.Libvirt).DomainDetachDeviceFlags); err != nil {
 			return drivers.Task{}, err
 		}
