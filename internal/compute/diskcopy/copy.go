@@ -1,5 +1,5 @@
 // Package diskcopy copies a disk from one hypervisor to another. It stores the source's files in a scratch directory,
-// converts them with qemu-img, and sends the result with its checksum. Its memory does not depend on the disk's size.
+// converts them with qemu-img, and sends the result with its checksum. A source that has the raw disk is streamed instead.
 // Start reading at Copier.Copy.
 package diskcopy
 
@@ -66,6 +66,9 @@ type Request struct {
 	Format         hcp.ImageFormat // that the target takes
 	ConvertGuest   bool            // with virt-v2v
 	IsEncrypted    bool            // The disk is ciphertext, which its header makes larger than SizeGiB.
+	// Raw, if it is not nil, asks for a copy without scratch space. That needs a source which answers a drivers.RawRead,
+	// the Format raw or qcow2, and no ConvertGuest.
+	Raw *drivers.RawRead
 	// Store replaces To. It gets the converted disk, and its result replaces the checksum.
 	Store func(ctx context.Context, disk Stream) (result string, err error)
 }
@@ -142,8 +145,20 @@ type layer struct {
 }
 
 func (t *transfer) run(ctx context.Context) (sha string, err error) {
-	if err := t.From.ReadDisk(ctx, t.Token, t.FromRef, t.Volume, t.receive); err != nil {
+	var isStreamed bool
+	err = t.From.ReadDisk(t.askingRaw(ctx), t.Token, t.FromRef, t.Volume, func(l drivers.DiskLayer) (err error) {
+		if l.Raw == nil {
+			return t.receive(l)
+		}
+		isStreamed, t.passphrase = true, l.Passphrase
+		sha, err = t.streamRaw(ctx, *l.Raw)
+		return err
+	})
+	if err != nil {
 		return "", err
+	}
+	if isStreamed {
+		return sha, nil
 	}
 	if t.ConvertGuest {
 		if err := t.convertGuest(ctx); err != nil {
@@ -223,12 +238,12 @@ func (t *transfer) send(ctx context.Context) (string, error) {
 	// The checksum is computed beside the upload, so that both read the file from the same page cache.
 	ctx, cancel := context.WithCancel(ctx)
 	content := cancelableFile{ctx, f}
-	checksum := sync.OnceValues(func() (string, error) { return hash(io.NewSectionReader(content, 0, info.Size())) })
+	checksum := sync.OnceValues(func() (string, error) { return checksumOf(io.NewSectionReader(content, 0, info.Size())) })
 	go func() { _, _ = checksum() }()
 	defer func() { cancel(); _, _ = checksum() }()
 
 	err = t.To.WriteDisk(ctx, t.Token, t.ToRef, t.Volume, drivers.DiskFile{Format: t.Format, Size: info.Size(), Passphrase: t.passphrase,
-		Content: watchedFile{content, info.Size(), t.monitor}, SHA256: func() string { sha, _ := checksum(); return sha }})
+		Content: watchedFile{content, info.Size(), t.monitor, sending}, SHA256: func() string { sha, _ := checksum(); return sha }})
 	if err != nil {
 		return "", err
 	}
@@ -239,7 +254,7 @@ func (t *transfer) send(ctx context.Context) (string, error) {
 	return sha, nil
 }
 
-func hash(content io.Reader) (string, error) {
+func checksumOf(content io.Reader) (string, error) {
 	sum := sha256.New()
 	if _, err := io.CopyBuffer(sum, content, make([]byte, bufferSize)); err != nil {
 		return "", err

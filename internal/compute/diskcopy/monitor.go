@@ -28,6 +28,9 @@ type phase struct{ from, to int }
 
 var converting, sending = phase{40, 60}, phase{60, 100}
 
+// whole is the only phase of a copy that streams.
+var whole = phase{0, 100}
+
 // receiving gives the first layer and the later ones a half each, because their number is not known in advance.
 func receiving(layer int) phase {
 	if layer == 0 {
@@ -131,6 +134,7 @@ type watchedFile struct {
 	file    io.ReaderAt
 	size    int64
 	monitor *monitor
+	phase   phase
 }
 
 func (w watchedFile) ReadAt(p []byte, offset int64) (int, error) {
@@ -138,7 +142,7 @@ func (w watchedFile) ReadAt(p []byte, offset int64) (int, error) {
 	end := offset + int64(n)
 	w.monitor.setStreaming(end < w.size)
 	if len(p) > 4096 { // A driver may look at a footer first.
-		w.monitor.report(sending, end, w.size)
+		w.monitor.report(w.phase, end, w.size)
 	}
 	return n, err
 }

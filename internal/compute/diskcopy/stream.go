@@ -22,6 +22,10 @@ type Stream struct {
 	TempDir string
 	// Passphrase is that of the source's drivers.DiskLayer.
 	Passphrase drivers.WrappedPassphrase
+
+	// These are as in drivers.RawDisk, and Changes returns errors as Send does. Send is nil if only they can be read.
+	Point, Since string
+	Changes      drivers.DiskParts
 }
 
 const (
