@@ -53,7 +53,7 @@ func (r volumeRound) copyRequest(ctx context.Context) (diskcopy.Request, error) 
 	}
 	format, err := r.f.VolumeFormat(ctx, volume)
 	return diskcopy.Request{From: backuptarget.Reader(repository, b.Disks[0]), SizeGiB: r.SizeGiB, Format: format,
-		IsEncrypted: b.Disks[0].Key != "",
+		IsEncrypted: b.Disks[0].Key != "", Raw: &drivers.RawRead{},
 		To: diskcopy.WriteFunc(func(ctx context.Context, file drivers.DiskFile) error {
 			return r.f.WriteVolume(ctx, r.token, volume, file)
 		})}, err

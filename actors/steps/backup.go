@@ -132,7 +132,7 @@ func beginExport(ctx context.Context, in saga.Input) saga.Result {
 	b := *in.Job.Params.Backup
 	reader, export := exportOf(in)
 	res := repeatUntil(ctx, in, aimExported, drivers.NoteAlreadyThere, func() (drivers.Task, error) {
-		task, err := reader.BeginExport(ctx, in.Token, *in.VM.Ref, export)
+		task, err := reader.BeginExport(drivers.WithRawRead(ctx, backuptarget.RawRead(b)), in.Token, *in.VM.Ref, export)
 		if task.IsQuiesced {
 			b.Consistency = hcp.ConsistencyQuiesced
 		}
@@ -176,6 +176,9 @@ func abortExport(ctx context.Context, in saga.Input) saga.Result {
 // saveDisks polls the copy of one disk after the other into the repository.
 func saveDisks(ctx context.Context, in saga.Input) saga.Result {
 	b := *in.Job.Params.Backup
+	if b.NeedsNewExport {
+		return exportAgain(ctx, in)
+	}
 	i := slices.IndexFunc(b.Disks, func(d hcp.BackupDisk) bool { return d.Snapshot == "" })
 	if i < 0 {
 		return saga.Finish("")
@@ -186,7 +189,13 @@ func saveDisks(ctx context.Context, in saga.Input) saga.Result {
 	}
 	request := backuptarget.SaveRequest(repository, b, b.Disks[i], readerOf(in, b.Disks[i].Volume))
 	request.Token, request.SnapshotGiB = in.Token, len(in.VM.Snapshots)*(request.SizeGiB+in.VM.Flavor.MemoryMiB/1024+1)
+	request.Volume += b.Disks[i].Parent.Point // The copy without the parent is another one.
 	state := in.Mover.Copy(request)
+	if backuptarget.HasReason(state.Err, backuptarget.ReasonNoParent) && b.Disks[i].Parent.Point != "" {
+		b = b.WithoutParents()
+		b.NeedsNewExport, b.Consistency, b.TakenAt = true, hcp.ConsistencyCrash, in.Now()
+		return saga.Result{Outcome: saga.Journal, Backup: &b, Trail: "the previous backup cannot be used, so the disks are read whole"}
+	}
 	if state.Err != nil {
 		return failsIfFull(saga.Fail(state.Err))
 	}
@@ -205,6 +214,15 @@ func saveDisks(ctx context.Context, in saga.Input) saga.Result {
 		return saga.Fail(err)
 	}
 	return saga.Result{Outcome: saga.Journal, Backup: &b, Trail: fmt.Sprintf("stored the disk %s, of which %d bytes were new", b.Disks[i].Name, b.Disks[i].AddedBytes)}
+}
+
+// exportAgain replaces a temporary snapshot that has only the changes.
+func exportAgain(ctx context.Context, in saga.Input) saga.Result {
+	res := whileLive(beginExport)(ctx, in)
+	if res.Outcome == saga.Done && res.Backup != nil {
+		res.Outcome, res.Backup.NeedsNewExport = saga.Journal, false
+	}
+	return res
 }
 
 // copying polls more often than other steps, because a poll makes no call and each disk adds its delay.

@@ -106,7 +106,8 @@ func overwrite(ctx context.Context, in saga.Input, i int, from diskcopy.ReadFunc
 		return writer.WriteDisk(drivers.WithVolumesOf(ctx, in.VM), in.Token, *in.VM.Ref, string(volume), file)
 	})
 	return pollCopy(in, i, diskcopy.Request{From: from, To: to, Token: in.Token, Volume: string(volume), SizeGiB: in.VM.DiskGiB(volume),
-		Format: format, ConvertGuest: r.ConvertGuest && volume == drivers.BootDisk, IsEncrypted: r.Backup.Disks[i].Key != ""})
+		Format: format, ConvertGuest: r.ConvertGuest && volume == drivers.BootDisk, IsEncrypted: r.Backup.Disks[i].Key != "",
+		Raw: &drivers.RawRead{}})
 }
 
 // pollCopy is done once a copy for disk i of the backup has been written and verified.

@@ -173,7 +173,7 @@ func keepDisks(ctx context.Context, in saga.Input) saga.Result {
 		return volumes.WriteVolume(ctx, in.Token, old, file)
 	})
 	request := diskcopy.Request{From: from, To: to, Token: in.Token, Volume: old.Name, SizeGiB: in.VM.DiskGiB(disk.Volume), Format: format}
-	request.IsEncrypted = disk.Key != ""
+	request.IsEncrypted, request.Raw = disk.Key != "", &drivers.RawRead{}
 	if res = pollCopy(in, r.Kept, request); res.Outcome == saga.Done {
 		res = staysStopped(ctx, in, "restored")
 	}

@@ -25,6 +25,9 @@ func openRepository(ctx context.Context, o *Backup) error {
 	if err == nil && !exists {
 		err = createRepository(ctx, o)
 	}
+	if err == nil && r.Format() == hcp.FormatRaw {
+		err = chooseParents(ctx, o)
+	}
 	if err != nil {
 		return err
 	}

@@ -166,9 +166,10 @@ func stopCopy(ctx context.Context, o *Backup) error {
 
 // summarizeCopy derives what users see of the copied disks.
 func summarizeCopy(s *Status) {
-	s.TakenAt, s.Consistency, s.AddedBytes = timestamp(s.Private.TakenAt), string(s.Private.Consistency), 0
+	s.TakenAt, s.Consistency, s.AddedBytes, s.ReadBytes = timestamp(s.Private.TakenAt), string(s.Private.Consistency), 0, 0
 	for _, disk := range s.Private.Disks {
 		s.AddedBytes += disk.AddedBytes
+		s.ReadBytes += disk.ReadBytes
 	}
 }
 
@@ -192,7 +193,8 @@ func complete(ctx context.Context, o *Backup) error {
 	if err == nil {
 		err = record(ctx, r, *o)
 	}
-	if s.Usable = false; err != nil {
+	s.Usable = false
+	if err != nil {
 		return err
 	}
 	return declareWhole(ctx, o)

@@ -3,8 +3,10 @@ package backuptarget
 import (
 	"cmp"
 	"context"
+	"crypto/rand"
 	"errors"
 	"fmt"
+	"io"
 	"io/fs"
 	"os"
 	"path"
@@ -125,6 +127,39 @@ func (f folder) get(ctx context.Context, name string) ([]byte, error) {
 		err = nil
 	}
 	return content, err
+}
+
+func (f folder) getRange(ctx context.Context, name string, p []byte, offset int64) error {
+	content, err := patiently(ctx, func() ([]byte, error) { // It can outlive the call, so it must not write to p.
+		file, err := os.Open(filepath.Join(f.root, name))
+		if err != nil {
+			return nil, err
+		}
+		defer func() { _ = file.Close() }()
+		content := make([]byte, len(p))
+		if _, err = file.ReadAt(content, offset); err == io.EOF {
+			err = fmt.Errorf("the end of %s: %w", name, fs.ErrNotExist)
+		}
+		return content, err
+	})
+	copy(p, content)
+	return err
+}
+
+// publish names its temporary file as restic does, which ignores those.
+func (f folder) publish(ctx context.Context, name string, content []byte) error {
+	temporary := name + "-tmp-" + rand.Text()
+	err := f.put(ctx, temporary, content)
+	if err == nil {
+		_, err = patiently(ctx, func() (any, error) {
+			file := filepath.Join(f.root, name)
+			return nil, cmp.Or(os.Rename(filepath.Join(f.root, temporary), file), flush(filepath.Dir(file)))
+		})
+	}
+	if err != nil {
+		_, _ = patiently(ctx, func() (any, error) { return nil, f.remove(ctx, temporary) })
+	}
+	return err
 }
 
 // put creates at most the last folder, so it writes nothing below a mount point that lacks the repository.

@@ -32,7 +32,11 @@ type storage interface {
 	children(ctx context.Context, folder string) ([]string, error)
 	// get returns nil for a file that does not exist.
 	get(ctx context.Context, name string) ([]byte, error)
+	// getRange fills p. For a file that is missing or too short, its error is fs.ErrNotExist.
+	getRange(ctx context.Context, name string, p []byte, offset int64) error
 	put(ctx context.Context, name string, content []byte) error
+	// publish is put for a file that must not exist unless it is whole.
+	publish(ctx context.Context, name string, content []byte) error
 	// checkMounted fails if a missing repository may be a missing mount.
 	checkMounted(ctx context.Context) error
 	// checkNotLost is checkMounted for a storage that may still be new.
@@ -114,12 +118,22 @@ func (r resticRepository) Save(ctx context.Context, b hcp.Backup, disk hcp.Backu
 	if disk.Key != "" {
 		tags = append(tags, tag("key", disk.Key), tag("wrapped", disk.Wrapped))
 	}
-	saved, err := r.restic.Backup(ctx, restic.File{Name: diskFile, Size: content.Size, Send: content.Send, TempDir: content.TempDir}, tags)
+	if disk.Point != "" {
+		tags = append(tags, tag("point", disk.Point))
+	}
+	saved, err := r.store(ctx, disk, content, tags)
 	if _, isOfContent := errors.AsType[*hcp.Error](err); isOfContent {
 		return disk, err
 	}
-	disk.Snapshot, disk.AddedBytes = saved.Snapshot, saved.AddedBytes
+	disk.Snapshot, disk.AddedBytes, disk.ReadBytes = saved.Snapshot, saved.AddedBytes, saved.ReadBytes
 	return disk, classify(err)
+}
+
+func (r resticRepository) store(ctx context.Context, disk hcp.BackupDisk, content diskcopy.Stream, tags []string) (restic.Summary, error) {
+	if content.Changes != nil {
+		return r.storeChanges(ctx, disk.Parent, content, tags)
+	}
+	return r.restic.Backup(ctx, restic.File{Name: diskFile, Size: content.Size, Send: content.Send, TempDir: content.TempDir}, tags)
 }
 
 func tag(name, value string) string { return name + "=" + url.QueryEscape(value) }

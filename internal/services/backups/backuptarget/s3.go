@@ -11,6 +11,8 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"io/fs"
+	"maps"
 	"net/http"
 	"net/url"
 	"path"
@@ -160,6 +162,20 @@ func (b bucket) get(ctx context.Context, name string) ([]byte, error) {
 	return content, err
 }
 
+func (b bucket) getRange(ctx context.Context, name string, p []byte, offset int64) error {
+	header := http.Header{"Range": {fmt.Sprintf("bytes=%d-%d", offset, offset+int64(len(p))-1)}}
+	content, err := b.request(ctx, http.MethodGet, b.pathOf(name), header, nil, int64(len(p)))
+	if errors.Is(err, errNoSuchKey) || err == nil && len(content) < len(p) {
+		return fmt.Errorf("a part of %s: %w", name, fs.ErrNotExist)
+	}
+	copy(p, content)
+	return err
+}
+
+func (b bucket) publish(ctx context.Context, name string, content []byte) error {
+	return b.put(ctx, name, content)
+}
+
 func (bucket) checkMounted(context.Context) error { return nil }
 func (bucket) checkNotLost(context.Context) error { return nil }
 
@@ -170,12 +186,25 @@ func (b bucket) pathOf(name string) string {
 }
 
 func (b bucket) send(ctx context.Context, method, rest string, content []byte) ([]byte, error) {
-	ctx, cancel := context.WithTimeout(ctx, time.Minute)
+	return b.request(ctx, method, rest, nil, content, 0)
+}
+
+const (
+	// maxReply is far more than a listing, a manifest or a file of restic's index has.
+	maxReply = 64 << 20
+	// slowestRate is the number of bytes for which a request gets another second.
+	slowestRate = 32 << 10
+)
+
+// request takes the expected size of a reply that can be large.
+func (b bucket) request(ctx context.Context, method, rest string, header http.Header, content []byte, expected int64) ([]byte, error) {
+	ctx, cancel := context.WithTimeout(ctx, time.Minute+time.Duration((int64(len(content))+expected)/slowestRate)*time.Second)
 	defer cancel()
 	req, err := http.NewRequestWithContext(ctx, method, b.url+rest, bytes.NewReader(content))
 	if err != nil {
 		return nil, err
 	}
+	maps.Copy(req.Header, header)
 	hash := fmt.Sprintf("%x", sha256.Sum256(content))
 	req.Header.Set("X-Amz-Content-Sha256", hash)
 	if method == http.MethodPut { // A bucket with object lock requires it.
@@ -191,13 +220,13 @@ func (b bucket) send(ctx context.Context, method, rest string, content []byte) (
 		return nil, err
 	}
 	defer func() { _ = resp.Body.Close() }()
-	body, err := io.ReadAll(io.LimitReader(resp.Body, 4<<20))
+	body, err := io.ReadAll(io.LimitReader(resp.Body, max(maxReply, expected)))
 	if err == nil && resp.StatusCode/100 != 2 {
 		var refusal struct{ Code string }
 		_ = xml.Unmarshal(body, &refusal) // The status is enough.
 		err = fmt.Errorf("%s %s: %d %.50s", method, b.url, resp.StatusCode, refusal.Code)
 		switch refusal.Code {
-		case "NoSuchKey":
+		case "NoSuchKey", "InvalidRange":
 			err = errors.Join(errNoSuchKey, err)
 		case "QuotaExceeded":
 			err = errors.Join(restic.ErrFull, err)

@@ -69,6 +69,8 @@ func TestOnCeph(t *testing.T) {
 	_, r = at(direct, nil)
 	keepsALedger(t, r)
 
+	storesChanges(t, r)
+
 	t.Log("Wrong settings are not damage.")
 	for endpoint, more := range map[string]map[string]hcp.Secret{direct: {"secret_key": "wrong"}, front.URL + "/backups": nil, g.Endpoint + "/absent": nil} {
 		b, r := at(endpoint, more)

@@ -12,6 +12,7 @@ import (
 	"path/filepath"
 
 	"github.com/lotuscloud/hcp/domain/hcp"
+	"github.com/lotuscloud/hcp/drivers"
 	"github.com/lotuscloud/hcp/internal/compute/diskcopy"
 	"github.com/lotuscloud/hcp/internal/providers/backend"
 	"github.com/lotuscloud/hcp/internal/services/backups/restic"
@@ -77,6 +78,8 @@ func (s simulated) Snapshots(ctx context.Context) (all []Snapshot, err error) {
 
 func (simulated) Sizes(context.Context, ...string) (map[string]int64, error) { return nil, nil }
 
+func (simulated) Holes(context.Context, hcp.BackupDisk) []drivers.DiskRange { return nil }
+
 // Check finds the files that are not qcow2 images.
 func (s simulated) Check(ctx context.Context) error {
 	all, err := s.Snapshots(ctx)
@@ -107,6 +110,7 @@ func (s simulated) Save(_ context.Context, b hcp.Backup, disk hcp.BackupDisk, co
 	}
 	to, err := os.Create(filepath.Join(s.dir, disk.Snapshot))
 	if err == nil {
+		disk.ReadBytes = hcp.StoredBytes(disk.SizeGiB, disk.Key != "")
 		disk.AddedBytes, err = content.Size, errors.Join(content.Send(to), to.Close())
 	}
 	if err == nil && disk.Key != "" {

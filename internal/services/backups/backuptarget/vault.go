@@ -12,6 +12,7 @@ import (
 	"io"
 
 	"github.com/lotuscloud/hcp/domain/hcp"
+	"github.com/lotuscloud/hcp/drivers"
 	"github.com/lotuscloud/hcp/internal/compute/diskcopy"
 	"github.com/lotuscloud/hcp/internal/engine/background"
 	"github.com/lotuscloud/hcp/internal/engine/catalog"
@@ -27,10 +28,13 @@ type Repository interface {
 	Exists(ctx context.Context) (bool, error)
 	// Create does nothing if it exists. Only one caller in the installation may call it at a time.
 	Create(ctx context.Context) error
-	// Save stores a disk of a backup, and returns the disk with its snapshot.
+	// Save stores a disk of a backup, and returns the disk with its snapshot. If content has Changes, it reads only those,
+	// and takes the rest from the disk's Parent: CONFLICT with ReasonNoParent.
 	Save(ctx context.Context, b hcp.Backup, disk hcp.BackupDisk, content diskcopy.Stream) (hcp.BackupDisk, error)
 	// Load writes a disk. VERIFICATION_FAILED with ReasonDamaged.
 	Load(ctx context.Context, disk hcp.BackupDisk, to io.Writer) error
+	// Holes returns most of the ranges in which a disk has only zeros, or nil if it cannot tell.
+	Holes(ctx context.Context, disk hcp.BackupDisk) []drivers.DiskRange
 	// Forget removes all that was saved for a backup, whole or not.
 	Forget(ctx context.Context, backup string) error
 	// Snapshots lists the disks, and Sizes has the sizes of some or all in bytes, by snapshot. Both only read.

@@ -54,7 +54,7 @@ func (w watched) note(ctx context.Context, snapshot string, err error) error {
 	if !HasReason(err, ReasonDamaged) {
 		return err
 	}
-	isGone := snapshot != "" && w.lacks(ctx, snapshot)
+	isGone := snapshot != "" && lacksSnapshot(ctx, w.Repository, snapshot)
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), markTimeout)
 	defer cancel()
 	var marked catalog.Repository
@@ -78,9 +78,9 @@ func (w watched) note(ctx context.Context, snapshot string, err error) error {
 	return err
 }
 
-// lacks reports whether a snapshot was deleted, such as by another installation. That says nothing about the others.
-func (w watched) lacks(ctx context.Context, snapshot string) bool {
-	all, err := w.Snapshots(ctx)
+// lacksSnapshot reports whether a snapshot was deleted, such as by another installation. That says nothing about the others.
+func lacksSnapshot(ctx context.Context, r Repository, snapshot string) bool {
+	all, err := r.Snapshots(ctx)
 	return err == nil && !slices.ContainsFunc(all, func(s Snapshot) bool { return s.IsNamed(snapshot) })
 }
 

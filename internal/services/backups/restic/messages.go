@@ -23,8 +23,9 @@ type messages struct {
 }
 
 var (
-	stackLine   = regexp.MustCompile(`^\t|^(main|runtime|\w+\.\w+/\S+)\.\S+$`)
-	warningLine = regexp.MustCompile(`returned error, retrying after|operation successful after|^(Load|Stat|Remove)\(<lock/`)
+	stackLine    = regexp.MustCompile(`^\t|^(main|runtime|\w+\.\w+/\S+)\.\S+$`)
+	lostLockLine = regexp.MustCompile(`failed to refresh (lock in time|stale lock)`)
+	warningLine  = regexp.MustCompile(`returned error, retrying after|operation successful after|^(Load|Stat|Remove)\(<lock/`)
 )
 
 func (m *messages) Write(p []byte) (int, error) {
@@ -44,6 +45,9 @@ func (m *messages) add(line string) {
 	}
 	switch cause := causeOf(line, false); {
 	case m.isStopped, line == "", stackLine.MatchString(line):
+	case lostLockLine.MatchString(line): // restic gives up, but does not end while it waits to write.
+		m.lines, m.isStopped = []string{line}, true
+		m.stop()
 	case !warningLine.MatchString(line):
 		m.lines = append(m.lines[max(len(m.lines)+1-maxLines, 0):], line)
 	case strings.Contains(line, "Save(<") && (cause == ErrFull || cause == errReadOnly): //nolint:errorlint // causeOf wraps nothing.

@@ -34,3 +34,12 @@ func TestOnlyTheFinalMessageSaysThatDataIsDamaged(t *testing.T) {
 		}
 	}
 }
+
+func TestALostLockEndsRestic(t *testing.T) {
+	var isStopped bool
+	m := messages{stop: func() { isStopped = true }}
+	_, _ = io.WriteString(&m, "Fatal: failed to refresh lock in time\n")
+	if said, cause := m.result(false); !isStopped || cause != nil || said == "" {
+		t.Errorf("restic was stopped: %t, with %v and %q", isStopped, cause, said)
+	}
+}

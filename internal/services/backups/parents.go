@@ -1,0 +1,47 @@
+package backups
+
+import (
+	"context"
+
+	"github.com/lotuscloud/hcp/domain/hcp"
+	"github.com/lotuscloud/hcp/internal/engine/catalog"
+	"github.com/lotuscloud/hcp/persistence"
+)
+
+// chooseParents lets each disk be read as the changes since its latest backup in the repository. The driver decides
+// whether it knows those.
+func chooseParents(ctx context.Context, o *Backup) error {
+	store, b := o.Job.Store, &o.Status.Private
+	installation, _, err := persistence.ReadInstallation(ctx, store)
+	if err != nil || !installation.FormatEnabled(hcp.FormatChangeTracking) {
+		return err
+	}
+	var others []Backup
+	repository, _, err := catalog.ReadRepository(ctx, store, b.Target, b.Project)
+	if err == nil && !o.Spec.Verify && !repository.IsDamaged() {
+		others, err = backupsIn(ctx, store, o.Project, b.Target, b.Project)
+	}
+	b.TracksChanges = true
+	for i, disk := range b.Disks {
+		b.Disks[i].Parent = latestOf(others, *b, disk)
+	}
+	return err
+}
+
+// latestOf returns the disk in the latest usable backup that has it.
+func latestOf(others []Backup, b catalog.StoredBackup, disk hcp.BackupDisk) (parent hcp.BackupParent) {
+	var latest catalog.StoredBackup
+	for _, o := range others {
+		other := o.Status.Private
+		if !o.Status.Usable || other.TakenAt.Before(latest.TakenAt) {
+			continue
+		}
+		for _, d := range other.Disks {
+			isSame := d.Volume == disk.Volume && (d.Volume != "" || other.VM != nil && b.VM != nil && other.VM.ID == b.VM.ID)
+			if isSame && d.Point != "" && d.SizeGiB == disk.SizeGiB {
+				latest, parent = other, hcp.BackupParent{Snapshot: d.Snapshot, Point: d.Point}
+			}
+		}
+	}
+	return parent
+}
