@@ -10,7 +10,7 @@ import (
 // began.
 func (w *World) Resident() (now, peak int64) {
 	w.T.Helper()
-	raw, err := os.ReadFile(fmt.Sprintf("/proc/%d/status", w.hcpd.cmd.Process.Pid))
+	raw, err := os.ReadFile(fmt.Sprintf("/proc/%d/status", w.PID()))
 	if err != nil {
 		w.T.Fatal(err)
 	}
@@ -26,3 +26,6 @@ func (w *World) Resident() (now, peak int64) {
 	}
 	return now, peak
 }
+
+// PID is the ID of hcpd's process.
+func (w *World) PID() int { return w.hcpd.cmd.Process.Pid }

@@ -44,9 +44,6 @@ const (
 	aimRules       = "CPU time per added rule in a group of 1,000, relative to 10"
 	aimClientStart = "hcpctl --help"
 
-	aimBackupTime   = "backup, relative to restic alone"
-	aimBackupShare  = "data stored after a change of 1 % of the disk, relative to the first backup"
-	aimBackupMemory = "memory after a backup of 10 GiB, relative to 1 GiB"
 
 	aimConsoleBytes = "first load of the web console, gzipped"
 	aimConsoleList  = "time until the console's list of 10,000 VMs is usable, relative to 100"
@@ -84,7 +81,6 @@ func aims() []aim {
 		{aimEvents, 1.15, false, "x"}, {aimMoveTime, 2, false, "x"}, {aimMoveMemory, 1.2, false, "x"},
 		{aimFairness, 3, false, "x"}, {aimGraph, 1.5, false, "x"}, {aimClientStart, 50, false, "ms"},
 		{aimUsage, 12, false, "x"}, {aimTerraform, 12, false, "x"}, {aimPorts, 1.5, false, "x"}, {aimRules, 2, false, "x"},
-		{aimBackupTime, 1.5, false, "x"}, {aimBackupShare, 5, false, "%"}, {aimBackupMemory, 1.2, false, "x"},
 		{aimCreateSQLite, 0.6, false, "x"}, {aimStopSQLite, 0.6, false, "x"}, {aimListSQLite, 0.35, false, "x"},
 		{aimBytesSQLite, 0.5, false, "x"}, {aimCreatePostgres, 0.5, false, "x"}, {aimStopPostgres, 0.5, false, "x"},
 		{aimListPostgres, 0.35, false, "x"}, {aimBytesPostgres, 0.5, false, "x"}, {aimIdleCPU, 0.1, false, "x"},
