@@ -14,15 +14,18 @@ type encoding bool
 
 const plainRows, compactRows encoding = false, true
 
-func (e encoding) render(v any) (string, error) {
-	b, err := fastjson.Marshal(v)
+func (e encoding) render(v any) (body string, _ error) {
+	err := fastjson.Encode(v, func(doc []byte) {
+		if _, isVM := v.(*hcp.VM); isVM {
+			body = e.packVM(doc)
+		} else {
+			body = e.pack(doc)
+		}
+	})
 	if err != nil {
 		return "", malformed("a row of the commit cannot be encoded").WithCause(err)
 	}
-	if _, isVM := v.(*hcp.VM); isVM {
-		return e.packVM(b), nil
-	}
-	return e.pack(b), nil
+	return body, nil
 }
 
 func (e encoding) pack(doc []byte) string {

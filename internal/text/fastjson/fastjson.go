@@ -4,6 +4,9 @@
 package fastjson
 
 import (
+	"bytes"
+	"sync"
+
 	"github.com/go-json-experiment/json"
 	legacy "github.com/go-json-experiment/json/v1"
 )
@@ -13,6 +16,25 @@ var options = json.JoinOptions(legacy.DefaultOptionsV1(), legacy.ReportErrorsWit
 
 // Marshal encodes v.
 func Marshal(v any) ([]byte, error) { return json.Marshal(v, options) }
+
+var buffers = sync.Pool{New: func() any { return new(bytes.Buffer) }}
+
+// maxPooled is the size of the largest buffer that is used again.
+const maxPooled = 64 << 10
+
+// Encode is Marshal without a copy. The document is valid only until use returns.
+func Encode(v any, use func(doc []byte)) error {
+	buffer := buffers.Get().(*bytes.Buffer)
+	buffer.Reset()
+	if err := json.MarshalWrite(buffer, v, options); err != nil {
+		return err
+	}
+	use(buffer.Bytes())
+	if buffer.Cap() <= maxPooled {
+		buffers.Put(buffer)
+	}
+	return nil
+}
 
 // Unmarshal decodes data into v.
 func Unmarshal(data []byte, v any) error { return json.Unmarshal(data, v, options) }
