@@ -8,6 +8,7 @@ import (
 	"net/http/httptest"
 	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 	"testing"
 	"time"
@@ -54,6 +55,9 @@ func kindExample(k v1.Kind, receiver string) (hcl string) {
 
 // asResponse prints an attribute without the nulls that its objects have for the fields that a response omits.
 func asResponse(attribute any) string {
+	if number, is := attribute.(float64); is { // Sprint would give a large one an exponent.
+		return strconv.FormatFloat(number, 'f', -1, 64)
+	}
 	items, _ := attribute.([]any)
 	for _, item := range items {
 		object, _ := item.(map[string]any)
