@@ -44,7 +44,6 @@ const (
 	aimRules       = "CPU time per added rule in a group of 1,000, relative to 10"
 	aimClientStart = "hcpctl --help"
 
-
 	aimConsoleBytes = "first load of the web console, gzipped"
 	aimConsoleList  = "time until the console's list of 10,000 VMs is usable, relative to 100"
 
