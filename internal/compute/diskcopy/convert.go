@@ -77,24 +77,28 @@ func (t *transfer) convert(ctx context.Context, to layer) error {
 			return nil
 		}
 	}
-	tool := diskfile.Tool{Path: qemuImg, Memory: qemuImgMemory}
-	create := []string{"create", "-q", "-f", string(to.format)}
-	switch to.format {
-	case hcp.FormatVMDK:
-		create = append(create, "-o", "subformat=streamOptimized")
-	case hcp.FormatVHDX: // With the default of 8 MiB or more, scattered data takes many times its size.
-		create = append(create, "-o", "block_size=1M")
-	}
-	create = append(create, to.name, fmt.Sprint(t.size()))
-	if err := t.runTool(ctx, tool, invalidDisk("qemu-img cannot create the target"), create...); err != nil {
+	if err := t.create(ctx, to); err != nil {
 		return err
 	}
-	tool.Stdout = conversionProgress{t.monitor}
+	tool := diskfile.Tool{Path: qemuImg, Memory: qemuImgMemory, Stdout: conversionProgress{t.monitor}}
 	if err := t.runTool(ctx, tool, invalidDisk("it is damaged, encrypted, or larger than its recorded size"),
 		"convert", "-p", "-n", "--target-is-zero", "-O", string(to.format), imageSpec(t.layers), to.name); err != nil {
 		return err
 	}
 	return t.replaceLayers(to)
+}
+
+// create writes an empty image that has the target's size.
+func (t *transfer) create(ctx context.Context, l layer) error {
+	args := []string{"create", "-q", "-f", string(l.format)}
+	switch l.format {
+	case hcp.FormatVMDK:
+		args = append(args, "-o", "subformat=streamOptimized")
+	case hcp.FormatVHDX: // With the default of 8 MiB or more, scattered data takes many times its size.
+		args = append(args, "-o", "block_size=1M")
+	}
+	return t.runTool(ctx, diskfile.Tool{Path: qemuImg, Memory: qemuImgMemory}, invalidDisk("qemu-img cannot create the target"),
+		append(args, l.name, fmt.Sprint(t.size()))...)
 }
 
 // convertGuest installs virtio drivers in the guest. virt-v2v reads the guest's file systems inside a VM of its own.

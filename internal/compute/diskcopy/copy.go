@@ -20,6 +20,7 @@ import (
 	"github.com/lotuscloud/hcp/drivers"
 	"github.com/lotuscloud/hcp/internal/clock"
 	"github.com/lotuscloud/hcp/internal/compute/diskfile"
+	"github.com/lotuscloud/hcp/internal/compute/diskimage"
 )
 
 const (
@@ -67,7 +68,7 @@ type Request struct {
 	ConvertGuest   bool            // with virt-v2v
 	IsEncrypted    bool            // The disk is ciphertext, which its header makes larger than SizeGiB.
 	// Raw, if it is not nil, asks for a copy without scratch space. That needs a source which answers a drivers.RawRead,
-	// the Format raw or qcow2, and no ConvertGuest.
+	// and no ConvertGuest. A file that only qemu-img can read is stored after all.
 	Raw *drivers.RawRead
 	// Store replaces To. It gets the converted disk, and its result replaces the checksum.
 	Store func(ctx context.Context, disk Stream) (result string, err error)
@@ -120,7 +121,12 @@ func (c *Copier) Copy(ctx context.Context, r Request, progress func(percent int)
 	ctx, m := c.monitor(ctx, dir, progress)
 	defer m.close()
 	t := &transfer{Request: r, dir: dir, monitor: m}
-	if sha, err = t.run(ctx); err != nil {
+	sha, err = t.run(ctx)
+	if errors.Is(err, diskimage.ErrUnsupported) {
+		t.Raw = nil
+		sha, err = t.run(ctx)
+	}
+	if err != nil {
 		if cause, isOurs := errors.AsType[*hcp.Error](context.Cause(ctx)); isOurs {
 			return "", cause
 		}

@@ -6,15 +6,18 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"os"
 	"path/filepath"
+	"slices"
 
 	"github.com/lotuscloud/hcp/domain/hcp"
 	"github.com/lotuscloud/hcp/drivers"
+	"github.com/lotuscloud/hcp/internal/compute/diskimage"
 )
 
 // askingRaw asks the source for its raw disk if the copy can stream that.
 func (t *transfer) askingRaw(ctx context.Context) context.Context {
-	canStream := t.Format == hcp.FormatRaw || t.Format == hcp.FormatQCOW2 && t.Store == nil
+	canStream := t.Format == hcp.FormatRaw || t.Store == nil
 	if t.Raw == nil || t.ConvertGuest || !canStream {
 		return ctx
 	}
@@ -23,7 +26,7 @@ func (t *transfer) askingRaw(ctx context.Context) context.Context {
 
 func (t *transfer) streamRaw(ctx context.Context, disk drivers.RawDisk) (string, error) {
 	if disk.Size > t.size() {
-		return "", invalidDisk("it is larger than its recorded size")
+		return "", tooLarge()
 	}
 	if t.Store == nil {
 		return t.sendRaw(ctx, disk)
@@ -37,6 +40,8 @@ func (t *transfer) streamRaw(ctx context.Context, disk drivers.RawDisk) (string,
 	}
 	return t.Store(ctx, content)
 }
+
+func tooLarge() error { return invalidDisk("it is larger than its recorded size") }
 
 func writingTo(w io.Writer) func(int64, []byte) error {
 	return func(_ int64, data []byte) error {
@@ -79,13 +84,15 @@ func (t *transfer) padded(disk drivers.RawDisk) drivers.DiskParts {
 	return func(visit func(int64, []byte) error) error {
 		var at int64
 		err := t.watched(disk.Read)(func(offset int64, data []byte) error {
-			if offset != at || at+int64(len(data)) > disk.Size {
-				return interrupted(fmt.Errorf("received %d bytes at %d instead of %d, of %d", len(data), offset, at, disk.Size))
+			if offset != at {
+				return interrupted(fmt.Errorf("received bytes at %d instead of %d", offset, at))
 			}
-			at += int64(len(data))
+			if at += int64(len(data)); at > t.size() {
+				return tooLarge()
+			}
 			return visit(offset, data)
 		})
-		if err == nil && at != disk.Size {
+		if err == nil && (at == 0 || disk.Size != 0 && at != disk.Size) {
 			err = interrupted(fmt.Errorf("received %d of %d bytes", at, disk.Size))
 		}
 		for zeros := make([]byte, sendSize); at < t.size() && err == nil; at += sendSize {
@@ -97,20 +104,15 @@ func (t *transfer) padded(disk drivers.RawDisk) drivers.DiskParts {
 
 // sendRaw produces the target's file while the target reads it.
 func (t *transfer) sendRaw(ctx context.Context, disk drivers.RawDisk) (string, error) {
-	parts := t.padded(disk)
-	file := &streamedFile{size: t.size(), produce: func(w io.Writer) error { return parts(writingTo(w)) }}
-	if t.Format == hcp.FormatQCOW2 {
-		used, err := t.usedClusters(disk)
-		if err != nil {
-			return "", err
-		}
-		image := newQCOW2(t.size(), used)
-		file = &streamedFile{size: image.fileBytes(), produce: func(w io.Writer) error { return image.write(w, parts) }}
+	image, release, err := t.imageOf(ctx, disk)
+	if err != nil {
+		return "", interrupted(err)
 	}
-	file.spoolPath = filepath.Join(t.dir, "disk")
+	defer release()
+	file := &streamedFile{size: image.Size, produce: image.Write, spoolPath: filepath.Join(t.dir, "disk")}
 	defer file.close()
 	content := watchedFile{cancelableFile{ctx, file}, file.size, t.monitor, whole}
-	err := t.To.WriteDisk(ctx, t.Token, t.ToRef, t.Volume, drivers.DiskFile{Format: t.Format, Size: file.size, Passphrase: t.passphrase,
+	err = t.To.WriteDisk(ctx, t.Token, t.ToRef, t.Volume, drivers.DiskFile{Format: t.Format, Size: file.size, Passphrase: t.passphrase,
 		Content: content, SHA256: file.checksum})
 	if err != nil {
 		return "", cmp.Or(file.failure(), err) // The driver takes a failure of the source for one of its own.
@@ -121,25 +123,49 @@ func (t *transfer) sendRaw(ctx context.Context, disk drivers.RawDisk) (string, e
 	return "", interrupted(errors.Join(file.failure(), ctx.Err()))
 }
 
-// usedClusters reads the disk once more unless its holes are known, because the tables of an image precede its data.
-func (t *transfer) usedClusters(disk drivers.RawDisk) (clusterSet, error) {
-	used := newClusterSet(t.size())
-	if disk.Holes == nil {
-		return used, t.watched(disk.Read)(func(offset int64, data []byte) error {
-			return eachCluster(offset, data, func(cluster int64, part []byte) error {
-				if cluster < clustersIn(t.size()) && !isZero(part) {
-					used.add(cluster)
-				}
-				return nil
-			})
-		})
+// imageOf lays the disk out in the target's format. The image can be written until release is called.
+func (t *transfer) imageOf(ctx context.Context, source drivers.RawDisk) (image diskimage.File, release func(), err error) {
+	disk := drivers.RawDisk{Size: t.size(), Read: t.padded(source), Holes: source.Holes}
+	if rest := disk.Size - source.Size; disk.Holes != nil && rest > 0 {
+		disk.Holes = append(slices.Clip(disk.Holes), drivers.DiskRange{Offset: source.Size, Length: rest})
 	}
-	var at int64
-	for _, hole := range append(disk.Holes, drivers.DiskRange{Offset: disk.Size}) {
-		for cluster := at / clusterBytes; at < hole.Offset && cluster < clustersIn(hole.Offset); cluster++ {
-			used.add(cluster)
-		}
-		at = hole.Offset + hole.Length
+	if t.Format == hcp.FormatRaw {
+		return diskimage.File{Size: disk.Size, Write: func(w io.Writer) error { return disk.Read(writingTo(w)) }}, func() {}, nil
 	}
-	return used, nil
+	if t.Format == hcp.FormatQCOW2 {
+		image, err = diskimage.QCOW2(disk)
+		return image, func() {}, err
+	}
+	blank, size, err := t.openBlank(ctx)
+	if err != nil {
+		return image, nil, err
+	}
+	release = func() { _ = blank.Close() }
+	if t.Format == hcp.FormatVHDX {
+		image, err = diskimage.VHDX(blank, size, disk)
+	} else {
+		image, err = diskimage.VMDK(blank, disk.Read)
+	}
+	if err != nil {
+		release()
+	}
+	return image, release, err
+}
+
+// openBlank has qemu-img write the headers and the empty tables of the target's file.
+func (t *transfer) openBlank(ctx context.Context) (_ *os.File, size int64, _ error) {
+	blank := layer{"blank", t.Format}
+	if err := t.create(ctx, blank); err != nil {
+		return nil, 0, err
+	}
+	path := filepath.Join(t.dir, blank.name)
+	info, err := os.Stat(path)
+	if err != nil {
+		return nil, 0, scratchError(err)
+	}
+	f, err := os.OpenFile(path, os.O_RDWR, 0)
+	if err != nil {
+		return nil, 0, scratchError(err)
+	}
+	return f, info.Size(), nil
 }

@@ -1,6 +1,7 @@
 package diskcopy
 
 import (
+	"bytes"
 	"context"
 	"crypto/sha256"
 	"errors"
@@ -8,11 +9,13 @@ import (
 	"io"
 	"os"
 	"path/filepath"
+	"slices"
 	"testing"
 
 	"github.com/lotuscloud/hcp/domain/hcp"
 	"github.com/lotuscloud/hcp/drivers"
 	"github.com/lotuscloud/hcp/internal/compute/diskfile"
+	"github.com/lotuscloud/hcp/internal/compute/diskimage"
 )
 
 // rawSource answers a drivers.RawRead with a file, and counts how often that is read.
@@ -48,13 +51,13 @@ func (w workshop) rawSource() *rawSource {
 	return &rawSource{path: filepath.Join(w.dir, "in"), end: func() error { return nil }}
 }
 
-// stream writes the file "out", and requires that nothing but before puts a file into the scratch directory.
+// stream writes the file "out", and requires that nothing but before puts data into the scratch directory.
 func (w workshop) stream(from Source, format hcp.ImageFormat, before func(drivers.DiskFile)) error {
 	scratch := w.TempDir()
 	to := WriteFunc(func(_ context.Context, file drivers.DiskFile) error {
 		files := func() []string {
 			names, _ := filepath.Glob(filepath.Join(scratch, "*", "*"))
-			return names
+			return slices.DeleteFunc(names, func(name string) bool { return filepath.Base(name) == "blank" })
 		}
 		atFirst := files()
 		before(file)
@@ -91,6 +94,8 @@ func TestARawDiskIsStreamed(t *testing.T) {
 		"raw":                    {hcp.FormatRaw, nil, func(drivers.DiskFile) {}, 1},
 		"qcow2":                  {hcp.FormatQCOW2, nil, func(drivers.DiskFile) {}, 2},
 		"qcow2 with known holes": {hcp.FormatQCOW2, holes, func(drivers.DiskFile) {}, 1},
+		"vmdk":                   {hcp.FormatVMDK, holes, func(drivers.DiskFile) {}, 2},
+		"vhdx":                   {hcp.FormatVHDX, holes, func(drivers.DiskFile) {}, 1},
 		"the checksum first":     {hcp.FormatQCOW2, holes, func(f drivers.DiskFile) { f.SHA256() }, 1},
 		"a part first":           {hcp.FormatQCOW2, holes, func(f drivers.DiskFile) { _, _ = f.Content.ReadAt(make([]byte, 9), 1<<19) }, 2},
 	} {
@@ -105,32 +110,44 @@ func TestARawDiskIsStreamed(t *testing.T) {
 			if c.format == hcp.FormatRaw {
 				return
 			}
-			if info, err := os.Stat(filepath.Join(w.dir, "out")); err != nil || info.Size() > 4<<20 {
+			most := int64(4 << 20)
+			if c.format == hcp.FormatVHDX { // It has 8 MiB when it is empty, and larger blocks.
+				most += 9 << 20
+			}
+			if info, err := os.Stat(filepath.Join(w.dir, "out")); err != nil || info.Size() > most {
 				t.Errorf("the image is not sparse: %+v, %v", info, err)
 			}
 			w.run("qemu-img check out")
+			if c.format == hcp.FormatVMDK { // Its grains cannot be overwritten.
+				return
+			}
 			w.run("qemu-io -c write__1023M__1M -c write__0__3M out")
 			w.run("qemu-img check out")
 		})
 	}
 }
 
-func TestTheTablesOfALargeImageAreValid(t *testing.T) {
-	const size = 5<<40 + 512 // Its L1 table has two clusters, and its data needs three blocks of reference counts.
-	w, used := newWorkshop(t), newClusterSet(size)
-	for cluster := range int64(2 * refcountsInBlock) {
-		used.add(cluster)
-	}
-	used.add(clustersIn(size) - 1)
-	image := newQCOW2(size, used)
-	f, err := os.Create(filepath.Join(w.dir, "out"))
-	if err == nil {
-		err = errors.Join(image.write(f, func(func(int64, []byte) error) error { return nil }), f.Truncate(image.fileBytes()), f.Close())
-	}
-	if err != nil {
+func TestAFileThatOnlyQEMUReadsIsStoredAfterAll(t *testing.T) {
+	w := newWorkshop(t)
+	w.rawSource()
+	w.run("qemu-img convert -O vmdk -o subformat=monolithicSparse in sparse")
+	from := ReadFunc(func(ctx context.Context, receive func(drivers.DiskLayer) error) error {
+		content, err := os.ReadFile(filepath.Join(w.dir, "sparse"))
+		if err != nil {
+			return err
+		}
+		file := drivers.DiskLayer{Format: hcp.FormatVMDK, Content: bytes.NewReader(content)}
+		if _, isAsked := drivers.RawReadOf(ctx); !isAsked {
+			return receive(file)
+		}
+		read := func(visit func(int64, []byte) error) error { return diskimage.Decode(file, visit) }
+		return receive(drivers.DiskLayer{Raw: &drivers.RawDisk{Read: read}})
+	})
+	request := Request{From: from, To: target{path: filepath.Join(w.dir, "out")}, SizeGiB: 1, Format: hcp.FormatQCOW2, Raw: &drivers.RawRead{}}
+	if _, err := New(t.TempDir()).Copy(t.Context(), request, func(int) {}); err != nil {
 		t.Fatal(err)
 	}
-	w.run("qemu-img check out")
+	w.run("qemu-img compare -f raw -F qcow2 in out")
 }
 
 func TestAStreamedCopyNeverSucceedsWithPartOfADisk(t *testing.T) {

@@ -1,46 +1,25 @@
-package diskcopy
+package diskimage
 
 import (
 	"bufio"
-	"bytes"
 	"encoding/binary"
-	"errors"
 	"io"
-	"math/bits"
 
 	"github.com/lotuscloud/hcp/drivers"
 )
 
 // These describe the qcow2 images that the package writes, which have qemu-img's defaults.
 const (
-	clusterBits      = 16
-	clusterBytes     = 1 << clusterBits
 	entriesPerTable  = clusterBytes / 8
 	refcountsInBlock = clusterBytes / 2
 	isOnlyReference  = 1 << 63
 )
 
-func divideUp(a, b int64) int64    { return (a + b - 1) / b }
-func clustersIn(bytes int64) int64 { return divideUp(bytes, clusterBytes) }
-
-// clusterSet has a bit for each cluster of a disk, up to the end of its last L2 table.
-type clusterSet []uint64
-
-const wordsPerTable = entriesPerTable / 64
-
-func newClusterSet(size int64) clusterSet {
-	return make(clusterSet, divideUp(clustersIn(size), entriesPerTable)*wordsPerTable)
-}
-
-func (s clusterSet) add(cluster int64)      { s[cluster/64] |= 1 << (cluster % 64) }
-func (s clusterSet) has(cluster int64) bool { return s[cluster/64]>>(cluster%64)&1 != 0 }
-
-// inTable counts the clusters that an L2 table covers.
-func (s clusterSet) inTable(table int64) (n int64) {
-	for _, word := range s[table*wordsPerTable:][:wordsPerTable] {
-		n += int64(bits.OnesCount64(word))
-	}
-	return n
+// QCOW2 returns a disk as a qcow2 image.
+func QCOW2(disk drivers.RawDisk) (File, error) {
+	used, err := usedClusters(disk)
+	img := newQCOW2(disk.Size, used)
+	return File{Size: img.fileBytes(), Write: func(w io.Writer) error { return img.write(w, disk.Read) }}, err
 }
 
 // qcow2Image is the layout of an image that can be written from start to end: the header, the L1 table, the reference
@@ -74,26 +53,13 @@ func newQCOW2(size int64, used clusterSet) qcow2Image {
 
 func (img qcow2Image) fileBytes() int64 { return img.end * clusterBytes }
 
-// write fails if the disk has data in a cluster that is not used.
 func (img qcow2Image) write(to io.Writer, disk drivers.DiskParts) error {
-	w := &clusterWriter{Writer: bufio.NewWriterSize(to, bufferSize)}
+	w := &clusterWriter{Writer: bufio.NewWriterSize(to, partBytes)}
 	img.writeHeader(w)
 	img.writeTables(w)
-	err := disk(func(offset int64, data []byte) error {
-		return eachCluster(offset, data, func(cluster int64, part []byte) error {
-			if img.used.has(cluster) {
-				return w.put(part)
-			}
-			if !isZero(part) {
-				return interrupted(errors.New("the disk has data where it had none"))
-			}
-			return nil
-		})
-	})
-	if err != nil {
+	if err := img.used.writeUsed(w.Writer, disk, 1); err != nil {
 		return err
 	}
-	w.endCluster()
 	return w.Flush()
 }
 
@@ -170,15 +136,3 @@ func (w *clusterWriter) putPointer(cluster int64, isUsed bool) int64 {
 }
 
 func (w *clusterWriter) endCluster() { _ = w.put(make([]byte, clustersIn(w.n)*clusterBytes-w.n)) }
-
-// eachCluster splits a part of a disk at the borders of its clusters.
-func eachCluster(offset int64, data []byte, visit func(cluster int64, part []byte) error) (err error) {
-	for len(data) > 0 && err == nil {
-		n := min(int64(len(data)), clusterBytes-offset%clusterBytes)
-		err = visit(offset/clusterBytes, data[:n])
-		offset, data = offset+n, data[n:]
-	}
-	return err
-}
-
-func isZero(p []byte) bool { return bytes.Count(p, []byte{0}) == len(p) }
