@@ -9,6 +9,8 @@ type RawRead struct {
 	TracksChanges bool
 	// Since has, for BootDisk and for data volumes by name, the RawDisk.Point of an earlier read that the caller still has.
 	Since map[string]string
+	// NeedsWhole asks for RawDisk.Read even where the changes are known, so that the caller can check them.
+	NeedsWhole bool
 }
 
 type rawReadKey struct{}
@@ -34,6 +36,7 @@ type DiskRange struct{ Offset, Length int64 }
 // RawDisk is a disk as its guest sees it, or the ciphertext of an encrypted volume with its header. It can be read until
 // the function that received it returns.
 type RawDisk struct {
+	// Size is 0 if the driver learns it only by a Read, which then fails unless it has visited the whole disk.
 	Size int64
 	// Read visits every byte. It is nil if only Changes can be read.
 	Read DiskParts

@@ -66,6 +66,8 @@ type Env struct {
 	// GrowsBIOSDiskOffline is set for a hypervisor that cannot extend the boot disk of a running
 	// BIOS machine. The rule then demands that refusal, and grows the disk of a running UEFI machine.
 	GrowsBIOSDiskOffline bool
+	// Streams is set for a driver that answers a drivers.RawRead. Its backups and restores must then use no scratch space.
+	Streams bool
 
 	// Require names rules (or All) that must not be skipped.
 	Require []string

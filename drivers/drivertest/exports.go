@@ -76,6 +76,12 @@ func (s *suite) exportContent() {
 			return other.ReadExport(s.Context(), s.tok(v.id, "read"), v.ref, e, volume, receive)
 		}))
 	}
+	if s.Streams {
+		stored := s.backUp(v.spec.DiskGiB, func(ctx context.Context, receive func(drivers.DiskLayer) error) error {
+			return other.ReadExport(ctx, s.tok(v.id, "read"), v.ref, e, drivers.BootDisk, receive)
+		})
+		s.qemuImg("compare", want[drivers.BootDisk], stored)
+	}
 	s.endExport(other, v, e)
 
 	s.stop(v)
@@ -169,6 +175,13 @@ func (s *suite) transferVolume() {
 	s.must(write(file), "write a volume")
 	r.Storage = storage
 	s.qemuImg("compare", raw, s.receiveLayers(read))
+	if s.Streams {
+		raw, _ = s.diskFile(1, "streamed content of a volume", format)
+		s.restore(raw, format, write)
+		s.qemuImg("compare", raw, s.backUp(1, func(ctx context.Context, receive func(drivers.DiskLayer) error) error {
+			return t.ReadVolume(ctx, s.tok(r.Home, "read"), r, receive)
+		}))
+	}
 	s.atHome(m, r, 1)
 
 	s.borrow(m, v, r, 1)

@@ -83,6 +83,12 @@ func (s *suite) disksKeepTheirBytes() {
 	for volume, raw := range want {
 		s.qemuImg("compare", raw, s.readDisk(r, v, volume))
 	}
+	if s.Streams {
+		stored := s.backUp(v.spec.DiskGiB, func(ctx context.Context, receive func(drivers.DiskLayer) error) error {
+			return r.ReadDisk(ctx, s.tok(v.id, "read"), v.ref, drivers.BootDisk, receive)
+		})
+		s.qemuImg("compare", want[drivers.BootDisk], stored)
+	}
 	s.setRetired(w, v, false)
 	s.start(v)
 }

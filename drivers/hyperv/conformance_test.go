@@ -34,6 +34,8 @@ func conformance(t *testing.T, o hypervtest.Options) {
 	}
 	c := hypervtest.Start(t, o)
 	env := drivertest.Env{
+		Streams: true,
+
 		Open: func(t testing.TB) drivers.Driver {
 			d, err := hyperv.Open(context.Background(), c.Config()) // It also runs in cleanups.
 			ok(t, err)

@@ -11,6 +11,7 @@ import (
 
 	"github.com/lotuscloud/hcp/domain/hcp"
 	"github.com/lotuscloud/hcp/drivers"
+	"github.com/lotuscloud/hcp/internal/compute/diskimage"
 )
 
 // readBytes is what one call reads, and all that an export keeps in memory.
@@ -56,6 +57,13 @@ func (d *Driver) sendDisk(ctx context.Context, h *host, path, merged string, rec
 			return err
 		}
 	}
+	if _, isAsked := drivers.RawReadOf(ctx); isAsked {
+		raw, err := diskimage.OpenVHDX(r)
+		if err != nil {
+			return err
+		}
+		return receive(drivers.DiskLayer{Raw: &raw})
+	}
 	switch err := receive(drivers.DiskLayer{Format: hcp.FormatVHDX, Size: r.size, Content: r}); {
 	case err != nil:
 		return err
@@ -81,7 +89,7 @@ func hasVHDXLog(head []byte) bool {
 	return [16]byte(header[logGUID:]) != [16]byte{}
 }
 
-// download is an io.Reader of a file on a host. It checks every part against the host's hash,
+// download is an io.Reader and an io.ReaderAt of a file on a host. It checks every part against the host's hash,
 // and fails if the file changes.
 type download struct {
 	d    *Driver
@@ -115,35 +123,52 @@ func (r *download) Read(p []byte) (int, error) {
 	return n, r.err
 }
 
-// next repeats a failed read, so that a dropped connection does not end a long transfer.
 func (r *download) next() error {
+	n, err := r.fetch(r.buffer, r.offset)
+	r.pending, r.offset = r.buffer[:n], r.offset+int64(n)
+	return err
+}
+
+func (r *download) ReadAt(p []byte, offset int64) (n int, err error) {
+	for n < len(p) && err == nil {
+		if offset+int64(n) >= r.size {
+			return n, io.EOF
+		}
+		var got int
+		got, err = r.fetch(p[n:min(len(p), n+readBytes)], offset+int64(n))
+		n += got
+	}
+	return n, err
+}
+
+// fetch fills p up to the end of the file. It repeats a failed read, so that a dropped connection does not end a long transfer.
+func (r *download) fetch(p []byte, offset int64) (int, error) {
 	for try := 1; ; try++ {
-		if err := r.readPart(); err == nil || try == segmentTries || !sleep(r.ctx, retryPause) {
-			return err
+		if n, err := r.readPart(p, offset); err == nil || try == segmentTries || !sleep(r.ctx, retryPause) {
+			return n, err
 		}
 	}
 }
 
-func (r *download) readPart() error {
+func (r *download) readPart(p []byte, offset int64) (int, error) {
 	var part struct {
 		Size      int64
 		Modified  string
 		Data, Sum []byte
 	}
-	if err := r.d.read(r.ctx, r.host, "read-file", params{"path": r.path, "offset": r.offset, "length": readBytes}, &part); err != nil {
-		return err
+	if err := r.d.read(r.ctx, r.host, "read-file", params{"path": r.path, "offset": offset, "length": len(p)}, &part); err != nil {
+		return 0, err
 	}
-	if r.offset == 0 {
+	if r.offset == 0 { // This is the first part.
 		r.size, r.modified = max(part.Size, 0), part.Modified
 	}
 	if part.Size != r.size || part.Modified != r.modified {
-		return errNotStopped.WithCause(fmt.Errorf("%s on %s changed while it was read", r.path, r.host.name))
+		return 0, errNotStopped.WithCause(fmt.Errorf("%s on %s changed while it was read", r.path, r.host.name))
 	}
-	data := r.buffer[:min(readBytes, r.size-r.offset)]
+	data := p[:min(int64(len(p)), r.size-offset)]
 	_, err := io.ReadFull(flate.NewReader(bytes.NewReader(part.Data)), data)
 	if sum := sha256.Sum256(data); err != nil || !bytes.Equal(sum[:], part.Sum) {
-		return drivers.ChecksumMismatch().WithCause(fmt.Errorf("%s on %s has another checksum at offset %d", r.path, r.host.name, r.offset))
+		return 0, drivers.ChecksumMismatch().WithCause(fmt.Errorf("%s on %s has another checksum at offset %d", r.path, r.host.name, offset))
 	}
-	r.pending, r.offset = data, r.offset+int64(len(data))
-	return nil
+	return len(data), nil
 }

@@ -88,6 +88,8 @@ func conformanceEnv(t *testing.T, artefact string, extra map[string]string) driv
 		return n
 	}
 	return drivertest.Env{
+		Streams: true,
+
 		Open: func(t testing.TB) drivers.Driver {
 			options := migrationOptions(conformanceNames[0], conformanceNames[1])
 			options["hotplug"] = strconv.FormatBool(strings.Contains(t.Name(), "GrowthLimitsHold")) // The other rules cover the default.

@@ -68,6 +68,8 @@ func runContract(t *testing.T, required []string) {
 	addStorageHooks(t, &hooks, ctl)
 	hooks.Secrets = []string{peer.URL, "127.0.0.1", "pve1", "pve2", "pve3"}
 	drivertest.Run(t, drivertest.Env{
+		Streams: true,
+
 		Open: func(t testing.TB) drivers.Driver {
 			return open(t, peer, func(cfg *drivers.Config) {
 				withSSH(t, peer, nil)(cfg)

@@ -15,6 +15,7 @@ import (
 
 	"github.com/lotuscloud/hcp/domain/hcp"
 	"github.com/lotuscloud/hcp/drivers"
+	"github.com/lotuscloud/hcp/drivers/internal/rawread"
 )
 
 // overlayForm matches a linked clone on file storage: STORAGE:VMID/BASE/VMID/NAME.
@@ -58,6 +59,10 @@ func (d *Driver) stopped(ctx context.Context, tok drivers.Token, ref hcp.Provide
 
 // ReadDisk streams the disk over SSH, because the API has no export.
 func (d *Driver) ReadDisk(ctx context.Context, tok drivers.Token, ref hcp.ProviderRef, name string, receive func(drivers.DiskLayer) error) error {
+	return rawread.Deliver(ctx, receive, func(receive rawread.Receiver) error { return d.readDisk(ctx, tok, ref, name, receive) })
+}
+
+func (d *Driver) readDisk(ctx context.Context, tok drivers.Token, ref hcp.ProviderRef, name string, receive rawread.Receiver) error {
 	m, err := d.stopped(ctx, tok, ref)
 	if err != nil {
 		return err
@@ -83,18 +88,20 @@ func (d *Driver) ReadDisk(ctx context.Context, tok drivers.Token, ref hcp.Provid
 }
 
 // exportLayers passes each volume to receive. The parts of a snapshot chain are not listed as volumes, so the node
-// reads such a disk through its newest part.
+// reads such a disk through its newest part. It does the same with every qcow2 image for a drivers.RawRead.
 func (d *Driver) exportLayers(ctx context.Context, node string, layers []string, isChain bool, receive func(drivers.DiskLayer) error) error {
 	sh, err := d.openShell(ctx, node)
 	if err != nil {
 		return err
 	}
 	defer sh.close()
-	if isChain {
+	_, wantsRaw := drivers.RawReadOf(ctx)
+	flattens := isChain || wantsRaw && formatOf(layers[len(layers)-1]) == hcp.FormatQCOW2
+	if flattens {
 		layers = layers[len(layers)-1:]
 	}
 	for _, volume := range layers {
-		if err := sh.withActive(volume, func() error { return d.export(ctx, sh, volume, isChain, receive) }); err != nil {
+		if err := sh.withActive(volume, func() error { return d.export(ctx, sh, volume, flattens, receive) }); err != nil {
 			return err
 		}
 	}
@@ -150,12 +157,12 @@ func isLVMImage(volume string) bool {
 }
 
 // export passes one volume to receive.
-func (d *Driver) export(ctx context.Context, sh *shell, volume string, isChain bool, receive func(drivers.DiskLayer) error) error {
+func (d *Driver) export(ctx context.Context, sh *shell, volume string, flattens bool, receive func(drivers.DiskLayer) error) error {
 	i, err := d.describe(ctx, sh.node, volume)
 	if err != nil {
 		return err
 	}
-	if isChain {
+	if flattens {
 		return sh.sendFlattened(i, receive)
 	}
 	command, hasHeader := i.exportCommand()

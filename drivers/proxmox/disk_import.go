@@ -48,8 +48,7 @@ func (d *Driver) CheckTarget(ctx context.Context, spec drivers.Spec) (drivers.Di
 	return target, nil
 }
 
-// WriteDisk uploads the file to an import storage, where Proxmox verifies its checksum, and
-// copies it into place.
+// WriteDisk uploads the file to an import storage, and copies it into place.
 func (d *Driver) WriteDisk(ctx context.Context, tok drivers.Token, ref hcp.ProviderRef, name string, f drivers.DiskFile) (err error) {
 	if f.Format != hcp.FormatQCOW2 {
 		return unsupported.WithCause(fmt.Errorf("the disk must be qcow2, not %q", f.Format))
@@ -106,24 +105,6 @@ func (c config) attachedDisk(ctx context.Context, vm hcp.VMID, name string) (dis
 		err = hcp.Errorf(hcp.CodeConflict, "not_attached", "the volume is not attached")
 	}
 	return one, err
-}
-
-func (d *Driver) uploadDisk(ctx context.Context, node, name string, f drivers.DiskFile) (volume string, err error) {
-	brief, cancel := d.bounded(ctx)
-	storage, err := d.storeFor(brief, node, "import", d.opts.importStorage)
-	cancel()
-	if err != nil {
-		return "", surelyNot(err)
-	}
-	upid, err := d.upload(ctx, node, storage, "import", file{name: name, size: f.Size, content: io.NewSectionReader(f.Content, 0, f.Size),
-		fields: [][2]string{{"checksum-algorithm", "sha256"}, {"checksum", f.SHA256()}}})
-	if err == nil {
-		err = d.await(ctx, upid)
-	}
-	if err != nil && strings.Contains(err.Error(), "checksum mismatch: got") {
-		return "", drivers.ChecksumMismatch().WithCause(err)
-	}
-	return storage + ":import/" + name, fail(err, opChange)
 }
 
 // replaceBootDisk imports the file as a new volume with the slot and options of the old one. If the

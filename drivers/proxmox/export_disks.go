@@ -4,13 +4,13 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"io"
 	"path"
 	"slices"
 	"strings"
 
 	"github.com/lotuscloud/hcp/domain/hcp"
 	"github.com/lotuscloud/hcp/drivers"
+	"github.com/lotuscloud/hcp/drivers/internal/rawread"
 )
 
 // storageKinds tells how the storages of a node keep their volumes.
@@ -59,8 +59,13 @@ func (k storageKinds) checkTransfer(volume string) error {
 // ReadExport implements drivers.LiveReader.
 func (d *Driver) ReadExport(ctx context.Context, tok drivers.Token, ref hcp.ProviderRef, e drivers.Export, name string,
 	receive func(drivers.DiskLayer) error) error {
-	snapshot := exportSnapshot(e)
-	node, volume, err := d.exportedDisk(ctx, tok.VM, ref, snapshot, name)
+	return rawread.Deliver(ctx, receive, func(receive rawread.Receiver) error {
+		return d.readExport(ctx, tok.VM, ref, exportSnapshot(e), name, receive)
+	})
+}
+
+func (d *Driver) readExport(ctx context.Context, vm hcp.VMID, ref hcp.ProviderRef, snapshot, name string, receive rawread.Receiver) error {
+	node, volume, err := d.exportedDisk(ctx, vm, ref, snapshot, name)
 	if err != nil {
 		return err
 	}
@@ -74,7 +79,7 @@ func (d *Driver) ReadExport(ctx context.Context, tok drivers.Token, ref hcp.Prov
 	}
 	err = d.changeOverSSH(ctx, node, func(sh *shell) error { return sh.sendSnapshot(kinds.plugin(volume), i, snapshot, receive) })
 	// If an administrator has deleted the snapshot meanwhile, its blocks may have been reused.
-	_, _, after := d.exportedDisk(ctx, tok.VM, ref, snapshot, name)
+	_, _, after := d.exportedDisk(ctx, vm, ref, snapshot, name)
 	if after != nil && hcp.AsError(after).Reason == drivers.ExportLost().Reason {
 		return after
 	}
@@ -136,15 +141,11 @@ func (s *shell) sendSnapshot(plugin string, i image, snapshot string, receive fu
 // off krbd in its own copy of the configuration, so that the path is one for librbd and no device has to be mapped.
 func (s *shell) sendRBDSnapshot(i image, snapshot string, receive func(drivers.DiskLayer) error) error {
 	const printPath = "my $c = PVE::Storage::config(); $_->{krbd} = 0 for values %{$c->{ids}}; print scalar PVE::Storage::path($c, @ARGV)"
-	var source []byte
-	err := s.stream(func(r io.Reader) (err error) {
-		source, err = io.ReadAll(io.LimitReader(r, 64<<10))
-		return err
-	}, storageScript(printPath, i.volume, snapshot)...)
+	source, err := s.output(nil, storageScript(printPath, i.volume, snapshot)...)
 	if err != nil {
 		return err
 	}
-	return s.sendDisk(hcp.FormatRaw, i.Size.number(), false, receive, "qemu-img", "dd", "-f", "raw", "-O", "raw", "bs=4M", "if="+string(source))
+	return s.sendDisk(hcp.FormatRaw, i.Size.number(), false, receive, "qemu-img", "dd", "-f", "raw", "-O", "raw", "bs=4M", "if="+source)
 }
 
 // sendFlattened passes a qcow2 image with its backing files to receive as a raw disk. Writing to the standard output

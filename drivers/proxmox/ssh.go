@@ -99,8 +99,22 @@ func (s *shell) run(args ...string) error {
 	return s.stream(func(io.Reader) error { return nil }, args...)
 }
 
+// output returns the start of what a command prints, without the space around it. input may be nil.
+func (s *shell) output(input io.Reader, args ...string) (string, error) {
+	var text []byte
+	err := s.pipe(input, func(r io.Reader) (err error) {
+		text, err = io.ReadAll(io.LimitReader(r, 64<<10))
+		return err
+	}, args)
+	return strings.TrimSpace(string(text)), err
+}
+
 // stream passes the output of a command to read. The reader ends with the command's error in place of io.EOF.
 func (s *shell) stream(read func(io.Reader) error, args ...string) error {
+	return s.pipe(nil, read, args)
+}
+
+func (s *shell) pipe(input io.Reader, read func(io.Reader) error, args []string) error {
 	session, err := s.client.NewSession()
 	if err != nil {
 		return drivers.HostUnreachable(s.node, err)
@@ -109,7 +123,7 @@ func (s *shell) stream(read func(io.Reader) error, args ...string) error {
 	r, w := io.Pipe()
 	defer func() { _ = r.Close() }()
 	stderr := &lastBytes{}
-	session.Stdout, session.Stderr = w, stderr
+	session.Stdin, session.Stdout, session.Stderr = input, w, stderr
 	go func() {
 		err := session.Run(commandLine(args))
 		if _, hasExited := errors.AsType[*ssh.ExitError](err); hasExited {

@@ -9,6 +9,7 @@ import (
 
 	"github.com/lotuscloud/hcp/domain/hcp"
 	"github.com/lotuscloud/hcp/drivers"
+	"github.com/lotuscloud/hcp/drivers/internal/rawread"
 )
 
 // detachedVolume finds a volume that can be transferred.
@@ -30,6 +31,10 @@ func (d *Driver) detachedVolume(ctx context.Context, r drivers.VolumeRecord) (v 
 
 // ReadVolume implements drivers.VolumeTransferrer.
 func (d *Driver) ReadVolume(ctx context.Context, _ drivers.Token, r drivers.VolumeRecord, receive func(drivers.DiskLayer) error) error {
+	return rawread.Deliver(ctx, receive, func(receive rawread.Receiver) error { return d.readVolume(ctx, r, receive) })
+}
+
+func (d *Driver) readVolume(ctx context.Context, r drivers.VolumeRecord, receive rawread.Receiver) error {
 	v, kinds, err := d.detachedVolume(ctx, r)
 	if err != nil {
 		return err

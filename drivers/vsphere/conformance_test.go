@@ -58,6 +58,8 @@ func runContract(t *testing.T, required []string) {
 	hooks.DeleteKeepingVolumes, hooks.DeleteWithVolumes = nil, hooks.DeleteKeepingVolumes // Destroy_Task deletes every attached disk.
 	hooks.Secrets = append([]string{peer.URL, "127.0.0.1", peer.User}, peer.Hosts...)
 	drivertest.Run(t, drivertest.Env{
+		Streams: true,
+
 		Open: func(t testing.TB) drivers.Driver {
 			return open(t, peer, func(c *drivers.Config) {
 				withDevices(c)

@@ -10,6 +10,7 @@ import (
 
 	"github.com/lotuscloud/hcp/domain/hcp"
 	"github.com/lotuscloud/hcp/drivers"
+	"github.com/lotuscloud/hcp/drivers/internal/rawread"
 )
 
 // exportPrefix starts the name of the temporary snapshot of an export.
@@ -139,11 +140,13 @@ func isSnapshotTask(t types.TaskInfo) bool {
 
 // ReadExport downloads the boot disk through a lease on the snapshot. The host merges its chain into one stream-optimized VMDK.
 func (d *Driver) ReadExport(ctx context.Context, tok drivers.Token, ref hcp.ProviderRef, e drivers.Export, volume string, receive func(drivers.DiskLayer) error) error {
-	lease, slot, err := d.leaseExport(ctx, tok, ref, e, volume)
-	if err != nil {
-		return err
-	}
-	return d.useLease(ctx, lease, func(info *types.HttpNfcLeaseInfo) error { return d.download(ctx, info, slot, receive) })
+	return rawread.Deliver(ctx, receive, func(receive rawread.Receiver) error {
+		lease, slot, err := d.leaseExport(ctx, tok, ref, e, volume)
+		if err != nil {
+			return err
+		}
+		return d.useLease(ctx, lease, func(info *types.HttpNfcLeaseInfo) error { return d.download(ctx, info, slot, receive) })
+	})
 }
 
 // leaseExport returns the lease, and how the disk's key in it ends.

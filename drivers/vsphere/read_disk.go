@@ -16,6 +16,7 @@ import (
 
 	"github.com/lotuscloud/hcp/domain/hcp"
 	"github.com/lotuscloud/hcp/drivers"
+	"github.com/lotuscloud/hcp/drivers/internal/rawread"
 )
 
 // exportKey names a detached volume while it is attached for an export, because a lease covers only attached disks.
@@ -23,11 +24,13 @@ const exportKey = "hcp.exported_volume"
 
 // ReadDisk downloads a disk through an export lease. The host merges its chain into one stream-optimized VMDK.
 func (d *Driver) ReadDisk(ctx context.Context, tok drivers.Token, ref hcp.ProviderRef, volume string, receive func(drivers.DiskLayer) error) error {
-	lease, slot, err := d.beginExport(ctx, tok, ref, volume)
-	if err == nil {
-		err = d.useLease(ctx, lease, func(info *types.HttpNfcLeaseInfo) error { return d.download(ctx, info, slot, receive) })
-	}
-	return d.endTransfer(ctx, tok, ref, err)
+	return rawread.Deliver(ctx, receive, func(receive rawread.Receiver) error {
+		lease, slot, err := d.beginExport(ctx, tok, ref, volume)
+		if err == nil {
+			err = d.useLease(ctx, lease, func(info *types.HttpNfcLeaseInfo) error { return d.download(ctx, info, slot, receive) })
+		}
+		return d.endTransfer(ctx, tok, ref, err)
+	})
 }
 
 // beginExport returns the lease, and how the disk's key in it ends.

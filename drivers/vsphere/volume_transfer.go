@@ -13,6 +13,7 @@ import (
 
 	"github.com/lotuscloud/hcp/domain/hcp"
 	"github.com/lotuscloud/hcp/drivers"
+	"github.com/lotuscloud/hcp/drivers/internal/rawread"
 )
 
 var errNoFlatFile = hcp.Errorf(hcp.CodeFeatureNotSupported, "unsupported_storage", "the volume's storage cannot export a detached volume").
@@ -47,6 +48,10 @@ func (d *Driver) detachedVolume(ctx context.Context, r drivers.VolumeRecord) (vo
 // ReadVolume downloads the volume's flat file from its datastore, which changes nothing. A lease would need a temporary
 // VM that has the volume attached, and deleting such a VM by hand after an interruption would delete the volume.
 func (d *Driver) ReadVolume(ctx context.Context, _ drivers.Token, r drivers.VolumeRecord, receive func(drivers.DiskLayer) error) error {
+	return rawread.Deliver(ctx, receive, func(receive rawread.Receiver) error { return d.readVolume(ctx, r, receive) })
+}
+
+func (d *Driver) readVolume(ctx context.Context, r drivers.VolumeRecord, receive rawread.Receiver) error {
 	v, at, err := d.detachedVolume(ctx, r)
 	if err != nil {
 		return err

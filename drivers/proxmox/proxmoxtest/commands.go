@@ -17,7 +17,7 @@ var (
 )
 
 // execute emulates a command of root on a node. Any other command is a violation.
-func (s *Server) execute(node, line string, out io.Writer) error {
+func (s *Server) execute(node, line string, out io.ReadWriter) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	args := quotedWord.FindAllString(line, -1)
@@ -39,6 +39,10 @@ func (s *Server) execute(node, line string, out io.Writer) error {
 	case !isQuoted:
 	case text == "pvesm apiinfo":
 		return nil
+	case importPath.MatchString(text):
+		return s.printImportPath(out, args[2])
+	case hashedWrite.MatchString(text):
+		return s.writeImport(out, node, args[len(args)-1])
 	case activation.MatchString(text):
 		v, err := s.volumeOn(node, args[5])
 		if err == nil && s.storages[v.storage].isKRBD && !hasEnvironment { // The plugin asks PVE::RADOS for the cluster's ID.

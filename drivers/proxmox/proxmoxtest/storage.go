@@ -319,7 +319,7 @@ func upload(c *call) (any, error) {
 		if err := c.toil(t); err != nil {
 			return err
 		}
-		c.addFile(st, c.args["content"], c.args["filename"], file.bytes, file.sums["sha256"]).data = file.data
+		c.addFile(c.node(), st, c.args["content"], c.args["filename"], file.bytes, file.sums["sha256"]).data = file.data
 		return nil
 	})
 }
@@ -339,15 +339,16 @@ func (c *call) storeFor(content, name string) (*storage, error) {
 	return st, nil
 }
 
-func (c *call) addFile(st *storage, content, name string, bytes int64, sum string) *volume {
-	v := &volume{storage: st.name, node: c.node(), name: content + "/" + name, content: content, format: strings.TrimPrefix(path.Ext(name), "."), bytes: bytes, made: c.now(), sum: sum}
+func (s *Server) addFile(node string, st *storage, content, name string, bytes int64, sum string) *volume {
+	v := &volume{storage: st.name, node: node, name: content + "/" + name, content: content,
+		format: strings.TrimPrefix(path.Ext(name), "."), bytes: bytes, made: s.now(), sum: sum}
 	if st.isShared {
 		v.node = ""
 	}
-	if old := c.volumes[v.key()]; old != nil {
-		c.dropVolume(old)
+	if old := s.volumes[v.key()]; old != nil {
+		s.dropVolume(old)
 	}
-	c.keep(v)
+	s.keep(v)
 	return v
 }
 
@@ -371,7 +372,7 @@ func downloadURL(c *call) (any, error) {
 		if want := c.args["checksum"]; want != "" && !strings.EqualFold(want, sum) {
 			return died("checksum mismatch: got '%s' != expect '%s'", sum, want)
 		}
-		c.addFile(st, c.args["content"], c.args["filename"], bytes, sum)
+		c.addFile(c.node(), st, c.args["content"], c.args["filename"], bytes, sum)
 		return nil
 	})
 }
