@@ -61,6 +61,8 @@ type Backup struct {
 	IsDetached bool `json:"is_detached,omitempty"`
 	// TracksChanges is true if the disks get a Point where the hypervisor can track their changes.
 	TracksChanges bool `json:"tracks_changes,omitempty"`
+	// Compares is true if the disks are read whole, and compared with their parents and the changes since.
+	Compares bool `json:"compares,omitempty"`
 	// NeedsNewExport is true while the temporary snapshot has only the changes since a parent that proved unusable.
 	NeedsNewExport bool `json:"needs_new_export,omitempty"`
 }
@@ -86,12 +88,26 @@ type BackupDisk struct {
 	Point string `json:"point,omitempty"`
 	// Parent is an earlier backup of the disk that can supply the unchanged parts. The stored disk does not need it.
 	Parent BackupParent `json:"parent,omitzero"`
+	// WholeAt is when the disk was last read whole, if only its changes were read.
+	WholeAt time.Time `json:"whole_at,omitzero"`
+	// Comparison says whether the Parent and the tracked changes equal the disk. It is empty if they were not compared.
+	Comparison BackupComparison `json:"comparison,omitempty"`
 }
 
-// BackupParent has the Snapshot and the Point of a BackupDisk.
+// BackupComparison is the result of a check of change tracking.
+type BackupComparison string
+
+// The results of a comparison.
+const (
+	BackupMatched  BackupComparison = "matched"
+	BackupDiffered BackupComparison = "differed"
+)
+
+// BackupParent has the Snapshot and the Point of a BackupDisk, and says when that disk was last read whole.
 type BackupParent struct {
-	Snapshot string `json:"snapshot"`
-	Point    string `json:"point"`
+	Snapshot string    `json:"snapshot"`
+	Point    string    `json:"point"`
+	WholeAt  time.Time `json:"whole_at,omitzero"`
 }
 
 // WithoutParents returns the backup before any disk is stored, such that every disk is read whole.
@@ -100,6 +116,7 @@ func (b Backup) WithoutParents() Backup {
 	for i := range b.Disks {
 		d := &b.Disks[i]
 		d.Parent, d.Snapshot, d.Point, d.AddedBytes, d.ReadBytes = BackupParent{}, "", "", 0, 0
+		d.WholeAt, d.Comparison = time.Time{}, ""
 	}
 	return b
 }

@@ -80,7 +80,7 @@ func startBackupJob(ctx context.Context, m *machine, r *exportRecord) error {
 		}
 		disk := libvirtxml.DomainBackupPushDisk{Name: c.Target, Backup: "yes",
 			Driver: &libvirtxml.DomainBackupDiskDriver{Type: volumeFormat(c.File)}, Target: target}
-		if c.Since != "" {
+		if c.Since != "" && !r.IsWhole {
 			disk.BackupMode, disk.Incremental = "incremental", c.Since
 		}
 		if c.IsTracked {

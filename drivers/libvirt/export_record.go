@@ -18,6 +18,7 @@ const exportNS = "urn:lotuscloud:hcp:export:1"
 const (
 	exportStarting = "starting" // Any part may exist, and none can be trusted.
 	exportCopying  = "copying"  // The snapshots exist, and the backup job has started.
+	exportListing  = "listing"  // The copies are whole, and a second job is writing the lists of changes.
 	exportComplete = "complete"
 )
 
@@ -33,6 +34,8 @@ type exportRecord struct {
 	Disks     []exportDisk `xml:"disk"`
 	// Point names the bitmaps and the RBD snapshots, if they stay after the export.
 	Point string `xml:"point,attr,omitempty"`
+	// IsWhole is set if every copy has the whole disk, and the changes are in a list (export_changes.go).
+	IsWhole bool `xml:"whole,attr,omitempty"`
 }
 
 // exportDisk has either an Image, or a File with its MaxSize.
@@ -44,7 +47,8 @@ type exportDisk struct {
 	File    string `xml:"copy,attr,omitempty"`  // The path of the copy.
 	MaxSize uint64 `xml:"maxSize,attr,omitempty"`
 
-	// AskedSince is the caller's point. Since is the same if the changes are known, and a copy then has only those.
+	// AskedSince is the caller's point. Since is the same if the changes are known, and a copy then has
+	// only those, unless the export IsWhole.
 	AskedSince string `xml:"askedSince,attr,omitempty"`
 	Since      string `xml:"since,attr,omitempty"`
 	IsTracked  bool   `xml:"tracked,attr,omitempty"`
@@ -71,7 +75,7 @@ func (r *exportRecord) kept() string {
 }
 
 func (r *exportRecord) isFor(e drivers.Export, ask drivers.RawRead) bool {
-	return r.Name == e.Name && slices.EqualFunc(r.Disks, e.Volumes, func(disk exportDisk, volume string) bool {
+	return r.Name == e.Name && r.IsWhole == ask.NeedsWhole && slices.EqualFunc(r.Disks, e.Volumes, func(disk exportDisk, volume string) bool {
 		return disk.Volume == volume && disk.AskedSince == ask.Since[volume]
 	})
 }

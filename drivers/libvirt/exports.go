@@ -71,6 +71,12 @@ func (d *Driver) continueExport(ctx context.Context, m *machine, r *exportRecord
 			return task, hcp.AsError(err).Reason == drivers.ExportLost().Reason, err
 		}
 	}
+	if isRunning, err := d.listChanges(ctx, m, r); err != nil {
+		return task, false, err
+	} else if isRunning {
+		task.Task, err = d.watchBackupJob(ctx, m, r.lists())
+		return task, false, err
+	}
 	if r.State != exportComplete {
 		r.State = exportComplete
 		if err := writeExportRecord(ctx, m.place, r); err != nil {
@@ -252,10 +258,14 @@ func (d *Driver) exportedDisk(ctx context.Context, tok drivers.Token, ref hcp.Pr
 		return diskLayer{}, hcp.NotFound("volume")
 	}
 	l, err := d.exportLayer(ctx, m.host, r, r.Disks[i])
-	if r.Disks[i].IsTracked {
-		l.point, l.since = r.Point, r.Disks[i].Since
+	if err != nil || !r.Disks[i].IsTracked {
+		return l, err
 	}
-	return l, err
+	l.point, l.since = r.Point, r.Disks[i].Since
+	if r.IsWhole && l.since != "" && l.rbd == nil {
+		return d.withListedChanges(ctx, l, r, r.Disks[i])
+	}
+	return l, nil
 }
 
 // exportLayer finds the snapshot or the copy of a disk. h is the VM's present host.

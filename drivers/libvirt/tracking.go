@@ -27,6 +27,7 @@ func isPoint(name string) bool { return strings.HasPrefix(name, pointPrefix) }
 // planTracking decides which disks of a new export get a point, and of which only the changes are read.
 func (d *Driver) planTracking(ctx context.Context, m *machine, r *exportRecord, pools map[string]*rbdPool) error {
 	ask, _ := drivers.RawReadOf(ctx)
+	r.IsWhole = ask.NeedsWhole
 	for i := range r.Disks {
 		r.Disks[i].AskedSince = ask.Since[r.Disks[i].Volume]
 	}

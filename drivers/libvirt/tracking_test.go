@@ -23,6 +23,8 @@ type tracker struct {
 	want   map[int64]byte // by MiB, without the zeros
 	stored map[int64]byte
 	point  string
+	// compares has both the changes and the whole disk read.
+	compares bool
 }
 
 func newTracker(t *testing.T, options map[string]string) *tracker {
@@ -59,7 +61,8 @@ func (k *tracker) discardObject(mib int64) {
 }
 
 func (k *tracker) asking() context.Context {
-	return drivers.WithRawRead(k.ctx, drivers.RawRead{TracksChanges: true, Since: map[string]string{k.volume: k.point}})
+	return drivers.WithRawRead(k.ctx, drivers.RawRead{TracksChanges: true, NeedsWhole: k.compares,
+		Since: map[string]string{k.volume: k.point}})
 }
 
 func (k *tracker) beginTracked() {
@@ -84,6 +87,14 @@ func (k *tracker) backUp(when string, mib int) {
 			parts, k.stored, isWhole = l.Raw.Read, map[int64]byte{}, true
 		}
 		k.point = l.Raw.Point
+		if k.compares {
+			k.must(l.Raw.Read(func(offset int64, data []byte) error {
+				if offset%(1<<20) == 0 && data[0] != want[offset>>20] {
+					return fmt.Errorf("the full read has %d at %d", data[0], offset)
+				}
+				return nil
+			}), when)
+		}
 		return parts(func(offset int64, data []byte) error {
 			for read += len(data); len(data) > 0; offset, data = offset+512, data[512:] {
 				if offset%(1<<20) == 0 {
@@ -148,6 +159,14 @@ func TestOnlyChangesAreReadUnlessTheyAreInDoubt(t *testing.T) {
 	k.start(k.spec, k.ref)
 	k.write(3, 4)
 	k.backUp("after a start", 1)
+
+	k.compares = true
+	k.write(6, 7)
+	k.backUp("with a full read", 2)
+	k.stop(k.spec, k.ref)
+	k.backUp("with a full read of a stopped VM", 1)
+	k.start(k.spec, k.ref)
+	k.compares = false
 
 	k.beginTracked()
 	k.end()
@@ -234,6 +253,9 @@ func TestOnlyChangesOfAnRBDImageAreRead(t *testing.T) {
 	k.discardObject(0)
 	k.write(100, 3)
 	k.backUp("after a write and a discard", anyChanges)
+	k.compares = true
+	k.backUp("with a full read", anyChanges)
+	k.compares = false
 	k.write(3, 4)
 	k.stop(k.spec, k.ref)
 	k.backUp("after a stop", anyChanges)

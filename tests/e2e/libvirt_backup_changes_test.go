@@ -34,8 +34,8 @@ const writesAtRandom = `#!/bin/sh
 type writingGuest struct {
 	backupUser
 	*migrationLab
-	repository, password string
-	sums                 map[string][]string
+	folder, repository, password string
+	sums                         map[string][]string
 }
 
 func (g *writingGuest) host() *harness.Host {
@@ -121,18 +121,23 @@ func (g *writingGuest) restic(script string) string {
 	return strings.TrimSpace(string(out))
 }
 
-func TestEveryBackupOfAWritingGuestMatchesItsSnapshot(t *testing.T) {
+func startWritingGuest(t *testing.T) *writingGuest {
 	one, two := harness.LibvirtPair(t)
 	l, folder := startMigrationCluster(t, one, two), t.TempDir()
 	w := l.w
-	g := &writingGuest{backupUser: backupUser{volumeUser{w.P, t}, w}, migrationLab: l, sums: map[string][]string{}}
+	g := &writingGuest{backupUser: backupUser{volumeUser{w.P, t}, w}, migrationLab: l, folder: folder, sums: map[string][]string{}}
 	asOperator(t, w, "provider add vault --driver backup-folder --endpoint "+folder, hcp.ExitOK, "healthy")
 	asOperator(t, w, "flavor create one --vcpus 1 --memory-mib 256 --disk-gib 1", hcp.ExitOK)
 	l.vm = w.P.Made(t, "writer", harness.With("zone", "libvirt"), harness.With("image", "guest"), harness.With("flavor", "one"),
 		harness.With("user_data", writesAtRandom), harness.With("auto_restart", false)).ID
 	g.does(g.post("/vms/writer/volumes", fields{"name": "data", "size_gib": 1}))
 	g.awaitWriting()
+	return g
+}
 
+func TestEveryBackupOfAWritingGuestMatchesItsSnapshot(t *testing.T) {
+	g := startWritingGuest(t)
+	l, w := g.migrationLab, g.backupUser.w
 	const anything, changes, oneDisk, bothDisks = -1, 0, 1, 2
 	nothing, previous := func() {}, ""
 	restart := func() { g.power("start", fields{}) }
@@ -168,7 +173,7 @@ func TestEveryBackupOfAWritingGuestMatchesItsSnapshot(t *testing.T) {
 		if i == 1 {
 			var key v1.BackupKey
 			ok(t, g.Get("/backup-key").Into(&key))
-			g.repository, g.password = filepath.Join(folder, key.Repository), key.Password
+			g.repository, g.password = filepath.Join(g.folder, key.Repository), key.Password
 		}
 		previous = b.ID
 	}

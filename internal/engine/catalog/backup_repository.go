@@ -27,6 +27,8 @@ type Repository struct {
 	// Unreadable has the snapshots that are damaged, and Gone those that the repository lacks.
 	Unreadable []string `json:"unreadable,omitempty"`
 	Gone       []string `json:"gone,omitempty"`
+	// Differing has the snapshots that, together with the changes tracked since, differed from a full read of their disks.
+	Differing []string `json:"differing,omitempty"`
 
 	// IsMissing is set while a working target lacks the repository of usable backups, or their key does not open it.
 	IsMissing bool `json:"is_missing,omitempty"`
@@ -95,6 +97,7 @@ func UpdateRepository(ctx context.Context, store persistence.Store, target strin
 		}
 		after := before
 		after.Unreadable, after.Gone = slices.Clone(before.Unreadable), slices.Clone(before.Gone)
+		after.Differing = slices.Clone(before.Differing)
 		if edit(&after); reflect.DeepEqual(before, after) {
 			return nil
 		}

@@ -44,6 +44,13 @@ func troubleOf(t backuptarget.Target, all []catalog.Repository, now time.Time) (
 	unknown, gone := 0, 0
 	for _, r := range all {
 		unknown, gone = unknown+r.Unknown, gone+len(r.Gone)
+		if len(r.Differing) > 0 {
+			list = append(list, v1.Attention{
+				Severity: v1.HealthCritical, Reason: "backup_changes_missed", Subject: t.Name, Count: len(r.Differing),
+				Message: fmt.Sprintf("a full read has shown that earlier backups in %s on %s may lack changes", r.Name, t.Name),
+				Hint:    "find the backup whose comparison is differed, and proceed as docs/operators/libvirt-backups.md describes",
+			})
+		}
 		switch {
 		case r.IsMissing && r.NeedsKey:
 			list = append(list, v1.Attention{

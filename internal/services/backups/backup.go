@@ -38,7 +38,7 @@ type Spec struct {
 	VM     string `json:"vm,omitempty" ref:"vm" edge:"connected_to" kind:"immutable" doc:"The VM to back up, with its attached volumes"`
 	Volume string `json:"volume,omitempty" names:"volume,volume_id" kind:"immutable" doc:"The name or ID of a volume to back up instead"`
 	Target string `json:"target,omitempty" kind:"immutable" doc:"The backup target. Defaults to the cloud's default target"`
-	Verify bool   `json:"verify,omitempty" kind:"immutable" doc:"Read the whole disks instead of their changes, and read the backup back before it counts as usable"`
+	Verify bool   `json:"verify,omitempty" kind:"immutable" doc:"Check the tracked changes against a full read, and read the backup back before it counts as usable"`
 
 	LockedUntil string `json:"locked_until,omitempty" kind:"sticky" maxLength:"40" doc:"Nobody can delete it before this date or time, or shorten the lock"`
 }
@@ -55,6 +55,7 @@ type Status struct {
 	Consistency string   `json:"consistency,omitempty" kind:"column" doc:"offline if no guest used the disks, quiesced if the guest agent froze its file systems, and otherwise crash"`
 	AddedBytes  int64    `json:"added_bytes,omitempty" doc:"How much of its data the repository did not have yet, before compression"`
 	ReadBytes   int64    `json:"read_bytes,omitempty" doc:"How much was read from the hypervisor. It is less than the disks' size if only the changes were read"`
+	Comparison  string   `json:"comparison,omitempty" doc:"matched or differed, if a full read was compared with the previous backup and the changes since"`
 	VerifiedAt  string   `json:"verified_at,omitempty" doc:"When all its data was last read back without an error"`
 
 	VolumeID string `json:"volume_id,omitempty" kind:"immutable" doc:"The ID of the volume, if it is the backup of one"`

@@ -87,6 +87,13 @@ func forgetDamage(ctx context.Context, store persistence.Store, b hcp.Backup) er
 	})
 }
 
+// forgetFindings is forgetDamage for a backup that is gone.
+func forgetFindings(ctx context.Context, store persistence.Store, b hcp.Backup) error {
+	return errors.Join(forgetDamage(ctx, store, b), catalog.UpdateRepository(ctx, store, b.Target, b.Project, func(r *catalog.Repository) {
+		r.Differing = slices.DeleteFunc(r.Differing, isOf(b))
+	}))
+}
+
 func isOf(b hcp.Backup) func(snapshot string) bool {
 	return func(snapshot string) bool {
 		return slices.ContainsFunc(b.Disks, func(d hcp.BackupDisk) bool { return d.Snapshot == snapshot })

@@ -1,12 +1,18 @@
 package backups
 
 import (
+	"cmp"
 	"context"
+	"slices"
+	"time"
 
 	"github.com/lotuscloud/hcp/domain/hcp"
 	"github.com/lotuscloud/hcp/internal/engine/catalog"
 	"github.com/lotuscloud/hcp/persistence"
 )
+
+// compareEvery bounds how long a fault in the tracking of changes can go unnoticed.
+const compareEvery = 30 * day
 
 // chooseParents lets each disk be read as the changes since its latest backup in the repository. The driver decides
 // whether it knows those.
@@ -18,14 +24,29 @@ func chooseParents(ctx context.Context, o *Backup) error {
 	}
 	var others []Backup
 	repository, _, err := catalog.ReadRepository(ctx, store, b.Target, b.Project)
-	if err == nil && !o.Spec.Verify && !repository.IsDamaged() {
+	if err == nil && !repository.IsDamaged() {
 		others, err = backupsIn(ctx, store, o.Project, b.Target, b.Project)
 	}
-	b.TracksChanges = true
 	for i, disk := range b.Disks {
 		b.Disks[i].Parent = latestOf(others, *b, disk)
 	}
+	b.TracksChanges, b.Compares = true, o.Spec.Verify || isComparisonDue(b.Disks, o.Job.Now)
 	return err
+}
+
+func isComparisonDue(disks []hcp.BackupDisk, now time.Time) bool {
+	return slices.ContainsFunc(disks, func(d hcp.BackupDisk) bool { return d.Parent.Point != "" && now.Sub(d.Parent.WholeAt) >= compareEvery })
+}
+
+// noteDifferences has the operator told about the parents that did not add up to their disks.
+func noteDifferences(ctx context.Context, store persistence.Store, b hcp.Backup) error {
+	return catalog.UpdateRepository(ctx, store, b.Target, b.Project, func(r *catalog.Repository) {
+		for _, disk := range b.Disks {
+			if disk.Comparison == hcp.BackupDiffered {
+				r.Differing = catalog.WithSnapshot(r.Differing, disk.Parent.Snapshot)
+			}
+		}
+	})
 }
 
 // latestOf returns the disk in the latest usable backup that has it.
@@ -39,7 +60,7 @@ func latestOf(others []Backup, b catalog.StoredBackup, disk hcp.BackupDisk) (par
 		for _, d := range other.Disks {
 			isSame := d.Volume == disk.Volume && (d.Volume != "" || other.VM != nil && b.VM != nil && other.VM.ID == b.VM.ID)
 			if isSame && d.Point != "" && d.SizeGiB == disk.SizeGiB {
-				latest, parent = other, hcp.BackupParent{Snapshot: d.Snapshot, Point: d.Point}
+				latest, parent = other, hcp.BackupParent{Snapshot: d.Snapshot, Point: d.Point, WholeAt: cmp.Or(d.WholeAt, other.TakenAt)}
 			}
 		}
 	}

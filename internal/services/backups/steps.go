@@ -167,9 +167,13 @@ func stopCopy(ctx context.Context, o *Backup) error {
 // summarizeCopy derives what users see of the copied disks.
 func summarizeCopy(s *Status) {
 	s.TakenAt, s.Consistency, s.AddedBytes, s.ReadBytes = timestamp(s.Private.TakenAt), string(s.Private.Consistency), 0, 0
+	s.Comparison = ""
 	for _, disk := range s.Private.Disks {
 		s.AddedBytes += disk.AddedBytes
 		s.ReadBytes += disk.ReadBytes
+		if s.Comparison == "" || disk.Comparison == hcp.BackupDiffered {
+			s.Comparison = string(disk.Comparison)
+		}
 	}
 }
 
@@ -178,6 +182,9 @@ func complete(ctx context.Context, o *Backup) error {
 	summarizeCopy(s)
 	if s.Private.IsImported {
 		return declareWhole(ctx, o)
+	}
+	if err := noteDifferences(ctx, o.Job.Store, s.Private.Backup); err != nil {
+		return err
 	}
 	repository, _, err := catalog.ReadRepository(ctx, o.Job.Store, s.Private.Target, s.Private.Project)
 	if err != nil {
@@ -272,7 +279,7 @@ func forget(ctx context.Context, o *Backup) error {
 		s.Usable, s.Private.WasUsable = false, true
 	}
 	if !s.Private.MayHaveData || s.ReadOnly {
-		return forgetDamage(ctx, o.Job.Store, s.Private.Backup)
+		return forgetFindings(ctx, o.Job.Store, s.Private.Backup)
 	}
 	b, wasUsable, now := *o, s.Private.WasUsable, o.Job.Now
 	err := await(ctx, o, vaultOf(o.Job).Upkeep, func(ctx context.Context, r backuptarget.Repository, _ func(int)) error {
@@ -288,7 +295,7 @@ func forget(ctx context.Context, o *Backup) error {
 		return r.Forget(ctx, b.ID)
 	})
 	if err == nil || backuptarget.HasReason(err, backuptarget.ReasonTargetGone) {
-		return forgetDamage(ctx, o.Job.Store, s.Private.Backup)
+		return forgetFindings(ctx, o.Job.Store, s.Private.Backup)
 	}
 	s.Usable = wasUsable && isProtected(err) // The keeper then makes it active again.
 	return err

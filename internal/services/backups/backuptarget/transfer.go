@@ -25,7 +25,7 @@ func SaveRequest(r Repository, b hcp.Backup, disk hcp.BackupDisk, from diskcopy.
 
 // RawRead returns what a backup asks of the driver.
 func RawRead(b hcp.Backup) drivers.RawRead {
-	ask := drivers.RawRead{TracksChanges: b.TracksChanges, Since: map[string]string{}}
+	ask := drivers.RawRead{TracksChanges: b.TracksChanges, NeedsWhole: b.Compares, Since: map[string]string{}}
 	for _, disk := range b.Disks {
 		ask.Since[string(disk.Volume)] = disk.Parent.Point
 	}
@@ -37,8 +37,16 @@ func saveDisk(ctx context.Context, r Repository, b hcp.Backup, disk hcp.BackupDi
 	if content.Changes == nil {
 		return r.Save(ctx, b, disk, content)
 	}
+	if b.Compares && content.Send != nil {
+		if content.Since != disk.Parent.Point || lacksSnapshot(ctx, r, disk.Parent.Snapshot) {
+			content.Changes = nil
+			return r.Save(ctx, b, disk, content)
+		}
+		return saveCompared(ctx, r, b, disk, content)
+	}
 	saved, err := r.Save(ctx, b, disk, content)
 	if !HasReason(err, ReasonNoParent) && !HasReason(err, ReasonDamaged) {
+		saved.WholeAt = disk.Parent.WholeAt
 		return saved, err
 	}
 	if content.Send == nil {

@@ -1,0 +1,34 @@
+package e2e
+
+import (
+	"testing"
+
+	"github.com/lotuscloud/hcp/domain/hcp"
+	"github.com/lotuscloud/hcp/tests/harness"
+)
+
+func TestAVerifiedBackupFindsAWriteThatBypassedTheBitmap(t *testing.T) {
+	g := startWritingGuest(t)
+	w := g.backupUser.w
+	compares := func(name, want string) {
+		t.Helper()
+		g.Succeeds(t, harness.Accepted(t, g.request(name, fields{"vm": "writer", "verify": true})).JobID, migrationWithin)
+		if b := g.backup(name); !b.Usable || b.Comparison != want || b.ReadBytes != 2<<30 {
+			t.Fatalf("the backup is %+v, and its comparison should be %q", b, want)
+		}
+	}
+	g.take("first", func() {})
+	compares("running", string(hcp.BackupMatched))
+	g.power("stop", fields{"mode": "force"})
+	g.take("parent", func() {})
+
+	t.Log("The storage changes a sector behind QEMU's back.")
+	onHost(t, g.host(), `set -e; disk=$(virsh domblklist `+g.vm.UUID()+` | awk '$1 == "vdb" {print $2}')
+		at=$(qemu-img map --output=json $disk | grep '"data": true' | grep -o '"offset": [0-9]*' | head -1 | cut -c11-)
+		dd if=/dev/urandom of=$disk bs=512 count=1 seek=$((at / 512)) conv=notrunc`)
+	compares("stopped", string(hcp.BackupDiffered))
+	awaitAttention(t, w.Ops, "backup_changes_missed", true)
+	g.does(g.Delete("/backups/parent"))
+	awaitAttention(t, w.Ops, "backup_changes_missed", false)
+	g.does(g.Delete("/vms/writer?volumes=delete"))
+}
