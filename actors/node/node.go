@@ -115,6 +115,8 @@ type Node struct {
 	freezes     atomic.Pointer[hcp.Freezes] // nil: not read yet
 	stopFreezes func()
 
+	observedInUse chan struct{} // See lifecycle.Deps.InUse.
+
 	incarnation int64       // under which what runs was started; of the scan alone
 	ownerChecks ownerChecks // used only by the scan
 	service     *cluster.Service
@@ -132,7 +134,8 @@ func Start(deps Deps) (*Node, error) {
 		deps.Kinds = services.All()
 	}
 	n := &Node{deps: deps, system: actors.NewSystem(deps.Log), settle: map[hcp.ClusterID]time.Duration{}, figures: map[hcp.ClusterID]provider.Figures{},
-		rescan: make(chan struct{}, 1), stopScan: make(chan struct{}), scanDone: make(chan struct{})}
+		rescan: make(chan struct{}, 1), stopScan: make(chan struct{}), scanDone: make(chan struct{}),
+		observedInUse: make(chan struct{}, 1)}
 	n.publisher = newPublisher(deps.Store, deps.Wakes, deps.Clock, deps.Log)
 	limits := actors.Limits{Idle: deps.Idle, MaxIdle: deps.MaxIdle, MaxBackoff: time.Minute, Quarantine: 5}
 

@@ -18,7 +18,7 @@ func (n *Node) lifecycleDeps() lifecycle.Deps {
 			Committed: n.committed, Activated: d.Observer.Activated, Stepped: &sync.Map{}},
 		Config: engine.Config{Policy: engine.Policy(d.Jobs), NewID: d.IDs.New, Jitter: d.Jitter},
 		Kinds:  d.Kinds, Children: d.Children, Syncer: d.Syncer, Services: d.Services, Freezes: n.Freezes, CallTimeout: d.Cluster.CallTimeout,
-		Sealer: d.Sealer, Overdue: &sync.Map{},
+		Sealer: d.Sealer, Overdue: &sync.Map{}, InUse: n.observedInUse,
 	}
 }
 

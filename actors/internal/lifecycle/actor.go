@@ -29,6 +29,8 @@ type Deps struct {
 	Freezes     func() hcp.Freezes
 	CallTimeout time.Duration // of one call of a step's Do or Undo
 	Overdue     *sync.Map     // the IDs of the resources whose observers have stalled
+	// InUse gets a hint when an actor of a kind with an observer is activated. It must have room for one.
+	InUse chan struct{}
 }
 
 // maxCalls bounds the step calls of one kind on one node, so that a back end is not flooded and a slow one delays no other.
@@ -39,10 +41,20 @@ func Activator(deps Deps, k kind.Kind) func(*actors.Self) actors.Behaviour {
 	deps.Engine.Kind, deps.Engine.Noun = persistence.ActorResource, k.Noun
 	calls := semaphore.NewWeighted(maxCalls)
 	return func(self *actors.Self) actors.Behaviour {
+		if k.IsObserved() {
+			deps.hintInUse()
+		}
 		a := &adapter{deps: &deps, kind: &k, calls: calls, self: self}
 		a.alive, a.stop = context.WithCancel(context.Background())
 		a.Actor = engine.NewActor(deps.Engine, self, engine.Adapter[state, result](a))
 		return a
+	}
+}
+
+func (d *Deps) hintInUse() {
+	select {
+	case d.InUse <- struct{}{}:
+	default:
 	}
 }
 

@@ -44,24 +44,53 @@ type watched struct {
 // maxObservations bounds the observers of one kind that run at once. A stalled one takes a slot for one call timeout.
 const maxObservations = 256
 
-// Run observes until ctx ends. It does nothing if no kind has an observer.
+// Run observes until ctx ends. It reads no events until a resource with an observer exists.
 func (w *Watcher) Run(ctx context.Context) {
 	defer w.running.Wait()
 	observed := slices.DeleteFunc(slices.Clone(w.Kinds), func(k kind.Kind) bool { return !k.IsObserved() })
-	if len(observed) == 0 {
+	if !w.awaitUse(ctx, observed) {
 		return
 	}
 	w.watched, w.owners, w.slots = map[string]*watched{}, map[string]*watched{}, map[string]*semaphore.Weighted{}
 	for _, k := range observed {
 		w.slots[k.Name] = semaphore.NewWeighted(maxObservations)
 	}
+	hints, release := w.WaitEvents()
+	defer release()
+	pos, err := w.Engine.Store.LastPosition(ctx) // The first sweeps see what was committed before it.
 	for _, k := range observed {
 		// Its observations outlast a round, so they run until ctx ends.
 		sweep := func(context.Context) (bool, error) { return false, w.sweep(ctx, &k) }
-		sweeps := periodic.Worker{Step: sweep, Every: k.ObserveEvery, Failure: "failed to read the " + k.Plural + " to observe"}
-		defer sweeps.Start(w.Engine.Clock, w.Engine.Log)()
+		defer w.every(&k, sweep)()
 	}
-	w.followEvents(ctx, observed)
+	w.followEvents(ctx, observed, hints, pos, err)
+}
+
+// awaitUse waits until one of the kinds has a resource. It returns false if ctx ends first.
+func (w *Watcher) awaitUse(ctx context.Context, observed kind.Registry) bool {
+	for _, k := range observed {
+		filter := persistence.ResourceFilter{AllProjects: true, Kind: k.Name, Page: persistence.Page{Limit: 1}}
+		look := func(ctx context.Context) (bool, error) {
+			rows, err := persistence.ResourcesOf(w.Engine.Store).ListResources(ctx, filter)
+			if len(rows) > 0 {
+				w.hintInUse()
+			}
+			return false, err
+		}
+		defer w.every(&k, look)()
+	}
+	select {
+	case <-w.InUse:
+		return true
+	case <-ctx.Done():
+		return false
+	}
+}
+
+// every runs a step at once, and then at the kind's interval.
+func (w *Watcher) every(k *kind.Kind, step periodic.Step) (stop func()) {
+	worker := periodic.Worker{Step: step, Every: k.ObserveEvery, Failure: "failed to read the " + k.Plural + " to observe"}
+	return worker.Start(w.Engine.Clock, w.Engine.Log)
 }
 
 // sweep observes all resources of a kind.
@@ -84,10 +113,8 @@ func (w *Watcher) sweep(ctx context.Context, k *kind.Kind) error {
 }
 
 // followEvents observes each resource that an event is about, or whose part that is. The sweeps make up for missed events.
-func (w *Watcher) followEvents(ctx context.Context, observed kind.Registry) {
-	hints, release := w.WaitEvents()
-	defer release()
-	pos, err := w.Engine.Store.LastPosition(ctx)
+// err is the error of reading pos.
+func (w *Watcher) followEvents(ctx context.Context, observed kind.Registry, hints <-chan struct{}, pos int64, err error) {
 	for {
 		select {
 		case <-hints:
