@@ -89,6 +89,11 @@ const searchWindow = 4096
 
 // EventsAfter searches at most one window beyond pos.
 func (r Reads) EventsAfter(ctx context.Context, f persistence.EventFilter, pos int64, limit int) ([]hcp.Event, int64, error) {
+	if f.Project == "" && f.VM == "" && len(f.Types) == 0 {
+		if events, ok, err := r.nextEvents(ctx, pos, limit); ok || err != nil {
+			return events, pos + int64(len(events)), err
+		}
+	}
 	var events []hcp.Event
 	searched := pos
 	err := r.DB.Snapshot(ctx, func(q Querier) error {
