@@ -73,6 +73,10 @@ func (p *publisher) run() {
 			p.publish()
 			return
 		}
+		select {
+		case <-p.dirty: // The next round covers the commits that came meanwhile.
+		default:
+		}
 	}
 }
 
