@@ -3,7 +3,7 @@ package actors
 import "sync"
 
 const (
-	maxIdleWorkers = 32
+	maxIdleWorkers = 64
 	// messagesPerYield is the default of protoactor-go.
 	messagesPerYield = 300
 )

@@ -60,6 +60,9 @@ type Self struct {
 	entry    *entry
 }
 
+// Go runs work in the background, on a goroutine whose stack has already grown if there is one.
+func (s *Self) Go(work func()) { s.registry.system.workers.Schedule(work) }
+
 // Errors of Tell.
 var (
 	ErrClosed      = errors.New("this node is shutting down")

@@ -86,7 +86,7 @@ func (a *Actor) run(w queued, settle func(error)) {
 	stays := false // of the worker's goroutine until it tells
 	s.Stay = func() { stays = true }
 	delete(a.seats, w.VM)
-	go func() {
+	a.self.Go(func() {
 		var err error
 		done := false
 		defer func() {
@@ -98,7 +98,7 @@ func (a *Actor) run(w queued, settle func(error)) {
 		err = w.Do(context.Background(), s)
 		done = true
 		a.self.Tell(worked{w.VM, w.Kind, w.Mutates, stays, err, settle, t})
-	}()
+	})
 }
 
 func (a *Actor) session() Session {
