@@ -79,6 +79,6 @@ func (t *Tail) remember(events []hcp.Event) {
 		t.recent = append(t.recent, events[known:]...)
 	}
 	if len(t.recent) > 2*cached {
-		t.recent = slices.Clone(t.recent[len(t.recent)-cached:])
+		t.recent = append(make([]hcp.Event, 0, 2*cached+Batch), t.recent[len(t.recent)-cached:]...)
 	}
 }
