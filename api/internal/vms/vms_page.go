@@ -3,6 +3,7 @@ package vms
 import (
 	"bytes"
 	"crypto/sha256"
+	"encoding/binary"
 	"encoding/json"
 	"errors"
 
@@ -36,8 +37,7 @@ func (s *handlers) cachedVMPage(c *rest.Call, f persistence.VMFilter, filter str
 		return rest.Answer{}, err
 	}
 	// The ETag is computed from the digests, because hashing the body would cost as much as reading the rows.
-	digest := sha256.New()
-	digest.Write(envelope)
+	digests := append(make([]byte, 0, len(envelope)+8*len(rows)), envelope...)
 	items, comma := bytes.IndexByte(envelope, ']'), []byte(",")
 	parts := append(make([][]byte, 0, 2*len(rows)+2), envelope[:items])
 	public := floatingIPs{}
@@ -54,8 +54,9 @@ func (s *handlers) cachedVMPage(c *rest.Call, f persistence.VMFilter, filter str
 			parts = append(parts, comma)
 		}
 		parts = append(parts, view.JSON)
-		digest.Write(view.Digest[:])
+		digests = binary.BigEndian.AppendUint64(digests, view.Digest)
 	}
 	parts = append(parts, envelope[items:])
-	return c.Conditional(rest.Answer{Stream: func() error { return c.SendJoined(parts) }}, digest.Sum(nil)), nil
+	sum := sha256.Sum256(digests)
+	return c.Conditional(rest.Answer{Stream: func() error { return c.SendJoined(parts) }}, sum[:]), nil
 }

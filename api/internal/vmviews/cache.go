@@ -4,10 +4,11 @@
 package vmviews
 
 import (
-	"crypto/sha256"
 	"encoding/json"
 	"slices"
 	"sync"
+
+	"github.com/cespare/xxhash/v2"
 
 	"github.com/lotuscloud/hcp/domain/hcp"
 	"github.com/lotuscloud/hcp/internal/text/fastjson"
@@ -24,8 +25,8 @@ const (
 // View is an encoded hcp.VMView. It is shared and must not be modified.
 type View struct {
 	JSON []byte
-	// Digest is the SHA-256 of JSON.
-	Digest [sha256.Size]byte
+	// Digest is a checksum of JSON. It only has to reveal that a list has changed.
+	Digest uint64
 	// IsOnSubnet is set if the VM can have floating IPs, which are not in its row.
 	IsOnSubnet bool
 
@@ -39,7 +40,7 @@ func (v *View) WithFloatingIPs(addresses []string) *View {
 	}
 	list, _ := json.Marshal(addresses) // Strings always encode.
 	encoded := slices.Concat(v.JSON[:len(v.JSON)-1], []byte(`,"floating_ips":`), list, []byte("}"))
-	return &View{JSON: encoded, Digest: sha256.Sum256(encoded), IsOnSubnet: true}
+	return &View{JSON: encoded, Digest: xxhash.Sum64(encoded), IsOnSubnet: true}
 }
 
 // IsOnSubnet reports whether a VM has an address on a subnet.
@@ -74,7 +75,7 @@ func (c *Cache) View(row persistence.StoredVM, decode func(persistence.StoredVM)
 	if err != nil {
 		return nil, err
 	}
-	view = &View{JSON: encoded, Digest: sha256.Sum256(encoded), IsOnSubnet: IsOnSubnet(&known.VM), source: row}
+	view = &View{JSON: encoded, Digest: xxhash.Sum64(encoded), IsOnSubnet: IsOnSubnet(&known.VM), source: row}
 	c.add(view)
 	return view, nil
 }
