@@ -1,6 +1,13 @@
 package main
 
-import "testing"
+import (
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/lotuscloud/hcp/internal/clock"
+)
 
 func TestOnlySmallHeapsGetMoreHeadroom(t *testing.T) {
 	for liveMiB, want := range map[uint64]int{0: 400, 8: 400, 32: 200, 64: 100, 4096: 100} {
@@ -16,4 +23,25 @@ func TestMemoryWithoutPointersGetsLessHeadroom(t *testing.T) {
 			t.Errorf("GOGC with %d of 1,024 MiB to scan is %d, want %d", scannableMiB, got, want)
 		}
 	}
+}
+
+func TestAnIdleNodeGivesItsHeadroomBackOnce(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var releases atomic.Int64
+		pace := gcPace{clock: clock.Real(), release: func() { releases.Add(1) }}
+		pace.collectedAt = pace.clock.Mono()
+		for i, step := range []struct {
+			after             time.Duration
+			percent, releases int
+		}{
+			{0, 400, 0}, {quietPeriod / 2, 400, 0}, {quietPeriod / 2, 400, 0},
+			{quietPeriod, 100, 1}, {2 * quietPeriod, 100, 1}, {time.Second, 400, 1}, {quietPeriod, 100, 2},
+		} {
+			time.Sleep(step.after)
+			synctest.Wait()
+			if percent := pace.collected(8<<20, 4<<20); percent != step.percent || int(releases.Load()) != step.releases {
+				t.Errorf("collection %d: GOGC is %d after %d releases, want %+v", i, percent, releases.Load(), step)
+			}
+		}
+	})
 }
