@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"time"
 
 	"golang.org/x/sync/semaphore"
 
@@ -44,6 +45,9 @@ type watched struct {
 // maxObservations bounds the observers of one kind that run at once. A stalled one takes a slot for one call timeout.
 const maxObservations = 256
 
+// unusedEvery is how often a node looks for the first resource. The node that owns that resource is told at once.
+const unusedEvery = time.Minute
+
 // Run observes until ctx ends. It reads no events until a resource with an observer exists.
 func (w *Watcher) Run(ctx context.Context) {
 	defer w.running.Wait()
@@ -61,7 +65,7 @@ func (w *Watcher) Run(ctx context.Context) {
 	for _, k := range observed {
 		// Its observations outlast a round, so they run until ctx ends.
 		sweep := func(context.Context) (bool, error) { return false, w.sweep(ctx, &k) }
-		defer w.every(&k, sweep)()
+		defer w.every(k.ObserveEvery, &k, sweep)()
 	}
 	w.followEvents(ctx, observed, hints, pos, err)
 }
@@ -77,7 +81,7 @@ func (w *Watcher) awaitUse(ctx context.Context, observed kind.Registry) bool {
 			}
 			return false, err
 		}
-		defer w.every(&k, look)()
+		defer w.every(unusedEvery, &k, look)()
 	}
 	select {
 	case <-w.InUse:
@@ -87,9 +91,9 @@ func (w *Watcher) awaitUse(ctx context.Context, observed kind.Registry) bool {
 	}
 }
 
-// every runs a step at once, and then at the kind's interval.
-func (w *Watcher) every(k *kind.Kind, step periodic.Step) (stop func()) {
-	worker := periodic.Worker{Step: step, Every: k.ObserveEvery, Failure: "failed to read the " + k.Plural + " to observe"}
+// every runs a step for a kind at once, and then at an interval.
+func (w *Watcher) every(interval time.Duration, k *kind.Kind, step periodic.Step) (stop func()) {
+	worker := periodic.Worker{Step: step, Every: interval, Failure: "failed to read the " + k.Plural + " to observe"}
 	return worker.Start(w.Engine.Clock, w.Engine.Log)
 }
 
