@@ -14,10 +14,14 @@ say "building"
 build_bin
 export HCPTEST_BIN="$PWD/bin" HCP_BENCH="${SECTION:-all}" HCP_BENCH_DOCS="$PWD/docs" HCP_BENCH_SAVE="${SAVE:-}"
 export HCP_BENCH_BASE="" HCP_BENCH_BASE_NAME=""
-if [[ " $HCP_BENCH " =~ \ (all|release|fleet|million)\  ]]; then
-  # The targets are ratios to this commit. Its sections are skipped if the history lacks it (status 3).
+# A section that compares with a commit is skipped if the history lacks it (status 3).
+if [[ " $HCP_BENCH " =~ \ (all|release)\  ]]; then
   export HCP_BENCH_RELEASE=$scratch/hcpd-release
-  deploy/ci/previous.sh "$HCP_BENCH_RELEASE" 99396fb45746d63f9bc536cf278ce817f7c5b75e || [ $? = 3 ]
+  deploy/ci/previous.sh "$HCP_BENCH_RELEASE" 48b4a5add9fc8f3e2c58f8f7bea6e61027fb6ad6 || [ $? = 3 ]
+fi
+if [[ " $HCP_BENCH " =~ \ (all|fleet|million)\  ]]; then
+  export HCP_BENCH_FIRST_RELEASE=$scratch/hcpd-first-release
+  deploy/ci/previous.sh "$HCP_BENCH_FIRST_RELEASE" 99396fb45746d63f9bc536cf278ce817f7c5b75e || [ $? = 3 ]
 fi
 if [[ " $HCP_BENCH " =~ \ compare\  ]]; then
   HCP_BENCH_BASE=$scratch/hcpd HCP_BENCH_BASE_NAME=${BASE:-the release before}

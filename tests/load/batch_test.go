@@ -28,6 +28,8 @@ const (
 	flushes     metric = "flushes"
 	objects     metric = "objects"
 	stored      metric = "stored, KiB"
+	memory      metric = "memory, MiB"
+	private     metric = "private, MiB"
 )
 
 // sample holds the costs per operation of one batch.

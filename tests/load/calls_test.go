@@ -26,19 +26,6 @@ func calls(b *bench) {
 		}, func(verb string, f figures) {
 			b.say("%-7s %7d %6d %7.0f/s %8s %8s %8s %8s %s", verb, load.clients, load.n, f.rate, ms(f.accept, .5), ms(f.accept, .99), ms(f.done, .5), ms(f.done, .99), f.cost)
 			rates[verb] = f.rate
-			switch {
-			case load.clients == 1:
-				if verb == "create" {
-					b.aim(aimAccept, milliseconds(quantile(f.accept, .5)))
-					b.aim(aimDone, milliseconds(quantile(f.done, .5)))
-				}
-			case load.clients == 64 && verb == "create":
-				b.aim(aimCreates, f.rate)
-				b.aim(aimCreateCPU, f.CPU)
-			case load.clients == 64 && verb == "stop":
-				b.aim(aimStops, f.rate)
-				b.aim(aimStopCPU, f.CPU)
-			}
 		})
 		if load.clients == 64 {
 			b.say("completed creates: %.0f%% of the store alone, %.0f%% of single flushes; stops: %.0f%% of loopback requests",
@@ -48,7 +35,6 @@ func calls(b *bench) {
 	accepts := b.accepts(w, 64, 3000)
 	share := 100 * accepts / b.machine.creates[64]
 	b.say("creates accepted without waiting, 64 clients: %.0f/s, %.0f%% of the store alone", accepts, share)
-	b.aim(aimAcceptRate, share)
 	saved.now = leastCosts(b.T)
 	saved.report(b)
 }
@@ -91,13 +77,9 @@ func (b *bench) reads(w *world, ids []string) {
 			return 0, now().Sub(began), err
 		})
 		b.say("%-13s at %d VMs: p50 %s, p95 %s, CPU %.2f ms, %.0f objects", r.name, len(ids), ms(f.done, .5), ms(f.done, .95), f.CPU, f.Objects)
-		if r.name == "list of 1,000" {
-			b.aim(aimFullList, milliseconds(quantile(f.done, .5)))
-		}
 	}
 	present, most := w.resident(b)
 	b.say("resident memory at %d VMs: %.0f MiB, %.0f MiB at peak", len(ids), present, most)
-	b.aim(aimResident, present)
 }
 
 // costs are what calls of one client take that does not depend on the machine.

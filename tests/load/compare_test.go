@@ -2,26 +2,24 @@ package load
 
 import (
 	"os"
+	"os/exec"
+	"path/filepath"
 	"slices"
+	"testing"
 	"time"
+
+	"github.com/lotuscloud/hcp/tests/harness"
 )
 
-// compareWithRelease measures the targets that are ratios to commit 99396fb.
+// compareWithRelease compares this version with commit 48b4a5ad.
 func compareWithRelease(b *bench) {
-	for _, e := range []struct{ engine, create, stop, list, stored string }{
-		{onSQLite, aimCreateSQLite, aimStopSQLite, aimListSQLite, aimBytesSQLite},
-		{onPostgres, aimCreatePostgres, aimStopPostgres, aimListPostgres, aimBytesPostgres},
-	} {
-		b.sayHeading(e.engine, versionName(0), versionName(1))
-		ratios := b.compareOn(e.engine, releaseBin(b), "stop")
-		b.aim(e.create, ratios["create"])
-		b.aim(e.stop, ratios["stop"])
-		b.aim(e.list, ratios["list"])
-		b.aim(e.stored, ratios["stored"])
+	for _, engine := range []string{onSQLite, onPostgres} {
+		b.sayHeading(engine, "48b4a5ad", "current")
+		b.compareOn(engine, otherBin(b, "HCP_BENCH_RELEASE"), "stop")
 	}
 }
 
-// compareWithBase does the same for any other hcpd, with more operations and without targets.
+// compareWithBase does the same for any other hcpd, with more operations.
 func compareWithBase(b *bench) {
 	b.say("the base is %s", os.Getenv("HCP_BENCH_BASE_NAME"))
 	for _, engine := range []string{onSQLite, onPostgres} {
@@ -32,9 +30,8 @@ func compareWithBase(b *bench) {
 
 const onSQLite, onPostgres = "SQLite", "PostgreSQL"
 
-// compareOn lets base and this version take turns at creates, lists and the changes. It returns the ratios of CPU time
-// by operation, and that of the database's growth as "stored".
-func (b *bench) compareOn(engine, base string, changes ...string) map[string]float64 {
+// compareOn lets base and this version take turns at creates, lists and the changes.
+func (b *bench) compareOn(engine, base string, changes ...string) {
 	const warmUp, rounds, n = 200, 7, 400
 	var planes [2]*plane
 	var before [2]float64
@@ -44,34 +41,30 @@ func (b *bench) compareOn(engine, base string, changes ...string) map[string]flo
 		if engine == onPostgres {
 			db, cpu = startDatabase(b, "on"), []metric{totalCPU, databaseCPU}
 		}
-		planes[i] = startPlane(b, bin, db, 1)
+		planes[i] = startPlane(b, copyOf(b, bin), db, 1)
 		planes[i].create(b, warmUp)
 		before[i] = planes[i].storedKiB(b)
 	}
 	all := slices.Concat(cpu, []metric{elapsed, flushes, objects})
 	creates := inTurns(planes, rounds, func(p *plane, _ int) sample { return p.create(b, n) })
-	ratios := map[string]float64{"create": b.sayRatios("create", creates, all...)}
+	b.sayRatios("create", creates, all...)
 
 	var growth paired
 	for i, p := range planes {
 		newCaller(p.nodes[0]).awaitAddress(b, p.vms[len(p.vms)-1])
 		growth[i] = []sample{{stored: (p.storedKiB(b) - before[i]) / (rounds * n)}}
 	}
-	ratios["stored"] = b.sayRatios("", growth, stored)
+	b.sayRatios("", growth, stored)
 
-	tokens := map[*plane]string{}
-	b.sayRatios("first list", inTurns(planes, (warmUp+rounds*n)/1000, func(p *plane, _ int) (s sample) {
-		s, tokens[p] = b.listPage(p, tokens[p], 1)
-		return s
+	b.sayRatios("first list", inTurns(planes, rounds, func(p *plane, _ int) sample { return b.firstLists(p) }), cpu...)
+	b.sayRatios("repeated list", inTurns(planes, rounds, func(p *plane, _ int) sample {
+		return b.listPages(p, "", 25, 1)
 	}), cpu...)
-	ratios["list"] = b.sayRatios("repeated list", inTurns(planes, rounds, func(p *plane, _ int) sample {
-		s, _ := b.listPage(p, "", 25)
-		return s
-	}), cpu...)
+	b.sayRatios("at rest", b.atRest(planes), append(cpu, memory, private)...)
 
 	for _, v := range verbs() {
 		if slices.Contains(changes, v.name) {
-			ratios[v.name] = b.sayRatios(v.name, inTurns(planes, rounds, func(p *plane, round int) sample {
+			b.sayRatios(v.name, inTurns(planes, rounds, func(p *plane, round int) sample {
 				return p.change(b, v.method, v.suffix, p.vms[round*n:][:n])
 			}), all...)
 		}
@@ -79,19 +72,66 @@ func (b *bench) compareOn(engine, base string, changes ...string) map[string]flo
 	for _, p := range planes {
 		stop(b, p.nodes[0].hcpd)
 	}
-	return ratios
 }
 
-// listPage reads the same page of 1,000 VMs n times. next is the token of the page after it.
-func (b *bench) listPage(p *plane, token string, n int) (s sample, next string) {
-	path := "/vms?page_size=1000"
-	if token != "" {
-		path += "&page_token=" + token
-	}
-	var body []byte
-	s = p.batch(b, 1, n, 0, func(c *caller, _ int) (_, _ time.Duration, err error) {
-		body, err = c.read(path)
+// copyOf copies a program. How its file was written affects how many of its pages the kernel maps at a time.
+func copyOf(t testing.TB, bin string) string {
+	path := filepath.Join(t.TempDir(), "hcpd")
+	check(t, exec.Command("install", bin, path).Run())
+	return path
+}
+
+// firstLists restarts hcpd to empty its cache, and reads every VM once.
+func (b *bench) firstLists(p *plane) sample {
+	p.restart(b)
+	pages := len(p.vms) / 1000
+	b.listPages(p, "&deleted=true", pages, pages) // This warms up the process, and bypasses the cache.
+	return b.listPages(p, "", pages, pages)
+}
+
+// listPages reads n pages of 1,000 VMs, and begins again at the first one after that many pages.
+func (b *bench) listPages(p *plane, query string, n, pages int) sample {
+	var next string
+	return p.batch(b, 1, n, 0, func(c *caller, i int) (_, _ time.Duration, err error) {
+		path := "/vms?page_size=1000" + query
+		if i%pages > 0 {
+			path += "&page_token=" + next
+		}
+		body, err := c.read(path)
+		next = field(body, "next_page_token")
 		return 0, 0, err
 	})
-	return s, field(body, "next_page_token")
+}
+
+// atRest restarts both sides and leaves them alone, at the same time. CPU time is per second.
+func (b *bench) atRest(planes [2]*plane) (rest paired) {
+	const rounds, window = 5, 30 * time.Second // Scans and VM metrics both repeat within the window.
+	for _, p := range planes {
+		p.restart(b)
+	}
+	harness.Pause(window) // The work that follows a start is over by then.
+	for range rounds {
+		before := [2]sample{planes[0].totals(b), planes[1].totals(b)}
+		harness.Pause(window)
+		for side, p := range planes {
+			s := p.totals(b)
+			for _, m := range []metric{totalCPU, databaseCPU} {
+				s[m] = (s[m] - before[side][m]) / window.Seconds()
+			}
+			rest[side] = append(rest[side], s)
+		}
+	}
+	return rest
+}
+
+// totals returns the memory of the first node, and the CPU time that it and its database have used. It sends no request.
+func (p *plane) totals(t testing.TB) sample {
+	w := p.nodes[0]
+	s := sample{private: status(t, w.hcpd.Process.Pid, "RssAnon")}
+	s[memory], _ = w.resident(t)
+	if p.db != nil {
+		s[databaseCPU] = milliseconds(familyCPU(t, p.db.pid))
+	}
+	s[totalCPU] = milliseconds(w.cpu(t)) + s[databaseCPU]
+	return s
 }

@@ -3,5 +3,5 @@
 // machine's own limits of the same run. No test asserts a time: what a call costs in
 // flushes, commits and memory is the same on every machine, and that is what tests hold.
 //
-// Start reading at TestBench; the aims stand in aims.go.
+// Start reading at TestBench.
 package load

@@ -39,5 +39,4 @@ func eventCosts(b *bench) {
 	b.say("CPU per create without publishing and metering: %.2f ms", median(cpu[0]))
 	b.say("CPU per create with publishing and metering:    %.2f ms", median(cpu[1]))
 	b.say("ratio: median %.2f, quartiles %.2f to %.2f", ratio.median, ratio.low, ratio.high)
-	b.aim(aimEvents, ratio.median)
 }

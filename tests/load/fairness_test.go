@@ -67,7 +67,6 @@ func heavyLoads() []heavyLoad {
 func fairness(b *bench) {
 	b.say("p95 of one tenant in ms: beside cheap callers / beside the same number of heavy callers")
 	b.say("%-24s %7s  %-21s %-21s %-21s %s", "load of another tenant", "callers", "list", "create accepted", "forced stop done", "heavy: served, 429")
-	worst := 0.0
 	for _, load := range heavyLoads() {
 		b.Run(load.name, func(t *testing.T) {
 			w := start(t)
@@ -88,13 +87,12 @@ func fairness(b *bench) {
 			var cells [3]string
 			for i := range cells {
 				base, loaded := milliseconds(quantile(before[i], .95)), milliseconds(quantile(beside[i], .95))
-				cells[i], worst = fmt.Sprintf("%.1f / %.1f (%.1fx)", base, loaded, loaded/base), max(worst, loaded/base)
+				cells[i] = fmt.Sprintf("%.1f / %.1f (%.1fx)", base, loaded, loaded/base)
 			}
 			b.say("%-24s %7d  %-21s %-21s %-21s %d, %d", load.name, load.callers, cells[0], cells[1], cells[2], heavy.served.Load(), heavy.limited.Load())
 			_ = w.hcpd.Process.Kill() // A graceful stop would wait for the slow provider calls.
 		})
 	}
-	b.aim(aimFairness, worst)
 }
 
 func bulkCreate(count int, labels string) request {

@@ -18,7 +18,7 @@ func copyID(i int) hcp.VMID { return hcp.VMID(fmt.Sprintf("%s%08x", copyPrefix, 
 // touches it, so both versions can open it.
 func fillRelease(t testing.TB, total int) *world {
 	t.Helper()
-	w := startOf(t, releaseBin(t), "--provider.inventory-interval", "1s") // A scan finds the model's address.
+	w := startOf(t, firstReleaseBin(t), "--provider.inventory-interval", "1s") // A scan finds the model's address.
 	m := newModel(t, w)
 	w.stopForFill(t, total)
 	w.sqlite(t, fmt.Sprintf(".param set @total %d\n.param set @per_cluster %d\n.param set @prefix %s\n.read testdata/fill.sql\n",

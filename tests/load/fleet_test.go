@@ -25,11 +25,11 @@ type fleet struct {
 	noticed [10]float64
 }
 
-// fleetCosts compares this version with the release at several fleet sizes. All run at once and share the idle window.
+// fleetCosts compares this version with the first release at several fleet sizes. All run at once and share the idle window.
 func fleetCosts(b *bench) {
 	var fleets []*fleet
 	for _, size := range []int{1000, 20_000, 100_000} {
-		for version, bin := range []string{releaseBin(b), currentBin(b)} {
+		for version, bin := range []string{firstReleaseBin(b), currentBin(b)} {
 			f := &fleet{world: fillRelease(b, size), version: version, size: size}
 			f.resume(b, bin)
 			fleets = append(fleets, f)
@@ -68,9 +68,6 @@ func fleetCosts(b *bench) {
 		b.say("%6d  %s  %6.2f %%  %4.0f MiB  %7.2f ms  %13.1f s  %5.1f s", f.size, versionName(f.version), f.idle, f.memory, f.create,
 			f.meanNoticed(), slices.Max(f.noticed[:]))
 	}
-	release, current := fleets[len(fleets)-2], fleets[len(fleets)-1]
-	b.aim(aimIdleCPU, current.idle/release.idle)
-	b.aim(aimDrift, current.meanNoticed()/release.meanNoticed())
 	b.rewrite(performancePage, "charts", func(string) string {
 		return chart(fleets, "Idle CPU, % of a core", func(f *fleet) float64 { return f.idle }) + "\n" +
 			chart(fleets, "Memory, MiB", func(f *fleet) float64 { return f.memory }) + "\n" +

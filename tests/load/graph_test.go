@@ -25,7 +25,6 @@ func graphQueries(b *bench) {
 	segments := [][]segment{b.fillSegments(worlds[0], 10), b.fillSegments(worlds[1], 1000)}
 	callers := []*caller{newCaller(worlds[0]), newCaller(worlds[1])}
 	b.say("%-36s %5s %13s %15s %6s", "query", "nodes", "p50 at 1,000", "p50 at 100,000", "ratio")
-	worst := 0.0
 	for _, q := range []struct {
 		name  string
 		nodes int
@@ -51,9 +50,7 @@ func graphQueries(b *bench) {
 		}
 		ratio := float64(quantile(took[1], .5)) / float64(quantile(took[0], .5))
 		b.say("%-36s %5d %13s %15s %5.2fx", q.name, len(g.Nodes), ms(took[0], .5), ms(took[1], .5), ratio)
-		worst = max(worst, ratio)
 	}
-	b.aim(aimGraph, worst)
 }
 
 // fillSegments writes to the store of a stopped node. The VMs are on no registered cluster, so nothing else reads them.

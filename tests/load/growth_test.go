@@ -17,5 +17,5 @@ func postgresGrowth(b *bench) {
 		}
 	}
 	b.sayHeading("1,000 of 10,000", "first", "last")
-	b.aim(aimGrowth, b.sayRatios("create", means, totalCPU, nodeCPU, databaseCPU))
+	b.sayRatios("create", means, totalCPU, nodeCPU, databaseCPU)
 }

@@ -35,8 +35,5 @@ func clientStart(t *bench) {
 		}
 		slices.Sort(took)
 		t.say("hcpctl %-17s median %.1f ms, worst %.1f ms of %d starts", line, milliseconds(took[len(took)/2]), milliseconds(took[len(took)-1]), len(took))
-		if line == "--help" {
-			t.aim(aimClientStart, milliseconds(took[len(took)/2]))
-		}
 	}
 }

@@ -72,6 +72,6 @@ func encryptionCosts(b *bench) {
 			}
 		}
 	}
-	b.aimAtRatio(aimEncryptCPU, "Vault's protocol  %.0f µs in HCP, %.0f µs in Vault", translated.micros, vault.micros)
+	b.sayPair("Vault's protocol  %.0f µs in HCP, %.0f µs in Vault", translated.micros, vault.micros)
 	b.say("HCP's own API     %.0f µs", quantile(native.micros, .5))
 }

@@ -67,7 +67,7 @@ func libvirtCreates(b *bench) {
 	}
 	times := inTurns([2]func(int) sample{withVirsh, withHCP}, rounds, func(run func(int) sample, round int) sample { return run(round) })
 	b.sayHeading("", "virsh", "HCP")
-	b.aim(aimLibvirt, b.sayRatios(fmt.Sprint(n, " VMs"), times, elapsed))
+	b.sayRatios(fmt.Sprint(n, " VMs"), times, elapsed)
 }
 
 // emptyImage has no operating system, because booting emulated guests would take most of the measured time.

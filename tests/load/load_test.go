@@ -47,10 +47,9 @@ func sections() []section {
 // bench is one section at work.
 type bench struct {
 	*testing.T
-	machine  machine
-	text     *strings.Builder // what the section says
-	measured map[string]float64
-	reading  []string // what reads cost, said below the table of sizes
+	machine machine
+	text    *strings.Builder // what the section says
+	reading []string         // what reads cost, said below the table of sizes
 }
 
 // say prints a line, and keeps it for the page.
@@ -58,15 +57,6 @@ func (b *bench) say(format string, args ...any) {
 	line := strings.TrimRight(fmt.Sprintf(format, args...), " ") + "\n"
 	fmt.Print(line)
 	b.text.WriteString(line)
-}
-
-// aim tells what was measured of an aim.
-func (b *bench) aim(what string, value float64) {
-	b.Helper()
-	if !slices.ContainsFunc(aims(), func(a aim) bool { return a.what == what }) {
-		b.Fatalf("there is no aim %q", what)
-	}
-	b.measured[what] = value
 }
 
 // TestBench is `make bench`: HCP_BENCH is "all", or the names of sections.
@@ -87,7 +77,7 @@ func TestBench(t *testing.T) {
 			continue
 		}
 		t.Run(s.name, func(t *testing.T) {
-			b := &bench{T: t, machine: limits, text: &strings.Builder{}, measured: map[string]float64{}}
+			b := &bench{T: t, machine: limits, text: &strings.Builder{}}
 			fmt.Printf("\n%s\n", s.name)
 			began := now()
 			defer func() {
@@ -104,18 +94,11 @@ func TestBench(t *testing.T) {
 	}
 }
 
-// publish prints the aims that the section measured, and writes them and what it said to
-// the performance page.
+// publish writes what the section said to the performance page.
 func (b *bench) publish(name string) {
-	for _, a := range aims() {
-		if value, ok := b.measured[a.what]; ok {
-			fmt.Println(a.row(value))
-		}
-	}
 	if name == comparison {
 		return
 	}
-	b.rewrite(performancePage, "aims", func(table string) string { return judge(b.measured, table) })
 	b.rewrite(performancePage, "baseline", func(table string) string { return withBaseline(table, name, b.machine.cells()) })
 	b.rewrite(performancePage, name, func(string) string { return fmt.Sprintf("```text\n%s```\n", b.text) })
 }

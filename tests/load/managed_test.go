@@ -28,27 +28,27 @@ func labSamples(b *bench, dir, test string) map[string][]float64 {
 	return samples
 }
 
-func (b *bench) aimAtRatio(aim, format string, ours, base []float64) {
+func (b *bench) sayPair(format string, ours, base []float64) {
 	ratio, rounds := compare(base, ours)
-	b.say(format+" (quartiles of %d ratios: %.2f and %.2f)", quantile(ours, .5), quantile(base, .5), rounds, ratio.low, ratio.high)
-	b.aim(aim, ratio.median)
+	b.say(format+": %.2fx (quartiles of %d ratios: %.2f and %.2f)", quantile(ours, .5), quantile(base, .5),
+		ratio.median, rounds, ratio.low, ratio.high)
 }
 
 func clusterCosts(b *bench) {
 	samples := labSamples(b, "../services", "TestClusterStartTime")
-	b.aimAtRatio(aimClusterStart, "start  %.1f s managed, %.1f s with kubeadm by hand", samples["managed"], samples["by-hand"])
+	b.sayPair("start  %.1f s managed, %.1f s with kubeadm by hand", samples["managed"], samples["by-hand"])
 }
 
 func databaseCosts(b *bench) {
 	samples := labSamples(b, "../services", "TestDatabaseCosts")
-	b.aimAtRatio(aimDatabaseRate, "pgbench   %.0f tps managed, %.0f tps set up by hand", samples["managed"], samples["by-hand"])
-	b.aimAtRatio(aimDatabaseFailover, "failover  %.1f s at the endpoint, %.1f s for Patroni", samples["endpoint"], samples["patroni"])
-	b.aim(aimAgentMemory, slices.Max(samples["agent"]))
+	b.sayPair("pgbench   %.0f tps managed, %.0f tps set up by hand", samples["managed"], samples["by-hand"])
+	b.sayPair("failover  %.1f s at the endpoint, %.1f s for Patroni", samples["endpoint"], samples["patroni"])
+	b.say("hcp-agent %.1f MiB resident at peak", slices.Max(samples["agent"]))
 }
 
 func edgeCosts(b *bench) {
 	samples := labSamples(b, "../../internal/services/edge/enginetest", "TestRequestCosts")
-	b.aimAtRatio(aimEdgeCPU, "proxy  %.1f µs managed, %.1f µs configured by hand", samples["managed"], samples["by-hand"])
+	b.sayPair("proxy  %.1f µs managed, %.1f µs configured by hand", samples["managed"], samples["by-hand"])
 	b.say("cache  %.0f µs for a hit, in HAProxy and Varnish", quantile(samples["cache"], .5))
 	b.say("WAF    %.0f µs for a GET, in HAProxy and the WAF", quantile(samples["waf"], .5))
 }

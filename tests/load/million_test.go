@@ -5,7 +5,7 @@ import (
 	"time"
 )
 
-// million runs the release and then this version on the same 1,000,000 VMs.
+// million runs the first release and then this version on the same 1,000,000 VMs.
 func million(b *bench) {
 	const n = 1_000_000
 	began := now()
@@ -13,12 +13,12 @@ func million(b *bench) {
 	b.say("%d VMs on %d hypervisors, filled in %.0f s", n, len(w.sims), now().Sub(began).Seconds())
 	w.bin = currentBin(b) // The release's simulator would drop the data from which it derives statistics.
 	w.simulate(b, w.sims...)
-	release := b.peakAtRest(w, versionName(0), releaseBin(b))
+	b.peakAtRest(w, versionName(0), firstReleaseBin(b))
 	w.kill(b)
-	b.aim(aimPeakNoMetrics, b.peakAtRest(w, "current without VM metrics", currentBin(b), "--vm-metrics.disabled")/release)
+	b.peakAtRest(w, "current without VM metrics", currentBin(b), "--vm-metrics.disabled")
 	w.kill(b)
-	b.aim(aimPeakMemory, b.peakAtRest(w, versionName(1), currentBin(b))/release)
-	b.aim(aimMillion, w.metrics(b)["hcp_actors"])
+	b.peakAtRest(w, versionName(1), currentBin(b))
+	b.say("  %.0f actors in memory", w.metrics(b)["hcp_actors"])
 	get, no := paced(b, w, 100, 1000, func(i int) string { return fmt.Sprint("/vms/vm-", i*(n/1000)) })
 	list, none := paced(b, w, 100, 1000, func(int) string { return "/vms?page_size=100" })
 	b.say("at 100 requests/s: get p50 %s, p95 %s, CPU %.2f ms; list of 100 p50 %s, p95 %s, CPU %.2f ms; %d refused",
@@ -29,8 +29,8 @@ func million(b *bench) {
 	b.page(w, "newest first", "", n)
 }
 
-// peakAtRest starts hcpd, and returns its peak memory in MiB a minute after the first scans.
-func (b *bench) peakAtRest(w *world, name, bin string, flags ...string) float64 {
+// peakAtRest starts hcpd, and reports its load and memory a minute after the first scans.
+func (b *bench) peakAtRest(w *world, name, bin string, flags ...string) {
 	w.bin = bin
 	ready, began := w.serve(b, flags...), now()
 	w.awaitFirstLooks(b)
@@ -41,5 +41,4 @@ func (b *bench) peakAtRest(w *world, name, bin string, flags ...string) float64 
 	rest := b.rest(w, time.Minute)
 	present, peak := w.resident(b)
 	b.say("  idle CPU %.0f %% of a core; resident %.0f MiB, %.0f MiB at peak", 100*rest, present, peak)
-	return peak
 }

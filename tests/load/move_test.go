@@ -31,8 +31,6 @@ func moves(b *bench) {
 	}
 
 	b.say("disk    data      move  convert+copy  ratio  convert+cp  ratio  on the target  hcpd's peak")
-	var worst float64
-	var peaks []float64
 	for _, gib := range []int{1, 10} {
 		name := fmt.Sprint("disk-", gib)
 		w.Ops.Post("/v1/ops/flavors", name, v1.CreateFlavor{Name: name, VCPUs: 1, MemoryMiB: 256, DiskGiB: gib})
@@ -67,11 +65,8 @@ func moves(b *bench) {
 		}
 		_, peak := w.Resident()
 		ratio := moving.Seconds() / (converting + copying).Seconds()
-		worst, peaks = max(worst, ratio), append(peaks, float64(peak>>20))
 		b.say("%2d GiB  %4d MiB  %4.1f s  %10.1f s  %4.1fx  %8.1f s  %4.1fx  %9d MiB  %7d MiB", gib, gib*512, moving.Seconds(), (converting + copying).Seconds(), ratio,
 			(converting + copyingLocally).Seconds(), moving.Seconds()/(converting+copyingLocally).Seconds(), usedMiB, peak>>20)
 		w.P.Succeeds(b, harness.Accepted(b, w.P.Delete("/vms/"+string(vm.ID))).JobID, within)
 	}
-	b.aim(aimMoveTime, worst)
-	b.aim(aimMoveMemory, peaks[1]/peaks[0])
 }

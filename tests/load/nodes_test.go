@@ -28,7 +28,8 @@ func nodeCosts(b *bench) {
 	})
 	b.sayHeading("", "1 node", "3 nodes")
 	metrics := []metric{totalCPU, nodeCPU, databaseCPU, statements, roundTrips, flushes}
-	b.aim(aimNodes, max(b.sayRatios("create", creates, metrics...), b.sayRatios("stop", stops, metrics...)))
+	b.sayRatios("create", creates, metrics...)
+	b.sayRatios("stop", stops, metrics...)
 
 	planes[1].clients = batchClients * len(planes[1].nodes)
 	b.sayHeading(fmt.Sprint(batchClients, " clients per node"), "1 node", "3 nodes")

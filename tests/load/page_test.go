@@ -18,37 +18,11 @@ func TestARunOfOneSectionKeepsTheOthers(t *testing.T) {
 	}
 }
 
-func TestAnAimOfAnotherRunStands(t *testing.T) {
-	table := judge(map[string]float64{aimGet: 3.14159, aimCreates: 1200}, "")
-	for _, want := range []string{
-		"| " + aimGet + " | at most 5 ms | 3.14 ms | met |",
-		"| " + aimCreates + " | at least 1000/s | 1200/s | met |",
-		"| " + aimList + " | | not measured | |",
-	} {
-		if !strings.Contains(table, want+"\n") {
-			t.Errorf("the table has no line %q:\n%s", want, table)
-		}
-	}
-	later := judge(map[string]float64{aimCreates: 999}, table)
-	for _, want := range []string{"| 3.14 ms | met |", "| 999/s | **missed** |"} {
-		if !strings.Contains(later, want) {
-			t.Errorf("the later table has no %q:\n%s", want, later)
-		}
-	}
-}
-
-// Whoever renames an aim, a section or a place leaves figures of the old one on the page.
+// Whoever renames a section or a place leaves figures of the old one on the page.
 func TestThePageHasAPlaceForEachSection(t *testing.T) {
 	page, err := os.ReadFile("../../docs/performance.md")
 	if err != nil {
 		t.Fatal(err)
-	}
-	table, err := place(string(page), "aims")
-	if err != nil {
-		t.Fatal(err)
-	}
-	if judge(nil, table) != table {
-		t.Errorf("the table of aims is not that of aims.go:\n%s\nwant\n%s", table, judge(nil, table))
 	}
 	baseline, err := place(string(page), "baseline")
 	if err != nil || !strings.HasPrefix(baseline, baselineHeader) {

@@ -17,6 +17,7 @@ type plane struct {
 	db      *database // It is nil with SQLite.
 	zones   []string
 	clients int
+	flags   []string // The first node was started with these.
 	vms     []string // These are the IDs of the VMs that create has added.
 }
 
@@ -36,9 +37,9 @@ func otherBin(t testing.TB, variable string) string {
 	return os.Getenv(variable)
 }
 
-func releaseBin(t testing.TB) string { return otherBin(t, "HCP_BENCH_RELEASE") }
+func firstReleaseBin(t testing.TB) string { return otherBin(t, "HCP_BENCH_FIRST_RELEASE") }
 
-// versionName names one side of a comparison with the release.
+// versionName names one side of a comparison with the first release.
 func versionName(side int) string { return []string{"99396fb", "current"}[side] }
 
 func planeOf(w *world) *plane {
@@ -65,9 +66,9 @@ func startPlane(t testing.TB, bin string, db *database, nodes int) *plane {
 	}
 	first := startOf(t, bin, flags(0)...)
 	stop(t, first.hcpd)
-	first.serve(t, flags(0)...)
 	p := planeOf(first)
-	p.db = db
+	p.db, p.flags = db, flags(0)
+	first.serve(t, p.flags...)
 	for i := 1; i < nodes; i++ {
 		node := *first
 		node.dir = t.TempDir()
@@ -75,6 +76,16 @@ func startPlane(t testing.TB, bin string, db *database, nodes int) *plane {
 		p.nodes = append(p.nodes, &node)
 	}
 	return p
+}
+
+// restart starts the first node again, and waits for the end of the work that follows a start.
+func (p *plane) restart(t testing.TB) {
+	t.Helper()
+	w := p.nodes[0]
+	stop(t, w.hcpd)
+	w.serve(t, p.flags...)
+	w.awaitFirstLooks(t)
+	harness.Pause(deferredWork)
 }
 
 // storedKiB returns the size of the database after a checkpoint, without the write-ahead log.

@@ -43,7 +43,6 @@ func portCosts(b *bench) {
 	for i, size := range sizes {
 		b.say("%14d %s", size, costs[i])
 	}
-	b.aim(aimPorts, quantile(costs[1].hcpd, .5)/quantile(costs[0].hcpd, .5))
 }
 
 // ovnWorld is a node with default settings and an OVN of its own.

@@ -40,7 +40,6 @@ func ruleCosts(b *bench) {
 	for i, size := range sizes {
 		b.say("%-24s %s", fmt.Sprintf("delete, %d rules", size), deleted[i])
 	}
-	b.aim(aimRules, quantile(added[1].hcpd, .5)/quantile(added[0].hcpd, .5))
 }
 
 func (c *caller) createRule(n int) (id string, accept, done time.Duration, err error) {

@@ -31,7 +31,6 @@ func sizes(b *bench) {
 		b.say("%-7s CPU %.2f ms with 100 VMs, %.2f ms with 100,000: %.2fx; objects %.2fx, flushes %.2fx", verb, few[verb].CPU, many[verb].CPU,
 			many[verb].CPU/few[verb].CPU, many[verb].Objects/few[verb].Objects, many[verb].Flushes/few[verb].Flushes)
 	}
-	b.aim(aimScale, many["create"].CPU/few["create"].CPU)
 	b.activations(w, 100_000)
 }
 
@@ -77,13 +76,6 @@ func (b *bench) standing(w *world, m *model, n int) {
 	if refused := no + none + nor; refused > 0 {
 		b.say("  %d reads were refused: the machine has too much else to do for these figures to mean anything", refused)
 	}
-	switch n {
-	case 20_000:
-		b.aim(aimGet, milliseconds(quantile(get.done, .95)))
-		b.aim(aimList, milliseconds(quantile(list.done, .95)))
-	case 100_000:
-		b.aim(aimRestart, ready.Seconds())
-	}
 	// Lists of 1,000 are left out: at two per second, their cost is lost in the variation of the idle load.
 	own := func(f figures, perSecond float64) float64 { return max(0, f.CPU-1000*rest/perSecond) }
 	b.reading = append(b.reading, fmt.Sprintf("CPU at %d VMs, excluding idle load: get %.2f ms, list of 100 %.2f ms", n, own(get, 100), own(list, 100)))
@@ -124,8 +116,7 @@ func (b *bench) alone(w *world, m *model, n int) map[string]cost {
 
 // pages measures whether it matters where in its list a page is.
 func (b *bench) pages(w *world, rows int) {
-	ratio := b.page(w, "newest first", "", rows)
-	b.aim(aimFarPage, ratio)
+	b.page(w, "newest first", "", rows)
 	b.page(w, "by name", "order_by=name", rows)
 	b.page(w, "with a label", "label=tier%3Dweb", rows/2)
 	b.page(w, "rare label", "label=team%3Dteam-7", rows/100)
@@ -133,7 +124,7 @@ func (b *bench) pages(w *world, rows int) {
 }
 
 // page compares the last page of a list with its first.
-func (b *bench) page(w *world, name, query string, rows int) (ratio float64) {
+func (b *bench) page(w *world, name, query string, rows int) {
 	c := newCaller(w)
 	look := func(path string) time.Duration {
 		began := now()
@@ -148,9 +139,8 @@ func (b *bench) page(w *world, name, query string, rows int) (ratio float64) {
 		first = append(first, look("/vms?page_size=100&"+query))
 		far = append(far, look("/vms?page_size=100&"+query+"&page_token="+last))
 	}
-	ratio = float64(quantile(far, .5)) / float64(quantile(first, .5))
+	ratio := float64(quantile(far, .5)) / float64(quantile(first, .5))
 	b.say("%-15s page 1 p50 %s, p95 %s; page %d p50 %s, p95 %s: %.2fx", name, ms(first, .5), ms(first, .95), rows/100, ms(far, .5), ms(far, .95), ratio)
-	return ratio
 }
 
 // behind is the token of the page behind the first n rows.
@@ -184,5 +174,4 @@ func (b *bench) activations(w *world, n int) {
 	}
 	each := (w.live(b) - live) / came / 1024
 	b.say("cold actors: %.0f activations/s by 16 clients, p50 %s, p95 %s, CPU %.2f ms; each uses %.1f KiB", f.rate, ms(f.done, .5), ms(f.done, .95), f.CPU, each)
-	b.aim(aimIdle, each)
 }

@@ -3,6 +3,8 @@ package load
 import (
 	"fmt"
 	"slices"
+	"strconv"
+	"strings"
 	"time"
 )
 
@@ -13,6 +15,17 @@ func quantile[T int64 | float64 | time.Duration](all []T, part float64) T {
 	}
 	sorted := slices.Sorted(slices.Values(all))
 	return sorted[min(int(part*float64(len(sorted))), len(sorted)-1)]
+}
+
+// figure prints three digits that count, and never an exponent.
+func figure(v float64) string {
+	switch {
+	case v >= 100:
+		return strconv.FormatFloat(v, 'f', 0, 64)
+	case v >= 10:
+		return strings.TrimSuffix(strconv.FormatFloat(v, 'f', 1, 64), ".0")
+	}
+	return strings.TrimSuffix(strings.TrimRight(strconv.FormatFloat(v, 'f', 2, 64), "0"), ".")
 }
 
 // ms prints a quantile of times.

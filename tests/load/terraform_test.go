@@ -91,7 +91,6 @@ func terraformPlans(b *bench) {
 	cpu := (large.clientCPU + large.serverCPU).Seconds() / (small.clientCPU + small.serverCPU).Seconds()
 	requests := large.requests / small.requests
 	b.say("plan of 1,000 relative to 100: time %.1fx, CPU %.1fx, requests %.1fx", took, cpu, requests)
-	b.aim(aimTerraform, max(took, cpu, requests))
 }
 
 func (w *world) measureTofu(b *bench, cmd *exec.Cmd) tofuRun {

@@ -26,7 +26,6 @@ func usageReports(b *bench) {
 	before, _ := worlds[1].resident(b)
 	b.say("%-12s %14s %14s %6s %15s %9s", "group_by", "CPU at 1,000", "CPU at 10,000", "ratio", "time at 10,000", "resident")
 	b.say("%-12s %14s %14s %6s %15s %5.0f MiB", "(no report)", "", "", "", "", before)
-	worst := 0.0
 	for _, by := range []string{"project", "label:team", "vm"} {
 		var cpu, took [2]time.Duration
 		for round := range 2 * rounds {
@@ -41,9 +40,7 @@ func usageReports(b *bench) {
 		ratio := float64(cpu[1]) / float64(cpu[0])
 		_, peak := worlds[1].resident(b)
 		b.say("%-12s %11d ms %11d ms %5.1fx %12d ms %5.0f MiB", by, cpu[0].Milliseconds(), cpu[1].Milliseconds(), ratio, took[1].Milliseconds(), peak)
-		worst = max(worst, ratio)
 	}
-	b.aim(aimUsage, worst)
 }
 
 // reportedVMHours reads all pages of a report.

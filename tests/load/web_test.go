@@ -38,8 +38,6 @@ func consoleLoads(b *bench) {
 		b.say("%6d %9d %6.0f kB %9.0f kB %8.0f ms %4.0f to %3.0f ms", sizes[i], l.Requests, l.Gzipped/1000, l.Transferred/1000,
 			quantile(l.Milliseconds, .5), quantile(l.Milliseconds, .25), quantile(l.Milliseconds, .75))
 	}
-	b.aim(aimConsoleBytes, max(loads[0].Gzipped, loads[1].Gzipped)/1000)
-	b.aim(aimConsoleList, quantile(loads[1].Milliseconds, .5)/quantile(loads[0].Milliseconds, .5))
 }
 
 func (b *bench) loadLists(worlds []*world, rounds int) (loads []listLoad) {
