@@ -35,6 +35,7 @@ type (
 	AuditSeal           = hcp.AuditSeal
 	AuditVerifier       = hcp.AuditVerifier
 	Backup              = hcp.Backup
+	BackupComparison    = hcp.BackupComparison
 	BackupDisk          = hcp.BackupDisk
 	BackupParent        = hcp.BackupParent
 	Bin                 = hcp.Bin
@@ -313,6 +314,8 @@ const (
 	AuditSystem                 = hcp.AuditSystem
 	AuditUnknown                = hcp.AuditUnknown
 	AutoAddress                 = hcp.AutoAddress
+	BackupDiffered              = hcp.BackupDiffered
+	BackupMatched               = hcp.BackupMatched
 	BulkFailed                  = hcp.BulkFailed
 	BulkItemAsked               = hcp.BulkItemAsked
 	BulkItemNotAsked            = hcp.BulkItemNotAsked

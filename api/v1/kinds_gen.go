@@ -929,7 +929,7 @@ type Backup struct {
 	Volume string `json:"volume,omitempty"`
 	// The backup target. Defaults to the cloud's default target.
 	Target string `json:"target,omitempty"`
-	// Read the whole disks instead of their changes, and read the backup back before it counts as usable.
+	// Check the tracked changes against a full read, and read the backup back before it counts as usable.
 	Verify bool `json:"verify,omitempty"`
 	// Nobody can delete it before this date or time, or shorten the lock.
 	LockedUntil string `json:"locked_until,omitempty"`
@@ -953,6 +953,8 @@ type Backup struct {
 	AddedBytes int64 `json:"added_bytes,omitempty"`
 	// How much was read from the hypervisor. It is less than the disks' size if only the changes were read.
 	ReadBytes int64 `json:"read_bytes,omitempty"`
+	// matched or differed, if a full read was compared with the previous backup and the changes since.
+	Comparison string `json:"comparison,omitempty"`
 	// When all its data was last read back without an error.
 	VerifiedAt string `json:"verified_at,omitempty"`
 	// The ID of the volume, if it is the backup of one.
@@ -972,7 +974,7 @@ type CreateBackup struct {
 	Volume string `json:"volume,omitempty"`
 	// The backup target. Defaults to the cloud's default target.
 	Target string `json:"target,omitempty"`
-	// Read the whole disks instead of their changes, and read the backup back before it counts as usable.
+	// Check the tracked changes against a full read, and read the backup back before it counts as usable.
 	Verify bool `json:"verify,omitempty"`
 	// Nobody can delete it before this date or time, or shorten the lock.
 	LockedUntil string `json:"locked_until,omitempty"`
