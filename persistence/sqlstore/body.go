@@ -37,9 +37,5 @@ func (e encoding) pack(doc []byte) string {
 
 // parse reads the body of a row.
 func parse(body []byte, into any) error {
-	body, err := packjson.Unpack(body)
-	if err != nil {
-		return err
-	}
-	return fastjson.Unmarshal(body, into)
+	return packjson.Read(body, func(doc []byte) error { return fastjson.Unmarshal(doc, into) })
 }

@@ -113,7 +113,11 @@ func expand(window, packed []byte) ([]byte, error) {
 	for len(packed) > 0 && packed[0] != codeEnd {
 		length := int(packed[0])
 		if length > maxShortCopy || length == codeHex {
-			window, packed = append(window, packed[0]), packed[1:]
+			n := 1
+			for n < len(packed) && packed[n] > maxShortCopy {
+				n++
+			}
+			window, packed = append(window, packed[:n]...), packed[n:]
 			continue
 		}
 		if length == codeLongCopy && len(packed) > 1 {

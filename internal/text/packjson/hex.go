@@ -35,10 +35,9 @@ func shortenHex(out, doc []byte) []byte {
 	return append(out, doc...)
 }
 
-// restoreHex reverses shortenHex into a new slice.
-func restoreHex(text []byte) ([]byte, error) {
+// restoreHex reverses shortenHex, and appends the result to out.
+func restoreHex(out, text []byte) ([]byte, error) {
 	code := []byte{codeHex}
-	out := make([]byte, 0, len(text)+bytes.Count(text, code)*(idHex-idBase64))
 	for {
 		before, after, found := bytes.Cut(text, code)
 		if out = append(out, before...); !found {

@@ -32,7 +32,7 @@ const maxSize = 16 << 10
 // ErrDamaged is the error for a document that Pack cannot have written.
 var ErrDamaged = errors.New("the compressed JSON is damaged")
 
-type buffers struct{ window, packed []byte }
+type buffers struct{ window, packed, doc []byte }
 
 // pool keeps buffers whose window begins with the dictionary.
 var pool = sync.Pool{New: func() any { return &buffers{window: bytes.Clone(dictionary().text)} }}
@@ -57,16 +57,28 @@ func Pack(doc []byte, terms ...[]byte) string {
 
 // Unpack reverses Pack. It returns a document that is not packed unchanged.
 func Unpack(stored []byte) (doc []byte, err error) {
+	err = Read(stored, func(unpacked []byte) error {
+		doc = bytes.Clone(unpacked)
+		return nil
+	})
+	return doc, err
+}
+
+// Read is Unpack without a copy. The document is valid only until use returns.
+func Read(stored []byte, use func(doc []byte) error) (err error) {
 	if len(stored) == 0 || stored[0] != version {
-		return stored, nil
+		return use(stored)
 	}
 	b := pool.Get().(*buffers)
 	defer pool.Put(b)
 	start := len(dictionary().text)
 	if b.window, err = expand(b.window[:start], stored[1:]); err != nil {
-		return nil, err
+		return err
 	}
-	return restoreHex(b.window[start:])
+	if b.doc, err = restoreHex(b.doc[:0], b.window[start:]); err != nil {
+		return err
+	}
+	return use(b.doc)
 }
 
 func hasControl(doc []byte) bool {
