@@ -116,18 +116,15 @@ func (b *bench) sayHeading(title, first, second string) {
 	b.say("%-32s %8s %8s  ratio", title, first, second)
 }
 
-// sayRatios prints a line for each metric and returns the median ratio of the first.
-func (b *bench) sayRatios(what string, p paired, metrics ...metric) (ratio float64) {
-	for i, m := range metrics {
+// sayRatios prints a line for each metric.
+func (b *bench) sayRatios(what string, p paired, metrics ...metric) {
+	for _, m := range metrics {
 		s, rounds := compare(p.values(0, m), p.values(1, m))
 		if rounds == 0 {
 			b.Fatalf("%s: nothing was counted for %q", what, m)
 		}
 		b.say("  %-13s %-16s %8s %8s  %.2f (%.2f to %.2f) %s", what, m, figure(p.median(0, m)), figure(p.median(1, m)),
 			s.median, s.low, s.high, s.verdict())
-		if i == 0 {
-			what, ratio = "", s.median
-		}
+		what = ""
 	}
-	return ratio
 }
