@@ -1,6 +1,10 @@
 package e2e
 
 import (
+	"errors"
+	"os"
+	"path/filepath"
+	"slices"
 	"testing"
 
 	"github.com/lotuscloud/hcp/domain/hcp"
@@ -30,5 +34,33 @@ func TestAVerifiedBackupFindsAWriteThatBypassedTheBitmap(t *testing.T) {
 	awaitAttention(t, w.Ops, "backup_changes_missed", true)
 	g.does(g.Delete("/backups/parent"))
 	awaitAttention(t, w.Ops, "backup_changes_missed", false)
+	g.does(g.Delete("/vms/writer?volumes=delete"))
+}
+
+func TestARestoreInPlaceThatMeetsDamageWhileItWritesPutsTheDisksBack(t *testing.T) {
+	g := startWritingGuest(t)
+	g.take("damaged", func() {})
+	g.power("stop", fields{"mode": "force"})
+	before := g.checksums(g.host())
+
+	packs, _ := filepath.Glob(filepath.Join(g.folder, "*", "data", "*", "*"))
+	for _, pack := range packs {
+		if info, err := os.Stat(pack); err == nil && info.Size() > 1<<20 { // The others have the lists of blobs.
+			ok(t, os.Chmod(pack, 0o600))
+			f, err := os.OpenFile(pack, os.O_WRONLY, 0)
+			ok(t, err)
+			_, err = f.WriteAt([]byte("damage"), info.Size()/2)
+			ok(t, errors.Join(err, f.Close()))
+		}
+	}
+	job := g.Ends(t, harness.Accepted(t, g.post("/vms/writer/restore-in-place", fields{"backup": "damaged"})).JobID, migrationWithin)
+	if job.Error == nil || job.Error.Reason != "backup_damaged" {
+		t.Fatalf("the restore ended as %+v", job)
+	}
+	if after := g.checksums(g.host()); !slices.Equal(after, before) {
+		t.Errorf("the disks have the checksums %v instead of %v", after, before)
+	}
+	g.power("start", fields{})
+	g.power("stop", fields{"mode": "force"})
 	g.does(g.Delete("/vms/writer?volumes=delete"))
 }
