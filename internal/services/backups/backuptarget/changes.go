@@ -76,8 +76,8 @@ type repositoryFiles struct {
 	folder  string
 }
 
-func (f repositoryFiles) List(ctx context.Context, folder string) ([]string, error) {
-	return f.storage.children(ctx, path.Join(f.folder, folder))
+func (f repositoryFiles) List(ctx context.Context, folder string) (map[string]int64, error) {
+	return f.storage.sizes(ctx, path.Join(f.folder, folder))
 }
 
 func (f repositoryFiles) Read(ctx context.Context, name string) ([]byte, error) {

@@ -171,6 +171,18 @@ func TestChangesNeedAWholeParent(t *testing.T) {
 	fails(t, c.save("damaged", onlyChanges()), ReasonNoParent)
 }
 
+func TestATruncatedPackOfTheParentIsDamage(t *testing.T) {
+	c := newChanging(t, folderRepository(t))
+	for _, pack := range c.packs() {
+		if info, err := os.Stat(pack); err == nil && info.Size() > 1<<20 {
+			must(t, errors.Join(os.Chmod(pack, 0o600), os.Truncate(pack, info.Size()*3/4)))
+		}
+	}
+	disk := hcp.BackupDisk{Parent: hcp.BackupParent{Snapshot: c.latest.Snapshot, Point: c.latest.Point}}
+	_, err := c.r.Save(t.Context(), hcp.Backup{ID: "truncated"}, disk, c.stream())
+	fails(t, err, ReasonDamaged)
+}
+
 func (c *changing) packs() []string {
 	packs, _ := filepath.Glob(filepath.Join(c.r.restic.Location, "data", "*", strings.Repeat("?", 64)))
 	return packs

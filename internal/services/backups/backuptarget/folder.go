@@ -121,6 +121,15 @@ func (f folder) children(ctx context.Context, name string) (names []string, err 
 	return names, err
 }
 
+func (f folder) sizes(ctx context.Context, name string) (map[string]int64, error) {
+	names, err := f.children(ctx, name)
+	sizes := map[string]int64{}
+	for i := 0; i < len(names) && err == nil; i++ {
+		sizes[names[i]], err = f.size(ctx, filepath.Join(name, names[i]))
+	}
+	return sizes, err
+}
+
 func (f folder) get(ctx context.Context, name string) ([]byte, error) {
 	content, err := patiently(ctx, func() ([]byte, error) { return os.ReadFile(filepath.Join(f.root, name)) })
 	if errors.Is(err, fs.ErrNotExist) {

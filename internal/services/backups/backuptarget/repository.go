@@ -30,6 +30,8 @@ type storage interface {
 	size(ctx context.Context, name string) (int64, error)
 	// children returns the base names of all files and folders in a folder, which need not exist.
 	children(ctx context.Context, folder string) ([]string, error)
+	// sizes is children with the size of each file.
+	sizes(ctx context.Context, folder string) (map[string]int64, error)
 	// get returns nil for a file that does not exist.
 	get(ctx context.Context, name string) ([]byte, error)
 	// getRange fills p. For a file that is missing or too short, its error is fs.ErrNotExist.

@@ -17,6 +17,7 @@ import (
 	"net/url"
 	"path"
 	"regexp"
+	"slices"
 	"strings"
 	"time"
 
@@ -128,13 +129,22 @@ func (b bucket) remove(ctx context.Context, name string) error {
 	return err
 }
 
-func (b bucket) children(ctx context.Context, folder string) (names []string, err error) {
+func (b bucket) children(ctx context.Context, folder string) ([]string, error) {
+	sizes, err := b.sizes(ctx, folder)
+	return slices.Sorted(maps.Keys(sizes)), err
+}
+
+func (b bucket) sizes(ctx context.Context, folder string) (map[string]int64, error) {
+	sizes := map[string]int64{}
 	prefix := b.prefix + strings.TrimPrefix(folder+"/", "/")
 	query := url.Values{"list-type": {"2"}, "prefix": {prefix}, "delimiter": {"/"}}
 	for {
 		var page struct {
 			XMLName xml.Name `xml:"ListBucketResult"`
-			Files   []string `xml:"Contents>Key"`
+			Files   []struct {
+				Key  string
+				Size int64
+			} `xml:"Contents"`
 			Folders []string `xml:"CommonPrefixes>Prefix"`
 			Next    string   `xml:"NextContinuationToken"`
 		}
@@ -142,13 +152,16 @@ func (b bucket) children(ctx context.Context, folder string) (names []string, er
 		if err == nil {
 			err = xml.Unmarshal(body, &page)
 		}
-		for _, key := range append(page.Files, page.Folders...) {
-			if key != prefix { // Some clients store folders as objects.
-				names = append(names, path.Base(key))
+		for _, key := range page.Folders {
+			sizes[path.Base(key)] = 0
+		}
+		for _, file := range page.Files {
+			if file.Key != prefix { // Some clients store folders as objects.
+				sizes[path.Base(file.Key)] = file.Size
 			}
 		}
 		if err != nil || page.Next == "" {
-			return names, err
+			return sizes, err
 		}
 		query.Set("continuation-token", page.Next)
 	}

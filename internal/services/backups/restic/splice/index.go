@@ -93,20 +93,20 @@ func (r *Repository) readIndex(ctx context.Context, name string, wanted map[id]l
 	return index, err
 }
 
-// checkPacks fails if the storage lacks a pack. restic's own backups trust the index.
-func (r *Repository) checkPacks(ctx context.Context, needed map[id]bool) error {
-	folders := map[string][]id{}
-	for pack := range needed {
-		packs, isListed := folders[packFolder(pack)]
+// checkPacks fails if the storage lacks a pack, or has less than the needed bytes of it. restic's own backups trust the index.
+func (r *Repository) checkPacks(ctx context.Context, needed map[id]int64) error {
+	folders := map[string]map[string]int64{}
+	for pack, end := range needed {
+		sizes, isListed := folders[packFolder(pack)]
 		if !isListed {
 			var err error
-			if packs, err = r.list(ctx, packFolder(pack)); err != nil {
+			if sizes, err = r.files.List(ctx, packFolder(pack)); err != nil {
 				return err
 			}
-			folders[packFolder(pack)] = packs
+			folders[packFolder(pack)] = sizes
 		}
-		if !slices.Contains(packs, pack) {
-			return fmt.Errorf("%w: the pack %s is missing", ErrDamaged, pack)
+		if size, exists := sizes[pack.String()]; !exists || size < end {
+			return fmt.Errorf("%w: the pack %s is missing or too short", ErrDamaged, pack)
 		}
 	}
 	return nil

@@ -13,7 +13,9 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"maps"
 	"path"
+	"slices"
 	"sync"
 
 	"github.com/klauspost/compress/zstd"
@@ -28,8 +30,8 @@ var (
 
 // Files is the storage of a repository. Names have slashes.
 type Files interface {
-	// List returns the base names of the files in a folder, which need not exist.
-	List(ctx context.Context, folder string) ([]string, error)
+	// List returns the size of each file in a folder by its base name. The folder need not exist.
+	List(ctx context.Context, folder string) (map[string]int64, error)
 	// Read returns nil for a file that does not exist.
 	Read(ctx context.Context, name string) ([]byte, error)
 	// ReadAt fills p. For a file that is missing or too short, its error is fs.ErrNotExist.
@@ -94,8 +96,8 @@ func (i *id) UnmarshalText(text []byte) error {
 
 // list leaves out temporary files.
 func (r *Repository) list(ctx context.Context, folder string) (ids []id, _ error) {
-	names, err := r.files.List(ctx, folder)
-	for _, name := range names {
+	files, err := r.files.List(ctx, folder)
+	for _, name := range slices.Sorted(maps.Keys(files)) {
 		var i id
 		if i.UnmarshalText([]byte(name)) == nil {
 			ids = append(ids, i)

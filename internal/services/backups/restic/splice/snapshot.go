@@ -47,10 +47,11 @@ type storedFile struct {
 	blobs    map[id]location
 }
 
-func (f *storedFile) packs() map[id]bool {
-	packs := map[id]bool{}
+// packs returns, for each pack with a blob of the file, where the last of those ends.
+func (f *storedFile) packs() map[id]int64 {
+	packs := map[id]int64{}
 	for _, l := range f.blobs {
-		packs[*l.pack] = true
+		packs[*l.pack] = max(packs[*l.pack], int64(l.Offset)+int64(l.Length))
 	}
 	return packs
 }

@@ -72,7 +72,7 @@ func (r *Repository) Splice(ctx context.Context, req Request) (none Result, _ er
 func (r *Repository) checkNotPruned(ctx context.Context, parent *storedFile, packs *packer) error {
 	needed := parent.packs()
 	for _, pack := range packs.written {
-		needed[pack.ID] = true
+		needed[pack.ID] = 0
 	}
 	return r.checkPacks(ctx, needed)
 }
