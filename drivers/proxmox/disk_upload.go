@@ -51,7 +51,11 @@ func (d *Driver) postDisk(ctx context.Context, node, storage, name string, f dri
 	return fail(err, opChange)
 }
 
-// putFile writes a file of a storage, whose directory must exist.
+// hashedWrite creates the directory, which Proxmox removes with its last file, but not that of a storage that is not mounted.
+// Without its option, tee would read the whole input after the storage has filled up.
+const hashedWrite = `mkdir "${0%/*}" 2>/dev/null; tee --output-error=exit "$0" | sha256sum`
+
+// putFile writes a file of a storage.
 func (s *shell) putFile(volume string, f drivers.DiskFile) error {
 	target, err := s.output(nil, "pvesm", "path", volume)
 	if err != nil {
@@ -61,7 +65,7 @@ func (s *shell) putFile(volume string, f drivers.DiskFile) error {
 		return unsupported.WithCause(fmt.Errorf("node %s locates %s at %q", s.node, volume, target))
 	}
 	content := io.NewSectionReader(f.Content, 0, f.Size)
-	said, err := s.output(content, "bash", "-o", "pipefail", "-c", `tee "$0" | sha256sum`, target)
+	said, err := s.output(content, "bash", "-o", "pipefail", "-c", hashedWrite, target)
 	if err != nil {
 		return err
 	}

@@ -12,7 +12,8 @@ import (
 
 var (
 	importPath  = regexp.MustCompile(`^pvesm path [^: ]+:import/[^/ ]+$`)
-	hashedWrite = regexp.MustCompile(`^bash -o pipefail -c tee "\$0" \| sha256sum /mnt/pve/[^/ ]+/import/[^/ ]+$`)
+	hashedWrite = regexp.MustCompile(`^bash -o pipefail -c mkdir \S+ 2>/dev/null; tee --output-error=exit "\$0" \| sha256sum ` +
+		`/mnt/pve/[^/ ]+/import/[^/ ]+$`)
 )
 
 // printImportPath follows filesystem_path in Plugin.pm, which does not look for the file.
