@@ -101,6 +101,8 @@ type BackupComparison string
 const (
 	BackupMatched  BackupComparison = "matched"
 	BackupDiffered BackupComparison = "differed"
+	BackupSkipped  BackupComparison = "skipped" // The changes or the parent could not be read.
+	BackupDoubted  BackupComparison = "doubted" // The comparison of a later backup has differed.
 )
 
 // BackupParent has the Snapshot and the Point of a BackupDisk, and says when that disk was last read whole.

@@ -6,6 +6,7 @@ import (
 
 	golibvirt "github.com/digitalocean/go-libvirt"
 
+	"github.com/lotuscloud/hcp/domain/hcp"
 	"github.com/lotuscloud/hcp/drivers/libvirt/internal/qcow2"
 )
 
@@ -40,6 +41,9 @@ func (d *Driver) listChanges(ctx context.Context, m *machine, r *exportRecord) (
 		if err = d.startListing(ctx, m, lists); err == nil {
 			r.State = exportListing
 			return true, writeExportRecord(ctx, m.place, r)
+		}
+		if hcp.AsError(err).Reason == busy.Reason {
+			return false, err
 		}
 		if err := abortBackupJob(ctx, m.place, m.mark.ID); err != nil { // It may have started all the same.
 			return false, err

@@ -32,7 +32,12 @@ func TestAVerifiedBackupFindsAWriteThatBypassedTheBitmap(t *testing.T) {
 		dd if=/dev/urandom of=$disk bs=512 count=1 seek=$((at / 512)) conv=notrunc`)
 	compares("stopped", string(hcp.BackupDiffered))
 	awaitAttention(t, w.Ops, "backup_changes_missed", true)
+	g.does(g.post("/backups/parent/verify", nil))
+	if b := g.backup("parent"); b.Comparison != string(hcp.BackupDoubted) {
+		t.Errorf("the previous backup is %+v", b)
+	}
 	g.does(g.Delete("/backups/parent"))
+	g.does(g.Delete("/backups/running"))
 	awaitAttention(t, w.Ops, "backup_changes_missed", false)
 	g.does(g.Delete("/vms/writer?volumes=delete"))
 }

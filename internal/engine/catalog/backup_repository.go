@@ -27,8 +27,8 @@ type Repository struct {
 	// Unreadable has the snapshots that are damaged, and Gone those that the repository lacks.
 	Unreadable []string `json:"unreadable,omitempty"`
 	Gone       []string `json:"gone,omitempty"`
-	// Differing has the snapshots that, together with the changes tracked since, differed from a full read of their disks.
-	Differing []string `json:"differing,omitempty"`
+	// Differing has the time of each full read that, with the changes tracked since, has differed from a later one.
+	Differing []time.Time `json:"differing,omitempty"`
 
 	// IsMissing is set while a working target lacks the repository of usable backups, or their key does not open it.
 	IsMissing bool `json:"is_missing,omitempty"`
@@ -66,6 +66,22 @@ func (r *Repository) AddUnknown(keys []string) {
 func (r Repository) CannotRestore(b hcp.Backup) bool {
 	return slices.ContainsFunc(b.Disks, func(d hcp.BackupDisk) bool {
 		return slices.Contains(r.Unreadable, d.Snapshot) || slices.Contains(r.Gone, d.Snapshot)
+	})
+}
+
+// MayLackChanges reports whether a backup consists of changes that a later full read has put in doubt.
+func (r Repository) MayLackChanges(b hcp.Backup) bool {
+	return slices.ContainsFunc(b.Disks, func(d hcp.BackupDisk) bool { return slices.ContainsFunc(r.Differing, d.WholeAt.Equal) })
+}
+
+// NoteDifferences records the disks of a backup whose comparison has failed.
+func NoteDifferences(ctx context.Context, store persistence.Store, b hcp.Backup) error {
+	return UpdateRepository(ctx, store, b.Target, b.Project, func(r *Repository) {
+		for _, d := range b.Disks {
+			if d.Comparison == hcp.BackupDiffered && !slices.ContainsFunc(r.Differing, d.Parent.WholeAt.Equal) {
+				r.Differing = append(r.Differing, d.Parent.WholeAt)
+			}
+		}
 	})
 }
 

@@ -47,8 +47,9 @@ func troubleOf(t backuptarget.Target, all []catalog.Repository, now time.Time) (
 		if len(r.Differing) > 0 {
 			list = append(list, v1.Attention{
 				Severity: v1.HealthCritical, Reason: "backup_changes_missed", Subject: t.Name, Count: len(r.Differing),
-				Message: fmt.Sprintf("a full read has shown that earlier backups in %s on %s may lack changes", r.Name, t.Name),
-				Hint:    "find the backup whose comparison is differed, and proceed as docs/operators/libvirt-backups.md describes",
+				Message: fmt.Sprintf("a full read has shown that backups in %s on %s since %s may lack changes",
+					r.Name, t.Name, timestamp(slices.MinFunc(r.Differing, time.Time.Compare))),
+				Hint: "find the backup whose comparison is differed, and proceed as docs/operators/libvirt-backups.md describes",
 			})
 		}
 		switch {

@@ -55,7 +55,7 @@ type Status struct {
 	Consistency string   `json:"consistency,omitempty" kind:"column" doc:"offline if no guest used the disks, quiesced if the guest agent froze its file systems, and otherwise crash"`
 	AddedBytes  int64    `json:"added_bytes,omitempty" doc:"How much of its data the repository did not have yet, before compression"`
 	ReadBytes   int64    `json:"read_bytes,omitempty" doc:"How much was read from the hypervisor. It is less than the disks' size if only the changes were read"`
-	Comparison  string   `json:"comparison,omitempty" doc:"matched or differed, if a full read was compared with the previous backup and the changes since"`
+	Comparison  string   `json:"comparison,omitempty" doc:"The result of checking the tracked changes against a full read: matched, differed, skipped or doubted"`
 	VerifiedAt  string   `json:"verified_at,omitempty" doc:"When all its data was last read back without an error"`
 
 	VolumeID string `json:"volume_id,omitempty" kind:"immutable" doc:"The ID of the volume, if it is the backup of one"`

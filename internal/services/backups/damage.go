@@ -32,7 +32,7 @@ func (all repositories) of(b Backup) catalog.Repository {
 
 // isGood reports whether a backup can be relied on.
 func isGood(b Backup, r catalog.Repository) bool {
-	return isIntact(b, r) && len(b.Status.KeyMissing) == 0
+	return isIntact(b, r) && len(b.Status.KeyMissing) == 0 && !r.MayLackChanges(b.Status.Private.Backup)
 }
 
 // isIntact reports whether the data of a backup is whole. In a damaged repository, it must have been verified since.
@@ -88,10 +88,21 @@ func forgetDamage(ctx context.Context, store persistence.Store, b hcp.Backup) er
 }
 
 // forgetFindings is forgetDamage for a backup that is gone.
-func forgetFindings(ctx context.Context, store persistence.Store, b hcp.Backup) error {
-	return errors.Join(forgetDamage(ctx, store, b), catalog.UpdateRepository(ctx, store, b.Target, b.Project, func(r *catalog.Repository) {
-		r.Differing = slices.DeleteFunc(r.Differing, isOf(b))
-	}))
+func forgetFindings(ctx context.Context, o Backup) error {
+	store, b := o.Job.Store, o.Status.Private.Backup
+	if err := forgetDamage(ctx, store, b); err != nil {
+		return err
+	}
+	r, _, err := catalog.ReadRepository(ctx, store, b.Target, b.Project)
+	if err != nil || len(r.Differing) == 0 {
+		return err
+	}
+	all, err := backupsIn(ctx, store, o.Project, b.Target, b.Project)
+	if err != nil {
+		return err
+	}
+	others := slices.DeleteFunc(all, func(other Backup) bool { return other.ID == o.ID })
+	return catalog.UpdateRepository(ctx, store, b.Target, b.Project, func(r *catalog.Repository) { forgetDifferences(r, others) })
 }
 
 func isOf(b hcp.Backup) func(snapshot string) bool {

@@ -38,17 +38,6 @@ func isComparisonDue(disks []hcp.BackupDisk, now time.Time) bool {
 	return slices.ContainsFunc(disks, func(d hcp.BackupDisk) bool { return d.Parent.Point != "" && now.Sub(d.Parent.WholeAt) >= compareEvery })
 }
 
-// noteDifferences has the operator told about the parents that did not add up to their disks.
-func noteDifferences(ctx context.Context, store persistence.Store, b hcp.Backup) error {
-	return catalog.UpdateRepository(ctx, store, b.Target, b.Project, func(r *catalog.Repository) {
-		for _, disk := range b.Disks {
-			if disk.Comparison == hcp.BackupDiffered {
-				r.Differing = catalog.WithSnapshot(r.Differing, disk.Parent.Snapshot)
-			}
-		}
-	})
-}
-
 // latestOf returns the disk in the latest usable backup that has it.
 func latestOf(others []Backup, b catalog.StoredBackup, disk hcp.BackupDisk) (parent hcp.BackupParent) {
 	var latest catalog.StoredBackup
@@ -65,4 +54,29 @@ func latestOf(others []Backup, b catalog.StoredBackup, disk hcp.BackupDisk) (par
 		}
 	}
 	return parent
+}
+
+// comparisonOf returns the worst result among the disks of a backup.
+func comparisonOf(b hcp.Backup) (worst hcp.BackupComparison) {
+	ranks := []hcp.BackupComparison{"", hcp.BackupMatched, hcp.BackupSkipped, hcp.BackupDiffered}
+	for _, disk := range b.Disks {
+		result := disk.Comparison
+		if b.Compares && disk.Parent.Point != "" {
+			result = cmp.Or(result, hcp.BackupSkipped)
+		}
+		if slices.Index(ranks, result) > slices.Index(ranks, worst) {
+			worst = result
+		}
+	}
+	return worst
+}
+
+// forgetDifferences drops each finding whose full read and whose changes have all been deleted.
+func forgetDifferences(r *catalog.Repository, remaining []Backup) {
+	r.Differing = slices.DeleteFunc(r.Differing, func(wholeAt time.Time) bool {
+		return !slices.ContainsFunc(remaining, func(o Backup) bool {
+			b := o.Status.Private.Backup
+			return b.TakenAt.Equal(wholeAt) || catalog.Repository{Differing: []time.Time{wholeAt}}.MayLackChanges(b)
+		})
+	})
 }

@@ -1,6 +1,7 @@
 package backups
 
 import (
+	"fmt"
 	"testing"
 	"time"
 
@@ -26,6 +27,41 @@ func TestChangesAreComparedThirtyDaysAfterTheLastFullRead(t *testing.T) {
 		disk.Parent = latestOf([]Backup{previous}, catalog.StoredBackup{}, disk)
 		if got := isComparisonDue([]hcp.BackupDisk{disk}, now); got != c.want {
 			t.Errorf("after %s, a comparison is due: %v", name, got)
+		}
+	}
+}
+
+func TestAComparisonMatchesOnlyIfEveryDiskWithAParentDoes(t *testing.T) {
+	parent := hcp.BackupParent{Point: "p"}
+	matched, differed := hcp.BackupDisk{Parent: parent, Comparison: hcp.BackupMatched}, hcp.BackupDisk{Comparison: hcp.BackupDiffered}
+	for want, disks := range map[hcp.BackupComparison][]hcp.BackupDisk{
+		"":                 {{}},
+		hcp.BackupMatched:  {matched, {}},
+		hcp.BackupSkipped:  {{Parent: parent}, matched},
+		hcp.BackupDiffered: {matched, differed, {Parent: parent}},
+	} {
+		if got := comparisonOf(hcp.Backup{Compares: true, Disks: disks}); got != want {
+			t.Errorf("the comparison is %q instead of %q", got, want)
+		}
+	}
+}
+
+func TestBackupsThatMayLackChangesDisplaceNoOtherAndKeepTheFinding(t *testing.T) {
+	start := time.Date(2027, 3, 1, 0, 0, 0, 0, time.UTC)
+	var all []Backup
+	for i, wholeAt := range []time.Time{{}, start, start, {}} {
+		b := Backup{}
+		b.ID, b.State, b.Status.Usable = fmt.Sprint(i), hcp.ResourceActive, true
+		b.Status.Private.Backup = hcp.Backup{TakenAt: start.AddDate(0, 0, i), Disks: []hcp.BackupDisk{{Volume: "vol", WholeAt: wholeAt}}}
+		all = append(all, b)
+	}
+	r := catalog.Repository{Differing: []time.Time{start}}
+	if u := (ScheduleSpec{KeepLast: 2}).upkeep(all, repositories{r.ID(): r}, start.AddDate(0, 1, 0), true); len(u.expired) > 0 {
+		t.Errorf("retention deletes %s", u.expired[0].ID)
+	}
+	for first, want := range []int{1, 1, 1, 0} {
+		if forgetDifferences(&r, all[first:]); len(r.Differing) != want {
+			t.Errorf("without the first %d backups, the findings are %v", first, r.Differing)
 		}
 	}
 }

@@ -111,7 +111,8 @@ func (s Service) scanRepository(ctx context.Context, target string, name hcp.Pro
 		if _, isMarked := v.entries[backuptarget.DamageEntry]; isMarked && !state.IsDamaged() && !r.IsDamaged() {
 			r.DamagedAt = s.Clock.Now()
 		}
-		r.Differing = slices.DeleteFunc(r.Differing, func(snapshot string) bool { // Its backup may have been released.
+		forgetDifferences(r, after)
+		r.Gone = slices.DeleteFunc(r.Gone, func(snapshot string) bool { // It was deleted just before a comparison read it.
 			return !slices.ContainsFunc(after, func(b Backup) bool { return isOf(b.Status.Private.Backup)(snapshot) })
 		})
 		for _, snapshot := range lost {

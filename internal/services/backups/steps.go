@@ -167,24 +167,21 @@ func stopCopy(ctx context.Context, o *Backup) error {
 // summarizeCopy derives what users see of the copied disks.
 func summarizeCopy(s *Status) {
 	s.TakenAt, s.Consistency, s.AddedBytes, s.ReadBytes = timestamp(s.Private.TakenAt), string(s.Private.Consistency), 0, 0
-	s.Comparison = ""
+	s.Comparison = string(comparisonOf(s.Private.Backup))
 	for _, disk := range s.Private.Disks {
 		s.AddedBytes += disk.AddedBytes
 		s.ReadBytes += disk.ReadBytes
-		if s.Comparison == "" || disk.Comparison == hcp.BackupDiffered {
-			s.Comparison = string(disk.Comparison)
-		}
 	}
 }
 
 func complete(ctx context.Context, o *Backup) error {
 	s := &o.Status
 	summarizeCopy(s)
+	if err := catalog.NoteDifferences(ctx, o.Job.Store, s.Private.Backup); err != nil { // A restored store lacks them.
+		return err
+	}
 	if s.Private.IsImported {
 		return declareWhole(ctx, o)
-	}
-	if err := noteDifferences(ctx, o.Job.Store, s.Private.Backup); err != nil {
-		return err
 	}
 	repository, _, err := catalog.ReadRepository(ctx, o.Job.Store, s.Private.Target, s.Private.Project)
 	if err != nil {
@@ -223,6 +220,9 @@ func verify(ctx context.Context, o *Backup) error {
 	}
 	if repository.CannotRestore(s.Private.Backup) {
 		s.Usable, s.VerifiedAt = false, ""
+	}
+	if repository.MayLackChanges(s.Private.Backup) {
+		s.Comparison = string(hcp.BackupDoubted)
 	}
 	if err = readBack(ctx, o); err == nil {
 		err = declareWhole(ctx, o)
@@ -279,7 +279,7 @@ func forget(ctx context.Context, o *Backup) error {
 		s.Usable, s.Private.WasUsable = false, true
 	}
 	if !s.Private.MayHaveData || s.ReadOnly {
-		return forgetFindings(ctx, o.Job.Store, s.Private.Backup)
+		return forgetFindings(ctx, *o)
 	}
 	b, wasUsable, now := *o, s.Private.WasUsable, o.Job.Now
 	err := await(ctx, o, vaultOf(o.Job).Upkeep, func(ctx context.Context, r backuptarget.Repository, _ func(int)) error {
@@ -295,7 +295,7 @@ func forget(ctx context.Context, o *Backup) error {
 		return r.Forget(ctx, b.ID)
 	})
 	if err == nil || backuptarget.HasReason(err, backuptarget.ReasonTargetGone) {
-		return forgetFindings(ctx, o.Job.Store, s.Private.Backup)
+		return forgetFindings(ctx, *o)
 	}
 	s.Usable = wasUsable && isProtected(err) // The keeper then makes it active again.
 	return err

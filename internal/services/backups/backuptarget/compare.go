@@ -12,7 +12,7 @@ import (
 )
 
 // saveCompared stores a full read of a disk, and checks that the parent has the same bytes wherever no change was tracked.
-// That covers every backup since the disk was last read whole, because each took those bytes from the one before.
+// Each backup since the last full read took those bytes from the one before, so it finds their faults unless those were overwritten.
 func saveCompared(ctx context.Context, r Repository, b hcp.Backup, disk hcp.BackupDisk, content diskcopy.Stream) (hcp.BackupDisk, error) {
 	var changed []drivers.DiskRange
 	if err := content.Changes(func(offset int64, data []byte) error {
@@ -41,6 +41,10 @@ func saveCompared(ctx context.Context, r Repository, b hcp.Backup, disk hcp.Back
 		saved.Comparison = hcp.BackupMatched
 	default:
 		saved.Comparison = hcp.BackupDiffered
+		if w, isWatched := r.(watched); isWatched { // The backup may still fail with another disk.
+			b.Disks = []hcp.BackupDisk{saved}
+			err = w.noteDifferences(ctx, b)
+		}
 	}
 	return saved, err
 }

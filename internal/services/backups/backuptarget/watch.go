@@ -78,6 +78,15 @@ func (w watched) note(ctx context.Context, snapshot string, err error) error {
 	return err
 }
 
+func (w watched) noteDifferences(ctx context.Context, b hcp.Backup) error {
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), markTimeout)
+	defer cancel()
+	if err := catalog.NoteDifferences(ctx, w.vault.Providers.Store, b); err != nil {
+		return unavailable(err)
+	}
+	return nil
+}
+
 // lacksSnapshot reports whether a snapshot was deleted, such as by another installation. That says nothing about the others.
 func lacksSnapshot(ctx context.Context, r Repository, snapshot string) bool {
 	all, err := r.Snapshots(ctx)
