@@ -34,7 +34,9 @@ func (p *Pool) Parts(ctx context.Context, image string) drivers.DiskParts {
 			buffer := make([]byte, partBytes)
 			for offset := int64(0); ; offset += partBytes {
 				n, err := io.ReadFull(r, buffer)
-				if err != nil && err != io.EOF && !errors.Is(err, io.ErrUnexpectedEOF) {
+				if err == io.EOF {
+					return nil
+				} else if err != nil && !errors.Is(err, io.ErrUnexpectedEOF) {
 					return err
 				}
 				if err := visit(offset, buffer[:n]); err != nil || n < partBytes {
