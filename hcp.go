@@ -315,7 +315,9 @@ const (
 	AuditUnknown                = hcp.AuditUnknown
 	AutoAddress                 = hcp.AutoAddress
 	BackupDiffered              = hcp.BackupDiffered
+	BackupDoubted               = hcp.BackupDoubted
 	BackupMatched               = hcp.BackupMatched
+	BackupSkipped               = hcp.BackupSkipped
 	BulkFailed                  = hcp.BulkFailed
 	BulkItemAsked               = hcp.BulkItemAsked
 	BulkItemNotAsked            = hcp.BulkItemNotAsked

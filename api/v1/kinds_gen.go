@@ -953,7 +953,7 @@ type Backup struct {
 	AddedBytes int64 `json:"added_bytes,omitempty"`
 	// How much was read from the hypervisor. It is less than the disks' size if only the changes were read.
 	ReadBytes int64 `json:"read_bytes,omitempty"`
-	// matched or differed, if a full read was compared with the previous backup and the changes since.
+	// The result of checking the tracked changes against a full read: matched, differed, skipped or doubted.
 	Comparison string `json:"comparison,omitempty"`
 	// When all its data was last read back without an error.
 	VerifiedAt string `json:"verified_at,omitempty"`
