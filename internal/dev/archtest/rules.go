@@ -92,7 +92,7 @@ var siblings = []string{"drivers"}
 // sharedBySiblings are those among them that others may import, as far as imports says so.
 var sharedBySiblings = []string{"drivers/internal/rfbserver", "drivers/internal/faultctl", "drivers/internal/capabilities",
 	"drivers/internal/providerid", "drivers/internal/imagestream", "drivers/internal/hoststats", "drivers/internal/settings",
-	"drivers/internal/sshauth", "drivers/line", "drivers/nocloud", "drivers/sim/simapi", "drivers/sim/simctl"}
+	"drivers/internal/sshauth", "drivers/internal/rawread", "drivers/line", "drivers/nocloud", "drivers/sim/simapi", "drivers/sim/simctl"}
 
 // vendors says in which folders a module may be imported. Absent: anywhere.
 var vendors = map[string][]string{
