@@ -75,7 +75,8 @@ func (r *exportRecord) kept() string {
 }
 
 func (r *exportRecord) isFor(e drivers.Export, ask drivers.RawRead) bool {
-	return r.Name == e.Name && r.IsWhole == ask.NeedsWhole && slices.EqualFunc(r.Disks, e.Volumes, func(disk exportDisk, volume string) bool {
+	isSame := r.Name == e.Name && r.IsWhole == ask.NeedsWhole
+	return isSame && slices.EqualFunc(r.Disks, e.Volumes, func(disk exportDisk, volume string) bool {
 		return disk.Volume == volume && disk.AskedSince == ask.Since[volume]
 	})
 }

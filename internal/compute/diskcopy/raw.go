@@ -87,7 +87,8 @@ func (t *transfer) padded(disk drivers.RawDisk) drivers.DiskParts {
 			if offset != at {
 				return interrupted(fmt.Errorf("received bytes at %d instead of %d", offset, at))
 			}
-			if at += int64(len(data)); at > t.size() {
+			at += int64(len(data))
+			if at > t.size() {
 				return tooLarge()
 			}
 			return visit(offset, data)

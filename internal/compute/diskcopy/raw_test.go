@@ -143,7 +143,8 @@ func TestAFileThatOnlyQEMUReadsIsStoredAfterAll(t *testing.T) {
 		read := func(visit func(int64, []byte) error) error { return diskimage.Decode(file, visit) }
 		return receive(drivers.DiskLayer{Raw: &drivers.RawDisk{Read: read}})
 	})
-	request := Request{From: from, To: target{path: filepath.Join(w.dir, "out")}, SizeGiB: 1, Format: hcp.FormatQCOW2, Raw: &drivers.RawRead{}}
+	to := target{path: filepath.Join(w.dir, "out")}
+	request := Request{From: from, To: to, SizeGiB: 1, Format: hcp.FormatQCOW2, Raw: &drivers.RawRead{}}
 	if _, err := New(t.TempDir()).Copy(t.Context(), request, func(int) {}); err != nil {
 		t.Fatal(err)
 	}

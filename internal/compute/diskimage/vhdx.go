@@ -122,7 +122,8 @@ func (l vhdxLayout) readRuns(file io.ReaderAt) (runs []run, _ error) {
 	for block := range l.blocks() {
 		r := run{DiskRange: drivers.DiskRange{Offset: block * l.blockBytes, Length: min(l.blockBytes, l.diskBytes-block*l.blockBytes)}}
 		if entry := int64(binary.LittleEndian.Uint64(bat[l.entryOf(block):])); entry&blockState > blockUnmapped {
-			if r.stored = entry &^ (vhdxAlignment - 1); entry&blockState != blockPresent || r.stored <= 0 {
+			r.stored = entry &^ (vhdxAlignment - 1)
+			if entry&blockState != blockPresent || r.stored <= 0 {
 				return nil, unsupported("the VHDX has an invalid block")
 			}
 		}

@@ -35,7 +35,9 @@ func chooseParents(ctx context.Context, o *Backup) error {
 }
 
 func isComparisonDue(disks []hcp.BackupDisk, now time.Time) bool {
-	return slices.ContainsFunc(disks, func(d hcp.BackupDisk) bool { return d.Parent.Point != "" && now.Sub(d.Parent.WholeAt) >= compareEvery })
+	return slices.ContainsFunc(disks, func(d hcp.BackupDisk) bool {
+		return d.Parent.Point != "" && now.Sub(d.Parent.WholeAt) >= compareEvery
+	})
 }
 
 // latestOf returns the disk in the latest usable backup that has it.
