@@ -68,7 +68,7 @@ func (r *replyFirst) Read(p []byte) (int, error) {
 				return 0, err
 			}
 			continue
-		case h.Serial != r.answered:
+		case h.Serial > r.answered: // A reply can be so late that the next download has begun.
 			r.answered = h.Serial
 			if h.Type == frameStream { // The stream shows that the call succeeded.
 				headers = []rpcHeader{{frameHeader, h.Program, h.Version, h.Procedure, frameReply, h.Serial, 0}, h}

@@ -32,3 +32,17 @@ func TestTheReplyToADownloadComesBeforeItsData(t *testing.T) {
 		}
 	}
 }
+
+func TestAReplyThatArrivesDuringTheNextDownloadIsDropped(t *testing.T) {
+	frame := func(kind, serial, status uint32) []byte {
+		raw, _ := binary.Append(nil, binary.BigEndian, rpcHeader{frameHeader, 7, 1, procVolumeDownload, kind, serial, status})
+		return raw
+	}
+	reply := func(serial uint32) []byte { return frame(frameReply, serial, 0) }
+	end := func(serial uint32) []byte { return frame(frameStream, serial, statusContinue) }
+	sent := slices.Concat(end(5), reply(6), reply(5), end(6))
+	got, err := io.ReadAll(&replyFirst{Conn: &script{Reader: bytes.NewReader(sent)}})
+	if want := slices.Concat(reply(5), end(5), reply(6), end(6)); err != nil || !bytes.Equal(got, want) {
+		t.Errorf("the library reads %x, %v; want %x", got, err, want)
+	}
+}
