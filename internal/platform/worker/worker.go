@@ -66,9 +66,7 @@ func (w Worker) Start(clk clock.Clock, log *slog.Logger) (stop func()) {
 			if err := w.round(ctx, log); err != nil {
 				wake = nil
 			}
-			if w.mayRun() { // Another node has no batch to gather, and needs no timer.
-				w.gather(ctx, clk)
-			}
+			w.gather(ctx, clk)
 			wait(wake)
 		}
 	}()
@@ -78,10 +76,8 @@ func (w Worker) Start(clk clock.Clock, log *slog.Logger) (stop func()) {
 	}
 }
 
-func (w Worker) mayRun() bool { return w.IsLeader == nil || w.IsLeader() }
-
 func (w Worker) round(ctx context.Context, log *slog.Logger) (err error) {
-	for more := true; more && err == nil && w.mayRun(); {
+	for more := true; more && err == nil && (w.IsLeader == nil || w.IsLeader()); {
 		more, err = w.step(ctx)
 		if ctx.Err() != nil {
 			return ctx.Err()

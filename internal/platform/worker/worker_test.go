@@ -49,23 +49,6 @@ func TestWhenAWorkerRuns(t *testing.T) {
 	}
 }
 
-func TestAFollowerDoesNotGather(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		var isLeader, hasRun atomic.Bool
-		wake := make(chan struct{}, 1)
-		w := worker.Worker{Every: time.Hour, Gather: time.Minute, Wake: wake, IsLeader: isLeader.Load}
-		w.Step = worker.Do(func(context.Context) { hasRun.Store(true) })
-		defer w.Start(clock.Real(), nil)()
-		synctest.Wait()
-		isLeader.Store(true)
-		wake <- struct{}{}
-		synctest.Wait()
-		if !hasRun.Load() {
-			t.Error("the new leader pauses after a round that it has not run")
-		}
-	})
-}
-
 func TestStopCancelsTheStepAndWaitsForIt(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var hasEnded bool
