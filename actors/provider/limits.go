@@ -1,6 +1,7 @@
 package provider
 
 import (
+	"cmp"
 	"context"
 	"strconv"
 	"strings"
@@ -84,7 +85,7 @@ func verbList() string {
 
 // concurrency is how much work may run at once.
 func (a *Actor) concurrency() int {
-	if n, err := strconv.Atoi(a.cluster.Options[optionConcurrency]); err == nil && n > 0 {
+	if n := a.numberOption(optionConcurrency); n > 0 {
 		return min(n, maxConcurrency)
 	}
 	if a.cluster.Driver == "sim" {
@@ -103,7 +104,12 @@ func (a *Actor) capOf(kind hcp.JobKind) int {
 
 // verbOption is the cluster's concurrency.VERB option, or 0 if it is not set.
 func (a *Actor) verbOption(kind hcp.JobKind) int {
-	n, _ := strconv.Atoi(a.cluster.Options[optionConcurrency+"."+kind.Word()]) // judgeLimits has validated it.
+	return a.numberOption(optionConcurrency + "." + kind.Word())
+}
+
+// numberOption is 0 for an option that is not set. Parsing an empty text would allocate an error for every provider call.
+func (a *Actor) numberOption(name string) int {
+	n, _ := strconv.Atoi(cmp.Or(a.cluster.Options[name], "0")) // judgeLimits has validated it.
 	return n
 }
 

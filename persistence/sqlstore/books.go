@@ -104,11 +104,12 @@ func (g *Group) loadCounters(ctx context.Context, s hcp.QuotaSubject) error {
 		return err
 	}
 	defer rows.Close()
+	var resource string
+	var limit sql.Null[int64]
+	var c counter
+	into := []any{&resource, &limit, &c.used}
 	for rows.Next() {
-		var resource string
-		var limit sql.Null[int64]
-		var c counter
-		if err := rows.Scan(&resource, &limit, &c.used); err != nil {
+		if err := rows.Scan(into...); err != nil {
 			return err
 		}
 		c.limit = limitOf(limit)
