@@ -33,5 +33,5 @@ func (s *Store) PurgeMembers(ctx context.Context, olderThan time.Duration) (int6
 }
 
 func (s *Store) ListMembers(ctx context.Context) ([]persistence.Member, error) {
-	return sqlstore.ListMembers(ctx, s.pool, sqlstore.SQLiteNow)
+	return sqlstore.ListMembers(ctx, s.pool.Lookups(), sqlstore.SQLiteNow)
 }

@@ -118,15 +118,16 @@ func (p *pool) QueryRow(ctx context.Context, query string, args ...any) sqlstore
 
 // Snapshot runs fn on one connection, in one read transaction.
 func (p *pool) Snapshot(ctx context.Context, fn func(sqlstore.Querier) error) error {
+	if err := ctx.Err(); err != nil {
+		return engineError(err)
+	}
 	c, err := p.take(ctx)
 	if err != nil {
 		return err
 	}
 	defer p.give(c)
-	// A begin that was cut short may have taken effect all the same: the connection must
-	// not go back to the pool inside of a transaction.
 	defer c.rollback()
-	if _, err := c.Exec(ctx, "begin"); err != nil {
+	if _, err := c.Exec(context.Background(), "begin"); err != nil { // It takes no lock, so it cannot wait.
 		return err
 	}
 	return fn(c)

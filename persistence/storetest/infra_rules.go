@@ -178,6 +178,8 @@ func (s *suite) TestReadsHonourTheirContext(t *testing.T) {
 		"load":  second(w.store.LoadVM(ctx, "vm_x")),
 		"quota": second(w.store.Quota(ctx, hcp.SubjectsOf("o", "p", "u"))),
 		"put":   w.store.PutReachability(ctx, governor(clusterC), hcp.Reachability{}),
+		"rows":  second(w.store.ListRecords(ctx, persistence.RecordProject, "")),
+		"audit": second(w.store.AuditTail(ctx, 1)),
 	} {
 		if !hcp.IsCode(err, hcp.CodeUnavailable) || !errors.Is(err, ctx.Err()) {
 			t.Errorf("%s: got %v", what, err)
