@@ -8,6 +8,7 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"slices"
 	"strings"
 	"time"
 
@@ -29,7 +30,11 @@ type Provisioner struct {
 	Hub *servicevms.Hub
 
 	clusters map[string]*memory
+	skips    int // rounds until the next look for a first cluster
 }
+
+// unusedSkips is how many rounds are left out while there is no cluster. A new one takes longer to boot.
+const unusedSkips = 4
 
 // memory only spaces out the work on one cluster.
 type memory struct {
@@ -64,7 +69,15 @@ func (a *attempt) fail(r kind.Child, f *hcp.Fault, now time.Time) {
 
 // Step does what can be done now for every cluster. It implements worker.Step.
 func (p *Provisioner) Step(ctx context.Context) (more bool, _ error) {
-	clusters, err := list(ctx, p.Store, "", KindCluster, func(c Cluster) bool { return c.ObservedGeneration > 0 && c.AcceptsReferences() })
+	if p.skips > 0 {
+		p.skips--
+		return false, nil
+	}
+	clusters, err := list(ctx, p.Store, "", KindCluster, func(Cluster) bool { return true })
+	if err == nil && len(clusters) == 0 {
+		p.skips = unusedSkips
+	}
+	clusters = slices.DeleteFunc(clusters, func(c Cluster) bool { return c.ObservedGeneration == 0 || !c.AcceptsReferences() })
 	before := p.clusters
 	p.clusters = map[string]*memory{}
 	for _, c := range clusters {

@@ -1,6 +1,7 @@
 package kubernetes
 
 import (
+	"context"
 	"strings"
 	"testing"
 	"time"
@@ -10,6 +11,7 @@ import (
 	"github.com/lotuscloud/hcp/internal/engine/resource"
 	"github.com/lotuscloud/hcp/internal/services/kubernetes/k8s"
 	"github.com/lotuscloud/hcp/internal/services/networking"
+	"github.com/lotuscloud/hcp/persistence"
 )
 
 func TestARefusalSaysWhereToLook(t *testing.T) {
@@ -32,6 +34,35 @@ func TestARefusalSaysWhereToLook(t *testing.T) {
 		m.tell(&to, has)
 		if got := to.Labels[faultLabel]; !strings.Contains(got, c.want) {
 			t.Errorf("the condition %q lacks %q", got, c.want)
+		}
+	}
+}
+
+// listingStore counts how often resources are listed.
+type listingStore struct {
+	persistence.Store
+	persistence.Resources
+	rows  []resource.Resource
+	lists int
+}
+
+func (s *listingStore) ListResources(context.Context, persistence.ResourceFilter) ([]resource.Resource, error) {
+	s.lists++
+	return s.rows, nil
+}
+
+func TestTheProvisionerLeavesOutRoundsOnlyWhileThereIsNoCluster(t *testing.T) {
+	booting := resource.Resource{Spec: []byte("{}"), Status: []byte("{}")}
+	for want, rows := range map[int][]resource.Resource{2: nil, 10: {booting}} {
+		store := &listingStore{rows: rows}
+		p := Provisioner{Service: Service{Store: store}}
+		for range 10 {
+			if _, err := p.Step(t.Context()); err != nil {
+				t.Fatal(err)
+			}
+		}
+		if store.lists != want {
+			t.Errorf("with %d clusters, ten rounds list %d times instead of %d", len(rows), store.lists, want)
 		}
 	}
 }
