@@ -105,6 +105,13 @@ func forgetFindings(ctx context.Context, o Backup) error {
 	return catalog.UpdateRepository(ctx, store, b.Target, b.Project, func(r *catalog.Repository) { forgetDifferences(r, others) })
 }
 
+// forgetGone drops each missing snapshot that no backup has, such as a parent that was deleted just before a comparison read it.
+func forgetGone(r *catalog.Repository, remaining []Backup) {
+	r.Gone = slices.DeleteFunc(r.Gone, func(snapshot string) bool {
+		return !slices.ContainsFunc(remaining, func(b Backup) bool { return isOf(b.Status.Private.Backup)(snapshot) })
+	})
+}
+
 func isOf(b hcp.Backup) func(snapshot string) bool {
 	return func(snapshot string) bool {
 		return slices.ContainsFunc(b.Disks, func(d hcp.BackupDisk) bool { return d.Snapshot == snapshot })

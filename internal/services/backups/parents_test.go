@@ -2,6 +2,7 @@ package backups
 
 import (
 	"fmt"
+	"slices"
 	"testing"
 	"time"
 
@@ -63,5 +64,14 @@ func TestBackupsThatMayLackChangesDisplaceNoOtherAndKeepTheFinding(t *testing.T)
 		if forgetDifferences(&r, all[first:]); len(r.Differing) != want {
 			t.Errorf("without the first %d backups, the findings are %v", first, r.Differing)
 		}
+	}
+}
+
+func TestAMissingSnapshotIsReportedOnlyWhileABackupHasIt(t *testing.T) {
+	var b Backup
+	b.Status.Private.Disks = []hcp.BackupDisk{{Snapshot: "own", Parent: hcp.BackupParent{Snapshot: "deleted"}}}
+	r := catalog.Repository{Gone: []string{"deleted", "own"}}
+	if forgetGone(&r, []Backup{b}); !slices.Equal(r.Gone, []string{"own"}) {
+		t.Errorf("the missing snapshots are %v", r.Gone)
 	}
 }

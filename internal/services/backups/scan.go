@@ -112,9 +112,7 @@ func (s Service) scanRepository(ctx context.Context, target string, name hcp.Pro
 			r.DamagedAt = s.Clock.Now()
 		}
 		forgetDifferences(r, after)
-		r.Gone = slices.DeleteFunc(r.Gone, func(snapshot string) bool { // It was deleted just before a comparison read it.
-			return !slices.ContainsFunc(after, func(b Backup) bool { return isOf(b.Status.Private.Backup)(snapshot) })
-		})
+		forgetGone(r, after)
 		for _, snapshot := range lost {
 			r.Gone = catalog.WithSnapshot(r.Gone, snapshot)
 		}
