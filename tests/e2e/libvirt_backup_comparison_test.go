@@ -32,6 +32,14 @@ func TestAVerifiedBackupFindsAWriteThatBypassedTheBitmap(t *testing.T) {
 		dd if=/dev/urandom of=$disk bs=512 count=1 seek=$((at / 512)) conv=notrunc`)
 	compares("stopped", string(hcp.BackupDiffered))
 	awaitAttention(t, w.Ops, "backup_changes_missed", true)
+
+	t.Log("An installation that imports the backups learns of the difference.")
+	other := startBackupWorld(t, harness.Options{})
+	key := other.file([]byte(runAsTenant(t, w, "backup key", hcp.ExitOK)))
+	asOperator(t, other.w, "provider add vault --driver backup-folder --endpoint "+g.folder, hcp.ExitOK)
+	asOperator(t, other.w, "backup-target import vault demo --key-file "+key, hcp.ExitOK, "parent", "stopped")
+	awaitAttention(t, other.w.Ops, "backup_changes_missed", true)
+
 	g.does(g.post("/backups/parent/verify", nil))
 	if b := g.backup("parent"); b.Comparison != string(hcp.BackupDoubted) {
 		t.Errorf("the previous backup is %+v", b)
