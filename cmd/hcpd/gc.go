@@ -10,21 +10,29 @@ import (
 	"github.com/lotuscloud/hcp/internal/clock"
 )
 
-// minHeadroom is the least garbage that may accumulate between two collections. Go's default is the size of the live
+// These are the least garbage that may accumulate between two collections. Go's default is the size of the live
 // heap, with which a small installation collects several times a second under load.
-const minHeadroom = 64 << 20
+const (
+	busyHeadroom = 64 << 20
+	idleHeadroom = 48 << 20
+)
 
 // gcPercent returns the GOGC for a live heap, of which the collector must scan a part. The rest has no pointers and
 // costs little to mark, so it earns no headroom. The VM metrics of a large fleet are mostly of that kind.
-func gcPercent(live, scannable uint64) int {
+func gcPercent(live, scannable, minHeadroom uint64) int {
 	headroom := max(minHeadroom, min(2*scannable, live)) // About half of an ordinary heap is scanned.
 	return int(min(max(100*headroom/max(live, 1), 33), 400))
 }
 
-// quietPeriod is the time without a collection after which a node counts as idle.
-const quietPeriod = 30 * time.Second
+const (
+	// A node is busy if its collections are closer than this. Scans and VM metrics alone must not make it so, because
+	// it would then release its memory and fault it in again every minute.
+	busyInterval = 5 * time.Second
+	// quietPeriod is the time after the last collection of a busy node at which it returns its free memory.
+	quietPeriod = 30 * time.Second
+)
 
-// gcPace grants the extra headroom only while collections are frequent.
+// gcPace grants the larger headroom only while the node is busy.
 type gcPace struct {
 	clock clock.Clock
 	// release collects at once, and returns the free memory to the system.
@@ -36,19 +44,17 @@ type gcPace struct {
 
 // collected returns the GOGC until the next collection.
 func (p *gcPace) collected(live, scannable uint64) int {
-	const goDefault = 100
-	percent, now := gcPercent(live, scannable), p.clock.Mono()
-	if now-p.collectedAt >= quietPeriod {
-		percent = min(percent, goDefault)
-	}
+	now := p.clock.Mono()
+	busy := now-p.collectedAt < busyInterval
 	p.collectedAt = now
+	if !busy {
+		return gcPercent(live, scannable, idleHeadroom)
+	}
 	if p.stopTimer != nil {
 		p.stopTimer()
 	}
-	if percent > goDefault {
-		p.stopTimer = p.clock.AfterFunc(quietPeriod, p.release)
-	}
-	return percent
+	p.stopTimer = p.clock.AfterFunc(quietPeriod, p.release)
+	return gcPercent(live, scannable, busyHeadroom)
 }
 
 // tuneGC adjusts GOGC after every collection, unless the operator has set it. GOMEMLIMIT still applies.

@@ -11,7 +11,7 @@ import (
 
 func TestOnlySmallHeapsGetMoreHeadroom(t *testing.T) {
 	for liveMiB, want := range map[uint64]int{0: 400, 8: 400, 32: 200, 64: 100, 4096: 100} {
-		if got := gcPercent(liveMiB<<20, liveMiB<<19); got != want {
+		if got := gcPercent(liveMiB<<20, liveMiB<<19, busyHeadroom); got != want {
 			t.Errorf("GOGC at %d MiB is %d, want %d", liveMiB, got, want)
 		}
 	}
@@ -19,7 +19,7 @@ func TestOnlySmallHeapsGetMoreHeadroom(t *testing.T) {
 
 func TestMemoryWithoutPointersGetsLessHeadroom(t *testing.T) {
 	for scannableMiB, want := range map[uint64]int{0: 33, 256: 50, 1024: 100} {
-		if got := gcPercent(1<<30, scannableMiB<<20); got != want {
+		if got := gcPercent(1<<30, scannableMiB<<20, busyHeadroom); got != want {
 			t.Errorf("GOGC with %d of 1,024 MiB to scan is %d, want %d", scannableMiB, got, want)
 		}
 	}
@@ -34,12 +34,14 @@ func TestAnIdleNodeGivesItsHeadroomBackOnce(t *testing.T) {
 			after             time.Duration
 			percent, releases int
 		}{
-			{0, 400, 0}, {quietPeriod / 2, 400, 0}, {quietPeriod / 2, 400, 0},
-			{quietPeriod, 100, 1}, {2 * quietPeriod, 100, 1}, {time.Second, 400, 1}, {quietPeriod, 100, 2},
+			{0, 320, 0}, {time.Second, 320, 0}, {quietPeriod - time.Second, 240, 0}, {busyInterval, 240, 1},
+			// Background work collects more often than once in the quiet period, and releases nothing.
+			{quietPeriod / 2, 240, 1}, {quietPeriod / 2, 240, 1}, {2 * quietPeriod, 240, 1},
+			{time.Second, 320, 1}, {quietPeriod, 240, 2},
 		} {
 			time.Sleep(step.after)
 			synctest.Wait()
-			if percent := pace.collected(8<<20, 4<<20); percent != step.percent || int(releases.Load()) != step.releases {
+			if percent := pace.collected(20<<20, 10<<20); percent != step.percent || int(releases.Load()) != step.releases {
 				t.Errorf("collection %d: GOGC is %d after %d releases, want %+v", i, percent, releases.Load(), step)
 			}
 		}
