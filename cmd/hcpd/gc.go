@@ -10,7 +10,7 @@ import (
 	"github.com/lotuscloud/hcp/internal/clock"
 )
 
-// These are the least garbage that may accumulate between two collections. Go's default is the size of the live
+// At least this much garbage may accumulate between two collections. Go's default is the size of the live
 // heap, with which a small installation collects several times a second under load.
 const (
 	busyHeadroom = 64 << 20
