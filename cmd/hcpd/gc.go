@@ -5,6 +5,7 @@ import (
 	"runtime"
 	"runtime/debug"
 	"runtime/metrics"
+	"sync/atomic"
 	"time"
 
 	"github.com/lotuscloud/hcp/internal/clock"
@@ -40,12 +41,15 @@ type gcPace struct {
 
 	collectedAt time.Duration
 	stopTimer   func() bool
+	// released marks the next collection as the one that release forced, which says nothing about the load.
+	released atomic.Bool
 }
 
 // collected returns the GOGC until the next collection.
 func (p *gcPace) collected(live, scannable uint64) int {
 	now := p.clock.Mono()
-	busy := now-p.collectedAt < busyInterval
+	forced := p.released.Swap(false)
+	busy := !forced && now-p.collectedAt < busyInterval
 	p.collectedAt = now
 	if !busy {
 		return gcPercent(live, scannable, idleHeadroom)
@@ -53,7 +57,10 @@ func (p *gcPace) collected(live, scannable uint64) int {
 	if p.stopTimer != nil {
 		p.stopTimer()
 	}
-	p.stopTimer = p.clock.AfterFunc(quietPeriod, p.release)
+	p.stopTimer = p.clock.AfterFunc(quietPeriod, func() {
+		p.released.Store(true)
+		p.release()
+	})
 	return gcPercent(live, scannable, busyHeadroom)
 }
 

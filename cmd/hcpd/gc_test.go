@@ -47,3 +47,23 @@ func TestAnIdleNodeGivesItsHeadroomBackOnce(t *testing.T) {
 		}
 	})
 }
+
+func TestAReleaseThatFollowsABackgroundCollectionIsNotRepeated(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var releases atomic.Int64
+		pace := gcPace{clock: clock.Real(), release: func() { releases.Add(1) }}
+		pace.collectedAt = pace.clock.Mono()
+		pace.collected(20<<20, 10<<20)
+		time.Sleep(quietPeriod - time.Second)
+		pace.collected(20<<20, 10<<20)
+		time.Sleep(time.Second)
+		synctest.Wait()
+		if percent := pace.collected(20<<20, 10<<20); percent != 240 {
+			t.Errorf("GOGC after the release's own collection is %d, want that of an idle node, 240", percent)
+		}
+		time.Sleep(2 * quietPeriod)
+		if releases.Load() != 1 {
+			t.Errorf("the node released its memory %d times, want once", releases.Load())
+		}
+	})
+}
