@@ -15,7 +15,8 @@ const remindEvery = 20
 // not heard would keep its share out of reach. first says that a process starts,
 // whose name another may bear.
 func (r *Register) join(ctx context.Context, first bool) error {
-	j := persistence.Joining{Node: r.deps.Node, Version: r.deps.Version, PeerAddr: r.deps.PeerAddr, TTL: r.deps.Policy.TTL}
+	j := persistence.Joining{Node: r.deps.Node, Version: r.deps.Version, PeerAddr: r.deps.PeerAddr, TTL: r.deps.Policy.TTL,
+		Zone: r.deps.Zone, NATS: r.deps.NATS}
 	if first { // what another process with this name answers to is no proof that this one hears
 		if _, err := r.predecessor(ctx, first); err != nil {
 			return err

@@ -50,14 +50,18 @@ var _ Membership = (*Solo)(nil)
 // JoinSolo takes the node's row with a new incarnation, which fences every
 // provider call of the one before.
 func JoinSolo(ctx context.Context, store persistence.Members, name, version string) (*Solo, error) {
+	return JoinSoloAs(ctx, store, persistence.Joining{Node: name, Version: version})
+}
+
+// JoinSoloAs is JoinSolo for a node that has more to say about itself, such as its zone.
+func JoinSoloAs(ctx context.Context, store persistence.Members, j persistence.Joining) (*Solo, error) {
 	rows, err := store.ListMembers(ctx)
 	if err != nil {
 		return nil, err
 	}
-	j := persistence.Joining{Node: name, Version: version}
 	for _, m := range rows {
 		switch {
-		case m.Node == name:
+		case m.Node == j.Node:
 			j.Replaces = m.Incarnation
 		case !m.Gone: // this store had a node of another name
 			if _, err := store.MarkGone(ctx, persistence.Gone{Node: m.Node, Incarnation: m.Incarnation, Why: persistence.GoneLeft}); err != nil {
@@ -69,7 +73,7 @@ func JoinSolo(ctx context.Context, store persistence.Members, name, version stri
 	if err != nil {
 		return nil, err
 	}
-	return &Solo{self: Node{name, incarnation}, store: store}, nil
+	return &Solo{self: Node{j.Node, incarnation}, store: store}, nil
 }
 
 func (s *Solo) Self() Node               { return s.self }

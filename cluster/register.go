@@ -48,6 +48,8 @@ type RegisterDeps struct {
 	Node     string
 	Version  string
 	PeerAddr string
+	Zone     string
+	NATS     persistence.NATSRole
 	Policy   Policy
 	// HearTime is told the store's time at each read, and answers by how much the machine's
 	// clock is wrong (see clock.Steady); nil: nobody cares.

@@ -334,7 +334,18 @@ type Member struct {
 	LeaseLeft    time.Duration
 	Gone         bool
 	Why          GoneReason
+
+	Zone string // the failure domain in which the node runs; empty if unknown
+	NATS NATSRole
 }
+
+// NATSRole says which NATS server a node runs for the others. It is empty if the node runs none, or its release does not say.
+type NATSRole string
+
+const (
+	NATSSingle    NATSRole = "single"    // the only server
+	NATSClustered NATSRole = "clustered" // one of three
+)
 
 // GoneReason says why a row does not count any more.
 type GoneReason string
@@ -355,6 +366,9 @@ type Joining struct {
 	// Replaces is the incarnation whose row, not gone, may be replaced: the caller has
 	// seen that it does not renew. 0: none.
 	Replaces int64
+
+	Zone string
+	NATS NATSRole
 }
 
 // Gone marks a row.

@@ -112,4 +112,6 @@ type Node struct {
 	GoneReason     string `json:"gone_reason,omitempty" enum:"left,expired,evicted,deaf"`
 
 	UnreachableClusters []string `json:"unreachable_clusters,omitempty" doc:"Names of the clusters that the node cannot reach, or that another node has taken over for that reason"`
+
+	Zone string `json:"zone,omitempty" doc:"The failure domain in which the node runs, from its setting zone"`
 }

@@ -7,6 +7,8 @@ import (
 
 	"github.com/lotuscloud/hcp/cluster"
 	"github.com/lotuscloud/hcp/domain/hcp"
+	"github.com/lotuscloud/hcp/internal/platform/config"
+	"github.com/lotuscloud/hcp/persistence"
 	"github.com/lotuscloud/hcp/transport"
 	"github.com/lotuscloud/hcp/transport/peer"
 )
@@ -47,7 +49,7 @@ func (alone) Ready() error { return nil }
 // enroll prepares the node's membership; join makes it a member once it can answer.
 func (p *plane) enroll(ctx context.Context) (join func(context.Context) error, err error) {
 	if !p.cfg.IsShared() {
-		solo, err := cluster.JoinSolo(ctx, p.store, p.cfg.Node, programVersion())
+		solo, err := cluster.JoinSoloAs(ctx, p.store, persistence.Joining{Node: p.cfg.Node, Version: programVersion(), Zone: p.cfg.Zone})
 		if err != nil {
 			return nil, err
 		}
@@ -60,6 +62,7 @@ func (p *plane) enroll(ctx context.Context) (join func(context.Context) error, e
 	register, err := cluster.NewRegister(cluster.RegisterDeps{
 		Store: p.store, Bus: p.bus, Clock: p.clock, HearTime: p.steady.Hear, Jitter: jitter, Log: p.log,
 		Node: p.cfg.Node, Version: programVersion(), PeerAddr: p.peers.address, Policy: cluster.DefaultPolicy(),
+		Zone: p.cfg.Zone, NATS: natsRole(p.cfg.Nats),
 	})
 	if err != nil {
 		return nil, err
@@ -76,6 +79,16 @@ func (p *plane) enroll(ctx context.Context) (join func(context.Context) error, e
 		}
 		return register.Join(ctx)
 	}, nil
+}
+
+func natsRole(n config.Nats) persistence.NATSRole {
+	switch {
+	case n.Routes != "":
+		return persistence.NATSClustered
+	case n.Listen != "":
+		return persistence.NATSSingle
+	}
+	return ""
 }
 
 func (s *peers) listen(address, advertise string) error {

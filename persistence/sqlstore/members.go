@@ -41,7 +41,10 @@ func Join(ctx context.Context, q Querier, now Now, j persistence.Joining) (int64
 			Err: hcp.Errorf(hcp.CodeConflict, "node_taken", "another process is now running as node %s", j.Node).
 				WithHint("give each node a unique name with --node")}
 	}
-	return incarnation, err
+	if err != nil {
+		return 0, err
+	}
+	return incarnation, putSite(ctx, q, j, incarnation)
 }
 
 // Renew moves the lease of a row that is still the caller's.
@@ -66,17 +69,28 @@ func MarkGone(ctx context.Context, q Querier, now Now, g persistence.Gone) (bool
 
 // PurgeMembers drops rows that are gone and whose lease ran out long ago.
 func PurgeMembers(ctx context.Context, q Querier, now Now, olderThan time.Duration) (int64, error) {
-	return q.Exec(ctx, `delete from members where gone = 1 and until_at < `+string(now)+` - cast($1 as bigint)`, olderThan.Microseconds())
+	n, err := q.Exec(ctx, `delete from members where gone = 1 and until_at < `+string(now)+` - cast($1 as bigint)`, olderThan.Microseconds())
+	if err != nil || n == 0 {
+		return n, err
+	}
+	// Comparing the value spares the row of a node that joins during this statement.
+	_, err = q.Exec(ctx, `delete from meta where (name, value) in (select name, value from meta
+		where name like '`+metaSite+`%' and name not in (select '`+metaSite+`' || node from members))`)
+	return n, err
 }
 
 // ListMembers lists by node; the durations are of the moment of the read.
 func ListMembers(ctx context.Context, q Querier, now Now) ([]persistence.Member, error) {
 	rows, err := q.Query(ctx, `select node, incarnation, gen, hears, version, peer_addr, joined_at, renewed_at, `+string(now)+` - renewed_at,
-		until_at - `+string(now)+`, gone, why from members order by node`)
+		until_at - `+string(now)+`, gone, why, coalesce((select value from meta where name = '`+metaSite+`' || members.node), '')
+		from members order by node`)
 	return collect(rows, err, func(rows Rows) (persistence.Member, error) {
 		var m persistence.Member
 		var joined, renewed, since, left int64
-		err := rows.Scan(&m.Node, &m.Incarnation, &m.Gen, &m.Hears, &m.Version, &m.PeerAddr, &joined, &renewed, &since, &left, &m.Gone, (*string)(&m.Why))
+		var site string
+		err := rows.Scan(&m.Node, &m.Incarnation, &m.Gen, &m.Hears, &m.Version, &m.PeerAddr, &joined, &renewed, &since, &left, &m.Gone,
+			(*string)(&m.Why), &site)
+		readSite(&m, site)
 		m.JoinedAt, m.RenewedAt = fromMicros(joined), fromMicros(renewed)
 		m.SinceRenewal, m.LeaseLeft = time.Duration(since)*time.Microsecond, time.Duration(left)*time.Microsecond
 		return m, err

@@ -76,6 +76,26 @@ func (s *suite) TestAMembersIncarnationIsAboveEveryOneBefore(t *testing.T) {
 	}
 }
 
+func (s *suite) TestAMembersZoneIsThatOfItsLatestJoin(t *testing.T) {
+	w := s.world(t)
+	ok(w.store.Join(w.ctx, persistence.Joining{Node: "n2", Zone: "c", TTL: time.Minute}))(w)
+	var last int64
+	for _, j := range []persistence.Joining{{Zone: "a", NATS: persistence.NATSClustered}, {}, {Zone: "b"}} {
+		j.Node, j.Replaces = "n1", last
+		last = ok(w.store.Join(w.ctx, j))(w)
+		if m := w.member("n1"); m.Zone != j.Zone || m.NATS != j.NATS {
+			t.Errorf("joined as %+v, listed as %+v", j, m)
+		}
+	}
+	w.marks("n1", last, 0, persistence.GoneLeft)
+	if m := w.member("n1"); m.Zone != "b" {
+		t.Errorf("a node that is gone has the zone %q, want b", m.Zone)
+	}
+	if n := ok(w.store.PurgeMembers(w.ctx, -time.Hour))(w); n != 1 || w.member("n2").Zone != "c" {
+		t.Errorf("purged %d rows and left %+v", n, w.member("n2"))
+	}
+}
+
 func (s *suite) TestANodesNameIsTakenWhileItsRowCounts(t *testing.T) {
 	w := s.world(t)
 	j := persistence.Joining{Node: "n1", TTL: time.Millisecond}

@@ -229,7 +229,7 @@ func readSystem(s *rest.Server, ctx context.Context) (*system, error) {
 // nodeView judges a row by the database's durations alone.
 func nodeView(m persistence.Member) v1.Node {
 	n := v1.Node{Name: m.Node, State: v1.NodeActive, Version: m.Version, Incarnation: m.Incarnation, Hears: m.Hears, Clusters: []string{},
-		PeerAddress: m.PeerAddr, JoinedAt: m.JoinedAt, RenewedAt: m.RenewedAt}
+		PeerAddress: m.PeerAddr, JoinedAt: m.JoinedAt, RenewedAt: m.RenewedAt, Zone: m.Zone}
 	if m.Gone {
 		n.State, n.Hears, n.GoneReason = v1.NodeGone, false, string(m.Why)
 		return n

@@ -1,6 +1,7 @@
 package system
 
 import (
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -29,7 +30,7 @@ func systemNodes(a *command.App) *cobra.Command {
 			}
 			if len(args) == 1 {
 				node, err := o.GetNode(cmd.Context(), args[0])
-				return command.ShowItem(a, "node", args[0], nodeListing, node, err)
+				return command.ShowItem(a, "node", args[0], nodeListingOf(node), node, err)
 			}
 			nodes, err := command.Collect(client.All(func(token string) (v1.Page[v1.Node], error) {
 				return o.ListNodes(cmd.Context(), 0, token)
@@ -37,7 +38,7 @@ func systemNodes(a *command.App) *cobra.Command {
 			if err != nil {
 				return a.About("", "", "list").Failed(err)
 			}
-			return command.ShowMany(a, nodeListing, nodes)
+			return command.ShowMany(a, nodeListingOf(nodes...), nodes)
 		},
 	}
 }
@@ -74,6 +75,16 @@ var nodeListing = command.Listing[v1.Node]{
 		}},
 		{Head: "PEER ADDRESS", IsWide: true, Keep: true, Cell: func(_ *command.App, n v1.Node) string { return n.PeerAddress }},
 	},
+}
+
+// nodeListingOf adds the column ZONE if any of the nodes has one.
+func nodeListingOf(nodes ...v1.Node) command.Listing[v1.Node] {
+	listing := nodeListing
+	if slices.ContainsFunc(nodes, func(n v1.Node) bool { return n.Zone != "" }) {
+		zone := command.Column[v1.Node]{Head: "ZONE", Keep: true, Cell: func(_ *command.App, n v1.Node) string { return n.Zone }}
+		listing.Columns = slices.Insert(slices.Clone(listing.Columns), 2, zone)
+	}
+	return listing
 }
 
 func clustersText(n v1.Node) string {

@@ -74,6 +74,7 @@ func TestWrongInputIsAnsweredWithPlaceReasonAndRemedy(t *testing.T) {
 		{args: []string{"--store", "mysql://x"}, want: "must be a URL such as postgres://"},
 		{args: []string{"--store", "postgres://h/d", "--nats.cluster-listen", "127.0.0.1:1", "--nats.routes", "127.0.0.1:2"}, want: "use one or three"},
 		{args: []string{"--store", "postgres://h/d", "--nats.url", "nats://a:1,nats://b:1"}, want: "use one or three"},
+		{args: []string{"--zone", "a, b"}, want: "must be a zone name"},
 		{args: []string{"--events.keep", "1s"}, want: "at least 1m"},
 		{args: []string{"--events.replicas", "3"}, want: "applies to external NATS servers"},
 		{args: []string{"--peer.listen", "a:1"}, want: "require a shared database"},

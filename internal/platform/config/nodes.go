@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"net"
 	"net/url"
+	"regexp"
 	"slices"
 	"strings"
 )
@@ -115,6 +116,20 @@ func addresses(key, usage string, at func(*Config) *string) Setting {
 				if _, port, err := net.SplitHostPort(s); err != nil || !isPort(port) {
 					return fmt.Errorf("%q is not host:port", s)
 				}
+			}
+			*at(c) = v
+			return nil
+		}}
+}
+
+// zonePattern accepts the names of HCP's zones and the values of Kubernetes labels.
+var zonePattern = regexp.MustCompile(`^[A-Za-z0-9][A-Za-z0-9._-]{0,62}$`)
+
+func zoneName(key, usage string, at func(*Config) *string) Setting {
+	return Setting{Key: key, Usage: usage, get: func(c *Config) string { return *at(c) },
+		set: func(c *Config, v string) error {
+			if v != "" && !zonePattern.MatchString(v) {
+				return errors.New("must be a zone name of at most 63 letters, digits, dots, hyphens and underscores")
 			}
 			*at(c) = v
 			return nil
