@@ -125,22 +125,13 @@ func addresses(key, usage string, at func(*Config) *string) Setting {
 // zonePattern accepts the names of HCP's zones and the values of Kubernetes labels.
 var zonePattern = regexp.MustCompile(`^[A-Za-z0-9][A-Za-z0-9._-]{0,62}$`)
 
-func zoneName(key, usage string, at func(*Config) *string) Setting {
-	return Setting{Key: key, Usage: usage, get: func(c *Config) string { return *at(c) },
-		set: func(c *Config, v string) error {
-			if v != "" && !zonePattern.MatchString(v) {
-				return errors.New("must be a zone name of at most 63 letters, digits, dots, hyphens and underscores")
-			}
-			*at(c) = v
-			return nil
-		}}
-}
-
 // checkNodes refuses set-ups that look like many nodes and are not.
 func (c *Config) checkNodes() error {
 	n := c.Nats
 	embedded := n.Listen != "" || n.ClusterListen != "" || n.Routes != "" || n.ClusterAdvertise != ""
 	switch {
+	case c.Zone != "" && !zonePattern.MatchString(c.Zone):
+		return errors.New("zone must be a zone name of at most 63 letters, digits, dots, hyphens and underscores")
 	case n.URL != "" && embedded:
 		return errors.New("nats.url selects an external NATS server, while nats.listen, nats.cluster_listen and nats.routes configure the embedded one; use one or the other")
 	case (n.ClusterListen == "") != (n.Routes == ""):

@@ -129,7 +129,7 @@ func Settings() []Setting {
 		address("admin-listen", "listen address for /livez, /readyz and /metrics; loopback only", func(c *Config) *string { return &c.AdminListen }),
 		maybeAddress("metrics-listen", "additional listen address that serves only /metrics, for a remote Prometheus; no TLS or authentication", func(c *Config) *string { return &c.MetricsListen }),
 		text("node", "stable name of this node", func(c *Config) *string { return &c.Node }),
-		zoneName("zone", "zone (failure domain) in which this node runs", func(c *Config) *string { return &c.Zone }),
+		text("zone", "zone (failure domain) in which this node runs", func(c *Config) *string { return &c.Zone }),
 		onOff("dev", "development mode with sample projects, tokens and a simulated hypervisor; loopback only", func(c *Config) *bool { return &c.Dev }),
 		text("ready-file", "once hcpd is ready, write its addresses, an operator token and (with --dev) tenant tokens to this file", func(c *Config) *string { return &c.ReadyFile }),
 		text("libvirt", "with --dev, also register this libvirt URI, for example qemu:///system", func(c *Config) *string { return &c.Libvirt }),
