@@ -12,6 +12,10 @@ import (
 // RecordCluster is the kind of a Reference to a cluster. Clusters have their own table, so no Record has this kind.
 const RecordCluster RecordKind = "cluster"
 
+// RecordClosedProject has the ID of a project that is about to be deleted. While it exists, a commit that needs the project
+// is refused. The commit that inserts it must list the project as unused.
+const RecordClosedProject RecordKind = "closed_project"
+
 // Reference identifies a record or a cluster that something else depends on.
 type Reference struct {
 	Kind RecordKind

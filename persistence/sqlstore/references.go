@@ -8,6 +8,9 @@ import (
 	"github.com/lotuscloud/hcp/persistence"
 )
 
+const projectIsOpen = `select 1 from records where kind = '` + string(persistence.RecordProject) + `' and id = $1
+	and not exists (select 1 from records where kind = '` + string(persistence.RecordClosedProject) + `' and id = $1)`
+
 // existenceQuery finds a row if the referenced record or cluster exists.
 func existenceQuery(ref persistence.Reference) (query string, args []any) {
 	if ref.Kind == persistence.RecordCluster {
@@ -15,6 +18,9 @@ func existenceQuery(ref persistence.Reference) (query string, args []any) {
 	}
 	if ref.Kind == persistence.RecordResource {
 		return resourceExists, []any{ref.ID}
+	}
+	if ref.Kind == persistence.RecordProject {
+		return projectIsOpen, []any{ref.ID}
 	}
 	return `select 1 from records where kind = $1 and id = $2`, []any{ref.Kind, ref.ID}
 }
@@ -44,6 +50,9 @@ func (g *Group) checkNeeds(ctx context.Context, p *Prepared, _ *plan) (*persiste
 func (g *Group) noteExistence(p *Prepared) {
 	for _, r := range p.Records {
 		g.existing[persistence.Reference{Kind: r.Kind, ID: r.ID}] = !r.Delete
+		if r.Kind == persistence.RecordClosedProject && !r.Delete {
+			g.existing[persistence.Reference{Kind: persistence.RecordProject, ID: r.ID}] = false
+		}
 	}
 	if p.Resource != nil {
 		g.existing[persistence.Reference{Kind: persistence.RecordResource, ID: p.Resource.ID}] = p.Resource.AcceptsReferences()
