@@ -55,6 +55,11 @@ func (w *world) validBody(r api.Route) any {
 		"service_accounts.create": `{"name":"fresh"}`,
 		"ops.self_service.put":    `{"enabled":true}`,
 
+		"ops.regions.init":   `{"name":"eu","endpoint":"http://127.0.0.1:1"}`,
+		"ops.regions.invite": `{"name":"us"}`,
+		"ops.regions.join":   `{"token":"unknown","endpoint":"http://127.0.0.1:1"}`,
+		"ops.regions.put":    `{"endpoint":"http://127.0.0.1:1"}`,
+
 		"browser_sessions.create":   `{"link":"unknown"}`,
 		"ops.backups.import":        `{"project":"demo"}`,
 		"ops.backups.adopt":         `{"project":"demo"}`,

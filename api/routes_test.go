@@ -25,7 +25,7 @@ import (
 func (w *world) concrete(r api.Route, project, vm, job string) string {
 	values := map[string]string{"project": project, "vm": vm, "job": job, "image": "debian", "flavor": "small", "zone": "local", "cluster": string(w.cluster.ID),
 		"org": "acme", "scope": "project", "id": "demo", "binding": "none", "freeze": "frz_none"}
-	values["console"] = "con_none"
+	values["console"], values["region"] = "con_none", "us"
 	if id, made := w.prepared[r.ID]; made {
 		values["freeze"], values["image"], values["console"], values["binding"], values["job"] = id, id, id, id, id
 	}
@@ -194,7 +194,7 @@ func TestEveryRouteWorksAndLeavesItsAuditRow(t *testing.T) {
 	w := kindWorld(t)
 	binding := w.bind("temp", auth.ProjectViewer, "", w.project.ID)
 	for _, r := range guardedRoutes() {
-		if r.Stream || r.Socket || r.ID == "ops.role_bindings.delete" || r.ID == "sign_out" || r.ID == "browser_sessions.create" {
+		if r.Stream || r.Socket || r.ID == "ops.role_bindings.delete" || r.ID == "sign_out" || r.ID == "browser_sessions.create" || changesRegions(r) {
 			continue // have their own tests
 		}
 		a := w.created("vm-" + strings.ReplaceAll(r.ID, ".", "-"))

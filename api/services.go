@@ -9,6 +9,7 @@ import (
 	keyvaultroutes "github.com/lotuscloud/hcp/internal/services/keyvault/routes"
 	meteringroutes "github.com/lotuscloud/hcp/internal/services/metering/routes"
 	networkingroutes "github.com/lotuscloud/hcp/internal/services/networking/routes"
+	regionsroutes "github.com/lotuscloud/hcp/internal/services/regions/routes"
 	servicevmsroutes "github.com/lotuscloud/hcp/internal/services/servicevms/routes"
 	subscriptionsroutes "github.com/lotuscloud/hcp/internal/services/subscriptions/routes"
 	volumesroutes "github.com/lotuscloud/hcp/internal/services/volumes/routes"
@@ -23,6 +24,7 @@ func serviceAreas(s *rest.Server) []rest.Area {
 		volumesroutes.Area(s),
 		backupsroutes.Area(s),
 		servicevmsroutes.Area(s),
+		regionsroutes.Area(s),
 		meteringroutes.Area(s),
 	}
 }

@@ -46,6 +46,7 @@ func newRoot(a *command.App) *cobra.Command {
 	addCommands(a, root)
 	root.SetHelpCommand(helpCommand(a, root))
 	a.AddDryRun(root)
+	a.AddAllRegions(root)
 	a.AddEmptyCheck(root)
 	command.AddSpellings(root)
 	return root

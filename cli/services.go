@@ -12,6 +12,7 @@ import (
 	kubernetescommands "github.com/lotuscloud/hcp/internal/services/kubernetes/commands"
 	meteringcommands "github.com/lotuscloud/hcp/internal/services/metering/commands"
 	networkingcommands "github.com/lotuscloud/hcp/internal/services/networking/commands"
+	regionscommands "github.com/lotuscloud/hcp/internal/services/regions/commands"
 	subscriptionscommands "github.com/lotuscloud/hcp/internal/services/subscriptions/commands"
 	volumescommands "github.com/lotuscloud/hcp/internal/services/volumes/commands"
 	vpncommands "github.com/lotuscloud/hcp/internal/services/vpn/commands"
@@ -31,6 +32,7 @@ func services() []command.Service {
 		databasescommands.Service().Registered("Databases", "database", "database-user", "logical-database", "database-archive"),
 		command.Service{}.Registered("Managed services", "managed-service"),
 		subscriptionscommands.Service().Registered("Notifications", "subscription"),
+		regionscommands.Service().Registered("Regions"),
 		meteringcommands.Service().Registered("Metering"),
 	}
 }

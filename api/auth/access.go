@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/lotuscloud/hcp/domain/hcp"
+	"github.com/lotuscloud/hcp/internal/engine/region"
 	"github.com/lotuscloud/hcp/internal/engine/selfservice"
 	"github.com/lotuscloud/hcp/persistence"
 )
@@ -30,6 +31,7 @@ type Access struct {
 	groups   recent[map[string][]string]
 	roles    recent[map[string]Role]
 	withheld recent[selfservice.Withheld]
+	region   recent[region.State]
 
 	keysMu sync.Mutex // one read at a time, however many ask
 	keys   recent[map[string]bool]
@@ -58,8 +60,11 @@ func BindingRecord(b hcp.RoleBinding) (persistence.Record, error) {
 // Of returns what the caller was granted, at most AccessTTL old. UNAUTHORIZED: the
 // caller, the token or the key behind it was revoked.
 func (a *Access) Of(ctx context.Context, id Identity) (Grants, error) {
+	if err := a.checkSigner(ctx, id); err != nil {
+		return nil, err
+	}
 	now := a.now()
-	subject, err := a.subjects.get(id.Subject, now, func() (hcp.Subject, error) { return a.read(ctx, id.Subject) })
+	subject, err := a.subjects.get(id.Subject, now, func() (hcp.Subject, error) { return a.readInRegion(ctx, id.Subject) })
 	if err != nil {
 		return nil, err
 	}
@@ -242,6 +247,7 @@ func (a *Access) Forget() {
 	a.roles.forget()
 	a.keys.forget()
 	a.withheld.forget()
+	a.region.forget()
 }
 
 func all[T any](ctx context.Context, store persistence.Catalogue, kind persistence.RecordKind, parent string) ([]T, error) {

@@ -206,7 +206,7 @@ func OpsActions() []Action {
 		BucketAdopt,
 		BindingRead, BindingWrite, OpsAuditRead, OpsEndConsole, OpsRDPConsole, SystemResume, FreezeWrite, OpsJobRepair,
 		ClusterAdopt, OpsVMUnmanage, UserRead, UserWrite, GroupWrite, RoleWrite, AccountWrite, OpsEventConsumerWrite, GlassBreak, ProviderCheck, ProviderWrite},
-		hostActions(), guestActions(), []Action{OpsBackupImport})
+		hostActions(), guestActions(), []Action{OpsBackupImport, RegionWrite})
 }
 
 // hostActions service hosts without interrupting a guest.

@@ -15,6 +15,7 @@ import (
 	"golang.org/x/text/unicode/norm"
 
 	"github.com/lotuscloud/hcp/domain/hcp"
+	"github.com/lotuscloud/hcp/internal/engine/region"
 	"github.com/lotuscloud/hcp/persistence"
 )
 
@@ -77,6 +78,11 @@ type Identity struct {
 	// Session is the ID of the browser session, if the caller sent a cookie instead of a token.
 	Session string `json:",omitempty"`
 
+	// Signer is the ID of the key of the region that issued the token, if that is another one.
+	Signer string `json:",omitempty"`
+	// Forwarded is nil unless another region has forwarded the request.
+	Forwarded *Forwarded `json:"-"`
+
 	// GroupsWarning says why Groups lacks some of the user's groups. It is safe to show to the user.
 	GroupsWarning string `json:"-"`
 }
@@ -104,8 +110,7 @@ func NewIssuer(ctx context.Context, keys persistence.Keys, sealer persistence.Se
 		return nil, err
 	}
 	key := ed25519.NewKeyFromSeed(seed)
-	sum := sha256.Sum256(key.Public().(ed25519.PublicKey))
-	return &Issuer{cfg: cfg, key: key, kid: hex.EncodeToString(sum[:8]), now: now, cache: newTokenCache(4096, cfg.Leeway, 0),
+	return &Issuer{cfg: cfg, key: key, kid: keyID(key.Public().(ed25519.PublicKey)), now: now, cache: newTokenCache(4096, cfg.Leeway, 0),
 		parser: jwt.NewParser(jwt.WithValidMethods([]string{algorithm}), jwt.WithIssuer(cfg.Issuer), jwt.WithAudience(cfg.Audience),
 			jwt.WithLeeway(cfg.Leeway), jwt.WithExpirationRequired(), jwt.WithIssuedAt(), jwt.WithTimeFunc(now), jwt.WithStrictDecoding())}, nil
 }
@@ -149,11 +154,19 @@ func (i *Issuer) IssueFor(key, subject string, scope hcp.Scope, ttl time.Duratio
 	case ttl <= 0 || ttl > MaxTTL:
 		return "", hcp.Errorf(hcp.CodeInvalidRequest, "bad_ttl", "a token's lifetime must be positive and at most one year")
 	}
+	return i.sign(i.claims(key, subject, scope, ttl))
+}
+
+func (i *Issuer) claims(key, subject string, scope hcp.Scope, ttl time.Duration) Claims {
 	now := i.now()
-	t := jwt.NewWithClaims(jwt.SigningMethodEdDSA, Claims{Scope: scope, Key: key, At: now.UnixNano(), RegisteredClaims: jwt.RegisteredClaims{
+	return Claims{Scope: scope, Key: key, At: now.UnixNano(), RegisteredClaims: jwt.RegisteredClaims{
 		Issuer: i.cfg.Issuer, Audience: jwt.ClaimStrings{i.cfg.Audience}, Subject: subject, IssuedAt: jwt.NewNumericDate(now),
 		NotBefore: jwt.NewNumericDate(now), ExpiresAt: jwt.NewNumericDate(now.Add(ttl)),
-	}})
+	}}
+}
+
+func (i *Issuer) sign(claims jwt.Claims) (string, error) {
+	t := jwt.NewWithClaims(jwt.SigningMethodEdDSA, claims)
 	t.Header["kid"] = i.kid
 	return t.SignedString(i.key)
 }
@@ -163,7 +176,9 @@ func (i *Issuer) Known(token string) (Identity, bool) { return i.cache.get(token
 
 // Verify says whom the token speaks for, or UNAUTHORIZED with reason
 // token_expired, token_not_yet_valid or bad_token.
-func (i *Issuer) Verify(token string) (Identity, error) {
+func (i *Issuer) Verify(token string) (Identity, error) { return i.verify(token, nil) }
+
+func (i *Issuer) verify(token string, regions []region.Region) (Identity, error) {
 	now := i.now()
 	if id, ok := i.cache.get(token, now); ok {
 		return id, nil
@@ -171,15 +186,22 @@ func (i *Issuer) Verify(token string) (Identity, error) {
 	if len(token) > maxTokenLen {
 		return Identity{}, refused("bad_token", "the token is not valid", nil)
 	}
-	var claims Claims
+	var claims regionalClaims
+	var signer string
 	_, err := i.parser.ParseWithClaims(token, &claims, func(t *jwt.Token) (any, error) {
 		if err := understood(t); err != nil {
 			return nil, err
 		}
-		if kid, has := t.Header["kid"]; has && kid != i.kid {
-			return nil, errors.New("unknown signing key")
+		kid, has := t.Header["kid"]
+		if !has || kid == i.kid {
+			return i.key.Public(), nil
 		}
-		return i.key.Public(), nil
+		key, isKnown := keyOfRegion(regions, kid)
+		if !isKnown {
+			return nil, errUnknownKey
+		}
+		signer = keyID(key)
+		return key, nil
 	})
 	if err != nil {
 		return Identity{}, refusal(err)
@@ -187,7 +209,11 @@ func (i *Issuer) Verify(token string) (Identity, error) {
 	if claims.Scope != hcp.ScopeTenant && claims.Scope != hcp.ScopeOps {
 		return Identity{}, refused("bad_token", "the token is not valid", errors.New("no scope"))
 	}
-	id := Identity{Subject: claims.Subject, Scope: claims.Scope, Key: claims.Key, Method: "local"}
+	if f := claims.Forwarded; f != nil {
+		f.Caller.Signer, f.Caller.Forwarded = signer, &Forwarded{Resource: f.Resource}
+		return f.Caller, nil
+	}
+	id := Identity{Subject: claims.Subject, Scope: claims.Scope, Key: claims.Key, Method: "local", Signer: signer}
 	if id.Key != "" {
 		id.Method = "access_key"
 	}

@@ -16,6 +16,8 @@ type User struct {
 	Reason     string          `json:"reason,omitempty"`
 	TokensFrom *time.Time      `json:"tokens_from,omitempty" doc:"Tokens issued before this time are rejected"`
 	CreatedAt  time.Time       `json:"created_at"`
+
+	DisabledLocally bool `json:"disabled_locally,omitempty" doc:"The user is disabled in this region, whatever disabled says"`
 }
 
 // UpdateUser takes access away, or gives it back.
@@ -24,6 +26,8 @@ type UpdateUser struct {
 	Disabled *bool  `json:"disabled,omitempty" doc:"While true, all of the user's tokens are rejected"`
 	SignOut  bool   `json:"sign_out,omitempty" doc:"Revoke all tokens issued so far"`
 	Reason   string `json:"reason" minLength:"1" maxLength:"500"`
+
+	Local bool `json:"local,omitempty" doc:"Apply the change only in this region, which does not need the home region"`
 }
 
 // PutGroup replaces the members of a group.

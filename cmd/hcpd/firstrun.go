@@ -16,6 +16,7 @@ import (
 
 	"github.com/lotuscloud/hcp/api/auth"
 	"github.com/lotuscloud/hcp/domain/hcp"
+	"github.com/lotuscloud/hcp/internal/engine/region"
 	"github.com/lotuscloud/hcp/persistence"
 )
 
@@ -23,7 +24,7 @@ import (
 const tokenTTL = 30 * 24 * time.Hour
 
 // adminSubject is who the admin token speaks for.
-const adminSubject = "admin@local"
+const adminSubject = region.Admin
 
 // readyFile is what scripts and tests read once hcpd serves.
 type readyFile struct {
@@ -143,7 +144,7 @@ func (p *plane) keep(ctx context.Context, changes ...persistence.RecordChange) e
 	ticks, stop := p.clock.NewTicker(300 * time.Millisecond)
 	defer stop()
 	for {
-		err := p.store.Commit(ctx, persistence.Commit{Records: changes})
+		err := region.Commit(ctx, p.store, persistence.Commit{Records: changes})
 		if !errors.Is(err, persistence.ErrUnknownOutcome) && !hcp.IsCode(err, hcp.CodeUnavailable) || p.clock.Now().After(until) {
 			return err
 		}
@@ -157,7 +158,11 @@ func (p *plane) keep(ctx context.Context, changes ...persistence.RecordChange) e
 }
 
 // isKnown: a record of that name is there, or this very one, which an earlier try has written.
+// A region that cannot write such a record has it from the home region.
 func isKnown(err error) bool {
+	if err != nil && hcp.AsError(err).Reason == region.ReasonNotHome {
+		return true
+	}
 	refusal, ok := persistence.RefusalOf(err)
 	return ok && (refusal.Kind == persistence.RefusedName || refusal.Kind == persistence.RefusedVersion)
 }

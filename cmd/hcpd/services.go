@@ -13,6 +13,7 @@ import (
 	kubernetesserver "github.com/lotuscloud/hcp/internal/services/kubernetes/server"
 	meteringserver "github.com/lotuscloud/hcp/internal/services/metering/server"
 	networkingserver "github.com/lotuscloud/hcp/internal/services/networking/server"
+	regionsserver "github.com/lotuscloud/hcp/internal/services/regions/server"
 	servicevmsserver "github.com/lotuscloud/hcp/internal/services/servicevms/server"
 	subscriptionsserver "github.com/lotuscloud/hcp/internal/services/subscriptions/server"
 )
@@ -29,6 +30,7 @@ func serviceServers() []service.Service {
 		databasesserver.Service(),
 		kubernetesserver.Service(),
 		edgeserver.Service(),
+		regionsserver.Service(),
 		meteringserver.Service(),
 	}
 }

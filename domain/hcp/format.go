@@ -97,6 +97,10 @@ const FormatEncryptedVolumes Format = "encrypted-volumes"
 // whole disk, and could not grow a disk whose bitmap a crash has left incomplete.
 const FormatChangeTracking Format = "change-tracking"
 
+// FormatRegions allows an installation to be a region of a cloud. Earlier releases would change identities without
+// telling the other regions, and would admit a user who is disabled in this region.
+const FormatRegions Format = "regions"
+
 // Formats lists the formats that this release supports. A format is never removed from the list.
 func Formats() []Format {
 	return []Format{
@@ -114,6 +118,7 @@ func Formats() []Format {
 		FormatOwnerOverride,
 		FormatPoolSelection,
 		FormatProjectAccess,
+		FormatRegions,
 		FormatResources,
 		FormatRuleLists,
 		FormatScopedKeys,

@@ -120,7 +120,7 @@ func (s *Server) authenticate(c *Call) error {
 	}
 	identity, isProviders, err := s.Providers.Verify(c.Ctx, token)
 	if !isProviders {
-		identity, err = s.Issuer.Verify(token)
+		identity, err = s.Access.Verify(c.Ctx, s.Issuer, token)
 	}
 	if err != nil {
 		c.Claimed = auth.Claimed(token)

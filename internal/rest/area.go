@@ -42,6 +42,8 @@ type Area struct {
 	CheckCluster func(hcp.Cluster) []v1.Attention
 	// Pages serve browsers without authentication, by Fiber path. They are not in the OpenAPI document.
 	Pages map[string]fiber.Handler
+	// Endpoints take the POST requests of other installations, by path. They are not in the OpenAPI document.
+	Endpoints map[string]Endpoint
 	// Tend is called several times a second, always from the same goroutine.
 	Tend func()
 }

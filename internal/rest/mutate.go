@@ -10,6 +10,7 @@ import (
 	"golang.org/x/text/unicode/norm"
 
 	"github.com/lotuscloud/hcp/domain/hcp"
+	"github.com/lotuscloud/hcp/internal/engine/region"
 	"github.com/lotuscloud/hcp/persistence"
 )
 
@@ -63,6 +64,15 @@ func DropRecord(kind persistence.RecordKind, id, name string, version int64) per
 func (s *Server) Commit(c *Call, ch Change) (Answer, error) {
 	if err := s.mayChange(c, ch.Records); err != nil {
 		return Answer{}, err
+	}
+	if region.HasShared(ch.Records) {
+		cloud, err := region.Read(c.Ctx, s.Store)
+		if err != nil {
+			return Answer{}, err
+		}
+		if cloud.IsFollower() {
+			return s.forward(c, cloud, ch)
+		}
 	}
 	a := Answer{Status: ch.Status, Warnings: ch.Warnings}
 	if ch.Body != nil {
@@ -155,7 +165,7 @@ func (s *Server) Commit(c *Call, ch Change) (Answer, error) {
 func (s *Server) CommitOnce(ctx context.Context, commit persistence.Commit) error {
 	isUnknown := false
 	for {
-		err := s.Store.Commit(ctx, commit)
+		err := region.Commit(ctx, s.Store, commit)
 		_, isRefused := persistence.RefusalOf(err)
 		isUnknown = isUnknown || errors.Is(err, persistence.ErrUnknownOutcome)
 		switch {

@@ -6,6 +6,7 @@ import (
 
 	"github.com/lotuscloud/hcp/api/auth"
 	"github.com/lotuscloud/hcp/domain/hcp"
+	"github.com/lotuscloud/hcp/internal/engine/region"
 	"github.com/lotuscloud/hcp/persistence"
 )
 
@@ -26,7 +27,7 @@ func (s *Server) mayChange(c *Call, changes []persistence.RecordChange) error {
 			_, err = s.MayGiveAll(c, hcp.GroupPrefix+r.Name, "")
 		case persistence.RecordRole:
 			err = s.mayChangeRole(c, r.Name)
-		case persistence.RecordSubject:
+		case persistence.RecordSubject, region.RecordLocalSubject:
 			if r.Name != c.Identity.Subject { // a tenant is shut out by who has the route's action
 				_, err = s.MaySpeakFor(c, r.Name, hcp.ScopeOps)
 			}

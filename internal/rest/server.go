@@ -143,6 +143,7 @@ func (s *Server) Mount(areas []Area, routes []Route) {
 		}
 	}
 	s.mountPages(areas)
+	s.mountEndpoints(areas)
 	s.app.Server().Handler = s.Public.stripPrefix(s.knownMethods(s.app.Server().Handler))
 	s.app.Server().NoDefaultServerHeader = true
 	s.app.Server().KeepHijackedConns = true // who takes one over closes it, and at once

@@ -10,6 +10,7 @@ import (
 	"github.com/lotuscloud/hcp/api/auth"
 	v1 "github.com/lotuscloud/hcp/api/v1"
 	"github.com/lotuscloud/hcp/domain/hcp"
+	"github.com/lotuscloud/hcp/internal/engine/region"
 	"github.com/lotuscloud/hcp/internal/rest"
 	"github.com/lotuscloud/hcp/persistence"
 )
@@ -235,7 +236,11 @@ func issueToken(s *rest.Server, c *rest.Call) (rest.Answer, error) {
 	if err != nil {
 		return rest.Answer{}, err
 	}
-	key, good := auth.CheckKey(sub, in.AccessKey, c.Now())
+	local, _, err := region.ReadSubject(c.Ctx, s.Store, region.RecordLocalSubject, sub.Name)
+	if err != nil {
+		return rest.Answer{}, err
+	}
+	key, good := auth.CheckKey(region.Restrict(sub, local), in.AccessKey, c.Now())
 	if !good {
 		c.Claimed = sub.Name
 		return rest.Answer{}, bad

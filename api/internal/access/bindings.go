@@ -72,6 +72,10 @@ func limitBinding(s *rest.Server, c *rest.Call, b *hcp.RoleBinding, project hcp.
 	if err != nil {
 		return err
 	}
+	if f := c.Identity.Forwarded; f != nil && f.Resource != "" { // The region that has the resource has found it.
+		b.Scope, b.Resource = hcp.ScopeResource, f.Resource
+		return nil
+	}
 	kind, name, isPair := strings.Cut(ref, "/")
 	if hcp.LooksLikeLRN(ref) {
 		lrn, err := hcp.ParseLRN(ref)

@@ -9,6 +9,7 @@ import (
 	"github.com/lotuscloud/hcp/api/auth"
 	v1 "github.com/lotuscloud/hcp/api/v1"
 	"github.com/lotuscloud/hcp/domain/hcp"
+	"github.com/lotuscloud/hcp/internal/engine/region"
 	"github.com/lotuscloud/hcp/internal/rest"
 	"github.com/lotuscloud/hcp/persistence"
 )
@@ -24,10 +25,14 @@ func when(t time.Time) *time.Time {
 	return &t
 }
 
-// subject reads what is kept of somebody; of whom nothing is, a new record begins.
-func subject(s *rest.Server, c *rest.Call, name string) (hcp.Subject, int64, error) {
-	rec, err := s.Store.GetRecord(c.Ctx, persistence.RecordSubject, name)
+// subject reads what is kept of somebody in a record of that kind; of whom nothing is, a new record begins.
+func subject(s *rest.Server, c *rest.Call, kind persistence.RecordKind, name string) (hcp.Subject, int64, error) {
+	rec, err := s.Store.GetRecord(c.Ctx, kind, name)
 	if hcp.IsCode(err, hcp.CodeNotFound) {
+		if kind == region.RecordLocalSubject {
+			shared, _, err := subject(s, c, persistence.RecordSubject, name)
+			return hcp.Subject{ID: shared.ID, Name: name, Kind: shared.Kind, CreatedAt: c.Now()}, 0, err
+		}
 		// A service account is made as one, and a group has no access of its own.
 		if strings.HasPrefix(name, hcp.ServiceAccountPrefix) || strings.HasPrefix(name, hcp.GroupPrefix) {
 			return hcp.Subject{}, 0, hcp.NotFound("subject")
@@ -44,9 +49,15 @@ func subject(s *rest.Server, c *rest.Call, name string) (hcp.Subject, int64, err
 // changeSubject reads, changes and commits, again when somebody else was faster: a
 // revocation is no matter of luck.
 func changeSubject(s *rest.Server, c *rest.Call, name string, alter func(*hcp.Subject) (rest.Change, error)) (rest.Answer, error) {
+	return changeSubjectIn(s, c, persistence.RecordSubject, name, alter)
+}
+
+func changeSubjectIn(
+	s *rest.Server, c *rest.Call, kind persistence.RecordKind, name string, alter func(*hcp.Subject) (rest.Change, error),
+) (rest.Answer, error) {
 	defer s.Access.Forget()
 	for try := 1; ; try++ {
-		sub, version, err := subject(s, c, name)
+		sub, version, err := subject(s, c, kind, name)
 		if err != nil {
 			return rest.Answer{}, err
 		}
@@ -54,11 +65,7 @@ func changeSubject(s *rest.Server, c *rest.Call, name string, alter func(*hcp.Su
 		if err != nil {
 			return rest.Answer{}, err
 		}
-		rec, err := rest.Record(persistence.RecordSubject, sub.ID, sub.Name, string(sub.Project), version, sub)
-		if err != nil {
-			return rest.Answer{}, err
-		}
-		ch.Records = append(ch.Records, rec)
+		ch.Records = append(ch.Records, region.SaveSubject(kind, sub, version))
 		if ch.Subject == "" {
 			ch.Subject = "subject/" + sub.ID
 		}
@@ -80,6 +87,14 @@ func listUsers(s *rest.Server, c *rest.Call) (rest.Answer, error) {
 	if err != nil {
 		return rest.Answer{}, err
 	}
+	locals, err := s.Store.ListRecords(c.Ctx, region.RecordLocalSubject, "")
+	if err != nil {
+		return rest.Answer{}, err
+	}
+	records, view, err := withLocalRecords(records, locals)
+	if err != nil {
+		return rest.Answer{}, err
+	}
 	// Pages go by this order; a database's collation may have another.
 	slices.SortFunc(records, func(a, b persistence.Record) int { return strings.Compare(a.ID, b.ID) })
 	if page.After != nil {
@@ -92,7 +107,7 @@ func listUsers(s *rest.Server, c *rest.Call) (rest.Answer, error) {
 		}
 	}
 	return rest.Paged(c, filter, subjects, page.Limit, func(s hcp.Subject) persistence.Position { return persistence.Position{ID: s.ID} },
-		userView)
+		view)
 }
 
 // updateUser takes effect here at once, and on every node within auth.AccessTTL.
@@ -112,7 +127,11 @@ func updateUser(s *rest.Server, c *rest.Call) (rest.Answer, error) {
 		return rest.Answer{}, hcp.Errorf(hcp.CodeConflict, "own_access",
 			"you cannot disable your own account").WithHint("log out, or ask another operator")
 	}
-	return changeSubject(s, c, name, func(sub *hcp.Subject) (rest.Change, error) {
+	change := changeSubject
+	if in.Local {
+		change = changeLocally
+	}
+	return change(s, c, name, func(sub *hcp.Subject) (rest.Change, error) {
 		if in.Disabled != nil {
 			sub.Disabled = *in.Disabled
 		}
@@ -120,21 +139,23 @@ func updateUser(s *rest.Server, c *rest.Call) (rest.Answer, error) {
 			sub.TokensFrom = c.Now()
 		}
 		sub.Reason = in.Reason
-		return rest.Change{Event: hcp.EventResourceUpdated, Status: http.StatusOK, Body: userView(*sub)}, nil
+		user, err := userWith(s, c, *sub, in.Local)
+		return rest.Change{Event: hcp.EventResourceUpdated, Status: http.StatusOK, Body: user, Warnings: stillDisabled(in, user)}, err
 	})
 }
 
-// maxRevoked bounds a subject's list of single tokens.
-const maxRevoked = 500
-
+// signOut does not wait for the home region. Another region revokes the token at once, and tells the home when it can.
 func signOut(s *rest.Server, c *rest.Call) (rest.Answer, error) {
-	return changeSubject(s, c, c.Identity.Subject, func(sub *hcp.Subject) (rest.Change, error) {
-		now := c.Now()
-		sub.Revoked = slices.DeleteFunc(sub.Revoked, func(r hcp.RevokedToken) bool { return now.After(r.Until) })
-		sub.Revoked = append(sub.Revoked, hcp.RevokedToken{Sum: c.Identity.Sum, Until: c.Identity.ExpiresAt.Add(auth.MaxLeeway)})
-		if len(sub.Revoked) > maxRevoked { // whoever signs out that often is signed out wholly
-			sub.Revoked, sub.TokensFrom = nil, now
-		}
+	cloud, err := region.Read(c.Ctx, s.Store)
+	if err != nil {
+		return rest.Answer{}, err
+	}
+	change := changeSubject
+	if cloud.CheckWritable() != nil {
+		change = changeLocally
+	}
+	return change(s, c, c.Identity.Subject, func(sub *hcp.Subject) (rest.Change, error) {
+		region.Revoke(sub, c.Now(), hcp.RevokedToken{Sum: c.Identity.Sum, Until: c.Identity.ExpiresAt.Add(auth.MaxLeeway)})
 		return rest.Change{Status: http.StatusNoContent}, nil
 	})
 }
@@ -154,7 +175,7 @@ func breakGlass(s *rest.Server, c *rest.Call) (rest.Answer, error) {
 	if in.Minutes > 0 {
 		lasts = time.Duration(in.Minutes) * time.Minute
 	}
-	return changeSubject(s, c, c.Identity.Subject, func(sub *hcp.Subject) (rest.Change, error) {
+	return changeLocally(s, c, c.Identity.Subject, func(sub *hcp.Subject) (rest.Change, error) {
 		now := c.Now()
 		sub.Glass = &hcp.BreakGlass{Reason: in.Reason, Since: now, Until: now.Add(lasts)}
 		return rest.Change{
@@ -167,7 +188,7 @@ func breakGlass(s *rest.Server, c *rest.Call) (rest.Answer, error) {
 }
 
 func closeGlass(s *rest.Server, c *rest.Call) (rest.Answer, error) {
-	return changeSubject(s, c, c.Identity.Subject, func(sub *hcp.Subject) (rest.Change, error) {
+	return changeLocally(s, c, c.Identity.Subject, func(sub *hcp.Subject) (rest.Change, error) {
 		if sub.Glass == nil || !c.Now().Before(sub.Glass.Until) {
 			return rest.Change{}, hcp.Errorf(hcp.CodeConflict, "no_emergency", "you have no active break-glass access")
 		}
@@ -201,5 +222,12 @@ func listProviders(s *rest.Server, _ *rest.Call) (rest.Answer, error) {
 
 func getUser(s *rest.Server, c *rest.Call) (rest.Answer, error) {
 	user, err := rest.RecordNamed[hcp.Subject](c, persistence.RecordSubject, c.Params["user"], "user")
-	return rest.OKOr(userView(user), err)
+	if hcp.IsCode(err, hcp.CodeNotFound) {
+		local, err := rest.RecordNamed[hcp.Subject](c, region.RecordLocalSubject, c.Params["user"], "user")
+		return rest.OKOr(regionalUserView(hcp.Subject{}, local), err)
+	}
+	if err != nil {
+		return rest.Answer{}, err
+	}
+	return rest.OKOr(userWith(s, c, user, false))
 }

@@ -145,7 +145,7 @@ func deleteProject(s *rest.Server, c *rest.Call) (rest.Answer, error) {
 		return rest.Answer{}, err
 	}
 	defer s.Catalog.Projects.Forget()
-	return s.DropOwner(c, persistence.RecordProject, r.ID, r.Name, r.Version)
+	return s.DropProject(c, r.Value, r.Version)
 }
 
 func updateProject(s *rest.Server, c *rest.Call) (rest.Answer, error) {

@@ -19,10 +19,17 @@ var userListing = command.Listing[v1.User]{
 	Columns: []command.Column[v1.User]{
 		{Head: "SUBJECT", Keep: true, Cell: func(_ *command.App, u v1.User) string { return u.Subject }},
 		{Head: "KIND", Cell: func(_ *command.App, u v1.User) string { return string(u.Kind) }},
-		{Head: "DISABLED", Cell: func(_ *command.App, u v1.User) string { return display.YesNo(u.Disabled) }},
+		{Head: "DISABLED", Cell: func(_ *command.App, u v1.User) string { return whereDisabled(u) }},
 		{Head: "REASON", Cell: func(_ *command.App, u v1.User) string { return u.Reason }},
 		{Head: "ID", IsWide: true, Keep: true, Cell: func(_ *command.App, u v1.User) string { return u.ID }},
 	},
+}
+
+func whereDisabled(u v1.User) string {
+	if u.DisabledLocally && !u.Disabled {
+		return "in this region"
+	}
+	return display.YesNo(u.Disabled)
 }
 
 func UserCommands(a *command.App) *cobra.Command {
@@ -51,9 +58,10 @@ func userUpdate(a *command.App) *cobra.Command {
 	}
 	disabled := cmd.Flags().Bool("disabled", false, "reject all of the user's tokens; --disabled=false restores access")
 	signOut := cmd.Flags().Bool("sign-out", false, "revoke all tokens issued to the user so far")
+	isLocal := cmd.Flags().Bool("local", false, "apply the change only in this region, which works without the home region")
 	reason, flag := command.ReasonFlag(cmd), command.KeyFlag(cmd)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		in := v1.UpdateUser{Subject: args[0], SignOut: *signOut, Reason: *reason}
+		in := v1.UpdateUser{Subject: args[0], SignOut: *signOut, Reason: *reason, Local: *isLocal}
 		if a.Given("disabled") {
 			in.Disabled = disabled
 		}

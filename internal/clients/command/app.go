@@ -38,6 +38,8 @@ type App struct {
 	Path  []string // words of the command that runs, without hcpctl
 	shape shape
 	names *nameCache
+	// gathering takes what the command prints while --all-regions runs it for one region.
+	gathering *gathered
 	// Tree is the root command. Whoever builds it also sets Version, Services and AllCommands.
 	Tree     *cobra.Command
 	Version  string
@@ -62,6 +64,7 @@ type GlobalFlags struct {
 	TokenFile string
 	Project   string
 	Context   string
+	region    string
 	Config    string
 	Output    string
 	color     string
@@ -112,6 +115,7 @@ func (a *App) AddGlobalFlags(f *pflag.FlagSet) {
 	f.StringVar(&g.TokenFile, "token-file", "", "read the token from this file (env HCP_TOKEN_FILE, or HCP_TOKEN for the token itself)")
 	f.StringVarP(&g.Project, "project", "p", "", "project name, ID or LRN (env HCP_PROJECT)")
 	f.StringVar(&g.Context, "context", "", "context to use from the configuration file (env HCP_CONTEXT)")
+	f.StringVar(&g.region, "in-region", "", "send the command to this region of the server's cloud")
 	f.StringVar(&g.Config, "config", "", "path to the configuration file (env HCP_CONFIG)")
 	f.StringVarP(&g.Output, "output", "o", g.Output,
 		"output format: "+strings.Join(Formats[:8], ", ")+", jsonpath=, go-template=, custom-columns= (env HCP_OUTPUT; default table)")
@@ -150,7 +154,7 @@ func (a *App) Prepare(cmd *cobra.Command) error {
 	for _, w := range a.Env.misspelt() {
 		a.Warn(w)
 	}
-	return nil
+	return a.selectRegion(cmd.Context(), cmd.Flags().Args())
 }
 
 // Finish turns the end of a command into what is printed and the exit code.
@@ -220,6 +224,9 @@ func (a *App) FlushWarnings() {
 
 // Note writes a remark that no script needs; JSON output does without.
 func (a *App) Note(format string, args ...any) {
+	if a.gathering != nil {
+		format, args = "%s: "+format, append([]any{a.gathering.region}, args...)
+	}
 	if a.Global.Output != FormatJSON && a.Global.Output != FormatJSONLines {
 		fmt.Fprintln(a.IO.Err, display.Printable(fmt.Sprintf(format, args...)))
 	}
@@ -259,6 +266,7 @@ func (a *App) CommandLine(words ...string) string {
 	add("config", a.Global.Config)
 	add("context", a.Global.Context)
 	add("server", a.Global.Server)
+	add("in-region", a.Global.region)
 	add("token-file", a.Global.TokenFile)
 	add("ca-file", a.Global.CAFile)
 	project := a.Global.Project

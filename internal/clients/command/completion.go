@@ -154,6 +154,7 @@ func (a *App) CompleteGlobalFlags(root *cobra.Command) {
 	a.CompleteFlag(root, "output", func(context.Context, string) ([]string, error) { return Formats, nil })
 	a.CompleteFlag(root, "color", func(context.Context, string) ([]string, error) { return []string{"auto", "always", "never"}, nil })
 	a.CompleteFlag(root, "context", a.ContextNames)
+	a.CompleteFlag(root, "in-region", a.RegionNames)
 	a.CompleteFlag(root, "project", a.ProjectNames)
 }
 

@@ -85,6 +85,10 @@ func ShowMany[T any](a *App, l Listing[T], items []T) error {
 }
 
 func showUntypedList(a *App, l Listing[any], items []any) error {
+	if g := a.gathering; g != nil {
+		g.listing, g.items = l, items
+		return nil
+	}
 	l, items, err := choose(a, l, items)
 	switch {
 	case err != nil:
@@ -150,6 +154,10 @@ func showUntypedResults(a *App, l Listing[any], items []any, names int) error {
 
 // PrintDocument prints one answer of the API in the form that was asked for.
 func (a *App) PrintDocument(v any) error {
+	if g := a.gathering; g != nil {
+		g.items = []any{v}
+		return nil
+	}
 	switch a.Global.Output {
 	case formatYAML:
 		return a.printYAML(v)

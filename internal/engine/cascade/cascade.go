@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"github.com/lotuscloud/hcp/domain/hcp"
+	"github.com/lotuscloud/hcp/internal/engine/region"
 	"github.com/lotuscloud/hcp/internal/events/eventconsumer"
 	"github.com/lotuscloud/hcp/internal/services/networking/network"
 	"github.com/lotuscloud/hcp/persistence"
@@ -86,7 +87,10 @@ func (c Cleaner) clean(ctx context.Context, r persistence.Record, deleted []pers
 		e.ID, e.Actor, e.Time, e.TraceID = hcp.EventID(c.NewID(hcp.KindEvent)), "hcp", c.Now(), c.TraceID
 		e.Data.Reason = string(deleted[0].Kind) + "_deleted"
 	}
-	err = c.Store.Commit(ctx, commit)
+	err = region.Commit(ctx, c.Store, commit)
+	if err != nil && hcp.AsError(err).Reason == region.ReasonNotHome {
+		return nil // The home region deletes it for all.
+	}
 	if refusal, ok := persistence.RefusalOf(err); ok && refusal.Kind == persistence.RefusedVersion {
 		return nil // Another request or node changed the record first, and the next run checks it again.
 	}

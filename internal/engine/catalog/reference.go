@@ -11,7 +11,7 @@ import (
 )
 
 // Ref reads a reference to a resource of an LRN type. An LRN becomes its ID, and a name or ID stays. An LRN of another
-// type, project, service or region is not found. project is empty for an operator.
+// type, project, service or region is not found, unless the cloud has that region. project is empty for an operator.
 func Ref(ctx context.Context, store persistence.Store, project hcp.ProjectID, value, typ string) (string, error) {
 	value = norm.NFC.String(value)
 	if !hcp.LooksLikeLRN(value) {
@@ -22,6 +22,9 @@ func Ref(ctx context.Context, store persistence.Store, project hcp.ProjectID, va
 		return "", err
 	}
 	if l.Kind() == typ && (project == "" || l.Project == "" || l.Project == project) {
+		if err := checkRegion(ctx, store, project, l); err != nil {
+			return "", err
+		}
 		if isElsewhere, err := IsElsewhere(ctx, store, project, l); err != nil || !isElsewhere {
 			return l.ID, err
 		}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"time"
 
+	"github.com/lotuscloud/hcp/internal/engine/region"
 	"github.com/lotuscloud/hcp/persistence"
 )
 
@@ -22,6 +23,10 @@ func AtResume(ctx context.Context, store persistence.Catalogue, now time.Time) (
 	if err != nil {
 		return nil, nil, err
 	}
+	cloud, err := region.Read(ctx, store)
+	if err != nil {
+		return nil, nil, err
+	}
 	var changes []persistence.RecordChange
 	var warnings []string
 	if len(grants) > 0 {
@@ -29,7 +34,7 @@ func AtResume(ctx context.Context, store persistence.Catalogue, now time.Time) (
 		changes = append(changes, withheld.Keep(grants))
 		warnings = append(warnings, "the roles and access keys that projects have granted are withheld; review them with hcpctl system withheld")
 	}
-	if setting.Enabled {
+	if setting.Enabled && cloud.CheckWritable() == nil { // Otherwise another region has the current setting.
 		setting.Enabled = false
 		changes = append(changes, setting.Change())
 		warnings = append(warnings, "self-service access is now disabled; the restore has brought back any role that an operator granted "+

@@ -1,0 +1,77 @@
+// Package server is the part of the regions service that runs in hcpd.
+package server
+
+import (
+	"crypto/tls"
+	"crypto/x509"
+	"fmt"
+	"net/http"
+	"os"
+	"time"
+
+	"github.com/lotuscloud/hcp/internal/engine/service"
+	"github.com/lotuscloud/hcp/internal/events/outbox"
+	"github.com/lotuscloud/hcp/internal/platform/config"
+	"github.com/lotuscloud/hcp/internal/platform/worker"
+	"github.com/lotuscloud/hcp/internal/services/regions"
+)
+
+const (
+	// idleCheck is how soon a node takes up the work after it has become the leader of a region.
+	idleCheck = 5 * time.Second
+	// stepTimeout leaves time to load a large snapshot.
+	stepTimeout = 15 * time.Minute
+)
+
+// Service returns what the service adds to hcpd.
+func Service() service.Service {
+	return service.Service{Open: open, CheckSettings: func(cfg config.Config) error {
+		_, err := trust(cfg)
+		return err
+	}}
+}
+
+// trust returns nil for the system's authorities.
+func trust(cfg config.Config) (*x509.CertPool, error) {
+	path := regions.CAFile().Of(cfg)
+	if path == "" {
+		return nil, nil
+	}
+	pem, err := os.ReadFile(path)
+	if err != nil {
+		return nil, fmt.Errorf("regions.ca_file cannot be read: %w", err)
+	}
+	pool, err := x509.SystemCertPool()
+	if err != nil {
+		pool = x509.NewCertPool()
+	}
+	if !pool.AppendCertsFromPEM(pem) {
+		return nil, fmt.Errorf("regions.ca_file %s has no PEM certificate", path)
+	}
+	return pool, nil
+}
+
+func open(d service.Deps) (service.Instance, error) {
+	roots, err := trust(d.Config)
+	if err != nil {
+		return service.Instance{}, err
+	}
+	client := &http.Client{
+		Transport:     &http.Transport{TLSClientConfig: &tls.Config{RootCAs: roots}, IdleConnTimeout: 30 * time.Second},
+		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
+	}
+	s := &regions.Service{Store: d.Store, Sealer: d.Sealer, Kinds: d.Kinds, Clock: d.Clock, IDs: d.IDs, Log: d.Log, Client: client}
+	onLeader := func(failure string, step worker.Step) service.StartWorker {
+		return func(node outbox.Node) func() {
+			stop := node.Follow(worker.Worker{Step: step, Failure: failure, Every: idleCheck, Gather: time.Second, Timeout: stepTimeout})
+			return func() {
+				stop()
+				client.CloseIdleConnections()
+			}
+		}
+	}
+	return service.Instance{Shared: s, Measure: s.Measure, Workers: []service.StartWorker{
+		onLeader("failed to read the state of the region", s.Replicate),
+		onLeader("failed to check the other regions", s.Survey()),
+	}}, nil
+}
