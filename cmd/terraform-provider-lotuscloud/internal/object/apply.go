@@ -58,6 +58,7 @@ func (r *managed) Create(ctx context.Context, req resource.CreateRequest, resp *
 		return
 	}
 	planned["id"] = id
+	defer r.rememberRegion(graceful, resp.Private, &resp.Diagnostics)
 	r.keepGenerated(planned, want)
 	if finish != nil {
 		err = finish(ctx)
@@ -118,6 +119,7 @@ func (r *managed) Update(ctx context.Context, req resource.UpdateRequest, resp *
 	prior := recall(ctx, req.Private)
 	prior.Refusal = ""
 	resp.Diagnostics.Append(remember(ctx, resp.Private, prior)...)
+	defer r.rememberRegion(graceful, resp.Private, &resp.Diagnostics)
 
 	c := Change{Old: decode(req.State.Raw), New: r.withSecrets(planned, req.Config.Raw)}
 	for _, f := range fields {

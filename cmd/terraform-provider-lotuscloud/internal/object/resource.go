@@ -118,6 +118,10 @@ func (r *managed) Read(ctx context.Context, req resource.ReadRequest, resp *reso
 	read, err := r.t.Read(ctx, r.s, state)
 	switch isGone, err := session.IsGone(r.t.project(state), err); {
 	case isGone:
+		if err := r.s.CheckRegion(ctx, recall(ctx, req.Private).Region); err != nil {
+			r.report(&resp.Diagnostics, "read", state, err)
+			return
+		}
 		resp.State.RemoveResource(ctx)
 	case err != nil:
 		r.report(&resp.Diagnostics, "read", state, err)
@@ -131,6 +135,15 @@ func (r *managed) Read(ctx context.Context, req resource.ReadRequest, resp *reso
 			return
 		}
 		resp.State.Raw = encode(req.State.Raw.Type(), next)
+		r.rememberRegion(ctx, resp.Private, &resp.Diagnostics)
+	}
+}
+
+func (r *managed) rememberRegion(ctx context.Context, private privateState, diags *diag.Diagnostics) {
+	m := recall(ctx, private)
+	if region := r.s.Region(ctx); region != "" && region != m.Region {
+		m.Region = region
+		diags.Append(remember(ctx, private, m)...)
 	}
 }
 

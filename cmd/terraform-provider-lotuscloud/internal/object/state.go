@@ -12,6 +12,8 @@ type memory struct {
 	// Refusal is the error of Type.PlanDelete. Terraform plans no destroy for -replace or replace_triggered_by. It plans
 	// an update, and then a create that has no prior state, but receives the private state of the first plan.
 	Refusal string `json:"refusal,omitempty"`
+	// Region is where the object was last seen, in a cloud of several regions.
+	Region string `json:"region,omitempty"`
 	// Spellings has the attributes that HCP returned differently from how they were applied.
 	Spellings map[string]spelling `json:"spellings,omitempty"`
 }

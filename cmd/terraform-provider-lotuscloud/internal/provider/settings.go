@@ -24,6 +24,7 @@ func (s Setting) Variable() string { return "HCP_" + strings.ToUpper(s.Name) }
 func Settings() []Setting {
 	return []Setting{
 		{Name: "server", Doc: "The URL of HCP, such as `https://hcp.example.org`."},
+		{Name: "region", Doc: "The region to manage, if the server belongs to a cloud of several. Without it, that is the server's own."},
 		{Name: "project", Doc: "The name, ID or LRN of the project for resources and data sources that set none."},
 		{Name: "token", IsCredential: true, Sensitive: true, Doc: "A bearer token."},
 		{Name: "token_file", IsCredential: true, Doc: "A file with a bearer token. It is read again when HCP rejects the token."},
@@ -68,7 +69,7 @@ func resolve(block map[string]types.String, getenv func(string) string) (cfg ses
 	case !slices.Contains([]string{"", "fail", "warn"}, values["in_use_check"]):
 		return cfg, "", fmt.Errorf("in_use_check is %q, but must be fail or warn", values["in_use_check"])
 	}
-	return session.Config{Server: values["server"], Project: values["project"], CAFile: values["ca_file"],
+	return session.Config{Server: values["server"], Region: values["region"], Project: values["project"], CAFile: values["ca_file"],
 		Token: values["token"], TokenFile: values["token_file"], AccessKey: values["access_key"],
 		FailsOnUse: values["in_use_check"] == "fail"}, credentials[0], nil
 }

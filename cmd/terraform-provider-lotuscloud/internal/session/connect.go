@@ -30,9 +30,10 @@ const (
 
 // Config describes a connection. Exactly one of Token, TokenFile and AccessKey is set.
 type Config struct {
-	Server, Project, CAFile, UserAgent string
-	Token, TokenFile, AccessKey        string
-	FailsOnUse                         bool
+	Server, Region, Project     string
+	CAFile, UserAgent           string
+	Token, TokenFile, AccessKey string
+	FailsOnUse                  bool
 }
 
 // Connect verifies the server and the credential. The session then retries after rate limits and outages until the
@@ -66,6 +67,16 @@ func Connect(ctx context.Context, cfg Config) (*Session, error) {
 
 	ctx, cancel := context.WithTimeout(ctx, probeTimeout)
 	defer cancel()
+	if cfg.Region != "" {
+		endpoint, err := endpointOf(ctx, withRetries(probeRetries), cfg.Region)
+		if err != nil {
+			return nil, err
+		}
+		if endpoint != "" {
+			cfg.Server, cfg.Region = endpoint, ""
+			return Connect(ctx, cfg)
+		}
+	}
 	switch _, err := withRetries(probeRetries).WhoAmI(ctx); {
 	case err == nil, hcp.IsCode(err, hcp.CodeRateLimited):
 		return &Session{Client: withRetries(math.MaxInt), DefaultProject: cfg.Project, FailsOnUse: cfg.FailsOnUse}, nil

@@ -6,8 +6,10 @@ import (
 	"cmp"
 	"context"
 	"sync"
+	"sync/atomic"
 
 	"github.com/lotuscloud/hcp/api/client"
+	v1 "github.com/lotuscloud/hcp/api/v1"
 	"github.com/lotuscloud/hcp/domain/hcp"
 )
 
@@ -26,6 +28,7 @@ type Session struct {
 	// Waiting has the IDs of the resources whose update waits for another resource to give up a target.
 	Waiting sync.Map
 	locks   sync.Map
+	regions atomic.Pointer[[]v1.Region]
 }
 
 // Lock makes resources take turns with the object that has this ID.
