@@ -2,7 +2,7 @@ package harness
 
 import (
 	"fmt"
-	"net"
+	"maps"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -50,33 +50,42 @@ func StartGateway(t testing.TB, opt GatewayOptions) *Gateway {
 	}
 	g.ControlPlane = StartPlane(t, PlaneOptions{TLS: cert, Env: env})
 
-	shipped, err := os.ReadFile(filepath.Join(repository, "deploy", "nginx", "hcp.conf"))
-	if err != nil {
-		t.Fatal(err)
-	}
-	site := string(shipped)
 	replacements := map[string]string{
-		"listen 443":                    "listen " + addresses[0],
-		"192.0.2.11:8443":               strings.TrimPrefix(g.Nodes[0].URL, "https://"),
-		"192.0.2.12:8443":               strings.TrimPrefix(g.Nodes[1].URL, "https://"),
-		"192.0.2.13:8443":               addresses[1],
-		"hcp.internal.example.org":      "example.com",
-		"/etc/nginx/tls/cloud.crt":      cert.CertFile,
-		"/etc/nginx/tls/cloud.key":      cert.KeyFile,
-		"/etc/nginx/tls/hcp-ca.crt":     cert.CertFile,
-		"/var/log/nginx/hcp-access.log": g.AccessLog,
+		"listen 443":      "listen " + addresses[0],
+		"192.0.2.11:8443": strings.TrimPrefix(g.Nodes[0].URL, "https://"),
+		"192.0.2.12:8443": strings.TrimPrefix(g.Nodes[1].URL, "https://"),
+		"192.0.2.13:8443": addresses[1],
 	}
 	if opt.DefaultBodyLimit {
 		replacements["client_max_body_size 0;"] = ""
 	}
+	runNginx(t, nil, shippedNginx(t, "hcp.conf", dir, cert, replacements), addresses[0])
+	return g
+}
+
+// shippedNginx writes a whole configuration into dir that has a file of deploy/nginx with the replacements. It returns its path.
+func shippedNginx(t testing.TB, name, dir string, cert *Certificate, replacements map[string]string) string {
+	t.Helper()
+	shipped, err := os.ReadFile(filepath.Join(repository, "deploy", "nginx", name))
+	if err != nil {
+		t.Fatal(err)
+	}
+	site := string(shipped)
+	maps.Copy(replacements, map[string]string{
+		"hcp.internal.example.org":      "example.com",
+		"/etc/nginx/tls/cloud.crt":      cert.CertFile,
+		"/etc/nginx/tls/cloud.key":      cert.KeyFile,
+		"/etc/nginx/tls/hcp-ca.crt":     cert.CertFile,
+		"/var/log/nginx/hcp-access.log": filepath.Join(dir, "access.log"),
+	})
 	for from, to := range replacements {
 		if !strings.Contains(site, from) {
-			t.Fatalf("deploy/nginx/hcp.conf does not contain %q", from)
+			t.Fatalf("deploy/nginx/%s does not contain %q", name, from)
 		}
 		site = strings.ReplaceAll(site, from, to)
 	}
 	if strings.Contains(site, "192.0.2.") {
-		t.Fatal("deploy/nginx/hcp.conf has a node that was not replaced with a loopback address")
+		t.Fatalf("deploy/nginx/%s has a node whose address was not replaced", name)
 	}
 	// The rest is what a distribution's nginx.conf provides, with compression as a gateway often has it.
 	conf := "error_log stderr; error_log error.log warn;\ndaemon off; master_process off; pid nginx.pid; events {}\nhttp {\ngzip on; gzip_types *; access_log off;\n"
@@ -87,16 +96,15 @@ func StartGateway(t testing.TB, opt GatewayOptions) *Gateway {
 	if err := os.WriteFile(file, []byte(conf+site+"}\n"), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	runNginx(t, file, addresses[0])
-	return g
+	return file
 }
 
 // runNginx returns when nginx listens at the address. It ends with the test.
-func runNginx(t testing.TB, conf, address string) {
+func runNginx(t testing.TB, on *Machine, conf, address string) {
 	t.Helper()
 	p := &process{cmd: exec.Command(nginxProgram, "-p", filepath.Dir(conf), "-c", conf, "-e", "stderr"), output: &output{}, ended: make(chan struct{})}
 	p.cmd.Stderr, p.cmd.SysProcAttr = p.output, &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
-	if err := p.cmd.Start(); err != nil {
+	if err := on.In(p.cmd.Start); err != nil {
 		t.Fatal(err)
 	}
 	go func() { _ = p.cmd.Wait(); close(p.ended) }()
@@ -109,7 +117,7 @@ func runNginx(t testing.TB, conf, address string) {
 		if p.hasEnded() {
 			t.Fatal("nginx has exited")
 		}
-		conn, err := net.Dial("tcp", address)
+		conn, err := on.Dial(t.Context(), "tcp", address)
 		if err != nil {
 			return err.Error()
 		}

@@ -39,8 +39,10 @@ type PlaneOptions struct {
 	Embedded bool
 	Libvirt  *Host // a real hypervisor to register as well, as zone libvirt
 	// Apart gives each process a host of its own on Net, and PostgreSQL a synchronous standby.
-	Apart   bool
-	DiskMiB int // the size of the disk that each node keeps its data on; 0: the machine's own
+	Apart bool
+	// OnNetwork is Apart on a network that others share. The nodes serve their API on it, in zones of their own.
+	OnNetwork *Network
+	DiskMiB   int // the size of the disk that each node keeps its data on; 0: the machine's own
 	// PgBouncer puts a pooler in session mode between the nodes and PostgreSQL.
 	PgBouncer bool
 	Clocks    bool // nodes take Node.SetClock
@@ -93,7 +95,8 @@ func StartPlane(t testing.TB, opt PlaneOptions) *ControlPlane {
 	if opt.Previous || opt.FirstRelease {
 		needPrevious(t, opt)
 	}
-	if p.opt = opt; opt.Apart {
+	p.opt, p.Net = opt, opt.OnNetwork
+	if opt.Apart {
 		p.Net = NewNetwork(t)
 	}
 	if !opt.Embedded {
@@ -152,7 +155,7 @@ func (p *ControlPlane) makeNodes() {
 		hosts[i] = p.host(fmt.Sprintf("node-%d", i+1))
 	}
 	port := func(kind, node int) string {
-		if hosts[node] != nil && kind > 1 { // what others reach
+		if hosts[node] != nil && (kind > 1 || kind == 0 && p.opt.OnNetwork != nil) { // what others reach
 			return fmt.Sprintf("%s:%d", hosts[node].IP, 7000+kind)
 		}
 		return ports[kind*n+node]
@@ -187,6 +190,9 @@ func (p *ControlPlane) makeNodes() {
 		}
 		node.env = []string{"HCP_LOG__FORMAT=json", "HCP_API__RATE=100000", "HCP_API__BURST=100000", "HCP_API__PROJECT_RATE=100000", "HCP_API__PROJECT_BURST=100000",
 			"HCP_PROVIDER__PROBE_INTERVAL=2s", "HCP_PROVIDER__INVENTORY_INTERVAL=2s"}
+		if p.opt.OnNetwork != nil {
+			node.args = append(node.args, "--zone", fmt.Sprintf("zone-%d", i+1))
+		}
 		if p.opt.Clocks {
 			if err := built.with("hcpd-clock", "github.com/lotuscloud/hcp/cmd/hcpd", "-ldflags", "-X github.com/lotuscloud/hcp/internal/clock.wrongBy=CLOCK_ERROR"); err != nil {
 				p.T.Fatal(err)

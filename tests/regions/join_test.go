@@ -1,0 +1,70 @@
+package regions
+
+import (
+	"os"
+	"path/filepath"
+	"sync"
+	"testing"
+
+	"github.com/lotuscloud/hcp/tests/harness"
+)
+
+// joinLine returns the command with which a site joins under a name.
+func joinLine(t *testing.T, home, s *site, name string) string {
+	file := filepath.Join(t.TempDir(), "token")
+	ok(t, os.WriteFile(file, []byte(home.admin.does("region invite "+name)), 0o600))
+	return "region join --join-token-file " + file + " --endpoint " + s.Endpoint + " --peer-url " + s.PeerURL
+}
+
+const renames = " --rename org/dev=dev-us --rename project/demo=demo-us --rename project/other=other-us"
+
+func TestJoiningOverwritesNothingAndLeavingKeepsAll(t *testing.T) {
+	t.Parallel()
+	cuts := &sync.Map{}
+	eu, us := startSite(t, "eu", cuts, harness.PlaneOptions{}), startSite(t, "us", cuts, harness.PlaneOptions{})
+	us.tenant.does("vm create old " + newVM + "demo")
+	eu.admin.fails("region invite us", "not a region of a cloud")
+	eu.tenant.fails("vm list -p demo --all-regions", "has joined none")
+	eu.admin.does("region init eu --endpoint " + eu.Endpoint + " --peer-url " + eu.PeerURL)
+	eu.admin.until("system status", "hcpctl zone update")
+
+	join := joinLine(t, eu, us, "us")
+	us.admin.fails(join+" --dry-run", "--rename project/demo=NEW-NAME", "--rename project/other=NEW-NAME", "--rename org/dev=NEW-NAME")
+	us.admin.fails(join, "conflict")
+	has(t, us.admin.does(join+renames+" --dry-run"), "project demo-us")
+	lacks(t, eu.admin.does("project list")+us.admin.does("project list"), "demo-us")
+
+	us.admin.does(join + renames)
+	harness.AwaitRegions(t, eu.Region, us.Region)
+	has(t, eu.admin.does("project list"), "demo-us", "other-us")
+	has(t, us.tenant.does("vm list -p demo-us"), "old")
+	lacks(t, us.tenant.does("vm list -p demo"), "old")
+
+	ap := startSite(t, "ap", cuts, harness.PlaneOptions{})
+	ap.admin.fails(join+renames, "has already been used")
+
+	us.admin.fails("region leave --yes", "hcpctl region delete us")
+	us.admin.does("user update other@local --disabled --local --reason left")
+	eu.admin.does("region delete us --yes")
+	eu.as(us.Ready.Token).until("vm list -p demo", "UNAUTHORIZED")
+	us.admin.does("region leave --yes")
+	us.admin.does("org create alone")
+	has(t, us.tenant.does("vm list -p demo-us"), "old")
+	us.as(us.Ready.OtherToken).fails("vm list -p other-us", "disabled")
+}
+
+func TestAnEarlierReleaseCannotJoin(t *testing.T) {
+	t.Parallel()
+	eu := startCloud(t, "eu")["eu"]
+	old := startSite(t, "us", eu.cuts, harness.PlaneOptions{Previous: true})
+	old.admin.fails(joinLine(t, eu, old, "us")+renames, "upgrade")
+	lacks(t, eu.admin.does("region list -o name"), "us")
+
+	mixed := startSite(t, "us", eu.cuts, harness.PlaneOptions{Previous: true, Nodes: 2})
+	first := mixed.Nodes[0]
+	ok(t, first.Terminate(patience))
+	first.Upgrade()
+	ok(t, first.Start())
+	mixed.admin.until(joinLine(t, eu, mixed, "us")+renames, "cannot become a region")
+	lacks(t, eu.admin.does("region list -o name"), "us")
+}
