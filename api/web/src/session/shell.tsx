@@ -8,6 +8,7 @@ import { Icon, Logo } from "@/ui/icon";
 import { Menu } from "@/ui/menu";
 import { ErrorNotice, SignInAgain } from "@/ui/notice";
 import { Page } from "@/ui/page";
+import { RegionMenu } from "./region-menu";
 import { useSignOut } from "./signed-in";
 import { savedTheme, setTheme, themes } from "./theme";
 import { projectHome, useWorkspace } from "./workspace";
@@ -44,6 +45,7 @@ export function Shell({ nav, hasEnded, children }: Props): ReactNode {
           <Logo />
         </div>
         <WorkspaceMenu />
+        <RegionMenu />
         <span className="ml-auto flex items-center gap-1.5 px-1 text-xs text-quiet">
           {hasEvents && <span className={`size-1.5 rounded-full ${isLive ? "bg-good" : "bg-warn"}`} />}
           {hasEvents && (isLive ? "Live" : "Connecting")}
