@@ -514,6 +514,7 @@ const (
 	FormatProjectAccess         = hcp.FormatProjectAccess
 	FormatQCOW2                 = hcp.FormatQCOW2
 	FormatRaw                   = hcp.FormatRaw
+	FormatRegions               = hcp.FormatRegions
 	FormatResources             = hcp.FormatResources
 	FormatRuleLists             = hcp.FormatRuleLists
 	FormatScopedKeys            = hcp.FormatScopedKeys

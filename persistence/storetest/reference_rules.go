@@ -39,6 +39,23 @@ func (s *suite) TestADeleteIsRefusedWithCounts(t *testing.T) {
 	}
 }
 
+func (s *suite) TestAClosedProjectTakesNothingNew(t *testing.T) {
+	w := s.world(t)
+	w.room(clusterC)
+	v := w.vm(func(v *hcp.VM) { v.Project = hcp.ProjectID(w.id(hcp.KindProject)) })
+	create := w.insert(v)
+	create.Needs, _ = w.owner(persistence.RecordProject, string(v.Project))
+	mark := persistence.Record{Kind: persistence.RecordClosedProject, ID: string(v.Project), Body: []byte(`{}`)}
+	closing := persistence.Commit{Records: []persistence.RecordChange{{Record: mark}}, Unused: create.Needs}
+	w.must(closing)
+	w.refused(create, persistence.RefusedReference)
+
+	mark.Version = 1
+	w.must(persistence.Commit{Records: []persistence.RecordChange{{Record: mark, Delete: true}}})
+	w.must(create)
+	w.refused(closing, persistence.RefusedReference)
+}
+
 // CP2: a VM could be created in a project or zone that was being deleted.
 func (s *suite) TestOfACreateAndTheDeleteOfItsOwnerOneIsRefused(t *testing.T) {
 	w := s.world(t)

@@ -123,11 +123,21 @@ func StartPlane(t testing.TB, opt PlaneOptions) *ControlPlane {
 	if opt.Libvirt != nil {
 		first = append(first, "--libvirt", opt.Libvirt.URI)
 	}
+	if opt.OnNetwork != nil { // --dev serves only on loopback.
+		first = append(first, "--listen", "127.0.0.1:0")
+	}
 	if err := p.Nodes[0].Start(first...); err != nil {
 		t.Fatal(err)
 	}
 	p.readReadyFile()
-	for _, n := range p.Nodes[1:] {
+	rest := p.Nodes[1:]
+	if opt.OnNetwork != nil {
+		if err := p.Nodes[0].Terminate(time.Minute); err != nil {
+			t.Fatal(err)
+		}
+		rest = p.Nodes
+	}
+	for _, n := range rest {
 		if err := n.Start(); err != nil {
 			t.Fatal(err)
 		}
