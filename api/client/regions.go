@@ -33,8 +33,8 @@ func (o *Ops) PromoteRegion(ctx context.Context, in v1.PromoteRegion, opts ...Ca
 }
 
 // LeaveRegion makes the region that answers a separate installation.
-func (o *Ops) LeaveRegion(ctx context.Context, opts ...CallOption) error {
-	_, err := mutate[struct{}](ctx, o.c, http.MethodPost, ops+"/region/leave", nil, opts)
+func (o *Ops) LeaveRegion(ctx context.Context, in v1.LeaveRegion, opts ...CallOption) error {
+	_, err := mutate[struct{}](ctx, o.c, http.MethodPost, ops+"/region/leave", in, opts)
 	return err
 }
 

@@ -9,10 +9,12 @@ type Member struct {
 	Role         string     `json:"role"`
 	Resource     string     `json:"resource,omitempty" doc:"LRN of the resource that the role is limited to"`
 	ResourceKind string     `json:"resource_kind,omitempty"`
-	ResourceName string     `json:"resource_name,omitempty" doc:"Omitted if the resource has been deleted"`
+	ResourceName string     `json:"resource_name,omitempty" doc:"Omitted if the resource has been deleted, or is in another region"`
 	Inherited    bool       `json:"inherited" doc:"The role is bound on the organization, and only an operator can change it"`
 	ExpiresAt    *time.Time `json:"expires_at,omitempty"`
 	CreatedAt    time.Time  `json:"created_at"`
+
+	ResourceRemote bool `json:"resource_remote,omitempty" doc:"The resource belongs to another region, so it may still exist"`
 }
 
 // AddMember grants a role in a project.

@@ -56,6 +56,7 @@ type JoinRegion struct {
 	Token string `json:"token" minLength:"1" maxLength:"4096"`
 	RegionAddresses
 	Rename map[string]string `json:"rename,omitempty" maxProperties:"1000" doc:"New names, by org/NAME or project/NAME of this installation"`
+	Rejoin bool              `json:"rejoin,omitempty" doc:"Add the identities of a former region, although the cloud may have deleted them"`
 }
 
 // RegionJoinPlan is what a join does to the identities of the cloud.
@@ -77,6 +78,11 @@ type RegionConflict struct {
 type PromoteRegion struct {
 	Force        bool `json:"force,omitempty" doc:"Promote although the home region does not answer"`
 	DiscardNewer bool `json:"discard_newer,omitempty" doc:"Promote although another region has changes that this one lacks"`
+}
+
+// LeaveRegion makes a region a separate installation.
+type LeaveRegion struct {
+	Force bool `json:"force,omitempty" doc:"Leave although the cloud has not confirmed that it has deleted the region"`
 }
 
 // DiscardedChanges are the changes of identities that a region had, and that a promotion has undone.

@@ -145,7 +145,8 @@ func (p *plane) keep(ctx context.Context, changes ...persistence.RecordChange) e
 	defer stop()
 	for {
 		err := region.Commit(ctx, p.store, persistence.Commit{Records: changes})
-		if !errors.Is(err, persistence.ErrUnknownOutcome) && !hcp.IsCode(err, hcp.CodeUnavailable) || p.clock.Now().After(until) {
+		isPassing := errors.Is(err, persistence.ErrUnknownOutcome) || hcp.IsCode(err, hcp.CodeUnavailable) && !region.IsReadOnly(err)
+		if !isPassing || p.clock.Now().After(until) {
 			return err
 		}
 		p.log.Warn("the store is slow; retrying a startup write", slog.Any("err", err))
@@ -160,7 +161,7 @@ func (p *plane) keep(ctx context.Context, changes ...persistence.RecordChange) e
 // isKnown: a record of that name is there, or this very one, which an earlier try has written.
 // A region that cannot write such a record has it from the home region.
 func isKnown(err error) bool {
-	if err != nil && hcp.AsError(err).Reason == region.ReasonNotHome {
+	if region.IsReadOnly(err) {
 		return true
 	}
 	refusal, ok := persistence.RefusalOf(err)

@@ -121,6 +121,11 @@ func TestOneCloudForItsUsers(t *testing.T) {
 	eu.tenant.fails("vm get -p demo web "+lrns[1], `belongs to region "us"`, us.Endpoint)
 	has(t, eu.tenant.does("vm get web -p demo"), "running")
 
-	us.Nodes[0].Kill()
+	eu.admin.does("system self-service enable")
+	us.tenant.until("member add corp:bob project-operator --resource vm/web -p demo", "project-operator")
+	has(t, eu.tenant.does("member list -p demo -o csv"), lrns[1])
+
+	ok(t, us.Nodes[0].Freeze())
 	eu.tenant.fails("vm list -p demo --all-regions", "\neu ", "it lacks these regions: us")
+	ok(t, us.Nodes[0].Thaw())
 }

@@ -31,6 +31,10 @@ func TestJoiningOverwritesNothingAndLeavingKeepsAll(t *testing.T) {
 	join := joinLine(t, eu, us, "us")
 	us.admin.fails(join+" --dry-run", "--rename project/demo=NEW-NAME", "--rename project/other=NEW-NAME", "--rename org/dev=NEW-NAME")
 	us.admin.fails(join, "conflict")
+	us.admin.fails(join+renames+" --endpoint "+eu.Endpoint, "already has the endpoint")
+	us.admin.does(`policy create keep --action vm.delete --deny project=="demo"`)
+	us.admin.fails(join+renames, "policy keep has its name")
+	us.admin.does("policy delete keep --yes")
 	has(t, us.admin.does(join+renames+" --dry-run"), "project demo-us")
 	lacks(t, eu.admin.does("project list")+us.admin.does("project list"), "demo-us")
 
@@ -45,12 +49,47 @@ func TestJoiningOverwritesNothingAndLeavingKeepsAll(t *testing.T) {
 
 	us.admin.fails("region leave --yes", "hcpctl region delete us")
 	us.admin.does("user update other@local --disabled --local --reason left")
+	eu.admin.does("service-account create gone")
+	us.admin.until("service-account list", "gone")
+	eu.cut()
+	us.admin.fails("region leave --yes", "cannot confirm", "--force")
+	eu.mend()
 	eu.admin.does("region delete us --yes")
+	eu.admin.does("service-account delete gone --yes")
+	us.admin.until("system status", "does not know this region")
 	eu.as(us.Ready.Token).until("vm list -p demo", "UNAUTHORIZED")
 	us.admin.does("region leave --yes")
 	us.admin.does("org create alone")
 	has(t, us.tenant.does("vm list -p demo-us"), "old")
 	us.as(us.Ready.OtherToken).fails("vm list -p other-us", "disabled")
+	us.admin.fails(joinLine(t, eu, us, "us")+" --dry-run", "sa:gone", "--rejoin")
+}
+
+func TestAJoinHandsOutNothingThatIsWithheld(t *testing.T) {
+	t.Parallel()
+	eu := startCloud(t, "eu")["eu"]
+	us := startSite(t, "us", eu.cuts, harness.PlaneOptions{})
+	us.admin.does("system self-service enable")
+	us.tenant.until("member add other@local project-owner -p demo", "project-owner")
+	us.backUp()()
+	us.admin.does("system resume --reason checked --yes")
+	us.admin.fails(joinLine(t, eu, us, "us")+renames, "hcpctl system withheld")
+}
+
+func TestAHomeThatHasForgottenARegionSaysSo(t *testing.T) {
+	t.Parallel()
+	eu := startCloud(t, "eu")["eu"]
+	restore := eu.backUp()
+	us := startSite(t, "us", eu.cuts, harness.PlaneOptions{})
+	us.admin.does(joinLine(t, eu, us, "us") + renames)
+	restore()
+	eu.admin.does("system resume --reason checked --yes")
+	eu.admin.until("system status", "calls as region us")
+	us.admin.until("system status", "does not know this region")
+	us.admin.fails("region promote", "would never follow")
+	us.admin.does("region leave --yes")
+	us.admin.does(joinLine(t, eu, us, "us") + " --rejoin")
+	has(t, eu.admin.does("project list"), "demo-us")
 }
 
 func TestAnEarlierReleaseCannotJoin(t *testing.T) {

@@ -86,4 +86,41 @@ func TestARestoredRegionCatchesUp(t *testing.T) {
 	restore()
 	us.as(eu.Ready.OtherToken).until("vm list -p other", "disabled")
 	harness.AwaitRegions(t, eu.Region, us.Region)
+	eu.admin.fails("project delete other --yes", "observe mode")
+}
+
+func TestAHomeThatWasRestoredFromBeforeItsPromotionGivesWay(t *testing.T) {
+	t.Parallel()
+	cloud := startCloud(t, "eu", "us")
+	eu, us := cloud["eu"], cloud["us"]
+	restore := us.backUp()
+	us.admin.does("region promote")
+	us.admin.does("org create acme")
+	eu.admin.until("org list", "acme")
+	restore()
+	us.admin.until("system status", "has lost changes")
+	eu.admin.does("region promote")
+	us.admin.until("org list", "acme")
+}
+
+func TestAPromotionListsWhatARestoredHomeDidAlone(t *testing.T) {
+	t.Parallel()
+	cloud := startCloud(t, "eu", "us", "ap")
+	eu, us, ap := cloud["eu"], cloud["us"], cloud["ap"]
+	restore := eu.backUp()
+	for _, name := range []string{"a", "b", "c"} {
+		eu.admin.does("org create org-" + name)
+	}
+	us.admin.until("org list", "org-c")
+	eu.cut()
+	restore()
+	eu.admin.does("system resume --reason checked --yes")
+	eu.admin.does("user update other@local --disabled --reason left")
+	eu.admin.does("region delete ap --yes")
+	us.admin.does("region promote --force")
+
+	eu.mend()
+	harness.AwaitRegions(t, eu.Region, us.Region, ap.Region)
+	has(t, eu.admin.does("region discarded"), "other@local", "deleted region ap")
+	eu.as(eu.Ready.OtherToken).fails("vm list -p other", "disabled")
 }

@@ -9,6 +9,7 @@ import (
 	v1 "github.com/lotuscloud/hcp/api/v1"
 	"github.com/lotuscloud/hcp/domain/hcp"
 	"github.com/lotuscloud/hcp/internal/engine/catalog"
+	"github.com/lotuscloud/hcp/internal/engine/region"
 	"github.com/lotuscloud/hcp/internal/rest"
 	"github.com/lotuscloud/hcp/persistence"
 )
@@ -18,6 +19,12 @@ const maxMembers = 500
 
 func memberView(s *rest.Server, c *rest.Call, b hcp.RoleBinding) (v1.Member, error) {
 	resource, err := s.BoundResource(c.Ctx, c.Project, b.ResourceID())
+	var isRemote bool
+	if lrn, noLRN := hcp.ParseLRN(b.Resource); err == nil && noLRN == nil && resource.Name == "" {
+		var cloud region.State
+		cloud, err = region.Read(c.Ctx, s.Store)
+		isRemote = cloud.IsJoined() && lrn.Region != cloud.Self
+	}
 	return v1.Member{
 		ID:           b.ID,
 		Subject:      b.Subject,
@@ -28,6 +35,8 @@ func memberView(s *rest.Server, c *rest.Call, b hcp.RoleBinding) (v1.Member, err
 		Inherited:    b.Project == "",
 		ExpiresAt:    b.ExpiresAt,
 		CreatedAt:    hcp.VMID(b.ID).Time(), // Every ID begins with its time.
+
+		ResourceRemote: isRemote,
 	}, err
 }
 

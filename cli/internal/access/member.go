@@ -34,6 +34,8 @@ var memberListing = command.Listing[v1.Member]{
 
 func appliesTo(m v1.Member) string {
 	switch {
+	case m.ResourceRemote:
+		return m.Resource
 	case m.Resource != "":
 		return m.ResourceKind + "/" + cmp.Or(m.ResourceName, "(deleted)")
 	case m.Inherited:

@@ -3,10 +3,12 @@ package command
 import (
 	"bytes"
 	"cmp"
+	"context"
 	"encoding/json"
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/spf13/cobra"
 
@@ -60,14 +62,12 @@ func (a *App) inAllRegions(cmd *cobra.Command, run func() error) error {
 	start := a.Known
 	for _, r := range regions {
 		a.Known = start
-		if !r.Local {
-			a.Known = new(start.in(r))
-		}
+		err := a.enter(ctx, r)
 		g := &gathered{region: r.Name, app: new(*a)}
 		g.app.names = g.app.newNameCache(ctx)
-		a.gathering = g
-		err := run()
-		a.gathering = nil
+		if err == nil {
+			err = a.gather(cmd, g, run)
+		}
 		if err == nil {
 			answers = append(answers, g)
 			continue
@@ -88,6 +88,19 @@ func (a *App) inAllRegions(cmd *cobra.Command, run func() error) error {
 		return err
 	}
 	return incomplete(missing)
+}
+
+// gatherTimeout ends the wait for a region that stalls in the middle of its answer.
+const gatherTimeout = 5 * time.Minute
+
+func (a *App) gather(cmd *cobra.Command, g *gathered, run func() error) error {
+	defer cmd.SetContext(cmd.Context())
+	ctx, cancel := context.WithTimeout(cmd.Context(), gatherTimeout)
+	defer cancel()
+	cmd.SetContext(ctx)
+	a.gathering = g
+	defer func() { a.gathering = nil }()
+	return run()
 }
 
 func incomplete(missing []failure.ItemFailure) error {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"slices"
 	"strings"
+	"time"
 
 	v1 "github.com/lotuscloud/hcp/api/v1"
 	"github.com/lotuscloud/hcp/domain/hcp"
@@ -41,10 +42,30 @@ func regionNames(regions []v1.Region) (names []string) {
 	return names
 }
 
-// in returns the target in a region. The token goes along, because the server that it belongs to has listed the endpoint.
-func (t Target) in(r v1.Region) Target {
+// enterTimeout is how long a region has to say which one it is.
+const enterTimeout = 10 * time.Second
+
+// enter directs the run to a region, and checks that this region answers there. The token goes along, because the server
+// that it belongs to has listed the endpoint.
+func (a *App) enter(ctx context.Context, r v1.Region) error {
+	t := *a.Known
 	t.Server, t.ServerVia = config.CanonicalServer(r.Endpoint), "the region "+r.Name
-	return t
+	a.Known = &t
+	probe, cancel := context.WithTimeout(ctx, enterTimeout)
+	defer cancel()
+	regions, err := a.Regions(probe)
+	switch {
+	case slices.ContainsFunc(regions, func(seen v1.Region) bool { return seen.Local && seen.Name == r.Name }):
+		return nil
+	case err != nil && (probe.Err() == nil || ctx.Err() != nil):
+		return err
+	}
+	return &failure.Error{
+		Code:    hcp.CodeUnavailable,
+		Reason:  "region_unreachable",
+		Message: "region " + r.Name + " does not answer at " + r.Endpoint,
+		Try:     "hcpctl region list -o wide",
+	}
 }
 
 // selectRegion directs the run to the region that --in-region names, or to that of its arguments.
@@ -58,9 +79,10 @@ func (a *App) selectRegion(ctx context.Context, args []string) error {
 	regions, err := a.Regions(ctx)
 	i := slices.IndexFunc(regions, func(r v1.Region) bool { return r.Name == name })
 	switch {
-	case i >= 0 && regions[i].Local:
+	case i >= 0 && regions[i].Local && !isGiven:
 	case i >= 0:
-		a.Known, a.Global.region = new(a.Known.in(regions[i])), name // Suggested commands also go there.
+		a.Global.region = name // Suggested commands also go there.
+		return a.enter(ctx, regions[i])
 	case !isGiven: // The server judges the LRN.
 	case err != nil:
 		return err

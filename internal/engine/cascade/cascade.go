@@ -88,7 +88,7 @@ func (c Cleaner) clean(ctx context.Context, r persistence.Record, deleted []pers
 		e.Data.Reason = string(deleted[0].Kind) + "_deleted"
 	}
 	err = region.Commit(ctx, c.Store, commit)
-	if err != nil && hcp.AsError(err).Reason == region.ReasonNotHome {
+	if region.IsReadOnly(err) {
 		return nil // The home region deletes it for all.
 	}
 	if refusal, ok := persistence.RefusalOf(err); ok && refusal.Kind == persistence.RefusedVersion {

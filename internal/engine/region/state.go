@@ -138,18 +138,25 @@ func (s State) With(r Region) []Region {
 func (s State) CheckWritable() error {
 	switch {
 	case s.IsJoining:
-		return hcp.Errorf(hcp.CodeConflict, "region_joining", "identities cannot be changed while region %q joins the cloud", s.Self).
+		return hcp.Errorf(hcp.CodeConflict, reasonJoining, "identities cannot be changed while region %q joins the cloud", s.Self).
 			WithHint("an operator must finish hcpctl region join, or undo it with hcpctl region leave")
 	case s.IsFollower():
 		return hcp.Errorf(hcp.CodeConflict, ReasonNotHome, "only the home region %q can make this change", s.Term.Home).
 			WithHint("send the request to " + s.Home().Endpoint)
 	case s.Ahead != "":
-		return hcp.Errorf(hcp.CodeUnavailable, "home_region_behind",
+		return hcp.Errorf(hcp.CodeUnavailable, reasonBehind,
 			"identities cannot be changed, because the home region %q has lost changes that region %q has", s.Self, s.Ahead).
 			WithHint("an operator must run hcpctl region promote in region " + s.Ahead)
 	}
 	return nil
 }
+
+// IsReadOnly reports whether the error is one of CheckWritable.
+func IsReadOnly(err error) bool {
+	return err != nil && slices.Contains([]string{ReasonNotHome, reasonJoining, reasonBehind}, hcp.AsError(err).Reason)
+}
+
+const reasonJoining, reasonBehind = "region_joining", "home_region_behind"
 
 // ReasonNotHome is the reason of the error for a change that only the home region can make.
 const ReasonNotHome = "not_home_region"

@@ -61,14 +61,30 @@ func (s *Service) authenticate(ctx context.Context, state region.State, credenti
 		sender.Key = e.Key
 	}
 	if len(sender.Key) != ed25519.PublicKeySize || !ed25519.Verify(sender.Key, signedRequest(raw), signature) {
+		if e.Verb == verbPull && e.Cloud != "" && e.Cloud == cloudID(state) && hcp.CheckName(e.From) == nil {
+			s.stranger.Store(&call{e.From, s.Clock.Now()})
+		}
 		return e, hcp.Errorf(hcp.CodeForbidden, reasonUnknownRegion, "region %q does not know this installation as a region", state.Self).
-			WithHint("if this region was removed from the cloud, run hcpctl region leave")
+			WithHint("this region was deleted, or that one was restored from before its join; run hcpctl region leave, and join again")
 	}
 	if skew := s.Clock.Now().Sub(e.Time).Abs(); skew > auth.MaxLeeway {
 		return e, hcp.Errorf(hcp.CodeForbidden, "clock_skew", "the clocks of regions %q and %q differ by %s",
 			e.From, e.To, skew.Round(time.Second)).WithHint("synchronize the clocks of all nodes")
 	}
 	return e, nil
+}
+
+type call struct {
+	from string
+	at   time.Time
+}
+
+// Stranger returns the name of an installation that has recently asked this node for changes, and was once a region.
+func (s *Service) Stranger() string {
+	if last := s.stranger.Load(); last != nil && s.Clock.Now().Sub(last.at).Abs() < surveyLasts {
+		return last.from
+	}
+	return ""
 }
 
 func (s *Service) dispatch(ctx context.Context, e envelope, body []byte) (json.RawMessage, error) {

@@ -1,6 +1,7 @@
 package regions
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -19,6 +20,8 @@ import (
 
 // closedFor is how long a region waits for such an entry before it asks the home region to write one.
 const closedFor = 20 * time.Second
+
+var errObserving = hcp.Errorf(hcp.CodeConflict, "observe_mode", "it is in observe mode, so its database may lack resources")
 
 // closing is the message that closes a project, and the body of its persistence.RecordClosedProject.
 type closing struct {
@@ -75,7 +78,7 @@ func (s *Service) closeEverywhere(ctx context.Context, state region.State, c clo
 		e := hcp.AsError(err).WithDetail("region", others[i].Name)
 		if e.Reason != "in_use" && e.Reason != "has_deleted" {
 			return hcp.Errorf(hcp.CodeUnavailable, "region_unconfirmed", "region %q cannot confirm that the project is empty: %s",
-				others[i].Name, e.Message).WithHint("retry when the region is back; if it is gone for good, run hcpctl region delete")
+				others[i].Name, e.Message).WithHint("retry when the region is back and has resumed; if it is gone for good, run hcpctl region delete")
 		}
 		e.Message = fmt.Sprintf("in region %q, %s", others[i].Name, e.Message)
 		return e
@@ -87,6 +90,9 @@ func (s *Service) serveClose(ctx context.Context, e envelope, c closing) (nothin
 	return nothing{}, s.update(ctx, func(state region.State) error {
 		if e.From != state.Term.Home {
 			return hcp.Errorf(hcp.CodeConflict, region.ReasonNotHome, "it follows region %q as the home", state.Term.Home)
+		}
+		if isObserving, err := persistence.IsObserving(ctx, s.Store); err != nil || isObserving {
+			return cmp.Or(err, error(errObserving))
 		}
 		if !c.IsForced {
 			if err := s.Kinds.CheckNoneDeleted(ctx, s.Store, c.Project); err != nil {

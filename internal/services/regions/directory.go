@@ -13,6 +13,7 @@ import (
 	"github.com/lotuscloud/hcp/domain/hcp"
 	"github.com/lotuscloud/hcp/internal/engine/catalog"
 	"github.com/lotuscloud/hcp/internal/engine/region"
+	"github.com/lotuscloud/hcp/internal/engine/selfservice"
 	"github.com/lotuscloud/hcp/persistence"
 )
 
@@ -32,6 +33,20 @@ func checkHome(state region.State) error {
 		return errNoCloud
 	}
 	return state.CheckWritable()
+}
+
+// checkNothingWithheld keeps a join from handing out what a restore has brought back. Only this region would withhold it.
+func (s *Service) checkNothingWithheld(ctx context.Context, who string) error {
+	withheld, err := selfservice.ReadWithheld(ctx, s.Store)
+	if err != nil {
+		return err
+	}
+	grants, err := withheld.List(ctx, s.Store, s.Clock.Now())
+	if len(grants) > 0 {
+		return hcp.Errorf(hcp.CodeConflict, "access_withheld", "%s withholds roles or access keys since a restore", who).
+			WithHint("review them there with hcpctl system withheld, and apply or delete each")
+	}
+	return err
 }
 
 // withAddresses sets the URLs that are given. The other regions use the endpoint unless they have their own.
@@ -65,6 +80,10 @@ func checkNewRegion(state region.State, r region.Region) error {
 	if i := slices.IndexFunc(others, func(o region.Region) bool { return o.Key.Equal(r.Key) || o.TokenKey.Equal(r.TokenKey) }); i >= 0 {
 		return hcp.Errorf(hcp.CodeConflict, "same_installation", "this installation has the keys of region %q", others[i].Name).
 			WithHint("a region needs a database of its own, and cannot start from a backup of another")
+	}
+	if i := slices.IndexFunc(others, func(o region.Region) bool { return o.Endpoint == r.Endpoint }); i >= 0 {
+		return hcp.Errorf(hcp.CodeConflict, "endpoint_taken", "region %q already has the endpoint %s", others[i].Name, r.Endpoint).
+			WithHint("give each region an endpoint of its own, with --endpoint or api.public_url")
 	}
 	if len(others) >= maxRegions {
 		return hcp.Errorf(hcp.CodeConflict, "too_many_regions", "a cloud can have at most %d regions", maxRegions)
@@ -116,7 +135,7 @@ func (s *Service) readRegion(ctx context.Context, name string) (region.State, re
 func (s *Service) Move(ctx context.Context, name string, addresses v1.RegionAddresses) (region.State, []persistence.RecordChange, error) {
 	state, old, err := s.readRegion(ctx, name)
 	r := withAddresses(old, addresses)
-	if err = cmp.Or(err, checkAddresses(r)); err == nil && r.PeerURL != old.PeerURL {
+	if err = cmp.Or(err, checkNewRegion(state, r)); err == nil && r.PeerURL != old.PeerURL {
 		_, err = s.post(ctx, r, envelope{Verb: verbHello, From: state.Self, To: name}, []byte("{}"))
 	}
 	state, records := state.Append(state.Next(nil, state.With(r)))

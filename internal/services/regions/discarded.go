@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/json"
 	"maps"
+	"reflect"
 	"slices"
 	"strings"
 
@@ -35,21 +36,24 @@ func (s *Service) noteDiscarded(ctx context.Context, state region.State, home sn
 	if state.Position.Seq == 0 {
 		return nil, nil
 	}
-	var lost []region.Change
-	first := firstDiscarded(home.State.Promotions, state.Position)
-	for seq := max(first, state.Oldest); seq <= state.Position.Seq; seq++ {
-		entry, _, err := region.ReadEntry(ctx, s.Store, seq)
-		if err != nil {
-			return nil, err
-		}
-		lost = append(lost, entry.Changes...)
+	journal, err := persistence.ReadRecords[region.Entry](ctx, s.Store, region.RecordEntry, "")
+	if err != nil {
+		return nil, err
 	}
 	listed, record, err := Discarded(ctx, s.Store)
 	if err != nil {
 		return nil, err
 	}
-	if first < state.Oldest && first <= state.Position.Seq {
+	entries, isComplete := forked(state.Position, journal, home)
+	if !isComplete {
 		listed = append(listed, "earlier changes that the journal no longer has; see the audit log of region "+state.Position.Term.Home)
+	}
+	var lost []region.Change
+	for _, entry := range entries {
+		lost = append(lost, entry.Changes...)
+	}
+	if slices.ContainsFunc(entries, func(e region.Entry) bool { return e.Regions != nil }) {
+		listed = append(listed, describeRegions(state, home.State)...)
 	}
 	wanted := map[recordKey]region.Change{}
 	for _, r := range home.Records {
@@ -81,6 +85,40 @@ func (s *Service) noteDiscarded(ctx context.Context, state region.State, home sn
 		records = append(records, region.SaveSubject(region.RecordLocalSubject, region.Restrict(local, subjects[name]), version))
 	}
 	return records, nil
+}
+
+// forked returns the entries of a journal that the home's history does not have, oldest first. It goes back from the
+// position until the hashes agree, which can be long before the promotion if either side was restored.
+func forked(at region.Position, journal []region.Entry, home snapshot) (entries []region.Entry, isComplete bool) {
+	first, differs := firstDiscarded(home.State.Promotions, at), false
+	for seq, hash := at.Seq, at.Hash; seq > 0; seq-- {
+		theirs, isKnown := home.Hashes[seq]
+		differs = differs || isKnown && theirs != hash
+		if theirs == hash || !differs && seq < first {
+			break
+		}
+		i := slices.IndexFunc(journal, func(e region.Entry) bool { return e.Seq == seq })
+		if i < 0 {
+			return entries, false
+		}
+		entries, hash = slices.Insert(entries, 0, journal[i]), journal[i].Previous
+	}
+	return entries, true
+}
+
+// describeRegions lists how this region's list of regions differs from the one that replaces it.
+func describeRegions(own, home region.State) (changes []string) {
+	for _, r := range home.Regions {
+		if _, exists := own.Named(r.Name); !exists {
+			changes = append(changes, "deleted region "+r.Name)
+		}
+	}
+	for _, r := range own.Regions {
+		if theirs, _ := home.Named(r.Name); !reflect.DeepEqual(theirs, r) {
+			changes = append(changes, "joined or changed region "+r.Name)
+		}
+	}
+	return changes
 }
 
 func describeChange(c region.Change) string {

@@ -32,6 +32,17 @@ func List(ctx context.Context, store persistence.Catalogue, state region.State, 
 	return list, err
 }
 
+// DisownedBy returns a region whose word counts and that does not know this one, or "". Another follower may merely lag.
+func DisownedBy(ctx context.Context, store persistence.Catalogue, state region.State) (string, error) {
+	last, _, err := readSurvey(ctx, store)
+	for _, r := range state.Regions {
+		if last.Regions[r.Name].Disowns && (state.IsHome() || r.Name == state.Term.Home) {
+			return r.Name, nil
+		}
+	}
+	return "", err
+}
+
 func assess(r *v1.Region, last survey, now time.Time) {
 	seen, wasAsked := last.Regions[r.Name]
 	if !wasAsked || now.Sub(last.At).Abs() > surveyLasts {

@@ -6,6 +6,7 @@ import (
 
 	"github.com/lotuscloud/hcp/domain/hcp"
 	"github.com/lotuscloud/hcp/internal/engine/region"
+	"github.com/lotuscloud/hcp/persistence"
 )
 
 // relation says how another region's version of the shared records relates to this region's.
@@ -104,6 +105,8 @@ type snapshot struct {
 	// State is the home region's.
 	State   region.State    `json:"state"`
 	Records []region.Change `json:"records"`
+	// Hashes are those of the positions that its journal has, by their number.
+	Hashes map[int64]string `json:"hashes"`
 }
 
 // serveSnapshot does not stop changes. It reads the records, and replays the entries that were added meanwhile.
@@ -133,7 +136,12 @@ func (s *Service) serveSnapshot(ctx context.Context, _ envelope, follower region
 		}
 		out.Records = replay(out.Records, entry.Changes)
 	}
-	return out, nil
+	journal, err := persistence.ReadRecords[region.Entry](ctx, s.Store, region.RecordEntry, "")
+	out.Hashes = map[int64]string{}
+	for _, entry := range journal {
+		out.Hashes[entry.Seq-1], out.Hashes[entry.Seq] = entry.Previous, entry.Hash
+	}
+	return out, err
 }
 
 func replay(records, changes []region.Change) []region.Change {

@@ -3,9 +3,11 @@ package regions
 import (
 	"cmp"
 	"context"
+	"encoding/json"
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 	"time"
 
 	v1 "github.com/lotuscloud/hcp/api/v1"
@@ -18,6 +20,7 @@ import (
 type joining struct {
 	Region   region.Region   `json:"region"`
 	Records  []region.Change `json:"records"`
+	IsRejoin bool            `json:"rejoin"`
 	IsDryRun bool            `json:"dry_run"`
 }
 
@@ -45,7 +48,10 @@ func (s *Service) Join(ctx context.Context, j Join) (plan v1.RegionJoinPlan, _ [
 	if state.IsJoined() && !(state.IsJoining && state.Self == token.Name && state.Home().Key.Equal(token.Home.Key)) {
 		return plan, nil, alreadyJoined(state)
 	}
-	if plan, err = s.offer(ctx, token, joining{Region: self, IsDryRun: true}, j.Rename); err != nil || j.IsDryRun {
+	if err := s.checkNothingWithheld(ctx, "this installation"); err != nil {
+		return plan, nil, err
+	}
+	if plan, err = s.offer(ctx, token, joining{Region: self, IsRejoin: j.Rejoin, IsDryRun: true}, j.Rename); err != nil || j.IsDryRun {
 		return plan, nil, err
 	}
 	if len(plan.Conflicts) > 0 {
@@ -59,7 +65,7 @@ func (s *Service) Join(ctx context.Context, j Join) (plan v1.RegionJoinPlan, _ [
 		}
 		state.Version = 1
 	}
-	plan, err = s.offer(ctx, token, joining{Region: self}, j.Rename)
+	plan, err = s.offer(ctx, token, joining{Region: self, IsRejoin: j.Rejoin}, j.Rename)
 	state.IsJoining = false
 	return plan, []persistence.RecordChange{state.Save()}, err
 }
@@ -100,6 +106,9 @@ func renamed(records []persistence.Record, renames map[string]string) (out []reg
 			delete(unused, key)
 			err := hcp.CheckName(name)
 			if err == nil {
+				err = checkNotInPolicies(records, r.Name)
+			}
+			if err == nil {
 				change, err = rename(change, name)
 			}
 			if err != nil {
@@ -118,6 +127,21 @@ func renamed(records []persistence.Record, renames map[string]string) (out []reg
 	return out, nil
 }
 
+// checkNotInPolicies refuses to give up a name that a policy tests for. The policy would turn against its new owner.
+func checkNotInPolicies(records []persistence.Record, name string) error {
+	for _, r := range records {
+		var p hcp.Policy
+		if r.Kind != persistence.RecordPolicy || json.Unmarshal(r.Body, &p) != nil {
+			continue
+		}
+		if strings.Contains(p.Deny, `"`+name+`"`) || strings.Contains(p.Deny, `'`+name+`'`) {
+			return hcp.Errorf(hcp.CodeConflict, "in_use", "policy %s has its name; first limit the policy with --in-project or --in-org, "+
+				"or give it the new name", p.Name)
+		}
+	}
+	return nil
+}
+
 func conflictError(plan v1.RegionJoinPlan) error {
 	first := plan.Conflicts[0]
 	return hcp.Errorf(hcp.CodeConflict, "identity_conflict", "identities conflict with those of the cloud: %d, such as %s",
@@ -128,7 +152,7 @@ func (s *Service) serveJoin(ctx context.Context, e envelope, j joining) (plan v1
 	j.Region.Name, j.Region.Key = e.From, e.Key
 	err := s.update(ctx, func(state region.State) error {
 		inv, err := s.checkInvitation(ctx, state, e)
-		if err = cmp.Or(err, checkNewRegion(state, j.Region)); err != nil {
+		if err = cmp.Or(err, checkNewRegion(state, j.Region), s.checkNothingWithheld(ctx, "the home region")); err != nil {
 			return err
 		}
 		home, err := region.ReadShared(ctx, s.Store)
@@ -136,6 +160,9 @@ func (s *Service) serveJoin(ctx context.Context, e envelope, j joining) (plan v1
 			return err
 		}
 		m := merge(home, j.Records)
+		if _, isResumed := state.Named(e.From); m.wasMember && !isResumed && !j.IsRejoin {
+			m.doubtAdditions()
+		}
 		plan = m.plan
 		plan.Region, plan.Home = e.From, state.Self
 		switch {

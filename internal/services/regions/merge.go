@@ -18,6 +18,8 @@ import (
 type merger struct {
 	plan    v1.RegionJoinPlan
 	changes []persistence.RecordChange
+	// wasMember is true if the installation has an organization of the cloud, so it was once one of its regions.
+	wasMember bool
 }
 
 func merge(home []persistence.Record, joining []region.Change) merger {
@@ -29,6 +31,7 @@ func merge(home []persistence.Record, joining []region.Change) merger {
 	m := merger{plan: v1.RegionJoinPlan{Additions: []string{}, Conflicts: []v1.RegionConflict{}}}
 	for _, r := range joining {
 		existing, exists := known[recordKey{r.Kind, r.ID}]
+		m.wasMember = m.wasMember || exists && r.Kind == persistence.RecordOrg
 		if !exists {
 			existing, exists = known[recordKey{r.Kind, r.Name}]
 		}
@@ -50,6 +53,18 @@ func (m *merger) add(r region.Change, version int64, what string) {
 
 func (m *merger) conflict(r region.Change, problem, hint string) {
 	m.plan.Conflicts = append(m.plan.Conflicts, v1.RegionConflict{Identity: describeRecord(r), Problem: problem, Hint: hint})
+}
+
+// doubtAdditions makes each addition a conflict.
+func (m *merger) doubtAdditions() {
+	for _, identity := range m.plan.Additions {
+		m.plan.Conflicts = append(m.plan.Conflicts, v1.RegionConflict{
+			Identity: identity,
+			Problem:  "this installation was a region before, so the cloud may have deleted this since",
+			Hint:     "delete here what must not come back, and then join with --rejoin",
+		})
+	}
+	m.plan.Additions = []string{}
 }
 
 // match handles a record that has the ID or the name of one in the home region.

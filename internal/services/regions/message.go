@@ -52,6 +52,8 @@ type envelope struct {
 	To   string    `json:"to"`
 	Time time.Time `json:"time"`
 	Sum  []byte    `json:"sum"` // of the body
+	// Cloud is known only to those who are or were its regions.
+	Cloud string `json:"cloud,omitempty"`
 	// Key and Secret identify a region that joins.
 	Key    ed25519.PublicKey `json:"key,omitempty"`
 	Secret string            `json:"secret,omitempty"`
@@ -72,9 +74,17 @@ func signedReply(credential string, reply []byte) []byte {
 	return append([]byte("hcp region reply\n"+credential+"\n"), sum[:]...)
 }
 
+// cloudID returns the hash of the cloud's first entry.
+func cloudID(state region.State) string {
+	if len(state.Promotions) == 0 {
+		return ""
+	}
+	return state.Promotions[0].Hash
+}
+
 // ask sends a message to a region, which may be this one, and returns its reply.
 func ask[Reply any](ctx context.Context, s *Service, state region.State, to region.Region, verb string, request any) (Reply, error) {
-	return send[Reply](ctx, s, to, envelope{Verb: verb, From: state.Self}, request)
+	return send[Reply](ctx, s, to, envelope{Verb: verb, From: state.Self, Cloud: cloudID(state)}, request)
 }
 
 func send[Reply any](ctx context.Context, s *Service, to region.Region, e envelope, request any) (out Reply, _ error) {

@@ -45,6 +45,14 @@ func (s *Service) Promote(ctx context.Context, in v1.PromoteRegion, isDryRun boo
 	for _, g := range s.greetAll(ctx, state) {
 		isHome := g.Name == state.Term.Home
 		if g.err != nil {
+			if isHome && g.disowns() && !in.Force {
+				return p, hcp.Errorf(hcp.CodeConflict, reasonUnknownRegion, "the home region does not know this region, and would never follow it").
+					WithHint("run hcpctl region leave, and join again")
+			}
+			if g.Name == state.Ahead && !in.DiscardNewer {
+				return p, hcp.Errorf(hcp.CodeConflict, "region_behind", "region %q has changes that this region does not have", g.Name).
+					WithHint("promote that region when it is back, or repeat with --discard-newer to undo those changes")
+			}
 			if isHome && !in.Force {
 				return p, hcp.Errorf(hcp.CodeConflict, "home_region_unreachable", "the home region cannot hand over: %s", hcp.AsError(g.err).Message).
 					WithHint("repeat with --force; any change that it has made since this region's last copy is then discarded")
@@ -62,7 +70,7 @@ func (s *Service) Promote(ctx context.Context, in v1.PromoteRegion, isDryRun boo
 			return p, err
 		case r == hasMore && !in.DiscardNewer:
 			return p, hcp.Errorf(hcp.CodeConflict, "region_behind", "region %q has changes that this region does not have", g.Name).
-				WithHint("promote that region instead, or repeat with --discard-newer to undo those changes")
+				WithHint("promote that region instead; if each has changes that the other lacks, repeat with --discard-newer to undo its changes")
 		}
 	}
 	if mustHandOver && !isDryRun {

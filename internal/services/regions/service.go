@@ -44,6 +44,8 @@ type Service struct {
 	key atomic.Pointer[ed25519.PrivateKey]
 	// failure is why this node's last attempt to replicate failed.
 	failure atomic.Pointer[string]
+	// stranger is the last call of a former region.
+	stranger atomic.Pointer[call]
 }
 
 func (s *Service) privateKey(ctx context.Context) (ed25519.PrivateKey, error) {

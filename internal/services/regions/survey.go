@@ -40,6 +40,10 @@ type greeting struct {
 	err  error
 }
 
+func (g greeting) disowns() bool {
+	return g.err != nil && hcp.AsError(g.err).Reason == reasonUnknownRegion
+}
+
 type survey struct {
 	At      time.Time           `json:"at"`
 	Regions map[string]sighting `json:"regions"`
@@ -48,6 +52,8 @@ type survey struct {
 type sighting struct {
 	IsReachable bool   `json:"reachable"`
 	Problem     string `json:"problem,omitempty"`
+	// Disowns is true if the region has answered that it does not know this one.
+	Disowns bool `json:"disowns,omitempty"`
 	// BehindSince is when the region was last known to have all changes. It is zero while it has them.
 	BehindSince time.Time `json:"behind_since,omitzero"`
 }
@@ -119,6 +125,12 @@ func (s *Service) heed(ctx context.Context, state region.State, greetings []gree
 		}
 		if g.Term.IsAfter(state.Term) {
 			s.Log.Warn("another home region was promoted", "home", g.Term.Home, "epoch", g.Term.Epoch)
+			if r, err := s.relate(ctx, state, g.Position); err != nil {
+				return err
+			} else if g.Term.Home == state.Self && r == hasMore { // This home was restored from before its promotion.
+				state.Term, state.Ahead = g.Term, g.Name
+				return s.commit(ctx, state.Save())
+			}
 			_, records := enter(state, g.Term, g.Home)
 			return s.commit(ctx, records...)
 		}
@@ -191,7 +203,7 @@ func summarize(state region.State, greetings []greeting, stored survey, previous
 	for _, g := range greetings {
 		seen := sighting{IsReachable: g.err == nil, Problem: g.Problem}
 		if g.err != nil {
-			seen.Problem = describe(g.err)
+			seen.Problem, seen.Disowns = describe(g.err), g.disowns()
 		}
 		isCurrent := current.home.Seq > 0 && g.Position.Term == current.home.Term && g.Position.Seq >= previous.home.Seq
 		if !isCurrent && g.Name != state.Term.Home {

@@ -72,10 +72,8 @@ func Connect(ctx context.Context, cfg Config) (*Session, error) {
 		if err != nil {
 			return nil, err
 		}
-		if endpoint != "" {
-			cfg.Server, cfg.Region = endpoint, ""
-			return Connect(ctx, cfg)
-		}
+		cfg.Server, cfg.Region = endpoint, ""
+		return Connect(ctx, cfg)
 	}
 	switch _, err := withRetries(probeRetries).WhoAmI(ctx); {
 	case err == nil, hcp.IsCode(err, hcp.CodeRateLimited):

@@ -20,7 +20,8 @@ func listRegions(ctx context.Context, c *client.Client) ([]v1.Region, error) {
 	return page.Items, err
 }
 
-// endpointOf returns the URL of a region, or "" if it is the one that answers.
+// endpointOf returns the URL of a region. Even the one that answers may not be at the client's URL, because a gateway
+// can have it stand in for another.
 func endpointOf(ctx context.Context, c *client.Client, name string) (string, error) {
 	regions, err := listRegions(ctx, c)
 	if err != nil {
@@ -28,14 +29,10 @@ func endpointOf(ctx context.Context, c *client.Client, name string) (string, err
 	}
 	var names []string
 	for _, r := range regions {
-		switch {
-		case r.Name != name:
-			names = append(names, r.Name)
-		case r.Local:
-			return "", nil
-		default:
+		if r.Name == name {
 			return r.Endpoint, nil
 		}
+		names = append(names, r.Name)
 	}
 	if len(names) == 0 {
 		return "", fmt.Errorf("region is %q, but the server has not joined a cloud of regions; omit region and HCP_REGION", name)

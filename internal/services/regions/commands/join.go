@@ -78,6 +78,7 @@ func joinCommand(a *command.App) *cobra.Command {
 	var in v1.JoinRegion
 	addressFlags(cmd, &in.RegionAddresses, publicURLByDefault)
 	file := cmd.Flags().String("join-token-file", "", "file with the token from region invite, or - for standard input")
+	cmd.Flags().BoolVar(&in.Rejoin, "rejoin", false, "add the identities of a former region, although the cloud may have deleted them")
 	renames := cmd.Flags().StringArray("rename", nil, "rename a local org/NAME=NEW-NAME or project/NAME=NEW-NAME; can be repeated")
 	change(a, cmd, func(ctx context.Context, o *client.Ops, _ []string, key string) (err error) {
 		if in.Rename, err = command.ParsePairs("rename", *renames); err != nil {

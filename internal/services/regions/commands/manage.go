@@ -97,6 +97,8 @@ func leaveCommand(a *command.App) *cobra.Command {
 		Example: command.Examples(command.Example("Leave after a confirmation prompt", "region leave"),
 			command.Example("Skip the confirmation prompt", "region leave --yes")),
 	}
+	var in v1.LeaveRegion
+	cmd.Flags().BoolVar(&in.Force, "force", false, "leave although the cloud has not confirmed that it has deleted this region")
 	yes := command.ConfirmFlag(cmd)
 	change(a, cmd, func(ctx context.Context, o *client.Ops, _ []string, key string) error {
 		regions, err := a.Regions(ctx)
@@ -110,7 +112,7 @@ func leaveCommand(a *command.App) *cobra.Command {
 		if err := a.Confirm(*yes, "region leave", local, "region", "Access that the cloud revokes later stays valid here."); err != nil {
 			return err
 		}
-		if err := o.LeaveRegion(ctx, client.WithKey(key)); err != nil {
+		if err := o.LeaveRegion(ctx, in, client.WithKey(key)); err != nil {
 			return a.About("region", "", "leave").WithKey(key).Failed(err)
 		}
 		if !a.IsDryRun {

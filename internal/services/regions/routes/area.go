@@ -48,6 +48,9 @@ func routes() []rest.Route {
 	promote := change("promote", "POST", "/region/promote", "promote", "Make this region the home region",
 		v1.PromoteRegion{}, v1.Region{}, promoteRegion)
 	promote.Observing, promote.BodyOptional = true, true
+	leave := change("leave", "POST", "/region/leave", "leave", "Make this region a separate installation again",
+		v1.LeaveRegion{}, nil, leaveCloud)
+	leave.BodyOptional = true
 	return []rest.Route{
 		{
 			ID:      "regions.list",
@@ -61,8 +64,7 @@ func routes() []rest.Route {
 		},
 		change("init", "POST", "/region/init", "init", "Make this installation the home region of a new cloud",
 			v1.InitRegion{}, v1.Region{}, initCloud),
-		invite, join, promote,
-		change("leave", "POST", "/region/leave", "leave", "Make this region a separate installation again", nil, nil, leaveCloud),
+		invite, join, promote, leave,
 		change("put", "PUT", "/regions/{region}", "update", "Change the addresses of a region", v1.RegionAddresses{}, v1.Region{}, moveRegion),
 		change("delete", "DELETE", "/regions/{region}", "delete", "Remove a region from the cloud", nil, nil, removeRegion),
 		rest.OpsRoute("ops.regions.discarded", "GET", "/region/discarded", auth.BindingRead, "region discarded",

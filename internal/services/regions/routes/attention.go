@@ -3,6 +3,7 @@ package routes
 import (
 	"context"
 	"fmt"
+	"slices"
 
 	v1 "github.com/lotuscloud/hcp/api/v1"
 	"github.com/lotuscloud/hcp/domain/hcp"
@@ -29,9 +30,13 @@ func trouble(s *rest.Server, ctx context.Context) (found []v1.Attention, _ error
 	if err != nil {
 		return nil, err
 	}
+	other, err := regions.DisownedBy(ctx, s.Store, state)
+	if err != nil {
+		return nil, err
+	}
 	for _, r := range list {
 		hint := "see hcpctl system status in that region"
-		if r.Home && !r.Local {
+		if r.Home && !r.Local && other == "" {
 			hint = "identities cannot be changed without the home region; if it stays down, run hcpctl region promote"
 		}
 		if r.Local {
@@ -43,6 +48,16 @@ func trouble(s *rest.Server, ctx context.Context) (found []v1.Attention, _ error
 		} else if r.Health != v1.RegionHealthy {
 			add(v1.HealthWarning, "region_"+string(r.Health), r.Name, fmt.Sprintf("region %s is %s: %s", r.Name, r.Health, r.Problem), hint)
 		}
+	}
+	if other != "" {
+		add(v1.HealthCritical, "region_not_member", state.Self,
+			"region "+other+" does not know this region, so what the cloud revokes stays valid here",
+			"this region was deleted, or that one was restored from before its join; run hcpctl region leave, and join again")
+	}
+	if name := serviceOf(s).Stranger(); name != "" && !slices.ContainsFunc(list, func(r v1.Region) bool { return r.Name == name }) {
+		add(v1.HealthWarning, "region_forgotten", name,
+			"an installation calls as region "+name+", which was deleted or has joined after the backup of this region",
+			"run hcpctl region leave there; after a restore, also join it again, because it has later revocations")
 	}
 	zones, err := s.Catalog.Zones.List(ctx)
 	if err != nil {

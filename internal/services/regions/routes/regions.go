@@ -176,7 +176,11 @@ func removeRegion(s *rest.Server, c *rest.Call) (rest.Answer, error) {
 }
 
 func leaveCloud(s *rest.Server, c *rest.Call) (rest.Answer, error) {
-	name, records, err := serviceOf(s).Leave(c.Ctx, c.IsDryRun)
+	var in v1.LeaveRegion
+	if err := c.Decode(&in); err != nil {
+		return rest.Answer{}, err
+	}
+	name, records, err := serviceOf(s).Leave(c.Ctx, in, c.IsDryRun)
 	if err != nil {
 		return rest.Answer{}, err
 	}
