@@ -97,6 +97,10 @@ const FormatEncryptedVolumes Format = "encrypted-volumes"
 // whole disk, and could not grow a disk whose bitmap a crash has left incomplete.
 const FormatChangeTracking Format = "change-tracking"
 
+// FormatImageReplicas allows copies of an image file on further nodes. Earlier releases would delete such a copy, and drop
+// it from the image's record.
+const FormatImageReplicas Format = "image-replicas"
+
 // Formats lists the formats that this release supports. A format is never removed from the list.
 func Formats() []Format {
 	return []Format{
@@ -109,6 +113,7 @@ func Formats() []Format {
 		FormatEncryptedVolumes,
 		FormatFlowFlush,
 		FormatHostMaintenance,
+		FormatImageReplicas,
 		FormatInstallationID,
 		FormatMetering,
 		FormatOwnerOverride,

@@ -117,6 +117,10 @@ type ImageFile struct {
 	ToAllClusters bool `json:"to_all_clusters,omitempty"`
 	// ExpiresAt is when the import fails unless more bytes come; zero: the file is whole.
 	ExpiresAt time.Time `json:"expires_at,omitzero"`
+	// Replicas are the further nodes that have the whole file. One of them becomes Node if that loses its copy or is down.
+	Replicas []string `json:"replicas,omitempty"`
+	// NodeErrors says, by node, why it has lost its copy or could not get one. It can include Node.
+	NodeErrors map[string]string `json:"node_errors,omitempty"`
 }
 
 // IsWhole reports whether all bytes are there and were checked.
