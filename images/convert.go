@@ -158,18 +158,18 @@ func (k *Keeper) keepFile(ctx context.Context, id hcp.ImageID, temp string, form
 	}
 	a := artefact{sum: hex.EncodeToString(sum.Sum(nil)), size: size}
 	a.path = k.path(id) + "." + a.sum + "." + string(format)
-	if err := errors.Join(f.Sync(), os.Rename(temp, a.path), syncDir(k.deps.Dir)); err != nil {
+	if err := errors.Join(f.Sync(), os.Rename(temp, a.path), syncPath(k.deps.Dir)); err != nil {
 		return artefact{}, diskTrouble(err)
 	}
 	return a, nil
 }
 
-func syncDir(path string) error {
-	dir, err := os.Open(path)
+func syncPath(path string) error {
+	f, err := os.Open(path)
 	if err != nil {
 		return err
 	}
-	return errors.Join(dir.Sync(), dir.Close())
+	return errors.Join(f.Sync(), f.Close())
 }
 
 // derivedFile finds what keepFile stored in that format.

@@ -8,6 +8,7 @@ import (
 
 	"github.com/lotuscloud/hcp/domain/hcp"
 	"github.com/lotuscloud/hcp/internal/clock"
+	"github.com/lotuscloud/hcp/internal/compute/imagereplica"
 )
 
 // copies begins what the clusters of an image lack.
@@ -73,13 +74,16 @@ func (k *Keeper) copy(ctx context.Context, id hcp.ImageID, cluster hcp.ClusterID
 	if err != nil || !isCopyDue(i, cluster, k.deps.Clock.Now()) || !i.File.IsWhole() {
 		return
 	}
+	if !k.isSource(ctx, i) {
+		return
+	}
 	ref, err := k.send(ctx, i, cluster)
 	if ctx.Err() != nil {
 		return // the next start takes it up
 	}
 	now := k.deps.Clock.Now()
 	_, err = k.change(ctx, id, true, func(i *hcp.Image) error {
-		if _, wanted := i.Copies[cluster]; !wanted {
+		if _, wanted := i.Copies[cluster]; !wanted || !k.distributes(*i) {
 			return errSame
 		}
 		if err != nil {
@@ -95,7 +99,23 @@ func (k *Keeper) copy(ctx context.Context, id hcp.ImageID, cluster hcp.ClusterID
 	}
 }
 
+// distributes reports whether this node is the one that copies the image to clusters. Another can take over at any time.
+func (k *Keeper) distributes(i hcp.Image) bool { return i.File != nil && i.File.Node == k.deps.Node }
+
+// isSource reports whether this node should send its file. It leaves a missing or corrupt one to a replica, if there is one.
+func (k *Keeper) isSource(ctx context.Context, i hcp.Image) bool {
+	if !k.distributes(i) {
+		return false
+	}
+	return len(i.File.Replicas) == 0 || imagereplica.Holds(i.File, k.deps.Node) && k.readFile(ctx, i, io.Discard) == nil
+}
+
 func (k *Keeper) send(ctx context.Context, i hcp.Image, cluster hcp.ClusterID) (string, error) {
+	if !imagereplica.Holds(i.File, k.deps.Node) {
+		return "", noIntactFile()
+	}
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
 	clusters, err := k.deps.Store.ListClusters(ctx)
 	if err != nil {
 		return "", err
@@ -128,6 +148,10 @@ func (k *Keeper) send(ctx context.Context, i hcp.Image, cluster hcp.ClusterID) (
 	}
 	return send(ctx, cluster, i.NameOnClusters(), a.sum, a.size, &told{Reader: f, now: k.deps.Clock.Mono, tell: func(sent int64) {
 		_, err := k.change(ctx, i.ID, false, func(i *hcp.Image) error {
+			if !k.distributes(*i) {
+				cancel()
+				return errSame
+			}
 			c, wanted := i.Copies[cluster]
 			if !wanted {
 				return errSame

@@ -1,5 +1,5 @@
-// Package images keeps the files of images on the node that took them, and brings them
-// to the clusters that shall have them. It may not speak to a hypervisor itself: who
+// Package images keeps the files of images on the node that took them and on a second one,
+// and brings them to the clusters that shall have them. It may not speak to a hypervisor itself: who
 // governs the cluster takes the bytes. What it knows stands in the image's record, so
 // that it goes on after a restart, and every other node can tell how far it is.
 //

@@ -46,6 +46,8 @@ type Deps struct {
 	// they are. It may be nil.
 	KeepsOrphans func() bool
 	Limits       Limits
+	// Peers is nil on a node that is alone with its store.
+	Peers *Peers
 }
 
 // Limits bound what an import may take.
@@ -80,6 +82,8 @@ type Keeper struct {
 
 	converting sync.Mutex
 	unpacking  chan struct{} // semaphore
+	replicas   *replicas
+	orphans    map[hcp.ImageID]time.Duration // when tidy may remove the files of an unknown image
 
 	mu      sync.Mutex
 	turns   map[hcp.ImageID]*turn // who writes a file
@@ -94,7 +98,7 @@ func New(deps Deps) (*Keeper, error) {
 			WithHint("check that hcpd can write to it, or set images.dir").WithCause(err)
 	}
 	return &Keeper{deps: deps, wake: make(chan struct{}, 1), turns: map[hcp.ImageID]*turn{}, busy: map[string]bool{},
-		checked: map[string]time.Time{}, unpacking: make(chan struct{}, maxUnpacking)}, nil
+		checked: map[string]time.Time{}, unpacking: make(chan struct{}, maxUnpacking), replicas: newReplicas()}, nil
 }
 
 // Start begins to fetch, to copy and to tidy up.
@@ -157,7 +161,13 @@ func (k *Keeper) look(ctx context.Context) error {
 			k.copies(ctx, i, now)
 		}
 	}
-	return k.tidy(ctx, all)
+	files, err := os.ReadDir(k.deps.Dir)
+	k.replicate(ctx, all, files) // In a directory that cannot be read, every file counts as missing.
+	if err != nil {
+		return err
+	}
+	k.tidy(ctx, all, files)
+	return nil
 }
 
 // begin does work beside the loop, unless it is under way.
@@ -176,6 +186,12 @@ func (k *Keeper) begin(what string, work func()) {
 		}()
 		work()
 	})
+}
+
+func (k *Keeper) isBusy(what string) bool {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	return k.busy[what]
 }
 
 // pause reports whether ctx lasts longer than d.

@@ -1,12 +1,15 @@
 package images
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
+	"time"
 
 	"github.com/lotuscloud/hcp/domain/hcp"
 	"github.com/lotuscloud/hcp/internal/platform/faultlog"
@@ -14,6 +17,10 @@ import (
 
 // tempSuffix ends the name of a file that is still being written.
 const tempSuffix = ".half"
+
+// orphanDelay is how long the files of an unknown image stay on a node with peers. Their database can lose commits while the
+// node runs, and observe mode begins only once that has been noticed.
+const orphanDelay = 30 * time.Second
 
 // path is the file of an image. What is made of it has the same name with more behind it.
 func (k *Keeper) path(id hcp.ImageID) string { return filepath.Join(k.deps.Dir, string(id)) }
@@ -66,32 +73,41 @@ func (k *Keeper) removeTempFiles() {
 	}
 }
 
-// keeps reports whether this node needs its files of an image. Any node may be the one that finishes a capture.
+// keeps reports whether this node needs its files of an image. Any node may be the one that finishes a capture. A whole
+// file stays even if the record does not name this node, because it may be the last copy: only releaseFile removes it.
 func (k *Keeper) keeps(i hcp.Image) bool {
-	return i.IsCapturing() || i.File != nil && i.File.Node == k.deps.Node
+	switch {
+	case i.IsCapturing(), i.File != nil && (i.File.Node == k.deps.Node || slices.Contains(i.File.Replicas, k.deps.Node)):
+		return true
+	case !i.File.IsWhole():
+		return false
+	case k.isBusy(replicaWork(i.ID)):
+		return true
+	}
+	_, err := os.Stat(k.storedFile(i).path)
+	return !errors.Is(err, fs.ErrNotExist)
 }
 
+func (k *Keeper) keepsOrphans() bool { return k.deps.KeepsOrphans != nil && k.deps.KeepsOrphans() }
+
 // tidy removes the files that no record accounts for: the image was deleted, or failed.
-func (k *Keeper) tidy(ctx context.Context, all []hcp.Image) error {
-	if k.deps.KeepsOrphans != nil && k.deps.KeepsOrphans() {
-		return nil
+func (k *Keeper) tidy(ctx context.Context, all []hcp.Image, files []fs.DirEntry) {
+	before, now := k.orphans, k.deps.Clock.Mono()
+	k.orphans = map[hcp.ImageID]time.Duration{}
+	if k.keepsOrphans() {
+		return
 	}
-	mine, unpacked := map[hcp.ImageID]bool{}, map[string]bool{}
+	listed := map[hcp.ImageID]hcp.Image{}
 	for _, i := range all {
-		mine[i.ID] = k.keeps(i)
-		unpacked[string(i.ID)] = i.File.IsWhole() && i.File.SHA256 != ""
-	}
-	files, err := os.ReadDir(k.deps.Dir)
-	if err != nil {
-		return err
+		listed[i.ID] = i
 	}
 	for _, f := range files {
 		name, _, _ := strings.Cut(f.Name(), ".")
 		id := hcp.ImageID(name)
-		if unpacked[f.Name()] { // the published file, which the unpacked disk has replaced
-			k.remove(id, []string{k.path(id)})
+		if file := listed[id].File; name == f.Name() && file.IsWhole() && file.SHA256 != "" {
+			k.remove(id, []string{k.path(id)}) // the published file, which the unpacked disk has replaced
 		}
-		if mine[id] || !hcp.IsID(hcp.KindImage, name) {
+		if !hcp.IsID(hcp.KindImage, name) || k.keeps(listed[id]) {
 			continue // somebody else's file is left alone
 		}
 		// The record may be younger than the list.
@@ -99,7 +115,12 @@ func (k *Keeper) tidy(ctx context.Context, all []hcp.Image) error {
 		if err == nil && k.keeps(i) || err != nil && !hcp.IsCode(err, hcp.CodeNotFound) {
 			continue
 		}
+		if err != nil && k.deps.Peers != nil {
+			k.orphans[id] = cmp.Or(before[id], now+orphanDelay)
+			if now < k.orphans[id] {
+				continue
+			}
+		}
 		k.drop(id)
 	}
-	return nil
 }

@@ -39,6 +39,7 @@ func (p *plane) openImages() (err error) {
 		KeepsOrphans: func() bool { return p.node.Freezes().Of("", "", "") != nil },
 		Limits: files.Limits{Size: int64(p.cfg.Images.MaxGiB) << 30, Unpacked: int64(p.cfg.Images.MaxUnpackedGiB) << 30,
 			Patience: p.cfg.Images.Patience, Networks: p.cfg.Images.Private()},
+		Peers: p.imagePeers(),
 	})
 	return err
 }

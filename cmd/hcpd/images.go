@@ -165,7 +165,7 @@ func (i images) address(ctx context.Context, owner string) (string, error) {
 // peerHandlers are what this node does with the streams of others.
 func (p *plane) peerHandlers() map[string]peer.Handler {
 	return map[string]peer.Handler{kindImport: p.images().take, kindConfirmedImport: p.images().takeConfirmed,
-		kindFile: p.images().takeFile, kindConsole: consoles{p}.take}
+		kindFile: p.images().takeFile, kindReplica: p.images().serveReplica, kindConsole: consoles{p}.take}
 }
 
 // take is the owner's end. It imports or refuses; it never passes the file on.

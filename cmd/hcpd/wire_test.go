@@ -12,5 +12,5 @@ import (
 // may hints and the row by which nodes agree on a change of keys.
 func TestI10_HeadersOfTheReleaseBeforeAreUnderstood(t *testing.T) {
 	wiretest.Check(t, map[string]any{"importing": importing{}, "imported": imported{}, "part": part{}, "viewing": viewing{},
-		"wake": transport.Wake{}, "key_move": persistence.KeyMove{}})
+		"replica": replicaRequest{}, "wake": transport.Wake{}, "key_move": persistence.KeyMove{}})
 }
