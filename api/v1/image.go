@@ -56,11 +56,14 @@ type OpsImage struct {
 	Fault     *hcp.Fault               `json:"fault,omitempty" doc:"Why the import failed or is being retried"`
 	File      *ImageFile               `json:"file,omitempty" doc:"The file that HCP stores; absent if only the clusters have the image"`
 	Copies    []ImageCopy              `json:"copies" nullable:"false" doc:"State of the copy on each cluster, sorted by cluster name"`
+
+	FileNodes  []string          `json:"file_nodes,omitempty" doc:"Nodes that have a verified copy of the file, including nodes that are down"`
+	FileErrors map[string]string `json:"file_errors,omitempty" doc:"Why a node has lost its copy of the file or could not get one, by node"`
 }
 
 // ImageFile is the file that HCP keeps.
 type ImageFile struct {
-	Node      string          `json:"node" doc:"Node that stores the file"`
+	Node      string          `json:"node" doc:"Node that receives the file and copies it to the clusters"`
 	SizeBytes int64           `json:"size_bytes" doc:"0 until the size is known"`
 	Offset    int64           `json:"offset" doc:"Bytes stored so far, where an upload resumes. If an importing image has all its bytes, it is being unpacked"`
 	Format    hcp.ImageFormat `json:"format,omitempty" enum:"raw,qcow2,vmdk,vhdx,iso"`

@@ -9,6 +9,7 @@ import (
 	"github.com/lotuscloud/hcp/api/internal/clusters"
 	v1 "github.com/lotuscloud/hcp/api/v1"
 	"github.com/lotuscloud/hcp/domain/hcp"
+	"github.com/lotuscloud/hcp/internal/compute/imagereplica"
 	"github.com/lotuscloud/hcp/internal/engine/catalog"
 	"github.com/lotuscloud/hcp/internal/rest"
 )
@@ -94,6 +95,7 @@ func opsImageView(s *rest.Server, c *rest.Call, r rest.Row[hcp.Image]) (v1.OpsIm
 	}
 	if f := i.File; f != nil {
 		v.File = &v1.ImageFile{Node: f.Node, SizeBytes: f.Size, Offset: f.Offset, Format: f.Format, SHA256: f.SHA256}
+		v.FileNodes, v.FileErrors = imagereplica.Holders(f), f.NodeErrors
 		if u, err := url.Parse(f.URL); err == nil && f.URL != "" {
 			u.RawQuery, u.Fragment = "", "" // a signature may be in it
 			v.File.URL = u.String()

@@ -104,7 +104,11 @@ func (s *Handlers) readStatus(c *rest.Call) (none v1.SystemStatus, err error) {
 	if sys.installation, _, err = persistence.ReadInstallation(c.Ctx, s.Store); err != nil {
 		return none, err
 	}
-	sys.infra = slices.Concat(sys.infra, vms.MetricsTrouble(s.Server, c.Ctx, sys.clusters))
+	imageFiles, err := sys.imageFileTrouble(c.Ctx, s.Server)
+	if err != nil {
+		return none, err
+	}
+	sys.infra = slices.Concat(sys.infra, imageFiles, vms.MetricsTrouble(s.Server, c.Ctx, sys.clusters))
 	if sys.metering, err = s.Attention(c.Ctx, rest.RankAccounting); err != nil {
 		return none, err
 	}
