@@ -1,6 +1,7 @@
 package images
 
 import (
+	"cmp"
 	"context"
 	"crypto/sha256"
 	"errors"
@@ -9,6 +10,7 @@ import (
 	"io/fs"
 	"os"
 	"slices"
+	"syscall"
 
 	"github.com/lotuscloud/hcp/domain/hcp"
 	"github.com/lotuscloud/hcp/internal/compute/diskfile"
@@ -25,16 +27,22 @@ func noIntactFile() error {
 	return hcp.Errorf(hcp.CodeInternal, "images_dir", "the node has no intact copy of the image file")
 }
 
-// describe words an error for operators, with its cause.
+// describe words an error for operators. It omits file names and ports, so that the images with one cause share a warning.
 func describe(err error) string {
-	var e *hcp.Error
+	var cause error
+	if errno, ok := errors.AsType[syscall.Errno](err); ok {
+		cause = errno
+	} else if errors.Is(err, os.ErrDeadlineExceeded) {
+		cause = os.ErrDeadlineExceeded
+	}
+	e, isOurs := errors.AsType[*hcp.Error](err)
 	switch {
-	case !errors.As(err, &e):
-		return err.Error()
+	case !isOurs:
+		return cmp.Or(cause, err).Error()
 	case e.Err == nil:
 		return e.Message
 	}
-	return e.Message + ": " + e.Err.Error()
+	return e.Message + ": " + cmp.Or(cause, e.Err).Error()
 }
 
 // storedFile is where a node keeps the whole file of an image, and what it must contain.
