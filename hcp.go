@@ -507,6 +507,7 @@ const (
 	FormatFlowFlush             = hcp.FormatFlowFlush
 	FormatHostMaintenance       = hcp.FormatHostMaintenance
 	FormatISO                   = hcp.FormatISO
+	FormatImageReplicas         = hcp.FormatImageReplicas
 	FormatInstallationID        = hcp.FormatInstallationID
 	FormatMetering              = hcp.FormatMetering
 	FormatOwnerOverride         = hcp.FormatOwnerOverride
