@@ -83,7 +83,8 @@ type Keeper struct {
 	converting sync.Mutex
 	unpacking  chan struct{} // semaphore
 	replicas   *replicas
-	orphans    map[hcp.ImageID]time.Duration // when tidy may remove the files of an unknown image
+	orphans    map[hcp.ImageID]time.Duration // how long tidy has found no use for the files of an image
+	tidiedAt   time.Duration                 // on the monotonic clock
 
 	mu      sync.Mutex
 	turns   map[hcp.ImageID]*turn // who writes a file

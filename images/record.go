@@ -123,9 +123,9 @@ func activate(i *hcp.Image, size int64, disk content) {
 	i.MinDisk = max(i.MinDisk, int((disk.capacity+1<<30-1)>>30))
 }
 
-// fail ends the import of an image; what came of its file is removed.
+// fail ends the import of an image, and removes what came of its file. It leaves an import alone that has succeeded meanwhile.
 func (k *Keeper) fail(ctx context.Context, id hcp.ImageID, why *hcp.Error) {
-	_, err := k.change(ctx, id, true, func(i *hcp.Image) error {
+	i, err := k.change(ctx, id, true, func(i *hcp.Image) error {
 		if i.State != hcp.ImageImporting {
 			return errSame
 		}
@@ -136,6 +136,11 @@ func (k *Keeper) fail(ctx context.Context, id hcp.ImageID, why *hcp.Error) {
 		k.deps.Log.Warn("cannot record a failed image import", "image", id, "why", why.Message, "err", err)
 		return
 	}
+	if err == nil && i.State != hcp.ImageFailed {
+		return
+	}
 	k.deps.Log.Info("image import failed", "image", id, "why", why.Message, "cause", why.Err)
-	k.drop(id)
+	if k.deps.Peers == nil && !k.keepsOrphans() { // Otherwise tidy does it: a restored store can take a whole file for a part.
+		k.drop(id)
+	}
 }

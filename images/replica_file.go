@@ -21,6 +21,7 @@ import (
 var (
 	errMissing = errors.New("the file is missing from images.dir")
 	errCorrupt = errors.New("the file does not match its checksum")
+	errNeeded  = errors.New("the copy is needed again")
 )
 
 func noIntactFile() error {
@@ -79,8 +80,10 @@ func (k *Keeper) ConfirmFile(ctx context.Context, id hcp.ImageID) error {
 	if err != nil {
 		return err
 	}
+	if _, err := os.Stat(k.releaseMarker(id)); err == nil {
+		return hcp.Errorf(hcp.CodeUnavailable, "images_dir", "the node is removing its copy, or shares images.dir with a node that is")
+	}
 	if !isUnchanged(k.storedFile(i).path, k.replicas.of(id).verified) {
-		k.replicas.update(id, func(s *replicaState) { s.verified = nil })
 		return hcp.Errorf(hcp.CodeUnavailable, "images_dir", "the node has yet to verify its copy of the image file")
 	}
 	return nil
@@ -147,7 +150,7 @@ func copyChecked(w io.Writer, r io.Reader, want artefact) error {
 // restoreChecksum repairs a record from which the first release has dropped the checksum of the unpacked disk. It reports
 // whether the record is such a one.
 func (k *Keeper) restoreChecksum(ctx context.Context, i hcp.Image) bool {
-	if i.File.SHA256 != "" || !k.distributes(i) {
+	if i.File.SHA256 != "" {
 		return false
 	}
 	disk, isUnpacked := k.derivedFile(i.ID, i.File.Format)
@@ -247,24 +250,40 @@ func (k *Keeper) recordFailure(ctx context.Context, id hcp.ImageID, cause error)
 	return cause
 }
 
+// releaseMarker exists while a node removes its copy. A node that sees it would confirm that very file.
+func (k *Keeper) releaseMarker(id hcp.ImageID) string { return k.path(id) + ".release" + tempSuffix }
+
 // releaseFile removes a surplus copy. The record alone does not justify that, because a holder may not have noticed a loss
 // yet. The commit checks that the confirmed nodes still hold the file, so two nodes cannot rely on each other.
 func (k *Keeper) releaseFile(ctx context.Context, i hcp.Image, running imagereplica.Nodes) error {
+	marker := k.releaseMarker(i.ID)
+	if err := os.WriteFile(marker, nil, 0o600); err != nil {
+		return diskTrouble(err)
+	}
+	defer k.remove(i.ID, []string{marker})
 	retained := running.Retained(i)
 	for _, n := range retained {
 		if err := k.deps.Peers.Confirm(ctx, n.Name, i.ID); err != nil {
 			return fmt.Errorf("node %s did not confirm its copy: %s", n.Name, describe(err))
 		}
 	}
+	if _, err := os.Stat(marker); err != nil {
+		return errors.New("another node is using images.dir")
+	}
 	err := k.changeFile(ctx, i.ID, func(i *hcp.Image) error {
 		if k.keepsOrphans() || !imagereplica.IsSurplus(*i, k.deps.Node, retained) {
-			return errors.New("the copy is needed again")
+			return errNeeded
 		}
 		imagereplica.Remove(i.File, k.deps.Node)
 		return nil
 	})
 	if err != nil {
 		return err
+	}
+	// This node may have stalled since the confirmations, and the record still lists a node that was lost meanwhile.
+	running = k.deps.Peers.Running(ctx)
+	if slices.ContainsFunc(retained, func(n imagereplica.Node) bool { return !running.Has(n.Name) }) {
+		return errNeeded
 	}
 	k.replicas.update(i.ID, func(s *replicaState) { s.verified = nil })
 	if err := os.Remove(k.storedFile(i).path); err != nil {

@@ -31,6 +31,8 @@ type lab struct {
 	opened, rounds                      atomic.Int64
 	// tamper replaces the stream to a node, unless it returns nil. It is set before the nodes start.
 	tamper func(ctx context.Context, to string) io.Reader
+	// confirmed is called with the result of each confirmation. It is set before the nodes start.
+	confirmed func(error)
 }
 
 // skipClock lets a test skip the pauses of replication.
@@ -96,7 +98,11 @@ func (l *lab) peers(self string) *images.Peers {
 		},
 		Confirm: func(ctx context.Context, node string, id hcp.ImageID) error {
 			if k := l.keeper(node); k != nil && !l.refusesConfirm.Load() {
-				return k.ConfirmFile(ctx, id)
+				err := k.ConfirmFile(ctx, id)
+				if l.confirmed != nil {
+					l.confirmed(err)
+				}
+				return err
 			}
 			return errDown
 		},

@@ -83,7 +83,7 @@ func (k *Keeper) nextAction(i hcp.Image, running imagereplica.Nodes, isPresent b
 		Self:         k.deps.Node,
 		Running:      running,
 		IsPresent:    isPresent,
-		IsVerified:   state.verified != nil,
+		IsVerified:   isUnchanged(k.storedFile(i).path, state.verified),
 		IsCorrupt:    isUnchanged(k.storedFile(i).path, state.corrupt),
 		IsUnreadable: state.isUnreadable,
 		KeepsSurplus: k.keepsOrphans(),

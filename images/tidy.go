@@ -1,7 +1,6 @@
 package images
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"io/fs"
@@ -18,9 +17,14 @@ import (
 // tempSuffix ends the name of a file that is still being written.
 const tempSuffix = ".half"
 
-// orphanDelay is how long the files of an unknown image stay on a node with peers. Their database can lose commits while the
-// node runs, and observe mode begins only once that has been noticed.
-const orphanDelay = 30 * time.Second
+const (
+	// orphanDelay is how long files that the store does not account for stay on a node with peers. Their database can lose
+	// commits while the node runs, and observe mode begins only once that has been noticed.
+	orphanDelay = 30 * time.Second
+	// maxTidyGap is the most that the time between two looks counts toward orphanDelay. A node that was suspended or cut off
+	// from the store could not notice anything.
+	maxTidyGap = 2 * lookEvery
+)
 
 // path is the file of an image. What is made of it has the same name with more behind it.
 func (k *Keeper) path(id hcp.ImageID) string { return filepath.Join(k.deps.Dir, string(id)) }
@@ -84,6 +88,9 @@ func (k *Keeper) keeps(i hcp.Image) bool {
 	case k.isBusy(replicaWork(i.ID)):
 		return true
 	}
+	if _, isUnpacked := k.derivedFile(i.ID, i.File.Format); isUnpacked && i.File.SHA256 == "" { // See restoreChecksum.
+		return true
+	}
 	_, err := os.Stat(k.storedFile(i).path)
 	return !errors.Is(err, fs.ErrNotExist)
 }
@@ -93,7 +100,8 @@ func (k *Keeper) keepsOrphans() bool { return k.deps.KeepsOrphans != nil && k.de
 // tidy removes the files that no record accounts for: the image was deleted, or failed.
 func (k *Keeper) tidy(ctx context.Context, all []hcp.Image, files []fs.DirEntry) {
 	before, now := k.orphans, k.deps.Clock.Mono()
-	k.orphans = map[hcp.ImageID]time.Duration{}
+	watched := min(now-k.tidiedAt, maxTidyGap)
+	k.orphans, k.tidiedAt = map[hcp.ImageID]time.Duration{}, now
 	if k.keepsOrphans() {
 		return
 	}
@@ -115,12 +123,12 @@ func (k *Keeper) tidy(ctx context.Context, all []hcp.Image, files []fs.DirEntry)
 		if err == nil && k.keeps(i) || err != nil && !hcp.IsCode(err, hcp.CodeNotFound) {
 			continue
 		}
-		if err != nil && k.deps.Peers != nil {
-			k.orphans[id] = cmp.Or(before[id], now+orphanDelay)
-			if now < k.orphans[id] {
-				continue
-			}
+		k.orphans[id] = 0
+		if age, isKnown := before[id]; isKnown {
+			k.orphans[id] = age + watched
 		}
-		k.drop(id)
+		if (k.deps.Peers == nil || k.orphans[id] >= orphanDelay) && !k.keepsOrphans() {
+			k.drop(id)
+		}
 	}
 }

@@ -37,7 +37,9 @@ func (k *Keeper) unpack(ctx context.Context, id hcp.ImageID) {
 	case <-ctx.Done():
 		return
 	}
-	k.remove(id, k.derivedFiles(id)) // of an attempt that was killed
+	if _, err := os.Stat(k.path(id)); err == nil { // Without it, the store was restored and the unpacked disk is all there is.
+		k.remove(id, k.derivedFiles(id)) // of an attempt that was killed
+	}
 	disk, err := k.unpackFile(ctx, i)
 	if err != nil {
 		if ctx.Err() == nil {

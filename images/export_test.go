@@ -1,0 +1,4 @@
+package images
+
+// Fail lets a test end an import late, as a node does that has stalled since it read the record.
+var Fail = (*Keeper).fail
