@@ -17,8 +17,8 @@ import (
 // attention judges what was read: the worst first, and of the same weight what
 // explains the rest first: nodes, clusters, jobs.
 func (sys *system) attention() []v1.Attention {
-	list := slices.Concat(sys.store, sys.freezeTrouble(), sys.nodeTrouble(), sys.formatTrouble(), sys.clusterTrouble(), sys.takeoverTrouble(), sys.infra,
-		sys.copyTrouble(), sys.halted, sys.jobTrouble(), sys.auditTrouble(), sys.metering)
+	list := slices.Concat(sys.store, sys.freezeTrouble(), sys.nodeTrouble(), sys.zoneTrouble(), sys.formatTrouble(), sys.clusterTrouble(),
+		sys.takeoverTrouble(), sys.infra, sys.copyTrouble(), sys.halted, sys.jobTrouble(), sys.auditTrouble(), sys.metering)
 	slices.SortStableFunc(list, func(a, b v1.Attention) int { return cmp.Compare(weight(a.Severity), weight(b.Severity)) })
 	if list == nil {
 		list = []v1.Attention{}

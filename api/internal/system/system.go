@@ -36,6 +36,7 @@ type system struct {
 
 	members      []persistence.Member
 	installation hcp.Installation
+	hasEventBus  bool
 }
 
 func (s *Handlers) systemStatus(c *rest.Call) (rest.Answer, error) {
@@ -110,6 +111,7 @@ func (s *Handlers) readStatus(c *rest.Call) (none v1.SystemStatus, err error) {
 	}
 	sys.unsealed = s.Sealing.Stuck()
 	sys.store = storeTrouble(s.Server, c.Ctx)
+	sys.hasEventBus = s.EventConsumers != nil
 	if s.EventBusAttention != nil {
 		sys.infra = slices.Concat(sys.infra, s.EventBusAttention())
 	}

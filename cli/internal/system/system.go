@@ -143,7 +143,8 @@ func attentionText(a *command.App, list []v1.Attention) []byte {
 // firstLook is the command to begin with; nil for what this program does not know.
 func firstLook(a *command.App, t v1.Attention) []string {
 	switch t.Reason {
-	case "node_gone", "node_late", "node_deaf", "version_skew", "format_unsupported", "cluster_unowned", "cluster_taken_over":
+	case "node_gone", "node_late", "node_deaf", "version_skew", "format_unsupported", "cluster_unowned", "cluster_taken_over",
+		"zone_not_redundant", "zone_holds_quorum", "node_zone_unknown":
 		return []string{"system", "nodes"}
 	case "cluster_unreachable", "cluster_forbidden", "cluster_unknown":
 		return []string{"cluster", "probe", t.Subject}
