@@ -105,6 +105,7 @@ func TestTheChartMakesNodesThatHCPDAccepts(t *testing.T) {
 		"two nodes": {"nats: {url: 'nats://nats:4222'}", `nats.url: "nats://nats:4222"`, 1},
 		"one node":  {"replicas: 1\nnetworkPolicy: {enabled: false}", `nats.url: ""`, 0},
 		"metrics":   {"replicas: 1\nmetrics: {enabled: true}", `metrics-listen: "0.0.0.0:9464"`, 0},
+		"zones":     {"replicas: 1\nzoneAware: true", `zone: "eu-1a"`, 0},
 		// It was written as 2.097152e+06, which hcpd refuses.
 		"a large number":  {"replicas: 1\nsettings: {api.body_limit: 2097152}", `api.body_limit: "2097152"`, 0},
 		"nested settings": {"replicas: 1\nsecrets: {key: ''}\nsettings: {vault: {address: 'https://v', token_file: /t}, log.level: null}", `vault.address: "https://v"`, 0},
@@ -155,6 +156,8 @@ func environment(t *testing.T, vars []core.EnvVar, file string) (environ []strin
 		switch {
 		case v.Name == "HCP_CONFIG_FILE":
 			value = file
+		case v.ValueFrom != nil && v.ValueFrom.FieldRef != nil && strings.Contains(v.ValueFrom.FieldRef.FieldPath, core.LabelTopologyZone):
+			value = "eu-1a"
 		case v.ValueFrom != nil && v.ValueFrom.FieldRef != nil:
 			value = "prod-hcp-0"
 		case v.ValueFrom != nil:

@@ -79,6 +79,9 @@ metrics:
   # A ConfigMap for Grafana's dashboard sidecar.
   dashboards: {enabled: false, labels: {grafana_dashboard: "1"}}
 
+# Spread the pods over zones, and give each node the zone in its pod's label topology.kubernetes.io/zone.
+zoneAware: false
+
 podLabels: {}
 podAnnotations: {}
 nodeSelector: {}

@@ -51,6 +51,13 @@ spec:
           whenUnsatisfiable: ScheduleAnyway
           labelSelector:
             matchLabels: {{- include "hcp.selector" . | nindent 14 }}
+        {{- if .Values.zoneAware }}
+        - maxSkew: 1
+          topologyKey: topology.kubernetes.io/zone
+          whenUnsatisfiable: ScheduleAnyway
+          labelSelector:
+            matchLabels: {{- include "hcp.selector" . | nindent 14 }}
+        {{- end }}
       {{- with .Values.initContainers }}
       initContainers: {{- toYaml . | nindent 8 }}
       {{- end }}
@@ -65,6 +72,10 @@ spec:
             - {name: HCP_CONFIG_FILE, value: /etc/hcp/hcp.yaml}
             - name: HCP_NODE
               valueFrom: {fieldRef: {fieldPath: metadata.name}}
+            {{- if .Values.zoneAware }}
+            - name: HCP_ZONE
+              valueFrom: {fieldRef: {fieldPath: "metadata.labels['topology.kubernetes.io/zone']"}}
+            {{- end }}
             - name: HCP_STORE
               valueFrom: {secretKeyRef: {name: {{ .Values.secrets.store }}, key: url}}
             {{- if .Values.secrets.nats }}
