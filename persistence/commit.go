@@ -137,7 +137,7 @@ type CapacityChange struct {
 type GroupChange struct {
 	hcp.GroupMember              // without a cluster: the VM leaves
 	Pin             hcp.GroupPin // the rule; the group itself may be gone by now
-	Crowd           int          // see hcp.Seat
+	Crowd           int          // see hcp.Seat; for a rule about zones, the VMs in the zone
 	// Standing says that the machine is there already: it is noted and not refused.
 	Standing bool
 	// WithGroup says that the whole group is migrating, so that only the other incoming entries count.

@@ -19,7 +19,7 @@ func (t *turn) join(crowd int) {
 		return
 	}
 	t.Commit.Groups = append(t.Commit.Groups, persistence.GroupChange{Pin: *vm.Group, Crowd: crowd,
-		GroupMember: hcp.GroupMember{Group: vm.Group.ID, VM: vm.ID, Cluster: vm.Cluster, Host: vm.Host}})
+		GroupMember: hcp.GroupMember{Group: vm.Group.ID, VM: vm.ID, Cluster: vm.Cluster, Host: vm.Host, Zone: vm.Zone}})
 }
 
 func (t *turn) part() {

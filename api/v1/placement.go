@@ -32,8 +32,10 @@ func (p Placement) String() string {
 // CreatePlacementGroup makes a group for VMs that are to be apart, or together.
 type CreatePlacementGroup struct {
 	Name string        `json:"name" minLength:"1" doc:"Unique within the project"`
-	Rule hcp.GroupRule `json:"rule" enum:"anti_affinity,affinity" doc:"anti_affinity places each VM on a different host; affinity places all VMs on the same host"`
+	Rule hcp.GroupRule `json:"rule" enum:"anti_affinity,affinity,zone_anti_affinity" doc:"anti_affinity places each VM on a different host; affinity places all VMs on the same host; zone_anti_affinity spreads the VMs evenly over zones"`
 	Soft bool          `json:"soft,omitempty" doc:"Apply the rule on a best-effort basis, so that it never causes a VM to be rejected"`
+
+	MaxPerZone int `json:"max_per_zone,omitempty" minimum:"1" maximum:"10000" doc:"With zone_anti_affinity, the most VMs in one zone. Defaults to 1"`
 }
 
 // PlacementGroup is a group with those in it.
@@ -41,18 +43,21 @@ type PlacementGroup struct {
 	ID        hcp.PlacementGroupID `json:"id"`
 	LRN       string               `json:"lrn"`
 	Name      string               `json:"name"`
-	Rule      hcp.GroupRule        `json:"rule" enum:"anti_affinity,affinity"`
+	Rule      hcp.GroupRule        `json:"rule" enum:"anti_affinity,affinity,zone_anti_affinity"`
 	Soft      bool                 `json:"soft"`
 	Compliant bool                 `json:"compliant" doc:"Whether the current placement of the VMs satisfies the rule"`
 	Members   []GroupMember        `json:"members" nullable:"false"`
 	CreatedAt time.Time            `json:"created_at"`
+
+	MaxPerZone int `json:"max_per_zone,omitempty" doc:"With zone_anti_affinity, the most VMs in one zone. Absent means 1"`
 }
 
 // GroupMember is one VM of a placement group.
 type GroupMember struct {
 	VM     hcp.VMID `json:"vm"`
 	Name   string   `json:"name,omitempty" doc:"Name of the VM. Omitted in lists"`
-	Breaks bool     `json:"breaks" doc:"Whether the VM's current host violates the rule"`
+	Breaks bool     `json:"breaks" doc:"Whether the VM's current host or zone violates the rule"`
+	Zone   string   `json:"zone,omitempty" doc:"Name of the VM's zone. Omitted in lists"`
 }
 
 // ZoneCapacity says how many more VMs of one flavor a zone takes.

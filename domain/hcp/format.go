@@ -97,6 +97,9 @@ const FormatEncryptedVolumes Format = "encrypted-volumes"
 // whole disk, and could not grow a disk whose bitmap a crash has left incomplete.
 const FormatChangeTracking Format = "change-tracking"
 
+// FormatZoneSpread allows placement groups with RuleZoneAntiAffinity. Earlier releases would take that rule for affinity.
+const FormatZoneSpread Format = "zone-spread"
+
 // Formats lists the formats that this release supports. A format is never removed from the list.
 func Formats() []Format {
 	return []Format{
@@ -126,5 +129,6 @@ func Formats() []Format {
 		FormatVMFirewalls,
 		FormatVMMoves,
 		FormatVMRestores,
+		FormatZoneSpread,
 	}
 }

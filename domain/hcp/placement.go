@@ -52,7 +52,7 @@ func (c Candidate) Free() Sizes { return c.Limit.Minus(c.Claimed) }
 type Rejection struct {
 	Cluster ClusterID
 	Zone    string
-	Reason  string // maintenance, frozen, no_artefact, capability, network, labels, no_gpu, unreachable, no_room, anti_affinity, affinity
+	Reason  string // maintenance, frozen, no_artefact, capability, network, labels, no_gpu, unreachable, no_room, or a GroupRule
 	// Short is the requested amount of each resource that the candidate lacks. Only no_room sets it.
 	Short Sizes
 	// Lacks is the first required capability that the cluster does not have.
@@ -64,6 +64,7 @@ var filters = []struct {
 	reason string
 	keeps  func(PlaceRequest, Candidate) bool
 }{
+	{string(RuleZoneAntiAffinity), PlaceRequest.zoneTakesMore},
 	{"maintenance", PlaceRequest.isInService},
 	{"frozen", func(_ PlaceRequest, c Candidate) bool { return !c.Frozen }},
 	{"no_artefact", PlaceRequest.hasImage},
@@ -133,7 +134,8 @@ candidate:
 		ranked = append(ranked, c)
 	}
 	slices.SortStableFunc(ranked, func(a, b Candidate) int {
-		return cmp.Or(r.Group.compare(a.Seat, b.Seat), cmp.Compare(score(b), score(a)), cmp.Compare(a.Cluster, b.Cluster))
+		return cmp.Or(cmp.Compare(r.ZoneCrowd(a.Zone.ID), r.ZoneCrowd(b.Zone.ID)), r.Group.compare(a.Seat, b.Seat),
+			cmp.Compare(score(b), score(a)), cmp.Compare(a.Cluster, b.Cluster))
 	})
 	return ranked, rejected
 }

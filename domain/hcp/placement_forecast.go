@@ -38,7 +38,7 @@ func Foresee(r PlaceRequest, candidates []Candidate, n int) Forecast {
 			}
 		}
 		if r.Group != nil {
-			members = append(members, GroupMember{Group: r.Group.ID, Cluster: at.Cluster, Host: at.Seat.Host})
+			members = append(members, GroupMember{Group: r.Group.ID, Cluster: at.Cluster, Host: at.Seat.Host, Zone: at.Zone.ID})
 		}
 	}
 	return f

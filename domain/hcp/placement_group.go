@@ -12,16 +12,21 @@ const KindPlacementGroup IDKind = "pgr"
 // PlacementGroupID names a placement group.
 type PlacementGroupID string
 
-// GroupRule is what a placement group wants of the hosts of its VMs.
+// GroupRule is what a placement group wants of the hosts or zones of its VMs.
 type GroupRule string
 
 const (
 	RuleAntiAffinity GroupRule = "anti_affinity" // each VM on a host of its own
 	RuleAffinity     GroupRule = "affinity"      // all VMs on one host
+
+	// RuleZoneAntiAffinity spreads the VMs evenly over zones, and within a zone over hosts as far as it can.
+	RuleZoneAntiAffinity GroupRule = "zone_anti_affinity"
 )
 
 // GroupRules lists every rule.
-func GroupRules() []GroupRule { return []GroupRule{RuleAntiAffinity, RuleAffinity} }
+func GroupRules() []GroupRule {
+	return []GroupRule{RuleAntiAffinity, RuleAffinity, RuleZoneAntiAffinity}
+}
 
 // PlacementGroup keeps VMs of one project apart, or together.
 type PlacementGroup struct {
@@ -33,10 +38,12 @@ type PlacementGroup struct {
 	// Hard refuses a VM that would break the rule; else the rule is only a wish.
 	Hard      bool      `json:"hard"`
 	CreatedAt time.Time `json:"created_at"`
+	// MaxPerZone is the limit of RuleZoneAntiAffinity. Zero means 1.
+	MaxPerZone int `json:"max_per_zone,omitempty"`
 }
 
 // Pin copies the rule into a VM.
-func (g PlacementGroup) Pin() GroupPin { return GroupPin{g.ID, g.Name, g.Rule, g.Hard} }
+func (g PlacementGroup) Pin() GroupPin { return GroupPin{g.ID, g.Name, g.Rule, g.Hard, g.MaxPerZone} }
 
 // GroupPin is a VM's placement group. Its rule never changes.
 type GroupPin struct {
@@ -44,6 +51,8 @@ type GroupPin struct {
 	Name string           `json:"name"`
 	Rule GroupRule        `json:"rule"`
 	Hard bool             `json:"hard"`
+
+	MaxPerZone int `json:"max_per_zone,omitempty"`
 }
 
 // Needs is what a cluster must be able to do for the group's sake.
@@ -51,7 +60,7 @@ func (g GroupPin) Needs() []Capability {
 	switch {
 	case g.Hard && g.Rule == RuleAntiAffinity:
 		return []Capability{CapAntiAffinity}
-	case g.Hard:
+	case g.Hard && g.Rule == RuleAffinity:
 		return []Capability{CapPinHost}
 	}
 	return nil
@@ -65,6 +74,8 @@ type GroupMember struct {
 	Host    string           `json:"host,omitempty"` // empty: not known
 	// IsIncoming marks a second entry of the VM, which reserves the host that it is migrating to.
 	IsIncoming bool `json:"incoming,omitempty"`
+	// Zone is that of the VM, which never changes. An incoming entry has none.
+	Zone ZoneID `json:"zone,omitempty"`
 }
 
 func (m GroupMember) isWith(o GroupMember) bool {
@@ -114,8 +125,11 @@ func (r PlaceRequest) seatOn(c Candidate) (best Seat, why string) {
 
 // allows says whether a host with so many of all members takes one more.
 func (g GroupPin) allows(crowd, members int) bool {
-	if g.Rule == RuleAntiAffinity {
+	switch g.Rule {
+	case RuleAntiAffinity:
 		return crowd == 0
+	case RuleZoneAntiAffinity:
+		return true
 	}
 	return crowd == members
 }
@@ -125,7 +139,7 @@ func (g *GroupPin) compare(a, b Seat) int {
 	switch {
 	case g == nil:
 		return 0
-	case g.Rule == RuleAntiAffinity:
+	case g.Rule == RuleAntiAffinity, g.SpreadsZones():
 		return cmp.Compare(a.Crowd, b.Crowd)
 	}
 	return cmp.Compare(b.Crowd, a.Crowd)
@@ -135,6 +149,9 @@ func (g *GroupPin) compare(a, b Seat) int {
 // are at the moment of the claim: between choice and claim others may have come. Of a
 // wish the choice holds too, so that nobody crowds a host that was free a moment ago.
 func (g GroupPin) Takes(m GroupMember, crowd int, others []GroupMember) *Error {
+	if g.SpreadsZones() {
+		return g.takesInZone(m.Zone, crowd, others)
+	}
 	with := 0
 	for _, o := range others {
 		if o.isWith(m) {

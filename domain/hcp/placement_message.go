@@ -63,6 +63,8 @@ func noCapacityMessage(reason string, rejected []Rejection) string {
 		return prefix + "no available host has enough free GPUs in the flavor's pool"
 	case string(RuleAntiAffinity):
 		return prefix + "no available host satisfies the placement group's anti-affinity rule"
+	case string(RuleZoneAntiAffinity):
+		return prefix + "the placement group has reached its limit of VMs per zone"
 	case string(RuleAffinity):
 		return prefix + "no available host satisfies the placement group's affinity rule"
 	}

@@ -8,7 +8,10 @@ import (
 	"github.com/lotuscloud/hcp/persistence"
 )
 
-const membersOf = `select grp, vm, cluster, host from group_members where grp = $1 order by vm`
+const (
+	selectMembers = `select grp, vm, cluster, host, coalesce((select zone from vms where vms.id = group_members.vm), '') from group_members `
+	membersOf     = selectMembers + `where grp = $1 order by vm`
+)
 
 // incoming follows the VM's ID in the row that reserves the target host of its migration.
 const incoming = "/incoming"
@@ -33,6 +36,9 @@ func (g *Group) checkGroups(ctx context.Context, p *Prepared, _ *plan) (*persist
 				others = append(others, m)
 			}
 		}
+		if c.Pin.SpreadsZones() && !p.Inserts() { // Only a new VM can choose another zone, so only the limit applies.
+			c.Crowd = len(others)
+		}
 		if e := c.Pin.Takes(c.GroupMember, c.Crowd, others); e != nil {
 			return &persistence.Refusal{Kind: persistence.RefusedCapacity, Err: e}, nil
 		}
@@ -43,7 +49,7 @@ func (g *Group) checkGroups(ctx context.Context, p *Prepared, _ *plan) (*persist
 func membersIn(rows Rows, err error) ([]hcp.GroupMember, error) {
 	return collect(rows, err, func(rows Rows) (m hcp.GroupMember, err error) {
 		var key string
-		err = rows.Scan((*string)(&m.Group), &key, (*string)(&m.Cluster), &m.Host)
+		err = rows.Scan((*string)(&m.Group), &key, (*string)(&m.Cluster), &m.Host, (*string)(&m.Zone))
 		key, m.IsIncoming = strings.CutSuffix(key, incoming)
 		m.VM = hcp.VMID(key)
 		return m, err
@@ -77,6 +83,6 @@ func (r Reads) GroupMembers(ctx context.Context, group hcp.PlacementGroupID, clu
 	if group != "" {
 		return membersIn(r.DB.Query(ctx, membersOf, group))
 	}
-	return membersIn(r.DB.Query(ctx, `select grp, vm, cluster, host from group_members
-		where grp in (select grp from group_members where cluster = $1) order by grp, vm`, cluster))
+	return membersIn(r.DB.Query(ctx, selectMembers+
+		`where grp in (select grp from group_members where cluster = $1) order by grp, vm`, cluster))
 }

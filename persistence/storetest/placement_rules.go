@@ -11,9 +11,14 @@ import (
 
 // seated is a VM of a group on a host, as the commit that accepts it says.
 func (w *world) seated(g hcp.GroupPin, host string, crowd int) persistence.Commit {
-	v := w.vm(func(v *hcp.VM) { v.Group, v.Host = &g, host })
+	return w.seatedIn(zoneZ, g, host, crowd)
+}
+
+func (w *world) seatedIn(zone hcp.ZoneID, g hcp.GroupPin, host string, crowd int) persistence.Commit {
+	v := w.vm(func(v *hcp.VM) { v.Group, v.Host, v.Zone = &g, host, zone })
 	c := w.insert(v)
-	c.Groups = []persistence.GroupChange{{GroupMember: hcp.GroupMember{Group: g.ID, VM: v.ID, Cluster: clusterC, Host: host}, Pin: g, Crowd: crowd}}
+	member := hcp.GroupMember{Group: g.ID, VM: v.ID, Cluster: clusterC, Host: host, Zone: zone}
+	c.Groups = []persistence.GroupChange{{GroupMember: member, Pin: g, Crowd: crowd}}
 	return c
 }
 
@@ -84,7 +89,7 @@ func (s *suite) TestAMigratingVMHoldsBothHostsInItsGroup(t *testing.T) {
 	w := s.world(t)
 	migrate := func(vm persistence.Commit, host string, withGroup bool) persistence.Commit {
 		m := vm.Groups[0]
-		m.Host, m.IsIncoming, m.WithGroup = host, true, withGroup
+		m.Host, m.Zone, m.IsIncoming, m.WithGroup = host, "", true, withGroup
 		return persistence.Commit{Groups: []persistence.GroupChange{m}}
 	}
 	apart := hcp.GroupPin{ID: "pgr_a", Rule: hcp.RuleAntiAffinity, Hard: true}

@@ -31,6 +31,7 @@ func RunTogether(t *testing.T, pair func(t *testing.T) [2]persistence.Store) {
 		"OfTheClaimsAndTheRemovalOfAGPUOneWins":      s.gpuRace,
 		"OneKeyHasOneWinner":                         s.keyRace,
 		"OneNameAndOneProviderIDHaveOneHolder":       s.nameRace,
+		"ARaceForZonesEndsAtTheGroupsLimit":          s.zoneRace,
 		"OneClaimWins":                               s.claimRace,
 		"OfACreateAndADeleteOneIsRefused":            s.deleteRace,
 		"OfTwoConflictingResourcesOneIsRefused":      s.resourceRace,

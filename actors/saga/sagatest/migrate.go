@@ -59,7 +59,7 @@ func (w *World) checkHost(v hcp.VM) (wrong []string) {
 			wrong = append(wrong, fmt.Sprintf("%s is on %s after a migration that is %s, and its row says %+v", v.ID.Short(), m.Host, last.State, v.Ref))
 		}
 		if v.Group != nil {
-			want = append(want, hcp.GroupMember{Group: v.Group.ID, VM: v.ID, Cluster: v.Cluster, Host: m.Host})
+			want = append(want, hcp.GroupMember{Group: v.Group.ID, VM: v.ID, Cluster: v.Cluster, Host: m.Host, Zone: v.Zone})
 		}
 	}
 	if v.Group != nil {

@@ -90,12 +90,13 @@ func listPlacementGroups(s *rest.Server, c *rest.Call) (rest.Answer, error) {
 
 func groupView(s *rest.Server, c *rest.Call, g hcp.PlacementGroup) (v1.PlacementGroup, error) {
 	v := v1.PlacementGroup{ID: g.ID, LRN: lrnOfGroup(g), Name: g.Name, Rule: g.Rule, Soft: !g.Hard, Members: []v1.GroupMember{}, CreatedAt: g.CreatedAt}
+	v.MaxPerZone = g.MaxPerZone
 	members, err := s.Store.GroupMembers(c.Ctx, g.ID, "")
 	if err != nil {
 		return v, err
 	}
 	members = slices.DeleteFunc(members, func(m hcp.GroupMember) bool { return m.IsIncoming })
-	broken := g.Rule.Breaking(members)
+	broken := g.Pin().Breaking(members)
 	v.Compliant = len(broken) == 0
 	for _, m := range members {
 		v.Members = append(v.Members, v1.GroupMember{VM: m.VM, Breaks: slices.Contains(broken, m.VM)})
@@ -121,7 +122,7 @@ func getPlacementGroup(s *rest.Server, c *rest.Call) (rest.Answer, error) {
 		if err != nil && !hcp.IsCode(err, hcp.CodeNotFound) {
 			return rest.Answer{}, err
 		}
-		v.Members[i].Name = k.VM.Name
+		v.Members[i].Name, v.Members[i].Zone = k.VM.Name, k.VM.ZoneName
 	}
 	return rest.OK(v)
 }
@@ -135,6 +136,9 @@ func createPlacementGroup(s *rest.Server, c *rest.Call) (rest.Answer, error) {
 	if err != nil {
 		return rest.Answer{}, err
 	}
+	if err := checkZoneRule(s, c, in); err != nil {
+		return rest.Answer{}, err
+	}
 	g := hcp.PlacementGroup{
 		ID:        rest.NewID[hcp.PlacementGroupID](s, hcp.KindPlacementGroup),
 		Name:      name,
@@ -143,6 +147,8 @@ func createPlacementGroup(s *rest.Server, c *rest.Call) (rest.Answer, error) {
 		Rule:      in.Rule,
 		Hard:      !in.Soft,
 		CreatedAt: c.Now(),
+
+		MaxPerZone: in.MaxPerZone,
 	}
 	rec, err := rest.Record(persistence.RecordPlacementGroup, string(g.ID), catalog.NameInProject(g.Project, name), string(g.Project), 0, g)
 	if err != nil {
@@ -161,6 +167,16 @@ func createPlacementGroup(s *rest.Server, c *rest.Call) (rest.Answer, error) {
 		Body:    v,
 		Data:    hcp.EventData{Name: g.Name},
 	})
+}
+
+func checkZoneRule(s *rest.Server, c *rest.Call, in v1.CreatePlacementGroup) error {
+	switch {
+	case in.Rule == hcp.RuleZoneAntiAffinity:
+		return catalog.RequireFormat(c.Ctx, s.Store, hcp.FormatZoneSpread, "placement groups cannot spread VMs over zones")
+	case in.MaxPerZone != 0:
+		return hcp.InvalidField("/max_per_zone", "not_allowed", "max_per_zone requires the rule zone_anti_affinity")
+	}
+	return nil
 }
 
 func deletePlacementGroup(s *rest.Server, c *rest.Call) (rest.Answer, error) {

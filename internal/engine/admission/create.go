@@ -61,6 +61,7 @@ type plan struct {
 	userData    []byte
 	labels      map[string]string // of the place
 	outlook     v1.Placement      // of the last look for a place
+	request     hcp.PlaceRequest  // likewise
 	networks    map[hcp.ZoneID]map[string]hcp.Network
 	mayTake     bool                          // the project had something reserved for such a VM
 	reserved    *catalog.Row[hcp.Reservation] // that the create takes from; nil: none
@@ -154,7 +155,7 @@ func (s *Service) submitCreate(ctx context.Context, p *plan, ranked []hcp.Candid
 		vm.Volumes = p.volumesOn(at.Cluster)
 		answer, err := s.Send(ctx, p.Attempt, hcp.Command{Verb: hcp.VerbCreate, Cluster: at.Cluster, VM: vm.ID,
 			Create: &hcp.CreateVM{VM: vm, Claim: vm.Flavor.Sizes(), CloneOf: cloneOf, Backup: p.restore, Start: vm.Desired.Power == hcp.PowerRunning,
-				Crowd: at.Seat.Crowd, Reserved: p.use(at.Cluster), Elsewhere: p.elsewhere(at, ranked[n+1:]), Why: p.outlook.String()}})
+				Crowd: p.crowd(at), Reserved: p.use(at.Cluster), Elsewhere: p.elsewhere(at, ranked[n+1:]), Why: p.outlook.String()}})
 		switch {
 		case hcp.IsCode(err, hcp.CodeNoCapacity):
 			full = err

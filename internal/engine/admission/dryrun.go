@@ -49,7 +49,7 @@ func (s *Service) roomForAll(ctx context.Context, p *plan) error {
 		}
 	}
 	if f := hcp.Foresee(req, candidates, p.Ahead+1); f.Fits <= p.Ahead {
-		return hcp.PlaceRefusal(f.Rejected)
+		return p.refusal(f.Rejected)
 	}
 	return nil
 }

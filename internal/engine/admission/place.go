@@ -25,13 +25,13 @@ func (s *Service) place(ctx context.Context, p *plan) ([]hcp.Candidate, error) {
 			return nil, err
 		}
 		ranked, rejected := p.rank(req, candidates)
-		p.outlook = outlookOf(ranked, rejected)
+		p.request, p.outlook = req, outlookOf(ranked, rejected)
 		if len(ranked) > 0 {
 			p.heldFirst(ranked)
 			return ranked, nil
 		}
 		if fresh {
-			return nil, p.explainSubnets(hcp.PlaceRefusal(rejected), candidates)
+			return nil, p.explainSubnets(p.refusal(rejected), candidates)
 		}
 		if p.isCopy() {
 			continue

@@ -81,6 +81,9 @@ func (s *Service) findReserved(ctx context.Context, p *plan) error {
 	if err != nil {
 		return err
 	}
+	if err := s.emptiestZoneFirst(ctx, p, rows); err != nil {
+		return err
+	}
 	for i, r := range slices.Backward(rows) {
 		if p.takesFrom(r.Value, s.Clock.Now()) {
 			p.reserved = &rows[i]
@@ -97,10 +100,13 @@ func (p *plan) isHeld(cluster hcp.ClusterID) bool {
 
 // heldFirst prefers clusters with reserved capacity, unless the rule of a placement group prefers another.
 func (p *plan) heldFirst(ranked []hcp.Candidate) {
-	if p.reserved == nil || p.vm.Group != nil {
+	if p.reserved == nil || p.vm.Group != nil && !p.vm.Group.SpreadsZones() {
 		return
 	}
 	slices.SortStableFunc(ranked, func(a, b hcp.Candidate) int {
+		if order := p.request.ZoneCrowd(a.Zone.ID) - p.request.ZoneCrowd(b.Zone.ID); order != 0 {
+			return order
+		}
 		switch heldA, heldB := p.isHeld(a.Cluster), p.isHeld(b.Cluster); {
 		case heldA == heldB:
 			return 0
