@@ -87,7 +87,8 @@ func exportBuiltIn(ctx context.Context, in *inventory) ([]Document, error) {
 	s.flavors = flavors.Items
 	docs := []Document{}
 	for _, g := range slices.Backward(groups.Items) {
-		docs = append(docs, documentOf("PlacementGroup", string(g.ID), g.Name, p.Name(), &PlacementGroup{Rule: g.Rule, Soft: g.Soft}))
+		spec := &PlacementGroup{Rule: g.Rule, Soft: g.Soft, MaxPerZone: g.MaxPerZone}
+		docs = append(docs, documentOf("PlacementGroup", string(g.ID), g.Name, p.Name(), spec))
 	}
 	var vms []Document
 	for v, err := range p.AllVMs(ctx, client.ListVMs{PageSize: 1000}) {

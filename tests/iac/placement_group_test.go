@@ -4,6 +4,7 @@ import (
 	"net/http"
 	"testing"
 
+	v1 "github.com/lotuscloud/hcp/api/v1"
 	"github.com/lotuscloud/hcp/tests/harness"
 )
 
@@ -34,6 +35,34 @@ data "lotuscloud_placement_group" "web" { id = lotuscloud_placement_group.web.lr
 		updates:      actions{group: "replace"},
 		checkCreated: hasRule("anti_affinity"),
 		checkUpdated: hasRule("affinity"),
+		remove:       func(s state) { w.P.Delete(path(s)) },
+		exists:       func(_ string, s state) bool { return w.P.Get(path(s)).Status == http.StatusOK },
+	}.run(t)
+}
+
+func TestTerraformPlacementGroupOverZones(t *testing.T) {
+	t.Parallel()
+	w := harness.Start(t, harness.Options{})
+	const group, begin = "lotuscloud_placement_group.web", `resource "lotuscloud_placement_group" "web" {
+  name = "web"
+  rule = "zone_anti_affinity"
+`
+	path := func(s state) string { return "/v1/projects/demo/placement-groups/" + s.id(group) }
+	hasLimit := func(want int) func(state) {
+		return func(s state) {
+			var got v1.PlacementGroup
+			if r := w.P.Get(path(s)); r.Into(&got) != nil || got.MaxPerZone != want {
+				t.Errorf("the group is %s, want max_per_zone %d", r, want)
+			}
+		}
+	}
+	lifecycle{
+		env:          asTenant(w),
+		created:      begin + "}",
+		updated:      begin + "  max_per_zone = 2\n}",
+		updates:      actions{group: "replace"},
+		checkCreated: hasLimit(0),
+		checkUpdated: hasLimit(2),
 		remove:       func(s state) { w.P.Delete(path(s)) },
 		exists:       func(_ string, s state) bool { return w.P.Get(path(s)).Status == http.StatusOK },
 	}.run(t)

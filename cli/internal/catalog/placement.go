@@ -19,12 +19,19 @@ var placementGroupListing = command.Listing[v1.PlacementGroup]{
 	Noun: "placement groups", Name: func(g v1.PlacementGroup) string { return g.Name },
 	Columns: []command.Column[v1.PlacementGroup]{
 		{Head: "NAME", Keep: true, Cell: func(_ *command.App, g v1.PlacementGroup) string { return g.Name }},
-		{Head: "RULE", Cell: func(_ *command.App, g v1.PlacementGroup) string { return string(g.Rule) }},
+		{Head: "RULE", Cell: func(_ *command.App, g v1.PlacementGroup) string { return ruleText(g) }},
 		{Head: "SOFT", Cell: func(_ *command.App, g v1.PlacementGroup) string { return display.YesNo(g.Soft) }},
 		{Head: "VMS", Right: true, Cell: func(_ *command.App, g v1.PlacementGroup) string { return strconv.Itoa(len(g.Members)) }},
 		{Head: "COMPLIANT", Cell: func(_ *command.App, g v1.PlacementGroup) string { return display.YesNo(g.Compliant) }},
 		{Head: "ID", IsWide: true, Keep: true, Cell: func(_ *command.App, g v1.PlacementGroup) string { return string(g.ID) }},
 	},
+}
+
+func ruleText(g v1.PlacementGroup) string {
+	if g.MaxPerZone > 1 {
+		return fmt.Sprintf("%s (%d per zone)", g.Rule, g.MaxPerZone)
+	}
+	return string(g.Rule)
 }
 
 func PlacementGroupCommands(a *command.App) *cobra.Command {
@@ -46,13 +53,17 @@ func PlacementGroups(a *command.App) command.Reads[v1.PlacementGroup] {
 func placementGroupCreate(a *command.App) *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "create NAME", Short: "Create a placement group", Args: a.WantArgs(1, 1, "group name"),
-		Long: "Create a placement group. A VM joins the group when it is created with --placement-group, and is rejected if no host satisfies the rule. " +
-			"With --soft, the rule is best-effort.",
+		Long: "Create a placement group. A VM joins the group when it is created with --placement-group, " +
+			"and is rejected if no host or zone satisfies the rule. With --soft, the rule is best-effort.",
 		Example: command.Examples(command.Example("Place each VM on a different host", "placement-group create db"),
-			command.Example("Place all VMs on the same host if possible", "placement-group create cache --rule affinity --soft")),
+			command.Example("Place all VMs on the same host if possible", "placement-group create cache --rule affinity --soft"),
+			command.Example("Spread VMs over zones, with at most two in each",
+				"placement-group create web --rule zone_anti_affinity --max-per-zone 2")),
 		ValidArgsFunction: cobra.NoFileCompletions,
 	}
-	rule := cmd.Flags().String("rule", string(hcp.RuleAntiAffinity), "anti_affinity (each VM on a different host) or affinity (all VMs on the same host)")
+	rule := cmd.Flags().String("rule", string(hcp.RuleAntiAffinity),
+		"anti_affinity (each VM on a different host), affinity (all VMs on the same host) or zone_anti_affinity (VMs spread over zones)")
+	maxPerZone := cmd.Flags().Int("max-per-zone", 1, "with zone_anti_affinity, the maximum number of VMs in one zone")
 	soft := cmd.Flags().Bool("soft", false, "make the rule best-effort, so that it never causes a VM to be rejected")
 	flag := command.KeyFlag(cmd)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
@@ -60,8 +71,15 @@ func placementGroupCreate(a *command.App) *cobra.Command {
 		if err != nil {
 			return err
 		}
+		in := v1.CreatePlacementGroup{Name: args[0], Rule: hcp.GroupRule(*rule), Soft: *soft}
+		if cmd.Flags().Changed("max-per-zone") {
+			if *maxPerZone < 1 {
+				return failure.Usage("invalid_flag", "--max-per-zone must be at least 1")
+			}
+			in.MaxPerZone = *maxPerZone
+		}
 		key := a.Key(flag)
-		g, err := p.CreatePlacementGroup(cmd.Context(), v1.CreatePlacementGroup{Name: args[0], Rule: hcp.GroupRule(*rule), Soft: *soft}, client.WithKey(key))
+		g, err := p.CreatePlacementGroup(cmd.Context(), in, client.WithKey(key))
 		return command.Changed(a, "placement-group", args[0], "create", key, placementGroupListing, g, err)
 	}
 	return cmd

@@ -8,7 +8,8 @@ DOCUMENTATION = """
 module: placement_group
 short_description: Create and delete a placement group
 description:
-  - A placement group keeps VMs on different hosts or on the same host. A VM joins a group when it is created.
+  - A placement group keeps VMs on different hosts or on the same host, or spreads them over zones.
+  - A VM joins a group when it is created.
 author: LotusCloud
 extends_documentation_fragment: [lotuscloud.hcp.hcp]
 options:
@@ -24,10 +25,13 @@ options:
   rule:
     description: The placement rule. Required to create the group, and cannot be changed.
     type: str
-    choices: [anti_affinity, affinity]
+    choices: [anti_affinity, affinity, zone_anti_affinity]
   soft:
     description: Whether the rule is best-effort, so that it never causes a VM to be rejected. Cannot be changed.
     type: bool
+  max_per_zone:
+    description: With the rule zone_anti_affinity, the maximum number of VMs in one zone. A new group defaults to 1. Cannot be changed.
+    type: int
 """
 
 EXAMPLES = """
@@ -52,8 +56,9 @@ actions:
 ARGUMENT_SPEC = {
     "name": {"type": "str", "required": True},
     "state": {"type": "str", "choices": ["present", "absent"], "default": "present"},
-    "rule": {"type": "str", "choices": ["anti_affinity", "affinity"]},
+    "rule": {"type": "str", "choices": ["anti_affinity", "affinity", "zone_anti_affinity"]},
     "soft": {"type": "bool"},
+    "max_per_zone": {"type": "int"},
 }
 
 
@@ -65,7 +70,10 @@ class PlacementGroup(Reconciler):
         return next((group for group in groups if refers_to(self.options["name"], group)), None)
 
     def summary(self, current: Json) -> Json:
-        return {"name": current["name"], "rule": current["rule"], "soft": bool(current["soft"])}
+        summary = {"name": current["name"], "rule": current["rule"], "soft": bool(current["soft"])}
+        if current.get("max_per_zone") is not None:
+            summary["max_per_zone"] = current["max_per_zone"]
+        return summary
 
     def create(self) -> list[Step]:
         if not self.options["rule"]:
@@ -74,7 +82,8 @@ class PlacementGroup(Reconciler):
         return [Step("create", "POST", self.project + "/placement-groups", body, body)]
 
     def update(self, current: Json) -> list[Step]:
-        for option in ("rule", "soft"):
+        current = {"max_per_zone": 1, **current}
+        for option in ("rule", "soft", "max_per_zone"):
             if self.options[option] not in (None, current[option]):
                 raise immutable(option, current[option], self.options[option])
         return []
