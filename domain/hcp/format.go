@@ -101,6 +101,9 @@ const FormatChangeTracking Format = "change-tracking"
 // it from the image's record.
 const FormatImageReplicas Format = "image-replicas"
 
+// FormatZoneSpread allows placement groups with RuleZoneAntiAffinity. Earlier releases would take that rule for affinity.
+const FormatZoneSpread Format = "zone-spread"
+
 // Formats lists the formats that this release supports. A format is never removed from the list.
 func Formats() []Format {
 	return []Format{
@@ -131,5 +134,6 @@ func Formats() []Format {
 		FormatVMFirewalls,
 		FormatVMMoves,
 		FormatVMRestores,
+		FormatZoneSpread,
 	}
 }
