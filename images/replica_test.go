@@ -43,7 +43,8 @@ func (l *lab) rewrite(id hcp.ImageID, change func(*hcp.Image)) {
 			r.Body, err = json.Marshal(i)
 			l.must(err)
 		}
-		return l.store.Commit(l.t.Context(), persistence.Commit{Records: []persistence.RecordChange{{Record: r, Delete: change == nil}}}) == nil
+		commit := persistence.Commit{Records: []persistence.RecordChange{{Record: r, Delete: change == nil}}}
+		return l.store.Commit(l.t.Context(), commit) == nil
 	})
 }
 
@@ -192,7 +193,9 @@ func TestReplicaGoesElsewhereUntilTheOtherZoneWorks(t *testing.T) {
 			l.up("a1", "a2", "b1")
 			id := l.upload("a1", l.content)
 			l.awaitHolders(id, "a1", "a2")
-			l.await(id, "the cause is recorded", time.Second, func() bool { return strings.Contains(l.image(id).File.NodeErrors["b1"], why) })
+			l.await(id, "the cause is recorded", time.Second, func() bool {
+				return strings.Contains(l.image(id).File.NodeErrors["b1"], why)
+			})
 			isRepaired.Store(true)
 			l.awaitHolders(id, "a1", "b1")
 		})

@@ -32,7 +32,9 @@ func TestAnImageSurvivesTheLossOfItsNode(t *testing.T) {
 	}
 	isReadyOn := func(sim *harness.Sim) func(v1.OpsImage) bool {
 		return func(i v1.OpsImage) bool {
-			return slices.ContainsFunc(i.Copies, func(c v1.ImageCopy) bool { return c.ClusterName == sim.Cluster && c.State == hcp.CopyReady })
+			return slices.ContainsFunc(i.Copies, func(c v1.ImageCopy) bool {
+				return c.ClusterName == sim.Cluster && c.State == hcp.CopyReady
+			})
 		}
 	}
 
