@@ -529,6 +529,7 @@ const (
 	FormatVMFirewalls           = hcp.FormatVMFirewalls
 	FormatVMMoves               = hcp.FormatVMMoves
 	FormatVMRestores            = hcp.FormatVMRestores
+	FormatZoneSpread            = hcp.FormatZoneSpread
 	FreezeAll                   = hcp.FreezeAll
 	FreezeCluster               = hcp.FreezeCluster
 	FreezeProject               = hcp.FreezeProject
@@ -718,6 +719,7 @@ const (
 	RevertWindow                = hcp.RevertWindow
 	RuleAffinity                = hcp.RuleAffinity
 	RuleAntiAffinity            = hcp.RuleAntiAffinity
+	RuleZoneAntiAffinity        = hcp.RuleZoneAntiAffinity
 	ScopeOps                    = hcp.ScopeOps
 	ScopeResource               = hcp.ScopeResource
 	ScopeTenant                 = hcp.ScopeTenant
