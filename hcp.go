@@ -507,6 +507,7 @@ const (
 	FormatFlowFlush             = hcp.FormatFlowFlush
 	FormatHostMaintenance       = hcp.FormatHostMaintenance
 	FormatISO                   = hcp.FormatISO
+	FormatImageReplicas         = hcp.FormatImageReplicas
 	FormatInstallationID        = hcp.FormatInstallationID
 	FormatMetering              = hcp.FormatMetering
 	FormatOwnerOverride         = hcp.FormatOwnerOverride
@@ -529,6 +530,7 @@ const (
 	FormatVMFirewalls           = hcp.FormatVMFirewalls
 	FormatVMMoves               = hcp.FormatVMMoves
 	FormatVMRestores            = hcp.FormatVMRestores
+	FormatZoneSpread            = hcp.FormatZoneSpread
 	FreezeAll                   = hcp.FreezeAll
 	FreezeCluster               = hcp.FreezeCluster
 	FreezeProject               = hcp.FreezeProject
@@ -718,6 +720,7 @@ const (
 	RevertWindow                = hcp.RevertWindow
 	RuleAffinity                = hcp.RuleAffinity
 	RuleAntiAffinity            = hcp.RuleAntiAffinity
+	RuleZoneAntiAffinity        = hcp.RuleZoneAntiAffinity
 	ScopeOps                    = hcp.ScopeOps
 	ScopeResource               = hcp.ScopeResource
 	ScopeTenant                 = hcp.ScopeTenant

@@ -101,6 +101,13 @@ const FormatChangeTracking Format = "change-tracking"
 // telling the other regions, and would admit a user who is disabled in this region.
 const FormatRegions Format = "regions"
 
+// FormatImageReplicas allows copies of an image file on further nodes. Earlier releases would delete such a copy, and drop
+// it from the image's record.
+const FormatImageReplicas Format = "image-replicas"
+
+// FormatZoneSpread allows placement groups with RuleZoneAntiAffinity. Earlier releases would take that rule for affinity.
+const FormatZoneSpread Format = "zone-spread"
+
 // Formats lists the formats that this release supports. A format is never removed from the list.
 func Formats() []Format {
 	return []Format{
@@ -113,6 +120,7 @@ func Formats() []Format {
 		FormatEncryptedVolumes,
 		FormatFlowFlush,
 		FormatHostMaintenance,
+		FormatImageReplicas,
 		FormatInstallationID,
 		FormatMetering,
 		FormatOwnerOverride,
@@ -131,5 +139,6 @@ func Formats() []Format {
 		FormatVMFirewalls,
 		FormatVMMoves,
 		FormatVMRestores,
+		FormatZoneSpread,
 	}
 }

@@ -36,6 +36,7 @@ type system struct {
 
 	members      []persistence.Member
 	installation hcp.Installation
+	hasEventBus  bool
 }
 
 func (s *Handlers) systemStatus(c *rest.Call) (rest.Answer, error) {
@@ -104,12 +105,17 @@ func (s *Handlers) readStatus(c *rest.Call) (none v1.SystemStatus, err error) {
 	if sys.installation, _, err = persistence.ReadInstallation(c.Ctx, s.Store); err != nil {
 		return none, err
 	}
-	sys.infra = slices.Concat(sys.infra, vms.MetricsTrouble(s.Server, c.Ctx, sys.clusters))
+	imageFiles, err := sys.imageFileTrouble(c.Ctx, s.Server)
+	if err != nil {
+		return none, err
+	}
+	sys.infra = slices.Concat(sys.infra, imageFiles, vms.MetricsTrouble(s.Server, c.Ctx, sys.clusters))
 	if sys.metering, err = s.Attention(c.Ctx, rest.RankAccounting); err != nil {
 		return none, err
 	}
 	sys.unsealed = s.Sealing.Stuck()
 	sys.store = storeTrouble(s.Server, c.Ctx)
+	sys.hasEventBus = s.EventConsumers != nil
 	if s.EventBusAttention != nil {
 		sys.infra = slices.Concat(sys.infra, s.EventBusAttention())
 	}
