@@ -57,29 +57,13 @@ func parse(raw string) (*pgx.ConnConfig, error) {
 		return nil, wrong("it has no database name")
 	}
 	cfg.ConnectTimeout = startLimit
-	dialer := &net.Dialer{Timeout: patience(cfg), KeepAliveConfig: net.KeepAliveConfig{Enable: true, Idle: peerLimit, Interval: time.Second, Count: 3}, Control: userTimeout}
+	keepAlive := net.KeepAliveConfig{Enable: true, Idle: peerLimit, Interval: time.Second, Count: 3}
+	dialer := &net.Dialer{Timeout: dialLimit, KeepAliveConfig: keepAlive, Control: userTimeout}
 	cfg.DialFunc = dialer.DialContext
 	if cfg.RuntimeParams["application_name"] == "" {
 		cfg.RuntimeParams["application_name"] = "hcpd"
 	}
 	return cfg, nil
-}
-
-// patience is how long one server may take to be there at all. Of several, the one that
-// lost its power says nothing: it must leave time for the next within memberLimit.
-func patience(cfg *pgx.ConnConfig) time.Duration {
-	type server struct {
-		host string
-		port uint16
-	}
-	servers := map[server]bool{{cfg.Host, cfg.Port}: true}
-	for _, f := range cfg.Fallbacks { // one for each way to use TLS, too
-		servers[server{f.Host, f.Port}] = true
-	}
-	if len(servers) == 1 {
-		return dialLimit
-	}
-	return memberLimit / time.Duration(len(servers)+1)
 }
 
 // withLimits is for every connection but the first one of Open. The limits hold in
@@ -155,6 +139,10 @@ func startError(cfg *pgx.ConnConfig, err error) error {
 		refusal, _ := errors.AsType[*pgconn.PgError](err)
 		return unavailable("store_unavailable", fmt.Sprintf("%s refused the connection: %s", where, refusal.Message), withoutConfig(err)).
 			WithHint("behind PgBouncer, check its log, its database and user lists, and the password in --store")
+	case errors.Is(err, errStandby):
+		message := fmt.Sprintf("no server of the PostgreSQL database %s is a reachable primary", cfg.Database)
+		return unavailable("store_read_only", message, withoutConfig(err)).
+			WithHint("list every server in --store, and wait for the failover or promote a standby")
 	case errors.As(err, &lookup):
 		return unavailable("store_unreachable", fmt.Sprintf("the host name of %s cannot be resolved", where), withoutConfig(err)).WithHint("check the host in --store and your DNS configuration")
 	case lost(err), errors.Is(err, context.DeadlineExceeded):

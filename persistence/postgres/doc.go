@@ -8,5 +8,7 @@
 // No connection may hold a lock for long, also when its process is frozen: the
 // server ends a transaction that waits for its client (see session).
 //
+// If the URL has several hosts, all connections follow one primary (see tracker).
+//
 // Start reading at Open, then (*lanes).take and (*lane).attempt.
 package postgres

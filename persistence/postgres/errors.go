@@ -106,7 +106,7 @@ func lost(err error) bool {
 	}
 	_, connecting := errors.AsType[*pgconn.ConnectError](err)
 	_, network := errors.AsType[net.Error](err)
-	return connecting || network || errors.Is(err, net.ErrClosed) || pgconn.Timeout(err) || isCut(err)
+	return connecting || network || errors.Is(err, errStandby) || errors.Is(err, net.ErrClosed) || pgconn.Timeout(err) || isCut(err)
 }
 
 // transient trouble is over when the group runs again: somebody else was in the way.

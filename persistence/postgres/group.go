@@ -21,6 +21,8 @@ type lane struct {
 	now    func() time.Time
 	log    *slog.Logger
 	notary *sqlstore.Notary
+	// primary chooses the host of each new connection.
+	primary *tracker
 	// onConnect looks whether this is still the same database.
 	onConnect func(context.Context, *pgx.Conn) error
 	// onPublish is told the last position that a commit has given out. If it is nil, commits give out none.
@@ -119,7 +121,7 @@ func (l *lane) connect(ctx context.Context) error {
 	if l.refused != nil && l.now().Sub(l.refuseAt) < dialPause {
 		return l.refused
 	}
-	c, err := pgx.ConnectConfig(ctx, l.cfg)
+	c, err := connectWithoutCancel(ctx, l.primary.aim(l.cfg))
 	if err == nil {
 		if err = l.onConnect(ctx, c); err != nil {
 			discard(c)

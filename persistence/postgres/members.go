@@ -15,15 +15,16 @@ import (
 // is dialled when it is needed and thrown away on any error: a line that has failed
 // once is not worth the time to find out why.
 type line struct {
-	cfg *pgx.ConnConfig
+	cfg     *pgx.ConnConfig
+	primary *tracker
 
 	turn   chan struct{} // capacity 1: who has it uses conn
 	conn   *pgx.Conn
 	closed bool
 }
 
-func newLine(cfg *pgx.ConnConfig) *line {
-	l := &line{cfg: cfg, turn: make(chan struct{}, 1)}
+func newLine(cfg *pgx.ConnConfig, primary *tracker) *line {
+	l := &line{cfg: cfg, primary: primary, turn: make(chan struct{}, 1)}
 	l.turn <- struct{}{}
 	return l
 }
@@ -42,7 +43,7 @@ func (l *line) do(ctx context.Context, fn func(context.Context, *pgx.Conn) error
 		return persistence.ErrClosed
 	}
 	if l.conn == nil {
-		c, err := pgx.ConnectConfig(ctx, l.cfg)
+		c, err := pgx.ConnectConfig(ctx, l.primary.aim(l.cfg))
 		if err != nil {
 			return engineError(withoutConfig(err))
 		}
@@ -70,8 +71,8 @@ type members struct {
 	once       sync.Once
 }
 
-func newMembers(cfg *pgx.ConnConfig) *members {
-	return &members{tell: newLine(cfg), look: newLine(cfg)}
+func newMembers(cfg *pgx.ConnConfig, primary *tracker) *members {
+	return &members{tell: newLine(cfg, primary), look: newLine(cfg, primary)}
 }
 
 func (m *members) close() {

@@ -35,6 +35,8 @@ type Store struct {
 	*members
 	pool  *pool
 	lanes *lanes
+	// primary is nil if the URL has one host.
+	primary *tracker
 
 	// position is the highest one that this process has seen: a database with a lower
 	// last one went back in time.
@@ -46,7 +48,8 @@ type Store struct {
 var _ persistence.Store = (*Store)(nil)
 
 // Open connects, brings the schema up to date (nodes that start at once wait for each
-// other), and starts the lanes. A node uses up to 13 connections. The error is
+// other), and starts the lanes. A node uses up to 13 connections, and one more
+// to each host while it looks for the primary among several. The error is
 // *hcp.Error INVALID_REQUEST for a URL that is none, else UNAVAILABLE, and says what
 // to do: reason store_unreachable, store_auth_failed, store_no_database,
 // store_forbidden, store_too_old, store_encoding, store_read_only, store_starting,
@@ -64,17 +67,22 @@ func Open(ctx context.Context, cfg Config) (*Store, error) {
 		return nil, err
 	}
 	s := &Store{now: cfg.Now}
-	if err := s.prepare(ctx, conn, cfg.Log); err != nil {
+	if s.primary, err = trackPrimary(ctx, conn, cfg.Log); err != nil {
 		return nil, err
 	}
-	if s.pool, err = newPool(withLimits(conn, readLimit)); err != nil {
+	if err := s.prepare(ctx, conn, cfg.Log); err != nil {
+		s.primary.close()
+		return nil, err
+	}
+	if s.pool, err = newPool(withLimits(conn, readLimit), s.primary); err != nil {
+		s.primary.close()
 		return nil, err
 	}
 	s.Reads = sqlstore.Reads{DB: s.pool, Now: sqlstore.PostgresNow, Notes: &sqlstore.Notary{}}
-	s.members = newMembers(withLimits(conn, memberLimit))
+	s.members = newMembers(withLimits(conn, memberLimit), s.primary)
 	writing := withLimits(withSetting(conn, "plan_cache_mode", "force_generic_plan"), statementLimit)
 	s.lanes = startLanes(cfg, func() *lane {
-		l := &lane{cfg: writing, now: cfg.Now, log: cfg.Log, notary: s.Notes, onConnect: s.resettle}
+		l := &lane{cfg: writing, primary: s.primary, now: cfg.Now, log: cfg.Log, notary: s.Notes, onConnect: s.resettle}
 		if cfg.PublishAtCommit {
 			l.onPublish = s.seen
 		}
@@ -85,7 +93,8 @@ func Open(ctx context.Context, cfg Config) (*Store, error) {
 
 // prepare does, on one connection that is closed again, what only the first use of a
 // database needs.
-func (s *Store) prepare(ctx context.Context, cfg *pgx.ConnConfig, log *slog.Logger) error {
+func (s *Store) prepare(ctx context.Context, base *pgx.ConnConfig, log *slog.Logger) error {
+	cfg := s.primary.aim(base) // The migration and its lock must be on the same server.
 	c, err := connectFirst(ctx, cfg)
 	if err != nil {
 		return err
@@ -99,7 +108,8 @@ func (s *Store) prepare(ctx context.Context, cfg *pgx.ConnConfig, log *slog.Logg
 		return err
 	}
 	if server.syncOff {
-		cfg.RuntimeParams["synchronous_commit"] = "on" // what is acknowledged is on disk
+		base.RuntimeParams["synchronous_commit"] = "on" // what is acknowledged is on disk
+		cfg.RuntimeParams["synchronous_commit"] = "on"
 	}
 	if err := migrate(ctx, c, cfg, math.MaxInt64); err != nil {
 		return err
@@ -154,6 +164,7 @@ func (s *Store) Close() error {
 		s.lanes.drain()
 		s.pool.close()
 		s.members.close()
+		s.primary.close()
 	})
 	return nil
 }

@@ -31,12 +31,19 @@ type pool struct {
 
 var _ sqlstore.Snapshotter = (*pool)(nil)
 
-func newPool(cfg *pgx.ConnConfig) (*pool, error) {
+func newPool(cfg *pgx.ConnConfig, primary *tracker) (*pool, error) {
 	pc, err := pgxpool.ParseConfig("")
 	if err != nil {
 		return nil, unavailable("store_unavailable", "the connection pool cannot be created", err)
 	}
 	pc.ConnConfig = cfg
+	if primary != nil {
+		pc.BeforeConnect = func(_ context.Context, own *pgx.ConnConfig) error {
+			*own = *primary.aim(own)
+			return nil
+		}
+		pc.PrepareConn = func(_ context.Context, c *pgx.Conn) (bool, error) { return !isReplaced(c), nil }
+	}
 	pc.MaxConns = poolSize
 	pc.MaxConnLifetime = time.Hour
 	pc.MaxConnIdleTime = 5 * time.Minute

@@ -1,8 +1,12 @@
 package postgres
 
 import (
+	"cmp"
 	"context"
 	"errors"
+	"net/url"
+	"os"
+	"strings"
 
 	"github.com/jackc/pgx/v5"
 
@@ -27,11 +31,24 @@ func NewSource(ctx context.Context, url string) (*Source, error) {
 	if err != nil {
 		return nil, err
 	}
+	if asksForPrimary(url) {
+		if err := pinPrimary(ctx, cfg); err != nil {
+			return nil, err
+		}
+	}
 	c, err := patient(ctx, cfg)
 	if err != nil {
 		return nil, err
 	}
 	return &Source{cfg, c}, nil
+}
+
+// asksForPrimary reports whether a URL rules out standbys, which can serve a backup too.
+func asksForPrimary(raw string) bool {
+	_, query, _ := strings.Cut(raw, "?")
+	settings, _ := url.ParseQuery(query) // It returns the settings that it can read.
+	wanted := cmp.Or(settings.Get("target_session_attrs"), os.Getenv("PGTARGETSESSIONATTRS"))
+	return wanted == "read-write" || wanted == "primary"
 }
 
 // patient connects for work that takes as long as the store is large.

@@ -44,6 +44,9 @@ func NewStage(ctx context.Context, raw string, mayReplace bool) (_ *Stage, err e
 	if s.cfg, err = parse(raw); err != nil {
 		return nil, err
 	}
+	if err := pinPrimary(ctx, s.cfg); err != nil {
+		return nil, err
+	}
 	if s.c, err = patient(ctx, s.cfg); err != nil {
 		return nil, err
 	}
