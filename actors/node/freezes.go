@@ -55,7 +55,22 @@ func (n *Node) readFreezes() {
 		}
 		list = append(list, f)
 	}
-	n.freezes.Store(&list)
+	var before hcp.Freezes
+	if known := n.freezes.Swap(&list); known != nil {
+		before = *known
+	}
+	n.logObserveMode(before.Observing(), list.Observing())
+}
+
+// logObserveMode says why observe mode holds. Every way into it stores the same record, so each node logs all of them,
+// also those from before its start.
+func (n *Node) logObserveMode(before, now *hcp.Freeze) {
+	switch {
+	case now != nil && (before == nil || before.ID != now.ID):
+		n.deps.Log.Error("HCP is in observe mode and refuses changes", "reason", now.Reason, "since", now.Since, "remedy", now.Remedy())
+	case now == nil && before != nil:
+		n.deps.Log.Info("HCP has left observe mode")
+	}
 }
 
 // Inquire asks the governor of a cluster how a VM's work stands there.

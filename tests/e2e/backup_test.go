@@ -77,6 +77,11 @@ func drill(t *testing.T, p *harness.ControlPlane) {
 	if r := tenant.Post("/vms", "early", harness.VMSpec("early")); r.Status != http.StatusConflict || !strings.Contains(string(r.Body), "observe_mode") {
 		t.Errorf("a change in observe mode: %s", r)
 	}
+	for _, n := range p.Nodes {
+		if n.Said(`"reason":"the database was restored from the backup of`) == 0 {
+			t.Errorf("the log of %s does not say why it is in observe mode", n.Name)
+		}
+	}
 	harness.Eventually(t, time.Minute, "the machine made after the backup is an orphan, the one deleted since is missing", func() string {
 		var orphans hcp.OrphanList
 		if err := ops.Get("/v1/ops/clusters/" + p.Sims[0].Cluster + "/orphans").Into(&orphans); err != nil {
