@@ -154,7 +154,8 @@ func TestAFailoverEndsWhatWaitsForTheFormerPrimary(t *testing.T) {
 func TestAThawedPrimaryIsNotUsedAgain(t *testing.T) {
 	p := startPair(t)
 	log := &logBuffer{}
-	s, err := postgres.Open(t.Context(), postgres.Config{URL: urlOf(t, p.url, p.toOld, p.toNext), Log: slog.New(slog.NewTextHandler(log, nil))})
+	config := postgres.Config{URL: urlOf(t, p.url, p.toOld, p.toNext), Log: slog.New(slog.NewTextHandler(log, nil))}
+	s, err := postgres.Open(t.Context(), config)
 	must(t, err)
 	t.Cleanup(func() { must(t, s.Close()) })
 	must(t, eventually(t, func() error { return use(t, s) }))
