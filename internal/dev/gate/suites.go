@@ -180,7 +180,8 @@ func changedSuites() []suite {
 			Script:  []string{"deploy/package/test.sh", "build"},
 			Drivers: hypervisors,
 			Builds:  []string{hcpd.Package, hcpctl.Package, provider},
-			Inputs:  []string{"deploy/package", "deploy/ansible", "deploy/nginx", "deploy/observability", "LICENSE", "CHANGELOG.md", "docs/man"},
+			Inputs: []string{"deploy/package", "deploy/ansible", "deploy/nginx", "deploy/observability", "deploy/patroni",
+				"LICENSE", "CHANGELOG.md", "docs/man"},
 		},
 	}
 }
