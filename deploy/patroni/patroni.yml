@@ -42,10 +42,12 @@ bootstrap:
     synchronous_mode_strict: true
     postgresql:
       use_pg_rewind: true
+      # Patroni would create the slots up to two seconds after a promotion. Until then no standby connects, and nothing commits.
+      use_slots: false
       parameters:
         max_connections: 200
-        # A standby that is down must not fill the primary's disk.
-        max_slot_wal_keep_size: 10GB
+        # A standby that falls further behind needs patronictl reinit.
+        wal_keep_size: 8GB
         # A new primary cannot commit until a standby has connected to it.
         wal_retrieve_retry_interval: 200ms
   initdb:
