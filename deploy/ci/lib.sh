@@ -121,6 +121,9 @@ install_ceph() {
   apt_install "${listed[@]}"
 }
 
+# install_patroni: installs what the tests of deploy/patroni need. Patroni's service does not start without a configuration.
+install_patroni() { without_services etcd -- apt_install postgresql patroni python3-etcd etcd-server openssl; }
+
 # test_packages: the names in all package lists but Ceph's.
 test_packages() { (GLOBIGNORE=deploy/ceph/packages.txt && packages deploy/*/*packages.txt); }
 

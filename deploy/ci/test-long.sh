@@ -17,4 +17,5 @@ if [[ ${#parts[@]} = 0 || " ${parts[*]} " =~ \ (storage|archives|databases|k8s-c
   export HCP_REQUIRE_CEPH=1
 fi
 [[ ${#parts[@]} != 0 && " ${parts[*]} " != *" keyvault "* ]] || install_vault_tools
+[[ ${#parts[@]} != 0 && " ${parts[*]} " != *" patroni "* ]] || install_patroni
 run_suites

@@ -53,6 +53,8 @@ type PlaneOptions struct {
 	FirstRelease bool
 	// TLS makes the nodes serve their API with this certificate.
 	TLS *Certificate
+	// Store is the URL of a PostgreSQL database that the test provides. With it, Nodes may be 1, and Postgres is nil.
+	Store string
 }
 
 // ControlPlane is several hcpd over one PostgreSQL, or one hcpd alone, and simulated
@@ -80,8 +82,11 @@ func StartPlane(t testing.TB, opt PlaneOptions) *ControlPlane {
 	if testing.Short() {
 		t.Skip("the whole system is not started with -short")
 	}
-	opt.Nodes, opt.Sims = max(opt.Nodes, 2), max(opt.Sims, 1)
-	p := &ControlPlane{T: t, Dir: t.TempDir(), calls: &callLog{}}
+	if opt.Store == "" || opt.Nodes == 0 {
+		opt.Nodes = max(opt.Nodes, 2)
+	}
+	opt.Sims = max(opt.Sims, 1)
+	p := &ControlPlane{T: t, Dir: t.TempDir(), calls: &callLog{}, store: opt.Store}
 	if opt.Embedded {
 		opt.Nodes = 1
 		if _, err := sqlite3(); err != nil && os.Getenv("HCP_REQUIRE_POSTGRES") == "1" {
@@ -96,7 +101,7 @@ func StartPlane(t testing.TB, opt PlaneOptions) *ControlPlane {
 	if p.opt = opt; opt.Apart {
 		p.Net = NewNetwork(t)
 	}
-	if !opt.Embedded {
+	if !opt.Embedded && opt.Store == "" {
 		p.startDatabase()
 	}
 	if opt.NATS == NATSOfItsOwn {

@@ -191,7 +191,7 @@ func longSuites(l *layout) []suite {
 	var parts []suite
 	for _, r := range l.long {
 		if !slices.ContainsFunc(parts, func(s suite) bool { return s.Name == r.suite }) {
-			parts = append(parts, suite{Name: r.suite, Race: r.suite == longRace, Root: r.suite != longRace, Programs: programs})
+			parts = append(parts, suite{Name: r.suite, Race: r.suite == longRace, Root: r.suite != longRace, Programs: programsOf(r.suite)})
 		}
 	}
 	return append(parts,
@@ -200,6 +200,14 @@ func longSuites(l *layout) []suite {
 		suite{Name: "package", Script: []string{"deploy/package/test.sh"}, Programs: []program{fakepve}},
 		suite{Name: "tutorial", Script: []string{"deploy/package/tutorial.sh"}},
 	)
+}
+
+// programsOf returns what a part of make test-long starts. Building the earlier releases takes minutes.
+func programsOf(part string) []program {
+	if part == "patroni" {
+		return []program{hcpd, hcpctl}
+	}
+	return programs
 }
 
 // choose returns the suites of a command: those that are named, or else all.
