@@ -234,7 +234,8 @@ func TestReplicaStaysOnUncertainKnowledge(t *testing.T) {
 			doubt(l)
 			l.up("a2")
 			l.idle(id, time.Minute)
-			if !l.has("a2") {
+			// Not has, because the marker of an attempt to remove the file may be beside it.
+			if got, _ := os.ReadFile(l.path("a2", id)); !bytes.Equal(got, l.content) {
 				t.Error("the copy was removed")
 			}
 		})

@@ -45,7 +45,9 @@ func TestAnImageSurvivesTheLossOfItsNode(t *testing.T) {
 	awaitImage("two nodes have the file", isOn(holder.Name, gateway.Name))
 	must(t, remote.Start("--zone", "remote"))
 	image := awaitImage("two zones have the file", isOn(holder.Name, remote.Name))
-	awaitStatus(t, gateway, "all is well", isHealthy)
+	awaitStatus(t, gateway, "only the nodes without a zone are reported", func(s v1.SystemStatus) bool {
+		return len(s.Attention) == 1 && s.Attention[0].Reason == "node_zone_unknown"
+	})
 
 	t.Log("The node that received the file is lost with its disk.")
 	holder.Kill()
