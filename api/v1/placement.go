@@ -35,7 +35,7 @@ type CreatePlacementGroup struct {
 	Rule hcp.GroupRule `json:"rule" enum:"anti_affinity,affinity,zone_anti_affinity" doc:"anti_affinity places each VM on a different host; affinity places all VMs on the same host; zone_anti_affinity spreads the VMs evenly over zones"`
 	Soft bool          `json:"soft,omitempty" doc:"Apply the rule on a best-effort basis, so that it never causes a VM to be rejected"`
 
-	MaxPerZone int `json:"max_per_zone,omitempty" minimum:"1" maximum:"10000" doc:"With zone_anti_affinity, the most VMs in one zone. Defaults to 1"`
+	MaxPerZone int `json:"max_per_zone,omitempty" minimum:"1" maximum:"10000" doc:"VM limit per zone for zone_anti_affinity. Defaults to 1"`
 }
 
 // PlacementGroup is a group with those in it.

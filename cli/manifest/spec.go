@@ -67,7 +67,7 @@ type PlacementGroup struct {
 	Rule hcp.GroupRule `json:"rule" enum:"anti_affinity,affinity,zone_anti_affinity" doc:"anti_affinity places each VM on a different host; affinity places all VMs on the same host; zone_anti_affinity spreads the VMs evenly over zones"`
 	Soft bool          `json:"soft,omitempty" doc:"If true, the rule is best-effort and never causes a VM to be rejected"`
 
-	MaxPerZone int `json:"max_per_zone,omitempty" minimum:"1" maximum:"10000" doc:"With zone_anti_affinity, the most VMs in one zone. Defaults to 1"`
+	MaxPerZone int `json:"max_per_zone,omitempty" minimum:"1" maximum:"10000" doc:"VM limit per zone for zone_anti_affinity. Defaults to 1"`
 }
 
 // Org is an organisation.

@@ -8,7 +8,10 @@ func TestAZoneRulePrefersTheEmptiestZoneAndThenTheEmptiestHost(t *testing.T) {
 		return Candidate{
 			Cluster: ClusterID(zone), Zone: Zone{ID: zone}, Member: ZoneCluster{Weight: weight}, Reachable: true, Limit: size,
 			Capabilities: Capabilities{CapPinHost: {Supported: true}},
-			Hosts:        []Host{{Name: "h1", Reachable: true, Capacity: size, Free: size}, {Name: "h2", Reachable: true, Capacity: size, Free: size}},
+			Hosts: []Host{
+				{Name: "h1", Reachable: true, Capacity: size, Free: size},
+				{Name: "h2", Reachable: true, Capacity: size, Free: size},
+			},
 		}
 	}
 	group := &GroupPin{Rule: RuleZoneAntiAffinity, Hard: true, MaxPerZone: 3}
