@@ -16,7 +16,6 @@ import (
 
 const (
 	probeLimit = 2 * dialLimit
-	probePause = 100 * time.Millisecond // between two probes of one host
 	// rivalWait is how long a process that starts and has found a primary waits for a newer one.
 	rivalWait = time.Second
 )
@@ -110,17 +109,25 @@ func (t *tracker) start(ctx context.Context) error {
 
 // watch probes a host whenever that is due.
 func (t *tracker) watch(h *trackedHost) {
+	clk := clock.Real()
 	for {
 		select {
 		case <-t.ctx.Done():
 			return
 		case <-h.due:
 		}
+		began := clk.Mono()
 		_ = t.check(h, probeLimit) // The host keeps the result.
-		pause, cancel := context.WithTimeout(t.ctx, probePause)
+		pause, cancel := context.WithTimeout(t.ctx, pauseAfter(clk.Mono()-began))
 		<-pause.Done()
 		cancel()
 	}
+}
+
+// pauseAfter is the time between two probes of one host. It grows with the last one's duration, because on an overloaded
+// server timeouts cause new connections, and the handshakes of their probes would cause further timeouts.
+func pauseAfter(probe time.Duration) time.Duration {
+	return min(max(3*probe, 100*time.Millisecond), 2*probeLimit)
 }
 
 // check probes a host, and makes it the primary if it has replaced the current one.
