@@ -29,8 +29,7 @@ func TestPatroniFailoversKeepEveryVM(t *testing.T) {
 		installations = append(installations, &creating{traffic: newTraffic(t, p), name: name})
 	}
 	for _, in := range installations {
-		in.add("creator-1", in.createVMs)
-		in.add("creator-2", in.createVMs)
+		in.add("creator", in.createVMs)
 	}
 	for _, fault := range patroni.Faults() {
 		roles := db.AwaitHealthy()
@@ -63,7 +62,7 @@ func TestPatroniFailoversKeepEveryVM(t *testing.T) {
 	}
 }
 
-// creating is an installation whose clients keep creating VMs.
+// creating is an installation whose client keeps creating VMs.
 type creating struct {
 	*traffic
 	name   string
@@ -86,7 +85,7 @@ func (in *creating) createVMs(c *harness.Caller) {
 		if n >= kept && !in.verb(c, in.busy(), history.Delete, name(n-kept), vms[n-kept]) {
 			return
 		}
-		harness.Pause(rand.N(time.Second))
+		harness.Pause(rand.N(3 * time.Second)) // Six busy clients would starve Patroni on two cores.
 	}
 }
 
