@@ -137,7 +137,7 @@ func TestEveryOptionalBodyFieldIsClassified(t *testing.T) {
 		CreatePolicy.actions CreatePolicy.org CreatePolicy.project DistributeImage.clusters PickVMs.failed_of PickVMs.filter
 		PickVMs.labels PickVMs.vms ZoneMember.pool CreateEventConsumer.types RestoreInPlace.disks UpdateNetwork.clusters
 		CreateIPPool.projects UpdateIPPool.projects`)
-	harmless := strings.Fields(`CordonHost.reason
+	harmless := strings.Fields(`CordonHost.reason JoinRegion.rename
 		ImportBackups.after ApplyWithheld.resources AdoptBucket.labels AdoptBucket.name
 		CloneVM.addresses CloneVM.description CloneVM.expires_at CloneVM.labels CloneVM.networks
 		AdoptMachine.description AdoptMachine.labels CreateFreeze.target CreateImage.url CreateNetwork.cidr

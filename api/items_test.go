@@ -45,6 +45,8 @@ func TestEveryCollectionHasAGetOfOneItem(t *testing.T) {
 		"keys.list_deleted":             "the choices for an undelete",
 		"secrets.list_deleted":          "the choices for an undelete",
 		"ops.keys.restored":             "a report about keys and secrets",
+		"ops.regions.put":               "read with regions.get",
+		"ops.regions.delete":            "read with regions.get",
 		"nics.remove":                   "a field of the VM",
 		"ops.images.artefact":           "a field of the image",
 	}

@@ -9,8 +9,10 @@ import (
 	"github.com/lotuscloud/hcp/domain/hcp"
 )
 
-// changesRegions reports whether a route needs several installations, which tests/regions has.
-func changesRegions(r api.Route) bool { return strings.HasPrefix(r.ID, "ops.regions.") && r.Mutates() }
+// needsCloud reports whether a route needs several installations, which tests/regions has.
+func needsCloud(r api.Route) bool {
+	return r.ID == "regions.get" || strings.HasPrefix(r.ID, "ops.regions.") && r.Mutates()
+}
 
 // A region can issue a token for anybody, so the right to add one must not be a way to more rights.
 func TestAnInfrastructureAdminAloneCannotAddARegion(t *testing.T) {

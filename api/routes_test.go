@@ -194,7 +194,10 @@ func TestEveryRouteWorksAndLeavesItsAuditRow(t *testing.T) {
 	w := kindWorld(t)
 	binding := w.bind("temp", auth.ProjectViewer, "", w.project.ID)
 	for _, r := range guardedRoutes() {
-		if r.Stream || r.Socket || r.ID == "ops.role_bindings.delete" || r.ID == "sign_out" || r.ID == "browser_sessions.create" || changesRegions(r) {
+		if needsCloud(r) {
+			continue
+		}
+		if r.Stream || r.Socket || r.ID == "ops.role_bindings.delete" || r.ID == "sign_out" || r.ID == "browser_sessions.create" {
 			continue // have their own tests
 		}
 		a := w.created("vm-" + strings.ReplaceAll(r.ID, ".", "-"))

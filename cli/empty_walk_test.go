@@ -142,6 +142,10 @@ func emptyCases() map[string]emptyCase {
 	add(emptyCase{refused: simFlags, args: "1s"}, "sim boot")
 	add(emptyCase{refused: simFlags, args: "clone 1s"}, "sim delay")
 	add(emptyCase{refused: simFlags, args: "clone 500"}, "sim fail")
+	add(emptyCase{refused: serverFlags}, "region delete, region invite, region leave, region promote")
+	add(emptyCase{refused: serverFlags, args: "--clear"}, "region discarded")
+	add(emptyCase{refused: serverFlags + "endpoint peer-url"}, "region init, region update")
+	add(emptyCase{refused: serverFlags + "endpoint join-token-file peer-url rename"}, "region join")
 	addKindEmptyCases(cases)
 	return cases
 }
@@ -307,7 +311,7 @@ func TestEveryChangeRefusesEmptySelectorsAndScopes(t *testing.T) {
 				flag, in := "--"+f.Name, func(list string) bool { return slices.Contains(strings.Fields(list), f.Name) }
 				with := func(more ...string) []string { return slices.Concat(line, more) }
 				switch {
-				case in(want.refused):
+				case in(want.refused + " in-region"):
 					refused++
 					c.wantRefusal(flag+" is empty", with(flag, "")...)
 					c.wantRefusal(flag+" is empty", with(flag+"= \t")...)

@@ -32,7 +32,7 @@ var otherWays = []commandRun{
 	{"volume get", []string{"data", "--vm", "db-1"}}, {"network addresses", []string{"net_1", "10.0.0.5"}},
 	{"volume create", []string{"data", "--size-gib", "1"}}, {"volume attach", []string{"web-1", "data", "--move"}}, {"volume detach", []string{"data"}},
 	{"volume grow", []string{"data", "--size-gib", "2"}}, {"volume delete", []string{"data", "--yes"}},
-	{"ip-pool addresses", []string{"public", "203.0.113.10"}},
+	{"ip-pool addresses", []string{"public", "203.0.113.10"}}, {"region discarded", []string{"--clear"}},
 	{"host get", []string{"kvm1", "--cluster", "lab"}}, {"host drain", []string{"kvm1", "--dry-run"}},
 	{"vm move", []string{"web-1", "--confirm", "--yes"}}, {"vm move", []string{"web-1", "--roll-back", "--yes"}},
 	{"system freezes", []string{"frz_1"}}, {"system nodes", []string{"hcp-1"}}, {"system self-service", nil},

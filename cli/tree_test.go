@@ -107,6 +107,9 @@ func exampleWords(line string) (words []string, is bool) {
 // that is missing here fails the test.
 var commandArgs = withKindArgs(map[string][]string{
 	"graph": {}, "search": {},
+	"region list": {}, "region get": {"eu"}, "region init": {"eu"}, "region invite": {"us"}, "region join": {"--join-token-file", "doc.go"},
+	"region update": {"us", "--endpoint", "https://cloud.example.org/us"}, "region promote": {}, "region discarded": {},
+	"region delete": {"us", "--yes"}, "region leave": {"--yes"},
 	"host drain": {"kvm1", "--yes"}, "host drain-status": {"job_1"},
 	"cluster verify": {"lab", "--write"}, "cluster verify-status": {"job_1"},
 	"network trace": {"--from", "web-1", "--to", "10.0.1.5", "--port", "tcp/443"},

@@ -106,7 +106,7 @@ func TestH13_WhatWasTakenAwayEndsWithinTwoSeconds(t *testing.T) {
 				t.Fatalf("%s: it does not count to begin with", name)
 			}
 		}
-		if r.reads != 3 {
+		if r.reads != 4 { // The subject, its bindings, the groups and the region, once each.
 			t.Errorf("%s: %d reads for three calls", name, r.reads)
 		}
 		row.take(r)

@@ -3,6 +3,7 @@ package auth
 import (
 	"context"
 	"crypto/ed25519"
+	"crypto/hkdf"
 	"crypto/sha256"
 	"encoding/hex"
 	"errors"
@@ -46,6 +47,18 @@ func TokenKey(ctx context.Context, keys persistence.Keys, sealer persistence.Sea
 		return nil, err
 	}
 	return ed25519.NewKeyFromSeed(seed).Public().(ed25519.PublicKey), nil
+}
+
+// RegionKey returns the key that signs the installation's messages to other regions. It derives from that of the tokens.
+func RegionKey(ctx context.Context, keys persistence.Keys, sealer persistence.Sealer) (ed25519.PrivateKey, error) {
+	seed, err := RingKey(ctx, keys, sealer, keyPurpose, keyContext, ed25519.SeedSize)
+	if err == nil {
+		seed, err = hkdf.Key(sha256.New, seed, nil, "hcp region messages", ed25519.SeedSize)
+	}
+	if err != nil {
+		return nil, err
+	}
+	return ed25519.NewKeyFromSeed(seed), nil
 }
 
 func keyID(key ed25519.PublicKey) string {
@@ -92,7 +105,8 @@ func (a *Access) checkSigner(ctx context.Context, id Identity) error {
 		return nil
 	}
 	if id.Subject == region.Admin {
-		return refused("regional_token", "the token of "+region.Admin+" works only in the region that issued it", nil)
+		return hcp.Errorf(hcp.CodeUnauthorized, "regional_token", "the token of %s works only in the region that issued it", region.Admin).
+			WithHint("use a context with this region's endpoint and its own token")
 	}
 	cloud, err := a.readRegion(ctx)
 	if _, isKnown := keyOfRegion(cloud.Regions, id.Signer); err == nil && !isKnown {

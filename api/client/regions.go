@@ -12,6 +12,11 @@ func (c *Client) ListRegions(ctx context.Context) (v1.Page[v1.Region], error) {
 	return get[v1.Page[v1.Region]](ctx, c, "/v1/regions", nil)
 }
 
+// GetRegion returns one region of the cloud.
+func (c *Client) GetRegion(ctx context.Context, name string) (v1.Region, error) {
+	return get[v1.Region](ctx, c, "/v1/regions/"+escape(name), nil)
+}
+
 // InitRegion makes the installation the home region of a new cloud.
 func (o *Ops) InitRegion(ctx context.Context, in v1.InitRegion, opts ...CallOption) (v1.Region, error) {
 	return mutate[v1.Region](ctx, o.c, http.MethodPost, ops+"/region/init", in, opts)

@@ -65,6 +65,14 @@ func TestASpreadVMTakesTheReservationOfItsZone(t *testing.T) {
 	n.ok(`reservation list --jq [.items[].left]|join(",")`, "^1,1\n$")
 }
 
+func TestASpreadVMLeavesTheReservationOfAnotherZone(t *testing.T) {
+	n := newZonedTenant(t)
+	n.ok("reservation create --zone b --flavor tiny --count 2 --expires 1h")
+	n.ok("placement-group create db --rule zone_anti_affinity")
+	n.ok(vmInGroup("db", "db") + " --count 2")
+	n.ok(`reservation list --jq [.items[].left]|join(",")`, "^1\n$")
+}
+
 func TestAManifestSetsTheLimitPerZone(t *testing.T) {
 	n := newZonedTenant(t)
 	const vm = "image: tiny, flavor: tiny, zone: b, placement_group: db"

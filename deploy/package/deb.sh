@@ -14,7 +14,7 @@ put 644 CHANGELOG.md usr/share/doc/hcp/changelog
 put 644 deploy/nginx/hcp.conf usr/share/doc/hcp/examples/nginx/hcp.conf
 put 644 deploy/nginx/hcp-regions.conf usr/share/doc/hcp/examples/nginx/hcp-regions.conf
 put 755 deploy/patroni/configure.sh usr/share/hcp/patroni/configure.sh
-for file in patroni.yml etcd.env watchdog.conf; do put 644 "deploy/patroni/$file" "usr/share/hcp/patroni/$file"; done
+for file in patroni.yml etcd.env etcd-restart.conf watchdog.conf; do put 644 "deploy/patroni/$file" "usr/share/hcp/patroni/$file"; done
 put 644 deploy/observability/alerts.yaml usr/share/hcp/prometheus/alerts.yaml
 for dashboard in deploy/observability/dashboards/*.json; do put 644 "$dashboard" "usr/share/hcp/grafana/${dashboard##*/}"; done
 for page in docs/man/*.1; do put 644 "$page" "usr/share/man/man1/${page##*/}"; done

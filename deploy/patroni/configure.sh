@@ -28,7 +28,7 @@ for i in 1 2 3; do
   certificate "$dir/member" "db-$i" -CA "$out/ca.crt" -CAkey "$out/ca.key" -addext basicConstraints=critical,CA:FALSE \
     -addext extendedKeyUsage=serverAuth,clientAuth -addext "subjectAltName=IP:$address,IP:127.0.0.1"
   cp "$dir/member.key" "$dir/etcd.key" # PostgreSQL refuses a key that etcd's user can read too.
-  cp "$out/ca.crt" "$templates/watchdog.conf" "$dir"
+  cp "$out/ca.crt" "$templates/watchdog.conf" "$templates/etcd-restart.conf" "$dir"
   for file in patroni.yml etcd.env; do
     sed -f - "$templates/$file" >"$dir/$file" <<SCRIPT
 /^# configure.sh fills/d

@@ -37,6 +37,7 @@ bootstrap:
     ttl: 20
     loop_wait: 1 # A standby can take this long to follow a new primary, and commits wait for that.
     retry_timeout: 5
+    primary_start_timeout: 20 # By default, Patroni would wait five minutes for a crashed PostgreSQL to recover.
     # Every commit waits for a standby, even if none is available, and only that standby can be promoted.
     synchronous_mode: true
     synchronous_mode_strict: true

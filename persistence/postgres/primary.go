@@ -140,6 +140,9 @@ func (t *tracker) check(h *trackedHost, limit time.Duration) error {
 	defer t.mu.Unlock()
 	wasOutdated := h.isOutdated
 	h.err, h.isOutdated = err, false
+	if now := t.current; now != nil && now.host == h && errors.Is(err, errStandby) && found.timeline < now.lineage.timeline {
+		now.lineage = found // Its promotion has been undone, so the primary that it had replaced counts again.
+	}
 	if err != nil {
 		return fmt.Errorf("%s: %w", h, err)
 	}

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"net/netip"
 	"net/url"
 	"strings"
 	"sync"
@@ -178,6 +179,22 @@ func TestAThawedPrimaryIsNotUsedAgain(t *testing.T) {
 	}
 	must(t, p.next.Start())
 	must(t, eventually(t, func() error { return errors.Join(use(t, s), readsSuccessor(t, s.DB)) }))
+}
+
+// Patroni rewinds a standby that somebody has promoted by hand.
+func TestAPromotionThatIsUndoneLeadsBackToThePrimary(t *testing.T) {
+	p := startPair(t)
+	p.splitBrain(t)
+	s := open(t, urlOf(t, p.url, p.toOld, p.toNext))
+	must(t, readsSuccessor(t, s.DB))
+
+	address, err := netip.ParseAddrPort(p.next.Addr())
+	must(t, err)
+	must(t, p.next.Stop())
+	rewound, err := p.old.Standby(pgtest.Options{Host: address.Addr().String(), Port: int(address.Port())})
+	must(t, err)
+	t.Cleanup(func() { must(t, rewound.Close()) })
+	must(t, eventually(t, func() error { return use(t, s) }))
 }
 
 func TestOpenBackupAndRestoreChooseTheNewerOfTwoPrimaries(t *testing.T) {

@@ -49,20 +49,24 @@ type lineage struct {
 	timeline uint64
 }
 
-const lineageQuery = `select system_identifier, substr(pg_walfile_name(pg_current_wal_lsn()), 1, 8)
-	from pg_control_system() where not pg_is_in_recovery()`
+// The timeline of a standby is the latest that its control file has.
+const lineageQuery = `select pg_is_in_recovery(), system_identifier, case
+		when pg_is_in_recovery() then to_hex(greatest(timeline_id, min_recovery_end_timeline))
+		else substr(pg_walfile_name(pg_current_wal_lsn()), 1, 8) end
+	from pg_control_system(), pg_control_checkpoint(), pg_control_recovery()`
 
-// readLineage returns errStandby unless the server is a primary.
+// readLineage also returns errStandby unless the server is a primary.
 func readLineage(ctx context.Context, c *pgconn.PgConn) (lineage, error) {
 	result := c.ExecParams(ctx, lineageQuery, nil, nil, nil, nil).Read()
 	if result.Err != nil {
 		return lineage{}, explainSilence(result.Err)
 	}
-	if len(result.Rows) == 0 {
-		return lineage{}, errStandby
+	row := result.Rows[0]
+	timeline, err := strconv.ParseUint(string(row[2]), 16, 32)
+	if string(row[0]) == "t" {
+		err = errStandby
 	}
-	timeline, err := strconv.ParseUint(string(result.Rows[0][1]), 16, 32)
-	return lineage{system: string(result.Rows[0][0]), timeline: timeline}, err
+	return lineage{system: string(row[1]), timeline: timeline}, err
 }
 
 // probe asks one host for its lineage, on a connection of its own.

@@ -106,6 +106,8 @@ func TestOneCloudForItsUsers(t *testing.T) {
 	eu.tenant.does("vm create web --in-region us " + newVM + "demo")
 	eu.tenant.fails("vm list -p demo --in-region mars", "the regions are eu, us")
 	lacks(t, eu.tenant.does("region list -o json"), us.PeerURL)
+	has(t, eu.tenant.does("region get us --jq .endpoint"), us.Endpoint)
+	eu.tenant.fails("context add us --in-region us", "endpoint as --server")
 
 	lrns := strings.Fields(eu.tenant.does("vm list -p demo --all-regions -o name"))
 	if len(lrns) != 2 || !strings.Contains(lrns[0], ":eu:") || !strings.Contains(lrns[1], ":us:") {

@@ -3,6 +3,7 @@ package regions
 import (
 	"os"
 	"path/filepath"
+	"strings"
 	"sync"
 	"testing"
 
@@ -63,6 +64,22 @@ func TestJoiningOverwritesNothingAndLeavingKeepsAll(t *testing.T) {
 	has(t, us.tenant.does("vm list -p demo-us"), "old")
 	us.as(us.Ready.OtherToken).fails("vm list -p other-us", "disabled")
 	us.admin.fails(joinLine(t, eu, us, "us")+" --dry-run", "sa:gone", "--rejoin")
+}
+
+func TestRegionsFindEachOtherAtNewAddresses(t *testing.T) {
+	t.Parallel()
+	eu := startCloud(t, "eu")["eu"]
+	us := startSite(t, "us", eu.cuts, harness.PlaneOptions{})
+	_, warnings, err := us.admin.try(strings.Fields(joinLine(t, eu, us, "us") + renames + " --peer-url " + us.PeerURL + "/wrong")...)
+	ok(t, err)
+	has(t, warnings, "hcpctl region update")
+
+	// The proxies are gone for good, and each region is reached directly.
+	eu.cut()
+	eu.admin.does("region update us --peer-url " + us.Endpoint)
+	eu.admin.does("region update eu --peer-url " + eu.Endpoint)
+	eu.admin.does("org create acme")
+	us.admin.until("org list", "acme")
 }
 
 func TestAJoinHandsOutNothingThatIsWithheld(t *testing.T) {

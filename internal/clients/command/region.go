@@ -71,7 +71,13 @@ func (a *App) enter(ctx context.Context, r v1.Region) error {
 // selectRegion directs the run to the region that --in-region names, or to that of its arguments.
 func (a *App) selectRegion(ctx context.Context, args []string) error {
 	name, isGiven := a.Global.region, a.Given("in-region")
+	if isGiven && len(a.Path) > 0 && slices.Contains([]string{"context", "login"}, a.Path[0]) {
+		return failure.Usage("invalid_flag", "%s does not take --in-region; give the region's endpoint as --server", a.Path[0])
+	}
 	if !isGiven {
+		if a.Env["HCP_REGION"] != "" {
+			a.Warn("HCP_REGION applies only to Terraform; hcpctl takes --in-region, or a context with the region's endpoint")
+		}
 		if name = regionOfAll(args); name == "" {
 			return nil
 		}

@@ -155,7 +155,7 @@ func (s *Service) submitCreate(ctx context.Context, p *plan, ranked []hcp.Candid
 		vm.Volumes = p.volumesOn(at.Cluster)
 		answer, err := s.Send(ctx, p.Attempt, hcp.Command{Verb: hcp.VerbCreate, Cluster: at.Cluster, VM: vm.ID,
 			Create: &hcp.CreateVM{VM: vm, Claim: vm.Flavor.Sizes(), CloneOf: cloneOf, Backup: p.restore, Start: vm.Desired.Power == hcp.PowerRunning,
-				Crowd: p.crowd(at), Reserved: p.use(at.Cluster), Elsewhere: p.elsewhere(at, ranked[n+1:]), Why: p.outlook.String()}})
+				Crowd: p.crowd(at), Reserved: p.use(at), Elsewhere: p.elsewhere(at, ranked[n+1:]), Why: p.outlook.String()}})
 		switch {
 		case hcp.IsCode(err, hcp.CodeNoCapacity):
 			full = err

@@ -118,9 +118,13 @@ func (p *plan) heldFirst(ranked []hcp.Candidate) {
 }
 
 // use is the part of a create on that cluster in its reservation; nil: none.
-func (p *plan) use(at hcp.ClusterID) *hcp.ReservationUse {
+func (p *plan) use(at hcp.Candidate) *hcp.ReservationUse {
 	if p.reserved == nil {
 		return nil
 	}
-	return &hcp.ReservationUse{Next: p.reserved.Value.Take(at), Version: p.reserved.Version, From: p.reserved.Value.Source(at)}
+	r := p.reserved.Value
+	if p.vm.Group != nil && p.vm.Group.SpreadsZones() && at.Zone.ID != r.Zone { // The group has kept the VM out of that zone.
+		return nil
+	}
+	return &hcp.ReservationUse{Next: r.Take(at.Cluster), Version: p.reserved.Version, From: r.Source(at.Cluster)}
 }

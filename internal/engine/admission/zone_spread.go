@@ -63,7 +63,7 @@ func (p *plan) refusal(rejected []hcp.Rejection) *hcp.Error {
 		e.Message, e.Details = cause+"; elsewhere: "+e.Message, all.Details
 		return e
 	}
-	hint := "delete a VM of the group, or use a group that is soft or has a higher max_per_zone"
+	hint := "delete a VM of the group (with --now, to skip the recycle bin), or use a group that is soft or has a higher max_per_zone"
 	switch {
 	case len(p.subnets) > 0:
 		hint = "choose a subnet in another zone, " + hint

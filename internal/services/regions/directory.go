@@ -136,10 +136,28 @@ func (s *Service) Move(ctx context.Context, name string, addresses v1.RegionAddr
 	state, old, err := s.readRegion(ctx, name)
 	r := withAddresses(old, addresses)
 	if err = cmp.Or(err, checkNewRegion(state, r)); err == nil && r.PeerURL != old.PeerURL {
-		_, err = s.post(ctx, r, envelope{Verb: verbHello, From: state.Self, To: name}, []byte("{}"))
+		err = s.ping(ctx, state, r)
 	}
 	state, records := state.Append(state.Next(nil, state.With(r)))
 	return state, records, err
+}
+
+// ping calls a region at its peer URL, even if it is this one.
+func (s *Service) ping(ctx context.Context, state region.State, r region.Region) error {
+	_, err := s.post(ctx, r, envelope{Verb: verbHello, From: state.Self, To: r.Name}, []byte("{}"))
+	return err
+}
+
+// CheckAddress returns a warning if this region does not answer where the others call it.
+func (s *Service) CheckAddress(ctx context.Context) []string {
+	state, err := region.Read(ctx, s.Store)
+	if self, exists := state.Named(state.Self); exists {
+		err = s.ping(ctx, state, self)
+	}
+	if err != nil {
+		return []string{hcp.AsError(err).Message + "; if that address is wrong, run hcpctl region update in the home region"}
+	}
+	return nil
 }
 
 // Remove returns the records after which no region trusts or waits for the named one.

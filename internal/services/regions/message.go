@@ -18,7 +18,7 @@ import (
 
 // Path is where a region's API takes the messages of the others. Requests and replies are signed, so they can pass
 // through gateways that end TLS, and a gateway that routes to the wrong region is noticed.
-const Path = "/v1/regions/messages"
+const Path = "/v1/region-messages"
 
 const (
 	// maxMessage is room for a snapshot of about half a million records.

@@ -52,11 +52,10 @@ func (s *Service) privateKey(ctx context.Context) (ed25519.PrivateKey, error) {
 	if key := s.key.Load(); key != nil {
 		return *key, nil
 	}
-	seed, err := auth.RingKey(ctx, s.Store, s.Sealer, "region/ed25519", "ring/region/ed25519", ed25519.SeedSize)
+	key, err := auth.RegionKey(ctx, s.Store, s.Sealer)
 	if err != nil {
 		return nil, err
 	}
-	key := ed25519.NewKeyFromSeed(seed)
 	s.key.Store(&key)
 	return key, nil
 }

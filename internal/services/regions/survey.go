@@ -69,22 +69,32 @@ func readSurvey(ctx context.Context, store persistence.Catalogue) (v survey, ver
 	return v, r.Version, err
 }
 
-func (s *Service) serveHello(ctx context.Context, _ envelope, _ nothing) (hello, error) {
+// serveHello gets the sender's own entry. A region that cannot reach the home takes its address from that, because the
+// journal with the change is at that address.
+func (s *Service) serveHello(ctx context.Context, e envelope, sender region.Region) (hello, error) {
 	state, err := region.Read(ctx, s.Store)
 	if err != nil {
 		return hello{}, err
 	}
 	last, _, err := readSurvey(ctx, s.Store)
+	home := state.Home()
+	hasMoved := e.From == home.Name && sender.PeerURL != home.PeerURL && checkAddresses(sender) == nil
+	if err == nil && hasMoved && state.IsFollower() && !last.Regions[home.Name].IsReachable {
+		home.PeerURL = sender.PeerURL
+		state.Regions = state.With(home)
+		err = s.commit(ctx, state.Save())
+	}
 	return hello{Term: state.Term, Home: state.Home(), Position: state.Position, Problem: last.Regions[state.Self].Problem}, err
 }
 
 // greetAll asks all regions at once, this one included.
 func (s *Service) greetAll(ctx context.Context, state region.State) []greeting {
 	all := make([]greeting, len(state.Regions))
+	self, _ := state.Named(state.Self)
 	var calls sync.WaitGroup
 	for i, r := range state.Regions {
 		all[i].Name = r.Name
-		calls.Go(func() { all[i].hello, all[i].err = ask[hello](ctx, s, state, r, verbHello, nothing{}) })
+		calls.Go(func() { all[i].hello, all[i].err = ask[hello](ctx, s, state, r, verbHello, self) })
 	}
 	calls.Wait()
 	return all

@@ -77,7 +77,7 @@ func Connect(ctx context.Context, cfg Config) (*Session, error) {
 	}
 	switch _, err := withRetries(probeRetries).WhoAmI(ctx); {
 	case err == nil, hcp.IsCode(err, hcp.CodeRateLimited):
-		return &Session{Client: withRetries(math.MaxInt), DefaultProject: cfg.Project, FailsOnUse: cfg.FailsOnUse}, nil
+		return &Session{Client: withRetries(math.MaxInt), DefaultProject: cfg.Project, FailsOnUse: cfg.FailsOnUse, server: cfg.Server}, nil
 	default:
 		return nil, explainProbe(err)
 	}

@@ -46,10 +46,18 @@ func (s *Session) cloud(ctx context.Context) ([]v1.Region, error) {
 		return *known, nil
 	}
 	regions, err := listRegions(ctx, s.Client)
-	if err == nil {
-		s.regions.Store(&regions)
+	if err != nil {
+		return nil, err
 	}
-	return regions, err
+	// The region with the session's URL is its own, even if a gateway has had another one answer.
+	isOwn := func(r v1.Region) bool { return r.Endpoint == strings.TrimRight(s.server, "/") }
+	if slices.ContainsFunc(regions, isOwn) {
+		for i, r := range regions {
+			regions[i].Local = isOwn(r)
+		}
+	}
+	s.regions.Store(&regions)
+	return regions, nil
 }
 
 // Region returns the name of the session's region, or "" if it has none or cannot tell.

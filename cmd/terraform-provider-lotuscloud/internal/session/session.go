@@ -28,6 +28,7 @@ type Session struct {
 	// Waiting has the IDs of the resources whose update waits for another resource to give up a target.
 	Waiting sync.Map
 	locks   sync.Map
+	server  string
 	regions atomic.Pointer[[]v1.Region]
 }
 

@@ -120,7 +120,7 @@ func showPlan(a *command.App, plan v1.RegionJoinPlan) (err error) {
 	} else {
 		err = command.ShowMany(a, planListing, lines)
 	}
-	if err == nil && len(plan.Conflicts) > 0 {
+	if err == nil && a.IsDryRun && len(plan.Conflicts) > 0 {
 		return command.Verdict(1)
 	}
 	if err == nil && !a.IsDryRun {

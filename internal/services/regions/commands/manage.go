@@ -15,8 +15,7 @@ import (
 func updateCommand(a *command.App) *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "update NAME", Short: "Change the addresses of a region", Args: a.WantArgs(1, 1, "region"),
-		Long: "Change the addresses of a region. Run this in the home region. Keep the home region's old peer URL working until " +
-			"all regions have the new one.",
+		Long: "Change the addresses of a region. Run this in the home region.",
 		Example: command.Examples(command.Example("Change the endpoint", "region update us --endpoint https://cloud.example.org/us"),
 			command.Example("Change the address for other regions", "region update us --peer-url https://hcp.us.example.org")),
 		ValidArgsFunction: a.CompleteOne(a.RegionNames),
@@ -105,20 +104,18 @@ func leaveCommand(a *command.App) *cobra.Command {
 		if err != nil {
 			return err
 		}
-		var local []string
+		var name string
 		if i := slices.IndexFunc(regions, func(r v1.Region) bool { return r.Local }); i >= 0 {
-			local = []string{regions[i].Name}
+			name = regions[i].Name
 		}
-		if err := a.Confirm(*yes, "region leave", local, "region", "Access that the cloud revokes later stays valid here."); err != nil {
+		const consequence = "Access that the cloud revokes later stays valid here."
+		if err := a.Confirm(*yes, "region leave", []string{name}, "region", consequence); err != nil {
 			return err
 		}
 		if err := o.LeaveRegion(ctx, in, client.WithKey(key)); err != nil {
 			return a.About("region", "", "leave").WithKey(key).Failed(err)
 		}
-		if !a.IsDryRun {
-			a.Note("This installation is no longer a region of a cloud.")
-		}
-		return nil
+		return command.ShowOne(a, command.RemovedListing, a.Gone(name))
 	})
 	return cmd
 }

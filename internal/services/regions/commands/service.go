@@ -18,7 +18,7 @@ func Service() command.Service {
 	return command.Service{
 		Commands: func(a *command.App) []*cobra.Command {
 			return []*cobra.Command{a.Group("region", "List regions, and join installations into one cloud",
-				listCommand(a), initCommand(a), inviteCommand(a), joinCommand(a), updateCommand(a),
+				listCommand(a), getCommand(a), initCommand(a), inviteCommand(a), joinCommand(a), updateCommand(a),
 				promoteCommand(a), discardedCommand(a), deleteCommand(a), leaveCommand(a))}
 		},
 		FirstLook: map[string][]string{
@@ -51,14 +51,33 @@ func lag(r v1.Region) string {
 	return strconv.FormatInt(*r.ReplicationLagSeconds, 10) + "s"
 }
 
-func listCommand(a *command.App) *cobra.Command {
+func reads(a *command.App) command.Reads[v1.Region] {
 	list := func(ctx context.Context) (v1.Page[v1.Region], error) {
 		regions, err := a.Regions(ctx)
 		return v1.Page[v1.Region]{Items: regions}, err
 	}
-	return a.ListCommand("List the regions with their health and replication lag",
-		command.Reads[v1.Region]{App: a, Noun: "region", Listing: regionListing, List: list}, nil,
+	get := func(ctx context.Context, name string) (r v1.Region, _ error) {
+		t, err := a.SignedIn()
+		if err != nil {
+			return r, err
+		}
+		c, err := a.Connect(t)
+		if err != nil {
+			return r, err
+		}
+		return c.GetRegion(ctx, name)
+	}
+	return command.Reads[v1.Region]{App: a, Noun: "region", Listing: regionListing, List: list, Get: get}
+}
+
+func listCommand(a *command.App) *cobra.Command {
+	return a.ListCommand("List the regions with their health and replication lag", reads(a), nil,
 		command.Example("List all regions", "region list"), command.Example("See why a region is not healthy", "region list -o wide"))
+}
+
+func getCommand(a *command.App) *cobra.Command {
+	return a.GetCommand("region", "Show regions", reads(a), nil,
+		command.Example("Show a region", "region get us"), command.Example("Print its endpoint", "region get us --jq .endpoint"))
 }
 
 // change gives a command the flag for its idempotency key, and makes it run with an operator's client.

@@ -35,22 +35,33 @@ func guarded(handle rest.Handler) rest.Handler {
 	}
 }
 
-func listRegions(s *rest.Server, c *rest.Call) (rest.Answer, error) {
+// visibleRegions returns the regions without what only operators may see.
+func visibleRegions(s *rest.Server, c *rest.Call) ([]v1.Region, error) {
 	state, err := region.Read(c.Ctx, s.Store)
 	if err != nil {
-		return rest.Answer{}, err
+		return nil, err
 	}
 	list, err := regions.List(c.Ctx, s.Store, state, c.Now())
-	if err != nil {
-		return rest.Answer{}, err
-	}
-	isOperator := c.Identity.Scope == hcp.ScopeOps && c.Grants.Ops().Allow(auth.SystemRead)
-	return rest.All(list, func(r v1.Region) v1.Region {
-		if !isOperator {
-			r.PeerURL, r.Problem = "", ""
+	if c.Identity.Scope != hcp.ScopeOps || !c.Grants.Ops().Allow(auth.SystemRead) {
+		for i := range list {
+			list[i].PeerURL, list[i].Problem = "", ""
 		}
-		return r
-	})
+	}
+	return list, err
+}
+
+func listRegions(s *rest.Server, c *rest.Call) (rest.Answer, error) {
+	list, err := visibleRegions(s, c)
+	return rest.OKOr(v1.Page[v1.Region]{Items: append([]v1.Region{}, list...)}, err)
+}
+
+func getRegion(s *rest.Server, c *rest.Call) (rest.Answer, error) {
+	list, err := visibleRegions(s, c)
+	i := slices.IndexFunc(list, func(r v1.Region) bool { return r.Name == c.Params["region"] })
+	if err != nil || i < 0 {
+		return rest.Answer{}, cmp.Or(err, error(hcp.NotFound("region")))
+	}
+	return rest.OK(list[i])
 }
 
 func changeOf(name string, event hcp.EventType, records []persistence.RecordChange) rest.Change {
@@ -134,6 +145,9 @@ func joinCloud(s *rest.Server, c *rest.Call) (rest.Answer, error) {
 	a, err := s.Commit(c, change)
 	if err == nil && !c.IsDryRun && !serviceOf(s).AwaitCopy(c.Ctx, copyWait) {
 		a.Warnings = append(a.Warnings, "the region has joined, but is still copying the identities; see hcpctl region list")
+	}
+	if err == nil && !c.IsDryRun {
+		a.Warnings = append(a.Warnings, serviceOf(s).CheckAddress(c.Ctx)...)
 	}
 	s.Catalog.Orgs.Forget()
 	s.Catalog.Projects.Forget()
