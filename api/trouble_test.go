@@ -107,7 +107,7 @@ func TestWithoutTheStoreNothingIsAccepted(t *testing.T) {
 			}
 			for _, r := range plainRoutes() { // with what is remembered of bindings and of the catalogue
 				if _, isOfKind := kindOfRoute(r); isOfKind { // The wrapper has no generic resources, so looking one up cannot fail.
-					w.server.Access.Forget()
+					w.clock.move(3 * time.Second)
 				}
 				if r.Mutates() {
 					refused(r, "Idempotency-Key", w.ids.New(hcp.KindCommand))

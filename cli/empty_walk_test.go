@@ -142,10 +142,10 @@ func emptyCases() map[string]emptyCase {
 	add(emptyCase{refused: simFlags, args: "1s"}, "sim boot")
 	add(emptyCase{refused: simFlags, args: "clone 1s"}, "sim delay")
 	add(emptyCase{refused: simFlags, args: "clone 500"}, "sim fail")
-	add(emptyCase{refused: serverFlags}, "region delete, region invite, region leave, region promote")
-	add(emptyCase{refused: serverFlags, args: "--clear"}, "region discarded")
-	add(emptyCase{refused: serverFlags + "endpoint peer-url"}, "region init, region update")
-	add(emptyCase{refused: serverFlags + "endpoint join-token-file peer-url rename"}, "region join")
+	add(emptyCase{refused: projectFlags}, "region delete, region invite, region leave, region promote")
+	add(emptyCase{refused: projectFlags, args: "--clear"}, "region discarded")
+	add(emptyCase{refused: projectFlags + "endpoint peer-url"}, "region init, region update")
+	add(emptyCase{refused: projectFlags + "endpoint join-token-file peer-url rename"}, "region join")
 	addKindEmptyCases(cases)
 	return cases
 }

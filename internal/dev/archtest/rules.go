@@ -105,7 +105,7 @@ var vendors = map[string][]string{
 	"github.com/asynkron/":               {"actors"},
 	"github.com/nats-io/":                {"transport", "docs/examples", "tests/chaos", "tests/e2e"},
 	"modernc.org/":                       {"persistence"},
-	"github.com/jackc/":                  {"persistence", "tests/load", "tests/services", "internal/services/databases/guest"},
+	"github.com/jackc/":                  {"persistence", "tests/load", "tests/harness/patroni", "tests/services", "internal/services/databases/guest"},
 	"github.com/pressly/goose":           {"persistence"},
 	"github.com/tink-crypto/":            {"persistence", etcdSnapshots, "internal/services/keyvault"},
 	"github.com/spf13/":                  clientSide,
