@@ -96,16 +96,18 @@ var sharedBySiblings = []string{"drivers/internal/rfbserver", "drivers/internal/
 
 // vendors says in which folders a module may be imported. Absent: anywhere.
 var vendors = map[string][]string{
-	"github.com/gofiber/":                {"api", "internal/rest"},
-	"github.com/valyala/":                {"api", "internal/rest"},
-	"github.com/danielgtaylor/huma/":     {"api", "internal/rest"},
-	"github.com/golang-jwt/":             {"api"},
-	"github.com/MicahParks/":             {"api"},
-	"github.com/coreos/":                 {"api", "internal/clients/command"},
-	"github.com/asynkron/":               {"actors"},
-	"github.com/nats-io/":                {"transport", "docs/examples", "tests/chaos", "tests/e2e"},
-	"modernc.org/":                       {"persistence"},
-	"github.com/jackc/":                  {"persistence", "tests/load", "tests/harness/patroni", "tests/services", "internal/services/databases/guest"},
+	"github.com/gofiber/":            {"api", "internal/rest"},
+	"github.com/valyala/":            {"api", "internal/rest"},
+	"github.com/danielgtaylor/huma/": {"api", "internal/rest"},
+	"github.com/golang-jwt/":         {"api"},
+	"github.com/MicahParks/":         {"api"},
+	"github.com/coreos/":             {"api", "internal/clients/command"},
+	"github.com/asynkron/":           {"actors"},
+	"github.com/nats-io/":            {"transport", "docs/examples", "tests/chaos", "tests/e2e"},
+	"modernc.org/":                   {"persistence"},
+	"github.com/jackc/": {
+		"persistence", "tests/load", "tests/harness/patroni", "tests/services", "internal/services/databases/guest",
+	},
 	"github.com/pressly/goose":           {"persistence"},
 	"github.com/tink-crypto/":            {"persistence", etcdSnapshots, "internal/services/keyvault"},
 	"github.com/spf13/":                  clientSide,

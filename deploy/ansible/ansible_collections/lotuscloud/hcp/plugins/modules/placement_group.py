@@ -30,7 +30,9 @@ options:
     description: Whether the rule is best-effort, so that it never causes a VM to be rejected. Cannot be changed.
     type: bool
   max_per_zone:
-    description: With the rule zone_anti_affinity, the maximum number of VMs in one zone. A new group defaults to 1. Cannot be changed.
+    description: >-
+      With the rule zone_anti_affinity, the maximum number of VMs in one zone. A new group defaults to 1.
+      Cannot be changed.
     type: int
 """
 
