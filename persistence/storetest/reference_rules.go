@@ -48,12 +48,12 @@ func (s *suite) TestAClosedProjectTakesNothingNew(t *testing.T) {
 	mark := persistence.Record{Kind: persistence.RecordClosedProject, ID: string(v.Project), Body: []byte(`{}`)}
 	closing := persistence.Commit{Records: []persistence.RecordChange{{Record: mark}}, Unused: create.Needs}
 	w.must(closing)
-	w.refused(create, persistence.RefusedReference)
+	w.wantCode(w.refused(create, persistence.RefusedReference).Err, hcp.CodeNotFound, "a create in a closed project")
 
 	mark.Version = 1
 	w.must(persistence.Commit{Records: []persistence.RecordChange{{Record: mark, Delete: true}}})
 	w.must(create)
-	w.refused(closing, persistence.RefusedReference)
+	w.wantCode(w.refused(closing, persistence.RefusedReference).Err, hcp.CodeConflict, "closing a project with a VM")
 }
 
 // CP2: a VM could be created in a project or zone that was being deleted.

@@ -87,7 +87,7 @@ func (s *Service) checkInvitation(ctx context.Context, state region.State, e env
 	switch {
 	case json.Unmarshal(record.Body, &inv) != nil || subtle.ConstantTimeCompare(hash[:], inv.Hash) != 1:
 		return inv, refuse("join_token_unknown", "is unknown, or a newer one has replaced it")
-	case (inv.UsedBy != nil || hasJoined) && !(hasJoined && joined.Key.Equal(e.Key)):
+	case (inv.UsedBy != nil || hasJoined) && (!hasJoined || !joined.Key.Equal(e.Key)):
 		return inv, refuse("join_token_used", "has already been used")
 	case !s.Clock.Now().Before(inv.ExpiresAt):
 		return inv, refuse("join_token_expired", "has expired")

@@ -45,7 +45,8 @@ func (s *Service) Join(ctx context.Context, j Join) (plan v1.RegionJoinPlan, _ [
 	if err != nil {
 		return plan, nil, err
 	}
-	if state.IsJoined() && !(state.IsJoining && state.Self == token.Name && state.Home().Key.Equal(token.Home.Key)) {
+	isResumed := state.IsJoining && state.Self == token.Name && state.Home().Key.Equal(token.Home.Key)
+	if state.IsJoined() && !isResumed {
 		return plan, nil, alreadyJoined(state)
 	}
 	if err := s.checkNothingWithheld(ctx, "this installation"); err != nil {
