@@ -130,6 +130,9 @@ var absent = []string{"next_page_token", "error", "failure", "denied", "unreache
 var endings = []string{"succeeded", "ready", "copied", "present", "active", "running", "ok", "healthy", "tenant"}
 
 func (s *sampleServer) value(field string, schema *command.APISchema, depth int) any {
+	if field == "conflicts" { // A join that succeeds has none.
+		return []any{}
+	}
 	schema = s.doc.Resolve(schema)
 	if schema == nil || depth > 8 {
 		return nil

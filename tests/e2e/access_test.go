@@ -91,6 +91,9 @@ func TestH06_WhoeverHasNoRoleReachesNothing(t *testing.T) {
 			if q.Path == "/v1/browser-links" || q.Path == "/v1/browser-sessions" {
 				continue // Signing in needs no role, and grants none.
 			}
+			if strings.HasPrefix(q.Path, "/v1/regions") {
+				continue // Every user needs the endpoints. tests/regions checks that the rest is only for operators.
+			}
 			if !strings.HasPrefix(q.Path, "/v1/projects/") && !strings.HasPrefix(q.Path, "/v1/ops/") {
 				open++
 				continue // who one is, how one comes and goes, the kinds, and a console, which takes a token of its own

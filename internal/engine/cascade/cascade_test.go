@@ -35,6 +35,11 @@ func (s *fakeStore) ListRecords(_ context.Context, kind persistence.RecordKind, 
 	return list, nil
 }
 
+// GetRecord is asked only for the region, and this installation has joined no cloud.
+func (s *fakeStore) GetRecord(context.Context, persistence.RecordKind, string) (persistence.Record, error) {
+	return persistence.Record{}, hcp.NotFound("record")
+}
+
 func (s *fakeStore) ListClusters(context.Context) ([]persistence.ClusterState, error) {
 	if s.unreadable == persistence.RecordCluster {
 		return nil, errRead
@@ -44,7 +49,9 @@ func (s *fakeStore) ListClusters(context.Context) ([]persistence.ClusterState, e
 
 func (s *fakeStore) Commit(_ context.Context, c persistence.Commit) error {
 	for _, r := range c.Records {
-		s.changed = append(s.changed, r.ID)
+		if r.Kind != "region" { // It guards every change of a shared record.
+			s.changed = append(s.changed, r.ID)
+		}
 	}
 	return nil
 }
