@@ -8,6 +8,7 @@ import (
 
 	"github.com/lotuscloud/hcp/api/client"
 	v1 "github.com/lotuscloud/hcp/api/v1"
+	"github.com/lotuscloud/hcp/domain/hcp"
 	"github.com/lotuscloud/hcp/internal/clients/command"
 	"github.com/lotuscloud/hcp/internal/clients/failure"
 	"github.com/lotuscloud/hcp/internal/text/textfile"
@@ -88,6 +89,15 @@ func joinCommand(a *command.App) *cobra.Command {
 			return err
 		}
 		plan, err := o.JoinRegion(ctx, in, client.WithKey(key))
+		if err != nil && hcp.AsError(err).Reason == "no_route" {
+			return &failure.Error{
+				Code:    hcp.CodeFeatureNotSupported,
+				Reason:  "regions_not_supported",
+				Message: "this installation runs a release without regions, so it cannot join; nothing was done",
+				Hint:    "upgrade all of its nodes, and then repeat the join",
+				Try:     a.CommandLine("version"),
+			}
+		}
 		if err != nil {
 			return a.About("region", "", "join").WithKey(key).Failed(err)
 		}
