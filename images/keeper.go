@@ -84,7 +84,6 @@ type Keeper struct {
 	unpacking  chan struct{} // semaphore
 	replicas   *replicas
 	orphans    map[hcp.ImageID]time.Duration // how long tidy has found no use for the files of an image
-	seenAt     map[hcp.ImageID]time.Time     // see noteListed
 	tidiedAt   time.Duration                 // on the monotonic clock
 
 	mu      sync.Mutex
@@ -133,7 +132,6 @@ func (k *Keeper) Wake() {
 
 // look begins what is due. What takes long goes on beside it.
 func (k *Keeper) look(ctx context.Context) error {
-	listedAt := k.deps.Clock.Now()
 	all, err := k.list(ctx)
 	if err != nil {
 		return err
@@ -169,7 +167,6 @@ func (k *Keeper) look(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	k.noteListed(all, files, listedAt)
 	k.tidy(ctx, all, files)
 	return nil
 }

@@ -141,6 +141,6 @@ func (k *Keeper) fail(ctx context.Context, id hcp.ImageID, why *hcp.Error) {
 	}
 	k.deps.Log.Info("image import failed", "image", id, "why", why.Message, "cause", why.Err)
 	if k.deps.Peers == nil && !k.keepsOrphans() { // Otherwise tidy does it: a restored store can take a whole file for a part.
-		k.discard(ctx, id, time.Time{})
+		k.drop(id)
 	}
 }

@@ -97,22 +97,7 @@ func (k *Keeper) keeps(i hcp.Image) bool {
 
 func (k *Keeper) keepsOrphans() bool { return k.deps.KeepsOrphans != nil && k.deps.KeepsOrphans() }
 
-// noteListed remembers when the store last listed each whole file, for as long as this node has any file of the image.
-func (k *Keeper) noteListed(all []hcp.Image, files []fs.DirEntry, at time.Time) {
-	before := k.seenAt
-	k.seenAt = map[hcp.ImageID]time.Time{}
-	for _, f := range files {
-		name, _, _ := strings.Cut(f.Name(), ".")
-		k.seenAt[hcp.ImageID(name)] = before[hcp.ImageID(name)]
-	}
-	for _, i := range all {
-		if i.File.IsWhole() {
-			k.seenAt[i.ID] = at
-		}
-	}
-}
-
-// tidy discards the files that no record accounts for: the image was deleted, or failed.
+// tidy removes the files that no record accounts for: the image was deleted, or failed.
 func (k *Keeper) tidy(ctx context.Context, all []hcp.Image, files []fs.DirEntry) {
 	before, now := k.orphans, k.deps.Clock.Mono()
 	watched := min(now-k.tidiedAt, maxTidyGap)
@@ -143,7 +128,7 @@ func (k *Keeper) tidy(ctx context.Context, all []hcp.Image, files []fs.DirEntry)
 			k.orphans[id] = age + watched
 		}
 		if (k.deps.Peers == nil || k.orphans[id] >= orphanDelay) && !k.keepsOrphans() {
-			k.discard(ctx, id, k.seenAt[id])
+			k.drop(id)
 		}
 	}
 }
