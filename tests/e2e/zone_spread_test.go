@@ -36,4 +36,20 @@ func TestZoneSpreadHoldsUnderParallelCreatesOnTwoNodes(t *testing.T) {
 			t.Errorf("the %s group is in %v, want %d VMs in each of three zones", group.Name, zones, perZone)
 		}
 	}
+
+	// The VMs would keep their zone, so the hard group could put more of them on the same cluster.
+	regrouped := v1.PutZone{Name: groupOf(t, p.Nodes[0].P, "hard").Members[0].Zone, Region: "local"}
+	if r := p.Nodes[0].Ops.Put("/v1/ops/zones/"+regrouped.Name, withOtherCluster(t, p.Nodes[0].Ops, regrouped)); r.Status != http.StatusConflict {
+		t.Errorf("a cluster with VMs of the hard group left its zone: %s", r)
+	}
+}
+
+// withOtherCluster gives the zone the cluster of another zone.
+func withOtherCluster(t *testing.T, ops *harness.Client, zone v1.PutZone) v1.PutZone {
+	t.Helper()
+	var zones struct{ Items []v1.OpsZone }
+	ok(t, ops.Get("/v1/ops/zones").Into(&zones))
+	other := slices.IndexFunc(zones.Items, func(z v1.OpsZone) bool { return z.Name != zone.Name })
+	zone.Members = []v1.ZoneMember{{Cluster: string(zones.Items[other].Members[0].Cluster)}}
+	return zone
 }

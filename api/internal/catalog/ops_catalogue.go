@@ -78,6 +78,9 @@ func writeZone(s *rest.Server, c *rest.Call, z hcp.Zone, version int64, event hc
 	if err := checkNoCounterparts(s, c, z, members); err != nil {
 		return rest.Answer{}, err
 	}
+	if err := checkNoSpreadVMs(s, c, z, members); err != nil {
+		return rest.Answer{}, err
+	}
 	rec, err := rest.Record(persistence.RecordZone, string(z.ID), z.Name, "", version, z)
 	if err != nil {
 		return rest.Answer{}, err
