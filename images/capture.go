@@ -5,6 +5,7 @@ import (
 	"io"
 	"os"
 	"slices"
+	"time"
 
 	"github.com/lotuscloud/hcp/domain/hcp"
 	"github.com/lotuscloud/hcp/internal/compute/diskfile"
@@ -16,6 +17,8 @@ func (k *Keeper) StoreCapture(ctx context.Context, id hcp.ImageID, size int64, c
 	if size > k.deps.Limits.Size {
 		return k.tooLarge().WithHint("ask the operator to raise images.max_gib")
 	}
+	// A capture that fails at once leaves no record to read.
+	k.noteRead(hcp.Image{ID: id}, time.Time{})
 	f, err := os.CreateTemp(k.deps.Dir, string(id)+".*"+tempSuffix) // An attempt that was superseded may still be writing.
 	if err != nil {
 		return diskTrouble(err)

@@ -125,6 +125,14 @@ func (k *Keeper) artefactFor(ctx context.Context, i hcp.Image, takes []hcp.Image
 	if converted, ok := k.derivedFile(i.ID, takes[0]); ok {
 		return converted, nil
 	}
+	// The conversion gets a new checksum, so the cluster could not notice a corrupt source.
+	if _, err := readChecked(ctx, io.Discard, source); err != nil {
+		k.replicas.update(i.ID, func(s *replicaState) { s.verified = nil })
+		if errors.Is(err, errCorrupt) {
+			err = noIntactFile()
+		}
+		return artefact{}, err
+	}
 	return k.convert(ctx, i.ID, source.path, i.File.Format, takes[0], max(k.deps.Limits.Size, k.deps.Limits.Unpacked))
 }
 

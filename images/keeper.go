@@ -87,9 +87,10 @@ type Keeper struct {
 	tidiedAt   time.Duration                 // on the monotonic clock
 
 	mu      sync.Mutex
-	turns   map[hcp.ImageID]*turn // who writes a file
-	busy    map[string]bool       // fetches, copies and conversions that are under way
-	checked map[string]time.Time  // image and cluster: when it was asked last
+	turns   map[hcp.ImageID]*turn     // who writes a file
+	busy    map[string]bool           // fetches, copies and conversions that are under way
+	checked map[string]time.Time      // image and cluster: when it was asked last
+	knownAt map[hcp.ImageID]time.Time // see noteRead
 }
 
 // New makes the folder. Nothing is done in the background before Start.
@@ -99,7 +100,8 @@ func New(deps Deps) (*Keeper, error) {
 			WithHint("check that hcpd can write to it, or set images.dir").WithCause(err)
 	}
 	return &Keeper{deps: deps, wake: make(chan struct{}, 1), turns: map[hcp.ImageID]*turn{}, busy: map[string]bool{},
-		checked: map[string]time.Time{}, unpacking: make(chan struct{}, maxUnpacking), replicas: newReplicas()}, nil
+		checked: map[string]time.Time{}, unpacking: make(chan struct{}, maxUnpacking), replicas: newReplicas(),
+		knownAt: map[hcp.ImageID]time.Time{}}, nil
 }
 
 // Start begins to fetch, to copy and to tidy up.
@@ -136,6 +138,7 @@ func (k *Keeper) look(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	k.takeBack(all)
 	now := k.deps.Clock.Now()
 	for _, i := range all {
 		f := i.File

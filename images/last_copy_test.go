@@ -129,3 +129,21 @@ func TestALateFailureLeavesAFinishedImportAlone(t *testing.T) {
 		t.Error(err)
 	}
 }
+
+func TestACorruptFileIsNotConverted(t *testing.T) {
+	file, b := sample(t, sourceDisk(), "vmdk; cp d.vmdk d"), newBench(t, []hcp.ImageFormat{hcp.FormatRaw})
+	b.Stop()
+	id := b.expect(file, "").ID
+	if err := b.Append(t.Context(), id, 0, int64(len(file)), bytes.NewReader(file)); err != nil {
+		t.Fatal(err)
+	}
+	copy(file[len(file)-512:], "damaged")
+	if err := os.WriteFile(filepath.Join(b.dir, "images", string(id)), file, 0o600); err != nil {
+		t.Fatal(err)
+	}
+	b.start(filepath.Join(b.dir, "images"))
+	i := b.until(id, "the copy has ended", func(i hcp.Image) bool { return isReady(b.cluster)(i) || i.Copies[b.cluster].Fault != nil })
+	if isReady(b.cluster)(i) {
+		t.Error("the cluster got a conversion of the corrupt file")
+	}
+}

@@ -20,6 +20,7 @@ func decode(r persistence.Record) (hcp.Image, error) {
 }
 
 func (k *Keeper) list(ctx context.Context) ([]hcp.Image, error) {
+	before := k.deps.Clock.Now()
 	rows, err := k.deps.Store.ListRecords(ctx, persistence.RecordImage, "")
 	if err != nil {
 		return nil, err
@@ -30,17 +31,23 @@ func (k *Keeper) list(ctx context.Context) ([]hcp.Image, error) {
 		if err != nil {
 			return nil, err
 		}
+		k.noteRead(i, before)
 		all = append(all, i)
 	}
 	return all, nil
 }
 
 func (k *Keeper) get(ctx context.Context, id hcp.ImageID) (hcp.Image, error) {
+	before := k.deps.Clock.Now()
 	r, err := k.deps.Store.GetRecord(ctx, persistence.RecordImage, string(id))
 	if err != nil {
 		return hcp.Image{}, err
 	}
-	return decode(r)
+	i, err := decode(r)
+	if err == nil {
+		k.noteRead(i, before)
+	}
+	return i, err
 }
 
 // errSame ends a change that has nothing to change.
@@ -141,6 +148,6 @@ func (k *Keeper) fail(ctx context.Context, id hcp.ImageID, why *hcp.Error) {
 	}
 	k.deps.Log.Info("image import failed", "image", id, "why", why.Message, "cause", why.Err)
 	if k.deps.Peers == nil && !k.keepsOrphans() { // Otherwise tidy does it: a restored store can take a whole file for a part.
-		k.drop(id)
+		k.discard(ctx, id)
 	}
 }

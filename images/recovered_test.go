@@ -66,3 +66,31 @@ func TestFilesOfAnImageThatIsDeletedAfterARestoreAreRemoved(t *testing.T) {
 	l.rewrite(id, nil)
 	l.await(id, "the file is gone", time.Second, func() bool { return len(l.files("a1")) == 0 })
 }
+
+func TestFilesOutlastAStoreThatNeverHadTheirImage(t *testing.T) {
+	l := newLab(t)
+	id := l.replicated()
+	l.down("a1")
+	l.down("b1")
+	record, err := l.store.GetRecord(t.Context(), persistence.RecordImage, string(id))
+	l.must(err)
+	l.rewrite(id, nil)
+	l.up("a1")
+	l.await(id, "the file is moved aside", time.Second, func() bool { return l.hasRecovered("a1", string(id), l.content) })
+
+	record.Version = 0
+	l.commit(persistence.Commit{Records: []persistence.RecordChange{{Record: record}}})
+	l.distribute(id)
+}
+
+func TestALoneNodeFindsItsFileAfterARename(t *testing.T) {
+	l := newLab(t)
+	id := l.replicated()
+	l.down("a1")
+	l.down("b1")
+	l.start(filepath.Join(l.dir, "a1"))
+	l.distribute(id)
+
+	l.must(os.Truncate(l.path("a1", id), 3))
+	l.until(id, "reported as corrupt", func(i hcp.Image) bool { return i.File.NodeErrors["here"] != "" })
+}

@@ -223,7 +223,7 @@ func (k *Keeper) recordCopy(ctx context.Context, i hcp.Image) error {
 	}
 	// Conversions of a corrupt file, and files of a capture that another node finished, must not reach a cluster.
 	k.remove(i.ID, slices.DeleteFunc(k.derivedFiles(i.ID), func(other string) bool { return other == path }))
-	running := k.deps.Peers.Running(ctx)
+	running := k.running(ctx)
 	return k.changeFile(ctx, i.ID, func(i *hcp.Image) error {
 		imagereplica.Add(i.File, k.deps.Node, running)
 		return nil
@@ -281,7 +281,7 @@ func (k *Keeper) releaseFile(ctx context.Context, i hcp.Image, running imagerepl
 		return err
 	}
 	// This node may have stalled since the confirmations, and the record still lists a node that was lost meanwhile.
-	running = k.deps.Peers.Running(ctx)
+	running = k.running(ctx)
 	if slices.ContainsFunc(retained, func(n imagereplica.Node) bool { return !running.Has(n.Name) }) {
 		return errNeeded
 	}

@@ -262,6 +262,11 @@ func TestReplicasOfADeletedImageAreRemoved(t *testing.T) {
 	id := l.replicated()
 	l.down("b1")
 	l.rewrite(id, nil)
+	l.commit(persistence.Commit{Events: []hcp.Event{{
+		ID: "evt_deleted", Type: hcp.EventResourceDeleted, Subject: hcp.LRNOf("image", string(id)), Time: time.Now(),
+	}}})
+	_, err := l.store.Publish(t.Context(), 100)
+	l.must(err)
 	l.idle(id, 0) // A restore looks the same until it has been noticed.
 	l.isObserving.Store(true)
 	l.idle(id, 0)

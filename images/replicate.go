@@ -33,12 +33,20 @@ const (
 
 func replicaWork(id hcp.ImageID) string { return "replicate " + string(id) }
 
+// running is Peers.Running. A node without peers keeps its record true in the same way as the last node of several.
+func (k *Keeper) running(ctx context.Context) imagereplica.Nodes {
+	if k.deps.Peers == nil {
+		return imagereplica.Nodes{{Name: k.deps.Node}}
+	}
+	return k.deps.Peers.Running(ctx)
+}
+
 // replicate begins what this node must do so that two nodes have each file. The directory was read after the records.
 func (k *Keeper) replicate(ctx context.Context, all []hcp.Image, files []fs.DirEntry) {
-	if k.deps.Peers == nil || len(all) == 0 {
+	if len(all) == 0 {
 		return
 	}
-	running := k.deps.Peers.Running(ctx)
+	running := k.running(ctx)
 	if !running.Has(k.deps.Node) {
 		return
 	}
@@ -113,7 +121,7 @@ func (k *Keeper) decideAfresh(ctx context.Context, id hcp.ImageID) (hcp.Image, i
 	if err != nil || !i.File.IsWhole() {
 		return i, nil, imagereplica.None
 	}
-	running := k.deps.Peers.Running(ctx)
+	running := k.running(ctx)
 	_, err = os.Stat(k.storedFile(i).path)
 	return i, running, k.nextAction(i, running, err == nil)
 }

@@ -97,7 +97,7 @@ func (k *Keeper) keeps(i hcp.Image) bool {
 
 func (k *Keeper) keepsOrphans() bool { return k.deps.KeepsOrphans != nil && k.deps.KeepsOrphans() }
 
-// tidy removes the files that no record accounts for: the image was deleted, or failed.
+// tidy discards the files that no record accounts for: the image was deleted, or failed.
 func (k *Keeper) tidy(ctx context.Context, all []hcp.Image, files []fs.DirEntry) {
 	before, now := k.orphans, k.deps.Clock.Mono()
 	watched := min(now-k.tidiedAt, maxTidyGap)
@@ -128,7 +128,7 @@ func (k *Keeper) tidy(ctx context.Context, all []hcp.Image, files []fs.DirEntry)
 			k.orphans[id] = age + watched
 		}
 		if (k.deps.Peers == nil || k.orphans[id] >= orphanDelay) && !k.keepsOrphans() {
-			k.drop(id)
+			k.discard(ctx, id)
 		}
 	}
 }

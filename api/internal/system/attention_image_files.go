@@ -13,11 +13,10 @@ import (
 	"github.com/lotuscloud/hcp/internal/rest"
 )
 
+const imageFileUnavailable = "image_file_unavailable"
+
 // imageFileTrouble warns of image files that the loss of one node or zone would make unavailable, or already has.
 func (sys *system) imageFileTrouble(ctx context.Context, s *rest.Server) ([]v1.Attention, error) {
-	if engine(s) != engineShared {
-		return nil, nil
-	}
 	rows, err := s.Catalog.Images.List(ctx)
 	if err != nil {
 		return nil, err
@@ -26,7 +25,11 @@ func (sys *system) imageFileTrouble(ctx context.Context, s *rest.Server) ([]v1.A
 	for at, r := range rows {
 		images[at] = r.Value
 	}
-	return sys.imageFileWarnings(images), nil
+	warnings := sys.imageFileWarnings(images)
+	if engine(s) != engineShared { // A second copy is not possible.
+		warnings = slices.DeleteFunc(warnings, func(a v1.Attention) bool { return a.Reason != imageFileUnavailable })
+	}
+	return warnings, nil
 }
 
 // imageFileWarnings has one warning for all images with the same problem and cause, because one node holds many.
@@ -43,7 +46,7 @@ func (sys *system) imageFileWarnings(images []hcp.Image) (list []v1.Attention) {
 		}
 		switch holders := running.Holders(i.File); {
 		case len(holders) == 0:
-			warning.Reason, warning.Message = "image_file_unavailable", "is on no running node"
+			warning.Reason, warning.Message = imageFileUnavailable, "is on no running node"
 			warning.Hint = "start a node that has the file, restore it into images.dir on any node, or import a new version"
 		case len(holders) == 1 && len(sys.members) > 1:
 			warning.Reason, warning.Message = "image_file_not_replicated", "is only on node "+holders[0].Name

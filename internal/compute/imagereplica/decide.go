@@ -51,7 +51,7 @@ func Next(i hcp.Image, s Situation) Action {
 		return ReportMissing
 	case s.IsPresent && !s.KeepsSurplus && IsSurplus(i, s.Self, s.Running):
 		return Release
-	case isHolder && !s.IsVerified && len(s.Running) > 1:
+	case isHolder && !s.IsVerified:
 		return Verify
 	case isHolder:
 		return None

@@ -42,7 +42,7 @@ func TestNext(t *testing.T) {
 		{"an empty directory", heldBy("a1", "b1"), Situation{Self: "b1"}, ReportMissing},
 		{"after a start", heldBy("a1", "b1"), Situation{Self: "b1", IsPresent: true}, Verify},
 		{"at rest", heldBy("a1", "b1"), Situation{Self: "b1", IsPresent: true, IsVerified: true}, None},
-		{"alone", heldBy("a1"), Situation{Self: "a1", IsPresent: true, Running: twoZones[:1]}, None},
+		{"alone", heldBy("a1"), Situation{Self: "a1", IsPresent: true, Running: twoZones[:1]}, Verify},
 		{"renamed", heldBy("x"), Situation{Self: "a2", IsPresent: true}, Verify},
 		{"corrupt", heldBy("a1"), Situation{Self: "b1", IsPresent: true, IsCorrupt: true}, Fetch},
 		{"a corrupt last file stays", heldBy("x"), Situation{Self: "b1", IsPresent: true, IsCorrupt: true}, None},
