@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/lotuscloud/hcp/api"
 	v1 "github.com/lotuscloud/hcp/api/v1"
 	"github.com/lotuscloud/hcp/domain/hcp"
 	"github.com/lotuscloud/hcp/persistence"
@@ -56,8 +57,10 @@ func TestTheStatusReportsAFullZone(t *testing.T) {
 func TestTheStatusReportsAnUndistributedImage(t *testing.T) {
 	t.Parallel()
 	for want, state := range map[string]hcp.CopyState{"is on no cluster": "", "could not be copied to cl-secret-name": hcp.CopyFailed} {
-		w := newWorld(t)
-		i := hcp.Image{ID: hcp.ImageID(w.ids.New(hcp.KindImage)), Name: "alma", Version: "9", State: hcp.ImageActive, File: &hcp.ImageFile{}}
+		node := member("n1", func(*persistence.Member) {})
+		w := newWorld(t, func(d *api.Deps) { d.Store = register{d.Store, []persistence.Member{node}} })
+		i := hcp.Image{ID: hcp.ImageID(w.ids.New(hcp.KindImage)), Name: "alma", Version: "9", State: hcp.ImageActive}
+		i.File = &hcp.ImageFile{Node: "n1"}
 		if state != "" {
 			i.Put(w.cluster.ID, hcp.ImageCopy{State: state})
 		}

@@ -142,7 +142,7 @@ func TestAFailedCaptureLeavesNothing(t *testing.T) {
 	}
 }
 
-func TestARestoreKeepsLaterImageFilesUntilObserveModeEnds(t *testing.T) {
+func TestARestoreKeepsLaterImageFiles(t *testing.T) {
 	t.Parallel()
 	testenv.NeedTools(t, "qemu-img")
 	dir, backup := t.TempDir(), filepath.Join(t.TempDir(), "backup")
@@ -166,7 +166,12 @@ func TestARestoreKeepsLaterImageFilesUntilObserveModeEnds(t *testing.T) {
 		t.Fatalf("in observe mode, the image is %s, and the files are %q", r, stored())
 	}
 	ok(t, node.Ops.Post("/v1/ops/system/resume", "", map[string]any{"reason": "compared"}).Into(new(v1.Resumed)))
-	harness.Eventually(t, time.Minute, "the file is removed", stored)
+	harness.Eventually(t, time.Minute, "the file is moved aside", func() string {
+		if moved, _ := filepath.Glob(filepath.Join(dir, "recovered", string(image.ID)+".*")); len(moved) != 1 {
+			return "the files are " + stored()
+		}
+		return ""
+	})
 }
 
 func TestImagesReachTheClustersOfOtherNodes(t *testing.T) {
