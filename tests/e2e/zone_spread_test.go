@@ -38,8 +38,8 @@ func TestZoneSpreadHoldsUnderParallelCreatesOnTwoNodes(t *testing.T) {
 	}
 
 	// The VMs would keep their zone, so the hard group could put more of them on the same cluster.
-	regrouped := v1.PutZone{Name: groupOf(t, p.Nodes[0].P, "hard").Members[0].Zone, Region: "local"}
-	if r := p.Nodes[0].Ops.Put("/v1/ops/zones/"+regrouped.Name, withOtherCluster(t, p.Nodes[0].Ops, regrouped)); r.Status != http.StatusConflict {
+	ops, zone := p.Nodes[0].Ops, v1.PutZone{Name: groupOf(t, p.Nodes[0].P, "hard").Members[0].Zone, Region: "local"}
+	if r := ops.Put("/v1/ops/zones/"+zone.Name, withOtherCluster(t, ops, zone)); r.Status != http.StatusConflict {
 		t.Errorf("a cluster with VMs of the hard group left its zone: %s", r)
 	}
 }

@@ -27,8 +27,9 @@ func checkNoSpreadVMs(s *rest.Server, c *rest.Call, z hcp.Zone, before []hcp.Zon
 				return err
 			}
 			if g := k.VM.Group; g.SpreadsZones() && g.Hard {
-				return hcp.Errorf(hcp.CodeConflict, "in_use", "cluster %s cannot leave the zone, because placement group %q spreads its VM %s over zones",
-					old.Cluster, g.Name, m.VM).WithHint("move the VM to another cluster, or delete it")
+				return hcp.Errorf(hcp.CodeConflict, "in_use",
+					"cluster %s cannot leave the zone, because placement group %q counts its VM %s there", old.Cluster, g.Name, m.VM).
+					WithHint("move the VM to another cluster, or delete it")
 			}
 		}
 	}
