@@ -75,12 +75,23 @@ func Connect(ctx context.Context, cfg Config) (*Session, error) {
 		cfg.Server, cfg.Region = endpoint, ""
 		return Connect(ctx, cfg)
 	}
-	switch _, err := withRetries(probeRetries).WhoAmI(ctx); {
-	case err == nil, hcp.IsCode(err, hcp.CodeRateLimited):
-		return &Session{Client: withRetries(math.MaxInt), DefaultProject: cfg.Project, FailsOnUse: cfg.FailsOnUse, server: cfg.Server}, nil
-	default:
+	s := &Session{Client: withRetries(math.MaxInt), DefaultProject: cfg.Project, FailsOnUse: cfg.FailsOnUse, server: cfg.Server}
+	if err := s.probe(ctx, withRetries(probeRetries)); err != nil && !hcp.IsCode(err, hcp.CodeRateLimited) {
 		return nil, explainProbe(err)
 	}
+	return s, nil
+}
+
+// probe verifies the credential with the request for the regions, which every plan needs anyway.
+func (s *Session) probe(ctx context.Context, c *client.Client) error {
+	page, err := c.ListRegions(ctx)
+	if hcp.IsCode(err, hcp.CodeNotFound) { // The server or its gateway predates regions.
+		_, err = c.WhoAmI(ctx)
+	}
+	if err == nil {
+		s.keepRegions(page.Items)
+	}
+	return err
 }
 
 type roundTripper func(*http.Request) (*http.Response, error)

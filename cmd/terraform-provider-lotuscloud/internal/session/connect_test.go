@@ -22,7 +22,13 @@ import (
 func TestOnlyRateLimitsAreRetriedAmong429s(t *testing.T) {
 	var requests atomic.Int32
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if r.URL.Path == "/v1/whoami" {
+		switch r.URL.Path { // As in the releases before regions.
+		case "/v1/whoami":
+			return
+		case "/v1/regions":
+			w.Header().Set("Content-Type", "application/problem+json")
+			w.WriteHeader(http.StatusNotFound)
+			_ = json.NewEncoder(w).Encode(v1.Problem{Code: hcp.CodeNotFound, Reason: "no_route"})
 			return
 		}
 		code := hcp.CodeQuotaExceeded

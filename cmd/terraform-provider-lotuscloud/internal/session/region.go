@@ -49,6 +49,11 @@ func (s *Session) cloud(ctx context.Context) ([]v1.Region, error) {
 	if err != nil {
 		return nil, err
 	}
+	s.keepRegions(regions)
+	return regions, nil
+}
+
+func (s *Session) keepRegions(regions []v1.Region) {
 	// The region with the session's URL is its own, even if a gateway has had another one answer.
 	isOwn := func(r v1.Region) bool { return r.Endpoint == strings.TrimRight(s.server, "/") }
 	if slices.ContainsFunc(regions, isOwn) {
@@ -57,7 +62,6 @@ func (s *Session) cloud(ctx context.Context) ([]v1.Region, error) {
 		}
 	}
 	s.regions.Store(&regions)
-	return regions, nil
 }
 
 // Region returns the name of the session's region, or "" if it has none or cannot tell.
