@@ -59,7 +59,7 @@ func parse(raw string) (*pgx.ConnConfig, error) {
 	cfg.ConnectTimeout = startLimit
 	keepAlive := net.KeepAliveConfig{Enable: true, Idle: peerLimit, Interval: time.Second, Count: 3}
 	dialer := &net.Dialer{Timeout: dialLimit, KeepAliveConfig: keepAlive, Control: userTimeout}
-	cfg.DialFunc = dialer.DialContext
+	cfg.DialFunc = dialTwice(dialer.DialContext)
 	if cfg.RuntimeParams["application_name"] == "" {
 		cfg.RuntimeParams["application_name"] = "hcpd"
 	}

@@ -10,6 +10,18 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 )
 
+// dialTwice repeats a dial that has timed out. TCP resends a lost SYN only after a second, which is dialLimit,
+// so one lost packet or a full listen queue would otherwise fail a request.
+func dialTwice(dial pgconn.DialFunc) pgconn.DialFunc {
+	return func(ctx context.Context, network, address string) (net.Conn, error) {
+		c, err := dial(ctx, network, address)
+		if failure, ok := errors.AsType[net.Error](err); ok && failure.Timeout() && ctx.Err() == nil {
+			return dial(ctx, network, address)
+		}
+		return c, err
+	}
+}
+
 // dialWithin returns a dialer whose sockets are closed when scope ends, which interrupts whatever waits on them.
 // That includes pgx's cancel request and farewell, which would hold a place in the pool for 15 seconds.
 func dialWithin(scope context.Context, dial pgconn.DialFunc) pgconn.DialFunc {

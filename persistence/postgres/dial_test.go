@@ -3,11 +3,34 @@ package postgres
 import (
 	"context"
 	"errors"
+	"net"
+	"syscall"
 	"testing"
+	"time"
 
 	"github.com/lotuscloud/hcp/persistence"
 	"github.com/lotuscloud/hcp/persistence/postgres/pgtest"
 )
+
+func TestOnlyADialThatTimesOutIsRepeated(t *testing.T) {
+	_, timeout := (&net.Dialer{Deadline: time.Unix(1, 0)}).Dial("tcp", "127.0.0.1:0")
+	refusal := &net.OpError{Op: "dial", Err: syscall.ECONNREFUSED}
+	for name, results := range map[string][]error{
+		"success":      {nil},
+		"refusal":      {refusal},
+		"one timeout":  {timeout, nil},
+		"two timeouts": {timeout, timeout},
+	} {
+		dials := 0
+		_, err := dialTwice(func(context.Context, string, string) (net.Conn, error) {
+			dials++
+			return nil, results[min(dials, len(results))-1]
+		})(t.Context(), "tcp", "db:5432")
+		if want := results[len(results)-1]; dials != len(results) || !errors.Is(err, want) {
+			t.Errorf("%s: got %v after %d dials; want %v after %d", name, err, dials, want, len(results))
+		}
+	}
+}
 
 func TestACommitWithoutAStandbyStaysInvisibleWhenItsClientGivesUp(t *testing.T) {
 	check := func(err error) {
