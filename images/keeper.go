@@ -7,6 +7,7 @@ import (
 	"net/netip"
 	"os"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/lotuscloud/hcp/domain/hcp"
@@ -85,6 +86,7 @@ type Keeper struct {
 	replicas   *replicas
 	orphans    map[hcp.ImageID]time.Duration // how long tidy has found no use for the files of an image
 	tidiedAt   time.Duration                 // on the monotonic clock
+	unanswered atomic.Int32                  // checks of the disk since it last responded
 
 	mu      sync.Mutex
 	turns   map[hcp.ImageID]*turn     // who writes a file
@@ -107,13 +109,23 @@ func New(deps Deps) (*Keeper, error) {
 // Start begins to fetch, to copy and to tidy up.
 func (k *Keeper) Start() {
 	k.removeTempFiles()
-	k.quit = worker.Worker{
+	stopLooking := worker.Worker{
 		Failure: "cannot reconcile image files",
 		Every:   lookEvery,
 		Wake:    k.wake,
 		// It has no Timeout, because the transfers that a step starts use its context.
 		Step: func(ctx context.Context) (bool, error) { return false, k.look(ctx) },
 	}.Start(k.deps.Clock, k.deps.Log)
+	stopChecking := worker.Worker{
+		Failure:   "cannot use the image files",
+		Every:     diskCheckEvery,
+		IsDelayed: true,
+		Step:      func(ctx context.Context) (bool, error) { return false, k.checkDisk(ctx, k.touchDir) },
+	}.Start(k.deps.Clock, k.deps.Log)
+	k.quit = func() {
+		stopChecking()
+		stopLooking()
+	}
 }
 
 // Stop ends what is under way; the next start goes on with it.

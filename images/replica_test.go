@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"github.com/lotuscloud/hcp/domain/hcp"
+	"github.com/lotuscloud/hcp/images"
 	"github.com/lotuscloud/hcp/internal/compute/imagereplica"
 	"github.com/lotuscloud/hcp/persistence"
 	"github.com/lotuscloud/hcp/persistence/fault"
@@ -142,6 +143,23 @@ func TestReplicaReplacesAFileThatDecaysWhileItsNodeRuns(t *testing.T) {
 	l.must(os.Chtimes(l.path("a1", id), time.Time{}, before.ModTime()))
 	l.isHeld.Store(false)
 	l.distribute(id)
+	l.awaitHolders(id, "a1", "b1")
+}
+
+func TestReplicaOnAHungDiskDoesNotCount(t *testing.T) {
+	l := newLab(t)
+	id := l.replicated()
+	disk, respond := context.WithCancel(t.Context())
+	defer respond()
+	check := func() error { return images.CheckDisk(l.keeper("a1"), t.Context(), func() { <-disk.Done() }) }
+	l.must(check()) // A slow disk is not a hung one.
+	l.await(id, "the disk counts as hung", 0, func() bool { return check() != nil })
+	l.idle(id, time.Minute)
+	if f := l.image(id).File; imagereplica.Holds(f, "a1") || !strings.Contains(f.NodeErrors["a1"], "does not respond") {
+		t.Fatalf("the record is %+v", f)
+	}
+	l.distribute(id)
+	respond()
 	l.awaitHolders(id, "a1", "b1")
 }
 

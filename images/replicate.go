@@ -86,6 +86,9 @@ func (k *Keeper) promote(ctx context.Context, id hcp.ImageID, running imagerepli
 
 // nextAction is None during the pause after a failure of the action that is due.
 func (k *Keeper) nextAction(i hcp.Image, running imagereplica.Nodes, isPresent bool) imagereplica.Action {
+	if k.isDiskHung() { // The page cache could still pass a verification.
+		return imagereplica.None
+	}
 	state, now := k.replicas.of(i.ID), k.deps.Clock.Mono()
 	s := imagereplica.Situation{
 		Self:         k.deps.Node,
