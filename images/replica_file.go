@@ -102,7 +102,7 @@ func (k *Keeper) readFile(ctx context.Context, i hcp.Image, w io.Writer) error {
 	info, err := readChecked(ctx, w, k.storedFile(i))
 	switch {
 	case err == nil:
-		k.replicas.setVerified(i.ID, info)
+		k.replicas.setVerified(i.ID, info, k.deps.Clock.Mono())
 		return nil
 	case errors.Is(err, fs.ErrNotExist):
 		err = errMissing
@@ -211,7 +211,7 @@ func (k *Keeper) fetchFrom(ctx context.Context, i hcp.Image, node string) error 
 	if err != nil {
 		return diskTrouble(err)
 	}
-	k.replicas.setVerified(i.ID, info)
+	k.replicas.setVerified(i.ID, info, k.deps.Clock.Mono())
 	return nil
 }
 

@@ -21,6 +21,7 @@ type replicas struct {
 
 type replicaState struct {
 	verified, corrupt fs.FileInfo // the file as it was when it matched its checksum, or did not
+	verifiedAt        time.Duration
 	isUnreadable      bool
 
 	failed  imagereplica.Action
@@ -47,8 +48,8 @@ func (r *replicas) of(id hcp.ImageID) replicaState {
 	return r.files[id]
 }
 
-func (r *replicas) setVerified(id hcp.ImageID, file fs.FileInfo) {
-	r.update(id, func(s *replicaState) { s.verified, s.corrupt, s.isUnreadable = file, nil, false })
+func (r *replicas) setVerified(id hcp.ImageID, file fs.FileInfo, now time.Duration) {
+	r.update(id, func(s *replicaState) { s.verified, s.verifiedAt, s.corrupt, s.isUnreadable = file, now, nil, false })
 }
 
 func (r *replicas) update(id hcp.ImageID, change func(*replicaState)) {

@@ -133,17 +133,24 @@ func TestReplicaRepairsADamagedDirectory(t *testing.T) {
 }
 
 func TestReplicaReplacesAFileThatDecaysWhileItsNodeRuns(t *testing.T) {
-	l := newLab(t)
-	id := l.replicated()
-	before, err := os.Stat(l.path("a1", id))
-	l.must(err)
-	l.isHeld.Store(true) // No node looks before the time is put back.
-	l.idle(id, 0)
-	l.corrupt("a1", id)
-	l.must(os.Chtimes(l.path("a1", id), time.Time{}, before.ModTime()))
-	l.isHeld.Store(false)
-	l.distribute(id)
-	l.awaitHolders(id, "a1", "b1")
+	for name, notice := range map[string]func(*lab, hcp.ImageID){
+		"use":   (*lab).distribute,
+		"scrub": func(l *lab, _ hcp.ImageID) { l.clock.skip(7 * 24 * time.Hour) },
+	} {
+		t.Run(name, func(t *testing.T) {
+			l := newLab(t)
+			id := l.replicated()
+			before, err := os.Stat(l.path("a1", id))
+			l.must(err)
+			l.isHeld.Store(true) // No node looks before the time is put back.
+			l.idle(id, 0)
+			l.corrupt("a1", id)
+			l.must(os.Chtimes(l.path("a1", id), time.Time{}, before.ModTime()))
+			l.isHeld.Store(false)
+			notice(l, id)
+			l.awaitHolders(id, "a1", "b1")
+		})
+	}
 }
 
 func TestReplicaOnAHungDiskDoesNotCount(t *testing.T) {

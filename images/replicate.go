@@ -26,6 +26,8 @@ type Peers struct {
 const (
 	// downGrace is how long a node may be down before its copies are replaced, so that a reboot moves no files.
 	downGrace = 5 * time.Minute
+	// scrubEvery is how long a verification counts, so that decay is found while the other copy is still intact.
+	scrubEvery = 7 * 24 * time.Hour
 	// The pause after a failed action doubles from replicaRetry to about 20 minutes.
 	replicaRetry     = 5 * time.Second
 	replicaDoublings = 8
@@ -94,7 +96,7 @@ func (k *Keeper) nextAction(i hcp.Image, running imagereplica.Nodes, isPresent b
 		Self:         k.deps.Node,
 		Running:      running,
 		IsPresent:    isPresent,
-		IsVerified:   isUnchanged(k.storedFile(i).path, state.verified),
+		IsVerified:   isUnchanged(k.storedFile(i).path, state.verified) && now-state.verifiedAt < scrubEvery,
 		IsCorrupt:    isUnchanged(k.storedFile(i).path, state.corrupt),
 		IsUnreadable: state.isUnreadable,
 		KeepsSurplus: k.keepsOrphans(),
