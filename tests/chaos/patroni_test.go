@@ -31,16 +31,18 @@ func TestPatroniFailoversKeepEveryVM(t *testing.T) {
 	for _, in := range installations {
 		in.add("creator", in.createVMs)
 	}
-	for _, fault := range patroni.Faults() {
+	for _, fault := range append(patroni.Faults(), patroni.Divergence()) {
 		roles := db.AwaitHealthy()
 		awaitCreates(t, installations)
 		repair := fault.Inject(roles)
 		began := time.Now()
 		roles.Synchronous.AwaitPromotion()
 		promoted := time.Since(began)
+		roles.Synchronous.AwaitStandby()
+		canCommit := time.Since(began)
 		awaitCreates(t, installations) // The former primary is still dead or frozen.
-		t.Logf("%s of %s: %s was promoted after %.1f s, and all installations had new VMs after %.1f s",
-			fault.Name, roles.Primary.Name, roles.Synchronous.Name, promoted.Seconds(), time.Since(began).Seconds())
+		t.Logf("%s of %s: %s was promoted after %.1f s and could commit after %.1f s; all installations had new VMs after %.1f s",
+			fault.Name, roles.Primary.Name, roles.Synchronous.Name, promoted.Seconds(), canCommit.Seconds(), time.Since(began).Seconds())
 		repair()
 		if primary := db.AwaitHealthy().Primary; primary != roles.Synchronous {
 			t.Fatalf("after the %s, the primary is %s instead of %s", fault.Name, primary.Name, roles.Synchronous.Name)
@@ -72,6 +74,7 @@ type creating struct {
 // createVMs deletes its oldest VM to stay within the quota.
 func (in *creating) createVMs(c *harness.Caller) {
 	const kept = 20
+	c.Patience = patroni.Bound // Nothing commits while Patroni rewinds a standby.
 	name := func(n int) string { return fmt.Sprint(c.Name, "-", n) }
 	var vms []hcp.VMID
 	for n := 0; !in.stopped.Load(); n++ {

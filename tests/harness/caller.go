@@ -18,23 +18,22 @@ import (
 // says that it cannot just now, and repeats under the same idempotency key. It is
 // safe for concurrent use.
 type Caller struct {
-	Name  string
+	Name string
+	// Patience is how long it repeats a request. After that the outcome is not known.
+	Patience time.Duration
+
 	plane *ControlPlane
 	began time.Time    // what moments count from
 	at    atomic.Int64 // index of the node it stays with
 	log   *history.Log
 }
 
-const (
-	// tryFor is how long one request of a Caller may take.
-	tryFor = 3 * time.Second
-	// patience is how long a Caller repeats. After that the outcome is not known.
-	patience = 60 * time.Second
-)
+// tryFor is how long one request of a Caller may take.
+const tryFor = 3 * time.Second
 
 // NewCaller makes one that stays with the node of that index first.
 func (p *ControlPlane) NewCaller(name string, node int, began time.Time, log *history.Log) *Caller {
-	c := &Caller{Name: name, plane: p, began: began, log: log}
+	c := &Caller{Name: name, Patience: time.Minute, plane: p, began: began, log: log}
 	c.at.Store(int64(node))
 	return c
 }
@@ -76,7 +75,7 @@ func (c *Caller) Read(ctx context.Context, path string, tryFor time.Duration) Re
 }
 
 func (c *Caller) repeat(ctx context.Context, q Request, tryFor time.Duration, record func(history.Try)) (r Response) {
-	until := time.Now().Add(patience)
+	until := time.Now().Add(c.Patience)
 	for i := 0; ; i++ {
 		at := c.at.Load()
 		node := c.plane.Nodes[at]

@@ -1,8 +1,10 @@
 package patroni
 
 import (
+	"fmt"
 	"strings"
 	"sync"
+	"syscall"
 
 	"github.com/lotuscloud/hcp/tests/harness"
 )
@@ -27,6 +29,32 @@ func Faults() []Fault {
 			return r.Primary.Thaw
 		}},
 	}
+}
+
+// Divergence freezes the primary while the other standby has more WAL than the synchronous one. Patroni must rewind
+// that standby, and the new primary cannot commit until it has.
+func Divergence() Fault {
+	return Fault{Name: "divergence", Inject: func(r Roles) func() {
+		t := r.Primary.cluster.t
+		rewinds := func() int { return strings.Count(r.Other.read("patroni.log"), "running pg_rewind") }
+		before := rewinds()
+		const ofStandby = `(select %s from pg_stat_replication where application_name = '%s')`
+		var sender int
+		r.Primary.query("select "+fmt.Sprintf(ofStandby, "pid", r.Synchronous.Name), &sender)
+		check(t, syscall.Kill(sender, syscall.SIGSTOP))
+		var unsent string
+		r.Primary.query(`select pg_create_restore_point('divergence')::text`, &unsent)
+		r.Primary.query(`select pg_switch_wal()::text`, new(string))
+		r.Primary.await("sends WAL to "+r.Other.Name,
+			fmt.Sprintf("select "+ofStandby+" >= '%s'", "replay_lsn", r.Other.Name, unsent))
+		r.Primary.Freeze()
+		return func() {
+			if rewinds() == before {
+				t.Errorf("Patroni has not rewound %s", r.Other.Name)
+			}
+			r.Primary.Thaw()
+		}
+	}}
 }
 
 // switchOver returns when the primary has the request, so that the start of patronictl does not count as Patroni's time.

@@ -93,6 +93,18 @@ func (s *Server) AwaitStandby() {
 	s.await("can commit", `select exists (select from pg_stat_replication where sync_state in ('sync', 'quorum'))`)
 }
 
+// query reads one value as the superuser.
+func (s *Server) query(query string, value any) {
+	t := s.cluster.t
+	t.Helper()
+	ctx, cancel := context.WithTimeout(t.Context(), Bound)
+	defer cancel()
+	conn, err := pgx.Connect(ctx, s.superuserURL())
+	check(t, err)
+	defer func() { _ = conn.Close(ctx) }()
+	check(t, conn.QueryRow(ctx, query).Scan(value))
+}
+
 // await repeats a query until it returns true. It keeps its connection, so that it takes little CPU time from a failover.
 func (s *Server) await(what, query string) {
 	t := s.cluster.t
