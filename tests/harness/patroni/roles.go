@@ -28,24 +28,40 @@ func (s *Server) patronictl(arguments ...string) ([]byte, error) {
 func (c *Cluster) AwaitHealthy() (roles Roles) {
 	c.t.Helper()
 	c.poll("Patroni has a primary and two standbys", func() string {
-		members, err := c.Servers[0].members()
-		if err != nil {
-			return err.Error()
-		}
-		byRole := map[string]*Server{}
-		for _, m := range members {
-			if m.State == "running" {
-				byRole[m.Role] = c.Servers[slices.IndexFunc(c.Servers, func(s *Server) bool { return s.Name == m.Name })]
+		// Patroni reads from one etcd member, and one that was frozen still has the former roles.
+		for i, s := range c.Servers {
+			seen, err := s.roles()
+			if err != nil {
+				return err.Error()
 			}
-		}
-		roles = Roles{Primary: byRole["leader"], Synchronous: byRole["sync_standby"], Other: byRole["replica"]}
-		if roles.Primary == nil || roles.Synchronous == nil || roles.Other == nil {
-			return fmt.Sprint(members)
+			if i > 0 && seen != roles {
+				return s.Name + " reports other roles than " + c.Servers[0].Name
+			}
+			roles = seen
 		}
 		return ""
 	})
 	roles.Primary.await("streams to two standbys", `select count(*) = 2 from pg_stat_replication where state = 'streaming'`)
 	return roles
+}
+
+// roles returns this server's view of the cluster, or an error unless that is healthy.
+func (s *Server) roles() (Roles, error) {
+	members, err := s.members()
+	if err != nil {
+		return Roles{}, err
+	}
+	all, byRole := s.cluster.Servers, map[string]*Server{}
+	for _, m := range members {
+		if m.State == "running" {
+			byRole[m.Role] = all[slices.IndexFunc(all, func(s *Server) bool { return s.Name == m.Name })]
+		}
+	}
+	roles := Roles{Primary: byRole["leader"], Synchronous: byRole["sync_standby"], Other: byRole["replica"]}
+	if roles.Primary == nil || roles.Synchronous == nil || roles.Other == nil {
+		return roles, fmt.Errorf("%s reports %v", s.Name, members)
+	}
+	return roles, nil
 }
 
 // poll is harness.Eventually at a rate that leaves Patroni time for its work.
