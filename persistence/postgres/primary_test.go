@@ -128,6 +128,7 @@ func TestAFailoverEndsWhatWaitsForTheFormerPrimary(t *testing.T) {
 	p := startPair(t)
 	s := open(t, urlOf(t, p.url, p.toOld, p.toNext))
 	must(t, eventually(t, func() error { return use(t, s) }))
+	p.toNext.stall()          // A probe could otherwise lead the commit to the successor.
 	must(t, p.next.Promote()) // The former primary now waits for a standby that has left.
 	committed := make(chan error, 1)
 	s.Submit(secretCommit(), func(err error) { committed <- err })
@@ -135,6 +136,7 @@ func TestAFailoverEndsWhatWaitsForTheFormerPrimary(t *testing.T) {
 		return p.old.Do(t.Context(), "postgres", "select 1 / count(*) from pg_stat_activity where wait_event = 'SyncRep'")
 	}))
 	p.toOld.stall()
+	p.toNext.flow()
 	read := make(chan error, 1)
 	go func() { // It has no deadline, and takes a pooled connection to the frozen server.
 		_, err := s.Schema(t.Context())
