@@ -41,7 +41,8 @@ func TestJoiningOverwritesNothingAndLeavingKeepsAll(t *testing.T) {
 
 	us.admin.does(join + renames)
 	harness.AwaitRegions(t, eu.Region, us.Region)
-	has(t, eu.admin.does("project list"), "demo-us", "other-us")
+	eu.admin.until("project list", "demo-us") // A node caches its catalogue for two seconds.
+	eu.admin.until("project list", "other-us")
 	has(t, us.tenant.does("vm list -p demo-us"), "old")
 	lacks(t, us.tenant.does("vm list -p demo"), "old")
 
@@ -106,7 +107,7 @@ func TestAHomeThatHasForgottenARegionSaysSo(t *testing.T) {
 	us.admin.fails("region promote", "would never follow")
 	us.admin.does("region leave --yes")
 	us.admin.does(joinLine(t, eu, us, "us") + " --rejoin")
-	has(t, eu.admin.does("project list"), "demo-us")
+	eu.admin.until("project list", "demo-us")
 }
 
 func TestAnEarlierReleaseCannotJoin(t *testing.T) {
