@@ -67,3 +67,19 @@ func TestTerraformPlacementGroupOverZones(t *testing.T) {
 		exists:       func(_ string, s state) bool { return w.P.Get(path(s)).Status == http.StatusOK },
 	}.run(t)
 }
+
+// Replacing a group replaces its VMs.
+func TestTerraformKeepsAGroupWhoseDefaultLimitIsSpelledOut(t *testing.T) {
+	t.Parallel()
+	ws := newWorkspace(t, asTenant(harness.Start(t, harness.Options{})))
+	for _, limit := range []string{"null", "1", "null"} {
+		ws.write(`resource "lotuscloud_placement_group" "web" {
+  name         = "web"
+  rule         = "zone_anti_affinity"
+  max_per_zone = ` + limit + "\n}")
+		if ws.apply()["lotuscloud_placement_group.web"] == "replace" {
+			t.Errorf("max_per_zone = %s replaced the group", limit)
+		}
+		ws.wantPlan(nil)
+	}
+}

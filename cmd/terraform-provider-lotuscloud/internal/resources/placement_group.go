@@ -2,6 +2,7 @@ package resources
 
 import (
 	"context"
+	"slices"
 
 	v1 "github.com/lotuscloud/hcp/api/v1"
 	"github.com/lotuscloud/hcp/cmd/terraform-provider-lotuscloud/internal/object"
@@ -26,7 +27,17 @@ func placementGroup() object.Type {
 			lrnField(),
 		},
 		Read: func(ctx context.Context, s *session.Session, key object.Values) (object.Values, error) {
-			return object.From(s.Project(key.String("project")).GetPlacementGroup(ctx, key.String("id")))
+			group, err := s.Project(key.String("project")).GetPlacementGroup(ctx, key.String("id"))
+			if key["rule"] != nil && group.MaxPerZone <= 1 && hasDefaultLimit(key) { // The state keeps its spelling.
+				group.MaxPerZone = key.Int("max_per_zone")
+			}
+			return object.From(group, err)
+		},
+		Plan: func(_ context.Context, _ *session.Session, p *object.Plan) error {
+			if hasDefaultLimit(p.Old) && hasDefaultLimit(p.New) {
+				p.Replace = slices.DeleteFunc(p.Replace, func(name string) bool { return name == "max_per_zone" })
+			}
+			return nil
 		},
 		Create: func(ctx context.Context, s *session.Session, want object.Values) (string, func(context.Context) error, error) {
 			var in v1.CreatePlacementGroup
@@ -40,4 +51,9 @@ func placementGroup() object.Type {
 			return s.Project(have.String("project")).DeletePlacementGroup(ctx, have.String("id"))
 		},
 	}
+}
+
+// hasDefaultLimit reports whether max_per_zone is 1 or omitted, which mean the same.
+func hasDefaultLimit(group object.Values) bool {
+	return allKnown(group, "max_per_zone") && group.Int("max_per_zone") <= 1
 }
