@@ -119,7 +119,10 @@ func (r *managed) Update(ctx context.Context, req resource.UpdateRequest, resp *
 	prior := recall(ctx, req.Private)
 	prior.Refusal = ""
 	resp.Diagnostics.Append(remember(ctx, resp.Private, prior)...)
-	defer r.rememberRegion(graceful, resp.Private, &resp.Diagnostics)
+	if err := r.checkRegion(ctx, req.Private); err != nil {
+		r.report(&resp.Diagnostics, "update", planned, err)
+		return
+	}
 
 	c := Change{Old: decode(req.State.Raw), New: r.withSecrets(planned, req.Config.Raw)}
 	for _, f := range fields {
@@ -136,7 +139,7 @@ func (r *managed) Update(ctx context.Context, req resource.UpdateRequest, resp *
 	switch {
 	case err == nil && readErr == nil:
 		state, m := applied(fields, planned, read)
-		m.Imported = prior.Imported
+		m.Imported, m.Region = prior.Imported, prior.Region
 		resp.State.Raw = encode(req.Plan.Raw.Type(), state)
 		resp.Diagnostics.Append(remember(ctx, resp.Private, m)...)
 		return
@@ -150,7 +153,15 @@ func (r *managed) Delete(ctx context.Context, req resource.DeleteRequest, resp *
 	state := decode(req.State.Raw)
 	ctx, cancel := r.limit(r.showWarnings(ctx, &resp.Diagnostics, state), state, "delete")
 	defer cancel()
-	if _, err := session.IsGone(r.t.project(state), r.t.Delete(ctx, r.s, state)); err != nil {
+	if err := r.checkRegion(ctx, req.Private); err != nil {
+		r.report(&resp.Diagnostics, "delete", state, err)
+		return
+	}
+	isGone, err := session.IsGone(r.t.project(state), r.t.Delete(ctx, r.s, state))
+	if isGone {
+		err = r.confirmGone(ctx, req.Private, state)
+	}
+	if err != nil {
 		r.report(&resp.Diagnostics, "delete", state, err)
 	}
 }

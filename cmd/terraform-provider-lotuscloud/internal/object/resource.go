@@ -115,10 +115,14 @@ func (r *managed) Read(ctx context.Context, req resource.ReadRequest, resp *reso
 	state := decode(req.State.Raw)
 	ctx, cancel := r.limit(ctx, state, "read")
 	defer cancel()
+	if err := r.checkRegion(ctx, req.Private); err != nil {
+		r.report(&resp.Diagnostics, "read", state, err)
+		return
+	}
 	read, err := r.t.Read(ctx, r.s, state)
 	switch isGone, err := session.IsGone(r.t.project(state), err); {
 	case isGone:
-		if err := r.s.CheckRegion(ctx, recall(ctx, req.Private).Region); err != nil {
+		if err := r.confirmGone(ctx, req.Private, state); err != nil {
 			r.report(&resp.Diagnostics, "read", state, err)
 			return
 		}
@@ -136,14 +140,6 @@ func (r *managed) Read(ctx context.Context, req resource.ReadRequest, resp *reso
 		}
 		resp.State.Raw = encode(req.State.Raw.Type(), next)
 		r.rememberRegion(ctx, resp.Private, &resp.Diagnostics)
-	}
-}
-
-func (r *managed) rememberRegion(ctx context.Context, private privateState, diags *diag.Diagnostics) {
-	m := recall(ctx, private)
-	if region := r.s.Region(ctx); region != "" && region != m.Region {
-		m.Region = region
-		diags.Append(remember(ctx, private, m)...)
 	}
 }
 

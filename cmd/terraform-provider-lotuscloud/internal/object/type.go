@@ -24,6 +24,8 @@ type Type struct {
 	// Parents are the attributes that locate an object, outermost first. An import ID may begin with their values,
 	// separated by slashes. The parent "project" is declared by this package, like the attribute "id".
 	Parents []string
+	// Shared is true if all regions of a cloud have the same objects.
+	Shared bool
 	// NameScope is the attribute within whose target a name is unique, if there is one. Read then also takes PARENT/NAME.
 	NameScope string
 	// IDForm describes the import IDs of a type whose IDs contain slashes. Read then receives an import ID whole.

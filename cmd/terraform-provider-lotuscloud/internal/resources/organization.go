@@ -10,7 +10,7 @@ import (
 
 func organization() object.Type {
 	return object.Type{
-		Name: "organization", Noun: "organization",
+		Name: "organization", Noun: "organization", Shared: true,
 		Doc: "An organization contains projects, and can be deleted only while it has none. It needs an operator's credentials.",
 		Example: `resource "lotuscloud_organization" "acme" {
   name = "acme"

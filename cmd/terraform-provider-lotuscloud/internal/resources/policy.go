@@ -13,7 +13,7 @@ import (
 
 func policy() object.Type {
 	return object.Type{
-		Name: "policy", Noun: "policy",
+		Name: "policy", Noun: "policy", Shared: true,
 		Doc: "A policy denies the requests for which its expression is true. Without `org` and `project`, it applies to " +
 			"all projects. It needs an operator's credentials.",
 		Example: `resource "lotuscloud_policy" "owner_label" {

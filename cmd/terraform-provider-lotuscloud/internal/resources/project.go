@@ -18,7 +18,7 @@ func project() object.Type {
 		return err
 	}
 	return object.Type{
-		Name: "project", Noun: "project",
+		Name: "project", Noun: "project", Shared: true,
 		Doc: "A project contains a tenant's resources. Deleting it also deletes its role bindings, policies and quota, so " +
 			"refer to it by `id`, which changes with a replacement. It needs an operator's credentials.",
 		Example: `resource "lotuscloud_project" "shop" {

@@ -17,7 +17,7 @@ import (
 
 func roleBinding() object.Type {
 	return object.Type{
-		Name: "role_binding", Noun: "role binding",
+		Name: "role_binding", Noun: "role binding", Shared: true,
 		Doc: "A role binding grants a role to a user, a group or a service account. A tenant role needs exactly one of `org` " +
 			"and `project`, and an operator role allows neither. It needs an operator's credentials.",
 		Example: `resource "lotuscloud_role_binding" "developers" {

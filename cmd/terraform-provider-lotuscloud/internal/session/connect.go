@@ -75,7 +75,7 @@ func Connect(ctx context.Context, cfg Config) (*Session, error) {
 		cfg.Server, cfg.Region = endpoint, ""
 		return Connect(ctx, cfg)
 	}
-	s := &Session{Client: withRetries(math.MaxInt), DefaultProject: cfg.Project, FailsOnUse: cfg.FailsOnUse, server: cfg.Server}
+	s := &Session{Client: withRetries(math.MaxInt), DefaultProject: cfg.Project, FailsOnUse: cfg.FailsOnUse, config: cfg}
 	if err := s.probe(ctx, withRetries(probeRetries)); err != nil && !hcp.IsCode(err, hcp.CodeRateLimited) {
 		return nil, explainProbe(err)
 	}

@@ -28,7 +28,8 @@ type Session struct {
 	// Waiting has the IDs of the resources whose update waits for another resource to give up a target.
 	Waiting sync.Map
 	locks   sync.Map
-	server  string
+	config  Config
+	others  sync.Map // by the name of a region, the function that connects to it once
 	regions atomic.Pointer[[]v1.Region]
 }
 
