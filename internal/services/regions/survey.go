@@ -84,7 +84,11 @@ func (s *Service) serveHello(ctx context.Context, e envelope, sender region.Regi
 		state.Regions = state.With(home)
 		err = s.commit(ctx, state.Save())
 	}
-	return hello{Term: state.Term, Home: state.Home(), Position: state.Position, Problem: last.Regions[state.Self].Problem}, err
+	problem := last.Regions[state.Self].Problem
+	if !last.At.IsZero() && s.Clock.Now().Sub(last.At).Abs() > surveyLasts { // Answering takes only reads.
+		problem = "it has stopped recording its health checks, so its database may not accept writes"
+	}
+	return hello{Term: state.Term, Home: state.Home(), Position: state.Position, Problem: problem}, err
 }
 
 // greetAll asks all regions at once, this one included.
