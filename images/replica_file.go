@@ -25,7 +25,8 @@ var (
 )
 
 func noIntactFile() error {
-	return hcp.Errorf(hcp.CodeInternal, "images_dir", "the node has no intact copy of the image file")
+	return hcp.Errorf(hcp.CodeInternal, "images_dir", "the node has no intact copy of the image file").
+		WithHint("start a node that has the file, restore it into images.dir, or import a new version")
 }
 
 // describe words an error for operators. It omits file names and ports, so that the images with one cause share a warning.

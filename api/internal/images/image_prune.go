@@ -1,6 +1,8 @@
 package images
 
 import (
+	"cmp"
+	"fmt"
 	"maps"
 	"net/http"
 	"slices"
@@ -8,6 +10,7 @@ import (
 	"github.com/lotuscloud/hcp/api/auth"
 	v1 "github.com/lotuscloud/hcp/api/v1"
 	"github.com/lotuscloud/hcp/domain/hcp"
+	"github.com/lotuscloud/hcp/internal/compute/imagereplica"
 	"github.com/lotuscloud/hcp/internal/rest"
 )
 
@@ -35,9 +38,20 @@ func pruneImages(s *rest.Server, c *rest.Call) (rest.Answer, error) {
 	if err != nil {
 		return rest.Answer{}, err
 	}
+	members, err := s.Store.ListMembers(c.Ctx)
+	if err != nil {
+		return rest.Answer{}, err
+	}
+	running := imagereplica.Running(members)
+	var allKeptBecause string
 	prune := hcp.PruneImages{DryRun: c.IsDryRun}
 	for _, i := range images { // Clusters can share storage, so the artifacts of all of them are kept.
 		prune.Keep = slices.AppendSeq(prune.Keep, maps.Values(i.Value.Artefacts))
+		if imagereplica.HasLostAllCopies(i.Value, running) {
+			prune.DryRun = true
+			allKeptBecause = fmt.Sprintf("it may be the last copy of image %s (%s), whose file is on no running node; "+
+				"restore the file, register the copy with hcpctl image artefact, or retire the image", i.Value.VersionedName(), i.ID)
+		}
 	}
 	prune.Keep = slices.Compact(slices.Sorted(slices.Values(prune.Keep)))
 	a, err := s.Do(c, hcp.Command{Verb: hcp.VerbClusterPruneImages, Cluster: cl.ID, Prune: &prune})
@@ -47,6 +61,9 @@ func pruneImages(s *rest.Server, c *rest.Call) (rest.Answer, error) {
 	var unused []hcp.UnusedArtefact
 	if err := rest.UnmarshalAnswer(a, &unused); err != nil {
 		return rest.Answer{}, err
+	}
+	for at := range unused {
+		unused[at].KeptBecause = cmp.Or(unused[at].KeptBecause, allKeptBecause)
 	}
 	return s.Commit(c, rest.Change{Status: http.StatusOK, Body: v1.Page[hcp.UnusedArtefact]{Items: append([]hcp.UnusedArtefact{}, unused...)}})
 }

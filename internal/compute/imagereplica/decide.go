@@ -69,6 +69,13 @@ func IsSurplus(i hcp.Image, node string, running Nodes) bool {
 	return len(retained) > 0 && !retained.Has(node) && node != i.File.Node && !running.Candidates(i).Has(node)
 }
 
+// HasLostAllCopies reports whether a distributed image is on no running node, and refers to no cluster's copy either.
+// An image forgets a copy that went missing and could not be sent again, although that copy can return with its storage.
+func HasLostAllCopies(i hcp.Image, running Nodes) bool {
+	wasDistributed := i.File.IsWhole() && len(i.Copies) > 0
+	return wasDistributed && i.State != hcp.ImageRetired && len(i.Artefacts) == 0 && len(running.Holders(i.File)) == 0
+}
+
 // ShouldPromote reports whether the node must take over the distribution of the file.
 func ShouldPromote(f *hcp.ImageFile, node string, running Nodes) bool {
 	holders := running.Holders(f)

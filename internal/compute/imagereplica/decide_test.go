@@ -87,3 +87,23 @@ func TestPromotionKeepsOnlyAnIntactFormerHolder(t *testing.T) {
 		}
 	}
 }
+
+func TestAnImageHasLostAllCopiesUntilOneIsBackOrItIsRetired(t *testing.T) {
+	running := Nodes{{Name: "up"}}
+	for name, change := range map[string]func(*hcp.Image){
+		"the file is restored":     func(i *hcp.Image) { Add(i.File, "up", running) },
+		"a copy is registered":     func(i *hcp.Image) { i.SetArtefact("lab", "returned") },
+		"it is retired":            func(i *hcp.Image) { i.State = hcp.ImageRetired },
+		"it was never distributed": func(i *hcp.Image) { i.Copies = nil },
+	} {
+		i := hcp.Image{State: hcp.ImageActive, File: &hcp.ImageFile{Node: "down"}}
+		i.Put("lab", hcp.ImageCopy{State: hcp.CopyFailed})
+		if !HasLostAllCopies(i, running) {
+			t.Fatal("the image does not count as lost")
+		}
+		change(&i)
+		if HasLostAllCopies(i, running) {
+			t.Errorf("the image counts as lost although %s", name)
+		}
+	}
+}
