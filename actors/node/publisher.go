@@ -21,12 +21,15 @@ type publisher struct {
 	dirty chan struct{}
 	quit  chan struct{}
 	done  chan struct{}
+	abort context.CancelFunc // ends the calls to the store
 }
 
 const (
 	publishGather = 25 * time.Millisecond
 	publishBatch  = 2000
 	publishAtMost = 5 * time.Second // re-read although nobody said that there is something
+	// publishOnStop is how long a stop waits for the last events. The rest is stored, and another node or the next start publishes it.
+	publishOnStop = 2 * time.Second
 )
 
 func newPublisher(store persistence.EventLog, wakes *transport.Wakes, clk clock.Clock, log *slog.Logger) *publisher {
@@ -45,24 +48,31 @@ func (p *publisher) wake() {
 // PublishEvents gives their positions to events that were committed without an actor. It does not wait for that.
 func (n *Node) PublishEvents() { n.publisher.wake() }
 
-func (p *publisher) start() { go p.run() }
+func (p *publisher) start() {
+	ctx, abort := context.WithCancel(context.Background())
+	p.abort = abort
+	go p.run(ctx)
+}
 
 func (p *publisher) stop() {
+	defer p.abort()
 	close(p.quit)
+	stopTimer := p.clock.AfterFunc(publishOnStop, p.abort)
+	defer stopTimer()
 	<-p.done
 }
 
-func (p *publisher) run() {
+func (p *publisher) run(ctx context.Context) {
 	defer close(p.done)
 	net, stopNet := p.clock.NewTicker(publishAtMost)
 	defer stopNet()
 	for {
-		p.publish()
+		p.publish(ctx)
 		select {
 		case <-p.dirty:
 		case <-net:
 		case <-p.quit:
-			p.publish()
+			p.publish(ctx)
 			return
 		}
 		gathered := make(chan struct{})
@@ -70,7 +80,7 @@ func (p *publisher) run() {
 		select {
 		case <-gathered:
 		case <-p.quit:
-			p.publish()
+			p.publish(ctx)
 			return
 		}
 		select {
@@ -80,10 +90,10 @@ func (p *publisher) run() {
 	}
 }
 
-func (p *publisher) publish() {
+func (p *publisher) publish(ctx context.Context) {
 	for {
-		ctx, cancel := context.WithTimeout(context.Background(), 10*time.Second)
-		n, err := p.store.Publish(ctx, publishBatch)
+		call, cancel := context.WithTimeout(ctx, 10*time.Second)
+		n, err := p.store.Publish(call, publishBatch)
 		cancel()
 		faultlog.Warn(p.log, err, "failed to publish events")
 		if err != nil {
