@@ -25,7 +25,8 @@ func alertGroups() map[string]alertGroup {
 			{"HCPDown", stopFirstNode, nil, nil},
 		}},
 		"crashes": {true, []alertScenario{
-			{"HCPNodeRestarts", crashRepeatedly, nil, []string{"HCPDown", "HCPNodeDown"}},
+			// The rules' times are shortened, and the time that a node needs to start is not.
+			{"HCPNodeRestarts", crashRepeatedly, nil, []string{"HCPDown", "HCPNodeDown", "HCPNodeNotReady"}},
 		}},
 		"jobs": {true, []alertScenario{
 			{"HCPJobsFail", failTasks, nil, nil},
