@@ -20,6 +20,9 @@ const (
 	recordPriced    persistence.RecordKind = "cost_priced"    // The span of the latest month that had a price list.
 
 	ledgerID = "costs"
+
+	// restoreGrace is how long operators have to enter the prices again that a restore has lost.
+	restoreGrace = 7 * 24 * time.Hour
 )
 
 // ledger lists the closed months, which follow one another. The version of its record fences the nodes that close one.
@@ -98,12 +101,18 @@ func openPrices(ctx context.Context, store persistence.Store, now time.Time) (b 
 	return b, err
 }
 
-// finished returns the metered time before the current month.
+// finished returns the metered time before the current month, or before the month of a recently restored backup.
 func (b Book) finished() span {
 	if b.Metered.Since.IsZero() {
 		return span{}
 	}
-	return span{b.Metered.Since.UnixMicro(), max(b.ledger.end(), monthSpan(MonthOf(b.now, b.Zone), b.Zone).From)}
+	open := b.now
+	for _, g := range b.Metered.Gaps {
+		if g.IsRestore && g.From.Before(open) && b.now.Sub(g.To) < restoreGrace {
+			open = g.From
+		}
+	}
+	return span{b.Metered.Since.UnixMicro(), max(b.ledger.end(), monthSpan(MonthOf(open, b.Zone), b.Zone).From)}
 }
 
 func (b Book) hasGap(s span) bool {

@@ -141,6 +141,30 @@ func TestAGapInMeteringIsReported(t *testing.T) {
 	w.expect([]bool{january.Final, january.MeteringBehind, before.MeteringBehind, after.MeteringBehind}, "[true true false false]")
 }
 
+// The months since a backup were closed at its prices as soon as HCP resumed, although later price lists were lost with the rest.
+func TestPricesThatARestoreHasLostCanBeEnteredAgain(t *testing.T) {
+	w := newWorld(t)
+	w.expect(w.submitList(resource.Create, "old", kind.Body{"valid_from": "2024-01-01"}), "ok")
+	w.record(w.vm("vm_1", date("2024-03-01"), date("2024-03-01").Add(time.Hour)))
+	resumed := time.Now()
+	gaps := []coverage.Gap{{From: date("2024-02-20"), To: resumed, IsRestore: true}}
+	meterThrough := func(now time.Time) {
+		w.now = now
+		w.put(persistence.RecordCursor, "metering", map[string]any{"since": w.since, "through": now, "swept": now, "gaps": gaps})
+		w.keep()
+	}
+	meterThrough(resumed)
+	w.expect([]bool{w.month("2024-01").Final, w.month("2024-02").Final}, "[true false]")
+	w.expect(w.submitList(resource.Update, "old", kind.Body{"valid_until": "2024-01-31"}), "month_finished")
+	w.expect(w.submitList(resource.Update, "old", kind.Body{"valid_until": "2024-03-01"}), "ok")
+	w.expect(w.submitList(resource.Create, "lost", kind.Body{"valid_from": "2024-03-01"}), "ok")
+	w.expect(w.submitList(resource.Update, "lost", kind.Body{"prices": []Price{hourly("vcpus", "4")}}), "ok")
+
+	meterThrough(resumed.Add(restoreGrace))
+	w.expect([]any{w.month("2024-03").Final, w.month("2024-03").Total}, "[true 8]")
+	w.expect(w.submitList(resource.Update, "lost", kind.Body{"prices": []Price{hourly("vcpus", "5")}}), "month_finished")
+}
+
 // After a long outage, budgets were checked before the meter had caught up, and not again for 15 minutes.
 func TestBudgetsAreCheckedOnceTheMeterHasCaughtUp(t *testing.T) {
 	w := newBudgetWorld(t, "100")

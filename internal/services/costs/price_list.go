@@ -144,7 +144,7 @@ func preparePriceList(ctx context.Context, o *priceList, env kind.Env) error {
 // CheckDelete refuses to delete a price list that has priced a finished month.
 func (b Book) CheckDelete(id string) error { return b.checkFinished(id, period{}) }
 
-// checkFinished refuses to replace a price list if that would change the prices of metered time before this month.
+// checkFinished refuses to replace a price list if that would change the prices of a finished month.
 func (b Book) checkFinished(id string, next period) error {
 	var stored period
 	if i := slices.IndexFunc(b.periods, func(p period) bool { return p.ID == id }); i >= 0 {

@@ -120,6 +120,16 @@ func (c *cursor) gapsUntil(now time.Time) []coverage.Gap {
 	return append(gaps, coverage.Gap{From: c.Through, To: now})
 }
 
+// noteRestore adds the time since the backup to the gaps if the store has another generation than the cursor.
+func (c *cursor) noteRestore(generation string, now time.Time) {
+	if c.Generation == generation || !c.Through.Before(now) {
+		return
+	}
+	if c.Gaps = c.gapsUntil(now); len(c.Gaps) > 0 {
+		c.Gaps[len(c.Gaps)-1].IsRestore = true
+	}
+}
+
 // clamp keeps the time of a change out of the future and out of what has been closed, whatever the clocks do.
 func (c *cursor) clamp(at, now time.Time) time.Time { return later(earlier(at, now), c.Swept) }
 

@@ -116,9 +116,7 @@ func (m *Meter) run(ctx context.Context) (more bool, err error) {
 	if err != nil {
 		return false, err
 	}
-	if m.cursor.Generation != m.generation { // What has changed since the backup is lost.
-		m.cursor.Gaps = m.cursor.gapsUntil(present)
-	}
+	m.cursor.noteRestore(m.generation, present)
 	last, err := m.Store.LastPosition(ctx)
 	if err == nil && m.cursor.Pos < last {
 		err = m.follow(ctx)

@@ -14,7 +14,14 @@ type Coverage = coverage.Coverage
 
 // Progress returns what has been metered. Any node can call it.
 func Progress(ctx context.Context, store persistence.Store, now time.Time) (Coverage, error) {
+	generation, err := store.Generation(ctx)
+	if err != nil {
+		return Coverage{}, err
+	}
 	c, _, err := readCursor(ctx, store)
+	if c.Running { // The meter may not have run since a restore.
+		c.noteRestore(generation, now)
+	}
 	if c.isSeeding() { // Intervals that begin at Swept are still being opened.
 		c.Through = c.Swept
 	}

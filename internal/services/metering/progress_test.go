@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"testing"
 	"time"
+
+	"github.com/lotuscloud/hcp/internal/services/metering/coverage"
 )
 
 // Reports were final during the grace after midnight, before the day's intervals were closed, and never final
@@ -51,11 +53,13 @@ func TestTheTimeSinceABackupIsAGap(t *testing.T) {
 	w.pass(time.Minute)
 	w.skip(48 * time.Hour)
 	w.faulty.generation = "restored"
+	beforeTheMeterRuns := must(Progress(t.Context(), w.faulty, w.clock.now))(w).Gaps
 	w.restart()
 	w.pass(5 * time.Minute)
-	gaps := must(Progress(t.Context(), w.store, w.clock.now))(w).Gaps
-	if len(gaps) != 1 || gaps[0].From.Sub(noon) != time.Minute || gaps[0].To.Sub(noon) != 48*time.Hour+time.Minute {
-		t.Errorf("got %v, want the two days since the backup", gaps)
+	for _, gaps := range [][]coverage.Gap{beforeTheMeterRuns, must(Progress(t.Context(), w.faulty, w.clock.now))(w).Gaps} {
+		if len(gaps) != 1 || !gaps[0].IsRestore || gaps[0].From.Sub(noon) != time.Minute || gaps[0].To.Sub(noon) != 48*time.Hour+time.Minute {
+			t.Errorf("got %v, want the two days since the backup", gaps)
+		}
 	}
 }
 

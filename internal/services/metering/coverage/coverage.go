@@ -30,16 +30,19 @@ type Coverage struct {
 type Gap struct {
 	From time.Time `json:"from"`
 	To   time.Time `json:"to"`
+	// IsRestore says that all other changes of that time are lost as well.
+	IsRestore bool `json:"restore,omitempty"`
 }
 
 // Reader is metering.Progress or Start.
 type Reader func(ctx context.Context, store persistence.Store, now time.Time) (Coverage, error)
 
-// Start reads only Since.
+// Start reads only Since and Gaps.
 func Start(ctx context.Context, store persistence.Store, _ time.Time) (Coverage, error) {
 	var cursor struct {
 		Since time.Time `json:"since"`
+		Gaps  []Gap     `json:"gaps"`
 	}
 	_, err := netsync.Reader{Store: store}.ReadRecord(ctx, persistence.RecordCursor, CursorID, &cursor)
-	return Coverage{Since: cursor.Since}, err
+	return Coverage{Since: cursor.Since, Gaps: cursor.Gaps}, err
 }
