@@ -175,7 +175,7 @@ func EventText(e v1.Event) string {
 	if d.Code != "" {
 		parts = append(parts, string(d.Code))
 	}
-	return strings.Join(parts, ", ")
+	return or(strings.Join(parts, ", "), or(d.Message, d.Reason))
 }
 
 func or(s, otherwise string) string {

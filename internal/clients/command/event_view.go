@@ -1,6 +1,7 @@
 package command
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"strconv"
@@ -61,5 +62,5 @@ func EventText(e v1.Event) string {
 	if d.Code != "" {
 		parts = append(parts, string(d.Code))
 	}
-	return strings.Join(parts, ", ")
+	return cmp.Or(strings.Join(parts, ", "), d.Message, d.Reason)
 }
