@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"time"
 
 	v1 "github.com/lotuscloud/hcp/api/v1"
 	"github.com/lotuscloud/hcp/domain/hcp"
@@ -15,10 +16,14 @@ func (sub *subscription) isOperators() bool { return sub.Kind == subscriptions.O
 
 func isOperatorsID(id string) bool { return hcp.IsID(hcp.IDKindOf(subscriptions.OperatorName), id) }
 
+// gapReportedFor is how long the system status reports events that an operator subscription has lost.
+const gapReportedFor = 24 * time.Hour
+
 // operatorAttention reports an operator subscription whose events do not arrive, whoever is at fault. It does so from the
 // first failure, because nobody else would notice that alerts are missing.
-func (s *Service) operatorAttention(ctx context.Context, id string, st state) ([]v1.Attention, error) {
-	if !isOperatorsID(id) || st.Failure == "" && !st.RateLimited {
+func (s *Service) operatorAttention(ctx context.Context, id string, st state) (list []v1.Attention, _ error) {
+	isFailing, hasGap := st.Failure != "" || st.RateLimited, s.Clock.Now().Sub(st.LastGap) < gapReportedFor
+	if !isOperatorsID(id) || !isFailing && !hasGap {
 		return nil, nil
 	}
 	found, err := persistence.ResourcesOf(s.Store).LoadResource(ctx, id)
@@ -28,23 +33,44 @@ func (s *Service) operatorAttention(ctx context.Context, id string, st state) ([
 		return nil, err
 	}
 	sub, err := s.decode(found.Resource)
-	if err != nil || sub.Disabled || sub.Target != st.Target {
+	if err != nil || sub.Disabled {
 		return nil, err
 	}
+	if isFailing && sub.Target == st.Target {
+		list = append(list, s.failureItem(sub, st))
+	}
+	if hasGap {
+		list = append(list, gapItem(sub, st))
+	}
+	return list, nil
+}
+
+func (s *Service) failureItem(sub *subscription, st state) v1.Attention {
 	cause := cmp.Or(st.Suspended, st.Fault, st.Failure)
-	hint := "fix the receiver or the target, then run hcpctl operator-subscription resume " + id
+	hint := "fix the receiver or the target, then run hcpctl operator-subscription resume " + sub.ID
 	switch {
 	case st.RateLimited:
 		cause, hint = s.rateLimitText(sub), "select fewer event types, or raise notify."+sub.Channel+".per_hour"
 	case st.Pending == "" && st.Suspended == "":
 		hint = "redeliver what hcpctl operator-subscription deliveries lists as failed; this warning ends when the next event is delivered"
 	}
-	return []v1.Attention{{
+	return v1.Attention{
 		Severity: v1.HealthWarning,
 		Reason:   "operator_subscription_failing",
-		Subject:  id,
+		Subject:  sub.ID,
 		Since:    optional(st.FailingSince),
 		Message:  fmt.Sprintf("operator subscription %s is not delivering its events: %s", sub.Name, cause),
 		Hint:     hint,
-	}}, nil
+	}
+}
+
+func gapItem(sub *subscription, st state) v1.Attention {
+	return v1.Attention{
+		Severity: v1.HealthWarning,
+		Reason:   "operator_subscription_gap",
+		Subject:  sub.ID,
+		Since:    &st.LastGap,
+		Message:  fmt.Sprintf("operator subscription %s may have lost events, because history.keep ended before they were sent", sub.Name),
+		Hint:     "check hcpctl audit list for the time in which nothing was delivered; this warning ends after a day",
+	}
 }

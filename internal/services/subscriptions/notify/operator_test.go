@@ -55,3 +55,41 @@ func TestABusyOperatorSubscriptionIsReportedAndDelaysNoOther(t *testing.T) {
 		t.Errorf("after the deliveries, the status has %+v", left)
 	}
 }
+
+// The status was healthy as soon as the receiver had recovered, although a security alert had been purged unsent.
+func TestAlertsThatWerePurgedUnsentAreReportedForADay(t *testing.T) {
+	w := newWorld(t)
+	w.subscribeOperators("alerts", `"event_types":["security.alert"]`)
+	w.receiver.responds("alerts", unavailable503)
+	w.event("", hcp.EventSecurityAlert, "pending", nil)
+	w.event("", hcp.EventSecurityAlert, "purged", nil)
+	w.sends(0, "pending")
+	w.sends(time.Minute, "pending")
+	must(w.store.PurgeEvents(t.Context(), w.clock.Now()))
+	w.event("", hcp.EventSecurityAlert, "kept", nil)
+	w.receiver.on("alerts", nil)
+	w.sends(time.Minute, "pending", "kept")
+	if items := must(w.Attention(t.Context())); len(items) != 1 || items[0].Reason != "operator_subscription_gap" {
+		t.Errorf("after the recovery, the status has %+v", items)
+	}
+	w.after(gapReportedFor)
+	if left := must(w.Attention(t.Context())); len(left) > 0 {
+		t.Errorf("a day later, the status has %+v", left)
+	}
+}
+
+func TestAPurgeIsNoGapForAnIdleOperatorSubscription(t *testing.T) {
+	w := newWorld(t)
+	w.subscribeOperators("alerts", `"event_types":["security.alert"]`)
+	w.sends(0)
+	w.emit("not selected")
+	w.sends(0)
+	w.sends(checkpointEvery)
+	must(w.store.PurgeEvents(t.Context(), w.clock.Now()))
+	w.restart()
+	w.event("", hcp.EventSecurityAlert, "alert", nil)
+	w.sends(0, "alert")
+	if items := must(w.Attention(t.Context())); len(items) > 0 {
+		t.Errorf("the status has %+v", items)
+	}
+}

@@ -27,6 +27,8 @@ type state struct {
 	Cursor      int64     `json:"cursor"`
 	Pending     string    `json:"pending,omitempty"` // the ID of the delivery that is being retried
 	LastSuccess time.Time `json:"last_success,omitzero"`
+	// LastGap is when events were last skipped because they had been purged. Unlike trouble, it outlasts a success.
+	LastGap time.Time `json:"last_gap,omitzero"`
 	trouble
 }
 

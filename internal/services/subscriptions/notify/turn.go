@@ -186,6 +186,7 @@ func (s *Service) skipPurged(ctx context.Context, sub *subscription) error {
 		return err
 	}
 	sub.state.value.Cursor, sub.state.value.retry = first-1, retry{}
+	sub.state.value.LastGap = s.Clock.Now()
 	return s.save(ctx, sub, &v1.Delivery{ID: deliveryID(sub.ID, first), State: v1.DeliveryMissed, CreatedAt: s.Clock.Now(),
 		Failure: "events were purged at the end of their retention; any that matched the subscription were not delivered"})
 }
