@@ -20,7 +20,7 @@ test("returning to the audit log's tab does not read it again", async ({ page })
     if (request.url().includes("/v1/ops/audit")) reads++;
   });
   await signIn(page, "olivia");
-  await page.goto(url("/ui/ops/audit"));
+  await page.goto(url("/ui/ops/audit?actor=corp:olivia"));
   await expect(page.locator("tbody tr").first()).toContainText("corp:olivia");
   const before = reads;
   const refreshed = page.waitForResponse("**/v1/whoami");
