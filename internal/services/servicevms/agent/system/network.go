@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"net"
 	"net/netip"
+	"strconv"
 	"strings"
 
 	"github.com/lotuscloud/hcp/internal/services/servicevms/agent"
@@ -105,28 +106,38 @@ func firewall(d protocol.Document, role agent.Role) string {
 		transport, onlyReplies = "udp", ""
 	}
 	var in, out []string
+	ports := portSet(d.Network.Ports)
 	for _, p := range d.Peers {
 		in = append(in, fmt.Sprintf("ip saddr %s accept", p.Address))
 		out = append(out, fmt.Sprintf("ip daddr %s accept", p.Address))
 	}
 	for _, cidr := range d.Network.AllowedCIDRs {
 		clients := netip.MustParsePrefix(cidr).Masked()
-		if !clients.Addr().Is4() {
-			continue
-		}
-		for _, port := range d.Network.Ports {
-			in = append(in, fmt.Sprintf("ip saddr %s %s dport %d accept", clients, transport, port))
-			out = append(out, fmt.Sprintf("ip daddr %s %s sport %d %s accept", clients, transport, port, onlyReplies))
+		if clients.Addr().Is4() && ports != "" {
+			in = append(in, fmt.Sprintf("ip saddr %s %s dport %s accept", clients, transport, ports))
+			out = append(out, fmt.Sprintf("ip daddr %s %s sport %s %s accept", clients, transport, ports, onlyReplies))
 		}
 	}
 	rules := fmt.Sprintf(ruleset, strings.Join(in, "\n"), strings.Join(out, "\n"))
 	if _, isOutgoing := role.(agent.Outgoing); isOutgoing {
 		_, port, _ := net.SplitHostPort(agent.ObjectStoreAddress)
 		rules += fmt.Sprintf(outgoingRules, port) + untrackedRules
-		for _, port := range d.Network.Ports {
-			rules += fmt.Sprintf("add rule inet tenant arriving %s dport %d notrack\n", transport, port)
-			rules += fmt.Sprintf("add rule inet tenant leaving %s sport %d notrack\n", transport, port)
+		if ports != "" {
+			rules += fmt.Sprintf("add rule inet tenant arriving %s dport %s notrack\n", transport, ports)
+			rules += fmt.Sprintf("add rule inet tenant leaving %s sport %s notrack\n", transport, ports)
 		}
 	}
 	return rules
+}
+
+// portSet lets one rule match any number of ports. It is empty without any, because nft has no empty set.
+func portSet(ports []int) string {
+	if len(ports) == 0 {
+		return ""
+	}
+	var numbers []string
+	for _, port := range ports {
+		numbers = append(numbers, strconv.Itoa(port))
+	}
+	return "{ " + strings.Join(numbers, ", ") + " }"
 }
