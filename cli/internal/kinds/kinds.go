@@ -1,6 +1,7 @@
 package kinds
 
 import (
+	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -24,7 +25,10 @@ func Commands(a *command.App) (groups []*cobra.Command) {
 			verbs = append(verbs, listDeletedCommand(k), undeleteCommand(k))
 		}
 		if own := k.Additions().Commands; own != nil {
-			verbs = append(verbs, own(k)...)
+			for _, cmd := range own(k) {
+				verbs = slices.DeleteFunc(verbs, func(generic *cobra.Command) bool { return generic.Name() == cmd.Name() })
+				verbs = append(verbs, cmd)
+			}
 		}
 		group := a.Group(k.Name, "Manage "+k.PluralNoun(), verbs...)
 		group.Long = group.Short + ". " + k.Summary + "."

@@ -44,7 +44,7 @@ func (a *App) ServiceOf(kind string) int {
 
 // KindAdditions extends the generic commands of one kind. Every field is optional.
 type KindAdditions struct {
-	// Commands returns further subcommands.
+	// Commands returns further subcommands. One with the name of a generic subcommand replaces that.
 	Commands func(Kind) []*cobra.Command
 	// Wrap has a function for each verb that needs more than the generic command does. The function may add flags to the
 	// command, and returns what runs in place of run.
