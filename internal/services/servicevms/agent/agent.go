@@ -77,6 +77,11 @@ func Run(ctx context.Context, o Options) error {
 		return err
 	}
 	defer c.http.CloseIdleConnections()
+	for _, role := range o.Roles {
+		if caller, isCaller := role.(Caller); isCaller {
+			caller.UseCalls(newCaller(c).call)
+		}
+	}
 	return run(ctx, o, c.exchange)
 }
 

@@ -25,10 +25,11 @@ const connectTimeout, syncTimeout = 3 * time.Second, 10 * time.Second
 
 // client talks to hcpd. It stays with an endpoint until that fails.
 type client struct {
-	seed    protocol.Seed
-	http    *http.Client
-	current int
-	now     func() time.Time
+	seed      protocol.Seed
+	http      *http.Client
+	transport *http.Transport
+	current   int
+	now       func() time.Time
 	// skew is how far the clock was ahead of that of hcpd at its last answer.
 	skew time.Duration
 }
@@ -47,7 +48,7 @@ func newClient(seed protocol.Seed, stateDir string, now func() time.Time) (*clie
 		TLSClientConfig:     protocol.ClientTLS(identity, seed.ServerKey),
 		TLSHandshakeTimeout: syncTimeout,
 	}
-	return &client{seed: seed, now: now, http: &http.Client{Transport: transport, Timeout: syncTimeout}}, nil
+	return &client{seed: seed, now: now, transport: transport, http: &http.Client{Transport: transport, Timeout: syncTimeout}}, nil
 }
 
 // ensureKey returns a key only once it is on disk, because hcpd accepts no other after the first request.

@@ -39,6 +39,16 @@ type Stateless interface {
 	HasNoVolume()
 }
 
+// Caller is a Role that sends calls to its service in hcpd.
+type Caller interface {
+	Role
+	// UseCalls is called once, before the first Apply.
+	UseCalls(Call)
+}
+
+// Call sends a protocol.Call, and decodes the response into out. It is safe for concurrent use.
+type Call func(ctx context.Context, name string, in, out any) error
+
 // Observation is the state of a role.
 type Observation struct {
 	// Report lacks the generations and the agent's own conditions and metrics.

@@ -10,13 +10,15 @@ import (
 const (
 	// Version is the newest format of a Document that this release understands.
 	Version = 1
-	// SyncPath is the only route of the listener for agents.
-	SyncPath = "/agent/v1/sync"
+	// SyncPath and CallPath are the routes of the listener for agents.
+	SyncPath, CallPath = "/agent/v1/sync", "/agent/v1/call"
 	// SyncEvery is the pause between two requests of an agent.
 	SyncEvery = 2 * time.Second
 
 	// MaxSyncBytes limits a request, and MaxDocumentBytes a response.
 	MaxSyncBytes, MaxDocumentBytes = 256 << 10, 1 << 20
+	// MaxCallBytes limits a Call, and MaxAnswerBytes its response.
+	MaxCallBytes, MaxAnswerBytes = 1 << 20, 16 << 20
 	// MaxLogLines limits Report.Log, and MaxTextBytes each line and message.
 	MaxLogLines, MaxTextBytes = 100, 512
 )
@@ -40,6 +42,16 @@ type Sync struct {
 	Member string `json:"member"`
 	Token  string `json:"token"`
 	Report Report `json:"report"`
+}
+
+// Call is the body of a POST to CallPath. A role sends it for data that suits neither a document nor a report, because it is
+// large or changes often. Only a member that a Sync has bound to its key may call. A call may be repeated on another node.
+type Call struct {
+	Group  string          `json:"group"`
+	Member string          `json:"member"`
+	Token  string          `json:"token"`
+	Name   string          `json:"name"`
+	Body   json.RawMessage `json:"body"`
 }
 
 // Document is all that one member should be.

@@ -80,6 +80,7 @@ func (l *listener) open(ctx context.Context) error {
 	}
 	routes := http.NewServeMux()
 	routes.HandleFunc("POST "+protocol.SyncPath, l.sync)
+	routes.HandleFunc("POST "+protocol.CallPath, l.call)
 	l.server = &http.Server{
 		Handler:        routes,
 		ReadTimeout:    timeout,
