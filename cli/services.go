@@ -6,6 +6,7 @@ import (
 	"github.com/lotuscloud/hcp/internal/clients/command"
 	backupscommands "github.com/lotuscloud/hcp/internal/services/backups/commands"
 	bucketscommands "github.com/lotuscloud/hcp/internal/services/buckets/commands"
+	containerscommands "github.com/lotuscloud/hcp/internal/services/containers/commands"
 	costscommands "github.com/lotuscloud/hcp/internal/services/costs/commands"
 	databasescommands "github.com/lotuscloud/hcp/internal/services/databases/commands"
 	dnszonescommands "github.com/lotuscloud/hcp/internal/services/dnszones/commands"
@@ -32,6 +33,7 @@ func services() []command.Service {
 		keyvaultcommands.Service().Registered("Key vault", "key", "secret"),
 		servicebuscommands.Service().Registered("Service bus", "queue", "topic", "topic-subscription"),
 		kubernetescommands.Service().Registered("Kubernetes", "k8s-addon", "k8s-cluster", "node-pool", "k8s-archive"),
+		containerscommands.Service().Registered("Containers and functions", "container-environment", "container-service", "function-runtime", "function-source", "function"),
 		databasescommands.Service().Registered("Databases", "database", "database-user", "logical-database", "database-archive"),
 		command.Service{}.Registered("Managed services", "managed-service"),
 		command.Service{}.Registered("Alarms", "alarm"),

@@ -397,6 +397,107 @@ func (p *Project) TopicSubscriptionSecret(ctx context.Context, ref string) (resu
 	return result, err
 }
 
+// ContainerEnvironments returns the client for the project's resources of the kind container-environment.
+func (p *Project) ContainerEnvironments() Resources[v1.ContainerEnvironment, v1.CreateContainerEnvironment, v1.UpdateContainerEnvironment] {
+	return ResourcesOf[v1.ContainerEnvironment, v1.CreateContainerEnvironment, v1.UpdateContainerEnvironment](p, "container-environments")
+}
+
+// ReplaceContainerEnvironment runs the verb replace. Give a member a new VM.
+func (p *Project) ReplaceContainerEnvironment(
+	ctx context.Context, ref string, args v1.ContainerEnvironmentReplace, opts ...CallOption,
+) (Result[v1.ContainerEnvironment], error) {
+	return p.ContainerEnvironments().DoWith(ctx, ref, "replace", args, opts...)
+}
+
+// ReapplyContainerEnvironment runs the verb reapply. Put HCP's settings in force, after a restore of HCP's own database.
+func (p *Project) ReapplyContainerEnvironment(
+	ctx context.Context, ref string, args v1.ContainerEnvironmentReapply, opts ...CallOption,
+) (Result[v1.ContainerEnvironment], error) {
+	return p.ContainerEnvironments().DoWith(ctx, ref, "reapply", args, opts...)
+}
+
+// ContainerServices returns the client for the project's resources of the kind container-service.
+func (p *Project) ContainerServices() Resources[v1.ContainerService, v1.CreateContainerService, v1.UpdateContainerService] {
+	return ResourcesOf[v1.ContainerService, v1.CreateContainerService, v1.UpdateContainerService](p, "container-services")
+}
+
+// RollbackContainerService runs the verb rollback. Send all requests to an earlier revision, until the next deployment.
+func (p *Project) RollbackContainerService(
+	ctx context.Context, ref string, args v1.ContainerServiceRollback, opts ...CallOption,
+) (Result[v1.ContainerService], error) {
+	return p.ContainerServices().DoWith(ctx, ref, "rollback", args, opts...)
+}
+
+// ContainerServiceRevisions requests the read revisions. List the revisions.
+func (p *Project) ContainerServiceRevisions(ctx context.Context, ref string) (result v1.ContainerServiceRevisions, err error) {
+	err = p.ContainerServices().Read(ctx, ref, "revisions", &result)
+	return result, err
+}
+
+// ContainerServiceLogs requests the read logs. Show the last lines that the replicas have written.
+func (p *Project) ContainerServiceLogs(ctx context.Context, ref string) (result v1.ContainerServiceLogs, err error) {
+	err = p.ContainerServices().Read(ctx, ref, "logs", &result)
+	return result, err
+}
+
+// ContainerServiceMetrics requests the read metrics. Show the current metrics.
+func (p *Project) ContainerServiceMetrics(ctx context.Context, ref string) (result v1.ContainerServiceMetrics, err error) {
+	err = p.ContainerServices().Read(ctx, ref, "metrics", &result)
+	return result, err
+}
+
+// FunctionRuntimes returns the client for the resources of the kind function-runtime.
+func (o *Ops) FunctionRuntimes() Resources[v1.FunctionRuntime, v1.CreateFunctionRuntime, v1.UpdateFunctionRuntime] {
+	return ResourcesOf[v1.FunctionRuntime, v1.CreateFunctionRuntime, v1.UpdateFunctionRuntime](o.AsProject(), "function-runtimes")
+}
+
+// FunctionRuntimes returns the client for the project's resources of the kind function-runtime. It can only list and get.
+func (p *Project) FunctionRuntimes() Resources[v1.FunctionRuntime, v1.CreateFunctionRuntime, v1.UpdateFunctionRuntime] {
+	return ResourcesOf[v1.FunctionRuntime, v1.CreateFunctionRuntime, v1.UpdateFunctionRuntime](p, "function-runtimes")
+}
+
+// FunctionSources returns the client for the project's resources of the kind function-source.
+func (p *Project) FunctionSources() Resources[v1.FunctionSource, v1.CreateFunctionSource, v1.UpdateFunctionSource] {
+	return ResourcesOf[v1.FunctionSource, v1.CreateFunctionSource, v1.UpdateFunctionSource](p, "function-sources")
+}
+
+// AppendFunctionSource runs the verb append. Add the next part of a source's archive.
+func (p *Project) AppendFunctionSource(
+	ctx context.Context, ref string, args v1.FunctionSourceAppend, opts ...CallOption,
+) (Result[v1.FunctionSource], error) {
+	return p.FunctionSources().DoWith(ctx, ref, "append", args, opts...)
+}
+
+// Functions returns the client for the project's resources of the kind function.
+func (p *Project) Functions() Resources[v1.Function, v1.CreateFunction, v1.UpdateFunction] {
+	return ResourcesOf[v1.Function, v1.CreateFunction, v1.UpdateFunction](p, "functions")
+}
+
+// RollbackFunction runs the verb rollback. Send all requests to an earlier revision, until the next deployment.
+func (p *Project) RollbackFunction(
+	ctx context.Context, ref string, args v1.FunctionRollback, opts ...CallOption,
+) (Result[v1.Function], error) {
+	return p.Functions().DoWith(ctx, ref, "rollback", args, opts...)
+}
+
+// FunctionRevisions requests the read revisions. List the revisions.
+func (p *Project) FunctionRevisions(ctx context.Context, ref string) (result v1.FunctionRevisions, err error) {
+	err = p.Functions().Read(ctx, ref, "revisions", &result)
+	return result, err
+}
+
+// FunctionLogs requests the read logs. Show the last lines that the replicas have written.
+func (p *Project) FunctionLogs(ctx context.Context, ref string) (result v1.FunctionLogs, err error) {
+	err = p.Functions().Read(ctx, ref, "logs", &result)
+	return result, err
+}
+
+// FunctionMetrics requests the read metrics. Show the current metrics.
+func (p *Project) FunctionMetrics(ctx context.Context, ref string) (result v1.FunctionMetrics, err error) {
+	err = p.Functions().Read(ctx, ref, "metrics", &result)
+	return result, err
+}
+
 // PriceLists returns the client for the resources of the kind price-list.
 func (o *Ops) PriceLists() Resources[v1.PriceList, v1.CreatePriceList, v1.UpdatePriceList] {
 	return ResourcesOf[v1.PriceList, v1.CreatePriceList, v1.UpdatePriceList](o.AsProject(), "price-lists")

@@ -1152,7 +1152,7 @@ type UpdateBackupSchedule struct {
 // ManagedService is a managed service. A managed service lets tenants create resources that run on service VMs, such as databases.
 type ManagedService struct {
 	hcp.ResourceView
-	// The service that the image was built for. It is one of postgres, kubernetes, edge, vpn.
+	// The service that the image was built for. It is one of postgres, kubernetes, edge, vpn, containers.
 	Engine string `json:"engine"`
 	// The name of the image. Members move to a new version of it in their maintenance window.
 	Image string `json:"image"`
@@ -1169,7 +1169,7 @@ type CreateManagedService struct {
 	Name        string            `json:"name"`
 	Description string            `json:"description,omitempty"`
 	Labels      map[string]string `json:"labels,omitempty"`
-	// The service that the image was built for. It is one of postgres, kubernetes, edge, vpn.
+	// The service that the image was built for. It is one of postgres, kubernetes, edge, vpn, containers.
 	Engine string `json:"engine"`
 	// The name of the image. Members move to a new version of it in their maintenance window.
 	Image string `json:"image"`
@@ -2793,6 +2793,619 @@ type TopicSubscriptionSecret struct {
 	Secret string `json:"secret,omitempty"`
 }
 
+// ContainerEnvironment is a container environment. A container environment has the VMs that run the container services and functions of a subnet. HCP creates it with the first.
+type ContainerEnvironment struct {
+	hcp.ResourceView
+	// The subnet whose container services and functions it runs.
+	Subnet string `json:"subnet"`
+	// The flavor of its nodes. Defaults to the smallest with 2 GiB of memory. A change replaces them.
+	NodeFlavor string `json:"node_flavor,omitempty"`
+	// The fewest nodes that it keeps. Defaults to 1.
+	MinNodes int64 `json:"min_nodes,omitempty"`
+	// The most nodes that it creates. Defaults to 10.
+	MaxNodes int64 `json:"max_nodes,omitempty"`
+	// The URL of a registry that is tried first for every image, with the credentials of private ones. A change replaces the nodes.
+	RegistryMirror string `json:"registry_mirror,omitempty"`
+	// The start, in UTC, of the four hours a week in which an upgrade may begin. Defaults to sun:03:00.
+	MaintenanceWindow string `json:"maintenance_window,omitempty"`
+	// The IP address in the URLs of its services and functions.
+	IPAddress string `json:"ip_address,omitempty"`
+	// The number of its nodes.
+	Nodes int64 `json:"nodes,omitempty"`
+	// The role and health of each gateway.
+	MemberStatus []ContainerEnvironmentMemberStatus `json:"member_status,omitempty"`
+}
+
+// CreateContainerEnvironment is the request to create a container environment.
+type CreateContainerEnvironment struct {
+	Name        string            `json:"name"`
+	Description string            `json:"description,omitempty"`
+	Labels      map[string]string `json:"labels,omitempty"`
+	// The subnet whose container services and functions it runs.
+	Subnet string `json:"subnet"`
+	// The flavor of its nodes. Defaults to the smallest with 2 GiB of memory. A change replaces them.
+	NodeFlavor string `json:"node_flavor,omitempty"`
+	// The fewest nodes that it keeps. Defaults to 1.
+	MinNodes int64 `json:"min_nodes,omitempty"`
+	// The most nodes that it creates. Defaults to 10.
+	MaxNodes int64 `json:"max_nodes,omitempty"`
+	// The URL of a registry that is tried first for every image, with the credentials of private ones. A change replaces the nodes.
+	RegistryMirror string `json:"registry_mirror,omitempty"`
+	// The start, in UTC, of the four hours a week in which an upgrade may begin. Defaults to sun:03:00.
+	MaintenanceWindow string `json:"maintenance_window,omitempty"`
+}
+
+// UpdateContainerEnvironment is the request to update a container environment. Each field that is not nil replaces the stored one.
+type UpdateContainerEnvironment struct {
+	Name        *string            `json:"name,omitempty"`
+	Description *string            `json:"description,omitempty"`
+	Labels      *map[string]string `json:"labels,omitempty"`
+	// The flavor of its nodes. Defaults to the smallest with 2 GiB of memory. A change replaces them.
+	NodeFlavor *string `json:"node_flavor,omitempty"`
+	// The fewest nodes that it keeps. Defaults to 1.
+	MinNodes *int64 `json:"min_nodes,omitempty"`
+	// The most nodes that it creates. Defaults to 10.
+	MaxNodes *int64 `json:"max_nodes,omitempty"`
+	// The URL of a registry that is tried first for every image, with the credentials of private ones. A change replaces the nodes.
+	RegistryMirror *string `json:"registry_mirror,omitempty"`
+	// The start, in UTC, of the four hours a week in which an upgrade may begin. Defaults to sun:03:00.
+	MaintenanceWindow *string `json:"maintenance_window,omitempty"`
+}
+
+// ContainerEnvironmentMemberStatus is an object in the field member_status of ContainerEnvironment.
+type ContainerEnvironmentMemberStatus struct {
+	// The member's name.
+	Name string `json:"name,omitempty"`
+	// Its role. The active member has the address. It is one of active, standby, unknown.
+	Role string `json:"role,omitempty"`
+	// Its health. A silent member does not report, but may still serve. It is one of healthy, unhealthy, silent, lost.
+	Health string `json:"health,omitempty"`
+	// Its own IP address, which changes when it is replaced.
+	Address string `json:"address,omitempty"`
+}
+
+// ContainerEnvironmentReplace has the arguments of the verb replace of a container environment.
+type ContainerEnvironmentReplace struct {
+	// The name of a member, such as m2.
+	Member string `json:"member"`
+}
+
+// ContainerEnvironmentReapply has the arguments of the verb reapply of a container environment.
+type ContainerEnvironmentReapply struct {
+	// Return the services and functions that differ to HCP's revisions, and remove those that HCP does not know.
+	Overwrite bool `json:"overwrite,omitempty"`
+}
+
+// ContainerService is a container service. A container service runs an image behind a URL, with as many replicas as its requests need.
+type ContainerService struct {
+	hcp.ResourceView
+	// The subnet of its private URL, from which its containers reach other hosts.
+	Subnet string `json:"subnet"`
+	// The image, such as registry.example.com/shop:1.2. Each revision keeps the digest that the tag has at its deployment.
+	Image string `json:"image"`
+	// The port on which the container serves HTTP. It is also in the variable PORT. Defaults to 8080.
+	Port int64 `json:"port,omitempty"`
+	// The program and its arguments, in place of the image's entrypoint.
+	Command []string `json:"command,omitempty"`
+	// The arguments for the entrypoint, in place of the image's.
+	Args []string `json:"args,omitempty"`
+	// Environment variables. Every member of the project can read them.
+	Env map[string]string `json:"env,omitempty"`
+	// Environment variables from the key vault, as SECRET or SECRET@VERSION. Each revision keeps its versions.
+	Secrets map[string]string `json:"secrets,omitempty"`
+	// The user name for a private registry.
+	RegistryUsername string `json:"registry_username,omitempty"`
+	// The secret that has the password or token for a private registry.
+	RegistrySecret string `json:"registry_secret,omitempty"`
+	// The thousandths of a vCPU that are reserved for each replica, which may use more. Defaults to 250.
+	CPUMillis int64 `json:"cpu_millis,omitempty"`
+	// The memory of each replica, which is killed if it uses more. Defaults to 256.
+	MemoryMiB int64 `json:"memory_mib,omitempty"`
+	// A path at which a healthy replica answers GET with 200 to 399. Without it, the check only connects.
+	HealthCheckPath string `json:"health_check_path,omitempty"`
+	// The number of replicas that run without requests.
+	Min int64 `json:"min,omitempty"`
+	// The most replicas. Defaults to 10.
+	Max int64 `json:"max,omitempty"`
+	// The most requests that one replica gets at once. Defaults to 80.
+	Concurrency int64 `json:"concurrency,omitempty"`
+	// How long a replica stays after it was last needed. Defaults to 300.
+	IdleSeconds int64 `json:"idle_seconds,omitempty"`
+	// How long a replica may take for a request. Defaults to 300.
+	TimeoutSeconds int64 `json:"timeout_seconds,omitempty"`
+	// How long a container may take to become healthy, and a request waits for one. Defaults to 60.
+	StartTimeoutSeconds int64 `json:"start_timeout_seconds,omitempty"`
+	// The percentage of the requests for each revision, by its number or as latest. Defaults to latest=100.
+	Traffic map[string]string `json:"traffic,omitempty"`
+	// An HTTP load balancer in its VPC that gives it a public URL.
+	LoadBalancer string `json:"load_balancer,omitempty"`
+	// The host name of its public URL. Defaults to all hosts of the load balancer.
+	Host string `json:"host,omitempty"`
+	// While true, requests to delete it are rejected.
+	DeletionProtection bool `json:"deletion_protection,omitempty"`
+	// Its URL in the VPC.
+	URL string `json:"url,omitempty"`
+	// Its URL at the load balancer.
+	PublicURL string `json:"public_url,omitempty"`
+	// The revisions that get its requests, with their percentages.
+	Serving string `json:"serving,omitempty"`
+	// The number of its healthy replicas.
+	Replicas int64 `json:"replicas,omitempty"`
+	// The ID of the container environment that runs it.
+	Environment string `json:"environment,omitempty"`
+}
+
+// CreateContainerService is the request to create a container service.
+type CreateContainerService struct {
+	Name        string            `json:"name"`
+	Description string            `json:"description,omitempty"`
+	Labels      map[string]string `json:"labels,omitempty"`
+	// The subnet of its private URL, from which its containers reach other hosts.
+	Subnet string `json:"subnet"`
+	// The image, such as registry.example.com/shop:1.2. Each revision keeps the digest that the tag has at its deployment.
+	Image string `json:"image"`
+	// The port on which the container serves HTTP. It is also in the variable PORT. Defaults to 8080.
+	Port int64 `json:"port,omitempty"`
+	// The program and its arguments, in place of the image's entrypoint.
+	Command []string `json:"command,omitempty"`
+	// The arguments for the entrypoint, in place of the image's.
+	Args []string `json:"args,omitempty"`
+	// Environment variables. Every member of the project can read them.
+	Env map[string]string `json:"env,omitempty"`
+	// Environment variables from the key vault, as SECRET or SECRET@VERSION. Each revision keeps its versions.
+	Secrets map[string]string `json:"secrets,omitempty"`
+	// The user name for a private registry.
+	RegistryUsername string `json:"registry_username,omitempty"`
+	// The secret that has the password or token for a private registry.
+	RegistrySecret string `json:"registry_secret,omitempty"`
+	// The thousandths of a vCPU that are reserved for each replica, which may use more. Defaults to 250.
+	CPUMillis int64 `json:"cpu_millis,omitempty"`
+	// The memory of each replica, which is killed if it uses more. Defaults to 256.
+	MemoryMiB int64 `json:"memory_mib,omitempty"`
+	// A path at which a healthy replica answers GET with 200 to 399. Without it, the check only connects.
+	HealthCheckPath string `json:"health_check_path,omitempty"`
+	// The number of replicas that run without requests.
+	Min int64 `json:"min,omitempty"`
+	// The most replicas. Defaults to 10.
+	Max int64 `json:"max,omitempty"`
+	// The most requests that one replica gets at once. Defaults to 80.
+	Concurrency int64 `json:"concurrency,omitempty"`
+	// How long a replica stays after it was last needed. Defaults to 300.
+	IdleSeconds int64 `json:"idle_seconds,omitempty"`
+	// How long a replica may take for a request. Defaults to 300.
+	TimeoutSeconds int64 `json:"timeout_seconds,omitempty"`
+	// How long a container may take to become healthy, and a request waits for one. Defaults to 60.
+	StartTimeoutSeconds int64 `json:"start_timeout_seconds,omitempty"`
+	// The percentage of the requests for each revision, by its number or as latest. Defaults to latest=100.
+	Traffic map[string]string `json:"traffic,omitempty"`
+	// An HTTP load balancer in its VPC that gives it a public URL.
+	LoadBalancer string `json:"load_balancer,omitempty"`
+	// The host name of its public URL. Defaults to all hosts of the load balancer.
+	Host string `json:"host,omitempty"`
+	// While true, requests to delete it are rejected.
+	DeletionProtection bool `json:"deletion_protection,omitempty"`
+}
+
+// UpdateContainerService is the request to update a container service. Each field that is not nil replaces the stored one.
+type UpdateContainerService struct {
+	Name        *string            `json:"name,omitempty"`
+	Description *string            `json:"description,omitempty"`
+	Labels      *map[string]string `json:"labels,omitempty"`
+	// The image, such as registry.example.com/shop:1.2. Each revision keeps the digest that the tag has at its deployment.
+	Image *string `json:"image,omitempty"`
+	// The port on which the container serves HTTP. It is also in the variable PORT. Defaults to 8080.
+	Port *int64 `json:"port,omitempty"`
+	// The program and its arguments, in place of the image's entrypoint.
+	Command *[]string `json:"command,omitempty"`
+	// The arguments for the entrypoint, in place of the image's.
+	Args *[]string `json:"args,omitempty"`
+	// Environment variables. Every member of the project can read them.
+	Env *map[string]string `json:"env,omitempty"`
+	// Environment variables from the key vault, as SECRET or SECRET@VERSION. Each revision keeps its versions.
+	Secrets *map[string]string `json:"secrets,omitempty"`
+	// The user name for a private registry.
+	RegistryUsername *string `json:"registry_username,omitempty"`
+	// The secret that has the password or token for a private registry.
+	RegistrySecret *string `json:"registry_secret,omitempty"`
+	// The thousandths of a vCPU that are reserved for each replica, which may use more. Defaults to 250.
+	CPUMillis *int64 `json:"cpu_millis,omitempty"`
+	// The memory of each replica, which is killed if it uses more. Defaults to 256.
+	MemoryMiB *int64 `json:"memory_mib,omitempty"`
+	// A path at which a healthy replica answers GET with 200 to 399. Without it, the check only connects.
+	HealthCheckPath *string `json:"health_check_path,omitempty"`
+	// The number of replicas that run without requests.
+	Min *int64 `json:"min,omitempty"`
+	// The most replicas. Defaults to 10.
+	Max *int64 `json:"max,omitempty"`
+	// The most requests that one replica gets at once. Defaults to 80.
+	Concurrency *int64 `json:"concurrency,omitempty"`
+	// How long a replica stays after it was last needed. Defaults to 300.
+	IdleSeconds *int64 `json:"idle_seconds,omitempty"`
+	// How long a replica may take for a request. Defaults to 300.
+	TimeoutSeconds *int64 `json:"timeout_seconds,omitempty"`
+	// How long a container may take to become healthy, and a request waits for one. Defaults to 60.
+	StartTimeoutSeconds *int64 `json:"start_timeout_seconds,omitempty"`
+	// The percentage of the requests for each revision, by its number or as latest. Defaults to latest=100.
+	Traffic *map[string]string `json:"traffic,omitempty"`
+	// An HTTP load balancer in its VPC that gives it a public URL.
+	LoadBalancer *string `json:"load_balancer,omitempty"`
+	// The host name of its public URL. Defaults to all hosts of the load balancer.
+	Host *string `json:"host,omitempty"`
+	// While true, requests to delete it are rejected.
+	DeletionProtection *bool `json:"deletion_protection,omitempty"`
+}
+
+// ContainerServiceRollback has the arguments of the verb rollback of a container service.
+type ContainerServiceRollback struct {
+	// The number of a revision. Defaults to the newest healthy one before those that serve.
+	Revision int64 `json:"revision,omitempty"`
+}
+
+// ContainerServiceRevisions is the result of the read revisions of a container service.
+type ContainerServiceRevisions struct {
+	// The revisions that are kept, newest first.
+	Revisions []ContainerServiceRevisionsRevisions `json:"revisions,omitempty"`
+}
+
+// ContainerServiceRevisionsRevisions is an object in the field revisions of ContainerServiceRevisions.
+type ContainerServiceRevisionsRevisions struct {
+	// Its number.
+	Number int64 `json:"number,omitempty"`
+	// Its share of the requests.
+	Percent int64 `json:"percent,omitempty"`
+	// The number of its healthy replicas.
+	Replicas int64 `json:"replicas,omitempty"`
+	// When it was deployed.
+	CreatedAt string `json:"created_at,omitempty"`
+	// Its image.
+	Image string `json:"image,omitempty"`
+	// The digest that the image had.
+	Digest string `json:"digest,omitempty"`
+	// The ID of a function's source.
+	Source string `json:"source,omitempty"`
+	// Why it has failed, or does not run as it should.
+	Problem string `json:"problem,omitempty"`
+}
+
+// ContainerServiceLogs is the result of the read logs of a container service.
+type ContainerServiceLogs struct {
+	// The last 1,000 lines, oldest first.
+	Logs []ContainerServiceLogsLogs `json:"logs,omitempty"`
+}
+
+// ContainerServiceLogsLogs is an object in the field logs of ContainerServiceLogs.
+type ContainerServiceLogsLogs struct {
+	// A number that rises by one with each line.
+	Sequence int64 `json:"sequence,omitempty"`
+	// When it was written.
+	Time string `json:"time,omitempty"`
+	// The replica, whose name starts with r and the number of its revision, or hcp for a line of HCP's.
+	Replica string `json:"replica,omitempty"`
+	// The line, which is cut at 2 KiB.
+	Text string `json:"text,omitempty"`
+}
+
+// ContainerServiceMetrics is the result of the read metrics of a container service.
+type ContainerServiceMetrics struct {
+	// The metrics, if the active gateway has reported them within a minute.
+	Metrics []ContainerServiceMetricsMetrics `json:"metrics,omitempty"`
+}
+
+// ContainerServiceMetricsMetrics is an object in the field metrics of ContainerServiceMetrics.
+type ContainerServiceMetricsMetrics struct {
+	// The metric. One that is no gauge counts from the start of the gateway.
+	Name string `json:"name,omitempty"`
+	// Its value.
+	Value int64 `json:"value,omitempty"`
+	// When the gateway reported it.
+	ReportedAt string `json:"reported_at,omitempty"`
+}
+
+// FunctionRuntime is a function runtime. A function runtime is an image on which tenants can run functions.
+type FunctionRuntime struct {
+	hcp.ResourceView
+	// With python or nodejs, HCP adds its own server to an image that has python3 or node. A custom image brings its own. It is one of python, nodejs, custom.
+	Language string `json:"language"`
+	// The image, which tenants pull from their own subnets without credentials. A function gets a change with its next deployment.
+	Image string `json:"image"`
+}
+
+// CreateFunctionRuntime is the request to create a function runtime.
+type CreateFunctionRuntime struct {
+	Name        string            `json:"name"`
+	Description string            `json:"description,omitempty"`
+	Labels      map[string]string `json:"labels,omitempty"`
+	// With python or nodejs, HCP adds its own server to an image that has python3 or node. A custom image brings its own. It is one of python, nodejs, custom.
+	Language string `json:"language"`
+	// The image, which tenants pull from their own subnets without credentials. A function gets a change with its next deployment.
+	Image string `json:"image"`
+}
+
+// UpdateFunctionRuntime is the request to update a function runtime. Each field that is not nil replaces the stored one.
+type UpdateFunctionRuntime struct {
+	Name        *string            `json:"name,omitempty"`
+	Description *string            `json:"description,omitempty"`
+	Labels      *map[string]string `json:"labels,omitempty"`
+	// The image, which tenants pull from their own subnets without credentials. A function gets a change with its next deployment.
+	Image *string `json:"image,omitempty"`
+}
+
+// FunctionSource is a function source. A function source is a ZIP archive of at most 10 MiB with the code of a function.
+type FunctionSource struct {
+	hcp.ResourceView
+	// The size of an archive that is too large for one request. The verb append adds the other parts.
+	TotalBytes int64 `json:"total_bytes,omitempty"`
+	// How much of the archive HCP has.
+	SizeBytes int64 `json:"size_bytes,omitempty"`
+	// The checksum of the archive, once it is complete.
+	Sha256 string `json:"sha256,omitempty"`
+}
+
+// CreateFunctionSource is the request to create a function source.
+type CreateFunctionSource struct {
+	Name        string            `json:"name"`
+	Description string            `json:"description,omitempty"`
+	Labels      map[string]string `json:"labels,omitempty"`
+	// A ZIP archive, or with total_bytes its first part.
+	Archive string `json:"archive,omitempty"`
+	// The archive in base64.
+	ArchiveBase64 string `json:"archive_base64,omitempty"`
+	// The size of an archive that is too large for one request. The verb append adds the other parts.
+	TotalBytes int64 `json:"total_bytes,omitempty"`
+}
+
+// UpdateFunctionSource is the request to update a function source. Each field that is not nil replaces the stored one.
+type UpdateFunctionSource struct {
+	Name        *string            `json:"name,omitempty"`
+	Description *string            `json:"description,omitempty"`
+	Labels      *map[string]string `json:"labels,omitempty"`
+	// A ZIP archive, or with total_bytes its first part.
+	Archive *string `json:"archive,omitempty"`
+	// The archive in base64.
+	ArchiveBase64 *string `json:"archive_base64,omitempty"`
+}
+
+// FunctionSourceAppend has the arguments of the verb append of a function source.
+type FunctionSourceAppend struct {
+	// The position of the part, which must be the source's size_bytes.
+	Offset int64 `json:"offset"`
+	// The part.
+	Archive string `json:"archive,omitempty"`
+	// The part in base64.
+	ArchiveBase64 string `json:"archive_base64,omitempty"`
+}
+
+// Function is a function. A function runs your code for HTTP requests, on a schedule, or for messages and events.
+type Function struct {
+	hcp.ResourceView
+	// The subnet of its private URL, from which it reaches other hosts.
+	Subnet string `json:"subnet"`
+	// The runtime. Each revision keeps the image that the runtime has at its deployment.
+	Runtime string `json:"runtime"`
+	// The function source that has its code.
+	Source string `json:"source"`
+	// The function to call, as FILE.NAME without the file's ending. Defaults to main.handler for Python, and index.handler for Node.js.
+	Handler string `json:"handler,omitempty"`
+	// Environment variables. Every member of the project can read them.
+	Env map[string]string `json:"env,omitempty"`
+	// Environment variables from the key vault, as SECRET or SECRET@VERSION. Each revision keeps its versions.
+	Secrets map[string]string `json:"secrets,omitempty"`
+	// The thousandths of a vCPU that are reserved for each replica, which may use more. Defaults to 100.
+	CPUMillis int64 `json:"cpu_millis,omitempty"`
+	// The memory of each replica, which is killed if it uses more. Defaults to 128.
+	MemoryMiB int64 `json:"memory_mib,omitempty"`
+	// The number of replicas that run without requests.
+	Min int64 `json:"min,omitempty"`
+	// The most replicas. Defaults to 10.
+	Max int64 `json:"max,omitempty"`
+	// The most invocations that one replica gets at once. Defaults to 10.
+	Concurrency int64 `json:"concurrency,omitempty"`
+	// How long a replica stays after it was last needed. Defaults to 300.
+	IdleSeconds int64 `json:"idle_seconds,omitempty"`
+	// How long an invocation may take. Its replica is replaced after that. Defaults to 60.
+	TimeoutSeconds int64 `json:"timeout_seconds,omitempty"`
+	// How long its code may take to load, and an invocation waits for a replica. Defaults to 60.
+	StartTimeoutSeconds int64 `json:"start_timeout_seconds,omitempty"`
+	// When to invoke it, as a cron expression in UTC, such as */5 * * * *.
+	Schedule string `json:"schedule,omitempty"`
+	// A queue for each of whose messages it is invoked.
+	Queue string `json:"queue,omitempty"`
+	// The project's events for which it is invoked, such as job.failed or vm.*.
+	EventTypes []string `json:"event_types,omitempty"`
+	// How often an invocation by a trigger is tried. Defaults to 3.
+	MaxAttempts int64 `json:"max_attempts,omitempty"`
+	// The queue that gets an invocation after max_attempts. Without it, one by the schedule or an event is dropped.
+	DeadLetterQueue string `json:"dead_letter_queue,omitempty"`
+	// The percentage of the invocations for each revision, by its number or as latest. Defaults to latest=100.
+	Traffic map[string]string `json:"traffic,omitempty"`
+	// An HTTP load balancer in its VPC that gives it a public URL.
+	LoadBalancer string `json:"load_balancer,omitempty"`
+	// The host name of its public URL. Defaults to all hosts of the load balancer.
+	Host string `json:"host,omitempty"`
+	// While true, requests to delete it are rejected.
+	DeletionProtection bool `json:"deletion_protection,omitempty"`
+	// Its URL in the VPC.
+	URL string `json:"url,omitempty"`
+	// Its URL at the load balancer.
+	PublicURL string `json:"public_url,omitempty"`
+	// The revisions that get its invocations, with their percentages.
+	Serving string `json:"serving,omitempty"`
+	// The number of its healthy replicas.
+	Replicas int64 `json:"replicas,omitempty"`
+	// The ID of the container environment that runs it.
+	Environment string `json:"environment,omitempty"`
+}
+
+// CreateFunction is the request to create a function.
+type CreateFunction struct {
+	Name        string            `json:"name"`
+	Description string            `json:"description,omitempty"`
+	Labels      map[string]string `json:"labels,omitempty"`
+	// The subnet of its private URL, from which it reaches other hosts.
+	Subnet string `json:"subnet"`
+	// The runtime. Each revision keeps the image that the runtime has at its deployment.
+	Runtime string `json:"runtime"`
+	// The function source that has its code.
+	Source string `json:"source"`
+	// The function to call, as FILE.NAME without the file's ending. Defaults to main.handler for Python, and index.handler for Node.js.
+	Handler string `json:"handler,omitempty"`
+	// Environment variables. Every member of the project can read them.
+	Env map[string]string `json:"env,omitempty"`
+	// Environment variables from the key vault, as SECRET or SECRET@VERSION. Each revision keeps its versions.
+	Secrets map[string]string `json:"secrets,omitempty"`
+	// The thousandths of a vCPU that are reserved for each replica, which may use more. Defaults to 100.
+	CPUMillis int64 `json:"cpu_millis,omitempty"`
+	// The memory of each replica, which is killed if it uses more. Defaults to 128.
+	MemoryMiB int64 `json:"memory_mib,omitempty"`
+	// The number of replicas that run without requests.
+	Min int64 `json:"min,omitempty"`
+	// The most replicas. Defaults to 10.
+	Max int64 `json:"max,omitempty"`
+	// The most invocations that one replica gets at once. Defaults to 10.
+	Concurrency int64 `json:"concurrency,omitempty"`
+	// How long a replica stays after it was last needed. Defaults to 300.
+	IdleSeconds int64 `json:"idle_seconds,omitempty"`
+	// How long an invocation may take. Its replica is replaced after that. Defaults to 60.
+	TimeoutSeconds int64 `json:"timeout_seconds,omitempty"`
+	// How long its code may take to load, and an invocation waits for a replica. Defaults to 60.
+	StartTimeoutSeconds int64 `json:"start_timeout_seconds,omitempty"`
+	// When to invoke it, as a cron expression in UTC, such as */5 * * * *.
+	Schedule string `json:"schedule,omitempty"`
+	// A queue for each of whose messages it is invoked.
+	Queue string `json:"queue,omitempty"`
+	// The project's events for which it is invoked, such as job.failed or vm.*.
+	EventTypes []string `json:"event_types,omitempty"`
+	// How often an invocation by a trigger is tried. Defaults to 3.
+	MaxAttempts int64 `json:"max_attempts,omitempty"`
+	// The queue that gets an invocation after max_attempts. Without it, one by the schedule or an event is dropped.
+	DeadLetterQueue string `json:"dead_letter_queue,omitempty"`
+	// The percentage of the invocations for each revision, by its number or as latest. Defaults to latest=100.
+	Traffic map[string]string `json:"traffic,omitempty"`
+	// An HTTP load balancer in its VPC that gives it a public URL.
+	LoadBalancer string `json:"load_balancer,omitempty"`
+	// The host name of its public URL. Defaults to all hosts of the load balancer.
+	Host string `json:"host,omitempty"`
+	// While true, requests to delete it are rejected.
+	DeletionProtection bool `json:"deletion_protection,omitempty"`
+}
+
+// UpdateFunction is the request to update a function. Each field that is not nil replaces the stored one.
+type UpdateFunction struct {
+	Name        *string            `json:"name,omitempty"`
+	Description *string            `json:"description,omitempty"`
+	Labels      *map[string]string `json:"labels,omitempty"`
+	// The runtime. Each revision keeps the image that the runtime has at its deployment.
+	Runtime *string `json:"runtime,omitempty"`
+	// The function source that has its code.
+	Source *string `json:"source,omitempty"`
+	// The function to call, as FILE.NAME without the file's ending. Defaults to main.handler for Python, and index.handler for Node.js.
+	Handler *string `json:"handler,omitempty"`
+	// Environment variables. Every member of the project can read them.
+	Env *map[string]string `json:"env,omitempty"`
+	// Environment variables from the key vault, as SECRET or SECRET@VERSION. Each revision keeps its versions.
+	Secrets *map[string]string `json:"secrets,omitempty"`
+	// The thousandths of a vCPU that are reserved for each replica, which may use more. Defaults to 100.
+	CPUMillis *int64 `json:"cpu_millis,omitempty"`
+	// The memory of each replica, which is killed if it uses more. Defaults to 128.
+	MemoryMiB *int64 `json:"memory_mib,omitempty"`
+	// The number of replicas that run without requests.
+	Min *int64 `json:"min,omitempty"`
+	// The most replicas. Defaults to 10.
+	Max *int64 `json:"max,omitempty"`
+	// The most invocations that one replica gets at once. Defaults to 10.
+	Concurrency *int64 `json:"concurrency,omitempty"`
+	// How long a replica stays after it was last needed. Defaults to 300.
+	IdleSeconds *int64 `json:"idle_seconds,omitempty"`
+	// How long an invocation may take. Its replica is replaced after that. Defaults to 60.
+	TimeoutSeconds *int64 `json:"timeout_seconds,omitempty"`
+	// How long its code may take to load, and an invocation waits for a replica. Defaults to 60.
+	StartTimeoutSeconds *int64 `json:"start_timeout_seconds,omitempty"`
+	// When to invoke it, as a cron expression in UTC, such as */5 * * * *.
+	Schedule *string `json:"schedule,omitempty"`
+	// A queue for each of whose messages it is invoked.
+	Queue *string `json:"queue,omitempty"`
+	// The project's events for which it is invoked, such as job.failed or vm.*.
+	EventTypes *[]string `json:"event_types,omitempty"`
+	// How often an invocation by a trigger is tried. Defaults to 3.
+	MaxAttempts *int64 `json:"max_attempts,omitempty"`
+	// The queue that gets an invocation after max_attempts. Without it, one by the schedule or an event is dropped.
+	DeadLetterQueue *string `json:"dead_letter_queue,omitempty"`
+	// The percentage of the invocations for each revision, by its number or as latest. Defaults to latest=100.
+	Traffic *map[string]string `json:"traffic,omitempty"`
+	// An HTTP load balancer in its VPC that gives it a public URL.
+	LoadBalancer *string `json:"load_balancer,omitempty"`
+	// The host name of its public URL. Defaults to all hosts of the load balancer.
+	Host *string `json:"host,omitempty"`
+	// While true, requests to delete it are rejected.
+	DeletionProtection *bool `json:"deletion_protection,omitempty"`
+}
+
+// FunctionRollback has the arguments of the verb rollback of a function.
+type FunctionRollback struct {
+	// The number of a revision. Defaults to the newest healthy one before those that serve.
+	Revision int64 `json:"revision,omitempty"`
+}
+
+// FunctionRevisions is the result of the read revisions of a function.
+type FunctionRevisions struct {
+	// The revisions that are kept, newest first.
+	Revisions []FunctionRevisionsRevisions `json:"revisions,omitempty"`
+}
+
+// FunctionRevisionsRevisions is an object in the field revisions of FunctionRevisions.
+type FunctionRevisionsRevisions struct {
+	// Its number.
+	Number int64 `json:"number,omitempty"`
+	// Its share of the requests.
+	Percent int64 `json:"percent,omitempty"`
+	// The number of its healthy replicas.
+	Replicas int64 `json:"replicas,omitempty"`
+	// When it was deployed.
+	CreatedAt string `json:"created_at,omitempty"`
+	// Its image.
+	Image string `json:"image,omitempty"`
+	// The digest that the image had.
+	Digest string `json:"digest,omitempty"`
+	// The ID of a function's source.
+	Source string `json:"source,omitempty"`
+	// Why it has failed, or does not run as it should.
+	Problem string `json:"problem,omitempty"`
+}
+
+// FunctionLogs is the result of the read logs of a function.
+type FunctionLogs struct {
+	// The last 1,000 lines, oldest first.
+	Logs []FunctionLogsLogs `json:"logs,omitempty"`
+}
+
+// FunctionLogsLogs is an object in the field logs of FunctionLogs.
+type FunctionLogsLogs struct {
+	// A number that rises by one with each line.
+	Sequence int64 `json:"sequence,omitempty"`
+	// When it was written.
+	Time string `json:"time,omitempty"`
+	// The replica, whose name starts with r and the number of its revision, or hcp for a line of HCP's.
+	Replica string `json:"replica,omitempty"`
+	// The line, which is cut at 2 KiB.
+	Text string `json:"text,omitempty"`
+}
+
+// FunctionMetrics is the result of the read metrics of a function.
+type FunctionMetrics struct {
+	// The metrics, if the active gateway has reported them within a minute.
+	Metrics []FunctionMetricsMetrics `json:"metrics,omitempty"`
+}
+
+// FunctionMetricsMetrics is an object in the field metrics of FunctionMetrics.
+type FunctionMetricsMetrics struct {
+	// The metric. One that is no gauge counts from the start of the gateway.
+	Name string `json:"name,omitempty"`
+	// Its value.
+	Value int64 `json:"value,omitempty"`
+	// When the gateway reported it.
+	ReportedAt string `json:"reported_at,omitempty"`
+}
+
 // PriceList is a price list. A price list has the prices of the meters for a period, from which HCP calculates costs.
 type PriceList struct {
 	hcp.ResourceView
@@ -2902,7 +3515,7 @@ type UpdateBudget struct {
 // Alarm is an alarm. An alarm emits an event when a metric of a VM or a managed service stays above a threshold.
 type Alarm struct {
 	hcp.ResourceView
-	// The metric to watch. One without a prefix is that of VMs. It is one of cpu_percent, disk_read_bytes_per_second, disk_written_bytes_per_second, memory_bytes, memory_percent, network_received_bytes_per_second, network_sent_bytes_per_second, database.cpu_percent, database.disk_used_percent, database.connections, database.connections_percent, database.replication_lag_bytes, database.unarchived_wal_files, database.deadlocks_per_second, k8s-cluster.cpu_percent, k8s-cluster.disk_used_percent, k8s-cluster.etcd_quota_percent, http-load-balancer.cpu_percent, http-load-balancer.open_connections, http-load-balancer.unhealthy_targets, http-load-balancer.requests_per_second, http-load-balancer.responses_5xx_per_second, vpn-gateway.cpu_percent, vpn-gateway.network_sent_bytes_per_second, queue.depth, queue.age_seconds, queue.size_bytes, topic-subscription.depth, topic-subscription.age_seconds, topic-subscription.size_bytes.
+	// The metric to watch. One without a prefix is that of VMs. It is one of cpu_percent, disk_read_bytes_per_second, disk_written_bytes_per_second, memory_bytes, memory_percent, network_received_bytes_per_second, network_sent_bytes_per_second, database.cpu_percent, database.disk_used_percent, database.connections, database.connections_percent, database.replication_lag_bytes, database.unarchived_wal_files, database.deadlocks_per_second, k8s-cluster.cpu_percent, k8s-cluster.disk_used_percent, k8s-cluster.etcd_quota_percent, http-load-balancer.cpu_percent, http-load-balancer.open_connections, http-load-balancer.unhealthy_targets, http-load-balancer.requests_per_second, http-load-balancer.responses_5xx_per_second, vpn-gateway.cpu_percent, vpn-gateway.network_sent_bytes_per_second, queue.depth, queue.age_seconds, queue.size_bytes, topic-subscription.depth, topic-subscription.age_seconds, topic-subscription.size_bytes, container-service.replicas, container-service.running_requests, container-service.waiting_requests, container-service.requests_per_second, container-service.errors_per_second, container-service.rejected_requests_per_second, function.replicas, function.running_requests, function.waiting_requests, function.requests_per_second, function.errors_per_second, function.rejected_requests_per_second.
 	Metric string `json:"metric"`
 	// The highest value that is still fine, in the metric's unit.
 	Above float64 `json:"above"`
@@ -2925,7 +3538,7 @@ type CreateAlarm struct {
 	Name        string            `json:"name"`
 	Description string            `json:"description,omitempty"`
 	Labels      map[string]string `json:"labels,omitempty"`
-	// The metric to watch. One without a prefix is that of VMs. It is one of cpu_percent, disk_read_bytes_per_second, disk_written_bytes_per_second, memory_bytes, memory_percent, network_received_bytes_per_second, network_sent_bytes_per_second, database.cpu_percent, database.disk_used_percent, database.connections, database.connections_percent, database.replication_lag_bytes, database.unarchived_wal_files, database.deadlocks_per_second, k8s-cluster.cpu_percent, k8s-cluster.disk_used_percent, k8s-cluster.etcd_quota_percent, http-load-balancer.cpu_percent, http-load-balancer.open_connections, http-load-balancer.unhealthy_targets, http-load-balancer.requests_per_second, http-load-balancer.responses_5xx_per_second, vpn-gateway.cpu_percent, vpn-gateway.network_sent_bytes_per_second, queue.depth, queue.age_seconds, queue.size_bytes, topic-subscription.depth, topic-subscription.age_seconds, topic-subscription.size_bytes.
+	// The metric to watch. One without a prefix is that of VMs. It is one of cpu_percent, disk_read_bytes_per_second, disk_written_bytes_per_second, memory_bytes, memory_percent, network_received_bytes_per_second, network_sent_bytes_per_second, database.cpu_percent, database.disk_used_percent, database.connections, database.connections_percent, database.replication_lag_bytes, database.unarchived_wal_files, database.deadlocks_per_second, k8s-cluster.cpu_percent, k8s-cluster.disk_used_percent, k8s-cluster.etcd_quota_percent, http-load-balancer.cpu_percent, http-load-balancer.open_connections, http-load-balancer.unhealthy_targets, http-load-balancer.requests_per_second, http-load-balancer.responses_5xx_per_second, vpn-gateway.cpu_percent, vpn-gateway.network_sent_bytes_per_second, queue.depth, queue.age_seconds, queue.size_bytes, topic-subscription.depth, topic-subscription.age_seconds, topic-subscription.size_bytes, container-service.replicas, container-service.running_requests, container-service.waiting_requests, container-service.requests_per_second, container-service.errors_per_second, container-service.rejected_requests_per_second, function.replicas, function.running_requests, function.waiting_requests, function.requests_per_second, function.errors_per_second, function.rejected_requests_per_second.
 	Metric string `json:"metric"`
 	// The highest value that is still fine, in the metric's unit.
 	Above float64 `json:"above"`

@@ -14,6 +14,8 @@ import (
 	"syscall"
 
 	"github.com/lotuscloud/hcp/internal/clock"
+	containers "github.com/lotuscloud/hcp/internal/services/containers/gateway"
+	"github.com/lotuscloud/hcp/internal/services/containers/workload"
 	"github.com/lotuscloud/hcp/internal/services/databases/guest"
 	"github.com/lotuscloud/hcp/internal/services/databases/postgres"
 	"github.com/lotuscloud/hcp/internal/services/edge/balancer"
@@ -37,6 +39,7 @@ func main() {
 		balancer.Service: edge.New(system.Dial, clk, log),
 		k8s.Service:      controlplane.New(system.Dial, clk, log),
 		tunnel.Service:   gateway.New(clk, log),
+		workload.Service: containers.New(system.Dial, clk, log),
 	}
 	ctx, stop := signal.NotifyContext(context.Background(), syscall.SIGTERM, os.Interrupt)
 	err := system.RunAgent(ctx, roles, clk, log)

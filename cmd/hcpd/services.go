@@ -7,6 +7,7 @@ import (
 	alarmsserver "github.com/lotuscloud/hcp/internal/services/alarms/server"
 	backupsserver "github.com/lotuscloud/hcp/internal/services/backups/server"
 	bucketsserver "github.com/lotuscloud/hcp/internal/services/buckets/server"
+	containersserver "github.com/lotuscloud/hcp/internal/services/containers/server"
 	costsserver "github.com/lotuscloud/hcp/internal/services/costs/server"
 	databasesserver "github.com/lotuscloud/hcp/internal/services/databases/server"
 	dnszonesserver "github.com/lotuscloud/hcp/internal/services/dnszones/server"
@@ -35,6 +36,7 @@ func serviceServers() []service.Service {
 		kubernetesserver.Service(),
 		edgeserver.Service(),
 		servicebusserver.Service(),
+		containersserver.Service(),
 		regionsserver.Service(),
 		kafkaserver.Service(),
 		meteringserver.Service(),

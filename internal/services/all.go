@@ -14,6 +14,7 @@ import (
 	"github.com/lotuscloud/hcp/internal/services/backups/backuptarget"
 	"github.com/lotuscloud/hcp/internal/services/buckets"
 	"github.com/lotuscloud/hcp/internal/services/buckets/objectstore"
+	"github.com/lotuscloud/hcp/internal/services/containers"
 	"github.com/lotuscloud/hcp/internal/services/costs"
 	"github.com/lotuscloud/hcp/internal/services/databases"
 	"github.com/lotuscloud/hcp/internal/services/dnszones"
@@ -92,6 +93,7 @@ func List() []Registration {
 			Metrics:   servicebus.Metrics(),
 			HelpOrder: 53,
 		},
+		{Folder: "containers", Title: "Containers and functions", Kinds: containers.Kinds(), Settings: containers.Settings(), HelpOrder: 54},
 		{Folder: "regions", Title: "Regions", Settings: regions.Settings(), Metrics: regions.Metrics(), HelpOrder: 65},
 		{Folder: "kafka", Title: "Kafka", Settings: kafka.Settings(), Metrics: kafka.Metrics(), HelpOrder: 67},
 		{Folder: "metering", Title: "Metering", Settings: metering.All(), HelpOrder: 70},

@@ -40,6 +40,7 @@ func sections() []section {
 		{"release", compareWithRelease, false}, {"fleet", fleetCosts, false}, {"growth", postgresGrowth, false}, {"nodes", nodeCosts, false},
 		{"libvirt", libvirtCreates, false}, {"observers", observerCosts, false}, {"rules", ruleCosts, false}, {"web", consoleLoads, false},
 		{"databases", databaseCosts, false}, {"kubernetes", clusterCosts, false}, {"edge", edgeCosts, false},
+		{"containers", containerCosts, false},
 		{"regions", regionCosts, false}, {"alarms", alarmCosts, false},
 		{"costs", costReports, false},
 		{"kafka", deadBrokerCosts, false},

@@ -52,3 +52,11 @@ func edgeCosts(b *bench) {
 	b.say("cache  %.0f µs for a hit, in HAProxy and Varnish", quantile(samples["cache"], .5))
 	b.say("WAF    %.0f µs for a GET, in HAProxy and the WAF", quantile(samples["waf"], .5))
 }
+
+func containerCosts(b *bench) {
+	samples := labSamples(b, "../services", "TestContainerCosts")
+	b.say("first deployment  %.0f s", samples["first"][0])
+	b.sayPair("cold start        %.2f s to the response, %.2f s for the pod with kubectl", samples["cold"], samples["kubectl"])
+	b.sayPair("empty request     %.0f µs through the gateway, %.0f µs direct", samples["gateway-0"], samples["direct-0"])
+	b.sayPair("request of 5 ms   %.0f µs through the gateway, %.0f µs direct", samples["gateway-0.005"], samples["direct-0.005"])
+}

@@ -41,6 +41,8 @@ type hypervisor struct {
 	ovn       *harness.Lab
 	chassis   []*harness.Machine
 	root, dir string
+	// otherRoots has those of further services, by the kind of their groups. It is set before their first VM.
+	otherRoots map[string]string
 
 	mu       sync.Mutex
 	clones   map[string]simapi.CloneRequest // The simulator keeps only a digest of the user data.
@@ -60,7 +62,7 @@ func startHypervisor(t *testing.T, ovn *harness.Lab, chassis []*harness.Machine,
 	root, err := run(nil, scripts+"image.sh", "--root", service)
 	must(t, err)
 	h := &hypervisor{t: t, ovn: ovn, chassis: chassis, root: root, dir: t.TempDir(),
-		clones: map[string]simapi.CloneRequest{}, machines: map[string]*machine{}}
+		clones: map[string]simapi.CloneRequest{}, machines: map[string]*machine{}, otherRoots: map[string]string{}}
 	h.simulator, err = sim.NewServer(sim.ServerConfig{})
 	must(t, err)
 	server := httptest.NewServer(h)
@@ -143,7 +145,13 @@ func (h *hypervisor) create(vm simapi.CloneRequest) error {
 	if isNode {
 		return cmp.Or(m.do("create", h.root, m.dir+".iso", vm.MACs[0]+","+m.link(1)), m.do("allow-containers"))
 	}
-	return m.do("create", h.root, m.dir+".iso", vm.MACs[0]+","+m.link(0)+","+serviceBridge, vm.MACs[1]+","+m.link(1))
+	root := h.root
+	for kindName, other := range h.otherRoots {
+		if bytes.Contains(vm.UserData, []byte(`"group":"`+hcp.IDKindOf(kindName))) {
+			root = other
+		}
+	}
+	return m.do("create", root, m.dir+".iso", vm.MACs[0]+","+m.link(0)+","+serviceBridge, vm.MACs[1]+","+m.link(1))
 }
 
 func (h *hypervisor) setPower(m *machine, isOn, isGraceful bool) error {

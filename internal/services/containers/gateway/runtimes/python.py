@@ -1,0 +1,123 @@
+"""Serves a Python function over HTTP. It needs Python 3.9 or later, and only its standard library."""
+
+import base64
+import importlib
+import json
+import os
+import signal
+import socketserver
+import sys
+import traceback
+from http.server import BaseHTTPRequestHandler
+from typing import Any, Callable
+from urllib.parse import parse_qsl
+
+MAX_BODY_BYTES = 32 << 20
+
+Event = dict[str, Any]
+Response = tuple[int, dict[str, str], bytes]
+
+
+def load() -> Callable[[Event], Any]:
+    module, _, name = (os.environ.get("HCP_HANDLER") or "main.handler").rpartition(".")
+    sys.path[0] = os.getcwd()
+    handler: Callable[[Event], Any] = getattr(importlib.import_module(module.replace("/", ".")), name)
+    return handler
+
+
+def response_of(result: Any) -> Response:
+    """A dict with an integer status is a whole response. Any other result is a body."""
+    status, headers = 200, {}
+    if isinstance(result, dict) and isinstance(result.get("status"), int) and result.keys() <= {"status", "headers", "body"}:
+        status, headers = result["status"], {str(k).lower(): str(v) for k, v in result.get("headers", {}).items()}
+        result = result.get("body")
+    if not 200 <= status <= 599 or any(c in k + v for k, v in headers.items() for c in "\r\n"):
+        raise ValueError("the response has an invalid status or header")
+    if result is None:
+        return status, headers, b""
+    if isinstance(result, bytes):
+        return status, {"content-type": "application/octet-stream", **headers}, result
+    if isinstance(result, str):
+        return status, {"content-type": "text/plain; charset=utf-8", **headers}, result.encode()
+    return status, {"content-type": "application/json", **headers}, json.dumps(result).encode()
+
+
+class Requests(BaseHTTPRequestHandler):
+    protocol_version = "HTTP/1.1"
+    disable_nagle_algorithm = True
+    wbufsize = -1
+
+    def read_body(self) -> bytes:
+        """Reads at most one byte more than the limit."""
+        if self.headers.get("Transfer-Encoding") != "chunked":
+            return self.rfile.read(min(int(self.headers.get("Content-Length", 0)), MAX_BODY_BYTES + 1))
+        body = bytearray()
+        while len(body) <= MAX_BODY_BYTES and (size := int(self.rfile.readline().split(b";")[0], 16)):
+            body += self.rfile.read(min(size, MAX_BODY_BYTES + 1))
+            self.rfile.readline()
+        while len(body) <= MAX_BODY_BYTES and self.rfile.readline().strip():
+            pass
+        return bytes(body)
+
+    def event_of(self, body: bytes) -> Event:
+        if "Hcp-Trigger" in self.headers:
+            message: Event = json.loads(body)
+            return message
+        path, _, query = self.path.partition("?")
+        event: Event = {
+            "trigger": "http",
+            "method": self.command,
+            "path": path,
+            "query": dict(parse_qsl(query, keep_blank_values=True)),
+            "headers": {name.lower(): ", ".join(self.headers.get_all(name, [])) for name in self.headers},
+        }
+        try:
+            event["body"] = body.decode()
+        except UnicodeDecodeError:
+            event["body_base64"] = base64.b64encode(body).decode()
+        return event
+
+    def call(self) -> Response:
+        body = self.read_body()
+        if len(body) > MAX_BODY_BYTES:
+            self.close_connection = True
+            return 413, {}, b"the request is larger than 32 MiB\n"
+        try:
+            result = HANDLER(self.event_of(body))
+            if hasattr(result, "__await__"):
+                import asyncio  # It would double the start of every other function.
+
+                result = asyncio.run(result)
+            return response_of(result)
+        except (Exception, SystemExit):
+            traceback.print_exc()
+            return 500, {}, b"the function has failed\n"
+
+    def respond(self) -> None:
+        status, headers, body = self.call()
+        has_body = status not in (204, 304)
+        self.send_response_only(status)
+        for name, value in headers.items():
+            if name not in ("content-length", "transfer-encoding"):
+                self.send_header(name, value)
+        if has_body:
+            self.send_header("content-length", str(len(body)))
+        self.end_headers()
+        if has_body and self.command != "HEAD":
+            self.wfile.write(body)
+
+    do_GET = do_HEAD = do_POST = do_PUT = do_PATCH = do_DELETE = do_OPTIONS = respond
+
+    def handle_expect_100(self) -> bool:
+        return True  # The gateway answers it.
+
+
+class Server(socketserver.ThreadingTCPServer):
+    allow_reuse_address = True
+    daemon_threads = True
+    request_queue_size = 1024
+
+
+signal.signal(signal.SIGTERM, lambda *_: os._exit(0))  # The gateway has waited for the requests.
+HANDLER = load()
+Server(("0.0.0.0", int(os.environ["PORT"])), Requests).serve_forever()
