@@ -8,6 +8,7 @@ import (
 
 	v1 "github.com/lotuscloud/hcp/api/v1"
 	"github.com/lotuscloud/hcp/internal/engine/kind"
+	"github.com/lotuscloud/hcp/internal/services/containers"
 	"github.com/lotuscloud/hcp/internal/services/databases"
 	"github.com/lotuscloud/hcp/internal/services/edge"
 	"github.com/lotuscloud/hcp/internal/services/kubernetes"
@@ -23,7 +24,7 @@ func suiteKinds(web *webServer) kind.Registry {
 
 func TestInteractions(t *testing.T) {
 	runInteractions(t, suiteKinds, slices.DeleteFunc(suiteKinds(nil), func(k kind.Kind) bool {
-		_, isOnVMs := slices.Concat(databases.Kinds(), kubernetes.Kinds(), edge.Kinds(), vpn.Kinds()).Named(k.Name)
+		_, isOnVMs := slices.Concat(databases.Kinds(), kubernetes.Kinds(), edge.Kinds(), vpn.Kinds(), containers.Kinds()).Named(k.Name)
 		return isOnVMs
 	}))
 }
@@ -33,6 +34,7 @@ func TestDatabaseInteractions(t *testing.T)   { runInteractions(t, suiteKinds, d
 func TestKubernetesInteractions(t *testing.T) { runInteractions(t, suiteKinds, kubernetes.Kinds()) }
 func TestEdgeInteractions(t *testing.T)       { runInteractions(t, suiteKinds, edge.Kinds()) }
 func TestVPNInteractions(t *testing.T)        { runInteractions(t, suiteKinds, vpn.Kinds()) }
+func TestContainerInteractions(t *testing.T)  { runInteractions(t, suiteKinds, containers.Kinds()) }
 
 func TestOperatorKindInteractions(t *testing.T) {
 	runInteractions(t, func(*webServer) kind.Registry { return opsKinds() }, opsKinds())

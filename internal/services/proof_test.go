@@ -8,6 +8,7 @@ import (
 	"github.com/lotuscloud/hcp/internal/engine/kindtest"
 	"github.com/lotuscloud/hcp/internal/services"
 	"github.com/lotuscloud/hcp/internal/services/buckets"
+	"github.com/lotuscloud/hcp/internal/services/containers"
 	"github.com/lotuscloud/hcp/internal/services/databases"
 	"github.com/lotuscloud/hcp/internal/services/dnszones"
 	"github.com/lotuscloud/hcp/internal/services/edge"
@@ -37,7 +38,8 @@ func proveJobs(t *testing.T, proof func(*testing.T, kind.Registry, string, kindt
 	for _, name := range []string{dnszones.KindZone, dnszones.KindRecord, buckets.KindBucket, buckets.KindKey} {
 		prove(services.All(), name)
 	}
-	for _, k := range slices.Concat(databases.Kinds(), kubernetes.Kinds(), edge.Kinds(), vpn.Kinds()) { // They have tests of their own.
+	// These have tests of their own.
+	for _, k := range slices.Concat(databases.Kinds(), kubernetes.Kinds(), edge.Kinds(), vpn.Kinds(), containers.Kinds()) {
 		isProved[k.Name] = true
 	}
 	for _, k := range services.All() {

@@ -107,7 +107,7 @@ func (a *apps) splitTraffic(t *testing.T, url string) {
 		counts[a.ask(t, url)[0]]++
 	}
 	equal(t, "the requests of each revision", [2]int{counts["1"], counts["2"]}, [2]int{30, 70})
-	a.change(t, "PATCH", shopPath, object{"traffic": nil})
+	a.change(t, "PATCH", shopPath, object{"traffic": object{}})
 	a.underLoad(t, url+"?sleep=0.2", 2, func() { a.change(t, "POST", shopPath+"/rollback", nil) })
 	equal(t, "after the rollback", a.ask(t, url)[1], "hello")
 	a.change(t, "POST", shopPath+"/rollback", object{"revision": 2})
@@ -131,7 +131,7 @@ func (a *apps) failure(t *testing.T, method, path string, body object) hcp.Fault
 }
 
 func (a *apps) deployBadRevisions(t *testing.T, url string) {
-	good := object{"image": "registry.test/shop:stable", "command": nil, "health_check_path": nil, "start_timeout_seconds": 60}
+	good := object{"image": "registry.test/shop:stable", "command": []string{}, "health_check_path": "", "start_timeout_seconds": 60}
 	python := func(code string) []string { return []string{"python3", "-c", code} }
 	a.images.push("shop", "broken", []byte("lost"), nil, "true")
 	a.images.contents.Delete(digestOf([]byte("lost")))
@@ -188,7 +188,7 @@ func (a *apps) readLogs(t *testing.T, url string) {
 	var followed string
 	var following sync.WaitGroup
 	following.Go(func() {
-		followed, _ = a.try(a.Ready.Token, "sh", "-c", "hcpctl container-service logs shop -f --tail 0 | { /usr/bin/grep -m2 written; }")
+		followed, _ = a.try(a.Ready.Token, "/bin/sh", "-c", "hcpctl container-service logs shop -f --tail 0 | /usr/bin/grep -m2 written")
 	})
 	done := make(chan struct{})
 	go func() { following.Wait(); close(done) }()
@@ -258,7 +258,7 @@ func (a *apps) serveWithoutHCP(t *testing.T, url string) {
 	await(t, "the other gateway starts the function", func() bool { _, err := a.post(function); return err == nil })
 	a.restart()
 	a.change(t, "DELETE", "/functions/offline", nil)
-	a.change(t, "PATCH", shopPath, object{"concurrency": nil, "idle_seconds": nil})
+	a.change(t, "PATCH", shopPath, object{"concurrency": 80, "idle_seconds": 300})
 }
 
 // growCluster asks for more than one node has. The nodes of the lab all see the machine's CPUs.
@@ -284,7 +284,7 @@ func (a *apps) publish(t *testing.T, _ string) {
 	public, visitor := a.status(t, shopPath).PublicURL, &apps{web: clientIn(a.ovn.Namespace(t, "outside"))}
 	await(t, "it answers at "+public, func() bool { _, err := visitor.post(public); return err == nil })
 	visitor.underLoad(t, public+"?sleep=0.1", 2, func() { a.change(t, "POST", shopPath+"/redeploy", nil) })
-	a.change(t, "PATCH", shopPath, object{"load_balancer": nil})
+	a.change(t, "PATCH", shopPath, object{"load_balancer": ""})
 	visitor.web.CloseIdleConnections()
 	_, err := visitor.post(public)
 	equal(t, "it is private again", err != nil, true)

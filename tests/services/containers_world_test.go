@@ -230,7 +230,8 @@ func (a *apps) kubectl(t *testing.T, args ...string) string {
 func (a *apps) onControlPlane(t *testing.T, args ...string) string {
 	t.Helper()
 	m := a.controlPlane()
-	command := append([]string{"exec", m.dir, "ip", "netns", "exec", "tenant", "env", "KUBECONFIG=/run/hcp-kubernetes/root/kubeconfig"}, args...)
+	env := []string{"env", "PATH=/usr/local/bin:/usr/bin", "KUBECONFIG=/run/hcp-kubernetes/root/kubeconfig"}
+	command := slices.Concat([]string{"exec", m.dir, "ip", "netns", "exec", "tenant"}, env, args)
 	out, err := run(m.chassis, scripts+"machine.sh", command...)
 	must(t, err)
 	return out

@@ -30,7 +30,7 @@ func (a *apps) runTriggers(t *testing.T, _ string) {
 	a.run(t, "hcpctl queue create jobs")
 	a.run(t, "hcpctl queue create failed")
 	a.run(t, "hcpctl function deploy "+pythonFolder+" --runtime python --env COLLECTOR="+collectorAddress+" --timeout-seconds 3"+
-		" --queue jobs --event-types ssh_key.* --dead-letter-queue failed --max-attempts 2 --schedule", "* * * * *")
+		" --queue jobs --event-types resource.created --dead-letter-queue failed --max-attempts 2 --schedule", "* * * * *")
 	url := a.status(t, path).URL
 	before := a.ask(t, url)[2]
 	_, err := a.post(url + "?sleep=30")
@@ -40,10 +40,11 @@ func (a *apps) runTriggers(t *testing.T, _ string) {
 	a.enqueue(t, "jobs", "first", "poison")
 	send(t, a.P, "POST", "/ssh-keys",
 		object{"name": "laptop", "public_key": "ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIOMqqnkVzrm0SdG6UOoqKLsabgH5C9okWi0dh2l9GKJl"})
-	for trigger, text := range map[string]string{workload.TriggerQueue: "first", workload.TriggerEvent: "laptop", workload.TriggerSchedule: ":00Z"} {
-		await(t, "the trigger "+trigger+" has run it", func() bool { return len(a.reportsOf(trigger)) > 0 })
-		body := a.reportsOf(trigger)[0].Body
-		equal(t, "the body "+body, strings.Contains(body, text), true)
+	texts := map[string]string{workload.TriggerQueue: "first", workload.TriggerEvent: "laptop", workload.TriggerSchedule: ":00Z"}
+	for trigger, text := range texts {
+		await(t, "the trigger "+trigger+" has run it", func() bool {
+			return slices.ContainsFunc(a.reportsOf(trigger), func(in workload.Invocation) bool { return strings.Contains(in.Body, text) })
+		})
 	}
 	await(t, "the poison is a dead letter", func() bool { return len(a.peek(t, "failed")) == 1 && len(a.peek(t, "jobs")) == 0 })
 	await(t, "the log has both attempts", func() bool { return strings.Count(a.run(t, "hcpctl function logs python"), "ValueError: this") == 2 })

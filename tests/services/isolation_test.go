@@ -21,6 +21,7 @@ func (a *apps) probeNetworks(t *testing.T, url string) {
 	equal(t, "hcpd on the service network", fromContainer(agentsEndpoint), "closed")
 
 	equal(t, "another project's server", fromContainer(a.plugStranger(t)), "closed")
+	(&cloud{World: &harness.World{P: a.Q}}).change(t, "DELETE", "/vms/stranger", nil)
 	equal(t, "the cluster's credentials", a.kubectl(t, "get", "pods", "--output=jsonpath={..volumes}"), "")
 }
 
@@ -34,7 +35,6 @@ func (a *apps) plugStranger(t *testing.T) (address string) {
 		harness.With("port_security", false))
 	stranger := a.ovn.Plug(t, "stranger", "chassis1", hcp.PortID(vm.ID, vm.NICs[0].MAC), vm.NICs[0].MAC)
 	a.ovn.Exec(t, "stranger", "sh", "-ec", "ip link set lo up; ip address add "+ip+"/24 dev eth0")
-	t.Cleanup(func() { other.change(t, "DELETE", "/vms/stranger", nil) })
 
 	var listener net.Listener
 	must(t, stranger.In(func() (err error) { listener, err = net.Listen("tcp", ip+":7000"); return err }))

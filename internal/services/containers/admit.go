@@ -127,8 +127,12 @@ func prepare(ctx context.Context, a app, env kind.Env) error {
 	if err != nil {
 		return err
 	}
+	isConnected := map[string]bool{a.template.Password: true} // Its field is a reference.
 	for _, name := range slices.Sorted(maps.Keys(secrets)) {
-		env.Connect(hcp.EdgeConnectedTo, secrets[name].ID)
+		if id := secrets[name].ID; !isConnected[id] {
+			env.Connect(hcp.EdgeConnectedTo, id)
+			isConnected[id] = true
+		}
 	}
 	if isNew {
 		if _, err := newRevision(ctx, env.Store, a); err != nil {

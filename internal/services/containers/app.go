@@ -97,7 +97,7 @@ func (of adapter[S, T]) steps(all []appStep) (steps []kind.Step[S, T]) {
 
 // RollbackArgs are the arguments of the verb rollback.
 type RollbackArgs struct {
-	Revision int `json:"revision,omitempty" minimum:"0" doc:"The number of a revision. Defaults to the newest healthy one before those that serve"`
+	Revision int `json:"revision,omitempty" minimum:"0" doc:"The number of a revision. Defaults to the one that has served before"`
 }
 
 const (

@@ -169,6 +169,10 @@ func (h *history) commit() {
 	if !h.IsRollback {
 		h.Asked = h.Planned
 	}
+	for number := range h.Split {
+		isLeftBehind := h.IsRollback && number > slices.Max(slices.Collect(maps.Keys(h.Planned)))
+		h.revision(number).HasServed = !isLeftBehind
+	}
 	h.Split, h.Planned = h.Planned, nil
 	for number := range h.Split {
 		h.revision(number).HasServed = true

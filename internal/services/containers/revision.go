@@ -30,9 +30,10 @@ type revision struct {
 	Secrets map[string]secretVersion `json:"secrets,omitempty"`
 
 	// IsProven says that a replica has been healthy. Until then, Failure may say why not.
-	IsProven  bool   `json:"proven,omitempty"`
-	HasServed bool   `json:"served,omitempty"`
-	Failure   string `json:"failure,omitempty"`
+	IsProven bool   `json:"proven,omitempty"`
+	Failure  string `json:"failure,omitempty"`
+	// HasServed makes it the default of a rollback. It is cleared when a rollback leaves it.
+	HasServed bool `json:"served,omitempty"`
 }
 
 type secretVersion struct {

@@ -86,4 +86,4 @@ createServer({ requestTimeout: 0, maxHeaderSize: 128 << 10 }, async (request, re
     response.statusCode = 500;
     response.end("the function has failed\n");
   }
-}).listen(Number(process.env["PORT"]), "0.0.0.0");
+}).listen(Number(process.env["PORT"]), process.env["HCP_LISTEN"] ?? "0.0.0.0");

@@ -120,4 +120,4 @@ class Server(socketserver.ThreadingTCPServer):
 
 signal.signal(signal.SIGTERM, lambda *_: os._exit(0))  # The gateway has waited for the requests.
 HANDLER = load()
-Server(("0.0.0.0", int(os.environ["PORT"])), Requests).serve_forever()
+Server((os.environ.get("HCP_LISTEN", "0.0.0.0"), int(os.environ["PORT"])), Requests).serve_forever()

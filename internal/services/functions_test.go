@@ -1,0 +1,196 @@
+package services_test
+
+import (
+	"encoding/base64"
+	"encoding/json"
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	v1 "github.com/lotuscloud/hcp/api/v1"
+	"github.com/lotuscloud/hcp/domain/hcp"
+	"github.com/lotuscloud/hcp/internal/engine/kind"
+	"github.com/lotuscloud/hcp/internal/engine/resource"
+	"github.com/lotuscloud/hcp/internal/services"
+	"github.com/lotuscloud/hcp/internal/services/containers"
+	"github.com/lotuscloud/hcp/internal/services/containers/workload"
+	"github.com/lotuscloud/hcp/internal/services/servicebus"
+	"github.com/lotuscloud/hcp/persistence"
+)
+
+func exampleSource() string {
+	k, _ := containers.Kinds().Named(containers.KindSource)
+	return k.Example["archive_base64"].(string)
+}
+
+// newFunctionWorld has the function orders, the source hello, and the queues jobs and failed.
+func newFunctionWorld(t *testing.T, fields body) (*appWorld, containers.Function) {
+	w := newAppWorld(t)
+	w.kind, _ = containers.Kinds().Named(containers.KindFunction)
+	w.run("", "function-runtime create python", body{"language": "python", "image": "python:3"})
+	w.run("", "function-source create hello", body{"archive_base64": exampleSource()})
+	w.run("", "queue create jobs", body{})
+	w.run("", "queue create failed", body{})
+	fields["subnet"], fields["runtime"], fields["source"] = "db", "python", "hello"
+	w.run("", "function create orders", fields)
+	f, err := kind.Decode[containers.FunctionSpec, containers.FunctionStatus](w.owner())
+	w.must(err)
+	return w, f
+}
+
+func (w *appWorld) queue(project hcp.ProjectID, ref string) servicebus.Queue {
+	q, err := w.bus.FindQueue(w.t.Context(), project, ref)
+	w.must(err)
+	return q
+}
+
+func (w *appWorld) bodiesIn(q servicebus.Queue) (all []string) {
+	messages, err := w.bus.Peek(w.t.Context(), q, 0, 100)
+	w.must(err)
+	for _, m := range messages {
+		all = append(all, m.Body)
+	}
+	return all
+}
+
+// attempt receives one message, and settles it.
+func (w *appWorld) attempt(f containers.Function, queue string, outcome workload.Settle) (workload.Invocation, workload.Settled) {
+	w.t.Helper()
+	var got []workload.Delivery
+	w.must(w.call(f.Status.Environment, workload.CallReceive, workload.Receive{Function: f.ID, Queue: queue, Max: 1}, &got))
+	if len(got) != 1 {
+		w.t.Fatalf("the %s has given %v", queue, got)
+	}
+	outcome.Function, outcome.Queue, outcome.Receipt, outcome.Attempt = f.ID, queue, got[0].Receipt, got[0].Invocation.Attempt
+	var settled workload.Settled
+	w.must(w.call(f.Status.Environment, workload.CallSettle, outcome, &settled))
+	w.clock.by += 10 * time.Second
+	return got[0].Invocation, settled
+}
+
+func TestAFailedMessageIsRetriedAndNeverLost(t *testing.T) {
+	w, f := newFunctionWorld(t, body{"queue": "jobs", "max_attempts": 2})
+	jobs := w.queue(w.Project.ID, "jobs")
+	_, err := w.bus.Send(t.Context(), jobs, "", []v1.NewMessage{{Body: "poison"}})
+	w.must(err)
+	for range 3 {
+		if _, settled := w.attempt(f, workload.TriggerQueue, workload.Settle{HasRun: true}); settled.IsDropped {
+			t.Fatal("a message of the tenant's queue was dropped")
+		}
+	}
+	w.run("", "function update orders", body{"dead_letter_queue": "failed"})
+	_, err = w.bus.Send(t.Context(), jobs, "", []v1.NewMessage{{Body: "good", DelaySeconds: new(1)}})
+	w.must(err)
+	w.clock.by += time.Second
+	in, _ := w.attempt(f, workload.TriggerQueue, workload.Settle{HasRun: true, IsDone: true})
+	if got := fmt.Sprint(in.Body, w.bodiesIn(jobs), w.bodiesIn(w.queue(w.Project.ID, "failed"))); got != "good[] [poison]" {
+		t.Errorf("the invocation, the queue and the dead letters are %s", got)
+	}
+}
+
+func TestAGatewayGetsNothingOfAnotherEnvironment(t *testing.T) {
+	w, f := newFunctionWorld(t, body{"queue": "jobs"})
+	w.run("", "subnet create other", body{"vpc": "prod", "cidr": "10.0.2.0/24", "zone": "local"})
+	w.run("", "container-environment create other", body{"subnet": "other"})
+	own, other := f.Status.Environment, w.row(containers.KindEnvironment, "other").ID
+	request := workload.Receive{Function: f.ID, Queue: workload.TriggerQueue}
+	w.expectCode("a receive", w.call(other, workload.CallReceive, request, nil), hcp.CodeNotFound)
+	var part []byte
+	w.expectCode("a source", w.call(f.Spec.Subnet, workload.CallSource, workload.SourcePart{ID: f.Spec.Source}, &part), hcp.CodeNotFound)
+	w.must(w.call(own, workload.CallSource, workload.SourcePart{ID: f.Spec.Source}, &part))
+	if base64.StdEncoding.EncodeToString(part) != exampleSource() {
+		t.Errorf("its own source is %q", part)
+	}
+
+	lines := func(group, text string, n int) {
+		sent := make([]workload.Line, n)
+		sent[n-1].Text = text
+		w.must(w.call(group, workload.CallTelemetry, map[string]workload.Telemetry{f.ID: {Lines: sent}}, new(any)))
+	}
+	lines(own, "", workload.KeptLines)
+	lines(own, "a\x00b", 5)
+	lines(other, "forged", 1)
+	kept, err := w.node.Telemetry.Lines(t.Context(), f.ID)
+	w.must(err)
+	if last := kept[len(kept)-1]; len(kept) != workload.KeptLines || last.Sequence != workload.KeptLines+5 || last.Text != "a\uFFFDb" {
+		t.Errorf("%d lines are kept, and the last is %+v", len(kept), last)
+	}
+}
+
+func TestTheScheduleAndTheEventsReachTheInbox(t *testing.T) {
+	w, f := newFunctionWorld(t, body{"schedule": "0 0 * * *", "event_types": []string{"resource.created"}, "max_attempts": 1})
+	inbox := w.queue(w.Project.ID.System(), f.PartID(workload.Inbox))
+	publish := func() {
+		_, err := w.Store.Publish(t.Context(), 100_000)
+		w.must(err)
+	}
+	publish()
+	// A simulated function gets no feed.
+	position, err := w.Store.LastPosition(t.Context())
+	w.must(err)
+	first := w.clock.Now().Truncate(24 * time.Hour).Add(48 * time.Hour)
+	w.put(persistence.Record{Kind: "function_feed", ID: f.ID}, body{
+		"project": f.Project, "inbox": inbox.ID, "schedule": f.Spec.Schedule, "next_run": first, "event_types": f.Spec.EventTypes, "position": position,
+	})
+	feed := func() {
+		for range 2 { // The second has forgotten all.
+			_, err := (&containers.Feeder{Node: w.node, Events: services.All().Events()}).Step(t.Context())
+			w.must(err)
+		}
+	}
+	w.run("", "queue create new", body{})
+	w.run("", "queue update new", body{"description": "another type of event"})
+	publish()
+	feed()
+	in, settled := w.attempt(f, workload.Inbox, workload.Settle{})
+	var event v1.CloudEvent
+	w.must(json.Unmarshal([]byte(in.Body), &event))
+	if in.Trigger != workload.TriggerEvent || !strings.Contains(in.Body, `"new"`) || settled.IsDropped || len(w.bodiesIn(inbox)) != 1 {
+		t.Errorf("an event that has not run: %+v, %+v, in %q", in, settled, w.bodiesIn(inbox))
+	}
+	if _, settled = w.attempt(f, workload.Inbox, workload.Settle{HasRun: true}); !settled.IsDropped {
+		t.Error("it was not dropped after its last attempt")
+	}
+
+	latest := first.Add(48 * time.Hour)
+	w.clock.by = latest.Add(time.Hour).Sub(w.clock.Clock.Now())
+	feed()
+	if got := w.bodiesIn(inbox); len(got) != 1 || got[0] != latest.Format(time.RFC3339) {
+		t.Errorf("after an outage, the inbox has %q", got)
+	}
+	w.awaitConditions("invocations_skipped")
+	w.run("", "function update orders", body{"schedule": "", "event_types": []string{}})
+	if feeds, _ := w.Store.ListRecords(t.Context(), "function_feed", ""); len(feeds) != 0 || len(w.bodiesIn(inbox)) != 1 {
+		t.Errorf("without triggers, it has %d feeds and the invocations %q", len(feeds), w.bodiesIn(inbox))
+	}
+}
+
+func TestASourceIsUploadedInPartsAndKeptWhileARevisionHasIt(t *testing.T) {
+	w, f := newFunctionWorld(t, body{})
+	archive, _ := base64.StdEncoding.DecodeString(exampleSource())
+	encode, automatic := base64.StdEncoding.EncodeToString, body{containers.AutomaticLabel: "true"}
+	w.run("", "function-source create next", body{"archive_base64": encode(archive[:50]), "total_bytes": len(archive), "labels": automatic})
+	w.run("incomplete", "function update orders", body{"source": "next"})
+	w.run("wrong_offset", "function-source append next", body{"offset": 49, "archive_base64": encode(archive[49:])})
+	w.run("invalid_archive", "function-source append next", body{"offset": 50, "archive_base64": encode(make([]byte, len(archive)-50))})
+	w.run("", "function-source append next", body{"offset": 50, "archive_base64": encode(archive[50:])})
+	w.run("immutable", "function-source update next", body{"archive": "other"})
+	w.run("", "function-source update next", body{"archive_base64": exampleSource()})
+
+	w.run("", "function update orders", body{"source": "next", "traffic": body{"1": "50", "2": "50"}})
+	hello := w.row(containers.KindSource, f.Spec.Source)
+	w.expectCode("a source that serves", w.node.GuardSource(t.Context(), resource.Request{Verb: resource.Delete}, hello, hello), hcp.CodeConflict)
+	w.run("", "function update orders", body{"source": "hello", "traffic": body{}})
+	w.clock.by = time.Hour
+	for _, want := range []int{2, 1} {
+		_, err := w.node.Tidy(t.Context())
+		w.must(err)
+		if got := w.count(containers.KindSource); got != want {
+			t.Errorf("%d sources are left, want %d", got, want)
+		}
+		if want == 2 {
+			w.run("", "function delete orders", body{})
+		}
+	}
+}
