@@ -45,14 +45,25 @@ verify() {
   diff --recursive --brief api/web/dist "$exported" || die "api/web/dist differs from a rebuild" "run make web, and commit api/web/dist"
 }
 
+# lint_script FILE checks a Node.js script outside of the console with the console's tools.
+lint_script() (
+  cd api/web
+  node_modules/.bin/tsc --noEmit --allowJs --checkJs --strict --skipLibCheck --module nodenext \
+    --typeRoots node_modules/@types --types node "../../$1" &&
+    node_modules/.bin/eslint --global Buffer,URLSearchParams,console,process --stdin --stdin-filename "${1##*/}" <"../../$1" &&
+    node_modules/.bin/prettier --stdin-filepath "${1##*/}" <"../../$1" | diff "../../$1" -
+)
+
 lint() {
-  local inputs passes=${web_cache%/*}/passes status=0
-  inputs=$({ sources | xargs -0 sha256sum "$0"; node --version; } | sha256sum)
+  local inputs script scripts passes=${web_cache%/*}/passes status=0
+  mapfile -t scripts < <(git ls-files --cached --others --exclude-standard '*/runtimes/*.mjs' '*/functions/*.mjs')
+  inputs=$({ sources | xargs -0 sha256sum "$0" "${scripts[@]}"; node --version; } | sha256sum)
   local pass=$passes/web-lint-${inputs%% *}
   [ ! -e "$pass" ] || { say "lint: the web console has passed with the same files"; return; }
   link_modules api/web
   (cd api/web && npm run --silent lint) || status=1
   (cd api/web && node_modules/.bin/prettier --check --log-level warn .) || status=1
+  for script in "${scripts[@]}"; do lint_script "$script" || status=1; done
   [ "$status" = 0 ] || die "the web console has lint findings" "fix them; npx prettier --write . in api/web fixes the formatting"
   mkdir -p "$passes"
   touch "$pass"

@@ -89,6 +89,26 @@ func TestAFailedMessageIsRetriedAndNeverLost(t *testing.T) {
 	}
 }
 
+func TestARunThatKeepsFailingBecomesADeadLetter(t *testing.T) {
+	w, f := newFunctionWorld(t, body{"schedule": "0 0 * * *", "max_attempts": 1, "dead_letter_queue": "failed"})
+	inbox := w.queue(w.Project.ID.System(), f.PartID(workload.Inbox))
+	_, err := w.bus.Send(t.Context(), inbox, "", []v1.NewMessage{{Body: "first"}, {Body: "second", DelaySeconds: new(5)}})
+	w.must(err)
+	w.attempt(f, workload.Inbox, workload.Settle{HasRun: true})
+	w.attempt(f, workload.Inbox, workload.Settle{HasRun: true, IsDone: true})
+	if got := fmt.Sprint(w.bodiesIn(inbox), w.bodiesIn(w.queue(w.Project.ID, "failed"))); got != "[] [first]" {
+		t.Errorf("the inbox and the dead letters are %s", got)
+	}
+}
+
+func TestANewQueueWaitsForTheRevisionThatCameWithIt(t *testing.T) {
+	w, f := newFunctionWorld(t, body{})
+	w.run("", "function-runtime create broken", body{"language": "python", "image": "python:crashed"})
+	w.run("crashed", "function update orders", body{"runtime": "broken", "queue": "jobs"})
+	request := workload.Receive{Function: f.ID, Queue: workload.TriggerQueue}
+	w.expectCode("the old revision's receive", w.call(f.Status.Environment, workload.CallReceive, request, nil), hcp.CodeConflict)
+}
+
 func TestAGatewayGetsNothingOfAnotherEnvironment(t *testing.T) {
 	w, f := newFunctionWorld(t, body{"queue": "jobs"})
 	w.run("", "subnet create other", body{"vpc": "prod", "cidr": "10.0.2.0/24", "zone": "local"})

@@ -2,7 +2,6 @@ package containers
 
 import (
 	"context"
-	"slices"
 
 	"github.com/lotuscloud/hcp/domain/hcp"
 	"github.com/lotuscloud/hcp/internal/engine/kind"
@@ -133,7 +132,7 @@ func defineApp[S appSpec, T any](d kind.Definition[S, T], of adapter[S, T]) kind
 	}, {
 		Name: "redeploy", Summary: "Deploy a new revision with the present image and the latest secrets", Operator: true, In: servicevms.Usable(),
 		AlsoNeeds: []string{keyvault.ActionReadValue},
-		Steps:     of.steps(slices.Concat([]appStep{environmentStepOfApp()}, deploySteps(planNewRevision))),
+		Steps:     of.steps(updateSteps(planNewRevision)),
 	}}
 
 	d.Observe = func(ctx context.Context, o *object, see kind.Sight) (kind.Finding, error) {

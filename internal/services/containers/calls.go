@@ -84,11 +84,14 @@ func (n Node) queueOf(ctx context.Context, group, function, name string) (f Func
 	if f.Status.Environment != group {
 		return f, q, hcp.NotFound(KindFunction)
 	}
-	id := f.Spec.Queue
+	id := f.Status.Private.Queue
 	if name == workload.Inbox {
 		id = f.PartID(slotInbox)
+	} else if id != f.Spec.Queue {
+		return f, q, hcp.Errorf(hcp.CodeConflict, "paused", "its queue waits for an update to succeed")
 	}
 	q, err = load[servicebus.QueueSpec, servicebus.Status](ctx, n.Store, servicebus.KindQueue, id)
+	q.Project = f.Project // The dead-letter queue of an inbox is in the tenant's project.
 	if q.Spec.DeadLetterQueue == "" && !q.Spec.FIFO {
 		q.Spec.DeadLetterQueue, q.Spec.MaxReceives = f.Spec.DeadLetterQueue, f.Spec.MaxAttempts
 	}
@@ -107,7 +110,7 @@ func (n Node) receive(ctx context.Context, group string, in workload.Receive) (d
 		return nil, err
 	}
 	if isObserving || view.IsAhead() || !f.AcceptsReferences() {
-		return nil, hcp.Errorf(hcp.CodeConflict, "paused", "the function's triggers are paused")
+		return nil, hcp.Errorf(hcp.CodeConflict, "paused", "they are paused while HCP observes, or has older settings than the gateway")
 	}
 	const wait, margin = 20, 30
 	demand := v1.ReceiveMessages{

@@ -71,6 +71,7 @@ func (f feed) save(ctx context.Context, store persistence.Store, function string
 
 // startTriggers invokes the function for all that happens from now on.
 func startTriggers(ctx context.Context, a app) error {
+	a.status.Private.Queue = a.triggers.queue
 	f, version, readErr := readFeed(ctx, a.job.Store, a.ID)
 	position, positionErr := a.job.Store.LastPosition(ctx)
 	view, err := servicevms.Look(ctx, a.job.Store, a.status.Environment, a.job.Now)

@@ -16,6 +16,8 @@ import (
 type history struct {
 	// Port is that of its URL. Prepare sets it.
 	Port int `json:"port"`
+	// Queue is the one whose messages a function gets. It follows the spec only once the revision for them serves.
+	Queue string `json:"queue,omitempty"`
 	// Revisions has the oldest first.
 	Revisions []revision `json:"revisions,omitempty"`
 	// Split is in the gateways' documents, and Planned is what the running job works toward.

@@ -56,6 +56,9 @@ func observeRevisions(a app, reported workload.Status, found *kind.Finding) {
 			servicevms.Note(found, "replicas_unknown", "not_reported", who+"the active gateway does not run it")
 		}
 	}
+	if cause := reported.Stalled[a.ID]; cause != "" {
+		servicevms.Note(found, "triggers_stalled", "receive_failed", "it gets no messages from its triggers: "+servicevms.Printable(cause))
+	}
 	if newest := h.revision(h.latestNumber(false)); newest != nil && newest.Failure != "" && !newest.IsProven {
 		servicevms.Note(found, "deployment_failed", "revision_failed", fmt.Sprintf("revision %d gets no requests: %s", newest.Number, newest.Failure))
 	}

@@ -78,14 +78,17 @@ func createEnvironment(ctx context.Context, a app) error {
 	return err
 }
 
-// deleteEnvironment returns nil once it is gone. It forces the delete if the app's is.
+// deleteEnvironment returns nil once it is gone. It forces the delete if the app's is, unless the gateways may have apps that
+// a restored store lacks.
 func deleteEnvironment(ctx context.Context, a app, e Environment) error {
-	st, err := persistence.ResourcesOf(a.job.Store).LoadResource(ctx, a.ID)
-	if err != nil {
+	st, loadErr := persistence.ResourcesOf(a.job.Store).LoadResource(ctx, a.ID)
+	view, err := servicevms.Look(ctx, a.job.Store, e.ID, a.job.Now)
+	if err := cmp.Or(loadErr, err); err != nil {
 		return err
 	}
 	job := children.Of(a.job)
-	job.Parts, job.ForcesParts = []resource.Part{{ID: e.ID, Project: e.Project}}, st.Resource.Forced || e.ObservedGeneration == 0
+	job.Parts = []resource.Part{{ID: e.ID, Project: e.Project}}
+	job.ForcesParts = (st.Resource.Forced || e.ObservedGeneration == 0) && view.CheckDelete(ctx, a.job.Store) == nil
 	status, err := job.Follow(ctx, kind.Child{Slot: "environment", Kind: KindEnvironment, Verb: resource.Delete, Target: e.ID}, e.ID)
 	if err = outcomeOf(status, err, "the container environment is being deleted"); hcp.IsCode(err, hcp.CodeNotFound) {
 		return nil

@@ -19,6 +19,7 @@ import (
 	"path/filepath"
 	"strconv"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -39,6 +40,8 @@ type role struct {
 	call     agent.Call
 	election *pair.Election
 	isActive atomic.Bool
+	// stalled has the cause for each consumer that cannot receive.
+	stalled sync.Map
 	// inForce is nil until the first document is. The fields below it are set before that.
 	inForce atomic.Pointer[served]
 
@@ -181,7 +184,7 @@ func (r *role) Observe(context.Context) agent.Observation {
 	report := r.fleet.Report()
 	status := workload.Status{Apps: inForce.digests, Cluster: report.Cluster}
 	if seen.IsLeader {
-		status.Revisions = report.Revisions
+		status.Revisions, status.Stalled = report.Revisions, r.stalledFunctions()
 	}
 	seen.Status, _ = json.Marshal(status) // Its fields always encode.
 	if report.Err != nil {

@@ -47,7 +47,8 @@ type consumer struct {
 }
 
 func (c *consumer) run(ctx context.Context) {
-	for ctx.Err() == nil {
+	defer c.stalled.Delete(c)
+	for failures := 0; ctx.Err() == nil; {
 		app := c.inForce.Load().apps[c.function]
 		free := min(app.Limits.Max*app.Limits.Concurrency, maxInvocations) - int(c.running.Load())
 		if free <= 0 || !c.isActive.Load() {
@@ -57,13 +58,38 @@ func (c *consumer) run(ctx context.Context) {
 		var deliveries []workload.Delivery
 		request := workload.Receive{Function: c.function, Queue: c.queue, Max: min(free, maxBatch)}
 		if err := c.call(ctx, workload.CallReceive, request, &deliveries); err != nil {
+			failures++
+			c.noteFailure(err, failures)
 			fleet.Pause(ctx, c.clk, 2*time.Second, nil)
+			continue
 		}
+		failures = 0
+		c.stalled.Delete(c)
 		for _, d := range deliveries {
 			c.running.Add(1)
 			go c.deliver(context.WithoutCancel(ctx), app.Activator, d)
 		}
 	}
+}
+
+// noteFailure overlooks what a deployment or a restart of hcpd causes. Only a refusal has a text that tenants may see.
+func (c *consumer) noteFailure(err error, inARow int) {
+	const tolerated = 15
+	if refusal, isRefused := errors.AsType[agent.Refusal](err); inARow > tolerated && isRefused {
+		c.stalled.Store(c, string(refusal))
+	} else if inARow > tolerated {
+		c.stalled.Store(c, "the service bus does not answer")
+	}
+}
+
+func (r *role) stalledFunctions() map[string]string {
+	causes := map[string]string{}
+	for key, cause := range r.stalled.Range {
+		if c, isConsumer := key.(*consumer); isConsumer {
+			causes[c.function] = max(causes[c.function], fmt.Sprint(cause))
+		}
+	}
+	return causes
 }
 
 func (c *consumer) deliver(ctx context.Context, app *activator.App, d workload.Delivery) {

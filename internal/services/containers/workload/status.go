@@ -6,8 +6,9 @@ type Status struct {
 	Apps map[string]Digest `json:"apps,omitempty"`
 	// Cluster is the ID of the cluster whose pods the member has read lately, if any.
 	Cluster string `json:"cluster,omitempty"`
-	// Revisions is set only by the active member.
+	// Revisions and Stalled are set only by the active member. Stalled says why a function gets no messages, by its ID.
 	Revisions map[string]RevisionStatus `json:"revisions,omitempty"`
+	Stalled   map[string]string         `json:"stalled,omitempty"`
 }
 
 // RevisionStatus is the state of a revision's replicas.

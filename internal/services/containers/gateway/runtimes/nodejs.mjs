@@ -28,14 +28,17 @@ async function load() {
  * @returns {Response}
  */
 function responseOf(result) {
-  const isWhole = Number.isInteger(result?.status) && Object.keys(result).every((key) => ["status", "headers", "body"].includes(key));
+  const isWhole =
+    Number.isInteger(result?.status) && Object.keys(result).every((key) => ["status", "headers", "body"].includes(key));
   const { status = 200, headers: given = {}, body } = isWhole ? result : { body: result };
   const headers = Object.fromEntries(Object.entries(given).map(([name, value]) => [name.toLowerCase(), String(value)]));
   if (status < 200 || status > 599) throw new Error("the response has an invalid status");
   delete headers["content-length"];
   if (body === undefined || body === null) return { status, headers, body: "" };
-  if (body instanceof Uint8Array) return { status, headers: { "content-type": "application/octet-stream", ...headers }, body };
-  if (typeof body === "string") return { status, headers: { "content-type": "text/plain; charset=utf-8", ...headers }, body };
+  if (body instanceof Uint8Array)
+    return { status, headers: { "content-type": "application/octet-stream", ...headers }, body };
+  if (typeof body === "string")
+    return { status, headers: { "content-type": "text/plain; charset=utf-8", ...headers }, body };
   return { status, headers: { "content-type": "application/json", ...headers }, body: JSON.stringify(body) };
 }
 
