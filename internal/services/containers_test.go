@@ -79,7 +79,10 @@ func TestARevisionKeepsTheVersionsOfItsSecrets(t *testing.T) {
 	w.run("in_use", "secret delete token", body{})
 	w.run("", "secret put token", body{"value": "rotated"})
 	w.run("", "secret delete-version token", body{"version": 1})
+	w.run("", "secret update token", body{"name": "renamed"})
 	w.run("", "container-service update orders", body{"min": 1})
+	w.run("in_use", "secret delete renamed", body{})
+	w.run("", "secret update renamed", body{"name": "token"})
 	expectValue("first")
 	w.run("", "container-service redeploy orders", body{})
 	w.run("secret_unusable", "container-service rollback orders", body{})
@@ -154,7 +157,8 @@ func TestAPublicURLIsARouteOfTheLoadBalancer(t *testing.T) {
 		t.Errorf("the public URL is %q", got)
 	}
 	w.run("empty_value", "container-service update orders", body{"host": ""})
-	w.run("crashed", "container-service update orders", body{"image": "shop:crashed", "load_balancer": "", "host": ""})
+	w.run("", "http-load-balancer create inner", body{"subnet": "db"})
+	w.run("crashed", "container-service update orders", body{"image": "shop:crashed", "load_balancer": "inner"})
 	if routes := w.count("http-route"); routes != 0 {
 		t.Errorf("a failed revision has kept it public with %d routes", routes)
 	}

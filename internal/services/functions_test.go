@@ -79,6 +79,8 @@ func TestAFailedMessageIsRetriedAndNeverLost(t *testing.T) {
 			t.Fatal("a message of the tenant's queue was dropped")
 		}
 	}
+	w.run("", "queue create loop", body{"dead_letter_queue": "jobs"})
+	w.run("cycle", "function update orders", body{"dead_letter_queue": "loop"})
 	w.run("", "function update orders", body{"dead_letter_queue": "failed"})
 	_, err = w.bus.Send(t.Context(), jobs, "", []v1.NewMessage{{Body: "good", DelaySeconds: new(1)}})
 	w.must(err)
@@ -180,7 +182,14 @@ func TestTheScheduleAndTheEventsReachTheInbox(t *testing.T) {
 		t.Errorf("after an outage, the inbox has %q", got)
 	}
 	w.awaitConditions("invocations_skipped")
-	w.run("", "function update orders", body{"schedule": "", "event_types": []string{}})
+
+	// Events whose types a failed update has changed wait for the revision that expects them.
+	w.run("", "function-runtime create broken", body{"language": "python", "image": "python:crashed"})
+	w.run("crashed", "function update orders", body{"runtime": "broken", "event_types": []string{"job.failed"}})
+	publish()
+	feed()
+	w.awaitConditions("deployment_failed", "triggers_stalled", "invocations_skipped")
+	w.run("", "function update orders", body{"runtime": "python", "schedule": "", "event_types": []string{}})
 	if feeds, _ := w.Store.ListRecords(t.Context(), "function_feed", ""); len(feeds) != 0 || len(w.bodiesIn(inbox)) != 1 {
 		t.Errorf("without triggers, it has %d feeds and the invocations %q", len(feeds), w.bodiesIn(inbox))
 	}

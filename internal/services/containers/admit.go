@@ -102,8 +102,9 @@ func alsoNeeds(stored, next settings) (actions []string) {
 		}
 	}
 	t, before := next.triggers, stored.triggers
-	isNewCode := !stored.template.equal(next.template)
-	need(isNewCode && (len(next.template.Secrets) > 0 || next.template.Password != ""), keyvault.ActionReadValue)
+	isNewTemplate := !stored.template.equal(next.template)
+	isNewCode := isNewTemplate || !maps.Equal(stored.traffic, next.traffic)
+	need(isNewTemplate && (len(next.template.Secrets) > 0 || next.template.Password != ""), keyvault.ActionReadValue)
 	need(t.queue != "" && (isNewCode || t.queue != before.queue), servicebus.ActionReceive)
 	need(t.deadLetterQueue != "" && t.deadLetterQueue != before.deadLetterQueue, servicebus.ActionSend)
 	need(len(t.eventTypes) > 0 && (isNewCode || !slices.Equal(t.eventTypes, before.eventTypes)), string(auth.EventRead))
@@ -123,23 +124,32 @@ func prepare(ctx context.Context, a app, env kind.Env) error {
 	if a.stored != nil && !isNew && env.Sets("image") {
 		a.warn("the image is unchanged, so its tag is not resolved again; run redeploy for that")
 	}
-	secrets, err := a.template.pinSecrets(ctx, env.Store, a.Project)
-	if err != nil {
-		return err
+	if left := h.revision(h.latestNumber(false)); isNew && h.isRolledBack() && left.Template.hasCodeOf(a.template) {
+		a.warn("this ends the rollback, and deploys the image or the source of revision %d again", left.Number)
+	}
+	return cmp.Or(prepareRevision(ctx, a, env, isNew), checkFits(ctx, a, env), preparePublic(ctx, a, env), a.triggers.prepare(ctx, a, env),
+		claimPort(ctx, a, env))
+}
+
+// prepareRevision keeps the secrets from being deleted. It resolves their names only for a new revision, because they may have changed.
+func prepareRevision(ctx context.Context, a app, env kind.Env, isNew bool) error {
+	newest := a.status.Private.revision(a.status.Private.latestNumber(false))
+	if isNew {
+		r, err := newRevision(ctx, env.Store, a)
+		if err != nil {
+			return err
+		}
+		newest = &r
 	}
 	isConnected := map[string]bool{a.template.Password: true} // Its field is a reference.
-	for _, name := range slices.Sorted(maps.Keys(secrets)) {
-		if id := secrets[name].ID; !isConnected[id] {
+	for _, name := range slices.Sorted(maps.Keys(newest.Secrets)) {
+		id := newest.Secrets[name].ID
+		if _, err := keyvault.FindSecret(ctx, env.Store, a.Project, id); err == nil && !isConnected[id] {
 			env.Connect(hcp.EdgeConnectedTo, id)
 			isConnected[id] = true
 		}
 	}
-	if isNew {
-		if _, err := newRevision(ctx, env.Store, a); err != nil {
-			return err
-		}
-	}
-	return cmp.Or(checkFits(ctx, a, env), preparePublic(ctx, a, env), a.triggers.prepare(ctx, a, env), claimPort(ctx, a, env))
+	return nil
 }
 
 // checkFits refuses what no new environment or node could run, before any VM is created.

@@ -3,11 +3,13 @@ package containers
 import (
 	"context"
 
+	"github.com/lotuscloud/hcp/api/auth"
 	"github.com/lotuscloud/hcp/domain/hcp"
 	"github.com/lotuscloud/hcp/internal/engine/kind"
 	"github.com/lotuscloud/hcp/internal/engine/resource"
 	"github.com/lotuscloud/hcp/internal/services/containers/workload"
 	"github.com/lotuscloud/hcp/internal/services/keyvault"
+	"github.com/lotuscloud/hcp/internal/services/servicebus"
 	"github.com/lotuscloud/hcp/internal/services/servicevms"
 )
 
@@ -120,9 +122,14 @@ func defineApp[S appSpec, T any](d kind.Definition[S, T], of adapter[S, T]) kind
 
 	d.Parts = func(o object) []kind.Part { return partsOf(of.app(&o)) }
 	d.Create, d.Update, d.Delete = of.steps(createSteps()), of.steps(updateSteps(planSpec)), of.steps(deleteSteps())
+	var needsOfTriggers []string // The code of an earlier revision gets the present ones.
+	if d.Name == KindFunction {
+		needsOfTriggers = []string{servicebus.ActionReceive, string(auth.EventRead)}
+	}
 	d.Verbs = []kind.Verb[S, T]{{
 		Name: "rollback", Summary: "Send all requests to an earlier revision, until the next deployment", Operator: true, In: servicevms.Usable(),
-		Args: RollbackArgs{Revision: 1},
+		AlsoNeeds: needsOfTriggers,
+		Args:      RollbackArgs{Revision: 1},
 		Check: func(o object) error {
 			a := of.app(&o)
 			_, err := a.status.Private.rollbackTarget(a.rollback.Revision)

@@ -33,10 +33,10 @@ func createSteps() []appStep {
 	return steps
 }
 
-// updateSteps end a public URL and triggers first, so that a revision which fails cannot keep them.
+// updateSteps change or end the present route and triggers first, so that a revision which fails cannot keep a wider one.
 func updateSteps(plan func(context.Context, app) error) []appStep {
 	return slices.Concat([]appStep{
-		{name: "delete_route", parts: func(a app, slot kind.Slot) bool { return a.loadBalancer == "" && slot != slotInbox }},
+		{name: "update_route", parts: func(a app, slot kind.Slot) bool { return slot != slotInbox && a.partID(slot) != "" }},
 		{name: "stop_triggers", do: dropTriggers},
 		environmentStepOfApp(),
 	}, deploySteps(plan), connectSteps())
@@ -160,7 +160,7 @@ func fail(a app, r *revision, reason, cause string) error {
 	if !r.IsProven {
 		r.Failure = cause
 	}
-	hint := "delete the " + a.Kind + ", and create it again; its logs are kept until then"
+	hint := "read its logs; then correct the cause and retry the job, or delete the " + a.Kind + " and create it with other settings"
 	if len(a.status.Private.Split) > 0 {
 		hint = "the requests still go to revision " + a.status.Private.Split.String() + "; correct the cause, and update it again"
 	}

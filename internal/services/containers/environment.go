@@ -126,6 +126,9 @@ func admitEnvironment(e *Environment) error {
 	if e.Stored == nil {
 		e.Status.MemberSecret = rand.Text()
 	}
+	if e.Stored != nil && isAutomatic(e.Meta) {
+		e.Warn("the environment and these settings go with its last service or function; to keep it, remove the label %s", AutomaticLabel)
+	}
 	switch {
 	case e.Spec.MinNodes > e.Spec.MaxNodes:
 		return hcp.InvalidField("/max_nodes", "out_of_range", "max_nodes must be at least min_nodes")

@@ -33,6 +33,8 @@ type feed struct {
 
 	EventTypes []string `json:"event_types,omitempty"`
 	Position   int64    `json:"position,omitempty"`
+	// IsHeld has the events wait in the log, from the start of an update of their types until it has succeeded.
+	IsHeld bool `json:"held,omitempty"`
 
 	// Failure says why the inbox takes nothing now.
 	Failure string `json:"failure,omitempty"`
@@ -90,6 +92,7 @@ func startTriggers(ctx context.Context, a app) error {
 		f.Position = position
 	}
 	f.Project, f.Inbox, f.Schedule, f.EventTypes = a.Project, a.partID(slotInbox), t.schedule, t.eventTypes
+	f.IsHeld = false
 	return f.save(ctx, a.job.Store, a.ID, version)
 }
 
@@ -102,6 +105,7 @@ func dropTriggers(ctx context.Context, a app) error {
 	if len(a.triggers.eventTypes) == 0 {
 		f.EventTypes = nil
 	}
+	f.IsHeld = len(f.EventTypes) > 0 && !slices.Equal(f.EventTypes, a.triggers.eventTypes)
 	if err != nil {
 		return err
 	}
@@ -120,6 +124,9 @@ func observeTriggers(ctx context.Context, a app, see kind.Sight, found *kind.Fin
 	f, _, err := readFeed(ctx, see.Store, a.ID)
 	if f.Failure != "" {
 		servicevms.Note(found, "triggers_stalled", "inbox_refuses", "its schedule and its events wait: "+f.Failure)
+	}
+	if f.IsHeld {
+		servicevms.Note(found, "triggers_stalled", "update_failed", "its events wait for an update to succeed")
 	}
 	if see.Now.Sub(f.SkippedAt) < 24*time.Hour {
 		servicevms.Note(found, "invocations_skipped", "skipped", f.Skipped)
@@ -181,7 +188,7 @@ func (w *Feeder) feed(ctx context.Context, function string, f *feed, last int64)
 		}
 		sent++
 	}
-	if len(f.EventTypes) == 0 || f.Position >= last {
+	if len(f.EventTypes) == 0 || f.IsHeld || f.Position >= last {
 		return sent, nil
 	}
 	types := subscriptions.Spec{EventTypes: f.EventTypes}.Types(subscriptions.Selectable(subscriptions.Name, w.Events))

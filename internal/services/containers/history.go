@@ -82,6 +82,12 @@ func (t template) equal(other template) bool {
 	return bytes.Equal(first, second)
 }
 
+func (t template) hasCodeOf(other template) bool {
+	return t.Image == other.Image && t.Source == other.Source
+}
+
+func (h *history) isRolledBack() bool { return !maps.Equal(h.Split, h.Asked) }
+
 // revision returns nil for a number that is not kept.
 func (h *history) revision(number int) *revision {
 	if i := slices.IndexFunc(h.Revisions, func(r revision) bool { return r.Number == number }); i >= 0 {

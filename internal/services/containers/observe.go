@@ -62,7 +62,7 @@ func observeRevisions(a app, reported workload.Status, found *kind.Finding) {
 	if newest := h.revision(h.latestNumber(false)); newest != nil && newest.Failure != "" && !newest.IsProven {
 		servicevms.Note(found, "deployment_failed", "revision_failed", fmt.Sprintf("revision %d gets no requests: %s", newest.Number, newest.Failure))
 	}
-	if !maps.Equal(h.Split, h.Asked) {
+	if h.isRolledBack() {
 		servicevms.Note(found, "rolled_back", "rollback", "the requests go to revision "+h.Split.String()+", while its settings ask for "+
 			h.Asked.String()+"; the next deployment or change of traffic ends that")
 	}

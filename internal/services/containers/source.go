@@ -19,6 +19,7 @@ import (
 	"github.com/lotuscloud/hcp/internal/engine/kind"
 	"github.com/lotuscloud/hcp/internal/engine/resource"
 	"github.com/lotuscloud/hcp/internal/services/keyvault"
+	"github.com/lotuscloud/hcp/persistence"
 )
 
 // The limits of a source. One request takes only a part, so that it passes every gateway.
@@ -65,7 +66,7 @@ func sourceKind() kind.Kind {
 		Summary: "A function source is a ZIP archive of at most 10 MiB with the code of a function",
 		Example: SourceSpec{ArchiveBase64: exampleArchive},
 		Usage:   map[hcp.Resource]func(SourceSpec) int64{quotaSourceKiB: nil},
-		Prepare: prepareSource,
+		Prepare: prepareSource, WarnOfDelete: warnOfRollbacks,
 		Verbs: []kind.Verb[SourceSpec, SourceStatus]{{
 			Name: "append", Summary: "Add the next part of a source's archive", Args: appendArgs{ArchiveBase64: exampleArchive},
 			Change: appendPart,
@@ -146,7 +147,7 @@ func addPart(ctx context.Context, s *Source, env kind.Env, part []byte) error {
 		}
 		whole = append(whole, part...)
 		if err := checkArchive(whole); err != nil {
-			return invalid("/archive", "invalid_archive", "the archive "+err.Error(), "pack the folder with hcpctl function deploy, or with zip -r")
+			return invalid("/archive", "invalid_archive", "the archive "+err.Error(), "pack the folder with hcpctl function deploy, or zip -r")
 		}
 		s.Status.SHA256 = checksum(whole)
 	}
@@ -219,6 +220,14 @@ func userOf(source string, functions []Function, isKeptEnough bool) *Function {
 		}
 	}
 	return nil
+}
+
+func warnOfRollbacks(ctx context.Context, s *Source, store persistence.Store) error {
+	functions, err := list[FunctionSpec, FunctionStatus](ctx, store, s.Project, KindFunction)
+	if f := userOf(s.ID, functions, true); f != nil {
+		s.Warn("function %s can no longer be rolled back to its revisions with this source", f.Name)
+	}
+	return err
 }
 
 // GuardSource refuses the delete of one that a revision runs. It implements admission.Guard.

@@ -70,9 +70,15 @@ func (t triggers) prepare(ctx context.Context, a app, env kind.Env) error {
 	}
 	queue, queueErr := get(t.queue)
 	deadLetters, err := get(t.deadLetterQueue)
+	last := deadLetters
+	for err == nil && last.Spec.DeadLetterQueue != "" { // The service bus allows no cycle of its own.
+		last, err = get(last.Spec.DeadLetterQueue)
+	}
 	switch {
 	case cmp.Or(queueErr, err) != nil:
 		return cmp.Or(queueErr, err)
+	case t.queue != "" && last.ID == t.queue:
+		return hcp.InvalidField("/dead_letter_queue", "cycle", "the dead letters would return to queue "+queue.Name+"; choose another queue")
 	case deadLetters.Spec.FIFO:
 		return invalid("/dead_letter_queue", "fifo_mismatch", "a function's dead-letter queue cannot be FIFO",
 			"choose another; a FIFO queue uses a dead-letter queue of its own")

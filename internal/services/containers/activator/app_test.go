@@ -217,12 +217,28 @@ func TestATimeoutRetiresOnlyAFunctionsReplica(t *testing.T) {
 	}
 }
 
+func TestAFunctionKeepsItsSlotAfterItsClientHasLeft(t *testing.T) {
+	inWorld(t, func(w *world) {
+		w.spec.Revisions["a"] = workload.Revision{Percent: 100, Source: &workload.Source{}}
+		w.Configure(w.spec)
+		replica := w.start("a", "one")
+		ctx, cancel := context.WithTimeout(w.t.Context(), time.Second)
+		defer cancel()
+		go w.ServeHTTP(httptest.NewRecorder(), httptest.NewRequestWithContext(ctx, "GET", "/?10s", nil))
+		<-time.After(9 * time.Second)
+		w.expect("the requests while the handler runs", replica.State().Running, 1)
+		<-time.After(2 * time.Second)
+		w.expect("the requests afterwards", replica.State().Running, 0)
+	})
+}
+
 func TestAClientCannotPassForATrigger(t *testing.T) {
 	inWorld(t, func(w *world) {
 		var seen []string
 		w.startWith("a", func(out http.ResponseWriter, r *http.Request) {
 			h := r.Header
-			seen = append(seen, strings.Join([]string{h.Get(TriggerHeader), r.Host, r.RequestURI, h.Get("X-Forwarded-For"), h.Get("X-Forwarded-Proto")}, "|"))
+			fields := []string{h.Get(TriggerHeader), r.Host, r.RequestURI, h.Get("X-Forwarded-For"), h.Get("X-Forwarded-Proto")}
+			seen = append(seen, strings.Join(fields, "|"))
 			out.WriteHeader(http.StatusFound)
 		})
 		request := httptest.NewRequest("GET", "/a%2Fb//c?x=1;y=%zz", nil)

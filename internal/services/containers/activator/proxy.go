@@ -8,9 +8,13 @@ import (
 	"io"
 	"log"
 	"net/http"
+	"net/http/httptrace"
 	"net/http/httputil"
 	"sync"
+	"sync/atomic"
 	"time"
+
+	"github.com/lotuscloud/hcp/internal/clock"
 )
 
 // TriggerHeader tells a function that the body is a workload.Invocation. No client can set it.
@@ -19,45 +23,54 @@ const TriggerHeader = "Hcp-Trigger"
 // ErrNotRun is part of the error of an Invoke that no replica has got.
 var ErrNotRun = errors.New("the function has not run")
 
-var errTimeout = errors.New("the replica has not answered in time")
+var (
+	errTimeout = errors.New("the replica has not answered in time")
+	errGone    = errors.New("the replica is gone")
+)
 
 // maxDials bounds how many replicas are tried for one request.
 const maxDials = 5
 
-// do calls send with a replica, and again with another one if the first could not be reached.
+// do calls send with a replica, and again with another one if no byte has reached the first.
 func (a *App) do(ctx context.Context, send func(context.Context, *Replica) error) error {
+	var isSent atomic.Bool // The transport itself repeats a GET whose connection breaks, and that dial can fail too.
+	ctx = httptrace.WithClientTrace(ctx, &httptrace.ClientTrace{WroteHeaders: func() { isSent.Store(true) }})
 	for dials := 1; ; dials++ {
 		replica, limits, err := a.acquire(ctx)
 		if err != nil {
 			return fmt.Errorf("%w: %w", ErrNotRun, err)
 		}
 		err = a.use(ctx, replica, seconds(limits.TimeoutSeconds), send)
-		if _, isUnsent := errors.AsType[dialError](err); !isUnsent || dials == maxDials || ctx.Err() != nil {
+		if _, hasNoConnection := errors.AsType[dialError](err); !hasNoConnection || isSent.Load() {
 			return err
+		}
+		if dials == maxDials || ctx.Err() != nil {
+			return fmt.Errorf("%w: %w", ErrNotRun, err)
 		}
 	}
 }
 
+// use follows a function's handler to its end even if the client has left, because nothing but a new replica stops one.
 func (a *App) use(ctx context.Context, replica *Replica, timeout time.Duration, send func(context.Context, *Replica) error) error {
 	defer a.release(replica)
+	if replica.isFunction {
+		ctx = context.WithoutCancel(ctx)
+	}
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
-	defer context.AfterFunc(replica.gone, func() { cancel(nil) })()
+	defer context.AfterFunc(replica.gone, func() { cancel(errGone) })()
 	defer a.clock.AfterFunc(timeout, func() {
-		a.mu.Lock()
-		isFunction := replica.revision.isFunction
-		a.mu.Unlock()
-		if isFunction { // Nothing else would stop its handler.
+		if replica.isFunction {
 			replica.Retire()
 		}
 		cancel(errTimeout)
 	})()
 	err := send(ctx, replica)
-	if _, isUnsent := errors.AsType[dialError](err); isUnsent && ctx.Err() == nil {
+	if _, hasNoConnection := errors.AsType[dialError](err); hasNoConnection && ctx.Err() == nil {
 		replica.SetHealthy(false)
 	}
-	if err != nil && errors.Is(context.Cause(ctx), errTimeout) {
-		return errTimeout
+	if cause := context.Cause(ctx); err != nil && (errors.Is(cause, errTimeout) || errors.Is(cause, errGone)) {
+		return cause
 	}
 	return err
 }
@@ -68,24 +81,62 @@ func (a *App) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	var err error
 	defer func() { a.count(began, status >= http.StatusInternalServerError, err) }() // A response that breaks off ends in a panic.
 	r.Header.Del(TriggerHeader)
-	body := io.NopCloser(r.Body) // Another replica may still need it.
-	err = a.do(r.Context(), func(ctx context.Context, replica *Replica) (failure error) {
-		attempt := r.WithContext(ctx)
-		attempt.Body = body
-		(&httputil.ReverseProxy{
-			Rewrite:        func(p *httputil.ProxyRequest) { rewrite(p, replica.address) },
-			Transport:      replica.transport,
-			BufferPool:     buffers{},
-			ErrorLog:       silent,
-			ErrorHandler:   func(_ http.ResponseWriter, _ *http.Request, err error) { failure = err },
-			ModifyResponse: func(response *http.Response) error { status = response.StatusCode; return nil },
-		}).ServeHTTP(w, attempt)
-		return failure
+	client := http.NewResponseController(w)
+	_ = client.EnableFullDuplex() // Otherwise the start of a response would end the request's body.
+	err = a.do(r.Context(), func(ctx context.Context, replica *Replica) (err error) {
+		defer interruptAtEnd(ctx, client)()
+		status, err = replica.forward(w, r.WithContext(ctx))
+		return err
 	})
-	switch {
-	case err == nil:
-	case r.Context().Err() != nil:
+	if err != nil && r.Context().Err() != nil && !errors.Is(err, errTimeout) && !errors.Is(err, errGone) {
 		status, err = 0, nil
+		panic(http.ErrAbortHandler) // The client has left, or at least closed its side. A return would send it the status 200.
+	}
+	if err != nil {
+		refuse(w, err)
+	}
+	if r.ContentLength != 0 { // The server cannot take the next request while the transport may read this one.
+		_ = client.Flush()
+		_ = client.SetReadDeadline(clock.SocketDeadline(context.Background(), 10*time.Second))
+		_ = r.Body.Close()
+	}
+}
+
+// interruptAtEnd keeps a client that neither sends nor reads from holding a replica beyond ctx.
+func interruptAtEnd(ctx context.Context, client *http.ResponseController) (stop func()) {
+	done := make(chan struct{})
+	cancel := context.AfterFunc(ctx, func() {
+		defer close(done)
+		_ = client.SetReadDeadline(clock.SocketDeadline(context.Background(), 0)) // The connection may be closed.
+		_ = client.SetWriteDeadline(clock.SocketDeadline(context.Background(), time.Second))
+	})
+	return func() {
+		if !cancel() {
+			<-done
+		}
+	}
+}
+
+// forward has written nothing if it returns an error.
+func (r *Replica) forward(w http.ResponseWriter, request *http.Request) (status int, failure error) {
+	status, request.Body = http.StatusBadGateway, io.NopCloser(request.Body) // Another replica may still need it.
+	(&httputil.ReverseProxy{
+		Rewrite:      func(p *httputil.ProxyRequest) { rewrite(p, r.address) },
+		Transport:    r.transport,
+		BufferPool:   buffers{},
+		ErrorLog:     silent,
+		ErrorHandler: func(_ http.ResponseWriter, _ *http.Request, err error) { failure = err },
+		ModifyResponse: func(response *http.Response) error {
+			status, w.Header()["Content-Type"] = response.StatusCode, nil // The server must not guess a type.
+			return nil
+		},
+	}).ServeHTTP(w, request)
+	return status, failure
+}
+
+func refuse(w http.ResponseWriter, err error) {
+	w.Header().Set("Connection", "close")
+	switch {
 	case errors.Is(err, errFull):
 		w.Header().Set("Retry-After", "1")
 		http.Error(w, errFull.Error(), http.StatusTooManyRequests)
@@ -110,6 +161,11 @@ func rewrite(p *httputil.ProxyRequest, address string) {
 	}
 }
 
+// Warm returns nil once a replica is free, and starts one if need be.
+func (a *App) Warm(ctx context.Context) error {
+	return a.do(ctx, func(context.Context, *Replica) error { return nil })
+}
+
 // Invoke sends a message to a function. It returns nil only after a whole response with a status from 200 to 299.
 func (a *App) Invoke(ctx context.Context, trigger string, body []byte) error {
 	began := a.clock.Mono()
@@ -130,9 +186,6 @@ func (a *App) Invoke(ctx context.Context, trigger string, body []byte) error {
 		_, err = io.Copy(io.Discard, response.Body)
 		return err
 	})
-	if _, isUnsent := errors.AsType[dialError](err); isUnsent {
-		err = fmt.Errorf("%w: %w", ErrNotRun, err)
-	}
 	a.count(began, err != nil, err)
 	return err
 }

@@ -13,10 +13,11 @@ type Dial func(ctx context.Context, network, address string) (net.Conn, error)
 
 // Replica is one server of a revision. It gets requests while it is healthy and not retired.
 type Replica struct {
-	app       *App
-	revision  *revision
-	address   string
-	transport *http.Transport
+	app        *App
+	revision   *revision
+	address    string
+	isFunction bool
+	transport  *http.Transport
 	// gone ends its requests, which would otherwise wait for their timeout if its node has died.
 	gone   context.Context
 	remove context.CancelFunc
@@ -26,7 +27,7 @@ type Replica struct {
 	isHealthy, isRetired bool
 }
 
-// dialError says that a request has not been sent, so that another replica can have it.
+// dialError says that a replica has accepted no connection.
 type dialError struct{ error }
 
 // Add returns a replica that is not yet healthy. One of an unknown revision gets no requests.
@@ -50,6 +51,7 @@ func (a *App) Add(key, address string, dial Dial) *Replica {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	if replica.revision = a.revisions[key]; replica.revision != nil {
+		replica.isFunction = replica.revision.isFunction
 		replica.revision.replicas = append(replica.revision.replicas, replica)
 	}
 	return replica

@@ -39,7 +39,8 @@ func diagnose(s symptoms, r workload.Revision, limits workload.Limits, now time.
 		return workload.Problem{Reason: workload.Evicted, Message: "its node has ended a replica: " + status.Message}
 	}
 	for _, unpacker := range status.InitContainerStatuses {
-		if last := unpacker.LastState.Terminated; last != nil && container.State.Running == nil {
+		hasSucceeded := unpacker.State.Terminated != nil && unpacker.State.Terminated.ExitCode == 0
+		if last := unpacker.LastState.Terminated; last != nil && !hasSucceeded {
 			message := "a replica could not unpack the source: " + last.Message
 			return workload.Problem{Reason: workload.SourceUnavailable, Message: message, IsFinal: unpacker.RestartCount > 1}
 		}
@@ -82,7 +83,11 @@ func diagnoseExit(t termination, r workload.Revision) workload.Problem {
 	case "StartError":
 		return workload.Problem{Reason: workload.StartFailed, Message: "the container cannot start: " + t.Message}
 	}
-	return workload.Problem{Reason: workload.Crashed, Message: fmt.Sprintf("a replica has exited with the code %d; read its logs", t.ExitCode)}
+	message := fmt.Sprintf("a replica has exited with the code %d; read its logs", t.ExitCode)
+	if killed := 128 + int(syscall.SIGKILL); t.ExitCode == killed { // containerd misses some kills for memory.
+		message += fmt.Sprintf("; it was killed, perhaps for exceeding its memory limit of %d MiB", r.MemoryMiB)
+	}
+	return workload.Problem{Reason: workload.Crashed, Message: message}
 }
 
 func diagnoseCheck(err error, r workload.Revision, limits workload.Limits) workload.Problem {

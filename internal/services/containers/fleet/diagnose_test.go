@@ -41,6 +41,7 @@ func TestEachFailureIsNamed(t *testing.T) {
 		{`{"conditions": [{"type": "PodScheduled", "reason": "Unschedulable"}]}`, symptoms{}, "no_capacity false"},
 		{`{"phase": "Failed", "reason": "Evicted"}`, symptoms{}, "evicted false"},
 		{`{"initContainerStatuses": [{"restartCount": 2, "lastState": {"terminated": {}}}]}`, symptoms{}, "source_unavailable true"},
+		{`{"initContainerStatuses": [{"state": {"terminated": {}}, "lastState": {"terminated": {}}}]}`, symptoms{}, " false"},
 	} {
 		if err := json.Unmarshal([]byte(c.status), &c.s.pod.Status); err != nil {
 			t.Fatal(err)
@@ -75,6 +76,9 @@ func TestAnImageIsResolvedWithATokenThroughTheMirror(t *testing.T) {
 			w.Header().Set("Content-Type", "application/vnd.oci.image.index.v1+json")
 			w.Header().Set("Content-Length", "2")
 			w.Header().Set("Docker-Content-Digest", digest)
+		case strings.HasSuffix(r.URL.Path, "/manifests/bare"):
+			w.Header().Set("Content-Type", "application/vnd.oci.image.index.v1+json")
+			_, _ = fmt.Fprint(w, "{}")
 		default:
 			w.WriteHeader(http.StatusNotFound)
 		}
@@ -94,6 +98,7 @@ func TestAnImageIsResolvedWithATokenThroughTheMirror(t *testing.T) {
 		want     string
 	}{
 		{workload.Revision{Image: "python", Login: login}, digest},
+		{workload.Revision{Image: "python:bare", Login: login}, "sha256:44136fa355b3678a"},
 		{workload.Revision{Image: "python"}, "denies access"},
 		{workload.Revision{Image: "python:none", Login: login}, "does not have it; registry-1.docker.io gives no usable answer"},
 		{workload.Revision{Image: "127.0.0.1:9000/python", Login: login}, "not an address of another host"},

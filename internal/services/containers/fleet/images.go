@@ -2,8 +2,10 @@ package fleet
 
 import (
 	"context"
+	"crypto/sha256"
 	"errors"
 	"fmt"
+	"io"
 	"net"
 	"net/http"
 	"net/netip"
@@ -65,17 +67,35 @@ func resolve(ctx context.Context, client *http.Client, mirror string, r workload
 			Client: &auth.Client{
 				Client:     &http.Client{Transport: below{client.Transport, at, reference.Domain(name), base == mirror}, Timeout: client.Timeout},
 				Credential: auth.StaticCredential(at.Host, credential),
+				// Its own check would resolve the token server's name in the member's other network.
+				BlockedRealmPrefixes: []netip.Prefix{},
 			},
 		}
-		found, err := repository.Resolve(ctx, version)
-		if err == nil {
-			return found.Digest.String(), workload.Problem{}
+		if digest, err = digestIn(ctx, &repository, version); err == nil {
+			return digest, workload.Problem{}
 		}
 		cause, isFinal := explainLookup(err)
-		causes, problem.IsFinal = append(causes, at.Host+" "+cause), problem.IsFinal || isFinal
+		causes, problem.IsFinal = append(causes, at.Host+" "+cause), isFinal
 	}
 	problem.Reason, problem.Message = workload.ImagePullFailed, "the image "+r.Image+" cannot be pulled: "+strings.Join(causes, "; ")
 	return "", problem
+}
+
+// digestIn reads the manifest if the answer to a HEAD lacks its digest or its size.
+func digestIn(ctx context.Context, repository *remote.Repository, version string) (string, error) {
+	found, err := repository.Resolve(ctx, version)
+	_, isUnanswered := errors.AsType[*url.Error](err)
+	if _, isFinal := explainLookup(err); err == nil || isUnanswered || isFinal {
+		return found.Digest.String(), err
+	}
+	_, manifest, err := repository.FetchReference(ctx, version)
+	if err != nil {
+		return "", err
+	}
+	const maxBytes = 4 << 20
+	sum := sha256.New()
+	_, err = io.Copy(sum, io.LimitReader(manifest, maxBytes))
+	return fmt.Sprintf("sha256:%x", sum.Sum(nil)), errors.Join(err, manifest.Close())
 }
 
 func explainLookup(err error) (cause string, isFinal bool) {
@@ -90,7 +110,7 @@ func explainLookup(err error) (cause string, isFinal bool) {
 	if request, isRequest := errors.AsType[*url.Error](err); isRequest {
 		err = request.Err
 	}
-	return "gives no usable answer: " + err.Error(), false
+	return fmt.Sprint("gives no usable answer: ", err), false
 }
 
 // below addresses a mirror as containerd does, with its path and with the image's registry in the parameter ns.

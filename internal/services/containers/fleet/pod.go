@@ -99,12 +99,13 @@ func manifest(name, appID, key string, app workload.App, links Links) object {
 		"securityContext": object{"allowPrivilegeEscalation": false, "capabilities": object{"drop": []string{"NET_RAW", "MKNOD"}}},
 		"lifecycle":       object{"preStop": object{"httpGet": object{"host": host, "port": port, "path": path}}},
 	}
+	lowPorts := object{"name": "net.ipv4.ip_unprivileged_port_start", "value": "0"} // Any user may listen on port 80, as with Docker.
 	spec := object{
 		"containers":                    []object{container},
 		"automountServiceAccountToken":  false,
 		"enableServiceLinks":            false,
 		"dnsPolicy":                     "Default",
-		"securityContext":               object{"seccompProfile": object{"type": "RuntimeDefault"}},
+		"securityContext":               object{"seccompProfile": object{"type": "RuntimeDefault"}, "sysctls": []object{lowPorts}},
 		"terminationGracePeriodSeconds": app.Limits.TimeoutSeconds + stopSeconds,
 	}
 	if r.Login != nil {

@@ -22,13 +22,16 @@ import (
 )
 
 const pythonFunction = `
-import lib.names
+import asyncio, lib.names
+loops = set()
 async def handler(event):
+    loops.add(asyncio.get_running_loop())
+    assert len(loops) == 1
     body = event.get("body")
     if body == "fail":
         raise ValueError(body)
     if body == "whole":
-        return {"status": 404, "headers": {"Content-Type": "text/html", "Content-Length": "1"}, "body": lib.names.NAME}
+        return {"status": 404, "headers": {"Content-Type": ["text/html", "other"], "Content-Length": "1"}, "body": lib.names.NAME}
     if body == "split":
         return {"status": 200, "headers": {"X": "a\r\nY: b"}}
     return [event["trigger"], event.get("query", {}).get("q"), body, event.get("body_base64")]
@@ -37,7 +40,8 @@ async def handler(event):
 const nodeFunction = `
 exports.handler = async ({ trigger, query, body, body_base64 }) => {
   if (body === "fail") throw new Error(body);
-  if (body === "whole") return { status: 404, headers: { "Content-Type": "text/html", "Content-Length": "1" }, body: require("./lib/names") };
+  const headers = { "Content-Type": ["text/html", "other"], "Content-Length": "1" };
+  if (body === "whole") return { status: 404, headers, body: require("./lib/names") };
   if (body === "split") return { status: 200, headers: { X: "a\r\nY: b" } };
   return [trigger, query?.q, body, body_base64];
 };

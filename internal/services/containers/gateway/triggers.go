@@ -44,6 +44,8 @@ type consumer struct {
 	function, queue string
 	running         atomic.Int64
 	freed           chan struct{}
+	// lacksReplica is set once a message has found none. Further ones would only use up their attempts.
+	lacksReplica atomic.Bool
 }
 
 func (c *consumer) run(ctx context.Context) {
@@ -55,6 +57,12 @@ func (c *consumer) run(ctx context.Context) {
 			fleet.Pause(ctx, c.clk, time.Second, c.freed)
 			continue
 		}
+		if c.lacksReplica.Load() && app.Activator.Warm(ctx) != nil {
+			c.stalled.Store(c, "no replica is free")
+			fleet.Pause(ctx, c.clk, time.Second, nil)
+			continue
+		}
+		c.lacksReplica.Store(false)
 		var deliveries []workload.Delivery
 		request := workload.Receive{Function: c.function, Queue: c.queue, Max: min(free, maxBatch)}
 		if err := c.call(ctx, workload.CallReceive, request, &deliveries); err != nil {
@@ -110,6 +118,9 @@ func (c *consumer) deliver(ctx context.Context, app *activator.App, d workload.D
 		Attempt:  in.Attempt,
 		IsDone:   failure == nil,
 		HasRun:   !errors.Is(failure, activator.ErrNotRun),
+	}
+	if !outcome.HasRun {
+		c.lacksReplica.Store(true)
 	}
 	var settled workload.Settled
 	for range 30 { // Without an answer, the message is delivered again.

@@ -5,9 +5,9 @@ import { createServer } from "node:http";
 import { resolve } from "node:path";
 import { pathToFileURL } from "node:url";
 
-const maxBodyBytes = 32 << 20;
+const maxBodyBytes = 6 << 20;
 
-/** @typedef {{status: number, headers: Record<string, string>, body: string | Uint8Array}} Response */
+/** @typedef {{status: number, headers: Record<string, string | string[]>, body: string | Uint8Array}} Response */
 
 /** @returns {Promise<(event: object) => unknown>} */
 async function load() {
@@ -31,7 +31,9 @@ function responseOf(result) {
   const isWhole =
     Number.isInteger(result?.status) && Object.keys(result).every((key) => ["status", "headers", "body"].includes(key));
   const { status = 200, headers: given = {}, body } = isWhole ? result : { body: result };
-  const headers = Object.fromEntries(Object.entries(given).map(([name, value]) => [name.toLowerCase(), String(value)]));
+  const headers = Object.fromEntries(
+    Object.entries(given).map(([name, value]) => [name.toLowerCase(), [value].flat().map(String)]),
+  );
   if (status < 200 || status > 599) throw new Error("the response has an invalid status");
   delete headers["content-length"];
   if (body === undefined || body === null) return { status, headers, body: "" };
@@ -72,7 +74,7 @@ async function call(request) {
     size += chunk.length;
     if (size <= maxBodyBytes) chunks.push(chunk);
   }
-  if (size > maxBodyBytes) return { status: 413, headers: {}, body: "the request is larger than 32 MiB\n" };
+  if (size > maxBodyBytes) return { status: 413, headers: {}, body: "the request is larger than 6 MiB\n" };
   return responseOf(await handler(eventOf(request, Buffer.concat(chunks))));
 }
 

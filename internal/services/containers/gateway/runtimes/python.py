@@ -7,15 +7,19 @@ import os
 import signal
 import socketserver
 import sys
+import threading
 import traceback
 from http.server import BaseHTTPRequestHandler
-from typing import Any, Callable
+from typing import Any, Awaitable, Callable
 from urllib.parse import parse_qsl
 
-MAX_BODY_BYTES = 32 << 20
+MAX_BODY_BYTES = 6 << 20
 
 Event = dict[str, Any]
-Response = tuple[int, dict[str, str], bytes]
+Response = tuple[int, list[tuple[str, str]], bytes]
+
+LOOP_LOCK = threading.Lock()
+LOOPS: list[Any] = []
 
 
 def load() -> Callable[[Event], Any]:
@@ -25,21 +29,42 @@ def load() -> Callable[[Event], Any]:
     return handler
 
 
+def wait_for(result: Awaitable[Any]) -> Any:
+    """All asynchronous handlers share one loop, so that they can keep their clients."""
+    import asyncio  # It would double the start of every other function.
+
+    async def run() -> Any:
+        try:
+            return await result
+        except SystemExit as stop:
+            raise RuntimeError("the handler has called exit") from stop
+
+    with LOOP_LOCK:
+        if not LOOPS:
+            LOOPS.append(asyncio.new_event_loop())
+            threading.Thread(target=LOOPS[0].run_forever, daemon=True).start()
+    return asyncio.run_coroutine_threadsafe(run(), LOOPS[0]).result()
+
+
 def response_of(result: Any) -> Response:
     """A dict with an integer status is a whole response. Any other result is a body."""
-    status, headers = 200, {}
+    status = 200
+    headers: list[tuple[str, str]] = []
     if isinstance(result, dict) and isinstance(result.get("status"), int) and result.keys() <= {"status", "headers", "body"}:
-        status, headers = result["status"], {str(k).lower(): str(v) for k, v in result.get("headers", {}).items()}
-        result = result.get("body")
-    if not 200 <= status <= 599 or any(c in k + v for k, v in headers.items() for c in "\r\n"):
+        for name, values in result.get("headers", {}).items():
+            headers += [(str(name).lower(), str(value)) for value in (values if isinstance(values, list) else [values])]
+        status, result = result["status"], result.get("body")
+    if not 200 <= status <= 599 or any(c in "\r\n" or ord(c) > 255 for name, value in headers for c in name + value):
         raise ValueError("the response has an invalid status or header")
     if result is None:
         return status, headers, b""
     if isinstance(result, bytes):
-        return status, {"content-type": "application/octet-stream", **headers}, result
-    if isinstance(result, str):
-        return status, {"content-type": "text/plain; charset=utf-8", **headers}, result.encode()
-    return status, {"content-type": "application/json", **headers}, json.dumps(result).encode()
+        media, body = "application/octet-stream", result
+    elif isinstance(result, str):
+        media, body = "text/plain; charset=utf-8", result.encode()
+    else:
+        media, body = "application/json", json.dumps(result).encode()
+    return status, headers if "content-type" in dict(headers) else [*headers, ("content-type", media)], body
 
 
 class Requests(BaseHTTPRequestHandler):
@@ -81,23 +106,19 @@ class Requests(BaseHTTPRequestHandler):
         body = self.read_body()
         if len(body) > MAX_BODY_BYTES:
             self.close_connection = True
-            return 413, {}, b"the request is larger than 32 MiB\n"
+            return 413, [], b"the request is larger than 6 MiB\n"
         try:
             result = HANDLER(self.event_of(body))
-            if hasattr(result, "__await__"):
-                import asyncio  # It would double the start of every other function.
-
-                result = asyncio.run(result)
-            return response_of(result)
+            return response_of(wait_for(result) if hasattr(result, "__await__") else result)
         except (Exception, SystemExit):
             traceback.print_exc()
-            return 500, {}, b"the function has failed\n"
+            return 500, [], b"the function has failed\n"
 
     def respond(self) -> None:
         status, headers, body = self.call()
         has_body = status not in (204, 304)
         self.send_response_only(status)
-        for name, value in headers.items():
+        for name, value in headers:
             if name not in ("content-length", "transfer-encoding"):
                 self.send_header(name, value)
         if has_body:
