@@ -45,7 +45,8 @@ func withKindArgs(all map[string][]string) map[string][]string {
 		}
 		all[k.Name+" list"] = nil
 		flags := strings.Join(command.Kind{Kind: k}.ExampleFlags(false), " ")
-		all[k.Name+" create"] = append([]string{name}, shellWords(strings.ReplaceAll(flags, "./value.txt", "-"))...)
+		fromStdin := strings.NewReplacer("./value.txt", "-", "./archive.txt", "-")
+		all[k.Name+" create"] = append([]string{name}, shellWords(fromStdin.Replace(flags))...)
 		all[k.Name+" update"] = []string{name, "--label", "a=b"}
 		all[k.Name+" delete"] = []string{name, "--yes"}
 	}
@@ -61,6 +62,8 @@ func withKindArgs(all map[string][]string) map[string][]string {
 	for _, verb := range strings.Fields("encrypt decrypt rewrap data-key sign versions") {
 		all["key "+verb] = []string{"my-key"}
 	}
+	all["function-source append"] = []string{"code", "--offset", "0", "--archive-file", "-"}
+	all["function deploy"] = []string{"../tests/services/testdata/functions/python", "--runtime", "python"}
 	all["alarm silence"] = []string{"busy", "--until", "2h"}
 	all["key verify"] = []string{"my-key", "--signature", "vault:v1:c2ln"}
 	all["key restored"], all["key acknowledge-restore"] = nil, []string{"--yes"}

@@ -3037,7 +3037,7 @@ type UpdateContainerService struct {
 
 // ContainerServiceRollback has the arguments of the verb rollback of a container service.
 type ContainerServiceRollback struct {
-	// The number of a revision. Defaults to the newest healthy one before those that serve.
+	// The number of a revision. Defaults to the one that has served before.
 	Revision int64 `json:"revision,omitempty"`
 }
 
@@ -3342,7 +3342,7 @@ type UpdateFunction struct {
 
 // FunctionRollback has the arguments of the verb rollback of a function.
 type FunctionRollback struct {
-	// The number of a revision. Defaults to the newest healthy one before those that serve.
+	// The number of a revision. Defaults to the one that has served before.
 	Revision int64 `json:"revision,omitempty"`
 }
 

@@ -51,7 +51,7 @@ lint_script() (
   node_modules/.bin/tsc --noEmit --allowJs --checkJs --strict --skipLibCheck --module nodenext \
     --typeRoots node_modules/@types --types node "../../$1" &&
     node_modules/.bin/eslint --global Buffer,URLSearchParams,console,process --stdin --stdin-filename "${1##*/}" <"../../$1" &&
-    node_modules/.bin/prettier --stdin-filepath "${1##*/}" <"../../$1" | diff "../../$1" -
+    diff "../../$1" <(node_modules/.bin/prettier --stdin-filepath "${1##*/}" <"../../$1")
 )
 
 lint() {

@@ -153,7 +153,8 @@ func TestTheScheduleAndTheEventsReachTheInbox(t *testing.T) {
 	w.must(err)
 	first := w.clock.Now().Truncate(24 * time.Hour).Add(48 * time.Hour)
 	w.put(persistence.Record{Kind: "function_feed", ID: f.ID}, body{
-		"project": f.Project, "inbox": inbox.ID, "schedule": f.Spec.Schedule, "next_run": first, "event_types": f.Spec.EventTypes, "position": position,
+		"project": f.Project, "inbox": inbox.ID, "schedule": f.Spec.Schedule, "next_run": first,
+		"event_types": f.Spec.EventTypes, "position": position,
 	})
 	feed := func() {
 		for range 2 { // The second has forgotten all.
@@ -209,7 +210,8 @@ func TestASourceIsUploadedInPartsAndKeptWhileARevisionHasIt(t *testing.T) {
 
 	w.run("", "function update orders", body{"source": "next", "traffic": body{"1": "50", "2": "50"}})
 	hello := w.row(containers.KindSource, f.Spec.Source)
-	w.expectCode("a source that serves", w.node.GuardSource(t.Context(), resource.Request{Verb: resource.Delete}, hello, hello), hcp.CodeConflict)
+	err := w.node.GuardSource(t.Context(), resource.Request{Verb: resource.Delete}, hello, hello)
+	w.expectCode("a source that serves", err, hcp.CodeConflict)
 	w.run("", "function update orders", body{"source": "hello", "traffic": body{}})
 	w.clock.by = time.Hour
 	for _, want := range []int{2, 1} {

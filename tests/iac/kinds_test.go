@@ -79,9 +79,11 @@ func TestTerraformEveryKind(t *testing.T) {
 	// The example of a volume snapshot names this volume.
 	w.P.Succeeds(t, harness.Accepted(t, w.P.Post("/volumes", "create-volume", map[string]any{"name": "data", "size_gib": 1})).JobID, time.Minute)
 	vm := w.P.Made(t, "web-1") // Those of backups refer to a VM.
-	// The status of a managed service changes by itself, so TestTerraformDatabase and TestTerraformKubernetes have those kinds.
+	// The status of a managed service changes by itself, so those kinds have tests of their own, such as TestTerraformDatabase.
 	// A tenant cannot manage the operators'.
-	tested := slices.DeleteFunc(v1.Kinds(), func(k v1.Kind) bool { return k.Service == "dbaas" || k.Service == "k8s" || k.OpsScope })
+	tested := slices.DeleteFunc(v1.Kinds(), func(k v1.Kind) bool {
+		return k.Service == "dbaas" || k.Service == "k8s" || k.Service == "container" || k.Service == "serverless" || k.OpsScope
+	})
 	kinds, updates := map[string]v1.Kind{}, actions{}
 	for _, k := range tested {
 		kinds[kindType(k.Name)+".example"], updates[kindType(k.Name)+".example"] = k, "update"

@@ -298,7 +298,9 @@ func (a *apps) rebuild(t *testing.T, url string) {
 		a.hypervisor.outOfBand(t, "stop", a.controlPlane())
 		await(t, "the service shows it", func() bool { return len(a.status(t, shopPath).Conditions) > 0 })
 	})
-	a.underLoad(t, url+"?sleep=0.2", 1, func() { a.change(t, "POST", environment+"/rebuild", nil) })
+	before := a.ask(t, url)[2]
+	a.change(t, "POST", environment+"/rebuild", nil)
+	equal(t, "a new replica answers", a.ask(t, url)[2] != before, true)
 	await(t, "the service is well", func() bool { return len(a.status(t, shopPath).Conditions) == 0 })
 	equal(t, "the nodes", len(a.nodes()), 1)
 }

@@ -47,7 +47,9 @@ func (a *apps) runTriggers(t *testing.T, _ string) {
 		})
 	}
 	await(t, "the poison is a dead letter", func() bool { return len(a.peek(t, "failed")) == 1 && len(a.peek(t, "jobs")) == 0 })
-	await(t, "the log has both attempts", func() bool { return strings.Count(a.run(t, "hcpctl function logs python"), "ValueError: this") == 2 })
+	await(t, "the log has both attempts", func() bool {
+		return strings.Count(a.run(t, "hcpctl function logs python"), "ValueError: this") == 2
+	})
 
 	a.images.push("node", "20", layerOf(t, "/usr/bin/node", nodeFolders()...), nil)
 	a.operate(t, "POST", "/function-runtimes", object{"name": "nodejs", "language": "nodejs", "image": "registry.test/node:20"})
@@ -72,12 +74,15 @@ func (a *apps) killConsumers(t *testing.T, _ string) {
 		bodies = append(bodies, "work-"+strconv.Itoa(i))
 	}
 	done := func() (all []workload.Invocation) {
-		return slices.DeleteFunc(a.reportsOf(workload.TriggerQueue), func(in workload.Invocation) bool { return !slices.Contains(bodies, in.Body) })
+		isOther := func(in workload.Invocation) bool { return !slices.Contains(bodies, in.Body) }
+		return slices.DeleteFunc(a.reportsOf(workload.TriggerQueue), isOther)
 	}
 	a.enqueue(t, "work", bodies...)
 	for _, after := range []int{5, 20, 35} {
 		await(t, "it is at work", func() bool { return len(done()) >= after })
-		must(t, a.nodes()[0].do("exec", "sh", "-c", `for p in /proc/[0-9]*; do grep -qs 'hcp/pytho[n].py' $p/cmdline && kill -9 ${p#/proc/}; done; true`))
+		// The node has its own PID namespace, in which only this function runs that server.
+		const kill = `for p in /proc/[0-9]*; do grep -qs 'hcp/pytho[n].py' $p/cmdline && kill -9 ${p#/proc/}; done; true`
+		must(t, a.nodes()[0].do("exec", "sh", "-c", kill))
 	}
 	await(t, "the queue is empty", func() bool { return len(a.peek(t, "work")) == 0 })
 	handled, repeated := map[string]bool{}, 0

@@ -256,7 +256,11 @@ func (k Kind) ExampleFlags(fromFiles bool) []string {
 
 func exampleFlags(fields []v1.KindField, example map[string]any, flagOf func(v1.KindField) string, fromFiles bool) (words []string) {
 	for _, f := range fields {
-		flag, items := "--"+flagOf(f), FieldItems(example[f.Name])
+		items := FieldItems(example[f.Name])
+		if i := slices.IndexFunc(fields, func(other v1.KindField) bool { return other.Name == f.Base64Of }); i >= 0 {
+			f = fields[i] // Its flag takes any bytes.
+		}
+		flag := "--" + flagOf(f)
 		if isNested(f) && len(items) > 0 {
 			items = []string{itemText(example[f.Name])}
 		}

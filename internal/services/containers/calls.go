@@ -4,14 +4,12 @@ import (
 	"cmp"
 	"context"
 	"maps"
-	"time"
 
 	v1 "github.com/lotuscloud/hcp/api/v1"
 	"github.com/lotuscloud/hcp/domain/hcp"
 	"github.com/lotuscloud/hcp/internal/engine/kind"
 	"github.com/lotuscloud/hcp/internal/services/containers/workload"
 	"github.com/lotuscloud/hcp/internal/services/servicebus"
-	"github.com/lotuscloud/hcp/internal/services/servicebus/broker"
 	"github.com/lotuscloud/hcp/internal/services/servicevms"
 	"github.com/lotuscloud/hcp/persistence"
 )
@@ -19,7 +17,8 @@ import (
 // Queues is what the triggers need of the service bus.
 type Queues interface {
 	Send(ctx context.Context, q servicebus.Queue, key string, in []v1.NewMessage) ([]v1.SentMessage, error)
-	Receive(ctx context.Context, q servicebus.Queue, in v1.ReceiveMessages, p broker.Poll) ([]v1.Message, error)
+	// Poll waits for messages, and calls reread after each pause.
+	Poll(ctx context.Context, q servicebus.Queue, in v1.ReceiveMessages, reread func() (servicebus.Queue, error)) ([]v1.Message, error)
 	Ack(ctx context.Context, q servicebus.Queue, receipts []string) (int, error)
 	Extend(ctx context.Context, q servicebus.Queue, in v1.ExtendMessages) (int, error)
 }
@@ -121,16 +120,9 @@ func (n Node) receive(ctx context.Context, group string, in workload.Receive) (d
 	if q.Spec.FIFO { // A batch can have several messages of one group.
 		demand.Max = 1
 	}
-	messages, err := n.Queues().Receive(ctx, q, demand, broker.Poll{
-		Begin: func(d time.Duration) (<-chan struct{}, func(), error) {
-			over := make(chan struct{})
-			stop := n.Clock.AfterFunc(d, func() { close(over) })
-			return over, func() { stop() }, nil
-		},
-		Reread: func() (servicebus.Queue, error) {
-			_, q, err := n.queueOf(ctx, group, in.Function, in.Queue)
-			return q, err
-		},
+	messages, err := n.Queues().Poll(ctx, q, demand, func() (servicebus.Queue, error) {
+		_, q, err := n.queueOf(ctx, group, in.Function, in.Queue)
+		return q, err
 	})
 	for _, m := range messages {
 		deliveries = append(deliveries, workload.Delivery{Receipt: m.Receipt, Invocation: invocationOf(m, in.Queue)})

@@ -60,7 +60,8 @@ func observeRevisions(a app, reported workload.Status, found *kind.Finding) {
 		servicevms.Note(found, "triggers_stalled", "receive_failed", "it gets no messages from its triggers: "+servicevms.Printable(cause))
 	}
 	if newest := h.revision(h.latestNumber(false)); newest != nil && newest.Failure != "" && !newest.IsProven {
-		servicevms.Note(found, "deployment_failed", "revision_failed", fmt.Sprintf("revision %d gets no requests: %s", newest.Number, newest.Failure))
+		message := fmt.Sprintf("revision %d gets no requests: %s", newest.Number, newest.Failure)
+		servicevms.Note(found, "deployment_failed", "revision_failed", message)
 	}
 	if h.isRolledBack() {
 		servicevms.Note(found, "rolled_back", "rollback", "the requests go to revision "+h.Split.String()+", while its settings ask for "+

@@ -18,7 +18,8 @@ import (
 	"github.com/lotuscloud/hcp/persistence"
 )
 
-func environmentOn(ctx context.Context, store persistence.Store, project hcp.ProjectID, subnet string) (_ Environment, exists bool, _ error) {
+func environmentOn(ctx context.Context, store persistence.Store, project hcp.ProjectID, subnet string,
+) (_ Environment, exists bool, _ error) {
 	all, err := list[EnvironmentSpec, EnvironmentStatus](ctx, store, project, KindEnvironment)
 	for _, e := range all {
 		if e.Spec.Subnet == subnet {

@@ -54,7 +54,8 @@ func newRevision(ctx context.Context, store persistence.Store, a app) (r revisio
 	}
 	for name, v := range r.Secrets {
 		if v.Version == 0 {
-			return r, invalid("/secrets", "no_value", "the secret for "+cmp.Or(name, "the registry")+" has no value", "add one with hcpctl secret put")
+			return r, invalid("/secrets", "no_value", "the secret for "+cmp.Or(name, "the registry")+" has no value",
+				"add one with hcpctl secret put")
 		}
 	}
 	if a.Kind != KindFunction {
@@ -69,7 +70,12 @@ func newRevision(ctx context.Context, store persistence.Store, a app) (r revisio
 		return r, invalid("/source", "incomplete", "the upload of the source has not finished", "append its remaining parts, or upload it again")
 	}
 	r.Image = runtime.Spec.Image
-	r.Source = &workload.Source{ID: source.ID, SHA256: source.Status.SHA256, Parts: source.Status.Private.Parts, Language: runtime.Spec.Language}
+	r.Source = &workload.Source{
+		ID:       source.ID,
+		SHA256:   source.Status.SHA256,
+		Parts:    source.Status.Private.Parts,
+		Language: runtime.Spec.Language,
+	}
 	return r, nil
 }
 
@@ -84,7 +90,8 @@ func (t template) pinSecrets(ctx context.Context, store persistence.Store, proje
 		ref, number, hasVersion := strings.Cut(text, "@")
 		version, err := strconv.Atoi(number)
 		if ref == "" || hasVersion && (err != nil || version < 1) {
-			return nil, hcp.InvalidField("/secrets", "invalid_secret", "the value for "+name+" must be a secret, such as db-password or db-password@3")
+			return nil, hcp.InvalidField("/secrets", "invalid_secret",
+				"the value for "+name+" must be a secret, such as db-password or db-password@3")
 		}
 		secret, err := keyvault.FindSecret(ctx, store, project, ref)
 		if hcp.IsCode(err, hcp.CodeNotFound) {
@@ -143,7 +150,8 @@ func (r revision) render(ctx context.Context, store persistence.Store, sealer pe
 	return out, nil
 }
 
-func (v secretVersion) read(ctx context.Context, store persistence.Store, sealer persistence.Sealer, project hcp.ProjectID) (string, error) {
+func (v secretVersion) read(ctx context.Context, store persistence.Store, sealer persistence.Sealer, project hcp.ProjectID,
+) (string, error) {
 	secret, err := keyvault.FindSecret(ctx, store, project, v.ID)
 	if err != nil {
 		return "", err

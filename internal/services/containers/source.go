@@ -68,7 +68,8 @@ func sourceKind() kind.Kind {
 		Usage:   map[hcp.Resource]func(SourceSpec) int64{quotaSourceKiB: nil},
 		Prepare: prepareSource, WarnOfDelete: warnOfRollbacks,
 		Verbs: []kind.Verb[SourceSpec, SourceStatus]{{
-			Name: "append", Summary: "Add the next part of a source's archive", Args: appendArgs{ArchiveBase64: exampleArchive},
+			Name: "append", Summary: "Add the next part of a source's archive",
+			Args:   appendArgs{Offset: 512 << 10, ArchiveBase64: exampleArchive},
 			Change: appendPart,
 		}},
 	})
@@ -133,9 +134,11 @@ func addPart(ctx context.Context, s *Source, env kind.Env, part []byte) error {
 	parts, size := &s.Status.Private.Parts, s.Status.SizeBytes+len(part)
 	switch total := cmp.Or(s.Spec.TotalBytes, size); {
 	case size > maxSourceBytes:
-		return invalid("/archive", "too_large", "a source can have at most 10 MiB", "put large dependencies in an image, and run a container service")
+		return invalid("/archive", "too_large", "a source can have at most 10 MiB",
+			"put large dependencies in an image, and run a container service")
 	case size > total, *parts == maxSourceParts:
-		return hcp.InvalidField("/archive", "too_large", fmt.Sprintf("the archive must have %d bytes, in at most %d parts", total, maxSourceParts))
+		return hcp.InvalidField("/archive", "too_large",
+			fmt.Sprintf("the archive must have %d bytes, in at most %d parts", total, maxSourceParts))
 	case size == total:
 		var whole []byte
 		for i := range *parts {

@@ -136,14 +136,29 @@ func (a *App) acquire(ctx context.Context) (*Replica, workload.Limits, error) {
 	return <-w.granted, limits, nil
 }
 
+// mustWait reports whether a revision that gets requests has no free replica.
+func (a *App) mustWait() bool {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	for _, r := range a.revisions {
+		if r.percent > 0 && !slices.ContainsFunc(r.replicas, a.isFree) {
+			return true
+		}
+	}
+	return false
+}
+
+func (a *App) isFree(replica *Replica) bool {
+	return replica.isHealthy && !replica.isRetired && replica.running < a.limits.Concurrency
+}
+
 // take chooses the free replica with the fewest requests.
 func (a *App) take(r *revision) (best *Replica) {
 	if r == nil {
 		return nil
 	}
 	for _, replica := range r.replicas {
-		isFree := replica.isHealthy && !replica.isRetired && replica.running < a.limits.Concurrency
-		if isFree && (best == nil || replica.running < best.running) {
+		if a.isFree(replica) && (best == nil || replica.running < best.running) {
 			best = replica
 		}
 	}

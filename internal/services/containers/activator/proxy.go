@@ -83,6 +83,9 @@ func (a *App) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	r.Header.Del(TriggerHeader)
 	client := http.NewResponseController(w)
 	_ = client.EnableFullDuplex() // Otherwise the start of a response would end the request's body.
+	if a.mustWait() {
+		readSmallBody(r, client)
+	}
 	err = a.do(r.Context(), func(ctx context.Context, replica *Replica) (err error) {
 		defer interruptAtEnd(ctx, client)()
 		status, err = replica.forward(w, r.WithContext(ctx))
@@ -99,7 +102,23 @@ func (a *App) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		_ = client.Flush()
 		_ = client.SetReadDeadline(clock.SocketDeadline(context.Background(), 10*time.Second))
 		_ = r.Body.Close()
+		_ = client.SetReadDeadline(time.Time{})
 	}
+}
+
+// readSmallBody lets the server notice a client that gives up while its request waits, which it does only after the body.
+func readSmallBody(r *http.Request, client *http.ResponseController) {
+	const maxBytes = 64 << 10
+	if r.ContentLength <= 0 || r.ContentLength > maxBytes || r.Header.Get("Expect") != "" {
+		return
+	}
+	_ = client.SetReadDeadline(clock.SocketDeadline(context.Background(), 30*time.Second))
+	body, err := io.ReadAll(r.Body)
+	if err != nil {
+		panic(http.ErrAbortHandler)
+	}
+	_ = client.SetReadDeadline(time.Time{})
+	r.Body = io.NopCloser(bytes.NewReader(body))
 }
 
 // interruptAtEnd keeps a client that neither sends nor reads from holding a replica beyond ctx.

@@ -134,3 +134,26 @@ func TestARequestThatKillsItsReplicaKillsNoOther(t *testing.T) {
 		t.Errorf("got %q after %d crashes", got, crashes.Load())
 	}
 }
+
+func TestAnAbandonedPostLeavesTheQueue(t *testing.T) {
+	app := New(clock.Real(), func() {})
+	app.Configure(workload.App{
+		Limits:    workload.Limits{Max: 1, Concurrency: 1, StartSeconds: 900},
+		Revisions: map[string]workload.Revision{"a": {Percent: 100}},
+	})
+	gateway := httptest.NewServer(app)
+	t.Cleanup(gateway.Close)
+	awaitWaiting := func(n int64) {
+		for deadline := time.After(time.Minute); app.Metrics()[workload.MetricWaiting] != n; {
+			select {
+			case <-deadline:
+				t.Fatalf("the metrics are %v, want %d waiting", app.Metrics(), n)
+			case <-time.After(5 * time.Millisecond):
+			}
+		}
+	}
+	conn := sendRaw(t, gateway.URL, "POST / HTTP/1.1\r\nHost: a\r\nContent-Length: 4\r\n\r\nping")
+	awaitWaiting(1)
+	_ = conn.Close()
+	awaitWaiting(0)
+}

@@ -26,10 +26,12 @@ type logs struct {
 
 func logsCommand(k command.Kind) *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "logs " + display.Upper(k.Name), Short: "Show the last lines that the replicas have written", Args: k.App.WantArgs(1, 1, k.Noun),
+		Use: "logs " + display.Upper(k.Name), Short: "Show the last lines that the replicas have written",
+		Args: k.App.WantArgs(1, 1, k.Noun),
 		Long: "Show the last 1,000 lines of the replicas' standard output and standard error, also of replicas that have ended. " +
 			"With --follow and -o json, each line is one JSON object.",
-		Example:           command.Examples(k.ExampleFor("Show the last lines", "logs"), k.ExampleFor("Follow new lines", "logs", "-f --tail 10")),
+		Example: command.Examples(k.ExampleFor("Show the last lines", "logs"),
+			k.ExampleFor("Follow new lines", "logs", "-f --tail 10")),
 		ValidArgsFunction: k.App.CompleteOne(k.Names),
 	}
 	follows := cmd.Flags().BoolP("follow", "f", false, "keep printing new lines")

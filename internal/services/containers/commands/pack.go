@@ -109,6 +109,8 @@ func (p *packer) addFolder(folder string, above []fs.FileInfo) error {
 		switch info, statErr := p.root.Stat(name); {
 		case statErr != nil && entry.Type() == fs.ModeSymlink:
 			err = fmt.Errorf("%s is a link that is broken or leaves the folder; copy its target, or list it in %s", name, ignoreFile)
+		case entry.Type() == fs.ModeSymlink && strings.Contains(name, "node_modules/.pnpm/"): // A copy would not find its dependencies.
+			err = errors.New("it has the links of pnpm; install its packages with pnpm install --node-linker=hoisted")
 		case statErr != nil:
 			err = statErr
 		case slices.ContainsFunc(above, func(other fs.FileInfo) bool { return os.SameFile(info, other) }):

@@ -51,6 +51,7 @@ func TestAFolderIsPackedWithoutWhatIsOutsideOrIgnored(t *testing.T) {
 		{ignoring("*"), "no files"},
 		{map[string]string{"main.py": "", "key": "-> ../key"}, "leaves the folder"},
 		{map[string]string{"main.py": "", "key": "-> " + os.Args[0]}, "leaves the folder"},
+		{map[string]string{"node_modules/.pnpm/a/b": "-> ../b", "node_modules/.pnpm/b/index.js": ""}, "node-linker=hoisted"},
 		{map[string]string{"lib/loop": "-> .."}, "a folder that contains it"},
 		{map[string]string{"noise": "x" + string(noise)}, "at most 10 MiB"},
 	} {

@@ -19,8 +19,8 @@ const (
 
 // symptoms is what is known of one replica.
 type symptoms struct {
-	pod       pod
-	isHealthy bool
+	pod                   pod
+	isHealthy, wasHealthy bool
 	// downFor is how long it has been on a node without being healthy, and runningFor how long of that its container has run.
 	downFor, runningFor time.Duration
 	// checkError is that of the last health check.

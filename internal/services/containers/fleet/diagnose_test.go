@@ -53,6 +53,24 @@ func TestEachFailureIsNamed(t *testing.T) {
 	}
 }
 
+func TestAReplicaThatKeepsFailingIsReplaced(t *testing.T) {
+	crashing := workload.Problem{Reason: workload.Crashed, IsFinal: true}
+	for _, c := range []struct {
+		s       symptoms
+		problem workload.Problem
+		want    bool
+	}{
+		{symptoms{downFor: 59 * time.Second}, crashing, false},
+		{symptoms{downFor: time.Minute}, crashing, true},
+		{symptoms{downFor: time.Hour}, workload.Problem{}, false}, // It is pulling a large image.
+		{symptoms{downFor: replaceAfter, wasHealthy: true}, workload.Problem{}, true},
+	} {
+		if got := isBeyondHope(c.s, c.problem, workload.Limits{StartSeconds: 60}); got != c.want {
+			t.Errorf("%+v after %v: got %v", c.problem, c.s.downFor, got)
+		}
+	}
+}
+
 func TestALongLogLineIsCutAndCostsNoOther(t *testing.T) {
 	const stamp = "2027-01-01T12:00:00.123456789Z "
 	var got []int

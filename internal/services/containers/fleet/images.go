@@ -122,7 +122,8 @@ type below struct {
 }
 
 func (b below) RoundTrip(r *http.Request) (*http.Response, error) {
-	if rest, isAPI := strings.CutPrefix(r.URL.Path, "/v2/"); b.isMirror && isAPI && strings.Contains(rest, "/manifests/") && r.Response == nil {
+	rest, isAPI := strings.CutPrefix(r.URL.Path, "/v2/")
+	if isRedirect := r.Response != nil; b.isMirror && isAPI && strings.Contains(rest, "/manifests/") && !isRedirect {
 		prefix := strings.TrimSuffix(b.base.Path, "/")
 		if !strings.Contains(b.base.Path, "/v2/") && !strings.HasSuffix(prefix, "/v2") {
 			prefix += "/v2"

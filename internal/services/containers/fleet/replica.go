@@ -74,6 +74,7 @@ func (r *replica) examine(now time.Duration) symptoms {
 	}
 	s := symptoms{pod: r.pod, isHealthy: r.state().IsHealthy}
 	r.wasHealthy = r.wasHealthy || s.isHealthy
+	s.wasHealthy = r.wasHealthy
 	s.downFor = lasting(&r.downSince, !s.isHealthy && r.pod.Spec.NodeName != "")
 	s.runningFor = lasting(&r.runningSince, !s.isHealthy && r.pod.container().State.Running != nil)
 	if err := r.checkError.Load(); err != nil {

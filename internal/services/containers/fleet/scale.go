@@ -85,7 +85,7 @@ func (f *Fleet) balance(appID string, app App, key string, all []*replica) (stat
 		if current.Reason == "" || problem.IsFinal {
 			current = problem
 		}
-		if isBeyondHope(r, s, problem) && !f.activeSince.IsZero() {
+		if isBeyondHope(s, problem, app.Limits) && !f.activeSince.IsZero() {
 			r.retire()
 			memory.failedAt = now
 			continue
@@ -113,10 +113,10 @@ func (f *Fleet) balance(appID string, app App, key string, all []*replica) (stat
 	return status, wanted - len(kept)
 }
 
-// isBeyondHope leaves a container that exits to the kubelet, which restarts it with growing pauses.
-func isBeyondHope(r *replica, s symptoms, problem workload.Problem) bool {
-	isSilent := problem.Reason == workload.PortClosed || problem.Reason == workload.HealthCheckFailed
-	return r.pod.hasEnded() || isSilent || r.wasHealthy && s.downFor >= replaceAfter
+// isBeyondHope does not wait for the kubelet's further tries, whose pauses grow to five minutes.
+func isBeyondHope(s symptoms, problem workload.Problem, limits workload.Limits) bool {
+	isOverdue := problem.IsFinal && s.downFor >= time.Duration(limits.StartSeconds)*time.Second
+	return s.pod.hasEnded() || isOverdue || s.wasHealthy && s.downFor >= replaceAfter
 }
 
 // worth is lowest for the replica that should go first.
@@ -133,7 +133,8 @@ func worth(r *replica) int {
 
 // remember returns the problem to report. One whose replica is gone lasts until another replica is healthy. An exit is
 // reported for some time even then, because it has cost requests.
-func (f *Fleet) remember(appID string, spec workload.Revision, memory *revision, current workload.Problem, isServing bool) workload.Problem {
+func (f *Fleet) remember(appID string, spec workload.Revision, memory *revision, current workload.Problem, isServing bool,
+) workload.Problem {
 	now, last := f.Clock.Mono(), memory.problem.Reason
 	isExit := last == workload.OutOfMemory || last == workload.Crashed || last == workload.Evicted
 	switch {

@@ -98,6 +98,7 @@ func TestBothRuntimesKeepTheContract(t *testing.T) {
 				{"", "é", `200 application/json ["http","a b","é",null]`},
 				{"", "\xff", `200 application/json ["http","a b",null,"/w=="]`},
 				{"", "whole", "404 text/html gone"},
+				{"", strings.Repeat("x", 7<<20), "413  the request is larger than 6 MiB\n"},
 				{"", "fail", "500  the function has failed\n"},
 				{"", "split", "500  the function has failed\n"},
 				{"queue", `{"trigger": "queue", "body": "hi"}`, `200 application/json ["queue",null,"hi",null]`},
@@ -113,7 +114,7 @@ func TestBothRuntimesKeepTheContract(t *testing.T) {
 				must(t, response.Body.Close())
 				text := strings.NewReplacer(", ", ",", `\u00e9`, "é").Replace(string(body))
 				if got := fmt.Sprint(response.StatusCode, " ", response.Header.Get("Content-Type"), " ", text); got != c.want {
-					t.Errorf("%q: got %q, want %q", c.body, got, c.want)
+					t.Errorf("%.20q: got %q, want %q", c.body, got, c.want)
 				}
 			}
 		})

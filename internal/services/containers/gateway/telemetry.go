@@ -43,7 +43,7 @@ func (s *shipper) add(appID string, line workload.Line) {
 	}
 	b := s.buffers[appID]
 	b.lines, b.bytes = append(b.lines, line), b.bytes+len(line.Text)+lineOverhead
-	for b.bytes > maxBufferedBytes || len(b.lines) > workload.KeptLines/2 {
+	for b.bytes > maxBufferedBytes || len(b.lines) >= workload.KeptLines { // The notice of a drop needs one line.
 		b.bytes -= len(b.lines[0].Text) + lineOverhead
 		b.lines = b.lines[1:]
 		b.dropped++

@@ -37,7 +37,8 @@ type Store struct{ DB *annex.DB }
 
 // New connects to nothing.
 func New(store persistence.Store, ids ident.Source) Store {
-	return Store{annex.New(annex.Config{Store: store, Name: "containers", Migrations: schema(), NewID: func() string { return ids.New("annex") }})}
+	newID := func() string { return ids.New("annex") }
+	return Store{annex.New(annex.Config{Store: store, Name: "containers", Migrations: schema(), NewID: newID})}
 }
 
 // Add stores what a gateway has sent for the apps of one tenant, by their IDs.
@@ -86,7 +87,8 @@ func setMetrics(ctx context.Context, q annex.Querier, app string, now time.Time,
 	if err != nil || len(metrics) == 0 || len(content) > maxBytes {
 		return err
 	}
-	_, err = q.Exec(ctx, `insert into metrics values ($1, $2, $3) on conflict (app) do update set at = excluded.at, content = excluded.content`,
+	_, err = q.Exec(ctx, `insert into metrics values ($1, $2, $3)
+		on conflict (app) do update set at = excluded.at, content = excluded.content`,
 		app, now.UnixMicro(), string(content))
 	return err
 }

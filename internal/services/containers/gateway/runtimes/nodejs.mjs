@@ -23,18 +23,17 @@ async function load() {
 }
 
 /**
- * An object with an integer status is a whole response. Any other result is a body.
+ * An object with an HTTP status is a whole response. Any other result is a body.
  * @param {any} result
  * @returns {Response}
  */
 function responseOf(result) {
-  const isWhole =
-    Number.isInteger(result?.status) && Object.keys(result).every((key) => ["status", "headers", "body"].includes(key));
+  const hasStatus = Number.isInteger(result?.status) && result.status >= 200 && result.status <= 599;
+  const isWhole = hasStatus && Object.keys(result).every((key) => ["status", "headers", "body"].includes(key));
   const { status = 200, headers: given = {}, body } = isWhole ? result : { body: result };
   const headers = Object.fromEntries(
     Object.entries(given).map(([name, value]) => [name.toLowerCase(), [value].flat().map(String)]),
   );
-  if (status < 200 || status > 599) throw new Error("the response has an invalid status");
   delete headers["content-length"];
   if (body === undefined || body === null) return { status, headers, body: "" };
   if (body instanceof Uint8Array)
@@ -58,6 +57,7 @@ function eventOf(request, body) {
     method: request.method,
     path,
     query: Object.fromEntries(new URLSearchParams(query.join("?"))),
+    raw_query: query.join("?"),
     headers: request.headers,
     ...(body.equals(Buffer.from(text)) ? { body: text } : { body_base64: body.toString("base64") }),
   };
@@ -80,6 +80,7 @@ async function call(request) {
 
 process.on("SIGTERM", () => process.exit(0)); // The gateway has waited for the requests.
 const handler = await load();
+process.on("unhandledRejection", (error) => console.error(error)); // It must not end the other invocations.
 createServer({ requestTimeout: 0, maxHeaderSize: 128 << 10 }, async (request, response) => {
   try {
     const { status, headers, body } = await call(request);

@@ -47,15 +47,16 @@ def wait_for(result: Awaitable[Any]) -> Any:
 
 
 def response_of(result: Any) -> Response:
-    """A dict with an integer status is a whole response. Any other result is a body."""
+    """A dict with an HTTP status is a whole response. Any other result is a body."""
     status = 200
     headers: list[tuple[str, str]] = []
-    if isinstance(result, dict) and isinstance(result.get("status"), int) and result.keys() <= {"status", "headers", "body"}:
+    has_status = isinstance(result, dict) and result.get("status") in range(200, 600)
+    if has_status and result.keys() <= {"status", "headers", "body"}:
         for name, values in result.get("headers", {}).items():
             headers += [(str(name).lower(), str(value)) for value in (values if isinstance(values, list) else [values])]
-        status, result = result["status"], result.get("body")
-    if not 200 <= status <= 599 or any(c in "\r\n" or ord(c) > 255 for name, value in headers for c in name + value):
-        raise ValueError("the response has an invalid status or header")
+        status, result = int(result["status"]), result.get("body")
+    if any(c in "\r\n" or ord(c) > 255 for name, value in headers for c in name + value):
+        raise ValueError("the response has an invalid header")
     if result is None:
         return status, headers, b""
     if isinstance(result, bytes):
@@ -73,14 +74,22 @@ class Requests(BaseHTTPRequestHandler):
     wbufsize = -1
 
     def read_body(self) -> bytes:
-        """Reads at most one byte more than the limit."""
-        if self.headers.get("Transfer-Encoding") != "chunked":
-            return self.rfile.read(min(int(self.headers.get("Content-Length", 0)), MAX_BODY_BYTES + 1))
+        """Discards what is far beyond the limit, because a close with unread data would lose the response."""
         body = bytearray()
-        while len(body) <= MAX_BODY_BYTES and (size := int(self.rfile.readline().split(b";")[0], 16)):
-            body += self.rfile.read(min(size, MAX_BODY_BYTES + 1))
+
+        def read(size: int) -> None:
+            while size and (part := self.rfile.read(min(size, 1 << 16))):
+                size -= len(part)
+                if len(body) <= MAX_BODY_BYTES:
+                    body.extend(part)
+
+        if self.headers.get("Transfer-Encoding") != "chunked":
+            read(int(self.headers.get("Content-Length", 0)))
+            return bytes(body)
+        while size := int(self.rfile.readline().split(b";")[0], 16):
+            read(size)
             self.rfile.readline()
-        while len(body) <= MAX_BODY_BYTES and self.rfile.readline().strip():
+        while self.rfile.readline().strip():
             pass
         return bytes(body)
 
@@ -94,6 +103,7 @@ class Requests(BaseHTTPRequestHandler):
             "method": self.command,
             "path": path,
             "query": dict(parse_qsl(query, keep_blank_values=True)),
+            "raw_query": query,
             "headers": {name.lower(): ", ".join(self.headers.get_all(name, [])) for name in self.headers},
         }
         try:
@@ -105,7 +115,6 @@ class Requests(BaseHTTPRequestHandler):
     def call(self) -> Response:
         body = self.read_body()
         if len(body) > MAX_BODY_BYTES:
-            self.close_connection = True
             return 413, [], b"the request is larger than 6 MiB\n"
         try:
             result = HANDLER(self.event_of(body))
@@ -139,6 +148,7 @@ class Server(socketserver.ThreadingTCPServer):
     request_queue_size = 1024
 
 
-signal.signal(signal.SIGTERM, lambda *_: os._exit(0))  # The gateway has waited for the requests.
-HANDLER = load()
-Server((os.environ.get("HCP_LISTEN", "0.0.0.0"), int(os.environ["PORT"])), Requests).serve_forever()
+if __name__ == "__main__":  # multiprocessing imports this file again.
+    signal.signal(signal.SIGTERM, lambda *_: os._exit(0))  # The gateway has waited for the requests.
+    HANDLER = load()
+    Server((os.environ.get("HCP_LISTEN", "0.0.0.0"), int(os.environ["PORT"])), Requests).serve_forever()
