@@ -130,7 +130,6 @@ func TestAnEnvironmentComesAndGoesWithItsApps(t *testing.T) {
 
 	// One is kept for the correction of a failed create, but not for long.
 	w.run("image_pull_failed", "container-service create orders", body{"subnet": "db", "image": "shop:image_pull_failed"})
-	environment = w.row(containers.KindEnvironment, w.orders().Status.Environment)
 	w.run("", "container-service delete orders", body{})
 	tidy := func() bool {
 		_, err := w.node.Tidy(t.Context())
