@@ -21,12 +21,6 @@ func exampleName(vm string) string {
 
 // gives the VM what the route's path names beside it.
 func (w *world) gives(r api.Route, vm string) {
-	if r.ID == "function_sources.append" { // The example is complete, and takes no further part.
-		k, _ := kindOfRoute(r)
-		w.enableFormats(guardedKinds().Formats()...)
-		first := map[string]any{"name": exampleName(vm), "archive": strings.Repeat("x", 512<<10), "total_bytes": 1 << 20}
-		w.do("POST", collectionOf(k, "demo"), w.token, first)
-	}
 	if k, has := kindOfRoute(r); has {
 		if id := w.example(k, "demo", exampleName(vm)).ID; strings.Contains(r.Path, "{delivery}") {
 			w.commit(persistence.Commit{Deliveries: &persistence.DeliveryChange{Subscription: id, Put: []persistence.Delivery{

@@ -63,7 +63,6 @@ func withKindArgs(all map[string][]string) map[string][]string {
 		all["key "+verb] = []string{"my-key"}
 	}
 	all["function-source append"] = []string{"code", "--offset", "0", "--archive-file", "-"}
-	all["function deploy"] = []string{"../tests/services/testdata/functions/python", "--runtime", "python"}
 	all["alarm silence"] = []string{"busy", "--until", "2h"}
 	all["key verify"] = []string{"my-key", "--signature", "vault:v1:c2ln"}
 	all["key restored"], all["key acknowledge-restore"] = nil, []string{"--yes"}

@@ -15,7 +15,7 @@ import (
 	"github.com/lotuscloud/hcp/internal/ident"
 	"github.com/lotuscloud/hcp/internal/services"
 	"github.com/lotuscloud/hcp/internal/services/containers"
-	"github.com/lotuscloud/hcp/internal/services/containers/server"
+	"github.com/lotuscloud/hcp/internal/services/containers/bus"
 	"github.com/lotuscloud/hcp/internal/services/containers/telemetry"
 	"github.com/lotuscloud/hcp/internal/services/containers/workload"
 	"github.com/lotuscloud/hcp/internal/services/servicebus/broker"
@@ -64,7 +64,7 @@ func newAppWorld(t *testing.T) *appWorld {
 		NewID:       ident.Random().New,
 		Telemetry:   telemetry.New(w.Store, ident.Random()),
 		Submitter:   func() resource.Submitter { return submitter },
-		Queues:      func() containers.Queues { return server.Queues{Broker: w.bus} },
+		Queues:      func() containers.Queues { return bus.Queues{Broker: w.bus} },
 		IsObserving: isObserving,
 	}
 	t.Cleanup(func() {

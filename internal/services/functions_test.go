@@ -202,6 +202,7 @@ func TestASourceIsUploadedInPartsAndKeptWhileARevisionHasIt(t *testing.T) {
 	encode, automatic := base64.StdEncoding.EncodeToString, body{containers.AutomaticLabel: "true"}
 	w.run("", "function-source create next", body{"archive_base64": encode(archive[:50]), "total_bytes": len(archive), "labels": automatic})
 	w.run("incomplete", "function update orders", body{"source": "next"})
+	w.run("", "function-source append next", body{"offset": 0, "archive_base64": encode(archive[:50])})
 	w.run("wrong_offset", "function-source append next", body{"offset": 49, "archive_base64": encode(archive[49:])})
 	w.run("invalid_archive", "function-source append next", body{"offset": 50, "archive_base64": encode(make([]byte, len(archive)-50))})
 	w.run("", "function-source append next", body{"offset": 50, "archive_base64": encode(archive[50:])})

@@ -6,6 +6,7 @@ import (
 	"cmp"
 	"context"
 	"crypto/sha256"
+	"encoding/base64"
 	"errors"
 	"fmt"
 	"io"
@@ -18,7 +19,6 @@ import (
 	"github.com/lotuscloud/hcp/domain/hcp"
 	"github.com/lotuscloud/hcp/internal/engine/kind"
 	"github.com/lotuscloud/hcp/internal/engine/resource"
-	"github.com/lotuscloud/hcp/internal/services/keyvault"
 	"github.com/lotuscloud/hcp/persistence"
 )
 
@@ -69,7 +69,7 @@ func sourceKind() kind.Kind {
 		Prepare: prepareSource, WarnOfDelete: warnOfRollbacks,
 		Verbs: []kind.Verb[SourceSpec, SourceStatus]{{
 			Name: "append", Summary: "Add the next part of a source's archive",
-			Args:   appendArgs{Offset: 512 << 10, ArchiveBase64: exampleArchive},
+			Args:   appendArgs{ArchiveBase64: exampleArchive},
 			Change: appendPart,
 		}},
 	})
@@ -101,7 +101,11 @@ func decodePart(text, encoded string) ([]byte, error) {
 	case (text == "") == (encoded == ""):
 		return nil, hcp.InvalidField("/archive", "required", "the request needs either archive or archive_base64")
 	case encoded != "":
-		return keyvault.DecodeField("archive_base64", encoded)
+		part, err := base64.StdEncoding.DecodeString(encoded)
+		if err != nil || len(part) == 0 {
+			return nil, hcp.InvalidField("/archive_base64", "invalid_base64", "archive_base64 must be in standard base64, with padding")
+		}
+		return part, nil
 	}
 	return []byte(text), nil
 }
@@ -118,13 +122,33 @@ func appendPart(ctx context.Context, s *Source, env kind.Env) error {
 	switch part, err := decodePart(args.Archive, args.ArchiveBase64); {
 	case err != nil:
 		return err
+	case s.Status.SHA256 == "" && args.Offset == s.Status.SizeBytes:
+		return addPart(ctx, s, env, part)
+	default:
+		return checkRepeats(ctx, s, env, args.Offset, part)
+	}
+}
+
+// checkRepeats accepts a part that the source already has, so that a client can repeat a request whose response it has lost.
+func checkRepeats(ctx context.Context, s *Source, env kind.Env, offset int, part []byte) error {
+	switch has, err := readArchive(ctx, s, env); {
+	case err != nil, offset >= 0 && offset < len(has) && bytes.HasPrefix(has[offset:], part):
+		return err
 	case s.Status.SHA256 != "":
 		return errComplete
-	case args.Offset != s.Status.SizeBytes:
-		return hcp.Errorf(hcp.CodeConflict, "wrong_offset", "the next part starts at %d", s.Status.SizeBytes).WithHint("continue from there")
-	default:
-		return addPart(ctx, s, env, part)
 	}
+	return hcp.Errorf(hcp.CodeConflict, "wrong_offset", "the next part starts at %d", s.Status.SizeBytes).WithHint("continue from there")
+}
+
+func readArchive(ctx context.Context, s *Source, env kind.Env) (archive []byte, _ error) {
+	for i := range s.Status.Private.Parts {
+		part, err := kind.Unseal(ctx, env.Store, env.Sealer, s.Meta, partName(i))
+		if err != nil {
+			return nil, err
+		}
+		archive = append(archive, part...)
+	}
+	return archive, nil
 }
 
 func partName(i int) string { return "part/" + strconv.Itoa(i) }
@@ -140,13 +164,9 @@ func addPart(ctx context.Context, s *Source, env kind.Env, part []byte) error {
 		return hcp.InvalidField("/archive", "too_large",
 			fmt.Sprintf("the archive must have %d bytes, in at most %d parts", total, maxSourceParts))
 	case size == total:
-		var whole []byte
-		for i := range *parts {
-			earlier, err := kind.Unseal(ctx, env.Store, env.Sealer, s.Meta, partName(i))
-			if err != nil {
-				return err
-			}
-			whole = append(whole, earlier...)
+		whole, err := readArchive(ctx, s, env)
+		if err != nil {
+			return err
 		}
 		whole = append(whole, part...)
 		if err := checkArchive(whole); err != nil {

@@ -11,6 +11,7 @@ import (
 	"github.com/lotuscloud/hcp/internal/events/outbox"
 	"github.com/lotuscloud/hcp/internal/platform/worker"
 	"github.com/lotuscloud/hcp/internal/services/containers"
+	"github.com/lotuscloud/hcp/internal/services/containers/bus"
 	"github.com/lotuscloud/hcp/internal/services/containers/telemetry"
 	"github.com/lotuscloud/hcp/internal/services/servicebus/broker"
 )
@@ -27,7 +28,7 @@ func open(d service.Deps) (service.Instance, error) {
 		Telemetry:      telemetry.New(d.Store, d.IDs),
 		RegistryMirror: containers.RegistryMirror().Of(d.Config),
 		Submitter:      func() resource.Submitter { return d.Admission() },
-		Queues:         func() containers.Queues { return Queues{kind.Instance[*broker.Broker](d.Shared())} },
+		Queues:         func() containers.Queues { return bus.Queues{Broker: kind.Instance[*broker.Broker](d.Shared())} },
 		IsObserving:    d.IsObserving,
 	}
 	feeder := &containers.Feeder{Node: n, Events: d.Kinds.Events()}

@@ -1,4 +1,5 @@
-package server
+// Package bus gives the triggers of functions the service bus. Start reading at Queues.
+package bus
 
 import (
 	"context"
