@@ -34,7 +34,7 @@ func TestTerraformContainers(t *testing.T) {
 	ws.write(fmt.Sprintf(containersConfig, "shop:2", 2))
 	ws.wantApply(actions{shop: "update"})
 	ws.write(fmt.Sprintf(containersConfig, "shop:crashed", 2))
-	ws.fails("apply", "revision 3 has failed")
+	ws.fails("apply -auto-approve", "revision 3 has failed")
 	ws.write(fmt.Sprintf(containersConfig, "shop:2", 2))
 	ws.wantApply(actions{shop: "update"})
 	if got := ws.state()[shop]; fmt.Sprint(got["serving"], " ", got["replicas"]) != "4=100% 2" {
