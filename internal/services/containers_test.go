@@ -132,8 +132,7 @@ func TestAnEnvironmentComesAndGoesWithItsApps(t *testing.T) {
 	w.run("image_pull_failed", "container-service create orders", body{"subnet": "db", "image": "shop:image_pull_failed"})
 	w.run("", "container-service delete orders", body{})
 	tidy := func() bool {
-		_, err := w.node.Tidy(t.Context())
-		w.must(err)
+		w.tidyAfter(0)
 		return w.count(containers.KindEnvironment) == 0
 	}
 	tidy()

@@ -25,9 +25,10 @@ import (
 // appWorld has the subnet db in a zone of simulated gateways, and a real service bus.
 type appWorld struct {
 	*playedWorld
-	node  containers.Node
-	bus   *broker.Broker
-	clock *laterClock
+	node   containers.Node
+	tidier *containers.Tidier
+	bus    *broker.Broker
+	clock  *laterClock
 }
 
 // laterClock is ahead of that of the jobs.
@@ -67,6 +68,7 @@ func newAppWorld(t *testing.T) *appWorld {
 		Queues:      func() containers.Queues { return bus.Queues{Broker: w.bus} },
 		IsObserving: isObserving,
 	}
+	w.tidier = &containers.Tidier{Node: w.node}
 	t.Cleanup(func() {
 		w.must(w.bus.Close())
 		w.must(w.node.Telemetry.DB.Close())
@@ -112,6 +114,17 @@ func (w *appWorld) count(kindName string) (n int) {
 		}
 	}
 	return n
+}
+
+// tidyAfter steps the tidier at intervals, so that it sees the time pass.
+func (w *appWorld) tidyAfter(d time.Duration) {
+	const interval = 10 * time.Minute
+	for end := w.clock.by + d; ; w.clock.by += interval {
+		_, err := w.tidier.Step(w.t.Context())
+		if w.must(err); w.clock.by >= end {
+			return
+		}
+	}
 }
 
 // call sends a call as a gateway of a group.

@@ -214,15 +214,29 @@ func TestASourceIsUploadedInPartsAndKeptWhileARevisionHasIt(t *testing.T) {
 	err := w.node.GuardSource(t.Context(), resource.Request{Verb: resource.Delete}, hello, hello)
 	w.expectCode("a source that serves", err, hcp.CodeConflict)
 	w.run("", "function update orders", body{"source": "hello", "traffic": body{}})
-	w.clock.by = time.Hour
-	for _, want := range []int{2, 1} {
-		_, err := w.node.Tidy(t.Context())
-		w.must(err)
-		if got := w.count(containers.KindSource); got != want {
-			t.Errorf("%d sources are left, want %d", got, want)
+	expectAfter := func(d time.Duration, want int) {
+		t.Helper()
+		if w.tidyAfter(d); w.count(containers.KindSource) != want {
+			t.Errorf("%d sources are left after %v, want %d", w.count(containers.KindSource), w.clock.by, want)
 		}
-		if want == 2 {
-			w.run("", "function delete orders", body{})
-		}
+	}
+	const day = 24 * time.Hour
+	w.run("", "function-source create abandoned", body{"archive_base64": encode(archive[:50]), "total_bytes": len(archive), "labels": automatic})
+	expectAfter(0, 3)
+	expectAfter(2*day, 2)
+	w.run("", "function delete orders", body{})
+	w.clock.by += 30 * day // A clock that jumps does not count.
+	expectAfter(6*day, 2)
+	expectAfter(2*day, 1)
+}
+
+func TestOnlyTheLastUnusedSourcesAreKept(t *testing.T) {
+	w := newAppWorld(t)
+	for i := range 22 {
+		w.run("", fmt.Sprint("function-source create s", i), body{"archive_base64": exampleSource(), "labels": body{containers.AutomaticLabel: "true"}})
+		w.tidyAfter(10 * time.Minute)
+	}
+	if w.tidyAfter(time.Hour); w.count(containers.KindSource) != 20 || w.row(containers.KindSource, "s1").ID != "" {
+		t.Errorf("%d sources are left, want all but the first two", w.count(containers.KindSource))
 	}
 }

@@ -182,7 +182,6 @@ func reasonOf(p workload.Problem) string {
 
 func switchTraffic(ctx context.Context, a app) error {
 	a.status.Private.commit()
-	a.status.Serving = a.status.Private.Split.String()
 	return publish(ctx, a)
 }
 

@@ -5,16 +5,11 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"net/http"
-	"time"
 
-	v1 "github.com/lotuscloud/hcp/api/v1"
 	"github.com/lotuscloud/hcp/domain/hcp"
 	"github.com/lotuscloud/hcp/internal/engine/children"
-	"github.com/lotuscloud/hcp/internal/engine/journal"
 	"github.com/lotuscloud/hcp/internal/engine/kind"
 	"github.com/lotuscloud/hcp/internal/engine/resource"
-	"github.com/lotuscloud/hcp/internal/services/servicevms"
 	"github.com/lotuscloud/hcp/persistence"
 )
 
@@ -39,7 +34,6 @@ func environmentStepOfApp() appStep { return appStep{name: "find_environment", d
 // findEnvironment creates the subnet's environment if there is none. Of several apps that do so at once, one succeeds.
 func findEnvironment(ctx context.Context, a app) error {
 	e, exists, err := environmentOn(ctx, a.job.Store, a.Project, a.subnet)
-	isUnusable := e.State == hcp.ResourceError && (e.ObservedGeneration == 0 || e.HasFailedDelete())
 	switch {
 	case err != nil:
 		return err
@@ -47,9 +41,12 @@ func findEnvironment(ctx context.Context, a app) error {
 		return createEnvironment(ctx, a)
 	case e.State == hcp.ResourceCreating, !e.AcceptsReferences():
 		return kind.Pending{Wait: fmt.Sprintf("the container environment %s is %s", e.Name, e.State), Renew: true}
-	case isUnusable && isAutomatic(e.Meta) && e.UpdatedAt.Before(a.job.Current().StartedAt): // The failure is not of this attempt.
+	case isBeyondRepair(e) && isAutomatic(e.Meta) && e.UpdatedAt.Before(a.job.Current().StartedAt): // The failure is not of this attempt.
+		if err := checkAppsAreKnown(ctx, a.job.Store, e, a.job.Now); err != nil {
+			return err
+		}
 		return cmp.Or(deleteEnvironment(ctx, a, e), error(kind.Pending{}))
-	case isUnusable:
+	case isBeyondRepair(e):
 		fault := cmp.Or(cmp.Or(e.LastJob, &hcp.LastJob{}).Error, &hcp.Fault{Message: "its job was cancelled"})
 		return hcp.Errorf(hcp.CodeConflict, "environment_failed", "the container environment %s has failed: %s", e.Name, fault.Message).
 			WithHint(cmp.Or(fault.Hint, "see hcpctl container-environment explain "+e.Name))
@@ -79,17 +76,15 @@ func createEnvironment(ctx context.Context, a app) error {
 	return err
 }
 
-// deleteEnvironment returns nil once it is gone. It forces the delete if the app's is, unless the gateways may have apps that
-// a restored store lacks.
+// deleteEnvironment returns nil once it is gone. It forces the delete if the app's is, so callers need checkAppsAreKnown.
 func deleteEnvironment(ctx context.Context, a app, e Environment) error {
-	st, loadErr := persistence.ResourcesOf(a.job.Store).LoadResource(ctx, a.ID)
-	view, err := servicevms.Look(ctx, a.job.Store, e.ID, a.job.Now)
-	if err := cmp.Or(loadErr, err); err != nil {
+	st, err := persistence.ResourcesOf(a.job.Store).LoadResource(ctx, a.ID)
+	if err != nil {
 		return err
 	}
 	job := children.Of(a.job)
 	job.Parts = []resource.Part{{ID: e.ID, Project: e.Project}}
-	job.ForcesParts = (st.Resource.Forced || e.ObservedGeneration == 0) && view.CheckDelete(ctx, a.job.Store) == nil
+	job.ForcesParts = st.Resource.Forced || e.ObservedGeneration == 0
 	status, err := job.Follow(ctx, kind.Child{Slot: "environment", Kind: KindEnvironment, Verb: resource.Delete, Target: e.ID}, e.ID)
 	if err = outcomeOf(status, err, "the container environment is being deleted"); hcp.IsCode(err, hcp.CodeNotFound) {
 		return nil
@@ -97,7 +92,7 @@ func deleteEnvironment(ctx context.Context, a app, e Environment) error {
 	return err
 }
 
-// deleteUnusedEnvironment leaves one to Tidy if the app's create has failed, because a corrected app is likely to follow.
+// deleteUnusedEnvironment leaves one to the Tidier if the app's create has failed, because a corrected app is likely to follow.
 func deleteUnusedEnvironment(ctx context.Context, a app) error {
 	e, exists, findErr := environmentOn(ctx, a.job.Store, a.Project, a.subnet)
 	others, err := appsOn(ctx, a.job.Store, a.Project, a.subnet)
@@ -108,71 +103,13 @@ func deleteUnusedEnvironment(ctx context.Context, a app) error {
 	if !e.AcceptsReferences() {
 		return kind.Pending{Wait: "the container environment is being deleted", Renew: true}
 	}
-	err = deleteEnvironment(ctx, a, e)
-	if failure, hasFailed := errors.AsType[children.Failure](err); hasFailed && failure.Child.Job == "" {
+	if err = checkAppsAreKnown(ctx, a.job.Store, e, a.job.Now); err == nil {
+		err = deleteEnvironment(ctx, a, e)
+	}
+	failure, hasFailed := errors.AsType[children.Failure](err)
+	if hasFailed && failure.Child.Job == "" || !hasFailed && hcp.IsCode(err, hcp.CodeConflict) {
 		a.job.Note = "the container environment is kept: " + hcp.AsError(err).Message
 		return nil
 	}
 	return err
-}
-
-// unusedFor is how long an automatic environment or source stays without a user.
-const unusedFor = 15 * time.Minute
-
-// Tidy deletes the automatic environments and sources that are unused. It implements worker.Step.
-func (n Node) Tidy(ctx context.Context) (more bool, _ error) {
-	environments, environmentsErr := list[EnvironmentSpec, EnvironmentStatus](ctx, n.Store, "", KindEnvironment)
-	sources, err := list[SourceSpec, SourceStatus](ctx, n.Store, "", KindSource)
-	if err := cmp.Or(environmentsErr, err); err != nil || len(environments)+len(sources) == 0 {
-		return false, err
-	}
-	if isObserving, err := n.IsObserving(ctx); err != nil || isObserving {
-		return false, err
-	}
-	now := n.Clock.Now()
-	for _, e := range environments {
-		since := e.Status.Private.UnusedSince
-		if isAutomatic(e.Meta) && e.Activity == "" && !e.HasFailedDelete() && !since.IsZero() && now.Sub(since) > unusedFor {
-			if view, lookErr := servicevms.Look(ctx, n.Store, e.ID, now); lookErr == nil && len(statusOf(view.Leader()).Apps) == 0 {
-				err = errors.Join(err, n.delete(ctx, e.Meta))
-			}
-		}
-	}
-	functions := map[hcp.ProjectID][]Function{}
-	for _, s := range sources {
-		if !isAutomatic(s.Meta) || now.Sub(s.UpdatedAt) < unusedFor {
-			continue
-		}
-		if functions[s.Project] == nil {
-			found, listErr := list[FunctionSpec, FunctionStatus](ctx, n.Store, s.Project, KindFunction)
-			if listErr != nil {
-				return false, listErr
-			}
-			functions[s.Project] = append([]Function{}, found...)
-		}
-		if userOf(s.ID, functions[s.Project], true) == nil {
-			err = errors.Join(err, n.delete(ctx, s.Meta))
-		}
-	}
-	return false, err
-}
-
-// delete ignores a refusal, such as that of a freeze.
-func (n Node) delete(ctx context.Context, m resource.Meta) error {
-	id := n.NewID(hcp.KindRequest)
-	key := "worker " + id // The key of a client has no spaces.
-	_, err := n.Submitter().Submit(ctx, resource.Request{
-		Org: m.Org, Project: m.Project, Kind: m.Kind, Verb: resource.Delete, Target: m.ID,
-		Key: &hcp.IdempotencyKey{Principal: journal.System, Project: m.Project, Method: http.MethodPost, Path: m.ID, Key: key, Fingerprint: key},
-		Call: hcp.Call{
-			RequestID: hcp.RequestID(id),
-			Actor:     journal.System,
-			Scope:     hcp.ScopeTenant,
-			Action:    v1.Kind{Name: m.Kind}.Action(resource.Delete),
-		},
-	})
-	if hcp.IsCode(err, hcp.CodeUnavailable) || hcp.IsCode(err, hcp.CodeInternal) {
-		return err
-	}
-	return nil
 }

@@ -17,7 +17,7 @@ import (
 	"github.com/lotuscloud/hcp/internal/services/containers/workload"
 )
 
-// The statuses are those of the kubelet 1.34 with containerd.
+// The statuses have only the fields that matter. The long part containers meets the real ones.
 func TestEachFailureIsNamed(t *testing.T) {
 	now := time.Date(2027, 1, 1, 12, 0, 0, 0, time.UTC)
 	container := func(text string) string { return `{"containerStatuses": [{` + text + `}]}` }

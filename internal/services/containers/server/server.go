@@ -35,11 +35,12 @@ func open(d service.Deps) (service.Instance, error) {
 	feed := func(node outbox.Node) func() {
 		return node.Follow(worker.Worker{Failure: "failed to trigger functions", Gather: time.Second, Every: 5 * time.Second, Step: feeder.Step})
 	}
+	tidier := &containers.Tidier{Node: n}
 	return service.Instance{
 		Shared:  n,
 		Guards:  map[string]admission.Guard{containers.KindEnvironment: n.GuardEnvironment, containers.KindSource: n.GuardSource},
 		Checks:  map[string]admission.Check{containers.KindFunction: containers.CheckEventTypes(d.Kinds.Events())},
-		Workers: []service.StartWorker{feed, service.OnLeader(time.Minute, "failed to delete unused containers' resources", n.Tidy)},
+		Workers: []service.StartWorker{feed, service.OnLeader(time.Minute, "failed to delete unused containers' resources", tidier.Step)},
 		Close:   n.Telemetry.DB.Close,
 	}, nil
 }

@@ -109,7 +109,13 @@ func (c Config) Digests() map[string]Digest {
 	all := map[string]Digest{}
 	for id, app := range c.Apps {
 		text, _ := json.Marshal(app) // Its fields always encode.
-		all[id] = Digest{Name: app.Name, Sum: fmt.Sprintf("%.8x", sha256.Sum256(append(text, c.Cluster.Key...)))}
+		digest := Digest{Name: app.Name, Sum: fmt.Sprintf("%.8x", sha256.Sum256(append(text, c.Cluster.Key...))), Split: map[int]int{}}
+		for _, r := range app.Revisions {
+			if r.Percent > 0 {
+				digest.Split[r.Number] = r.Percent
+			}
+		}
+		all[id] = digest
 	}
 	return all
 }
@@ -118,4 +124,6 @@ func (c Config) Digests() map[string]Digest {
 type Digest struct {
 	Name string `json:"name"`
 	Sum  string `json:"sum"`
+	// Split has the percentages of the requests, by the numbers of revisions.
+	Split map[int]int `json:"split,omitempty"`
 }
