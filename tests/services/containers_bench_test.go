@@ -1,12 +1,16 @@
 package services_test
 
 import (
+	"cmp"
 	"encoding/json"
+	"net"
 	"os"
 	"slices"
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/lotuscloud/hcp/internal/clock"
 )
 
 // TestContainerCosts is the section containers of make bench, which reads the lines that it prints.
@@ -26,9 +30,10 @@ func TestContainerCosts(t *testing.T) {
 	must(t, json.Unmarshal([]byte(a.kubectl(t, "get", "pod", a.ask(t, url)[2], "--output=json")), &pod))
 	a.ovn.Exec(t, "client", "ip", "route", "add", pod.Status.PodIP, "via", pod.Status.HostIP)
 	for range 15 {
+		report("crossing", a.pingMicros(t, url))
 		for _, work := range []string{"0", "0.005"} {
-			report("gateway-"+work, a.medianMicros(t, url+"?sleep="+work))
-			report("direct-"+work, a.medianMicros(t, "http://"+pod.Status.PodIP+":8000?sleep="+work))
+			report("gateway-"+work, medianMicros(func() { a.ask(t, url+"?sleep="+work) }))
+			report("direct-"+work, medianMicros(func() { a.ask(t, "http://"+pod.Status.PodIP+":8000?sleep="+work) }))
 		}
 	}
 	delete(pod.Spec, "nodeName")
@@ -37,11 +42,26 @@ func TestContainerCosts(t *testing.T) {
 	a.compareColdStarts(t, url, string(manifest))
 }
 
-func (a *apps) medianMicros(t *testing.T, url string) float64 {
+// pingMicros measures what the network adds to each request that passes another VM. The gateway's kernel answers.
+func (a *apps) pingMicros(t *testing.T, url string) float64 {
+	host, _, _ := strings.Cut(strings.TrimPrefix(url, "http://"), ":")
+	var conn net.Conn
+	must(t, a.client.In(func() (err error) { conn, err = net.Dial("ip4:icmp", host); return err }))
+	defer func() { _ = conn.Close() }()
+	must(t, conn.SetDeadline(clock.SocketDeadline(t.Context(), time.Minute)))
+	echo, reply := []byte{8, 0, 0xf7, 0xff, 0, 0, 0, 0}, make([]byte, 64)
+	return medianMicros(func() {
+		_, writeErr := conn.Write(echo)
+		_, err := conn.Read(reply)
+		must(t, cmp.Or(writeErr, err))
+	})
+}
+
+func medianMicros(do func()) float64 {
 	var all []time.Duration
 	for range 101 {
 		began := time.Now()
-		a.ask(t, url)
+		do()
 		all = append(all, time.Since(began))
 	}
 	slices.Sort(all)
