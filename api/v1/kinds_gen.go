@@ -3135,6 +3135,8 @@ type FunctionSource struct {
 	hcp.ResourceView
 	// The size of an archive that is too large for one request. The verb append adds the other parts.
 	TotalBytes int64 `json:"total_bytes,omitempty"`
+	// The SHA-256 that the archive must have, in hexadecimal. With it, Terraform and manifests notice new code.
+	Checksum string `json:"checksum,omitempty"`
 	// How much of the archive HCP has.
 	SizeBytes int64 `json:"size_bytes,omitempty"`
 	// The checksum of the archive, once it is complete.
@@ -3152,6 +3154,8 @@ type CreateFunctionSource struct {
 	ArchiveBase64 string `json:"archive_base64,omitempty"`
 	// The size of an archive that is too large for one request. The verb append adds the other parts.
 	TotalBytes int64 `json:"total_bytes,omitempty"`
+	// The SHA-256 that the archive must have, in hexadecimal. With it, Terraform and manifests notice new code.
+	Checksum string `json:"checksum,omitempty"`
 }
 
 // UpdateFunctionSource is the request to update a function source. Each field that is not nil replaces the stored one.

@@ -13,6 +13,7 @@ import (
 
 	"github.com/lotuscloud/hcp/internal/engine/kind"
 	"github.com/lotuscloud/hcp/internal/services"
+	"github.com/lotuscloud/hcp/internal/services/containers/workload"
 	"github.com/lotuscloud/hcp/internal/services/databases"
 	"github.com/lotuscloud/hcp/internal/services/servicevms/protocol"
 )
@@ -87,6 +88,15 @@ func (l *agentLab) sync(a *scriptedAgent) (status int) {
 			a.Report.Applied, a.Report.Rejection = a.document.Generation, ""
 		}
 	}
+	return res.StatusCode
+}
+
+// call sends one with an agent's certificate, in the name of a member.
+func (l *agentLab) call(a *scriptedAgent, as protocol.Sync) (status int) {
+	body, _ := json.Marshal(protocol.Call{Group: as.Group, Member: as.Member, Token: as.Token, Name: workload.CallSource, Body: []byte("{}")})
+	res, err := a.client.Post(strings.Replace(l.url, protocol.SyncPath, protocol.CallPath, 1), "application/json", bytes.NewReader(body))
+	l.must(err)
+	defer func() { _ = res.Body.Close() }()
 	return res.StatusCode
 }
 
@@ -191,7 +201,10 @@ func (l *agentLab) impersonate() {
 	} {
 		status := l.sync(&scriptedAgent{Sync: request, client: own.client})
 		l.expect(status == http.StatusForbidden, "with %s, a member's certificate gets %d", name, status)
+		status = l.call(own, request)
+		l.expect(status == http.StatusForbidden, "with %s, a member's call gets %d", name, status)
 	}
+	l.expect(l.call(own, own.Sync) == http.StatusUnprocessableEntity, "a database's member is not refused a function's source")
 	l.expect(own.document.TLS.Key != other.document.TLS.Key, "two members share a key")
 }
 

@@ -3,10 +3,13 @@ package main
 import (
 	"encoding/json"
 	"fmt"
+	"regexp"
 	"slices"
 	"strings"
 
 	"github.com/lotuscloud/hcp/internal/engine/kind"
+	"github.com/lotuscloud/hcp/internal/services/containers"
+	"github.com/lotuscloud/hcp/internal/services/keyvault"
 )
 
 // checkExport applies an export to its own project, and to an empty one.
@@ -24,9 +27,13 @@ func checkExport(p *project, v variant) {
 
 	twin := p.newProject()
 	moved := strings.ReplaceAll(exported, p.name, twin.name)
-	planned := twin.changes(v.Kind, moved, "apply --dry-run")
+	completed := moved
+	if _, isOfContainers := containers.Kinds().Named(v.Name); isOfContainers {
+		completed = p.withContents(moved)
+	}
+	planned := twin.changes(v.Kind, completed, "apply --dry-run")
 	p.expectUnchanged(before, "the dry run of an apply")
-	applied := twin.changes(v.Kind, moved, "apply")
+	applied := twin.changes(v.Kind, completed, "apply")
 	p.expect(slices.Equal(planned, applied), "the dry run of an apply has %v, and the real one %v", planned, applied)
 
 	original := before.without(empty)
@@ -42,6 +49,16 @@ func checkExport(p *project, v variant) {
 	p.expect(slices.Equal(sortsOf(original), sortsOf(copied)), "the providers have %+v of the copy, and %+v of the original", copied, original)
 	p.expect(len(before.differing(after)) == 0, "the copy has changed %+v", before.differing(after))
 	checkPinned(p, r)
+}
+
+// withContents adds what an export lacks, and a container service or a function cannot be created without.
+func (p *project) withContents(manifest string) string {
+	for kindName, field := range map[string]string{containers.KindSource: "archive_base64", keyvault.KindSecret: "value"} {
+		k := p.kindNamed(kindName)
+		spec := regexp.MustCompile(`(?s)(kind: ` + k.Type + `\n.*?\nspec:)( \{\})?`)
+		manifest = spec.ReplaceAllString(manifest, fmt.Sprint("$1\n  ", field, ": ", k.Example[field]))
+	}
+	return manifest
 }
 
 // checkPinned deletes a resource, and expects a pinned export to bring back the values that HCP had assigned.

@@ -179,6 +179,9 @@ func (p *project) bodyOf(v variant) kind.Body {
 		return body
 	}
 	p.refer(body, v.field, "extra")
+	if v.field.Name == "registry_secret" {
+		body["registry_username"] = "robot"
+	}
 	for _, omitted := range append([]string{""}, slices.Sorted(maps.Keys(v.Example))...) {
 		candidate := maps.Clone(body)
 		delete(candidate, omitted)

@@ -4,7 +4,9 @@ import (
 	"cmp"
 	"crypto/rand"
 	"crypto/x509"
+	"encoding/base64"
 	"encoding/json"
+	"fmt"
 	"maps"
 	"os"
 	"path/filepath"
@@ -16,6 +18,7 @@ import (
 	"github.com/lotuscloud/hcp/api"
 	v1 "github.com/lotuscloud/hcp/api/v1"
 	"github.com/lotuscloud/hcp/internal/engine/kind"
+	"github.com/lotuscloud/hcp/internal/services/containers"
 	"github.com/lotuscloud/hcp/internal/services/edge"
 	"github.com/lotuscloud/hcp/internal/services/servicevms"
 )
@@ -39,6 +42,13 @@ func checkSecrets(p *project, v variant) {
 		if f.Secret && !f.ReadOnly && (f.Required || !f.Once) && f.Base64Of == "" {
 			body[f.Name] = choose(f)
 		}
+	}
+	if v.Name == containers.KindSource { // A ZIP file accepts any text after its end too.
+		archive, err := base64.StdEncoding.DecodeString(body["archive_base64"].(string))
+		p.must(err)
+		encoded := base64.StdEncoding.EncodeToString(fmt.Append(archive, body["archive"]))
+		body["archive_base64"], secrets[encoded] = encoded, "archive_base64"
+		delete(body, "archive")
 	}
 	create := func(method, path string, body kind.Body) reply {
 		return p.finish(path, p.sendAs(p.tokenFor(path), key, method, path, body))

@@ -65,6 +65,21 @@ func TestOnlyAHealthyRevisionGetsRequests(t *testing.T) {
 	w.run("", "container-service rollback orders", body{"revision": 3})
 }
 
+func TestOnlyADeploymentOrAChangeOfTrafficEndsARollback(t *testing.T) {
+	w := newAppWorld(t)
+	w.run("", "secret create token", body{"value": "first"})
+	w.run("", "container-service create orders", body{"subnet": "db", "image": "shop:1"})
+	w.run("", "container-service update orders", body{"image": "shop:2", "secrets": body{"TOKEN": "token"}})
+	w.run("", "container-service rollback orders", body{})
+	w.run("", "secret put token", body{"value": "a\x00"})
+	w.run("secret_unusable", "container-service redeploy orders", body{})
+	w.run("", "secret put token", body{"value": "third"})
+	w.run("", "container-service update orders", body{"max": 3})
+	w.expectServing("1=100%", map[int]int{1: 100})
+	w.run("", "container-service update orders", body{"traffic": body{"2": "100"}})
+	w.expectServing("2=100%", map[int]int{2: 100})
+}
+
 func TestARevisionKeepsTheVersionsOfItsSecrets(t *testing.T) {
 	w := newAppWorld(t)
 	expectValue := func(want string) {

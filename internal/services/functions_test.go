@@ -1,6 +1,7 @@
 package services_test
 
 import (
+	"cmp"
 	"encoding/base64"
 	"encoding/json"
 	"fmt"
@@ -196,11 +197,35 @@ func TestTheScheduleAndTheEventsReachTheInbox(t *testing.T) {
 	}
 }
 
+func TestAnAddedEventTypeDoesNotReachBack(t *testing.T) {
+	w, f := newFunctionWorld(t, body{"event_types": []string{"resource.created"}})
+	inbox := w.queue(w.Project.ID.System(), f.PartID(workload.Inbox))
+	createAndDelete := func(name string) int64 {
+		w.run("", "queue create "+name, body{})
+		w.run("", "queue delete "+name, body{})
+		_, publishErr := w.Store.Publish(t.Context(), 100_000)
+		position, err := w.Store.LastPosition(t.Context())
+		w.must(cmp.Or(publishErr, err))
+		return position
+	}
+	w.put(persistence.Record{Kind: "function_feed", ID: f.ID}, body{
+		"project": f.Project, "inbox": inbox.ID, "position": createAndDelete("fed"), "changed_at": createAndDelete("before"),
+		"former_types": []string{"resource.created"}, "event_types": []string{"resource.created", "resource.deleted"},
+	})
+	createAndDelete("after")
+	_, err := (&containers.Feeder{Node: w.node, Events: services.All().Events()}).Step(t.Context())
+	w.must(err)
+	if got := w.bodiesIn(inbox); len(got) != 3 || strings.Count(fmt.Sprint(got), "resource.deleted") != 1 {
+		t.Errorf("want both creates and the second delete: %q", got)
+	}
+}
+
 func TestASourceIsUploadedInPartsAndKeptWhileARevisionHasIt(t *testing.T) {
 	w, f := newFunctionWorld(t, body{})
 	archive, _ := base64.StdEncoding.DecodeString(exampleSource())
 	encode, automatic := base64.StdEncoding.EncodeToString, body{containers.AutomaticLabel: "true"}
 	w.run("", "function-source create next", body{"archive_base64": encode(archive[:50]), "total_bytes": len(archive), "labels": automatic})
+	w.run("checksum_mismatch", "function-source create other", body{"archive_base64": exampleSource(), "checksum": strings.Repeat("0", 64)})
 	w.run("incomplete", "function update orders", body{"source": "next"})
 	w.run("", "function-source append next", body{"offset": 0, "archive_base64": encode(archive[:50])})
 	w.run("wrong_offset", "function-source append next", body{"offset": 49, "archive_base64": encode(archive[49:])})
@@ -230,13 +255,31 @@ func TestASourceIsUploadedInPartsAndKeptWhileARevisionHasIt(t *testing.T) {
 	expectAfter(2*day, 1)
 }
 
-func TestOnlyTheLastUnusedSourcesAreKept(t *testing.T) {
-	w := newAppWorld(t)
-	for i := range 22 {
-		w.run("", fmt.Sprint("function-source create s", i), body{"archive_base64": exampleSource(), "labels": body{containers.AutomaticLabel: "true"}})
-		w.tidyAfter(10 * time.Minute)
+func TestASourceGoesSoonAfterItsRevision(t *testing.T) {
+	w, _ := newFunctionWorld(t, body{})
+	w.run("", "function-source create old", body{"archive_base64": exampleSource(), "labels": body{containers.AutomaticLabel: "true"}})
+	w.run("", "function update orders", body{"source": "old"})
+	w.run("", "function update orders", body{"source": "hello"})
+	for i := range 9 {
+		if w.tidyAfter(time.Hour); w.count(containers.KindSource) != 2 {
+			t.Fatalf("it was deleted after %d more revisions", i)
+		}
+		w.run("", "function redeploy orders", body{})
 	}
-	if w.tidyAfter(time.Hour); w.count(containers.KindSource) != 20 || w.row(containers.KindSource, "s1").ID != "" {
-		t.Errorf("%d sources are left, want all but the first two", w.count(containers.KindSource))
+	if w.tidyAfter(time.Hour); w.count(containers.KindSource) != 1 {
+		t.Error("it has outlived its revision")
+	}
+}
+
+func TestReapplyWouldSeeOtherTriggers(t *testing.T) {
+	w, f := newFunctionWorld(t, body{"queue": "jobs"})
+	for _, change := range []body{{"queue": "failed"}, {"dead_letter_queue": "jobs"}, {"max_attempts": 9}} {
+		digest := func() string {
+			return workload.Config{Apps: map[string]workload.App{f.ID: w.inForce(w.owner())}}.Digests()[f.ID].Sum
+		}
+		before := digest()
+		if w.run("", "function update orders", change); digest() == before {
+			t.Errorf("%v does not change the digest", change)
+		}
 	}
 }

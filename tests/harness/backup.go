@@ -82,8 +82,13 @@ func (w *World) Reinstall() {
 	if err != nil {
 		w.T.Fatal(err)
 	}
-	w.calls.mu.Lock()
-	w.calls.all = nil // The new audit log has none of them.
-	w.calls.mu.Unlock()
+	w.ForgetCalls()
 	w.Restart()
+}
+
+// ForgetCalls keeps the sums from looking for the calls so far, which a new or restored audit log lacks.
+func (w *World) ForgetCalls() {
+	w.calls.mu.Lock()
+	defer w.calls.mu.Unlock()
+	w.calls.all = nil
 }

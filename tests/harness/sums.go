@@ -159,6 +159,7 @@ func (w *World) checkMachines() {
 var (
 	secretRead       = regexp.MustCompile(`/secrets/[^/]+/value(\?|$)`)
 	keyUseWithoutRow = regexp.MustCompile(`/keys/[^/]+/(encrypt|rewrap|data-key|verify)$`)
+	messageSend      = regexp.MustCompile(`/queues/[^/]+/send$`)
 )
 
 // checkAudit: exactly one row of kind call for each mutation and each refused
@@ -185,7 +186,7 @@ func (w *World) checkAudit() {
 		switch {
 		case secretRead.MatchString(c.path):
 			want = 1
-		case keyUseWithoutRow.MatchString(c.path) && c.status < 400:
+		case (keyUseWithoutRow.MatchString(c.path) || messageSend.MatchString(c.path)) && c.status < 400:
 			want = 0
 		}
 		if len(got) != want {

@@ -1,11 +1,15 @@
 package iac_test
 
 import (
+	"archive/zip"
+	"bytes"
+	"errors"
 	"fmt"
 	"testing"
+	"testing/fstest"
 )
 
-const containersConfig = `
+const subnetConfig = `
 resource "lotuscloud_vpc" "prod" {
   name = "prod"
   cidr = "10.0.0.0/16"
@@ -16,6 +20,24 @@ resource "lotuscloud_subnet" "apps" {
   cidr = "10.0.1.0/24"
   zone = "local"
 }
+`
+
+const functionConfig = subnetConfig + `
+resource "lotuscloud_function_source" "hello" {
+  name              = "hello-${substr(filesha256("hello.zip"), 0, 8)}"
+  checksum          = filesha256("hello.zip")
+  archive_base64_wo = filebase64("hello.zip")
+  lifecycle { create_before_destroy = true }
+}
+resource "lotuscloud_function" "hello" {
+  name    = "hello"
+  subnet  = lotuscloud_subnet.apps.id
+  runtime = "python"
+  source  = lotuscloud_function_source.hello.id
+}
+`
+
+const containersConfig = subnetConfig + `
 resource "lotuscloud_container_service" "shop" {
   name   = "shop"
   subnet = lotuscloud_subnet.apps.id
@@ -41,4 +63,35 @@ func TestTerraformContainers(t *testing.T) {
 		t.Errorf("the state is %v", got)
 	}
 	ws.apply("-destroy") // The subnet can go only after the environment.
+}
+
+func TestTerraformFunctions(t *testing.T) {
+	t.Parallel()
+	const function, source = "lotuscloud_function.hello", "lotuscloud_function_source.hello"
+	w, _, _ := startWithReceiver(t)
+	runtime := map[string]any{"name": "python", "language": "python", "image": "python:3"}
+	if r := w.Ops.Post("/v1/ops/function-runtimes", "runtime", runtime); r.Status/100 != 2 {
+		t.Fatal(r)
+	}
+	ws := newWorkspace(t, asTenant(w))
+	ws.write(functionConfig)
+	ws.writeFile("hello.zip", archiveOf(t, "first"))
+	ws.apply()
+	ws.wantApply(actions{})
+	ws.writeFile("hello.zip", archiveOf(t, "second"))
+	ws.apply()
+	if got := ws.state()[function]; got["serving"] != "2=100%" || got["source"] != ws.state()[source]["id"] {
+		t.Errorf("the state is %v", got)
+	}
+	ws.apply("-destroy")
+}
+
+func archiveOf(t *testing.T, result string) string {
+	var content bytes.Buffer
+	archive := zip.NewWriter(&content)
+	code := fstest.MapFS{"main.py": {Data: fmt.Appendf(nil, "def handler(event):\n    return %q\n", result)}}
+	if err := errors.Join(archive.AddFS(code), archive.Close()); err != nil {
+		t.Fatal(err)
+	}
+	return content.String()
 }

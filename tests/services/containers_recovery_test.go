@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"github.com/lotuscloud/hcp/domain/hcp"
-	"github.com/lotuscloud/hcp/tests/harness"
 )
 
 func serviceBody(name string, fields object) object {
@@ -54,6 +53,7 @@ func (a *apps) backUpStore(t *testing.T) (file string) {
 func (a *apps) restoreStore(t *testing.T, file string, observe func()) {
 	a.Stop()
 	a.backup(t, "restore", file, "--replace")
+	a.ForgetCalls()
 	a.restart()
 	observe()
 	_, err := a.try(a.Ready.OpsToken, "hcpctl", "system", "resume", "--reason", "compared", "--yes")
@@ -64,7 +64,7 @@ func TestARestoredStoreStopsNoContainerService(t *testing.T) {
 	t.Parallel()
 	a := startApps(t)
 	a.pushServer(t, "shop", "stable", "hello")
-	create := harness.Accepted(t, send(t, a.P, "POST", "/container-services", serviceBody("shop", nil))).JobID
+	create := a.begin(t, "POST", "/container-services", serviceBody("shop", nil))
 	await(t, "the environment has its first node", func() bool { return len(a.nodes()) > 0 })
 	duringCreate := a.backUpStore(t)
 	a.P.Succeeds(t, create, patience)
@@ -82,7 +82,7 @@ func TestARestoredStoreStopsNoContainerService(t *testing.T) {
 		equal(t, "a new service", a.failure(t, "POST", "/container-services", serviceBody("new", nil)).Reason, "members_ahead")
 		a.run(t, "hcpctl container-service delete new shop --yes")
 		_, err := a.try(a.Ready.Token, "hcpctl", "container-environment", "delete", filepath.Base(environment), "--yes")
-		equal(t, fmt.Sprint("the delete gets ", err), err != nil && strings.Contains(err.Error(), "--force"), true)
+		equal(t, fmt.Sprint("the delete gets ", err), err != nil && strings.Contains(err.Error(), "HCP does not know"), true)
 		expectBoth()
 	})
 
@@ -93,7 +93,7 @@ func TestARestoredStoreStopsNoContainerService(t *testing.T) {
 			return s.Serving == "2=100%" && strings.Contains(fmt.Sprint(s.Conditions), "reapply")
 		})
 		equal(t, "an update", a.failure(t, "PATCH", shopPath, object{"max": 3}).Reason, "members_ahead")
-		equal(t, "a reapply", a.failure(t, "POST", environment+"/reapply", nil).Message, "reapply would revert shop, remove blog")
+		equal(t, "a reapply", a.failure(t, "POST", environment+"/reapply", object{}).Message, "reapply would revert shop, remove blog")
 		expectBoth()
 		a.change(t, "POST", environment+"/reapply", object{"overwrite": true})
 		equal(t, "the revision that answers", a.ask(t, shop)[0], "1")

@@ -114,15 +114,22 @@ func (a *apps) splitTraffic(t *testing.T, url string) {
 	equal(t, "the conditions", len(a.status(t, shopPath).Conditions), 0)
 }
 
-// failure returns the error of a change's job.
-func (a *apps) failure(t *testing.T, method, path string, body object) hcp.Fault {
+// begin does not wait for the change's job.
+func (a *apps) begin(t *testing.T, method, path string, body object) hcp.JobID {
 	t.Helper()
 	var accepted struct {
 		JobID hcp.JobID `json:"job_id"`
 	}
 	must(t, send(t, a.P, method, path, body).Into(&accepted))
-	await(t, "the job ends", func() bool { return a.P.Job(t, accepted.JobID).State.Final() })
-	fault := a.P.Job(t, accepted.JobID).Error
+	return accepted.JobID
+}
+
+// failure returns the error of a change's job.
+func (a *apps) failure(t *testing.T, method, path string, body object) hcp.Fault {
+	t.Helper()
+	job := a.begin(t, method, path, body)
+	await(t, "the job ends", func() bool { return a.P.Job(t, job).State.Final() })
+	fault := a.P.Job(t, job).Error
 	if fault == nil {
 		t.Fatalf("%v has succeeded", body)
 	}

@@ -120,6 +120,8 @@ func defineApp[S appSpec, T any](d kind.Definition[S, T], of adapter[S, T]) kind
 	d.Prepare = func(ctx context.Context, o *object, env kind.Env) error { return prepare(ctx, of.app(o), env) }
 	d.AlsoNeeds = func(stored, next S) []string { return alsoNeeds(stored.settings(), next.settings()) }
 
+	// A delete that a restored store lists as unfinished may have been cancelled, and would take the environment along.
+	d.HasData = func(_ context.Context, o *object) (bool, error) { return of(&o.Status).Environment != "", nil }
 	d.Parts = func(o object) []kind.Part { return partsOf(of.app(&o)) }
 	d.Create, d.Update, d.Delete = of.steps(createSteps()), of.steps(updateSteps(planSpec)), of.steps(deleteSteps())
 	var needsOfTriggers []string // The code of an earlier revision gets the present ones.
@@ -139,7 +141,7 @@ func defineApp[S appSpec, T any](d kind.Definition[S, T], of adapter[S, T]) kind
 	}, {
 		Name: "redeploy", Summary: "Deploy a new revision with the present image and the latest secrets", Operator: true, In: servicevms.Usable(),
 		AlsoNeeds: []string{keyvault.ActionReadValue},
-		Steps:     of.steps(updateSteps(planNewRevision)),
+		Steps:     of.steps(updateSteps(planRedeploy)),
 	}}
 
 	d.Observe = func(ctx context.Context, o *object, see kind.Sight) (kind.Finding, error) {

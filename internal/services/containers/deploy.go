@@ -67,18 +67,25 @@ func planSpec(ctx context.Context, a app) error {
 	}
 	asked, err := h.splitOf(a.traffic, h.latestNumber(false))
 	if err == nil {
-		h.plan(asked)
+		h.plan(asked, a.traffic)
 	}
 	return err
 }
 
-// planNewRevision also begins again with the revision of a job that is retried, because its cause may be gone.
-func planNewRevision(ctx context.Context, a app) error {
+func planNewRevision(ctx context.Context, a app) error { return planRevision(ctx, a, false) }
+
+func planRedeploy(ctx context.Context, a app) error { return planRevision(ctx, a, true) }
+
+// planRevision also begins again with the revision of a job that is retried, because its cause may be gone.
+func planRevision(ctx context.Context, a app, isRedeployed bool) error {
 	h := &a.status.Private
-	newest := h.revision(h.latestNumber(false))
+	newest := h.newest()
 	isRepeated := newest != nil && newest.Job == a.job.ID
 	r, revisionErr := newRevision(ctx, a.job.Store, a)
-	r.Number, r.Job, r.CreatedAt = h.latestNumber(!isRepeated), a.job.ID, a.job.Now
+	r.Number, r.Job, r.CreatedAt, r.IsRedeployed = h.latestNumber(true), a.job.ID, a.job.Now, isRedeployed
+	if isRepeated {
+		r.Number = newest.Number
+	}
 	asked, err := h.splitOf(a.traffic, r.Number)
 	if err := cmp.Or(revisionErr, err); err != nil {
 		return err
@@ -88,7 +95,7 @@ func planNewRevision(ctx context.Context, a app) error {
 	} else if !newest.IsProven {
 		*newest = r
 	}
-	h.plan(asked)
+	h.plan(asked, a.traffic)
 	return nil
 }
 
@@ -181,7 +188,7 @@ func reasonOf(p workload.Problem) string {
 }
 
 func switchTraffic(ctx context.Context, a app) error {
-	a.status.Private.commit()
+	a.status.Private.commit(a.traffic)
 	return publish(ctx, a)
 }
 
@@ -223,7 +230,7 @@ func valueOf(ctx context.Context, a app) (*workload.App, error) {
 	h, listed := &a.status.Private, config.Apps[a.ID]
 	value := &workload.App{Name: a.Name, Port: h.Port, Limits: a.limits, Revisions: map[string]workload.Revision{}}
 	if len(h.Split) > 0 {
-		value.Queues = a.queues()
+		value.Queues, value.Triggers = a.queues(), fmt.Sprint(a.triggers)
 	}
 	for i, r := range h.Revisions {
 		isCandidate := slices.Contains(h.candidates(a.job.ID), &h.Revisions[i])

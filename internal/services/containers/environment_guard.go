@@ -39,22 +39,26 @@ func isBeyondRepair(e Environment) bool {
 	return e.State == hcp.ResourceError && (e.ObservedGeneration == 0 || e.HasFailedDelete())
 }
 
-// checkAppsAreKnown fails if the gateways may have apps that a restored store lacks. If the backup was taken during their create,
-// the store may not even have their documents.
+// checkAppsAreKnown fails if the gateways may have apps that a restored store lacks.
 func checkAppsAreKnown(ctx context.Context, store persistence.Store, e Environment, now time.Time) error {
-	resume, resumeErr := catalog.LastResume(ctx, store)
 	view, err := servicevms.Look(ctx, store, e.ID, now)
-	if err := cmp.Or(resumeErr, err); err != nil {
+	if err != nil {
 		return err
 	}
+	return cmp.Or(checkHasDocuments(ctx, store, e, view), view.CheckDelete(ctx, store))
+}
+
+// checkHasDocuments fails if a restored store has the gateways' VMs but not their documents, so that HCP cannot hear them.
+func checkHasDocuments(ctx context.Context, store persistence.Store, e Environment, view servicevms.View) error {
+	resume, err := catalog.LastResume(ctx, store)
 	exists := func(p kind.Part) bool { return e.PartID(p.Slot) != "" }
-	if e.ObservedGeneration == 0 && e.CreatedAt.Before(resume.At) && slices.ContainsFunc(pair().Parts(e), exists) {
-		return hcp.Errorf(hcp.CodeConflict, "members_ahead",
-			"HCP's database was restored from a backup taken while the container environment %s was being created, so it may serve "+
-				"services and functions that HCP does not know", e.Name).
-			WithHint("deploy those on another subnet, and then run hcpctl container-environment delete --force " + e.Name)
+	if err != nil || view.Exists() || !e.CreatedAt.Before(resume.At) || !slices.ContainsFunc(pair().Parts(e), exists) {
+		return err
 	}
-	return view.CheckDelete(ctx, store)
+	return hcp.Errorf(hcp.CodeConflict, "members_ahead",
+		"HCP's database was restored from a backup taken while the container environment %s was being created, so it may serve "+
+			"services and functions that HCP does not know", e.Name).
+		WithHint("deploy those on another subnet, and then run hcpctl container-environment delete --force " + e.Name)
 }
 
 const reasonInUse = "in_use"

@@ -33,6 +33,9 @@ type feed struct {
 
 	EventTypes []string `json:"event_types,omitempty"`
 	Position   int64    `json:"position,omitempty"`
+	// FormerTypes were selected up to ChangedAt, so a type that was added does not reach back to before its update.
+	FormerTypes []string `json:"former_types,omitempty"`
+	ChangedAt   int64    `json:"changed_at,omitempty"`
 	// IsHeld has the events wait in the log, from the start of an update of their types until it has succeeded.
 	IsHeld bool `json:"held,omitempty"`
 
@@ -88,12 +91,20 @@ func startTriggers(ctx context.Context, a app) error {
 		}
 		f.NextRun = schedule.Next(a.job.Now)
 	}
+	f.Project, f.Inbox, f.Schedule = a.Project, a.partID(slotInbox), t.schedule
+	f.selectFrom(position, t.eventTypes)
+	return f.save(ctx, a.job.Store, a.ID, version)
+}
+
+// selectFrom puts types in force for the events after a position.
+func (f *feed) selectFrom(position int64, types []string) {
 	if len(f.EventTypes) == 0 {
 		f.Position = position
 	}
-	f.Project, f.Inbox, f.Schedule, f.EventTypes = a.Project, a.partID(slotInbox), t.schedule, t.eventTypes
-	f.IsHeld = false
-	return f.save(ctx, a.job.Store, a.ID, version)
+	if !slices.Equal(f.EventTypes, types) {
+		f.FormerTypes, f.ChangedAt = f.EventTypes, position
+	}
+	f.EventTypes, f.IsHeld = types, false
 }
 
 // dropTriggers ends those that the spec no longer has.
@@ -191,7 +202,9 @@ func (w *Feeder) feed(ctx context.Context, function string, f *feed, last int64)
 	if len(f.EventTypes) == 0 || f.IsHeld || f.Position >= last {
 		return sent, nil
 	}
-	types := subscriptions.Spec{EventTypes: f.EventTypes}.Types(subscriptions.Selectable(subscriptions.Name, w.Events))
+	selectable := subscriptions.Selectable(subscriptions.Name, w.Events)
+	types := subscriptions.Spec{EventTypes: f.EventTypes}.Types(selectable)
+	former := subscriptions.Spec{EventTypes: f.FormerTypes}.Types(selectable)
 	events, searched, err := w.Store.EventsAfter(ctx, persistence.EventFilter{Project: f.Project, Types: types}, f.Position, eventsPerStep)
 	if hcp.IsCode(err, hcp.CodeCursorExpired) {
 		first, err := w.Store.FirstPosition(ctx)
@@ -202,7 +215,8 @@ func (w *Feeder) feed(ctx context.Context, function string, f *feed, last int64)
 		return sent, err
 	}
 	for _, e := range events {
-		if e.Project == f.Project && slices.ContainsFunc(types, e.Type.SelectedBy) {
+		wasSelected := e.Pos > f.ChangedAt || slices.ContainsFunc(former, e.Type.SelectedBy)
+		if e.Project == f.Project && wasSelected && slices.ContainsFunc(types, e.Type.SelectedBy) {
 			body, _ := json.Marshal(v1.CloudEventOf(e)) // It was decoded from JSON.
 			err := w.send(ctx, function, f, workload.TriggerEvent, string(e.ID), string(body))
 			if hcp.IsCode(err, hcp.CodeInvalidRequest) {

@@ -2,6 +2,7 @@ package containers
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"maps"
@@ -23,8 +24,9 @@ type history struct {
 	// Split is in the gateways' documents, and Planned is what the running job works toward.
 	Split   split `json:"split,omitempty"`
 	Planned split `json:"planned,omitempty"`
-	// Asked is the last Split that has followed from the spec. The two differ after a rollback.
-	Asked split `json:"asked,omitempty"`
+	// Asked is the last Split that has followed from the spec, which then had Traffic. The two splits differ after a rollback.
+	Asked   split             `json:"asked,omitempty"`
+	Traffic map[string]string `json:"traffic,omitempty"`
 	// IsRollback says that Planned does not follow from the spec.
 	IsRollback bool `json:"rollback,omitempty"`
 }
@@ -96,15 +98,26 @@ func (h *history) revision(number int) *revision {
 	return nil
 }
 
-// latestNumber returns that of the newest revision, or with isNew that of the next.
-func (h *history) latestNumber(isNew bool) (number int) {
-	if len(h.Revisions) > 0 {
-		number = h.Revisions[len(h.Revisions)-1].Number
+// newest returns nil before the first deployment.
+func (h *history) newest() *revision {
+	if len(h.Revisions) == 0 {
+		return nil
 	}
+	return &h.Revisions[len(h.Revisions)-1]
+}
+
+// latestNumber returns that of the revision which stands for the spec, or with isNew that of the next. A redeploy that has failed
+// does not count, because any update would otherwise repeat it, and so end a rollback.
+func (h *history) latestNumber(isNew bool) int {
 	if isNew {
-		number++
+		return cmp.Or(h.newest(), &revision{}).Number + 1
 	}
-	return number
+	for _, r := range slices.Backward(h.Revisions) {
+		if r.IsProven || !r.IsRedeployed {
+			return r.Number
+		}
+	}
+	return 0
 }
 
 // needsRevision is also true after a deployment has failed, so that any update tries again.
@@ -152,8 +165,8 @@ func (h *history) rollbackTarget(number int) (int, error) {
 }
 
 // plan keeps a rollback in force until the spec asks for something else than before.
-func (h *history) plan(asked split) {
-	h.Planned, h.IsRollback = asked, maps.Equal(asked, h.Asked) && !maps.Equal(asked, h.Split)
+func (h *history) plan(asked split, traffic map[string]string) {
+	h.Planned, h.IsRollback = asked, maps.Equal(asked, h.Asked) && maps.Equal(traffic, h.Traffic) && h.isRolledBack()
 	if h.IsRollback {
 		h.Planned = h.Split
 	}
@@ -170,12 +183,12 @@ func (h *history) candidates(job hcp.JobID) (all []*revision) {
 }
 
 // commit puts the plan in force.
-func (h *history) commit() {
+func (h *history) commit(traffic map[string]string) {
 	if h.Planned == nil {
 		return
 	}
 	if !h.IsRollback {
-		h.Asked = h.Planned
+		h.Asked, h.Traffic = h.Planned, traffic
 	}
 	for number := range h.Split {
 		isLeftBehind := h.IsRollback && number > slices.Max(slices.Collect(maps.Keys(h.Planned)))

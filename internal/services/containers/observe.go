@@ -58,7 +58,7 @@ func observeRevisions(a app, reported workload.Status, found *kind.Finding) {
 	if cause := reported.Stalled[a.ID]; cause != "" {
 		servicevms.Note(found, "triggers_stalled", "receive_failed", "it gets no messages from its triggers: "+servicevms.Printable(cause))
 	}
-	if newest := h.revision(h.latestNumber(false)); newest != nil && newest.Failure != "" && !newest.IsProven {
+	if newest := h.newest(); newest != nil && newest.Failure != "" && !newest.IsProven {
 		message := fmt.Sprintf("revision %d gets no requests: %s", newest.Number, newest.Failure)
 		servicevms.Note(found, "deployment_failed", "revision_failed", message)
 	}

@@ -10,6 +10,7 @@ import (
 	"github.com/lotuscloud/hcp/internal/engine/children"
 	"github.com/lotuscloud/hcp/internal/engine/kind"
 	"github.com/lotuscloud/hcp/internal/engine/resource"
+	"github.com/lotuscloud/hcp/internal/services/servicevms"
 	"github.com/lotuscloud/hcp/persistence"
 )
 
@@ -50,6 +51,10 @@ func findEnvironment(ctx context.Context, a app) error {
 		fault := cmp.Or(cmp.Or(e.LastJob, &hcp.LastJob{}).Error, &hcp.Fault{Message: "its job was cancelled"})
 		return hcp.Errorf(hcp.CodeConflict, "environment_failed", "the container environment %s has failed: %s", e.Name, fault.Message).
 			WithHint(cmp.Or(fault.Hint, "see hcpctl container-environment explain "+e.Name))
+	}
+	view, lookErr := servicevms.Look(ctx, a.job.Store, e.ID, a.job.Now)
+	if err := cmp.Or(lookErr, checkHasDocuments(ctx, a.job.Store, e, view)); err != nil {
+		return err
 	}
 	a.status.Environment = e.ID
 	a.status.URL = fmt.Sprintf("http://%s:%d", e.Status.Private.Group.Address(), a.status.Private.Port)

@@ -22,6 +22,8 @@ type revision struct {
 	Job       hcp.JobID `json:"job"`
 	CreatedAt time.Time `json:"created_at"`
 	Template  template  `json:"template"`
+	// IsRedeployed says that the verb redeploy has made it, and no change of the spec.
+	IsRedeployed bool `json:"redeployed,omitempty"`
 
 	Image  string           `json:"image"`
 	Digest string           `json:"digest,omitempty"`

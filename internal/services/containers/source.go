@@ -33,6 +33,7 @@ type SourceSpec struct {
 	Archive       string `json:"archive,omitempty" kind:"secret,write_only" doc:"A ZIP archive, or with total_bytes its first part"`
 	ArchiveBase64 string `json:"archive_base64,omitempty" kind:"secret,write_only" base64_of:"archive" doc:"The archive in base64"`
 	TotalBytes    int    `json:"total_bytes,omitempty" kind:"immutable" minimum:"0" maximum:"10485760" doc:"The size of an archive that is too large for one request. The verb append adds the other parts"`
+	Checksum      string `json:"checksum,omitempty" kind:"immutable" maxLength:"64" doc:"The SHA-256 that the archive must have, in hexadecimal. With it, Terraform and manifests notice new code"`
 }
 
 // SourceStatus is what HCP sets.
@@ -63,10 +64,11 @@ const exampleArchive = "UEsDBBQAAAAAAAAAIVzdxJdgJwAAACcAAAAHAAAAbWFpbi5weWRlZiBo
 func sourceKind() kind.Kind {
 	return kind.Define(kind.Definition[SourceSpec, SourceStatus]{
 		Name: KindSource, Service: lrnServerless, ReservedLabel: AutomaticLabel, DefaultLimit: 200,
-		Summary: "A function source is a ZIP archive of at most 10 MiB with the code of a function",
-		Example: SourceSpec{ArchiveBase64: exampleArchive},
-		Usage:   map[hcp.Resource]func(SourceSpec) int64{quotaSourceKiB: nil},
-		Prepare: prepareSource, WarnOfDelete: warnOfRollbacks,
+		ForcesParts: true, // It holds data, so it keeps its project from being deleted.
+		Summary:     "A function source is a ZIP archive of at most 10 MiB with the code of a function",
+		Example:     SourceSpec{ArchiveBase64: exampleArchive},
+		Usage:       map[hcp.Resource]func(SourceSpec) int64{quotaSourceKiB: nil},
+		Prepare:     prepareSource, WarnOfDelete: warnOfRollbacks,
 		Verbs: []kind.Verb[SourceSpec, SourceStatus]{{
 			Name: "append", Summary: "Add the next part of a source's archive",
 			Args:   appendArgs{ArchiveBase64: exampleArchive},
@@ -99,7 +101,8 @@ func prepareSource(ctx context.Context, s *Source, env kind.Env) error {
 func decodePart(text, encoded string) ([]byte, error) {
 	switch {
 	case (text == "") == (encoded == ""):
-		return nil, hcp.InvalidField("/archive", "required", "the request needs either archive or archive_base64")
+		return nil, invalid("/archive", "required", "the request needs either archive or archive_base64",
+			"set one of them; an export has neither, so add the ZIP file to its manifest")
 	case encoded != "":
 		part, err := base64.StdEncoding.DecodeString(encoded)
 		if err != nil || len(part) == 0 {
@@ -172,7 +175,9 @@ func addPart(ctx context.Context, s *Source, env kind.Env, part []byte) error {
 		if err := checkArchive(whole); err != nil {
 			return invalid("/archive", "invalid_archive", "the archive "+err.Error(), "pack the folder with hcpctl function deploy, or zip -r")
 		}
-		s.Status.SHA256 = checksum(whole)
+		if s.Status.SHA256 = checksum(whole); s.Spec.Checksum != "" && !strings.EqualFold(s.Spec.Checksum, s.Status.SHA256) {
+			return invalid("/checksum", "checksum_mismatch", "the archive has the SHA-256 "+s.Status.SHA256, "correct checksum, or upload it again")
+		}
 	}
 	*parts++
 	s.Status.SizeBytes = size

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"maps"
 	"net/http"
 	"slices"
 	"time"
@@ -19,17 +18,17 @@ import (
 const (
 	// graceTime is how long an automatic environment or source stays without a user in any case.
 	graceTime = 15 * time.Minute
-	// A project's last spareSources stay for spareTime, because one may be the only copy of its code.
-	spareSources, spareTime = 20, 7 * 24 * time.Hour
+	// spareTime is how long the source of a deleted function stays, because it may be the only copy of its code.
+	spareTime = 7 * 24 * time.Hour
 )
 
 // Tidier deletes the automatic environments and sources that are unused.
 type Tidier struct {
 	Node
 
-	// unusedSince is by the IDs of sources. It is not stored, so a restart or a restored store can only keep them longer.
-	unusedSince map[string]time.Time
-	steppedAt   time.Time
+	// uses are by the IDs of sources. They are not stored, so a restart or a restored store can only keep a source longer.
+	uses      map[string]lastUse
+	steppedAt time.Time
 }
 
 // Step implements worker.Step.
@@ -44,7 +43,7 @@ func (w *Tidier) Step(ctx context.Context) (more bool, _ error) {
 	}
 	now := w.Clock.Now()
 	if now.Sub(w.steppedAt) > graceTime { // Another leader has seen their use meanwhile, or the clock has jumped.
-		w.unusedSince = nil
+		w.uses = nil
 	}
 	w.steppedAt = now
 	return false, errors.Join(w.deleteEnvironments(ctx, environments, now), w.deleteSources(ctx, sources, now))
@@ -64,44 +63,43 @@ func (w *Tidier) deleteEnvironments(ctx context.Context, environments []Environm
 }
 
 func (w *Tidier) deleteSources(ctx context.Context, sources []Source, now time.Time) (err error) {
-	byProject, unusedSince := map[hcp.ProjectID][]Source{}, map[string]time.Time{}
+	functions, uses := map[hcp.ProjectID][]Function{}, map[string]lastUse{}
 	for _, s := range sources {
-		if isAutomatic(s.Meta) {
-			byProject[s.Project] = append(byProject[s.Project], s)
+		if !isAutomatic(s.Meta) {
+			continue
 		}
-	}
-	for _, project := range slices.Sorted(maps.Keys(byProject)) {
-		functions, listErr := list[FunctionSpec, FunctionStatus](ctx, w.Store, project, KindFunction)
-		if listErr != nil {
-			return errors.Join(err, listErr)
+		if _, isRead := functions[s.Project]; !isRead {
+			found, listErr := list[FunctionSpec, FunctionStatus](ctx, w.Store, s.Project, KindFunction)
+			if listErr != nil {
+				return errors.Join(err, listErr)
+			}
+			functions[s.Project] = found
 		}
-		unused := slices.DeleteFunc(byProject[project], func(s Source) bool { return userOf(s.ID, functions, true) != nil })
-		for _, s := range unused {
-			unusedSince[s.ID] = cmp.Or(w.unusedSince[s.ID], now)
-		}
-		for _, s := range expiredSources(unused, unusedSince, now) {
+		use := cmp.Or(w.uses[s.ID], lastUse{at: now})
+		if f := userOf(s.ID, functions[s.Project], true); f != nil {
+			use = lastUse{f.ID, now}
+		} else if use.hasExpired(s, functions[s.Project], now) {
 			err = errors.Join(err, w.delete(ctx, s.Meta))
 		}
+		uses[s.ID] = use
 	}
-	w.unusedSince = unusedSince
+	w.uses = uses
 	return err
 }
 
-// expiredSources takes the unused ones of a project. An upload that was never completed is not worth keeping.
-func expiredSources(unused []Source, since map[string]time.Time, now time.Time) (expired []Source) {
-	lastUsedFirst := func(a, b Source) int {
-		return cmp.Or(since[b.ID].Compare(since[a.ID]), b.CreatedAt.Compare(a.CreatedAt))
+// lastUse has no function if none has been seen with the source.
+type lastUse struct {
+	function string
+	at       time.Time
+}
+
+// hasExpired is soon true for a source that its function has replaced, or whose upload was never completed.
+func (u lastUse) hasExpired(s Source, functions []Function, now time.Time) bool {
+	isReplaced := slices.ContainsFunc(functions, func(f Function) bool { return f.ID == u.function })
+	if isReplaced || s.Status.SHA256 == "" {
+		return now.Sub(u.at) > graceTime && now.Sub(s.UpdatedAt) > graceTime
 	}
-	spares := 0
-	for _, s := range slices.SortedFunc(slices.Values(unused), lastUsedFirst) {
-		switch idle := now.Sub(since[s.ID]); {
-		case s.Status.SHA256 != "" && spares < spareSources && idle <= spareTime:
-			spares++
-		case idle > graceTime && now.Sub(s.UpdatedAt) > graceTime:
-			expired = append(expired, s)
-		}
-	}
-	return expired
+	return now.Sub(u.at) > spareTime
 }
 
 // delete ignores a refusal, such as that of a freeze.

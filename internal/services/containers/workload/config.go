@@ -48,6 +48,8 @@ type App struct {
 	Revisions map[string]Revision `json:"revisions,omitempty"`
 	// Queues has those of TriggerQueue and Inbox from which a function gets messages.
 	Queues []string `json:"queues,omitempty"`
+	// Triggers describes their settings, which only hcpd uses. It is here so that a Digest stands for them too.
+	Triggers string `json:"triggers,omitempty"`
 }
 
 // Limits apply to all revisions of an app.
