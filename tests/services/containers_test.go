@@ -31,6 +31,7 @@ func TestContainersServeThroughTheirChanges(t *testing.T) {
 		{"SecretsAndAPrivateImageArrive", a.useSecrets},
 		{"LogsOutliveTheirReplicas", a.readLogs},
 		{"AMemoryLimitShowsOnTheService", a.exceedMemory},
+		{"AFullDiskShowsOnTheService", a.fillDisk},
 		{"AContainerReachesOnlyItsOwnNetwork", a.probeNetworks},
 		{"EachTriggerRunsAFunction", a.runTriggers},
 		{"AKilledReplicaLosesNoMessage", a.killConsumers},
@@ -75,8 +76,7 @@ func TestFiftyRolloutsAndCyclesToZeroFailNoRequest(t *testing.T) {
 
 func (a *apps) deployShop(t *testing.T) (url string) {
 	a.pushServer(t, "shop", "stable", "hello")
-	a.change(t, "POST", "/container-services",
-		object{"name": "shop", "subnet": "db", "image": "registry.test/shop:stable", "port": 8000, "cpu_millis": 50, "memory_mib": 64})
+	a.change(t, "POST", "/container-services", serviceBody("shop", object{"port": 8000}))
 	url = a.status(t, shopPath).URL
 	equal(t, "the answer", strings.Join(a.ask(t, url)[:2], " "), "1 hello")
 	return url
@@ -139,6 +139,7 @@ func (a *apps) failure(t *testing.T, method, path string, body object) hcp.Fault
 
 func (a *apps) deployBadRevisions(t *testing.T, url string) {
 	good := object{"image": "registry.test/shop:stable", "command": []string{}, "health_check_path": "", "start_timeout_seconds": 60}
+	const fill = "import os, time; os.posix_fallocate(os.open('/tmp/large', os.O_CREAT | os.O_WRONLY), 0, 1100 << 20); time.sleep(999)"
 	python := func(code string) []string { return []string{"python3", "-c", code} }
 	a.images.push("shop", "broken", []byte("lost"), nil, "true")
 	a.images.contents.Delete(digestOf([]byte("lost")))
@@ -152,6 +153,7 @@ func (a *apps) deployBadRevisions(t *testing.T, url string) {
 		{workload.Crashed, "the code 7", object{"command": python("print('no database'); exit(7)")}},
 		{workload.StartFailed, "not found", object{"command": []string{"no-such-program"}}},
 		{workload.OutOfMemory, "64 MiB", object{"command": python("x = b'x' * (200 << 20)")}},
+		{workload.Evicted, "1Gi", object{"command": python(fill)}},
 		{workload.PortClosed, "port 8000", object{"command": python("import time; time.sleep(999)"), "start_timeout_seconds": 5}},
 		{workload.HealthCheckFailed, "status 500", object{"health_check_path": "/?sleep=never", "start_timeout_seconds": 8}},
 	} {
@@ -220,8 +222,17 @@ func (a *apps) exceedMemory(t *testing.T, url string) {
 	_, err := a.post(url + "?allocate=200")
 	equal(t, fmt.Sprint(err), err != nil && strings.Contains(err.Error(), "502"), true)
 	a.ask(t, url)
+	a.awaitCauseAndRedeploy(t, workload.OutOfMemory)
+}
+
+func (a *apps) fillDisk(t *testing.T, url string) {
+	a.ask(t, url+"?fill=1100")
+	a.underLoad(t, url+"?sleep=0.2", 1, func() { a.awaitCauseAndRedeploy(t, workload.Evicted) })
+}
+
+func (a *apps) awaitCauseAndRedeploy(t *testing.T, reason string) {
 	await(t, "the service shows the cause", func() bool {
-		return slices.ContainsFunc(a.status(t, shopPath).Conditions, func(c hcp.Condition) bool { return c.Reason == workload.OutOfMemory })
+		return slices.ContainsFunc(a.status(t, shopPath).Conditions, func(c hcp.Condition) bool { return c.Reason == reason })
 	})
 	a.change(t, "POST", shopPath+"/redeploy", nil)
 }

@@ -32,6 +32,7 @@ func (a *apps) runTriggers(t *testing.T, _ string) {
 	a.run(t, "hcpctl function deploy "+pythonFolder+" --runtime python --env COLLECTOR="+collectorAddress+" --timeout-seconds 3"+
 		" --queue jobs --event-types resource.created --dead-letter-queue failed --max-attempts 2 --schedule", "* * * * *")
 	url := a.status(t, path).URL
+	equal(t, "its zombies", a.ask(t, url+"?orphan")[0], "0")
 	before := a.ask(t, url)[2]
 	_, err := a.post(url + "?sleep=30")
 	equal(t, fmt.Sprint(err), err != nil && strings.Contains(err.Error(), "504"), true)

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"strings"
 	"syscall"
 	"time"
 
@@ -36,7 +37,10 @@ func diagnose(s symptoms, r workload.Revision, limits workload.Limits, now time.
 		}
 	}
 	if s.pod.hasEnded() && status.Reason != "" {
-		return workload.Problem{Reason: workload.Evicted, Message: "its node has ended a replica: " + status.Message}
+		// Only the kubelet's text tells a replica's own limit from a node that is short of something.
+		isOwnFault := strings.Contains(status.Message, "exceed") && strings.Contains(status.Message, "limit")
+		message := "its node has ended a replica: " + status.Message
+		return workload.Problem{Reason: workload.Evicted, Message: message, IsFinal: isOwnFault && !s.wasHealthy}
 	}
 	for _, unpacker := range status.InitContainerStatuses {
 		hasSucceeded := unpacker.State.Terminated != nil && unpacker.State.Terminated.ExitCode == 0

@@ -251,6 +251,7 @@ func (f *Fleet) Drain(ctx context.Context, name string) {
 	if !isKnown {
 		return
 	}
+	r.keptUntil.Store(int64(f.Clock.Mono() + 3*stopSeconds*time.Second))
 	r.retire()
 	f.Wake()
 	for r.state().Running > 0 && ctx.Err() == nil {

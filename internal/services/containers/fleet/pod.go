@@ -112,6 +112,7 @@ func manifest(name, appID, key string, app workload.App, links Links) object {
 		spec["imagePullSecrets"] = []object{{"name": key}}
 	}
 	if r.Source != nil {
+		spec["shareProcessNamespace"] = true // The pause container reaps the handler's orphans.
 		container["workingDir"] = SourceDir
 		container["volumeMounts"] = []object{{"name": "source", "mountPath": SourceDir, "readOnly": true}}
 		spec["volumes"] = []object{{"name": "source", "emptyDir": object{}}}

@@ -33,6 +33,8 @@ type replica struct {
 	stop, stopLog context.CancelFunc
 	checkError    atomic.Pointer[error]
 	isRetired     atomic.Bool
+	// keptUntil delays the delete of a pod that its kubelet is stopping, whose status will name the cause.
+	keptUntil atomic.Int64
 
 	wasHealthy bool
 	// downSince and runningSince are zero while the times of symptoms are.

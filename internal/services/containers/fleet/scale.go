@@ -77,7 +77,7 @@ func (f *Fleet) balance(appID string, app App, key string, all []*replica) (stat
 		if r.pod.Metadata.DeletionGracePeriodSeconds != nil {
 			r.retire()
 		}
-		if r.state().IsRetired {
+		if r.state().IsRetired && r.pod.Status.Reason != "Evicted" { // An eviction has drained it before its status tells why.
 			continue
 		}
 		s := r.examine(now)
@@ -163,6 +163,9 @@ func (f *Fleet) deleteRetired(ctx context.Context, d *document) (err error) {
 			r.disconnect()
 		}
 		state, grace := r.state(), r.pod.Metadata.DeletionGracePeriodSeconds
+		if grace == nil && !r.pod.hasEnded() && f.Clock.Mono() < time.Duration(r.keptUntil.Load()) {
+			continue
+		}
 		if state.IsRetired && state.Running == 0 && (grace == nil || *grace > stopSeconds) {
 			f.isStale = true
 			err = errors.Join(err, f.cluster.remove(ctx, podsPath+"/"+name, object{"gracePeriodSeconds": stopSeconds}))

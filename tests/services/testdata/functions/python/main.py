@@ -2,7 +2,9 @@
 
 import json
 import os
+import pathlib
 import socket
+import subprocess
 import time
 from typing import Any
 
@@ -24,6 +26,13 @@ def connect(address: str) -> str:
     return "open"
 
 
+def count_zombies() -> int:
+    """Leaves an orphan that ends at once."""
+    subprocess.run(["python3", "-Sc", "import os; os.fork()"], check=True)
+    time.sleep(3)
+    return sum(") Z " in stat.read_text() for stat in pathlib.Path("/proc").glob("[0-9]*/stat"))
+
+
 def handler(event: dict[str, Any]) -> Any:
     if event["trigger"] != "http":
         if event["body"] == "poison":
@@ -36,6 +45,10 @@ def handler(event: dict[str, Any]) -> Any:
         return connect(query["connect"])
     if "allocate" in query:
         return len(b"x" * (int(query["allocate"]) << 20))
+    if "fill" in query:
+        os.posix_fallocate(os.open("/tmp/large", os.O_CREAT | os.O_WRONLY), 0, int(query["fill"]) << 20)
+    if "orphan" in query:
+        return count_zombies()
     if "exit" in query:
         os._exit(3)
     if "log" in query:
