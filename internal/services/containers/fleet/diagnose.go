@@ -36,11 +36,11 @@ func diagnose(s symptoms, r workload.Revision, limits workload.Limits, now time.
 			return workload.Problem{Reason: workload.NoCapacity, Message: "a replica waits for a node with enough free CPU and memory"}
 		}
 	}
-	if s.pod.hasEnded() && status.Reason != "" {
+	if s.pod.wasEvicted() {
 		// Only the kubelet's text tells a replica's own limit from a node that is short of something.
 		isOwnFault := strings.Contains(status.Message, "exceed") && strings.Contains(status.Message, "limit")
-		message := "its node has ended a replica: " + status.Message
-		return workload.Problem{Reason: workload.Evicted, Message: message, IsFinal: isOwnFault && !s.wasHealthy}
+		cause := cmp.Or(status.Message, "it may have written more than 1 GiB, or the node is short of resources")
+		return workload.Problem{Reason: workload.Evicted, Message: "its node has ended a replica: " + cause, IsFinal: isOwnFault && !s.wasHealthy}
 	}
 	for _, unpacker := range status.InitContainerStatuses {
 		hasSucceeded := unpacker.State.Terminated != nil && unpacker.State.Terminated.ExitCode == 0

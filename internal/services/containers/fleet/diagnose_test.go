@@ -40,6 +40,8 @@ func TestEachFailureIsNamed(t *testing.T) {
 		{container(fmt.Sprintf(oom, "11:45")), symptoms{isHealthy: true}, " false"},
 		{`{"conditions": [{"type": "PodScheduled", "reason": "Unschedulable"}]}`, symptoms{}, "no_capacity false"},
 		{`{"phase": "Failed", "reason": "Evicted"}`, symptoms{}, "evicted false"},
+		{`{"phase": "Succeeded"}`, symptoms{wasHealthy: true}, "evicted false"},
+		{`{"phase": "Failed", "message": "Pod ephemeral local storage usage exceeds the total limit"}`, symptoms{}, "evicted true"},
 		{`{"initContainerStatuses": [{"restartCount": 2, "lastState": {"terminated": {}}}]}`, symptoms{}, "source_unavailable true"},
 		{`{"initContainerStatuses": [{"state": {"terminated": {}}, "lastState": {"terminated": {}}}]}`, symptoms{}, " false"},
 	} {

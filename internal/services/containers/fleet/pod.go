@@ -70,6 +70,10 @@ func (p pod) container() containerStatus {
 
 func (p pod) hasEnded() bool { return p.Status.Phase == "Failed" || p.Status.Phase == "Succeeded" }
 
+// wasEvicted cannot rely on the reason Evicted, which the kubelet drops if the container exits with 0. It would have
+// restarted any container that it had not stopped itself.
+func (p pod) wasEvicted() bool { return p.hasEnded() && p.Metadata.DeletionGracePeriodSeconds == nil }
+
 type object = map[string]any
 
 // Links tell a pod how to reach its gateway.

@@ -77,7 +77,7 @@ func (f *Fleet) balance(appID string, app App, key string, all []*replica) (stat
 		if r.pod.Metadata.DeletionGracePeriodSeconds != nil {
 			r.retire()
 		}
-		if r.state().IsRetired && r.pod.Status.Reason != "Evicted" { // An eviction has drained it before its status tells why.
+		if r.state().IsRetired && !r.pod.wasEvicted() { // An eviction has drained it before its status tells why.
 			continue
 		}
 		s := r.examine(now)
