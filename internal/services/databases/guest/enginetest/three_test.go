@@ -123,6 +123,10 @@ func olderDocument(g *group) {
 
 func strandedReplica(g *group) {
 	primary, _, replica := g.roles()
+	retries := primary.Run("exec", "nsenter", "--net=/run/netns/tenant", "cat", "/proc/sys/net/ipv4/tcp_retries2")
+	if strings.TrimSpace(retries) != "8" {
+		g.t.Fatalf("with tcp_retries2 at %s, a checkpoint can wait for the replica for too long", retries)
+	}
 	replica.Run("power-off")
 	const skipSegment = `SELECT pg_logical_emit_message(false, '', ''), pg_switch_wal()`
 	needed := get[string](g.admin(), `pg_walfile_name(pg_current_wal_lsn())`)
