@@ -29,7 +29,7 @@ def connect(address: str) -> str:
 def count_zombies() -> int:
     """Leaves an orphan that ends at once."""
     subprocess.run(["python3", "-Sc", "import os; os.fork()"], check=True)
-    time.sleep(3)
+    time.sleep(0.5)
     return sum(") Z " in stat.read_text() for stat in pathlib.Path("/proc").glob("[0-9]*/stat"))
 
 
