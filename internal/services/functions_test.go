@@ -246,7 +246,8 @@ func TestASourceIsUploadedInPartsAndKeptWhileARevisionHasIt(t *testing.T) {
 		}
 	}
 	const day = 24 * time.Hour
-	w.run("", "function-source create abandoned", body{"archive_base64": encode(archive[:50]), "total_bytes": len(archive), "labels": automatic})
+	w.run("", "function-source create abandoned",
+		body{"archive_base64": encode(archive[:50]), "total_bytes": len(archive), "labels": automatic})
 	expectAfter(0, 3)
 	expectAfter(2*day, 2)
 	w.run("", "function delete orders", body{})
