@@ -101,4 +101,12 @@ func TestARestoredStoreStopsNoContainerService(t *testing.T) {
 		equal(t, "the next revision", a.ask(t, shop)[1], "again")
 		await(t, "the service is well", func() bool { return len(a.status(t, shopPath).Conditions) == 0 })
 	})
+
+	t.Run("AForcedDeleteRemovesWhatHCPCannotManage", func(t *testing.T) {
+		a.restoreStore(t, duringCreate, func() {})
+		await(t, "the create has ended", func() bool { return a.P.Job(t, create).State.Final() })
+		a.run(t, "hcpctl container-service delete shop --yes")
+		a.run(t, "hcpctl container-environment delete --force --yes "+filepath.Base(environment))
+		a.checkLeft(t, 0)
+	})
 }
