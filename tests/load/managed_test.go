@@ -58,6 +58,6 @@ func containerCosts(b *bench) {
 	b.say("first deployment  %.0f s", samples["first"][0])
 	b.sayPair("cold start        %.2f s to the response, %.2f s for the pod with kubectl", samples["cold"], samples["kubectl"])
 	b.sayPair("empty request     %.0f µs through the gateway, %.0f µs direct", samples["gateway-0"], samples["direct-0"])
-	b.sayPair("network alone     %.0f µs for a ping of the gateway, %.0f µs for the direct request", samples["crossing"], samples["direct-0"])
+	b.sayPair("network alone     %.0f µs to the gateway and back, %.0f µs for the direct request", samples["crossing"], samples["direct-0"])
 	b.sayPair("request of 5 ms   %.0f µs through the gateway, %.0f µs direct", samples["gateway-0.005"], samples["direct-0.005"])
 }

@@ -10,7 +10,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/lotuscloud/hcp/internal/clock"
+	"golang.org/x/sys/unix"
 )
 
 // TestContainerCosts is the section containers of make bench, which reads the lines that it prints.
@@ -30,7 +30,7 @@ func TestContainerCosts(t *testing.T) {
 	must(t, json.Unmarshal([]byte(a.kubectl(t, "get", "pod", a.ask(t, url)[2], "--output=json")), &pod))
 	a.ovn.Exec(t, "client", "ip", "route", "add", pod.Status.PodIP, "via", pod.Status.HostIP)
 	for range 15 {
-		report("crossing", a.pingMicros(t, url))
+		report("crossing", a.crossingMicros(t, url))
 		for _, work := range []string{"0", "0.005"} {
 			report("gateway-"+work, medianMicros(func() { a.ask(t, url+"?sleep="+work) }))
 			report("direct-"+work, medianMicros(func() { a.ask(t, "http://"+pod.Status.PodIP+":8000?sleep="+work) }))
@@ -42,19 +42,24 @@ func TestContainerCosts(t *testing.T) {
 	a.compareColdStarts(t, url, string(manifest))
 }
 
-// pingMicros measures what the network adds to each request that passes another VM. The gateway's kernel answers.
-func (a *apps) pingMicros(t *testing.T, url string) float64 {
-	host, _, _ := strings.Cut(strings.TrimPrefix(url, "http://"), ":")
-	var conn net.Conn
-	must(t, a.client.In(func() (err error) { conn, err = net.Dial("ip4:icmp", host); return err }))
-	defer func() { _ = conn.Close() }()
-	must(t, conn.SetDeadline(clock.SocketDeadline(t.Context(), time.Minute)))
-	echo, reply := []byte{8, 0, 0xf7, 0xff, 0, 0, 0, 0}, make([]byte, 64)
-	return medianMicros(func() {
-		_, writeErr := conn.Write(echo)
-		_, err := conn.Read(reply)
-		must(t, cmp.Or(writeErr, err))
-	})
+// crossingMicros measures what the network adds to each request that passes another VM. It is the round trip of a TCP segment
+// between the client's kernel and the gateway's, in which no process of HCP takes part.
+func (a *apps) crossingMicros(t *testing.T, url string) float64 {
+	var all []uint32
+	for range 101 {
+		var conn net.Conn
+		must(t, a.client.In(func() (err error) { conn, err = net.Dial("tcp", strings.TrimPrefix(url, "http://")); return err }))
+		_, writeErr := conn.Write([]byte("GET / HTTP/1.0\r\n\r\n")) // Its acknowledgement is a sample without the cost of a new flow.
+		_, readErr := conn.Read(make([]byte, 1024))
+		socket, err := conn.(*net.TCPConn).SyscallConn()
+		must(t, cmp.Or(writeErr, readErr, err))
+		var info *unix.TCPInfo
+		must(t, socket.Control(func(fd uintptr) { info, err = unix.GetsockoptTCPInfo(int(fd), unix.IPPROTO_TCP, unix.TCP_INFO) }))
+		must(t, cmp.Or(err, conn.Close()))
+		all = append(all, info.Min_rtt)
+	}
+	slices.Sort(all)
+	return float64(all[len(all)/2])
 }
 
 func medianMicros(do func()) float64 {
