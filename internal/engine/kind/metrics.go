@@ -2,6 +2,7 @@ package kind
 
 import (
 	"context"
+	"errors"
 	"time"
 
 	"github.com/lotuscloud/hcp/domain/hcp"
@@ -16,6 +17,9 @@ type Metric struct {
 	// Sample returns one sample for each member to which the metric applies, also if its value is unknown. It has no effect.
 	Sample func(context.Context, resource.Meta, Sight) ([]Sample, error)
 }
+
+// ErrNoSuchMetric is what Metric.Sample returns for a resource that never has the metric, and that alarms therefore leave out.
+var ErrNoSuchMetric = errors.New("the resource does not have this metric")
 
 // Sample is the current value of a metric.
 type Sample struct {

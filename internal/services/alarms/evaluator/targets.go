@@ -2,6 +2,7 @@ package evaluator
 
 import (
 	"context"
+	"errors"
 	"path"
 	"slices"
 
@@ -33,6 +34,9 @@ func (e *Evaluator) resourceTargets(ctx context.Context, project hcp.ProjectID, 
 			continue
 		}
 		samples, err := k.Metrics[i].Sample(ctx, r.Meta, kind.Sight{Store: e.Store, Now: e.Clock.Now(), Services: e.Shared()})
+		if errors.Is(err, kind.ErrNoSuchMetric) {
+			continue
+		}
 		if err != nil {
 			faultlog.Warn(e.Log.With("resource", r.ID), err, "failed to sample a metric")
 		}
