@@ -109,9 +109,10 @@ var vendors = map[string][]string{
 	"github.com/jackc/": {
 		"persistence", "tests/load", "tests/harness/patroni", "tests/services", "internal/services/databases/guest",
 	},
+	"go.mongodb.org/":                    {"internal/services/databases/mongodb/guest", "tests/services"},
 	"github.com/pressly/goose":           {"persistence"},
 	"github.com/rabbitmq/":               {"tests/load"},
-	"github.com/tink-crypto/":            {"persistence", etcdSnapshots, "internal/services/keyvault"},
+	"github.com/tink-crypto/":            {"persistence", agentBucket, "internal/services/keyvault"},
 	"github.com/spf13/":                  clientSide,
 	"github.com/charmbracelet/":          {"cli/tui"},
 	"charm.land/":                        {"cli/tui"},
@@ -130,11 +131,11 @@ var vendors = map[string][]string{
 	"github.com/sony/gobreaker":          {"actors"},
 	"cel.dev/":                           {"api/policy"},
 
-	"github.com/aws/": {"internal/services/buckets/rgw", "internal/services/backups/backuptarget", "internal/dev/cephtest", etcdSnapshots,
+	"github.com/aws/": {"internal/services/buckets/rgw", "internal/services/backups/backuptarget", "internal/dev/cephtest", agentBucket,
 		"internal/services/edge/origin", "tests/servicebus"},
 }
 
-const etcdSnapshots = "internal/services/kubernetes/controlplane/snapshots"
+const agentBucket = "internal/services/servicevms/agent/bucket"
 
 // clockFuncs of package time read the clock or wait; only internal/clock may.
 var clockFuncs = []string{"Now", "Sleep", "After", "AfterFunc", "NewTimer", "NewTicker", "Tick", "Since", "Until"}

@@ -11,7 +11,10 @@ import (
 	"time"
 
 	"github.com/lotuscloud/hcp/internal/services/kubernetes/k8s"
+	"github.com/lotuscloud/hcp/internal/services/servicevms/agent/bucket"
 )
+
+const headerSize, segmentSize = len(magic) + bucket.SaltSize, bucket.SegmentSize
 
 func TestOnlyAWholeBackupOpens(t *testing.T) {
 	database, source := make([]byte, 2*segmentSize), Source{Version: "1.34", Revision: 7}
