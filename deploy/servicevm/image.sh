@@ -7,6 +7,7 @@
 #
 # A service is a folder internal/services/*/image/SERVICE with packages.txt, and optionally conda.txt (programs from
 # conda-forge), go.txt (folders of Go programs for /usr/sbin), root/ (copied over /) and setup.sh (run in the image).
+# It may also have programs.sh, which runs here: "key" prints what determines its result, and "install DIR" adds that to DIR.
 # HCP_AGENT names an hcp-agent to use instead of compiling one. Results stay in HCP_CACHE (default /var/cache/hcp).
 # shellcheck source=deploy/guest/lib.sh
 . "$(dirname "$0")/../guest/lib.sh"
@@ -32,8 +33,10 @@ for source in $(packages "$recipe/go.txt"); do
   compiled+=("$PWD/bin/${source##*/}")
   [ -n "${HCP_COMPILED:-}" ] || (need_go && cd "$source" && go_build -buildvcs=false -o "${compiled[-1]}" .)
 done
+built_from=$([ ! -e "$recipe/programs.sh" ] || "$recipe/programs.sh" key)
 [ "$(id -u)" = 0 ] ||
-  exec sudo HCP_CACHE="$cache" HCP_AGENT="$HCP_AGENT" HCP_COMPILED=1 MAMBA_EXE="$micromamba" deploy/servicevm/image.sh "${arguments[@]}"
+  exec sudo HCP_CACHE="$cache" HCP_AGENT="$HCP_AGENT" HCP_COMPILED=1 MAMBA_EXE="$micromamba" HCP_MONGOD="${HCP_MONGOD:-}" \
+    HCP_GO="$(command -v go)" deploy/servicevm/image.sh "${arguments[@]}"
 
 digest() { sha256sum | cut -c1-12; }
 
@@ -57,7 +60,7 @@ install_packages() {
 # conda_packages prints a line for each package: its file, its checksum, a folder of the image and the programs for that.
 conda_packages() { [ ! -e "$recipe/conda.txt" ] || sed '/^#/d; /^$/d' "$recipe/conda.txt" | paste - -; }
 
-# fetch_programs is the layer from conda-forge. It installs no dependencies, and runs nothing from a package.
+# fetch_programs is the layer from conda-forge and programs.sh. It installs no dependencies, and runs nothing from a package.
 fetch_programs() {
   local file checksum target names name downloads=$scratch/downloads
   mkdir "$scratch/programs"
@@ -71,6 +74,7 @@ fetch_programs() {
     for name in $names; do install -D "${file%.tar.bz2}/bin/$name" "$scratch/programs$target/$name"; done
     rm -rf "$downloads"
   done < <(conda_packages)
+  [ ! -e "$recipe/programs.sh" ] || "$recipe/programs.sh" install "$scratch/programs" >&2 || die "$recipe/programs.sh failed"
   mv "$scratch/programs" "$fetched"
 }
 
@@ -95,6 +99,7 @@ customize() {
     echo "# $service on Debian $release, with the packages of $(cat "$1/etc/hcp-installed")"
     (cd "$1/usr/sbin" && sha256sum hcp-agent "${compiled[@]##*/}") | awk '{print $2 "\tsha256:" $1}'
     conda_packages | awk '{print "conda-forge/" $1 "\tsha256:" $2}'
+    [ -z "$built_from" ] || echo "$built_from"
     dpkg-query --admindir "$1/var/lib/dpkg" --show
   } >"$1/etc/hcp-manifest"
 }
@@ -135,10 +140,11 @@ if [ "$mode" = fresh ] || [ ! -d "$installed" ]; then
   say "installing the packages of the $service image"
   install_packages
 fi
-fetched=$folder/packages-conda-$({ conda_packages && declare -f fetch_programs; } | digest)
+fetched=$folder/packages-conda-$({ conda_packages && echo "$built_from" && declare -f fetch_programs; } | digest)
 [ -d "$fetched" ] || fetch_programs
 
 stamp=$({
+  echo "$built_from"
   cat "$installed/etc/hcp-installed" "$HCP_AGENT" "${compiled[@]}" deploy/servicevm/image.sh deploy/guest/lib.sh
   tar --create --sort=name --mtime=@0 --owner=0 --group=0 deploy/servicevm/root "$recipe"
 } | digest)
