@@ -94,7 +94,8 @@ func (g Group[S, T, C]) place(ctx context.Context, o *kind.Object[S, T], env kin
 		return hcp.InvalidField("/subnet", "needs_ipv4", "the subnet must have an IPv4 range")
 	}
 	state.Zone, state.CIDR = hcp.ZoneID(subnet.Status.ZoneID), subnet.Spec.CIDR
-	found, err := findSite(ctx, env.Store, g.Service, state.Zone, "")
+	state.Variant = spec.Variant
+	found, err := findSite(ctx, env.Store, g.in(state).Service, state.Zone, "")
 	state.Offering = found.id
 	for i := range spec.Members {
 		state.Members = append(state.Members, memberState{Name: fmt.Sprint("m", i+1)})
@@ -106,7 +107,7 @@ func (r Role[C]) siteOf(ctx context.Context, store persistence.Store, state *Sta
 	if state.Offering == "" {
 		return simulatedSite(), nil
 	}
-	return findSite(ctx, store, r.Service, state.Zone, state.Offering)
+	return findSite(ctx, store, r.in(state).Service, state.Zone, state.Offering)
 }
 
 // imageOf returns the preferred image while that is usable, and otherwise the service's current one.
@@ -125,7 +126,7 @@ func (r Role[C]) imageOf(ctx context.Context, store persistence.Store, state *St
 			return image, err
 		}
 	}
-	return hcp.Image{}, hcp.Errorf(hcp.CodeConflict, "service_not_ready", "the image for %s is not available", r.Service).
+	return hcp.Image{}, hcp.Errorf(hcp.CodeConflict, "service_not_ready", "the image for %s is not available", r.in(state).Service).
 		WithHint("ask the operator to run hcpctl managed-service preflight")
 }
 
@@ -135,7 +136,7 @@ func (r Role[C]) smallestFlavor(ctx context.Context, store persistence.Store, st
 	if err := cmp.Or(imageErr, err); err != nil {
 		return "", err
 	}
-	least := max(r.MinMemoryMiB, image.MinMemory)
+	least := max(r.in(state).MinMemoryMiB, image.MinMemory)
 	flavors = slices.DeleteFunc(flavors, func(f hcp.Flavor) bool { return f.Retired || f.GPUs > 0 || f.MemoryMiB < least })
 	if len(flavors) == 0 {
 		return "", hcp.AsError(hcp.InvalidField("/flavor", "flavor_too_small", fmt.Sprintf("no flavor has %d MiB of memory", least))).
@@ -150,7 +151,7 @@ func (r Role[C]) smallestFlavor(ctx context.Context, store persistence.Store, st
 func (r Role[C]) ShapeOf(ctx context.Context, store persistence.Store, state *State, preferred hcp.ImageID, flavor string) (Shape, error) {
 	image, imageErr := r.imageOf(ctx, store, state, preferred)
 	f, _, err := read[hcp.Flavor](ctx, store, persistence.RecordFlavor, flavor)
-	switch least := max(r.MinMemoryMiB, image.MinMemory); {
+	switch least := max(r.in(state).MinMemoryMiB, image.MinMemory); {
 	case cmp.Or(imageErr, err) != nil:
 		return Shape{}, cmp.Or(imageErr, err)
 	case f.ID == "":

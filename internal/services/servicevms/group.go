@@ -40,10 +40,13 @@ type Spec struct {
 	Secret string
 	// IsPublic gives a pair a floating IP.
 	IsPublic bool
+	// Variant names one of Role.Variants, and never changes.
+	Variant string
 }
 
 // State is what a resource stores about its group.
 type State struct {
+	Variant  string     `json:"variant,omitempty"`
 	Offering string     `json:"offering,omitempty"` // empty if the group is simulated
 	Zone     hcp.ZoneID `json:"zone,omitempty"`
 	CIDR     string     `json:"cidr,omitempty"` // of the subnet

@@ -67,8 +67,9 @@ func (g Group[S, T, C]) found(ctx context.Context, o *kind.Object[S, T], d *doss
 	if err := cmp.Or(initialErr, err); err != nil {
 		return err
 	}
-	*d = dossier{Service: g.Service, Secret: rand.Text(), Authority: authority, Certificates: map[string]KeyPair{}}
-	if _, state := g.Of(o); state.Offering == "" {
+	_, state := g.Of(o)
+	*d = dossier{Service: g.in(state).Service, Secret: rand.Text(), Authority: authority, Certificates: map[string]KeyPair{}}
+	if state.Offering == "" {
 		d.Simulation = &Simulation{}
 	}
 	return g.edit(d, v, func(desired *Desired[C]) { *desired = initial })
@@ -109,7 +110,7 @@ func (g Group[S, T, C]) seats(ctx context.Context, o *kind.Object[S, T], before 
 				s.VolumeSerial = hcp.VolumeSerial(string(vm.Volumes[0].ID))
 			}
 		}
-		s.Network.VirtualIPs, s.Network.Ports, s.Network.AllowedCIDRs = addresses, g.Ports, spec.AllowedCIDRs
+		s.Network.VirtualIPs, s.Network.Ports, s.Network.AllowedCIDRs = addresses, g.in(state).Ports, spec.AllowedCIDRs
 		seats = append(seats, s)
 	}
 	return seats, nil

@@ -17,10 +17,26 @@ type Role[C any] struct {
 	Ports        []int
 	VirtualIPs   []string
 	MinMemoryMiB int
+	// Variants are services with the same documents, by name. The one that Spec.Variant names replaces Service and its own fields.
+	Variants map[string]Variant
 	// Check refuses a configuration that an Entry would make invalid or too large. It is pure, and optional.
 	Check func(C) error
 	// Simulate does for a simulated group what agents would do with a document. It is pure and idempotent.
 	Simulate func(C, *Simulation, time.Time)
+}
+
+// Variant is what differs between the services of a role.
+type Variant struct {
+	Ports        []int
+	MinMemoryMiB int
+}
+
+// in returns the role of one group.
+func (r Role[C]) in(state *State) Role[C] {
+	if v, isVariant := r.Variants[state.Variant]; isVariant {
+		r.Service, r.Ports, r.MinMemoryMiB = state.Variant, v.Ports, v.MinMemoryMiB
+	}
+	return r
 }
 
 // Desired is what a service decides about a group.

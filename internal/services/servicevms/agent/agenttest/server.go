@@ -9,6 +9,7 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -21,8 +22,10 @@ const Group = "group_test"
 // Server serves given documents and records reports. Like hcpd, it binds a member to the first key that has its token.
 type Server struct {
 	*httptest.Server
-	t   testing.TB
-	key string
+	t testing.TB
+	// IsDown makes it cut every request, as if hcpd had stopped.
+	IsDown atomic.Bool
+	key    string
 
 	mu        sync.Mutex
 	documents map[string]protocol.Document
@@ -100,6 +103,9 @@ func Poll(isTrue func() bool) bool {
 }
 
 func (s *Server) sync(w http.ResponseWriter, r *http.Request) {
+	if s.IsDown.Load() {
+		panic(http.ErrAbortHandler)
+	}
 	var in protocol.Sync
 	if err := json.NewDecoder(http.MaxBytesReader(w, r.Body, protocol.MaxSyncBytes)).Decode(&in); err != nil {
 		http.Error(w, err.Error(), http.StatusBadRequest)
