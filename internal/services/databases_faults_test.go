@@ -14,7 +14,7 @@ import (
 	"github.com/lotuscloud/hcp/internal/engine/kind"
 	"github.com/lotuscloud/hcp/internal/engine/resource"
 	"github.com/lotuscloud/hcp/internal/services/databases"
-	"github.com/lotuscloud/hcp/internal/services/databases/postgres"
+	"github.com/lotuscloud/hcp/internal/services/databases/contract"
 	"github.com/lotuscloud/hcp/internal/services/servicevms"
 	"github.com/lotuscloud/hcp/persistence"
 )
@@ -188,7 +188,7 @@ func retireTheFlavor(w *databaseWorld) {
 }
 
 // loseChange gives m1 and m2 a document that the store does not have.
-func (w *databaseWorld) loseChange(change func(*postgres.Backups)) {
+func (w *databaseWorld) loseChange(change func(*contract.Backups)) {
 	for _, a := range []*playedAgent{w.agent("m1"), w.agent("m2")} {
 		a.document.Generation++
 		change(a.config.Backups)
@@ -198,13 +198,13 @@ func (w *databaseWorld) loseChange(change func(*postgres.Backups)) {
 
 func reapplyAfterARestore(w *databaseWorld) {
 	first := w.agent("m1").config.Backups.Bucket
-	w.loseChange(func(b *postgres.Backups) { b.RetentionDays = 30 })
+	w.loseChange(func(b *contract.Backups) { b.RetentionDays = 30 })
 	w.expectGuard("members_ahead")
 	w.run("retention_shorter", "database reapply orders", nil)
 	w.run("members_ahead", "database update orders", body{"backup_retention_days": 30})
 	w.run("", "database reapply orders", nil)
 
-	w.loseChange(func(b *postgres.Backups) { b.Bucket = "newer" })
+	w.loseChange(func(b *contract.Backups) { b.Bucket = "newer" })
 	w.run("archive_changed", "database reapply orders", nil)
 	w.run("", "database-archive create fresh", body{"database": "orders"})
 	w.playAgents()
@@ -238,9 +238,9 @@ func (w *databaseWorld) expectGuard(reason string) {
 
 func deleteWithAFailingArchive(w *databaseWorld) {
 	failure, isDropped := "the bucket is full", false
-	w.script = func(a *playedAgent, s *postgres.Status) {
+	w.script = func(a *playedAgent, s *contract.Status) {
 		for _, task := range a.config.Tasks {
-			s.Results[task.ID], isDropped = failure, isDropped || task.Type == postgres.TaskDropDatabase
+			s.Results[task.ID], isDropped = failure, isDropped || task.Type == contract.TaskDropDatabase
 		}
 	}
 	w.run("archive_failed", "database delete orders", nil)
@@ -258,8 +258,8 @@ func deleteWithAFailingArchive(w *databaseWorld) {
 }
 
 func restoreAStaleArchive(w *databaseWorld) {
-	w.script = func(a *playedAgent, s *postgres.Status) {
-		a.Report.Metrics, s.Timeline = map[string]int64{postgres.MetricRestorableUntil: 1e9}, 2 // Metrics are stored with a change.
+	w.script = func(a *playedAgent, s *contract.Status) {
+		a.Report.Metrics, s.Timeline = map[string]int64{contract.MetricRestorableUntil: 1e9}, 2 // Metrics are stored with a change.
 	}
 	w.await("the archive knows its end", func() bool { return w.archive().Status.RestorableUntil != "" })
 	next := w.row(databases.KindDatabase, "orders")
@@ -280,12 +280,12 @@ func outgrowTheArchive(w *databaseWorld) {
 	}
 	w.run("", "database update orders", body{"storage_gib": 5})
 	awaitQuota(20)
-	w.script = func(_ *playedAgent, s *postgres.Status) { s.Backups[0].Bytes = 15 << 30 }
+	w.script = func(_ *playedAgent, s *contract.Status) { s.Backups[0].Bytes = 15 << 30 }
 	awaitQuota(32)
 }
 
 func resizeWithParameters(w *databaseWorld) {
-	w.script = func(a *playedAgent, _ *postgres.Status) {
+	w.script = func(a *playedAgent, _ *contract.Status) {
 		if a.config.Parameters["shared_buffers"] == "1GB" && a.vm.MemoryMiB < 1024 {
 			a.Report.Applied, a.Report.Rejection = 0, "not enough memory"
 		}

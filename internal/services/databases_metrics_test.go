@@ -7,7 +7,7 @@ import (
 
 	"github.com/lotuscloud/hcp/internal/clock"
 	"github.com/lotuscloud/hcp/internal/engine/kind"
-	"github.com/lotuscloud/hcp/internal/services/databases/postgres"
+	"github.com/lotuscloud/hcp/internal/services/databases/contract"
 )
 
 func TestTheMetricsOfADatabaseAreThoseOfItsMembers(t *testing.T) {
@@ -17,7 +17,7 @@ func TestTheMetricsOfADatabaseAreThoseOfItsMembers(t *testing.T) {
 	for _, a := range w.agents {
 		a.Report.Metrics = map[string]map[string]int64{
 			"m1": {"connections": 30, "usable_connections": 200},
-			"m2": {"connections": 0, "usable_connections": 200, postgres.MetricLagBytes: 4096},
+			"m2": {"connections": 0, "usable_connections": 200, contract.MetricLagBytes: 4096},
 		}[a.Member]
 		w.must(w.report(a, -nextHeartbeat))
 	}
@@ -40,7 +40,7 @@ func TestTheMetricsOfADatabaseAreThoseOfItsMembers(t *testing.T) {
 		return all
 	}
 	current, silent := sampled(nextHeartbeat), sampled(time.Hour)
-	wanted := map[string]string{"connections": " 30 0 -", "connections_percent": " 15 0 -", postgres.MetricLagBytes: " 0 4096 -"}
+	wanted := map[string]string{"connections": " 30 0 -", "connections_percent": " 15 0 -", contract.MetricLagBytes: " 0 4096 -"}
 	for name, want := range wanted {
 		if current[name] != want || silent[name] != " - - -" {
 			t.Errorf("%s is%s, want%s; of silent members it is%s", name, current[name], want, silent[name])

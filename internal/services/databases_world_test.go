@@ -12,7 +12,7 @@ import (
 	"github.com/lotuscloud/hcp/internal/engine/kind"
 	"github.com/lotuscloud/hcp/internal/services"
 	"github.com/lotuscloud/hcp/internal/services/databases"
-	"github.com/lotuscloud/hcp/internal/services/databases/postgres"
+	"github.com/lotuscloud/hcp/internal/services/databases/contract"
 	"github.com/lotuscloud/hcp/internal/services/servicevms"
 	"github.com/lotuscloud/hcp/internal/services/servicevms/protocol"
 )
@@ -22,14 +22,14 @@ type databaseWorld struct {
 	*playedWorld
 	leader string
 	// script changes each report before it is sent.
-	script func(*playedAgent, *postgres.Status)
+	script func(*playedAgent, *contract.Status)
 }
 
 type playedAgent struct {
 	protocol.Sync
 	vm       simapi.ListedEntry
 	document protocol.Document
-	config   postgres.Config
+	config   contract.Config
 	isDown   bool
 }
 
@@ -77,13 +77,13 @@ func (w *databaseWorld) playAgents() {
 
 // compose makes the report of an agent that applies every document and finishes every task.
 func (w *databaseWorld) compose(a *playedAgent, lost []string) {
-	status := postgres.Status{IsSynchronous: true, Results: map[string]string{}}
+	status := contract.Status{IsSynchronous: true, Results: map[string]string{}}
 	if b := a.config.Backups; b != nil {
-		status.Bucket, status.RetentionDays, status.Backups = b.Bucket, b.RetentionDays, []postgres.Backup{{FinishedAt: time.Unix(1e9, 0)}}
+		status.Bucket, status.RetentionDays, status.Backups = b.Bucket, b.RetentionDays, []contract.Backup{{FinishedAt: time.Unix(1e9, 0)}}
 	}
 	for _, task := range a.config.Tasks {
 		status.Results[task.ID] = ""
-		if task.Type == postgres.TaskSwitchover {
+		if task.Type == contract.TaskSwitchover {
 			w.leader = task.Target
 		}
 	}
@@ -101,7 +101,7 @@ func (w *databaseWorld) report(a *playedAgent, ago time.Duration) error {
 	if document == nil {
 		return err
 	}
-	a.document, a.config = *document, postgres.Config{}
+	a.document, a.config = *document, contract.Config{}
 	return json.Unmarshal(document.Config, &a.config)
 }
 

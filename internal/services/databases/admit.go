@@ -16,7 +16,7 @@ import (
 	"github.com/lotuscloud/hcp/internal/engine/kind"
 	"github.com/lotuscloud/hcp/internal/providers/backend"
 	"github.com/lotuscloud/hcp/internal/services/buckets/objectstore"
-	"github.com/lotuscloud/hcp/internal/services/databases/postgres"
+	"github.com/lotuscloud/hcp/internal/services/databases/contract"
 	"github.com/lotuscloud/hcp/persistence"
 )
 
@@ -26,8 +26,9 @@ func admit(d *Database) error {
 	} else if err := checkFixed(*d.Stored, d.Spec); err != nil {
 		return err
 	}
+	engine := engineNamed(d.Spec.Engine)
 	for _, name := range slices.Sorted(maps.Keys(d.Spec.Parameters)) {
-		if err := postgres.CheckParameter(name, d.Spec.Parameters[name]); err != nil {
+		if err := engine.CheckParameter(name, d.Spec.Parameters[name]); err != nil {
 			return hcp.InvalidField("/parameters", "invalid_parameter", err.Error())
 		}
 	}
@@ -36,7 +37,7 @@ func admit(d *Database) error {
 			"restore_time needs restore_from, and must be a time with its zone, such as 2026-05-01T09:30:00Z")
 	}
 	spec, _ := groupOf(d)
-	return cmp.Or(spec.Admit(), admitPassword(&d.Spec.Password, d.Stored == nil), admitExtensions(d.Spec.Extensions))
+	return cmp.Or(spec.Admit(), admitPassword(&d.Spec.Password, d.Stored == nil), admitExtensions(engine, d.Spec.Extensions))
 }
 
 // checkFixed stands in for the tag immutable, with which Terraform would delete the database to change these fields.
@@ -71,13 +72,17 @@ func admitPassword(password *string, isNew bool) error {
 }
 
 // verifier has a fixed salt for each resource, so that a repeated step changes no document.
-func verifier(id, password string) string {
+func verifier(engine contract.Engine, id, password string) string {
 	salt := sha256.Sum256([]byte(id))
-	return postgres.Verifier(password, salt[:16])
+	return engine.Verifier(password, salt[:engine.SaltBytes])
 }
 
-func admitExtensions(names []string) error {
-	if allowed := postgres.Extensions(); slices.ContainsFunc(names, func(name string) bool { return !slices.Contains(allowed, name) }) {
+func admitExtensions(engine contract.Engine, names []string) error {
+	allowed := engine.Extensions
+	if len(allowed) == 0 && len(names) > 0 {
+		return unsupported(engine, "extensions").WithHint("leave out extensions")
+	}
+	if slices.ContainsFunc(names, func(name string) bool { return !slices.Contains(allowed, name) }) {
 		return hcp.InvalidField("/extensions", "not_allowed", "extensions must be among "+strings.Join(allowed, ", "))
 	}
 	return nil
@@ -105,6 +110,8 @@ func prepareRestore(ctx context.Context, d *Database, env kind.Env) error {
 	switch at := parseTime(d.Spec.RestoreTime); {
 	case source.ObservedGeneration == 0:
 		return hcp.InvalidField("/restore_from", "no_backup", "the archive has no backup yet")
+	case engineNamed(has.Engine).Name != d.Spec.Engine:
+		return hcp.InvalidField("/restore_from", "other_engine", "the archive can be restored only with the engine "+engineNamed(has.Engine).Name)
 	case at.IsZero():
 		if has.RestorableUntil != "" && env.Now.Sub(parseTime(has.RestorableUntil)) > 5*time.Minute {
 			d.Warn("archive %s is only known to reach %s, so any later commits may be missing", source.Name, has.RestorableUntil)

@@ -8,7 +8,7 @@ import (
 	"github.com/lotuscloud/hcp/internal/engine/kind"
 	"github.com/lotuscloud/hcp/internal/engine/netsync"
 	"github.com/lotuscloud/hcp/internal/services/buckets"
-	"github.com/lotuscloud/hcp/internal/services/databases/postgres"
+	"github.com/lotuscloud/hcp/internal/services/databases/contract"
 	"github.com/lotuscloud/hcp/internal/services/servicevms"
 )
 
@@ -22,6 +22,7 @@ type ArchiveSpec struct {
 
 // ArchiveStatus is what HCP sets.
 type ArchiveStatus struct {
+	Engine          string   `json:"engine,omitempty" kind:"column" doc:"The engine of its database, which a restore must have too"`
 	RestorableFrom  string   `json:"restorable_from,omitempty" kind:"column" doc:"The earliest time that it can restore"`
 	RestorableUntil string   `json:"restorable_until,omitempty" kind:"column" doc:"The latest time that it is known to restore"`
 	VerifiedAt      string   `json:"verified_at,omitempty" doc:"When a trial restore, or without space for one a check of its checksums, last succeeded"`
@@ -31,7 +32,7 @@ type ArchiveStatus struct {
 
 // Backup is a base backup.
 type Backup struct {
-	Label      string `json:"label" doc:"Its name in pgBackRest"`
+	Label      string `json:"label" doc:"Its name in the archive"`
 	FinishedAt string `json:"finished_at" doc:"When it finished"`
 	Bytes      int64  `json:"bytes" doc:"Its size"`
 }
@@ -90,10 +91,11 @@ func point(ctx context.Context, a *Archive, takesOver bool) error {
 	if err := cmp.Or(databaseErr, err); err != nil {
 		return err
 	}
+	a.Status.Engine = d.Spec.Engine
 	return role().Send(ctx, a.Job, d.ID, func(to *desired) {
 		if takesOver || to.Labels[archiveLabel] == a.ID {
 			to.Labels[archiveLabel], to.ObjectStore = a.ID, store
-			to.Config.Backups = &postgres.Backups{Repository: repository, RetentionDays: d.Spec.BackupRetentionDays}
+			to.Config.Backups = &contract.Backups{Repository: repository, RetentionDays: d.Spec.BackupRetentionDays}
 		}
 	})
 }
@@ -143,5 +145,5 @@ func (s *ArchiveStatus) describe(primary servicevms.Member) {
 }
 
 func restorableUntil(primary servicevms.Member) string {
-	return formatTime(time.Unix(primary.Metrics[postgres.MetricRestorableUntil], 0))
+	return formatTime(time.Unix(primary.Metrics[contract.MetricRestorableUntil], 0))
 }

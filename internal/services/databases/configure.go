@@ -4,13 +4,13 @@ import (
 	"context"
 
 	"github.com/lotuscloud/hcp/internal/engine/kind"
-	"github.com/lotuscloud/hcp/internal/services/databases/postgres"
+	"github.com/lotuscloud/hcp/internal/services/databases/contract"
 	"github.com/lotuscloud/hcp/internal/services/servicevms"
 )
 
 // initial is the only document that lets a member create a database.
 func initial(ctx context.Context, d *Database) (first desired, _ error) {
-	first.Config = postgres.Config{MayInitialize: true, Users: map[string]string{}, Databases: map[string]postgres.Database{}}
+	first.Config = contract.Config{MayInitialize: true, Users: map[string]string{}, Databases: map[string]contract.Database{}}
 	setSpec(&first.Config, d)
 	if d.Status.Private.Source == "" {
 		return first, nil
@@ -19,16 +19,16 @@ func initial(ctx context.Context, d *Database) (first desired, _ error) {
 	if err != nil {
 		return first, err
 	}
-	first.Config.Restore = &postgres.Restore{Time: parseTime(d.Spec.RestoreTime)}
+	first.Config.Restore = &contract.Restore{Time: parseTime(d.Spec.RestoreTime)}
 	first.Config.Restore.Repository, first.ObjectStore, err = repositoryOf(ctx, d.Job, source, servicevms.SlotReadKey)
 	return first, err
 }
 
-func setSpec(c *postgres.Config, d *Database) {
+func setSpec(c *contract.Config, d *Database) {
 	c.IsSynchronous = d.Spec.Members > 1 && d.Spec.Durability != "asynchronous"
 	c.Parameters = d.Spec.Parameters
-	c.Users[postgres.Admin] = verifier(d.ID, d.Spec.Password)
-	c.Databases[postgres.DefaultDatabase] = postgres.Database{Owner: postgres.Admin, Extensions: d.Spec.Extensions}
+	c.Users[contract.Admin] = verifier(engineNamed(d.Spec.Engine), d.ID, d.Spec.Password)
+	c.Databases[contract.DefaultDatabase] = contract.Database{Owner: contract.Admin, Extensions: d.Spec.Extensions}
 	if c.Backups != nil {
 		c.Backups.RetentionDays = d.Spec.BackupRetentionDays
 	}

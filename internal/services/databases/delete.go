@@ -7,7 +7,7 @@ import (
 	"github.com/lotuscloud/hcp/domain/hcp"
 	"github.com/lotuscloud/hcp/internal/engine/kind"
 	"github.com/lotuscloud/hcp/internal/engine/resource"
-	"github.com/lotuscloud/hcp/internal/services/databases/postgres"
+	"github.com/lotuscloud/hcp/internal/services/databases/contract"
 	"github.com/lotuscloud/hcp/internal/services/servicevms"
 )
 
@@ -37,7 +37,7 @@ func flushArchive(ctx context.Context, job *kind.Job, database string, edit func
 	if view, err := role().Change(ctx, job, database, edit); err != nil || view.Labels[archiveLabel] == "" {
 		return false, err
 	}
-	err := runTask(ctx, job, database, postgres.Task{Type: postgres.TaskArchive})
+	err := runTask(ctx, job, database, contract.Task{Type: contract.TaskArchive})
 	return err == nil, err
 }
 

@@ -7,7 +7,7 @@ import (
 
 	"github.com/lotuscloud/hcp/domain/hcp"
 	"github.com/lotuscloud/hcp/internal/engine/kind"
-	"github.com/lotuscloud/hcp/internal/services/databases/postgres"
+	"github.com/lotuscloud/hcp/internal/services/databases/contract"
 	"github.com/lotuscloud/hcp/internal/services/servicevms"
 	"github.com/lotuscloud/hcp/persistence"
 )
@@ -16,7 +16,7 @@ import (
 type LogicalSpec struct {
 	Database   string   `json:"database" ref:"database" kind:"immutable,column,scopes_name" doc:"The database that it is in"`
 	User       string   `json:"user,omitempty" ref:"database-user" edge:"connected_to" kind:"column" doc:"The database user who owns it. Defaults to admin"`
-	Extensions []string `json:"extensions,omitempty" maxItems:"64" doc:"Extensions from the allow list to create in it. Removing one here does not drop it"`
+	Extensions []string `json:"extensions,omitempty" maxItems:"64" doc:"PostgreSQL extensions from the allow list to create in it. Removing one here does not drop it"`
 
 	DeletionProtection bool `json:"deletion_protection,omitempty" kind:"protects" doc:"While true, delete requests are rejected"`
 }
@@ -28,15 +28,9 @@ func logicalKind() kind.Kind {
 	type steps = []kind.Step[LogicalSpec, Named]
 	return kind.Define(kind.Definition[LogicalSpec, Named]{
 		Name: KindLogical, Service: lrnService, DefaultLimit: 200, ForcesParts: true,
-		Summary: "A logical database is a set of tables within a database, as CREATE DATABASE makes it. Deleting it drops them",
+		Summary: "A logical database is a set of tables or collections within a database. Deleting it drops them",
 		Example: LogicalSpec{Database: "orders"},
-		Admit:   func(l *Logical) error { return admitExtensions(l.Spec.Extensions) },
-		Prepare: func(ctx context.Context, l *Logical, env kind.Env) error {
-			if _, err := ownerOf(ctx, env.Store, l); err != nil {
-				return err
-			}
-			return l.Status.claim(ctx, env, l.Meta, l.Spec.Database)
-		},
+		Prepare: prepareLogical,
 		HasData: func(context.Context, *Logical) (bool, error) { return true, nil },
 		Create:  steps{{Name: "apply", Do: applyLogical, Undo: unlistLogical}},
 		Update:  steps{{Name: "apply", Do: applyLogical}},
@@ -44,9 +38,24 @@ func logicalKind() kind.Kind {
 	})
 }
 
+func prepareLogical(ctx context.Context, l *Logical, env kind.Env) error {
+	engine, err := engineOf(ctx, env.Store, l.Project, l.Spec.Database)
+	if err != nil {
+		return err
+	}
+	if !engine.HasLogicalDatabases {
+		return unsupported(engine, "further logical databases").WithHint("use the logical database app, or create another database")
+	}
+	_, err = ownerOf(ctx, env.Store, l)
+	if err := cmp.Or(admitExtensions(engine, l.Spec.Extensions), err); err != nil {
+		return err
+	}
+	return l.Status.claim(ctx, env, engine, l.Meta, l.Spec.Database)
+}
+
 func ownerOf(ctx context.Context, store persistence.Store, l *Logical) (string, error) {
 	if l.Spec.User == "" {
-		return postgres.Admin, nil
+		return contract.Admin, nil
 	}
 	u, err := kind.Get[UserSpec, Named](ctx, store, l.Project, KindUser, l.Spec.User)
 	switch {
@@ -66,9 +75,9 @@ func applyLogical(ctx context.Context, l *Logical) error {
 		return err
 	}
 	return role().Apply(ctx, l.Job, l.Spec.Database, func(to *desired) {
-		to.Config.Databases[l.Status.SQLName] = postgres.Database{Owner: owner, Extensions: l.Spec.Extensions}
-		to.Config.Tasks = slices.DeleteFunc(to.Config.Tasks, func(t postgres.Task) bool { // An abandoned delete leaves one.
-			return t.Type == postgres.TaskDropDatabase && t.Target == l.Status.SQLName
+		to.Config.Databases[l.Status.SQLName] = contract.Database{Owner: owner, Extensions: l.Spec.Extensions}
+		to.Config.Tasks = slices.DeleteFunc(to.Config.Tasks, func(t contract.Task) bool { // An abandoned delete leaves one.
+			return t.Type == contract.TaskDropDatabase && t.Target == l.Status.SQLName
 		})
 	})
 }
@@ -91,5 +100,5 @@ func drop(ctx context.Context, l *Logical) error {
 	if !isNeeded {
 		return withdrawTasks(ctx, l.Job, l.Spec.Database)
 	}
-	return runTask(ctx, l.Job, l.Spec.Database, postgres.Task{Type: postgres.TaskDropDatabase, Target: l.Status.SQLName})
+	return runTask(ctx, l.Job, l.Spec.Database, contract.Task{Type: contract.TaskDropDatabase, Target: l.Status.SQLName})
 }

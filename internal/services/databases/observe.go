@@ -7,12 +7,12 @@ import (
 
 	"github.com/lotuscloud/hcp/domain/hcp"
 	"github.com/lotuscloud/hcp/internal/engine/kind"
-	"github.com/lotuscloud/hcp/internal/services/databases/postgres"
+	"github.com/lotuscloud/hcp/internal/services/databases/contract"
 	"github.com/lotuscloud/hcp/internal/services/servicevms"
 )
 
 // statusOf returns what can be read of a member's status.
-func statusOf(m servicevms.Member) (s postgres.Status) {
+func statusOf(m servicevms.Member) (s contract.Status) {
 	_ = json.Unmarshal(m.Status, &s)
 	return s
 }
@@ -36,7 +36,7 @@ func observe(ctx context.Context, d *Database, see kind.Sight) (kind.Finding, er
 
 func (s *Status) describe(view servicevms.View) {
 	state, leader := &s.Private.Group, view.Leader()
-	s.Endpoint, s.ReadEndpoint = state.VirtualIPs[postgres.PrimaryIP], state.VirtualIPs[postgres.ReadIP]
+	s.Endpoint, s.ReadEndpoint = state.VirtualIPs[contract.PrimaryIP], state.VirtualIPs[contract.ReadIP]
 	if s.Archive != view.Labels[archiveLabel] {
 		s.LastBackupAt = ""
 	}

@@ -5,7 +5,7 @@ import (
 	"context"
 
 	"github.com/lotuscloud/hcp/internal/engine/kind"
-	"github.com/lotuscloud/hcp/internal/services/databases/postgres"
+	"github.com/lotuscloud/hcp/internal/services/databases/contract"
 	"github.com/lotuscloud/hcp/internal/services/servicevms"
 )
 
@@ -25,7 +25,7 @@ func checkBackups(ctx context.Context, d *Database) error {
 	if err := cmp.Or(lookErr, err); err != nil || lostUntil.IsZero() {
 		return err
 	}
-	var stored postgres.Repository
+	var stored contract.Repository
 	if id := view.Labels[archiveLabel]; id != "" {
 		a, err := kind.Get[ArchiveSpec, ArchiveStatus](ctx, d.Job.Store, d.Project, KindArchive, id)
 		if err != nil || a.CreatedAt.After(lostUntil) { // It has nothing that could expire.

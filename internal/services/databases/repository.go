@@ -6,7 +6,7 @@ import (
 	"github.com/lotuscloud/hcp/internal/clock"
 	"github.com/lotuscloud/hcp/internal/engine/kind"
 	"github.com/lotuscloud/hcp/internal/providers/backend"
-	"github.com/lotuscloud/hcp/internal/services/databases/postgres"
+	"github.com/lotuscloud/hcp/internal/services/databases/contract"
 	"github.com/lotuscloud/hcp/internal/services/servicevms"
 	"github.com/lotuscloud/hcp/internal/services/servicevms/protocol"
 	"github.com/lotuscloud/hcp/persistence"
@@ -19,7 +19,7 @@ type Service struct {
 	Clock     clock.Clock
 }
 
-func repositoryOf(ctx context.Context, job *kind.Job, a Archive, key kind.Slot) (postgres.Repository, *protocol.ObjectStore, error) {
+func repositoryOf(ctx context.Context, job *kind.Job, a Archive, key kind.Slot) (contract.Repository, *protocol.ObjectStore, error) {
 	r, store, err := servicevms.RepositoryOf(ctx, kind.Instance[Service](job.Services).Providers, a, key)
-	return postgres.Repository(r), store, err
+	return contract.Repository(r), store, err
 }

@@ -6,13 +6,13 @@ import (
 	"slices"
 	"time"
 
-	"github.com/lotuscloud/hcp/internal/services/databases/postgres"
+	"github.com/lotuscloud/hcp/internal/services/databases/contract"
 	"github.com/lotuscloud/hcp/internal/services/servicevms"
 )
 
 // simulate stands for the guests in hcpd --dev, which finish every task at once and have no data.
-func simulate(c postgres.Config, sim *servicevms.Simulation, now time.Time) {
-	var s postgres.Status
+func simulate(c contract.Config, sim *servicevms.Simulation, now time.Time) {
+	var s contract.Status
 	_ = json.Unmarshal(sim.Status, &s) // It is empty at first.
 	finished, backUp := s.Results, c.Backups != nil && len(s.Backups) == 0
 	s.Version, s.IsSynchronous, s.Results = "simulated", c.IsSynchronous, map[string]string{}
@@ -21,16 +21,16 @@ func simulate(c postgres.Config, sim *servicevms.Simulation, now time.Time) {
 		s.Results[task.ID] = ""
 		switch _, isFinished := finished[task.ID]; {
 		case isFinished:
-		case task.Type == postgres.TaskSwitchover:
+		case task.Type == contract.TaskSwitchover:
 			sim.Leader = task.Target
-		case task.Type == postgres.TaskBackup:
+		case task.Type == contract.TaskBackup:
 			backUp = true
-		case task.Type == postgres.TaskVerify:
+		case task.Type == contract.TaskVerify:
 			s.VerifiedAt = now
 		}
 	}
 	if backUp {
-		s.Backups = append(s.Backups, postgres.Backup{Label: now.UTC().Format("20060102-150405F"), FinishedAt: now})
+		s.Backups = append(s.Backups, contract.Backup{Label: now.UTC().Format("20060102-150405F"), FinishedAt: now})
 	} else if c.Backups == nil {
 		s.Backups = nil
 	}

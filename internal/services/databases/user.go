@@ -1,13 +1,14 @@
 package databases
 
 import (
+	"cmp"
 	"context"
 	"strings"
 
 	"github.com/lotuscloud/hcp/domain/hcp"
 	"github.com/lotuscloud/hcp/internal/engine/kind"
 	"github.com/lotuscloud/hcp/internal/engine/resource"
-	"github.com/lotuscloud/hcp/internal/services/databases/postgres"
+	"github.com/lotuscloud/hcp/internal/services/databases/contract"
 	"github.com/lotuscloud/hcp/internal/services/servicevms"
 )
 
@@ -19,7 +20,8 @@ type UserSpec struct {
 
 // Named is the status of a user or a logical database.
 type Named struct {
-	SQLName string `json:"sql_name,omitempty" label:"SQL name" kind:"immutable,column" doc:"Its name in PostgreSQL, which is its first name with underscores for hyphens"`
+	Engine  string `json:"engine,omitempty" doc:"The engine of its database"`
+	SQLName string `json:"sql_name,omitempty" label:"SQL name" kind:"immutable,column" doc:"Its name in the server, which is its first name with underscores for hyphens"`
 }
 
 // User is a resource of its kind.
@@ -33,7 +35,11 @@ func userKind() kind.Kind {
 		Example: UserSpec{Database: "orders"},
 		Admit:   func(u *User) error { return admitPassword(&u.Spec.Password, u.Stored == nil) },
 		Prepare: func(ctx context.Context, u *User, env kind.Env) error {
-			return u.Status.claim(ctx, env, u.Meta, u.Spec.Database)
+			engine, err := engineOf(ctx, env.Store, u.Project, u.Spec.Database)
+			if err != nil {
+				return err
+			}
+			return u.Status.claim(ctx, env, engine, u.Meta, u.Spec.Database)
 		},
 		Create: steps{{Name: "apply", Do: applyUser, Undo: unlistUser}},
 		Update: steps{{Name: "apply", Do: applyUser}},
@@ -41,27 +47,31 @@ func userKind() kind.Kind {
 	})
 }
 
-// claim reserves the name in PostgreSQL, which a rename does not free.
-func (n *Named) claim(ctx context.Context, env kind.Env, m resource.Meta, database string) error {
+// claim reserves the name in the server, which a rename does not free.
+func (n *Named) claim(ctx context.Context, env kind.Env, engine contract.Engine, m resource.Meta, database string) error {
+	n.Engine = engine.Name
 	if n.SQLName == "" {
 		n.SQLName = strings.ReplaceAll(m.Name, "-", "_")
-		if err := postgres.CheckName(n.SQLName); err != nil {
+		if err := engine.CheckName(n.SQLName); err != nil {
 			return hcp.InvalidField("/name", "invalid_name", err.Error())
 		}
 	}
 	holder, err := env.Claim(ctx, resource.Claim{Scope: database + "/" + m.Kind, First: n.SQLName, Last: n.SQLName})
 	if holder != "" {
-		return hcp.Errorf(hcp.CodeConflict, "name_taken", "%s already has the name %s in PostgreSQL", holder, n.SQLName).
+		return hcp.Errorf(hcp.CodeConflict, "name_taken", "%s already has the name %s in %s", holder, n.SQLName, engine.Title).
 			WithHint("choose another name")
 	}
 	return err
 }
 
 func applyUser(ctx context.Context, u *User) error {
-	if err := servicevms.AwaitCreated(ctx, u.Job, KindDatabase, u.Spec.Database); err != nil {
+	engine, err := engineOf(ctx, u.Job.Store, u.Project, u.Spec.Database)
+	if err := cmp.Or(err, servicevms.AwaitCreated(ctx, u.Job, KindDatabase, u.Spec.Database)); err != nil {
 		return err
 	}
-	return role().Apply(ctx, u.Job, u.Spec.Database, func(to *desired) { to.Config.Users[u.Status.SQLName] = verifier(u.ID, u.Spec.Password) })
+	return role().Apply(ctx, u.Job, u.Spec.Database, func(to *desired) {
+		to.Config.Users[u.Status.SQLName] = verifier(engine, u.ID, u.Spec.Password)
+	})
 }
 
 func unlistUser(ctx context.Context, u *User) error {

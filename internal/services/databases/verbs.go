@@ -8,7 +8,7 @@ import (
 
 	"github.com/lotuscloud/hcp/domain/hcp"
 	"github.com/lotuscloud/hcp/internal/engine/kind"
-	"github.com/lotuscloud/hcp/internal/services/databases/postgres"
+	"github.com/lotuscloud/hcp/internal/services/databases/contract"
 	"github.com/lotuscloud/hcp/internal/services/servicevms"
 )
 
@@ -18,14 +18,14 @@ func verbs() []kind.Verb[Spec, Status] {
 		Name: "switchover", Summary: "Make the most current replica the primary", Operator: true, In: usable,
 		Check: needsReplica, Steps: []step{switchoverStep()},
 	}, {
-		Name: "restart", Summary: "Restart PostgreSQL on one member after the other", Operator: true, In: usable,
+		Name: "restart", Summary: "Restart the server on one member after the other", Operator: true, In: usable,
 		Steps: []step{{Name: "plan_restart", Do: planRestart}, {Name: "restart", Do: restart, Undo: withdraw}},
 	}, {
 		Name: "backup", Summary: "Take a full backup now", Operator: true, In: usable,
-		Check: needsArchive, Steps: taskSteps(postgres.TaskBackup),
+		Check: needsArchive, Steps: taskSteps(contract.TaskBackup),
 	}, {
 		Name: "verify", Summary: "Check the archive now, with a trial restore if that fits", Operator: true, In: usable,
-		Check: needsArchive, Steps: taskSteps(postgres.TaskVerify),
+		Check: needsArchive, Steps: taskSteps(contract.TaskVerify),
 	}, {
 		Name: "reapply", Summary: "Put HCP's settings and users in force, after a restore of HCP's own database", In: usable,
 		Steps: reapplySteps(),
@@ -51,8 +51,8 @@ func needsArchive(d Database) error {
 
 func withdraw(ctx context.Context, d *Database) error { return withdrawTasks(ctx, d.Job, d.ID) }
 
-func taskSteps(t postgres.TaskType) []step {
-	run := func(ctx context.Context, d *Database) error { return runTask(ctx, d.Job, d.ID, postgres.Task{Type: t}) }
+func taskSteps(t contract.TaskType) []step {
+	run := func(ctx context.Context, d *Database) error { return runTask(ctx, d.Job, d.ID, contract.Task{Type: t}) }
 	return []step{{Name: string(t), Do: run, Undo: withdraw}}
 }
 
@@ -74,7 +74,7 @@ func switchOver(ctx context.Context, d *Database) error {
 		*chosen = heir{Job: d.Job.ID, Member: view.Members[i].Name}
 		return kind.Pending{} // The choice is stored first, so that a crash causes no second switchover.
 	}
-	err := runTask(ctx, d.Job, d.ID, postgres.Task{ID: "-" + chosen.Member, Type: postgres.TaskSwitchover, Target: chosen.Member})
+	err := runTask(ctx, d.Job, d.ID, contract.Task{ID: "-" + chosen.Member, Type: contract.TaskSwitchover, Target: chosen.Member})
 	if err == nil {
 		*chosen = heir{}
 	}
@@ -112,7 +112,7 @@ func restart(ctx context.Context, d *Database) error {
 		err = view.AwaitOthers(d.Job, left[0])
 	}
 	if err == nil {
-		err = runTask(ctx, d.Job, d.ID, postgres.Task{ID: fmt.Sprint("-", len(left)), Type: postgres.TaskRestart, Target: left[0]})
+		err = runTask(ctx, d.Job, d.ID, contract.Task{ID: fmt.Sprint("-", len(left)), Type: contract.TaskRestart, Target: left[0]})
 	}
 	if err != nil {
 		return err

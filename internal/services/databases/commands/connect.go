@@ -5,11 +5,8 @@ import (
 	"errors"
 	"fmt"
 	"net/netip"
-	"net/url"
 	"os"
 	"os/exec"
-	"slices"
-	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -29,26 +26,27 @@ func Service() command.Service {
 	}}
 }
 
-// credentials returns a new password as the environment variable of PostgreSQL's clients.
+// credentials returns a new password as the environment variable of the engine's clients.
 func credentials(r v1.Resource) []string {
-	return []string{fmt.Sprint("PGPASSWORD=", r.Fields["password"])}
+	return []string{fmt.Sprint(clientOf(r).passwordVariable, "=", r.Fields["password"])}
 }
-
-const serverPort, poolerPort uint16 = 5432, 6432
 
 type connection struct {
 	user, database   string
 	isRead, isPooled bool
+
+	ip     netip.Addr
+	caFile string
 }
 
 func connectCommand(k command.Kind) *cobra.Command {
 	var c connection
 	cmd := &cobra.Command{
-		Use: "connect DATABASE [-- PSQL_ARGUMENT...]", Short: "Open psql on a database", Args: k.App.WantArgs(1, -1, k.Noun),
-		Long: "Open psql on a database, over TLS that verifies the server. This computer must be in the database's allowed_cidrs. " +
-			"psql takes the password from PGPASSWORD or ~/.pgpass, or asks for it.",
+		Use: "connect DATABASE [-- CLIENT_ARGUMENT...]", Short: "Open psql, mysql or mongosh on a database", Args: k.App.WantArgs(1, -1, k.Noun),
+		Long: "Open the client of a database's engine, over TLS that verifies the server. This computer must be in the database's " +
+			"allowed_cidrs. psql takes the password from PGPASSWORD or ~/.pgpass, and mysql from MYSQL_PWD. Otherwise the client asks for it.",
 		Example: command.Examples(k.ExampleFor("Open a session as admin", "connect"),
-			k.ExampleFor("Run one query on a replica", "connect", "--read -- -c 'select now()'")),
+			k.ExampleFor("Run one query on a replica of PostgreSQL", "connect", "--read -- -c 'select now()'")),
 		ValidArgsFunction: k.App.CompleteMany(k.Names),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			d, err := k.Get(cmd.Context(), args[0])
@@ -61,29 +59,29 @@ func connectCommand(k command.Kind) *cobra.Command {
 	cmd.Flags().StringVar(&c.user, "user", "admin", "the user to log in as")
 	cmd.Flags().StringVar(&c.database, "dbname", "app", "the logical database")
 	cmd.Flags().BoolVar(&c.isRead, "read", false, "connect to the read endpoint")
-	cmd.Flags().BoolVar(&c.isPooled, "pooled", false, "connect through PgBouncer")
+	cmd.Flags().BoolVar(&c.isPooled, "pooled", false, "connect through PgBouncer, which only PostgreSQL has")
 	return cmd
 }
 
 func (c connection) open(app *command.App, d v1.Resource, args []string) error {
-	field, port := "endpoint", serverPort
+	field, client := "endpoint", clientOf(d)
 	if c.isRead {
 		field = "read_endpoint"
 	}
-	if c.isPooled {
-		port = poolerPort
-	}
-	ip, err := netip.ParseAddr(fmt.Sprint(d.Fields[field]))
-	switch {
-	case err != nil || !ip.Is4():
+	var err error
+	switch c.ip, err = netip.ParseAddr(fmt.Sprint(d.Fields[field])); {
+	case c.isPooled && !client.hasPooler:
+		return hcp.Errorf(hcp.CodeFeatureNotSupported, "engine_lacks_feature", "only PostgreSQL has a pooler").WithHint("leave out --pooled")
+	case err != nil || !c.ip.Is4():
 		return hcp.Errorf(hcp.CodeConflict, "no_endpoint", "the database has no endpoint yet").WithHint("wait until it has been created")
 	case d.Fields["version"] == "simulated":
 		return hcp.Errorf(hcp.CodeConflict, "simulated", "the database is simulated, so there is no server to connect to").
 			WithHint("make demo-cloud SERVICES=postgres runs a real one")
 	}
-	psql, err := exec.LookPath("psql")
+	program, err := exec.LookPath(client.program)
 	if err != nil {
-		return hcp.Errorf(hcp.CodeInternal, "no_psql", "the program psql was not found").WithHint("install the PostgreSQL client")
+		return hcp.Errorf(hcp.CodeInternal, "no_"+client.program, "the program %s was not found", client.program).
+			WithHint("install " + client.title)
 	}
 	ca, err := os.CreateTemp("", "hcp-database-*.pem")
 	if err != nil {
@@ -94,9 +92,7 @@ func (c connection) open(app *command.App, d v1.Resource, args []string) error {
 	if err := errors.Join(err, ca.Close()); err != nil {
 		return err
 	}
-	options := url.Values{"user": {c.user}, "dbname": {c.database}, "sslmode": {"verify-full"}, "sslrootcert": {ca.Name()}}
-	query := strings.ReplaceAll(options.Encode(), "+", "%20") // libpq takes a plus literally.
-	uri := fmt.Sprintf("postgresql://%s/?%s", netip.AddrPortFrom(ip, port), query)
-	// It has no context, because Ctrl-C in psql cancels only the query.
-	return app.RunProgram("psql", exec.Command(psql, slices.Concat([]string{"--dbname", uri}, args)...), app.Env)
+	c.caFile = ca.Name()
+	// It has no context, because Ctrl-C in a client cancels only the query.
+	return app.RunProgram(client.program, exec.Command(program, append(client.arguments(c, app.Env), args...)...), app.Env)
 }

@@ -7,30 +7,23 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"math"
 	"net"
 	"time"
 
 	"github.com/jackc/pgx/v5"
 
-	"github.com/lotuscloud/hcp/internal/services/databases/postgres"
+	"github.com/lotuscloud/hcp/internal/services/databases/contract"
+	"github.com/lotuscloud/hcp/internal/services/databases/member"
 	"github.com/lotuscloud/hcp/internal/services/servicevms/agent"
 )
 
 // The configuration files for Config.Backups and Config.Restore.
 const ownRepository, sourceRepository = "pgbackrest.conf", "source.conf"
 
-const (
-	archiveEvery = 25 * time.Second
-	backupEvery  = 24 * time.Hour
-	verifyEvery  = 7 * 24 * time.Hour
-	forever      = time.Duration(math.MaxInt64)
-)
-
 // repository is what the primary knows about its archive.
 type repository struct {
 	bucket          string
-	backups         []postgres.Backup
+	backups         []contract.Backup
 	isBackingUp     bool
 	hasBaseBackup   bool  // one from which the archive has no gap
 	damage          error // that of the newest backup
@@ -42,13 +35,13 @@ type repository struct {
 // note ignores the findings of work that began with another bucket.
 func (r *role) note(s *spec, change func(*repository)) {
 	r.update(func(st *state) {
-		if st.bucket == s.bucket() {
+		if st.bucket == s.Bucket() {
 			change(&st.repository)
 		}
 	})
 }
 
-func repositoryConfig(repo postgres.Repository) string {
+func repositoryConfig(repo contract.Repository) string {
 	host, port, _ := net.SplitHostPort(agent.ObjectStoreAddress)
 	return "[db]\npg1-path=" + dataDir + "\n[global]\n" + lines("%s=%s\n", map[string]string{
 		"repo1-type":            "s3",
@@ -81,7 +74,7 @@ func pgbackrest(ctx context.Context, configFile string, args ...string) ([]byte,
 }
 
 type backup struct {
-	postgres.Backup
+	contract.Backup
 	restoredBytes int64
 	damage        error  // set if it has copied pages with wrong checksums
 	firstSegment  string // of the WAL that it needs
@@ -121,7 +114,7 @@ func listBackups(ctx context.Context, configFile string) ([]backup, error) {
 	}
 	const unreadable = 99
 	if status := stanzas[0].Repo[0].Status; status.Code == unreadable {
-		return nil, failure(status.Message)
+		return nil, member.Failure(status.Message)
 	}
 	var backups []backup
 	for _, b := range stanzas[0].Backup {
@@ -132,7 +125,7 @@ func listBackups(ctx context.Context, configFile string) ([]backup, error) {
 				"take a backup, or restore into a new database", b.Label)
 		}
 		backups = append(backups, backup{
-			Backup:        postgres.Backup{Label: b.Label, FinishedAt: finished, Bytes: b.Info.Repository.Delta},
+			Backup:        contract.Backup{Label: b.Label, FinishedAt: finished, Bytes: b.Info.Repository.Delta},
 			restoredBytes: b.Info.Size,
 			damage:        damage,
 			firstSegment:  b.Archive.Start,
@@ -152,7 +145,7 @@ func (r *role) newestBackup(ctx context.Context, s *spec) (backup, error) {
 	var since, verified time.Time
 	err := session(ctx, systemDatabase, func(db *pgx.Conn) error {
 		const query = `SELECT bucket_since, coalesce(verified_at, $1) FROM hcp.state WHERE bucket = $2`
-		return db.QueryRow(ctx, query, time.Time{}, s.bucket()).Scan(&since, &verified)
+		return db.QueryRow(ctx, query, time.Time{}, s.Bucket()).Scan(&since, &verified)
 	})
 	if err != nil {
 		return backup{}, err
@@ -162,7 +155,7 @@ func (r *role) newestBackup(ctx context.Context, s *spec) (backup, error) {
 		return backup{}, err
 	}
 	var newest backup
-	var reported []postgres.Backup
+	var reported []contract.Backup
 	for _, b := range backups {
 		reported = append(reported, b.Backup)
 		if b.FinishedAt.After(since) {
@@ -189,7 +182,7 @@ func (r *role) backUp(ctx context.Context, s *spec, maxAge time.Duration) error 
 	r.note(s, func(repo *repository) { repo.isBackingUp = true })
 	defer r.note(s, func(repo *repository) { repo.isBackingUp = false })
 	err = r.addBackup(ctx, s, newest)
-	if mentions(err, "QuotaExceeded") {
+	if member.Mentions(err, "QuotaExceeded") {
 		return errors.New("the archive's bucket has reached its quota")
 	}
 	return err
@@ -220,7 +213,7 @@ func (r *role) addBackup(ctx context.Context, s *spec, previous backup) error {
 // createRepository starts over after an interrupted attempt, which pgBackRest refuses to complete.
 func createRepository(ctx context.Context) error {
 	_, refusal := pgbackrest(ctx, ownRepository, "stanza-create")
-	if !mentions(refusal, "backup.info is missing", "archive directory not empty") {
+	if !member.Mentions(refusal, "backup.info is missing", "archive directory not empty") {
 		return refusal
 	}
 	if backups, err := pgbackrest(ctx, ownRepository, "repo-ls", "backup/db"); err != nil || len(bytes.TrimSpace(backups)) > 0 {
@@ -257,7 +250,7 @@ func (r *role) archive(ctx context.Context, s *spec, limit time.Duration) error 
 		if err != nil {
 			return err
 		}
-		err = r.await(ctx, limit, "object storage to accept the write-ahead log", func() (bool, error) {
+		err = r.chores.Await(ctx, limit, "object storage to accept the write-ahead log", func() (bool, error) {
 			return value[bool](ctx, db, `SELECT count(*) = 0 FROM `+unarchivedWAL+` AND name <= $1`, segment+".ready")
 		})
 		if err == nil {

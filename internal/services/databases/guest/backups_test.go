@@ -4,15 +4,15 @@ import (
 	"errors"
 	"testing"
 
-	"github.com/lotuscloud/hcp/internal/services/databases/postgres"
+	"github.com/lotuscloud/hcp/internal/services/databases/contract"
 )
 
 func TestAStatusHasOnlyTheOldestAndTheNewestOfManyBackups(t *testing.T) {
 	v := healthy("m1")
 	for i := range int64(1000) {
-		v.backups = append(v.backups, postgres.Backup{Bytes: i})
+		v.backups = append(v.backups, contract.Backup{Bytes: i})
 	}
-	if got := v.status().Backups; len(got) != maxReportedBackups || got[0].Bytes != 0 || got[len(got)-1].Bytes != 999 {
+	if got := v.status().Backups; len(got) != 250 || got[0].Bytes != 0 || got[len(got)-1].Bytes != 999 {
 		t.Errorf("the status has the backups %v", got)
 	}
 }

@@ -9,6 +9,7 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
+	"github.com/lotuscloud/hcp/internal/services/databases/contract"
 	"github.com/lotuscloud/hcp/internal/services/databases/postgres"
 )
 
@@ -32,7 +33,7 @@ func (have catalog) changes(want config) []string {
 	for _, name := range slices.Sorted(maps.Keys(want.Users)) {
 		current, exists := have.verifiers[name]
 		if !exists {
-			add(`CREATE ROLE %s ROLE %s`, quote(name), quote(postgres.Admin))
+			add(`CREATE ROLE %s ROLE %s`, quote(name), quote(contract.Admin))
 		}
 		if current != want.Users[name] {
 			add(`ALTER ROLE %s LOGIN PASSWORD '%s'`, quote(name), want.Users[name])
@@ -90,7 +91,7 @@ func claimGeneration(ctx context.Context, db *pgx.Conn, s *spec) (isNewest bool,
 		UPDATE hcp.state SET generation = $1, bucket = $2,
 			bucket_since = CASE bucket WHEN $2 THEN bucket_since ELSE now() END,
 			verified_at = CASE bucket WHEN $2 THEN verified_at END
-		WHERE generation <= $1`, s.Generation, s.bucket())
+		WHERE generation <= $1`, s.Generation, s.Bucket())
 	return updated.RowsAffected() > 0, err
 }
 
@@ -144,7 +145,7 @@ func installExtensions(ctx context.Context, s *spec) error {
 
 // dropDatabase leaves a later database of the same name alone.
 func (r *role) dropDatabase(ctx context.Context, db *pgx.Conn, name string, oid uint32) error {
-	if err := postgres.CheckName(name); err != nil {
+	if err := postgres.Engine().CheckName(name); err != nil {
 		return err
 	}
 	r.catalogMu.Lock()

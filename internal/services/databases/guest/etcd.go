@@ -13,6 +13,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/lotuscloud/hcp/internal/services/databases/member"
 	"github.com/lotuscloud/hcp/internal/services/servicevms/agent"
 )
 
@@ -82,15 +83,15 @@ func peerURL(member string) string { return "https://" + member + ":2380" }
 
 // startEtcd never reloads, because etcd reads its certificate for each connection.
 func (r *role) startEtcd(ctx context.Context, s *spec) error {
-	if s.checkEtcdVersion(ctx) == nil || systemctl(ctx, "is-active", etcdUnit) == nil { // The first is much cheaper.
+	if s.checkEtcdVersion(ctx) == nil || member.Systemctl(ctx, "is-active", etcdUnit) == nil { // The first is much cheaper.
 		return nil
 	}
 	// A pending restart must not join while the membership changes.
-	if err := systemctl(ctx, "stop", etcdUnit); err != nil {
+	if err := member.Systemctl(ctx, "stop", etcdUnit); err != nil {
 		return err
 	}
 	clusterState := "existing"
-	if isAbsent(etcdDir + "/member/wal") {
+	if member.IsAbsent(etcdDir + "/member/wal") {
 		err := s.joinEtcd(ctx)
 		if errors.Is(err, errAlone) && s.MayInitialize {
 			clusterState = "new"
@@ -108,12 +109,12 @@ func (r *role) startEtcd(ctx context.Context, s *spec) error {
 	err := writeConfig("etcd.env", lines("%s=%s\n", map[string]string{
 		"ETCD_INITIAL_CLUSTER":       strings.Join(members, ","),
 		"ETCD_INITIAL_CLUSTER_STATE": clusterState,
-		"ETCD_INITIAL_CLUSTER_TOKEN": digest(s.Group),
+		"ETCD_INITIAL_CLUSTER_TOKEN": member.Digest(s.Group),
 	}))
 	if err != nil {
 		return err
 	}
-	return systemctl(ctx, "start", etcdUnit)
+	return member.Systemctl(ctx, "start", etcdUnit)
 }
 
 var errAlone = errors.New("the data volume is empty, and no other member is available to copy from")

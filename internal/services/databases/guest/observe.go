@@ -12,6 +12,7 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
+	"github.com/lotuscloud/hcp/internal/services/databases/member"
 	"github.com/lotuscloud/hcp/internal/services/databases/postgres"
 	"github.com/lotuscloud/hcp/internal/services/servicevms/agent"
 	"github.com/lotuscloud/hcp/internal/services/servicevms/protocol"
@@ -107,12 +108,12 @@ func (r *role) Observe(ctx context.Context) agent.Observation {
 		r.observer.askServer(ctx, s)
 		v.server = r.observer.server
 	}
-	v.machine, _ = measure(v.sizedFor) // Apply reports the error.
+	v.machine, _ = member.Measure(v.sizedFor) // Apply reports the error.
 	v.progress = v.server.Replayed
 	if v.server.Version == "" {
 		v.progress = replayedSegment()
 	}
-	v.isEmpty = isAbsent(dataDir)
+	v.isEmpty = member.IsAbsent(dataDir)
 	v.isLeaderLost = r.probeLeader(ctx, v) != nil
 
 	r.tendMember(ctx, v)
@@ -122,26 +123,27 @@ func (r *role) Observe(ctx context.Context) agent.Observation {
 	status := v.status()
 	status.Results = results
 	report := v.report()
+	report.Log = r.journal.Lines()
 	report.Status, _ = json.Marshal(status)
 	return agent.Observation{Report: report, VirtualIPs: v.virtualIPs(), IsSteady: v.isSteady()}
 }
 
 func (r *role) tendMember(ctx context.Context, v view) {
-	r.chores.start(ctx, "read log", 5*time.Second, r.readLog)
+	r.chores.Start(ctx, "read log", 5*time.Second, func(ctx context.Context) error { return r.journal.Read(ctx, v.spec.config) })
 	if v.isDeposed() {
-		r.chores.start(ctx, "fence", leaderTTL, r.fence)
+		r.chores.Start(ctx, "fence", leaderTTL, r.fence)
 	}
 	if v.hasOtherLeader() && v.server.StreamingTimeline == 0 {
-		r.chores.start(ctx, "recopy", 10*time.Second, v.spec.recopyIfStranded)
+		r.chores.Start(ctx, "recopy", 10*time.Second, v.spec.recopyIfStranded)
 	}
 	if v.inForce == nil {
 		return
 	}
 	if v.machine != v.sizedFor {
-		r.chores.start(ctx, "load settings", 0, r.loadSettings)
+		r.chores.Start(ctx, "load settings", 0, r.loadSettings)
 	}
 	if v.server.HasUnwanted {
-		r.chores.start(ctx, "end sessions", 0, func(ctx context.Context) error { return endSessions(ctx, v.spec) })
+		r.chores.Start(ctx, "end sessions", 0, func(ctx context.Context) error { return endSessions(ctx, v.spec) })
 	}
 	if v.inForce == v.spec {
 		r.startTasks(ctx, v.spec, v.isPrimary() && v.isReconciled() && v.reconciled == v.spec)
@@ -151,7 +153,7 @@ func (r *role) tendMember(ctx context.Context, v view) {
 // tendPrimary adds the errors of its work to the view.
 func (r *role) tendPrimary(ctx context.Context, v *view) {
 	s, timeline := v.inForce, v.server.PrimaryTimeline
-	r.chores.start(ctx, "commit", 2*time.Second, func(ctx context.Context) error {
+	r.chores.Start(ctx, "commit", 2*time.Second, func(ctx context.Context) error {
 		err := commit(ctx)
 		if err != nil {
 			timeline = 0
@@ -160,9 +162,9 @@ func (r *role) tendPrimary(ctx context.Context, v *view) {
 		return err
 	})
 	if !v.isReconciled() || v.catalogErr != nil {
-		r.chores.start(ctx, "reconcile", 5*time.Second, func(ctx context.Context) error { return r.reconcile(ctx, s) })
+		r.chores.Start(ctx, "reconcile", 5*time.Second, func(ctx context.Context) error { return r.reconcile(ctx, s) })
 	}
-	if v.isReconciled() && v.bucket != "" && v.reconciled.bucket() == v.bucket {
+	if v.isReconciled() && v.bucket != "" && v.reconciled.Bucket() == v.bucket {
 		r.tendRepository(ctx, v)
 	}
 }
@@ -171,18 +173,18 @@ func (r *role) tendRepository(ctx context.Context, v *view) {
 	s := v.reconciled
 	// Neither the pause nor the error of a chore carries over to another bucket or term.
 	scope := fmt.Sprintf(" %s on timeline %d", v.bucket, v.server.PrimaryTimeline)
-	v.backupErr = r.chores.run(ctx, "back up"+scope, 30*time.Second, func(ctx context.Context) error {
-		return r.backUp(ctx, s, backupEvery)
+	v.backupErr = r.chores.Run(ctx, "back up"+scope, 30*time.Second, func(ctx context.Context) error {
+		return r.backUp(ctx, s, member.BackupEvery)
 	})
 	if !v.hasBaseBackup {
 		return
 	}
-	r.chores.start(ctx, "archive"+scope, archiveEvery, func(ctx context.Context) error { return r.archive(ctx, s, forever) })
-	if r.clk.Now().Sub(v.verifiedAt) < verifyEvery {
-		r.chores.start(ctx, "watch log"+scope, time.Hour, func(ctx context.Context) error { return r.watchLog(ctx, s) })
+	r.chores.Start(ctx, "archive"+scope, member.ArchiveEvery, func(ctx context.Context) error { return r.archive(ctx, s, member.Forever) })
+	if r.clk.Now().Sub(v.verifiedAt) < member.VerifyEvery {
+		r.chores.Start(ctx, "watch log"+scope, time.Hour, func(ctx context.Context) error { return r.watchLog(ctx, s) })
 		return
 	}
-	err := r.chores.run(ctx, "verify"+scope, time.Hour, func(ctx context.Context) error { return r.verify(ctx, s, verifyEvery) })
+	err := r.chores.Run(ctx, "verify"+scope, time.Hour, func(ctx context.Context) error { return r.verify(ctx, s, member.VerifyEvery) })
 	v.verifyErr = cmp.Or(v.flaw, err)
 }
 
@@ -194,7 +196,7 @@ func (r *role) probeLeader(ctx context.Context, v view) error {
 	}
 	address := net.JoinHostPort(v.spec.Peers[leader].Address, strconv.Itoa(postgres.Port))
 	name := fmt.Sprintf("probe %s on timeline %d", address, v.cluster.members[v.cluster.leader].Timeline)
-	return r.chores.run(ctx, name, 2*time.Second, func(ctx context.Context) error {
+	return r.chores.Run(ctx, name, 2*time.Second, func(ctx context.Context) error {
 		ctx, cancel := context.WithTimeout(ctx, 2*time.Second)
 		defer cancel()
 		conn, err := r.dial(ctx, "tcp", address)

@@ -13,7 +13,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/lotuscloud/hcp/internal/services/databases/postgres"
+	"github.com/lotuscloud/hcp/internal/services/databases/contract"
+	"github.com/lotuscloud/hcp/internal/services/databases/member"
 )
 
 const (
@@ -26,13 +27,13 @@ type cluster struct {
 	isInitialized bool
 	leader        string
 	synchronous   []string // the replicas that have every acknowledged commit
-	members       map[string]member
+	members       map[string]node
 
 	settings         stamp
 	settingsRevision int64
 }
 
-type member struct {
+type node struct {
 	State    string `json:"state"`
 	Timeline int    `json:"timeline"`
 	Position int64  `json:"xlog_location"`
@@ -55,7 +56,7 @@ func (s *spec) readCluster(ctx context.Context) (cluster, error) {
 	if err := s.etcd(ctx, loopback, "kv/range", everything, &found); err != nil {
 		return cluster{}, fmt.Errorf("waiting for a majority of the members: %w", err)
 	}
-	c := cluster{members: map[string]member{}}
+	c := cluster{members: map[string]node{}}
 	var errs []error
 	for _, kv := range found.KVs {
 		switch key, name, _ := strings.Cut(strings.TrimPrefix(string(kv.Key), keyPrefix), "/"); key {
@@ -73,7 +74,7 @@ func (s *spec) readCluster(ctx context.Context) (cluster, error) {
 			errs = append(errs, json.Unmarshal(kv.Value, &sync))
 			c.synchronous = strings.FieldsFunc(sync.Names, func(r rune) bool { return r == ',' })
 		case "members":
-			var m member
+			var m node
 			errs = append(errs, json.Unmarshal(kv.Value, &m))
 			c.members[name] = m
 		}
@@ -104,7 +105,7 @@ func patroniSettings(s *spec, c cluster, disk int64) object {
 	// Patroni cannot be told which replica to pick, so commits wait for all unless it has picked the target.
 	isSwitching, synchronous := false, 1
 	for _, task := range s.Tasks {
-		if task.Type != postgres.TaskSwitchover || task.Target == c.leader {
+		if task.Type != contract.TaskSwitchover || task.Target == c.leader {
 			continue
 		}
 		isSwitching = true
@@ -139,7 +140,7 @@ func (r *role) shareSettings(ctx context.Context, s *spec) error {
 	if err != nil || c.settings.Generation >= s.Generation {
 		return err
 	}
-	disk, _, err := diskSpace()
+	disk, _, err := member.DiskSpace()
 	if err != nil {
 		return err
 	}
@@ -180,7 +181,7 @@ var walRemoved = regexp.MustCompile(`(?m)^\[\d+\] FATAL: +could not receive data
 
 // recopyIfStranded copies the primary again if that has just refused this replica the WAL that it needs.
 func (s *spec) recopyIfStranded(ctx context.Context) error {
-	recent, err := run(ctx, "journalctl", "--unit="+patroniUnit, "--since=-6s", "--lines=200", "--output=cat")
+	recent, err := member.Run(ctx, "journalctl", "--unit="+patroniUnit, "--since=-6s", "--lines=200", "--output=cat")
 	if err != nil || !walRemoved.Match(recent) {
 		return err
 	}
@@ -190,5 +191,5 @@ func (s *spec) recopyIfStranded(ctx context.Context) error {
 // fence ends a primary that Patroni should have demoted. systemd starts the unit again.
 func (r *role) fence(ctx context.Context) error {
 	r.log.Warn("killing PostgreSQL, which is a primary without the leader key")
-	return systemctl(ctx, "kill", "--signal=KILL", patroniUnit)
+	return member.Systemctl(ctx, "kill", "--signal=KILL", patroniUnit)
 }

@@ -8,7 +8,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/lotuscloud/hcp/internal/services/databases/postgres"
+	"github.com/lotuscloud/hcp/internal/services/databases/contract"
 )
 
 // slowEtcd answers each request after a time.
@@ -35,7 +35,7 @@ func TestEtcdMayBeAsSlowAsPatroniAllows(t *testing.T) {
 func TestCommitsWaitForBothReplicasOnlyIfASwitchoverNeedsThat(t *testing.T) {
 	for target, want := range map[string]int{"m1": 1, "m2": 1, "m3": 2} {
 		v := healthy("m1")
-		v.spec.Tasks = []postgres.Task{{Type: postgres.TaskSwitchover, Target: target}}
+		v.spec.Tasks = []contract.Task{{Type: contract.TaskSwitchover, Target: target}}
 		if got := patroniSettings(v.spec, v.cluster, gib)["synchronous_node_count"]; got != want {
 			t.Errorf("a switchover to %s has %d synchronous replicas, want %d", target, got, want)
 		}
@@ -47,7 +47,7 @@ func TestASuccessorWatchesForItsPromotion(t *testing.T) {
 		"the primary is lost":   func(v *view) { v.isLeaderLost = true },
 		"the stream has ended":  func(v *view) { v.server.StreamingTimeline = 0 },
 		"the key has expired":   func(v *view) { v.cluster.leader = "" },
-		"a switchover is ahead": func(v *view) { v.spec.Tasks = []postgres.Task{{Type: postgres.TaskSwitchover}} },
+		"a switchover is ahead": func(v *view) { v.spec.Tasks = []contract.Task{{Type: contract.TaskSwitchover}} },
 	} {
 		v := healthy("m2")
 		before := v.isSteady()

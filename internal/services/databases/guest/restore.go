@@ -7,21 +7,22 @@ import (
 	"slices"
 	"time"
 
-	"github.com/lotuscloud/hcp/internal/services/databases/postgres"
+	"github.com/lotuscloud/hcp/internal/services/databases/contract"
+	"github.com/lotuscloud/hcp/internal/services/databases/member"
 	"github.com/lotuscloud/hcp/internal/services/servicevms/agent"
 )
 
 // initialize creates the data directory of a new database on its first member. Patroni has no bootstrap section, so it
 // can only adopt a directory or copy one.
 func (r *role) initialize(ctx context.Context, s *spec) error {
-	if !s.MayInitialize || s.Member != s.Peers[0].Name || !isAbsent(dataDir) {
+	if !s.MayInitialize || s.Member != s.Peers[0].Name || !member.IsAbsent(dataDir) {
 		return nil
 	}
 	if c, err := s.readCluster(ctx); err != nil || c.isInitialized {
 		return err
 	}
-	name := "initialize " + digest(fmt.Sprint(s.Restore)) // A rejection holds only for the same restore.
-	err := r.chores.run(ctx, name, 15*time.Second, func(ctx context.Context) error {
+	name := "initialize " + member.Digest(fmt.Sprint(s.Restore)) // A rejection holds only for the same restore.
+	err := r.chores.Run(ctx, name, 15*time.Second, func(ctx context.Context) error {
 		r.recoveryMu.Lock()
 		defer r.recoveryMu.Unlock()
 		if s.Restore != nil {
@@ -39,7 +40,7 @@ func (r *role) initialize(ctx context.Context, s *spec) error {
 	return agent.Fault{Reason: "initializing", Message: "the data is being created or restored", IsInProgress: true}
 }
 
-func restore(ctx context.Context, from postgres.Restore) error {
+func restore(ctx context.Context, from contract.Restore) error {
 	if err := writeConfig(sourceRepository, repositoryConfig(from.Repository)); err != nil {
 		return err
 	}
@@ -72,7 +73,7 @@ func restoreNewest(ctx context.Context, backups []backup, until time.Time) (err 
 			continue
 		}
 		// A primary may have finished a backup after a replica took over. An older backup then leads to the new timeline.
-		if err = recoverInto(ctx, dataDir, sourceRepository, b, target...); !mentions(err, "requested timeline") {
+		if err = recoverInto(ctx, dataDir, sourceRepository, b, target...); !member.Mentions(err, "requested timeline") {
 			break
 		}
 	}
@@ -93,19 +94,19 @@ func recoverInto(ctx context.Context, dir, configFile string, b backup, target .
 // explainRestore turns the errors that another attempt would repeat into rejections.
 func explainRestore(err error) error {
 	switch {
-	case mentions(err, "No space left on device"):
+	case member.Mentions(err, "No space left on device"):
 		return agent.Rejection("the restored data does not fit on the volume; restore with more storage")
-	case mentions(err, "recovery ended before configured recovery target"):
+	case member.Mentions(err, "recovery ended before configured recovery target"):
 		return agent.Rejection("the archive ends before the restore time; use an earlier time, or none to restore everything")
-	case mentions(err, "the archive has a gap"):
+	case member.Mentions(err, "the archive has a gap"):
 		return agent.Rejection("a part of the archive's write-ahead log is missing; restore to a time before the gap")
-	case mentions(err, "a drop was in progress"):
+	case member.Mentions(err, "a drop was in progress"):
 		return agent.Rejection("a logical database was being dropped at the restore time; use an earlier time")
-	case mentions(err, "AccessDenied", "InvalidAccessKeyId", "SignatureDoesNotMatch", "NoSuchBucket"):
+	case member.Mentions(err, "AccessDenied", "InvalidAccessKeyId", "SignatureDoesNotMatch", "NoSuchBucket"):
 		return agent.Rejection("the archive's bucket does not exist, or object storage refuses its key")
-	case mentions(err, "CryptoError", "FormatError", "ChecksumError"):
+	case member.Mentions(err, "CryptoError", "FormatError", "ChecksumError"):
 		return agent.Rejection("the archive cannot be decrypted; it is damaged or has another passphrase")
-	case mentions(err, "missing file", "actual checksum", "zst error", "requested timeline", "required checkpoint", "end of online backup"):
+	case member.Mentions(err, "missing file", "actual checksum", "zst error", "requested timeline", "required checkpoint", "end of online backup"):
 		return agent.Rejection("the archive is damaged; try an earlier restore time: " + err.Error())
 	}
 	return err

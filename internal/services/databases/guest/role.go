@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/lotuscloud/hcp/internal/clock"
+	"github.com/lotuscloud/hcp/internal/services/databases/member"
 	"github.com/lotuscloud/hcp/internal/services/servicevms/agent"
 	"github.com/lotuscloud/hcp/internal/services/servicevms/protocol"
 )
@@ -31,10 +32,11 @@ const (
 const etcdUnit, patroniUnit, poolerUnit = "hcp-etcd", "hcp-patroni", "hcp-pgbouncer"
 
 type role struct {
-	dial   agent.Dial
-	clk    clock.Clock
-	log    *slog.Logger
-	chores *chores
+	dial    agent.Dial
+	clk     clock.Clock
+	log     *slog.Logger
+	chores  *member.Chores
+	journal *member.Journal
 
 	loaded   map[string]string // the digest of each unit's configuration; only Apply uses it
 	observer observer          // only Observe uses it
@@ -48,9 +50,9 @@ type role struct {
 
 // state is what Apply, Observe and the chores share. What it refers to is never modified.
 type state struct {
-	spec     *spec   // the newest valid document
-	inForce  *spec   // the newest whose settings PostgreSQL has loaded, and whose tasks may therefore run
-	sizedFor machine // what those settings assume
+	spec     *spec          // the newest valid document
+	inForce  *spec          // the newest whose settings PostgreSQL has loaded, and whose tasks may therefore run
+	sizedFor member.Machine // what those settings assume
 
 	// These hold only as long as the member is the primary of that timeline.
 	reconciledTimeline, committedTimeline int
@@ -58,13 +60,15 @@ type state struct {
 	catalogErr                            error
 
 	repository
-	log     []string
-	logAsOf time.Time
 }
 
 // New returns the role, which does nothing until its first document.
 func New(dial agent.Dial, clk clock.Clock, log *slog.Logger) agent.Role {
-	return &role{dial: dial, clk: clk, log: log, chores: newChores(clk, log), loaded: map[string]string{}, finished: map[string]string{}}
+	return &role{
+		dial: dial, clk: clk, log: log, chores: member.NewChores(clk, log),
+		journal: &member.Journal{Units: []string{patroniUnit, poolerUnit}, Literals: literals},
+		loaded:  map[string]string{}, finished: map[string]string{},
+	}
 }
 
 func (r *role) current() state {
@@ -109,7 +113,7 @@ func (r *role) accept(ctx context.Context, d protocol.Document) (*spec, error) {
 		return nil, agent.Rejection(err.Error())
 	}
 	if previous == nil {
-		if err := errors.Join(makeDir(configDir), makeDir(homeDir), os.RemoveAll(trialDir)); err != nil {
+		if err := errors.Join(account.MakeDir(configDir), account.MakeDir(homeDir), os.RemoveAll(trialDir)); err != nil {
 			return nil, err
 		}
 	}
@@ -118,8 +122,8 @@ func (r *role) accept(ctx context.Context, d protocol.Document) (*spec, error) {
 	}
 	r.update(func(st *state) {
 		st.spec = s
-		if st.bucket != s.bucket() {
-			st.repository = repository{bucket: s.bucket()}
+		if st.bucket != s.Bucket() {
+			st.repository = repository{bucket: s.Bucket()}
 		}
 	})
 	return s, nil
@@ -137,14 +141,14 @@ func (r *role) startPooler(ctx context.Context, s *spec) error {
 	if err := errors.Join(writeConfig("pgbouncer.users", users), writeConfig("pgbouncer.ini", limits)); err != nil {
 		return err
 	}
-	return r.startUnit(ctx, poolerUnit, digest(s.TLS.Certificate, users, limits))
+	return r.startUnit(ctx, poolerUnit, member.Digest(s.TLS.Certificate, users, limits))
 }
 
 func (r *role) startPatroni(ctx context.Context, s *spec) error {
 	if err := s.checkEtcdVersion(ctx); err != nil {
 		return err
 	}
-	return r.startUnit(ctx, patroniUnit, digest(s.TLS.Certificate))
+	return r.startUnit(ctx, patroniUnit, member.Digest(s.TLS.Certificate))
 }
 
 // startUnit also reloads a running unit whose configuration may have changed.
@@ -152,7 +156,7 @@ func (r *role) startUnit(ctx context.Context, unit, configuration string) error 
 	if r.loaded[unit] == configuration {
 		return nil // systemd keeps it running.
 	}
-	if err := systemctl(ctx, "reload-or-restart", unit); err != nil {
+	if err := member.Systemctl(ctx, "reload-or-restart", unit); err != nil {
 		return err
 	}
 	r.loaded[unit] = configuration
@@ -161,13 +165,13 @@ func (r *role) startUnit(ctx context.Context, unit, configuration string) error 
 
 // enforce is the part of Apply that needs a running server.
 func (r *role) enforce(ctx context.Context, s *spec) error {
-	if isAbsent(dataDir) {
+	if member.IsAbsent(dataDir) {
 		return agent.Fault{Reason: "copying", Message: "the member is waiting for its copy of the primary's data", IsInProgress: true}
 	}
 	if err := r.loadSettings(ctx); err != nil {
 		return err
 	}
-	if err := r.await(ctx, 5*time.Second, "Patroni to load its settings", s.isKnownToPatroni); err != nil {
+	if err := r.chores.Await(ctx, 5*time.Second, "Patroni to load its settings", s.isKnownToPatroni); err != nil {
 		return err
 	}
 	if err := endSessions(ctx, s); err != nil {

@@ -14,6 +14,7 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
+	"github.com/lotuscloud/hcp/internal/services/databases/member"
 	"github.com/lotuscloud/hcp/internal/services/servicevms/agent"
 )
 
@@ -32,16 +33,16 @@ func sharedParameters(s *spec) map[string]string {
 }
 
 // settings returns the part of postgresql.conf that is not Patroni's.
-func settings(s *spec, m machine) string {
+func settings(s *spec, m member.Machine) string {
 	values := map[string]string{
-		"shared_buffers":                megabytes(m.memory / 4),
-		"effective_cache_size":          megabytes(m.memory * 3 / 4),
-		"maintenance_work_mem":          megabytes(min(m.memory/16, 2*gib)),
-		"work_mem":                      megabytes(max(m.memory/1024, 4*mib)),
-		"max_wal_size":                  megabytes(min(max(m.disk/10, 80*mib), 16*gib)),
-		"max_slot_wal_keep_size":        megabytes(m.disk / 5),
-		"temp_file_limit":               megabytes(min(m.disk/4, 1024*gib)),
-		"default_transaction_read_only": strconv.FormatBool(m.isNearlyFull),
+		"shared_buffers":                megabytes(m.Memory / 4),
+		"effective_cache_size":          megabytes(m.Memory * 3 / 4),
+		"maintenance_work_mem":          megabytes(min(m.Memory/16, 2*gib)),
+		"work_mem":                      megabytes(max(m.Memory/1024, 4*mib)),
+		"max_wal_size":                  megabytes(min(max(m.Disk/10, 80*mib), 16*gib)),
+		"max_slot_wal_keep_size":        megabytes(m.Disk / 5),
+		"temp_file_limit":               megabytes(min(m.Disk/4, 1024*gib)),
+		"default_transaction_read_only": strconv.FormatBool(m.IsNearlyFull),
 	}
 	if s.Backups != nil {
 		values["archive_command"] = imageDir + "/pgbackrest-push.sh %p"
@@ -98,28 +99,28 @@ func tryParameters(ctx context.Context, s *spec) error {
 	if len(s.Parameters) == 0 {
 		return nil
 	}
-	m, err := measure(machine{})
+	m, err := member.Measure(member.Machine{})
 	if err != nil {
 		return err
 	}
 	if err := writeConfig("candidate.conf", settings(s, m)); err != nil {
 		return err
 	}
-	if isAbsent(probeDir) {
+	if member.IsAbsent(probeDir) {
 		if _, err := runAsPostgres(ctx, imageDir+"/initialize.sh", probeDir); err != nil {
 			return err
 		}
 	}
 	out, err := runAsPostgres(ctx, binDir+"/postgres", "-C", "shared_memory_size",
 		"-D", probeDir, "--ssl=off", "--config-file="+configDir+"/candidate.conf")
-	if cause := invalidParameter.FindString(outputOf(err)); cause != "" {
+	if cause := invalidParameter.FindString(member.OutputOf(err)); cause != "" {
 		return agent.Rejection("PostgreSQL refuses the parameters: " + cause)
 	}
 	if err != nil {
 		return err
 	}
 	needed, err := strconv.ParseInt(strings.TrimSpace(string(out)), 10, 64)
-	if limit := m.memory * 6 / 10 / mib; needed > limit {
+	if limit := m.Memory * 6 / 10 / mib; needed > limit {
 		return agent.Rejection(fmt.Sprintf("the parameters need %d MiB of shared memory, and this flavor allows %d MiB; "+
 			"lower shared_buffers, max_connections or max_locks_per_transaction, or use a larger flavor", needed, limit))
 	}
@@ -127,8 +128,8 @@ func tryParameters(ctx context.Context, s *spec) error {
 }
 
 // writeSettings returns a version that covers all that PostgreSQL reads in a reload. The caller holds settingsMu.
-func (r *role) writeSettings(s *spec) (m machine, version string, err error) {
-	if m, err = measure(r.current().sizedFor); err != nil {
+func (r *role) writeSettings(s *spec) (m member.Machine, version string, err error) {
+	if m, err = member.Measure(r.current().sizedFor); err != nil {
 		return m, "", err
 	}
 	if s.Backups != nil {
@@ -137,7 +138,7 @@ func (r *role) writeSettings(s *spec) (m machine, version string, err error) {
 		}
 	}
 	text, rules := settings(s, m), accessRules(s)
-	version = digest(text, rules, s.TLS.Certificate)
+	version = member.Digest(text, rules, s.TLS.Certificate)
 	return m, version, errors.Join(
 		writeConfig("ca.pem", s.TLS.CA),
 		writeConfig("member.pem", s.TLS.Certificate+"\n"+s.TLS.Key), // One file, so that no reader sees half of a renewal.
@@ -157,11 +158,11 @@ func (r *role) loadSettings(ctx context.Context) error {
 		return err
 	}
 	return session(ctx, systemDatabase, func(db *pgx.Conn) error {
-		err := r.await(ctx, 10*time.Second, "PostgreSQL to load its settings", func() (bool, error) {
+		err := r.chores.Await(ctx, 10*time.Second, "PostgreSQL to load its settings", func() (bool, error) {
 			reloaded, err := db.Exec(ctx, `SELECT pg_reload_conf() WHERE current_setting('hcp.version') <> $1`, version)
 			return reloaded.RowsAffected() == 0, err
 		})
-		if err == nil && m.isNearlyFull && !st.sizedFor.isNearlyFull {
+		if err == nil && m.IsNearlyFull && !st.sizedFor.IsNearlyFull {
 			// The read-only default does not affect transactions that have begun.
 			_, err = db.Exec(ctx, `SELECT pg_terminate_backend(pid) FROM `+tenantSessions+` AND backend_xid IS NOT NULL`)
 		}

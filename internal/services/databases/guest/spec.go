@@ -13,12 +13,13 @@ import (
 	"strings"
 	"time"
 
+	"github.com/lotuscloud/hcp/internal/services/databases/contract"
 	"github.com/lotuscloud/hcp/internal/services/databases/postgres"
 	"github.com/lotuscloud/hcp/internal/services/servicevms/agent"
 	"github.com/lotuscloud/hcp/internal/services/servicevms/protocol"
 )
 
-type config = postgres.Config // Document has a field named Config.
+type config = contract.Config // Document has a field named Config.
 
 // spec is a document whose texts are safe in configuration files. Its peers are sorted by name.
 type spec struct {
@@ -27,10 +28,7 @@ type spec struct {
 	client *http.Client // for etcd and Patroni
 }
 
-var (
-	memberName = regexp.MustCompile(`^[a-z][a-z0-9]*$`)
-	verifier   = regexp.MustCompile(`^SCRAM-SHA-256\$[A-Za-z0-9+/=:$]+$`)
-)
+var memberName = regexp.MustCompile(`^[a-z][a-z0-9]*$`)
 
 func parse(d protocol.Document, dial agent.Dial) (*spec, error) {
 	s := &spec{Document: d}
@@ -50,7 +48,7 @@ func parse(d protocol.Document, dial agent.Dial) (*spec, error) {
 		TLSHandshakeTimeout: 10 * time.Second,
 		IdleConnTimeout:     time.Minute,
 	}}
-	return s, errors.Join(s.checkPeers(), checkConfig(s.config))
+	return s, errors.Join(s.checkPeers(), postgres.Engine().Check(s.config))
 }
 
 func (s *spec) checkPeers() error {
@@ -63,57 +61,6 @@ func (s *spec) checkPeers() error {
 		return fmt.Errorf("member %q is not in its group", s.Member)
 	}
 	return nil
-}
-
-func checkConfig(c config) error {
-	var errs []error
-	checkName := func(name, builtIn string) {
-		if name != builtIn {
-			errs = append(errs, postgres.CheckName(name))
-		}
-	}
-	for name, value := range c.Parameters {
-		errs = append(errs, postgres.CheckParameter(name, value))
-	}
-	for name, secret := range c.Users {
-		checkName(name, postgres.Admin)
-		if !verifier.MatchString(secret) {
-			errs = append(errs, fmt.Errorf("user %q has no SCRAM verifier", name))
-		}
-	}
-	for name, database := range c.Databases {
-		checkName(name, postgres.DefaultDatabase)
-		checkName(database.Owner, postgres.Admin)
-		for _, extension := range database.Extensions {
-			if !slices.Contains(postgres.Extensions(), extension) {
-				errs = append(errs, fmt.Errorf("extension %q is not available in this image; upgrade the database", extension))
-			}
-		}
-	}
-	for _, repo := range repositories(c) {
-		if strings.ContainsAny(repo.Bucket+repo.Region+repo.AccessKey+repo.SecretKey+repo.Passphrase, "\r\n") {
-			errs = append(errs, errors.New("a setting of the archive contains a line break"))
-		}
-	}
-	return errors.Join(errs...)
-}
-
-func repositories(c config) []postgres.Repository {
-	var all []postgres.Repository
-	if c.Backups != nil {
-		all = append(all, c.Backups.Repository)
-	}
-	if c.Restore != nil {
-		all = append(all, c.Restore.Repository)
-	}
-	return all
-}
-
-func (s *spec) bucket() string {
-	if s.Backups == nil {
-		return ""
-	}
-	return s.Backups.Bucket
 }
 
 func (s *spec) isSingle() bool { return len(s.Peers) == 1 }

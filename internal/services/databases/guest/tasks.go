@@ -11,7 +11,8 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/lotuscloud/hcp/internal/platform/atomicfile"
-	"github.com/lotuscloud/hcp/internal/services/databases/postgres"
+	"github.com/lotuscloud/hcp/internal/services/databases/contract"
+	"github.com/lotuscloud/hcp/internal/services/databases/member"
 )
 
 // results returns those of the listed tasks that this member has finished.
@@ -32,13 +33,13 @@ func (r *role) startTasks(ctx context.Context, s *spec, isPrimary bool) {
 	finished := r.results(s)
 	for _, task := range s.Tasks {
 		attempt, isMine := r.runOnPrimary, isPrimary
-		if task.Type == postgres.TaskRestart {
+		if task.Type == contract.TaskRestart {
 			attempt, isMine = restart, task.Target == s.Member
 		}
 		if _, ok := finished[task.ID]; ok || !isMine {
 			continue
 		}
-		r.chores.start(ctx, "task "+task.ID, time.Second, func(ctx context.Context) error {
+		r.chores.Start(ctx, "task "+task.ID, time.Second, func(ctx context.Context) error {
 			result, err := attempt(ctx, s, task)
 			if err == nil {
 				r.mu.Lock()
@@ -54,11 +55,11 @@ func resultOf(err error) string {
 	if err == nil {
 		return ""
 	}
-	return shorten(err.Error())
+	return member.Shorten(err.Error())
 }
 
 // restart is done once the server is another than the one that the task first saw.
-func restart(ctx context.Context, s *spec, task postgres.Task) (result string, err error) {
+func restart(ctx context.Context, s *spec, task contract.Task) (result string, err error) {
 	var started string
 	err = session(ctx, systemDatabase, func(db *pgx.Conn) error {
 		started, err = value[string](ctx, db, `SELECT extract(epoch FROM pg_postmaster_start_time())::text`)
@@ -67,7 +68,7 @@ func restart(ctx context.Context, s *spec, task postgres.Task) (result string, e
 	if err != nil {
 		return "", err
 	}
-	record := homeDir + "/restart-" + digest(task.ID)
+	record := homeDir + "/restart-" + member.Digest(task.ID)
 	if first, err := os.ReadFile(record); err == nil && string(first) != started {
 		return "", nil
 	}
@@ -85,7 +86,7 @@ type origin struct {
 
 // runOnPrimary keeps a task's origin and result in the database. A member that is demoted meanwhile cannot record a
 // result, so the next primary takes the task over.
-func (r *role) runOnPrimary(ctx context.Context, s *spec, task postgres.Task) (string, error) {
+func (r *role) runOnPrimary(ctx context.Context, s *spec, task contract.Task) (string, error) {
 	db, err := connect(ctx, systemDatabase)
 	if err != nil {
 		return "", err
@@ -111,24 +112,24 @@ func (r *role) runOnPrimary(ctx context.Context, s *spec, task postgres.Task) (s
 			return "", err
 		}
 	}
-	if task.Type == postgres.TaskDropDatabase {
+	if task.Type == contract.TaskDropDatabase {
 		err = commit(ctx) // A failover must not bring it back.
 	}
 	return *recorded, err
 }
 
-func (r *role) perform(ctx context.Context, db *pgx.Conn, s *spec, task postgres.Task, from origin) error {
+func (r *role) perform(ctx context.Context, db *pgx.Conn, s *spec, task contract.Task, from origin) error {
 	switch task.Type {
-	case postgres.TaskSwitchover:
+	case contract.TaskSwitchover:
 		return r.switchOver(ctx, s, task.Target, from)
-	case postgres.TaskDropDatabase:
+	case contract.TaskDropDatabase:
 		return r.dropDatabase(ctx, db, task.Target, from.database)
-	case postgres.TaskBackup:
+	case contract.TaskBackup:
 		return r.backUp(ctx, s, 0)
-	case postgres.TaskVerify:
+	case contract.TaskVerify:
 		return r.verify(ctx, s, 0)
-	case postgres.TaskArchive:
-		if err := r.backUp(ctx, s, forever); err != nil {
+	case contract.TaskArchive:
+		if err := r.backUp(ctx, s, member.Forever); err != nil {
 			return err
 		}
 		return r.archive(ctx, s, 90*time.Second)
@@ -144,7 +145,7 @@ func (r *role) switchOver(ctx context.Context, s *spec, target string, from orig
 	if !from.isSameTimeline {
 		return fmt.Errorf("%s became the primary instead of %s", s.Member, target)
 	}
-	err := r.await(ctx, time.Minute, target+" to catch up with the primary", func() (bool, error) {
+	err := r.chores.Await(ctx, time.Minute, target+" to catch up with the primary", func() (bool, error) {
 		c, err := s.readCluster(ctx)
 		return err == nil && slices.Contains(c.synchronous, target), nil
 	})

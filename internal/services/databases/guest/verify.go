@@ -9,6 +9,8 @@ import (
 	"math"
 	"os"
 	"time"
+
+	"github.com/lotuscloud/hcp/internal/services/databases/member"
 )
 
 var errNoRoomForTrial = errors.New("a second copy of the data would fill more than three quarters of the volume")
@@ -30,7 +32,7 @@ func (r *role) verify(ctx context.Context, s *spec, maxAge time.Duration) error 
 	r.repositoryMu.Lock()
 	defer r.repositoryMu.Unlock()
 	r.note(s, func(repo *repository) { repo.verifiedAt, repo.flaw = verifiedAt, err })
-	return cmp.Or(err, execute(ctx, `UPDATE hcp.state SET verified_at = $1 WHERE bucket = $2`, verifiedAt, s.bucket()))
+	return cmp.Or(err, execute(ctx, `UPDATE hcp.state SET verified_at = $1 WHERE bucket = $2`, verifiedAt, s.Bucket()))
 }
 
 func (r *role) checkArchive(ctx context.Context, newest backup) error {
@@ -52,13 +54,13 @@ func (r *role) tryRestore(ctx context.Context, b backup) error {
 	if err := checkRoom(b.restoredBytes); err != nil {
 		return err
 	}
-	if err := makeDir(trialDir); err != nil {
+	if err := account.MakeDir(trialDir); err != nil {
 		return err
 	}
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
 	go func() {
-		cancel(r.await(ctx, forever, "the trial restore", func() (bool, error) { return false, checkRoom(0) }))
+		cancel(r.chores.Await(ctx, member.Forever, "the trial restore", func() (bool, error) { return false, checkRoom(0) }))
 	}()
 	err := recoverInto(ctx, trialDir+"/data", ownRepository, b, "--type=immediate", "--target-action=promote")
 	if err != nil {
@@ -77,7 +79,7 @@ func verifyChecksums(ctx context.Context) error {
 }
 
 func checkRoom(needed int64) error {
-	size, free, err := diskSpace()
+	size, free, err := member.DiskSpace()
 	if err == nil && free-needed < size/4 {
 		return errNoRoomForTrial
 	}

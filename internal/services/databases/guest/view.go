@@ -5,15 +5,14 @@ import (
 	"slices"
 	"time"
 
-	"github.com/lotuscloud/hcp/internal/services/databases/postgres"
+	"github.com/lotuscloud/hcp/internal/services/databases/contract"
+	"github.com/lotuscloud/hcp/internal/services/databases/member"
 	"github.com/lotuscloud/hcp/internal/services/servicevms/protocol"
 )
 
 const (
 	// maxLag exceeds a WAL segment, because the primary skips the rest of one whenever it archives.
 	maxLag = 32 * mib
-	// maxReportedBackups keeps the status below the size at which hcpd discards it.
-	maxReportedBackups = 250
 	// electionTime is how long etcd may be silent while it elects a leader.
 	electionTime = 5 * time.Second
 )
@@ -22,7 +21,7 @@ const (
 type view struct {
 	state
 	observer
-	machine              machine
+	machine              member.Machine
 	isEmpty              bool  // the volume
 	progress             int64 // changes while WAL is replayed
 	isLeaderLost         bool
@@ -73,17 +72,17 @@ func (v view) virtualIPs() []string {
 	// While the primary shuts down or restarts, its clients should get errors instead of silence.
 	isRestarting := v.server.Version == "" && v.cluster.leader == v.spec.Member && v.isolated == 0
 	if v.isPrimary() || isRestarting {
-		names = append(names, postgres.PrimaryIP)
+		names = append(names, contract.PrimaryIP)
 	}
 	isServing := v.isPrimary() || v.server.Version != "" && v.isolated <= electionTime
 	if isServing && (v.spec.isSingle() || v.cluster.reader(v.spec.IsSynchronous) == v.spec.Member) {
-		names = append(names, postgres.ReadIP)
+		names = append(names, contract.ReadIP)
 	}
 	return names
 }
 
-func (v view) status() postgres.Status {
-	status := postgres.Status{
+func (v view) status() contract.Status {
+	status := contract.Status{
 		Version:       v.server.Version,
 		Timeline:      max(v.server.PrimaryTimeline, v.server.StreamingTimeline),
 		IsSynchronous: v.isolated <= electionTime && slices.Contains(v.cluster.synchronous, v.spec.Member),
@@ -95,17 +94,14 @@ func (v view) status() postgres.Status {
 	if v.isPrimary() {
 		status.Databases = v.server.Databases
 		status.IsBackingUp = v.isBackingUp
-		status.Backups = v.backups
-		if excess := len(v.backups) - maxReportedBackups; excess > 0 {
-			status.Backups = slices.Concat(v.backups[:1], v.backups[1+excess:]) // The oldest says how far back a restore can go.
-		}
+		status.Backups = member.ListBackups(v.backups)
 		status.VerifiedAt = v.verifiedAt
 	}
 	return status
 }
 
 func (v view) report() protocol.Report {
-	report := protocol.Report{IsReady: v.isReady(), IsLeader: v.isPrimary(), Conditions: v.conditions(), Metrics: v.metrics(), Log: v.log}
+	report := protocol.Report{IsReady: v.isReady(), IsLeader: v.isPrimary(), Conditions: v.conditions(), Metrics: v.metrics()}
 	for _, peer := range v.spec.Peers {
 		_, isPresent := v.cluster.members[peer.Name]
 		isLost := !isPresent || peer.Name == v.cluster.leader && v.isLeaderLost
@@ -126,16 +122,16 @@ func (v view) metrics() map[string]int64 {
 		metrics["recovery_progress"] = v.progress
 	}
 	if v.hasOtherLeader() && v.server.Version != "" {
-		metrics[postgres.MetricLagBytes] = v.lag()
+		metrics[contract.MetricLagBytes] = v.lag()
 	}
 	if !v.isPrimary() {
 		return metrics
 	}
 	for _, b := range v.backups {
-		metrics[postgres.MetricArchiveBytes] += b.Bytes
+		metrics[contract.MetricArchiveBytes] += b.Bytes
 	}
 	if v.restorableUntil > 0 {
-		metrics[postgres.MetricRestorableUntil] = v.restorableUntil
+		metrics[contract.MetricRestorableUntil] = v.restorableUntil
 	}
 	return metrics
 }
@@ -143,9 +139,9 @@ func (v view) metrics() map[string]int64 {
 func (v view) conditions() []protocol.Condition {
 	var all []protocol.Condition
 	add := func(kind, reason, message string) {
-		all = append(all, protocol.Condition{Type: kind, Reason: reason, Message: shorten(message)})
+		all = append(all, protocol.Condition{Type: kind, Reason: reason, Message: member.Shorten(message)})
 	}
-	if v.machine.isNearlyFull {
+	if v.machine.IsNearlyFull {
 		add("read_only", "disk_full", "the data volume is nearly full, so transactions are read-only; add storage")
 	}
 	if v.isEmpty && !v.spec.MayInitialize && v.cluster.leader == "" {

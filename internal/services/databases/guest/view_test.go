@@ -12,8 +12,8 @@ import (
 func healthy(name string) view {
 	var v view
 	v.spec = &spec{Document: protocol.Document{Member: name, Peers: make([]protocol.Peer, 3)}, config: config{IsSynchronous: true}}
-	running := member{State: "running", Timeline: 2, Position: gib}
-	v.cluster = cluster{leader: "m1", synchronous: []string{"m2"}, members: map[string]member{"m1": running, "m2": running, "m3": running}}
+	running := node{State: "running", Timeline: 2, Position: gib}
+	v.cluster = cluster{leader: "m1", synchronous: []string{"m2"}, members: map[string]node{"m1": running, "m2": running, "m3": running}}
 	v.server = server{Version: "15", StreamingTimeline: 2, Replayed: gib}
 	if name == "m1" {
 		v.server = server{Version: "15", PrimaryTimeline: 2}

@@ -14,7 +14,7 @@ import (
 	"time"
 
 	"github.com/lotuscloud/hcp/internal/dev/cephtest"
-	"github.com/lotuscloud/hcp/internal/services/databases/postgres"
+	"github.com/lotuscloud/hcp/internal/services/databases/contract"
 	"github.com/lotuscloud/hcp/internal/services/servicevms/agent/agenttest"
 	"github.com/lotuscloud/hcp/internal/services/servicevms/protocol"
 )
@@ -50,11 +50,11 @@ func (s *objectStore) serve(g *group) {
 	g.store = &protocol.ObjectStore{Endpoint: server.URL}
 }
 
-func (s *objectStore) newRepository(t *testing.T, bucket string) postgres.Repository {
+func (s *objectStore) newRepository(t *testing.T, bucket string) contract.Repository {
 	if status, response := s.Do(http.MethodPut, "/"+bucket, ""); status != http.StatusOK {
 		t.Fatal(status, response)
 	}
-	return postgres.Repository{Bucket: bucket, Region: "default", AccessKey: s.AccessKey, SecretKey: s.SecretKey, Passphrase: password}
+	return contract.Repository{Bucket: bucket, Region: "default", AccessKey: s.AccessKey, SecretKey: s.SecretKey, Passphrase: password}
 }
 
 func (s *objectStore) deleteSegment(t *testing.T, bucket, segment string) {
@@ -83,12 +83,12 @@ func TestBackups(t *testing.T) {
 	startBackups(source, store, repository)
 	source.write()
 	segment := get[string](source.admin(), `pg_walfile_name(pg_current_wal_lsn())`)
-	source.do(postgres.TaskArchive, "")
+	source.do(contract.TaskArchive, "")
 	moments := failOverDuringOutage(source, store)
 	restoring := func(t *testing.T, at moment) *group {
 		g := newGroup(t, 1)
 		store.serve(g)
-		g.config.Restore = &postgres.Restore{Repository: repository, Time: at.time}
+		g.config.Restore = &contract.Restore{Repository: repository, Time: at.time}
 		g.acknowledged, g.lastRow = at.acknowledged, source.lastRow
 		return g
 	}
@@ -116,13 +116,13 @@ func TestBackups(t *testing.T) {
 	})
 }
 
-func startBackups(g *group, store *objectStore, repository postgres.Repository) {
+func startBackups(g *group, store *objectStore, repository contract.Repository) {
 	g.config.Users["alice"] = verifier()
-	g.config.Databases["shop"] = postgres.Database{Owner: "alice"}
+	g.config.Databases["shop"] = contract.Database{Owner: "alice"}
 	g.create()
 	g.login("user=alice dbname=shop").run(`CREATE TABLE orders AS SELECT 1 AS n`)
 	store.serve(g)
-	g.config.Backups = &postgres.Backups{Repository: repository, RetentionDays: 7}
+	g.config.Backups = &contract.Backups{Repository: repository, RetentionDays: 7}
 	g.apply()
 	g.eventually("the scheduled trial restore", func() bool { return !g.status(g.members[0]).VerifiedAt.IsZero() })
 }
@@ -131,7 +131,7 @@ func startBackups(g *group, store *objectStore, repository postgres.Repository) 
 func failOverDuringOutage(g *group, store *objectStore) map[string]moment {
 	primary, successor, _ := g.roles()
 	restorable := func(m *member) time.Time {
-		return time.Unix(g.Report(m.name).Metrics[postgres.MetricRestorableUntil], 0)
+		return time.Unix(g.Report(m.name).Metrics[contract.MetricRestorableUntil], 0)
 	}
 	store.failing.Store(new("/"))
 	moments := map[string]moment{"during the outage": g.betweenWrites()}
@@ -156,11 +156,11 @@ func failOverDuringOutage(g *group, store *objectStore) map[string]moment {
 
 func impossibleRestores(g *group) {
 	good := *g.config.Restore
-	for cause, spoil := range map[string]func(*postgres.Restore){
-		"before the oldest backup":     func(r *postgres.Restore) { r.Time = time.Now().AddDate(0, 0, -1) },
-		"ends before the restore time": func(r *postgres.Restore) { r.Time = time.Now() },
-		"cannot be decrypted":          func(r *postgres.Restore) { r.Passphrase = "wrong" },
-		"refuses its key":              func(r *postgres.Restore) { r.SecretKey = "wrong" },
+	for cause, spoil := range map[string]func(*contract.Restore){
+		"before the oldest backup":     func(r *contract.Restore) { r.Time = time.Now().AddDate(0, 0, -1) },
+		"ends before the restore time": func(r *contract.Restore) { r.Time = time.Now() },
+		"cannot be decrypted":          func(r *contract.Restore) { r.Passphrase = "wrong" },
+		"refuses its key":              func(r *contract.Restore) { r.SecretKey = "wrong" },
 	} {
 		spoil(g.config.Restore)
 		g.wantRejection(cause)
@@ -187,34 +187,34 @@ func changingRepositories(g *group, store *objectStore, ceph *cephtest.Lab) {
 			g.t.Errorf("the backups are %v, want %d", got, want)
 		}
 	}
-	g.config.Backups = &postgres.Backups{Repository: store.newRepository(g.t, "first"), RetentionDays: 1}
-	g.do(postgres.TaskArchive, "")
-	g.do(postgres.TaskBackup, "")
-	g.do(postgres.TaskVerify, "")
+	g.config.Backups = &contract.Backups{Repository: store.newRepository(g.t, "first"), RetentionDays: 1}
+	g.do(contract.TaskArchive, "")
+	g.do(contract.TaskBackup, "")
+	g.do(contract.TaskVerify, "")
 	wantBackups(2)
 
 	g.write()
 	segment := get[string](g.admin(), `pg_walfile_name(pg_current_wal_lsn())`)
-	g.do(postgres.TaskArchive, "")
-	g.do(postgres.TaskArchive, "")
+	g.do(contract.TaskArchive, "")
+	g.do(contract.TaskArchive, "")
 	store.deleteSegment(g.t, "first", segment)
 	m.Run("exec", "systemctl", "restart", "hcp-agent") // This makes the hourly check due.
 	g.awaitCondition(m, "trial_restore_failed", true)
-	if result := g.try(postgres.TaskVerify, ""); !strings.Contains(result, "has a gap") {
+	if result := g.try(contract.TaskVerify, ""); !strings.Contains(result, "has a gap") {
 		g.t.Errorf("verifying an archive that lacks a segment: got %q", result)
 	}
 
 	g.config.Backups.Repository = store.newRepository(g.t, "full")
 	ceph.Exec(g.t, "radosgw-admin", "quota", "set", "--quota-scope=bucket", "--bucket=full", "--max-objects=0")
 	ceph.Exec(g.t, "radosgw-admin", "quota", "enable", "--quota-scope=bucket", "--bucket=full")
-	if result := g.try(postgres.TaskArchive, ""); !strings.Contains(result, "quota") {
+	if result := g.try(contract.TaskArchive, ""); !strings.Contains(result, "quota") {
 		g.t.Errorf("archiving to a full bucket: got %q", result)
 	}
 	g.awaitCondition(m, "backup_failed", true)
 	wantBackups(0)
 	g.write()
 	ceph.Exec(g.t, "radosgw-admin", "quota", "disable", "--quota-scope=bucket", "--bucket=full")
-	g.do(postgres.TaskArchive, "")
+	g.do(contract.TaskArchive, "")
 	wantBackups(1)
 	g.checkLedger()
 }

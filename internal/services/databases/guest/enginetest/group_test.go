@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/lotuscloud/hcp/internal/services/databases/contract"
 	"github.com/lotuscloud/hcp/internal/services/databases/postgres"
 	"github.com/lotuscloud/hcp/internal/services/servicevms/agent/agenttest"
 	"github.com/lotuscloud/hcp/internal/services/servicevms/protocol"
@@ -21,7 +22,7 @@ const password = `it's a "pass\word"`
 type group struct {
 	*agenttest.Lab
 	t          *testing.T
-	config     postgres.Config
+	config     contract.Config
 	store      *protocol.ObjectStore
 	members    []*member
 	generation int64
@@ -45,14 +46,14 @@ func must(t *testing.T, err error) {
 	}
 }
 
-func verifier() string { return postgres.Verifier(password, []byte("sixteen of salt.")) }
+func verifier() string { return postgres.Engine().Verifier(password, []byte("sixteen of salt.")) }
 
 func newGroup(t *testing.T, size int) *group {
-	g := &group{Lab: agenttest.NewLab(t, postgres.Service), t: t, lastHost: 10, config: postgres.Config{
+	g := &group{Lab: agenttest.NewLab(t, postgres.Service), t: t, lastHost: 10, config: contract.Config{
 		MayInitialize: true,
 		IsSynchronous: size > 1,
-		Users:         map[string]string{postgres.Admin: verifier()},
-		Databases:     map[string]postgres.Database{postgres.DefaultDatabase: {Owner: postgres.Admin}},
+		Users:         map[string]string{contract.Admin: verifier()},
+		Databases:     map[string]contract.Database{contract.DefaultDatabase: {Owner: contract.Admin}},
 	}}
 	for i := range size {
 		m := &member{name: fmt.Sprint("m", i+1), volume: g.NewVolume("2G")}
@@ -140,7 +141,7 @@ func (g *group) eventually(what string, isTrue func() bool) {
 	}
 }
 
-func (g *group) status(m *member) (status postgres.Status) {
+func (g *group) status(m *member) (status contract.Status) {
 	if raw := g.Report(m.name).Status; raw != nil {
 		must(g.t, json.Unmarshal(raw, &status))
 	}
@@ -156,10 +157,10 @@ func (g *group) awaitCondition(m *member, kind string, isWanted bool) {
 }
 
 // try returns the result of a task, which stays listed in the members' documents until the next ones.
-func (g *group) try(kind postgres.TaskType, target string) (result string) {
+func (g *group) try(kind contract.TaskType, target string) (result string) {
 	g.t.Helper()
 	id := fmt.Sprint("task", g.generation)
-	g.config.Tasks = []postgres.Task{{ID: id, Type: kind, Target: target}}
+	g.config.Tasks = []contract.Task{{ID: id, Type: kind, Target: target}}
 	g.publish(g.members...)
 	g.config.Tasks = nil
 	g.eventually("the result of "+string(kind), func() bool {
@@ -171,7 +172,7 @@ func (g *group) try(kind postgres.TaskType, target string) (result string) {
 	return result
 }
 
-func (g *group) do(kind postgres.TaskType, target string) {
+func (g *group) do(kind contract.TaskType, target string) {
 	g.t.Helper()
 	if result := g.try(kind, target); result != "" {
 		g.t.Fatalf("%s failed: %s", kind, result)

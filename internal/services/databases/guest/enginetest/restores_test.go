@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"github.com/lotuscloud/hcp/internal/dev/cephtest"
-	"github.com/lotuscloud/hcp/internal/services/databases/postgres"
+	"github.com/lotuscloud/hcp/internal/services/databases/contract"
 	"github.com/lotuscloud/hcp/internal/services/servicevms/agent"
 )
 
@@ -32,13 +32,13 @@ func TestAwkwardArchives(t *testing.T) {
 	source.admin().run(`BEGIN; CREATE TABLE undecided AS SELECT 1 AS n; PREPARE TRANSACTION 'undecided'`)
 	damagedPage(source)
 	source.write()
-	source.do(postgres.TaskArchive, "")
+	source.do(contract.TaskArchive, "")
 
 	restored := func(t *testing.T, size int, at moment) *group {
 		g := newGroup(t, size)
 		store.serve(g)
 		g.config.Parameters = map[string]string{"max_connections": "25"}
-		g.config.Restore = &postgres.Restore{Repository: repository, Time: at.time}
+		g.config.Restore = &contract.Restore{Repository: repository, Time: at.time}
 		g.acknowledged, g.lastRow = slices.Clone(at.acknowledged), source.lastRow
 		g.create()
 		g.checkLedger()
@@ -52,14 +52,14 @@ func TestAwkwardArchives(t *testing.T) {
 	})
 	t.Run("a prepared transaction and a damaged page", func(t *testing.T) {
 		g := restored(t, 1, moment{acknowledged: source.acknowledged})
-		g.try(postgres.TaskRestart, "m1") // PostgreSQL refuses max_prepared_transactions=0, and Patroni goes back.
+		g.try(contract.TaskRestart, "m1") // PostgreSQL refuses max_prepared_transactions=0, and Patroni goes back.
 		g.write()
 		g.admin().run(`COMMIT PREPARED 'undecided'`)
 		g.admin().want(`n = 1 FROM undecided`)
 		g.admin().want(`n = 1 FROM fragile`)
 	})
 	source.admin().run(`DROP TABLE fragile`)
-	source.do(postgres.TaskBackup, "")
+	source.do(contract.TaskBackup, "")
 	source.awaitCondition(source.members[0], "data_damaged", false)
 	interruptedFirstBackup(source, store)
 	noRoomForTrial(source)
@@ -68,7 +68,7 @@ func TestAwkwardArchives(t *testing.T) {
 func (g *group) restartWith(parameters map[string]string) {
 	g.config.Parameters = parameters
 	g.apply()
-	g.do(postgres.TaskRestart, "m1")
+	g.do(contract.TaskRestart, "m1")
 	g.apply()
 }
 
@@ -99,12 +99,12 @@ func (g *group) backdate(ages ...int) {
 func expiry(g *group) {
 	m := g.members[0]
 	g.admin().run(`CREATE TABLE fragile AS SELECT 1 AS n`)
-	g.do(postgres.TaskBackup, "")
+	g.do(contract.TaskBackup, "")
 	needed := g.status(m).Backups[1].Label
 	oldestWAL := func() string { return m.pgbackrest("repo-ls --recurse archive | grep zst | head -1") }
 	expired := oldestWAL()
 	g.backdate(30, 20)
-	g.do(postgres.TaskBackup, "")
+	g.do(contract.TaskBackup, "")
 	if left := g.status(m).Backups; left[0].Label != needed || oldestWAL() <= expired {
 		g.t.Errorf("the archive has %v and WAL from %s, want %s and WAL after %s", left, oldestWAL(), needed, expired)
 	}
@@ -125,10 +125,10 @@ func damagedPage(g *group) {
 	m := g.members[0]
 	file := agent.DataDir + "/postgres/data/" + get[string](g.admin(), `pg_relation_filepath('fragile')`)
 	m.Run("exec", "dd", "if=/dev/urandom", "of="+file, "bs=1k", "seek=4", "count=1", "conv=notrunc")
-	g.try(postgres.TaskBackup, "")
+	g.try(contract.TaskBackup, "")
 	oldest := g.status(m).Backups[0].Label
 	g.backdate(20, 10)
-	for _, task := range []postgres.TaskType{postgres.TaskBackup, postgres.TaskVerify} {
+	for _, task := range []contract.TaskType{contract.TaskBackup, contract.TaskVerify} {
 		if result := g.try(task, ""); !strings.Contains(result, "damaged pages") {
 			g.t.Errorf("%s with a damaged page: got %q", task, result)
 		}
@@ -148,16 +148,16 @@ func interruptedFirstBackup(g *group, store *objectStore) {
 	if out, err := store.S3cmd("cp", "s3://source"+list, "s3://interrupted"+list); err != nil {
 		g.t.Fatal(err, out)
 	}
-	g.do(postgres.TaskArchive, "")
+	g.do(contract.TaskArchive, "")
 }
 
 func noRoomForTrial(g *group) {
 	m := g.members[0]
 	g.eventually("the scheduled trial restore", func() bool { return !g.status(m).VerifiedAt.IsZero() })
 	m.fill(450)
-	g.do(postgres.TaskVerify, "")
+	g.do(contract.TaskVerify, "")
 	m.pgbackrest("repo-rm backup/db/" + g.status(m).Backups[0].Label + "/bundle/1")
-	if result := g.try(postgres.TaskVerify, ""); !strings.Contains(result, "missing or damaged") {
+	if result := g.try(contract.TaskVerify, ""); !strings.Contains(result, "missing or damaged") {
 		g.t.Errorf("verifying a backup that lacks a file: got %q", result)
 	}
 }

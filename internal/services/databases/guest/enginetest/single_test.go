@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/lotuscloud/hcp/internal/services/databases/contract"
 	"github.com/lotuscloud/hcp/internal/services/databases/postgres"
 	"github.com/lotuscloud/hcp/internal/services/servicevms/agent"
 	"github.com/lotuscloud/hcp/internal/services/servicevms/agent/agenttest"
@@ -22,7 +23,7 @@ func TestOneMember(t *testing.T) {
 
 func usersAndExtensions(g *group) {
 	g.config.Users["alice"] = verifier()
-	g.config.Databases["shop"] = postgres.Database{Owner: "alice"}
+	g.config.Databases["shop"] = contract.Database{Owner: "alice"}
 	g.apply()
 	alice := g.login("user=alice dbname=shop")
 	alice.run(`
@@ -33,10 +34,10 @@ func usersAndExtensions(g *group) {
 		ALTER DATABASE shop SET statement_timeout = 1;
 		ALTER DATABASE shop SET local_preload_libraries = missing;
 		ALTER DATABASE shop SET default_transaction_read_only = on`)
-	g.config.Databases["shop"] = postgres.Database{Owner: "alice", Extensions: postgres.Extensions()}
+	g.config.Databases["shop"] = contract.Database{Owner: "alice", Extensions: postgres.Engine().Extensions}
 	g.apply()
 	alice.run(`ALTER DATABASE shop RESET ALL`)
-	alice.want(fmt.Sprint(`count(*) = 1 + `, len(postgres.Extensions()), ` FROM pg_extension`))
+	alice.want(fmt.Sprint(`count(*) = 1 + `, len(postgres.Engine().Extensions), ` FROM pg_extension`))
 	alice.want(`'A'::citext = 'a' AND 'a=>1'::hstore ? 'a' AND EXISTS (SELECT FROM pg_stat_statements)`)
 	g.login("dbname=shop").want(`n = 1 FROM orders`)
 	g.login("port=6432 user=alice dbname=shop").want(`user = 'alice'`)
@@ -69,7 +70,7 @@ func noSuperuser(g *group) {
 
 // PgBouncer logs in to PostgreSQL with a key from the client's login, so both need the same verifier.
 func changedVerifier(g *group) {
-	g.config.Users["alice"] = postgres.Verifier(password, []byte("a different salt"))
+	g.config.Users["alice"] = postgres.Engine().Verifier(password, []byte("a different salt"))
 	g.apply()
 	g.login("user=alice port=6432").want(`user = 'alice'`)
 }
@@ -111,7 +112,7 @@ func parameters(g *group) {
 		g.config.Parameters = map[string]string{name: value}
 		g.apply()
 		g.wantNeedsRestart(true)
-		g.do(postgres.TaskRestart, "m1")
+		g.do(contract.TaskRestart, "m1")
 		g.wantNeedsRestart(false)
 		g.awaitReady(g.members...)
 		g.admin().want(fmt.Sprintf(`current_setting('%s') = '%s'`, name, value))
@@ -158,16 +159,16 @@ func tasksRunOnce(g *group) {
 		g.awaitReady(m)
 	}
 	delete(g.config.Databases, "shop")
-	for _, task := range []postgres.Task{
-		{ID: "drop", Type: postgres.TaskDropDatabase, Target: "shop"},
-		{ID: "restart", Type: postgres.TaskRestart, Target: m.name},
+	for _, task := range []contract.Task{
+		{ID: "drop", Type: contract.TaskDropDatabase, Target: "shop"},
+		{ID: "restart", Type: contract.TaskRestart, Target: m.name},
 	} {
 		g.config.Tasks = append(g.config.Tasks, task)
 		g.apply()
 		awaitResults()
 	}
 	g.wantRefused("dbname=shop", "does not exist")
-	g.config.Databases["shop"] = postgres.Database{Owner: postgres.Admin}
+	g.config.Databases["shop"] = contract.Database{Owner: contract.Admin}
 	g.apply()
 	session := g.login("dbname=shop")
 	m.Run("exec", "systemctl", "restart", "hcp-agent")

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/lotuscloud/hcp/internal/services/databases/postgres"
+	"github.com/lotuscloud/hcp/internal/services/databases/contract"
 	"github.com/lotuscloud/hcp/internal/services/servicevms/agent/agenttest"
 	"github.com/lotuscloud/hcp/internal/services/servicevms/protocol"
 )
@@ -40,7 +40,7 @@ func (g *group) throttle(m *member) (restore func()) {
 func switchover(g *group) {
 	_, _, target := g.roles()
 	restore := g.throttle(target)
-	g.do(postgres.TaskSwitchover, target.name)
+	g.do(contract.TaskSwitchover, target.name)
 	restore()
 	g.apply()
 	for _, m := range g.members {
@@ -79,7 +79,7 @@ func fewerConnections(g *group) {
 	g.wantNeedsRestart(true)
 	primary, synchronous, other := g.roles()
 	for _, m := range []*member{primary, other, synchronous} {
-		g.do(postgres.TaskRestart, m.name)
+		g.do(contract.TaskRestart, m.name)
 		g.apply()
 	}
 	g.wantNeedsRestart(false)
@@ -93,13 +93,13 @@ func emptyVolume(g *group) {
 	other.superuser(`SELECT pg_reload_conf()`)
 	restore := g.throttle(successor)
 	primary.superuser(`SELECT pg_logical_emit_message(false, '', repeat('x', 1 << 20)) FROM generate_series(1, 100)`)
-	g.Await(successor.name, "its lag", func(r protocol.Report) bool { return r.Metrics[postgres.MetricLagBytes] > 48<<20 })
+	g.Await(successor.name, "its lag", func(r protocol.Report) bool { return r.Metrics[contract.MetricLagBytes] > 48<<20 })
 	g.replace(primary, g.NewVolume("2G"))
 	restore()
 	g.Await(successor.name, "that it leads", func(r protocol.Report) bool { return r.IsLeader })
 	g.apply()
 	// The successor has looked up the member's former address during the election.
-	g.do(postgres.TaskSwitchover, primary.name)
+	g.do(contract.TaskSwitchover, primary.name)
 	g.apply()
 }
 
@@ -108,7 +108,7 @@ func olderDocument(g *group) {
 	g.apply()
 	primary, successor, _ := g.roles()
 	session := g.login("user=old host=" + successor.address)
-	g.config.Users = map[string]string{postgres.Admin: verifier(), "new": verifier()}
+	g.config.Users = map[string]string{contract.Admin: verifier(), "new": verifier()}
 	g.publish(primary)
 	g.awaitReady(primary)
 	g.eventually("the replica to end a removed user's session", func() bool { return session.try(`SELECT`) != nil })
@@ -152,7 +152,7 @@ func asynchronous(g *group) {
 	_, _, target := g.roles()
 	g.config.IsSynchronous = false
 	g.apply()
-	g.do(postgres.TaskSwitchover, target.name)
+	g.do(contract.TaskSwitchover, target.name)
 	g.apply()
 	session := g.login("host=" + target.address)
 	session.want(`NOT pg_is_in_recovery()`)

@@ -1,4 +1,4 @@
-package guest
+package member
 
 import (
 	"context"
@@ -10,8 +10,8 @@ import (
 	"github.com/lotuscloud/hcp/internal/clock"
 )
 
-// chores runs named work in the background. Work recurs only as long as someone keeps asking for it.
-type chores struct {
+// Chores runs named work in the background. Work recurs only as long as someone keeps asking for it.
+type Chores struct {
 	clk clock.Clock
 	log *slog.Logger
 
@@ -25,12 +25,13 @@ type chore struct {
 	err       error
 }
 
-func newChores(clk clock.Clock, log *slog.Logger) *chores {
-	return &chores{clk: clk, log: log, byName: map[string]chore{}}
+// NewChores returns one that runs nothing yet.
+func NewChores(clk clock.Clock, log *slog.Logger) *Chores {
+	return &Chores{clk: clk, log: log, byName: map[string]chore{}}
 }
 
-// run starts work, unless it is running or ended less than pause ago. It returns the error of the last run that ended.
-func (c *chores) run(ctx context.Context, name string, pause time.Duration, work func(context.Context) error) error {
+// Run starts work, unless it is running or ended less than pause ago. It returns the error of the last run that ended.
+func (c *Chores) Run(ctx context.Context, name string, pause time.Duration, work func(context.Context) error) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	last := c.byName[name]
@@ -50,16 +51,16 @@ func (c *chores) run(ctx context.Context, name string, pause time.Duration, work
 	return last.err
 }
 
-// start is run for work whose errors are only logged.
-func (c *chores) start(ctx context.Context, name string, pause time.Duration, work func(context.Context) error) {
-	_ = c.run(ctx, name, pause, work)
+// Start is Run for work whose errors are only logged.
+func (c *Chores) Start(ctx context.Context, name string, pause time.Duration, work func(context.Context) error) {
+	_ = c.Run(ctx, name, pause, work)
 }
 
-// await polls until isDone returns true or an error.
-func (r *role) await(ctx context.Context, limit time.Duration, what string, isDone func() (bool, error)) error {
+// Await polls until isDone returns true or an error.
+func (c *Chores) Await(ctx context.Context, limit time.Duration, what string, isDone func() (bool, error)) error {
 	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
-	ticks, stop := r.clk.NewTicker(250 * time.Millisecond)
+	ticks, stop := c.clk.NewTicker(250 * time.Millisecond)
 	defer stop()
 	for {
 		if done, err := isDone(); done || err != nil {

@@ -15,12 +15,12 @@ func TestCheckParameter(t *testing.T) {
 		"fsync":             {nil, []string{"on", "off"}},
 	} {
 		for _, value := range values.good {
-			if err := CheckParameter(name, value); err != nil {
+			if err := Engine().CheckParameter(name, value); err != nil {
 				t.Error(err)
 			}
 		}
 		for _, value := range values.bad {
-			if CheckParameter(name, value) == nil {
+			if Engine().CheckParameter(name, value) == nil {
 				t.Errorf("%s accepts %q", name, value)
 			}
 		}
@@ -29,8 +29,8 @@ func TestCheckParameter(t *testing.T) {
 
 // A limit that does not parse would admit every text that does not parse either.
 func TestNoParameterAcceptsAQuote(t *testing.T) {
-	for _, name := range Parameters() {
-		if CheckParameter(name, "'") == nil {
+	for name := range Engine().Parameters {
+		if Engine().CheckParameter(name, "'") == nil {
 			t.Errorf("%s accepts a quote", name)
 		}
 	}
@@ -38,12 +38,12 @@ func TestNoParameterAcceptsAQuote(t *testing.T) {
 
 func TestCheckName(t *testing.T) {
 	for _, name := range []string{"a", "_shop2", "select", strings.Repeat("a", 63)} {
-		if err := CheckName(name); err != nil {
+		if err := Engine().CheckName(name); err != nil {
 			t.Error(err)
 		}
 	}
-	for _, name := range []string{"", "Shop", "2a", "a-b", "a\n", "pg_a", "postgres", Admin, DefaultDatabase, strings.Repeat("a", 64)} {
-		if CheckName(name) == nil {
+	for _, name := range []string{"", "Shop", "2a", "a-b", "a\n", "pg_a", "postgres", "admin", "app", strings.Repeat("a", 64)} {
+		if Engine().CheckName(name) == nil {
 			t.Errorf("%q is accepted", name)
 		}
 	}

@@ -1,19 +1,13 @@
-// Package postgres is what hcpd and the guests of a PostgreSQL database both know: the role's part of the document and of
-// the report, and what tenants may set. It does no I/O. Start reading at Config.
-package postgres
+// Package contract is what hcpd and the guests of a database both know: the role's part of the document and of the report,
+// and how an engine says what tenants may set. It does no I/O. Start reading at Config and Engine.
+package contract
 
 import "time"
-
-// Service is the name of the managed service, and of the agent's role.
-const Service = "postgres"
-
-// The ports of PostgreSQL and PgBouncer.
-const Port, PoolerPort = 5432, 6432
 
 // The virtual IPs. The primary has ReadIP too while no replica serves.
 const PrimaryIP, ReadIP = "primary", "read"
 
-// Every database has this user, who is a member of all others but no superuser, and this logical database.
+// Every database has this user, who may use all logical databases but is no superuser, and this logical database.
 const Admin, DefaultDatabase = "admin", "app"
 
 // Config is the role's part of a document.
@@ -28,7 +22,7 @@ type Config struct {
 	Parameters    map[string]string `json:"parameters,omitempty"`
 	Backups       *Backups          `json:"backups,omitempty"`
 
-	// Users has the SCRAM verifier of each user, including Admin. One that is not listed cannot log in, and keeps its objects.
+	// Users has the Engine.Verifier of each user, including Admin. One that is not listed cannot log in, and keeps its objects.
 	Users map[string]string `json:"users"`
 	// Databases includes DefaultDatabase. Leaving out a database or an extension never removes it.
 	Databases map[string]Database `json:"databases"`
@@ -45,7 +39,7 @@ type Database struct {
 	Extensions []string `json:"extensions,omitempty"`
 }
 
-// Repository is a pgBackRest repository that has a bucket to itself.
+// Repository is an archive that has a bucket to itself.
 type Repository struct {
 	Bucket     string `json:"bucket"`
 	Region     string `json:"region"`
@@ -73,7 +67,7 @@ type TaskType string
 // The primary runs each of these, except that the Target of TaskRestart runs that.
 const (
 	TaskSwitchover   TaskType = "switchover"    // makes Target the primary, and succeeds if it is
-	TaskRestart      TaskType = "restart"       // restarts PostgreSQL on Target
+	TaskRestart      TaskType = "restart"       // restarts the server on Target
 	TaskBackup       TaskType = "backup"        // takes a full backup
 	TaskVerify       TaskType = "verify"        // restores the newest backup as a trial
 	TaskArchive      TaskType = "archive"       // waits until the repository can restore every commit so far
@@ -118,8 +112,8 @@ type Backup struct {
 
 // The metrics that hcpd interprets.
 const (
-	// MetricLagBytes is how far a replica is behind.
-	MetricLagBytes = "replication_lag_bytes"
+	// MetricLagBytes is how far a replica of PostgreSQL is behind, and MetricLagSeconds how far one of another engine is.
+	MetricLagBytes, MetricLagSeconds = "replication_lag_bytes", "replication_lag_seconds"
 	// MetricRestorableUntil is the Unix time up to which the repository can restore. The primary reports it.
 	MetricRestorableUntil = "restorable_until_seconds"
 	// MetricArchiveBytes is the size of the repository's base backups. The primary reports it.
