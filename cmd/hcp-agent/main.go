@@ -17,6 +17,8 @@ import (
 	containers "github.com/lotuscloud/hcp/internal/services/containers/gateway"
 	"github.com/lotuscloud/hcp/internal/services/containers/workload"
 	"github.com/lotuscloud/hcp/internal/services/databases/guest"
+	"github.com/lotuscloud/hcp/internal/services/databases/mongodb"
+	mongod "github.com/lotuscloud/hcp/internal/services/databases/mongodb/guest"
 	"github.com/lotuscloud/hcp/internal/services/databases/postgres"
 	"github.com/lotuscloud/hcp/internal/services/edge/balancer"
 	edge "github.com/lotuscloud/hcp/internal/services/edge/guest"
@@ -36,6 +38,7 @@ func main() {
 	clk, log := clock.Real(), slog.New(slog.NewTextHandler(os.Stdout, nil))
 	roles := map[string]agent.Role{
 		postgres.Service: guest.New(system.Dial, clk, log),
+		mongodb.Service:  mongod.New(system.Dial, clk, log),
 		balancer.Service: edge.New(system.Dial, clk, log),
 		k8s.Service:      controlplane.New(system.Dial, clk, log),
 		tunnel.Service:   gateway.New(clk, log),

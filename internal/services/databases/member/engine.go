@@ -67,3 +67,10 @@ type State struct {
 	// Metrics has at least connections and usable_connections, and protocol.MetricProgress while the member catches up.
 	Metrics map[string]int64
 }
+
+// NoData is the condition of a member that has an empty volume after the create, until it has found a primary.
+func NoData() protocol.Condition {
+	return protocol.Condition{
+		Type: "no_data", Reason: "empty_volume", Message: "the data volume is empty, and this member has found no primary to copy",
+	}
+}

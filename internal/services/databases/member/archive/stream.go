@@ -15,7 +15,7 @@ import (
 const (
 	magic = "hcp-database-1\n"
 	// partBytes bounds the memory of a transfer, which needs no space on the volume.
-	partBytes = 16 << 20
+	partBytes = 8 << 20
 	// partTimeout is the limit for stalling.
 	partTimeout = 2 * time.Minute
 	attempts    = 3

@@ -1,0 +1,187 @@
+package guest
+
+import (
+	"cmp"
+	"context"
+	"maps"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/lotuscloud/hcp/internal/services/databases/contract"
+	"github.com/lotuscloud/hcp/internal/services/databases/member"
+	"github.com/lotuscloud/hcp/internal/services/servicevms/protocol"
+)
+
+// The states of a member.
+const statePrimary, stateSecondary = 1, 2
+
+// maxLag exceeds the ten seconds between the writes of an idle primary.
+const maxLag = 30 * time.Second
+
+// sight is what the server has said last. Its methods do no I/O.
+type sight struct {
+	at        time.Duration
+	isEmpty   bool // It is in no replica set.
+	server    serverStatus
+	set       setStatus
+	databases []string
+}
+
+type serverStatus struct {
+	Version     string
+	Connections struct{ Current, Available int64 }
+	Opcounters  struct{ Insert, Query, Update, Delete int64 }
+}
+
+type setStatus struct {
+	Term        int64
+	Members     []node
+	InitialSync struct {
+		Bytes int64 `bson:"approxTotalBytesCopied"`
+	} `bson:"initialSyncStatus"`
+}
+
+type node struct {
+	Host    string `bson:"name"`
+	Health  float64
+	State   int
+	Applied time.Time `bson:"optimeDate"`
+}
+
+func (n node) name() string {
+	name, _, _ := strings.Cut(n.Host, ":")
+	return name
+}
+
+// Inspect implements member.Engine. One slow answer does not move a virtual IP.
+func (e *engine) Inspect(ctx context.Context, s *member.Spec) member.State {
+	if e.server() == nil {
+		return member.State{}
+	}
+	now := e.clk.Mono()
+	seen, err := e.look(ctx)
+	if seen.at = now; err == nil || e.clk.Mono()-e.last.at > electionTimeout {
+		e.last = seen
+	}
+	state := e.last.state(s)
+	if err != nil {
+		state.IsReady, state.Metrics = false, nil
+	}
+	if state.IsReady {
+		e.chores.Start(ctx, "size oplog", time.Minute, func(ctx context.Context) error { return e.sizeOplog(ctx, s) })
+	}
+	return state
+}
+
+func (e *engine) look(ctx context.Context) (seen sight, err error) {
+	ctx, cancel := context.WithTimeout(ctx, 2*time.Second)
+	defer cancel()
+	err = e.run(ctx, command("replSetGetStatus", 1), &seen.set)
+	if seen.isEmpty = hasCode(err, codeNotYetInitialized); err == nil || seen.isEmpty {
+		err = e.run(ctx, command("serverStatus", 1, "wiredTiger", 0, "metrics", 0, "tcmalloc", 0, "locks", 0), &seen.server)
+	}
+	if err != nil {
+		return sight{}, err
+	}
+	seen.databases = e.last.databases
+	if seen.first(statePrimary).Host != "" {
+		if names, err := e.server().ListDatabaseNames(ctx, object{}); err == nil { // It may wait for a lock.
+			seen.databases = names
+		}
+	}
+	return seen, nil
+}
+
+// sizeOplog follows the volume. A running server accepts no less than 990 MiB.
+func (e *engine) sizeOplog(ctx context.Context, s *member.Spec) error {
+	var stats struct {
+		MaxSize int64 `bson:"maxSize"`
+	}
+	size := oplogMiB(s.Machine)
+	if err := runIn(ctx, e.server().Database("local"), command("collStats", "oplog.rs"), &stats); err != nil {
+		return err
+	}
+	if size < 990 || stats.MaxSize>>20 >= size {
+		return nil
+	}
+	return e.run(ctx, command("replSetResizeOplog", 1, "size", float64(size)), nil)
+}
+
+// first is zero if no member that answers is in that state.
+func (v sight) first(state int) node {
+	if i := slices.IndexFunc(v.set.Members, func(n node) bool { return n.Health > 0 && n.State == state }); i >= 0 {
+		return v.set.Members[i]
+	}
+	return node{}
+}
+
+func (v sight) state(s *member.Spec) member.State {
+	state := member.State{Version: v.server.Version, Metrics: v.metrics()}
+	var self node
+	var lost []string
+	for _, n := range v.set.Members {
+		if n.name() == s.Member {
+			self = n
+		} else if n.Health == 0 {
+			lost = append(lost, n.name())
+		}
+	}
+	hasQuorum := self.Host != "" && 2*len(lost) < len(v.set.Members)
+	primary := v.first(statePrimary)
+	lag := max(primary.Applied.Sub(self.Applied), 0)
+	switch {
+	case self.State == statePrimary:
+		state.Term, state.IsReady = strconv.FormatInt(v.set.Term, 10), hasQuorum
+		state.VirtualIPs, state.Databases = []string{contract.PrimaryIP}, v.logicalDatabases(s)
+	case self.State == stateSecondary && primary.Host != "":
+		state.IsReady = lag <= maxLag
+		state.IsSynchronous = state.IsReady && s.IsSynchronous
+		state.Metrics[contract.MetricLagSeconds] = int64(lag.Seconds())
+	}
+	if progress := max(v.set.InitialSync.Bytes, self.Applied.Unix()); progress > 0 && lag > maxLag {
+		state.Metrics[protocol.MetricProgress] = progress
+	}
+	if hasQuorum {
+		state.Unreachable = lost
+		if reader := cmp.Or(v.first(stateSecondary), primary); reader.Host == self.Host {
+			state.VirtualIPs = append(state.VirtualIPs, contract.ReadIP)
+		}
+	}
+	switch {
+	case s.MayInitialize:
+	case v.isEmpty:
+		state.Conditions = []protocol.Condition{member.NoData()}
+	case self.Host != "" && !hasQuorum:
+		state.Conditions = []protocol.Condition{
+			{Type: "no_quorum", Reason: "members_unreachable", Message: "this member cannot reach a majority of the members"},
+		}
+	}
+	return state
+}
+
+// logicalDatabases includes the listed ones, which MongoDB knows only once they have a collection.
+func (v sight) logicalDatabases(s *member.Spec) []string {
+	names := slices.AppendSeq(slices.Clone(v.databases), maps.Keys(s.Databases))
+	names = slices.DeleteFunc(names, func(name string) bool { return name == "admin" || name == "config" || name == "local" })
+	slices.Sort(names)
+	names = slices.Compact(names)
+	const fitting = 250 // in a report
+	return names[:min(len(names), fitting)]
+}
+
+func (v sight) metrics() map[string]int64 {
+	if v.server.Version == "" {
+		return map[string]int64{}
+	}
+	connections, operations := v.server.Connections, v.server.Opcounters
+	return map[string]int64{
+		"connections":        connections.Current,
+		"usable_connections": connections.Current + connections.Available,
+		"inserts_total":      operations.Insert,
+		"queries_total":      operations.Query,
+		"updates_total":      operations.Update,
+		"deletes_total":      operations.Delete,
+	}
+}

@@ -1,0 +1,78 @@
+package guest
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"io"
+	"time"
+
+	"go.mongodb.org/mongo-driver/v2/bson"
+	"go.mongodb.org/mongo-driver/v2/mongo"
+
+	"github.com/lotuscloud/hcp/internal/services/databases/member/archive"
+)
+
+// position identifies an entry of the oplog on every member.
+type position struct {
+	Time bson.Timestamp `bson:"ts" json:"ts"`
+	Term int64          `bson:"t"  json:"term"`
+}
+
+func oplogOf(client *mongo.Client) *mongo.Collection {
+	return client.Database("local").Collection("oplog.rs")
+}
+
+// commit returns the position of a write that a majority has.
+func (e *engine) commit(ctx context.Context) (position, error) {
+	ctx, cancel := context.WithTimeout(ctx, time.Minute)
+	defer cancel()
+	var answer struct {
+		At position `bson:"opTime"`
+	}
+	beat := object{"q": object{"_id": "heartbeat"}, "u": object{"$inc": object{"count": int64(1)}}, "upsert": true}
+	update := command("update", stateCollection, "updates", bson.A{beat}, "writeConcern", object{"w": "majority"})
+	err := runIn(ctx, e.server().Database("config"), update, &answer)
+	if err == nil && answer.At.Time.IsZero() {
+		err = errors.New("MongoDB has not confirmed a write")
+	}
+	return answer.At, err
+}
+
+// Position implements archive.Source.
+func (e *engine) Position(ctx context.Context) (string, error) {
+	at, err := e.commit(ctx)
+	text, _ := json.Marshal(at) // Numbers always encode.
+	return string(text), err
+}
+
+// WriteLog implements archive.Source. It writes the entries in BSON.
+func (e *engine) WriteLog(ctx context.Context, after, until string, w io.Writer) error {
+	var first, last, at position
+	if err := errors.Join(json.Unmarshal([]byte(after), &first), json.Unmarshal([]byte(until), &last)); err != nil {
+		return err
+	}
+	cursor, err := oplogOf(e.server()).Find(ctx, object{"ts": object{"$gte": first.Time, "$lte": last.Time}})
+	if err != nil {
+		return err
+	}
+	defer func() { _ = cursor.Close(ctx) }()
+	for isFirst := true; cursor.Next(ctx); isFirst = false {
+		if err := cursor.Decode(&at); err != nil {
+			return err
+		}
+		if isFirst && at != first {
+			return archive.ErrGap
+		}
+		if isFirst {
+			continue
+		}
+		if _, err := w.Write(cursor.Current); err != nil {
+			return err
+		}
+	}
+	if cursor.Err() == nil && at != last {
+		return archive.ErrGap
+	}
+	return cursor.Err()
+}

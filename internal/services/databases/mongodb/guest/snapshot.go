@@ -1,0 +1,71 @@
+package guest
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"time"
+
+	"github.com/lotuscloud/hcp/internal/services/databases/member"
+)
+
+// cloneDir shares its blocks with the data until the server changes them.
+const cloneDir = member.HomeDir + "/snapshot"
+
+// Snapshot implements archive.Source. It is a tar file of the data. Writes wait only while the files are cloned.
+func (e *engine) Snapshot(ctx context.Context, store func(io.Reader) error) error {
+	e.snapshotMu.Lock()
+	defer e.snapshotMu.Unlock()
+	defer func() { _ = os.RemoveAll(cloneDir) }() // So does the next one.
+	before, err := e.commit(ctx)
+	if err := cmp.Or(err, os.RemoveAll(cloneDir)); err != nil {
+		return err
+	}
+	if err := e.clone(ctx); err != nil {
+		return err
+	}
+	after, err := e.commit(ctx)
+	if err != nil || after.Term != before.Term {
+		return cmp.Or(err, errors.New("there was an election during the backup"))
+	}
+	return account.Stream(ctx, store, "tar", "--create", "--directory="+cloneDir,
+		"--exclude=./rollback", "--exclude=WiredTigerPreplog.*", ".")
+}
+
+func (e *engine) clone(ctx context.Context) error {
+	// This leaves little to write under the lock.
+	if err := e.run(ctx, command("fsync", 1), nil); err != nil {
+		return err
+	}
+	// A lock whose answer is lost would stay, so the request cannot be canceled.
+	ctx = context.WithoutCancel(ctx)
+	defer e.unlock(ctx)
+	// New writes queue behind a lock that waits for an open transaction.
+	if err := e.run(ctx, command("fsync", 1, "lock", true, "forBackup", true, "fsyncLockAcquisitionTimeoutMillis", 2000), nil); err != nil {
+		return fmt.Errorf("writes could not be paused, which a long transaction prevents: %w", err)
+	}
+	ctx, cancel := context.WithTimeout(ctx, 5*time.Minute)
+	defer cancel()
+	_, err := account.Run(ctx, "sh", "-c", `mkdir "$2" && cd "$1" && find . -mindepth 1 -maxdepth 1 ! -name diagnostic.data ! -name _tmp `+
+		`-exec cp --archive --reflink=always --target-directory="$2" {} +`, "-", member.DataDir, cloneDir)
+	return err
+}
+
+// unlock ends when the server says that it is not locked, or is down.
+func (e *engine) unlock(ctx context.Context) {
+	for e.run(ctx, command("fsyncUnlock", 1), nil) == nil {
+		continue
+	}
+}
+
+// releaseForgottenLock cleans up after an agent that has ended during a snapshot.
+func (e *engine) releaseForgottenLock(ctx context.Context) {
+	if e.snapshotMu.TryLock() {
+		defer e.snapshotMu.Unlock()
+		e.unlock(ctx)
+		_ = os.RemoveAll(cloneDir) // So does the next snapshot.
+	}
+}
