@@ -36,7 +36,8 @@ if [[ " $HCP_BENCH " =~ \ compare\  ]]; then
 fi
 [[ ! " $HCP_BENCH " =~ \ (all|terraform)\  ]] || install_tofu
 [[ ! " $HCP_BENCH " =~ \ (all|web)\  ]] || install_playwright
-[[ ! " $HCP_BENCH " =~ \ (all|databases|kubernetes|edge|containers)\  ]] || install_test_packages
+[[ ! " $HCP_BENCH " =~ \ (all|databases|mongodb|mysql|kubernetes|edge|containers)\  ]] || install_test_packages
+[[ ! " $HCP_BENCH " =~ \ (all|mongodb)\  ]] || install_mongodb
 [[ ! " $HCP_BENCH " =~ \ (all|keyvault)\  ]] || install_vault
 [[ ! " $HCP_BENCH " =~ \ (all|queues)\  ]] || without_services rabbitmq-server epmd -- apt_install rabbitmq-server postgresql
 [[ ! " $HCP_BENCH " =~ \ (all|patroni)\  ]] || install_patroni

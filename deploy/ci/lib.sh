@@ -215,3 +215,17 @@ drop_scratch() {
   as_root rm -rf --one-file-system "$scratch" || true
   exit "$rc"
 }
+
+# install_from_conda PROGRAM PACKAGE VERSION: puts the program on PATH, unless it is there. Without micromamba it does nothing.
+install_from_conda() {
+  local prefix=${XDG_CACHE_HOME:-$HOME/.cache}/hcp/$2-$3
+  ! command -v "$1" >/dev/null || return 0
+  mkdir -p "${prefix%/*}"
+  {
+    flock 9 # Another checkout may be installing it.
+    compgen -G "$prefix/conda-meta/$2-$3-*.json" >/dev/null || conda_install "$prefix" "$2" "$3" || return 0
+  } 9>"$prefix.lock"
+  export PATH=$PATH:$prefix/bin
+}
+
+install_mongodb() { install_from_conda mongod mongodb 8.0.23; }

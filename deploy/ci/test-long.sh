@@ -14,7 +14,7 @@ choose_suites test-long "${parts[@]}"
 need_root "make test-long"
 install_all_tools
 install_libvirt
-if [[ ${#parts[@]} = 0 || " ${parts[*]} " =~ \ (storage|archives|databases|k8s-cloud|k8s-backups|rbd|encrypted-volumes) ]]; then
+if [[ ${#parts[@]} = 0 || " ${parts[*]} " =~ \ (storage|archives|mongodb-archives|databases|k8s-cloud|k8s-backups|rbd|encrypted-volumes) ]]; then
   install_ceph
   export HCP_REQUIRE_CEPH=1
 fi
@@ -22,4 +22,5 @@ fi
 [[ ${#parts[@]} != 0 && " ${parts[*]} " != *" queue-clients "* ]] || install_queue_tools
 [[ ${#parts[@]} != 0 && " ${parts[*]} " != *" patroni "* ]] || install_patroni
 [[ ${#parts[@]} != 0 && " ${parts[*]} " != *" kafka "* ]] || apt_install kcat
+[[ ${#parts[@]} != 0 && " ${parts[*]}" != *" mongodb"* ]] || install_mongodb
 run_suites

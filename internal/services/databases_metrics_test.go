@@ -1,6 +1,7 @@
 package services_test
 
 import (
+	"errors"
 	"fmt"
 	"testing"
 	"time"
@@ -25,7 +26,9 @@ func TestTheMetricsOfADatabaseAreThoseOfItsMembers(t *testing.T) {
 		all := map[string]string{}
 		for _, m := range w.kind.Metrics {
 			samples, err := m.Sample(t.Context(), w.owner().Meta, kind.Sight{Store: w.Store, Now: clock.Real().Now().Add(after)})
-			w.must(err)
+			if errors.Is(err, kind.ErrNoSuchMetric) != (m.Name == contract.MetricLagSeconds) {
+				t.Errorf("%s: %v", m.Name, err)
+			}
 			for _, s := range samples {
 				switch {
 				case s.VM != nil:

@@ -46,6 +46,14 @@ func databaseCosts(b *bench) {
 	b.say("hcp-agent %.1f MiB resident at peak", slices.Max(samples["agent"]))
 }
 
+func engineCosts(engine string) func(*bench) {
+	return func(b *bench) {
+		samples := labSamples(b, "../../internal/services/databases/"+engine+"/guest/enginetest", "TestThroughput")
+		b.sayPair("inserts   %.0f a second managed, %.0f set up by hand", samples["managed"], samples["by-hand"])
+		b.say("hcp-agent %.1f MiB resident at peak", slices.Max(samples["agent"]))
+	}
+}
+
 func edgeCosts(b *bench) {
 	samples := labSamples(b, "../../internal/services/edge/enginetest", "TestRequestCosts")
 	b.sayPair("proxy  %.1f µs managed, %.1f µs configured by hand", samples["managed"], samples["by-hand"])

@@ -4,6 +4,7 @@ import (
 	"crypto/rand"
 	"net/http"
 	"os"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -55,7 +56,7 @@ func startCloudWith(t *testing.T, service string, env map[string]string) *cloud 
 	env["HCP_AGENTS__LISTEN"], env["HCP_LOG__LEVEL"] = agents, "warn"
 	c.World = harness.Start(t, harness.Options{SimURL: c.hypervisor.url, Env: env})
 	c.enableService(t, service)
-	c.plugClient(t, service != "postgres") // It is also a server.
+	c.plugClient(t, !slices.Contains([]string{"postgres", "mysql", "mongodb"}, service)) // It is also a server.
 	return c
 }
 

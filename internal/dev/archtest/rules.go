@@ -109,7 +109,7 @@ var vendors = map[string][]string{
 	"github.com/jackc/": {
 		"persistence", "tests/load", "tests/harness/patroni", "tests/services", "internal/services/databases/guest",
 	},
-	"go.mongodb.org/":                    {"internal/services/databases/mongodb/guest", "tests/services"},
+	"go.mongodb.org/":                    {"internal/services/databases/mongodb/guest"},
 	"github.com/pressly/goose":           {"persistence"},
 	"github.com/rabbitmq/":               {"tests/load"},
 	"github.com/tink-crypto/":            {"persistence", agentBucket, "internal/services/keyvault"},

@@ -202,3 +202,18 @@ func TestMissingSamplesAreReportedEvenIfTheLeaderKeepsRestarting(t *testing.T) {
 	w.elapsed += time.Hour
 	expectStalled(0)
 }
+
+func TestAResourceThatNeverHasTheMetricIsLeftOut(t *testing.T) {
+	w := newWorld(t, "pump.level")
+	w.submit("pump", "create", "", body{"name": "two"})
+	w.Settle()
+	e, sampled := w.leader(), 0
+	w.onSample = func() error {
+		if sampled++; sampled%2 == 0 {
+			return kind.ErrNoSuchMetric
+		}
+		return nil
+	}
+	w.round(1, "firing", e)
+	w.round(0, "ok", e)
+}

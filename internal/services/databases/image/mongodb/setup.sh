@@ -3,6 +3,8 @@
 set -eu
 useradd --system --user-group --no-create-home --shell /usr/sbin/nologin mongodb
 
+mount -t sysfs -o ro sysfs /sys # Its allocator counts the CPUs.
+
 # Members and archives of different major versions do not mix.
 version=$(/opt/mongodb/bin/mongod --version | head -n 1)
 case $version in

@@ -11,15 +11,15 @@ import (
 	"go.mongodb.org/mongo-driver/v2/bson"
 
 	"github.com/lotuscloud/hcp/internal/dev/cephtest"
-	"github.com/lotuscloud/hcp/internal/dev/testenv"
 	"github.com/lotuscloud/hcp/internal/services/databases/contract"
 	"github.com/lotuscloud/hcp/internal/services/databases/member/membertest"
 	"github.com/lotuscloud/hcp/internal/services/databases/mongodb"
+	"github.com/lotuscloud/hcp/internal/services/databases/mongodb/guest/enginetest"
 )
 
 func TestBackups(t *testing.T) {
-	testenv.NeedTools(t, "mongod")
-	membertest.Backups(t, mongodb.Engine(), connect, awkwardChanges, checkAwkwardChanges)
+	enginetest.SupplyMongod(t)
+	membertest.Backups(t, mongodb.Engine(), enginetest.Connect, awkwardChanges, checkAwkwardChanges)
 }
 
 // awkwardChanges are those that a replay of the oplog through commands is known to get wrong.
@@ -32,7 +32,7 @@ func awkwardChanges(g *group) {
 	c.run(g, "app", `{"insert": "samples", "documents": [{"at": {"$date": "2020-01-01T00:00:00Z"}}]}`)
 
 	const largest = 16<<20 - 27 // leaves room for the other bytes of the document.
-	_, err := c.app("large").InsertOne(ctx, bson.M{"_id": 0, "text": strings.Repeat("x", largest)})
+	_, err := c.App("large").InsertOne(ctx, bson.M{"_id": 0, "text": strings.Repeat("x", largest)})
 	must(g.T, err)
 	session, err := c.StartSession()
 	must(g.T, err)
@@ -41,7 +41,7 @@ func awkwardChanges(g *group) {
 		for i := 0; i < 20 && err == nil; i++ { // It takes two entries of the oplog, and three objects of the archive.
 			noise := make([]byte, 1<<20)
 			_, _ = rand.Read(noise)
-			_, err = c.app("large").InsertOne(ctx, bson.M{"noise": noise})
+			_, err = c.App("large").InsertOne(ctx, bson.M{"noise": noise})
 		}
 		return nil, err
 	})
@@ -51,11 +51,11 @@ func awkwardChanges(g *group) {
 func checkAwkwardChanges(g *group) {
 	c := login(g, contract.Admin)
 	for collection, want := range map[string]int64{"draft": 0, "people": 2, "samples": 1, "large": 21} {
-		if got, err := c.app(collection).CountDocuments(g.T.Context(), bson.M{}); err != nil || got != want {
+		if got, err := c.App(collection).CountDocuments(g.T.Context(), bson.M{}); err != nil || got != want {
 			g.T.Errorf("%s has %d documents, want %d: %v", collection, got, want, err)
 		}
 	}
-	if _, err := c.app("people").InsertOne(g.T.Context(), bson.M{"email": "a"}); err == nil {
+	if _, err := c.App("people").InsertOne(g.T.Context(), bson.M{"email": "a"}); err == nil {
 		g.T.Error("the unique index is lost")
 	}
 }
@@ -115,9 +115,9 @@ func overrunOplog(store *membertest.ObjectStore) func(*group) {
 		since := c.run(g, "admin", `{"hello": 1}`).Lookup("operationTime")
 		filler := strings.Repeat("x", 8<<20)
 		g.Eventually("the oplog to drop entries", func() bool {
-			_, err := c.app("filler").InsertOne(g.T.Context(), bson.M{"text": filler})
+			_, err := c.App("filler").InsertOne(g.T.Context(), bson.M{"text": filler})
 			must(g.T, err)
-			must(g.T, c.app("filler").Drop(g.T.Context()))
+			must(g.T, c.App("filler").Drop(g.T.Context()))
 			oldest := c.run(g, "admin", `{"serverStatus": 1, "oplog": 1}`).Lookup("oplog", "earliestOptime")
 			first, _ := oldest.Timestamp()
 			needed, _ := since.Timestamp()

@@ -1,2 +1,3 @@
-// Package enginetest runs the MongoDB image on machines made of namespaces, and judges it from what MongoDB's driver sees.
+// Package enginetest tests the MongoDB role on the image's real server, without hcpd, and judges it from what MongoDB's driver
+// sees. Only tests may import it, and they need root. Start reading at members_test.go.
 package enginetest
