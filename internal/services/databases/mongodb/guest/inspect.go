@@ -1,7 +1,6 @@
 package guest
 
 import (
-	"cmp"
 	"context"
 	"maps"
 	"slices"
@@ -117,6 +116,17 @@ func (v sight) first(state int) node {
 	return node{}
 }
 
+// reader is the first replica that is not far behind, or else the primary.
+func (v sight) reader() node {
+	primary := v.first(statePrimary)
+	for _, n := range v.set.Members {
+		if n.Health > 0 && n.State == stateSecondary && primary.Applied.Sub(n.Applied) <= maxLag {
+			return n
+		}
+	}
+	return primary
+}
+
 func (v sight) state(s *member.Spec) member.State {
 	state := member.State{Version: v.server.Version, Metrics: v.metrics()}
 	var self node
@@ -145,7 +155,7 @@ func (v sight) state(s *member.Spec) member.State {
 	}
 	if hasQuorum {
 		state.Unreachable = lost
-		if reader := cmp.Or(v.first(stateSecondary), primary); reader.Host == self.Host {
+		if v.reader().Host == self.Host {
 			state.VirtualIPs = append(state.VirtualIPs, contract.ReadIP)
 		}
 	}

@@ -1,0 +1,51 @@
+package guest
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/lotuscloud/hcp/internal/services/databases/member"
+	"github.com/lotuscloud/hcp/internal/services/databases/mongodb"
+)
+
+func TestWhatAMemberReportsAndHolds(t *testing.T) {
+	now := time.Unix(1e9, 0)
+	primary, replica := node{Health: 1, State: statePrimary, Applied: now}, node{Health: 1, State: stateSecondary, Applied: now}
+	behind, copying, lost := node{Health: 1, State: stateSecondary, Applied: now.Add(-time.Hour)}, node{Health: 1, State: 5}, node{State: 8}
+	for when, c := range map[string]struct {
+		m1, m2, m3 node
+		want       string // of m1
+	}{
+		"it leads":                      {primary, replica, replica, "true [primary] []"},
+		"it leads, and no replica runs": {primary, copying, lost, "true [primary read] [m3]"},
+		"it has yet to step down":       {primary, lost, lost, "false [primary] []"},
+		"it is the first replica":       {replica, primary, replica, "true [read] []"},
+		"it is far behind":              {behind, primary, replica, "false [] []"},
+		"only it is far behind":         {behind, primary, lost, "false [] [m3]"},
+		"it copies":                     {copying, primary, replica, "false [] []"},
+		"there is an election":          {replica, lost, replica, "false [read] [m2]"},
+		"it is cut off":                 {replica, lost, lost, "false [] []"},
+	} {
+		var seen sight
+		for i, n := range []node{c.m1, c.m2, c.m3} {
+			n.Host = hostOf(fmt.Sprint("m", i+1))
+			seen.set.Members = append(seen.set.Members, n)
+		}
+		s := &member.Spec{}
+		s.Member = "m1"
+		state := seen.state(s)
+		if got := fmt.Sprint(state.IsReady, state.VirtualIPs, state.Unreachable); got != c.want {
+			t.Errorf("when %s: got %s, want %s", when, got, c.want)
+		}
+	}
+}
+
+func TestEveryParameterHasADefault(t *testing.T) {
+	got, want := slices.Sorted(maps.Keys(parameters(&member.Spec{}))), slices.Sorted(maps.Keys(mongodb.Engine().Parameters))
+	if !slices.Equal(got, want) {
+		t.Errorf("there are defaults for %v, want %v", got, want)
+	}
+}
