@@ -24,6 +24,9 @@ import (
 // ErrGap is what WriteLog returns if the server's log does not continue a position, because it has dropped that or never had it.
 var ErrGap = errors.New("the server no longer has the log since the last archived commit")
 
+// ErrUnsound is what Recover returns if it has finished, but has found damage that the snapshot must have had.
+var ErrUnsound = errors.New("the base backup has damaged data")
+
 // Source is an engine's part in backups. All but Recover run on the primary.
 type Source interface {
 	// Position commits something, and returns a position of the log that is after every commit acknowledged before the call.

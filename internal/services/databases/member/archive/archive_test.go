@@ -30,10 +30,12 @@ type world struct {
 	objects map[string][]byte
 	putErr  error
 
-	commits  []time.Time
-	dropped  int    // the commits that the log no longer has
-	ballast  []byte // is at the end of each snapshot.
-	restored int    // commits
+	commits     []time.Time
+	dropped     int    // the commits that the log no longer has
+	ballast     []byte // is at the end of each snapshot.
+	unsoundFrom int    // commits, after which snapshots have damaged data
+	base        int    // commits of the snapshot that was recovered last
+	restored    int    // commits
 }
 
 func newWorld(t *testing.T) (*world, *Archive) {
@@ -108,6 +110,7 @@ func (w *world) Recover(ctx context.Context, _ string, snapshot io.Reader, log i
 	if _, err := fmt.Fscanln(snapshot, &w.restored); err != nil {
 		return errors.New("the program has failed")
 	}
+	w.base = w.restored
 	for segment := range log {
 		for i := 0; ; w.restored = max(w.restored, i+1) {
 			if _, err := fmt.Fscanln(segment, &i); err != nil {
@@ -120,6 +123,9 @@ func (w *world) Recover(ctx context.Context, _ string, snapshot io.Reader, log i
 				return nil
 			}
 		}
+	}
+	if w.unsoundFrom > 0 && w.base >= w.unsoundFrom {
+		return ErrUnsound
 	}
 	return ctx.Err()
 }
@@ -199,6 +205,20 @@ func TestNothingExpiresForBackupsThatAreNotVerified(t *testing.T) {
 		t.Errorf("the archive has only %v", w.keys("base"))
 	}
 	w.wantRestored(end) // from the one before
+}
+
+func TestARestorePrefersASoundBackupButNeedsNone(t *testing.T) {
+	w, a := newWorld(t)
+	w.live(a, 72)
+	for unsoundFrom, want := range map[int]int{30: 26, 1: 51} {
+		w.unsoundFrom = unsoundFrom
+		if err := w.verify(a); !errors.Is(err, ErrUnsound) {
+			t.Errorf("the trial gives %v", err)
+		}
+		if w.wantRestored(end); w.base != want {
+			t.Errorf("the restore began at commit %d, want %d", w.base, want)
+		}
+	}
 }
 
 func TestAGapIsNamedAndNeverSkipped(t *testing.T) {

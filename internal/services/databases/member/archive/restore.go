@@ -20,10 +20,18 @@ func (a *Archive) Restore(ctx context.Context, dir string, until time.Time) erro
 		return explain(err)
 	}
 	plans, err := a.entries().plans(until)
+	var unsound []plan
 	for _, p := range plans {
 		// An older backup leads to the same data.
-		if err = a.recover(ctx, dir, p, until); !errors.Is(err, errDamaged) {
-			break
+		if err = a.recover(ctx, dir, p, until); errors.Is(err, ErrUnsound) {
+			unsound = append(unsound, p)
+		} else if !errors.Is(err, errDamaged) {
+			return explain(err)
+		}
+	}
+	if len(unsound) > 0 { // It is the best that there is.
+		if err = a.recover(ctx, dir, unsound[0], until); errors.Is(err, ErrUnsound) {
+			return nil
 		}
 	}
 	return explain(err)
@@ -63,8 +71,8 @@ func (a *Archive) recover(ctx context.Context, dir string, p plan, until time.Ti
 			}
 		}
 	}, until)
-	if err == nil {
-		err = snapshot.drain()
+	if err == nil || errors.Is(err, ErrUnsound) {
+		err = cmp.Or(snapshot.drain(), err)
 	}
 	return cmp.Or(snapshot.err, logErr, err)
 }

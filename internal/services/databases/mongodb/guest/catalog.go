@@ -17,7 +17,7 @@ import (
 	"github.com/lotuscloud/hcp/internal/services/databases/member"
 )
 
-// stateCollection is in the database config, which tenants cannot write to.
+// stateCollection is in the database config, where no role of a tenant lets it write to it.
 const stateCollection = "hcp"
 
 // Reconcile implements member.Engine.

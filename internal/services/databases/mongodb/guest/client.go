@@ -22,7 +22,7 @@ type object = map[string]any
 const mechanism = "SCRAM-SHA-256"
 
 // MongoDB's error codes.
-const codeAlreadyInitialized, codeNotYetInitialized = 23, 94
+const codeIllegalOperation, codeAlreadyInitialized, codeNotYetInitialized = 20, 23, 94
 
 func hasCode(err error, codes ...int) bool {
 	refusal, isRefusal := errors.AsType[mongo.ServerError](err)

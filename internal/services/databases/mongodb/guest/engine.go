@@ -11,6 +11,7 @@ import (
 	"log/slog"
 	"regexp"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"go.mongodb.org/mongo-driver/v2/bson"
@@ -41,8 +42,10 @@ type engine struct {
 	clk    clock.Clock
 	chores *member.Chores
 
-	snapshotMu sync.Mutex // is held while the server is locked for a snapshot.
-	last       sight      // Only Inspect uses it.
+	serverMu   sync.Mutex // admits one that starts or stops the server.
+	snapshotMu sync.Mutex
+	isUnlocked atomic.Bool // The server has confirmed that no snapshot pauses its writes.
+	last       sight       // Only Inspect uses it.
 
 	mu          sync.Mutex
 	client      *mongo.Client // nil before the first Configure
@@ -90,6 +93,7 @@ func configuration(s *member.Spec) string {
 	set := parameters(s)
 	set["authenticationMechanisms"] = mechanism
 	set["enableLocalhostAuthBypass"] = false
+	set["indexBuildMinAvailableDiskSpaceMB"] = 100         // The default is half of the smallest volume.
 	set["shutdownTimeoutMillisForSignaledShutdown"] = 1000 // The endpoint has moved by then.
 	text, _ := json.Marshal(object{                        // Its values always encode.
 		"net": object{
@@ -114,11 +118,11 @@ func configuration(s *member.Spec) string {
 
 // Configure implements member.Engine.
 func (e *engine) Configure(ctx context.Context, s *member.Spec) error {
-	err := errors.Join(account.MakeDir(member.DataDir), account.WriteFile(keyFile, key(s)), account.WriteFile(configFile, configuration(s)))
-	if err != nil {
+	err := errors.Join(account.WriteFile(keyFile, key(s)), account.WriteFile(configFile, configuration(s)))
+	if err := cmp.Or(err, e.connect(s)); err != nil {
 		return err
 	}
-	if err := cmp.Or(e.connect(s), member.Systemctl(ctx, "start", unit)); err != nil {
+	if err := e.start(ctx, s); err != nil {
 		return err
 	}
 	ctx, cancel := context.WithTimeout(ctx, 20*time.Second)
@@ -126,7 +130,6 @@ func (e *engine) Configure(ctx context.Context, s *member.Spec) error {
 	if err := e.run(ctx, command("ping", 1), nil); err != nil {
 		return agent.Fault{Reason: "starting", Message: "MongoDB is starting or recovering; see the logs", IsInProgress: true}
 	}
-	e.releaseForgottenLock(ctx)
 	for name, value := range parameters(s) {
 		if err := e.run(ctx, command("setParameter", 1, name, value), nil); err != nil {
 			return fmt.Errorf("set %s: %w", name, err)
@@ -161,6 +164,8 @@ func (e *engine) initiate(ctx context.Context, s *member.Spec) error {
 
 // Restart implements member.Engine. A primary hands over as it stops.
 func (e *engine) Restart(ctx context.Context) error {
+	e.serverMu.Lock()
+	defer e.serverMu.Unlock()
 	if err := member.Systemctl(ctx, "restart", unit); err != nil {
 		return err
 	}

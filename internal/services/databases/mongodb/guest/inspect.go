@@ -14,7 +14,7 @@ import (
 )
 
 // The states of a member.
-const statePrimary, stateSecondary = 1, 2
+const statePrimary, stateSecondary, stateRecovering, stateCopying = 1, 2, 3, 5
 
 // maxLag exceeds the ten seconds between the writes of an idle primary.
 const maxLag = 30 * time.Second
@@ -35,8 +35,13 @@ type serverStatus struct {
 }
 
 type setStatus struct {
-	Term        int64
-	Members     []node
+	Term       int64
+	OwnState   int `bson:"myState"`
+	Members    []node
+	IsTooStale bool `bson:"tooStale"` // No member has the log that this one needs.
+	Optimes    struct {
+		Committed position `bson:"lastCommittedOpTime"`
+	}
 	InitialSync struct {
 		Bytes int64 `bson:"approxTotalBytesCopied"`
 	} `bson:"initialSyncStatus"`
@@ -47,6 +52,7 @@ type node struct {
 	Health  float64
 	State   int
 	Applied time.Time `bson:"optimeDate"`
+	Durable position  `bson:"optimeDurable"`
 }
 
 func (n node) name() string {
@@ -59,6 +65,10 @@ func (e *engine) Inspect(ctx context.Context, s *member.Spec) member.State {
 	if e.server() == nil {
 		return member.State{}
 	}
+	if member.IsAbsent(member.DataDir) {
+		e.last = sight{isEmpty: true}
+		return e.last.state(s)
+	}
 	now := e.clk.Mono()
 	seen, err := e.look(ctx)
 	if seen.at = now; err == nil || e.clk.Mono()-e.last.at > electionTimeout {
@@ -67,6 +77,12 @@ func (e *engine) Inspect(ctx context.Context, s *member.Spec) member.State {
 	state := e.last.state(s)
 	if err != nil {
 		state.IsReady, state.Metrics = false, nil
+	}
+	if !e.isUnlocked.Load() {
+		e.chores.Start(ctx, "unlock", time.Second, e.releaseForgottenLock)
+	}
+	if seen.set.IsTooStale {
+		e.chores.Start(ctx, "copy again", 10*time.Second, func(ctx context.Context) error { return e.copyAgain(ctx, s) })
 	}
 	if state.IsReady {
 		e.chores.Start(ctx, "size oplog", time.Minute, func(ctx context.Context) error { return e.sizeOplog(ctx, s) })
@@ -166,6 +182,10 @@ func (v sight) state(s *member.Spec) member.State {
 	case self.Host != "" && !hasQuorum:
 		state.Conditions = []protocol.Condition{
 			{Type: "no_quorum", Reason: "members_unreachable", Message: "this member cannot reach a majority of the members"},
+		}
+	case self.State == statePrimary && s.IsSynchronous && v.first(stateSecondary).Host == "":
+		state.Conditions = []protocol.Condition{
+			{Type: "commits_waiting", Reason: "no_synchronous_replica", Message: "commits wait until a replica is available"},
 		}
 	}
 	return state

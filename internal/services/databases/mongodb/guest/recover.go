@@ -18,6 +18,7 @@ import (
 	"go.mongodb.org/mongo-driver/v2/mongo/options"
 
 	"github.com/lotuscloud/hcp/internal/services/databases/member"
+	"github.com/lotuscloud/hcp/internal/services/databases/member/archive"
 )
 
 const offlineSocket, offlineLog = member.ConfigDir + "/offline.sock", member.ConfigDir + "/offline.log"
@@ -43,8 +44,38 @@ func (e *engine) Recover(ctx context.Context, dir string, snapshot io.Reader, lo
 	}
 	return e.offline(ctx, dir, func(c *mongo.Client) error {
 		_, err := c.Database("admin").Collection("system.users").DeleteMany(ctx, object{})
-		return errors.Join(err, c.Database("config").Collection(stateCollection).Drop(ctx), c.Database("local").Drop(ctx))
+		config := c.Database("config")
+		// A server with pre-images of change streams and no oplog crashes.
+		err = errors.Join(err, config.Collection("system.preimages").Drop(ctx), config.Collection(stateCollection).Drop(ctx))
+		if err := errors.Join(err, c.Database("local").Drop(ctx)); err != nil {
+			return err
+		}
+		return validate(ctx, c)
 	})
+}
+
+// validate also corrects the counts, which recovery leaves at those of the snapshot. A capped collection deletes by its count.
+func validate(ctx context.Context, c *mongo.Client) (unsound error) {
+	databases, err := c.ListDatabaseNames(ctx, object{})
+	if err != nil {
+		return err
+	}
+	for _, db := range databases {
+		collections, err := c.Database(db).ListCollectionNames(ctx, object{"type": "collection"})
+		if err != nil {
+			return err
+		}
+		for _, name := range collections {
+			var result struct{ Valid bool }
+			if err := runIn(ctx, c.Database(db), command("validate", name), &result); err != nil {
+				return err
+			}
+			if !result.Valid {
+				unsound = fmt.Errorf("%w: collection %s.%s is not valid", archive.ErrUnsound, db, name)
+			}
+		}
+	}
+	return unsound
 }
 
 func appendLog(ctx context.Context, c *mongo.Client, log iter.Seq[io.Reader], until time.Time) error {
@@ -101,7 +132,9 @@ func (e *engine) offline(ctx context.Context, dir string, work func(*mongo.Clien
 		program, "--dbpath", dir, "--bind_ip", offlineSocket, "--nounixsocket", "--wiredTigerCacheSizeGB", "0.25",
 		"--quiet", "--logpath", offlineLog,
 	}
-	for _, p := range append(parameters, "ttlMonitorEnabled=false", "disableLogicalSessionCacheRefresh=true") {
+	parameters = append(parameters, "ttlMonitorEnabled=false", "disableLogicalSessionCacheRefresh=true",
+		"indexBuildMinAvailableDiskSpaceMB=0", "maxBSONDepth=250") // An entry of the oplog is deeper than its document.
+	for _, p := range parameters {
 		args = append(args, "--setParameter", p)
 	}
 	ctx, cancel := context.WithCancel(ctx)

@@ -42,6 +42,7 @@ func (e *engine) clone(ctx context.Context) error {
 	}
 	// A lock whose answer is lost would stay, so the request cannot be canceled.
 	ctx = context.WithoutCancel(ctx)
+	e.isUnlocked.Store(false)
 	defer e.unlock(ctx)
 	// New writes queue behind a lock that waits for an open transaction.
 	if err := e.run(ctx, command("fsync", 1, "lock", true, "forBackup", true, "fsyncLockAcquisitionTimeoutMillis", 2000), nil); err != nil {
@@ -56,16 +57,19 @@ func (e *engine) clone(ctx context.Context) error {
 
 // unlock ends when the server says that it is not locked, or is down.
 func (e *engine) unlock(ctx context.Context) {
-	for e.run(ctx, command("fsyncUnlock", 1), nil) == nil {
-		continue
+	var err error
+	for err == nil {
+		err = e.run(ctx, command("fsyncUnlock", 1), nil)
 	}
+	e.isUnlocked.Store(hasCode(err, codeIllegalOperation))
 }
 
-// releaseForgottenLock cleans up after an agent that has ended during a snapshot.
-func (e *engine) releaseForgottenLock(ctx context.Context) {
-	if e.snapshotMu.TryLock() {
-		defer e.snapshotMu.Unlock()
-		e.unlock(ctx)
-		_ = os.RemoveAll(cloneDir) // So does the next snapshot.
+// releaseForgottenLock cleans up after an unlock that has failed, or an agent that has ended during a snapshot.
+func (e *engine) releaseForgottenLock(ctx context.Context) error {
+	if !e.snapshotMu.TryLock() {
+		return nil
 	}
+	defer e.snapshotMu.Unlock()
+	e.unlock(ctx)
+	return os.RemoveAll(cloneDir)
 }

@@ -25,11 +25,16 @@ func TestBackups(t *testing.T) {
 // awkwardChanges are those that a replay of the oplog through commands is known to get wrong.
 func awkwardChanges(g *group) {
 	c, ctx := login(g, contract.Admin), g.T.Context()
+	c.run(g, "app", `{"create": "watched", "changeStreamPreAndPostImages": {"enabled": true}}`)
+	c.run(g, "app", `{"insert": "watched", "documents": [{}]}`)
 	c.run(g, "app", `{"insert": "draft", "documents": [{"email": "a"}, {"email": "b"}]}`)
 	c.run(g, "app", `{"createIndexes": "draft", "indexes": [{"key": {"email": 1}, "name": "email", "unique": true}]}`)
 	c.run(g, "admin", `{"renameCollection": "app.draft", "to": "app.people"}`)
 	c.run(g, "app", `{"create": "samples", "timeseries": {"timeField": "at"}}`)
 	c.run(g, "app", `{"insert": "samples", "documents": [{"at": {"$date": "2020-01-01T00:00:00Z"}}]}`)
+
+	c.run(g, "app", `{"update": "watched", "updates": [{"q": {}, "u": {"$set": {"n": 1}}}]}`)
+	c.run(g, "app", `{"insert": "deep", "documents": [`+strings.Repeat(`{"a": `, 180)+"1"+strings.Repeat("}", 180)+`]}`)
 
 	const largest = 16<<20 - 27 // leaves room for the other bytes of the document.
 	_, err := c.App("large").InsertOne(ctx, bson.M{"_id": 0, "text": strings.Repeat("x", largest)})
@@ -50,10 +55,13 @@ func awkwardChanges(g *group) {
 
 func checkAwkwardChanges(g *group) {
 	c := login(g, contract.Admin)
-	for collection, want := range map[string]int64{"draft": 0, "people": 2, "samples": 1, "large": 21} {
+	for collection, want := range map[string]int64{"draft": 0, "people": 2, "samples": 1, "watched": 1, "deep": 1, "large": 21} {
 		if got, err := c.App(collection).CountDocuments(g.T.Context(), bson.M{}); err != nil || got != want {
 			g.T.Errorf("%s has %d documents, want %d: %v", collection, got, want, err)
 		}
+	}
+	if got, err := c.App("ledger").EstimatedDocumentCount(g.T.Context()); err != nil || int(got) != len(g.Rows("")) {
+		g.T.Errorf("the stored count of the ledger is %d, want %d: %v", got, len(g.Rows("")), err)
 	}
 	if _, err := c.App("people").InsertOne(g.T.Context(), bson.M{"email": "a"}); err == nil {
 		g.T.Error("the unique index is lost")
@@ -108,21 +116,11 @@ func killedAgent(g *group) {
 // The oplog drops what the archive has yet to get, so the archive needs a new base backup, and must name the gap.
 func overrunOplog(store *membertest.ObjectStore) func(*group) {
 	return func(g *group) {
-		m, c := g.Members[0], login(g, contract.Admin)
+		m := g.Members[0]
 		before := len(g.Status(m).Backups)
 		store.Failing.Store(new("/backups"))
 		g.AwaitCondition(m, "backup_failed", true)
-		since := c.run(g, "admin", `{"hello": 1}`).Lookup("operationTime")
-		filler := strings.Repeat("x", 8<<20)
-		g.Eventually("the oplog to drop entries", func() bool {
-			_, err := c.App("filler").InsertOne(g.T.Context(), bson.M{"text": filler})
-			must(g.T, err)
-			must(g.T, c.App("filler").Drop(g.T.Context()))
-			oldest := c.run(g, "admin", `{"serverStatus": 1, "oplog": 1}`).Lookup("oplog", "earliestOptime")
-			first, _ := oldest.Timestamp()
-			needed, _ := since.Timestamp()
-			return first > needed
-		})
+		rollOplog(g)
 		store.Failing.Store(nil)
 		g.AwaitCondition(m, "archive_gap", true)
 		g.Eventually("a new base backup", func() bool { return len(g.Status(m).Backups) > before })

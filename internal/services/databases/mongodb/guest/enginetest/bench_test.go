@@ -24,7 +24,7 @@ func TestThroughput(t *testing.T) {
 func setUpByHand(g *group) (primary string) {
 	const key = "byhandbyhand"
 	const start = `install -d -o mongodb /srv/data/by-hand && echo ` + key + ` | install -o mongodb -m 600 /dev/stdin /run/by-hand.key &&
-		systemd-run --unit=by-hand --uid=mongodb --property=NetworkNamespacePath=/run/netns/tenant --property=LimitNOFILE=16384 \
+		systemd-run --unit=by-hand --uid=mongodb --property=NetworkNamespacePath=/run/netns/tenant --property=LimitNOFILE=64000 \
 		/opt/mongodb/bin/mongod --dbpath /srv/data/by-hand --replSet hand \
 		--bind_ip 0.0.0.0 --port ` + membertest.ByHandPort + ` --keyFile /run/by-hand.key --tlsMode requireTLS \
 		--tlsCertificateKeyFile ` + member.IdentityFile + ` --tlsCAFile ` + member.CAFile + ` --tlsAllowConnectionsWithoutCertificates`

@@ -3,10 +3,12 @@
 package enginetest_test
 
 import (
+	"strings"
 	"testing"
 
 	"go.mongodb.org/mongo-driver/v2/bson"
 
+	"github.com/lotuscloud/hcp/internal/services/databases/contract"
 	"github.com/lotuscloud/hcp/internal/services/databases/member/membertest"
 	"github.com/lotuscloud/hcp/internal/services/databases/mongodb"
 	"github.com/lotuscloud/hcp/internal/services/databases/mongodb/guest/enginetest"
@@ -42,4 +44,20 @@ func (c client) run(g *group, db, command string) bson.Raw {
 	answer, err := c.try(g, db, command)
 	must(g.T, err)
 	return answer
+}
+
+// rollOplog writes until the primary has dropped every entry that it has now.
+func rollOplog(g *group) {
+	c := login(g, contract.Admin)
+	since := c.run(g, "admin", `{"hello": 1}`).Lookup("operationTime")
+	filler := strings.Repeat("x", 8<<20)
+	g.Eventually("the oplog to drop entries", func() bool {
+		_, err := c.App("filler").InsertOne(g.T.Context(), bson.M{"text": filler})
+		must(g.T, err)
+		must(g.T, c.App("filler").Drop(g.T.Context()))
+		oldest := c.run(g, "admin", `{"serverStatus": 1, "oplog": 1}`).Lookup("oplog", "earliestOptime")
+		first, _ := oldest.Timestamp()
+		needed, _ := since.Timestamp()
+		return first > needed
+	})
 }

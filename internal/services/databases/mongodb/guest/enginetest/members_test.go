@@ -25,6 +25,12 @@ func TestThreeMembers(t *testing.T) {
 	g.Steps(membertest.Switchover, membertest.Partition, membertest.LostMember, membertest.Restarts, olderDocument, durability)
 }
 
+func TestAMemberThatLacksData(t *testing.T) {
+	g := newGroup(t, 3)
+	g.Create()
+	g.Steps(emptyVoter, staleReplica)
+}
+
 func TestTenKillsWithoutHCP(t *testing.T) {
 	g := newGroup(t, 3)
 	g.Create()
@@ -108,6 +114,33 @@ func olderDocument(g *group) {
 		g.T.Error("a removed user can log in again")
 	}
 	g.Apply()
+}
+
+// Only the primary has the last commits when a replica loses its volume. That must not elect the replica that lacks them.
+func emptyVoter(g *group) {
+	primary, replicas := g.Primary()
+	behind, emptied := replicas[0], replicas[1]
+	behind.Run("power-off")
+	g.Write()
+	primary.Run("power-off")
+	g.Replace(emptied, g.NewVolume("4G"))
+	behind.Run("start")
+	g.Send(g.Members...)
+	g.AwaitCondition(emptied, "waiting_for_primary", true)
+	g.AwaitCondition(behind, "no_quorum", true)
+	primary.Run("start")
+	g.Apply()
+}
+
+func staleReplica(g *group) {
+	_, replicas := g.Primary()
+	replicas[0].Run("power-off")
+	rollOplog(g)
+	replicas[0].Run("start")
+	last := slices.Max(g.Acknowledged)
+	g.Apply()
+	g.Write()
+	g.Eventually("the replica to catch up", func() bool { return slices.Max(g.Rows(replicas[0].Address)) > last })
 }
 
 func durability(g *group) {
