@@ -30,10 +30,11 @@ func (l *ledger) in(t *testing.T, d *database, work func(membertest.Client, cont
 	t.Helper()
 	config := &tls.Config{RootCAs: x509.NewCertPool(), ServerName: d.Endpoint}
 	config.RootCAs.AppendCertsFromPEM([]byte(d.CA))
+	as := membertest.Login{Host: d.Endpoint, User: d.login.user, Password: d.login.password, TLS: config, Dial: d.login.dial}
 	await(t, "a session succeeds", func() bool {
 		ctx, cancel := context.WithTimeout(t.Context(), 20*time.Second)
 		defer cancel()
-		c, err := l.connect(ctx, membertest.Login{Host: d.Endpoint, User: d.login.user, Password: d.login.password, TLS: config, Dial: d.login.dial})
+		c, err := l.connect(ctx, as)
 		if err != nil {
 			return false
 		}

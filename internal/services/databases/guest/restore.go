@@ -106,7 +106,8 @@ func explainRestore(err error) error {
 		return agent.Rejection("the archive's bucket does not exist, or object storage refuses its key")
 	case member.Mentions(err, "CryptoError", "FormatError", "ChecksumError"):
 		return agent.Rejection("the archive cannot be decrypted; it is damaged or has another passphrase")
-	case member.Mentions(err, "missing file", "actual checksum", "zst error", "requested timeline", "required checkpoint", "end of online backup"):
+	case member.Mentions(err, "missing file", "actual checksum", "zst error",
+		"requested timeline", "required checkpoint", "end of online backup"):
 		return agent.Rejection("the archive is damaged; try an earlier restore time: " + err.Error())
 	}
 	return err

@@ -40,8 +40,9 @@ func Throughput(t *testing.T, engine contract.Engine, connect Connect, setUp fun
 		fmt.Println("sample: by-hand", g.rate(plain, &row))
 		g.each("systemctl", "thaw", "hcp-agent")
 	}
+	const peakMiB = `awk '/VmHWM/ {print $2 / 1024}' /proc/$(systemctl show -P MainPID hcp-agent)/status`
 	for _, m := range g.Members {
-		fmt.Println("sample: agent", m.Run("exec", "sh", "-c", `awk '/VmHWM/ {print $2 / 1024}' /proc/$(systemctl show -P MainPID hcp-agent)/status`))
+		fmt.Println("sample: agent", m.Run("exec", "sh", "-c", peakMiB))
 	}
 }
 

@@ -14,7 +14,8 @@ import (
 func TestWhatAMemberReportsAndHolds(t *testing.T) {
 	now := time.Unix(1e9, 0)
 	primary, replica := node{Health: 1, State: statePrimary, Applied: now}, node{Health: 1, State: stateSecondary, Applied: now}
-	behind, copying, lost := node{Health: 1, State: stateSecondary, Applied: now.Add(-time.Hour)}, node{Health: 1, State: stateCopying}, node{State: 8}
+	behind := node{Health: 1, State: stateSecondary, Applied: now.Add(-time.Hour)}
+	copying, lost := node{Health: 1, State: stateCopying}, node{State: 8}
 	for when, c := range map[string]struct {
 		m1, m2, m3 node
 		want       string // of m1
