@@ -14,8 +14,11 @@ import (
 	"time"
 
 	"github.com/lotuscloud/hcp/internal/services/databases/contract"
+	"github.com/lotuscloud/hcp/internal/services/databases/etcd"
 	"github.com/lotuscloud/hcp/internal/services/databases/member"
 )
+
+type object = map[string]any
 
 const (
 	keyPrefix = "/hcp/postgres/"
@@ -53,7 +56,7 @@ func (s *spec) readCluster(ctx context.Context) (cluster, error) {
 		}
 	}
 	everything := object{"key": []byte(keyPrefix), "range_end": []byte(keyPrefix + "\xff")}
-	if err := s.etcd(ctx, loopback, "kv/range", everything, &found); err != nil {
+	if err := s.client.Call(ctx, etcd.Local, "kv/range", everything, &found); err != nil {
 		return cluster{}, fmt.Errorf("waiting for a majority of the members: %w", err)
 	}
 	c := cluster{members: map[string]node{}}
@@ -150,7 +153,7 @@ func (r *role) shareSettings(ctx context.Context, s *spec) error {
 	}
 	key := []byte(keyPrefix + "config")
 	var result struct{ Succeeded bool }
-	err = s.etcd(ctx, loopback, "kv/txn", object{
+	err = s.client.Call(ctx, etcd.Local, "kv/txn", object{
 		"compare": []object{{"key": key, "target": "MOD", "mod_revision": c.settingsRevision}},
 		"success": []object{{"request_put": object{"key": key, "value": value}}},
 	}, &result)
@@ -174,7 +177,7 @@ func (s *spec) isKnownToPatroni() (bool, error) {
 func (s *spec) patroni(ctx context.Context, action string, request object) error {
 	ctx, cancel := context.WithTimeout(ctx, 15*time.Minute)
 	defer cancel()
-	return s.post(ctx, "https://"+loopback+":8008/"+action, request, nil)
+	return s.client.Post(ctx, "https://127.0.0.1:8008/"+action, request, nil)
 }
 
 var walRemoved = regexp.MustCompile(`(?m)^\[\d+\] FATAL: +could not receive data from WAL stream: .* has already been removed$`)

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/lotuscloud/hcp/internal/services/databases/contract"
+	"github.com/lotuscloud/hcp/internal/services/databases/etcd"
 )
 
 // slowEtcd answers each request after a time.
@@ -25,7 +26,7 @@ func (delay slowEtcd) RoundTrip(r *http.Request) (*http.Response, error) {
 
 func TestEtcdMayBeAsSlowAsPatroniAllows(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		s := &spec{client: &http.Client{Transport: slowEtcd(8 * time.Second)}}
+		s := &spec{client: etcd.Client{HTTP: &http.Client{Transport: slowEtcd(8 * time.Second)}}}
 		if _, err := s.readCluster(t.Context()); err != nil {
 			t.Error(err)
 		}

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/lotuscloud/hcp/internal/clock"
+	"github.com/lotuscloud/hcp/internal/services/databases/etcd"
 	"github.com/lotuscloud/hcp/internal/services/databases/member"
 	"github.com/lotuscloud/hcp/internal/services/servicevms/agent"
 	"github.com/lotuscloud/hcp/internal/services/servicevms/protocol"
@@ -29,7 +30,7 @@ const (
 	probeDir  = "/var/lib/postgresql/probe"
 )
 
-const etcdUnit, patroniUnit, poolerUnit = "hcp-etcd", "hcp-patroni", "hcp-pgbouncer"
+const patroniUnit, poolerUnit = "hcp-patroni", "hcp-pgbouncer"
 
 type role struct {
 	dial    agent.Dial
@@ -136,6 +137,13 @@ func (r *role) writeFiles(_ context.Context, s *spec) error {
 	return err
 }
 
+func (r *role) startEtcd(ctx context.Context, s *spec) error {
+	return etcd.Server{
+		Client: s.client, Document: s.Document, MayInitialize: s.MayInitialize,
+		Dir: etcdDir, EnvironmentFile: configDir + "/etcd.env", Account: account,
+	}.Start(ctx)
+}
+
 func (r *role) startPooler(ctx context.Context, s *spec) error {
 	users, limits := poolerUsers(s), poolerLimits(s)
 	if err := errors.Join(writeConfig("pgbouncer.users", users), writeConfig("pgbouncer.ini", limits)); err != nil {
@@ -145,7 +153,7 @@ func (r *role) startPooler(ctx context.Context, s *spec) error {
 }
 
 func (r *role) startPatroni(ctx context.Context, s *spec) error {
-	if err := s.checkEtcdVersion(ctx); err != nil {
+	if err := s.client.CheckVersion(ctx); err != nil {
 		return err
 	}
 	return r.startUnit(ctx, patroniUnit, member.Digest(s.TLS.Certificate))

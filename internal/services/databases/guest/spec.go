@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/lotuscloud/hcp/internal/services/databases/contract"
+	"github.com/lotuscloud/hcp/internal/services/databases/etcd"
 	"github.com/lotuscloud/hcp/internal/services/databases/postgres"
 	"github.com/lotuscloud/hcp/internal/services/servicevms/agent"
 	"github.com/lotuscloud/hcp/internal/services/servicevms/protocol"
@@ -25,7 +26,7 @@ type config = contract.Config // Document has a field named Config.
 type spec struct {
 	protocol.Document
 	config
-	client *http.Client // for etcd and Patroni
+	client etcd.Client // for etcd and Patroni
 }
 
 var memberName = regexp.MustCompile(`^[a-z][a-z0-9]*$`)
@@ -42,7 +43,7 @@ func parse(d protocol.Document, dial agent.Dial) (*spec, error) {
 	}
 	roots := x509.NewCertPool()
 	roots.AppendCertsFromPEM([]byte(d.TLS.CA))
-	s.client = &http.Client{Transport: &http.Transport{
+	s.client.HTTP = &http.Client{Transport: &http.Transport{
 		DialContext:         dial,
 		TLSClientConfig:     &tls.Config{MinVersion: tls.VersionTLS12, RootCAs: roots, Certificates: []tls.Certificate{identity}},
 		TLSHandshakeTimeout: 10 * time.Second,
