@@ -1,7 +1,12 @@
 package membertest
 
 import (
+	"bytes"
 	"context"
+	"crypto/tls"
+	"encoding/pem"
+	"errors"
+	"net/netip"
 	"slices"
 
 	"github.com/lotuscloud/hcp/internal/services/databases/contract"
@@ -67,6 +72,32 @@ func Closing(g *Group) {
 	}
 	g.Config.IsClosed = false
 	g.Apply()
+}
+
+// Renewal gives every member a new certificate, which clients must then see.
+func Renewal(g *Group) {
+	for _, m := range g.Members {
+		m.document.TLS = g.Document(g.engine.Name, m.Name, netip.MustParseAddr(m.Address).As4()[3]).TLS
+	}
+	g.Apply()
+	for _, m := range g.Members {
+		renewed, _ := pem.Decode([]byte(m.document.TLS.Certificate))
+		login := g.Login(Login{Host: m.Address})
+		login.TLS.VerifyConnection = func(s tls.ConnectionState) error {
+			if !bytes.Equal(s.PeerCertificates[0].Raw, renewed.Bytes) {
+				return errors.New("the server has its old certificate")
+			}
+			return nil
+		}
+		g.Eventually("the new certificate of "+m.Name, func() bool {
+			c, err := g.connect(g.T.Context(), login)
+			if err != nil {
+				return false
+			}
+			defer c.Close()
+			return read(c, g.T.Context()) == nil
+		})
+	}
 }
 
 // Restarts restarts each member's server.
