@@ -19,6 +19,8 @@ import (
 	"github.com/lotuscloud/hcp/internal/services/databases/guest"
 	"github.com/lotuscloud/hcp/internal/services/databases/mongodb"
 	mongod "github.com/lotuscloud/hcp/internal/services/databases/mongodb/guest"
+	"github.com/lotuscloud/hcp/internal/services/databases/mysql"
+	vitess "github.com/lotuscloud/hcp/internal/services/databases/mysql/guest"
 	"github.com/lotuscloud/hcp/internal/services/databases/postgres"
 	"github.com/lotuscloud/hcp/internal/services/edge/balancer"
 	edge "github.com/lotuscloud/hcp/internal/services/edge/guest"
@@ -39,6 +41,7 @@ func main() {
 	roles := map[string]agent.Role{
 		postgres.Service: guest.New(system.Dial, clk, log),
 		mongodb.Service:  mongod.New(system.Dial, clk, log),
+		mysql.Service:    vitess.New(system.Dial, clk, log),
 		balancer.Service: edge.New(system.Dial, clk, log),
 		k8s.Service:      controlplane.New(system.Dial, clk, log),
 		tunnel.Service:   gateway.New(clk, log),

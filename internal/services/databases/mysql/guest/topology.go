@@ -1,0 +1,117 @@
+package guest
+
+import (
+	"context"
+	"fmt"
+	"path"
+	"slices"
+	"strings"
+	"time"
+
+	"google.golang.org/protobuf/encoding/protowire"
+
+	"github.com/lotuscloud/hcp/internal/services/databases/etcd"
+)
+
+// The keys in etcd. Those below memberKeys are the agents' own, and the others are Vitess's.
+const (
+	cellKey     = "/vitess/global/cells/" + cell + "/CellInfo"
+	keyspaceKey = "/vitess/global/keyspaces/app/Keyspace"
+	shardKey    = "/vitess/global/keyspaces/app/shards/0/Shard"
+	tabletKeys  = "/vitess/" + cell + "/tablets/"
+	memberKeys  = "/vitess/members/"
+)
+
+// The numbers of fields in Vitess's topodata.proto.
+const (
+	primaryAliasField, termStartField = 1, 8 // of Shard
+	uidField                          = 2    // of TabletAlias
+	durabilityField                   = 8    // of Keyspace
+)
+
+// The key of a silent member stays for presenceSeconds, which outlasts isolationTime.
+const presenceSeconds, announceEvery = 10, 2 * time.Second
+
+// topology is what a majority of the members agree on.
+type topology struct {
+	hasCell       bool
+	durability    string // empty until the keyspace exists
+	primary, term string
+	tablets       []string        // the members that have ever had data
+	isServing     map[string]bool // has the members that are present
+}
+
+type keyValue struct{ Key, Value []byte }
+
+func parseTopology(keys []keyValue) topology {
+	t := topology{isServing: map[string]bool{}}
+	for _, kv := range keys {
+		switch key := string(kv.Key); {
+		case key == cellKey:
+			t.hasCell = true
+		case key == keyspaceKey:
+			policy, _ := protowire.ConsumeString(field(kv.Value, durabilityField))
+			t.durability = policy
+		case key == shardKey:
+			alias, _ := protowire.ConsumeBytes(field(kv.Value, primaryAliasField))
+			if uid, _ := protowire.ConsumeVarint(field(alias, uidField)); uid > 0 {
+				t.primary, t.term = fmt.Sprint("m", uid), fmt.Sprintf("%x", field(kv.Value, termStartField))
+			}
+		case strings.HasPrefix(key, tabletKeys):
+			t.tablets = append(t.tablets, "m"+strings.TrimLeft(strings.TrimPrefix(path.Dir(key), tabletKeys+cell+"-"), "0"))
+		case strings.HasPrefix(key, memberKeys):
+			t.isServing[path.Base(key)] = string(kv.Value) == "true"
+		}
+	}
+	return t
+}
+
+// field returns the encoded value of a field of a protobuf message, or nil.
+func field(message []byte, wanted protowire.Number) []byte {
+	for {
+		number, _, size := protowire.ConsumeField(message)
+		if size < 0 {
+			return nil
+		}
+		if number == wanted {
+			return message[protowire.SizeTag(number):size]
+		}
+		message = message[size:]
+	}
+}
+
+// reader returns the member that has the read endpoint.
+func (t topology) reader() string {
+	var replicas []string
+	for name, isServing := range t.isServing {
+		if isServing && name != t.primary {
+			replicas = append(replicas, name)
+		}
+	}
+	if len(replicas) == 0 {
+		return t.primary
+	}
+	return slices.Min(replicas)
+}
+
+// readTopology fails without a majority.
+func (e *engine) readTopology(ctx context.Context) (topology, error) {
+	var answer struct{ KVs []keyValue }
+	err := e.callEtcd(ctx, "kv/range", map[string][]byte{"key": []byte("/vitess/"), "range_end": []byte("/vitess0")}, &answer)
+	return parseTopology(answer.KVs), err
+}
+
+// announce tells the other members for presenceSeconds that this one is there, and whether it serves as a replica.
+func (e *engine) announce(ctx context.Context) error {
+	var lease struct{ ID string }
+	if err := e.callEtcd(ctx, "lease/grant", map[string]int{"TTL": presenceSeconds}, &lease); err != nil {
+		return err
+	}
+	v := e.current()
+	key := map[string]any{"key": []byte(memberKeys + v.spec.Member), "value": fmt.Append(nil, v.isServing()), "lease": lease.ID}
+	return e.callEtcd(ctx, "kv/put", key, nil)
+}
+
+func (e *engine) callEtcd(ctx context.Context, method string, request, response any) error {
+	return etcd.Client{HTTP: e.local}.Call(ctx, "http://"+etcdAddress, method, request, response)
+}

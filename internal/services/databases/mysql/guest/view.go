@@ -1,0 +1,172 @@
+package guest
+
+import (
+	"encoding/json"
+	"maps"
+	"time"
+
+	"github.com/lotuscloud/hcp/internal/services/databases/contract"
+	"github.com/lotuscloud/hcp/internal/services/databases/member"
+	"github.com/lotuscloud/hcp/internal/services/servicevms/protocol"
+)
+
+const (
+	// isolationTime outlasts an election in etcd, and ends before the replicas give up on a silent primary.
+	isolationTime = 6 * time.Second
+	// stepDownTime is how long Vitess has to demote a deposed primary.
+	stepDownTime = 15 * time.Second
+	// A replica is ready, or gets the read endpoint, only while it lags by at most so many seconds.
+	maxReadyLag, maxServingLag = 5, 30
+)
+
+// view is all that is known at one moment. Its methods do no I/O, and what it refers to is never modified.
+type view struct {
+	spec     *member.Spec // the newest whose files are written
+	topology topology
+	server   server
+	gate     gate
+
+	now        time.Duration
+	lostAt     time.Duration // since when no majority has answered; topology is an earlier answer unless this is now
+	rightfulAt time.Duration // when the member last was not deposed
+
+	isEmpty         bool // the volume
+	isSlow          bool // server and isTabletServing are earlier answers
+	isTabletServing bool
+	isGateKnown     bool
+	// comparedTerm is the last in which this replica was found to have no transaction that the primary lacks.
+	comparedTerm string
+}
+
+func (v view) isIsolated() bool {
+	return v.topology.isServing == nil || v.now-v.lostAt > isolationTime && !v.spec.IsSingle()
+}
+
+func (v view) isElected() bool { return !v.isIsolated() && v.topology.primary == v.spec.Member }
+
+func (v view) isPrimary() bool { return v.isElected() && v.server.isWritable }
+
+func (v view) hasOtherPrimary() bool {
+	return !v.isIsolated() && v.topology.primary != "" && !v.isElected()
+}
+
+func (v view) isDeposed() bool { return v.hasOtherPrimary() && v.server.isWritable }
+
+// isReplica stays true while the primary is lost, so that reads continue.
+func (v view) isReplica() bool { return v.hasOtherPrimary() && v.comparedTerm != "" }
+
+func (v view) isFollowing() bool {
+	return v.server.source == v.topology.primary && v.server.isReceiving && v.server.isApplying
+}
+
+// isServing reports whether this replica can have the read endpoint, or be the target of a switchover.
+func (v view) isServing() bool {
+	return v.isReplica() && v.isTabletServing && v.gate.tabletType == replicaTablet && v.server.lag <= maxServingLag
+}
+
+func (v view) lacksReplica() bool {
+	return v.server.awaitsReplica && v.server.connectedReplicas == 0
+}
+
+func (v view) wantedGate() gate {
+	g := gate{certificate: member.Digest(v.spec.TLS.Certificate), access: accessOf(v.spec)}
+	if v.server.generation > v.spec.Generation {
+		g.access = v.server.access
+	}
+	var a access
+	switch err := json.Unmarshal([]byte(g.access), &a); {
+	case err != nil || a.IsClosed:
+		return gate{}
+	case v.isPrimary():
+		g.tabletType = primaryTablet
+	case v.isReplica():
+		g.tabletType = replicaTablet
+	default:
+		return gate{}
+	}
+	return g
+}
+
+// isGateRight is also true while a new agent does not know enough to disturb the clients.
+func (v view) isGateRight() bool {
+	isUndecided := v.now == 0 || !v.isGateKnown && v.hasOtherPrimary() && v.isFollowing() && v.comparedTerm == ""
+	return isUndecided || v.isGateKnown && v.gate == v.wantedGate()
+}
+
+func (v view) isReady() bool {
+	if v.isSlow || !v.isTabletServing || v.gate.tabletType != v.wantedGate().tabletType {
+		return false
+	}
+	isSynchronous := v.topology.durability == synchronous
+	if v.isPrimary() {
+		return v.server.awaitsReplica == isSynchronous && !v.lacksReplica()
+	}
+	_, isPrimaryPresent := v.topology.isServing[v.topology.primary]
+	return v.isReplica() && v.comparedTerm == v.topology.term && v.isFollowing() && v.server.lag <= maxReadyLag &&
+		isPrimaryPresent && (v.server.isAcknowledging || !isSynchronous)
+}
+
+func (v view) state() member.State {
+	s := member.State{
+		Version:      v.server.version,
+		IsReady:      v.isReady(),
+		NeedsRestart: v.server.version != "" && v.server.usableConnections != connections(v.spec),
+		Databases:    []string{contract.DefaultDatabase},
+		Conditions:   v.conditions(),
+		Metrics:      v.metrics(),
+	}
+	s.IsSynchronous = s.IsReady && v.isReplica() && v.topology.durability == synchronous
+	if v.isPrimary() {
+		s.Term = v.topology.term
+	}
+	if v.isElected() { // While the primary restarts, its clients should get errors instead of silence.
+		s.VirtualIPs = append(s.VirtualIPs, contract.PrimaryIP)
+	}
+	if v.isIsolated() || v.topology.primary == "" {
+		return s
+	}
+	if v.topology.reader() == v.spec.Member {
+		s.VirtualIPs = append(s.VirtualIPs, contract.ReadIP)
+	}
+	for _, peer := range v.spec.Peers {
+		if _, isPresent := v.topology.isServing[peer.Name]; !isPresent && peer.Name != v.spec.Member {
+			s.Unreachable = append(s.Unreachable, peer.Name)
+		}
+	}
+	return s
+}
+
+func (v view) metrics() map[string]int64 {
+	metrics := map[string]int64{}
+	if v.isSlow { // An alarm would take the earlier values for current ones.
+		return metrics
+	}
+	maps.Copy(metrics, v.server.metrics)
+	if v.hasOtherPrimary() && v.isFollowing() {
+		metrics[contract.MetricLagSeconds] = v.server.lag
+	}
+	if v.server.lag > maxReadyLag {
+		metrics[protocol.MetricProgress] = v.server.position
+	}
+	return metrics
+}
+
+func condition(kind, reason, message string) protocol.Condition {
+	return protocol.Condition{Type: kind, Reason: reason, Message: message}
+}
+
+func (v view) conditions() (all []protocol.Condition) {
+	if v.spec.MayInitialize {
+		return nil
+	}
+	if v.isEmpty && !v.hasOtherPrimary() {
+		all = append(all, condition("no_data", "empty_volume", "the data volume is empty, and this member has found no primary to copy"))
+	}
+	if v.isIsolated() {
+		all = append(all, condition("no_quorum", "etcd_unavailable", "this member cannot reach a majority of the members"))
+	}
+	if v.isPrimary() && v.lacksReplica() {
+		all = append(all, condition("commits_waiting", "no_synchronous_replica", "commits wait until a replica is available"))
+	}
+	return all
+}

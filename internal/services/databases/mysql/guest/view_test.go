@@ -1,0 +1,150 @@
+package guest
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/lotuscloud/hcp/internal/services/databases/member"
+	"github.com/lotuscloud/hcp/internal/services/servicevms/protocol"
+)
+
+// healthy returns the view of a member while m1 is the primary.
+func healthy(name string) view {
+	v := view{
+		spec: &member.Spec{Document: protocol.Document{
+			Generation: 5, Member: name, Peers: []protocol.Peer{{Name: "m1"}, {Name: "m2"}, {Name: "m3"}},
+		}},
+		topology: topology{
+			durability: synchronous, primary: "m1", term: "one", tablets: []string{"m1", "m2", "m3"},
+			isServing: map[string]bool{"m1": false, "m2": true, "m3": true},
+		},
+		server: server{version: "8.4", isWritable: true, awaitsReplica: true, connectedReplicas: 2},
+		now:    time.Hour, lostAt: time.Hour, isTabletServing: true, isGateKnown: true,
+	}
+	if name != "m1" {
+		v.server, v.comparedTerm = server{version: "8.4", source: "m1", isReceiving: true, isApplying: true, isAcknowledging: true}, "one"
+	}
+	v.gate = v.wantedGate()
+	return v
+}
+
+// describe lists the type of tablet that clients get, the virtual IPs, and what else the member reports.
+func describe(v view) string {
+	s := v.state()
+	words := append([]string{v.wantedGate().tabletType}, s.VirtualIPs...)
+	if s.Term != "" {
+		words = append(words, "leads")
+	}
+	if s.IsReady {
+		words = append(words, "ready")
+	}
+	for _, c := range s.Conditions {
+		words = append(words, c.Type)
+	}
+	return strings.TrimSpace(strings.Join(append(words, s.Unreachable...), " "))
+}
+
+func TestWhatAMemberDoes(t *testing.T) {
+	for _, c := range []struct {
+		name, member string
+		change       func(*view)
+		want         string
+	}{
+		{"healthy", "m1", func(*view) {}, "PRIMARY primary leads ready"},
+		{"healthy", "m2", func(*view) {}, "REPLICA read ready"},
+		{"healthy", "m3", func(*view) {}, "REPLICA ready"},
+		{"during an election in etcd", "m1", func(v *view) { v.now += 4 * time.Second }, "PRIMARY primary leads ready"},
+		{"partitioned", "m1", func(v *view) { v.now += 7 * time.Second }, "no_quorum"},
+		{"partitioned", "m2", func(v *view) { v.now += 7 * time.Second }, "no_quorum"},
+		{"deposed", "m1", func(v *view) { v.topology.primary = "m3" }, ""},
+		{"restarting", "m1", func(v *view) { v.server = server{} }, "primary"},
+		{"closed", "m1", func(v *view) { v.spec.IsClosed, v.gate = true, gate{} }, "primary leads ready"},
+		{"not yet synchronous", "m1", func(v *view) { v.server.awaitsReplica = false }, "PRIMARY primary leads"},
+		{"without replicas", "m1", func(v *view) {
+			v.server.connectedReplicas, v.topology.isServing = 0, map[string]bool{"m1": false, "m2": false}
+		}, "PRIMARY primary read leads commits_waiting m3"},
+		{"without its primary", "m2", func(v *view) { delete(v.topology.isServing, "m1") }, "REPLICA read m1"},
+		{"behind", "m3", func(v *view) { v.server.lag = 6 }, "REPLICA"},
+		{"not acknowledging", "m3", func(v *view) { v.server.isAcknowledging = false }, "REPLICA"},
+		{"not compared with the primary", "m3", func(v *view) { v.comparedTerm = "" }, ""},
+		{"not compared with a new primary", "m3", func(v *view) { v.topology.term = "two" }, "REPLICA"},
+		{"empty", "m1", func(v *view) { v.server, v.isEmpty = server{}, true }, "primary no_data"},
+	} {
+		v := healthy(c.member)
+		c.change(&v)
+		if got := describe(v); got != c.want {
+			t.Errorf("%s, %s: got %q, want %q", c.member, c.name, got, c.want)
+		}
+	}
+}
+
+func TestTheNewerUsersAreInForce(t *testing.T) {
+	v := healthy("m2")
+	v.spec.Users = map[string]string{"bob": "*"}
+	v.server.access = `{"users":{}}`
+	for generation, want := range map[int64]bool{4: true, 6: false} {
+		v.server.generation = generation
+		if strings.Contains(v.wantedGate().access, "bob") != want {
+			t.Errorf("with the data of generation %d, the users are %s", generation, v.wantedGate().access)
+		}
+	}
+}
+
+func TestOnlyTheFounderOfAnUnusedGroupInitializes(t *testing.T) {
+	for _, c := range []struct {
+		member        string
+		mayInitialize bool
+		tablets       []string
+		want          bool
+	}{
+		{"m1", true, nil, true},
+		{"m1", true, []string{"m1"}, true},
+		{"m1", true, []string{"m1", "m2"}, false},
+		{"m1", false, nil, false},
+		{"m2", true, nil, false},
+	} {
+		v := healthy(c.member)
+		v.spec.MayInitialize, v.topology.tablets = c.mayInitialize, c.tablets
+		if v.mayInitialize() != c.want {
+			t.Errorf("%+v: got the opposite", c)
+		}
+	}
+}
+
+func TestWhenAMemberIsCopiedAgain(t *testing.T) {
+	primary := history{executed: gtids(t, "A:1-10,B:1-5"), purged: gtids(t, "A:1-4")}
+	primary.uuid, _ = parseUUID(secondUUID)
+	for _, c := range []struct {
+		own     string
+		replica server
+		want    string
+	}{
+		{"A:1-10", server{}, ""},
+		{"A:1-10,B:1-6", server{}, ""},
+		{"A:1-11", server{}, "does not have"},
+		{"A:1-3", server{source: "m1", isReceiving: true}, ""},
+		{"A:1-3", server{source: "m1"}, "no longer has the log"},
+		{"A:1-4", server{source: "m1"}, ""},
+		{"A:1-9", server{applyError: missingRow}, "differ"},
+	} {
+		if got := whyRecopy(gtids(t, c.own), c.replica, primary); !strings.Contains(got, c.want) || c.want == "" && got != "" {
+			t.Errorf("%s, %+v: got %q, want %q", c.own, c.replica, got, c.want)
+		}
+	}
+}
+
+func TestTheTopologyIsReadFromVitesssRecords(t *testing.T) {
+	got := parseTopology([]keyValue{
+		{[]byte(cellKey), nil},
+		{[]byte(keyspaceKey), []byte("\x42\x09semi_sync\x52\x03_vt")},
+		{[]byte(shardKey), []byte("\x0a\x07\x0a\x03hcp\x10\x02\x38\x01\x42\x02\x08\x07")},
+		{[]byte(tabletKeys + "hcp-0000000002/Tablet"), nil},
+		{[]byte(memberKeys + "m2"), []byte("true")},
+		{[]byte(memberKeys + "m3"), []byte("true")},
+	})
+	if want := "{true semi_sync m2 020807 [m2] map[m2:true m3:true]}"; fmt.Sprint(got) != want || got.reader() != "m3" {
+		t.Errorf("got %v with the reader %s, want %s", got, got.reader(), want)
+	}
+}
