@@ -1,0 +1,47 @@
+//go:build linux
+
+package enginetest_test
+
+import (
+	"testing"
+
+	"github.com/lotuscloud/hcp/internal/services/databases/member/membertest"
+	"github.com/lotuscloud/hcp/internal/services/databases/mysql"
+)
+
+func create(t *testing.T, size int) *membertest.Group {
+	g := membertest.NewGroup(t, mysql.Engine(), connect, size)
+	g.Create()
+	return g
+}
+
+func TestOneMember(t *testing.T) {
+	create(t, 1).Steps(everydaySQL, privileges, parameters, purging, membertest.Logins, membertest.Closing, membertest.Restarts,
+		membertest.FullVolume, membertest.NewVMs, membertest.EmptyVolume)
+}
+
+func TestThreeMembers(t *testing.T) {
+	create(t, 3).Steps(membertest.Switchover, membertest.Logins, membertest.Partition, membertest.LostMember, membertest.Restarts,
+		membertest.NewVMs, membertest.FullVolume)
+}
+
+func TestFailures(t *testing.T) {
+	create(t, 3).Steps(newAgents, membertest.Renewal, missedDocument, noReplica, crashes, blackout)
+}
+
+func TestTenKills(t *testing.T) { create(t, 3).Steps(membertest.TenKills) }
+
+// The comment would end a statement in a script of mysqlbinlog, and the rows exceed one batch of a recovery.
+func TestBackups(t *testing.T) {
+	change := func(g *membertest.Group) {
+		run(g, "CREATE TABLE notes (n int PRIMARY KEY, text longtext) COMMENT '\n/*!*/;\nDROP TABLE ledger;'", fill("notes", "'🙂'"))
+		for range 10 {
+			run(g, "UPDATE notes SET text = repeat(uuid(), 450000) WHERE n = 201")
+		}
+		run(g, "ALTER TABLE notes ADD COLUMN extra int DEFAULT 2", "DELETE FROM notes WHERE n < 301")
+	}
+	check := func(g *membertest.Group) {
+		wantValue(g, "SELECT concat(max(text), sum(extra)) FROM notes", "🙂79800")
+	}
+	membertest.Backups(t, mysql.Engine(), connect, change, check)
+}
