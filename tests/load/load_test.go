@@ -39,7 +39,7 @@ func sections() []section {
 		{"events", eventCosts, false}, {"move", moves, false}, {"backup", backups, false}, {"terraform", terraformPlans, false}, {"ports", portCosts, false},
 		{"release", compareWithRelease, false}, {"fleet", fleetCosts, false}, {"growth", postgresGrowth, false}, {"nodes", nodeCosts, false},
 		{"libvirt", libvirtCreates, false}, {"observers", observerCosts, false}, {"rules", ruleCosts, false}, {"web", consoleLoads, false},
-		{"databases", databaseCosts, false}, {"mongodb", engineCosts("mongodb"), false},
+		{"databases", databaseCosts, false}, {"mongodb", engineCosts("mongodb"), false}, {"mysql", engineCosts("mysql"), false},
 		{"kubernetes", clusterCosts, false}, {"edge", edgeCosts, false},
 		{"containers", containerCosts, false},
 		{"regions", regionCosts, false}, {"alarms", alarmCosts, false},

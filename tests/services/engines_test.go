@@ -11,11 +11,16 @@ import (
 	"github.com/lotuscloud/hcp/internal/dev/cephtest"
 	"github.com/lotuscloud/hcp/internal/services/databases/member/membertest"
 	mongodb "github.com/lotuscloud/hcp/internal/services/databases/mongodb/guest/enginetest"
+	mysql "github.com/lotuscloud/hcp/internal/services/databases/mysql/guest/enginetest"
 )
 
 func TestMongoDBKeepsEveryCommitThroughItsChanges(t *testing.T) {
 	mongodb.SupplyMongod(t)
 	keepsEveryCommit(t, "mongodb", mongodb.Connect)
+}
+
+func TestMySQLKeepsEveryCommitThroughItsChanges(t *testing.T) {
+	keepsEveryCommit(t, "mysql", mysql.Connect)
 }
 
 // ledger is a client's log of the commits that a database has acknowledged.

@@ -160,7 +160,7 @@ func (v view) conditions() (all []protocol.Condition) {
 		return nil
 	}
 	if v.isEmpty && !v.hasOtherPrimary() {
-		all = append(all, condition("no_data", "empty_volume", "the data volume is empty, and this member has found no primary to copy"))
+		all = append(all, member.NoData())
 	}
 	if v.isIsolated() {
 		all = append(all, condition("no_quorum", "etcd_unavailable", "this member cannot reach a majority of the members"))

@@ -1,2 +1,3 @@
-// Package enginetest tests the role with the real MySQL and Vitess, on machines made of namespaces. It has only tests, which need root.
+// Package enginetest tests the role with the real MySQL and Vitess on machines made of namespaces, and has their client.
+// Only tests may import it. Start reading at Connect.
 package enginetest

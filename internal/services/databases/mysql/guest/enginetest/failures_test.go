@@ -1,6 +1,6 @@
 //go:build linux
 
-package enginetest_test
+package enginetest
 
 import (
 	"slices"

@@ -1,6 +1,6 @@
 //go:build linux
 
-package enginetest_test
+package enginetest
 
 import (
 	"testing"
@@ -10,7 +10,7 @@ import (
 )
 
 func create(t *testing.T, size int) *membertest.Group {
-	g := membertest.NewGroup(t, mysql.Engine(), connect, size)
+	g := membertest.NewGroup(t, mysql.Engine(), Connect, size)
 	g.Create()
 	return g
 }
@@ -29,7 +29,7 @@ func TestFailures(t *testing.T) {
 	create(t, 3).Steps(newAgents, membertest.Renewal, missedDocument, noReplica, crashes, blackout)
 }
 
-func TestTenKills(t *testing.T) { create(t, 3).Steps(membertest.TenKills) }
+func TestTenKillsWithoutHCP(t *testing.T) { create(t, 3).Steps(membertest.TenKills) }
 
 // The comment would end a statement in a script of mysqlbinlog, and the rows exceed one batch of a recovery.
 func TestBackups(t *testing.T) {
@@ -43,5 +43,5 @@ func TestBackups(t *testing.T) {
 	check := func(g *membertest.Group) {
 		wantValue(g, "SELECT concat(max(text), sum(extra)) FROM notes", "🙂79800")
 	}
-	membertest.Backups(t, mysql.Engine(), connect, change, check)
+	membertest.Backups(t, mysql.Engine(), Connect, change, check)
 }

@@ -1,6 +1,6 @@
 //go:build linux
 
-package enginetest_test
+package enginetest
 
 import (
 	"context"
@@ -120,7 +120,7 @@ func parameters(g *membertest.Group) {
 func newAgents(g *membertest.Group) {
 	var sessions []membertest.Client
 	for _, host := range []string{agenttest.PrimaryAddress, agenttest.ReadAddress} {
-		c, err := connect(g.T.Context(), g.Login(membertest.Login{Host: host}))
+		c, err := Connect(g.T.Context(), g.Login(membertest.Login{Host: host}))
 		membertest.Must(g.T, err)
 		defer c.Close()
 		sessions = append(sessions, c)
