@@ -28,8 +28,9 @@ END
 # fetch_mysql DIR installs no dependencies, and runs nothing from a package.
 fetch_mysql() {
   local file checksum patterns micromamba downloads=$scratch/downloads
-  micromamba=$(command -v "${MAMBA_EXE:-micromamba}") || die "the mysql image has programs from conda-forge, and micromamba is not installed" \
-    "install micromamba from https://mamba.readthedocs.io, and put it on PATH"
+  micromamba=$(command -v "${MAMBA_EXE:-micromamba}") ||
+    die "the mysql image has programs from conda-forge, and micromamba is not installed" \
+      "install micromamba from https://mamba.readthedocs.io, and put it on PATH"
   mkdir -p "$1"
   while read -r file checksum patterns; do
     say "fetching $file"

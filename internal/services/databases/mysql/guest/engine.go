@@ -64,7 +64,9 @@ func New(dial agent.Dial, clk clock.Clock, log *slog.Logger) agent.Role {
 		Units:    []string{serverUnit, gateUnit},
 		Literals: regexp.MustCompile(`(?i)(IDENTIFIED|PASSWORD)\b[^'\n]*'.*`),
 	}
-	return member.New(member.Options{Engine: e, Contract: mysql.Engine(), Account: account, Journal: journal, Dial: dial, Clock: clk, Log: log})
+	return member.New(member.Options{
+		Engine: e, Contract: mysql.Engine(), Account: account, Journal: journal, Dial: dial, Clock: clk, Log: log,
+	})
 }
 
 func (e *engine) update(change func(*view)) view {

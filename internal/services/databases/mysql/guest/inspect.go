@@ -11,8 +11,8 @@ import (
 	"github.com/lotuscloud/hcp/internal/services/databases/member"
 )
 
-const serverQuery = `SELECT substring_index(@@version, '-', 1) AS version, NOT @@read_only AS is_writable, @@max_connections AS max_connections,
-	@@rpl_semi_sync_source_enabled AS awaits_replica, generation, access,
+const serverQuery = `SELECT substring_index(@@version, '-', 1) AS version, NOT @@read_only AS is_writable,
+	@@max_connections AS max_connections, @@rpl_semi_sync_source_enabled AS awaits_replica, generation, access,
 	(SELECT json_objectagg(variable_name, variable_value) FROM performance_schema.global_status WHERE variable_name IN (
 		'Rpl_semi_sync_source_clients', 'Rpl_semi_sync_replica_status', 'Handler_commit', 'Handler_rollback',
 		'Innodb_buffer_pool_reads', 'Innodb_buffer_pool_read_requests')) AS status,

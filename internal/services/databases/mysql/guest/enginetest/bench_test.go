@@ -16,8 +16,9 @@ func TestThroughput(t *testing.T) {
 	membertest.Throughput(t, mysql.Engine(), Connect, func(g *membertest.Group) string {
 		script, err := os.ReadFile("testdata/by-hand.sh")
 		membertest.Must(t, err)
+		verifier := g.Verifier(membertest.Password)
 		for i, m := range slices.Backward(g.Members) {
-			m.Run("exec", "bash", "-c", string(script), "by-hand.sh", strconv.Itoa(i+1), membertest.ByHandPort, g.Verifier(membertest.Password))
+			m.Run("exec", "bash", "-c", string(script), "by-hand.sh", strconv.Itoa(i+1), membertest.ByHandPort, verifier)
 		}
 		return g.Members[0].Address
 	})

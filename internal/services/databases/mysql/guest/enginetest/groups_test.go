@@ -26,7 +26,7 @@ func TestThreeMembers(t *testing.T) {
 }
 
 func TestFailures(t *testing.T) {
-	create(t, 3).Steps(newAgents, membertest.Renewal, missedDocument, noReplica, crashes, blackout)
+	create(t, 3).Steps(newAgents, membertest.Renewal, missedDocument, splitBrain, noReplica, crashes, blackout)
 }
 
 func TestTenKillsWithoutHCP(t *testing.T) { create(t, 3).Steps(membertest.TenKills) }

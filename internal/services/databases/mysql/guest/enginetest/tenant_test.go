@@ -71,7 +71,8 @@ func privileges(g *membertest.Group) {
 			}
 		}
 	}
-	run(g, "CREATE PROCEDURE harmless() BEGIN DELETE FROM ledger WHERE n < 0; END", "CALL harmless()", "USE `app:0`", "SELECT * FROM ledger")
+	run(g, "CREATE PROCEDURE harmless() BEGIN DELETE FROM ledger WHERE n < 0; END", "CALL harmless()")
+	run(g, "USE `app:0`", "SELECT * FROM ledger")
 
 	// vtgate ignores some of these without an error.
 	for i, setting := range []string{"GLOBAL sync_binlog = 0", "SESSION sql_log_bin = 0"} {

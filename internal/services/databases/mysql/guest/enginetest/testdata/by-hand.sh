@@ -27,9 +27,9 @@ control GetCellInfo hand >/dev/null 2>&1 || {
   control AddCellInfo --root=/by-hand/hand --server-address=127.0.0.1:2378 hand
   control CreateKeyspace --durability-policy=semi_sync app
 }
-run --property=Restart=always --property=RestartSec=3 /opt/vitess/bin/vttablet "${topo[@]}" --tablet-path="hand-$1" --tablet-hostname="m$1" \
-  --init-keyspace=app --init-shard=0 --init-tablet-type=replica --port=15101 --grpc-port=16101 --db-socket=$dir/mysql.sock \
-  --service-map=grpc-queryservice,grpc-tabletmanager
+run --property=Restart=always --property=RestartSec=3 /opt/vitess/bin/vttablet "${topo[@]}" --tablet-path="hand-$1" \
+  --tablet-hostname="m$1" --init-keyspace=app --init-shard=0 --init-tablet-type=replica --port=15101 --grpc-port=16101 \
+  --db-socket=$dir/mysql.sock --service-map=grpc-queryservice,grpc-tabletmanager
 [ "$1" = 1 ] || exit 0
 
 for _ in {1..60}; do
