@@ -153,7 +153,7 @@ func (e *engine) Restart(ctx context.Context) error {
 }
 
 func (e *engine) SwitchOver(ctx context.Context, s *member.Spec, target string) error {
-	if !e.current().topology.isServing[target] {
+	if e.current().topology.ranks[target] == 0 {
 		return fmt.Errorf("member %q is not a replica that has caught up; choose another, or try again later", target)
 	}
 	err := control(ctx, "PlannedReparentShard", "--new-primary="+tabletAlias(target), "--expected-primary="+tabletAlias(s.Member), "app/0")

@@ -64,7 +64,8 @@ func (e *engine) tendGate(ctx context.Context) error {
 		err = e.openGate(ctx, wanted, v.spec.Secret)
 	}
 	e.update(func(v *view) {
-		if v.isGateKnown = err == nil; v.isGateKnown {
+		v.hasTendedGate, v.isGateKnown = true, err == nil
+		if v.isGateKnown {
 			v.gate = wanted
 		}
 	})

@@ -1,10 +1,13 @@
 package guest
 
 import (
+	"cmp"
 	"context"
 	"fmt"
+	"maps"
 	"path"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 
@@ -37,14 +40,15 @@ type topology struct {
 	hasCell       bool
 	durability    string // empty until the keyspace exists
 	primary, term string
-	tablets       []string        // the members that have ever had data
-	isServing     map[string]bool // has the members that are present
+	tablets       []string // the members that have ever had data
+	// ranks has the members that are present. A replica that serves has a higher one than those that began before it, and any other 0.
+	ranks map[string]int
 }
 
 type keyValue struct{ Key, Value []byte }
 
 func parseTopology(keys []keyValue) topology {
-	t := topology{isServing: map[string]bool{}}
+	t := topology{ranks: map[string]int{}}
 	for _, kv := range keys {
 		switch key := string(kv.Key); {
 		case key == cellKey:
@@ -60,7 +64,7 @@ func parseTopology(keys []keyValue) topology {
 		case strings.HasPrefix(key, tabletKeys):
 			t.tablets = append(t.tablets, "m"+strings.TrimLeft(strings.TrimPrefix(path.Dir(key), tabletKeys+cell+"-"), "0"))
 		case strings.HasPrefix(key, memberKeys):
-			t.isServing[path.Base(key)] = string(kv.Value) == "true"
+			t.ranks[path.Base(key)], _ = strconv.Atoi(string(kv.Value)) // Only announce writes it.
 		}
 	}
 	return t
@@ -80,18 +84,24 @@ func field(message []byte, wanted protowire.Number) []byte {
 	}
 }
 
-// reader returns the member that has the read endpoint.
+// reader returns the member that has the read endpoint. A replica that returns does not take it, which would end its sessions.
 func (t topology) reader() string {
-	var replicas []string
-	for name, isServing := range t.isServing {
-		if isServing && name != t.primary {
-			replicas = append(replicas, name)
+	reader := t.primary
+	for _, name := range slices.Sorted(maps.Keys(t.ranks)) {
+		if name != t.primary && t.ranks[name] > 0 && (reader == t.primary || t.ranks[name] < t.ranks[reader]) {
+			reader = name
 		}
 	}
-	if len(replicas) == 0 {
-		return t.primary
+	return reader
+}
+
+// rank returns that of a member that serves.
+func (t topology) rank(name string) int {
+	highest := 0
+	for _, rank := range t.ranks {
+		highest = max(highest, rank)
 	}
-	return slices.Min(replicas)
+	return cmp.Or(t.ranks[name], highest+1)
 }
 
 // readTopology fails without a majority.
@@ -107,8 +117,11 @@ func (e *engine) announce(ctx context.Context) error {
 	if err := e.callEtcd(ctx, "lease/grant", map[string]int{"TTL": presenceSeconds}, &lease); err != nil {
 		return err
 	}
-	v := e.current()
-	key := map[string]any{"key": []byte(memberKeys + v.spec.Member), "value": fmt.Append(nil, v.isServing()), "lease": lease.ID}
+	v, rank := e.current(), 0
+	if v.isServing() {
+		rank = v.topology.rank(v.spec.Member)
+	}
+	key := map[string]any{"key": []byte(memberKeys + v.spec.Member), "value": fmt.Append(nil, rank), "lease": lease.ID}
 	return e.callEtcd(ctx, "kv/put", key, nil)
 }
 

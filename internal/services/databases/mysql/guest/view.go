@@ -34,12 +34,13 @@ type view struct {
 	isSlow          bool // server and isTabletServing are earlier answers
 	isTabletServing bool
 	isGateKnown     bool
+	hasTendedGate   bool
 	// comparedTerm is the last in which this replica was found to have no transaction that the primary lacks.
 	comparedTerm string
 }
 
 func (v view) isIsolated() bool {
-	return v.topology.isServing == nil || v.now-v.lostAt > isolationTime && !v.spec.IsSingle()
+	return v.topology.ranks == nil || v.now-v.lostAt > isolationTime && !v.spec.IsSingle()
 }
 
 func (v view) isElected() bool { return !v.isIsolated() && v.topology.primary == v.spec.Member }
@@ -61,7 +62,11 @@ func (v view) isFollowing() bool {
 
 // isServing reports whether this replica can have the read endpoint, or be the target of a switchover.
 func (v view) isServing() bool {
-	return v.isReplica() && v.isTabletServing && v.gate.tabletType == replicaTablet && v.server.lag <= maxServingLag
+	isOpen := v.isReplica() && v.gate.tabletType == replicaTablet
+	if !v.hasTendedGate { // A new agent continues what the last one announced.
+		isOpen = v.topology.ranks[v.spec.Member] > 0
+	}
+	return isOpen && v.isTabletServing && v.server.lag <= maxServingLag
 }
 
 func (v view) lacksReplica() bool {
@@ -89,7 +94,7 @@ func (v view) wantedGate() gate {
 
 // isGateRight is also true while a new agent does not know enough to disturb the clients.
 func (v view) isGateRight() bool {
-	isUndecided := v.now == 0 || !v.isGateKnown && v.hasOtherPrimary() && v.isFollowing() && v.comparedTerm == ""
+	isUndecided := v.now == 0 || !v.hasTendedGate && v.hasOtherPrimary() && v.isFollowing() && v.comparedTerm == ""
 	return isUndecided || v.isGateKnown && v.gate == v.wantedGate()
 }
 
@@ -101,7 +106,7 @@ func (v view) isReady() bool {
 	if v.isPrimary() {
 		return v.server.awaitsReplica == isSynchronous && !v.lacksReplica()
 	}
-	_, isPrimaryPresent := v.topology.isServing[v.topology.primary]
+	_, isPrimaryPresent := v.topology.ranks[v.topology.primary]
 	return v.isReplica() && v.comparedTerm == v.topology.term && v.isFollowing() && v.server.lag <= maxReadyLag &&
 		isPrimaryPresent && (v.server.isAcknowledging || !isSynchronous)
 }
@@ -129,7 +134,7 @@ func (v view) state() member.State {
 		s.VirtualIPs = append(s.VirtualIPs, contract.ReadIP)
 	}
 	for _, peer := range v.spec.Peers {
-		if _, isPresent := v.topology.isServing[peer.Name]; !isPresent && peer.Name != v.spec.Member {
+		if _, isPresent := v.topology.ranks[peer.Name]; !isPresent && peer.Name != v.spec.Member {
 			s.Unreachable = append(s.Unreachable, peer.Name)
 		}
 	}

@@ -18,10 +18,10 @@ func healthy(name string) view {
 		}},
 		topology: topology{
 			durability: synchronous, primary: "m1", term: "one", tablets: []string{"m1", "m2", "m3"},
-			isServing: map[string]bool{"m1": false, "m2": true, "m3": true},
+			ranks: map[string]int{"m1": 0, "m2": 1, "m3": 1},
 		},
 		server: server{version: "8.4", isWritable: true, awaitsReplica: true, connectedReplicas: 2},
-		now:    time.Hour, lostAt: time.Hour, isTabletServing: true, isGateKnown: true,
+		now:    time.Hour, lostAt: time.Hour, isTabletServing: true, isGateKnown: true, hasTendedGate: true,
 	}
 	if name != "m1" {
 		v.server, v.comparedTerm = server{version: "8.4", source: "m1", isReceiving: true, isApplying: true, isAcknowledging: true}, "one"
@@ -63,9 +63,13 @@ func TestWhatAMemberDoes(t *testing.T) {
 		{"closed", "m1", func(v *view) { v.spec.IsClosed, v.gate = true, gate{} }, "primary leads ready"},
 		{"not yet synchronous", "m1", func(v *view) { v.server.awaitsReplica = false }, "PRIMARY primary leads"},
 		{"without replicas", "m1", func(v *view) {
-			v.server.connectedReplicas, v.topology.isServing = 0, map[string]bool{"m1": false, "m2": false}
+			v.server.connectedReplicas, v.topology.ranks = 0, map[string]int{"m1": 0, "m2": 0}
 		}, "PRIMARY primary read leads commits_waiting m3"},
-		{"without its primary", "m2", func(v *view) { delete(v.topology.isServing, "m1") }, "REPLICA read m1"},
+		{"without its primary", "m2", func(v *view) { delete(v.topology.ranks, "m1") }, "REPLICA read m1"},
+		{"back after a failure", "m2", func(v *view) {
+			v.topology.ranks["m2"] = 0
+			v.topology.ranks["m2"] = v.topology.rank("m2")
+		}, "REPLICA ready"},
 		{"behind", "m3", func(v *view) { v.server.lag = 6 }, "REPLICA"},
 		{"not acknowledging", "m3", func(v *view) { v.server.isAcknowledging = false }, "REPLICA"},
 		{"not compared with the primary", "m3", func(v *view) { v.comparedTerm = "" }, ""},
@@ -141,10 +145,10 @@ func TestTheTopologyIsReadFromVitesssRecords(t *testing.T) {
 		{[]byte(keyspaceKey), []byte("\x42\x09semi_sync\x52\x03_vt")},
 		{[]byte(shardKey), []byte("\x0a\x07\x0a\x03hcp\x10\x02\x38\x01\x42\x02\x08\x07")},
 		{[]byte(tabletKeys + "hcp-0000000002/Tablet"), nil},
-		{[]byte(memberKeys + "m2"), []byte("true")},
-		{[]byte(memberKeys + "m3"), []byte("true")},
+		{[]byte(memberKeys + "m2"), []byte("1")},
+		{[]byte(memberKeys + "m3"), []byte("2")},
 	})
-	if want := "{true semi_sync m2 020807 [m2] map[m2:true m3:true]}"; fmt.Sprint(got) != want || got.reader() != "m3" {
+	if want := "{true semi_sync m2 020807 [m2] map[m2:1 m3:2]}"; fmt.Sprint(got) != want || got.reader() != "m3" {
 		t.Errorf("got %v with the reader %s, want %s", got, got.reader(), want)
 	}
 }

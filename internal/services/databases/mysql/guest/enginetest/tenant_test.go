@@ -119,6 +119,8 @@ func parameters(g *membertest.Group) {
 
 // newAgents checks that the sessions of both endpoints outlive the agents.
 func newAgents(g *membertest.Group) {
+	primary, _ := g.Primary()
+	g.Eventually("a replica at the read endpoint", func() bool { return g.Holder(agenttest.ReadAddress) != primary })
 	var sessions []membertest.Client
 	for _, host := range []string{agenttest.PrimaryAddress, agenttest.ReadAddress} {
 		c, err := Connect(g.T.Context(), g.Login(membertest.Login{Host: host}))
