@@ -13,7 +13,7 @@ vitess=vitess.io/vitess@v0.24.4 vitess_sum=h1:fjIFc28fGYF6Bxu4heHsKvx+huPbA4NmIe
 conda_packages() {
   paste - - <<END
 mysql-server-8.4.2-hcd6732d_0.conda f14c19c102e946f1711df7f4f7eb1a72699bdf3a2243befbd0b8d312c4ae708f
-  bin/mysqld lib/plugin/auth_socket.so lib/plugin/mysql_clone.so lib/plugin/semisync_*.so lib/plugin/component_reference_cache.so
+  bin/mysqld bin/innochecksum lib/plugin/auth_socket.so lib/plugin/mysql_clone.so lib/plugin/semisync_* lib/plugin/*_reference_cache.so
 mysql-common-8.4.2-h70512c7_0.conda b97e35332749df76d7c145e934ddd7f3585bebcd11d66accfc84b18c61197692
   share/mysql/charsets share/mysql/english
 icu-75.1-he02047a_0.conda 71e750d509f5fa3421087ba88ef9a7b9be11c53174af3aa4d06aff4c18b38e8e

@@ -3,4 +3,4 @@
 set -eu
 useradd --system --no-create-home --shell /usr/sbin/nologin vitess
 rm -rf /var/lib/etcd/default
-LD_BIND_NOW=1 /opt/mysql/bin/mysqld --version
+for program in /opt/mysql/bin/*; do LD_BIND_NOW=1 "$program" --version; done

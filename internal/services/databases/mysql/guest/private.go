@@ -31,7 +31,7 @@ func (e *engine) withServer(ctx context.Context, dir string, work func(context.C
 		defer end()
 		_, err := account.Run(running, mysqld(dir, "--socket="+private+"/mysql.sock", "--tmpdir="+private,
 			"--pid-file="+private+"/mysql.pid", "--server-id=1000", "--skip-networking", "--skip-log-bin", "--performance-schema=OFF",
-			"--replica-parallel-workers=0", "--innodb-flush-log-at-trx-commit=2")...)
+			"--replica-parallel-workers=0", "--innodb-flush-log-at-trx-commit=2", "--innodb-buffer-pool-load-at-startup=OFF")...)
 		exit <- explainServer(err)
 	}()
 	db := open("unix", private+"/mysql.sock", "root", func(c *driver.Config) { c.MultiStatements = true })

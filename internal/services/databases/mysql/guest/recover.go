@@ -2,6 +2,7 @@ package guest
 
 import (
 	"bufio"
+	"bytes"
 	"cmp"
 	"context"
 	"database/sql"
@@ -14,6 +15,7 @@ import (
 	"time"
 
 	"github.com/lotuscloud/hcp/internal/services/databases/member"
+	"github.com/lotuscloud/hcp/internal/services/databases/member/archive"
 )
 
 // batchBytes bounds the space that a recovery needs for the log.
@@ -44,7 +46,20 @@ func (e *engine) Recover(ctx context.Context, dir string, snapshot io.Reader, lo
 			break
 		}
 	}
-	return r.apply(ctx, "UPDATE hcp.state SET generation = 0, access = '{}', archived = ''")
+	if err := r.apply(ctx, "UPDATE hcp.state SET generation = 0, access = '{}', archived = ''"); err != nil {
+		return err
+	}
+	return checkPages(ctx, dir)
+}
+
+// checkPages verifies the checksums of a stopped server's tables, most of which a recovery never reads.
+func checkPages(ctx context.Context, dir string) error {
+	damaged, err := account.Run(ctx, "env", "--chdir="+dir,
+		"find", "-name", "*.ibd", "!", "-exec", "/opt/mysql/bin/innochecksum", "{}", ";", "-printf", "%P ")
+	if err == nil && len(damaged) > 0 {
+		return fmt.Errorf("%w; rebuild or restore the tables in %s", archive.ErrUnsound, bytes.TrimSpace(damaged))
+	}
+	return err
 }
 
 // replay collects events in a relay log, and applies them in batches.

@@ -3,8 +3,11 @@
 package enginetest
 
 import (
+	"strings"
 	"testing"
 
+	"github.com/lotuscloud/hcp/internal/dev/cephtest"
+	"github.com/lotuscloud/hcp/internal/services/databases/contract"
 	"github.com/lotuscloud/hcp/internal/services/databases/member/membertest"
 	"github.com/lotuscloud/hcp/internal/services/databases/mysql"
 )
@@ -44,4 +47,23 @@ func TestBackups(t *testing.T) {
 		wantValue(g, "SELECT concat(max(text), sum(extra)) FROM notes", "🙂79800")
 	}
 	membertest.Backups(t, mysql.Engine(), Connect, change, check)
+}
+
+func TestATrialRestoreFindsADamagedPage(t *testing.T) {
+	g, store := membertest.NewGroup(t, mysql.Engine(), Connect, 1), membertest.NewObjectStore(t, cephtest.Start(t))
+	g.Store = store.Serve(t, g.Lab)
+	g.Config.Backups = &contract.Backups{Repository: store.NewRepository(t, "source"), RetentionDays: 7}
+	g.Create()
+	for name, options := range map[string]string{"cold": "", "packed": "ROW_FORMAT = COMPRESSED", "sparse": "COMPRESSION = 'zlib'"} {
+		run(g, "CREATE TABLE "+name+" (n int PRIMARY KEY, text text) "+options, fill(name, "'text'"))
+	}
+	g.Do(contract.TaskRestart, "m1") // This writes all pages.
+	g.Do(contract.TaskBackup, "")
+	g.Do(contract.TaskVerify, "")
+
+	g.Members[0].Run("exec", "sh", "-c", "echo damage | dd of=/srv/data/database/data/app/cold.ibd bs=1 seek=330000 conv=notrunc,fsync")
+	g.Do(contract.TaskBackup, "")
+	if result := g.Attempt(contract.TaskVerify, ""); !strings.Contains(result, "damaged data") || !strings.Contains(result, "app/cold.ibd") {
+		t.Errorf("the result of the trial is %q", result)
+	}
 }
