@@ -6,16 +6,18 @@
 #   lab.sh start                 start the cluster; prints monitor=ADDRESS:PORT and fsid=UUID
 #   lab.sh gateway               add the RADOS Gateway; prints its endpoint, and the access_key and secret_key
 #                                of a user of its admin API, as KEY=VALUE lines
+#   lab.sh filesystem            add the CephFS file system cephfs, and the user client.hcp, who may manage its
+#                                subvolumes; prints the key
 #   lab.sh pool POOL             create an RBD pool and the user client.POOL, who may use only it; prints the key
 #   lab.sh quota POOL BYTES      limit a pool; 0 removes the limit. Ceph notices a full pool after a few seconds
 #   lab.sh join HOST             let a running host of deploy/libvirt/host.sh reach the cluster, until it stops
 #   lab.sh exec COMMAND...       run ceph, rbd, rados or radosgw-admin as client.admin
-#   lab.sh pause|resume DAEMON...  suspend mon, mgr, osd or rgw, so that its clients hang, or continue it
+#   lab.sh pause|resume DAEMON...  suspend mon, mgr, osd, mds or rgw, so that its clients hang, or continue it
 #   lab.sh kill|revive DAEMON...   kill it, as a crash would, or start it again
 #   lab.sh remove                end all processes and delete the folder
 #
 # $HCP_CEPH is the lab's folder (default /var/tmp/hcp-ceph), which has ceph.conf and the logs. Pools have one
-# replica and the manager has no modules, so the cluster's health is never HEALTH_OK.
+# replica and the manager lacks most modules, so the cluster's health is never HEALTH_OK.
 #
 # Run it as root. Needs packages.txt.
 set -Eeuo pipefail
@@ -66,7 +68,7 @@ spawn() { # spawn NAME COMMAND...
 }
 
 signal() { # signal SIGNAL DAEMON
-  [ -s "$lab/$2.pid" ] || die "the daemon \"$2\" is not running" "use mon, mgr, osd or rgw"
+  [ -s "$lab/$2.pid" ] || die "the daemon \"$2\" is not running" "use mon, mgr, osd, mds or rgw"
   inside sh -c "kill -$1 $(cat "$lab/$2.pid")"
 }
 is_dead() { ! signal 0 "$1" 2>/dev/null; }
@@ -78,8 +80,9 @@ revive() { # revive DAEMON
   mon) spawn mon ceph-mon -f -i a && await "the monitor did not start" listens 3300 ;;
   mgr) spawn mgr ceph-mgr -f -i a ;;
   osd) spawn osd ceph-osd -f -i 0 && await "the OSD did not start" osd_is_active ;;
+  mds) spawn mds ceph-mds -f -i a ;;
   rgw) spawn rgw radosgw -f -n client.admin && await "the gateway did not start" listens 7480 ;;
-  *) die "there is no daemon \"$1\"" "use mon, mgr, osd or rgw" ;;
+  *) die "there is no daemon \"$1\"" "use mon, mgr, osd, mds or rgw" ;;
   esac
 }
 
@@ -124,6 +127,10 @@ osd op num shards = 1
 bluestore block size = 21474836480
 bluestore cache autotune = false
 bluestore cache size = 67108864
+[mds]
+public addr = $2
+ms bind port min = 6804
+mds data = $lab
 [client]
 admin socket =
 rgw data = $lab
@@ -155,8 +162,9 @@ start() {
   await "the lab's namespace was not created" find_first
 
   quietly ceph-authtool --create-keyring "$lab/keyring" --gen-key -n mon. --cap mon 'allow *'
-  quietly ceph-authtool "$lab/keyring" --gen-key -n client.admin --cap mon 'allow *' --cap osd 'allow *' --cap mgr 'allow *'
-  quietly ceph-authtool "$lab/keyring" --gen-key -n mgr.a --cap mon 'allow profile mgr' --cap osd 'allow *'
+  quietly ceph-authtool "$lab/keyring" --gen-key -n client.admin --cap mon 'allow *' --cap osd 'allow *' --cap mgr 'allow *' \
+    --cap mds 'allow *'
+  quietly ceph-authtool "$lab/keyring" --gen-key -n mgr.a --cap mon 'allow profile mgr' --cap osd 'allow *' --cap mds 'allow *'
   quietly ceph-authtool "$lab/keyring" --gen-key -n osd.0 --cap mon 'allow profile osd' --cap mgr 'allow profile osd' --cap osd 'allow *'
   quietly monmaptool --create --fsid "$fsid" --addv a "[v2:$address:3300]" "$lab/monmap"
   quietly ceph-mon --mkfs -i a --monmap "$lab/monmap"
@@ -182,6 +190,27 @@ gateway() {
     printf '%s\n' "endpoint=http://$(address):7480" access_key=HCPADMIN "secret_key=$secret" >"$lab/gateway"
   fi
   cat "$lab/gateway"
+}
+
+has_subvolumes() { timeout 10 ceph fs subvolume ls cephfs >/dev/null 2>&1; }
+
+filesystem() {
+  command -v ceph-mds >/dev/null || die "ceph-mds is missing" "apt-get install --no-install-recommends ceph-mds"
+  if [ ! -e "$lab/mgr/volumes" ]; then
+    ln -s /usr/share/ceph/mgr/{mgr_module.py,mgr_util.py,orchestrator,volumes} "$lab/mgr"
+    control kill mgr
+    quietly ceph mgr fail a
+    revive mgr
+    quietly ceph auth get-or-create mds.a mon 'allow profile mds' mgr 'allow profile mds' osd 'allow *' mds 'allow *' -o "$lab/mds.keyring"
+    cat "$lab/mds.keyring" >>"$lab/keyring"
+    revive mds
+    quietly ceph osd pool create cephfs-metadata
+    quietly ceph osd pool create cephfs-data
+    quietly ceph fs new cephfs cephfs-metadata cephfs-data
+    await "the file system did not start" has_subvolumes
+  fi
+  ceph auth get-or-create-key client.hcp mon 'allow r, allow command "auth get-key" with entity prefix client.hcp-' \
+    mgr 'allow rw' mds 'allow r path=/volumes' osd 'allow rw tag cephfs data=cephfs'
 }
 
 pool() {
@@ -231,10 +260,12 @@ verb=$1
 shift
 [ "$EUID" = 0 ] || die "lab.sh $verb needs root" "run it with sudo"
 case $verb in
-gateway | pool | quota | join | exec | pause | resume | kill | revive) find_first || die "no lab is running in $lab" "run lab.sh start" ;;
+gateway | filesystem | pool | quota | join | exec | pause | resume | kill | revive)
+  find_first || die "no lab is running in $lab" "run lab.sh start"
+  ;;
 esac
 case $verb/$# in
-start/0 | gateway/0 | remove/0) "$verb" ;;
+start/0 | gateway/0 | filesystem/0 | remove/0) "$verb" ;;
 pool/1 | join/1) "$verb" "$1" ;;
 quota/2) quietly ceph osd pool set-quota "$1" max_bytes "$2" ;;
 __hold/0) hold ;;

@@ -15,12 +15,13 @@ import (
 // Daemon names a process of the cluster.
 type Daemon string
 
-// The daemons. RGW runs only after Lab.Gateway.
+// The daemons. RGW runs only after Lab.Gateway, and MDS after Lab.FileSystem.
 const (
 	Mon Daemon = "mon"
 	Mgr Daemon = "mgr"
 	OSD Daemon = "osd"
 	RGW Daemon = "rgw"
+	MDS Daemon = "mds"
 )
 
 // Lab is a running cluster. It ends with the test that started it.
@@ -65,6 +66,12 @@ func (l *Lab) Gateway(t testing.TB) Gateway {
 	t.Helper()
 	values := pairs(l.run(t, nil, "gateway"))
 	return Gateway{Endpoint: values["endpoint"], AccessKey: values["access_key"], SecretKey: values["secret_key"]}
+}
+
+// FileSystem creates the file system cephfs and the cephx user hcp, who may manage its subvolumes. It returns the user's key.
+func (l *Lab) FileSystem(t testing.TB) (key string) {
+	t.Helper()
+	return l.run(t, nil, "filesystem")
 }
 
 // Pool creates an RBD pool and a cephx user of the same name, who may use only that pool. It returns the user's key.
