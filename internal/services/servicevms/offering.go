@@ -21,7 +21,7 @@ const KindOffering = "managed-service"
 
 // Offering is what operators set.
 type Offering struct {
-	Engine      string   `json:"engine" kind:"immutable,column" enum:"postgres,kubernetes,edge,vpn,containers" doc:"The service that the image was built for"`
+	Engine      string   `json:"engine" kind:"immutable,column" enum:"postgres,kubernetes,edge,vpn,containers,shares" doc:"The service that the image was built for"`
 	Image       string   `json:"image" kind:"column" minLength:"1" maxLength:"256" doc:"The name of the image. Members move to a new version of it in their maintenance window"`
 	Network     string   `json:"network" kind:"immutable,column" minLength:"1" maxLength:"256" doc:"The name of the network on which members reach hcpd and the object storage. The service is enabled in each zone that has it"`
 	Endpoints   []string `json:"endpoints" kind:"column" minItems:"1" maxItems:"16" doc:"The HOST:PORT at which members reach agents.listen of each node. A change applies to new VMs"`
@@ -29,7 +29,7 @@ type Offering struct {
 }
 
 func (o Offering) runsPairs() bool {
-	return slices.Contains([]string{"edge", "vpn", "containers"}, o.Engine)
+	return slices.Contains([]string{"edge", "vpn", "containers", "shares"}, o.Engine)
 }
 
 type offering = kind.Object[Offering, struct{}]
