@@ -15,6 +15,7 @@ import (
 	regionsroutes "github.com/lotuscloud/hcp/internal/services/regions/routes"
 	servicebusroutes "github.com/lotuscloud/hcp/internal/services/servicebus/routes"
 	servicevmsroutes "github.com/lotuscloud/hcp/internal/services/servicevms/routes"
+	sharesroutes "github.com/lotuscloud/hcp/internal/services/shares/routes"
 	subscriptionsroutes "github.com/lotuscloud/hcp/internal/services/subscriptions/routes"
 	volumesroutes "github.com/lotuscloud/hcp/internal/services/volumes/routes"
 )
@@ -28,6 +29,7 @@ func serviceAreas(s *rest.Server) []rest.Area {
 		volumesroutes.Area(s),
 		backupsroutes.Area(s),
 		servicevmsroutes.Area(s),
+		sharesroutes.Area(s),
 		servicebusroutes.Area(s),
 		regionsroutes.Area(s),
 		kafkaroutes.Area(s),

@@ -16,6 +16,7 @@ import (
 	networkingcommands "github.com/lotuscloud/hcp/internal/services/networking/commands"
 	regionscommands "github.com/lotuscloud/hcp/internal/services/regions/commands"
 	servicebuscommands "github.com/lotuscloud/hcp/internal/services/servicebus/commands"
+	sharescommands "github.com/lotuscloud/hcp/internal/services/shares/commands"
 	subscriptionscommands "github.com/lotuscloud/hcp/internal/services/subscriptions/commands"
 	volumescommands "github.com/lotuscloud/hcp/internal/services/volumes/commands"
 	vpncommands "github.com/lotuscloud/hcp/internal/services/vpn/commands"
@@ -30,6 +31,7 @@ func services() []command.Service {
 		vpncommands.Service().Registered("VPN", "vpn-gateway", "vpn-peer"),
 		dnszonescommands.Service().Registered("DNS", "dns-zone", "dns-record"),
 		bucketscommands.Service().Registered("Object storage", "bucket", "storage-key"),
+		sharescommands.Service().Registered("File shares", "share", "share-snapshot"),
 		keyvaultcommands.Service().Registered("Key vault", "key", "secret"),
 		servicebuscommands.Service().Registered("Service bus", "queue", "topic", "topic-subscription"),
 		kubernetescommands.Service().Registered("Kubernetes", "k8s-addon", "k8s-cluster", "node-pool", "k8s-archive"),

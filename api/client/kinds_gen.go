@@ -364,6 +364,29 @@ func (p *Project) VPNPeerConfiguration(ctx context.Context, ref string) (result 
 	return result, err
 }
 
+// Shares returns the client for the project's resources of the kind share.
+func (p *Project) Shares() Resources[v1.Share, v1.CreateShare, v1.UpdateShare] {
+	return ResourcesOf[v1.Share, v1.CreateShare, v1.UpdateShare](p, "shares")
+}
+
+// ReplaceShare runs the verb replace. Give a member a new VM.
+func (p *Project) ReplaceShare(
+	ctx context.Context, ref string, args v1.ShareReplace, opts ...CallOption,
+) (Result[v1.Share], error) {
+	return p.Shares().DoWith(ctx, ref, "replace", args, opts...)
+}
+
+// ShareUsage requests the read usage. Show how much a share holds.
+func (p *Project) ShareUsage(ctx context.Context, ref string) (result v1.ShareUsage, err error) {
+	err = p.Shares().Read(ctx, ref, "usage", &result)
+	return result, err
+}
+
+// ShareSnapshots returns the client for the project's resources of the kind share-snapshot.
+func (p *Project) ShareSnapshots() Resources[v1.ShareSnapshot, v1.CreateShareSnapshot, v1.UpdateShareSnapshot] {
+	return ResourcesOf[v1.ShareSnapshot, v1.CreateShareSnapshot, v1.UpdateShareSnapshot](p, "share-snapshots")
+}
+
 // Queues returns the client for the project's resources of the kind queue.
 func (p *Project) Queues() Resources[v1.Queue, v1.CreateQueue, v1.UpdateQueue] {
 	return ResourcesOf[v1.Queue, v1.CreateQueue, v1.UpdateQueue](p, "queues")

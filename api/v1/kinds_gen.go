@@ -1152,7 +1152,7 @@ type UpdateBackupSchedule struct {
 // ManagedService is a managed service. A managed service lets tenants create resources that run on service VMs, such as databases.
 type ManagedService struct {
 	hcp.ResourceView
-	// The service that the image was built for. It is one of postgres, kubernetes, edge, vpn, containers.
+	// The service that the image was built for. It is one of postgres, kubernetes, edge, vpn, containers, shares.
 	Engine string `json:"engine"`
 	// The name of the image. Members move to a new version of it in their maintenance window.
 	Image string `json:"image"`
@@ -1169,7 +1169,7 @@ type CreateManagedService struct {
 	Name        string            `json:"name"`
 	Description string            `json:"description,omitempty"`
 	Labels      map[string]string `json:"labels,omitempty"`
-	// The service that the image was built for. It is one of postgres, kubernetes, edge, vpn, containers.
+	// The service that the image was built for. It is one of postgres, kubernetes, edge, vpn, containers, shares.
 	Engine string `json:"engine"`
 	// The name of the image. Members move to a new version of it in their maintenance window.
 	Image string `json:"image"`
@@ -2578,6 +2578,142 @@ type VPNPeerConfiguration struct {
 	Configuration string `json:"configuration,omitempty"`
 }
 
+// Share is a share. A share is a file system that the VMs of a VPC mount together over NFS.
+type Share struct {
+	hcp.ResourceView
+	// The subnet of its gateways and its address.
+	Subnet string `json:"subnet"`
+	// How much it can hold, in GiB. It can change while the share is mounted, but not to less than the share holds.
+	SizeGiB int64 `json:"size_gib"`
+	// Who may mount it. The rule with the smallest range decides. Defaults to full access from the subnet.
+	AccessRules []ShareAccessRules `json:"access_rules,omitempty"`
+	// The flavor of both gateways. Defaults to the smallest with 1024 MiB of memory. A change replaces them one at a time.
+	Flavor string `json:"flavor,omitempty"`
+	// The start, in UTC, of the four hours a week in which an upgrade may begin. Defaults to sun:03:00.
+	MaintenanceWindow string `json:"maintenance_window,omitempty"`
+	// Take over the files of the project's share with this ID, which HCP's database lacks after a restore. Only a create uses it.
+	Adopt string `json:"adopt,omitempty"`
+	// While true, delete requests are rejected, also with force.
+	DeletionProtection bool `json:"deletion_protection,omitempty"`
+	// What NFS 4.1 clients mount, such as 10.0.1.5:/share.
+	MountPath string `json:"mount_path,omitempty"`
+	// Its IP address in the subnet.
+	IPAddress string `json:"ip_address,omitempty"`
+	// The role and health of each gateway.
+	MemberStatus []ShareMemberStatus `json:"member_status,omitempty"`
+}
+
+// CreateShare is the request to create a share.
+type CreateShare struct {
+	Name        string            `json:"name"`
+	Description string            `json:"description,omitempty"`
+	Labels      map[string]string `json:"labels,omitempty"`
+	// The subnet of its gateways and its address.
+	Subnet string `json:"subnet"`
+	// How much it can hold, in GiB. It can change while the share is mounted, but not to less than the share holds.
+	SizeGiB int64 `json:"size_gib"`
+	// Who may mount it. The rule with the smallest range decides. Defaults to full access from the subnet.
+	AccessRules []ShareAccessRules `json:"access_rules,omitempty"`
+	// The flavor of both gateways. Defaults to the smallest with 1024 MiB of memory. A change replaces them one at a time.
+	Flavor string `json:"flavor,omitempty"`
+	// The start, in UTC, of the four hours a week in which an upgrade may begin. Defaults to sun:03:00.
+	MaintenanceWindow string `json:"maintenance_window,omitempty"`
+	// Take over the files of the project's share with this ID, which HCP's database lacks after a restore. Only a create uses it.
+	Adopt string `json:"adopt,omitempty"`
+	// While true, delete requests are rejected, also with force.
+	DeletionProtection bool `json:"deletion_protection,omitempty"`
+}
+
+// UpdateShare is the request to update a share. Each field that is not nil replaces the stored one.
+type UpdateShare struct {
+	Name        *string            `json:"name,omitempty"`
+	Description *string            `json:"description,omitempty"`
+	Labels      *map[string]string `json:"labels,omitempty"`
+	// How much it can hold, in GiB. It can change while the share is mounted, but not to less than the share holds.
+	SizeGiB *int64 `json:"size_gib,omitempty"`
+	// Who may mount it. The rule with the smallest range decides. Defaults to full access from the subnet.
+	AccessRules *[]ShareAccessRules `json:"access_rules,omitempty"`
+	// The flavor of both gateways. Defaults to the smallest with 1024 MiB of memory. A change replaces them one at a time.
+	Flavor *string `json:"flavor,omitempty"`
+	// The start, in UTC, of the four hours a week in which an upgrade may begin. Defaults to sun:03:00.
+	MaintenanceWindow *string `json:"maintenance_window,omitempty"`
+	// Take over the files of the project's share with this ID, which HCP's database lacks after a restore. Only a create uses it.
+	Adopt *string `json:"adopt,omitempty"`
+	// While true, delete requests are rejected, also with force.
+	DeletionProtection *bool `json:"deletion_protection,omitempty"`
+}
+
+// ShareAccessRules is an object in the field access_rules of Share.
+type ShareAccessRules struct {
+	// An IPv4 range, such as 10.0.1.0/24 or 10.0.1.5/32.
+	CIDR string `json:"cidr"`
+	// These clients cannot change anything.
+	ReadOnly bool `json:"read_only,omitempty"`
+	// Treat their user root as nobody.
+	RootSquash bool `json:"root_squash,omitempty"`
+}
+
+// ShareMemberStatus is an object in the field member_status of Share.
+type ShareMemberStatus struct {
+	// The member's name.
+	Name string `json:"name,omitempty"`
+	// Its role. The active member has the address. It is one of active, standby, unknown.
+	Role string `json:"role,omitempty"`
+	// Its health. A silent member does not report, but may still serve. It is one of healthy, unhealthy, silent, lost.
+	Health string `json:"health,omitempty"`
+	// Its own IP address, which changes when it is replaced.
+	Address string `json:"address,omitempty"`
+}
+
+// ShareReplace has the arguments of the verb replace of a share.
+type ShareReplace struct {
+	// The name of a member, such as m2.
+	Member string `json:"member"`
+}
+
+// ShareUsage is the result of the read usage of a share.
+type ShareUsage struct {
+	// The size of its files, without snapshots. It lags by some seconds.
+	UsedBytes int64 `json:"used_bytes,omitempty"`
+	// The size that the file storage enforces.
+	LimitBytes int64 `json:"limit_bytes,omitempty"`
+	// The IDs of snapshots that HCP's database lacks after a restore. A new share snapshot can adopt each.
+	UnknownSnapshots []string `json:"unknown_snapshots,omitempty"`
+}
+
+// ShareSnapshot is a share snapshot. A share snapshot keeps the files of a share at one instant, in a read-only directory of that share.
+type ShareSnapshot struct {
+	hcp.ResourceView
+	// The share whose files it keeps. That cannot be deleted before its snapshots.
+	Share string `json:"share"`
+	// Take over the share's snapshot with this ID, which HCP's database lacks after a restore. Only a create uses it.
+	Adopt string `json:"adopt,omitempty"`
+	// The size of the share at the time, which counts toward the quota.
+	SizeGiB int64 `json:"size_gib,omitempty"`
+	// The read-only directory with its files, below the share's mount point.
+	Path string `json:"path,omitempty"`
+}
+
+// CreateShareSnapshot is the request to create a share snapshot.
+type CreateShareSnapshot struct {
+	Name        string            `json:"name"`
+	Description string            `json:"description,omitempty"`
+	Labels      map[string]string `json:"labels,omitempty"`
+	// The share whose files it keeps. That cannot be deleted before its snapshots.
+	Share string `json:"share"`
+	// Take over the share's snapshot with this ID, which HCP's database lacks after a restore. Only a create uses it.
+	Adopt string `json:"adopt,omitempty"`
+}
+
+// UpdateShareSnapshot is the request to update a share snapshot. Each field that is not nil replaces the stored one.
+type UpdateShareSnapshot struct {
+	Name        *string            `json:"name,omitempty"`
+	Description *string            `json:"description,omitempty"`
+	Labels      *map[string]string `json:"labels,omitempty"`
+	// Take over the share's snapshot with this ID, which HCP's database lacks after a restore. Only a create uses it.
+	Adopt *string `json:"adopt,omitempty"`
+}
+
 // Queue is a queue. A queue keeps messages until a consumer has acknowledged them.
 type Queue struct {
 	hcp.ResourceView
@@ -3519,7 +3655,7 @@ type UpdateBudget struct {
 // Alarm is an alarm. An alarm emits an event when a metric of a VM or a managed service stays above a threshold.
 type Alarm struct {
 	hcp.ResourceView
-	// The metric to watch. One without a prefix is that of VMs. It is one of cpu_percent, disk_read_bytes_per_second, disk_written_bytes_per_second, memory_bytes, memory_percent, network_received_bytes_per_second, network_sent_bytes_per_second, database.cpu_percent, database.disk_used_percent, database.connections, database.connections_percent, database.replication_lag_bytes, database.unarchived_wal_files, database.deadlocks_per_second, k8s-cluster.cpu_percent, k8s-cluster.disk_used_percent, k8s-cluster.etcd_quota_percent, http-load-balancer.cpu_percent, http-load-balancer.open_connections, http-load-balancer.unhealthy_targets, http-load-balancer.requests_per_second, http-load-balancer.responses_5xx_per_second, vpn-gateway.cpu_percent, vpn-gateway.network_sent_bytes_per_second, queue.depth, queue.age_seconds, queue.size_bytes, topic-subscription.depth, topic-subscription.age_seconds, topic-subscription.size_bytes, container-service.replicas, container-service.running_requests, container-service.waiting_requests, container-service.requests_per_second, container-service.errors_per_second, container-service.rejected_requests_per_second, function.replicas, function.running_requests, function.waiting_requests, function.requests_per_second, function.errors_per_second, function.rejected_requests_per_second.
+	// The metric to watch. One without a prefix is that of VMs. It is one of cpu_percent, disk_read_bytes_per_second, disk_written_bytes_per_second, memory_bytes, memory_percent, network_received_bytes_per_second, network_sent_bytes_per_second, database.cpu_percent, database.disk_used_percent, database.connections, database.connections_percent, database.replication_lag_bytes, database.unarchived_wal_files, database.deadlocks_per_second, k8s-cluster.cpu_percent, k8s-cluster.disk_used_percent, k8s-cluster.etcd_quota_percent, http-load-balancer.cpu_percent, http-load-balancer.open_connections, http-load-balancer.unhealthy_targets, http-load-balancer.requests_per_second, http-load-balancer.responses_5xx_per_second, vpn-gateway.cpu_percent, vpn-gateway.network_sent_bytes_per_second, share.cpu_percent, share.network_sent_bytes_per_second, queue.depth, queue.age_seconds, queue.size_bytes, topic-subscription.depth, topic-subscription.age_seconds, topic-subscription.size_bytes, container-service.replicas, container-service.running_requests, container-service.waiting_requests, container-service.requests_per_second, container-service.errors_per_second, container-service.rejected_requests_per_second, function.replicas, function.running_requests, function.waiting_requests, function.requests_per_second, function.errors_per_second, function.rejected_requests_per_second.
 	Metric string `json:"metric"`
 	// The highest value that is still fine, in the metric's unit.
 	Above float64 `json:"above"`
@@ -3542,7 +3678,7 @@ type CreateAlarm struct {
 	Name        string            `json:"name"`
 	Description string            `json:"description,omitempty"`
 	Labels      map[string]string `json:"labels,omitempty"`
-	// The metric to watch. One without a prefix is that of VMs. It is one of cpu_percent, disk_read_bytes_per_second, disk_written_bytes_per_second, memory_bytes, memory_percent, network_received_bytes_per_second, network_sent_bytes_per_second, database.cpu_percent, database.disk_used_percent, database.connections, database.connections_percent, database.replication_lag_bytes, database.unarchived_wal_files, database.deadlocks_per_second, k8s-cluster.cpu_percent, k8s-cluster.disk_used_percent, k8s-cluster.etcd_quota_percent, http-load-balancer.cpu_percent, http-load-balancer.open_connections, http-load-balancer.unhealthy_targets, http-load-balancer.requests_per_second, http-load-balancer.responses_5xx_per_second, vpn-gateway.cpu_percent, vpn-gateway.network_sent_bytes_per_second, queue.depth, queue.age_seconds, queue.size_bytes, topic-subscription.depth, topic-subscription.age_seconds, topic-subscription.size_bytes, container-service.replicas, container-service.running_requests, container-service.waiting_requests, container-service.requests_per_second, container-service.errors_per_second, container-service.rejected_requests_per_second, function.replicas, function.running_requests, function.waiting_requests, function.requests_per_second, function.errors_per_second, function.rejected_requests_per_second.
+	// The metric to watch. One without a prefix is that of VMs. It is one of cpu_percent, disk_read_bytes_per_second, disk_written_bytes_per_second, memory_bytes, memory_percent, network_received_bytes_per_second, network_sent_bytes_per_second, database.cpu_percent, database.disk_used_percent, database.connections, database.connections_percent, database.replication_lag_bytes, database.unarchived_wal_files, database.deadlocks_per_second, k8s-cluster.cpu_percent, k8s-cluster.disk_used_percent, k8s-cluster.etcd_quota_percent, http-load-balancer.cpu_percent, http-load-balancer.open_connections, http-load-balancer.unhealthy_targets, http-load-balancer.requests_per_second, http-load-balancer.responses_5xx_per_second, vpn-gateway.cpu_percent, vpn-gateway.network_sent_bytes_per_second, share.cpu_percent, share.network_sent_bytes_per_second, queue.depth, queue.age_seconds, queue.size_bytes, topic-subscription.depth, topic-subscription.age_seconds, topic-subscription.size_bytes, container-service.replicas, container-service.running_requests, container-service.waiting_requests, container-service.requests_per_second, container-service.errors_per_second, container-service.rejected_requests_per_second, function.replicas, function.running_requests, function.waiting_requests, function.requests_per_second, function.errors_per_second, function.rejected_requests_per_second.
 	Metric string `json:"metric"`
 	// The highest value that is still fine, in the metric's unit.
 	Above float64 `json:"above"`

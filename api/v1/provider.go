@@ -37,7 +37,7 @@ type ProviderHealth struct {
 // AddProvider registers the provider of a service.
 type AddProvider struct {
 	Name        string            `json:"name" minLength:"1"`
-	Driver      string            `json:"driver" minLength:"1" doc:"ovn, powerdns, rgw, sim-network, sim-dns or sim-object-storage"`
+	Driver      string            `json:"driver" minLength:"1" doc:"ovn, powerdns, rgw, cephfs, sim-network, sim-dns, sim-object-storage or sim-file-storage"`
 	Endpoint    string            `json:"endpoint,omitempty" doc:"The address of the provider, without credentials. Simulated providers have none"`
 	Credentials map[string]string `json:"credentials,omitempty" doc:"Driver-specific credentials. Encrypted at rest and never returned"`
 	Options     map[string]string `json:"options,omitempty"`

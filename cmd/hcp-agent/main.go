@@ -24,6 +24,8 @@ import (
 	"github.com/lotuscloud/hcp/internal/services/kubernetes/k8s"
 	"github.com/lotuscloud/hcp/internal/services/servicevms/agent"
 	"github.com/lotuscloud/hcp/internal/services/servicevms/agent/system"
+	shares "github.com/lotuscloud/hcp/internal/services/shares/guest"
+	"github.com/lotuscloud/hcp/internal/services/shares/nfs"
 	gateway "github.com/lotuscloud/hcp/internal/services/vpn/guest"
 	"github.com/lotuscloud/hcp/internal/services/vpn/tunnel"
 )
@@ -39,6 +41,7 @@ func main() {
 		balancer.Service: edge.New(system.Dial, clk, log),
 		k8s.Service:      controlplane.New(system.Dial, clk, log),
 		tunnel.Service:   gateway.New(clk, log),
+		nfs.Service:      shares.New(clk, log),
 		workload.Service: containers.New(system.Dial, clk, log),
 	}
 	ctx, stop := signal.NotifyContext(context.Background(), syscall.SIGTERM, os.Interrupt)

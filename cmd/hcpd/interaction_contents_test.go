@@ -14,6 +14,7 @@ import (
 	"github.com/lotuscloud/hcp/internal/providers/backend"
 	"github.com/lotuscloud/hcp/internal/services/buckets/objectstore"
 	"github.com/lotuscloud/hcp/internal/services/networking/network"
+	"github.com/lotuscloud/hcp/internal/services/shares"
 	"github.com/lotuscloud/hcp/persistence"
 )
 
@@ -114,9 +115,12 @@ func (c contents) permissionsBeyond(other contents) map[string][]string {
 func dataIn(c contents) contents {
 	return c.filter(func(key string) bool {
 		sort, _, _ := strings.Cut(key, " ")
-		return slices.Contains([]string{"machine", "disk", "backup"}, sort) || strings.HasPrefix(key, objectstore.BucketPrefix)
+		return slices.Contains([]string{"machine", "disk", "backup"}, sort) || strings.HasPrefix(key, objectstore.BucketPrefix) ||
+			isOfKind(shares.KindShare, key) || isOfKind(shares.KindSnapshot, key)
 	})
 }
+
+func isOfKind(name, key string) bool { return hcp.IsID(hcp.IDKindOf(name), key) }
 
 // uniquePart returns the end of an ID or a key, which is also in the names that providers derive from it.
 func uniquePart(id string) string { return id[strings.LastIndexAny(id, "_ ")+1:] }

@@ -12,6 +12,7 @@ import (
 	v1 "github.com/lotuscloud/hcp/api/v1"
 	"github.com/lotuscloud/hcp/internal/engine/kind"
 	"github.com/lotuscloud/hcp/internal/services/buckets/objectstore"
+	"github.com/lotuscloud/hcp/internal/services/shares"
 )
 
 // story is what happens to one resource after the store's backup, and what must hold once that backup has been restored.
@@ -170,6 +171,10 @@ func (p *project) unknown(key string) string {
 		return p.hcpctlOK("", "", "backup-target import sim-backup --dry-run -o json "+p.name).stdout
 	case strings.HasPrefix(key, objectstore.BucketPrefix):
 		return p.hcpctlOK("", "", "bucket orphans -o json").stdout
+	case isOfKind(shares.KindShare, key):
+		return p.hcpctl("", "", "system status -o json").stdout
+	case isOfKind(shares.KindSnapshot, key):
+		return p.ok("GET", p.targets["share"].path+"/usage", nil).text
 	}
 	return p.hcpctlOK("", "", "system orphans -o json").stdout
 }

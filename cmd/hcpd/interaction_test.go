@@ -12,6 +12,7 @@ import (
 	"github.com/lotuscloud/hcp/internal/services/databases"
 	"github.com/lotuscloud/hcp/internal/services/edge"
 	"github.com/lotuscloud/hcp/internal/services/kubernetes"
+	"github.com/lotuscloud/hcp/internal/services/shares"
 	"github.com/lotuscloud/hcp/internal/services/vpn"
 )
 
@@ -24,7 +25,8 @@ func suiteKinds(web *webServer) kind.Registry {
 
 func TestInteractions(t *testing.T) {
 	runInteractions(t, suiteKinds, slices.DeleteFunc(suiteKinds(nil), func(k kind.Kind) bool {
-		_, isOnVMs := slices.Concat(databases.Kinds(), kubernetes.Kinds(), edge.Kinds(), vpn.Kinds(), containers.Kinds()).Named(k.Name)
+		_, isOnVMs := slices.Concat(databases.Kinds(), kubernetes.Kinds(), edge.Kinds(), vpn.Kinds(), containers.Kinds(),
+			shares.Kinds()).Named(k.Name)
 		return isOnVMs
 	}))
 }
@@ -35,6 +37,7 @@ func TestKubernetesInteractions(t *testing.T) { runInteractions(t, suiteKinds, k
 func TestEdgeInteractions(t *testing.T)       { runInteractions(t, suiteKinds, edge.Kinds()) }
 func TestVPNInteractions(t *testing.T)        { runInteractions(t, suiteKinds, vpn.Kinds()) }
 func TestContainerInteractions(t *testing.T)  { runInteractions(t, suiteKinds, containers.Kinds()) }
+func TestShareInteractions(t *testing.T)      { runInteractions(t, suiteKinds, shares.Kinds()) }
 
 func TestOperatorKindInteractions(t *testing.T) {
 	runInteractions(t, func(*webServer) kind.Registry { return opsKinds() }, opsKinds())

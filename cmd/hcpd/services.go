@@ -20,6 +20,7 @@ import (
 	regionsserver "github.com/lotuscloud/hcp/internal/services/regions/server"
 	servicebusserver "github.com/lotuscloud/hcp/internal/services/servicebus/server"
 	servicevmsserver "github.com/lotuscloud/hcp/internal/services/servicevms/server"
+	sharesserver "github.com/lotuscloud/hcp/internal/services/shares/server"
 	subscriptionsserver "github.com/lotuscloud/hcp/internal/services/subscriptions/server"
 )
 
@@ -35,6 +36,7 @@ func serviceServers() []service.Service {
 		databasesserver.Service(),
 		kubernetesserver.Service(),
 		edgeserver.Service(),
+		sharesserver.Service(),
 		servicebusserver.Service(),
 		containersserver.Service(),
 		regionsserver.Service(),

@@ -29,6 +29,8 @@ import (
 	"github.com/lotuscloud/hcp/internal/services/regions"
 	"github.com/lotuscloud/hcp/internal/services/servicebus"
 	"github.com/lotuscloud/hcp/internal/services/servicevms"
+	"github.com/lotuscloud/hcp/internal/services/shares"
+	"github.com/lotuscloud/hcp/internal/services/shares/filestore"
 	"github.com/lotuscloud/hcp/internal/services/subscriptions"
 	notifications "github.com/lotuscloud/hcp/internal/services/subscriptions/settings"
 	"github.com/lotuscloud/hcp/internal/services/volumes"
@@ -85,6 +87,7 @@ func List() []Registration {
 		{Folder: "kubernetes", Title: "Kubernetes", Kinds: kubernetes.Kinds(), HelpOrder: 54},
 		{Folder: "edge", Title: "HTTP load balancing", Kinds: edge.Kinds(), Settings: edge.Settings(), HelpOrder: 35},
 		{Folder: "vpn", Title: "VPN", Kinds: vpn.Kinds(), HelpOrder: 36},
+		{Folder: "shares", Title: "File shares", Kinds: shares.Kinds(), Provider: filestore.ProviderType(), HelpOrder: 51},
 		{
 			Folder:    "servicebus",
 			Title:     "Service bus",

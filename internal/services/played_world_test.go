@@ -30,8 +30,8 @@ type playedWorld struct {
 	play   func()
 }
 
-func newPlayedWorld(t *testing.T, kinds kind.Registry, engine, kindName string) *playedWorld {
-	w := &playedWorld{World: kindtest.NewWorld(t, kinds, withSimulatedServices), t: t, play: func() {}}
+func newPlayedWorld(t *testing.T, kinds kind.Registry, engine, kindName string, options ...kindtest.Option) *playedWorld {
+	w := &playedWorld{World: kindtest.NewWorld(t, kinds, append(options, withSimulatedServices)...), t: t, play: func() {}}
 	w.kind, _ = kinds.Named(kindName)
 	ticks, stop := clock.Real().NewTicker(100 * time.Millisecond)
 	t.Cleanup(stop)

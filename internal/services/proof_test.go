@@ -14,6 +14,7 @@ import (
 	"github.com/lotuscloud/hcp/internal/services/edge"
 	"github.com/lotuscloud/hcp/internal/services/kubernetes"
 	"github.com/lotuscloud/hcp/internal/services/networking"
+	"github.com/lotuscloud/hcp/internal/services/shares"
 	"github.com/lotuscloud/hcp/internal/services/vpn"
 )
 
@@ -39,7 +40,7 @@ func proveJobs(t *testing.T, proof func(*testing.T, kind.Registry, string, kindt
 		prove(services.All(), name)
 	}
 	// These have tests of their own.
-	for _, k := range slices.Concat(databases.Kinds(), kubernetes.Kinds(), edge.Kinds(), vpn.Kinds(), containers.Kinds()) {
+	for _, k := range slices.Concat(databases.Kinds(), kubernetes.Kinds(), edge.Kinds(), vpn.Kinds(), containers.Kinds(), shares.Kinds()) {
 		isProved[k.Name] = true
 	}
 	for _, k := range services.All() {

@@ -29,5 +29,11 @@ func Types() []Type {
 			AllowsMany: true,
 			Kinds:      []string{"backup", "backup-schedule"},
 		},
+		{
+			Service:    "file-storage",
+			Feature:    "file storage",
+			AllowsMany: false,
+			Kinds:      []string{"share", "share-snapshot"},
+		},
 	}
 }

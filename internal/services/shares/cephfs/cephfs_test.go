@@ -1,0 +1,111 @@
+package cephfs_test
+
+import (
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/lotuscloud/hcp/domain/hcp"
+	"github.com/lotuscloud/hcp/internal/dev/cephtest"
+	"github.com/lotuscloud/hcp/internal/providers/backend"
+	"github.com/lotuscloud/hcp/internal/services/shares/cephfs"
+	"github.com/lotuscloud/hcp/internal/services/shares/filestore"
+)
+
+func config(endpoint, key string, options map[string]string) backend.Config {
+	return backend.Config{Endpoint: endpoint, Options: options, Credentials: map[string]hcp.Secret{"key": hcp.Secret(key)}, Installation: "a"}
+}
+
+func TestASettingIsNeverAnArgument(t *testing.T) {
+	const key = "AQDUzDtrUea0BRAARTMlmJqAoldyde5r981uMA=="
+	for want, c := range map[string]backend.Config{
+		"":                    config("192.0.2.5,v2:mon.example.com:3300,[2001:db8::1]:3300", key+"\n", map[string]string{"user": "client.hcp"}),
+		"invalid_endpoint":    config("192.0.2.5 --id=admin", key, nil),
+		"invalid_option":      config("192.0.2.5", key, map[string]string{"file_system": "--help"}),
+		"invalid_credentials": config("192.0.2.5", key+" --id=admin", nil),
+		"unknown_option":      config("192.0.2.5", key, map[string]string{"pool": "data"}),
+	} {
+		if _, err := cephfs.Driver().Open(c); (err == nil) != (want == "") || err != nil && hcp.AsError(err).Reason != want {
+			t.Errorf("got %v, want %q", err, want)
+		}
+	}
+}
+
+func must(t *testing.T, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
+// twice checks that a call can be repeated.
+func twice(t *testing.T, call func() error) {
+	t.Helper()
+	must(t, call())
+	must(t, call())
+}
+
+func TestOnCeph(t *testing.T) {
+	lab, ctx := cephtest.Start(t), t.Context()
+	key := lab.FileSystem(t)
+	open := func(options map[string]string) filestore.Storage {
+		b, err := cephfs.Driver().Open(config(lab.Monitor, key, options))
+		must(t, err)
+		return b.(filestore.Storage)
+	}
+	s, wrong := open(nil), open(map[string]string{"file_system": "other"})
+	_, _, err := s.Check(ctx)
+	must(t, err)
+	if err := wrong.Remove(ctx, "one"); !hcp.IsCode(err, hcp.CodeProviderUnavailable) {
+		t.Errorf("a missing file system passes for a missing volume: %v", err)
+	}
+
+	must(t, s.Create(ctx, "one", "prj_a", 1<<30))
+	must(t, s.Create(ctx, "one", "prj_a", 2<<30))
+	must(t, s.Create(ctx, "two", "prj_b", 1<<30))
+	if u, err := s.Usage(ctx, "one"); err != nil || u != (filestore.Usage{LimitBytes: 1 << 30}) {
+		t.Errorf("after a second create, the usage is %+v: %v", u, err)
+	}
+	if owner, err := s.Owner(ctx, "two"); owner != "prj_b" {
+		t.Errorf("the owner is %q: %v", owner, err)
+	}
+	if isEmpty, err := s.IsEmpty(ctx, "one"); !isEmpty {
+		t.Errorf("a new volume is not empty: %v", err)
+	}
+
+	first, err := s.Grant(ctx, "one")
+	must(t, err)
+	if again, err := s.Grant(ctx, "one"); again != first {
+		t.Errorf("a second grant differs: %v", err)
+	}
+	caps := lab.Exec(t, "ceph", "auth", "get", "client."+first.User)
+	for _, want := range []string{`"allow rw path=` + first.Path + `"`, `"allow rw pool=cephfs-data namespace=fsvolumens_one"`} {
+		if !strings.Contains(caps, want) {
+			t.Errorf("want %s in:\n%s", want, caps)
+		}
+	}
+	twice(t, func() error { return s.Revoke(ctx, "one") })
+	if next, err := s.Grant(ctx, "one"); err != nil || next.Key == first.Key {
+		t.Errorf("a revoked key has come back: %v", err)
+	}
+
+	twice(t, func() error { _, err := s.Snapshot(ctx, "one", "monday"); return err })
+	if names, err := s.Snapshots(ctx, "one"); !slices.Equal(names, []string{"monday"}) {
+		t.Errorf("the snapshots are %v: %v", names, err)
+	}
+	if err := s.Remove(ctx, "one"); err == nil {
+		t.Error("a volume was removed with its snapshot")
+	}
+	twice(t, func() error { return s.RemoveSnapshot(ctx, "one", "monday") })
+	lab.Exec(t, "rados", "--pool", first.Pool, "--namespace", first.Namespace, "create", "node0_recov")
+	twice(t, func() error { return s.Remove(ctx, "one") })
+	if left := lab.Exec(t, "rados", "--pool", first.Pool, "--namespace", first.Namespace, "ls"); left != "" {
+		t.Errorf("the namespace still has %s", left)
+	}
+	if names, err := s.Volumes(ctx); !slices.Equal(names, []string{"two"}) {
+		t.Errorf("the volumes are %v: %v", names, err)
+	}
+	if err := s.Resize(ctx, "one", 1<<30); !filestore.IsLost(err) {
+		t.Errorf("the resize of a removed volume: %v", err)
+	}
+}
