@@ -41,7 +41,8 @@ func (f *fileStorage) register(w *kindtest.World, t *testing.T) {
 
 func (f *fileStorage) setOptions(t *testing.T, options map[string]string) {
 	_, version, _ := backend.Find(t.Context(), f.Providers.Store, filestore.Service) // There is none at first.
-	record, err := backend.Provider{ID: "prov_files", Name: "files", Service: filestore.Service, Driver: "sim", Options: options}.Record(version)
+	provider := backend.Provider{ID: "prov_files", Name: "files", Service: filestore.Service, Driver: "sim", Options: options}
+	record, err := provider.Record(version)
 	if err == nil {
 		err = f.Providers.Store.Commit(t.Context(), persistence.Commit{Records: []persistence.RecordChange{record}})
 	}

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/lotuscloud/hcp/domain/hcp"
+	"github.com/lotuscloud/hcp/internal/clock"
 	"github.com/lotuscloud/hcp/internal/engine/kind"
 	"github.com/lotuscloud/hcp/internal/engine/resource"
 	"github.com/lotuscloud/hcp/internal/services/servicevms"
@@ -43,6 +44,11 @@ func (v Service) Guard(ctx context.Context, r resource.Request, current, next re
 }
 
 func (v Service) guardDelete(ctx context.Context, s *Share, isForced bool) error {
+	if end, has := clock.EndOf(ctx, v.Providers.Clock); has { // A file storage that hangs must leave the time to accept a forced delete.
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeout(ctx, end.Sub(v.Providers.Clock.Now())*2/3)
+		defer cancel()
+	}
 	storage, err := filestore.Use(ctx, v.Providers)
 	if err == nil {
 		err = checkRemovable(ctx, v.Providers.Store, storage, s, isForced)
@@ -53,7 +59,7 @@ func (v Service) guardDelete(ctx context.Context, s *Share, isForced bool) error
 	case isForced: // The job waits for the file storage, and checks again.
 		return nil
 	}
-	return hcp.Errorf(hcp.CodeConflict, "contents_unknown", "HCP cannot tell whether the share holds files, because the file storage does not answer").
+	return hcp.Errorf(hcp.CodeConflict, "contents_unknown", "the file storage does not answer, so the share may hold files").
 		WithHint("try again later, or " + forceIt).WithCause(err)
 }
 
@@ -61,7 +67,7 @@ func (v Service) guardDelete(ctx context.Context, s *Share, isForced bool) error
 func checkRemovable(ctx context.Context, store persistence.Store, storage filestore.Storage, s *Share, isForced bool) error {
 	unknown, err := unknownSnapshots(ctx, store, storage, s)
 	if len(unknown) > 0 {
-		return hcp.Errorf(hcp.CodeConflict, "has_snapshots", "the share has snapshots that HCP's database lacks: %s", strings.Join(unknown, ", ")).
+		return hcp.Errorf(hcp.CodeConflict, "has_snapshots", "the share has snapshots unknown to HCP: %s", strings.Join(unknown, ", ")).
 			WithHint("adopt each with hcpctl share-snapshot create --adopt, and delete it if it is not needed")
 	}
 	isEmpty := true

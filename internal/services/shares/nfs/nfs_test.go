@@ -12,7 +12,8 @@ import (
 func rules(text string) (all nfs.Rules) {
 	for _, word := range strings.Fields(text) {
 		cidr, option, _ := strings.Cut(word, ":")
-		all = append(all, nfs.Rule{CIDR: netip.MustParsePrefix(cidr), Access: nfs.Access{IsReadOnly: option == "ro", SquashesRoot: option == "squash"}})
+		access := nfs.Access{IsReadOnly: option == "ro", SquashesRoot: option == "squash"}
+		all = append(all, nfs.Rule{CIDR: netip.MustParsePrefix(cidr), Access: access})
 	}
 	return all
 }
