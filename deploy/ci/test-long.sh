@@ -14,7 +14,7 @@ choose_suites test-long "${parts[@]}"
 need_root "make test-long"
 install_all_tools
 install_libvirt
-if [[ ${#parts[@]} = 0 || " ${parts[*]} " =~ \ (storage|archives|databases|k8s-cloud|k8s-backups|rbd|encrypted-volumes) ]]; then
+if [[ ${#parts[@]} = 0 || " ${parts[*]} " =~ \ (storage|archives|databases|k8s-cloud|k8s-backups|rbd|encrypted-volumes|shares) ]]; then
   install_ceph
   export HCP_REQUIRE_CEPH=1
 fi

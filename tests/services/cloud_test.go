@@ -75,14 +75,18 @@ func (c *cloud) enableService(t *testing.T, service string) {
 
 // plugClient puts a network namespace on the port of one of the tenant's VMs.
 func (c *cloud) plugClient(t *testing.T, isOpen bool) {
-	const address = "10.0.1.200"
 	c.change(t, "POST", "/vpcs", object{"name": "prod", "cidr": "10.0.0.0/16"})
 	c.change(t, "POST", "/subnets", object{"name": "db", "vpc": "prod", "cidr": "10.0.1.0/24", "zone": "local"})
-	vm := c.P.Made(t, "client", harness.With("networks", []string{"db"}), harness.With("addresses", object{"db": address}),
+	c.client = c.plug(t, "client", "10.0.1.200", isOpen)
+}
+
+func (c *cloud) plug(t *testing.T, name, address string, isOpen bool) *harness.Machine {
+	vm := c.P.Made(t, name, harness.With("networks", []string{"db"}), harness.With("addresses", object{"db": address}),
 		harness.With("port_security", !isOpen))
 	mac := vm.NICs[0].MAC
-	c.client = c.ovn.Plug(t, "client", "chassis1", hcp.PortID(vm.ID, mac), mac)
-	c.ovn.Exec(t, "client", "sh", "-ec", "ip link set eth0 mtu 1400; ip address add "+address+"/24 dev eth0")
+	client := c.ovn.Plug(t, name, "chassis1", hcp.PortID(vm.ID, mac), mac)
+	c.ovn.Exec(t, name, "sh", "-ec", "ip link set eth0 mtu 1400; ip address add "+address+"/24 dev eth0")
+	return client
 }
 
 func (c *cloud) useGateway(t *testing.T, g cephtest.Gateway) {

@@ -43,6 +43,8 @@ type hypervisor struct {
 	root, dir string
 	// otherRoots has those of further services, by the kind of their groups. It is set before their first VM.
 	otherRoots map[string]string
+	// started is called after the start of each machine, if it is set before the first.
+	started func(*machine) error
 
 	mu       sync.Mutex
 	clones   map[string]simapi.CloneRequest // The simulator keeps only a digest of the user data.
@@ -168,6 +170,11 @@ func (h *hypervisor) setPower(m *machine, isOn, isGraceful bool) error {
 	}
 	if err := m.do(command); err != nil {
 		return err
+	}
+	if isOn && h.started != nil {
+		if err := h.started(m); err != nil {
+			return err
+		}
 	}
 	return h.ovn.TryExec(m.chassis.Name, port...)
 }
