@@ -102,7 +102,10 @@ func (s storage) run(ctx context.Context, into any, program string, args ...stri
 		return filestore.Lost()
 	}
 	lines := strings.Split(strings.ReplaceAll(strings.TrimSpace(stderr.String()), s.key, "KEY"), "\n")
-	cause := fmt.Errorf("%s: %w: %.500s", program, cmp.Or(ctx.Err(), err), lines[len(lines)-1])
+	return unavailable(fmt.Errorf("%s: %w: %.500s", program, cmp.Or(ctx.Err(), err), lines[len(lines)-1]))
+}
+
+func unavailable(cause error) error {
 	return hcp.Errorf(hcp.CodeProviderUnavailable, "storage_unavailable", "the file storage did not complete the request").
 		WithHint("try again later, or ask the operator to run hcpctl provider list").WithCause(cause)
 }

@@ -142,12 +142,24 @@ type root struct {
 	Parent uint64 `json:"parent"`
 }
 
-func (s storage) root(ctx context.Context, volume string) (r root, _ error) {
+// root lets its program finish after the caller has given up. The MDS would hold up the share's writers for a minute to
+// wait for a client that was killed.
+func (s storage) root(ctx context.Context, volume string) (root, error) {
 	i, err := s.info(ctx, volume)
-	if err == nil {
-		err = s.run(ctx, &r, "/usr/bin/python3", "-I", "-c", readRoot, s.fileSystem, i.Path, s.user)
+	if err != nil {
+		return root{}, err
 	}
-	return r, err
+	var r root
+	ended := make(chan error, 1)
+	go func() {
+		ended <- s.run(context.WithoutCancel(ctx), &r, "/usr/bin/python3", "-I", "-c", readRoot, s.fileSystem, i.Path, s.user)
+	}()
+	select {
+	case err := <-ended:
+		return r, err
+	case <-ctx.Done():
+		return root{}, unavailable(ctx.Err())
+	}
 }
 
 func (s storage) IsEmpty(ctx context.Context, volume string) (bool, error) {
