@@ -129,7 +129,9 @@ func TestAGuestsMountSurvivesTheReplacementOfBothGateways(t *testing.T) {
 	await(t, "HCP has replaced the lost gateway", func() bool {
 		var now struct{ Activity string }
 		s := c.share(t, "files")
-		isMissing := func(m servicevms.PairMember) bool { return m.Health != "healthy" || c.hypervisor.machineAt(m.Address) == nil }
+		isMissing := func(m servicevms.PairMember) bool {
+			return m.Health != "healthy" || c.hypervisor.machineAt(m.Address) == nil
+		}
 		return !slices.ContainsFunc(s.Members, isMissing) && c.P.Get("/shares/files").Into(&now) == nil && now.Activity == ""
 	})
 	c.change(t, "POST", "/shares/files/replace", object{"member": survivor})
