@@ -34,6 +34,27 @@ func TestTheCommandsOfTheDatabaseGuideWork(t *testing.T) {
 	n.refused("logical-database create shop --database orders", "name_taken")
 }
 
+func TestTheOtherEnginesAreSimulated(t *testing.T) {
+	n := newVPCTenant(t)
+	n.do("create", "vpc prod cidr=10.0.0.0/16", "subnet db vpc=prod cidr=10.0.1.0/24 zone=local")
+	text, err := os.ReadFile("../../docs/users/mysql-and-mongodb.md")
+	n.must(err)
+	creates := regexp.MustCompile(`(?m)^hcpctl (database create (\w+) --engine (\w+) .*)$`).FindAllStringSubmatch(string(text), -1)
+	if len(creates) != 2 {
+		t.Fatalf("the guide creates %v", creates)
+	}
+	for _, create := range creates {
+		name, engine := create[2], create[3]
+		password := map[string]string{"mysql": `(?m)^MYSQL_PWD=\w+`, "mongodb": `(?m)^PASSWORD=\w+`}[engine]
+		n.ok(create[1], password)
+		n.ok("database-user create shop --database "+name, password)
+		n.ok("database switchover " + name)
+		n.ok("database get "+name+" -o json", `"lrn": "[\w:]+:`+engine+`/`, `"phase": "available"`, `"primary": "m2"`)
+		n.refused("database connect "+name+" --pooled", "engine_lacks_feature")
+		n.refused(createDatabase+"copy --restore-from "+name, "other_engine")
+	}
+}
+
 func newDatabaseTenant(t *testing.T) vpcTenant {
 	n := newVPCTenant(t)
 	n.do("create", "vpc prod cidr=10.0.0.0/16", "subnet db vpc=prod cidr=10.0.1.0/29 zone=local")

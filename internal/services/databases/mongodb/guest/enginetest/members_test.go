@@ -16,7 +16,7 @@ func TestOneMember(t *testing.T) {
 	g := newGroup(t, 1)
 	g.Create()
 	g.Steps(membertest.Logins, privileges, logicalDatabases, parameters, membertest.Closing, membertest.FullVolume,
-		membertest.NewVMs, membertest.EmptyVolume)
+		membertest.Renewal, membertest.NewVMs, membertest.EmptyVolume)
 }
 
 func TestThreeMembers(t *testing.T) {
