@@ -1152,7 +1152,7 @@ type UpdateBackupSchedule struct {
 // ManagedService is a managed service. A managed service lets tenants create resources that run on service VMs, such as databases.
 type ManagedService struct {
 	hcp.ResourceView
-	// The service that the image was built for. It is one of postgres, kubernetes, edge, vpn, containers, shares.
+	// The service that the image was built for. It is one of postgres, mysql, mongodb, kubernetes, edge, vpn, containers, shares.
 	Engine string `json:"engine"`
 	// The name of the image. Members move to a new version of it in their maintenance window.
 	Image string `json:"image"`
@@ -1169,7 +1169,7 @@ type CreateManagedService struct {
 	Name        string            `json:"name"`
 	Description string            `json:"description,omitempty"`
 	Labels      map[string]string `json:"labels,omitempty"`
-	// The service that the image was built for. It is one of postgres, kubernetes, edge, vpn, containers, shares.
+	// The service that the image was built for. It is one of postgres, mysql, mongodb, kubernetes, edge, vpn, containers, shares.
 	Engine string `json:"engine"`
 	// The name of the image. Members move to a new version of it in their maintenance window.
 	Image string `json:"image"`
@@ -1210,10 +1210,10 @@ type ManagedServicePreflightPreflight struct {
 	Remedy string `json:"remedy,omitempty"`
 }
 
-// Database is a database. A database is a PostgreSQL server that HCP runs, backs up and fails over.
+// Database is a database. A database is a PostgreSQL, MySQL or MongoDB server that HCP runs, backs up and fails over.
 type Database struct {
 	hcp.ResourceView
-	// The database engine. It is one of postgres.
+	// The database engine. It is one of postgres, mysql, mongodb.
 	Engine string `json:"engine"`
 	// The subnet of its members and endpoints. It cannot be changed.
 	Subnet string `json:"subnet"`
@@ -1231,9 +1231,9 @@ type Database struct {
 	Password string `json:"password,omitempty"`
 	// With asynchronous, a commit does not wait for a replica, and a failover can lose it. Defaults to synchronous. It is one of synchronous, asynchronous.
 	Durability string `json:"durability,omitempty"`
-	// PostgreSQL parameters from the allow list, such as work_mem=16MB.
+	// Parameters from the engine's allow list, such as work_mem=16MB for PostgreSQL.
 	Parameters map[string]string `json:"parameters,omitempty"`
-	// Extensions from the allow list to create in the logical database app. Removing one here does not drop it.
+	// PostgreSQL extensions from the allow list to create in the logical database app. Removing one here does not drop it.
 	Extensions []string `json:"extensions,omitempty"`
 	// The start, in UTC, of the four hours a week in which an upgrade may begin. Defaults to sun:03:00.
 	MaintenanceWindow string `json:"maintenance_window,omitempty"`
@@ -1247,13 +1247,13 @@ type Database struct {
 	RestoreTime string `json:"restore_time,omitempty"`
 	// While true, requests to delete it, its logical databases or its archive are rejected.
 	DeletionProtection bool `json:"deletion_protection,omitempty"`
-	// The IP address that follows the primary. PostgreSQL is on port 5432, and PgBouncer on 6432.
+	// The IP address that follows the primary. The port is 5432 for PostgreSQL, 6432 for its PgBouncer, 3306 for MySQL and 27017 for MongoDB.
 	Endpoint string `json:"endpoint,omitempty"`
 	// The IP address of a replica, or of the primary while no replica serves.
 	ReadEndpoint string `json:"read_endpoint,omitempty"`
 	// The certificate with which clients verify both endpoints, in PEM.
 	CaCertificate string `json:"ca_certificate,omitempty"`
-	// The version of PostgreSQL on the primary.
+	// The version of the server on the primary.
 	Version string `json:"version,omitempty"`
 	// The member that took writes last.
 	Primary string `json:"primary,omitempty"`
@@ -1261,7 +1261,7 @@ type Database struct {
 	MemberStatus []DatabaseMemberStatus `json:"member_status,omitempty"`
 	// The present size of each member's volume, in GiB.
 	AllocatedGiB int64 `json:"allocated_gib,omitempty"`
-	// The logical databases that PostgreSQL has.
+	// The logical databases that the server has.
 	LogicalDatabases []string `json:"logical_databases,omitempty"`
 	// The ID of the database archive that has its backups.
 	Archive string `json:"archive,omitempty"`
@@ -1274,7 +1274,7 @@ type CreateDatabase struct {
 	Name        string            `json:"name"`
 	Description string            `json:"description,omitempty"`
 	Labels      map[string]string `json:"labels,omitempty"`
-	// The database engine. It is one of postgres.
+	// The database engine. It is one of postgres, mysql, mongodb.
 	Engine string `json:"engine"`
 	// The subnet of its members and endpoints. It cannot be changed.
 	Subnet string `json:"subnet"`
@@ -1292,9 +1292,9 @@ type CreateDatabase struct {
 	Password string `json:"password,omitempty"`
 	// With asynchronous, a commit does not wait for a replica, and a failover can lose it. Defaults to synchronous. It is one of synchronous, asynchronous.
 	Durability string `json:"durability,omitempty"`
-	// PostgreSQL parameters from the allow list, such as work_mem=16MB.
+	// Parameters from the engine's allow list, such as work_mem=16MB for PostgreSQL.
 	Parameters map[string]string `json:"parameters,omitempty"`
-	// Extensions from the allow list to create in the logical database app. Removing one here does not drop it.
+	// PostgreSQL extensions from the allow list to create in the logical database app. Removing one here does not drop it.
 	Extensions []string `json:"extensions,omitempty"`
 	// The start, in UTC, of the four hours a week in which an upgrade may begin. Defaults to sun:03:00.
 	MaintenanceWindow string `json:"maintenance_window,omitempty"`
@@ -1331,9 +1331,9 @@ type UpdateDatabase struct {
 	Password *string `json:"password,omitempty"`
 	// With asynchronous, a commit does not wait for a replica, and a failover can lose it. Defaults to synchronous. It is one of synchronous, asynchronous.
 	Durability *string `json:"durability,omitempty"`
-	// PostgreSQL parameters from the allow list, such as work_mem=16MB.
+	// Parameters from the engine's allow list, such as work_mem=16MB for PostgreSQL.
 	Parameters *map[string]string `json:"parameters,omitempty"`
-	// Extensions from the allow list to create in the logical database app. Removing one here does not drop it.
+	// PostgreSQL extensions from the allow list to create in the logical database app. Removing one here does not drop it.
 	Extensions *[]string `json:"extensions,omitempty"`
 	// The start, in UTC, of the four hours a week in which an upgrade may begin. Defaults to sun:03:00.
 	MaintenanceWindow *string `json:"maintenance_window,omitempty"`
@@ -1408,7 +1408,9 @@ type DatabaseUser struct {
 	Database string `json:"database"`
 	// Its password. Defaults to a random one, which is shown only once.
 	Password string `json:"password,omitempty"`
-	// Its name in PostgreSQL, which is its first name with underscores for hyphens.
+	// The engine of its database.
+	Engine string `json:"engine,omitempty"`
+	// Its name in the server, which is its first name with underscores for hyphens.
 	SqlName string `json:"sql_name,omitempty"`
 }
 
@@ -1432,18 +1434,20 @@ type UpdateDatabaseUser struct {
 	Password *string `json:"password,omitempty"`
 }
 
-// LogicalDatabase is a logical database. A logical database is a set of tables within a database, as CREATE DATABASE makes it. Deleting it drops them.
+// LogicalDatabase is a logical database. A logical database is a set of tables or collections within a database. Deleting it drops them.
 type LogicalDatabase struct {
 	hcp.ResourceView
 	// The database that it is in.
 	Database string `json:"database"`
 	// The database user who owns it. Defaults to admin.
 	User string `json:"user,omitempty"`
-	// Extensions from the allow list to create in it. Removing one here does not drop it.
+	// PostgreSQL extensions from the allow list to create in it. Removing one here does not drop it.
 	Extensions []string `json:"extensions,omitempty"`
 	// While true, delete requests are rejected.
 	DeletionProtection bool `json:"deletion_protection,omitempty"`
-	// Its name in PostgreSQL, which is its first name with underscores for hyphens.
+	// The engine of its database.
+	Engine string `json:"engine,omitempty"`
+	// Its name in the server, which is its first name with underscores for hyphens.
 	SqlName string `json:"sql_name,omitempty"`
 }
 
@@ -1456,7 +1460,7 @@ type CreateLogicalDatabase struct {
 	Database string `json:"database"`
 	// The database user who owns it. Defaults to admin.
 	User string `json:"user,omitempty"`
-	// Extensions from the allow list to create in it. Removing one here does not drop it.
+	// PostgreSQL extensions from the allow list to create in it. Removing one here does not drop it.
 	Extensions []string `json:"extensions,omitempty"`
 	// While true, delete requests are rejected.
 	DeletionProtection bool `json:"deletion_protection,omitempty"`
@@ -1469,7 +1473,7 @@ type UpdateLogicalDatabase struct {
 	Labels      *map[string]string `json:"labels,omitempty"`
 	// The database user who owns it. Defaults to admin.
 	User *string `json:"user,omitempty"`
-	// Extensions from the allow list to create in it. Removing one here does not drop it.
+	// PostgreSQL extensions from the allow list to create in it. Removing one here does not drop it.
 	Extensions *[]string `json:"extensions,omitempty"`
 	// While true, delete requests are rejected.
 	DeletionProtection *bool `json:"deletion_protection,omitempty"`
@@ -1484,6 +1488,8 @@ type DatabaseArchive struct {
 	QuotaGiB int64 `json:"quota_gib,omitempty"`
 	// While true, delete requests are rejected, also with force.
 	DeletionProtection bool `json:"deletion_protection,omitempty"`
+	// The engine of its database, which a restore must have too.
+	Engine string `json:"engine,omitempty"`
 	// The earliest time that it can restore.
 	RestorableFrom string `json:"restorable_from,omitempty"`
 	// The latest time that it is known to restore.
@@ -1522,7 +1528,7 @@ type UpdateDatabaseArchive struct {
 
 // DatabaseArchiveBackups is an object in the field backups of DatabaseArchive.
 type DatabaseArchiveBackups struct {
-	// Its name in pgBackRest.
+	// Its name in the archive.
 	Label string `json:"label,omitempty"`
 	// When it finished.
 	FinishedAt string `json:"finished_at,omitempty"`
@@ -3655,7 +3661,7 @@ type UpdateBudget struct {
 // Alarm is an alarm. An alarm emits an event when a metric of a VM or a managed service stays above a threshold.
 type Alarm struct {
 	hcp.ResourceView
-	// The metric to watch. One without a prefix is that of VMs. It is one of cpu_percent, disk_read_bytes_per_second, disk_written_bytes_per_second, memory_bytes, memory_percent, network_received_bytes_per_second, network_sent_bytes_per_second, database.cpu_percent, database.disk_used_percent, database.connections, database.connections_percent, database.replication_lag_bytes, database.unarchived_wal_files, database.deadlocks_per_second, k8s-cluster.cpu_percent, k8s-cluster.disk_used_percent, k8s-cluster.etcd_quota_percent, http-load-balancer.cpu_percent, http-load-balancer.open_connections, http-load-balancer.unhealthy_targets, http-load-balancer.requests_per_second, http-load-balancer.responses_5xx_per_second, vpn-gateway.cpu_percent, vpn-gateway.network_sent_bytes_per_second, share.cpu_percent, share.network_sent_bytes_per_second, queue.depth, queue.age_seconds, queue.size_bytes, topic-subscription.depth, topic-subscription.age_seconds, topic-subscription.size_bytes, container-service.replicas, container-service.running_requests, container-service.waiting_requests, container-service.requests_per_second, container-service.errors_per_second, container-service.rejected_requests_per_second, function.replicas, function.running_requests, function.waiting_requests, function.requests_per_second, function.errors_per_second, function.rejected_requests_per_second.
+	// The metric to watch. One without a prefix is that of VMs. It is one of cpu_percent, disk_read_bytes_per_second, disk_written_bytes_per_second, memory_bytes, memory_percent, network_received_bytes_per_second, network_sent_bytes_per_second, database.cpu_percent, database.disk_used_percent, database.connections, database.connections_percent, database.replication_lag_bytes, database.replication_lag_seconds, database.unarchived_wal_files, database.deadlocks_per_second, k8s-cluster.cpu_percent, k8s-cluster.disk_used_percent, k8s-cluster.etcd_quota_percent, http-load-balancer.cpu_percent, http-load-balancer.open_connections, http-load-balancer.unhealthy_targets, http-load-balancer.requests_per_second, http-load-balancer.responses_5xx_per_second, vpn-gateway.cpu_percent, vpn-gateway.network_sent_bytes_per_second, share.cpu_percent, share.network_sent_bytes_per_second, queue.depth, queue.age_seconds, queue.size_bytes, topic-subscription.depth, topic-subscription.age_seconds, topic-subscription.size_bytes, container-service.replicas, container-service.running_requests, container-service.waiting_requests, container-service.requests_per_second, container-service.errors_per_second, container-service.rejected_requests_per_second, function.replicas, function.running_requests, function.waiting_requests, function.requests_per_second, function.errors_per_second, function.rejected_requests_per_second.
 	Metric string `json:"metric"`
 	// The highest value that is still fine, in the metric's unit.
 	Above float64 `json:"above"`
@@ -3678,7 +3684,7 @@ type CreateAlarm struct {
 	Name        string            `json:"name"`
 	Description string            `json:"description,omitempty"`
 	Labels      map[string]string `json:"labels,omitempty"`
-	// The metric to watch. One without a prefix is that of VMs. It is one of cpu_percent, disk_read_bytes_per_second, disk_written_bytes_per_second, memory_bytes, memory_percent, network_received_bytes_per_second, network_sent_bytes_per_second, database.cpu_percent, database.disk_used_percent, database.connections, database.connections_percent, database.replication_lag_bytes, database.unarchived_wal_files, database.deadlocks_per_second, k8s-cluster.cpu_percent, k8s-cluster.disk_used_percent, k8s-cluster.etcd_quota_percent, http-load-balancer.cpu_percent, http-load-balancer.open_connections, http-load-balancer.unhealthy_targets, http-load-balancer.requests_per_second, http-load-balancer.responses_5xx_per_second, vpn-gateway.cpu_percent, vpn-gateway.network_sent_bytes_per_second, share.cpu_percent, share.network_sent_bytes_per_second, queue.depth, queue.age_seconds, queue.size_bytes, topic-subscription.depth, topic-subscription.age_seconds, topic-subscription.size_bytes, container-service.replicas, container-service.running_requests, container-service.waiting_requests, container-service.requests_per_second, container-service.errors_per_second, container-service.rejected_requests_per_second, function.replicas, function.running_requests, function.waiting_requests, function.requests_per_second, function.errors_per_second, function.rejected_requests_per_second.
+	// The metric to watch. One without a prefix is that of VMs. It is one of cpu_percent, disk_read_bytes_per_second, disk_written_bytes_per_second, memory_bytes, memory_percent, network_received_bytes_per_second, network_sent_bytes_per_second, database.cpu_percent, database.disk_used_percent, database.connections, database.connections_percent, database.replication_lag_bytes, database.replication_lag_seconds, database.unarchived_wal_files, database.deadlocks_per_second, k8s-cluster.cpu_percent, k8s-cluster.disk_used_percent, k8s-cluster.etcd_quota_percent, http-load-balancer.cpu_percent, http-load-balancer.open_connections, http-load-balancer.unhealthy_targets, http-load-balancer.requests_per_second, http-load-balancer.responses_5xx_per_second, vpn-gateway.cpu_percent, vpn-gateway.network_sent_bytes_per_second, share.cpu_percent, share.network_sent_bytes_per_second, queue.depth, queue.age_seconds, queue.size_bytes, topic-subscription.depth, topic-subscription.age_seconds, topic-subscription.size_bytes, container-service.replicas, container-service.running_requests, container-service.waiting_requests, container-service.requests_per_second, container-service.errors_per_second, container-service.rejected_requests_per_second, function.replicas, function.running_requests, function.waiting_requests, function.requests_per_second, function.errors_per_second, function.rejected_requests_per_second.
 	Metric string `json:"metric"`
 	// The highest value that is still fine, in the metric's unit.
 	Above float64 `json:"above"`
