@@ -3,6 +3,7 @@
 package enginetest_test
 
 import (
+	"os"
 	"testing"
 
 	"go.mongodb.org/mongo-driver/v2/bson"
@@ -16,7 +17,9 @@ import (
 )
 
 func TestThroughput(t *testing.T) {
-	enginetest.SupplyMongod(t)
+	if os.Getenv("HCP_BENCH") != "" { // Otherwise Throughput skips it, and make test needs no mongod.
+		enginetest.SupplyMongod(t)
+	}
 	membertest.Throughput(t, mongodb.Engine(), enginetest.Connect, setUpByHand)
 }
 
