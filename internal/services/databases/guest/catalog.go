@@ -27,7 +27,7 @@ type catalog struct {
 }
 
 // changes returns the transactions that give a catalog the users and logical databases of a checked configuration.
-func (have catalog) changes(want config) []string {
+func (have catalog) changes(want contract.Config) []string {
 	var statements []string
 	add := func(format string, args ...any) { statements = append(statements, fmt.Sprintf(format, args...)) }
 	for _, name := range slices.Sorted(maps.Keys(want.Users)) {
@@ -108,7 +108,7 @@ func changeCatalog(ctx context.Context, db *pgx.Conn, s *spec) error {
 	_, err = db.Exec(ctx, `SELECT pg_terminate_backend(pid, 5000) FROM `+tenantSessions+` AND rolname <> ALL($1)`,
 		slices.Collect(maps.Keys(s.Users)))
 	errs := []error{err}
-	for _, statement := range have.changes(s.config) {
+	for _, statement := range have.changes(s.Settings) {
 		_, err := db.Exec(ctx, statement)
 		errs = append(errs, err)
 	}

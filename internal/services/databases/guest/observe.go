@@ -129,7 +129,7 @@ func (r *role) Observe(ctx context.Context) agent.Observation {
 }
 
 func (r *role) tendMember(ctx context.Context, v view) {
-	r.chores.Start(ctx, "read log", 5*time.Second, func(ctx context.Context) error { return r.journal.Read(ctx, v.spec.config) })
+	r.chores.Start(ctx, "read log", 5*time.Second, func(ctx context.Context) error { return r.journal.Read(ctx, v.spec.Settings) })
 	if v.isDeposed() {
 		r.chores.Start(ctx, "fence", leaderTTL, r.fence)
 	}

@@ -129,7 +129,7 @@ func patroniSettings(s *spec, c cluster, disk int64) object {
 		"retry_timeout":           8,
 		"primary_start_timeout":   leaderTTL.Seconds(),
 		"maximum_lag_on_failover": allowedLag,
-		"failsafe_mode":           s.isSingle(),
+		"failsafe_mode":           s.IsSingle(),
 		"synchronous_mode":        s.IsSynchronous || isSwitching,
 		"synchronous_mode_strict": s.IsSynchronous,
 		"synchronous_node_count":  synchronous,

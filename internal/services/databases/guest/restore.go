@@ -15,7 +15,7 @@ import (
 // initialize creates the data directory of a new database on its first member. Patroni has no bootstrap section, so it
 // can only adopt a directory or copy one.
 func (r *role) initialize(ctx context.Context, s *spec) error {
-	if !s.MayInitialize || s.Member != s.Peers[0].Name || !member.IsAbsent(dataDir) {
+	if !s.IsFounder() || !member.IsAbsent(dataDir) {
 		return nil
 	}
 	if c, err := s.readCluster(ctx); err != nil || c.isInitialized {

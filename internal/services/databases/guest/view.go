@@ -30,7 +30,7 @@ type view struct {
 
 func (v view) isPrimary() bool {
 	hasKey := v.cluster.leader == v.spec.Member && v.isolated < leaderTTL
-	return v.server.PrimaryTimeline > 0 && (hasKey || v.spec.isSingle())
+	return v.server.PrimaryTimeline > 0 && (hasKey || v.spec.IsSingle())
 }
 
 func (v view) hasOtherLeader() bool {
@@ -75,7 +75,7 @@ func (v view) virtualIPs() []string {
 		names = append(names, contract.PrimaryIP)
 	}
 	isServing := v.isPrimary() || v.server.Version != "" && v.isolated <= electionTime
-	if isServing && (v.spec.isSingle() || v.cluster.reader(v.spec.IsSynchronous) == v.spec.Member) {
+	if isServing && (v.spec.IsSingle() || v.cluster.reader(v.spec.IsSynchronous) == v.spec.Member) {
 		names = append(names, contract.ReadIP)
 	}
 	return names

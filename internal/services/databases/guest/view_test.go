@@ -11,7 +11,8 @@ import (
 // healthy is a member's view of a group whose primary is m1, and whose synchronous replica is m2.
 func healthy(name string) view {
 	var v view
-	v.spec = &spec{Document: protocol.Document{Member: name, Peers: make([]protocol.Peer, 3)}, config: config{IsSynchronous: true}}
+	v.spec = &spec{}
+	v.spec.Member, v.spec.Peers, v.spec.IsSynchronous = name, make([]protocol.Peer, 3), true
 	running := node{State: "running", Timeline: 2, Position: gib}
 	v.cluster = cluster{leader: "m1", synchronous: []string{"m2"}, members: map[string]node{"m1": running, "m2": running, "m3": running}}
 	v.server = server{Version: "15", StreamingTimeline: 2, Replayed: gib}
