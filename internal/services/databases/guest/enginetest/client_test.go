@@ -24,16 +24,16 @@ type client struct {
 func (g *group) connect(overrides string) (client, error) {
 	const defaults = "host=" + agenttest.PrimaryAddress + " port=5432 user=admin dbname=app sslmode=verify-full "
 	options, err := pgx.ParseConfig(defaults + overrides)
-	must(g.t, err)
+	must(g.T, err)
 	options.Password, options.DialFunc, options.ConnectTimeout = password, g.Dial, 20*time.Second
 	options.DefaultQueryExecMode = pgx.QueryExecModeExec
 	if options.TLSConfig != nil {
 		options.TLSConfig.RootCAs = g.roots()
 	}
-	conn, err := pgx.ConnectConfig(g.t.Context(), options)
-	c := client{conn, g.t}
+	conn, err := pgx.ConnectConfig(g.T.Context(), options)
+	c := client{conn, g.T}
 	if err == nil {
-		g.t.Cleanup(c.close)
+		g.T.Cleanup(c.close)
 	}
 	return c, err
 }
@@ -45,21 +45,21 @@ func (g *group) roots() *x509.CertPool {
 }
 
 func (g *group) login(overrides string) client {
-	g.t.Helper()
+	g.T.Helper()
 	c, err := g.connect(overrides)
-	must(g.t, err)
+	must(g.T, err)
 	return c
 }
 
 func (g *group) admin() client {
-	g.t.Helper()
+	g.T.Helper()
 	return g.login("")
 }
 
 func (g *group) wantRefused(overrides, cause string) {
-	g.t.Helper()
+	g.T.Helper()
 	if _, err := g.connect(overrides); err == nil || !strings.Contains(err.Error(), cause) {
-		g.t.Errorf("logging in with %q: got %v, want %q", overrides, err, cause)
+		g.T.Errorf("logging in with %q: got %v, want %q", overrides, err, cause)
 	}
 }
 
@@ -99,20 +99,20 @@ func (c client) want(condition string) {
 
 // write reconnects as an application would, until 50 more commits are acknowledged.
 func (g *group) write() {
-	g.t.Helper()
-	goal := len(g.acknowledged) + 50
-	g.eventually("commits to succeed", func() bool {
+	g.T.Helper()
+	goal := len(g.Acknowledged) + 50
+	g.Eventually("commits to succeed", func() bool {
 		c, err := g.connect("")
 		if err != nil {
 			return false
 		}
 		defer c.close()
-		for len(g.acknowledged) < goal {
-			g.lastRow++
-			if c.try(`INSERT INTO ledger VALUES ($1)`, g.lastRow) != nil {
+		for len(g.Acknowledged) < goal {
+			g.LastRow++
+			if c.try(`INSERT INTO ledger VALUES ($1)`, g.LastRow) != nil {
 				return false
 			}
-			g.acknowledged = append(g.acknowledged, g.lastRow)
+			g.Acknowledged = append(g.Acknowledged, g.LastRow)
 		}
 		return true
 	})
@@ -120,16 +120,16 @@ func (g *group) write() {
 
 // checkLedger requires every acknowledged row, and no later one.
 func (g *group) checkLedger() {
-	g.t.Helper()
+	g.T.Helper()
 	c := g.admin()
 	defer c.close()
 	rows := get[[]int](c, `array_agg(n) FROM ledger`)
-	for _, n := range g.acknowledged {
+	for _, n := range g.Acknowledged {
 		if !slices.Contains(rows, n) {
-			g.t.Fatalf("row %d was acknowledged and is lost", n)
+			g.T.Fatalf("row %d was acknowledged and is lost", n)
 		}
 	}
-	if got, want := slices.Max(rows), slices.Max(g.acknowledged); got != want {
-		g.t.Fatalf("the last row is %d, want %d", got, want)
+	if got, want := slices.Max(rows), slices.Max(g.Acknowledged); got != want {
+		g.T.Fatalf("the last row is %d, want %d", got, want)
 	}
 }

@@ -22,11 +22,11 @@ func TestThreeMembers(t *testing.T) {
 
 // Patroni hung for good if it started before the third member's etcd.
 func lateMember(g *group) {
-	g.publish(g.members[:2]...)
-	g.awaitCondition(g.members[1], "waiting_for_members", true)
+	g.Send(g.Members[:2]...)
+	g.AwaitCondition(g.Members[1], "waiting_for_members", true)
 }
 
-func (m *member) superuser(statement string) string {
+func superuser(m *member, statement string) string {
 	return m.Run("exec", "psql", "--username=postgres", "-Atc", statement)
 }
 
@@ -40,16 +40,16 @@ func (g *group) throttle(m *member) (restore func()) {
 func switchover(g *group) {
 	_, _, target := g.roles()
 	restore := g.throttle(target)
-	g.do(contract.TaskSwitchover, target.name)
+	g.do(contract.TaskSwitchover, target.Name)
 	restore()
-	g.apply()
-	for _, m := range g.members {
+	g.Apply()
+	for _, m := range g.Members {
 		if strings.Contains(m.Run("exec", "journalctl", "--unit=hcp-patroni"), "running pg_rewind") {
-			g.t.Errorf("%s was ahead of the new primary", m.name)
+			g.T.Errorf("%s was ahead of the new primary", m.Name)
 		}
 	}
 	if primary, _, _ := g.roles(); primary != target {
-		g.t.Fatalf("the primary is %s, want %s", primary.name, target.name)
+		g.T.Fatalf("the primary is %s, want %s", primary.Name, target.Name)
 	}
 	g.login("host=" + agenttest.ReadAddress).want(`pg_is_in_recovery()`)
 	g.login("port=6432").want(`NOT pg_is_in_recovery()`)
@@ -58,29 +58,29 @@ func switchover(g *group) {
 // Patroni deleted the list of unarchived segments, which left a gap in the archive.
 func crashWithUnarchivedWAL(g *group) {
 	primary, _, _ := g.roles()
-	primary.superuser(`ALTER SYSTEM SET archive_command = 'false'`)
-	primary.superuser(`SELECT pg_reload_conf()`)
+	superuser(primary, `ALTER SYSTEM SET archive_command = 'false'`)
+	superuser(primary, `SELECT pg_reload_conf()`)
 	g.write()
-	segment, session := primary.superuser(`SELECT pg_walfile_name(pg_switch_wal())`), g.admin()
+	segment, session := superuser(primary, `SELECT pg_walfile_name(pg_switch_wal())`), g.admin()
 	primary.Run("exec", "sh", "-c", "kill -QUIT $(head -n1 /srv/data/postgres/data/postmaster.pid)")
-	g.eventually("the crash", func() bool { return session.try(`SELECT`) != nil })
+	g.Eventually("the crash", func() bool { return session.try(`SELECT`) != nil })
 	g.write()
-	if listed := primary.superuser(`SELECT name FROM pg_ls_archive_statusdir()`); !strings.Contains(listed, segment+".ready") {
-		g.t.Errorf("%s no longer waits for the archive:\n%s", segment, listed)
+	if listed := superuser(primary, `SELECT name FROM pg_ls_archive_statusdir()`); !strings.Contains(listed, segment+".ready") {
+		g.T.Errorf("%s no longer waits for the archive:\n%s", segment, listed)
 	}
-	primary.superuser(`ALTER SYSTEM RESET archive_command`)
-	primary.superuser(`SELECT pg_reload_conf()`)
-	g.apply()
+	superuser(primary, `ALTER SYSTEM RESET archive_command`)
+	superuser(primary, `SELECT pg_reload_conf()`)
+	g.Apply()
 }
 
 func fewerConnections(g *group) {
-	g.config.Parameters = map[string]string{"max_connections": "50"}
-	g.apply()
+	g.Config.Parameters = map[string]string{"max_connections": "50"}
+	g.Apply()
 	g.wantNeedsRestart(true)
 	primary, synchronous, other := g.roles()
 	for _, m := range []*member{primary, other, synchronous} {
-		g.do(contract.TaskRestart, m.name)
-		g.apply()
+		g.do(contract.TaskRestart, m.Name)
+		g.Apply()
 	}
 	g.wantNeedsRestart(false)
 }
@@ -89,72 +89,72 @@ func fewerConnections(g *group) {
 // The other replica needs a pg_rewind, before which its archive command hangs. Only Patroni passes an absolute path.
 func emptyVolume(g *group) {
 	primary, successor, other := g.roles()
-	other.superuser(`ALTER SYSTEM SET archive_command = 'sh -c "case %p in /*) tail -f /dev/null; esac; false"'`)
-	other.superuser(`SELECT pg_reload_conf()`)
+	superuser(other, `ALTER SYSTEM SET archive_command = 'sh -c "case %p in /*) tail -f /dev/null; esac; false"'`)
+	superuser(other, `SELECT pg_reload_conf()`)
 	restore := g.throttle(successor)
-	primary.superuser(`SELECT pg_logical_emit_message(false, '', repeat('x', 1 << 20)) FROM generate_series(1, 100)`)
-	g.Await(successor.name, "its lag", func(r protocol.Report) bool { return r.Metrics[contract.MetricLagBytes] > 48<<20 })
-	g.replace(primary, g.NewVolume("2G"))
+	superuser(primary, `SELECT pg_logical_emit_message(false, '', repeat('x', 1 << 20)) FROM generate_series(1, 100)`)
+	g.Await(successor.Name, "its lag", func(r protocol.Report) bool { return r.Metrics[contract.MetricLagBytes] > 48<<20 })
+	g.Replace(primary, g.NewVolume("2G"))
 	restore()
-	g.Await(successor.name, "that it leads", func(r protocol.Report) bool { return r.IsLeader })
-	g.apply()
+	g.Await(successor.Name, "that it leads", func(r protocol.Report) bool { return r.IsLeader })
+	g.Apply()
 	// The successor has looked up the member's former address during the election.
-	g.do(contract.TaskSwitchover, primary.name)
-	g.apply()
+	g.do(contract.TaskSwitchover, primary.Name)
+	g.Apply()
 }
 
 func olderDocument(g *group) {
-	g.config.Users["old"] = verifier()
-	g.apply()
+	g.Config.Users["old"] = g.Verifier(password)
+	g.Apply()
 	primary, successor, _ := g.roles()
-	session := g.login("user=old host=" + successor.address)
-	g.config.Users = map[string]string{contract.Admin: verifier(), "new": verifier()}
-	g.publish(primary)
-	g.awaitReady(primary)
-	g.eventually("the replica to end a removed user's session", func() bool { return session.try(`SELECT`) != nil })
+	session := g.login("user=old host=" + successor.Address)
+	g.Config.Users = map[string]string{contract.Admin: g.Verifier(password), "new": g.Verifier(password)}
+	g.Send(primary)
+	g.AwaitReady(primary)
+	g.Eventually("the replica to end a removed user's session", func() bool { return session.try(`SELECT`) != nil })
 
-	g.replace(primary, primary.volume)
-	g.Await(successor.name, "the loss", func(r protocol.Report) bool { return slices.Contains(r.Unreachable, primary.name) })
-	g.Await(successor.name, "that it leads", func(r protocol.Report) bool { return r.IsLeader && r.IsReady })
+	g.Replace(primary, primary.Volume)
+	g.Await(successor.Name, "the loss", func(r protocol.Report) bool { return slices.Contains(r.Unreachable, primary.Name) })
+	g.Await(successor.Name, "that it leads", func(r protocol.Report) bool { return r.IsLeader && r.IsReady })
 	g.login("user=new")
 	g.wantRefused("user=old", "authentication failed")
-	g.apply()
+	g.Apply()
 }
 
 func strandedReplica(g *group) {
 	primary, _, replica := g.roles()
 	retries := primary.Run("exec", "nsenter", "--net=/run/netns/tenant", "cat", "/proc/sys/net/ipv4/tcp_retries2")
 	if strings.TrimSpace(retries) != "8" {
-		g.t.Fatalf("with tcp_retries2 at %s, a checkpoint can wait for the replica for too long", retries)
+		g.T.Fatalf("with tcp_retries2 at %s, a checkpoint can wait for the replica for too long", retries)
 	}
 	replica.Run("power-off")
 	const skipSegment = `SELECT pg_logical_emit_message(false, '', ''), pg_switch_wal()`
 	needed := get[string](g.admin(), `pg_walfile_name(pg_current_wal_lsn())`)
-	g.eventually("the primary to remove WAL that the replica needs", func() bool {
+	g.Eventually("the primary to remove WAL that the replica needs", func() bool {
 		left := primary.Run("exec", "psql", "--username=postgres", "-c", skipSegment, "-c", `CHECKPOINT`, "-c", `SELECT pg_ls_waldir()`)
 		return !strings.Contains(left, needed)
 	})
 	g.write()
 	replica.Run("start")
-	g.apply()
-	g.login("host=" + replica.address).want(fmt.Sprint(`max(n) = `, g.lastRow, ` FROM ledger`))
+	g.Apply()
+	g.login("host=" + replica.Address).want(fmt.Sprint(`max(n) = `, g.LastRow, ` FROM ledger`))
 }
 
 func hungPatroni(g *group) {
 	primary, _, _ := g.roles()
-	session := g.login("host=" + primary.address)
+	session := g.login("host=" + primary.Address)
 	primary.Run("exec", "systemctl", "kill", "--kill-whom=main", "--signal=STOP", "hcp-patroni")
-	g.eventually("the deposed primary to stop", func() bool { return session.try(`SELECT`) != nil })
-	g.apply()
+	g.Eventually("the deposed primary to stop", func() bool { return session.try(`SELECT`) != nil })
+	g.Apply()
 }
 
 func asynchronous(g *group) {
 	_, _, target := g.roles()
-	g.config.IsSynchronous = false
-	g.apply()
-	g.do(contract.TaskSwitchover, target.name)
-	g.apply()
-	session := g.login("host=" + target.address)
+	g.Config.IsSynchronous = false
+	g.Apply()
+	g.do(contract.TaskSwitchover, target.Name)
+	g.Apply()
+	session := g.login("host=" + target.Address)
 	session.want(`NOT pg_is_in_recovery()`)
-	g.eventually("asynchronous commits", func() bool { return get[string](session, `current_setting('synchronous_standby_names')`) == "" })
+	g.Eventually("asynchronous commits", func() bool { return get[string](session, `current_setting('synchronous_standby_names')`) == "" })
 }

@@ -117,7 +117,7 @@ func Backups(t *testing.T, engine contract.Engine, connect Connect, change, chec
 	restore := func(name string, size int, at moment, more func(*Group)) {
 		t.Run(name, func(t *testing.T) {
 			g := NewGroup(t, engine, connect, size)
-			g.Store, g.lastRow = store.Serve(t, g.Lab), source.lastRow
+			g.Store, g.LastRow = store.Serve(t, g.Lab), source.LastRow
 			g.Config.Restore = &contract.Restore{Repository: repository, Time: clock.Real().Now()}
 			g.WantRejection("the archive ends before")
 			g.Config.Restore = &contract.Restore{Repository: repository, Time: at.time}
@@ -135,4 +135,29 @@ func Backups(t *testing.T, engine contract.Engine, connect Connect, change, chec
 		Switchover(g)
 		check(g)
 	})
+}
+
+// Damage checks that a verification finds what damage does to a file of the only member, also without space for a trial restore.
+// Its result must name the damaged object.
+func Damage(g *Group, damage func(), object string) {
+	const fill = `fallocate -l $(df --output=size,avail -k /srv/data | awk 'END { print int($2 - $1 * 0.35) }')K /srv/data/ballast`
+	m := g.Members[0]
+	verify := func(isSound bool) {
+		g.T.Helper()
+		for _, command := range []string{fill, "rm /srv/data/ballast"} {
+			m.Run("exec", "sh", "-c", command)
+			result := g.Attempt(contract.TaskVerify, "")
+			if isSound && result != "" || !isSound && !strings.Contains(result, object) {
+				g.T.Errorf("after %q, the result of the verification is %q", command, result)
+			}
+		}
+		g.AwaitCondition(m, "backup_unverified", !isSound)
+	}
+	g.Do(contract.TaskRestart, m.Name) // This writes all pages.
+	g.Do(contract.TaskBackup, "")
+	verify(true)
+	damage()
+	g.Write()
+	g.Do(contract.TaskBackup, "")
+	verify(false)
 }

@@ -8,6 +8,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"net"
+	"net/netip"
 	"slices"
 	"strings"
 	"testing"
@@ -49,19 +50,19 @@ type Group struct {
 	Members []*Member
 	// Acknowledged is the client's log of commits.
 	Acknowledged []int
+	LastRow      int
 
 	engine     contract.Engine
 	connect    Connect
 	generation int64
 	lastHost   byte
-	lastRow    int
 }
 
 // Member is one of a group. Its Machine is nil until it has a document.
 type Member struct {
 	*agenttest.Machine
 	Name, Address, Volume string
-	document              protocol.Document
+	Document              protocol.Document
 }
 
 // Must fails the test after an error.
@@ -96,8 +97,13 @@ func (g *Group) Verifier(password string) string {
 
 func (g *Group) readdress(m *Member) {
 	g.lastHost++
-	m.document = g.Document(g.engine.Name, m.Name, g.lastHost)
-	m.Address = m.document.Peers[0].Address
+	m.Document = g.Document(g.engine.Name, m.Name, g.lastHost)
+	m.Address = m.Document.Peers[0].Address
+}
+
+// Renew gives a member a new certificate with the next document.
+func (g *Group) Renew(m *Member) {
+	m.Document.TLS = g.Document(g.engine.Name, m.Name, netip.MustParseAddr(m.Address).As4()[3]).TLS
 }
 
 // Send gives some members the next generation, and boots those that have no VM.
@@ -110,7 +116,7 @@ func (g *Group) Send(to ...*Member) {
 		peers = append(peers, protocol.Peer{Name: m.Name, Address: m.Address})
 	}
 	for _, m := range to {
-		d := &m.document
+		d := &m.Document
 		d.Generation, d.Peers, d.Config, d.ObjectStore = g.generation, peers, config, g.Store
 		d.Network.Ports = g.engine.Ports
 		if m.Machine == nil {
@@ -132,10 +138,10 @@ func (g *Group) AwaitReady(members ...*Member) {
 	g.T.Helper()
 	for _, m := range members {
 		g.Await(m.Name, "that it is ready", func(r protocol.Report) bool {
-			if r.Received == m.document.Generation && r.Rejection != "" {
+			if r.Received == m.Document.Generation && r.Rejection != "" {
 				g.T.Fatalf("%s rejected its document: %s", m.Name, r.Rejection)
 			}
-			return r.Applied == m.document.Generation && r.IsReady
+			return r.Applied == m.Document.Generation && r.IsReady
 		})
 	}
 }

@@ -28,10 +28,10 @@ func (g *Group) As(l Login, work func(Client, context.Context) error) error {
 
 // Insert adds the next row, and logs it if it is acknowledged.
 func (g *Group) Insert(c Client, ctx context.Context) error { //nolint:revive // As takes the methods of Client too.
-	g.lastRow++
-	err := c.Insert(ctx, g.lastRow)
+	g.LastRow++
+	err := c.Insert(ctx, g.LastRow)
 	if err == nil {
-		g.Acknowledged = append(g.Acknowledged, g.lastRow)
+		g.Acknowledged = append(g.Acknowledged, g.LastRow)
 	}
 	return err
 }

@@ -6,7 +6,6 @@ import (
 	"crypto/tls"
 	"encoding/pem"
 	"errors"
-	"net/netip"
 	"slices"
 
 	"github.com/lotuscloud/hcp/internal/services/databases/contract"
@@ -77,11 +76,11 @@ func Closing(g *Group) {
 // Renewal gives every member a new certificate, which clients must then see.
 func Renewal(g *Group) {
 	for _, m := range g.Members {
-		m.document.TLS = g.Document(g.engine.Name, m.Name, netip.MustParseAddr(m.Address).As4()[3]).TLS
+		g.Renew(m)
 	}
 	g.Apply()
 	for _, m := range g.Members {
-		renewed, _ := pem.Decode([]byte(m.document.TLS.Certificate))
+		renewed, _ := pem.Decode([]byte(m.Document.TLS.Certificate))
 		login := g.Login(Login{Host: m.Address})
 		login.TLS.VerifyConnection = func(s tls.ConnectionState) error {
 			if !bytes.Equal(s.PeerCertificates[0].Raw, renewed.Bytes) {
@@ -204,7 +203,7 @@ func FullVolume(g *Group) {
 	g.AwaitCondition(primary, "disk_full", true)
 	g.Eventually("writes to be refused", func() bool { return g.As(Login{}, g.Insert) != nil })
 	Must(g.T, g.As(Login{}, read))
-	primary.Run("grow", primary.document.VolumeSerial, "6G")
+	primary.Run("grow", primary.Document.VolumeSerial, "6G")
 	g.AwaitCondition(primary, "disk_full", false)
 	primary.Run("exec", "rm", "/srv/data/ballast")
 }
