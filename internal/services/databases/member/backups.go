@@ -3,14 +3,10 @@ package member
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"math"
 	"net/http"
-	"os"
 	"slices"
-	"strings"
-	"syscall"
 	"time"
 
 	"github.com/lotuscloud/hcp/internal/services/databases/contract"
@@ -65,8 +61,8 @@ func (r *role) takeCustody(st *state) {
 // findings are what the chores of a custody have found.
 type findings struct {
 	archive.Summary
-	isBehind             bool
-	backupErr, verifyErr error
+	isBehind  bool
+	backupErr error
 }
 
 func (r *role) tendArchive(st state) findings {
@@ -85,11 +81,11 @@ func (r *role) tendArchive(st state) findings {
 	f.isBehind = now.Sub(c.since) > 3*ArchiveEvery && now.Sub(f.RestorableUntil) > 3*ArchiveEvery
 	// A backup expires only after a later one has been verified, so a short retention needs more trials.
 	retention := time.Duration(st.spec.Backups.RetentionDays) * 24 * time.Hour
-	if now.Sub(f.VerifiedAt).Abs() >= min(VerifyEvery, max(retention, BackupEvery)) {
-		f.verifyErr = run(fmt.Sprint("verify ", f.LastBackupAt, f.VerifiedAt), time.Hour, func() error { return r.verify(c) })
+	if f.VerifyErr != nil || now.Sub(f.VerifiedAt).Abs() >= min(VerifyEvery, max(retention, BackupEvery)) {
+		_ = run(fmt.Sprint("verify ", f.LastBackupAt, f.VerifiedAt), time.Hour, func() error { return r.verify(c) }) // See VerifyErr.
 	}
-	if st.isCurrent() { // An older document may have a shorter retention.
-		_ = run("expire", time.Hour, func() error { return c.Expire(c.ctx, retention) }) // The archive's quota covers a delay.
+	if st.isCurrent() && now.Sub(f.ExpiredAt).Abs() >= time.Hour { // An older document may have a shorter retention.
+		f.backupErr = cmp.Or(f.backupErr, run("expire", time.Minute, func() error { return c.Expire(c.ctx, retention) }))
 	}
 	return f
 }
@@ -97,7 +93,7 @@ func (r *role) tendArchive(st state) findings {
 // maxReportedBackups keeps the status below the size at which hcpd discards it.
 const maxReportedBackups = 250
 
-// ListBackups returns those that a status has room for. The oldest says how far back a restore can go.
+// ListBackups returns those that fit in a status. The oldest says how far back a restore can go.
 func ListBackups(all []contract.Backup) []contract.Backup {
 	if excess := len(all) - maxReportedBackups; excess > 0 {
 		return slices.Concat(all[:1], all[1+excess:])
@@ -125,8 +121,8 @@ func (f findings) describe(report *protocol.Report, status *contract.Status) {
 	if f.backupErr != nil {
 		add("backup_failed", "archive_error", "the backups cannot be read or written: "+f.backupErr.Error())
 	}
-	if f.verifyErr != nil {
-		add("backup_unverified", "trial_restore_failed", "the trial restore failed: "+f.verifyErr.Error())
+	if f.VerifyErr != nil {
+		add("backup_unverified", "trial_restore_failed", "the trial restore failed: "+f.VerifyErr.Error())
 	}
 }
 
@@ -159,35 +155,9 @@ func (r *role) verify(c *custody) error {
 			return false, err
 		}))
 	}()
-	return c.Verify(c.ctx, trial, scratchDir)
-}
-
-// startRestore creates DataDir in the background.
-func (r *role) startRestore(ctx context.Context, s *Spec) error {
-	name := "restore " + Digest(fmt.Sprint(s.Restore)) // A rejection holds only for the same restore.
-	err := r.chores.Run(ctx, name, 15*time.Second, func(ctx context.Context) error { return r.restore(ctx, s) })
-	if _, isFinal := errors.AsType[agent.Rejection](err); isFinal {
+	if err := c.Verify(c.ctx, trial, scratchDir); err != nil {
 		return err
 	}
-	if err != nil {
-		return agent.Fault{Reason: "initialization_failed", Message: "the data could not be restored yet: " + err.Error()}
-	}
-	return agent.Fault{Reason: "initializing", Message: "the data is being restored", IsInProgress: true}
-}
-
-func (r *role) restore(ctx context.Context, s *Spec) error {
-	r.scratchMu.Lock()
-	defer r.scratchMu.Unlock()
-	source := r.openArchive(s, s.Restore.Repository)
-	r.update(func(st *state) { st.restoring = source })
-	defer r.update(func(st *state) { st.restoring = nil })
-	err := source.Restore(ctx, scratchDir, s.Restore.Time)
-	if err == nil {
-		syscall.Sync()
-		return os.Rename(scratchDir, DataDir)
-	}
-	if strings.Contains(strings.ToLower(err.Error()+OutputOf(err)), "no space left on device") {
-		err = agent.Rejection("the restored data does not fit on the volume; restore with more storage")
-	}
-	return cmp.Or(os.RemoveAll(scratchDir), err)
+	r.update(func(st *state) { st.damage = nil })
+	return nil
 }

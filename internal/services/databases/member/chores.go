@@ -30,7 +30,8 @@ func NewChores(clk clock.Clock, log *slog.Logger) *Chores {
 	return &Chores{clk: clk, log: log, byName: map[string]chore{}}
 }
 
-// Run starts work, unless it is running or ended less than pause ago. It returns the error of the last run that ended.
+// Run starts work, unless it is running or the pause after its last run is not over. It returns the error of the last
+// run that ended.
 func (c *Chores) Run(ctx context.Context, name string, pause time.Duration, work func(context.Context) error) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()

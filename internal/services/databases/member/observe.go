@@ -85,5 +85,10 @@ func (st state) conditions() (all []protocol.Condition) {
 			Type: "change_failed", Reason: "server_error", Message: "a user or setting is not in force: " + st.reconcileErr.Error(),
 		})
 	}
+	if st.damage != nil {
+		all = append(all, protocol.Condition{
+			Type: "data_damaged", Reason: "restored_with_damage", Message: "no backup was sound, and " + st.damage.Error(),
+		})
+	}
 	return all
 }

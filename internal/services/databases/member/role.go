@@ -48,6 +48,7 @@ type state struct {
 	reconcileErr   error
 
 	restoring *archive.Archive
+	damage    error    // what the restore has found, until a verification passes
 	custody   *custody // nil unless this is the primary of a database with backups
 }
 

@@ -24,8 +24,8 @@ import (
 // ErrGap is what WriteLog returns if the server's log does not continue a position, because it has dropped that or never had it.
 var ErrGap = errors.New("the server no longer has the log since the last archived commit")
 
-// ErrUnsound is what Recover returns if it has finished, but has found damage that the snapshot must have had.
-var ErrUnsound = errors.New("the base backup has damaged data")
+// ErrUnsound is what Recover and Check return if they have finished, but have found damage.
+var ErrUnsound = errors.New("the database has damaged data")
 
 // Source is an engine's part in backups. All but Recover run on the primary.
 type Source interface {
@@ -41,6 +41,8 @@ type Source interface {
 	// written, in order, except for the commits that the snapshot has, and those after until unless that is zero. It must not
 	// disturb a server that is running on the member. An agent.Rejection says that another attempt would fail too.
 	Recover(ctx context.Context, dir string, snapshot io.Reader, log iter.Seq[io.Reader], until time.Time) error
+	// Check looks for the damage that Recover would find in a new snapshot. It needs no space for a second copy.
+	Check(ctx context.Context) error
 }
 
 // Archive is one bucket as one primary sees it. It is safe for concurrent use.
@@ -66,8 +68,16 @@ type Summary struct {
 	// LastBackupAt is that of the newest base backup from which the log is whole, and RestorableUntil is zero without one.
 	LastBackupAt, RestorableUntil, VerifiedAt time.Time
 	// Gaps names the times that cannot be restored, if any.
-	Gaps        string
+	Gaps string
+	Activity
+}
+
+// Activity is what one primary has done, which no listing shows.
+type Activity struct {
 	IsBackingUp bool
+	ExpiredAt   time.Time
+	// VerifyErr is that of the last verification that has ended.
+	VerifyErr error
 }
 
 // Summary does no I/O.
@@ -90,7 +100,7 @@ func (a *Archive) change(edit func(index) index) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	x := edit(a.index)
-	s := Summary{VerifiedAt: x.newest(verifiedFolder).at, Gaps: x.describeGaps(), IsBackingUp: a.summary.IsBackingUp}
+	s := Summary{VerifiedAt: x.newest(verifiedFolder).at, Gaps: x.describeGaps(), Activity: a.summary.Activity}
 	for _, e := range x.in(baseFolder) {
 		s.Backups = append(s.Backups, contract.Backup{Label: e.at.Format(timeLayout), FinishedAt: roundUp(e.at), Bytes: e.bytes})
 	}
@@ -206,8 +216,8 @@ func (a *Archive) BackUp(ctx context.Context, maxAge time.Duration) error {
 	if last := a.Summary().LastBackupAt; err != nil || !last.IsZero() && a.Clock.Now().Sub(last).Abs() < maxAge {
 		return err
 	}
-	a.setBackingUp(true)
-	defer a.setBackingUp(false)
+	a.note(func(s *Activity) { s.IsBackingUp = true })
+	defer a.note(func(s *Activity) { s.IsBackingUp = false })
 	var base entry
 	err = a.Source.Snapshot(ctx, func(snapshot io.Reader) (err error) {
 		base, err = a.write(ctx, entry{folder: baseFolder, at: a.now(), from: anchor.to}, func(w io.Writer) error {
@@ -228,10 +238,10 @@ func (a *Archive) BackUp(ctx context.Context, maxAge time.Duration) error {
 	return err
 }
 
-func (a *Archive) setBackingUp(is bool) {
+func (a *Archive) note(edit func(*Activity)) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	a.summary.IsBackingUp = is
+	edit(&a.summary.Activity)
 }
 
 // Expire deletes what no restore within the retention needs.
@@ -253,8 +263,11 @@ func (a *Archive) Expire(ctx context.Context, retention time.Duration) error {
 			return err
 		}
 	}
-	if len(expired) == 0 {
-		return nil
+	if len(expired) > 0 {
+		if err := a.Refresh(ctx); err != nil {
+			return err
+		}
 	}
-	return a.Refresh(ctx)
+	a.note(func(s *Activity) { s.ExpiredAt = a.Clock.Now() })
+	return nil
 }

@@ -22,6 +22,8 @@ import (
 
 const day = 24 * time.Hour
 
+var errCrash = errors.New("the server has crashed")
+
 // world is a bucket, and a database whose commits are the times at which they happened.
 type world struct {
 	clock.Clock
@@ -34,6 +36,7 @@ type world struct {
 	dropped     int    // the commits that the log no longer has
 	ballast     []byte // is at the end of each snapshot.
 	unsoundFrom int    // commits, after which snapshots have damaged data
+	crashFrom   int    // commits, after which snapshots crash a recovery
 	base        int    // commits of the snapshot that was recovered last
 	restored    int    // commits
 }
@@ -111,6 +114,9 @@ func (w *world) Recover(ctx context.Context, _ string, snapshot io.Reader, log i
 		return errors.New("the program has failed")
 	}
 	w.base = w.restored
+	if w.crashFrom > 0 && w.base >= w.crashFrom {
+		return errCrash
+	}
 	for segment := range log {
 		for i := 0; ; w.restored = max(w.restored, i+1) {
 			if _, err := fmt.Fscanln(segment, &i); err != nil {
@@ -128,6 +134,13 @@ func (w *world) Recover(ctx context.Context, _ string, snapshot io.Reader, log i
 		return ErrUnsound
 	}
 	return ctx.Err()
+}
+
+func (w *world) Check(context.Context) error {
+	if w.unsoundFrom > 0 {
+		return ErrUnsound
+	}
+	return nil
 }
 
 // live commits and archives once an hour, and backs up when that is due.
@@ -210,15 +223,62 @@ func TestNothingExpiresForBackupsThatAreNotVerified(t *testing.T) {
 func TestARestorePrefersASoundBackupButNeedsNone(t *testing.T) {
 	w, a := newWorld(t)
 	w.live(a, 72)
-	for unsoundFrom, want := range map[int]int{30: 26, 1: 51} {
-		w.unsoundFrom = unsoundFrom
-		if err := w.verify(a); !errors.Is(err, ErrUnsound) {
-			t.Errorf("the trial gives %v", err)
-		}
-		if w.wantRestored(end); w.base != want {
-			t.Errorf("the restore began at commit %d, want %d", w.base, want)
-		}
+	w.unsoundFrom = 30
+	if err := w.verify(a); !errors.Is(err, ErrUnsound) {
+		t.Errorf("the trial gives %v", err)
 	}
+	if w.wantRestored(end); w.base != 26 {
+		t.Errorf("the restore began at commit %d, want the second backup", w.base)
+	}
+	w.unsoundFrom = 1
+	if err := w.restore(end); !errors.Is(err, ErrUnsound) || w.base != 51 || w.restored != len(w.commits) {
+		t.Errorf("without a sound backup, a restore from commit %d to %d gives %v", w.base, w.restored, err)
+	}
+}
+
+func TestABackupThatCrashesTheServerIsPassedOver(t *testing.T) {
+	w, a := newWorld(t)
+	w.live(a, 72)
+	w.crashFrom = 30
+	w.wantRestored(end)
+
+	w.objects[w.keys("base")[0]][40]++
+	w.crashFrom = 10
+	err := w.restore(end)
+	if _, isFinal := errors.AsType[agent.Rejection](err); err == nil || isFinal || err.Error() != errCrash.Error() {
+		t.Errorf("got %v, want the crash, which may not recur", err)
+	}
+}
+
+func TestDamageIsFoundWithoutSpaceForATrial(t *testing.T) {
+	w, a := newWorld(t)
+	w.live(a, 24)
+	w.must(w.verify(a))
+	w.unsoundFrom = len(w.commits)
+	w.live(a, 72)
+	noRoom, cancel := context.WithCancelCause(t.Context())
+	cancel(ErrNoRoom)
+	if err := a.Verify(t.Context(), noRoom, t.TempDir()); !errors.Is(err, ErrUnsound) {
+		t.Errorf("the verification gives %v", err)
+	}
+	w.live(a, 24)
+	w.must(a.Expire(t.Context(), day))
+	w.wantRestored(end)
+	if s := a.Summary(); !errors.Is(s.VerifyErr, ErrUnsound) {
+		t.Errorf("a later backup has hidden the failure: %+v", s)
+	}
+}
+
+func TestABackupOfAFormerPrimaryDisplacesNoOther(t *testing.T) {
+	w, former := newWorld(t)
+	w.live(former, 2)
+	successor := w.open()
+	w.must(successor.Refresh(t.Context()))
+	w.now = w.now.Add(time.Minute)
+	w.must(former.BackUp(t.Context(), 0))
+	w.live(successor, 3)
+	w.must(errors.Join(w.verify(successor), successor.Expire(t.Context(), time.Hour)))
+	w.wantRestored(end)
 }
 
 func TestAGapIsNamedAndNeverSkipped(t *testing.T) {

@@ -180,10 +180,11 @@ func (x index) describeGaps() string {
 
 // expired returns what no restore to the cutoff or later needs, and the remains of uploads from before the newest base backup.
 func (x index) expired(cutoff time.Time) (entries []entry) {
-	var oldest entry // of the base backups that stay
-	for _, base := range x.in(baseFolder) {
-		if !base.at.After(cutoff) {
-			oldest = base
+	// The oldest base backup that stays must lead to the present, which one of a former primary may not.
+	var oldest entry
+	for _, p := range slices.Backward(x.plansTo(x.newest(logFolder))) {
+		if !p.base.at.After(cutoff) {
+			oldest = p.base
 		}
 	}
 	var logFrom time.Time

@@ -15,27 +15,34 @@ import (
 )
 
 // Restore creates dir with the data of a time, or of the archive's end if that is zero. It needs no right to write.
+// After ErrUnsound, dir has the best data that there is.
 func (a *Archive) Restore(ctx context.Context, dir string, until time.Time) error {
 	if err := a.list(ctx); err != nil {
 		return explain(err)
 	}
 	plans, err := a.entries().plans(until)
 	var unsound []plan
-	for _, p := range plans {
-		// An older backup leads to the same data.
-		if err = a.recover(ctx, dir, p, until); errors.Is(err, ErrUnsound) {
+	var crash error
+	for _, p := range plans { // An older backup leads to the same data.
+		err = a.recover(ctx, dir, p, until)
+		_, hasCrashed := errors.AsType[engineFailure](err)
+		switch {
+		case errors.Is(err, ErrUnsound):
 			unsound = append(unsound, p)
-		} else if !errors.Is(err, errDamaged) {
+		case hasCrashed:
+			crash = cmp.Or(crash, err)
+		case !errors.Is(err, errDamaged):
 			return explain(err)
 		}
 	}
-	if len(unsound) > 0 { // It is the best that there is.
-		if err = a.recover(ctx, dir, unsound[0], until); errors.Is(err, ErrUnsound) {
-			return nil
-		}
+	if len(unsound) > 0 {
+		return explain(a.recover(ctx, dir, unsound[0], until))
 	}
-	return explain(err)
+	return explain(cmp.Or(crash, err))
 }
+
+// engineFailure is an error of Recover with intact input. A damaged page can cause it, and so can a lack of memory.
+type engineFailure struct{ error }
 
 // explain turns the errors that another attempt would repeat into rejections.
 func explain(err error) error {
@@ -71,19 +78,28 @@ func (a *Archive) recover(ctx context.Context, dir string, p plan, until time.Ti
 			}
 		}
 	}, until)
+	_, isFinal := errors.AsType[agent.Rejection](err)
 	if err == nil || errors.Is(err, ErrUnsound) {
 		err = cmp.Or(snapshot.drain(), err)
+	} else if !isFinal && ctx.Err() == nil {
+		err = engineFailure{err}
 	}
 	return cmp.Or(snapshot.err, logErr, err)
 }
 
-// ErrNoRoom ends a trial restore, in place of which Verify reads the files.
+// ErrNoRoom ends a trial restore, in place of which Verify reads the files and checks their source.
 var ErrNoRoom = errors.New("a second copy of the data does not fit on the volume")
 
 // Verify restores the end of the archive into dir, which it removes again. The context of that trial may end with ErrNoRoom.
 func (a *Archive) Verify(ctx, trial context.Context, dir string) error {
 	a.baseMu.Lock()
 	defer a.baseMu.Unlock()
+	err := a.verify(ctx, trial, dir)
+	a.note(func(s *Activity) { s.VerifyErr = err })
+	return err
+}
+
+func (a *Archive) verify(ctx, trial context.Context, dir string) error {
 	if err := a.Refresh(ctx); err != nil {
 		return err
 	}
@@ -93,7 +109,7 @@ func (a *Archive) Verify(ctx, trial context.Context, dir string) error {
 	}
 	err = errors.Join(a.recover(trial, dir, plans[0], time.Time{}), os.RemoveAll(dir))
 	if err != nil && errors.Is(context.Cause(trial), ErrNoRoom) {
-		err = a.readAll(ctx, plans[0])
+		err = a.checkInPlace(ctx, plans[0])
 	}
 	if err != nil {
 		for _, e := range a.entries().in(verifiedFolder) { // A failure voids the last success, also for the next primary.
@@ -108,11 +124,12 @@ func (a *Archive) Verify(ctx, trial context.Context, dir string) error {
 	return err
 }
 
-func (a *Archive) readAll(ctx context.Context, p plan) error {
+// checkInPlace proves that the files are as they were written, and that the data from which they were made is sound.
+func (a *Archive) checkInPlace(ctx context.Context, p plan) error {
 	for _, e := range append([]entry{p.base}, p.log...) {
 		if err := a.read(ctx, e).drain(); err != nil {
 			return err
 		}
 	}
-	return nil
+	return a.Source.Check(ctx)
 }

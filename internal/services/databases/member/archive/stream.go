@@ -149,7 +149,8 @@ func (r *reader) Read(p []byte) (n int, err error) {
 			return n, err
 		}
 	}
-	if r.err = r.storeErr; r.err == nil || errors.Is(r.err, bucket.Refusal("NoSuchKey")) {
+	r.err = r.storeErr
+	if r.err == nil || errors.Is(r.err, bucket.Refusal("NoSuchKey")) {
 		r.err = fmt.Errorf("%s of %s %w", r.folder, format(r.at), errDamaged)
 	}
 	return n, r.err
